@@ -1,6 +1,6 @@
 # Everything a contributor runs; `make` alone lists it.
 .DEFAULT_GOAL := help
-.PHONY: help tools build check test quick soak faults hostile compat frameworks fuzz bench clean
+.PHONY: help tools build check test quick soak faults hostile compat frameworks fuzz bench kube clean
 
 # Options of the targets below.
 N ?= $(if $(filter compat,$(MAKECMDGOALS)),1000,200)
@@ -13,7 +13,7 @@ flag = $(if $($(2)),-$(1) $($(2)))
 help: ## this list
 	@awk -F ':.*## ' '/^[a-z]+:.*## / { printf "  make %-10s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
 
-tools: ## install and build what the tests need (Debian packages, etcd, versitygw, staticcheck, the AWS provider's schema)
+tools: ## install and build what the tests need (Debian packages, etcd, versitygw, staticcheck, nfpm, helm, the AWS provider's schema)
 	@scripts/bootstrap
 
 build: ## build bin/redoubt
@@ -52,6 +52,9 @@ fuzz: ## every fuzz target for TIME each (TIME=30s)
 
 bench: tools build ## compare with redis-server, side by side (ARGS="-ops commands"; go run ./bench -h)
 	@go run ./bench $(ARGS)
+
+kube: tools ## install, drain and upgrade the Helm chart on a real Kubernetes API server
+	@scripts/kube
 
 clean: ## remove what was built; tools stay
 	rm -rf bin

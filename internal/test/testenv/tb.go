@@ -125,6 +125,10 @@ func findTool(root, name string) (string, error) {
 	switch name {
 	case "etcd", "etcdctl", "versitygw":
 		return exec.LookPath(filepath.Join(root, ".tools", "bin", name))
+	case "helm": // scripts/bootstrap brings one where the search path has none
+		if path, err := exec.LookPath(filepath.Join(root, ".tools", "bin", name)); err == nil {
+			return path, nil
+		}
 	case "aws":
 		// A wrapper of another aws may precede Debian's on the search path.
 		if path, err := exec.LookPath("/usr/bin/aws"); err == nil {
