@@ -7,6 +7,7 @@ import (
 
 	"github.com/redoubtdb/redoubt/internal/backoff"
 	"github.com/redoubtdb/redoubt/internal/broken"
+	"github.com/redoubtdb/redoubt/internal/etcdpick"
 	"github.com/redoubtdb/redoubt/wal"
 	clientv3 "go.etcd.io/etcd/client/v3"
 )
@@ -207,7 +208,7 @@ func (t *Term) commit(ctx context.Context, e *wal.Entry, value string) error {
 	var b backoff.Backoff
 	for try := 1; ; try++ {
 		sealed := t.sealedAt()
-		resp, err := t.s.do(ctx, "append", t.attemptTimeout(), t.appendTxn(e.Seq, sealed, value))
+		resp, err := t.s.do(etcdpick.Hurry(ctx), "append", t.attemptTimeout(), t.appendTxn(e.Seq, sealed, value))
 		if err == nil {
 			a, err := t.appendAnswer(resp)
 			if err != nil {

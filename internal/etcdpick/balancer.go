@@ -54,9 +54,10 @@ func (e endpoints) UpdateClientConnState(s balancer.ClientConnState) error {
 }
 
 type pickerBuilder struct {
-	members *members
-	next    atomic.Uint32
-	now     func() time.Time
+	members  *members
+	quickest quickest
+	next     atomic.Uint32
+	now      func() time.Time
 }
 
 func (b *pickerBuilder) Build(info base.PickerBuildInfo) balancer.Picker {
@@ -85,9 +86,19 @@ type picker struct {
 
 func (p *picker) Pick(info balancer.PickInfo) (balancer.PickResult, error) {
 	sent := p.b.now()
-	at := p.b.members.choose(p.addrs, int(p.b.next.Add(1)%uint32(len(p.addrs))), sent)
+	first, trial, hurry := 0, false, hurried(info.Ctx)
+	if hurry {
+		first, trial = p.b.quickest.first(p.addrs)
+	} else {
+		first = int(p.b.next.Add(1) % uint32(len(p.addrs)))
+	}
+	at := p.b.members.choose(p.addrs, first, sent)
 	picked(info.Ctx, func() { p.b.members.silent(p.addrs[at], p.b.now()) })
 	return balancer.PickResult{SubConn: p.conns[at], Done: func(d balancer.DoneInfo) {
-		p.b.members.answered(p.addrs[at], sent, p.b.now(), d.BytesReceived, d.Err)
+		now := p.b.now()
+		p.b.members.answered(p.addrs[at], sent, now, d.BytesReceived, d.Err)
+		if hurry && d.Err == nil && d.BytesReceived {
+			p.b.quickest.answered(p.addrs[at], trial, now.Sub(sent))
+		}
 	}}, nil
 }

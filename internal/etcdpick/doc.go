@@ -16,6 +16,12 @@
 // it is etcd that does not answer and not a member. A watch never ends by itself: whoever
 // misses something on it says so ([Stream.Silent]), and its member is left out as well.
 //
-// The decisions are in members, pure functions of the time; the rest is what gRPC
+// # Requests in a hurry
+//
+// A member that does not lead passes a write on to the one that does, and hears of its commit after that
+// one: a round trip more. So appends ([Hurry]) go to the member that has answered them soonest, unless
+// it is left out. Now and then one tries another member, which finds a new leader without asking who it is.
+//
+// The decisions are in members and quickest, pure functions of the time; the rest is what gRPC
 // asks of a balancer (google.golang.org/grpc/balancer/base).
 package etcdpick

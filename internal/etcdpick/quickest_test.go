@@ -1,0 +1,62 @@
+package etcdpick
+
+import (
+	"context"
+	"testing"
+	"time"
+
+	"google.golang.org/grpc/balancer"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+)
+
+// numbered is the connection to a member.
+type numbered struct {
+	balancer.SubConn
+	member int
+}
+
+func TestHurriedRequestsGoToTheQuickest(t *testing.T) {
+	const ms, never = time.Millisecond, 500 * time.Millisecond
+	now := time.Unix(1, 0)
+	p := &picker{
+		b:     &pickerBuilder{members: newMembers(), now: func() time.Time { return now }},
+		addrs: []string{"a", "b", "c"}, conns: []balancer.SubConn{numbered{member: 0}, numbered{member: 1}, numbered{member: 2}},
+	}
+	send := func(ctx context.Context, takes [3]time.Duration) (got [3]int) {
+		for i := range 900 {
+			r, err := p.Pick(balancer.PickInfo{Ctx: ctx})
+			if err != nil {
+				t.Fatal(err)
+			}
+			m := r.SubConn.(numbered).member
+			got[m]++
+			if now = now.Add(takes[m]); i%37 == 0 {
+				now = now.Add(50 * ms) // a slow fsync
+			}
+			if takes[m] == never {
+				r.Done(balancer.DoneInfo{Err: status.Error(codes.DeadlineExceeded, "")})
+			} else {
+				r.Done(balancer.DoneInfo{BytesReceived: true})
+			}
+		}
+		return got
+	}
+	for _, c := range []struct {
+		name  string
+		takes [3]time.Duration
+		want  int
+	}{
+		{"a leader", [3]time.Duration{3 * ms, 3 * ms, 2 * ms}, 2},
+		{"another one", [3]time.Duration{3 * ms, 2 * ms, 3 * ms}, 1},
+		{"which falls silent", [3]time.Duration{2 * ms, never, 3 * ms}, 0},
+	} {
+		if got := send(Hurry(t.Context()), c.takes); got[c.want] < 600 || c.takes[1] == never && got[1] > 3 {
+			t.Errorf("%s: the members got %v", c.name, got)
+		}
+	}
+	now = now.Add(time.Minute)
+	if got := send(t.Context(), [3]time.Duration{ms, 2 * ms, 3 * ms}); got != [3]int{300, 300, 300} {
+		t.Errorf("other requests go in turn, not %v", got)
+	}
+}
