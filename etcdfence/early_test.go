@@ -22,7 +22,7 @@ func dialMembers(t testing.TB, endpoints ...string) *clientv3.Client {
 	t.Helper()
 	cli, err := clientv3.New(clientv3.Config{
 		Endpoints: endpoints, DialTimeout: 5 * time.Second, DialKeepAliveTime: 10 * time.Second, DialKeepAliveTimeout: 3 * time.Second,
-		PermitWithoutStream: true, Logger: zap.NewNop(), DialOptions: etcdpick.DialOptions(),
+		Logger: zap.NewNop(), DialOptions: etcdpick.DialOptions(),
 	})
 	if err != nil {
 		t.Fatal(err)

@@ -31,7 +31,8 @@ const (
 	// etcdProbe is how long etcd's members may take to show their certificates.
 	etcdProbe = 5 * time.Second
 	// A member that has gone silent is noticed after etcdPing and
-	// etcdPingTimeout; gRPC takes no less than 10 s for the first.
+	// etcdPingTimeout; gRPC takes no less than 10 s for the first. Only
+	// members with a request under way are pinged: etcd hangs up on other pings.
 	etcdPing        = 10 * time.Second
 	etcdPingTimeout = 3 * time.Second
 )
@@ -141,7 +142,7 @@ func (c *connection) missing(needEtcd, needStore bool) []string {
 func (c *connection) dialEtcd(ctx context.Context) (*clientv3.Client, error) {
 	config := clientv3.Config{
 		Endpoints: c.etcd, DialTimeout: etcdDialTimeout, DialKeepAliveTime: etcdPing, DialKeepAliveTimeout: etcdPingTimeout,
-		PermitWithoutStream: true, Logger: zap.NewNop(), DialOptions: etcdpick.DialOptions(),
+		Logger: zap.NewNop(), DialOptions: etcdpick.DialOptions(),
 	}
 	if c.etcdOverTLS() {
 		if err := c.probeEtcd(ctx); err != nil {
