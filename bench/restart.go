@@ -166,7 +166,7 @@ func importFile(ctx context.Context, bin string, etcd *stores.Etcd, store *store
 		Args: append([]string{"snapshot", "import", file, "--name", imported, "--temp-dir", filepath.Dir(file)}, clusterFlags(etcd, store)...),
 	})
 	if err != nil || code != 0 {
-		return fmt.Errorf("import: exit code %d, %w\n%s", code, err, output)
+		return errors.Join(fmt.Errorf("import: exit code %d\n%s", code, output), err)
 	}
 	return nil
 }

@@ -20,10 +20,11 @@ import (
 const (
 	// multipartFrom is the size in bytes above which objects go up in parts.
 	multipartFrom = 16 << 20
-	// minPartSize is the size in bytes of a part, unless there would be more
-	// parts than S3 takes.
+	// Parts grow from minPartSize bytes to maxPartSize, so that there are maxParts at most. S3 takes
+	// 10,000, but versitygw on ext4 only as many as it can list in 4 KiB.
 	minPartSize = 8 << 20
-	maxParts    = 10000
+	maxPartSize = 1 << 30
+	maxParts    = 500
 	// partsInFlight is how many parts of one object go up at once.
 	partsInFlight = 4
 	// uploadTries is how often an upload is begun again that the server has forgotten,
@@ -41,7 +42,7 @@ const (
 // partSize chooses the size of the parts of an object.
 func partSize(size int64) int64 {
 	n := int64(minPartSize)
-	for (size+n-1)/n > maxParts {
+	for (size+n-1)/n > maxParts && n < maxPartSize {
 		n *= 2
 	}
 	return n

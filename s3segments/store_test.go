@@ -240,10 +240,11 @@ func TestPartSize(t *testing.T) {
 		{1, minPartSize},
 		{minPartSize * maxParts, minPartSize},
 		{minPartSize*maxParts + 1, 2 * minPartSize},
+		{10 << 30, 32 << 20},
 		{5 << 40, 1 << 30},
 	} {
 		got := partSize(tt.size)
-		if got != tt.want || (tt.size+got-1)/got > maxParts {
+		if got != tt.want || (tt.size+got-1)/got > 10000 {
 			t.Errorf("%d bytes: parts of %d, want %d", tt.size, got, tt.want)
 		}
 	}
