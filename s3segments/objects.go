@@ -179,17 +179,22 @@ func sameBytes(body, want io.Reader) (bool, error) {
 
 // Get reads a whole object. Errors: ErrNotFound, ErrDamaged.
 func (s *Store) Get(ctx context.Context, key string) ([]byte, error) {
-	b, _, err := s.get(ctx, key, nil)
+	b, _, err := s.get(ctx, key, nil, nil)
 	return b, err
 }
 
 // GetRange reads n bytes of an object from offset, fewer at its end. Errors:
 // ErrNotFound, ErrDamaged.
 func (s *Store) GetRange(ctx context.Context, key string, offset, n int64) ([]byte, error) {
+	return s.GetRangeInto(ctx, key, offset, n, nil)
+}
+
+// GetRangeInto is GetRange into the memory of spare, an earlier result, if that has room.
+func (s *Store) GetRangeInto(ctx context.Context, key string, offset, n int64, spare []byte) ([]byte, error) {
 	if n <= 0 {
 		return nil, nil
 	}
-	b, _, err := s.get(ctx, key, aws.String(fmt.Sprintf("bytes=%d-%d", offset, offset+n-1)))
+	b, _, err := s.get(ctx, key, aws.String(fmt.Sprintf("bytes=%d-%d", offset, offset+n-1)), spare)
 	if errors.Is(err, errRange) {
 		return nil, nil
 	}
@@ -200,7 +205,7 @@ func (s *Store) GetRange(ctx context.Context, key string, offset, n int64) ([]by
 // it is the object that is damaged, and not what came over the network.
 const maxMismatches = 3
 
-func (s *Store) get(ctx context.Context, key string, byteRange *string) (body []byte, info ObjectInfo, err error) {
+func (s *Store) get(ctx context.Context, key string, byteRange *string, spare []byte) (body []byte, info ObjectInfo, err error) {
 	mismatches := 0
 	err = s.do(ctx, "GetObject", key, 0, func(ctx context.Context, a *attempt) error {
 		out, err := s.cli.GetObject(ctx, &s3.GetObjectInput{Bucket: &s.bucket, Key: s.key(key), Range: byteRange})
@@ -213,7 +218,7 @@ func (s *Store) get(ctx context.Context, key string, byteRange *string) (body []
 		}
 		n := aws.ToInt64(out.ContentLength)
 		a.allow(s.timeout + transferTime(n))
-		if body, err = readBody(out.Body, n); errors.Is(err, errChecksum) {
+		if body, err = readBody(out.Body, n, spare); errors.Is(err, errChecksum) {
 			if mismatches++; mismatches >= min(maxMismatches, s.attempts) {
 				return fmt.Errorf("%w (%w): %w", ErrDamaged, wal.ErrCorrupt, err)
 			}
@@ -228,9 +233,12 @@ func (s *Store) get(ctx context.Context, key string, byteRange *string) (body []
 }
 
 // readBody reads a body of n bytes, trusting n only as far as bytes arrive.
-func readBody(r io.Reader, n int64) ([]byte, error) {
+func readBody(r io.Reader, n int64, spare []byte) ([]byte, error) {
 	const trusted = 16 << 20
-	b := large.Make(0, int(min(max(n, 0), trusted)+1))
+	b := spare[:0]
+	if room := int(min(max(n, 0), trusted) + 1); cap(b) < room {
+		b = large.Make(0, room)
+	}
 	var err error
 	for err == nil {
 		if len(b) == cap(b) {

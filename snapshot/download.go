@@ -13,7 +13,9 @@ type rangeReader struct {
 	ctx    context.Context
 	wg     sync.WaitGroup
 	parts  chan chan rangePart // in order; its capacity bounds what is under way
-	cur    []byte
+	spare  chan []byte         // parts that were read: new memory takes longer to get than to fill
+	part   []byte
+	cur    []byte // what is left of part
 	err    error
 }
 
@@ -23,10 +25,10 @@ type rangePart struct {
 }
 
 // newRangeReader reads size bytes in parts of at most part bytes, up to parallel
-// at once. fetch returns n bytes from offset.
-func newRangeReader(ctx context.Context, size, part int64, parallel int, fetch func(ctx context.Context, offset, n int64) ([]byte, error)) *rangeReader {
+// at once. fetch returns n bytes from offset, in the memory of spare if it likes.
+func newRangeReader(ctx context.Context, size, part int64, parallel int, fetch func(ctx context.Context, offset, n int64, spare []byte) ([]byte, error)) *rangeReader {
 	ctx, cancel := context.WithCancel(ctx)
-	r := &rangeReader{ctx: ctx, cancel: cancel, parts: make(chan chan rangePart, parallel-1)}
+	r := &rangeReader{ctx: ctx, cancel: cancel, parts: make(chan chan rangePart, parallel-1), spare: make(chan []byte, parallel)}
 	r.wg.Go(func() {
 		defer close(r.parts)
 		for offset := int64(0); offset < size; offset += part {
@@ -38,7 +40,12 @@ func newRangeReader(ctx context.Context, size, part int64, parallel int, fetch f
 			}
 			r.wg.Go(func() {
 				want := min(part, size-offset)
-				b, err := fetch(ctx, offset, want)
+				var spare []byte
+				select {
+				case spare = <-r.spare:
+				default:
+				}
+				b, err := fetch(ctx, offset, want, spare)
 				if err == nil && int64(len(b)) != want {
 					err = io.ErrUnexpectedEOF
 				}
@@ -64,6 +71,10 @@ func (r *rangeReader) Read(p []byte) (int, error) {
 }
 
 func (r *rangeReader) nextPart() {
+	select {
+	case r.spare <- r.part:
+	default:
+	}
 	c, ok := <-r.parts
 	switch {
 	case !ok && r.ctx.Err() != nil:
@@ -73,7 +84,7 @@ func (r *rangeReader) nextPart() {
 	default:
 		part := <-c
 		if r.err = part.err; r.err == nil {
-			r.cur = part.b
+			r.part, r.cur = part.b, part.b
 		}
 	}
 }

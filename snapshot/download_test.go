@@ -18,12 +18,12 @@ func TestRangeReader(t *testing.T) {
 	for _, parallel := range []int{1, 2, 7} {
 		for _, part := range []int64{1000, 10_006, 10_007, 1 << 20} {
 			var now, most atomic.Int64
-			fetch := func(_ context.Context, offset, n int64) ([]byte, error) {
+			fetch := func(_ context.Context, offset, n int64, spare []byte) ([]byte, error) {
 				for v := now.Add(1); v > most.Load(); {
 					most.Store(v)
 				}
 				defer now.Add(-1)
-				return object[offset : offset+n], nil
+				return append(spare[:0], object[offset:offset+n]...), nil
 			}
 			r := newRangeReader(t.Context(), int64(len(object)), part, parallel, fetch)
 			if err := iotest.TestReader(r, object); err != nil {
@@ -43,17 +43,17 @@ func TestRangeReader(t *testing.T) {
 func TestRangeReaderErrors(t *testing.T) {
 	broken := errors.New("connection reset")
 	for name, c := range map[string]struct {
-		fetch func(ctx context.Context, offset, n int64) ([]byte, error)
+		fetch func(ctx context.Context, offset, n int64, _ []byte) ([]byte, error)
 		want  error
 		got   int
 	}{
-		"error": {func(_ context.Context, offset, n int64) ([]byte, error) {
+		"error": {func(_ context.Context, offset, n int64, _ []byte) ([]byte, error) {
 			if offset == 20 {
 				return nil, broken
 			}
 			return make([]byte, n), nil
 		}, broken, 20},
-		"short": {func(_ context.Context, offset, n int64) ([]byte, error) {
+		"short": {func(_ context.Context, offset, n int64, _ []byte) ([]byte, error) {
 			return make([]byte, min(n, 25-min(offset, 25))), nil
 		}, io.ErrUnexpectedEOF, 20},
 	} {
@@ -71,7 +71,7 @@ func TestRangeReaderErrors(t *testing.T) {
 
 // Closing, and the end of the context, end downloads that hang.
 func TestRangeReaderEnds(t *testing.T) {
-	hang := func(ctx context.Context, _, _ int64) ([]byte, error) {
+	hang := func(ctx context.Context, _, _ int64, _ []byte) ([]byte, error) {
 		<-ctx.Done()
 		return nil, context.Cause(ctx)
 	}

@@ -139,8 +139,8 @@ func (r *Repo) download(ctx context.Context, f File, p *meter) (io.ReadCloser, e
 	if err := r.sameSize(ctx, f); err != nil {
 		return nil, err
 	}
-	return newRangeReader(ctx, f.Size, r.part, r.o.Parallel, func(ctx context.Context, offset, n int64) ([]byte, error) {
-		b, err := r.store.GetRange(ctx, f.Key, offset, n)
+	return newRangeReader(ctx, f.Size, r.part, r.o.Parallel, func(ctx context.Context, offset, n int64, spare []byte) ([]byte, error) {
+		b, err := r.store.GetRangeInto(ctx, f.Key, offset, n, spare)
 		p.bytes(int64(len(b)))
 		return b, err
 	}), nil

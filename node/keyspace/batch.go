@@ -1,5 +1,7 @@
 package keyspace
 
+import "encoding/binary"
+
 // Batch has keys with their values on the way into a database. It is filled without
 // touching the database, so that many can be filled side by side while another one is
 // taken in; only Config and SetTime must be left alone meanwhile.
@@ -73,7 +75,7 @@ func (b *Batch) SetField(h *Hash, field, value []byte) (added bool) {
 	if h.fields != nil || h.n >= b.cfg.HashMaxListpackEntries || !packs(longest, b.cfg.HashMaxListpackValue) {
 		return h.Set(field, value)
 	}
-	hash := hashOf(field)
+	hash := roughHash(field)
 	word, bit := &b.fields[hash/64%uint64(len(b.fields))], uint64(1)<<(hash%64)
 	seen := *word&bit != 0
 	*word |= bit
@@ -84,6 +86,16 @@ func (b *Batch) SetField(h *Hash, field, value []byte) (added bool) {
 	h.packed = append(append(append(h.packed, byte(len(field)), byte(len(value))), field...), value...)
 	h.n++
 	return true
+}
+
+// roughHash tells most names of fields apart by their ends. Those that it does not are compared.
+func roughHash(b []byte) uint64 {
+	n := len(b)
+	if n < 4 || n > 16 {
+		return hashOf(b)
+	}
+	ends := uint64(binary.LittleEndian.Uint32(b))<<32 | uint64(binary.LittleEndian.Uint32(b[n-4:]))
+	return (ends + uint64(b[n/2])<<28) * 0x9e3779b97f4a7c15 >> 54
 }
 
 // NewZSet is NewHash of a sorted set.

@@ -120,16 +120,22 @@ func touchRecords(records []*header) (all uint8) {
 	for _, h := range records {
 		all |= h.flags
 	}
-	for _, h := range records { // that are there by now, unlike what they lead to
-		var value []byte
+	// Each loop reads only what the one before has brought, and so decides nothing by what is on its way.
+	var values [2 * ahead][]byte
+	for i, h := range records {
 		switch {
 		case !h.boxed():
-			value = h.str()
+			values[i] = h.str()
 		case h.typ() == TypeHash:
-			value = h.object().(*Hash).packed
+			values[i] = h.object().(*Hash).packed
 		}
-		for i := 0; i < min(len(value), touchMost); i += cacheLine {
-			all |= value[i]
+	}
+	for i, h := range records {
+		if key := h.keyBytes(); len(key) > 0 {
+			all |= key[0]
+		}
+		for at := min(len(values[i]), touchMost) - 1; at > -cacheLine && len(values[i]) > 0; at -= cacheLine {
+			all |= values[i][max(at, 0)]
 		}
 	}
 	return all

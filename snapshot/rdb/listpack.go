@@ -35,11 +35,15 @@ type listpack struct {
 	count int
 }
 
-func openListpack(b []byte) (*listpack, error) {
+func openListpack(b []byte) (*listpack, error) { return new(listpack).open(b) }
+
+// open makes l walk b, and returns it.
+func (l *listpack) open(b []byte) (*listpack, error) {
 	if len(b) < listpackHeader+1 || binary.LittleEndian.Uint32(b) != uint32(len(b)) || b[len(b)-1] != listpackEnd {
 		return nil, fmt.Errorf("%w: listpack of %d bytes has a bad frame", ErrCorrupt, len(b))
 	}
-	return &listpack{b: b[:len(b)-1], pos: listpackHeader, count: int(binary.LittleEndian.Uint16(b[4:]))}, nil
+	*l = listpack{b: b[:len(b)-1], pos: listpackHeader, count: int(binary.LittleEndian.Uint16(b[4:]))}
+	return l, nil
 }
 
 func (l *listpack) more() bool { return l.pos < len(l.b) }
@@ -53,14 +57,36 @@ func checkCount(what string, seen, count int) error {
 	return nil
 }
 
+// shortString is the size of the element that p begins with, if that is a short string, as most are: one
+// byte before it, one of back length behind. Else 0.
+func shortString(p []byte) int {
+	if len(p) > 0 && p[0]&0xc0 == 0x80 {
+		if size := 1 + int(p[0]&0x3f); size < len(p) && p[size] == byte(size) {
+			return size + 1
+		}
+	}
+	return 0
+}
+
+// shortPair returns the next two elements if both are short strings.
+func (l *listpack) shortPair() (a, b []byte, ok bool) {
+	p := l.b[l.pos:]
+	n := shortString(p)
+	m := shortString(p[n:])
+	if m == 0 {
+		return nil, nil, false
+	}
+	l.pos += n + m
+	l.seen += 2
+	return p[1 : n-1], p[n+1 : n+m-1], true
+}
+
 func (l *listpack) next(scratch []byte) ([]byte, error) {
 	p := l.b[l.pos:]
-	if len(p) > 0 && p[0]&0xc0 == 0x80 { // a short string, as most are: its back length is one byte
-		if size := 1 + int(p[0]&0x3f); size < len(p) && p[size] == byte(size) {
-			l.pos += size + 1
-			l.seen++
-			return p[1:size], nil
-		}
+	if n := shortString(p); n > 0 {
+		l.pos += n
+		l.seen++
+		return p[1 : n-1], nil
 	}
 	elem, size, err := listpackElement(p, scratch)
 	if err != nil {

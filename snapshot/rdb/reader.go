@@ -229,10 +229,12 @@ type decoder struct {
 	elements  *keyspace.Elements
 	key       []byte
 	field     []byte
-	expire    int64 // of the next key
-	used      byte  // opIdle or opFreq: the file tells of the next key's use, by idle or freq
-	idle      int64 // seconds since it was used
-	freq      uint8 // how often it is
+	pairs     listpack    // of the hash that is being read
+	digits    [2][24]byte // of its integers
+	expire    int64       // of the next key
+	used      byte        // opIdle or opFreq: the file tells of the next key's use, by idle or freq
+	idle      int64       // seconds since it was used
+	freq      uint8       // how often it is
 	maxString uint64
 	merge     bool
 	active    []byte // of the next key, see auxActive

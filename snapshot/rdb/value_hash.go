@@ -29,8 +29,8 @@ func (d *decoder) hash(byte) error {
 		if err != nil {
 			return err
 		}
-		if err := d.setField(h, d.field, value); err != nil {
-			return err
+		if !d.out.SetField(h, d.field, value) {
+			return fieldTwice(d.field)
 		}
 	}
 	return d.put(h)
@@ -52,26 +52,27 @@ func (d *decoder) packedHash(typ byte) error {
 	if err != nil {
 		return err
 	}
-	list, err := openPacked(typ, b)
+	list, err := d.openPacked(typ, b)
 	if err != nil {
 		return err
 	}
 	h := d.out.NewHash()
-	var fieldInt, valueInt [24]byte
-	for list.more() {
-		field, err := list.next(fieldInt[:])
-		if err != nil {
-			return err
+	for {
+		var field, value []byte
+		short := false
+		if typ == typeHashListpack {
+			field, value, short = d.pairs.shortPair()
 		}
-		if !list.more() {
-			return fmt.Errorf("%w: the last field has no value", ErrCorrupt)
+		if !short {
+			if !list.more() {
+				break
+			}
+			if field, value, err = d.packedPair(list); err != nil {
+				return err
+			}
 		}
-		value, err := list.next(valueInt[:])
-		if err != nil {
-			return err
-		}
-		if err := d.setField(h, field, value); err != nil {
-			return err
+		if !d.out.SetField(h, field, value) {
+			return fieldTwice(field)
 		}
 	}
 	if err := list.finish(); err != nil {
@@ -80,21 +81,30 @@ func (d *decoder) packedHash(typ byte) error {
 	return d.put(h)
 }
 
-func openPacked(typ byte, b []byte) (elements, error) {
+func (d *decoder) openPacked(typ byte, b []byte) (elements, error) {
 	switch typ {
 	case typeHashZipmap:
 		return openZipmap(b)
 	case typeHashZiplist:
 		return openZiplist(b)
 	}
-	return openListpack(b)
+	return d.pairs.open(b)
 }
 
-func (d *decoder) setField(h *keyspace.Hash, field, value []byte) error {
-	if !d.out.SetField(h, field, value) {
-		return fmt.Errorf("%w: field %s is there twice", ErrCorrupt, quote(field))
+// packedPair reads a field and its value.
+func (d *decoder) packedPair(list elements) (field, value []byte, err error) {
+	if field, err = list.next(d.digits[0][:]); err != nil {
+		return nil, nil, err
 	}
-	return nil
+	if !list.more() {
+		return nil, nil, fmt.Errorf("%w: the last field has no value", ErrCorrupt)
+	}
+	value, err = list.next(d.digits[1][:])
+	return field, value, err
+}
+
+func fieldTwice(field []byte) error {
+	return fmt.Errorf("%w: field %s is there twice", ErrCorrupt, quote(field))
 }
 
 // A compact hash is written as the listpack that Redis keeps it in, which is
