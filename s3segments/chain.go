@@ -13,18 +13,18 @@ import (
 // entries that no segment holds.
 func Chain(infos []SegmentInfo, first, last uint64) ([]SegmentInfo, error) {
 	var chain []SegmentInfo
+	sorted := slices.SortedStableFunc(slices.Values(infos), func(a, b SegmentInfo) int { return cmp.Compare(a.First, b.First) })
+	var holding []SegmentInfo // the next entry
 	for next := max(first, 1); next <= last; {
-		best := -1
-		for i, s := range infos {
-			if s.First <= next && next <= s.Last && (best < 0 || preferred(s, infos[best]) > 0) {
-				best = i
-			}
+		for ; len(sorted) > 0 && sorted[0].First <= next; sorted = sorted[1:] {
+			holding = append(holding, sorted[0])
 		}
-		if best < 0 {
+		if holding = slices.DeleteFunc(holding, func(s SegmentInfo) bool { return s.Last < next }); len(holding) == 0 {
 			return nil, missing(infos, next, last)
 		}
-		chain = append(chain, infos[best])
-		if next = infos[best].Last + 1; next == 0 {
+		best := slices.MaxFunc(holding, preferred)
+		chain = append(chain, best)
+		if next = best.Last + 1; next == 0 {
 			break // the last seq there can be
 		}
 	}

@@ -7,6 +7,7 @@
 // Keys are relative to s3://<bucket>/<prefix>/<cluster>/.
 //
 //	shards/<nnnn>/segments/<first>-<last>-<epoch>.seg   entries first..last
+//	shards/<nnnn>/segments/late-<segment>.note          it came after later ones, see ListRecent
 //	shards/<nnnn>/spills/<seq>-<epoch>.entry            one entry too large for etcd
 //	shards/<nnnn>/owners/<generation>.json              whose the shard's folder is
 //	shards/<nnnn>/keys/                                 see package internal/keyring

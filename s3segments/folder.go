@@ -32,7 +32,7 @@ func (s *Shard) PathTo(ctx context.Context, infos []SegmentInfo, down uint64, en
 			if info.Last != end.Seq {
 				continue
 			}
-			h, err := s.header(ctx, info)
+			h, err := s.Header(ctx, info)
 			if Unreadable(err) {
 				continue
 			}

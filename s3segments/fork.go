@@ -102,7 +102,7 @@ func (s *Shard) PositionAt(ctx context.Context, info SegmentInfo, seq uint64) (w
 	if seq+1 < info.First || seq > info.Last {
 		return none, fmt.Errorf("segment %s does not hold entry %d", info.Key, seq)
 	}
-	h, err := s.header(ctx, info)
+	h, err := s.Header(ctx, info)
 	switch {
 	case err != nil:
 		return none, err
@@ -129,8 +129,8 @@ func (s *Shard) PositionAt(ctx context.Context, info SegmentInfo, seq uint64) (w
 	return pos, nil
 }
 
-// header reads what a segment says of itself.
-func (s *Shard) header(ctx context.Context, info SegmentInfo) (Header, error) {
+// Header reads what a segment says of itself. Errors: those of PositionAt.
+func (s *Shard) Header(ctx context.Context, info SegmentInfo) (Header, error) {
 	b, err := s.store.GetRange(ctx, info.Key, 0, headerRead)
 	if err != nil {
 		return Header{}, err

@@ -1,9 +1,6 @@
 package s3segments
 
-import (
-	"slices"
-	"time"
-)
+import "time"
 
 // SegmentsBelow returns the segments whose entries are all at or before seq.
 // With seq the oldest position that a snapshot to be kept stands at, nobody
@@ -30,9 +27,12 @@ func Orphans(infos []SegmentInfo, first, sealed uint64, before time.Time) ([]Seg
 	if err != nil {
 		return nil, err
 	}
+	needed := make(map[string]bool, len(chain))
+	for _, s := range chain {
+		needed[s.Key] = true
+	}
 	return keep(pointed, func(s SegmentInfo) bool {
-		return s.Last >= first && s.LastModified.Before(before) &&
-			!slices.ContainsFunc(chain, func(c SegmentInfo) bool { return c.Key == s.Key })
+		return s.Last >= first && s.LastModified.Before(before) && !needed[s.Key]
 	}), nil
 }
 

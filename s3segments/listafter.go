@@ -12,11 +12,19 @@ import (
 // ListAfter is List for the keys that come after one, which need not exist. With ""
 // it is all of them.
 func (s *Store) ListAfter(ctx context.Context, prefix, after string, fn func(ObjectInfo) error) error {
+	return s.listAfter(ctx, prefix, after, 0, fn)
+}
+
+// listAfter is ListAfter with so many keys on the first page; 0: as many as on the others.
+func (s *Store) listAfter(ctx context.Context, prefix, after string, firstPage int32, fn func(ObjectInfo) error) error {
 	in := s3.ListObjectsV2Input{Bucket: &s.bucket, Prefix: s.key(prefix)}
 	if after != "" {
 		in.StartAfter = s.key(after)
 	}
-	for {
+	if firstPage > 0 {
+		in.MaxKeys = &firstPage
+	}
+	for ; ; in.MaxKeys = nil {
 		var page *s3.ListObjectsV2Output
 		err := s.do(ctx, "ListObjectsV2", prefix, 0, func(ctx context.Context, _ *attempt) (err error) {
 			page, err = s.cli.ListObjectsV2(ctx, &in)
@@ -44,17 +52,4 @@ func (s *Store) ListAfter(ctx context.Context, prefix, after string, fn func(Obj
 			return fmt.Errorf("ListObjectsV2 %s: %w: a page that is not the last has no token", prefix, errBody)
 		}
 	}
-}
-
-// ListFrom is List for the segments that begin with entry first or a later one.
-func (s *Shard) ListFrom(ctx context.Context, first uint64) ([]SegmentInfo, error) {
-	var infos []SegmentInfo
-	after := fmt.Sprintf("%s%020d", segmentsPrefix(s.n), first) // comes before the keys that go on from there
-	err := s.store.ListAfter(ctx, segmentsPrefix(s.n), after, func(o ObjectInfo) error {
-		if info, ok := parseSegment(s.n, o); ok {
-			infos = append(infos, info)
-		}
-		return nil
-	})
-	return infos, err
 }

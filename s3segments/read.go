@@ -27,11 +27,23 @@ func (s *Shard) Read(ctx context.Context, from wal.Position, to uint64, fn func(
 	if to <= from.Seq {
 		return from, nil
 	}
-	infos, err := s.List(ctx)
+	infos, err := s.ListRange(ctx, from.Seq+1, to)
 	if err != nil {
 		return from, fmt.Errorf("list segments: %w", err)
 	}
-	return s.ReadSegments(ctx, infos, from, to, fn)
+	var refused error
+	pos, err := s.ReadSegments(ctx, infos, from, to, func(e *wal.Entry) error {
+		refused = fn(e)
+		return refused
+	})
+	if refused != nil || !errors.Is(err, ErrMissing) && !Unreadable(err) {
+		return pos, err
+	}
+	// A segment that begins further back may hold the same entries.
+	if infos, err = s.List(ctx); err != nil {
+		return pos, fmt.Errorf("list segments: %w", err)
+	}
+	return s.ReadSegments(ctx, infos, pos, to, fn)
 }
 
 // ReadSegments is Read with the segments already listed.

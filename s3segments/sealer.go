@@ -65,7 +65,8 @@ type Sealer struct {
 	wake    chan struct{} // the plan may have changed
 
 	// Of Run's goroutine alone.
-	ready *sealedSegment // built, and not yet trimmed to
+	ready  *sealedSegment // built, and not yet trimmed to
+	placed bool           // the term's first segment is known not to be late, or noted
 
 	mu       sync.Mutex
 	backlog  backlog
@@ -220,6 +221,12 @@ func (s *Sealer) sealOne(ctx context.Context, to uint64, now time.Time) error {
 		}
 		seg.uploaded = true
 		seg.body = nil
+	}
+	if !s.placed {
+		if err := s.shard.noteIfLate(ctx, seg.key, seg.header.First()); err != nil {
+			return err
+		}
+		s.placed = true
 	}
 	// Invariant 13: whoever takes over lists the segments after this, and finds it.
 	if err := s.stillOwner(ctx); err != nil {

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/redoubtdb/redoubt/internal/large"
@@ -52,7 +53,7 @@ func list[T any](ctx context.Context, s *Shard, prefix string, parse func(int, O
 	err := s.store.List(ctx, prefix, func(o ObjectInfo) error {
 		if info, ok := parse(s.n, o); ok {
 			infos = append(infos, info)
-		} else {
+		} else if !strings.HasPrefix(o.Key, latePrefix(s.n)) {
 			s.store.log.Warn("object has another name than those it is among", "object", o.Key)
 		}
 		return nil
