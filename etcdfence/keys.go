@@ -16,6 +16,7 @@ const (
 // keys are the etcd keys of one shard; see the package comment.
 type keys struct {
 	nodes      string // prefix, with its slash
+	observers  string // prefix, with its slash
 	relays     string // prefix, with its slash
 	users      string // prefix, with its slash
 	parameters string // prefix, with its slash
@@ -34,6 +35,7 @@ func newKeys(cluster string, shard int) keys {
 	p := base + fmt.Sprintf("shards/%04d/", shard)
 	return keys{
 		nodes:      base + "nodes/",
+		observers:  base + "observers/",
 		relays:     base + "relays/",
 		users:      base + "users/",
 		parameters: base + "parameters/",

@@ -85,12 +85,13 @@ type NodeInfo struct {
 	Sentinel   string `json:"sentinel,omitempty"`    // where it answers as a Redis Sentinel does; empty: nowhere
 	AZ         string `json:"az"`
 	Shard      int    `json:"shard"`
-	Role       string `json:"role"`              // primary, replica or loading
-	Applied    uint64 `json:"applied"`           // seq of the last entry applied
-	Version    string `json:"version,omitempty"` // of the redoubt program
-	Reads      int    `json:"reads,omitempty"`   // highest level that it reads, see Shard.Level; 0: the first
-	Key        string `json:"key,omitempty"`     // by which other nodes know it that connect to it; "": of a version that takes none
-	Relayed    bool   `json:"relayed,omitempty"` // it takes the clients that relays bring, see RegisterRelay
+	Role       string `json:"role"`               // primary, replica or loading
+	Applied    uint64 `json:"applied"`            // seq of the last entry applied
+	Version    string `json:"version,omitempty"`  // of the redoubt program
+	Reads      int    `json:"reads,omitempty"`    // highest level that it reads, see Shard.Level; 0: the first
+	Key        string `json:"key,omitempty"`      // by which other nodes know it that connect to it; "": of a version that takes none
+	Relayed    bool   `json:"relayed,omitempty"`  // it takes the clients that relays bring, see RegisterRelay
+	Observed   bool   `json:"observed,omitempty"` // it answers observers, see RegisterObserver
 	// UnreadUsers are the managed users whose rules it cannot read; nil: none.
 	UnreadUsers *UnreadUsers   `json:"unread_users,omitempty"`
 	Encryption  NodeEncryption `json:"encryption,omitzero"`

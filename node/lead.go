@@ -33,6 +33,7 @@ func (n *Node) lead(ctx context.Context, term *etcdfence.Term) error {
 		n.tryLevel(ctx, term, true) // so that its first clients find all commands
 	}
 	lctx, cancel := context.WithCancelCause(ctx)
+	n.insights.led(term.Epoch())
 	p := n.promote(term, cancel, first)
 	n.log.Info("primary", "epoch", term.Epoch(), "seq", n.engine.Position().Seq)
 	n.considerHandover()
@@ -102,7 +103,7 @@ func (n *Node) promote(term *etcdfence.Term, end context.CancelCauseFunc, first 
 			p.sealer.Committed(at, n.metrics.stored.Load())
 			p.warnHead(n.log)
 		},
-		Appended: n.metrics.appended,
+		Appended: n.appended,
 	})
 	n.server.Stay()
 	e.Lock()

@@ -50,6 +50,7 @@ type Node struct {
 
 	load           loadProgress
 	rates          rates
+	insights       insights
 	leading        atomic.Pointer[leadership] // the present term as primary; nil: there is none
 	termsWon       atomic.Uint64
 	dump           *dump // under way; the engine's lock guards it
@@ -176,6 +177,7 @@ func (n *Node) Run(ctx context.Context) error {
 	g.Go(func() error { return n.examineEtcd(gctx) })
 	g.Go(func() error { return n.snapshotter.run(gctx) })
 	g.Go(func() error { return n.watchUse(gctx) })
+	g.Go(func() error { return n.keepInsights(gctx) })
 	g.Go(func() error { return n.releaseMemory(gctx) })
 	if n.cfg.ManagedParameters {
 		g.Go(func() error { return n.watchParameters(gctx) })

@@ -75,6 +75,6 @@ func (n *Node) describe() etcdfence.NodeInfo {
 	return etcdfence.NodeInfo{
 		Snapshotting: making, SnapshotError: trouble, UnreadUsers: n.unreadUsers.Load(), Encryption: n.describeEncryption(),
 		ID: n.cfg.NodeID, Address: n.announce.any, TLSAddress: n.announce.tls, Sentinel: n.sentinelAt, AZ: n.cfg.AZ, Shard: n.cfg.Shard,
-		Role: n.Role().String(), Applied: applied, Version: Version(), Reads: level.Newest, Key: n.identity.Key(), Relayed: true, Started: n.engine.Started(), Updated: time.Now().UTC(),
+		Role: n.Role().String(), Applied: applied, Version: Version(), Reads: level.Newest, Key: n.identity.Key(), Relayed: true, Observed: true, Started: n.engine.Started(), Updated: time.Now().UTC(),
 	}
 }

@@ -21,7 +21,7 @@ func (n *Node) takesClients(files *tlsfiles.Keeper) server.Nodes {
 	accepting := n.identity.Accepting(func(key string) bool {
 		has := func(i etcdfence.NodeInfo) bool { return i.Key == key }
 		relays := n.bringers.Load()
-		return slices.ContainsFunc(n.replicas(), has) || relays != nil && slices.ContainsFunc(*relays, has)
+		return slices.ContainsFunc(n.replicas(), has) || relays != nil && slices.ContainsFunc(*relays, has) || n.insights.observes(key)
 	})
 	if files != nil {
 		files.Divert(func(h *tls.ClientHelloInfo) *tls.Config {
@@ -31,7 +31,7 @@ func (n *Node) takesClients(files *tlsfiles.Keeper) server.Nodes {
 			return nil
 		})
 	}
-	return server.Nodes{Accepting: accepting, Leads: n.leads, Begin: n.awaitTerm}
+	return server.Nodes{Accepting: accepting, Leads: n.leads, Begin: n.awaitTerm, Report: n.report}
 }
 
 // leads tells whether this node leads a term; 0: any.

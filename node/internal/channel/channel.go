@@ -71,6 +71,9 @@ func fingerprint(c *x509.Certificate) string {
 // Key is what others know the process by.
 func (i *Identity) Key() string { return i.key }
 
+// PeerKey is the key of the other side of a connection of the channel.
+func PeerKey(s tls.ConnectionState) string { return fingerprint(s.PeerCertificates[0]) }
+
 // errStranger: the other side is no node of this shard, or not any more.
 var errStranger = errors.New("channel: the other side is no node that etcd knows")
 
@@ -116,6 +119,8 @@ type Passed struct {
 	State json.RawMessage `json:"state,omitempty"`
 	// Messages is no client, but asks for the messages that are published during a term. Epoch is then NoTerm.
 	Messages int64 `json:"messages,omitempty"`
+	// Observe is no client either, but goes on with questions (package insight). Epoch is then NoTerm.
+	Observe bool `json:"observe,omitempty"`
 }
 
 // NoTerm is an epoch that nobody leads: a node that does not know what is asked for refuses it.

@@ -112,6 +112,9 @@ func (e *Engine) invoke(x *command.Ctx, s *Session, out *resp.Writer, cmd *comma
 		s.auditRun(cmd, args, out.B[before:])
 	}
 	e.remember(s, cmd, args)
+	if e.uses != nil && !e.uses.Skip() {
+		e.noteUse(s.db, cmd, args)
+	}
 	if len(e.monitors) > 0 && !again && cmd.Flags&command.SkipMonitor == 0 && (e.depth == 0 || e.inExec || s == e.scripts.client) {
 		e.feedMonitors(s, cmd, args)
 	}

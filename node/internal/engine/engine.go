@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/redoubtdb/redoubt/internal/audit"
+	"github.com/redoubtdb/redoubt/internal/insight"
 	"github.com/redoubtdb/redoubt/internal/large"
 	"github.com/redoubtdb/redoubt/internal/level"
 	"github.com/redoubtdb/redoubt/node/command"
@@ -82,6 +83,7 @@ type Engine struct {
 	percentiles    percentiles
 	latency        Latency
 	slowlog        Slowlog
+	uses           *insight.Uses // nil: nobody asks which keys are hot
 
 	shown published
 

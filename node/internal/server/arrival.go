@@ -9,6 +9,7 @@ import (
 	"net"
 	"time"
 
+	"github.com/redoubtdb/redoubt/internal/insight"
 	"github.com/redoubtdb/redoubt/node/internal/channel"
 	"github.com/redoubtdb/redoubt/node/internal/engine"
 )
@@ -27,6 +28,8 @@ type Nodes struct {
 	Accepting *tls.Config            // of the channel
 	Leads     func(epoch int64) bool // whether this node leads the term; 0: any
 	Begin     func(epoch int64)      // waits a moment for a term that this node has won, to begin
+	// Report answers who has a key of the channel, or refuses to.
+	Report func(key string, q insight.Question) (insight.Report, error)
 }
 
 // Arrival says what a client has come for.
@@ -116,6 +119,9 @@ func (c *conn) receivePassed(t *tlsConn) error {
 	p, err := channel.Receive(t)
 	if err != nil {
 		return err
+	}
+	if p.Observe {
+		return c.beObserved(t)
 	}
 	if p.Messages != 0 {
 		return c.beTold(t, p.Messages)
