@@ -80,6 +80,7 @@ type Sealer struct {
 
 // sealedSegment is a segment on its way from the head to S3.
 type sealedSegment struct {
+	stamps   *Stamps
 	key      string
 	header   Header
 	body     []byte // nil once uploaded
@@ -278,6 +279,7 @@ func (s *Sealer) build(ctx context.Context, to uint64, now time.Time) (*sealedSe
 		if filter != nil {
 			filter.Add(ctx, e)
 		}
+		seg.stamps = seg.stamps.with(e.Time)
 		seg.stored += int64(stored)
 		if max(seg.stored, w.Size()) >= s.limits.size {
 			return errFull
@@ -300,7 +302,7 @@ func (s *Sealer) build(ctx context.Context, to uint64, now time.Time) (*sealedSe
 
 // upload makes the segment durable in S3.
 func (s *Sealer) upload(ctx context.Context, seg *sealedSegment) error {
-	err := s.shard.store.Put(ctx, seg.key, seg.body, PutOptions{IfNoneMatch: true, Metadata: seg.header.metadata(seg.body)})
+	err := s.shard.store.Put(ctx, seg.key, seg.body, PutOptions{IfNoneMatch: true, Metadata: seg.stamps.addTo(seg.header.metadata(seg.body))})
 	if errors.Is(err, ErrExists) {
 		return s.adopt(ctx, seg)
 	}

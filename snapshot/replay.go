@@ -9,6 +9,7 @@ import (
 	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/keyring"
 	"github.com/redoubtdb/redoubt/internal/level"
+	"github.com/redoubtdb/redoubt/internal/logread"
 	"github.com/redoubtdb/redoubt/node/command"
 	"github.com/redoubtdb/redoubt/node/keyspace"
 	"github.com/redoubtdb/redoubt/s3segments"
@@ -83,6 +84,9 @@ func (r *Repo) shardLog(shard int, head Head) *shardLog {
 	return &shardLog{repo: r, shard: shard, segments: s3segments.NewShard(r.store, shard), head: head}
 }
 
+// entries reads the log as it is stored.
+func (l *shardLog) entries() *logread.Log { return &logread.Log{Segments: l.segments, Head: l.head} }
+
 // into decrypts entries and applies them to st.
 func (l *shardLog) into(ctx context.Context, st *replay) func(*wal.Entry) error {
 	if st.reader == nil {
@@ -99,7 +103,7 @@ func (l *shardLog) into(ctx context.Context, st *replay) func(*wal.Entry) error 
 
 // maxTurns bounds how often a reader is sent from the head to segments and back
 // without getting on.
-const maxTurns = 10
+const maxTurns = logread.MaxTurns
 
 // advance applies entries up to and with seq upTo: from segments as far as the
 // log is sealed, then from the head. When the head is trimmed meanwhile, the
@@ -108,49 +112,15 @@ const maxTurns = 10
 // Errors: ErrBeyondLog, *HistoryError, s3segments.ErrMissing, and what is wrong with
 // an entry. The replay is of no use after an error.
 func (l *shardLog) advance(ctx context.Context, st *replay, upTo uint64) error {
-	for turns := 0; ; turns++ {
-		before := st.pos.Seq
-		err := l.turn(ctx, st, upTo)
-		switch {
-		case err == nil && st.pos.Seq >= upTo:
-			return nil
-		case err == nil:
-			return fmt.Errorf("%w: shard %d ends at entry %d, entry %d was asked for", ErrBeyondLog, l.shard, st.pos.Seq, upTo)
-		case !errors.Is(err, etcdfence.ErrTrimmed):
-			return fmt.Errorf("shard %d, after %v: %w", l.shard, st.pos, err)
-		case st.pos.Seq > before:
-			turns = 0
-		case turns == maxTurns:
-			return fmt.Errorf("shard %d: entry %d is neither in the head nor in segments: %w", l.shard, st.pos.Seq+1, err)
-		}
-	}
-}
-
-// turn reads segments as far as they are known to go, then the head.
-func (l *shardLog) turn(ctx context.Context, st *replay, upTo uint64) error {
-	state, err := l.head.State(ctx)
-	if err != nil {
-		return err
-	}
-	if !state.Initialized {
-		return etcdfence.ErrNotInitialized
-	}
-	if err := l.onLog(st.pos, state); err != nil {
-		return err
-	}
-	if to := min(state.Sealed.Seq, upTo); st.pos.Seq < to {
-		if err := l.readSegments(ctx, st, to); err != nil {
-			return err
-		}
-		if err := l.onLog(st.pos, state); err != nil {
-			return err
-		}
-	}
-	if st.pos.Seq >= upTo {
-		return nil
-	}
 	apply := l.into(ctx, st)
-	return l.head.ReadHead(ctx, st.pos.Seq+1, upTo, func(e *wal.Entry, _ int) error { return apply(e) })
+	_, err := l.entries().Read(ctx, st.pos, upTo, func(e *wal.Entry, _ logread.Place) error { return apply(e) })
+	switch {
+	case err != nil:
+		return fmt.Errorf("shard %d, after %v: %w", l.shard, st.pos, asHistoryError(err))
+	case st.pos.Seq < upTo:
+		return fmt.Errorf("%w: shard %d ends at entry %d, entry %d was asked for", ErrBeyondLog, l.shard, st.pos.Seq, upTo)
+	}
+	return nil
 }
 
 func (l *shardLog) readSegments(ctx context.Context, st *replay, to uint64) error {
@@ -163,11 +133,17 @@ func (l *shardLog) readSegments(ctx context.Context, st *replay, to uint64) erro
 
 // onLog refuses a position that the log known to etcd cannot contain.
 func (l *shardLog) onLog(p wal.Position, s etcdfence.State) error {
+	return asHistoryError(logread.OnLog(p, s))
+}
+
+// asHistoryError says what it means that a position from object storage is off the log. Other errors stay.
+func asHistoryError(err error) error {
+	var off *logread.OffLogError
 	switch {
-	case p.Seq > s.Tail:
-		return &HistoryError{ErrEtcdBehind, fmt.Sprintf("object storage has the log up to %v, etcd only up to entry %d", p, s.Tail)}
-	case p.Seq == s.Sealed.Seq && p != s.Sealed.Position():
-		return &HistoryError{ErrForked, fmt.Sprintf("object storage has %v, etcd says %v", p, s.Sealed.Position())}
+	case !errors.As(err, &off):
+		return err
+	case off.Ahead():
+		return &HistoryError{ErrEtcdBehind, fmt.Sprintf("object storage has the log up to %v, etcd only up to entry %d", off.Position, off.Tail)}
 	}
-	return nil
+	return &HistoryError{ErrForked, fmt.Sprintf("object storage has %v, etcd says %v", off.Position, off.Sealed)}
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/redoubtdb/redoubt/internal/level"
+	"github.com/redoubtdb/redoubt/internal/logread"
 	"github.com/redoubtdb/redoubt/internal/printable"
 	"github.com/redoubtdb/redoubt/wal"
 )
@@ -90,7 +91,7 @@ const inAside = "aside"
 
 func catWAL(ctx context.Context, s *session, o catOptions, out *bufio.Writer) error {
 	keys := s.keys.Shard(s.shard).Reader()
-	print := func(w io.Writer, stored *wal.Entry, in string) error {
+	print := func(w io.Writer, stored *wal.Entry, in logread.Place) error {
 		e, err := keys.Open(ctx, stored)
 		switch {
 		case err != nil:
@@ -113,17 +114,24 @@ func catWAL(ctx context.Context, s *session, o catOptions, out *bufio.Writer) er
 		return err
 	}
 	l := s.reader()
-	oldest, err := l.oldest(ctx, st.Sealed.Seq)
+	infos, err := l.Segments.List(ctx)
 	if err != nil {
 		return err
+	}
+	oldest := st.Sealed.Seq + 1
+	for _, s := range infos {
+		oldest = min(oldest, s.First)
 	}
 	from, to := o.window(oldest, st.Tail)
-	pos, err := l.position(ctx, from-1)
+	pos, err := l.Position(ctx, from-1)
+	if errors.Is(err, logread.ErrBeyond) {
+		return fmt.Errorf("the log ends at entry %d: entry %d %w", st.Tail, from-1, errNotFound)
+	}
 	if err != nil {
 		return err
 	}
-	write := func(e *wal.Entry, in string) error { return print(out, e, in) }
-	if pos, err = l.read(ctx, pos, to, write); err != nil || !o.follow {
+	write := func(e *wal.Entry, in logread.Place) error { return print(out, e, in) }
+	if pos, err = l.Read(ctx, pos, to, write); err != nil || !o.follow {
 		return err
 	}
 	last := uint64(math.MaxUint64)
@@ -135,7 +143,7 @@ func catWAL(ctx context.Context, s *session, o catOptions, out *bufio.Writer) er
 	}
 	ctx, cancel := s.whileRunning(ctx)
 	defer cancel()
-	err = l.follow(ctx, pos, func(e *wal.Entry, in string) error {
+	err = l.Follow(ctx, pos, func(e *wal.Entry, in logread.Place) error {
 		if err := write(e, in); err != nil {
 			return err
 		}
@@ -171,7 +179,7 @@ func (o *catOptions) window(oldest, tail uint64) (from, to uint64) {
 }
 
 // printEntry prints an entry for people.
-func printEntry(w io.Writer, e *wal.Entry, in string, origins bool) error {
+func printEntry(w io.Writer, e *wal.Entry, in logread.Place, origins bool) error {
 	head := fmt.Sprintf("# seq %d epoch %d %s in %s", e.Seq, e.Epoch, time.UnixMilli(e.Time).UTC().Format("2006-01-02T15:04:05.000Z"), in)
 	if e.Kind == wal.KindEpochOpened {
 		_, err := fmt.Fprintf(w, "%s: epoch opened by node %s\n", head, printable.Line(string(e.Payload)))
@@ -252,10 +260,10 @@ type effectJSON struct {
 	Expired bool     `json:"expired,omitempty"`
 }
 
-func printEntryJSON(w io.Writer, e *wal.Entry, in string) error {
+func printEntryJSON(w io.Writer, e *wal.Entry, in logread.Place) error {
 	j := entryJSON{
 		Seq: e.Seq, Epoch: e.Epoch, Time: time.UnixMilli(e.Time).UTC(), Kind: e.Kind.String(),
-		Prev: fmt.Sprintf("%016x", e.Prev), Chain: fmt.Sprintf("%016x", e.Chain), In: in,
+		Prev: fmt.Sprintf("%016x", e.Prev), Chain: fmt.Sprintf("%016x", e.Chain), In: string(in),
 	}
 	if e.Kind == wal.KindEpochOpened {
 		j.Node = string(e.Payload)

@@ -7,6 +7,7 @@ import (
 
 	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/keyring"
+	"github.com/redoubtdb/redoubt/internal/logread"
 	"github.com/redoubtdb/redoubt/s3segments"
 	"github.com/redoubtdb/redoubt/snapshot"
 	"github.com/redoubtdb/redoubt/wal"
@@ -22,7 +23,7 @@ type mark struct {
 // walVerifier walks along a log.
 type walVerifier struct {
 	s        *session
-	l        *logReader
+	l        *logread.Log
 	progress *progress
 	report   walReport
 	marks    map[uint64][]mark // by seq, until they are met
@@ -177,7 +178,7 @@ func (v *walVerifier) walkSegments(ctx context.Context, infos []s3segments.Segme
 	v.reached(pos)
 	for _, s := range main {
 		if s.First > pos.Seq+1 { // the first one, or behind a hole or damage
-			base, err := v.l.base(ctx, s)
+			base, err := v.l.Base(ctx, s)
 			if v.damage(s.Key, err) {
 				continue
 			}
@@ -230,7 +231,7 @@ func (v *walVerifier) path(infos []s3segments.SegmentInfo, sealed uint64) ([]s3s
 // beside reads a segment that the log can be read without, and notes where it
 // says it begins and ends.
 func (v *walVerifier) beside(ctx context.Context, s s3segments.SegmentInfo) error {
-	base, err := v.l.base(ctx, s)
+	base, err := v.l.Base(ctx, s)
 	if err == nil {
 		v.mark(mark{pos: base, object: v.s.store.URL(s.Key)})
 		var end wal.Position
@@ -265,8 +266,8 @@ func (v *walVerifier) damage(key string, err error) bool {
 // walkHead reads the head. What is sealed while it does so is read from the new
 // segments.
 func (v *walVerifier) walkHead(ctx context.Context, pos wal.Position, tail uint64) (wal.Position, error) {
-	next, err := v.l.read(ctx, pos, tail, func(e *wal.Entry, in string) error {
-		if in == inHead {
+	next, err := v.l.Read(ctx, pos, tail, func(e *wal.Entry, in logread.Place) error {
+		if in == logread.InHead {
 			v.report.InHead++
 		} else {
 			v.report.InSegments++
@@ -276,7 +277,7 @@ func (v *walVerifier) walkHead(ctx context.Context, pos wal.Position, tail uint6
 	switch {
 	case err == nil && next.Seq < tail:
 		v.find("etcd: head", "the log should go on to entry %d and ends at %v", tail, next)
-	case err != nil && exitCode(err) == exitNot && ctx.Err() == nil:
+	case err != nil && (exitCode(err) == exitNot || errors.Is(err, etcdfence.ErrDiverged)) && ctx.Err() == nil:
 		v.find("etcd: head", "after %v: %v", next, err)
 	case err != nil:
 		return next, err
