@@ -1,0 +1,403 @@
+# For `promtool test rules`. Each alert fires for what is named "bad", no sooner than it should,
+# and stays quiet for "good", which comes close. Samples are a minute apart.
+rule_files: [../alerts.yml]
+evaluation_interval: 1m
+tests:
+  - name: NoPrimary
+    interval: 1m
+    input_series:
+      - {series: 'redoubt_role{job="redoubt",instance="bad-a",cluster="bad",node="a"}', values: 0x90}
+      - {series: 'redoubt_role{job="redoubt",instance="good-a",cluster="good",node="a"}', values: 1x90}
+      - {series: 'redoubt_role{job="redoubt",instance="good-b",cluster="good",node="b"}', values: 0x90}
+    promql_expr_test:
+      - expr: group by (cluster) (ALERTS{alertname="RedoubtNoPrimary",alertstate="firing"})
+        eval_time: 0m
+      - expr: group by (cluster) (ALERTS{alertname="RedoubtNoPrimary",alertstate="firing"})
+        eval_time: 1m
+        exp_samples: [{labels: '{cluster="bad"}', value: 1}]
+
+  - name: LogIncomplete
+    interval: 1m
+    input_series:
+      - {series: 'redoubt_sealed_log_missing_entries{job="redoubt",instance="bad-a",cluster="bad",node="a"}', values: 0 3x90}
+      - {series: 'redoubt_sealed_log_missing_entries{job="redoubt",instance="good-a",cluster="good",node="a"}', values: 0x90}
+    promql_expr_test:
+      - expr: group by (cluster) (ALERTS{alertname="RedoubtLogIncomplete",alertstate="firing"})
+        eval_time: 0m
+      - expr: group by (cluster) (ALERTS{alertname="RedoubtLogIncomplete",alertstate="firing"})
+        eval_time: 1m
+        exp_samples: [{labels: '{cluster="bad"}', value: 1}]
+
+  - name: WritesRefused
+    interval: 1m
+    input_series:
+      - {series: 'redoubt_error_replies_total{job="redoubt",instance="bad-a",cluster="bad",node="a",error="OOM"}', values: 0+5x90}
+      - {series: 'redoubt_error_replies_total{job="redoubt",instance="good-a",cluster="good",node="a",error="other"}', values: 0+5x90}
+      - {series: 'redoubt_error_replies_total{job="redoubt",instance="good-a",cluster="good",node="a",error="LOGFULL"}', values: 0 1x90}
+    promql_expr_test:
+      - expr: group by (cluster) (ALERTS{alertname="RedoubtWritesRefused",alertstate="firing"})
+        eval_time: 2m
+      - expr: group by (cluster) (ALERTS{alertname="RedoubtWritesRefused",alertstate="firing"})
+        eval_time: 3m
+        exp_samples: [{labels: '{cluster="bad"}', value: 1}]
+
+  - name: EtcdFull
+    interval: 1m
+    input_series:
+      - {series: 'redoubt_etcd_full{job="redoubt",instance="bad-a",cluster="bad",node="a"}', values: 1x90}
+      - {series: 'redoubt_etcd_full{job="redoubt",instance="good-a",cluster="good",node="a"}', values: 0x90}
+    promql_expr_test:
+      - expr: group by (cluster) (ALERTS{alertname="RedoubtEtcdFull",alertstate="firing"})
+        eval_time: 0m
+      - expr: group by (cluster) (ALERTS{alertname="RedoubtEtcdFull",alertstate="firing"})
+        eval_time: 1m
+        exp_samples: [{labels: '{cluster="bad"}', value: 1}]
+
+  - name: HeadFilling
+    interval: 1m
+    input_series:
+      - {series: 'redoubt_head_bytes{job="redoubt",instance="bad-a",cluster="bad",node="a"}', values: 51x90}
+      - {series: 'redoubt_head_bytes{job="redoubt",instance="good-a",cluster="good",node="a"}', values: 50x90}
+      - {series: 'redoubt_head_limit_bytes{job="redoubt",instance="bad-a",cluster="bad",node="a"}', values: 100x90}
+      - {series: 'redoubt_head_limit_bytes{job="redoubt",instance="good-a",cluster="good",node="a"}', values: 100x90}
+    promql_expr_test:
+      - expr: group by (cluster) (ALERTS{alertname="RedoubtHeadFilling",alertstate="firing"})
+        eval_time: 1m
+      - expr: group by (cluster) (ALERTS{alertname="RedoubtHeadFilling",alertstate="firing"})
+        eval_time: 2m
+        exp_samples: [{labels: '{cluster="bad"}', value: 1}]
+
+  - name: TargetDown
+    interval: 1m
+    input_series:
+      - {series: 'up{job="redoubt",instance="bad"}', values: 0x90}
+      - {series: 'up{job="redoubt",instance="good"}', values: 1x90}
+      - {series: 'up{job="web",instance="web"}', values: 0x90}
+    promql_expr_test:
+      - expr: group by (instance) (ALERTS{alertname="RedoubtTargetDown",alertstate="firing"})
+        eval_time: 0m
+      - expr: group by (instance) (ALERTS{alertname="RedoubtTargetDown",alertstate="firing"})
+        eval_time: 1m
+        exp_samples: [{labels: '{instance="bad"}', value: 1}]
+
+  - name: NoReplica
+    interval: 1m
+    input_series:
+      - {series: 'redoubt_role{job="redoubt",instance="bad-a",cluster="bad",node="a"}', values: 1x90}
+      - {series: 'redoubt_role{job="redoubt",instance="good-a",cluster="good",node="a"}', values: 1x90}
+      - {series: 'redoubt_role{job="redoubt",instance="bad-b",cluster="bad",node="b"}', values: -1x90}
+      - {series: 'redoubt_role{job="redoubt",instance="good-b",cluster="good",node="b"}', values: 0x90}
+    promql_expr_test:
+      - expr: group by (cluster) (ALERTS{alertname="RedoubtNoReplica",alertstate="firing"})
+        eval_time: 1m
+      - expr: group by (cluster) (ALERTS{alertname="RedoubtNoReplica",alertstate="firing"})
+        eval_time: 2m
+        exp_samples: [{labels: '{cluster="bad"}', value: 1}]
+
+  - name: ReplicaBehind
+    interval: 1m
+    input_series:
+      - {series: 'redoubt_role{job="redoubt",instance="bad-a",cluster="bad",node="a"}', values: 1x90}
+      - {series: 'redoubt_role{job="redoubt",instance="good-a",cluster="good",node="a"}', values: 1x90}
+      - {series: 'redoubt_applied_seq{job="redoubt",instance="bad-a",cluster="bad",node="a"}', values: 10+10x90}
+      - {series: 'redoubt_applied_seq{job="redoubt",instance="good-a",cluster="good",node="a"}', values: 10+10x90}
+      - {series: 'redoubt_role{job="redoubt",instance="bad-b",cluster="bad",node="b"}', values: 0x90}
+      - {series: 'redoubt_role{job="redoubt",instance="good-b",cluster="good",node="b"}', values: 0x90}
+      - {series: 'redoubt_applied_seq{job="redoubt",instance="bad-b",cluster="bad",node="b"}', values: 5x90}
+      - {series: 'redoubt_applied_seq{job="redoubt",instance="good-b",cluster="good",node="b"}', values: 5+10x90}
+    promql_expr_test:
+      - expr: group by (cluster) (ALERTS{alertname="RedoubtReplicaBehind",alertstate="firing"})
+        eval_time: 2m
+      - expr: group by (cluster) (ALERTS{alertname="RedoubtReplicaBehind",alertstate="firing"})
+        eval_time: 3m
+        exp_samples: [{labels: '{cluster="bad"}', value: 1}]
+
+  - name: NodeLoading
+    interval: 1m
+    input_series:
+      - {series: 'redoubt_role{job="redoubt",instance="bad-a",cluster="bad",node="a"}', values: -1x90}
+      - {series: 'redoubt_role{job="redoubt",instance="good-a",cluster="good",node="a"}', values: -1x5 0x90}
+    promql_expr_test:
+      - expr: group by (cluster) (ALERTS{alertname="RedoubtNodeLoading",alertstate="firing"})
+        eval_time: 14m
+      - expr: group by (cluster) (ALERTS{alertname="RedoubtNodeLoading",alertstate="firing"})
+        eval_time: 15m
+        exp_samples: [{labels: '{cluster="bad"}', value: 1}]
+
+  - name: PrimaryFlapping
+    interval: 1m
+    input_series:
+      - {series: 'redoubt_role{job="redoubt",instance="bad-a",cluster="bad",node="a"}', values: 1x90}
+      - {series: 'redoubt_role{job="redoubt",instance="good-a",cluster="good",node="a"}', values: 1x90}
+      - {series: 'redoubt_terms_total{job="redoubt",instance="bad-a",cluster="bad",node="a"}', values: 0x30 5x60}
+      - {series: 'redoubt_terms_total{job="redoubt",instance="good-a",cluster="good",node="a"}', values: 0x30 3x60}
+    promql_expr_test:
+      - expr: group by (cluster) (ALERTS{alertname="RedoubtPrimaryFlapping",alertstate="firing"})
+        eval_time: 30m
+      - expr: group by (cluster) (ALERTS{alertname="RedoubtPrimaryFlapping",alertstate="firing"})
+        eval_time: 31m
+        exp_samples: [{labels: '{cluster="bad"}', value: 1}]
+
+  - name: ObjectStorageAway
+    interval: 1m
+    input_series:
+      - {series: 'redoubt_object_storage_up{job="redoubt",instance="bad-a",cluster="bad",node="a"}', values: 0x90}
+      - {series: 'redoubt_object_storage_up{job="redoubt",instance="good-a",cluster="good",node="a"}', values: 0 1x90}
+    promql_expr_test:
+      - expr: group by (cluster) (ALERTS{alertname="RedoubtObjectStorageAway",alertstate="firing"})
+        eval_time: 1m
+      - expr: group by (cluster) (ALERTS{alertname="RedoubtObjectStorageAway",alertstate="firing"})
+        eval_time: 2m
+        exp_samples: [{labels: '{cluster="bad"}', value: 1}]
+
+  - name: EtcdFilling
+    interval: 1m
+    input_series:
+      - {series: 'redoubt_etcd_used_bytes{job="redoubt",instance="bad-a",cluster="bad",node="a"}', values: 60x90}
+      - {series: 'redoubt_etcd_used_bytes{job="redoubt",instance="good-a",cluster="good",node="a"}', values: 60x90}
+      - {series: 'redoubt_etcd_quota_bytes{job="redoubt",instance="bad-a",cluster="bad",node="a"}', values: 100x90}
+      - {series: 'redoubt_etcd_quota_bytes{job="redoubt",instance="good-a",cluster="good",node="a"}', values: 0x90}
+    promql_expr_test:
+      - expr: group by (cluster) (ALERTS{alertname="RedoubtEtcdFilling",alertstate="firing"})
+        eval_time: 4m
+      - expr: group by (cluster) (ALERTS{alertname="RedoubtEtcdFilling",alertstate="firing"})
+        eval_time: 5m
+        exp_samples: [{labels: '{cluster="bad"}', value: 1}]
+
+  - name: EtcdErrors
+    interval: 1m
+    input_series:
+      - {series: 'redoubt_etcd_errors_total{job="redoubt",instance="bad-a",cluster="bad",node="a",op="renew"}', values: 0+2x90}
+      - {series: 'redoubt_etcd_errors_total{job="redoubt",instance="good-a",cluster="good",node="a",op="renew"}', values: 0 9x90}
+    promql_expr_test:
+      - expr: group by (cluster) (ALERTS{alertname="RedoubtEtcdErrors",alertstate="firing"})
+        eval_time: 5m
+      - expr: group by (cluster) (ALERTS{alertname="RedoubtEtcdErrors",alertstate="firing"})
+        eval_time: 6m
+        exp_samples: [{labels: '{cluster="bad"}', value: 1}]
+
+  - name: CommitsSlow
+    interval: 1m
+    input_series:
+      - {series: 'redoubt_commit_latency_seconds_bucket{job="redoubt",instance="bad-a",cluster="bad",node="a",le="0.05"}', values: 0+90x90}
+      - {series: 'redoubt_commit_latency_seconds_bucket{job="redoubt",instance="good-a",cluster="good",node="a",le="0.05"}', values: 0+100x90}
+      - {series: 'redoubt_commit_latency_seconds_bucket{job="redoubt",instance="bad-a",cluster="bad",node="a",le="0.4"}', values: 0+100x90}
+      - {series: 'redoubt_commit_latency_seconds_bucket{job="redoubt",instance="good-a",cluster="good",node="a",le="0.4"}', values: 0+100x90}
+      - {series: 'redoubt_commit_latency_seconds_bucket{job="redoubt",instance="bad-a",cluster="bad",node="a",le="+Inf"}', values: 0+100x90}
+      - {series: 'redoubt_commit_latency_seconds_bucket{job="redoubt",instance="good-a",cluster="good",node="a",le="+Inf"}', values: 0+100x90}
+    promql_expr_test:
+      - expr: group by (cluster) (ALERTS{alertname="RedoubtCommitsSlow",alertstate="firing"})
+        eval_time: 10m
+      - expr: group by (cluster) (ALERTS{alertname="RedoubtCommitsSlow",alertstate="firing"})
+        eval_time: 11m
+        exp_samples: [{labels: '{cluster="bad"}', value: 1}]
+
+  - name: MemoryFilling
+    interval: 1m
+    input_series:
+      - {series: 'redoubt_dataset_bytes{job="redoubt",instance="bad-a",cluster="bad",node="a"}', values: 95x90}
+      - {series: 'redoubt_dataset_bytes{job="redoubt",instance="good-a",cluster="good",node="a"}', values: 95x90}
+      - {series: 'redoubt_maxmemory_bytes{job="redoubt",instance="bad-a",cluster="bad",node="a"}', values: 100x90}
+      - {series: 'redoubt_maxmemory_bytes{job="redoubt",instance="good-a",cluster="good",node="a"}', values: 100x90}
+      - {series: 'redoubt_maxmemory_evicts{job="redoubt",instance="bad-a",cluster="bad",node="a"}', values: 0x90}
+      - {series: 'redoubt_maxmemory_evicts{job="redoubt",instance="good-a",cluster="good",node="a"}', values: 1x90}
+      - {series: 'redoubt_dataset_bytes{job="redoubt",instance="good-b",cluster="good",node="b"}', values: 95x90}
+      - {series: 'redoubt_maxmemory_bytes{job="redoubt",instance="good-b",cluster="good",node="b"}', values: 0x90}
+      - {series: 'redoubt_maxmemory_evicts{job="redoubt",instance="good-b",cluster="good",node="b"}', values: 0x90}
+    promql_expr_test:
+      - expr: group by (cluster) (ALERTS{alertname="RedoubtMemoryFilling",alertstate="firing"})
+        eval_time: 4m
+      - expr: group by (cluster) (ALERTS{alertname="RedoubtMemoryFilling",alertstate="firing"})
+        eval_time: 5m
+        exp_samples: [{labels: '{cluster="bad"}', value: 1}]
+
+  - name: ClientsNearLimit
+    interval: 1m
+    input_series:
+      - {series: 'redoubt_connected_clients{job="redoubt",instance="bad-a",cluster="bad",node="a"}', values: 91x90}
+      - {series: 'redoubt_connected_clients{job="redoubt",instance="good-a",cluster="good",node="a"}', values: 90x90}
+      - {series: 'redoubt_max_clients{job="redoubt",instance="bad-a",cluster="bad",node="a"}', values: 100x90}
+      - {series: 'redoubt_max_clients{job="redoubt",instance="good-a",cluster="good",node="a"}', values: 100x90}
+    promql_expr_test:
+      - expr: group by (cluster) (ALERTS{alertname="RedoubtClientsNearLimit",alertstate="firing"})
+        eval_time: 4m
+      - expr: group by (cluster) (ALERTS{alertname="RedoubtClientsNearLimit",alertstate="firing"})
+        eval_time: 5m
+        exp_samples: [{labels: '{cluster="bad"}', value: 1}]
+
+  - name: SnapshotOld
+    interval: 1m
+    input_series:
+      - {series: 'redoubt_role{job="redoubt",instance="bad-a",cluster="bad",node="a"}', values: 1x90}
+      - {series: 'redoubt_role{job="redoubt",instance="good-a",cluster="good",node="a"}', values: 1x90}
+      - {series: 'redoubt_snapshot_age_seconds{job="redoubt",instance="bad-a",cluster="bad",node="a"}', values: 180000x90}
+      - {series: 'redoubt_snapshot_age_seconds{job="redoubt",instance="good-a",cluster="good",node="a"}', values: 180000x90}
+      - {series: 'redoubt_snapshot_lag_entries{job="redoubt",instance="bad-a",cluster="bad",node="a"}', values: 7x90}
+      - {series: 'redoubt_snapshot_lag_entries{job="redoubt",instance="good-a",cluster="good",node="a"}', values: 0x90}
+    promql_expr_test:
+      - expr: group by (cluster) (ALERTS{alertname="RedoubtSnapshotOld",alertstate="firing"})
+        eval_time: 59m
+      - expr: group by (cluster) (ALERTS{alertname="RedoubtSnapshotOld",alertstate="firing"})
+        eval_time: 60m
+        exp_samples: [{labels: '{cluster="bad"}', value: 1}]
+
+  - name: SnapshotsFailing
+    interval: 1m
+    input_series:
+      - {series: 'redoubt_snapshot_failures_total{job="redoubt",instance="bad-a",cluster="bad",node="a"}', values: 0 1x90}
+      - {series: 'redoubt_snapshot_failures_total{job="redoubt",instance="good-a",cluster="good",node="a"}', values: 0 1x90}
+      - {series: 'redoubt_snapshot_age_seconds{job="redoubt",instance="bad-a",cluster="bad",node="a"}', values: -1x90}
+      - {series: 'redoubt_snapshot_age_seconds{job="redoubt",instance="good-a",cluster="good",node="a"}', values: 0+60x90}
+    promql_expr_test:
+      - expr: group by (cluster) (ALERTS{alertname="RedoubtSnapshotsFailing",alertstate="firing"})
+        eval_time: 15m
+      - expr: group by (cluster) (ALERTS{alertname="RedoubtSnapshotsFailing",alertstate="firing"})
+        eval_time: 16m
+        exp_samples: [{labels: '{cluster="bad"}', value: 1}]
+
+  - name: CertificateExpiring
+    interval: 1m
+    input_series:
+      - {series: 'redoubt_tls_certificate_not_after_seconds{job="redoubt",instance="bad-a",cluster="bad",node="a"}', values: 1200000x90}
+      - {series: 'redoubt_tls_certificate_not_after_seconds{job="redoubt",instance="good-a",cluster="good",node="a"}', values: 1300000x90}
+    promql_expr_test:
+      - expr: group by (cluster) (ALERTS{alertname="RedoubtCertificateExpiring",alertstate="firing"})
+        eval_time: 9m
+      - expr: group by (cluster) (ALERTS{alertname="RedoubtCertificateExpiring",alertstate="firing"})
+        eval_time: 10m
+        exp_samples: [{labels: '{cluster="bad"}', value: 1}]
+
+  - name: AuditEventsDropped
+    interval: 1m
+    input_series:
+      - {series: 'redoubt_audit_dropped_total{job="redoubt",instance="bad"}', values: 0 2x90}
+      - {series: 'redoubt_audit_dropped_total{job="redoubt",instance="good"}', values: 2x90}
+    promql_expr_test:
+      - expr: group by (instance) (ALERTS{alertname="RedoubtAuditEventsDropped",alertstate="firing"})
+        eval_time: 0m
+      - expr: group by (instance) (ALERTS{alertname="RedoubtAuditEventsDropped",alertstate="firing"})
+        eval_time: 1m
+        exp_samples: [{labels: '{instance="bad"}', value: 1}]
+
+  - name: AgentUnregistered
+    interval: 1m
+    input_series:
+      - {series: 'redoubt_agent_registered{job="redoubt",instance="bad"}', values: 0x90}
+      - {series: 'redoubt_agent_registered{job="redoubt",instance="good"}', values: 1x90}
+    promql_expr_test:
+      - expr: group by (instance) (ALERTS{alertname="RedoubtAgentUnregistered",alertstate="firing"})
+        eval_time: 1m
+      - expr: group by (instance) (ALERTS{alertname="RedoubtAgentUnregistered",alertstate="firing"})
+        eval_time: 2m
+        exp_samples: [{labels: '{instance="bad"}', value: 1}]
+
+  - name: NodeCrashing
+    interval: 1m
+    input_series:
+      - {series: 'redoubt_agent_nodes{job="redoubt",instance="bad",state="backing-off"}', values: 1 0 1 0 1 0 1 0 1x90}
+      - {series: 'redoubt_agent_nodes{job="redoubt",instance="good",state="backing-off"}', values: 1 0x90}
+    promql_expr_test:
+      - expr: group by (instance) (ALERTS{alertname="RedoubtNodeCrashing",alertstate="firing"})
+        eval_time: 9m
+      - expr: group by (instance) (ALERTS{alertname="RedoubtNodeCrashing",alertstate="firing"})
+        eval_time: 10m
+        exp_samples: [{labels: '{instance="bad"}', value: 1}]
+
+  - name: ClusterNotAvailable
+    interval: 1m
+    input_series:
+      - {series: 'redoubt_control_cluster_status{job="redoubt",instance="bad-a",cluster="bad",node="a",status="modifying"}', values: 1x90}
+      - {series: 'redoubt_control_cluster_status{job="redoubt",instance="good-a",cluster="good",node="a",status="available"}', values: 1x90}
+    promql_expr_test:
+      - expr: group by (cluster) (ALERTS{alertname="RedoubtClusterNotAvailable",alertstate="firing"})
+        eval_time: 59m
+      - expr: group by (cluster) (ALERTS{alertname="RedoubtClusterNotAvailable",alertstate="firing"})
+        eval_time: 60m
+        exp_samples: [{labels: '{cluster="bad"}', value: 1}]
+
+  - name: ControlJobsFailing
+    interval: 1m
+    input_series:
+      - {series: 'redoubt_control_jobs_total{job="redoubt",instance="bad",result="failed"}', values: 0+1x90}
+      - {series: 'redoubt_control_jobs_total{job="redoubt",instance="good",result="failed"}', values: 0 1x90}
+    promql_expr_test:
+      - expr: group by (instance) (ALERTS{alertname="RedoubtControlJobsFailing",alertstate="firing"})
+        eval_time: 20m
+      - expr: group by (instance) (ALERTS{alertname="RedoubtControlJobsFailing",alertstate="firing"})
+        eval_time: 21m
+        exp_samples: [{labels: '{instance="bad"}', value: 1}]
+
+  - name: Failover
+    interval: 1m
+    input_series:
+      - {series: 'redoubt_role{job="redoubt",instance="bad-a",cluster="bad",node="a"}', values: 1 0x90}
+      - {series: 'redoubt_role{job="redoubt",instance="good-a",cluster="good",node="a"}', values: -1 1x90}
+      - {series: 'redoubt_role{job="redoubt",instance="bad-b",cluster="bad",node="b"}', values: 0 1x90}
+      - {series: 'redoubt_role{job="redoubt",instance="good-b",cluster="good",node="b"}', values: 0x90}
+    promql_expr_test:
+      - expr: group by (cluster) (ALERTS{alertname="RedoubtFailover",alertstate="firing"})
+        eval_time: 0m
+      - expr: group by (cluster) (ALERTS{alertname="RedoubtFailover",alertstate="firing"})
+        eval_time: 1m
+        exp_samples: [{labels: '{cluster="bad"}', value: 1}]
+
+  - name: all nodes are down, and a deleted cluster is no outage
+    interval: 1m
+    input_series:
+      - {series: 'redoubt_role{job="redoubt",instance="bad-a",cluster="bad",node="a"}', values: 1 stale}
+      - {series: 'redoubt_role{job="redoubt",instance="good-a",cluster="good",node="a"}', values: 1 stale}
+      - {series: 'up{job="redoubt",instance="bad-a"}', values: 1 0x90}
+      - {series: 'up{job="redoubt",instance="good-a"}', values: 1 stale}
+    promql_expr_test:
+      - expr: group by (cluster) (ALERTS{alertname="RedoubtNoPrimary",alertstate="firing"})
+        eval_time: 1m
+      - expr: group by (cluster) (ALERTS{alertname="RedoubtNoPrimary",alertstate="firing"})
+        eval_time: 2m
+        exp_samples: [{labels: '{cluster="bad"}', value: 1}]
+
+  - name: the primary of one shard does not count for another, and an older version counts
+    interval: 1m
+    input_series:
+      - {series: 'redoubt_role{job="redoubt",instance="bad-a",cluster="bad",node="a"}', values: 1x90}
+      - {series: 'redoubt_role{job="redoubt",instance="bad-b",cluster="bad",node="b"}', values: 0x90}
+      - {series: 'redoubt_node_info{job="redoubt",instance="bad-b",cluster="bad",node="b",shard="0"}', values: 1x90}
+      - {series: 'redoubt_role{job="redoubt",instance="bad-c",cluster="bad",node="c"}', values: 0x90}
+      - {series: 'redoubt_node_info{job="redoubt",instance="bad-c",cluster="bad",node="c",shard="1"}', values: 1x90}
+    promql_expr_test:
+      - expr: group by (shard) (ALERTS{alertname="RedoubtNoPrimary",alertstate="firing"})
+        eval_time: 0m
+      - expr: group by (shard) (ALERTS{alertname="RedoubtNoPrimary",alertstate="firing"})
+        eval_time: 1m
+        exp_samples: [{labels: '{shard="1"}', value: 1}]
+
+  - name: a replica knows that it lags
+    interval: 1m
+    input_series:
+      - {series: 'redoubt_role{job="redoubt",instance="bad-a",cluster="bad",node="a"}', values: 0x90}
+      - {series: 'redoubt_role{job="redoubt",instance="good-a",cluster="good",node="a"}', values: 0x90}
+      - {series: 'redoubt_replication_lag_seconds{job="redoubt",instance="bad-a",cluster="bad",node="a"}', values: 11x90}
+      - {series: 'redoubt_replication_lag_seconds{job="redoubt",instance="good-a",cluster="good",node="a"}', values: 2x90}
+    promql_expr_test:
+      - expr: group by (cluster) (ALERTS{alertname="RedoubtReplicaBehind",alertstate="firing"})
+        eval_time: 1m
+      - expr: group by (cluster) (ALERTS{alertname="RedoubtReplicaBehind",alertstate="firing"})
+        eval_time: 2m
+        exp_samples: [{labels: '{cluster="bad"}', value: 1}]
+
+  - name: there never was a snapshot
+    interval: 1m
+    input_series:
+      - {series: 'redoubt_role{job="redoubt",instance="bad-a",cluster="bad",node="a"}', values: 1x90}
+      - {series: 'redoubt_role{job="redoubt",instance="good-a",cluster="good",node="a"}', values: 1x90}
+      - {series: 'redoubt_snapshot_age_seconds{job="redoubt",instance="bad-a",cluster="bad",node="a"}', values: -1x90}
+      - {series: 'redoubt_snapshot_age_seconds{job="redoubt",instance="good-a",cluster="good",node="a"}', values: -1x90}
+      - {series: 'redoubt_snapshot_lag_entries{job="redoubt",instance="bad-a",cluster="bad",node="a"}', values: 7x90}
+      - {series: 'redoubt_snapshot_lag_entries{job="redoubt",instance="good-a",cluster="good",node="a"}', values: 7x90}
+      - {series: 'process_start_time_seconds{job="redoubt",instance="bad-a"}', values: -180000x90}
+      - {series: 'process_start_time_seconds{job="redoubt",instance="good-a"}', values: 0x90}
+    promql_expr_test:
+      - expr: group by (cluster) (ALERTS{alertname="RedoubtSnapshotOld",alertstate="firing"})
+        eval_time: 59m
+      - expr: group by (cluster) (ALERTS{alertname="RedoubtSnapshotOld",alertstate="firing"})
+        eval_time: 60m
+        exp_samples: [{labels: '{cluster="bad"}', value: 1}]
