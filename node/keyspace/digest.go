@@ -8,6 +8,7 @@ import (
 	"math"
 
 	"github.com/redoubtdb/redoubt/internal/large"
+	"github.com/redoubtdb/redoubt/internal/shortsha"
 )
 
 const digestSize = sha256.Size
@@ -40,7 +41,7 @@ func (s *sum) digest() (d [digestSize]byte) {
 type digester struct {
 	h     hash.Hash
 	buf   []byte
-	short shortHasher
+	short shortsha.Batch // elements that addPair has not added yet
 
 	work  int         // bytes since goOn was asked
 	goOn  func() bool // nil: nobody is asked
@@ -58,7 +59,7 @@ func (d *digester) step(bytes int) {
 	}
 }
 
-func newDigester() *digester { return &digester{h: sha256.New(), short: newShortHasher()} }
+func newDigester() *digester { return &digester{h: sha256.New()} }
 
 // DigestInSteps is Digest on one processor, for data that others want to read meanwhile: goOn is called
 // between steps of some hundred KiB. Nobody may change the data before the end. Once goOn
@@ -111,16 +112,28 @@ func (d *digester) sum(db int, h *header, value []byte) [digestSize]byte {
 	return d.finish(b, h.keyBytes(), value)
 }
 
-// addPair adds the digest of two strings to s, an element of an unordered value.
+// addPair adds the digest of two strings to s, an element of an unordered value. After the last
+// one comes flush.
 func (d *digester) addPair(s *sum, a, b []byte) {
-	if len(a)+len(b) > shortPair || !shortWorks {
+	size := 8 + len(a) + len(b)
+	if size > shortsha.Longest {
 		s.add(d.finish(d.buf[:0], a, b))
 		return
 	}
-	d.step(len(a) + len(b) + digestSize)
-	short := d.short.pair(a, b)
-	for i := range s { // in words, as they were written: a wider read would wait for memory
-		s[i] += uint64(binary.LittleEndian.Uint32(short[8*i:])) + uint64(binary.LittleEndian.Uint32(short[8*i+4:]))<<32
+	if d.short.Full() {
+		d.flush(s)
+	}
+	m := d.short.Add(size)
+	binary.LittleEndian.PutUint64(m, uint64(len(a)))
+	copy(m[8+copy(m[8:], a):], b)
+}
+
+// flush adds the elements that addPair has kept back.
+func (d *digester) flush(s *sum) {
+	sums := d.short.Sums()
+	d.step(len(sums) * sha256.BlockSize)
+	for i := range sums {
+		s.add(sums[i])
 	}
 }
 
@@ -160,6 +173,7 @@ func (z *ZSet) digestRange(d *digester, rank, count int, s *sum) {
 		d.addPair(s, member, text[:])
 		return true
 	})
+	d.flush(s)
 }
 
 func (h *Hash) content(d *digester) [digestSize]byte {
@@ -168,6 +182,7 @@ func (h *Hash) content(d *digester) [digestSize]byte {
 		d.addPair(&s, field, value)
 		return true
 	})
+	d.flush(&s)
 	return s.digest()
 }
 
@@ -177,6 +192,7 @@ func (s *Set) content(d *digester) [digestSize]byte {
 		d.addPair(&all, member, nil)
 		return true
 	})
+	d.flush(&all)
 	return all.digest()
 }
 

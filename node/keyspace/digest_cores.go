@@ -150,6 +150,7 @@ func onAllCores(n int, fn func(d *digester, part int, s *sum)) sum {
 		for part := int(next.Add(1)) - 1; part < n; part = int(next.Add(1)) - 1 {
 			fn(d, part, s)
 		}
+		d.flush(s)
 	}
 	workers := min(n, runtime.GOMAXPROCS(0))
 	if workers <= 1 {

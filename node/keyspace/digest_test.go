@@ -119,10 +119,7 @@ func TestKeyDigest(t *testing.T) {
 }
 
 func TestShortPairsHaveTheSameDigest(t *testing.T) {
-	if !shortWorks {
-		t.Error("this Go's SHA-256 shows its state in another form: digests are right, but slower")
-	}
-	text := make([]byte, 2*shortPair)
+	text := make([]byte, 100)
 	for i := range text {
 		text[i] = byte(255 - i)
 	}
@@ -130,7 +127,8 @@ func TestShortPairsHaveTheSameDigest(t *testing.T) {
 	for n := len(text); n >= 0; n-- {
 		for cut := range n + 1 {
 			a, b, s := text[:cut], text[cut:n], sum{}
-			if d.addPair(&s, a, b); s.digest() != d.finish(nil, a, b) {
+			d.addPair(&s, a, b)
+			if d.flush(&s); s.digest() != d.finish(nil, a, b) {
 				t.Fatalf("not of %d and %d bytes", len(a), len(b))
 			}
 		}
