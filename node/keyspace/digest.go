@@ -132,9 +132,14 @@ func (d *digester) addPair(s *sum, a, b []byte) {
 func (d *digester) flush(s *sum) {
 	sums := d.short.Sums()
 	d.step(len(sums) * sha256.BlockSize)
+	w, x, y, z := s[0], s[1], s[2], s[3] // in registers
 	for i := range sums {
-		s.add(sums[i])
+		w += binary.LittleEndian.Uint64(sums[i][0:])
+		x += binary.LittleEndian.Uint64(sums[i][8:])
+		y += binary.LittleEndian.Uint64(sums[i][16:])
+		z += binary.LittleEndian.Uint64(sums[i][24:])
 	}
+	*s = sum{w, x, y, z}
 }
 
 // finish hashes head, the length of a, a and b.

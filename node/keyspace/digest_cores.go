@@ -34,7 +34,7 @@ func (ks *Keyspace) Digest() Digest {
 func (db *DB) digest() sum {
 	var mu sync.Mutex
 	var large []*header // their elements are shared out, one value after the other
-	s := db.keys.digest(func(d *digester, h *header, s *sum) {
+	add := func(d *digester, h *header, s *sum) {
 		if h.boxed() && h.typ() != TypeString && h.object().Len() >= sharedFrom {
 			mu.Lock()
 			defer mu.Unlock()
@@ -42,7 +42,22 @@ func (db *DB) digest() sum {
 			return
 		}
 		s.add(d.record(db.id, h))
+	}
+	// Boxes are read in the order of their pins, which after a load is that of their memory. Their
+	// places cancel out, unless the table leads to other boxes than those.
+	s := db.keys.digest(func(d *digester, h *header, s *sum) {
+		if h.boxed() && db.arena != nil {
+			s[0] += uint64(h.box().pin) + 1
+		} else {
+			add(d, h, s)
+		}
 	})
+	s.join(onAllCores(len(db.pins.chunks), func(d *digester, part int, s *sum) {
+		for _, b := range db.pins.chunks[part] {
+			s[0] -= uint64(b.pin) + 1
+			add(d, &b.header, s)
+		}
+	}))
 	d := newDigester()
 	for _, h := range large {
 		s.add(d.largeRecord(db.id, h))
@@ -120,22 +135,12 @@ func touchRecords(records []*header) (all uint8) {
 	for _, h := range records {
 		all |= h.flags
 	}
-	// Each loop reads only what the one before has brought, and so decides nothing by what is on its way.
-	var values [2 * ahead][]byte
-	for i, h := range records {
-		switch {
-		case !h.boxed():
-			values[i] = h.str()
-		case h.typ() == TypeHash:
-			values[i] = h.object().(*Hash).packed
+	for _, h := range records { // that are there by now, unlike their ends
+		if h.boxed() {
+			continue
 		}
-	}
-	for i, h := range records {
-		if key := h.keyBytes(); len(key) > 0 {
-			all |= key[0]
-		}
-		for at := min(len(values[i]), touchMost) - 1; at > -cacheLine && len(values[i]) > 0; at -= cacheLine {
-			all |= values[i][max(at, 0)]
+		for i, value := 0, h.str(); i < min(len(value), touchMost); i += cacheLine {
+			all |= value[i]
 		}
 	}
 	return all

@@ -50,7 +50,11 @@ func packedFind(p, field []byte) (packedEntry, bool) {
 
 func packedEach(p []byte, fn func(field, value []byte) bool) {
 	for off := 0; off < len(p); {
-		e := packedAt(p, off)
+		e := packedEntry{field: off + 2, value: off + 2 + int(p[off])}
+		e.end = e.value + int(p[off+1])
+		if p[off]|p[off+1] >= 0x80 { // a length of more than one byte
+			e = packedAt(p, off)
+		}
 		if !fn(p[e.field:e.value:e.value], p[e.value:e.end:e.end]) {
 			return
 		}
