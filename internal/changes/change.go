@@ -1,0 +1,82 @@
+// Package changes turns a shard's log into a stream of committed changes, and finds those of one key. It reads object
+// storage and etcd alone, so a slow reader costs the nodes nothing.
+//
+// A Change is one unit of the log: a command, transaction or script. Changes come in the order of the log, each with
+// the Position after it. The same Options from the same Position give the same changes in any process, within a
+// snapshot too. That is what lets a Sink take each exactly once.
+package changes
+
+import (
+	"bytes"
+	"encoding/json"
+	"time"
+	"unicode/utf8"
+)
+
+// CauseSnapshot is the Cause of what existed when a stream began. The others are those of wal.Cause.
+const CauseSnapshot = "snapshot"
+
+// Change is what was done in one step. It shares no memory with the log.
+type Change struct {
+	Position Position  `json:"position"`
+	Seq      uint64    `json:"seq"`
+	Index    int       `json:"index"` // in the entry or snapshot, from 0
+	Time     time.Time `json:"time"`  // of the entry; in a snapshot, of reading it
+	Cause    string    `json:"cause"`
+	User     string    `json:"user,omitempty"` // this and the next two are printable.Line
+	Client   string    `json:"client,omitempty"`
+	Address  string    `json:"address,omitempty"`
+	Effects  []Effect  `json:"effects"`
+	Values   []Value   `json:"values,omitempty"`
+}
+
+// Effect is a command whose outcome depends on nothing but the data.
+type Effect struct {
+	DB      int     `json:"db"`
+	Keys    []Bytes `json:"keys"` // that it changes
+	Command []Bytes `json:"command"`
+	Expired bool    `json:"expired,omitempty"` // the key's time had come, whoever's command has met it
+}
+
+// AppendJSON appends the change as a line.
+func (c *Change) AppendJSON(dst []byte) []byte { return append(append(dst, JSON(c)...), '\n') }
+
+// size is about how many bytes the change takes.
+func (c *Change) size() int {
+	const perArgument = 24
+	n := 0
+	for _, f := range c.Effects {
+		for _, a := range f.Command {
+			n += perArgument + len(a)
+		}
+	}
+	for _, v := range c.Values {
+		n += len(v.Key) + len(v.Value)
+	}
+	return n
+}
+
+// JSON encodes what is made of this package's types, all of which can be.
+func JSON(v any) []byte {
+	var b bytes.Buffer
+	enc := json.NewEncoder(&b)
+	enc.SetEscapeHTML(false)
+	if err := enc.Encode(v); err != nil {
+		panic(err)
+	}
+	return b.Bytes()[:b.Len()-1]
+}
+
+// Bytes is a byte string. In JSON it is a string if it is text, and else {"base64": "..."}.
+type Bytes []byte
+
+// IsText tells UTF-8 without a zero byte, which PostgreSQL takes in no text.
+func (b Bytes) IsText() bool { return utf8.Valid(b) && bytes.IndexByte(b, 0) < 0 }
+
+// MarshalJSON implements json.Marshaler.
+func (b Bytes) MarshalJSON() ([]byte, error) {
+	if b.IsText() {
+		return JSON(string(b)), nil
+	}
+	return json.Marshal(map[string][]byte{"base64": b})
+}

@@ -1,0 +1,120 @@
+package changes
+
+import (
+	"bytes"
+	"encoding/json"
+	"math"
+	"slices"
+	"strconv"
+
+	"github.com/redoubtdb/redoubt/node/keyspace"
+)
+
+// Value is what a key holds after a change.
+type Value struct {
+	DB        int             `json:"db"`
+	Key       Bytes           `json:"key"`
+	Type      string          `json:"type"` // as TYPE says; "none": the key is gone
+	Value     json.RawMessage `json:"value,omitempty"`
+	TooLarge  bool            `json:"too_large,omitempty"`  // Value is left out
+	ExpiresAt int64           `json:"expires_at,omitempty"` // Unix milliseconds
+	// Effect is the number of the change's last effect on the key.
+	Effect int `json:"-"`
+}
+
+// fill looks the key up. One whose time has come is there until the log deletes it.
+func (v *Value) fill(ks *keyspace.Keyspace, most int64) {
+	ref, ok := ks.DB(v.DB).Lookup(v.Key)
+	if !ok {
+		v.Type = "none"
+		return
+	}
+	v.Type, v.ExpiresAt = ref.Type().String(), max(ref.ExpireAt(), 0)
+	if v.TooLarge = ref.MemoryUsed() > most; !v.TooLarge {
+		v.Value = JSON(content(ref))
+	}
+}
+
+func content(ref keyspace.Ref) any {
+	switch ref.Type() {
+	case keyspace.TypeString:
+		return Bytes(ref.Str())
+	case keyspace.TypeHash:
+		return object(fields(ref.Hash()))
+	case keyspace.TypeZSet:
+		var pairs [][2]any
+		ref.ZSet().Each(func(member []byte, score float64) bool {
+			pair := [2]any{clone(member), score}
+			if math.IsInf(score, 0) { // no number in JSON
+				pair[1] = scoreText(score)
+			}
+			pairs = append(pairs, pair)
+			return true
+		})
+		return pairs
+	case keyspace.TypeStream:
+		entries := [][2]any{}
+		ref.Stream().Range(keyspace.StreamID{}, keyspace.StreamID{MS: math.MaxUint64, Seq: math.MaxUint64}, func(e *keyspace.StreamEntry) bool {
+			var flat []Bytes
+			e.Each(func(field, value []byte) { flat = append(flat, clone(field), clone(value)) })
+			entries = append(entries, [2]any{e.ID.String(), flat})
+			return true
+		})
+		return entries
+	}
+	return elements(ref)
+}
+
+// elements are the arguments that make a list, set, hash or sorted set, in an order that is the same in any process.
+func elements(ref keyspace.Ref) (all []Bytes) {
+	switch ref.Type() {
+	case keyspace.TypeList:
+		it := ref.List().Iterate(true)
+		for element, ok := it.Next(); ok; element, ok = it.Next() {
+			all = append(all, clone(element))
+		}
+	case keyspace.TypeSet:
+		ref.Set().Each(func(member []byte) bool {
+			all = append(all, clone(member))
+			return true
+		})
+		slices.SortFunc(all, func(a, b Bytes) int { return bytes.Compare(a, b) })
+	case keyspace.TypeHash:
+		for _, pair := range fields(ref.Hash()) {
+			all = append(all, pair[:]...)
+		}
+	case keyspace.TypeZSet:
+		ref.ZSet().Each(func(member []byte, score float64) bool {
+			all = append(all, scoreText(score), clone(member))
+			return true
+		})
+	}
+	return all
+}
+
+func fields(h *keyspace.Hash) (pairs [][2]Bytes) {
+	h.Each(func(field, value []byte) bool {
+		pairs = append(pairs, [2]Bytes{clone(field), clone(value)})
+		return true
+	})
+	slices.SortFunc(pairs, func(a, b [2]Bytes) int { return bytes.Compare(a[0], b[0]) })
+	return pairs
+}
+
+// object leaves pairs as they are if a field can be no name in JSON.
+func object(pairs [][2]Bytes) any {
+	byName := make(map[string]Bytes, len(pairs))
+	for _, pair := range pairs {
+		if !pair[0].IsText() {
+			return pairs
+		}
+		byName[string(pair[0])] = pair[1]
+	}
+	return byName
+}
+
+func scoreText(score float64) Bytes {
+	return bytes.ToLower(strconv.AppendFloat(nil, score, 'g', -1, 64))
+}
+
+func clone(b []byte) Bytes { return bytes.Clone(b) }
