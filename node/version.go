@@ -5,9 +5,15 @@ import (
 	"strings"
 )
 
-// Version is the version of this program: the module's, or the revision it was
-// built from.
+// release is set by the linker when scripts/dist builds.
+var release string
+
+// Version is the version of this program: the release's, the module's, or the
+// revision it was built from.
 func Version() string {
+	if release != "" {
+		return release
+	}
 	info, ok := debug.ReadBuildInfo()
 	if !ok {
 		return "unknown"
