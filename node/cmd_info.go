@@ -283,6 +283,7 @@ func infoStats(w *infoWriter, n *Node, v *engine.View) {
 	w.field("tracking_total_prefixes", v.Caching.Prefixes)
 	w.field("client_query_buffer_limit_disconnections", st.QueryLimitCuts.Load())
 	w.field("client_output_buffer_limit_disconnections", st.OutputLimitCuts.Load())
+	infoFresh(w, n)
 	w.field("total_error_replies", v.ErrorReplies)
 	w.field("acl_access_denied_auth", v.Denied[acl.DeniedAuth])
 	w.field("acl_access_denied_cmd", v.Denied[acl.DeniedCommand])

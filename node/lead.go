@@ -106,6 +106,7 @@ func (n *Node) promote(term *etcdfence.Term, end context.CancelCauseFunc, first 
 		Appended: n.appended,
 	})
 	n.server.Stay()
+	n.offLog.Store(false)
 	e.Lock()
 	defer e.Unlock()
 	e.Lead(p)

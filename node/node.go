@@ -57,6 +57,7 @@ type Node struct {
 	purging        atomic.Bool
 	background     sync.WaitGroup // what commands have left to be done
 	ready          atomic.Bool    // has caught up with the log once since it was loaded
+	offLog         atomic.Bool    // etcd's log is not the one that was applied, see stranded
 	leader         relay.Shard
 	identity       *channel.Identity
 	relays         []*relay.Relay
@@ -169,6 +170,7 @@ func (n *Node) Run(ctx context.Context) error {
 	g.Go(func() error { return n.watchRelays(gctx) })
 	g.Go(func() error { return n.hearMessages(gctx) })
 	g.Go(func() error { return n.register(gctx) })
+	g.Go(func() error { return n.serveFreshReads(gctx) })
 	g.Go(func() error { return n.watchHandover(gctx) })
 	g.Go(func() error { return n.watchOwner(gctx) })
 	g.Go(func() error { return n.watchLevel(gctx) })

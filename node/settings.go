@@ -64,6 +64,7 @@ func newSettings(c *Config, ln server.Listeners, e *engine.Engine, log *slog.Log
 	}
 	s.ClientShare.Store(share)
 	s.idle = idleValues{}
+	*e.FreshByDefault() = c.ReplicaFreshReads
 	s.Protected.Store(c.ProtectedMode == "yes")
 	s.snapshotPercentage.Store(c.Snapshots.LogPercentage)
 	s.snapshotMinLog.Store(c.Snapshots.MinLog)
@@ -331,7 +332,7 @@ func heldParam(name, why string, get func(*settings) string) parameter {
 func always(value string) func(*settings) string { return func(*settings) string { return value } }
 
 // parameters are all rows of CONFIG, by name in order.
-var parameters = slices.SortedFunc(slices.Values(slices.Concat(idleParameters(), activeParameters, userParameters, tlsParameters)),
+var parameters = slices.SortedFunc(slices.Values(slices.Concat(idleParameters(), activeParameters, freshParameters, userParameters, tlsParameters)),
 	func(a, b parameter) int { return strings.Compare(a.name, b.name) })
 
 // activeParameters are those of what a node does.

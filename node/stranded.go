@@ -33,6 +33,7 @@ func (n *Node) stranded(ctx context.Context, why error) error {
 		return fmt.Errorf("%w: %w", errReload, why)
 	}
 	n.leader.Led(nil)
+	n.offLog.Store(true)
 	n.log.Error("etcd was put back to an earlier state and lacks what was acknowledged. This node keeps its data, answers reads (after READONLY) "+
 		"and will not lead. Do not stop it before the newer etcd is back or its data was saved; then stop all nodes of the shard "+
 		"and run `redoubt recover --dry-run`", "save", "redoubt snapshot create --from-node "+n.announce.any, "applied", n.engine.Position(), "err", why)

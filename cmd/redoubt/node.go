@@ -40,6 +40,7 @@ type nodeOptions struct {
 	pubSubDefault       string
 	managedUsers        bool
 	managedParameters   bool
+	freshReads          bool
 	protectedMode       string
 	debugCommand        string
 	databases           int
@@ -132,6 +133,7 @@ func (o *nodeOptions) addFlags(set *pflag.FlagSet) {
 	set.StringVar(&o.pubSubDefault, "acl-pubsub-default", "resetchannels", "channels of new users: resetchannels (none) or allchannels")
 	set.BoolVar(&o.managedUsers, "managed-users", false, "let in the users that etcd has for the cluster, and nobody else")
 	set.BoolVar(&o.managedParameters, "managed-parameters", false, "take settings from etcd, where the control plane keeps the cluster's")
+	set.BoolVar(&o.freshReads, "replica-fresh-reads", false, "as a replica, have each read wait until it cannot be stale; clients choose with CLIENT FRESH")
 	set.StringVar(&o.protectedMode, "protected-mode", "yes", "while no password is needed, let clients in from this machine only: yes or no")
 	set.StringVar(&o.debugCommand, "enable-debug-command", "no", "allow DEBUG: no, yes or local")
 	set.IntVar(&o.databases, "databases", 16, "number of databases to SELECT from")
@@ -209,7 +211,7 @@ func runNode(cmd *cobra.Command, o *nodeOptions) (err error) {
 		LeaseTTL: o.leaseTTL, HeadLimit: int64(o.headLimit),
 		SegmentSize: int64(o.segmentSize), SegmentAge: o.segmentAge,
 		Databases: o.databases, MaxClients: o.maxClients, MaxMemory: o.maxMemory, MaxMemoryPolicy: o.maxMemoryPolicy, MaxMemoryClients: o.maxMemoryClients,
-		RequirePass: o.requirePass, ACLFile: o.aclFile, ACLPubSubDefault: o.pubSubDefault, ManagedUsers: o.managedUsers, ManagedParameters: o.managedParameters, ProtectedMode: o.protectedMode,
+		RequirePass: o.requirePass, ACLFile: o.aclFile, ACLPubSubDefault: o.pubSubDefault, ManagedUsers: o.managedUsers, ManagedParameters: o.managedParameters, ProtectedMode: o.protectedMode, ReplicaFreshReads: o.freshReads,
 		EnableDebugCommand: o.debugCommand, Snapshots: snapshots, EncryptionKeys: o.encryption.specs, EncryptSnapshots: o.encryption.snapshots,
 		Logger: log, LogLevel: level, Metrics: registry,
 	}

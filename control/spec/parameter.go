@@ -59,7 +59,8 @@ var parameters = func() map[string]Parameter {
 	atRuntime(integer(0, math.MaxInt64), "busy-reply-threshold", "latency-monitor-threshold", "slowlog-max-len", "stream-node-max-entries", "tracking-table-max-keys")
 	atRuntime(integer(-1, math.MaxInt64), "slowlog-log-slower-than")
 	atRuntime(integer(1, math.MaxUint32), "maxclients")
-	atRuntime(yesNo, "latency-tracking")
+	atRuntime(yesNo, "latency-tracking", "replica-fresh-reads")
+	atRuntime(integer(1, 60_000), "replica-fresh-timeout")
 	atRuntime(percentiles, "latency-tracking-info-percentiles")
 	atRuntime(memory(0, math.MaxInt64), "hll-sparse-max-bytes", "stream-node-max-bytes",
 		"hash-max-listpack-value", "set-max-listpack-value", "zset-max-listpack-value")

@@ -17,13 +17,13 @@ func TestAllListsEveryVariantOnce(t *testing.T) {
 	listed := map[Variant]bool{}
 	covered := map[int]bool{}
 	for _, i := range All() {
-		if listed[i.Variant] || i.What == "" || i.Invariant < 1 || i.Invariant > 11 {
+		if listed[i.Variant] || i.What == "" || i.Invariant < 1 || i.Invariant > 11 && i.Invariant != 14 {
 			t.Errorf("%+v", i)
 		}
 		listed[i.Variant], covered[i.Invariant] = true, true
 	}
-	if len(covered) != 11 {
-		t.Errorf("of 11 invariants, these are broken by a variant: %v", covered)
+	if len(covered) != 12 {
+		t.Errorf("of invariants 1 to 11 and 14, these are broken by a variant: %v", covered)
 	}
 	for name, v := range constants(t) {
 		if !listed[v] {

@@ -20,6 +20,7 @@ const (
 	ShortSnapshot    Variant = "short-snapshot"
 	KeptDirty        Variant = "kept-dirty"
 	NewerFormat      Variant = "newer-format"
+	JoinedRequest    Variant = "joined-request"
 )
 
 // Info describes a variant.
@@ -47,5 +48,6 @@ func All() []Info {
 		{ShortSnapshot, 9, "a snapshot lacks the effects of the last entry that it says it holds"},
 		{KeptDirty, 10, "a deposed primary keeps what it executed and did not commit, and goes on as a replica"},
 		{NewerFormat, 11, "an entry of a newer format is taken for an empty one"},
+		{JoinedRequest, 14, "a fresh read takes the answer to the request that was under way when it came"},
 	}
 }

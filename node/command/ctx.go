@@ -74,6 +74,10 @@ type Ctx struct {
 	Now  int64 // Unix milliseconds, fixed for a command, transaction or script
 	Mode Mode
 
+	// ExpiryLag is how many milliseconds before Now the moment is by which keys have expired. Only
+	// in mode Replica it may be other than 0.
+	ExpiryLag int64
+
 	// Script: a script has called the command.
 	Script bool
 

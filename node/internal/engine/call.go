@@ -55,6 +55,7 @@ func (e *Engine) invokeAlone(s *Session, out *resp.Writer, cmd *command.Command,
 	}
 	as := s.account // a transaction may end with AUTH
 	e.acting = s
+	e.ctx.ExpiryLag = s.expiryLag(e.ctx.Now)
 	e.invoke(&e.ctx, s, out, cmd, args)
 	e.madeByClient(s, as)
 	e.acting = nil
@@ -72,7 +73,7 @@ func (e *Engine) Call(s *Session, out *resp.Writer, cmd *command.Command, args [
 		around = e.nested[e.depth-1]
 	}
 	x.KS, x.Unit, x.Now, x.Mode, x.Level = around.KS, around.Unit, around.Now, around.Mode, around.Level
-	x.Script = s == e.scripts.client
+	x.Script, x.ExpiryLag = s == e.scripts.client, around.ExpiryLag
 	e.depth++
 	defer func() {
 		e.depth--

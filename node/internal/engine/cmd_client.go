@@ -32,6 +32,7 @@ func clientRows() []*command.Command {
 			row("kill", "2.4.0", -3, AdminAnywhere, clientKill),
 			row("no-evict", "7.0.0", 3, AdminAnywhere, clientNoEvict),
 			row("no-touch", "7.2.0", 3, Anywhere, clientNoTouch),
+			row("fresh", "7.2.0", 3, Anywhere|command.NoMulti, clientFresh),
 			row("reply", "3.2.0", 3, Anywhere, clientReply),
 			row("unblock", "5.0.0", -3, AdminAnywhere, clientUnblock),
 			row("pause", "2.9.50", -3, AdminAnywhere, clientPause),
@@ -44,6 +45,8 @@ func clientRows() []*command.Command {
 var clientHelp = []string{
 	"CACHING (YES|NO)",
 	"    Enable/disable tracking of the keys for next command in OPTIN/OPTOUT modes.",
+	"FRESH (ON|OFF)",
+	"    Have reads on a replica wait until it has every acknowledged write. ON implies READONLY.",
 	"GETREDIR",
 	"    Return the client ID we are redirecting to when tracking is enabled.",
 	"GETNAME",
@@ -260,6 +263,9 @@ func (s *Session) describe(now time.Time, running [][]byte) string {
 	}
 	if s.noTouch {
 		flags += "T"
+	}
+	if s.fresh == freshOn {
+		flags += "F"
 	}
 	if flags == "" {
 		flags = "N"

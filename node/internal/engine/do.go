@@ -20,11 +20,7 @@ func (s *Session) Do(ctx context.Context, args ...string) ([]byte, error) {
 		raw[i] = []byte(a)
 	}
 	out := &resp.Writer{Limit: e.Limits.reply()}
-	e.LockFor(false)
-	b := e.Begin(time.Now())
-	ran, err := e.Run(s, out, raw)
-	b.End(s)
-	e.UnlockFor(false)
+	b, ran, err := s.runOne(ctx, out, raw)
 	w := &waitingReply{done: make(chan struct{})}
 	if err == nil {
 		err = b.Judge()
@@ -49,6 +45,24 @@ func (s *Session) Do(ctx context.Context, args ...string) ([]byte, error) {
 		return nil, ErrLost
 	}
 	return out.B, nil
+}
+
+// runOne runs a command as a batch of its own.
+func (s *Session) runOne(ctx context.Context, out *resp.Writer, args [][]byte) (Batch, Ran, error) {
+	s.Heard()
+	for e := s.e; ; {
+		e.LockFor(false)
+		b := e.Begin(time.Now())
+		ran, err := e.Run(s, out, args)
+		b.End(s)
+		e.UnlockFor(false)
+		if ran.Outcome != Behind {
+			return b, ran, err
+		}
+		if err := s.ticket.Wait(ctx); err != nil {
+			return b, ran, err
+		}
+	}
 }
 
 // waitingReply is the one reply that a client waits for.

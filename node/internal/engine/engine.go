@@ -11,6 +11,7 @@ import (
 	"github.com/redoubtdb/redoubt/internal/large"
 	"github.com/redoubtdb/redoubt/internal/level"
 	"github.com/redoubtdb/redoubt/node/command"
+	"github.com/redoubtdb/redoubt/node/internal/fresh"
 	"github.com/redoubtdb/redoubt/node/internal/pubsub"
 	"github.com/redoubtdb/redoubt/node/keyspace"
 	"github.com/redoubtdb/redoubt/wal"
@@ -35,6 +36,7 @@ type Engine struct {
 	Limits  Limits
 	Commits Commits
 	Users   *Users
+	Fresh   *fresh.Gate // of reads that must not be stale; somebody has to Run it
 
 	table   *command.Table
 	clients iter.Seq[*Session]
@@ -85,6 +87,9 @@ type Engine struct {
 	slowlog        Slowlog
 	uses           *insight.Uses // nil: nobody asks which keys are hot
 
+	freshByDefault bool
+	logTime        int64 // when the last entry that a replica has was written, Unix milliseconds
+
 	shown published
 
 	// The unit being built, see beginUnit.
@@ -108,6 +113,7 @@ func (e *Engine) publish() {
 	e.shown.role.Store(uint32(e.role))
 	e.shown.applied.Store(e.applied.Seq)
 	e.shown.term.Store(e.term)
+	e.Fresh.Applied(e.applied.Seq)
 }
 
 // New makes an engine, whose data is being loaded: see Adopt and Ready.
@@ -131,6 +137,7 @@ func New(cfg Config) *Engine {
 	}
 	e.audit = newAuditing(cfg.Audit, cfg.Table)
 	e.Limits.init()
+	e.Fresh = fresh.NewGate()
 	e.evicting.init()
 	e.Users = newUsers(cfg.Table, cfg.Logger)
 	e.frozen.over.L = &e.lock
@@ -241,7 +248,7 @@ func (e *Engine) Apply(entry *wal.Entry) error {
 			return err
 		}
 	}
-	e.written = entry.Time
+	e.written, e.logTime = entry.Time, entry.Time
 	e.ks.SetTime(entry.Time)
 	if entry.Kind == wal.KindEffects {
 		e.slots = e.slots[:0]
@@ -252,6 +259,7 @@ func (e *Engine) Apply(entry *wal.Entry) error {
 	e.HeardLevel(entry.Level)
 	e.applied = entry.Position()
 	e.shown.applied.Store(entry.Seq)
+	e.Fresh.Applied(entry.Seq)
 	e.stats.entriesApplied++
 	e.sendPushes()
 	e.noteApplied()

@@ -18,5 +18,5 @@ func TestRowsEqualRedis(t *testing.T) {
 	commandtest.CompareSubcommands(t, redis.Addr, scripts[len(scripts)-1])
 	commandtest.CompareRows(t, redis.Addr, functionRows())
 	commandtest.CompareSubcommands(t, redis.Addr, latencyRows()[0])
-	commandtest.CompareSubcommands(t, redis.Addr, clientRows()[0], "setinfo", "no-touch")
+	commandtest.CompareSubcommands(t, redis.Addr, clientRows()[0], "setinfo", "no-touch", "fresh")
 }

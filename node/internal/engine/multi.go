@@ -94,7 +94,7 @@ func exec(x *command.Ctx) {
 		s.discard()
 		x.Out.Error(string(errExecAbort))
 		return
-	case s.watchFailed(x.Now):
+	case s.watchFailed(x.Now - x.ExpiryLag):
 		s.discard()
 		// The answer depends on somebody's write to a watched key.
 		e.WaitForAll()

@@ -49,6 +49,9 @@ const (
 	// Foreign: it is none. The client speaks HTTP: a browser was made to send a request to this
 	// port. The conversation is over.
 	Foreign
+	// Behind: the command was not run, as it might read stale data. It has to be run again when
+	// Session.Ticket is called.
+	Behind
 )
 
 // Ran says how a command went.
@@ -77,6 +80,12 @@ func (e *Engine) Run(s *Session, out *resp.Writer, args [][]byte) (Ran, error) {
 	if err == nil {
 		s.lastCommand = cmd.FullName()
 		err = e.admit(s, cmd, args)
+		if s.readsFresh() {
+			var behind bool
+			if behind, err = e.admitFresh(s, cmd, err); behind {
+				return Ran{Outcome: Behind}, nil
+			}
+		}
 	}
 	if err == nil && s.client == nil && e.paused(s, cmd, args) {
 		err = errPaused

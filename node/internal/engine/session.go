@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/redoubtdb/redoubt/node/command"
+	"github.com/redoubtdb/redoubt/node/internal/fresh"
 	"github.com/redoubtdb/redoubt/node/resp"
 )
 
@@ -66,17 +67,18 @@ type Session struct {
 	// blocked is set while the client waits for a key; waited until its own goroutine, which
 	// alone uses it, has seen to the end of that.
 	blocked, waited *blockedClient
-	waitMemory      atomic.Int64 // what waiting takes
-	monitors        bool         // MONITOR was sent
-	subscribed      atomic.Bool  // it listens to channels
-	listenMemory    int64        // what that takes
-	tracking        *tracked     // nil: CLIENT TRACKING is off
-	loud            bool         // the reply leaves whatever CLIENT REPLY says
-	postponed       bool         // the command that is next waits for the end of CLIENT PAUSE
-	slowed          bool         // the command that is next is a login that has waited
-	reader          bool         // it has come to read from a replica, without READONLY
-	aside           bool         // its command runs without the lock, see Engine.Aside
-	admitted        int64        // bytes of effects that its unit may have without asking again
+	waitMemory      atomic.Int64  // what waiting takes
+	monitors        bool          // MONITOR was sent
+	subscribed      atomic.Bool   // it listens to channels
+	listenMemory    int64         // what that takes
+	tracking        *tracked      // nil: CLIENT TRACKING is off
+	loud            bool          // the reply leaves whatever CLIENT REPLY says
+	postponed       bool          // the command that is next waits for the end of CLIENT PAUSE
+	slowed          bool          // the command that is next is a login that has waited
+	reader          bool          // it has come to read from a replica, without READONLY
+	aside           bool          // its command runs without the lock, see Engine.Aside
+	admitted        int64         // bytes of effects that its unit may have without asking again
+	ticket          *fresh.Ticket // for what it has sent so far; nil: it has none
 }
 
 // state is what a client has set, as RESET returns it to.
@@ -90,6 +92,7 @@ type state struct {
 	authenticated bool
 	readonly      bool // READONLY was sent: reads from a replica are accepted
 	noTouch       bool // CLIENT NO-TOUCH ON
+	fresh         Freshness
 	reply         replyMode
 	tx            *transaction
 	watching      []*watched

@@ -8,16 +8,17 @@ import (
 
 // State is what a client has set, for another node to go on with.
 type State struct {
-	User     string `json:"user,omitempty"` // whom it is logged in as; "": nobody
-	DB       int    `json:"db,omitempty"`
-	Proto    int    `json:"proto"`
-	Name     string `json:"name,omitempty"`
-	LibName  string `json:"lib_name,omitempty"`
-	LibVer   string `json:"lib_ver,omitempty"`
-	ReadOnly bool   `json:"readonly,omitempty"`
-	Silent   bool   `json:"silent,omitempty"` // CLIENT REPLY OFF
-	NoEvict  bool   `json:"no_evict,omitempty"`
-	NoTouch  bool   `json:"no_touch,omitempty"`
+	User     string    `json:"user,omitempty"` // whom it is logged in as; "": nobody
+	DB       int       `json:"db,omitempty"`
+	Proto    int       `json:"proto"`
+	Name     string    `json:"name,omitempty"`
+	LibName  string    `json:"lib_name,omitempty"`
+	LibVer   string    `json:"lib_ver,omitempty"`
+	ReadOnly bool      `json:"readonly,omitempty"`
+	Silent   bool      `json:"silent,omitempty"` // CLIENT REPLY OFF
+	NoEvict  bool      `json:"no_evict,omitempty"`
+	NoTouch  bool      `json:"no_touch,omitempty"`
+	Fresh    Freshness `json:"fresh,omitempty"`
 	// Listens are the names that it listens to, by their kind. Proto is then larger by listening.
 	Listens [][][]byte `json:"listens,omitempty"`
 }
@@ -39,7 +40,7 @@ func (s *Session) State() (State, bool) {
 	}
 	st := State{
 		DB: s.db, Proto: s.proto, Name: s.name, LibName: s.libName, LibVer: s.libVer,
-		ReadOnly: s.readonly, Silent: s.reply == replyOff, NoEvict: s.noEvict.Load(), NoTouch: s.noTouch,
+		ReadOnly: s.readonly, Silent: s.reply == replyOff, NoEvict: s.noEvict.Load(), NoTouch: s.noTouch, Fresh: s.fresh,
 	}
 	if s.subscribed.Load() {
 		st.Proto += listening
@@ -74,12 +75,12 @@ func (s *Session) Continue(st State) error {
 	if st.Listens != nil {
 		st.Proto -= listening
 	}
-	if st.DB < 0 || st.DB >= s.e.ks.NumDBs() || st.Proto != 2 && st.Proto != 3 || len(st.Listens) > len(kinds) {
+	if st.DB < 0 || st.DB >= s.e.ks.NumDBs() || st.Proto != 2 && st.Proto != 3 || len(st.Listens) > len(kinds) || st.Fresh > freshOff {
 		return errors.New("the client has set what is not known here")
 	}
 	s.db, s.proto, s.name, s.libName, s.libVer, s.readonly = st.DB, st.Proto, st.Name, st.LibName, st.LibVer, st.ReadOnly
 	s.noEvict.Store(st.NoEvict)
-	s.noTouch = st.NoTouch
+	s.noTouch, s.fresh = st.NoTouch, st.Fresh
 	if st.Silent {
 		s.reply = replyOff
 	}

@@ -21,6 +21,7 @@ var summaries = map[string]string{
 	"client":               "Commands about connections",
 	"client|caching":       "Says whether the next command's keys are tracked",
 	"client|tracking":      "Tells the connection when keys that it has read change",
+	"client|fresh":         "Has the connection's reads on a replica wait until they cannot be stale",
 	"client|getname":       "Returns the name of the connection",
 	"client|getredir":      "Returns where invalidations of tracked keys go",
 	"client|help":          "Explains the subcommands",

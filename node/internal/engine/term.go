@@ -44,6 +44,7 @@ func (e *Engine) Lead(t Term) {
 	e.MetPrimary()
 	e.last.reset()
 	e.publish()
+	e.Fresh.Dismiss()
 }
 
 // StopWriting refuses further writes: the term is about to end. The lock is held.
@@ -80,7 +81,7 @@ func (e *Engine) StepDown(tail wal.Position, left time.Duration) (clean bool) {
 	executed := t.executed
 	clean = !e.Uncommitted(tail) || broken.Is(broken.KeptDirty)
 	e.term, e.role = nil, Replica
-	e.applied = tail
+	e.applied, e.logTime = tail, e.written
 	e.publish()
 	e.unblockAll()
 	e.dismissReplicas()

@@ -136,7 +136,7 @@ func watch(x *command.Ctx) {
 		return
 	}
 	for _, key := range x.Args[1:] {
-		s.watch(x.DB, key, x.Now)
+		s.watch(x.DB, key, x.Now-x.ExpiryLag)
 	}
 	x.Out.OK()
 }

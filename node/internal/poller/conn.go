@@ -106,6 +106,9 @@ func (c *Conn) Poke() {
 	c.unpark()
 }
 
+// Post has Wait tell of a connection that is not parked and that nobody serves.
+func (c *Conn) Post() { c.p.post(c) }
+
 // noted takes what the system says about the connection, and tells whether Wait is to tell of it.
 func (c *Conn) noted(in, out, hungUp bool) bool {
 	c.mu.Lock()

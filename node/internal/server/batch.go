@@ -30,6 +30,9 @@ type batch struct {
 	ends  []int    // ends[i] is where command i ends in args
 	marks []mark
 
+	protocolErr error // of the bytes behind the commands
+	resumeAt    int   // the command that a suspended batch goes on with
+
 	shared [][]byte // large arguments, which the engine may keep
 	copied int64    // bytes of them that were copied for that
 }

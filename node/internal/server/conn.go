@@ -78,7 +78,7 @@ type conn struct {
 	silence atomic.Int32 // for how many seconds, see lookAfter
 	known   bool         // it has said something, see meet
 
-	*batch // being executed
+	*batch // being executed, or suspended
 }
 
 // converse runs the commands that have been read, if err is nil, and reads on until the conversation ends, or the
@@ -95,8 +95,9 @@ func (c *conn) converse(err error) error {
 			}
 			continue // it may stay after all
 		}
-		c.batch = batches.Get().(*batch)
-		err = c.runBuffered()
+		if err = c.runBuffered(); err == errSuspended {
+			return c.suspend()
+		}
 		c.received.Store(int64(c.rd.Buffered()))
 		c.batch.release()
 		c.batch = nil
@@ -171,6 +172,7 @@ func (c *conn) Read(b []byte) (int, error) {
 	if err := c.makeWay(c.ctx); err != nil {
 		return 0, err
 	}
+	c.session.Heard()
 	if len(c.early) > 0 {
 		n := copy(b, c.early)
 		c.early = c.early[n:]
@@ -190,65 +192,77 @@ func (c *conn) hear(b []byte) (int, error) {
 	return c.nc.Read(b)
 }
 
-// runBuffered runs every whole command that has been read.
+// runBuffered runs every whole command that has been read, first those of a batch that was suspended.
 func (c *conn) runBuffered() error {
+	if c.batch == nil {
+		c.batch = batches.Get().(*batch)
+	} else if err := c.runBatch(c.resumeAt); err != nil {
+		return err
+	}
 	for {
 		c.stranger.Store(!c.session.Authenticated())
-		protocolErr := c.parse(c.rd, c.session)
+		c.protocolErr = c.parse(c.rd, c.session)
 		c.share(c.rd)
 		if err := c.makeWay(c.ctx); err != nil {
 			return err
 		}
 		c.prepare()
-		for next := 0; next < len(c.ends) && !c.session.Over(); {
-			if c.mustMove() {
-				return c.move(next)
-			}
-			if err := c.out.waitCommits(maxHeld); err != nil {
-				return err
-			}
-			if c.srv.engine.MustWait(c.command(next)) {
-				c.alone()
-				if err := c.srv.engine.WaitRoom(c.ctx); err != nil {
-					return err
-				}
-			}
-			last, err := engine.Answered, error(nil)
-			if next, last, err = c.execute(next); err != nil {
-				return err
-			}
-			if c.misplaced {
-				return c.move(next)
-			}
-			if last == engine.Postponed || last == engine.Blocked {
-				c.alone()
-			}
-			switch last {
-			case engine.Postponed:
-				err = c.awaitUnpaused(next, protocolErr != nil)
-			case engine.Blocked:
-				err = c.awaitServed(next, protocolErr != nil)
-			}
-			if err != nil {
-				return err
-			}
-		}
-		over := c.session.Over()
-		if protocolErr != nil && !over {
-			c.w.Error("ERR " + protocolErr.Error())
-			if err := c.out.send(c.w.B, []mark{{end: len(c.w.B)}}, &c.srv.engine.Commits, 0); err != nil {
-				return err
-			}
-		}
-		if over || protocolErr != nil {
-			c.out.drain(quitGrace)
-			c.linger()
-			return errors.Join(errGoodbye, protocolErr)
-		}
-		if len(c.ends) == 0 {
-			return nil
+		if err := c.runBatch(0); err != nil || len(c.ends) == 0 {
+			return err
 		}
 	}
+}
+
+// runBatch runs the batch from command number next on.
+func (c *conn) runBatch(next int) error {
+	for next < len(c.ends) && !c.session.Over() {
+		if c.mustMove() {
+			return c.move(next)
+		}
+		if err := c.out.waitCommits(maxHeld); err != nil {
+			return err
+		}
+		if c.srv.engine.MustWait(c.command(next)) {
+			c.alone()
+			if err := c.srv.engine.WaitRoom(c.ctx); err != nil {
+				return err
+			}
+		}
+		last, err := engine.Answered, error(nil)
+		if next, last, err = c.execute(next); err != nil {
+			return err
+		}
+		if c.misplaced {
+			return c.move(next)
+		}
+		if last == engine.Postponed || last == engine.Blocked {
+			c.alone()
+		}
+		switch last {
+		case engine.Postponed:
+			err = c.awaitUnpaused(next, c.protocolErr != nil)
+		case engine.Behind:
+			err = c.awaitFresh(next)
+		case engine.Blocked:
+			err = c.awaitServed(next, c.protocolErr != nil)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	over := c.session.Over()
+	if c.protocolErr != nil && !over {
+		c.w.Error("ERR " + c.protocolErr.Error())
+		if err := c.out.send(c.w.B, []mark{{end: len(c.w.B)}}, &c.srv.engine.Commits, 0); err != nil {
+			return err
+		}
+	}
+	if over || c.protocolErr != nil {
+		c.out.drain(quitGrace)
+		c.linger()
+		return errors.Join(errGoodbye, c.protocolErr)
+	}
+	return nil
 }
 
 // linger waits until the client has left as well, so that it gets the last reply: if the connection were
@@ -302,7 +316,7 @@ func (c *conn) executeLocked(next int, long bool) (int, engine.Outcome, error) {
 			warm = e.Warm(c.session, next, len(c.ends), c.command)
 		}
 		replied = len(c.w.B)
-		if ran, err = e.Run(c.session, c.w, c.command(next)); ran.Outcome == engine.Postponed {
+		if ran, err = e.Run(c.session, c.w, c.command(next)); ran.Outcome == engine.Postponed || ran.Outcome == engine.Behind {
 			break
 		}
 		if refused = c.moved != nil && bytes.HasPrefix(c.w.B[replied:], notPrimary); refused {

@@ -8,6 +8,7 @@
 //	loop                  many clients in one goroutine
 //	output                replies in order, those held back that wait for a commit
 //	wait                  a client that waits for a key or the end of CLIENT PAUSE
+//	fresh                 a client that waits until its read cannot be stale
 //	memory, settings      what clients may take, and who goes when it is more
 //
 // Connections over plain TCP are served by event loops (loop.go). Others have a goroutine that reads and runs

@@ -60,7 +60,7 @@ type driver struct {
 	loop  *loop
 	turns atomic.Uint64 // odd while a client is served
 	seen  uint64        // turns when relieve looked last
-	wrote bool          // since Wait: replies were held until a commit, or sent after one
+	wrote bool          // since Wait: replies were held until a commit, or sent after one, or a client waits for etcd
 }
 
 // startLoops makes as many loops as there is use for; none where they are not supported.
@@ -287,9 +287,13 @@ func (c *conn) alone() {
 	}
 }
 
-// goOn serves a client that was parked.
+// goOn serves a client that was parked or suspended.
 func (c *conn) goOn(d *driver) {
 	c.driver = d
+	if c.batch != nil {
+		c.finish(c.converse(nil))
+		return
+	}
 	c.parked.Store(false)
 	c.reading.Store(false)
 	err := c.read()

@@ -1,0 +1,60 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"strconv"
+	"time"
+
+	"github.com/redoubtdb/redoubt/etcdfence"
+	"github.com/redoubtdb/redoubt/node/internal/engine"
+)
+
+// Why etcd's answer is of no use to a fresh read, in words for clients.
+var (
+	errOtherLog   = errors.New("etcd was put back to an earlier state and lacks what was acknowledged")
+	errEtcdDenies = errors.New("etcd does not tell where the log ends; see this node's log")
+)
+
+// serveFreshReads asks etcd for the reads of a replica that must not be stale, until ctx ends.
+func (n *Node) serveFreshReads(ctx context.Context) error {
+	var warned time.Time
+	n.engine.Fresh.Run(ctx, func(ctx context.Context) (uint64, error) {
+		tail, err := n.shard.Tail(ctx, n.engine.AppliedSeq())
+		switch {
+		case n.offLog.Load(), errors.Is(err, etcdfence.ErrDiverged), errors.Is(err, etcdfence.ErrNotInitialized):
+			return 0, errOtherLog
+		case err == nil || ctx.Err() != nil:
+			return tail, err
+		case time.Since(warned) > time.Minute:
+			warned = time.Now()
+			n.log.Warn("fresh reads are refused", "err", err)
+		}
+		return 0, errEtcdDenies
+	})
+	return ctx.Err()
+}
+
+var freshParameters = []parameter{
+	boolParam("replica-fresh-reads", (*engine.Engine).FreshByDefault),
+	{
+		name: "replica-fresh-timeout",
+		get:  func(e *engine.Engine, _ *settings) string { return strconv.FormatInt(e.Fresh.Timeout.Load(), 10) },
+		set: func(e *engine.Engine, _ *settings, v string) error {
+			ms, err := parseRange(v, 1, time.Minute.Milliseconds())
+			if err == nil {
+				e.Fresh.Timeout.Store(ms)
+			}
+			return err
+		},
+	},
+}
+
+// infoFresh is a part of INFO stats.
+func infoFresh(w *infoWriter, n *Node) {
+	s := n.engine.Fresh.Stats()
+	w.field("fresh_read_waits", s.Waits)
+	w.field("fresh_read_requests", s.Requests)
+	w.field("fresh_read_refusals", s.Refused)
+	w.field("fresh_read_waiting", s.Waiting)
+}
