@@ -38,9 +38,9 @@ func (r *round) keepHouse(ctx context.Context) {
 
 // house runs one command of the program and notes how it ended.
 func (r *round) house(ctx context.Context, args ...string) {
-	before := r.putBacks.Load()
+	before := r.env.PutBacks.Load()
 	out, code := r.cluster.Redoubt(ctx, args...)
-	refused := before%2 != 0 || r.putBacks.Load() != before // as it must, where etcd was put back
+	refused := before%2 != 0 || r.env.PutBacks.Load() != before // as it must, where etcd was put back
 	switch {
 	case ctx.Err() != nil:
 	case code == 0:

@@ -9,7 +9,6 @@ import (
 	"path/filepath"
 	"strconv"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/redoubtdb/redoubt/internal/broken"
@@ -43,8 +42,6 @@ type round struct {
 	loads   []workload.Workload
 	journal *journal
 	began   time.Time
-	// putBacks counts the beginnings and ends of times in which etcd has an earlier state.
-	putBacks atomic.Int64
 }
 
 func newRound(c *config, seed uint64, v broken.Variant) *round {
@@ -188,7 +185,7 @@ func (r *round) putBack(earlier bool) {
 	if earlier {
 		r.auditor.Suspend()
 	}
-	r.putBacks.Add(1)
+	r.env.PutBacks.Add(1)
 	if !earlier {
 		r.auditor.Resume()
 	}

@@ -75,6 +75,7 @@
 //	slow-answers             the lease is counted from the answer to its renewal
 //	late-append              an append of an earlier term gets into the log
 //	replica-cut-from-etcd    a replica that hears nothing stands in for the primary
+//	slow-replica             a fresh read goes by an answer of etcd that is older than the read
 //
 // Between clients and the primary.
 //

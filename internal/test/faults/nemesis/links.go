@@ -105,6 +105,22 @@ func replicaCutFromEtcd(ctx context.Context, e *Env) error {
 	return pause(ctx, d)
 }
 
+// slowReplica makes both a replica's data and etcd's answers about the end of the log old by many
+// writes when they arrive.
+func slowReplica(ctx context.Context, e *Env) error {
+	n, err := e.claimReplica(ctx)
+	if err != nil {
+		return err
+	}
+	defer n.release()
+	l, delay := links(n.Etcd), e.between(150*time.Millisecond, 300*time.Millisecond)
+	defer l.heal()
+	e.logf("etcd's answers to %s come %v late", n.ID, delay)
+	l.delay(testenv.Down, delay)
+	e.record.hit(n.ID)
+	return pause(ctx, e.scaled(e.lease(1, 1.5)))
+}
+
 // lostAnswers loses what etcd says to the primary, several times and each time
 // for less than the lease, so that it has to find out what became of its appends.
 func lostAnswers(ctx context.Context, e *Env) error {

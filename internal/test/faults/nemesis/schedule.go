@@ -38,6 +38,7 @@ func (s Step) String() string {
 var pairs = map[string][]string{
 	"kill-primary":           {"kill-replica"},
 	"replica-cut-from-etcd":  {"kill-primary", "stop-primary-long"},
+	"slow-replica":           {"kill-primary-known"},
 	"stop-replica":           {"kill-primary-known"},
 	"hand-overs":             {"kill-etcd-leader", "slow-s3"},
 	"slow-etcd":              {"stop-primary-long", "hand-overs"},

@@ -69,6 +69,7 @@ type Client struct {
 	replyIn time.Duration // what an answer may take
 	pingIn  time.Duration // what the first one of a connection may
 	only    *Target       // a replica to stay with; nil: whoever is primary
+	fresh   bool          // it takes no stale reads there
 	byPort  bool          // it keeps to Env.Ports
 	watches bool          // its next transaction hangs on what it has read
 	at      int
@@ -115,6 +116,9 @@ func (c *Client) Connect(ctx context.Context) bool {
 		cancel()
 		if err == nil && c.only != nil {
 			err = conn.Do(ctx, "READONLY").Err()
+		}
+		if err == nil && c.fresh {
+			err = conn.Do(ctx, "CLIENT", "FRESH", "ON").Err()
 		}
 		if err == nil {
 			c.conn = conn

@@ -6,6 +6,7 @@ import (
 	"math/rand/v2"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
@@ -38,6 +39,8 @@ type Env struct {
 	Answers *Answers
 	Trace   *Trace // nil: nothing is written down
 	*Violations
+	// PutBacks counts the beginnings and ends of times in which etcd has an earlier state.
+	PutBacks atomic.Int64
 
 	scripts   bool
 	mu        sync.Mutex
