@@ -11,6 +11,7 @@ import (
 	"math/rand/v2"
 	"net"
 	"strconv"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -30,6 +31,9 @@ type load struct {
 	wait     int  // > 0: one WAIT for so many replicas ends each batch that writes
 	fill     bool // take the keys one after the other, not at random
 	random   bool // values do not compress
+
+	others []string // further servers; each has the same share of clients and of requests
+	first  []string // a command that each client begins with
 }
 
 const (
@@ -48,9 +52,10 @@ func (l load) run(ctx context.Context) (sample, error) {
 func (l load) measure(ctx context.Context) (sample, *histogram, error) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
+	addrs := append([]string{l.addr}, l.others...)
 	conns := make([]net.Conn, l.clients)
 	for i := range conns {
-		conn, err := (&net.Dialer{Timeout: dialTimeout}).DialContext(ctx, "tcp", l.addr)
+		conn, err := (&net.Dialer{Timeout: dialTimeout}).DialContext(ctx, "tcp", addrs[i%len(addrs)])
 		if err != nil {
 			return sample{}, nil, fmt.Errorf("load on %s: %w", l.addr, err)
 		}
@@ -64,7 +69,12 @@ func (l load) measure(ctx context.Context) (sample, *histogram, error) {
 		}
 	})()
 
-	var taken atomic.Int64 // requests handed to clients
+	for _, conn := range conns {
+		if err := l.begin(conn); err != nil {
+			return sample{}, nil, fmt.Errorf("load on %s: %w", conn.RemoteAddr(), err)
+		}
+	}
+	taken := make([]atomic.Int64, len(addrs)) // requests handed to each server's clients
 	var wg sync.WaitGroup
 	times := make([]histogram, l.clients)
 	start := time.Now()
@@ -72,8 +82,8 @@ func (l load) measure(ctx context.Context) (sample, *histogram, error) {
 		wg.Go(func() {
 			c := &loadClient{load: l, conn: conn, r: bufio.NewReaderSize(conn, 64<<10), rng: rand.New(rand.NewPCG(1, uint64(i)))}
 			for ctx.Err() == nil {
-				first := int(taken.Add(int64(l.pipeline))) - l.pipeline
-				if first >= l.requests {
+				first := int(taken[i%len(addrs)].Add(int64(l.pipeline))) - l.pipeline
+				if first*len(addrs) >= l.requests {
 					return
 				}
 				sent := time.Now()
@@ -100,6 +110,17 @@ func (l load) measure(ctx context.Context) (sample, *histogram, error) {
 		P50:      all.quantile(0.50),
 		P99:      all.quantile(0.99),
 	}, &all, nil
+}
+
+// begin sends a client's first command, if there is one.
+func (l load) begin(conn net.Conn) error {
+	if l.first == nil {
+		return nil
+	}
+	if _, err := io.WriteString(conn, strings.Join(l.first, " ")+"\r\n"); err != nil {
+		return err
+	}
+	return (&loadClient{r: bufio.NewReader(conn)}).expect('+')
 }
 
 // noiseMore is how many different random values of a size a client has.

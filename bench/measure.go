@@ -105,24 +105,28 @@ func (b *bencher) on(s *server, c benchCase) contestant {
 				return sample{}, fmt.Errorf("%s: %w", s.name, err)
 			}
 		}
-		front, all, cpuErr := s.cpu()
-		var got sample
-		var err error
-		if isTest {
-			got, err = redisBenchmark(ctx, b.benchmark, own, s.addr, l)
-		} else {
-			got, err = l.run(ctx)
-		}
-		if err != nil {
-			return sample{}, fmt.Errorf("%s: %w", s.name, err)
-		}
-		got.ServerCPU, got.AllCPU = unknown, unknown
-		if frontAfter, allAfter, err := s.cpu(); err == nil && cpuErr == nil {
-			got.ServerCPU = (frontAfter - front) / time.Duration(got.Requests)
-			got.AllCPU = (allAfter - all) / time.Duration(got.Requests)
-		}
-		return got, nil
+		return s.timed(func() (sample, error) {
+			if isTest {
+				return redisBenchmark(ctx, b.benchmark, own, s.addr, l)
+			}
+			return l.run(ctx)
+		})
 	}}
+}
+
+// timed adds the server's processor time to what run measures.
+func (s *server) timed(run func() (sample, error)) (sample, error) {
+	front, all, cpuErr := s.cpu()
+	got, err := run()
+	if err != nil {
+		return sample{}, fmt.Errorf("%s: %w", s.name, err)
+	}
+	got.ServerCPU, got.AllCPU = unknown, unknown
+	if frontAfter, allAfter, err := s.cpu(); err == nil && cpuErr == nil {
+		got.ServerCPU = (frontAfter - front) / time.Duration(got.Requests)
+		got.AllCPU = (allAfter - all) / time.Duration(got.Requests)
+	}
+	return got, nil
 }
 
 // measure puts one case on all its contestants, round by round, each round

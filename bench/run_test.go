@@ -4,6 +4,8 @@ import (
 	"io"
 	"strings"
 	"testing"
+
+	"github.com/redoubtdb/redoubt/internal/test/testenv"
 )
 
 // TestRun is the whole program, small and without Redoubt.
@@ -49,6 +51,24 @@ func TestSustain(t *testing.T) {
 		row, _, _ := strings.Cut(out.String()[strings.Index(out.String(), want)+1:], "\n")
 		if !strings.HasPrefix(row, want[1:]) || strings.Contains(row, "| 0 |") {
 			t.Errorf("no %q, or nothing measured, in\n%s", want, out.String())
+		}
+	}
+}
+
+// TestFresh is the measurement of fresh reads, small.
+func TestFresh(t *testing.T) {
+	testenv.NeedsPrograms(t)
+	c, err := parseFlags([]string{"-fresh", "-clients", "3", "-pipelines", "2", "-rounds", "1", "-requests", "40", "-keys", "100"}, io.Discard)
+	if err != nil {
+		t.Fatal(err)
+	}
+	var out strings.Builder
+	if err := run(testContext(t), c, &out, t.Output()); err != nil {
+		t.Fatal(err)
+	}
+	for _, from := range []string{"the primary", "one replica, fresh", "three nodes, fresh", "three nodes, may be stale"} {
+		if !strings.Contains(out.String(), "\n| 3 | 2 | "+from+" | ") {
+			t.Errorf("no row of %s in\n%s", from, out.String())
 		}
 	}
 }
