@@ -95,6 +95,9 @@ type NodeInfo struct {
 	// UnreadUsers are the managed users whose rules it cannot read; nil: none.
 	UnreadUsers *UnreadUsers   `json:"unread_users,omitempty"`
 	Encryption  NodeEncryption `json:"encryption,omitzero"`
+	// LogRetention and LogRetentionSize are its settings of those names; "": of a version without them.
+	LogRetention     string `json:"log_retention,omitempty"`
+	LogRetentionSize int64  `json:"log_retention_size,omitempty"`
 	// Snapshotting is since when the node has a snapshot of the shard made by itself; zero: it does not.
 	// SnapshotError is why its last try failed, and what to do.
 	Snapshotting  time.Time `json:"snapshotting,omitzero"`

@@ -81,7 +81,7 @@ func lastSave(x *command.Ctx) { x.Out.Int(of(x).lastSnapshot()) }
 // lastSnapshot is when the newest snapshot was made, in Unix seconds; 0: there is none.
 func (n *Node) lastSnapshot() int64 {
 	if s := n.snapshot.Load(); s != nil && s.manifest != nil {
-		return s.manifest.CreatedAt.Unix()
+		return s.manifest.AsOf().Unix()
 	}
 	return 0
 }

@@ -8,7 +8,9 @@ import (
 	"strconv"
 	"strings"
 	"sync/atomic"
+	"time"
 
+	"github.com/redoubtdb/redoubt/internal/autosnap"
 	"github.com/redoubtdb/redoubt/internal/tlsfiles"
 	"github.com/redoubtdb/redoubt/node/internal/engine"
 	"github.com/redoubtdb/redoubt/node/internal/eviction"
@@ -24,6 +26,7 @@ type settings struct {
 
 	snapshotPercentage atomic.Int64 // auto-aof-rewrite-percentage: see SnapshotConfig's LogPercentage
 	snapshotMinLog     atomic.Int64 // auto-aof-rewrite-min-size
+	logRetention       atomic.Int64 // a time.Duration
 
 	primary   func() string // its "host port"; "": there is none
 	databases int
@@ -67,6 +70,7 @@ func newSettings(c *Config, ln server.Listeners, e *engine.Engine, log *slog.Log
 	*e.FreshByDefault() = c.ReplicaFreshReads
 	s.Protected.Store(c.ProtectedMode == "yes")
 	s.snapshotPercentage.Store(c.Snapshots.LogPercentage)
+	s.logRetention.Store(int64(c.Snapshots.Retention.For))
 	s.snapshotMinLog.Store(c.Snapshots.MinLog)
 	return s
 }
@@ -139,6 +143,22 @@ func boolParam(name string, at func(*engine.Engine) *bool) parameter {
 			return nil
 		},
 	}
+}
+
+var retentionParam = parameter{
+	name: "log-retention",
+	get:  func(_ *engine.Engine, s *settings) string { return s.retention() },
+	set: func(_ *engine.Engine, s *settings, v string) error {
+		d, err := autosnap.ParseRetention(v)
+		if err == nil {
+			s.logRetention.Store(int64(d))
+		}
+		return err
+	},
+}
+
+func (s *settings) retention() string {
+	return autosnap.FormatRetention(time.Duration(s.logRetention.Load()))
 }
 
 var protectedParam = switchParam("protected-mode", func(s *settings) *atomic.Bool { return &s.Protected })
@@ -341,6 +361,7 @@ var activeParameters = []parameter{
 	heldParam("appendonly", "every write is logged", always("yes")),
 	// A snapshot is to the log what a rewrite is to Redis's.
 	intParam("auto-aof-rewrite-percentage", 0, math.MaxInt32, func(s *settings) *atomic.Int64 { return &s.snapshotPercentage }),
+	retentionParam,
 	bytesParam("auto-aof-rewrite-min-size", 0, math.MaxInt64, func(s *settings) *atomic.Int64 { return &s.snapshotMinLog }),
 	heldParam("bind", "Failed to bind to specified addresses: they are fixed when the node starts", func(s *settings) string { return s.bind }),
 	{name: "client-output-buffer-limit", get: getOutputLimits, set: setOutputLimits},

@@ -29,7 +29,7 @@ const fenceEnv = "REDOUBT_LEADER"
 // runSnapshotChild runs `redoubt snapshot automatic` for the node's shard. The child makes itself the
 // first that the kernel ends when memory is short. It ends with ctx, with the node's process, and when
 // the place is lost. Without dump it reads the data from object storage, else dump writes it.
-func runSnapshotChild(ctx context.Context, cfg Config, minLog int64, place *etcdfence.Snapshotter, dump func(io.Writer) (snapshot.Shard, error)) error {
+func runSnapshotChild(ctx context.Context, cfg Config, s *settings, place *etcdfence.Snapshotter, dump func(io.Writer) (snapshot.Shard, error)) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	go func() {
@@ -40,7 +40,8 @@ func runSnapshotChild(ctx context.Context, cfg Config, minLog int64, place *etcd
 		}
 	}()
 	c := cfg.Snapshots
-	args := append([]string{"snapshot", "automatic", "--shard", strconv.Itoa(cfg.Shard), "--keep-snapshots", strconv.Itoa(c.Keep), "--min-log", strconv.FormatInt(minLog, 10)}, c.Args...)
+	args := append([]string{"snapshot", "automatic", "--shard", strconv.Itoa(cfg.Shard), "--keep-snapshots", strconv.Itoa(c.Keep), "--min-log", strconv.FormatInt(s.snapshotMinLog.Load(), 10)}, c.Args...)
+	args = append(args, "--log-retention", s.retention(), "--log-retention-size", strconv.FormatInt(c.Retention.MaxBytes, 10))
 	if len(cfg.EncryptionKeys) > 0 {
 		args = append(args, "--encryption-key="+strings.Join(cfg.EncryptionKeys, ","), "--encrypt-snapshots="+strconv.FormatBool(cfg.EncryptSnapshots))
 	}

@@ -20,7 +20,7 @@ type seenSnapshot struct {
 // snapshotAge is that of the newest snapshot; -1 s when there is none.
 func (n *Node) snapshotAge() time.Duration {
 	if s := n.snapshot.Load(); s != nil && s.manifest != nil {
-		return time.Since(s.manifest.CreatedAt)
+		return time.Since(s.manifest.AsOf())
 	}
 	return -time.Second
 }

@@ -26,6 +26,8 @@ type SnapshotConfig struct {
 	MinLog        int64         // bytes of log below which none is made for that
 	Age           time.Duration // of the newest one, at which there is another if anything was written; 0: at none
 	Keep          int           // how many stay of those that were made by themselves
+
+	Retention snapshot.Retention // what stays beside them, so that earlier moments can be restored
 }
 
 // Defaults of SnapshotConfig. The first two are Redis's.
@@ -48,6 +50,10 @@ func (c *SnapshotConfig) check() error {
 		return fmt.Errorf("auto-aof-rewrite-min-size must not be negative, as %d is", c.MinLog)
 	case c.Age < 0:
 		return fmt.Errorf("snapshot-age must not be negative, as %v is", c.Age)
+	case c.Retention.For < 0 || c.Retention.For > autosnap.MaxRetention:
+		return fmt.Errorf("log-retention must be between 0 and %s, not %v", autosnap.FormatRetention(autosnap.MaxRetention), c.Retention.For)
+	case c.Retention.MaxBytes < 0:
+		return fmt.Errorf("log-retention-size must not be negative, as %d is", c.Retention.MaxBytes)
 	case c.Keep < 1:
 		return fmt.Errorf("keep-snapshots must be at least 1, not %d", c.Keep)
 	}
@@ -119,7 +125,7 @@ func (s *snapshotter) run(ctx context.Context) error {
 		if err != nil {
 			continue // that object storage is away is noticed elsewhere
 		}
-		if m := s.seen.Newest; m != nil && m.CreatedAt.After(s.failedAt) {
+		if m := s.seen.Newest; m != nil && m.AsOf().After(s.failedAt) {
 			s.trouble.Store(nil) // another node has made one, or somebody
 		}
 		if s.isMine(why) {
@@ -166,7 +172,7 @@ func (s *snapshotter) due() autosnap.Why {
 		Others: s.hasReplica(),
 	}
 	if m := s.seen.Newest; m != nil {
-		l.Age = time.Since(m.CreatedAt)
+		l.Age = time.Since(m.AsOf())
 	}
 	growth := autosnap.Growth{Share: float64(n.settings.snapshotPercentage.Load()) / 100, Least: n.settings.snapshotMinLog.Load()}
 	return autosnap.Policy{Growth: growth, Age: n.cfg.Snapshots.Age}.Due(l)
@@ -237,10 +243,10 @@ func (s *snapshotter) make(ctx context.Context, place *etcdfence.Snapshotter) er
 	free := s.free()
 	switch autosnap.Choose(data, free, n.Role() == RoleReplica) {
 	case autosnap.ObjectStorage:
-		return runSnapshotChild(ctx, n.cfg, n.settings.snapshotMinLog.Load(), place, nil)
+		return runSnapshotChild(ctx, n.cfg, n.settings, place, nil)
 	case autosnap.Memory:
 		n.log.Info("there is no memory for the data once more: the snapshot is made of this node's, which applies nothing until it is read", "data", data, "free", free)
-		return runSnapshotChild(ctx, n.cfg, n.settings.snapshotMinLog.Load(), place, n.dumpTo)
+		return runSnapshotChild(ctx, n.cfg, n.settings, place, n.dumpTo)
 	}
 	return fmt.Errorf("making a snapshot takes memory for the data once more, %s, and %s are free here; run `redoubt snapshot create` on another machine, add a replica, or give this machine more memory",
 		human(uint64(data)), human(uint64(free)))

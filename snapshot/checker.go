@@ -1,9 +1,11 @@
 package snapshot
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"slices"
 	"time"
 
@@ -54,16 +56,15 @@ func (r *Repo) Checker(shard int) *Checker {
 //
 // Errors: those of S3, ErrNewerFormat. They say nothing about the log.
 func (c *Checker) Look(ctx context.Context, sealed uint64) (*Loss, error) {
-	loss, err := c.look(ctx, sealed, c.listed)
+	loss, err := c.look(ctx, sealed, false)
 	if loss == nil || err != nil {
 		return nil, err
 	}
-	return c.look(ctx, sealed, nil)
+	return c.look(ctx, sealed, true)
 }
 
-// look lists the snapshots and then the segments, from where the last look, if it is
-// to be relied on, found the first that is needed.
-func (c *Checker) look(ctx context.Context, sealed uint64, before []s3segments.SegmentInfo) (*Loss, error) {
+// look lists the snapshots and then the segments, all or from the first that is needed on.
+func (c *Checker) look(ctx context.Context, sealed uint64, all bool) (*Loss, error) {
 	base, from, err := c.base(ctx)
 	if err != nil {
 		return nil, fmt.Errorf("check the log of shard %d: %w", c.n, err)
@@ -72,7 +73,11 @@ func (c *Checker) look(ctx context.Context, sealed uint64, before []s3segments.S
 		c.listed, c.needed = nil, nil
 		return nil, nil
 	}
-	infos, err := c.shard.ListFrom(ctx, firstNeeded(before, base+1))
+	first := uint64(0)
+	if !all {
+		first = cmp.Or(firstNeeded(c.listed, base+1), base+1)
+	}
+	infos, err := c.shard.ListRange(ctx, first, math.MaxUint64)
 	if err != nil {
 		return nil, fmt.Errorf("check the log of shard %d: %w", c.n, err)
 	}
@@ -103,7 +108,7 @@ func (r segmentRead) of(s s3segments.SegmentInfo) bool {
 }
 
 // firstNeeded is where a listing may begin that must show all that is needed from an
-// entry on: with the last segment that has held it. 0: with the first there is.
+// entry on: with the last segment that has held it. 0: none has.
 func firstNeeded(before []s3segments.SegmentInfo, entry uint64) uint64 {
 	first := uint64(0)
 	for _, s := range before {

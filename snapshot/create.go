@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/broken"
 	"github.com/redoubtdb/redoubt/internal/level"
 	"github.com/redoubtdb/redoubt/s3segments"
@@ -28,6 +27,12 @@ type CreateOptions struct {
 	// UpTo is the last entry to take in, for a snapshot of one shard. 0 is all
 	// that is committed when Create begins.
 	UpTo uint64
+	// At is a moment in its place: all writes that were acknowledged before it are taken in, and
+	// none that was sent after it, by the primaries' clocks and to the millisecond. Where a clock
+	// went back over it only the first holds, and Stepped, which may be nil, is told so in words
+	// that name the entries to choose from.
+	At      time.Time
+	Stepped func(note string)
 	// TempDir is where the files are written before they are uploaded; "" is the
 	// system's. It needs as much room as the largest shard's file.
 	TempDir string
@@ -47,7 +52,7 @@ const createTries = 3
 //
 // It holds one shard's data in memory at a time, once.
 //
-// Errors: ErrBadName, ErrNameTaken, ErrNotRestorable, ErrBeyondLog,
+// Errors: ErrBadName, ErrNameTaken, ErrNotRestorable, ErrOutOfReach, ErrBeyondLog,
 // *HistoryError, ErrNewerFormat, *s3segments.MissingError,
 // *s3segments.DamagedError, etcdfence.ErrNotInitialized.
 func (r *Repo) Create(ctx context.Context, o CreateOptions) (*Manifest, error) {
@@ -69,21 +74,20 @@ func (r *Repo) create(ctx context.Context, o CreateOptions, m *Manifest) (err er
 	if err := r.checkCreate(ctx, o); err != nil {
 		return err
 	}
-	for _, s := range o.Shards {
-		if err := r.CheckHistory(ctx, s.Shard, s.Head); err != nil {
+	p, targets := newMeter(o.Progress), make([]target, len(o.Shards))
+	for i, s := range o.Shards {
+		if targets[i], err = r.locate(ctx, s, point{o.UpTo, o.At}, p); err != nil {
 			return fmt.Errorf("shard %d: %w", s.Shard, err)
 		}
-	}
-	targets, err := tails(ctx, o)
-	if err != nil {
-		return err
+		if note := targets[i].note; note != "" && o.Stepped != nil {
+			o.Stepped(note)
+		}
 	}
 	dir, done, err := tempDir(o.TempDir)
 	if err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, done()) }()
-	p := newMeter(o.Progress)
 	for i, src := range o.Shards {
 		if err := r.createShard(ctx, src, targets[i], dir, m, p); err != nil {
 			return errors.Join(err, r.takeBack(ctx, m))
@@ -123,38 +127,25 @@ func (r *Repo) checkCreate(ctx context.Context, o CreateOptions) error {
 	return err
 }
 
-// tails decides up to where each shard's log is taken in.
-func tails(ctx context.Context, o CreateOptions) ([]uint64, error) {
-	targets := make([]uint64, len(o.Shards))
-	for i, s := range o.Shards {
-		st, err := s.Head.State(ctx)
-		switch {
-		case err != nil:
-			return nil, fmt.Errorf("shard %d: %w", s.Shard, err)
-		case !st.Initialized:
-			return nil, fmt.Errorf("shard %d: %w", s.Shard, etcdfence.ErrNotInitialized)
-		case o.UpTo > st.Tail:
-			return nil, fmt.Errorf("%w: shard %d ends at entry %d, a snapshot up to %d was asked for", ErrBeyondLog, s.Shard, st.Tail, o.UpTo)
-		}
-		targets[i] = st.Tail
-		if o.UpTo > 0 {
-			targets[i] = o.UpTo
-		}
-	}
-	return targets, nil
-}
-
 // createShard makes, checks and stores one shard's file and adds it to m.
-func (r *Repo) createShard(ctx context.Context, src Source, upTo uint64, dir string, m *Manifest, p *meter) error {
+func (r *Repo) createShard(ctx context.Context, src Source, t target, dir string, m *Manifest, p *meter) error {
 	file, err := r.newScratch(ctx, dir, src.Shard)
 	if err != nil {
 		return err
 	}
-	st, err := r.replayTo(ctx, src, upTo, p)
+	st, err := r.replayTarget(ctx, src, t, p)
 	if err != nil {
 		return err
 	}
-	return r.storeShard(ctx, st, src, file, m, p)
+	if err := r.storeShard(ctx, st, src, file, m, p); err != nil {
+		return err
+	}
+	part := &m.Shards[len(m.Shards)-1]
+	part.LogFrom = t.history.logFrom(t.upTo)
+	if t.past {
+		return r.date(ctx, m, part, t.at)
+	}
+	return nil
 }
 
 // storeShard writes, checks and stores the file of a shard whose data is st, and

@@ -26,6 +26,7 @@
 //	created_at         when the snapshot was begun
 //	verified_at        when every file had been loaded back and compared
 //	source             "automated" when a node has had it made by itself, see GCOptions
+//	moment             only if the data is of an earlier time than created_at: that time
 //	shards[]
 //	  shard, slots     number, and the hash slots it owned
 //	  position         seq, epoch and chain of the last entry in it
@@ -34,6 +35,7 @@
 //	  rdb              key, size in bytes, sha256
 //	  keys, keys_per_database, keys_with_expiry
 //	  digest           keyspace.Digest of the data
+//	  log_from         from which segment on a start lists the log, see Shard.LogFrom
 //	  encrypted        only of a file that is (package internal/keyring): rdb describes the
 //	                   object then, digest is empty, and this has size, sha256 and digest
 //	                   of the content, under the shard's data key
@@ -74,6 +76,9 @@
 // shard is the oldest position among the snapshots that are kept; segments whose
 // entries are all at or below it are needed by nobody. Whatever is behind the
 // floor must be whole, else nothing is deleted at all.
+//
+// A Retention lowers the floor to the last snapshot of before its time, and keeps one a day
+// from there on. Every entry and moment since can then be restored (CreateOptions.At, Reach).
 //
 // Nodes clean up after their automatic snapshots in the same way, and remove no others
 // (GCOptions.Automated). What people made stays then, as data of its own: the log need not lead on

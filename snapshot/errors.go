@@ -25,6 +25,9 @@ var (
 	ErrForked = errors.New("snapshot: there are two histories of the same entries, as when etcd was put back to an earlier state")
 	// ErrBeyondLog: the log does not reach as far as was asked.
 	ErrBeyondLog = errors.New("snapshot: beyond the end of the log")
+	// ErrOutOfReach: a moment or an entry is no longer kept, or still to come. The text
+	// names those that can be had.
+	ErrOutOfReach = errors.New("snapshot: that moment cannot be restored")
 	// ErrNoVerified: there is no snapshot that is known to be good, so nothing
 	// may be deleted.
 	ErrNoVerified = errors.New("snapshot: no verified snapshot")

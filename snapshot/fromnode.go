@@ -92,6 +92,10 @@ func (r *Repo) createFromNode(ctx context.Context, o NodeOptions, m *Manifest) (
 		if err := r.shardLog(o.Shard.Shard, nil).onLog(wal.Position(s.Position), state); err != nil {
 			return state, err
 		}
+		// A node's memory is saved whatever else is wrong; starts then compare all segments.
+		if c, err := r.compareHistory(ctx, o.Shard.Shard, o.Shard.Head); err == nil {
+			s.LogFrom = c.logFrom(s.Position.Seq)
+		}
 	}
 	if err := r.storeFile(ctx, s, file, m, p); err != nil {
 		return state, errors.Join(err, r.takeBack(ctx, m))
@@ -119,7 +123,7 @@ func (r *Repo) goesOn(ctx context.Context, src Source, after uint64) error {
 	if err != nil {
 		return err
 	}
-	infos, err := r.shardLog(src.Shard, src.Head).segments.ListFrom(ctx, 0)
+	infos, err := r.shardLog(src.Shard, src.Head).segments.ListRange(ctx, after+1, state.Sealed.Seq)
 	if err != nil {
 		return err
 	}

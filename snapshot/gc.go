@@ -100,6 +100,7 @@ type inventory struct {
 	shards    []shardInventory
 	automated bool  // only snapshots of that Source may go
 	minLog    int64 // GCOptions.MinLog
+	logOnly   bool  // no snapshot may go
 }
 
 // checked is a published snapshot and what a look at its files gave.
@@ -111,18 +112,26 @@ type checked struct {
 
 // mayGo tells whether a snapshot is one that the clean-up removes.
 func (i *inventory) mayGo(c checked) bool {
-	return !i.automated || c.Manifest != nil && c.Manifest.Source == Automated
+	return !i.logOnly && (!i.automated || c.Manifest != nil && c.Manifest.Source == Automated)
+}
+
+// retains tells whether the retention needs a snapshot.
+func (i *inventory) retains(m *Manifest) bool {
+	return slices.ContainsFunc(i.shards, func(s shardInventory) bool {
+		return s.retained != nil && slices.ContainsFunc(s.retained.snapshots, func(c candidate) bool { return c.manifest == m })
+	})
 }
 
 type shardInventory struct {
 	shard    int
 	sealed   uint64
-	segments []s3segments.SegmentInfo
+	segments []s3segments.SegmentInfo // those that only the retention keeps may be left out
 	spills   []s3segments.SpillInfo
+	retained *retained // nil: there is no retention
 }
 
 // decide makes a plan that keeps the newest keep good snapshots and everything
-// that is needed to get from any of them to the end of the log. Things that may
+// that is needed to get from any of them to the end of the log, and what is retained. Things that may
 // still be in use are left alone until they have not changed for grace.
 //
 // Errors: ErrNoVerified; *s3segments.MissingError when the log behind the oldest
@@ -169,6 +178,11 @@ func (p *Plan) sortSnapshots(inv inventory, keep int) []*Manifest {
 		case len(kept) < keep:
 			kept = append(kept, s.Manifest)
 			p.Keep = append(p.Keep, planned(s.Manifest, fmt.Sprintf("number %d of the newest %d", len(kept), keep)))
+		case inv.retains(s.Manifest):
+			p.Keep = append(p.Keep, planned(s.Manifest, "for the log's retention"))
+		case inv.mayGo(s) && !s.Manifest.Moment.IsZero() && s.Manifest.CreatedAt.After(kept[keep-1].AsOf()):
+			kept = append(kept, s.Manifest)
+			p.Keep = append(p.Keep, planned(s.Manifest, "of an earlier moment, and made lately"))
 		case inv.mayGo(s):
 			p.Remove = append(p.Remove, planned(s.Manifest, fmt.Sprintf("older than the newest %d", keep)))
 		}
@@ -236,7 +250,11 @@ func (s *shardInventory) floor(kept []*Manifest) uint64 {
 
 // shardLog plans to delete what of a shard's log nobody needs.
 func (p *Plan) shardLog(s shardInventory, kept []*Manifest, before, spilled time.Time, minLog int64) error {
-	floor := s.floor(kept)
+	needed := s.floor(kept)
+	floor := needed
+	if s.retained != nil {
+		floor = min(floor, s.retained.after)
+	}
 	p.Shards = append(p.Shards, PlanShard{Shard: s.shard, Sealed: s.sealed, Floor: floor})
 	// A segment past the sealed pointer may be about to be pointed to.
 	below, size := s3segments.SegmentsBelow(s.segments, min(floor, s.sealed)), int64(0)
@@ -250,6 +268,9 @@ func (p *Plan) shardLog(s shardInventory, kept []*Manifest, before, spilled time
 		p.Delete = append(p.Delete, PlanObject{seg.Key, seg.Size, fmt.Sprintf("entries up to %d are in every kept snapshot", floor)})
 	}
 	orphans, err := s3segments.Orphans(s.segments, floor+1, s.sealed, before)
+	if err != nil { // A hole in what is only retained costs moments and no data: the bucket must not grow for ever.
+		orphans, err = s3segments.Orphans(s.segments, needed+1, s.sealed, before)
+	}
 	if err != nil {
 		return fmt.Errorf("shard %d: the log behind the oldest kept snapshot is not whole, so nothing is deleted: %w", s.shard, err)
 	}

@@ -20,6 +20,10 @@ const DefaultGrace = 24 * time.Hour
 type GCOptions struct {
 	// Keep is how many snapshots stay, at least 1.
 	Keep int
+	// Retention keeps more: the log, and snapshots along it.
+	Retention Retention
+	// LogOnly removes no snapshot. The log is kept for the newest ones and the Retention.
+	LogOnly bool
 	// Heads are the logs of the cluster's shards. A shard that is not given keeps all
 	// of its log.
 	Heads map[int]Head
@@ -33,7 +37,8 @@ type GCOptions struct {
 	// little costs nothing, and tells how the data came about.
 	MinLog int64
 	// Quick compares only the sizes of the files of snapshots that are kept.
-	// Otherwise they are downloaded and their SHA-256 is compared.
+	// Otherwise they are downloaded and their SHA-256 is compared. Nor does it list
+	// the segments that only the Retention keeps.
 	Quick bool
 	// Progress is told how far the check has come, a few times a second. May be nil.
 	Progress func(Progress)
@@ -67,7 +72,7 @@ func (r *Repo) PlanGC(ctx context.Context, o GCOptions) (*Plan, error) {
 }
 
 func (r *Repo) takeInventory(ctx context.Context, o GCOptions) (inventory, error) {
-	inv := inventory{cluster: r.cluster, now: r.now().UTC(), automated: o.Automated, minLog: o.MinLog}
+	inv := inventory{cluster: r.cluster, now: r.now().UTC(), automated: o.Automated, minLog: o.MinLog, logOnly: o.LogOnly}
 	// Files before manifests: a snapshot that is published in between is seen.
 	var err error
 	if inv.files, err = r.objects(ctx, prefix); err != nil {
@@ -80,26 +85,27 @@ func (r *Repo) takeInventory(ctx context.Context, o GCOptions) (inventory, error
 	if err != nil {
 		return inv, err
 	}
-	p, good := newMeter(o.Progress), 0
+	p, good, retaining := newMeter(o.Progress), 0, o.Retention.For > 0
 	for _, s := range all {
 		if errors.Is(s.Err, ErrNewerFormat) {
 			return inv, s.Err
 		}
 		c := checked{Summary: s, err: s.Err}
 		c.other = o.Automated && c.err == nil && !holds(s.Manifest, o.Heads)
-		if c.err == nil && !c.other && good < o.Keep {
+		if c.err == nil && !c.other && (good < o.Keep || retaining || !s.Manifest.Moment.IsZero()) {
 			if c.err, err = r.inspect(ctx, s.Manifest, o.Quick, p); err != nil {
 				return inv, err
 			}
 			if c.err == nil {
 				good++
+				retaining = retaining && !o.Retention.beginsBehind(inv.now, s.Manifest, o.Heads)
 			}
 		}
 		inv.snapshots = append(inv.snapshots, c)
 	}
 	p.end()
 	for _, shard := range slices.Sorted(maps.Keys(o.Heads)) {
-		s, err := r.shardInventory(ctx, shard, o.Heads[shard], inv.snapshots)
+		s, err := r.shardInventory(ctx, shard, o, inv)
 		if err != nil {
 			return inv, fmt.Errorf("shard %d: %w", shard, err)
 		}
@@ -148,7 +154,8 @@ func (r *Repo) inspect(ctx context.Context, m *Manifest, quick bool, p *meter) (
 
 // shardInventory lists a shard's log, once it is known to be one with etcd's. The sealed
 // pointer is read first: what the listings then lack up to it is truly missing.
-func (r *Repo) shardInventory(ctx context.Context, shard int, head Head, snapshots []checked) (s shardInventory, err error) {
+func (r *Repo) shardInventory(ctx context.Context, shard int, o GCOptions, inv inventory) (s shardInventory, err error) {
+	head := o.Heads[shard]
 	s.shard = shard
 	state, err := head.State(ctx)
 	if err != nil {
@@ -159,14 +166,11 @@ func (r *Repo) shardInventory(ctx context.Context, shard int, head Head, snapsho
 	}
 	s.sealed = state.Sealed.Seq
 	l := r.shardLog(shard, head)
-	if s.segments, err = l.segments.List(ctx); err != nil {
-		return s, err
-	}
 	if s.spills, err = l.segments.ListSpills(ctx); err != nil {
 		return s, err
 	}
 	var sound []Summary
-	for _, c := range snapshots {
+	for _, c := range inv.snapshots {
 		if c.err == nil {
 			sound = append(sound, c.Summary)
 		}
@@ -175,7 +179,51 @@ func (r *Repo) shardInventory(ctx context.Context, shard int, head Head, snapsho
 	if err != nil {
 		return s, err
 	}
-	return s, l.checkHistory(ctx, s.segments, claims)
+	from := uint64(0)
+	if o.Retention.For > 0 {
+		kept, err := l.retained(ctx, o.Retention, sound)
+		if err != nil {
+			return s, err
+		}
+		if s.retained = &kept; o.Quick {
+			from = lowestLogFrom(new(Plan).sortSnapshots(inv, o.Keep), shard)
+		}
+	}
+	found, err := l.listChecked(ctx, from, s.sealed, claims)
+	if s.segments = found.infos; err != nil || found.from == 0 {
+		return s, err
+	}
+	old, err := l.listExpired(ctx, min(s.retained.after, found.from-1))
+	s.segments = append(old, s.segments...)
+	return s, err
+}
+
+// lowestLogFrom is where a listing begins that has the log behind each of some snapshots.
+func lowestLogFrom(kept []*Manifest, shard int) uint64 {
+	var all []uint64
+	for _, m := range kept {
+		if part, err := m.Find(shard); err == nil {
+			all = append(all, part.LogFrom)
+		}
+	}
+	if len(all) == 0 {
+		return 0
+	}
+	return slices.Min(all)
+}
+
+// listExpired lists the segments up to an entry, and compares them once more before they go.
+func (l *shardLog) listExpired(ctx context.Context, last uint64) ([]s3segments.SegmentInfo, error) {
+	infos, err := l.segments.ListRange(ctx, 1, last)
+	if err != nil {
+		return nil, err
+	}
+	if fork, err := l.segments.FindFork(ctx, infos); fork == nil {
+		return infos, err
+	}
+	// Whether one of them is a stray takes all to tell.
+	_, err = l.listChecked(ctx, 0, 0, nil)
+	return infos, err
 }
 
 // RunGC stores a plan under gc/ and then carries it out: the manifests of snapshots

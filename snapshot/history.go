@@ -35,24 +35,32 @@ func (e *HistoryError) Unwrap() error { return e.Kind }
 // CheckHistory compares what object storage holds of a shard's log with what etcd knows
 // of it: whether the log in etcd reaches as far, and whether segments, snapshots and
 // head are of one history. It reads only listings, manifests, and of segments those
-// that overlap or that a snapshot stands in.
+// that overlap or that a snapshot stands in. Segments that were compared when a snapshot
+// was made are not listed again.
 //
 // Errors: *HistoryError, etcdfence.ErrNotInitialized, wal.ErrNewerFormat.
 func (r *Repo) CheckHistory(ctx context.Context, shard int, head Head) error {
-	l := r.shardLog(shard, head)
+	_, err := r.compareHistory(ctx, shard, head)
+	return err
+}
+
+// compareHistory is CheckHistory, and returns what it has looked at.
+func (r *Repo) compareHistory(ctx context.Context, shard int, head Head) (c compared, err error) {
 	all, err := r.List(ctx)
 	if err != nil {
-		return err
-	}
-	infos, err := l.segments.List(ctx)
-	if err != nil {
-		return err
+		return c, err
 	}
 	claims, err := r.claims(ctx, shard, head, all)
 	if err != nil {
-		return err
+		return c, err
 	}
-	return l.checkHistory(ctx, infos, claims)
+	state, err := head.State(ctx)
+	if err != nil {
+		return c, err
+	}
+	c.sealed = state.Sealed.Seq
+	c.listing, err = r.shardLog(shard, head).listChecked(ctx, furthestLogFrom(all, shard), c.sealed, claims)
+	return c, err
 }
 
 // claim is where an object says that it stands in the log.
@@ -93,7 +101,7 @@ func (r *Repo) claims(ctx context.Context, shard int, head Head, all []Summary) 
 
 // checkHistory is CheckHistory of what was listed. etcd is asked only now: in a sound
 // shard nothing is in object storage that is not in its log by then, however busy it is.
-func (l *shardLog) checkHistory(ctx context.Context, infos []s3segments.SegmentInfo, claims []claim) error {
+func (l *shardLog) checkHistory(ctx context.Context, found listing, claims []claim) error {
 	for turns := 0; ; turns++ {
 		state, err := l.head.State(ctx)
 		switch {
@@ -102,7 +110,7 @@ func (l *shardLog) checkHistory(ctx context.Context, infos []s3segments.SegmentI
 		case !state.Initialized:
 			return etcdfence.ErrNotInitialized
 		}
-		known, err := l.withoutStrays(ctx, infos, state.Sealed)
+		known, err := l.withoutStrays(ctx, found.infos, state.Sealed)
 		if err != nil {
 			return err
 		}
@@ -110,11 +118,14 @@ func (l *shardLog) checkHistory(ctx context.Context, infos []s3segments.SegmentI
 			return &HistoryError{ErrEtcdBehind, detail}
 		}
 		err = l.checkForks(ctx, known, claims, state)
+		if err == nil {
+			err = l.checkUnlisted(ctx, found.from, claims, state)
+		}
 		if !errors.Is(err, etcdfence.ErrTrimmed) || turns == maxTurns {
 			return err
 		}
 		// What was to be compared with the head is in new segments.
-		if infos, err = l.segments.List(ctx); err != nil {
+		if found, err = l.list(ctx, found.from); err != nil {
 			return err
 		}
 	}
@@ -172,15 +183,45 @@ func (l *shardLog) checkForks(ctx context.Context, infos []s3segments.SegmentInf
 	}
 	slices.SortStableFunc(claims, func(a, b claim) int { return cmp.Compare(a.pos.Seq, b.pos.Seq) })
 	for _, c := range claims {
-		pos, known, err := l.position(ctx, infos, state, c.pos.Seq)
-		if err != nil {
+		if err := l.checkClaim(ctx, infos, state, c); err != nil {
 			return err
-		}
-		if known && pos != c.pos {
-			return &HistoryError{ErrForked, fmt.Sprintf("%s stands at %v, and the log in etcd has %v", c.object, c.pos, pos)}
 		}
 	}
 	return nil
+}
+
+// checkUnlisted compares the claims before the entry that a listing began with, each with the
+// segment that it stands in.
+func (l *shardLog) checkUnlisted(ctx context.Context, from uint64, claims []claim, state etcdfence.State) error {
+	claims = slices.DeleteFunc(slices.Clone(claims), func(c claim) bool { return c.pos.Seq >= from })
+	if len(claims) == 0 {
+		return nil
+	}
+	begin, err := l.begin(ctx)
+	if err != nil {
+		return err
+	}
+	for _, c := range claims {
+		if c.pos.Seq < begin {
+			continue
+		}
+		infos, err := l.segments.ListRange(ctx, c.pos.Seq, c.pos.Seq)
+		if err == nil {
+			err = l.checkClaim(ctx, infos, state, c)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (l *shardLog) checkClaim(ctx context.Context, infos []s3segments.SegmentInfo, state etcdfence.State, c claim) error {
+	pos, known, err := l.position(ctx, infos, state, c.pos.Seq)
+	if err == nil && known && pos != c.pos {
+		return &HistoryError{ErrForked, fmt.Sprintf("%s stands at %v, and the log in etcd has %v", c.object, c.pos, pos)}
+	}
+	return err
 }
 
 // position is the place in the log after entry seq; known is false when nothing is

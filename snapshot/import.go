@@ -32,6 +32,8 @@ type ImportOptions struct {
 	// Files are RDB files, as redis-server or a snapshot has them, append-only files, or
 	// folders of either; see aof.Find. A key may be in one of them only.
 	Files []string
+	// From is another cluster to begin with, in place of files.
+	From *Origin
 	// Databases are how many the shard's nodes will have: a file that uses others is refused,
 	// since no node could load it; 0: keyspace.DefaultDatabases.
 	Databases int
@@ -75,7 +77,7 @@ func (i *Imported) Level() int { return level.OfEngine(i.Manifest.Engine) }
 // not begin with an empty log. Make further snapshots as usual.
 //
 // Errors: ErrBadName, ErrNameTaken, ErrNotRestorable, ErrDataLeft, and those of
-// aof.Find, aof.Load and rdb.Load, with the file's name.
+// aof.Find, aof.Load and rdb.Load, with the file's name; of an Origin, those of Create and Show.
 func (r *Repo) Import(ctx context.Context, o ImportOptions) (*Imported, error) {
 	created := r.now().UTC()
 	if o.Name == "" {
@@ -86,6 +88,9 @@ func (r *Repo) Import(ctx context.Context, o ImportOptions) (*Imported, error) {
 		WrittenBy: "redoubt " + r.o.Version, CreatedAt: created,
 	}}
 	if err := r.importFiles(ctx, o, in); err != nil {
+		if o.From != nil {
+			return nil, fmt.Errorf("restore from cluster %s: %w", o.From.Repo.cluster, err)
+		}
 		return nil, fmt.Errorf("import %s: %w", strings.Join(o.Files, ", "), err)
 	}
 	return in, nil
@@ -95,7 +100,7 @@ func (r *Repo) importFiles(ctx context.Context, o ImportOptions, in *Imported) (
 	if err := CheckName(o.Name); err != nil {
 		return err
 	}
-	if len(o.Files) == 0 {
+	if len(o.Files) == 0 && o.From == nil {
 		return errors.New("no files are given")
 	}
 	left, err := r.DataLeft(ctx, o.Shard)
@@ -106,17 +111,9 @@ func (r *Repo) importFiles(ctx context.Context, o ImportOptions, in *Imported) (
 		return fmt.Errorf("%w: %s", ErrDataLeft, left)
 	}
 	p := newMeter(o.Progress)
-	limits := r.o.Keyspace
-	limits.Databases, limits.Grows = o.Databases, false
-	st := newReplay(limits)
-	sources, err := aof.Find(o.Files)
+	st, err := r.importData(ctx, o, in, p)
 	if err != nil {
 		return err
-	}
-	for i, s := range sources {
-		if err := r.importSource(ctx, s, st.ks, i > 0, in, p); err != nil {
-			return err
-		}
 	}
 	in.Expired = dropExpired(st.ks, r.now().UnixMilli())
 	history := st.ks.Digest().String()
@@ -144,6 +141,26 @@ func (r *Repo) importFiles(ctx context.Context, o ImportOptions, in *Imported) (
 	p.end()
 	in.Manifest.VerifiedAt = r.now().UTC()
 	return r.publish(ctx, in.Manifest)
+}
+
+// importData loads what the shard begins with.
+func (r *Repo) importData(ctx context.Context, o ImportOptions, in *Imported, p *meter) (*replay, error) {
+	limits := r.o.Keyspace
+	limits.Databases, limits.Grows = o.Databases, false
+	if o.From != nil {
+		return o.From.load(ctx, o.Shard, limits, in, p)
+	}
+	sources, err := aof.Find(o.Files)
+	if err != nil {
+		return nil, err
+	}
+	st := newReplay(limits)
+	for i, s := range sources {
+		if err := r.importSource(ctx, s, st.ks, i > 0, in, p); err != nil {
+			return nil, err
+		}
+	}
+	return st, nil
 }
 
 // importSource loads the files of a source, with merge on top of what ks holds.

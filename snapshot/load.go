@@ -79,7 +79,11 @@ func (r *Repo) load(ctx context.Context, shard int, o LoadOptions) (*Loaded, err
 	if err != nil {
 		return nil, fmt.Errorf("load shard %d: %w", shard, err)
 	}
-	if err := r.loadLog(ctx, r.shardLog(shard, o.Head), st, state, p); err != nil {
+	logFrom := uint64(0)
+	if from != nil {
+		logFrom = from.shard.LogFrom
+	}
+	if err := r.loadLog(ctx, r.shardLog(shard, o.Head), st, logFrom, state, p); err != nil {
 		st.close()
 		return nil, fmt.Errorf("load shard %d from %s: %w", shard, st.from, errors.Join(append([]error{err}, refused...)...))
 	}
@@ -92,7 +96,7 @@ func (r *Repo) load(ctx context.Context, shard int, o LoadOptions) (*Loaded, err
 }
 
 // loadLog applies what is sealed after st.
-func (r *Repo) loadLog(ctx context.Context, l *shardLog, st *replay, state etcdfence.State, p *meter) error {
+func (r *Repo) loadLog(ctx context.Context, l *shardLog, st *replay, logFrom uint64, state etcdfence.State, p *meter) error {
 	// The log may have grown while the snapshot was loaded, and the snapshot may
 	// be newer than the state.
 	if st.pos.Seq > state.Tail {
@@ -101,16 +105,13 @@ func (r *Repo) loadLog(ctx context.Context, l *shardLog, st *replay, state etcdf
 			return err
 		}
 	}
-	infos, err := l.segments.List(ctx)
-	if err != nil {
-		return err
-	}
 	// Other snapshots are not asked: nodes start from this one. A segment that was
 	// cleaned up since it was listed is looked for again by Load.
-	if err := l.checkHistory(ctx, infos, []claim{{st.pos, st.from}}); err != nil && !broken.Is(broken.OldLogTrusted) {
+	found, err := l.listChecked(ctx, logFrom, state.Sealed.Seq, []claim{{st.pos, st.from}})
+	if err != nil && !(errors.Is(err, ErrOtherHistory) && broken.Is(broken.OldLogTrusted)) {
 		return err
 	}
-	if err := l.replaySegments(ctx, st, infos, state.Sealed.Seq, p); err != nil {
+	if err := l.replaySegments(ctx, st, found.infos, state.Sealed.Seq, p); err != nil {
 		return err
 	}
 	return l.onLog(st.pos, state)

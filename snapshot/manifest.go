@@ -43,6 +43,16 @@ type Manifest struct {
 	VerifiedAt time.Time `json:"verified_at"`      // when every file had been loaded back and compared
 	Source     string    `json:"source,omitempty"` // Automated, or "": somebody asked for it
 	Shards     []Shard   `json:"shards"`
+	// Moment is set when the data is of an earlier time than CreatedAt.
+	Moment time.Time `json:"moment,omitzero"`
+}
+
+// AsOf is the time that the data is of. A snapshot's age counts from there.
+func (m *Manifest) AsOf() time.Time {
+	if m.Moment.IsZero() {
+		return m.CreatedAt
+	}
+	return m.Moment
 }
 
 // Automated is the Manifest.Source of a snapshot that a node has had made by itself, and that
@@ -63,6 +73,9 @@ type Shard struct {
 	Digest    string         `json:"digest"` // keyspace.Digest, in hexadecimal; "" when Encrypted
 	// Encrypted is set when the file is, and holds the checksums of its content under the key.
 	Encrypted []byte `json:"encrypted,omitempty"`
+	// LogFrom is the first entry of a segment. Those that begin before it hold nothing behind
+	// Position and were found to be of this history. 0: that is known of none.
+	LogFrom uint64 `json:"log_from,omitempty"`
 }
 
 // File is an object of a snapshot.
@@ -222,6 +235,8 @@ func (s *Shard) check(name string) error {
 	switch {
 	case s.RDB.Key != rdbKey(name, s.Shard):
 		return fmt.Errorf("its data is said to be in %q", s.RDB.Key)
+	case s.LogFrom > s.Position.Seq:
+		return fmt.Errorf("its log is said to go on from entry %d, past %v", s.LogFrom, s.Position)
 	case s.RDB.Size <= 0:
 		return fmt.Errorf("its data has %d bytes", s.RDB.Size)
 	case !isHex(s.RDB.SHA256, 32):

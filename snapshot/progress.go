@@ -10,6 +10,7 @@ type Phase string
 
 // The phases, in the order in which Create goes through them.
 const (
+	PhaseSearch   Phase = "search"    // finding a moment in the log; Entries counts segments
 	PhaseBase     Phase = "base"      // loading the snapshot to begin with
 	PhaseImport   Phase = "import"    // reading an RDB file, in its place
 	PhaseFetch    Phase = "fetch"     // reading a node's data, in its place

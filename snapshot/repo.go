@@ -104,7 +104,7 @@ type Summary struct {
 // listParallel is how many manifests are read at once.
 const listParallel = 8
 
-// List reads the manifests of all published snapshots, the newest first; those
+// List reads the manifests of all published snapshots, the newest data first; those
 // that cannot be read come last. It does not look at the data.
 func (r *Repo) List(ctx context.Context) ([]Summary, error) {
 	var names []string
@@ -148,7 +148,7 @@ func newestFirst(a, b Summary) int {
 	case b.Manifest == nil:
 		return -1
 	}
-	if c := b.Manifest.CreatedAt.Compare(a.Manifest.CreatedAt); c != 0 {
+	if c := b.Manifest.AsOf().Compare(a.Manifest.AsOf()); c != 0 {
 		return c
 	}
 	return strings.Compare(b.Name, a.Name)

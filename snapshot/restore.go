@@ -33,6 +33,23 @@ type candidate struct {
 	shard    *Shard
 }
 
+// leadsInto tells whether a log that begins with an entry goes on from the snapshot.
+func (c candidate) leadsInto(begin uint64) bool { return c.shard.Position.Seq+1 >= begin }
+
+// partsOf are a shard's parts of what List found usable, in the order of the log.
+func partsOf(all []Summary, shard int) (found []candidate) {
+	for _, s := range slices.Backward(all) {
+		if s.Err != nil {
+			continue
+		}
+		if part, err := s.Manifest.Find(shard); err == nil {
+			found = append(found, candidate{s.Manifest, part})
+		}
+	}
+	slices.SortStableFunc(found, func(a, b candidate) int { return cmp.Compare(a.shard.Position.Seq, b.shard.Position.Seq) })
+	return found
+}
+
 // candidates lists what a shard's data can be loaded from, the furthest in the log
 // first, none beyond maxSeq. Snapshots whose manifest is damaged are logged and
 // left out. Error: ErrNewerFormat.

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -46,6 +47,11 @@ rebuilds the data of the first cluster from them, up to the last segment that wa
 sealed ("redoubt recover" does the same for others). --import begins
 a new directory with the data of a redis-server: its dump.rdb, appendonlydir or folder.
 
+--from-dir begins a new directory with the first cluster of another, as it was at the
+moment that --at names, or as it is. That dev may run or not, and is left as it is. So
+that both can run, ports that are not given are free ones then, and there is no control
+plane without --api-port.
+
 --encryption-key encrypts the log, the control plane's private keys, and the logs of new
 clusters that name no other key. Give it at every start; commands that are given the
 directory find it. The S3 endpoint encrypts nothing, so snapshots are plain RDB files
@@ -60,6 +66,7 @@ clients are told to trust. They need not show one themselves.
 const devExample = `  redoubt dev
   redoubt dev --dir /tmp/try --port 7000 --replicas 2 --s3-port 9100
   redoubt dev --dir /tmp/copy --import dump.rdb
+  redoubt dev --dir ./restored --port 7000 --from-dir ./redoubt-data --at -10m
   redoubt dev --encryption-key file:$HOME/redoubt.key --encrypt-snapshots
   redoubt dev --tls --tls-port 7443
   redoubt dev --replicas 2 --primary-port 7000 --reader-port 7001
@@ -72,7 +79,7 @@ func newDev() *cobra.Command {
 	var c dev.Config
 	segmentSize, headLimit := byteSize(s3segments.DefaultSegmentSize), byteSize(etcdfence.DefaultHeadLimit)
 	var logLevel, nodePorts string
-	var snapshots snapshotOptions
+	snapshots := snapshotOptions{retention: snapshot.Retention{MaxBytes: dev.RetainedBytes}}
 	var encryption encryptionOptions
 	cmd := &cobra.Command{
 		Use: "dev", Short: "Run a whole Redoubt in one process, on this machine",
@@ -102,6 +109,8 @@ func newDev() *cobra.Command {
 	f.StringVar(&c.RequirePass, "requirepass", "", "password that clients must AUTH with")
 	f.StringVar(&c.EnableDebugCommand, "enable-debug-command", "no", "allow DEBUG: no, yes or local")
 	f.BoolVar(&c.Recover, "recover", false, "rebuild the data from s3/ when etcd/ was lost")
+	f.StringVar(&c.From.Dir, "from-dir", "", "directory of another dev to begin with, in a new directory")
+	addAt(cmd, &c.From.At, &c.From.UpTo)
 	f.StringSliceVar(&c.Import, "import", nil, "Redis's RDB or append-only files to begin with, in a new directory")
 	f.StringVar(&logLevel, "log-level", "warn", "debug, info, warn or error")
 	// The variable by which the other commands find the directory. No others: a
@@ -116,7 +125,13 @@ func newDev() *cobra.Command {
 			return usagef(cmd, "%w", err)
 		}
 		c.Logger, c.LogLevel = log, level
-		if !f.Changed("port") {
+		if c.From.Dir != "" {
+			for name, port := range map[string]*int{"port": &c.Port, "tls-port": &c.TLSPort, "s3-port": &c.S3Port, "api-port": &c.APIPort} {
+				if !f.Changed(name) {
+					*port = 0 // the default is the other dev's
+				}
+			}
+		} else if !f.Changed("port") {
 			c.PrimaryPort = defaultPort(f, "primary-port", c.PrimaryPort, c.Bind, 6400)
 			c.ReaderPort = defaultPort(f, "reader-port", c.ReaderPort, c.Bind, 6401)
 		}
@@ -153,11 +168,19 @@ func defaultPort(set *pflag.FlagSet, name string, given int, bind string, port i
 func runDev(cmd *cobra.Command, c dev.Config) error {
 	ctx, out := cmd.Context(), cmd.OutOrStdout()
 	began := time.Now()
+	done := func() {}
+	if c.From.Dir != "" || len(c.Import) > 0 {
+		p := newProgress(cmd.ErrOrStderr(), "starting")
+		c.Progress, done = p.snapshot, p.done
+	}
 	slow := time.AfterFunc(slowStart, func() {
-		fmt.Fprintf(cmd.ErrOrStderr(), "redoubt: still starting: reading the data of %s\n", c.Dir)
+		if c.Progress == nil || !isTerminal(cmd.ErrOrStderr()) {
+			fmt.Fprintf(cmd.ErrOrStderr(), "redoubt: still starting: reading the data of %s\n", cmp.Or(c.From.Dir, c.Dir))
+		}
 	})
 	d, err := dev.Start(ctx, c)
 	slow.Stop()
+	done()
 	if err != nil {
 		return startError(ctx, err, c.Dir)
 	}
@@ -188,7 +211,7 @@ func startError(ctx context.Context, err error, dir string) error {
 			err, filepath.Join(dir, "etcd"), filepath.Join(dir, "s3"), filepath.Join(dir, "etcd"))
 	}
 	if errors.Is(err, recovery.ErrKnown) {
-		return fmt.Errorf("%w.\nThe directory %s has data: start without --import and --recover, or choose another with --dir", err, dir)
+		return fmt.Errorf("%w.\nThe directory %s has data: start without --import, --from-dir and --recover, or choose another with --dir", err, dir)
 	}
 	if errors.Is(err, syscall.ENOSPC) {
 		return fmt.Errorf("%w.\nThe disk of %s is full. Make room and start again: nothing that was acknowledged is lost", err, dir)
@@ -223,6 +246,7 @@ func printWelcome(w io.Writer, d *dev.Dev, c dev.Config, took time.Duration) {
 	rows = append(rows, []string{"  s3", "", strings.TrimPrefix(e.S3.Endpoint, "http://"), e.S3.URL()})
 	if e.API != nil {
 		rows = append(rows, []string{"  api", "", strings.TrimPrefix(e.API.URL, "https://"), programName() + " cluster ls" + dirFlag(c.Dir)})
+		rows = append(rows, []string{"  console", "", "in a browser", e.API.URL + "/console/    (its token is in " + e.API.TokenFile + ")"})
 	}
 	if e.Metrics != "" {
 		rows = append(rows, []string{"  metrics", "", strings.TrimSuffix(strings.TrimPrefix(e.Metrics, "http://"), "/metrics"), "curl " + e.Metrics})

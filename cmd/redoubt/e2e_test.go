@@ -269,13 +269,13 @@ func TestSnapshots(t *testing.T) {
 	}
 
 	awaitSealed(t, dir)
-	dry := readJSON[gcResult](t, with("snapshot", "gc", "--keep-snapshots", "1", "--dry-run")...)
+	dry := readJSON[gcResult](t, with("snapshot", "gc", "--log-retention", "0", "--keep-snapshots", "1", "--dry-run")...)
 	if dry.Plan.Objects() < 3 || dry.Stored != "" || len(readJSON[[]summary](t, with("snapshot", "ls")...)) != 2 {
 		t.Errorf("gc --dry-run: %+v", dry)
 	}
-	wantContains(t, "gc", mustCLI(t, with("snapshot", "gc", "--keep-snapshots", "1")...),
+	wantContains(t, "gc", mustCLI(t, with("snapshot", "gc", "--log-retention", "0", "--keep-snapshots", "1")...),
 		"keep    snapshot "+second.Name, "delete  snapshot first", "delete  shards/0000/segments/", "The plan is in s3://redoubt/dev/gc/")
-	wantContains(t, "gc again", mustCLI(t, with("snapshot", "gc", "--keep-snapshots", "1")...), "There is nothing to delete.")
+	wantContains(t, "gc again", mustCLI(t, with("snapshot", "gc", "--log-retention", "0", "--keep-snapshots", "1")...), "There is nothing to delete.")
 	if _, stderr, code := cli(t, with("snapshot", "rm", second.Name)...); code != exitFailed || !strings.Contains(stderr, "is needed") {
 		t.Errorf("rm of the only base: exit code %d, %s", code, stderr)
 	}

@@ -77,6 +77,7 @@ func (p *progress) draw() {
 
 // phaseText says what a snapshot's phase does.
 var phaseText = map[snapshot.Phase]string{
+	snapshot.PhaseSearch:   "looking for the moment",
 	snapshot.PhaseBase:     "loading the snapshot to begin with",
 	snapshot.PhaseImport:   "reading an RDB file",
 	snapshot.PhaseFetch:    "reading the node's data",
@@ -92,6 +93,8 @@ var phaseText = map[snapshot.Phase]string{
 func (p *progress) snapshot(at snapshot.Progress) {
 	text := fmt.Sprintf("shard %d: %s", at.Shard, cmp.Or(phaseText[at.Phase], string(at.Phase)))
 	switch {
+	case at.Phase == snapshot.PhaseSearch:
+		text += fmt.Sprintf(", segment %d of %d", at.Entries, at.TotalEntries)
 	case at.TotalEntries > 0:
 		text += fmt.Sprintf(", entry %d of %d", at.Entries, at.TotalEntries)
 	case at.TotalBytes > 0:

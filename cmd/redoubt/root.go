@@ -67,7 +67,7 @@ func exitCode(err error) int {
 	}
 	for _, is := range []error{
 		errNotFound, errDamage, dev.ErrNotRunning,
-		snapshot.ErrNotFound, snapshot.ErrDamaged, snapshot.ErrOtherHistory, snapshot.ErrNotRestorable,
+		snapshot.ErrNotFound, snapshot.ErrDamaged, snapshot.ErrOtherHistory, snapshot.ErrNotRestorable, snapshot.ErrOutOfReach,
 		s3segments.ErrNotFound, s3segments.ErrMissing,
 		wal.ErrCorrupt, wal.ErrChain, wal.ErrGap, wal.ErrEpoch, keyring.ErrLost, cryptfile.ErrDamaged,
 	} {

@@ -35,6 +35,11 @@ func newSnapshotCreate() *cobra.Command {
 the log behind it, writes an RDB file, loads that file back and compares, uploads it,
 reads it back once more, and publishes the manifest last.
 
+--at makes it of an earlier moment: all writes that were acknowledged before it are in,
+and none that was sent after it, by the primary's clock. "redoubt status" says how far
+back one can go. The cluster runs on as it is; "redoubt snapshot import --from-cluster"
+begins another one with the snapshot.
+
 It needs memory for the shard's data and room for its file in --temp-dir. When it
 fails nothing is published and what it uploaded is taken away.
 
@@ -48,12 +53,15 @@ holds writes back for as long. The user needs all keys and the command SNAPSHOT.
 		Example: `  redoubt snapshot create
   redoubt snapshot create --from-node 10.0.2.17:6379
   redoubt snapshot create --dir ./redoubt-data --name before-migration
-  redoubt snapshot create --up-to 120431 --name at-120431`,
+  redoubt snapshot create --at 2026-12-18T14:31:59Z --name before-deploy
+  redoubt snapshot create --at -10m
+  redoubt snapshot create --at-seq 120431 --name at-120431`,
 		Args: noArgs,
 	}
 	var o snapshot.CreateOptions
 	cmd.Flags().StringVar(&o.Name, "name", "", "name of the snapshot (default: the time, as in 20260102T150405.000Z)")
-	cmd.Flags().Uint64Var(&o.UpTo, "up-to", 0, "last entry of the log to take in (default: all that is committed)")
+	cmd.Flags().Uint64Var(&o.UpTo, "up-to", 0, "the same as --at-seq")
+	addAt(cmd, &o.At, &o.UpTo)
 	cmd.Flags().StringVar(&o.TempDir, "temp-dir", "", "directory for the file until it is uploaded (default: the system's)")
 	var from nodeAccess
 	cmd.Flags().StringVar(&from.node, "from-node", "", "id or address of the node whose memory to save, in place of what object storage has")
@@ -62,9 +70,14 @@ holds writes back for as long. The user needs all keys and the command SNAPSHOT.
 	t := addTarget(cmd)
 	t.sources.flags = append(t.sources.flags, "requirepass")
 	cmd.RunE = withTarget(t, func(cmd *cobra.Command, s *session, _ []string) error {
-		if from.node != "" && o.UpTo != 0 {
-			return usagef(cmd, "--from-node saves what the node has now, and no earlier state: leave out --up-to")
+		if from.node != "" && (o.UpTo != 0 || !o.At.IsZero()) {
+			return usagef(cmd, "--from-node saves what the node has now, and no earlier state: leave out --up-to, --at and --at-seq")
 		}
+		if o.UpTo != 0 && !o.At.IsZero() {
+			return usagef(cmd, "give one of --at and --up-to")
+		}
+		var stepped string
+		o.Stepped = func(note string) { stepped = note }
 		if o.Name != "" {
 			if err := snapshot.CheckName(o.Name); err != nil {
 				return err
@@ -81,10 +94,13 @@ holds writes back for as long. The user needs all keys and the command SNAPSHOT.
 		var err error
 		if from.node != "" {
 			m, err = createFromNode(cmd, s, &from, o)
-		} else if m, err = s.repo().Create(cmd.Context(), o); err != nil {
+		} else if m, err = s.repo().Create(cmd.Context(), o); err != nil && !errors.Is(err, snapshot.ErrOutOfReach) {
 			err = saveHint(cmd.Context(), s, err)
 		}
 		p.done()
+		if stepped != "" {
+			fmt.Fprintf(cmd.ErrOrStderr(), "Note: %s\n", stepped)
+		}
 		if errors.Is(err, snapshot.ErrEtcdLacks) {
 			fmt.Fprintf(cmd.ErrOrStderr(), "%v.\nNow stop all nodes of the shard, and let `redoubt recover` go on from this snapshot.\n", err)
 			err = nil
@@ -105,7 +121,8 @@ func newSnapshotList() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "ls", Aliases: []string{"list"}, Short: "List snapshots, the newest first",
 		Long: `Lists the published snapshots, the newest first, from their manifests. The files
-are not looked at: "redoubt snapshot verify" does that.
+are not looked at: "redoubt snapshot verify" does that. The age is that of the data.
+The last line says how far back "redoubt snapshot create --at" can go.
 
 ` + exitHelp,
 		Example: "  redoubt snapshot ls\n  redoubt snapshot ls --json | jq -r '.[0].name'",
@@ -122,7 +139,14 @@ are not looked at: "redoubt snapshot verify" does that.
 		if *asJSON {
 			return printJSON(cmd.OutOrStdout(), summaries(all))
 		}
-		return listSnapshots(cmd.OutOrStdout(), all, time.Now())
+		if err := listSnapshots(cmd.OutOrStdout(), all, time.Now()); err != nil {
+			return err
+		}
+		reach, err := s.repo().Reach(cmd.Context(), s.shard, nil)
+		if reach != nil {
+			err = printReach(cmd.OutOrStdout(), s.shard, reach)
+		}
+		return err
 	})
 	return cmd
 }
@@ -167,7 +191,7 @@ func listSnapshots(w io.Writer, all []snapshot.Summary, now time.Time) error {
 			upTo = "-"
 		}
 		rows = append(rows, []string{
-			s.Name, stamp(s.Manifest.CreatedAt), age(s.Manifest.CreatedAt, now),
+			s.Name, stamp(s.Manifest.CreatedAt), age(s.Manifest.AsOf(), now),
 			strconv.Itoa(len(s.Manifest.Shards)), strconv.Itoa(keys), humanSize(size), upTo,
 		})
 	}
@@ -206,6 +230,7 @@ func printManifest(w io.Writer, s *session, m *snapshot.Manifest) error {
 		{"name", m.Name},
 		{"cluster", m.Cluster},
 		{"made", stamp(m.CreatedAt)},
+		{"as of", stamp(m.AsOf())},
 		{"verified", stamp(m.VerifiedAt)},
 		{"written by", fmt.Sprintf("%s, engine %d, format %d", m.WrittenBy, m.Engine, m.Format)},
 	})

@@ -36,10 +36,12 @@ as the key is in etcd that REDOUBT_LEADER names, as key@revision.
 	keep := cmd.Flags().Int("keep-snapshots", node.DefaultKeepSnapshots, "how many automatic snapshots stay")
 	minLog := byteSize(node.DefaultMinLog)
 	cmd.Flags().Var(&minLog, "min-log", "bytes of log that must be superfluous before any is removed")
+	retention := snapshot.Retention{For: snapshot.DefaultRetention}
+	addRetention(cmd.Flags(), &retention)
 	fromStdin := cmd.Flags().Bool("from-stdin", false, "the node's data comes from standard input, and there is little memory")
 	t := addTarget(cmd)
 	work := withTarget(t, func(cmd *cobra.Command, s *session, _ []string) error {
-		return makeAutomatic(cmd, s, snapshot.GCOptions{Keep: *keep, MinLog: int64(minLog), Automated: true, Quick: true}, *fromStdin)
+		return makeAutomatic(cmd, s, snapshot.GCOptions{Keep: *keep, Retention: retention, MinLog: int64(minLog), Automated: true, Quick: true}, *fromStdin)
 	})
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		giveWay()
@@ -125,6 +127,7 @@ type snapshotOptions struct {
 	minLog     byteSize
 	age        time.Duration
 	keep       int
+	retention  snapshot.Retention
 }
 
 func (o *snapshotOptions) addFlags(set *pflag.FlagSet) {
@@ -133,6 +136,8 @@ func (o *snapshotOptions) addFlags(set *pflag.FlagSet) {
 	set.Var(&o.minLog, "auto-aof-rewrite-min-size", "bytes of log below which none is made for that")
 	set.DurationVar(&o.age, "snapshot-age", node.DefaultSnapshotAge, "age of the newest snapshot at which another is made all the same, if anything was written; 0: at none")
 	set.IntVar(&o.keep, "keep-snapshots", node.DefaultKeepSnapshots, "how many snapshots stay of those that nodes made by themselves")
+	o.retention.For = snapshot.DefaultRetention
+	addRetention(set, &o.retention)
 }
 
 // config is what nodes are told, but for how the program reaches the cluster.
@@ -145,7 +150,7 @@ func (o *snapshotOptions) config() (node.SnapshotConfig, error) {
 	if _, err := os.Stat(self); err == nil {
 		program = self
 	}
-	return node.SnapshotConfig{Program: program, LogPercentage: o.percentage, MinLog: int64(o.minLog), Age: o.age, Keep: o.keep}, nil
+	return node.SnapshotConfig{Program: program, LogPercentage: o.percentage, MinLog: int64(o.minLog), Age: o.age, Keep: o.keep, Retention: o.retention}, nil
 }
 
 // args are the flags with which another process of this program reaches the same cluster.

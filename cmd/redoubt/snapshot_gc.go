@@ -14,6 +14,8 @@ type gcResult struct {
 	DryRun bool           `json:"dry_run"`
 	Stored string         `json:"stored,omitempty"` // URL of the stored plan
 	Plan   *snapshot.Plan `json:"plan"`
+
+	retention snapshot.Retention
 }
 
 func newSnapshotGC() *cobra.Command {
@@ -23,6 +25,10 @@ func newSnapshotGC() *cobra.Command {
 them: older snapshots, segments whose entries are in every kept snapshot, and what
 was left behind by nodes and snapshotters that died. The kept snapshots are
 downloaded and compared first; a damaged one does not count and is not deleted.
+
+The log also stays, with a snapshot a day, for as long as the nodes' --log-retention
+says (24h if none tells), so that any moment of that time can be restored. The flag of
+that name overrides it: with 0 all goes that the newest snapshots do not need.
 
 The plan, with a reason for every object, is stored under gc/ in object storage
 before anything is deleted. --dry-run prints it and deletes nothing.
@@ -37,9 +43,12 @@ before anything is deleted. --dry-run prints it and deletes nothing.
 	f.IntVar(&o.Keep, "keep-snapshots", 3, "how many of the newest good snapshots to keep")
 	f.DurationVar(&o.Grace, "grace", snapshot.DefaultGrace, "how old something must be that looks left behind")
 	f.BoolVar(&o.Quick, "quick", false, "compare only the sizes of the kept snapshots' files")
+	addRetention(f, &o.Retention)
+	f.BoolVar(&o.LogOnly, "log-only", false, "remove no snapshot; those that would go stay without the log behind them")
 	dryRun := f.Bool("dry-run", false, "print the plan and delete nothing")
 	asJSON := addJSON(cmd)
 	t := addTarget(cmd)
+	t.sources.flags = append(t.sources.flags, retentionFlag, retentionSizeFlag)
 	cmd.RunE = withTarget(t, func(cmd *cobra.Command, s *session, _ []string) error {
 		if o.Keep < 1 {
 			return usagef(cmd, "--keep-snapshots must be at least 1")
@@ -65,6 +74,10 @@ func collectGarbage(cmd *cobra.Command, s *session, o snapshot.GCOptions, p *pro
 	if err != nil {
 		return err
 	}
+	if o.Retention, err = s.retention(ctx, o.Retention, nodes); err != nil {
+		return err
+	}
+	r.retention = o.Retention
 	o.Heads = map[int]snapshot.Head{}
 	for _, shard := range s.shardsOf(nodes) {
 		o.Heads[shard] = s.on(shard).fence()
@@ -85,6 +98,9 @@ func (r *gcResult) print(w io.Writer) error {
 	}
 	for _, k := range p.Keep {
 		fmt.Fprintf(w, "keep    snapshot %s, %s\n", k.Name, k.Why)
+	}
+	if r.retention.For > 0 {
+		fmt.Fprintf(w, "keep    the log for %s\n", describeRetention(r.retention))
 	}
 	for _, s := range p.Remove {
 		fmt.Fprintf(w, "delete  snapshot %s, %s\n", s.Name, s.Why)

@@ -3,6 +3,8 @@ package main
 import (
 	"context"
 	"fmt"
+	"math"
+	"slices"
 
 	"github.com/spf13/cobra"
 
@@ -39,6 +41,10 @@ Make another snapshot first, or give --force to lose the data.
 			return printJSON(cmd.OutOrStdout(), map[string]string{"removed": args[0]})
 		}
 		_, err := fmt.Fprintf(cmd.OutOrStdout(), "Snapshot %s is removed.\n", args[0])
+		// It may have been the oldest that the log leads on from. It is gone whether or not that can be told.
+		if reach, _ := s.repo().Reach(cmd.Context(), s.shard, s.fence()); err == nil && reach != nil {
+			err = printReach(cmd.OutOrStdout(), s.shard, reach)
+		}
 		return err
 	})
 	return cmd
@@ -68,7 +74,12 @@ func checkRemovable(ctx context.Context, s *session, name string) error {
 		if err != nil {
 			return err
 		}
-		infos, err := on.segments().List(ctx)
+		first := uint64(1) // if the log leads on from any other snapshot, it does from the furthest
+		others := slices.DeleteFunc(slices.Clone(all), func(s snapshot.Summary) bool { return s.Name == name })
+		if furthest := newestSnapshot(others, on.shard); furthest != nil {
+			first = furthest.Seq + 1
+		}
+		infos, err := on.segments().ListRange(ctx, first, math.MaxUint64)
 		if err != nil {
 			return err
 		}

@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/redoubtdb/redoubt/internal/tlsfiles"
+	"github.com/redoubtdb/redoubt/snapshot"
 )
 
 // nodeFrom runs the node's flags through command line, environment and file,
@@ -80,6 +81,7 @@ func TestSourcesEveryFlag(t *testing.T) {
 		"cluster": "c", "etcd": "http://a:1,http://b:2", "etcd-ca": "ca", "etcd-cert": "cert", "etcd-key": "key",
 		"store": "s3://b", "store-endpoint": "http://e", "store-path-style": "true", "store-ca": "sca", "region": "r",
 		"store-encryption": "aws:kms", "store-kms-key": "kms", "encryption-key": "file:new,file:old", "encrypt-snapshots": "true",
+		"log-retention": "2d", "log-retention-size": "5GiB",
 		"audit-log": "al", "audit-store": "s3://as", "audit-lock-days": "9",
 		"shard": "7", "node-id": "n", "az": "z", "listen": ":1", "announce": ":2", "segment-size": "2MiB",
 		"segment-age": "2s", "head-limit": "3GiB", "lease-ttl": "4s", "requirepass": "p", "aclfile": "f", "acl-pubsub-default": "allchannels", "managed-users": "true", "managed-parameters": "true", "protected-mode": "no", "replica-fresh-reads": "true", "enable-debug-command": "local",
@@ -113,7 +115,7 @@ func TestSourcesEveryFlag(t *testing.T) {
 		encryption: encryptionOptions{specs: []string{"file:new", "file:old"}, snapshots: true}, audit: auditOptions{file: "al", store: "s3://as", lockDays: 9},
 		shard: 7, nodeID: "n", az: "z", listen: ":1", announce: ":2", primaryListen: ":5", readerListen: ":6", sentinelListen: ":7", segmentSize: 2 << 20, segmentAge: 2 * time.Second,
 		headLimit: 3 << 30, leaseTTL: 4 * time.Second, requirePass: "p", aclFile: "f", pubSubDefault: "allchannels", managedUsers: true, managedParameters: true, protectedMode: "no", freshReads: true, debugCommand: "local", databases: 5,
-		maxClients: 6, maxMemory: "8mb", maxMemoryPolicy: "allkeys-lru", maxMemoryClients: "7mb", snapshots: snapshotOptions{percentage: 50, minLog: 9 << 20, age: 3 * time.Hour, keep: 4}, metrics: metricsOptions{listen: ":3", tokenFile: "tf", open: true}, logLevel: "info", logFormat: "json",
+		maxClients: 6, maxMemory: "8mb", maxMemoryPolicy: "allkeys-lru", maxMemoryClients: "7mb", snapshots: snapshotOptions{percentage: 50, minLog: 9 << 20, age: 3 * time.Hour, keep: 4, retention: snapshot.Retention{For: 48 * time.Hour, MaxBytes: 5 << 30}}, metrics: metricsOptions{listen: ":3", tokenFile: "tf", open: true}, logLevel: "info", logFormat: "json",
 		tls: tlsOptions{port: 8, announce: ":9", files: tlsfiles.Server{
 			CertFile: "tc", KeyFile: "tk", CACertFile: "tca", AuthClients: "optional", Protocols: "TLSv1.3", Ciphers: "x",
 		}},

@@ -26,6 +26,8 @@ type clusterStatus struct {
 	EtcdSpace *spaceStatus `json:"etcd_space,omitempty"`
 	// SnapshotsError is why object storage could not be asked for snapshots.
 	SnapshotsError string `json:"snapshots_error,omitempty"`
+
+	retention string // of the nodes, for people; "": none tells
 }
 
 type shardStatus struct {
@@ -38,6 +40,8 @@ type shardStatus struct {
 	HeadEntries int64           `json:"head_entries"`
 	HeadBytes   int64           `json:"head_bytes"`
 	Snapshot    *snapshotStatus `json:"newest_snapshot"` // null: none
+	// Reach is how far back it can be restored; null: not at all, or it is not known.
+	Reach *snapshot.Reach `json:"restorable_from"`
 	// Missing is what no node that starts would get of the sealed log.
 	Missing *missingStatus `json:"missing,omitempty"`
 	// DataKey is the newest; nil: the log is not encrypted.
@@ -99,6 +103,7 @@ type snapshotStatus struct {
 	Name      string    `json:"name"`
 	Seq       uint64    `json:"seq"`
 	CreatedAt time.Time `json:"created_at"`
+	AsOf      time.Time `json:"as_of"` // of its data
 }
 
 func newStatus() *cobra.Command {
@@ -106,8 +111,9 @@ func newStatus() *cobra.Command {
 		Use: "status", Short: "Show shards, nodes and how far the log is sealed",
 		Long: `Shows every shard that has nodes: who leads it and for how long the lease still
 runs, its nodes and what they have applied, how much of the log is in etcd (the
-head) and how far it is sealed in object storage, and the newest snapshot. When
-object storage has lost a part of the sealed log, it says so and how to save the data.
+head) and how far it is sealed in object storage, the newest snapshot, and how far
+back the shard can be restored. When object storage has lost a part of the sealed
+log, it says so and how to save the data.
 
 A node's applied entry is what it last reported, which it does once a second.
 
@@ -143,6 +149,9 @@ func readStatus(ctx context.Context, s *session) (*clusterStatus, error) {
 	if sp, err := s.fence().Space(ctx); err == nil && sp.Short() {
 		c.EtcdSpace = &spaceStatus{InUse: sp.InUse, Quota: sp.Quota, Full: sp.Full, Do: sp.Remedy()}
 	}
+	if r, known := retentionOf(nodes); known {
+		c.retention = "; " + describeRetention(r)
+	}
 	snapshots, away := s.repo().List(ctx)
 	if away != nil {
 		c.SnapshotsError = away.Error()
@@ -153,7 +162,10 @@ func readStatus(ctx context.Context, s *session) (*clusterStatus, error) {
 			return nil, err
 		}
 		if away == nil {
-			if st.Missing, away = s.on(shard).missing(ctx, st.Sealed, nodes); away != nil {
+			if st.Missing, away = s.on(shard).missing(ctx, st.Sealed, nodes); away == nil && st.Missing == nil {
+				st.Reach, away = s.repo().Reach(ctx, shard, s.on(shard).fence())
+			}
+			if away != nil {
 				c.SnapshotsError = away.Error()
 			}
 		}
@@ -250,7 +262,7 @@ func newestSnapshot(snapshots []snapshot.Summary, shard int) *snapshotStatus {
 		}
 		part, err := sum.Manifest.Find(shard)
 		if err == nil && (newest == nil || part.Position.Seq > newest.Seq) {
-			newest = &snapshotStatus{sum.Name, part.Position.Seq, sum.Manifest.CreatedAt}
+			newest = &snapshotStatus{sum.Name, part.Position.Seq, sum.Manifest.CreatedAt, sum.Manifest.AsOf()}
 		}
 	}
 	return newest
@@ -281,7 +293,7 @@ func (s *shardStatus) print(w io.Writer, c *clusterStatus, now time.Time) error 
 	if c.SnapshotsError != "" {
 		newest = "unknown, object storage does not answer"
 	} else if sn := s.Snapshot; sn != nil {
-		newest = fmt.Sprintf("%s, up to entry %d, %s", sn.Name, sn.Seq, age(sn.CreatedAt, now))
+		newest = fmt.Sprintf("%s, up to entry %d, %s", sn.Name, sn.Seq, age(sn.AsOf, now))
 	}
 	rows := [][2]string{
 		{"cluster", c.Cluster},
@@ -298,6 +310,9 @@ func (s *shardStatus) print(w io.Writer, c *clusterStatus, now time.Time) error 
 		} else if n.SnapshotError != "" {
 			rows = append(rows, [2]string{"", fmt.Sprintf("%s could not make one: %s", n.ID, n.SnapshotError)})
 		}
+	}
+	if s.Reach != nil {
+		rows = append(rows, [2]string{"restore", describeReach(s.Reach, now) + c.retention})
 	}
 	if k := s.DataKey; k != nil {
 		rows = append(rows, [2]string{"data key", fmt.Sprintf("%d, under %s, made %s", k.Generation, k.MasterKey, age(k.Created, now))})

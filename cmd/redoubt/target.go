@@ -28,12 +28,10 @@ const (
 	defaultDir = "./redoubt-data"
 	// reachTimeout is how long a command waits for etcd's first answer.
 	reachTimeout = 5 * time.Second
-	// devPoll is how often it is looked whether a dev still runs.
-	devPoll = 500 * time.Millisecond
 )
 
 // errDevStopped: the dev that was worked on runs no more.
-var errDevStopped = errors.New("redoubt dev has stopped")
+var errDevStopped = dev.ErrStopped
 
 // targetHelp ends the help of every command that has a target.
 const targetHelp = `The data is that of a running "redoubt dev", found by its directory (--dir), or of
@@ -252,28 +250,10 @@ func (s *session) repoOptions(may func(context.Context) error) snapshot.Options 
 // whileRunning ends with ctx, and when the dev that is worked on has stopped: its
 // etcd will not come back at the same address.
 func (s *session) whileRunning(ctx context.Context) (context.Context, context.CancelFunc) {
-	ctx, cancel := context.WithCancelCause(ctx)
 	if s.devPID == 0 {
-		return ctx, func() { cancel(nil) }
+		return context.WithCancel(ctx)
 	}
-	done := make(chan struct{})
-	go func() {
-		defer close(done)
-		tick := time.NewTicker(devPoll)
-		defer tick.Stop()
-		for {
-			select {
-			case <-tick.C:
-			case <-ctx.Done():
-				return
-			}
-			if e, err := dev.ReadEndpoints(s.dir); errors.Is(err, dev.ErrNotRunning) || err == nil && e.PID != s.devPID {
-				cancel(errDevStopped)
-				return
-			}
-		}
-	}()
-	return ctx, func() { cancel(nil); <-done }
+	return dev.WhileRunning(ctx, s.dir, s.devPID)
 }
 
 func (s *session) close() error {

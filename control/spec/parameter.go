@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/redoubtdb/redoubt/internal/autosnap"
 )
 
 // Parameter is a setting that a parameter group may have, by its redis.conf name.
@@ -74,6 +76,7 @@ var parameters = func() map[string]Parameter {
 	atRuntime(logLevel, "loglevel")
 	atRuntime(outputLimits, "client-output-buffer-limit")
 	atRuntime(eventClasses, "notify-keyspace-events")
+	atRuntime(func(v string) error { _, err := autosnap.ParseRetention(v); return err }, "log-retention")
 	m["databases"] = Parameter{Name: "databases", check: integer(1, math.MaxInt32)}
 	return m
 }()

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/redoubtdb/redoubt/node"
+	"github.com/redoubtdb/redoubt/snapshot"
 )
 
 // What every dev is called.
@@ -55,6 +56,10 @@ type Config struct {
 	Recover bool
 	// Import are Redis's files that the shard begins with. Only for a new directory.
 	Import []string
+	// From is another dev that the shard begins with. Only for a new directory.
+	From From
+	// Progress is told how far Import or From has come. May be nil.
+	Progress func(snapshot.Progress)
 
 	// EncryptionKeys are master keys as --encryption-key takes them: of the first cluster, of the
 	// control plane's private keys and, the first one, of new clusters that name no other.
@@ -107,6 +112,9 @@ func (c *Config) check() error {
 	}
 	if n := c.LastNodePort - c.FirstNodePort + 1; c.Control && (c.FirstNodePort < 1 || c.LastNodePort > math.MaxUint16 || n < len(zones)) {
 		return bad("--node-ports must be a range of %d ports or more, not %d-%d", len(zones), c.FirstNodePort, c.LastNodePort)
+	}
+	if err := c.checkFrom(); err != nil {
+		return bad("%v", err)
 	}
 	return c.checkClashes()
 }

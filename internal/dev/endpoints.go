@@ -1,6 +1,7 @@
 package dev
 
 import (
+	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -102,6 +103,36 @@ func ReadEndpoints(dir string) (Endpoints, error) {
 		return e, fmt.Errorf("%w: the one with pid %d that wrote %s is gone", ErrNotRunning, e.PID, path)
 	}
 	return e, nil
+}
+
+// ErrStopped: the dev that was worked on runs no more.
+var ErrStopped = errors.New("redoubt dev has stopped")
+
+// runningPoll is how often it is looked whether a dev still runs.
+const runningPoll = 500 * time.Millisecond
+
+// WhileRunning ends with ctx, and with ErrStopped when the dev of a pid has left its directory: its
+// etcd will not come back at the same address.
+func WhileRunning(ctx context.Context, dir string, pid int) (context.Context, context.CancelFunc) {
+	ctx, cancel := context.WithCancelCause(ctx)
+	done := make(chan struct{})
+	go func() {
+		defer close(done)
+		tick := time.NewTicker(runningPoll)
+		defer tick.Stop()
+		for {
+			select {
+			case <-tick.C:
+			case <-ctx.Done():
+				return
+			}
+			if e, err := ReadEndpoints(dir); errors.Is(err, ErrNotRunning) || err == nil && e.PID != pid {
+				cancel(ErrStopped)
+				return
+			}
+		}
+	}()
+	return ctx, func() { cancel(nil); <-done }
 }
 
 // write puts the endpoints into the directory, as a whole or not at all.

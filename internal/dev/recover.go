@@ -23,15 +23,20 @@ func (d *Dev) recover(ctx context.Context) error {
 	return nil
 }
 
-// importFiles begins the shard with RDB files if the Config names some.
-func (d *Dev) importFiles(ctx context.Context) error {
-	if len(d.cfg.Import) == 0 {
-		return nil
+// importFiles begins the shard with RDB files or another dev's data, if the Config says so.
+func (d *Dev) importFiles(ctx context.Context) (err error) {
+	begin := func(ctx context.Context, name string, from *snapshot.Origin) (err error) {
+		d.imported, err = recovery.Import(ctx, d.repo(), d.shard(), snapshot.ImportOptions{
+			Name: name, Shard: Shard, Slots: "0-16383", Files: d.cfg.Import, From: from, Progress: d.cfg.Progress,
+		})
+		return err
 	}
-	var err error
-	d.imported, err = recovery.Import(ctx, d.repo(), d.shard(), snapshot.ImportOptions{
-		Name: "import", Shard: Shard, Slots: "0-16383", Files: d.cfg.Import,
-	})
+	switch {
+	case d.cfg.From.Dir != "":
+		err = d.withOrigin(ctx, func(ctx context.Context, from *snapshot.Origin) error { return begin(ctx, "restored", from) })
+	case len(d.cfg.Import) > 0:
+		err = begin(ctx, "import", nil)
+	}
 	if err != nil {
 		return fmt.Errorf("dev: %w", err)
 	}
@@ -44,7 +49,7 @@ func (d *Dev) repo() *snapshot.Repo {
 	})
 }
 
-// Imported is the snapshot that was made of Config.Import, nil without.
+// Imported is the snapshot that was made of Config.Import or Config.From, nil without.
 func (d *Dev) Imported() *snapshot.Imported { return d.imported }
 
 // Recovered is what was rebuilt from object storage, nil without

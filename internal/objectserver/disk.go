@@ -88,6 +88,16 @@ func paths(bucket, key string) (data, meta string, err error) {
 	return bucket + "/" + p, metaDir + "/" + bucket + "/" + p + metaSuffix, nil
 }
 
+// Folders are those of a directory that have the objects below a key and their metadata, for who
+// copies them while no server runs. No file in them is ever changed in place.
+func Folders(bucket, key string) []string {
+	data, _, err := paths(bucket, key)
+	if err != nil {
+		return nil // there are no such objects
+	}
+	return []string{data, metaDir + "/" + data}
+}
+
 // isAbsent reports whether err says that there is no such file, or that a
 // parent of it is a file.
 func isAbsent(err error) bool {

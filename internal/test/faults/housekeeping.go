@@ -32,7 +32,7 @@ func (r *round) keepHouse(ctx context.Context) {
 			r.house(ctx, "wal", "rotate-key", "--timeout", "2s")
 		}
 		r.house(ctx, "snapshot", "create", "--name", fmt.Sprintf("s%03d", n), fmt.Sprint("--encrypt-snapshots=", secret))
-		r.house(ctx, "snapshot", "gc", "--keep-snapshots", fmt.Sprint(snapshotsKept), "--grace", "1m")
+		r.house(ctx, "snapshot", "gc", "--log-retention", "0", "--keep-snapshots", fmt.Sprint(snapshotsKept), "--grace", "1m")
 	}
 }
 

@@ -61,7 +61,7 @@ func folderSize(dir string) (size int64) {
 // With REDOUBT_TEST_WHOLE=1 it is 5 GB over 200 MB of keys and the thresholds that everybody has.
 func TestLogStaysShort(t *testing.T) {
 	written, data, most := 200<<20, 8<<20, int64(150<<20)
-	args := []string{"--auto-aof-rewrite-min-size", "8mb", "--segment-size", "1MiB", "--segment-age", "1s"}
+	args := []string{"--auto-aof-rewrite-min-size", "8mb", "--log-retention-size", "80MiB", "--segment-size", "1MiB", "--segment-age", "1s"}
 	if os.Getenv("REDOUBT_TEST_WHOLE") != "" {
 		written, data, most, args = 5<<30, 200<<20, 2<<30, nil
 	}

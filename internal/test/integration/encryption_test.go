@@ -201,7 +201,7 @@ func TestEncryptionBeginsAndKeysRotateUnderLoad(t *testing.T) {
 
 	c.run("snapshot", "create", "--name", "s", keyFlag, new)
 	c.stockRedis("s")
-	c.run("snapshot", "gc", "--keep-snapshots", "1")
+	c.run("snapshot", "gc", "--log-retention", "0", "--keep-snapshots", "1")
 	if found := filesWith(t, plain); slices.ContainsFunc(found, func(path string) bool { return strings.HasSuffix(path, ".seg") }) {
 		t.Errorf("old entries have outlived the next snapshot: %s", found)
 	}

@@ -139,7 +139,7 @@ func TestEtcdPutBack(t *testing.T) {
 	c.waitSealed()
 	wantContains(t, "wal verify", c.run("wal", "verify"), "The log is whole")
 	c.run("snapshot", "create", "--name", "t")
-	c.run("snapshot", "gc", "--keep-snapshots", "1")
+	c.run("snapshot", "gc", "--log-retention", "0", "--keep-snapshots", "1")
 	c.wantFailure(1, []string{"recover"}, "There is nothing to recover")
 }
 

@@ -310,7 +310,7 @@ func TestSnapshotDamaged(t *testing.T) {
 	// Nor does a later snapshot build on it, nor a clean-up count it.
 	c.run("snapshot", "create", "--name", "newest")
 	c.run("snapshot", "verify", "newest", "--replay")
-	wantContains(t, "gc", c.run("snapshot", "gc", "--keep-snapshots", "2", "--dry-run"), "keep    snapshot newest", "keep    snapshot older", "damaged, left alone: newer")
+	wantContains(t, "gc", c.run("snapshot", "gc", "--log-retention", "0", "--keep-snapshots", "2", "--dry-run"), "keep    snapshot newest", "keep    snapshot older", "damaged, left alone: newer")
 }
 
 // TestSnapshotGC deletes what the kept snapshot makes superfluous, by a plan that
@@ -338,7 +338,7 @@ func TestSnapshotGC(t *testing.T) {
 		return entries
 	}
 	all := len(c.segments())
-	wantContains(t, "gc --dry-run", c.run("snapshot", "gc", "--keep-snapshots", "1", "--dry-run"), "Nothing was deleted")
+	wantContains(t, "gc --dry-run", c.run("snapshot", "gc", "--log-retention", "0", "--keep-snapshots", "1", "--dry-run"), "Nothing was deleted")
 	if len(plans()) > 0 || len(c.segments()) < all {
 		t.Error("gc --dry-run changed something")
 	}
@@ -346,7 +346,7 @@ func TestSnapshotGC(t *testing.T) {
 		Stored string
 		Plan   snapshot.Plan
 	}
-	c.runJSON(&gc, "snapshot", "gc", "--keep-snapshots", "1")
+	c.runJSON(&gc, "snapshot", "gc", "--log-retention", "0", "--keep-snapshots", "1")
 	ws.end()
 	if len(plans()) != 1 {
 		t.Fatalf("plans that are stored: %v", plans())
@@ -408,7 +408,7 @@ func TestCleanUpWhileStarting(t *testing.T) {
 			}
 		}
 		c.run("snapshot", "create", "--name", fmt.Sprint("s", i))
-		c.run("snapshot", "gc", "--keep-snapshots", "1")
+		c.run("snapshot", "gc", "--log-retention", "0", "--keep-snapshots", "1")
 		for _, m := range c.nodes {
 			c.waitServing(m)
 		}

@@ -1,0 +1,160 @@
+package snapshot
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/redoubtdb/redoubt/internal/logread"
+	"github.com/redoubtdb/redoubt/internal/moment"
+	"github.com/redoubtdb/redoubt/s3segments"
+)
+
+// point is the state of a shard that is asked for: by an entry, by a moment, or with neither the present one.
+type point struct {
+	seq uint64
+	at  time.Time
+}
+
+func (p point) String() string {
+	if p.at.IsZero() {
+		return fmt.Sprintf("entry %d", p.seq)
+	}
+	return moment.Format(p.at)
+}
+
+// target is a point that was found in the log.
+type target struct {
+	point
+	upTo    uint64
+	past    bool   // it is not the present state
+	note    string // for people, if a clock has stepped
+	history compared
+}
+
+// locate checks a shard's history and finds the last entry that a point takes in.
+func (r *Repo) locate(ctx context.Context, src Source, want point, p *meter) (t target, err error) {
+	if want.seq > 0 && !want.at.IsZero() {
+		return t, errors.New("a moment and a last entry are given: give one of them")
+	}
+	if t.history, err = r.compareHistory(ctx, src.Shard, src.Head); err != nil {
+		return t, err
+	}
+	l := r.shardLog(src.Shard, src.Head)
+	t.point = want
+	if !want.at.IsZero() {
+		t.past = true
+		t.upTo, t.note, err = l.lastBefore(ctx, want, p)
+		return t, err
+	}
+	state, err := l.entries().State(ctx)
+	switch t.upTo = state.Tail; {
+	case err != nil:
+	case want.seq > state.Tail:
+		err = l.refuse(ctx, fmt.Errorf("%w: it ends at entry %d, a snapshot up to %d was asked for", ErrBeyondLog, state.Tail, want.seq))
+	case want.seq > 0:
+		t.upTo, t.past = want.seq, want.seq < state.Tail
+	}
+	return t, err
+}
+
+// lastBefore finds the last entry that is stamped before a moment. An entry is stamped after its
+// commands have come and before any of them is answered. So up to there the log has all that was
+// acknowledged before the moment, and unless a clock went back nothing that was sent after it.
+func (l *shardLog) lastBefore(ctx context.Context, want point, p *meter) (seq uint64, note string, err error) {
+	if want.at.After(l.repo.now()) { // more may be acknowledged until then
+		return 0, "", l.refuse(ctx, fmt.Errorf("%v is still to come", want))
+	}
+	p.phase(Progress{Phase: PhaseSearch, Shard: l.shard})
+	cut, err := l.entries().Before(ctx, want.at, func(done, total int) {
+		p.change(false, func(at *Progress) { at.Entries, at.TotalEntries = uint64(done), uint64(total) })
+	})
+	if err != nil || !cut.Last.Time.IsZero() {
+		return cut.Last.Seq, steppedNote(cut, want), asHistoryError(err)
+	}
+	// All of the log is later. The entry before it may be a snapshot's last.
+	all, err := l.repo.List(ctx)
+	if err != nil {
+		return 0, "", err
+	}
+	if cut.Last.Seq > 0 && slices.ContainsFunc(partsOf(all, l.shard), func(c candidate) bool {
+		return c.shard.Position.Seq == cut.Last.Seq && c.shard.EntryTime.Before(want.at)
+	}) {
+		return cut.Last.Seq, "", nil
+	}
+	return 0, "", l.refuse(ctx, tooEarly(want))
+}
+
+func tooEarly(want point) error { return fmt.Errorf("the log does not go back to %v", want) }
+
+// maxChoices bounds the entries that a note offers.
+const maxChoices = 20
+
+// steppedNote names the entries to choose from where a moment is in the log more than once.
+func steppedNote(cut logread.Cut, want point) string {
+	if !cut.Stepped() {
+		return ""
+	}
+	var b strings.Builder
+	fmt.Fprintf(&b, "a clock went back over %v. The log is taken up to entry %d, so that nothing is missing, although entry %d is stamped %s. To choose another end:",
+		want, cut.Last.Seq, cut.Next.Seq, moment.Format(cut.Next.Time))
+	for i, c := range cut.Choices {
+		if i < maxChoices-1 || c == cut.Last {
+			fmt.Fprintf(&b, "\n  --at-seq %d   stamped %s", c.Seq, moment.Format(c.Time))
+		}
+	}
+	if more := len(cut.Choices) - maxChoices; more > 0 {
+		fmt.Fprintf(&b, "\n  and %d more before the last", more)
+	}
+	return b.String()
+}
+
+// wholeReach is Reach by a listing of the whole log, which shows its holes, and where the log ends.
+func (l *shardLog) wholeReach(ctx context.Context) (reach *Reach, tail uint64, err error) {
+	kept, err := l.entries().Kept(ctx)
+	if err == nil {
+		reach, err = l.reach(ctx, kept.First)
+	}
+	return reach, kept.Tail, err
+}
+
+// refuse is ErrOutOfReach with the reason and what can be had.
+func (l *shardLog) refuse(ctx context.Context, why error) error {
+	reach, tail, err := l.wholeReach(ctx)
+	if reach == nil {
+		return errors.Join(fmt.Errorf("%w: %w, and no other is known that can", ErrOutOfReach, why), err)
+	}
+	return fmt.Errorf("%w: %w. Choose from %v to %s (entry %d)", ErrOutOfReach, why, reach, moment.Format(l.repo.now()), tail)
+}
+
+// replayTarget is replayTo, and tells a point that was cleaned up from a log that is damaged.
+func (r *Repo) replayTarget(ctx context.Context, src Source, t target, p *meter) (*replay, error) {
+	st, err := r.replayTo(ctx, src, t.upTo, p)
+	if t.past && cleanedUp(err) {
+		l := r.shardLog(src.Shard, src.Head)
+		if reach, _, _ := l.wholeReach(ctx); reach != nil && t.upTo < reach.Seq {
+			return nil, l.refuse(ctx, fmt.Errorf("%w (%w)", tooEarly(t.point), s3segments.ErrMissing))
+		}
+	}
+	return st, err
+}
+
+// date gives a snapshot of an earlier state its Moment. Whatever a primary's clock said, it must not
+// pass for newer than one that is further in the log.
+func (r *Repo) date(ctx context.Context, m *Manifest, part *Shard, at time.Time) error {
+	all, err := r.List(ctx)
+	if at.IsZero() {
+		at = part.EntryTime
+	}
+	latest := []time.Time{at, m.AsOf()}
+	for _, c := range partsOf(all, part.Shard) {
+		if c.shard.Position.Seq > part.Position.Seq {
+			latest = append(latest, c.manifest.AsOf().Add(-time.Nanosecond))
+		}
+	}
+	m.Moment = slices.MinFunc(latest, time.Time.Compare).UTC()
+	return err
+}
