@@ -1,6 +1,6 @@
 # Everything a contributor runs; `make` alone lists it.
 .DEFAULT_GOAL := help
-.PHONY: help tools build check test quick soak faults hostile compat frameworks fuzz bench kube clean
+.PHONY: help tools build check test quick soak faults hostile compat frameworks fuzz bench kube dist test-dist walk clean
 
 # Options of the targets below.
 N ?= $(if $(filter compat,$(MAKECMDGOALS)),1000,200)
@@ -10,14 +10,18 @@ ARGS ?=
 # flag NAME,VARIABLE is -NAME with the variable's value, if it has one.
 flag = $(if $($(2)),-$(1) $($(2)))
 
+# These build as a release does; internal/timerslack works only without cgo.
+build bench faults soak test-dist: export CGO_ENABLED = 0
+build bench faults soak test-dist: export GOFLAGS += -trimpath
+
 help: ## this list
-	@awk -F ':.*## ' '/^[a-z]+:.*## / { printf "  make %-10s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
+	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  make %-10s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
 
 tools: ## install and build what the tests need (Debian packages, etcd, versitygw, staticcheck, nfpm, helm, the AWS provider's schema)
 	@scripts/bootstrap
 
 build: ## build bin/redoubt
-	go build -trimpath -o bin/redoubt ./cmd/redoubt
+	go build -o bin/redoubt ./cmd/redoubt
 
 check: tools ## format, go vet, staticcheck, govulncheck
 	@scripts/check
@@ -56,6 +60,18 @@ bench: tools build ## compare with redis-server, side by side (ARGS="-ops comman
 kube: tools ## install, drain and upgrade the Helm chart on a real Kubernetes API server
 	@scripts/kube
 
+dist: ## a release in dist/: programs, packages, image, provider (VERSION= PLATFORMS="linux/amd64 linux/arm64 darwin/arm64")
+	@scripts/dist
+
+test-dist: tools ## as root: install, upgrade and remove real releases on three machines with systemd, and run the image
+	@scripts/bootstrap machine
+	@scripts/machine prepare
+	go test -count=1 -v -timeout 60m ./internal/test/release -whole
+
+walk: ## as root, after make dist: type docs/INSTALL.md on a fresh machine
+	@scripts/bootstrap machine
+	@scripts/walk
+
 clean: ## remove what was built; tools stay
-	rm -rf bin
+	rm -rf bin dist
 	go clean -testcache
