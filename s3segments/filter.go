@@ -15,12 +15,13 @@ type FilterBuilder interface {
 	Finish(first, last uint64) []byte
 }
 
-// filterGuess is how much of a segment's end is fetched for its filter at first.
+// filterGuess is how much of a segment's end is fetched for its filter at first, at most.
 const filterGuess = 32 << 10
 
 // Filter fetches a segment's filter without its entries; nil: it has none. Errors: *DamagedError, ErrNotFound.
 func (s *Shard) Filter(ctx context.Context, info SegmentInfo) ([]byte, error) {
-	for from := max(0, info.Size-filterGuess); ; {
+	guess := min(filterGuess, 1024+info.Size/16) // a key takes some two bytes of the filter
+	for from := max(0, info.Size-guess); ; {
 		end, err := s.store.GetRange(ctx, info.Key, from, info.Size-from)
 		if err != nil {
 			return nil, err

@@ -77,7 +77,10 @@ func (l *Log) stateOfSegments(ctx context.Context) (etcdfence.State, error) {
 
 // sealedPosition is Position for an entry whose successor is sealed.
 func (l *Log) sealedPosition(ctx context.Context, seq uint64) (wal.Position, error) {
-	infos, err := l.Segments.List(ctx)
+	infos, err := l.Segments.ListRange(ctx, seq+1, seq+1)
+	if err == nil && len(infos) == 0 {
+		infos, err = l.Segments.List(ctx) // which misses no segment that overlaps others
+	}
 	if err != nil {
 		return wal.Position{}, err
 	}
