@@ -75,6 +75,18 @@ var adders = map[keyspace.Type]string{
 // elementsPerEffect is even, for those that come in pairs.
 const elementsPerEffect = 1024
 
+// forgetActive keeps a stream's dump readable by Redis 7.0, whose form has no place for when a consumer was last
+// active. That time is no logical state, and the data is this process's own copy.
+func forgetActive(s *keyspace.Stream) {
+	s.EachGroup(func(g *keyspace.StreamGroup) bool {
+		g.EachConsumer(func(c *keyspace.StreamConsumer) bool {
+			c.ActiveTime = c.SeenTime
+			return true
+		})
+		return true
+	})
+}
+
 // recreate returns the effects that make a key where there is none.
 func recreate(db int, ref keyspace.Ref) (effects []Effect, err error) {
 	key := clone(ref.Key())
@@ -89,6 +101,7 @@ func recreate(db int, ref keyspace.Ref) (effects []Effect, err error) {
 			add(adder, some...)
 		}
 	default: // a stream, with its groups and what is pending in them
+		forgetActive(ref.Stream())
 		dump, err := rdb.AppendDump(nil, ref, 0)
 		if err != nil {
 			return nil, err
