@@ -1,12 +1,15 @@
 package node
 
 import (
+	"strconv"
 	"sync/atomic"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/arena"
+	"github.com/redoubtdb/redoubt/internal/printable"
 	"github.com/redoubtdb/redoubt/wal"
 )
 
@@ -42,9 +45,10 @@ func newMetrics(n *Node, r prometheus.Registerer) *metrics {
 		headEntries:   prometheus.NewGauge(prometheus.GaugeOpts{Namespace: ns, Name: "head_entries", Help: "Entries of the log that are in etcd, as this primary counts them."}),
 	}
 	r.MustRegister(m.commitLatency, m.groupUnits, m.groupBytes, m.etcdRequests, m.etcdErrors, m.headEntries)
-	gauge := func(name, help string, read func() float64) {
-		r.MustRegister(prometheus.NewGaugeFunc(prometheus.GaugeOpts{Namespace: ns, Name: name, Help: help}, read))
-	}
+	read := readings{r}
+	registerUse(n, read)
+	registerShard(n, read)
+	gauge, counter := read.gauge, read.counter
 	gauge("head_bytes", "Bytes of the log head in etcd; 0 on a replica.", func() float64 { return n.ofTerm(func(p *leadership) float64 { return float64(p.term.HeadBytes()) }) })
 	gauge("encryption_data_key", "Generation of the data key that the log is encrypted with, as far as this node knows; 0: it is not.", func() float64 { return float64(n.encryption.floor.Load()) })
 	gauge("head_limit_bytes", "Bytes that the log head may have.", func() float64 { return float64(n.cfg.HeadLimit) })
@@ -71,15 +75,7 @@ func newMetrics(n *Node, r prometheus.Registerer) *metrics {
 	gauge("replication_lag_entries", "Entries that a replica has heard of and not applied.", func() float64 { entries, _ := n.lag(); return float64(entries) })
 	gauge("replication_lag_seconds", "How long ago the newest entry that a replica applied was written, while there are newer ones.", func() float64 { _, ms := n.lag(); return float64(ms) / 1000 })
 	gauge("snapshot_age_seconds", "Age of the newest snapshot; -1 when there is none.", func() float64 { return n.snapshotAge().Seconds() })
-	gauge("snapshot_in_progress", "1 while this node has a snapshot made.", func() float64 {
-		if n.snapshotter.since.Load() != 0 {
-			return 1
-		}
-		return 0
-	})
-	counter := func(name, help string, read func() uint64) {
-		r.MustRegister(prometheus.NewCounterFunc(prometheus.CounterOpts{Namespace: ns, Name: name, Help: help}, func() float64 { return float64(read()) }))
-	}
+	read.flag("snapshot_in_progress", "1 while this node has a snapshot made.", func() bool { return n.snapshotter.since.Load() != 0 })
 	counter("snapshots_total", "Snapshots that this node has had made by itself.", n.snapshotter.made.Load)
 	counter("snapshot_failures_total", "Tries at one that failed.", n.snapshotter.failed.Load)
 	gauge("arena_mapped_bytes", "Memory for short strings, outside of Go's heap.", func() float64 { return float64(arena.Mapped()) })
@@ -90,6 +86,54 @@ func newMetrics(n *Node, r prometheus.Registerer) *metrics {
 	}
 	gauge("connected_clients", "Connections of clients.", func() float64 { return float64(n.server.Clients()) })
 	return m
+}
+
+// registerShard exports a node's place in its shard, and what it knows of etcd and object storage.
+func registerShard(n *Node, r readings) {
+	r.MustRegister(prometheus.NewGaugeFunc(prometheus.GaugeOpts{
+		Namespace: namespace, Name: "node_info", Help: "1, with the node's shard, zone and version as labels.",
+		ConstLabels: prometheus.Labels{"shard": strconv.Itoa(n.cfg.Shard), "az": printable.Line(n.cfg.AZ), "version": Version()},
+	}, func() float64 { return 1 }))
+	r.counter("terms_total", "Times that this process became the primary.", n.termsWon.Load)
+	r.flag("object_storage_up", "0 while requests to object storage fail.", func() bool { _, away := n.store.Outage(); return !away })
+	space := func() (s etcdfence.Space) {
+		if p := n.leading.Load(); p != nil {
+			s, _ = p.term.Space()
+		}
+		return s
+	}
+	r.gauge("etcd_used_bytes", "Bytes in use in the database of etcd's fullest member; 0 on a replica.", func() float64 { return float64(space().InUse) })
+	r.gauge("etcd_quota_bytes", "Quota of etcd's database; 0 on a replica, or if etcd does not tell.", func() float64 { return float64(space().Quota) })
+	r.flag("etcd_full", "1 while etcd has no room for the log; 0 on a replica.", func() bool { return space().Left(0) == 0 })
+	r.gauge("snapshot_lag_entries", "Entries of the log after the newest snapshot.", func() float64 {
+		applied := n.describe().Applied
+		if s := n.snapshot.Load(); s != nil && s.manifest != nil {
+			if part, err := s.manifest.Find(n.cfg.Shard); err == nil {
+				applied -= min(applied, part.Position.Seq)
+			}
+		}
+		return float64(applied)
+	})
+}
+
+// readings registers metrics that are read when they are scraped.
+type readings struct{ prometheus.Registerer }
+
+func (r readings) gauge(name, help string, read func() float64) {
+	r.MustRegister(prometheus.NewGaugeFunc(prometheus.GaugeOpts{Namespace: namespace, Name: name, Help: help}, read))
+}
+
+func (r readings) flag(name, help string, read func() bool) {
+	r.gauge(name, help, func() float64 {
+		if read() {
+			return 1
+		}
+		return 0
+	})
+}
+
+func (r readings) counter(name, help string, read func() uint64) {
+	r.MustRegister(prometheus.NewCounterFunc(prometheus.CounterOpts{Namespace: namespace, Name: name, Help: help}, func() float64 { return float64(read()) }))
 }
 
 // ofTerm reads a number of the present term; 0 on a replica.

@@ -1,0 +1,67 @@
+package node
+
+import (
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/redoubtdb/redoubt/node/internal/engine"
+)
+
+// countedErrors are the error replies with a series of their own. Scripts can invent any number
+// of others. All are exported from the start, so that the first one shows as an increase.
+var countedErrors = []string{"BUSY", "LOADING", "LOGFULL", "NOAUTH", "NOPERM", "OOM", "READONLY", "WRONGPASS"}
+
+// registerUse exports what clients do with a node. The engine's figures are up to a second old.
+func registerUse(n *Node, r readings) {
+	view := n.engine.Published
+	r.gauge("keys", "Keys in all databases.", func() (keys float64) {
+		for _, db := range view().DBs {
+			keys += float64(db.Keys)
+		}
+		return keys
+	})
+	r.gauge("dataset_bytes", "Memory that keys and values take.", func() float64 { return float64(view().Dataset) })
+	r.gauge("maxmemory_bytes", "Memory that they may take; 0: no limit.", func() float64 { return float64(n.engine.Limits.Memory.Load()) })
+	r.flag("maxmemory_evicts", "1 unless maxmemory-policy is noeviction.", func() bool { return view().MaxMemoryPolicy != "noeviction" })
+	r.gauge("max_clients", "Connections that are accepted.", func() float64 { return float64(n.settings.MaxClients.Load()) })
+	r.counter("keyspace_hits_total", "Reads that found their key.", func() uint64 { return view().Hits })
+	r.counter("keyspace_misses_total", "Reads that did not find their key.", func() uint64 { return view().Misses })
+	r.counter("expired_keys_total", "Keys deleted because their time was up.", func() uint64 { return view().Expired })
+	r.counter("evicted_keys_total", "Keys deleted to stay below maxmemory.", func() uint64 { return view().Evicted })
+	r.MustRegister(commandMetrics{
+		view:    view,
+		calls:   prometheus.NewDesc(namespace+"_commands_total", "Commands that ran.", []string{"command"}, nil),
+		seconds: prometheus.NewDesc(namespace+"_command_seconds_total", "Time that they ran, without the wait for a commit.", []string{"command"}, nil),
+		errors:  prometheus.NewDesc(namespace+"_error_replies_total", "Error replies, by their first word.", []string{"error"}, nil),
+	})
+}
+
+// commandMetrics exports the counters by command and by error.
+type commandMetrics struct {
+	view                   func() *engine.View
+	calls, seconds, errors *prometheus.Desc
+}
+
+// Describe implements prometheus.Collector.
+func (m commandMetrics) Describe(to chan<- *prometheus.Desc) {
+	to <- m.calls
+	to <- m.seconds
+	to <- m.errors
+}
+
+// Collect implements prometheus.Collector.
+func (m commandMetrics) Collect(to chan<- prometheus.Metric) {
+	count := func(d *prometheus.Desc, label string, n float64) {
+		to <- prometheus.MustNewConstMetric(d, prometheus.CounterValue, n, label)
+	}
+	v := m.view()
+	for _, c := range v.ByCommand {
+		count(m.calls, c.Name, float64(c.Calls))
+		count(m.seconds, c.Name, c.Total.Seconds())
+	}
+	other := v.ErrorReplies
+	for _, word := range countedErrors {
+		count(m.errors, word, float64(v.Errors[word]))
+		other -= min(other, v.Errors[word])
+	}
+	count(m.errors, "other", float64(other))
+}
