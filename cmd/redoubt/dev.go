@@ -113,6 +113,7 @@ func newDev() *cobra.Command {
 	addAt(cmd, &c.From.At, &c.From.UpTo)
 	f.StringSliceVar(&c.Import, "import", nil, "Redis's RDB or append-only files to begin with, in a new directory")
 	f.StringVar(&logLevel, "log-level", "warn", "debug, info, warn or error")
+	logFormat := f.String("log-format", "text", "text or json")
 	// The variable by which the other commands find the directory. No others: a
 	// Kubernetes service called redoubt sets REDOUBT_PORT to something else.
 	src := sourcesOf("dir")
@@ -120,7 +121,7 @@ func newDev() *cobra.Command {
 		if err := src.fill(cmd); err != nil {
 			return err
 		}
-		log, level, err := newLoggerWithLevel(cmd.ErrOrStderr(), logLevel, "text")
+		log, level, err := newLoggerWithLevel(cmd.ErrOrStderr(), logLevel, *logFormat)
 		if err != nil {
 			return usagef(cmd, "%w", err)
 		}

@@ -7,8 +7,8 @@ package main
 import (
 	"context"
 	"errors"
-	"fmt"
 	"io"
+	"log/slog"
 	"os"
 	"os/signal"
 	"syscall"
@@ -33,14 +33,17 @@ func run(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 	root.SetArgs(args)
 	root.SetOut(stdout)
 	root.SetErr(stderr)
-	err := root.ExecuteContext(ctx)
+	cmd, err := root.ExecuteContextC(ctx)
 	switch {
 	case err == nil:
 		return exitOK
 	case ctx.Err() != nil && errors.Is(err, context.Canceled):
-		fmt.Fprintln(stderr, "redoubt: interrupted")
-		return exitFailed
+		err = errors.New("interrupted")
 	}
-	report(stderr, err)
+	if logsJSON(cmd) {
+		slog.New(slog.NewJSONHandler(stderr, nil)).Error("redoubt: "+err.Error(), "exit_code", exitCode(err))
+	} else {
+		report(stderr, err)
+	}
 	return exitCode(err)
 }

@@ -101,6 +101,7 @@ commands that look after data find it by its directory (--dir, default
 	root.Version = node.Version()
 	root.SetVersionTemplate("redoubt {{.Version}}\n")
 	root.SilenceErrors, root.SilenceUsage = true, true
+	root.PersistentPreRun = keepLogFormat
 	root.CompletionOptions.HiddenDefaultCmd = true
 	root.SetFlagErrorFunc(func(cmd *cobra.Command, err error) error { return &usageError{err: err, cmd: cmd} })
 	root.AddGroup(&cobra.Group{ID: "run", Title: "Run:"}, &cobra.Group{ID: "look", Title: "Look after:"},

@@ -8,6 +8,8 @@ import (
 	"os"
 	"strconv"
 	"strings"
+
+	"github.com/redoubtdb/redoubt/internal/jsonlog"
 )
 
 // logs is how much of a node's log is kept.
@@ -94,6 +96,10 @@ func tail(path string, offset int64) []string {
 	}
 	lines = lines[max(0, len(lines)-exitLines):]
 	for i, line := range lines {
+		// Before it is cut, which would leave no JSON: see said.
+		if why := jsonlog.Message(line); strings.HasPrefix(why, ownError) {
+			line, lines[i] = why, why
+		}
 		if len(line) > lineBytes {
 			lines[i] = strings.ToValidUTF8(line[:lineBytes], "") + "..."
 		}

@@ -19,7 +19,11 @@ type Writer struct {
 func NewWriter(w io.Writer) *Writer { return &Writer{to: w} }
 
 // Raw is what a Writer writes to, for control characters of one's own; any other w is itself.
+// It looks through a writer in front of it that passes text on unchanged, and says so by Through.
 func Raw(w io.Writer) io.Writer {
+	if front, ok := w.(interface{ Through() io.Writer }); ok && front.Through() != nil {
+		w = front.Through()
+	}
 	if p, ok := w.(*Writer); ok {
 		return p.to
 	}
