@@ -66,7 +66,7 @@ func exitCode(err error) int {
 		return exitNot
 	}
 	for _, is := range []error{
-		errNotFound, errDamage, dev.ErrNotRunning,
+		errNotFound, errDamage, errUnwell, dev.ErrNotRunning,
 		snapshot.ErrNotFound, snapshot.ErrDamaged, snapshot.ErrOtherHistory, snapshot.ErrNotRestorable, snapshot.ErrOutOfReach,
 		s3segments.ErrNotFound, s3segments.ErrMissing,
 		wal.ErrCorrupt, wal.ErrChain, wal.ErrGap, wal.ErrEpoch, keyring.ErrLost, cryptfile.ErrDamaged,
@@ -113,7 +113,7 @@ commands that look after data find it by its directory (--dir, default
 		}
 	}
 	add("run", newDev(), newNode(), newAgent(), newRelay(), newControl())
-	add("look", newStatus(), newFailover(), newSnapshot(), newChanges(), newHistory(), newWAL(), newRecover(), newHealth())
+	add("look", newStatus(), newDoctor(), newFailover(), newSnapshot(), newChanges(), newHistory(), newWAL(), newRecover(), newHealth())
 	add("control", newClusters(), newUser(), newACL(), newParameterGroup(), newHost(), newOperation(), newEvent(), newToken())
 	root.AddCommand(newVersion())
 	return root

@@ -1,0 +1,91 @@
+package monitoring
+
+import (
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"net/http/httputil"
+	"net/url"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/redoubtdb/redoubt/internal/test/testenv"
+)
+
+// Of these rules, those named bad-* would destroy the cluster in data/shop/.
+const lifecycle = `<LifecycleConfiguration>
+<Rule><ID>bad-all</ID><Status>Enabled</Status><Filter/><Expiration><Days>30</Days></Expiration></Rule>
+<Rule><ID>bad-cold</ID><Status>Enabled</Status><Filter><Prefix>data/shop/snapshots/a</Prefix></Filter><Transition><StorageClass>GLACIER</StorageClass></Transition></Rule>
+<Rule><ID>off</ID><Status>Disabled</Status><Expiration><Days>1</Days></Expiration></Rule>
+<Rule><ID>old-form</ID><Status>Enabled</Status><Prefix>logs/</Prefix><Expiration><Days>1</Days></Expiration></Rule>
+<Rule><ID>plans</ID><Status>Enabled</Status><Filter><And><Prefix>data/shop/gc/</Prefix></And></Filter><Expiration><Days>1</Days></Expiration></Rule>
+<Rule><ID>tagged</ID><Status>Enabled</Status><Filter><Tag><Key>k</Key><Value>v</Value></Tag></Filter><Expiration><Days>1</Days></Expiration></Rule>
+<Rule><ID>markers</ID><Status>Enabled</Status><Expiration><ExpiredObjectDeleteMarker>true</ExpiredObjectDeleteMarker></Expiration></Rule>
+<Rule><ID>cheaper</ID><Status>Enabled</Status><Transition><StorageClass>STANDARD_IA</StorageClass></Transition></Rule>
+</LifecycleConfiguration>`
+
+// badStore stands before the S3 server, with lifecycle rules and a fast clock, and accepts any write.
+func (s *site) badStore() string {
+	target, err := url.Parse(s.s3.Endpoint)
+	must(s.t, err)
+	proxy := httputil.NewSingleHostReverseProxy(target)
+	proxy.ModifyResponse = func(r *http.Response) error {
+		r.Header.Set("Date", time.Now().Add(3*time.Minute).UTC().Format(http.TimeFormat))
+		return nil
+	}
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.URL.Query().Has("lifecycle") {
+			fmt.Fprint(w, lifecycle)
+		} else if r.Method == http.MethodPut {
+			w.Header().Set("ETag", `"0"`)
+		} else {
+			proxy.ServeHTTP(w, r)
+		}
+	}))
+	s.t.Cleanup(server.Close)
+	return server.URL
+}
+
+func TestDoctorFindsABadSetup(t *testing.T) {
+	testenv.NeedsPrograms(t)
+	t.Parallel()
+	s := newSite(t, "--snapshot-count=100000", "--election-timeout=1000")
+	_, err := s.etcd.Client(t).Put(t.Context(), "/registry/pods", "")
+	must(t, err)
+	s.says(3, s.doctor("--strict", "--head-limit=1GiB", "--lease-ttl=1s"), "warning +nodes .*knows no shard", "unchecked +store +conditional", "Cluster shop: 0 problems",
+		"warning +etcd .*keys of others", "warning +etcd .*gigabytes", "warning +etcd .*four times", "warning +etcd .*leases of 2s", "warning +etcd .*cannot lose")
+	var report struct {
+		OK       bool
+		Findings []struct{ Level, Area, Text, Do string }
+	}
+	must(t, json.Unmarshal([]byte(s.says(0, s.doctor("--json"))), &report))
+	if f := report.Findings[0]; !report.OK || f.Level != "warning" || f.Area != "etcd" || f.Text == "" || f.Do == "" {
+		t.Errorf("%+v", report)
+	}
+
+	node, db := s.startNode("a", "")
+	write(t, db, 10)
+	out := s.says(3, s.doctor("--store-endpoint", s.badStore(), "--tls-cert-file", s.tls.KeyFile), "problem +store .*written over",
+		"problem +store .*bad-all", "problem +store .*bad-cold", "warning +clocks .*object storage .* ahead", "problem +certificates .*no certificate")
+	if strings.Count(out, "the lifecycle rule") != 2 {
+		t.Error("a harmless rule was found fault with")
+	}
+	node.Terminate(patience)
+	s.says(3, s.doctor(), "problem +nodes .*no primary", "ok +log")
+
+	_, err = s.etcd.Client(t).Delete(t.Context(), "/redoubt/shop/shards/0000/owner")
+	must(t, err)
+	s.says(3, s.doctor(), "problem +log .*another etcd")
+	s.etcd.Kill(0)
+	s.says(3, s.doctor(), "problem +etcd", "unchecked +nodes", "ok +store")
+}
+
+func TestLastErrorIsJSON(t *testing.T) {
+	for _, name := range []string{"node", "agent", "relay", "control"} {
+		out, _, err := testenv.Run(t.Context(), testenv.Command{Name: name, Path: testenv.Redoubt(t), Args: []string{name}, Env: []string{"REDOUBT_LOG_FORMAT=json"}})
+		must(t, err)
+		wantJSONLines(t, out, `"exit_code":2`)
+	}
+}

@@ -1,0 +1,200 @@
+package doctor
+
+import (
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/redoubtdb/redoubt/etcdfence"
+)
+
+// Etcd is a cluster of etcd.
+type Etcd struct {
+	Err       error    // why a quorum does not answer; if so, only Members is known
+	Members   []Member // one for each URL of --etcd
+	Voters    int      // members that etcd itself counts; 0: unknown
+	Embedded  bool     // that of a dev, which has one member and its own settings
+	Plain     []string // URLs of other machines without TLS
+	Concerns  []string // see etcdfence.Shard.Concerns
+	Unseen    error    // why Concerns or Space is not known
+	Space     etcdfence.Space
+	HeadLimit int64         // summed over the cluster's shards
+	Lease     time.Duration // that nodes ask for
+	Granted   time.Duration // that etcd grants for it; 0: unknown
+}
+
+// Member is one member of etcd.
+type Member struct {
+	URL     string
+	Err     error // why it does not answer
+	Cluster uint64
+	Version string
+	Alarms  []string      // and other errors that it reports
+	Args    []string      // its command line; nil: unknown
+	Sync    time.Duration // that 99% of its syncs stayed below; 0: unknown
+}
+
+// slowSync is the first bound of etcd's histogram above the 10 ms that a disk for it should keep to.
+const slowSync = 16 * time.Millisecond
+
+// Judge adds the findings on etcd and its disks.
+func (e Etcd) Judge(r *Report) {
+	before := len(*r)
+	if e.Err != nil {
+		r.Add(Problem, AreaEtcd, fmt.Sprintf("etcd cannot be used: %v", e.Err),
+			"Check --etcd and its certificates, and bring a majority of the members back. Do not restart nodes that still run.")
+	}
+	up := e.judgeMembers(r)
+	if e.Err != nil {
+		return
+	}
+	switch {
+	case e.Embedded || e.Voters == 0:
+	case e.Voters < 3:
+		r.Add(Warning, AreaEtcd, fmt.Sprintf("etcd cannot lose a member: it has %d", e.Voters), "Run three members, in three zones.")
+	case len(e.Members) < e.Voters:
+		r.Add(Warning, AreaEtcd, fmt.Sprintf("--etcd names %d of %d members", len(e.Members), e.Voters), "Name them all, so that nodes can avoid one that fails.")
+	}
+	if len(e.Plain) > 0 {
+		r.Add(Warning, AreaEtcd, "no TLS to "+strings.Join(e.Plain, ", "), "Use https:// URLs with --etcd-ca, --etcd-cert and --etcd-key.")
+	}
+	for _, concern := range e.Concerns {
+		text, advice, _ := strings.Cut(concern, ": ")
+		r.Add(Warning, AreaEtcd, text, sentence(advice))
+	}
+	if e.Unseen != nil {
+		r.Add(Unchecked, AreaEtcd, fmt.Sprintf("version, quota and other users: %v", e.Unseen), "Run this again, as etcd's root if it has roles.")
+	} else if len(up) > 0 {
+		r.okSince(before, AreaEtcd, "%d of %d members answer, version %s, no keys of other programs seen", len(up), len(e.Members), up[0].Version)
+		e.judgeSpace(r)
+	}
+	if e.Granted >= e.Lease+time.Second {
+		r.Add(Warning, AreaEtcd, fmt.Sprintf("etcd grants leases of %v where %v is asked for, so failovers take that long", e.Granted, e.Lease),
+			"If the network allows, give etcd --election-timeout=500 --heartbeat-interval=50.")
+	}
+	for _, m := range up {
+		if !e.Embedded {
+			m.judgeSettings(r)
+		}
+		m.judgeDisk(r)
+	}
+}
+
+// judgeMembers returns those that answer.
+func (e Etcd) judgeMembers(r *Report) (up []Member) {
+	for _, m := range e.Members {
+		if m.Err != nil {
+			r.Add(Warning, AreaEtcd, fmt.Sprintf("%s does not answer: %v", m.URL, m.Err), "Start that member, or check the network to it.")
+			continue
+		}
+		if up = append(up, m); m.Cluster != up[0].Cluster {
+			r.Add(Problem, AreaEtcd, fmt.Sprintf("%s and %s belong to different etcd clusters", up[0].URL, m.URL), "Correct --etcd on all nodes.")
+		}
+		for _, alarm := range m.Alarms {
+			if !strings.Contains(alarm, "NOSPACE") { // see judgeSpace
+				r.Add(Problem, AreaEtcd, m.URL+" reports: "+alarm, "Read that member's log, and `etcdctl alarm list`.")
+			}
+		}
+	}
+	return up
+}
+
+func (e Etcd) judgeSpace(r *Report) {
+	s := e.Space
+	use := fmt.Sprintf("%s of a quota of %s in use", size(s.InUse), size(s.Quota))
+	switch {
+	case s.Left(0) == 0:
+		r.Add(Problem, AreaEtcd, "etcd is full and writes are refused: "+use, sentence(s.Remedy()))
+	case s.Short():
+		r.Add(Warning, AreaEtcd, use, sentence(s.Remedy()))
+	case s.Quota == 0:
+		r.Add(Warning, AreaEtcd, "etcd does not tell its quota, so nodes cannot stop short of it", "Upgrade etcd to 3.6 or later.")
+	case s.Quota < 4*e.HeadLimit:
+		r.Add(Warning, AreaEtcd, fmt.Sprintf("the quota of %s is less than four times the head limit of %s", size(s.Quota), size(e.HeadLimit)),
+			fmt.Sprintf("Give etcd --quota-backend-bytes=%d or more, or lower --head-limit.", 4*e.HeadLimit))
+	default:
+		r.ok(AreaEtcd, "%s", use)
+	}
+}
+
+// flag finds a flag as Go's package flag does: the last one counts. A switch may have no value.
+func (m Member) flag(name string) (value string, given bool) {
+	for i, arg := range m.Args {
+		key, v, joined := strings.Cut(arg, "=")
+		if key != "-"+name && key != "--"+name {
+			continue
+		}
+		if value, given = v, true; !joined && i+1 < len(m.Args) && !strings.HasPrefix(m.Args[i+1], "-") {
+			value = m.Args[i+1]
+		}
+	}
+	return value, given
+}
+
+// judgeSettings goes by the command line, which is all that etcd tells of its settings.
+func (m Member) judgeSettings(r *Report) {
+	before := len(*r)
+	if _, file := m.flag("config-file"); file {
+		m.Args = nil // etcd ignores them
+	}
+	if v, given := m.flag("unsafe-no-fsync"); given && !slices.Contains([]string{"false", "f", "0"}, strings.ToLower(v)) {
+		r.Add(Problem, AreaEtcd, m.URL+" runs with --unsafe-no-fsync: a power cut loses acknowledged writes", "Restart it without that flag.")
+	}
+	number := func(name string) (int64, bool) {
+		v, _ := m.flag(name)
+		n, err := strconv.ParseInt(v, 0, 64)
+		return n, err == nil
+	}
+	const usualRequest = 1536 << 10
+	if n, given := number("max-request-bytes"); given && n < usualRequest {
+		r.Add(Problem, AreaEtcd, fmt.Sprintf("%s takes requests of only %s, so large entries may be refused", m.URL, size(n)), "Restart it without --max-request-bytes.")
+	}
+	const advised = "--snapshot-count=1000 --snapshot-catchup-entries=500"
+	count, hasCount := number("snapshot-count")
+	catchUp, hasCatchUp := number("snapshot-catchup-entries")
+	switch {
+	case count > 1000 || catchUp > 500:
+		r.Add(Warning, AreaEtcd, m.URL+" keeps so many requests in memory that it may take gigabytes", "Give it "+advised+".")
+	case !hasCount || !hasCatchUp:
+		r.Add(Unchecked, AreaEtcd, "settings of "+m.URL+": not seen on its command line", "Make sure that it has "+advised+"; the defaults cost gigabytes.")
+	}
+	r.okSince(before, AreaEtcd, "the command line of %s has safe settings", m.URL)
+}
+
+func (m Member) judgeDisk(r *Report) {
+	switch {
+	case m.Sync == 0:
+		r.Add(Unchecked, AreaDisks, "the disk of "+m.URL+": its metrics cannot be read", "Look at its etcd_disk_wal_fsync_duration_seconds: the p99 should be about 10 ms or less.")
+	case m.Sync > slowSync:
+		r.Add(Warning, AreaDisks, fmt.Sprintf("%s needs up to %v to sync (p99 since its start), and writes wait for that", m.URL, m.Sync), "Give etcd an SSD that nothing else writes to.")
+	default:
+		r.ok(AreaDisks, "%s syncs within %v (p99 since its start)", m.URL, m.Sync)
+	}
+}
+
+// SyncTime is Member.Sync, from the text of a member's metrics.
+func SyncTime(metrics string) time.Duration {
+	var bounds, counts []float64 // rising; the last bound is +Inf
+	for line := range strings.Lines(metrics) {
+		var bound, count float64
+		if n, _ := fmt.Sscanf(line, `etcd_disk_wal_fsync_duration_seconds_bucket{le="%g"} %g`, &bound, &count); n == 2 {
+			bounds, counts = append(bounds, bound), append(counts, count)
+		}
+	}
+	for i, count := range counts {
+		if count > 0 && count >= 0.99*counts[len(counts)-1] && bounds[i] > 0 {
+			return time.Duration(min(bounds[i], 60) * float64(time.Second))
+		}
+	}
+	return 0
+}
+
+// sentence makes one of advice that was written to follow a colon.
+func sentence(advice string) string {
+	if advice == "" {
+		return "See docs/OPERATIONS.md."
+	}
+	return strings.ToUpper(advice[:1]) + advice[1:] + "."
+}

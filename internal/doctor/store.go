@@ -1,0 +1,47 @@
+package doctor
+
+import (
+	"errors"
+	"fmt"
+
+	"github.com/redoubtdb/redoubt/s3segments"
+)
+
+// ErrNoOwner is Store.Conditions where there is no object that a write could be tried on.
+var ErrNoOwner = errors.New("no node has used this folder yet")
+
+// Store is a cluster's folder in object storage.
+type Store struct {
+	URL        string
+	Err        error    // why it cannot be listed; if so, nothing else is known
+	Conditions error    // see s3segments.Shard.CheckConditions
+	Rules      []string // see s3segments.Store.HarmfulRules
+	RulesErr   error
+}
+
+// Judge adds the findings on object storage.
+func (s Store) Judge(r *Report) {
+	switch {
+	case s.Err != nil:
+		r.Add(Problem, AreaStore, fmt.Sprintf("%s cannot be used: %v", s.URL, s.Err),
+			"Check --store, --store-endpoint, the credentials and the bucket's policy. Do not restart nodes: they load from there.")
+		return
+	case s.Conditions == nil:
+		r.ok(AreaStore, "%s can be listed and read, and honours conditional writes", s.URL)
+	case errors.Is(s.Conditions, s3segments.ErrNoConditions):
+		r.Add(Problem, AreaStore, s.Conditions.Error(), "Use a service, or a version of it, that honours If-None-Match on PUT.")
+	case errors.Is(s.Conditions, ErrNoOwner):
+		r.ok(AreaStore, "%s can be listed", s.URL)
+		r.Add(Unchecked, AreaStore, "conditional writes: "+s.Conditions.Error(), "Start a node: it tries them before it serves.")
+	default:
+		r.Add(Warning, AreaStore, fmt.Sprintf("a read or a conditional write failed: %v", s.Conditions), "If nodes use these credentials, allow them GetObject and PutObject.")
+	}
+	before := len(*r)
+	if s.RulesErr != nil {
+		r.Add(Unchecked, AreaStore, fmt.Sprintf("lifecycle rules: %v", s.RulesErr), "Make sure that nothing expires or archives objects below "+s.URL+".")
+	}
+	for _, rule := range s.Rules {
+		r.Add(Problem, AreaStore, fmt.Sprintf("the lifecycle rule %q deletes or archives the log or snapshots", rule), "Remove it, or limit it to another prefix. Redoubt removes what it no longer needs.")
+	}
+	r.okSince(before, AreaStore, "no lifecycle rule deletes or archives the data")
+}
