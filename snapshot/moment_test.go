@@ -139,7 +139,7 @@ func (l *timeline) restore(name string, at time.Time, keep Retention) string {
 	if errors.Is(err, ErrOutOfReach) {
 		promised := !at.Before(reach.Time) || at.After(l.now.Add(-keep.For)) && at.After(l.spans[0][1])
 		if promised && !at.After(l.now) || !strings.Contains(err.Error(), reach.String()) {
-			l.t.Fatalf("at %v, with a reach of %v: %v", l.now, reach, err)
+			l.t.Fatalf("at %v, with a reach of %v: %v\nsealed up to %d, stored: %v", l.now, reach, err, l.log.sealedAt().Seq, l.keys(""))
 		}
 		return "refused"
 	}

@@ -1,0 +1,93 @@
+package integration
+
+import (
+	"context"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/redoubtdb/redoubt/internal/moment"
+	"github.com/redoubtdb/redoubt/internal/test/keytest"
+	"github.com/redoubtdb/redoubt/internal/test/stores"
+	"github.com/redoubtdb/redoubt/internal/test/testenv"
+	"github.com/redoubtdb/redoubt/snapshot"
+)
+
+// The drill of docs/RESTORE.md. Every write makes a key, so a snapshot's count says how many are in it.
+func TestRestoreDrill(t *testing.T) {
+	oldKey, newKey := keytest.File(t), keytest.File(t)
+	c := newCluster(t, stores.StartEtcd(t, 1, stores.EtcdOptions{}), stores.StartVersityGW(t))
+	c.env = []string{"REDOUBT_ENCRYPTION_KEY=" + oldKey}
+	c.addNodes(clusterOptions{nodes: 2, args: []string{"--segment-age", "100ms", "--encrypt-snapshots"}})
+	var sent, acknowledged []time.Time
+	write := func(n int) {
+		for range n {
+			sent = append(sent, time.Now())
+			testenv.Eventually(t, time.Minute, "a write", func(ctx context.Context) error {
+				db := c.dial(c.waitPrimary("").addr)
+				defer db.Close()
+				return db.Set(ctx, fmt.Sprint("key:", len(sent)), "v", 0).Err()
+			})
+			acknowledged = append(acknowledged, time.Now())
+		}
+	}
+	write(50)
+	c.run("snapshot", "create")
+	killed := c.waitPrimary("")
+	killed.proc.Kill()
+	primary := c.dial(c.waitPrimary(killed.id).addr)
+	defer primary.Close()
+	write(50)
+	c.run("snapshot", "create")
+
+	must(t, primary.ConfigSet(t.Context(), "log-retention", "7d").Err())
+	testenv.Eventually(t, time.Minute, "status to show the retention", func(context.Context) error {
+		if out := c.run("status"); !strings.Contains(out, "(entry 1)") || !strings.Contains(out, "--log-retention 7d") {
+			return fmt.Errorf("%s", out)
+		}
+		return nil
+	})
+	wantContains(t, "gc", c.run("snapshot", "gc", "--keep-snapshots", "1"), "--log-retention 7d", "nothing to delete")
+	wantContains(t, "ls", c.run("snapshot", "ls"), "can be restored to any moment since")
+	c.wantFailure(3, []string{"snapshot", "create", "--at", "-2d"}, "Choose from", "(entry 1)")
+	c.wantFailure(2, []string{"snapshot", "create", "--at", ""}, "no moment")
+	c.wantFailure(2, []string{"snapshot", "create", "--at-seq", "0"}, "from 1 on")
+	c.wantFailure(2, []string{"snapshot", "create", "--at", "-1s", "--at-seq", "3"}, "one of")
+
+	var m snapshot.Manifest
+	rng := rand.New(rand.NewPCG(testenv.Seed(t, 1), 0))
+	for range testenv.Rounds(t, 5) {
+		at := acknowledged[1+rng.IntN(len(sent)-1)].Truncate(time.Millisecond)
+		c.runJSON(&m, "snapshot", "create", "--at", moment.Format(at))
+		least, _ := slices.BinarySearchFunc(acknowledged, at, time.Time.Compare)
+		most, _ := slices.BinarySearchFunc(sent, at, time.Time.Compare)
+		if n := m.Shards[0].Keys; n < least || n > most {
+			t.Errorf("%d keys at %v, when %d were sent and %d acknowledged", n, at, most, least)
+		}
+	}
+
+	drill := append([]string{"--cluster", "drill"}, c.targets(clusterOptions{})...)
+	out, code := runRedoubt(t, c.s3.Env(), append([]string{
+		"snapshot", "import", "--from-cluster", clusterName, "--from-snapshot", m.Name, "--encryption-key", newKey + "," + oldKey,
+	}, drill...)...)
+	if code != 0 || !strings.Contains(out, "encrypted, as the file is") {
+		t.Fatalf("exit %d: %s", code, out)
+	}
+	second := &member{id: "drill", addr: testenv.FreeAddr(t)}
+	second.args = append([]string{"node", "--node-id", second.id, "--listen", second.addr, "--encryption-key", newKey}, drill...)
+	c.become(second, testenv.Redoubt(t))
+	for addr, want := range map[string]int{second.addr: m.Shards[0].Keys, primary.Options().Addr: len(sent)} {
+		testenv.Eventually(t, time.Minute, "each cluster to have its keys", func(ctx context.Context) error {
+			db := dial(addr)
+			defer db.Close()
+			if n, err := db.DBSize(ctx).Result(); err != nil || int(n) != want {
+				return fmt.Errorf("%s has %d of %d: %v", addr, n, want, err)
+			}
+			return nil
+		})
+	}
+	c.run("snapshot", "rm", m.Name)
+}
