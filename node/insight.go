@@ -192,7 +192,8 @@ func (n *Node) searchLargeKeys(ctx context.Context) error {
 		case !s.Ended.IsZero():
 			s, rest = engine.Search{}, searchEvery
 		case wanted:
-			rest = max(time.Millisecond, (searchShare-1)*n.engine.Advance(&s))
+			// A step that seems to call for more than a second's rest was one in which the process stood still.
+			rest = min(rest, max(time.Millisecond, (searchShare-1)*n.engine.Advance(&s)))
 		}
 		if err := backoff.Sleep(ctx, rest); err != nil {
 			return err

@@ -55,8 +55,9 @@ again when it changes. Without one a self-signed certificate is made in --dir at
 first start, for laptops: give its file to clients as REDOUBT_API_CA. It is replaced
 when it is not for the address of --listen or one of --tls-names.
 
-Nothing but /healthz is served without a token. Make the first one with "redoubt token
-create --bootstrap".
+A browser finds a page that shows the clusters at /console/. Nothing but its files and
+/healthz is served without a token. Make the first one with "redoubt token create
+--bootstrap".
 
 Every flag can also be given as a variable, --listen as REDOUBT_LISTEN, and in a YAML
 file (--config) under its name.
@@ -186,6 +187,7 @@ func runControl(cmd *cobra.Command, o *controlOptions) (err error) {
 	if o.selfSigned != "" {
 		fmt.Fprintf(cmd.OutOrStdout(), "Its certificate is self-signed: REDOUBT_API_CA=%s\n", o.selfSigned)
 	}
+	fmt.Fprintln(cmd.OutOrStdout(), "A browser finds the console there, at /console/")
 	// Either ends the other: a process that does half of it would not be replaced.
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()

@@ -12,10 +12,13 @@ import (
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
+	"github.com/redoubtdb/redoubt/control/internal/console"
+	"github.com/redoubtdb/redoubt/control/internal/live"
 	"github.com/redoubtdb/redoubt/control/store"
 	"github.com/redoubtdb/redoubt/control/token"
 	"github.com/redoubtdb/redoubt/control/wire"
 	"github.com/redoubtdb/redoubt/internal/audit"
+	"github.com/redoubtdb/redoubt/s3segments"
 )
 
 const (
@@ -32,6 +35,8 @@ type Config struct {
 	Store  *store.Store
 	Tokens *token.Store
 	Hosts  Hosts
+	// Objects is where clusters have their segments and snapshots. It is only read.
+	Objects s3segments.Config
 	// Reserved are names of clusters that somebody else runs on the same etcd and object
 	// storage: they are refused.
 	Reserved []string
@@ -52,12 +57,14 @@ type Access struct {
 	DefaultKMSKeyARN string
 }
 
-// API answers requests. It is safe for concurrent use and has nothing to close.
+// API answers requests. It is safe for concurrent use and has nothing to close: Serve ends
+// the connections to nodes that it makes.
 type API struct {
 	etcd     *clientv3.Client
 	store    *store.Store
 	tokens   *token.Store
 	hosts    Hosts
+	live     *live.Viewer
 	reserved []string
 	log      *slog.Logger
 	access   Access
@@ -79,6 +86,7 @@ func New(c Config) *API {
 	if a.log == nil {
 		a.log = slog.New(slog.DiscardHandler)
 	}
+	a.live = live.New(c.Etcd, c.Objects, a.log)
 	a.table = a.routes()
 	for _, r := range a.table {
 		a.mux.Handle(r.method+" "+r.path, a.serve(r))
@@ -106,6 +114,9 @@ func (a *API) nowhere(r *request) (reply, error) {
 
 // ServeHTTP implements http.Handler.
 func (a *API) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	if console.Serve(w, r) {
+		return
+	}
 	// The mux would redirect what is not clean, and say by that what there is.
 	if r.URL.Path != cleanPath(r.URL.Path) {
 		a.serve(route{role: wire.Read, handle: func(*request) (reply, error) { return reply{}, errNoRoute }}).ServeHTTP(w, r)

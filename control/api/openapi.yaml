@@ -272,6 +272,35 @@ paths:
       responses:
         "200": {description: It has been taken back, content: {application/json: {schema: {$ref: "#/components/schemas/Host"}}}}
         default: {$ref: "#/components/responses/Problem"}
+  /v1/live:
+    get:
+      summary: List clusters with their nodes as etcd has them now
+      parameters: [{$ref: "#/components/parameters/after"}, {$ref: "#/components/parameters/limit"}]
+      responses:
+        "200": {description: A page, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/Page"}], properties: {items: {type: array, items: {$ref: "#/components/schemas/LiveCluster"}}}}}}}
+        default: {$ref: "#/components/responses/Problem"}
+  /v1/live/{name}:
+    parameters: [{$ref: "#/components/parameters/name"}]
+    get:
+      summary: Read the figures of a cluster's nodes over the last 15 minutes
+      parameters: [{name: since, in: query, description: Only samples after this time in Unix milliseconds, schema: {type: integer}}]
+      responses:
+        "200": {description: The cluster, content: {application/json: {schema: {$ref: "#/components/schemas/LiveCluster"}}}}
+        default: {$ref: "#/components/responses/Problem"}
+  /v1/live/{name}/storage:
+    parameters: [{$ref: "#/components/parameters/name"}]
+    get:
+      summary: Read a cluster's snapshots and segments, and how far back it can be restored
+      responses:
+        "200": {description: What was found, content: {application/json: {schema: {$ref: "#/components/schemas/LiveStorage"}}}}
+        default: {$ref: "#/components/responses/Problem"}
+  /v1/live/{name}/keys:
+    parameters: [{$ref: "#/components/parameters/name"}]
+    get:
+      summary: Read slow logs and large and hot keys; names, arguments and clients need the role operate
+      responses:
+        "200": {description: What the nodes have found so far. They go on for 15 seconds, content: {application/json: {schema: {$ref: "#/components/schemas/LiveKeys"}}}}
+        default: {$ref: "#/components/responses/Problem"}
   /v1/operations:
     get:
       summary: List operations, the newest first. Of those that have ended the newest 1,000 are kept
@@ -513,6 +542,153 @@ components:
         type: {type: string, enum: [Normal, Warning]}
         reason: {type: string, description: "One word, for programs"}
         message: {type: string, description: For people}
+    LiveCluster:
+      type: object
+      properties:
+        name: {type: string}
+        status: {type: string, description: "Absent: no control plane runs it"}
+        reason: {type: string}
+        description: {type: string}
+        endpoint: {type: string}
+        shards: {type: array, items: {$ref: "#/components/schemas/LiveShard"}}
+        error: {type: string, description: "Why there are no shards"}
+    LiveShard:
+      type: object
+      properties:
+        shard: {type: integer}
+        primary: {type: string, description: "Absent: nobody leads"}
+        epoch: {type: integer}
+        tail: {type: integer, description: "Last committed entry"}
+        sealed: {type: integer, description: "Last entry that is in a segment"}
+        sealed_at: {$ref: "#/components/schemas/Time"}
+        nodes: {type: array, items: {$ref: "#/components/schemas/LiveNode"}}
+    LiveNode:
+      type: object
+      properties:
+        id: {type: string}
+        zone: {type: string}
+        address: {type: string}
+        role: {type: string, description: "Primary, replica, loading, deposed or absent"}
+        version: {type: string}
+        started: {$ref: "#/components/schemas/Time"}
+        snapshotting: {type: boolean}
+        snapshot_error: {type: string}
+        report: {$ref: "#/components/schemas/NodeReport"}
+        error: {type: string, description: "Why there is no report"}
+    LiveStorage:
+      type: object
+      properties:
+        snapshots: {type: array, items: {$ref: "#/components/schemas/LiveSnapshot"}, description: "Newest first"}
+        logs: {type: array, items: {$ref: "#/components/schemas/LiveLog"}}
+        error: {type: string, description: "Why the rest is not whole"}
+    LiveSnapshot:
+      type: object
+      properties:
+        name: {type: string}
+        time: {$ref: "#/components/schemas/Time", description: "That its data is of"}
+        source: {type: string}
+        keys: {type: integer}
+        bytes: {type: integer}
+        error: {type: string, description: "Why it cannot be used"}
+    LiveLog:
+      type: object
+      description: The segments behind a shard's newest snapshot
+      properties:
+        shard: {type: integer}
+        restorable_from: {$ref: "#/components/schemas/Time"}
+        segments: {type: integer}
+        bytes: {type: integer}
+        newest: {type: array, items: {$ref: "#/components/schemas/LiveSegment"}, description: "Oldest first"}
+    LiveSegment:
+      type: object
+      properties:
+        first: {type: integer}
+        last: {type: integer}
+        bytes: {type: integer}
+        time: {$ref: "#/components/schemas/Time"}
+    LiveKeys:
+      type: object
+      properties:
+        named: {type: boolean, description: "False: names, arguments and clients are left out"}
+        nodes: {type: array, items: {$ref: "#/components/schemas/LiveNodeKeys"}}
+    LiveNodeKeys:
+      type: object
+      properties:
+        id: {type: string}
+        keys: {$ref: "#/components/schemas/NodeKeys"}
+        error: {type: string, description: "Why there are none"}
+    NodeReport:
+      type: object
+      properties:
+        applied: {type: integer, description: "Last committed entry that its data holds"}
+        max_memory: {type: integer}
+        head_limit: {type: integer}
+        busy: {type: boolean, description: "A command keeps it from taking samples"}
+        troubles: {type: array, items: {type: string}}
+        terms: {type: array, items: {$ref: "#/components/schemas/NodeTerm"}, description: "The last that this process has led, oldest first"}
+        samples: {type: array, items: {$ref: "#/components/schemas/NodeSample"}, description: "Oldest first"}
+        keys: {$ref: "#/components/schemas/NodeKeys", description: "Never set here: see /v1/live/{name}/keys"}
+    NodeTerm:
+      type: object
+      properties:
+        epoch: {type: integer}
+        began: {$ref: "#/components/schemas/Time"}
+    NodeSample:
+      type: object
+      description: Two seconds of a node. Rates are per second; durations are in seconds, and absent when there was nothing to time
+      properties:
+        time: {type: integer, description: "Unix milliseconds, a multiple of 2000"}
+        primary: {type: boolean}
+        commands: {type: number}
+        errors: {type: number}
+        bytes_in: {type: number}
+        bytes_out: {type: number}
+        command_p50: {type: number}
+        command_p99: {type: number}
+        commit_p50: {type: number}
+        commit_p99: {type: number}
+        lag: {type: integer, description: "Entries that a replica has heard of and not applied"}
+        head_bytes: {type: integer}
+        data_bytes: {type: integer}
+        keys: {type: integer}
+        clients: {type: integer}
+    NodeKeys:
+      type: object
+      properties:
+        slow: {type: array, items: {$ref: "#/components/schemas/NodeSlow"}, description: "Newest first"}
+        slower_than: {type: number, description: "Seconds; negative: nothing is logged"}
+        hot: {type: array, items: {$ref: "#/components/schemas/NodeHotKey"}}
+        large: {$ref: "#/components/schemas/NodeSearch"}
+    NodeSlow:
+      type: object
+      properties:
+        time: {$ref: "#/components/schemas/Time"}
+        took: {type: number, description: "Seconds"}
+        command: {type: string}
+        arguments: {type: array, items: {type: string}}
+        client: {type: string, description: "Address and name"}
+    NodeHotKey:
+      type: object
+      description: Estimated commands per second
+      properties:
+        db: {type: integer}
+        name: {type: string}
+        reads: {type: number}
+        writes: {type: number}
+    NodeSearch:
+      type: object
+      properties:
+        keys: {type: array, items: {$ref: "#/components/schemas/NodeLargeKey"}, description: "Largest first"}
+        seen: {type: integer}
+        ended: {$ref: "#/components/schemas/Time", description: "Absent: it is under way"}
+    NodeLargeKey:
+      type: object
+      properties:
+        db: {type: integer}
+        name: {type: string}
+        type: {type: string}
+        bytes: {type: integer}
+        elements: {type: integer, description: "Absent for a string"}
     Token:
       type: object
       properties:

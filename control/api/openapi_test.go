@@ -13,8 +13,10 @@ import (
 
 	"github.com/redoubtdb/redoubt/control/api"
 	"github.com/redoubtdb/redoubt/control/fleet"
+	"github.com/redoubtdb/redoubt/control/internal/live"
 	"github.com/redoubtdb/redoubt/control/spec"
 	"github.com/redoubtdb/redoubt/control/wire"
+	"github.com/redoubtdb/redoubt/internal/insight"
 )
 
 // document is as much of OpenAPI as the tests look at.
@@ -79,6 +81,12 @@ func TestOpenAPIFields(t *testing.T) {
 		"Snapshot": reflect.TypeFor[spec.Snapshot](), "DeleteCluster": reflect.TypeFor[wire.DeleteCluster](), "Failover": reflect.TypeFor[wire.Failover](),
 		"Host": reflect.TypeFor[fleet.Host](), "Operation": reflect.TypeFor[wire.Operation](), "Progress": reflect.TypeFor[wire.Progress](),
 		"Event": reflect.TypeFor[wire.Event](), "Token": reflect.TypeFor[wire.Token](), "NewToken": reflect.TypeFor[wire.NewToken](),
+		"LiveCluster": reflect.TypeFor[live.Cluster](), "LiveShard": reflect.TypeFor[live.Shard](), "LiveNode": reflect.TypeFor[live.Node](),
+		"LiveStorage": reflect.TypeFor[live.Storage](), "LiveSnapshot": reflect.TypeFor[live.Snapshot](), "LiveLog": reflect.TypeFor[live.Log](),
+		"LiveSegment": reflect.TypeFor[live.Segment](), "LiveKeys": reflect.TypeFor[live.Keys](), "LiveNodeKeys": reflect.TypeFor[live.NodeKeys](),
+		"NodeReport": reflect.TypeFor[insight.Report](), "NodeTerm": reflect.TypeFor[insight.Term](), "NodeSample": reflect.TypeFor[insight.Sample](),
+		"NodeKeys": reflect.TypeFor[insight.Keys](), "NodeSlow": reflect.TypeFor[insight.Slow](), "NodeHotKey": reflect.TypeFor[insight.HotKey](),
+		"NodeSearch": reflect.TypeFor[insight.Search](), "NodeLargeKey": reflect.TypeFor[insight.LargeKey](),
 		"CreatedToken": reflect.TypeFor[wire.CreatedToken](), "Problem": reflect.TypeFor[wire.Problem](), "FieldProblem": reflect.TypeFor[spec.Problem](),
 	}
 	for name, s := range d.Components.Schemas {
@@ -135,7 +143,7 @@ func fieldsOf(t reflect.Type) []string {
 		name, _, _ := strings.Cut(f.Tag.Get("json"), ",")
 		if f.Anonymous {
 			names = append(names, fieldsOf(f.Type)...)
-		} else if name != "-" {
+		} else if name != "-" && f.IsExported() {
 			names = append(names, name)
 		}
 	}

@@ -45,6 +45,7 @@ func (a *API) routes() []route {
 		{http.MethodGet, "/v1/tokens/self", wire.Read, a.ownToken},
 		{http.MethodDelete, "/v1/tokens/{id}", wire.Admin, unlimited(a.revokeToken)},
 	}
+	all = append(all, a.liveRoutes()...)
 	all = append(all, a.clusters().routes()...)
 	all = append(all, a.users().routes()...)
 	all = append(all, a.acls().routes()...)

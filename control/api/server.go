@@ -25,7 +25,7 @@ const (
 	closeTimeout = 5 * time.Second
 )
 
-// Server serves an API over TLS. It owns two goroutines beside those of its
+// Server serves an API over TLS. It owns three goroutines beside those of its
 // connections; Close ends them.
 type Server struct {
 	http *http.Server
@@ -33,7 +33,7 @@ type Server struct {
 	done chan struct{}
 	err  error // of Serve, set before done is closed
 
-	endAudit func() // ends what an API does between requests, and waits for that
+	endChores func() // ends what an API does between requests, and waits for that
 
 	closeOnce sync.Once
 	closeErr  error
@@ -62,12 +62,13 @@ func Serve(ctx context.Context, addr string, h http.Handler, tlsConfig func() *t
 		},
 	}
 	s.http.TLSConfig = outer
-	auditing, cancel := context.WithCancel(context.WithoutCancel(ctx))
+	between, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	var wg sync.WaitGroup
 	if a, ok := h.(*API); ok {
-		wg.Go(func() { a.keepAudit(auditing) })
+		wg.Go(func() { a.keepAudit(between) })
+		wg.Go(func() { a.live.Run(between) })
 	}
-	s.endAudit = func() { cancel(); wg.Wait() }
+	s.endChores = func() { cancel(); wg.Wait() }
 	go func() {
 		defer close(s.done)
 		if err := s.http.ServeTLS(netutil.LimitListener(l, maxConns), "", ""); !errors.Is(err, http.ErrServerClosed) {
@@ -93,7 +94,7 @@ func (s *Server) Close() error {
 			err = s.http.Close()
 		}
 		<-s.done
-		s.endAudit()
+		s.endChores()
 		s.closeErr = errors.Join(err, s.err)
 	})
 	return s.closeErr

@@ -84,7 +84,7 @@ func Open(ctx context.Context, cfg Config) (*Plane, error) {
 func (p *Plane) API() *api.API {
 	return api.New(api.Config{
 		Etcd: p.cfg.Etcd, Store: p.store, Tokens: token.Open(p.cfg.Etcd), Hosts: hosts{p.fleet}, Reserved: p.cfg.Reserved, Logger: p.cfg.Logger,
-		Access: p.cfg.Access,
+		Access: p.cfg.Access, Objects: p.cfg.Backup.Store,
 	})
 }
 

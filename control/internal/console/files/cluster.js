@@ -1,0 +1,57 @@
+// One cluster, with its tabs. Only what the open tab shows is asked for.
+
+import { Activity } from './activity.js';
+import { get } from './api.js';
+import { h } from './dom.js';
+import { Figures, health, troubles } from './figures.js';
+import { keys } from './keys.js';
+import { overview } from './overview.js';
+import { badge, empty, notice } from './parts.js';
+import { storage } from './storage.js';
+
+export const tabs = { overview: 'Overview', storage: 'Storage', keys: 'Keys', activity: 'Activity' };
+
+export class Cluster {
+  tab = 'overview';
+  #answers = {}; // by tab
+  #figures;
+  #activity;
+
+  constructor(name) {
+    this.title = name;
+    this.#figures = new Figures(name);
+    this.#activity = new Activity(name);
+  }
+
+  link(tab) {
+    return `#/${encodeURIComponent(this.title)}/${tab}`;
+  }
+
+  loads() {
+    const { tab } = this;
+    const all = { figures: () => this.#figures.load() };
+    if (tab === 'activity') all[tab] = () => this.#activity.load();
+    else if (tab !== 'overview') all[tab] = async () => (this.#answers[tab] = await get(`${this.#figures.path}/${tab}`));
+    return all;
+  }
+
+  draw() {
+    const { cluster } = this.#figures;
+    if (!cluster) return null;
+    return [
+      h('div',
+        h('div.row', h('div.chips', h('h1', cluster.name), h('span', { role: 'status' }, badge(...health(cluster)))), h('code.muted', cluster.endpoint)),
+        h('p.muted', cluster.description)),
+      h('nav.tabs', { 'aria-label': 'Views' }, Object.entries(tabs).map(([tab, name]) => h('a', { href: this.link(tab), 'aria-current': tab === this.tab && 'page' }, name))),
+      h('div.stack', troubles(cluster).map(text => notice(text))),
+      this.#body(),
+    ];
+  }
+
+  #body() {
+    if (this.tab === 'overview') return overview(this.#figures);
+    if (this.tab === 'activity') return this.#activity.draw([this.#figures]);
+    const answer = this.#answers[this.tab];
+    return answer ? { keys, storage }[this.tab](answer, this.#figures) : empty('Loading…');
+  }
+}

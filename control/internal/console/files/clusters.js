@@ -1,0 +1,65 @@
+// The first view: all clusters that the token sees.
+
+import { Activity } from './activity.js';
+import { getAll } from './api.js';
+import { sparkline, timesOf } from './chart.js';
+import { h, redraw } from './dom.js';
+import { Figures, health, isPrimary, nodesOf, sum } from './figures.js';
+import { bytes, count, plural, seconds } from './format.js';
+import { badge, empty, facts, roleTone } from './parts.js';
+
+const range = 2 * 60000;
+const withFigures = 12; // the nodes of further clusters are asked when the filter brings them up
+
+export class Clusters {
+  title = 'Clusters';
+  #all = null;
+  #filter = '';
+  #figures = new Map();
+  #activity = new Activity();
+
+  loads() {
+    return { list: () => this.#load(), activity: () => this.#activity.load() };
+  }
+
+  #matching() {
+    return this.#all.filter(c => c.name.includes(this.#filter));
+  }
+
+  async #load() {
+    this.#all = await getAll('live');
+    const first = this.#matching().slice(0, withFigures);
+    this.#figures = new Map(first.map(({ name }) => [name, this.#figures.get(name) ?? new Figures(name, range)]));
+    redraw();
+    await Promise.all([...this.#figures].map(([name, f]) => f.load().catch(() => this.#figures.delete(name))));
+  }
+
+  draw() {
+    if (!this.#all) return null;
+    const oninput = e => {
+      this.#filter = e.target.value.trim().toLowerCase();
+      redraw();
+    };
+    const cards = this.#matching().map(c => summary(c, this.#figures.get(c.name)));
+    return [
+      h('div.row', h('h1', 'Clusters'), h('input', { type: 'search', placeholder: 'Filter by name', 'aria-label': 'Filter by name', oninput })),
+      h('div.clusters', cards.length ? cards : empty(this.#all.length ? 'No cluster has such a name.' : 'This token sees no cluster. "redoubt cluster create" makes one.')),
+      this.#activity.draw([...this.#figures.values()]),
+    ];
+  }
+}
+
+function summary(listed, figures) {
+  const cluster = figures?.cluster ?? listed;
+  const nodes = nodesOf(cluster);
+  return h('a.card.cluster', { href: '#/' + encodeURIComponent(cluster.name) },
+    h('div.row', h('h2', cluster.name), badge(...health(cluster))),
+    h('p.muted', `${plural(cluster.shards.length, 'shard')}, ${plural(nodes.length, 'node')} in ${plural(new Set(nodes.map(n => n.zone)).size, 'zone')}`),
+    figures?.cluster && [
+      sparkline(timesOf(range, figures.end), figures.over('commands', sum)),
+      facts(
+        ['Commands/s', count(figures.current('commands', sum))], ['Commit p99', seconds(figures.current('commit_p99', Math.max))],
+        ['Data', bytes(figures.current('data_bytes', sum, isPrimary))]),
+    ],
+    h('div.chips', nodes.map(n => badge(`${n.zone} · ${n.role}`, roleTone[n.role]))));
+}

@@ -1,0 +1,121 @@
+// The frame: who is signed in, which view is open, and when it is refreshed. A view has a title, loads()
+// by name, and draw(), which is null until it has something to show.
+
+import { get, now, token } from './api.js';
+import { Cluster, tabs } from './cluster.js';
+import { Clusters } from './clusters.js';
+import { h, render } from './dom.js';
+import { step } from './figures.js';
+import { clock } from './format.js';
+import { badge, empty, notice } from './parts.js';
+import { signInForm } from './signin.js';
+
+const [header, main, footer] = document.body.children;
+
+let self = null; // the token as the API knows it
+let refusal = '';
+let paused = false;
+let open = null; // {view, at, loading, errors}; null: nobody is signed in
+
+async function signIn(text) {
+  if (!/^[!-~]+$/.test(text)) return signOut('That is not a token: one begins with rdt_ and has no spaces.');
+  token.set(text);
+  try {
+    self = await get('tokens/self');
+  } catch (error) {
+    return signOut(error.status === 401 ? 'This control plane does not accept that token.' : error.message);
+  }
+  navigate();
+}
+
+function signOut(why) {
+  token.forget();
+  self = open = null;
+  refusal = why;
+  draw();
+}
+
+function navigate() {
+  if (!self) return;
+  const [, name, tab] = location.hash.split('/');
+  if (!(open?.view instanceof Cluster && open.view.title === name)) {
+    open = { view: name ? new Cluster(name) : new Clusters(), at: now(), loading: new Set(), errors: new Map() };
+    main.focus();
+    scrollTo(0, 0);
+  }
+  open.view.tab = Object.hasOwn(tabs, tab) ? tab : 'overview';
+  pause(false);
+}
+
+// Each load goes at its own pace: object storage that is away must not hold up the nodes' figures.
+function refresh() {
+  if (!open || paused || document.hidden) return;
+  const mine = open;
+  Object.entries(mine.view.loads()).filter(([name]) => !mine.loading.has(name)).forEach(async ([name, load]) => {
+    mine.loading.add(name);
+    try {
+      await load();
+      mine.errors.delete(name);
+      mine.at = now();
+    } catch (error) {
+      mine.errors.set(name, error.message);
+      if (error.status === 401 && mine === open) signOut('The token has expired or was revoked.');
+    }
+    mine.loading.delete(name);
+    draw();
+  });
+}
+
+function pause(on = !paused) {
+  paused = on;
+  refresh();
+  draw();
+}
+
+const themes = ['auto', 'light', 'dark'];
+const theme = () => localStorage.getItem('theme') ?? 'auto';
+
+function nextTheme() {
+  localStorage.setItem('theme', themes[(themes.indexOf(theme()) + 1) % themes.length]);
+  draw();
+}
+
+function draw() {
+  document.documentElement.dataset.theme = theme();
+  document.title = open ? `${open.view.title} · Redoubt` : 'Redoubt';
+  const errors = open ? [...new Set(Object.keys(open.view.loads()).map(name => open.errors.get(name)))].filter(Boolean) : [];
+  const state = paused ? badge('paused', 'warn') : errors.length ? badge('not live', 'bad') : badge('live', 'good');
+  render(header,
+    h('nav.chips', h('a.brand', { href: '#/' }, h('img', { src: 'icon.svg', alt: '' }), 'Redoubt'), open?.view instanceof Cluster && h('a', { href: '#/' }, 'All clusters')),
+    h('div.chips',
+      open && [state, h('button', { onclick: () => pause() }, paused ? 'Resume' : 'Pause')],
+      h('button', { onclick: nextTheme }, 'Theme: ' + theme()),
+      open && h('button', { onclick: () => signOut('') }, 'Sign out')));
+  render(footer, open && [
+    h('span', `Role ${self.role}, ${self.clusters ? 'for ' + self.clusters.join(', ') : 'all clusters'}. Times are local.`),
+    h('span.chips.wide', Object.entries({ c: 'clusters', '1–4': 'views', '← →': 'in a chart', p: 'pause', t: 'theme' }).map(([key, what]) => h('span', h('kbd', key), ' ', what))),
+  ]);
+  if (!open) return render(main, signInForm(signIn, refusal));
+  const body = open.view.draw();
+  render(main,
+    h('div.stack', { role: 'alert' }, errors.map(text => notice(text + (body ? `. Trying again; the last answer came at ${clock(open.at)}.` : ''), 'bad'))),
+    h('div.stack', { class: errors.length > 0 && 'stale' }, body ?? (!errors.length && empty('Loading…'))));
+}
+
+function onKey(e) {
+  if (!open || e.ctrlKey || e.metaKey || e.altKey || e.target.localName === 'input') return;
+  const tab = Object.keys(tabs)[e.key - 1];
+  if (tab && open.view instanceof Cluster) location.hash = open.view.link(tab);
+  else if (e.key === 'c') location.hash = '#/';
+  else if (e.key === 'p') pause();
+  else if (e.key === 't') nextTheme();
+}
+
+addEventListener('hashchange', navigate);
+addEventListener('redraw', draw);
+addEventListener('keydown', onKey);
+addEventListener('online', refresh);
+addEventListener('offline', refresh);
+document.addEventListener('visibilitychange', refresh);
+setInterval(refresh, step);
+token.get() ? signIn(token.get()) : draw();

@@ -1,0 +1,48 @@
+package live
+
+import (
+	"encoding/json"
+	"net"
+	"slices"
+	"strconv"
+
+	"github.com/redoubtdb/redoubt/control/spec"
+)
+
+// Cluster is what the control plane means a cluster to be, beside how it is.
+type Cluster struct {
+	Name     string     `json:"name"`
+	Status   spec.Phase `json:"status,omitempty"` // absent: no control plane runs it
+	Reason   string     `json:"reason,omitempty"`
+	About    string     `json:"description,omitempty"`
+	Endpoint string     `json:"endpoint,omitempty"`
+	Shards   []Shard    `json:"shards"`
+	Error    string     `json:"error,omitempty"` // why there are no shards
+}
+
+// Expect adds what was asked for and its spec.ClusterStatus. Nodes that this has and that are not
+// registered get the role "absent".
+func (c *Cluster) Expect(asked *spec.Cluster, status json.RawMessage) {
+	st := spec.ClusterStatus{Status: spec.Creating}
+	_ = json.Unmarshal(status, &st) // absent at first
+	c.Status, c.Reason, c.About, c.Endpoint = st.Status, st.Reason, asked.Description, addressOf(st.ClusterEndpoint)
+	c.Shards = slices.Clone(c.Shards)
+	for i := range c.Shards {
+		s := &c.Shards[i]
+		if s.Shard >= len(st.Shards) {
+			continue
+		}
+		for _, n := range st.Shards[s.Shard].Nodes {
+			if !slices.ContainsFunc(s.Nodes, func(has Node) bool { return has.ID == n.Name }) {
+				s.Nodes = append(slices.Clip(s.Nodes), Node{ID: n.Name, Zone: n.AvailabilityZone, Address: addressOf(n.Endpoint), Role: "absent", Version: n.Engine})
+			}
+		}
+	}
+}
+
+func addressOf(e spec.Endpoint) string {
+	if e.Address == "" {
+		return ""
+	}
+	return net.JoinHostPort(e.Address, strconv.Itoa(e.Port))
+}

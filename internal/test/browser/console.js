@@ -1,0 +1,197 @@
+// A visit to the console. The steps run in order, on one page.
+const assert = require('node:assert/strict');
+const fs = require('node:fs');
+const { chromium } = require('playwright-core');
+const { api, cli, connect, dir, endpoints, eventually, load, patience, plant, run, sleep } = require('./dev');
+
+const shots = process.env.CONSOLE_SHOTS;
+const markup = '<img src=x onerror=alert(1)>';
+const [wide, narrow] = [{ width: 1360, height: 860 }, { width: 360, height: 740 }];
+const complaints = [];
+let page;
+
+const see = (selector, hasText) => page.locator(selector, { hasText }).first().waitFor();
+const named = name => `[aria-label="${name}"]`;
+const press = key => page.keyboard.press(key);
+const primary = () => page.locator('.node.leads').getAttribute('aria-label');
+const linger = seconds => shots && sleep(1000 * seconds);
+
+// look checks that a view fits a narrow screen and shows no accident of a script.
+async function look(name) {
+  if (shots) fs.mkdirSync(shots, { recursive: true });
+  const shoot = async (colorScheme, suffix = colorScheme) => {
+    if (!shots) return;
+    await page.emulateMedia({ colorScheme });
+    await page.screenshot({ path: `${shots}/${name}-${suffix}.png`, fullPage: true, caret: 'initial' });
+  };
+  await shoot('dark');
+  await shoot('light');
+  await page.setViewportSize(narrow);
+  await shoot('light', 'narrow');
+  assert.equal(await page.evaluate(() => document.documentElement.scrollWidth), narrow.width, name + ' is too wide');
+  await page.setViewportSize(wide);
+  assert.doesNotMatch(await page.innerText('body'), /undefined|NaN|\bnull\b|\[object/);
+}
+
+async function typeToken(text) {
+  await page.getByLabel('Token').fill(text);
+  await press('Enter');
+}
+
+const steps = {
+  async 'signing in'() {
+    await page.goto(endpoints.api.url);
+    await typeToken('rdt_wrong');
+    await see('[role=alert]', 'does not accept');
+    await look('signin');
+    await page.getByLabel('Or choose its file').setInputFiles(endpoints.api.token_file);
+    await page.locator(`a[href="#/${endpoints.cluster}"]`).press('Enter');
+  },
+
+  async 'keys are shown as text'() {
+    await see('.node.leads');
+    await press('3');
+    await see(named('Slow log'), `STRLEN ${markup}\\u202e`);
+    await see(named('Large keys') + ' tbody tr:first-child', markup);
+    await see(named('Hot keys') + ' tbody tr:first-child', '<b>visits</b>');
+    assert.equal(await page.locator('main img').count(), 0);
+    await look('keys');
+  },
+
+  async 'storage'() {
+    await linger(20);
+    await cli('snapshot', 'create', '--name', 'before-the-sale');
+    await linger(30);
+    await press('2');
+    await see(named('Snapshots'), 'before-the-sale');
+    await see(named('How far back'));
+    await see('.tiles', /Can go back\d+ (s|min)/);
+    await see('.tiles', /Sealed\d+ \w+ ago/);
+    await look('storage');
+  },
+
+  async "a planned failover of dev's own cluster"() {
+    await press('1');
+    const before = await primary();
+    await cli('failover', '--timeout', '90s');
+    await see(named(before), 'replica');
+    const after = await primary();
+    await see(named('Shard 0'), `${after} is primary since 2`);
+    await look('dev');
+    await press('4');
+    await see(named('Events'), `${after} became primary`);
+  },
+
+  async 'the primary of a cluster with TLS is killed'() {
+    await press('c');
+    await see(named('Operations'), 'done create clusters/shop');
+    await see('a[href="#/shop"]', /3 nodes in 3 zones.*Commit p99\d/);
+    await look('clusters');
+    await page.click('a[href="#/shop"]');
+    await see('main', markup);
+    await page.getByRole('button', { name: '1 min' }).click();
+    const before = await primary();
+    const file = ['a', 'b', 'c'].map(zone => `${dir}/hosts/${zone}/nodes/${before}/pid`).find(fs.existsSync);
+    const { pid } = JSON.parse(fs.readFileSync(file));
+    process.kill(pid, 'SIGSTOP'); // first, or its agent would have it back before the page has looked
+    try {
+      await see('.notice', before);
+      await see(`.node.leads:not(${named(before)})`, /Primary for\d/);
+      await look('failover');
+    } finally {
+      try {
+        process.kill(pid, 'SIGKILL');
+      } catch {} // its agent may have done so
+    }
+    await see(`.node.leads:not(${named(before)})`, /Commands\/s[1-9]/);
+    await linger(20);
+    await look('overview');
+    await press('4');
+    await see(named('Events'), 'became primary');
+    await look('activity');
+  },
+
+  async 'the keyboard'() {
+    await press('1');
+    const chart = page.getByRole('slider', { name: 'Commands' });
+    await chart.press('End');
+    await eventually(async () => {
+      await press('ArrowLeft');
+      assert.match(await chart.getAttribute('aria-valuetext'), /shop-\S+ [1-9]/);
+    });
+    const background = () => page.evaluate(() => getComputedStyle(document.body).backgroundColor);
+    const light = await background();
+    for (const key of 'ttp') await press(key);
+    assert.notEqual(await background(), light);
+    await see('header', 'paused');
+    for (const key of 'tp') await press(key);
+    assert.ok(await chart.evaluate(e => e === document.activeElement), 'the focus was lost');
+  },
+
+  async 'the network goes and comes'() {
+    await page.context().setOffline(true);
+    await see('[role=alert]', 'does not answer');
+    await page.context().setOffline(false);
+    await see('header .good', 'live');
+  },
+
+  async 'a reader of one cluster, until it is revoked'() {
+    const { id, token } = await api('POST', 'tokens', { body: { role: 'read', clusters: [endpoints.cluster] } });
+    await page.getByRole('button', { name: 'Sign out' }).click();
+    await typeToken(token);
+    await see('[role=alert]', 'scope');
+    assert.equal(await page.locator('.node').count(), 0);
+    await page.goto(`${endpoints.api.url}/console/#/${endpoints.cluster}/keys`);
+    await see(named('Slow log'), 'STRLEN');
+    assert.doesNotMatch(await page.innerText('main'), /onerror|visits/);
+    await api('DELETE', 'tokens/' + id);
+    await see('[role=alert]', 'revoked');
+    assert.equal(await page.evaluate(() => sessionStorage.length), 0);
+  },
+
+  async 'the policy holds'() {
+    assert.deepEqual(complaints, []);
+    await assert.rejects(page.evaluate(() => (document.body.innerHTML = '<b>')), /TrustedHTML/);
+  },
+};
+
+async function startShop() {
+  await api('POST', 'clusters', { body: { name: 'shop', description: 'Carts and sessions ' + markup, node_memory: '256MiB', acl_name: 'open-access', num_replicas_per_shard: 2 } });
+  await eventually(async () => {
+    const { status, cluster_endpoint: at, ca_certificate: ca } = (await api('GET', 'clusters/shop')).status;
+    assert.equal(status, 'available');
+    load(connect(`${at.address}:${at.port}`, { tls: { ca } }), 'orders');
+  });
+}
+
+async function visit(browser) {
+  page = await browser.newPage({ ignoreHTTPSErrors: true, viewport: wide });
+  page.setDefaultTimeout(patience);
+  page.on('pageerror', error => complaints.push(error.stack));
+  page.on('console', m => m.type() === 'error' && !m.text().startsWith('Failed to load resource') && complaints.push(m.text()));
+  page.on('request', r => (r.method() !== 'GET' || !r.url().startsWith(endpoints.api.url + '/')) && complaints.push(`${r.method()} ${r.url()}`));
+  for (const [name, step] of Object.entries(steps)) {
+    console.log(`${process.uptime().toFixed(1)} s: ${name}`);
+    await step();
+  }
+}
+
+run(async () => {
+  const redis = connect(endpoints.primary);
+  await plant(redis, markup + '\u202e' + 'long'.repeat(50));
+  load(redis, '<b>visits</b>');
+  await api('GET', `live/${endpoints.cluster}/keys`); // so that nodes count while the browser starts
+  const browser = await chromium.launch({
+    executablePath: process.env.CHROMIUM,
+    args: ['--disable-gpu', '--disable-quic', '--disable-background-networking', '--disable-component-update', '--disable-sync',
+      '--no-proxy-server', '--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1'],
+  });
+  try {
+    await Promise.all([startShop(), visit(browser)]);
+  } catch (error) {
+    console.error(complaints, await page?.innerText('body'));
+    throw error;
+  } finally {
+    await browser.close();
+  }
+});
