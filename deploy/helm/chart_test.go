@@ -1,0 +1,96 @@
+package helm
+
+import (
+	"crypto/tls"
+	"reflect"
+	"slices"
+	"strings"
+	"testing"
+
+	"sigs.k8s.io/yaml"
+)
+
+const alerts = "../monitoring/alerts.yml"
+
+var monitored = []string{"--set", "metrics.serviceMonitor=true,metrics.labels.release=prometheus", "--set-file", "metrics.rules=" + alerts}
+
+func TestLint(t *testing.T) {
+	for _, values := range [][]string{monitored, {"-f", "testdata/all.yaml"}} {
+		_, err := helm(t, slices.Concat([]string{"lint", "--strict", chart}, least, values)...)
+		must(t, err)
+	}
+}
+
+func TestMistakesAreRefused(t *testing.T) {
+	for _, c := range []struct{ release, set, want string }{
+		{"shop", "store.url=", "set store.url"},
+		{"shop", "image.repository=", "set image.repository"},
+		{"shop", "memory=2G", "memory"},
+		{"shop", "replicas=2", "replicas"},
+		{"shop", "config.requirepass=secret", "set auth.secret instead"},
+		{"shop", "config.announce=db:1", "remove it"},
+		{"shop", "tls.authClients=true", "needs tls.secret"},
+		{"shop", "etcd.endpoints={http://etcd.example:2379},etcd.tlsSecret=certs", "needs https://"},
+		{"shop", "metrics.rules=alerts.yml", "--set-file"},
+		{strings.Repeat("s", 39), "nodes=3", "another release name"},
+	} {
+		out, err := helm(t, slices.Concat([]string{"template", c.release, chart}, least, []string{"--set", c.set})...)
+		if err == nil || !strings.Contains(out, c.want) {
+			t.Errorf("%s with %s: want %q, got %v", c.release, c.set, c.want, err)
+		}
+	}
+}
+
+// TestObjectsFitTogether holds what neither a schema nor a process on this machine would notice.
+func TestObjectsFitTogether(t *testing.T) {
+	all := render(t, append([]string{"--set", "job={status}"}, monitored...)...)
+	for from, want := range map[string]string{
+		"Service/shop-redoubt":                  "Deployment/shop-redoubt",
+		"Service/shop-redoubt-etcd":             "StatefulSet/shop-redoubt-etcd",
+		"PodDisruptionBudget/shop-redoubt-node": "Deployment/shop-redoubt",
+		"PodDisruptionBudget/shop-redoubt-etcd": "StatefulSet/shop-redoubt-etcd",
+		"ServiceMonitor/shop-redoubt-metrics":   "Service/shop-redoubt-metrics",
+		"ServiceMonitor/shop-redoubt-etcd":      "Service/shop-redoubt-etcd",
+	} {
+		s := all.get(t, from)
+		var got []string
+		for key, o := range all {
+			if s.Kind == "ServiceMonitor" && o.Kind == "Service" && s.selects(o) ||
+				s.Kind != "ServiceMonitor" && o.Spec.Template != nil && s.selects(*o.Spec.Template) {
+				got = append(got, key)
+			}
+		}
+		if !slices.Equal(got, []string{want}) {
+			t.Errorf("%s selects %v, want %s", from, got, want)
+		}
+		if s.Kind == "PodDisruptionBudget" && s.Spec.MaxUnavailable != 1 {
+			t.Errorf("%s lets %d go at once", from, s.Spec.MaxUnavailable)
+		}
+	}
+
+	secret := newHost(t, all).secret("shop-redoubt-etcd")
+	cert, err := tls.X509KeyPair([]byte(secret["tls.crt"]), []byte(secret["tls.key"]))
+	must(t, err)
+	config := all.get(t, "Deployment/shop-redoubt").Spec.Template.Metadata.Annotations["redoubt/config"]
+	members := serviceAddress.FindAllString(config, -1)
+	if len(members) != 3 {
+		t.Errorf("nodes know the members %v", members)
+	}
+	for _, address := range members {
+		must(t, cert.Leaf.VerifyHostname(strings.TrimSuffix(address, ":2379")))
+	}
+
+	var file struct{ Groups []any }
+	must(t, yaml.Unmarshal([]byte(read(t, alerts)), &file))
+	if got := all.get(t, "PrometheusRule/shop-redoubt").Spec.Groups; !reflect.DeepEqual(got, file.Groups) {
+		t.Errorf("the rules have changed on their way: %v", got)
+	}
+}
+
+// TestGivenSecretsRenderTheSame is what tools need that apply `helm template` again and again.
+func TestGivenSecretsRenderTheSame(t *testing.T) {
+	const given = "--set=auth.secret=a,metrics.secret=m,etcd.tlsSecret=e"
+	if first, second := template(t, given), template(t, given); first != second {
+		t.Errorf("first\n%s\nthen\n%s", first, second)
+	}
+}

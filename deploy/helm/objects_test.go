@@ -1,0 +1,146 @@
+// Package helm holds the Helm chart and its tests. They run the containers that it renders as
+// processes of this machine; with the build tag kube, under a real Kubernetes control plane.
+package helm
+
+import (
+	"fmt"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"sigs.k8s.io/yaml"
+
+	"github.com/redoubtdb/redoubt/internal/test/testenv"
+)
+
+const (
+	chart     = "./redoubt"
+	namespace = "db"
+	patience  = 3 * time.Minute
+)
+
+// least is what every install has to say.
+var least = []string{"--namespace", namespace, "--set", "image.repository=registry.example/redoubt,image.tag=1.0.0,store.url=s3://bucket/prefix"}
+
+// object is what the tests read of any kind. Kubernetes's own types would add its modules to go.mod.
+type object struct {
+	Kind     string
+	Metadata struct {
+		Name, DeletionTimestamp string
+		Labels, Annotations     map[string]string
+	}
+	Data map[string]string
+	Spec struct {
+		Replicas, MaxUnavailable int
+		Template                 *object
+		Selector                 map[string]any
+		Ports                    []servicePort
+		Groups                   []any
+
+		NodeName   string
+		Containers []container
+		Volumes    []volume
+	}
+}
+
+type servicePort struct {
+	Port       int
+	TargetPort string
+}
+
+type container struct {
+	Command, Args []string
+	EnvFrom       []struct{ SecretRef, ConfigMapRef reference }
+	Env           []struct {
+		Name, Value string
+		ValueFrom   struct{ FieldRef, SecretKeyRef reference }
+	}
+	Ports []struct {
+		Name          string
+		ContainerPort int
+	}
+	VolumeMounts   []struct{ Name, MountPath string }
+	ReadinessProbe struct{ HTTPGet struct{ Path, Port string } }
+	Lifecycle      struct {
+		PreStop struct{ Sleep struct{ Seconds int } }
+	}
+}
+
+type volume struct {
+	Name        string
+	Secret      struct{ SecretName string }
+	DownwardAPI struct {
+		Items []struct {
+			Path     string
+			FieldRef reference
+		}
+	}
+}
+
+type reference struct{ Name, Key, FieldPath string }
+
+// selects tells whether the selector of o, of either form, matches the labels of another.
+func (o object) selects(other object) bool {
+	labels := o.Spec.Selector
+	if inner, ok := labels["matchLabels"].(map[string]any); ok {
+		labels = inner
+	}
+	for key, value := range labels {
+		if other.Metadata.Labels[key] != value {
+			return false
+		}
+	}
+	return len(labels) > 0
+}
+
+// objects are keyed by "Kind/name".
+type objects map[string]object
+
+func (all objects) add(o object) { all[o.Kind+"/"+o.Metadata.Name] = o }
+
+func (all objects) get(t *testing.T, key string) object {
+	t.Helper()
+	o, ok := all[key]
+	if !ok {
+		t.Fatalf("there is no %s", key)
+	}
+	return o
+}
+
+// helm runs a command that needs no cluster, and keeps the user's from it.
+func helm(t *testing.T, args ...string) (string, error) {
+	t.Helper()
+	out, code, err := testenv.Run(t.Context(), testenv.Command{
+		Name: "helm", Path: testenv.Tool(t, "helm"), Args: append(args, "--kube-version", "1.30.0"),
+		Env: []string{"KUBECONFIG=" + filepath.Join(t.TempDir(), "none")},
+	})
+	if err == nil && code != 0 {
+		err = fmt.Errorf("helm %s: %s", strings.Join(args, " "), out)
+	}
+	return out, err
+}
+
+// template is the manifest of the release "shop".
+func template(t *testing.T, args ...string) string {
+	t.Helper()
+	out, err := helm(t, slices.Concat([]string{"template", "shop", chart}, least, args)...)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return out
+}
+
+func render(t *testing.T, args ...string) objects {
+	t.Helper()
+	all := objects{}
+	for doc := range strings.SplitSeq(template(t, args...), "\n---\n") {
+		var o object
+		if err := yaml.Unmarshal([]byte(doc), &o); err != nil {
+			t.Fatalf("%v in\n%s", err, doc)
+		}
+		all.add(o)
+	}
+	return all
+}

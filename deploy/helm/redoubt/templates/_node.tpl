@@ -1,0 +1,108 @@
+{{/* What the nodes and the Job share: the configuration file, and all that it refers to. */}}
+
+{{- define "redoubt.config" -}}
+{{- $v := .Values -}}
+{{- $c := dict
+  "cluster" ($v.cluster | default .Release.Name)
+  "etcd" (join "," $v.etcd.endpoints | default (include "redoubt.etcdURLs" .))
+  "store" (required "set store.url to s3://bucket/prefix" $v.store.url)
+  "store-path-style" $v.store.pathStyle
+  "maxmemory" (printf "%smb" (include "redoubt.share" (list $v.memory 60)))
+  "metrics-token-file" "/etc/redoubt/metrics/token"
+  "log-level" "info"
+  "log-format" "json" -}}
+{{- with $v.store.region }}{{ $_ := set $c "region" . }}{{ end -}}
+{{- with $v.store.endpoint }}{{ $_ := set $c "store-endpoint" . }}{{ end -}}
+{{- if $v.store.caSecret }}{{ $_ := set $c "store-ca" "/etc/redoubt/store/ca.crt" }}{{ end -}}
+{{- if $v.encryption.secret }}{{ $_ := set $c "encryption-key" "file:/etc/redoubt/encryption/key" }}{{ end -}}
+{{- if include "redoubt.etcdSecret" . -}}
+  {{- if contains "http://" $c.etcd }}{{ fail "etcd.tlsSecret needs https:// in etcd.endpoints" }}{{ end -}}
+  {{- $_ := set $c "etcd-ca" "/etc/redoubt/etcd/ca.crt" -}}
+  {{- $_ := set $c "etcd-cert" "/etc/redoubt/etcd/tls.crt" -}}
+  {{- $_ := set $c "etcd-key" "/etc/redoubt/etcd/tls.key" -}}
+{{- end -}}
+{{- if $v.tls.secret -}}
+  {{- $_ := set $c "tls-cert-file" "/etc/redoubt/tls/tls.crt" -}}
+  {{- $_ := set $c "tls-key-file" "/etc/redoubt/tls/tls.key" -}}
+  {{- $_ := set $c "tls-auth-clients" (ternary "yes" "no" $v.tls.authClients) -}}
+  {{- if $v.tls.authClients }}{{ $_ := set $c "tls-ca-cert-file" "/etc/redoubt/tls/ca.crt" }}{{ end -}}
+{{- else if $v.tls.authClients -}}
+  {{- fail "tls.authClients needs tls.secret" -}}
+{{- end -}}
+{{- $instead := dict "cluster" "cluster" "etcd" "etcd.endpoints" "store" "store.url" "requirepass" "auth.secret" "tls-port" "tls.secret" -}}
+{{- range $key, $value := $v.config -}}
+  {{- if hasKey $instead $key -}}
+    {{- fail (printf "config.%s is the chart's: set %s instead" $key (get $instead $key)) -}}
+  {{- else if has $key (list "shard" "node-id" "listen" "announce" "announce-tls" "primary-listen" "reader-listen" "metrics-listen") -}}
+    {{- fail (printf "config.%s is the chart's: remove it" $key) -}}
+  {{- end -}}
+  {{- $_ := set $c $key $value -}}
+{{- end -}}
+{{- toYaml $c -}}
+{{- end -}}
+
+{{/* The Secrets that are mounted, by their folder in /etc/redoubt. */}}
+{{- define "redoubt.mountedSecrets" -}}
+{{- range $folder, $secret := dict "etcd" (include "redoubt.etcdSecret" .) "metrics" (include "redoubt.metricsSecret" .) "store" .Values.store.caSecret "tls" .Values.tls.secret "encryption" .Values.encryption.secret }}
+{{- if $secret }}
+{{ $folder }}: {{ quote $secret }}
+{{- end }}
+{{- end }}
+{{- end -}}
+
+{{- define "redoubt.nodePod" -}}
+{{ include "redoubt.pod" . }}
+serviceAccountName: {{ .Values.serviceAccount.name | default (include "redoubt.name" .) | quote }}
+volumes:
+  - {name: tmp, emptyDir: {}}
+  - name: config
+    downwardAPI:
+      items:
+        - {path: node.yaml, fieldRef: {fieldPath: "metadata.annotations['redoubt/config']"}}
+  {{- range $folder, $secret := include "redoubt.mountedSecrets" . | fromYaml }}
+  - {name: {{ $folder }}, secret: {secretName: {{ quote $secret }}}}
+  {{- end }}
+  {{- range .Values.extraVolumes }}
+  - {{ toJson . }}
+  {{- end }}
+{{- end -}}
+
+{{/*
+The configuration is part of the pod and no ConfigMap: while a mistake in it holds up an upgrade,
+the old pods keep theirs, and can start again.
+*/}}
+{{- define "redoubt.nodeAnnotations" -}}
+{{- merge (dict "redoubt/config" (include "redoubt.config" .)) .Values.podAnnotations | toYaml -}}
+{{- end -}}
+
+{{- define "redoubt.nodeContainer" -}}
+{{ include "redoubt.container" (list . .Values) }}
+volumeMounts:
+  - {name: tmp, mountPath: /tmp}
+  - {name: config, mountPath: /etc/redoubt/config, readOnly: true}
+  {{- range $folder, $_ := include "redoubt.mountedSecrets" . | fromYaml }}
+  - {name: {{ $folder }}, mountPath: /etc/redoubt/{{ $folder }}, readOnly: true}
+  {{- end }}
+  {{- range .Values.extraVolumeMounts }}
+  - {{ toJson . }}
+  {{- end }}
+{{- with .Values.store.credentialsSecret }}
+envFrom:
+  - secretRef: {name: {{ quote . }}}
+{{- end }}
+env:
+  - {name: POD_NAME, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
+  - {name: POD_IP, valueFrom: {fieldRef: {fieldPath: status.podIP}}}
+  - {name: REDOUBT_AZ, valueFrom: {fieldRef: {fieldPath: "metadata.labels['topology.kubernetes.io/zone']"}}}
+  - {name: REDOUBT_CONFIG, value: /etc/redoubt/config/node.yaml}
+  - {name: GOMEMLIMIT, value: {{ include "redoubt.share" (list .Values.memory 90) }}MiB}
+  {{- /* The second is for `redoubt snapshot create --from-node`. */}}
+  {{- range list "REDOUBT_REQUIREPASS" "REDISCLI_AUTH" }}
+  - name: {{ . }}
+    valueFrom:
+      secretKeyRef: {name: {{ $.Values.auth.secret | default (printf "%s-auth" (include "redoubt.name" $)) | quote }}, key: password}
+  {{- end }}
+  {{- range .Values.extraEnv }}
+  - {{ toJson . }}
+  {{- end }}
+{{- end -}}
