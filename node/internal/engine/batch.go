@@ -51,14 +51,14 @@ func (b Batch) More(slow bool) bool {
 
 // End ends the batch, for s, and tells how long it took. The lock is held still.
 func (b Batch) End(s *Session) time.Duration {
-	s.lastActive = b.began
+	s.lastActive = b.began.Sub(b.e.stats.started)
 	if s.hears() {
 		s.client.Owe()
 	}
 	took := time.Since(b.began)
 	if b.e.scripts.slow == nil {
 		b.e.speaking = speaking{}
-		b.e.readClock(b.began.Add(took).Sub(b.e.stats.started))
+		b.e.readClock(s.lastActive + took)
 	}
 	return took
 }

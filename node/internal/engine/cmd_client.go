@@ -285,13 +285,14 @@ func (s *Session) describe(now time.Time, running [][]byte) string {
 	if running == nil || s.blocked != nil { // in the second case somebody else runs it, on behalf of s
 		b.Making = 0
 	}
+	clock := now.Sub(s.e.stats.started)
 	cmd := s.lastCommand
 	if cmd == "" {
 		cmd = "NULL"
 	}
 	return fmt.Sprintf("id=%d addr=%s laddr=%s fd=%d name=%s age=%d idle=%d flags=%s db=%d sub=%d psub=%d ssub=%d multi=%d qbuf=%d qbuf-free=%d argv-mem=%d multi-mem=%d rbs=%d rbp=%d obl=0 oll=%d omem=%d tot-mem=%d events=r cmd=%s user=%s redir=%d resp=%d lib-name=%s lib-ver=%s",
 		s.id, s.peer.Addr, s.peer.Local, -1, s.name,
-		int(now.Sub(s.created).Seconds()), int(now.Sub(s.lastActive).Seconds()), flags, s.db,
+		int((clock - s.created).Seconds()), int((clock - s.lastActive).Seconds()), flags, s.db,
 		s.e.listeners.Count(s, pubsub.Channel), s.e.listeners.Count(s, pubsub.Pattern), s.e.listeners.Count(s, pubsub.Shard),
 		queued, b.Received, b.Free, args, queuedBytes, b.Making, b.Making, b.Replies, b.Held, b.Total, cmd, s.user().Name(), s.redirection(), s.proto, s.libName, s.libVer)
 }

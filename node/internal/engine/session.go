@@ -56,13 +56,13 @@ type Session struct {
 	client  Client // nil: no connection, which cannot wait
 	id      int64
 	peer    Peer
-	created time.Time
+	created time.Duration // since the engine started
 
 	state
 	lastCommand string
-	lastActive  time.Time
-	over        atomic.Bool // the conversation ends with the last reply
-	noEvict     atomic.Bool // CLIENT NO-EVICT ON
+	lastActive  time.Duration // as created
+	over        atomic.Bool   // the conversation ends with the last reply
+	noEvict     atomic.Bool   // CLIENT NO-EVICT ON
 
 	// blocked is set while the client waits for a key; waited until its own goroutine, which
 	// alone uses it, has seen to the end of that.
@@ -94,10 +94,10 @@ type state struct {
 	noTouch       bool // CLIENT NO-TOUCH ON
 	fresh         Freshness
 	reply         replyMode
+	watchBroken   bool
 	tx            *transaction
 	watching      []*watched
 	watchMemory   int64 // what watching takes
-	watchBroken   bool
 }
 
 // replyMode is set by CLIENT REPLY.
@@ -114,7 +114,7 @@ const (
 // somebody who is no connection: what would wait for a key answers at once, as in a
 // transaction. The lock is not needed.
 func (e *Engine) NewSession(id int64, p Peer, c Client) *Session {
-	now := time.Now()
+	now := time.Since(e.stats.started)
 	return &Session{e: e, client: c, id: id, peer: p, created: now, lastActive: now, state: e.newState()}
 }
 

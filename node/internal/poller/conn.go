@@ -3,6 +3,7 @@ package poller
 import (
 	"io"
 	"net"
+	"net/netip"
 	"os"
 	"sync"
 	"sync/atomic"
@@ -15,8 +16,8 @@ type Conn struct {
 	p     *Poller
 	fd    int
 	turn  int32 // tells it from earlier connections with the same fd
-	local net.Addr
-	peer  net.Addr
+	local netip.AddrPort
+	peer  netip.AddrPort
 	use   atomic.Int64 // how many calls use fd, and the bits below
 	owner any
 
@@ -264,13 +265,19 @@ func (c *Conn) TCP() (net.Conn, error) {
 }
 
 // LocalAddr implements net.Conn.
-func (c *Conn) LocalAddr() net.Addr { return c.local }
+func (c *Conn) LocalAddr() net.Addr { return net.TCPAddrFromAddrPort(c.local) }
 
 // RemoteAddr implements net.Conn.
-func (c *Conn) RemoteAddr() net.Addr { return c.peer }
+func (c *Conn) RemoteAddr() net.Addr { return net.TCPAddrFromAddrPort(c.peer) }
+
+// compact is an address in a third of the memory.
+func compact(a net.Addr) netip.AddrPort {
+	tcp, _ := a.(*net.TCPAddr)
+	return tcp.AddrPort()
+}
 
 func (c *Conn) failed(op string, err error) error {
-	return &net.OpError{Op: op, Net: "tcp", Source: c.local, Addr: c.peer, Err: err}
+	return &net.OpError{Op: op, Net: "tcp", Source: c.LocalAddr(), Addr: c.RemoteAddr(), Err: err}
 }
 
 // deadline is one of a connection, guarded by its mu.

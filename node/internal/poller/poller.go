@@ -47,7 +47,7 @@ func (p *Poller) Watch(nc *net.TCPConn, owner any) (_ *Conn, err error) {
 	if err != nil {
 		return nil, err
 	}
-	c := &Conn{p: p, fd: fd, local: nc.LocalAddr(), peer: nc.RemoteAddr(), owner: owner, readable: true}
+	c := &Conn{p: p, fd: fd, local: compact(nc.LocalAddr()), peer: compact(nc.RemoteAddr()), owner: owner, readable: true}
 	c.changed.L = &c.mu
 	p.mu.Lock()
 	defer p.mu.Unlock()

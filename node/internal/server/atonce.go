@@ -10,10 +10,15 @@ import (
 // atOnce writes to a connection what that takes without waiting for the client: whoever waited for it could not
 // read on meanwhile, and a client that sends all it has to ask before it reads an answer would never
 // come to that.
-type atOnce struct {
-	now interface{ WriteNow([]byte) (int, error) } // a connection that does it by itself; nil: it does not
-	raw syscall.RawConn                            // of the socket; nil: nothing can be written at once
-	tls net.Conn                                   // what speaks TLS over it; nil: nothing does
+type atOnce interface {
+	// WriteNow writes the beginning of b, as much as can be. One goroutine writes at a time.
+	WriteNow(b []byte) (int, error)
+}
+
+// bySocket is atOnce for a connection that does not do it by itself.
+type bySocket struct {
+	raw syscall.RawConn // of the socket; nil: nothing can be written at once
+	tls net.Conn        // what speaks TLS over it; nil: nothing does
 
 	// Of the write under way, for the methods that RawConn calls.
 	b     []byte
@@ -26,12 +31,11 @@ type atOnce struct {
 // fewUnsent is how many bytes an empty send buffer takes for sure, whatever TLS makes of them.
 const fewUnsent = 4 << 10
 
-func newAtOnce(nc net.Conn) *atOnce {
-	a := &atOnce{}
-	if now, ok := nc.(interface{ WriteNow([]byte) (int, error) }); ok {
-		a.now = now
-		return a
+func newAtOnce(nc net.Conn) atOnce {
+	if now, ok := nc.(atOnce); ok {
+		return now
 	}
+	a := &bySocket{}
 	tcp, plain := nc.(*net.TCPConn)
 	for inner := nc; tcp == nil; {
 		over, ok := inner.(interface{ NetConn() net.Conn })
@@ -49,11 +53,9 @@ func newAtOnce(nc net.Conn) *atOnce {
 	return a
 }
 
-// Write writes the beginning of b, as much as can be. One goroutine writes at a time.
-func (a *atOnce) Write(b []byte) (int, error) {
+// WriteNow implements atOnce.
+func (a *bySocket) WriteNow(b []byte) (int, error) {
 	switch {
-	case a.now != nil:
-		return a.now.WriteNow(b)
 	case a.raw == nil:
 		return 0, a.err
 	case a.tls == nil:
@@ -75,7 +77,7 @@ func (a *atOnce) Write(b []byte) (int, error) {
 }
 
 // tryWrite implements the function that RawConn.Write calls.
-func (a *atOnce) tryWrite(fd uintptr) bool {
+func (a *bySocket) tryWrite(fd uintptr) bool {
 	for {
 		n, err := syscall.Write(int(fd), a.b)
 		switch err {
@@ -92,4 +94,4 @@ func (a *atOnce) tryWrite(fd uintptr) bool {
 }
 
 // countUnsent asks how much the client has not taken yet.
-func (a *atOnce) countUnsent(fd uintptr) { a.n, a.err = unix.IoctlGetInt(int(fd), unix.TIOCOUTQ) }
+func (a *bySocket) countUnsent(fd uintptr) { a.n, a.err = unix.IoctlGetInt(int(fd), unix.TIOCOUTQ) }

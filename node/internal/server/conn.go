@@ -2,7 +2,6 @@ package server
 
 import (
 	"bytes"
-	"context"
 	"encoding/json"
 	"errors"
 	"io"
@@ -48,13 +47,12 @@ type conn struct {
 	srv        *Server
 	nc         net.Conn
 	session    *engine.Session
-	ctx        context.Context // ends with the connection, for whatever it waits for
-	rd         *resp.Reader
+	rd         *resp.Reader // nil while it is parked and idle, see silent
 	out        *output
-	deadline   atomic.Bool  // a read deadline may be set
 	bufferSize atomic.Int64 // of the reader, for CLIENT LIST
 	received   atomic.Int64 // bytes in it
 	making     atomic.Int64 // room for the replies of the batch
+	deadline   atomic.Bool  // a read deadline may be set
 	forPrimary atomic.Bool  // the client has come to the primary, see Arrival
 	newLimits  atomic.Bool  // CONFIG SET changed the protocol's limits
 	stranger   atomic.Bool  // it has yet to authenticate
@@ -62,6 +60,7 @@ type conn struct {
 	weighed    int64       // what weigh has last found
 	reading    atomic.Bool // it waits for the client to say something
 	woken      atomic.Bool // by MoveOn
+	known      bool        // it has said something, see meet
 	misplaced  bool        // the next command is for the primary, and this node is not it
 
 	early  []byte                                  // what the client has said before it came here
@@ -76,7 +75,6 @@ type conn struct {
 	driver  *driver      // the goroutine that serves it now is a loop's; nil: its own
 	parked  atomic.Bool  // it is left to the loop
 	silence atomic.Int32 // for how many seconds, see lookAfter
-	known   bool         // it has said something, see meet
 
 	*batch // being executed, or suspended
 }
@@ -169,7 +167,7 @@ func (c *conn) read() error {
 // Read reads from the client, counting, for the reader's Fill. By now Fill has
 // made room for it.
 func (c *conn) Read(b []byte) (int, error) {
-	if err := c.makeWay(c.ctx); err != nil {
+	if err := c.makeWay(); err != nil {
 		return 0, err
 	}
 	c.session.Heard()
@@ -203,7 +201,7 @@ func (c *conn) runBuffered() error {
 		c.stranger.Store(!c.session.Authenticated())
 		c.protocolErr = c.parse(c.rd, c.session)
 		c.share(c.rd)
-		if err := c.makeWay(c.ctx); err != nil {
+		if err := c.makeWay(); err != nil {
 			return err
 		}
 		c.prepare()
@@ -224,7 +222,7 @@ func (c *conn) runBatch(next int) error {
 		}
 		if c.srv.engine.MustWait(c.command(next)) {
 			c.alone()
-			if err := c.srv.engine.WaitRoom(c.ctx); err != nil {
+			if err := c.out.during(c.srv.engine.WaitRoom); err != nil {
 				return err
 			}
 		}
@@ -303,7 +301,7 @@ func (c *conn) execute(next int) (int, engine.Outcome, error) {
 // executeLocked is execute with the engine's lock, taken for long or not, which it lets go of.
 func (c *conn) executeLocked(next int, long bool) (int, engine.Outcome, error) {
 	e := c.srv.engine
-	if c.ctx.Err() != nil { // evicted, most likely, while it waited
+	if c.Gone() { // evicted, most likely, while it waited
 		e.UnlockFor(long)
 		return next, engine.Answered, c.out.over()
 	}

@@ -13,7 +13,7 @@ var errSuspended = errors.New("node: the connection waits for its ticket")
 // awaitFresh waits until the batch may go on from command number next, or has a loop suspend it.
 func (c *conn) awaitFresh(next int) error {
 	if c.driver == nil {
-		return c.session.Ticket().Wait(c.ctx)
+		return c.out.during(c.session.Ticket().Wait)
 	}
 	c.resumeAt = next
 	return errSuspended

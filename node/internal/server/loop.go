@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/redoubtdb/redoubt/node/internal/poller"
+	"github.com/redoubtdb/redoubt/node/resp"
 )
 
 // An event loop serves the clients that have something to say one after the other, in one goroutine: to wake one
@@ -296,6 +297,9 @@ func (c *conn) goOn(d *driver) {
 	}
 	c.parked.Store(false)
 	c.reading.Store(false)
+	if c.rd == nil {
+		c.rd = resp.NewReader(c.srv.cfg.limits())
+	}
 	err := c.read()
 	if err == poller.ErrNothing {
 		err = c.silent()
@@ -311,9 +315,10 @@ func (c *conn) silent() error {
 	if timeout := c.srv.cfg.Timeout.Load(); timeout > 0 && seconds > timeout && !c.session.Subscribed() {
 		return os.ErrDeadlineExceeded
 	}
-	if c.tooRoomy(seconds) {
-		c.rd.Release()
-		c.bufferSize.Store(int64(c.rd.Size()))
+	if c.tooRoomy(seconds) && c.rd.Buffered() == 0 {
+		c.rd = nil
+		c.bufferSize.Store(0)
+		c.out.shrink()
 		c.weigh()
 	}
 	return c.park()

@@ -130,7 +130,7 @@ func (f *footprint) end() {
 
 // makeWay is called by a connection before it holds more: it evicts whoever has
 // to go, and waits until those that have to are really gone.
-func (c *conn) makeWay(ctx context.Context) error {
+func (c *conn) makeWay() error {
 	c.weigh()
 	own := c.weighed
 	if c.batch != nil {
@@ -139,7 +139,7 @@ func (c *conn) makeWay(ctx context.Context) error {
 	c.srv.evict(own > patient)
 	if limit := c.srv.cfg.ClientMemory(); limit > 0 && own > patient {
 		c.alone()
-		return c.srv.memory.waitGone(ctx, limit)
+		return c.out.during(func(ctx context.Context) error { return c.srv.memory.waitGone(ctx, limit) })
 	}
 	return nil
 }
@@ -204,7 +204,10 @@ func victims(all []candidate, back int64) []candidate {
 // weigh brings the connection's footprint up to date, but for what its output
 // holds. Only the connection's goroutine calls it.
 func (c *conn) weigh() {
-	n := connMemory + int64(c.rd.Memory()) + c.session.Memory() + c.rest
+	n := connMemory + c.session.Memory() + c.rest
+	if c.rd != nil {
+		n += int64(c.rd.Memory())
+	}
 	if c.batch != nil {
 		n += c.batch.memory()
 		c.making.Store(int64(cap(c.w.B)))

@@ -1,11 +1,13 @@
 package server
 
 import (
+	"context"
 	"errors"
 	"net"
 	"os"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/redoubtdb/redoubt/node/internal/engine"
@@ -22,27 +24,28 @@ var errOutputLimit = errors.New("node: client output buffer limit reached")
 // goroutine that is started when it is needed. So the first one always reads on.
 type output struct {
 	nc    net.Conn
-	now   *atOnce // writes to nc
+	now   atOnce // writes to nc
 	limit func() OutputLimit
 	stats *Stats     // counts what all connections send; may be nil
 	mem   *footprint // of the connection, for what is held; may be nil
-	ended func()     // called once when nothing is sent any more; may be nil
 	waits func()     // called before somebody waits for the client or a commit; may be nil
 	loop  *loop      // sends what is released; nil: the second goroutine does
 
 	mu       sync.Mutex
 	changed  sync.Cond // on mu: something was released, written or cut
 	held     []heldReply
-	owed     bool        // replies were made that take has not been given
-	late     []heldReply // pushed meanwhile: they come behind
+	late     []heldReply // pushed while replies are owed: they come behind
 	heldSize int64
-	ready    int    // how many of held wait for the client alone
-	unread   int64  // their bytes, and those being written
-	released uint64 // replies that wait for this seq or less may leave
-	writing  bool   // somebody is writing to nc without the lock
-	listed   bool   // the loop is going to send what may leave
-	started  bool   // the second goroutine runs
-	err      error  // why nothing is sent any more
+	ready    int                // how many of held wait for the client alone
+	unread   int64              // their bytes, and those being written
+	released uint64             // replies that wait for this seq or less may leave
+	owed     bool               // replies were made that take has not been given
+	writing  bool               // somebody is writing to nc without the lock
+	listed   bool               // the loop is going to send what may leave
+	started  bool               // the second goroutine runs
+	ended    atomic.Bool        // err is set; read without mu
+	err      error              // why nothing is sent any more
+	cancel   context.CancelFunc // ends the last wait, see during
 	sent     int64
 	softAt   time.Time // since when the soft limit is passed
 	wg       sync.WaitGroup
@@ -147,7 +150,7 @@ func (o *output) flush(b []byte) error {
 	if len(b) == 0 {
 		return nil
 	}
-	n, err := o.now.Write(b)
+	n, err := o.now.WriteNow(b)
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	if rest := b[n:]; err == nil && len(rest) > 0 && o.err == nil {
@@ -240,7 +243,7 @@ func (o *output) sendReleased(joined []byte) []byte {
 		o.remove(n)
 		o.writing = true
 		o.mu.Unlock()
-		sent, err := o.now.Write(b)
+		sent, err := o.now.WriteNow(b)
 		o.mu.Lock()
 		o.unread -= int64(len(b))
 		o.count(-len(b), -n)
@@ -429,8 +432,9 @@ func (o *output) fail(err error) (first bool) {
 	}
 	o.err = err
 	o.nc.Close()
-	if o.ended != nil {
-		o.ended()
+	o.ended.Store(true)
+	if o.cancel != nil {
+		o.cancel()
 	}
 	o.changed.Broadcast()
 	return true
@@ -464,6 +468,29 @@ func (o *output) waitFor(done func() bool) error {
 		o.changed.Wait()
 	}
 	return o.err
+}
+
+// during runs wait with a context that ends with the connection, which so needs none while it is
+// idle. One goroutine at a time may.
+func (o *output) during(wait func(context.Context) error) error {
+	ctx, cancel := context.WithCancel(context.Background())
+	defer cancel()
+	o.mu.Lock()
+	if o.cancel = cancel; o.err != nil {
+		cancel()
+	}
+	o.mu.Unlock()
+	return wait(ctx)
+}
+
+// shrink gives back what a busier time has left. Nobody is in during.
+func (o *output) shrink() {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	o.cancel = nil
+	if len(o.held) == 0 {
+		o.held = nil
+	}
 }
 
 // over is why nothing is sent any more; nil as long as something may be.

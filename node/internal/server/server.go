@@ -159,16 +159,14 @@ func (s *Server) welcome(nc net.Conn, a Arrival) bool {
 	peer := engine.Peer{Addr: nc.RemoteAddr().String(), Local: nc.LocalAddr().String(), TLS: overTLS}
 	c.session = s.engine.NewSession(s.nextID.Add(1), peer, c)
 	c.mem.all = &s.memory
-	var cancel context.CancelFunc
-	c.ctx, cancel = context.WithCancel(s.ctx)
 	c.stranger.Store(!c.session.Authenticated())
 	c.out = newOutput(nc, func() OutputLimit {
 		if c.stranger.Load() {
 			return OutputLimit{Hard: strangersOutput}
 		}
-		return s.cfg.outputLimit(classOf(c.session))
+		return c.srv.cfg.outputLimit(classOf(c.session))
 	})
-	c.out.stats, c.out.mem, c.out.ended, c.out.loop, c.out.waits = &s.Stats, &c.mem, cancel, c.loop, c.alone
+	c.out.stats, c.out.mem, c.out.loop, c.out.waits = &s.Stats, &c.mem, c.loop, c.alone
 	c.rd.SetAuthenticated(c.session.Authenticated())
 	c.weigh()
 	s.conns[c] = struct{}{}

@@ -1,6 +1,7 @@
 package server
 
 import (
+	"context"
 	"errors"
 	"os"
 	"time"
@@ -27,7 +28,7 @@ func (c *conn) Sleep(until time.Time) {
 func (c *conn) Wake() { c.nc.SetReadDeadline(longPast) }
 
 // Gone implements engine.Client.
-func (c *conn) Gone() bool { return c.ctx.Err() != nil }
+func (c *conn) Gone() bool { return c.out.ended.Load() }
 
 // End implements engine.Client.
 func (c *conn) End(err error) bool { return c.out.end(err) }
@@ -78,7 +79,7 @@ func (c *conn) awaitUnpaused(next int, unreadable bool) error {
 	var err error
 	for err == nil {
 		if !c.session.Authenticated() && c.rd.Buffered() > strangerAhead {
-			err = c.doze()
+			err = c.out.during(doze)
 			break
 		}
 		err = c.readAhead(unreadable)
@@ -97,12 +98,12 @@ const (
 )
 
 // doze waits a moment without reading, and ends as a read would.
-func (c *conn) doze() error {
+func doze(ctx context.Context) error {
 	select {
 	case <-time.After(dozeFor):
 		return os.ErrDeadlineExceeded
-	case <-c.ctx.Done():
-		return c.ctx.Err()
+	case <-ctx.Done():
+		return ctx.Err()
 	}
 }
 

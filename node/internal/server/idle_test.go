@@ -1,0 +1,32 @@
+package server
+
+import (
+	"context"
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/redoubtdb/redoubt/internal/test/testenv"
+)
+
+// A loop's idle client keeps neither reader nor room for replies, and goes on as it was. Half a command stays.
+func TestIdleClientsGiveBack(t *testing.T) {
+	s := serve(t)
+	idle, half := talk(t, s), talk(t, s)
+	idle.Expect([2]string{"SELECT 1", "+OK"}, [2]string{"SET k v", "+OK"})
+	half.Send("*2\r\n$4\r\nECHO")
+	if c := s.conn(idle); len(s.loops) > 0 {
+		testenv.Eventually(t, time.Minute, "memory to be given back", func(context.Context) error {
+			bytes, _ := c.mem.size()
+			c.out.mu.Lock()
+			defer c.out.mu.Unlock()
+			if bytes > connMemory || c.out.held != nil {
+				return fmt.Errorf("%d bytes, room for %d replies", bytes, cap(c.out.held))
+			}
+			return nil
+		})
+	}
+	if got := idle.Get("GET k") + half.Get("$1\r\nw"); got != "vw" {
+		t.Error(got)
+	}
+}
