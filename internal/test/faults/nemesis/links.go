@@ -113,7 +113,7 @@ func slowReplica(ctx context.Context, e *Env) error {
 		return err
 	}
 	defer n.release()
-	l, delay := links(n.Etcd), e.between(150*time.Millisecond, 300*time.Millisecond)
+	l, delay := links(n.Etcd), e.between(250*time.Millisecond, 400*time.Millisecond)
 	defer l.heal()
 	e.logf("etcd's answers to %s come %v late", n.ID, delay)
 	l.delay(testenv.Down, delay)

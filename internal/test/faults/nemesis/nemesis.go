@@ -92,7 +92,7 @@ func All() []Nemesis {
 		{"drop-primary-from-etcd", "drop all packets between the primary and etcd; clients still reach it", dropPrimaryFromEtcd, etcdLinks},
 		{"end-lease-early", "etcd ends the lease of a primary that lives, does not reach etcd and is reached by clients", endLeaseEarly, etcdLinks},
 		{"replica-cut-from-etcd", "cut a replica from etcd", replicaCutFromEtcd, etcdLinks},
-		{"slow-replica", "all that etcd tells a replica comes 150 to 300 ms late, while the primary writes on", slowReplica, etcdLinks},
+		{"slow-replica", "all that etcd tells a replica comes 250 to 400 ms late, while the primary writes on", slowReplica, etcdLinks},
 		{"lost-answers", "lose etcd's answers to the primary: what it sent may have been done", lostAnswers, etcdLinks},
 		{"slow-answers", "renewals of the lease are answered late, then not at all", slowAnswers, etcdLinks},
 		{"late-append", "an append of a dead primary reaches etcd when the shard has moved on", lateAppend, etcdLinks | nodes},

@@ -4,11 +4,13 @@ import (
 	"context"
 	"fmt"
 	"sync/atomic"
+	"time"
 )
 
 const (
 	freshWriters = 2
-	freshReaders = 3 // at each node
+	freshReaders = 3  // at each node
+	freshPause   = 30 // a reader's longest, in Env.Think
 )
 
 // Fresh writes a register at the primary and reads it at every node, whatever that is, after CLIENT
@@ -55,11 +57,8 @@ func (w *Fresh) read(ctx context.Context, target int) {
 	c := w.env.NewReplicaClient(w.env.Targets[target])
 	c.fresh = true
 	defer c.Close()
-	for c.Connect(ctx) && c.Think(ctx) {
-		// Those who were answered together have to come apart, with writes in between.
-		for range c.Rand.IntN(16) {
-			c.Think(ctx)
-		}
+	// Those who were answered together have to come apart, with writes in between.
+	for c.Connect(ctx) && c.sleep(ctx, time.Duration(c.Rand.IntN(freshPause))*w.env.Think) {
 		key, putBacks := w.key(), w.env.PutBacks.Load()
 		r := getSomehow(c, key)
 		w.env.reportError(w.Name(), r, "GET", key)
