@@ -158,6 +158,19 @@ func TestPolicies(t *testing.T) {
 	t.Run("keys", func(t *testing.T) { wrappedKeys(t, host, control, etcd) })
 	t.Run("certificates", func(t *testing.T) { certificates(t, host, control, etcd) })
 	t.Run("audit", func(t *testing.T) { auditEvents(t, host, control) })
+	t.Run("imports", func(t *testing.T) {
+		const file = "arn:aws:s3:::exports/shop/0001.rdb"
+		expect(t, true, map[string]bool{
+			"control: read":        control.may(get, file),
+			"control: S3 decrypts": control.may("kms:Decrypt", keysARN+"of-exports", keys{"kms:ViaService": "s3.eu-central-1.amazonaws.com"}),
+		})
+		expect(t, false, map[string]bool{
+			"control: delete":            control.may(remove, file),
+			"control: read other files":  control.may(get, file+".txt"),
+			"control: decrypt by itself": control.may("kms:Decrypt", keysARN+"of-exports"),
+			"host: read":                 host.may(get, file),
+		})
+	})
 	t.Run("upgrade", func(t *testing.T) {
 		expect(t, true, map[string]bool{
 			"an old host writes":             early.may(put, storeARN+ownObject, create),

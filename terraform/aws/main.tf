@@ -53,6 +53,7 @@ module "network" {
   interface_endpoints  = distinct(concat(var.interface_endpoints, local.kms_endpoint))
   bucket_arn           = module.storage.bucket_arn
   artifact_bucket_arns = local.artifact_arns
+  import_bucket_arns   = [for name in var.snapshot_import.buckets : "arn:${local.partition}:s3:::${name}"]
   other_bucket_arns    = concat(module.isolation[*].bucket_arn, module.audit[*].bucket_arn)
   access_point_arn     = local.access_point_arn
 }
@@ -214,6 +215,8 @@ module "control" {
   client_cidrs              = var.client_cidrs
   deletion_protection       = var.deletion_protection
   oidc                      = var.oidc
+  snapshot_import           = var.snapshot_import
+  nodes                     = { security_group_id = module.hosts.security_group_id, ports = var.node_ports }
 
   prometheus_security_group_ids = var.prometheus_security_group_ids
 }

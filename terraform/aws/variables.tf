@@ -445,3 +445,10 @@ variable "oidc" {
     error_message = "The control plane fetches the issuers' keys: it needs nat_gateways."
   }
 }
+
+variable "snapshot_import" {
+  description = "Buckets in this region whose RDB files clusters may begin with (snapshot_uris), and the KMS keys of those files."
+  type        = object({ buckets = optional(list(string), []), kms_key_arns = optional(list(string), []) })
+  default     = {}
+  nullable    = false
+}

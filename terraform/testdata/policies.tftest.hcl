@@ -21,6 +21,8 @@ variables {
   audit          = { days = 400, mode = "COMPLIANCE" }
   oidc           = "identities: []"
   nat_gateways   = "per_az"
+
+  snapshot_import = { buckets = ["exports"], kms_key_arns = ["arn:aws:kms:eu-central-1:123456789012:key/of-exports"] }
 }
 
 run "hosts" {

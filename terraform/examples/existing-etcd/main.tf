@@ -79,4 +79,5 @@ module "control" {
   client_security_group_ids = []
   client_cidrs              = var.client_cidrs
   deletion_protection       = false
+  nodes                     = { security_group_id = module.hosts.security_group_id, ports = { first = 6379, last = 6479 } }
 }

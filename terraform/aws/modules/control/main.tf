@@ -35,6 +35,21 @@ module "launch" {
     }, var.oidc == null ? {} : {
     (local.oidc_file) = { content = var.oidc }
   })
+  statements = concat(
+    [for names in [var.snapshot_import.buckets] : {
+      Sid      = "Imports"
+      Effect   = "Allow"
+      Action   = ["s3:GetObject"]
+      Resource = [for name in names : "arn:${var.platform.partition}:s3:::${name}/*.rdb"]
+    } if length(names) > 0],
+    [for arns in [var.snapshot_import.kms_key_arns] : {
+      Sid       = "ImportKeys"
+      Effect    = "Allow"
+      Action    = ["kms:Decrypt"]
+      Resource  = arns
+      Condition = { StringEquals = { "kms:ViaService" = "s3.${var.platform.region}.amazonaws.com" } }
+    } if length(arns) > 0],
+  )
 }
 
 resource "aws_autoscaling_group" "this" {
@@ -126,6 +141,26 @@ resource "aws_vpc_security_group_ingress_rule" "metrics" {
   ip_protocol                  = "tcp"
   from_port                    = local.metrics_port
   to_port                      = local.metrics_port
+}
+
+resource "aws_vpc_security_group_egress_rule" "nodes" {
+  count                        = var.nodes == null ? 0 : 1
+  security_group_id            = module.launch.security_group_id
+  description                  = "nodes"
+  referenced_security_group_id = var.nodes.security_group_id
+  ip_protocol                  = "tcp"
+  from_port                    = var.nodes.ports.first
+  to_port                      = var.nodes.ports.last
+}
+
+resource "aws_vpc_security_group_ingress_rule" "nodes" {
+  count                        = var.nodes == null ? 0 : 1
+  security_group_id            = var.nodes.security_group_id
+  description                  = "control plane"
+  referenced_security_group_id = module.launch.security_group_id
+  ip_protocol                  = "tcp"
+  from_port                    = var.nodes.ports.first
+  to_port                      = var.nodes.ports.last
 }
 
 # TCP: TLS is between the client and the control plane, with the latter's certificate.

@@ -119,3 +119,20 @@ variable "oidc" {
   type        = string
   default     = null
 }
+
+variable "snapshot_import" {
+  description = "Buckets in this region whose RDB files clusters may begin with (snapshot_uris), and the KMS keys of those files."
+  type        = object({ buckets = optional(list(string), []), kms_key_arns = optional(list(string), []) })
+  default     = {}
+  nullable    = false
+  validation {
+    condition     = alltrue([for name in var.snapshot_import.buckets : can(regex("^[a-z0-9][a-z0-9.-]{1,61}[a-z0-9]$", name))])
+    error_message = "snapshot_import.buckets are names of buckets, such as memorydb-exports."
+  }
+}
+
+variable "nodes" {
+  description = "Security group and ports of the nodes, which the control plane asks for its page; null: it does not reach them."
+  type        = object({ security_group_id = string, ports = object({ first = number, last = number }) })
+  default     = null
+}

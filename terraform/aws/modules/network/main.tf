@@ -145,6 +145,12 @@ resource "aws_vpc_endpoint" "s3" {
         Principal = "*"
         Action    = ["s3:GetObject"]
         Resource  = [for arn in arns : "${arn}/*"]
+        } if length(arns) > 0], [for arns in [var.import_bucket_arns] : {
+        Sid       = "Imports"
+        Effect    = "Allow"
+        Principal = "*"
+        Action    = ["s3:GetObject"]
+        Resource  = [for arn in arns : "${arn}/*.rdb"]
     } if length(arns) > 0])
   })
 }

@@ -59,3 +59,9 @@ variable "access_point_arn" {
   type        = string
   default     = null
 }
+
+variable "import_bucket_arns" {
+  description = "Buckets that RDB files are read from."
+  type        = list(string)
+  default     = []
+}
