@@ -10,7 +10,7 @@
 //	reconcile  from spec and observed state to the next actions (pure), and the driver
 //	           that carries them out.
 //	backup     begins shards, makes and removes snapshots, deletes data: the long work,
-//	           away from the nodes.
+//	           away from the nodes. It also reads clusters' data for the API.
 //	certs      certificates of nodes, from an authority for each cluster.
 //	store      resources, operations and events in etcd, with versions.
 //	token      bearer tokens in etcd.
@@ -32,6 +32,7 @@
 //	status/<host>/<node>         fleet.Status, written by the agent
 //	endpoints/<cluster>          fleet.Endpoint: the ports by which all hosts lead to it
 //	leader/<lease>               control planes that would reconcile; the oldest does
+//	restorers/<lease>            those of them that know a cluster's restore_from
 //	clusters/<name>              a resource each: spec, version, status
 //	users/, acls/, parameter-groups/, snapshots/<name>
 //	operations/<id>, events/<id>, tokens/<id>

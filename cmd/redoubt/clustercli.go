@@ -7,6 +7,7 @@ import (
 	"io"
 	"net"
 	"strconv"
+	"time"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
@@ -14,11 +15,17 @@ import (
 	apiclient "github.com/redoubtdb/redoubt/control/client"
 	"github.com/redoubtdb/redoubt/control/spec"
 	"github.com/redoubtdb/redoubt/control/wire"
+	"github.com/redoubtdb/redoubt/internal/moment"
 )
 
 const clusterAbout = `Asks the control plane for a new cluster. It places the nodes on hosts in different
 availability zones, starts them and tells the endpoint; --wait waits for that. The
-flags have the names that aws_memorydb_cluster has in Terraform.`
+flags have the names that aws_memorydb_cluster has in Terraform.
+
+--restore-from begins it with the data that another cluster had --at some moment: all
+writes acknowledged before it, none sent after it. That cluster runs on untouched;
+"redoubt cluster show" tells how far back it goes. Unless flags say otherwise, the new
+cluster has its node memory, ACL, parameter group, TLS setting and encryption.`
 
 func clusterResources() *resourceCLI[spec.Cluster, spec.Cluster] {
 	return &resourceCLI[spec.Cluster, spec.Cluster]{
@@ -35,7 +42,12 @@ func clusterResources() *resourceCLI[spec.Cluster, spec.Cluster] {
 			f.Bool("tls-enabled", true, "serve clients over TLS")
 			f.String("snapshot-name", "", "snapshot to begin with")
 			f.StringSlice("snapshot-uris", nil, "RDB files to begin with, such as s3://bucket/dump.rdb")
+			f.String("restore-from", "", "cluster whose data to begin with")
+			f.String("at", "", "moment of that cluster, such as 2026-12-18T14:31:59Z or -10m (default: now)")
+			f.Int("at-seq", 0, "in place of --at: the last entry of its log to take in")
 		},
+		also:    restoreFields,
+		prepare: likeSource,
 		example: "--node-memory 2GiB --acl-name open-access --wait",
 		change:  "--num-replicas-per-shard 2 --wait",
 		heads:   []string{"NAME", "STATUS", "ENDPOINT", "REPLICAS", "MEMORY", "ENGINE", "VERSION"},
@@ -48,6 +60,49 @@ func clusterResources() *resourceCLI[spec.Cluster, spec.Cluster] {
 			return readClusterStatus(r).print(w, r.Deleting)
 		},
 	}
+}
+
+// restoreFields gives --at and --at-seq their names in the API. A time without a zone is in this
+// machine's; a relative one is left to the control plane's clock.
+func restoreFields(cmd *cobra.Command, fields map[string]any) error {
+	// An empty variable of a script must not mean an empty cluster, or the present.
+	for _, name := range []string{"restore-from", "at", "at-seq"} {
+		if f := cmd.Flags().Lookup(name); f != nil && f.Changed && f.Value.String() == f.DefValue {
+			return usagef(cmd, "--%s cannot be %q: give a value, or leave it out", name, f.DefValue)
+		}
+	}
+	if seq, ok := fields["at_seq"]; ok {
+		fields["restore_at_seq"] = seq
+	}
+	if text, ok := fields["at"].(string); ok {
+		at, err := moment.Parse(text, time.Now())
+		if err != nil {
+			return usagef(cmd, "--at: %w", err)
+		}
+		from, _ := fields["restore_from"].(string)
+		if c := (spec.Cluster{RestoreFrom: from, RestoreAt: text}); !c.RestoreIsRelative() {
+			text = at.Format(time.RFC3339Nano)
+		}
+		fields["restore_at"] = text
+	}
+	delete(fields, "at")
+	delete(fields, "at_seq")
+	return nil
+}
+
+// likeSource gives a cluster that is restored what its data and its clients need of the source.
+func likeSource(cmd *cobra.Command, c *apiclient.Client, in *spec.Cluster) error {
+	from, err := cmd.Flags().GetString("restore-from")
+	if err != nil || from == "" {
+		return err
+	}
+	source, err := c.Clusters.Get(cmd.Context(), from)
+	if err != nil {
+		return fmt.Errorf("--restore-from: %w", err)
+	}
+	s := &source.Spec
+	in.NodeMemory, in.ACLName, in.ParameterGroupName, in.TLSEnabled = s.NodeMemory, s.ACLName, s.ParameterGroupName, s.TLSEnabled
+	return nil
 }
 
 func clusterFlags(f *pflag.FlagSet) {
@@ -93,9 +148,18 @@ func hostPort(e spec.Endpoint) string {
 	return net.JoinHostPort(e.Address, strconv.Itoa(e.Port))
 }
 
+// restorable is how far back the cluster can be restored; "" while that is not known.
+func (s clusterState) restorable() string {
+	if s.RestorableFrom.IsZero() {
+		return ""
+	}
+	return fmt.Sprintf("from %s until now (log-retention %s)", moment.Format(s.RestorableFrom), s.LogRetention)
+}
+
 func (s clusterState) print(w io.Writer, d *wire.Deletion) error {
 	err := details(w, [][2]string{
 		{"status", s.word(d)}, {"reason", s.Reason}, {"endpoint", cmp.Or(hostPort(s.ClusterEndpoint), "-")}, {"readers", hostPort(s.ReaderEndpoint)}, {"primary", onHosts(s.PrimaryPort)}, {"sentinels", onHosts(s.SentinelPort)},
+		{"restorable", s.restorable()},
 	})
 	rows := [][]string{{"NODE", "ROLE", "ADDRESS", "AZ", "HOST", "ENGINE", "STATE"}}
 	for _, shard := range s.Shards {

@@ -27,10 +27,15 @@ func (o *controlAccess) addFlags(set *pflag.FlagSet) {
 	set.StringVar(&o.DefaultKMSKeyARN, "default-kms-key-arn", "", "kms_key_arn of new clusters that name none (default: their logs are not encrypted)")
 	set.StringVar(&o.oidcFile, "oidc-file", "", "YAML file with the identities of OpenID Connect that are let in")
 	set.StringSliceVar(&o.proxies, "trusted-proxies", nil, "addresses or networks of HTTP proxies whose X-Forwarded-For is believed, such as 10.0.0.0/24")
+	o.ChangesMemory = api.DefaultChangesMemory
+	set.Var(&o.ChangesMemory, "changes-memory", "memory for the API's streams of changes with values or a snapshot; each counts as its cluster's node_memory")
 	o.audit.addFlags(set)
 }
 
 func (o *controlAccess) check(cmd *cobra.Command) (err error) {
+	if o.ChangesMemory == 0 {
+		return usagef(cmd, "--changes-memory cannot be 0: give 1 to refuse all streams with values or a snapshot")
+	}
 	if err := spec.CheckKMSKey(o.DefaultKMSKeyARN); err != nil && o.DefaultKMSKeyARN != "" {
 		return usagef(cmd, "--default-kms-key-arn %w", err)
 	}

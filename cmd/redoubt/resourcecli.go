@@ -26,7 +26,9 @@ type resourceCLI[In, Out any] struct {
 	flags            func(*pflag.FlagSet) // for create and update
 	createFlags      func(*pflag.FlagSet) // for create only; nil: none
 	// also adds what no flag has as it is; nil: nothing.
-	also    func(cmd *cobra.Command, fields map[string]any) error
+	also func(cmd *cobra.Command, fields map[string]any) error
+	// prepare changes the defaults of a new one, before the flags are put over them; nil: none.
+	prepare func(*cobra.Command, *apiclient.Client, *In) error
 	example string // of create's flags
 	change  string // of update's flags
 	// slow: the control plane goes on working after it has answered.
@@ -118,6 +120,11 @@ func (r *resourceCLI[In, Out]) create() *cobra.Command {
 			return err
 		}
 		in := r.blank(args[0])
+		if r.prepare != nil {
+			if err := r.prepare(cmd, c, &in); err != nil {
+				return err
+			}
+		}
 		b, err := json.Marshal(fields)
 		if err == nil {
 			err = json.Unmarshal(b, &in)
@@ -282,6 +289,8 @@ func (r *resourceCLI[In, Out]) print(w io.Writer, found *wire.Resource[Out]) err
 // plainValue is a value of JSON without its marks.
 func plainValue(v any) string {
 	switch v := v.(type) {
+	case float64:
+		return strconv.FormatFloat(v, 'f', -1, 64)
 	case []any:
 		parts := make([]string, len(v))
 		for i, e := range v {

@@ -1,6 +1,7 @@
 package api
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"log/slog"
@@ -18,6 +19,7 @@ import (
 	"github.com/redoubtdb/redoubt/control/token"
 	"github.com/redoubtdb/redoubt/control/wire"
 	"github.com/redoubtdb/redoubt/internal/audit"
+	"github.com/redoubtdb/redoubt/internal/bytesize"
 	"github.com/redoubtdb/redoubt/s3segments"
 )
 
@@ -37,6 +39,7 @@ type Config struct {
 	Hosts  Hosts
 	// Objects is where clusters have their segments and snapshots. It is only read.
 	Objects s3segments.Config
+	Data    Data // nil: nothing is restored to a moment, and no changes are served
 	// Reserved are names of clusters that somebody else runs on the same etcd and object
 	// storage: they are refused.
 	Reserved []string
@@ -55,6 +58,8 @@ type Access struct {
 	Audit *audit.Log
 	// DefaultKMSKeyARN is given to new clusters that name no key.
 	DefaultKMSKeyARN string
+	// ChangesMemory bounds the sum of node_memory over the streams of changes that hold a cluster's data.
+	ChangesMemory bytesize.Size
 }
 
 // API answers requests. It is safe for concurrent use and has nothing to close: Serve ends
@@ -65,6 +70,8 @@ type API struct {
 	tokens   *token.Store
 	hosts    Hosts
 	live     *live.Viewer
+	data     Data
+	streams  *streams
 	reserved []string
 	log      *slog.Logger
 	access   Access
@@ -80,6 +87,7 @@ type API struct {
 // New makes an API.
 func New(c Config) *API {
 	a := &API{
+		data: c.Data, streams: newStreams(cmp.Or(c.Access.ChangesMemory, DefaultChangesMemory)),
 		etcd: c.Etcd, store: c.Store, tokens: c.Tokens, hosts: c.Hosts, reserved: c.Reserved, log: c.Logger, access: c.Access,
 		mux: http.NewServeMux(), slots: make(chan struct{}, maxRequests), logins: newLogins(),
 	}
@@ -186,11 +194,7 @@ func (a *API) authenticate(r *request, needs wire.Role) error {
 		r.event.Reason = "no token"
 		return a.logins.failed(r.from, "")
 	}
-	find := a.tokens.Authenticate
-	if strings.Count(text, ".") == 2 {
-		find = a.access.Identities.Authenticate
-	}
-	t, err := find(r.Context(), text)
+	t, err := a.findToken(r.Context(), text)
 	if errors.Is(err, token.ErrIssuerAway) {
 		a.log.Warn("an ID token cannot be checked", "request", r.id, "err", err)
 		return errIssuerAway
@@ -207,6 +211,14 @@ func (a *API) authenticate(r *request, needs wire.Role) error {
 		return tooWeak(t.Role, needs)
 	}
 	return nil
+}
+
+// findToken checks a stored token or an ID token.
+func (a *API) findToken(ctx context.Context, text string) (*wire.Token, error) {
+	if strings.Count(text, ".") == 2 {
+		return a.access.Identities.Authenticate(ctx, text)
+	}
+	return a.tokens.Authenticate(ctx, text)
 }
 
 // refuseToken counts a token that is not valid, and returns its answer.

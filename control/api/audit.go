@@ -61,7 +61,7 @@ func (a *API) record(r *request, route route, err error) {
 		return
 	case r.token == nil && e.Outcome == audit.Denied:
 		e.Action = "api.login"
-	case r.token == nil, route.path == "", route.method == http.MethodGet && e.Outcome != audit.Denied:
+	case r.token == nil, route.path == "", route.method == http.MethodGet && e.Outcome != audit.Denied && !r.givesData:
 		return
 	default:
 		e.Actor = r.by()
@@ -78,7 +78,7 @@ func describe(e *audit.Event, route route, name string) {
 	if len(parts) > 2 {
 		verb = parts[2]
 	}
-	e.Action = strings.TrimSuffix(kind, "s") + "." + verb
+	e.Action = cmp.Or(e.Action, strings.TrimSuffix(kind, "s")+"."+verb)
 	if name != "" {
 		e.Resource = ref(kind, name)
 	}

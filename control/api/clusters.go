@@ -15,10 +15,18 @@ import (
 func (a *API) clusters() *endpoint[spec.Cluster, spec.Cluster, spec.Cluster] {
 	e := plain(a, wire.Clusters, a.store.Clusters, func(c *spec.Cluster) *string { return &c.Name })
 	e.blank = func() spec.Cluster { return spec.NewCluster("") }
-	e.keep = keepKeys
+	e.keep = func(was, c *spec.Cluster, given fields) {
+		keepKeys(was, c, given)
+		c.KeepRestore(was)
+	}
 	e.build = func(r *request, was, c *spec.Cluster) (spec.Cluster, error) {
 		if was == nil && slices.Contains(a.reserved, c.Name) {
 			return *c, spec.Problems{{Path: "name", Message: "is that of a cluster that this control plane does not run: choose another"}}
+		}
+		if was == nil {
+			if err := a.settleSource(r, c); err != nil {
+				return *c, err
+			}
 		}
 		if was == nil && c.KMSKeyARN == "" {
 			c.KMSKeyARN = a.access.DefaultKMSKeyARN

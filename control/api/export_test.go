@@ -35,9 +35,15 @@ func ParseFields(body []byte) (map[string]string, error) {
 	return out, err
 }
 
+// ChangeOptions is the reading of a stream's query.
+var ChangeOptions = changeOptions
+
 // Bounds that tests need.
 const (
 	MaxBody  = maxBody
 	MaxDepth = maxDepth
 	Failures = failures
+
+	MaxStreams        = maxStreams
+	MaxStreamsOfToken = maxStreamsOfToken
 )

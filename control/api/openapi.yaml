@@ -245,6 +245,35 @@ paths:
       responses:
         "202": {description: It has been asked for, content: {application/json: {schema: {$ref: "#/components/schemas/Operation"}}}}
         default: {$ref: "#/components/responses/Problem"}
+  /v1/clusters/{name}/check-source:
+    parameters: [{$ref: "#/components/parameters/name"}]
+    post:
+      summary: Ask whether a new cluster of this name could begin with some data. Nothing is made; 422 says why not
+      requestBody: {required: false, content: {application/json: {schema: {$ref: "#/components/schemas/Source"}}}}
+      responses:
+        "200": {description: It is not refused, content: {application/json: {schema: {$ref: "#/components/schemas/SourceCheck"}}}}
+        default: {$ref: "#/components/responses/Problem"}
+  /v1/clusters/{name}/changes:
+    parameters: [{$ref: "#/components/parameters/name"}]
+    get:
+      summary: Follow the committed changes of a cluster's data. Needs the role operate
+      parameters:
+        - {name: from, in: query, description: "now, oldest, a position to resume at, the number of an entry, or a time", schema: {type: string, default: now}}
+        - {name: match, in: query, description: Patterns of keys, schema: {type: array, maxItems: 32, items: {type: string}}}
+        - {name: db, in: query, description: Databases, schema: {type: array, maxItems: 32, items: {type: integer, minimum: 0}}}
+        - {name: values, in: query, description: Add each key's value after the change, schema: {type: boolean}}
+        - {name: snapshot, in: query, description: Begin with all that exists, schema: {type: boolean}}
+        - {name: once, in: query, description: End at the end of the log, schema: {type: boolean}}
+      responses:
+        "200":
+          description: One object a line
+          content:
+            application/x-ndjson:
+              schema:
+                anyOf:
+                  - {type: object, required: [position], description: "A change, as `redoubt changes --json` prints it"}
+                  - {$ref: "#/components/schemas/StreamNote"}
+        default: {$ref: "#/components/responses/Problem"}
   /v1/hosts:
     get:
       summary: List the hosts whose agents are registered
@@ -423,9 +452,30 @@ components:
         tags: {$ref: "#/components/schemas/Tags"}
         snapshot_name: {type: string, description: Snapshot that it begins with}
         snapshot_uris: {type: array, items: {type: string}, description: "RDB files that it begins with, such as s3://bucket/dump.rdb"}
+        restore_from: {type: string, description: "Cluster whose data it begins with. Without kms_key_arn it is encrypted as that one is. The restore_ fields stay, if left out"}
+        restore_at: {type: string, default: now, description: "Moment of that cluster, such as 2026-12-18T14:31:59Z or -10m. It is kept as a time in UTC"}
+        restore_at_seq: {type: integer, minimum: 1, description: "In place of restore_at: the last entry of the log to take in"}
         kms_key_arn: {type: string, description: "Key that encrypts its log: the ARN of a key in AWS KMS, or file:PATH of a key file on every host and control plane. Can be given later and changed, not taken away. If left out it stays, and a new cluster gets the control plane's default"}
         encrypt_snapshots: {type: boolean, default: false, description: "Seal snapshots with that key too: they are no plain RDB files then. Stays, if left out together with kms_key_arn"}
         ca_generation: {type: integer, minimum: 0, default: 0, description: "Raise it to have the cluster's certificate authority replaced. Cannot go back. Stays, if left out"}
+    Source:
+      type: object
+      description: The fields are a Cluster's
+      properties:
+        snapshot_uris: {type: array, items: {type: string}}
+        restore_from: {type: string}
+        restore_at: {type: string}
+        restore_at_seq: {type: integer, minimum: 1}
+    SourceCheck:
+      type: object
+      properties:
+        missing: {type: array, items: {$ref: "#/components/schemas/FieldProblem"}, description: What would have to be made first}
+    StreamNote:
+      type: object
+      properties:
+        resume: {type: string, description: "The position up to which all was sent, for `from`"}
+        end: {type: boolean, description: Set in the last line}
+        error: {$ref: "#/components/schemas/Problem"}
     UserInput:
       type: object
       required: [name, access_string]
@@ -474,7 +524,7 @@ components:
       required: [name]
       properties:
         name: {$ref: "#/components/schemas/Name"}
-        family: {type: string, const: redoubt_redis7, default: redoubt_redis7}
+        family: {type: string, enum: [redoubt_redis7, memorydb_redis7, memorydb_valkey7], default: redoubt_redis7}
         description: {type: string, maxLength: 255}
         parameters: {type: object, additionalProperties: {type: string}, description: "Settings by their redis.conf names"}
         tags: {$ref: "#/components/schemas/Tags"}

@@ -29,6 +29,7 @@ type request struct {
 	// from is the client's address, via that of the proxy which says so, or "".
 	from, via string
 	event     audit.Event // what only its handler knows of it
+	givesData bool        // it is recorded though it only reads
 }
 
 // by is who asks, in operations and events.
@@ -93,8 +94,14 @@ func (a *API) serve(route route) http.Handler {
 		w.Header().Set("Cache-Control", "no-store")
 		w.Header().Set("X-Content-Type-Options", "nosniff")
 		out, err := a.work(r, route)
-		a.record(r, route, err)
-		status := a.send(r, out, err)
+		if err == nil && out.stream != nil {
+			err = out.stream(hr.Context())
+		}
+		status := http.StatusOK
+		if err != nil || out.stream == nil {
+			a.record(r, route, err)
+			status = a.send(r, out, err)
+		}
 		by := "-"
 		if r.token != nil {
 			by = r.token.ID

@@ -1,6 +1,7 @@
 package api
 
 import (
+	"context"
 	"net/http"
 
 	"github.com/redoubtdb/redoubt/control/spec"
@@ -23,6 +24,8 @@ type reply struct {
 	body     any
 	version  int64  // of the resource in body, for ETag; 0: none
 	location string // of what was made
+	// stream answers and records by itself, beyond a request's slot and time, unless it fails.
+	stream func(context.Context) error
 }
 
 func ok(body any) reply { return reply{status: http.StatusOK, body: body} }
@@ -33,6 +36,8 @@ func (a *API) routes() []route {
 		{http.MethodGet, "/healthz", "", a.health},
 		{http.MethodGet, "/v1/openapi.json", wire.Read, a.openAPI},
 		{http.MethodPost, "/v1/clusters/{name}/failover", wire.Operate, a.failover},
+		{http.MethodPost, "/v1/clusters/{name}/check-source", wire.Operate, a.checkSource},
+		a.changesRoute(),
 		{http.MethodGet, "/v1/hosts", wire.Read, unlimited(a.listHosts)},
 		{http.MethodGet, "/v1/hosts/{name}", wire.Read, unlimited(a.getHost)},
 		{http.MethodPost, "/v1/hosts/{name}/drain", wire.Operate, unlimited(a.drain(true))},

@@ -168,7 +168,7 @@ func (x *reach) mayStore(kind, name string, resource any, isNew bool) error {
 			return outside(x.scope, "snapshot_uris can name the files of any cluster")
 		}
 		if isNew {
-			refers = append(refers, [2]string{wire.Snapshots, s.SnapshotName})
+			refers = append(refers, [2]string{wire.Snapshots, s.SnapshotName}, [2]string{wire.Clusters, s.RestoreFrom})
 		}
 	}
 	for _, to := range refers {

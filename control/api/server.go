@@ -67,6 +67,7 @@ func Serve(ctx context.Context, addr string, h http.Handler, tlsConfig func() *t
 	if a, ok := h.(*API); ok {
 		wg.Go(func() { a.keepAudit(between) })
 		wg.Go(func() { a.live.Run(between) })
+		s.http.RegisterOnShutdown(a.streams.close)
 	}
 	s.endChores = func() { cancel(); wg.Wait() }
 	go func() {

@@ -6,6 +6,9 @@
 // snapshot ...`), at a lower priority; it ends with its context. Everything may be
 // repeated: what an earlier try has finished is found and counts.
 //
+// A cluster begins with the past of another by way of a snapshot of that moment, which is made
+// among the source's objects and under its keys, fetched, removed and imported.
+//
 // # Snapshots of deleted clusters
 //
 // A new cluster of the same name must find nothing of the old one, so the snapshots that
@@ -61,6 +64,8 @@ type Config struct {
 	// TempDir is where files are while they are worked on; "" is the system's.
 	TempDir string
 	Logger  *slog.Logger
+	// RetainedBytes bounds what each cluster keeps for its log-retention; 0: nothing does.
+	RetainedBytes int64
 }
 
 // Worker is a reconcile.Snapshotter.
@@ -111,6 +116,18 @@ func (w *Worker) shard(cluster string, shard int) *etcdfence.Shard {
 // Initialize begins a shard. With files, they are fetched and imported; RDB that cannot
 // be read is reconcile.ErrPermanent.
 func (w *Worker) Initialize(ctx context.Context, cluster string, shard int, files []string, progress func(string)) error {
+	var fetchers []func(*os.File) error
+	for _, uri := range files {
+		fetchers = append(fetchers, func(f *os.File) error {
+			progress("fetches " + uri)
+			return w.fetch(ctx, uri, f)
+		})
+	}
+	return w.initialize(ctx, cluster, shard, fetchers, progress)
+}
+
+// initialize is Initialize with what writes each of the files.
+func (w *Worker) initialize(ctx context.Context, cluster string, shard int, files []func(*os.File) error, progress func(string)) error {
 	fence := w.shard(cluster, shard)
 	st, err := fence.State(ctx)
 	if err != nil || st.Initialized {
@@ -134,7 +151,7 @@ func (w *Worker) Initialize(ctx context.Context, cluster string, shard int, file
 	return err
 }
 
-func (w *Worker) restore(ctx context.Context, store *s3segments.Store, repo *snapshot.Repo, cluster string, shard int, files []string, progress func(string)) (err error) {
+func (w *Worker) restore(ctx context.Context, store *s3segments.Store, repo *snapshot.Repo, cluster string, shard int, files []func(*os.File) error, progress func(string)) (err error) {
 	if e := w.encryption; len(e.Source) > 0 && len(e.Keys) == 0 {
 		return fmt.Errorf("%w: the snapshot is encrypted: give the new cluster a kms_key_arn, which may be another", reconcile.ErrPermanent)
 	}
@@ -149,14 +166,13 @@ func (w *Worker) restore(ctx context.Context, store *s3segments.Store, repo *sna
 	}
 	args := w.withKeys("snapshot", "import")
 	var open []*os.File
-	for i, uri := range files {
-		progress("fetches " + uri)
+	for i, fetch := range files {
 		f, err := w.scratch()
 		if err != nil {
 			return err
 		}
 		defer f.Close()
-		if err := w.fetch(ctx, uri, f); err != nil {
+		if err := fetch(f); err != nil {
 			return err
 		}
 		open, args = append(open, f), append(args, "/dev/fd/"+strconv.Itoa(firstExtraFile+i))
@@ -224,7 +240,8 @@ func (w *Worker) Create(ctx context.Context, cluster, name string, progress func
 	return st, nil
 }
 
-// Remove deletes a snapshot, and then the segments of the log that no other one needs.
+// Remove deletes a snapshot, and then the segments of the log that neither another one nor the
+// retention needs.
 func (w *Worker) Remove(ctx context.Context, cluster, name string) error {
 	store, repo, err := w.on(ctx, cluster, false)
 	if err != nil {
@@ -240,7 +257,7 @@ func (w *Worker) Remove(ctx context.Context, cluster, name string) error {
 		if _, err := w.child(ctx, cluster, "snapshot", "rm", name); err != nil {
 			return err
 		}
-		if err := w.collect(ctx, repo, cluster); err != nil {
+		if err := w.collect(ctx, cluster); err != nil {
 			w.log.Warn("segments not cleaned up", "cluster", cluster, "err", err)
 		}
 	case !errors.Is(err, snapshot.ErrNotFound):
@@ -255,49 +272,6 @@ func (w *Worker) Remove(ctx context.Context, cluster, name string) error {
 		return err
 	}
 	return w.finish(ctx, cluster, snapshotNote(name))
-}
-
-// collect deletes segments that none of the snapshots needs. It deletes no snapshot:
-// which of them go is decided elsewhere.
-func (w *Worker) collect(ctx context.Context, repo *snapshot.Repo, cluster string) error {
-	all, err := repo.List(ctx)
-	if err != nil || len(all) == 0 {
-		return err
-	}
-	_, err = w.child(ctx, cluster, "snapshot", "gc", "--quick", "--keep-snapshots", strconv.Itoa(len(all)))
-	return err
-}
-
-// Log is how many bytes of segments lie behind the newest snapshot.
-func (w *Worker) Log(ctx context.Context, cluster string) (l reconcile.Log, err error) {
-	store, repo, err := w.on(ctx, cluster, false)
-	if err != nil {
-		return l, err
-	}
-	defer store.Close()
-	all, err := repo.List(ctx)
-	if err != nil {
-		return l, err
-	}
-	upTo := map[int]uint64{}
-	for _, s := range all { // the newest first
-		if s.Err != nil {
-			continue
-		}
-		for _, sh := range s.Manifest.Shards {
-			if _, newer := upTo[sh.Shard]; !newer {
-				upTo[sh.Shard] = sh.Position.Seq
-				l.SnapshotSize += sh.RDB.Size
-			}
-		}
-	}
-	err = eachSegment(ctx, store, func(shard int, s s3segments.SegmentInfo) {
-		if s.Last > upTo[shard] {
-			l.Bytes += s.Size
-		}
-	})
-	l.Known = err == nil
-	return l, err
 }
 
 // killAfter is how long a child may take to end when it is told to.
@@ -354,7 +328,7 @@ func neverWorks(text string, code int) bool {
 	for _, e := range []error{
 		rdb.ErrCorrupt, rdb.ErrNewerVersion, rdb.ErrUnsupported, rdb.ErrTooLarge, rdb.ErrDuplicate,
 		command.ErrBadEffect, wal.ErrNewerFormat, snapshot.ErrNewerFormat, snapshot.ErrNameTaken,
-		snapshot.ErrEtcdBehind, snapshot.ErrForked, snapshot.ErrDataLeft, s3segments.ErrNotOwner,
+		snapshot.ErrEtcdBehind, snapshot.ErrForked, snapshot.ErrDataLeft, s3segments.ErrNotOwner, snapshot.ErrOutOfReach,
 	} {
 		if strings.Contains(text, e.Error()) {
 			return true

@@ -13,7 +13,9 @@ import (
 var _ reconcile.EncryptingSnapshotter = (*Worker)(nil)
 
 // Encrypted is the worker for a cluster that is encrypted so.
-func (w *Worker) Encrypted(e reconcile.Encryption) reconcile.Snapshotter {
+func (w *Worker) Encrypted(e reconcile.Encryption) reconcile.Snapshotter { return w.encrypted(e) }
+
+func (w *Worker) encrypted(e reconcile.Encryption) *Worker {
 	one := *w
 	one.encryption = e
 	// Snapshots may be plain files, so the bucket is to keep them under the cluster's own key.

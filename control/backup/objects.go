@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net/url"
 	"os"
 	"path"
 	"strconv"
@@ -12,7 +11,6 @@ import (
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
-	"github.com/redoubtdb/redoubt/control/reconcile"
 	"github.com/redoubtdb/redoubt/s3segments"
 	"github.com/redoubtdb/redoubt/snapshot"
 )
@@ -22,24 +20,9 @@ const part = 8 << 20
 
 func snapshotPrefix(name string) string { return "snapshots/" + name + "/" }
 
-// fetch writes the object s3://bucket/path to a file. The bucket is reached as the
-// clusters' own is.
+// fetch writes the object s3://bucket/path to a file.
 func (w *Worker) fetch(ctx context.Context, uri string, f *os.File) error {
-	u, err := url.Parse(uri)
-	if err != nil || u.Scheme != "s3" || u.Host == "" || u.Path == "" {
-		return fmt.Errorf("%w: %q is not of the form s3://bucket/file.rdb", reconcile.ErrPermanent, uri)
-	}
-	cfg := w.cfg.Store
-	cfg.Cluster, cfg.URL = "", "s3://"+u.Host+path.Dir(u.Path)
-	store, err := s3segments.OpenStore(ctx, cfg)
-	if err != nil {
-		return err
-	}
-	defer store.Close()
-	err = copyTo(ctx, store, path.Base(u.Path), f)
-	if errors.Is(err, s3segments.ErrNotFound) {
-		return fmt.Errorf("%w: %s is not there", reconcile.ErrPermanent, uri)
-	}
+	err := w.withFile(ctx, uri, func(store *s3segments.Store, key string) error { return copyTo(ctx, store, key, f) })
 	if err == nil {
 		_, err = f.Seek(0, 0)
 	}
@@ -216,22 +199,4 @@ func shardsIn(ctx context.Context, store *s3segments.Store) (map[int]bool, error
 		return nil
 	})
 	return shards, err
-}
-
-// eachSegment lists the segments of all shards of a cluster.
-func eachSegment(ctx context.Context, store *s3segments.Store, fn func(shard int, s s3segments.SegmentInfo)) error {
-	shards, err := shardsIn(ctx, store)
-	if err != nil {
-		return err
-	}
-	for n := range shards {
-		infos, err := s3segments.NewShard(store, n).List(ctx)
-		if err != nil {
-			return err
-		}
-		for _, s := range infos {
-			fn(n, s)
-		}
-	}
-	return nil
 }

@@ -70,6 +70,13 @@ func (r *Clusters) DeleteWith(ctx context.Context, name string, d wire.DeleteClu
 	return r.send(ctx, call{method: http.MethodDelete, path: []string{r.kind, name}, body: d})
 }
 
+// CheckSource asks whether a new cluster of that name could begin with some data; an InvalidError
+// says why not. Nothing is made.
+func (r *Clusters) CheckSource(ctx context.Context, name string, s wire.Source) (*wire.SourceCheck, error) {
+	found := new(wire.SourceCheck)
+	return found, r.c.do(ctx, call{method: http.MethodPost, path: []string{r.kind, name, "check-source"}, body: s}, found)
+}
+
 // Failover asks for a planned hand-over of a shard.
 func (r *Clusters) Failover(ctx context.Context, name string, f wire.Failover) (*wire.Operation, error) {
 	op := new(wire.Operation)

@@ -82,7 +82,10 @@ func Open(ctx context.Context, cfg Config) (*Plane, error) {
 
 // API is what the control plane serves.
 func (p *Plane) API() *api.API {
+	data := p.cfg.Backup
+	data.Etcd, data.Logger = p.cfg.Etcd, p.cfg.Logger
 	return api.New(api.Config{
+		Data: backup.NewReader(data),
 		Etcd: p.cfg.Etcd, Store: p.store, Tokens: token.Open(p.cfg.Etcd), Hosts: hosts{p.fleet}, Reserved: p.cfg.Reserved, Logger: p.cfg.Logger,
 		Access: p.cfg.Access, Objects: p.cfg.Backup.Store,
 	})

@@ -98,7 +98,7 @@ func (r resources) Parameters(ctx context.Context, group string) (reconcile.Para
 	if err != nil {
 		return reconcile.Parameters{}, err
 	}
-	return reconcile.Parameters{Values: found.Spec.Parameters, Changed: found.Updated}, nil
+	return reconcile.Parameters{Values: found.Spec.Settings(), Changed: found.Updated}, nil
 }
 
 // Access implements reconcile.Store.

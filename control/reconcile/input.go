@@ -189,4 +189,7 @@ type Input struct {
 	// Stalled is since when Decision.Stalled has been set; zero: it was not.
 	Stalled time.Time
 	Trust   Trust
+	// Retention is how far back the cluster is to stay restorable, and Past what there is for that.
+	Retention time.Duration
+	Past      Past
 }

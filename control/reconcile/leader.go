@@ -15,6 +15,27 @@ import (
 // electionKey is what elected control planes have a key below.
 const electionKey = "/redoubt-control/leader"
 
+// restorers has a key, on the same lease, for each control plane in the election that knows restore_from.
+const restorers = "/redoubt-control/restorers/"
+
+// TooOldToRestore names the control planes that may be elected and do not know restore_from.
+func TooOldToRestore(ctx context.Context, cli *clientv3.Client) (ids []string, err error) {
+	resp, err := cli.Txn(ctx).Then(clientv3.OpGet(restorers, clientv3.WithPrefix()), clientv3.OpGet(electionKey+"/", clientv3.WithPrefix())).Commit()
+	if err != nil {
+		return nil, fmt.Errorf("ask who may be elected: %w", err)
+	}
+	knows := map[int64]bool{}
+	for _, kv := range resp.Responses[0].GetResponseRange().Kvs {
+		knows[kv.Lease] = true
+	}
+	for _, kv := range resp.Responses[1].GetResponseRange().Kvs {
+		if !knows[kv.Lease] {
+			ids = append(ids, string(kv.Value))
+		}
+	}
+	return ids, nil
+}
+
 // Fence is the key by which a control plane is the elected one. It is on the lease of
 // its session, so that it goes when the process does.
 type Fence struct {
@@ -103,6 +124,9 @@ func leadOnce(ctx context.Context, cli *clientv3.Client, id string, ttl time.Dur
 		case <-term.Done():
 		}
 	}()
+	if _, err := cli.Put(term, fmt.Sprintf("%s%x", restorers, session.Lease()), "", clientv3.WithLease(session.Lease())); err != nil {
+		return fmt.Errorf("campaign: %w", err)
+	}
 	e := concurrency.NewElection(session, electionKey)
 	if err := e.Campaign(term, id); err != nil {
 		return fmt.Errorf("campaign: %w", err)

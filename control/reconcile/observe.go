@@ -2,12 +2,14 @@ package reconcile
 
 import (
 	"context"
+	"fmt"
 	"maps"
 	"slices"
 	"time"
 
 	"github.com/redoubtdb/redoubt/control/spec"
 	"github.com/redoubtdb/redoubt/etcdfence"
+	"github.com/redoubtdb/redoubt/internal/autosnap"
 )
 
 // observed is an Input but for the fleet, and all parameters.
@@ -68,7 +70,8 @@ func (d *Driver) observe(ctx context.Context, c *Cluster) (observed, Access, err
 			in.Snapshots = append(in.Snapshots, s)
 		}
 	}
-	in.Log = d.logOf(ctx, c, in.Snapshots)
+	in.Retention = d.retention(in.parameters)
+	in.Log, in.Past = d.logOf(ctx, c, in.Snapshots, in.Retention)
 	return in, access, err
 }
 
@@ -84,34 +87,62 @@ const logEvery = 5 * time.Minute
 
 type seenLog struct {
 	Log
-	at time.Time
+	at   time.Time
+	past Past
+	of   string // the retention and the snapshots that it was seen with
 }
 
 // logOf is how far a cluster's log has come, as of some minutes ago at most. While a
 // snapshot is made it is not looked up, and what was seen before counts no more then:
 // another snapshot would be due as soon as that one is there.
-func (d *Driver) logOf(ctx context.Context, c *Cluster, snapshots []Snapshot) Log {
+func (d *Driver) logOf(ctx context.Context, c *Cluster, snapshots []Snapshot, retention time.Duration) (Log, Past) {
 	if c.Deleting != nil || c.Status.ObservedVersion == 0 {
-		return Log{}
+		return Log{}, Past{}
 	}
 	if slices.ContainsFunc(snapshots, func(s Snapshot) bool { return s.Status.Status == spec.Creating }) {
 		d.forgetLog(c.Name)
-		return Log{}
+		return Log{}, Past{}
+	}
+	of := fmt.Sprint(c.Created, retention)
+	for _, s := range snapshots {
+		of += " " + s.Name
 	}
 	d.mu.Lock()
 	seen, ok := d.logs[c.Name]
 	d.mu.Unlock()
-	if ok && time.Since(seen.at) < logEvery {
-		return seen.Log
+	if ok && seen.of == of && time.Since(seen.at) < logEvery {
+		return seen.Log, seen.past
 	}
 	l, err := d.cfg.Snapshotter.Log(ctx, c.Name)
 	if err != nil {
 		d.log.Warn("length of the log not found out", "cluster", c.Name, "err", err)
 	}
+	var past Past
+	if r, ok := d.cfg.Snapshotter.(Restorer); ok && err == nil {
+		if past, err = r.Past(ctx, c.Name, retention); err != nil {
+			d.log.Warn("what can be restored not found out", "cluster", c.Name, "err", err)
+		}
+	}
 	d.mu.Lock()
-	d.logs[c.Name] = seenLog{l, time.Now()}
+	d.logs[c.Name] = seenLog{l, time.Now(), past, of}
 	d.mu.Unlock()
-	return l
+	return l, past
+}
+
+// retention is that of a cluster with some parameters. Of one that cannot be read all is kept.
+func (d *Driver) retention(parameters map[string]string) time.Duration {
+	if _, keeps := d.cfg.Snapshotter.(Restorer); !keeps {
+		return 0
+	}
+	text, given := parameters[spec.LogRetention]
+	if !given {
+		return day
+	}
+	retention, err := autosnap.ParseRetention(text)
+	if err != nil {
+		return autosnap.MaxRetention
+	}
+	return retention
 }
 
 func (d *Driver) forgetLog(cluster string) {

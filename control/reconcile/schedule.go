@@ -19,6 +19,10 @@ func (d *decider) snapshots() {
 	if c.Status.ObservedVersion == 0 {
 		return // not created yet
 	}
+	d.status.LogRetention = autosnap.FormatRetention(d.in.Retention)
+	if from := d.in.Past.From; !from.IsZero() {
+		d.status.RestorableFrom = from
+	}
 	if due := d.due(now); due != "" && !d.snapshotRuns() {
 		name := spec.AutomaticSnapshotName(c.Name, now)
 		if !slices.ContainsFunc(d.in.Snapshots, func(s Snapshot) bool { return s.Name == name }) {
@@ -45,10 +49,26 @@ func (d *decider) due(now time.Time) string {
 	}
 	l := d.in.Log
 	growth := autosnap.Growth{Share: d.in.Policy.LogPerData, Least: d.in.Policy.MinLog}
-	if l.Known && growth.Exceeded(l.Bytes, l.SnapshotSize) && !d.failedLately(now) {
+	if l.Known && (growth.Exceeded(l.Bytes, l.SnapshotSize) || d.dayIsOver(now)) && !d.failedLately(now) {
 		return spec.System
 	}
 	return ""
+}
+
+// dayIsOver reports whether a log that is retained has grown for a day without a snapshot of the
+// control plane's own. A restore would replay more and more, and none of the log could go.
+func (d *decider) dayIsOver(now time.Time) bool {
+	last := d.in.Cluster.Created
+	for _, s := range d.in.Snapshots {
+		if st := s.Status; st.Status == spec.Available && st.Source != spec.Manual && st.CreatedAt.After(last) {
+			last = st.CreatedAt
+		}
+	}
+	every := day
+	if d.in.Cluster.Spec.SnapshotRetentionLimit > 0 {
+		every += time.Hour // the one of the window comes first
+	}
+	return d.in.Retention > 0 && d.in.Log.Bytes > 0 && now.Sub(last) >= every
 }
 
 // snapshotRetry is how long after a failed snapshot the next one is tried.
@@ -67,7 +87,7 @@ func (d *decider) failedLately(now time.Time) bool {
 
 // expire lets snapshots go that are older than the retention limit, and those made by
 // distance that a newer one has taken the place of. The newest two of all stay, so that
-// nodes load fast even when one is damaged.
+// nodes load fast even when one is damaged, and so do those that the log's retention may need.
 func (d *decider) expire(now time.Time) {
 	newest := slices.Clone(d.in.Snapshots)
 	newest = slices.DeleteFunc(newest, func(s Snapshot) bool { return s.Status.Status != spec.Available || s.Deleting })
@@ -82,6 +102,7 @@ func (d *decider) expire(now time.Time) {
 		age := now.Sub(s.Status.CreatedAt)
 		switch {
 		case i < 2:
+		case d.in.Retention > 0 && !slices.Contains(d.in.Past.Spare, s.Name):
 		case s.Status.Source == spec.System:
 			d.act(DeleteSnapshot{Name: s.Name, Why: "newer ones are there"})
 		case s.Status.Source == spec.Automated && age > retention:

@@ -68,10 +68,16 @@ func (d *Driver) carryOutSnapshot(ctx context.Context, in SnapshotInput, made Sn
 		d.run(cluster, *a, func(ctx context.Context, progress func(string)) (any, error) {
 			e := in.Cluster.encryption()
 			if a.Kind == RemoveSnapshot {
+				if err := d.unneeded(ctx, cluster); err != nil {
+					return nil, err
+				}
 				return nil, d.snapshotter(e).Remove(ctx, cluster, name)
 			}
 			st, err := d.snapshotter(e).Create(ctx, cluster, name, progress)
 			st.EncryptionKeys = e.Keys
+			if err == nil && made.Status.Source != spec.Manual {
+				d.collect(ctx, in.Cluster)
+			}
 			return st, err
 		})
 		return hurry, nil

@@ -2,6 +2,7 @@ package reconcile
 
 import (
 	"context"
+	"errors"
 	"fmt"
 
 	"github.com/redoubtdb/redoubt/control/spec"
@@ -13,6 +14,9 @@ func (d *Driver) startJob(c *Cluster, a StartJob) {
 	d.run(name, a, func(ctx context.Context, progress func(string)) (any, error) {
 		switch a.Kind {
 		case InitializeShard:
+			if c.Spec.RestoreFrom != "" {
+				return nil, d.restore(ctx, c, a.Shard, progress)
+			}
 			e := c.encryption()
 			files, err := d.beginWith(ctx, a, &e)
 			if err != nil {
@@ -20,6 +24,9 @@ func (d *Driver) startJob(c *Cluster, a StartJob) {
 			}
 			return nil, d.snapshotter(e).Initialize(ctx, name, a.Shard, files, progress)
 		case PurgeCluster:
+			if err := errors.Join(d.unneeded(ctx, name), d.abandon(ctx, c)); err != nil {
+				return nil, err
+			}
 			return nil, d.purge(ctx, name, c.encryption(), progress)
 		}
 		return nil, fmt.Errorf("%w: no such job: %s", ErrPermanent, a.Kind)

@@ -119,6 +119,7 @@ func (c *Cluster) validateWindows(p *Problems) {
 }
 
 func (c *Cluster) validateSource(p *Problems) {
+	c.validateRestore(p)
 	if c.SnapshotName != "" && len(c.SnapshotURIs) > 0 {
 		p.add("snapshot_uris", "a cluster begins with snapshot_name or with snapshot_uris, not with both")
 	}
@@ -138,19 +139,22 @@ func (c *Cluster) validateSource(p *Problems) {
 
 // Replaces are the fields of a cluster that only a new cluster can have otherwise; all
 // others change in place.
-var Replaces = []string{"name", "num_shards", "cluster_mode", "port", "tls_enabled", "snapshot_name", "snapshot_uris"}
+var Replaces = []string{"name", "num_shards", "cluster_mode", "port", "tls_enabled", "snapshot_name", "snapshot_uris", "restore_from", "restore_at", "restore_at_seq"}
 
 // CheckChange reports what a cluster cannot become without being replaced.
 func (c *Cluster) CheckChange(next *Cluster) Problems {
 	var p Problems
 	for path, changed := range map[string]bool{
-		"name":          c.Name != next.Name,
-		"num_shards":    c.NumShards != next.NumShards,
-		"cluster_mode":  c.ClusterMode != next.ClusterMode,
-		"port":          c.Port != next.Port,
-		"tls_enabled":   c.TLSEnabled != next.TLSEnabled,
-		"snapshot_name": c.SnapshotName != next.SnapshotName,
-		"snapshot_uris": !slices.Equal(c.SnapshotURIs, next.SnapshotURIs),
+		"name":           c.Name != next.Name,
+		"num_shards":     c.NumShards != next.NumShards,
+		"cluster_mode":   c.ClusterMode != next.ClusterMode,
+		"port":           c.Port != next.Port,
+		"tls_enabled":    c.TLSEnabled != next.TLSEnabled,
+		"snapshot_name":  c.SnapshotName != next.SnapshotName,
+		"snapshot_uris":  !slices.Equal(c.SnapshotURIs, next.SnapshotURIs),
+		"restore_from":   c.RestoreFrom != next.RestoreFrom,
+		"restore_at":     c.RestoreAt != next.RestoreAt,
+		"restore_at_seq": c.RestoreAtSeq != next.RestoreAtSeq,
 	} {
 		if changed {
 			p.add(path, "cannot be changed in place: make another cluster, from a snapshot of this one, and delete this one")

@@ -1,8 +1,12 @@
 package spec
 
-import "fmt"
+import (
+	"fmt"
+	"slices"
+	"strings"
+)
 
-// Family is that of every parameter group, until there is another engine.
+// Family is that of a parameter group, unless it comes from Amazon MemoryDB.
 const Family = "redoubt_redis7"
 
 // maxMembers is how many users an ACL may have: package store compares each of them in
@@ -44,12 +48,12 @@ func (g *ParameterGroup) Default() {
 func (g *ParameterGroup) Validate() Problems {
 	var p Problems
 	p.check("name", CheckName(g.Name))
-	if g.Family != Family {
-		p.add("family", "must be %q, not %q", Family, g.Family)
+	if g.Family != Family && !slices.Contains(memoryDBFamilies, g.Family) {
+		p.add("family", "must be %q, or MemoryDB's %s, not %q", Family, strings.Join(memoryDBFamilies, " or "), g.Family)
 	}
 	checkDescription(&p, g.Description)
 	for _, name := range sortedKeys(g.Parameters) {
-		p.check("parameters."+name, CheckParameter(name, g.Parameters[name]))
+		p.check("parameters."+name, g.checkParameter(name))
 	}
 	checkTags(&p, g.Tags)
 	return p

@@ -28,10 +28,15 @@ type Cluster struct {
 	// AvailabilityZones that its nodes may be in; none: all that have hosts.
 	AvailabilityZones []string          `json:"availability_zones"`
 	Tags              map[string]string `json:"tags"`
-	// SnapshotName or SnapshotURIs (s3://.../file.rdb, in the store that the hosts
-	// use) is what a new cluster begins with; one of them at most.
+	// SnapshotName or SnapshotURIs (s3://.../file.rdb, which the control plane must be
+	// allowed to read) is what a new cluster begins with; one of them at most.
 	SnapshotName string   `json:"snapshot_name,omitempty"`
 	SnapshotURIs []string `json:"snapshot_uris,omitempty"`
+	// RestoreFrom, in place of those, is a cluster whose data a new one begins with, as it was at
+	// RestoreAt or after the entry RestoreAtSeq. What is stored is a time in UTC: see FixRestore.
+	RestoreFrom  string `json:"restore_from,omitempty"`
+	RestoreAt    string `json:"restore_at,omitempty"`
+	RestoreAtSeq int64  `json:"restore_at_seq,omitempty"`
 	// KMSKeyARN is the key that wraps the keys of its log: the ARN of a key in AWS KMS, or
 	// file:PATH of a key file on every host and control plane. It can be given later and
 	// changed, but not taken away.
@@ -67,7 +72,7 @@ const OpenAccess = "open-access"
 // clusters. "default" is there always and empty.
 type ParameterGroup struct {
 	Name        string            `json:"name"`
-	Family      string            `json:"family"` // "redoubt_redis7"
+	Family      string            `json:"family"` // "redoubt_redis7", or one of MemoryDB's
 	Description string            `json:"description"`
 	Parameters  map[string]string `json:"parameters"`
 	Tags        map[string]string `json:"tags"`

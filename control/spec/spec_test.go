@@ -96,7 +96,8 @@ func TestClusterChange(t *testing.T) {
 		{"all that replaces", func(c *Cluster) {
 			c.Name, c.NumShards, c.ClusterMode, c.Port, c.TLSEnabled = "x", 2, "enabled", 7000, false
 			c.SnapshotName, c.SnapshotURIs = "y", []string{"z"}
-		}, "cluster_mode name num_shards port snapshot_name snapshot_uris tls_enabled"},
+			c.RestoreFrom, c.RestoreAt, c.RestoreAtSeq = "w", "now", 1
+		}, "cluster_mode name num_shards port restore_at restore_at_seq restore_from snapshot_name snapshot_uris tls_enabled"},
 		{"older engine, see CheckEngineFloor", func(c *Cluster) { c.EngineVersion = "1.8.9" }, ""},
 		{"no engine", func(c *Cluster) { c.EngineVersion = "" }, "engine_version"},
 	} {
@@ -117,7 +118,7 @@ func TestClusterChange(t *testing.T) {
 		}
 	}
 	all := slices.Sorted(slices.Values(Replaces))
-	if strings.Join(all, " ") != "cluster_mode name num_shards port snapshot_name snapshot_uris tls_enabled" {
+	if strings.Join(all, " ") != "cluster_mode name num_shards port restore_at restore_at_seq restore_from snapshot_name snapshot_uris tls_enabled" {
 		t.Errorf("Replaces are %q", all)
 	}
 }

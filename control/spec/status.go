@@ -73,6 +73,10 @@ type ClusterStatus struct {
 	// EncryptionKeys are all that the cluster was ever given, as --encryption-key takes them,
 	// the present one first.
 	EncryptionKeys []string `json:"encryption_keys,omitempty"`
+	// RestorableFrom is the earliest moment that another cluster can begin with, as of some minutes
+	// ago at most. LogRetention is how far back that is at least, once the cluster is as old.
+	RestorableFrom time.Time `json:"restorable_from,omitzero"`
+	LogRetention   string    `json:"log_retention,omitempty"`
 }
 
 // ShardStatus is one shard of a ClusterStatus.
@@ -108,7 +112,7 @@ const (
 const (
 	Manual    = "manual"    // somebody asked for it; never deleted by itself
 	Automated = "automated" // by the schedule; deleted after snapshot_retention_limit days
-	System    = "system"    // by distance in the log, so that nodes start fast
+	System    = "system"    // by distance in the log, so that nodes start fast, and daily for its retention
 )
 
 // SnapshotStatus is what has become of a Snapshot.

@@ -20,6 +20,9 @@ func CheckEngineVersion(v string) error {
 	if development.MatchString(v) || semver.IsValid(withV(v)) && strings.Count(coreOf(v), ".") == 2 {
 		return nil
 	}
+	if IsMemoryDBVersion(v) {
+		return fmt.Errorf("must be a version such as 1.4.0, not %q, which is one of MemoryDB's: leave it out to get the newest", v)
+	}
 	return fmt.Errorf("must be a version such as 1.4.0, not %q", v)
 }
 

@@ -66,11 +66,14 @@ func clusterKind() kind[spec.Cluster] {
 			if was == nil && c.SnapshotName != "" {
 				all = append(all, reference{"snapshot_name", wire.Snapshots, c.SnapshotName})
 			}
+			if was == nil && c.RestoreFrom != "" {
+				all = append(all, reference{"restore_from", wire.Clusters, c.RestoreFrom})
+			}
 			return all
 		},
 		reconciled: true,
 		creates: func(c *spec.Cluster) wire.OpKind {
-			if c.SnapshotName != "" || len(c.SnapshotURIs) > 0 {
+			if c.SnapshotName != "" || len(c.SnapshotURIs) > 0 || c.RestoreFrom != "" {
 				return wire.OpRestore
 			}
 			return wire.OpCreate

@@ -154,7 +154,7 @@ func (d *Dev) startPlane(ctx context.Context, env []string) error {
 		Keys: d.keys.wrap, Access: api.Access{DefaultKMSKeyARN: d.keys.ofNewClusters(), Audit: d.audit},
 		Backup: backup.Config{
 			Program: d.cfg.Program, Env: env, Store: d.endpoints.StoreConfig(), Alone: true,
-			Args: d.childArgs(),
+			Args: d.childArgs(), RetainedBytes: RetainedBytes,
 		},
 	})
 	if err != nil {

@@ -1,0 +1,80 @@
+package backup
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"net/url"
+	"path"
+	"strings"
+
+	"github.com/aws/smithy-go"
+	smithyhttp "github.com/aws/smithy-go/transport/http"
+
+	"github.com/redoubtdb/redoubt/control/reconcile"
+	"github.com/redoubtdb/redoubt/s3segments"
+)
+
+// fileError says why a file cannot be had until somebody does something about it.
+type fileError struct {
+	text    string
+	missing bool
+}
+
+func (e *fileError) Error() string        { return e.text }
+func (e *fileError) Is(target error) bool { return target == reconcile.ErrPermanent }
+
+// withFile calls use for the object s3://bucket/path. The bucket is reached as the clusters' own is.
+func (w *Worker) withFile(ctx context.Context, uri string, use func(store *s3segments.Store, key string) error) error {
+	u, err := url.Parse(uri)
+	if err != nil || u.Scheme != "s3" || u.Host == "" || u.Path == "" {
+		return &fileError{text: fmt.Sprintf("%q is not of the form s3://bucket/file.rdb", uri)}
+	}
+	cfg := w.cfg.Store
+	cfg.Cluster, cfg.URL = "", "s3://"+u.Host+path.Dir(u.Path)
+	store, err := s3segments.OpenStore(ctx, cfg)
+	if errors.Is(err, s3segments.ErrConfig) {
+		return &fileError{text: fmt.Sprintf("%s: %v", uri, err)}
+	}
+	if err != nil {
+		return err
+	}
+	defer store.Close()
+	return w.judgeFile(ctx, uri, use(store, path.Base(u.Path)))
+}
+
+// judgeFile turns the answers that will stay the same into a fileError.
+func (w *Worker) judgeFile(ctx context.Context, uri string, err error) error {
+	if api, ok := errors.AsType[smithy.APIError](err); errors.Is(err, s3segments.ErrNotFound) || ok && api.ErrorCode() == "NoSuchBucket" {
+		return &fileError{text: uri + " is not there", missing: true}
+	}
+	answer, ok := errors.AsType[*smithyhttp.ResponseError](err)
+	if !ok || answer.Response == nil {
+		return err
+	}
+	copyIt := fmt.Sprintf("copy the file to %s/%s/ and name that", strings.TrimRight(w.cfg.Store.URL, "/"), imports)
+	switch status := answer.HTTPStatusCode(); {
+	case status == http.StatusMovedPermanently:
+		return &fileError{text: fmt.Sprintf("%s is in another region: %s", uri, copyIt)}
+	case status == http.StatusForbidden && w.reachesOwnStore(ctx):
+		return &fileError{text: fmt.Sprintf("the control plane may not read %s, or it is not there (403): allow it s3:GetObject, and kms:Decrypt if the file has a key "+
+			"(snapshot_import in the AWS module), or %s", uri, copyIt)}
+	}
+	return err
+}
+
+// imports is a folder that people can put files into. It is no name of a cluster.
+const imports = "_imports"
+
+// reachesOwnStore tells a bucket that refuses from credentials that do not hold just now.
+func (w *Worker) reachesOwnStore(ctx context.Context) bool {
+	cfg := w.cfg.Store
+	cfg.Cluster = ""
+	store, err := s3segments.OpenStore(ctx, cfg)
+	if err != nil {
+		return false
+	}
+	defer store.Close()
+	return store.List(ctx, imports+"/", func(s3segments.ObjectInfo) error { return nil }) == nil
+}

@@ -1,0 +1,36 @@
+package apitest
+
+import (
+	"context"
+	"strings"
+	"time"
+
+	"github.com/redoubtdb/redoubt/control/spec"
+	"github.com/redoubtdb/redoubt/internal/changes"
+)
+
+// data is an api.Data in which clusters go back a day and have one change, and the bucket closed
+// refuses.
+type data struct{}
+
+func (data) CheckMoment(_ context.Context, c *spec.Cluster) error {
+	if at, _ := c.RestoreTime(time.Now()); time.Since(at) > 24*time.Hour {
+		return spec.Problems{{Path: "restore_at", Message: "is too early"}}
+	}
+	return nil
+}
+
+func (data) CheckFiles(_ context.Context, uris []string) (refused, missing spec.Problems, err error) {
+	if len(uris) > 0 && strings.HasPrefix(uris[0], "s3://closed/") {
+		refused = spec.Problems{{Path: "snapshot_uris[0]", Message: "may not be read"}}
+	}
+	return refused, nil, nil
+}
+
+func (data) Changes(ctx context.Context, _ string, _ []string, o changes.Options, deliver func(changes.Batch) error) error {
+	if err := deliver(changes.Batch{Changes: []changes.Change{{Seq: 1}}}); err != nil || o.Once {
+		return err
+	}
+	<-ctx.Done()
+	return ctx.Err()
+}

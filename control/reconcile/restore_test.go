@@ -1,0 +1,71 @@
+package reconcile
+
+import (
+	"context"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/redoubtdb/redoubt/control/spec"
+	"github.com/redoubtdb/redoubt/etcdfence"
+)
+
+func TestDecideRetention(t *testing.T) {
+	with := func(retention time.Duration, grown int64, spare string, hours ...time.Duration) Input {
+		return scene(0, func(in *Input) {
+			in.Cluster.Created = noon.Add(-9 * day)
+			in.Retention, in.Log, in.Past.Spare = retention, Log{Known: true, Bytes: grown}, strings.Fields(spare)
+			for i, h := range hours {
+				in.Snapshots = append(in.Snapshots, Snapshot{Name: string(rune('a' + i)),
+					Status: spec.SnapshotStatus{Status: spec.Available, Source: spec.System, CreatedAt: noon.Add(-h * time.Hour)}})
+			}
+		})
+	}
+	for name, c := range map[string]struct {
+		in   Input
+		want []string
+	}{
+		"the first":                       {with(day, 1, ""), []string{"system snapshot"}},
+		"one a day":                       {with(day, 1, "", 24), []string{"system snapshot"}},
+		"no more":                         {with(day, 1, "", 23), nil},
+		"none of an idle cluster":         {with(day, 0, "", 99), nil},
+		"none without a retention":        {with(0, 1, "", 99), nil},
+		"only spare ones go":              {with(day, 1, "b c d", 30, 3, 2, 1), []string{"delete snapshot b"}},
+		"none goes while that is unknown": {with(day, 1, "", 30, 3, 2, 1), nil},
+	} {
+		t.Run(name, func(t *testing.T) { compare(t, Decide(c.in), c.want, "-") })
+	}
+}
+
+// begun are shards that all have begun, or none.
+type begun struct {
+	worldShards
+	yes *bool
+}
+
+func (b begun) State(context.Context, string, int) (etcdfence.State, error) {
+	return etcdfence.State{Initialized: *b.yes}, nil
+}
+
+func TestSourceOutlivesItsRestore(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w, restored := newWorld(t), false
+		d := New(Config{Store: w, Fleet: worldFleet{w}, Shards: begun{worldShards{w}, &restored}, Snapshotter: worldSnapshotter{w}})
+		d.jobs = newJobs(t.Context(), 2, time.Now)
+		second := shop()
+		second.Name, second.RestoreFrom = "second", "shop"
+		w.ask(shop(), "create")
+		w.ask(second, "restore")
+		old := Snapshot{Name: "old", Status: spec.SnapshotStatus{ClusterName: "shop"}}
+		for want := range 2 {
+			d.startJob(w.clusters["shop"], StartJob{Key: "purge", Kind: PurgeCluster})
+			_, err := d.carryOutSnapshot(t.Context(), SnapshotInput{Snapshot: old}, SnapshotDecision{Status: old.Status, Start: &StartJob{Key: "remove", Kind: RemoveSnapshot}})
+			d.jobs.running.Wait()
+			if err != nil || len(w.purged) != want || len(w.removed) != want {
+				t.Errorf("restored: %t; purged %q, removed %q, %v", restored, w.purged, w.removed, err)
+			}
+			restored = true
+		}
+	})
+}

@@ -1,0 +1,66 @@
+package spec
+
+import (
+	"time"
+
+	"github.com/redoubtdb/redoubt/internal/moment"
+)
+
+// LogRetention is the parameter that says how far back a cluster can be restored at least.
+const LogRetention = "log-retention"
+
+// RestoreTime is the time that RestoreAt means for who asks at now. One without a zone is in UTC.
+func (c *Cluster) RestoreTime(now time.Time) (time.Time, error) {
+	if c.RestoreAt == "" {
+		return now, nil
+	}
+	return moment.Parse(c.RestoreAt, now.UTC())
+}
+
+// RestoreIsRelative reports whether the moment to restore depends on when it is asked for.
+func (c *Cluster) RestoreIsRelative() bool {
+	one, _ := c.RestoreTime(time.Unix(0, 0))
+	other, _ := c.RestoreTime(time.Unix(1, 0))
+	return c.RestoreFrom != "" && c.RestoreAtSeq == 0 && !one.Equal(other)
+}
+
+// FixRestore writes RestoreAt as a time in UTC, so that a restore which begins later or is tried
+// again has the same data. What is wrong stays for Validate to find.
+func (c *Cluster) FixRestore(now time.Time) {
+	if at, err := c.RestoreTime(now); err == nil && c.RestoreFrom != "" && c.RestoreAtSeq == 0 {
+		c.RestoreAt = at.UTC().Format(time.RFC3339Nano)
+	}
+}
+
+// KeepRestore gives c the past that was began with.
+func (c *Cluster) KeepRestore(was *Cluster) {
+	c.RestoreFrom, c.RestoreAt, c.RestoreAtSeq = was.RestoreFrom, was.RestoreAt, was.RestoreAtSeq
+}
+
+// ValidateSource is the part of Validate about what a cluster begins with.
+func (c *Cluster) ValidateSource() Problems {
+	var p Problems
+	c.validateSource(&p)
+	return p
+}
+
+func (c *Cluster) validateRestore(p *Problems) {
+	switch {
+	case c.RestoreFrom == "" && (c.RestoreAt != "" || c.RestoreAtSeq != 0):
+		p.add("restore_from", "must be given with a moment: the cluster whose past this one begins with")
+	case c.RestoreFrom == "":
+	case c.RestoreFrom == c.Name:
+		p.add("restore_from", "a cluster is restored into a new one: give that another name")
+	case c.SnapshotName != "" || len(c.SnapshotURIs) > 0:
+		p.add("restore_from", "a cluster begins with another one's past or with a snapshot, not with both")
+	default:
+		p.check("restore_from", CheckName(c.RestoreFrom))
+	}
+	_, err := c.RestoreTime(time.Unix(0, 0))
+	p.check("restore_at", err)
+	if c.RestoreAtSeq < 0 {
+		p.add("restore_at_seq", "must be the number of an entry of the log, not %d", c.RestoreAtSeq)
+	} else if c.RestoreAtSeq > 0 && c.RestoreAt != "" {
+		p.add("restore_at_seq", "give a time or an entry, not both")
+	}
+}
