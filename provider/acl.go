@@ -30,6 +30,7 @@ type aclModel struct {
 	names
 	UserNames types.Set `tfsdk:"user_names"`
 	Tags      types.Map `tfsdk:"tags"`
+	TagsAll   types.Map `tfsdk:"tags_all"`
 }
 
 // Metadata implements resource.Resource.
@@ -43,6 +44,7 @@ func (r *aclResource) Schema(_ context.Context, _ resource.SchemaRequest, resp *
 	attributes["user_names"] = schema.SetAttribute{Optional: true, ElementType: types.StringType,
 		MarkdownDescription: "Users that it has. Without the user `default`, nobody gets in without logging in."}
 	attributes["tags"] = schema.MapAttribute{Optional: true, ElementType: types.StringType, MarkdownDescription: "Tags."}
+	attributes["tags_all"] = tagsAll
 	resp.Schema = schema.Schema{
 		MarkdownDescription: "An ACL: the users who may log in to the clusters that name it. A change reaches every node of them within a second.",
 		Attributes:          attributes,
@@ -52,7 +54,7 @@ func (r *aclResource) Schema(_ context.Context, _ resource.SchemaRequest, resp *
 func (m *aclModel) spec() (spec.ACL, spec.Problems, attributes) {
 	r := newReader()
 	name, field := plannedName(r, m.Name, m.NamePrefix)
-	a := spec.ACL{Name: name, UserNames: r.texts("user_names", m.UserNames), Tags: r.mapping("tags", m.Tags)}
+	a := spec.ACL{Name: name, UserNames: r.texts("user_names", m.UserNames), Tags: r.tags(m.Tags, m.TagsAll)}
 	a.Default()
 	return a, r.judge(a.Validate()), attributes{
 		renamed: map[string]path.Path{"name": path.Root(field)},
@@ -64,5 +66,5 @@ func (m *aclModel) spec() (spec.ACL, spec.Problems, attributes) {
 func (m *aclModel) fill(ctx context.Context, r *wire.Resource[spec.ACL], diags *diag.Diagnostics) {
 	m.names.fill(r.Spec.Name)
 	m.UserNames = setValue(ctx, r.Spec.UserNames, m.UserNames, diags)
-	m.Tags = tagsValue(ctx, r.Spec.Tags, m.Tags, diags)
+	fillTags(ctx, r.Spec.Tags, &m.Tags, &m.TagsAll, diags)
 }

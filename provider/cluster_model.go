@@ -51,6 +51,9 @@ type clusterFacts struct {
 // clusterModel is the resource.
 type clusterModel struct {
 	clusterFacts
+	restoreModel
+	memoryDBModel
+	TagsAll           types.Map      `tfsdk:"tags_all"`
 	NamePrefix        types.String   `tfsdk:"name_prefix"`
 	SnapshotName      types.String   `tfsdk:"snapshot_name"`
 	SnapshotURIs      types.List     `tfsdk:"snapshot_uris"`
@@ -89,7 +92,6 @@ func (m *clusterFacts) fill(ctx context.Context, r *wire.Resource[spec.Cluster],
 	m.SnapshotRetentionLimit = types.Int64Value(int64(c.SnapshotRetentionLimit))
 	m.SnapshotWindow, m.MaintenanceWindow = types.StringValue(c.SnapshotWindow), types.StringValue(c.MaintenanceWindow)
 	m.AvailabilityZones = setValue(ctx, c.AvailabilityZones, m.AvailabilityZones, diags)
-	m.Tags = tagsValue(ctx, c.Tags, m.Tags, diags)
 	m.KMSKeyARN, m.EncryptSnapshots = textOrNull(c.KMSKeyARN), types.BoolValue(c.EncryptSnapshots)
 	m.CAGeneration = types.Int64Value(int64(c.CAGeneration))
 	m.Status = types.StringValue(string(status.Status))
@@ -132,7 +134,16 @@ func shards(all []spec.ShardStatus) []shardModel {
 // fill sets what the control plane says, and keeps what only the state knows.
 func (m *clusterModel) fill(ctx context.Context, r *wire.Resource[spec.Cluster], diags *diag.Diagnostics) {
 	imported, port := m.Name.IsNull(), m.Port
+	engine, group := m.EngineVersion, m.ParameterGroupName
 	m.clusterFacts.fill(ctx, r, diags)
+	fillTags(ctx, r.Spec.Tags, &m.Tags, &m.TagsAll, diags)
+	m.fillRestore(&r.Spec, imported)
+	if spec.IsMemoryDBVersion(engine.ValueString()) {
+		m.EngineVersion = engine
+	}
+	if groupOf(group.ValueString()) == r.Spec.ParameterGroupName {
+		m.ParameterGroupName = group
+	}
 	switch {
 	case imported && r.Spec.Port == 0:
 		m.Port = types.Int64Null() // -generate-config-out makes arguments of what is here
@@ -161,7 +172,7 @@ func (m *clusterModel) spec(config *clusterModel) (spec.Cluster, spec.Problems, 
 	name, nameField := plannedName(r, m.Name, m.NamePrefix)
 	c := spec.NewCluster(name)
 	c.Description = r.text("description", m.Description)
-	c.EngineVersion = r.text("engine_version", m.EngineVersion)
+	c.EngineVersion = engineOf(r.text("engine_version", m.EngineVersion))
 	c.NumShards = r.number("num_shards", m.NumShards, c.NumShards)
 	c.NumReplicasPerShard = r.number("num_replicas_per_shard", m.NumReplicasPerShard, c.NumReplicasPerShard)
 	var problems spec.Problems
@@ -176,15 +187,16 @@ func (m *clusterModel) spec(config *clusterModel) (spec.Cluster, spec.Problems, 
 		c.Port = r.number("port", m.Port, 0)
 	}
 	c.ACLName = r.text("acl_name", m.ACLName)
-	c.ParameterGroupName = r.text("parameter_group_name", m.ParameterGroupName)
+	c.ParameterGroupName = groupOf(r.text("parameter_group_name", m.ParameterGroupName))
 	c.TLSEnabled = r.truth("tls_enabled", m.TLSEnabled, c.TLSEnabled)
 	c.ClusterMode = r.text("cluster_mode", m.ClusterMode)
 	c.SnapshotRetentionLimit = r.number("snapshot_retention_limit", m.SnapshotRetentionLimit, 0)
 	c.SnapshotWindow = r.text("snapshot_window", m.SnapshotWindow)
 	c.MaintenanceWindow = r.text("maintenance_window", m.MaintenanceWindow)
 	c.AvailabilityZones = r.texts("availability_zones", m.AvailabilityZones)
-	c.Tags = r.mapping("tags", m.Tags)
+	c.Tags = r.tags(m.Tags, m.TagsAll)
 	m.readKeys(r, &c)
+	m.readRestore(r, &c)
 	c.SnapshotName = r.text("snapshot_name", m.SnapshotName)
 	c.SnapshotURIs = r.texts("snapshot_uris", m.SnapshotURIs)
 	if len(c.SnapshotURIs) == 0 {
@@ -197,7 +209,14 @@ func (m *clusterModel) spec(config *clusterModel) (spec.Cluster, spec.Problems, 
 			problems = append(problems, spec.Problem{Path: "final_snapshot_name", Message: err.Error()})
 		}
 	}
-	return c, problems, clusterAttributes(nameField, c.AvailabilityZones)
+	at := clusterAttributes(nameField, c.AvailabilityZones)
+	if !none(config.SnapshotARNs) {
+		at.renamed["snapshot_uris"] = path.Root("snapshot_arns")
+	}
+	if config.NodeMemory.IsNull() && !config.NodeType.IsNull() {
+		at.renamed["node_memory"] = path.Root("node_type")
+	}
+	return c, problems, at
 }
 
 // judge are the problems of a cluster that are about what is known.

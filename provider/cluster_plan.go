@@ -24,6 +24,7 @@ func (r *clusterResource) ValidateConfig(ctx context.Context, req resource.Valid
 	if resp.Diagnostics.HasError() {
 		return
 	}
+	attributes{}.problems(&resp.Diagnostics, "Invalid cluster", append(m.refused(false), translate(&m, &m)...))
 	_, problems, at := m.spec(&m)
 	at.problems(&resp.Diagnostics, "Invalid cluster", problems)
 }
@@ -36,8 +37,10 @@ func (r *clusterResource) ModifyPlan(ctx context.Context, req resource.ModifyPla
 		resp.Diagnostics.Append(req.State.Get(ctx, &state)...)
 	}
 	if stays {
+		r.planTags(ctx, &req.Plan, &resp.Diagnostics)
 		resp.Diagnostics.Append(req.Plan.Get(ctx, &plan)...)
 		resp.Diagnostics.Append(req.Config.Get(ctx, &config)...)
+		attributes{}.problems(&resp.Diagnostics, "Invalid cluster", append(config.refused(true), translate(&config, &plan)...))
 	}
 	if resp.Diagnostics.HasError() {
 		return
@@ -58,7 +61,9 @@ func (r *clusterResource) ModifyPlan(ctx context.Context, req resource.ModifyPla
 	}
 	if asked, problems, at := plan.spec(&config); len(problems) > 0 {
 		at.problems(&resp.Diagnostics, "Invalid cluster", problems)
-	} else if exists && len(resp.RequiresReplace) == 0 {
+	} else if !exists {
+		r.checkSource(ctx, &asked, at, &resp.Diagnostics)
+	} else if len(resp.RequiresReplace) == 0 {
 		at.problems(&resp.Diagnostics, "Invalid change", r.goesBack(ctx, &state, asked.EngineVersion))
 		at.problems(&resp.Diagnostics, "Invalid change", authorityGoesBack(&state, &plan))
 	}
@@ -68,6 +73,9 @@ func (r *clusterResource) ModifyPlan(ctx context.Context, req resource.ModifyPla
 // planNew completes the plan of a new cluster by what follows from what is known. Its id
 // is not part of that, though it is the name: what refers to it waits for the cluster.
 func planNew(plan, config *clusterModel) {
+	if config.RestoreFrom.IsNull() {
+		plan.RestoredTo = types.StringNull()
+	}
 	if config.SnapshotName.IsNull() {
 		plan.SnapshotName = types.StringNull()
 	}
@@ -174,6 +182,7 @@ func planChange(state, plan, config *clusterModel, observed []int64, pending boo
 	if !plan.NodeMemory.Equal(state.NodeMemory) && plan.NodeMemory.sameAs(state.NodeMemory) {
 		plan.NodeMemory = state.NodeMemory
 	}
+	plan.RestoredTo = state.RestoredTo
 	asksForPort := !config.Port.IsNull() && isWish(config.Port, observed)
 	if !config.Port.IsNull() && !asksForPort && !state.Port.IsNull() {
 		plan.Port = state.Port
@@ -243,7 +252,7 @@ func none(v attr.Value) bool {
 
 // replacedBy are the attributes that only a new cluster can have as planned.
 func replacedBy(state, plan, config *clusterModel, asksForPort bool) path.Paths {
-	var paths path.Paths
+	paths := restoredAnew(&state.restoreModel, &plan.restoreModel)
 	for _, a := range []struct {
 		name           string
 		was, is, given attr.Value

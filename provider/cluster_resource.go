@@ -2,6 +2,7 @@ package provider
 
 import (
 	"context"
+	"time"
 
 	"github.com/hashicorp/terraform-plugin-framework/diag"
 	"github.com/hashicorp/terraform-plugin-framework/resource"
@@ -51,6 +52,14 @@ func (r *clusterResource) Create(ctx context.Context, req resource.CreateRequest
 	}
 	if asked.EngineVersion == "" {
 		remote.incomparable = append(remote.incomparable, "engine_version")
+	}
+	if asked.RestoreFrom != "" && asked.KMSKeyARN == "" {
+		remote.incomparable = append(remote.incomparable, "encrypt_snapshots")
+	}
+	if asked.RestoreIsRelative() {
+		remote.incomparable = append(remote.incomparable, "restore_at")
+	} else {
+		asked.FixRestore(time.Now()) // as the control plane writes it
 	}
 	made, err := whileHostsRegister(ctx, r.Client, func() (*wire.Resource[spec.Cluster], error) {
 		made, _, err := remote.create(ctx, asked.Name, asked)
@@ -112,12 +121,13 @@ func (r *clusterResource) Update(ctx context.Context, req resource.UpdateRequest
 	base.Name, mine.Name = name, name
 	mine.Port = base.Port
 	mine.SnapshotName, mine.SnapshotURIs = base.SnapshotName, base.SnapshotURIs
-	if plan.EngineVersion.IsUnknown() {
-		mine.EngineVersion = base.EngineVersion
-	}
+	mine.KeepRestore(&base)
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	changed, err := whileHostsRegister(ctx, r.Client, func() (*wire.Resource[spec.Cluster], error) {
+		if err := r.settleEngines(ctx, &base, &mine); err != nil {
+			return nil, err
+		}
 		return r.remote().change(ctx, name, base, mine)
 	})
 	if err != nil {

@@ -36,7 +36,7 @@ const clusterTimeout = 2 * time.Hour
 // Schema implements resource.Resource.
 func (r *clusterResource) Schema(ctx context.Context, _ resource.SchemaRequest, resp *resource.SchemaResponse) {
 	attributes := nameAttributes("cluster")
-	for _, more := range []map[string]schema.Attribute{clusterArguments(), clusterKeys(), clusterSource(), clusterComputed()} {
+	for _, more := range []map[string]schema.Attribute{clusterArguments(), clusterKeys(), clusterSource(), restoreAttributes(), memoryDBArguments(), clusterComputed()} {
 		for name, a := range more {
 			attributes[name] = a
 		}
@@ -74,8 +74,8 @@ func clusterArguments() map[string]schema.Attribute {
 			MarkdownDescription: "Number of shards. 1 is all there can be without cluster mode, which does not exist yet."},
 		"num_replicas_per_shard": schema.Int64Attribute{Optional: true, Computed: true, Default: int64default.StaticInt64(1),
 			MarkdownDescription: fmt.Sprintf("Replicas of each shard beside its primary, 0 to %d. Default 1.", spec.MaxReplicas)},
-		"node_memory": schema.StringAttribute{Required: true, CustomType: sizeType{},
-			MarkdownDescription: "What each node may use in all, such as `2GiB`; it stands where MemoryDB has `node_type`."},
+		"node_memory": schema.StringAttribute{Optional: true, Computed: true, CustomType: sizeType{},
+			MarkdownDescription: "What each node may use in all, such as `2GiB`. A cluster needs this or `node_type`."},
 		"port": schema.Int64Attribute{Optional: true, Computed: true,
 			MarkdownDescription: "Port that clients connect to. Default: any that the hosts have free. Cannot be changed in place."},
 		"acl_name": schema.StringAttribute{Required: true,
@@ -83,7 +83,7 @@ func clusterArguments() map[string]schema.Attribute {
 		"parameter_group_name": schema.StringAttribute{Validators: notEmpty, Optional: true, Computed: true, Default: stringdefault.StaticString(spec.DefaultParameterGroup),
 			MarkdownDescription: "Parameter group whose settings the nodes have. Default `default`."},
 		"engine_version": schema.StringAttribute{Validators: notEmpty, Optional: true, Computed: true, PlanModifiers: keep,
-			MarkdownDescription: "Version of the engine, one that a host has. A newer one is rolled out node by node; once a node was given it, there is no way back. Default: the newest that enough hosts for its nodes have when the cluster is created."},
+			MarkdownDescription: "Version of the engine, one that a host has. A newer one is rolled out node by node; once a node was given it, there is no way back. Default: the newest that enough hosts for its nodes have when the cluster is created. A version of MemoryDB, such as `7.1`, is the same as none."},
 		"tls_enabled": schema.BoolAttribute{Optional: true, Computed: true, Default: booldefault.StaticBool(true),
 			MarkdownDescription: "Whether clients connect over TLS. Default true. Cannot be changed in place."},
 		"cluster_mode": schema.StringAttribute{Validators: notEmpty, Optional: true, Computed: true, Default: stringdefault.StaticString(spec.ModeDisabled),
@@ -96,7 +96,8 @@ func clusterArguments() map[string]schema.Attribute {
 			MarkdownDescription: "Kept for the move from `aws_memorydb_cluster`, in UTC, such as `sun:23:00-mon:01:30`: what is asked for, and what a failure makes necessary, is done at once and not only then. Default: an hour of a night."},
 		"availability_zones": schema.SetAttribute{Optional: true, ElementType: types.StringType,
 			MarkdownDescription: "Availability zones that the nodes may be in. Default: all that have hosts."},
-		"tags": schema.MapAttribute{Optional: true, ElementType: types.StringType, MarkdownDescription: "Tags."},
+		"tags":     schema.MapAttribute{Optional: true, ElementType: types.StringType, MarkdownDescription: "Tags."},
+		"tags_all": tagsAll,
 		"final_snapshot_name": schema.StringAttribute{Validators: notEmpty, Optional: true,
 			MarkdownDescription: "Snapshot that is made when the cluster is deleted. It must be applied before the deletion is planned: Terraform deletes by what is in the state."},
 		"prevent_data_loss": schema.BoolAttribute{Optional: true, Computed: true, Default: booldefault.StaticBool(true),
@@ -112,7 +113,7 @@ func clusterSource() map[string]schema.Attribute {
 			MarkdownDescription: "Snapshot that a new cluster begins with. Taking it away later changes nothing; another one is another cluster.",
 			PlanModifiers:       []planmodifier.String{stringplanmodifier.UseStateForUnknown()}},
 		"snapshot_uris": schema.ListAttribute{Optional: true, Computed: true, ElementType: types.StringType,
-			MarkdownDescription: "RDB files that a new cluster begins with, such as `s3://bucket/dump.rdb`, in the store that the hosts use. Not together with `snapshot_name`.",
+			MarkdownDescription: "RDB files that a new cluster begins with, such as `s3://bucket/dump.rdb`, in a bucket that the control plane may read. Not together with `snapshot_name`.",
 			PlanModifiers:       []planmodifier.List{listplanmodifier.UseStateForUnknown()}},
 	}
 }

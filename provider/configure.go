@@ -13,6 +13,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/diag"
 	"github.com/hashicorp/terraform-plugin-framework/path"
 	"github.com/hashicorp/terraform-plugin-framework/resource"
+	"github.com/hashicorp/terraform-plugin-framework/types"
 
 	"github.com/redoubtdb/redoubt/control/client"
 	"github.com/redoubtdb/redoubt/control/spec"
@@ -105,6 +106,7 @@ func loopback(endpoint string) bool {
 // them leaves for another in the same apply.
 type session struct {
 	*client.Client
+	defaultTags types.Map
 
 	mu   sync.Mutex
 	left map[string][]string // ACLs that users were in when they were deleted
@@ -158,6 +160,9 @@ func (c *connection) Configure(_ context.Context, req resource.ConfigureRequest,
 // ImportState implements resource.ResourceWithImportState: the id of a resource is its name.
 func (c *connection) ImportState(ctx context.Context, req resource.ImportStateRequest, resp *resource.ImportStateResponse) {
 	resource.ImportStatePassthroughID(ctx, path.Root("id"), req, resp)
+	if c.session != nil && !c.defaultTags.IsUnknown() { // for fillTags to tell them from the resource's own
+		resp.Diagnostics.Append(resp.State.SetAttribute(ctx, path.Root("tags_all"), c.defaultTags)...)
+	}
 }
 
 // dataConnection is connection for data sources.

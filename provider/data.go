@@ -52,6 +52,13 @@ func (d *snapshotData) Metadata(_ context.Context, _ datasource.MetadataRequest,
 func (d *clusterData) Schema(ctx context.Context, _ datasource.SchemaRequest, resp *datasource.SchemaResponse) {
 	resp.Schema = looking(ctx, &clusterResource{}, "A cluster that exists.", "name",
 		"name_prefix", "snapshot_name", "snapshot_uris", "final_snapshot_name", "prevent_data_loss")
+	for _, arguments := range []map[string]resourceschema.Attribute{restoreAttributes(), memoryDBArguments()} {
+		for name := range arguments {
+			delete(resp.Schema.Attributes, name)
+		}
+	}
+	resp.Schema.Attributes["restorable_from"] = schema.StringAttribute{Computed: true,
+		MarkdownDescription: "The earliest `restore_at` for a cluster that is restored from this one. The parameter `log-retention` says how far back that is at least."}
 }
 
 // Schema implements datasource.DataSource.
@@ -97,7 +104,7 @@ var accessStatus = schema.StringAttribute{Computed: true,
 func looking(ctx context.Context, r resource.Resource, text, by string, without ...string) schema.Schema {
 	var from resource.SchemaResponse
 	r.Schema(ctx, resource.SchemaRequest{}, &from)
-	for _, name := range without {
+	for _, name := range append(without, "tags_all") {
 		delete(from.Schema.Attributes, name)
 	}
 	out := schema.Schema{MarkdownDescription: text, Attributes: map[string]schema.Attribute{}}
@@ -136,6 +143,10 @@ func computed(from resourceschema.Attribute) schema.Attribute {
 
 // Models of the data sources whose resource has more.
 type (
+	clusterDataModel struct {
+		clusterFacts
+		RestorableFrom types.String `tfsdk:"restorable_from"`
+	}
 	userDataModel struct {
 		ID                 types.String `tfsdk:"id"`
 		UserName           types.String `tfsdk:"user_name"`

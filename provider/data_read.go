@@ -3,6 +3,7 @@ package provider
 import (
 	"context"
 	"encoding/json"
+	"time"
 
 	"github.com/hashicorp/terraform-plugin-framework/datasource"
 	"github.com/hashicorp/terraform-plugin-framework/diag"
@@ -11,7 +12,7 @@ import (
 
 // Read implements datasource.DataSource.
 func (d *clusterData) Read(ctx context.Context, req datasource.ReadRequest, resp *datasource.ReadResponse) {
-	var m clusterFacts
+	var m clusterDataModel
 	resp.Diagnostics.Append(req.Config.Get(ctx, &m)...)
 	if resp.Diagnostics.HasError() || !d.there(&resp.Diagnostics) {
 		return
@@ -21,6 +22,10 @@ func (d *clusterData) Read(ctx context.Context, req datasource.ReadRequest, resp
 		return
 	}
 	m.fill(ctx, now, &resp.Diagnostics)
+	m.Tags = tagsValue(ctx, now.Spec.Tags, m.Tags, &resp.Diagnostics)
+	if from := clusterStatus(now, &resp.Diagnostics).RestorableFrom; !from.IsZero() {
+		m.RestorableFrom = types.StringValue(from.UTC().Format(time.RFC3339Nano))
+	}
 	resp.Diagnostics.Append(resp.State.Set(ctx, &m)...)
 }
 
@@ -93,6 +98,7 @@ func (d *snapshotData) Read(ctx context.Context, req datasource.ReadRequest, res
 	}
 	m.ID = m.Name
 	m.fill(ctx, now, &resp.Diagnostics)
+	m.Tags = tagsValue(ctx, now.Spec.Tags, m.Tags, &resp.Diagnostics)
 	resp.Diagnostics.Append(resp.State.Set(ctx, &m)...)
 }
 

@@ -2,6 +2,7 @@ package provider
 
 import (
 	"context"
+	"strings"
 
 	"github.com/hashicorp/terraform-plugin-framework/attr"
 	"github.com/hashicorp/terraform-plugin-framework/diag"
@@ -38,6 +39,7 @@ type groupModel struct {
 	Family      types.String `tfsdk:"family"`
 	Parameter   types.Set    `tfsdk:"parameter"`
 	Tags        types.Map    `tfsdk:"tags"`
+	TagsAll     types.Map    `tfsdk:"tags_all"`
 }
 
 type parameterModel struct {
@@ -58,9 +60,10 @@ func (r *groupResource) Schema(_ context.Context, _ resource.SchemaRequest, resp
 	attributes["description"] = schema.StringAttribute{Optional: true, Computed: true, Default: stringdefault.StaticString(defaultDescription),
 		MarkdownDescription: "Text for people."}
 	attributes["family"] = schema.StringAttribute{Validators: notEmpty, Optional: true, Computed: true, Default: stringdefault.StaticString(spec.Family),
-		MarkdownDescription: "`" + spec.Family + "`, until there is another. Cannot be changed in place.",
+		MarkdownDescription: "`" + spec.Family + "`, or `memorydb_redis7` or `memorydb_valkey7`, which also take MemoryDB's own parameters. Cannot be changed in place.",
 		PlanModifiers:       []planmodifier.String{stringplanmodifier.RequiresReplace()}}
 	attributes["tags"] = schema.MapAttribute{Optional: true, ElementType: types.StringType, MarkdownDescription: "Tags."}
+	attributes["tags_all"] = tagsAll
 	resp.Schema = schema.Schema{
 		MarkdownDescription: "A parameter group: settings of nodes, by their names in redis.conf, for any number of clusters. " +
 			"Nodes take changes while they run; those that need a restart are restarted one by one, primaries after a hand-over.",
@@ -75,16 +78,33 @@ func (r *groupResource) Schema(_ context.Context, _ resource.SchemaRequest, resp
 	}
 }
 
+// ModifyPlan implements resource.ResourceWithModifyPlan.
+func (r *groupResource) ModifyPlan(ctx context.Context, req resource.ModifyPlanRequest, resp *resource.ModifyPlanResponse) {
+	r.record.ModifyPlan(ctx, req, resp)
+	if resp.Diagnostics.HasError() || resp.Plan.Raw.IsNull() || resp.Plan.Raw.Equal(req.State.Raw) {
+		return
+	}
+	var plan groupModel
+	resp.Diagnostics.Append(resp.Plan.Get(ctx, &plan)...)
+	g, _, _ := plan.spec()
+	if idle := g.Idle(); len(idle) > 0 {
+		resp.Diagnostics.AddAttributeWarning(path.Root("parameter"), "Parameters without effect", strings.Join(idle, ".\n")+".")
+	}
+}
+
 func (m *groupModel) spec() (spec.ParameterGroup, spec.Problems, attributes) {
 	r := newReader()
 	name, field := plannedName(r, m.Name, m.NamePrefix)
 	g := spec.ParameterGroup{
 		Name: name, Description: r.text("description", m.Description), Family: r.text("family", m.Family),
-		Tags: r.mapping("tags", m.Tags),
+		Tags: r.tags(m.Tags, m.TagsAll),
 	}
 	var problems spec.Problems
 	g.Parameters, problems = r.parameters(m.Parameter)
 	g.Default()
+	if r.unknown["family"] {
+		r.unknown["parameters"] = true // which there are depends on it
+	}
 	return g, append(problems, r.judge(g.Validate())...), attributes{
 		renamed: map[string]path.Path{"name": path.Root(field), "parameters": path.Root("parameter")},
 		maps:    map[string]bool{"tags": true},
@@ -123,7 +143,7 @@ func (m *groupModel) fill(ctx context.Context, r *wire.Resource[spec.ParameterGr
 	m.names.fill(r.Spec.Name)
 	m.Description, m.Family = types.StringValue(r.Spec.Description), types.StringValue(r.Spec.Family)
 	m.Parameter = parametersValue(ctx, r.Spec.Parameters, diags)
-	m.Tags = tagsValue(ctx, r.Spec.Tags, m.Tags, diags)
+	fillTags(ctx, r.Spec.Tags, &m.Tags, &m.TagsAll, diags)
 }
 
 func parametersValue(ctx context.Context, all map[string]string, diags *diag.Diagnostics) types.Set {

@@ -3,7 +3,9 @@ package provider
 import (
 	"context"
 	"os"
+	"slices"
 
+	"github.com/hashicorp/terraform-plugin-framework/attr"
 	"github.com/hashicorp/terraform-plugin-framework/datasource"
 	"github.com/hashicorp/terraform-plugin-framework/ephemeral"
 	"github.com/hashicorp/terraform-plugin-framework/path"
@@ -53,6 +55,11 @@ func (p *redoubt) Schema(_ context.Context, _ provider.SchemaRequest, resp *prov
 			"insecure": schema.BoolAttribute{Optional: true,
 				MarkdownDescription: "Take any certificate. Only for a control plane on this machine: with an `endpoint` elsewhere it is refused."},
 		},
+		Blocks: map[string]schema.Block{"default_tags": schema.SingleNestedBlock{
+			MarkdownDescription: "Tags for every resource, as in the AWS provider.",
+			Attributes: map[string]schema.Attribute{"tags": schema.MapAttribute{Optional: true, ElementType: types.StringType,
+				MarkdownDescription: "A resource's own tag of the same key wins. Its `tags_all` has both."}},
+		}},
 	}
 }
 
@@ -64,6 +71,7 @@ type providerModel struct {
 	CACertificate  types.String `tfsdk:"ca_certificate"`
 	CAFile         types.String `tfsdk:"ca_file"`
 	Insecure       types.Bool   `tfsdk:"insecure"`
+	DefaultTags    types.Object `tfsdk:"default_tags"`
 }
 
 // Configure implements provider.Provider.
@@ -73,7 +81,7 @@ func (p *redoubt) Configure(ctx context.Context, req provider.ConfigureRequest, 
 	if resp.Diagnostics.HasError() {
 		return
 	}
-	if !req.Config.Raw.IsFullyKnown() {
+	if slices.ContainsFunc([]attr.Value{m.Endpoint, m.Token, m.TokenFile, m.GitHubAudience, m.CACertificate, m.CAFile, m.Insecure}, attr.Value.IsUnknown) {
 		// The control plane is made by the same apply. What is new can be planned without it.
 		return
 	}
@@ -95,7 +103,7 @@ func (p *redoubt) Configure(ctx context.Context, req provider.ConfigureRequest, 
 		resp.Diagnostics.AddAttributeError(path.Root("endpoint"), "The provider is not configured", err.Error())
 		return
 	}
-	shared := &session{Client: c, left: map[string][]string{}}
+	shared := &session{Client: c, defaultTags: m.defaultTags(), left: map[string][]string{}}
 	resp.ResourceData, resp.DataSourceData, resp.EphemeralResourceData = shared, shared, shared
 }
 

@@ -51,6 +51,7 @@ func (r *record[S, M, P]) ModifyPlan(ctx context.Context, req resource.ModifyPla
 	if req.Plan.Raw.IsNull() {
 		return
 	}
+	r.planTags(ctx, &req.Plan, &resp.Diagnostics)
 	state, plan, config := P(new(M)), P(new(M)), P(new(M))
 	resp.Diagnostics.Append(req.Plan.Get(ctx, plan)...)
 	resp.Diagnostics.Append(req.Config.Get(ctx, config)...)

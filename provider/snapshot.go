@@ -35,6 +35,7 @@ type snapshotFacts struct {
 type snapshotModel struct {
 	names
 	snapshotFacts
+	TagsAll  types.Map      `tfsdk:"tags_all"`
 	Timeouts timeouts.Value `tfsdk:"timeouts"`
 }
 
@@ -81,7 +82,8 @@ func (r *snapshotResource) Schema(ctx context.Context, _ resource.SchemaRequest,
 		"size":         schema.Int64Attribute{Computed: true, MarkdownDescription: sizeText},
 		"cluster_configuration": schema.ListNestedAttribute{Computed: true, MarkdownDescription: configurationText,
 			NestedObject: schema.NestedAttributeObject{Attributes: configurationAttributes()}},
-		"tags": schema.MapAttribute{Optional: true, ElementType: types.StringType, MarkdownDescription: "Tags."},
+		"tags":     schema.MapAttribute{Optional: true, ElementType: types.StringType, MarkdownDescription: "Tags."},
+		"tags_all": tagsAll,
 	} {
 		attributes[name] = a
 	}
@@ -111,7 +113,7 @@ func configurationAttributes() map[string]schema.Attribute {
 func (m *snapshotModel) spec() (spec.Snapshot, spec.Problems, attributes) {
 	r := newReader()
 	name, field := plannedName(r, m.Name, m.NamePrefix)
-	s := spec.Snapshot{Name: name, ClusterName: r.text("cluster_name", m.ClusterName), Tags: r.mapping("tags", m.Tags)}
+	s := spec.Snapshot{Name: name, ClusterName: r.text("cluster_name", m.ClusterName), Tags: r.tags(m.Tags, m.TagsAll)}
 	s.Default()
 	return s, r.judge(s.Validate()), attributes{
 		renamed: map[string]path.Path{"name": path.Root(field)},
@@ -147,12 +149,12 @@ func (m *snapshotFacts) fill(ctx context.Context, r *wire.Resource[spec.Snapshot
 		})
 	}
 	m.ClusterConfiguration = listOf(ctx, configurationObject, of, diags)
-	m.Tags = tagsValue(ctx, r.Spec.Tags, m.Tags, diags)
 }
 
 func (m *snapshotModel) fill(ctx context.Context, r *wire.Resource[spec.Snapshot], diags *diag.Diagnostics) {
 	m.names.fill(r.Spec.Name)
 	m.snapshotFacts.fill(ctx, r, diags)
+	fillTags(ctx, r.Spec.Tags, &m.Tags, &m.TagsAll, diags)
 }
 
 // keep writes what a plan has become of into the state. What the plan had said stays.

@@ -28,19 +28,24 @@ type userModel struct {
 	AccessString       types.String `tfsdk:"access_string"`
 	AuthenticationMode types.List   `tfsdk:"authentication_mode"`
 	Tags               types.Map    `tfsdk:"tags"`
+	TagsAll            types.Map    `tfsdk:"tags_all"`
 }
 
 // modeModel is the one block authentication_mode.
 type modeModel struct {
 	Type               types.String `tfsdk:"type"`
+	Passwords          types.Set    `tfsdk:"passwords"`
 	PasswordsWO        types.List   `tfsdk:"passwords_wo"`
 	PasswordsWOVersion types.Int64  `tfsdk:"passwords_wo_version"`
 	PasswordCount      types.Int64  `tfsdk:"password_count"`
 }
 
+// plainPasswords answers the argument of aws_memorydb_user.
+const plainPasswords = "they would be in the state. Rename `passwords` to `passwords_wo`, and add `passwords_wo_version = 1`."
+
 var modeObject = map[string]attr.Type{
 	"type": types.StringType, "passwords_wo": types.ListType{ElemType: types.StringType},
-	"passwords_wo_version": types.Int64Type, "password_count": types.Int64Type,
+	"passwords_wo_version": types.Int64Type, "password_count": types.Int64Type, "passwords": types.SetType{ElemType: types.StringType},
 }
 
 // Metadata implements resource.Resource.
@@ -61,7 +66,8 @@ func (r *userResource) Schema(_ context.Context, _ resource.SchemaRequest, resp 
 				MarkdownDescription: "Name of the user: at most 40 lowercase letters, digits and hyphens, the first a letter. Cannot be changed in place."},
 			"access_string": schema.StringAttribute{Required: true,
 				MarkdownDescription: "What he may do, by Redis's ACL rules without passwords, such as `on ~app:* +@read`."},
-			"tags": schema.MapAttribute{Optional: true, ElementType: types.StringType, MarkdownDescription: "Tags."},
+			"tags":     schema.MapAttribute{Optional: true, ElementType: types.StringType, MarkdownDescription: "Tags."},
+			"tags_all": tagsAll,
 		},
 		Blocks: map[string]schema.Block{"authentication_mode": schema.ListNestedBlock{
 			MarkdownDescription: "How he logs in.",
@@ -69,6 +75,7 @@ func (r *userResource) Schema(_ context.Context, _ resource.SchemaRequest, resp 
 			NestedObject: schema.NestedBlockObject{Attributes: map[string]schema.Attribute{
 				"type": schema.StringAttribute{Required: true,
 					MarkdownDescription: "`" + spec.ByPassword + "` or `" + spec.NoPassword + "`."},
+				"passwords": schema.SetAttribute{Optional: true, Sensitive: true, ElementType: types.StringType, MarkdownDescription: "Refused: " + plainPasswords},
 				"passwords_wo": schema.ListAttribute{Optional: true, WriteOnly: true, Sensitive: true, ElementType: types.StringType,
 					MarkdownDescription: fmt.Sprintf("One or two passwords of 16 to 128 bytes, each of which lets him in; two, so that they can be changed without an outage. "+
 						"Needed at creation by type `%s`. They are sent when `passwords_wo_version` changes; else he keeps those that he has, also when none are given.", spec.ByPassword),
@@ -94,7 +101,7 @@ func (m *userModel) mode(ctx context.Context, diags *diag.Diagnostics) modeModel
 }
 
 func (m *userModel) setMode(ctx context.Context, mode modeModel, diags *diag.Diagnostics) {
-	mode.PasswordsWO = types.ListNull(types.StringType)
+	mode.PasswordsWO, mode.Passwords = types.ListNull(types.StringType), types.SetNull(types.StringType)
 	m.AuthenticationMode = listOf(ctx, modeObject, []modeModel{mode}, diags)
 }
 
@@ -113,7 +120,7 @@ func (m *userModel) spec(mode modeModel) (wire.UserInput, spec.Problems) {
 	r := newReader()
 	in := wire.UserInput{
 		Name: r.text("name", m.UserName), AccessString: r.text("access_string", m.AccessString),
-		Authentication: r.text("authentication", mode.Type), Tags: r.mapping("tags", m.Tags),
+		Authentication: r.text("authentication", mode.Type), Tags: r.tags(m.Tags, m.TagsAll),
 	}
 	u := spec.User{Name: in.Name, AccessString: in.AccessString, Authentication: in.Authentication, Tags: in.Tags}
 	var problems spec.Problems
@@ -144,7 +151,7 @@ func (m *userModel) fill(ctx context.Context, r *wire.Resource[wire.User], diags
 	mode.PasswordCount = types.Int64Value(int64(r.Spec.PasswordCount))
 	m.ID, m.UserName = types.StringValue(r.Spec.Name), types.StringValue(r.Spec.Name)
 	m.AccessString = types.StringValue(r.Spec.AccessString)
-	m.Tags = tagsValue(ctx, r.Spec.Tags, m.Tags, diags)
+	fillTags(ctx, r.Spec.Tags, &m.Tags, &m.TagsAll, diags)
 	m.setMode(ctx, mode, diags)
 }
 

@@ -30,6 +30,7 @@ func (r *userResource) ModifyPlan(ctx context.Context, req resource.ModifyPlanRe
 	if req.Plan.Raw.IsNull() {
 		return
 	}
+	r.planTags(ctx, &req.Plan, &resp.Diagnostics)
 	var state, plan, config userModel
 	resp.Diagnostics.Append(req.Plan.Get(ctx, &plan)...)
 	resp.Diagnostics.Append(req.Config.Get(ctx, &config)...)
@@ -44,6 +45,10 @@ func (r *userResource) ModifyPlan(ctx context.Context, req resource.ModifyPlanRe
 		resp.RequiresReplace = append(resp.RequiresReplace, path.Root("user_name"))
 	}
 	was, mode, given := state.mode(ctx, &resp.Diagnostics), plan.mode(ctx, &resp.Diagnostics), config.mode(ctx, &resp.Diagnostics)
+	if !given.Passwords.IsNull() {
+		resp.Diagnostics.AddAttributeError(path.Root("authentication_mode"), "Passwords are write-only", sentence(plainPasswords))
+		return
+	}
 	has := exists && was.PasswordCount.ValueInt64() > 0
 	if given.Type.ValueString() == spec.ByPassword && given.PasswordsWO.IsNull() && !has {
 		resp.Diagnostics.AddAttributeError(userAttributes.at("passwords"), "Invalid user",
