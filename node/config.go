@@ -73,6 +73,8 @@ type Config struct {
 	LogLevel *slog.LevelVar        // Logger's, which CONFIG SET loglevel changes; nil: it stays
 	Audit    *audit.Log            // of failed logins and administrative commands; nil: none
 	Metrics  prometheus.Registerer // default: not exported
+
+	Directives *Directives // further users and parameters; nil: none
 }
 
 // TLSConfig says how clients are served over TLS.
@@ -176,7 +178,7 @@ func (c *Config) checkUsers() error {
 	if c.ManagedUsers && (c.RequirePass != "" || c.ACLFile != "") {
 		return errors.New("managed users are kept in etcd, the default user among them: neither requirepass nor aclfile can be given")
 	}
-	return nil
+	return c.Directives.Check(c.ManagedUsers || c.ACLFile != "")
 }
 
 // checkMemory is Check for maxmemory, maxmemory-policy and maxmemory-clients.

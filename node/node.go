@@ -124,7 +124,7 @@ func New(cfg Config) (*Node, error) {
 	n.shard = etcdfence.Open(cfg.Etcd, cfg.Cluster, cfg.Shard, etcdfence.Options{
 		HeadLimit: cfg.HeadLimit, LeaseTTL: cfg.LeaseTTL, Spill: n.segments, Logger: n.log, Metrics: n.metrics,
 	})
-	if err := n.engine.Users.Configure(cfg.users()); err != nil {
+	if err := n.configure(); err != nil {
 		return nil, errors.Join(fmt.Errorf("node: %w", err), ln.Close())
 	}
 	if n.identity, err = channel.NewIdentity(); err != nil {

@@ -13,6 +13,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
+	"github.com/redoubtdb/redoubt/internal/redisconf"
 	"github.com/redoubtdb/redoubt/internal/textfile"
 )
 
@@ -41,6 +42,9 @@ func readConfig(path string) ([]setting, error) {
 	b, err := os.ReadFile(path)
 	if err != nil {
 		return nil, err
+	}
+	if redisconf.Is(b) {
+		return nil, &redisConfError{path, b}
 	}
 	settings, err := parseConfig(b)
 	if err != nil {

@@ -44,7 +44,7 @@ func switchText(f *pflag.Flag, text string) string {
 // unless only YAML knows the notation (1e4, 1_000): they may be written in any of its ways,
 // but for a zero before them, which makes them octal to some and means nothing to others.
 func flagText(f *pflag.Flag, s setting) (string, error) {
-	text := switchText(f, s.text())
+	text := typedText(f, s.text())
 	if f == nil || s.value.Kind != yaml.ScalarNode || !isNumber(f) || s.value.Style&(yaml.SingleQuotedStyle|yaml.DoubleQuotedStyle) != 0 {
 		return text, nil
 	}

@@ -30,7 +30,7 @@ func run(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 	// Whatever a command prints, no text of somebody else gives orders to a terminal.
 	stdout, stderr = printable.NewWriter(stdout), printable.NewWriter(stderr)
 	root := newRoot()
-	root.SetArgs(args)
+	root.SetArgs(typedArgs(root, args))
 	root.SetOut(stdout)
 	root.SetErr(stderr)
 	cmd, err := root.ExecuteContextC(ctx)

@@ -52,6 +52,7 @@ type nodeOptions struct {
 	audit               auditOptions
 	metrics             metricsOptions
 	logLevel, logFormat string
+	redis               redisConf
 }
 
 const nodeLong = `Runs one node of a shard until it is told to stop, against an etcd cluster and
@@ -65,6 +66,7 @@ at once. Nothing that was acknowledged is lost either way, nor by kill -9.
 Every flag can also be given as a variable, --head-limit as REDOUBT_HEAD_LIMIT, and
 in a YAML file (--config) under its name. A flag goes before a variable, a variable
 before the file. Sizes are written 8MiB, 256mb (1024-based) or 1000.
+The file may also be a redis.conf: --explain-config says what becomes of each line.
 
 AWS credentials come from where the AWS tools take them: AWS_ACCESS_KEY_ID and
 AWS_SECRET_ACCESS_KEY, ~/.aws, or the machine's role.
@@ -97,8 +99,17 @@ func newNode() *cobra.Command {
 	}
 	o.addFlags(cmd.Flags())
 	src := newSources(cmd.Flags())
+	explain := cmd.Flags().Bool("explain-config", false, "say what becomes of each line of a redis.conf, and start nothing")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		if err := src.fill(cmd); err != nil {
+		err := src.fill(cmd)
+		o.redis = src.redis
+		if twice := o.redis.directives.Check(o.aclFile != "" || o.managedUsers); twice != nil {
+			err = errors.Join(err, usagef(nil, "%w", twice))
+		}
+		if *explain {
+			return o.redis.explain(cmd.OutOrStdout(), err)
+		}
+		if err != nil {
 			return err
 		}
 		if err := o.check(cmd); err != nil {
@@ -146,7 +157,7 @@ func (o *nodeOptions) addFlags(set *pflag.FlagSet) {
 	o.metrics.addFlags(set, "address for /metrics and /healthz, host:port or unix:path")
 	set.StringVar(&o.logLevel, "log-level", "warn", "debug, info, warn or error")
 	set.StringVar(&o.logFormat, "log-format", "text", "text or json")
-	set.String(configFlag, "", "YAML file with values of flags, by their names")
+	set.String(configFlag, "", "YAML file with values of flags, by their names, or a redis.conf")
 }
 
 // nodeFlagNames are the keys that a node's configuration file may have.
@@ -180,6 +191,7 @@ func runNode(cmd *cobra.Command, o *nodeOptions) (err error) {
 	if err != nil {
 		return usagef(cmd, "%w", err)
 	}
+	o.redis.log(log)
 	listen, tlsConfig, err := o.tls.config(o.listen)
 	if err != nil {
 		return usagef(cmd, "%w", err)
@@ -213,7 +225,7 @@ func runNode(cmd *cobra.Command, o *nodeOptions) (err error) {
 		Databases: o.databases, MaxClients: o.maxClients, MaxMemory: o.maxMemory, MaxMemoryPolicy: o.maxMemoryPolicy, MaxMemoryClients: o.maxMemoryClients,
 		RequirePass: o.requirePass, ACLFile: o.aclFile, ACLPubSubDefault: o.pubSubDefault, ManagedUsers: o.managedUsers, ManagedParameters: o.managedParameters, ProtectedMode: o.protectedMode, ReplicaFreshReads: o.freshReads,
 		EnableDebugCommand: o.debugCommand, Snapshots: snapshots, EncryptionKeys: o.encryption.specs, EncryptSnapshots: o.encryption.snapshots,
-		Logger: log, LogLevel: level, Metrics: registry,
+		Logger: log, LogLevel: level, Metrics: registry, Directives: o.redis.directives,
 	}
 	if err := cfg.Check(); err != nil {
 		return usagef(cmd, "%w", err)

@@ -103,7 +103,7 @@ commands that look after data find it by its directory (--dir, default
 	root.SilenceErrors, root.SilenceUsage = true, true
 	root.PersistentPreRun = keepLogFormat
 	root.CompletionOptions.HiddenDefaultCmd = true
-	root.SetFlagErrorFunc(func(cmd *cobra.Command, err error) error { return &usageError{err: err, cmd: cmd} })
+	root.SetFlagErrorFunc(flagError)
 	root.AddGroup(&cobra.Group{ID: "run", Title: "Run:"}, &cobra.Group{ID: "look", Title: "Look after:"},
 		&cobra.Group{ID: "control", Title: "Through a control plane:"})
 	add := func(id string, cmds ...*cobra.Command) {

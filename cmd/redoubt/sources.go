@@ -1,6 +1,7 @@
 package main
 
 import (
+	"errors"
 	"fmt"
 	"os"
 	"slices"
@@ -8,6 +9,8 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
+
+	"github.com/redoubtdb/redoubt/internal/suggest"
 )
 
 // envPrefix begins the environment variables that flags are read from.
@@ -38,6 +41,7 @@ type sources struct {
 	foreign []string // keys that a file may have for other commands
 	getenv  func(string) (string, bool)
 	from    map[string]source
+	redis   redisConf
 }
 
 // newSources is for the flags of a set; foreign are keys to be passed over.
@@ -65,8 +69,8 @@ func (s *sources) fill(cmd *cobra.Command) error {
 		if set.Changed(name) {
 			s.from[name] = fromFlag
 		} else if v, ok := s.getenv(envName(name)); ok && v != "" {
-			if err := set.Set(name, switchText(set.Lookup(name), v)); err != nil {
-				return usagef(cmd, "%s: %w", envName(name), err)
+			if err := set.Set(name, typedText(set.Lookup(name), v)); err != nil {
+				return usagef(cmd, "%s: %w", envName(name), valueError(err))
 			}
 			s.from[name] = fromEnv
 		}
@@ -82,6 +86,9 @@ func (s *sources) fill(cmd *cobra.Command) error {
 		return nil
 	}
 	settings, err := readConfig(path)
+	if file, ok := errors.AsType[*redisConfError](err); ok {
+		return s.fromRedisConf(cmd, file)
+	}
 	if err != nil {
 		return usagef(cmd, "%s: %w", what, err)
 	}
@@ -109,7 +116,7 @@ func (s *sources) fromFile(cmd *cobra.Command, v setting) error {
 		err = cmd.Flags().Set(key, text)
 	}
 	if err != nil {
-		return fmt.Errorf("%s: %w", key, err)
+		return fmt.Errorf("%s: %w", key, valueError(err))
 	}
 	s.from[key] = fromFile
 	return nil
@@ -117,7 +124,7 @@ func (s *sources) fromFile(cmd *cobra.Command, v setting) error {
 
 // unknownKey names the key, and the one that was probably meant.
 func unknownKey(key string, known []string) error {
-	if like := strings.ToLower(strings.ReplaceAll(key, "_", "-")); slices.Contains(known, like) {
+	if like := suggest.Nearest(key, known); like != "" {
 		return fmt.Errorf("unknown key %q, did you mean %q?", key, like)
 	}
 	return fmt.Errorf("unknown key %q; keys are the names of flags, without the dashes before them", key)

@@ -5,7 +5,9 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 
+	"github.com/redoubtdb/redoubt/internal/textfile"
 	"github.com/redoubtdb/redoubt/node/acl"
 	"github.com/redoubtdb/redoubt/node/command"
 )
@@ -20,7 +22,37 @@ func (u *Users) readFile() (map[string]*acl.User, error) {
 		}
 		return nil, command.Error(fmt.Sprintf("Error loading ACLs, opening file '%s': %v", u.file, err))
 	}
-	return u.grammar.ParseFile(u.file, string(b))
+	if text, err := textfile.Decode(b); err == nil { // else its patterns are binary, as ACL SAVE may write them
+		b = text
+	}
+	if loneCR.Match(b) { // a comment or a password would swallow the lines behind it
+		return nil, fmt.Errorf("%s has lines that end with CR alone: save it with LF or CRLF", u.file)
+	}
+	return u.grammar.ParseFile(u.file, string(aclComment.ReplaceAll(b, nil)))
+}
+
+var (
+	aclComment = regexp.MustCompile(`(?m)^[ \t]*#.*`)
+	loneCR     = regexp.MustCompile(`[^\n]\r[ \t]*user `)
+)
+
+// Declare makes a user of a line of the configuration. Its error quotes no password.
+func (u *Users) Declare(name string, rules []string) error {
+	if !acl.ValidName(name) {
+		return errors.New("a user's name cannot have spaces")
+	}
+	user, err := u.grammar.Apply(u.grammar.New(name), rules...)
+	var bad *acl.RuleError
+	switch {
+	case err == nil:
+		u.put(user)
+		return nil
+	case !errors.As(err, &bad):
+		return errors.New("a selector's parenthesis is not closed")
+	case errors.Is(err, acl.ErrUnknownCommand) && !acl.MayHoldPassword(bad.Rule):
+		return err
+	}
+	return bad.Err
 }
 
 // load makes the users of the ACL file those of a node that begins.
