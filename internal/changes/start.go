@@ -80,15 +80,19 @@ func (s *Source) verify(ctx context.Context, p Position) (wal.Position, error) {
 // lastLeftOut is the entry before a stream's first.
 func (s *Source) lastLeftOut(ctx context.Context, o Options) (uint64, error) {
 	switch from := o.From; {
-	case from.seq > 0:
-		return from.seq - 1, nil
 	case from.time != nil:
 		return s.lastBefore(ctx, *from.time, o.Progress)
 	case from.oldest:
 		return s.lastGone(ctx, o.Values || o.Snapshot)
 	}
 	st, err := s.log.State(ctx)
-	return st.Tail, err
+	switch {
+	case err != nil || o.From.seq == 0:
+		return st.Tail, err
+	case o.From.seq > st.Tail+1:
+		return 0, fmt.Errorf("entry %d is %w: begin at entry %d (\"now\") or earlier", o.From.seq, logread.ErrBeyond, st.Tail+1)
+	}
+	return o.From.seq - 1, nil
 }
 
 // lastBefore leaves out no entry that is stamped at t or later, though clocks stepped.
