@@ -11,6 +11,8 @@ import (
 	"testing"
 	"time"
 
+	"golang.org/x/sys/unix"
+
 	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/keyfilter"
 	"github.com/redoubtdb/redoubt/internal/keyring"
@@ -37,6 +39,7 @@ func BenchmarkHistory(b *testing.B) {
 		path := s3.ObjectPath(fmt.Sprintf("p/c/shards/0000/segments/%020d-%020d-1.seg", h.First(), h.Last()))
 		must(b, os.MkdirAll(filepath.Dir(path), 0o700))
 		must(b, os.WriteFile(path, body, 0o600))
+		must(b, unix.Setxattr(path, "user.etag", []byte(`"0"`), 0)) // as an upload leaves it, which takes longer
 		must(b, os.Chtimes(path, at, at))
 		end, stored = h.End, stored+len(body)
 	}
@@ -45,7 +48,7 @@ func BenchmarkHistory(b *testing.B) {
 	for _, hours := range []int{1, 48} {
 		b.Run(fmt.Sprint(hours, "h"), func(b *testing.B) {
 			for b.Loop() {
-				found := 0
+				found, before := 0, processorSeconds(b)
 				s, err := source.History(b.Context(), HistoryOptions{Key: []byte("wanted"), Since: now.Add(-time.Duration(hours) * time.Hour)}, func(*Change) error {
 					found++
 					return nil
@@ -53,6 +56,7 @@ func BenchmarkHistory(b *testing.B) {
 				if err != nil || found != hours {
 					b.Fatalf("%d changes, %v", found, err)
 				}
+				b.ReportMetric(processorSeconds(b)-before, "cpu-s")
 				b.ReportMetric(float64(stored)/1e6, "MB-stored")
 				b.ReportMetric(float64(link.Bytes.Swap(0))/1e6, "MB-fetched")
 				b.ReportMetric(float64(link.Requests.Swap(0)), "requests")
@@ -61,6 +65,12 @@ func BenchmarkHistory(b *testing.B) {
 			}
 		})
 	}
+}
+
+func processorSeconds(b *testing.B) float64 {
+	var used unix.Rusage
+	must(b, unix.Getrusage(unix.RUSAGE_SELF, &used))
+	return time.Duration(used.Utime.Nano() + used.Stime.Nano()).Seconds()
 }
 
 // busySegment has 1,000 SETs of 32 bytes in 100 entries.
