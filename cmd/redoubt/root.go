@@ -62,12 +62,13 @@ func exitCode(err error) int {
 		return exitUsage
 	}
 	var missing *apiclient.NotFoundError
-	if errors.As(err, &missing) {
+	// An entry that the log does not have yet is an ordinary failure: a later try may work.
+	if errors.As(err, &missing) || errors.Is(err, snapshot.ErrOutOfReach) && !errors.Is(err, snapshot.ErrBeyondLog) {
 		return exitNot
 	}
 	for _, is := range []error{
 		errNotFound, errDamage, errUnwell, dev.ErrNotRunning,
-		snapshot.ErrNotFound, snapshot.ErrDamaged, snapshot.ErrOtherHistory, snapshot.ErrNotRestorable, snapshot.ErrOutOfReach,
+		snapshot.ErrNotFound, snapshot.ErrDamaged, snapshot.ErrOtherHistory, snapshot.ErrNotRestorable,
 		s3segments.ErrNotFound, s3segments.ErrMissing,
 		wal.ErrCorrupt, wal.ErrChain, wal.ErrGap, wal.ErrEpoch, keyring.ErrLost, cryptfile.ErrDamaged,
 	} {
