@@ -173,6 +173,10 @@ func (m *folder) restart(unit string) {
 		case "EnvironmentFile":
 			c.Env = append(c.Env, assignments(read(t, strings.TrimPrefix(value, "-")))...)
 		case "ExecStart":
+			for _, variable := range slices.Backward(c.Env) {
+				name, is, _ := strings.Cut(variable, "=")
+				value = strings.ReplaceAll(value, "$"+name, is)
+			}
 			words := strings.Fields(value)
 			c.Path, c.Args = words[0], words[1:]
 		}
