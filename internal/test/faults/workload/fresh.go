@@ -4,13 +4,11 @@ import (
 	"context"
 	"fmt"
 	"sync/atomic"
-	"time"
 )
 
 const (
-	freshWriters = 2
-	freshReaders = 3  // at each node
-	freshPause   = 30 // a reader's longest, in Env.Think
+	freshWriters = 1
+	freshReaders = 4 // at each node
 )
 
 // Fresh writes a register at the primary and reads it at every node, whatever that is, after CLIENT
@@ -18,18 +16,23 @@ const (
 type Fresh struct {
 	env      *Env
 	ops      operations
-	answered []atomic.Bool // by target
+	answered []atomic.Bool   // by target
+	written  []chan struct{} // by target: tells a reader that waits that a write has ended
 }
 
 // NewFresh is the workload of one round.
 func NewFresh(env *Env) *Fresh {
-	return &Fresh{env: env, answered: make([]atomic.Bool, len(env.Targets))}
+	w := &Fresh{env: env, answered: make([]atomic.Bool, len(env.Targets))}
+	for range env.Targets {
+		w.written = append(w.written, make(chan struct{}))
+	}
+	return w
 }
 
 // Name is "fresh".
 func (w *Fresh) Name() string { return "fresh" }
 
-// Clients are the writers and each node's readers.
+// Clients are the writer and each node's readers.
 func (w *Fresh) Clients() int { return freshWriters + freshReaders*len(w.env.Targets) }
 
 // Operations is how many operations were recorded.
@@ -40,7 +43,7 @@ func (w *Fresh) key() string { return w.env.key(w.Name(), w.env.generation()) }
 // Run writes or reads.
 func (w *Fresh) Run(ctx context.Context, n int, c *Client) {
 	if reader := n - freshWriters; reader >= 0 {
-		w.read(ctx, reader/freshReaders)
+		w.read(ctx, reader/freshReaders, reader%freshReaders > 0)
 		return
 	}
 	for i := 0; c.Connect(ctx) && c.Think(ctx); i++ {
@@ -48,17 +51,30 @@ func (w *Fresh) Run(ctx context.Context, n int, c *Client) {
 			r := c.Write("SET", key, value)
 			w.env.reportError(w.Name(), r, "SET", key, value)
 			w.ops.addWrite(key, r, registerOp{kind: "set", value: value}, "")
+			for _, node := range w.written {
+				select {
+				case node <- struct{}{}:
+				default:
+				}
+			}
 		}
 	}
 }
 
-// read stays with one node.
-func (w *Fresh) read(ctx context.Context, target int) {
+// read stays with one node. One reader keeps a request to etcd under way there. The others follow: each
+// comes right after a write, which that request is most likely to have missed.
+func (w *Fresh) read(ctx context.Context, target int, follows bool) {
 	c := w.env.NewReplicaClient(w.env.Targets[target])
 	c.fresh = true
 	defer c.Close()
-	// Those who were answered together have to come apart, with writes in between.
-	for c.Connect(ctx) && c.sleep(ctx, time.Duration(c.Rand.IntN(freshPause))*w.env.Think) {
+	for c.Connect(ctx) && c.Think(ctx) {
+		if follows {
+			select {
+			case <-w.written[target]:
+			case <-ctx.Done():
+				return
+			}
+		}
 		key, putBacks := w.key(), w.env.PutBacks.Load()
 		r := getSomehow(c, key)
 		w.env.reportError(w.Name(), r, "GET", key)
