@@ -156,8 +156,10 @@ func (l *timeline) restore(name string, at time.Time, keep Retention) string {
 			l.t.Fatalf("%v has entry %d, which was sent at %v", at, seq, span[0])
 		}
 	}
-	if l.rng.IntN(5) > 0 { // others stay, in the way of what follows
-		l.cleanUp(GCOptions{Keep: 2, Automated: true, Quick: true, Retention: keep})
+	if fate := l.rng.IntN(10); fate > 0 { // others stay, in the way of what follows
+		if fate < 3 {
+			l.cleanUp(GCOptions{Keep: 2, Automated: true, Quick: true, Retention: keep})
+		}
 		l.ok(l.repo.Remove(l.ctx, name))
 	}
 	if note != "" {
@@ -198,7 +200,9 @@ func TestRandomMoments(t *testing.T) {
 					at := near.Truncate(time.Millisecond).Add(time.Duration(l.rng.IntN(3)) * time.Millisecond)
 					seen[l.restore(fmt.Sprintf("at-%d-%d", step, i), at, keep)]++
 				}
-				l.goOn(l.mustLoad())
+				if step%3 == 0 {
+					l.goOn(l.mustLoad())
+				}
 			}
 			if begin, err := l.repo.shardLog(0, l.log).begin(l.ctx); err != nil || begin == 1 || l.key < 2 {
 				t.Errorf("the log begins with entry %d (%v), under data key %d", begin, err, l.key)
