@@ -145,7 +145,7 @@ func TestGeneratedConfigurationAsksForWishesOnly(t *testing.T) {
 		t.Fatalf("the state shows the port %q", shown)
 	}
 	before, after, _ := strings.Cut(generated, `resource "redoubt_cluster" "main" {`)
-	w.write("generated.tf", before+`resource "redoubt_cluster" "main" {`+strings.Replace(after, " port                     = null", " port                     = "+shown[1], 1))
+	w.write("generated.tf", before+`resource "redoubt_cluster" "main" {`+strings.Replace(after, regexp.MustCompile(` port += null`).FindString(after), " port = "+shown[1], 1))
 	c.moves(t, "main", 6600)
 	if out := w.plansNothing("with the port that the state had shown"); !strings.Contains(out, "The port is not the cluster's own") {
 		t.Errorf("there is no warning:\n%s", out)
