@@ -99,6 +99,8 @@ func TestPingOfANewNode(t *testing.T) {
 func TestRepliesOfUncommittedWrites(t *testing.T) {
 	e, log, writer := primary()
 	expect(t, writer, "SET k old", "+OK", "SET other v", "+OK")
+	reader := client(e)
+	expect(t, reader, "READONLY", "+OK", "MULTI", "+OK", "GET other", "+QUEUED")
 	log.Hold()
 	asked := map[string]chan error{}
 	for _, request := range []string{"SET k new", "GET k", "DBSIZE"} {
@@ -123,6 +125,7 @@ func TestRepliesOfUncommittedWrites(t *testing.T) {
 		}
 	}
 	expect(t, client(e), "GET k", "-LOADING Redis is loading the dataset in memory")
+	expect(t, reader, "EXEC", "-EXECABORT Transaction discarded because of: LOADING Redis is loading the dataset in memory")
 }
 
 // A primary whose lease has ended answers nothing, not even what it had read before it knew.

@@ -6,12 +6,13 @@ import (
 
 // transaction is what a client has queued since MULTI.
 type transaction struct {
-	commands []queued
-	flags    command.Flags // of all queued commands, or-ed
-	size     int64         // bytes of arguments
-	scripts  int64         // how many of the commands run one
-	memory   int64         // what the commands take, for short arguments much more
-	spoiled  bool          // a command was refused: EXEC aborts
+	commands  []queued
+	flags     command.Flags // of all queued commands, or-ed
+	size      int64         // bytes of arguments
+	scripts   int64         // how many of the commands run one
+	memory    int64         // what the commands take, for short arguments much more
+	needsData bool          // one of the commands is refused while the node loads
+	spoiled   bool          // a command was refused: EXEC aborts
 }
 
 type queued struct {
@@ -33,6 +34,7 @@ func (tx *transaction) queue(cmd *command.Command, flags command.Flags, args [][
 	}
 	tx.commands = append(tx.commands, queued{cmd, CopyArgs(args), preparedToQueue(args, total)})
 	tx.flags |= flags & (command.Write | command.ReadOnly | command.DenyOOM | command.MayReplicate)
+	tx.needsData = tx.needsData || flags&(command.Loading|command.Alive) == 0
 	tx.size += int64(total)
 	if cmd.Flags&command.RunScript != 0 {
 		tx.scripts++

@@ -152,6 +152,9 @@ func crossProtocol(name []byte) bool {
 // script declares.
 func (s *Session) flagsOf(cmd *command.Command, args [][]byte) command.Flags {
 	if cmd.Flags&command.RunQueue != 0 && s.tx != nil {
+		if s.tx.needsData {
+			return cmd.Flags&^command.Loading | s.tx.flags
+		}
 		return cmd.Flags | s.tx.flags
 	}
 	return s.e.scriptFlags(cmd, args)
