@@ -30,9 +30,6 @@ const (
 	reachTimeout = 5 * time.Second
 )
 
-// errDevStopped: the dev that was worked on runs no more.
-var errDevStopped = dev.ErrStopped
-
 // targetHelp ends the help of every command that has a target.
 const targetHelp = `The data is that of a running "redoubt dev", found by its directory (--dir), or of
 a real cluster, named by --cluster, --etcd and --store. These flags are also read
