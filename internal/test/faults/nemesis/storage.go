@@ -13,7 +13,7 @@ import (
 const (
 	fillValue = 64 << 10         // bytes of a value that fills the head
 	awayFor   = 8 * time.Second  // of s3-away, at Scale 1
-	fillTime  = 30 * time.Second // until the head must be full
+	fillTime  = 90 * time.Second // until the head must be full: 64 writes, of a second each on an overloaded machine
 )
 
 func killS3(ctx context.Context, e *Env) (err error) {
