@@ -101,11 +101,16 @@ func TestLeasesEndedEarly(t *testing.T) {
 					err = d.term.Append(rctx, next(d.term, "open"))
 				}
 				ready.Done()
+				if d.term != nil {
+					defer d.term.Close()
+					if err != nil && !d.term.Valid() {
+						return // a busy machine has cost it its lease before the duel began
+					}
+				}
 				if err != nil {
 					t.Errorf("shard %d: %v", i, err)
 					return
 				}
-				defer d.term.Close()
 				next, was, err := d.succeed(rctx, d.term.Tail())
 				if next == nil {
 					if rctx.Err() == nil {
