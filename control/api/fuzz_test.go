@@ -88,16 +88,20 @@ func TestRandomRequests(t *testing.T) {
 	s.fence = store.Fence{Key: "leader", CreateRevision: leader.Header.Revision}
 	seed := rand.Uint64()
 	t.Logf("seed %d", seed)
-	var wg sync.WaitGroup
-	for w := range uint64(workers) {
-		wg.Go(func() {
-			r := rand.New(rand.NewPCG(seed, w))
-			for range each {
-				s.request(r)
-			}
-		})
+	// How many requests change anything is chance: the storm goes on until enough have.
+	for round := uint64(0); round < 10 && len(s.made) < 20; round++ {
+		var wg sync.WaitGroup
+		for w := range uint64(workers) {
+			wg.Go(func() {
+				r := rand.New(rand.NewPCG(seed+round, w))
+				for range each {
+					s.request(r)
+				}
+			})
+		}
+		wg.Wait()
+		t.Logf("%d versions after round %d", len(s.made), round+1)
 	}
-	wg.Wait()
 	if len(s.made) < 20 {
 		t.Errorf("only %d versions were made", len(s.made))
 	}
