@@ -548,7 +548,8 @@ func TestDevCommand(t *testing.T) {
 	if code := <-done; code != exitOK {
 		t.Errorf("exit code %d after Ctrl-C: %s", code, stderr.String())
 	}
-	if !slices.Equal(strings.Fields(stderr.String()), []string{"redoubt:", "stopping"}) {
+	said := strings.TrimPrefix(stderr.String(), "redoubt: still starting: reading the data of "+dir+"\n") // on a busy machine
+	if !slices.Equal(strings.Fields(said), []string{"redoubt:", "stopping"}) {
 		t.Errorf("it is not quiet: %s", stderr.String())
 	}
 	if _, errs, code := cli(t, "dev", "--dir", dir, "--replicas", "9"); code != exitUsage || !strings.Contains(errs, "--replicas") {
