@@ -14,7 +14,20 @@ import (
 // and answers PING.
 const redisReady = 60 * time.Second
 
-// Redis is a running redis-server, Debian's.
+// RedisBuild names a server that scripts/bootstrap installs.
+type RedisBuild string
+
+// Debian's is the oracle of what Redis 7.0 has. The others are for later commands, and for the
+// files and streams of other versions.
+const (
+	RedisDebian RedisBuild = "redis-server"
+	Redis62     RedisBuild = "redis-6.2"
+	Redis74     RedisBuild = "redis-7.4"
+	Redis8      RedisBuild = "redis-8.8"
+	Valkey9     RedisBuild = "valkey-9.1"
+)
+
+// Redis is a running redis-server or valkey-server.
 type Redis struct {
 	Addr string // host:port
 
@@ -23,26 +36,35 @@ type Redis struct {
 	proc *Process
 }
 
-// StartRedis starts a redis-server in a fresh directory, without persistence
+// StartRedis starts Debian's redis-server in a fresh directory, without persistence
 // unless args ask for it ("--appendonly", "yes", ...), and returns when it
 // answers PING.
 func StartRedis(t TB, args ...string) *Redis {
 	t.Helper()
+	return RedisDebian.Start(t, args...)
+}
+
+// Start is StartRedis of this build.
+func (b RedisBuild) Start(t TB, args ...string) *Redis {
+	t.Helper()
+	if b != Redis62 { // where DEBUG is always there
+		args = append([]string{"--enable-debug-command", "yes"}, args...)
+	}
 	r := &Redis{t: t, dir: t.TempDir()}
 	launch := func() []*Process {
 		port := FreePort(t)
 		r.Addr = addr(port)
 		r.proc = Start(t, Command{
-			Name: "redis-server-" + strconv.Itoa(port),
-			Path: Tool(t, "redis-server"),
+			Name: string(b) + "-" + strconv.Itoa(port),
+			Path: Tool(t, string(b)),
 			Args: append([]string{
 				"--port", strconv.Itoa(port), "--bind", "127.0.0.1", "--dir", r.dir,
-				"--save", "", "--daemonize", "no", "--enable-debug-command", "yes",
+				"--save", "", "--daemonize", "no",
 			}, args...),
 		})
 		return []*Process{r.proc}
 	}
-	StartServer(t, "redis-server", launch, r.ready)
+	StartServer(t, string(b), launch, r.ready)
 	return r
 }
 

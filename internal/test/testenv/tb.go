@@ -123,7 +123,7 @@ func Tool(t TB, name string) string {
 
 func findTool(root, name string) (string, error) {
 	switch name {
-	case "etcd", "etcdctl", "versitygw":
+	case "etcd", "etcdctl", "versitygw", string(Redis62), string(Redis74), string(Redis8), string(Valkey9):
 		return exec.LookPath(filepath.Join(root, ".tools", "bin", name))
 	case "helm": // scripts/bootstrap brings one where the search path has none
 		if path, err := exec.LookPath(filepath.Join(root, ".tools", "bin", name)); err == nil {
