@@ -60,6 +60,7 @@ type Config struct {
 	ManagedUsers       bool   // the users are those that etcd has for the cluster, on every node
 	ManagedParameters  bool   // settings follow those that etcd has for the cluster, on every node
 	ReplicaFreshReads  bool   // as a replica, answer no stale reads to clients that have not said CLIENT FRESH OFF
+	NoEventLoops       bool   // each connection has a goroutine, as over TLS and on systems other than Linux
 	EnableDebugCommand string // no, yes or local; default no
 
 	// EncryptionKeys are master keys, awskms:ARN or file:PATH. The log is encrypted under the first, once all the shard's

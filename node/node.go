@@ -132,6 +132,7 @@ func New(cfg Config) (*Node, error) {
 	}
 	n.server = server.New(n.engine, server.Config{
 		Settings: &n.settings.Settings, Listeners: ln, Nodes: n.takesClients(ln.Files), Moved: n.moveOnward(), Handshake: cfg.TLS.Handshake, Logger: n.log,
+		Single: cfg.NoEventLoops,
 	})
 	n.server.Start()
 	if err := n.startRelays(); err != nil {

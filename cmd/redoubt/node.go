@@ -41,6 +41,7 @@ type nodeOptions struct {
 	managedUsers        bool
 	managedParameters   bool
 	freshReads          bool
+	noEventLoops        bool
 	protectedMode       string
 	debugCommand        string
 	databases           int
@@ -145,6 +146,7 @@ func (o *nodeOptions) addFlags(set *pflag.FlagSet) {
 	set.BoolVar(&o.managedUsers, "managed-users", false, "let in the users that etcd has for the cluster, and nobody else")
 	set.BoolVar(&o.managedParameters, "managed-parameters", false, "take settings from etcd, where the control plane keeps the cluster's")
 	set.BoolVar(&o.freshReads, "replica-fresh-reads", false, "as a replica, have each read wait until it cannot be stale; clients choose with CLIENT FRESH")
+	set.BoolVar(&o.noEventLoops, "no-event-loops", false, "give each connection a goroutine, as over TLS and on systems other than Linux; slower, for comparison")
 	set.StringVar(&o.protectedMode, "protected-mode", "yes", "while no password is needed, let clients in from this machine only: yes or no")
 	set.StringVar(&o.debugCommand, "enable-debug-command", "no", "allow DEBUG: no, yes or local")
 	set.IntVar(&o.databases, "databases", 16, "number of databases to SELECT from")
@@ -224,6 +226,7 @@ func runNode(cmd *cobra.Command, o *nodeOptions) (err error) {
 		SegmentSize: int64(o.segmentSize), SegmentAge: o.segmentAge,
 		Databases: o.databases, MaxClients: o.maxClients, MaxMemory: o.maxMemory, MaxMemoryPolicy: o.maxMemoryPolicy, MaxMemoryClients: o.maxMemoryClients,
 		RequirePass: o.requirePass, ACLFile: o.aclFile, ACLPubSubDefault: o.pubSubDefault, ManagedUsers: o.managedUsers, ManagedParameters: o.managedParameters, ProtectedMode: o.protectedMode, ReplicaFreshReads: o.freshReads,
+		NoEventLoops:       o.noEventLoops,
 		EnableDebugCommand: o.debugCommand, Snapshots: snapshots, EncryptionKeys: o.encryption.specs, EncryptSnapshots: o.encryption.snapshots,
 		Logger: log, LogLevel: level, Metrics: registry, Directives: o.redis.directives,
 	}

@@ -84,7 +84,7 @@ func TestSourcesEveryFlag(t *testing.T) {
 		"log-retention": "2d", "log-retention-size": "5GiB",
 		"audit-log": "al", "audit-store": "s3://as", "audit-lock-days": "9",
 		"shard": "7", "node-id": "n", "az": "z", "listen": ":1", "announce": ":2", "segment-size": "2MiB",
-		"segment-age": "2s", "head-limit": "3GiB", "lease-ttl": "4s", "requirepass": "p", "aclfile": "f", "acl-pubsub-default": "allchannels", "managed-users": "true", "managed-parameters": "true", "protected-mode": "no", "replica-fresh-reads": "true", "enable-debug-command": "local",
+		"segment-age": "2s", "head-limit": "3GiB", "lease-ttl": "4s", "requirepass": "p", "aclfile": "f", "acl-pubsub-default": "allchannels", "managed-users": "true", "managed-parameters": "true", "protected-mode": "no", "replica-fresh-reads": "true", "no-event-loops": "true", "enable-debug-command": "local",
 		"databases": "5", "maxclients": "6", "maxmemory": "8mb", "maxmemory-policy": "allkeys-lru", "maxmemory-clients": "7mb", "auto-aof-rewrite-percentage": "50", "auto-aof-rewrite-min-size": "9mb", "snapshot-age": "3h", "keep-snapshots": "4", "primary-listen": ":5", "reader-listen": ":6", "sentinel-listen": ":7", "metrics-listen": ":3", "metrics-token-file": "tf", "metrics-open": "true", "log-level": "info", "log-format": "json",
 		"tls-port": "8", "announce-tls": ":9", "tls-cert-file": "tc", "tls-key-file": "tk", "tls-ca-cert-file": "tca",
 		"tls-auth-clients": "optional", "tls-protocols": "TLSv1.3", "tls-ciphers": "x",
@@ -114,7 +114,7 @@ func TestSourcesEveryFlag(t *testing.T) {
 		},
 		encryption: encryptionOptions{specs: []string{"file:new", "file:old"}, snapshots: true}, audit: auditOptions{file: "al", store: "s3://as", lockDays: 9},
 		shard: 7, nodeID: "n", az: "z", listen: ":1", announce: ":2", primaryListen: ":5", readerListen: ":6", sentinelListen: ":7", segmentSize: 2 << 20, segmentAge: 2 * time.Second,
-		headLimit: 3 << 30, leaseTTL: 4 * time.Second, requirePass: "p", aclFile: "f", pubSubDefault: "allchannels", managedUsers: true, managedParameters: true, protectedMode: "no", freshReads: true, debugCommand: "local", databases: 5,
+		headLimit: 3 << 30, leaseTTL: 4 * time.Second, requirePass: "p", aclFile: "f", pubSubDefault: "allchannels", managedUsers: true, managedParameters: true, protectedMode: "no", freshReads: true, noEventLoops: true, debugCommand: "local", databases: 5,
 		maxClients: 6, maxMemory: "8mb", maxMemoryPolicy: "allkeys-lru", maxMemoryClients: "7mb", snapshots: snapshotOptions{percentage: 50, minLog: 9 << 20, age: 3 * time.Hour, keep: 4, retention: snapshot.Retention{For: 48 * time.Hour, MaxBytes: 5 << 30}}, metrics: metricsOptions{listen: ":3", tokenFile: "tf", open: true}, logLevel: "info", logFormat: "json",
 		tls: tlsOptions{port: 8, announce: ":9", files: tlsfiles.Server{
 			CertFile: "tc", KeyFile: "tk", CACertFile: "tca", AuthClients: "optional", Protocols: "TLSv1.3", Ciphers: "x",

@@ -106,6 +106,8 @@ func (r *round) start() error {
 	r.cluster = cluster.Start(r.program, cluster.Options{
 		LeaseTTL: leaseTTL, HeadLimit: strconv.Itoa(headLimit), Broken: string(r.variant),
 		Plain: r.seed%4 == 0, // three rounds of four are encrypted
+		// Every second node, so that each round has primaries of both kinds.
+		NoEventLoops: func(node int) bool { return (r.seed+uint64(node))%2 == 1 },
 	})
 	r.env = workload.NewEnv(r.cluster.Targets(), fmt.Sprintf("%d:", r.seed), r.seed)
 	r.env.Ports = r.cluster.Ports()

@@ -32,6 +32,9 @@ const (
 // Options say what to start. The zero value is what campaigns use: small enough
 // that a minute of load seals, trims and fills the head many times over.
 type Options struct {
+	// NoEventLoops says which nodes give each connection a goroutine; nil: none.
+	NoEventLoops func(node int) bool
+
 	Nodes       int           // 0: 3
 	LeaseTTL    time.Duration // 0: the node's default
 	HeadLimit   string        // "": 4MiB

@@ -45,6 +45,9 @@ func (c *Cluster) nodeArgs(i int, n *Node, etcd []string) []string {
 		"--listen", n.Direct, "--announce", n.Addr, "--primary-listen", n.Port, "--enable-debug-command", "local", "--log-level", "info",
 		"--head-limit", o.HeadLimit, "--segment-size", o.SegmentSize, "--segment-age", o.SegmentAge.String(),
 	}
+	if o.NoEventLoops != nil && o.NoEventLoops(i) {
+		args = append(args, "--no-event-loops")
+	}
 	if o.LeaseTTL != 0 {
 		args = append(args, "--lease-ttl", o.LeaseTTL.String())
 	}
