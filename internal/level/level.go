@@ -30,15 +30,19 @@ const (
 	Functions = 2
 	// Encryption brought encrypted entries and snapshots, the origins of units, and segments' filters of keys.
 	Encryption = 3
+	// Imports brought imports from running servers, and what those of today send: fields of hashes that expire,
+	// and the effects of later commands than Redis 7.2 has.
+	Imports = 4
 
 	// newest is the last row of table.
-	newest = Encryption
+	newest = Imports
 )
 
 var table = []Level{
 	{First, "all effects and formats of commit 76ae56a"},
 	{Functions, "function libraries: the effects FUNCTION LOAD, DELETE, FLUSH and RESTORE, and the record 0xf5 in snapshots"},
 	{Encryption, "encrypted entries and snapshots, the origin of each unit, a filter of keys in each segment"},
+	{Imports, "fields of hashes that expire, the effects of later commands than Redis 7.2 has, the state of an import"},
 }
 
 // Level is a step in what is written.
