@@ -28,13 +28,7 @@ const (
 // with a snapshot in the middle of the sequence. `make compat` runs more of them. A failure
 // names its seed; the sequence depends on nothing else.
 func TestEqualsRedis(t *testing.T) {
-	redis := testenv.StartRedis(t, "--hash-max-listpack-entries", strconv.Itoa(limits.HashMaxListpackEntries),
-		"--set-max-intset-entries", strconv.Itoa(limits.SetMaxIntsetEntries),
-		"--zset-max-listpack-entries", strconv.Itoa(limits.ZSetMaxListpackEntries),
-		"--zset-max-listpack-value", strconv.Itoa(limits.ZSetMaxListpackValue),
-		"--hll-sparse-max-bytes", strconv.Itoa(limits.HLLSparseMaxBytes),
-		"--stream-node-max-entries", strconv.Itoa(limits.StreamNodeMaxEntries), "--stream-node-max-bytes", strconv.Itoa(limits.StreamNodeMaxBytes),
-		"--notify-keyspace-events", "EAm")
+	redis := startOracle(t, testenv.RedisDebian)
 	successes, keys := map[string]int{}, 0
 	first, count := testenv.Seed(t, 0), testenv.Rounds(t, sequences)
 	for seed := first; seed < first+uint64(count); seed++ {
@@ -63,11 +57,22 @@ func TestEqualsRedis(t *testing.T) {
 			rows = cmd.Sub
 		}
 		for _, r := range rows {
-			if successes[r.FullName()] < minSuccesses && !notGenerated[r.FullName()] {
+			if successes[r.FullName()] < minSuccesses && !notGenerated[r.FullName()] && commandtest.Oracle(r) == testenv.RedisDebian {
 				t.Errorf("%s succeeded only %d times: the sequences do not test it", r.FullName(), successes[r.FullName()])
 			}
 		}
 	}
+}
+
+// startOracle starts a server with the subject's limits.
+func startOracle(t *testing.T, build testenv.RedisBuild) *testenv.Redis {
+	return build.Start(t, "--hash-max-listpack-entries", strconv.Itoa(limits.HashMaxListpackEntries),
+		"--set-max-intset-entries", strconv.Itoa(limits.SetMaxIntsetEntries),
+		"--zset-max-listpack-entries", strconv.Itoa(limits.ZSetMaxListpackEntries),
+		"--zset-max-listpack-value", strconv.Itoa(limits.ZSetMaxListpackValue),
+		"--hll-sparse-max-bytes", strconv.Itoa(limits.HLLSparseMaxBytes),
+		"--stream-node-max-entries", strconv.Itoa(limits.StreamNodeMaxEntries), "--stream-node-max-bytes", strconv.Itoa(limits.StreamNodeMaxBytes),
+		"--notify-keyspace-events", "EAm")
 }
 
 // notGenerated are commands whose reply depends on the whole table, or that only
@@ -85,6 +90,7 @@ type driver struct {
 	seed      uint64
 	successes map[string]int
 	recent    []string // the last requests, to explain a difference
+	later     *later   // nil: the server is Redis 7.0
 }
 
 func newDriver(t *testing.T, addr string, seed uint64) *driver {
@@ -140,6 +146,9 @@ func (d *driver) next() [][][]byte {
 		return [][][]byte{raw("SELECT", strconv.Itoa(d.gen.IntN(databases)))}
 	}
 	r := d.gen.request()
+	if d.later == nil && hasLaterOption(r) {
+		return nil
+	}
 	if strings.EqualFold(r[0], "dbsize") || strings.EqualFold(r[0], "scan") {
 		return [][][]byte{d.purge(), raw(r...)}
 	}
@@ -147,6 +156,12 @@ func (d *driver) next() [][][]byte {
 		return [][][]byte{clearErrno, raw(r...)}
 	}
 	return append(streamPrelude(r), raw(r...))
+}
+
+// hasLaterOption reports whether a request means something here that Redis 7.0 refuses.
+func hasLaterOption(r []string) bool {
+	name := strings.ToLower(r[0])
+	return strings.HasSuffix(name, "scan") && slices.Contains(r, "NOVALUES") || strings.HasPrefix(name, "xread") && slices.Contains(r, "+")
 }
 
 // purge names every key, whereupon both servers delete those that have expired.
@@ -224,6 +239,9 @@ func (d *driver) rounds() {
 		d.explain()
 	}
 	d.both(d.purge())
+	if d.later != nil {
+		return
+	}
 	d.setStreamIDs()
 	count := strconv.Itoa(1 + d.gen.IntN(20))
 	options := d.gen.scanOptions(count, true)
@@ -237,6 +255,9 @@ func (d *driver) rounds() {
 // to it, here and there. An element of its reply is size strings.
 func (d *driver) round(at, size int, request []string) {
 	d.t.Helper()
+	if hasLaterOption(request) {
+		return
+	}
 	there := func(args [][]byte) []byte {
 		d.redis.Send(args...)
 		d.redis.Flush()

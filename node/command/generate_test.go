@@ -15,6 +15,7 @@ type generator struct {
 	step int64 // makes every relative expiry different, see future
 
 	requests []request
+	sensible bool     // no unknown commands, which each server refuses in words of its own
 	dumps    []string // what DUMP returned lately
 
 	lastMS int64 // of IDs of streams, see newID
@@ -236,7 +237,7 @@ func (g *generator) anyCase(word string) string {
 
 // request returns any request.
 func (g *generator) request() []string {
-	if g.chance(2) {
+	if g.chance(2) && !g.sensible {
 		return g.nonsense()
 	}
 	c := g.requests[g.IntN(len(g.requests))]

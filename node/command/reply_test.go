@@ -41,6 +41,9 @@ func (d *driver) sameReply(name string, args [][]byte, want, got []byte) error {
 	if bytes.Equal(want, got) {
 		return nil
 	}
+	if d.later != nil && d.later.same != nil && d.later.same(d, name, args, want, got) {
+		return nil
+	}
 	if strings.HasPrefix(name, "x") {
 		return d.sameStreamReply(name, want, got)
 	}

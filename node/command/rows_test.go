@@ -9,7 +9,11 @@ import (
 )
 
 func TestRowsEqualRedis(t *testing.T) {
-	redis := testenv.StartRedis(t)
-	commandtest.CompareRows(t, redis.Addr, command.Data())
-	commandtest.CompareRows(t, redis.Addr, command.Introspection(nil))
+	rows := map[testenv.RedisBuild][]*command.Command{}
+	for _, r := range append(command.Data(), command.Introspection(nil)...) {
+		rows[commandtest.Oracle(r)] = append(rows[commandtest.Oracle(r)], r)
+	}
+	for build, rows := range rows {
+		commandtest.CompareRows(t, build.Start(t).Addr, rows)
+	}
 }

@@ -10,6 +10,18 @@ import (
 	"github.com/redoubtdb/redoubt/node/resp"
 )
 
+// Oracle is the server that a row is compared with: Debian's for what Redis 7.0 has, Redis 8 for
+// what came later, Valkey for what Redis lacks.
+func Oracle(row *command.Command) testenv.RedisBuild {
+	switch {
+	case row.Name == "delifeq":
+		return testenv.Valkey9
+	case row.Since >= "7.2":
+		return testenv.Redis8
+	}
+	return testenv.RedisDebian
+}
+
 // CompareRows compares every row with what the redis-server at addr says of that
 // command in COMMAND INFO, and with version and group in COMMAND DOCS. Each
 // difference fails the test, as does a command that Redis does not have.
