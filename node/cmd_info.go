@@ -368,6 +368,11 @@ func infoRedoubt(w *infoWriter, n *Node, v *engine.View) {
 	}
 	w.field("applied_entries", v.EntriesApplied)
 	w.field("terms_won", n.termsWon.Load())
+	importing := 0
+	if v.Importing {
+		importing = 1
+	}
+	w.field("importing", importing)
 	infoLevel(w, n)
 	infoEncryption(w, n)
 	w.field("snapshot_age_seconds", int64(n.snapshotAge().Seconds()))

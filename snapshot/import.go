@@ -115,6 +115,10 @@ func (r *Repo) importFiles(ctx context.Context, o ImportOptions, in *Imported) (
 	if err != nil {
 		return err
 	}
+	if st.ks.Import() != nil {
+		st.ks.SetImport(nil)
+		in.Notes = append(in.Notes, "the data is from the middle of an import and may be a part of its source only; the new cluster does not go on with that import")
+	}
 	in.Expired = dropExpired(st.ks, r.now().UnixMilli())
 	history := st.ks.Digest().String()
 	if r.o.Keys.MasterKey() != "" {

@@ -91,7 +91,9 @@ func Open(store *s3segments.Store, cluster string, o Options) *Repo {
 
 // table is what effects are replayed with. Built once, since rows are
 // completed in place.
-var table = sync.OnceValue(func() *command.Table { return command.NewTable(command.Data(), command.LibraryEffects()) })
+var table = sync.OnceValue(func() *command.Table {
+	return command.NewTable(command.Data(), command.LibraryEffects(), command.ImportEffects())
+})
 
 // Summary is a snapshot as List finds it.
 type Summary struct {

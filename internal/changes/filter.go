@@ -14,7 +14,9 @@ import (
 )
 
 // table has the commands that effects are.
-var table = sync.OnceValue(func() *command.Table { return command.NewTable(command.Data(), command.LibraryEffects()) })
+var table = sync.OnceValue(func() *command.Table {
+	return command.NewTable(command.Data(), command.LibraryEffects(), command.ImportEffects())
+})
 
 // reach is what an effect changes. With nothing in it, that is the function libraries.
 type reach struct {
@@ -126,6 +128,9 @@ func eachUnit(e *wal.Entry, fn func(unit) error) error {
 func (f filter) change(u unit, changed func(effect, db int, key Bytes)) (Change, error) {
 	c := Change{Position: u.after, Seq: u.entry.Seq, Index: u.index, Time: time.UnixMilli(u.entry.Time).UTC(), Cause: u.by.Cause.String()}
 	for _, logged := range u.effects {
+		if command.IsImportEffect(logged.Args) {
+			continue
+		}
 		r, err := reachOf(logged)
 		if err != nil {
 			return c, fmt.Errorf("%w: %.40q in entry %d is not understood", command.ErrBadEffect, logged.Args[0], c.Seq)

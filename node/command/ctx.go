@@ -78,6 +78,10 @@ type Ctx struct {
 	// in mode Replica it may be other than 0.
 	ExpiryLag int64
 
+	// Foreign: the command is what another server has done. Time plays no part, as in mode Replay,
+	// though in mode Primary it has effects.
+	Foreign bool
+
 	// Script: a script has called the command.
 	Script bool
 

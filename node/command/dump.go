@@ -138,7 +138,7 @@ func cmdRestore(c *Ctx) {
 		return
 	}
 	replaced := c.db().Delete(key)
-	if ttl > 0 && at <= c.Now && c.Mode != Replay {
+	if ttl > 0 && at <= c.Now && !c.timeless() {
 		if replaced {
 			c.Effect(wordDEL, key)
 			c.Changed(EventGeneric, "del", key)

@@ -121,9 +121,12 @@ func (e *expireCondition) met(current, at int64) bool {
 // expireKey sets the expiry of a key that is there, or deletes it when the time
 // has come already.
 func (c *Ctx) expireKey(key []byte, at int64) {
-	if at <= c.Now && c.Mode != Replay {
+	if at <= c.Now && !c.timeless() {
 		c.deleteKey(key)
 		return
+	}
+	if c.Foreign {
+		at = max(at, 1) // long ago is not never
 	}
 	c.db().SetExpire(key, at)
 	word, when := c.expiry(at, wordPEXPIREAT, wordPEXPIRE)

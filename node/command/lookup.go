@@ -84,7 +84,7 @@ func (c *Ctx) find(db int, key []byte) (keyspace.Ref, bool) {
 // the millisecond of its expiry.
 func (c *Ctx) expired(ref keyspace.Ref) bool {
 	at := ref.ExpireAt()
-	return at != keyspace.NoExpire && c.Now-c.ExpiryLag > at && c.Mode != Replay
+	return at != keyspace.NoExpire && c.Now-c.ExpiryLag > at && !c.timeless()
 }
 
 // DeleteExpired deletes a key of a primary because its time has come, with its

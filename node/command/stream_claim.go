@@ -54,7 +54,7 @@ func (q *streamClaim) parse(c *Ctx) (ok bool) {
 				return false
 			}
 			// In an effect the count may have overflown; a negative one of a client is none.
-			q.counts = q.count >= 0 || c.Mode == Replay
+			q.counts = q.count >= 0 || c.timeless()
 		case o.Is("LASTID") && o.Value():
 			if q.lastID, ok = c.parseID(o.Pos); !ok {
 				return false
@@ -65,7 +65,7 @@ func (q *streamClaim) parse(c *Ctx) (ok bool) {
 		}
 	}
 	// As in Redis: what clients compute from their own clock may be in the future.
-	if c.Mode != Replay && (q.time < 0 || q.time > c.Now) {
+	if !c.timeless() && (q.time < 0 || q.time > c.Now) {
 		q.time = c.Now
 	}
 	return true
@@ -117,7 +117,7 @@ func cmdXClaim(c *Ctx) {
 // claimingConsumer is seeConsumer for a consumer that claims entries. When an effect is
 // replayed its delivery's time takes the place of the clock.
 func (c *Ctx) claimingConsumer(key []byte, g *keyspace.StreamGroup, time int64) seenConsumer {
-	if c.Mode != Replay {
+	if !c.timeless() {
 		return c.seeConsumer(key, g, c.Args[3])
 	}
 	consumer, created := g.CreateConsumer(c.Args[3], time)
@@ -160,7 +160,7 @@ func (q *streamClaim) claim(c *Ctx, s *keyspace.Stream, g *keyspace.StreamGroup,
 	d.record()
 	switch {
 	case a.n == 0:
-	case c.Mode == Replay:
+	case c.timeless():
 		consumer.ActiveTime = max(consumer.ActiveTime, q.time)
 	default:
 		consumer.Active(c.Now)

@@ -53,7 +53,7 @@ func (g *groupOptions) parse(c *Ctx) (ok bool) {
 				return false
 			}
 			// A count may have overflown where it was counted.
-			if g.read < 0 && g.read != keyspace.UnknownEntriesRead && c.Mode != Replay {
+			if g.read < 0 && g.read != keyspace.UnknownEntriesRead && !c.timeless() {
 				c.Error("ERR value for ENTRIESREAD must be positive or -1")
 				return false
 			}

@@ -74,9 +74,7 @@ func (ks *Keyspace) DigestInSteps(goOn func() bool) Digest {
 			return !d.ended
 		})
 	}
-	for name, code := range ks.libraries.All() {
-		s.add(d.library(name, code))
-	}
+	d.besideKeys(ks, &s)
 	return s.digest()
 }
 
@@ -96,6 +94,16 @@ func (d *digester) record(db int, h *header) [digestSize]byte {
 	}
 	content := h.object().content(d)
 	return d.sum(db, h, content[:])
+}
+
+// besideKeys adds what belongs to no database.
+func (d *digester) besideKeys(ks *Keyspace, s *sum) {
+	for name, code := range ks.libraries.All() {
+		s.add(d.library(name, code))
+	}
+	if ks.importing != nil {
+		s.add(d.importing(ks.importing))
+	}
 }
 
 // libraryMark is where the number of a database is with keys.

@@ -23,10 +23,7 @@ func (ks *Keyspace) Digest() Digest {
 	for _, db := range ks.dbs {
 		s.join(db.digest())
 	}
-	d := newDigester()
-	for name, code := range ks.libraries.All() {
-		s.add(d.library(name, code))
-	}
+	newDigester().besideKeys(ks, &s)
 	return s.digest()
 }
 

@@ -114,6 +114,7 @@ type Keyspace struct {
 	// detached accounts for objects that are in no database.
 	detached  account
 	libraries library.Set
+	importing Import
 	// pool is the memory of the databases' arenas. It does not refer to the Keyspace.
 	pool *arena.Pool
 	// seconds and minutes are the time, as usage has it, see SetTime.
@@ -243,6 +244,7 @@ func (ks *Keyspace) ArenaStats() arena.Stats { return ks.pool.Stats() }
 func (ks *Keyspace) Close() {
 	ks.FlushAll()
 	ks.libraries.Clear()
+	ks.importing = nil
 	ks.pool.Close()
 }
 

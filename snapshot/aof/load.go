@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/redoubtdb/redoubt/internal/level"
 	"github.com/redoubtdb/redoubt/node/command"
 	"github.com/redoubtdb/redoubt/node/keyspace"
 	"github.com/redoubtdb/redoubt/node/resp"
@@ -161,7 +162,7 @@ func (p *player) execute(args [][]byte) error {
 	if why, ok := others[strings.ToLower(name)]; ok {
 		return fmt.Errorf("%w: %s is %s", ErrUnsupported, name, why)
 	}
-	args = withoutLimit(args)
+	args = command.FromServer(args)
 	cmd, err := p.table.Lookup(args)
 	if cmd == nil {
 		return fmt.Errorf("%w: %q is a command of a module, or of a newer Redis, which redoubt does not have", ErrUnsupported, name)
@@ -169,12 +170,7 @@ func (p *player) execute(args [][]byte) error {
 	if err != nil {
 		return fmt.Errorf("%w: %w", ErrCorrupt, err)
 	}
-	// Nothing expires meanwhile, and a request's own times count. A HyperLogLog follows the
-	// settings, which are of no concern to effects.
-	c.Mode, c.Now = command.Replay, p.now
-	if cmd.Group == "hyperloglog" {
-		c.Mode, c.Now = command.Primary, 0
-	}
+	c.Foreign, c.Now, c.Level = true, p.now, level.Newest
 	c.Args, c.Cmd = args, cmd
 	p.out.B = p.out.B[:0]
 	cmd.Handler(c)

@@ -352,6 +352,14 @@ func (d *decoder) aux() error {
 	if err != nil {
 		return err
 	}
+	if name == auxImport {
+		im, err := keyspace.ParseImport(string(value))
+		if err != nil {
+			return fmt.Errorf("%w: %s: %w", ErrCorrupt, auxImport, err)
+		}
+		d.ks.SetImport(im)
+		return nil
+	}
 	if name == auxActive {
 		d.active = bytes.Clone(value)
 		return nil

@@ -14,6 +14,9 @@ const redisVersion = "7.0.15"
 // Aux is one aux field.
 type Aux struct{ Name, Value string }
 
+// auxImport is the aux field of data whose import is under way.
+const auxImport = "redoubt-import"
+
 // SaveOptions say what to note in a file beside the data.
 type SaveOptions struct {
 	// CreatedAt is the aux field ctime, in Unix seconds.
@@ -63,6 +66,9 @@ func (e *encoder) header(ks *keyspace.Keyspace, o SaveOptions) {
 	e.aux("redis-bits", "64")
 	e.aux("ctime", strconv.FormatInt(o.CreatedAt, 10))
 	e.aux("used-mem", strconv.FormatInt(ks.MemoryUsed(), 10))
+	if im := ks.Import(); im != nil {
+		e.aux(auxImport, im.String())
+	}
 	for _, a := range o.Aux {
 		e.aux(a.Name, a.Value)
 	}

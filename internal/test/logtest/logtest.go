@@ -33,7 +33,9 @@ import (
 const Cluster = "test"
 
 // Table has the commands that effects are.
-var Table = sync.OnceValue(func() *command.Table { return command.NewTable(command.Data(), command.LibraryEffects()) })
+var Table = sync.OnceValue(func() *command.Table {
+	return command.NewTable(command.Data(), command.LibraryEffects(), command.ImportEffects())
+})
 
 // Log is shard 0, written from the test's goroutine.
 type Log struct {

@@ -17,9 +17,10 @@ var (
 	// alsoAudited drop all data or change everybody's code.
 	alsoAudited = strings.Fields(`flushall flushdb swapdb script|flush script|kill
 		function|load function|delete function|flush function|restore function|kill`)
-	// polled change nothing for others, and monitoring asks for them all day. Only their denial is audited.
+	// polled change nothing for others, and monitoring asks for them all day; or they carry data as a
+	// write does. Only their denial is audited.
 	polled = strings.Fields(`config|get client|list client|no-evict slowlog|get slowlog|len module|list snapshot|read
-		latency|latest latency|history latency|histogram latency|graph latency|doctor`)
+		latency|latest latency|history latency|histogram latency|graph latency|doctor import|status import|apply`)
 )
 
 // auditing is the audit log, and what goes there.

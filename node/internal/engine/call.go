@@ -73,7 +73,7 @@ func (e *Engine) Call(s *Session, out *resp.Writer, cmd *command.Command, args [
 		around = e.nested[e.depth-1]
 	}
 	x.KS, x.Unit, x.Now, x.Mode, x.Level = around.KS, around.Unit, around.Now, around.Mode, around.Level
-	x.Script, x.ExpiryLag = s == e.scripts.client, around.ExpiryLag
+	x.Script, x.ExpiryLag, x.Foreign = s == e.scripts.client, around.ExpiryLag, around.Foreign
 	e.depth++
 	defer func() {
 		e.depth--

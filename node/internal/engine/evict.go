@@ -80,7 +80,7 @@ func (e *Engine) makeRoom() bool {
 	switch {
 	case !e.beyondMemory():
 		return true
-	case !e.evicting.policy.Evicts():
+	case !e.evicting.policy.Evicts() || e.Importing():
 		return false
 	case e.mode() != command.Primary || !e.term.Valid():
 		return true // the write is judged by that, and answered what is the matter

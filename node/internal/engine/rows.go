@@ -6,7 +6,7 @@ import "github.com/redoubtdb/redoubt/node/command"
 func Rows() []*command.Command {
 	var all []*command.Command
 	for _, rows := range [][]*command.Command{
-		connectionRows(), transactionRows(), clientRows(), aclRows(), slowlogRows(), latencyRows(), moduleRows(), monitorRows(), pubSubRows(), scriptRows(), functionRows(),
+		connectionRows(), transactionRows(), clientRows(), aclRows(), slowlogRows(), latencyRows(), moduleRows(), monitorRows(), pubSubRows(), scriptRows(), functionRows(), importRows(),
 	} {
 		all = append(all, rows...)
 	}

@@ -207,6 +207,9 @@ func (e *Engine) admit(s *Session, cmd *command.Command, args [][]byte) error {
 		if flags&command.Write == 0 {
 			return nil
 		}
+		if e.Importing() && !isAbout(cmd, "import") {
+			return errImporting
+		}
 		err := e.admitWrite(size)
 		if err == nil {
 			s.admitted = size
@@ -240,7 +243,7 @@ func (e *Engine) admitWrite(size int64) error {
 	case size > MaxCommandSize:
 		return ErrCommandTooLong
 	}
-	if err := t.Admit(size); err != nil {
+	if err := t.Admit(size); err != nil || e.Importing() {
 		return err
 	}
 	// There may have been no room when the batch began: then its commands log nothing.
@@ -258,6 +261,9 @@ func (e *Engine) MayWrite(size int64) error {
 	}
 	if e.frozen.by.Load() != nil {
 		return errFrozen
+	}
+	if e.Importing() {
+		return errImporting
 	}
 	return e.admitWrite(size)
 }
@@ -280,6 +286,7 @@ func (e *Engine) outOfMemory(s *Session, cmd *command.Command, flags command.Fla
 
 // refuse answers an error and, inside MULTI, spoils the transaction.
 func (e *Engine) refuse(s *Session, out *resp.Writer, cmd *command.Command, err error) {
+	s.fenceImport()
 	before := len(out.B)
 	defer func() {
 		if cmd != nil {

@@ -30,10 +30,11 @@ type Term interface {
 // term is what the engine keeps of a Term.
 type term struct {
 	Term
-	generation uint64 // of Commits
-	executed   uint64 // seq of the last unit
-	leaving    bool   // a planned hand-over stopped writes
-	tainted    bool   // something was executed that the log did not take
+	generation uint64   // of Commits
+	executed   uint64   // seq of the last unit
+	leaving    bool     // a planned hand-over stopped writes
+	tainted    bool     // something was executed that the log did not take
+	importer   *Session // see import.go; nil: nobody
 }
 
 // Lead makes the engine execute writes for a term that begins at the position of its data. The
@@ -103,9 +104,9 @@ func (e *Engine) StepDown(tail wal.Position, left time.Duration) (clean bool) {
 }
 
 // mode is how commands judge expired keys: only a primary that can log the
-// deletion, and is not paused, deletes them, so that reads go on while the log is full.
+// deletion, and is neither paused nor importing, deletes them, so that reads go on while the log is full.
 func (e *Engine) mode() command.Mode {
-	if t := e.term; t != nil && !t.leaving && e.pause.at(e.ctx.Now) == pauseNothing && t.Admit(0) == nil {
+	if t := e.term; t != nil && !t.leaving && !e.Importing() && e.pause.at(e.ctx.Now) == pauseNothing && t.Admit(0) == nil {
 		return command.Primary
 	}
 	return command.Replica

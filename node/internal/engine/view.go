@@ -21,14 +21,15 @@ type View struct {
 	Denied         map[acl.Reason]uint64 // see ACL LOG
 	ByCommand      []CommandView         // those that were called or refused, by name
 
-	Role     Role
-	Applied  wal.Position
-	Executed uint64 // the entry of the last unit
-	Leaving  bool   // a planned hand-over has stopped writes
-	Frozen   bool   // the data is being read and stands still
-	Blocked  int    // clients that wait for a key or the end of CLIENT PAUSE
-	Waits    WaitsView
-	Expiry   ExpiryView
+	Role      Role
+	Applied   wal.Position
+	Executed  uint64 // the entry of the last unit
+	Leaving   bool   // a planned hand-over has stopped writes
+	Frozen    bool   // the data is being read and stands still
+	Importing bool   // the shard follows other servers
+	Blocked   int    // clients that wait for a key or the end of CLIENT PAUSE
+	Waits     WaitsView
+	Expiry    ExpiryView
 
 	Scripts   ScriptsView
 	Functions FunctionsView
@@ -100,7 +101,7 @@ func (e *Engine) View() *View {
 		ErrorReplies: e.stats.errorReplies, Errors: maps.Clone(e.stats.errors), Denied: map[acl.Reason]uint64{},
 		Role: e.role, Applied: e.applied, Executed: e.Executed(), Leaving: e.Leaving(), Frozen: e.Frozen() != nil,
 		Blocked: len(e.waits.waiting) + len(e.pause.postponed),
-		Waits:   e.waits.view(), Expiry: e.stats.expiry,
+		Waits:   e.waits.view(), Importing: e.Importing(), Expiry: e.stats.expiry,
 		MaxMemoryPolicy: e.evicting.policy.String(), Dataset: e.ks.MemoryUsed(), Arena: e.ks.ArenaStats(),
 	}
 	v.Scripts = ScriptsView{Known: len(e.scripts.cache.known), Source: e.scripts.cache.bytes}

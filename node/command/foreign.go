@@ -1,15 +1,20 @@
-package aof
+package command
 
-import (
-	"slices"
-	"strings"
-)
+import "slices"
+
+// FromServer is a command that Redis or Valkey has written for its replicas or its append-only file, in words
+// that the table takes; see Ctx.Foreign. It does not change args.
+func FromServer(args [][]byte) [][]byte { return withoutLimit(args) }
+
+// timeless tells whether the command repeats what has happened elsewhere: what has expired is there until its
+// deletion comes along, and times count as they are given.
+func (c *Ctx) timeless() bool { return c.Mode == Replay || c.Foreign }
 
 // withoutLimit is an XADD or XTRIM without LIMIT. Redis logs what MAXLEN ~ 10 LIMIT 5 did as
 // MAXLEN = 13 LIMIT 5, which it would refuse from a client. The exact threshold says all.
 func withoutLimit(args [][]byte) [][]byte {
 	is := func(i int, words ...string) bool {
-		return i < len(args) && slices.ContainsFunc(words, func(w string) bool { return strings.EqualFold(string(args[i]), w) })
+		return i < len(args) && slices.ContainsFunc(words, func(w string) bool { return EqualFold(args[i], w) })
 	}
 	if !is(0, "XADD", "XTRIM") {
 		return args
@@ -33,6 +38,7 @@ func withoutLimit(args [][]byte) [][]byte {
 			if !exact || len(limits) == 0 {
 				return args
 			}
+			args = slices.Clone(args)
 			for _, at := range slices.Backward(limits) {
 				args = slices.Delete(args, at, at+2)
 			}

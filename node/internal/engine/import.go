@@ -1,0 +1,162 @@
+package engine
+
+import (
+	"maps"
+	"slices"
+
+	"github.com/redoubtdb/redoubt/internal/level"
+	"github.com/redoubtdb/redoubt/node/command"
+	"github.com/redoubtdb/redoubt/node/keyspace"
+)
+
+// Imports. While one is under way the shard is the replica of other servers: nobody writes but the
+// importer, and nothing expires or is evicted, since the source may yet say that the key lives on. That one is
+// under way, and how far it is, is data (keyspace.Import), so the next primary knows. Who the importer
+// is ends with the term, and with the first of its requests that is refused: those that were sent behind
+// it would leave a gap.
+
+const (
+	errImporting command.Error = "IMPORTING this cluster follows another server and takes no writes until the import is switched (redoubt import --switch)"
+	errNotEmpty  command.Error = "NOTEMPTY the cluster has data; import into an empty one, or have it replaced"
+	errFenced    command.Error = "FENCED this connection is not the importer, or no longer; send IMPORT RESUME and go on from its answer"
+)
+
+var wordIMPORT = []byte("IMPORT")
+
+func importRows() []*command.Command {
+	const admin = command.NoScript | command.NoMulti | command.Admin
+	const change = admin | command.Write
+	row := &command.Command{Name: "import", Group: "server", Since: "7.2.0", Arity: -2, Sub: []*command.Command{
+		{Name: "begin", Arity: -2, Flags: change, Keyspace: true, Handler: importing(importBegin)},
+		{Name: "resume", Arity: -2, Flags: change, Keyspace: true, Handler: importing(importResume)},
+		{Name: "apply", Arity: -4, Flags: change | command.DenyOOM | command.SkipSlowlog, Keyspace: true, Handler: importing(importApply), Secret: importedData},
+		{Name: "end", Arity: -2, Flags: change, Keyspace: true, Handler: importing(importEnd)},
+		{Name: "status", Arity: 2, Flags: admin, Keyspace: true, Handler: importStatus},
+		{Name: "help", Arity: 2, Flags: command.Loading | command.Stale, Handler: func(x *command.Ctx) { x.Help(importHelp...) }},
+	}}
+	for _, sub := range row.Sub {
+		sub.Since = row.Since
+	}
+	return []*command.Command{row}
+}
+
+var importHelp = []string{
+	"BEGIN [REPLACE]",
+	"    Become the importer of an empty cluster, or of the import under way, and return each",
+	"    source's position. REPLACE drops all keys, libraries and positions first.",
+	"RESUME [REPLACE]",
+	"    The same, but only if an import is under way.",
+	"APPLY <source> <position> [<count> <argument> ...] ...",
+	"    Run the source's commands and note its position, as one step.",
+	"END [FORCE]",
+	"    Open the cluster for writes. With FORCE from any connection, whatever has arrived so far.",
+	"STATUS",
+	"    Return each source's position, or nil if no import is under way.",
+}
+
+// importing makes the handler of a subcommand that writes. That answers unless it returns an error.
+func importing(run func(x *command.Ctx) error) func(*command.Ctx) {
+	return func(x *command.Ctx) {
+		if x.Mode == command.Replay {
+			command.ReplayImport(x)
+			return
+		}
+		if !x.Writes(level.Imports) {
+			x.NeedsLevel(level.Imports)
+			return
+		}
+		s := SessionOf(x)
+		x.Mode = command.Primary
+		if err := run(x); err != nil {
+			s.fenceImport()
+			x.Out.Error(err.Error())
+		}
+		x.Mode = s.e.mode() // for the rest of the batch
+	}
+}
+
+// Importing tells whether an import is under way. The lock is held.
+func (e *Engine) Importing() bool { return e.ks.Import() != nil }
+
+// fenceImport makes the client no importer.
+func (s *Session) fenceImport() {
+	if t := s.e.term; t != nil && t.importer == s {
+		t.importer = nil
+	}
+}
+
+// onlyOption tells whether a subcommand has the one option that it may have.
+func onlyOption(x *command.Ctx, word string) (given bool, err error) {
+	given = len(x.Args) == 3 && command.EqualFold(x.Args[2], word)
+	if len(x.Args) > 2 && !given {
+		return false, command.ErrSyntax
+	}
+	return given, nil
+}
+
+// dropEverything is what REPLACE runs.
+var dropEverything = [][]byte{[]byte("1"), []byte("FLUSHALL"), []byte("2"), []byte("FUNCTION"), []byte("FLUSH")}
+
+func importBegin(x *command.Ctx) error {
+	e := Of(x)
+	replace, err := onlyOption(x, "REPLACE")
+	switch {
+	case err != nil:
+		return err
+	case replace:
+		commands, err := readImported(x, dropEverything)
+		if err == nil {
+			err = runImported(x, commands)
+		}
+		if err != nil {
+			return err
+		}
+	case !e.Importing() && x.KS.Len()+x.KS.Libraries().Len() > 0:
+		return errNotEmpty
+	}
+	if replace || !e.Importing() {
+		x.KS.SetImport(keyspace.Import{})
+		x.Effect(wordIMPORT, []byte("BEGIN"))
+		e.unblockAll() // they would take what is imported
+	}
+	e.term.importer = SessionOf(x)
+	importStatus(x)
+	return nil
+}
+
+func importResume(x *command.Ctx) error {
+	if !Of(x).Importing() {
+		return command.ErrNoImport
+	}
+	return importBegin(x)
+}
+
+func importEnd(x *command.Ctx) error {
+	e := Of(x)
+	switch force, err := onlyOption(x, "FORCE"); {
+	case err != nil:
+		return err
+	case !e.Importing():
+		return command.ErrNoImport
+	case !force && e.term.importer != SessionOf(x):
+		return errFenced
+	}
+	e.term.importer = nil
+	x.KS.SetImport(nil)
+	x.Effect(wordIMPORT, []byte("END"))
+	x.Out.OK()
+	return nil
+}
+
+func importStatus(x *command.Ctx) {
+	im := x.KS.Import()
+	if im == nil {
+		x.Out.Null()
+		return
+	}
+	x.Out.Map(len(im))
+	for _, source := range slices.Sorted(maps.Keys(im)) {
+		x.Out.BulkString(source)
+		x.Out.BulkString(im[source])
+	}
+}
