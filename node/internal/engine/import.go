@@ -117,7 +117,6 @@ func importBegin(x *command.Ctx) error {
 	if replace || !e.Importing() {
 		x.KS.SetImport(keyspace.Import{})
 		x.Effect(wordIMPORT, []byte("BEGIN"))
-		e.unblockAll() // they would take what is imported
 	}
 	e.term.importer = SessionOf(x)
 	importStatus(x)
