@@ -72,7 +72,7 @@ func (b *Batch) NewHash() *Hash {
 // be looked for then.
 func (b *Batch) SetField(h *Hash, field, value []byte) (added bool) {
 	longest := max(len(field), len(value))
-	if h.fields != nil || h.n >= b.cfg.HashMaxListpackEntries || !packs(longest, b.cfg.HashMaxListpackValue) {
+	if h.fields != nil || int(h.pairs) >= b.cfg.HashMaxListpackEntries || !packs(longest, b.cfg.HashMaxListpackValue) {
 		return h.Set(field, value)
 	}
 	hash := roughHash(field)
@@ -84,7 +84,7 @@ func (b *Batch) SetField(h *Hash, field, value []byte) (added bool) {
 	}
 	// Each length is one byte, and spare has room.
 	h.packed = append(append(append(h.packed, byte(len(field)), byte(len(value))), field...), value...)
-	h.n++
+	h.pairs++
 	return true
 }
 

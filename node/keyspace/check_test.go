@@ -150,7 +150,7 @@ func weigh(h *header) int64 {
 	}
 	switch o := h.object().(type) {
 	case *Hash:
-		return int64(allocSize(int(unsafe.Sizeof(*o)))+allocSize(len(o.key))+allocSize(cap(o.packed))) + weighFields(o.fields)
+		return int64(allocSize(int(unsafe.Sizeof(*o)))+allocSize(len(o.key))+allocSize(cap(o.packed))) + weighFields(o.fields) + weighTimes(o.times)
 	case *Set:
 		return int64(allocSize(int(unsafe.Sizeof(*o)))+allocSize(len(o.key))+allocSize(cap(o.packed))) + weighFields(o.members)
 	case *List:

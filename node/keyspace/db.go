@@ -11,7 +11,7 @@ import (
 // store is the content of a database, apart from its number so that SWAPDB and
 // FLUSHDB are an exchange of pointers.
 type store struct {
-	account
+	account // first, see box.store
 	// arena holds the inline records; nil: they are in Go's heap.
 	arena *arena.Arena
 	// chains holds the overflow buckets of the tables, apart so that few of them do not
@@ -24,6 +24,8 @@ type store struct {
 	expires      table
 	expireCursor uint64
 	avgTTL       int64
+	// hashes are those with fields that expire, by the earliest.
+	hashes schedule
 }
 
 // newStore makes an empty store whose records and tables are nothing to the garbage
@@ -44,6 +46,10 @@ func (s *store) own(h *header) {
 		return
 	}
 	h.box().moveTo(&s.account)
+	h.box().stored = true
+	if x := h.expiringHash(); x != nil {
+		s.hashes.add(x.times.first, h)
+	}
 	if s.arena != nil {
 		s.pins.add(h.box())
 	}
@@ -57,6 +63,10 @@ func (s *store) disown(h *header, to *account) {
 		return
 	}
 	h.box().moveTo(to)
+	h.box().stored = false
+	if x := h.expiringHash(); x != nil {
+		s.hashes.del(deadline{x.times.first, h})
+	}
 	if s.arena != nil {
 		s.pins.remove(h.box())
 	}
@@ -87,7 +97,7 @@ func (db *DB) MemoryUsed() int64 {
 // Overhead is the part of MemoryUsed that finds keys and those of them that expire,
 // rather than holding anything.
 func (db *DB) Overhead() (keys, expires int64) {
-	return db.keys.memory() + db.pins.memory(), db.expires.memory()
+	return db.keys.memory() + db.pins.memory(), db.expires.memory() + db.hashes.bytes
 }
 
 // Lookup finds key, without judging its expiry.

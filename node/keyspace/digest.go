@@ -136,6 +136,19 @@ func (d *digester) addPair(s *sum, a, b []byte) {
 	copy(m[8+copy(m[8:], a):], b)
 }
 
+// expiryMark is where the length of its name is with a field that has no expiry.
+const expiryMark = math.MaxUint64
+
+// addField is addPair of a field of a hash.
+func (d *digester) addField(s *sum, field, value []byte, at int64) {
+	if at == NoExpire {
+		d.addPair(s, field, value)
+		return
+	}
+	head := binary.LittleEndian.AppendUint64(d.buf[:0], expiryMark)
+	s.add(d.finish(binary.LittleEndian.AppendUint64(head, uint64(at)), field, value))
+}
+
 // flush adds the elements that addPair has kept back.
 func (d *digester) flush(s *sum) {
 	sums := d.short.Sums()
@@ -191,8 +204,8 @@ func (z *ZSet) digestRange(d *digester, rank, count int, s *sum) {
 
 func (h *Hash) content(d *digester) [digestSize]byte {
 	var s sum
-	h.Each(func(field, value []byte) bool {
-		d.addPair(&s, field, value)
+	h.EachWithExpiry(func(field, value []byte, at int64) bool {
+		d.addField(&s, field, value, at)
 		return true
 	})
 	d.flush(&s)

@@ -71,7 +71,7 @@ func (d *digester) largeRecord(db int, h *header) [digestSize]byte {
 		if o.fields == nil {
 			return d.record(db, h)
 		}
-		s = o.fields.digest(func(d *digester, r *header, s *sum) { d.addPair(s, r.keyBytes(), r.str()) })
+		s = o.fields.digest(func(d *digester, r *header, s *sum) { d.addField(s, r.keyBytes(), r.str(), r.expireAt()) })
 	case *Set:
 		if o.members == nil {
 			return d.record(db, h)

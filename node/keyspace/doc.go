@@ -97,6 +97,12 @@
 // interval's end, hence an element present from the first to the last call is
 // returned at least once, and one absent throughout never.
 //
+// # Fields that expire
+//
+// A packed hash keeps the expiries of its fields in a list beside them, a large one in their
+// records, which an ordered map has by time. Each database has such hashes by their earliest
+// expiry, so what is due is found without sampling. A hash without expiries has none of this.
+//
 // # Loading
 //
 // Keys that come from a file are made in a Batch, in their final form, without a look at the
@@ -118,7 +124,7 @@
 // # Digests
 //
 // Keyspace.Digest is the exact logical state (database, key, type, value,
-// absolute expiry; name and source of libraries) in 32 bytes, independent of order,
+// absolute expiry of keys and fields; name and source of libraries) in 32 bytes, independent of order,
 // encodings and process: the lane-wise sum modulo 2^64 of a SHA-256 a key. It guards against mistakes, not
 // against adversaries. Keyspace.RedisDigest and DB.KeyRedisDigest are
 // redis-server's DEBUG DIGEST and DEBUG DIGEST-VALUE.

@@ -1,15 +1,18 @@
 package keyspace
 
-import "unsafe"
+import (
+	"slices"
+	"unsafe"
+)
 
 // Hash is a value of type hash. A small one is packed into one byte slice in
 // insertion order (packed.go); beyond the limits of Config it becomes a table of
-// one record a field, for good.
+// one record a field, for good. Its methods judge no expiry of a field: a HashView does.
 type Hash struct {
 	box
 	packed []byte
-	n      int // fields of the packed form
 	fields *fields
+	times  *fieldTimes
 }
 
 // fields is the hash-table form.
@@ -30,6 +33,9 @@ func (h *Hash) reckon() {
 	if f := h.fields; f != nil {
 		size += int64(allocSize(int(unsafe.Sizeof(*f)))) + f.mem + f.memory()
 	}
+	if h.times != nil {
+		size += h.times.memory()
+	}
 	h.settle(size)
 }
 
@@ -38,13 +44,16 @@ func (h *Hash) Len() int {
 	if h.fields != nil {
 		return h.fields.count
 	}
-	return h.n
+	return int(h.pairs)
 }
 
-// Encoding is listpack or hashtable.
+// Encoding is hashtable, listpack, or listpackex for the latter while a field has an expiry.
 func (h *Hash) Encoding() string {
 	if h.fields != nil {
 		return "hashtable"
+	}
+	if h.times != nil {
+		return "listpackex"
 	}
 	return "listpack"
 }
@@ -77,9 +86,13 @@ func (h *Hash) StrLen(field []byte) int {
 	return len(v)
 }
 
-// Set gives field a value and reports whether the field is new.
-func (h *Hash) Set(field, value []byte) (added bool) {
-	cfg := h.home.cfg
+// Set gives field a value, without an expiry, and reports whether the field is new.
+func (h *Hash) Set(field, value []byte) (added bool) { return h.SetWithExpiry(field, value, NoExpire) }
+
+// SetWithExpiry is Set and SetExpire in one.
+func (h *Hash) SetWithExpiry(field, value []byte, atMs int64) (added bool) {
+	cfg, at := h.home.cfg, fieldExpiry(atMs)
+	timed := at != NoExpire || h.times != nil
 	if h.fields == nil && !packs(max(len(field), len(value)), cfg.HashMaxListpackValue) {
 		h.convert()
 	}
@@ -88,36 +101,58 @@ func (h *Hash) Set(field, value []byte) (added bool) {
 		switch {
 		case found:
 			h.packed = packedReplace(h.packed, e, field, value)
+			if timed {
+				h.timePacked(packedIndex(h.packed, e), at)
+			}
 			h.reckon()
 			return false
-		case h.n < cfg.HashMaxListpackEntries && len(h.packed) < packedMax:
+		case int(h.pairs) < cfg.HashMaxListpackEntries && len(h.packed) < packedMax:
 			room := cap(h.packed)
 			h.packed = packedAppend(h.packed, field, value)
-			h.n++
-			if cap(h.packed) != room {
+			h.pairs++
+			if timed {
+				h.timePacked(h.Len()-1, at)
+			} else if cap(h.packed) != room {
 				h.reckon()
 			}
 			return true
 		}
 		h.convert()
 	}
-	added = h.fields.set(field, value)
-	h.reckon()
-	return added
+	hash := hashOf(field)
+	slot := h.fields.find(hash, field)
+	if slot == nil {
+		h.schedule(h.fields.add(hash, field, value, at))
+	} else {
+		h.unschedule(*slot)
+		*slot = h.fields.rewrite(*slot, field, value, at)
+		h.schedule(*slot)
+	}
+	h.retime()
+	return slot == nil
 }
 
 // Del removes field and reports whether it was there.
 func (h *Hash) Del(field []byte) bool {
 	if h.fields != nil {
-		found := h.fields.del(field)
-		h.reckon()
-		return found
+		r := h.fields.take(field)
+		if r != nil {
+			h.unschedule(r)
+			h.retime()
+		}
+		return r != nil
 	}
 	e, found := packedFind(h.packed, field)
 	if found {
+		if t := h.times; t != nil {
+			i := packedIndex(h.packed, e)
+			if t.packed = slices.Delete(t.packed, i, i+1); 4*len(t.packed) <= cap(t.packed) {
+				t.packed = slices.Clone(t.packed)
+			}
+		}
 		h.packed = packedDelete(h.packed, e)
-		h.n--
-		h.reckon()
+		h.pairs--
+		h.retime()
 	}
 	return found
 }
@@ -148,11 +183,14 @@ func (h *Hash) Scan(cursor uint64, count int, fn func(field, value []byte)) (nex
 // convert changes the form from listpack to hash table.
 func (h *Hash) convert() {
 	f := &fields{account: account{cfg: h.home.cfg}}
-	packedEach(h.packed, func(field, value []byte) bool {
-		f.set(field, value)
+	h.EachWithExpiry(func(field, value []byte, at int64) bool {
+		h.schedule(f.add(hashOf(field), field, value, at))
 		return true
 	})
-	h.fields, h.packed, h.n = f, nil, 0
+	h.fields, h.packed, h.pairs = f, nil, 0
+	if h.times != nil {
+		h.times.packed = nil
+	}
 	h.reckon()
 }
 
@@ -160,11 +198,20 @@ func (h *Hash) clone(home *account) Object {
 	c := newHash(home)
 	if h.fields == nil {
 		c.packed = append(make([]byte, 0, allocSize(len(h.packed))), h.packed...)
-		c.n = h.n
+		c.pairs = h.pairs
+		if h.times != nil {
+			c.times = &fieldTimes{packed: slices.Clone(h.times.packed)}
+		}
 	} else {
 		c.fields = h.fields.clone(home.cfg)
+		if h.times != nil {
+			c.fields.each(func(r *header) bool {
+				c.schedule(r)
+				return true
+			})
+		}
 	}
-	c.reckon()
+	c.retime()
 	return c
 }
 
@@ -186,32 +233,46 @@ func (f *fields) set(field, value []byte) (added bool) {
 	hash := hashOf(field)
 	slot := f.find(hash, field)
 	if slot == nil {
-		r := newField(&f.account, field, value)
-		f.mem += inlineWeight(r)
-		f.insert(hash, r)
-		return true
+		f.add(hash, field, value, NoExpire)
+	} else {
+		*slot = f.rewrite(*slot, field, value, NoExpire)
 	}
-	old := *slot
-	if !old.boxed() && len(value) <= inlineMax && old.fitsInPlace(len(value), NoExpire) {
-		copy(old.setTail(0, old.keyEnd(), len(value), NoExpire), value)
-		return false
-	}
-	*slot = newField(&f.account, field, value)
-	f.mem += inlineWeight(*slot)
-	f.drop(old)
-	return false
+	return slot == nil
 }
 
-func (f *fields) del(field []byte) bool {
+// add makes the record of a field that is not there.
+func (f *fields) add(hash uint64, field, value []byte, at int64) *header {
+	r := newExpiringField(&f.account, field, value, at)
+	f.mem += inlineWeight(r)
+	f.insert(hash, r)
+	return r
+}
+
+// rewrite changes the record of a field, and returns it or the one that is to take its place.
+func (f *fields) rewrite(old *header, field, value []byte, at int64) *header {
+	if !old.boxed() && len(value) <= inlineMax && old.fitsInPlace(len(value), at) {
+		copy(old.setTail(0, old.keyEnd(), len(value), at), value)
+		return old
+	}
+	r := newExpiringField(&f.account, field, value, at)
+	f.mem += inlineWeight(r)
+	f.drop(old)
+	return r
+}
+
+func (f *fields) del(field []byte) bool { return f.take(field) != nil }
+
+// take removes a field and returns its record, nil when there is none.
+func (f *fields) take(field []byte) *header {
 	hash := hashOf(field)
 	slot := f.find(hash, field)
 	if slot == nil {
-		return false
+		return nil
 	}
 	r := *slot
 	f.remove(hash, r)
 	f.drop(r)
-	return true
+	return r
 }
 
 // drop takes a record that left the table off the account.

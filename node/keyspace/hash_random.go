@@ -28,7 +28,7 @@ func (h *Hash) RandomRepeat(rng *rand.Rand, n int, fn func(field, value []byte) 
 		}
 		return
 	}
-	entries := make([]packedEntry, 0, h.n)
+	entries := make([]packedEntry, 0, h.pairs)
 	for off := 0; off < len(h.packed); off = entries[len(entries)-1].end {
 		entries = append(entries, packedAt(h.packed, off))
 	}

@@ -48,6 +48,14 @@ func packedFind(p, field []byte) (packedEntry, bool) {
 	return packedEntry{}, false
 }
 
+// packedIndex is the number of entries before e.
+func packedIndex(p []byte, e packedEntry) (i int) {
+	for off := 0; off < e.start; off = packedAt(p, off).end {
+		i++
+	}
+	return i
+}
+
 func packedEach(p []byte, fn func(field, value []byte) bool) {
 	for off := 0; off < len(p); {
 		e := packedEntry{field: off + 2, value: off + 2 + int(p[off])}

@@ -56,6 +56,16 @@ type box struct {
 	home   *account
 	size   int64 // bytes this object added to home
 	typ    Type
+	stored bool  // home is the account of a store
+	pairs  int32 // fields of a packed Hash, which stays in its allocation class by using this padding
+}
+
+// store is the database's content that the object is in, or nil. A store begins with its account.
+func (b *box) store() *store {
+	if !b.stored {
+		return nil
+	}
+	return (*store)(unsafe.Pointer(b.home))
 }
 
 // bigString is a string too long for an inline record.
@@ -89,6 +99,14 @@ func (h *header) object() Object {
 		return (*Stream)(unsafe.Pointer(h))
 	}
 	panic("keyspace: box of unknown type " + h.box().typ.String())
+}
+
+// expiringHash is the record as a hash if it is one in which a field has an expiry, else nil.
+func (h *header) expiringHash() *Hash {
+	if h.typ() != TypeHash || (*Hash)(unsafe.Pointer(h)).times == nil {
+		return nil
+	}
+	return (*Hash)(unsafe.Pointer(h))
 }
 
 func (h *header) typ() Type {

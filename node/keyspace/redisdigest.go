@@ -87,10 +87,13 @@ func (z *ZSet) redisContent(d *redisDigest) {
 }
 
 func (h *Hash) redisContent(d *redisDigest) {
-	h.Each(func(field, value []byte) bool {
+	h.EachWithExpiry(func(field, value []byte, at int64) bool {
 		var e redisDigest
 		e.mix(field)
 		e.mix(value)
+		if at != NoExpire {
+			e.xor([]byte("!!hexpire!!"))
+		}
 		d.xorDigest(e)
 		return true
 	})

@@ -112,7 +112,7 @@ func copyField(home *account, r *header) *header {
 		large.Share(r.str())
 		defer large.Unshare(r.str())
 	}
-	return newField(home, r.keyBytes(), r.str())
+	return newExpiringField(home, r.keyBytes(), r.str(), r.expireAt())
 }
 
 // packs tells whether an element of n bytes may be in a compact form with a limit. A large one never is,
@@ -121,10 +121,14 @@ func packs(n, limit int) bool { return n <= limit && n < large.From }
 
 // newField makes a record of a field of a hash, or of a member.
 func newField(home *account, field, val []byte) *header {
+	return newExpiringField(home, field, val, NoExpire)
+}
+
+func newExpiringField(home *account, field, val []byte, at int64) *header {
 	if len(val) > inlineMax || len(field) >= large.From {
-		return boxString(home, 0, field, val, NoExpire)
+		return boxString(home, 0, field, val, at)
 	}
-	h := newInline(0, field, len(val), NoExpire)
+	h := newInline(0, field, len(val), at)
 	copy(h.str(), val)
 	return h
 }

@@ -1,0 +1,235 @@
+package keyspace
+
+import (
+	"cmp"
+	"slices"
+	"unsafe"
+)
+
+// MaxFieldExpire is the latest expiry of a field, in the year 10889: Redis loads no later one from a file.
+const MaxFieldExpire int64 = 1<<48 - 1
+
+// fieldTimes is what a hash has only while a field of it has an expiry.
+type fieldTimes struct {
+	n           int       // fields with an expiry
+	first, last int64     // the earliest and the latest; 0 before the first retime
+	packed      []int64   // packed form: the expiry of each entry
+	order       *schedule // table form: the records with an expiry
+}
+
+// schedule has records in the order of a time.
+type schedule struct {
+	ordered[deadline, struct{}]
+	bytes int64
+}
+
+type deadline struct {
+	at int64
+	r  *header
+}
+
+// compareDeadlines orders records of one time by their address, which spares reading them.
+func compareDeadlines(a, b deadline) int {
+	return cmp.Or(cmp.Compare(a.at, b.at), cmp.Compare(Ref{a.r}.Address(), Ref{b.r}.Address()))
+}
+
+func (s *schedule) add(at int64, r *header) {
+	if s.cmp == nil {
+		s.ordered = newOrdered[deadline, struct{}](compareDeadlines, &s.bytes)
+	}
+	s.set(deadline{at, r}, struct{}{})
+}
+
+// before counts the records whose time is earlier than at.
+func (s *schedule) before(at int64) int {
+	c, n, _ := s.place(deadline{at: at})
+	for _, chunk := range s.chunks[:c] {
+		n += len(chunk)
+	}
+	return n
+}
+
+func (t *fieldTimes) memory() int64 {
+	size := int64(allocSize(int(unsafe.Sizeof(*t))) + allocSize(8*cap(t.packed)))
+	if t.order != nil {
+		size += int64(allocSize(int(unsafe.Sizeof(*t.order)))) + t.order.bytes
+	}
+	return size
+}
+
+// Expiring is the number of fields that have an expiry.
+func (h *Hash) Expiring() int {
+	if h.times == nil {
+		return 0
+	}
+	return h.times.n
+}
+
+// FirstExpiry is the earliest expiry of a field, or NoExpire.
+func (h *Hash) FirstExpiry() int64 {
+	if h.times == nil {
+		return NoExpire
+	}
+	return h.times.first
+}
+
+// ExpireAt is the expiry of field in unix milliseconds; NoExpire if it has none or is absent.
+func (h *Hash) ExpireAt(field []byte) int64 {
+	if h.times == nil {
+		return NoExpire
+	}
+	if h.fields != nil {
+		if slot := h.fields.find(hashOf(field), field); slot != nil {
+			return (*slot).expireAt()
+		}
+	} else if e, found := packedFind(h.packed, field); found {
+		return h.times.packed[packedIndex(h.packed, e)]
+	}
+	return NoExpire
+}
+
+// fieldExpiry brings a time into the range that a file can hold, where 0 means none.
+func fieldExpiry(at int64) int64 {
+	if at == NoExpire {
+		return at
+	}
+	return min(max(at, 1), MaxFieldExpire)
+}
+
+// SetExpire gives field an expiry, in the past or not, which is brought into the range from 1 to
+// MaxFieldExpire; NoExpire removes it. It reports whether field is there.
+func (h *Hash) SetExpire(field []byte, atMs int64) bool {
+	at := fieldExpiry(atMs)
+	if h.fields == nil {
+		e, found := packedFind(h.packed, field)
+		if found {
+			h.timePacked(packedIndex(h.packed, e), at)
+		}
+		return found
+	}
+	slot := h.fields.find(hashOf(field), field)
+	if slot == nil {
+		return false
+	}
+	h.unschedule(*slot)
+	*slot = h.fields.withExpiry(*slot, at)
+	h.schedule(*slot)
+	h.retime()
+	return true
+}
+
+// withExpiry changes the expiry of a record, and returns it or the one that is to take its place.
+func (f *fields) withExpiry(r *header, at int64) *header {
+	if r.boxed() {
+		r.box().setExpire(at)
+		return r
+	}
+	return f.rewrite(r, r.keyBytes(), r.str(), at)
+}
+
+// EachWithExpiry is Each, with the expiry of every field or NoExpire.
+func (h *Hash) EachWithExpiry(fn func(field, value []byte, atMs int64) bool) {
+	if h.fields != nil {
+		h.fields.each(func(r *header) bool { return fn(r.keyBytes(), r.str(), r.expireAt()) })
+		return
+	}
+	i := -1
+	packedEach(h.packed, func(field, value []byte) bool {
+		if i++; h.times == nil {
+			return fn(field, value, NoExpire)
+		}
+		return fn(field, value, h.times.packed[i])
+	})
+}
+
+// timePacked sets the expiry of entry i of the packed form, which may just have been appended.
+func (h *Hash) timePacked(i int, at int64) {
+	if h.times == nil {
+		h.times = &fieldTimes{}
+	}
+	t := h.times
+	t.packed = slices.Grow(t.packed, h.Len()-len(t.packed))
+	for len(t.packed) < h.Len() {
+		t.packed = append(t.packed, NoExpire)
+	}
+	t.packed[i] = at
+	h.retime()
+}
+
+// schedule notes a record of the table form if it has an expiry. retime must follow.
+func (h *Hash) schedule(r *header) {
+	if !r.hasExpire() {
+		return
+	}
+	if h.times == nil {
+		h.times = &fieldTimes{}
+	}
+	if h.times.order == nil {
+		h.times.order = &schedule{}
+	}
+	h.times.order.add(r.expireAt(), r)
+}
+
+// unschedule is the opposite.
+func (h *Hash) unschedule(r *header) {
+	if r.hasExpire() {
+		h.times.order.del(deadline{r.expireAt(), r})
+	}
+}
+
+// retime is reckon after expiries may have changed: it also moves the hash in its database's schedule.
+func (h *Hash) retime() {
+	if t := h.times; t != nil {
+		was := t.first
+		t.sumUp()
+		if s := h.store(); s != nil && t.first != was {
+			s.hashes.del(deadline{was, &h.header})
+			if t.n > 0 {
+				s.hashes.add(t.first, &h.header)
+			}
+		}
+		if t.n == 0 {
+			h.times = nil
+		}
+	}
+	h.reckon()
+}
+
+func (t *fieldTimes) sumUp() {
+	if t.order != nil {
+		first, _, _ := t.order.first()
+		last, _, _ := t.order.last()
+		t.n, t.first, t.last = t.order.n, first.at, last.at
+		return
+	}
+	t.n, t.first, t.last = 0, 0, 0
+	for _, at := range t.packed {
+		if at != NoExpire {
+			t.n, t.first, t.last = t.n+1, min(cmp.Or(t.first, at), at), max(t.last, at)
+		}
+	}
+}
+
+// LivesUntil is the last millisecond in which a key is there for clients, or NoExpire: its expiry, or if
+// that comes first, that of the last field of a hash whose fields all have one.
+func (r Ref) LivesUntil() int64 {
+	at := r.h.expireAt()
+	if h := r.h.expiringHash(); h != nil && h.times.n == h.Len() && (at == NoExpire || h.times.last < at) {
+		return h.times.last
+	}
+	return at
+}
+
+// ExpiringHashes is the number of hashes in which a field has an expiry.
+func (db *DB) ExpiringHashes() int { return db.hashes.n }
+
+// DueHash finds the hash with the earliest expiry of a field; false unless nowMs is after that.
+func (db *DB) DueHash(nowMs int64) (Ref, bool) {
+	first, _, ok := db.hashes.first()
+	return Ref{first.r}, ok && first.at < nowMs
+}
+
+// HasExpiringFields tells whether a field of any hash has an expiry.
+func (ks *Keyspace) HasExpiringFields() bool {
+	return slices.ContainsFunc(ks.dbs, func(db *DB) bool { return db.hashes.n > 0 })
+}
