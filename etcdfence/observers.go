@@ -7,7 +7,7 @@ import (
 )
 
 // RegisterObserver makes a process known that may ask the cluster's nodes for their figures, slow logs and
-// names of keys, as Register does for nodes. Of info, ID, Key and Started count. Observers have a
+// names of keys, and import data, as Register does for nodes. Of info, ID, Key and Started count. Observers have a
 // folder of their own since every host may write to that of relays.
 func (s *Shard) RegisterObserver(ctx context.Context, info NodeInfo) (*Registration, error) {
 	return s.register(ctx, s.k.observers, info)

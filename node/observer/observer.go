@@ -1,6 +1,7 @@
 // Package observer asks the nodes of a cluster for their reports (package insight), over the channel
 // between nodes. It needs no user and no certificate of the cluster, but the right to write the cluster's
-// observers/ in etcd, and a way to the ports where the nodes serve clients.
+// observers/ in etcd, and a way to the ports where the nodes serve clients. With the same right
+// it connects an import to the primary.
 package observer
 
 import (

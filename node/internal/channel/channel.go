@@ -121,6 +121,8 @@ type Passed struct {
 	Messages int64 `json:"messages,omitempty"`
 	// Observe is no client either, but goes on with questions (package insight). Epoch is then NoTerm.
 	Observe bool `json:"observe,omitempty"`
+	// Import is an observer that goes on as a client of the primary, without login or frames. Epoch is then NoTerm.
+	Import bool `json:"import,omitempty"`
 }
 
 // NoTerm is an epoch that nobody leads: a node that does not know what is asked for refuses it.

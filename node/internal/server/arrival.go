@@ -30,6 +30,8 @@ type Nodes struct {
 	Begin     func(epoch int64)      // waits a moment for a term that this node has won, to begin
 	// Report answers who has a key of the channel, or refuses to.
 	Report func(key string, q insight.Question) (insight.Report, error)
+	// Observes tells whether a key of the channel is an observer's.
+	Observes func(key string) bool
 }
 
 // Arrival says what a client has come for.
@@ -122,6 +124,9 @@ func (c *conn) receivePassed(t *tlsConn) error {
 	}
 	if p.Observe {
 		return c.beObserved(t)
+	}
+	if p.Import {
+		return c.serveImporter(t)
 	}
 	if p.Messages != 0 {
 		return c.beTold(t, p.Messages)

@@ -1,0 +1,81 @@
+package observer
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"slices"
+	"time"
+
+	"github.com/redoubtdb/redoubt/etcdfence"
+	"github.com/redoubtdb/redoubt/internal/backoff"
+	"github.com/redoubtdb/redoubt/internal/level"
+	"github.com/redoubtdb/redoubt/node/internal/channel"
+)
+
+// primaryWithin is how long DialImport tries: longer than a failover takes.
+const primaryWithin = 10 * time.Second
+
+// ErrTooOld: a node of the cluster has a version that knows no imports.
+var ErrTooOld = errors.New("its version takes no imports: upgrade the cluster's engine first")
+
+// DialImport connects to the shard's primary as a client that needs no login and may do everything,
+// whatever the cluster's users and TLS settings are. The connection is the caller's to close, and ends
+// with the primary's term.
+func (o *Observer) DialImport(ctx context.Context) (net.Conn, error) {
+	ctx, cancel := context.WithTimeout(ctx, primaryWithin)
+	defer cancel()
+	for {
+		nc, err := o.dialImport(ctx)
+		if err == nil || errors.Is(err, ErrTooOld) || backoff.Sleep(ctx, heardAfter) != nil {
+			return nc, err
+		}
+	}
+}
+
+func (o *Observer) dialImport(ctx context.Context) (net.Conn, error) {
+	primary, err := o.primary(ctx)
+	if err != nil {
+		return nil, err
+	}
+	o.mu.Lock()
+	err = o.register(ctx)
+	as := o.identity
+	o.mu.Unlock()
+	if err != nil {
+		return nil, err
+	}
+	nc, err := as.Dial(ctx, primary.Address, primary.Key)
+	if err != nil {
+		return nil, err
+	}
+	stop := context.AfterFunc(ctx, func() { _ = nc.Close() })
+	err = channel.Pass(nc, channel.Passed{Epoch: channel.NoTerm, Import: true, Client: nc.LocalAddr().String(), Local: nc.RemoteAddr().String()})
+	if !stop() {
+		err = context.Cause(ctx)
+	}
+	if err != nil {
+		_ = nc.Close() // err says more
+		return nil, fmt.Errorf("node %s: %w", primary.ID, err)
+	}
+	return nc, nil
+}
+
+func (o *Observer) primary(ctx context.Context) (*etcdfence.NodeInfo, error) {
+	st, err := o.cluster.State(ctx)
+	if err != nil {
+		return nil, err
+	}
+	nodes, err := o.cluster.Nodes(ctx)
+	if err != nil {
+		return nil, err
+	}
+	if i := slices.IndexFunc(nodes, func(n etcdfence.NodeInfo) bool { return n.Reads < level.Imports }); i >= 0 {
+		return nil, fmt.Errorf("node %s: %w", nodes[i].ID, ErrTooOld)
+	}
+	if i := slices.IndexFunc(nodes, func(n etcdfence.NodeInfo) bool { return st.Leader != nil && n.ID == st.Leader.NodeID }); i >= 0 {
+		return &nodes[i], nil
+	}
+	return nil, errors.New("the cluster has no primary")
+}
