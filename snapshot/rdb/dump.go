@@ -48,6 +48,35 @@ func AppendDump(dst []byte, ref keyspace.Ref, limit int) ([]byte, error) {
 // Errors: ErrBadDump when version or checksum are not right, otherwise as Load, with
 // ErrCorrupt also for a value without elements, which no dump has.
 func Restore(dump []byte, ks *keyspace.Keyspace, db *keyspace.DB, key []byte, expire int64) error {
+	return restore(dump, ks, db, key, expire, nil)
+}
+
+// Supported returns a dump without what Redoubt has no equivalent for, of which skip is told
+// with the given database and key: dump itself if there is no such thing, and nil if that is the
+// whole value. Dumps of types that cannot have any are not checked.
+//
+// Errors: those of Restore and of skip.
+func Supported(dump []byte, db int, key []byte, skip func(Skipped) error) ([]byte, error) {
+	if len(dump) == 0 || dump[0] < typeStreamListpacks4 && dump[0] != typeModule {
+		return dump, nil
+	}
+	ks := keyspace.New(keyspace.Config{Databases: 1})
+	aside, whole := ks.NewDB(), true
+	err := restore(dump, ks, aside, key, keyspace.NoExpire, func(s Skipped) error {
+		s.DB, whole = db, false
+		return skip(s)
+	})
+	if err != nil || whole {
+		return dump, err
+	}
+	ref, ok := aside.Lookup(key)
+	if !ok {
+		return nil, nil
+	}
+	return AppendDump(nil, ref, 0)
+}
+
+func restore(dump []byte, ks *keyspace.Keyspace, db *keyspace.DB, key []byte, expire int64, skip func(Skipped) error) error {
 	body, err := dumpBody(dump)
 	if err == nil && len(body) == 0 {
 		err = fmt.Errorf("%w: it has no value", ErrBadDump)
@@ -64,19 +93,24 @@ func Restore(dump []byte, ks *keyspace.Keyspace, db *keyspace.DB, key []byte, ex
 		key:       key,
 		expire:    expire,
 		maxString: DefaultMaxString,
+		skip:      skip,
+		number:    max(db.Index(), 0),
 	}
+	d.info.Version = int(binary.LittleEndian.Uint16(dump[len(body):]))
+	d.valkey = d.info.Version == valkeyVersion
 	typ, err := d.in.byte()
+	if err == nil && d.isKeyMetadata(typ) {
+		if err = d.keyMetadata(); err == nil {
+			typ, err = d.in.byte()
+		}
+	}
 	if err != nil {
 		return err
 	}
-	read, ok := valueReaders[typ]
-	if !ok {
-		return unsupportedType(typ)
-	}
-	if err := read(d, typ); err != nil {
-		if errors.Is(err, errEmpty) {
-			return fmt.Errorf("%w: it has no elements", ErrCorrupt)
-		}
+	switch err := d.value(typ); {
+	case errors.Is(err, errEmpty):
+		return fmt.Errorf("%w: it has no elements", ErrCorrupt)
+	case err != nil && !errors.Is(err, errLeftOut):
 		return err
 	}
 	if d.in.offset() != d.in.size {
@@ -92,7 +126,7 @@ func dumpBody(dump []byte) ([]byte, error) {
 	if n < 0 {
 		return nil, fmt.Errorf("%w: it has %d bytes", ErrBadDump, len(dump))
 	}
-	if v := binary.LittleEndian.Uint16(dump[n:]); v > MaxVersion {
+	if v := binary.LittleEndian.Uint16(dump[n:]); v > MaxVersion && v != valkeyVersion {
 		return nil, fmt.Errorf("%w: it has version %d, this redoubt reads up to %d", ErrBadDump, v, MaxVersion)
 	}
 	want := updateCRC(0, dump[:n+2])

@@ -135,7 +135,7 @@ func TestBadDumps(t *testing.T) {
 		"cut value":          {footed(Version, "\x00\x05valu"), ErrCorrupt},
 		"bytes after":        {footed(Version, "\x00\x05values"), ErrCorrupt},
 		"unknown type":       {footed(Version, "\x7f\x05value"), ErrCorrupt},
-		"module":             {footed(Version, "\x07\x05value"), ErrUnsupported},
+		"module":             {footed(Version, "\x07\x00\x05\x05value\x00"), ErrUnsupported},
 		"hash of nothing":    {footed(Version, "\x04\x00"), ErrCorrupt},
 		"packed nothing":     {footed(Version, "\x10\x07\x07\x00\x00\x00\x00\x00\xff"), ErrCorrupt},
 		"huge length":        {footed(Version, "\x00\x81\x7f\xff\xff\xff\xff\xff\xff\xff"), ErrTooLarge},
@@ -159,7 +159,7 @@ func TestBadDumps(t *testing.T) {
 }
 
 func TestDumpsOfOtherVersions(t *testing.T) {
-	for _, version := range []uint16{1, 9, 11, MaxVersion} {
+	for _, version := range []uint16{1, 9, 11, MaxVersion, valkeyVersion} {
 		ks := keyspace.New(keyspace.Config{})
 		if err := Restore(footed(version, "\x00\x05value"), ks, ks.DB(0), []byte("k"), 7); err != nil {
 			t.Errorf("version %d: %v", version, err)

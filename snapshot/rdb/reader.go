@@ -17,7 +17,9 @@ const (
 	// Version is the one Save writes.
 	Version = 10
 	// MaxVersion is the newest one Load reads.
-	MaxVersion = 12
+	MaxVersion = 14
+	// metadataVersion is the first in which modules attach data to keys.
+	metadataVersion = 13
 	// activeVersion is the first that says when consumers of streams were active.
 	activeVersion = 11
 	// crcVersion is the first one that ends in a checksum.
@@ -31,7 +33,7 @@ const (
 )
 
 // valkeyVersion is the version that Valkey 9.0 began to count on from, with a magic of its
-// own. What Redoubt keeps looks the same in it as in version 11.
+// own. Up to type 21 it is version 11; later numbers mean other things than in Redis.
 const valkeyVersion = 80
 
 // HasMagic reports whether b begins as an RDB file does.
@@ -41,7 +43,8 @@ func HasMagic(b []byte) bool {
 
 // Records other than keys.
 const (
-	opSlotImport   = 0xf3
+	opSlotImport   = 0xf3 // Valkey's
+	opKeyMetadata  = 0xf3 // Redis's
 	opSlotInfo     = 0xf4
 	opFunction     = 0xf5
 	opFunctionOld  = 0xf6
@@ -77,6 +80,9 @@ type LoadOptions struct {
 	// Each is called after each key, which it may take from the keyspace again. The file is
 	// read by one goroutine then. May be nil.
 	Each func()
+	// Skip is told of what Redoubt has no equivalent for, which is left out then; an error of
+	// it ends the reading. If it is nil, the first such thing is an *UnsupportedError.
+	Skip func(Skipped) error
 }
 
 // Info tells what a file was.
@@ -86,6 +92,8 @@ type Info struct {
 	// EmptyKeys counts values without elements, which old versions of Redis could
 	// leave behind; they were dropped, as Redis drops them.
 	EmptyKeys int
+	// Scripts counts those of the script cache, which Redis saved up to 6.2. They are not kept.
+	Scripts int
 }
 
 // Load reads a whole file into ks, which must be empty unless LoadOptions.Merge says
@@ -137,6 +145,7 @@ func newDecoder(r io.Reader, ks *keyspace.Keyspace, o LoadOptions) *decoder {
 		merge:     o.Merge,
 		alone:     o.Each != nil,
 		each:      o.Each,
+		skip:      o.Skip,
 		info:      Info{Aux: map[string]string{}},
 	}
 }
@@ -239,6 +248,14 @@ type decoder struct {
 	merge     bool
 	active    []byte // of the next key, see auxActive
 	info      Info
+
+	valkey        bool                // numbers of types and records are Valkey's
+	number        int                 // of the database
+	scan          *ScanOptions        // who is given what is read, in place of ks
+	skip          func(Skipped) error // LoadOptions.Skip
+	parts         []string            // what is left out of the key that is being read
+	told          bool                // that the last key's members expire
+	interruptions int
 }
 
 func (d *decoder) header() error {
@@ -259,15 +276,16 @@ func (d *decoder) header() error {
 		}
 		d.info.Version = 10*d.info.Version + int(c-'0')
 	}
+	d.valkey = valkey
 	switch v := d.info.Version; {
 	case v < 1:
 		return fmt.Errorf("%w: version %d", ErrCorrupt, v)
 	case valkey && v > valkeyVersion:
-		return fmt.Errorf("%w: the file is Valkey's, of version %d, this redoubt reads those up to %d, of Valkey 9.0", ErrNewerVersion, v, valkeyVersion)
+		return fmt.Errorf("%w: the file is Valkey's, of version %d, this redoubt reads those up to %d, of Valkey 9.1", ErrNewerVersion, v, valkeyVersion)
 	case valkey:
 		return nil
 	case v > MaxVersion:
-		return fmt.Errorf("%w: the file has version %d, this redoubt reads up to %d", ErrNewerVersion, v, MaxVersion)
+		return fmt.Errorf("%w: the file has version %d, this redoubt reads up to %d, of Redis 8.8", ErrNewerVersion, v, MaxVersion)
 	}
 	return nil
 }
@@ -306,10 +324,25 @@ func (d *decoder) record(op byte) error {
 		return d.library(op)
 	case opModuleAux:
 		return d.moduleAux()
+	case opDragonflyFlags:
+		if d.mayBeFork() {
+			return d.dragonflyFlags()
+		}
+	case opDragonflyZstd, opDragonflyLZ4, opDragonflyChunk:
+		if d.info.Aux["df-ver"] != "" {
+			return errDragonflyFormat
+		}
 	case opSlotImport:
+		if d.isKeyMetadata(op) {
+			return d.keyMetadata()
+		}
 		return fmt.Errorf("%w: the file was saved while Valkey moved slots; save again when it has ended", ErrUnsupported)
 	}
 	return d.keyAndValue(op)
+}
+
+func (d *decoder) isKeyMetadata(op byte) bool {
+	return op == opKeyMetadata && !d.valkey && d.info.Version >= metadataVersion
 }
 
 // leastKey is the size in bytes of the smallest record of a key.
@@ -364,8 +397,17 @@ func (d *decoder) aux() error {
 		d.active = bytes.Clone(value)
 		return nil
 	}
-	if len(value) <= maxAuxKept && len(d.info.Aux) < maxAuxKept {
+	if name == "lua" {
+		d.info.Scripts++
+	}
+	if err := d.forkAux(name); err != nil || len(value) > maxAuxKept {
+		return err
+	}
+	if len(d.info.Aux) < maxAuxKept {
 		d.info.Aux[name] = string(value)
+	}
+	if d.scan != nil && d.scan.Aux != nil {
+		return d.scan.Aux(name, string(value))
 	}
 	return nil
 }
@@ -375,6 +417,10 @@ func (d *decoder) selectDB() error {
 	if err != nil {
 		return err
 	}
+	d.number = int(n)
+	if n <= math.MaxInt32 && d.scan != nil {
+		return nil
+	}
 	if n > math.MaxInt32 || !d.ks.Has(int(n)) {
 		return fmt.Errorf("%w: the file uses database %d, this redoubt has databases 0 to %d",
 			ErrUnsupported, n, d.ks.NumDBs()-1)
@@ -382,26 +428,6 @@ func (d *decoder) selectDB() error {
 	d.db = d.ks.DB(int(n))
 	d.out.For(d.db)
 	return nil
-}
-
-func (d *decoder) moduleAux() error {
-	id, err := d.in.length()
-	if err != nil {
-		return err
-	}
-	return fmt.Errorf("%w: the file holds data of the module %q, which redoubt does not have; "+
-		"unload it where the file comes from and save again", ErrUnsupported, moduleName(id))
-}
-
-// moduleName decodes the 64-bit id of a module: nine characters of 6 bits and
-// 10 bits of version.
-func moduleName(id uint64) string {
-	const set = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_"
-	var name [9]byte
-	for i := range name {
-		name[i] = set[id>>(58-6*i)&63]
-	}
-	return string(name[:])
 }
 
 // keyAndValue reads a key into d.out.
@@ -414,17 +440,25 @@ func (d *decoder) keyAndValue(typ byte) error {
 		return fmt.Errorf("read a key: %w", err)
 	}
 	d.key = large.Append(d.key[:0], key)
-	if read, ok := valueReaders[typ]; ok {
-		err = read(d, typ)
-	} else {
-		err = unsupportedType(typ)
+	if d.told = false; d.runs != nil {
+		d.runs.last = nil
 	}
-	switch {
+	switch err := d.value(typ); {
+	case errors.Is(err, errLeftOut):
 	case errors.Is(err, errEmpty):
 		d.info.EmptyKeys++
-		d.out.AddAbsent(d.key)
+		if d.scan == nil {
+			d.out.AddAbsent(d.key)
+		}
 	case err != nil:
-		return fmt.Errorf("%w (key %s in database %d)", err, quote(d.key), d.db.Index())
+		if errors.As(err, new(*UnsupportedError)) {
+			return err // which names the key
+		}
+		return fmt.Errorf("%w (key %s in database %d)", err, quote(d.key), d.number)
+	case d.scan != nil:
+		if err := d.handOver(); err != nil {
+			return err
+		}
 	case d.used == opIdle:
 		d.ks.SetIdleSeconds(d.out.Last(), d.idle)
 	case d.used == opFreq:
@@ -437,6 +471,27 @@ func (d *decoder) keyAndValue(typ byte) error {
 	return nil
 }
 
+// value reads the value of d.key into d.out.
+func (d *decoder) value(typ byte) (err error) {
+	switch read, ok := valueReaders[typ]; {
+	case d.valkey && typ > lastValkeyType:
+		err = fmt.Errorf("%w: unknown value type %d of Valkey", ErrCorrupt, typ)
+	case ok:
+		err = read(d, typ)
+	case d.mayBeFork():
+		err = d.forkValue(typ)
+	default:
+		err = unsupportedType(typ)
+	}
+	for _, what := range d.parts {
+		if err == nil {
+			err = d.leaveOfKey(what, true)
+		}
+	}
+	d.parts = nil
+	return err
+}
+
 // library reads a function library into the keyspace.
 func (d *decoder) library(op byte) error {
 	if err := d.drain(); err != nil {
@@ -445,6 +500,12 @@ func (d *decoder) library(op byte) error {
 	name, code, err := readLibrary(d.in, op, d.maxString)
 	if err != nil {
 		return err
+	}
+	if d.scan != nil {
+		if d.scan.Library == nil {
+			return nil
+		}
+		return d.scan.Library(name, code)
 	}
 	if _, there := d.ks.Libraries().Get(name); there {
 		if d.merge {

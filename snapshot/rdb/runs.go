@@ -25,6 +25,7 @@ type runs struct {
 	idle  chan *run
 	made  int
 	most  int
+	last  *run // has the last key that was read, unless nil
 
 	all    sync.WaitGroup // goroutines
 	ahead  sync.WaitGroup // runs that are not taken in yet
@@ -93,6 +94,7 @@ func (r *runs) next() *run {
 
 // put hands over a run.
 func (r *runs) put(run *run) {
+	r.last = run
 	r.ahead.Add(1)
 	r.todo <- run
 	r.order <- run
@@ -128,12 +130,12 @@ func (d *decoder) keys() error {
 // cut hands over the whole records of keys that come next in the file, and reports whether
 // there are any. If not, the next record is something else, or larger than the buffer.
 func (d *decoder) cut() bool {
-	if d.alone || d.expire != keyspace.NoExpire || d.used != 0 || d.active != nil {
+	if d.alone || d.expire != keyspace.NoExpire || d.used != 0 || d.active != nil || d.parts != nil {
 		return false // what was read belongs to the next key
 	}
 	in, n := d.in, 0
 	for {
-		more, short := wholeKeys(in.buf[in.pos+n : in.end])
+		more, short := wholeKeys(in.buf[in.pos+n:in.end], d.valkey)
 		n += more
 		if !short || n >= len(in.buf)/2 || !in.more() {
 			break
@@ -156,6 +158,7 @@ func (d *decoder) cut() bool {
 	run.d = decoder{
 		in: &input{err: io.EOF, buf: was.buf, pos: was.pos, summed: was.pos, end: was.pos + n, base: was.base, size: was.size, unpack: run.unpack()},
 		ks: d.ks, db: d.db, out: out, expire: keyspace.NoExpire, maxString: d.maxString, merge: d.merge, key: run.d.key, field: run.d.field, elements: run.d.elements,
+		valkey: d.valkey, number: d.number,
 	}
 	in.pos += n
 	in.sum()

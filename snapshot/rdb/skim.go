@@ -9,13 +9,15 @@ type skim struct {
 	b     []byte
 	pos   int
 	short bool // the piece ends too early
-	odd   bool // something is there that no record has
+	odd   bool // something is there that no record has, or that is left out
+
+	valkey bool // see decoder
 }
 
 // wholeKeys returns how many bytes of b are whole records of keys, from its start, and whether
 // b ends within the next one.
-func wholeKeys(b []byte) (n int, short bool) {
-	s := skim{b: b}
+func wholeKeys(b []byte, valkey bool) (n int, short bool) {
+	s := skim{b: b, valkey: valkey}
 	for s.key() {
 		n = s.pos
 	}
@@ -84,7 +86,7 @@ func (s *skim) value(typ byte) {
 		s.each(func() { s.str(); s.skip(8) })
 	case typeListQuicklist2:
 		s.each(func() { s.length(); s.str() })
-	case typeStreamListpacks, typeStreamListpacks2, typeStreamListpacks3:
+	case typeStreamListpacks, typeStreamListpacks2, typeStreamListpacks3, typeStreamListpacks4, typeStreamListpacks5:
 		s.stream(typ)
 	default: // with typeZSet, which Redis has not written since version 4
 		s.odd = true
@@ -107,12 +109,28 @@ func (s *skim) stream(typ byte) {
 		s.each(func() {
 			s.str()
 			s.skip(8)
-			if typ == typeStreamListpacks3 {
+			if typ >= typeStreamListpacks3 {
 				s.skip(8)
 			}
 			s.each(func() { s.skip(streamIDSize) })
 		})
+		if typ >= typeStreamListpacks5 {
+			s.only(0) // released entries
+		}
 	})
+	if typ >= typeStreamListpacks4 {
+		s.only(producersSeconds)
+		s.only(producersEntries)
+		s.only(0)
+		s.lengths(2)
+	}
+}
+
+// only passes a length if it is n.
+func (s *skim) only(n uint64) {
+	if !s.stopped() && s.length() != n && !s.short {
+		s.odd = true
+	}
 }
 
 // each passes a length and as many items.

@@ -6,7 +6,7 @@ import (
 	"github.com/redoubtdb/redoubt/node/keyspace"
 )
 
-// Value types of the format that Redoubt keeps.
+// Value types of the format that Redoubt reads.
 const (
 	typeString         = 0
 	typeSet            = 2
@@ -28,6 +28,14 @@ const (
 	typeStreamListpacks  = 15
 	typeStreamListpacks2 = 19
 	typeStreamListpacks3 = 21
+	typeStreamListpacks4 = 26
+	typeStreamListpacks5 = 27
+
+	typeModuleOld = 6
+	typeModule    = 7
+	typeArray     = 28
+
+	lastValkeyType = 22
 )
 
 // valueReaders read the value of d.key and put it into d.db. Each data type has
@@ -53,6 +61,12 @@ var valueReaders = map[byte]func(d *decoder, typ byte) error{
 	typeStreamListpacks:  (*decoder).stream,
 	typeStreamListpacks2: (*decoder).stream,
 	typeStreamListpacks3: (*decoder).stream,
+	typeStreamListpacks4: (*decoder).stream,
+	typeStreamListpacks5: (*decoder).stream,
+
+	typeModuleOld: (*decoder).moduleValue,
+	typeModule:    (*decoder).moduleValue,
+	typeArray:     (*decoder).array,
 }
 
 // valueWriters write key and value of a record of their type.
@@ -67,7 +81,6 @@ var valueWriters = map[keyspace.Type]func(e *encoder, key []byte, ref keyspace.R
 
 // What the types are called that are refused.
 var otherTypes = map[byte]string{
-	6: "a module's value", 7: "a module's value",
 	22: "a hash with expiring fields", 23: "a hash with expiring fields",
 	24: "a hash with expiring fields", 25: "a hash with expiring fields",
 }

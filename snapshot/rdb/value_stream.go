@@ -27,6 +27,11 @@ func (d *decoder) stream(typ byte) error {
 			return err
 		}
 	}
+	if typ >= typeStreamListpacks4 {
+		if err := d.streamProducers(); err != nil {
+			return err
+		}
+	}
 	if err := d.setActive(s); err != nil {
 		return err
 	}
@@ -156,6 +161,11 @@ func (d *decoder) streamGroup(s *keyspace.Stream, typ byte) error {
 			return fmt.Errorf("%w (group %s)", err, quote(name))
 		}
 	}
+	if typ >= typeStreamListpacks5 {
+		if err := d.streamReleased(g, pending); err != nil {
+			return fmt.Errorf("%w (group %s)", err, quote(name))
+		}
+	}
 	if len(pending) > 0 {
 		return fmt.Errorf("%w: %d pending entries of group %s belong to no consumer", ErrCorrupt, len(pending), quote(name))
 	}
@@ -203,7 +213,7 @@ func (d *decoder) streamConsumer(g *keyspace.StreamGroup, typ byte, pending map[
 		return err
 	}
 	c.ActiveTime = c.SeenTime
-	if typ == typeStreamListpacks3 {
+	if typ >= typeStreamListpacks3 {
 		if c.ActiveTime, err = d.millis(); err != nil {
 			return err
 		}
@@ -212,6 +222,46 @@ func (d *decoder) streamConsumer(g *keyspace.StreamGroup, typ byte, pending map[
 	if err != nil {
 		return err
 	}
+	return d.streamAssign(g, c, n, pending)
+}
+
+// streamReleased reads the entries that XNACK took from their consumers. Here every pending entry
+// has one, so they get the empty name under which Redis lists them, and can be claimed as there.
+func (d *decoder) streamReleased(g *keyspace.StreamGroup, pending map[keyspace.StreamID]delivery) error {
+	n, err := d.in.count(streamIDSize)
+	if err != nil || n == 0 {
+		return err
+	}
+	if err := d.leaveOfNext(StreamReleased); err != nil {
+		return err
+	}
+	nobody, _ := g.CreateConsumer([]byte{}, 0)
+	return d.streamAssign(g, nobody, n, pending)
+}
+
+// For how long, and how many, entries of a producer Redis remembers unless it is told otherwise.
+const (
+	producersSeconds = 100
+	producersEntries = 100
+)
+
+// streamProducers passes what every stream has from Redis 8.6 on, and few use.
+func (d *decoder) streamProducers() error {
+	p := &passer{in: d.in}
+	seconds, entries, producers := p.length(), p.length(), p.length()
+	p.times(producers, func() {
+		p.str()
+		p.times(p.length(), func() { p.str(); p.lengths(2) })
+	})
+	p.lengths(2) // statistics
+	if p.err != nil || producers == 0 && seconds == producersSeconds && entries == producersEntries {
+		return p.err
+	}
+	return d.leaveOfNext(StreamProducers)
+}
+
+// streamAssign reads which n entries are a consumer's, and takes them out of pending.
+func (d *decoder) streamAssign(g *keyspace.StreamGroup, c *keyspace.StreamConsumer, n uint64, pending map[keyspace.StreamID]delivery) error {
 	for range n {
 		id, err := d.rawStreamID()
 		if err != nil {

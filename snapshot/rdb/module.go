@@ -1,0 +1,125 @@
+package rdb
+
+import (
+	"encoding/binary"
+	"fmt"
+	"slices"
+)
+
+// What stands before each thing that a module saves.
+const (
+	moduleEnd = iota
+	moduleSigned
+	moduleUnsigned
+	moduleFloat
+	moduleDouble
+	moduleString
+)
+
+// modules are the names that people know, by those of the modules' types, which are all that
+// files have.
+var modules = map[string]string{
+	"ReJSON-RL": "RedisJSON",
+	"MBbloom--": "RedisBloom", "MBbloomCF": "RedisBloom", "CMSk-TYPE": "RedisBloom", "TopK-TYPE": "RedisBloom", "TDIS-TYPE": "RedisBloom",
+	"TSDB-TYPE": "RedisTimeSeries",
+	"ft_index0": "RediSearch", "ft_invidx": "RediSearch", "ft_tagidx": "RediSearch", "numericdx": "RediSearch",
+	"scdtype00": "RediSearch", "trietype0": "RediSearch",
+	"graphdata": "RedisGraph", "graphmeta": "RedisGraph",
+	"bloomfltr": "valkey-bloom", "Vk-Search": "valkey-search",
+}
+
+const nameLetters = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789"
+
+// packedName decodes n characters of 6 bits from the high end of bits.
+func packedName(bits uint64, n int, alphabet string) string {
+	name := make([]byte, n)
+	for i := range name {
+		name[i] = alphabet[bits>>(58-6*i)&63]
+	}
+	return string(name)
+}
+
+// moduleName names a module by the id of one of its types: nine characters and 10 bits of version.
+func moduleName(id uint64) string {
+	name := packedName(id, 9, nameLetters+"-_")
+	if known, ok := modules[name]; ok {
+		return fmt.Sprintf("%s (%s)", known, name)
+	}
+	return name
+}
+
+// module passes what a module has saved, and reports whether that was more than counts of nothing.
+func (p *passer) module() (used bool) {
+	for {
+		switch kind := p.length(); kind {
+		case moduleEnd:
+			return used
+		case moduleSigned, moduleUnsigned:
+			if p.length() == 0 {
+				continue
+			}
+		case moduleFloat:
+			p.bytes(4)
+		case moduleDouble:
+			p.bytes(8)
+		case moduleString:
+			p.str()
+		default:
+			p.unknown("kind of a module's data", kind)
+		}
+		used = true
+	}
+}
+
+func (d *decoder) moduleValue(typ byte) error {
+	p := &passer{in: d.in}
+	name := moduleName(p.length())
+	if typ == typeModuleOld && p.err == nil {
+		return fmt.Errorf("%w: a value of the module %s in the form from before Redis 4.0, whose end only the module can find; "+
+			"delete the key where the file comes from and save again", ErrUnsupported, name)
+	}
+	p.module()
+	return d.leaveValue(p, "values of the module "+name)
+}
+
+// moduleAux reads what a module keeps beside keys. Those that come with Redis Stack and Redis 8
+// write it even if they were never used, to say that they have nothing.
+func (d *decoder) moduleAux() error {
+	p := &passer{in: d.in}
+	name := moduleName(p.length())
+	if kind := p.length(); kind != moduleUnsigned {
+		p.unknown("beginning of the data of the module "+name+":", kind)
+	}
+	p.length() // whether it is before the keys or behind them
+	if used := p.module(); !used || p.err != nil {
+		return p.err
+	}
+	return d.leave(Skipped{What: "indexes or other data of the module " + name})
+}
+
+// maxKeyParts bounds what is noted of a key before its name is known. Redis has 7 classes of metadata.
+const maxKeyParts = 64
+
+// keyMetadata reads what modules have attached to the next key.
+func (d *decoder) keyMetadata() error {
+	p := &passer{in: d.in}
+	p.times(p.length(), func() {
+		var class []byte
+		if class, p.err = d.in.next(4); p.err == nil {
+			p.err = d.leaveOfNext("modules' metadata of the class " + packedName(uint64(binary.LittleEndian.Uint32(class))<<32, 4, nameLetters+"_-"))
+		}
+		p.module()
+	})
+	return p.err
+}
+
+// leaveOfNext notes a part that has no equivalent, of the key whose value is the next to end.
+func (d *decoder) leaveOfNext(what string) error {
+	if len(d.parts) == maxKeyParts {
+		return fmt.Errorf("%w: more than %d kinds of metadata of one key, before offset %d", ErrCorrupt, maxKeyParts, d.in.offset())
+	}
+	if !slices.Contains(d.parts, what) {
+		d.parts = append(d.parts, what)
+	}
+	return nil
+}
