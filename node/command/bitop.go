@@ -2,29 +2,46 @@ package command
 
 import (
 	"encoding/binary"
+	"slices"
 
+	"github.com/redoubtdb/redoubt/internal/level"
 	"github.com/redoubtdb/redoubt/node/keyspace"
 )
 
+// bitOperator is one of BITOP.
+type bitOperator struct {
+	name string
+	// apply changes result, which begins as the first source, by the others.
+	apply   func(result []byte, others [][]byte)
+	alone   bool // it takes one source only
+	several bool // it takes two or more
+	level   int  // at which it is an effect
+}
+
+var bitOperators = []bitOperator{
+	{name: "AND", apply: eachSource(andBytes)},
+	{name: "OR", apply: eachSource(orBytes)},
+	{name: "XOR", apply: eachSource(xorBytes)},
+	{name: "NOT", alone: true, apply: func(result []byte, _ [][]byte) { notBytes(result) }},
+	{name: "DIFF", several: true, level: level.Imports, apply: onlyInFirst},
+	{name: "DIFF1", several: true, level: level.Imports, apply: onlyInOthers},
+	{name: "ANDOR", several: true, level: level.Imports, apply: inFirstAndOthers},
+	{name: "ONE", level: level.Imports, apply: inExactlyOne},
+}
+
 func cmdBitOp(c *Ctx) {
-	op, dst, sources := c.Args[1], c.Args[2], c.Args[3:]
-	combine := func([]byte, []byte) {}
-	not := false
-	switch {
-	case EqualFold(op, "AND"):
-		combine = andBytes
-	case EqualFold(op, "OR"):
-		combine = orBytes
-	case EqualFold(op, "XOR"):
-		combine = xorBytes
-	case EqualFold(op, "NOT"):
-		not = true
-	default:
+	at := slices.IndexFunc(bitOperators, func(op bitOperator) bool { return EqualFold(c.Args[1], op.name) })
+	if at < 0 {
 		c.SyntaxError()
 		return
 	}
-	if not && len(sources) != 1 {
-		c.Error("ERR BITOP NOT must be called with a single source key.")
+	op, dst, sources := &bitOperators[at], c.Args[2], c.Args[3:]
+	switch {
+	case op.alone && len(sources) != 1:
+		c.Error(errorf("ERR BITOP %s must be called with a single source key.", op.name))
+		return
+	case op.several && len(sources) < 2:
+		c.Error(errorf("ERR BITOP %s must be called with at least two source keys.", op.name))
 		return
 	}
 	longest := 0
@@ -45,26 +62,61 @@ func cmdBitOp(c *Ctx) {
 	}
 	// Look-ups of the other keys may have deleted some, which ends the validity of
 	// what was found before: so they are looked up again.
-	result := make([]byte, longest)
+	values := make([][]byte, len(sources))
 	for i, key := range sources {
-		var s []byte
 		if ref, found := c.db().Lookup(key); found {
-			s = ref.Str()
-		}
-		if i == 0 {
-			copy(result, s)
-		} else {
-			combine(result, s)
+			values[i] = ref.Str()
 		}
 	}
-	if not {
-		notBytes(result)
+	result := make([]byte, longest)
+	copy(result, values[0])
+	op.apply(result, values[1:])
+	if c.Writes(op.level) {
+		c.EffectSelf()
+	} else {
+		c.Effect(wordSET, dst, result)
 	}
 	c.overwrites(dst)
 	c.db().AdoptString(dst, result, keyspace.FormRaw)
-	c.EffectSelf()
 	c.Changed(EventString, "set", dst)
 	c.Out.Int(int64(longest))
+}
+
+func eachSource(combine func(dst, src []byte)) func([]byte, [][]byte) {
+	return func(result []byte, others [][]byte) {
+		for _, s := range others {
+			combine(result, s)
+		}
+	}
+}
+
+func onlyInFirst(result []byte, others [][]byte) {
+	for _, s := range others {
+		orBytes(result, s)
+		xorBytes(result, s)
+	}
+}
+
+func onlyInOthers(result []byte, others [][]byte) {
+	notBytes(result)
+	inFirstAndOthers(result, others)
+}
+
+func inFirstAndOthers(result []byte, others [][]byte) {
+	union := make([]byte, len(result))
+	eachSource(orBytes)(union, others)
+	andBytes(result, union)
+}
+
+func inExactlyOne(result []byte, others [][]byte) {
+	twice := make([]byte, len(result))
+	for _, s := range others {
+		for i, b := range s {
+			twice[i] |= result[i] & b
+		}
+		orBytes(result, s)
+	}
+	xorBytes(result, twice)
 }
 
 // The operations below change dst, in words of eight bytes as far as they go. What

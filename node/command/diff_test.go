@@ -64,12 +64,12 @@ func TestEqualsRedis(t *testing.T) {
 	}
 }
 
-// startOracle starts a server with the subject's limits.
+// startOracle starts a server with the subject's limits, by names that all versions know.
 func startOracle(t *testing.T, build testenv.RedisBuild) *testenv.Redis {
-	return build.Start(t, "--hash-max-listpack-entries", strconv.Itoa(limits.HashMaxListpackEntries),
+	return build.Start(t, "--hash-max-ziplist-entries", strconv.Itoa(limits.HashMaxListpackEntries),
 		"--set-max-intset-entries", strconv.Itoa(limits.SetMaxIntsetEntries),
-		"--zset-max-listpack-entries", strconv.Itoa(limits.ZSetMaxListpackEntries),
-		"--zset-max-listpack-value", strconv.Itoa(limits.ZSetMaxListpackValue),
+		"--zset-max-ziplist-entries", strconv.Itoa(limits.ZSetMaxListpackEntries),
+		"--zset-max-ziplist-value", strconv.Itoa(limits.ZSetMaxListpackValue),
 		"--hll-sparse-max-bytes", strconv.Itoa(limits.HLLSparseMaxBytes),
 		"--stream-node-max-entries", strconv.Itoa(limits.StreamNodeMaxEntries), "--stream-node-max-bytes", strconv.Itoa(limits.StreamNodeMaxBytes),
 		"--notify-keyspace-events", "EAm")
@@ -349,7 +349,9 @@ func (d *driver) finish() {
 		d.both(raw("DEL", distances))
 	}
 	want := strings.TrimSpace(strings.TrimPrefix(string(d.redis.Do("DEBUG", "DIGEST")), "+"))
-	if got := fmt.Sprintf("%x", d.subject.ks.RedisDigest()); got != want {
+	if d.later != nil {
+		d.subject.compareKeys(d.redis)
+	} else if got := fmt.Sprintf("%x", d.subject.ks.RedisDigest()); got != want {
 		d.fail("DEBUG DIGEST is %s, not %s", got, want)
 	}
 	d.checkEvents()

@@ -13,17 +13,28 @@ func (c *Ctx) timeless() bool { return c.Mode == Replay || c.Foreign }
 // withoutLimit is an XADD or XTRIM without LIMIT. Redis logs what MAXLEN ~ 10 LIMIT 5 did as
 // MAXLEN = 13 LIMIT 5, which it would refuse from a client. The exact threshold says all.
 func withoutLimit(args [][]byte) [][]byte {
+	if !EqualFold(args[0], "XADD") && !EqualFold(args[0], "XTRIM") {
+		return args
+	}
+	_, limits := trimOptions(args)
+	if len(limits) > 0 {
+		args = slices.Clone(args)
+	}
+	for _, at := range slices.Backward(limits) {
+		args = slices.Delete(args, at, at+2)
+	}
+	return args
+}
+
+// trimOptions finds where the options of XADD or XTRIM end, and each LIMIT among them if the threshold is exact.
+func trimOptions(args [][]byte) (end int, limits []int) {
 	is := func(i int, words ...string) bool {
 		return i < len(args) && slices.ContainsFunc(words, func(w string) bool { return EqualFold(args[i], w) })
 	}
-	if !is(0, "XADD", "XTRIM") {
-		return args
-	}
 	exact := false
-	var limits []int
 	for i := 2; ; {
 		switch {
-		case is(i, "NOMKSTREAM"):
+		case is(i, "NOMKSTREAM", "KEEPREF", "DELREF", "ACKED"):
 			i++
 		case is(i, "MAXLEN", "MINID"):
 			exact = !is(i+1, "~")
@@ -34,15 +45,10 @@ func withoutLimit(args [][]byte) [][]byte {
 		case is(i, "LIMIT") && i+1 < len(args):
 			limits = append(limits, i)
 			i += 2
-		default: // the entry's ID, or the end
-			if !exact || len(limits) == 0 {
-				return args
-			}
-			args = slices.Clone(args)
-			for _, at := range slices.Backward(limits) {
-				args = slices.Delete(args, at, at+2)
-			}
-			return args
+		case exact:
+			return i, limits
+		default:
+			return i, nil
 		}
 	}
 }

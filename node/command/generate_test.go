@@ -16,6 +16,7 @@ type generator struct {
 
 	requests []request
 	sensible bool     // no unknown commands, which each server refuses in words of its own
+	exact    bool     // requests are not cut short or made longer
 	dumps    []string // what DUMP returned lately
 
 	lastMS int64 // of IDs of streams, see newID
@@ -245,6 +246,9 @@ func (g *generator) request() []string {
 		c = g.requests[g.IntN(len(g.requests))]
 	}
 	args := c.make(g)
+	if g.exact {
+		return append([]string{c.name}, args...)
+	}
 	// Without their COUNT, replies of SCAN and its kin have nothing in common; the
 	// list of all commands is another one. RESTORE without its ABSTTL may be for a
 	// millisecond only, which passes in Redis.

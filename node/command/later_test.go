@@ -1,11 +1,15 @@
 package command_test
 
 import (
+	"fmt"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/redoubtdb/redoubt/internal/level"
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
+	"github.com/redoubtdb/redoubt/node/command/commandtest"
+	"github.com/redoubtdb/redoubt/node/keyspace"
 )
 
 // later is TestEqualsRedis for commands and options that Redis 7.0 lacks, with a server that
@@ -13,6 +17,7 @@ import (
 type later struct {
 	build    testenv.RedisBuild
 	requests []request
+	exact    bool // see generator
 	// same reports whether replies whose bytes differ are as good as equal; it may be nil.
 	// sameReply's own exceptions hold beside it.
 	same func(d *driver, name string, args [][]byte, want, got []byte) bool
@@ -29,7 +34,7 @@ func (l later) compare(t *testing.T) {
 	for seed := first; seed < first+uint64(count); seed++ {
 		d := newDriver(t, redis.Addr, seed)
 		d.later, d.successes = &l, successes
-		d.gen.requests, d.gen.sensible = l.requests, true
+		d.gen.requests, d.gen.sensible, d.gen.exact = l.requests, true, l.exact
 		d.subject.ctx.Level = level.Newest
 		d.run(sequenceLen)
 		d.finish()
@@ -47,13 +52,88 @@ func (l later) compare(t *testing.T) {
 	}
 }
 
+// compareKeys compares the data with a server's, key by key. Sorted sets are read, since their digests
+// depend on how a version prints scores.
+func (s *subject) compareKeys(server *commandtest.Client) {
+	s.t.Helper()
+	var asked [][]string
+	var ours []string
+	expect := func(reply string, request ...string) {
+		asked, ours = append(asked, request), append(ours, reply)
+		server.Send(raw(request...)...)
+	}
+	defer func(db int) { s.ctx.DB = db }(s.ctx.DB)
+	for s.ctx.DB = databases - 1; s.ctx.DB >= 0; s.ctx.DB-- {
+		db := s.ks.DB(s.ctx.DB)
+		expect("+OK\r\n", "SELECT", fmt.Sprint(s.ctx.DB))
+		expect(fmt.Sprintf(":%d\r\n", db.Len()), "DBSIZE")
+		var sorted []string
+		db.Each(func(key []byte, ref keyspace.Ref) bool {
+			if ref.ZSet() != nil {
+				sorted = append(sorted, string(key))
+			} else {
+				expect(fmt.Sprintf("*1\r\n+%x\r\n", db.KeyRedisDigest(key)), "DEBUG", "DIGEST-VALUE", string(key))
+			}
+			return true
+		})
+		for _, key := range sorted {
+			request := args("ZRANGE", key, "0", "-1", "WITHSCORES")
+			reply, _ := s.do(raw(request...))
+			expect(string(reply), request...)
+		}
+	}
+	server.Flush()
+	for i, got := range ours {
+		if want := commandtest.Doubles(server.Receive()); string(want) != string(commandtest.Doubles([]byte(got))) {
+			s.t.Errorf("%q\nredis:   %.500q\nredoubt: %.500q", asked[i], want, got)
+		}
+	}
+}
+
 // requestsNamed are the requests of some commands of Redis 7.0.
 func requestsNamed(names ...string) []request {
 	return slices.DeleteFunc(allRequests(), func(r request) bool { return !slices.Contains(names, r.name) })
 }
 
-func TestKeysEqualLaterServers(t *testing.T) {
-	for _, build := range []testenv.RedisBuild{testenv.Redis74, testenv.Redis8, testenv.Valkey9} {
-		t.Run(string(build), later{build: build, requests: requestsNamed("mset", "get", "hset", "hdel", "hgetall", "del", "rename", "persist", "pttl")}.compare)
+// TestEffectsOfLaterCommands: they are in words that all nodes of the shard read.
+func TestEffectsOfLaterCommands(t *testing.T) {
+	const (
+		old, now = level.Imports - 1, level.Imports
+		stream   = "XADD s 1 a 1;XADD s 2 a 1;XADD s 3 a 1;XGROUP CREATE s g 0;XREADGROUP GROUP g c STREAMS s >;"
+	)
+	for _, tt := range []struct {
+		level          int
+		requests, want string
+	}{
+		{old, "SET k a;SET k b IFEQ a EX 1", "SET k b PXAT 1700000001000"},
+		{old, "SET k a;SET k b IFNE a", ""},
+		{old, "SET k a;SET k b GET IFDEQ short", ""},
+		{old, "SET k a;DELEX k", "DEL k"},
+		{old, "SET k a;DELEX k IFNE b", "DEL k"},
+		{old, "SET k a;DELIFEQ k a", "DEL k"},
+		{old, "MSETEX 2 a 1 b 2 NX PX 5", "SET a 1 PXAT 1700000000005; SET b 2 PXAT 1700000000005"},
+		{old, "SET a 0 PXAT 1;MSETEX 1 a 1 KEEPTTL", "DEL a; SET a 1 KEEPTTL"},
+		{old, "INCREX k BYFLOAT 1.5 PX 5", "SET k 1.5 KEEPTTL; PEXPIREAT k 1700000000005"},
+		{old, "INCREX k UBOUND 0", ""},
+		{old, "SET a x;BITOP ONE d a", "SET d x"},
+		{now, "SET a x;BITOP ONE d a", "BITOP ONE d a"},
+		{old, "ZADD z 7 m;ZUNIONSTORE z 2 z z AGGREGATE COUNT", "DEL z; ZADD z 2 m"},
+		{now, "ZADD z 7 m;ZUNIONSTORE z 2 z z AGGREGATE COUNT", "ZUNIONSTORE z 2 z z AGGREGATE COUNT"},
+		{old, stream + "XACKDEL s g ACKED IDS 2 2 9", "XACK s g 2-0; XDEL s 2-0"},
+		{old, stream + "XDEL s 2;XDELEX s DELREF IDS 1 2", "XACK s g 2-0"},
+		{old, stream + "XTRIM s MINID 3 DELREF", "XACK s g 1-0 2-0; XTRIM s MAXLEN = 1"},
+		{old, stream + "XADD s KEEPREF MAXLEN 1 4 a 1", "XADD s MAXLEN = 1 4-0 a 1"},
+		{old, stream + "XACK s g 2;XADD s ACKED MAXLEN 0 4 a 1", ""},
+		{now, stream + "XACK s g 2;XADD s ACKED MAXLEN 0 4 a 1", "XADD s MAXLEN = 3 ACKED 4-0 a 1"},
+		{now, stream + "XACK s g 1;XTRIM s MAXLEN 0 ACKED", "XTRIM s MAXLEN = 2"},
+	} {
+		s := newSubject(t, 1, testNow, 2)
+		s.strict, s.ctx.Level = true, tt.level
+		for request := range strings.SplitSeq(tt.requests, ";") {
+			s.do(raw(strings.Fields(request)...))
+		}
+		if got := s.effects(); got != tt.want {
+			t.Errorf("%s at level %d: effects %q, want %q", tt.requests, tt.level, got, tt.want)
+		}
 	}
 }

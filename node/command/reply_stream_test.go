@@ -108,6 +108,7 @@ func (d *driver) nearStream(w, g commandtest.Value, pending, idle bool) error {
 	if w.Text != g.Text {
 		return fmt.Errorf("%.100q and %.100q", w.Text, g.Text)
 	}
+	w.Elems = withoutActivity(w.Elems)
 	elems := withoutActivity(g.Elems)
 	if len(w.Elems) != len(elems) {
 		return fmt.Errorf("%d elements and %d", len(w.Elems), len(elems))

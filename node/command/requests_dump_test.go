@@ -59,7 +59,7 @@ func (g *generator) dump() string {
 		}
 		return string(b)
 	}
-	return g.pick("", "short", string(footed(10, "\x00\x05value")), string(footed(13, "\x00\x05value")),
+	return g.pick("", "short", string(footed(10, "\x00\x05value")), string(footed(999, "\x00\x05value")),
 		string(footed(9, "\x00\xc0\x07")), string(footed(10, "\x7f")), string(footed(10, "\x00\x3fabc")), string(footed(10, "\x04\x00")))
 }
 

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"math"
 
+	"github.com/redoubtdb/redoubt/internal/level"
 	"github.com/redoubtdb/redoubt/node/keyspace"
 	"github.com/redoubtdb/redoubt/node/resp"
 )
@@ -18,6 +19,7 @@ type streamAdd struct {
 	trims    bool
 	trim     keyspace.StreamTrim
 	hasLimit bool
+	refs     references
 }
 
 // parse reads the options of XADD, up to the ID, or of XTRIM; when ok is false an
@@ -45,6 +47,10 @@ options:
 			a.hasLimit = true
 		case xadd && o.Is("NOMKSTREAM"):
 			a.noCreate = true
+		case a.refs.parse(&o):
+		case xadd && isIdempotence(o.word):
+			c.Error("ERR syntax error, IDMP and IDMPAUTO are not supported: " + noIdempotence)
+			return false
 		case xadd:
 			if a.id, a.autoSeq, ok = parseStreamID(c.Args[o.Pos], idAutoSeq, 0); !ok {
 				c.Error(errStreamID)
@@ -93,6 +99,9 @@ func (a *streamAdd) checkTrim(c *Ctx, xadd bool) bool {
 	case a.hasLimit && !a.trim.Approximate:
 		c.Error("ERR syntax error, LIMIT cannot be used without the special ~ option")
 		return false
+	case a.trims && a.refs == refsAcked && !c.Writes(level.Imports):
+		c.NeedsLevel(level.Imports)
+		return false
 	case !a.hasLimit && a.trim.Approximate:
 		a.trim.Limit = defaultTrimLimit(c.KS.Config().StreamNodeMaxEntries)
 	}
@@ -110,7 +119,7 @@ func defaultTrimLimit(blockEntries int) int64 {
 
 func prepareXAdd(args [][]byte, _ keyspace.Config) Prepared {
 	var a streamAdd
-	c := &Ctx{Args: args, KS: keyspace.New(keyspace.Config{Databases: 1}), Out: &resp.Writer{}}
+	c := &Ctx{Args: args, KS: keyspace.New(keyspace.Config{Databases: 1}), Level: level.Newest, Out: &resp.Writer{}}
 	if !a.parse(c, true) || a.idArg+1 >= len(args) || (len(args)-a.idArg)%2 == 0 {
 		return nil
 	}
@@ -163,10 +172,10 @@ func cmdXAdd(c *Ctx) {
 		c.db().SetObject(key, s)
 	}
 	c.streamID(id)
-	trimmed := a.trims && s.Trim(a.trim) > 0
-	c.effectAdd(key, s, id, fields, trimmed)
+	removed, gaps := a.trimStream(c, key, s)
+	c.effectAdd(key, s, id, fields, removed > 0, gaps)
 	c.Changed(EventStream, "xadd", key)
-	if trimmed {
+	if removed > 0 {
 		c.event(EventStream, "xtrim", key)
 	}
 }
@@ -203,9 +212,9 @@ func cmdXTrim(c *Ctx) {
 		c.Out.Int(0)
 		return
 	}
-	n := s.Trim(a.trim)
+	n, gaps := a.trimStream(c, key, s)
 	if n > 0 {
-		c.Effect(wordXTRIM, key, wordMAXLEN, wordEquals, c.digits(int64(s.Len())))
+		c.endEffect(c.appendTrim(c.beginEffect(wordXTRIM, key), s, gaps), true)
 		c.Changed(EventStream, "xtrim", key)
 	}
 	c.Out.Int(n)
@@ -221,7 +230,7 @@ func cmdXDel(c *Ctx) {
 		c.Out.Int(0)
 		return
 	}
-	ids, ok := c.parseIDs(2)
+	ids, ok := c.parseIDs(2, len(c.Args))
 	if !ok {
 		return
 	}

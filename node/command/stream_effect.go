@@ -13,15 +13,25 @@ import (
 // IDs makes a consumer, or says that it was seen.
 
 // effectAdd records an added entry, and a trim by the number of entries that it left.
-func (c *Ctx) effectAdd(key []byte, s *keyspace.Stream, id keyspace.StreamID, fields [][]byte, trimmed bool) {
+func (c *Ctx) effectAdd(key []byte, s *keyspace.Stream, id keyspace.StreamID, fields [][]byte, trimmed, gaps bool) {
 	var text [48]byte
 	effect := c.beginEffect(wordXADD, key)
 	if trimmed {
-		effect = append(effect, wordMAXLEN, wordEquals, c.digits(int64(s.Len())))
+		effect = c.appendTrim(effect, s, gaps)
 	}
 	effect = append(effect, id.Append(text[:0]))
 	effect = append(effect, fields...)
 	c.endEffect(effect, true)
+}
+
+// appendTrim appends the options that repeat a trim. One that left gaps has no older words: XDEL
+// would change the stream's highest deleted ID.
+func (c *Ctx) appendTrim(effect [][]byte, s *keyspace.Stream, gaps bool) [][]byte {
+	effect = append(effect, wordMAXLEN, wordEquals, c.digits(int64(s.Len())))
+	if gaps {
+		effect = append(effect, wordACKED)
+	}
+	return effect
 }
 
 // effectGroupID records a group's place in its stream.

@@ -97,10 +97,10 @@ func (c *Ctx) parseID(i int) (keyspace.StreamID, bool) {
 	return id, ok
 }
 
-// parseIDs reads the arguments from from on as IDs.
-func (c *Ctx) parseIDs(from int) ([]keyspace.StreamID, bool) {
-	ids := make([]keyspace.StreamID, 0, len(c.Args)-from)
-	for i := from; i < len(c.Args); i++ {
+// parseIDs reads the arguments from from up to end as IDs.
+func (c *Ctx) parseIDs(from, end int) ([]keyspace.StreamID, bool) {
+	ids := make([]keyspace.StreamID, 0, end-from)
+	for i := from; i < end; i++ {
 		id, ok := c.parseID(i)
 		if !ok {
 			return nil, false

@@ -12,7 +12,7 @@ func cmdXAck(c *Ctx) {
 		c.Out.Int(0)
 		return
 	}
-	ids, ok := c.parseIDs(3)
+	ids, ok := c.parseIDs(3, len(c.Args))
 	if !ok {
 		return
 	}

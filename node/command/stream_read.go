@@ -146,14 +146,20 @@ func (r *streamRead) parseIDs(c *Ctx, grouped bool) (ok bool) {
 				return false
 			}
 		}
-		switch at := r.firstID + i; string(text(c.Args[at])) {
-		case "$":
+		at := r.firstID + i
+		switch id := string(text(c.Args[at])); id {
+		case "$", "+":
 			if grouped {
-				c.Error("ERR The $ ID is meaningless in the context of XREADGROUP: you want to read the history of this consumer by specifying a proper ID, or use the > ID to get new messages. The $ ID would just return an empty result set.")
+				c.Error(errorf("ERR The %[1]s ID is meaningless in the context of XREADGROUP: you want to read the history of this consumer by specifying a proper ID, or use the > ID to get new messages. The %[1]s ID would just return an empty result set.", id))
 				return false
 			}
-			if s != nil {
+			if s == nil {
+				continue
+			}
+			if id == "$" {
 				from.after = s.LastID()
+			} else if last, some := s.LastEntryID(); some {
+				from.after, _ = last.Prev()
 			}
 		case ">":
 			if !grouped {

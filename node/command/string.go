@@ -28,6 +28,8 @@ func stringRows() []*Command {
 			Since: "1.0.0", Arity: 4, Flags: ReadOnly, KeySpecs: one(access), Handler: cmdGetRange},
 		{Name: "lcs", Summary: "Finds the longest common subsequence of two strings",
 			Since: "7.0.0", Arity: -3, Flags: ReadOnly, KeySpecs: []KeySpec{Keys(1, 1, 1, access)}, Handler: cmdLCS},
+		{Name: "digest", Summary: "Returns the hash of a string, for IFDEQ and IFDNE",
+			Since: "8.4.0", Arity: 2, Flags: ReadOnly | Fast, KeySpecs: one(access), Handler: cmdDigest},
 
 		{Name: "set", Summary: "Stores a string, under conditions and with an expiry if asked to",
 			Since: "1.0.0", Arity: -3, Flags: Write | DenyOOM, KeySpecs: set, GetKeys: setKeys, Handler: cmdSet},
@@ -49,6 +51,15 @@ func stringRows() []*Command {
 		{Name: "msetnx", Summary: "Stores the strings of several keys if none of them exists",
 			Since: "1.0.1", Arity: -3, Flags: Write | DenyOOM, KeySpecs: []KeySpec{Keys(1, -1, 2, KeyOW|KeyInsert)},
 			Handler: cmdMSetNX},
+		{Name: "msetex", Summary: "Stores the strings of several keys, under conditions and with one expiry",
+			Since: "8.4.0", Arity: -4, Flags: Write | DenyOOM,
+			KeySpecs: []KeySpec{{Flags: KeyOW | KeyUpdate, Index: 1, Find: FindKeyNum, First: 1, Step: 2}},
+			Tips:     []string{TipMultiShard, TipAllSucceeded}, Handler: cmdMSetEX},
+		{Name: "delex", Summary: "Deletes a key if its string, or the hash of that, meets a condition",
+			Since: "8.4.0", Arity: -2, Flags: Write | Fast, KeySpecs: one(KeyRW | KeyDelete | KeyVariableFlags),
+			GetKeys: delExKeys, Handler: cmdDelEx},
+		{Name: "delifeq", Summary: "Deletes a key if it holds a given string", // Valkey's, and so is the version
+			Since: "9.0.0", Arity: 3, Flags: Write | Fast, KeySpecs: one(KeyRM | KeyDelete), Handler: cmdDelIfEq},
 		{Name: "append", Summary: "Appends to a string",
 			Since: "2.0.0", Arity: 3, Flags: Write | DenyOOM | Fast, KeySpecs: one(KeyRW | KeyInsert), Handler: cmdAppend},
 		{Name: "setrange", Summary: "Overwrites a part of a string from an offset on",
@@ -64,6 +75,8 @@ func stringRows() []*Command {
 			Since: "1.0.0", Arity: 3, Flags: incr, KeySpecs: one(rw), Handler: cmdDecrBy},
 		{Name: "incrbyfloat", Summary: "Adds to a floating point number",
 			Since: "2.6.0", Arity: 3, Flags: incr, KeySpecs: one(rw), Handler: cmdIncrByFloat},
+		{Name: "increx", Summary: "Adds to a number within bounds and changes its expiry",
+			Since: "8.8.0", Arity: -2, Flags: incr, KeySpecs: one(rw), Handler: cmdIncrEx},
 	}
 	for _, r := range rows {
 		r.Group, r.Categories = "string", CatString

@@ -23,7 +23,7 @@ var expireForms = [...]string{expireEX: "EX", expirePX: "PX", expireEXAT: "EXAT"
 func (f expireForm) relative() bool { return f == expireEX || f == expirePX }
 func (f expireForm) seconds() bool  { return f == expireEX || f == expireEXAT }
 
-// storeOptions are the options of SET and GETEX.
+// storeOptions are the options of SET, MSETEX and GETEX.
 type storeOptions struct {
 	nx, xx  bool
 	get     bool
@@ -31,37 +31,94 @@ type storeOptions struct {
 	persist bool
 	form    expireForm
 	expire  []byte // its value
+	how     comparison
+	operand []byte // what it compares with
 }
 
-// parse reads the options of SET, or of GETEX, from argument from on; a syntax
-// error has been answered when ok is false.
-func (so *storeOptions) parse(c *Ctx, from int, set bool) (ok bool) {
+// storeCommand is whose options storeOptions are.
+type storeCommand uint8
+
+const (
+	ofSet storeCommand = iota
+	ofMSetEX
+	ofGetEX
+)
+
+// parse reads the options from argument from on; a syntax error has been answered when
+// ok is false.
+func (so *storeOptions) parse(c *Ctx, from int, of storeCommand) (ok bool) {
+	stores := of != ofGetEX
 	for o := c.Options(from); o.Next(); {
 		switch {
-		case set && o.Is("NX") && !so.xx:
+		case stores && o.Is("NX") && !so.xx:
 			so.nx = true
-		case set && o.Is("XX") && !so.nx:
+		case stores && o.Is("XX") && !so.nx:
 			so.xx = true
-		case set && o.Is("GET"):
+		case of == ofSet && o.Is("GET"):
 			so.get = true
-		case set && o.Is("KEEPTTL") && so.form == expireNone:
+		case stores && o.Is("KEEPTTL") && so.form == expireNone:
 			so.keepTTL = true
-		case !set && o.Is("PERSIST") && so.form == expireNone:
+		case !stores && o.Is("PERSIST") && so.form == expireNone:
 			so.persist = true
+		case so.parseExpiry(c, &o):
+		case of == ofSet && so.parseComparison(c, &o):
 		default:
-			form := expireForm(len(expireForms) - 1)
-			for form > expireNone && !o.Is(expireForms[form]) {
-				form--
-			}
-			taken := so.keepTTL || so.persist || so.form != expireNone && so.form != form
-			if form == expireNone || taken || !o.Value() {
-				c.SyntaxError()
-				return false
-			}
-			so.form, so.expire = form, c.Args[o.Pos]
+			c.SyntaxError()
+			return false
 		}
 	}
 	return true
+}
+
+// parseExpiry takes the option if it is an expiry that goes with those before.
+func (so *storeOptions) parseExpiry(c *Ctx, o *Options) bool {
+	form := expireForm(len(expireForms) - 1)
+	for form > expireNone && !o.Is(expireForms[form]) {
+		form--
+	}
+	taken := so.keepTTL || so.persist || so.form != expireNone && so.form != form
+	if form == expireNone || taken || !o.Value() {
+		return false
+	}
+	so.form, so.expire = form, c.Args[o.Pos]
+	return true
+}
+
+// parseComparison is the same for IFEQ and its kin. Redis takes NX and XX behind them, and
+// not before.
+func (so *storeOptions) parseComparison(c *Ctx, o *Options) bool {
+	how := comparisonOf(o.word)
+	if how == ifAny || so.nx || so.xx || so.how != ifAny && so.how != how || !o.Value() {
+		return false
+	}
+	so.how, so.operand = how, c.Args[o.Pos]
+	return true
+}
+
+// at is the expiry that was given, or keyspace.NoExpire; see expireAt.
+func (so *storeOptions) at(c *Ctx) (int64, bool) {
+	if so.form == expireNone {
+		return keyspace.NoExpire, true
+	}
+	return c.expireAt(so.expire, so.form)
+}
+
+// allow reports whether a key meets the conditions; when ok is false an error has been answered.
+func (so *storeOptions) allow(c *Ctx, key []byte) (met, ok bool) {
+	ref, found := c.LookupWrite(key)
+	switch {
+	case so.nx && found, so.xx && !found:
+		return false, true
+	case so.how == ifAny:
+		return true, true
+	case !found:
+		return so.how.negated(), true
+	}
+	s, _, ok := c.stringOf(ref, found)
+	if !ok {
+		return false, false
+	}
+	return so.how.holds(c, s, so.operand)
 }
 
 // expireAt is the absolute expiry in Unix milliseconds that text gives, which is
@@ -104,62 +161,71 @@ func cmdSet(c *Ctx) {
 		return
 	}
 	var so storeOptions
-	if !so.parse(c, 3, true) {
+	if !so.parse(c, 3, ofSet) {
 		return
 	}
-	at := keyspace.NoExpire
-	if so.form != expireNone {
-		var ok bool
-		if at, ok = c.expireAt(so.expire, so.form); !ok {
-			return
-		}
+	at, ok := so.at(c)
+	if !ok {
+		return
 	}
+	var old []byte
+	var found bool
 	if so.get {
-		old, found, ok := c.readString(key)
-		if !ok {
+		if old, found, ok = c.readString(key); !ok {
 			return
 		}
+	}
+	met, ok := so.allow(c, key)
+	switch {
+	case !ok:
+	case so.get || !met:
 		c.stringOrNull(old, found)
-	}
-	_, found := c.LookupWrite(key)
-	if so.nx && found || so.xx && !found {
-		if !so.get {
-			c.Out.Null()
-		}
-		return
-	}
-	if so.keepTTL {
-		c.db().SetStringKeepExpire(key, val, keyspace.FormAuto)
-		c.Effect(wordSET, key, val, wordKEEPTTL)
-		c.Changed(EventString, "set", key)
-	} else {
-		c.store(key, val, at)
-	}
-	if !so.get {
+	default:
 		c.Out.OK()
 	}
+	switch {
+	case !met:
+	case so.keepTTL:
+		c.storeKeepingExpiry(key, val)
+	default:
+		c.store(key, val, at)
+	}
+}
+
+func (c *Ctx) storeKeepingExpiry(key, val []byte) {
+	c.db().SetStringKeepExpire(key, val, keyspace.FormAuto)
+	c.Effect(wordSET, key, val, wordKEEPTTL)
+	c.Changed(EventString, "set", key)
 }
 
 // store sets a string with a new expiry, or none.
 func (c *Ctx) store(key, val []byte, at int64) {
+	c.storeString(key, val, at)
+	if at != keyspace.NoExpire {
+		c.event(EventGeneric, "expire", key)
+	}
+}
+
+// storeString is store without the notification of the expiry.
+func (c *Ctx) storeString(key, val []byte, at int64) {
 	c.db().SetStringExpireAt(key, val, at, keyspace.FormAuto)
 	if at == keyspace.NoExpire {
 		c.Effect(wordSET, key, val)
-		c.Changed(EventString, "set", key)
-		return
+	} else {
+		word, when := c.expiry(at, wordPXAT, wordPX)
+		c.Effect(wordSET, key, val, word, when)
 	}
-	word, when := c.expiry(at, wordPXAT, wordPX)
-	c.Effect(wordSET, key, val, word, when)
 	c.Changed(EventString, "set", key)
-	c.event(EventGeneric, "expire", key)
 }
 
-// setKeys tells SET with GET, which reads the key, from SET without.
+// setKeys tells SET with GET or a comparison, which read the key, from SET without.
 func setKeys(dst []KeyPos, args [][]byte) ([]KeyPos, error) {
 	flags := KeyOW | KeyUpdate
 	for _, a := range args[3:] {
 		if EqualFold(a, "GET") {
 			flags = KeyRW | KeyAccess | KeyUpdate
+		} else if comparisonOf(a) != ifAny {
+			flags = flags&^KeyOW | KeyRW
 		}
 	}
 	return append(dst, KeyPos{1, flags}), nil
@@ -221,7 +287,7 @@ func (c *Ctx) deleteKey(key []byte) {
 func cmdGetEX(c *Ctx) {
 	key := c.Args[1]
 	var so storeOptions
-	if !so.parse(c, 2, false) {
+	if !so.parse(c, 2, ofGetEX) {
 		return
 	}
 	s, found, ok := c.readString(key)
@@ -232,11 +298,9 @@ func cmdGetEX(c *Ctx) {
 		c.Out.Null()
 		return
 	}
-	at := keyspace.NoExpire
-	if so.form != expireNone {
-		if at, ok = c.expireAt(so.expire, so.form); !ok {
-			return
-		}
+	at, ok := so.at(c)
+	if !ok {
+		return
 	}
 	c.stringOrNull(s, true)
 	switch {
@@ -269,6 +333,45 @@ func cmdMSetNX(c *Ctx) {
 	c.argv = append(append(c.argv[:0], wordMSET), c.Args[1:]...)
 	c.Effect(c.argv...)
 	c.storePairs()
+	c.Out.Int(1)
+}
+
+func cmdMSetEX(c *Ctx) {
+	n, ok := c.IntWithin(1, 1, math.MaxInt32, "ERR invalid numkeys value")
+	if !ok {
+		return
+	}
+	if 2+2*n > int64(len(c.Args)) {
+		c.Error("ERR wrong number of key-value pairs")
+		return
+	}
+	var so storeOptions
+	end := 2 + 2*int(n)
+	if !so.parse(c, end, ofMSetEX) {
+		return
+	}
+	at, ok := so.at(c)
+	if !ok {
+		return
+	}
+	// Also without a condition: KEEPTTL must not keep an expiry that has passed.
+	for i := 2; i < end; i += 2 {
+		if met, _ := so.allow(c, c.Args[i]); !met {
+			c.Out.Int(0)
+			return
+		}
+	}
+	for i := 2; i < end; i += 2 {
+		key, val := c.Args[i], c.Args[i+1]
+		if at != keyspace.NoExpire {
+			c.event(EventGeneric, "expire", key) // Redis says it first here
+		}
+		if so.keepTTL {
+			c.storeKeepingExpiry(key, val)
+		} else {
+			c.storeString(key, val, at)
+		}
+	}
 	c.Out.Int(1)
 }
 

@@ -5,6 +5,7 @@ import (
 	"math"
 	"slices"
 
+	"github.com/redoubtdb/redoubt/internal/level"
 	"github.com/redoubtdb/redoubt/node/keyspace"
 )
 
@@ -105,6 +106,7 @@ func aggregateMax(a, b float64) float64 {
 type zcombination struct {
 	inputs     []zinput
 	aggregate  aggregate
+	counts     bool // AGGREGATE COUNT: every score counts as one
 	withScores bool
 	limit      int64 // of ZINTERCARD, 0: none
 }
@@ -160,6 +162,7 @@ func (f *zcombineForm) options(c *Ctx, q *zcombination, from int) (ok bool) {
 				}
 			}
 		case f.weights && o.Is("AGGREGATE") && o.Value():
+			q.counts = EqualFold(c.Args[o.Pos], "COUNT")
 			if q.aggregate = aggregateOf(c.Args[o.Pos]); q.aggregate == nil {
 				c.SyntaxError()
 				return false
@@ -180,7 +183,7 @@ func (f *zcombineForm) options(c *Ctx, q *zcombination, from int) (ok bool) {
 
 func aggregateOf(word []byte) aggregate {
 	switch {
-	case EqualFold(word, "SUM"):
+	case EqualFold(word, "SUM"), EqualFold(word, "COUNT"):
 		return aggregateSum
 	case EqualFold(word, "MIN"):
 		return aggregateMin
@@ -188,6 +191,14 @@ func aggregateOf(word []byte) aggregate {
 		return aggregateMax
 	}
 	return nil
+}
+
+// counted is what a score counts as.
+func (q *zcombination) counted(score float64) float64 {
+	if q.counts {
+		return 1
+	}
+	return score
 }
 
 // bySize puts the smallest operand first. Scores are added up in this order, which
@@ -202,7 +213,7 @@ func (q *zcombination) union(ks *keyspace.Keyspace) *keyspace.ZSet {
 	for i := range q.inputs {
 		in := &q.inputs[i]
 		in.each(func(member []byte, score float64) bool {
-			score = in.weighted(score)
+			score = in.weighted(q.counted(score))
 			if old, found := out.Score(member); found {
 				score = q.aggregate(old, score)
 			}
@@ -218,7 +229,7 @@ func (q *zcombination) eachCommon(fn func(member []byte, score float64) bool) {
 	q.bySize()
 	first := &q.inputs[0]
 	first.each(func(member []byte, score float64) bool {
-		sum := first.weighted(score)
+		sum := first.weighted(q.counted(score))
 		for i := range q.inputs[1:] {
 			in := &q.inputs[1+i]
 			other, found := score, true
@@ -228,7 +239,7 @@ func (q *zcombination) eachCommon(fn func(member []byte, score float64) bool) {
 			if !found {
 				return true
 			}
-			sum = q.aggregate(sum, other*in.weight)
+			sum = q.aggregate(sum, q.counted(other)*in.weight)
 		}
 		return fn(member, sum)
 	})
@@ -290,7 +301,7 @@ func answerCombined(c *Ctx, form *zcombineForm, operation zoperation) {
 
 func storeCombined(c *Ctx, form *zcombineForm, operation zoperation, event string) {
 	if q, ok := form.parse(c, 2); ok {
-		c.storeZSet(c.Args[1], operation(&q, c.KS), event, true)
+		c.storeZSet(c.Args[1], operation(&q, c.KS), event, !q.counts || c.Writes(level.Imports))
 	}
 }
 

@@ -81,7 +81,7 @@ func (s *Stream) Trim(t StreamTrim) (removed int64) {
 		}
 		if !s.wholeBlockGoes(t, master, *block, live) {
 			if !t.Approximate {
-				removed += s.trimBlock(t, master, block)
+				removed += s.trimBlock(t, master, block, nil)
 			}
 			break
 		}
@@ -109,15 +109,16 @@ func (s *Stream) wholeBlockGoes(t StreamTrim, master StreamID, b streamBlock, li
 	return last.Less(t.MinID)
 }
 
-// trimBlock marks the entries at the beginning of a block that have to go.
-func (s *Stream) trimBlock(t StreamTrim, master StreamID, block *streamBlock) (removed int64) {
+// trimBlock marks the entries at the beginning of a block that have to go, and of which goes
+// says so unless it is nil.
+func (s *Stream) trimBlock(t StreamTrim, master StreamID, block *streamBlock, goes func(StreamID) bool) (removed int64) {
 	block.own()
 	r := block.reader(master)
 	r.each(func(e *StreamEntry) bool {
 		if t.ByID && !e.ID.Less(t.MinID) || !t.ByID && s.length <= t.MaxLen {
 			return false
 		}
-		if !e.deleted {
+		if !e.deleted && (goes == nil || goes(e.ID)) {
 			block.markDeleted(e.start)
 			s.length--
 			removed++

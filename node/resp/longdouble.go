@@ -64,6 +64,21 @@ func ParseLongDouble(b []byte) (LongDouble, bool) {
 // ToLongDouble is the same number; f must not be NaN.
 func ToLongDouble(f float64) LongDouble { return LongDouble{newLongDouble().SetFloat64(f)} }
 
+// MaxLongDouble is the largest finite number.
+func MaxLongDouble() LongDouble {
+	f := newLongDouble().SetUint64(math.MaxUint64)
+	return LongDouble{f.SetMantExp(f, longDoubleMaxExp-longDoublePrec)}
+}
+
+// IsInf reports whether x is an infinity.
+func (x LongDouble) IsInf() bool { return x.float().IsInf() }
+
+// Less reports whether x is below y.
+func (x LongDouble) Less(y LongDouble) bool { return x.float().Cmp(y.float()) < 0 }
+
+// Neg returns -x.
+func (x LongDouble) Neg() LongDouble { return LongDouble{newLongDouble().Neg(x.float())} }
+
 // Add returns x+y, rounded to nearest even, and whether that is a finite number.
 func (x LongDouble) Add(y LongDouble) (LongDouble, bool) {
 	a, b := x.float(), y.float()

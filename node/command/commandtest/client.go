@@ -84,6 +84,28 @@ func (c *Client) Do(args ...string) []byte {
 	return c.Receive()
 }
 
+// Sync makes the connection a replica's and passes over the data, which must come from disk
+// (repl-diskless-sync no). From then on Receive returns the commands that the server propagates.
+func (c *Client) Sync() {
+	c.t.Helper()
+	c.Send([]byte("SYNC"))
+	c.Flush()
+	line, size := "\n", 0
+	err := c.conn.SetReadDeadline(time.Now().Add(replyTimeout))
+	for line == "\n" && err == nil {
+		line, err = c.r.ReadString('\n')
+	}
+	if err == nil {
+		_, err = fmt.Sscanf(line, "$%d", &size)
+	}
+	if err == nil {
+		_, err = c.r.Discard(size)
+	}
+	if err != nil {
+		c.t.Fatalf("SYNC: %q: %v", line, err)
+	}
+}
+
 // readReply appends one whole reply to dst.
 func readReply(r *bufio.Reader, dst []byte) ([]byte, error) {
 	line, err := r.ReadBytes('\n')

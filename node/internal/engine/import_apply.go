@@ -58,6 +58,9 @@ func readImported(x *command.Ctx, words [][]byte) (commands []imported, err erro
 		}
 		args := command.FromServer(words[1 : 1+n : 1+n])
 		words = words[1+n:]
+		if why := command.Lacks(args); why != "" {
+			return nil, fmt.Errorf("UNSUPPORTED %.100q: %s", args[:min(2, len(args))], why)
+		}
 		cmd, err := s.e.table.Lookup(args)
 		if err != nil || !importable(cmd) {
 			return nil, fmt.Errorf("UNSUPPORTED %.64q with %d arguments is no change of data that this version knows", args[0], len(args)-1)
