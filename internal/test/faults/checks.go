@@ -159,7 +159,7 @@ func (r *round) checkRestart(ctx context.Context) error {
 	hctx, cancel := context.WithTimeout(ctx, healthyWithin)
 	defer cancel()
 	if err := r.cluster.WaitHealthy(hctx); err != nil {
-		r.env.Report("recovery", "after all nodes were killed: %v", err)
+		r.env.Report(slowRecovery, "after all nodes were killed: %v", err)
 		return nil
 	}
 	return r.checkDigests(ctx)

@@ -25,6 +25,9 @@ import (
 const (
 	leaseTTL  = 2 * time.Second
 	headLimit = 4 << 20
+
+	// slowRecovery is what has found that the shard was not back in time.
+	slowRecovery = "recovery"
 )
 
 // round is one cluster's life.
@@ -140,7 +143,7 @@ func (r *round) underLoad(ctx context.Context) error {
 	hctx, cancel := context.WithTimeout(ctx, healthyWithin)
 	defer cancel()
 	if herr := r.cluster.WaitHealthy(hctx); herr != nil && ctx.Err() == nil {
-		r.env.Report("recovery", "the shard is not well %v after the last fault was healed: %v", healthyWithin, herr)
+		r.env.Report(slowRecovery, "the shard is not well %v after the last fault was healed: %v", healthyWithin, herr)
 	}
 	return err
 }
@@ -170,7 +173,7 @@ func (r *round) inject(ctx context.Context) error {
 		err := nemesis.Run(ctx, e, steps, func(ev nemesis.Event) { r.observe(ctx, ev) })
 		switch {
 		case errors.Is(err, nemesis.ErrNotRecovered):
-			r.env.Report("recovery", "%v", err)
+			r.env.Report(slowRecovery, "%v", err)
 			return nil
 		case ctx.Err() != nil:
 			return nil

@@ -44,7 +44,7 @@ func runVariants(ctx context.Context, c *config) error {
 		if err != nil {
 			return fmt.Errorf("%s: %w", v.Variant, err)
 		}
-		if len(r.Violations) == 0 {
+		if !r.foundOut() {
 			missed = append(missed, string(v.Variant))
 			fmt.Fprintf(&table, "| %s | %d | **not found** | | |\n", v.Variant, v.Invariant)
 			continue
@@ -58,10 +58,29 @@ func runVariants(ctx context.Context, c *config) error {
 	return nil
 }
 
+// aims are the faults for variants that show in one fault alone, and there by chance. A round has that
+// fault once or twice, so those after the first have nothing else.
+var aims = map[broken.Variant]string{
+	broken.LeaseFromAnswer: "slow-answers",
+	broken.JoinedRequest:   "slow-replica",
+}
+
+const aimedLaps = 20
+
+// foundOut tells whether a check has seen a variant's damage. That the shard was slow to recover is
+// not that: an overloaded machine does it to any variant.
+func (r *result) foundOut() bool { return len(r.Violations) > 0 && r.FoundBy != slowRecovery }
+
 // findOut runs rounds of one variant until a violation is found.
 func findOut(ctx context.Context, c *config, v broken.Info) (*result, error) {
 	var last *result
 	for n := range c.rounds {
+		if fault, narrow := aims[v.Variant]; narrow && n > 0 && c.only == nil {
+			aimed := *c
+			aimed.only, aimed.laps = []string{fault}, aimedLaps
+			c = &aimed
+			fmt.Fprintf(c.stdout, "  going on with %s alone\n", fault)
+		}
 		r := newRound(c, c.seed+uint64(n), v.Variant)
 		err := r.run(ctx)
 		if ctx.Err() != nil {
@@ -69,7 +88,7 @@ func findOut(ctx context.Context, c *config, v broken.Info) (*result, error) {
 		}
 		last = r.result
 		fmt.Fprintf(c.stdout, "  %s\n", last.line())
-		if len(last.Violations) > 0 {
+		if last.foundOut() {
 			return last, nil
 		}
 		// A broken variant may as well make the round impossible to judge; that
