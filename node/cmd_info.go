@@ -270,6 +270,7 @@ func infoStats(w *infoWriter, n *Node, v *engine.View) {
 	w.field("instantaneous_input_kbps", fmt.Sprintf("%.2f", input/1024))
 	w.field("instantaneous_output_kbps", fmt.Sprintf("%.2f", output/1024))
 	w.field("rejected_connections", st.Rejected.Load())
+	w.field("expired_subkeys", v.ExpiredFields)
 	w.field("expired_keys", v.Expired)
 	w.field("evicted_keys", v.Evicted)
 	w.field("evicted_clients", n.server.Evicted())
@@ -332,7 +333,7 @@ func infoCluster(w *infoWriter, _ *Node, _ *engine.View) { w.field("cluster_enab
 
 func infoKeyspace(w *infoWriter, _ *Node, v *engine.View) {
 	for _, db := range v.DBs {
-		w.field(fmt.Sprintf("db%d", db.ID), fmt.Sprintf("keys=%d,expires=%d,avg_ttl=%d", db.Keys, db.Expires, db.AvgTTL))
+		w.field(fmt.Sprintf("db%d", db.ID), fmt.Sprintf("keys=%d,expires=%d,avg_ttl=%d,subexpiry=%d", db.Keys, db.Expires, db.AvgTTL, db.ExpiringHashes))
 	}
 }
 

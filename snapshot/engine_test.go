@@ -11,13 +11,17 @@ import (
 func TestOlderVersionsReadWhatTheyKnow(t *testing.T) {
 	bare, full := keyspace.New(keyspace.Config{}), keyspace.New(keyspace.Config{})
 	full.Libraries().Put("a", "#!lua name=a\n")
+	timed := keyspace.New(keyspace.Config{})
+	h, _ := timed.DB(1).HashForWrite([]byte("h"))
+	h.SetWithExpiry([]byte("f"), nil, 1)
 	for _, c := range []struct {
 		ks       *keyspace.Keyspace
 		at, want int
 	}{
-		{bare, level.First, level.First}, {bare, level.Functions, level.First}, {bare, level.Encryption + 1, level.Encryption + 1},
-		{full, level.Functions, level.Functions}, {full, level.First, level.Functions}, {full, level.Encryption + 1, level.Encryption + 1},
+		{bare, level.First, level.First}, {bare, level.Functions, level.First}, {bare, level.Imports + 1, level.Imports + 1},
+		{full, level.Functions, level.Functions}, {full, level.First, level.Functions}, {full, level.Imports + 1, level.Imports + 1},
 		{bare, level.Encryption, level.First}, {full, level.Encryption, level.Functions},
+		{bare, level.Imports, level.First}, {timed, level.First, level.Imports}, {timed, level.Imports, level.Imports},
 	} {
 		if got := level.OfEngine(engineOf(c.ks, c.at)); got != c.want {
 			t.Errorf("%d libraries, from a log of level %d: a snapshot of level %d, want %d", c.ks.Libraries().Len(), c.at, got, c.want)

@@ -215,10 +215,10 @@ func TestUnsupportedContent(t *testing.T) {
 	}
 	w.change("snapshots/s/0000.rdb", func(b []byte) []byte {
 		at := bytes.LastIndex(b, []byte("\x00\x01k\x01v"))
-		b[at] = 22
+		b[at] = 6
 		return b
 	})
-	if l := w.mustLoad(); l.Snapshot.Name != "before" || !strings.Contains(l.Refused[0].Error(), "a hash with expiring fields (type 22)") {
+	if l := w.mustLoad(); l.Snapshot.Name != "before" || !strings.Contains(l.Refused[0].Error(), "module") {
 		t.Errorf("%+v", l)
 	}
 }

@@ -71,6 +71,8 @@ type Shard struct {
 	Databases map[string]int `json:"keys_per_database"`
 	Expires   int            `json:"keys_with_expiry"`
 	Digest    string         `json:"digest"` // keyspace.Digest, in hexadecimal; "" when Encrypted
+	// ExpiringHashes counts the hashes in which a field has an expiry.
+	ExpiringHashes int `json:"hashes_with_field_expiry,omitempty"`
 	// Encrypted is set when the file is, and holds the checksums of its content under the key.
 	Encrypted []byte `json:"encrypted,omitempty"`
 	// LogFrom is the first entry of a segment. Those that begin before it hold nothing behind

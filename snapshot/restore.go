@@ -258,7 +258,7 @@ func (s *Shard) count(ks *keyspace.Keyspace) {
 
 // countKeys is count without the digest.
 func (s *Shard) countKeys(ks *keyspace.Keyspace) {
-	s.Keys, s.Expires, s.Databases = 0, 0, map[string]int{}
+	s.Keys, s.Expires, s.ExpiringHashes, s.Databases = 0, 0, 0, map[string]int{}
 	for i := range ks.NumDBs() {
 		db := ks.DB(i)
 		if db.Len() == 0 {
@@ -267,6 +267,7 @@ func (s *Shard) countKeys(ks *keyspace.Keyspace) {
 		s.Databases[strconv.Itoa(i)] = db.Len()
 		s.Keys += db.Len()
 		s.Expires += db.Expires()
+		s.ExpiringHashes += db.ExpiringHashes()
 	}
 }
 

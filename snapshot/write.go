@@ -43,13 +43,17 @@ func (w watched) Read(b []byte) (int, error) {
 }
 
 // engineOf is the engine version that data needs which was made from a log of a level. Of all that the levels up to
-// level.Encryption have brought, only function libraries are data: without them the first version reads it.
+// level.Imports have brought, only function libraries, expiries of fields and the state of an import are data:
+// without them the first version reads it.
 func engineOf(ks *keyspace.Keyspace, at int) int {
-	if at <= level.Encryption {
+	switch {
+	case at > level.Imports:
+	case ks.HasExpiringFields() || ks.Import() != nil:
+		at = level.Imports
+	case ks.Libraries().Len() > 0:
+		at = level.Functions
+	default:
 		at = level.First
-	}
-	if ks.Libraries().Len() > 0 {
-		at = max(at, level.Functions)
 	}
 	return level.Engine(at)
 }
@@ -121,7 +125,7 @@ func (r *Repo) upload(ctx context.Context, file *scratch, name string, s *Shard)
 	defer f.Close() // only read from
 	s.RDB.Key = rdbKey(name, s.Shard)
 	about := map[string]string{
-		"kind": "snapshot", "engine": "redoubt", "engine-version": strconv.Itoa(s.Engine), "format": fmt.Sprintf("rdb %d", rdb.Version),
+		"kind": "snapshot", "engine": "redoubt", "engine-version": strconv.Itoa(s.Engine), "format": fmt.Sprintf("rdb %d", rdb.VersionFor(s.ExpiringHashes > 0)),
 		"cluster": r.cluster, "shard": strconv.Itoa(s.Shard), "snapshot": name,
 		"position": s.Position.String(), "keys": strconv.Itoa(s.Keys), "checksum": "sha256:" + s.RDB.SHA256, "digest": s.Digest,
 	}

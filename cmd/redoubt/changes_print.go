@@ -75,6 +75,9 @@ func appendChange(dst []byte, c *changes.Change, asJSON bool) []byte {
 		if v.ExpiresAt != 0 {
 			dst = append(dst, " until "+moment.Format(time.UnixMilli(v.ExpiresAt))...)
 		}
+		if v.FieldsExpireAt != nil {
+			dst = append(append(dst, ", fields until "...), v.FieldsExpireAt...)
+		}
 		dst = append(dst, '\n')
 	}
 	return dst

@@ -35,7 +35,7 @@ type Effect struct {
 	DB      int     `json:"db"`
 	Keys    []Bytes `json:"keys"` // that it changes
 	Command []Bytes `json:"command"`
-	Expired bool    `json:"expired,omitempty"` // the key's time had come, whoever's command has met it
+	Expired bool    `json:"expired,omitempty"` // the time of the key or fields had come, whoever's command has met it
 }
 
 // AppendJSON appends the change as a line.
@@ -51,7 +51,7 @@ func (c *Change) size() int {
 		}
 	}
 	for _, v := range c.Values {
-		n += len(v.Key) + len(v.Value)
+		n += len(v.Key) + len(v.Value) + len(v.FieldsExpireAt)
 	}
 	return n
 }

@@ -108,6 +108,14 @@ func recreate(db int, ref keyspace.Ref) (effects []Effect, err error) {
 		}
 		add("RESTORE", Bytes("0"), dump)
 	}
+	for left := fieldExpiries(ref); len(left) > 0; {
+		at := left[0].at
+		var names []Bytes
+		for ; len(left) > 0 && left[0].at == at && len(names) < elementsPerEffect; left = left[1:] {
+			names = append(names, left[0].name)
+		}
+		add("HPEXPIREAT", append([]Bytes{strconv.AppendInt(nil, at, 10), Bytes("FIELDS"), Bytes(strconv.Itoa(len(names)))}, names...)...)
+	}
 	if at := ref.ExpireAt(); at != keyspace.NoExpire {
 		add("PEXPIREAT", strconv.AppendInt(nil, at, 10))
 	}

@@ -99,6 +99,8 @@ func TestJSON(t *testing.T) {
 		{"0 SADD k 2 1", `"set","value":["1","2"]`},
 		{"0 HSET k f 1 e 2", `"hash","value":{"e":"2","f":"1"}`},
 		{"0 HSET k \xff 1", `"hash","value":[[{"base64":"/w=="},"1"]]`},
+		{"0 HSET k e 2; 0 HSETEX k PXAT 5 FIELDS 1 f 1", `"hash","value":{"e":"2","f":"1"},"fields_expire_at":{"f":5}`},
+		{"0 HSETEX k PXAT 5 FIELDS 1 \xff 1", `"hash","value":[[{"base64":"/w=="},"1"]],"fields_expire_at":[[{"base64":"/w=="},5]]`},
 		{"0 ZADD k 1.5 a inf b -inf c", `"zset","value":[["c","-inf"],["a",1.5],["b","+inf"]]`},
 		{"0 XADD k 1-1 f 1 f 2", `"stream","value":[["1-1",["f","1","f","2"]]]`},
 		{"0 SETRANGE k 2000000 x", `"string","too_large":true`},
@@ -120,6 +122,13 @@ func TestJSON(t *testing.T) {
 			t.Errorf("after %q: %s", v[0], got)
 		}
 	}
+}
+
+func TestSnapshotHasExpiriesOfFields(t *testing.T) {
+	w, s := start(t)
+	w.Level = level.Imports
+	w.Write("0 HSET h d 1 c 1 b 1 a 1; 0 HPEXPIREAT h 9 FIELDS 2 c a; 0 HPEXPIREAT h 5 FIELDS 1 d")
+	expect(t, s, "now", Options{Snapshot: true}, "0 HSET h a 1 b 1 c 1 d 1; 0 HPEXPIREAT h 5 FIELDS 1 d; 0 HPEXPIREAT h 9 FIELDS 2 a c")
 }
 
 func TestResumeAfterEveryChange(t *testing.T) {

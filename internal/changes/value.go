@@ -2,6 +2,7 @@ package changes
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"math"
 	"slices"
@@ -18,6 +19,8 @@ type Value struct {
 	Value     json.RawMessage `json:"value,omitempty"`
 	TooLarge  bool            `json:"too_large,omitempty"`  // Value is left out
 	ExpiresAt int64           `json:"expires_at,omitempty"` // Unix milliseconds
+	// FieldsExpireAt has the fields of a hash that expire, like Value, with Unix milliseconds.
+	FieldsExpireAt json.RawMessage `json:"fields_expire_at,omitempty"`
 	// Effect is the number of the change's last effect on the key.
 	Effect int `json:"-"`
 }
@@ -32,6 +35,9 @@ func (v *Value) fill(ks *keyspace.Keyspace, most int64) {
 	v.Type, v.ExpiresAt = ref.Type().String(), max(ref.ExpireAt(), 0)
 	if v.TooLarge = ref.MemoryUsed() > most; !v.TooLarge {
 		v.Value = JSON(content(ref))
+		if all := fieldExpiries(ref); len(all) > 0 {
+			v.FieldsExpireAt = JSON(expiriesObject(all))
+		}
 	}
 }
 
@@ -99,6 +105,39 @@ func fields(h *keyspace.Hash) (pairs [][2]Bytes) {
 	})
 	slices.SortFunc(pairs, func(a, b [2]Bytes) int { return bytes.Compare(a[0], b[0]) })
 	return pairs
+}
+
+type fieldExpiry struct {
+	name Bytes
+	at   int64
+}
+
+// fieldExpiries lists the fields of a hash that expire, by time and name.
+func fieldExpiries(ref keyspace.Ref) (all []fieldExpiry) {
+	if h := ref.Hash(); h != nil && h.Expiring() > 0 {
+		h.EachWithExpiry(func(field, _ []byte, at int64) bool {
+			if at != keyspace.NoExpire {
+				all = append(all, fieldExpiry{clone(field), at})
+			}
+			return true
+		})
+	}
+	slices.SortFunc(all, func(a, b fieldExpiry) int { return cmp.Or(cmp.Compare(a.at, b.at), bytes.Compare(a.name, b.name)) })
+	return all
+}
+
+// expiriesObject is object of expiries.
+func expiriesObject(all []fieldExpiry) any {
+	byName, pairs := map[string]int64{}, [][2]any{}
+	for _, f := range all {
+		if pairs = append(pairs, [2]any{f.name, f.at}); f.name.IsText() {
+			byName[string(f.name)] = f.at
+		}
+	}
+	if len(byName) < len(all) {
+		return pairs
+	}
+	return byName
 }
 
 // object leaves pairs as they are if a field can be no name in JSON.

@@ -58,9 +58,10 @@ const (
 
 // Stats counts what lookups met.
 type Stats struct {
-	Hits, Misses uint64 // lookups of reading commands
-	Expired      uint64 // keys deleted because their time had come
-	Evicted      uint64 // keys deleted because the data took too much memory
+	Hits, Misses  uint64 // lookups of reading commands
+	Expired       uint64 // keys deleted because their time had come
+	ExpiredFields uint64 // the same of fields of hashes
+	Evicted       uint64 // keys deleted because the data took too much memory
 }
 
 // Ctx is one command's execution. The caller fills in the exported fields and

@@ -1,9 +1,11 @@
 package command
 
 import (
+	"encoding/binary"
 	"errors"
 	"slices"
 
+	"github.com/redoubtdb/redoubt/internal/level"
 	"github.com/redoubtdb/redoubt/node/keyspace"
 	"github.com/redoubtdb/redoubt/snapshot/rdb"
 )
@@ -40,6 +42,21 @@ func restore(ks *keyspace.Keyspace, args [][]byte) restored {
 	r := restored{DB: ks.NewDB(), cfg: *ks.Config()}
 	r.err = rdb.Restore(args[3], ks, r.DB, args[1], keyspace.NoExpire)
 	return r
+}
+
+// forOlderNodes is the value's dump in a form that nodes below level.Imports read; false if there is none.
+// They know neither later versions and types, nor all the forms of streams.
+func (r restored) forOlderNodes(key, dump []byte) ([]byte, bool) {
+	const lastType, lastVersion, footer = 21, 12, 10
+	ref, _ := r.Lookup(key)
+	if h := ref.Hash(); h != nil && h.Expiring() > 0 {
+		return nil, false
+	}
+	if dump[0] <= lastType && binary.LittleEndian.Uint16(dump[len(dump)-footer:]) <= lastVersion && ref.Stream() == nil {
+		return dump, true
+	}
+	dump, err := rdb.AppendDump(nil, ref, 0)
+	return dump, err == nil
 }
 
 func prepareRestore(args [][]byte, cfg keyspace.Config) Prepared {
@@ -136,6 +153,12 @@ func cmdRestore(c *Ctx) {
 	case err != nil:
 		c.Error("ERR Bad data format")
 		return
+	}
+	if !c.Writes(level.Imports) {
+		if dump, ok = aside.forOlderNodes(key, dump); !ok {
+			c.NeedsLevel(level.Imports)
+			return
+		}
 	}
 	replaced := c.db().Delete(key)
 	if ttl > 0 && at <= c.Now && !c.timeless() {

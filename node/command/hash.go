@@ -47,42 +47,31 @@ func hashRows() []*Command {
 		{Name: "hincrbyfloat", Summary: "Adds to a floating point number in a hash",
 			Since: "2.6.0", Arity: 4, Flags: update, KeySpecs: one(rw), Handler: cmdHIncrByFloat},
 	}
+	rows = append(rows, hashExpireRows()...)
 	for _, r := range rows {
 		r.Group, r.Categories = "hash", CatHash
 	}
 	return rows
 }
 
-// field returns the value of a field; h may be nil.
-func field(h *keyspace.Hash, name []byte) ([]byte, bool) {
-	if h == nil {
-		return nil, false
-	}
-	return h.Get(name)
-}
-
-// size is the number of fields; h may be nil.
-func size(h *keyspace.Hash) int {
-	if h == nil {
-		return 0
-	}
-	return h.Len()
-}
-
 func cmdHGet(c *Ctx) {
 	if h, ok := c.readHash(c.Args[1]); ok {
-		c.elementOrNull(field(h, c.Args[2]))
+		c.elementOrNull(c.field(h))
 	}
 }
 
 func cmdHMGet(c *Ctx) {
-	h, ok := c.readHash(c.Args[1])
-	if !ok {
-		return
+	if h, ok := c.readHash(c.Args[1]); ok {
+		c.fieldValues(h, c.Args[2:])
 	}
-	c.Out.Array(len(c.Args) - 2)
-	for _, name := range c.Args[2:] {
-		c.elementOrNull(field(h, name))
+}
+
+// fieldValues answers the values of fields; h may be nil.
+func (c *Ctx) fieldValues(h *keyspace.Hash, names [][]byte) {
+	c.meet(h, names, 1)
+	c.Out.Array(len(names))
+	for _, name := range names {
+		c.elementOrNull(c.live(h).Get(name))
 	}
 }
 
@@ -91,14 +80,12 @@ func cmdHGetAll(c *Ctx) {
 	if !ok {
 		return
 	}
-	c.Out.Map(size(h))
-	if h != nil {
-		h.Each(func(name, value []byte) bool {
-			c.Out.Element(name)
-			c.Out.Element(value)
-			return true
-		})
-	}
+	c.Out.Map(c.live(h).Len())
+	c.live(h).Each(func(name, value []byte) bool {
+		c.Out.Element(name)
+		c.Out.Element(value)
+		return true
+	})
 }
 
 func cmdHKeys(c *Ctx) {
@@ -114,31 +101,29 @@ func hashColumn(c *Ctx, column func(name, value []byte) []byte) {
 	if !ok {
 		return
 	}
-	c.Out.Array(size(h))
-	if h != nil {
-		h.Each(func(name, value []byte) bool {
-			c.Out.Element(column(name, value))
-			return true
-		})
-	}
+	c.Out.Array(c.live(h).Len())
+	c.live(h).Each(func(name, value []byte) bool {
+		c.Out.Element(column(name, value))
+		return true
+	})
 }
 
 func cmdHLen(c *Ctx) {
 	if h, ok := c.readHash(c.Args[1]); ok {
-		c.Out.Int(int64(size(h)))
+		c.Out.Int(int64(c.live(h).Len()))
 	}
 }
 
 func cmdHStrLen(c *Ctx) {
 	if h, ok := c.readHash(c.Args[1]); ok {
-		value, _ := field(h, c.Args[2])
+		value, _ := c.field(h)
 		c.Out.Int(int64(len(value)))
 	}
 }
 
 func cmdHExists(c *Ctx) {
 	if h, ok := c.readHash(c.Args[1]); ok {
-		_, found := field(h, c.Args[2])
+		_, found := c.field(h)
 		c.boolInt(found)
 	}
 }
@@ -171,6 +156,7 @@ func setFields(c *Ctx) (added int, ok bool) {
 		c.WrongType()
 		return 0, false
 	}
+	c.meet(h, c.Args[2:], 2)
 	for i := 2; i < len(c.Args); i += 2 {
 		if h.Set(c.Args[i], c.Args[i+1]) {
 			added++
@@ -181,15 +167,14 @@ func setFields(c *Ctx) (added int, ok bool) {
 	return added, true
 }
 
-// setField sets one field of the hash at key, which may be absent, and records it.
+// setField sets one field of the hash at key, which may be absent, and records it. Its expiry stays.
 func (c *Ctx) setField(key, name, value []byte, event string) {
 	h, err := c.db().HashForWrite(key)
 	if err != nil {
 		c.WrongType()
 		return
 	}
-	h.Set(name, value)
-	c.Effect(wordHSET, key, name, value)
+	c.setKeepingExpiry(key, h, name, value)
 	c.Changed(EventHash, event, key)
 }
 
@@ -199,7 +184,7 @@ func cmdHSetNX(c *Ctx) {
 	if !ok {
 		return
 	}
-	if _, found := field(h, name); found {
+	if _, found := c.field(h); found {
 		c.Out.Int(0)
 		return
 	}
@@ -217,6 +202,7 @@ func cmdHDel(c *Ctx) {
 		c.Out.Int(0)
 		return
 	}
+	c.meet(h, c.Args[2:], 1)
 	effect := c.beginEffect(wordHDEL, key)
 	for _, name := range c.Args[2:] {
 		if h.Del(name) {
@@ -243,7 +229,7 @@ func cmdHIncrBy(c *Ctx) {
 		return
 	}
 	var n int64
-	value, found := field(h, name)
+	value, found := c.field(h)
 	if found {
 		if n, ok = resp.ParseInt(value); !ok {
 			c.Error("ERR hash value is not an integer")
@@ -274,7 +260,7 @@ func cmdHIncrByFloat(c *Ctx) {
 		return
 	}
 	var x resp.LongDouble
-	value, found := field(h, name)
+	value, found := c.field(h)
 	if found {
 		if x, ok = resp.ParseLongDouble(value); !ok {
 			c.Error("ERR hash value is not a float")

@@ -18,15 +18,19 @@ func cmdHScan(c *Ctx) {
 		c.beginScan().endScan(0)
 		return
 	}
-	so := scanOptions{cursor: cursor}
+	so := scanOptions{cursor: cursor, hash: true}
 	if !so.parse(c, 3, false) {
 		return
 	}
-	s := c.beginScan()
+	s, live := c.beginScan(), c.live(h)
 	next := h.Scan(so.cursor, so.count, func(name, value []byte) {
-		if so.match(name) {
-			s.n += 2
-			c.Out.Element(name)
+		if !so.match(name) || live.IsDue(name) {
+			return
+		}
+		s.n++
+		c.Out.Element(name)
+		if !so.noValues {
+			s.n++
 			c.Out.Element(value)
 		}
 	})
@@ -43,8 +47,10 @@ func cmdHRandField(c *Ctx) {
 			c.Out.Null()
 			return
 		}
-		name, _, _ := h.Random(c.rng())
-		c.Out.Element(name)
+		c.live(h).RandomRepeat(c.rng(), 1, func(name, _ []byte) bool {
+			c.Out.Element(name)
+			return true
+		})
 		return
 	}
 	count, values, ok := c.randomCountOf("WITHVALUES")
@@ -59,7 +65,7 @@ func cmdHRandField(c *Ctx) {
 		c.Out.Array(0)
 		return
 	}
-	randomElements(c, h, count, values, c.Out.Element, MaxString)
+	randomElements(c, c.live(h), count, values, c.Out.Element, MaxString)
 }
 
 // randomCount reads argument i as how many elements to draw, negative for as many

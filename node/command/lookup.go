@@ -1,9 +1,6 @@
 package command
 
-import (
-	"github.com/redoubtdb/redoubt/internal/level"
-	"github.com/redoubtdb/redoubt/node/keyspace"
-)
+import "github.com/redoubtdb/redoubt/node/keyspace"
 
 // db is the connection's database.
 func (c *Ctx) db() *keyspace.DB { return c.KS.DB(c.DB) }
@@ -80,17 +77,17 @@ func (c *Ctx) find(db int, key []byte) (keyspace.Ref, bool) {
 	return keyspace.Ref{}, false
 }
 
-// expired reports whether a key's time has come. As in Redis it lives through
+// expired reports whether a key's time has come, or that of all its fields. As in Redis it lives through
 // the millisecond of its expiry.
 func (c *Ctx) expired(ref keyspace.Ref) bool {
-	at := ref.ExpireAt()
+	at := ref.LivesUntil()
 	return at != keyspace.NoExpire && c.Now-c.ExpiryLag > at && !c.timeless()
 }
 
 // DeleteExpired deletes a key of a primary because its time has come, with its
 // effect and notification.
 func (c *Ctx) DeleteExpired(db int, key []byte) {
-	if c.drop(db, key, EventExpired, "expired") && c.Stats != nil {
+	if !c.deleteLapsedHash(db, key) && c.drop(db, key, EventExpired, "expired") && c.Stats != nil {
 		c.Stats.Expired++
 	}
 }
@@ -108,8 +105,8 @@ func (c *Ctx) drop(db int, key []byte, class EventClass, event string) bool {
 	if !c.KS.DB(db).Delete(key) {
 		return false
 	}
-	if class == EventExpired && c.Mode == Primary && c.Level >= level.Encryption {
-		c.Unit.AddExpired(db, wordDEL, key)
+	if class == EventExpired {
+		c.expiryEffect(db, wordDEL, key)
 	} else {
 		c.EffectIn(db, wordDEL, key)
 	}
@@ -146,16 +143,6 @@ func (c *Ctx) stringOf(ref keyspace.Ref, found bool) ([]byte, bool, bool) {
 		return nil, true, false
 	}
 	return ref.Str(), true, true
-}
-
-// readHash is LookupRead of a hash, nil when the key is absent; see readString.
-func (c *Ctx) readHash(key []byte) (h *keyspace.Hash, ok bool) {
-	return readObject[*keyspace.Hash](c, key)
-}
-
-// writeHash is LookupWrite of a hash, nil when the key is absent; see readString.
-func (c *Ctx) writeHash(key []byte) (h *keyspace.Hash, ok bool) {
-	return writeObject[*keyspace.Hash](c, key)
 }
 
 // readSet is LookupRead of a set, nil when the key is absent; see readString.

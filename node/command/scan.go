@@ -59,6 +59,8 @@ type scanOptions struct {
 	count   int
 	pattern *Pattern // nil for any
 	typ     []byte   // SCAN only; nil for any
+
+	hash, noValues bool // it is HSCAN, and its option
 }
 
 func (so *scanOptions) match(b []byte) bool {
@@ -84,6 +86,11 @@ func (so *scanOptions) parse(c *Ctx, from int, types bool) (ok bool) {
 			}
 		case types && o.Is("TYPE") && o.Value():
 			so.typ = c.Args[o.Pos]
+		case o.Is("NOVALUES"):
+			if so.noValues = true; !so.hash {
+				c.Error("ERR NOVALUES option can only be used in HSCAN")
+				return false
+			}
 		default:
 			c.SyntaxError()
 			return false

@@ -404,11 +404,7 @@ func (c *Ctx) bySortPattern(pattern, element []byte) ([]byte, bool) {
 	case !found:
 		return nil, false
 	case field != nil:
-		h := ref.Hash()
-		if h == nil {
-			return nil, false
-		}
-		return h.Get(field)
+		return c.live(ref.Hash()).Get(field) // deleting one that is due would move the values found so far
 	case ref.Type() != keyspace.TypeString:
 		return nil, false
 	}

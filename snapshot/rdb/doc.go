@@ -69,6 +69,8 @@
 //	15  stream               see below                     (before 7.0)
 //	19  stream               see below
 //	21  stream               see below                     (from 7.2; written in dumps alone)
+//	22 to 25  hash with fields that expire, see value_hash_expiry.go. It is written as 24, which
+//	                          makes its file or dump one of version 12, for Redis from 7.4
 //
 // A stream keeps its entries in listpacks (package keyspace, stream_block.go):
 //

@@ -34,7 +34,8 @@ func BeginDump(ref keyspace.Ref, limit int) (*Dump, error) {
 	}()
 	err := e.value(ref.Key(), ref)
 	if err == nil {
-		version := uint16(Version)
+		h := ref.Hash()
+		version := uint16(VersionFor(h != nil && h.Expiring() > 0))
 		if ref.Type() == keyspace.TypeStream && e.active {
 			version = activeVersion
 		}

@@ -82,6 +82,8 @@ func (s *skim) value(typ byte) {
 		s.each(s.str)
 	case typeHash:
 		s.each(func() { s.str(); s.str() })
+	case typeHashExpiring, typeHashExpiringRC, typeHashExpiringListpack, typeHashExpiringListpackRC:
+		s.expiringHash(typ)
 	case typeZSet2:
 		s.each(func() { s.str(); s.skip(8) })
 	case typeListQuicklist2:

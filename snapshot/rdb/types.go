@@ -67,6 +67,11 @@ var valueReaders = map[byte]func(d *decoder, typ byte) error{
 	typeModuleOld: (*decoder).moduleValue,
 	typeModule:    (*decoder).moduleValue,
 	typeArray:     (*decoder).array,
+
+	typeHashExpiring:           (*decoder).expiringHash,
+	typeHashExpiringRC:         (*decoder).expiringHash,
+	typeHashExpiringListpack:   (*decoder).expiringPackedHash,
+	typeHashExpiringListpackRC: (*decoder).expiringPackedHash,
 }
 
 // valueWriters write key and value of a record of their type.
@@ -79,18 +84,4 @@ var valueWriters = map[keyspace.Type]func(e *encoder, key []byte, ref keyspace.R
 	keyspace.TypeStream: (*encoder).stream,
 }
 
-// What the types are called that are refused.
-var otherTypes = map[byte]string{
-	22: "a hash with expiring fields", 23: "a hash with expiring fields",
-	24: "a hash with expiring fields", 25: "a hash with expiring fields",
-}
-
-func unsupportedType(typ byte) error {
-	name, ok := otherTypes[typ]
-	if !ok {
-		return fmt.Errorf("%w: unknown value type %d", ErrCorrupt, typ)
-	}
-	return fmt.Errorf("%w: %s (type %d), which this redoubt does not keep; "+
-		"delete the key where the file comes from and save again, or load the file with a newer redoubt",
-		ErrUnsupported, name, typ)
-}
+func unsupportedType(typ byte) error { return fmt.Errorf("%w: unknown value type %d", ErrCorrupt, typ) }

@@ -111,6 +111,10 @@ func fieldTwice(field []byte) error {
 // smaller and compresses as a whole; a large one streams field by field.
 func (e *encoder) hash(key []byte, ref keyspace.Ref) {
 	h := ref.Hash()
+	if h.Expiring() > 0 {
+		e.expiringHash(key, h)
+		return
+	}
 	if h.Encoding() == "listpack" {
 		e.list.reset()
 		h.Each(func(field, value []byte) bool {

@@ -61,8 +61,12 @@ type encoder struct {
 }
 
 func (e *encoder) header(ks *keyspace.Keyspace, o SaveOptions) {
-	e.out.bytes(fmt.Appendf(nil, "%s%04d", magic, Version))
-	e.aux("redis-ver", redisVersion)
+	version, redis := VersionFor(ks.HasExpiringFields()), redisVersion
+	if version == fieldsVersion {
+		redis = fieldsRedisVersion
+	}
+	e.out.bytes(fmt.Appendf(nil, "%s%04d", magic, version))
+	e.aux("redis-ver", redis)
 	e.aux("redis-bits", "64")
 	e.aux("ctime", strconv.FormatInt(o.CreatedAt, 10))
 	e.aux("used-mem", strconv.FormatInt(ks.MemoryUsed(), 10))

@@ -158,7 +158,7 @@ func (e *Engine) TouchedDB(db int) {
 // Event implements command.Listener: it tells who listens, and wakes who waits for the key.
 func (e *Engine) Event(class command.EventClass, event string, db int, key []byte) {
 	e.notifyOf(class, event, db, key)
-	if class == command.EventExpired {
+	if class == command.EventExpired || event == command.FieldsExpired {
 		e.invalidate(key, nil) // it is nobody's doing, though somebody's command has met it
 	}
 	if command.Wakes(class, event) {

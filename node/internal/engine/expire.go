@@ -20,9 +20,12 @@ const (
 	// expireRounds bounds the rounds of one cycle, so that a mass expiry leaves
 	// most of the engine's time to clients.
 	expireRounds = 20
+	// expireFieldsTime and expireFieldsBytes, of its unit, end a round's deleting of fields of hashes.
+	expireFieldsTime  = time.Millisecond
+	expireFieldsBytes = 256 << 10
 )
 
-// ExpireLoop deletes keys whose time has come and logs their deletion, which is
+// ExpireLoop deletes keys and fields whose time has come and logs their deletion, which is
 // how replicas lose them. It runs while this node is the primary.
 func (e *Engine) ExpireLoop(ctx context.Context) {
 	tick := time.NewTicker(expireEvery)
@@ -59,6 +62,7 @@ func (e *Engine) expireRound(now time.Time, last bool) (more bool) {
 		e.latency.add("expire-cycle", e.ctx.Now, took)
 		e.stats.expiry.add(took, sampled, due, more && last)
 	}()
+	e.ctx.ExpiryLag = 0 // the last command may have been a fresh read, before the node led
 	e.beginUnit()
 	e.madeBy(wal.ByExpiry)
 	for i := range e.ks.NumDBs() {
@@ -69,12 +73,26 @@ func (e *Engine) expireRound(now time.Time, last bool) (more bool) {
 		more = more || sample.Stale() > expireStale
 		sampled, due = sampled+sample.Sampled, due+len(sample.Due)
 	}
+	more = e.expireFields() || more
 	// The only error is the term's end, which the role loop is told, too.
 	if _, err := e.endUnit(); err == nil {
 		e.sendPushes()
 		e.serveBlocked()
 	}
 	return more
+}
+
+// expireFields deletes fields of hashes that have expired, in all databases by turns, and reports whether
+// some may be left.
+func (e *Engine) expireFields() (more bool) {
+	for began := time.Now(); ; more = false {
+		for i := range e.ks.NumDBs() {
+			more = e.ctx.DeleteExpiredFields(i) || more
+		}
+		if !more || time.Since(began) >= expireFieldsTime || e.unit.Size() >= expireFieldsBytes {
+			return more
+		}
+	}
 }
 
 // add takes in a round that has found due keys among those it sampled.

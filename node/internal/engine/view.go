@@ -70,6 +70,7 @@ type ExpiryView struct {
 type DBView struct {
 	ID                        int
 	Keys, Expires             int
+	ExpiringHashes            int
 	AvgTTL                    int64
 	KeysMemory, ExpiresMemory int64 // of the tables that find them
 }
@@ -127,7 +128,7 @@ func (e *Engine) View() *View {
 		if db.Len() == 0 {
 			continue
 		}
-		d := DBView{ID: i, Keys: db.Len(), Expires: db.Expires(), AvgTTL: db.AvgTTL()}
+		d := DBView{ID: i, Keys: db.Len(), Expires: db.Expires(), ExpiringHashes: db.ExpiringHashes(), AvgTTL: db.AvgTTL()}
 		d.KeysMemory, d.ExpiresMemory = db.Overhead()
 		v.DBs = append(v.DBs, d)
 	}

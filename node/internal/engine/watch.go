@@ -16,6 +16,7 @@ type watched struct {
 	key     watchKey
 	existed bool
 	expired bool // it was past its expiry already: for a client there was none
+	due     int  // so were as many of its fields
 }
 
 // watchTable knows who watches a key.
@@ -71,7 +72,7 @@ func (s *Session) watch(db int, key []byte, now int64) {
 	}
 	if t[k][s] == nil {
 		is := s.e.keyState(db, key, now)
-		t[k][s] = &watched{k, is.exists, is.expired}
+		t[k][s] = &watched{k, is.exists, is.expired, s.e.dueFields(db, key, now)}
 		s.watching = append(s.watching, t[k][s])
 		s.watchMemory += watchedMemory + int64(len(key))
 	}
@@ -110,14 +111,15 @@ func (s *Session) forgetWatched() {
 	}
 }
 
-// watchFailed reports whether a watched key has changed, or has expired since it
+// watchFailed reports whether a watched key has changed, or it or a field of it has expired since it
 // was watched without having been deleted yet.
 func (s *Session) watchFailed(now int64) bool {
 	if s.watchBroken {
 		return true
 	}
 	for _, w := range s.watching {
-		if !w.expired && s.e.keyState(w.key.db, []byte(w.key.key), now).expired {
+		db, key := w.key.db, []byte(w.key.key)
+		if !w.expired && (s.e.keyState(db, key, now).expired || s.e.dueFields(db, key, now) > w.due) {
 			return true
 		}
 	}
@@ -126,7 +128,16 @@ func (s *Session) watchFailed(now int64) bool {
 
 func (e *Engine) keyState(db int, key []byte, now int64) keyState {
 	ref, ok := e.ks.DB(db).Lookup(key)
-	return keyState{ok, ok && ref.ExpireAt() != keyspace.NoExpire && now > ref.ExpireAt()}
+	return keyState{ok, ok && ref.LivesUntil() != keyspace.NoExpire && now > ref.LivesUntil()}
+}
+
+// dueFields counts the fields of a key that are past their expiry.
+func (e *Engine) dueFields(db int, key []byte, now int64) int {
+	if e.ks.DB(db).ExpiringHashes() == 0 {
+		return 0
+	}
+	ref, _ := e.ks.DB(db).Lookup(key)
+	return ref.Hash().At(now).Due()
 }
 
 func watch(x *command.Ctx) {
