@@ -2,6 +2,7 @@ package snapshot
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"crypto/rand"
 	"errors"
@@ -14,9 +15,11 @@ import (
 
 	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/keyring"
+	"github.com/redoubtdb/redoubt/internal/leftout"
 	"github.com/redoubtdb/redoubt/internal/level"
 	"github.com/redoubtdb/redoubt/node/keyspace"
 	"github.com/redoubtdb/redoubt/snapshot/aof"
+	"github.com/redoubtdb/redoubt/snapshot/rdb"
 	"github.com/redoubtdb/redoubt/wal"
 )
 
@@ -30,13 +33,18 @@ type ImportOptions struct {
 	Shard int
 	Slots string // hash slots it owns, as in "0-16383"
 	// Files are RDB files, as redis-server or a snapshot has them, append-only files, or
-	// folders of either; see aof.Find. A key may be in one of them only.
+	// folders of either, gzipped or not; see aof.Find. A key may be in one of them only.
 	Files []string
 	// From is another cluster to begin with, in place of files.
 	From *Origin
-	// Databases are how many the shard's nodes will have: a file that uses others is refused,
+	// Databases are how many the shard's nodes will have: a file with keys in others is refused,
 	// since no node could load it; 0: keyspace.DefaultDatabases.
 	Databases int
+	// SkipUnsupported leaves out what Redoubt has no equivalent for, such as modules' values, and
+	// lists it in Imported.Notes. Without it, that is an *rdb.UnsupportedError.
+	SkipUnsupported bool
+	// SkipOption is what that error calls SkipUnsupported; "" is "--skip-unsupported".
+	SkipOption string
 	// TempDir is where the shard's file is written before it is uploaded; "" is the
 	// system's.
 	TempDir string
@@ -158,20 +166,56 @@ func (r *Repo) importData(ctx context.Context, o ImportOptions, in *Imported, p 
 	if err != nil {
 		return nil, err
 	}
+	limits.Grows = true // only where keys are in the end counts, and the refusal can say how many it takes
 	st := newReplay(limits)
 	for i, s := range sources {
-		if err := r.importSource(ctx, s, st.ks, i > 0, in, p); err != nil {
-			return nil, err
+		load := aof.LoadOptions{Merge: i > 0, Table: table()}
+		if o.SkipUnsupported {
+			load.LeftOut = new(leftout.List)
+		}
+		if err := r.importSource(ctx, s, st.ks, load, in, p); err != nil {
+			return nil, o.advise(err)
+		}
+		for _, line := range load.LeftOut.Lines() {
+			in.Notes = append(in.Notes, "left out "+line)
 		}
 	}
-	return st, nil
+	return st, checkDatabases(st.ks, cmp.Or(o.Databases, keyspace.DefaultDatabases))
 }
 
-// importSource loads the files of a source, with merge on top of what ks holds.
-func (r *Repo) importSource(ctx context.Context, s aof.Source, ks *keyspace.Keyspace, merge bool, in *Imported, p *meter) error {
+// advise adds what to do about a file that is not read.
+func (o ImportOptions) advise(err error) error {
+	var lacking *rdb.UnsupportedError
+	switch {
+	case errors.As(err, &lacking):
+		return fmt.Errorf("%w. With %s the rest is imported, and what is left out is listed", err, cmp.Or(o.SkipOption, "--skip-unsupported"))
+	case errors.Is(err, rdb.ErrCorrupt):
+		return fmt.Errorf("%w. It is cut off or damaged: copy it again, or get a new one with `redis-cli --rdb dump.rdb`", err)
+	case errors.Is(err, rdb.ErrNewerVersion):
+		return fmt.Errorf("%w. Use a newer redoubt, or import append-only files that were written with `aof-use-rdb-preamble no`", err)
+	}
+	return err
+}
+
+// checkDatabases refuses data that nodes with n databases could not load.
+func checkDatabases(ks *keyspace.Keyspace, n int) error {
+	for i := ks.NumDBs() - 1; i >= n; i-- {
+		if ks.DB(i).Len() > 0 {
+			return fmt.Errorf("%w: there are keys in database %d, and the cluster has databases 0 to %d: "+
+				"give the import and the nodes --databases %d or more (under a control plane, the parameter `databases`)", rdb.ErrUnsupported, i, n-1, i+1)
+		}
+	}
+	return nil
+}
+
+// importSource loads the files of a source.
+func (r *Repo) importSource(ctx context.Context, s aof.Source, ks *keyspace.Keyspace, o aof.LoadOptions, in *Imported, p *meter) error {
 	for i, path := range s.Files {
-		last := i == len(s.Files)-1
-		info, err := r.importFile(ctx, path, ks, aof.LoadOptions{Merge: merge, Last: last, Table: table()}, p)
+		o.Last = i == len(s.Files)-1
+		info, err := r.importFile(ctx, path, ks, o, p)
+		if err == nil && info.Blank && !s.Set {
+			err = fmt.Errorf("%w: it is empty (0 bytes): copy it again, or name the server's RDB file", aof.ErrIncomplete)
+		}
 		if err == nil && info.Base && !s.Set {
 			err = fmt.Errorf("%w: it is the base of an append-only set, and later writes are in the set's other files. Import the directory that "+
 				"has them and their manifest. If nothing else is left of it, say so in a manifest, a file %[2]s.manifest with the line: file %[2]s seq 1 type b",
@@ -182,6 +226,9 @@ func (r *Repo) importSource(ctx context.Context, s aof.Source, ks *keyspace.Keys
 		}
 		in.Empty += info.EmptyKeys
 		in.Requests += info.Requests
+		if info.Scripts > 0 {
+			in.Notes = append(in.Notes, fmt.Sprintf("the cached scripts of %s (%d) were left out: clients load them again, as after a restart of Redis 7", path, info.Scripts))
+		}
 		if info.Cut > 0 {
 			in.Notes = append(in.Notes, fmt.Sprintf("%s ends in the middle of a request or transaction: its last %d bytes were left out, as redis-server does", path, info.Cut))
 		}
@@ -204,11 +251,14 @@ func (r *Repo) importFile(ctx context.Context, path string, ks *keyspace.Keyspac
 	}
 	o.Size = fi.Size()
 	p.phase(Progress{Phase: PhaseImport, TotalBytes: o.Size})
+	if !fi.Mode().IsRegular() {
+		o.Size = -1
+	}
 	stored := bufio.NewReader(watched{ctx: ctx, r: f, p: p})
 	content := io.Reader(stored)
 	if magic, _ := stored.Peek(len(keyring.FileMagic)); string(magic) == keyring.FileMagic {
 		if content, err = r.o.Keys.OpenFile(ctx, stored); err != nil {
-			return nil, err
+			return nil, fmt.Errorf("it is an encrypted snapshot of Redoubt: %w", err)
 		}
 	}
 	return aof.Load(content, ks, o)
@@ -221,7 +271,7 @@ func dropExpired(ks *keyspace.Keyspace, now int64) (dropped int) {
 		db := ks.DB(i)
 		var due [][]byte
 		db.Each(func(key []byte, ref keyspace.Ref) bool {
-			if at := ref.ExpireAt(); at != keyspace.NoExpire && at < now {
+			if at := ref.LivesUntil(); at != keyspace.NoExpire && at < now {
 				due = append(due, key)
 			}
 			return true

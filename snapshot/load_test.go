@@ -168,7 +168,7 @@ func TestNewerSnapshotsAreRefused(t *testing.T) {
 			})
 		},
 		"RDB version": func(w *world) {
-			w.change("snapshots/s/0000.rdb", replace("REDIS0010", "REDIS0013"))
+			w.change("snapshots/s/0000.rdb", replace("REDIS0010", "REDIS0015"))
 		},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -25,16 +25,17 @@ func newSnapshotImport() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "import FILE...", Short: "Begin a new cluster with the data of a redis-server's files",
 		Long: `Reads what a redis-server persists (dump.rdb, appendonly.aof, or the whole
-appendonlydir, of Redis 5 to 8.0 and Valkey up to 9.0) or a snapshot has, makes one
+appendonlydir, of Redis 5 to 8.8 and Valkey up to 9.1) or a snapshot has, makes one
 snapshot of it all, checks it like any other, and tells etcd that the shard begins with
-it. Start the nodes afterwards: they load it.
+it. Start the nodes afterwards: they load it. Files may be gzipped.
 
 The folder that redis-server runs in (CONFIG GET dir) may be named too: then its
 append-only files are read if it has some, and its RDB file otherwise.
 
 The cluster must be new: no node has run, and nothing of it is in object storage. A
 key may be in one of the files only. Keys that have expired are left out, as Redis
-leaves them out. Redis functions and data of modules are refused, by name.
+leaves them out. What has no equivalent here, such as the values of modules, is
+refused by name; --skip-unsupported imports the rest and lists what was left out.
 
 --from-cluster and --from-snapshot name another cluster's snapshot in place of files.
 It is read from object storage and checked against its manifest; that cluster notices
@@ -61,7 +62,8 @@ A "redoubt dev" begins with a file by "redoubt dev --import FILE.rdb".
 	o := snapshot.ImportOptions{Slots: allSlots}
 	cmd.Flags().StringVar(&o.Name, "name", "", "name of the snapshot (default: the time, as in 20260102T150405.000Z)")
 	cmd.Flags().StringVar(&o.TempDir, "temp-dir", "", "directory for the file until it is uploaded (default: the system's)")
-	cmd.Flags().IntVar(&o.Databases, databasesFlag, keyspace.DefaultDatabases, "number of databases that the nodes will have: a file that uses others is refused")
+	cmd.Flags().IntVar(&o.Databases, databasesFlag, keyspace.DefaultDatabases, "number of databases that the nodes will have: a file with keys in others is refused")
+	cmd.Flags().BoolVar(&o.SkipUnsupported, "skip-unsupported", false, "leave out what has no equivalent, such as the values of modules, and list it")
 	cmd.Flags().StringVar(&from.cluster, "from-cluster", "", "cluster whose snapshot to begin with, in place of files")
 	cmd.Flags().StringVar(&from.snapshot, "from-snapshot", "", "name of that snapshot")
 	cmd.Flags().StringVar(&from.store, "from-store", "", "that cluster's --store, at the same service (default: this one's)")
@@ -87,7 +89,11 @@ A "redoubt dev" begins with a file by "redoubt dev --import FILE.rdb".
 			return printJSON(cmd.OutOrStdout(), in)
 		}
 		describeImport(cmd.OutOrStdout(), in, time.Since(began))
-		fmt.Fprintf(cmd.OutOrStdout(), "Shard %d begins with it: start its nodes.\n\n", s.shard)
+		with := ""
+		if o.Databases > keyspace.DefaultDatabases {
+			with = fmt.Sprintf(", with --%s %d", databasesFlag, o.Databases)
+		}
+		fmt.Fprintf(cmd.OutOrStdout(), "Shard %d begins with it: start its nodes%s.\n\n", s.shard, with)
 		return printManifest(cmd.OutOrStdout(), s, in.Manifest)
 	})
 	return cmd

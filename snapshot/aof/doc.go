@@ -1,7 +1,7 @@
 // Package aof reads what a redis-server persists: RDB files and append-only files, alone or
 // as the set that the manifest of an appendonlydir names. Find says which files hold the data
 // that a path stands for, Load brings one of them into a keyspace, as redis-server 7 does when
-// it starts.
+// it starts. Any of them may be gzipped. A file of another kind is named for what it is (kinds.go).
 //
 // An append-only file is a stream of requests in Redis's protocol, each of which changed the
 // data, and SELECT, MULTI and EXEC between them. It may begin with an RDB file, and have lines

@@ -1,6 +1,7 @@
 package aof
 
 import (
+	"bytes"
 	"cmp"
 	"errors"
 	"fmt"
@@ -71,10 +72,10 @@ func Find(paths []string) ([]Source, error) {
 
 // manifestOf is the manifest that path is, or that names it; "" when there is none.
 func manifestOf(path string) (string, error) {
-	if fi, err := os.Stat(path); err != nil || fi.IsDir() {
+	if fi, err := os.Stat(path); err != nil || !fi.Mode().IsRegular() {
 		return "", err
 	}
-	if strings.HasSuffix(path, ".manifest") {
+	if named(path, ".manifest") {
 		return path, nil
 	}
 	beside, err := matching(filepath.Dir(path), ".manifest")
@@ -82,25 +83,29 @@ func manifestOf(path string) (string, error) {
 		return "", err
 	}
 	for _, manifest := range beside {
-		b, err := os.ReadFile(manifest)
-		if err != nil {
+		members, err := readManifest(manifest)
+		if err != nil && !errors.Is(err, ErrCorrupt) {
 			return "", err
 		}
-		if members, err := parseManifest(b); err == nil && slices.ContainsFunc(members, func(m member) bool { return m.name == filepath.Base(path) }) {
+		name := filepath.Base(path)
+		if slices.ContainsFunc(members, func(m member) bool { return m.name == name || m.name+gzipSuffix == name }) {
 			return manifest, nil
 		}
 	}
 	return "", nil
 }
 
-// matching lists the files of a directory that end in suffix.
+// matching lists the files of a directory that end in suffix, or if there are none, the gzipped ones.
 func matching(dir, suffix string) (found []string, err error) {
 	entries, err := os.ReadDir(dir)
 	for _, e := range entries {
-		// temp-*.rdb and temp-*.aof are what an interrupted save leaves.
-		if !e.IsDir() && strings.HasSuffix(e.Name(), suffix) && !strings.HasPrefix(e.Name(), "temp-") {
+		// temp-*.rdb and temp-*.aof are what an interrupted save leaves, ._* what macOS adds to archives.
+		if !e.IsDir() && strings.HasSuffix(e.Name(), suffix) && !strings.HasPrefix(e.Name(), "temp-") && !strings.HasPrefix(e.Name(), "._") {
 			found = append(found, filepath.Join(dir, e.Name()))
 		}
+	}
+	if len(found) == 0 && err == nil && !strings.HasSuffix(suffix, gzipSuffix) {
+		return matching(dir, suffix+gzipSuffix)
 	}
 	return found, err
 }
@@ -115,7 +120,10 @@ func set(manifest string) (Source, error) {
 	for _, m := range members {
 		path := filepath.Join(filepath.Dir(manifest), m.name)
 		if _, err := os.Stat(path); err != nil {
-			return s, fmt.Errorf("%w: %s names %s: %w", ErrIncomplete, manifest, m.name, err)
+			path += gzipSuffix
+			if _, packed := os.Stat(path); packed != nil {
+				return s, fmt.Errorf("%w: %s names %s: %w", ErrIncomplete, manifest, m.name, err)
+			}
 		}
 		s.Files = append(s.Files, path)
 	}
@@ -152,24 +160,39 @@ func find(path string) (Source, error) {
 		return Source{}, err
 	case fi.IsDir():
 		return folder(path)
-	case strings.HasSuffix(path, ".incr.aof"):
+	case !fi.Mode().IsRegular(): // a pipe is read once
+		return Source{Files: []string{path}}, nil
+	case named(path, ".dfs"):
+		return Source{}, fmt.Errorf("%w: %s is a part of a snapshot in Dragonfly's own format: have Dragonfly write an RDB file, with SAVE RDB, and import that", ErrIncomplete, path)
+	case named(path, ".base.aof"):
+		return Source{}, fmt.Errorf("%w: %s lacks the writes since it was made: import the whole directory that redis-server keeps it in, with its manifest, or rename it if nothing else is left", ErrIncomplete, path)
+	case named(path, ".incr.aof"):
 		return Source{}, fmt.Errorf("%w: %s has only the writes since its base file: import the whole directory that redis-server keeps it in, with its manifest", ErrIncomplete, path)
 	}
-	requests, err := beginsWithRequests(path)
-	return Source{Files: []string{path}, requests: requests}, err
+	first, err := readStart(path, 1)
+	return Source{Files: []string{path}, requests: bytes.ContainsAny(first, "*#") || named(path, ".aof")}, err
 }
 
-func beginsWithRequests(path string) (bool, error) {
+// named reports whether a file's name ends in suffix, or did before it was gzipped.
+func named(path, suffix string) bool {
+	return strings.HasSuffix(strings.TrimSuffix(path, gzipSuffix), suffix)
+}
+
+// readStart reads up to n bytes of a file's content.
+func readStart(path string, n int64) (b []byte, err error) {
 	f, err := os.Open(path)
 	if err != nil {
-		return false, err
+		return nil, err
 	}
 	defer f.Close() // only read from
-	var first [1]byte
-	if _, err := io.ReadFull(f, first[:]); err != nil && !errors.Is(err, io.EOF) {
-		return false, err
+	content, _, err := unpacked(f)
+	if err == nil {
+		b, err = io.ReadAll(io.LimitReader(content, n))
 	}
-	return first[0] == '*' || first[0] == '#' || strings.HasSuffix(path, ".aof"), nil
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", path, err)
+	}
+	return b, nil
 }
 
 // folder is the data of an appendonlydir, or of the folder that a redis-server runs in. Of the
@@ -183,8 +206,9 @@ func folder(dir string) (Source, error) {
 	if err != nil {
 		return Source{}, err
 	}
+	here := len(manifests) > 0
 	for _, e := range entries {
-		if !e.IsDir() || len(manifests) > 0 {
+		if !e.IsDir() || here || e.Name() == "lost+found" {
 			continue
 		}
 		below, err := matching(filepath.Join(dir, e.Name()), ".manifest")
@@ -212,6 +236,8 @@ func folder(dir string) (Source, error) {
 	switch {
 	case len(manifests) > 1:
 		return Source{}, ambiguous(dir, manifests)
+	case len(logs) > 0 && len(dumps) > 0 && strings.HasSuffix(logs[0], gzipSuffix) && !strings.HasSuffix(dumps[0], gzipSuffix):
+		return Source{}, ambiguous(dir, append(logs, dumps...)) // an old backup, perhaps
 	case len(logs) == 1: // before Redis 7
 		s, err := find(logs[0])
 		s.requests, s.Left = true, strings.Join(dumps, ", ")

@@ -1,7 +1,6 @@
 package aof
 
 import (
-	"bufio"
 	"bytes"
 	"errors"
 	"fmt"
@@ -10,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/redoubtdb/redoubt/internal/leftout"
 	"github.com/redoubtdb/redoubt/internal/level"
 	"github.com/redoubtdb/redoubt/node/command"
 	"github.com/redoubtdb/redoubt/node/keyspace"
@@ -20,7 +20,7 @@ import (
 
 // LoadOptions say how to read a file.
 type LoadOptions struct {
-	Size int64 // of the file, in bytes
+	Size int64 // of the file, in bytes; negative when it is not known
 	// Merge adds to the keys that the keyspace holds. An RDB file may not have one of them,
 	// and requests, which might work on them, are refused.
 	Merge bool
@@ -29,12 +29,18 @@ type LoadOptions struct {
 	Last bool
 	// Table has the commands.
 	Table *command.Table
+	// LeftOut is told of what Redoubt has no equivalent for, which is left out then. The files
+	// of a Source share one. If it is nil, the first such thing is an *rdb.UnsupportedError.
+	LeftOut *leftout.List
 }
 
 // Info tells what a file was.
 type Info struct {
 	Requests  uint64 // that were run
 	EmptyKeys int    // see rdb.Info
+	Scripts   int    // see rdb.Info
+	// Blank: it has no bytes.
+	Blank bool
 	// Base: it is the RDB file that increments belong to.
 	Base bool
 	// Cut is how many bytes at the end were left out.
@@ -42,28 +48,17 @@ type Info struct {
 }
 
 // Load reads a file into ks: an RDB file, an append-only file, or one that begins with the
-// other. After an error ks holds a part of it and must be dropped.
+// other, gzipped or not. After an error ks holds a part of it and must be dropped.
 //
 // Errors: ErrCorrupt, ErrUnsupported, those of rdb.Load, or what r returned.
 func Load(r io.Reader, ks *keyspace.Keyspace, o LoadOptions) (*Info, error) {
-	in := bufio.NewReader(r)
-	head, err := in.Peek(len("VALKEY"))
-	if err != nil && !errors.Is(err, io.EOF) {
+	info := &Info{}
+	q, err := begin(r, ks, o, info)
+	if err != nil {
 		return nil, err
 	}
-	info, rest, offset := &Info{}, io.Reader(in), int64(0)
-	if rdb.HasMagic(head) {
-		var first *rdb.Info
-		if first, rest, offset, err = rdb.LoadPreamble(in, ks, rdb.LoadOptions{Size: o.Size, Merge: o.Merge}); err != nil {
-			return nil, err
-		}
-		info.EmptyKeys, info.Base = first.EmptyKeys, first.Aux["aof-base"] == "1"
-	} else if len(head) > 0 && head[0] != '*' && head[0] != '#' {
-		return nil, fmt.Errorf("%w: it begins with %q, neither as an RDB file does nor as an append-only file", ErrCorrupt, head)
-	}
-	p := newPlayer(ks, o.Table)
-	q := newRequests(rest, offset)
-	whole := offset // up to here, all is run
+	p := newPlayer(ks, o, info)
+	whole := q.offset // up to here, all is run
 	for {
 		args, err := q.next()
 		switch {
@@ -87,8 +82,43 @@ func Load(r io.Reader, ks *keyspace.Keyspace, o LoadOptions) (*Info, error) {
 		if !p.queueing {
 			whole = q.offset
 		}
-		info.Requests = p.ran
 	}
+}
+
+// begin reads what comes before the requests.
+func begin(r io.Reader, ks *keyspace.Keyspace, o LoadOptions, info *Info) (*requests, error) {
+	in, packed, err := unpacked(r)
+	if err != nil {
+		return nil, err
+	}
+	if packed {
+		o.Size = -1
+	}
+	head, err := in.Peek(headSize)
+	if err == nil || errors.Is(err, io.EOF) {
+		err = checkKind(head)
+	}
+	if err != nil {
+		return nil, err
+	}
+	if info.Blank = len(head) == 0; !rdb.HasMagic(head) {
+		return newRequests(in, 0), nil
+	}
+	first, rest, offset, err := rdb.LoadPreamble(in, ks, rdb.LoadOptions{Size: o.Size, Merge: o.Merge, Skip: o.LeftOut.Add})
+	if err != nil {
+		return nil, err
+	}
+	info.EmptyKeys, info.Scripts, info.Base = first.EmptyKeys, first.Scripts, first.Aux["aof-base"] == "1"
+	q := newRequests(rest, offset)
+	switch behind, err := q.r.Peek(headSize); {
+	case err != nil && !errors.Is(err, io.EOF):
+		return nil, err
+	case rdb.HasMagic(behind):
+		return nil, otherKind("several RDB files, one behind the other; name each as a file of its own")
+	case err != nil && isTrailer(behind, first.Aux["df-ver"] != ""):
+		q.r.Reset(strings.NewReader(""))
+	}
+	return q, nil
 }
 
 // player runs the requests of one file.
@@ -98,14 +128,15 @@ type player struct {
 	out   resp.Writer
 	unit  wal.Unit // effects, which nobody needs
 	now   int64
-	ran   uint64
+	left  *leftout.List
+	info  *Info
 
 	queueing bool       // between MULTI and EXEC
 	queue    [][][]byte // what is run at EXEC
 }
 
-func newPlayer(ks *keyspace.Keyspace, t *command.Table) *player {
-	p := &player{table: t, now: time.Now().UnixMilli()}
+func newPlayer(ks *keyspace.Keyspace, o LoadOptions, info *Info) *player {
+	p := &player{table: o.Table, left: o.LeftOut, info: info, now: time.Now().UnixMilli()}
 	p.ctx = command.Ctx{KS: ks, Out: &p.out, Unit: &p.unit}
 	return p
 }
@@ -144,11 +175,33 @@ func copied(args [][]byte) [][]byte {
 const rewrite = "have redis-server write the data itself (BGREWRITEAOF) and import again"
 
 var others = map[string]string{
-	"eval": "a script; " + rewrite, "evalsha": "a script; " + rewrite, "script": "a script; " + rewrite,
+	"eval": "a script; " + rewrite, "evalsha": "a script; " + rewrite,
 	"fcall": "a function; " + rewrite, "fcall_ro": "a function; " + rewrite,
 }
 
+// execute runs what there is an equivalent for of a request.
 func (p *player) execute(args [][]byte) error {
+	if command.EqualFold(args[0], "SCRIPT") { // logged up to Redis 6.2, beside what the scripts did
+		if len(args) > 1 && command.EqualFold(args[1], "LOAD") {
+			p.info.Scripts++
+		}
+		return nil
+	}
+	run, err := p.left.Filter(p.ctx.DB, args)
+	if errors.Is(err, rdb.ErrUnsupported) {
+		return fmt.Errorf("%w: %.64q: %w", ErrUnsupported, args[0], err)
+	} else if err != nil {
+		return fmt.Errorf("%w: %w", ErrCorrupt, err)
+	}
+	for _, args := range run {
+		if err := p.call(args); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (p *player) call(args [][]byte) error {
 	c := &p.ctx
 	if strings.EqualFold(string(args[0]), "select") && len(args) == 2 {
 		n, ok := resp.ParseInt(args[1])
@@ -162,10 +215,13 @@ func (p *player) execute(args [][]byte) error {
 	if why, ok := others[strings.ToLower(name)]; ok {
 		return fmt.Errorf("%w: %s is %s", ErrUnsupported, name, why)
 	}
+	if why := command.Lacks(args); why != "" {
+		return fmt.Errorf("%w: %q cannot be repeated here (%s); %s", ErrUnsupported, name, why, rewrite)
+	}
 	args = command.FromServer(args)
 	cmd, err := p.table.Lookup(args)
 	if cmd == nil {
-		return fmt.Errorf("%w: %q is a command of a module, or of a newer Redis, which redoubt does not have", ErrUnsupported, name)
+		return fmt.Errorf("%w: %q is a command of a module, or of a newer Redis, which redoubt does not have and which may write any key; %s", ErrUnsupported, name, rewrite)
 	}
 	if err != nil {
 		return fmt.Errorf("%w: %w", ErrCorrupt, err)
@@ -183,6 +239,6 @@ func (p *player) execute(args [][]byte) error {
 	}
 	p.unit.Reset()
 	c.KS.Reclaim()
-	p.ran++
+	p.info.Requests++
 	return nil
 }

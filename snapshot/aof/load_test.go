@@ -110,7 +110,8 @@ func TestLoad(t *testing.T) {
 		{"a script", text("EVAL return 0"), true, "", 0, "BGREWRITEAOF"},
 		{"a library that is none", text("FUNCTION LOAD x"), true, "", 0, "Missing library metadata"},
 		{"a function", text("FCALL f 0"), true, "", 0, "BGREWRITEAOF"},
-		{"a module's", text("JSON.SET a . 1"), true, "", 0, `"JSON.SET" is a command of a module`},
+		{"a module's", text("JSON.SET a . 1"), true, "", 0, `RedisJSON (ReJSON-RL) (key "a" in database 0)`},
+		{"an unknown one", text("EXSET a 1"), true, "", 0, `"EXSET" is a command of a module`},
 		{"too many databases", text("SELECT 99"), true, "", 0, "database 99"},
 		{"a wrong type", text("SET a 1", "LPUSH a 1"), true, "", 0, `LPUSH of "a" in database 0 gets WRONGTYPE`},
 	} {
@@ -164,6 +165,7 @@ func TestFind(t *testing.T) {
 		"fresh/a.1.base.rdb":             "REDIS0010", "fresh/a.1.incr.aof": "",
 		"fresh/a.manifest": "file a.1.base.rdb seq 1 type b\nfile a.1.incr.aof seq 1 type i\n",
 		"six/dump.rdb":     "REDIS0009", "six/appendonly.aof": "*1", "five/dump.rdb": "REDIS0009", "two/a.rdb": "REDIS0009", "two/b.rdb": "REDIS0009",
+		"shards/1/a.manifest": "", "shards/2/a.manifest": "", "alone/a.1.base.aof": "*1", "alone/dump-0000.dfs": "REDIS0009", "five/old.rdb.gz": "",
 		"lost/a.manifest": "file a.1.base.rdb seq 1 type b\n", "alone/a.1.incr.aof": "*1", "empty/x": "", "one/log.aof": "*1", "one/more.rdb": "REDIS0009",
 	} {
 		path := filepath.Join(dir, name)
@@ -194,6 +196,9 @@ func TestFind(t *testing.T) {
 		{"lost", "names a.1.base.rdb", ErrIncomplete},
 		{"empty", "neither an append-only file nor an RDB file", ErrIncomplete},
 		{"two", "a.rdb, ", ErrAmbiguous},
+		{"shards", "2/a.manifest", ErrAmbiguous},
+		{"alone/a.1.base.aof", "lacks the writes since", ErrIncomplete},
+		{"alone/dump-0000.dfs", "SAVE RDB", ErrIncomplete},
 		{"nowhere", "nowhere", os.ErrNotExist},
 	} {
 		var paths []string

@@ -3,7 +3,6 @@ package aof
 import (
 	"bytes"
 	"fmt"
-	"os"
 	"path/filepath"
 	"strconv"
 	"strings"
@@ -27,11 +26,17 @@ type member struct {
 	kind kind
 }
 
+// maxManifest bounds a manifest, in bytes.
+const maxManifest = 16 << 20
+
 // readManifest reads which files hold the data, in the order in which they are loaded.
 func readManifest(path string) ([]member, error) {
-	b, err := os.ReadFile(path)
+	b, err := readStart(path, maxManifest+1)
 	if err != nil {
 		return nil, err
+	}
+	if len(b) > maxManifest {
+		return nil, fmt.Errorf("%w: %s has more than %d bytes, which no manifest has", ErrCorrupt, path, maxManifest)
 	}
 	members, err := parseManifest(b)
 	if err != nil {

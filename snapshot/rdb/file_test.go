@@ -274,6 +274,8 @@ func contents(ks *keyspace.Keyspace) map[string]string {
 				got[string(key)+"."+string(m)] = resp.FormatDouble(score) + at
 				return true
 			})
+		} else if ref.Stream() != nil {
+			got[string(key)] = at
 		} else {
 			got[string(key)] = string(ref.Str()) + at
 		}

@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/redoubtdb/redoubt/internal/large"
+	"github.com/redoubtdb/redoubt/node/keyspace"
 	"github.com/redoubtdb/redoubt/node/resp"
 )
 
@@ -40,6 +41,8 @@ func (d *decoder) forkValue(typ byte) error {
 	case typ == typeDragonflyJSON:
 		p.str()
 		return d.leaveValue(p, "JSON values of Dragonfly")
+	case typ == typeDragonflyHash:
+		return d.dragonflyHash()
 	case typ == typeDragonflySet:
 		return d.dragonflySet()
 	case typ == typeDragonflyBloom, typ == typeDragonflyBloom2:
@@ -93,6 +96,33 @@ func (d *decoder) dragonflyTime() (at int64, expires bool, err error) {
 		return 0, false, fmt.Errorf("%w: %s is not a member's time", ErrCorrupt, quote(text))
 	}
 	return (dragonflyEpoch + n) * 1000, n >= 0, nil
+}
+
+func (d *decoder) dragonflyHash() error {
+	n, err := d.in.count(3)
+	if err != nil {
+		return err
+	}
+	h := d.out.NewHash()
+	var value []byte
+	for range n {
+		b, err := d.pair()
+		if err != nil {
+			return err
+		}
+		value = large.Append(value[:0], b)
+		at, expires, err := d.dragonflyTime()
+		if err != nil {
+			return err
+		}
+		if !expires {
+			at = keyspace.NoExpire
+		}
+		if !h.SetWithExpiry(d.field, value, at) {
+			return fieldTwice(d.field)
+		}
+	}
+	return d.put(h)
 }
 
 func (d *decoder) dragonflySet() error {

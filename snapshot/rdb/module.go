@@ -39,9 +39,14 @@ func packedName(bits uint64, n int, alphabet string) string {
 	return string(name)
 }
 
-// moduleName names a module by the id of one of its types: nine characters and 10 bits of version.
-func moduleName(id uint64) string {
-	name := packedName(id, 9, nameLetters+"-_")
+// typeName decodes the id of a module's type: nine characters and 10 bits of version.
+func typeName(id uint64) string { return packedName(id, 9, nameLetters+"-_") }
+
+// ModuleValues is Skipped.What for the values of a module's type, such as "ReJSON-RL".
+func ModuleValues(name string) string { return "values of the module " + moduleName(name) }
+
+// moduleName names a module by one of its types.
+func moduleName(name string) string {
 	if known, ok := modules[name]; ok {
 		return fmt.Sprintf("%s (%s)", known, name)
 	}
@@ -73,20 +78,20 @@ func (p *passer) module() (used bool) {
 
 func (d *decoder) moduleValue(typ byte) error {
 	p := &passer{in: d.in}
-	name := moduleName(p.length())
+	name := typeName(p.length())
 	if typ == typeModuleOld && p.err == nil {
 		return fmt.Errorf("%w: a value of the module %s in the form from before Redis 4.0, whose end only the module can find; "+
 			"delete the key where the file comes from and save again", ErrUnsupported, name)
 	}
 	p.module()
-	return d.leaveValue(p, "values of the module "+name)
+	return d.leaveValue(p, ModuleValues(name))
 }
 
 // moduleAux reads what a module keeps beside keys. Those that come with Redis Stack and Redis 8
 // write it even if they were never used, to say that they have nothing.
 func (d *decoder) moduleAux() error {
 	p := &passer{in: d.in}
-	name := moduleName(p.length())
+	name := moduleName(typeName(p.length()))
 	if kind := p.length(); kind != moduleUnsigned {
 		p.unknown("beginning of the data of the module "+name+":", kind)
 	}

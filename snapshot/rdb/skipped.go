@@ -12,6 +12,8 @@ type Skipped struct {
 	// DB and Key say where it is. Key is nil for what belongs to no key.
 	DB  int
 	Key []byte
+	// ExpireAt is when the key expires, in Unix milliseconds; 0: never.
+	ExpireAt int64
 	// Kept: the key is read, and only this part of it is not.
 	Kept bool
 }
@@ -44,7 +46,7 @@ func (d *decoder) leave(s Skipped) error {
 
 // leaveOfKey is leave for d.key, or with kept for a part of it.
 func (d *decoder) leaveOfKey(what string, kept bool) error {
-	return d.leave(Skipped{What: what, DB: d.number, Key: append([]byte{}, d.key...), Kept: kept})
+	return d.leave(Skipped{What: what, DB: d.number, Key: append([]byte{}, d.key...), ExpireAt: max(d.expire, 0), Kept: kept})
 }
 
 // leaveValue ends the reading of a value that p has passed.

@@ -2,6 +2,7 @@ package engine
 
 import (
 	"errors"
+	"slices"
 	"time"
 
 	"github.com/redoubtdb/redoubt/internal/level"
@@ -108,7 +109,11 @@ func changing(change func(x *command.Ctx) *libraryChange) func(*command.Ctx) {
 			x.Out.Error("ERR " + err.Error())
 			return
 		}
-		x.EffectSelf()
+		if x.Cmd.Name == "restore" {
+			x.Effect(slices.Concat(x.Args[:2], [][]byte{rdb.PortableLibraries(x.Args[2])}, x.Args[3:])...)
+		} else {
+			x.EffectSelf()
+		}
 		c.answer(x)
 	}
 }
