@@ -45,14 +45,13 @@ func restore(ks *keyspace.Keyspace, args [][]byte) restored {
 }
 
 // forOlderNodes is the value's dump in a form that nodes below level.Imports read; false if there is none.
-// They know neither later versions and types, nor all the forms of streams.
 func (r restored) forOlderNodes(key, dump []byte) ([]byte, bool) {
 	const lastType, lastVersion, footer = 21, 12, 10
 	ref, _ := r.Lookup(key)
 	if h := ref.Hash(); h != nil && h.Expiring() > 0 {
 		return nil, false
 	}
-	if dump[0] <= lastType && binary.LittleEndian.Uint16(dump[len(dump)-footer:]) <= lastVersion && ref.Stream() == nil {
+	if dump[0] <= lastType && binary.LittleEndian.Uint16(dump[len(dump)-footer:]) <= lastVersion {
 		return dump, true
 	}
 	dump, err := rdb.AppendDump(nil, ref, 0)
