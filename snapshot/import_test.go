@@ -118,6 +118,7 @@ func TestImportRefuses(t *testing.T) {
 		{"no file", nil, nil, "no files"},
 		{"absent", []string{"nowhere.rdb"}, os.ErrNotExist, "nowhere.rdb"},
 		{"key in both", []string{good, same}, rdb.ErrDuplicate, `"a"`},
+		{"empty", []string{os.DevNull}, aof.ErrIncomplete, "0 bytes"},
 		{"cut off", []string{cut}, rdb.ErrCorrupt, "cut.rdb"},
 	} {
 		in, err := w.importFiles(c.files...)
@@ -141,6 +142,26 @@ func TestImportRefuses(t *testing.T) {
 	}
 	if _, err := w.importFiles(good); !errors.Is(err, ErrDataLeft) || !strings.Contains(err.Error(), "snapshot seed") {
 		t.Errorf("over data: %v", err)
+	}
+}
+
+func TestImportSaysWhichOptionItTakes(t *testing.T) {
+	server := testenv.Redis8.Start(t, "--databases", "40")
+	c := commandtest.Dial(t, server.Addr)
+	for _, r := range []string{"VADD v VALUES 1 1 e", "SELECT 20", "SET a 1", "SELECT 30", "SET a 1", "SAVE"} {
+		c.Do(strings.Fields(r)...)
+	}
+	w, o := newWorld(t), ImportOptions{Files: []string{server.Dir()}}
+	for _, says := range []string{`vectorset (key "v" in database 0). With --skip-unsupported`, "--databases 31"} {
+		if _, err := w.repo.Import(w.ctx, o); !errors.Is(err, rdb.ErrUnsupported) || !strings.Contains(err.Error(), says) {
+			t.Fatalf("%v, want %q", err, says)
+		}
+		o.SkipUnsupported = true
+	}
+	o.Databases = 31
+	in, err := w.repo.Import(w.ctx, o)
+	if err != nil || in.Manifest.Shards[0].Keys != 2 || !strings.Contains(strings.Join(in.Notes, ""), `vectorset: 1 key ("v")`) {
+		t.Errorf("%+v, %v", in, err)
 	}
 }
 

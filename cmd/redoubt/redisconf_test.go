@@ -41,6 +41,7 @@ func TestRedisConfVerdicts(t *testing.T) {
 			"timeuot 1": `did you mean "timeout"`, "timeout soon\nmaxmemory lots": "line 1: timeout.*\n.*line 2: maxmemory", "databases 010": "write 10",
 			"user a on sesame": "refused", "user a +gte": `refused .*\+gte`, "user a (>sesame": "refused", "user a\nuser a": ":2 +user +refused",
 			"user a\naclfile f": "one place", `requirepass "sesame`: "line 1: a quote", "port 1\nrequirepass=sesame": "line 2: write all",
+			"tls-auth-clients-user CN": "refused .*passwords", "rdma-port 6379": "refused", "import-mode yes": "refused",
 			"include 'SELF'": "includes itself", "include 'SELF.gone'": "no such file",
 		},
 	} {
@@ -49,6 +50,22 @@ func TestRedisConfVerdicts(t *testing.T) {
 			if out := stdout + stderr; got != code || !regexp.MustCompile(want).MatchString(out) || strings.Contains(out, "sesame") {
 				t.Errorf("%q: exit code %d, want %d and %q:\n%s", text, got, code, want, out)
 			}
+		}
+	}
+}
+
+func TestRedisConfKnowsEveryDirective(t *testing.T) {
+	for _, build := range []testenv.RedisBuild{testenv.Redis74, testenv.Redis8, testenv.Valkey9} {
+		all, err := client(t, build.Start(t).Addr).ConfigGet(t.Context(), "*").Result()
+		if err != nil || len(all) < 100 {
+			t.Fatalf("%s: %d directives, %v", build, len(all), err)
+		}
+		var text strings.Builder
+		for name, value := range all {
+			fmt.Fprintf(&text, "%s %q\n", name, value)
+		}
+		if _, stderr, code := cli(t, "node", "--explain-config", "--config", confFile(t, text.String())); code != exitOK {
+			t.Errorf("%s: exit code %d, %s", build, code, stderr)
 		}
 	}
 }

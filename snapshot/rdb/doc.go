@@ -1,6 +1,6 @@
 // Package rdb reads and writes Redis's RDB files: the content of a keyspace in
 // one stream. It writes version 10, which a stock redis-server 7.0 loads, and
-// reads versions 1 to 12 (Redis up to 8.0, Valkey up to 8.x) and Valkey's own 80 (9.0). A
+// reads versions 1 to 14 (Redis up to 8.8, Valkey up to 8.x) and Valkey's own 80 (up to 9.1). A
 // file of a newer version is refused before anything of it is read, with ErrNewerVersion.
 //
 // Files are untrusted. Every length is checked against what is left of the file
@@ -31,7 +31,7 @@
 //	         | 0xf6 string string length [string] string
 //	                                         the same in 7.0's first release candidates: name,
 //	                                         engine, whether there is a description, that, source
-//	         | 0xf7                          a module's data: refused
+//	         | 0xf7                          a module's data, see module.go
 //	prefix   = 0xfc i64                      expiry of the next key, Unix milliseconds
 //	         | 0xfd i32                      expiry of the next key, Unix seconds
 //	         | 0xf8 length | 0xf9 u8         its idle time in seconds or access frequency
@@ -85,10 +85,12 @@
 //	ID       = length length                 milliseconds, sequence number
 //	raw ID   = the same in 16 bytes, big-endian
 //
-// What is in braces is missing in type 15, what is in brackets is in type 21 only.
+// What is in braces is missing in type 15, what is in brackets is there from type 21 on.
+// Types 26 and 27 end with idempotent producers, and groups of type 27 with released entries.
 //
-// Other types are refused by name with ErrUnsupported: a file is loaded whole or
-// not at all. A data type has one file here with its reader and writer, and a
+// What has no equivalent (module.go, value_array.go, makers.go) is refused by name with
+// ErrUnsupported, or left out and told to LoadOptions.Skip.
+// A data type has one file here with its reader and writer, and a
 // row in valueReaders.
 //
 // # Dumps
