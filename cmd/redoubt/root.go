@@ -114,7 +114,7 @@ commands that look after data find it by its directory (--dir, default
 		}
 	}
 	add("run", newDev(), newNode(), newAgent(), newRelay(), newControl())
-	add("look", newStatus(), newDoctor(), newFailover(), newSnapshot(), newChanges(), newHistory(), newWAL(), newRecover(), newHealth())
+	add("look", newStatus(), newDoctor(), newFailover(), newSnapshot(), newLiveImport(), newChanges(), newHistory(), newWAL(), newRecover(), newHealth())
 	add("control", newClusters(), newUser(), newACL(), newParameterGroup(), newHost(), newOperation(), newEvent(), newToken())
 	root.AddCommand(newVersion())
 	return root
