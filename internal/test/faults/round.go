@@ -114,7 +114,7 @@ func (r *round) start() error {
 	})
 	r.env = workload.NewEnv(r.cluster.Targets(), fmt.Sprintf("%d:", r.seed), r.seed)
 	r.env.Ports = r.cluster.Ports()
-	r.env.Think = r.think
+	r.env.Think, r.env.FieldExpiry = r.think, true
 	r.env.Trace = workload.NewTrace(trace)
 	r.loads = workload.All(r.env)
 	r.auditor, err = audit.Start(audit.Options{

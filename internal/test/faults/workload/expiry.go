@@ -71,9 +71,10 @@ func (w *Expiry) Run(ctx context.Context, n int, c *Client) {
 
 // expiryKey is a key and what it may have held when.
 type expiryKey struct {
-	name string
-	hash bool // of one field; else a string
-	uses int  // by its writer
+	name  string
+	hash  bool // of one field; else a string
+	field bool // the string is kept as the field of a hash
+	uses  int  // by its writer
 
 	mu     sync.Mutex
 	phases []phase
@@ -84,7 +85,7 @@ func (w *Expiry) open(n int) *expiryKey {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	k := &expiryKey{
-		name: w.env.key(w.Name(), n, ".", w.opened), hash: w.opened%3 == 0,
+		name: w.env.key(w.Name(), n, ".", w.opened), hash: w.opened%3 == 0, field: w.env.FieldExpiry && w.opened%3 == 1,
 		phases: []phase{{lives: []life{{}}}},
 	}
 	if len(w.recent) < expiryRecent {
@@ -153,7 +154,7 @@ func (w *Expiry) change(c *Client, k *expiryKey, op expiryOp) bool {
 		w.env.Report(w.Name(), "%v was answered with %v, error %v", k.command(op), r.Outcome, r.Err)
 		return false
 	}
-	answer := op.answer(r)
+	answer := k.answer(op, r)
 	lives := step(before.lives, op, r.Call, r.Return, answer)
 	if len(lives) == 0 {
 		past := k.phases[:len(k.phases)-1]
@@ -178,7 +179,7 @@ func (w *Expiry) read(c *Client, k *expiryKey, op expiryOp) bool {
 	}
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	wrong := misread(k.phases, op, r.Call, r.Return, op.answer(r))
+	wrong := misread(k.phases, op, r.Call, r.Return, k.answer(op, r))
 	if wrong != "" {
 		w.report(k.command(op), r, wrong, k.phases)
 	}
@@ -234,7 +235,7 @@ func (w *Expiry) Check(ctx context.Context, c *Client) error {
 			return fmt.Errorf("%s: read %s back: %w", w.Name(), k.name, err)
 		}
 		w.judged.Add(1)
-		if wrong := misread(k.phases, op, r.Call, r.Return, op.answer(r)); wrong != "" {
+		if wrong := misread(k.phases, op, r.Call, r.Return, k.answer(op, r)); wrong != "" {
 			w.report(k.command(op), r, wrong, k.phases)
 		}
 	}

@@ -78,6 +78,13 @@ func (c *Clock) moment(d time.Duration) ending {
 
 // command is op as Redis has it.
 func (k *expiryKey) command(op expiryOp) []any {
+	if k.field {
+		return onField(k.onKey(op))
+	}
+	return k.onKey(op)
+}
+
+func (k *expiryKey) onKey(op expiryOp) []any {
 	switch op.kind {
 	case "get":
 		if k.hash {
@@ -120,7 +127,10 @@ func (e ending) option() []any {
 }
 
 // answer is a result as the model has it: a string, or a number.
-func (op expiryOp) answer(r Result) any {
+func (k *expiryKey) answer(op expiryOp, r Result) any {
+	if k.field {
+		r.Value = ofField(op.kind, r.Value)
+	}
 	switch op.kind {
 	case "get", "getex", "set":
 		return r.String()

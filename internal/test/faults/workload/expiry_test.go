@@ -115,3 +115,12 @@ func TestExpiryFinds(t *testing.T) {
 		})
 	}
 }
+
+func TestExpiryOfFieldsOnRedis(t *testing.T) {
+	env := servers{testenv.Redis8.Start(t).Addr}.lying(t)
+	env.FieldExpiry = true
+	runFor(t, env, NewExpiry(env), 2*time.Second)
+	if found, _ := env.List(); len(found) > 0 {
+		t.Error(found)
+	}
+}

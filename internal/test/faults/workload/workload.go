@@ -31,13 +31,15 @@ type Env struct {
 	Targets []Target
 	// Ports reach the primary by way of whichever node; every second client of the primary keeps to
 	// them. There may be none.
-	Ports   []Target
-	Prefix  string // of all keys of the round
-	Seed    uint64
-	Think   time.Duration // mean pause of a client between two requests
-	Clock   *Clock
-	Answers *Answers
-	Trace   *Trace // nil: nothing is written down
+	Ports  []Target
+	Prefix string // of all keys of the round
+	Seed   uint64
+	Think  time.Duration // mean pause of a client between two requests
+
+	FieldExpiry bool // the targets have HSETEX and its kin
+	Clock       *Clock
+	Answers     *Answers
+	Trace       *Trace // nil: nothing is written down
 	*Violations
 	// PutBacks counts the beginnings and ends of times in which etcd has an earlier state.
 	PutBacks atomic.Int64
