@@ -3,6 +3,7 @@ package command_test
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
@@ -60,4 +61,19 @@ var redis8StreamRequests = slices.Concat(
 
 func TestStreamsEqualRedis8(t *testing.T) {
 	later{build: testenv.Redis8, requests: slices.Concat(redis8StreamRequests, []request{keysOf(redis8StreamRequests)}, seldom(requestsNamed("incr")))}.compare(t)
+}
+
+// A deleted entry with a high ID must not shield those behind it: the effect would remove others.
+func TestTrimPassesDeletedEntries(t *testing.T) {
+	s := newSubject(t, 1, testNow, 2)
+	s.strict = true
+	for _, request := range []string{"XADD s 1 a 1", "XADD s 99 a 1", "XDEL s 99", "XSETID s 99 MAXDELETEDID 1", "XSETID s 1"} {
+		s.do(raw(strings.Fields(request)...))
+	}
+	for id := 2; id <= 12; id++ {
+		s.do(raw("XADD", "s", fmt.Sprint(id), "a", "1"))
+	}
+	if got, _ := s.do(raw("XTRIM", "s", "MINID", "10", "DELREF")); string(got) != ":9\r\n" {
+		t.Errorf("removed %q", got)
+	}
 }

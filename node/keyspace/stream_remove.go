@@ -115,6 +115,9 @@ func (s *Stream) trimBlock(t StreamTrim, master StreamID, block *streamBlock, go
 	block.own()
 	r := block.reader(master)
 	r.each(func(e *StreamEntry) bool {
+		if e.deleted && goes != nil {
+			return true // it may be out of order, and trimEach goes on with the next block
+		}
 		if t.ByID && !e.ID.Less(t.MinID) || !t.ByID && s.length <= t.MaxLen {
 			return false
 		}
