@@ -274,6 +274,7 @@ func infoStats(w *infoWriter, n *Node, v *engine.View) {
 	w.field("expired_keys", v.Expired)
 	w.field("evicted_keys", v.Evicted)
 	w.field("evicted_clients", n.server.Evicted())
+	w.field("evicted_scripts", v.Scripts.Evicted)
 	w.field("keyspace_hits", v.Hits)
 	w.field("keyspace_misses", v.Misses)
 	w.field("pubsub_channels", v.PubSub.Channels)

@@ -96,7 +96,7 @@ func memoryStats(x *command.Ctx) {
 	r, w := of(x).memoryReport(v), x.Out
 	number := func(name string, n int64) { w.BulkString(name); w.Int(n) }
 	double := func(name string, f float64) { w.BulkString(name); w.Double(f) }
-	w.Map(27 + len(r.dbs))
+	w.Map(31 + len(r.dbs))
 	number("peak.allocated", int64(r.peak))
 	number("total.allocated", int64(r.heap))
 	number("startup.allocated", int64(r.startup))
@@ -107,14 +107,19 @@ func memoryStats(x *command.Ctx) {
 	number("aof.buffer", 0)
 	number("lua.caches", v.Scripts.Source)
 	number("functions.caches", v.Functions.Source)
+	var tables int64
 	for _, db := range r.dbs {
+		tables += db.KeysMemory + db.ExpiresMemory
 		w.BulkString(fmt.Sprint("db.", db.ID))
 		w.Map(3)
 		number("overhead.hashtable.main", db.KeysMemory)
 		number("overhead.hashtable.expires", db.ExpiresMemory)
 		number("overhead.hashtable.slot-to-keys", 0)
 	}
+	number("overhead.db.hashtable.lut", tables)
+	number("overhead.db.hashtable.rehashing", 0) // tables grow in place
 	number("overhead.total", r.overhead())
+	number("db.dict.rehashing.count", 0)
 	number("keys.count", int64(r.keys))
 	number("keys.bytes-per-key", r.dataset/max(1, int64(r.keys)))
 	number("dataset.bytes", r.dataset)
@@ -123,6 +128,7 @@ func memoryStats(x *command.Ctx) {
 	number("allocator.allocated", int64(r.heap))
 	number("allocator.active", int64(r.active))
 	number("allocator.resident", int64(r.resident))
+	number("allocator.muzzy", 0)
 	double("allocator-fragmentation.ratio", ratio(r.active, r.heap))
 	number("allocator-fragmentation.bytes", int64(r.active-r.heap))
 	double("allocator-rss.ratio", ratio(r.resident, r.active))

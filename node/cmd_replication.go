@@ -16,7 +16,7 @@ func replicationRows() []*command.Command {
 			Categories: command.CatAdmin | command.CatDangerous, Handler: role},
 		{Name: "wait", Group: "generic", Since: "3.0.0", Arity: 3, Categories: command.CatConnection,
 			Tips: []string{"request_policy:all_shards", "response_policy:agg_min"}, Handler: wait},
-		{Name: "waitaof", Group: "generic", Since: "7.2.0", Arity: 4, Flags: command.NoScript, Categories: command.CatConnection,
+		{Name: "waitaof", Group: "generic", Since: "7.2.0", Arity: 4, Categories: command.CatConnection,
 			Tips: []string{"request_policy:all_shards", "response_policy:agg_min"}, Handler: waitAOF},
 	}
 }

@@ -136,8 +136,8 @@ func infoFields(text string) map[string]map[string]string {
 
 // TestInfoHasRedisFields compares the names of fields, section by section, of a primary and of a replica.
 func TestInfoHasRedisFields(t *testing.T) {
-	redis := testenv.StartRedis(t, "--appendonly", "yes")
-	replica := testenv.StartRedis(t, "--replicaof", "127.0.0.1 "+redis.Addr[strings.LastIndex(redis.Addr, ":")+1:])
+	redis := testenv.Redis74.Start(t, "--appendonly", "yes")
+	replica := testenv.Redis74.Start(t, "--replicaof", "127.0.0.1 "+redis.Addr[strings.LastIndex(redis.Addr, ":")+1:])
 	first := startNode(t, nil)
 	cfg := first.cfg
 	cfg.NodeID, cfg.AZ, cfg.Metrics = "n2", "b", nil

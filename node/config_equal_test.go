@@ -12,7 +12,7 @@ import (
 
 // missingParameters are those of Redis that a node does not know, each with its reason.
 var missingParameters = map[string]string{
-	"aof-disable-auto-gc": "hidden since Redis 7.2",
+	"hide-user-data-from-log": "it is about the arguments in Redis's reports of a crash, which a node does not write",
 }
 
 // otherValues are parameters that begin with another value than in Redis, each with its reason.
@@ -35,13 +35,13 @@ const (
 )
 
 // judgedOtherwise are parameters that have one value less or one alone here, as is said at their rows; that
-// are kept as secrets; that 7.2 judges otherwise than 7.0; or that redis-server refuses because of how it was
+// are kept as secrets; that take any text here; or that redis-server refuses because of how it was
 // built and what it may do.
-var judgedOtherwise = regexp.MustCompile(`^((replica|slave)-(read-only|serve-stale-data)|masterauth|masteruser|activedefrag|tls-.*|oom-score-adj|replicaof|slaveof|(replica|slave)-priority|loglevel)$`)
+var judgedOtherwise = regexp.MustCompile(`^((replica|slave)-(read-only|serve-stale-data)|masterauth|masteruser|activedefrag|tls-.*|oom-score-adj|replicaof|slaveof|(replica|slave)-priority|locale-collate|cluster-announce-human-nodename)$`)
 
 // TestParametersEqualRedis compares which parameters there are, and of those without effect which values they take.
 func TestParametersEqualRedis(t *testing.T) {
-	redis := testenv.StartRedis(t)
+	redis := testenv.Redis74.Start(t)
 	ours, theirs := commandtest.Dial(t, startNode(t, nil).Addr()), commandtest.Dial(t, redis.Addr)
 	all := func(c *commandtest.Client) map[string]string {
 		v, err := commandtest.Parse(c.Do("CONFIG", "GET", "*"))

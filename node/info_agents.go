@@ -48,6 +48,9 @@ func infoWaiting(w *infoWriter, n *Node, v *engine.View) {
 	w.field("clients_in_timeout_table", v.Waits.Timed)
 	w.field("total_blocking_keys", v.Waits.Keys)
 	w.field("total_blocking_keys_on_nokey", v.Waits.AnyChange)
+	w.field("pubsub_clients", v.PubSub.Clients)
+	w.field("watching_clients", v.Watches.Clients)
+	w.field("total_watched_keys", v.Watches.Keys)
 	w.always(0, "cluster_connections")
 }
 
@@ -56,6 +59,7 @@ func infoBuffers(w *infoWriter, r *memoryReport) {
 	w.field("mem_total_replication_buffers", r.queue)
 	w.field("mem_not_counted_for_evict", max(0, int64(r.heap)-r.dataset)) // as maxmemory bounds the data alone
 	w.always(0, "mem_clients_slaves mem_cluster_links mem_aof_buffer active_defrag_running lazyfree_pending_objects lazyfreed_objects")
+	w.always(0, "allocator_muzzy mem_overhead_db_hashtable_rehashing") // tables grow in place
 }
 
 // infoSnapshots tells of the newest snapshot what Redis tells of its last RDB file.

@@ -14,7 +14,7 @@ import (
 // against each other.
 func TestMemoryStatsEqualsRedis(t *testing.T) {
 	n := startNode(t, nil)
-	ours, theirs := commandtest.Dial(t, n.Addr()), commandtest.Dial(t, testenv.StartRedis(t).Addr)
+	ours, theirs := commandtest.Dial(t, n.Addr()), commandtest.Dial(t, testenv.Redis74.Start(t).Addr)
 	for _, c := range []*commandtest.Client{ours, theirs} {
 		c.Do("SET", "a", strings.Repeat("x", 1<<20))
 		c.Do("SELECT", "3")
@@ -37,7 +37,7 @@ func TestMemoryStatsEqualsRedis(t *testing.T) {
 		}
 		return names, values
 	}
-	// New in 7.2, or not in 7.0.
+	// Only 7.2 has it.
 	later := func(name string) bool { return strings.HasSuffix(name, "slot-to-keys") }
 	want, _ := fields(theirs.Do("MEMORY", "STATS"))
 	got, values := fields(ours.Do("MEMORY", "STATS"))

@@ -289,6 +289,8 @@ func idleParameters() []parameter {
 		idle("shutdown-on-sigint", "default", stopOptions),
 		idle("shutdown-on-sigterm", "default", stopOptions),
 		idle("shutdown-timeout", "10", whole(0, maxInt)),
+		idle("max-new-connections-per-cycle", "10", whole(1, 1000)),
+		idle("max-new-tls-connections-per-cycle", "1", whole(1, 1000)),
 		idle("bind-source-addr", "", anyText),
 		fixed(map[string]string{
 			"always-show-logo": "no", "set-proc-title": "no", "disable-thp": "no", "supervised": "no",
@@ -296,6 +298,7 @@ func idleParameters() []parameter {
 			"enable-module-command": "no", "enable-protected-configs": "no",
 			"io-threads": strconv.Itoa(runtime.GOMAXPROCS(0)), "io-threads-do-reads": "yes",
 			"server_cpulist": "", "bio_cpulist": "", "aof_rewrite_cpulist": "", "bgsave_cpulist": "",
+			"server-cpulist": "", "bio-cpulist": "", "aof-rewrite-cpulist": "", "bgsave-cpulist": "",
 			"socket-mark-id": "0", "tcp-backlog": listenBacklog(), "unixsocket": "", "unixsocketperm": "0",
 		}),
 

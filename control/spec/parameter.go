@@ -124,7 +124,8 @@ var withoutEffect = strings.Fields(`
 	hz ignore-warnings io-threads io-threads-do-reads jemalloc-bg-thread locale-collate logfile masterauth masteruser
 	no-appendfsync-on-rewrite oom-score-adj oom-score-adj-values pidfile proc-title-template propagation-error-behavior
 	sanitize-dump-payload server_cpulist set-proc-title shutdown-on-sigint shutdown-on-sigterm shutdown-timeout socket-mark-id
-	stop-writes-on-bgsave-error supervised syslog-enabled syslog-facility syslog-ident tcp-backlog unixsocket unixsocketperm`)
+	stop-writes-on-bgsave-error supervised syslog-enabled syslog-facility syslog-ident tcp-backlog unixsocket unixsocketperm
+	aof-rewrite-cpulist bgsave-cpulist bio-cpulist server-cpulist max-new-connections-per-cycle max-new-tls-connections-per-cycle`)
 
 var fixed = map[string]string{
 	"activedefrag":          "there is nothing to defragment",

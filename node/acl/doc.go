@@ -1,4 +1,4 @@
-// Package acl is access control as Redis 7.2 has it: users, the rules that make them,
+// Package acl is access control as Redis 7.4 has it: users, the rules that make them,
 // and the decision whether a user may run a command. It knows the command table and
 // neither a network nor a clock.
 //

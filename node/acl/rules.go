@@ -24,6 +24,7 @@ const (
 	ErrNoSuchPassword Problem = "The password you are trying to remove from the user does not exist"
 	ErrHash           Problem = "The password hash must be exactly 64 characters and contain only lowercase hexadecimal characters"
 	ErrFirstArg       Problem = "Allowing first-arg of a subcommand is not supported"
+	ErrDatabases      Problem = "Valkey's rules about databases (db=, resetdbs) are not supported: take them out, and limit the user by patterns of keys"
 )
 
 // RuleError is the rule that could not be applied, and why.

@@ -99,6 +99,11 @@ func (g Grammar) applyToSelector(s *selector, rule string) error {
 	case "nocommands", "-@all":
 		s.everyCommand(false)
 		return nil
+	case "alldbs": // which Valkey writes for every user that may use all databases, as all may here
+		return nil
+	}
+	if word := lower(rule); word == "resetdbs" || strings.HasPrefix(word, "db=") {
+		return ErrDatabases
 	}
 	switch allow := rule[0] == '+'; rule[0] {
 	case '~', '%':
@@ -178,7 +183,7 @@ func (s *selector) everyCommand(allow bool) {
 
 func (g Grammar) setCategory(s *selector, name string, allow bool) error {
 	cat, ok := command.CatByName([]byte(name))
-	if !ok {
+	if !ok && !command.AbsentCategory(lower(name)) {
 		return ErrUnknownCommand
 	}
 	s.note("@"+lower(name), allow)
@@ -199,6 +204,10 @@ func (g Grammar) setCategory(s *selector, name string, allow bool) error {
 // first argument.
 func (g Grammar) setCommand(s *selector, name string, allow bool) error {
 	c := g.Table.Find([]byte(name))
+	if c == nil && command.Absent(lower(name)) != "" {
+		s.note(lower(name), allow) // it is kept, so that it holds once the command is here
+		return nil
+	}
 	bar := strings.LastIndexByte(name, '|')
 	if allow && bar >= 0 {
 		of := g.Table.Find([]byte(name[:bar]))

@@ -21,12 +21,12 @@ var absent = map[string]string{
 	"there is no cluster mode": "cluster|cancelslotmigrations cluster|flushslot cluster|getslotmigrations cluster|migrateslots " +
 		"cluster|migration cluster|slot-stats cluster|syncslots clusterscan trimslots",
 	noIdempotence: "xcfgset xidmprecord",
-	"a pending entry always has a consumer; use XCLAIM":   "xnack",
-	"the load of single keys is not tracked by a command": "hotkeys hotkeys|get hotkeys|help hotkeys|reset hotkeys|start hotkeys|stop",
-	"only slow commands are logged; use SLOWLOG":          "commandlog commandlog|get commandlog|help commandlog|len commandlog|reset",
-	"replicas do not redirect; use the primary port":      "client|capa",
-	"data comes in by `redoubt import`":                   "client|import-source",
-	"the source of scripts is not shown":                  "script|show",
+	"a pending entry always has a consumer; use XCLAIM": "xnack",
+	"time and traffic are not counted by key":           "hotkeys hotkeys|get hotkeys|help hotkeys|reset hotkeys|start hotkeys|stop",
+	"only slow commands are logged; use SLOWLOG":        "commandlog commandlog|get commandlog|help commandlog|len commandlog|reset",
+	"replicas do not redirect; use the primary port":    "client|capa",
+	"data comes in by `redoubt import`":                 "client|import-source",
+	"the source of scripts is not shown":                "script|show",
 }
 
 var whyAbsent = func() map[string]string {
@@ -48,7 +48,8 @@ var (
 // Absent says why there is no command of a full name in lower case, which Redis 8 or Valkey 9 or one of their
 // modules has. It is empty for any other name.
 func Absent(name string) (why string) {
-	if prefix, rest, _ := strings.Cut(name, "."); rest != "" && slices.Contains(modulePrefixes, prefix) {
+	prefix, rest, _ := strings.Cut(name, ".")
+	if rest != "" && strings.Trim(rest, "abcdefghijklmnopqrstuvwxyz_|") == "" && slices.Contains(modulePrefixes, prefix) {
 		return noModules
 	}
 	return whyAbsent[name]

@@ -6,40 +6,31 @@ import (
 )
 
 func cmdBitCount(c *Ctx) {
-	s, found, ok := c.readString(c.Args[1])
-	if !ok {
-		return
-	}
-	if !found {
-		c.Out.Int(0)
-		return
-	}
-	from, to := int64(0), int64(len(s))*8
+	start, end, unit, ok := int64(0), int64(-1), int64(8), true
 	switch len(c.Args) {
 	case 2:
 	case 4, 5:
-		start, ok := c.Int(2)
-		if !ok {
+		if start, ok = c.Int(2); !ok {
 			return
 		}
-		end, ok := c.Int(3)
-		if !ok {
+		if end, ok = c.Int(3); !ok {
 			return
 		}
-		if start < 0 && end < 0 && start > end {
-			c.Out.Int(0)
+		if unit, ok = c.bitUnit(4); !ok {
 			return
 		}
-		unit, ok := c.bitUnit(4)
-		if !ok {
-			return
-		}
-		from, to = bitRange(start, end, unit, len(s))
 	default:
 		c.SyntaxError()
 		return
 	}
-	c.Out.Int(countBits(s, from, to))
+	switch s, found, ok := c.readString(c.Args[1]); {
+	case !ok:
+	case !found, start < 0 && end < 0 && start > end:
+		c.Out.Int(0)
+	default:
+		from, to := bitRange(start, end, unit, len(s))
+		c.Out.Int(countBits(s, from, to))
+	}
 }
 
 func cmdBitPos(c *Ctx) {
@@ -49,14 +40,6 @@ func cmdBitPos(c *Ctx) {
 	}
 	if bit != 0 && bit != 1 {
 		c.Error("ERR The bit argument must be 1 or 0.")
-		return
-	}
-	s, found, ok := c.readString(c.Args[1])
-	if !ok {
-		return
-	}
-	if !found {
-		c.Out.Int(-bit)
 		return
 	}
 	if len(c.Args) > 6 {
@@ -77,6 +60,14 @@ func cmdBitPos(c *Ctx) {
 		if end, ok = c.Int(4); !ok {
 			return
 		}
+	}
+	s, found, ok := c.readString(c.Args[1])
+	if !ok {
+		return
+	}
+	if !found {
+		c.Out.Int(-bit)
+		return
 	}
 	from, to := bitRange(start, end, unit, len(s))
 	at := findBit(s, bit == 1, from, to)

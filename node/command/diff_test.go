@@ -146,7 +146,7 @@ func (d *driver) next() [][][]byte {
 		return [][][]byte{raw("SELECT", strconv.Itoa(d.gen.IntN(databases)))}
 	}
 	r := d.gen.request()
-	if d.later == nil && hasLaterOption(r) {
+	if d.later == nil && (hasLaterOption(r) || slices.ContainsFunc(r, commandtest.ChangedIn74)) {
 		return nil
 	}
 	if strings.EqualFold(r[0], "dbsize") || strings.EqualFold(r[0], "scan") {

@@ -95,6 +95,17 @@ func requestsNamed(names ...string) []request {
 	return slices.DeleteFunc(allRequests(), func(r request) bool { return !slices.Contains(names, r.name) })
 }
 
+// TestChangesEqualRedis74 has what TestEqualsRedis leaves out because Redis 7.0 does it otherwise.
+func TestChangesEqualRedis74(t *testing.T) {
+	changed := requestsNamed("bitcount", "bitpos", "sinterstore")
+	t.Run("bits and sets", later{build: testenv.Redis74, requests: slices.Concat(changed, bitmapRequests,
+		requestsNamed("sadd", "smembers", "del"), []request{keysOf(changed)})}.compare)
+	t.Run("streams", later{build: testenv.Redis74, requests: streamRequests,
+		same: func(_ *driver, _ string, _ [][]byte, want, got []byte) bool {
+			return strings.Replace(string(want), "Print this help", "Prints this help", 1) == string(got)
+		}}.compare)
+}
+
 // TestEffectsOfLaterCommands: they are in words that all nodes of the shard read.
 func TestEffectsOfLaterCommands(t *testing.T) {
 	const (

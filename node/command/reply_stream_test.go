@@ -72,6 +72,8 @@ func (d *driver) setStreamIDs() {
 //     whatever failed before;
 //   - XINFO, which tells the time a consumer was last active since 7.2.
 //
+// 7.0 miscounts what a group has read once entries were trimmed that it had not; see TestChangesEqualRedis74.
+//
 // Delivery and idle times are as far apart as the clocks.
 func (d *driver) sameStreamReply(name string, want, got []byte) error {
 	unbalanced := []byte("-ERR Unbalanced ")
@@ -90,7 +92,7 @@ func (d *driver) sameStreamReply(name string, want, got []byte) error {
 		return fmt.Errorf("malformed: %w", err)
 	}
 	switch name {
-	case "xpending", "xinfo|stream", "xinfo|consumers":
+	case "xpending", "xinfo|stream", "xinfo|groups", "xinfo|consumers":
 		return d.nearStream(w, g, name == "xpending", false)
 	}
 	return fmt.Errorf("differs")
@@ -114,6 +116,9 @@ func (d *driver) nearStream(w, g commandtest.Value, pending, idle bool) error {
 		return fmt.Errorf("%d elements and %d", len(w.Elems), len(elems))
 	}
 	for i := range elems {
+		if d.later == nil && i > 0 && (w.Elems[i-1].Text == "lag" || w.Elems[i-1].Text == "entries-read") {
+			continue
+		}
 		idle := pending && i == 2 || i > 0 && w.Elems[i-1].Text == "idle"
 		if err := d.nearStream(w.Elems[i], elems[i], pending, idle); err != nil {
 			return err

@@ -6,7 +6,7 @@ func setRows() []*Command {
 	const access = KeyRO | KeyAccess
 	anyOrder := []string{TipAnyOrder}
 	random := []string{TipNondeterministic}
-	store := func(dst KeyFlags) []KeySpec { return []KeySpec{Key(1, dst|KeyUpdate), Keys(2, -1, 1, access)} }
+	store := []KeySpec{Key(1, KeyOW|KeyUpdate), Keys(2, -1, 1, access)}
 	rows := []*Command{
 		{Name: "sadd", Summary: "Adds members to a set",
 			Since: "1.0.0", Arity: -3, Flags: Write | DenyOOM | Fast, KeySpecs: one(KeyRW | KeyInsert), Handler: cmdSAdd},
@@ -37,15 +37,15 @@ func setRows() []*Command {
 			KeySpecs: []KeySpec{{Flags: access, Index: 1, Find: FindKeyNum, First: 1, Step: 1}},
 			GetKeys:  countedKeys(1, 2), Handler: cmdSInterCard},
 		{Name: "sinterstore", Summary: "Stores what several sets have in common",
-			Since: "1.0.0", Arity: -3, Flags: Write | DenyOOM, KeySpecs: store(KeyRW), Handler: cmdSInterStore},
+			Since: "1.0.0", Arity: -3, Flags: Write | DenyOOM, KeySpecs: store, Handler: cmdSInterStore},
 		{Name: "sunion", Summary: "Returns what any of several sets has",
 			Since: "1.0.0", Arity: -2, Flags: ReadOnly, KeySpecs: all(access), Tips: anyOrder, Handler: cmdSUnion},
 		{Name: "sunionstore", Summary: "Stores what any of several sets has",
-			Since: "1.0.0", Arity: -3, Flags: Write | DenyOOM, KeySpecs: store(KeyOW), Handler: cmdSUnionStore},
+			Since: "1.0.0", Arity: -3, Flags: Write | DenyOOM, KeySpecs: store, Handler: cmdSUnionStore},
 		{Name: "sdiff", Summary: "Returns what a set has and none of others",
 			Since: "1.0.0", Arity: -2, Flags: ReadOnly, KeySpecs: all(access), Tips: anyOrder, Handler: cmdSDiff},
 		{Name: "sdiffstore", Summary: "Stores what a set has and none of others",
-			Since: "1.0.0", Arity: -3, Flags: Write | DenyOOM, KeySpecs: store(KeyOW), Handler: cmdSDiffStore},
+			Since: "1.0.0", Arity: -3, Flags: Write | DenyOOM, KeySpecs: store, Handler: cmdSDiffStore},
 	}
 	for _, r := range rows {
 		r.Group, r.Categories = "set", CatSet

@@ -8,7 +8,7 @@ func (g *StreamGroup) Delivered(id StreamID) {
 	}
 	s := g.stream
 	switch {
-	case g.read != UnknownEntriesRead && !s.deletedFrom(id):
+	case g.read != UnknownEntriesRead && !g.lastID.Less(s.first) && !s.deletedFrom(g.lastID):
 		g.read++
 	case s.added > 0:
 		g.read = s.EntriesUpTo(id)
@@ -20,8 +20,11 @@ func (g *StreamGroup) Delivered(id StreamID) {
 // told because entries were deleted from the middle of the stream.
 func (g *StreamGroup) Lag() (int64, bool) {
 	s := g.stream
-	if s.added == 0 {
+	switch {
+	case s.added == 0, s.length == 0:
 		return 0, true
+	case g.lastID.Less(s.first) && s.maxDeleted.Less(s.first):
+		return int64(s.length), true // what was trimmed will never be read
 	}
 	read := g.read
 	if read == UnknownEntriesRead || s.deletedFrom(g.lastID) {
@@ -30,10 +33,10 @@ func (g *StreamGroup) Lag() (int64, bool) {
 	return int64(s.added) - read, read != UnknownEntriesRead
 }
 
-// deletedFrom reports whether an entry may have been deleted at id or after it,
-// among those that are left. Only the highest deleted ID is known.
+// deletedFrom reports whether an entry may have been deleted at id or after it.
+// Only the highest deleted ID is known.
 func (s *Stream) deletedFrom(id StreamID) bool {
-	if s.length == 0 || s.maxDeleted.IsZero() || s.maxDeleted.Less(s.first) {
+	if s.length == 0 || s.maxDeleted.IsZero() {
 		return false
 	}
 	return !s.maxDeleted.Less(id)
@@ -46,10 +49,12 @@ func (s *Stream) EntriesUpTo(id StreamID) int64 {
 	switch toLast := id.Compare(s.lastID); {
 	case s.added == 0:
 		return 0
-	case s.length == 0 && toLast <= 0, toLast == 0:
+	case s.length == 0 && toLast <= 0:
 		return int64(s.added)
-	case toLast > 0:
+	case toLast > 0, !id.IsZero() && id.Less(s.maxDeleted):
 		return UnknownEntriesRead
+	case toLast == 0:
+		return int64(s.added)
 	}
 	if s.maxDeleted.IsZero() || s.maxDeleted.Less(s.first) {
 		switch toFirst := id.Compare(s.first); {

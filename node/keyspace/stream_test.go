@@ -95,6 +95,8 @@ func TestStreamLag(t *testing.T) {
 		{"deleted behind", func(s *Stream) { s.Delete(StreamID{2, 0}) }, StreamID{3, 0}, 3, []uint64{4}, 4, 6, false},
 		{"trimmed", func(s *Stream) { s.Trim(StreamTrim{MaxLen: 4}) }, StreamID{}, unknown, nil, unknown, 4, false},
 		{"trimmed, first read", func(s *Stream) { s.Trim(StreamTrim{MaxLen: 4}) }, StreamID{}, unknown, []uint64{7}, 7, 3, false},
+		{"trimmed before it was read", func(s *Stream) { s.Trim(StreamTrim{MaxLen: 4}) }, StreamID{2, 0}, 2, nil, 2, 4, false},
+		{"read on behind a trim", func(s *Stream) { s.Trim(StreamTrim{MaxLen: 4}) }, StreamID{2, 0}, 2, []uint64{7}, 7, 3, false},
 		{"emptied", func(s *Stream) { s.Trim(StreamTrim{}) }, StreamID{}, unknown, nil, unknown, 0, false},
 	}
 	for _, c := range tests {

@@ -10,16 +10,24 @@ import (
 	"github.com/redoubtdb/redoubt/node/resp"
 )
 
-// Oracle is the server that a row is compared with: Debian's for what Redis 7.0 has, Redis 8 for
+// Oracle is the server that a row is compared with: Debian's for what is as in Redis 7.0, Redis 8 for
 // what came later, Valkey for what Redis lacks.
 func Oracle(row *command.Command) testenv.RedisBuild {
 	switch {
 	case row.Name == "delifeq":
 		return testenv.Valkey9
+	case ChangedIn74(row.Name):
+		return testenv.Redis74
 	case row.Since >= "7.2":
 		return testenv.Redis8
 	}
 	return testenv.RedisDebian
+}
+
+// ChangedIn74 reports whether Redis 7.0 judges a command's arguments in another order, or says
+// something else of its keys.
+func ChangedIn74(name string) bool {
+	return slices.Contains([]string{"bitcount", "bitpos", "sinterstore"}, strings.ToLower(name))
 }
 
 // CompareRows compares every row with what the redis-server at addr says of that

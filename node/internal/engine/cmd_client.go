@@ -58,7 +58,7 @@ var clientHelp = []string{
 	"KILL <ip:port>",
 	"    Kill connection made from <ip:port>.",
 	"KILL <option> <value> [<option> <value> [...]]",
-	"    Kill connections. Options are: ID, ADDR, LADDR, TYPE, USER and",
+	"    Kill connections. Options are: ID, ADDR, LADDR, TYPE, USER, MAXAGE and",
 	"    SKIPME (YES|NO, default: yes).",
 	"LIST [TYPE (NORMAL|MASTER|REPLICA|PUBSUB)] [ID <id> [<id> ...]]",
 	"    Return information about client connections.",
@@ -290,11 +290,11 @@ func (s *Session) describe(now time.Time, running [][]byte) string {
 	if cmd == "" {
 		cmd = "NULL"
 	}
-	return fmt.Sprintf("id=%d addr=%s laddr=%s fd=%d name=%s age=%d idle=%d flags=%s db=%d sub=%d psub=%d ssub=%d multi=%d qbuf=%d qbuf-free=%d argv-mem=%d multi-mem=%d rbs=%d rbp=%d obl=0 oll=%d omem=%d tot-mem=%d events=r cmd=%s user=%s redir=%d resp=%d lib-name=%s lib-ver=%s",
+	return fmt.Sprintf("id=%d addr=%s laddr=%s fd=%d name=%s age=%d idle=%d flags=%s db=%d sub=%d psub=%d ssub=%d multi=%d watch=%d qbuf=%d qbuf-free=%d argv-mem=%d multi-mem=%d rbs=%d rbp=%d obl=0 oll=%d omem=%d tot-mem=%d events=r cmd=%s user=%s redir=%d resp=%d lib-name=%s lib-ver=%s",
 		s.id, s.peer.Addr, s.peer.Local, -1, s.name,
 		int((clock - s.created).Seconds()), int((clock - s.lastActive).Seconds()), flags, s.db,
 		s.e.listeners.Count(s, pubsub.Channel), s.e.listeners.Count(s, pubsub.Pattern), s.e.listeners.Count(s, pubsub.Shard),
-		queued, b.Received, b.Free, args, queuedBytes, b.Making, b.Making, b.Replies, b.Held, b.Total, cmd, s.user().Name(), s.redirection(), s.proto, s.libName, s.libVer)
+		queued, len(s.watching), b.Received, b.Free, args, queuedBytes, b.Making, b.Making, b.Replies, b.Held, b.Total, cmd, s.user().Name(), s.redirection(), s.proto, s.libName, s.libVer)
 }
 
 func clientNoEvict(x *command.Ctx) {
@@ -373,6 +373,7 @@ type killFilter struct {
 	addr, laddr *string
 	kind        *typeOfClient
 	account     *account
+	minAge      int64 // seconds since it connected
 	skipMe      bool
 }
 
@@ -380,6 +381,7 @@ func (f *killFilter) matches(s *Session) bool {
 	return (f.id == nil || *f.id == s.id) &&
 		(f.addr == nil || *f.addr == s.peer.Addr) &&
 		(f.laddr == nil || *f.laddr == s.peer.Local) &&
+		int64((time.Since(s.e.stats.started)-s.created).Seconds()) >= f.minAge &&
 		(f.kind == nil || s.is(*f.kind)) &&
 		(f.account == nil || f.account == s.account)
 }
@@ -417,6 +419,15 @@ func parseKillFilter(args [][]byte, us *Users) (*killFilter, error) {
 				return nil, command.Error("ERR client-id should be greater than 0")
 			}
 			f.id = &id
+		case "MAXAGE":
+			age, ok := resp.ParseInt(args[1])
+			if !ok {
+				return nil, command.Error("ERR maxage is not an integer or out of range")
+			}
+			if age < 1 {
+				return nil, command.Error("ERR maxage should be greater than 0")
+			}
+			f.minAge = age
 		case "ADDR":
 			f.addr = &value
 		case "LADDR":

@@ -8,7 +8,7 @@ import (
 )
 
 // RedisVersion is the version of Redis whose commands and replies are spoken.
-const RedisVersion = "7.2.0"
+const RedisVersion = "7.4.0"
 
 func connectionRows() []*command.Command {
 	const conn = command.CatConnection

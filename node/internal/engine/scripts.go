@@ -52,12 +52,15 @@ const maxScriptBytes = 16 << 20
 
 // scriptCache keeps scripts by the SHA-1 of their source.
 type scriptCache struct {
-	known map[string]*list.Element // of *script.Script
-	used  list.List                // the last used in front
-	bytes int64
+	known   map[string]*list.Element // of *script.Script
+	used    list.List                // the last used in front
+	bytes   int64
+	evicted uint64 // scripts forgotten for want of room
 }
 
-func (c *scriptCache) clear() { *c = scriptCache{known: map[string]*list.Element{}} }
+func (c *scriptCache) clear() {
+	*c = scriptCache{known: map[string]*list.Element{}, evicted: c.evicted}
+}
 
 // element is where the script of a name is, in any case; nil: it is not known.
 func (c *scriptCache) element(sha []byte) *list.Element {
@@ -98,6 +101,7 @@ func (c *scriptCache) add(s *script.Script) {
 	for c.bytes > maxScriptBytes && c.used.Len() > 1 {
 		old := c.used.Remove(c.used.Back()).(*script.Script)
 		delete(c.known, old.SHA)
+		c.evicted++
 		c.bytes -= int64(len(old.Source))
 	}
 }

@@ -22,6 +22,6 @@ type stats struct {
 func (e *Engine) ResetStats() {
 	s := &e.stats
 	s.Stats = command.Stats{}
-	s.commands, s.errorReplies = 0, 0
+	s.commands, s.errorReplies, e.scripts.cache.evicted = 0, 0, 0
 	s.errors, s.byCommand, s.expiry = nil, nil, ExpiryView{}
 }

@@ -30,6 +30,7 @@ type View struct {
 	Blocked   int    // clients that wait for a key or the end of CLIENT PAUSE
 	Waits     WaitsView
 	Expiry    ExpiryView
+	Watches   WatchesView
 
 	Scripts   ScriptsView
 	Functions FunctionsView
@@ -59,6 +60,9 @@ type WaitsView struct {
 	Timed     int // clients that wait for a time only
 }
 
+// WatchesView is how many clients WATCH, and how many keys.
+type WatchesView struct{ Clients, Keys int }
+
 // ExpiryView is what INFO tells of the search for expired keys.
 type ExpiryView struct {
 	Stale  float64       // the share of expired keys among those with an expiry, as it was estimated of late
@@ -77,13 +81,14 @@ type DBView struct {
 
 // ScriptsView is what INFO tells of Lua scripts.
 type ScriptsView struct {
-	Known  int   // how many are kept
-	Source int64 // bytes of their source
-	Held   int64 // bytes that the last one held, when it was last measured
+	Known   int    // how many are kept
+	Evicted uint64 // how many were forgotten for want of room
+	Source  int64  // bytes of their source
+	Held    int64  // bytes that the last one held, when it was last measured
 }
 
-// PubSubView is how many names clients listen to.
-type PubSubView struct{ Channels, Patterns, Shard int }
+// PubSubView is how many names clients listen to, and how many clients do.
+type PubSubView struct{ Channels, Patterns, Shard, Clients int }
 
 // FunctionsView is what INFO tells of functions.
 type FunctionsView struct {
@@ -105,10 +110,16 @@ func (e *Engine) View() *View {
 		Waits:   e.waits.view(), Importing: e.Importing(), Expiry: e.stats.expiry,
 		MaxMemoryPolicy: e.evicting.policy.String(), Dataset: e.ks.MemoryUsed(), Arena: e.ks.ArenaStats(),
 	}
-	v.Scripts = ScriptsView{Known: len(e.scripts.cache.known), Source: e.scripts.cache.bytes}
+	v.Scripts = ScriptsView{Known: len(e.scripts.cache.known), Source: e.scripts.cache.bytes, Evicted: e.scripts.cache.evicted}
 	v.Caching.Clients = len(e.caches.trackers)
 	v.Caching.Keys, v.Caching.Items, v.Caching.Prefixes = e.caches.table.Size()
-	v.PubSub = PubSubView{e.listeners.Names(pubsub.Channel), e.listeners.Names(pubsub.Pattern), e.listeners.Names(pubsub.Shard)}
+	v.PubSub = PubSubView{e.listeners.Names(pubsub.Channel), e.listeners.Names(pubsub.Pattern), e.listeners.Names(pubsub.Shard), e.listeners.Len()}
+	v.Watches.Keys = len(e.watched)
+	if v.Watches.Keys > 0 {
+		for s := range e.clients {
+			v.Watches.Clients += min(1, len(s.watching))
+		}
+	}
 	if e.scripts.lua != nil {
 		v.Scripts.Held = e.scripts.lua.Held()
 	}

@@ -39,6 +39,9 @@ type subscriptions struct {
 	memory int64
 }
 
+// Len is the number of those who listen to something.
+func (t *Table[L]) Len() int { return len(t.of) }
+
 // Subscribe lets l hear of a name; false: it did already.
 func (t *Table[L]) Subscribe(l L, k Kind, name string) bool {
 	s := t.of[l]

@@ -1,5 +1,5 @@
-// Package script runs Lua scripts as Redis 7.2 does: Lua 5.1 with the libraries redis, cjson,
-// cmsgpack, struct and bit.
+// Package script runs Lua scripts as Redis 7.4 does: Lua 5.1 with the libraries redis, cjson,
+// cmsgpack, struct and bit, and os.clock.
 //
 // It knows no engine. A Host runs the commands that a script calls and is asked, every few
 // milliseconds, whether the script may go on:

@@ -2,6 +2,7 @@ package script
 
 import (
 	"fmt"
+	"time"
 
 	lua "github.com/yuin/gopher-lua"
 )
@@ -19,7 +20,7 @@ func (in *Interpreter) open() {
 	for name, lib := range map[string]*lua.LTable{
 		"redis": in.openRedis(), "string": in.openString(), "table": in.openTable(), "math": in.openMath(),
 		"coroutine": in.openCoroutine(), "bit": in.library(bitFunctions), "struct": in.openStruct(),
-		"cjson": in.openJSON(), "cmsgpack": in.openMsgpack(),
+		"cjson": in.openJSON(), "cmsgpack": in.openMsgpack(), "os": in.library(map[string]lua.LGFunction{"clock": osClock}),
 	} {
 		g.RawSetString(name, in.seal(lib))
 	}
@@ -29,6 +30,15 @@ func (in *Interpreter) open() {
 	l.Env = in.env
 	l.G.Global = in.env
 	in.openTypes()
+}
+
+var processBegan = time.Now()
+
+// osClock counts seconds as they pass. Scripts measure themselves by it, and the processor time that C
+// tells would be that of all threads here.
+func osClock(l *lua.LState) int {
+	l.Push(lua.LNumber(time.Since(processBegan).Seconds()))
+	return 1
 }
 
 func missingGlobal(l *lua.LState) int {

@@ -13,8 +13,8 @@ import (
 
 // Version of Redis that scripts are told.
 const (
-	redisVersion    = "7.2.0"
-	redisVersionNum = 7<<16 | 2<<8
+	redisVersion    = "7.4.0"
+	redisVersionNum = 7<<16 | 4<<8
 )
 
 func (in *Interpreter) openRedis() *lua.LTable {

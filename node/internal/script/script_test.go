@@ -218,8 +218,8 @@ func (*panicking) Call(int, [][]byte) []byte { panic("broken") }
 func TestRedis72(t *testing.T) {
 	in := New(testMemory)
 	for source, want := range map[string]string{
-		`return redis.REDIS_VERSION`:     "$5\r\n7.2.0\r\n",
-		`return redis.REDIS_VERSION_NUM`: ":459264\r\n",
+		`return redis.REDIS_VERSION`:     "$5\r\n7.4.0\r\n",
+		`return redis.REDIS_VERSION_NUM`: ":459776\r\n",
 		`redis.set_repl()`:               "-ERR redis.set_repl() requires one argument. script: ",
 		`math.randomseed(1) return {math.random(100), math.random(100)}`: "*2\r\n:5\r\n:46\r\n",
 	} {

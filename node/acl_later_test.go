@@ -1,0 +1,67 @@
+package node
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/redoubtdb/redoubt/internal/test/testenv"
+	"github.com/redoubtdb/redoubt/node/acl"
+	"github.com/redoubtdb/redoubt/node/command/commandtest"
+)
+
+// TestACLFilesOfLaterServers reads the files that they save of users who name each of their commands
+// and categories.
+func TestACLFilesOfLaterServers(t *testing.T) {
+	for _, build := range []testenv.RedisBuild{testenv.Redis8, testenv.Valkey9} {
+		path := filepath.Join(t.TempDir(), "users.acl")
+		if err := os.WriteFile(path, nil, 0o600); err != nil {
+			t.Fatal(err)
+		}
+		c := commandtest.Dial(t, build.Start(t, "--aclfile", path).Addr)
+		var names []string
+		for _, cmd := range replyOf(t, c, "COMMAND", "LIST").Elems {
+			names = append(names, strings.ToLower(cmd.Text))
+		}
+		for _, category := range replyOf(t, c, "ACL", "CAT").Elems {
+			names = append(names, "@"+category.Text)
+		}
+		for _, name := range names {
+			c.Do("ACL", "SETUSER", name, "+"+name, "(+@all -"+name+")")
+		}
+		c.Do("ACL", "SAVE")
+		text, err := os.ReadFile(path)
+		if err != nil {
+			t.Fatal(err)
+		}
+		users, err := acl.Grammar{Table: Table()}.ParseFile("users.acl", string(text))
+		if err != nil || len(users) != len(names)+1 {
+			t.Fatalf("%s: %d users of %d: %.2000v", build, len(users), len(names)+1, err)
+		}
+		for _, name := range names {
+			if got := users[name].Describe(); !strings.HasSuffix(got, "-@all +"+name+" (resetchannels +@all -"+name+")") {
+				t.Errorf("%s: %s is %s", build, name, got)
+			}
+		}
+	}
+}
+
+func TestRulesAboutWhatIsAbsent(t *testing.T) {
+	c := talk(t, startNode(t, nil))
+	c.Expect([2]string{"ACL SETUSER u on ~k* +@json +JSON.GET +client|capa +vadd +msetex", "+OK"})
+	for request, want := range map[string]string{
+		"ACL DRYRUN u GET k":                   "no permissions to run",
+		"ACL DRYRUN u CLIENT ID":               "no permissions to run",
+		"ACL DRYRUN u MSETEX 2 k1 a k2 b EX 5": "OK",
+		"ACL DRYRUN u MSETEX 2 k1 a other b":   "'other' key",
+		"ACL SETUSER u db=1,2":                 "rules about databases",
+		"ACL SETUSER u (resetdbs)":             "rules about databases",
+		"ACL SETUSER u +jsn.get":               "Unknown command",
+		`ACL SETUSER u "+json.get +@all"`:      "Unknown command",
+	} {
+		if got := c.Get(request); !strings.Contains(got, want) {
+			t.Errorf("%s: %s", request, got)
+		}
+	}
+}
