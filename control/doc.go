@@ -32,9 +32,10 @@
 //	status/<host>/<node>         fleet.Status, written by the agent
 //	endpoints/<cluster>          fleet.Endpoint: the ports by which all hosts lead to it
 //	leader/<lease>               control planes that would reconcile; the oldest does
-//	restorers/<lease>            those of them that know a cluster's restore_from
+//	restorers/<lease>            those of them that know a cluster's restore_from; the value says what else
 //	clusters/<name>              a resource each: spec, version, status
 //	users/, acls/, parameter-groups/, snapshots/<name>
+//	imports/<cluster>            its import from running servers, and their login
 //	operations/<id>, events/<id>, tokens/<id>
 //	unannounced-tokens/<id>      a --bootstrap token, until it is in the audit log
 //	deletions/<cluster>/...      objects that are being deleted (package backup)

@@ -57,6 +57,7 @@ type clusterModel struct {
 	NamePrefix        types.String   `tfsdk:"name_prefix"`
 	SnapshotName      types.String   `tfsdk:"snapshot_name"`
 	SnapshotURIs      types.List     `tfsdk:"snapshot_uris"`
+	SkipUnsupported   types.Bool     `tfsdk:"skip_unsupported"`
 	FinalSnapshotName types.String   `tfsdk:"final_snapshot_name"`
 	PreventDataLoss   types.Bool     `tfsdk:"prevent_data_loss"`
 	Timeouts          timeouts.Value `tfsdk:"timeouts"`
@@ -199,6 +200,7 @@ func (m *clusterModel) spec(config *clusterModel) (spec.Cluster, spec.Problems, 
 	m.readRestore(r, &c)
 	c.SnapshotName = r.text("snapshot_name", m.SnapshotName)
 	c.SnapshotURIs = r.texts("snapshot_uris", m.SnapshotURIs)
+	c.SkipUnsupported = m.SkipUnsupported.ValueBool()
 	if len(c.SnapshotURIs) == 0 {
 		c.SnapshotURIs = nil
 	}

@@ -120,7 +120,7 @@ func (r *clusterResource) Update(ctx context.Context, req resource.UpdateRequest
 	// What a cluster began with is no part of a change.
 	base.Name, mine.Name = name, name
 	mine.Port = base.Port
-	mine.SnapshotName, mine.SnapshotURIs = base.SnapshotName, base.SnapshotURIs
+	mine.SnapshotName, mine.SnapshotURIs, mine.SkipUnsupported = base.SnapshotName, base.SnapshotURIs, base.SkipUnsupported
 	mine.KeepRestore(&base)
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()

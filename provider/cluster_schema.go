@@ -112,6 +112,8 @@ func clusterSource() map[string]schema.Attribute {
 		"snapshot_name": schema.StringAttribute{Validators: notEmpty, Optional: true, Computed: true,
 			MarkdownDescription: "Snapshot that a new cluster begins with. Taking it away later changes nothing; another one is another cluster.",
 			PlanModifiers:       []planmodifier.String{stringplanmodifier.UseStateForUnknown()}},
+		"skip_unsupported": schema.BoolAttribute{Optional: true,
+			MarkdownDescription: "Leave out of `snapshot_uris` or `snapshot_arns` what has no equivalent, such as modules' values; an event lists it. Changing it later changes nothing."},
 		"snapshot_uris": schema.ListAttribute{Optional: true, Computed: true, ElementType: types.StringType,
 			MarkdownDescription: "RDB files that a new cluster begins with, such as `s3://bucket/dump.rdb`, in a bucket that the control plane may read. Not together with `snapshot_name`.",
 			PlanModifiers:       []planmodifier.List{listplanmodifier.UseStateForUnknown()}},

@@ -44,7 +44,7 @@ var waysOut = map[string]string{
 	"auto_minor_version_upgrade": "nodes are upgraded when you set `engine_version` to a newer release",
 }
 
-var objectARN = regexp.MustCompile(`^arn:aws[a-z-]*:s3:::([^/]+/.+\.rdb)$`)
+var objectARN = regexp.MustCompile(`^arn:aws[a-z-]*:s3:::([^/]+/.+\.rdb(?:\.gz)?)$`)
 
 func memoryDBArguments() map[string]schema.Attribute {
 	all := map[string]schema.Attribute{

@@ -115,6 +115,7 @@ func (p *redoubt) Resources(context.Context) []func() resource.Resource {
 		func() resource.Resource { return newACL(connection{}) },
 		func() resource.Resource { return newGroup(connection{}) },
 		func() resource.Resource { return &snapshotResource{} },
+		func() resource.Resource { return &importResource{} },
 	}
 }
 

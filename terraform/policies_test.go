@@ -223,12 +223,15 @@ func wrappedKeys(t *testing.T, host, control, etcd caller) {
 		})
 	}
 	authority, certificate := keys{"kms:EncryptionContext:redoubt:purpose": "authority"}, keys{"kms:EncryptionContext:redoubt:purpose": "certificate"}
+	login := keys{"kms:EncryptionContext:redoubt:purpose": "import"}
 	expect(t, true, map[string]bool{
+		"control: wrap a login":      control.may("kms:Encrypt", mainKey, data, login),
 		"control: unwrap a CA's key": control.may("kms:Decrypt", mainKey, data, authority),
 		"control: wrap a node's key": control.may("kms:Encrypt", mainKey, data, certificate),
 		"host: unwrap a node's key":  host.may("kms:Decrypt", mainKey, data, certificate),
 	})
 	expect(t, false, map[string]bool{
+		"host: unwrap a login":      host.may("kms:Decrypt", mainKey, data, login),
 		"host: unwrap a CA's key":   host.may("kms:Decrypt", mainKey, data, authority),
 		"host: wrap a CA's key":     host.may("kms:Encrypt", mainKey, data, authority),
 		"host: unwrap a disk's key": host.may("kms:Decrypt", mainKey),

@@ -155,8 +155,14 @@ type waiting struct {
 }
 
 func addWait(cmd *cobra.Command) *waiting {
-	w := &waiting{}
+	w := alwaysWait(cmd)
 	cmd.Flags().BoolVar(&w.wait, "wait", false, "wait until it is done")
+	return w
+}
+
+// alwaysWait is addWait for a command that is of no use without its outcome.
+func alwaysWait(cmd *cobra.Command) *waiting {
+	w := &waiting{wait: true}
 	cmd.Flags().DurationVar(&w.timeout, "timeout", time.Hour, "how long to wait")
 	return w
 }

@@ -42,6 +42,7 @@ func clusterResources() *resourceCLI[spec.Cluster, spec.Cluster] {
 			f.Bool("tls-enabled", true, "serve clients over TLS")
 			f.String("snapshot-name", "", "snapshot to begin with")
 			f.StringSlice("snapshot-uris", nil, "RDB files to begin with, such as s3://bucket/dump.rdb")
+			f.Bool("skip-unsupported", false, "leave out of those files what has no equivalent, such as modules' values")
 			f.String("restore-from", "", "cluster whose data to begin with")
 			f.String("at", "", "moment of that cluster, such as 2026-12-18T14:31:59Z or -10m (default: now)")
 			f.Int("at-seq", 0, "in place of --at: the last entry of its log to take in")
@@ -181,7 +182,7 @@ changes them in place, hands shards over, makes snapshots of them and deletes th
 
 `+exitHelp)
 	r := clusterResources()
-	cmd.AddCommand(r.list(), r.get(), r.create(), r.update(), newClusterDelete(r), newClusterFailover(), newClusterRotateCA(r), newClusterSnapshot())
+	cmd.AddCommand(r.list(), r.get(), r.create(), r.update(), newClusterDelete(r), newClusterFailover(), newClusterRotateCA(r), newClusterSnapshot(), newClusterImport())
 	return cmd
 }
 

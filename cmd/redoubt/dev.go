@@ -16,6 +16,7 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
+	"golang.org/x/sync/errgroup"
 
 	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/dev"
@@ -47,6 +48,15 @@ rebuilds the data of the first cluster from them, up to the last segment that wa
 sealed ("redoubt recover" does the same for others). --import begins
 a new directory with the data of a redis-server: its dump.rdb, appendonlydir or folder.
 
+--from copies a running Redis or Valkey into a new directory and follows its writes.
+Meanwhile dev answers reads and refuses writes. With --switch it then pauses the source's
+writes, applies the last of them, compares, and takes writes itself. Started again, it
+goes on where it was; after the switch --from does nothing.
+
+--config gives the first cluster the settings and users of a redis.conf, and --from its
+requirepass. Give it at every start. Flags go before it: while that Redis runs on this
+machine, choose another --port.
+
 --from-dir begins a new directory with the first cluster of another, as it was at the
 moment that --at names, or as it is. That dev may run or not, and is left as it is. So
 that both can run, ports that are not given are free ones then, and there is no control
@@ -66,6 +76,7 @@ clients are told to trust. They need not show one themselves.
 const devExample = `  redoubt dev
   redoubt dev --dir /tmp/try --port 7000 --replicas 2 --s3-port 9100
   redoubt dev --dir /tmp/copy --import dump.rdb
+  redoubt dev --config redis.conf --port 7000 --from redis://127.0.0.1:6379 --switch
   redoubt dev --dir ./restored --port 7000 --from-dir ./redoubt-data --at -10m
   redoubt dev --encryption-key file:$HOME/redoubt.key --encrypt-snapshots
   redoubt dev --tls --tls-port 7443
@@ -112,13 +123,17 @@ func newDev() *cobra.Command {
 	f.StringVar(&c.From.Dir, "from-dir", "", "directory of another dev to begin with, in a new directory")
 	addAt(cmd, &c.From.At, &c.From.UpTo)
 	f.StringSliceVar(&c.Import, "import", nil, "Redis's RDB or append-only files to begin with, in a new directory")
+	follow := addDevFollow(cmd)
+	f.BoolVar(&c.SkipUnsupported, "skip-unsupported", false, "with --import or --from: leave out what has no equivalent, such as modules' values")
+	confFile := f.String(configFlag, "", "redis.conf with the settings and users of the first cluster")
+	explainConf := f.Bool("explain-config", false, "say what becomes of each line of --config, and start nothing")
 	f.StringVar(&logLevel, "log-level", "warn", "debug, info, warn or error")
 	logFormat := f.String("log-format", "text", "text or json")
 	// The variable by which the other commands find the directory. No others: a
 	// Kubernetes service called redoubt sets REDOUBT_PORT to something else.
 	src := sourcesOf("dir")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		if err := src.fill(cmd); err != nil {
+		if err := src.fillFromEnv(cmd); err != nil {
 			return err
 		}
 		log, level, err := newLoggerWithLevel(cmd.ErrOrStderr(), logLevel, *logFormat)
@@ -126,13 +141,21 @@ func newDev() *cobra.Command {
 			return usagef(cmd, "%w", err)
 		}
 		c.Logger, c.LogLevel = log, level
+		conf, password, err := devRedisConf(cmd, *confFile, &c)
+		if *explainConf {
+			return conf.explain(cmd.OutOrStdout(), err)
+		}
+		if err = cmp.Or(err, follow.check(cmd, &c, password)); err != nil {
+			return err
+		}
+		conf.log(log)
 		if c.From.Dir != "" {
 			for name, port := range map[string]*int{"port": &c.Port, "tls-port": &c.TLSPort, "s3-port": &c.S3Port, "api-port": &c.APIPort} {
 				if !f.Changed(name) {
 					*port = 0 // the default is the other dev's
 				}
 			}
-		} else if !f.Changed("port") {
+		} else if !f.Changed("port") && strconv.Itoa(c.Port) == f.Lookup("port").DefValue {
 			c.PrimaryPort = defaultPort(f, "primary-port", c.PrimaryPort, c.Bind, 6400)
 			c.ReaderPort = defaultPort(f, "reader-port", c.ReaderPort, c.Bind, 6401)
 		}
@@ -148,7 +171,7 @@ func newDev() *cobra.Command {
 		if c.Snapshots, err = snapshots.config(); err != nil {
 			return err
 		}
-		return runDev(cmd, c)
+		return runDev(cmd, c, follow)
 	}
 	return cmd
 }
@@ -166,7 +189,7 @@ func defaultPort(set *pflag.FlagSet, name string, given int, bind string, port i
 	return port
 }
 
-func runDev(cmd *cobra.Command, c dev.Config) error {
+func runDev(cmd *cobra.Command, c dev.Config, follow *devFollow) error {
 	ctx, out := cmd.Context(), cmd.OutOrStdout()
 	began := time.Now()
 	done := func() {}
@@ -192,13 +215,20 @@ func runDev(cmd *cobra.Command, c dev.Config) error {
 		describeImport(out, in, time.Since(began))
 	}
 	printWelcome(out, d, c, time.Since(began))
-	select {
-	case <-ctx.Done():
+	g, running := errgroup.WithContext(ctx)
+	g.Go(func() error { return follow.run(running, cmd, d) })
+	g.Go(func() error {
+		select {
+		case <-running.Done():
+			return nil
+		case <-d.Failed():
+			return d.Err()
+		}
+	})
+	if err = g.Wait(); err == nil {
 		fmt.Fprintln(cmd.ErrOrStderr(), "redoubt: stopping")
-		return d.Close()
-	case <-d.Failed():
-		return errors.Join(d.Err(), d.Close())
 	}
+	return errors.Join(err, d.Close())
 }
 
 // startError adds what to do about it.
@@ -230,7 +260,11 @@ func printWelcome(w io.Writer, d *dev.Dev, c dev.Config, took time.Duration) {
 	for i, n := range e.Nodes {
 		rows = append(rows, []string{"  " + roles[i].String(), n.ID, n.Address, cliCommand(n.Address, "", e.PasswordFile, roles[i])})
 		if n.TLSAddress != "" {
-			rows = append(rows, []string{"", "over TLS", n.TLSAddress, cliCommand(n.TLSAddress, e.TLSCA, e.PasswordFile, roles[i])})
+			how := "with the certificates of --config"
+			if e.TLSCA != "" {
+				how = cliCommand(n.TLSAddress, e.TLSCA, e.PasswordFile, roles[i])
+			}
+			rows = append(rows, []string{"", "over TLS", n.TLSAddress, how})
 		}
 	}
 	for _, shared := range [][2]string{{"  primary port", e.Primary}, {"  reader port", e.Reader}} {
@@ -270,7 +304,7 @@ In another terminal:
 		fmt.Fprint(w, "\nThe log is encrypted, snapshots are not: --encrypt-snapshots does that.\n")
 	}
 	fmt.Fprint(w, "\nCtrl-C stops it; nothing that was acknowledged is lost, not even by kill -9.\n")
-	if ip := net.ParseIP(c.Bind); c.RequirePass == "" && ip != nil && !ip.IsLoopback() {
+	if ip := net.ParseIP(c.Bind); c.RequirePass == "" && c.Settings.Directives == nil && ip != nil && !ip.IsLoopback() {
 		fmt.Fprintf(w, "\nWarning: on %s only clients of this machine are let in as long as there is no password; give --requirepass.\n", c.Bind)
 	}
 }

@@ -62,8 +62,8 @@ func sourcesOf(flags ...string) *sources {
 	return &sources{flags: flags, getenv: os.LookupEnv, from: map[string]source{}}
 }
 
-// fill reads the other sources. It is for PreRunE.
-func (s *sources) fill(cmd *cobra.Command) error {
+// fillFromEnv is fill without a file.
+func (s *sources) fillFromEnv(cmd *cobra.Command) error {
 	set := cmd.Flags()
 	for _, name := range s.flags {
 		if set.Changed(name) {
@@ -75,6 +75,15 @@ func (s *sources) fill(cmd *cobra.Command) error {
 			s.from[name] = fromEnv
 		}
 	}
+	return nil
+}
+
+// fill reads the other sources. It is for PreRunE.
+func (s *sources) fill(cmd *cobra.Command) error {
+	if err := s.fillFromEnv(cmd); err != nil {
+		return err
+	}
+	set := cmd.Flags()
 	path, what := "", "--"+configFlag
 	if f := set.Lookup(configFlag); f != nil {
 		path = f.Value.String()

@@ -14,12 +14,14 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/redoubtdb/redoubt/control/internal/console"
+	"github.com/redoubtdb/redoubt/control/internal/imports"
 	"github.com/redoubtdb/redoubt/control/internal/live"
 	"github.com/redoubtdb/redoubt/control/store"
 	"github.com/redoubtdb/redoubt/control/token"
 	"github.com/redoubtdb/redoubt/control/wire"
 	"github.com/redoubtdb/redoubt/internal/audit"
 	"github.com/redoubtdb/redoubt/internal/bytesize"
+	"github.com/redoubtdb/redoubt/internal/keywrap"
 	"github.com/redoubtdb/redoubt/s3segments"
 )
 
@@ -45,6 +47,8 @@ type Config struct {
 	Reserved []string
 	Logger   *slog.Logger // default: nothing is logged
 	Access   Access
+	// Keys wrap the logins of imports' sources; nil: they are stored as they are.
+	Keys *keywrap.Keys
 }
 
 // Access says how clients are known, what is recorded of them, and what protects their data
@@ -70,6 +74,7 @@ type API struct {
 	tokens   *token.Store
 	hosts    Hosts
 	live     *live.Viewer
+	imports  imports.Requests
 	data     Data
 	streams  *streams
 	reserved []string
@@ -95,6 +100,7 @@ func New(c Config) *API {
 		a.log = slog.New(slog.DiscardHandler)
 	}
 	a.live = live.New(c.Etcd, c.Objects, a.log)
+	a.imports = imports.Requests{Etcd: c.Etcd, Store: c.Store, Keys: c.Keys}
 	a.table = a.routes()
 	for _, r := range a.table {
 		a.mux.Handle(r.method+" "+r.path, a.serve(r))

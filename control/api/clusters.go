@@ -18,6 +18,7 @@ func (a *API) clusters() *endpoint[spec.Cluster, spec.Cluster, spec.Cluster] {
 	e.keep = func(was, c *spec.Cluster, given fields) {
 		keepKeys(was, c, given)
 		c.KeepRestore(was)
+		c.SkipUnsupported = was.SkipUnsupported
 	}
 	e.build = func(r *request, was, c *spec.Cluster) (spec.Cluster, error) {
 		if was == nil && slices.Contains(a.reserved, c.Name) {

@@ -245,6 +245,36 @@ paths:
       responses:
         "202": {description: It has been asked for, content: {application/json: {schema: {$ref: "#/components/schemas/Operation"}}}}
         default: {$ref: "#/components/responses/Problem"}
+  /v1/clusters/{name}/import:
+    parameters: [{$ref: "#/components/parameters/name"}]
+    get:
+      summary: How far a cluster's import from running servers is
+      responses:
+        "200": {description: The import, content: {application/json: {schema: {$ref: "#/components/schemas/Import"}}}}
+        default: {$ref: "#/components/responses/Problem"}
+  /v1/clusters/{name}/start-import:
+    parameters: [{$ref: "#/components/parameters/name"}]
+    post:
+      summary: Have an empty cluster follow running servers, or go on with the same ones. Needs a token without a scope
+      requestBody: {required: true, content: {application/json: {schema: {$ref: "#/components/schemas/NewImport"}}}}
+      responses:
+        "202": {description: The import, content: {application/json: {schema: {$ref: "#/components/schemas/Import"}}}}
+        default: {$ref: "#/components/responses/Problem"}
+  /v1/clusters/{name}/switch-import:
+    parameters: [{$ref: "#/components/parameters/name"}]
+    post:
+      summary: Pause the sources' writes, compare, and open the cluster
+      requestBody: {required: false, content: {application/json: {schema: {$ref: "#/components/schemas/SwitchImport"}}}}
+      responses:
+        "202": {description: The import, content: {application/json: {schema: {$ref: "#/components/schemas/Import"}}}}
+        default: {$ref: "#/components/responses/Problem"}
+  /v1/clusters/{name}/cancel-import:
+    parameters: [{$ref: "#/components/parameters/name"}]
+    post:
+      summary: Drop the copy and open the cluster. Refused after the switch
+      responses:
+        "202": {description: The import, content: {application/json: {schema: {$ref: "#/components/schemas/Import"}}}}
+        default: {$ref: "#/components/responses/Problem"}
   /v1/clusters/{name}/check-source:
     parameters: [{$ref: "#/components/parameters/name"}]
     post:
@@ -452,6 +482,7 @@ components:
         tags: {$ref: "#/components/schemas/Tags"}
         snapshot_name: {type: string, description: Snapshot that it begins with}
         snapshot_uris: {type: array, items: {type: string}, description: "RDB files that it begins with, such as s3://bucket/dump.rdb"}
+        skip_unsupported: {type: boolean, description: "Leave out of those files what has no equivalent; an event lists it"}
         restore_from: {type: string, description: "Cluster whose data it begins with. Without kms_key_arn it is encrypted as that one is. The restore_ fields stay, if left out"}
         restore_at: {type: string, default: now, description: "Moment of that cluster, such as 2026-12-18T14:31:59Z or -10m. It is kept as a time in UTC"}
         restore_at_seq: {type: integer, minimum: 1, description: "In place of restore_at: the last entry of the log to take in"}
@@ -539,6 +570,40 @@ components:
       type: object
       properties:
         final_snapshot_name: {type: string, description: "Made before the cluster goes; none, if left out"}
+    NewImport:
+      type: object
+      required: [sources]
+      properties:
+        sources: {type: array, minItems: 1, maxItems: 500, items: {type: string}, description: "redis://[user@]host[:port], or rediss:// for TLS; one server, or the primary of each shard"}
+        password: {type: string, writeOnly: true, maxLength: 4096}
+        ca_certificate: {type: string, maxLength: 16384, description: "PEM; the system's authorities, if left out"}
+        client_certificate: {type: string, maxLength: 16384, description: PEM}
+        client_key: {type: string, writeOnly: true, maxLength: 4096, description: PEM}
+        skip_unsupported: {type: boolean, description: "Leave out what has no equivalent, such as modules' values"}
+    SwitchImport:
+      type: object
+      properties:
+        force: {type: boolean, description: "Open the cluster with what it has, and ask the sources nothing"}
+        writers_stopped: {type: boolean, description: "You have stopped all writers, so nothing is paused. Needed where PSYNC or CLIENT PAUSE is barred"}
+    Import:
+      type: object
+      properties:
+        cluster: {type: string}
+        sources: {type: array, items: {type: string}}
+        skip_unsupported: {type: boolean}
+        phase: {type: string, enum: [connecting, copying, following, copied, switching, opening, canceling, switched, canceled, failed]}
+        problem: {type: string, description: "Why it has failed, or what holds it up"}
+        switch_error: {type: string, description: Why the last switch was given up}
+        keys: {type: integer}
+        total_keys: {type: integer, description: Of the sources}
+        skipped: {type: integer}
+        bytes: {type: integer}
+        bytes_per_second: {type: integer}
+        lag_bytes: {type: integer, description: Of the sources' streams that are not committed yet}
+        notes: {type: array, items: {type: string}, description: What was compared and what was left out}
+        paused_until: {$ref: "#/components/schemas/Time"}
+        started: {$ref: "#/components/schemas/Time"}
+        updated: {$ref: "#/components/schemas/Time"}
     Failover:
       type: object
       properties:

@@ -77,6 +77,7 @@ func TestOpenAPIFields(t *testing.T) {
 		"UserStatus": reflect.TypeFor[spec.UserStatus](), "UnreadRules": reflect.TypeFor[spec.UnreadRules](), "SetStatus": reflect.TypeFor[spec.SetStatus](),
 		"Health": api.Health, "Page": reflect.TypeFor[wire.List[string]](), "Resource": reflect.TypeFor[wire.Resource[string]](),
 		"Source": reflect.TypeFor[wire.Source](), "SourceCheck": reflect.TypeFor[wire.SourceCheck](), "StreamNote": reflect.TypeFor[wire.StreamNote](),
+		"NewImport": reflect.TypeFor[wire.NewImport](), "SwitchImport": reflect.TypeFor[wire.SwitchImport](), "Import": reflect.TypeFor[wire.Import](),
 		"Deletion": reflect.TypeFor[wire.Deletion](), "Cluster": reflect.TypeFor[spec.Cluster](), "User": reflect.TypeFor[wire.User](),
 		"UserInput": reflect.TypeFor[wire.UserInput](), "ACL": reflect.TypeFor[spec.ACL](), "ParameterGroup": reflect.TypeFor[spec.ParameterGroup](),
 		"Snapshot": reflect.TypeFor[spec.Snapshot](), "DeleteCluster": reflect.TypeFor[wire.DeleteCluster](), "Failover": reflect.TypeFor[wire.Failover](),

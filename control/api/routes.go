@@ -51,6 +51,7 @@ func (a *API) routes() []route {
 		{http.MethodDelete, "/v1/tokens/{id}", wire.Admin, unlimited(a.revokeToken)},
 	}
 	all = append(all, a.liveRoutes()...)
+	all = append(all, a.importRoutes()...)
 	all = append(all, a.clusters().routes()...)
 	all = append(all, a.users().routes()...)
 	all = append(all, a.acls().routes()...)

@@ -75,6 +75,7 @@ type Worker struct {
 	elected time.Time // or later
 
 	encryption reconcile.Encryption
+	skipped    func(notes []string) // nil: nothing is left out
 }
 
 var _ reconcile.Snapshotter = (*Worker)(nil)
@@ -186,7 +187,13 @@ func (w *Worker) restore(ctx context.Context, store *s3segments.Store, repo *sna
 	if databases.Value != "" {
 		args = append(args, "--databases", databases.Value)
 	}
-	_, err = w.childWith(ctx, cluster, open, args)
+	if w.skipped != nil {
+		args = append(args, "--skip-unsupported")
+	}
+	out, err := w.childWith(ctx, cluster, open, args)
+	if notes := notesOf(out); w.skipped != nil && len(notes) > 0 {
+		w.skipped(notes)
+	}
 	return err
 }
 
@@ -307,6 +314,7 @@ func (w *Worker) childWith(ctx context.Context, cluster string, files []*os.File
 		return nil, context.Cause(ctx)
 	}
 	text := strings.TrimPrefix(strings.TrimSpace(errs.String()), "redoubt: ")
+	text = strings.ReplaceAll(text, "--skip-unsupported", "the cluster's skip_unsupported")
 	if text == "" {
 		text = err.Error()
 	}

@@ -137,11 +137,13 @@ type call struct {
 	body    any    // nil: none
 	version int64  // for If-Match; 0: none
 	key     string // for wire.IdempotencyKey; "": none
+	// idempotent: it needs no key to be sent again.
+	idempotent bool
 }
 
 // repeatable reports whether it comes to the same when it is carried out twice.
 func (k *call) repeatable() bool {
-	return k.method == http.MethodGet || k.method == http.MethodDelete || k.key != ""
+	return k.method == http.MethodGet || k.method == http.MethodDelete || k.key != "" || k.idempotent
 }
 
 // do sends a request, again where that is right, and reads the answer into out.

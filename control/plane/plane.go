@@ -21,6 +21,7 @@ import (
 	"github.com/redoubtdb/redoubt/control/backup"
 	"github.com/redoubtdb/redoubt/control/certs"
 	"github.com/redoubtdb/redoubt/control/fleet"
+	"github.com/redoubtdb/redoubt/control/internal/imports"
 	"github.com/redoubtdb/redoubt/control/reconcile"
 	"github.com/redoubtdb/redoubt/control/spec"
 	"github.com/redoubtdb/redoubt/control/store"
@@ -87,7 +88,7 @@ func (p *Plane) API() *api.API {
 	return api.New(api.Config{
 		Data: backup.NewReader(data),
 		Etcd: p.cfg.Etcd, Store: p.store, Tokens: token.Open(p.cfg.Etcd), Hosts: hosts{p.fleet}, Reserved: p.cfg.Reserved, Logger: p.cfg.Logger,
-		Access: p.cfg.Access, Objects: p.cfg.Backup.Store,
+		Access: p.cfg.Access, Objects: p.cfg.Backup.Store, Keys: p.cfg.Keys,
 	})
 }
 
@@ -101,6 +102,7 @@ func (p *Plane) Reconcile(ctx context.Context) error {
 		defer cancel()
 		issuer := &certs.Issuer{Etcd: p.cfg.Etcd, Fence: f, Keys: p.cfg.Keys, Overlap: p.cfg.CAOverlap}
 		chores.Go(func() { p.chores(ctx, issuer) })
+		chores.Go(func() { p.imports(f).Run(ctx) })
 		err := p.driver(f, issuer).Run(ctx)
 		if ctx.Err() == nil {
 			p.cfg.Logger.Error("the reconciler has ended", "err", err)
@@ -111,6 +113,11 @@ func (p *Plane) Reconcile(ctx context.Context) error {
 		return nil
 	}
 	return fmt.Errorf("reconcile: %w", err)
+}
+
+// imports is what carries out imports for one elected time.
+func (p *Plane) imports(f reconcile.Fence) *imports.Runner {
+	return &imports.Runner{Etcd: p.cfg.Etcd, Store: p.store, Fence: store.Fence(f), Keys: p.cfg.Keys, TempDir: p.cfg.Backup.TempDir, Logger: p.cfg.Logger}
 }
 
 // driver is what works for one elected time.

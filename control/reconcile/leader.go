@@ -18,15 +18,27 @@ const electionKey = "/redoubt-control/leader"
 // restorers has a key, on the same lease, for each control plane in the election that knows restore_from.
 const restorers = "/redoubt-control/restorers/"
 
+// knowsImports is a word in the value of such a key.
+const knowsImports = "imports"
+
 // TooOldToRestore names the control planes that may be elected and do not know restore_from.
 func TooOldToRestore(ctx context.Context, cli *clientv3.Client) (ids []string, err error) {
+	return tooOld(ctx, cli, "")
+}
+
+// TooOldToImport names the control planes that may be elected and would not carry out imports.
+func TooOldToImport(ctx context.Context, cli *clientv3.Client) (ids []string, err error) {
+	return tooOld(ctx, cli, knowsImports)
+}
+
+func tooOld(ctx context.Context, cli *clientv3.Client, word string) (ids []string, err error) {
 	resp, err := cli.Txn(ctx).Then(clientv3.OpGet(restorers, clientv3.WithPrefix()), clientv3.OpGet(electionKey+"/", clientv3.WithPrefix())).Commit()
 	if err != nil {
 		return nil, fmt.Errorf("ask who may be elected: %w", err)
 	}
 	knows := map[int64]bool{}
 	for _, kv := range resp.Responses[0].GetResponseRange().Kvs {
-		knows[kv.Lease] = true
+		knows[kv.Lease] = strings.Contains(string(kv.Value), word)
 	}
 	for _, kv := range resp.Responses[1].GetResponseRange().Kvs {
 		if !knows[kv.Lease] {
@@ -124,7 +136,7 @@ func leadOnce(ctx context.Context, cli *clientv3.Client, id string, ttl time.Dur
 		case <-term.Done():
 		}
 	}()
-	if _, err := cli.Put(term, fmt.Sprintf("%s%x", restorers, session.Lease()), "", clientv3.WithLease(session.Lease())); err != nil {
+	if _, err := cli.Put(term, fmt.Sprintf("%s%x", restorers, session.Lease()), knowsImports, clientv3.WithLease(session.Lease())); err != nil {
 		return fmt.Errorf("campaign: %w", err)
 	}
 	e := concurrency.NewElection(session, electionKey)

@@ -22,7 +22,7 @@ func (d *Driver) startJob(c *Cluster, a StartJob) {
 			if err != nil {
 				return nil, err
 			}
-			return nil, d.snapshotter(e).Initialize(ctx, name, a.Shard, files, progress)
+			return nil, d.skipping(ctx, c, d.snapshotter(e)).Initialize(ctx, name, a.Shard, files, progress)
 		case PurgeCluster:
 			if err := errors.Join(d.unneeded(ctx, name), d.abandon(ctx, c)); err != nil {
 				return nil, err

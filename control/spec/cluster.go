@@ -131,7 +131,7 @@ func (c *Cluster) validateSource(p *Problems) {
 	}
 	for i, uri := range c.SnapshotURIs {
 		u, err := url.Parse(uri)
-		if err != nil || u.Scheme != "s3" || u.Host == "" || !strings.HasSuffix(u.Path, ".rdb") || u.RawQuery != "" {
+		if err != nil || u.Scheme != "s3" || u.Host == "" || !strings.HasSuffix(strings.TrimSuffix(u.Path, ".gz"), ".rdb") || u.RawQuery != "" {
 			p.add(fmt.Sprintf("snapshot_uris[%d]", i), "must be an RDB file such as s3://bucket/folder/dump.rdb, not %q", uri)
 		}
 	}

@@ -32,6 +32,8 @@ type Cluster struct {
 	// allowed to read) is what a new cluster begins with; one of them at most.
 	SnapshotName string   `json:"snapshot_name,omitempty"`
 	SnapshotURIs []string `json:"snapshot_uris,omitempty"`
+	// SkipUnsupported leaves out of those files what has no equivalent, such as modules' values.
+	SkipUnsupported bool `json:"skip_unsupported,omitempty"`
 	// RestoreFrom, in place of those, is a cluster whose data a new one begins with, as it was at
 	// RestoreAt or after the entry RestoreAtSeq. What is stored is a time in UTC: see FixRestore.
 	RestoreFrom  string `json:"restore_from,omitempty"`

@@ -249,6 +249,9 @@ func (c *Collection[S]) Delete(ctx context.Context, by, name string, o DeleteOpt
 			gone.Deleting = &wire.Deletion{Requested: c.s.time(), FinalSnapshotName: o.FinalSnapshotName, Operation: op.ID}
 			ops = []clientv3.Op{put(c.key(name), gone)}
 		}
+		if c.kind.name == wire.Clusters {
+			ops = append(ops, clientv3.OpDelete(importsPrefix+name))
+		}
 		if o.FinalSnapshotName != "" {
 			more, also, err := c.s.finalSnapshot(ctx, by, name, o.FinalSnapshotName)
 			if err != nil {

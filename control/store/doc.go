@@ -5,6 +5,7 @@
 //	clusters/, users/, acls/, parameter-groups/, snapshots/<name>   wire.Resource as JSON
 //	operations/<id>                                                 wire.Operation as JSON
 //	events/<id>                                                     wire.Event as JSON
+//	imports/<cluster>                                               Import as JSON
 //
 // Ids of operations and events are UUIDs of version 7, which sort by time.
 //

@@ -58,6 +58,8 @@ type Config struct {
 	Import []string
 	// From is another dev that the shard begins with. Only for a new directory.
 	From From
+	// SkipUnsupported has Import and Dev.Follow leave out what has no equivalent.
+	SkipUnsupported bool
 	// Progress is told how far Import or From has come. May be nil.
 	Progress func(snapshot.Progress)
 
@@ -71,6 +73,7 @@ type Config struct {
 	SegmentAge, LeaseTTL            time.Duration
 	RequirePass, EnableDebugCommand string
 	Snapshots                       node.SnapshotConfig // without Args and Env
+	Settings                        Settings
 
 	Logger   *slog.Logger   // default: nothing is logged
 	LogLevel *slog.LevelVar // Logger's, which CONFIG SET loglevel changes for all nodes; nil: it stays

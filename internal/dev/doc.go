@@ -14,6 +14,7 @@
 //	tls/           with Config.TLS: the nodes' authority (ca.crt, ca.key) and
 //	               certificate, which is issued at each start and renewed
 //	token          with Config.Control: an administrator's, for the API
+//	followed       there once an import from running servers was begun
 //	audit.jsonl    audit events of the first cluster and of the control plane
 //	api/           the API's self-signed certificate, made at the first start
 //	hosts/<zone>/  a host agent's directory, in which its nodes have theirs

@@ -57,8 +57,13 @@ func (d *Dev) addNode(i int) error {
 	cfg.EncryptionKeys, cfg.EncryptSnapshots, cfg.Audit = d.keys.specs, d.cfg.EncryptSnapshots, d.audit
 	cfg.Snapshots = d.snapshots()
 	cfg.RefuseWrites = newDisk(d.cfg.Dir, d.cfg.freeBytes).refuse
+	d.cfg.Settings.apply(&cfg)
+	files := d.cfg.Settings.TLSFiles
 	if d.issuer != nil {
-		cfg.TLS = node.TLSConfig{Listen: net.JoinHostPort(d.cfg.Bind, strconv.Itoa(portAfter(d.cfg.TLSPort, i))), Files: d.issuer.files()}
+		files = new(d.issuer.files())
+	}
+	if d.cfg.TLS {
+		cfg.TLS = node.TLSConfig{Listen: net.JoinHostPort(d.cfg.Bind, strconv.Itoa(portAfter(d.cfg.TLSPort, i))), Files: *files}
 	}
 	n, err := node.New(cfg)
 	if err != nil {

@@ -28,6 +28,7 @@ func (d *Dev) importFiles(ctx context.Context) (err error) {
 	begin := func(ctx context.Context, name string, from *snapshot.Origin) (err error) {
 		d.imported, err = recovery.Import(ctx, d.repo(), d.shard(), snapshot.ImportOptions{
 			Name: name, Shard: Shard, Slots: "0-16383", Files: d.cfg.Import, From: from, Progress: d.cfg.Progress,
+			Databases: d.cfg.Settings.Databases, SkipUnsupported: d.cfg.SkipUnsupported,
 		})
 		return err
 	}

@@ -142,7 +142,7 @@ func (i *issuer) files() tlsfiles.Server {
 
 // startTLS makes the certificates and has them renewed until Close.
 func (d *Dev) startTLS(context.Context) error {
-	if !d.cfg.TLS {
+	if !d.cfg.TLS || d.cfg.Settings.TLSFiles != nil {
 		return nil
 	}
 	var err error

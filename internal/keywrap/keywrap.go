@@ -24,6 +24,7 @@ type Purpose string
 const (
 	Authority   Purpose = "authority"
 	Certificate Purpose = "certificate"
+	Import      Purpose = "import" // the login to an import's sources
 )
 
 // patience bounds a request. After one that took so long, others fail at once for rest: the

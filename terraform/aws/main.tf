@@ -216,6 +216,7 @@ module "control" {
   deletion_protection       = var.deletion_protection
   oidc                      = var.oidc
   snapshot_import           = var.snapshot_import
+  import_sources            = var.import_sources
   nodes                     = { security_group_id = module.hosts.security_group_id, ports = var.node_ports }
 
   prometheus_security_group_ids = var.prometheus_security_group_ids

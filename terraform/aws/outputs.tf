@@ -73,3 +73,8 @@ output "role_arns" {
   description = "IAM roles of hosts and control plane, for the policies of your own keys."
   value       = { hosts = module.hosts.role_arn, control = module.control.role_arn }
 }
+
+output "control_security_group_id" {
+  description = "Security group of the control plane's machines, for the sources of imports to let in."
+  value       = module.control.security_group_id
+}

@@ -452,3 +452,10 @@ variable "snapshot_import" {
   default     = {}
   nullable    = false
 }
+
+variable "import_sources" {
+  description = "Networks and ports (default 6379) of running servers that clusters may follow (redoubt_cluster_import)."
+  type        = list(object({ cidr = string, port = optional(number, 6379) }))
+  default     = []
+  nullable    = false
+}

@@ -241,6 +241,11 @@ run "control" {
     client_security_group_ids = ["sg-app"]
     client_cidrs              = []
     deletion_protection       = true
+    import_sources            = [{ cidr = "10.9.0.0/24" }]
+  }
+  assert {
+    condition     = [for r in aws_vpc_security_group_egress_rule.import_sources : "${r.cidr_ipv4} ${r.from_port}-${r.to_port}"] == ["10.9.0.0/24 6379-6379"]
+    error_message = "The control plane reaches the sources of imports."
   }
   assert {
     condition     = aws_lb.this.internal && aws_lb.this.load_balancer_type == "network"

@@ -163,6 +163,16 @@ resource "aws_vpc_security_group_ingress_rule" "nodes" {
   to_port                      = var.nodes.ports.last
 }
 
+resource "aws_vpc_security_group_egress_rule" "import_sources" {
+  count             = length(var.import_sources)
+  security_group_id = module.launch.security_group_id
+  description       = "sources of imports"
+  cidr_ipv4         = var.import_sources[count.index].cidr
+  ip_protocol       = "tcp"
+  from_port         = var.import_sources[count.index].port
+  to_port           = var.import_sources[count.index].port
+}
+
 # TCP: TLS is between the client and the control plane, with the latter's certificate.
 resource "aws_lb" "this" {
   name                             = "${var.platform.name}-control"

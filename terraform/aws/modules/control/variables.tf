@@ -136,3 +136,14 @@ variable "nodes" {
   type        = object({ security_group_id = string, ports = object({ first = number, last = number }) })
   default     = null
 }
+
+variable "import_sources" {
+  description = "Networks and ports (default 6379) of running servers that clusters may follow (redoubt_cluster_import)."
+  type        = list(object({ cidr = string, port = optional(number, 6379) }))
+  default     = []
+  nullable    = false
+  validation {
+    condition     = alltrue([for s in var.import_sources : can(cidrnetmask(s.cidr)) && s.port >= 1 && s.port <= 65535])
+    error_message = "Each of import_sources needs an IPv4 network such as 10.1.0.0/24, and a port from 1 to 65535."
+  }
+}

@@ -24,7 +24,7 @@ locals {
       Effect    = "Allow"
       Action    = local.control ? ["kms:Encrypt", "kms:Decrypt"] : ["kms:Decrypt"]
       Resource  = [encryption.key_arn]
-      Condition = { StringEquals = { "kms:EncryptionContext:redoubt:purpose" = local.control ? ["authority", "certificate"] : ["certificate"] } }
+      Condition = { StringEquals = { "kms:EncryptionContext:redoubt:purpose" = local.control ? ["authority", "certificate", "import"] : ["certificate"] } }
     },
   ]])
 }

@@ -1,0 +1,50 @@
+package api_test
+
+import (
+	"strings"
+	"testing"
+
+	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"github.com/redoubtdb/redoubt/control/internal/apitest"
+	"github.com/redoubtdb/redoubt/control/wire"
+)
+
+// No control plane is elected here, so nothing is dialed.
+func TestImportRequests(t *testing.T) {
+	admin, shop := twoTeams(t)
+	const body = `{"sources":["redis://old.invalid"],"password":"hunter2"}`
+	const start = "POST clusters/shop/start-import "
+	admin.do(404, "GET clusters/shop/import")
+	admin.do(404, "POST clusters/none/start-import "+body)
+	shop.do(403, start+body)
+	caller{t, admin.a, admin.a.Tokens[wire.Read]}.do(403, start+body)
+	if w := admin.a.Do(t, apitest.Request{Method: "POST", Path: "/v1/clusters/shop/start-import", Body: body, Token: admin.token, Plain: true}); w.Code != 403 {
+		t.Errorf("a password without TLS: %d", w.Code)
+	}
+	said := admin.do(422, start+`{"sources":["redis://:hunter2@old.invalid"]}`) +
+		admin.do(422, start+`{"sources":["rediss://old.invalid"],"client_key":"hunter2"}`) +
+		admin.do(202, start+body) + admin.do(202, start+body) +
+		admin.do(409, start+`{"sources":["redis://other.invalid"]}`) +
+		shop.do(409, "POST clusters/shop/switch-import") + shop.do(409, `POST clusters/shop/switch-import {"force":true}`) +
+		shop.do(200, "GET clusters/shop/import") + shop.do(202, "POST clusters/shop/cancel-import") + shop.do(200, "GET events")
+	if strings.Contains(said+admin.a.Log.String(), "hunter2") || !strings.Contains(said, "ImportCancelRequested") {
+		t.Errorf("answers: %s\nlog: %s", said, admin.a.Log)
+	}
+
+	shop.do(202, "DELETE clusters/shop")
+	admin.do(409, start+body)
+	if left, err := admin.a.Etcd.Get(t.Context(), "/redoubt-control/imports/", clientv3.WithPrefix()); err != nil || left.Count != 0 {
+		t.Errorf("a deleted cluster's import is kept: %v", err)
+	}
+
+	// As the last version campaigns.
+	for key, value := range map[string]string{"leader/1": "veteran", "restorers/1": ""} {
+		if _, err := admin.a.Etcd.Put(t.Context(), "/redoubt-control/"+key, value); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if got := admin.do(409, "POST clusters/bank/start-import "+body); !strings.Contains(got, "upgrade veteran") {
+		t.Errorf("beside an old control plane: %s", got)
+	}
+}

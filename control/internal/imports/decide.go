@@ -1,0 +1,223 @@
+package imports
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/redoubtdb/redoubt/control/store"
+	"github.com/redoubtdb/redoubt/control/wire"
+	"github.com/redoubtdb/redoubt/internal/importer"
+	"github.com/redoubtdb/redoubt/internal/printable"
+)
+
+const (
+	// switchWithin is how long a switch may wait to begin. Nobody expects sources to stop taking
+	// writes long after that was asked for.
+	switchWithin = time.Minute
+	// Bounds of what is stored of texts, which come in part from the sources.
+	maxText  = 2000
+	maxNotes = 100
+)
+
+// Refusal says why a request does not fit how things are now, and what to do.
+type Refusal string
+
+func (r Refusal) Error() string { return string(r) }
+
+const errLive Refusal = "the import was switched and the cluster is live: its data stays; to import again, make another cluster"
+
+func notNow(i *store.Import, advice string) error {
+	return Refusal(fmt.Sprintf("%s; the import's phase is %s", advice, &i.Import))
+}
+
+func start(i *store.Import, in wire.NewImport, login store.ImportLogin, now time.Time) error {
+	sources := slices.Sorted(slices.Values(in.Sources))
+	switch {
+	case i.Phase == wire.ImportSwitched:
+		return errLive
+	case i.Phase == wire.ImportSwitching || i.Phase == wire.ImportOpening || i.Phase == wire.ImportCanceling:
+		return notNow(i, "wait until what was asked for is done")
+	case i.Phase == "" || i.Phase.Ended() && !i.Begun:
+		i.Import = wire.Import{Cluster: i.Cluster, Started: now}
+	case !slices.Equal(addresses(sources), addresses(i.Sources)):
+		return Refusal("the cluster has an import from " + named(i.Sources) + ": cancel that first")
+	}
+	i.Sources, i.SkipUnsupported, i.Login = sources, in.SkipUnsupported, login
+	order(i, wire.ImportConnecting)
+	return nil
+}
+
+// addresses are sources without how they are logged in to.
+func addresses(sources []string) (all []string) {
+	for _, url := range sources {
+		s, _ := importer.ParseURL(url) // they were validated
+		all = append(all, s.Address)
+	}
+	slices.Sort(all)
+	return all
+}
+
+// order has the runner drop what it does.
+func order(i *store.Import, next wire.ImportPhase) {
+	i.Order++
+	i.Phase, i.Problem, i.SwitchError, i.WritersStopped = next, "", "", false
+}
+
+func askSwitch(i *store.Import, writersStopped bool, now time.Time) error {
+	switch {
+	case i.Ready() && writersStopped:
+		order(i, wire.ImportSwitching) // an importer is told this when it starts
+		i.SwitchAsked, i.WritersStopped = now, true
+	case i.Phase == wire.ImportCopied && !writersStopped:
+		return Refusal("the sources bar PSYNC, so their writes are not followed: stop the writers, then switch with writers_stopped (--writers-stopped)")
+	case i.Ready():
+		i.Phase, i.SwitchAsked, i.SwitchError = wire.ImportSwitching, now, ""
+	case i.Phase != wire.ImportSwitching && i.Phase != wire.ImportSwitched:
+		return notNow(i, "only an import that follows its sources can be switched")
+	}
+	return nil
+}
+
+func force(i *store.Import) error {
+	switch {
+	case i.Phase == wire.ImportOpening || i.Phase == wire.ImportSwitched:
+	case !i.Begun || i.Phase == wire.ImportCanceling:
+		return notNow(i, "there is no copy to open")
+	default:
+		order(i, wire.ImportOpening)
+	}
+	return nil
+}
+
+func askCancel(i *store.Import) error {
+	switch {
+	case i.Phase == wire.ImportSwitched:
+		return errLive
+	case i.Phase == wire.ImportOpening:
+		return notNow(i, "it is too late to cancel")
+	case i.Phase != wire.ImportCanceling && i.Phase != wire.ImportCanceled:
+		order(i, wire.ImportCanceling)
+	}
+	return nil
+}
+
+// progressed notes what the importer says. It puts a switch in doubt when that may begin now.
+func progressed(i *store.Import, p importer.Progress, now time.Time) *wire.Event {
+	was := i.Phase
+	i.Begun, i.Problem = true, brief(p.Problem)
+	i.Keys, i.TotalKeys, i.Skipped, i.Bytes, i.BytesPerSecond, i.LagBytes = p.Keys, p.TotalKeys, p.Skipped, p.Bytes, p.BytesPerSecond, p.LagBytes
+	switch {
+	case was != wire.ImportSwitching:
+		if i.Phase = phaseOf(p); i.Phase.Whole() && was != i.Phase {
+			return normal("ImportReady", "the cluster has the data of "+named(i.Sources)+" and can be switched")
+		}
+	case i.WritersStopped: // nobody is surprised by a pause, and a last pass by SCAN takes its time
+		i.InDoubt = true
+	case p.Phase == importer.PhaseSwitching:
+	case now.Sub(i.SwitchAsked) > switchWithin:
+		return notSwitched(i, fmt.Sprintf("it was not made within %v (%v): ask again; if a source holds writes back meanwhile, send it CLIENT UNPAUSE", switchWithin, p))
+	case p.Phase == importer.PhaseFollowing:
+		i.InDoubt = true
+	}
+	return nil
+}
+
+func phaseOf(p importer.Progress) wire.ImportPhase {
+	if p.Phase == importer.PhaseChecking {
+		return wire.ImportCopying
+	}
+	return wire.ImportPhase(p.Phase)
+}
+
+// heldUp notes why the importer does not run.
+func heldUp(i *store.Import, why string, now time.Time) *wire.Event {
+	switch i.Problem = brief(why); {
+	case i.Phase == wire.ImportCopying || i.Phase.Whole():
+		i.Phase, i.BytesPerSecond = wire.ImportConnecting, 0
+	case i.Phase == wire.ImportSwitching && !i.InDoubt && now.Sub(i.SwitchAsked) > switchWithin:
+		return notSwitched(i, why)
+	}
+	return nil
+}
+
+func notSwitched(i *store.Import, why string) *wire.Event {
+	order(i, wire.ImportConnecting)
+	i.SwitchError = brief(why)
+	return warning("ImportSwitchFailed", "the import goes on without a switch: "+i.SwitchError)
+}
+
+func end(i *store.Import, phase wire.ImportPhase) {
+	i.Phase, i.Login, i.Problem, i.SwitchError, i.BytesPerSecond = phase, store.ImportLogin{}, "", "", 0
+}
+
+func switched(i *store.Import, notes ...string) *wire.Event {
+	end(i, wire.ImportSwitched)
+	i.InDoubt, i.Notes = false, nil
+	for _, n := range notes[:min(len(notes), maxNotes)] {
+		i.Notes = append(i.Notes, brief(n))
+	}
+	if len(notes) > maxNotes {
+		i.Notes = append(i.Notes, fmt.Sprintf("and %d more", len(notes)-maxNotes))
+	}
+	return normal("ImportSwitched", "the cluster takes writes: "+i.Notes[0])
+}
+
+func completed(i *store.Import, r importer.Result) *wire.Event {
+	i.Keys, i.LagBytes, i.PausedUntil = r.Keys, 0, r.PausedUntil.UTC()
+	summary := fmt.Sprintf("%d keys came over, %d were compared, and the switch took %v", r.Keys, r.Compared, r.Waited.Round(time.Millisecond))
+	return switched(i, append([]string{summary}, r.Notes...)...)
+}
+
+// endedElsewhere is for a cluster that knows of no import. A doubt is left to be settled.
+func endedElsewhere(i *store.Import) *wire.Event {
+	if i.InDoubt {
+		return nil
+	}
+	i.Begun = false
+	return failed(i, "somebody has ended it at the cluster itself, which takes writes and follows no more")
+}
+
+func canceled(i *store.Import) *wire.Event {
+	end(i, wire.ImportCanceled)
+	i.Begun, i.Keys, i.LagBytes = false, 0, 0
+	return normal("ImportCanceled", "the import is canceled, and the cluster takes writes")
+}
+
+func failed(i *store.Import, why string) *wire.Event {
+	end(i, wire.ImportFailed)
+	i.Problem = brief(why)
+	return warning("ImportFailed", i.Problem)
+}
+
+func normal(reason, message string) *wire.Event {
+	return &wire.Event{Type: wire.Normal, Reason: reason, Message: message}
+}
+
+func warning(reason, message string) *wire.Event {
+	return &wire.Event{Type: wire.Warning, Reason: reason, Message: message}
+}
+
+func named(sources []string) string {
+	if len(sources) > 1 {
+		return fmt.Sprintf("%s and %d more", sources[0], len(sources)-1)
+	}
+	return sources[0]
+}
+
+// inOurWords turns the importer's advice, which is for `redoubt import`, into what the API has.
+var inOurWords = strings.NewReplacer(
+	"--skip-unsupported", "skip_unsupported (--skip-unsupported)", "--writers-stopped", "writers_stopped (--writers-stopped)",
+	"--from-ca, --to-ca", "ca_certificate, --from-ca", "--temp-dir", "the control plane's --temp-dir",
+	"drop it with --abort", "cancel it", "--abort", "a cancel", "--replace", "a new import", "--end", "a switch by force",
+	"start the cluster's nodes with --databases", "set databases in the cluster's parameter group to",
+	": give it as redis://:password@host, or in a file", "", "; a password alone is written redis://:password@host", "",
+)
+
+func brief(text string) string {
+	if text = inOurWords.Replace(text); len(text) > maxText {
+		text = strings.ToValidUTF8(text[:maxText], "") + "..."
+	}
+	return printable.Line(text)
+}

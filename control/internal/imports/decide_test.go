@@ -1,0 +1,73 @@
+package imports
+
+import (
+	"errors"
+	"testing"
+	"time"
+
+	"github.com/redoubtdb/redoubt/control/spec"
+	"github.com/redoubtdb/redoubt/control/store"
+	"github.com/redoubtdb/redoubt/control/wire"
+	"github.com/redoubtdb/redoubt/internal/importer"
+)
+
+var (
+	fromOld   = wire.NewImport{Sources: []string{"redis://old.invalid"}, Password: "secret"}
+	caughtUp  = importer.Progress{Phase: importer.PhaseFollowing}
+	someNight = time.Unix(1e9, 0)
+)
+
+func askedToSwitch(t *testing.T) *store.Import {
+	t.Helper()
+	i := &store.Import{}
+	err := start(i, fromOld, plain(fromOld), someNight)
+	progressed(i, caughtUp, someNight)
+	if err := errors.Join(err, askSwitch(i, false, someNight)); err != nil {
+		t.Fatal(err)
+	}
+	return i
+}
+
+func TestLiveClusterIsLeftAlone(t *testing.T) {
+	i := askedToSwitch(t)
+	completed(i, importer.Result{})
+	if start(i, fromOld, plain(fromOld), someNight) != errLive || askCancel(i) != errLive || askSwitch(i, false, someNight) != nil || force(i) != nil {
+		t.Error("a request was answered wrongly")
+	}
+	if i.Phase != wire.ImportSwitched || i.Login.Password != "" {
+		t.Errorf("afterwards: %#v", i)
+	}
+}
+
+func TestSwitchBeginsSoonOrNever(t *testing.T) {
+	soon, late, away := askedToSwitch(t), askedToSwitch(t), askedToSwitch(t)
+	if progressed(soon, caughtUp, someNight.Add(time.Second)); !soon.InDoubt {
+		t.Error("a switch does not begin")
+	}
+	progressed(late, caughtUp, someNight.Add(time.Hour))
+	heldUp(away, "no route", someNight.Add(time.Hour))
+	for _, i := range []*store.Import{late, away} {
+		if i.InDoubt || i.Phase == wire.ImportSwitching || i.SwitchError == "" {
+			t.Errorf("an hour late: %#v", i)
+		}
+	}
+}
+
+func TestFailedImportIsOnlyResumed(t *testing.T) {
+	i := askedToSwitch(t)
+	failed(i, "wrong password")
+	if start(i, wire.NewImport{Sources: []string{"redis://other.invalid"}}, store.ImportLogin{}, someNight) == nil {
+		t.Error("another source is mixed into the copy")
+	}
+	if err := start(i, wire.NewImport{Sources: []string{"redis://app@old.invalid:6379"}}, store.ImportLogin{}, someNight); err != nil || !i.Begun {
+		t.Errorf("as another user: %v, %#v", err, i)
+	}
+}
+
+func TestResolvedAddressesAreJudged(t *testing.T) {
+	for address, want := range map[string]error{"10.0.0.1:6379": nil, "169.254.1.1:80": spec.ErrImportAddress, "[fe80::1%eth0]:80": spec.ErrImportAddress} {
+		if err := mayDial("tcp", address, nil); !errors.Is(err, want) {
+			t.Errorf("%s: %v", address, err)
+		}
+	}
+}

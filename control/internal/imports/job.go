@@ -1,0 +1,211 @@
+package imports
+
+import (
+	"context"
+	"errors"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/redoubtdb/redoubt/control/spec"
+	"github.com/redoubtdb/redoubt/control/store"
+	"github.com/redoubtdb/redoubt/control/wire"
+	"github.com/redoubtdb/redoubt/etcdfence"
+	"github.com/redoubtdb/redoubt/internal/backoff"
+	"github.com/redoubtdb/redoubt/internal/importer"
+	"github.com/redoubtdb/redoubt/node/observer"
+)
+
+const (
+	// lookEvery is how soon a request is heard of, reportEvery how old figures may be.
+	lookEvery   = 200 * time.Millisecond
+	reportEvery = time.Second
+	// retryAfter is the pause after something that may pass.
+	retryAfter = time.Second
+)
+
+// errSuperseded: something else was asked for meanwhile.
+var errSuperseded = errors.New("something else was asked for")
+
+// outcome changes a stored import.
+type outcome func(*store.Import) *wire.Event
+
+// attempt is one try at what an import's order asks for.
+type attempt struct {
+	*Runner
+	asked    *store.Import // as it was when the attempt began
+	nodes    *observer.Observer
+	progress atomic.Pointer[importer.Progress]
+	doSwitch chan struct{}
+}
+
+// work carries out a cluster's import until that, the cluster or ctx ends.
+func (r *Runner) work(ctx context.Context, cluster string, revision int64) {
+	nodes := observer.New(etcdfence.Open(r.Etcd, cluster, 0, etcdfence.Options{Logger: r.Logger}))
+	defer nodes.Close()
+	for ctx.Err() == nil {
+		i, err := r.change(ctx, cluster, func(*store.Import) (*wire.Event, error) { return nil, nil })
+		switch {
+		case gone(err) || err == nil && i.Phase == "":
+			if err = r.Store.DropImport(ctx, r.Fence, cluster, revision); err == nil {
+				return
+			}
+		case err != nil:
+		case i.Phase.Ended():
+			return
+		default:
+			err = (&attempt{Runner: r, asked: i, nodes: nodes, doSwitch: make(chan struct{})}).run(ctx)
+		}
+		if err != nil && !errors.Is(err, errSuperseded) {
+			r.Logger.Debug("an import is held up", "cluster", cluster, "err", err)
+			_ = backoff.Sleep(ctx, retryAfter)
+		}
+	}
+}
+
+func gone(err error) bool {
+	_, deleting := errors.AsType[*store.DeletingError](err)
+	return deleting || errors.Is(err, store.ErrNotFound)
+}
+
+func (r *Runner) change(ctx context.Context, cluster string, change func(*store.Import) (*wire.Event, error)) (*store.Import, error) {
+	ctx, cancel := context.WithTimeout(ctx, etcdWithin)
+	defer cancel()
+	return r.Store.ChangeImport(ctx, &r.Fence, cluster, change)
+}
+
+// note stores an outcome unless the attempt is superseded.
+func (a *attempt) note(ctx context.Context, o outcome) (*store.Import, error) {
+	i, err := a.change(ctx, a.asked.Cluster, func(i *store.Import) (*wire.Event, error) {
+		if i.Order != a.asked.Order || !i.ClusterCreated.Equal(a.asked.ClusterCreated) {
+			return nil, errSuperseded
+		}
+		i.Begun = i.Begun || a.progress.Load() != nil
+		return o(i), nil
+	})
+	if gone(err) {
+		err = errSuperseded
+	}
+	return i, err
+}
+
+func (a *attempt) run(ctx context.Context) error {
+	working, stop := context.WithCancel(ctx)
+	var watching sync.WaitGroup
+	watching.Go(func() {
+		defer stop()
+		a.watch(working)
+	})
+	result, passing := a.carryOut(working)
+	stop()
+	watching.Wait()
+	if passing != nil {
+		result = func(i *store.Import) *wire.Event { return heldUp(i, passing.Error(), time.Now()) }
+	}
+	_, err := a.note(ctx, result)
+	return errors.Join(passing, err)
+}
+
+// watch reports progress and passes a switch on, until ctx ends or the attempt is superseded.
+func (a *attempt) watch(ctx context.Context) {
+	beginSwitch := sync.OnceFunc(func() { close(a.doSwitch) })
+	for backoff.Sleep(ctx, lookEvery) == nil {
+		p := a.progress.Load()
+		i, err := a.note(ctx, func(i *store.Import) *wire.Event {
+			if p == nil || (i.Phase == phaseOf(*p) || i.InDoubt) && time.Since(i.Updated).Abs() < reportEvery {
+				return nil
+			}
+			return progressed(i, *p, time.Now())
+		})
+		switch {
+		case errors.Is(err, errSuperseded), errors.Is(err, store.ErrFenced), err == nil && i.Order != a.asked.Order:
+			return
+		case err == nil && p != nil && i.InDoubt:
+			beginSwitch()
+		}
+	}
+}
+
+// carryOut returns what has come of the order, or an error that may pass.
+func (a *attempt) carryOut(ctx context.Context) (outcome, error) {
+	err := a.reach(ctx)
+	switch never := !a.asked.Begun && (errors.Is(err, observer.ErrTooOld) || errors.Is(err, errNotCreated)); {
+	case never && a.asked.Phase == wire.ImportCanceling:
+		return canceled, nil
+	case never:
+		return failure(err), nil
+	case err != nil:
+		return nil, err
+	case a.asked.InDoubt:
+		return a.settle(ctx)
+	case a.asked.Phase == wire.ImportCanceling:
+		return a.open(ctx, true, canceled)
+	case a.asked.Phase == wire.ImportOpening:
+		return a.open(ctx, false, func(i *store.Import) *wire.Event {
+			return switched(i, "opened by force: the sources were neither paused nor compared")
+		})
+	}
+	return a.follow(ctx)
+}
+
+func failure(err error) outcome {
+	return func(i *store.Import) *wire.Event { return failed(i, err.Error()) }
+}
+
+// settle finds out what came of a switch whose end nobody stored.
+func (a *attempt) settle(ctx context.Context) (outcome, error) {
+	underWay, err := importer.TakeOver(ctx, a.target())
+	return func(i *store.Import) *wire.Event {
+		if i.InDoubt = false; underWay {
+			return nil
+		}
+		return switched(i, "a switch has opened the cluster, but its end was not recorded: make sure that the sources take no writes")
+	}, err
+}
+
+func (a *attempt) open(ctx context.Context, discard bool, done outcome) (outcome, error) {
+	switch err := importer.End(ctx, a.target(), discard); {
+	case err == nil, errors.Is(err, importer.ErrNoImport):
+		return done, nil
+	case ctx.Err() != nil || !importer.Permanent(err):
+		return nil, err
+	case discard && !a.asked.Begun: // the cluster refuses imports, so it has none to drop
+		return done, nil
+	case discard:
+		return failure(err), nil
+	default:
+		return func(i *store.Import) *wire.Event { return notSwitched(i, err.Error()) }, nil
+	}
+}
+
+func (a *attempt) follow(ctx context.Context) (outcome, error) {
+	login, err := unwrap(ctx, a.Keys, a.asked.Cluster, a.asked.Login)
+	if err != nil {
+		return nil, err
+	}
+	sources, problems := servers(a.asked.Sources, login)
+	if len(problems) > 0 {
+		return failure(problems), nil
+	}
+	r, err := importer.Run(ctx, importer.Config{
+		Sources: sources, Target: a.target(), SkipUnsupported: a.asked.SkipUnsupported, Resume: a.asked.Begun, Switch: a.doSwitch, WritersStopped: a.asked.WritersStopped,
+		TempDir: a.TempDir, Logger: a.Logger.With("cluster", a.asked.Cluster), Progress: func(p importer.Progress) { a.progress.Store(&p) },
+	})
+	switch {
+	case err == nil:
+		return func(i *store.Import) *wire.Event { return completed(i, r) }, nil
+	case ctx.Err() != nil:
+		return nil, err
+	case errors.Is(err, importer.ErrSwitch):
+		return func(i *store.Import) *wire.Event { return notSwitched(i, err.Error()) }, nil
+	case errors.Is(err, importer.ErrNoImport):
+		return endedElsewhere, nil
+	case errors.Is(err, importer.ErrNotEmpty):
+		return failure(errors.New("the cluster has data, and an import replaces none: import into a new cluster")), nil
+	case importer.Permanent(err), errors.Is(err, spec.ErrImportAddress):
+		return failure(err), nil
+	case !a.asked.Begun && a.progress.Load() == nil:
+		return failure(err), nil // a source that has never answered is most likely misnamed
+	}
+	return nil, err
+}

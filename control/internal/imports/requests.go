@@ -1,0 +1,88 @@
+// Package imports has managed clusters follow running servers of Redis or Valkey (package importer).
+//
+// Any control plane takes Requests, which only change what is stored. The elected one has a Runner,
+// which carries that out and writes back how far it is. The position in the sources' streams is in
+// the cluster's own log, so the next control plane goes on where the last one was.
+//
+// A cluster that has gone live is never emptied or closed again: nothing here replaces data, and an
+// import that has begun is only ever resumed. Before a switch is begun it is stored as in doubt; who
+// finds it so asks the cluster what came of it before doing anything else.
+//
+// Passwords and private keys are wrapped as the keys of authorities are, and dropped when the import ends.
+package imports
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"time"
+
+	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"github.com/redoubtdb/redoubt/control/reconcile"
+	"github.com/redoubtdb/redoubt/control/store"
+	"github.com/redoubtdb/redoubt/control/wire"
+	"github.com/redoubtdb/redoubt/internal/keywrap"
+)
+
+// Requests are what people ask of imports. by is who asks.
+type Requests struct {
+	Etcd  *clientv3.Client
+	Store *store.Store
+	Keys  *keywrap.Keys // nil: secrets are stored as they are
+}
+
+// Start begins an import, or goes on with one of the same sources with another login.
+func (r Requests) Start(ctx context.Context, by, cluster string, in wire.NewImport) (*wire.Import, error) {
+	if err := validate(in).Err(); err != nil {
+		return nil, err
+	}
+	if old, err := reconcile.TooOldToImport(ctx, r.Etcd); err != nil {
+		return nil, err
+	} else if len(old) > 0 {
+		return nil, Refusal("control planes run that are too old for imports: first upgrade " + strings.Join(old, ", "))
+	}
+	login, err := wrap(ctx, r.Keys, cluster, in)
+	if err != nil {
+		return nil, err
+	}
+	return shown(r.Store.ChangeImport(ctx, nil, cluster, func(i *store.Import) (*wire.Event, error) {
+		return normal("ImportRequested", by+" asked for an import from "+named(in.Sources)), start(i, in, login, time.Now().UTC())
+	}))
+}
+
+// Get reads a cluster's import.
+func (r Requests) Get(ctx context.Context, cluster string) (*wire.Import, error) {
+	return r.change(ctx, cluster, nil, func(*store.Import) error { return nil })
+}
+
+// Switch asks for the sources to be paused and the cluster to be opened.
+func (r Requests) Switch(ctx context.Context, by, cluster string, s wire.SwitchImport) (*wire.Import, error) {
+	if s.Force {
+		return r.change(ctx, cluster, normal("ImportSwitchRequested", by+" asked for the cluster to be opened by force"), force)
+	}
+	return r.change(ctx, cluster, normal("ImportSwitchRequested", by+" asked for the switch"), func(i *store.Import) error {
+		return askSwitch(i, s.WritersStopped, time.Now().UTC())
+	})
+}
+
+// Cancel asks for the copy to be dropped and the cluster to be opened.
+func (r Requests) Cancel(ctx context.Context, by, cluster string) (*wire.Import, error) {
+	return r.change(ctx, cluster, normal("ImportCancelRequested", by+" asked for the import to be canceled"), askCancel)
+}
+
+func (r Requests) change(ctx context.Context, cluster string, e *wire.Event, change func(*store.Import) error) (*wire.Import, error) {
+	return shown(r.Store.ChangeImport(ctx, nil, cluster, func(i *store.Import) (*wire.Event, error) {
+		if i.Phase == "" {
+			return nil, fmt.Errorf("import of cluster %s: %w", cluster, store.ErrNotFound)
+		}
+		return e, change(i)
+	}))
+}
+
+func shown(i *store.Import, err error) (*wire.Import, error) {
+	if err != nil {
+		return nil, err
+	}
+	return &i.Import, nil
+}

@@ -1,0 +1,52 @@
+package imports
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net"
+
+	"github.com/redoubtdb/redoubt/control/reconcile"
+	"github.com/redoubtdb/redoubt/control/spec"
+	"github.com/redoubtdb/redoubt/internal/importer"
+)
+
+var errNotCreated = errors.New("the cluster could not be created")
+
+func (a *attempt) target() importer.Server {
+	return importer.Server{Address: "cluster " + a.asked.Cluster, Dial: a.dial}
+}
+
+// dial connects to the primary. A control plane that was deposed does not get to fence its successor.
+func (a *attempt) dial(ctx context.Context) (net.Conn, error) {
+	nc, err := a.nodes.DialImport(ctx)
+	if err != nil {
+		return nil, err
+	}
+	if err := reconcile.Fence(a.Fence).Check(ctx, a.Etcd); err != nil {
+		return nil, errors.Join(err, nc.Close())
+	}
+	return nc, nil
+}
+
+// reach says what keeps the cluster from taking an import, so that this is not held against the sources.
+func (a *attempt) reach(ctx context.Context) error {
+	c, err := a.Store.Clusters.Get(ctx, a.asked.Cluster)
+	if err != nil {
+		return err
+	}
+	status := spec.ClusterStatus{Status: spec.Creating}
+	_ = json.Unmarshal(c.Status, &status) // there is none until the reconciler has looked
+	switch status.Status {
+	case spec.CreateFailed:
+		return fmt.Errorf("%w: %s", errNotCreated, status.Reason)
+	case spec.Creating:
+		return errors.New("the cluster is still being created")
+	}
+	nc, err := a.dial(ctx)
+	if err == nil {
+		_ = nc.Close() // nothing was said
+	}
+	return err
+}

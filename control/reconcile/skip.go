@@ -1,0 +1,26 @@
+package reconcile
+
+import (
+	"context"
+	"strings"
+)
+
+// SkippingSnapshotter is a Snapshotter that can leave out of files what has no equivalent.
+type SkippingSnapshotter interface {
+	// Skipping is one that does, and tells what it has left out.
+	Skipping(tell func(notes []string)) Snapshotter
+}
+
+// skipping is s as a cluster's skip_unsupported asks. What is left out becomes an event.
+func (d *Driver) skipping(ctx context.Context, c *Cluster, s Snapshotter) Snapshotter {
+	able, ok := s.(SkippingSnapshotter)
+	if !ok || !c.Spec.SkipUnsupported {
+		return s
+	}
+	return able.Skipping(func(notes []string) {
+		e := Event{Warning: true, Reason: "DataLeftOut", Message: strings.Join(notes, " ")}
+		if err := d.cfg.Store.AddEvent(ctx, keyCluster+c.Name, e); err != nil {
+			d.log.Warn("data was left out, and no event says so", "cluster", c.Name, "notes", e.Message, "err", err)
+		}
+	})
+}
