@@ -492,3 +492,19 @@ func TestPutBackWithinTheTerm(t *testing.T) {
 		})
 	}
 }
+
+// Whoever comes next has to wait for a lease then, in which nodes say how far the log went.
+func TestEndOfTermIsNotSignedWherePutBack(t *testing.T) {
+	e := newEnv(t)
+	e.opts.LeaseTTL = time.Minute
+	s := e.init(Sealed{})
+	term := e.campaign(s, "a", wal.Position{})
+	older := e.append(term, "one", "two")
+	e.append(term, "three")
+	_, err := e.cli.Delete(e.ctx(), s.k.entry(3))
+	e.ok(err)
+	term.lose(ErrLeaseLost) // it need not have noticed
+	e.ok(term.Close())
+	_, err = e.open().Campaign(e.ctx(), Candidate{NodeID: "b"}, older)
+	e.isErr(err, ErrLeaderExists)
+}

@@ -254,6 +254,16 @@ func (t *Term) sign(ctx context.Context) error {
 	if t.signed {
 		return nil
 	}
+	// In an etcd that was put back, a node that has just started would take over before the others
+	// have said that there was more. Unsigned, it waits for a lease.
+	if !errors.Is(t.Err(), ErrResigned) {
+		switch err := t.s.Holds(ctx, t.Tail()); {
+		case errors.Is(err, ErrDiverged):
+			return nil
+		case ctx.Err() != nil: // a request may get through even now
+			return fmt.Errorf("end term: %w", errors.Join(ctx.Err(), err))
+		}
+	}
 	if err := t.s.endTerm(ctx, t.lease.id, t.renewal); err != nil {
 		return err
 	}

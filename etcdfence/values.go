@@ -87,6 +87,7 @@ type NodeInfo struct {
 	Shard      int    `json:"shard"`
 	Role       string `json:"role"`               // primary, replica or loading
 	Applied    uint64 `json:"applied"`            // seq of the last entry applied
+	Dropped    uint64 `json:"dropped,omitempty"`  // seq that was committed when it last had to drop its data
 	Version    string `json:"version,omitempty"`  // of the redoubt program
 	Reads      int    `json:"reads,omitempty"`    // highest level that it reads, see Shard.Level; 0: the first
 	Key        string `json:"key,omitempty"`      // by which other nodes know it that connect to it; "": of a version that takes none

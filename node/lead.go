@@ -9,6 +9,7 @@ import (
 
 	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/broken"
+	"github.com/redoubtdb/redoubt/snapshot"
 	"github.com/redoubtdb/redoubt/wal"
 )
 
@@ -23,7 +24,7 @@ var errHandover = errors.New("node: planned hand-over")
 // returns nil when the node can go on as a replica with the data it has, and
 // errReload when it executed what was not committed.
 func (n *Node) lead(ctx context.Context, term *etcdfence.Term) error {
-	first := term.Tail() == wal.Position{}
+	first := term.Tail().Epoch <= snapshot.ImportEpoch // nobody has led it yet
 	if err := n.openEpoch(ctx, term); err != nil {
 		n.log.Warn("lost the term before it began", "epoch", term.Epoch(), "err", err)
 		n.closeTerm(ctx, term)
@@ -148,7 +149,7 @@ func (n *Node) demote(p *leadership) (clean bool) {
 	n.engine.Interrupt()
 	clean = n.engine.StepDown(tail, p.term.LeaseLeft())
 	if !clean {
-		n.dropped = tail
+		n.dropped.Store(&tail)
 	}
 	n.leading.Store(nil)
 	n.leader.Led(nil)

@@ -17,7 +17,7 @@ import (
 type leadership struct {
 	term     *etcdfence.Term
 	appender *wal.Appender
-	first    bool // the shard had no history before
+	first    bool // the shard had no primary before
 	warned   bool // warnHead has, and it has not become better since
 
 	encrypter atomic.Pointer[wal.Encrypter] // nil: entries are in plain text

@@ -81,7 +81,7 @@ type Node struct {
 	standBackUntil atomic.Int64                    // Unix ns
 	request        atomic.Pointer[handoverRequest] // the last one heard of
 	changed        chan struct{}                   // the role changed: register anew
-	dropped        wal.Position                    // committed, of data that was dropped; of runRoles
+	dropped        atomic.Pointer[wal.Position]    // committed, of data that was dropped; nil: none was
 	untold         sync.WaitGroup                  // ends of terms that etcd is yet to be told of
 
 	closeOnce sync.Once

@@ -58,7 +58,7 @@ func (n *Node) register(ctx context.Context) error {
 			n.letClientsGo() // other nodes take them from one that is registered
 			return ctx.Err()
 		}
-		if now := n.describe(); now.Role != said.Role || now.Applied != said.Applied || now.Snapshotting != said.Snapshotting || now.SnapshotError != said.SnapshotError || now.UnreadUsers != said.UnreadUsers || now.Encryption != said.Encryption || now.LogRetention != said.LogRetention {
+		if now := n.describe(); n.offLog.Load() || now.Dropped != said.Dropped || now.Role != said.Role || now.Applied != said.Applied || now.Snapshotting != said.Snapshotting || now.SnapshotError != said.SnapshotError || now.UnreadUsers != said.UnreadUsers || now.Encryption != said.Encryption || now.LogRetention != said.LogRetention {
 			reg.Update(now)
 			said = now
 		}
@@ -71,11 +71,15 @@ func (n *Node) describe() etcdfence.NodeInfo {
 	if p := n.leading.Load(); p != nil {
 		applied = p.appender.Committed()
 	}
+	var dropped uint64
+	if at := n.dropped.Load(); at != nil {
+		dropped = at.Seq
+	}
 	making, trouble := n.snapshotter.state()
 	return etcdfence.NodeInfo{
 		Snapshotting: making, SnapshotError: trouble, UnreadUsers: n.unreadUsers.Load(), Encryption: n.describeEncryption(),
 		LogRetention: n.settings.retention(), LogRetentionSize: n.cfg.Snapshots.Retention.MaxBytes,
 		ID: n.cfg.NodeID, Address: n.announce.any, TLSAddress: n.announce.tls, Sentinel: n.sentinelAt, AZ: n.cfg.AZ, Shard: n.cfg.Shard,
-		Role: n.Role().String(), Applied: applied, Version: Version(), Reads: level.Newest, Key: n.identity.Key(), Relayed: true, Observed: true, Started: n.engine.Started(), Updated: time.Now().UTC(),
+		Role: n.Role().String(), Applied: applied, Dropped: dropped, Version: Version(), Reads: level.Newest, Key: n.identity.Key(), Relayed: true, Observed: true, Started: n.engine.Started(), Updated: time.Now().UTC(),
 	}
 }

@@ -33,11 +33,18 @@ func (n *Node) stranded(ctx context.Context, why error) error {
 		return fmt.Errorf("%w: %w", errReload, why)
 	}
 	n.leader.Led(nil)
-	n.offLog.Store(true)
+	n.leftLog()
 	n.log.Error("etcd was put back to an earlier state and lacks what was acknowledged. This node keeps its data, answers reads (after READONLY) "+
 		"and will not lead. Do not stop it before the newer etcd is back or its data was saved; then stop all nodes of the shard "+
 		"and run `redoubt recover --dry-run`", "save", "redoubt snapshot create --from-node "+n.announce.any, "applied", n.engine.Position(), "err", why)
 	return pause(ctx, strandedEvery)
+}
+
+// leftLog notes that etcd's log is not the one that was applied. What the node has said under nodes/ was
+// put back with it, so it says that again.
+func (n *Node) leftLog() {
+	n.offLog.Store(true)
+	n.roleChanged()
 }
 
 // outrun finds another node that has applied more than there is in etcd's log, which is
@@ -46,7 +53,7 @@ func (n *Node) stranded(ctx context.Context, why error) error {
 func (n *Node) outrun(ctx context.Context, nodes []etcdfence.NodeInfo, own uint64) error {
 	var first etcdfence.NodeInfo
 	for _, i := range n.others(nodes) {
-		if i.Applied > first.Applied {
+		if i.Applied = max(i.Applied, i.Dropped); i.Applied > first.Applied {
 			first = i
 		}
 	}
@@ -65,12 +72,16 @@ func (n *Node) outrun(ctx context.Context, nodes []etcdfence.NodeInfo, own uint6
 // had to drop its data: it must not begin again with less. Errors:
 // etcdfence.ErrDiverged, which passes when the true etcd is back.
 func (n *Node) hasDropped(ctx context.Context) error {
-	if n.dropped.Seq == 0 || broken.Is(broken.OldLogTrusted) {
+	dropped := n.dropped.Load()
+	if dropped == nil || broken.Is(broken.OldLogTrusted) {
 		return nil
 	}
-	err := n.shard.Holds(ctx, n.dropped)
+	err := n.shard.Holds(ctx, *dropped)
 	if errors.Is(err, etcdfence.ErrTrimmed) {
 		return nil // the log has gone on
+	}
+	if errors.Is(err, etcdfence.ErrDiverged) {
+		n.leftLog()
 	}
 	if err != nil {
 		return fmt.Errorf("etcd was put back to an earlier state and lacks what was acknowledged: %w", err)

@@ -23,9 +23,9 @@ import (
 	"github.com/redoubtdb/redoubt/wal"
 )
 
-// importEpoch is the epoch of the one entry that an imported history is taken to
+// ImportEpoch is the epoch of the one entry that an imported history is taken to
 // begin with. Later epochs are above it.
-const importEpoch = 1
+const ImportEpoch = 1
 
 // ImportOptions say what a new shard begins with.
 type ImportOptions struct {
@@ -70,7 +70,7 @@ type Imported struct {
 // its log goes on behind the import.
 func (i *Imported) Sealed(now time.Time) etcdfence.Sealed {
 	p := i.Manifest.Shards[0].Position
-	return etcdfence.Sealed{Seq: p.Seq, Epoch: p.Epoch, Chain: p.Chain, EpochBase: importEpoch, Time: now.UTC()}
+	return etcdfence.Sealed{Seq: p.Seq, Epoch: p.Epoch, Chain: p.Chain, EpochBase: ImportEpoch, Time: now.UTC()}
 }
 
 // Level is the one that the shard's nodes must read (etcdfence.Shard.BeginLevel).
@@ -135,7 +135,7 @@ func (r *Repo) importFiles(ctx context.Context, o ImportOptions, in *Imported) (
 			return err
 		}
 	}
-	first := wal.Position{}.Next(wal.KindEpochOpened, importEpoch, r.now().UnixMilli(), []byte("import "+history))
+	first := wal.Position{}.Next(wal.KindEpochOpened, ImportEpoch, r.now().UnixMilli(), []byte("import "+history))
 	st.pos, st.entryTime = first.Position(), first.Time
 
 	dir, done, err := tempDir(o.TempDir)

@@ -38,7 +38,7 @@ func (w *world) importFiles(files ...string) (*Imported, error) {
 // beginWith makes the imported data what the world's log begins with.
 func (w *world) beginWith(in *Imported) {
 	w.t.Helper()
-	w.log.sealed, w.log.epoch = in.Sealed(time.Now()), importEpoch+1
+	w.log.sealed, w.log.epoch = in.Sealed(time.Now()), ImportEpoch+1
 	l, err := w.load()
 	if err != nil {
 		w.t.Fatal(err)
@@ -66,7 +66,7 @@ func TestImportAndGoOn(t *testing.T) {
 	if s, _ := w.live.DB(0).Lookup([]byte("c")); string(s.Str()) != "3" {
 		t.Errorf("c is %q", s.Str())
 	}
-	if rec, err := w.recover(0); err != nil || rec.Position != part.Position || rec.EpochBase != importEpoch || rec.Keys != 5 {
+	if rec, err := w.recover(0); err != nil || rec.Position != part.Position || rec.EpochBase != ImportEpoch || rec.Keys != 5 {
 		t.Errorf("recovered %+v, %v", rec, err)
 	}
 

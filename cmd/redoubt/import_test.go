@@ -88,6 +88,9 @@ func TestDevImport(t *testing.T) {
 	if got, err := client(t, d.Endpoints().Nodes[0].Address).Get(t.Context(), "greeting").Result(); got != "from redis" {
 		t.Errorf("%q, %v", got, err)
 	}
+	if err := client(t, d.Endpoints().Nodes[0].Address).HExpire(t.Context(), "user:1", time.Hour, "name").Err(); err != nil {
+		t.Errorf("a cluster that begins with a file lacks the newest commands: %v", err)
+	}
 	if err := d.Close(); err != nil {
 		t.Fatal(err)
 	}
