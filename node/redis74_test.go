@@ -98,6 +98,8 @@ var notTried = map[string]string{
 // otherRows are commands of which COMMAND INFO says something else, each with its reason.
 var otherRows = map[string]string{
 	"wait": "not in @blocking, so that users with -@blocking keep it", "waitaof": "as WAIT",
+	"hexpire": "not denyoom, as in Redis 8", "hexpireat": "as HEXPIRE", "hpexpire": "as HEXPIRE", "hpexpireat": "as HEXPIRE",
+	"httl": "its output is nondeterministic, as Redis 8 says", "hpttl": "as HTTL",
 }
 
 // TestAllOfTheVersionIsThere: every command of the Redis that a node says it is has the same row here, and each

@@ -27,8 +27,7 @@ func TestWhatServersPropagate(t *testing.T) {
 	} {
 		writes := slices.DeleteFunc(slices.Concat(allRequests(), streamRequests, more), func(r request) bool {
 			flags := table.Find([]byte(r.name)).Flags
-			return flags&command.ReadOnly != 0 && flags&command.MayReplicate == 0 || r.name == "command" ||
-				r.name == "hincrbyfloat" && table.Find([]byte("hsetex")) == nil
+			return flags&command.ReadOnly != 0 && flags&command.MayReplicate == 0 || r.name == "command"
 		})
 		t.Run(string(build), func(t *testing.T) {
 			t.Parallel() // a replica takes up to a second to connect

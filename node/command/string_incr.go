@@ -21,6 +21,11 @@ func cmdDecrBy(c *Ctx) {
 	if !ok {
 		return
 	}
+	if n == math.MinInt64 && c.Foreign { // Redis 6.2 lets its negation wrap around
+		c.Args = [][]byte{[]byte("INCRBY"), c.Args[1], c.Args[2]}
+		incrBy(c, n)
+		return
+	}
 	if n == math.MinInt64 {
 		c.Error("ERR decrement would overflow")
 		return

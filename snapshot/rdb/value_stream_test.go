@@ -9,6 +9,7 @@ import (
 	"math/rand/v2"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -120,7 +121,8 @@ func streamText(t *testing.T, c *redis.Client, key string) string {
 	if err != nil {
 		t.Fatal(err)
 	}
-	return fmt.Sprint(full)
+	// Lag is not stored, and is computed as Redis 7.4 does; the tests of node/command compare it.
+	return regexp.MustCompile(`( entries-read:\S+) lag:\S+`).ReplaceAllString(fmt.Sprint(full), "$1")
 }
 
 // ourStreamText is the same from here.
@@ -171,9 +173,8 @@ func ourGroupText(b *strings.Builder, g *keyspace.StreamGroup) {
 		sep = " "
 		return true
 	})
-	lag, ok := g.Lag()
-	fmt.Fprintf(b, "] entries-read:%s lag:%s last-delivered-id:%v name:%s pel-count:%d pending:[",
-		number(g.EntriesRead(), g.EntriesRead() != keyspace.UnknownEntriesRead), number(lag, ok), g.LastID(), g.Name(), g.PendingLen())
+	fmt.Fprintf(b, "] entries-read:%s last-delivered-id:%v name:%s pel-count:%d pending:[",
+		number(g.EntriesRead(), g.EntriesRead() != keyspace.UnknownEntriesRead), g.LastID(), g.Name(), g.PendingLen())
 	sep = ""
 	g.PendingFrom(keyspace.StreamID{}, func(id keyspace.StreamID, p keyspace.StreamPending, c *keyspace.StreamConsumer) bool {
 		fmt.Fprintf(b, "%s[%v %s %d %d]", sep, id, c.Name(), p.Time, p.Count)

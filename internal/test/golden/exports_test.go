@@ -28,6 +28,9 @@ func TestExportsStay(t *testing.T) {
 			if strings.HasPrefix(c.Message, "./snapshot.Engine: value changed") {
 				continue // it grows with each level
 			}
+			if c.Message == "./snapshot/rdb.MaxVersion: value changed from 12 to 14" {
+				continue // more files are read than were
+			}
 			// A struct loses == with a new field such as a function. Where users do compare,
 			// the release's programs do.
 			if !c.Compatible && !strings.HasSuffix(c.Message, "old is comparable, new is not") && !onlyMoved(c.Message, moved) {
