@@ -65,3 +65,26 @@ func TestRulesAboutWhatIsAbsent(t *testing.T) {
 		}
 	}
 }
+
+// An application's file names commands of all kinds, also those that are refused here.
+func TestACLFileOfAnApplication(t *testing.T) {
+	path := filepath.Join(t.TempDir(), "users.acl")
+	if err := os.WriteFile(path, []byte(`user default off
+user shop on >a ~shop:* &* +@all -shutdown -bgsave -replicaof
+user jobs on >b ~job:* &job:* -@all +@read +@write +@scripting +@pubsub +eval +evalsha +publish +subscribe
+user exporter on >c -@all +ping +info +latency +slowlog|get +config|get +client|list
+`), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	c := talk(t, startNode(t, func(c *Config) { c.ACLFile = path }))
+	for _, step := range [][2]string{
+		{"PING", "-NOAUTH"},
+		{"AUTH shop a", "+OK"}, {"SET shop:1 v", "+OK"}, {"SET job:1 v", "-NOPERM"}, {"BGSAVE", "-NOPERM"},
+		{"AUTH jobs b", "+OK"}, {"PUBLISH job:1 v", ":0"}, {"PUBLISH shop:1 v", "-NOPERM"},
+		{"AUTH exporter c", "+OK"}, {"SLOWLOG GET 0", "*0"}, {"SLOWLOG RESET", "-NOPERM"},
+	} {
+		if got := c.Ask(step[0]); !strings.HasPrefix(got, step[1]) {
+			t.Errorf("%s: %q, want %s", step[0], got, step[1])
+		}
+	}
+}

@@ -155,6 +155,7 @@ func TestRepliesEqualRedis74(t *testing.T) {
 		"local t = {} for name in pairs(os) do t[#t+1] = name end return t",
 		"local began = os.clock() while os.clock() - began < 0.001 do end return 1",
 		"os.clock = nil",
+		"return os",
 		"return #redis.call('waitaof', 0, 0, 0)",
 		"return {math.floor(redis.REDIS_VERSION_NUM / 256), redis.REDIS_VERSION:sub(1, 4)}",
 	} {

@@ -247,7 +247,6 @@ const equalScripts = `
 	return collectgarbage('nosuch')
 	return print
 	return dofile
-	return os
 	return io
 	return require
 	return debug
