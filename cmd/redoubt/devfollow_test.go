@@ -26,7 +26,7 @@ func TestDevFollowsARedisWithItsConf(t *testing.T) {
 		t.Helper()
 		c := redis.NewClient(&redis.Options{Addr: addr, Username: "app", Password: "its-own", DB: 20, ReadTimeout: time.Minute})
 		defer c.Close()
-		wantContains(t, fmt.Sprint(command), fmt.Sprint(c.Do(ctx, command...).Result()), want)
+		wantContains(t, fmt.Sprintf("%v", command), fmt.Sprint(c.Do(ctx, command...).Result()), want)
 	}
 	_, port, _ := strings.Cut(addr, ":")
 	args := []string{"dev", "--dir", t.TempDir(), "--config", conf, "--port", port, "--replicas", "0", "--s3-port", "0", "--api-port", "0", "--from", "redis://" + server.Addr}
