@@ -31,6 +31,9 @@ func TestExportsStay(t *testing.T) {
 			if c.Message == "./snapshot/rdb.MaxVersion: value changed from 12 to 14" {
 				continue // more files are read than were
 			}
+			if c.Message == `./node.RedisVersion: value changed from "7.2.0" to "7.4.0"` {
+				continue // it says which commands there are
+			}
 			// A struct loses == with a new field such as a function. Where users do compare,
 			// the release's programs do.
 			if !c.Compatible && !strings.HasSuffix(c.Message, "old is comparable, new is not") && !onlyMoved(c.Message, moved) {

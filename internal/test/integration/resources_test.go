@@ -133,7 +133,10 @@ func runsEveryResource(t *testing.T, platform *terraform) {
 	const password = "of the orders alone"
 	config, err := os.ReadFile(filepath.Join("testdata", "everything.tf"))
 	must(t, err)
-	tf := platform.beside(t, string(config), "TF_VAR_app_password="+password)
+	old := redis.NewClient(&redis.Options{Addr: testenv.StartRedis(t, "--repl-diskless-sync-delay", "0").Addr})
+	defer old.Close()
+	must(t, old.Set(t.Context(), "orders:old", "v", 0).Err())
+	tf := platform.beside(t, string(config), "TF_VAR_app_password="+password, "TF_VAR_old_redis=redis://"+old.Options().Addr)
 	tf.run([]int{0}, "apply", "-auto-approve", "-no-color")
 	tf.empty()
 	tf.hasEveryType()
@@ -184,6 +187,9 @@ func runsEveryResource(t *testing.T, platform *terraform) {
 	must(t, rdb.Set(t.Context(), "orders:1", "v", 0).Err())
 	if got, err := rdb.Get(t.Context(), "orders:first").Result(); err != nil || got != "v" {
 		t.Errorf("what redis-cli wrote by the ephemeral connection: %q, %v", got, err)
+	}
+	if got, err := rdb.Get(t.Context(), "orders:old").Result(); err != nil || got != "v" {
+		t.Errorf("what was imported: %q, %v", got, err)
 	}
 	if err := rdb.Set(t.Context(), "other:1", "v", 0).Err(); err == nil || !strings.HasPrefix(err.Error(), "NOPERM") {
 		t.Errorf("another's key: %v", err)

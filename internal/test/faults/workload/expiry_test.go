@@ -116,11 +116,34 @@ func TestExpiryFinds(t *testing.T) {
 	}
 }
 
-func TestExpiryOfFieldsOnRedis(t *testing.T) {
-	env := servers{testenv.Redis8.Start(t).Addr}.lying(t)
-	env.FieldExpiry = true
-	runFor(t, env, NewExpiry(env), 2*time.Second)
-	if found, _ := env.List(); len(found) > 0 {
-		t.Error(found)
+// A field is answered as a string is. Nothing expires here: Redis treats a field that is due and not yet
+// deleted otherwise than a key, which Redoubt does not.
+func TestFieldsStandForStrings(t *testing.T) {
+	c := connected(t, testenv.Redis8.Start(t).Addr)
+	str, field := &expiryKey{name: "s"}, &expiryKey{name: "h", field: true}
+	hour := ending{ttl: time.Hour}
+	ops := []expiryOp{
+		{kind: "get"}, {kind: "pttl"}, {kind: "incr"}, {kind: "persist"}, {kind: "getex"}, {kind: "getex", end: hour},
+		{kind: "set", value: "1"}, {kind: "set", value: "2", end: hour}, {kind: "set", value: "3", end: ending{keep: true}},
+		{kind: "expire", end: hour}, {kind: "expire", end: ending{unix: 1}},
+	}
+	answer := func(k *expiryKey, op expiryOp) any {
+		r := c.Write(k.command(op)...)
+		if r.Outcome != Done || r.Err != nil {
+			t.Fatalf("%v: %v, %v", k.command(op), r.Outcome, r.Err)
+		}
+		if op.kind == "pttl" {
+			return min(k.answer(op, r).(int64), 1)
+		}
+		return k.answer(op, r)
+	}
+	for _, first := range ops {
+		for _, second := range ops {
+			for _, op := range []expiryOp{first, second, {kind: "pttl"}} {
+				if got, want := answer(field, op), answer(str, op); got != want {
+					t.Fatalf("%v: %v, of the string %v", field.command(op), got, want)
+				}
+			}
+		}
 	}
 }

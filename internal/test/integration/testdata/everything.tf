@@ -14,6 +14,10 @@ variable "app_password" {
   ephemeral = true
 }
 
+variable "old_redis" {
+  type = string
+}
+
 resource "redoubt_user" "app" {
   user_name     = "orders-app"
   access_string = "on ~orders:* +@all -@dangerous"
@@ -70,9 +74,15 @@ resource "redoubt_cluster" "main" {
   tags                     = { team = "orders" }
 }
 
+resource "redoubt_cluster_import" "main" {
+  cluster_name = redoubt_cluster.main.name
+  sources      = [var.old_redis]
+  switch       = true
+}
+
 resource "redoubt_snapshot" "main" {
   name         = "orders-first"
-  cluster_name = redoubt_cluster.main.name
+  cluster_name = redoubt_cluster_import.main.cluster_name
   tags         = { keep = "yes" }
 }
 
@@ -84,6 +94,7 @@ ephemeral "redoubt_connection" "app" {
 
 resource "terraform_data" "first_key" {
   triggers_replace = redoubt_cluster.main.id
+  depends_on       = [redoubt_cluster_import.main]
 
   provisioner "local-exec" {
     command = "printf %s \"$CA\" >ca.pem && redis-cli -u \"$URI\" --cacert ca.pem set orders:first v"
