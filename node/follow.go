@@ -157,6 +157,9 @@ func (f *follower) Entry(e *wal.Entry) error {
 		return err
 	}
 	f.n.appliedAt(e)
+	if f.caughtUp.Load() {
+		f.n.rollCall.logWentOn()
+	}
 	if e.Kind == wal.KindEpochOpened {
 		f.n.opened.Store(e.Epoch)
 		f.n.sentinel.Changed()
@@ -201,7 +204,7 @@ func (f *follower) Handover(h etcdfence.Handover) {
 }
 
 // reconsider ends the Follow when this node should campaign, or looks again
-// when it is done standing back or waiting for whoever led last.
+// when it is done standing back, or waiting for whoever led last or for the roll call.
 func (f *follower) reconsider() {
 	back := f.n.standsBack()
 	ready, led := f.told.Load() && f.caughtUp.Load(), f.n.leader.Leader() != nil
@@ -210,6 +213,10 @@ func (f *follower) reconsider() {
 		// Whoever led last may still answer. Meanwhile it may say that it does not.
 		if wait := f.n.shard.CampaignWait(f.n.engine.Position()); wait > 0 {
 			f.again.Reset(wait)
+			return
+		}
+		if f.n.rollCall.open(time.Now()) {
+			f.again.Reset(rollCallEvery)
 			return
 		}
 		f.vacant()

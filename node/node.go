@@ -67,6 +67,7 @@ type Node struct {
 	peers          atomic.Pointer[[]etcdfence.NodeInfo]
 	bringers       atomic.Pointer[[]etcdfence.NodeInfo] // relays: processes that pass clients on and are no nodes
 	readers        *readers
+	rollCall       rollCall
 	unreadUsers    atomic.Pointer[etcdfence.UnreadUsers] // nil: none
 	sealed         atomic.Uint64                         // newest sealed seq heard of
 	tail           atomic.Uint64                         // newest seq heard of

@@ -18,6 +18,7 @@ func (n *Node) watchPeers(ctx context.Context) error {
 	return n.shard.WatchNodes(ctx, func(all []etcdfence.NodeInfo) {
 		peers := n.others(all)
 		n.peers.Store(&peers)
+		n.rollCall.saw(time.Now(), peers) // after that: outrun goes by peers
 		n.sentinel.Changed()
 		n.readers.saw(time.Now(), peers)
 		n.leader.Wake() // its key may be known now

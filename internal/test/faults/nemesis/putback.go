@@ -61,6 +61,10 @@ func putBackEtcd(ctx context.Context, e *Env) (err error) {
 	}
 	if restart == onOldLog {
 		e.kill(node)
+		// As its agent does. If it led, no lease holds the new process back.
+		if err := e.C.Shard().RevokeLeader(ctx, node.ID); err != nil {
+			return err
+		}
 		if err := e.revive(node.ID, node.Proc); err != nil {
 			return err
 		}
