@@ -184,6 +184,10 @@ func (c *campaign) restart(ctx context.Context) {
 	if c.over(ctx) {
 		return
 	}
+	if err := c.n.db.Set(ctx, "evil:brief", "v", 100*time.Millisecond).Err(); err != nil { // attackers leave one by chance only
+		c.t.Fatalf("%v", err)
+	}
+	keys := c.n.lasting()
 	before := c.n.digest(ctx)
 	if code := c.n.proc.Terminate(soon); code != 0 {
 		c.t.Errorf("the node ended with code %d", code)
@@ -192,6 +196,9 @@ func (c *campaign) restart(ctx context.Context) {
 	c.n.waitPrimary()
 	if after := c.n.digest(ctx); after != before {
 		c.t.Errorf("after a restart the digest is %s, was %s", after, before)
+	}
+	for _, line := range differences(keys, c.n.lasting()) {
+		c.t.Errorf("after a restart %s", line)
 	}
 	if err := c.n.good.Verify(ctx, c.n.db); err != nil {
 		c.t.Errorf("after a restart: %v", err)
