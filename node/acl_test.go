@@ -92,6 +92,18 @@ func TestACLFile(t *testing.T) {
 	if got := admin.Ask("ACL LOAD"); !strings.Contains(got, ":2: Error in applying operation '+nosuch'") {
 		t.Fatalf("got %q", got)
 	}
+	for text, cause := range map[string]string{
+		"# ours\nuser\u00a0u on\r\n":           "Line 2 has the invisible character U+00A0 in column 5",
+		"user u on\t>hidden":                   "U+0009 in column 10",
+		"user v\n\tuser u on >half hidden\r\n": "Word 5 of line 2 is no rule",
+		"user u on \">hidden\"":                "Word 4 of line 1 is no rule",
+		"user u on\ruser v on\r":               "CR alone",
+	} {
+		write(text)
+		if got := admin.Ask("ACL LOAD"); !strings.Contains(got, cause) || strings.Contains(got, "hidden") {
+			t.Errorf("%q: got %q", text, got)
+		}
+	}
 	u.Expect([2]string{"GET b", noKey})
 	v.Expect([2]string{"PING", "+PONG"})
 	// Those whose user is still there go on as what it is now; the others end. Without a line

@@ -6,6 +6,9 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
+	"strings"
+	"unicode"
 
 	"github.com/redoubtdb/redoubt/internal/textfile"
 	"github.com/redoubtdb/redoubt/node/acl"
@@ -28,7 +31,40 @@ func (u *Users) readFile() (map[string]*acl.User, error) {
 	if loneCR.Match(b) { // a comment or a password would swallow the lines behind it
 		return nil, fmt.Errorf("%s has lines that end with CR alone: save it with LF or CRLF", u.file)
 	}
-	return u.grammar.ParseFile(u.file, string(aclComment.ReplaceAll(b, nil)))
+	text := string(aclComment.ReplaceAll(b, nil))
+	users, err := u.grammar.ParseFile(u.file, text)
+	if err != nil {
+		return nil, fmt.Errorf("%w%s", err, explainACL(u.grammar, text))
+	}
+	return users, nil
+}
+
+// explainACL is a sentence to follow Redis's words on a refused file, which name only the line; or nothing.
+// It quotes no word: that may be a part of a password.
+func explainACL(g acl.Grammar, text string) string {
+	for i, line := range strings.Split(text, "\n") {
+		if _, err := g.ParseFile("", line); err == nil {
+			continue
+		}
+		indent := len(line) - len(strings.TrimLeft(line, " \t"))
+		for column, r := range []rune(strings.TrimRight(line, " \t\r")) {
+			if column >= indent && !unicode.IsPrint(r) {
+				return fmt.Sprintf(". Line %d has the invisible character %U in column %d: put plain spaces between words", i+1, r, column+1)
+			}
+		}
+		words := strings.Fields(line)
+		if len(words) < 3 || words[0] != "user" {
+			return ""
+		}
+		_, err := g.Apply(g.New(words[1]), words[2:]...)
+		if bad, ok := errors.AsType[*acl.RuleError](err); ok && errors.Is(err, acl.ErrSyntax) {
+			if at := slices.Index(words[2:], bad.Rule); at >= 0 {
+				return fmt.Sprintf(". Word %d of line %d is no rule, such as on, >password, ~keys, &channels or +command; rules have no quotes or spaces", at+3, i+1)
+			}
+		}
+		return ""
+	}
+	return ""
 }
 
 var (
