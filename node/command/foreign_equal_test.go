@@ -59,6 +59,15 @@ func TestWhatServersPropagate(t *testing.T) {
 	}
 }
 
+// Redis 6.2 takes a decrement that later versions refuse.
+func TestLargestDecrementComesOver(t *testing.T) {
+	f := newFollower(t, testenv.Redis62)
+	if ran := f.follow([][]string{args("DECRBY", "k1", "-9223372036854775808")}); len(ran) != 1 {
+		t.Fatalf("the server passed on %q", ran)
+	}
+	f.compare()
+}
+
 var claimingRead = request{"xreadgroup", 10, func(g *generator) []string {
 	return args("GROUP", "g1", g.xconsumer(), "CLAIM", "0", "STREAMS", g.xkey(), ">")
 }}

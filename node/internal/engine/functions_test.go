@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"github.com/redoubtdb/redoubt/internal/level"
+	"github.com/redoubtdb/redoubt/internal/test/testenv"
+	"github.com/redoubtdb/redoubt/node/command/commandtest"
 	"github.com/redoubtdb/redoubt/node/internal/engine"
 	"github.com/redoubtdb/redoubt/node/internal/enginetest"
 )
@@ -63,6 +65,23 @@ func TestLibrariesAreLogged(t *testing.T) {
 	follow("FUNCTION LIST", "*0")
 	if n := len(log.Units(0)); n != 6 {
 		t.Errorf("%d units, want one for each change: %q", n, log.Units(0))
+	}
+}
+
+// Older nodes refuse a dump by its version, so that of a later server is logged as one of Redis 7.0.
+func TestLaterDumpOfLibrariesIsLoggedForAll(t *testing.T) {
+	_, log, c := withFunctions()
+	bulk := func(reply string) string { return reply[strings.Index(reply, "\r\n")+2 : len(reply)-2] }
+	dumpOf := func(build testenv.RedisBuild) string {
+		server := commandtest.Dial(t, build.Start(t).Addr)
+		server.Do("FUNCTION", "LOAD", libraryOf("a", "f", "return 1"))
+		return bulk(string(server.Do("FUNCTION", "DUMP")))
+	}
+	if got := ask(t, c, "FUNCTION", "RESTORE", dumpOf(testenv.Redis8)); got != "+OK\r\n" {
+		t.Fatal(got)
+	}
+	if got, want := log.Units(0), "FUNCTION RESTORE "+dumpOf(testenv.RedisDebian); len(got) != 1 || got[0] != want {
+		t.Errorf("the log has %q, want %q", got, want)
 	}
 }
 
