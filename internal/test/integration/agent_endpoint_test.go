@@ -10,6 +10,7 @@ import (
 // A name that leads to all hosts is what clients are told, and what certificates are for. Here it is the
 // address of a host that runs no node of the cluster.
 func TestEndpointAddress(t *testing.T) {
+	t.Parallel()
 	h := startHosts(t, 2, nil)
 	c, _ := h.client(h.control("control", "--endpoint-address", h.list[1].address), wire.Admin)
 	want := spec.NewCluster("main")

@@ -16,6 +16,7 @@ import (
 // lists them as Prometheus's HTTP service discovery reads it, with a token as Prometheus
 // shows it. Health takes none.
 func TestAgentServesMetricsOfNodes(t *testing.T) {
+	t.Parallel()
 	addr := testenv.FreeAddr(t)
 	const token = "a-token-for-this-test"
 	file := filepath.Join(t.TempDir(), "token")

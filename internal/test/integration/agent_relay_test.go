@@ -18,6 +18,7 @@ import (
 // Each host leads to the cluster at the same ports, one without a node of it, too. Who is connected
 // there notices neither that the agent is killed and replaced nor that the node leaves the host.
 func TestRelayOutlivesAgent(t *testing.T) {
+	t.Parallel()
 	h := startHosts(t, 2, nil)
 	there, here := h.list[0], h.list[1]
 	h.assign(there, 1, nil)

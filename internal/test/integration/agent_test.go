@@ -247,6 +247,7 @@ func (h *hosts) verify(ws *writers) {
 // TestAgentFailover: the primary's process is killed, over and over. Its agent sees
 // that and ends its lease, which would last for 20 s; then it starts the node again.
 func TestAgentFailover(t *testing.T) {
+	t.Parallel()
 	h := startHosts(t, 3, map[string]string{"lease-ttl": longTTL})
 	h.assignAll()
 	ws := startWriters(t, 2, h.addrs)
@@ -326,6 +327,7 @@ func (h *hosts) nothingSecretIsVisible() {
 // TestAgentRestart: nodes do not notice that their agent is killed. What dies while
 // none runs, the next one sees.
 func TestAgentRestart(t *testing.T) {
+	t.Parallel()
 	h := startHosts(t, 3, map[string]string{"lease-ttl": longTTL})
 	h.assignAll()
 	ws := startWriters(t, 2, h.addrs)
@@ -413,6 +415,7 @@ func TestAgentRestart(t *testing.T) {
 // one whose assignment has gone, too; a change of what a node is started with is a
 // hand-over and a start.
 func TestAgentStopsNodes(t *testing.T) {
+	t.Parallel()
 	h := startHosts(t, 3, map[string]string{"lease-ttl": longTTL})
 	h.assignAll()
 	ws := startWriters(t, 2, h.addrs)
@@ -502,6 +505,7 @@ func TestAgentBacksOff(t *testing.T) {
 // TestAgentTLS: a node with a certificate serves TLS alone, and shows another one
 // without having been started again.
 func TestAgentTLS(t *testing.T) {
+	t.Parallel()
 	h := startHosts(t, 1, nil)
 	a := h.list[0]
 	authority, err := pki.NewAuthority("test", time.Now())

@@ -127,6 +127,7 @@ func TestLogStaysShort(t *testing.T) {
 // The process that makes a snapshot for a node publishes nothing once the node's place is another's, and
 // what one leaves that is killed goes with the next.
 func TestAutomaticSnapshotKilledAndReplaced(t *testing.T) {
+	t.Parallel()
 	dir, temp := filepath.Join(t.TempDir(), "data"), t.TempDir()
 	_, addr := startDev(t, "--dir", dir, "--auto-aof-rewrite-percentage", "0")
 	overwrite(t, addr, 30<<20, 30_000)

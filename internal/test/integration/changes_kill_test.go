@@ -78,6 +78,7 @@ func countOn(ctx context.Context, addrs []string, acked *atomic.Int64) {
 
 // Two runners feed one table and a third a webhook. A round is each fault once, in random order.
 func TestChangesThroughKills(t *testing.T) {
+	t.Parallel()
 	c, pg, hook := startChanging(t, 2), testenv.StartPostgres(t), &countingHook{t: t}
 	srv, link := httptest.NewServer(hook), testenv.NewProxy(t, pg.Addr)
 	t.Cleanup(srv.Close)

@@ -95,6 +95,7 @@ func writeAnything(t *testing.T, db *redis.Client, rng *rand.Rand, n int) {
 }
 
 func TestChangesReplayedIntoRedis(t *testing.T) {
+	t.Parallel()
 	c, ctx, rng := startChanging(t, 1, "--lease-ttl", "30s"), t.Context(), rand.New(rand.NewPCG(testenv.Seed(t, 1), 0))
 	db, other := dialPatiently(t, c.nodes[0].addr), dialPatiently(t, testenv.StartRedis(t).Addr)
 	logtest.Must(t, db.FunctionLoad(ctx, "#!lua name=lib\nredis.register_function('f', function() return 1 end)").Err())
@@ -128,6 +129,7 @@ func TestChangesReplayedIntoRedis(t *testing.T) {
 }
 
 func TestHistorySaysWho(t *testing.T) {
+	t.Parallel()
 	c, ctx := startChanging(t, 1, "--lease-ttl", "30s"), t.Context()
 	db := dialPatiently(t, c.nodes[0].addr)
 	gone := func(ctx context.Context) error {

@@ -79,6 +79,7 @@ func TestManyIdleConnections(t *testing.T) {
 // amount of the server's memory, is cut when client-output-buffer-limit says so,
 // and nobody else waits for it.
 func TestSlowReader(t *testing.T) {
+	t.Parallel()
 	dev, addr := startDev(t)
 	db := dial(addr)
 	defer db.Close()

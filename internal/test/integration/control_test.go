@@ -99,6 +99,7 @@ func clusterStatus(t *testing.T, c *client.Client, name string) (s spec.ClusterS
 // A cluster is made, used, scaled, handed over and deleted through the API, and nothing
 // that was acknowledged is lost on the way into its final snapshot and a new cluster.
 func TestControlPlaneRunsClusters(t *testing.T) {
+	t.Parallel()
 	h := startHosts(t, 3, nil)
 	c := h.startControl()
 	ctx := t.Context()
@@ -168,6 +169,7 @@ func write(t *testing.T, c *client.Client, name, key string) {
 
 // A cluster with TLS gets certificates of an authority of its own.
 func TestControlPlaneRunsClustersWithTLS(t *testing.T) {
+	t.Parallel()
 	h := startHosts(t, 2, nil)
 	c := h.startControl()
 	ctx := t.Context()

@@ -105,6 +105,7 @@ func (c *cluster) verify(ws *writers) {
 
 // TestNothingIsStoredInPlainText: from a cluster's first write on, and all of it comes back with the key alone.
 func TestNothingIsStoredInPlainText(t *testing.T) {
+	t.Parallel()
 	key := keytest.File(t)
 	flags := append([]string{keyFlag, key, "--encrypt-snapshots"}, sealSoon...)
 	c := startCluster(t, clusterOptions{nodes: 1, args: flags})
@@ -171,6 +172,7 @@ func (c *cluster) checkFilters(ring *keyring.Ring, key string) {
 
 // TestEncryptionBeginsAndKeysRotateUnderLoad: a cluster in plain text gets a key, a new data key and another master key.
 func TestEncryptionBeginsAndKeysRotateUnderLoad(t *testing.T) {
+	t.Parallel()
 	old, new := keytest.File(t), keytest.File(t)
 	c := startCluster(t, clusterOptions{nodes: 2, args: sealSoon})
 	plain := c.writeSecret()
@@ -214,6 +216,7 @@ func TestEncryptionBeginsAndKeysRotateUnderLoad(t *testing.T) {
 // TestKMSAway: nodes that hold the data key go on and fail over without asking; one that starts waits for KMS, and
 // ends when the key is refused.
 func TestKMSAway(t *testing.T) {
+	t.Parallel()
 	kms := kmsstub.Start(t)
 	arn := kms.NewKey()
 	c := newCluster(t, stores.StartEtcd(t, 1, stores.EtcdOptions{}), stores.StartVersityGW(t))

@@ -20,6 +20,7 @@ import (
 // TestEtcdLeaderKilled: writes go on, without a failover if the new etcd leader
 // is there before the lease ends, with one otherwise; nothing is lost.
 func TestEtcdLeaderKilled(t *testing.T) {
+	t.Parallel()
 	c := startCluster(t, clusterOptions{nodes: 2})
 	ws := startWriters(t, 4, c.addrs)
 	for range 3 {
@@ -41,6 +42,7 @@ func TestEtcdLeaderKilled(t *testing.T) {
 // had sent meanwhile must not be answered from the past when it goes on, and
 // none of its writes may get through.
 func TestStalePrimary(t *testing.T) {
+	t.Parallel()
 	c := startCluster(t, clusterOptions{nodes: 2, args: []string{"--lease-ttl", "1s"}})
 	old := c.waitPrimary("")
 	stale := dial(old.addr)
@@ -89,6 +91,7 @@ func TestStalePrimary(t *testing.T) {
 // TestObjectStorageAway: without S3 reads and writes go on until the head is
 // full, then writes get -LOGFULL; when S3 is back all recovers by itself.
 func TestObjectStorageAway(t *testing.T) {
+	t.Parallel()
 	c := startCluster(t, clusterOptions{nodes: 2, args: []string{"--head-limit", "2MiB", "--segment-size", "256KiB", "--segment-age", "1s"}})
 	db := dial(c.waitPrimary("").addr)
 	defer db.Close()
@@ -147,6 +150,7 @@ func TestObjectStorageAway(t *testing.T) {
 // TestIdlePrimaryCutFromEtcd: a primary that loses its lease with nothing left to
 // commit, and cannot even end the lease, goes on as a replica once etcd is back.
 func TestIdlePrimaryCutFromEtcd(t *testing.T) {
+	t.Parallel()
 	etcd := stores.StartEtcd(t, 1, stores.EtcdOptions{})
 	u, err := url.Parse(etcd.Endpoints()[0])
 	must(t, err)
@@ -174,6 +178,7 @@ func TestIdlePrimaryCutFromEtcd(t *testing.T) {
 // TestEtcdAwayForLong: a primary that could not tell etcd of the end of its term does so
 // when etcd is back. Nobody has to wait for its lease, which etcd counts anew.
 func TestEtcdAwayForLong(t *testing.T) {
+	t.Parallel()
 	etcd := stores.StartEtcd(t, 1, stores.EtcdOptions{})
 	c := newCluster(t, etcd, stores.StartVersityGW(t))
 	old := c.addNode(0, clusterOptions{args: []string{"--lease-ttl", "1s"}})
@@ -228,6 +233,7 @@ func signs(t *testing.T, renewals clientv3.WatchChan, lease int64) bool {
 // again: whether an append whose answer was lost went through is found out, not
 // guessed, so that every INCR counts exactly once.
 func TestAnswerLost(t *testing.T) {
+	t.Parallel()
 	etcd := stores.StartEtcd(t, 3, stores.EtcdOptions{})
 	s3 := stores.StartVersityGW(t)
 	var proxies []*testenv.Proxy
@@ -291,6 +297,7 @@ func TestAnswerLost(t *testing.T) {
 // that is asked for: every write is acknowledged or refused with a retryable
 // error, none is lost.
 func TestPlannedHandover(t *testing.T) {
+	t.Parallel()
 	c := startCluster(t, clusterOptions{nodes: 3})
 	ws := startWriters(t, 4, c.addrs)
 	for round := range testenv.Rounds(t, 6) {
@@ -323,6 +330,7 @@ func TestPlannedHandover(t *testing.T) {
 // TestReplicaRefusals: a replica refuses writes, and reads unless the connection
 // has accepted that they may be behind.
 func TestReplicaRefusals(t *testing.T) {
+	t.Parallel()
 	c := startCluster(t, clusterOptions{nodes: 2})
 	primary := c.waitPrimary("")
 	replica := c.nodes[0]

@@ -17,6 +17,7 @@ import (
 // TestKillPrimary kills the primary over and over while writers write and keys are evicted. A replica
 // takes over, the killed one comes back as a replica, and all have the same data.
 func TestKillPrimary(t *testing.T) {
+	t.Parallel()
 	c := startCluster(t, clusterOptions{nodes: 3, args: []string{
 		"--lease-ttl", "1s", "--segment-size", "64KiB", "--segment-age", "1s", "--maxmemory", "2mb", "--maxmemory-policy", "volatile-lru",
 	}})
@@ -94,6 +95,7 @@ func waitEvictions(t *testing.T, addr string) {
 
 // TestKillDev kills a whole `redoubt dev` and starts it again on its folder.
 func TestKillDev(t *testing.T) {
+	t.Parallel()
 	dir := filepath.Join(t.TempDir(), "data")
 	port := testenv.FreePorts(t, 2)
 	addrs := []string{fmt.Sprintf("127.0.0.1:%d", port), fmt.Sprintf("127.0.0.1:%d", port+1)}

@@ -41,6 +41,7 @@ const library = "#!lua name=lib\nredis.register_function('f', function() return 
 // other's replica, through hand-overs and kills in both directions, and take the other's
 // place and back.
 func TestReleasedBesideToday(t *testing.T) {
+	t.Parallel()
 	released := testenv.Released(t)
 	c := startCluster(t, clusterOptions{nodes: 1, program: released, args: quickly})
 	old, new := c.nodes[0], c.addNode(1, clusterOptions{args: quickly})
@@ -81,6 +82,7 @@ func TestReleasedBesideToday(t *testing.T) {
 // one reads, whoever leads. It writes what is new once all nodes read it, and then an
 // older program is refused by name.
 func TestLevelRises(t *testing.T) {
+	t.Parallel()
 	c := startCluster(t, clusterOptions{nodes: 2, args: quickly})
 	today, next := testenv.Redoubt(t), testenv.RedoubtWithTags(t, "nextlevel")
 	const now, then = level.Newest, level.Newest + 1

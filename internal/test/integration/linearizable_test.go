@@ -128,6 +128,7 @@ func (h *history) run(ctx context.Context, client int, addrs []string) {
 // is killed, stopped past its lease and asked to hand over, and has porcupine
 // look for one order of all operations that explains every answer.
 func TestLinearizable(t *testing.T) {
+	t.Parallel()
 	c := startCluster(t, clusterOptions{nodes: 3, args: []string{"--lease-ttl", "1s", "--segment-size", "64KiB", "--segment-age", "1s"}})
 	h := &history{start: time.Now()}
 	ctx, cancel := context.WithCancel(t.Context())

@@ -15,6 +15,7 @@ import (
 // primary says so before a restart would show it, and the data is saved from a replica's
 // memory.
 func TestLostSegment(t *testing.T) {
+	t.Parallel()
 	c := startCluster(t, clusterOptions{nodes: 2, args: []string{"--segment-age", "50ms"}})
 	primary := c.waitPrimary("")
 	db := dial(primary.addr)

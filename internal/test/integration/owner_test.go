@@ -18,6 +18,7 @@ import (
 // one does not start. When it takes the folder over, the first one ends and says so,
 // and nothing is lost between what it had sealed and what is left in its etcd.
 func TestTwoEtcds(t *testing.T) {
+	t.Parallel()
 	args := []string{"--lease-ttl", "1s", "--segment-age", "100ms"}
 	first := startCluster(t, clusterOptions{nodes: 2, args: args})
 	ctx := t.Context()
@@ -94,6 +95,7 @@ func TestTwoEtcds(t *testing.T) {
 // TestRecoveredByMistake: a shard was recovered elsewhere while it lived, and goes on
 // where it was, though nothing was written elsewhere.
 func TestRecoveredByMistake(t *testing.T) {
+	t.Parallel()
 	first := startCluster(t, clusterOptions{nodes: 1, args: []string{"--lease-ttl", "1s", "--segment-age", "100ms"}})
 	ws := startWriters(t, 2, first.addrs)
 	ws.waitAcks(100)

@@ -17,6 +17,7 @@ import (
 // primary whoever that is. They see nothing of planned hand-overs, and of a primary that is killed
 // no more than its connections' end.
 func TestPrimaryPort(t *testing.T) {
+	t.Parallel()
 	port := fmt.Sprintf("127.0.0.1:%d", testenv.FreePort(t))
 	c := startCluster(t, clusterOptions{nodes: 3, args: []string{"--primary-listen", port}})
 	const clients = 6

@@ -66,6 +66,7 @@ func (c *cluster) refuses(m *member, want ...string) {
 // clean-up and snapshots refuse to go on from there; what was sealed comes back, and so
 // does what a second history has acknowledged meanwhile.
 func TestEtcdPutBack(t *testing.T) {
+	t.Parallel()
 	args := []string{"--lease-ttl", "1s", "--segment-age", "50ms"}
 	c := startCluster(t, clusterOptions{args: args})
 	m := c.nodes[0]
@@ -148,6 +149,7 @@ func TestEtcdPutBack(t *testing.T) {
 // the old log: not the primary, which had to drop its data since it could not commit all
 // of it, nor one that starts anew.
 func TestEtcdPutBackUnderNodes(t *testing.T) {
+	t.Parallel()
 	c := startCluster(t, clusterOptions{nodes: 2, args: []string{"--lease-ttl", "1s", "--segment-age", "1h"}})
 	c.write(c.waitPrimary(""), "before", 5)
 	c.killEtcd()
@@ -204,6 +206,7 @@ func TestEtcdPutBackUnderNodes(t *testing.T) {
 // there is. What the nodes have in memory is saved, and the shard goes on with every
 // acknowledged write.
 func TestEtcdGoneUnderNodes(t *testing.T) {
+	t.Parallel()
 	for _, lost := range []bool{true, false} {
 		t.Run(fmt.Sprintf("lost=%v", lost), func(t *testing.T) {
 			c := newCluster(t, stores.StartEtcd(t, 3, stores.EtcdOptions{}), stores.StartVersityGW(t))

@@ -17,6 +17,7 @@ import (
 // gone has the same data from snapshot, segments and head; one that is added
 // while writers write catches up with them.
 func TestStartFromNothing(t *testing.T) {
+	t.Parallel()
 	c := startCluster(t, clusterOptions{nodes: 2, args: []string{"--lease-ttl", "1s", "--segment-size", "64KiB", "--segment-age", "1h"}})
 	fill(t, c.waitPrimary("").addr)
 	addrs := c.addrs()
@@ -72,6 +73,7 @@ func (c *cluster) leaveHead(primary *member) {
 // covers it, a node says which entries are gone and ends, and so does wal verify.
 // Nothing is ever skipped.
 func TestSegmentDamaged(t *testing.T) {
+	t.Parallel()
 	c := startCluster(t, clusterOptions{args: []string{"--lease-ttl", "1s", "--segment-age", "50ms"}})
 	m := c.nodes[0]
 	ctx := t.Context()
@@ -123,6 +125,7 @@ func TestSegmentDamaged(t *testing.T) {
 // database. Object storage alone gives back everything that was sealed, and the
 // log goes on from there under higher epochs.
 func TestEtcdLost(t *testing.T) {
+	t.Parallel()
 	args := []string{"--lease-ttl", "1s", "--segment-size", "64KiB", "--segment-age", "200ms"}
 	c := startCluster(t, clusterOptions{nodes: 2, args: args})
 	ctx := t.Context()
@@ -194,6 +197,7 @@ func TestEtcdLost(t *testing.T) {
 // the hole cannot be had. It is given up only when that is asked for, and then
 // cannot come back into the log that goes on.
 func TestRecoverBeforeHole(t *testing.T) {
+	t.Parallel()
 	args := []string{"--lease-ttl", "1s", "--segment-age", "50ms"}
 	c := startCluster(t, clusterOptions{args: args})
 	ctx := t.Context()

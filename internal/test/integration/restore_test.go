@@ -18,6 +18,7 @@ import (
 
 // The drill of docs/RESTORE.md. Every write makes a key, so a snapshot's count says how many are in it.
 func TestRestoreDrill(t *testing.T) {
+	t.Parallel()
 	oldKey, newKey := keytest.File(t), keytest.File(t)
 	c := newCluster(t, stores.StartEtcd(t, 1, stores.EtcdOptions{}), stores.StartVersityGW(t))
 	c.env = []string{"REDOUBT_ENCRYPTION_KEY=" + oldKey}

@@ -157,6 +157,7 @@ func (g *guarded) primary() (on *hostProc, folder string) {
 // A fleet that runs is given etcd's roles and wrapped keys, by the steps of docs/ROLES.md, and
 // everything goes on working under them.
 func TestFleetIsHeldApart(t *testing.T) {
+	t.Parallel()
 	testenv.NeedsPrograms(t)
 	g := startGuarded(t)
 	want := spec.NewCluster(clusterName)

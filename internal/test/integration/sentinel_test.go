@@ -15,6 +15,7 @@ import (
 // TestSentinelClient: a client in Sentinel mode goes on after a planned hand-over and after the
 // primary is killed, and nobody tells it of either.
 func TestSentinelClient(t *testing.T) {
+	t.Parallel()
 	c := startCluster(t, clusterOptions{nodes: 1, args: []string{"--sentinel-listen", "127.0.0.1:0"}})
 	c.addNode(1, clusterOptions{args: []string{"--sentinel-listen", "127.0.0.1:0"}})
 	var sentinels []string

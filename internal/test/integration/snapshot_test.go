@@ -138,6 +138,7 @@ func (c *cluster) metadata(key string) map[string]string {
 // TestSnapshot makes snapshots while writers write and looks at them with stock
 // tools: what they hold is what the cluster held.
 func TestSnapshot(t *testing.T) {
+	t.Parallel()
 	c := startCluster(t, clusterOptions{nodes: 2, args: []string{"--segment-size", "128KiB", "--segment-age", "1s"}})
 	primary := c.waitPrimary("")
 	fill(t, primary.addr)
@@ -290,6 +291,7 @@ func (c *cluster) checkMetadata(t *testing.T, s *snapshot.Shard) {
 // TestSnapshotDamaged: a snapshot with a flipped bit is refused by name, and the
 // one before is used.
 func TestSnapshotDamaged(t *testing.T) {
+	t.Parallel()
 	c := startCluster(t, clusterOptions{args: []string{"--segment-age", "200ms"}})
 	ctx := t.Context()
 	db := dial(c.nodes[0].addr)
@@ -316,6 +318,7 @@ func TestSnapshotDamaged(t *testing.T) {
 // TestSnapshotGC deletes what the kept snapshot makes superfluous, by a plan that
 // is stored, and nothing else.
 func TestSnapshotGC(t *testing.T) {
+	t.Parallel()
 	c := startCluster(t, clusterOptions{nodes: 2, args: []string{"--segment-size", "64KiB", "--segment-age", "200ms"}})
 	ctx := t.Context()
 	primary := c.waitPrimary("")
@@ -396,6 +399,7 @@ func (c *cluster) waitSegmentPast(seq uint64) {
 // TestCleanUpWhileStarting: snapshots and segments are deleted while nodes load
 // them, and the log is sealed and trimmed under snapshots that are being made.
 func TestCleanUpWhileStarting(t *testing.T) {
+	t.Parallel()
 	c := startCluster(t, clusterOptions{nodes: 3, args: []string{"--lease-ttl", "1s", "--segment-size", "16KiB", "--segment-age", "100ms"}})
 	fill(t, c.waitPrimary("").addr)
 	ws := startWriters(t, 4, c.addrs)

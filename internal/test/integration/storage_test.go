@@ -23,11 +23,13 @@ import (
 // TestStoreOnVersityGW: the external S3 server of these tests keeps the promises
 // that package s3segments relies on.
 func TestStoreOnVersityGW(t *testing.T) {
+	t.Parallel()
 	storetest.Run(t, storeConfig(stores.StartVersityGW(t)))
 }
 
 // The SDK sends bodies and checksums in another way over TLS.
 func TestStoreOnVersityGWOverTLS(t *testing.T) {
+	t.Parallel()
 	files := testenv.NewTLS(t)
 	c := storeConfig(stores.StartVersityGWTLS(t, files))
 	c.DialTLS = (&tls.Dialer{Config: files.Client()}).DialContext
@@ -155,6 +157,7 @@ func noise(n int) string {
 // to an object, which replicas read, which survives restarts before and after it
 // is sealed, and which is cleaned up.
 func TestLargeEntries(t *testing.T) {
+	t.Parallel()
 	c := startCluster(t, clusterOptions{nodes: 2, args: []string{"--lease-ttl", "1s", "--segment-age", "1h"}})
 	ctx := t.Context()
 	db := dial(c.waitPrimary("").addr)
@@ -218,6 +221,7 @@ func TestLargeEntries(t *testing.T) {
 // TestLookAtLog: the commands that look at the log say what happened, wherever
 // it is by now.
 func TestLookAtLog(t *testing.T) {
+	t.Parallel()
 	c := startCluster(t, clusterOptions{nodes: 2, args: []string{"--segment-age", "1h"}})
 	ctx := t.Context()
 	primary := c.waitPrimary("")

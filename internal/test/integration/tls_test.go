@@ -22,6 +22,7 @@ import (
 // killed under writers; every command reaches the data; and when the certificates
 // of everything are replaced, connections made later are made with the new ones.
 func TestTLSEverywhere(t *testing.T) {
+	t.Parallel()
 	files := testenv.NewTLS(t)
 	c := startCluster(t, clusterOptions{nodes: 3, tls: files, args: []string{"--lease-ttl", "1s", "--segment-size", "64KiB", "--segment-age", "1s"}})
 	ws := startWritersBy(t, 4, c.addrs, c.dial)
@@ -112,6 +113,7 @@ func renewEverything(t *testing.T, c *cluster, files *testenv.TLS) {
 // TestTLSMistakes: a command that etcd or S3 does not come to terms with says at
 // once which flag it is about.
 func TestTLSMistakes(t *testing.T) {
+	t.Parallel()
 	files := testenv.NewTLS(t)
 	c := startCluster(t, clusterOptions{nodes: 1, tls: files})
 	stranger := testenv.NewTLS(t)
@@ -158,6 +160,7 @@ func TestTLSMistakes(t *testing.T) {
 // TestTLSDev: the line that `redoubt dev --tls` prints for redis-cli works, before
 // and after the dev is killed.
 func TestTLSDev(t *testing.T) {
+	t.Parallel()
 	port := testenv.FreePort(t)
 	dev, addr := startDev(t, "--tls", "--tls-port", fmt.Sprint(port))
 	line := regexp.MustCompile(`redis-cli (-p \d+ --tls --cacert \S+)`)

@@ -40,6 +40,7 @@ func login(ctx context.Context, m *member, user, password string) error {
 // changed; while etcd is away the nodes keep them, and afterwards take over what has
 // happened meanwhile, also when etcd was compacted in between.
 func TestManagedUsers(t *testing.T) {
+	t.Parallel()
 	etcd := stores.StartEtcd(t, 1, stores.EtcdOptions{})
 	u, err := url.Parse(etcd.Endpoints()[0])
 	must(t, err)
