@@ -52,6 +52,11 @@ var differences = []difference{
 	{file: "unit/type/stream-cgroups", test: "Blocking XREADGROUP: flushed DB", reason: laterXReadGroup},
 	{file: "unit/tracking", test: "Regression test for #11715", reason: "there is no cron to be paused by DEBUG PAUSE-CRON: keys beyond the limit go at once"},
 
+	// What Redis 7.4 fails as well.
+	{file: "unit/introspection", test: "CLIENT LIST", reason: laterClients},
+	{file: "unit/introspection", test: "CLIENT INFO", reason: laterClients},
+	{file: "unit/introspection", test: "CONFIG sanity", reason: "sets every parameter but the immutable ones of 7.0, and 7.4 has more of those"},
+
 	// Two connections send at the same time, and whose command is executed first is chance here.
 	{file: "unit/type/stream-cgroups", test: "Blocking XREAD: key type changed with SET", reason: twoAtOnce},
 	{file: "unit/type/stream-cgroups", test: "Blocking XREAD: key deleted", reason: twoAtOnce},

@@ -33,6 +33,7 @@ const (
 
 	reloadPlain     = "DEBUG RELOAD takes no options: there is no file that outlives it"
 	laterScripts    = "since 7.2 scripts may call commands that wait for a key; there they answer at once"
+	laterClients    = "since 7.4 a client's line has the field watch"
 	laterDoubles    = "since 7.2 a double is printed with as few digits as tell it from others"
 	laterXReadGroup = "since 7.2 a reader of a group that waits runs its command again when its key is gone or another, and gets that error"
 )
