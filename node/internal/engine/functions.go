@@ -109,7 +109,11 @@ func fcall(x *command.Ctx, readOnly bool) {
 	}
 	e.readLibraries()
 	f := e.function(x.Args[1])
-	if f == nil {
+	switch {
+	case e.role != Primary && !s.readonly: // the primary may have the function
+		x.Error(errReplicaRead)
+		return
+	case f == nil:
 		x.Error(errNoFunction)
 		return
 	}

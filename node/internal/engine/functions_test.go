@@ -68,6 +68,19 @@ func TestLibrariesAreLogged(t *testing.T) {
 	}
 }
 
+// That a function is not there is a read, too: the replica may only be behind.
+func TestReplicaDeniesNoFunction(t *testing.T) {
+	replica := engine.New(engine.Config{})
+	replica.Ready()
+	r := client(replica)
+	for _, call := range []string{"FCALL", "FCALL_RO"} {
+		if got := ask(t, r, call, "f", "0"); !strings.HasPrefix(got, "-READONLY") {
+			t.Errorf("%s: %q", call, got)
+		}
+	}
+	expect(t, r, "READONLY", "+OK", "FCALL f 0", "-ERR Function not found")
+}
+
 // Older nodes refuse a dump by its version, so that of a later server is logged as one of Redis 7.0.
 func TestLaterDumpOfLibrariesIsLoggedForAll(t *testing.T) {
 	_, log, c := withFunctions()
