@@ -106,6 +106,7 @@ type Appender struct {
 	full    []*batch // closed batches, oldest first
 	open    *batch   // takes the next unit; its seq follows the last of full
 	free    []byte   // payload memory of the last committed batch
+	wanted  int      // units in open that gather waits for, and before which it is not woken; 0: it does not
 	err     error
 	room    chan struct{} // closed when queued falls below MaxQueue; nil: nobody waits
 	waiters []waiter
@@ -186,6 +187,7 @@ func (a *Appender) Add(u *Unit) (uint64, error) {
 	seq := a.added()
 	if isLarge {
 		a.closeBatch()
+		a.rouse() // it is full now
 	}
 	return seq, nil
 }
@@ -203,12 +205,18 @@ func (a *Appender) Mark() (uint64, error) {
 
 // added counts what was added to the open batch, whose seq it returns.
 func (a *Appender) added() uint64 {
-	a.open.units++
+	if a.open.units++; a.gathered() {
+		a.rouse()
+	}
+	return a.open.seq
+}
+
+// rouse wakes the goroutine.
+func (a *Appender) rouse() {
 	select {
 	case a.wake <- struct{}{}:
 	default:
 	}
-	return a.open.seq
 }
 
 // closeBatch moves the open batch to the queue and opens the next.
@@ -353,6 +361,7 @@ func (a *Appender) fail(err error) {
 
 func (a *Appender) run(ctx context.Context) {
 	defer close(a.done)
+	var p patience
 	for {
 		select {
 		case <-a.wake:
@@ -365,52 +374,7 @@ func (a *Appender) run(ctx context.Context) {
 				a.fail(err)
 				return
 			}
-			a.gather(ctx, b.units, latency)
-		}
-	}
-}
-
-// gather waits a little, while something is queued already, for those who have
-// just been answered to write again. Without it, clients that wait for each
-// reply fall into two groups that take turns, and every append carries half of
-// what it could. It ends when as many have come as were answered, or after half
-// an append's latency; nobody waits when nothing is queued.
-func (a *Appender) gather(ctx context.Context, answered int, latency time.Duration) {
-	a.mu.Lock()
-	queued, full := a.open.units, len(a.full)
-	a.mu.Unlock()
-	if d := gatherFor(queued, full, latency); d > 0 {
-		a.waitUnits(ctx, queued+answered, d)
-	}
-}
-
-// gatherFor is how long to wait for those just answered, with so many units in
-// the open batch and so many full batches behind them.
-func gatherFor(queued, full int, latency time.Duration) time.Duration {
-	if queued == 0 || full > 0 || latency < gatherFrom {
-		return 0
-	}
-	return min(latency/2, gatherMax)
-}
-
-// waitUnits waits until the open batch holds so many units or is full, at most
-// for d.
-func (a *Appender) waitUnits(ctx context.Context, want int, d time.Duration) {
-	timer := time.NewTimer(d)
-	defer timer.Stop()
-	for {
-		select {
-		case <-a.wake:
-		case <-timer.C:
-			return
-		case <-ctx.Done():
-			return
-		}
-		a.mu.Lock()
-		enough := a.open.units >= want || len(a.full) > 0
-		a.mu.Unlock()
-		if enough {
-			return
+			a.gather(ctx, &p, b.units, latency)
 		}
 	}
 }
@@ -431,13 +395,6 @@ func (a *Appender) take() *batch {
 	a.full = a.full[1:]
 	return b
 }
-
-// gatherFrom is the latency of appends from which gathering pays. With quicker
-// ones, those of a single member, no gain could be measured, so nobody waits.
-const gatherFrom = 600 * time.Microsecond
-
-// gatherMax bounds gather's wait where appends are slow.
-const gatherMax = time.Millisecond
 
 // Bounds of the wait between two attempts while the head is full. Trimming
 // comes every second at most, so polling faster would not help.

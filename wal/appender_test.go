@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"sync"
 	"testing"
-	"time"
 )
 
 // gatedWriter is a Writer whose every append waits for the test's answer.
@@ -114,48 +113,6 @@ func TestUnitIsNeverSplit(t *testing.T) {
 		}
 	}
 	w.answer <- nil
-}
-
-func TestGatherFor(t *testing.T) {
-	for _, c := range []struct {
-		name         string
-		queued, full int
-		latency      time.Duration
-		want         time.Duration
-	}{
-		{"nothing is queued", 0, 0, time.Millisecond, 0},
-		{"a batch is full", 3, 1, time.Millisecond, 0},
-		{"quick appends", 3, 0, gatherFrom - 1, 0},
-		{"slow appends", 3, 0, time.Millisecond, time.Millisecond / 2},
-		{"very slow appends", 3, 0, time.Minute, gatherMax},
-	} {
-		if got := gatherFor(c.queued, c.full, c.latency); got != c.want {
-			t.Errorf("%s: %v, want %v", c.name, got, c.want)
-		}
-	}
-}
-
-// Those who were just answered are waited for, as long as there is something to
-// append anyway, and not a moment longer than it takes them to come.
-func TestGather(t *testing.T) {
-	w := newGatedWriter()
-	a := NewAppender(w, 1, Position{}, AppenderConfig{})
-	defer a.Close()
-	add(t, a, "SET", "in flight", "1")
-	<-w.began
-	add(t, a, "SET", "queued", "1")
-	done := make(chan struct{})
-	go func() {
-		defer close(done)
-		a.waitUnits(t.Context(), 3, time.Hour)
-	}()
-	add(t, a, "SET", "back", "1")
-	add(t, a, "SET", "back", "2")
-	<-done
-	a.waitUnits(t.Context(), 1000, time.Nanosecond) // they do not come: it ends all the same
-	canceled, cancel := context.WithCancel(t.Context())
-	cancel()
-	a.waitUnits(canceled, 1000, time.Hour)
 }
 
 func TestFencedAppenderEnds(t *testing.T) {
