@@ -1,6 +1,7 @@
 package etcdfence
 
 import (
+	"bytes"
 	"context"
 	"fmt"
 	"time"
@@ -36,8 +37,8 @@ func EntryBytes(e *wal.Entry) int64 {
 }
 
 // mayFit tells whether an entry could be encoded in so many bytes. What is encrypted was compressed before.
-func mayFit(e *wal.Entry, bytes int) bool {
-	return len(e.Payload) <= bytes || !e.Encrypted && len(e.Payload) <= wal.MostCompressed*bytes
+func mayFit(e *wal.Entry, size int) bool {
+	return len(e.Payload) <= size || !e.Encrypted && len(e.Payload) <= wal.MostCompressed*size
 }
 
 // verdict is what a fenced transaction's answer means.
@@ -134,7 +135,7 @@ func (t *Term) append(ctx context.Context, e *wal.Entry) (stored int, err error)
 	if err := t.room(size); err != nil {
 		return 0, err
 	}
-	if err := t.commit(ctx, e, string(value)); err != nil {
+	if err := t.commit(ctx, e, bytes.Clone(value)); err != nil {
 		return int(size), err
 	}
 	t.mu.Lock()
@@ -204,7 +205,7 @@ func (t *Term) encode(ctx context.Context, e *wal.Entry) ([]byte, error) {
 }
 
 // commit sends the append transaction until its outcome is known.
-func (t *Term) commit(ctx context.Context, e *wal.Entry, value string) error {
+func (t *Term) commit(ctx context.Context, e *wal.Entry, value []byte) error {
 	var b backoff.Backoff
 	for try := 1; ; try++ {
 		sealed := t.sealedAt()
@@ -267,9 +268,10 @@ func (t *Term) sealedAt() sealedAt {
 	return t.sealed
 }
 
-func (t *Term) appendTxn(seq uint64, sealed sealedAt, value string) clientv3.Op {
+func (t *Term) appendTxn(seq uint64, sealed sealedAt, value []byte) clientv3.Op {
 	key := t.s.k.entry(seq)
-	put := []clientv3.Op{clientv3.OpPut(key, value)}
+	put := []clientv3.Op{clientv3.OpPut(key, "")}
+	put[0].WithValueBytes(value) // OpPut would copy it
 	if broken.Is(broken.PlainAppend) {
 		return clientv3.OpTxn(nil, put, nil)
 	}

@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"fmt"
 	"hash/crc32"
+	"sync"
 
 	"github.com/golang/snappy"
 
@@ -50,14 +51,28 @@ func Encode(dst []byte, e *Entry) []byte {
 	if body, encrypted := e.stored(); encrypted {
 		return encode(dst, e, uint32(len(body)), body, flagEncrypted)
 	}
-	body, flags := compress(e.Payload)
+	z := compressors.Get().(*compressor)
+	defer compressors.Put(z)
+	body, flags := z.compress(e.Payload)
 	return encode(dst, e, uint32(len(e.Payload)), body, flags)
 }
 
-func compress(payload []byte) (body []byte, flags byte) {
-	if len(payload) >= compressFrom {
-		if c, ok := large.Compress(payload, len(payload)-len(payload)/8); ok {
+// compressor compresses payloads, all but large ones in the same memory.
+type compressor struct{ room []byte }
+
+var compressors = sync.Pool{New: func() any { return new(compressor) }}
+
+// compress returns what is stored for payload, which is valid until the next call.
+func (z *compressor) compress(payload []byte) (body []byte, flags byte) {
+	most := len(payload) - len(payload)/8
+	switch {
+	case len(payload) >= large.From:
+		if c, ok := large.Compress(payload, most); ok {
 			return c, flagSnappy
+		}
+	case len(payload) >= compressFrom:
+		if z.room = snappy.Encode(z.room[:cap(z.room)], payload); len(z.room) <= most {
+			return z.room, flagSnappy
 		}
 	}
 	return payload, 0

@@ -50,7 +50,9 @@ func (c *Encrypter) Encrypt(e *Entry) (*Entry, error) {
 	c.last = e.Seq
 	out := *e
 	out.Level, out.Encrypted = max(e.Level, level.Encryption), true
-	body, flags := compress(e.Payload)
+	z := compressors.Get().(*compressor)
+	defer compressors.Put(z)
+	body, flags := z.compress(e.Payload)
 	b := large.Make(0, envelopeSize+len(body)+(len(body)/pieceSize+1)*tagSize)
 	b = binary.LittleEndian.AppendUint32(append(b, 0, markEncrypted, flags), c.id.Generation)
 	b = append(b, c.id.Salt[:]...)

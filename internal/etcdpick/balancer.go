@@ -14,6 +14,10 @@ import (
 // policy is the name that the balancer has in gRPC.
 const policy = "redoubt_answering_members"
 
+// window is how many bytes etcd may send ahead: enough for a gigabyte a second between zones. Left to
+// find that out, gRPC follows each answer with a ping.
+const window = 4 << 20
+
 func init() { balancer.Register(builder{}) }
 
 // DialOptions make a client of etcd choose its members as this package does:
@@ -23,6 +27,8 @@ func init() { balancer.Register(builder{}) }
 func DialOptions() []grpc.DialOption {
 	return []grpc.DialOption{
 		grpc.WithNoProxy(),
+		grpc.WithStaticStreamWindowSize(window),
+		grpc.WithStaticConnWindowSize(window),
 		grpc.WithDisableServiceConfig(),
 		grpc.WithDefaultServiceConfig(`{"loadBalancingConfig": [{"` + policy + `": {}}]}`),
 	}
