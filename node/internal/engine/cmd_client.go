@@ -286,9 +286,9 @@ func (s *Session) describe(now time.Time, running [][]byte) string {
 		b.Making = 0
 	}
 	clock := now.Sub(s.e.stats.started)
-	cmd := s.lastCommand
-	if cmd == "" {
-		cmd = "NULL"
+	cmd := "NULL"
+	if s.lastCommand != nil {
+		cmd = s.lastCommand.FullName()
 	}
 	return fmt.Sprintf("id=%d addr=%s laddr=%s fd=%d name=%s age=%d idle=%d flags=%s db=%d sub=%d psub=%d ssub=%d multi=%d watch=%d qbuf=%d qbuf-free=%d argv-mem=%d multi-mem=%d rbs=%d rbp=%d obl=0 oll=%d omem=%d tot-mem=%d events=r cmd=%s user=%s redir=%d resp=%d lib-name=%s lib-ver=%s",
 		s.id, s.peer.Addr, s.peer.Local, -1, s.name,

@@ -2,6 +2,7 @@ package engine
 
 import (
 	"errors"
+	"slices"
 	"sort"
 	"sync"
 	"sync/atomic"
@@ -35,6 +36,7 @@ type Commits struct {
 	generation uint64
 	committed  uint64
 	waiting    []heldAt // ascending by seq
+	spare      []Held   // room for those who wait for the next seq
 
 	// Batches that were executed as primary and whose replies are not yet judged and
 	// registered.
@@ -64,7 +66,7 @@ func (c *Commits) Hold(generation, seq uint64, h Held) {
 		if i == len(c.waiting) || c.waiting[i].seq != seq {
 			c.waiting = append(c.waiting, heldAt{})
 			copy(c.waiting[i+1:], c.waiting[i:])
-			c.waiting[i] = heldAt{seq: seq}
+			c.waiting[i], c.spare = heldAt{seq: seq, held: c.spare}, nil
 		}
 		c.waiting[i].held = append(c.waiting[i].held, h)
 	}
@@ -92,9 +94,12 @@ func (c *Commits) Commit(seq uint64) {
 		}
 	}
 	if n > 0 {
-		c.waiting[0].held[0].Wake()
+		first := c.waiting[0].held
+		first[0].Wake()
+		clear(first)
+		c.spare = first[:0]
 	}
-	c.waiting = append(c.waiting[:0], c.waiting[n:]...)
+	c.waiting = slices.Delete(c.waiting, 0, n)
 }
 
 // Begin begins the next generation: everybody who still waits is cut, since what they

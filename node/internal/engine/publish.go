@@ -10,8 +10,12 @@ import (
 // encoded is a message for any number of clients, in each protocol as soon as somebody wants it.
 type encoded struct {
 	write func(*resp.Writer)
+	size  int       // bytes of its strings
 	as    [2][]byte // for RESP2 and RESP3
 }
+
+// messageFrame is about what a message takes beside its strings.
+const messageFrame = 48
 
 func (m *encoded) to(s *Session) []byte {
 	at := &m.as[0]
@@ -19,7 +23,7 @@ func (m *encoded) to(s *Session) []byte {
 		at = &m.as[1]
 	}
 	if *at == nil {
-		w := resp.Writer{Proto: s.proto}
+		w := resp.Writer{Proto: s.proto, B: make([]byte, 0, m.size+messageFrame)}
 		m.write(&w)
 		*at = w.B
 	}
@@ -32,7 +36,7 @@ func (e *Engine) broadcast(kind pubsub.Kind, channel, message []byte) (heard int
 	if kind == pubsub.Shard {
 		word = "smessage"
 	}
-	m := encoded{write: func(w *resp.Writer) {
+	m := encoded{size: len(channel) + len(message), write: func(w *resp.Writer) {
 		w.Push(3)
 		w.BulkString(word)
 		w.Bulk(channel)
@@ -50,7 +54,7 @@ func (e *Engine) broadcast(kind pubsub.Kind, channel, message []byte) (heard int
 	e.listeners.EachPattern(channel, func(pattern string, s *Session) {
 		if pm.write == nil || pattern != last {
 			last = pattern
-			pm = encoded{write: func(w *resp.Writer) {
+			pm = encoded{size: len(pattern) + m.size, write: func(w *resp.Writer) {
 				w.Push(4)
 				w.BulkString("pmessage")
 				w.BulkString(pattern)

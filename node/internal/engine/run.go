@@ -78,7 +78,7 @@ func (e *Engine) Run(s *Session, out *resp.Writer, args [][]byte) (Ran, error) {
 	}
 	ran := Ran{Slow: !Fast(cmd, len(args))}
 	if err == nil {
-		s.lastCommand = cmd.FullName()
+		s.lastCommand = cmd
 		err = e.admit(s, cmd, args)
 		if s.readsFresh() {
 			var behind bool

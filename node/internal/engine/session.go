@@ -59,26 +59,26 @@ type Session struct {
 	created time.Duration // since the engine started
 
 	state
-	lastCommand string
-	lastActive  time.Duration // as created
-	over        atomic.Bool   // the conversation ends with the last reply
-	noEvict     atomic.Bool   // CLIENT NO-EVICT ON
+	lastCommand *command.Command // nil: none yet
+	lastActive  time.Duration    // as created
+	over        atomic.Bool      // the conversation ends with the last reply
+	noEvict     atomic.Bool      // CLIENT NO-EVICT ON
 
 	// blocked is set while the client waits for a key; waited until its own goroutine, which
 	// alone uses it, has seen to the end of that.
 	blocked, waited *blockedClient
 	waitMemory      atomic.Int64  // what waiting takes
-	monitors        bool          // MONITOR was sent
-	subscribed      atomic.Bool   // it listens to channels
-	listenMemory    int64         // what that takes
+	listenMemory    int64         // what listening takes
 	tracking        *tracked      // nil: CLIENT TRACKING is off
+	admitted        int64         // bytes of effects that its unit may have without asking again
+	ticket          *fresh.Ticket // for what it has sent so far; nil: it has none
+	subscribed      atomic.Bool   // it listens to channels
+	monitors        bool          // MONITOR was sent
 	loud            bool          // the reply leaves whatever CLIENT REPLY says
 	postponed       bool          // the command that is next waits for the end of CLIENT PAUSE
 	slowed          bool          // the command that is next is a login that has waited
 	reader          bool          // it has come to read from a replica, without READONLY
 	aside           bool          // its command runs without the lock, see Engine.Aside
-	admitted        int64         // bytes of effects that its unit may have without asking again
-	ticket          *fresh.Ticket // for what it has sent so far; nil: it has none
 }
 
 // state is what a client has set, as RESET returns it to.

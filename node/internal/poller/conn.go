@@ -9,14 +9,16 @@ import (
 	"sync/atomic"
 	"syscall"
 	"time"
+	"unique"
+
+	"github.com/redoubtdb/redoubt/node/internal/lazycond"
 )
 
 // Conn is a TCP connection that a Poller watches.
 type Conn struct {
 	p     *Poller
 	fd    int
-	turn  int32 // tells it from earlier connections with the same fd
-	local netip.AddrPort
+	local unique.Handle[netip.AddrPort]
 	peer  netip.AddrPort
 	use   atomic.Int64 // how many calls use fd, and the bits below
 	owner any
@@ -24,11 +26,12 @@ type Conn struct {
 	writing sync.Mutex // one Write at a time
 
 	mu       sync.Mutex
-	changed  sync.Cond // on mu: something below was
-	parked   bool      // Wait tells when there is something to be read
-	readable bool      // there may be something to be read
-	writable bool      // there may be room since the last write found none
-	hungUp   bool      // the client says nothing more: what can be read ends with that
+	changed  lazycond.Cond // on mu: something below was
+	turn     int32         // tells it from earlier connections with the same fd; constant
+	parked   bool          // Wait tells when there is something to be read
+	readable bool          // there may be something to be read
+	writable bool          // there may be room since the last write found none
+	hungUp   bool          // the client says nothing more: what can be read ends with that
 	readBy   deadline
 	writeBy  deadline
 }
@@ -177,7 +180,7 @@ func (c *Conn) Read(b []byte) (int, error) {
 		}
 		c.mu.Lock()
 		for !c.readable && !c.readBy.passed && c.use.Load()&ended == 0 {
-			c.changed.Wait()
+			c.changed.Wait(&c.mu)
 		}
 		c.mu.Unlock()
 	}
@@ -220,7 +223,7 @@ func (c *Conn) Write(b []byte) (int, error) {
 		}
 		c.mu.Lock()
 		for !c.writable && !c.writeBy.passed && c.use.Load()&ended == 0 {
-			c.changed.Wait()
+			c.changed.Wait(&c.mu)
 		}
 		c.mu.Unlock()
 	}
@@ -265,7 +268,7 @@ func (c *Conn) TCP() (net.Conn, error) {
 }
 
 // LocalAddr implements net.Conn.
-func (c *Conn) LocalAddr() net.Addr { return net.TCPAddrFromAddrPort(c.local) }
+func (c *Conn) LocalAddr() net.Addr { return net.TCPAddrFromAddrPort(c.local.Value()) }
 
 // RemoteAddr implements net.Conn.
 func (c *Conn) RemoteAddr() net.Addr { return net.TCPAddrFromAddrPort(c.peer) }

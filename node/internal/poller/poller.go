@@ -8,6 +8,7 @@ import (
 	"runtime"
 	"sync"
 	"sync/atomic"
+	"unique"
 )
 
 // ErrClosed is what Wait returns once the Poller is closed.
@@ -47,8 +48,7 @@ func (p *Poller) Watch(nc *net.TCPConn, owner any) (_ *Conn, err error) {
 	if err != nil {
 		return nil, err
 	}
-	c := &Conn{p: p, fd: fd, local: compact(nc.LocalAddr()), peer: compact(nc.RemoteAddr()), owner: owner, readable: true}
-	c.changed.L = &c.mu
+	c := &Conn{p: p, fd: fd, local: unique.Make(compact(nc.LocalAddr())), peer: compact(nc.RemoteAddr()), owner: owner, readable: true}
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.closed {

@@ -32,6 +32,7 @@ type batch struct {
 
 	protocolErr error // of the bytes behind the commands
 	resumeAt    int   // the command that a suspended batch goes on with
+	rest        int64 // bytes of commands that were copied, as they wait for the one before them
 
 	shared [][]byte // large arguments, which the engine may keep
 	copied int64    // bytes of them that were copied for that
@@ -131,7 +132,7 @@ func (b *batch) mark(seq uint64) {
 
 // memory is what the batch takes.
 func (b *batch) memory() int64 {
-	return b.copied + int64(max(cap(b.w.B), b.w.Len())+engine.ArgMemory*cap(b.args)+8*cap(b.ends)+16*cap(b.marks))
+	return b.copied + b.rest + int64(max(cap(b.w.B), b.w.Len())+engine.ArgMemory*cap(b.args)+8*cap(b.ends)+16*cap(b.marks))
 }
 
 // fast reports whether all commands of the batch are fast for each of their

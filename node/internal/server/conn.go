@@ -52,29 +52,28 @@ type conn struct {
 	bufferSize atomic.Int64 // of the reader, for CLIENT LIST
 	received   atomic.Int64 // bytes in it
 	making     atomic.Int64 // room for the replies of the batch
+	mem        footprint
+	weighed    int64        // what weigh has last found
 	deadline   atomic.Bool  // a read deadline may be set
 	forPrimary atomic.Bool  // the client has come to the primary, see Arrival
 	newLimits  atomic.Bool  // CONFIG SET changed the protocol's limits
 	stranger   atomic.Bool  // it has yet to authenticate
-	mem        footprint
-	weighed    int64       // what weigh has last found
-	reading    atomic.Bool // it waits for the client to say something
-	woken      atomic.Bool // by MoveOn
-	known      bool        // it has said something, see meet
-	misplaced  bool        // the next command is for the primary, and this node is not it
+	reading    atomic.Bool  // it waits for the client to say something
+	woken      atomic.Bool  // by MoveOn
+	parked     atomic.Bool  // it is left to the loop
+	silence    atomic.Int32 // for how many seconds, see lookAfter
+	known      bool         // it has said something, see meet
+	misplaced  bool         // the next command is for the primary, and this node is not it
 
 	early  []byte                                  // what the client has said before it came here
 	moved  func(net.Conn, json.RawMessage, []byte) // see Arrival
 	onward func()                                  // the client goes on elsewhere, on the same connection
 	framed *channel.Framed                         // to the node that has passed the client on
-	rest   int64                                   // bytes of commands that wait for the one before them
 	pace   pace
 
 	loop    *loop        // serves it while nobody has to wait for the client; nil: it has a goroutine
 	watched *poller.Conn // nc, if a loop serves it or has
 	driver  *driver      // the goroutine that serves it now is a loop's; nil: its own
-	parked  atomic.Bool  // it is left to the loop
-	silence atomic.Int32 // for how many seconds, see lookAfter
 
 	*batch // being executed, or suspended
 }
@@ -180,6 +179,12 @@ func (c *conn) Read(b []byte) (int, error) {
 	c.srv.Stats.NetInput.Add(uint64(n))
 	c.srv.Stats.Reads.Add(1)
 	return n, err
+}
+
+// sent implements outputOwner.
+func (c *conn) sent(bytes int) {
+	c.srv.Stats.NetOutput.Add(uint64(bytes))
+	c.srv.Stats.Writes.Add(1)
 }
 
 // hear reads without waiting if the goroutine is a loop's.

@@ -5,8 +5,11 @@ import (
 	"fmt"
 	"testing"
 	"time"
+	"unsafe"
 
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
+	"github.com/redoubtdb/redoubt/node/internal/engine"
+	"github.com/redoubtdb/redoubt/node/internal/poller"
 )
 
 // A loop's idle client keeps neither reader nor room for replies, and goes on as it was. Half a command stays.
@@ -28,5 +31,15 @@ func TestIdleClientsGiveBack(t *testing.T) {
 	}
 	if got := idle.Get("GET k") + half.Get("$1\r\nw"); got != "vw" {
 		t.Error(got)
+	}
+}
+
+// What an idle client of a loop keeps stays within what is counted for it, with room for its address and its
+// places in the tables of server and poller.
+func TestIdleClientsAreSmall(t *testing.T) {
+	const beside = 128
+	size := unsafe.Sizeof(conn{}) + unsafe.Sizeof(output{}) + unsafe.Sizeof(engine.Session{}) + unsafe.Sizeof(poller.Conn{})
+	if size+beside > connMemory {
+		t.Errorf("an idle connection's structures have %d bytes", size)
 	}
 }

@@ -13,7 +13,7 @@ import (
 // What connections take beside the bytes that clients send and are sent.
 const (
 	// connMemory is an idle connection's structures.
-	connMemory = 2 << 10
+	connMemory = 1 << 10
 	// goroutineMemory is the stack of one that no loop serves.
 	goroutineMemory = 4 << 10
 	// heldMemory is a held reply beside its bytes.
@@ -76,50 +76,42 @@ func (m *clientMemory) waitGone(ctx context.Context, limit int64) error {
 // footprint is what one connection takes: buffers, the commands that MULTI has
 // queued, watched keys, names, and replies that have not left.
 type footprint struct {
-	all *clientMemory
-
-	mu     sync.Mutex
-	bytes  int64
-	doomed bool // about to go: whatever it still takes, nobody else need go for it
+	all   *clientMemory
+	state atomic.Int64 // twice the bytes, and doomedBit
 }
+
+// doomedBit says that a connection is about to go: whatever it still takes, nobody else need go for it.
+const doomedBit = 1
 
 // add notes that the connection takes so much more, or less.
 func (f *footprint) add(n int64) {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	f.bytes += n
+	state := f.state.Add(n << 1)
 	f.all.total.Add(n)
-	if !f.doomed {
+	if state&doomedBit == 0 {
 		f.all.live.Add(n)
 	}
 }
 
 // size is what the connection takes, and whether that can be had by evicting it.
 func (f *footprint) size() (bytes int64, evictable bool) {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	return f.bytes, !f.doomed
+	state := f.state.Load()
+	return state >> 1, state&doomedBit == 0
 }
 
 // doom gives the connection's memory up for lost, and returns how much it is.
 func (f *footprint) doom() int64 {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	if f.doomed {
+	state := f.state.Or(doomedBit)
+	if state&doomedBit != 0 {
 		return 0
 	}
-	f.doomed = true
-	f.all.live.Add(-f.bytes)
-	return f.bytes
+	f.all.live.Add(-(state >> 1))
+	return state >> 1
 }
 
 // end takes a connection that is gone out of the sums.
 func (f *footprint) end() {
 	f.doom()
-	f.mu.Lock()
-	f.all.total.Add(-f.bytes)
-	f.bytes = 0
-	f.mu.Unlock()
+	f.all.total.Add(-(f.state.Swap(doomedBit) >> 1))
 	f.all.mu.Lock()
 	defer f.all.mu.Unlock()
 	if f.all.gone != nil {
@@ -127,6 +119,9 @@ func (f *footprint) end() {
 		f.all.gone = nil
 	}
 }
+
+// holds implements outputOwner.
+func (c *conn) holds(bytes int64) { c.mem.add(bytes) }
 
 // makeWay is called by a connection before it holds more: it evicts whoever has
 // to go, and waits until those that have to are really gone.
@@ -204,7 +199,7 @@ func victims(all []candidate, back int64) []candidate {
 // weigh brings the connection's footprint up to date, but for what its output
 // holds. Only the connection's goroutine calls it.
 func (c *conn) weigh() {
-	n := connMemory + c.session.Memory() + c.rest
+	n := connMemory + c.session.Memory()
 	if c.rd != nil {
 		n += int64(c.rd.Memory())
 	}

@@ -38,7 +38,8 @@ func (c *conn) beTold(t *tlsConn, epoch int64) error {
 
 // tellMessages tells another node of messages until one of the two ends it.
 func (s *Server) tellMessages(nc net.Conn) {
-	r := &told{srv: s, out: newOutput(nc, func() OutputLimit { return s.cfg.outputLimit(ClassReplica) })}
+	r := &told{srv: s}
+	r.out = newOutput(nc, r)
 	defer r.out.close()
 	defer context.AfterFunc(s.ctx, func() { r.out.end(net.ErrClosed) })()
 	defer s.engine.TellMessages(r)()
@@ -67,6 +68,13 @@ func (r *told) End(err error) bool {
 	})
 	return true
 }
+
+// As an outputOwner it has a limit, and counts as no client.
+
+func (r *told) outputLimit() OutputLimit { return r.srv.cfg.outputLimit(ClassReplica) }
+func (r *told) holds(int64)              {}
+func (r *told) sent(int)                 {}
+func (r *told) alone()                   {}
 
 // The rest of engine.Client is for those who send commands.
 

@@ -143,7 +143,7 @@ func (o *output) detach() {
 		o.fail(errMoved)
 	}
 	o.mu.Unlock()
-	o.wg.Wait()
+	o.close()
 }
 
 // nobody is the connection of an output that has none any more.

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/redoubtdb/redoubt/node/internal/engine"
+	"github.com/redoubtdb/redoubt/node/internal/lazycond"
 )
 
 // errOutputLimit: the client did not read its replies and passed
@@ -25,14 +26,11 @@ var errOutputLimit = errors.New("node: client output buffer limit reached")
 type output struct {
 	nc    net.Conn
 	now   atOnce // writes to nc
-	limit func() OutputLimit
-	stats *Stats     // counts what all connections send; may be nil
-	mem   *footprint // of the connection, for what is held; may be nil
-	waits func()     // called before somebody waits for the client or a commit; may be nil
-	loop  *loop      // sends what is released; nil: the second goroutine does
+	owner outputOwner
+	loop  *loop // sends what is released; nil: the second goroutine does
 
 	mu       sync.Mutex
-	changed  sync.Cond // on mu: something was released, written or cut
+	changed  lazycond.Cond // on mu: something was released, written or cut
 	held     []heldReply
 	late     []heldReply // pushed while replies are owed: they come behind
 	heldSize int64
@@ -46,16 +44,26 @@ type output struct {
 	ended    atomic.Bool        // err is set; read without mu
 	err      error              // why nothing is sent any more
 	cancel   context.CancelFunc // ends the last wait, see during
-	sent     int64
-	softAt   time.Time // since when the soft limit is passed
-	wg       sync.WaitGroup
+	softAt   *time.Time         // since when the soft limit is passed; nil: it is not
 }
 
-// What the second goroutine keeps for the next time: a busier time must not
+// outputOwner is whose an output is. Its methods are called with the output's lock and must not wait.
+type outputOwner interface {
+	// outputLimit bounds what is held.
+	outputLimit() OutputLimit
+	// holds is told that held replies take so many bytes more, or less.
+	holds(bytes int64)
+	// sent is told of each write.
+	sent(bytes int)
+	// alone is told before its goroutine waits for the client or a commit.
+	alone()
+}
+
+// What an output keeps for the next time: a busier time must not
 // leave a large buffer with every connection.
 const (
 	keepJoined = 4 << 10 // bytes
-	keepHeld   = 64      // replies
+	keepHeld   = 128     // replies: a message from each of 64 clients in one turn of a loop, and what append adds
 )
 
 type heldReply struct {
@@ -69,10 +77,8 @@ type mark struct {
 	seq uint64
 }
 
-func newOutput(nc net.Conn, limit func() OutputLimit) *output {
-	o := &output{nc: nc, now: newAtOnce(nc), limit: limit}
-	o.changed.L = &o.mu
-	return o
+func newOutput(nc net.Conn, owner outputOwner) *output {
+	return &output{nc: nc, now: newAtOnce(nc), owner: owner}
 }
 
 // speak makes nc what is written to while nothing is, by the second goroutine from now on.
@@ -171,11 +177,11 @@ func (o *output) findReady() {
 // write sends b without the lock held; it returns with the lock.
 func (o *output) write(b []byte) error {
 	o.writing = true
-	lim := o.limit()
+	lim := o.owner.outputLimit()
 	timed := lim.Soft > 0 && o.heldSize > lim.Soft
 	until := time.Now()
-	if !o.softAt.IsZero() {
-		until = o.softAt
+	if o.softAt != nil {
+		until = *o.softAt
 	}
 	o.mu.Unlock()
 	if timed {
@@ -195,11 +201,7 @@ func (o *output) write(b []byte) error {
 // wrote notes that n bytes were written, and why not more if that is for good.
 func (o *output) wrote(n int, err error) error {
 	o.writing = false
-	o.sent += int64(n)
-	if o.stats != nil {
-		o.stats.NetOutput.Add(uint64(n))
-		o.stats.Writes.Add(1)
-	}
+	o.owner.sent(n)
 	if err != nil {
 		o.fail(err)
 	}
@@ -290,18 +292,19 @@ func (o *output) putBack(rest []byte, whole int) {
 
 // judge applies client-output-buffer-limit to what waits plus more bytes.
 func (o *output) judge(more int64) error {
-	lim, size := o.limit(), o.heldSize+more
+	lim, size := o.owner.outputLimit(), o.heldSize+more
 	switch {
 	case lim.Hard > 0 && size > lim.Hard:
 		o.fail(errOutputLimit)
 	case lim.Soft > 0 && size > lim.Soft:
-		if o.softAt.IsZero() {
-			o.softAt = time.Now()
-		} else if time.Since(o.softAt) > lim.SoftFor {
+		if o.softAt == nil {
+			now := time.Now()
+			o.softAt = &now
+		} else if time.Since(*o.softAt) > lim.SoftFor {
 			o.fail(errOutputLimit)
 		}
 	default:
-		o.softAt = time.Time{}
+		o.softAt = nil
 	}
 	return o.err
 }
@@ -309,27 +312,27 @@ func (o *output) judge(more int64) error {
 // count accounts for replies that are held, or with negative numbers no more.
 func (o *output) count(bytes, replies int) {
 	o.heldSize += int64(bytes)
-	if o.mem != nil {
-		o.mem.add(int64(bytes) + heldMemory*int64(replies))
-	}
+	o.owner.holds(int64(bytes) + heldMemory*int64(replies))
 }
 
 // writeHeld sends held replies as they are released.
 func (o *output) writeHeld() {
-	defer o.wg.Done()
 	var joined []byte
 	o.mu.Lock()
 	defer o.mu.Unlock()
+	defer func() {
+		o.started = false
+		o.changed.Broadcast()
+	}()
 	for {
 		n := o.sendable()
 		switch {
 		case o.err != nil:
 			return
 		case o.loop != nil && o.ready == 0 && !o.writing: // the client has taken all, and the loop goes on
-			o.started = false
 			return
 		case n == 0 || o.writing:
-			o.changed.Wait()
+			o.changed.Wait(&o.mu)
 			continue
 		}
 		b := o.held[0].b
@@ -398,7 +401,6 @@ func (o *output) owe() {
 func (o *output) startHeld() {
 	if !o.started {
 		o.started = true
-		o.wg.Add(1)
 		go o.writeHeld()
 	}
 }
@@ -417,7 +419,11 @@ func (o *output) Release(seq uint64) {
 }
 
 // Wake implements engine.Held: it wakes the second goroutine, and who waits for a change.
-func (o *output) Wake() { o.changed.Broadcast() }
+func (o *output) Wake() {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	o.changed.Broadcast()
+}
 
 // Cut implements engine.Held: it ends the connection without sending what is held.
 func (o *output) Cut() {
@@ -462,10 +468,8 @@ func (o *output) waitFor(done func() bool) error {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	for o.err == nil && !done() {
-		if o.waits != nil {
-			o.waits()
-		}
-		o.changed.Wait()
+		o.owner.alone()
+		o.changed.Wait(&o.mu)
 	}
 	return o.err
 }
@@ -528,6 +532,10 @@ func (o *output) end(err error) bool {
 
 // close ends the connection and waits for the second goroutine.
 func (o *output) close() {
-	o.end(net.ErrClosed)
-	o.wg.Wait()
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	o.fail(net.ErrClosed)
+	for o.started {
+		o.changed.Wait(&o.mu)
+	}
 }

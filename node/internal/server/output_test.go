@@ -6,10 +6,12 @@ import (
 	"io"
 	"net"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/redoubtdb/redoubt/node/internal/engine"
+	"github.com/redoubtdb/redoubt/node/internal/poller"
 )
 
 // pair is a TCP connection's two ends on 127.0.0.1.
@@ -38,7 +40,16 @@ func pair(t *testing.T) (server, client net.Conn) {
 	return server, client
 }
 
-func noLimit() OutputLimit { return OutputLimit{} }
+// tally is an outputOwner that counts what it is told.
+type tally struct {
+	limit      OutputLimit
+	held, left atomic.Int64
+}
+
+func (c *tally) outputLimit() OutputLimit { return c.limit }
+func (c *tally) holds(bytes int64)        { c.held.Add(bytes) }
+func (c *tally) sent(bytes int)           { c.left.Add(int64(bytes)) }
+func (c *tally) alone()                   {}
 
 // replies sends lines through o, each waiting for its seq.
 func replies(t *testing.T, o *output, g *engine.Commits, gen uint64, lines string, seqs ...uint64) {
@@ -64,26 +75,20 @@ func expect(t *testing.T, r *bufio.Reader, lines ...string) {
 	}
 }
 
-// sentBytes is how much left so far.
-func (o *output) sentBytes() int64 {
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	return o.sent
-}
-
 // Invariant 1: a reply leaves only after the write it depends on is committed,
 // replies keep their order, and what does not wait is not delayed.
 func TestRepliesWaitForTheirCommit(t *testing.T) {
 	server, client := pair(t)
 	g := &engine.Commits{}
 	gen := g.Begin(10)
-	o := newOutput(server, noLimit)
+	var told tally
+	o := newOutput(server, &told)
 	defer o.close()
 	r := bufio.NewReader(client)
 
 	replies(t, o, g, gen, "free1 wait12 behind12 wait13", 0, 12, 0, 13)
 	expect(t, r, "free1")
-	if got := o.sentBytes(); got != int64(len("free1\n")) {
+	if got := told.left.Load(); got != int64(len("free1\n")) {
 		t.Fatalf("%d bytes left before the commit", got)
 	}
 	g.Commit(11)
@@ -110,7 +115,7 @@ func TestCommitReleasesInAnyOrderOfRegistration(t *testing.T) {
 	seqs := []uint64{5, 3, 9, 3, 4}
 	for _, seq := range seqs {
 		server, client := pair(t)
-		o := newOutput(server, noLimit)
+		o := newOutput(server, &tally{})
 		defer o.close()
 		replies(t, o, g, gen, "x", seq)
 		readers = append(readers, bufio.NewReader(client))
@@ -136,12 +141,12 @@ func TestEndOfTermCutsWhoWaits(t *testing.T) {
 	g := &engine.Commits{}
 	old := g.Begin(10)
 	server, client := pair(t)
-	waiting := newOutput(server, noLimit)
+	waiting := newOutput(server, &tally{})
 	defer waiting.close()
 	replies(t, waiting, g, old, "lost", 12)
 
 	server2, client2 := pair(t)
-	late := newOutput(server2, noLimit)
+	late := newOutput(server2, &tally{})
 	defer late.close()
 
 	g.Commit(11)
@@ -155,7 +160,7 @@ func TestEndOfTermCutsWhoWaits(t *testing.T) {
 		t.Fatalf("a reply of the ended term left: %q %v", got, err)
 	}
 	server3, client3 := pair(t)
-	o := newOutput(server3, noLimit)
+	o := newOutput(server3, &tally{})
 	defer o.close()
 	replies(t, o, g, gen, "fine", 12)
 	expect(t, bufio.NewReader(client3), "fine")
@@ -165,7 +170,7 @@ func TestHeldRepliesAreBounded(t *testing.T) {
 	server, client := pair(t)
 	g := &engine.Commits{}
 	gen := g.Begin(0)
-	o := newOutput(server, noLimit)
+	o := newOutput(server, &tally{})
 	defer o.close()
 	replies(t, o, g, gen, "0123456789", 1)
 	done := make(chan error)
@@ -193,7 +198,7 @@ func TestOutputLimits(t *testing.T) {
 		server, _ := pair(t)
 		g := &engine.Commits{}
 		gen := g.Begin(0)
-		o := newOutput(server, func() OutputLimit { return c.limit })
+		o := newOutput(server, &tally{limit: c.limit})
 		var err error
 		for i, n := range c.sizes {
 			if e := o.send(make([]byte, n), []mark{{end: n, seq: uint64(i + 1)}}, g, gen); e != nil {
@@ -213,7 +218,7 @@ func TestSoftLimitForgetsWhatWasSent(t *testing.T) {
 	server, client := pair(t)
 	g := &engine.Commits{}
 	gen := g.Begin(0)
-	o := newOutput(server, func() OutputLimit { return OutputLimit{Soft: 10, SoftFor: 50 * time.Millisecond} })
+	o := newOutput(server, &tally{limit: OutputLimit{Soft: 10, SoftFor: 50 * time.Millisecond}})
 	defer o.close()
 	r := bufio.NewReader(client)
 	replies(t, o, g, gen, "longer_than_ten_bytes", 0)
@@ -229,9 +234,8 @@ func TestHeldRepliesCount(t *testing.T) {
 	server, client := pair(t)
 	g := &engine.Commits{}
 	gen := g.Begin(0)
-	o := newOutput(server, noLimit)
-	var m clientMemory
-	o.mem = &footprint{all: &m}
+	var told tally
+	o := newOutput(server, &told)
 	defer o.close()
 	large := make([]byte, maxBatchReply+1)
 	if err := o.send(large, []mark{{end: len(large), seq: 1}}, g, gen); err != nil {
@@ -241,7 +245,7 @@ func TestHeldRepliesCount(t *testing.T) {
 		t.Error("a large reply was copied")
 	}
 	replies(t, o, g, gen, "small", 2)
-	if got, want := m.total.Load(), int64(len(large)+len("small\n")+2*heldMemory); got != want {
+	if got, want := told.held.Load(), int64(len(large)+len("small\n")+2*heldMemory); got != want {
 		t.Errorf("%d bytes are held, want %d", got, want)
 	}
 	g.Commit(2)
@@ -251,7 +255,40 @@ func TestHeldRepliesCount(t *testing.T) {
 	if err := o.wait(); err != nil {
 		t.Fatal(err)
 	}
-	if got := m.total.Load(); got != 0 {
+	if got := told.held.Load(); got != 0 {
 		t.Errorf("%d bytes are held after all was sent", got)
 	}
 }
+
+// A listener that is sent a message of each of many clients in one turn of its loop keeps the room for them.
+func TestMessagesOfOneTurnAllocateNothing(t *testing.T) {
+	p, err := poller.New()
+	if errors.Is(err, errors.ErrUnsupported) {
+		return // no loops here
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer p.Release()
+	l, g, message := &loop{poller: p}, &engine.Commits{}, []byte("message\n")
+	o := newOutput(takesAll{}, &tally{})
+	o.loop = l
+	turn := func() {
+		for range 64 {
+			o.push(message, 0, g, 0)
+		}
+		l.send()
+	}
+	turn()
+	if n := testing.AllocsPerRun(100, turn); n > 0 {
+		t.Errorf("%v allocations a turn", n)
+	}
+	if got, want := o.owner.(*tally).left.Load(), int64(102*64*len(message)); got != want {
+		t.Errorf("%d bytes were sent, want %d", got, want)
+	}
+}
+
+// takesAll is a client that never has to be waited for.
+type takesAll struct{ nobody }
+
+func (takesAll) WriteNow(b []byte) (int, error) { return len(b), nil }

@@ -1,10 +1,6 @@
 package server
 
-import (
-	"time"
-
-	"github.com/redoubtdb/redoubt/node/internal/engine"
-)
+import "time"
 
 // OutputLimit is what client-output-buffer-limit says of one class; zero: none.
 type OutputLimit struct {
@@ -26,12 +22,15 @@ const (
 	ClassPubSub
 )
 
-// classOf is the class of a client.
-func classOf(s *engine.Session) ClientClass {
-	if s.Subscribed() {
-		return ClassPubSub
+// outputLimit implements outputOwner.
+func (c *conn) outputLimit() OutputLimit {
+	switch {
+	case c.stranger.Load():
+		return OutputLimit{Hard: strangersOutput}
+	case c.session.Subscribed():
+		return c.srv.cfg.outputLimit(ClassPubSub)
 	}
-	return ClassNormal
+	return c.srv.cfg.outputLimit(ClassNormal)
 }
 
 // OutputLimits are those of all classes. That of replicas is for messages: the log they read from

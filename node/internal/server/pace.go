@@ -22,18 +22,18 @@ const (
 
 // pace is what is known of how long one connection's batches take.
 type pace struct {
-	average time.Duration
-	batches int // up to paceMemory
+	average int32 // nanoseconds
+	batches int32 // up to paceMemory
 }
 
 // note adds a batch.
 func (p *pace) note(took time.Duration) {
-	p.average += (min(took, engine.BatchTime) - p.average) / paceMemory
+	p.average += (int32(min(took, engine.BatchTime)) - p.average) / paceMemory
 	p.batches = min(p.batches+1, paceMemory)
 }
 
 // long reports whether the next batch is expected to be long: by those before,
 // or for a new connection by what it asks for; fast is asked only then.
 func (p *pace) long(fast func() bool) bool {
-	return p.average > longBatch || p.batches < paceMemory && !fast()
+	return time.Duration(p.average) > longBatch || p.batches < paceMemory && !fast()
 }

@@ -66,7 +66,7 @@ func TestPushedBehindWhatIsOwed(t *testing.T) {
 	server, client := pair(t)
 	g := &engine.Commits{}
 	gen := g.Begin(10)
-	o := newOutput(server, noLimit)
+	o := newOutput(server, &tally{})
 	defer o.close()
 	o.owe()
 	o.push([]byte("m1\n"), 0, g, gen)

@@ -48,6 +48,7 @@ type Server struct {
 
 	mu     sync.Mutex
 	conns  map[*conn]struct{}
+	local  string // the address that the last client has reached
 	closed bool
 }
 
@@ -156,23 +157,26 @@ func (s *Server) welcome(nc net.Conn, a Arrival) bool {
 	nc = s.adopt(c, nc)
 	c.nc = nc
 	_, overTLS := nc.(*tlsConn)
-	peer := engine.Peer{Addr: nc.RemoteAddr().String(), Local: nc.LocalAddr().String(), TLS: overTLS}
+	peer := engine.Peer{Addr: nc.RemoteAddr().String(), Local: s.localName(nc), TLS: overTLS}
 	c.session = s.engine.NewSession(s.nextID.Add(1), peer, c)
 	c.mem.all = &s.memory
 	c.stranger.Store(!c.session.Authenticated())
-	c.out = newOutput(nc, func() OutputLimit {
-		if c.stranger.Load() {
-			return OutputLimit{Hard: strangersOutput}
-		}
-		return c.srv.cfg.outputLimit(classOf(c.session))
-	})
-	c.out.stats, c.out.mem, c.out.loop, c.out.waits = &s.Stats, &c.mem, c.loop, c.alone
+	c.out = newOutput(nc, c)
+	c.out.loop = c.loop
 	c.rd.SetAuthenticated(c.session.Authenticated())
 	c.weigh()
 	s.conns[c] = struct{}{}
 	s.wg.Add(1)
 	go s.run(c, a)
 	return true
+}
+
+// localName is the address that a client has reached: one string for all who reach the same in a row. s.mu is held.
+func (s *Server) localName(nc net.Conn) string {
+	if name := nc.LocalAddr().String(); name != s.local {
+		s.local = name
+	}
+	return s.local
 }
 
 // run begins to serve a connection.
