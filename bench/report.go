@@ -100,6 +100,8 @@ func goals(single, three *table) []goal {
 	add(three, "SET, three etcd members", busy(opTrio, 1), redoubtTri, redisWait, 1.2)
 	add(three, "SET, three etcd members", busy(opTrio, 16), redoubtTri, redisWait, 2)
 	add(three, opMix+", three etcd members", busy(opMix, 1), redoubtTri, redisWait, 1.3)
+	add(single, "EVALSHA of three commands", busy(tests["evalsha"].op, 1), redoubtOne, redisAlways, 1)
+	add(single, "PUBLISH to 100 subscribers", busy(tests["publish"].op, 1), redoubtOne, redisPlain, 1)
 	lone := benchCase{opSet, 1, 1}
 	add(single, "SET, one etcd member, one client", lone, redoubtOne, redisAlways, 0.8)
 	atMost := func(text string, of func(sample) time.Duration, c benchCase, other string, bound float64) {

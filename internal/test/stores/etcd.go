@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
+	"github.com/redoubtdb/redoubt/internal/timerslack"
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.uber.org/zap"
 )
@@ -106,7 +107,7 @@ func (e *Etcd) launch(members int, o EtcdOptions) {
 			"--initial-cluster-token=" + filepath.Base(dir),
 		}, o.flags()...)
 		e.members = append(e.members, etcdMember{
-			proc: testenv.Start(e.t, testenv.Command{Name: "etcd-" + name, Path: bin, Args: args, Env: e.peers.Env(i)}),
+			proc: testenv.Start(e.t, testenv.Command{Name: "etcd-" + name, Path: bin, Args: args, Env: e.peers.Env(i), TimerSlack: timerslack.Slack}),
 			dir:  filepath.Join(dir, name),
 			url:  client[i],
 		})

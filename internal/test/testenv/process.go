@@ -31,6 +31,8 @@ type Command struct {
 	// Forbid fails the test when one of these appears in the process's output,
 	// such as "DATA RACE".
 	Forbid []string
+	// TimerSlack is what systemd's TimerSlackNSec sets, on Linux; 0: the test's own.
+	TimerSlack time.Duration
 }
 
 // Process is a child process. It may be killed, stopped and started again; its
@@ -90,7 +92,7 @@ func (p *Process) launch(args []string) (*run, error) {
 	go func() {
 		runtime.LockOSThread()
 		defer runtime.UnlockOSThread()
-		if err := cmd.Start(); err != nil {
+		if err := withTimerSlack(p.cmd.TimerSlack, cmd.Start); err != nil {
 			started <- err
 			return
 		}

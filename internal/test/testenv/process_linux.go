@@ -9,6 +9,8 @@ import (
 	"strconv"
 	"syscall"
 	"time"
+
+	"golang.org/x/sys/unix"
 )
 
 // userHZ is the unit of the times in /proc: Linux fixes it at 100 for programs,
@@ -17,6 +19,18 @@ const userHZ = 100
 
 func dieWithParent() *syscall.SysProcAttr {
 	return &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
+}
+
+// withTimerSlack has start hand a timer slack on to the child. The goroutine is locked to its thread.
+func withTimerSlack(slack time.Duration, start func() error) error {
+	if slack == 0 {
+		return start()
+	}
+	if err := unix.Prctl(unix.PR_SET_TIMERSLACK, uintptr(slack), 0, 0, 0); err != nil {
+		return os.NewSyscallError("prctl", err)
+	}
+	defer unix.Prctl(unix.PR_SET_TIMERSLACK, 0, 0, 0, 0) // what the thread began with
+	return start()
 }
 
 // stopped returns nil when all threads of pid are stopped.

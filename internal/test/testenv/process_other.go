@@ -12,6 +12,8 @@ import (
 // parent. Elsewhere a killed test leaves its servers behind.
 func dieWithParent() *syscall.SysProcAttr { return nil }
 
+func withTimerSlack(_ time.Duration, start func() error) error { return start() }
+
 // stopped trusts the signal: only /proc tells more.
 func stopped(int) error { return nil }
 
