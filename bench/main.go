@@ -15,7 +15,8 @@
 // latency of a pipelined request is that of its batch. Processor time is read
 // from /proc over the whole measurement and is that of the servers alone, not of
 // the S3 server and not of the load, which shares the machine's processors: trust
-// the ratios more than the rates.
+// the ratios more than the rates. A measurement during which the host of a virtual
+// machine took the processors away (steal) is repeated, see -repeat.
 //
 // The raw rows, beside the SET of one client, say what the machine gives: a write
 // and fdatasync, an etcd put, and the etcd transaction that an append is.
@@ -56,6 +57,7 @@ type config struct {
 	starts    []int         // MB of data that nodes start with
 	idle      int           // connections that say nothing; 0: no look at them
 	sustain   time.Duration // how long to write without a pause; 0: not at all
+	repeat    time.Duration // for measurements that the host has disturbed
 	redoubt   string
 	dir       string
 }
@@ -90,6 +92,7 @@ func parseFlags(args []string, usage io.Writer) (config, error) {
 	f.IntVar(&c.rounds, "rounds", 3, "measurements of each server in each case; medians are reported")
 	f.Float64Var(&c.seconds, "seconds", 1, "length of one measurement, about")
 	f.IntVar(&c.requests, "requests", 0, "requests in one measurement, instead of -seconds")
+	f.DurationVar(&c.repeat, "repeat", 5*time.Minute, "time for repeating measurements during which the host of a virtual machine took over 5 % of the processors")
 	f.IntVar(&c.keys, "keys", 100_000, "different keys")
 	f.IntVar(&c.size, "size", 64, "bytes of a value")
 	f.StringVar(&sets, "sets", sets, "which servers: single (one etcd member), three (three etcd members)")
@@ -161,7 +164,9 @@ func run(ctx context.Context, c config, out, progress io.Writer) error {
 			c.redoubt = testenv.Redoubt(h)
 		}
 		b := &bencher{options: c.options, benchmark: testenv.Tool(h, "redis-benchmark"), progress: progress, started: time.Now()}
+		b.referee.left = c.repeat
 		writeHeader(ctx, out, b)
+		defer b.referee.write(out)
 		if c.memory || c.encrypted || c.fresh || c.gcKeys+c.gcHashes+c.loadKeys+c.idle+len(c.starts) > 0 || c.sustain > 0 {
 			return b.runData(ctx, h, c, out)
 		}

@@ -64,6 +64,7 @@ type bencher struct {
 	benchmark string // path of redis-benchmark
 	progress  io.Writer
 	started   time.Time
+	referee   referee
 }
 
 func (b *bencher) say(format string, args ...any) {
@@ -144,7 +145,7 @@ func (b *bencher) measure(ctx context.Context, c benchCase, contestants []contes
 	for round := range b.rounds {
 		for k := range contestants {
 			i := (round + k) % len(contestants)
-			s, err := contestants[i].run(ctx, requests[i])
+			s, err := b.referee.take(readTicks, func() (sample, error) { return contestants[i].run(ctx, requests[i]) })
 			if err != nil {
 				return nil, fmt.Errorf("%v: %w", c, err)
 			}

@@ -1,0 +1,77 @@
+package main
+
+import (
+	"fmt"
+	"io"
+	"os"
+	"strconv"
+	"strings"
+	"time"
+)
+
+// mostStolen is the share of the processors' time that the host of a virtual machine may give to others
+// during a measurement. Beyond it ratios move by a factor of two.
+const mostStolen = 0.05
+
+// ticks is the time of all processors since the machine's start.
+type ticks struct{ all, stolen uint64 }
+
+// readTicks is zero where the system does not tell.
+func readTicks() ticks {
+	stat, _ := os.ReadFile("/proc/stat")
+	return parseTicks(string(stat))
+}
+
+// parseTicks reads the first line of /proc/stat: "cpu", then eight times of which steal is the last.
+func parseTicks(stat string) (t ticks) {
+	fields := strings.Fields(stat)
+	if len(fields) < 9 || fields[0] != "cpu" {
+		return ticks{}
+	}
+	for _, f := range fields[1:9] {
+		n, err := strconv.ParseUint(f, 10, 64)
+		if err != nil {
+			return ticks{}
+		}
+		t.all, t.stolen = t.all+n, n
+	}
+	return t
+}
+
+// referee repeats measurements that the host has disturbed, whichever server's they are and whatever came out.
+type referee struct {
+	left time.Duration // for repeating
+
+	counted, repeated int
+	disturbed         int // of counted: no time was left
+}
+
+// take measures until the host has kept out of it, or the time for that is used up.
+func (r *referee) take(now func() ticks, measure func() (sample, error)) (sample, error) {
+	for {
+		before, began := now(), time.Now()
+		s, err := measure()
+		if err != nil {
+			return s, err
+		}
+		if after := now(); float64(after.stolen-before.stolen) > mostStolen*float64(after.all-before.all) {
+			if r.left -= time.Since(began); r.left > 0 {
+				r.repeated++
+				continue
+			}
+			r.disturbed++
+		}
+		r.counted++
+		return s, nil
+	}
+}
+
+// write says what the host has done to the run, if anything.
+func (r *referee) write(w io.Writer) {
+	if r.repeated > 0 {
+		fmt.Fprintf(w, "\n%d measurements were repeated, as the host took more than %.0f %% of the processors' time.\n", r.repeated, 100*mostStolen)
+	}
+	if r.disturbed > 0 {
+		fmt.Fprintf(w, "\n**The host disturbed %d of the %d measurements that count.** Run it again later, or with a longer -repeat.\n", r.disturbed, r.counted)
+	}
+}
