@@ -2,6 +2,7 @@ package node
 
 import (
 	"io"
+	"log/slog"
 	"net"
 	"os"
 	"path/filepath"
@@ -127,6 +128,29 @@ func TestACLFile(t *testing.T) {
 		t.Fatal(err)
 	}
 	admin.Expect([2]string{"ACL SAVE", "-ERR There was an error trying to save the ACLs. Please check the server logs for more information"})
+}
+
+func TestOpenACLFileIsWarnedOf(t *testing.T) {
+	for text, want := range map[string]bool{"": true, "user u on >p\n": true, "user default off\n": false, "user default on >p\n": false} {
+		file := filepath.Join(t.TempDir(), "users.acl")
+		if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		var log strings.Builder
+		n, err := New(Config{
+			Cluster: "acl", NodeID: "n1", AZ: "a", Listen: "127.0.0.1:0", Etcd: etcd, Store: testStore(t), ACLFile: file,
+			Logger: slog.New(slog.NewTextHandler(&log, nil)),
+		})
+		if err != nil {
+			t.Fatal(err)
+		}
+		if err := n.Close(); err != nil {
+			t.Error(err)
+		}
+		if got := strings.Contains(log.String(), "without a password"); got != want {
+			t.Errorf("%q: the log has %q", text, log.String())
+		}
+	}
 }
 
 func readFile(t *testing.T, name string) string {

@@ -88,8 +88,15 @@ func (d directive) apply(e *engine.Engine, s *settings) error {
 
 // configure gives a new node its users and directives, before any client is served.
 func (n *Node) configure() error {
-	if err := n.engine.Users.Configure(n.cfg.users()); err != nil || n.cfg.Directives == nil {
+	if err := n.engine.Users.Configure(n.cfg.users()); err != nil {
 		return err
+	}
+	// Redis takes such a file as well, but it may be what a failed copy has left.
+	if n.cfg.ACLFile != "" && n.engine.Users.Open() {
+		n.log.Warn(`the ACL file lets clients in without a password; if that is not meant, give it the line "user default off"`, "file", n.cfg.ACLFile)
+	}
+	if n.cfg.Directives == nil {
+		return nil
 	}
 	for _, d := range n.cfg.Directives.all {
 		if err := d.apply(n.engine, n.settings); err != nil {

@@ -22,6 +22,7 @@ import (
 	"github.com/redoubtdb/redoubt/internal/dev"
 	"github.com/redoubtdb/redoubt/internal/recovery"
 	"github.com/redoubtdb/redoubt/node"
+	"github.com/redoubtdb/redoubt/node/keyspace"
 	"github.com/redoubtdb/redoubt/s3segments"
 	"github.com/redoubtdb/redoubt/snapshot"
 )
@@ -117,6 +118,7 @@ func newDev() *cobra.Command {
 	f.DurationVar(&c.LeaseTTL, "lease-ttl", etcdfence.DefaultLeaseTTL, "how long a dead primary keeps the shard")
 	snapshots.addFlags(f)
 	encryption.addFlags(f)
+	f.IntVar(&c.Settings.Databases, databasesFlag, keyspace.DefaultDatabases, "number of databases to SELECT from; give it at every start")
 	f.StringVar(&c.RequirePass, "requirepass", "", "password that clients must AUTH with")
 	f.StringVar(&c.EnableDebugCommand, "enable-debug-command", "no", "allow DEBUG: no, yes or local")
 	f.BoolVar(&c.Recover, "recover", false, "rebuild the data from s3/ when etcd/ was lost")
@@ -141,6 +143,9 @@ func newDev() *cobra.Command {
 			return usagef(cmd, "%w", err)
 		}
 		c.Logger, c.LogLevel = log, level
+		if c.Settings.Databases < 1 {
+			return usagef(cmd, "--%s must be at least 1", databasesFlag)
+		}
 		conf, password, err := devRedisConf(cmd, *confFile, &c)
 		if *explainConf {
 			return conf.explain(cmd.OutOrStdout(), err)

@@ -2,6 +2,7 @@ package main
 
 import (
 	"errors"
+	"fmt"
 	"net"
 	"slices"
 	"strconv"
@@ -25,9 +26,13 @@ func devRedisConf(cmd *cobra.Command, path string, c *dev.Config) (conf redisCon
 	if path == "" {
 		return conf, "", nil
 	}
-	_, err := readConfig(path)
+	settings, err := readConfig(path)
 	file, ok := errors.AsType[*redisConfError](err)
-	if err == nil {
+	switch {
+	case err != nil:
+	case len(settings) == 0:
+		err = fmt.Errorf("%s has no settings: it is empty, or all comments; leave --config out if that is meant", path)
+	default:
 		err = errors.New("dev takes a redis.conf, and its own settings as flags")
 	}
 	if !ok {
@@ -59,6 +64,9 @@ func devRedisConf(cmd *cobra.Command, path string, c *dev.Config) (conf redisCon
 }
 
 func (o *nodeOptions) configureDev(c *dev.Config, given func(flag string) bool) error {
+	if given(databasesFlag) {
+		o.databases = c.Settings.Databases
+	}
 	c.Settings = dev.Settings{
 		ACLFile: o.aclFile, ACLPubSubDefault: o.pubSubDefault, ProtectedMode: o.protectedMode, Databases: o.databases, MaxClients: o.maxClients,
 		MaxMemory: o.maxMemory, MaxMemoryPolicy: o.maxMemoryPolicy, MaxMemoryClients: o.maxMemoryClients,

@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -70,4 +71,32 @@ func TestDevExplainsItsConf(t *testing.T) {
 	if wantContains(t, "the explanation", out, "--port is given", "refused"); code != exitUsage {
 		t.Errorf("exit code %d", code)
 	}
+}
+
+func TestDevNamesAnEmptyConf(t *testing.T) {
+	for _, text := range []string{"", "# port 7001\n"} {
+		_, stderr, code := cli(t, "dev", "--config", confFile(t, text), "--explain-config")
+		if wantContains(t, "the refusal", stderr, "has no settings"); code != exitUsage {
+			t.Errorf("%q: exit code %d", text, code)
+		}
+	}
+}
+
+// The flag that a refused import asks for is there, and goes before a redis.conf.
+func TestDevImportsIntoMoreDatabases(t *testing.T) {
+	ctx, dir := t.Context(), t.TempDir()
+	source := redis.NewClient(&redis.Options{Addr: testenv.StartRedis(t, "--databases", "32", "--dir", dir).Addr, DB: 20})
+	defer source.Close()
+	if err := errors.Join(source.Set(ctx, "far", "away", 0).Err(), source.Save(ctx).Err()); err != nil {
+		t.Fatal(err)
+	}
+	addr := testenv.FreeAddr(t)
+	_, port, _ := strings.Cut(addr, ":")
+	testenv.Start(t, testenv.Command{Name: "dev", Path: testenv.Redoubt(t), Forbid: testenv.RedoubtForbid, Args: []string{
+		"dev", "--dir", t.TempDir(), "--port", port, "--replicas", "0", "--s3-port", "0", "--api-port", "0",
+		"--import", filepath.Join(dir, "dump.rdb"), "--config", confFile(t, "databases 4\n"), "--databases", "21",
+	}})
+	c := redis.NewClient(&redis.Options{Addr: addr, DB: 20})
+	defer c.Close()
+	testenv.Eventually(t, time.Minute, "the key in database 20", func(ctx context.Context) error { return c.Get(ctx, "far").Err() })
 }

@@ -62,6 +62,11 @@ func (s *sources) fromRedisConf(cmd *cobra.Command, file *redisConfError) error 
 		if err := s.fromFile(cmd, setting{key: name, value: &yaml.Node{Kind: yaml.ScalarNode, Value: value}}); err != nil {
 			return errors.Unwrap(err) // without the name
 		}
+		if slices.Contains(atLeastOne, name) {
+			if n, _ := cmd.Flags().GetInt(name); n < 1 {
+				return errors.New("must be at least 1")
+			}
+		}
 		if slices.Contains(judgedLate, name) {
 			_, err := new(node.Directives).Add(name, []string{cmd.Flag(name).Value.String()})
 			return err
@@ -86,6 +91,9 @@ func (s *sources) fromRedisConf(cmd *cobra.Command, file *redisConfError) error 
 
 // judgedLate are flags that take any text. A node would refuse a wrong one too, but without its line.
 var judgedLate = []string{"maxmemory", "maxmemory-clients", "maxmemory-policy", "protected-mode", "acl-pubsub-default"}
+
+// atLeastOne are flags for which a node takes less as its default. Redis refuses such a line.
+var atLeastOne = []string{databasesFlag, "maxclients"}
 
 // log says what is not as in Redis, once for each reason.
 func (c redisConf) log(log *slog.Logger) {

@@ -42,6 +42,7 @@ func TestRedisConfVerdicts(t *testing.T) {
 			"user a on sesame": "refused", "user a +gte": `refused .*\+gte`, "user a (>sesame": "refused", "user a\nuser a": ":2 +user +refused",
 			"user a\naclfile f": "one place", `requirepass "sesame`: "line 1: a quote", "port 1\nrequirepass=sesame": "line 2: write all",
 			"tls-auth-clients-user CN": "refused .*passwords", "rdma-port 6379": "refused", "import-mode yes": "refused",
+			"databases -1": "refused .*at least 1", "databases 0": "refused .*at least 1",
 			"include 'SELF'": "includes itself", "include 'SELF.gone'": "no such file",
 		},
 	} {

@@ -13,7 +13,7 @@ func (s *Session) user() *acl.User { return s.account.now.Load() }
 // mustAuthenticate tells whether the client may do nothing before AUTH. It changes with
 // the default user.
 func (s *Session) mustAuthenticate() bool {
-	return !s.authenticated && !s.e.Users.open()
+	return !s.authenticated && !s.e.Users.Open()
 }
 
 // check decides whether the client's user may run a command, and keeps a denial for ACL

@@ -119,7 +119,7 @@ func (e *Engine) NewSession(id int64, p Peer, c Client) *Session {
 }
 
 func (e *Engine) newState() state {
-	return state{proto: 2, account: e.Users.def, authenticated: e.Users.open()}
+	return state{proto: 2, account: e.Users.def, authenticated: e.Users.Open()}
 }
 
 // SessionOf is the session of the client whose command runs.

@@ -175,8 +175,8 @@ func (u *Users) SetPassword(p string) {
 	u.put(user)
 }
 
-// open tells whether clients may do without AUTH.
-func (u *Users) open() bool {
+// Open tells whether clients may do without AUTH. The lock is not needed.
+func (u *Users) Open() bool {
 	d := u.def.now.Load()
 	return d.NoPass() && d.Enabled()
 }
