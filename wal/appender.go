@@ -187,7 +187,6 @@ func (a *Appender) Add(u *Unit) (uint64, error) {
 	seq := a.added()
 	if isLarge {
 		a.closeBatch()
-		a.rouse() // it is full now
 	}
 	return seq, nil
 }
@@ -206,17 +205,12 @@ func (a *Appender) Mark() (uint64, error) {
 // added counts what was added to the open batch, whose seq it returns.
 func (a *Appender) added() uint64 {
 	if a.open.units++; a.gathered() {
-		a.rouse()
+		select {
+		case a.wake <- struct{}{}:
+		default:
+		}
 	}
 	return a.open.seq
-}
-
-// rouse wakes the goroutine.
-func (a *Appender) rouse() {
-	select {
-	case a.wake <- struct{}{}:
-	default:
-	}
 }
 
 // closeBatch moves the open batch to the queue and opens the next.
