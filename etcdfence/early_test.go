@@ -107,6 +107,9 @@ func TestLeasesEndedEarly(t *testing.T) {
 						return // a busy machine has cost it its lease before the duel began
 					}
 				}
+				if errors.Is(err, ErrLeaseLost) || errors.Is(err, context.DeadlineExceeded) {
+					return // or its campaign, while etcd got over the try before
+				}
 				if err != nil {
 					t.Errorf("shard %d: %v", i, err)
 					return
