@@ -107,7 +107,12 @@ func startRedoubtDev(tb testenv.TB, bin string) *server {
 // startRedoubtNode starts one node on an etcd cluster and an S3 server. The S3
 // server's work is not counted: in production it is somebody else's machine.
 func startRedoubtNode(tb testenv.TB, bin string, etcd *stores.Etcd, more ...string) *server {
-	command, addr, metrics := nodeCommand(tb, bin, etcd, stores.StartVersityGW(tb), more...)
+	return startRedoubtNodeOn(tb, bin, etcd, stores.StartVersityGW(tb), more...)
+}
+
+// startRedoubtNodeOn is startRedoubtNode with an S3 server of the caller's.
+func startRedoubtNodeOn(tb testenv.TB, bin string, etcd *stores.Etcd, store *stores.S3, more ...string) *server {
+	command, addr, metrics := nodeCommand(tb, bin, etcd, store, more...)
 	p := testenv.Start(tb, command)
 	s := &server{name: redoubtTri, addr: addr, front: p, metrics: "http://" + metrics + "/metrics"}
 	for i := range etcd.Endpoints() {

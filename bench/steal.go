@@ -38,6 +38,11 @@ func parseTicks(stat string) (t ticks) {
 	return t
 }
 
+// stolenSince is the share of the processors' time that the host has taken since before.
+func (t ticks) stolenSince(before ticks) float64 {
+	return float64(t.stolen-before.stolen) / float64(max(t.all-before.all, 1))
+}
+
 // referee repeats measurements that the host has disturbed, whichever server's they are and whatever came out.
 type referee struct {
 	left time.Duration // for repeating
@@ -54,7 +59,7 @@ func (r *referee) take(now func() ticks, measure func() (sample, error)) (sample
 		if err != nil {
 			return s, err
 		}
-		if after := now(); float64(after.stolen-before.stolen) > mostStolen*float64(after.all-before.all) {
+		if now().stolenSince(before) > mostStolen {
 			if r.left -= time.Since(began); r.left > 0 {
 				r.repeated++
 				continue

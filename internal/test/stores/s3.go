@@ -66,9 +66,10 @@ type S3 struct {
 }
 
 // StartVersityGW starts a versitygw on a fresh directory, with one bucket.
-func StartVersityGW(t testenv.TB) *S3 {
+// The flags are those of its posix backend.
+func StartVersityGW(t testenv.TB, flags ...string) *S3 {
 	t.Helper()
-	return startVersityGW(t, nil)
+	return startVersityGW(t, nil, flags...)
 }
 
 // StartVersityGWTLS is StartVersityGW with a server that speaks TLS alone.
@@ -77,7 +78,7 @@ func StartVersityGWTLS(t testenv.TB, files *testenv.TLS) *S3 {
 	return startVersityGW(t, files)
 }
 
-func startVersityGW(t testenv.TB, files *testenv.TLS) *S3 {
+func startVersityGW(t testenv.TB, files *testenv.TLS, flags ...string) *S3 {
 	t.Helper()
 	s := &S3{
 		S3Access: S3Access{Region: "eu-central-1", AccessKey: "testenv", SecretKey: "testenv-secret"},
@@ -90,7 +91,7 @@ func startVersityGW(t testenv.TB, files *testenv.TLS) *S3 {
 		s.Renew()
 	}
 	launch := func() []*testenv.Process {
-		s.launch()
+		s.launch(flags)
 		return []*testenv.Process{s.proc}
 	}
 	testenv.StartServer(t, "versitygw", launch, s.ready)
@@ -109,7 +110,7 @@ func (s *S3) Renew() {
 	s.t.Cleanup(transport.CloseIdleConnections)
 }
 
-func (s *S3) launch() {
+func (s *S3) launch(flags []string) {
 	s.t.Helper()
 	listen := testenv.FreeAddr(s.t)
 	s.Endpoint = "http://" + listen
@@ -122,7 +123,7 @@ func (s *S3) launch() {
 		Name: "versitygw",
 		Path: testenv.Tool(s.t, "versitygw"),
 		Args: slices.Concat([]string{"--port=" + listen, "--region=" + s.Region, "--health=/health", "--keep-alive"},
-			over, []string{"posix", s.dir}),
+			over, []string{"posix"}, flags, []string{s.dir}),
 		Env: []string{"ROOT_ACCESS_KEY=" + s.AccessKey, "ROOT_SECRET_KEY=" + s.SecretKey},
 	})
 }
