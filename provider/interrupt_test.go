@@ -29,7 +29,7 @@ type workspace struct {
 var plugin = sync.OnceValues(func() (string, error) {
 	dir := filepath.Join(scratch, "mirror")
 	path := filepath.Join(dir, filepath.FromSlash(Address), "0.0.1", runtime.GOOS+"_"+runtime.GOARCH, "terraform-provider-redoubt_v0.0.1")
-	build := exec.Command("go", "build", "-trimpath", "-o", path, "../cmd/terraform-provider-redoubt")
+	build := testenv.BuildAsReleased("-o", path, "../cmd/terraform-provider-redoubt")
 	build.Stderr = os.Stderr
 	return dir, build.Run()
 })

@@ -17,8 +17,7 @@ func build(t *testing.T, flags ...string) (path string) {
 	t.Helper()
 	testenv.NeedsPrograms(t)
 	path = filepath.Join(t.TempDir(), "redoubt")
-	args := append([]string{"build", "-buildvcs=false"}, flags...)
-	cmd := exec.Command("go", append(args, "-o", path, "./cmd/redoubt")...)
+	cmd := testenv.BuildAsReleased(append(flags, "-o", path, "./cmd/redoubt")...)
 	cmd.Dir = testenv.Root(t)
 	if out, err := cmd.CombinedOutput(); err != nil {
 		t.Fatalf("%v: %v\n%s", cmd.Args, err, out)

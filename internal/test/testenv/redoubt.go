@@ -56,6 +56,14 @@ func RedoubtOfVersion(t TB, dir, version string) string {
 	return path
 }
 
+// BuildAsReleased is go build with the settings of a release. Tests of whole clusters and the static checks have
+// the same, so etcd and the AWS SDK are compiled once for all of them.
+func BuildAsReleased(args ...string) *exec.Cmd {
+	cmd := exec.Command("go", append([]string{"build", "-trimpath", "-buildvcs=false"}, args...)...)
+	cmd.Env = append(os.Environ(), "CGO_ENABLED=0")
+	return cmd
+}
+
 // RedoubtForbid is what no redoubt process may print.
 var RedoubtForbid = []string{"DATA RACE", "panic:", "fatal error:"}
 

@@ -63,12 +63,11 @@ func buildCommit(root, dir, commit string) (string, error) {
 	defer os.RemoveAll(source)
 	// The name appears when the program is whole.
 	unfinished := path + ".new"
-	for _, step := range [][]string{
-		{"git", "-C", root, "archive", "--output", filepath.Join(source, "source.tar"), commit},
-		{"tar", "-xf", "source.tar"},
-		{"go", "build", "-trimpath", "-buildvcs=false", "-o", unfinished, "./cmd/redoubt"},
+	for _, cmd := range []*exec.Cmd{
+		exec.Command("git", "-C", root, "archive", "--output", filepath.Join(source, "source.tar"), commit),
+		exec.Command("tar", "-xf", "source.tar"),
+		BuildAsReleased("-o", unfinished, "./cmd/redoubt"),
 	} {
-		cmd := exec.Command(step[0], step[1:]...)
 		cmd.Dir = source
 		if out, err := cmd.CombinedOutput(); err != nil {
 			return "", fmt.Errorf("%v: %w\n%s", cmd.Args, err, out)
