@@ -96,11 +96,13 @@ func (n *Node) promote(term *etcdfence.Term, end context.CancelCauseFunc, first 
 	e := n.engine
 	at := e.Position() // only this goroutine applies entries
 	p := &leadership{term: term, end: end, first: first, away: n.store.Outage, refuse: n.cfg.RefuseWrites, sealer: n.newSealer(term, at)}
+	p.headAtMost.Store(term.HeadBytes())
 	n.chooseKey(p)
 	p.appender = wal.NewAppender(reservedWriter{term}, term.Epoch(), at, wal.AppenderConfig{
-		MaxBatch: n.cfg.MaxBatch, MaxQueue: maxQueue, Stored: etcdfence.StoredBytes, Level: e.Level, Encrypter: p.encrypter.Load,
+		MaxBatch: n.cfg.MaxBatch, MaxQueue: p.queueLimit(), Stored: etcdfence.StoredBytes, Level: e.Level, Encrypter: p.encrypter.Load,
 		Committed: func(at wal.Position) {
 			e.Commits.Commit(at.Seq)
+			p.headAtMost.Store(term.HeadBytes())
 			p.sealer.Committed(at, n.metrics.stored.Load())
 			p.warnHead(n.log)
 		},

@@ -23,6 +23,8 @@ type leadership struct {
 	encrypter atomic.Pointer[wal.Encrypter] // nil: entries are in plain text
 	keysWait  trouble                       // what keeps it from a newer one
 
+	headAtMost atomic.Int64 // bytes of the head at the last commit
+
 	sealer *s3segments.Sealer
 	check  logCheck
 	end    context.CancelCauseFunc // ends the term
@@ -46,11 +48,30 @@ func (p *leadership) Committed() uint64 { return p.appender.Committed() }
 // more is executed, give or take one command.
 const maxQueue = 64 << 20
 
+// queueLimit is maxQueue, or less where the queue alone would fill the head before there is anything to seal.
+func (p *leadership) queueLimit() int64 { return min(maxQueue, p.term.HeadLimit()/2) }
+
 // Full implements engine.Term.
-func (p *leadership) Full() bool { return p.appender.QueuedBytes() > maxQueue }
+func (p *leadership) Full() bool {
+	return p.appender.QueuedBytes() > p.queueLimit() || p.outrunsSealer()
+}
 
 // WaitRoom implements engine.Term.
-func (p *leadership) WaitRoom(ctx context.Context) error { return p.appender.WaitRoom(ctx) }
+func (p *leadership) WaitRoom(ctx context.Context) error {
+	if err := p.appender.WaitRoom(ctx); err != nil || !p.outrunsSealer() {
+		return err
+	}
+	return p.sealer.WaitSegment(ctx)
+}
+
+// outrunsSealer tells whether writes are to wait for the sealer: from three quarters of the head on, for as long as
+// it advances. So those who write faster than S3 takes it are slowed, and refused only when S3 fails or stands still.
+// Every command asks, so it takes no lock while the head has room.
+func (p *leadership) outrunsSealer() bool {
+	limit := p.term.HeadLimit()
+	room := limit - limit/4 - p.appender.QueuedStored()
+	return p.headAtMost.Load() > room && p.term.HeadBytes() > room && p.sealer.Advancing()
+}
 
 // warnHead logs when the head passes half of its limit, and when it is back
 // below a quarter. It is called from the appender's goroutine alone.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/http"
 	"net/url"
 	"os"
 	"sync"
@@ -132,6 +133,12 @@ func waitRole(t *testing.T, n *Node, want Role) {
 // testStore is an object store of the test's own, in an embedded S3 server.
 func testStore(t *testing.T) *s3segments.Store {
 	t.Helper()
+	return testStoreBy(t, nil)
+}
+
+// testStoreBy is testStore with its requests going by a transport.
+func testStoreBy(t *testing.T, transport http.RoundTripper) *s3segments.Store {
+	t.Helper()
 	server, err := objectserver.Start(t.Context(), objectserver.Config{
 		Dir: t.TempDir(), Addr: "127.0.0.1:0", Bucket: "test", AccessKey: "key", SecretKey: "secret",
 	})
@@ -140,7 +147,7 @@ func testStore(t *testing.T) *s3segments.Store {
 	}
 	t.Cleanup(func() { server.Close() })
 	store, err := s3segments.OpenStore(t.Context(), s3segments.Config{
-		URL: "s3://test/p", Cluster: "c", Endpoint: server.URL(), PathStyle: true, AccessKey: "key", SecretKey: "secret",
+		URL: "s3://test/p", Cluster: "c", Endpoint: server.URL(), PathStyle: true, AccessKey: "key", SecretKey: "secret", Transport: transport,
 	})
 	if err != nil {
 		t.Fatal(err)

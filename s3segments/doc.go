@@ -96,6 +96,7 @@
 // chain, uploads them as a segment, and only when S3 has acknowledged it moves
 // the sealed pointer and trims the head, in one fenced transaction: an entry
 // leaves etcd only when a segment that holds it is durable and pointed to.
+// When it is behind, it builds the next segment during an upload.
 // While S3 is away it tries on with backoff, and the head grows to its limit.
 //
 // # Owners

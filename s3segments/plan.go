@@ -19,8 +19,9 @@ func (b backlog) empty() bool { return b.committed.Seq <= b.sealed.Seq }
 
 // limits are when to seal.
 type limits struct {
-	size int64
-	age  time.Duration
+	size     int64
+	age      time.Duration
+	patience time.Duration // for one segment, see Sealer.Advancing
 }
 
 // plan decides whether to seal now, and if not, how long that decision holds

@@ -66,11 +66,14 @@ type Sealer struct {
 
 	// Of Run's goroutine alone.
 	ready  *sealedSegment // built, and not yet trimmed to
+	ahead  *sealedSegment // built while the one before it was uploaded
 	placed bool           // the term's first segment is known not to be late, or noted
 
 	mu       sync.Mutex
 	backlog  backlog
 	changed  chan struct{} // closed when sealed moves, or failed or stopped changes
+	movedAt  time.Time     // when work on a segment has last begun or ended
+	idle     bool          // Run waits for something to seal
 	segments int64
 	bytes    int64
 	failed   error
@@ -98,10 +101,11 @@ func NewSealer(c SealerConfig) *Sealer {
 		epoch:   c.Epoch,
 		owner:   c.Owner,
 		filter:  c.NewFilter,
-		limits:  limits{size: c.Size, age: c.Age},
+		limits:  limits{size: c.Size, age: c.Age, patience: patience},
 		log:     c.Shard.store.log,
 		wake:    make(chan struct{}, 1),
 		changed: make(chan struct{}),
+		movedAt: time.Now(),
 		backlog: backlog{sealed: c.Sealed, committed: c.Sealed},
 	}
 	if s.limits.size <= 0 {
@@ -121,6 +125,9 @@ func (s *Sealer) Committed(p wal.Position, bytes int64) {
 	first := s.backlog.empty()
 	s.backlog.commit(p, bytes, time.Now())
 	due := first || s.backlog.bytes >= s.limits.size
+	if s.idle { // its patience begins now, not when Run gets to it
+		s.movedAt = time.Now()
+	}
 	s.mu.Unlock()
 	if due {
 		s.nudge()
@@ -159,6 +166,7 @@ func (s *Sealer) run(ctx context.Context) error {
 		now := time.Now()
 		seal, wait := plan(s.backlog, s.limits, now)
 		mark := s.backlog.committed
+		s.movedAt, s.idle = now, !seal
 		s.mu.Unlock()
 		if !seal {
 			timer.Stop()
@@ -196,13 +204,50 @@ func (s *Sealer) run(ctx context.Context) error {
 // uploaded again once S3 has acknowledged it.
 func (s *Sealer) sealOne(ctx context.Context, to uint64, now time.Time) error {
 	if s.ready == nil {
-		seg, err := s.build(ctx, to, now)
+		s.ready, s.ahead = s.ahead, nil
+	}
+	if s.ready == nil {
+		seg, err := s.build(ctx, s.Stats().Sealed, to, now)
 		if err != nil {
 			return err
 		}
 		s.ready = seg
 	}
 	seg := s.ready
+	building, cancel := context.WithCancel(ctx)
+	defer cancel()
+	next := s.buildAhead(building, seg)
+	if err := s.store(ctx, seg); err != nil {
+		cancel()
+		<-next // dropped: seg may be built anew and end elsewhere
+		return err
+	}
+	s.advance(seg, to, now)
+	s.ready, s.ahead = nil, <-next
+	return nil
+}
+
+// buildAhead builds the segment after seg while that is on its way, if there is enough for it. Uploads stay one
+// after the other, so that the bucket's log has no hole. Nil comes of a failure, too: it is met again in its turn.
+func (s *Sealer) buildAhead(ctx context.Context, seg *sealedSegment) <-chan *sealedSegment {
+	s.mu.Lock()
+	due := s.failed == nil && s.backlog.bytes-seg.stored >= s.limits.size
+	to := s.backlog.committed.Seq
+	s.mu.Unlock()
+	built := make(chan *sealedSegment, 1)
+	if !due || to <= seg.header.Last() {
+		built <- nil
+		return built
+	}
+	go func() {
+		next, _ := s.build(ctx, seg.header.End, to, time.Now())
+		built <- next
+	}()
+	return built
+}
+
+// store uploads a segment, and trims the head behind it.
+func (s *Sealer) store(ctx context.Context, seg *sealedSegment) error {
 	if broken.Is(broken.TrimFirst) { // trimming once more, below, changes nothing
 		if err := s.trim(ctx, seg); err != nil {
 			return err
@@ -234,12 +279,7 @@ func (s *Sealer) sealOne(ctx context.Context, to uint64, now time.Time) error {
 		return err
 	}
 	// Invariant 8: only now, with the segment durable, may its entries leave etcd.
-	if err := s.trim(ctx, seg); err != nil {
-		return err
-	}
-	s.ready = nil
-	s.advance(seg, to, now)
-	return nil
+	return s.trim(ctx, seg)
 }
 
 // stillOwner makes sure that the shard's folder is not another etcd's by now.
@@ -261,11 +301,8 @@ func (s *Sealer) trim(ctx context.Context, seg *sealedSegment) error {
 // errFull ends reading the head when a segment has enough.
 var errFull = errors.New("s3segments: segment is full")
 
-// build reads the head from the sealed position on, up to a segment's size.
-func (s *Sealer) build(ctx context.Context, to uint64, now time.Time) (*sealedSegment, error) {
-	s.mu.Lock()
-	base := s.backlog.sealed
-	s.mu.Unlock()
+// build reads the head after base, up to a segment's size.
+func (s *Sealer) build(ctx context.Context, base wal.Position, to uint64, now time.Time) (*sealedSegment, error) {
 	w := NewWriter(Header{Cluster: s.shard.store.cluster, Shard: s.shard.n, Epoch: s.epoch, Base: base, Created: now})
 	seg := &sealedSegment{began: now}
 	var filter FilterBuilder
@@ -336,6 +373,7 @@ func (s *Sealer) advance(seg *sealedSegment, mark uint64, markAt time.Time) {
 	h := seg.header
 	s.mu.Lock()
 	s.backlog.advance(h.End, seg.stored, mark, markAt)
+	s.movedAt = time.Now()
 	s.segments++
 	s.bytes += seg.size
 	if s.failed != nil {

@@ -21,7 +21,7 @@ type Term interface {
 	Add(*wal.Unit) (seq uint64, err error)
 	// Committed is the last entry that is durable.
 	Committed() uint64
-	// Full tells whether so much waits to be committed that nothing which may add to it is to run
+	// Full tells whether so much waits to be committed or sealed that nothing which may add to it is to run
 	// before WaitRoom has returned.
 	Full() bool
 	WaitRoom(context.Context) error
@@ -112,7 +112,7 @@ func (e *Engine) mode() command.Mode {
 	return command.Replica
 }
 
-// WaitRoom blocks while too much waits to be committed. It returns an error
+// WaitRoom blocks while the term is Full, or for a part of that. It returns an error
 // only when ctx ends. The lock is not held.
 func (e *Engine) WaitRoom(ctx context.Context) error {
 	if t := e.shown.term.Load(); t != nil {
@@ -122,8 +122,8 @@ func (e *Engine) WaitRoom(ctx context.Context) error {
 	return ctx.Err()
 }
 
-// MustWait tells whether a command may only run after WaitRoom: so much waits to be committed, and
-// the command may add to it. Those that only read go on. It does not need the lock.
+// MustWait tells whether a command may only run after WaitRoom: the term is Full, and
+// the command may add to the log. Those that only read go on. It does not need the lock.
 func (e *Engine) MustWait(args [][]byte) bool {
 	t := e.shown.term.Load()
 	if t == nil || !t.Full() {

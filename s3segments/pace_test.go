@@ -1,0 +1,81 @@
+package s3segments
+
+import (
+	"context"
+	"errors"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/redoubtdb/redoubt/wal"
+)
+
+func TestAdvancing(t *testing.T) {
+	cfg := startS3(t)
+	for name, c := range map[string]struct {
+		change func(*Sealer)
+		want   bool
+	}{
+		"at work":             {func(*Sealer) {}, true},
+		"less than a segment": {func(s *Sealer) { s.backlog.bytes-- }, false},
+		"failed":              {func(s *Sealer) { s.failed = errInjected }, false},
+		"stopped":             {func(s *Sealer) { s.stopped = wal.ErrFenced }, false},
+		"takes long":          {func(s *Sealer) { s.movedAt = s.movedAt.Add(-time.Hour) }, false},
+	} {
+		s := NewSealer(SealerConfig{Shard: NewShard(openStore(t, cfg), 0), Size: 2000})
+		s.limits.patience, s.backlog.bytes, s.movedAt = time.Hour, 2000, time.Now()
+		c.change(s)
+		if got := s.Advancing(); got != c.want {
+			t.Errorf("%s: advancing is %v", name, got)
+		}
+		ctx, cancel := context.WithCancel(t.Context())
+		if c.want {
+			cancel()
+		}
+		if err := s.WaitSegment(ctx); errors.Is(err, context.Canceled) != c.want {
+			t.Errorf("%s: waiting: %v", name, err)
+		}
+		cancel()
+	}
+}
+
+// watchedHead tells when the head is read beyond its first entry.
+type watchedHead struct {
+	*head
+	readOn func()
+}
+
+func (h watchedHead) ReadHead(ctx context.Context, from, to uint64, fn func(*wal.Entry, int) error) error {
+	if from > 1 {
+		h.readOn()
+	}
+	return h.head.ReadHead(ctx, from, to, fn)
+}
+
+// The next segment is built while the first is on its way, and the log is whole if that one fails then.
+func TestBuildsAhead(t *testing.T) {
+	for _, failure := range []error{nil, errInjected} {
+		cfg := startS3(t)
+		entries := history(wal.Position{}, 1, 30, small)
+		h, read := newHead(t, cfg, entries), make(chan struct{})
+		h.fail = []error{failure}
+		h.before = func(wal.Position) {
+			select {
+			case <-read:
+			case <-time.After(10 * time.Second):
+				t.Error("the second segment waits for the first")
+			}
+		}
+		s := NewSealer(SealerConfig{Shard: NewShard(openStore(t, cfg), 0), Head: watchedHead{h, sync.OnceFunc(func() { close(read) })}, Epoch: 1, Size: 2000})
+		tell(s, entries...)
+		ctx, cancel := context.WithCancel(t.Context())
+		var running sync.WaitGroup
+		running.Go(func() { _ = s.Run(ctx) })
+		t.Cleanup(func() { cancel(); running.Wait() })
+		for i := 1; i <= 3; i++ {
+			if p := h.next(t); p != entries[i*10-1].Position() {
+				t.Fatalf("segment %d ends with %v", i, p)
+			}
+		}
+	}
+}
