@@ -39,6 +39,16 @@ func TestAdvancing(t *testing.T) {
 	}
 }
 
+// A Sealer that has rested for long is waited for from the commit that makes a segment due.
+func TestAdvancingAfterARest(t *testing.T) {
+	s := NewSealer(SealerConfig{Shard: NewShard(openStore(t, startS3(t)), 0), Size: 2000})
+	s.limits.patience, s.idle, s.movedAt = time.Hour, true, time.Now().Add(-2*time.Hour)
+	tell(s, history(wal.Position{}, 1, 10, small)...)
+	if !s.Advancing() {
+		t.Error("the rest counts as the segment's time")
+	}
+}
+
 // watchedHead tells when the head is read beyond its first entry.
 type watchedHead struct {
 	*head

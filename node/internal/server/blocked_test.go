@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"runtime"
 	"slices"
 	"strings"
 	"testing"
@@ -178,6 +179,9 @@ func TestBlockedAndSilent(t *testing.T) {
 }
 
 func TestBlockedClientsAreShown(t *testing.T) {
+	// A client counts the batch that it had last, however large other tests have left it. Two collections empty the pool.
+	runtime.GC()
+	runtime.GC()
 	n := serve(t)
 	w, c := talk(t, n), talk(t, n)
 	if got := n.view().Blocked; got != 0 {
