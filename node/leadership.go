@@ -66,11 +66,12 @@ func (p *leadership) WaitRoom(ctx context.Context) error {
 
 // outrunsSealer tells whether writes are to wait for the sealer: from three quarters of the head on, for as long as
 // it advances. So those who write faster than S3 takes it are slowed, and refused only when S3 fails or stands still.
+// A head that is fuller, as after an outage, takes some writes with every segment on its way down.
 // Every command asks, so it takes no lock while the head has room.
 func (p *leadership) outrunsSealer() bool {
-	limit := p.term.HeadLimit()
-	room := limit - limit/4 - p.appender.QueuedStored()
-	return p.headAtMost.Load() > room && p.term.HeadBytes() > room && p.sealer.Advancing()
+	limit, queued := p.term.HeadLimit(), p.appender.QueuedStored()
+	room := limit - limit/4 - queued
+	return p.headAtMost.Load() > room && p.term.HeadBytes() > room && p.sealer.Advancing() && queued >= p.sealer.Allowance()
 }
 
 // warnHead logs when the head passes half of its limit, and when it is back

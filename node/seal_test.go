@@ -1,13 +1,17 @@
 package node
 
 import (
+	"context"
 	"crypto/rand"
+	"errors"
 	"fmt"
 	"net/http"
 	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"github.com/redoubtdb/redoubt/internal/test/testenv"
 )
 
 // slowSegments is an S3 that takes its time for each segment, or for ever.
@@ -17,7 +21,7 @@ type slowSegments struct {
 }
 
 func (s *slowSegments) RoundTrip(r *http.Request) (*http.Response, error) {
-	if r.Method == http.MethodPut && strings.HasSuffix(r.URL.Path, ".seg") {
+	if isSegmentPut(r) {
 		took := time.After(100 * time.Millisecond)
 		if s.hangs.Load() {
 			took = nil
@@ -73,4 +77,64 @@ func TestWritesWaitForTheSealer(t *testing.T) {
 	if refusal, _ := write(2 * headLimit); !strings.HasPrefix(refusal, "-LOGFULL ") {
 		t.Errorf("while S3 stands still: %q", refusal)
 	}
+}
+
+// gatedSegments is an S3 that takes a segment for each token.
+type gatedSegments struct {
+	http.Transport
+	tokens chan struct{}
+}
+
+func (s *gatedSegments) RoundTrip(r *http.Request) (*http.Response, error) {
+	if isSegmentPut(r) {
+		select {
+		case <-s.tokens:
+		case <-r.Context().Done():
+			return nil, r.Context().Err()
+		}
+	}
+	return s.Transport.RoundTrip(r)
+}
+
+// After an outage writes go on with the first segment, not only when a quarter of the head is sealed.
+func TestWritesGoOnWhileAFullHeadShrinks(t *testing.T) {
+	const headLimit, size = 1 << 20, 4 << 10
+	s3 := &gatedSegments{tokens: make(chan struct{}, 1)}
+	t.Cleanup(s3.CloseIdleConnections)
+	n := startNode(t, func(c *Config) {
+		c.Store, c.HeadLimit, c.SegmentSize, c.SegmentAge = testStoreBy(t, s3), headLimit, 64<<10, time.Hour
+	})
+	t.Cleanup(func() { close(s3.tokens) })
+	c, value := talk(t, n), make([]byte, size)
+	set := func() string {
+		rand.Read(value)
+		c.Send(fmt.Sprintf("*3\r\n$3\r\nSET\r\n$1\r\nk\r\n$%d\r\n%s", size, value))
+		return c.Line()
+	}
+	for got := set(); !strings.HasPrefix(got, "-LOGFULL "); got = set() {
+		if got != "+OK" {
+			t.Fatal(got)
+		}
+	}
+	p := n.leading.Load()
+	s3.tokens <- struct{}{}
+	testenv.Eventually(t, time.Minute, "a segment is sealed", func(context.Context) error {
+		if p.sealer.Stats().Segments == 0 {
+			return errors.New("none yet")
+		}
+		return nil
+	})
+	if used := p.term.HeadBytes(); used <= headLimit*3/4 || p.Full() {
+		t.Fatalf("with %d bytes in the head, writes wait: %v", used, p.Full())
+	}
+	// They get half of the segment.
+	for sent := 0; p.sealer.Allowance() > 0; sent += size {
+		if got := set(); got != "+OK" || sent > 48<<10 {
+			t.Fatalf("after %d bytes: %s, and %d more are allowed", sent, got, p.sealer.Allowance())
+		}
+	}
+}
+
+func isSegmentPut(r *http.Request) bool {
+	return r.Method == http.MethodPut && strings.HasSuffix(r.URL.Path, ".seg")
 }

@@ -17,6 +17,29 @@ func (s *Sealer) Advancing() bool {
 	return s.patienceLeft() > 0
 }
 
+// Allowance is how many more bytes may be committed before the next segment has left the head, if the head is to shrink
+// while writes go on. It is not positive when there are none.
+func (s *Sealer) Allowance() int64 {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return int64(s.allowance)
+}
+
+// allowance is writers' share of the room that sealing makes, in bytes of the head.
+type allowance int64
+
+// afterSegment gives writers half of a segment that has left. What they did not use of the one before is gone.
+func (a allowance) afterSegment(stored int64) allowance { return min(a, 0) + allowance(stored/2) }
+
+// afterCommit charges a commit. Only writers who were paced can owe something: what came in
+// during an outage would otherwise keep them waiting long after it.
+func (a allowance) afterCommit(stored int64, paced bool) allowance {
+	if a -= allowance(stored); !paced {
+		return max(a, 0)
+	}
+	return a
+}
+
 // WaitSegment blocks while the Sealer is Advancing, until one more segment has left the head. Its only
 // error is ctx's cause.
 func (s *Sealer) WaitSegment(ctx context.Context) error {

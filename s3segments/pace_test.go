@@ -49,6 +49,23 @@ func TestAdvancingAfterARest(t *testing.T) {
 	}
 }
 
+func TestAllowance(t *testing.T) {
+	for name, c := range map[string]struct{ got, want allowance }{
+		"half of a segment":          {allowance(0).afterSegment(100), 50},
+		"is not saved up":            {allowance(30).afterSegment(100), 50},
+		"pays a debt first":          {allowance(-70).afterSegment(100), -20},
+		"is used up":                 {allowance(50).afterCommit(20, true), 30},
+		"is overdrawn":               {allowance(50).afterCommit(120, true), -70},
+		"is used up, though unpaced": {allowance(50).afterCommit(20, false), 30},
+		"no debt comes of an outage": {allowance(50).afterCommit(120, false), 0},
+		"no debt outlasts an outage": {allowance(-70).afterCommit(1, false), 0},
+	} {
+		if c.got != c.want {
+			t.Errorf("%s: %d, want %d", name, c.got, c.want)
+		}
+	}
+}
+
 // watchedHead tells when the head is read beyond its first entry.
 type watchedHead struct {
 	*head

@@ -69,16 +69,17 @@ type Sealer struct {
 	ahead  *sealedSegment // built while the one before it was uploaded
 	placed bool           // the term's first segment is known not to be late, or noted
 
-	mu       sync.Mutex
-	backlog  backlog
-	changed  chan struct{} // closed when sealed moves, or failed or stopped changes
-	movedAt  time.Time     // when work on a segment has last begun or ended
-	idle     bool          // Run waits for something to seal
-	segments int64
-	bytes    int64
-	failed   error
-	failedAt time.Time
-	stopped  error
+	mu        sync.Mutex
+	backlog   backlog
+	allowance allowance
+	changed   chan struct{} // closed when sealed moves, or failed or stopped changes
+	movedAt   time.Time     // when work on a segment has last begun or ended
+	idle      bool          // Run waits for something to seal
+	segments  int64
+	bytes     int64
+	failed    error
+	failedAt  time.Time
+	stopped   error
 }
 
 // sealedSegment is a segment on its way from the head to S3.
@@ -123,6 +124,7 @@ func NewSealer(c SealerConfig) *Sealer {
 func (s *Sealer) Committed(p wal.Position, bytes int64) {
 	s.mu.Lock()
 	first := s.backlog.empty()
+	s.allowance = s.allowance.afterCommit(bytes, s.patienceLeft() > 0)
 	s.backlog.commit(p, bytes, time.Now())
 	due := first || s.backlog.bytes >= s.limits.size
 	if s.idle { // its patience begins now, not when Run gets to it
@@ -373,6 +375,7 @@ func (s *Sealer) advance(seg *sealedSegment, mark uint64, markAt time.Time) {
 	h := seg.header
 	s.mu.Lock()
 	s.backlog.advance(h.End, seg.stored, mark, markAt)
+	s.allowance = s.allowance.afterSegment(seg.stored)
 	s.movedAt = time.Now()
 	s.segments++
 	s.bytes += seg.size
