@@ -137,6 +137,9 @@ func (m *clusterModel) fill(ctx context.Context, r *wire.Resource[spec.Cluster],
 	imported, port := m.Name.IsNull(), m.Port
 	engine, group := m.EngineVersion, m.ParameterGroupName
 	m.clusterFacts.fill(ctx, r, diags)
+	if m.Status.ValueString() == string(spec.Snapshotting) { // snapshots begin by themselves, and are no drift
+		m.Status = types.StringValue(string(spec.Available))
+	}
 	fillTags(ctx, r.Spec.Tags, &m.Tags, &m.TagsAll, diags)
 	m.fillRestore(&r.Spec, imported)
 	if spec.IsMemoryDBVersion(engine.ValueString()) {

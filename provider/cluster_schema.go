@@ -149,7 +149,7 @@ func clusterComputed() map[string]schema.Attribute {
 }
 
 const (
-	statusText    = "What is being done with it: `creating`, `available`, `modifying`, `snapshotting`, `deleting` or `create-failed`."
+	statusText    = "What is being done with it: `creating`, `available`, `modifying`, `deleting` or `create-failed`. While a snapshot is made the data source says `snapshotting`; the resource stays `available`, so that plans stay empty."
 	authorityText = "Certificate of the cluster's authority, PEM, by which clients verify the nodes; two while it is being replaced, empty without TLS."
 	patchText     = "The oldest engine that one of its nodes runs."
 )

@@ -16,9 +16,8 @@ import (
 	"github.com/redoubtdb/redoubt/control/wire"
 )
 
-// moves has a cluster fail over: the replica is the primary, and the nodes are on other
-// ports, from this one on.
-func (c *control) moves(t *testing.T, cluster string, port int) {
+// observes changes what the control plane says of a cluster.
+func (c *control) observes(t *testing.T, cluster string, change func(*spec.ClusterStatus)) {
 	t.Helper()
 	now, err := c.store.Clusters.Get(t.Context(), cluster)
 	if err != nil {
@@ -28,18 +27,27 @@ func (c *control) moves(t *testing.T, cluster string, port int) {
 	if err := json.Unmarshal(now.Status, &status); err != nil {
 		t.Fatal(err)
 	}
-	nodes := status.Shards[0].Nodes
-	nodes[0], nodes[1] = nodes[1], nodes[0]
-	nodes[0].Role, nodes[1].Role = "primary", "replica"
-	for i := range nodes {
-		nodes[i].Endpoint.Port = port + i
-	}
-	if status.ReaderEndpoint == (spec.Endpoint{}) {
-		status.ClusterEndpoint = nodes[0].Endpoint
-	}
+	change(&status)
 	if err := c.store.Clusters.SetStatus(t.Context(), c.fence, cluster, encode(status)); err != nil {
 		t.Fatal(err)
 	}
+}
+
+// moves has a cluster fail over: the replica is the primary, and the nodes are on other
+// ports, from this one on.
+func (c *control) moves(t *testing.T, cluster string, port int) {
+	t.Helper()
+	c.observes(t, cluster, func(status *spec.ClusterStatus) {
+		nodes := status.Shards[0].Nodes
+		nodes[0], nodes[1] = nodes[1], nodes[0]
+		nodes[0].Role, nodes[1].Role = "primary", "replica"
+		for i := range nodes {
+			nodes[i].Endpoint.Port = port + i
+		}
+		if status.ReaderEndpoint == (spec.Endpoint{}) {
+			status.ClusterEndpoint = nodes[0].Endpoint
+		}
+	})
 }
 
 // plansNothing returns what a plan says, and fails the test if there is something to do.
@@ -206,6 +214,21 @@ func TestStateOfAnOlderProvider(t *testing.T) {
 	w.configure(released("port = 7000"))
 	if out, code := w.start("plan", "-detailed-exitcode", "-no-color").end(); code != 2 || !strings.Contains(out, "must be replaced") {
 		t.Errorf("a port that it never had takes another cluster: exit code %d\n%s", code, out)
+	}
+}
+
+// A snapshot, which may begin at any time, is no drift. The data source shows it.
+func TestSnapshotIsNoDrift(t *testing.T) {
+	c := startControl(t)
+	config := cluster("") + "\noutput \"whole\" {\n value = redoubt_cluster.main\n }\n"
+	w := newWorkspace(t, config)
+	w.apply()
+	c.observes(t, "main", func(s *spec.ClusterStatus) { s.Status = spec.Snapshotting })
+	w.plansNothing("during a snapshot")
+	w.configure(config + "data \"redoubt_cluster\" \"main\" {\n name = \"main\"\n }\noutput \"now\" {\n value = data.redoubt_cluster.main.status\n }\n")
+	w.apply()
+	if got := w.must("output", "-raw", "now"); got != "snapshotting" {
+		t.Errorf("the data source says %q", got)
 	}
 }
 

@@ -102,6 +102,9 @@ func (tf *terraform) dataSourcesAgree() {
 		}
 		r := all[strings.TrimPrefix(address, "data.")]
 		for name, value := range d.Values {
+			if name == "status" && value == "snapshotting" { // in the cluster's window
+				value = "available"
+			}
 			if want, ok := r.Values[name]; ok && name != "authentication_mode" && !reflect.DeepEqual(value, want) {
 				tf.t.Errorf("%s: %s is %v, the resource's is %v", address, name, value, want)
 			}
