@@ -33,9 +33,13 @@ const (
 	// Imports brought imports from running servers, and what those of today send: fields of hashes that expire,
 	// and the effects of later commands than Redis 7.2 has.
 	Imports = 4
+	// Pieces brought large entries that are stored in etcd in pieces while object storage is unavailable.
+	Pieces = 5
+	// Scripts brought the script cache into the log and into snapshots. It shares its level with Pieces.
+	Scripts = Pieces
 
 	// newest is the last row of table.
-	newest = Imports
+	newest = Pieces
 )
 
 var table = []Level{
@@ -43,6 +47,7 @@ var table = []Level{
 	{Functions, "function libraries: the effects FUNCTION LOAD, DELETE, FLUSH and RESTORE, and the record 0xf5 in snapshots"},
 	{Encryption, "encrypted entries and snapshots, the origin of each unit, a filter of keys in each segment"},
 	{Imports, "fields of hashes that expire, the effects of later commands than Redis 7.2 has, the state of an import"},
+	{Pieces, "large entries stored in etcd in pieces, the script cache"},
 }
 
 // Level is a step in what is written.
