@@ -106,6 +106,7 @@ const (
 
 // rewriter goes through a chunk before it is compiled: it bounds it, and replaces each ".." by a
 // call of concat, as the interpreter's own makes strings of any length, and redis.call by what it is.
+// It also replaces the statements that the compiler gets wrong (assign.go).
 type rewriter struct {
 	name      string
 	constants map[string]struct{}
@@ -114,12 +115,13 @@ type rewriter struct {
 
 // marks are constants in the place of functions, which linkMarks puts there.
 var marks = map[lua.LString]*lua.LFunction{
-	concatMark: concatFunction,
-	callMark:   callFunction, pcallMark: pcallFunction, quietCallMark: quietCallFunction, quietPcallMark: quietPcallFunction,
+	concatMark: concatFunction, forBoundMark: forBoundFunction,
+	callMark: callFunction, pcallMark: pcallFunction, quietCallMark: quietCallFunction, quietPcallMark: quietPcallFunction,
 }
 
 const (
 	concatMark     = "\x00redoubt: concat\x00"
+	forBoundMark   = "\x00redoubt: for bound\x00"
 	callMark       = "\x00redoubt: call\x00"
 	pcallMark      = "\x00redoubt: pcall\x00"
 	quietCallMark  = "\x00redoubt: quiet call\x00"
@@ -127,10 +129,7 @@ const (
 )
 
 func markAt(mark string, at ast.PositionHolder) ast.Expr {
-	e := &ast.StringExpr{Value: mark}
-	e.SetLine(at.Line())
-	e.SetLastLine(at.LastLine())
-	return e
+	return positioned(&ast.StringExpr{Value: mark}, at)
 }
 
 func (r *rewriter) fail(at ast.PositionHolder, why string) {
@@ -151,19 +150,21 @@ func (r *rewriter) constant(at ast.PositionHolder, c string) {
 }
 
 func (r *rewriter) stmts(all []ast.Stmt, depth int) {
-	for _, s := range all {
-		r.stmt(s, r.enter(s, depth))
+	for i, s := range all {
+		all[i] = r.stmt(s, r.enter(s, depth))
 	}
 }
 
-func (r *rewriter) stmt(s ast.Stmt, d int) {
+func (r *rewriter) stmt(s ast.Stmt, d int) ast.Stmt {
 	switch s := s.(type) {
 	case *ast.AssignStmt:
 		r.exprs(s.Lhs, d)
 		r.exprs(s.Rhs, d)
+		return assignment(s)
 	case *ast.LocalAssignStmt:
 		r.direct.declare(s.Names...)
 		r.exprs(s.Exprs, d)
+		return declaration(s)
 	case *ast.FuncCallStmt:
 		s.Expr = r.expr(s.Expr, d)
 		r.direct.dropped(s.Expr)
@@ -181,18 +182,20 @@ func (r *rewriter) stmt(s ast.Stmt, d int) {
 		r.stmts(s.Else, d)
 	case *ast.NumberForStmt:
 		r.direct.declare(s.Name)
-		s.Init, s.Limit, s.Step = r.expr(s.Init, d), r.expr(s.Limit, d), r.expr(s.Step, d)
+		s.Init, s.Limit, s.Step = forBound(r.expr(s.Init, d)), forBound(r.expr(s.Limit, d)), forBound(r.expr(s.Step, d))
 		r.stmts(s.Stmts, d)
 	case *ast.GenericForStmt:
 		r.direct.declare(s.Names...)
 		r.exprs(s.Exprs, d)
 		r.stmts(s.Stmts, d)
+		return iteration(s)
 	case *ast.FuncDefStmt:
 		s.Name.Func, s.Name.Receiver = r.expr(s.Name.Func, d), r.expr(s.Name.Receiver, d)
 		r.function(s.Func, d)
 	case *ast.ReturnStmt:
 		r.exprs(s.Exprs, d)
 	}
+	return s
 }
 
 func (r *rewriter) exprs(all []ast.Expr, depth int) {
@@ -221,6 +224,9 @@ func (r *rewriter) expr(e ast.Expr, depth int) ast.Expr {
 	case *ast.TableExpr:
 		for _, f := range e.Fields {
 			f.Key, f.Value = r.expr(f.Key, d), r.expr(f.Value, d)
+			if f.Key != nil {
+				singleResult(f.Value) // the compiler would also append it to the array
+			}
 		}
 	case *ast.FuncCallExpr:
 		e.Func, e.Receiver = r.expr(e.Func, d), r.expr(e.Receiver, d)
@@ -270,10 +276,7 @@ func (r *rewriter) concat(e *ast.StringConcatOpExpr, d int) ast.Expr {
 	}
 	operands = append(operands, r.expr(rest, d))
 	// With AdjustRet it is no tail call, in which the line would be lost.
-	call := &ast.FuncCallExpr{Func: markAt(concatMark, e), Args: operands, AdjustRet: true}
-	call.SetLine(e.Line())
-	call.SetLastLine(e.LastLine())
-	return call
+	return positioned(&ast.FuncCallExpr{Func: markAt(concatMark, e), Args: operands, AdjustRet: true}, e)
 }
 
 // setsGlobals tells whether a function, or one within it, has an instruction that does.
