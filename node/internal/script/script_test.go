@@ -31,7 +31,11 @@ func (h *fakeHost) Pause() error {
 	return h.pause()
 }
 
-const testMemory = 32 << 20
+const (
+	testMemory = 32 << 20
+	// mostAllocated is twice what the most wasteful script in TestBounds allocates before it fails.
+	mostAllocated = 128 * testMemory
+)
 
 func run(t *testing.T, in *Interpreter, h Host, source string) string {
 	t.Helper()
@@ -45,8 +49,8 @@ func run(t *testing.T, in *Interpreter, h Host, source string) string {
 }
 
 // What a script holds and makes is bounded: each of these would take the process's memory, or its
-// stack, or for ever. They end with an error, soon, and the heap has not grown by much more than
-// the limit.
+// stack, or for ever. They end with an error after bounded work, counted in allocated bytes, and the heap has
+// not grown by much more than the limit.
 func TestBounds(t *testing.T) {
 	const memory, stack = "not enough memory", "stack overflow"
 	for name, c := range map[string]struct{ source, want string }{
@@ -92,7 +96,8 @@ func TestBounds(t *testing.T) {
 		"bytecode":           {`return tostring(loadstring("\27Lua\81\0"))`, "nil"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			in, peak, began := New(testMemory), watchHeap(), time.Now()
+			in, peak := New(testMemory), watchHeap()
+			before := in.guard.processAllocated()
 			got := run(t, in, &fakeHost{}, c.source)
 			if most := peak(); most > 8*testMemory {
 				t.Errorf("the heap has grown by %d MB", most>>20)
@@ -100,8 +105,8 @@ func TestBounds(t *testing.T) {
 			if !strings.Contains(strings.ToLower(got), c.want) {
 				t.Errorf("%.200q, want %q", got, c.want)
 			}
-			if took := time.Since(began); took > 20*time.Second {
-				t.Errorf("it took %v", took)
+			if allocated := in.guard.processAllocated() - before; allocated > mostAllocated {
+				t.Errorf("it allocated %d MB", allocated>>20)
 			}
 		})
 	}
@@ -161,9 +166,10 @@ func TestStop(t *testing.T) {
 		`repeat local t = {3, 1, 2} table.sort(t, function(a, b) while true do end end) until false`,
 		`while true do redis.call("x") end`,
 	} {
-		began := time.Now()
+		const stopAt = 20
+		asked := 0
 		h := &fakeHost{pause: func() error {
-			if time.Since(began) > 20*time.Millisecond {
+			if asked++; asked >= stopAt {
 				return errors.New("enough")
 			}
 			return nil
@@ -172,12 +178,13 @@ func TestStop(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		out := &resp.Writer{}
-		if r := New(testMemory).Run(h, s, nil, nil, out); r.Stopped == nil || !strings.HasPrefix(string(out.B), "-ERR enough script: ") {
+		in, out := New(testMemory), &resp.Writer{}
+		if r := in.Run(h, s, nil, nil, out); r.Stopped == nil || !strings.HasPrefix(string(out.B), "-ERR enough script: ") {
 			t.Errorf("%s: %q, %v", source, out.B, r.Stopped)
 		}
-		if took := time.Since(began); took > time.Second {
-			t.Errorf("%s: stopped after %v", source, took)
+		// The guard keeps counting down after the stop. Each nested call may try one more instruction.
+		if tried := -in.guard.left; asked != stopAt || tried > 2*maxNested {
+			t.Errorf("%s: after the stop it asked the host %d times and tried %d instructions", source, asked-stopAt, tried)
 		}
 	}
 }
