@@ -101,6 +101,7 @@ func changing(change func(x *command.Ctx) *libraryChange) func(*command.Ctx) {
 			x.NeedsLevel(level.Functions)
 			return
 		}
+		Of(x).readLibraries() // an error or a no-op has no entry of its own to wait for
 		c := change(x)
 		if c == nil {
 			return

@@ -2,8 +2,11 @@ package engine
 
 import (
 	"errors"
+	"fmt"
 	"maps"
 	"math"
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/redoubtdb/redoubt/node/command"
@@ -63,7 +66,7 @@ func (e *Engine) reload(name, code string) *script.Library {
 	lib, err := script.LoadLibrary(&loading{e: e, until: time.Now().Add(reloadTime)}, code, e.Limits.Script.Load())
 	if err != nil {
 		e.log.Error("a function library does not load here: it has no functions until it is replaced", "library", name, "err", err)
-		return &script.Library{Name: name}
+		return &script.Library{Name: name, Err: err}
 	}
 	return lib
 }
@@ -77,6 +80,7 @@ func (f *functions) add(lib *loaded) {
 
 // function is a function by its name, in any case; nil: there is none.
 func (e *Engine) function(name []byte) *script.Function {
+	e.readLibraries()
 	return e.libraries().byName[lowered(name)]
 }
 
@@ -98,7 +102,18 @@ func (f *functions) view(all *library.Set) FunctionsView {
 	return v
 }
 
-const errNoFunction command.Error = "ERR Function not found"
+// notFound is the error for an unknown function. It names each library that failed to load, because the
+// functions of such a library are unknown.
+func (f *functions) notFound() string {
+	var failed []string
+	for name, lib := range f.loaded {
+		if lib.Err != nil {
+			failed = append(failed, fmt.Sprintf(". Library '%s' failed to load: %.300s", name, lib.Err))
+		}
+	}
+	slices.Sort(failed)
+	return "ERR Function not found" + strings.Join(failed, "")
+}
 
 // fcall answers FCALL and FCALL_RO.
 func fcall(x *command.Ctx, readOnly bool) {
@@ -107,14 +122,13 @@ func fcall(x *command.Ctx, readOnly bool) {
 	if len(e.monitors) > 0 {
 		e.feedMonitors(s, x.Cmd, x.Args) // before the commands that it calls
 	}
-	e.readLibraries()
 	f := e.function(x.Args[1])
 	switch {
 	case e.role != Primary && !s.readonly: // the primary may have the function
 		x.Error(errReplicaRead)
 		return
 	case f == nil:
-		x.Error(errNoFunction)
+		x.Out.Error(e.libraries().notFound())
 		return
 	}
 	keys, ok := x.IntWithin(2, math.MinInt64, math.MaxInt64, "ERR Bad number of keys provided")

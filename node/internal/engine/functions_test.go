@@ -1,6 +1,7 @@
 package engine_test
 
 import (
+	"errors"
 	"strings"
 	"testing"
 	"time"
@@ -10,6 +11,9 @@ import (
 	"github.com/redoubtdb/redoubt/node/command/commandtest"
 	"github.com/redoubtdb/redoubt/node/internal/engine"
 	"github.com/redoubtdb/redoubt/node/internal/enginetest"
+	"github.com/redoubtdb/redoubt/node/keyspace"
+	"github.com/redoubtdb/redoubt/node/resp"
+	"github.com/redoubtdb/redoubt/snapshot/rdb"
 )
 
 // withFunctions is a primary whose shard is at the level of functions.
@@ -211,5 +215,94 @@ func TestLibraryMemory(t *testing.T) {
 	}
 	if got := ask(t, c, "FUNCTION", "LOAD", "REPLACE", "#!lua name=a\nlocal kept = {} kept[1] = ('x'):rep(1e9) redis.register_function('f', function() return #kept end)"); !strings.Contains(got, "not enough memory") {
 		t.Errorf("%q", got)
+	}
+}
+
+// A library that the primary accepted may fail to load on another node, or in another version.
+func TestLibraryThatFailsToLoad(t *testing.T) {
+	ks := keyspace.New(keyspace.Config{})
+	failing := map[string]string{
+		"raises": "#!lua name=raises\nlocal t t.x = 1",
+		"syntax": "#!lua name=syntax\nfunction (",
+	}
+	for name, code := range failing {
+		ks.Libraries().Put(name, code)
+	}
+	ks.Libraries().Put("good", libraryOf("good", "g", "return 1"))
+	e := engine.New(engine.Config{Keyspace: ks})
+	if v := e.Publish().Functions; v.Libraries != 3 || v.Functions != 1 {
+		t.Errorf("INFO has %+v", v)
+	}
+	enginetest.Lead(e)
+	e.HeardLevel(level.Functions)
+	c := client(e)
+	expect(t, c, "SET k v", "+OK", "FCALL g 0", ":1",
+		"FUNCTION LIST LIBRARYNAME raises", "*1 *6 $12 library_name $6 raises $6 engine $3 LUA $9 functions *0")
+	refusedWith(t, c, "ERR Function not found. Library 'raises' failed to load: Error registering functions: ERR user_function:2: attempt to index", "FCALL f 0", "FCALL_RO f 0")
+	refusedWith(t, c, "Library 'syntax' failed to load: Error compiling function", "FCALL f 0")
+	if got := ask(t, c, "FUNCTION", "LIST", "WITHCODE"); !strings.Contains(got, failing["syntax"]) {
+		t.Errorf("FUNCTION LIST WITHCODE: %q", got)
+	}
+	dump, dumped := ask(t, c, "FUNCTION", "DUMP"), map[string]string{}
+	err := rdb.RestoreLibraries([]byte(dump[strings.Index(dump, "\r\n")+2:len(dump)-2]), func(name, code string) error {
+		dumped[name] = code
+		return nil
+	})
+	if err != nil || dumped["raises"] != failing["raises"] || dumped["syntax"] != failing["syntax"] {
+		t.Errorf("FUNCTION DUMP has %q: %v", dumped, err)
+	}
+	load(t, c, libraryOf("raises", "f", "return 2"))
+	expect(t, c, "FCALL f 0", ":2", "FUNCTION DELETE syntax", "+OK", "FCALL h 0", "-ERR Function not found")
+}
+
+// heldFor returns the seq that the reply to a command waits for, and the reply.
+func heldFor(t *testing.T, e *engine.Engine, s *engine.Session, args ...string) (uint64, string) {
+	t.Helper()
+	request, out := make([][]byte, len(args)), &resp.Writer{}
+	for i, a := range args {
+		request[i] = []byte(a)
+	}
+	e.Lock()
+	defer e.Unlock()
+	batch := e.Begin(time.Now())
+	defer batch.End(s)
+	ran, err := e.Run(s, out, request)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return ran.Seq, string(out.B)
+}
+
+// An error or a command that changes nothing also reports state, which a failover may take back.
+func TestLibraryNoOpsAndErrorsWait(t *testing.T) {
+	_, _, other := withFunctions()
+	load(t, other, libraryOf("b", "g", "return 1"))
+	dump := ask(t, other, "FUNCTION", "DUMP")
+	dump = dump[strings.Index(dump, "\r\n")+2 : len(dump)-2]
+	loadB, deleteA := []string{"FUNCTION", "LOAD", libraryOf("b", "g", "return 1")}, []string{"FUNCTION", "DELETE", "a"}
+	for _, c := range []struct {
+		uncommitted, request []string
+		want                 string
+	}{
+		{deleteA, []string{"FUNCTION", "FLUSH"}, "+OK"},
+		{deleteA, deleteA, "Library not found"},
+		{deleteA, []string{"FCALL", "f", "0"}, "Function not found"},
+		{deleteA, []string{"FCALL_RO", "f", "0"}, "Function not found"},
+		{deleteA, []string{"FUNCTION", "STATS"}, ":0"},
+		{loadB, loadB, "Library 'b' already exists"},
+		{loadB, []string{"FUNCTION", "LOAD", libraryOf("c", "g", "return 1")}, "Function g already exists"},
+		{loadB, []string{"FUNCTION", "RESTORE", dump}, "Library b already exists"},
+		{loadB, []string{"FCALL", "g", "0"}, "LOGFULL"}, // refused for the flags of the function
+	} {
+		e, log, s := withFunctions()
+		load(t, s, libraryOf("a", "f", "return 1"))
+		log.Hold()
+		change, _ := heldFor(t, e, s, c.uncommitted...)
+		if c.want == "LOGFULL" {
+			log.Refuse(errors.New(c.want))
+		}
+		if seq, reply := heldFor(t, e, client(e), c.request...); seq < change || change <= log.Committed() || !strings.Contains(reply, c.want) {
+			t.Errorf("%.40q: %q waits for entry %d, want %q after entry %d", c.request, reply, seq, c.want, change)
+		}
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/redoubtdb/redoubt/internal/level"
+	"github.com/redoubtdb/redoubt/node/acl"
 	"github.com/redoubtdb/redoubt/node/command"
 	"github.com/redoubtdb/redoubt/node/keyspace"
 )
@@ -67,7 +68,11 @@ func importing(run func(x *command.Ctx) error) func(*command.Ctx) {
 		}
 		s := SessionOf(x)
 		x.Mode = command.Primary
-		if err := run(x); err != nil {
+		err := s.permitImport(x)
+		if err == nil {
+			err = run(x)
+		}
+		if err != nil {
 			s.fenceImport()
 			x.Out.Error(err.Error())
 		}
@@ -75,8 +80,40 @@ func importing(run func(x *command.Ctx) error) func(*command.Ctx) {
 	}
 }
 
-// Importing tells whether an import is under way. The lock is held.
-func (e *Engine) Importing() bool { return e.ks.Import() != nil }
+// permitImport requires read and write access to all keys: an import blocks or reopens writes to every key.
+func (s *Session) permitImport(x *command.Ctx) error {
+	u := s.user()
+	if u.Unrestricted() {
+		return nil
+	}
+	r := &s.e.Users.request
+	r.Set(x.Cmd, x.Args)
+	if u.CheckAnyKey(r, command.KeyAccess|command.KeyUpdate) {
+		return nil
+	}
+	s.logDenial(acl.DeniedKey, "*", u.Name(), x.Args)
+	return command.Error("NOPERM User " + u.Name() + " needs read and write access to all keys (~*) to run the '" + x.Cmd.FullName() + "' command")
+}
+
+// Importing tells whether an import is under way. If so, the reply to the current command waits until the
+// start of the import is committed. The lock is held.
+func (e *Engine) Importing() bool {
+	if e.ks.Import() == nil {
+		return false
+	}
+	if t := e.term; t != nil && e.last.floor > t.Committed() {
+		e.wait = max(e.wait, e.last.floor)
+	}
+	return true
+}
+
+// setImport begins or ends an import. That changes the reply to a write of any key, so for held replies it
+// counts as a write of every key.
+func setImport(x *command.Ctx, im keyspace.Import, effect string) {
+	x.KS.SetImport(im)
+	x.Effect(wordIMPORT, []byte(effect))
+	Of(x).everything = true
+}
 
 // fenceImport makes the client no importer.
 func (s *Session) fenceImport() {
@@ -115,8 +152,7 @@ func importBegin(x *command.Ctx) error {
 		return errNotEmpty
 	}
 	if replace || !e.Importing() {
-		x.KS.SetImport(keyspace.Import{})
-		x.Effect(wordIMPORT, []byte("BEGIN"))
+		setImport(x, keyspace.Import{}, "BEGIN")
 	}
 	e.term.importer = SessionOf(x)
 	importStatus(x)
@@ -141,8 +177,7 @@ func importEnd(x *command.Ctx) error {
 		return errFenced
 	}
 	e.term.importer = nil
-	x.KS.SetImport(nil)
-	x.Effect(wordIMPORT, []byte("END"))
+	setImport(x, nil, "END")
 	x.Out.OK()
 	return nil
 }

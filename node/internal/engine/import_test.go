@@ -48,7 +48,7 @@ func TestImportBeginsOnlyWhereNothingIsLost(t *testing.T) {
 	e, _, c := primary()
 	refusedWith(t, c, "level 4", "IMPORT BEGIN")
 	e.HeardLevel(level.Imports)
-	expect(t, c, "SET mine 1", "+OK", "ACL SETUSER careful on nopass ~a* +@all -flushall", "+OK", "IMPORT STATUS", "$-1")
+	expect(t, c, "SET mine 1", "+OK", "ACL SETUSER careful on nopass ~* +@all -flushall -del", "+OK", "IMPORT STATUS", "$-1")
 	refusedWith(t, c, "NOTEMPTY", "IMPORT BEGIN")
 	refusedWith(t, c, "NOIMPORT", "IMPORT RESUME", "IMPORT RESUME REPLACE", "IMPORT END", "IMPORT END FORCE")
 	refusedWith(t, c, "FENCED", applying(1, "DEL mine"))
@@ -57,7 +57,7 @@ func TestImportBeginsOnlyWhereNothingIsLost(t *testing.T) {
 	refusedWith(t, careful, "NOPERM", "IMPORT BEGIN REPLACE")
 	expect(t, c, "DBSIZE", ":1", "IMPORT BEGIN REPLACE", "*0", "DBSIZE", ":0")
 	expect(t, careful, "IMPORT RESUME", "*0")
-	refusedWith(t, careful, "NOPERM", applying(1, "SET a 1", "SET b 1"))
+	refusedWith(t, careful, "NOPERM", applying(1, "SET a 1", "DEL b"))
 	expect(t, c, "DBSIZE", ":0")
 }
 
@@ -160,4 +160,56 @@ func TestWhoWaitedBeforeAnImportTakesNothing(t *testing.T) {
 	if n := e.Publish().Blocked; n != 0 {
 		t.Errorf("%d clients wait", n)
 	}
+}
+
+// Whether an import is under way shows in replies that name no import, and a failover may take it back.
+func TestImportStateIsCommittedBeforeItShows(t *testing.T) {
+	e, log, c := primary()
+	e.HeardLevel(level.Imports)
+	for _, step := range []struct {
+		change  string
+		replies map[string]string
+	}{
+		{"IMPORT BEGIN", map[string]string{"SET k v": "-IMPORTING", "FUNCTION FLUSH": "-IMPORTING", "EVAL redis.call('del','k') 0": "-IMPORTING", "IMPORT STATUS": "*0", "IMPORT END": "-FENCED"}},
+		{"IMPORT END", map[string]string{"DEL k": ":0", "FUNCTION FLUSH": "+OK", "IMPORT STATUS": "$-1", "IMPORT RESUME": "-NOIMPORT"}},
+	} {
+		log.Hold()
+		change, _ := heldFor(t, e, c, strings.Fields(step.change)...)
+		for request, want := range step.replies {
+			if seq, reply := heldFor(t, e, client(e), strings.Fields(request)...); seq < change || change <= log.Committed() || !strings.HasPrefix(reply, want) {
+				t.Errorf("%s after %s: %q waits for entry %d, want %q after entry %d", request, step.change, reply, seq, want, change)
+			}
+		}
+		log.Release()
+	}
+}
+
+// An import blocks or reopens writes to every key, so it needs read and write access to all of them.
+func TestImportNeedsAllKeys(t *testing.T) {
+	e, _, admin := primary()
+	e.HeardLevel(level.Imports)
+	login := func(rules string) *engine.Session {
+		c := client(e)
+		expect(t, admin, "ACL SETUSER u reset on nopass "+rules, "+OK")
+		expect(t, c, "AUTH u x", "+OK")
+		return c
+	}
+	for _, rules := range []string{"~app:* +@write", "+@all", "%R~* +@all", "%W~* +@all", "~app:* +@all (~*)"} {
+		refusedWith(t, login(rules), "NOPERM", "IMPORT BEGIN", "IMPORT BEGIN REPLACE")
+		expect(t, admin, "IMPORT STATUS", "$-1", "IMPORT BEGIN", "*0")
+		refusedWith(t, login(rules), "NOPERM", "IMPORT RESUME", "IMPORT END FORCE", applying(1))
+		expect(t, admin, "IMPORT END", "+OK") // it is still the importer
+	}
+	if got := do(t, admin, "ACL LOG 1"); !strings.Contains(got, "reason $3 key $7 context $8 toplevel $6 object $1 *") {
+		t.Errorf("ACL LOG: %s", got)
+	}
+	for _, rules := range []string{"~* +@write", "%RW~* +@all", "allkeys +import"} {
+		expect(t, login(rules), "IMPORT BEGIN", "*0", applying(1), "+OK", "IMPORT END", "+OK")
+	}
+	c := login("~* +@all")
+	expect(t, c, "IMPORT BEGIN", "*0")
+	expect(t, admin, "ACL SETUSER u resetkeys ~app:*", "+OK")
+	refusedWith(t, c, "NOPERM", applying(1))
+	expect(t, admin, "ACL SETUSER u ~*", "+OK")
+	refusedWith(t, c, "FENCED", applying(2))
 }

@@ -14,9 +14,10 @@ import (
 type Library struct {
 	Name      string
 	Functions []*Function // as they were registered
+	Err       error       // why it did not load; it then has no functions
 
-	in        *Interpreter
-	registry  *lua.LTable // where the meter finds the functions
+	in        *Interpreter // nil if the library did not load
+	registry  *lua.LTable  // where the meter finds the functions
 	calls     int
 	allocated int64 // by the process, when what it keeps was last measured
 }
@@ -145,7 +146,12 @@ func (lib *Library) keepsTooMuch() bool {
 }
 
 // Held is how many bytes the library held when it was last measured in a call.
-func (lib *Library) Held() int64 { return lib.in.Held() }
+func (lib *Library) Held() int64 {
+	if lib.in == nil {
+		return 0
+	}
+	return lib.in.Held()
+}
 
 // register is redis.register_function.
 func (lib *Library) register(l *lua.LState) int {
