@@ -121,6 +121,9 @@ func (n *Node) promote(term *etcdfence.Term, end context.CancelCauseFunc, first 
 	return p
 }
 
+// Abort implements engine.Term.
+func (p *leadership) Abort(why error) { p.end(fmt.Errorf("node: a unit cannot be committed: %w", why)) }
+
 // drain stops writes and waits for what was executed to be committed, so that
 // a planned hand-over fails no write beyond a -READONLY.
 func (n *Node) drain(p *leadership) {

@@ -9,43 +9,6 @@ import (
 	"github.com/redoubtdb/redoubt/node/resp"
 )
 
-// beginUnit starts an atomic unit: one command, or a transaction. The one before is over, and
-// all that it answered and logged was copied.
-func (e *Engine) beginUnit() {
-	e.ks.Reclaim()
-	e.unit.Reset()
-	e.slots = e.slots[:0]
-	e.everything = false
-	e.wait = 0
-	e.dropPushes()
-}
-
-// endUnit gives the unit's effects their place in the log, and returns the seq
-// that the unit's replies wait for. An error means that the term
-// is over and the reply must not leave.
-func (e *Engine) endUnit() (uint64, error) {
-	if e.term != nil && e.term.tainted {
-		return 0, ErrLost // what is read from here on may depend on what the log does not have
-	}
-	if e.unit.Empty() {
-		return e.wait, nil
-	}
-	seq, err := e.term.Add(&e.unit)
-	if err != nil {
-		e.term.tainted = true
-		return 0, err
-	}
-	e.term.executed = seq
-	e.written = e.ctx.Now
-	if e.everything {
-		e.last.floor = seq
-	}
-	for _, s := range e.slots {
-		e.last.slots[s] = seq
-	}
-	return seq, nil
-}
-
 // invokeAlone runs the command that a unit consists of for s, whose reply goes to out. If
 // it is a blocking one it may let the client wait instead of answering.
 func (e *Engine) invokeAlone(s *Session, out *resp.Writer, cmd *command.Command, args [][]byte) {

@@ -111,6 +111,12 @@ func unsubscribe(k pubsub.Kind) func(*command.Ctx) {
 	}
 }
 
+// publishes reports whether cmd is PUBLISH or SPUBLISH.
+func publishes(cmd *command.Command) bool {
+	const both = command.PubSub | command.MayReplicate
+	return cmd.Flags&both == both
+}
+
 func publish(k pubsub.Kind) func(*command.Ctx) {
 	return func(x *command.Ctx) {
 		Of(x).relay(k, x.Args[1], x.Args[2])

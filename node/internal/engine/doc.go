@@ -11,6 +11,7 @@
 //	run, permit, route     what may run, and what comes of it
 //	call                   a command, perhaps inside of another
 //	prepare                what is done about large arguments before the lock is taken
+//	unit                   what is committed whole or not at all
 //	term, commits          the log, and replies that are held until their commit
 //	lastwrite              which commit a read waits for
 //	multi, watch           transactions

@@ -97,6 +97,8 @@ type Engine struct {
 	slots      []uint16
 	everything bool
 	wait       uint64
+	admission  admission
+	aborted    error // why the unit cannot finish; nil: it can
 }
 
 // published is how an engine stands, for those who do not wait for its lock: a command may

@@ -9,7 +9,8 @@ type transaction struct {
 	commands  []queued
 	flags     command.Flags // of all queued commands, or-ed
 	size      int64         // bytes of arguments
-	scripts   int64         // how many of the commands run one
+	scripts   bool          // one of the commands runs a script that may write
+	publishes bool          // one of the commands publishes a message
 	memory    int64         // what the commands take, for short arguments much more
 	needsData bool          // one of the commands is refused while the node loads
 	spoiled   bool          // a command was refused: EXEC aborts
@@ -36,14 +37,25 @@ func (tx *transaction) queue(cmd *command.Command, flags command.Flags, args [][
 	tx.flags |= flags & (command.Write | command.ReadOnly | command.DenyOOM | command.MayReplicate)
 	tx.needsData = tx.needsData || flags&(command.Loading|command.Alive) == 0
 	tx.size += int64(total)
-	if cmd.Flags&command.RunScript != 0 {
-		tx.scripts++
-	}
+	tx.scripts = tx.scripts || mayWriteByScript(flags)
+	tx.publishes = tx.publishes || publishes(cmd)
 	tx.memory += queuedMemory + ArgMemory*int64(len(args)) + int64(total)
 	if tx.size > MaxCommandSize || tx.memory > memory {
 		tx.commands, tx.spoiled, tx.memory = nil, true, 0
 	}
 }
+
+// estimate is how many bytes of the log the transaction is admitted for.
+func (tx *transaction) estimate() int64 {
+	if tx.scripts {
+		return tx.size + scriptRoom
+	}
+	return tx.size
+}
+
+// publishesAroundScript reports whether the transaction must be admitted as a write although no
+// command is flagged as one: its message must not be sent if the log then refuses its script.
+func (tx *transaction) publishesAroundScript() bool { return tx.publishes && tx.scripts }
 
 // discard ends MULTI and WATCH.
 func (s *Session) discard() {
@@ -116,5 +128,8 @@ func exec(x *command.Ctx) {
 			continue
 		}
 		e.callQueued(x, q)
+		if e.abortIfTooLarge(); e.aborted != nil {
+			return
+		}
 	}
 }

@@ -112,6 +112,10 @@ func (e *Engine) Run(s *Session, out *resp.Writer, args [][]byte) (Ran, error) {
 	if ran.Seq, err = e.endUnit(); err != nil {
 		return ran, fmt.Errorf("%w: %w", ErrLost, err)
 	}
+	if e.aborted != nil && cmd.Flags&command.RunQueue != 0 {
+		e.sendPushes()
+		return ran, fmt.Errorf("%w: %w", ErrLost, e.aborted) // its reply is incomplete
+	}
 	if s.waited == nil {
 		s.silence(out, before)
 	}
@@ -168,14 +172,16 @@ func (s *Session) queues(cmd *command.Command) bool {
 // admit decides whether a command may run (or be queued) in the session's
 // and the node's present state, in Redis's order of checks.
 func (e *Engine) admit(s *Session, cmd *command.Command, args [][]byte) error {
-	s.admitted = 0
 	flags := s.flagsOf(cmd, args)
 	size := int64(0)
 	for _, a := range args {
 		size += int64(len(a))
 	}
 	if cmd.Flags&command.RunQueue != 0 && s.tx != nil {
-		size = s.tx.size + s.tx.scripts*scriptRoom
+		size = s.tx.estimate()
+		if e.role == Primary && !e.Importing() && s.tx.publishesAroundScript() {
+			flags |= command.Write
+		}
 	}
 	data := flags&(command.Write|command.ReadOnly) != 0
 	switch {
@@ -210,11 +216,8 @@ func (e *Engine) admit(s *Session, cmd *command.Command, args [][]byte) error {
 		if e.Importing() && !isAbout(cmd, "import") {
 			return errImporting
 		}
-		err := e.admitWrite(size)
-		if err == nil {
-			s.admitted = size
-		}
-		return err
+		e.admission = admission{decided: true, refusal: e.checkWrite(size)}
+		return e.admission.refusal
 	case flags&command.Write != 0:
 		return ErrReadOnly
 	case !s.readonly && (cmd.Keyspace || len(cmd.KeySpecs) > 0 || flags != cmd.Flags):
@@ -229,43 +232,6 @@ func (e *Engine) loads(cmd *command.Command, flags command.Flags) bool {
 		return !e.met.Load()
 	}
 	return e.role == Loading && flags&command.Loading == 0
-}
-
-// admitWrite decides whether a write of size bytes of arguments may run on
-// this primary.
-func (e *Engine) admitWrite(size int64) error {
-	t := e.term
-	switch {
-	case t.leaving:
-		return ErrReadOnly
-	case !t.Valid():
-		return errLeaseOver
-	case size > MaxCommandSize:
-		return ErrCommandTooLong
-	}
-	if err := t.Admit(size); err != nil || e.Importing() {
-		return err
-	}
-	// There may have been no room when the batch began: then its commands log nothing.
-	e.ctx.Mode = command.Primary
-	for _, x := range e.nested[:e.depth] {
-		x.Mode = command.Primary
-	}
-	return nil
-}
-
-// MayWrite judges a write of size bytes by a command that is no write by its row.
-func (e *Engine) MayWrite(size int64) error {
-	if e.term == nil {
-		return ErrReadOnly
-	}
-	if e.frozen.by.Load() != nil {
-		return errFrozen
-	}
-	if e.Importing() {
-		return errImporting
-	}
-	return e.admitWrite(size)
 }
 
 // outOfMemory tells whether a command with these flags is refused because the

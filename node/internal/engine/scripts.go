@@ -3,6 +3,7 @@ package engine
 import (
 	"container/list"
 	"context"
+	"errors"
 	"log/slog"
 	"sync"
 	"time"
@@ -273,10 +274,9 @@ func (e *Engine) beginScript(x *command.Ctx, name string, f script.Flags, readOn
 // ended takes how the script went. If it was stopped, its interpreter must not be used any more.
 func (r *scriptRun) ended(result script.Result) (stopped bool) {
 	r.e.counted = result.Counted
-	if result.Stopped != nil && r.wrote {
-		// What it has changed is not going to be logged.
-		r.e.term.tainted = true
-		r.e.log.Warn("stopped a script that has written, as the node's role changes; its changes are dropped with the data", "script", r.name)
+	// SCRIPT KILL is Redis's own error, and the rest of a transaction runs. An interruption is ours.
+	if result.Stopped != nil && r.e.term != nil && (r.wrote || errors.Is(result.Stopped, ErrInterrupted)) {
+		r.e.abortUnit(result.Stopped)
 	}
 	return result.Stopped != nil
 }
@@ -328,7 +328,9 @@ func (r *scriptRun) Call(proto int, args [][]byte) []byte {
 func (r *scriptRun) admit(args [][]byte) (*command.Command, error) {
 	e := r.e
 	cmd, err := e.table.Lookup(args)
-	switch {
+	switch e.abortIfTooLarge(); {
+	case e.aborted != nil:
+		return nil, command.Error("ERR " + e.aborted.Error())
 	case cmd == nil:
 		return nil, command.Error("ERR Unknown Redis command called from script")
 	case err != nil:
@@ -348,39 +350,28 @@ func (r *scriptRun) admit(args [][]byte) (*command.Command, error) {
 	if err := e.route(e.scripts.client, cmd, args); err != nil {
 		return cmd, err
 	}
-	if cmd.Flags&command.Write == 0 {
+	writes := cmd.Flags&command.Write != 0
+	// A message is an effect too: it must not be sent if the log then refuses the script's writes.
+	if !writes && !(publishes(cmd) && e.term != nil && !e.Importing()) {
 		return cmd, nil
 	}
-	size := int64(e.unit.Size())
+	size := int64(scriptRoom)
 	for _, a := range args {
 		size += int64(len(a))
 	}
-	if err := r.admitWrite(size); err != nil {
+	if err := e.MayWrite(size); err != nil {
 		return cmd, err
 	}
-	r.wrote = true
+	r.wrote = r.wrote || writes
 	return cmd, nil
 }
 
-// scriptRoom is how many bytes of effects a script finds room for in the log once it has begun to write.
+// scriptRoom is the estimate, in bytes, of the effects that follow a script's first write.
 const scriptRoom = 128 << 10
 
-// admitWrite decides whether the script may go on to a unit of size bytes. What has begun to write is not
-// refused what it writes next because a hand-over begins, the lease runs out or the log is full: it would be
-// done by half. Only one that writes far more than it was given room for may meet a log without any.
-func (r *scriptRun) admitWrite(size int64) (err error) {
-	switch {
-	case size <= r.by.admitted:
-		return nil
-	case r.by.admitted > 0:
-		err = r.e.term.Admit(size + scriptRoom)
-	default:
-		err = r.e.MayWrite(size + scriptRoom)
-	}
-	if err == nil {
-		r.by.admitted = size + scriptRoom
-	}
-	return err
+// mayWriteByScript reports whether a command with these flags runs a script that may write.
+func mayWriteByScript(flags command.Flags) bool {
+	return flags&command.RunScript != 0 && flags&(command.Write|command.MayReplicate) != 0
 }
 
 // Allowed implements script.Host.

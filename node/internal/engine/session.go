@@ -70,7 +70,6 @@ type Session struct {
 	waitMemory      atomic.Int64  // what waiting takes
 	listenMemory    int64         // what listening takes
 	tracking        *tracked      // nil: CLIENT TRACKING is off
-	admitted        int64         // bytes of effects that its unit may have without asking again
 	ticket          *fresh.Ticket // for what it has sent so far; nil: it has none
 	subscribed      atomic.Bool   // it listens to channels
 	monitors        bool          // MONITOR was sent

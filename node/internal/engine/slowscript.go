@@ -33,6 +33,9 @@ const scriptGrace = 500 * time.Millisecond
 // Pause implements script.Host.
 func (r *scriptRun) Pause() error {
 	e, now := r.e, time.Now()
+	if e.aborted != nil {
+		return e.aborted
+	}
 	if r.interrupt == nil {
 		r.interrupt, r.release = e.Interruptible()
 	}

@@ -16,9 +16,11 @@ type Term interface {
 	Valid() bool
 	// Admit decides whether a write of so many bytes of arguments has room in the log.
 	Admit(bytes int64) error
-	// Add gives a unit its place in the log. It does not wait. An error means that the term is
-	// over.
+	// Add gives a unit its place in the log, even one that is larger than what was admitted. It
+	// does not wait. After an error the engine aborts the term.
 	Add(*wal.Unit) (seq uint64, err error)
+	// Abort ends the term because the engine cannot serve in it any more. It does not wait.
+	Abort(why error)
 	// Committed is the last entry that is durable.
 	Committed() uint64
 	// Full tells whether so much waits to be committed or sealed that nothing which may add to it is to run

@@ -27,6 +27,7 @@ type Log struct {
 	done    uint64 // committed
 	held    bool
 	over    bool
+	aborted error
 	refuse  error // what Admit answers
 	room    int64 // writes of fewer bytes it takes all the same
 }
@@ -78,6 +79,20 @@ func (l *Log) Add(u *wal.Unit) (uint64, error) {
 func (l *Log) commit() {
 	l.done = l.tail.Seq
 	l.e.Commits.Commit(l.done)
+}
+
+// Abort implements engine.Term.
+func (l *Log) Abort(why error) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.aborted = why
+}
+
+// Aborted is why the engine has aborted the term; nil: it has not.
+func (l *Log) Aborted() error {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.aborted
 }
 
 // Committed implements engine.Term.

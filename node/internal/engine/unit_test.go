@@ -1,0 +1,149 @@
+package engine_test
+
+import (
+	"errors"
+	"strings"
+	"testing"
+
+	"github.com/redoubtdb/redoubt/internal/level"
+	"github.com/redoubtdb/redoubt/node/command"
+	"github.com/redoubtdb/redoubt/node/internal/engine"
+	"github.com/redoubtdb/redoubt/node/internal/enginetest"
+)
+
+var errFull = errors.New("LOGFULL no room")
+
+// queue opens a transaction with the commands.
+func queue(t *testing.T, s *engine.Session, commands ...[]string) {
+	t.Helper()
+	ask(t, s, "MULTI")
+	for _, args := range commands {
+		if got := ask(t, s, args...); got != "+QUEUED\r\n" {
+			t.Fatalf("%.60q: %q", args, got)
+		}
+	}
+}
+
+func evalOf(source string, args ...string) []string {
+	return append([]string{"EVAL", source, "0"}, args...)
+}
+
+// A unit that outgrows the room in the log after its first write is committed whole.
+func TestUnitOutgrowsTheLog(t *testing.T) {
+	_, log, c := primary()
+	log.RefuseBeyond(1<<20, errFull)
+	got := eval(t, c, `redis.call("DECR", "a") redis.call("RPUSH", "l", string.rep("x", 2e6)) return redis.call("INCR", "b")`)
+	if got != ":1" {
+		t.Errorf("a script that pushes 2 MB between a debit and a credit: %.100q", got)
+	}
+	var commands [][]string
+	for range 2000 {
+		commands = append(commands, evalOf(`return redis.call("RPUSH", "m", ARGV[1])`, strings.Repeat("x", 1000)))
+	}
+	queue(t, c, commands...)
+	if got := do(t, c, "EXEC"); strings.Contains(got, "LOGFULL") || !strings.HasSuffix(got, ":2000") {
+		t.Errorf("%d of 2000 scripts were refused", strings.Count(got, "LOGFULL"))
+	}
+	if units := log.Units(0); len(units) != 2 {
+		t.Errorf("%d units", len(units))
+	}
+}
+
+// Once the log has refused a unit's first write, it refuses the smaller ones that follow.
+func TestRefusedUnitWritesNothing(t *testing.T) {
+	_, log, c := primary()
+	log.RefuseBeyond(1<<20, errFull)
+	queue(t, c, evalOf(`return redis.call("SET", "debit", string.rep("x", 2e6))`), evalOf(`return redis.call("INCR", "credit")`))
+	if got := do(t, c, "EXEC"); strings.Count(got, "LOGFULL") != 2 || len(log.Units(0)) != 0 {
+		t.Errorf("%.200q, and the log has %d units", got, len(log.Units(0)))
+	}
+	expect(t, c, "INCR credit", ":1")
+}
+
+// A unit does not publish a message and then fail to write.
+func TestMessageIsAnEffect(t *testing.T) {
+	e, log, c := primary()
+	log.Refuse(errFull)
+	if got := eval(t, c, `redis.call("PUBLISH", "jobs", "new") redis.call("INCR", "a")`); !strings.HasPrefix(got, "-LOGFULL") {
+		t.Errorf("%q", got)
+	}
+	queue(t, c, []string{"PUBLISH", "jobs", "new"}, evalOf(`return redis.call("INCR", "a")`))
+	expect(t, c, "EXEC", "-EXECABORT Transaction discarded because of: LOGFULL no room")
+	for _, cmd := range e.View().ByCommand {
+		if cmd.Name == "publish" && cmd.Calls > 0 {
+			t.Errorf("%d messages were published", cmd.Calls)
+		}
+	}
+	expect(t, c, "PUBLISH jobs new", ":0")
+	if got := eval(t, c, `return redis.call("EXISTS", "a")`); got != ":0" {
+		t.Errorf("a script that only reads: %q", got)
+	}
+}
+
+// A transaction is not too large because of how many functions it calls.
+func TestManySmallFunctionCalls(t *testing.T) {
+	e, _, c := primary()
+	e.HeardLevel(level.Functions)
+	ask(t, c, "FUNCTION", "LOAD", "#!lua name=l\nredis.register_function('f', function() return redis.call('INCR', 'n') end)")
+	commands := make([][]string, 7000)
+	for i := range commands {
+		commands[i] = []string{"FCALL", "f", "0"}
+	}
+	queue(t, c, commands...)
+	if got := do(t, c, "EXEC"); !strings.HasSuffix(got, ":7000") {
+		t.Errorf("%.100q", got)
+	}
+}
+
+// A transaction whose script is interrupted by a failover commits nothing, wherever its writes
+// are. If it has changed data, the term is aborted.
+func TestInterruptedTransactionCommitsNothing(t *testing.T) {
+	debit, slow := []string{"DECRBY", "a", "5"}, evalOf(`while true do end`)
+	for name, c := range map[string]struct {
+		commands [][]string
+		tainted  bool
+	}{
+		"write first":          {[][]string{debit, slow}, true},
+		"write last":           {[][]string{slow, debit}, false},
+		"earlier script wrote": {[][]string{evalOf(`redis.call("DECR", "a")`), slow}, true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			e, log, s := primary()
+			*e.ScriptBusyAfter() = 1
+			queue(t, s, c.commands...)
+			done := make(chan string, 1)
+			go func() {
+				b, err := s.Do(t.Context(), "EXEC")
+				if !errors.Is(err, engine.ErrLost) {
+					t.Errorf("EXEC: %q, %v", b, err)
+				}
+				done <- string(b)
+			}()
+			untilBusy(t, e, done)
+			e.Interrupt()
+			e.Unlock()
+			<-done
+			if units := log.Units(0); len(units) != 0 {
+				t.Errorf("the log has %q", units)
+			}
+			if aborted, clean := log.Aborted(), log.StepDown(); (aborted != nil) != c.tainted || clean == c.tainted {
+				t.Errorf("the term was aborted with %v; data kept: %v", aborted, clean)
+			}
+		})
+	}
+}
+
+// A unit that the log rejects aborts the term.
+func TestRejectedUnitAbortsTheTerm(t *testing.T) {
+	var log *enginetest.Log
+	e := engine.New(engine.Config{Table: command.NewTable(command.Data(), engine.Rows(), []*command.Command{
+		{Name: "reject", Arity: 1, Handler: func(x *command.Ctx) { log.Lose(); x.Out.OK() }},
+	})})
+	log = enginetest.Lead(e)
+	c := client(e)
+	queue(t, c, []string{"INCR", "a"}, []string{"REJECT"})
+	if _, err := c.Do(t.Context(), "EXEC"); !errors.Is(err, engine.ErrLost) || !errors.Is(log.Aborted(), enginetest.ErrOver) {
+		t.Errorf("EXEC: %v; the term was aborted with %v", err, log.Aborted())
+	}
+}
