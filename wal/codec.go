@@ -23,6 +23,7 @@ const (
 	flagSnappy    = 1 << 0
 	flagRef       = 1 << 1
 	flagEncrypted = 1 << 2
+	flagPieces    = 1 << 3
 
 	// compressFrom is the payload size in bytes from which snappy is tried:
 	// below it the saving does not pay for the work.
@@ -146,8 +147,11 @@ func Decode(b []byte) (*Entry, error) {
 }
 
 func (e *Entry) decodeBody(flags byte, payloadLen uint32, body []byte) error {
-	if payloadLen > maxEncrypted || payloadLen > MaxPayload && flags&(flagEncrypted|flagRef) == 0 {
+	if payloadLen > maxEncrypted || payloadLen > MaxPayload && flags&(flagEncrypted|flagRef|flagPieces) == 0 {
 		return fmt.Errorf("%w: entry %d claims a payload of %d bytes", ErrCorrupt, e.Seq, payloadLen)
+	}
+	if flags == flagPieces && e.Level >= level.Pieces {
+		return e.decodePieces(body)
 	}
 	switch flags {
 	case 0:

@@ -24,7 +24,8 @@
 //	3      1    format version: the level that the entry was written at
 //	4      1    kind: 1 effects, 2 epoch opened
 //	5      1    flags: bit 0 body is snappy, bit 1 body is a reference,
-//	            bit 2 the payload is encrypted; one at most
+//	            bit 2 the payload is encrypted, bit 3 body describes pieces;
+//	            one at most
 //	6      2    zero
 //	8      8    epoch
 //	16     8    seq
@@ -34,7 +35,7 @@
 //	48     4    payload length, uncompressed
 //	52     4    body length b
 //	56     b    body: the payload, the payload in snappy's block format,
-//	            or a reference
+//	            a reference, or a description of pieces
 //	56+b   4    CRC-32C of everything before it
 //
 // The running checksum is xxHash64 over prev, kind (as 8 bytes), epoch, seq,
@@ -49,6 +50,15 @@
 //	0      8    object size in bytes
 //	8      4    CRC-32C of the object
 //	12     rest object key, relative to the cluster's prefix, UTF-8
+//
+// From format 5 on, such an entry can instead be cut into pieces that are stored
+// alongside the log. Concatenated, they are the whole entry in this same layout:
+//
+//	0      8    total size in bytes
+//	8      4    CRC-32C of the concatenation
+//	12     4    number of pieces
+//
+// Segments hold neither references nor pieces.
 //
 // # Payload layout
 //

@@ -51,10 +51,12 @@ type Entry struct {
 	Time    int64  // wall time at the primary, Unix milliseconds
 	Prev    uint64 // running checksum before this entry
 	Chain   uint64 // running checksum after this entry
-	Payload []byte // uncompressed; nil while Spill is set
+	Payload []byte // uncompressed; nil while Spill or Pieces is set
 
 	// Spill is set when the payload is stored by reference; Resolve reads it.
 	Spill *Ref
+	// Pieces is set when the payload is stored in pieces; Join reads it.
+	Pieces *Pieces
 
 	// Encrypted is set while Payload is cipher text. Such an entry is checked, stored and copied like any other; its
 	// units take Decrypt.
@@ -100,6 +102,8 @@ func (p Position) Check(e *Entry) error {
 		return fmt.Errorf("%w: entry %d continues %016x, not %v", ErrChain, e.Seq, e.Prev, p)
 	case e.Spill != nil:
 		return fmt.Errorf("%w: entry %d was not resolved from %s", ErrCorrupt, e.Seq, e.Spill.Key)
+	case e.Pieces != nil:
+		return fmt.Errorf("%w: entry %d was not joined from its pieces", ErrCorrupt, e.Seq)
 	case e.checksum() != e.Chain:
 		return fmt.Errorf("%w: entry %d says %016x, its content gives %016x", ErrChain, e.Seq, e.Chain, e.checksum())
 	}

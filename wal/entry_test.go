@@ -216,13 +216,15 @@ func FuzzDecode(f *testing.F) {
 	f.Add(Encode(nil, e))
 	f.Add(Encode(nil, e.Position().Next(KindEpochOpened, 8, 2, []byte("node-1"))))
 	f.Add(EncodeRef(nil, e, Ref{Key: "shards/0000/spills/1", Size: 9}))
+	inPieces, _ := Split(largeEntry(), 100)
+	f.Add(inPieces)
 	f.Fuzz(func(t *testing.T, b []byte) {
 		// The CRC stops nearly all inputs, so what lies behind it is tried too.
 		if len(b) >= headerSize {
 			(&Entry{}).decodeBody(b[5], uint32(b[48]), b[headerSize:])
 		}
 		e, err := Decode(b)
-		if err != nil {
+		if err != nil || e.Pieces != nil {
 			return
 		}
 		if e.Spill != nil {

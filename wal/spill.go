@@ -43,8 +43,14 @@ func Resolve(ctx context.Context, e *Entry, r Resolver) (*Entry, error) {
 	if err != nil {
 		return nil, fmt.Errorf("spilled entry %d in %s: %w", e.Seq, e.Spill.Key, err)
 	}
-	if full.Spill != nil || full.Kind != e.Kind || full.Position() != e.Position() || full.Prev != e.Prev || full.Time != e.Time {
+	if !e.standsFor(full) {
 		return nil, fmt.Errorf("%w: %s holds %v, not entry %v", ErrCorrupt, e.Spill.Key, full.Position(), e.Position())
 	}
 	return full, nil
+}
+
+// standsFor reports whether full has a payload and the same header as the reference e.
+func (e *Entry) standsFor(full *Entry) bool {
+	return full.Spill == nil && full.Pieces == nil &&
+		full.Kind == e.Kind && full.Position() == e.Position() && full.Prev == e.Prev && full.Time == e.Time
 }
