@@ -1,7 +1,6 @@
 package etcdfence
 
 import (
-	"bytes"
 	"context"
 	"fmt"
 	"time"
@@ -18,6 +17,7 @@ const refRoom = 1 << 10
 
 // StoredBytes is what an entry with so many bytes of payload takes in etcd at most, beside its key,
 // with the default MaxInline: a large one is there by reference, unless it compresses well.
+// It does not cover an entry in pieces, which takes up to its whole size.
 func StoredBytes(payload int) int64 {
 	switch {
 	case payload+wal.Overhead <= DefaultMaxInline:
@@ -77,7 +77,7 @@ func judgeAppend(e *wal.Entry, createRev, sealedRev int64, a appendAnswer) (verd
 	case a.sealed.rev < sealedRev:
 		return impossible, putBack("the sealed pointer is of revision %d, and was of %d", a.sealed.rev, sealedRev)
 	case a.sealed.rev == sealedRev:
-		return impossible, putBack("the log has no entry %d any more", e.Seq-1)
+		return impossible, putBack("the log has no entry %d any more, or lacks a piece of the next", e.Seq-1)
 	case a.sealed.Seq < e.Seq:
 		return askAgain, nil
 	}
@@ -106,16 +106,19 @@ func putBack(format string, args ...any) error {
 //     or end the term; never append another entry in its place.
 //
 // e and its payload are not kept. One append runs at a time.
-func (t *Term) Append(ctx context.Context, e *wal.Entry) error {
+func (t *Term) Append(ctx context.Context, e *wal.Entry) error { return t.AppendLeaving(ctx, e, 0) }
+
+// AppendLeaving is Append with a head limit that is lower by free bytes.
+func (t *Term) AppendLeaving(ctx context.Context, e *wal.Entry, free int64) error {
 	t.appendMu.Lock()
 	defer t.appendMu.Unlock()
 	start := time.Now()
-	stored, err := t.append(ctx, e)
+	stored, err := t.append(ctx, e, t.HeadLimit()-free)
 	t.s.o.Metrics.Append(time.Since(start), stored, err)
 	return err
 }
 
-func (t *Term) append(ctx context.Context, e *wal.Entry) (stored int, err error) {
+func (t *Term) append(ctx context.Context, e *wal.Entry, limit int64) (stored int, err error) {
 	if !t.Valid() && !broken.Is(broken.PlainAppend) {
 		return 0, t.over("append")
 	}
@@ -127,17 +130,18 @@ func (t *Term) append(ctx context.Context, e *wal.Entry) (stored int, err error)
 	if broken.Is(broken.PlainAppend) {
 		ctx = context.WithoutCancel(ctx) // nobody calls a late append back
 	}
-	value, err := t.encode(ctx, e)
+	st, err := t.stage(ctx, e, limit)
 	if err != nil {
 		return 0, err
 	}
-	size := t.s.k.entrySize(len(value))
-	if err := t.room(size); err != nil {
-		return 0, err
-	}
-	if err := t.commit(ctx, e, bytes.Clone(value)); err != nil {
+	size := st.size
+	if err := t.writePieces(ctx, e, st); err != nil {
 		return int(size), err
 	}
+	if err := t.commit(ctx, e, t.s.k.entry(e.Seq), st.value, st.lastPiece); err != nil {
+		return int(size), err
+	}
+	t.staged = nil
 	t.mu.Lock()
 	t.tail = e.Position()
 	t.head.add(e.Seq, size)
@@ -162,54 +166,15 @@ func (t *Term) follows(e *wal.Entry) error {
 	return nil
 }
 
-// room is invariant 7: the head's bytes in etcd never pass the limit.
-func (t *Term) room(size int64) error {
-	if have, limit := t.HeadBytes(), t.HeadLimit(); have+size > limit {
-		return fmt.Errorf("append: %w: %d bytes and %d more, limit %d", wal.ErrHeadFull, have, size, limit)
-	}
-	return nil
-}
-
-// encode returns what is stored for e in etcd, in memory that the next call
-// uses again.
-func (t *Term) encode(ctx context.Context, e *wal.Entry) ([]byte, error) {
-	// What would not fit however well it compresses is encoded by the Spiller alone.
-	if mayFit(e, t.s.o.MaxInline) {
-		t.buf = wal.Encode(t.buf[:0], e)
-		value := t.buf
-		if cap(t.buf) > 2*t.s.o.MaxInline {
-			t.buf = nil // a rare giant, not worth keeping
-		}
-		if len(value) <= t.s.o.MaxInline {
-			return value, nil
-		}
-	}
-	if t.s.o.Spill == nil {
-		return nil, fmt.Errorf("append: %w: %d bytes do not fit into etcd, and no object store is configured", wal.ErrTooLarge, len(e.Payload))
-	}
-	// Asked before the object is written: a full head must not fill the store.
-	if err := t.room(refRoom); err != nil {
-		return nil, err
-	}
-	var b backoff.Backoff
-	for {
-		ref, err := t.s.o.Spill.Spill(ctx, e)
-		if err == nil {
-			return wal.EncodeRef(nil, e, ref), nil
-		}
-		t.s.log.Warn("large entry not stored, trying again", "seq", e.Seq, "bytes", len(e.Payload), "err", err)
-		if cause := backoff.Sleep(ctx, b.Next()); cause != nil {
-			return nil, t.ended(cause, fmt.Sprintf("append: store entry %d of %d bytes: %v", e.Seq, len(e.Payload), err))
-		}
-	}
-}
-
-// commit sends the append transaction until its outcome is known.
-func (t *Term) commit(ctx context.Context, e *wal.Entry, value []byte) error {
+// commit puts e's log key, or one of its pieces, and sends that transaction until its
+// outcome is known. after is the key of the piece that must exist; "": none.
+func (t *Term) commit(ctx context.Context, e *wal.Entry, key string, value []byte, after string) error {
+	put := clientv3.OpPut(key, "")
+	put.WithValueBytes(value) // OpPut would copy it
 	var b backoff.Backoff
 	for try := 1; ; try++ {
 		sealed := t.sealedAt()
-		resp, err := t.s.do(etcdpick.Hurry(ctx), "append", t.attemptTimeout(), t.appendTxn(e.Seq, sealed, value))
+		resp, err := t.s.do(etcdpick.Hurry(ctx), "append", t.attemptTimeout(), t.appendTxn(e.Seq, sealed, put, after))
 		if err == nil {
 			a, err := t.appendAnswer(resp)
 			if err != nil {
@@ -268,12 +233,10 @@ func (t *Term) sealedAt() sealedAt {
 	return t.sealed
 }
 
-func (t *Term) appendTxn(seq uint64, sealed sealedAt, value []byte) clientv3.Op {
+func (t *Term) appendTxn(seq uint64, sealed sealedAt, put clientv3.Op, after string) clientv3.Op {
 	key := t.s.k.entry(seq)
-	put := []clientv3.Op{clientv3.OpPut(key, "")}
-	put[0].WithValueBytes(value) // OpPut would copy it
 	if broken.Is(broken.PlainAppend) {
-		return clientv3.OpTxn(nil, put, nil)
+		return clientv3.OpTxn(nil, []clientv3.Op{put}, nil)
 	}
 	cmps := []clientv3.Cmp{
 		t.isLeader(),
@@ -283,8 +246,11 @@ func (t *Term) appendTxn(seq uint64, sealed sealedAt, value []byte) clientv3.Op 
 	if sealed.Seq < seq-1 {
 		cmps = append(cmps, t.s.isThere(seq-1))
 	}
+	if after != "" {
+		cmps = append(cmps, clientv3.Compare(clientv3.CreateRevision(after), ">", 0))
+	}
 	return clientv3.OpTxn(cmps,
-		put,
+		[]clientv3.Op{put},
 		[]clientv3.Op{clientv3.OpGet(t.s.k.leader), clientv3.OpGet(key), clientv3.OpGet(t.s.k.sealed)})
 }
 

@@ -231,8 +231,10 @@ func (s *Shard) campaignTxn(applied wal.Position, sealed sealedAt, renewedRev in
 	if sealed.Seq < applied.Seq {
 		cmps = append(cmps, s.isThere(applied.Seq))
 	}
+	// Pieces past the tail belong to an entry that an earlier primary did not commit.
+	orphans := clientv3.OpDelete(s.k.piecesAfter(applied.Seq), clientv3.WithRange(s.k.piecesEnd))
 	return clientv3.OpTxn(cmps,
-		append([]clientv3.Op{leader, renewal}, s.ballotGets(applied)...),
+		append([]clientv3.Op{leader, renewal, orphans}, s.ballotGets(applied)...),
 		s.ballotGets(applied))
 }
 

@@ -17,6 +17,7 @@
 //	shards/<nnnn>/owner              by which id this etcd owns the shard's objects; see Claim
 //	shards/<nnnn>/snapshotter        id of the node that makes a snapshot, on a lease of its own
 //	shards/<nnnn>/log/<seq>          one wal entry; seq as 20 decimal digits
+//	shards/<nnnn>/pieces/<seq>-<i>   a piece of a large entry, see Pieces; i as 10 digits
 //	shards/<nnnn>/handover           JSON Handover, on a lease of a few seconds
 //
 // The head is the run of log keys. It starts right after sealed.seq and has no
@@ -56,6 +57,23 @@
 // an earlier state within the lease: term and sealed pointer may be the same there, and
 // the entry would be acknowledged behind a hole in the log.
 //
+// # Pieces
+//
+// An entry larger than Options.MaxInline is uploaded to object storage, and its log key
+// holds a reference. When object storage is unavailable, or the upload fails or stalls, an
+// entry of level 5 or higher is stored in etcd instead: its pieces first, its log key last.
+// That requires room for all of it, in the head and below etcd's quota, before the first
+// piece is sent. Otherwise the append waits for object storage.
+//
+// Each piece is put with the comparisons of its entry's append. So a delayed request either
+// rewrites the same bytes or fails: the entry exists, was trimmed, or the leader has changed.
+// Each piece and the log key also compare that the preceding piece exists, in case etcd was
+// restored from a backup in between.
+//
+// The log key alone commits the entry. It states the size and number of the pieces, so the
+// head's bytes can be counted without reading them. Pieces without a log key can only follow
+// the tail, and the next campaign deletes them.
+//
 // # Campaign
 //
 //	If   CreateRevision(leader) == 0
@@ -63,7 +81,7 @@
 //	     ModRevision(renewed) == the one that was waited for, see Lease
 //	     CreateRevision(log/<applied+1>) == 0
 //	     CreateRevision(log/<applied>) > 0    unless that is sealed
-//	Then Put(leader) on a lease granted before, Put(renewed)
+//	Then Put(leader) on a lease granted before, Put(renewed), Delete(pieces/ after applied)
 //
 // That log/<applied+1> is absent proves nothing alone: it may have been sealed
 // and trimmed. With an unmoved sealed pointer at or below what the candidate
@@ -103,7 +121,7 @@
 //
 //	If   CreateRevision(leader) == ours && ModRevision(sealed) == known
 //	     CreateRevision(log/<sealed.seq>) > 0
-//	Then Put(sealed), Delete(log/ up to sealed.seq)
+//	Then Put(sealed), Delete(log/ and pieces/ up to sealed.seq)
 //
 // The term compacts etcd behind its trims, one second later, so that followers
 // that keep up never meet the compaction; those that do read again.

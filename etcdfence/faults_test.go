@@ -115,6 +115,8 @@ func kindOf(op clientv3.Op) string {
 	switch key := string(then[0].KeyBytes()); {
 	case strings.Contains(key, "/log/"):
 		return "append"
+	case strings.Contains(key, "/pieces/"):
+		return "piece"
 	case strings.HasSuffix(key, "/leader"):
 		return "campaign"
 	case strings.HasSuffix(key, "/sealed"):

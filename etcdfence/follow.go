@@ -212,7 +212,7 @@ func (f *follower) entry(ctx context.Context, kv *mvccpb.KeyValue) error {
 	if err := f.pos.Check(e); err != nil {
 		return fmt.Errorf("follow log: %w", err)
 	}
-	f.s.learn(e.Seq, len(kv.Value))
+	f.s.learn(e.Seq, kv.Value)
 	if err := f.h.Entry(e); err != nil {
 		return err
 	}

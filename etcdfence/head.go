@@ -110,8 +110,8 @@ func (s *Shard) contiguous(hp headPage, from uint64) error {
 	return nil
 }
 
-// ReadHead calls fn for the head's entries from..to in order, spilled ones
-// resolved, with the bytes each takes in etcd. It stops at the tail when to
+// ReadHead calls fn for the head's entries from..to in order, each with
+// its payload and with the bytes each takes in etcd. It stops at the tail when to
 // lies past it. Entries after the first are checked to continue the one before
 // (wal.Position.Check); the caller checks the first. ErrTrimmed when from, or
 // the place reached, has left the head: go on in the segments. An error of fn
@@ -137,7 +137,7 @@ func (s *Shard) ReadHead(ctx context.Context, from, to uint64, fn func(e *wal.En
 					return fmt.Errorf("read head: %w", err)
 				}
 			}
-			if err := fn(e, int(s.k.entrySize(len(kv.Value)))); err != nil {
+			if err := fn(e, int(s.k.storedSize(kv.Value))); err != nil {
 				return err
 			}
 			last = e
@@ -154,13 +154,17 @@ func (s *Shard) ReadHead(ctx context.Context, from, to uint64, fn func(e *wal.En
 var errUnresolved = errors.New("etcdfence: spilled entry could not be read")
 
 // decode reads a log key's entry, with its payload. errUnresolved may pass;
-// other errors are damage or a newer format.
+// other errors are those of joinPieces, damage or a newer format.
 func (s *Shard) decode(ctx context.Context, kv *mvccpb.KeyValue) (*wal.Entry, error) {
 	e, err := s.header(kv)
-	if err != nil || e.Spill == nil {
+	switch {
+	case err != nil:
 		return e, err
-	}
-	if s.o.Spill == nil {
+	case e.Pieces != nil:
+		return s.joinPieces(ctx, e)
+	case e.Spill == nil:
+		return e, nil
+	case s.o.Spill == nil:
 		return nil, fmt.Errorf("entry %d is in object %s and no object store is configured", e.Seq, e.Spill.Key)
 	}
 	full, err := wal.Resolve(ctx, e, s.o.Spill)
@@ -170,7 +174,7 @@ func (s *Shard) decode(ctx context.Context, kv *mvccpb.KeyValue) (*wal.Entry, er
 	return nil, fmt.Errorf("%w: %w", errUnresolved, err)
 }
 
-// header decodes a log key's entry; a spilled one stays without payload.
+// header decodes a log key's entry; one that is spilled or in pieces has no payload.
 func (s *Shard) header(kv *mvccpb.KeyValue) (*wal.Entry, error) {
 	e, err := wal.Decode(kv.Value)
 	if err != nil {
@@ -223,7 +227,7 @@ func (s *Shard) measure(ctx context.Context, head *headIndex, to uint64, p *page
 			return nil
 		}
 		for i, kv := range hp.entries {
-			head.add(from+uint64(i), s.k.entrySize(len(kv.Value)))
+			head.add(from+uint64(i), s.k.storedSize(kv.Value))
 		}
 	}
 	return nil
@@ -231,9 +235,9 @@ func (s *Shard) measure(ctx context.Context, head *headIndex, to uint64, p *page
 
 // learn remembers the size of an entry that was met, and lets go of what is
 // sealed.
-func (s *Shard) learn(seq uint64, valueBytes int) {
+func (s *Shard) learn(seq uint64, value []byte) {
 	s.mu.Lock()
-	s.sizes.add(seq, s.k.entrySize(valueBytes))
+	s.sizes.add(seq, s.k.storedSize(value))
 	s.mu.Unlock()
 }
 

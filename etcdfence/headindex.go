@@ -3,7 +3,7 @@ package etcdfence
 // headIndex holds the stored sizes of a run of entries without a hole: first,
 // first+1, ... An entry never changes once it is written, so a size once
 // learnt stays true; what is in the head is for the sealed pointer to say.
-// Four bytes an entry: etcd takes no request that would not fit. The zero
+// Four bytes an entry: even one in pieces has little more than 1 GiB. The zero
 // value is empty.
 type headIndex struct {
 	first uint64 // seq of sizes[0]

@@ -5,6 +5,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/redoubtdb/redoubt/wal"
 	clientv3 "go.etcd.io/etcd/client/v3"
 )
 
@@ -28,6 +29,8 @@ type keys struct {
 	renewed    string
 	log        string // prefix, with its slash
 	logEnd     string // first key past the log
+	pieces     string // prefix, with its slash
+	piecesEnd  string // first key past the pieces
 }
 
 func newKeys(cluster string, shard int) keys {
@@ -47,6 +50,8 @@ func newKeys(cluster string, shard int) keys {
 		renewed:    p + "renewed",
 		log:        p + "log/",
 		logEnd:     clientv3.GetPrefixRangeEnd(p + "log/"),
+		pieces:     p + "pieces/",
+		piecesEnd:  clientv3.GetPrefixRangeEnd(p + "pieces/"),
 	}
 }
 
@@ -65,6 +70,27 @@ func (k *keys) entryAfter(seq uint64) string {
 // entrySize is what an entry of valueBytes counts against the head's limit.
 func (k *keys) entrySize(valueBytes int) int64 {
 	return int64(len(k.log) + seqDigits + valueBytes)
+}
+
+// piece is the key of the i-th piece of entry seq, counted from 0.
+func (k *keys) piece(seq uint64, i int) string { return k.pieces + fmt.Sprintf("%020d-%010d", seq, i) }
+
+// piecesAfter separates the pieces of entries up to seq from those of later entries.
+func (k *keys) piecesAfter(seq uint64) string {
+	if seq+1 == 0 {
+		return k.piecesEnd
+	}
+	return k.piece(seq+1, 0)
+}
+
+// storedSize is what the value of a log key counts against the head's limit, including
+// the pieces that it refers to.
+func (k *keys) storedSize(value []byte) int64 {
+	size := k.entrySize(len(value))
+	if p := wal.PiecesOf(value); p != nil {
+		size += p.Size + int64(p.Count)*int64(len(k.piece(0, 0)))
+	}
+	return size
 }
 
 // seq reads a log key. ok is false for any other key.

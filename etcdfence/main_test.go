@@ -225,11 +225,13 @@ func (e *env) wantLog(want ...string) {
 // storedBytes counts the head in etcd itself.
 func (e *env) storedBytes(s *Shard) int64 {
 	e.Helper()
-	resp, err := e.cli.Get(e.ctx(), s.k.log, clientv3.WithPrefix())
+	resp, err := e.cli.Txn(e.ctx()).Then(clientv3.OpGet(s.k.log, clientv3.WithPrefix()), clientv3.OpGet(s.k.pieces, clientv3.WithPrefix())).Commit()
 	e.ok(err)
 	var n int64
-	for _, kv := range resp.Kvs {
-		n += int64(len(kv.Key) + len(kv.Value))
+	for _, r := range resp.Responses {
+		for _, kv := range r.GetResponseRange().Kvs {
+			n += int64(len(kv.Key) + len(kv.Value))
+		}
 	}
 	return n
 }

@@ -28,7 +28,8 @@ type Options struct {
 	// HeadLimit bounds the bytes of keys and values of the log head. Hard.
 	HeadLimit int64
 	// MaxInline is the largest encoded entry, in bytes, that is stored in etcd
-	// itself; larger ones go through Spill and are logged by reference.
+	// itself; larger ones go through Spill and are logged by reference. While
+	// Spill is unavailable they are stored in pieces of half this size.
 	MaxInline int
 	// Spill stores and reads entries larger than MaxInline.
 	Spill Spiller
@@ -51,7 +52,8 @@ type Options struct {
 }
 
 // Spiller stores entries that are too large for etcd. Spilling one entry twice
-// must be harmless; orphans are the store's to clean up.
+// must be harmless; orphans are the store's to clean up. If it also has a method
+// Unavailable() bool, appends do not wait for it while that reports true.
 type Spiller interface {
 	// Spill stores wal.Encode(e) durably and returns its reference.
 	Spill(ctx context.Context, e *wal.Entry) (wal.Ref, error)

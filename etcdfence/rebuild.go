@@ -31,7 +31,9 @@ func (s *Shard) Rebuild(ctx context.Context, was State, next Sealed) error {
 	value := mustJSON(next)
 	ops := []clientv3.Op{clientv3.OpPut(s.k.sealed, value)}
 	if next.Position() != was.Sealed.Position() {
-		ops = append(ops, clientv3.OpDelete(s.k.log, clientv3.WithRange(s.k.logEnd)))
+		ops = append(ops,
+			clientv3.OpDelete(s.k.log, clientv3.WithRange(s.k.logEnd)),
+			clientv3.OpDelete(s.k.pieces, clientv3.WithRange(s.k.piecesEnd)))
 	}
 	// An entry is only ever added after the last one, and trimmed with the pointer.
 	txn := clientv3.OpTxn([]clientv3.Cmp{

@@ -47,7 +47,8 @@ type tuning struct {
 	audit      time.Duration // see etcdwatch.Watcher
 	queueLen   int
 	queueBytes int64
-	pageBytes  int64 // aimed at for one page of a paged read
+	pageBytes  int64         // aimed at for one page of a paged read
+	spillStall time.Duration // see spillStall
 }
 
 // Open names a shard of a cluster; it does no I/O. The client stays the
@@ -57,7 +58,7 @@ func Open(cli *clientv3.Client, cluster string, shard int, o Options) *Shard {
 	return &Shard{
 		cli: cli, id: shard, k: newKeys(cluster, shard), o: o, clk: newClock(o.Now),
 		log:  o.Logger.With("cluster", cluster, "shard", shard),
-		tune: tuning{pageBytes: 4 << 20},
+		tune: tuning{pageBytes: 4 << 20, spillStall: spillStall},
 	}
 }
 

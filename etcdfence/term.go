@@ -35,11 +35,12 @@ type Term struct {
 	close    context.CancelFunc // of closing
 	wg       sync.WaitGroup
 
-	appendMu sync.Mutex // one append at a time; guards buf and unsure
+	appendMu sync.Mutex // one append at a time; guards buf, staged and unsure
 	buf      []byte
-	unsure   bool       // an answer about the entry after tail was lost
-	trimMu   sync.Mutex // one trim at a time
-	endMu    sync.Mutex // one end at a time; guards signed
+	staged   *stagedEntry // the entry after tail, once a request for it may have been sent
+	unsure   bool         // an answer about the entry after tail was lost
+	trimMu   sync.Mutex   // one trim at a time
+	endMu    sync.Mutex   // one end at a time; guards signed
 	signed   bool
 
 	mu      sync.Mutex
@@ -116,9 +117,9 @@ func (t *Term) Sealed() Sealed {
 	return t.sealed.Sealed
 }
 
-// HeadBytes is how many bytes the head's keys and values have in etcd. While
-// the outcome of an append or trim is unknown, the append is not counted yet
-// and what the trim takes away still is.
+// HeadBytes is how many bytes the head's keys and values have in etcd, pieces
+// included. While the outcome of an append or trim is unknown, the append is not
+// counted yet and what the trim takes away still is.
 func (t *Term) HeadBytes() int64 {
 	t.mu.Lock()
 	defer t.mu.Unlock()

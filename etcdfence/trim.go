@@ -53,8 +53,8 @@ func judgeTrim(next Sealed, createRev, sealedRev int64, a trimAnswer) (verdict, 
 	return impossible, putBack("it refuses to trim to %d, with the sealed pointer of revision %d, known %d", next.Seq, a.sealed.rev, sealedRev)
 }
 
-// Trim moves the sealed pointer to next and deletes the entries up to it from
-// the head, in one fenced transaction. The caller must have made a segment that
+// Trim moves the sealed pointer to next and deletes the entries up to it, with their
+// pieces, in one fenced transaction. The caller must have made a segment that
 // holds them durable (invariant 8). next.EpochBase is ignored: the shard's own
 // is kept. A trim to the pointer as it is does nothing. An unknown outcome is
 // resolved by asking until ctx ends or the term is lost; wal.ErrFenced in the
@@ -122,6 +122,7 @@ func (t *Term) trimTxn(sealedRev int64, next Sealed) clientv3.Op {
 		append([]clientv3.Op{
 			clientv3.OpPut(k.sealed, mustJSON(next)),
 			clientv3.OpDelete(k.log, clientv3.WithRange(k.entryAfter(next.Seq))),
+			clientv3.OpDelete(k.pieces, clientv3.WithRange(k.piecesAfter(next.Seq))),
 		}, gets...),
 		gets)
 }

@@ -85,6 +85,12 @@ func (s *Shard) Spill(ctx context.Context, e *wal.Entry) (wal.Ref, error) {
 	return ref, nil
 }
 
+// Unavailable reports whether the store is in an Outage.
+func (s *Shard) Unavailable() bool {
+	_, down := s.store.Outage()
+	return down
+}
+
 // sameSpill makes an earlier spill of the same entry a success.
 func (s *Shard) sameSpill(ctx context.Context, ref wal.Ref, exists error) error {
 	b, err := s.store.Get(ctx, ref.Key)
