@@ -2,13 +2,12 @@ package node
 
 import (
 	"context"
-	"fmt"
 	"log/slog"
 	"sync/atomic"
 	"time"
 
 	"github.com/redoubtdb/redoubt/etcdfence"
-	"github.com/redoubtdb/redoubt/node/command"
+	"github.com/redoubtdb/redoubt/internal/level"
 	"github.com/redoubtdb/redoubt/s3segments"
 	"github.com/redoubtdb/redoubt/wal"
 )
@@ -31,6 +30,8 @@ type leadership struct {
 
 	// away tells whether and since when object storage cannot be reached.
 	away func() (s3segments.Outage, bool)
+	// level is the shard's format level.
+	level func() int
 	// refuse is Config.RefuseWrites.
 	refuse func() error
 }
@@ -53,15 +54,39 @@ func (p *leadership) queueLimit() int64 { return min(maxQueue, p.term.HeadLimit(
 
 // Full implements engine.Term.
 func (p *leadership) Full() bool {
-	return p.appender.QueuedBytes() > p.queueLimit() || p.outrunsSealer()
+	return p.appender.QueuedBytes() > p.queueLimit() && !p.queueStuck() || p.outrunsSealer()
+}
+
+// queueStuck reports whether the queue may have to wait for object storage to return. Admit then refuses every
+// write, so commands need not wait for room.
+func (p *leadership) queueStuck() bool {
+	h := p.headUse()
+	return h.down && !h.fits(0)
 }
 
 // WaitRoom implements engine.Term.
 func (p *leadership) WaitRoom(ctx context.Context) error {
-	if err := p.appender.WaitRoom(ctx); err != nil || !p.outrunsSealer() {
+	if err := p.waitQueue(ctx); err != nil || !p.outrunsSealer() {
 		return err
 	}
 	return p.sealer.WaitSegment(ctx)
+}
+
+// stuckPoll is how often a command that waits for the queue checks whether an outage has blocked it.
+const stuckPoll = 250 * time.Millisecond
+
+// waitQueue blocks while the queue is over its limit and not stuck.
+func (p *leadership) waitQueue(ctx context.Context) error {
+	for p.appender.QueuedBytes() > p.queueLimit() && !p.queueStuck() {
+		poll, cancel := context.WithTimeout(ctx, stuckPoll)
+		err := p.appender.WaitRoom(poll)
+		expired := poll.Err() != nil && ctx.Err() == nil
+		cancel()
+		if !expired {
+			return err
+		}
+	}
+	return nil
 }
 
 // outrunsSealer tells whether writes are to wait for the sealer: from three quarters of the head on, for as long as
@@ -92,42 +117,28 @@ func (p *leadership) warnHead(log *slog.Logger) {
 	}
 }
 
-// headReserve is kept free below the head's limit for what is executed but not
-// yet encoded: entry headers, keys and the epoch's opening entry.
-const headReserve = 64 << 10
-
-// Admit decides whether a write of size bytes of arguments finds room in
-// the head once everything queued is in it. A large one counts as the reference that
-// is there in its place. What is counted here is never less
-// than what will be stored, so the hard limit in the append (invariant 7) is
-// met only by a command whose effects are much larger than itself.
+// Admit decides whether a write of size bytes of arguments finds room in the head, outside of its reserve,
+// once everything queued is in it.
 func (p *leadership) Admit(size int64) error {
 	if p.refuse != nil {
 		if err := p.refuse(); err != nil {
 			return err
 		}
 	}
-	used, limit := p.term.HeadBytes()+p.appender.QueuedStored(), p.term.HeadLimit()
-	stored := etcdfence.StoredBytes(int(size))
+	h := p.headUse()
 	space, left := p.term.Space()
-	if err := judgeSpace(space, left, stored+p.appender.QueuedStored()); err != nil {
+	if err := judgeSpace(space, left, h.stored(size)+h.queued); err != nil {
 		return err
 	}
-	outage, away := p.away()
-	if away && size > etcdfence.DefaultMaxInline {
-		return command.Error(fmt.Sprintf("LOGFULL a write of %d bytes goes to the log by way of object storage, which has been away since %s (%v); smaller writes are accepted",
-			size, outage.Since.UTC().Format(time.RFC3339), outage.Reason()))
+	return h.admit(size)
+}
+
+// headUse is what admission knows of the head at this moment.
+func (p *leadership) headUse() headUse {
+	h := headUse{limit: p.term.HeadLimit(), committed: p.term.HeadBytes(), queued: p.appender.QueuedStored()}
+	if h.outage, h.down = p.away(); h.down {
+		h.queued = max(h.queued, p.appender.QueuedBytes()) // large units cannot be spilled
+		h.pieces = p.level() >= level.Pieces
 	}
-	if used+stored+headReserve <= limit {
-		return nil
-	}
-	if stored+headReserve > limit {
-		return command.Error(fmt.Sprintf("ERR a write of %d bytes takes up to %d bytes of the log head, which may have %d at most and keeps %d of them free",
-			size, stored, limit, headReserve))
-	}
-	if away {
-		return command.Error(fmt.Sprintf("LOGFULL the log head holds %d of at most %d bytes because object storage has been away since %s (%v); reads go on, writes resume by themselves when it is back",
-			used, limit, outage.Since.UTC().Format(time.RFC3339), outage.Reason()))
-	}
-	return command.Error(fmt.Sprintf("LOGFULL the log head holds %d of at most %d bytes and is being sealed to object storage; try again", used, limit))
+	return h
 }
