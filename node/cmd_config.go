@@ -1,6 +1,7 @@
 package node
 
 import (
+	"slices"
 	"strings"
 
 	"github.com/redoubtdb/redoubt/node/command"
@@ -106,6 +107,9 @@ func configSet(x *command.Ctx) {
 	if name, err := s.applyStaged(); err != nil {
 		refuse(len(chosen), name, err)
 		return
+	}
+	if slices.ContainsFunc(chosen, func(p parameter) bool { return p.name == notifyParameter }) {
+		e.NotifySetByClient()
 	}
 	// New protocol limits hold for connections that exist, too.
 	n.server.LimitsChanged()

@@ -103,5 +103,6 @@ func (n *Node) configure() error {
 			return fmt.Errorf("%s: %w", d.name, err)
 		}
 	}
+	n.engine.NotifyConfigured()
 	return nil
 }

@@ -74,6 +74,9 @@ func (m *managedParameters) update(all map[string]etcdfence.Parameter) (changed 
 		delete(m.started, name)
 		changed = append(changed, name)
 	}
+	if slices.Contains(changed, notifyParameter) {
+		m.e.NotifyConfigured()
+	}
 	m.set = maps.Clone(all)
 	return changed, problems
 }
@@ -93,6 +96,9 @@ func (m *managedParameters) apply(name string, to etcdfence.Parameter) error {
 		return errStartParameter
 	}
 	before := p.get(m.e, m.s)
+	if name == notifyParameter {
+		before = m.e.ConfiguredNotify() // not what a client has set since
+	}
 	if err := p.set(m.e, m.s, to.Value); err != nil {
 		return err
 	}

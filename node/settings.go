@@ -294,6 +294,10 @@ var trackingParam = parameter{
 	},
 }
 
+// notifyParameter is the one parameter that later primaries inherit from CONFIG SET: applications
+// set it themselves, once.
+const notifyParameter = "notify-keyspace-events"
+
 func setNotify(e *engine.Engine, _ *settings, v string) error {
 	if !e.SetNotify(v) {
 		return badValue("Invalid event class character. Use 'Ag$lshzxeKEtmdn'.")
@@ -395,7 +399,7 @@ var activeParameters = []parameter{
 	engineParam("maxmemory-samples", 1, math.MaxInt32, (*engine.Engine).MaxMemorySamples),
 	heldParam("port", "Unable to listen on this port: it is fixed when the node starts", func(s *settings) string { return strconv.Itoa(s.port) }),
 	bytesParam("proto-max-bulk-len", 1<<20, 512<<20, func(s *settings) *atomic.Int64 { return &s.Engine.Bulk }),
-	{name: "notify-keyspace-events", get: func(e *engine.Engine, _ *settings) string { return e.Notify() }, set: setNotify},
+	{name: notifyParameter, get: func(e *engine.Engine, _ *settings) string { return e.Notify() }, set: setNotify},
 	protectedParam,
 	limitParam("set-max-intset-entries", func(c *keyspace.Config) *int { return &c.SetMaxIntsetEntries }),
 	limitParam("set-max-listpack-entries", func(c *keyspace.Config) *int { return &c.SetMaxListpackEntries }),

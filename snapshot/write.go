@@ -43,11 +43,11 @@ func (w watched) Read(b []byte) (int, error) {
 }
 
 // engineOf is the engine version that data needs which was made from a log of a level. Of all that the levels up to
-// level.Imports have brought, only function libraries, expiries of fields and the state of an import are data:
-// without them the first version reads it.
+// level.Scripts have brought, only function libraries, expiries of fields and the state of an import are data:
+// without them the first version reads it. Earlier versions skip shard state, which they never had.
 func engineOf(ks *keyspace.Keyspace, at int) int {
 	switch {
-	case at > level.Imports:
+	case at > level.Scripts:
 	case ks.HasExpiringFields() || ks.Import() != nil:
 		at = level.Imports
 	case ks.Libraries().Len() > 0:

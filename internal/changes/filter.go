@@ -128,7 +128,7 @@ func eachUnit(e *wal.Entry, fn func(unit) error) error {
 func (f filter) change(u unit, changed func(effect, db int, key Bytes)) (Change, error) {
 	c := Change{Position: u.after, Seq: u.entry.Seq, Index: u.index, Time: time.UnixMilli(u.entry.Time).UTC(), Cause: u.by.Cause.String()}
 	for _, logged := range u.effects {
-		if command.IsImportEffect(logged.Args) {
+		if command.IsImportEffect(logged.Args) || command.IsStateEffect(logged.Args) {
 			continue
 		}
 		r, err := reachOf(logged)

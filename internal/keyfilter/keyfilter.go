@@ -130,7 +130,7 @@ func (b *Builder) add(ctx context.Context, e *wal.Entry) error {
 
 func (b *Builder) addUnit(effects []wal.Effect) error {
 	for _, f := range effects {
-		if command.IsImportEffect(f.Args) {
+		if command.IsImportEffect(f.Args) || command.IsStateEffect(f.Args) {
 			continue
 		}
 		cmd, err := b.table.Lookup(f.Args)

@@ -45,6 +45,9 @@ func (r *Replayer) Apply(effects []wal.Effect) error {
 		e := &effects[i]
 		cmd, err := r.table.Lookup(e.Args)
 		if err != nil {
+			if applyStateEffect(c.KS, e.Args) {
+				continue
+			}
 			return badEffect(e, err.Error())
 		}
 		if cmd.Flags&Write == 0 || !c.KS.Has(e.DB) {

@@ -115,6 +115,7 @@ type Keyspace struct {
 	detached  account
 	libraries library.Set
 	importing Import
+	shard     shardState
 	// pool is the memory of the databases' arenas. It does not refer to the Keyspace.
 	pool *arena.Pool
 	// seconds and minutes are the time, as usage has it, see SetTime.
@@ -245,6 +246,7 @@ func (ks *Keyspace) Close() {
 	ks.FlushAll()
 	ks.libraries.Clear()
 	ks.importing = nil
+	ks.shard = shardState{}
 	ks.pool.Close()
 }
 

@@ -393,6 +393,9 @@ func (d *decoder) aux() error {
 		d.ks.SetImport(im)
 		return nil
 	}
+	if d.shardState(name, value) {
+		return nil
+	}
 	if name == auxActive {
 		d.active = bytes.Clone(value)
 		return nil

@@ -76,6 +76,7 @@ func (e *encoder) header(ks *keyspace.Keyspace, o SaveOptions) {
 	for _, a := range o.Aux {
 		e.aux(a.Name, a.Value)
 	}
+	e.shardState(ks)
 }
 
 func (e *encoder) aux(name, value string) {

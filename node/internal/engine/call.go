@@ -20,6 +20,7 @@ func (e *Engine) invokeAlone(s *Session, out *resp.Writer, cmd *command.Command,
 	e.acting = s
 	e.ctx.ExpiryLag = s.expiryLag(e.ctx.Now)
 	e.invoke(&e.ctx, s, out, cmd, args)
+	e.trimScripts()
 	e.madeByClient(s, as)
 	e.acting = nil
 }

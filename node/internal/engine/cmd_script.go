@@ -74,12 +74,15 @@ var scriptHelp = []string{
 }
 
 func scriptExists(x *command.Ctx) {
-	cache := &Of(x).scripts.cache
+	e := Of(x)
 	x.Out.Array(len(x.Args) - 2)
-	for _, sha := range x.Args[2:] {
-		if cache.find(sha) != nil {
+	for _, arg := range x.Args[2:] {
+		sha := scriptName(arg)
+		if source, ok := e.scriptSource(sha); ok {
+			e.retainScript(SessionOf(x), sha, source) // the client will send only the SHA-1
 			x.Out.Int(1)
 		} else {
+			e.readScript(sha)
 			x.Out.Int(0)
 		}
 	}
@@ -90,19 +93,21 @@ func scriptFlush(x *command.Ctx) {
 		x.Out.Error("ERR SCRIPT FLUSH only support SYNC|ASYNC option")
 		return
 	}
-	e := Of(x)
-	e.scripts.cache.clear()
-	e.scripts.lua = nil
+	if err := Of(x).flushScripts(); err != nil {
+		x.Out.Error(err.Error())
+		return
+	}
 	x.Out.OK()
 }
 
 func scriptLoad(x *command.Ctx) {
-	s, err := Of(x).scripts.cache.compile(x.Args[2])
+	sc, err := Of(x).scriptBySource(x.Args[2])
 	if err != nil {
 		x.Out.Error(err.Error())
 		return
 	}
-	x.Out.BulkString(s.SHA)
+	Of(x).retainScript(SessionOf(x), sc.SHA, sc.Source)
+	x.Out.BulkString(sc.SHA)
 }
 
 // killScript ends a slow script, or function, that has not written. It is called while one is under way,

@@ -14,6 +14,8 @@
 //	unit                   what is committed whole or not at all
 //	term, commits          the log, and replies that are held until their commit
 //	lastwrite              which commit a read waits for
+//	scripts, functions     Lua, inside the unit of its command
+//	scriptcache, scriptpins, shardstate   what every later primary must know
 //	multi, watch           transactions
 //	push, publish, relay   messages, and what else is sent unasked
 //	notify, tracking       keyspace notifications; client-side caching

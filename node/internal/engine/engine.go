@@ -74,6 +74,7 @@ type Engine struct {
 	monitors       map[*Session]struct{}
 	listeners      pubsub.Table[*Session]
 	notify         notifying
+	notifyFrom     notifySource
 	caches         invalidation
 	acting         *Session // whose command runs; nil: nobody's
 	pushes         []pushed // of the unit under way
@@ -182,6 +183,7 @@ func (e *Engine) adopt(ks *keyspace.Keyspace, p wal.Position) {
 	e.thaw()
 	e.retire(ks)
 	e.ks = ks
+	e.scripts.cache.clears = ks.Scripts().Clears()
 	ks.Config().LFU = e.evicting.policy.LFU()
 	e.evicting.picker.Forget()
 	e.hearOfNewKeys()
@@ -257,6 +259,7 @@ func (e *Engine) Apply(entry *wal.Entry) error {
 		if err := units.each(entry.Payload, e.replayer.Apply); err != nil {
 			return err
 		}
+		e.followScriptFlush()
 	}
 	e.HeardLevel(entry.Level)
 	e.applied = entry.Position()

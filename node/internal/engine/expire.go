@@ -65,6 +65,7 @@ func (e *Engine) expireRound(now time.Time, last bool) (more bool) {
 	e.ctx.ExpiryLag = 0 // the last command may have been a fresh read, before the node led
 	e.beginUnit()
 	e.madeBy(wal.ByExpiry)
+	e.logNotify() // the log may have had no room when it was set
 	for i := range e.ks.NumDBs() {
 		sample := e.ks.DB(i).ExpireSample(now.UnixMilli(), expireSample)
 		for _, key := range sample.Due {

@@ -10,6 +10,7 @@ type transaction struct {
 	flags     command.Flags // of all queued commands, or-ed
 	size      int64         // bytes of arguments
 	scripts   bool          // one of the commands runs a script that may write
+	sources   bool          // one of the commands carries a script
 	publishes bool          // one of the commands publishes a message
 	memory    int64         // what the commands take, for short arguments much more
 	needsData bool          // one of the commands is refused while the node loads
@@ -26,6 +27,7 @@ type queued struct {
 // the log, or takes more than memory bytes, is spoiled: it is bounded, and EXEC
 // tells. flags are those by which the command is judged.
 func (tx *transaction) queue(cmd *command.Command, flags command.Flags, args [][]byte, memory int64) {
+	tx.sources = tx.sources || sendsScript(cmd)
 	if tx.spoiled {
 		return // it will never run, so it need not be kept
 	}
@@ -61,6 +63,14 @@ func (tx *transaction) publishesAroundScript() bool { return tx.publishes && tx.
 func (s *Session) discard() {
 	s.tx = nil
 	s.unwatch()
+}
+
+// reject ends a transaction that the client wanted to run, without running it.
+func (s *Session) reject() {
+	if s.tx != nil && s.tx.sources {
+		s.mayLackScripts()
+	}
+	s.discard()
 }
 
 func transactionRows() []*command.Command {
@@ -105,14 +115,18 @@ func exec(x *command.Ctx) {
 		x.Out.Error("ERR EXEC without MULTI")
 		return
 	case tx.spoiled:
-		s.discard()
+		s.reject()
 		x.Out.Error(string(errExecAbort))
 		return
 	case s.watchFailed(x.Now - x.ExpiryLag):
-		s.discard()
-		// The answer depends on somebody's write to a watched key.
+		s.reject()
+		// The answer depends on another client's write to a watched key.
 		e.WaitForAll()
 		x.Out.NullArray()
+		return
+	case s.lacksScript(tx):
+		s.discard()
+		s.over.Store(true) // without a reply
 		return
 	}
 	s.discard()

@@ -6,11 +6,12 @@ import (
 
 	"github.com/redoubtdb/redoubt/node/command"
 	"github.com/redoubtdb/redoubt/node/internal/pubsub"
+	"github.com/redoubtdb/redoubt/node/keyspace"
 )
 
 // Keyspace notifications. A primary tells of what commands do, a replica of the effects that it
-// applies, of which an expired key is a deletion like any other. Other nodes are not told: each has its own
-// notify-keyspace-events.
+// applies, of which an expired key is a deletion like any other. Each node has its own notify-keyspace-events.
+// What a client sets on the primary is also shard state, which every later primary inherits.
 
 // notifying is notify-keyspace-events.
 type notifying struct {
@@ -71,6 +72,52 @@ func (e *Engine) SetNotify(letters string) bool {
 	e.notify = n
 	e.hearOfNewKeys()
 	return true
+}
+
+// notifySource is where the value of notify-keyspace-events comes from.
+type notifySource struct {
+	configured string // by the node's configuration or the cluster's parameters
+	unlogged   bool   // a client has set it during this term, and the log does not have that yet
+}
+
+// NotifyConfigured says that the present value comes from the node's configuration or the
+// cluster's parameters. The lock is held.
+func (e *Engine) NotifyConfigured() {
+	e.notifyFrom = notifySource{configured: e.Notify()}
+	if e.term != nil {
+		e.inheritNotify()
+	}
+}
+
+// ConfiguredNotify is the value as of the last NotifyConfigured. The lock is held.
+func (e *Engine) ConfiguredNotify() string { return e.notifyFrom.configured }
+
+// NotifySetByClient says that the command under way has set the present value. The lock is held.
+func (e *Engine) NotifySetByClient() {
+	e.notifyFrom.unlogged = e.term != nil
+	e.logNotify()
+	e.WaitForAll()
+}
+
+// logNotify logs the value that a client has set, in the unit under way, if the log has room.
+func (e *Engine) logNotify() {
+	if !e.notifyFrom.unlogged || !e.mayLogState(0) {
+		return
+	}
+	e.notifyFrom.unlogged = false
+	now := keyspace.NotifyOverride{Value: e.Notify(), Replaces: e.notifyFrom.configured}
+	if was := e.ks.NotifyOverride(); was == nil && now.Value != now.Replaces || was != nil && *was != now {
+		e.ks.SetNotifyOverride(now)
+		e.logState(command.EffectNotify, now.Value, now.Replaces)
+	}
+}
+
+// inheritNotify takes over the value that a client has set on an earlier primary.
+func (e *Engine) inheritNotify() {
+	e.notifyFrom.unlogged = false
+	if o := e.ks.NotifyOverride(); o != nil && o.Replaces == e.notifyFrom.configured {
+		e.SetNotify(o.Value)
+	}
 }
 
 // hearOfNewKeys makes the data tell of keys that are added, if anybody is to be told.

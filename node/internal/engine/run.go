@@ -262,12 +262,15 @@ func (e *Engine) refuse(s *Session, out *resp.Writer, cmd *command.Command, err 
 	}()
 	if cmd != nil && cmd.Flags&command.RunQueue != 0 {
 		// Redis discards the transaction whatever the reason.
-		s.discard()
+		s.reject()
 		out.Error("EXECABORT Transaction discarded because of: " + strings.TrimPrefix(err.Error(), "ERR "))
 		return
 	}
 	if s.tx != nil {
 		s.tx.spoiled = true
+	}
+	if sendsScript(cmd) {
+		s.mayLackScripts()
 	}
 	out.Error(err.Error())
 }

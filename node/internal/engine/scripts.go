@@ -1,7 +1,6 @@
 package engine
 
 import (
-	"container/list"
 	"context"
 	"errors"
 	"log/slog"
@@ -47,81 +46,6 @@ func (e *Engine) ScriptBusyAfter() *int64 { return &e.scripts.busyAfter }
 // held.
 func (e *Engine) AllowFromScripts(all bool) { e.scripts.allowAll = all }
 
-// maxScriptBytes is how much source is kept. What has not been used for longest is forgotten
-// first.
-const maxScriptBytes = 16 << 20
-
-// scriptCache keeps scripts by the SHA-1 of their source.
-type scriptCache struct {
-	known   map[string]*list.Element // of *script.Script
-	used    list.List                // the last used in front
-	bytes   int64
-	evicted uint64 // scripts forgotten for want of room
-}
-
-func (c *scriptCache) clear() {
-	*c = scriptCache{known: map[string]*list.Element{}, evicted: c.evicted}
-}
-
-// element is where the script of a name is, in any case; nil: it is not known.
-func (c *scriptCache) element(sha []byte) *list.Element {
-	if len(sha) != shaLen {
-		return nil
-	}
-	var name [shaLen]byte
-	for i, b := range sha {
-		if b >= 'A' && b <= 'Z' {
-			b += 'a' - 'A'
-		}
-		name[i] = b
-	}
-	return c.known[string(name[:])]
-}
-
-// find is the script of a name; nil: it is not known.
-func (c *scriptCache) find(sha []byte) *script.Script {
-	if el := c.element(sha); el != nil {
-		return el.Value.(*script.Script)
-	}
-	return nil
-}
-
-// get is find for a script that is used.
-func (c *scriptCache) get(sha []byte) *script.Script {
-	el := c.element(sha)
-	if el == nil {
-		return nil
-	}
-	c.used.MoveToFront(el)
-	return el.Value.(*script.Script)
-}
-
-func (c *scriptCache) add(s *script.Script) {
-	c.known[s.SHA] = c.used.PushFront(s)
-	c.bytes += int64(len(s.Source))
-	for c.bytes > maxScriptBytes && c.used.Len() > 1 {
-		old := c.used.Remove(c.used.Back()).(*script.Script)
-		delete(c.known, old.SHA)
-		c.evicted++
-		c.bytes -= int64(len(old.Source))
-	}
-}
-
-// compile is the script of a source.
-func (c *scriptCache) compile(source []byte) (*script.Script, error) {
-	if s := c.get([]byte(script.Sum(source))); s != nil {
-		return s, nil
-	}
-	s, err := script.Compile(string(source))
-	if err != nil {
-		return nil, command.Error("ERR " + err.Error())
-	}
-	c.add(s)
-	return s, nil
-}
-
-const errNoScript command.Error = "NOSCRIPT No matching script. Please use EVAL."
-
 // eval answers EVAL and its sisters.
 func eval(x *command.Ctx, readOnly, bySum bool) {
 	s := SessionOf(x)
@@ -133,16 +57,13 @@ func eval(x *command.Ctx, readOnly, bySum bool) {
 	if !ok || !keysFit(x, keys) {
 		return
 	}
-	var sc *script.Script
-	err := error(errNoScript)
+	find := e.scriptBySource
 	if bySum {
-		if sc = e.scripts.cache.get(x.Args[1]); sc != nil {
-			err = nil
-		}
-	} else {
-		sc, err = e.scripts.cache.compile(x.Args[1])
+		find = e.scriptBySHA
 	}
+	sc, err := find(x.Args[1])
 	if err == nil {
+		defer e.retainScript(s, sc.SHA, sc.Source)
 		err = e.admitScript(s, sc.Flags, readOnly)
 	}
 	if err != nil {
@@ -171,9 +92,6 @@ func keysFit(x *command.Ctx, keys int64) bool {
 	}
 	return false
 }
-
-// shaLen is how long the name of a script is.
-const shaLen = 40
 
 // admitScript decides whether a script may begin, by what it says of itself.
 func (e *Engine) admitScript(s *Session, f script.Flags, readOnly bool) error {
@@ -229,8 +147,12 @@ func (e *Engine) declared(cmd *command.Command, what []byte) script.Flags {
 		}
 		return 0
 	}
-	if sc := e.scripts.cache.find(what); sc != nil {
+	sha := scriptName(what)
+	if sc := e.scripts.cache.compiled[sha]; sc != nil {
 		return sc.Flags
+	}
+	if source, ok := e.ks.Scripts().Get(sha); ok {
+		what = []byte(source)
 	}
 	return script.DeclaredBy(what)
 }

@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/redoubtdb/redoubt/node/internal/script"
+	"github.com/redoubtdb/redoubt/internal/scriptset"
 	"github.com/redoubtdb/redoubt/node/resp"
 )
 
@@ -12,7 +12,7 @@ import (
 func BenchmarkEvalSHA(b *testing.B) {
 	const source = `redis.call("SET", KEYS[1], ARGV[1]) redis.call("EXPIRE", KEYS[1], 100) return redis.call("GET", KEYS[1])`
 	e, _, c := primary()
-	out, evalsha := &resp.Writer{}, [][]byte{[]byte("EVALSHA"), []byte(script.Sum([]byte(source)))}
+	out, evalsha := &resp.Writer{}, [][]byte{[]byte("EVALSHA"), []byte(scriptset.Sum([]byte(source)))}
 	args := [][]byte{[]byte("EVAL"), []byte(source), []byte("1"), []byte("k"), []byte("v")}
 	e.Lock()
 	defer e.Unlock()

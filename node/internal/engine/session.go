@@ -70,6 +70,7 @@ type Session struct {
 	waitMemory      atomic.Int64  // what waiting takes
 	listenMemory    int64         // what listening takes
 	tracking        *tracked      // nil: CLIENT TRACKING is off
+	pins            *sessionPins  // nil: it has used no script
 	ticket          *fresh.Ticket // for what it has sent so far; nil: it has none
 	subscribed      atomic.Bool   // it listens to channels
 	monitors        bool          // MONITOR was sent
@@ -180,6 +181,9 @@ func (s *Session) Memory() int64 {
 	if s.tx != nil {
 		n += s.tx.memory
 	}
+	if s.pins != nil {
+		n += pinMemory * int64(len(s.pins.sizes))
+	}
 	if s.tracking != nil {
 		n += s.tracking.prefixSize
 	}
@@ -217,6 +221,7 @@ func (s *Session) silence(w *resp.Writer, before int) {
 func (s *Session) End() {
 	s.forgetWatched()
 	s.forgetSubscriptions()
+	s.unpinAll()
 	if !s.monitors && s.tracking == nil && s.e.frozen.by.Load() != s {
 		return
 	}

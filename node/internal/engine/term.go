@@ -46,6 +46,7 @@ func (e *Engine) Lead(t Term) {
 	e.role = Primary
 	e.MetPrimary()
 	e.last.reset()
+	e.inheritNotify()
 	e.publish()
 	e.Fresh.Dismiss()
 }
@@ -132,7 +133,7 @@ func (e *Engine) MustWait(args [][]byte) bool {
 		return false
 	}
 	cmd, _ := e.table.Lookup(args)
-	return cmd != nil && cmd.Flags&(command.Write|command.MayReplicate|command.RunQueue) != 0
+	return cmd != nil && (cmd.Flags&(command.Write|command.MayReplicate|command.RunQueue) != 0 || cmd.FullName() == "script|load")
 }
 
 // WaitForAll makes the unit's replies wait for everything executed so far.

@@ -110,7 +110,7 @@ func (e *Engine) View() *View {
 		Waits:   e.waits.view(), Importing: e.Importing(), Expiry: e.stats.expiry,
 		MaxMemoryPolicy: e.evicting.policy.String(), Dataset: e.ks.MemoryUsed(), Arena: e.ks.ArenaStats(),
 	}
-	v.Scripts = ScriptsView{Known: len(e.scripts.cache.known), Source: e.scripts.cache.bytes, Evicted: e.scripts.cache.evicted}
+	v.Scripts = e.scriptsView()
 	v.Caching.Clients = len(e.caches.trackers)
 	v.Caching.Keys, v.Caching.Items, v.Caching.Prefixes = e.caches.table.Size()
 	v.PubSub = PubSubView{e.listeners.Names(pubsub.Channel), e.listeners.Names(pubsub.Pattern), e.listeners.Names(pubsub.Shard), e.listeners.Len()}

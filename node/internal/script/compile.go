@@ -1,8 +1,6 @@
 package script
 
 import (
-	"crypto/sha1"
-	"encoding/hex"
 	"errors"
 	"fmt"
 	"slices"
@@ -12,6 +10,8 @@ import (
 	lua "github.com/yuin/gopher-lua"
 	"github.com/yuin/gopher-lua/ast"
 	"github.com/yuin/gopher-lua/parse"
+
+	"github.com/redoubtdb/redoubt/internal/scriptset"
 )
 
 // Script is a compiled script. It is immutable.
@@ -33,12 +33,6 @@ func errorf(format string, a ...any) Error { return Error(fmt.Sprintf(format, a.
 // chunkName is what scripts are called in error messages.
 const chunkName = "user_script"
 
-// Sum is the name of a script: the SHA-1 of its source.
-func Sum(source []byte) string {
-	sum := sha1.Sum(source)
-	return hex.EncodeToString(sum[:])
-}
-
 // Compile compiles the source of a script. An error is what the client is told.
 func Compile(source string) (*Script, error) {
 	flags, body, err := parseShebang(source)
@@ -49,7 +43,7 @@ func Compile(source string) (*Script, error) {
 	if err != nil {
 		return nil, errorf("Error compiling script (new function): %s", err)
 	}
-	return &Script{SHA: Sum([]byte(source)), Source: source, Flags: flags, proto: proto, reads: !setsGlobals(proto)}, nil
+	return &Script{SHA: scriptset.Sum([]byte(source)), Source: source, Flags: flags, proto: proto, reads: !setsGlobals(proto)}, nil
 }
 
 // compile compiles a chunk, of which a part finds the library redis as it is. Bytecode is none.

@@ -8,6 +8,7 @@ import (
 	lua "github.com/yuin/gopher-lua"
 
 	"github.com/redoubtdb/redoubt/internal/large"
+	"github.com/redoubtdb/redoubt/internal/scriptset"
 	"github.com/redoubtdb/redoubt/node/resp"
 )
 
@@ -185,7 +186,7 @@ func sha1Hex(l *lua.LState) int {
 	if l.GetTop() != 1 {
 		return fail(l, "wrong number of arguments")
 	}
-	return push(l, lua.LString(Sum([]byte(text0(l.Get(1))))))
+	return push(l, lua.LString(scriptset.Sum([]byte(text0(l.Get(1))))))
 }
 
 func (in *Interpreter) log(l *lua.LState) int {

@@ -1,0 +1,41 @@
+package rdb
+
+import (
+	"strings"
+
+	"github.com/redoubtdb/redoubt/internal/scriptset"
+	"github.com/redoubtdb/redoubt/node/keyspace"
+)
+
+// The aux fields that hold shard state (see package keyspace). Redis and earlier versions of
+// Redoubt skip them.
+const (
+	// auxScript is a script's source. There is one field per script, least recently used first.
+	auxScript = "redoubt-script"
+	// auxNotify is the two fields of a keyspace.NotifyOverride, separated by a space.
+	auxNotify = "redoubt-notify"
+)
+
+func (e *encoder) shardState(ks *keyspace.Keyspace) {
+	for source := range ks.Scripts().Sources() {
+		e.aux(auxScript, source)
+	}
+	if o := ks.NotifyOverride(); o != nil {
+		e.aux(auxNotify, o.Value+" "+o.Replaces)
+	}
+}
+
+// shardState loads an aux field that holds shard state, and reports whether it is one.
+func (d *decoder) shardState(name string, value []byte) bool {
+	switch name {
+	case auxScript:
+		d.ks.Scripts().Put(scriptset.Sum(value), string(value))
+	case auxNotify:
+		var o keyspace.NotifyOverride
+		o.Value, o.Replaces, _ = strings.Cut(string(value), " ")
+		d.ks.SetNotifyOverride(o)
+	default:
+		return false
+	}
+	return true
+}
