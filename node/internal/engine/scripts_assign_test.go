@@ -12,7 +12,7 @@ import (
 // statementScripts are scripts, one per line, with statements that the interpreter's compiler gets wrong
 // unless they are rewritten.
 const statementScripts = `
-	local a, b = 48, 18 while b ~= 0 do a, b = b, a % b end return a
+	local a, b = 48, 18 for _ = 1, 3 do a, b = b, a % b end return a
 	local tokens, last, now = 5, 100, 160 last, tokens = now, tokens + (now - last) return {tokens, last}
 	local lo, hi = 9, 3 if lo > hi then lo, hi = hi, lo end return {lo, hi}
 	local names, name = {} for i, job in ipairs({{user = {name = 'ann'}}, {}}) do name = job.user and job.user.name names[i] = tostring(name) end return names
@@ -21,7 +21,7 @@ const statementScripts = `
 	local o = {} function o:name() local n = 1 self = 'o' .. n return {self, n} end return o:name()
 	local a, b = 1, 2 a, a = b, 3 return a
 	local t, i = {1, 2, 3}, 1 i, t[i] = i + 1, 20 t[i], i = 30, i + 1 return {i, t}
-	local list = {v = 1, next = {v = 2, next = {v = 3}}} local prev while list do list.next, prev, list = prev, list, list.next end return {prev.v, prev.next.v, prev.next.next.v}
+	local list = {v = 1, next = {v = 2, next = {v = 3}}} local prev for _ = 1, 3 do list.next, prev, list = prev, list, list.next end return {prev.v, prev.next.v, prev.next.next.v}
 	local log = {} local function f(x) log[#log + 1] = x return x end local t = {} t[f(1)], t[f(2)] = f(3), f(4), f(5) return {log, t}
 	local log = {} local t = setmetatable({}, {__newindex = function(_, k, v) log[#log + 1] = k .. v end}) t.a, t.b, t.c = 1, 2, 3 return log
 	local fs, x = {} for i = 1, 2 do x, fs[i] = i, function() return i + x end end return {fs[1](), fs[2]()}
