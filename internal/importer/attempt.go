@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+	"sync/atomic"
 
 	"golang.org/x/sync/errgroup"
 
@@ -22,6 +23,8 @@ type attempt struct {
 	sources []*source
 	out     *sink.Session
 	from    map[string]position // nil: the copy begins anew
+	// switching is set during a try at the switch.
+	switching atomic.Bool
 }
 
 func (im *importer) attempt(ctx context.Context) (Result, error) {
@@ -47,7 +50,7 @@ func (im *importer) attempt(ctx context.Context) (Result, error) {
 		for _, s := range a.sources {
 			problem := func(err error) { a.meter.problem(s.name, atSource(s.Server, err)) }
 			g.Go(func() error { return atSource(s.Server, s.link.Run(ctx, s.connect, problem)) })
-			g.Go(func() error { return atSource(s.Server, s.watch(ctx)) })
+			g.Go(func() error { return atSource(s.Server, s.watch(ctx, &bystander{a: a, s: s})) })
 			g.Go(func() error { return atSource(s.Server, a.follow(ctx, s)) })
 		}
 	}

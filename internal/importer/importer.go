@@ -9,7 +9,8 @@
 // they cannot mend ends the attempt, and the next begins as a new process would. Several sources are
 // the shards of one Redis Cluster; when one has to begin anew all do, as the copy does not know whose key is whose.
 //
-// Only the switch (switch.go) changes anything at a source.
+// Only the switch (switch.go) changes anything at a source, apart from aborting a FAILOVER that the importer
+// would otherwise block (bystander.go).
 package importer
 
 import (

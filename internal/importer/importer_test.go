@@ -25,6 +25,8 @@ func TestImport(t *testing.T) {
 		"from a replica": fromReplica, "source back empty": sourceBackEmpty, "transactions": transactions, "refusals": refusals,
 		"taken over": takenOver, "differences": differences, "broken pause": brokenPause, "shards": shards,
 		"unsupported": unsupported, "scan changes": scanChanges, "command line": commandLine,
+		"failover to a replica": failoverToReplica, "failover without a replica": failoverWithoutReplica,
+		"write quorum": writeQuorumExcludesImporter, "sentinel": sentinelIgnoresImporter, "source shuts down": sourceShutsDown,
 	}
 	for i, build := range []testenv.RedisBuild{testenv.Redis62, testenv.RedisDebian, testenv.Redis74, testenv.Redis8, testenv.Valkey9} {
 		cases[string(build)] = func(t *testing.T, to *peer) {
@@ -68,7 +70,9 @@ func everyWay(t *testing.T, to, from *peer) {
 	}
 	from.do("XREADGROUP GROUP g d COUNT 3 STREAMS big:x >; XACK big:x g 1-1; SWAPDB 1 2; SET brief x PX 1")
 	from.await("EXISTS brief", "0")
-	if stats := from.do("INFO commandstats"); strings.Contains(stats, "cmdstat_client") || strings.Contains(stats, "cmdstat_config:") || strings.Contains(stats, "cmdstat_config|set") {
+	// The importer lists clients once, to look for Sentinels. Redis 6.2 does not name the subcommand.
+	stats := strings.NewReplacer("cmdstat_client|list:calls=1,", "", "cmdstat_client:calls=1,", "").Replace(from.do("INFO commandstats"))
+	if strings.Contains(stats, "cmdstat_client") || strings.Contains(stats, "cmdstat_config:") || strings.Contains(stats, "cmdstat_config|set") {
 		t.Errorf("the source was touched before the switch:\n%s", stats)
 	}
 	if got := r.switched(); got.Keys != from.info().Keys() || got.Compared == 0 || time.Until(got.PausedUntil) < DefaultPause/2 {

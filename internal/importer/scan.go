@@ -331,5 +331,5 @@ func (p *pass) copyLibraries() error {
 	return atTarget(err)
 }
 
-// errAgain ends an attempt that has waited for the switch: its connections and its copy are stale by now.
+// errAgain ends an attempt that has waited for the switch, or has aborted a failover: its connections and its copy are stale by now.
 var errAgain = errors.New("the switch is asked for")

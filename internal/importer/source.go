@@ -43,9 +43,15 @@ type source struct {
 // openSource connects, and refuses what cannot be a source.
 func openSource(ctx context.Context, server Server) (*source, error) {
 	conn, in, err := server.inspect(ctx)
-	switch {
+	if err != nil {
+		return nil, err
+	}
+	switch aborted, err := abortStuckFailover(conn, in); {
 	case err != nil:
 		return nil, err
+	case aborted:
+		conn.Close()
+		return nil, errAgain
 	case in["redoubt_version"] != "":
 		return nil, refusef("it is a node of Redoubt, perhaps the target itself: a source is a Redis or Valkey, and a cluster is copied by a snapshot")
 	case in["sentinel_masters"] != "":
@@ -76,12 +82,12 @@ func (s *source) leftOut() (lines []string) {
 }
 
 // watch keeps head and keys current until ctx ends or slots move. That the source is away is the link's to report.
-func (s *source) watch(ctx context.Context) error {
+func (s *source) watch(ctx context.Context, b *bystander) error {
 	for {
 		conn, err := s.connect(ctx)
 		if err == nil {
 			for err == nil {
-				if _, err = s.look(conn); err == nil {
+				if err = s.poll(conn, b); err == nil {
 					err = backoff.Sleep(ctx, watchEvery)
 				}
 			}
@@ -96,19 +102,35 @@ func (s *source) watch(ctx context.Context) error {
 	}
 }
 
+// poll is look that also lets the bystander act.
+func (s *source) poll(conn *wire.Conn, b *bystander) error {
+	in, err := conn.Info()
+	if err == nil {
+		err = b.check(conn, in)
+	}
+	if err != nil {
+		return err
+	}
+	return s.note(conn, in)
+}
+
 // look asks the source how far it is, and makes sure that it is still what is being followed.
 func (s *source) look(conn *wire.Conn) (wire.Info, error) {
 	in, err := conn.Info()
 	if err != nil {
 		return nil, err
 	}
+	return in, s.note(conn, in)
+}
+
+func (s *source) note(conn *wire.Conn, in wire.Info) error {
 	if in["master_replid"] != s.link.History() {
-		return nil, errors.New("it has restarted or failed over")
+		return errors.New("it has restarted or failed over")
 	}
 	s.link.Times.Reached(in.Offset(), time.Now().UnixMilli())
 	s.head.Store(in.Offset())
 	s.keys.Store(in.Keys())
-	return in, s.checkSlots(conn)
+	return s.checkSlots(conn)
 }
 
 // await waits until one of a source's offsets has come so far.

@@ -83,6 +83,8 @@ func each(all []*stopped, do func(*stopped) error) error {
 func (a *attempt) trySwitch(ctx context.Context, budget time.Duration) (r Result, paused bool, err error) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
+	a.switching.Store(true)
+	defer a.switching.Store(false)
 	var all []*stopped
 	for _, s := range a.sources {
 		all = append(all, &stopped{source: s})

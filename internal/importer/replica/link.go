@@ -2,8 +2,10 @@
 // stream of commands, and acknowledgements.
 //
 // A Link reads as fast as the source sends, into spools, so the source's buffer for it stays small however slowly
-// the data is applied. It announces no port: neither Sentinel nor FAILOVER can reach it, and so
-// cannot promote it. It acknowledges only what it is told is committed, since WAIT at the source counts it.
+// the data is applied. It acknowledges only what it is told is committed, since WAIT at the source counts it.
+//
+// A Link cannot be promoted, so it keeps FAILOVER from choosing it (acknowledged) and Sentinel from listing it
+// (announcedPort).
 package replica
 
 import (
@@ -67,6 +69,7 @@ type Link struct {
 	history   atomic.Pointer[string]
 	committed atomic.Int64
 	ack       chan struct{}
+	suspended atomic.Pointer[error]
 }
 
 // Open takes conn over and asks for what came after from, or for everything if that is zero. The Link
@@ -92,9 +95,13 @@ func psync(conn *wire.Conn, from Point) (Point, error) {
 	if from.History != "" {
 		id, next = from.History, strconv.FormatInt(from.Offset+1, 10)
 	}
+	port, err := announcedPort(conn)
+	if err != nil {
+		return Point{}, err
+	}
 	// Valkey 9 hangs up at the first field that expires unless the replica says that it reads its
 	// format. Redis answers with an error, which does no harm.
-	if _, err := conn.Pipe([]string{"REPLCONF", "version", "9.0.0"}); err != nil {
+	if _, err := conn.Pipe([]string{"REPLCONF", "version", "9.0.0"}, []string{"REPLCONF", "listening-port", port}); err != nil {
 		return Point{}, err
 	}
 	r, err := conn.Do("REPLCONF", "capa", "eof", "capa", "psync2")
@@ -119,6 +126,38 @@ func psync(conn *wire.Conn, from Point) (Point, error) {
 		}
 	}
 	return Point{}, fmt.Errorf("%w: PSYNC is answered with %.80q", wire.ErrProtocol, r.Text)
+}
+
+// announcedPort is 0, or -1 if a Sentinel may be watching the source. Sentinel lists a replica with port 0 until
+// it is reset, and ignores one with an invalid port. Without Sentinel the port stays valid, for client libraries
+// that read the source's replicas from INFO.
+func announcedPort(conn *wire.Conn) (string, error) {
+	r, err := conn.Do("CLIENT", "LIST", "TYPE", "pubsub")
+	if wire.Refused(err) || strings.Contains(r.String(), " name=sentinel-") {
+		return "-1", nil
+	}
+	return "0", err
+}
+
+// acknowledged is the offset to report for a committed one. FAILOVER chooses the first replica whose offset equals
+// the source's, so it is one byte less. WAIT still succeeds, as it appends a request for acknowledgements to the
+// stream. A source assumes offset 0 for a new replica, so an empty stream is acknowledged with 1, which no command ends at.
+func acknowledged(start, committed int64) int64 {
+	if start == 0 && committed == 0 {
+		return 1
+	}
+	return max(committed-1, 0)
+}
+
+// Suspend disconnects the link after its snapshot and keeps it disconnected, until it is called with nil. Run
+// reports the reason as a problem.
+func (l *Link) Suspend(reason error) { l.suspended.Store(&reason) }
+
+func (l *Link) suspension() error {
+	if reason := l.suspended.Load(); reason != nil {
+		return *reason
+	}
+	return nil
 }
 
 // History is the newest name of the stream. It changes when the source is promoted or restarted.
@@ -158,6 +197,9 @@ func (l *Link) Run(ctx context.Context, dial wire.Dialer, problem func(error)) e
 }
 
 func (l *Link) reconnect(ctx context.Context, dial wire.Dialer) error {
+	if err := l.suspension(); err != nil {
+		return err
+	}
 	conn, err := dial(ctx)
 	if err != nil {
 		return err
@@ -234,7 +276,11 @@ func (l *Link) receive(ctx context.Context) error {
 	g.Go(func() error {
 		tick := time.NewTicker(ackEvery)
 		defer tick.Stop()
-		for conn.Send([]string{"REPLCONF", "ACK", strconv.FormatInt(l.committed.Load(), 10)}) == nil {
+		for conn.Send([]string{"REPLCONF", "ACK", strconv.FormatInt(acknowledged(l.Start.Offset, l.committed.Load()), 10)}) == nil {
+			if l.suspension() != nil {
+				conn.Close()
+				break
+			}
 			select {
 			case <-tick.C:
 			case <-l.ack:

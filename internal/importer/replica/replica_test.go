@@ -36,3 +36,12 @@ func TestTransfer(t *testing.T) {
 		}
 	}
 }
+
+// The source keeps the highest offset that it was sent, starting from 0, and FAILOVER compares that with its own.
+func TestAcknowledgedIsNeverTheSourcesOffset(t *testing.T) {
+	for _, c := range []struct{ start, committed, want int64 }{{0, 0, 1}, {0, 14, 13}, {1, 0, 0}, {1, 1, 0}, {500, 0, 0}, {500, 500, 499}} {
+		if got := acknowledged(c.start, c.committed); got != c.want {
+			t.Errorf("%+v: %d", c, got)
+		}
+	}
+}

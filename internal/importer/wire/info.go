@@ -70,3 +70,22 @@ func (in Info) Keys() (n int64) {
 	}
 	return n
 }
+
+// Replica is a replica as its primary sees it.
+type Replica struct {
+	Port   int64 // that it has announced
+	Online bool
+	Lag    int64 // seconds since its last acknowledgement
+}
+
+// Replicas are those that are connected, in any order.
+func (in Info) Replicas() (all []Replica) {
+	for name, value := range in {
+		number, ok := strings.CutPrefix(name, "slave")
+		if _, err := strconv.Atoi(number); ok && err == nil {
+			f := pairs(value, ",", "=")
+			all = append(all, Replica{f.Int("port"), f["state"] == "online", f.Int("lag")})
+		}
+	}
+	return all
+}
