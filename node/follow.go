@@ -48,7 +48,7 @@ func (n *Node) follow(ctx context.Context) (*etcdfence.Term, error) {
 			return nil, ctx.Err()
 		case err == nil:
 		case errors.Is(err, etcdfence.ErrTrimmed):
-			if err := n.readSegments(ctx); err != nil {
+			if err := n.trackingLeader(ctx, n.readSegments); err != nil {
 				return nil, err
 			}
 		case n.isStranded(ctx, err):

@@ -25,7 +25,9 @@ var errHandover = errors.New("node: planned hand-over")
 // errReload when it executed what was not committed.
 func (n *Node) lead(ctx context.Context, term *etcdfence.Term) error {
 	first := term.Tail().Epoch <= snapshot.ImportEpoch // nobody has led it yet
+	n.elected.Store(true)
 	if err := n.openEpoch(ctx, term); err != nil {
+		n.elected.Store(false)
 		n.log.Warn("lost the term before it began", "epoch", term.Epoch(), "err", err)
 		n.closeTerm(ctx, term)
 		return nil
@@ -33,6 +35,7 @@ func (n *Node) lead(ctx context.Context, term *etcdfence.Term) error {
 	if first {
 		n.tryLevel(ctx, term, true) // so that its first clients find all commands
 	}
+	n.engine.AwaitLastMessages(lastMessagesBeforeTerm)
 	lctx, cancel := context.WithCancelCause(ctx)
 	n.insights.led(term.Epoch())
 	p := n.promote(term, cancel, first)
@@ -128,7 +131,6 @@ func (p *leadership) Abort(why error) { p.end(fmt.Errorf("node: a unit cannot be
 // a planned hand-over fails no write beyond a -READONLY.
 func (n *Node) drain(p *leadership) {
 	n.server.MoveOn()
-	n.stopWriting()
 	ctx, cancel := context.WithTimeout(context.Background(), min(drainFor, p.term.LeaseLeft()))
 	defer cancel()
 	if err := p.appender.Drain(ctx); err != nil {
@@ -157,6 +159,7 @@ func (n *Node) demote(p *leadership) (clean bool) {
 		n.dropped.Store(&tail)
 	}
 	n.leading.Store(nil)
+	n.elected.Store(false)
 	n.leader.Led(nil)
 	n.engine.Unlock()
 	n.server.EndOfTerm()

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/redoubtdb/redoubt/node/internal/channel"
+	"github.com/redoubtdb/redoubt/node/internal/engine"
 	"github.com/redoubtdb/redoubt/node/internal/relay"
 	"github.com/redoubtdb/redoubt/node/resp"
 )
@@ -19,12 +20,18 @@ const (
 	askRefused = time.Second
 	// lastMessages is how long a primary whose term is over may still tell of what was published before.
 	lastMessages = time.Second
+	// lastMessagesBeforeTerm is how long a new primary that has subscribers waits for those messages.
+	lastMessagesBeforeTerm = 250 * time.Millisecond
 )
 
 // hearMessages lets those who listen to channels here hear what is published at the primary, while that is another
 // node.
 func (n *Node) hearMessages(ctx context.Context) error {
 	for {
+		// A loading node could deliver nothing, and the primary would have to buffer its messages.
+		if err := n.leader.Until(ctx, func() bool { return n.Role() != RoleLoading }); err != nil {
+			return err
+		}
 		t, err := n.leader.Primary(ctx, func() bool { return n.leading.Load() != nil }, n.replicas)
 		switch {
 		case err != nil:
@@ -34,16 +41,28 @@ func (n *Node) hearMessages(ctx context.Context) error {
 		default:
 			err = n.hearFrom(ctx, t)
 			n.log.Debug("the primary's messages are not heard any more", "primary", t.Addr, "err", err)
-			again := askAgain
-			if errors.Is(err, channel.ErrRefused) {
-				again = askRefused
-			}
-			err = pause(ctx, again)
+			err = awaitRetry(ctx, t, err)
 		}
 		if err != nil {
 			return err
 		}
 	}
+}
+
+// awaitRetry waits until the stream of messages, which has ended with why, may be requested again:
+// after a pause, or as soon as the primary's term is over.
+func awaitRetry(ctx context.Context, t relay.Target, why error) error {
+	if errors.Is(why, engine.ErrLastMessage) {
+		return t.Over(ctx)
+	}
+	again := askAgain
+	if errors.Is(why, channel.ErrRefused) {
+		again = askRefused
+	}
+	paused, cancel := context.WithTimeout(ctx, again)
+	defer cancel()
+	_ = t.Over(paused)
+	return ctx.Err()
 }
 
 // hearFrom hands on the messages of a primary until its term or the connection is over.
@@ -61,8 +80,11 @@ func (n *Node) hearFrom(ctx context.Context, t relay.Target) error {
 	if err := nc.SetDeadline(time.Now().Add(askWithin)); err != nil {
 		return err
 	}
+	req, ended := n.engine.BeginHearing()
+	defer ended()
 	err = channel.Pass(nc, channel.Passed{
-		Epoch: channel.NoTerm, Messages: t.Epoch, Client: nc.LocalAddr().String(), Local: nc.RemoteAddr().String(),
+		Epoch: channel.NoTerm, Messages: t.Epoch, Markers: req.Markers, After: req.After,
+		Client: nc.LocalAddr().String(), Local: nc.RemoteAddr().String(),
 	})
 	if err != nil {
 		return err

@@ -52,6 +52,7 @@ type Node struct {
 	rates          rates
 	insights       insights
 	leading        atomic.Pointer[leadership] // the present term as primary; nil: there is none
+	elected        atomic.Bool                // a term is won and not over, begun or not
 	termsWon       atomic.Uint64
 	dump           *dump // under way; the engine's lock guards it
 	purging        atomic.Bool
@@ -203,7 +204,7 @@ func (n *Node) runRoles(ctx context.Context) error {
 	mustLoad := true
 	for {
 		if mustLoad {
-			if err := n.loadData(ctx); err != nil {
+			if err := n.trackingLeader(ctx, n.loadData); err != nil {
 				return err
 			}
 			mustLoad = false
@@ -263,6 +264,7 @@ func (n *Node) caughtUp(tail uint64) {
 	if n.ready.CompareAndSwap(false, true) {
 		n.opened.Store(n.engine.Position().Epoch)
 		n.engine.Ready()
+		n.leader.Wake()
 		n.load.started.Store(0)
 		n.log.Info("caught up with the log", "seq", tail)
 		n.roleChanged()

@@ -31,7 +31,7 @@ func (n *Node) takesClients(files *tlsfiles.Keeper) server.Nodes {
 			return nil
 		})
 	}
-	return server.Nodes{Accepting: accepting, Leads: n.leads, Begin: n.awaitTerm, Report: n.report, Observes: n.insights.observes}
+	return server.Nodes{Accepting: accepting, Leads: n.leads, Elected: n.elected.Load, Begin: n.awaitTerm, Report: n.report, Observes: n.insights.observes}
 }
 
 // leads tells whether this node leads a term; 0: any.
@@ -149,6 +149,17 @@ func (n *Node) findReader(ctx context.Context) (relay.Target, error) {
 		return t, nil
 	}
 	return n.findPrimary(ctx)
+}
+
+// trackingLeader runs work, during which the node does not follow the log and so would not learn who
+// leads. It watches the leader meanwhile, so that it can still forward clients.
+func (n *Node) trackingLeader(ctx context.Context, work func(context.Context) error) error {
+	watch, cancel := context.WithCancel(ctx)
+	var watching sync.WaitGroup
+	watching.Go(func() { _ = n.shard.WatchLeader(watch, n.leader.Led) }) // work meets the same errors
+	defer watching.Wait()
+	defer cancel()
+	return work(ctx)
 }
 
 // watchRelays keeps known who passes clients on and is no node.

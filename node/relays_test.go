@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
+	"os"
 	"strconv"
 	"strings"
 	"sync"
@@ -221,11 +223,9 @@ func TestPassedClientsAreJudged(t *testing.T) {
 	first, second := relayed(t, nil)
 	epoch := first.leading.Load().term.Epoch()
 	for want, p := range map[string]channel.Passed{
-		"":                               {Epoch: epoch, Client: "127.0.0.1:5000", Local: "127.0.0.1:1"},
-		"does not lead the epoch":        {Epoch: epoch + 1, Client: "127.0.0.1:5000", Local: "127.0.0.1:1"},
-		"DENIED":                         {Epoch: epoch, Client: "192.0.2.1:5000", Local: "127.0.0.1:1"},
-		"the client's user is not known": {Epoch: epoch, Client: "127.0.0.1:5000", Local: "127.0.0.1:1", State: []byte(`{"user":"nobody","proto":2}`)},
-		"has set what is not known here": {Epoch: epoch, Client: "127.0.0.1:5000", Local: "127.0.0.1:1", State: []byte(`{"db":99,"proto":2}`)},
+		"":                        {Epoch: epoch, Client: "127.0.0.1:5000", Local: "127.0.0.1:1"},
+		"does not lead the epoch": {Epoch: epoch + 1, Client: "127.0.0.1:5000", Local: "127.0.0.1:1"},
+		"DENIED":                  {Epoch: epoch, Client: "192.0.2.1:5000", Local: "127.0.0.1:1"},
 	} {
 		nc, err := second.identity.Dial(t.Context(), first.Addr(), first.identity.Key())
 		if err != nil {
@@ -236,6 +236,26 @@ func TestPassedClientsAreJudged(t *testing.T) {
 		if (err == nil) != (want == "") || err != nil && !strings.Contains(err.Error(), want) {
 			t.Errorf("%+v: %v, want %q", p, err, want)
 		}
+	}
+	// A session that cannot continue is accepted and closed, so that the other node does not retry.
+	for _, state := range []string{
+		`{"user":"nobody","proto":2}`, `{"db":99,"proto":2}`, `{"version":99,"proto":2}`,
+		`{"proto":12,"listens":[["Yw=="]]}`, // a subscriber of an older node
+		`{"version":1,"proto":2,"subscriptions":{"names":[["Yw=="]],"through":12345}}`,
+		`{"version":1,"proto":2,"scripts":{"shas":["0000000000000000000000000000000000000000"]}}`,
+	} {
+		nc, err := second.identity.Dial(t.Context(), first.Addr(), first.identity.Key())
+		if err != nil {
+			t.Fatal(err)
+		}
+		nc.SetDeadline(time.Now().Add(time.Minute))
+		if err := channel.Pass(nc, channel.Passed{Epoch: epoch, Client: "127.0.0.1:5000", Local: "127.0.0.1:1", State: []byte(state)}); err != nil {
+			t.Fatal(err)
+		}
+		if b, err := io.ReadAll(nc); len(b) > 0 || errors.Is(err, os.ErrDeadlineExceeded) {
+			t.Errorf("%s: %q, %v", state, b, err)
+		}
+		nc.Close()
 	}
 	stranger, err := channel.NewIdentity()
 	if err != nil {

@@ -3,7 +3,6 @@ package node
 import (
 	"context"
 	"fmt"
-	"io"
 	"net"
 	"slices"
 	"strings"
@@ -77,16 +76,6 @@ func TestWhoASentinelHasSentGoesOn(t *testing.T) {
 		writer.Expect([2]string{"INCR k", fmt.Sprint(":", i+2)})
 		waitRole(t, to, RolePrimary)
 		waitRole(t, from, RoleReplica)
-	}
-	// A transaction cannot go on. What is queued where nobody may write ends the connection, so that
-	// the client begins again with the primary.
-	c := commandtest.Talk(t, second.Addr())
-	c.Expect([2]string{"MULTI", "+OK"})
-	if _, err := io.WriteString(c.Conn, "SET k 9\r\n"); err != nil {
-		t.Fatal(err)
-	}
-	if b, err := io.ReadAll(c.R); err != nil || len(b) > 0 {
-		t.Errorf("a write in a transaction on a replica: %q, %v", b, err)
 	}
 }
 

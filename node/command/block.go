@@ -2,6 +2,8 @@ package command
 
 import (
 	"math"
+	"slices"
+	"strconv"
 
 	"github.com/redoubtdb/redoubt/node/keyspace"
 	"github.com/redoubtdb/redoubt/node/resp"
@@ -58,7 +60,34 @@ type Wait struct {
 	// Args is what is run again in the place of the request as it came, with what
 	// depends on the time of the request replaced (XREAD's $); nil: Ctx.Args.
 	Args [][]byte
+
+	timeout timeoutArg
 }
+
+// timeoutArg is where a request has its timeout.
+type timeoutArg struct {
+	index  int
+	millis bool // otherwise it is in seconds
+}
+
+// Remaining is the request with the timeout that is left at now, in Unix milliseconds. That is at
+// least a millisecond, since zero means no timeout.
+func (w Wait) Remaining(now int64) [][]byte {
+	if w.Until == 0 {
+		return w.Args
+	}
+	ms := max(1, w.Until-now)
+	text := strconv.FormatInt(ms, 10)
+	if !w.timeout.millis {
+		text = strconv.FormatFloat(float64(min(ms, maxTimeoutMillis))/1000, 'f', 3, 64)
+	}
+	args := slices.Clone(w.Args)
+	args[w.timeout.index] = []byte(text)
+	return args
+}
+
+// maxTimeoutMillis is a timeout of over 100,000 years, which a float64 still holds exactly.
+const maxTimeoutMillis = 1 << 52
 
 // Blocker lets the client of the command that is being run wait.
 type Blocker interface {
@@ -75,6 +104,7 @@ func (c *Ctx) Block(w Wait) bool {
 	if w.Args == nil {
 		w.Args = c.Args
 	}
+	w.timeout = c.timeout
 	c.Blocker.Block(w)
 	return true
 }
@@ -89,6 +119,7 @@ const (
 // Timeout reads argument i as a timeout in seconds, which may have decimals, and
 // returns when it ends as Wait.Until has it; otherwise it answers what is wrong.
 func (c *Ctx) Timeout(i int) (until int64, ok bool) {
+	c.timeout = timeoutArg{index: i}
 	seconds, ok := resp.ParseLongDouble(c.Args[i])
 	if !ok {
 		c.Error(errTimeoutNotFloat)
@@ -104,6 +135,7 @@ func (c *Ctx) Timeout(i int) (until int64, ok bool) {
 
 // TimeoutMillis is Timeout for whole milliseconds.
 func (c *Ctx) TimeoutMillis(i int) (until int64, ok bool) {
+	c.timeout = timeoutArg{index: i, millis: true}
 	ms, ok := resp.ParseInt(c.Args[i])
 	if !ok {
 		c.Error(errTimeoutNotInteger)

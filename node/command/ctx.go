@@ -107,6 +107,8 @@ type Ctx struct {
 	// Session is the connection's state, for the commands that know its type.
 	Session any
 
+	timeout timeoutArg // the last one that Timeout or TimeoutMillis has read
+
 	argv   [][]byte // arguments of an effect being put together
 	number [64]byte // digits of such an argument
 	sketch []byte   // a sparse HyperLogLog that is being changed

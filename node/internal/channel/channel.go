@@ -119,6 +119,9 @@ type Passed struct {
 	State json.RawMessage `json:"state,omitempty"`
 	// Messages is no client, but asks for the messages that are published during a term. Epoch is then NoTerm.
 	Messages int64 `json:"messages,omitempty"`
+	// Markers and After come with Messages; see engine.MessageRequest.
+	Markers bool  `json:"markers,omitempty"`
+	After   int64 `json:"after,omitempty"`
 	// Observe is no client either, but goes on with questions (package insight). Epoch is then NoTerm.
 	Observe bool `json:"observe,omitempty"`
 	// Import is an observer that goes on as a client of the primary, without login or frames. Epoch is then NoTerm.

@@ -18,8 +18,8 @@ import (
 // serves nobody. The client is woken and asks for its Answer, which it handles like the
 // replies of a batch: that of the term in which the command ran.
 //
-// Nothing waits on with a node that has become another: when a primary leaves its
-// place, or data is loaded anew, all are told so and their conversations end.
+// No wait outlasts the node's role or its data. A client that can be forwarded continues its wait
+// on another node, with the remaining timeout. Others get -UNBLOCKED and are closed, as in Redis.
 
 const errUnblockedByRole = "UNBLOCKED force unblock from blocking operation, instance state changed (master -> replica?)"
 
@@ -34,11 +34,11 @@ type blockedClient struct {
 	waiter
 	s         *Session
 	cmd       *command.Command
-	args      [][]byte
-	more      bool  // run again, the command found nothing again
-	timed     bool  // it waits for a time only
-	postponed bool  // by CLIENT PAUSE, after a key has woken it
-	term      *term // in which the wait began; nil: in none
+	wait      command.Wait // with its own copy of Args, and without Keys
+	more      bool         // run again, the command found nothing again
+	timed     bool         // it waits for a time only
+	postponed bool         // by CLIENT PAUSE, after a key has woken it
+	term      *term        // in which the wait began; nil: in none
 
 	mu     sync.Mutex
 	over   bool    // nobody may serve it any more
@@ -52,6 +52,7 @@ type Answer struct {
 	Seq   uint64 // that the reply waits for
 	Over  bool   // the reply has become longer than it may be: the conversation ends without it
 	Last  bool   // the conversation ends after it
+	Moves bool   // there is no reply: the wait continues on another node, see Session.Leave
 
 	out *resp.Writer // what Awake makes Reply of, without the lock
 }
@@ -63,9 +64,10 @@ func (s *Session) Block(w command.Wait) {
 		b.more = true // it keeps its place
 		return
 	}
-	b := &blockedClient{s: s, cmd: e.ctx.Cmd, args: CopyArgs(w.Args), term: e.term}
+	b := &blockedClient{s: s, cmd: e.ctx.Cmd, wait: w, term: e.term}
+	b.wait.Args, b.wait.Keys = CopyArgs(w.Args), nil
 	b.waiter = waiter{typ: w.Type, anyChange: w.AnyChange, client: b}
-	memory := queuedMemory + ArgsMemory(b.args)
+	memory := queuedMemory + ArgsMemory(b.wait.Args)
 	for _, k := range w.Keys {
 		b.keys = append(b.keys, watchKey{s.db, string(k)})
 		memory += watchedMemory + int64(len(k))
@@ -167,12 +169,16 @@ func (e *Engine) runAgain(b *blockedClient) error {
 	e.beginUnit()
 	b.more = false
 	out := &resp.Writer{Proto: s.proto, Limit: e.Limits.reply(), Later: true}
-	if err := e.admit(s, b.cmd, b.args); err != nil {
+	switch err := e.admit(s, b.cmd, b.wait.Args); err {
+	case nil:
+		e.invokeAlone(s, out, b.cmd, b.wait.Args)
+	case errForward:
+		e.moveWait(b)
+		return nil
+	default:
 		out.Error(err.Error())
 		e.stats.of(b.cmd).rejected++
 		e.stats.errorReply(out.B)
-	} else {
-		e.invokeAlone(s, out, b.cmd, b.args)
 	}
 	seq, err := e.endUnit()
 	switch {
@@ -191,12 +197,20 @@ func (e *Engine) runAgain(b *blockedClient) error {
 func (e *Engine) resolve(b *blockedClient, a *Answer) {
 	e.unblock(b)
 	a.Batch = e.answering(time.Time{})
-	b.s.silence(a.out, 0)
+	if !a.Moves {
+		b.s.silence(a.out, 0)
+	}
 	b.over, b.answer = true, a
 	if b.s.hears() {
 		b.s.client.Owe()
 	}
 	b.s.client.Wake()
+}
+
+// moveWait ends the wait of b here, whose mu is held, so that it continues on another node.
+func (e *Engine) moveWait(b *blockedClient) {
+	b.s.interrupted = b
+	e.resolve(b, &Answer{out: &resp.Writer{}, Moves: true})
 }
 
 // unblock takes b out of the table.
@@ -221,6 +235,10 @@ func (e *Engine) end(b *blockedClient, how ending) {
 	if b.term != nil && b.term != e.term {
 		how = byRole // it cannot be told that nothing came: it may have, elsewhere
 	}
+	if how == byRole && !e.serving() && (b.s.forwards() || b.s.affinity == AnyReplica) {
+		e.moveWait(b)
+		return
+	}
 	out := &resp.Writer{Proto: b.s.proto}
 	switch how {
 	case byTimeout:
@@ -231,7 +249,7 @@ func (e *Engine) end(b *blockedClient, how ending) {
 		out.Error(errUnblockedByRole)
 	}
 	e.count(b.cmd, out.B)
-	e.resolve(b, &Answer{out: out, Seq: e.dependsOn(b.cmd, b.args), Last: how == byRole})
+	e.resolve(b, &Answer{out: out, Seq: e.dependsOn(b.cmd, b.wait.Args), Last: how == byRole})
 }
 
 // tryEnd is end for another goroutine than the client's own. It reports whether b

@@ -20,6 +20,9 @@ func (e *Engine) invokeAlone(s *Session, out *resp.Writer, cmd *command.Command,
 	e.acting = s
 	e.ctx.ExpiryLag = s.expiryLag(e.ctx.Now)
 	e.invoke(&e.ctx, s, out, cmd, args)
+	if s.affinity == SentinelReplica && e.admission.granted() {
+		s.affinity = SentinelPrimary
+	}
 	e.trimScripts()
 	e.madeByClient(s, as)
 	e.acting = nil

@@ -157,7 +157,7 @@ func reset(x *command.Ctx) {
 	s.stopTracking()
 	library, version := s.libName, s.libVer // which stay what they are
 	s.state = s.e.newState()
-	s.libName, s.libVer, s.readonly = library, version, s.reader
+	s.libName, s.libVer, s.readonly = library, version, s.affinity == AnyReplica
 	s.noEvict.Store(false)
 	x.Out.Proto = s.proto
 	x.Out.SimpleString("RESET")

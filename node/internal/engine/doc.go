@@ -7,6 +7,7 @@
 // # Parts
 //
 //	session, peer          who runs commands, and what they have set
+//	affinity, state        which node a client wants; moving it there
 //	lock, batch            who executes next; what runs under one hold of the lock
 //	run, permit, route     what may run, and what comes of it
 //	call                   a command, perhaps inside of another
@@ -18,6 +19,7 @@
 //	scriptcache, scriptpins, shardstate   what every later primary must know
 //	multi, watch           transactions
 //	push, publish, relay   messages, and what else is sent unasked
+//	backlog                the first messages of a term, for subscribers that arrive late
 //	notify, tracking       keyspace notifications; client-side caching
 //	blocked, waits         clients that wait for a key, and who is served next
 //	pause, freeze          what waits until data may change again

@@ -45,28 +45,29 @@ type Engine struct {
 	audit   auditing
 	host    any
 
-	lock     fairLock
-	running  interruptible
-	ks       *keyspace.Keyspace
-	retired  []*keyspace.Keyspace // to be closed, see Release
-	role     Role
-	met      atomic.Bool  // there was a primary once, see MetPrimary
-	applied  wal.Position // the last entry that was applied, or executed before it
-	replayer *command.Replayer
-	term     *term // set while role is Primary
-	last     *lastWrite
-	watched  watchTable
-	waits    *waitTable
-	pause    pausing
-	frozen   frozen
-	evicting evicting
-	scripts  scripts
-	ctx      command.Ctx
-	nested   []*command.Ctx // for commands inside of others, see Call
-	depth    int
-	stats    stats
-	level    atomic.Int64 // of the shard, as last heard; 0: the first
-	written  int64        // when the last unit was executed or applied, Unix milliseconds
+	lock          fairLock
+	running       interruptible
+	ks            *keyspace.Keyspace
+	retired       []*keyspace.Keyspace // to be closed, see Release
+	role          Role
+	met           atomic.Bool  // there was a primary once, see MetPrimary
+	applied       wal.Position // the last entry that was applied, or executed before it
+	previousEpoch int64        // the one before the newest whose opening entry was applied
+	replayer      *command.Replayer
+	term          *term // set while role is Primary
+	last          *lastWrite
+	watched       watchTable
+	waits         *waitTable
+	pause         pausing
+	frozen        frozen
+	evicting      evicting
+	scripts       scripts
+	ctx           command.Ctx
+	nested        []*command.Ctx // for commands inside of others, see Call
+	depth         int
+	stats         stats
+	level         atomic.Int64 // of the shard, as last heard; 0: the first
+	written       int64        // when the last unit was executed or applied, Unix milliseconds
 
 	noActiveExpire bool
 	clock          time.Duration   // since stats.started, when it was last read
@@ -79,10 +80,10 @@ type Engine struct {
 	acting         *Session // whose command runs; nil: nobody's
 	pushes         []pushed // of the unit under way
 	speaking       speaking
-	replicas       map[*Session]struct{} // see TellMessages
-	awaited        *awaited              // nil: nobody waits for an entry
-	inExec         bool                  // the commands of a transaction run
-	counted        bool                  // the error that is being answered was counted as another command's
+	messages       messageFlow
+	awaited        *awaited // nil: nobody waits for an entry
+	inExec         bool     // the commands of a transaction run
+	counted        bool     // the error that is being answered was counted as another command's
 	percentiles    percentiles
 	latency        Latency
 	slowlog        Slowlog
@@ -175,6 +176,9 @@ func (e *Engine) Keyspace() *keyspace.Keyspace { return e.ks }
 
 // Adopt replaces the data with ks, the state after position p. The lock is held.
 func (e *Engine) Adopt(ks *keyspace.Keyspace, p wal.Position) {
+	if e.applied.Seq != 0 {
+		e.closeSubscribers() // the entries in between cause no keyspace notifications
+	}
 	e.adopt(ks, p)
 	e.sendPushes()
 }
@@ -260,6 +264,9 @@ func (e *Engine) Apply(entry *wal.Entry) error {
 			return err
 		}
 		e.followScriptFlush()
+	}
+	if entry.Kind == wal.KindEpochOpened {
+		e.previousEpoch = e.applied.Epoch
 	}
 	e.HeardLevel(entry.Level)
 	e.applied = entry.Position()

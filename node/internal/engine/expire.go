@@ -50,6 +50,7 @@ func (e *Engine) ExpireLoop(ctx context.Context) {
 func (e *Engine) expireRound(now time.Time, last bool) (more bool) {
 	e.Lock()
 	defer e.lock.Unlock()
+	e.expireBacklog(now)
 	if e.noActiveExpire || e.term == nil {
 		return false
 	}

@@ -124,7 +124,7 @@ func fcall(x *command.Ctx, readOnly bool) {
 	}
 	f := e.function(x.Args[1])
 	switch {
-	case e.role != Primary && !s.readonly: // the primary may have the function
+	case e.role != Primary && !s.readsReplica(): // the primary may have the function
 		x.Error(errReplicaRead)
 		return
 	case f == nil:

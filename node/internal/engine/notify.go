@@ -130,14 +130,14 @@ func (e *Engine) hearOfNewKeys() {
 
 // notifyOf tells those who listen of an event.
 func (e *Engine) notifyOf(class command.EventClass, event string, db int, key []byte) {
-	if !e.notify.classes[class] || e.listeners.Names(pubsub.Channel)+e.listeners.Names(pubsub.Pattern) == 0 {
+	if !e.notify.classes[class] || e.listeners.Names(pubsub.Channel)+e.listeners.Names(pubsub.Pattern) == 0 && e.messages.backlog == nil {
 		return
 	}
 	where := "@" + strconv.Itoa(db) + "__:"
 	if e.notify.keyspace {
-		e.broadcast(pubsub.Channel, append([]byte("__keyspace"+where), key...), []byte(event))
+		e.broadcast(keptMessage{kind: pubsub.Channel, channel: append([]byte("__keyspace"+where), key...), text: []byte(event)})
 	}
 	if e.notify.keyevent {
-		e.broadcast(pubsub.Channel, []byte("__keyevent"+where+event), key)
+		e.broadcast(keptMessage{kind: pubsub.Channel, channel: []byte("__keyevent" + where + event), text: key})
 	}
 }

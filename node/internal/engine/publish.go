@@ -30,8 +30,14 @@ func (m *encoded) to(s *Session) []byte {
 	return *at
 }
 
-// broadcast hands a message to those who listen, and returns how many that are.
-func (e *Engine) broadcast(kind pubsub.Kind, channel, message []byte) (heard int) {
+// broadcast sends a message that originates on this node, and returns how many clients hear it.
+func (e *Engine) broadcast(m keptMessage) (heard int) {
+	e.keepMessage(m)
+	return e.deliver(&e.listeners, m.kind, m.channel, m.text)
+}
+
+// deliver sends a message to its subscribers in a table, and returns how many that are.
+func (e *Engine) deliver(to *pubsub.Table[*Session], kind pubsub.Kind, channel, message []byte) (heard int) {
 	word := "message"
 	if kind == pubsub.Shard {
 		word = "smessage"
@@ -42,16 +48,16 @@ func (e *Engine) broadcast(kind pubsub.Kind, channel, message []byte) (heard int
 		w.Bulk(channel)
 		w.Bulk(message)
 	}}
-	e.listeners.EachListener(kind, channel, func(s *Session) {
+	to.EachListener(kind, channel, func(s *Session) {
 		e.push(s, m.to(s))
 		heard++
 	})
-	if kind == pubsub.Shard || e.listeners.Names(pubsub.Pattern) == 0 {
+	if kind == pubsub.Shard || to.Names(pubsub.Pattern) == 0 {
 		return heard
 	}
 	var pm encoded
 	last := ""
-	e.listeners.EachPattern(channel, func(pattern string, s *Session) {
+	to.EachPattern(channel, func(pattern string, s *Session) {
 		if pm.write == nil || pattern != last {
 			last = pattern
 			pm = encoded{size: len(pattern) + m.size, write: func(w *resp.Writer) {

@@ -52,7 +52,13 @@ const (
 	// Behind: the command was not run, as it might read stale data. It has to be run again when
 	// Session.Ticket is called.
 	Behind
+	// Forward: the command has had no effect and no reply. It must run on the primary, where the
+	// connection continues; see Affinity.
+	Forward
 )
+
+// Pending reports whether the command is still to be run.
+func (o Outcome) Pending() bool { return o == Postponed || o == Behind || o == Forward }
 
 // Ran says how a command went.
 type Ran struct {
@@ -91,6 +97,8 @@ func (e *Engine) Run(s *Session, out *resp.Writer, args [][]byte) (Ran, error) {
 		err = errPaused
 	}
 	switch {
+	case err == errForward:
+		return Ran{Outcome: Forward}, nil
 	case err != nil:
 		e.refuse(s, out, cmd, err)
 	case e.paused(s, cmd, args):
@@ -112,11 +120,14 @@ func (e *Engine) Run(s *Session, out *resp.Writer, args [][]byte) (Ran, error) {
 	if ran.Seq, err = e.endUnit(); err != nil {
 		return ran, fmt.Errorf("%w: %w", ErrLost, err)
 	}
-	if e.aborted != nil && cmd.Flags&command.RunQueue != 0 {
+	switch {
+	case e.aborted != nil && cmd.Flags&command.RunQueue != 0:
 		e.sendPushes()
 		return ran, fmt.Errorf("%w: %w", ErrLost, e.aborted) // its reply is incomplete
-	}
-	if s.waited == nil {
+	case e.aborted != nil && s.forwards():
+		out.Truncate(before)
+		ran.Outcome = Forward
+	case s.waited == nil:
 		s.silence(out, before)
 	}
 	e.sendPushes()
@@ -203,6 +214,8 @@ func (e *Engine) admit(s *Session, cmd *command.Command, args [][]byte) error {
 		return command.Error("ERR Can't execute '" + cmd.FullName() + "': only (P|S)SUBSCRIBE / (P|S)UNSUBSCRIBE / PING / QUIT / RESET are allowed in this context")
 	}
 	switch {
+	case e.mustForward(s, cmd, flags):
+		return errForward
 	case e.loads(cmd, flags):
 		return errLoading
 	case e.role == Primary && e.outOfMemory(s, cmd, flags):
@@ -220,7 +233,7 @@ func (e *Engine) admit(s *Session, cmd *command.Command, args [][]byte) error {
 		return e.admission.refusal
 	case flags&command.Write != 0:
 		return ErrReadOnly
-	case !s.readonly && (cmd.Keyspace || len(cmd.KeySpecs) > 0 || flags != cmd.Flags):
+	case !s.readsReplica() && (cmd.Keyspace || len(cmd.KeySpecs) > 0 || flags != cmd.Flags):
 		return errReplicaRead
 	}
 	return nil

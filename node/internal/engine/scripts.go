@@ -97,7 +97,7 @@ func keysFit(x *command.Ctx, keys int64) bool {
 func (e *Engine) admitScript(s *Session, f script.Flags, readOnly bool) error {
 	writes := f&script.Declared != 0 && f&script.NoWrites == 0
 	switch {
-	case e.role != Primary && !s.readonly:
+	case e.role != Primary && !s.readsReplica():
 		return errReplicaRead
 	case writes && e.role != Primary:
 		return command.Error("READONLY Can not run script with write flag on readonly replica")
@@ -274,7 +274,7 @@ func (r *scriptRun) admit(args [][]byte) (*command.Command, error) {
 	}
 	writes := cmd.Flags&command.Write != 0
 	// A message is an effect too: it must not be sent if the log then refuses the script's writes.
-	if !writes && !(publishes(cmd) && e.term != nil && !e.Importing()) {
+	if !writes && (!publishes(cmd) || e.Importing() || e.term == nil && !r.by.forwards()) {
 		return cmd, nil
 	}
 	size := int64(scriptRoom)
@@ -282,6 +282,9 @@ func (r *scriptRun) admit(args [][]byte) (*command.Command, error) {
 		size += int64(len(a))
 	}
 	if err := e.MayWrite(size); err != nil {
+		if err == ErrReadOnly && r.by.forwards() {
+			e.abortUnit(errForward)
+		}
 		return cmd, err
 	}
 	r.wrote = r.wrote || writes

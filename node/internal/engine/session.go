@@ -67,18 +67,22 @@ type Session struct {
 	// blocked is set while the client waits for a key; waited until its own goroutine, which
 	// alone uses it, has seen to the end of that.
 	blocked, waited *blockedClient
-	waitMemory      atomic.Int64  // what waiting takes
-	listenMemory    int64         // what listening takes
-	tracking        *tracked      // nil: CLIENT TRACKING is off
-	pins            *sessionPins  // nil: it has used no script
-	ticket          *fresh.Ticket // for what it has sent so far; nil: it has none
-	subscribed      atomic.Bool   // it listens to channels
-	monitors        bool          // MONITOR was sent
-	loud            bool          // the reply leaves whatever CLIENT REPLY says
-	postponed       bool          // the command that is next waits for the end of CLIENT PAUSE
-	slowed          bool          // the command that is next is a login that has waited
-	reader          bool          // it has come to read from a replica, without READONLY
-	aside           bool          // its command runs without the lock, see Engine.Aside
+	detached        *Subscriptions // that must continue on the next primary
+	interrupted     *blockedClient // a wait that must continue on another node
+	requeued        int            // commands that were answered QUEUED on another node and are yet to be queued here
+	waitMemory      atomic.Int64   // what waiting takes
+	listenMemory    int64          // what listening takes
+	tracking        *tracked       // nil: CLIENT TRACKING is off
+	pins            *sessionPins   // nil: it has used no script
+	ticket          *fresh.Ticket  // for what it has sent so far; nil: it has none
+	subscribed      atomic.Bool    // it listens to channels
+	monitors        bool           // MONITOR was sent
+	loud            bool           // the reply leaves whatever CLIENT REPLY says
+	postponed       bool           // the command that is next waits for the end of CLIENT PAUSE
+	slowed          bool           // the command that is next is a login that has waited
+	redirectTarget  bool           // another client has named it in CLIENT TRACKING REDIRECT
+	affinity        Affinity
+	aside           bool // its command runs without the lock, see Engine.Aside
 }
 
 // state is what a client has set, as RESET returns it to.
@@ -125,18 +129,11 @@ func (e *Engine) newState() state {
 // SessionOf is the session of the client whose command runs.
 func SessionOf(x *command.Ctx) *Session { return x.Session.(*Session) }
 
-// ReadsReplicas spares the client READONLY.
-func (s *Session) ReadsReplicas() {
+// ComesFrom corrects the client's address and id: another node has forwarded it.
+func (s *Session) ComesFrom(p Peer, id int64) {
 	s.e.lock.Lock()
 	defer s.e.lock.Unlock()
-	s.reader, s.readonly = true, true
-}
-
-// ComesFrom corrects where the client is: another node has passed it on.
-func (s *Session) ComesFrom(p Peer) {
-	s.e.lock.Lock()
-	defer s.e.lock.Unlock()
-	s.peer = p
+	s.peer, s.id = p, id
 }
 
 // ID is the client's number.
@@ -200,8 +197,13 @@ const (
 	watchedMemory = 400
 )
 
-// silence drops the reply written since before when CLIENT REPLY says so.
+// silence drops the reply written since before when CLIENT REPLY says so, or when the client has it already.
 func (s *Session) silence(w *resp.Writer, before int) {
+	if s.requeued > 0 {
+		s.requeued--
+		w.Truncate(before)
+		return
+	}
 	loud := s.loud
 	s.loud = false
 	switch s.reply {

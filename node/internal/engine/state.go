@@ -1,82 +1,258 @@
 package engine
 
 import (
+	"crypto/sha256"
+	"encoding/hex"
 	"errors"
+	"fmt"
+	"maps"
+	"reflect"
+	"slices"
+	"strings"
+	"time"
 
+	"github.com/redoubtdb/redoubt/internal/level"
+	"github.com/redoubtdb/redoubt/node/acl"
 	"github.com/redoubtdb/redoubt/node/internal/pubsub"
 )
 
-// State is what a client has set, for another node to go on with.
+// Moving a session to another node. A connection that survives a move keeps everything that it can
+// observe; otherwise it is closed without an error reply. Closing is the default: Leave refuses a
+// session whose state it has not carried, and TestSessionStateIsClassified fails for a field that
+// is not accounted for.
+
+// stateVersion is that of State. Nodes that read level.Scripts know all of its fields.
+const stateVersion = 1
+
+// State is what a client has set, for another node to continue with.
 type State struct {
-	User     string    `json:"user,omitempty"` // whom it is logged in as; "": nobody
-	DB       int       `json:"db,omitempty"`
-	Proto    int       `json:"proto"`
-	Name     string    `json:"name,omitempty"`
-	LibName  string    `json:"lib_name,omitempty"`
-	LibVer   string    `json:"lib_ver,omitempty"`
-	ReadOnly bool      `json:"readonly,omitempty"`
-	Silent   bool      `json:"silent,omitempty"` // CLIENT REPLY OFF
-	NoEvict  bool      `json:"no_evict,omitempty"`
-	NoTouch  bool      `json:"no_touch,omitempty"`
-	Fresh    Freshness `json:"fresh,omitempty"`
-	// Listens are the names that it listens to, by their kind. Proto is then larger by listening.
-	Listens [][][]byte `json:"listens,omitempty"`
+	Version     int       `json:"version,omitempty"` // 0: from a node that carries no scripts
+	ID          int64     `json:"id,omitempty"`
+	User        string    `json:"user,omitempty"`        // "": not logged in
+	Credentials string    `json:"credentials,omitempty"` // see credentialsOf
+	DB          int       `json:"db,omitempty"`
+	Proto       int       `json:"proto"`
+	Name        string    `json:"name,omitempty"`
+	LibName     string    `json:"lib_name,omitempty"`
+	LibVer      string    `json:"lib_ver,omitempty"`
+	ReadOnly    bool      `json:"readonly,omitempty"`
+	Silent      bool      `json:"silent,omitempty"` // CLIENT REPLY OFF
+	NoEvict     bool      `json:"no_evict,omitempty"`
+	NoTouch     bool      `json:"no_touch,omitempty"`
+	Fresh       Freshness `json:"fresh,omitempty"`
+
+	Progress      *Progress      `json:"progress,omitempty"`
+	Scripts       *PinnedScripts `json:"scripts,omitempty"`
+	Subscriptions *Subscriptions `json:"subscriptions,omitempty"`
 }
 
-// listening makes a node that knows nothing of subscriptions refuse a client that has some: it would
-// wait there for ever.
-const listening = 10
+// Progress is what a client has begun and not finished.
+type Progress struct {
+	// Watching: it has watched keys. Their history is not carried, so the watch has failed.
+	Watching bool `json:"watching,omitempty"`
+	Multi    bool `json:"multi,omitempty"`
+	Spoiled  bool `json:"spoiled,omitempty"` // EXEC will abort
+	// Queued is how many of the next commands were queued and answered before the move.
+	Queued    int  `json:"queued,omitempty"`
+	SkipReply bool `json:"skip_reply,omitempty"` // CLIENT REPLY SKIP applies to the command after those
+}
+
+// PinnedScripts are the scripts that a client counts on.
+type PinnedScripts struct {
+	SHAs       []string `json:"shas,omitempty"`
+	Incomplete bool     `json:"incomplete,omitempty"`
+}
+
+// Subscriptions are what a client listens to.
+type Subscriptions struct {
+	Names [][][]byte `json:"names"` // by pubsub.Kind
+	// Through is the epoch up to whose end the client has been sent every message.
+	Through int64  `json:"through"`
+	Notify  string `json:"notify,omitempty"` // notify-keyspace-events
+}
 
 // kinds are all that a client listens to.
 var kinds = []pubsub.Kind{pubsub.Channel, pubsub.Pattern, pubsub.Shard}
 
-// State returns what the client has set. False: it has begun what only this node can end, as a
-// transaction. The lock is not held.
-func (s *Session) State() (State, bool) {
-	s.e.lock.Lock()
-	defer s.e.lock.Unlock()
-	if s.over.Load() || s.tx != nil || len(s.watching) > 0 || s.monitors || s.tracking != nil || s.waited != nil || s.e.Frozen() == s || s.reply != replyOn && s.reply != replyOff {
-		return State{}, false
-	}
-	st := State{
-		DB: s.db, Proto: s.proto, Name: s.name, LibName: s.libName, LibVer: s.libVer,
-		ReadOnly: s.readonly, Silent: s.reply == replyOff, NoEvict: s.noEvict.Load(), NoTouch: s.noTouch, Fresh: s.fresh,
-	}
-	if s.subscribed.Load() {
-		st.Proto += listening
-		for _, k := range kinds {
-			var names [][]byte
-			for _, name := range s.e.listeners.Of(s, k) {
-				names = append(names, []byte(name))
-			}
-			st.Listens = append(st.Listens, names)
-		}
-	}
-	if s.authenticated {
-		st.User = s.user().Name()
-	}
-	return st, true
+// Departure is a session on its way to another node.
+type Departure struct {
+	State State
+	// Commands run there before anything else that the client has sent: those of its open
+	// transaction, or the one that it is blocked in.
+	Commands [][][]byte
 }
 
-// errOtherUser: the user does not exist here.
-var errOtherUser = errors.New("the client's user is not known here")
+// Leave returns what the client needs to continue on another node. An error says why the
+// connection must be closed instead. The lock is not held.
+func (s *Session) Leave() (Departure, error) {
+	e := s.e
+	e.lock.Lock()
+	defer e.lock.Unlock()
+	if err := s.tiedToNode(); err != nil {
+		return Departure{}, err
+	}
+	var d Departure
+	rest := s.state
+	d.State = s.takeSettings(&rest)
+	d.State.Progress, d.Commands = s.takeProgress(&rest)
+	if !reflect.ValueOf(rest).IsZero() {
+		return d, errors.New("it has state that is not carried")
+	}
+	var err error
+	if d.State.Scripts, err = s.pinnedScripts(); err != nil {
+		return d, err
+	}
+	d.State.Subscriptions = take(&s.detached)
+	if st := d.State; e.Level() < level.Scripts && (st.Progress != nil || st.Scripts != nil || st.Subscriptions != nil) {
+		return d, errors.New("an older node would lose its transaction, scripts or messages")
+	}
+	return d, nil
+}
 
-// Continue makes the session of a client that is new here what it was on another node.
-func (s *Session) Continue(st State) error {
-	s.e.lock.Lock()
-	defer s.e.lock.Unlock()
-	if st.User != "" {
-		a := s.e.Users.all[st.User]
-		if a == nil {
-			return errOtherUser
+// tiedToNode says why the session cannot continue anywhere else.
+func (s *Session) tiedToNode() error {
+	switch {
+	case s.over.Load():
+		return errors.New("it is closing")
+	case s.monitors:
+		return errors.New("it monitors this node")
+	case s.tracking != nil, s.redirectTarget:
+		return errors.New("it takes part in client-side caching")
+	case s.subscribed.Load() && s.detached == nil:
+		return errors.New("it would miss or repeat messages")
+	case s.waited != nil:
+		return errors.New("it is still blocked")
+	case s.e.Frozen() == s:
+		return errors.New("it reads a dump of this node")
+	}
+	return nil
+}
+
+// take returns *p and zeroes it.
+func take[T any](p *T) T {
+	var zero T
+	v := *p
+	*p = zero
+	return v
+}
+
+// takeSettings moves the client's settings and identity out of rest.
+func (s *Session) takeSettings(rest *state) State {
+	st := State{
+		Version: stateVersion, ID: s.id, NoEvict: s.noEvict.Load(),
+		DB: take(&rest.db), Proto: take(&rest.proto), Name: take(&rest.name), LibName: take(&rest.libName), LibVer: take(&rest.libVer),
+		ReadOnly: take(&rest.readonly), NoTouch: take(&rest.noTouch), Fresh: take(&rest.fresh),
+	}
+	if rest.reply == replyOff {
+		st.Silent, rest.reply = true, replyOn
+	}
+	if user := take(&rest.account).now.Load(); take(&rest.authenticated) {
+		st.User, st.Credentials = user.Name(), credentialsOf(user)
+	}
+	return st
+}
+
+// credentialsOf is a digest of what logs a client in as a user.
+func credentialsOf(u *acl.User) string {
+	sum := sha256.Sum256([]byte(strings.Join(slices.Sorted(slices.Values(u.Passwords())), " ")))
+	return hex.EncodeToString(sum[:])
+}
+
+// takeProgress moves the client's transaction and watches out of rest.
+func (s *Session) takeProgress(rest *state) (_ *Progress, commands [][][]byte) {
+	p := Progress{Queued: s.requeued}
+	watching, broken := take(&rest.watching), take(&rest.watchBroken)
+	p.Watching, rest.watchMemory = len(watching) > 0 || broken, 0
+	if rest.reply == replySkip {
+		p.SkipReply, rest.reply = true, replyOn
+	}
+	if tx := take(&rest.tx); tx != nil {
+		p.Multi, p.Spoiled = true, tx.spoiled
+		p.Queued += len(tx.commands)
+		for _, q := range tx.commands {
+			commands = append(commands, q.args)
 		}
-		s.account, s.authenticated = a, true
+		if tx.spoiled && tx.sources {
+			s.mayLackScripts()
+		}
 	}
-	if st.Listens != nil {
-		st.Proto -= listening
+	if b := s.interrupted; b != nil {
+		commands = append(commands, b.wait.Remaining(time.Now().UnixMilli()))
 	}
-	if st.DB < 0 || st.DB >= s.e.ks.NumDBs() || st.Proto != 2 && st.Proto != 3 || len(st.Listens) > len(kinds) || st.Fresh > freshOff {
+	if p == (Progress{}) {
+		return nil, commands
+	}
+	return &p, commands
+}
+
+// pinnedScripts fails if the next primary will not have one of them.
+func (s *Session) pinnedScripts() (*PinnedScripts, error) {
+	p := s.currentPins()
+	if p == nil {
+		return nil, nil
+	}
+	shas := slices.Collect(maps.Keys(p.sizes))
+	for _, sha := range shas {
+		if !s.e.ks.Scripts().Has(sha) {
+			return nil, errors.New("it has used a script that is not in the log")
+		}
+	}
+	return &PinnedScripts{SHAs: shas, Incomplete: p.incomplete}, nil
+}
+
+// detachSubscribers stops delivery to the subscribers that follow the primary, once its term has
+// had its last message. The next primary replays its own from the start, so whatever this node
+// delivered from now on would be a duplicate.
+func (e *Engine) detachSubscribers() {
+	if e.listeners.Len() == 0 {
+		return
+	}
+	for s := range e.clients {
+		if s.subscribed.Load() && (s.affinity == ThePrimary || s.ListensToPrimary()) {
+			s.detach()
+		}
+	}
+}
+
+// detach keeps the client's subscriptions for Leave. It remains in subscribed mode.
+func (s *Session) detach() {
+	e := s.e
+	s.affinity = ThePrimary // none of its commands may run here any more
+	s.detached = &Subscriptions{Through: e.term.epoch, Notify: e.Notify()}
+	for _, k := range kinds {
+		var names [][]byte
+		for _, name := range e.listeners.Of(s, k) {
+			names = append(names, []byte(name))
+		}
+		s.detached.Names = append(s.detached.Names, names)
+	}
+	for !e.listeners.Forget(s, forgetAtOnce) {
+	}
+}
+
+// closeDetached closes the subscribers that have not left by the time this node leads again.
+func (e *Engine) closeDetached() {
+	for s := range e.clients {
+		if s.detached != nil {
+			s.end(errMissedMessages)
+		}
+	}
+}
+
+// Continue makes the session of a client that is new here what it was on another node. After an
+// error the connection must be closed. The lock is not held.
+func (s *Session) Continue(st State) error {
+	e := s.e
+	e.Lock()
+	defer e.lock.Unlock()
+	if st.Version > stateVersion || st.DB < 0 || st.DB >= e.ks.NumDBs() || st.Proto != 2 && st.Proto != 3 || st.Fresh > freshOff {
 		return errors.New("the client has set what is not known here")
+	}
+	if err := s.continueAs(st); err != nil {
+		return err
+	}
+	if st.ID != 0 {
+		s.id = st.ID
 	}
 	s.db, s.proto, s.name, s.libName, s.libVer, s.readonly = st.DB, st.Proto, st.Name, st.LibName, st.LibVer, st.ReadOnly
 	s.noEvict.Store(st.NoEvict)
@@ -84,21 +260,88 @@ func (s *Session) Continue(st State) error {
 	if st.Silent {
 		s.reply = replyOff
 	}
-	for k, names := range st.Listens {
-		for _, name := range names {
-			s.e.listeners.Subscribe(s, pubsub.Kind(k), string(name))
-		}
+	s.continueProgress(st.Progress)
+	if err := s.continueScripts(st); err != nil {
+		return err
 	}
-	s.subscriptionsChanged()
-	if !s.mayHearAll() {
-		return errChannelTaken
+	return s.continueSubscriptions(st.Subscriptions)
+}
+
+// continueAs logs the client in, if what logged it in before would do so here.
+func (s *Session) continueAs(st State) error {
+	if st.User == "" {
+		return nil
+	}
+	switch user := s.e.Users.get(st.User); {
+	case user == nil:
+		return errors.New("the client's user is not known here")
+	case !user.Enabled():
+		return errors.New("the client's user is disabled here")
+	case st.Version > 0 && !user.NoPass() && (!user.HasPasswords() || credentialsOf(user) != st.Credentials):
+		return errors.New("the client's user has other passwords here")
+	}
+	s.account, s.authenticated = s.e.Users.all[st.User], true
+	return nil
+}
+
+func (s *Session) continueProgress(p *Progress) {
+	if p == nil {
+		return
+	}
+	s.watchBroken, s.requeued = p.Watching, p.Queued
+	if p.Multi {
+		s.tx = &transaction{spoiled: p.Spoiled}
+	}
+	if p.SkipReply {
+		s.reply = replySkip
+	}
+}
+
+func (s *Session) continueScripts(st State) error {
+	if st.Version == 0 || st.Scripts != nil && st.Scripts.Incomplete {
+		s.mayLackScripts()
+	}
+	if st.Scripts == nil {
+		return nil
+	}
+	for _, sha := range st.Scripts.SHAs {
+		source, ok := s.e.scriptSource(sha)
+		if !ok {
+			return fmt.Errorf("the client's script %s is not cached here", sha)
+		}
+		s.pin(sha, int64(len(source)))
 	}
 	return nil
 }
 
-// StopListening ends the client's subscriptions without a word: it goes on with them elsewhere. The
-// lock is not held.
-func (s *Session) StopListening() {
-	s.forgetSubscriptions()
-	s.subscribed.Store(false)
+func (s *Session) continueSubscriptions(subs *Subscriptions) error {
+	e := s.e
+	switch {
+	case subs == nil:
+		return nil
+	case len(subs.Names) > len(kinds):
+		return errors.New("the client listens to what is not known here")
+	case !e.messages.backlog.continues(subs.Through):
+		return errors.New("the messages that the client has missed are not kept")
+	case subs.Notify != e.Notify():
+		return errors.New("notify-keyspace-events differs here")
+	}
+	var own pubsub.Table[*Session]
+	for k, names := range subs.Names {
+		for _, name := range names {
+			own.Subscribe(s, pubsub.Kind(k), string(name))
+			e.listeners.Subscribe(s, pubsub.Kind(k), string(name))
+		}
+	}
+	if s.subscriptionsChanged(); !s.mayHearAll() {
+		s.unsubscribeAll()
+		return errChannelTaken
+	}
+	for _, m := range e.messages.backlog.messages {
+		e.deliver(&own, m.kind, m.channel, m.text)
+	}
+	if e.sendPushes(); !e.serving() {
+		s.detach()
+	}
+	return nil
 }

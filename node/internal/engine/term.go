@@ -32,6 +32,7 @@ type Term interface {
 // term is what the engine keeps of a Term.
 type term struct {
 	Term
+	epoch      int64
 	generation uint64   // of Commits
 	executed   uint64   // seq of the last unit
 	leaving    bool     // a planned hand-over stopped writes
@@ -42,19 +43,21 @@ type term struct {
 // Lead makes the engine execute writes for a term that begins at the position of its data. The
 // lock is held.
 func (e *Engine) Lead(t Term) {
-	e.term = &term{Term: t, executed: e.applied.Seq, generation: e.Commits.Begin(e.applied.Seq)}
+	e.term = &term{Term: t, epoch: e.applied.Epoch, executed: e.applied.Seq, generation: e.Commits.Begin(e.applied.Seq)}
 	e.role = Primary
 	e.MetPrimary()
 	e.last.reset()
 	e.inheritNotify()
+	e.beginMessages()
 	e.publish()
 	e.Fresh.Dismiss()
 }
 
 // StopWriting refuses further writes: the term is about to end. The lock is held.
 func (e *Engine) StopWriting() {
-	if e.term != nil {
+	if e.serving() {
 		e.term.leaving = true
+		e.detachSubscribers()
 	}
 }
 
@@ -88,11 +91,12 @@ func (e *Engine) StepDown(tail wal.Position, left time.Duration) (clean bool) {
 	e.applied, e.logTime = tail, e.written
 	e.publish()
 	e.unblockAll()
-	e.dismissReplicas()
+	e.endMessages(t)
 	e.invalidateAll()
 	if !clean {
 		e.log.Warn("dropping what was executed and not committed", "executed", executed, "committed", tail.Seq)
 		e.role = Loading
+		e.closeSubscribers()
 		e.adopt(keyspace.New(*e.ks.Config()), wal.Position{})
 	}
 	// Everything is committed and nobody else leads yet. They do not need the lock.

@@ -185,6 +185,9 @@ func (s *Session) track(t *tracked, prefixes [][]byte) {
 		t.prefixes, t.prefixSize = old.prefixes, old.prefixSize
 	}
 	s.tracking = t
+	if t.redirect != nil {
+		t.redirect.redirectTarget = true
+	}
 	if !t.bcast {
 		return
 	}

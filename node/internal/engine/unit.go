@@ -38,6 +38,7 @@ func (e *Engine) beginUnit() {
 // is over and the reply must not leave.
 func (e *Engine) endUnit() (uint64, error) {
 	if e.aborted != nil && e.admission.granted() {
+		e.messages.backlog = nil // it has the messages that are dropped here
 		if e.dropPushes(); !e.unit.Empty() {
 			e.taint(e.aborted)
 		}

@@ -115,7 +115,7 @@ func (r *Relay) accept() {
 			}
 			continue
 		}
-		r.run(nc, func() error {
+		r.run(nc, false, func() error {
 			c, err := r.receive(nc)
 			if err != nil {
 				return err
@@ -126,14 +126,16 @@ func (r *Relay) accept() {
 }
 
 // run does something for a client in a goroutine, unless there are too many or the relay is closed.
-func (r *Relay) run(nc net.Conn, do func() error) {
+// A client that has moved is not told why: it would take the error for a reply.
+func (r *Relay) run(nc net.Conn, moved bool, do func() error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if r.conns == nil {
+	full := len(r.conns) >= r.cfg.Most()
+	if r.conns == nil || full && moved {
 		nc.Close()
 		return
 	}
-	if len(r.conns) >= r.cfg.Most() {
+	if full {
 		turnAway(nc, "max number of clients reached")
 		return
 	}
@@ -160,7 +162,7 @@ func turnAway(nc net.Conn, why string) {
 }
 
 // GoOn takes back a client that this node has served and that has to go on elsewhere.
-func (r *Relay) GoOn(c *Client) { r.run(c.Conn, func() error { return r.converse(c) }) }
+func (r *Relay) GoOn(c *Client) { r.run(c.Conn, true, func() error { return r.converse(c) }) }
 
 // Close ends the accepting and all conversations that are passed on, and waits. A nil Relay has
 // nothing to close.

@@ -20,13 +20,14 @@ import (
 // runs is answered, what has not run goes to the next primary with what they have set (move.go).
 //
 // Clients that were told by a Sentinel where the primary is do come by the node's own port. Some never
-// look for it again while their connection lasts. So where Config.Moved is set, a command that this node
-// refuses as it is not the primary is run by who is, and the client goes on there.
+// look for it again while their connection lasts. So where Config.Moved is set, a client is forwarded
+// at its first command that needs the primary; see engine.Affinity.
 
 // Nodes are the other nodes of the shard, as far as they pass clients on.
 type Nodes struct {
 	Accepting *tls.Config            // of the channel
 	Leads     func(epoch int64) bool // whether this node leads the term; 0: any
+	Elected   func() bool            // whether it has won a term that is not over, begun or not
 	Begin     func(epoch int64)      // waits a moment for a term that this node has won, to begin
 	// Report answers who has a key of the channel, or refuses to.
 	Report func(key string, q insight.Question) (insight.Report, error)
@@ -63,16 +64,18 @@ func (s *Server) Serve(nc net.Conn, a Arrival) {
 func (s *Server) receive(nc net.Conn, a Arrival) {
 	switch {
 	case s.protects(nc.RemoteAddr()):
-		s.turnAway(nc, errProtected)
+		s.turnAway(nc, a, errProtected)
 	case !s.welcome(nc, a):
-		s.turnAway(nc, errMaxClients)
+		s.turnAway(nc, a, errMaxClients)
 	}
 }
 
 // arrive notes what the client has come for.
 func (c *conn) arrive(a Arrival) error {
 	if a.Reader {
-		c.session.ReadsReplicas()
+		c.session.SetAffinity(engine.AnyReplica)
+	} else {
+		c.session.SetAffinity(engine.ThePrimary)
 	}
 	if len(a.State) > 0 {
 		var st engine.State
@@ -90,6 +93,17 @@ func (c *conn) arrive(a Arrival) error {
 		return errMoved
 	}
 	return nil
+}
+
+// portableID returns a client id that no other node gives out, so that the client can keep it when it
+// moves: the time in microseconds, made unique.
+func (s *Server) portableID() int64 {
+	for {
+		last := s.lastPortableID.Load()
+		if id := max(last+1, time.Now().UnixMicro()); s.lastPortableID.CompareAndSwap(last, id) {
+			return id
+		}
+	}
 }
 
 // meet finds out whether it is a node that has connected to the port of clients, by the first
@@ -129,7 +143,7 @@ func (c *conn) receivePassed(t *tlsConn) error {
 		return c.serveImporter(t)
 	}
 	if p.Messages != 0 {
-		return c.beTold(t, p.Messages)
+		return c.beTold(t, p)
 	}
 	refused := c.judgePassed(p)
 	if err := errors.Join(channel.Answer(t, refused), t.SetDeadline(time.Time{})); err != nil {
@@ -140,7 +154,11 @@ func (c *conn) receivePassed(t *tlsConn) error {
 	}
 	c.framed = &channel.Framed{Conn: t}
 	c.out.speak(c.framed)
-	return nil
+	c.moved = nil // it is the other node that takes it back
+	c.session.ComesFrom(engine.Peer{Addr: p.Client, Local: p.Local, TLS: p.TLS}, c.srv.portableID())
+	// Only now: a subscriber is sent messages at once, and a session that cannot continue here must be
+	// closed, whereas the other node retries after a refusal.
+	return c.arrive(Arrival{Primary: !p.Reader, Reader: p.Reader, State: p.State})
 }
 
 // judgePassed returns why a client is not served here; "": it is.
@@ -152,15 +170,10 @@ func (c *conn) judgePassed(p channel.Passed) (refused string) {
 	case c.srv.protects(addr):
 		return errProtected
 	}
-	c.session.ComesFrom(engine.Peer{Addr: p.Client, Local: p.Local, TLS: p.TLS})
-	if !p.Reader {
-		c.srv.nodes.Begin(p.Epoch)
+	if p.Reader {
+		return ""
 	}
-	c.moved = nil // it is the other node that takes it back
-	if err := c.arrive(Arrival{Primary: !p.Reader, Reader: p.Reader, State: p.State}); err != nil {
-		return err.Error()
-	}
-	if !p.Reader && (!c.srv.nodes.Leads(p.Epoch) || c.mustMove()) {
+	if c.srv.nodes.Begin(p.Epoch); !c.srv.nodes.Leads(p.Epoch) || c.srv.Moving() {
 		return errNotPrimary
 	}
 	return ""

@@ -1,7 +1,6 @@
 package server
 
 import (
-	"bytes"
 	"encoding/json"
 	"errors"
 	"io"
@@ -63,7 +62,6 @@ type conn struct {
 	parked     atomic.Bool  // it is left to the loop
 	silence    atomic.Int32 // for how many seconds, see lookAfter
 	known      bool         // it has said something, see meet
-	misplaced  bool         // the next command is for the primary, and this node is not it
 
 	early  []byte                                  // what the client has said before it came here
 	moved  func(net.Conn, json.RawMessage, []byte) // see Arrival
@@ -235,9 +233,6 @@ func (c *conn) runBatch(next int) error {
 		if next, last, err = c.execute(next); err != nil {
 			return err
 		}
-		if c.misplaced {
-			return c.move(next)
-		}
 		if last == engine.Postponed || last == engine.Blocked {
 			c.alone()
 		}
@@ -247,7 +242,11 @@ func (c *conn) runBatch(next int) error {
 		case engine.Behind:
 			err = c.awaitFresh(next)
 		case engine.Blocked:
-			err = c.awaitServed(next, c.protocolErr != nil)
+			if err = c.awaitServed(next, c.protocolErr != nil); err == errWaitMoves {
+				return c.move(next)
+			}
+		case engine.Forward:
+			return c.move(next)
 		}
 		if err != nil {
 			return err
@@ -312,17 +311,13 @@ func (c *conn) executeLocked(next int, long bool) (int, engine.Outcome, error) {
 	}
 	b := e.Begin(time.Now())
 	ran, err := engine.Ran{}, error(nil)
-	replied, refused := 0, false // the last command's reply, and whether only the primary runs it
 	warm := next
 	for more := !c.mustMove(); more && next < len(c.ends) && !e.MustWait(c.command(next)); {
 		if next == warm {
 			warm = e.Warm(c.session, next, len(c.ends), c.command)
 		}
-		replied = len(c.w.B)
-		if ran, err = e.Run(c.session, c.w, c.command(next)); ran.Outcome == engine.Postponed || ran.Outcome == engine.Behind {
-			break
-		}
-		if refused = c.moved != nil && bytes.HasPrefix(c.w.B[replied:], notPrimary); refused {
+		replied := len(c.w.B)
+		if ran, err = e.Run(c.session, c.w, c.command(next)); ran.Outcome.Pending() {
 			break
 		}
 		next++
@@ -335,14 +330,14 @@ func (c *conn) executeLocked(next int, long bool) (int, engine.Outcome, error) {
 		}
 		more = err == nil && !c.session.Over() && ran.Outcome == engine.Answered && len(c.w.B) < maxBatchReply && c.w.Complete() && b.More(ran.Slow) && !c.mustMove()
 	}
+	if c.session.ListensToPrimary() {
+		c.forPrimary.Store(true)
+	}
 	c.weigh()
 	c.pace.note(b.End(c.session))
 	e.UnlockFor(long)
 	if !c.w.Complete() {
 		err = c.complete(err)
-	}
-	if refused {
-		next += c.judgeRefused(replied)
 	}
 	if ran.Outcome == engine.Foreign {
 		c.srv.warnCrossProtocol(c)

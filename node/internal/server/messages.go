@@ -21,8 +21,8 @@ import (
 const lastWords = time.Second
 
 // beTold answers another node that wants to hear of the messages of a term, and leaves the connection to that.
-func (c *conn) beTold(t *tlsConn, epoch int64) error {
-	refused := ""
+func (c *conn) beTold(t *tlsConn, p channel.Passed) error {
+	epoch, refused := p.Messages, ""
 	if c.srv.nodes.Begin(epoch); !c.srv.nodes.Leads(epoch) {
 		refused = errNotPrimary
 	}
@@ -32,17 +32,17 @@ func (c *conn) beTold(t *tlsConn, epoch int64) error {
 	if refused != "" {
 		return io.EOF
 	}
-	c.onward = func() { c.srv.tellMessages(t) }
+	c.onward = func() { c.srv.tellMessages(t, engine.MessageRequest{Markers: p.Markers, After: p.After}) }
 	return errMoved
 }
 
 // tellMessages tells another node of messages until one of the two ends it.
-func (s *Server) tellMessages(nc net.Conn) {
+func (s *Server) tellMessages(nc net.Conn, req engine.MessageRequest) {
 	r := &told{srv: s}
 	r.out = newOutput(nc, r)
 	defer r.out.close()
 	defer context.AfterFunc(s.ctx, func() { r.out.end(net.ErrClosed) })()
-	defer s.engine.TellMessages(r)()
+	defer s.engine.TellMessages(r, req)()
 	_, err := io.Copy(io.Discard, nc)
 	s.log.Debug("a node is not told of messages any more", "addr", nc.RemoteAddr(), "err", errors.Join(r.out.over(), err))
 }

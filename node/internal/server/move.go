@@ -18,13 +18,13 @@ const (
 	moveMost = 64 << 20
 )
 
-// MoveOn begins a planned hand-over: those who have come to the primary stop before their next
-// command, and go on with the next one once they have their replies. It is called before writes
-// are refused.
+// MoveOn begins a planned failover. The engine stops writing. Clients that follow the primary stop
+// before their next command, and continue with the next primary once they have their replies.
 func (s *Server) MoveOn() {
-	s.moving.Store(true)
-	s.engine.Interrupt() // nobody begins to wait for a key meanwhile
+	s.engine.Interrupt()
 	defer s.engine.Unlock()
+	s.engine.StopWriting() // first: subscribers can move only once the term has its last message
+	s.moving.Store(true)
 	s.each(func(c *conn) {
 		if c.forPrimary.Load() && c.reading.Load() {
 			c.wakeToMove()
@@ -73,38 +73,21 @@ func (s *Server) Moving() bool { return s.moving.Load() }
 // mustMove tells whether the client has to go on elsewhere.
 func (c *conn) mustMove() bool { return c.forPrimary.Load() && c.srv.moving.Load() }
 
-// notPrimary begins the refusal of what only the primary does.
-var notPrimary = []byte("-READONLY ")
-
-// judgeRefused decides what becomes of a command that was refused with the reply from replied on. Who
-// has asked to read from replicas gets it; others are misplaced, as if the command had not run. It
-// returns how many commands are done.
-func (c *conn) judgeRefused(replied int) int {
-	if st, movable := c.session.State(); movable && st.ReadOnly {
-		c.mark(0)
-		return 1
-	}
-	c.w.B = c.w.B[:replied]
-	c.misplaced = true
-	return 0
-}
-
-// move ends the conversation here for the client to go on elsewhere, from command number next of the
-// batch on, if there is one. What it has begun and only this node can end is lost with it.
+// move ends the conversation here for the client to continue on another node, from command number
+// next of the batch on, if there is one. A client that cannot is closed once it has its replies.
 func (c *conn) move(next int) error {
-	st, movable := c.session.State()
-	c.session.StopListening() // what has come until now is still sent
+	d, refusal := c.session.Leave()
 	if err := c.out.wait(); err != nil {
 		return err
 	}
-	if !movable || c.framed == nil && c.moved == nil {
-		return errMoved
+	if refusal != nil || c.framed == nil && c.moved == nil {
+		return errors.Join(errMoved, refusal)
 	}
-	state, err := json.Marshal(st)
+	state, err := json.Marshal(d.State)
 	if err != nil {
 		return err
 	}
-	rest := c.unexecuted(next)
+	rest := c.unexecuted(d.Commands, next)
 	if c.framed != nil {
 		return errors.Join(errMoved, c.framed.MoveOn(state, rest, moveMost, moveWithin))
 	}
@@ -120,19 +103,27 @@ func (c *conn) move(next int) error {
 	return errMoved
 }
 
-// unexecuted is what the client has sent and was not run.
-func (c *conn) unexecuted(next int) []byte {
+// unexecuted is first, followed by what the client has sent and was not run.
+func (c *conn) unexecuted(first [][][]byte, next int) []byte {
 	var b []byte
+	for _, args := range first {
+		b = appendRequest(b, args)
+	}
 	for ; c.batch != nil && next < len(c.ends); next++ {
-		args := c.command(next)
-		b = strconv.AppendInt(append(b, '*'), int64(len(args)), 10)
-		b = append(b, "\r\n"...)
-		for _, a := range args {
-			b = strconv.AppendInt(append(b, '$'), int64(len(a)), 10)
-			b = append(large.Append(append(large.Grow(b, len(a)+64), "\r\n"...), a), "\r\n"...)
-		}
+		b = appendRequest(b, c.command(next))
 	}
 	return append(append(b, c.rd.Take()...), c.early...)
+}
+
+// appendRequest appends a command as a client sends it.
+func appendRequest(b []byte, args [][]byte) []byte {
+	b = strconv.AppendInt(append(b, '*'), int64(len(args)), 10)
+	b = append(b, "\r\n"...)
+	for _, a := range args {
+		b = strconv.AppendInt(append(b, '$'), int64(len(a)), 10)
+		b = append(large.Append(append(large.Grow(b, len(a)+64), "\r\n"...), a), "\r\n"...)
+	}
+	return b
 }
 
 // detach ends the sending and leaves the connection to whoever serves the client next.

@@ -30,10 +30,11 @@ type Server struct {
 	moved     func(nc net.Conn, state json.RawMessage, early []byte) // see Config
 	handshake time.Duration                                          // how long one may take
 
-	nextID atomic.Int64
-	ctx    context.Context
-	cancel context.CancelFunc
-	wg     sync.WaitGroup
+	nextID         atomic.Int64
+	lastPortableID atomic.Int64
+	ctx            context.Context
+	cancel         context.CancelFunc
+	wg             sync.WaitGroup
 
 	memory clientMemory
 	moving atomic.Bool  // see MoveOn
@@ -128,10 +129,10 @@ func (s *Server) keepAlive(nc net.Conn) {
 const errMaxClients = "ERR max number of clients reached"
 
 // turnAway tells a client why it is not let in. Over TLS it is just closed: there is
-// no handshake yet that could carry it.
-func (s *Server) turnAway(nc net.Conn, why string) {
+// no handshake yet that could carry it. So is a client that has moved, which would take the error for a reply.
+func (s *Server) turnAway(nc net.Conn, a Arrival, why string) {
 	s.Stats.Rejected.Add(1)
-	if _, ok := nc.(*tlsConn); ok {
+	if _, ok := nc.(*tlsConn); ok || a.State != nil {
 		nc.Close()
 		return
 	}
@@ -158,7 +159,11 @@ func (s *Server) welcome(nc net.Conn, a Arrival) bool {
 	c.nc = nc
 	_, overTLS := nc.(*tlsConn)
 	peer := engine.Peer{Addr: nc.RemoteAddr().String(), Local: s.localName(nc), TLS: overTLS}
-	c.session = s.engine.NewSession(s.nextID.Add(1), peer, c)
+	id := s.nextID.Add(1)
+	if a.Moved != nil {
+		id = s.portableID()
+	}
+	c.session = s.engine.NewSession(id, peer, c)
 	c.mem.all = &s.memory
 	c.stranger.Store(!c.session.Authenticated())
 	c.out = newOutput(nc, c)
@@ -183,8 +188,13 @@ func (s *Server) localName(nc net.Conn) string {
 func (s *Server) run(c *conn, a Arrival) {
 	err := error(nil)
 	c.early, c.moved = a.Early, a.Moved
-	if a.Primary || a.Reader {
+	switch {
+	case a.Primary || a.Reader:
 		err = c.arrive(a)
+	case a.Moved != nil && s.nodes.Elected():
+		c.session.SetAffinity(engine.SentinelPrimary)
+	case a.Moved != nil:
+		c.session.SetAffinity(engine.SentinelReplica)
 	}
 	if t, ok := c.nc.(*tlsConn); err == nil && ok && !t.ConnectionState().HandshakeComplete {
 		if err = c.handshake(t, s.handshake); err == nil && t.ConnectionState().NegotiatedProtocol == channel.Protocol {

@@ -144,5 +144,11 @@ func (c *conn) answer(a *engine.Answer, err error) error {
 	if err != nil {
 		return err
 	}
-	return c.flush(free)
+	if err := c.flush(free); err != nil || !a.Moves {
+		return err
+	}
+	return errWaitMoves
 }
+
+// errWaitMoves: the command that the client is blocked in continues on another node.
+var errWaitMoves = errors.New("node: the wait continues on another node")
