@@ -189,8 +189,9 @@ func TestReserveOutlastsAFullHead(t *testing.T) {
 			s := newOutageShard(t, func(c *Config) { c.HeadLimit = 12 << 20 })
 			s.takeS3Down()
 			c, p := talk(t, s.first), s.first.leading.Load()
-			for value := hex.EncodeToString(noise[:25<<10]); p.Admit(200<<10) == nil; {
-				c.Expect([2]string{"SET filler " + value, "+OK"})
+			const size = 200 << 10
+			for p.Admit(size+100) == nil {
+				c.Expect([2]string{fmt.Sprintf("*3\r\n$3\r\nSET\r\n$1\r\nk\r\n$%d\r\n%s", size, noise[:size]), "+OK"})
 			}
 			c.Expect([2]string{transfer(kilobytes), ":10"})
 			if got := c.Ask("SET refused 1"); !strings.HasPrefix(got, "-LOGFULL ") {
