@@ -11,6 +11,7 @@ import (
 	format "github.com/redoubtdb/redoubt/internal/level"
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
 	"github.com/redoubtdb/redoubt/wal"
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
 )
 
@@ -217,6 +218,7 @@ func TestEntryLargerThanTheHeadIsSpilled(t *testing.T) {
 func TestPiecesSurviveFaults(t *testing.T) {
 	for name, fault := range map[string]func(sendFunc) (clientv3.OpResponse, error){
 		"answer lost": answerLost, "request lost": requestLost, "sent twice": sentTwice,
+		"etcd is full": func(sendFunc) (clientv3.OpResponse, error) { return clientv3.OpResponse{}, rpctypes.ErrNoSpace },
 	} {
 		t.Run(name, func(t *testing.T) {
 			o := newOutage(t, 0)

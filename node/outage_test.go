@@ -203,14 +203,14 @@ func TestReserveOutlastsAFullHead(t *testing.T) {
 
 func TestUnitBeyondTheReserveWaitsForS3(t *testing.T) {
 	// The first fits into one etcd request, but not into the head.
-	for _, kilobytes := range []int{800, 2000} {
+	for _, kilobytes := range []int{800, 3000} {
 		t.Run(fmt.Sprint(kilobytes, " kB"), func(t *testing.T) {
-			s := newOutageShard(t, func(c *Config) { c.HeadLimit = 512 << 10 })
+			s := newOutageShard(t, func(c *Config) { c.HeadLimit = int64(kilobytes) * 700 })
 			s.takeS3Down()
 			writer, other, p := talk(t, s.first), talk(t, s.first), s.first.leading.Load()
 			committed := p.Committed()
 			writer.Send(transfer(kilobytes))
-			s.until("the unit to be queued", func() bool { return p.appender.QueuedBytes() > 512<<10 })
+			s.until("the unit to be queued", func() bool { return p.appender.QueuedBytes() > p.term.HeadLimit() })
 			if got := other.Get("GET unsealed"); got != "1" {
 				t.Errorf("a read of another key: %s", got)
 			}
