@@ -57,8 +57,8 @@ func newFailover() *cobra.Command {
 		Long: `Asks the primary of a shard to hand over, and waits until another node is the
 primary. The primary stops taking writes, commits what it has executed and lets go
 of the shard; a replica that has applied the whole log takes it. Nothing that was
-acknowledged is lost. Clients are told -READONLY and connect again, as they do in a
-failover of Redis; for a few milliseconds nobody takes writes.
+acknowledged is lost. Connections to the primary port pause and continue on the next
+primary. Clients of the node's own port get -READONLY and reconnect, as in Redis.
 
 It is for planned work. When a primary is dead nothing has to be done: a replica
 takes over by itself once the lease has ended.

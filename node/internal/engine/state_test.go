@@ -3,6 +3,8 @@ package engine
 import (
 	"reflect"
 	"testing"
+
+	"github.com/redoubtdb/redoubt/internal/level"
 )
 
 // What becomes of a field of a session when its connection moves to another node.
@@ -38,6 +40,26 @@ func TestSessionStateIsClassified(t *testing.T) {
 	}
 	for name := range classes {
 		t.Errorf("Session has no field %s", name)
+	}
+}
+
+// An older node would ignore what it does not know, so such a session moves only at level.Scripts.
+func TestOlderNodesCloseWhatTheyWouldLose(t *testing.T) {
+	for name, set := range map[string]func(*Session){
+		"MULTI":      func(s *Session) { s.tx = &transaction{} },
+		"WATCH":      func(s *Session) { s.watch(0, []byte("k"), 0) },
+		"script":     func(s *Session) { s.ensurePins() },
+		"subscriber": func(s *Session) { s.detached = &Subscriptions{} },
+	} {
+		for at, moves := range map[int]bool{level.Imports: false, level.Scripts: true} {
+			e := New(Config{})
+			e.HeardLevel(at)
+			s := e.NewSession(1, Peer{}, nil)
+			set(s)
+			if _, err := s.Leave(); (err == nil) != moves {
+				t.Errorf("%s at level %d: %v", name, at, err)
+			}
+		}
 	}
 }
 

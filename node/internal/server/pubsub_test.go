@@ -126,7 +126,7 @@ func TestSlowNodeIsCut(t *testing.T) {
 	n.settings.Output.Store(&OutputLimits{ClassReplica: {Hard: 1 << 20}})
 	near, far := pair(t)
 	told := make(chan struct{})
-	go func() { defer close(told); n.tellMessages(near) }()
+	go func() { defer close(told); n.tellMessages(near, engine.MessageRequest{}) }()
 	c := commandtest.Dial(t, n.addr)
 	value := strings.Repeat("x", 64<<10)
 	for cut := false; !cut; {
