@@ -17,6 +17,7 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/redoubtdb/redoubt/etcdfence"
+	"github.com/redoubtdb/redoubt/internal/etcdpick"
 	"github.com/redoubtdb/redoubt/internal/keyring"
 	"github.com/redoubtdb/redoubt/internal/objectserver"
 	"github.com/redoubtdb/redoubt/s3segments"
@@ -106,7 +107,7 @@ func (d *Dev) withOrigin(ctx context.Context, fn func(context.Context, *snapshot
 
 // connect reads a dev that runs.
 func (s *source) connect(e Endpoints) (err error) {
-	if s.etcd, err = clientv3.New(clientv3.Config{Endpoints: e.Etcd, Logger: zap.NewNop()}); err != nil {
+	if s.etcd, err = clientv3.New(clientv3.Config{Endpoints: e.Etcd, Logger: zap.NewNop(), DialOptions: etcdpick.DialOptions()}); err != nil {
 		return err
 	}
 	s.objects = e.StoreConfig()

@@ -1,6 +1,7 @@
 package etcdpick
 
 import (
+	"net"
 	"slices"
 	"sync/atomic"
 	"time"
@@ -23,9 +24,14 @@ func init() { balancer.Register(builder{}) }
 // DialOptions make a client of etcd choose its members as this package does:
 // clientv3.Config's field of the same name. etcd's resolver asks for gRPC's
 // round_robin, which is therefore not listened to. No proxy of the environment
-// (HTTPS_PROXY) comes between: all members would be one behind it.
-func DialOptions() []grpc.DialOption {
+// (HTTPS_PROXY) comes between: all members would be one behind it. Every client needs
+// these options, which also bound the reconnect backoff.
+func DialOptions() []grpc.DialOption { return dialOptions(new(net.Dialer).DialContext) }
+
+func dialOptions(dial dialFunc) []grpc.DialOption {
 	return []grpc.DialOption{
+		grpc.WithConnectParams(reconnect),
+		grpc.WithContextDialer(dial.member),
 		grpc.WithNoProxy(),
 		grpc.WithStaticStreamWindowSize(window),
 		grpc.WithStaticConnWindowSize(window),
@@ -98,8 +104,14 @@ func (p *picker) Pick(info balancer.PickInfo) (balancer.PickResult, error) {
 	} else {
 		first = int(p.b.next.Add(1) % uint32(len(p.addrs)))
 	}
-	at := p.b.members.choose(p.addrs, first, sent)
-	picked(info.Ctx, func() { p.b.members.silent(p.addrs[at], p.b.now()) })
+	choose := func() int { return p.b.members.choose(p.addrs, first, sent) }
+	var at int
+	if r, ok := info.Ctx.Value(rotationKey{}).(*Rotation); ok {
+		at = r.next(p.addrs, choose)
+	} else {
+		at = choose()
+	}
+	picked(info.Ctx, p.addrs[at], func() { p.b.members.silent(p.addrs[at], p.b.now()) })
 	return balancer.PickResult{SubConn: p.conns[at], Done: func(d balancer.DoneInfo) {
 		now := p.b.now()
 		p.b.members.answered(p.addrs[at], sent, now, d.BytesReceived, d.Err)

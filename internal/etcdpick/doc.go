@@ -22,6 +22,11 @@
 // one: a round trip more. So appends ([Hurry]) go to the member that has answered them soonest, unless
 // it is left out. Now and then one tries another member, which finds a new leader without asking who it is.
 //
+// # Hedged requests
+//
+// A lease renewal cannot wait for a timeout. It is repeated while the first attempt is still pending, and a
+// [Rotation] sends each attempt to the next member.
+//
 // The decisions are in members and quickest, pure functions of the time; the rest is what gRPC
 // asks of a balancer (google.golang.org/grpc/balancer/base).
 package etcdpick

@@ -9,6 +9,7 @@ import (
 // member has gone silent is known only to whoever knows what should have come.
 type Stream struct {
 	mu     sync.Mutex
+	member string // address
 	silent func() // of the member it goes to; nil: not known
 }
 
@@ -18,7 +19,19 @@ type streamKey struct{}
 // goes.
 func WithStream(ctx context.Context) (context.Context, *Stream) {
 	s := &Stream{}
-	return context.WithValue(ctx, streamKey{}, s), s
+	return s.With(ctx), s
+}
+
+// With is WithStream for an existing Stream.
+func (s *Stream) With(ctx context.Context) context.Context {
+	return context.WithValue(ctx, streamKey{}, s)
+}
+
+// Member is the address that the request was sent to; "" before that.
+func (s *Stream) Member() string {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.member
 }
 
 // Silent says that what should have come did not: the member that the stream goes to
@@ -34,10 +47,10 @@ func (s *Stream) Silent() {
 }
 
 // picked tells the Stream of a request, if it has one, where it goes.
-func picked(ctx context.Context, silent func()) {
+func picked(ctx context.Context, member string, silent func()) {
 	if s, ok := ctx.Value(streamKey{}).(*Stream); ok {
 		s.mu.Lock()
-		s.silent = silent
+		s.member, s.silent = member, silent
 		s.mu.Unlock()
 	}
 }
