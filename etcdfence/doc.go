@@ -112,6 +112,11 @@
 // Nobody waits for a term whose end was signed there, by the primary or by somebody who
 // knows that its process is dead.
 //
+// A request that goes unanswered for a tenth of the lease is repeated at one member after the
+// other, and the deadline counts from when the successful attempt was sent. After an election in
+// etcd, the primary moves the leader key to a new lease, which a former etcd leader cannot consider
+// expired. The key keeps its CreateRevision.
+//
 // An etcd without space takes no renewals. A primary then deletes the key and lives by its
 // lease alone, and who campaigns waits for a whole lease from when the leader key was gone.
 // A leader key that names no TTL is of a version that writes no renewals: nobody waits for

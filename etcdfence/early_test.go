@@ -93,6 +93,7 @@ func TestLeasesEndedEarly(t *testing.T) {
 			ready.Add(1)
 			all.Go(func() {
 				d := &duel{primary: Open(olds, cluster, i, Options{}), replica: Open(news, cluster, i, Options{})}
+				d.primary.tune.oneLease = true // as when the move to a new lease comes too late
 				err := d.primary.Initialize(rctx, Sealed{})
 				if err == nil {
 					d.term, err = d.primary.Campaign(rctx, Candidate{NodeID: "primary"}, wal.Position{})

@@ -16,6 +16,8 @@ type lease struct {
 	id   clientv3.LeaseID
 	ttl  time.Duration // as granted
 	sent instant       // when the grant was sent
+
+	raftTerm uint64 // of the etcd leader that granted it
 }
 
 // seconds rounds up to what etcd counts leases in.
@@ -29,8 +31,8 @@ func margin(configured, ttl time.Duration) time.Duration {
 	return ttl / 10
 }
 
-// renewEvery is the time from one renewal to the next, renewTimeout what one may
-// take: one that gets no answer is made up for by the next.
+// renewEvery is the time from one renewal to the next, renewTimeout what one
+// attempt may take.
 func renewEvery(ttl time.Duration) time.Duration   { return ttl / 3 }
 func renewTimeout(ttl time.Duration) time.Duration { return ttl / 3 }
 
@@ -46,7 +48,7 @@ func (s *Shard) grant(ctx context.Context, ttl time.Duration) (lease, error) {
 	if err != nil {
 		return lease{}, fmt.Errorf("grant lease: %w", err)
 	}
-	return lease{id: resp.ID, ttl: time.Duration(resp.TTL) * time.Second, sent: s.countFrom(sent)}, nil
+	return lease{id: resp.ID, ttl: time.Duration(resp.TTL) * time.Second, sent: s.countFrom(sent), raftTerm: resp.GetRaftTerm()}, nil
 }
 
 // countFrom is the instant that a granted or renewed lease is counted from: when

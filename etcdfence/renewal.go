@@ -20,7 +20,7 @@ import (
 type renewal struct {
 	NodeID  string `json:"node_id"`
 	Address string `json:"address"`
-	Lease   int64  `json:"lease"`          // of the term
+	Lease   int64  `json:"lease"`          // the term's first
 	TTL     int64  `json:"ttl"`            // of the lease, in seconds
 	Over    bool   `json:"over,omitempty"` // the term has ended: the node answers no more
 }
@@ -46,25 +46,32 @@ func parseRenewal(kv *mvccpb.KeyValue) (r renewal, err error) {
 // errDeposed: the leader key is not the term's any more, though its lease may be.
 var errDeposed = errors.New("the leader key is gone")
 
-// writeRenewal writes the renewal down, once. An etcd without space takes no writes,
-// but it deletes: then the key's absence says that the primary lives by its lease.
-func (t *Term) writeRenewal(ctx context.Context) error {
-	timeout := renewTimeout(t.lease.ttl)
-	do := func(op clientv3.Op) (*clientv3.TxnResponse, error) {
-		return t.s.do(ctx, "put", timeout, clientv3.OpTxn([]clientv3.Cmp{t.isLeader()}, []clientv3.Op{op}, nil))
+// writeRenewal records the renewal, once, and moves the leader key to a new lease if there is one. An etcd
+// without space takes no writes, but it deletes: then the key's absence says that the primary lives by its lease.
+func (k *keeper) writeRenewal(ctx context.Context) (answer, error) {
+	t, keys := k.t, k.t.s.k
+	do := func(ops ...clientv3.Op) (*clientv3.TxnResponse, error) {
+		return t.s.do(ctx, "put", renewTimeout(k.lease.ttl), clientv3.OpTxn([]clientv3.Cmp{t.isLeader()}, ops, nil))
 	}
-	resp, err := do(clientv3.OpPut(t.s.k.renewed, mustJSON(t.renewal)))
-	if errors.Is(err, rpctypes.ErrNoSpace) {
-		resp, err = do(clientv3.OpDelete(t.s.k.renewed))
+	ops := []clientv3.Op{clientv3.OpPut(keys.renewed, mustJSON(t.renewal))}
+	if k.leaving != 0 {
+		// The comparison makes a delayed duplicate harmless after a later move.
+		ops = append(ops, clientv3.OpTxn(
+			[]clientv3.Cmp{clientv3.Compare(clientv3.LeaseValue(keys.leader), "=", k.leaving)},
+			[]clientv3.Op{clientv3.OpPut(keys.leader, "", clientv3.WithIgnoreValue(), clientv3.WithLease(k.lease.id))}, nil))
+	}
+	resp, err := do(ops...)
+	if errors.Is(err, rpctypes.ErrNoSpace) && k.leaving == 0 {
+		resp, err = do(clientv3.OpDelete(keys.renewed))
 	}
 	switch {
 	case err != nil:
-		return fmt.Errorf("write renewal: %w", err)
+		return answer{}, fmt.Errorf("write renewal: %w", err)
 	case !resp.Succeeded:
-		return errDeposed
+		return answer{}, errDeposed
 	}
 	t.saw(resp.Header.Revision)
-	return nil
+	return answer{raftTerm: resp.Header.RaftTerm}, nil
 }
 
 // endPause is the longest wait between two attempts to end a term. When etcd has a leader

@@ -49,6 +49,7 @@ type tuning struct {
 	queueBytes int64
 	pageBytes  int64         // aimed at for one page of a paged read
 	spillStall time.Duration // see spillStall
+	oneLease   bool          // a term keeps its lease after an etcd election
 }
 
 // Open names a shard of a cluster; it does no I/O. The client stays the

@@ -22,7 +22,8 @@ type Term struct {
 	s         *Shard
 	epoch     int64
 	createRev int64 // of the leader key: the fence
-	lease     lease
+	lease     lease // the first; keeper has the current one
+	keeper    keeper
 	renewal   renewal // as it is written down
 	deadline  *deadline
 
@@ -62,6 +63,7 @@ func newTerm(s *Shard, l lease, r renewal, epoch int64, tail wal.Position, seale
 	}
 	t.ctx, t.cancel = context.WithCancel(context.Background())
 	t.closing, t.close = context.WithCancel(context.Background())
+	t.keeper = keeper{t: t, lease: l, kept: l.sent, written: l.sent}
 	t.observeHead()
 	t.wg.Go(t.keepAlive)
 	t.wg.Go(t.watchDeadline)
@@ -201,52 +203,6 @@ func (t *Term) bind(ctx context.Context) (context.Context, context.CancelFunc) {
 // a lease.
 func (t *Term) attemptTimeout() time.Duration { return attemptTimeout(t.lease.ttl) }
 
-// keepAlive renews the lease until the term is lost, then signs its end: whoever
-// waits to lead need not wait for the lease to expire.
-func (t *Term) keepAlive() {
-	ttl := t.lease.ttl
-	// Since when the lease was last kept, and since when that was last written down.
-	// Both are asked for at once: who comes next waits for the later one.
-	kept, written := t.lease.sent, t.lease.sent
-	var b backoff.Backoff
-	for t.ctx.Err() == nil {
-		if backoff.Sleep(t.ctx, renewEvery(ttl)-t.s.clk.read().since(earlier(kept, written))) != nil {
-			break
-		}
-		asked := t.s.clk.read()
-		writing := make(chan error, 1)
-		go func() { writing <- t.writeRenewal(t.ctx) }()
-		_, rev, err := t.s.renew(t.ctx, t.lease.id, renewTimeout(ttl))
-		if err == nil {
-			kept = t.s.countFrom(asked)
-			t.saw(rev)
-		}
-		if werr := <-writing; werr == nil {
-			written = t.s.countFrom(asked)
-		} else if err == nil {
-			err = werr
-		}
-		to := earlier(kept, written).add(ttl - margin(t.s.o.DriftMargin, ttl))
-		if !t.deadline.extend(t.s.clk.read(), to) && !broken.Is(broken.LeaseIgnored) {
-			t.lose(fmt.Errorf("%w: not renewed in time", ErrLeaseLost))
-		}
-		switch {
-		case err == nil:
-			b.Reset()
-		case leaseGone(err), errors.Is(err, errDeposed):
-			t.lose(fmt.Errorf("%w: %w", ErrLeaseLost, err))
-		case t.ctx.Err() == nil:
-			t.s.log.Warn("lease not renewed, trying again", "left", t.LeaseLeft(), "err", err)
-			_ = backoff.Sleep(t.ctx, b.Next())
-		}
-	}
-	ctx, cancel := context.WithTimeout(t.closing, t.lease.ttl)
-	defer cancel()
-	if err := t.sign(ctx); err != nil && t.closing.Err() == nil {
-		t.s.log.Warn("lease stays until it expires", "epoch", t.epoch, "err", err)
-	}
-}
-
 // sign tells the shard that the term has ended, until that has succeeded once. The
 // term must be lost.
 func (t *Term) sign(ctx context.Context) error {
@@ -265,8 +221,10 @@ func (t *Term) sign(ctx context.Context) error {
 			return fmt.Errorf("end term: %w", errors.Join(ctx.Err(), err))
 		}
 	}
-	if err := t.s.endTerm(ctx, t.lease.id, t.renewal); err != nil {
-		return err
+	for _, id := range t.keeper.leases() {
+		if err := t.s.endTerm(ctx, id, t.renewal); err != nil {
+			return err
+		}
 	}
 	t.signed = true
 	return nil
