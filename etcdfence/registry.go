@@ -20,14 +20,15 @@ import (
 // owns one goroutine, which renews the lease, registers anew when the lease was
 // lost, and writes what Update says.
 type Registration struct {
-	s      *Shard
-	folder string // the key's, with its slash
-	id     string
-	ctx    context.Context
-	cancel context.CancelFunc
-	done   chan struct{}
-	wake   chan struct{} // capacity 1: info changed
-	lease  lease         // the goroutine's, once Register has returned
+	s       *Shard
+	folder  string // the key's, with its slash
+	id      string
+	ctx     context.Context
+	cancel  context.CancelFunc
+	done    chan struct{}
+	wake    chan struct{} // capacity 1: info changed
+	renewed chan struct{} // capacity 1
+	lease   lease         // the goroutine's, once Register has returned
 
 	mu      sync.Mutex
 	info    NodeInfo
@@ -47,7 +48,7 @@ func (s *Shard) register(ctx context.Context, folder string, info NodeInfo) (*Re
 	if err := CheckName(info.ID); err != nil {
 		return nil, fmt.Errorf("register node: %w", err)
 	}
-	r := &Registration{s: s, folder: folder, id: info.ID, info: info, done: make(chan struct{}), wake: make(chan struct{}, 1)}
+	r := &Registration{s: s, folder: folder, id: info.ID, info: info, done: make(chan struct{}), wake: make(chan struct{}, 1), renewed: make(chan struct{}, 1)}
 	err := s.retry(ctx, "register node", func() (err error) {
 		if r.lease, err = s.grant(ctx, s.o.NodeTTL); err != nil {
 			return err
@@ -70,11 +71,11 @@ func (r *Registration) Update(info NodeInfo) {
 	info.ID = r.id
 	r.info = info
 	r.mu.Unlock()
-	select {
-	case r.wake <- struct{}{}:
-	default:
-	}
+	signal(r.wake)
 }
+
+// Renewed signals each time that etcd has confirmed the registration. Signals that are not received are merged.
+func (r *Registration) Renewed() <-chan struct{} { return r.renewed }
 
 // Done is closed when the registration has ended; Err then tells why.
 func (r *Registration) Done() <-chan struct{} { return r.done }
@@ -100,9 +101,14 @@ func (r *Registration) Close() error {
 	return r.endErr
 }
 
+// registerPause is the longest pause between attempts. When etcd comes back from a backup, a registration is how a
+// running node reports the lost entries, and starting nodes wait only briefly for that.
+const registerPause = 100 * time.Millisecond
+
 func (r *Registration) run() {
 	defer close(r.done)
-	var b backoff.Backoff
+	b := backoff.Backoff{Most: registerPause}
+	var warned time.Time
 	renewed := r.lease.sent
 	for {
 		timer := time.NewTimer(renewEvery(r.lease.ttl) - r.s.clk.read().since(renewed))
@@ -128,6 +134,7 @@ func (r *Registration) run() {
 			return
 		case err == nil:
 			b.Reset()
+			signal(r.renewed)
 			continue
 		case errors.Is(err, ErrReplaced), permanent(err) && !leaseGone(err):
 			r.s.log.Error("node is not registered any more", "err", err)
@@ -136,16 +143,18 @@ func (r *Registration) run() {
 			r.mu.Unlock()
 			return
 		}
-		r.s.log.Warn("registration not renewed, trying again", "err", err)
-		r.rewake()
+		if time.Since(warned) >= backoff.Max {
+			warned = time.Now()
+			r.s.log.Warn("registration not renewed, trying again", "err", err)
+		}
+		signal(r.wake) // an update may have been lost
 		_ = backoff.Sleep(r.ctx, b.Next())
 	}
 }
 
-// rewake makes the goroutine write again: an update may have been lost.
-func (r *Registration) rewake() {
+func signal(c chan<- struct{}) {
 	select {
-	case r.wake <- struct{}{}:
+	case c <- struct{}{}:
 	default:
 	}
 }

@@ -38,6 +38,9 @@ type Config struct {
 
 	Etcd  *clientv3.Client
 	Store *s3segments.Store
+	// EmbeddedEtcd says that etcd and all nodes of the shard run in this process. No other node can then hold
+	// entries that etcd has lost, so a starting node does not wait for one.
+	EmbeddedEtcd bool
 
 	// RefuseWrites is asked before each write; its error is the reply. It must be quick. Nil: none is.
 	RefuseWrites func() error

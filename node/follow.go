@@ -36,7 +36,7 @@ func (n *Node) follow(ctx context.Context) (*etcdfence.Term, error) {
 		vacant := errors.Is(context.Cause(fctx), errVacant)
 		cancel(nil)
 		if vacant && ctx.Err() == nil {
-			if err = n.outrun(ctx, n.replicas(), f.applied().Seq); err == nil {
+			if err = n.mayContinueLog(ctx, f.applied().Seq); err == nil {
 				var term *etcdfence.Term
 				if term, err = n.campaign(ctx, f.applied()); term != nil {
 					return term, nil
@@ -215,7 +215,7 @@ func (f *follower) reconsider() {
 			f.again.Reset(wait)
 			return
 		}
-		if f.n.rollCall.open(time.Now()) {
+		if f.n.awaitsRollCall() {
 			f.again.Reset(rollCallEvery)
 			return
 		}

@@ -18,7 +18,7 @@ func (n *Node) watchPeers(ctx context.Context) error {
 	return n.shard.WatchNodes(ctx, func(all []etcdfence.NodeInfo) {
 		peers := n.others(all)
 		n.peers.Store(&peers)
-		n.rollCall.saw(time.Now(), peers) // after that: outrun goes by peers
+		n.rollCall.saw(peers) // after that: outrun goes by peers
 		n.sentinel.Changed()
 		n.readers.saw(time.Now(), peers)
 		n.leader.Wake() // its key may be known now
@@ -47,12 +47,16 @@ func (n *Node) register(ctx context.Context) error {
 		return err
 	}
 	defer reg.Close()
+	n.rollCall.reached(time.Now())
 	tick := time.NewTicker(registerEvery)
 	defer tick.Stop()
 	for {
 		select {
 		case <-tick.C:
 		case <-n.changed:
+		case <-reg.Renewed():
+			n.rollCall.reached(time.Now())
+			continue
 		case <-reg.Done():
 			return reg.Err()
 		case <-ctx.Done():

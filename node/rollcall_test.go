@@ -19,34 +19,70 @@ func TestRollCall(t *testing.T) {
 		after time.Duration
 		open  bool
 	}{
-		"nodes/ is not read yet":    {nil, time.Hour, true},
-		"alone":                     {[]nodes{{}}, 0, false},
+		"nodes/ is not read yet":    {nil, rollCallFor, true},
+		"alone":                     {[]nodes{{}}, rollCallFor - 1, true},
 		"all are silent":            {[]nodes{{p, r}, {p, r}}, rollCallFor - 1, true},
 		"for too long":              {[]nodes{{p, r}}, rollCallFor, false},
 		"one replica has spoken":    {[]nodes{{p, r}, {p, said("r", RoleReplica, 1, 6)}}, 0, true},
 		"the primary hands over":    {[]nodes{{p, r}, {said("p", RoleReplica, 1, 6), r}}, 0, false},
-		"the primary began anew":    {[]nodes{{p, r}, {said("p", RoleReplica, 6, 6), r}}, 0, true},
+		"the primary has restarted": {[]nodes{{p, r}, {said("p", RoleReplica, 6, 6), r}}, 0, true},
 		"the primary is gone":       {[]nodes{{p, r}, {r}}, 0, true},
 		"an older word has come":    {[]nodes{{p}, {said("p", RolePrimary, 1, 4)}}, 0, true},
-		"all have spoken or gone":   {[]nodes{{p, r}, {said("r", RoleReplica, 6, 6)}}, 0, false},
-		"who came later has spoken": {[]nodes{{}, {r}}, 0, false},
+		"all have spoken or gone":   {[]nodes{{p, r}, {said("r", RoleReplica, 6, 6)}}, 0, true},
 	} {
 		var call rollCall
 		now := time.Now()
+		call.reached(now)
 		for _, peers := range c.seen {
-			call.saw(now, peers)
+			call.saw(peers)
 		}
-		if got := call.open(now.Add(c.after)); got != c.open {
+		if got := call.open(now.Add(c.after), false); got != c.open {
 			t.Errorf("%s: open is %v", name, got)
 		}
-		if call.logWentOn(); call.open(now) {
+		if call.saw(nil); call.open(now, true) {
+			t.Errorf("%s: open though it is needless", name)
+		}
+		if call.logWentOn(); call.open(now, false) {
 			t.Errorf("%s: open though the log goes on", name)
 		}
 	}
 }
 
-// The last term is signed, as after a planned hand-over or by an agent, so no lease holds the newcomer back.
+func TestRollCallAfterLapse(t *testing.T) {
+	var call rollCall
+	now := time.Now()
+	call.saw(nil)
+	call.logWentOn()
+	check := func(when string, open, due bool) {
+		t.Helper()
+		if _, isDue := call.unverified(); call.open(now, true) != open || isDue != due {
+			t.Errorf("%s: open is %v, verification due %v", when, call.open(now, true), isDue)
+		}
+	}
+	check("before the first contact", true, false)
+	for range 3 {
+		call.reached(now)
+		now = now.Add(contactLapse)
+		check("in contact", false, false)
+	}
+	for range 2 {
+		now = now.Add(contactLapse)
+		check("out of contact", true, false)
+		call.reached(now)
+		call.logWentOn()
+		check("back in contact", true, true)
+		now = now.Add(rollCallFor)
+		check("after the roll call", false, true)
+		period, _ := call.unverified()
+		call.markVerified(period)
+		check("verified", false, false)
+	}
+}
+
+// The last term is signed, so no lease holds the newcomer back, and no other node is registered, as in a backup
+// that is older than the nodes that run.
 func TestNewcomerWaitsForTheWordOfOthers(t *testing.T) {
+	t.Parallel()
 	cfg := Config{
 		Cluster: fmt.Sprintf("c%d", clusters.Add(1)), NodeID: "n1", Listen: "127.0.0.1:0",
 		Etcd: etcd, Store: testStore(t), LeaseTTL: longLease,
@@ -54,14 +90,9 @@ func TestNewcomerWaitsForTheWordOfOthers(t *testing.T) {
 	n, stop := beginNode(t, cfg)
 	waitRole(t, n, RolePrimary)
 	stop()
-	silent, err := n.shard.Register(t.Context(), etcdfence.NodeInfo{ID: "n2", Role: RoleReplica.String()})
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer silent.Close()
 	began := time.Now()
 	waitRole(t, runNode(t, cfg), RolePrimary)
 	if took := time.Since(began); took < rollCallFor {
-		t.Errorf("it led after %v, and n2 has %v to say how far the log went", took, rollCallFor)
+		t.Errorf("it led after %v, and other nodes have %v to say how far the log went", took, rollCallFor)
 	}
 }

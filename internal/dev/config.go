@@ -192,7 +192,7 @@ func (c *Config) nodeConfig(i int) node.Config {
 		Cluster: Cluster, Shard: Shard, NodeID: nodeID(i), AZ: "local",
 		Listen:        net.JoinHostPort(c.Bind, strconv.Itoa(portAfter(c.Port, i))),
 		PrimaryListen: c.listenAt(c.PrimaryPort), ReaderListen: c.listenAt(c.ReaderPort), SentinelListen: c.listenAt(portAfter(c.Sentinel, i)),
-		LeaseTTL: c.LeaseTTL, HeadLimit: c.HeadLimit,
+		LeaseTTL: c.LeaseTTL, HeadLimit: c.HeadLimit, EmbeddedEtcd: true,
 		MaxBatch:    512 << 10, // measured best for a single member
 		SegmentSize: c.SegmentSize, SegmentAge: c.SegmentAge,
 		RequirePass: c.RequirePass, EnableDebugCommand: c.EnableDebugCommand,

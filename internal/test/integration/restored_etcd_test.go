@@ -1,0 +1,96 @@
+package integration
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/redoubtdb/redoubt/internal/test/stores"
+	"github.com/redoubtdb/redoubt/internal/test/testenv"
+)
+
+// refusesToLead waits until a node reports a restored etcd, and checks that the log still ends before entry lost.
+func (c *cluster) refusesToLead(m *member, logged int, lost uint64, why string) {
+	c.t.Helper()
+	testenv.Eventually(c.t, time.Minute, m.id+" to decide", func(context.Context) error {
+		log := m.proc.Log()[logged:]
+		if !strings.Contains(log, why) && !strings.Contains(log, "won the shard") {
+			return errors.New("it has not")
+		}
+		return nil
+	})
+	st, err := c.shard.State(c.t.Context())
+	if log := m.proc.Log()[logged:]; err != nil || st.Tail >= lost || strings.Contains(log, "won the shard") {
+		c.t.Fatalf("a second history has begun: %+v, %v\n%s", st, err, log)
+	}
+}
+
+// The backup was taken while the cluster was shut down, so it has neither a lease nor a registration to wait for.
+// A node that starts when etcd returns still hears from the one that holds the lost write.
+func TestRestoredEtcdWithoutRegistrations(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, stores.StartEtcd(t, 1, stores.EtcdOptions{}), stores.StartVersityGW(t))
+	o := clusterOptions{args: []string{"--segment-age", "1h"}}
+	starting := c.addNode(0, o)
+	starting.proc.Terminate(time.Minute)
+	c.killEtcd()
+	backup := c.etcd.SaveData()
+	c.restartEtcd()
+	running := c.addNode(1, o)
+	c.write(running, "lost", 5)
+	st, err := c.shard.State(t.Context())
+	must(t, err)
+
+	c.killEtcd()
+	testenv.Eventually(t, time.Minute, "the primary to give up on etcd", func(context.Context) error {
+		if !strings.Contains(running.proc.Log(), "etcd could not be told of the end of the term") {
+			return errors.New("it has not")
+		}
+		return nil
+	})
+	c.etcd.PutBack(backup)
+	logged := len(starting.proc.Log())
+	starting.proc.Restart()
+	c.restartEtcd()
+	c.refusesToLead(starting, logged, st.Tail, fmt.Sprintf("node %s has applied entry", running.id))
+}
+
+// A replica was cut off before the backup was taken, so the restored log contains all that it has applied. Only a
+// segment knows the lost entries.
+func TestRestoredEtcdUnderLaggingReplica(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, stores.StartEtcd(t, 1, stores.EtcdOptions{}), stores.StartVersityGW(t))
+	o := clusterOptions{args: []string{"--segment-age", "50ms"}}
+	primary := c.addNode(0, o)
+	link := testenv.NewProxy(t, strings.TrimPrefix(c.etcd.Endpoints()[0], "http://"))
+	o.endpoints = []string{"http://" + link.Addr()}
+	replica := c.addNode(1, o)
+	c.waitSealed()
+	link.Cut()
+	testenv.Eventually(t, time.Minute, "the replica's registration to expire", func(ctx context.Context) error {
+		nodes, err := c.shard.Nodes(ctx)
+		if err == nil && len(nodes) > 1 {
+			err = errors.New("it is registered")
+		}
+		return err
+	})
+	c.waitSealed()
+	c.etcd.Stop(0)
+	backup := c.etcd.SaveData()
+	c.etcd.Cont(0)
+	c.write(c.waitPrimary(replica.id), "lost", 5)
+	c.waitSealed()
+	st, err := c.shard.State(t.Context())
+	must(t, err)
+
+	primary.proc.Kill()
+	c.killEtcd()
+	c.etcd.PutBack(backup)
+	c.restartEtcd()
+	logged := len(replica.proc.Log())
+	link.Heal()
+	c.refusesToLead(replica, logged, st.Tail, "etcd was put back to an earlier state: segment")
+}
