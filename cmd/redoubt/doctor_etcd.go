@@ -22,6 +22,13 @@ import (
 // maxEtcdPage bounds what is read of a member's metrics, which are some 200 KiB.
 const maxEtcdPage = 8 << 20
 
+// Disk latency is measured over syncSamples writes, one every syncSampleEvery, or for syncSampleLimit at most.
+const (
+	syncSamples     = 20
+	syncSampleEvery = 50 * time.Millisecond
+	syncSampleLimit = 3 * time.Second
+)
+
 // lookAtEtcd connects the session to etcd.
 func (e *examination) lookAtEtcd(ctx context.Context) doctor.Etcd {
 	conn := &e.s.conn
@@ -39,6 +46,9 @@ func (e *examination) lookAtEtcd(ctx context.Context) doctor.Etcd {
 		facts.Err = fmt.Errorf("%w%s", err, conn.plainHint(ctx))
 	}
 	all.Wait()
+	if facts.Err == nil {
+		e.measureDisks(ctx, members)
+	}
 	facts.Members, e.clocks = members, append(e.clocks, clocks...)
 	return facts
 }
@@ -79,14 +89,53 @@ func (e *examination) lookAtMember(ctx context.Context, url string) (doctor.Memb
 		m.Err = cmp.Or(context.Cause(ctx), err)
 		return m, doctor.Clock{}
 	}
-	page, _ := e.etcdPage(ctx, url, "/metrics")
-	m.Sync = doctor.SyncTime(string(page))
 	page, clock := e.etcdPage(ctx, url, "/debug/vars")
 	var vars struct{ Cmdline []string }
 	if json.Unmarshal(page, &vars) == nil {
 		m.Args = vars.Cmdline
 	}
 	return m, clock
+}
+
+// measureDisks fills in the current sync latency of the members that answer.
+func (e *examination) measureDisks(ctx context.Context, members []doctor.Member) {
+	before := e.readMetrics(ctx, members)
+	e.causeSyncs(ctx)
+	for i, after := range e.readMetrics(ctx, members) {
+		members[i].Sync = doctor.SyncTime(before[i], after)
+	}
+}
+
+func (e *examination) readMetrics(ctx context.Context, members []doctor.Member) []string {
+	ctx, cancel := briefly(ctx)
+	defer cancel()
+	pages := make([]string, len(members))
+	var all sync.WaitGroup
+	for i, m := range members {
+		if m.Err == nil {
+			all.Go(func() {
+				page, _ := e.etcdPage(ctx, m.URL, "/metrics")
+				pages[i] = string(page)
+			})
+		}
+	}
+	all.Wait()
+	return pages
+}
+
+// causeSyncs gives an idle etcd something to measure. Every member syncs a lease grant; these leases hold no key and
+// expire by themselves.
+func (e *examination) causeSyncs(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, syncSampleLimit)
+	defer cancel()
+	tick := time.NewTicker(syncSampleEvery)
+	defer tick.Stop()
+	for range syncSamples {
+		if _, err := e.s.etcd.Grant(ctx, 1); err != nil {
+			return // the syncs of other clients still count
+		}
+		<-tick.C
+	}
 }
 
 // etcdPage is what a member serves over HTTP on its port for clients; nothing if it does not.

@@ -131,9 +131,9 @@ func TestFaultsAreSeen(t *testing.T) {
 
 	t.Log("all is well")
 	s.says(0, s.doctor("--etcd-data-dir", devDir), "ok +etcd .*quota", "ok +etcd .*safe settings", "ok +store .*conditional", "ok +nodes", "ok +log .*chain holds",
-		"ok +snapshots", "ok +limits +b", `\w+ +disks .*p99 since`, `\w+ +disks .*for etcd`, "ok +clocks +4 read", "ok +certificates .*rediss:", "ok +certificates .*https:", "ok +certificates +--tls-cert-file")
+		"ok +snapshots", "ok +limits +b", `\w+ +disks .*p99 during`, `\w+ +disks .*for etcd`, "ok +clocks +4 read", "ok +certificates .*rediss:", "ok +certificates .*https:", "ok +certificates +--tls-cert-file")
 	s.says(0, s.doctor("--pass=wrong", "--max-snapshot-age=1ns"), "unchecked +limits .*WRONGPASS", "warning +snapshots")
-	s.says(0, []string{"doctor", "--dir", devDir}, "ok +etcd .*members answer", `\w+ +disks .*p99 since`, "ok +log")
+	s.says(0, []string{"doctor", "--dir", devDir}, "ok +etcd .*members answer", `\w+ +disks .*p99 during`, "ok +log")
 	prom.await(`count(redoubt:role{cluster="shop"} >= 0) == 2`)
 	write(t, db, 1000)
 	must(t, db.Ping(ctx).Err())

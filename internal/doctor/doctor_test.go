@@ -147,19 +147,3 @@ func TestFindings(t *testing.T) {
 		}
 	}
 }
-
-func FuzzSyncTime(f *testing.F) {
-	const b = "etcd_disk_wal_fsync_duration_seconds_bucket"
-	for total, want := range map[string]time.Duration{"990000": time.Millisecond, "1e+06": 8 * time.Millisecond, "2e+06": time.Minute} {
-		text := b + "{le=\"0.001\"} 985000\n" + b + "{le=\"0.008\"} 990000\n" + b + `{le="+Inf"} ` + total
-		if got := SyncTime(text); got != want {
-			f.Errorf("of %s syncs: %v, want %v", total, got, want)
-		}
-		f.Add(text)
-	}
-	f.Fuzz(func(t *testing.T, text string) {
-		if got := SyncTime(text); got < 0 || got > time.Minute {
-			t.Error(got)
-		}
-	})
-}

@@ -33,7 +33,7 @@ type Member struct {
 	Version string
 	Alarms  []string      // and other errors that it reports
 	Args    []string      // its command line; nil: unknown
-	Sync    time.Duration // that 99% of its syncs stayed below; 0: unknown
+	Sync    time.Duration // that 99% of its syncs stayed below during the examination; 0: unknown
 }
 
 // slowSync is the first bound of etcd's histogram above the 10 ms that a disk for it should keep to.
@@ -166,29 +166,12 @@ func (m Member) judgeSettings(r *Report) {
 func (m Member) judgeDisk(r *Report) {
 	switch {
 	case m.Sync == 0:
-		r.Add(Unchecked, AreaDisks, "the disk of "+m.URL+": its metrics cannot be read", "Look at its etcd_disk_wal_fsync_duration_seconds: the p99 should be about 10 ms or less.")
+		r.Add(Unchecked, AreaDisks, "the disk of "+m.URL+": its metrics show no recent syncs, or cannot be read", "Look at its etcd_disk_wal_fsync_duration_seconds: the p99 should be about 10 ms or less.")
 	case m.Sync > slowSync:
-		r.Add(Warning, AreaDisks, fmt.Sprintf("%s needs up to %v to sync (p99 since its start), and writes wait for that", m.URL, m.Sync), "Give etcd an SSD that nothing else writes to.")
+		r.Add(Warning, AreaDisks, fmt.Sprintf("%s needs up to %v to sync (p99 during this check), and writes wait for that", m.URL, m.Sync), "Give etcd an SSD that nothing else writes to.")
 	default:
-		r.ok(AreaDisks, "%s syncs within %v (p99 since its start)", m.URL, m.Sync)
+		r.ok(AreaDisks, "%s syncs within %v (p99 during this check)", m.URL, m.Sync)
 	}
-}
-
-// SyncTime is Member.Sync, from the text of a member's metrics.
-func SyncTime(metrics string) time.Duration {
-	var bounds, counts []float64 // rising; the last bound is +Inf
-	for line := range strings.Lines(metrics) {
-		var bound, count float64
-		if n, _ := fmt.Sscanf(line, `etcd_disk_wal_fsync_duration_seconds_bucket{le="%g"} %g`, &bound, &count); n == 2 {
-			bounds, counts = append(bounds, bound), append(counts, count)
-		}
-	}
-	for i, count := range counts {
-		if count > 0 && count >= 0.99*counts[len(counts)-1] && bounds[i] > 0 {
-			return time.Duration(min(bounds[i], 60) * float64(time.Second))
-		}
-	}
-	return 0
 }
 
 // sentence makes one of advice that was written to follow a colon.
