@@ -34,6 +34,7 @@ func TestLifeOfARelease(t *testing.T) {
 	r.underLoad("drain", r.drain)
 	r.underLoad("bad upgrades", r.upgradeBadly)
 	r.underLoad("upgrade", r.upgrade)
+	r.underLoad("upgrade without member 0", r.upgradeWithoutMember)
 	r.underLoad("a member's new volume", r.replaceMember)
 
 	r.run("helm", "uninstall", "shop")
@@ -148,6 +149,32 @@ func (r *release) upgrade() {
 	r.checkZones()
 	if r.count != before+6 {
 		r.t.Fatalf("%d pods were started, want 6", r.count-before)
+	}
+}
+
+// upgradeWithoutMember changes etcd's pods while member 0 is down. None may restart until it is back.
+func (r *release) upgradeWithoutMember() {
+	const down, members = "shop-redoubt-etcd-0", "statefulset/shop-redoubt-etcd"
+	before := r.count
+	r.pods[down].Kill()
+	r.until("member 0 to be reported down", func() bool { return r.pods[down].isReady == "False" })
+	notes := r.set("etcd.imageTag=1.2.0")
+	generation := r.run("kubectl", "get", members, "-o=jsonpath={.metadata.generation}")
+	r.run("kubectl", "wait", members, "--for=jsonpath={.status.observedGeneration}="+generation)
+	for _, pod := range r.plane.list("Pod") {
+		if pod.Metadata.DeletionTimestamp != "" || r.count != before {
+			r.t.Fatalf("a member is restarted while member 0 is down")
+		}
+	}
+	if !strings.Contains(notes, "etcd was not restarted") {
+		r.t.Errorf("the upgrade gives no warning:\n%s", notes)
+	}
+	r.pods[down].Restart()
+	r.until("member 0 to be back", func() bool { return len(r.serving("etcd")) == 3 })
+	r.set("etcd.imageTag=1.2.0")
+	r.settle()
+	if r.count != before+3 {
+		r.t.Fatalf("%d pods were started, want 3", r.count-before)
 	}
 }
 

@@ -38,6 +38,7 @@ type object struct {
 		Selector                 map[string]any
 		Ports                    []servicePort
 		Groups                   []any
+		UpdateStrategy           struct{ RollingUpdate struct{ Partition int } }
 
 		NodeName   string
 		Containers []container

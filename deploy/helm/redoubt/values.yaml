@@ -46,6 +46,9 @@ etcd:
   cpu: 500m
   # What a member with an empty volume does: found a "new" etcd, or join the "existing" one.
   clusterState: new
+  # "auto" restarts members in an upgrade only if Helm sees that the quorum survives it, which `helm template` never
+  # does. "force" always restarts them: first check that all three are ready.
+  rollout: auto
   # Lets only this release's pods connect.
   networkPolicy: true
   # docs/OPERATIONS.md#etcd says why these.

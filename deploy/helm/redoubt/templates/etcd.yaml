@@ -21,6 +21,11 @@ spec:
   serviceName: {{ $name }}
   # No member is ready without a second one.
   podManagementPolicy: Parallel
+  updateStrategy:
+    type: RollingUpdate
+    rollingUpdate:
+      # 3 restarts no member: see etcd.rollout.
+      partition: {{ if include "redoubt.etcdHeld" . }}3{{ else }}0{{ end }}
   selector:
     matchLabels:
       {{- include "redoubt.selector" (list . "etcd") | nindent 6 }}
