@@ -28,8 +28,9 @@ const fenceEnv = "REDOUBT_LEADER"
 
 // runSnapshotChild runs `redoubt snapshot automatic` for the node's shard. The child makes itself the
 // first that the kernel ends when memory is short. It ends with ctx, with the node's process, and when
-// the place is lost. Without dump it reads the data from object storage, else dump writes it.
-func runSnapshotChild(ctx context.Context, cfg Config, s *settings, place *etcdfence.Snapshotter, dump func(io.Writer) (snapshot.Shard, error)) error {
+// the place is lost. Without dump it reads the data from object storage, else dump writes it. It is killed
+// with errChildMemory before it takes more memory than is free.
+func runSnapshotChild(ctx context.Context, cfg Config, s *settings, place *etcdfence.Snapshotter, free int64, dump func(io.Writer) (snapshot.Shard, error)) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	go func() {
@@ -62,6 +63,10 @@ func runSnapshotChild(ctx context.Context, cfg Config, s *settings, place *etcdf
 	if err := cmd.Start(); err != nil {
 		return err
 	}
+	// The limit holds until the child has exited, also while it cleans up after a cancellation.
+	running, exited := context.WithCancel(context.WithoutCancel(ctx))
+	limited := make(chan error, 1)
+	go func() { limited <- limitChild(running, cmd.Process, free) }()
 	var sent error
 	if dump != nil {
 		if sent = snapshot.SendMemory(held, dump); sent != nil {
@@ -70,6 +75,10 @@ func runSnapshotChild(ctx context.Context, cfg Config, s *settings, place *etcdf
 		_ = held.Close() // what it publishes is fenced all the same
 	}
 	err = cmd.Wait()
+	exited()
+	if tooLarge := <-limited; tooLarge != nil && err != nil {
+		return tooLarge
+	}
 	if sent != nil && !errors.Is(sent, syscall.EPIPE) {
 		return sent
 	}

@@ -234,22 +234,33 @@ func (s *snapshotter) take(ctx context.Context) {
 	}
 }
 
-// make has a snapshot made of what there is memory for.
+// memoryAdvice is what to do when a node has no memory for a snapshot.
+const memoryAdvice = "run `redoubt snapshot create` on another machine, add a replica, or give this machine more memory"
+
+// make has a snapshot made from the source that there is memory for. A replay needs memory for the largest size
+// that the data has had since the last snapshot. If that turns out to be too much, a replica uses its own data.
 func (s *snapshotter) make(ctx context.Context, place *etcdfence.Snapshotter) error {
 	n := s.n
 	n.engine.Lock()
 	data := n.engine.Keyspace().MemoryUsed()
 	n.engine.Unlock()
 	free := s.free()
-	switch autosnap.Choose(data, free, n.Role() == RoleReplica) {
-	case autosnap.ObjectStorage:
-		return runSnapshotChild(ctx, n.cfg, n.settings, place, nil)
-	case autosnap.Memory:
-		n.log.Info("there is no memory for the data once more: the snapshot is made of this node's, which applies nothing until it is read", "data", data, "free", free)
-		return runSnapshotChild(ctx, n.cfg, n.settings, place, n.dumpTo)
+	source := autosnap.Choose(data, free, n.Role() == RoleReplica)
+	err := fmt.Errorf("making a snapshot takes memory for the data once more, %s, and %s are free here", human(uint64(data)), human(uint64(free)))
+	if source == autosnap.ObjectStorage {
+		if err = runSnapshotChild(ctx, n.cfg, n.settings, place, free, nil); !errors.Is(err, errChildMemory) {
+			return err
+		}
+		free = s.free()
+		source = autosnap.WithoutReplay(free, n.Role() == RoleReplica)
 	}
-	return fmt.Errorf("making a snapshot takes memory for the data once more, %s, and %s are free here; run `redoubt snapshot create` on another machine, add a replica, or give this machine more memory",
-		human(uint64(data)), human(uint64(free)))
+	if source == autosnap.Memory {
+		n.log.Info("making the snapshot from this node's memory; it applies no entries meanwhile", "why", err)
+		if err = runSnapshotChild(ctx, n.cfg, n.settings, place, free, n.dumpTo); !errors.Is(err, errChildMemory) {
+			return err
+		}
+	}
+	return fmt.Errorf("%w; %s", err, memoryAdvice)
 }
 
 // state is what others are told: since when a snapshot is being made, and why none could be.

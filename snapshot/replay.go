@@ -81,7 +81,11 @@ type shardLog struct {
 }
 
 func (r *Repo) shardLog(shard int, head Head) *shardLog {
-	return &shardLog{repo: r, shard: shard, segments: s3segments.NewShard(r.store, shard), head: head}
+	segments := s3segments.NewShard(r.store, shard)
+	if r.o.Prefetch > 0 {
+		segments = segments.WithPrefetch(r.o.Prefetch)
+	}
+	return &shardLog{repo: r, shard: shard, segments: segments, head: head}
 }
 
 // entries reads the log as it is stored.

@@ -41,6 +41,8 @@ type Options struct {
 	Keyspace keyspace.Config
 	// Parallel is how many parts of an object are downloaded at once; default 4.
 	Parallel int
+	// Prefetch bounds the bytes of segments that are held while the log is replayed; default 64 MiB.
+	Prefetch int64
 	// Sparing checks a file that was written piece by piece, where there is no memory for all of
 	// its data. One key is one piece at least.
 	Sparing bool

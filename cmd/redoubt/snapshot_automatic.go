@@ -7,6 +7,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"runtime/debug"
 	"strconv"
 	"strings"
 	"syscall"
@@ -18,6 +19,14 @@ import (
 	"github.com/redoubtdb/redoubt/control/reconcile"
 	"github.com/redoubtdb/redoubt/node"
 	"github.com/redoubtdb/redoubt/snapshot"
+)
+
+// An automatic snapshot shares a node's memory, so it reads ahead less and collects garbage sooner than other
+// commands. That keeps its overhead within autosnap.Reserve.
+const (
+	automaticParallel  = 2
+	automaticPrefetch  = 16 << 20
+	automaticGCPercent = 25
 )
 
 // newSnapshotAutomatic is what a node runs as a process of its own when a snapshot is due.
@@ -45,6 +54,7 @@ as the key is in etcd that REDOUBT_LEADER names, as key@revision.
 	})
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		giveWay()
+		debug.SetGCPercent(automaticGCPercent)
 		if *fromStdin {
 			return work(cmd, args)
 		}
@@ -79,7 +89,7 @@ func makeAutomatic(cmd *cobra.Command, s *session, gc snapshot.GCOptions, fromSt
 		return errors.Join(s.notOthers(ctx), err)
 	}
 	o := s.repoOptions(may)
-	o.Sparing = fromStdin
+	o.Sparing, o.Parallel, o.Prefetch = fromStdin, automaticParallel, automaticPrefetch
 	repo := snapshot.Open(s.store, s.conn.cluster, o)
 	if _, err := repo.RemoveUnfinished(ctx, s.shard); err != nil {
 		return err

@@ -75,10 +75,15 @@ const Reserve = 128 << 20
 // Choose decides what a snapshot is made from by a node whose data takes so many bytes, on a machine
 // that has so many free. Only a replica's data may stand still.
 func Choose(data, free int64, replica bool) Source {
-	switch {
-	case data+data/2+Reserve <= free:
+	if data+data/2+Reserve <= free {
 		return ObjectStorage
-	case replica && Reserve <= free:
+	}
+	return WithoutReplay(free, replica)
+}
+
+// WithoutReplay is Choose when a replay of the log does not fit into the free memory.
+func WithoutReplay(free int64, replica bool) Source {
+	if replica && Reserve <= free {
 		return Memory
 	}
 	return Nothing

@@ -1,0 +1,51 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"time"
+)
+
+// errChildMemory: the snapshot child was killed before it could exhaust the memory.
+var errChildMemory = errors.New("the snapshot needs more memory than is free")
+
+const (
+	// memoryCheckEvery is how often a node measures its snapshot child.
+	memoryCheckEvery = 10 * time.Millisecond
+	// memoryMargin stays free: it is what the child may allocate between two checks.
+	memoryMargin = 32 << 20
+)
+
+// limitChild kills a child once it, and what this process has grown by meanwhile, would take the memory that was
+// free. It returns errChildMemory then, or nil when ctx ends.
+//
+// No estimate can replace this: a replay passes through every size that the data has had since the last snapshot.
+// Nor can the OOM killer, which under Kubernetes kills the whole container.
+func limitChild(ctx context.Context, child *os.Process, free int64) error {
+	tick := time.NewTicker(memoryCheckEvery)
+	defer tick.Stop()
+	own := privateMemory(os.Getpid())
+	for {
+		select {
+		case <-tick.C:
+		case <-ctx.Done():
+			return nil
+		}
+		used := privateMemory(child.Pid)
+		if exceedsFree(used, privateMemory(os.Getpid())-own, free) && child.Kill() == nil {
+			return fmt.Errorf("%w: it was stopped at %s, and %s were free", errChildMemory, human(uint64(used)), human(uint64(free)))
+		}
+	}
+}
+
+func exceedsFree(child, nodeGrowth, free int64) bool {
+	return child > 0 && child+nodeGrowth+memoryMargin > free
+}
+
+// privateMemory is the resident memory of a process that the kernel cannot reclaim; 0 if that is unknown.
+func privateMemory(pid int) int64 {
+	status, _ := os.ReadFile(fmt.Sprintf("/proc/%d/status", pid))
+	return memoryField(status, "RssAnon:")
+}
