@@ -193,6 +193,31 @@ func TestScriptsAndIDMove(t *testing.T) {
 	})
 }
 
+// A scan that spans a failover restarts, and so returns every element. The nodes of a test share
+// their hash seed: only the repeated elements show that the old cursor was not used.
+func TestScansMove(t *testing.T) {
+	p := newPair(t)
+	const elements = 1000
+	talk(t, p.primary).Ask(fmt.Sprintf(`EVAL "for i = 1, %d do redis.call('SET', 'e' .. i, 1) redis.call('SADD', 's', 'e' .. i) end" 0`, elements))
+	for _, scan := range []string{"SCAN", "SSCAN s"} {
+		c, cursor, seen := commandtest.Talk(t, primaryPort(p.replica)), "0", map[string]bool{}
+		returned := 0
+		for step := 0; step == 0 || cursor != "0"; step++ {
+			if step == 3 {
+				p.failOver()
+			}
+			words := strings.Fields(strings.NewReplacer("[", "", "]", "").Replace(c.Get(scan + " " + cursor + " COUNT 100 MATCH e*")))
+			cursor, returned = words[0], returned+len(words)-1
+			for _, w := range words[1:] {
+				seen[w] = true
+			}
+		}
+		if len(seen) != elements || returned <= elements {
+			t.Errorf("%s returns %d elements, %d of %d distinct ones", scan, returned, len(seen), elements)
+		}
+	}
+}
+
 // Whether a command is forwarded does not depend on its reply.
 func TestForwardingIgnoresReplies(t *testing.T) {
 	p := newPair(t)

@@ -53,6 +53,15 @@ func cmdRandomKey(c *Ctx) {
 
 func cmdDBSize(c *Ctx) { c.Out.Int(int64(c.db().Len())) }
 
+// CursorKeeper is a Session that follows its client's iterations, because a cursor is valid only in
+// the process that has issued it.
+type CursorKeeper interface {
+	// IssueCursor is told each non-zero cursor that the client is given.
+	IssueCursor(cursor uint64)
+	// ResumeCursor returns the cursor to continue from when the client sends one.
+	ResumeCursor(cursor uint64) uint64
+}
+
 // scanOptions are the options of the SCAN family.
 type scanOptions struct {
 	cursor  uint64
@@ -118,6 +127,9 @@ func (c *Ctx) parseCursor(i int) (cursor uint64, ok bool) {
 	if negative {
 		cursor = -cursor
 	}
+	if k, ok := c.Session.(CursorKeeper); ok {
+		cursor = k.ResumeCursor(cursor)
+	}
 	return cursor, true
 }
 
@@ -177,6 +189,9 @@ func (a *array) prepend(write func()) {
 func (c *Ctx) beginScan() *array { return c.beginArray() }
 
 func (a *array) endScan(next uint64) {
+	if k, ok := a.c.Session.(CursorKeeper); ok && next != 0 {
+		k.IssueCursor(next)
+	}
 	a.prepend(func() {
 		a.c.Out.Array(2)
 		a.c.Out.BulkString(strconv.FormatUint(next, 10))

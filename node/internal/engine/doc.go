@@ -7,7 +7,7 @@
 // # Parts
 //
 //	session, peer          who runs commands, and what they have set
-//	affinity, state        which node a client wants; moving it there
+//	affinity, state, cursors   which node a client wants; moving it there
 //	lock, batch            who executes next; what runs under one hold of the lock
 //	run, permit, route     what may run, and what comes of it
 //	call                   a command, perhaps inside of another

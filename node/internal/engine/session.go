@@ -74,6 +74,7 @@ type Session struct {
 	listenMemory    int64          // what listening takes
 	tracking        *tracked       // nil: CLIENT TRACKING is off
 	pins            *sessionPins   // nil: it has used no script
+	cursors         *openCursors   // nil: it has none
 	ticket          *fresh.Ticket  // for what it has sent so far; nil: it has none
 	subscribed      atomic.Bool    // it listens to channels
 	monitors        bool           // MONITOR was sent

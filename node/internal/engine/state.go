@@ -41,6 +41,7 @@ type State struct {
 	NoTouch     bool      `json:"no_touch,omitempty"`
 	Fresh       Freshness `json:"fresh,omitempty"`
 
+	Cursors       []uint64       `json:"cursors,omitempty"` // of unfinished scans
 	Progress      *Progress      `json:"progress,omitempty"`
 	Scripts       *PinnedScripts `json:"scripts,omitempty"`
 	Subscriptions *Subscriptions `json:"subscriptions,omitempty"`
@@ -103,8 +104,8 @@ func (s *Session) Leave() (Departure, error) {
 		return d, err
 	}
 	d.State.Subscriptions = take(&s.detached)
-	if st := d.State; e.Level() < level.Scripts && (st.Progress != nil || st.Scripts != nil || st.Subscriptions != nil) {
-		return d, errors.New("an older node would lose its transaction, scripts or messages")
+	if st := d.State; e.Level() < level.Scripts && (st.Progress != nil || st.Scripts != nil || st.Subscriptions != nil || len(st.Cursors) > 0) {
+		return d, errors.New("an older node would lose its transaction, scripts, messages or cursors")
 	}
 	return d, nil
 }
@@ -139,7 +140,7 @@ func take[T any](p *T) T {
 // takeSettings moves the client's settings and identity out of rest.
 func (s *Session) takeSettings(rest *state) State {
 	st := State{
-		Version: stateVersion, ID: s.id, NoEvict: s.noEvict.Load(),
+		Version: stateVersion, ID: s.id, NoEvict: s.noEvict.Load(), Cursors: s.cursors.all(),
 		DB: take(&rest.db), Proto: take(&rest.proto), Name: take(&rest.name), LibName: take(&rest.libName), LibVer: take(&rest.libVer),
 		ReadOnly: take(&rest.readonly), NoTouch: take(&rest.noTouch), Fresh: take(&rest.fresh),
 	}
@@ -259,6 +260,9 @@ func (s *Session) Continue(st State) error {
 	s.noTouch, s.fresh = st.NoTouch, st.Fresh
 	if st.Silent {
 		s.reply = replyOff
+	}
+	if len(st.Cursors) > 0 {
+		s.cursors = &openCursors{foreign: st.Cursors}
 	}
 	s.continueProgress(st.Progress)
 	if err := s.continueScripts(st); err != nil {

@@ -20,7 +20,7 @@ func TestSessionStateIsClassified(t *testing.T) {
 		"id": carried, "db": carried, "proto": carried, "name": carried, "libName": carried, "libVer": carried,
 		"account": carried, "authenticated": carried, "readonly": carried, "noTouch": carried, "fresh": carried,
 		"reply": carried, "noEvict": carried, "tx": carried, "requeued": carried, "watching": carried, "watchBroken": carried,
-		"interrupted": carried, "subscribed": carried, "detached": carried, "pins": carried,
+		"interrupted": carried, "subscribed": carried, "detached": carried, "pins": carried, "cursors": carried,
 
 		"over": closes, "monitors": closes, "tracking": closes, "redirectTarget": closes, "blocked": closes, "waited": closes,
 
