@@ -164,7 +164,7 @@ func (r *round) inject(ctx context.Context) error {
 	for lap := range r.laps {
 		e := &nemesis.Env{
 			C: r.cluster, Rand: rand.New(rand.NewPCG(r.seed, uint64(lap))), Lease: leaseTTL, Scale: r.scale, Log: r.journal.detail,
-			PutBack: r.putBack,
+			PutBack: r.putBack, Transfer: r.env.RequestTransfer,
 		}
 		steps := nemesis.Schedule(r.seed+uint64(lap)<<32, r.names())
 		for _, s := range steps {

@@ -28,6 +28,7 @@
 //	                     go to the log by way of S3
 //	hand-overs           writes that the old primary had taken are lost or doubled, or
 //	                     fail otherwise than with a retryable error
+//	slow-transaction     a script is stopped, and the commands before it are committed
 //
 // Other nodes.
 //
@@ -90,4 +91,5 @@
 //	s3-away              the head grows past its limit; reads stop with the writes;
 //	                     a failover fails because the head is full; writes do not
 //	                     come back by themselves
+//	large-transactions   a transaction that has written is refused its later commands
 package nemesis

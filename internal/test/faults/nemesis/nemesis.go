@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/redoubtdb/redoubt/internal/test/faults/cluster"
+	"github.com/redoubtdb/redoubt/internal/test/faults/workload"
 )
 
 // Env is what a nemesis works on.
@@ -21,6 +22,9 @@ type Env struct {
 	// PutBack is told when etcd is about to be put back to an earlier state, and when it
 	// is itself again: who reads the shard's log meanwhile reads another one. May be nil.
 	PutBack func(earlier bool)
+	// Transfer returns when a client is about to send a transaction of this weight, or when ctx has
+	// ended. May be nil.
+	Transfer func(ctx context.Context, w workload.Weight)
 
 	name   string  // of the nemesis
 	claims *claims // shared with the nemesis that runs at the same time, if any
@@ -68,6 +72,7 @@ func All() []Nemesis {
 		{"stop-replica", "SIGSTOP a replica", stopReplica, nodes},
 		{"replica-lag", "stop a replica until the log it misses is trimmed, then kill all others: it has to take over", replicaLag, whole},
 		{"hand-overs", "planned hand-overs, back to back", handOvers, 0},
+		{"slow-transaction", "planned failovers while a transaction that has written runs a slow script", slowTransaction, 0},
 		{"pressure", "busy processes, short SIGSTOPs of the primary, values so large that they go to the log by way of S3", pressure, nodes},
 
 		{"kill-etcd-leader", "kill -9 the leader of etcd", killEtcdLeader, etcdMembers},
@@ -103,6 +108,7 @@ func All() []Nemesis {
 		{"stop-s3", "SIGSTOP the S3 server", stopS3, s3Server},
 		{"slow-s3", "S3 answers 100 to 400 ms late, or takes 32 to 128 KiB/s", slowS3, s3Links},
 		{"s3-away", "S3 is away until the log's head is full, and longer", s3Away, s3Server | s3Links},
+		{"large-transactions", "transactions with more than 1 MiB of effects, before and during an outage of S3", largeTransactions, s3Server | s3Links},
 	}
 }
 

@@ -51,6 +51,7 @@ var pairs = map[string][]string{
 	"slow-etcd-peers":        {"kill-etcd-leader", "kill-primary", "hand-overs"},
 	"no-space":               {"kill-primary-known"},
 	"s3-away":                {"kill-primary", "hand-overs"},
+	"large-transactions":     {"kill-primary-known", "hand-overs"},
 	"slow-s3":                {"kill-primary", "kill-replica"},
 	"stop-s3":                {"kill-primary-known", "kill-replica"},
 	"pressure":               {"kill-etcd-follower", "slow-s3"},

@@ -14,12 +14,13 @@ import (
 // One client a node audits that node's copy.
 type Bank struct {
 	env    *Env
+	name   string
 	ops    operations
 	audits atomic.Int64 // of replicas
 }
 
 // NewBank is the workload of one round.
-func NewBank(env *Env) *Bank { return &Bank{env: env} }
+func NewBank(env *Env) *Bank { return &Bank{env: env, name: "bank"} }
 
 const (
 	tellers        = 5
@@ -28,8 +29,8 @@ const (
 	bankTotal      = accounts * openingDeposit
 )
 
-// Name is "bank".
-func (w *Bank) Name() string { return "bank" }
+// Name is one word.
+func (w *Bank) Name() string { return w.name }
 
 // Clients is tellers, and one auditor a node.
 func (w *Bank) Clients() int { return tellers + len(w.env.Targets) }

@@ -26,6 +26,9 @@
 // that does the wrong thing everywhere. That is for TestEqualsRedis in node/command, which
 // compares the table with redis-server.
 //
+// Transfers, Blocked and Subscribers check what one connection to the primary port observes
+// across failovers. Their connections have no timeouts and are not replaced after an error.
+//
 // Reads on replicas may be behind and are no part of those histories; they are
 // judged by what must hold at any moment.
 package workload

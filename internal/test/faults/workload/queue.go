@@ -3,7 +3,6 @@ package workload
 import (
 	"context"
 	"fmt"
-	"sync"
 )
 
 // Queues uses lists as queues: producers LPUSH, consumers RPOP and BRPOP, or LMOVE
@@ -12,14 +11,12 @@ import (
 type Queues struct {
 	env *Env
 	ops operations
-
-	mu    sync.Mutex
-	books map[string]*parcels // by queue
+	books
 }
 
 // NewQueues is the workload of one round.
 func NewQueues(env *Env) *Queues {
-	return &Queues{env: env, ops: operations{limit: fewUnknown}, books: map[string]*parcels{}}
+	return &Queues{env: env, ops: operations{limit: fewUnknown}}
 }
 
 // blockSeconds is how long BRPOP and BLMOVE wait: far less than replyTimeout.
@@ -51,16 +48,6 @@ func (w *Queues) Run(ctx context.Context, n int, c *Client) {
 // The two lists of a queue. Its name has a hash tag, so that both are in one slot.
 func waiting(queue string) string { return queue + ":waiting" }
 func taken(queue string) string   { return queue + ":taken" }
-
-// book is of the values of one queue.
-func (w *Queues) book(queue string) *parcels {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	if w.books[queue] == nil {
-		w.books[queue] = newParcels()
-	}
-	return w.books[queue]
-}
 
 // queueWrite pushes value, or two made of it, or takes something out. inHand may be what
 // the client has in hand.

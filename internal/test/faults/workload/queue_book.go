@@ -7,6 +7,25 @@ import (
 	"sync"
 )
 
+// books are the parcels of a workload's queues.
+type books struct {
+	mu      sync.Mutex
+	byQueue map[string]*parcels
+}
+
+// book is of the values of one queue.
+func (b *books) book(queue string) *parcels {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if b.byQueue == nil {
+		b.byQueue = map[string]*parcels{}
+	}
+	if b.byQueue[queue] == nil {
+		b.byQueue[queue] = newParcels()
+	}
+	return b.byQueue[queue]
+}
+
 // parcels is what is known of every value of one queue: whether it was pushed, and
 // whether it was taken out for good.
 type parcels struct {

@@ -35,6 +35,8 @@ type Env struct {
 	Prefix string // of all keys of the round
 	Seed   uint64
 	Think  time.Duration // mean pause of a client between two requests
+	// Patience is how long a connection without a timeout may stay unanswered once the clients are told to end.
+	Patience time.Duration
 
 	FieldExpiry bool // the targets have HSETEX and its kin
 	Clock       *Clock
@@ -45,6 +47,7 @@ type Env struct {
 	PutBacks atomic.Int64
 
 	scripts   bool
+	requested chan Weight // see RequestTransfer
 	mu        sync.Mutex
 	processes int
 }
@@ -55,8 +58,8 @@ const Think = 10 * time.Millisecond
 // NewEnv is an Env whose clock starts now.
 func NewEnv(targets []Target, prefix string, seed uint64) *Env {
 	return &Env{
-		Targets: targets, Prefix: prefix, Seed: seed, Think: Think,
-		Clock: NewClock(), Answers: &Answers{}, Violations: NewViolations(),
+		Targets: targets, Prefix: prefix, Seed: seed, Think: Think, Patience: time.Minute,
+		Clock: NewClock(), Answers: &Answers{}, Violations: NewViolations(), requested: make(chan Weight),
 	}
 }
 

@@ -1,0 +1,144 @@
+package workload
+
+import (
+	"bufio"
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"os"
+	"time"
+
+	"github.com/tidwall/redcon"
+)
+
+// session is one connection to a primary port, for workloads that check what a connection observes
+// across failovers. Unlike a Client it shows every reply as it came, stays after an error, and has no
+// timeout while the faults last: only the server ends it.
+type session struct {
+	env      *Env
+	workload string
+	node     string
+	process  int
+	nc       net.Conn
+	rd       *bufio.Reader
+	unwatch  func() bool
+	closed   bool
+}
+
+// eachSession calls use with one connection after another, each to the next primary port, until ctx ends.
+func (c *Client) eachSession(ctx context.Context, workload string, use func(*session)) {
+	for at := c.at; c.sleep(ctx, c.pause); at++ {
+		if s := c.env.openSession(ctx, workload, c.env.port(at)); s != nil {
+			use(s)
+			s.close()
+		}
+	}
+}
+
+// port is the nth way to the primary: a primary port if there are any.
+func (e *Env) port(n int) Target {
+	if len(e.Ports) > 0 {
+		return e.Ports[n%len(e.Ports)]
+	}
+	return e.Targets[n%len(e.Targets)]
+}
+
+// openSession returns a connection that has answered a PING, or nil. Once ctx has ended, the server
+// has Env.Patience to send what it still owes.
+func (e *Env) openSession(ctx context.Context, workload string, t Target) *session {
+	nc, err := net.DialTimeout("tcp", t.Addr, dialTimeout)
+	if err != nil {
+		return nil
+	}
+	s := &session{env: e, workload: workload, node: t.ID, process: e.newProcess(), nc: nc, rd: bufio.NewReader(nc)}
+	if !s.ping() {
+		nc.Close()
+		return nil
+	}
+	s.unwatch = context.AfterFunc(ctx, func() { _ = nc.SetDeadline(time.Now().Add(e.Patience)) })
+	return s
+}
+
+// ping reports whether a primary answers on a new connection.
+func (s *session) ping() bool {
+	if s.nc.SetDeadline(time.Now().Add(replyTimeout)) != nil || s.send(Cmd("PING")) != nil {
+		return false
+	}
+	reply, _ := readReply(s.rd)
+	return reply == "PONG" && s.nc.SetDeadline(time.Time{}) == nil
+}
+
+func (s *session) close() {
+	s.unwatch()
+	s.nc.Close()
+	s.closed = true
+}
+
+// send writes commands as one pipeline.
+func (s *session) send(commands ...[]any) error {
+	var b []byte
+	for _, command := range commands {
+		b = redcon.AppendArray(b, len(command))
+		for _, arg := range command {
+			b = redcon.AppendBulkString(b, fmt.Sprint(arg))
+		}
+	}
+	_, err := s.nc.Write(b)
+	return err
+}
+
+// receive reads one reply or message. An error closes the session.
+func (s *session) receive() (any, error) {
+	reply, err := readReply(s.rd)
+	switch {
+	case errors.Is(err, os.ErrDeadlineExceeded):
+		s.report("the connection is open and unanswered %v after the faults have ended", s.env.Patience)
+	case errors.Is(err, errMalformed):
+		s.report("%v", err)
+	}
+	if err != nil {
+		s.close()
+	}
+	return reply, err
+}
+
+// pipeline sends commands and reads their replies, which are the Value of a result that is Done.
+// The outcome is Unknown if the connection was closed first.
+func (s *session) pipeline(commands ...[]any) Result {
+	r := Result{Process: s.process, Node: s.node, Call: s.env.Clock.Now()}
+	replies := make([]any, len(commands))
+	r.Err = s.send(commands...)
+	for i := 0; r.Err == nil && i < len(replies); i++ {
+		replies[i], r.Err = s.receive()
+	}
+	r.Return = s.env.Clock.Now()
+	if r.Err != nil {
+		r.Outcome = Unknown
+		s.close()
+		return r
+	}
+	r.Value = replies
+	return r
+}
+
+// do is pipeline for one command, whose reply is the Value, and adds it to the trace.
+func (s *session) do(command ...any) Result {
+	r := s.pipeline(command)
+	if r.Outcome == Done {
+		r.Value = r.Value.([]any)[0]
+	}
+	if isLogFull(r.Value) {
+		r.Outcome = Refused
+	}
+	if e, failed := r.Value.(errorReply); failed {
+		r.Value, r.Err = nil, e
+	}
+	s.env.Trace.note(r, command)
+	return r
+}
+
+// report adds a violation, with the connection's name in the trace.
+func (s *session) report(format string, args ...any) {
+	s.env.Report(s.workload, "p%d %s: %s", s.process, s.node, fmt.Sprintf(format, args...))
+}
