@@ -7,7 +7,8 @@
 // shard over, kills its primary and loses a whole host meanwhile, and judges the lines (record.go).
 //
 // Frameworks have programs of their own: those with job queues (jobs/, jobs_test.go) add jobs and work them off
-// while primaries are killed, others (frameworks/, frameworks_test.go) check by themselves what they need.
+// while primaries are killed, and through 20 planned failovers with default settings (planned_test.go).
+// Others (frameworks/, frameworks_test.go) check by themselves what they need.
 //
 // go test -v -count=1 -run TestClients ./internal/test/clients prints the table of
 // docs/RELIABILITY.md.

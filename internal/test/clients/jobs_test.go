@@ -27,6 +27,8 @@ type jobSettings struct {
 	endpoint
 	Username string   `json:"username"`
 	Password string   `json:"password"`
+	DB       int      `json:"db"`
+	Hold     string   `json:"hold"` // a file: no jobs are added while it is there
 	Stop     string   `json:"stop"` // a file: no more jobs are added once it is there
 	Kinds    []string `json:"kinds"`
 	PauseMs  int      `json:"pause_ms"` // between two jobs
@@ -49,10 +51,11 @@ type queue struct {
 // startQueues starts each framework's application: programs that add jobs and work them off.
 func startQueues(t *testing.T, at endpoint, stop string) (all []*queue) {
 	t.Helper()
-	config, err := json.Marshal(jobSettings{
+	s := jobSettings{
 		endpoint: at, Username: username, Password: password, Stop: stop,
 		Kinds: []string{jobNow, jobLater, jobFails, jobNow}, PauseMs: pauseMs, LaterMs: 500,
-	})
+	}
+	config, err := json.Marshal(s)
 	must(t, err)
 	self, err := os.Executable()
 	must(t, err)
@@ -62,7 +65,7 @@ func startQueues(t *testing.T, at endpoint, stop string) (all []*queue) {
 		takers   int
 		programs [][]string
 	}{
-		{"BullMQ", 0, [][]string{{testenv.Tool(t, "node"), "bullmq.js", string(config)}}},
+		{"BullMQ", 0, [][]string{{testenv.Tool(t, "node"), "bullmq.js"}}},
 		{"asynq", 0, [][]string{{self, asAsynq, string(config)}}},
 		{"Celery", 1, [][]string{
 			{python, "-m", "celery", "-A", "celery_app", "worker", "--pool=threads", "--concurrency=4", "--loglevel=critical"},
@@ -73,20 +76,30 @@ func startQueues(t *testing.T, at endpoint, stop string) (all []*queue) {
 			{testenv.Tool(t, "ruby"), "sidekiq_app.rb"},
 		}},
 	} {
-		a := &queue{name: q.name, takers: q.takers}
+		a := startQueue(t, q.name, s, q.programs)
+		a.takers = q.takers
 		if q.name == "asynq" {
 			a.held = func() (map[string]bool, error) { return heldByAsynq(at) }
-		}
-		for _, program := range q.programs {
-			a.procs = append(a.procs, testenv.Start(t, testenv.Command{
-				Name: q.name, Path: program[0], Args: program[1:], Dir: "jobs",
-				Env: []string{"JOBS=" + string(config), "PYTHONDONTWRITEBYTECODE=1",
-					"NODE_PATH=" + filepath.Join(testenv.Root(t), ".tools", "clients", "node_modules")},
-			}))
 		}
 		all = append(all, a)
 	}
 	return all
+}
+
+// startQueue starts the programs of one application. The first one has the workers.
+func startQueue(t *testing.T, name string, s jobSettings, programs [][]string) *queue {
+	t.Helper()
+	config, err := json.Marshal(s)
+	must(t, err)
+	q := &queue{name: name}
+	for _, program := range programs {
+		q.procs = append(q.procs, testenv.Start(t, testenv.Command{
+			Name: name, Path: program[0], Args: program[1:], Dir: "jobs",
+			Env: []string{"JOBS=" + string(config), "PYTHONDONTWRITEBYTECODE=1",
+				"NODE_PATH=" + filepath.Join(testenv.Root(t), ".tools", "clients", "node_modules")},
+		}))
+	}
+	return q
 }
 
 // jobs are those that an application has said something of.
@@ -105,8 +118,17 @@ func (q *queue) jobs(what string) map[string]bool {
 // errors are those that the application has seen when it added jobs.
 func (q *queue) errors() []string { return slices.Sorted(maps.Keys(q.jobs("error"))) }
 
-// supervise starts programs again that have ended, as a service manager does.
-func (q *queue) supervise() {
+// mustRun fails the test if the workers have exited, with whatever status.
+func (q *queue) mustRun(t *testing.T) {
+	t.Helper()
+	if p := q.procs[0]; !p.Running() {
+		t.Fatalf("the worker of %s exited with status %d", q.name, p.Wait(time.Minute))
+	}
+}
+
+// supervise starts programs again that have ended, as a service manager does. Only a crash of the
+// primary excuses an exit.
+func (q *queue) supervise(*testing.T) {
 	for _, p := range q.procs {
 		if !p.Running() {
 			p.Restart()
@@ -143,7 +165,7 @@ func (q *queue) settle(t *testing.T) []string {
 	t.Helper()
 	lost, since := q.mustLeft(t), time.Now()
 	for ; time.Since(since) < 30*time.Second; time.Sleep(time.Second) {
-		q.supervise()
+		q.supervise(t)
 		if now := q.mustLeft(t); len(now) < len(lost) {
 			lost, since = now, time.Now()
 		}
@@ -151,41 +173,45 @@ func (q *queue) settle(t *testing.T) []string {
 	return lost
 }
 
+// awaitJobs waits until each application has done more jobs. Meanwhile it calls watch for each.
+func awaitJobs(t *testing.T, queues []*queue, more int, watch func(*queue, *testing.T)) {
+	t.Helper()
+	had := map[*queue]int{}
+	for _, q := range queues {
+		had[q] = len(q.jobs("done"))
+	}
+	testenv.Eventually(t, 2*time.Minute, fmt.Sprintf("%d more jobs of each framework", more), func(context.Context) error {
+		for _, q := range queues {
+			watch(q, t)
+		}
+		for _, q := range queues {
+			if n := len(q.jobs("done")); n < had[q]+more {
+				return fmt.Errorf("%s has done %d, had done %d; errors: %q", q.name, n, had[q], q.errors())
+			}
+		}
+		return nil
+	})
+}
+
 // TestJobsOutliveThePrimary has each framework add jobs and work them off, with its default settings
 // but for shorter waits, while primaries hand over and are killed. Every job that the application was told
 // is queued gets done, or is held for another try, but for those that somebody was taking away from a
-// primary when it died.
+// primary when it died. No worker exits in the planned failover.
 func TestJobsOutliveThePrimary(t *testing.T) {
 	c := startCluster(t)
 	b := startBalancer(t, c.nodes)
 	stop := filepath.Join(t.TempDir(), "stop")
 	queues := startQueues(t, b.at, stop)
-	goOn := func(more int) {
-		t.Helper()
-		had := map[*queue]int{}
-		for _, q := range queues {
-			had[q] = len(q.jobs("done"))
-		}
-		testenv.Eventually(t, time.Minute, fmt.Sprintf("%d more jobs of each framework", more), func(context.Context) error {
-			for _, q := range queues {
-				q.supervise()
-				if n := len(q.jobs("done")); n < had[q]+more {
-					return fmt.Errorf("%s has done %d, had done %d; errors: %q", q.name, n, had[q], q.errors())
-				}
-			}
-			return nil
-		})
-	}
-	goOn(20)
+	awaitJobs(t, queues, 20, (*queue).mustRun)
 	c.handOver()
-	goOn(5)
+	awaitJobs(t, queues, 20, (*queue).mustRun)
 	kills := testenv.Rounds(t, 2)
 	for range kills {
 		old := c.primary("")
 		old.proc.Kill()
 		c.knownDead(old)
 		c.primary(old.id)
-		goOn(5)
+		awaitJobs(t, queues, 5, (*queue).supervise)
 		c.restore(b)
 		for _, q := range queues {
 			q.before = q.jobs("queued")
@@ -195,7 +221,7 @@ func TestJobsOutliveThePrimary(t *testing.T) {
 	for _, q := range queues {
 		var lost []string
 		testenv.Eventually(t, 2*time.Minute, "all jobs of "+q.name, func(context.Context) (err error) {
-			q.supervise()
+			q.supervise(t)
 			if lost, err = q.left(); err != nil {
 				return err
 			}

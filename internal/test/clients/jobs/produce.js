@@ -3,22 +3,28 @@
 'use strict';
 
 const { existsSync } = require('node:fs');
-const config = JSON.parse(process.argv[2]);
+const config = JSON.parse(process.env.JOBS);
 const say = (what, id) => process.stdout.write(`${what} ${id}\n`);
+const failed = (err) => say('error', err.message);
 const pause = (ms) => new Promise((over) => setTimeout(over, ms));
 
 // produce adds jobs with add(id, kind); kind is "now", "later" or "fails", which is the first try.
+// If add makes several jobs, it returns an array of their ids.
 async function produce(add) {
   for (let id = 0; !existsSync(config.stop); id++) {
+    while (existsSync(config.hold)) {
+      say('stopped', 'holding');
+      await pause(config.pause_ms);
+    }
     try {
-      await add(id, config.kinds[id % config.kinds.length]);
-      say('queued', id);
+      const added = await add(id, config.kinds[id % config.kinds.length]);
+      for (const each of Array.isArray(added) ? added : [id]) say('queued', each);
     } catch (err) {
-      say('error', err.message);
+      failed(err);
     }
     await pause(config.pause_ms);
   }
   say('stopped', 'all');
 }
 
-module.exports = { config, produce, done: (id) => say('done', id) };
+module.exports = { config, produce, failed, done: (id) => say('done', id) };

@@ -6,7 +6,7 @@ import time
 from urllib.parse import quote
 
 config = json.loads(os.environ["JOBS"])
-url = f"redis://{config['username']}:{quote(config['password'])}@{config['host']}:{config['port']}/0"
+url = f"redis://{config['username']}:{quote(config['password'])}@{config['host']}:{config['port']}/{config['db']}"
 
 
 def say(what, about):
@@ -18,6 +18,9 @@ def produce(add):
     """Adds jobs with add(id, kind); kind is "now", "later" or "fails", which is the first try."""
     job = 0
     while not os.path.exists(config["stop"]):
+        while os.path.exists(config["hold"]):
+            say("stopped", "holding")
+            time.sleep(config["pause_ms"] / 1000)
         try:
             add(job, config["kinds"][job % len(config["kinds"])])
             say("queued", job)

@@ -1,0 +1,16 @@
+"""An application with Celery and its default settings: `celery -A celery_defaults worker` works, and this program adds jobs."""
+
+from celery import Celery
+
+from produce import config, produce, say, url
+
+app = Celery("jobs", broker=url, backend=url)
+
+
+@app.task(name="work")
+def work(job):
+    say("done", job)
+
+
+if __name__ == "__main__":
+    produce(lambda job, kind: work.apply_async((job,), countdown=config["later_ms"] / 1000 if kind == "later" else None))
