@@ -14,7 +14,7 @@
 // The shard's keys in etcd, revision by revision, by a watch that shares no code
 // with etcdfence. A log key is created once, under the leader key that stands at
 // that very revision and with its epoch, never changed, and deleted only when the
-// sealed pointer has passed it. The bytes of all log keys never exceed the head's
+// sealed pointer has passed it. The bytes of all log keys and pieces never exceed the head's
 // limit at any revision. Revisions that were compacted before the watch came to
 // them are not judged; the state after them is.
 //

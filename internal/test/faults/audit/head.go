@@ -29,7 +29,8 @@ type head struct {
 	rev     int64                // everything up to here was seen
 	entries map[uint64]int64     // bytes of the key and value of each entry there is
 	keys    map[uint64]revisions // of the log key of each entry ever seen
-	bytes   int64                // sum of entries
+	pieces  map[string]piece     // by key
+	bytes   int64                // sum of entries and pieces
 	most    int64                // largest bytes so far
 	over    bool                 // above the limit, and said so
 	tail    uint64               // last entry ever seen
@@ -45,13 +46,13 @@ type head struct {
 type revisions struct{ created, put int64 }
 
 func newHead(prefix string, limit int64) *head {
-	return &head{prefix: prefix, limit: limit, entries: map[uint64]int64{}, keys: map[uint64]revisions{}}
+	return &head{prefix: prefix, limit: limit, entries: map[uint64]int64{}, keys: map[uint64]revisions{}, pieces: map[string]piece{}}
 }
 
 // reset takes over the shard's keys as they are at a revision, when what led to
 // them was not seen.
 func (h *head) reset(rev int64, kvs []*mvccpb.KeyValue) (all []*finding) {
-	h.entries, h.bytes = map[uint64]int64{}, 0
+	h.entries, h.pieces, h.bytes = map[uint64]int64{}, map[string]piece{}, 0
 	h.leaderRev, h.leader = 0, ""
 	for _, kv := range kvs {
 		all = append(all, h.put(kv, false)...)
@@ -62,7 +63,7 @@ func (h *head) reset(rev int64, kvs []*mvccpb.KeyValue) (all []*finding) {
 		}
 	}
 	h.rev = rev
-	return append(all, h.judgeBytes()...)
+	return slices.Concat(all, h.judgeBytes(), h.checkLeftPieces())
 }
 
 // apply takes the events after the revision reached. Those of one revision
@@ -85,6 +86,7 @@ func (h *head) apply(events []*clientv3.Event) (all []*finding) {
 
 func (h *head) revision(events []*clientv3.Event) (all []*finding) {
 	var gone []uint64
+	var gonePieces []string
 	for _, ev := range events {
 		if ev.Type == clientv3.EventTypePut {
 			all = append(all, h.put(ev.Kv, true)...)
@@ -100,6 +102,8 @@ func (h *head) revision(events []*clientv3.Event) (all []*finding) {
 				h.bytes -= h.entries[seq]
 				delete(h.entries, seq)
 				gone = append(gone, seq)
+			} else if _, ok := h.pieces[key]; ok {
+				gonePieces = append(gonePieces, key)
 			}
 		}
 	}
@@ -109,7 +113,10 @@ func (h *head) revision(events []*clientv3.Event) (all []*finding) {
 			all = append(all, found(checkFence, "entry %d was taken out of etcd, the log is sealed up to %d only", seq, h.sealed.Seq))
 		}
 	}
-	return append(all, h.judgeBytes()...)
+	for _, key := range gonePieces {
+		all = append(all, h.removePiece(key)...)
+	}
+	return slices.Concat(all, h.judgeBytes(), h.checkLeftPieces())
 }
 
 // put takes a key as it now is. live: it was put at its ModRevision, with
@@ -123,6 +130,9 @@ func (h *head) put(kv *mvccpb.KeyValue, live bool) (all []*finding) {
 	default:
 		if seq, ok := seqOf(key); ok {
 			return h.putEntry(seq, kv, live)
+		}
+		if seq, ok := pieceSeq(key); ok {
+			return h.putPiece(seq, kv, live)
 		}
 	}
 	return nil
