@@ -108,7 +108,7 @@ func TestLeasesEndedEarly(t *testing.T) {
 						return // a busy machine has cost it its lease before the duel began
 					}
 				}
-				if errors.Is(err, ErrLeaseLost) || errors.Is(err, context.DeadlineExceeded) {
+				if errors.Is(err, ErrLeaseLost) || leaseGone(err) || errors.Is(err, context.DeadlineExceeded) {
 					return // or its campaign, while etcd got over the try before
 				}
 				if err != nil {

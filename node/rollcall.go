@@ -53,19 +53,25 @@ func (r *rollCall) outOfContact(now time.Time) bool {
 	return r.last.IsZero() || max(now.Sub(r.last), now.Round(0).Sub(r.last.Round(0))) > contactLapse
 }
 
-// saw notes the shard's other nodes. An update from the primary speaks for all: no node has applied more.
+// saw notes the shard's other nodes. An update from the primary speaks for all: no node has applied more. So does
+// the end of its registration: either it shut down in contact with this etcd, or etcd has been up for a whole lease.
 func (r *rollCall) saw(peers []etcdfence.NodeInfo) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if !r.listed {
 		r.listed, r.first = true, slices.Clone(peers)
 	}
+	r.settled = r.settled || slices.ContainsFunc(r.first, func(was etcdfence.NodeInfo) bool { return primaryAnswered(was, peers) })
+}
+
+func primaryAnswered(was etcdfence.NodeInfo, peers []etcdfence.NodeInfo) bool {
 	primary := RolePrimary.String()
-	for _, was := range r.first {
-		r.settled = r.settled || slices.ContainsFunc(peers, func(is etcdfence.NodeInfo) bool {
-			return is.ID == was.ID && is.Updated.After(was.Updated) && is.Started.Equal(was.Started) && (was.Role == primary || is.Role == primary)
-		})
+	i := slices.IndexFunc(peers, func(p etcdfence.NodeInfo) bool { return p.ID == was.ID })
+	if i < 0 {
+		return was.Role == primary
 	}
+	is := peers[i]
+	return is.Updated.After(was.Updated) && is.Started.Equal(was.Started) && (was.Role == primary || is.Role == primary)
 }
 
 // logWentOn ends the first roll call: a primary is writing to this log.

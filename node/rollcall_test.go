@@ -26,9 +26,9 @@ func TestRollCall(t *testing.T) {
 		"one replica has spoken":    {[]nodes{{p, r}, {p, said("r", RoleReplica, 1, 6)}}, 0, true},
 		"the primary hands over":    {[]nodes{{p, r}, {said("p", RoleReplica, 1, 6), r}}, 0, false},
 		"the primary has restarted": {[]nodes{{p, r}, {said("p", RoleReplica, 6, 6), r}}, 0, true},
-		"the primary is gone":       {[]nodes{{p, r}, {r}}, 0, true},
+		"the primary is gone":       {[]nodes{{p, r}, {r}}, 0, false},
 		"an older word has come":    {[]nodes{{p}, {said("p", RolePrimary, 1, 4)}}, 0, true},
-		"all have spoken or gone":   {[]nodes{{p, r}, {said("r", RoleReplica, 6, 6)}}, 0, true},
+		"the only replica is gone":  {[]nodes{{r}, {}}, 0, true},
 	} {
 		var call rollCall
 		now := time.Now()
