@@ -1,6 +1,7 @@
 package audit
 
 import (
+	"bytes"
 	"encoding/json"
 	"fmt"
 	"slices"
@@ -35,11 +36,12 @@ type head struct {
 	over    bool                 // above the limit, and said so
 	tail    uint64               // last entry ever seen
 
-	leaderRev int64 // CreateRevision of the leader key; 0: nobody leads
-	leader    string
-	sealedRev int64 // ModRevision of the sealed pointer; 0: not seen yet
-	sealed    etcdfence.Sealed
-	moves     []etcdfence.Sealed // sealed pointers that name segments, until taken
+	leaderRev  int64 // CreateRevision of the leader key; 0: nobody leads
+	leader     string
+	lastLeader *mvccpb.KeyValue // the newest leader key seen; it outlasts a reset
+	sealedRev  int64            // ModRevision of the sealed pointer; 0: not seen yet
+	sealed     etcdfence.Sealed
+	moves      []etcdfence.Sealed // sealed pointers that name segments, until taken
 }
 
 // revisions are when a key was created and last put.
@@ -138,8 +140,11 @@ func (h *head) put(kv *mvccpb.KeyValue, live bool) (all []*finding) {
 	return nil
 }
 
+// putLeader allows a leader key to be put again only with the same value, which moves it to a new lease.
 func (h *head) putLeader(kv *mvccpb.KeyValue) (all []*finding) {
-	if kv.Version != 1 {
+	before := h.lastLeader
+	h.lastLeader = kv
+	if before.GetCreateRevision() == kv.CreateRevision && !bytes.Equal(before.GetValue(), kv.Value) {
 		all = append(all, found(checkFence, "the leader key of revision %d was overwritten", kv.CreateRevision))
 	}
 	var l etcdfence.Leader

@@ -104,6 +104,7 @@ func TestHeadOfAGoodShard(t *testing.T) {
 	k, h := ledShard(t)
 	h.mustApply(t, k.entry(3, 102).commit())
 	h.mustApply(t, k.sealed(sealedAt(2)).remove(logKey(1)).remove(logKey(2)).commit())
+	h.mustApply(t, k.leader("a").commit()) // moved to a new lease
 	h.mustApply(t, k.put("handover", []byte("{}")).commit())
 	h.mustApply(t, k.remove("leader").remove("handover").commit())
 	h.mustApply(t, k.leader("b").commit())
