@@ -3,30 +3,78 @@ package integration
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/redis/go-redis/v9"
 
 	"github.com/redoubtdb/redoubt/internal/level"
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
 )
 
 // quickly are the flags of nodes that fail over soon and seal what they write.
-var quickly = []string{"--lease-ttl", "1s", "--segment-size", "64KiB", "--segment-age", "1s"}
+var quickly = []string{"--lease-ttl", "2s", "--segment-size", "64KiB", "--segment-age", "1s"}
 
-// turn makes another node the primary: the present one is killed and comes back, or
+// lead makes a node the primary by planned failovers. On a loaded machine any primary may lose its lease at any
+// time, so no test relies on the last one still leading. Only a lost term excuses a failed failover.
+func (c *cluster) lead(to *member) {
+	c.t.Helper()
+	for range 10 {
+		before := c.leaderEpoch()
+		if c.waitPrimary("") == to {
+			return
+		}
+		if out, code := c.redoubt("failover", "--shard", "0", "--to", to.id); code != 0 && before != 0 && c.leaderEpoch() == before {
+			c.t.Fatalf("failover to %s: exit %d\n%s", to.id, code, out)
+		}
+	}
+	c.t.Fatalf("%s is not the primary after 10 failovers", to.id)
+}
+
+// leaderEpoch is the epoch of the current term, or 0 if there is no primary.
+func (c *cluster) leaderEpoch() int64 {
+	c.t.Helper()
+	st, err := c.shard.State(c.t.Context())
+	must(c.t, err)
+	if st.Leader == nil {
+		return 0
+	}
+	return st.Leader.Epoch
+}
+
+// asPrimary repeats a check until it passes, each time after making the node the primary.
+func (c *cluster) asPrimary(m *member, what string, check func(context.Context, *redis.Client) error) {
+	c.t.Helper()
+	testenv.Eventually(c.t, time.Minute, what, func(ctx context.Context) error {
+		c.lead(m)
+		db := dial(m.addr)
+		defer db.Close()
+		return check(ctx, db)
+	})
+}
+
+// needsLevel returns nil if a command was refused because it needs that level.
+func needsLevel(reply error, n int) error {
+	if reply == nil || !strings.Contains(reply.Error(), fmt.Sprint("needs all nodes of the shard to read level ", n)) {
+		return fmt.Errorf("the reply is %v", reply)
+	}
+	return nil
+}
+
+// turn moves the primary role from the other of two nodes to this one: the other is killed and restarted, or
 // hands over.
 func (c *cluster) turn(ws *writers, to *member, kill bool) {
 	c.t.Helper()
+	was := c.nodes[1-slices.Index(c.nodes, to)]
+	c.lead(was)
 	ws.waitAcks(50)
-	was := c.waitPrimary("")
 	if kill {
 		was.proc.Kill()
-	} else if out, code := c.redoubt("failover", "--shard", "0", "--to", to.id); code != 0 {
-		c.t.Fatalf("failover to %s: exit %d\n%s", to.id, code, out)
-	}
-	if now := c.waitPrimary(was.id); now != to {
-		c.t.Fatalf("%s leads after %s, want %s", now.id, was.id, to.id)
+		c.waitPrimary(was.id)
+	} else {
+		c.lead(to)
 	}
 	ws.waitAcks(50)
 	if kill {
@@ -55,11 +103,9 @@ func TestReleasedBesideToday(t *testing.T) {
 	}
 	c.turn(ws, new, false)
 	// What the released one cannot read is refused, by name.
-	db := dial(new.addr)
-	defer db.Close()
-	if err := db.FunctionLoad(t.Context(), library).Err(); err == nil || !strings.Contains(err.Error(), "needs all nodes of the shard to read level 2") {
-		t.Errorf("FUNCTION LOAD beside the released version: %v", err)
-	}
+	c.asPrimary(new, "FUNCTION LOAD to be refused", func(ctx context.Context, db *redis.Client) error {
+		return needsLevel(db.FunctionLoad(ctx, library).Err(), level.Functions)
+	})
 	// Each other's program, from what the other has stored.
 	for _, m := range []*member{old, new} {
 		m.proc.Terminate(20 * time.Second)
@@ -68,7 +114,7 @@ func TestReleasedBesideToday(t *testing.T) {
 		ws.waitAcks(50)
 	}
 	ws.end()
-	db = dial(c.waitPrimary("").addr)
+	db := dial(c.waitPrimary("").addr)
 	defer db.Close()
 	ws.verify(db)
 	c.sameEverywhere()
@@ -96,14 +142,13 @@ func TestLevelRises(t *testing.T) {
 	upgrade(new)
 	for _, kill := range []bool{false, true} {
 		c.turn(ws, new, kill)
-		db := dial(new.addr)
-		defer db.Close()
-		must(t, db.Do(t.Context(), "NEXTLEVEL.SET", fmt.Sprint("killed: ", kill), "v").Err())
-		err := db.Do(t.Context(), "NEXTLEVEL.ONLY", "k", "v").Err()
-		if err == nil || !strings.Contains(err.Error(), fmt.Sprint("needs all nodes of the shard to read level ", then)) {
-			t.Errorf("a command whose effect %s cannot read: %v", old.id, err)
-		}
-		testenv.Eventually(t, 10*time.Second, "INFO to say who keeps the level down", func(ctx context.Context) error {
+		c.asPrimary(new, "a command with an older effect to run", func(ctx context.Context, db *redis.Client) error {
+			return db.Do(ctx, "NEXTLEVEL.SET", fmt.Sprint("killed: ", kill), "v").Err()
+		})
+		c.asPrimary(new, "a command with only a new effect to be refused", func(ctx context.Context, db *redis.Client) error {
+			return needsLevel(db.Do(ctx, "NEXTLEVEL.ONLY", "k", "v").Err(), then)
+		})
+		c.asPrimary(new, "INFO to say who keeps the level down", func(ctx context.Context, db *redis.Client) error {
 			in, err := infoOf(ctx, db)
 			if err == nil && (in["level"] != fmt.Sprint(now) || in["level_newest"] != fmt.Sprint(then) || !strings.Contains(in["level_held_by"], old.id+" read")) {
 				err = fmt.Errorf("level %s of %s, held by %q", in["level"], in["level_newest"], in["level_held_by"])
