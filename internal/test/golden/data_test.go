@@ -111,8 +111,10 @@ func hasResources(t *testing.T, r *Release, l *Laptop) {
 		if err := json.Unmarshal([]byte(l.Resources()), &is); err != nil {
 			return err
 		}
-		// The ports of today's machine are others.
-		all := Missing(was, is, func(path string) bool { return strings.HasSuffix(path, ".port") && strings.Contains(path, ".status.") })
+		// The ports of today's machine are others, and retention moves the earliest restorable moment.
+		all := Missing(was, is, func(path string) bool {
+			return strings.Contains(path, ".status.") && (strings.HasSuffix(path, ".port") || strings.HasSuffix(path, ".restorable_from"))
+		})
 		if len(all) > 0 {
 			return errors.New(strings.Join(all, "\n"))
 		}

@@ -38,7 +38,8 @@
 //
 // # A new release
 //
-// is added with a copy of the last one's programs/, extended by what is new, and
+// is added with a copy of the last one's programs/, extended by what is new and without the slow steps
+// that earlier releases' programs already run, and
 //
 //	go run ./internal/test/golden/make COMMIT
 //

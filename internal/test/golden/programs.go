@@ -54,7 +54,7 @@ func (r *Release) Install(source, redoubt string) (Tools, error) {
 	return t, nil
 }
 
-// run runs a script of the release beside a dev, and returns what it prints.
+// run runs a script of the release beside a dev and an empty redis-server, and returns what it prints.
 func (r *Release) run(l *Laptop, tools Tools, script string) ([]byte, error) {
 	dir := r.t.TempDir()
 	token, err := os.ReadFile(l.Endpoints.API.TokenFile)
@@ -68,6 +68,8 @@ func (r *Release) run(l *Laptop, tools Tools, script string) ([]byte, error) {
 	); err != nil {
 		return nil, err
 	}
+	source := testenv.StartRedis(r.t, "--repl-diskless-sync-delay", "0")
+	defer source.Kill()
 	ctx, cancel := context.WithTimeout(context.Background(), patience)
 	defer cancel()
 	out, code, err := testenv.Run(ctx, testenv.Command{
@@ -76,6 +78,7 @@ func (r *Release) run(l *Laptop, tools Tools, script string) ([]byte, error) {
 			"PATH=" + tools.bin + ":" + os.Getenv("PATH"), "REDOUBT_DIR=" + l.Dir,
 			"REDOUBT_API=" + l.Endpoints.API.URL, "REDOUBT_API_CA=" + l.Endpoints.API.CAFile, "REDOUBT_TOKEN=" + strings.TrimSpace(string(token)),
 			"ETCD=" + l.Etcd[0], "S3=" + l.S3.Endpoint, "AWS_ACCESS_KEY_ID=" + l.S3.AccessKey, "AWS_SECRET_ACCESS_KEY=" + l.S3.SecretKey,
+			"METRICS=" + l.Metrics, "REDIS=redis://" + source.Addr,
 			"TF_CLI_CONFIG_FILE=" + filepath.Join(dir, "terraform.rc"), "CHECKPOINT_DISABLE=1",
 		}, environment...),
 	})

@@ -20,6 +20,7 @@ func TestProgramsRun(t *testing.T) {
 	program := testenv.Redoubt(t)
 	for _, r := range Releases(t) {
 		t.Run(r.Name, func(t *testing.T) {
+			t.Parallel()
 			tools, err := r.Install(testenv.Root(t), program)
 			if err != nil {
 				t.Fatal(err)
@@ -54,7 +55,7 @@ func TestConfigurationIsRead(t *testing.T) {
 			}
 			flags := strings.Join(slices.Collect(maps.Keys(released["redoubt "+command])), "\n")
 			for _, f := range regexp.MustCompile(`(?m)^--([\w-]+) ?(\w*)$`).FindAllStringSubmatch(flags, -1) {
-				if f[1] != "config" {
+				if f[1] != "config" && f[1] != "explain-config" { // these two are about the file
 					fmt.Fprintf(&config, "%s: %s\n", f[1], values[f[2]])
 				}
 			}

@@ -172,7 +172,7 @@ func (f *filler) complete() {
 	}
 	var missing []string
 	for name, c := range commands {
-		if slices.Contains(c.Flags, "write") && !f.sent[name] {
+		if slices.Contains(c.Flags, "write") && !f.sent[name] && name != "migrate" { // which a node refuses
 			missing = append(missing, name)
 		}
 	}

@@ -1,0 +1,2 @@
+# The Go program in this folder, built with the packages of redoubt.
+program
