@@ -1,6 +1,7 @@
 package etcdfence
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -49,8 +50,6 @@ func (k *keeper) run(ctx context.Context) {
 		case err == nil:
 			b.Reset()
 			k.replaceLease(ctx)
-		case endsTerm(err):
-			t.lose(fmt.Errorf("%w: %w", ErrLeaseLost, err))
 		case ctx.Err() == nil:
 			t.s.log.Warn("lease not renewed, trying again", "left", t.LeaseLeft(), "err", err)
 			_ = backoff.Sleep(ctx, b.Next())
@@ -87,10 +86,12 @@ func (k *keeper) renew(ctx context.Context) error {
 	if !t.deadline.extend(t.s.clk.read(), to) && !broken.Is(broken.LeaseIgnored) {
 		t.lose(fmt.Errorf("%w: not renewed in time", ErrLeaseLost))
 	}
-	if err == nil {
-		return recordErr
+	// Only the record, which passes through raft, proves that the term is over. A former etcd leader that has just
+	// resumed answers "not found" for a lease that was granted during its pause.
+	if endsTerm(recordErr) {
+		t.lose(fmt.Errorf("%w: %w", ErrLeaseLost, recordErr))
 	}
-	return err
+	return cmp.Or(recordErr, err)
 }
 
 // replaceLease gets a new lease after an election in etcd; the next renewal moves the leader key to it. A former

@@ -142,3 +142,25 @@ func TestUnconfirmedLeaseMove(t *testing.T) {
 		})
 	}
 }
+
+// A former etcd leader that has just resumed does not know a lease that was granted during its pause.
+func TestStaleLeaseNotFoundDoesNotEndTerm(t *testing.T) {
+	e := newEnv(t)
+	f := newFaults(t, e.cli)
+	s := e.init(Sealed{})
+	clock := newFakeClock()
+	e.opts.Now = clock.Now
+	term := e.campaign(e.openWith(f.cli), "a", wal.Position{})
+	k := manualKeeper(term)
+	f.onRenew(func(func() (*clientv3.LeaseKeepAliveResponse, error)) (*clientv3.LeaseKeepAliveResponse, error) {
+		return nil, rpctypes.ErrLeaseNotFound
+	})
+	clock.advance(time.Second)
+	left := term.LeaseLeft()
+	if err := k.renew(e.ctx()); err == nil || !term.Valid() || term.LeaseLeft() != left {
+		t.Fatalf("renewal: %v; term: %v; lease left %v, before %v", err, term.Err(), term.LeaseLeft(), left)
+	}
+	e.ok(s.revoke(e.ctx(), term.lease.id))
+	e.isErr(k.renew(e.ctx()), errDeposed)
+	e.isErr(term.Err(), ErrLeaseLost)
+}
