@@ -29,7 +29,7 @@
 // released:
 //
 //	level.txt       what is new: writes for a snapshot, for segments behind it and for the head,
-//	                and questions
+//	                and questions. Writes below "# pieces" run while large entries cannot be uploaded
 //	level.tar.gz    the folder of a `redoubt dev` that ran the writes
 //	answers.txt     the questions, and its answers
 //	master.key      if that is encrypted: the key, which protects nothing else

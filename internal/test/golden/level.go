@@ -94,6 +94,17 @@ func (r *Release) MakeLevel(program string) error {
 	l.Stop()
 	l = StartLaptop(r.t, program, dir, Ports(r.t), r.levelFlags("--replicas", "0", "--segment-age", "1000h")...)
 	write("head")
+	if strings.Contains(r.Read(levelFile), "\n# pieces\n") {
+		// A file in the place of the folder makes every upload of a large entry fail.
+		spills := filepath.Join(dir, "s3", "redoubt", "dev", "shards", "0000", "spills")
+		if err := os.WriteFile(spills, nil, 0o600); err != nil {
+			return err
+		}
+		write("pieces")
+		if err := os.Remove(spills); err != nil {
+			return err
+		}
+	}
 	answers, err := l.ask(r.part("questions"))
 	l.Stop()
 	return errors.Join(err, r.write(levelAnswerFile, FormatTranscript(answers)), Pack(filepath.Join(r.Dir, levelDataFile), dir))
