@@ -51,6 +51,7 @@ type config struct {
 	memory    bool
 	encrypted bool
 	fresh     bool
+	scripts   bool
 	gcKeys    int // strings; 0, and no gcHashes: no look at garbage collection
 	gcHashes  int
 	loadKeys  int           // of the files that are loaded; 0: none
@@ -102,6 +103,7 @@ func parseFlags(args []string, usage io.Writer) (config, error) {
 	f.BoolVar(&c.memory, "memory", false, "measure what -keys keys of each kind take, in place of speed")
 	f.BoolVar(&c.encrypted, "encryption", false, "measure what --encryption-key costs a SET, in place of comparing with redis-server")
 	f.BoolVar(&c.fresh, "fresh", false, "measure fresh reads of three nodes against reads of the primary, in place of comparing with redis-server")
+	f.BoolVar(&c.scripts, "scripts", false, "measure the CPU time of Lua scripts against Redis 8.8, in place of the other commands")
 	f.IntVar(&c.gcKeys, "gc", 0, "measure what garbage collection does to GET with so many keys (30000000 of 64 bytes are about 4 GiB), in place of speed")
 	f.IntVar(&c.gcHashes, "gc-hashes", 0, "the same with so many hashes of ten fields beside the strings (12000000 are about 4 GiB)")
 	f.IntVar(&c.loadKeys, "load", 0, "measure how long the servers take to load RDB files of so many keys or members, in place of speed")
@@ -167,7 +169,7 @@ func run(ctx context.Context, c config, out, progress io.Writer) error {
 		b.referee.left = c.repeat
 		writeHeader(ctx, out, b)
 		defer b.referee.write(out)
-		if c.memory || c.encrypted || c.fresh || c.gcKeys+c.gcHashes+c.loadKeys+c.idle+len(c.starts) > 0 || c.sustain > 0 {
+		if c.memory || c.encrypted || c.fresh || c.scripts || c.gcKeys+c.gcHashes+c.loadKeys+c.idle+len(c.starts) > 0 || c.sustain > 0 {
 			return b.runData(ctx, h, c, out)
 		}
 		single, three := &table{title: "One etcd member"}, &table{title: "Three etcd members"}
@@ -225,6 +227,11 @@ func (b *bencher) runData(ctx context.Context, h *testenv.Program, c config, out
 	}
 	if c.fresh {
 		if err := b.runFresh(ctx, h, c, out); err != nil {
+			return err
+		}
+	}
+	if c.scripts {
+		if err := b.runScripts(ctx, h, c, out); err != nil {
 			return err
 		}
 	}
