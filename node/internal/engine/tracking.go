@@ -53,7 +53,7 @@ func (e *Engine) remember(s *Session, cmd *command.Command, args [][]byte) {
 		return
 	}
 	if r := e.scripts.run; r != nil && s == e.scripts.client {
-		s, cmd, args = r.by, r.cmd, r.request // the keys that the script has declared
+		s = r.by // what a script reads is tracked for its caller
 	}
 	t := s.tracking
 	if t == nil || t.bcast || t.optIn && !t.caching || t.optOut && t.caching {

@@ -3,6 +3,7 @@ package server
 import (
 	"testing"
 
+	"github.com/redoubtdb/redoubt/internal/level"
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
 	"github.com/redoubtdb/redoubt/node/command/commandtest"
 )
@@ -153,21 +154,6 @@ func TestTrackingEqualsRedis(t *testing.T) {
 			2> set a 1
 			1<
 			1> client caching yes`,
-		"scripts": `
-			1> hello 3
-			1> client tracking on
-			1> eval "return redis.call('get', KEYS[1])" 2 a b
-			2> set b 1
-			1<
-			2> set a 1
-			1<
-			1> eval "return 1" 2 a b
-			2> set a 1
-			1> eval "return redis.call('set', KEYS[1], 1)" 1 a
-			2> set a 1
-			1> eval_ro "return redis.call('get', KEYS[1])" 1 a
-			2> set a 2
-			1<`,
 		"expiry": `
 			1> hello 3
 			1> client tracking on
@@ -210,5 +196,75 @@ func TestTrackingEqualsRedis(t *testing.T) {
 			1> client tracking on
 			1> reset
 			1> client trackinginfo`,
+	})
+}
+
+// Since Redis 7.2, a client is tracked for the keys that its script reads, not for those it declares.
+func TestTrackingInScriptsEqualsRedis(t *testing.T) {
+	n, redis := serve(t), testenv.Redis8.Start(t)
+	n.engine.Lock()
+	n.engine.HeardLevel(level.Scripts)
+	n.engine.Unlock()
+	for _, addr := range []string{n.addr, redis.Addr} {
+		commandtest.Dial(t, addr).Do("FUNCTION", "LOAD", `#!lua name=l
+			redis.register_function{function_name='f', callback=function(_, a) return redis.call('get', a[1]) end, flags={'no-writes'}}`)
+	}
+	commandtest.Play(t, n.addr, redis.Addr, map[string]string{
+		"declared keys": `
+			3> subscribe __redis__:invalidate
+			1> client tracking on redirect {3}
+			1> eval "return redis.call('get', KEYS[1])" 2 a b
+			2> set b 1
+			3> ping
+			2> set a 1
+			3<
+			1> eval "return 1" 2 a b
+			2> set a 1
+			1> eval "return redis.call('set', KEYS[1], 1)" 1 a
+			2> set a 1
+			1> eval_ro "return redis.call('get', KEYS[1])" 1 a
+			2> set a 2
+			3<
+			3> ping`,
+		"undeclared keys": `
+			3> subscribe __redis__:invalidate
+			1> client tracking on redirect {3}
+			1> eval "return redis.call('mget', 'c', 'd')" 1 e
+			2> set e 1
+			2> set d 1
+			3<
+			2> set c 1
+			3<
+			1> multi
+			1> eval "return redis.call('get', 'c')" 0
+			1> exec
+			2> set c 2
+			3<
+			1> eval "redis.call('get', 'c') return redis.call('incr', 'c')" 0
+			3<
+			3> ping`,
+		"functions": `
+			3> subscribe __redis__:invalidate
+			1> client tracking on redirect {3}
+			1> fcall f 1 f g
+			1> fcall_ro f 1 f h
+			2> set f 1
+			2> set g 1
+			3<
+			2> set h 1
+			3<
+			3> ping`,
+		"optin": `
+			3> subscribe __redis__:invalidate
+			1> client tracking on redirect {3} optin
+			1> eval "return redis.call('get', 'i')" 0
+			1> client caching yes
+			1> eval "redis.call('get', 'j') return redis.call('get', 'k')" 1 i
+			2> set i 1
+			2> set j 1
+			3<
+			2> set k 1
+			3<
+			3> ping`,
 	})
 }
