@@ -31,7 +31,7 @@ func infoRows() []*command.Command {
 }
 
 func timeCommand(x *command.Ctx) {
-	now := time.Now()
+	now := engine.Time(x)
 	x.Out.Array(2)
 	x.Out.BulkString(fmt.Sprint(now.Unix()))
 	x.Out.BulkString(fmt.Sprint(now.Nanosecond() / 1000))

@@ -18,6 +18,7 @@ func (e *Engine) invokeAlone(s *Session, out *resp.Writer, cmd *command.Command,
 	}
 	as := s.account // a transaction may end with AUTH
 	e.acting = s
+	e.freezeTime(cmd)
 	e.ctx.ExpiryLag = s.expiryLag(e.ctx.Now)
 	e.invoke(&e.ctx, s, out, cmd, args)
 	if s.affinity == SentinelReplica && e.admission.granted() {

@@ -81,9 +81,10 @@ type Engine struct {
 	pushes         []pushed // of the unit under way
 	speaking       speaking
 	messages       messageFlow
-	awaited        *awaited // nil: nobody waits for an entry
-	inExec         bool     // the commands of a transaction run
-	counted        bool     // the error that is being answered was counted as another command's
+	awaited        *awaited  // nil: nobody waits for an entry
+	frozenTime     time.Time // when the last script or transaction began
+	inExec         bool      // the commands of a transaction run
+	counted        bool      // the error that is being answered was counted as another command's
 	percentiles    percentiles
 	latency        Latency
 	slowlog        Slowlog

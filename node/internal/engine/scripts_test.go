@@ -15,7 +15,7 @@ import (
 func timed() (*engine.Engine, *enginetest.Log, *engine.Session) {
 	e := engine.New(engine.Config{Table: command.NewTable(command.Data(), engine.Rows(), []*command.Command{{
 		Name: "time", Arity: 1, Flags: command.Loading | command.Stale | command.Fast, Handler: func(x *command.Ctx) {
-			now := time.Now()
+			now := engine.Time(x)
 			x.Out.Array(2)
 			x.Out.BulkInt(now.Unix())
 			x.Out.BulkInt(int64(now.Nanosecond() / 1000))
@@ -328,8 +328,8 @@ func TestSlowScriptEnds(t *testing.T) {
 	*e.ScriptBusyAfter() = 1
 	done := begin(t, client(e), `
 		redis.call("SET", "a", 1)
-		local began = redis.call("TIME")
-		repeat local now = redis.call("TIME") until (now[1] - began[1]) * 1e6 + now[2] - began[2] > 50000
+		local began = os.clock()
+		repeat until os.clock() - began > 0.05
 		redis.call("SET", "b", redis.call("GET", "a"))
 		return "done"`)
 	untilBusy(t, e, done)

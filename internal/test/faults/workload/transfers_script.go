@@ -21,14 +21,10 @@ const (
 // addScript waits for ARGV[2] ms, writes ARGV[3] bytes of the padding from offset ARGV[4], and adds
 // ARGV[1] to an account.
 const addScript = `
-local function now()
-  local t = redis.call('TIME')
-  return t[1] * 1000 + t[2] / 1000
-end
 local wait, size, offset = tonumber(ARGV[2]), tonumber(ARGV[3]), tonumber(ARGV[4])
 if wait > 0 then
-  local deadline = now() + wait
-  while now() < deadline do end
+  local deadline = os.clock() + wait / 1000
+  while os.clock() < deadline do end
 end
 if size > 0 then
   redis.call('SET', KEYS[3], redis.call('GETRANGE', KEYS[2], offset, offset + size - 1))

@@ -7,6 +7,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+
+	"github.com/redoubtdb/redoubt/internal/test/testenv"
 )
 
 func TestCheckTransaction(t *testing.T) {
@@ -72,7 +74,7 @@ func TestTransfersFindFaults(t *testing.T) {
 // Requested transactions are sent and have their weight, and each client sends its script once.
 func TestRequestedTransfers(t *testing.T) {
 	var sources, slow atomic.Int64
-	server := startServer(t)
+	server := servers{testenv.Redis8.Start(t).Addr} // Redis 7.0 has no os.clock
 	env := server.lying(t, func(_ map[string]int, c []string) []string {
 		if c[0] == "EVAL" || c[0] == "SCRIPT" {
 			sources.Add(1)
