@@ -79,6 +79,23 @@ func TestWhoASentinelHasSentGoesOn(t *testing.T) {
 	}
 }
 
+// In Sentinel mode, a former primary forwards the commands that read the script cache.
+func TestSentinelModeForwardsScriptCacheReads(t *testing.T) {
+	first, second := relayed(t, func(c *Config) { c.SentinelListen = "127.0.0.1:0" })
+	exists, show := commandtest.Talk(t, first.Addr()), commandtest.Talk(t, first.Addr())
+	sha := exists.Get(`SCRIPT LOAD "return 1"`)
+	show.Expect([2]string{"PING", "+PONG"})
+	if err := first.shard.RequestHandover(t.Context(), etcdfence.Handover{To: second.cfg.NodeID}); err != nil {
+		t.Fatal(err)
+	}
+	waitRole(t, second, RolePrimary)
+	waitRole(t, first, RoleReplica)
+	got := []string{exists.Get("SCRIPT EXISTS " + sha), show.Get("SCRIPT SHOW " + sha), exists.Get("ROLE"), show.Get("ROLE")}
+	if got[0] != "[:1]" || got[1] != "return 1" || !strings.HasPrefix(got[2], "[master") || !strings.HasPrefix(got[3], "[master") {
+		t.Errorf("%q", got)
+	}
+}
+
 // TestPresentLeader: who was heard of last is not named when it is known to be gone, or when the
 // node has not heard of it for as long as its lease lasts.
 func TestPresentLeader(t *testing.T) {

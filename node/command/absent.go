@@ -26,7 +26,6 @@ var absent = map[string]string{
 	"only slow commands are logged; use SLOWLOG":        "commandlog commandlog|get commandlog|help commandlog|len commandlog|reset",
 	"replicas do not redirect; use the primary port":    "client|capa",
 	"data comes in by `redoubt import`":                 "client|import-source",
-	"the source of scripts is not shown":                "script|show",
 }
 
 var whyAbsent = func() map[string]string {

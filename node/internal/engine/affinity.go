@@ -79,7 +79,7 @@ func involvesShard(cmd *command.Command) bool {
 		return true
 	}
 	switch cmd.FullName() {
-	case "watch", "wait", "waitaof", "script|load", "script|exists", "script|flush", "function|list", "function|dump":
+	case "watch", "wait", "waitaof", "script|load", "script|exists", "script|show", "script|flush", "function|list", "function|dump":
 		return true
 	}
 	return false

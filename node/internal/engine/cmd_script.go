@@ -30,6 +30,7 @@ func scriptRows() []*command.Command {
 				Tips: []string{"request_policy:all_shards", "response_policy:one_succeeded"}},
 			{Name: "load", Since: "2.6.0", Arity: 3, Flags: command.NoScript | command.Stale, Handler: scriptLoad,
 				Tips: []string{"request_policy:all_nodes", "response_policy:all_succeeded"}},
+			{Name: "show", Since: "8.0.0", Arity: 3, Flags: command.NoScript | command.Stale, Handler: scriptShow},
 			{Name: "help", Since: "5.0.0", Arity: 2, Flags: command.Loading | command.Stale,
 				Handler: func(x *command.Ctx) { x.Help(scriptHelp...) }},
 		}},
@@ -71,6 +72,8 @@ var scriptHelp = []string{
 	"    Kill the currently executing Lua script.",
 	"LOAD <script>",
 	"    Load a script into the scripts cache without executing it.",
+	"SHOW <sha1>",
+	"    Show a script from the scripts cache.",
 }
 
 func scriptExists(x *command.Ctx) {
@@ -85,6 +88,17 @@ func scriptExists(x *command.Ctx) {
 			e.readScript(sha)
 			x.Out.Int(0)
 		}
+	}
+}
+
+// scriptShow answers SCRIPT SHOW. Unlike SCRIPT EXISTS, it neither pins nor logs the script.
+func scriptShow(x *command.Ctx) {
+	e, sha := Of(x), scriptName(x.Args[2])
+	e.readScript(sha)
+	if source, ok := e.scriptSource(sha); ok {
+		x.Out.BulkString(source)
+	} else {
+		x.Out.Error("NOSCRIPT No matching script.")
 	}
 }
 

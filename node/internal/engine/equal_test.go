@@ -15,7 +15,8 @@ func TestRowsEqualRedis(t *testing.T) {
 	}
 	scripts := scriptRows()
 	commandtest.CompareRows(t, redis.Addr, scripts[:len(scripts)-1])
-	commandtest.CompareSubcommands(t, redis.Addr, scripts[len(scripts)-1])
+	commandtest.CompareSubcommands(t, redis.Addr, scripts[len(scripts)-1], "show")
+	commandtest.CompareSubcommands(t, testenv.Valkey9.Start(t).Addr, scriptRows()[len(scripts)-1], "debug", "exists", "flush", "kill", "load", "help")
 	commandtest.CompareRows(t, redis.Addr, functionRows())
 	commandtest.CompareSubcommands(t, redis.Addr, latencyRows()[0])
 	commandtest.CompareSubcommands(t, redis.Addr, clientRows()[0], "setinfo", "no-touch", "fresh")

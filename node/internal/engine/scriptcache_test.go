@@ -100,6 +100,19 @@ func TestScriptFlushReachesReplicas(t *testing.T) {
 	}
 }
 
+// SCRIPT SHOW finds a script in either part of the cache, and logs nothing.
+func TestScriptShow(t *testing.T) {
+	e, log, c := primary()
+	eval(t, c, "return 1")
+	e.HeardLevel(level.Scripts)
+	expect(t, c, "SCRIPT SHOW "+shaOf("return 1"), "$8 return 1")
+	if got := log.Units(0); len(got) != 0 {
+		t.Errorf("the log has %q", got)
+	}
+	eval(t, c, "return 2")
+	expect(t, successor(t, log), "SCRIPT SHOW "+shaOf("return 2"), "$8 return 2", "SCRIPT SHOW "+shaOf("return 1"), "-NOSCRIPT No matching script.")
+}
+
 // Replies that tell whether a script is cached wait until that is committed.
 func TestScriptCacheRepliesWait(t *testing.T) {
 	e, log, c := loggingScripts()
@@ -113,7 +126,9 @@ func TestScriptCacheRepliesWait(t *testing.T) {
 		seq     uint64
 	}{
 		{"SCRIPT|LOAD|return 1", 1}, {"SCRIPT|LOAD|return 1", 1}, {"SCRIPT|EXISTS|" + sha, 1}, {"EVALSHA|" + sha + "|0", 1},
+		{"SCRIPT|SHOW|" + sha, 1},
 		{"SCRIPT|FLUSH", 2}, {"SCRIPT|FLUSH", 2}, {"SCRIPT|EXISTS|" + sha, 2}, {"EVALSHA|" + sha + "|0", 2},
+		{"SCRIPT|SHOW|" + sha, 2},
 	} {
 		ran, err := e.Run(c, &resp.Writer{}, bytes.Split([]byte(step.request), []byte("|")))
 		if err != nil || ran.Seq != step.seq {

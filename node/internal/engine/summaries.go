@@ -109,6 +109,7 @@ var summaries = map[string]string{
 	"script|help":          "Explains the subcommands",
 	"script|kill":          "Ends a slow script that has not written",
 	"script|load":          "Makes a script known without running it",
+	"script|show":          "Returns the source of a cached script",
 	"slowlog":              "Commands about the log of slow commands",
 	"slowlog|get":          "Returns the newest slow commands",
 	"slowlog|help":         "Explains the subcommands",
