@@ -4,6 +4,7 @@
 //	testenv      starts real servers and brings the tools that tests need
 //	stores       etcd clusters and the S3 server, with their clients
 //	logtest      a log on real storage that a test writes entry by entry
+//	luagen       generates Lua programs, to compare scripts with Redis
 //	integration  tests of whole clusters, by what their users see
 //	clients      applications with the usual client libraries, through hand-overs and deaths
 //	frameworks   the own tests of frameworks for jobs, `make frameworks`
