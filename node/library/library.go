@@ -11,8 +11,8 @@ import (
 	"slices"
 )
 
-// Overhead is about what the interpreter of a library takes beside its source, in bytes.
-const Overhead = 200 << 10
+// Overhead is about what a loaded library takes apart from its source, in bytes.
+const Overhead = 1 << 10
 
 // Set is the libraries of a node. The zero value is empty and ready. It takes no lock.
 type Set struct {

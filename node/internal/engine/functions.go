@@ -3,7 +3,6 @@ package engine
 import (
 	"errors"
 	"fmt"
-	"maps"
 	"math"
 	"slices"
 	"strings"
@@ -63,7 +62,7 @@ func (e *Engine) libraries() *functions {
 
 // reload runs a library that was good when it came. If it is not any more, it has no functions.
 func (e *Engine) reload(name, code string) *script.Library {
-	lib, err := script.LoadLibrary(&loading{e: e, until: time.Now().Add(reloadTime)}, code, e.Limits.Script.Load())
+	lib, err := e.loader().Load(&loading{e: e, until: time.Now().Add(reloadTime)}, code)
 	if err != nil {
 		e.log.Error("a function library does not load here: it has no functions until it is replaced", "library", name, "err", err)
 		return &script.Library{Name: name, Err: err}
@@ -190,7 +189,15 @@ func (l *loading) Allowed([][]byte) (allowed, known bool) { return false, false 
 
 // load runs a library that has come.
 func (e *Engine) load(code string) (*script.Library, error) {
-	return script.LoadLibrary(&loading{e: e, until: time.Now().Add(loadTime)}, code, e.Limits.Script.Load())
+	return e.loader().Load(&loading{e: e, until: time.Now().Add(loadTime)}, code)
+}
+
+// loader is the one that all libraries share, for the present limit on a script's memory.
+func (e *Engine) loader() *script.Loader {
+	if s, limit := &e.scripts, e.Limits.Script.Load(); s.loader == nil || s.loaderLimit != limit {
+		s.loader, s.loaderLimit = script.NewLoader(limit), limit
+	}
+	return e.scripts.loader
 }
 
 // libraryChange is what a command changes of the libraries, in this order.
@@ -205,38 +212,60 @@ func errLibraryThere(name string) error {
 	return library.Error("Library '" + name + "' already exists")
 }
 
-// changeLibraries makes a change, unless two libraries would have a function of the same name.
+// changeLibraries makes a change, unless two libraries would have a function of the same name. Its
+// cost depends only on the libraries that change.
 func (e *Engine) changeLibraries(c *libraryChange) error {
-	now := e.libraries()
-	next := functions{of: e.ks, loaded: map[string]*loaded{}, byName: map[string]*script.Function{}}
-	if !c.flush {
-		maps.Copy(next.loaded, now.loaded)
-		delete(next.loaded, c.remove)
+	f, all := e.libraries(), e.ks.Libraries()
+	if err := f.checkNames(c); err != nil {
+		return err
 	}
-	for _, lib := range c.add {
-		delete(next.loaded, lib.Name)
-	}
-	for _, lib := range next.loaded {
-		next.add(lib)
-	}
-	for _, lib := range c.add {
-		for _, f := range lib.Functions {
-			if next.byName[lowered(f.Name)] != nil {
-				return library.Error("Function " + f.Name + " already exists")
-			}
-		}
-		next.add(lib)
-	}
-	all := e.ks.Libraries()
 	if c.flush {
 		all.Clear()
+		clear(f.loaded)
+		clear(f.byName)
 	}
 	all.Delete(c.remove)
+	f.remove(c.remove)
+	for _, lib := range c.add {
+		f.remove(lib.Name)
+	}
 	for _, lib := range c.add {
 		all.Put(lib.Name, lib.code)
+		f.add(lib)
 	}
-	next.changes = all.Changes()
-	e.scripts.funcs = next
+	f.changes = all.Changes()
 	e.slots = append(e.slots, e.last.slot(librariesKey))
 	return nil
+}
+
+// checkNames fails if a function that a change adds has the name of one that would remain.
+func (f *functions) checkNames(c *libraryChange) error {
+	replaced, added := map[string]bool{c.remove: true}, map[string]bool{}
+	for _, lib := range c.add {
+		replaced[lib.Name] = true
+	}
+	for _, lib := range c.add {
+		for _, fn := range lib.Functions {
+			name := lowered(fn.Name)
+			if other := f.byName[name]; added[name] || other != nil && !c.flush && !replaced[other.Library()] {
+				return library.Error("Function " + fn.Name + " already exists")
+			}
+			added[name] = true
+		}
+	}
+	return nil
+}
+
+// remove forgets a library, if it is there, and its functions.
+func (f *functions) remove(name string) {
+	lib := f.loaded[name]
+	if lib == nil {
+		return
+	}
+	delete(f.loaded, name)
+	for _, fn := range lib.Functions {
+		if key := lowered(fn.Name); f.byName[key] == fn {
+			delete(f.byName, key)
+		}
+	}
 }

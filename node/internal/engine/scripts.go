@@ -19,14 +19,16 @@ import (
 
 // scripts is what the engine keeps of them. The lock guards it.
 type scripts struct {
-	cache  scriptCache
-	lua    *script.Interpreter // nil: none was needed yet, or the last one was given up
-	client *Session            // whose commands are those of scripts
-	funcs  functions
-	run    *scriptRun // under way
-	spare  *scriptRun // for the next one
-	slow   *scriptRun // run, once it has taken its time and others are let in, see slowscript.go
-	over   sync.Cond  // slow has become nil
+	cache       scriptCache
+	lua         *script.Interpreter // nil: none was needed yet
+	client      *Session            // whose commands are those of scripts
+	funcs       functions
+	loader      *script.Loader // of the functions; nil: none was needed yet
+	loaderLimit int64          // its limit on memory
+	run         *scriptRun     // under way
+	spare       *scriptRun     // for the next one
+	slow        *scriptRun     // run, once it has taken its time and others are let in, see slowscript.go
+	over        sync.Cond      // slow has become nil
 
 	allowAll  bool  // DEBUG SET-DISABLE-DENY-SCRIPTS
 	busyAfter int64 // milliseconds after which a script is slow, 0: never; busy-reply-threshold
@@ -75,9 +77,7 @@ func eval(x *command.Ctx, readOnly, bySum bool) {
 	}
 	r := e.beginScript(x, sc.SHA, sc.Flags, readOnly)
 	defer e.endScript(r)
-	if r.ended(e.scripts.lua.Run(r, sc, x.Args[3:3+keys], x.Args[3+keys:], x.Out)) {
-		e.scripts.lua = nil
-	}
+	r.ended(e.scripts.lua.Run(r, sc, x.Args[3:3+keys], x.Args[3+keys:], x.Out))
 }
 
 // keysFit tells whether a script can have so many of the arguments as its keys, or answers why not.
@@ -193,7 +193,7 @@ func (e *Engine) beginScript(x *command.Ctx, name string, f script.Flags, readOn
 	return r
 }
 
-// ended takes how the script went. If it was stopped, its interpreter must not be used any more.
+// ended takes how the script went, and reports whether it was stopped.
 func (r *scriptRun) ended(result script.Result) (stopped bool) {
 	r.e.counted = result.Counted
 	// SCRIPT KILL is Redis's own error, and the rest of a transaction runs. An interruption is ours.

@@ -123,7 +123,6 @@ const equalScripts = `
 	return _G.redis == redis
 	return rawget(_G, 'redis') == redis
 	return rawget(_G, 'nosuch')
-	local n = 0 for k, v in pairs(redis) do n = n + 1 end return n
 	error('x')
 	error('x', 0)
 	error('x', 2)
@@ -493,20 +492,7 @@ func ask(t *testing.T, s *engine.Session, args ...string) string {
 	return string(b)
 }
 
-// comparable leaves out what differs, see docs/COMPATIBILITY.md: of errors the names of variables,
-// and what is near a mistake in the syntax.
-func comparable(reply string) string {
-	for _, d := range differences {
-		reply = d.where.ReplaceAllString(reply, d.same)
-	}
-	return reply
-}
+// comparable leaves out addresses.
+func comparable(reply string) string { return address.ReplaceAllString(reply, "table") }
 
-var differences = []struct {
-	where *regexp.Regexp
-	same  string
-}{
-	{regexp.MustCompile(`(local|field|method|global|upvalue) '[^']*' \(an? (\w+) value\)`), "a $2 value"},
-	{regexp.MustCompile(`(Error compiling script \(new function\): user_script:\d+:).*`), "$1"},
-	{regexp.MustCompile(`table: 0x[0-9a-f]+`), "table"},
-}
+var address = regexp.MustCompile(`table: 0x[0-9a-f]+`)

@@ -4,55 +4,56 @@ import (
 	"math"
 	"math/bits"
 
-	lua "github.com/yuin/gopher-lua"
+	"github.com/redoubtdb/redoubt/node/internal/lua"
+	"github.com/redoubtdb/redoubt/node/internal/lua/stdlib"
 )
 
-// bitFunctions are LuaJIT's library bit: operations on 32 bits.
-var bitFunctions = map[string]lua.LGFunction{
-	"tobit": func(l *lua.LState) int { return pushBits(l, bitArgument(l, 1)) },
-	"bnot":  func(l *lua.LState) int { return pushBits(l, ^bitArgument(l, 1)) },
-	"bswap": func(l *lua.LState) int { return pushBits(l, bits.ReverseBytes32(bitArgument(l, 1))) },
-	"tohex": bitToHex,
-
-	"band": bitOperator(func(a, b uint32) uint32 { return a & b }),
-	"bor":  bitOperator(func(a, b uint32) uint32 { return a | b }),
-	"bxor": bitOperator(func(a, b uint32) uint32 { return a ^ b }),
-
-	"lshift":  bitShift(func(b uint32, n int) uint32 { return b << n }),
-	"rshift":  bitShift(func(b uint32, n int) uint32 { return b >> n }),
-	"arshift": bitShift(func(b uint32, n int) uint32 { return uint32(int32(b) >> n) }),
-	"rol":     bitShift(bits.RotateLeft32),
-	"ror":     bitShift(func(b uint32, n int) uint32 { return bits.RotateLeft32(b, -n) }),
+// openBit returns LuaJIT's library bit: operations on 32 bits.
+func openBit(l *lua.Thread) *lua.Table {
+	return stdlib.NewLibrary(l, []stdlib.Entry{
+		{Name: "tobit", Func: func(l *lua.Thread) int { return pushBits(l, bitArgument(l, 1)) }},
+		{Name: "bnot", Func: func(l *lua.Thread) int { return pushBits(l, ^bitArgument(l, 1)) }},
+		{Name: "bswap", Func: func(l *lua.Thread) int { return pushBits(l, bits.ReverseBytes32(bitArgument(l, 1))) }},
+		{Name: "tohex", Func: bitToHex},
+		{Name: "band", Func: bitOperator(func(a, b uint32) uint32 { return a & b })},
+		{Name: "bor", Func: bitOperator(func(a, b uint32) uint32 { return a | b })},
+		{Name: "bxor", Func: bitOperator(func(a, b uint32) uint32 { return a ^ b })},
+		{Name: "lshift", Func: bitShift(func(b uint32, n int) uint32 { return b << n })},
+		{Name: "rshift", Func: bitShift(func(b uint32, n int) uint32 { return b >> n })},
+		{Name: "arshift", Func: bitShift(func(b uint32, n int) uint32 { return uint32(int32(b) >> n) })},
+		{Name: "rol", Func: bitShift(bits.RotateLeft32)},
+		{Name: "ror", Func: bitShift(func(b uint32, n int) uint32 { return bits.RotateLeft32(b, -n) })},
+	}...)
 }
 
 // bitArgument is the low half of a number, rounded as the processor does when this is added.
-func bitArgument(l *lua.LState, n int) uint32 {
+func bitArgument(l *lua.Thread, n int) uint32 {
 	const lowBits = 1<<52 + 1<<51
-	return uint32(math.Float64bits(number(l, n) + lowBits))
+	return uint32(math.Float64bits(l.CheckNumber(n) + lowBits))
 }
 
-func pushBits(l *lua.LState, b uint32) int { return push(l, lua.LNumber(int32(b))) }
+func pushBits(l *lua.Thread, b uint32) int { return l.Return(lua.Int(int(int32(b)))) }
 
-func bitOperator(op func(a, b uint32) uint32) lua.LGFunction {
-	return func(l *lua.LState) int {
+func bitOperator(op func(a, b uint32) uint32) lua.Func {
+	return func(l *lua.Thread) int {
 		b := bitArgument(l, 1)
-		for i := l.GetTop(); i > 1; i-- {
+		for i := l.Top(); i > 1; i-- {
 			b = op(b, bitArgument(l, i))
 		}
 		return pushBits(l, b)
 	}
 }
 
-func bitShift(op func(b uint32, n int) uint32) lua.LGFunction {
-	return func(l *lua.LState) int {
+func bitShift(op func(b uint32, n int) uint32) lua.Func {
+	return func(l *lua.Thread) int {
 		return pushBits(l, op(bitArgument(l, 1), int(bitArgument(l, 2)&31)))
 	}
 }
 
 // bitToHex writes the low digits, in capitals if their number is negative.
-func bitToHex(l *lua.LState) int {
+func bitToHex(l *lua.Thread) int {
 	b, n, digits := bitArgument(l, 1), int32(8), "0123456789abcdef"
-	if l.GetTop() > 1 {
+	if l.Top() > 1 {
 		n = max(int32(bitArgument(l, 2)), -math.MaxInt32)
 	}
 	if n < 0 {
@@ -63,5 +64,5 @@ func bitToHex(l *lua.LState) int {
 		text[i] = digits[b&15]
 		b >>= 4
 	}
-	return push(l, lua.LString(text))
+	return l.Return(l.NewStringFrom(text))
 }

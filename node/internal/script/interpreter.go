@@ -1,13 +1,12 @@
 package script
 
 import (
-	"context"
 	"errors"
 	"fmt"
-	"math/rand/v2"
+	"time"
 
-	lua "github.com/yuin/gopher-lua"
-
+	"github.com/redoubtdb/redoubt/node/internal/lua"
+	"github.com/redoubtdb/redoubt/node/internal/lua/stdlib"
 	"github.com/redoubtdb/redoubt/node/resp"
 )
 
@@ -20,7 +19,7 @@ type Host interface {
 	Allowed(args [][]byte) (allowed, known bool)
 	// Log is redis.log, from LogDebug to LogWarning.
 	Log(level int, message string)
-	// Pause is called about every millisecond while instructions run. The script ends with the
+	// Pause is called about every millisecond while a script runs. The script ends with the
 	// error, if there is one, and cannot catch it.
 	Pause() error
 }
@@ -43,159 +42,157 @@ type Result struct {
 
 // Interpreter runs scripts, one at a time.
 type Interpreter struct {
-	state   *lua.LState
-	guard   guard
-	globals *lua.LTable // what scripts find, with KEYS and ARGV
-	env     *lua.LTable // how they see it: read-only
-	sealed  map[*lua.LTable]*lua.LTable
-	random  random
+	vm      *lua.VM
+	globals *lua.Table
+	poll    func() error // askHost, bound once
 	args    arguments
-	json    jsonConfig
-	proto   int // that commands are called with
-	starter *lua.LFunction
-	loading bool                        // a library, which finds no commands
-	nested  int                         // protected calls and coroutines within each other
-	callers map[*lua.LState]*lua.LState // where protected calls are from
-	raised  struct {                    // where the last error was
-		source string
-		line   int
-	}
-	failure any // a panic of the host, on its way out
+
+	// Of the script under way.
+	host  Host
+	asked time.Duration // when the host was last asked, by clock; 0: the clock was not read yet
+	json  jsonConfig
+	proto int // that commands are called with
 }
 
-// Sizes of the interpreter's stacks, in values and calls.
-const (
-	stackSize    = 1 << 10
-	stackGrow    = 1 << 12
-	maxStackSize = 1 << 18
-	maxCalls     = 8000
-)
-
 // New makes an interpreter whose scripts may hold so many bytes.
-func New(memory int64) *Interpreter { return newInterpreter(memory, false) }
-
-// newInterpreter makes an interpreter; a small one takes less memory as long as calls are not deep.
-func newInterpreter(memory int64, small bool) *Interpreter {
-	in := &Interpreter{random: newRandom(rand.Int32()), sealed: map[*lua.LTable]*lua.LTable{}, callers: map[*lua.LState]*lua.LState{}}
-	in.state = lua.NewState(lua.Options{
-		SkipOpenLibs:  true,
-		CallStackSize: maxCalls, RegistrySize: stackSize, RegistryGrowStep: stackGrow, RegistryMaxSize: maxStackSize,
-		MinimizeStackMemory: small,
-	})
-	in.state.Options.MinimizeStackMemory = true // of coroutines
-	in.guard = guard{Context: context.Background(), in: in, limit: memory}
-	in.starter = in.state.NewFunction(in.start)
-	in.state.G.MainThread, in.state.G.CurrentThread = in.state, in.state
-	in.open()
-	in.state.SetContext(&in.guard)
+func New(memory int64) *Interpreter {
+	in := newInterpreter(memory)
+	in.setUp(func(l *lua.Thread) { in.globals = in.openGlobals(l, true) })
 	return in
 }
 
-// Run runs a script, and writes its one reply to out. Its interpreter is not to be used again when it
-// was stopped.
-func (in *Interpreter) Run(h Host, s *Script, keys, args [][]byte, out *resp.Writer) Result {
-	in.begin(h)
-	in.globals.RawSetString("KEYS", list(keys))
-	in.globals.RawSetString("ARGV", list(args))
-	fn := in.state.NewFunctionFromProto(s.proto)
-	if fn.Env = in.env; s.reads {
-		fn.Env = in.globals // it finds the same without a detour
-	}
-	return in.answer(in.protected(fn), s.SHA, chunkName, out)
+func newInterpreter(memory int64) *Interpreter {
+	in := &Interpreter{vm: lua.NewVM(int(max(memory, leastMemory)))}
+	in.poll = in.askHost
+	return in
 }
 
-// begin prepares for a script.
-func (in *Interpreter) begin(h Host) {
-	in.guard.begin(h)
-	in.json, in.proto, in.nested, in.failure = defaultJSON, 2, 0, nil
-	clear(in.callers)
+// leastMemory is the lowest limit, which has room for the libraries themselves.
+const leastMemory = 256 << 10
+
+// setUp runs what builds the interpreter's tables.
+func (in *Interpreter) setUp(build func(*lua.Thread)) {
+	if err := in.vm.Run(nil, build); err != nil {
+		panic("script: " + err.Error()) // leastMemory has room for it
+	}
 }
 
-// protected calls a function. Its result is on top of the stack, unless it has failed.
-func (in *Interpreter) protected(fn *lua.LFunction, args ...lua.LValue) error {
-	l := in.state
-	l.SetTop(0)
-	l.Push(in.starter)
-	l.Push(fn)
-	for _, a := range args {
-		l.Push(a)
+// askEvery is how often the host is asked.
+const askEvery = time.Millisecond
+
+var started = time.Now()
+
+// clock is cheaper than time.Now, as it reads only the monotonic clock.
+func clock() time.Duration { return time.Since(started) }
+
+func (in *Interpreter) askHost() error {
+	now := clock()
+	if in.asked == 0 {
+		in.asked = now
 	}
-	err := l.PCall(1+len(args), 1, nil)
-	if in.failure != nil {
-		panic(in.failure)
+	if now-in.asked < askEvery {
+		return nil
 	}
+	err := in.host.Pause()
+	in.asked = clock()
 	return err
 }
 
-// answer writes the one reply of what has run: a script or function of a name, from a chunk.
-func (in *Interpreter) answer(err error, name, chunk string, out *resp.Writer) Result {
-	l := in.state
-	defer l.SetTop(0)
-	r := Result{Stopped: in.guard.stopped}
-	switch {
-	case r.Stopped != nil:
-		out.Error(fmt.Sprintf("ERR %s script: %s, on @%s:1.", r.Stopped, name, chunk))
-	case err != nil:
-		r.Counted = in.fail(out, name, err)
-	default:
-		w := replyWriter{in: in, out: out}
-		w.answer(l.Get(-1))
-		r.Counted = w.counted
-	}
-	return r
+// run runs body for a host. The error is the host's, or a *lua.Error.
+func (in *Interpreter) run(h Host, body func(*lua.Thread)) error {
+	in.host, in.asked, in.json, in.proto = h, 0, defaultJSON, 2
+	err := in.vm.Run(in.poll, body)
+	in.host = nil
+	return err
 }
 
-// Held is how many bytes the last script held when it was last measured.
-func (in *Interpreter) Held() int64 { return in.guard.held }
+var keyKeys, keyArgv = lua.Key("KEYS"), lua.Key("ARGV")
 
-// newTable makes a table with room for so many elements and fields. What the interpreter makes of itself
-// when the first one comes is large.
-func newTable(elements, fields int) *lua.LTable {
-	return (*lua.LState)(nil).CreateTable(min(elements, 1<<10), min(fields, 1<<10))
+// Run runs a script, and writes its one reply to out.
+func (in *Interpreter) Run(h Host, s *Script, keys, args [][]byte, out *resp.Writer) Result {
+	defer in.globals.Replace(keyKeys, lua.False) // so that they can be freed
+	defer in.globals.Replace(keyArgv, lua.False)
+	return in.answer(h, s.SHA, scriptChunk, out, func(l *lua.Thread) int {
+		l.Push(l.NewClosure(s.proto, in.globals))
+		in.globals.Replace(keyKeys, pushList(l, keys))
+		in.globals.Replace(keyArgv, pushList(l, args))
+		l.SetTop(1)
+		return 0
+	})
 }
 
-func list(values [][]byte) *lua.LTable {
-	t := newTable(len(values), 0)
+// pushList pushes a table of strings, and returns it.
+func pushList(l *lua.Thread, values [][]byte) lua.Value {
+	t := l.NewTable(len(values), 0)
+	l.Push(t.Value())
 	for i, v := range values {
-		t.RawSetInt(i+1, lua.LString(v))
+		t.Array()[i] = l.NewStringFrom(v)
 	}
-	return t
+	return t.Value()
 }
 
-// fail answers an error that nobody has caught.
-func (in *Interpreter) fail(out *resp.Writer, name string, err error) (counted bool) {
-	msg, counted, ok := in.message(err)
-	if !ok {
-		out.Error("ERR Error running script " + name + ", " + msg)
-		return false
+// answer calls the function that prepare pushes, with the arguments that it pushes and counts, and
+// writes the one reply. name is that of the script or function, and chunk that of its source.
+func (in *Interpreter) answer(h Host, name, chunk string, out *resp.Writer, prepare func(*lua.Thread) int) (r Result) {
+	start := len(out.B)
+	err := in.run(h, func(l *lua.Thread) {
+		var f failure
+		if l.PCall(prepare(l), 1, func(err *lua.Error) { f = describe(l, err) }) != nil {
+			r.Counted = f.counted
+			out.Error(f.text(name))
+			return
+		}
+		w := replyWriter{l: l, out: out, resp3: in.proto >= 3, end: start + in.vm.Limit()}
+		w.value(l.Arg(1), 0)
+		r.Counted = w.counted
+	})
+	if err == nil {
+		return r
 	}
-	if at := in.raised; at.line > 0 {
-		msg = fmt.Sprintf("%s script: %s, on @%s:%d.", msg, name, at.source, at.line)
+	out.Truncate(start)
+	if raised := (*lua.Error)(nil); errors.As(err, &raised) { // the arguments or the reply are too large
+		out.Error("ERR " + raised.Error())
+		return Result{}
 	}
-	out.Error(msg)
-	return counted
+	out.Error(fmt.Sprintf("ERR %s script: %s, on %s:1.", err, name, chunk))
+	return Result{Stopped: err}
 }
 
-// message is what an error says that a script has raised; false: it is the interpreter's own. counted is
-// that of Result.
-func (in *Interpreter) message(err error) (msg string, counted, raised bool) {
-	var api *lua.ApiError
-	if !errors.As(err, &api) {
-		return err.Error(), false, false
-	}
-	if t, ok := api.Object.(*lua.LTable); ok {
-		return text0(t.RawGetString("err")), t.RawGetString(countedField) == lua.LTrue, true
-	}
-	return "ERR " + in.text(api.Object), false, true
+// Held is how many bytes the last script held at most when it ended.
+func (in *Interpreter) Held() int64 { return int64(in.vm.Held()) }
+
+// failure is an error that a script has not caught.
+type failure struct {
+	message string
+	counted bool // see Result
+	at      lua.Position
 }
 
-// text0 is a string or number as text, and nothing of all else.
-func text0(v lua.LValue) string {
-	switch v := v.(type) {
-	case lua.LString:
-		return string(v)
-	case lua.LNumber:
-		return formatNumber(float64(v))
+// describe is called where an error was raised. One from a Go function is located at its caller.
+func describe(l *lua.Thread, err *lua.Error) (f failure) {
+	if f.at, _ = l.Position(0); f.at.Native {
+		f.at, _ = l.Position(1)
 	}
-	return ""
+	v := err.Value
+	switch {
+	case v.Table() == nil:
+		f.message = "ERR " + stdlib.ToString(l, v).Text()
+	case l.Index(v, keyErr).IsText():
+		f.message, f.counted = l.Index(v, keyErr).Text(), v.Table().Get(keyCounted) == lua.True
+	default:
+		f.message = "ERR unknown error"
+	}
+	f.message = lua.CString(f.message)
+	return f
+}
+
+// text is the error reply for a script or function.
+func (f failure) text(name string) string {
+	switch {
+	case f.message == "" && f.at.Source == "":
+		return "ERR error in error handling"
+	case f.at.Source == "":
+		return f.message
+	}
+	return fmt.Sprintf("%s script: %s, on %s:%d.", f.message, name, f.at.Source, f.at.Line)
 }

@@ -1,25 +1,36 @@
 package script
 
 import (
+	"cmp"
 	"strings"
 
-	lua "github.com/yuin/gopher-lua"
-
+	"github.com/redoubtdb/redoubt/node/internal/lua"
+	"github.com/redoubtdb/redoubt/node/internal/lua/stdlib"
 	"github.com/redoubtdb/redoubt/node/library"
 	"github.com/redoubtdb/redoubt/node/resp"
 )
 
-// Library is a function library that was run, so that its functions can be called. It has an interpreter
-// of its own: what its functions leave in its variables is there for the next call, and is its alone.
+// Loader loads function libraries, which share its interpreter. What a library's functions leave in
+// its variables is there for the next call, and no other library can reach it.
+type Loader struct {
+	in         *Interpreter
+	other      *lua.Table // the globals that are not in use: those for loading, or meanwhile those for calls
+	loading    *Library   // nil: none
+	registered *lua.Table // its functions, on the stack so that their memory counts
+}
+
+// Library is a function library that was run, so that its functions can be called.
 type Library struct {
 	Name      string
 	Functions []*Function // as they were registered
 	Err       error       // why it did not load; it then has no functions
 
-	in        *Interpreter // nil if the library did not load
-	registry  *lua.LTable  // where the meter finds the functions
-	calls     int
-	allocated int64 // by the process, when what it keeps was last measured
+	in      *Interpreter
+	names   map[string]struct{} // of its functions in lower case, while it loads
+	held    int                 // at most: what it kept when it was measured, and what it has allocated since
+	kept    int                 // when it was last measured
+	measure int                 // held, at which it is measured again
+	spent   bool
 }
 
 // Function is a function of a library.
@@ -29,138 +40,129 @@ type Function struct {
 	Flags       Flags
 
 	library *Library
-	call    *lua.LFunction
+	call    lua.Value
 }
 
 const (
 	// libraryChunk is what libraries are called in error messages.
-	libraryChunk = "user_function"
+	libraryChunk = "@user_function"
 	// keptShare is which part of what a call may hold a library may keep from one to the next.
 	keptShare = 8
-	// settleEvery is after how many calls a library is looked at that may keep too much. A call may make
-	// a table of 32 MB before it is measured itself: see maxArray.
-	settleEvery = 8
 )
 
-// scriptsAlone are what functions do not find in the library redis.
-var scriptsAlone = [...]string{"breakpoint", "debug", "replicate_commands"}
+// NewLoader makes a loader of libraries whose functions may hold so many bytes.
+func NewLoader(memory int64) *Loader {
+	in := newInterpreter(memory)
+	loader := &Loader{in: in}
+	in.setUp(func(l *lua.Thread) {
+		in.globals = in.openGlobals(l, false)
+		// A library's chunk sees only what it takes to register functions.
+		redis := stdlib.Register(l, in.openLogging(l), stdlib.Entry{Name: "register_function", Func: loader.register})
+		loader.other = l.NewTable(0, 2)
+		setField(l, loader.other, "redis", redis.Value())
+		setField(l, loader.other, "server", redis.Value())
+		rejectUnknown(l, redis)
+		rejectUnknown(l, loader.other)
+		seal(loader.other)
+	})
+	return loader
+}
 
-// LoadLibrary runs the source of a library, whose functions may hold so many bytes. The host is asked as with
-// scripts, but is called for logging alone. An error is what the client is told.
-func LoadLibrary(h Host, code string, memory int64) (*Library, error) {
+// Load runs the source of a library. The host is asked as with scripts, but is called for logging
+// alone. An error is what the client is told.
+func (loader *Loader) Load(h Host, code string) (*Library, error) {
 	head, err := library.Parse(code)
 	if err != nil {
 		return nil, err
 	}
-	proto, err := compile(head.Body, libraryChunk, functionsAlone)
+	proto, err := lua.Compile(head.Body, libraryChunk)
 	if err != nil {
 		return nil, errorf("Error compiling function: %s", err)
 	}
-	in := newInterpreter(memory, true)
-	lib := &Library{Name: head.Name, in: in, registry: newTable(0, 0)}
-	in.state.G.Registry.RawSetString("functions", lib.registry)
-	redis := in.unsealed(in.globals.RawGetString("redis").(*lua.LTable))
-	for _, name := range scriptsAlone {
-		redis.RawSetString(name, lua.LNil)
+	lib := &Library{Name: head.Name, in: loader.in, names: map[string]struct{}{}, held: proto.Size()}
+	if err := loader.run(h, lib, proto); err != nil {
+		return nil, errorf("Error registering functions: %s", err)
 	}
-	if err := lib.run(h, proto); err != nil {
-		return nil, err
-	}
-	if len(lib.Functions) == 0 {
+	switch lib.names = nil; {
+	case len(lib.Functions) == 0:
 		return nil, Error("No functions registered")
-	}
-	if lib.keepsTooMuch() {
-		return nil, Error("Error registering functions: " + errMemory.Error())
+	case lib.keepsTooMuch():
+		return nil, Error("Error registering functions: " + lua.ErrMemory)
 	}
 	return lib, nil
 }
 
-// run runs the library's chunk, which sees nothing but what it takes to register functions.
-func (lib *Library) run(h Host, proto *lua.FunctionProto) error {
-	in := lib.in
-	usual := in.env.Metatable.(*lua.LTable)
-	names := in.library(nil)
-	names.RawSetString("redis", in.seal(lib.openRedis()))
-	names.Metatable = in.globals.Metatable
-	sight := newTable(0, 2)
-	sight.RawSetString("__index", names)
-	sight.RawSetString("__newindex", usual.RawGetString("__newindex"))
-
-	in.env.Metatable, in.loading = sight, true
-	defer func() { in.env.Metatable, in.loading = usual, false }()
-	in.begin(h)
-	fn := in.state.NewFunctionFromProto(proto)
-	fn.Env = in.env
-	err := in.protected(fn)
-	in.state.SetTop(0)
-	switch stopped := in.guard.stopped; {
-	case stopped != nil:
-		return errorf("Error registering functions: %s", stopped)
-	case err != nil:
-		msg, _, _ := in.message(err)
-		return errorf("Error registering functions: %s", msg)
-	}
-	return nil
-}
-
-// openRedis is the library redis as the chunk sees it.
-func (lib *Library) openRedis() *lua.LTable {
-	in := lib.in
-	t := in.library(map[string]lua.LGFunction{"register_function": lib.register, "log": in.log})
-	setConstants(t, false)
-	t.Metatable = in.globals.Metatable
-	return t
+// run runs a library's chunk. Its closures keep the table of globals, whose contents differ meanwhile.
+func (loader *Loader) run(h Host, lib *Library, proto *lua.Proto) error {
+	in := loader.in
+	in.globals.Swap(loader.other)
+	loader.loading = lib
+	defer func() {
+		in.globals.Swap(loader.other)
+		loader.loading = nil
+	}()
+	var failed error
+	stopped := in.run(h, func(l *lua.Thread) {
+		l.Push(l.NewTable(0, 0).Value())
+		loader.registered = l.Arg(1).Table()
+		l.Push(l.NewClosure(proto, in.globals))
+		if err := l.PCall(0, 0, nil); err != nil {
+			failed = Error(describe(l, err).message)
+		}
+	})
+	loader.registered = nil
+	return cmp.Or(stopped, failed)
 }
 
 // Call calls the function, and writes its one reply to out.
 func (f *Function) Call(h Host, keys, args [][]byte, out *resp.Writer) Result {
-	in := f.library.in
-	in.begin(h)
-	err := in.protected(f.call, list(keys), list(args))
-	return in.answer(err, f.Name, libraryChunk, out)
+	lib := f.library
+	r := lib.in.answer(h, f.Name, libraryChunk, out, func(l *lua.Thread) int {
+		l.Push(f.call)
+		pushList(l, keys)
+		pushList(l, args)
+		return 2
+	})
+	lib.spent = r.Stopped != nil || lib.keepsTooMuch()
+	return r
 }
 
 // Library is the name of the library that has it.
 func (f *Function) Library() string { return f.library.Name }
 
-// Spent tells whether the library is to be loaded anew after a call: it was stopped, or keeps more than it
+// Spent tells whether the library is to be loaded again after a call: it was stopped, or keeps more than it
 // may. What its functions have left in its variables is gone then.
-func (f *Function) Spent() bool {
-	lib := f.library
-	if lib.calls++; lib.in.guard.stopped != nil {
-		return true
-	}
-	return lib.calls%settleEvery == 0 && lib.keepsTooMuch()
-}
+func (f *Function) Spent() bool { return f.library.spent }
 
-// keepsTooMuch measures what the library keeps, if the process has allocated as much since it last did.
+// keepsTooMuch is called after the library has run. It measures what the library keeps once that may
+// exceed its share, but not more often than after a quarter of that share was allocated.
 func (lib *Library) keepsTooMuch() bool {
-	g := &lib.in.guard
-	most, now := g.limit/keptShare, g.processAllocated()
-	if lib.calls > 0 && now-lib.allocated < most {
+	lib.held += lib.in.vm.Allocated()
+	most := lib.in.vm.Limit() / keptShare
+	if lib.held <= max(most, lib.measure) {
 		return false
 	}
-	lib.allocated = now
-	var m meter
-	return m.all(lib.in.state, most) > most
+	roots := make([]lua.Value, len(lib.Functions))
+	for i, f := range lib.Functions {
+		roots[i] = f.call
+	}
+	lib.held = lib.in.vm.Reachable(most, roots...)
+	lib.kept, lib.measure = lib.held, lib.held+most/4
+	return lib.held > most
 }
 
-// Held is how many bytes the library held when it was last measured in a call.
-func (lib *Library) Held() int64 {
-	if lib.in == nil {
-		return 0
-	}
-	return lib.in.Held()
-}
+// Held is how many bytes the library kept when it was last measured.
+func (lib *Library) Held() int64 { return int64(lib.kept) }
 
 // register is redis.register_function.
-func (lib *Library) register(l *lua.LState) int {
-	if !lib.in.loading {
+func (loader *Loader) register(l *lua.Thread) int {
+	lib := loader.loading
+	if lib == nil {
 		return fail(l, "redis.register_function can only be called on FUNCTION LOAD command")
 	}
 	f := &Function{library: lib, Flags: Declared}
 	why := ""
-	switch l.GetTop() {
+	switch l.Top() {
 	case 1:
 		why = f.named(l)
 	case 2:
@@ -168,75 +170,68 @@ func (lib *Library) register(l *lua.LState) int {
 	default:
 		why = "wrong number of arguments to redis.register_function"
 	}
+	_, taken := lib.names[strings.ToLower(f.Name)] // functions are called in any case
 	switch {
 	case why != "":
 	case !library.ValidName(f.Name):
 		why = library.ErrName.Error()
-	case lib.has(f.Name):
+	case taken:
 		why = "Function already exists in the library"
 	}
 	if why != "" {
 		return fail(l, why)
 	}
 	lib.Functions = append(lib.Functions, f)
-	lib.registry.RawSetInt(len(lib.Functions), f.call)
+	lib.names[strings.ToLower(f.Name)] = struct{}{}
+	loader.registered.Set(l, l.NewString(f.Name), f.call)
+	if f.Description != nil {
+		loader.registered.SetInt(l, len(lib.Functions), lua.String(*f.Description))
+	}
 	return 0
 }
 
-// has tells whether a function is there; they are called in any case.
-func (lib *Library) has(name string) bool {
-	for _, f := range lib.Functions {
-		if strings.EqualFold(f.Name, name) {
-			return true
-		}
-	}
-	return false
-}
-
 // positional reads a name and a function.
-func (f *Function) positional(l *lua.LState) (why string) {
-	if !isText(l.Get(1)) {
+func (f *Function) positional(l *lua.Thread) (why string) {
+	if !l.Arg(1).IsText() {
 		return "first argument to redis.register_function must be a string"
 	}
-	f.Name = text0(l.Get(1))
-	call, ok := l.Get(2).(*lua.LFunction)
-	if !ok {
+	f.Name = l.Arg(1).Text()
+	if f.call = l.Arg(2); f.call.Function() == nil {
 		return "second argument to redis.register_function must be a function"
 	}
-	f.call = call
 	return ""
 }
 
 // named reads a table of arguments.
-func (f *Function) named(l *lua.LState) (why string) {
-	t, ok := l.Get(1).(*lua.LTable)
-	if !ok {
+func (f *Function) named(l *lua.Thread) (why string) {
+	t := l.Arg(1).Table()
+	if t == nil {
 		return "calling redis.register_function with a single argument is only applicable to Lua table (representing named arguments)."
 	}
 	named := false
-	for k, v := t.Next(lua.LNil); k != lua.LNil; k, v = t.Next(k) {
-		if !isText(k) {
+	for k, v, at := t.Entry(0); at != 0; k, v, at = t.Entry(at) {
+		if !k.IsText() {
 			return "named argument key given to redis.register_function is not a string"
 		}
-		switch strings.ToLower(text0(k)) {
+		switch strings.ToLower(k.Text()) {
 		case "function_name":
-			if named = isText(v); !named {
+			if named = v.IsText(); !named {
 				return "function_name argument given to redis.register_function must be a string"
 			}
-			f.Name = text0(v)
+			f.Name = v.Text()
 		case "description":
-			if !isText(v) {
+			if !v.IsText() {
 				return "description argument given to redis.register_function must be a string"
 			}
-			d := text0(v)
+			d := v.Text()
 			f.Description = &d
 		case "callback":
-			if f.call, ok = v.(*lua.LFunction); !ok {
+			if f.call = v; v.Function() == nil {
 				return "callback argument given to redis.register_function must be a function"
 			}
 		case "flags":
-			flags, ok := v.(*lua.LTable)
-			if !ok {
+			flags := v.Table()
+			if flags == nil {
 				return "flags argument to redis.register_function must be a table representing function flags"
 			}
 			if !f.flags(flags) {
@@ -249,20 +244,20 @@ func (f *Function) named(l *lua.LState) (why string) {
 	switch {
 	case !named:
 		return "redis.register_function must get a function name argument"
-	case f.call == nil:
+	case f.call.IsNil():
 		return "redis.register_function must get a callback argument"
 	}
 	return ""
 }
 
 // flags reads a list of flags; false: one is none.
-func (f *Function) flags(t *lua.LTable) bool {
+func (f *Function) flags(t *lua.Table) bool {
 	for i := 1; ; i++ {
-		v := t.RawGetInt(i)
-		if v == lua.LNil {
+		v := t.GetInt(i)
+		if v.IsNil() {
 			return true
 		}
-		flag := flagOf(strings.ToLower(text0(v)))
+		flag := flagOf(strings.ToLower(v.Text()))
 		if flag == 0 {
 			return false
 		}

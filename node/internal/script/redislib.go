@@ -5,242 +5,243 @@ import (
 	"strings"
 	"unsafe"
 
-	lua "github.com/yuin/gopher-lua"
-
 	"github.com/redoubtdb/redoubt/internal/large"
 	"github.com/redoubtdb/redoubt/internal/scriptset"
+	"github.com/redoubtdb/redoubt/node/internal/lua"
+	"github.com/redoubtdb/redoubt/node/internal/lua/stdlib"
 	"github.com/redoubtdb/redoubt/node/resp"
 )
 
-// Version of Redis that scripts are told.
+// What scripts are told about the server: its name, and the versions whose scripting it has.
 const (
-	redisVersion    = "7.4.0"
-	redisVersionNum = 7<<16 | 4<<8
+	serverName       = "redoubt"
+	redisVersion     = "7.4.0"
+	redisVersionNum  = 7<<16 | 4<<8
+	valkeyVersion    = "8.0.0"
+	valkeyVersionNum = 8 << 16
 )
 
-func (in *Interpreter) openRedis() *lua.LTable {
-	t := in.library(map[string]lua.LGFunction{
-		"error_reply":        errorReply,
-		"status_reply":       statusReply,
-		"sha1hex":            sha1Hex,
-		"log":                in.log,
-		"setresp":            in.setResp,
-		"set_repl":           setRepl,
-		"acl_check_cmd":      in.aclCheckCommand,
-		"replicate_commands": func(l *lua.LState) int { return push(l, lua.LTrue) },
-		"breakpoint":         func(l *lua.LState) int { return push(l, lua.LFalse) },
-		"debug":              func(*lua.LState) int { return 0 },
-	})
-	t.RawSetString("call", callFunction)
-	t.RawSetString("pcall", pcallFunction)
-	setConstants(t, true)
+// openRedis returns the library redis of scripts, or that of functions.
+func (in *Interpreter) openRedis(l *lua.Thread, forScripts bool) *lua.Table {
+	t := stdlib.Register(l, in.openLogging(l), []stdlib.Entry{
+		{Name: "error_reply", Func: errorReply},
+		{Name: "status_reply", Func: statusReply},
+		{Name: "sha1hex", Func: sha1Hex},
+		{Name: "setresp", Func: in.setResp},
+		{Name: "set_repl", Func: setRepl},
+		{Name: "acl_check_cmd", Func: in.aclCheckCommand},
+		{Name: "pcall", Func: func(l *lua.Thread) int { return in.command(l, false) }},
+		{Name: "call", Func: func(l *lua.Thread) int { return in.command(l, true) }},
+	}...)
+	for name, n := range map[string]int{"REPL_NONE": 0, "REPL_AOF": 1, "REPL_SLAVE": 2, "REPL_REPLICA": 2, "REPL_ALL": 3} {
+		setField(l, t, name, lua.Int(n))
+	}
+	if !forScripts {
+		return t
+	}
+	return stdlib.Register(l, t, []stdlib.Entry{
+		{Name: "replicate_commands", Func: func(l *lua.Thread) int { return l.Return(lua.True) }},
+		{Name: "breakpoint", Func: func(l *lua.Thread) int { return l.Return(lua.False) }},
+		{Name: "debug", Func: func(*lua.Thread) int { return 0 }},
+	}...)
+}
+
+// openLogging returns the part of the library redis that a library also has while it loads.
+func (in *Interpreter) openLogging(l *lua.Thread) *lua.Table {
+	t := stdlib.Register(l, l.NewTable(0, 64), stdlib.Entry{Name: "log", Func: in.log})
+	for name, s := range map[string]string{"SERVER_NAME": serverName, "REDIS_VERSION": redisVersion, "VALKEY_VERSION": valkeyVersion} {
+		setField(l, t, name, lua.String(s))
+	}
+	for name, n := range map[string]int{
+		"REDIS_VERSION_NUM": redisVersionNum, "VALKEY_VERSION_NUM": valkeyVersionNum,
+		"LOG_DEBUG": LogDebug, "LOG_VERBOSE": LogVerbose, "LOG_NOTICE": LogNotice, "LOG_WARNING": LogWarning,
+	} {
+		setField(l, t, name, lua.Int(n))
+	}
 	return t
 }
 
-// setConstants gives the library redis its constants, with those of redis.set_repl or without.
-func setConstants(t *lua.LTable, repl bool) {
-	t.RawSetString("REDIS_VERSION", lua.LString(redisVersion))
-	for name, n := range map[string]int{
-		"REDIS_VERSION_NUM": redisVersionNum,
-		"LOG_DEBUG":         LogDebug, "LOG_VERBOSE": LogVerbose, "LOG_NOTICE": LogNotice, "LOG_WARNING": LogWarning,
-	} {
-		t.RawSetString(name, lua.LNumber(n))
-	}
-	if !repl {
-		return
-	}
-	for name, n := range map[string]int{"REPL_NONE": 0, "REPL_AOF": 1, "REPL_SLAVE": 2, "REPL_REPLICA": 2, "REPL_ALL": 3} {
-		t.RawSetString(name, lua.LNumber(n))
-	}
-}
-
 // fail raises an error of the redis library, which has a table's form.
-func fail(l *lua.LState, msg string) int {
-	l.Error(errorTable(msg), 0)
+func fail(l *lua.Thread, msg string) int {
+	l.Raise(errorTable(l, msg).Value())
 	return 0
 }
 
-// redis.call and redis.pcall are the same in all interpreters, so that compiled scripts have them at hand.
-// The quiet ones are for statements, whose results are dropped: none are made.
-var (
-	callFunction       = &lua.LFunction{IsG: true, GFunction: func(l *lua.LState) int { return command(l, true, false) }}
-	pcallFunction      = &lua.LFunction{IsG: true, GFunction: func(l *lua.LState) int { return command(l, false, false) }}
-	quietCallFunction  = &lua.LFunction{IsG: true, GFunction: func(l *lua.LState) int { return command(l, true, true) }}
-	quietPcallFunction = &lua.LFunction{IsG: true, GFunction: func(l *lua.LState) int { return command(l, false, true) }}
-)
+// commandCost is the work that a command or a log line counts as. It may take much longer, so only a few run
+// between two looks at the clock.
+const commandCost = 2500
 
 // command runs a command for redis.call, which raises its error, or redis.pcall, which returns it.
-func command(l *lua.LState, raise, quiet bool) int {
-	in := l.Context().(*guard).in
-	if in.loading { // a function of the library, which looks for it in vain
-		name := "call"
-		if !raise {
-			name = "pcall"
-		}
-		l.RaiseError(errNoGlobal, name)
-	}
+func (in *Interpreter) command(l *lua.Thread, raise bool) int {
+	l.Work(commandCost)
 	args, why := in.args.take(l)
-	var reply lua.LValue
+	var reply lua.Value
 	if why != "" {
-		reply = errorTable(why)
+		reply = errorTable(l, why).Value()
 	} else {
-		b := in.call(args)
-		raise = raise && b[0] == '-'
-		if quiet && !raise {
+		b := in.host.Call(in.proto, args)
+		l.Work(len(b) / 8)
+		if raise = raise && b[0] == '-'; !raise && !l.WantsResults() {
 			return 0
 		}
-		reply = in.reply(l, b)
+		reply = readReply(l, b)
 	}
 	if raise {
-		l.Error(reply, 0)
+		l.Raise(reply)
 	}
-	l.Push(reply)
-	return 1
-}
-
-// call keeps a panic of the host from being caught by the script.
-func (in *Interpreter) call(args [][]byte) []byte {
-	defer func() {
-		if r := recover(); r != nil {
-			in.failure = r
-			in.guard.stopped = errMemory
-			panic(r)
-		}
-	}()
-	return in.guard.host.Call(in.proto, args)
+	return l.Return(reply)
 }
 
 // arguments are those of the command that is called, in memory that the next one uses again.
 type arguments struct {
 	bytes []byte
-	ends  []int
 	list  [][]byte
 }
 
-// keptArguments is the largest memory in bytes that is kept for the next command.
-const keptArguments = 64 << 10
+const (
+	// keptArguments is the largest memory in bytes that is kept for the next command.
+	keptArguments = 64 << 10
+	// numberRoom bounds the text of a number.
+	numberRoom = 32
+)
 
 // take takes a function's arguments as those of a command, or tells why they are none.
-func (a *arguments) take(l *lua.LState) (args [][]byte, why string) {
-	n := l.GetTop()
-	if n == 0 {
+func (a *arguments) take(l *lua.Thread) (args [][]byte, why string) {
+	values := l.Args()
+	if len(values) == 0 {
 		return nil, "Please specify at least one argument for this redis lib call"
 	}
-	if cap(a.bytes) > keptArguments || cap(a.list) > keptArguments/16 {
-		*a = arguments{}
-	}
-	a.bytes, a.ends, a.list = a.bytes[:0], a.ends[:0], a.list[:0]
-	for i := range n {
-		switch v := l.Get(i + 1).(type) {
-		case lua.LString:
-			if len(v) < large.From {
-				a.bytes = append(a.bytes, v...)
-			}
-		case lua.LNumber:
-			a.bytes = appendArgument(a.bytes, float64(v))
-		default:
+	small, all := 0, 0
+	for _, v := range values {
+		n := numberRoom
+		if v.IsString() {
+			n = len(v.Str())
+		} else if !v.IsNumber() {
 			return nil, "Lua redis lib command arguments must be strings or integers"
 		}
-		a.ends = append(a.ends, len(a.bytes))
-	}
-	start := 0
-	for _, end := range a.ends {
-		a.list = append(a.list, a.bytes[start:end:end])
-		start = end
-	}
-	for i := range n {
-		if v, ok := l.Get(i + 1).(lua.LString); ok && len(v) >= large.From {
-			a.list[i] = large.Clone(unsafe.Slice(unsafe.StringData(string(v)), len(v)), 0) // the host's to keep
+		if all += n; n < large.From {
+			small += n
 		}
 	}
-	return a.list, ""
+	if all > maxCommandBytes {
+		l.Raise(lua.String(lua.ErrMemory))
+	}
+	l.Work(all / 8)
+	if small > cap(a.bytes) || cap(a.bytes) > keptArguments || cap(a.list) > keptArguments/16 {
+		*a = arguments{bytes: make([]byte, 0, max(small, 1024))}
+	}
+	b, list := a.bytes[:0], a.list[:0]
+	for _, v := range values {
+		start := len(b)
+		if v.IsNumber() {
+			b = appendArgument(b, v.Float())
+		} else if s := v.Str(); len(s) < large.From {
+			b = append(b, s...)
+		} else {
+			list = append(list, large.Clone(unsafe.Slice(unsafe.StringData(s), len(s)), 0)) // the host's to keep
+			continue
+		}
+		list = append(list, b[start:len(b):len(b)])
+	}
+	a.list = list
+	return list, ""
 }
+
+// maxCommandBytes bounds the copies of a command's arguments, which can be one string many times.
+const maxCommandBytes = 1 << 30
 
 // appendArgument writes a number so that a command reads the same one.
 func appendArgument(b []byte, f float64) []byte {
 	if math.IsInf(f, 0) || math.IsNaN(f) {
-		return append(b, formatNumber(f)...)
+		return lua.AppendNumber(b, f, 14)
 	}
 	return resp.AppendDouble(b, f+0) // 0 has no sign here
 }
 
-func errorReply(l *lua.LState) int {
-	s, ok := l.Get(1).(lua.LString)
-	switch {
-	case l.GetTop() != 1 || !ok:
-		return push(l, errorTable("wrong number or type of arguments"))
-	case !strings.HasPrefix(string(s), "-"):
-		s = "-" + s
+func errorReply(l *lua.Thread) int {
+	if l.Top() != 1 || !l.Arg(1).IsString() {
+		return l.Return(errorTable(l, "wrong number or type of arguments").Value())
 	}
-	return push(l, errorTable(string(s)))
+	return l.Return(errorTable(l, "-"+strings.TrimPrefix(lua.CString(l.Arg(1).Str()), "-")).Value())
 }
 
-func statusReply(l *lua.LState) int {
-	if _, ok := l.Get(1).(lua.LString); l.GetTop() != 1 || !ok {
-		return push(l, errorTable("wrong number or type of arguments"))
+func statusReply(l *lua.Thread) int {
+	if l.Top() != 1 || !l.Arg(1).IsString() {
+		return l.Return(errorTable(l, "wrong number or type of arguments").Value())
 	}
-	return push(l, field("ok", l.Get(1)))
+	return l.Return(field(l, keyOK, l.Arg(1)).Value())
 }
 
-func sha1Hex(l *lua.LState) int {
-	if l.GetTop() != 1 {
+func sha1Hex(l *lua.Thread) int {
+	if l.Top() != 1 {
 		return fail(l, "wrong number of arguments")
 	}
-	return push(l, lua.LString(scriptset.Sum([]byte(text0(l.Get(1))))))
+	s := l.Arg(1).Text()
+	l.Work(len(s))
+	return l.Return(l.NewString(scriptset.Sum(unsafe.Slice(unsafe.StringData(s), len(s)))))
 }
 
-func (in *Interpreter) log(l *lua.LState) int {
-	if l.GetTop() < 2 {
+func (in *Interpreter) log(l *lua.Thread) int {
+	if l.Top() < 2 {
 		return fail(l, "redis.log() requires two arguments or more.")
 	}
-	level, ok := toNumber(l.Get(1))
+	level, ok := l.ToNumber(l.Arg(1))
 	switch {
 	case !ok:
 		return fail(l, "First argument must be a number (log level).")
-	case level < LogDebug || level > LogWarning:
+	case !(level >= LogDebug && level <= LogWarning):
 		return fail(l, "Invalid debug level.")
 	}
-	var words []string
-	for i := 2; i <= l.GetTop(); i++ {
-		if v := l.Get(i); isText(v) {
-			words = append(words, text0(v))
+	b, separator := l.NewBuffer(), ""
+	for _, v := range l.Args()[1:] {
+		if v.IsText() {
+			b.Write(separator)
+			b.WriteText(v)
+			separator = " "
 		}
 	}
-	in.guard.host.Log(int(level), strings.Join(words, " "))
+	l.Work(commandCost)
+	in.host.Log(int(level), b.Value().Str())
 	return 0
 }
 
-func (in *Interpreter) setResp(l *lua.LState) int {
-	if l.GetTop() != 1 {
+// integerArgument is the only argument as an integer, or 0 if it is no number.
+func integerArgument(l *lua.Thread) int64 {
+	n, _ := l.ToNumber(l.Arg(1))
+	return lua.ToInt64(n)
+}
+
+func (in *Interpreter) setResp(l *lua.Thread) int {
+	if l.Top() != 1 {
 		return fail(l, "redis.setresp() requires one argument.")
 	}
-	n, _ := toNumber(l.Get(1))
-	if toInt(n) != 2 && toInt(n) != 3 {
+	version := integerArgument(l)
+	if version != 2 && version != 3 {
 		return fail(l, "RESP version must be 2 or 3.")
 	}
-	in.proto = toInt(n)
+	in.proto = int(version)
 	return 0
 }
 
-// setRepl checks its argument and does nothing: whatever changes is logged.
-func setRepl(l *lua.LState) int {
-	if l.GetTop() != 1 {
+// setRepl checks its argument and does nothing: every change is logged.
+func setRepl(l *lua.Thread) int {
+	if l.Top() != 1 {
 		return fail(l, "redis.set_repl() requires one argument.")
 	}
-	if n, _ := toNumber(l.Get(1)); toInt(n)&^3 != 0 {
+	if integerArgument(l)&^3 != 0 {
 		return fail(l, "Invalid replication flags. Use REPL_AOF, REPL_REPLICA, REPL_ALL or REPL_NONE.")
 	}
 	return 0
 }
 
-func (in *Interpreter) aclCheckCommand(l *lua.LState) int {
+func (in *Interpreter) aclCheckCommand(l *lua.Thread) int {
 	args, why := in.args.take(l)
 	if why != "" {
 		return fail(l, why)
 	}
-	allowed, known := in.guard.host.Allowed(args)
+	allowed, known := in.host.Allowed(args)
 	if !known {
 		return fail(l, "Invalid command passed to redis.acl_check_cmd()")
 	}
-	return push(l, lua.LBool(allowed))
+	return l.Return(lua.Bool(allowed))
 }

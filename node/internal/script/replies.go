@@ -6,13 +6,18 @@ import (
 	"strconv"
 	"strings"
 
-	lua "github.com/yuin/gopher-lua"
-
+	"github.com/redoubtdb/redoubt/node/internal/lua"
 	"github.com/redoubtdb/redoubt/node/resp"
 )
 
-// countedField marks an error that was counted in the statistics when its command ran.
-const countedField = "ignore_error_stats_update"
+// The fields by which a table stands for a reply that is no Lua type.
+var (
+	keyErr, keyOK, keyDouble, keyBigNumber = lua.Key("err"), lua.Key("ok"), lua.Key("double"), lua.Key("big_number")
+	keyVerbatim, keyFormat, keyString      = lua.Key("verbatim_string"), lua.Key("format"), lua.Key("string")
+	keyMap, keySet                         = lua.Key("map"), lua.Key("set")
+	// keyCounted marks an error that was counted in the statistics when its command ran.
+	keyCounted = lua.Key("ignore_error_stats_update")
+)
 
 const (
 	// maxReplyDepth is how deep a table may be nested that becomes a reply.
@@ -23,91 +28,77 @@ const (
 
 // replyWriter writes what a script has returned.
 type replyWriter struct {
-	in      *Interpreter
+	l       *lua.Thread
 	out     *resp.Writer
+	resp3   bool // the script has chosen that version
+	end     int  // of out.B, beyond which the reply is larger than what a script may hold
 	counted bool
-	over    bool // it has become longer than what a script may hold
 }
 
-// answer writes the reply that v stands for.
-func (w *replyWriter) answer(v lua.LValue) {
-	start := len(w.out.B)
-	w.value(v, 0)
-	if w.over {
-		w.out.B = w.out.B[:start]
-		w.out.Error("ERR " + errMemory.Error())
+func (w *replyWriter) value(v lua.Value, depth int) {
+	if w.l.Work(10); len(w.out.B) > w.end {
+		w.l.Raise(lua.String(lua.ErrMemory))
 	}
-}
-
-func (w *replyWriter) value(v lua.LValue, depth int) {
-	if w.over = w.over || int64(len(w.out.B)) > w.in.guard.limit; w.over {
-		return
-	}
-	if depth >= maxReplyDepth {
+	switch {
+	case depth >= maxReplyDepth:
 		w.out.Error("ERR reached lua stack limit")
-		return
-	}
-	switch v := v.(type) {
-	case lua.LString:
-		w.out.BulkString(string(v))
-	case lua.LNumber:
-		w.out.Int(int64(v))
-	case lua.LBool:
-		switch {
-		case w.in.proto >= 3:
-			w.out.Bool(bool(v))
-		case bool(v):
-			w.out.Int(1)
-		default:
-			w.out.Null()
+	case v.IsString():
+		w.l.Work(len(v.Str()) / 8)
+		w.out.BulkString(v.Str())
+	case v.IsNumber():
+		w.out.Int(lua.ToInt64(v.Float()))
+	case v.Table() != nil:
+		if !w.special(v.Table(), depth) {
+			w.array(v.Table(), depth)
 		}
-	case *lua.LTable:
-		if !w.special(w.in.unsealed(v), depth) {
-			w.array(w.in.unsealed(v), depth)
-		}
+	case v.Type() == lua.TypeBoolean && w.resp3:
+		w.out.Bool(v.Truthy())
+	case v == lua.True:
+		w.out.Int(1)
 	default:
 		w.out.Null()
 	}
 }
 
 // special writes a table that stands for a reply by the name of its field, if it is one.
-func (w *replyWriter) special(t *lua.LTable, depth int) bool {
-	if s, ok := t.RawGetString("err").(lua.LString); ok {
-		w.out.Error(string(s))
-		w.counted = w.counted || depth == 0 && t.RawGetString(countedField) == lua.LTrue
+func (w *replyWriter) special(t *lua.Table, depth int) bool {
+	if t.Slots() == len(t.Array()) {
+		return false
+	}
+	if s := t.Get(keyErr); s.IsString() {
+		w.out.Error(lua.CString(s.Str()))
+		w.counted = w.counted || depth == 0 && t.Get(keyCounted) == lua.True
 		return true
 	}
-	if s, ok := t.RawGetString("ok").(lua.LString); ok {
-		w.out.SimpleString(cString(string(s)))
+	if s := t.Get(keyOK); s.IsString() {
+		w.out.SimpleString(lua.CString(s.Str()))
 		return true
 	}
-	if n, ok := t.RawGetString("double").(lua.LNumber); ok {
-		w.out.Double(float64(n))
+	if n := t.Get(keyDouble); n.IsNumber() {
+		w.out.Double(n.Float())
 		return true
 	}
-	if s, ok := t.RawGetString("big_number").(lua.LString); ok {
-		w.out.BigNumber(lineEnds.Replace(string(s)))
+	if s := t.Get(keyBigNumber); s.IsString() {
+		w.out.BigNumber(lineEnds.Replace(s.Str()))
 		return true
 	}
-	if v, ok := t.RawGetString("verbatim_string").(*lua.LTable); ok {
-		format, ok1 := v.RawGetString("format").(lua.LString)
-		text, ok2 := v.RawGetString("string").(lua.LString)
-		if ok1 && ok2 {
-			w.out.Verbatim((string(format) + "   ")[:3], string(text))
+	if v := t.Get(keyVerbatim).Table(); v != nil {
+		if format, text := v.Get(keyFormat), v.Get(keyString); format.IsString() && text.IsString() {
+			w.out.Verbatim((format.Str() + "   ")[:3], text.Str())
 			return true
 		}
 	}
-	if m, ok := t.RawGetString("map").(*lua.LTable); ok {
-		w.out.Map(entries(m))
-		for k, v := m.Next(lua.LNil); k != lua.LNil; k, v = m.Next(k) {
+	if m := t.Get(keyMap).Table(); m != nil {
+		w.out.Map(countEntries(w.l, m))
+		for k, v, at := m.Entry(0); at != 0; k, v, at = m.Entry(at) {
 			w.value(k, depth+entryDepth)
 			w.value(v, depth+entryDepth)
 		}
 		return true
 	}
-	if m, ok := t.RawGetString("set").(*lua.LTable); ok {
-		w.out.Set(entries(m))
-		for k, _ := m.Next(lua.LNil); k != lua.LNil; k, _ = m.Next(k) {
+	if m := t.Get(keySet).Table(); m != nil {
+		w.out.Set(countEntries(w.l, m))
+		for k, _, at := m.Entry(0); at != 0; k, _, at = m.Entry(at) {
 			w.value(k, depth+entryDepth)
 		}
 		return true
@@ -115,110 +106,111 @@ func (w *replyWriter) special(t *lua.LTable, depth int) bool {
 	return false
 }
 
-func entries(t *lua.LTable) (n int) {
-	t.ForEach(func(_, _ lua.LValue) { n++ })
+func countEntries(l *lua.Thread, t *lua.Table) (n int) {
+	l.Work(t.Slots())
+	for _, _, at := t.Entry(0); at != 0; _, _, at = t.Entry(at) {
+		n++
+	}
 	return n
 }
 
 // array writes the elements up to the first nil.
-func (w *replyWriter) array(t *lua.LTable, depth int) {
+func (w *replyWriter) array(t *lua.Table, depth int) {
 	n := 0
-	for t.RawGetInt(n+1) != lua.LNil {
+	for !t.GetInt(n + 1).IsNil() {
 		n++
 	}
+	w.l.Work(n)
 	w.out.Array(n)
-	for i := 1; i <= n && !w.over; i++ {
-		w.value(t.RawGetInt(i), depth+1)
+	for i := 1; i <= n; i++ {
+		w.value(t.GetInt(i), depth+1)
 	}
 }
 
 var lineEnds = strings.NewReplacer("\r", " ", "\n", " ")
 
-// cString is a string as C knows it: up to the first NUL.
-func cString(s string) string {
-	s, _, _ = strings.Cut(s, "\x00")
-	return s
-}
-
-// reply makes Lua's value of a command's reply, which is well-formed.
-func (in *Interpreter) reply(l *lua.LState, b []byte) lua.LValue {
-	r := replyReader{in: in, l: l, rest: b, budget: in.guard.budget(l)}
-	defer r.budget.done()
-	return r.value()
+// readReply makes Lua's value of a command's reply, which is well-formed.
+func readReply(l *lua.Thread, b []byte) lua.Value {
+	r := replyReader{l: l, rest: b}
+	l.BeginBuild()
+	v := r.value()
+	l.EndBuild()
+	return v
 }
 
 type replyReader struct {
-	in     *Interpreter
-	l      *lua.LState
-	rest   []byte
-	budget budget
+	l    *lua.Thread
+	rest []byte
 }
 
-func (r *replyReader) line() []byte {
-	line, rest, _ := bytes.Cut(r.rest, crlf)
-	r.rest = rest
-	return line
+func (r *replyReader) line() (kind byte, text []byte) {
+	end := bytes.IndexByte(r.rest, '\r')
+	kind, text, r.rest = r.rest[0], r.rest[1:end], r.rest[end+2:]
+	return kind, text
 }
 
-var crlf = []byte("\r\n")
-
-func (r *replyReader) bulk(n int) string {
-	r.budget.text(n)
-	s := string(r.rest[:n])
+func (r *replyReader) bulk(n int) []byte {
+	b := r.rest[:n]
 	r.rest = r.rest[n+2:]
-	return s
+	return b
 }
 
-func (r *replyReader) value() lua.LValue {
-	line := r.line()
-	kind, text := line[0], line[1:]
-	n := 0
+func (r *replyReader) value() lua.Value {
+	l := r.l
+	l.Work(10)
+	kind, text := r.line()
 	switch kind {
-	case '$', '=', '*', '~', '>', '%', '|':
-		n, _ = strconv.Atoi(string(text))
-		if n < 0 {
-			return lua.LFalse
-		}
+	case ':':
+		i, _ := resp.ParseInt(text)
+		return lua.Number(float64(i))
+	case '+':
+		return field(l, keyOK, l.NewStringFrom(text)).Value()
+	case '-':
+		t := errorTable(l, "-"+string(text))
+		t.Set(l, keyCounted, lua.True)
+		return t.Value()
+	case '_':
+		return lua.Nil
+	case '#':
+		return lua.Bool(text[0] == 't')
+	case ',':
+		return field(l, keyDouble, lua.Number(parseFloat(string(text)))).Value()
+	case '(':
+		return field(l, keyBigNumber, l.NewStringFrom(text)).Value()
 	}
+	n, _ := resp.ParseInt(text)
+	if n < 0 {
+		return lua.False
+	}
+	return r.counted(kind, int(n))
+}
+
+// counted reads a reply whose first line has a length.
+func (r *replyReader) counted(kind byte, n int) lua.Value {
+	l := r.l
 	switch kind {
 	case '$':
-		return lua.LString(r.bulk(n))
-	case ':':
-		i, _ := strconv.ParseInt(string(text), 10, 64)
-		return lua.LNumber(i)
-	case '+':
-		return field("ok", lua.LString(text))
-	case '-':
-		t := errorTable("-" + string(text))
-		t.RawSetString(countedField, lua.LTrue)
-		return t
-	case '_':
-		return lua.LNil
-	case '#':
-		return lua.LBool(text[0] == 't')
-	case ',':
-		return field("double", lua.LNumber(parseFloat(string(text))))
-	case '(':
-		return field("big_number", lua.LString(text))
+		return l.NewStringFrom(r.bulk(n))
 	case '=':
-		s := r.bulk(n)
-		v := newTable(0, 2)
-		v.RawSetString("string", lua.LString(strings.Clone(s[4:])))
-		v.RawSetString("format", lua.LString(strings.Clone(s[:3])))
-		return field("verbatim_string", v)
-	case '*', '>':
-		return r.array(n)
+		b := r.bulk(n)
+		v := field(l, keyString, l.NewStringFrom(b[4:]))
+		v.Set(l, keyFormat, l.NewStringFrom(b[:3]))
+		return field(l, keyVerbatim, v.Value()).Value()
 	case '%':
-		return field("map", r.entries(n, true))
+		return field(l, keyMap, r.entries(n, true)).Value()
 	case '~':
-		return field("set", r.entries(n, false))
+		return field(l, keySet, r.entries(n, false)).Value()
 	case '|': // attributes are not shown to scripts
 		for range 2 * n {
 			r.value()
 		}
 		return r.value()
 	}
-	return lua.LNil
+	t := l.NewTable(n, 0)
+	for i := range n {
+		t.Array()[i] = r.value()
+	}
+	return t.Value()
 }
 
 func parseFloat(s string) float64 {
@@ -229,48 +221,31 @@ func parseFloat(s string) float64 {
 	return f
 }
 
-func (r *replyReader) array(n int) lua.LValue {
-	if n > maxElements {
-		r.l.RaiseError("%s", errMemory.Error())
-	}
-	r.budget.table()
-	t := newTable(n, 0)
-	for i := range n {
-		r.budget.add(valueSize)
-		t.RawSetInt(i+1, r.value())
-	}
-	return t
-}
-
 // entries reads a map's, or a set's, whose values are true.
-func (r *replyReader) entries(n int, values bool) *lua.LTable {
-	r.budget.table()
-	t := newTable(0, n)
+func (r *replyReader) entries(n int, values bool) lua.Value {
+	t := r.l.NewTable(0, n)
 	for range n {
-		r.budget.add(entrySize)
-		var value lua.LValue = lua.LTrue
-		key := r.value()
+		key, value := r.value(), lua.True
 		if values {
 			value = r.value()
 		}
-		if f, isNumber := key.(lua.LNumber); key == lua.LNil || isNumber && f != f {
-			continue // no key of a table
+		if !key.IsNil() && !(key.IsNumber() && math.IsNaN(key.Float())) { // those cannot be keys
+			t.Set(r.l, key, value)
 		}
-		t.RawSet(key, value)
 	}
-	return t
+	return t.Value()
 }
 
 // field is a table with one field, as replies that are no Lua type are shown.
-func field(name string, v lua.LValue) *lua.LTable {
-	t := newTable(0, 1)
-	t.RawSetString(name, v)
+func field(l *lua.Thread, name, v lua.Value) *lua.Table {
+	t := l.NewTable(0, 1)
+	t.Set(l, name, v)
 	return t
 }
 
 // errorTable is how an error is shown to scripts. "-CODE text" keeps its code, other text gets
 // ERR.
-func errorTable(text string) *lua.LTable {
+func errorTable(l *lua.Thread, text string) *lua.Table {
 	code, msg := "ERR", text
 	if rest, coded := strings.CutPrefix(text, "-"); coded {
 		if c, m, two := strings.Cut(rest, " "); two {
@@ -279,5 +254,5 @@ func errorTable(text string) *lua.LTable {
 			msg = rest
 		}
 	}
-	return field("err", lua.LString(code+" "+strings.Trim(msg, "\r\n")))
+	return field(l, keyErr, l.NewString(code+" "+strings.Trim(msg, "\r\n")))
 }

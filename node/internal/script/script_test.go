@@ -3,6 +3,7 @@ package script
 import (
 	"errors"
 	"runtime"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -63,7 +64,12 @@ func TestBounds(t *testing.T) {
 		"map":                {`local t, i = {}, 0 while true do i = i + 1 t["k" .. i] = i end`, memory},
 		"tables":             {`local t = {} while true do t = {t} end`, memory},
 		"closures":           {`local f while true do local g = f f = function() return g end end`, memory},
-		"far index":          {`local t = {} for i = 1, 1000 do t[i] = {} t[i][2000000] = 1 end`, memory},
+		"held by upvalues":   {`local t = {} for i = 1, 1e9 do coroutine.wrap(function() local big, small = ("x"):rep(1e6), 1 t[i] = function() return small end coroutine.yield() end)() end`, memory},
+		"held by iterators":  {`local t = {} for i = 1, 1e9 do t[i] = ("x"):rep(1e6):gmatch("x") end`, memory},
+		"held by chunks":     {`local t = {} for i = 1, 1e9 do t[i] = loadstring("return '" .. ("x"):rep(1e5) .. "'") or error("not enough memory") end`, memory},
+		"held by buffers":    {`local s = ("x"):rep(2e6) local function f() return (s .. "y"):gsub("y", f) end f()`, memory},
+		"wide recursion":     {`local function f(...) return 1 + f(1, ...) end f()`, memory},
+		"handler recursion":  {`local function f() f() end return select(2, xpcall(f, f))`, "error in error handling"},
 		"gsub":               {`return #("x"):rep(1e5):gsub("x", ("y"):rep(1e5))`, memory},
 		"format":             {`local s = ("x"):rep(1e7) return #string.format("%s%s%s%s%s", s, s, s, s, s)`, memory},
 		"held by a part":     {`local t = {} for i = 1, 5e5 do t[i] = (("x"):rep(3000) .. i):sub(1, 70) end return #t[1]`, memory},
@@ -89,7 +95,7 @@ func TestBounds(t *testing.T) {
 		"nested source":      {`return loadstring("return " .. ("("):rep(1e5) .. "1" .. (")"):rep(1e5)) and 1 or "refused"`, ""},
 		"nested operators":   {`return select(2, loadstring("return " .. ("not "):rep(1e5) .. "1"))`, "too many syntax levels"},
 		"nested source 2":    {`return select(2, loadstring("return " .. ("-"):rep(1):rep(1) .. ("{"):rep(1e5) .. ("}"):rep(1e5)))`, "too many syntax levels"},
-		"constants":          {`local t = {} for i = 1, 1e5 do t[i] = i end return select(2, loadstring("return {" .. table.concat(t, ",") .. "}"))`, "constant table overflow"},
+		"constants":          {`local t = {} for i = 1, 1e5 do t[i] = i end return #loadstring("return {" .. table.concat(t, ",") .. "}")()`, ":100000"},
 		"unpack":             {`return unpack({}, 1, 1e9)`, "too many results"},
 		"string.byte":        {`return ("x"):rep(1e6):byte(1, -1)`, "too long"},
 		"dump":               {`return loadstring(string.dump(function() end))()`, "attempt to call a nil value"},
@@ -97,7 +103,6 @@ func TestBounds(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			in, peak := New(testMemory), watchHeap()
-			before := in.guard.processAllocated()
 			got := run(t, in, &fakeHost{}, c.source)
 			if most := peak(); most > 8*testMemory {
 				t.Errorf("the heap has grown by %d MB", most>>20)
@@ -105,7 +110,7 @@ func TestBounds(t *testing.T) {
 			if !strings.Contains(strings.ToLower(got), c.want) {
 				t.Errorf("%.200q, want %q", got, c.want)
 			}
-			if allocated := in.guard.processAllocated() - before; allocated > mostAllocated {
+			if allocated := in.vm.Allocated(); allocated > mostAllocated {
 				t.Errorf("it allocated %d MB", allocated>>20)
 			}
 		})
@@ -143,6 +148,7 @@ func TestGarbageIsFree(t *testing.T) {
 	for source, want := range map[string]string{
 		`local n = 0 for i = 1, 200 do n = n + #("x"):rep(1e6) end return n`:                 ":200000000\r\n",
 		`local s = ("x"):rep(1e6) local t = {} for i = 1, 1000 do t[i] = s end return #t`:    ":1000\r\n",
+		`local t = {} for i = 1, 1000 do t[i] = {} t[i][2000000] = 1 end return #t`:          ":1000\r\n",
 		`local t for i = 1, 300000 do t = {i, {i}} end return t[1]`:                          ":300000\r\n",
 		`local t = {} for i = 1, 200000 do t[i] = i end return #t`:                           ":200000\r\n",
 		`local n = 0 for i = 1, 100 do n = n + #cjson.encode({("x"):rep(1e6)}) end return n`: ":100000400\r\n",
@@ -165,6 +171,14 @@ func TestStop(t *testing.T) {
 		`return ("x"):rep(1e5):find("(.-)(.-)(.-)(.-)y")`,
 		`repeat local t = {3, 1, 2} table.sort(t, function(a, b) while true do end end) until false`,
 		`while true do redis.call("x") end`,
+		`repeat until false`,
+		`for i = 1, 0, 0 do end for i = 1, 1e99 do end`,
+		`for _ in function() return 1 end do end`,
+		`local function f() return f() end f()`,
+		`table.insert({1}, -2^31, 1)`,
+		`return ("x"):rep(1e6):gsub(".-y", "")`,
+		`load(function() while true do end end)`,
+		`local s = ("x"):rep(1e7) local t = s .. "" while s == t do end`,
 	} {
 		const stopAt = 20
 		asked := 0
@@ -182,9 +196,11 @@ func TestStop(t *testing.T) {
 		if r := in.Run(h, s, nil, nil, out); r.Stopped == nil || !strings.HasPrefix(string(out.B), "-ERR enough script: ") {
 			t.Errorf("%s: %q, %v", source, out.B, r.Stopped)
 		}
-		// The guard keeps counting down after the stop. Each nested call may try one more instruction.
-		if tried := -in.guard.left; asked != stopAt || tried > 2*maxNested {
-			t.Errorf("%s: after the stop it asked the host %d times and tried %d instructions", source, asked-stopAt, tried)
+		if asked != stopAt {
+			t.Errorf("%s: after the stop it asked the host %d times", source, asked-stopAt)
+		}
+		if got := run(t, in, &fakeHost{}, "return coroutine.wrap(function() return 1 end)()"); got != ":1\r\n" {
+			t.Errorf("%s: the next script answers %q", source, got)
 		}
 	}
 }
@@ -260,7 +276,7 @@ func FuzzUnpack(f *testing.F) {
 	in := New(testMemory)
 	f.Fuzz(func(t *testing.T, data, format string, n int) {
 		out := &resp.Writer{}
-		in.Run(&fakeHost{}, s, nil, [][]byte{[]byte(data), []byte(format), []byte(formatNumber(float64(n)))}, out)
+		in.Run(&fakeHost{}, s, nil, [][]byte{[]byte(data), []byte(format), []byte(strconv.Itoa(n))}, out)
 		if string(out.B) != ":1\r\n" {
 			t.Errorf("%q", out.B)
 		}

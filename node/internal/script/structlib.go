@@ -7,16 +7,24 @@ import (
 	"slices"
 	"strings"
 
-	lua "github.com/yuin/gopher-lua"
+	"github.com/redoubtdb/redoubt/node/internal/lua"
+	"github.com/redoubtdb/redoubt/node/internal/lua/stdlib"
 )
 
-func (in *Interpreter) openStruct() *lua.LTable {
-	return in.library(map[string]lua.LGFunction{"pack": in.structPack, "unpack": in.structUnpack, "size": structSize})
+func openStruct(l *lua.Thread) *lua.Table {
+	return stdlib.NewLibrary(l, []stdlib.Entry{
+		{Name: "pack", Func: structPack},
+		{Name: "unpack", Func: structUnpack},
+		{Name: "size", Func: structSize},
+	}...)
 }
+
+func isDigit(c byte) bool { return c >= '0' && c <= '9' }
+func isAlpha(c byte) bool { return c|0x20 >= 'a' && c|0x20 <= 'z' }
 
 // layout reads a format of struct: what comes next, and where.
 type layout struct {
-	l      *lua.LState
+	l      *lua.Thread
 	format string
 	big    bool // big-endian
 	align  int
@@ -29,6 +37,7 @@ func (f *layout) next(pos int) (opt byte, size, padding int, ok bool) {
 	if f.format == "" || f.format[0] == 0 {
 		return 0, 0, 0, false
 	}
+	f.l.Work(20)
 	opt, f.format = f.format[0], f.format[1:]
 	switch opt {
 	case 'B', 'b', 'x':
@@ -43,7 +52,7 @@ func (f *layout) next(pos int) (opt byte, size, padding int, ok bool) {
 		size = f.number(1)
 	case 'i', 'I':
 		if size = f.number(4); size > maxIntSize {
-			f.l.RaiseError("integral size %d is larger than limit of %d", size, maxIntSize)
+			f.l.Errorf("integral size %d is larger than limit of %d", size, maxIntSize)
 		}
 	}
 	if size == 0 || opt == 'c' {
@@ -60,7 +69,7 @@ func (f *layout) number(def int) int {
 	n := 0
 	for f.format != "" && isDigit(f.format[0]) {
 		if n = n*10 + int(f.format[0]-'0'); n > math.MaxInt32 {
-			f.l.RaiseError("integral size overflow")
+			f.l.Errorf("integral size overflow")
 		}
 		f.format = f.format[1:]
 	}
@@ -78,7 +87,7 @@ func (f *layout) control(opt byte) {
 	case '!':
 		f.align = f.number(8)
 		if f.align <= 0 || f.align&(f.align-1) != 0 {
-			f.l.RaiseError("alignment %d is not a power of 2", f.align)
+			f.l.Errorf("alignment %d is not a power of 2", f.align)
 		}
 	default:
 		f.l.ArgError(1, fmt.Sprintf("invalid format option '%c'", opt))
@@ -92,47 +101,48 @@ func (f *layout) order(b []byte) []byte {
 	return b
 }
 
-func (in *Interpreter) structPack(l *lua.LState) int {
-	f, arg := layout{l: l, format: text(l, 1), align: 1}, 1
-	var b []byte
+func structPack(l *lua.Thread) int {
+	f, arg := layout{l: l, format: l.CheckString(1), align: 1}, 1
+	b := l.NewBuffer()
+	l.Push(lua.Nil) // a missing argument is reported as nil
 	next := func() int { arg++; return arg }
 	for {
-		opt, size, padding, more := f.next(len(b))
+		opt, size, padding, more := f.next(len(b.B))
 		if !more {
-			break
+			return l.Return(b.Value())
 		}
-		b = append(b, make([]byte, padding)...)
+		for range padding {
+			b.Add(0)
+		}
 		switch opt {
 		case 'b', 'B', 'h', 'H', 'l', 'L', 'T', 'i', 'I':
-			b = append(b, f.order(packInteger(number(l, next()), size))...)
+			b.Write(string(f.order(packInteger(l.CheckNumber(next()), size))))
 		case 'x':
-			b = append(b, 0)
+			b.Add(0)
 		case 'f':
-			b = append(b, f.order(binary.LittleEndian.AppendUint32(nil, math.Float32bits(float32(number(l, next())))))...)
+			b.Write(string(f.order(binary.LittleEndian.AppendUint32(nil, math.Float32bits(float32(l.CheckNumber(next())))))))
 		case 'd':
-			b = append(b, f.order(binary.LittleEndian.AppendUint64(nil, math.Float64bits(number(l, next()))))...)
+			b.Write(string(f.order(binary.LittleEndian.AppendUint64(nil, math.Float64bits(l.CheckNumber(next()))))))
 		case 'c', 's':
-			s := text(l, next())
+			s := l.CheckString(next())
 			if size == 0 {
 				size = len(s)
 			}
 			if len(s) < size {
 				l.ArgError(arg+1, "string too short")
 			}
-			in.guard.reserve(l, 2*int64(len(b)+size))
-			if b = append(b, s[:size]...); opt == 's' {
-				b = append(b, 0)
+			if b.Write(s[:size]); opt == 's' {
+				b.Add(0)
 			}
 		default:
 			f.control(opt)
 		}
 	}
-	return push(l, lua.LString(b))
 }
 
 // packInteger writes n, little-endian.
 func packInteger(n float64, size int) []byte {
-	v := unsigned(n)
+	v := lua.ToUint64(n)
 	b := make([]byte, size)
 	for i := range b {
 		b[i] = byte(v)
@@ -156,14 +166,14 @@ func unpackInteger(b []byte, signed bool) float64 {
 	return float64(int64(v))
 }
 
-func (in *Interpreter) structUnpack(l *lua.LState) int {
-	f, data := layout{l: l, format: text(l, 1), align: 1}, text(l, 2)
-	pos := optInteger(l, 3, 1)
+func structUnpack(l *lua.Thread) int {
+	f, data := layout{l: l, format: l.CheckString(1), align: 1}, l.CheckString(2)
+	pos := l.OptInteger(3, 1)
 	if pos <= 0 {
 		l.ArgError(3, "offset must be 1 or greater")
 	}
 	pos--
-	var out []lua.LValue
+	l.SetTop(2)
 	need := func(size int) {
 		if size < 0 || size > len(data) || pos > len(data)-size {
 			l.ArgError(2, "data string too short")
@@ -176,57 +186,53 @@ func (in *Interpreter) structUnpack(l *lua.LState) int {
 		}
 		pos += padding
 		need(size)
-		if len(out) >= maxUnpack {
-			l.RaiseError("stack overflow (too many results)")
+		if !l.HasRoom(2) {
+			l.Errorf("stack overflow (too many results)")
 		}
 		item := data[pos : pos+size]
 		switch opt {
 		case 'b', 'B', 'h', 'H', 'l', 'L', 'T', 'i', 'I':
-			out = append(out, lua.LNumber(unpackInteger(f.order([]byte(item)), opt >= 'a')))
+			l.Push(lua.Number(unpackInteger(f.order([]byte(item)), opt >= 'a')))
 		case 'x':
 		case 'f':
-			out = append(out, lua.LNumber(math.Float32frombits(binary.LittleEndian.Uint32(f.order([]byte(item))))))
+			l.Push(lua.Number(float64(math.Float32frombits(binary.LittleEndian.Uint32(f.order([]byte(item)))))))
 		case 'd':
-			out = append(out, lua.LNumber(math.Float64frombits(binary.LittleEndian.Uint64(f.order([]byte(item))))))
+			l.Push(lua.Number(math.Float64frombits(binary.LittleEndian.Uint64(f.order([]byte(item))))))
 		case 'c':
 			if size == 0 {
-				if len(out) == 0 || out[len(out)-1].Type() != lua.LTNumber {
-					l.RaiseError("format 'c0' needs a previous size")
+				previous, ok := l.Arg(l.Top()).ToNumber()
+				if l.Top() == 2 || !ok {
+					l.Errorf("format 'c0' needs a previous size")
 				}
-				size = toInt(float64(out[len(out)-1].(lua.LNumber)))
-				out = out[:len(out)-1]
+				l.Pop()
+				size = int(lua.ToInt64(previous))
 				need(size)
 				item = data[pos : pos+size]
 			}
-			out = append(out, in.copied(l, item))
+			l.Push(l.NewString(item))
 		case 's':
 			s, _, ended := strings.Cut(data[pos:], "\x00")
 			if !ended {
-				l.RaiseError("unfinished string in data")
+				l.Errorf("unfinished string in data")
 			}
 			size = len(s) + 1
-			out = append(out, in.copied(l, s))
+			l.Push(l.NewString(s))
 		default:
 			f.control(opt)
 		}
 		pos += size
 	}
-	return push(l, append(out, lua.LNumber(pos+1))...)
+	l.Push(lua.Int(pos + 1))
+	return l.Top() - 2
 }
 
-// copied is a part of a string that does not keep the whole.
-func (in *Interpreter) copied(l *lua.LState, part string) lua.LValue {
-	in.guard.reserve(l, int64(len(part)))
-	return lua.LString(strings.Clone(part))
-}
-
-func structSize(l *lua.LState) int {
-	f, pos := layout{l: l, format: text(l, 1), align: 1}, 0
+func structSize(l *lua.Thread) int {
+	f, pos := layout{l: l, format: l.CheckString(1), align: 1}, 0
 	for {
 		opt, size, padding, more := f.next(pos)
 		switch {
 		case !more:
-			return push(l, lua.LNumber(pos))
+			return l.Return(lua.Int(pos))
 		case opt == 's':
 			l.ArgError(1, "option 's' has no fixed size")
 		case opt == 'c' && size == 0:
