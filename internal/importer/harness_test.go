@@ -32,6 +32,12 @@ func newSite(t *testing.T) *site {
 	return &site{etcd: stores.StartEtcd(t, 1, stores.EtcdOptions{}), s3: stores.StartVersityGW(t)}
 }
 
+// flags name a cluster and its stores.
+func (s *site) flags(cluster string) []string {
+	return []string{"--cluster", cluster, "--etcd", s.etcd.Endpoints()[0],
+		"--store", s.s3.URL("r"), "--store-endpoint", s.s3.Endpoint, "--store-path-style", "--region", s.s3.Region}
+}
+
 // peer is a server that a test talks to.
 type peer struct {
 	Server
@@ -44,8 +50,7 @@ func (s *site) node(t *testing.T, cluster, id string, args ...string) *peer {
 	testenv.StartServer(t, id, func() []*testenv.Process {
 		p.Address = testenv.FreeAddr(t)
 		p.proc = testenv.Start(t, testenv.Command{Name: id, Path: testenv.Redoubt(t), Env: s.s3.Env(), Forbid: testenv.RedoubtForbid,
-			Args: append([]string{"node", "--cluster", cluster, "--node-id", id, "--az", id, "--listen", p.Address, "--enable-debug-command", "local",
-				"--etcd", s.etcd.Endpoints()[0], "--store", s.s3.URL("r"), "--store-endpoint", s.s3.Endpoint, "--store-path-style", "--region", s.s3.Region}, args...)})
+			Args: slices.Concat([]string{"node", "--node-id", id, "--az", id, "--listen", p.Address, "--enable-debug-command", "local"}, s.flags(cluster), args)})
 		return []*testenv.Process{p.proc}
 	}, func() error {
 		return p.proc.Ready(patience, func(ctx context.Context) error { return testenv.PingRedis(ctx, p.Address) })
