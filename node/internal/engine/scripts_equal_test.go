@@ -147,6 +147,16 @@ const equalScripts = `
 	return '010' + 1
 	return ' 0x10 ' * 2
 	return 010
+	return [[a [[ b]] --[[ [[ ]]
+	return {pcall()}
+	return cjson.encode({[1700000000000] = 1})
+	return {pcall(cjson.encode, {[2147483647] = 1})}
+	return {loadstring('f(' .. ('x, '):rep(248) .. '...)')}
+	local t = {} for i = 1, 255 do t[i] = i end return {pcall(loadstring('local t = {' .. table.concat(t, ',') .. '} return t.a.b'))}
+	local t = {} for i = 1, 256 do t[i] = i end return {pcall(loadstring('local t = {' .. table.concat(t, ',') .. '} return t.a.b'))}
+	local t = {} for i = 1, 256 do t[i] = i end return {pcall(loadstring('local t = {' .. table.concat(t, ',') .. '} t:m()'))}
+	local t = {} for i = 1, 255 do t[i] = i end return {pcall(loadstring('local t = {' .. table.concat(t, ',') .. '} if not t then t = t + nil end return t.a.b'))}
+	local t, seen = {1, 2, 3}, {} table.sort(t, function(a, b) seen[#seen + 1] = a .. b t[2] = t[2] + 5 end) return seen
 	return 7 % 3 + -7 % 3
 	return 2 ^ 10
 	return #1

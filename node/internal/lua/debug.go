@@ -90,11 +90,11 @@ func (p *Proto) describe(pc, register int) (kind, name string) {
 	case opGetGlobal:
 		return "global", p.constants[in.c].Str()
 	case opGetField:
-		return "field", p.constants[in.c].Str()
+		return "field", p.keyName(in.c)
 	case opGetIndex, opGetIndexK:
 		return "field", "?"
 	case opMethod:
-		return "method", p.constants[in.c].Str()
+		return "method", p.keyName(in.c)
 	case opGetUp:
 		return "upvalue", p.upvalues[in.b].name
 	case opMove:
@@ -103,6 +103,15 @@ func (p *Proto) describe(pc, register int) (kind, name string) {
 		}
 	}
 	return "", ""
+}
+
+// keyName returns the name of a field or method. Lua 5.1 knows it only if it is one of the function's
+// first 256 constants.
+func (p *Proto) keyName(constant int32) string {
+	if constant > 255 {
+		return "?"
+	}
+	return p.constants[constant].Str()
 }
 
 // lastWriter returns the last instruction before end that sets a register, on the path that takes

@@ -148,6 +148,9 @@ func (p *parser) call(e *operand) {
 		if p.next(); p.token != ')' {
 			last, _ = p.expressions()
 		}
+		if last.kind == varargOperand {
+			f.needRegisters(1) // Lua 5.1 reports this limit before it reads on
+		}
 		p.expectClosing(')', '(', line)
 	case '{', tokString:
 		last = p.simple()

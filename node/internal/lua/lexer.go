@@ -264,8 +264,6 @@ func (x *lexer) scanLong(level int, what string) string {
 		case x.skipNewline():
 			text = append(text, '\n')
 			continue
-		case level == 0 && strings.HasPrefix(x.source[start:], "[["):
-			x.failNear("nesting of [[...]] is deprecated", "[")
 		case x.skip(']'):
 			if x.skipWhile(func(c byte) bool { return c == '=' }); x.at-start-1 == level && x.skip(']') {
 				return string(text)

@@ -144,6 +144,7 @@ func (f *funcState) arithmetic(op opcode, left, right *operand) {
 	if right.isNumeral() {
 		op, c = op+opAddK-opAdd, f.constant(right)
 	} else {
+		f.registerOrConstant(right) // nil, true and false count as constants; see keyName
 		c = f.register(right)
 	}
 	b := f.register(left)

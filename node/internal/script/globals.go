@@ -63,6 +63,9 @@ func osClock(l *lua.Thread) int { return l.Return(lua.Number(clock().Seconds()))
 // pcall is Redis's. For an error table it returns the text in the field err, as scripts knew it before
 // Redis 7. If that is no text, it returns the field as a third result.
 func pcall(l *lua.Thread) int {
+	if l.Top() == 0 {
+		l.Push(lua.True) // Redis does not check for a function, and calls its own first result
+	}
 	n := stdlib.PCall(l)
 	results := l.Args()[l.Top()-n:]
 	if results[0].Truthy() || results[1].Table() == nil {

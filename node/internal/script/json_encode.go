@@ -107,14 +107,20 @@ func (w *jsonWriter) table(t *lua.Table, depth int) {
 	}
 }
 
-// arrayLength is the largest key of an array; -1: it is none.
+// arrayLength is the largest key of an array, or negative if the table is none.
 func (w *jsonWriter) arrayLength(t *lua.Table) int {
 	most, items := 0, 0
 	for k, _, at := t.Entry(0); at != 0; k, _, at = t.Entry(at) {
 		if !k.IsNumber() || k.Float() < 1 || k.Float() != math.Floor(k.Float()) {
 			return -1
 		}
-		most, items = max(most, int(min(k.Float(), 1<<62))), items+1
+		switch items++; {
+		case k.Float() > math.MaxInt32:
+			// cjson's int overflows on x86-64, so a table with only such keys is an object.
+			most = math.MinInt32
+		case int(k.Float()) > most:
+			most = int(k.Float())
+		}
 	}
 	if w.cfg.sparseRatio > 0 && most > items*w.cfg.sparseRatio && most > w.cfg.sparseSafe {
 		if !w.cfg.sparseConvert {

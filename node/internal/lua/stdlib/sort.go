@@ -34,31 +34,28 @@ func (s *sorter) swap(i, j int, a, b lua.Value) {
 	s.t.SetInt(s.l, j, a)
 }
 
-// orderPair swaps the elements i and j if the second is less, and reports whether it did.
-func (s *sorter) orderPair(i, j int, storeSecondFirst bool) bool {
-	a, b := s.t.GetInt(i), s.t.GetInt(j)
-	switch {
-	case !s.less(b, a):
-		return false
-	case storeSecondFirst:
-		s.swap(j, i, b, a)
-	default:
-		s.swap(i, j, a, b)
+// orderMiddle puts the element mid in order with the elements low and high. It reads mid only once,
+// which a comparison that changes the table can observe.
+func (s *sorter) orderMiddle(low, mid, high int) {
+	m := s.t.GetInt(mid)
+	if first := s.t.GetInt(low); s.less(m, first) {
+		s.swap(mid, low, m, first)
+	} else if last := s.t.GetInt(high); s.less(last, m) {
+		s.swap(mid, high, m, last)
 	}
-	return true
 }
 
 // sort sorts the elements low to high. It recurses only into the smaller part.
 func (s *sorter) sort(low, high int) {
 	for low < high {
-		if s.orderPair(low, high, false); high-low == 1 {
+		if first, last := s.t.GetInt(low), s.t.GetInt(high); s.less(last, first) {
+			s.swap(low, high, first, last)
+		}
+		if high-low == 1 {
 			return
 		}
 		mid := (low + high) / 2
-		if !s.orderPair(low, mid, true) {
-			s.orderPair(mid, high, false)
-		}
-		if high-low == 2 {
+		if s.orderMiddle(low, mid, high); high-low == 2 {
 			return
 		}
 		if pivot := s.partition(low, mid, high); pivot-low < high-pivot {
