@@ -5,13 +5,14 @@ import "strings"
 // libraryCalls are function bodies. Their results are only recorded, so they need no kind.
 var libraryCalls = []string{
 	"return tonumber($numeral), tonumber($str), tonumber($any)", "return $numeral + 0",
-	"return tonumber($numeral, 16), tonumber($numeral, 2), tonumber('zz', 36), tonumber($digit, $int)",
+	"return tonumber($numeral, 16), tonumber($numeral, 2), tonumber('zz', 36)", "return tonumber($digit, $int)",
 	"return tostring($num), $numlit .. '', tostring($numlit / $numlit)",
 	"return tostring(setmetatable({}, {__tostring = function$thunk}))",
 	"return select($int, $anys)", "return unpack($list, $int, $int)", "return unpack(short($bag))", "return assert($anys)",
 	"return next($list, $key)", "return rawequal($obj, $obj), rawget($bag, $key)", "return pcall(error, $any, $level)",
 	"local set = {[t] = 1, [f] = 2, [o] = 3, [co] = 4} return set[$listvar], set[$fnvar], set[$objvar], set[$covar], set[{}]",
 	"return loadstring($broken)", "return loadstring($broken)", "return loadstring($broken, $strlit)",
+	"return loadstring($large)",
 	"return loadstring('local x, y = ... return x $arith y, ...')($nums)", "return loadstring('\\nerror(...)', '=chunk')($strlit, $level)",
 
 	"return string.byte($subject, $int, $int)", "return string.char($index + 60, $int)", "return string.len($str), string.lower($subject)",

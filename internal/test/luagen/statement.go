@@ -13,7 +13,7 @@ var simpleStatements = []string{
 	"function $objvar:m$methodbody", "function $objvar.next:m$methodbody", "function $fnvar$body", "function $bagvar.$field$body",
 	"setmetatable($objvar, $meta)", "emit(getmetatable($objvar) == meta)",
 	"emit(pcall(function$thunk))", "emit(pcall(function$thunk))", "emit(xpcall(function$thunk, function$handler))",
-	"emit(pcall(function()\n$fault\nend))", "emit(pcall(function()\n$fault\nend))",
+	"emit(pcall(function()\n$fault\nend))", "emit(pcall(function(a, s, v, t)\nlocal b, o, f = b, o, f\n$fault\nend, a, s, v, t))",
 	"emit(xpcall(function()\n$fault\nend, function$handler))",
 	"emit(pcall(function()\nlocal function fail() error($any, $level) end\nfail()\nend))",
 	"emit(pcall(function()\nlocal function fail() error($strlit, $level) end\nreturn fail()\nend))",

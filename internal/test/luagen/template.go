@@ -161,5 +161,10 @@ var choices = map[string][]string{
 		`"10"`, `" 0x1f "`, `"1e2"`, `"1e"`, `".5"`, `"5."`, `"- 1"`, `"-7"`, `"+3"`, `""`, `" "`, `"0x"`, `"1 2"`, `"12\0"`, `"inf"`, `"-Infinity"`,
 		`"0x1p4"`, `"0x.8"`, `"1e999"`, `"1e-999"`, `"z"`, `"101"`, `"0XA"`, `"\t8\n"`, `"1_0"`, `"-0x10"`, `"0b1"`, `"007"`, `"-0"`, `"nan"`,
 	},
+	"large": { // sources near the compiler's limits
+		"('local x '):rep(196 + $digit)", "'return ' .. ('1, '):rep(244 + $digit) .. '1'", "'f(' .. ('x, '):rep(244 + $digit) .. '...)'",
+		"'return ' .. ('('):rep(250) .. '1' .. (')'):rep(250)", "('do '):rep(15$digit) .. ('end '):rep(155)",
+		"(('x'):rep(56 + $digit):gsub('()x', 'local x%1 ')) .. 'return function() return 0' .. ('x'):rep(65):gsub('()x', ' + x%1') .. ' end'",
+	},
 	"bits": {"$num", "$numlit", "$int", "0xffffffff", "0x80000000", "0x12345678", "-2^31", "2^32 + 5"},
 }
