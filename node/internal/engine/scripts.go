@@ -160,10 +160,9 @@ func (e *Engine) declared(cmd *command.Command, what []byte) script.Flags {
 // scriptRun is a script or function under way. It implements script.Host.
 type scriptRun struct {
 	e        *Engine
-	by       *Session         // who has sent it
-	cmd      *command.Command // by which, and with what
-	request  [][]byte
-	name     string // of the function, or the SHA-1 of the script
+	by       *Session // who has sent it
+	request  [][]byte // by which
+	name     string   // of the function, or the SHA-1 of the script
 	function bool
 	readOnly bool
 	allowOOM bool
@@ -186,7 +185,7 @@ func (e *Engine) beginScript(x *command.Ctx, name string, f script.Flags, readOn
 		r = &scriptRun{}
 	}
 	*r = scriptRun{
-		e: e, by: s, cmd: x.Cmd, request: x.Args, name: name, function: x.Cmd.Flags&command.RunFunction != 0, began: e.stats.started.Add(e.clock),
+		e: e, by: s, request: x.Args, name: name, function: x.Cmd.Flags&command.RunFunction != 0, began: e.stats.started.Add(e.clock),
 		readOnly: readOnly || f&script.NoWrites != 0, allowOOM: f&script.AllowOOM != 0, out: r.out,
 	}
 	e.scripts.run = r

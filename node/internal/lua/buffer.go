@@ -23,6 +23,26 @@ func (l *Thread) NewString(s string) Value {
 	return String(strings.Clone(s))
 }
 
+// maxNameLen is the length up to which NewName shares strings.
+const maxNameLen = 24
+
+// NewName is NewString for a string that is likely a table key and likely to come again, such as a
+// field's name in a document. Such strings share their memory and their hash.
+func (l *Thread) NewName(s string) Value {
+	if len(s) > maxNameLen {
+		return l.NewString(s)
+	}
+	hash := hashString(s)
+	cached := &l.vm.names[hash%uint32(len(l.vm.names))]
+	if !cached.IsString() || cached.Str() != s {
+		*cached = l.NewString(s)
+		cached.n |= uint64(hash) << 32
+	} else {
+		l.allocString(len(s)) // a measurement counts each reference to a short string
+	}
+	return *cached
+}
+
 // NewStringFrom is NewString of bytes.
 func (l *Thread) NewStringFrom(b []byte) Value {
 	return l.NewString(unsafe.String(unsafe.SliceData(b), len(b)))

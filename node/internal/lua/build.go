@@ -52,7 +52,8 @@ func (l *Thread) stringPairs(pairs []Value) *Table {
 	}
 	t := l.NewTable(0, n)
 	final := t.nodes
-	var scratch [scratchKeys]node // the hash part of size s is scratch[s:2*s]
+	scratch := l.vm.nodes[:len(final)] // the hash part of size s is scratch[s:2*s]
+	defer clear(scratch)
 	var grown Table
 	for i := range n {
 		key, value := pairs[2*i], pairs[2*i+1]

@@ -211,11 +211,26 @@ resume:
 				continue
 			}
 
+		case opForIn:
+			fr.pc = pc
+			l.forIn(fr, in, r)
+			goto resume
+
 		case opCall:
 			fr.pc = pc
 			at := fr.base + int(in.a)
 			if in.b != 0 {
 				l.top = at + int(in.b)
+			}
+			// The common call of a Lua function needs only its frame.
+			if fn, next := a.Function(), fr.next; fn != nil && fn.proto != nil && next != nil {
+				p := fn.proto
+				if fuel := l.fuel - len(p.code); fuel >= 0 && !p.vararg && l.top > at+p.params && at+window < len(l.stack) && l.depth < l.maxDepth {
+					next.fn, next.at, next.base, next.want, next.tailCalls = fn, at, at+1, int(in.c)-1, 0
+					l.frame, l.depth, l.fuel = next, l.depth+1, fuel
+					fr, code, k, r, pc = next, p.code, p.constants, (*[window]Value)(l.stack[at+1:]), 0
+					continue
+				}
 			}
 			if l.enter(at, int(in.c)-1) == yielded {
 				return
@@ -232,6 +247,10 @@ resume:
 			}
 			goto resume
 		case opReturn:
+			if in.b == 2 && fr.want == 1 && l.open == nil && l.depth-1 != floor {
+				l.stack[fr.at], l.frame, l.depth = *a, fr.prev, l.depth-1
+				goto resume
+			}
 			first, n := fr.base+int(in.a), int(in.b)-1
 			if n < 0 {
 				n = l.top - first

@@ -18,6 +18,12 @@ func AppendNumber(b []byte, f float64, precision int) []byte {
 		return strconv.AppendInt(b, i, 10)
 	}
 	if f-f == 0 {
+		// The shortest text that reads back as f is much faster to find, and the same if it is short enough.
+		if size := math.Abs(f); size >= 1e-4 && size < 1e14 && precision == 14 {
+			if short := strconv.AppendFloat(b, f, 'f', -1, 64); len(short)-len(b) <= precision {
+				return short
+			}
+		}
 		return strconv.AppendFloat(b, f, 'g', precision, 64)
 	}
 	if math.Signbit(f) {

@@ -80,8 +80,6 @@ func (l *Thread) stepWithoutResult(fr *frame, in *instruction, r *[window]Value,
 			r[a+i] = Number(f)
 		}
 		r[a], fr.pc = Number(r[a].Float()-r[a+2].Float()), int(in.c)
-	case opForIn:
-		l.forIn(fr, in, r)
 	case opVararg:
 		l.varargs(fr, fr.base+a, int(in.c)-1)
 	case opClose:

@@ -314,6 +314,13 @@ func (t *Table) resize(l *Thread, size, keys int) {
 			*t.place(n.key) = n.value
 		}
 	}
+	// A small part may share its memory with the table, and must not keep its values alive.
+	if len(nodes) <= 4 {
+		clear(nodes)
+	}
+	if len(array) <= 2 && size != len(array) {
+		clear(array)
+	}
 }
 
 func nodesFor(keys int) int {
@@ -327,14 +334,38 @@ func nodesFor(keys int) int {
 func (l *Thread) NewTable(array, keys int) *Table {
 	nodes := nodesFor(keys)
 	l.Alloc(tableSize + valueSize*array + nodeSize*nodes)
-	t := &Table{lastFree: int32(nodes)}
-	if array > 0 {
-		t.array = make([]Value, array)
+	var t *Table
+	// The most common small tables take one allocation.
+	switch {
+	case array == 0 && nodes == 1:
+		both := new(withPart[[1]node])
+		t, both.nodes = &both.Table, both.part[:]
+	case array == 0 && nodes == 2:
+		both := new(withPart[[2]node])
+		t, both.nodes = &both.Table, both.part[:]
+	case array == 0 && nodes == 4:
+		both := new(withPart[[4]node])
+		t, both.nodes = &both.Table, both.part[:]
+	case nodes == 0 && array > 0 && array <= 2:
+		both := new(withPart[[2]Value])
+		t, both.array = &both.Table, both.part[:array]
+	default:
+		t = &Table{}
+		if array > 0 {
+			t.array = make([]Value, array)
+		}
+		if nodes > 0 {
+			t.nodes = make([]node, nodes)
+		}
 	}
-	if nodes > 0 {
-		t.nodes = make([]node, nodes)
-	}
+	t.lastFree = int32(nodes)
 	return t
+}
+
+// withPart is a table and the memory of one of its parts.
+type withPart[T any] struct {
+	Table
+	part T
 }
 
 // Replace changes the value of a key that the table has, even if it is read-only.

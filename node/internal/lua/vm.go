@@ -11,7 +11,9 @@ type VM struct {
 	raised  *Error // the panic under way is this error
 	stopped error  // the panic under way stops the program
 	memory  memory
-	scratch []byte // for the next Buffer
+	scratch []byte            // for the next Buffer
+	nodes   [scratchKeys]node // see PopPairs
+	names   [256]Value        // see NewName
 }
 
 // NewVM returns a VM whose programs may hold limit bytes.

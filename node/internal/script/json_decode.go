@@ -157,7 +157,7 @@ func (r *jsonReader) string() {
 	r.at++
 	end := r.plainEnd(r.at)
 	if r.byteAt(end) == '"' {
-		r.scalar(jsonString, r.l.NewString(r.s[r.at:end]), end+1-r.at)
+		r.scalar(jsonString, r.l.NewName(r.s[r.at:end]), end+1-r.at)
 		return
 	}
 	for b := r.l.NewBuffer(); ; end = r.plainEnd(r.at) {

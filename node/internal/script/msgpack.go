@@ -219,7 +219,7 @@ func (u *unpacker) read() lua.Value {
 	case c < 0xa0:
 		return u.array(uint64(c & 0xf))
 	case c < 0xc0:
-		return u.l.NewString(u.take(uint64(c & 0x1f)))
+		return u.l.NewName(u.take(uint64(c & 0x1f)))
 	case c >= 0xe0:
 		return lua.Int(int(int8(c)))
 	}

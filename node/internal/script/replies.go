@@ -164,7 +164,7 @@ func (r *replyReader) value() lua.Value {
 		i, _ := resp.ParseInt(text)
 		return lua.Number(float64(i))
 	case '+':
-		return field(l, keyOK, l.NewStringFrom(text)).Value()
+		return field(l, keyOK, l.NewName(string(text))).Value()
 	case '-':
 		t := errorTable(l, "-"+string(text))
 		t.Set(l, keyCounted, lua.True)

@@ -45,7 +45,10 @@ func (d *directive) has(flag byte) bool {
 
 // parse reads the directive at the start of s, and returns the rest.
 func (d *directive) parse(l *lua.Thread, s string) string {
-	rest := strings.TrimLeft(s, "-+ #0")
+	rest := s
+	if s != "" && s[0] <= '0' { // all flags come before the letters and other digits
+		rest = strings.TrimLeft(s, "-+ #0")
+	}
 	if d.flags = s[:len(s)-len(rest)]; len(d.flags) > 5 {
 		l.Errorf("invalid format (repeated flags)")
 	}
