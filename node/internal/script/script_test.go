@@ -238,12 +238,16 @@ type panicking struct{ fakeHost }
 func (*panicking) Call(int, [][]byte) []byte { panic("broken") }
 
 // What redis-server 7.0, which other tests compare with, does not do yet.
-func TestRedis72(t *testing.T) {
+func TestLaterThanRedis70(t *testing.T) {
 	in := New(testMemory)
 	for source, want := range map[string]string{
 		`return redis.REDIS_VERSION`:     "$5\r\n7.4.0\r\n",
 		`return redis.REDIS_VERSION_NUM`: ":459776\r\n",
-		`redis.set_repl()`:               "-ERR redis.set_repl() requires one argument. script: ",
+		`return server == redis and server.SERVER_NAME .. " " .. server.VALKEY_VERSION .. " " .. server.VALKEY_VERSION_NUM`: "$20\r\nredoubt 8.0.0 524288\r\n",
+		`error({})`: "-ERR unknown error script: ",
+		`cjson.decode_array_with_array_mt(true) return cjson.encode(cjson.decode('{"a":[]}'))`: "$8\r\n{\"a\":[]}\r\n",
+		`return cjson.encode(cjson.decode('{"a":[]}'))`:                                        "$8\r\n{\"a\":{}}\r\n",
+		`redis.set_repl()`: "-ERR redis.set_repl() requires one argument. script: ",
 		`math.randomseed(1) return {math.random(100), math.random(100)}`: "*2\r\n:5\r\n:46\r\n",
 	} {
 		if got := run(t, in, &fakeHost{}, source); !strings.HasPrefix(got, want) {
