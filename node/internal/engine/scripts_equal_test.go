@@ -149,6 +149,12 @@ const equalScripts = `
 	return 010
 	return [[a [[ b]] --[[ [[ ]]
 	return {pcall()}
+	return struct.pack('>dd', math.cosh(0/0), math.atan2(0/0, 1))
+	return {bit.tobit((-1)^0.5), bit.tobit(tonumber('nan')), bit.tobit(math.log(-1)), bit.tobit(math.acos(2))}
+	return cmsgpack.pack(-2^63, 2^63, -2^64)
+	return struct.unpack('b', 'abc', -1)
+	return struct.unpack('s', 'abc', -1)
+	return struct.unpack('', 'abc', -5)
 	return cjson.encode({[1700000000000] = 1})
 	return {pcall(cjson.encode, {[2147483647] = 1})}
 	return {loadstring('f(' .. ('x, '):rep(248) .. '...)')}

@@ -4,6 +4,8 @@ import (
 	"math"
 	"strconv"
 	"strings"
+
+	"github.com/redoubtdb/redoubt/node/internal/lua/libm"
 )
 
 // FormatNumber converts a number to text as Lua does, with C's "%.14g".
@@ -84,7 +86,7 @@ func scanUnsigned(s string) (f float64, n int) {
 	case hasPrefixFold(s, "inf"):
 		return math.Inf(1), len("inf")
 	case hasPrefixFold(s, "nan"):
-		return math.NaN(), len("nan")
+		return libm.NaN, len("nan")
 	case hasPrefixFold(s, "0x"):
 		if digits, exponent := scanDigits(s[2:], isHexDigit, 'p'); digits > 0 {
 			text := s[:2+digits+exponent]

@@ -85,7 +85,7 @@ func (p *packer) header(n int, fix byte, few int, wide byte) {
 }
 
 func (p *packer) number(f float64) {
-	if n := int64(f); float64(n) == f && math.Abs(f) < 1<<63 {
+	if n := lua.ToInt64(f); float64(n) == f {
 		p.integer(n)
 		return
 	}

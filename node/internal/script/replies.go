@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/redoubtdb/redoubt/node/internal/lua"
+	"github.com/redoubtdb/redoubt/node/internal/lua/libm"
 	"github.com/redoubtdb/redoubt/node/resp"
 )
 
@@ -216,7 +217,7 @@ func (r *replyReader) counted(kind byte, n int) lua.Value {
 func parseFloat(s string) float64 {
 	f, err := strconv.ParseFloat(s, 64)
 	if err != nil && f == 0 {
-		return math.NaN()
+		return libm.NaN
 	}
 	return f
 }

@@ -169,13 +169,13 @@ func unpackInteger(b []byte, signed bool) float64 {
 func structUnpack(l *lua.Thread) int {
 	f, data := layout{l: l, format: l.CheckString(1), align: 1}, l.CheckString(2)
 	pos := l.OptInteger(3, 1)
-	if pos <= 0 {
+	if pos == 0 { // as in Redis, a negative offset fails at the first item
 		l.ArgError(3, "offset must be 1 or greater")
 	}
 	pos--
 	l.SetTop(2)
 	need := func(size int) {
-		if size < 0 || size > len(data) || pos > len(data)-size {
+		if pos < 0 || size < 0 || size > len(data) || pos > len(data)-size {
 			l.ArgError(2, "data string too short")
 		}
 	}

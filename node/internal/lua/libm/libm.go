@@ -7,8 +7,11 @@ package libm
 
 import "math"
 
+// NaN is C's NAN. Go's has its lowest bit set, which a program can observe.
+var NaN = math.Float64frombits(0x7ff8 << 48)
+
 // Invalid is the NaN that an invalid operation gives on x86-64, which C prints as "-nan".
-var Invalid = math.Copysign(math.NaN(), -1)
+var Invalid = math.Copysign(NaN, -1)
 
 // wide is the sum of two floats, the second of which is below the last bit of the first.
 type wide struct{ hi, lo float64 }
@@ -114,7 +117,7 @@ func logLimit(x float64) float64 {
 	case x == 0:
 		return math.Inf(-1)
 	case x < 0:
-		return math.NaN()
+		return NaN
 	}
 	return x
 }

@@ -13,9 +13,9 @@ const radiansPerDegree = float64(math.Pi) / 180
 func openMath(l *lua.Thread) *lua.Table {
 	r := newRandom(rand.Int32())
 	t := NewLibrary(l, []Entry{
-		{"abs", unary(math.Abs)}, {"acos", inexact(math.Acos, math.NaN())}, {"asin", inexact(math.Asin, math.NaN())},
-		{"atan2", binary(math.Atan2)}, {"atan", unary(math.Atan)}, {"ceil", unary(math.Ceil)},
-		{"cosh", unary(math.Cosh)}, {"cos", inexact(math.Cos, libm.Invalid)},
+		{"abs", unary(math.Abs)}, {"acos", inexact(math.Acos, libm.NaN)}, {"asin", inexact(math.Asin, libm.NaN)},
+		{"atan2", binary(atan2)}, {"atan", unary(math.Atan)}, {"ceil", unary(math.Ceil)},
+		{"cosh", inexact(math.Cosh, libm.NaN)}, {"cos", inexact(math.Cos, libm.Invalid)},
 		{"deg", unary(func(x float64) float64 { return x / radiansPerDegree })},
 		{"exp", unary(libm.Exp)},
 		{"floor", func(l *lua.Thread) int { return l.Return(lua.Number(math.Floor(l.CheckNumber(1)))) }},
@@ -63,6 +63,13 @@ func binary(fn func(x, y float64) float64) lua.Func {
 		y := l.CheckNumber(2)
 		return l.Return(lua.Number(fn(l.CheckNumber(1), y)))
 	}
+}
+
+func atan2(y, x float64) float64 {
+	if math.IsNaN(x) || math.IsNaN(y) {
+		return x + y
+	}
+	return math.Atan2(y, x)
 }
 
 func fmod(x, y float64) float64 {
