@@ -21,6 +21,7 @@
 //     transcendental functions are rounded to ten digits;
 //   - the collation of locales other than C, and clocks.
 //
-// Programs also stay below the limits on memory and call depth, and call no Redis commands. The message
-// of an uncaught error has no line break, because Redis would send it as an invalid reply.
+// Programs also stay below the memory limit, do not count how deep calls can nest, and call no Redis
+// commands. The message of an uncaught error has no line break, because Redis sends that as an
+// invalid reply.
 package luagen

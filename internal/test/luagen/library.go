@@ -13,6 +13,14 @@ var libraryCalls = []string{
 	"local set = {[t] = 1, [f] = 2, [o] = 3, [co] = 4} return set[$listvar], set[$fnvar], set[$objvar], set[$covar], set[{}]",
 	"return loadstring($broken)", "return loadstring($broken)", "return loadstring($broken, $strlit)",
 	"return loadstring($large)",
+	"local parts, at = {'return ', $strlit, ' $arith ', $numlit, $argument}, 0 return load(function() at = at + 1 return parts[at] end) == nil",
+	"local t = {} setmetatable(t, {__index = t, __newindex = t}) emit(pcall(function() t.x = 1 end)) return t.x",
+	"return setmetatable({}, {__index = function(t, k) return t[k] end}).x",
+	"return xpcall(function() error($any) end, $argument)", "return xpcall(error, error)",
+	"local outer outer = coroutine.create(function() return coroutine.wrap(function() return coroutine.status(outer), coroutine.resume(outer) end)() end) " +
+		"return coroutine.resume(outer)",
+	"local co = coroutine.wrap(function(...) error((...), $level) end) emit(pcall(co, $any)) return co()",
+	"return getmetatable($strlit).__index == string, getmetatable($num3 + 0), ($strlit).len == string.len, ($strlit)[1]",
 	"return loadstring('local x, y = ... return x $arith y, ...')($nums)", "return loadstring('\\nerror(...)', '=chunk')($strlit, $level)",
 
 	"return string.byte($subject, $int, $int)", "return string.char($index + 60, $int)", "return string.len($str), string.lower($subject)",
@@ -22,6 +30,8 @@ var libraryCalls = []string{
 	"return string.match($subject, $pattern)", "return ($sentence):match($pattern, $int)",
 	"return string.gsub($subject, $pattern, $replacement)", "return ($sentence):gsub($pattern, $replacement, $int)",
 	"for x, y in string.gmatch($subject, $pattern) do emit(x, y) end",
+	"return string.find(('a'):rep(40), ('(a)'):rep(28 + $digit))", "return string.gfind($subject, $pattern)()",
+	"return ('%s|%5s|%.3s|%q'):format(($strlit):rep(4$digit), ($strlit):rep(4$digit), $subject, $subject)",
 	"return string.format($format)", "return string.format($format)", "return string.format($format)",
 
 	"return table.concat($list, $strlit)", "return table.concat($list, ',', $int, $int)", "return table.concat($bag)",
@@ -40,6 +50,8 @@ var libraryCalls = []string{
 	"return math.pow(int($num), $power), math.huge, math.pi, math.deg($numlit), math.rad($numlit)",
 	"return ('%.10g '):rep(5):format(math.exp($int), math.log($index), math.log10($index), math.sin($int), math.cos($int))",
 	"return ('%.10g '):rep(5):format(math.tan($int), math.atan2($int, $int), math.asin($digit / 9), math.acos($digit / 9), math.tanh($int))",
+	"return ('%.10g '):rep(3):format(math.sinh($int), math.cosh($int), math.atan($int)), math.mod($num, $num)",
+	"local x = $special return struct.pack('>d', x), bit.tobit(x), x .. '', x % $numlit, $numlit % x, math.floor(x), math.modf(x)",
 	"math.randomseed($int) return math.random(), math.random(100), math.random($int, 1$digit), math.random($int)",
 
 	"return bit.band($bits, $bits), bit.bor($bits, $bits, $bits), bit.bxor($bits, $bits), bit.bnot($bits)",
@@ -50,6 +62,15 @@ var libraryCalls = []string{
 	"return cjson.decode($json)", "return cjson.encode(cjson.decode($json))",
 	"cjson.encode_number_precision($digit + 1) emit(pcall(cjson.encode, $numlit / 7)) return cjson.encode_number_precision(14)",
 	"cjson.decode_array_with_array_mt(true) local ok, x = pcall(cjson.decode, $json) cjson.decode_array_with_array_mt(false) return ok and cjson.encode(x)",
+	"cjson.encode_sparse_array($bool, $digit, $digit) emit(pcall(cjson.encode, $list)) return cjson.encode_sparse_array(false, 2, 10)",
+	"cjson.encode_max_depth($index) emit(pcall(cjson.encode, $data)) return cjson.encode_max_depth(1000)",
+	"cjson.decode_max_depth($index) emit(pcall(cjson.decode, $json)) return cjson.decode_max_depth(1000)",
+	"cjson.encode_invalid_numbers($invalid) emit(pcall(cjson.encode, {$num, -1/0})) return cjson.encode_invalid_numbers(false)",
+	"cjson.decode_invalid_numbers(false) emit(pcall(cjson.decode, $json)) return cjson.decode_invalid_numbers(true)",
+	"local t = {} for i = 1, 1$digit do t = {t} end return cmsgpack.pack(t)",
+	"local t = {} for i = 1, 1$digit do t[$strlit .. i] = -2^(i * $digit) end return cmsgpack.unpack(emit(cmsgpack.pack(t)))",
+	"return cmsgpack.unpack_one(cmsgpack.pack($digit, $strlit, $numlit), $digit)",
+	"return struct.unpack('$option$option', $sentence, $int)",
 	"return cmsgpack.pack($data, $data)", "return cmsgpack.pack($list)", "return cmsgpack.unpack(cmsgpack.pack($data, $data))",
 	"return cmsgpack.unpack(cmsgpack.pack($data):sub(1, $int))", "return cmsgpack.unpack_one(cmsgpack.pack($data, $data))",
 	"return cmsgpack.unpack_limit(cmsgpack.pack($data, $data, $digit), $digit)",
@@ -63,6 +84,7 @@ var checkedFunctions = strings.Fields(`
 	string.rep string.reverse string.sub string.upper ('x'):rep ('x'):sub ('x'):find ('%d'):format ('x'):gsub
 	table.concat table.insert table.remove table.sort table.maxn table.getn table.setn table.foreachi
 	math.abs math.floor math.fmod math.max math.min math.modf math.sqrt math.ldexp math.pow
+	cmsgpack.unpack_one cmsgpack.unpack_limit redis.sha1hex redis.status_reply redis.error_reply
 	bit.band bit.bnot bit.lshift bit.tohex cjson.encode cjson.decode cmsgpack.pack cmsgpack.unpack
 	struct.pack struct.unpack struct.size coroutine.create coroutine.resume coroutine.status coroutine.wrap coroutine.yield`)
 

@@ -166,5 +166,11 @@ var choices = map[string][]string{
 		"'return ' .. ('('):rep(250) .. '1' .. (')'):rep(250)", "('do '):rep(15$digit) .. ('end '):rep(155)",
 		"(('x'):rep(56 + $digit):gsub('()x', 'local x%1 ')) .. 'return function() return 0' .. ('x'):rep(65):gsub('()x', ' + x%1') .. ' end'",
 	},
+	"invalid": {"true", "false", "'null'", "'on'", "'maybe'"},
+	"option":  {"b", "B", ">h", "<I2", "i3", "c0", "c3", "s", "x", "!2h", "!3", "i33", "y"},
+	"special": {
+		"1/0", "-1/0", "0/0", "-(0/0)", "-1 * 0", "tonumber('nan')", "(-$index) ^ 0.5", "math.sqrt(-1)", "math.log(-1)", "math.log10(-1)", "math.acos(2)",
+		"math.fmod(1, 0)", "math.sin(1/0)", "math.exp(0/0)", "math.atan(0/0)", "math.atan2(0/0, 1)", "math.tanh(0/0)", "math.cosh(0/0)", "math.sinh(0/0)", "(0/0) ^ $power",
+	},
 	"bits": {"$num", "$numlit", "$int", "0xffffffff", "0x80000000", "0x12345678", "-2^31", "2^32 + 5"},
 }
