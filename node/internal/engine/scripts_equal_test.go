@@ -149,6 +149,7 @@ const equalScripts = `
 	return 010
 	return [[a [[ b]] --[[ [[ ]]
 	return {pcall()}
+	repeat until -0 return tostring(0)
 	return struct.pack('>dd', math.cosh(0/0), math.atan2(0/0, 1))
 	return {bit.tobit((-1)^0.5), bit.tobit(tonumber('nan')), bit.tobit(math.log(-1)), bit.tobit(math.acos(2))}
 	return cmsgpack.pack(-2^63, 2^63, -2^64)

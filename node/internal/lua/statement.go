@@ -107,6 +107,9 @@ func (p *parser) repeatStatement(line int) {
 	p.statements()
 	p.expectClosing(tokUntil, tokRepeat, line)
 	e := p.expression()
+	if e.kind == numberOperand {
+		e.kind = trueOperand // it takes no constant, which 0 and -0 would share
+	}
 	f.continueIf(&e, false)
 	f.leaveBlock()
 	f.emit(opLoop, 0, 0, start)
