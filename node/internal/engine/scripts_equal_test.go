@@ -158,7 +158,7 @@ const equalScripts = `
 	return struct.unpack('', 'abc', -5)
 	return cjson.encode({[1700000000000] = 1})
 	return {pcall(cjson.encode, {[2147483647] = 1})}
-	return {loadstring('f(' .. ('x, '):rep(248) .. '...)')}
+	return select(2, loadstring('f(' .. ('x, '):rep(248) .. '...)'))
 	local t = {} for i = 1, 255 do t[i] = i end return {pcall(loadstring('local t = {' .. table.concat(t, ',') .. '} return t.a.b'))}
 	local t = {} for i = 1, 256 do t[i] = i end return {pcall(loadstring('local t = {' .. table.concat(t, ',') .. '} return t.a.b'))}
 	local t = {} for i = 1, 256 do t[i] = i end return {pcall(loadstring('local t = {' .. table.concat(t, ',') .. '} t:m()'))}
