@@ -18,8 +18,9 @@ func TestOlderVersionsReadWhatTheyKnow(t *testing.T) {
 		ks       *keyspace.Keyspace
 		at, want int
 	}{
-		{bare, level.First, level.First}, {bare, level.Functions, level.First}, {bare, level.Imports + 1, level.Imports + 1},
-		{full, level.Functions, level.Functions}, {full, level.First, level.Functions}, {full, level.Imports + 1, level.Imports + 1},
+		{bare, level.First, level.First}, {bare, level.Functions, level.First}, {bare, level.Scripts + 1, level.Scripts + 1},
+		{full, level.Functions, level.Functions}, {full, level.First, level.Functions}, {full, level.Scripts + 1, level.Scripts + 1},
+		{bare, level.Scripts, level.First}, {timed, level.Scripts, level.Imports},
 		{bare, level.Encryption, level.First}, {full, level.Encryption, level.Functions},
 		{bare, level.Imports, level.First}, {timed, level.First, level.Imports}, {timed, level.Imports, level.Imports},
 	} {
