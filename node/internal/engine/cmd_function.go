@@ -195,7 +195,7 @@ func functionRestore(x *command.Ctx) *libraryChange {
 				return errLibraryThere(name)
 			}
 		}
-		lib, err := Of(x).load(code)
+		lib, err := Of(x).restore(code)
 		if err == nil {
 			c.add = append(c.add, &loaded{code, lib})
 		}

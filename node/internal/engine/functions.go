@@ -62,7 +62,7 @@ func (e *Engine) libraries() *functions {
 
 // reload runs a library that was good when it came. If it is not any more, it has no functions.
 func (e *Engine) reload(name, code string) *script.Library {
-	lib, err := e.loader().Load(&loading{e: e, until: time.Now().Add(reloadTime)}, code)
+	lib, err := e.loader().LoadStored(&loading{e: e, until: time.Now().Add(reloadTime)}, code)
 	if err != nil {
 		e.log.Error("a function library does not load here: it has no functions until it is replaced", "library", name, "err", err)
 		return &script.Library{Name: name, Err: err}
@@ -190,6 +190,11 @@ func (l *loading) Allowed([][]byte) (allowed, known bool) { return false, false 
 // load runs a library that has come.
 func (e *Engine) load(code string) (*script.Library, error) {
 	return e.loader().Load(&loading{e: e, until: time.Now().Add(loadTime)}, code)
+}
+
+// restore runs a library of a dump, which an earlier version may have made.
+func (e *Engine) restore(code string) (*script.Library, error) {
+	return e.loader().LoadStored(&loading{e: e, until: time.Now().Add(loadTime)}, code)
 }
 
 // loader is the one that all libraries share, for the present limit on a script's memory.

@@ -26,6 +26,8 @@ type funcState struct {
 	pending int   // declared locals that follow those and are not active yet
 	free    int   // the first free register
 
+	rootLabels labels // outside of any block
+
 	numbers map[float64]int // 0 and -0 share a constant, as in Lua 5.1
 	strings map[string]int
 	others  map[Value]int
@@ -38,6 +40,7 @@ type block struct {
 	captured bool // a closure refers to one of its locals
 	loop     bool
 	breaks   jumpList
+	labels   labels
 }
 
 // emit adds an instruction, on the line of the last token, and returns its index.

@@ -142,7 +142,7 @@ func (p *parser) call(e *operand) {
 	var last operand
 	switch p.token {
 	case '(':
-		if line != p.lastLine {
+		if line != p.lastLine && !p.legacy {
 			p.syntaxError("ambiguous syntax (function call x new statement)")
 		}
 		if p.next(); p.token != ')' {

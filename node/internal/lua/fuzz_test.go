@@ -18,6 +18,7 @@ func addPrograms(f *testing.F) {
 		`for k, v in pairs{1, x = 2, [2.5] = "\65\n"} do if k == 1 then break elseif v then x = [==[]]]==] end end --[[ ]]`,
 		`local t = {3, 1, 2} table.sort(t, function(a, b) return a > b end) return ("%5.1f %q"):format(2^0.5, "a"):gsub("(%d)", "%1%1")`,
 		`return xpcall(function() local t t.x.y = 0x1p4 % 1e3 end, loadstring("return ..."))`,
+		`for i = 1, 3 do; local x = i; if i == 2 then goto continue end ::again:: f = function() return x end ::continue:: end goto last ::last::`,
 	} {
 		f.Add(source)
 	}
@@ -43,7 +44,7 @@ func FuzzRun(f *testing.F) {
 		f.Fatal(err)
 	}
 	f.Fuzz(func(t *testing.T, source string) {
-		proto, err := lua.Compile(source, "=fuzz")
+		proto, err := lua.CompileLegacy(source, "=fuzz")
 		if err != nil {
 			return
 		}

@@ -36,6 +36,7 @@ const (
 	tokGreaterEq
 	tokLessEq
 	tokNotEq
+	tokLabel // only in legacy source
 	tokNumber
 	tokName
 	tokString
@@ -44,7 +45,7 @@ const (
 
 var tokenNames = [...]string{
 	"and", "break", "do", "else", "elseif", "end", "false", "for", "function", "if", "in", "local", "nil", "not", "or",
-	"repeat", "return", "then", "true", "until", "while", "..", "...", "==", ">=", "<=", "~=", "<number>", "<name>", "<string>", "<eof>",
+	"repeat", "return", "then", "true", "until", "while", "..", "...", "==", ">=", "<=", "~=", "::", "<number>", "<name>", "<string>", "<eof>",
 }
 
 var keywords = func() map[string]token {
@@ -93,6 +94,7 @@ func (e SyntaxError) Error() string { return string(e) }
 type lexer struct {
 	source string
 	name   string // of the chunk
+	legacy bool   // see CompileLegacy
 	at     int
 	line   int // of the last character that was read
 
@@ -224,6 +226,8 @@ func (x *lexer) operator(c byte) token {
 		return tokGreaterEq
 	case c == '~' && x.skip('='):
 		return tokNotEq
+	case c == ':' && x.legacy && x.skip(':'):
+		return tokLabel
 	}
 	return token(c)
 }
@@ -287,7 +291,7 @@ func (x *lexer) scanString(quote byte) lexeme {
 		case '\\':
 			if x.at++; x.at < len(x.source) {
 				escaped := x.scanEscape()
-				if escaped > 255 {
+				if escaped > 255 && !x.legacy {
 					x.failNear("escape sequence too large", quotes+string(text))
 				}
 				text = append(text, byte(escaped))
@@ -326,6 +330,9 @@ func (x *lexer) scanNumber(start int) lexeme {
 		_ = x.skip('+') || x.skip('-')
 	}
 	x.skipWhile(isNameByte)
+	if _, n := ScanNumber(x.source[start:x.at]); x.legacy && n > 0 {
+		x.at = start + n
+	}
 	text := x.source[start:x.at]
 	f, ok := ParseNumber(text)
 	if !ok {

@@ -12,17 +12,17 @@ type parser struct {
 
 // Compile compiles a chunk. Error messages show its name: without the first character if that is
 // '@' or '=', and otherwise as the start of a source text. The error is a SyntaxError.
-func Compile(source, name string) (proto *Proto, err error) { return compile(source, name, 0) }
+func Compile(source, name string) (proto *Proto, err error) { return compile(source, name, 0, false) }
 
 // Compile is the function Compile within a program, whose memory and nesting it counts against.
 func (l *Thread) Compile(source, name string) (*Proto, error) {
 	// compileCost is how many times its length a source can take while it is compiled.
 	const compileCost = 40
 	l.Alloc(compileCost * len(source))
-	return compile(source, name, l.vm.nesting)
+	return compile(source, name, l.vm.nesting, false)
 }
 
-func compile(source, name string, depth int) (proto *Proto, err error) {
+func compile(source, name string, depth int, legacy bool) (proto *Proto, err error) {
 	defer func() {
 		switch r := recover().(type) {
 		case nil:
@@ -32,7 +32,7 @@ func compile(source, name string, depth int) (proto *Proto, err error) {
 			panic(r)
 		}
 	}()
-	p := &parser{lexer: lexer{source: source, name: CString(name), line: 1}, depth: depth, strings: map[string]Value{}}
+	p := &parser{lexer: lexer{source: source, name: CString(name), line: 1, legacy: legacy}, depth: depth, strings: map[string]Value{}}
 	p.openFunction(0).vararg = true
 	p.next()
 	p.statements()
@@ -47,6 +47,7 @@ func (p *parser) openFunction(line int) *funcState {
 
 func (p *parser) closeFunction() *Proto {
 	f := p.f
+	f.checkGotos()
 	f.deactivate(0)
 	f.emit(opReturn, 0, 1, 0)
 	f.size += f.ownSize()

@@ -43,6 +43,7 @@ func (f *funcState) leaveBlock() {
 	}
 	f.free = b.base
 	f.landHere(b.breaks)
+	f.raiseGotos(b)
 }
 
 // resolve finds the local variable or upvalue of a name; false if it is a global. inner says that a
@@ -67,7 +68,11 @@ func (f *funcState) resolve(name string, inner bool) (operand, bool) {
 	at := slices.Index(f.upvalues, source)
 	if at < 0 {
 		at = len(f.upvalues)
-		f.checkLimit(at+1, maxUpvalues, "upvalues")
+		limit := maxUpvalues
+		if f.p.legacy {
+			limit = maxLegacyUpvalues
+		}
+		f.checkLimit(at+1, limit, "upvalues")
 		source.name = strings.Clone(name)
 		f.upvalues = append(f.upvalues, source)
 	}

@@ -30,6 +30,7 @@ func (p *parser) block() {
 
 func (p *parser) statement() {
 	switch line := p.line; {
+	case p.legacy && p.legacyStatement():
 	case p.token == tokIf:
 		p.ifStatement(line)
 	case p.accept(tokWhile):

@@ -71,11 +71,21 @@ func NewLoader(memory int64) *Loader {
 // Load runs the source of a library. The host is asked as with scripts, but is called for logging
 // alone. An error is what the client is told.
 func (loader *Loader) Load(h Host, code string) (*Library, error) {
+	return loader.load(h, code, lua.Compile)
+}
+
+// LoadStored is Load for a library that a node has accepted before. Earlier versions accepted more than
+// Lua 5.1, such as goto.
+func (loader *Loader) LoadStored(h Host, code string) (*Library, error) {
+	return loader.load(h, code, lua.CompileLegacy)
+}
+
+func (loader *Loader) load(h Host, code string, compile func(source, name string) (*lua.Proto, error)) (*Library, error) {
 	head, err := library.Parse(code)
 	if err != nil {
 		return nil, err
 	}
-	proto, err := lua.Compile(head.Body, libraryChunk)
+	proto, err := compile(head.Body, libraryChunk)
 	if err != nil {
 		return nil, errorf("Error compiling function: %s", err)
 	}
