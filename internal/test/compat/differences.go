@@ -26,8 +26,8 @@ var differences = []difference{
 	{file: "unit/acl-v2", test: "Test various odd commands for key permissions", reason: "asks about MIGRATE and EVAL: " + noMigrate},
 
 	// What scripts and functions do.
+	{file: "unit/tracking", test: "Tracking only occurs for scripts when a command calls a read-only command", skip: true, reason: "as in later versions of Redis, a script's client tracks the keys that it reads, not those that it declares"},
 	{file: "unit/scripting", test: "not enough good replicas", reason: "min-replicas-to-write is taken and does nothing: a write waits for the quorum of etcd"},
-	{file: "unit/functions", test: "LIBRARIES - register function inside a function", reason: "the error for calling a nil value does not name the field"},
 	{file: "unit/functions", test: "FUNCTION - test debug reload different options", reason: reloadPlain},
 	{file: "unit/functions", test: "FUNCTION - test debug reload with nosave and noflush", reason: reloadPlain},
 
