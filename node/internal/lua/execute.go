@@ -1,16 +1,57 @@
 package lua
 
+import "unsafe"
+
 // execute runs Lua functions until the thread has only floor calls left, or yields.
-//
-// The loop handles the common case of each instruction. For any other it leaves the switch and calls
-// step, which can raise an error, call a metamethod and move the stack.
 func (l *Thread) execute(floor int) {
+	for {
+		in := l.runSimple(floor)
+		fr := l.frame
+		at := fr.base + int(in.a)
+		switch in.op {
+		case opCall:
+			if l.setArguments(at, in); l.enter(at, int(in.c)-1) == yielded {
+				return
+			}
+		case opTailCall:
+			if l.setArguments(at, in); l.tailCall(at) == yielded {
+				return
+			}
+		case opReturn:
+			l.setArguments(at-1, in)
+			if l.open != nil {
+				l.closeUpvalues(fr.base)
+			}
+			if l.leave(at, l.top-at); l.depth == floor {
+				return
+			}
+		case opForIn:
+			l.forIn(fr, in)
+		default:
+			l.step(fr, in)
+		}
+	}
+}
+
+// setArguments sets the top after the values that a call or return passes, which follow the slot at.
+func (l *Thread) setArguments(at int, in *instruction) {
+	if in.b != 0 {
+		l.top = at + int(in.b)
+	}
+}
+
+// runSimple runs the common case of each instruction, and returns the first that needs more: one that
+// may allocate, raise an error or call Go. The frame's pc is past it.
+//
+// It calls no function that is not inlined. With one such call the compiler would save all of the
+// loop's variables before every instruction.
+func (l *Thread) runSimple(floor int) *instruction {
 resume:
 	fr := l.frame
 	code, k := fr.fn.proto.code, fr.fn.proto.constants
 	r := (*[window]Value)(l.stack[fr.base:])
 	for pc := fr.pc; ; {
-		in := &code[pc]
+		in := code[pc]
 		pc++
 		a := &r[in.a]
 		switch in.op {
@@ -37,39 +78,45 @@ resume:
 			continue
 
 		case opGetGlobal:
-			if n := fr.fn.env.findString(k[in.c]); n != nil && !n.value.IsNil() {
+			if n := fr.fn.env.candidate(&k[in.c]); n != nil && !n.value.IsNil() && sameShort(&n.key, &k[in.c]) {
 				*a = n.value
 				continue
 			}
 		case opGetField:
 			if b := &r[uint8(in.b)]; b.is(TypeTable) {
 				t := (*Table)(b.p)
-				if n := t.findString(k[in.c]); n != nil && !n.value.IsNil() {
+				if n := t.candidate(&k[in.c]); n != nil && !n.value.IsNil() && sameShort(&n.key, &k[in.c]) {
 					*a = n.value
 					continue
-				} else if t.meta == nil {
+				} else if n == nil && t.meta == nil {
 					*a = Value{}
 					continue
 				}
 			}
 		case opGetIndex:
-			if slot := arraySlot(&r[uint8(in.b)], &r[uint8(in.c)]); slot != nil && !slot.IsNil() {
-				*a = *slot
-				continue
+			if b, c := &r[uint8(in.b)], &r[uint8(in.c)]; b.is(TypeTable) && c.IsNumber() {
+				if slot := (*Table)(b.p).arraySlot(c.Float()); slot != nil && !slot.IsNil() {
+					*a = *slot
+					continue
+				}
 			}
 		case opGetIndexK:
-			if slot := arraySlot(&r[uint8(in.b)], &k[in.c]); slot != nil && !slot.IsNil() {
-				*a = *slot
-				continue
+			if b, c := &r[uint8(in.b)], &k[in.c]; b.is(TypeTable) && c.IsNumber() {
+				if slot := (*Table)(b.p).arraySlot(c.Float()); slot != nil && !slot.IsNil() {
+					*a = *slot
+					continue
+				}
 			}
 		case opSetIndex:
-			if slot := arraySlot(a, &r[uint8(in.b)]); slot != nil && (*Table)(a.p).isPlain() {
-				*slot = *operandRK(r, k, in.c)
-				continue
+			if b := &r[uint8(in.b)]; a.is(TypeTable) && b.IsNumber() && (*Table)(a.p).isPlain() {
+				if slot := (*Table)(a.p).arraySlot(b.Float()); slot != nil {
+					*slot = *operandRK(r, k, in.c)
+					continue
+				}
 			}
 		case opSetField:
 			if a.is(TypeTable) && !(*Table)(a.p).ReadOnly {
-				if n := (*Table)(a.p).findString(k[in.b]); n != nil && !n.value.IsNil() {
+				if n := (*Table)(a.p).candidate(&k[in.b]); n != nil && !n.value.IsNil() && sameShort(&n.key, &k[in.b]) {
 					n.value = *operandRK(r, k, in.c)
 					continue
 				}
@@ -97,8 +144,10 @@ resume:
 			}
 		case opMod:
 			if b, c := &r[uint8(in.b)], &r[uint8(in.c)]; b.IsNumber() && c.IsNumber() {
-				*a = Number(mod(b.Float(), c.Float()))
-				continue
+				if q, ok := floorOf(b.Float() / c.Float()); ok {
+					*a = Number(b.Float() - float64(q*c.Float()))
+					continue
+				}
 			}
 		case opAddK:
 			if b := &r[uint8(in.b)]; b.IsNumber() {
@@ -122,15 +171,17 @@ resume:
 			}
 		case opModK:
 			if b := &r[uint8(in.b)]; b.IsNumber() {
-				*a = Number(mod(b.Float(), k[in.c].Float()))
-				continue
+				if q, ok := floorOf(b.Float() / k[in.c].Float()); ok {
+					*a = Number(b.Float() - float64(q*k[in.c].Float()))
+					continue
+				}
 			}
 		case opNot:
 			*a = Bool(!r[uint8(in.b)].Truthy())
 			continue
 		case opLen:
-			if b := &r[uint8(in.b)]; b.is(TypeTable) {
-				*a = Int((*Table)(b.p).Len())
+			if b := &r[uint8(in.b)]; b.IsString() {
+				*a = Int(b.strLen())
 				continue
 			}
 
@@ -211,66 +262,67 @@ resume:
 				continue
 			}
 
-		case opForIn:
-			fr.pc = pc
-			l.forIn(fr, in, r)
-			goto resume
-
 		case opCall:
+			fn, next := a.Function(), fr.next
+			if fn == nil || fn.proto == nil || next == nil {
+				break
+			}
+			p, at := fn.proto, fr.base+int(in.a)
+			if l.fuel < len(p.code) || p.vararg || int(in.b) <= p.params || at+window >= len(l.stack) || l.depth >= l.maxDepth {
+				break
+			}
 			fr.pc = pc
-			at := fr.base + int(in.a)
-			if in.b != 0 {
-				l.top = at + int(in.b)
-			}
-			// The common call of a Lua function needs only its frame.
-			if fn, next := a.Function(), fr.next; fn != nil && fn.proto != nil && next != nil {
-				p := fn.proto
-				if fuel := l.fuel - len(p.code); fuel >= 0 && !p.vararg && l.top > at+p.params && at+window < len(l.stack) && l.depth < l.maxDepth {
-					next.fn, next.at, next.base, next.want, next.tailCalls = fn, at, at+1, int(in.c)-1, 0
-					l.frame, l.depth, l.fuel = next, l.depth+1, fuel
-					fr, code, k, r, pc = next, p.code, p.constants, (*[window]Value)(l.stack[at+1:]), 0
-					continue
-				}
-			}
-			if l.enter(at, int(in.c)-1) == yielded {
-				return
-			}
-			goto resume
-		case opTailCall:
-			fr.pc = pc
-			at := fr.base + int(in.a)
-			if in.b != 0 {
-				l.top = at + int(in.b)
-			}
-			if l.tailCall(at) == yielded {
-				return
-			}
+			next.fn, next.at, next.base, next.pc, next.want, next.tailCalls = fn, at, at+1, 0, int(in.c)-1, 0
+			l.frame, l.depth, l.fuel = next, l.depth+1, l.fuel-len(p.code)
 			goto resume
 		case opReturn:
 			if in.b == 2 && fr.want == 1 && l.open == nil && l.depth-1 != floor {
 				l.stack[fr.at], l.frame, l.depth = *a, fr.prev, l.depth-1
 				goto resume
 			}
-			first, n := fr.base+int(in.a), int(in.b)-1
-			if n < 0 {
-				n = l.top - first
-			}
-			if l.open != nil {
-				l.closeUpvalues(fr.base)
-			}
-			if l.leave(first, n); l.depth == floor {
-				return
-			}
-			goto resume
 		}
 		fr.pc = pc
-		l.step(fr, in)
-		goto resume
+		return &code[pc-1]
 	}
 }
 
+// candidate returns the first node whose key has the length and hash of a string constant, or nil.
+func (t *Table) candidate(key *Value) *node {
+	nodes := t.nodes
+	for i := uint(key.n>>32) & uint(len(nodes)-1); i < uint(len(nodes)); i = uint(nodes[i].next) - 1 {
+		if nodes[i].key.n == key.n {
+			return &nodes[i]
+		}
+	}
+	return nil
+}
+
+// sameShort reports whether a candidate's key is a string constant. It says no for a long string
+// at another address.
+func sameShort(candidate, key *Value) bool {
+	if candidate.p == key.p {
+		return true
+	}
+	n := uintptr(uint32(key.n) >> typeBits)
+	if candidate.IsNumber() || n > maxNameLen {
+		return false
+	}
+	for n > 0 && *(*byte)(unsafe.Add(candidate.p, n-1)) == *(*byte)(unsafe.Add(key.p, n-1)) {
+		n--
+	}
+	return n == 0
+}
+
+// floorOf is math.Floor for a number that is not 0 and fits an integer.
+func floorOf(f float64) (floor float64, ok bool) {
+	if floor = float64(int64(f)); floor > f {
+		floor--
+	}
+	return floor, f != 0 && f > -1<<52 && f < 1<<52
+}
+
 // branch returns the next instruction after a conditional jump whose even opcode tests for holds.
-func (in *instruction) branch(holds bool, pc int) int {
+func (in instruction) branch(holds bool, pc int) int {
 	if holds == (in.op&1 == 0) {
 		return int(in.c)
 	}
@@ -284,13 +336,10 @@ func operandRK(r *[window]Value, k []Value, c int32) *Value {
 	return &r[uint8(c)]
 }
 
-// arraySlot returns the slot of a key in the array part of a table; nil if it is not there.
-func arraySlot(table, key *Value) *Value {
-	if table.is(TypeTable) && key.IsNumber() {
-		array, f := (*Table)(table.p).array, key.Float()
-		if i := int(f); float64(i) == f && uint(i-1) < uint(len(array)) {
-			return &array[i-1]
-		}
+// arraySlot returns the slot of a number in the array part; nil if it is not there.
+func (t *Table) arraySlot(f float64) *Value {
+	if i := int(f); float64(i) == f && uint(i-1) < uint(len(t.array)) {
+		return &t.array[i-1]
 	}
 	return nil
 }

@@ -3,7 +3,7 @@ package lua
 // noRegister is given for a value that is in no register, and so has no name in an error.
 const noRegister = -1
 
-// step runs an instruction in its general case, see execute. fr.pc is past it.
+// step runs an instruction in its general case, see runSimple. fr.pc is past it.
 func (l *Thread) step(fr *frame, in *instruction) {
 	p := fr.fn.proto
 	r, k := (*[window]Value)(l.stack[fr.base:]), p.constants
@@ -32,10 +32,10 @@ func (l *Thread) step(fr *frame, in *instruction) {
 	case opNegate:
 		result = l.arithmetic(opNegate, r[b], r[b], b, b)
 	case opLen:
-		if !r[b].IsString() {
+		if !r[b].is(TypeTable) {
 			l.typeError(r[b], b, "get length of")
 		}
-		result = Int(r[b].strLen())
+		result = Int(r[b].Table().Len())
 	case opConcat:
 		result = l.concat(fr.base+b, fr.base+int(in.c))
 	case opClosure:
@@ -135,8 +135,8 @@ func NextFunc(l *Thread) int {
 }
 
 // forIn gets the next values of a generic for, and repeats the loop if there are any.
-func (l *Thread) forIn(fr *frame, in *instruction, r *[window]Value) {
-	loop := r[in.a:]
+func (l *Thread) forIn(fr *frame, in *instruction) {
+	loop := l.stack[fr.base+int(in.a):]
 	t, control := loop[1].Table(), loop[2]
 	direct, at := t != nil && in.b <= 2, -1
 	if direct && loop[0] == Next {

@@ -67,9 +67,8 @@ func (t *Table) GetInt(i int) Value {
 // find returns where the value of a key is, or nil if the table has no such slot.
 func (t *Table) find(key Value) *Value {
 	if key.IsNumber() {
-		f := key.Float()
-		if i := int(f); float64(i) == f && uint(i-1) < uint(len(t.array)) {
-			return &t.array[i-1]
+		if slot := t.arraySlot(key.Float()); slot != nil {
+			return slot
 		}
 	}
 	if n := t.findNode(key); n != nil {
