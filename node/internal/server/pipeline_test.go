@@ -27,9 +27,9 @@ func TestWholePipelineBeforeTheFirstReply(t *testing.T) {
 		"TLS":   func() net.Conn { return overTLS(t, s) },
 	} {
 		nc := dial()
-		nc.SetDeadline(time.Now().Add(time.Minute))
 		some := strings.Repeat("*2\r\n$3\r\nGET\r\n$1\r\nk\r\n", 1000)
 		for range commands / 1000 {
+			nc.SetDeadline(time.Now().Add(time.Minute)) // detects a stall, whatever the speed
 			if _, err := io.WriteString(nc, some); err != nil {
 				t.Fatalf("%s: the server reads no more: %v", name, err)
 			}
@@ -37,6 +37,7 @@ func TestWholePipelineBeforeTheFirstReply(t *testing.T) {
 		want := []byte(strings.Repeat("$5\r\nvalue\r\n", 1000))
 		r, got := bufio.NewReader(nc), make([]byte, len(want))
 		for i := range commands / 1000 {
+			nc.SetDeadline(time.Now().Add(time.Minute))
 			if _, err := io.ReadFull(r, got); err != nil || !bytes.Equal(got, want) {
 				t.Fatalf("%s: after %d replies: %v", name, 1000*i, err)
 			}

@@ -157,8 +157,10 @@ func TestTrackingEqualsRedis(t *testing.T) {
 		"expiry": `
 			1> hello 3
 			1> client tracking on
-			2> set k 1 px 20
+			1> multi
+			1> set k 1 px 20
 			1> get k
+			1> exec
 			2~ get k
 			1<
 			1> client tracking off
