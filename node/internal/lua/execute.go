@@ -1,6 +1,9 @@
 package lua
 
-import "unsafe"
+import (
+	"math"
+	"unsafe"
+)
 
 // execute runs Lua functions until the thread has only floor calls left, or yields.
 func (l *Thread) execute(floor int) {
@@ -124,8 +127,10 @@ resume:
 
 		case opAdd:
 			if b, c := &r[uint8(in.b)], &r[uint8(in.c)]; b.IsNumber() && c.IsNumber() {
-				*a = Number(b.Float() + c.Float())
-				continue
+				if x := b.Float() + c.Float(); !math.IsNaN(x) { // arithmetic decides the sign of NaN
+					*a = Number(x)
+					continue
+				}
 			}
 		case opSub:
 			if b, c := &r[uint8(in.b)], &r[uint8(in.c)]; b.IsNumber() && c.IsNumber() {
@@ -134,8 +139,10 @@ resume:
 			}
 		case opMul:
 			if b, c := &r[uint8(in.b)], &r[uint8(in.c)]; b.IsNumber() && c.IsNumber() {
-				*a = Number(b.Float() * c.Float())
-				continue
+				if x := b.Float() * c.Float(); !math.IsNaN(x) { // arithmetic decides the sign of NaN
+					*a = Number(x)
+					continue
+				}
 			}
 		case opDiv:
 			if b, c := &r[uint8(in.b)], &r[uint8(in.c)]; b.IsNumber() && c.IsNumber() {

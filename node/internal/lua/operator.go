@@ -34,6 +34,10 @@ var arithmeticOps = map[token]opcode{'+': opAdd, '-': opSub, '*': opMul, '/': op
 
 // arithmetic computes one of opAdd to opPow, or opNegate of a.
 func arithmetic(op opcode, a, b float64) float64 {
+	if math.IsNaN(a) && (op == opAdd || op == opMul) {
+		// Of two NaNs the first one propagates, and the Go compiler may swap these operands.
+		b = a
+	}
 	switch op {
 	case opAdd:
 		return a + b
