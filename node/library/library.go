@@ -11,8 +11,13 @@ import (
 	"slices"
 )
 
-// Overhead is about what a loaded library takes apart from its source, in bytes.
-const Overhead = 1 << 10
+// Overhead is the memory that a loaded library took in earlier versions apart from its source, in bytes.
+//
+// Deprecated: Use [Set.Bytes] for the memory of libraries.
+const Overhead = 200 << 10
+
+// loadedBytes is about what a loaded library takes apart from its source.
+const loadedBytes = 1 << 10
 
 // Set is the libraries of a node. The zero value is empty and ready. It takes no lock.
 type Set struct {
@@ -25,7 +30,7 @@ type Set struct {
 func (s *Set) Len() int { return len(s.code) }
 
 // Bytes is how much memory the libraries take, with what it takes to run them.
-func (s *Set) Bytes() int64 { return s.bytes + int64(len(s.code))*Overhead }
+func (s *Set) Bytes() int64 { return s.bytes + int64(len(s.code))*loadedBytes }
 
 // Changes grows with every change.
 func (s *Set) Changes() uint64 { return s.changes }

@@ -15,10 +15,10 @@ func TestSet(t *testing.T) {
 	for name, code := range s.All() {
 		all += name + code + " "
 	}
-	if all != "a1 b123 " || s.Len() != 2 || s.Bytes() != 2*Overhead+6 {
+	if all != "a1 b123 " || s.Len() != 2 || s.Bytes() != 2*loadedBytes+6 {
 		t.Errorf("%q, %d bytes", all, s.Bytes())
 	}
-	if !s.Delete("b") || s.Bytes() != Overhead+2 || s.Changes() == changes {
+	if !s.Delete("b") || s.Bytes() != loadedBytes+2 || s.Changes() == changes {
 		t.Errorf("%d bytes after a deletion", s.Bytes())
 	}
 	if s.Clear(); s.Len() != 0 || s.Bytes() != 0 {
