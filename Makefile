@@ -11,7 +11,7 @@ ARGS ?=
 # flag NAME,VARIABLE is -NAME with the variable's value, if it has one.
 flag = $(if $($(2)),-$(1) $($(2)))
 
-# These build as a release does; internal/timerslack works only without cgo.
+# These build as a release does; internal/base/timerslack works only without cgo.
 build bench faults soak migration test-dist: export CGO_ENABLED = 0
 build bench faults soak migration test-dist: export GOFLAGS += -trimpath
 
@@ -38,7 +38,7 @@ soak: tools ## the kill and fault tests, N rounds of what they repeat (N=200)
 	REDOUBT_TEST_ROUNDS=$(N) go test -count=1 -p 1 -v -timeout 0 ./internal/test/integration/...
 
 migration: tools ## import from a redis-server under writes, with kills on both sides, and switch (KEYS=5000000 ROUNDS=2 SEED=)
-	REDOUBT_TEST_ROUNDS=$(or $(ROUNDS),2) REDOUBT_TEST_SEED=$(SEED) go test -count=1 -v -timeout 0 -run TestProof ./internal/importer -keys $(KEYS)
+	REDOUBT_TEST_ROUNDS=$(or $(ROUNDS),2) REDOUBT_TEST_SEED=$(SEED) go test -count=1 -v -timeout 0 -run TestProof ./internal/app/importer -keys $(KEYS)
 
 faults: tools ## break a cluster in every way and judge what clients saw (DURATION=30m SEED=1 ROUNDS= LAPS= SCALE= THINK= ONLY= BROKEN=all)
 	@go run ./internal/test/faults $(call flag,duration,DURATION) $(call flag,seed,SEED) $(call flag,rounds,ROUNDS) $(call flag,laps,LAPS) \

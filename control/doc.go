@@ -41,5 +41,5 @@
 //	deletions/<cluster>/...      objects that are being deleted (package backup)
 //	ca/<cluster>                 the authority of a cluster with TLS
 //
-// Who may read and write which of these is in package internal/etcdauth.
+// Who may read and write which of these is in package internal/etcd/etcdauth.
 package control

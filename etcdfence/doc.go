@@ -10,7 +10,7 @@
 //	nodes/<id>                       JSON NodeInfo, on the node's own lease
 //	relays/<id>                      the same of who passes clients on and is no node
 //	users/<name>                     JSON User; only read here, the control plane writes them
-//	shards/<nnnn>/keys/<generation>  the newest wrapped data key, see package internal/keyring
+//	shards/<nnnn>/keys/<generation>  the newest wrapped data key, see package internal/crypto/keyring
 //	shards/<nnnn>/leader             JSON Leader, on the primary's lease
 //	shards/<nnnn>/renewed            JSON renewal: the primary's last one, or that its term is over
 //	shards/<nnnn>/sealed             JSON Sealed: up to where the log is in segments
@@ -137,7 +137,7 @@
 // fail for good (permission, malformed request) or the caller's context ends.
 // Each one asks for a member that knows of a leader: one that is cut from the others
 // refuses it at once, and the next attempt goes to another member. A client made with
-// internal/etcdpick's options asks one that does not answer only now and then.
+// internal/etcd/etcdpick's options asks one that does not answer only now and then.
 // A *clientv3.Client made by v3client, inside an embedded etcd's process, works
 // as one over the network does.
 package etcdfence

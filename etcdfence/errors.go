@@ -3,7 +3,7 @@ package etcdfence
 import (
 	"errors"
 
-	"github.com/redoubtdb/redoubt/internal/etcderr"
+	"github.com/redoubtdb/redoubt/internal/etcd/etcderr"
 )
 
 var (

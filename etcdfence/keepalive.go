@@ -7,10 +7,10 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/redoubtdb/redoubt/internal/backoff"
-	"github.com/redoubtdb/redoubt/internal/broken"
-	"github.com/redoubtdb/redoubt/internal/etcdpick"
-	"github.com/redoubtdb/redoubt/internal/hedge"
+	"github.com/redoubtdb/redoubt/internal/base/backoff"
+	"github.com/redoubtdb/redoubt/internal/base/broken"
+	"github.com/redoubtdb/redoubt/internal/base/hedge"
+	"github.com/redoubtdb/redoubt/internal/etcd/etcdpick"
 	clientv3 "go.etcd.io/etcd/client/v3"
 )
 

@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/redoubtdb/redoubt/internal/backoff"
+	"github.com/redoubtdb/redoubt/internal/base/backoff"
 	"github.com/redoubtdb/redoubt/wal"
 	"go.etcd.io/etcd/api/v3/mvccpb"
 	clientv3 "go.etcd.io/etcd/client/v3"
@@ -24,7 +24,7 @@ type shardLevel struct {
 
 func (k *keys) level() string { return k.shard + "level" }
 
-// Level is the level that the shard's primary writes, see package internal/level.
+// Level is the level that the shard's primary writes, see package internal/storage/level.
 func (s *Shard) Level(ctx context.Context) (int, error) {
 	resp, err := s.read(ctx, clientv3.OpGet(s.k.level()))
 	if err != nil {

@@ -4,8 +4,8 @@ import (
 	"context"
 	"fmt"
 
-	"github.com/redoubtdb/redoubt/internal/large"
-	format "github.com/redoubtdb/redoubt/internal/level"
+	"github.com/redoubtdb/redoubt/internal/base/large"
+	format "github.com/redoubtdb/redoubt/internal/storage/level"
 	"github.com/redoubtdb/redoubt/wal"
 	clientv3 "go.etcd.io/etcd/client/v3"
 )

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	format "github.com/redoubtdb/redoubt/internal/level"
+	format "github.com/redoubtdb/redoubt/internal/storage/level"
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
 	"github.com/redoubtdb/redoubt/wal"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"

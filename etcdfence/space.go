@@ -9,7 +9,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/redoubtdb/redoubt/internal/backoff"
+	"github.com/redoubtdb/redoubt/internal/base/backoff"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
 )

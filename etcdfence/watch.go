@@ -4,7 +4,7 @@ import (
 	"context"
 	"errors"
 
-	"github.com/redoubtdb/redoubt/internal/etcdwatch"
+	"github.com/redoubtdb/redoubt/internal/etcd/etcdwatch"
 	clientv3 "go.etcd.io/etcd/client/v3"
 )
 

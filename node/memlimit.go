@@ -4,7 +4,7 @@ import (
 	"runtime/debug"
 	"sync"
 
-	"github.com/redoubtdb/redoubt/internal/arena"
+	"github.com/redoubtdb/redoubt/internal/base/arena"
 )
 
 // softLimit is GOMEMLIMIT: how much memory this process is meant to take.

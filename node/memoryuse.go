@@ -5,7 +5,7 @@ import (
 	"os"
 	runtimemetrics "runtime/metrics"
 
-	"github.com/redoubtdb/redoubt/internal/arena"
+	"github.com/redoubtdb/redoubt/internal/base/arena"
 	"github.com/redoubtdb/redoubt/node/internal/engine"
 )
 

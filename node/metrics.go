@@ -8,8 +8,8 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/redoubtdb/redoubt/etcdfence"
-	"github.com/redoubtdb/redoubt/internal/arena"
-	"github.com/redoubtdb/redoubt/internal/printable"
+	"github.com/redoubtdb/redoubt/internal/base/arena"
+	"github.com/redoubtdb/redoubt/internal/base/printable"
 	"github.com/redoubtdb/redoubt/wal"
 )
 

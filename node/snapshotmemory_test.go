@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/redoubtdb/redoubt/internal/autosnap"
+	"github.com/redoubtdb/redoubt/internal/storage/autosnap"
 )
 
 // The data is small now, but a replay outgrows the free memory, as when much was written and then deleted. The

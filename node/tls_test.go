@@ -19,9 +19,9 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
-	"github.com/redoubtdb/redoubt/internal/pki"
+	"github.com/redoubtdb/redoubt/internal/crypto/pki"
+	"github.com/redoubtdb/redoubt/internal/crypto/tlsfiles"
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
-	"github.com/redoubtdb/redoubt/internal/tlsfiles"
 )
 
 // certs is a directory with an authority's certificate and what it issues.

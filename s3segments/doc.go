@@ -10,7 +10,7 @@
 //	shards/<nnnn>/segments/late-<segment>.note          it came after later ones, see ListRecent
 //	shards/<nnnn>/spills/<seq>-<epoch>.entry            one entry too large for etcd
 //	shards/<nnnn>/owners/<generation>.json              whose the shard's folder is
-//	shards/<nnnn>/keys/                                 see package internal/keyring
+//	shards/<nnnn>/keys/                                 see package internal/crypto/keyring
 //
 // nnnn is the shard in 4 decimal digits, first, last, seq and generation have 20, epoch is
 // that of the primary that wrote the object. A segment is written once, with
@@ -79,7 +79,7 @@
 //	20     4    number of entries
 //
 // Filter, from format 3 on: all that is between index and trailer, see package
-// internal/keyfilter, with its CRC in the last 4 bytes.
+// internal/storage/keyfilter, with its CRC in the last 4 bytes.
 //
 // Trailer, 32 bytes, the object's last:
 //
@@ -104,7 +104,7 @@
 // etcd fences the primaries of one cluster, and knows nothing of a second cluster
 // of the same name in another etcd. So a folder has owners: JSON objects, numbered
 // by generation without a gap, written once with If-None-Match: *. The highest one
-// owns the folder; its id is also in that owner's etcd (internal/ownership). A
+// owns the folder; its id is also in that owner's etcd (internal/storage/ownership). A
 // cluster that is rebuilt in a new etcd takes the folder over with the next
 // generation, and one that still works with it must lose nothing by that:
 //

@@ -6,8 +6,8 @@ import (
 	"math"
 	"time"
 
-	"github.com/redoubtdb/redoubt/internal/large"
-	"github.com/redoubtdb/redoubt/internal/level"
+	"github.com/redoubtdb/redoubt/internal/base/large"
+	"github.com/redoubtdb/redoubt/internal/storage/level"
 	"github.com/redoubtdb/redoubt/wal"
 )
 

@@ -36,7 +36,7 @@
 //	  keys, keys_per_database, keys_with_expiry
 //	  digest           keyspace.Digest of the data
 //	  log_from         from which segment on a start lists the log, see Shard.LogFrom
-//	  encrypted        only of a file that is (package internal/keyring): rdb describes the
+//	  encrypted        only of a file that is (package internal/crypto/keyring): rdb describes the
 //	                   object then, digest is empty, and this has size, sha256 and digest
 //	                   of the content, under the shard's data key
 //

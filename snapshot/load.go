@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/redoubtdb/redoubt/etcdfence"
-	"github.com/redoubtdb/redoubt/internal/broken"
+	"github.com/redoubtdb/redoubt/internal/base/broken"
 	"github.com/redoubtdb/redoubt/node/keyspace"
 	"github.com/redoubtdb/redoubt/s3segments"
 	"github.com/redoubtdb/redoubt/wal"
@@ -30,7 +30,7 @@ type LoadOptions struct {
 type Loaded struct {
 	Keyspace *keyspace.Keyspace
 	Position wal.Position // of the data in the log
-	// Level is that of what it was made from, see package internal/level.
+	// Level is that of what it was made from, see package internal/storage/level.
 	Level int
 	// Snapshot is what was begun with, nil for the start of the log.
 	Snapshot *Manifest

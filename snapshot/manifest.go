@@ -11,7 +11,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/redoubtdb/redoubt/internal/level"
+	"github.com/redoubtdb/redoubt/internal/storage/level"
 	"github.com/redoubtdb/redoubt/wal"
 )
 
@@ -24,7 +24,7 @@ const (
 	//	1  strings and hashes
 	//	2  lists, sets, sorted sets, streams
 	//
-	// From there on each level of the log has its own, see package internal/level.
+	// From there on each level of the log has its own, see package internal/storage/level.
 	Engine = level.NewestEngine
 
 	// maxManifest bounds a manifest in bytes: 10,000 shards take about 6 MB.

@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/redoubtdb/redoubt/internal/moment"
+	"github.com/redoubtdb/redoubt/internal/base/moment"
 	"github.com/redoubtdb/redoubt/node/keyspace"
 )
 

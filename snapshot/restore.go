@@ -13,8 +13,8 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/redoubtdb/redoubt/internal/cryptfile"
-	"github.com/redoubtdb/redoubt/internal/level"
+	"github.com/redoubtdb/redoubt/internal/crypto/cryptfile"
+	"github.com/redoubtdb/redoubt/internal/storage/level"
 	"github.com/redoubtdb/redoubt/node/keyspace"
 	"github.com/redoubtdb/redoubt/s3segments"
 	"github.com/redoubtdb/redoubt/snapshot/rdb"

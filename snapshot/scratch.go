@@ -12,8 +12,8 @@ import (
 	"os"
 	"path/filepath"
 
-	"github.com/redoubtdb/redoubt/internal/cryptfile"
-	"github.com/redoubtdb/redoubt/internal/keyring"
+	"github.com/redoubtdb/redoubt/internal/crypto/cryptfile"
+	"github.com/redoubtdb/redoubt/internal/crypto/keyring"
 )
 
 // scratch is a shard's RDB file on the local disk, until it is uploaded. It is always encrypted there: as it will be in

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/redoubtdb/redoubt/internal/storeaccess"
+	"github.com/redoubtdb/redoubt/internal/app/storeaccess"
 	"github.com/redoubtdb/redoubt/internal/test/iam"
 )
 

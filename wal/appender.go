@@ -9,9 +9,9 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/redoubtdb/redoubt/internal/broken"
-	"github.com/redoubtdb/redoubt/internal/large"
-	"github.com/redoubtdb/redoubt/internal/level"
+	"github.com/redoubtdb/redoubt/internal/base/broken"
+	"github.com/redoubtdb/redoubt/internal/base/large"
+	"github.com/redoubtdb/redoubt/internal/storage/level"
 )
 
 // Writer makes entries durable. etcdfence.Term is the one for production.

@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"testing"
 
-	"github.com/redoubtdb/redoubt/internal/broken"
+	"github.com/redoubtdb/redoubt/internal/base/broken"
 )
 
 func TestBrokenSplitTransaction(t *testing.T) {

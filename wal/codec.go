@@ -9,9 +9,9 @@ import (
 
 	"github.com/golang/snappy"
 
-	"github.com/redoubtdb/redoubt/internal/broken"
-	"github.com/redoubtdb/redoubt/internal/large"
-	"github.com/redoubtdb/redoubt/internal/level"
+	"github.com/redoubtdb/redoubt/internal/base/broken"
+	"github.com/redoubtdb/redoubt/internal/base/large"
+	"github.com/redoubtdb/redoubt/internal/storage/level"
 )
 
 const (

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/redoubtdb/redoubt/internal/level"
+	"github.com/redoubtdb/redoubt/internal/storage/level"
 )
 
 func largeEntry() *Entry {

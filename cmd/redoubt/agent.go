@@ -20,8 +20,8 @@ import (
 	"github.com/redoubtdb/redoubt/control/agent"
 	"github.com/redoubtdb/redoubt/control/fleet"
 	"github.com/redoubtdb/redoubt/etcdfence"
-	"github.com/redoubtdb/redoubt/internal/etcdauth"
-	"github.com/redoubtdb/redoubt/internal/metricsserver"
+	"github.com/redoubtdb/redoubt/internal/etcd/etcdauth"
+	"github.com/redoubtdb/redoubt/internal/telemetry/metricsserver"
 	"github.com/redoubtdb/redoubt/node"
 )
 

@@ -12,8 +12,8 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"github.com/redoubtdb/redoubt/internal/audit"
-	"github.com/redoubtdb/redoubt/internal/audit/bucket"
+	"github.com/redoubtdb/redoubt/internal/telemetry/audit"
+	"github.com/redoubtdb/redoubt/internal/telemetry/audit/bucket"
 	"github.com/redoubtdb/redoubt/s3segments"
 )
 

@@ -11,12 +11,12 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/redoubtdb/redoubt/internal/bytesize"
-	"github.com/redoubtdb/redoubt/internal/changes"
-	"github.com/redoubtdb/redoubt/internal/changes/postgres"
-	"github.com/redoubtdb/redoubt/internal/changes/webhook"
-	"github.com/redoubtdb/redoubt/internal/logread"
-	"github.com/redoubtdb/redoubt/internal/textfile"
+	"github.com/redoubtdb/redoubt/internal/app/changes"
+	"github.com/redoubtdb/redoubt/internal/app/changes/postgres"
+	"github.com/redoubtdb/redoubt/internal/app/changes/webhook"
+	"github.com/redoubtdb/redoubt/internal/base/bytesize"
+	"github.com/redoubtdb/redoubt/internal/base/textfile"
+	"github.com/redoubtdb/redoubt/internal/storage/logread"
 )
 
 // webhookSecretEnv has the secret where no file does. It is no flag, which others on the machine could read.

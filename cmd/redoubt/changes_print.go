@@ -7,8 +7,8 @@ import (
 	"log/slog"
 	"time"
 
-	"github.com/redoubtdb/redoubt/internal/changes"
-	"github.com/redoubtdb/redoubt/internal/moment"
+	"github.com/redoubtdb/redoubt/internal/app/changes"
+	"github.com/redoubtdb/redoubt/internal/base/moment"
 	"github.com/redoubtdb/redoubt/wal"
 )
 

@@ -15,7 +15,7 @@ import (
 	apiclient "github.com/redoubtdb/redoubt/control/client"
 	"github.com/redoubtdb/redoubt/control/spec"
 	"github.com/redoubtdb/redoubt/control/wire"
-	"github.com/redoubtdb/redoubt/internal/moment"
+	"github.com/redoubtdb/redoubt/internal/base/moment"
 )
 
 const clusterAbout = `Asks the control plane for a new cluster. It places the nodes on hosts in different

@@ -13,8 +13,8 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
-	"github.com/redoubtdb/redoubt/internal/redisconf"
-	"github.com/redoubtdb/redoubt/internal/textfile"
+	"github.com/redoubtdb/redoubt/internal/base/textfile"
+	"github.com/redoubtdb/redoubt/internal/config/redisconf"
 )
 
 // setting is a line of a configuration file: a flag's name, and what was written for it.

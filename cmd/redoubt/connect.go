@@ -20,9 +20,9 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/redoubtdb/redoubt/etcdfence"
-	"github.com/redoubtdb/redoubt/internal/dev"
-	"github.com/redoubtdb/redoubt/internal/etcdpick"
-	"github.com/redoubtdb/redoubt/internal/tlsfiles"
+	"github.com/redoubtdb/redoubt/internal/app/dev"
+	"github.com/redoubtdb/redoubt/internal/crypto/tlsfiles"
+	"github.com/redoubtdb/redoubt/internal/etcd/etcdpick"
 	"github.com/redoubtdb/redoubt/s3segments"
 )
 

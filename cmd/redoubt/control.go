@@ -20,8 +20,8 @@ import (
 	"github.com/redoubtdb/redoubt/control/backup"
 	"github.com/redoubtdb/redoubt/control/plane"
 	"github.com/redoubtdb/redoubt/control/reconcile"
-	"github.com/redoubtdb/redoubt/internal/metricsserver"
-	"github.com/redoubtdb/redoubt/internal/tlsfiles"
+	"github.com/redoubtdb/redoubt/internal/crypto/tlsfiles"
+	"github.com/redoubtdb/redoubt/internal/telemetry/metricsserver"
 	"github.com/redoubtdb/redoubt/node"
 	"github.com/redoubtdb/redoubt/s3segments"
 )

@@ -9,7 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/redoubtdb/redoubt/etcdfence"
-	"github.com/redoubtdb/redoubt/internal/etcdauth"
+	"github.com/redoubtdb/redoubt/internal/etcd/etcdauth"
 )
 
 const admitLong = `Makes the user in etcd that a host's agent is with a certificate for the name

@@ -12,10 +12,10 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/redoubtdb/redoubt/control/certs"
-	"github.com/redoubtdb/redoubt/internal/etcdauth"
-	"github.com/redoubtdb/redoubt/internal/keywrap"
-	"github.com/redoubtdb/redoubt/internal/pki"
-	"github.com/redoubtdb/redoubt/internal/textfile"
+	"github.com/redoubtdb/redoubt/internal/base/textfile"
+	"github.com/redoubtdb/redoubt/internal/crypto/keywrap"
+	"github.com/redoubtdb/redoubt/internal/crypto/pki"
+	"github.com/redoubtdb/redoubt/internal/etcd/etcdauth"
 )
 
 // wrapOptions is --encryption-key of control plane, agent and relay.

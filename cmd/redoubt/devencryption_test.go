@@ -14,7 +14,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/redoubtdb/redoubt/internal/dev"
+	"github.com/redoubtdb/redoubt/internal/app/dev"
 	"github.com/redoubtdb/redoubt/internal/test/keytest"
 	"github.com/redoubtdb/redoubt/internal/test/kmsstub"
 )

@@ -7,10 +7,10 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/redoubtdb/redoubt/internal/dev"
-	"github.com/redoubtdb/redoubt/internal/importer"
-	"github.com/redoubtdb/redoubt/internal/importer/sink"
-	"github.com/redoubtdb/redoubt/internal/printable"
+	"github.com/redoubtdb/redoubt/internal/app/dev"
+	"github.com/redoubtdb/redoubt/internal/app/importer"
+	"github.com/redoubtdb/redoubt/internal/app/importer/sink"
+	"github.com/redoubtdb/redoubt/internal/base/printable"
 )
 
 // devFollow is `redoubt dev --from`.

@@ -12,8 +12,8 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/redoubtdb/redoubt/etcdfence"
-	"github.com/redoubtdb/redoubt/internal/doctor"
-	"github.com/redoubtdb/redoubt/internal/printable"
+	"github.com/redoubtdb/redoubt/internal/app/doctor"
+	"github.com/redoubtdb/redoubt/internal/base/printable"
 )
 
 // errUnwell: `redoubt doctor` found something that has to be done.

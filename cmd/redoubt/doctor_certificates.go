@@ -12,8 +12,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/redoubtdb/redoubt/internal/doctor"
-	"github.com/redoubtdb/redoubt/internal/textfile"
+	"github.com/redoubtdb/redoubt/internal/app/doctor"
+	"github.com/redoubtdb/redoubt/internal/base/textfile"
 )
 
 func (e *examination) examineCertificateFiles() {

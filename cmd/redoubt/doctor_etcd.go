@@ -16,7 +16,7 @@ import (
 
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 
-	"github.com/redoubtdb/redoubt/internal/doctor"
+	"github.com/redoubtdb/redoubt/internal/app/doctor"
 )
 
 // maxEtcdPage bounds what is read of a member's metrics, which are some 200 KiB.

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/redoubtdb/redoubt/etcdfence"
-	"github.com/redoubtdb/redoubt/internal/doctor"
+	"github.com/redoubtdb/redoubt/internal/app/doctor"
 )
 
 // examineShards returns the sum of the shards' head limits. An error is etcd's.

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/redoubtdb/redoubt/etcdfence"
-	"github.com/redoubtdb/redoubt/internal/doctor"
-	"github.com/redoubtdb/redoubt/internal/keyring"
+	"github.com/redoubtdb/redoubt/internal/app/doctor"
+	"github.com/redoubtdb/redoubt/internal/crypto/keyring"
 	"github.com/redoubtdb/redoubt/s3segments"
 	"github.com/redoubtdb/redoubt/snapshot"
 )

@@ -9,7 +9,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/redoubtdb/redoubt/etcdfence"
-	"github.com/redoubtdb/redoubt/internal/masterkey"
+	"github.com/redoubtdb/redoubt/internal/crypto/masterkey"
 )
 
 // encryptionOptions are the flags for a cluster's master key.

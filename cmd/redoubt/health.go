@@ -6,7 +6,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/redoubtdb/redoubt/internal/metricsserver"
+	"github.com/redoubtdb/redoubt/internal/telemetry/metricsserver"
 )
 
 func newHealth() *cobra.Command {

@@ -10,7 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/redoubtdb/redoubt/etcdfence"
-	"github.com/redoubtdb/redoubt/internal/importer"
+	"github.com/redoubtdb/redoubt/internal/app/importer"
 	"github.com/redoubtdb/redoubt/node/observer"
 )
 

@@ -8,8 +8,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/redoubtdb/redoubt/internal/importer"
-	"github.com/redoubtdb/redoubt/internal/printable"
+	"github.com/redoubtdb/redoubt/internal/app/importer"
+	"github.com/redoubtdb/redoubt/internal/base/printable"
 )
 
 // importLineEvery is how often progress gets a line where there is no terminal.

@@ -8,9 +8,9 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"github.com/redoubtdb/redoubt/internal/importer"
-	"github.com/redoubtdb/redoubt/internal/textfile"
-	"github.com/redoubtdb/redoubt/internal/tlsfiles"
+	"github.com/redoubtdb/redoubt/internal/app/importer"
+	"github.com/redoubtdb/redoubt/internal/base/textfile"
+	"github.com/redoubtdb/redoubt/internal/crypto/tlsfiles"
 )
 
 // serverOptions are the login and the certificates for one side of an import.

@@ -10,8 +10,8 @@ import (
 	"github.com/spf13/cobra"
 	"google.golang.org/grpc/grpclog"
 
-	"github.com/redoubtdb/redoubt/internal/jsonlog"
-	"github.com/redoubtdb/redoubt/internal/printable"
+	"github.com/redoubtdb/redoubt/internal/base/printable"
+	"github.com/redoubtdb/redoubt/internal/telemetry/jsonlog"
 )
 
 // servers are the commands whose stdout carries no data. Containers and systemd put it into the log.

@@ -1,6 +1,6 @@
 package main
 
-import "github.com/redoubtdb/redoubt/internal/logread"
+import "github.com/redoubtdb/redoubt/internal/storage/logread"
 
 // reader is the shard's log, with its entries as they are stored.
 func (s *session) reader() *logread.Log {

@@ -13,8 +13,8 @@ import (
 	"os/signal"
 	"syscall"
 
-	"github.com/redoubtdb/redoubt/internal/printable"
-	"github.com/redoubtdb/redoubt/internal/timerslack"
+	"github.com/redoubtdb/redoubt/internal/base/printable"
+	"github.com/redoubtdb/redoubt/internal/base/timerslack"
 )
 
 func main() {

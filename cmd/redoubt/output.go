@@ -12,7 +12,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/redoubtdb/redoubt/internal/printable"
+	"github.com/redoubtdb/redoubt/internal/base/printable"
 )
 
 // addJSON gives a command its --json flag.

@@ -5,7 +5,7 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/redoubtdb/redoubt/internal/ownership"
+	"github.com/redoubtdb/redoubt/internal/storage/ownership"
 	"github.com/redoubtdb/redoubt/s3segments"
 )
 

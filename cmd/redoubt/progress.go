@@ -7,7 +7,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/redoubtdb/redoubt/internal/printable"
+	"github.com/redoubtdb/redoubt/internal/base/printable"
 	"github.com/redoubtdb/redoubt/snapshot"
 )
 

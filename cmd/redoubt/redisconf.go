@@ -13,7 +13,7 @@ import (
 	"github.com/spf13/pflag"
 	"go.yaml.in/yaml/v3"
 
-	"github.com/redoubtdb/redoubt/internal/redisconf"
+	"github.com/redoubtdb/redoubt/internal/config/redisconf"
 	"github.com/redoubtdb/redoubt/node"
 )
 

@@ -9,7 +9,7 @@ import (
 
 	"github.com/redoubtdb/redoubt/control/relay"
 	"github.com/redoubtdb/redoubt/etcdfence"
-	"github.com/redoubtdb/redoubt/internal/metricsserver"
+	"github.com/redoubtdb/redoubt/internal/telemetry/metricsserver"
 	"github.com/redoubtdb/redoubt/node"
 	"github.com/redoubtdb/redoubt/node/endpoint"
 )

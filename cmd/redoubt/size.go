@@ -1,6 +1,6 @@
 package main
 
-import "github.com/redoubtdb/redoubt/internal/bytesize"
+import "github.com/redoubtdb/redoubt/internal/base/bytesize"
 
 // byteSize is a flag for amounts of bytes.
 type byteSize = bytesize.Size

@@ -10,7 +10,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"github.com/redoubtdb/redoubt/internal/suggest"
+	"github.com/redoubtdb/redoubt/internal/base/suggest"
 )
 
 // envPrefix begins the environment variables that flags are read from.

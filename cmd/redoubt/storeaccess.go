@@ -13,7 +13,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/redoubtdb/redoubt/control/fleet"
-	"github.com/redoubtdb/redoubt/internal/storeaccess"
+	"github.com/redoubtdb/redoubt/internal/app/storeaccess"
 )
 
 // storeAccessOptions are the flags by which a control plane keeps hosts to their clusters' objects.

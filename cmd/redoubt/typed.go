@@ -12,8 +12,8 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"github.com/redoubtdb/redoubt/internal/bytesize"
-	"github.com/redoubtdb/redoubt/internal/suggest"
+	"github.com/redoubtdb/redoubt/internal/base/bytesize"
+	"github.com/redoubtdb/redoubt/internal/base/suggest"
 )
 
 // choices are flags that take one of a few words, beside those in words.

@@ -10,7 +10,7 @@ import (
 	"path/filepath"
 	"strings"
 
-	"github.com/redoubtdb/redoubt/internal/flock"
+	"github.com/redoubtdb/redoubt/internal/base/flock"
 )
 
 // ErrDirInUse: another agent runs on the directory.

@@ -9,7 +9,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/redoubtdb/redoubt/internal/jsonlog"
+	"github.com/redoubtdb/redoubt/internal/telemetry/jsonlog"
 )
 
 // logs is how much of a node's log is kept.

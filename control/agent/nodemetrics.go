@@ -12,7 +12,7 @@ import (
 	"path/filepath"
 
 	"github.com/redoubtdb/redoubt/control/fleet"
-	"github.com/redoubtdb/redoubt/internal/metricsserver"
+	"github.com/redoubtdb/redoubt/internal/telemetry/metricsserver"
 )
 
 // Routes are what an agent serves beside its own metrics: those of its nodes, which have

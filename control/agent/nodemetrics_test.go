@@ -12,7 +12,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/redoubtdb/redoubt/control/fleet"
-	"github.com/redoubtdb/redoubt/internal/metricsserver"
+	"github.com/redoubtdb/redoubt/internal/telemetry/metricsserver"
 )
 
 // TestNodeMetrics: a node is asked at the socket in its folder; one that has ended, or

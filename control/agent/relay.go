@@ -13,8 +13,8 @@ import (
 	"sigs.k8s.io/yaml"
 
 	"github.com/redoubtdb/redoubt/control/fleet"
-	"github.com/redoubtdb/redoubt/internal/etcdauth"
-	"github.com/redoubtdb/redoubt/internal/metricsserver"
+	"github.com/redoubtdb/redoubt/internal/etcd/etcdauth"
+	"github.com/redoubtdb/redoubt/internal/telemetry/metricsserver"
 )
 
 // The relay holds the host's endpoints (`redoubt relay`). It is kept as nodes are, in a folder of

@@ -19,9 +19,9 @@ import (
 	"github.com/redoubtdb/redoubt/control/store"
 	"github.com/redoubtdb/redoubt/control/token"
 	"github.com/redoubtdb/redoubt/control/wire"
-	"github.com/redoubtdb/redoubt/internal/audit"
-	"github.com/redoubtdb/redoubt/internal/bytesize"
-	"github.com/redoubtdb/redoubt/internal/keywrap"
+	"github.com/redoubtdb/redoubt/internal/base/bytesize"
+	"github.com/redoubtdb/redoubt/internal/crypto/keywrap"
+	"github.com/redoubtdb/redoubt/internal/telemetry/audit"
 	"github.com/redoubtdb/redoubt/s3segments"
 )
 

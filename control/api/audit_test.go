@@ -14,7 +14,7 @@ import (
 	"github.com/redoubtdb/redoubt/control/internal/apitest"
 	"github.com/redoubtdb/redoubt/control/token"
 	"github.com/redoubtdb/redoubt/control/wire"
-	"github.com/redoubtdb/redoubt/internal/audit"
+	"github.com/redoubtdb/redoubt/internal/telemetry/audit"
 )
 
 // audited is an API behind proxies in 203.0.113.0/24. end returns the lines of its audit log.

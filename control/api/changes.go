@@ -18,9 +18,9 @@ import (
 	"github.com/redoubtdb/redoubt/control/token"
 	"github.com/redoubtdb/redoubt/control/wire"
 	"github.com/redoubtdb/redoubt/etcdfence"
-	"github.com/redoubtdb/redoubt/internal/bytesize"
-	"github.com/redoubtdb/redoubt/internal/changes"
-	"github.com/redoubtdb/redoubt/internal/logread"
+	"github.com/redoubtdb/redoubt/internal/app/changes"
+	"github.com/redoubtdb/redoubt/internal/base/bytesize"
+	"github.com/redoubtdb/redoubt/internal/storage/logread"
 )
 
 const (

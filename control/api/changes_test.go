@@ -12,7 +12,7 @@ import (
 
 	"github.com/redoubtdb/redoubt/control/api"
 	"github.com/redoubtdb/redoubt/control/wire"
-	"github.com/redoubtdb/redoubt/internal/audit"
+	"github.com/redoubtdb/redoubt/internal/telemetry/audit"
 )
 
 // follow opens a stream of the cluster shop, and returns what waits for its last line.

@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"github.com/redoubtdb/redoubt/control/wire"
-	"github.com/redoubtdb/redoubt/internal/backoff"
-	"github.com/redoubtdb/redoubt/internal/changes"
+	"github.com/redoubtdb/redoubt/internal/app/changes"
+	"github.com/redoubtdb/redoubt/internal/base/backoff"
 )
 
 const (

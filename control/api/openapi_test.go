@@ -16,7 +16,7 @@ import (
 	"github.com/redoubtdb/redoubt/control/internal/live"
 	"github.com/redoubtdb/redoubt/control/spec"
 	"github.com/redoubtdb/redoubt/control/wire"
-	"github.com/redoubtdb/redoubt/internal/insight"
+	"github.com/redoubtdb/redoubt/internal/telemetry/insight"
 )
 
 // document is as much of OpenAPI as the tests look at.

@@ -17,7 +17,7 @@ import (
 	"github.com/redoubtdb/redoubt/control/store"
 	"github.com/redoubtdb/redoubt/control/token"
 	"github.com/redoubtdb/redoubt/control/wire"
-	"github.com/redoubtdb/redoubt/internal/audit"
+	"github.com/redoubtdb/redoubt/internal/telemetry/audit"
 )
 
 // request is one request on its way.

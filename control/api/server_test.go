@@ -15,8 +15,8 @@ import (
 	"time"
 
 	"github.com/redoubtdb/redoubt/control/api"
+	"github.com/redoubtdb/redoubt/internal/crypto/tlsfiles"
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
-	"github.com/redoubtdb/redoubt/internal/tlsfiles"
 )
 
 func quiet() *slog.Logger { return slog.New(slog.DiscardHandler) }

@@ -6,7 +6,7 @@ import (
 	"sync"
 
 	"github.com/redoubtdb/redoubt/control/wire"
-	"github.com/redoubtdb/redoubt/internal/bytesize"
+	"github.com/redoubtdb/redoubt/internal/base/bytesize"
 )
 
 // DefaultChangesMemory is Access.ChangesMemory when that is 0.

@@ -8,10 +8,10 @@ import (
 
 	"github.com/redoubtdb/redoubt/control/reconcile"
 	"github.com/redoubtdb/redoubt/control/spec"
-	"github.com/redoubtdb/redoubt/internal/changes"
-	"github.com/redoubtdb/redoubt/internal/keyring"
-	"github.com/redoubtdb/redoubt/internal/masterkey"
-	"github.com/redoubtdb/redoubt/internal/moment"
+	"github.com/redoubtdb/redoubt/internal/app/changes"
+	"github.com/redoubtdb/redoubt/internal/base/moment"
+	"github.com/redoubtdb/redoubt/internal/crypto/keyring"
+	"github.com/redoubtdb/redoubt/internal/crypto/masterkey"
 	"github.com/redoubtdb/redoubt/s3segments"
 )
 

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/redoubtdb/redoubt/control/reconcile"
-	"github.com/redoubtdb/redoubt/internal/backoff"
+	"github.com/redoubtdb/redoubt/internal/base/backoff"
 	"github.com/redoubtdb/redoubt/snapshot"
 )
 

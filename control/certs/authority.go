@@ -11,8 +11,8 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/redoubtdb/redoubt/control/reconcile"
-	"github.com/redoubtdb/redoubt/internal/keywrap"
-	"github.com/redoubtdb/redoubt/internal/pki"
+	"github.com/redoubtdb/redoubt/internal/crypto/keywrap"
+	"github.com/redoubtdb/redoubt/internal/crypto/pki"
 )
 
 // Tend makes a cluster's authority, takes a rotation a step further, and wraps keys that are not

@@ -25,8 +25,8 @@ import (
 
 	"github.com/redoubtdb/redoubt/control/fleet"
 	"github.com/redoubtdb/redoubt/control/reconcile"
-	"github.com/redoubtdb/redoubt/internal/keywrap"
-	"github.com/redoubtdb/redoubt/internal/pki"
+	"github.com/redoubtdb/redoubt/internal/crypto/keywrap"
+	"github.com/redoubtdb/redoubt/internal/crypto/pki"
 )
 
 const (

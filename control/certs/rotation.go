@@ -4,7 +4,7 @@ import (
 	"time"
 
 	"github.com/redoubtdb/redoubt/control/fleet"
-	"github.com/redoubtdb/redoubt/internal/pki"
+	"github.com/redoubtdb/redoubt/internal/crypto/pki"
 )
 
 // DefaultOverlap is Issuer's Overlap.

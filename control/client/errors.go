@@ -6,7 +6,7 @@ import (
 
 	"github.com/redoubtdb/redoubt/control/spec"
 	"github.com/redoubtdb/redoubt/control/wire"
-	"github.com/redoubtdb/redoubt/internal/printable"
+	"github.com/redoubtdb/redoubt/internal/base/printable"
 )
 
 // Error is an answer that says what is wrong.

@@ -16,7 +16,7 @@ import (
 	"time"
 
 	"github.com/redoubtdb/redoubt/control/spec"
-	"github.com/redoubtdb/redoubt/internal/bytesize"
+	"github.com/redoubtdb/redoubt/internal/base/bytesize"
 )
 
 // Host is what an agent says of its machine.

@@ -13,7 +13,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"golang.org/x/sync/errgroup"
 
-	"github.com/redoubtdb/redoubt/internal/etcdwatch"
+	"github.com/redoubtdb/redoubt/internal/etcd/etcdwatch"
 )
 
 // Overview is all that is known of a fleet.

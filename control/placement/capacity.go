@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"github.com/redoubtdb/redoubt/control/spec"
-	"github.com/redoubtdb/redoubt/internal/bytesize"
+	"github.com/redoubtdb/redoubt/internal/base/bytesize"
 )
 
 // Capacity reports what of a cluster its hosts could not hold even if nothing else were on them: it

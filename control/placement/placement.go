@@ -18,7 +18,7 @@ import (
 	"strings"
 
 	"github.com/redoubtdb/redoubt/control/fleet"
-	"github.com/redoubtdb/redoubt/internal/bytesize"
+	"github.com/redoubtdb/redoubt/internal/base/bytesize"
 )
 
 // ErrNoRoom: no host can take the node. The error's text says why, for people.

@@ -9,7 +9,7 @@ import (
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 
 	"github.com/redoubtdb/redoubt/control/certs"
-	"github.com/redoubtdb/redoubt/internal/backoff"
+	"github.com/redoubtdb/redoubt/internal/base/backoff"
 )
 
 const (

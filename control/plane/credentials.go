@@ -10,9 +10,9 @@ import (
 	"github.com/redoubtdb/redoubt/control/certs"
 	"github.com/redoubtdb/redoubt/control/fleet"
 	"github.com/redoubtdb/redoubt/control/reconcile"
-	"github.com/redoubtdb/redoubt/internal/etcdauth"
-	"github.com/redoubtdb/redoubt/internal/keywrap"
-	"github.com/redoubtdb/redoubt/internal/pki"
+	"github.com/redoubtdb/redoubt/internal/crypto/keywrap"
+	"github.com/redoubtdb/redoubt/internal/crypto/pki"
+	"github.com/redoubtdb/redoubt/internal/etcd/etcdauth"
 )
 
 // admitEvery is how often a cluster's role is looked at again: changes of roles carry no fence, so a

@@ -11,7 +11,7 @@ import (
 
 	"github.com/redoubtdb/redoubt/control/fleet"
 	"github.com/redoubtdb/redoubt/etcdfence"
-	"github.com/redoubtdb/redoubt/internal/etcdauth"
+	"github.com/redoubtdb/redoubt/internal/etcd/etcdauth"
 )
 
 // closeEtcd makes etcd's users, and switches its auth on if that is asked for. While that would lock

@@ -26,8 +26,8 @@ import (
 	"github.com/redoubtdb/redoubt/control/spec"
 	"github.com/redoubtdb/redoubt/control/store"
 	"github.com/redoubtdb/redoubt/control/token"
-	"github.com/redoubtdb/redoubt/internal/keywrap"
-	"github.com/redoubtdb/redoubt/internal/pki"
+	"github.com/redoubtdb/redoubt/internal/crypto/keywrap"
+	"github.com/redoubtdb/redoubt/internal/crypto/pki"
 )
 
 // DefaultTTL is how long a control plane that is not heard of stays the elected one.

@@ -17,7 +17,7 @@
 //     that nothing of it is left; a host that comes back after its nodes were replaced
 //     stops them.
 //   - Replicas get a newer engine before the primary; an older one is refused: it
-//     could not read what is written once all nodes have the newer one (internal/level).
+//     could not read what is written once all nodes have the newer one (internal/storage/level).
 //   - What replaces a node comes first, then that node goes. If nothing can replace it,
 //     it stays, and the status says why.
 //   - Data is deleted only after the final snapshot that was asked for is there.

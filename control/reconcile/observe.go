@@ -9,7 +9,7 @@ import (
 
 	"github.com/redoubtdb/redoubt/control/spec"
 	"github.com/redoubtdb/redoubt/etcdfence"
-	"github.com/redoubtdb/redoubt/internal/autosnap"
+	"github.com/redoubtdb/redoubt/internal/storage/autosnap"
 )
 
 // observed is an Input but for the fleet, and all parameters.

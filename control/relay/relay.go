@@ -15,8 +15,8 @@ import (
 	"time"
 
 	"github.com/redoubtdb/redoubt/control/fleet"
-	"github.com/redoubtdb/redoubt/internal/backoff"
-	"github.com/redoubtdb/redoubt/internal/keywrap"
+	"github.com/redoubtdb/redoubt/internal/base/backoff"
+	"github.com/redoubtdb/redoubt/internal/crypto/keywrap"
 	"github.com/redoubtdb/redoubt/node/endpoint"
 )
 

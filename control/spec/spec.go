@@ -3,7 +3,7 @@
 // pure: no network, no clock.
 package spec
 
-import "github.com/redoubtdb/redoubt/internal/bytesize"
+import "github.com/redoubtdb/redoubt/internal/base/bytesize"
 
 // Cluster is one database as it is asked for. Names and meaning are those of
 // aws_memorydb_cluster where that has them.

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/redoubtdb/redoubt/internal/bytesize"
+	"github.com/redoubtdb/redoubt/internal/base/bytesize"
 )
 
 // Phase is the state of a resource, as a person and Terraform see it. The words are

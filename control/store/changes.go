@@ -10,7 +10,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/redoubtdb/redoubt/control/wire"
-	"github.com/redoubtdb/redoubt/internal/etcdwatch"
+	"github.com/redoubtdb/redoubt/internal/etcd/etcdwatch"
 )
 
 // Changes calls changed with the name of each resource (kind/name) that changes, or of

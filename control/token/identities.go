@@ -17,8 +17,8 @@ import (
 
 	"github.com/redoubtdb/redoubt/control/spec"
 	"github.com/redoubtdb/redoubt/control/wire"
-	"github.com/redoubtdb/redoubt/internal/printable"
-	"github.com/redoubtdb/redoubt/internal/textfile"
+	"github.com/redoubtdb/redoubt/internal/base/printable"
+	"github.com/redoubtdb/redoubt/internal/base/textfile"
 )
 
 // Identities are those who are let in by an ID token of OpenID Connect, of which nothing is

@@ -15,7 +15,7 @@ import (
 
 	"github.com/coreos/go-oidc/v3/oidc"
 
-	"github.com/redoubtdb/redoubt/internal/textfile"
+	"github.com/redoubtdb/redoubt/internal/base/textfile"
 )
 
 // ErrIssuerAway: an ID token cannot be judged now.

@@ -3,7 +3,7 @@ package command
 import (
 	"math"
 
-	"github.com/redoubtdb/redoubt/internal/broken"
+	"github.com/redoubtdb/redoubt/internal/base/broken"
 	"github.com/redoubtdb/redoubt/node/keyspace"
 )
 

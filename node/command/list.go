@@ -1,7 +1,7 @@
 package command
 
 import (
-	"github.com/redoubtdb/redoubt/internal/large"
+	"github.com/redoubtdb/redoubt/internal/base/large"
 	"github.com/redoubtdb/redoubt/node/keyspace"
 )
 

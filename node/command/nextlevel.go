@@ -2,7 +2,7 @@
 
 package command
 
-import "github.com/redoubtdb/redoubt/internal/level"
+import "github.com/redoubtdb/redoubt/internal/storage/level"
 
 // nextLevelRows are two commands that set a string, each in one of the ways in which a
 // command deals with nodes that do not know its effect. They stand for the commands of a

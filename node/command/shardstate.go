@@ -3,7 +3,7 @@ package command
 import (
 	"bytes"
 
-	"github.com/redoubtdb/redoubt/internal/scriptset"
+	"github.com/redoubtdb/redoubt/internal/storage/scriptset"
 	"github.com/redoubtdb/redoubt/node/keyspace"
 )
 

@@ -4,7 +4,7 @@ import (
 	"math/bits"
 	"unsafe"
 
-	"github.com/redoubtdb/redoubt/internal/arena"
+	"github.com/redoubtdb/redoubt/internal/base/arena"
 )
 
 // failer is the part of testing.T and rapid.T that the checks below need.

@@ -7,8 +7,8 @@ import (
 	"hash"
 	"math"
 
-	"github.com/redoubtdb/redoubt/internal/large"
-	"github.com/redoubtdb/redoubt/internal/shortsha"
+	"github.com/redoubtdb/redoubt/internal/base/large"
+	"github.com/redoubtdb/redoubt/internal/base/shortsha"
 )
 
 const digestSize = sha256.Size

@@ -4,7 +4,7 @@ import (
 	"errors"
 	"runtime"
 
-	"github.com/redoubtdb/redoubt/internal/arena"
+	"github.com/redoubtdb/redoubt/internal/base/arena"
 	"github.com/redoubtdb/redoubt/node/library"
 )
 

@@ -1,7 +1,7 @@
 package keyspace
 
 import (
-	"github.com/redoubtdb/redoubt/internal/listpack"
+	"github.com/redoubtdb/redoubt/internal/storage/listpack"
 )
 
 // listPos is the place of an element: offset at of a node.

@@ -3,8 +3,8 @@ package keyspace
 import (
 	"math"
 
-	"github.com/redoubtdb/redoubt/internal/large"
-	"github.com/redoubtdb/redoubt/internal/listpack"
+	"github.com/redoubtdb/redoubt/internal/base/large"
+	"github.com/redoubtdb/redoubt/internal/storage/listpack"
 )
 
 // The rules by which redis-server 7.2 spreads a list over nodes. A node is bounded by

@@ -3,7 +3,7 @@ package keyspace
 import (
 	"unsafe"
 
-	"github.com/redoubtdb/redoubt/internal/large"
+	"github.com/redoubtdb/redoubt/internal/base/large"
 )
 
 // Object is a value that is not a string. Every implementation lives in this

@@ -5,8 +5,8 @@ import (
 	"math/bits"
 	"unsafe"
 
-	"github.com/redoubtdb/redoubt/internal/arena"
-	"github.com/redoubtdb/redoubt/internal/large"
+	"github.com/redoubtdb/redoubt/internal/base/arena"
+	"github.com/redoubtdb/redoubt/internal/base/large"
 )
 
 // This file has the package's unsafe code but for that of table_memory.go. What

@@ -1,6 +1,6 @@
 package keyspace
 
-import "github.com/redoubtdb/redoubt/internal/scriptset"
+import "github.com/redoubtdb/redoubt/internal/storage/scriptset"
 
 // Shard state is what clients have told a primary and expect every later primary to know, although
 // it is not data. The log and snapshots carry it. It belongs to no database, FlushAll leaves it,

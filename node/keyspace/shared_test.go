@@ -6,7 +6,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/redoubtdb/redoubt/internal/large"
+	"github.com/redoubtdb/redoubt/internal/base/large"
 )
 
 // A large string that somebody else reads is kept without a copy, and left as it is by whatever

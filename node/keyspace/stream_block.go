@@ -4,8 +4,8 @@ import (
 	"bytes"
 	"slices"
 
-	"github.com/redoubtdb/redoubt/internal/large"
-	"github.com/redoubtdb/redoubt/internal/listpack"
+	"github.com/redoubtdb/redoubt/internal/base/large"
+	"github.com/redoubtdb/redoubt/internal/storage/listpack"
 )
 
 // A block of a stream is a listpack as Redis lays it out, to the byte, so that blocks

@@ -4,8 +4,8 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/redoubtdb/redoubt/internal/large"
-	"github.com/redoubtdb/redoubt/internal/listpack"
+	"github.com/redoubtdb/redoubt/internal/base/large"
+	"github.com/redoubtdb/redoubt/internal/storage/listpack"
 )
 
 // ErrStreamBlock says that a listpack is no block of a stream.

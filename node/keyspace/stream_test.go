@@ -8,7 +8,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/redoubtdb/redoubt/internal/listpack"
+	"github.com/redoubtdb/redoubt/internal/storage/listpack"
 	"pgregory.net/rapid"
 )
 

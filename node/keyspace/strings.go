@@ -1,6 +1,6 @@
 package keyspace
 
-import "github.com/redoubtdb/redoubt/internal/large"
+import "github.com/redoubtdb/redoubt/internal/base/large"
 
 // StringForm is what a new string pretends to be when asked for its encoding.
 type StringForm uint8

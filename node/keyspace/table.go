@@ -4,7 +4,7 @@ import (
 	"hash/maphash"
 	"math/bits"
 
-	"github.com/redoubtdb/redoubt/internal/arena"
+	"github.com/redoubtdb/redoubt/internal/base/arena"
 )
 
 var seed = maphash.MakeSeed()

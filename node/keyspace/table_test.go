@@ -7,7 +7,7 @@ import (
 	"runtime"
 	"testing"
 
-	"github.com/redoubtdb/redoubt/internal/arena"
+	"github.com/redoubtdb/redoubt/internal/base/arena"
 	"pgregory.net/rapid"
 )
 

@@ -5,7 +5,7 @@ import (
 	"math"
 	"unsafe"
 
-	"github.com/redoubtdb/redoubt/internal/large"
+	"github.com/redoubtdb/redoubt/internal/base/large"
 )
 
 // ZSet is a value of type zset: members with scores, in the order of the scores and,

@@ -3,7 +3,7 @@ package resp
 import (
 	"strconv"
 
-	"github.com/redoubtdb/redoubt/internal/large"
+	"github.com/redoubtdb/redoubt/internal/base/large"
 )
 
 // Deferred is a bulk string that takes long to make.

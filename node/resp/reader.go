@@ -3,7 +3,7 @@ package resp
 import (
 	"io"
 
-	"github.com/redoubtdb/redoubt/internal/large"
+	"github.com/redoubtdb/redoubt/internal/base/large"
 )
 
 // Sizes of a Reader's buffer, in bytes.

@@ -13,7 +13,7 @@ import (
 	"testing"
 	"testing/fstest"
 
-	"github.com/redoubtdb/redoubt/internal/leftout"
+	"github.com/redoubtdb/redoubt/internal/storage/leftout"
 )
 
 // smallRDB has the key a, and no checksum.

@@ -7,7 +7,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/redoubtdb/redoubt/internal/textfile"
+	"github.com/redoubtdb/redoubt/internal/base/textfile"
 	"github.com/redoubtdb/redoubt/node/resp"
 )
 

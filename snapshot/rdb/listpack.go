@@ -6,11 +6,11 @@ import (
 	"fmt"
 	"strconv"
 
-	entries "github.com/redoubtdb/redoubt/internal/listpack"
+	entries "github.com/redoubtdb/redoubt/internal/storage/listpack"
 )
 
 // A listpack is a list of strings and integers in one piece of memory; its layout
-// is in package internal/listpack, which writes elements. Here they are read from
+// is in package internal/storage/listpack, which writes elements. Here they are read from
 // bytes that cannot be trusted.
 const (
 	listpackHeader = 6

@@ -8,7 +8,7 @@ import (
 	"io"
 	"math"
 
-	"github.com/redoubtdb/redoubt/internal/large"
+	"github.com/redoubtdb/redoubt/internal/base/large"
 	"github.com/redoubtdb/redoubt/node/keyspace"
 )
 

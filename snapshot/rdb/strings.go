@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"strconv"
 
-	entries "github.com/redoubtdb/redoubt/internal/listpack"
+	entries "github.com/redoubtdb/redoubt/internal/storage/listpack"
 )
 
 const (

@@ -3,7 +3,7 @@ package rdb
 import (
 	"fmt"
 
-	"github.com/redoubtdb/redoubt/internal/large"
+	"github.com/redoubtdb/redoubt/internal/base/large"
 	"github.com/redoubtdb/redoubt/node/keyspace"
 )
 

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/redoubtdb/redoubt/control/spec"
-	"github.com/redoubtdb/redoubt/internal/changes"
+	"github.com/redoubtdb/redoubt/internal/app/changes"
 )
 
 // data is an api.Data in which clusters go back a day and have one change, and the bucket closed

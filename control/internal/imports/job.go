@@ -11,8 +11,8 @@ import (
 	"github.com/redoubtdb/redoubt/control/store"
 	"github.com/redoubtdb/redoubt/control/wire"
 	"github.com/redoubtdb/redoubt/etcdfence"
-	"github.com/redoubtdb/redoubt/internal/backoff"
-	"github.com/redoubtdb/redoubt/internal/importer"
+	"github.com/redoubtdb/redoubt/internal/app/importer"
+	"github.com/redoubtdb/redoubt/internal/base/backoff"
 	"github.com/redoubtdb/redoubt/node/observer"
 )
 

@@ -9,7 +9,7 @@ import (
 
 	"github.com/redoubtdb/redoubt/control/reconcile"
 	"github.com/redoubtdb/redoubt/control/spec"
-	"github.com/redoubtdb/redoubt/internal/importer"
+	"github.com/redoubtdb/redoubt/internal/app/importer"
 )
 
 var errNotCreated = errors.New("the cluster could not be created")

@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"github.com/redoubtdb/redoubt/etcdfence"
-	"github.com/redoubtdb/redoubt/internal/insight"
+	"github.com/redoubtdb/redoubt/internal/telemetry/insight"
 )
 
 // Keys are the slow logs and the large and hot keys of a cluster.

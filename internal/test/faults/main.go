@@ -13,7 +13,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/redoubtdb/redoubt/internal/broken"
+	"github.com/redoubtdb/redoubt/internal/base/broken"
 	"github.com/redoubtdb/redoubt/internal/test/faults/nemesis"
 	"github.com/redoubtdb/redoubt/internal/test/faults/workload"
 )

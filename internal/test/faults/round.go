@@ -11,7 +11,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/redoubtdb/redoubt/internal/broken"
+	"github.com/redoubtdb/redoubt/internal/base/broken"
 	"github.com/redoubtdb/redoubt/internal/test/faults/audit"
 	"github.com/redoubtdb/redoubt/internal/test/faults/cluster"
 	"github.com/redoubtdb/redoubt/internal/test/faults/nemesis"

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/redoubtdb/redoubt/internal/broken"
+	"github.com/redoubtdb/redoubt/internal/base/broken"
 )
 
 // variants are the broken variants that a name stands for.

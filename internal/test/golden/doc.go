@@ -25,7 +25,7 @@
 //	surface.txt     what users see: commands with their flags, metrics, fields of INFO and
 //	                of the API, and what the scripts print, by their lines
 //
-// A commit that brought a level of what is written (package internal/level) has less, until it is
+// A commit that brought a level of what is written (package internal/storage/level) has less, until it is
 // released:
 //
 //	level.txt       what is new: writes for a snapshot, for segments behind it and for the head,

@@ -15,8 +15,8 @@ import (
 	"time"
 
 	"github.com/redoubtdb/redoubt/etcdfence"
-	"github.com/redoubtdb/redoubt/internal/keyfilter"
-	"github.com/redoubtdb/redoubt/internal/keyring"
+	"github.com/redoubtdb/redoubt/internal/crypto/keyring"
+	"github.com/redoubtdb/redoubt/internal/storage/keyfilter"
 	"github.com/redoubtdb/redoubt/internal/test/keytest"
 	"github.com/redoubtdb/redoubt/internal/test/kmsstub"
 	"github.com/redoubtdb/redoubt/internal/test/stores"

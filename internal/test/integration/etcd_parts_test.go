@@ -11,7 +11,7 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/redoubtdb/redoubt/etcdfence"
-	"github.com/redoubtdb/redoubt/internal/etcdpick"
+	"github.com/redoubtdb/redoubt/internal/etcd/etcdpick"
 	"github.com/redoubtdb/redoubt/internal/test/stores"
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
 	"github.com/redoubtdb/redoubt/wal"

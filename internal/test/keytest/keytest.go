@@ -10,7 +10,7 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/redoubtdb/redoubt/internal/masterkey"
+	"github.com/redoubtdb/redoubt/internal/crypto/masterkey"
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
 	"github.com/redoubtdb/redoubt/s3segments"
 )

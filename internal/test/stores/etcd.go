@@ -10,8 +10,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/redoubtdb/redoubt/internal/base/timerslack"
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
-	"github.com/redoubtdb/redoubt/internal/timerslack"
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.uber.org/zap"
 )

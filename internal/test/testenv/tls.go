@@ -9,7 +9,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/redoubtdb/redoubt/internal/pki"
+	"github.com/redoubtdb/redoubt/internal/crypto/pki"
 )
 
 // TLS is an authority for a test, with files of what it issues for 127.0.0.1. It

@@ -3,7 +3,7 @@ package engine
 import (
 	"slices"
 
-	"github.com/redoubtdb/redoubt/internal/large"
+	"github.com/redoubtdb/redoubt/internal/base/large"
 	"github.com/redoubtdb/redoubt/wal"
 )
 

@@ -3,8 +3,8 @@ package engine
 import (
 	"time"
 
-	"github.com/redoubtdb/redoubt/internal/broken"
-	"github.com/redoubtdb/redoubt/internal/large"
+	"github.com/redoubtdb/redoubt/internal/base/broken"
+	"github.com/redoubtdb/redoubt/internal/base/large"
 	"github.com/redoubtdb/redoubt/node/command"
 	"github.com/redoubtdb/redoubt/node/resp"
 )

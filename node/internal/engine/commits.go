@@ -8,7 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/redoubtdb/redoubt/internal/broken"
+	"github.com/redoubtdb/redoubt/internal/base/broken"
 )
 
 // ErrLost: a reply waited for a write whose term ended first; its outcome is for the client to

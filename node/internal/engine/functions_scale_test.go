@@ -5,7 +5,7 @@ import (
 	"runtime"
 	"testing"
 
-	"github.com/redoubtdb/redoubt/internal/level"
+	"github.com/redoubtdb/redoubt/internal/storage/level"
 )
 
 // Loading a library takes little memory, and no more of it when there are many.

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/redoubtdb/redoubt/internal/level"
+	"github.com/redoubtdb/redoubt/internal/storage/level"
 )
 
 // Earlier versions accepted more than Lua 5.1. A library that they have stored or dumped still loads,

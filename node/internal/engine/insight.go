@@ -6,8 +6,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/redoubtdb/redoubt/internal/insight"
-	"github.com/redoubtdb/redoubt/internal/printable"
+	"github.com/redoubtdb/redoubt/internal/base/printable"
+	"github.com/redoubtdb/redoubt/internal/telemetry/insight"
 	"github.com/redoubtdb/redoubt/node/command"
 	"github.com/redoubtdb/redoubt/node/keyspace"
 )

@@ -3,7 +3,7 @@ package engine
 import (
 	"bytes"
 
-	"github.com/redoubtdb/redoubt/internal/scriptset"
+	"github.com/redoubtdb/redoubt/internal/storage/scriptset"
 	"github.com/redoubtdb/redoubt/node/command"
 	"github.com/redoubtdb/redoubt/node/internal/script"
 )

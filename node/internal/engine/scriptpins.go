@@ -1,7 +1,7 @@
 package engine
 
 import (
-	"github.com/redoubtdb/redoubt/internal/scriptset"
+	"github.com/redoubtdb/redoubt/internal/storage/scriptset"
 	"github.com/redoubtdb/redoubt/node/command"
 )
 

@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"github.com/redoubtdb/redoubt/internal/broken"
+	"github.com/redoubtdb/redoubt/internal/base/broken"
 	"github.com/redoubtdb/redoubt/node/command"
 	"github.com/redoubtdb/redoubt/node/keyspace"
 	"github.com/redoubtdb/redoubt/wal"

@@ -3,7 +3,7 @@ package script
 import (
 	"fmt"
 
-	"github.com/redoubtdb/redoubt/internal/scriptset"
+	"github.com/redoubtdb/redoubt/internal/storage/scriptset"
 	"github.com/redoubtdb/redoubt/node/internal/lua"
 )
 

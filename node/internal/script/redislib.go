@@ -5,8 +5,8 @@ import (
 	"strings"
 	"unsafe"
 
-	"github.com/redoubtdb/redoubt/internal/large"
-	"github.com/redoubtdb/redoubt/internal/scriptset"
+	"github.com/redoubtdb/redoubt/internal/base/large"
+	"github.com/redoubtdb/redoubt/internal/storage/scriptset"
 	"github.com/redoubtdb/redoubt/node/internal/lua"
 	"github.com/redoubtdb/redoubt/node/internal/lua/stdlib"
 	"github.com/redoubtdb/redoubt/node/resp"

@@ -9,7 +9,7 @@ import (
 	"net"
 	"time"
 
-	"github.com/redoubtdb/redoubt/internal/insight"
+	"github.com/redoubtdb/redoubt/internal/telemetry/insight"
 	"github.com/redoubtdb/redoubt/node/internal/channel"
 	"github.com/redoubtdb/redoubt/node/internal/engine"
 )

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"net"
 
-	"github.com/redoubtdb/redoubt/internal/tlsfiles"
+	"github.com/redoubtdb/redoubt/internal/crypto/tlsfiles"
 )
 
 // Listeners are where clients are accepted: plain, over TLS, or both.

@@ -6,7 +6,7 @@ import (
 	"io"
 	"time"
 
-	"github.com/redoubtdb/redoubt/internal/insight"
+	"github.com/redoubtdb/redoubt/internal/telemetry/insight"
 	"github.com/redoubtdb/redoubt/node/internal/channel"
 )
 

@@ -6,7 +6,7 @@ import (
 	"os"
 	"time"
 
-	"github.com/redoubtdb/redoubt/internal/large"
+	"github.com/redoubtdb/redoubt/internal/base/large"
 	"github.com/redoubtdb/redoubt/node/internal/engine"
 )
 

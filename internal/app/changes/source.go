@@ -1,0 +1,105 @@
+package changes
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"log/slog"
+	"slices"
+
+	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"github.com/redoubtdb/redoubt/etcdfence"
+	"github.com/redoubtdb/redoubt/internal/crypto/keyring"
+	"github.com/redoubtdb/redoubt/internal/storage/logread"
+	"github.com/redoubtdb/redoubt/s3segments"
+	"github.com/redoubtdb/redoubt/snapshot"
+)
+
+var (
+	// ErrOptions is the error for what cannot work as it is asked for.
+	ErrOptions = errors.New("bad options")
+	// ErrGone is the error for changes that were cleaned up.
+	ErrGone = errors.New("the log does not reach back that far")
+	// ErrOtherLog is the error for a position of another history.
+	ErrOtherLog = errors.New("not of this log")
+)
+
+// Source is a shard that changes are read from. It is safe for concurrent use.
+type Source struct {
+	log     *logread.Log
+	repo    *snapshot.Repo
+	cluster string
+	shard   int
+}
+
+// NewSource makes no request. Without keys an encrypted log is refused; log may be nil.
+func NewSource(etcd *clientv3.Client, store *s3segments.Store, keys *keyring.Keys, cluster string, shard int, log *slog.Logger) *Source {
+	segments := s3segments.NewShard(store, shard)
+	head := etcdfence.Open(etcd, cluster, shard, etcdfence.Options{Logger: log, Spill: segments})
+	if keys == nil {
+		keys = keyring.New(nil, store, cluster)
+	}
+	log = cmp.Or(log, slog.New(slog.DiscardHandler))
+	return &Source{
+		log:     &logread.Log{Segments: segments, Head: head, Keys: keys.Shard(shard), Logger: log},
+		repo:    snapshot.Open(store, cluster, snapshot.Options{Keys: keys, Logger: log}),
+		cluster: cluster, shard: shard,
+	}
+}
+
+// Limits of Options.
+const (
+	// DefaultMaxValue is Options.MaxValue when it is not set.
+	DefaultMaxValue = 1 << 20
+
+	maxPatterns = 256
+	maxPattern  = 4096
+)
+
+// Options say what a stream has.
+type Options struct {
+	From  Start
+	Match []string // patterns as of KEYS, of which a key must match one; none: all keys
+	DBs   []int    // none: all
+	// Values adds what keys hold after each change. The shard's data is kept in memory for that.
+	Values bool
+	// MaxValue is the memory in bytes beyond which a key's value is left out: a large hash would be repeated for each
+	// of its fields.
+	MaxValue int64
+	// Snapshot begins with all that exists at From, unless that is a Position, which says itself what is left to do.
+	Snapshot bool
+	// Once ends the stream where the log ends when it is opened.
+	Once bool
+	// Progress is told what opening the stream is busy with. May be nil.
+	Progress func(text string)
+}
+
+// Check returns ErrOptions for what Open would refuse of any log.
+func (o Options) Check() error {
+	switch {
+	case len(o.Match) > maxPatterns, slices.ContainsFunc(o.Match, func(p string) bool { return len(p) > maxPattern }):
+		return fmt.Errorf("%w: give at most %d patterns of at most %d bytes", ErrOptions, maxPatterns, maxPattern)
+	case slices.Contains(o.Match, ""):
+		return fmt.Errorf("%w: a pattern is empty; leave it out to get all keys", ErrOptions)
+	case len(o.DBs) > 0 && slices.Min(o.DBs) < 0:
+		return fmt.Errorf("%w: databases are numbered from 0", ErrOptions)
+	}
+	return nil
+}
+
+// Describe names the stream that options make, wherever it begins. Sinks store the text with their position, and
+// refuse another stream: it must stay the same in later versions.
+func (s *Source) Describe(o Options) string {
+	text := fmt.Sprintf("--cluster %s --shard %d", s.cluster, s.shard)
+	for _, p := range slices.Compact(slices.Sorted(slices.Values(o.Match))) {
+		text += fmt.Sprintf(" --match %+q", p)
+	}
+	for _, db := range slices.Compact(slices.Sorted(slices.Values(o.DBs))) {
+		text += fmt.Sprintf(" --db %d", db)
+	}
+	if o.Values {
+		text += " --values"
+	}
+	return text
+}

@@ -1,0 +1,160 @@
+package changes
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/redoubtdb/redoubt/internal/base/moment"
+	"github.com/redoubtdb/redoubt/internal/storage/logread"
+	"github.com/redoubtdb/redoubt/s3segments"
+	"github.com/redoubtdb/redoubt/snapshot"
+	"github.com/redoubtdb/redoubt/wal"
+)
+
+// Start is where a stream begins. The zero value is the end of the log.
+type Start struct {
+	oldest bool
+	seq    uint64
+	time   *time.Time
+	after  *Position
+}
+
+// After goes on behind a position.
+func After(p Position) Start { return Start{after: &p} }
+
+// ParseStart reads "now", "oldest", the number of the first entry, a moment that has passed, or a Position.
+func ParseStart(text string, now time.Time) (Start, error) {
+	switch text = strings.TrimSpace(text); strings.ToLower(text) {
+	case "", "now":
+		return Start{}, nil
+	case "oldest":
+		return Start{oldest: true}, nil
+	}
+	if seq, err := strconv.ParseUint(text, 10, 64); err == nil {
+		return Start{seq: max(seq, 1)}, nil
+	}
+	if p, err := ParsePosition(text); err == nil {
+		return After(p), nil
+	}
+	t, err := moment.Parse(text, now)
+	if err != nil {
+		return Start{}, fmt.Errorf("%.80q is no place in the log: give now, oldest, an entry's number, a position, or a time such as 2026-12-18T14:31:59Z or -10m", text)
+	}
+	if t.After(now) {
+		return Start{}, fmt.Errorf("%s is still to come: it is %s now", moment.Format(t), moment.Format(now))
+	}
+	return Start{time: &t}, nil
+}
+
+// resolve finds the position that a stream begins at, and the one in the log that it reads on from.
+func (s *Source) resolve(ctx context.Context, o Options) (Position, wal.Position, error) {
+	if p := o.From.after; p != nil {
+		base, err := s.verify(ctx, *p)
+		return *p, base, err
+	}
+	seq, err := s.lastLeftOut(ctx, o)
+	if err != nil {
+		return Position{}, wal.Position{}, err
+	}
+	base, err := s.log.Position(ctx, seq)
+	return Position{Entry: base, Snapshot: o.Snapshot}, base, err
+}
+
+// verify makes sure that a position is of this log, and returns that of the last entry that is wholly behind it.
+func (s *Source) verify(ctx context.Context, p Position) (wal.Position, error) {
+	has, err := s.log.Position(ctx, p.Entry.Seq)
+	switch {
+	case errors.Is(err, logread.ErrBeyond), err == nil && has != p.Entry:
+		return has, fmt.Errorf("position %s is %w: of another cluster, or of entries that a recovery gave up. Begin anew, with a snapshot", p, ErrOtherLog)
+	case err == nil && p.Done > 0 && !p.Snapshot:
+		return s.log.Position(ctx, p.Entry.Seq-1)
+	}
+	return has, err
+}
+
+// lastLeftOut is the entry before a stream's first.
+func (s *Source) lastLeftOut(ctx context.Context, o Options) (uint64, error) {
+	switch from := o.From; {
+	case from.time != nil:
+		return s.lastBefore(ctx, *from.time, o.Progress)
+	case from.oldest:
+		return s.lastGone(ctx, o.Values || o.Snapshot)
+	}
+	st, err := s.log.State(ctx)
+	switch {
+	case err != nil || o.From.seq == 0:
+		return st.Tail, err
+	case o.From.seq > st.Tail+1:
+		return 0, fmt.Errorf("entry %d is %w: begin at entry %d (\"now\") or earlier", o.From.seq, logread.ErrBeyond, st.Tail+1)
+	}
+	return o.From.seq - 1, nil
+}
+
+// lastBefore leaves out no entry that is stamped at t or later, though clocks stepped.
+func (s *Source) lastBefore(ctx context.Context, t time.Time, progress func(string)) (uint64, error) {
+	cut, err := s.log.Before(ctx, t, func(done, total int) {
+		progress(fmt.Sprintf("looking for %s, segment %d of %d", moment.Format(t), done, total))
+	})
+	if err != nil {
+		return 0, err
+	}
+	seq := cut.Last.Seq
+	if cut.Stepped() {
+		seq = cut.Next.Seq - 1
+	}
+	if seq == 0 || len(cut.Choices) > 0 && cut.Choices[0].Seq == seq {
+		return seq, nil
+	}
+	// The entry is not kept; a snapshot may know its time.
+	parts, err := s.snapshotsFrom(ctx, seq)
+	if err == nil && !slices.ContainsFunc(parts, func(p *snapshot.Shard) bool { return p.Position.Seq == seq && p.EntryTime.Before(t) }) {
+		err = fmt.Errorf("%w: those from %s on", s3segments.ErrMissing, moment.Format(t))
+	}
+	return seq, err
+}
+
+// lastGone is the earliest entry that a stream can begin after. One with data needs a snapshot there.
+func (s *Source) lastGone(ctx context.Context, withData bool) (uint64, error) {
+	k, err := s.log.Kept(ctx)
+	if err != nil || k.First == 1 || !withData {
+		return k.First - 1, err
+	}
+	parts, err := s.snapshotsFrom(ctx, k.First-1)
+	seq := k.Tail
+	for _, p := range parts {
+		seq = min(seq, p.Position.Seq)
+	}
+	return seq, err
+}
+
+// snapshotsFrom lists the shard's snapshots of entry seq and later ones.
+func (s *Source) snapshotsFrom(ctx context.Context, seq uint64) ([]*snapshot.Shard, error) {
+	all, err := s.repo.List(ctx)
+	var parts []*snapshot.Shard
+	for _, one := range all {
+		if one.Err != nil {
+			continue
+		}
+		if p, err := one.Manifest.Find(s.shard); err == nil && p.Position.Seq >= seq {
+			parts = append(parts, p)
+		}
+	}
+	return parts, err
+}
+
+// explainGone adds to an error for entries that are not kept where a stream can begin. Other errors stay.
+func (s *Source) explainGone(ctx context.Context, err error, withData bool) error {
+	if !errors.Is(err, s3segments.ErrMissing) && !errors.Is(err, s3segments.ErrNotFound) {
+		return err
+	}
+	seq, listErr := s.lastGone(ctx, withData)
+	if listErr != nil {
+		return errors.Join(err, listErr)
+	}
+	return fmt.Errorf("%w: begin at entry %d (\"oldest\") or later, or anew with a snapshot; the nodes' --log-retention keeps more (%w)", ErrGone, seq+1, err)
+}

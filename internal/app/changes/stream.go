@@ -1,0 +1,154 @@
+package changes
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/redoubtdb/redoubt/internal/storage/logread"
+	"github.com/redoubtdb/redoubt/node/command"
+	"github.com/redoubtdb/redoubt/node/keyspace"
+	"github.com/redoubtdb/redoubt/snapshot"
+	"github.com/redoubtdb/redoubt/wal"
+)
+
+// Stream is a shard's changes from a position on, for one goroutine.
+type Stream struct {
+	source *Source
+	o      Options
+	filter filter
+	start  Position
+	base   wal.Position       // of the last entry that is not read
+	tail   uint64             // when it was opened
+	data   *keyspace.Keyspace // nil without values and snapshot
+	replay *command.Replayer
+}
+
+// Open finds where a stream begins, and loads the data if the stream needs it.
+//
+// Errors: ErrOptions, ErrGone, ErrOtherLog, logread.ErrBeyond, etcdfence.ErrNotInitialized, those of storage.
+func (s *Source) Open(ctx context.Context, o Options) (*Stream, error) {
+	if err := o.Check(); err != nil {
+		return nil, err
+	}
+	if o.MaxValue <= 0 {
+		o.MaxValue = DefaultMaxValue
+	}
+	if o.Progress == nil {
+		o.Progress = func(string) {}
+	}
+	st := &Stream{source: s, o: o, filter: newFilter(o)}
+	if err := st.open(ctx); err != nil {
+		return nil, s.explainGone(ctx, err, o.Values || o.Snapshot)
+	}
+	return st, nil
+}
+
+func (s *Stream) open(ctx context.Context) (err error) {
+	src := s.source
+	if s.start, s.base, err = src.resolve(ctx, s.o); err != nil {
+		return err
+	}
+	state, err := src.log.State(ctx)
+	if s.tail = state.Tail; err != nil || !s.o.Values && !s.start.Snapshot {
+		return err
+	}
+	s.o.Progress(fmt.Sprintf("loading the data as of entry %d", s.base.Seq))
+	loaded, err := src.repo.LoadTo(ctx, snapshot.Source{Shard: src.shard, Head: src.log.Head}, s.base.Seq)
+	if err != nil {
+		return err
+	}
+	if loaded.Position != s.base {
+		loaded.Keyspace.Close()
+		return fmt.Errorf("the snapshot at %v is %w, which has %v: see `redoubt wal verify`", loaded.Position, ErrOtherLog, s.base)
+	}
+	s.data, s.replay = loaded.Keyspace, command.NewReplayer(table(), loaded.Keyspace, nil)
+	return nil
+}
+
+// Position is where the stream begins.
+func (s *Stream) Position() Position { return s.start }
+
+// Close gives the data's memory back.
+func (s *Stream) Close() {
+	if s.data != nil {
+		s.data.Close()
+		s.data, s.replay = nil, nil
+	}
+}
+
+// Run delivers the stream, once, until ctx ends or deliver fails. The first batch is empty and comes at once. deliver
+// may take any time and keep what it is given. Errors: ErrGone when clean-up overtakes the reader, and those of
+// logread.Log.Follow.
+func (s *Stream) Run(ctx context.Context, deliver func(Batch) error) (err error) {
+	out := &batcher{Batch: Batch{From: s.start, To: s.start}, deliver: deliver}
+	if err := deliver(out.Batch); err != nil {
+		return err
+	}
+	if s.start.Snapshot {
+		if err := s.existing(ctx, out); err != nil {
+			return err
+		}
+	}
+	if !s.o.Values {
+		s.Close()
+	}
+	entry := func(e *wal.Entry, _ logread.Place) error {
+		if err := eachUnit(e, func(u unit) error { return s.unit(ctx, u, out) }); err != nil {
+			return err
+		}
+		out.To = Position{Entry: e.Position()} // also of an entry without units
+		return nil
+	}
+	if s.o.Once {
+		_, err = s.source.log.Read(ctx, s.base, s.tail, entry)
+	} else {
+		err = s.source.log.Follow(ctx, s.base, entry, out.flush)
+	}
+	if ctx.Err() != nil {
+		return context.Cause(ctx)
+	}
+	return errors.Join(s.source.explainGone(ctx, err, s.o.Values), out.flush())
+}
+
+func (s *Stream) unit(ctx context.Context, u unit, out *batcher) (err error) {
+	var c Change
+	if s.o.Values {
+		c, err = s.apply(u)
+	} else {
+		c, err = s.filter.change(u, nil)
+	}
+	if err != nil || u.after.Compare(s.start) <= 0 {
+		return err
+	}
+	return out.add(ctx, c)
+}
+
+// apply changes the data by a unit, and returns its change with values.
+func (s *Stream) apply(u unit) (Change, error) {
+	type name struct {
+		db  int
+		key string
+	}
+	var values []Value
+	places := map[name]int{}
+	c, err := s.filter.change(u, func(effect, db int, key Bytes) {
+		if i, seen := places[name{db, string(key)}]; seen {
+			values[i].Effect = effect
+			return
+		}
+		places[name{db, string(key)}] = len(values)
+		values = append(values, Value{DB: db, Key: key, Effect: effect})
+	})
+	if err != nil {
+		return c, err
+	}
+	if err := s.replay.Apply(u.effects); err != nil {
+		return c, fmt.Errorf("apply entry %d: %w", c.Seq, err)
+	}
+	for i := range values {
+		values[i].fill(s.data, s.o.MaxValue)
+	}
+	c.Values = values
+	return c, nil
+}

@@ -1,0 +1,24 @@
+package dev
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/redoubtdb/redoubt/internal/storage/ownership"
+	"github.com/redoubtdb/redoubt/s3segments"
+)
+
+// begin makes the objects this etcd's if it does not know the shard. Nobody else
+// works with a directory that is locked, so an owner that has stored no data is one
+// whose etcd/ was removed.
+func (d *Dev) begin(ctx context.Context) error {
+	st, err := d.shard().State(ctx)
+	if err == nil && !st.Initialized {
+		own := ownership.Shard{Etcd: d.shard(), Objects: s3segments.NewShard(d.store, Shard), By: "redoubt dev"}
+		_, err = own.Begin(ctx, d.repo(), true)
+	}
+	if err != nil {
+		return fmt.Errorf("dev: %w", err)
+	}
+	return nil
+}

@@ -1,0 +1,98 @@
+// Package doctor judges what was seen of a deployment, and says what to do about it.
+//
+// Each type holds facts, and its Judge method turns them into findings. Nothing here does I/O or
+// reads a clock. What could not be seen is never taken for healthy: it is Unchecked.
+package doctor
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/redoubtdb/redoubt/internal/base/bytesize"
+)
+
+// Level is how much a finding matters.
+type Level string
+
+// The levels, as scripts read them.
+const (
+	OK        Level = "ok"
+	Unchecked Level = "unchecked" // it could not be seen from here
+	Warning   Level = "warning"   // it works, with less margin than it should have
+	Problem   Level = "problem"   // it does not work, or data is at risk
+)
+
+// Area is what a finding is about.
+type Area string
+
+// The areas, as scripts read them.
+const (
+	AreaEtcd         Area = "etcd"
+	AreaStore        Area = "store"
+	AreaNodes        Area = "nodes"
+	AreaLog          Area = "log"
+	AreaSnapshots    Area = "snapshots"
+	AreaLimits       Area = "limits"
+	AreaDisks        Area = "disks"
+	AreaClocks       Area = "clocks"
+	AreaCertificates Area = "certificates"
+)
+
+var areas = []Area{AreaEtcd, AreaStore, AreaNodes, AreaLog, AreaSnapshots, AreaLimits, AreaDisks, AreaClocks, AreaCertificates}
+
+// Finding is one result.
+type Finding struct {
+	Level Level  `json:"level"`
+	Area  Area   `json:"area"`
+	Text  string `json:"text"`
+	Do    string `json:"do,omitempty"` // empty only when it is OK
+}
+
+// Report collects findings.
+type Report []Finding
+
+// Add notes a finding that is not OK, with what to do about it.
+func (r *Report) Add(level Level, area Area, text, do string) {
+	*r = append(*r, Finding{level, area, text, do})
+}
+
+// okSince notes that all is well, unless something was found since the report had n findings.
+func (r *Report) okSince(n int, area Area, format string, args ...any) {
+	if len(*r) == n {
+		r.ok(area, format, args...)
+	}
+}
+
+func (r *Report) ok(area Area, format string, args ...any) {
+	r.Add(OK, area, fmt.Sprintf(format, args...), "")
+}
+
+// Count is how many findings have a level.
+func (r Report) Count(level Level) (n int) {
+	for _, f := range r {
+		if f.Level == level {
+			n++
+		}
+	}
+	return n
+}
+
+// Sorted is the report by area, with what others depend on first.
+func (r Report) Sorted() Report {
+	return slices.SortedStableFunc(slices.Values(r), func(a, b Finding) int {
+		return cmp.Compare(slices.Index(areas, a.Area), slices.Index(areas, b.Area))
+	})
+}
+
+const day = 24 * time.Hour
+
+func size(n int64) string { return bytesize.Size(n).Human() }
+
+func roughly(d time.Duration) string {
+	if d >= 2*day {
+		return fmt.Sprintf("%d days", d/day)
+	}
+	return d.Round(time.Second).String()
+}

@@ -1,0 +1,168 @@
+// Package importer brings the data of running Redis or Valkey servers into a running cluster, keeps it
+// current, and switches over.
+//
+// It follows a source as a replica does (follow.go), or copies by SCAN where that is barred (scan.go). All
+// that it must remember is a position for each source, which the cluster commits together with the data. So
+// an importer may be killed at any moment, and the next goes on from there or begins anew.
+//
+// A broken link to a source is mended by package replica and one to the cluster by package sink. Whatever
+// they cannot mend ends the attempt, and the next begins as a new process would. Several sources are
+// the shards of one Redis Cluster; when one has to begin anew all do, as the copy does not know whose key is whose.
+//
+// Only the switch (switch.go) changes anything at a source, apart from aborting a FAILOVER that the importer
+// would otherwise block (bystander.go).
+package importer
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"sync"
+	"time"
+
+	"github.com/redoubtdb/redoubt/internal/app/importer/replica"
+	"github.com/redoubtdb/redoubt/internal/app/importer/sink"
+	"github.com/redoubtdb/redoubt/internal/app/importer/spool"
+	"github.com/redoubtdb/redoubt/internal/app/importer/wire"
+	"github.com/redoubtdb/redoubt/internal/base/backoff"
+	"github.com/redoubtdb/redoubt/snapshot/rdb"
+)
+
+// For how long sources stay paused after a switch.
+const (
+	DefaultPause = time.Hour
+	MinPause     = time.Minute
+)
+
+// maxDiverged is how often a copy is made anew because a command failed in the cluster.
+const maxDiverged = 2
+
+// Config says what to import, where to, and how.
+type Config struct {
+	Sources []Server // one, or one for each shard of a Redis Cluster
+	Target  Server
+
+	Replace         bool // drop what the cluster has
+	Resume          bool // only go on with an import that is under way
+	SkipUnsupported bool // leave out what has no equivalent, and list it
+	Scan            bool // do not try PSYNC
+
+	// Switch is closed to ask for the switch. If it is nil, sources are followed until the context ends.
+	Switch <-chan struct{}
+	// Pause is how long sources stay paused after the switch; 0 is DefaultPause.
+	Pause time.Duration
+	// WritersStopped is the caller's word that nobody writes at the switch, so nothing is paused.
+	WritersStopped bool
+
+	TempDir string // for what has arrived and is not applied; "" is the system's
+	// Progress is called by one goroutine a few times a second, once the import has begun in the cluster.
+	Progress func(Progress)
+	Logger   *slog.Logger // hears what a person should know
+}
+
+// importer is what lasts from one attempt to the next.
+type importer struct {
+	Config
+	sink  *sink.Sink
+	meter meter
+	anew  bool // the committed positions lead nowhere
+}
+
+// Run imports until the switch is done or ctx ends. Without a Switch, a copy by SCAN also ends after its
+// second pass. Once the import has begun in the cluster, Run waits out every error that is not Permanent.
+func Run(ctx context.Context, c Config) (Result, error) {
+	c.Pause = cmp.Or(c.Pause, DefaultPause)
+	c.Logger = cmp.Or(c.Logger, slog.New(slog.DiscardHandler))
+	if len(c.Sources) == 0 || c.Pause < MinPause {
+		return Result{}, refusef("an import needs a source, and a pause of at least %v", MinPause)
+	}
+	im := &importer{Config: c, sink: sink.New(c.Target.connect, c.Resume)}
+	var reporting sync.WaitGroup
+	defer reporting.Wait()
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	if c.Progress != nil {
+		reporting.Go(func() { im.meter.report(ctx, c.Progress) })
+	}
+	// Each new copy costs the source a fork, so they must not follow each other closely for long.
+	wait := backoff.Backoff{Most: 30 * time.Second}
+	for diverged := 0; ; {
+		began := time.Now()
+		result, err := im.attempt(ctx)
+		_, refused := errors.AsType[refusal](err)
+		switch {
+		case err == nil || refused || errors.Is(err, ErrSwitch):
+			return result, err
+		case ctx.Err() != nil:
+			return Result{}, context.Cause(ctx)
+		case errors.Is(err, replica.ErrBarred):
+			im.Scan = true
+			c.Logger.Warn(fmt.Sprintf("%v; copying by SCAN, which does not follow writes", err))
+			continue
+		case errors.Is(err, errAgain):
+			continue
+		case errors.Is(err, errAnew):
+			im.anew = true
+			c.Logger.Warn(err.Error())
+		case wire.Code(err) == "DIVERGED" && diverged < maxDiverged:
+			diverged++
+			c.Logger.Warn(err.Error())
+		default:
+			if err = im.advise(err); Permanent(err) || !im.meter.begun.Load() {
+				return Result{}, err
+			}
+		}
+		im.meter.interrupted(err)
+		if time.Since(began) > 10*time.Minute {
+			wait.Reset()
+		}
+		if err := backoff.Sleep(ctx, wait.Next()); err != nil {
+			return Result{}, err
+		}
+	}
+}
+
+// advise adds what to do to errors of other packages.
+func (im *importer) advise(err error) error {
+	_, unsupported := errors.AsType[*rdb.UnsupportedError](err)
+	switch {
+	case errors.Is(err, spool.ErrDisk):
+		return refusef("%w; name a directory with room for the source's RDB file by --temp-dir", err)
+	case unsupported && !im.SkipUnsupported:
+		return refusef("%w; --skip-unsupported leaves it out", err)
+	case wire.Code(err) == "UNSUPPORTED":
+		return refusef("%w; if the application can do without, copy anew with --replace", err)
+	case errors.Is(err, rdb.ErrUnsupported):
+		return refusal{err}
+	}
+	return err
+}
+
+// switchAsked tells whether Switch is closed.
+func (im *importer) switchAsked() bool {
+	select {
+	case <-im.Switch:
+		return true
+	default:
+		return false
+	}
+}
+
+// End ends an import without its source and opens the cluster for writes: with what has arrived, which
+// must have been a whole copy at some time, or with discard empty.
+func End(ctx context.Context, target Server, discard bool) error {
+	conn, err := target.connect(ctx)
+	if err != nil {
+		return atTarget(err)
+	}
+	defer conn.Close()
+	err = sink.EndNow(conn, discard, func(positions map[string]string) error {
+		if !whole(readPositions(positions)) {
+			return refusef("the first copy is not complete: go on with the import, or drop it with --abort (IMPORT END FORCE opens the cluster with the part that it has)")
+		}
+		return nil
+	})
+	return atTarget(err)
+}

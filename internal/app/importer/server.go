@@ -1,0 +1,124 @@
+package importer
+
+import (
+	"cmp"
+	"context"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"net/url"
+	"strconv"
+	"strings"
+	"syscall"
+	"time"
+
+	"github.com/redoubtdb/redoubt/internal/app/importer/wire"
+	"github.com/redoubtdb/redoubt/internal/base/printable"
+)
+
+const dialTimeout = 15 * time.Second
+
+// Server is how a source or the target is reached.
+type Server struct {
+	Address        string // host:port; with Dial only a name for messages
+	User, Password string
+	TLS            *tls.Config // nil: in clear
+	// Dial, if set, takes the place of Address and TLS. The target's leads to the primary of the moment.
+	Dial func(ctx context.Context) (net.Conn, error)
+}
+
+// ParseURL reads redis[s]://[user:password@]host[:port]. Its errors repeat nothing of the text.
+func ParseURL(text string) (Server, error) {
+	u, err := url.Parse(strings.TrimSpace(text))
+	if err != nil || u.Hostname() == "" || u.RawQuery+u.Fragment != "" || strings.Contains(u.Path, "@") {
+		return Server{}, errors.New("not a URL such as redis://[user:password@]host:6379; in a password write / ? # % as %2F %3F %23 %25")
+	}
+	port := cmp.Or(u.Port(), "6379")
+	s := Server{Address: net.JoinHostPort(u.Hostname(), port), User: u.User.Username()}
+	s.Password, _ = u.User.Password()
+	switch u.Scheme {
+	case "redis", "valkey":
+	case "rediss", "valkeys":
+		s.TLS = &tls.Config{MinVersion: tls.VersionTLS12}
+	default:
+		return Server{}, errors.New("the URL must begin with redis://, or rediss:// for TLS")
+	}
+	if n, err := strconv.ParseUint(port, 10, 16); err != nil || n == 0 {
+		return Server{}, errors.New("the URL's port must be between 1 and 65535")
+	}
+	if u.Path != "" && u.Path != "/" && u.Path != "/0" {
+		return Server{}, errors.New("an import takes all databases, each under its number: leave out what follows the port")
+	}
+	return s, nil
+}
+
+// String names the server without its login.
+func (s Server) String() string { return printable.Line(s.Address) }
+
+// connect is the server's wire.Dialer.
+func (s Server) connect(ctx context.Context) (*wire.Conn, error) {
+	greeting, cancel := context.WithTimeout(ctx, dialTimeout)
+	defer cancel()
+	var nc net.Conn
+	var err error
+	switch {
+	case s.Dial != nil:
+		nc, err = s.Dial(greeting)
+	case s.TLS != nil:
+		nc, err = (&tls.Dialer{Config: s.TLS}).DialContext(greeting, "tcp", s.Address)
+	default:
+		nc, err = new(net.Dialer).DialContext(greeting, "tcp", s.Address)
+	}
+	if _, ok := errors.AsType[*tls.CertificateVerificationError](err); ok {
+		return nil, refusef("%w; check the host's name, or give the authority that signed its certificate (--from-ca, --to-ca)", err)
+	}
+	if err != nil {
+		return nil, err
+	}
+	conn := wire.NewConn(ctx, nc)
+	defer context.AfterFunc(greeting, conn.Close)()
+	if err := s.logIn(conn); err != nil {
+		conn.Close()
+		return nil, err
+	}
+	return conn, nil
+}
+
+func (s Server) logIn(conn *wire.Conn) error {
+	args := []string{"PING"}
+	switch {
+	case s.User != "" && s.User != "default":
+		args = []string{"AUTH", s.User, s.Password}
+	case s.Password != "":
+		args = []string{"AUTH", s.Password}
+	}
+	_, err := conn.Do(args...)
+	switch code := wire.Code(err); {
+	case code == "NOPERM":
+		return nil
+	case code == "NOAUTH":
+		return refusef("it wants a password: give it as redis://:password@host, or in a file")
+	case args[0] == "AUTH" && wire.Refused(err) && code != "DENIED":
+		// Not in the server's words: one that does not know AUTH repeats its arguments.
+		return refusef("it does not take this user and password (%.20s); a password alone is written redis://:password@host", printable.Line(code))
+	case s.TLS == nil && s.Dial == nil && (errors.Is(err, io.EOF) || errors.Is(err, syscall.ECONNRESET) || errors.Is(err, net.ErrClosed)):
+		return fmt.Errorf("no answer (%w); if it speaks TLS, its URL begins with rediss://", err)
+	}
+	return err
+}
+
+// inspect connects and asks for INFO.
+func (s Server) inspect(ctx context.Context) (*wire.Conn, wire.Info, error) {
+	conn, err := s.connect(ctx)
+	if err != nil {
+		return nil, nil, err
+	}
+	in, err := conn.Info()
+	if err != nil {
+		conn.Close()
+		return nil, nil, err
+	}
+	return conn, in, nil
+}

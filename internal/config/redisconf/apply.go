@@ -1,0 +1,178 @@
+package redisconf
+
+import (
+	"errors"
+	"fmt"
+	"net"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/redoubtdb/redoubt/internal/base/suggest"
+)
+
+// Outcome is what becomes of a directive.
+type Outcome string
+
+// The outcomes.
+const (
+	Applied Outcome = "applied"
+	Ignored Outcome = "ignored"
+	Refused Outcome = "refused"
+)
+
+// Verdict is a directive's outcome.
+type Verdict struct {
+	Directive
+	Outcome Outcome
+	Why     string // of one that is applied: how that differs from Redis, if it does
+}
+
+// Node is what directives are applied to.
+type Node struct {
+	Flags      []string // names
+	Lists      []string // flags that take several values
+	Given      []string // flags that a stronger source has set
+	Parameters []string // names of what is no flag, and Direct takes
+	SetFlag    func(name, value string) error
+	// Direct takes a parameter, and reports whether it has an effect.
+	Direct func(name string, args []string) (effective bool, err error)
+}
+
+// flagOf has the directives whose flag has another name.
+var flagOf = map[string]string{"bind": "listen", "port": "listen", "loglevel": "log-level", "availability-zone": "az"}
+
+// valueOf has the values that a flag has another word for.
+var valueOf = map[string]string{
+	"log-level verbose": "info", "log-level notice": "info", "log-level warning": "warn", "log-level nothing": "error",
+	"log-format legacy": "text", "log-format logfmt": "text",
+}
+
+// redisFiles are the paths that Redis looks for in its dir.
+var redisFiles = []string{"aclfile", "tls-cert-file", "tls-key-file", "tls-ca-cert-file"}
+
+// Apply gives a node the directives. As in Redis, the last one of a name counts.
+func Apply(all []Directive, n Node) []Verdict {
+	a := applying{Node: n, last: map[string]Directive{}, host: "127.0.0.1", port: "6379"}
+	lastAt := map[string]int{}
+	for i, d := range all {
+		a.last[d.Name], lastAt[d.Name], a.dir = d, i, dirAfter(a.dir, d)
+	}
+	verdicts := make([]Verdict, len(all))
+	for i, d := range all {
+		outcome, why := a.apply(d, i != lastAt[d.Name])
+		verdicts[i] = Verdict{d, outcome, why}
+	}
+	return verdicts
+}
+
+type applying struct {
+	Node
+	last            map[string]Directive
+	dir, host, port string
+}
+
+func (a *applying) apply(d Directive, repeated bool) (Outcome, string) {
+	flag, renamed := flagOf[d.Name]
+	if !renamed {
+		flag = d.Name
+	}
+	isFlag, line := slices.Contains(a.Flags, flag), strings.ToLower(d.Name+" "+strings.Join(d.Args, " "))
+	_, ownName := a.last[flag]
+	switch {
+	case reason(refusals, line) != "":
+		return Refused, reason(refusals, line)
+	case slices.Contains(a.Given, flag) || renamed && ownName:
+		return Ignored, "--" + flag + " is set elsewhere"
+	case isFlag && repeated:
+		return Ignored, "a later line sets it again"
+	case isFlag:
+		note, err := a.setFlag(flag, d)
+		if err != nil {
+			return Refused, err.Error()
+		}
+		return Applied, note
+	case d.Name == "dir":
+		return Applied, "only to find files with relative paths; no data is read from it or written to it"
+	case reason(needless, line) != "":
+		return Ignored, reason(needless, line)
+	case !slices.Contains(a.Parameters, d.Name):
+		if like := suggest.Nearest(d.Name, slices.Concat(a.Flags, a.Parameters)); like != "" {
+			return Refused, fmt.Sprintf("unknown, did you mean %q?", like)
+		}
+		return Refused, "Redoubt has no such setting; remove this line"
+	case len(d.Args) == 0:
+		return Refused, `has no value; write "" for an empty one`
+	}
+	switch effective, err := a.Direct(d.Name, d.Args); {
+	case err != nil:
+		return Refused, err.Error() + "; correct or remove this line"
+	case !effective:
+		return Ignored, reason(idle, line)
+	}
+	return Applied, ""
+}
+
+func (a *applying) setFlag(flag string, d Directive) (note string, err error) {
+	several := d.Name == "bind" || slices.Contains(a.Lists, flag)
+	if len(d.Args) == 0 || len(d.Args) > 1 && (!several || slices.ContainsFunc(d.Args, func(s string) bool { return strings.HasPrefix(s, "#") })) {
+		return "", errOneValue
+	}
+	value := d.Args[0]
+	switch {
+	case d.Name == "bind":
+		a.host, note, err = bindTo(d.Args)
+		value = net.JoinHostPort(a.host, a.port)
+	case d.Name == "port":
+		note, err = a.setPort(value)
+		value = net.JoinHostPort(a.host, a.port)
+	case several:
+		value = strings.ReplaceAll(strings.Join(d.Args, ","), ",,", ",")
+	case slices.Contains(redisFiles, flag):
+		value = within(a.dir, value)
+	}
+	if err != nil {
+		return "", err
+	}
+	if other, ok := valueOf[flag+" "+strings.ToLower(value)]; ok {
+		value = other
+	}
+	return note, a.SetFlag(flag, value)
+}
+
+func (a *applying) setPort(text string) (note string, err error) {
+	port, err := strconv.ParseUint(text, 10, 16)
+	if err != nil {
+		return "", errors.New("must be a number from 0 to 65535")
+	}
+	// Alone, --listen with port 0 would serve on any free port what was meant to be closed.
+	if tls := strings.Trim(strings.Join(a.last["tls-port"].Args, ""), "0"); port == 0 && tls == "" && !slices.Contains(a.Given, "tls-port") {
+		return "", errors.New("0 leaves nothing to connect to; give a port, or a tls-port")
+	}
+	a.port = strconv.FormatUint(port, 10)
+	if _, bound := a.last["bind"]; !bound {
+		note = "on 127.0.0.1 only, where Redis would take all addresses; add bind for others"
+	}
+	return note, nil
+}
+
+// bindTo chooses the one address that a node listens on. It leaves out only those that Redis
+// may do without (-), and IPv6's twin of the first.
+func bindTo(addresses []string) (host, note string, err error) {
+	wildcards := strings.NewReplacer("::*", "::", "*", "0.0.0.0")
+	host = wildcards.Replace(strings.TrimPrefix(addresses[0], "-"))
+	if host == "" || strings.ContainsAny(host, ", ") {
+		return "", "", errors.New("needs addresses, with spaces between them")
+	}
+	for _, other := range addresses[1:] {
+		pair := host + " " + wildcards.Replace(other)
+		if !strings.HasPrefix(other, "-") && pair != "127.0.0.1 ::1" && pair != "0.0.0.0 ::" {
+			return "", "", errors.New("a node listens on one address; keep the one that other machines use, or write 0.0.0.0 and give --announce")
+		}
+		note = "on " + host + " only: a node listens on one address"
+	}
+	if net.ParseIP(host).IsUnspecified() {
+		note = "on all addresses, IPv4 and IPv6; --announce says which one others are told"
+	}
+	return host, note, nil
+}
