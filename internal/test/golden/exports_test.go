@@ -83,7 +83,20 @@ func moves(then, now *apidiff.Module) (moved map[string]string, gone []string) {
 }
 
 // innerPackages are internal packages by where they were, with where they are.
-var innerPackages = map[string]string{module + "/internal/testenv": module + "/internal/test/testenv"}
+var innerPackages = map[string]string{
+	module + "/internal/arena":         module + "/internal/base/arena",
+	module + "/internal/audit":         module + "/internal/telemetry/audit",
+	module + "/internal/bytesize":      module + "/internal/base/bytesize",
+	module + "/internal/changes":       module + "/internal/app/changes",
+	module + "/internal/insight":       module + "/internal/telemetry/insight",
+	module + "/internal/keyring":       module + "/internal/crypto/keyring",
+	module + "/internal/keywrap":       module + "/internal/crypto/keywrap",
+	module + "/internal/leftout":       module + "/internal/storage/leftout",
+	module + "/internal/metricsserver": module + "/internal/telemetry/metricsserver",
+	module + "/internal/pki":           module + "/internal/crypto/pki",
+	module + "/internal/testenv":       module + "/internal/test/testenv",
+	module + "/internal/tlsfiles":      module + "/internal/crypto/tlsfiles",
+}
 
 // innerMoves finds the types that have moved with an internal package and are otherwise
 // what they were. Programs cannot name them and meet them only in what they call.

@@ -1,0 +1,203 @@
+package cli
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/redoubtdb/redoubt/internal/app/changes"
+	"github.com/redoubtdb/redoubt/internal/app/changes/postgres"
+	"github.com/redoubtdb/redoubt/internal/app/changes/webhook"
+	"github.com/redoubtdb/redoubt/internal/base/bytesize"
+	"github.com/redoubtdb/redoubt/internal/base/textfile"
+	"github.com/redoubtdb/redoubt/internal/storage/logread"
+)
+
+// webhookSecretEnv has the secret where no file does. It is no flag, which others on the machine could read.
+const webhookSecretEnv = "REDOUBT_WEBHOOK_SECRET"
+
+// changesOptions are the flags of `redoubt changes`.
+type changesOptions struct {
+	changes.Options
+	from, to, table          string
+	positionFile, secretFile string
+	logLevel, logFormat      string
+	maxValue                 bytesize.Size
+	json, plain              bool
+}
+
+func newChanges() *cobra.Command {
+	cmd := &cobra.Command{
+		Use: "changes", Short: "Follow committed changes, or send them to PostgreSQL or a webhook",
+		Long: `Prints every committed change, in order and for ever, with who made it. What was done
+in one step stays together. It reads object storage and etcd, and asks no node.
+
+--to postgres://... writes each change into a table exactly once; the position is kept
+beside it. --to https://... posts signed batches, each at least once. Where a position
+is stored, the command goes on from there: --from and --snapshot are for the first run.
+
+--values and --snapshot load the shard's data into this process.
+
+` + exitHelp,
+		Example: `  redoubt changes --match 'user:*' --values
+  redoubt changes --from -10m --once --json
+  redoubt changes --snapshot --to postgres://app@localhost/shop
+  redoubt changes --to https://example.com/hook --webhook-secret-file secret --position-file position`,
+		Args: noArgs,
+	}
+	o := changesOptions{maxValue: changes.DefaultMaxValue}
+	f := cmd.Flags()
+	f.StringVar(&o.from, "from", "now", "now, oldest, an entry's number, a time (2026-12-18T14:31:59Z, -10m), or a position to go on after")
+	f.StringArrayVar(&o.Match, "match", nil, "only keys that match this pattern; may be repeated")
+	f.IntSliceVar(&o.DBs, "db", nil, "only these databases")
+	f.BoolVar(&o.Values, "values", false, "add what each key holds after the change")
+	f.Var(&o.maxValue, "max-value", "leave out values that take more memory than this")
+	f.BoolVar(&o.Snapshot, "snapshot", false, "begin with all that exists at --from")
+	f.BoolVar(&o.Once, "once", false, "end where the log ends now")
+	f.BoolVar(&o.json, "json", false, "print JSON, one change a line")
+	f.StringVar(&o.positionFile, "position-file", "", "file that keeps the position from run to run")
+	f.StringVar(&o.to, "to", "", "send to postgres://... or https://... instead of printing")
+	f.StringVar(&o.table, "table", postgres.DefaultTable, "table in PostgreSQL, made if it is not there")
+	f.StringVar(&o.secretFile, "webhook-secret-file", "", "file with the secret that signs requests (default: $"+webhookSecretEnv+")")
+	f.BoolVar(&o.plain, "webhook-plain", false, "allow http:// to another machine")
+	f.StringVar(&o.logLevel, "log-level", "info", "debug, info, warn or error")
+	f.StringVar(&o.logFormat, "log-format", "text", "text or json")
+	t := addTarget(cmd)
+	cmd.RunE = func(cmd *cobra.Command, args []string) (err error) {
+		if t.log, err = newLogger(cmd.ErrOrStderr(), o.logLevel, o.logFormat); err == nil {
+			err = o.check(cmd.Flags().Changed)
+		}
+		if err != nil {
+			return usagef(cmd, "%w", err)
+		}
+		return classChanges(cmd, withTarget(t, o.run)(cmd, args))
+	}
+	return cmd
+}
+
+func (o *changesOptions) toPostgres() bool {
+	return strings.HasPrefix(o.to, "postgres://") || strings.HasPrefix(o.to, "postgresql://")
+}
+
+func (o *changesOptions) toWebhook() bool {
+	return strings.HasPrefix(o.to, "https://") || strings.HasPrefix(o.to, "http://")
+}
+
+// check completes the options, and refuses flags that would do nothing.
+func (o *changesOptions) check(given func(flag string) bool) (err error) {
+	if o.From, err = changes.ParseStart(o.from, time.Now()); err != nil {
+		return fmt.Errorf("--from: %w", err)
+	}
+	switch o.MaxValue = int64(o.maxValue); {
+	case given("to") && !o.toPostgres() && !o.toWebhook():
+		return errors.New("--to takes a URL that begins with postgres:// or https://")
+	case o.to != "" && o.json:
+		return errors.New("--json is for printing, and does not go with --to")
+	case o.toPostgres() && o.positionFile != "":
+		return errors.New("--position-file does not go with PostgreSQL, which keeps the position itself")
+	case o.toWebhook() && o.positionFile == "":
+		return errors.New("a webhook needs --position-file, or a restart would leave changes out")
+	case !o.toPostgres() && given("table"):
+		return errors.New("--table needs --to postgres://HOST/DATABASE")
+	case !o.toWebhook() && (o.secretFile != "" || o.plain):
+		return errors.New("--webhook-secret-file and --webhook-plain need --to with a webhook's URL")
+	case given("max-value") && (!o.Values || o.MaxValue <= 0):
+		return errors.New("--max-value needs --values, and a size above 0")
+	}
+	return o.Check()
+}
+
+// classChanges gives the errors of package changes their exit codes.
+func classChanges(cmd *cobra.Command, err error) error {
+	switch {
+	case errors.Is(err, changes.ErrOptions):
+		return usagef(cmd, "%w", err)
+	case errors.Is(err, changes.ErrOtherLog), errors.Is(err, logread.ErrBeyond):
+		return fmt.Errorf("%w: %w", errNotFound, err)
+	}
+	return err
+}
+
+// changes is the shard as a source of them.
+func (s *session) changes(ctx context.Context) (*changes.Source, error) {
+	_, err := s.state(ctx)
+	return changes.NewSource(s.etcd, s.store, s.keys, s.conn.cluster, s.shard, s.log), err
+}
+
+func (o *changesOptions) run(cmd *cobra.Command, s *session, _ []string) error {
+	ctx, cancel := s.whileRunning(cmd.Context())
+	defer cancel()
+	source, err := s.changes(ctx)
+	if err != nil {
+		return err
+	}
+	sink, err := o.sink(cmd, s, source.Describe(o.Options))
+	if err != nil {
+		return err
+	}
+	// Records and not a line that is redrawn: this mostly runs as a service.
+	var told time.Time
+	o.Progress = func(text string) {
+		if time.Since(told) > 2*time.Second {
+			told = time.Now()
+			s.log.Info(text)
+		}
+	}
+	if err = source.Pump(ctx, o.Options, sink); !o.Once {
+		err = ignoreCanceled(cmd.Context(), err)
+	}
+	return errors.Join(err, sink.Close())
+}
+
+// changesSink is where the command's changes go.
+type changesSink interface {
+	changes.Sink
+	io.Closer
+}
+
+func (o *changesOptions) sink(cmd *cobra.Command, s *session, stream string) (changesSink, error) {
+	printer := &changePrinter{w: cmd.OutOrStdout(), json: o.json, log: s.log}
+	switch {
+	case o.toPostgres():
+		return postgres.New(o.to, o.table, stream, s.log)
+	case o.toWebhook():
+		secrets, err := o.secrets()
+		if err != nil {
+			return nil, usagef(cmd, "--webhook-secret-file: %w", err)
+		}
+		hook, err := webhook.New(webhook.Config{URL: o.to, Secrets: secrets, Plain: o.plain, Cluster: s.conn.cluster, Shard: s.shard, Logger: s.log})
+		if err != nil {
+			return nil, err
+		}
+		return changes.OpenFileSink(o.positionFile, stream, hook.Send)
+	case o.positionFile != "":
+		return changes.OpenFileSink(o.positionFile, stream, printer.Deliver)
+	}
+	return printer, nil
+}
+
+func (o *changesOptions) secrets() (string, error) {
+	if o.secretFile == "" {
+		return os.Getenv(webhookSecretEnv), nil
+	}
+	f, err := os.Open(o.secretFile)
+	if err != nil {
+		return "", err
+	}
+	defer f.Close()
+	const most = 4096
+	b, err := io.ReadAll(io.LimitReader(f, most+1))
+	if len(b) > most {
+		return "", fmt.Errorf("%s has more than %d bytes, and is no file of secrets", o.secretFile, most)
+	}
+	if err == nil {
+		b, err = textfile.Decode(b)
+	}
+	return string(b), err
+}

@@ -1,0 +1,77 @@
+package cli
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/redoubtdb/redoubt/etcdfence"
+	"github.com/redoubtdb/redoubt/internal/etcd/etcdauth"
+)
+
+const admitLong = `Makes the user in etcd that a host's agent is with a certificate for the name
+redoubt-host:HOST. It reads what is assigned to that host, says how the host fares, and
+leads clients to clusters; nothing else. Run it with a control plane's certificate,
+before the agent starts. To run it again does no harm.
+
+` + exitHelp
+
+const admitExample = `  redoubt control admit host-a1 host-b1 --config /etc/redoubt/control.yaml
+  redoubt control admit --revoke host-a1 --config /etc/redoubt/control.yaml`
+
+// admitTimeout bounds what is done for one host.
+const admitTimeout = 30 * time.Second
+
+// newAdmit takes the file of a control plane, which has controlFlags in it.
+func newAdmit(controlFlags []string) *cobra.Command {
+	var conn connection
+	var revoke bool
+	cmd := &cobra.Command{Use: "admit HOST...", Short: "Give hosts their own users in etcd", Long: admitLong, Example: admitExample}
+	conn.addEtcdFlags(cmd.Flags())
+	cmd.Flags().String(configFlag, "", "YAML file with values of flags, by their names")
+	src := newSources(cmd.Flags(), controlFlags...)
+	cmd.Flags().BoolVar(&revoke, "revoke", false, "take the users away")
+	cmd.RunE = func(cmd *cobra.Command, hosts []string) error {
+		if err := src.fill(cmd); err != nil {
+			return err
+		}
+		if len(conn.etcd) == 0 || len(hosts) == 0 {
+			return usagef(cmd, "--etcd and the --host-id of an agent must be given")
+		}
+		for _, id := range hosts {
+			if err := etcdfence.CheckName(id); err != nil {
+				return usagef(cmd, "%w", err)
+			}
+		}
+		if err := conn.check(cmd); err != nil {
+			return err
+		}
+		return runAdmit(cmd, &conn, hosts, revoke)
+	}
+	return cmd
+}
+
+func runAdmit(cmd *cobra.Command, conn *connection, hosts []string, revoke bool) (err error) {
+	cli, err := conn.dialEtcd(cmd.Context())
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, closeEtcd(cli)) }()
+	change, done := etcdauth.AdmitHost, "etcd has the user"
+	if revoke {
+		change, done = etcdauth.RevokeHost, "etcd has no user"
+	}
+	for _, id := range hosts {
+		ctx, cancel := context.WithTimeout(cmd.Context(), admitTimeout)
+		err := change(ctx, cli, id)
+		cancel()
+		if err != nil {
+			return err
+		}
+		fmt.Fprintln(cmd.OutOrStdout(), done, etcdauth.Host(id))
+	}
+	return nil
+}

@@ -1,0 +1,127 @@
+package cli
+
+import (
+	"bytes"
+	"io/fs"
+	"net/http"
+	"net/http/httptest"
+	"net/http/httputil"
+	"net/url"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/redoubtdb/redoubt/internal/app/dev"
+	"github.com/redoubtdb/redoubt/internal/test/keytest"
+	"github.com/redoubtdb/redoubt/internal/test/kmsstub"
+)
+
+// storedInDev are those of the texts that a file of a stopped dev's etcd or S3 has.
+func storedInDev(t *testing.T, dir string, texts ...string) (found []string) {
+	t.Helper()
+	for _, part := range []string{"etcd", "s3"} {
+		if err := filepath.WalkDir(filepath.Join(dir, part), func(path string, e fs.DirEntry, err error) error {
+			if err != nil || e.IsDir() {
+				return err
+			}
+			b, err := os.ReadFile(path)
+			for _, text := range texts {
+				if !slices.Contains(found, text) && bytes.Contains(b, []byte(text)) {
+					found = append(found, text)
+				}
+			}
+			return err
+		}); err != nil {
+			t.Fatal(err)
+		}
+	}
+	return found
+}
+
+func TestDevEncryptsWithAKeyFile(t *testing.T) {
+	dump, key := redisDump(t), strings.TrimPrefix(keytest.File(t), "file:")
+	dir := t.TempDir()
+	t.Chdir(filepath.Dir(key))
+	d := startDev(t, dev.Config{
+		Dir: dir, Import: []string{dump}, SegmentAge: 10 * time.Millisecond, EncryptionKeys: []string{"file:" + filepath.Base(key)}, EncryptSnapshots: true,
+	})
+	t.Chdir(dir) // commands find the key from anywhere
+	fillDev(t, d)
+	awaitSealed(t, dir)
+	wantContains(t, "wal cat", mustCLI(t, "wal", "cat", "--dir", dir), "hello world")
+	mustCLI(t, "snapshot", "create", "--dir", dir)
+	if err := d.Close(); err != nil {
+		t.Fatal(err)
+	}
+	if found := storedInDev(t, dir, "hello world", "from redis", "dev-1"); !slices.Equal(found, []string{"dev-1"}) {
+		t.Errorf("in the files are %q, want the node's name alone", found)
+	}
+
+	for flag, want := range map[string]string{
+		"--replicas=1": "--encryption-key", "--encrypt-snapshots": "needs --encryption-key", "--encryption-key=file:none": "no such file",
+	} {
+		if _, stderr, code := cli(t, "dev", "--dir", dir, "--port", "0", "--s3-port", "0", "--api-port", "0", flag); code == exitOK || !strings.Contains(stderr, want) {
+			t.Errorf("with only %s: exit code %d, %s", flag, code, stderr)
+		}
+	}
+
+	if err := os.RemoveAll(filepath.Join(dir, "etcd")); err != nil {
+		t.Fatal(err)
+	}
+	d = startDev(t, dev.Config{Dir: dir, Recover: true, EncryptionKeys: []string{"file:" + key}})
+	if got, err := client(t, d.Endpoints().Nodes[0].Address).Get(t.Context(), "greeting").Result(); got != "hello world" {
+		t.Errorf("after a recovery: %q, %v", got, err)
+	}
+}
+
+// Further clusters get the key too. Their processes go to KMS as the user, and to S3 as the dev.
+func TestDevEncryptsClustersWithKMS(t *testing.T) {
+	kms := kmsstub.Start(t)
+	to, err := url.Parse(kms.URL)
+	if err != nil {
+		t.Fatal(err)
+	}
+	front := httptest.NewServer(&httputil.ReverseProxy{Transport: &http.Transport{DisableKeepAlives: true}, Rewrite: func(r *httputil.ProxyRequest) {
+		if by := r.In.Header.Get("Authorization"); !strings.Contains(by, "Credential=other/") {
+			t.Errorf("KMS is asked by %s", by)
+		}
+		r.SetURL(to)
+	}})
+	t.Cleanup(front.Close)
+	l := startLaptopWith(t, []string{"AWS_ENDPOINT_URL_KMS=" + front.URL, "AWS_EC2_METADATA_DISABLED=true"}, "--encryption-key", "awskms:"+kms.NewKey())
+	create := []string{"cluster", "create", "--node-memory", "64MiB", "--acl-name", "open-access", "--num-replicas-per-shard", "0", "--wait"}
+	l.cli(append(create, "with-tls")...)
+	l.cli(append(create, "shop", "--tls-enabled=false")...)
+	if err := l.primary("shop").Set(t.Context(), "k", "hello world", 0).Err(); err != nil {
+		t.Fatal(err)
+	}
+	l.cli("cluster", "delete", "with-tls", "--final-snapshot-name", "last", "--wait")
+	if code := l.proc.Terminate(time.Minute); code != 0 {
+		t.Fatalf("exit code %d\n%s", code, l.proc.Log())
+	}
+	if found := storedInDev(t, l.dir, "hello world", "PRIVATE KEY", "CERTIFICATE"); !slices.Equal(found, []string{"CERTIFICATE"}) {
+		t.Errorf("in the files are %q, want certificates alone", found)
+	}
+	if events, err := os.ReadFile(filepath.Join(l.dir, "audit.jsonl")); err != nil || !bytes.Contains(events, []byte("shop")) {
+		t.Errorf("the audit log: %s, %v", events, err)
+	}
+}
+
+func TestRunningNodesAreSavedWhenTheKeyIsGone(t *testing.T) {
+	dir, key := t.TempDir(), keytest.File(t)
+	fillDev(t, startDev(t, dev.Config{Dir: dir, EncryptionKeys: []string{key}, EncryptSnapshots: true}))
+	if err := os.Remove(strings.TrimPrefix(key, "file:")); err != nil {
+		t.Fatal(err)
+	}
+	const without = "--encryption-key= --encrypt-snapshots=false"
+	save := []string{"snapshot", "create", "--dir", dir, "--name", "saved", "--from-node", "dev-1"}
+	_, stderr, _ := cli(t, save...)
+	wantContains(t, "without the key", stderr, without)
+	mustCLI(t, append(save, strings.Fields(without)...)...)
+	if b, err := os.ReadFile(filepath.Join(dir, "s3/redoubt/dev/snapshots/saved/0000.rdb")); !bytes.Contains(b, []byte("hello world")) {
+		t.Errorf("the data is not in the snapshot: %v", err)
+	}
+}

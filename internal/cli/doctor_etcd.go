@@ -1,0 +1,171 @@
+package cli
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"math"
+	"net"
+	"net/http"
+	"strings"
+	"sync"
+	"time"
+
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+
+	"github.com/redoubtdb/redoubt/internal/app/doctor"
+)
+
+// maxEtcdPage bounds what is read of a member's metrics, which are some 200 KiB.
+const maxEtcdPage = 8 << 20
+
+// Disk latency is measured over syncSamples writes, one every syncSampleEvery, or for syncSampleLimit at most.
+const (
+	syncSamples     = 20
+	syncSampleEvery = 50 * time.Millisecond
+	syncSampleLimit = 3 * time.Second
+)
+
+// lookAtEtcd connects the session to etcd.
+func (e *examination) lookAtEtcd(ctx context.Context) doctor.Etcd {
+	conn := &e.s.conn
+	facts := doctor.Etcd{Embedded: e.s.devPID != 0, Plain: plainElsewhere(conn.etcd, ownAddresses()), Lease: e.leaseTTL}
+	e.examineServers(ctx, conn.etcd...)
+	if e.s.etcd, facts.Err = conn.dialEtcd(ctx); facts.Err != nil {
+		return facts
+	}
+	members, clocks := make([]doctor.Member, len(conn.etcd)), make(doctor.Clocks, len(conn.etcd))
+	var all sync.WaitGroup
+	for i, url := range conn.etcd {
+		all.Go(func() { members[i], clocks[i] = e.lookAtMember(ctx, url) })
+	}
+	if err := e.askQuorum(ctx, &facts); err != nil {
+		facts.Err = fmt.Errorf("%w%s", err, conn.plainHint(ctx))
+	}
+	all.Wait()
+	if facts.Err == nil {
+		e.measureDisks(ctx, members)
+	}
+	facts.Members, e.clocks = members, append(e.clocks, clocks...)
+	return facts
+}
+
+// askQuorum fills in what holds for etcd as a whole.
+func (e *examination) askQuorum(ctx context.Context, facts *doctor.Etcd) error {
+	ctx, cancel := briefly(ctx)
+	defer cancel()
+	fence := e.s.fence()
+	if _, err := fence.State(ctx); err != nil {
+		return err
+	}
+	var concernsErr, spaceErr error
+	facts.Concerns, concernsErr = fence.Concerns(ctx)
+	facts.Space, spaceErr = fence.Space(ctx)
+	facts.Unseen = cmp.Or(concernsErr, spaceErr)
+	if list, err := e.s.etcd.MemberList(ctx); err == nil {
+		for _, m := range list.Members {
+			if !m.IsLearner {
+				facts.Voters++
+			}
+		}
+	}
+	// The election timeout shows only in the shortest lease. This one holds no key and runs out by itself.
+	if lease, err := e.s.etcd.Grant(ctx, int64(math.Ceil(e.leaseTTL.Seconds()))); err == nil {
+		facts.Granted = time.Duration(lease.TTL) * time.Second
+	}
+	return nil
+}
+
+func (e *examination) lookAtMember(ctx context.Context, url string) (doctor.Member, doctor.Clock) {
+	ctx, cancel := briefly(ctx)
+	defer cancel()
+	m := doctor.Member{URL: url}
+	if st, err := e.s.etcd.Status(ctx, url); err == nil {
+		m.Cluster, m.Version, m.Alarms = st.Header.ClusterId, st.Version, st.Errors
+	} else if !errors.Is(err, rpctypes.ErrPermissionDenied) { // which is an answer
+		m.Err = cmp.Or(context.Cause(ctx), err)
+		return m, doctor.Clock{}
+	}
+	page, clock := e.etcdPage(ctx, url, "/debug/vars")
+	var vars struct{ Cmdline []string }
+	if json.Unmarshal(page, &vars) == nil {
+		m.Args = vars.Cmdline
+	}
+	return m, clock
+}
+
+// measureDisks fills in the current sync latency of the members that answer.
+func (e *examination) measureDisks(ctx context.Context, members []doctor.Member) {
+	before := e.readMetrics(ctx, members)
+	e.causeSyncs(ctx)
+	for i, after := range e.readMetrics(ctx, members) {
+		members[i].Sync = doctor.SyncTime(before[i], after)
+	}
+}
+
+func (e *examination) readMetrics(ctx context.Context, members []doctor.Member) []string {
+	ctx, cancel := briefly(ctx)
+	defer cancel()
+	pages := make([]string, len(members))
+	var all sync.WaitGroup
+	for i, m := range members {
+		if m.Err == nil {
+			all.Go(func() {
+				page, _ := e.etcdPage(ctx, m.URL, "/metrics")
+				pages[i] = string(page)
+			})
+		}
+	}
+	all.Wait()
+	return pages
+}
+
+// causeSyncs gives an idle etcd something to measure. Every member syncs a lease grant; these leases hold no key and
+// expire by themselves.
+func (e *examination) causeSyncs(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, syncSampleLimit)
+	defer cancel()
+	tick := time.NewTicker(syncSampleEvery)
+	defer tick.Stop()
+	for range syncSamples {
+		if _, err := e.s.etcd.Grant(ctx, 1); err != nil {
+			return // the syncs of other clients still count
+		}
+		<-tick.C
+	}
+}
+
+// etcdPage is what a member serves over HTTP on its port for clients; nothing if it does not.
+func (e *examination) etcdPage(ctx context.Context, url, path string) ([]byte, doctor.Clock) {
+	clock := doctor.Clock{Of: url, Asked: time.Now(), Step: time.Second}
+	config, err := e.s.conn.etcdTLS().Config()
+	if err != nil {
+		return nil, clock
+	}
+	transport := &http.Transport{TLSClientConfig: config, ForceAttemptHTTP2: true, DisableKeepAlives: true}
+	if socket, ok := strings.CutPrefix(url, "unix://"); ok {
+		url = "http://localhost"
+		transport.DialContext = func(ctx context.Context, _, _ string) (net.Conn, error) {
+			return (&net.Dialer{}).DialContext(ctx, "unix", socket)
+		}
+	}
+	req, err := http.NewRequestWithContext(ctx, http.MethodGet, strings.TrimSuffix(url, "/")+path, nil)
+	if err != nil {
+		return nil, clock
+	}
+	resp, err := transport.RoundTrip(req)
+	if err != nil {
+		return nil, clock
+	}
+	defer resp.Body.Close()
+	clock.Answered = time.Now()
+	clock.Said, _ = http.ParseTime(resp.Header.Get("Date"))
+	page, err := io.ReadAll(io.LimitReader(resp.Body, maxEtcdPage))
+	if err != nil {
+		return nil, clock
+	}
+	return page, clock
+}

@@ -1,0 +1,108 @@
+package cli
+
+import (
+	"bufio"
+	"errors"
+	"fmt"
+	"strconv"
+	"sync"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/redoubtdb/redoubt/internal/app/changes"
+	"github.com/redoubtdb/redoubt/internal/base/moment"
+	"github.com/redoubtdb/redoubt/internal/storage/logread"
+)
+
+// historyOptions are the flags of `redoubt history`.
+type historyOptions struct {
+	changes.HistoryOptions
+	since         string
+	json, escaped bool
+}
+
+func newHistory() *cobra.Command {
+	cmd := &cobra.Command{
+		Use: "history KEY", Short: "Show when a key was changed, how, and by whom",
+		Long: `Prints the changes of a key that the log still has, the oldest first: time, entry,
+database, effect, and the user, address and client name that made it, or that it was
+expiry or eviction. FLUSHALL, FLUSHDB and SWAPDB are shown whether the key existed then
+or not. Only segments that may have the key are read.
+
+` + exitHelp,
+		Example: `  redoubt history user:42
+  redoubt history user:42 --since 2d --db 0 --json`,
+		Args: oneArg("key"),
+	}
+	var o historyOptions
+	f := cmd.Flags()
+	f.StringVar(&o.since, "since", "", "a time such as 2d or 2026-12-18T14:31:59Z (default: all that is kept)")
+	f.IntSliceVar(&o.DBs, "db", nil, "only these databases")
+	f.BoolVar(&o.json, "json", false, "print JSON, one change a line")
+	f.BoolVar(&o.escaped, "escaped", false, `KEY has escapes such as \x00 and \n`)
+	t := addTarget(cmd)
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		if err := o.check(args[0]); err != nil {
+			return usagef(cmd, "%w", err)
+		}
+		return classChanges(cmd, withTarget(t, o.run)(cmd, args))
+	}
+	return cmd
+}
+
+// check completes the options.
+func (o *historyOptions) check(key string) (err error) {
+	if o.escaped {
+		if key, err = strconv.Unquote(`"` + key + `"`); err != nil {
+			return errors.New(`with --escaped, write a byte as \xff, a backslash as \\ and a quote as \"`)
+		}
+	}
+	if o.Key = []byte(key); o.since == "" {
+		return nil
+	}
+	now := time.Now()
+	if o.Since, err = moment.Parse(o.since, now); err != nil {
+		return fmt.Errorf("--since: %w", err)
+	}
+	if o.Since.After(now) {
+		return fmt.Errorf("--since: %s is still to come", moment.Format(o.Since))
+	}
+	return nil
+}
+
+func (o *historyOptions) run(cmd *cobra.Command, s *session, _ []string) error {
+	ctx, cancel := s.whileRunning(cmd.Context())
+	defer cancel()
+	source, err := s.changes(ctx)
+	if err != nil {
+		return err
+	}
+	p := newProgress(cmd.ErrOrStderr(), "listing segments")
+	wipe := sync.OnceFunc(p.done)
+	o.Progress = func(at logread.Searched) {
+		p.set("%d of %d segments asked, %d of %d read", at.Asked, at.Segments, at.Read, at.Matching)
+	}
+	out, onTerminal, found := bufio.NewWriter(cmd.OutOrStdout()), isTerminal(cmd.OutOrStdout()), 0
+	searched, err := source.History(ctx, o.HistoryOptions, func(c *changes.Change) error {
+		found++
+		if onTerminal {
+			wipe()
+		}
+		if _, err := out.Write(appendChange(nil, c, o.json)); err != nil || !onTerminal {
+			return err
+		}
+		return out.Flush()
+	})
+	wipe()
+	if err := errors.Join(err, out.Flush()); err != nil {
+		return err
+	}
+	if found == 0 {
+		fmt.Fprintf(cmd.ErrOrStderr(), "No change of %s was found.\n", appendArg(nil, o.Key))
+	}
+	if searched.Oldest > 0 {
+		fmt.Fprintf(cmd.ErrOrStderr(), "The log before entry %d is not kept; the nodes' --log-retention says for how long it is.\n", searched.Oldest)
+	}
+	return nil
+}

@@ -1,0 +1,74 @@
+package cli
+
+import (
+	"cmp"
+	"os"
+	"strings"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"github.com/redoubtdb/redoubt/internal/app/importer"
+	"github.com/redoubtdb/redoubt/internal/base/textfile"
+	"github.com/redoubtdb/redoubt/internal/crypto/tlsfiles"
+)
+
+// serverOptions are the login and the certificates for one side of an import.
+type serverOptions struct {
+	side               string // "from" or "to", with which the flags' names begin
+	user, passwordFile string
+	tls                tlsfiles.Client
+}
+
+func addServerFlags(set *pflag.FlagSet, side, whom string) *serverOptions {
+	o := &serverOptions{side: side, tls: tlsfiles.Client{CAFlag: "--" + side + "-ca", CertFlag: "--" + side + "-cert"}}
+	set.StringVar(&o.user, side+"-user", "", "user to log in as at "+whom)
+	set.StringVar(&o.passwordFile, side+"-password-file", "", "file with the password for "+whom+" (default: "+envName(side+"-password")+")")
+	set.StringVar(&o.tls.CAFile, side+"-ca", "", "file with the CA that the certificate of "+whom+" is checked against (default: the system's)")
+	set.StringVar(&o.tls.CertFile, side+"-cert", "", "file with the certificate to show to "+whom)
+	set.StringVar(&o.tls.KeyFile, side+"-key", "", "file with that certificate's private key")
+	return o
+}
+
+// server is the one at a URL, whose own user and password go first.
+func (o *serverOptions) server(cmd *cobra.Command, url string) (importer.Server, error) {
+	s, err := importer.ParseURL(url)
+	if err != nil {
+		return s, usagef(cmd, "--%s: %w", o.side, err)
+	}
+	if s.TLS == nil && o.wantsTLS() {
+		return s, usagef(cmd, "--%s must begin with rediss:// when %s or %s is given", o.side, o.tls.CAFlag, o.tls.CertFlag)
+	}
+	err = o.complete(cmd, &s)
+	return s, err
+}
+
+func (o *serverOptions) wantsTLS() bool { return o.tls.CAFile+o.tls.CertFile != "" }
+
+func (o *serverOptions) complete(cmd *cobra.Command, s *importer.Server) error {
+	if (o.tls.CertFile == "") != (o.tls.KeyFile == "") {
+		return usagef(cmd, "--%s-cert and --%[1]s-key go together", o.side)
+	}
+	config, err := o.tls.Config()
+	if err != nil {
+		return usagef(cmd, "%w", err)
+	}
+	if s.TLS != nil {
+		s.TLS = config
+	}
+	password := os.Getenv(envName(o.side + "-password"))
+	if o.passwordFile != "" {
+		b, err := os.ReadFile(o.passwordFile)
+		if err == nil {
+			b, err = textfile.Decode(b)
+		}
+		if err != nil {
+			return usagef(cmd, "--%s-password-file: %w", o.side, err)
+		}
+		if password = strings.TrimRight(string(b), "\r\n"); password == "" || strings.Contains(password, "\n") {
+			return usagef(cmd, "--%s-password-file: %s must have one line, the password", o.side, o.passwordFile)
+		}
+	}
+	s.User, s.Password = cmp.Or(s.User, o.user), cmp.Or(s.Password, password)
+	return nil
+}

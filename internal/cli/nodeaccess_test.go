@@ -1,0 +1,81 @@
+package cli
+
+import (
+	"errors"
+	"testing"
+
+	"github.com/redoubtdb/redoubt/etcdfence"
+)
+
+func TestWhereANodeIs(t *testing.T) {
+	nodes := []etcdfence.NodeInfo{
+		{ID: "plain", Address: "10.0.0.1:6379"},
+		{ID: "both", Address: "10.0.0.2:6379", TLSAddress: "10.0.0.2:6380"},
+		{ID: "tls", Address: "db3:6379", TLSAddress: "db3:6379"},
+	}
+	for _, tt := range []struct {
+		node    string
+		askTLS  bool
+		addr    string
+		overTLS bool
+	}{
+		{"plain", false, "10.0.0.1:6379", false},
+		{"10.0.0.1:6379", true, "10.0.0.1:6379", true},
+		{"both", false, "10.0.0.2:6379", false},
+		{"both", true, "10.0.0.2:6380", true},
+		{"10.0.0.2:6380", false, "10.0.0.2:6380", true},
+		{"tls", false, "db3:6379", true},
+		{"127.0.0.1:7000", false, "127.0.0.1:7000", false}, // a tunnel, say
+	} {
+		a := nodeAccess{node: tt.node, overTLS: tt.askTLS}
+		if addr, overTLS, err := a.among(nodes); addr != tt.addr || overTLS != tt.overTLS || err != nil {
+			t.Errorf("%+v: %s, %v, %v", tt, addr, overTLS, err)
+		}
+	}
+	if _, _, err := (&nodeAccess{node: "nobody"}).among(nodes); !errors.Is(err, errNotFound) {
+		t.Errorf("an unknown id: %v", err)
+	}
+}
+
+func TestPasswordAtANode(t *testing.T) {
+	a := nodeAccess{requirePass: "of the file"}
+	if got := a.password(); got != "of the file" {
+		t.Errorf("%q", got)
+	}
+	t.Setenv("REDISCLI_AUTH", "of the environment")
+	if got := a.password(); got != "of the environment" {
+		t.Errorf("%q", got)
+	}
+	a.pass = "given"
+	if got := a.password(); got != "given" {
+		t.Errorf("%q", got)
+	}
+	t.Setenv("REDISCLI_AUTH", "")
+	other := nodeAccess{requirePass: "of the default user", user: "saver"}
+	if got := other.password(); got != "" {
+		t.Errorf("%q is shown for another user", got)
+	}
+}
+
+func TestWhoIsSavedFrom(t *testing.T) {
+	n := func(id, role string, applied uint64) etcdfence.NodeInfo {
+		return etcdfence.NodeInfo{ID: id, Role: role, Applied: applied}
+	}
+	for _, tt := range []struct {
+		want  string
+		nodes []etcdfence.NodeInfo
+	}{
+		{"", nil},
+		{"", []etcdfence.NodeInfo{n("a", "loading", 9)}},
+		{"p", []etcdfence.NodeInfo{n("p", "primary", 9), n("a", "loading", 9)}},
+		{"b", []etcdfence.NodeInfo{n("p", "primary", 9), n("a", "replica", 7), n("b", "replica", 8)}},
+	} {
+		got := ""
+		if best := bestHolder(tt.nodes, 0); best != nil {
+			got = best.ID
+		}
+		if got != tt.want {
+			t.Errorf("%v: %q, want %q", tt.nodes, got, tt.want)
+		}
+	}
+}

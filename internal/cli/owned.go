@@ -1,0 +1,29 @@
+package cli
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/redoubtdb/redoubt/internal/storage/ownership"
+	"github.com/redoubtdb/redoubt/s3segments"
+)
+
+// notOthers makes sure that the shard's objects are not those of a cluster in another
+// etcd. It is asked before anything is published among them or deleted.
+func (s *session) notOthers(ctx context.Context) error {
+	if s.etcd == nil || s.store == nil {
+		return nil // such a command only reads
+	}
+	return ownership.Shard{Etcd: s.fence(), Objects: s.segments()}.Check(ctx)
+}
+
+// whoseFolder adds what to do when the folder is another cluster's.
+func whoseFolder(err error) error {
+	if !errors.Is(err, s3segments.ErrNotOwner) {
+		return err
+	}
+	return fmt.Errorf("%w.\nTwo clusters cannot share a folder. If that one is meant to be there, give this one another --cluster or\n"+
+		"--store. If not, `redoubt recover --keep-etcd` gives this one the folder and ends that one; what it says with\n"+
+		"--dry-run comes first", err)
+}

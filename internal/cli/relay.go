@@ -1,0 +1,114 @@
+package cli
+
+import (
+	"errors"
+	"os"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"github.com/redoubtdb/redoubt/control/relay"
+	"github.com/redoubtdb/redoubt/etcdfence"
+	"github.com/redoubtdb/redoubt/internal/telemetry/metricsserver"
+	"github.com/redoubtdb/redoubt/node"
+	"github.com/redoubtdb/redoubt/node/endpoint"
+)
+
+// relayOptions are the flags of `redoubt relay`.
+type relayOptions struct {
+	conn                connection
+	hostID              string
+	address, bind       string
+	maxClients          int
+	wrap                wrapOptions
+	metrics             metricsOptions
+	logLevel, logFormat string
+}
+
+const relayLong = `Holds, on one host, the endpoints of all clusters that the control plane runs: for each
+a port that leads to its primary and one for readers, wherever its nodes are.
+
+The agent starts one on each host and leaves it running when it ends itself, so that
+clients stay connected while nodes, agents and their program are replaced. There is no
+need to start one by hand.
+
+To have it run a newer program, end it: the agent starts another one, and clients connect
+again.
+
+` + exitHelp
+
+const relayExample = `  redoubt relay --host-id host-a1 --bind 10.0.1.17 --etcd http://10.0.1.5:2379`
+
+func newRelay() *cobra.Command {
+	var o relayOptions
+	cmd := &cobra.Command{
+		Use: "relay", Short: "Hold the ports that lead to clusters, on one host",
+		Long: relayLong, Example: relayExample, Args: noArgs,
+	}
+	o.addFlags(cmd.Flags())
+	src := newSources(cmd.Flags())
+	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
+		if err := src.fill(cmd); err != nil {
+			return err
+		}
+		if len(o.conn.etcd) == 0 {
+			return usagef(cmd, "--etcd must be given, as a flag, a variable or in the --config file")
+		}
+		if err := etcdfence.CheckName(o.hostID); err != nil {
+			return usagef(cmd, "--host-id: %w", err)
+		}
+		if err := o.conn.check(cmd); err != nil {
+			return err
+		}
+		if err := o.wrap.open(); err != nil {
+			return usagef(cmd, "%w", err)
+		}
+		return runRelay(cmd, &o)
+	}
+	return cmd
+}
+
+func (o *relayOptions) addFlags(set *pflag.FlagSet) {
+	hostname, _ := os.Hostname()
+	set.SortFlags = false
+	o.conn.addEtcdFlags(set)
+	set.StringVar(&o.hostID, "host-id", hostname, "name of this host, unique among all")
+	set.StringVar(&o.address, "address", "", "address that clients reach this host at (default: --bind)")
+	set.StringVar(&o.bind, "bind", "", "address to listen on (default: all of this host's)")
+	set.IntVar(&o.maxClients, "maxclients", endpoint.DefaultMaxClients, "clients that may be connected to each port")
+	o.wrap.addFlags(set)
+	o.metrics.addFlags(set, "address for /metrics and /healthz")
+	set.StringVar(&o.logLevel, "log-level", "info", "debug, info, warn or error")
+	set.StringVar(&o.logFormat, "log-format", "text", "text or json")
+	set.String(configFlag, "", "YAML file with values of flags, by their names")
+}
+
+func runRelay(cmd *cobra.Command, o *relayOptions) (err error) {
+	ctx := cmd.Context()
+	log, err := newLogger(cmd.ErrOrStderr(), o.logLevel, o.logFormat)
+	if err != nil {
+		return usagef(cmd, "%w", err)
+	}
+	o.conn.warnPlainEtcd(log)
+	cli, err := o.conn.dialEtcd(ctx)
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, closeEtcd(cli)) }()
+	r, err := relay.Open(endpoint.Config{
+		ID: o.hostID, Bind: o.bind, Address: o.address, Version: node.Version(), MaxClients: o.maxClients, Etcd: cli, Logger: log,
+	})
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, r.Close()) }()
+	registry := metricsserver.NewRegistry()
+	m, err := o.metrics.start(ctx, registry, r.Healthy)
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, m.Close()) }()
+	r.Keys = o.wrap.keys
+	r.Run(ctx)
+	return nil
+}

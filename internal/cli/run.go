@@ -1,0 +1,35 @@
+// Package cli is the command line of redoubt: its commands, flags and output.
+// What a command does belongs in a package that other callers can use too.
+package cli
+
+import (
+	"context"
+	"errors"
+	"io"
+	"log/slog"
+
+	"github.com/redoubtdb/redoubt/internal/base/printable"
+)
+
+// Run executes a command line and returns the exit code.
+func Run(ctx context.Context, args []string, stdout, stderr io.Writer) int {
+	// Whatever a command prints, no text of somebody else gives orders to a terminal.
+	stdout, stderr = printable.NewWriter(stdout), printable.NewWriter(stderr)
+	root := newRoot()
+	root.SetArgs(typedArgs(root, args))
+	root.SetOut(stdout)
+	root.SetErr(stderr)
+	cmd, err := root.ExecuteContextC(ctx)
+	switch {
+	case err == nil:
+		return exitOK
+	case ctx.Err() != nil && errors.Is(err, context.Canceled):
+		err = errors.New("interrupted")
+	}
+	if logsJSON(cmd) {
+		slog.New(slog.NewJSONHandler(stderr, nil)).Error("redoubt: "+err.Error(), "exit_code", exitCode(err))
+	} else {
+		report(stderr, err)
+	}
+	return exitCode(err)
+}

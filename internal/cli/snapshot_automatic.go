@@ -1,0 +1,182 @@
+package cli
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"runtime/debug"
+	"strconv"
+	"strings"
+	"syscall"
+	"time"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"github.com/redoubtdb/redoubt/control/reconcile"
+	"github.com/redoubtdb/redoubt/node"
+	"github.com/redoubtdb/redoubt/snapshot"
+)
+
+// An automatic snapshot shares a node's memory, so it reads ahead less and collects garbage sooner than other
+// commands. That keeps its overhead within autosnap.Reserve.
+const (
+	automaticParallel  = 2
+	automaticPrefetch  = 16 << 20
+	automaticGCPercent = 25
+)
+
+// newSnapshotAutomatic is what a node runs as a process of its own when a snapshot is due.
+func newSnapshotAutomatic() *cobra.Command {
+	cmd := &cobra.Command{
+		Use: "automatic", Short: "Make a snapshot for a node, and remove what it replaces", Hidden: true,
+		Long: `Nodes run this when a snapshot is due; people use "redoubt snapshot create". It clears
+what a killed one has left, makes the snapshot, and removes older ones that were made in
+this way and the log before them. It works for as long as its standard input is open and
+as the key is in etcd that REDOUBT_LEADER names, as key@revision.
+
+` + exitHelp,
+		Example: "  redoubt snapshot automatic --keep-snapshots 2",
+		Args:    noArgs,
+	}
+	keep := cmd.Flags().Int("keep-snapshots", node.DefaultKeepSnapshots, "how many automatic snapshots stay")
+	minLog := byteSize(node.DefaultMinLog)
+	cmd.Flags().Var(&minLog, "min-log", "bytes of log that must be superfluous before any is removed")
+	retention := snapshot.Retention{For: snapshot.DefaultRetention}
+	addRetention(cmd.Flags(), &retention)
+	fromStdin := cmd.Flags().Bool("from-stdin", false, "the node's data comes from standard input, and there is little memory")
+	t := addTarget(cmd)
+	work := withTarget(t, func(cmd *cobra.Command, s *session, _ []string) error {
+		return makeAutomatic(cmd, s, snapshot.GCOptions{Keep: *keep, Retention: retention, MinLog: int64(minLog), Automated: true, Quick: true}, *fromStdin)
+	})
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		giveWay()
+		debug.SetGCPercent(automaticGCPercent)
+		if *fromStdin {
+			return work(cmd, args)
+		}
+		defer untilClosed(cmd)()
+		return work(cmd, args)
+	}
+	return cmd
+}
+
+// untilClosed ends the command's context once its standard input ends.
+func untilClosed(cmd *cobra.Command) context.CancelFunc {
+	ctx, cancel := context.WithCancel(cmd.Context())
+	cmd.SetContext(ctx)
+	go func() {
+		_, _ = io.Copy(io.Discard, cmd.InOrStdin())
+		cancel()
+	}()
+	return cancel
+}
+
+func makeAutomatic(cmd *cobra.Command, s *session, gc snapshot.GCOptions, fromStdin bool) error {
+	ctx := cmd.Context()
+	place, err := reconcile.ParseFence(os.Getenv(reconcile.FenceEnv))
+	if err != nil {
+		return fmt.Errorf("%s: %w; nodes run this command, `redoubt snapshot create` is for people", reconcile.FenceEnv, err)
+	}
+	may := func(ctx context.Context) error {
+		err := place.Check(ctx, s.etcd)
+		if errors.Is(err, reconcile.ErrDeposed) {
+			err = errors.New("another node makes the shard's snapshots now")
+		}
+		return errors.Join(s.notOthers(ctx), err)
+	}
+	o := s.repoOptions(may)
+	o.Sparing, o.Parallel, o.Prefetch = fromStdin, automaticParallel, automaticPrefetch
+	repo := snapshot.Open(s.store, s.conn.cluster, o)
+	if _, err := repo.RemoveUnfinished(ctx, s.shard); err != nil {
+		return err
+	}
+	name, shard := snapshot.AutomaticName(s.shard, time.Now()), snapshot.Source{Shard: s.shard, Slots: allSlots, Head: s.fence()}
+	if fromStdin {
+		_, err = repo.CreateFromNode(ctx, snapshot.NodeOptions{Name: name, Source: snapshot.Automated, Shard: shard, Read: snapshot.ReceiveMemory(cmd.InOrStdin())})
+	} else {
+		_, err = repo.Create(ctx, snapshot.CreateOptions{Name: name, Source: snapshot.Automated, Shards: []snapshot.Source{shard}})
+	}
+	if err != nil {
+		return saveHint(ctx, s, err)
+	}
+	gc.Heads = map[int]snapshot.Head{s.shard: s.fence()}
+	plan, err := repo.PlanGC(ctx, gc)
+	if err == nil && plan.Objects() > 0 {
+		_, err = repo.RunGC(ctx, plan, nil)
+	}
+	if err != nil {
+		return fmt.Errorf("the snapshot is made, and old ones stay: %w", err)
+	}
+	return nil
+}
+
+// giveWay makes this process the last to get a processor and the first to be ended when memory is
+// short. What the system does not let it do is left.
+func giveWay() {
+	const least, first = 19, "1000"
+	_ = os.WriteFile("/proc/self/oom_score_adj", []byte(first), 0)
+	_ = os.WriteFile("/proc/self/comm", []byte("redoubt"), 0) // started as /proc/self/exe it is called "exe"
+	for range 2 {                                             // a thread has its own priority, and gives it to those that it starts
+		threads, _ := filepath.Glob("/proc/self/task/*")
+		for _, t := range threads {
+			if id, err := strconv.Atoi(filepath.Base(t)); err == nil {
+				_ = syscall.Setpriority(syscall.PRIO_PROCESS, id, least)
+			}
+		}
+	}
+	_ = syscall.Setpriority(syscall.PRIO_PROCESS, 0, least)
+}
+
+// snapshotOptions are the flags of nodes for the snapshots that they make by themselves.
+type snapshotOptions struct {
+	percentage int64
+	minLog     byteSize
+	age        time.Duration
+	keep       int
+	retention  snapshot.Retention
+}
+
+func (o *snapshotOptions) addFlags(set *pflag.FlagSet) {
+	set.Int64Var(&o.percentage, "auto-aof-rewrite-percentage", node.DefaultLogPercentage, "make a snapshot when the log behind the newest one is larger than it by so many percent; 0: make none")
+	o.minLog = node.DefaultMinLog
+	set.Var(&o.minLog, "auto-aof-rewrite-min-size", "bytes of log below which none is made for that")
+	set.DurationVar(&o.age, "snapshot-age", node.DefaultSnapshotAge, "age of the newest snapshot at which another is made all the same, if anything was written; 0: at none")
+	set.IntVar(&o.keep, "keep-snapshots", node.DefaultKeepSnapshots, "how many snapshots stay of those that nodes made by themselves")
+	o.retention.For = snapshot.DefaultRetention
+	addRetention(set, &o.retention)
+}
+
+// config is what nodes are told, but for how the program reaches the cluster.
+func (o *snapshotOptions) config() (node.SnapshotConfig, error) {
+	program, err := os.Executable()
+	if err != nil {
+		return node.SnapshotConfig{}, fmt.Errorf("find this program: %w", err)
+	}
+	const self = "/proc/self/exe" // also when another version has taken the file's place
+	if _, err := os.Stat(self); err == nil {
+		program = self
+	}
+	return node.SnapshotConfig{Program: program, LogPercentage: o.percentage, MinLog: int64(o.minLog), Age: o.age, Keep: o.keep, Retention: o.retention}, nil
+}
+
+// args are the flags with which another process of this program reaches the same cluster.
+func (c *connection) args() []string {
+	args := []string{"--cluster=" + c.cluster, "--etcd=" + strings.Join(c.etcd, ","), "--store=" + c.store}
+	for _, f := range [][2]string{
+		{"etcd-ca", c.etcdCA}, {"etcd-cert", c.etcdCert}, {"etcd-key", c.etcdKey},
+		{"store-endpoint", c.endpoint}, {"store-ca", c.storeCA}, {"region", c.region},
+		{"store-encryption", c.encryption}, {"store-kms-key", c.kmsKey},
+	} {
+		if f[1] != "" {
+			args = append(args, "--"+f[0]+"="+f[1])
+		}
+	}
+	if c.pathStyle {
+		args = append(args, "--store-path-style")
+	}
+	return args
+}

@@ -1,0 +1,75 @@
+package cli
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+
+	"github.com/spf13/cobra"
+
+	"github.com/redoubtdb/redoubt/internal/crypto/keyring"
+)
+
+func newSnapshotDecrypt() *cobra.Command {
+	cmd := &cobra.Command{
+		Use: "decrypt FILE", Short: "Make an RDB file of an encrypted snapshot",
+		Long: `Decrypts the file of a snapshot that was made with --encrypt-snapshots, so that
+redis-server can load it. It takes the master key that the shard had then, and
+nothing else of the cluster. "redoubt snapshot import" reads such files as they are.
+
+` + exitHelp,
+		Example: `  aws s3 cp s3://shop-redoubt/prod/shop/snapshots/first/0000.rdb first.enc
+  redoubt snapshot decrypt first.enc --out dump.rdb --encryption-key file:/etc/redoubt/key`,
+		Args: oneArg("file"),
+	}
+	var o encryptionOptions
+	o.addKeyFlag(cmd.Flags())
+	out := cmd.Flags().String("out", "dump.rdb", "file to write, which must not exist")
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		master, err := o.open(cmd)
+		if err != nil {
+			return err
+		}
+		p := newProgress(cmd.ErrOrStderr(), "decrypting")
+		defer p.done()
+		if err := decryptFile(cmd.Context(), keyring.New(master, nil, ""), args[0], *out, p); err != nil {
+			return fmt.Errorf("decrypt %s: %w", args[0], err)
+		}
+		return nil
+	}
+	return cmd
+}
+
+// decryptFile leaves a whole file or none.
+func decryptFile(ctx context.Context, keys *keyring.Keys, from, to string, p *progress) (err error) {
+	in, err := os.Open(from)
+	if err != nil {
+		return err
+	}
+	defer in.Close() // only read from
+	content, err := keys.OpenFile(ctx, in)
+	if err != nil {
+		return err
+	}
+	out, err := os.OpenFile(to, os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o600)
+	if err != nil {
+		return err
+	}
+	defer func() {
+		if err = errors.Join(err, out.Close()); err != nil {
+			err = errors.Join(err, os.Remove(to))
+		}
+	}()
+	const step = 64 << 20
+	for done := int64(0); ctx.Err() == nil; done += step {
+		p.set("decrypting, %s done", humanSize(done))
+		if _, err := io.CopyN(out, content, step); errors.Is(err, io.EOF) {
+			return out.Sync()
+		} else if err != nil {
+			return err
+		}
+	}
+	return context.Cause(ctx)
+}

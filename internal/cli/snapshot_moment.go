@@ -1,0 +1,48 @@
+package cli
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"strconv"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/redoubtdb/redoubt/internal/base/moment"
+	"github.com/redoubtdb/redoubt/snapshot"
+)
+
+// addAt gives a command the flags that name an earlier state. Neither takes a value that would mean
+// the present one by accident, as an empty variable does.
+func addAt(cmd *cobra.Command, at *time.Time, seq *uint64) {
+	both := errors.New("give one of --at and --at-seq")
+	cmd.Flags().Func("at", "`moment` to restore, as 2026-12-18T14:31:59Z or -10m: what was acknowledged before it is in, nothing sent after it", func(text string) (err error) {
+		if *seq != 0 {
+			return both
+		}
+		if *at, err = moment.Parse(text, time.Now()); err == nil && at.IsZero() {
+			return errors.New("no log goes back that far")
+		}
+		return err
+	})
+	cmd.Flags().Func("at-seq", "last `entry` of the log to take in, in place of --at", func(text string) (err error) {
+		if !at.IsZero() {
+			return both
+		}
+		if *seq, err = strconv.ParseUint(text, 10, 64); err != nil || *seq == 0 {
+			return errors.New("give the number of an entry, from 1 on")
+		}
+		return nil
+	})
+}
+
+// describeReach says how far back one can go.
+func describeReach(r *snapshot.Reach, now time.Time) string {
+	return fmt.Sprintf("any moment since %v, %s", r, age(r.Time, now))
+}
+
+func printReach(w io.Writer, shard int, r *snapshot.Reach) error {
+	_, err := fmt.Fprintf(w, "\nShard %d can be restored to %s.\n", shard, describeReach(r, time.Now()))
+	return err
+}

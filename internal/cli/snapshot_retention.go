@@ -1,0 +1,85 @@
+package cli
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/spf13/pflag"
+
+	"github.com/redoubtdb/redoubt/etcdfence"
+	"github.com/redoubtdb/redoubt/internal/storage/autosnap"
+	"github.com/redoubtdb/redoubt/snapshot"
+)
+
+const (
+	retentionFlag     = "log-retention"
+	retentionSizeFlag = "log-retention-size"
+)
+
+// retentionValue is a duration that may be given in days.
+type retentionValue time.Duration
+
+func (v *retentionValue) String() string { return autosnap.FormatRetention(time.Duration(*v)) }
+
+// Type implements pflag.Value.
+func (*retentionValue) Type() string { return "duration" }
+
+// Set implements pflag.Value.
+func (v *retentionValue) Set(text string) error {
+	d, err := autosnap.ParseRetention(text)
+	*v = retentionValue(d)
+	return err
+}
+
+// addRetention adds the flags for a retention, with what it is as their defaults.
+func addRetention(set *pflag.FlagSet, r *snapshot.Retention) {
+	set.Var((*retentionValue)(&r.For), retentionFlag, "for how long every moment stays restorable, as 90m, 24h or 7d; 0: no log is kept for that")
+	set.Var((*byteSize)(&r.MaxBytes), retentionSizeFlag, "bytes of log and snapshots at which that time is cut short; 0: at none")
+}
+
+// retentionOf is the most that any node keeps; false when none says.
+func retentionOf(nodes []etcdfence.NodeInfo) (r snapshot.Retention, known bool) {
+	for _, n := range nodes {
+		d, err := autosnap.ParseRetention(n.LogRetention)
+		if err != nil { // of an older version
+			continue
+		}
+		if !known || n.LogRetentionSize == 0 || r.MaxBytes != 0 && n.LogRetentionSize > r.MaxBytes {
+			r.MaxBytes = n.LogRetentionSize
+		}
+		r.For, known = max(r.For, d), true
+	}
+	return r, known
+}
+
+// retention is what a clean-up keeps: what its command line says, else the most of what its other
+// sources and the cluster do. A forgotten flag must not delete what the nodes were told to keep.
+func (s *session) retention(ctx context.Context, given snapshot.Retention, nodes []etcdfence.NodeInfo) (snapshot.Retention, error) {
+	r, known := retentionOf(nodes)
+	if !known || s.sources.from[retentionSizeFlag] == fromFlag {
+		r.MaxBytes = given.MaxBytes
+	}
+	switch from := s.sources.from[retentionFlag]; {
+	case from == fromFlag:
+		r.For = given.For
+	case known || from != fromDefault:
+		r.For = max(r.For, given.For)
+	default:
+		r.For = snapshot.DefaultRetention
+		p, err := s.fence().Parameter(ctx, retentionFlag)
+		if p.Value != "" {
+			r.For, err = autosnap.ParseRetention(p.Value)
+		}
+		return r, errors.Join(err, p.Err)
+	}
+	return r, nil
+}
+
+func describeRetention(r snapshot.Retention) string {
+	text := "--" + retentionFlag + " " + autosnap.FormatRetention(r.For)
+	if r.For > 0 && r.MaxBytes > 0 {
+		text += ", within " + humanSize(r.MaxBytes)
+	}
+	return text
+}

@@ -1,0 +1,43 @@
+package cli
+
+import (
+	"fmt"
+	"runtime"
+	"strconv"
+
+	"github.com/spf13/cobra"
+
+	"github.com/redoubtdb/redoubt/internal/storage/level"
+	"github.com/redoubtdb/redoubt/node"
+)
+
+// versionReport is what `redoubt version` prints.
+type versionReport struct {
+	Version  string `json:"version"`
+	Redis    string `json:"redis_version"`
+	Level    int    `json:"level"`
+	Go       string `json:"go_version"`
+	Platform string `json:"platform"`
+}
+
+func newVersion() *cobra.Command {
+	cmd := &cobra.Command{
+		Use: "version", Short: "Print the version of this program", Args: noArgs,
+		Long: `Prints the version of this program, the Redis version that it tells clients, and the
+newest level of the log that it reads. "redoubt status" has the versions of running nodes.
+
+` + exitHelp,
+		Example: "  redoubt version\n  redoubt version --json",
+	}
+	asJSON := addJSON(cmd)
+	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
+		v := versionReport{node.Version(), node.RedisVersion, int(level.Newest), runtime.Version(), runtime.GOOS + "/" + runtime.GOARCH}
+		if *asJSON {
+			return printJSON(cmd.OutOrStdout(), v)
+		}
+		return details(cmd.OutOrStdout(), [][2]string{
+			{"redoubt", v.Version}, {"redis", v.Redis}, {"level", strconv.Itoa(v.Level)}, {"built", fmt.Sprintf("with %s for %s", v.Go, v.Platform)},
+		})
+	}
+	return cmd
+}
