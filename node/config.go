@@ -1,6 +1,7 @@
 package node
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -13,8 +14,10 @@ import (
 	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/crypto/tlsfiles"
 	"github.com/redoubtdb/redoubt/internal/telemetry/audit"
+	"github.com/redoubtdb/redoubt/node/internal/channel"
 	"github.com/redoubtdb/redoubt/node/internal/engine"
 	"github.com/redoubtdb/redoubt/node/internal/eviction"
+	"github.com/redoubtdb/redoubt/node/internal/server"
 	"github.com/redoubtdb/redoubt/s3segments"
 )
 
@@ -35,6 +38,9 @@ type Config struct {
 	PrimaryListen, ReaderListen string
 
 	SentinelListen string // address to answer as a Redis Sentinel does, host:port; port 0 picks one; "": nowhere
+
+	// Network replaces the operating system's TCP, for tests. It excludes TLS and implies NoEventLoops. Nil: TCP.
+	Network Network
 
 	Etcd  *clientv3.Client
 	Store *s3segments.Store
@@ -79,6 +85,30 @@ type Config struct {
 	Metrics  prometheus.Registerer // default: not exported
 
 	Directives *Directives // further users and parameters; nil: none
+}
+
+// Network carries a node's connections with clients and with other nodes. Its methods behave as
+// net.Listen and net.Dialer.DialContext do, and its addresses are of type *net.TCPAddr.
+type Network interface {
+	Listen(network, address string) (net.Listener, error)
+	DialContext(ctx context.Context, network, address string) (net.Conn, error)
+}
+
+// listenForClients opens the node's own ports.
+func (c *Config) listenForClients() (server.Listeners, error) {
+	if c.Network == nil {
+		return c.listen()
+	}
+	plain, err := c.Network.Listen("tcp", c.Listen)
+	return server.Listeners{Plain: plain}, err
+}
+
+// dialer connects to other nodes.
+func (c *Config) dialer() channel.Dialer {
+	if c.Network == nil {
+		return new(net.Dialer)
+	}
+	return c.Network
 }
 
 // TLSConfig says how clients are served over TLS.
@@ -147,6 +177,9 @@ func (c *Config) Check() error {
 
 // checkListen is Check for where clients are served.
 func (c *Config) checkListen() error {
+	if c.Network != nil && c.TLS.Listen != "" {
+		return errors.New("TLS is not supported on a custom Network")
+	}
 	if c.Listen != "" || c.TLS.Listen == "" {
 		if _, _, err := net.SplitHostPort(c.Listen); err != nil {
 			return fmt.Errorf("listen address must be host:port: %w", err)

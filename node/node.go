@@ -100,7 +100,7 @@ func New(cfg Config) (*Node, error) {
 	if err != nil {
 		return nil, fmt.Errorf("node: %w", err)
 	}
-	ln, err := cfg.listen()
+	ln, err := cfg.listenForClients()
 	if err != nil {
 		return nil, fmt.Errorf("node: %w", err)
 	}
@@ -129,12 +129,12 @@ func New(cfg Config) (*Node, error) {
 	if err := n.configure(); err != nil {
 		return nil, errors.Join(fmt.Errorf("node: %w", err), ln.Close())
 	}
-	if n.identity, err = channel.NewIdentity(); err != nil {
+	if n.identity, err = channel.NewIdentityOn(cfg.dialer()); err != nil {
 		return nil, errors.Join(fmt.Errorf("node: %w", err), ln.Close())
 	}
 	n.server = server.New(n.engine, server.Config{
 		Settings: &n.settings.Settings, Listeners: ln, Nodes: n.takesClients(ln.Files), Moved: n.moveOnward(), Handshake: cfg.TLS.Handshake, Logger: n.log,
-		Single: cfg.NoEventLoops,
+		Single: cfg.NoEventLoops || cfg.Network != nil,
 	})
 	n.server.Start()
 	if err := n.startRelays(); err != nil {

@@ -64,7 +64,7 @@ func (n *Node) startRelays() error {
 		if r.listen == "" {
 			continue
 		}
-		ln, err := relay.Listen(r.listen)
+		ln, err := n.cfg.listenShared(r.listen)
 		if err != nil {
 			return err
 		}
@@ -75,6 +75,14 @@ func (n *Node) startRelays() error {
 		n.relays = append(n.relays, relay.Start(cfg))
 	}
 	return nil
+}
+
+// listenShared opens a port that the nodes of a host may share.
+func (c *Config) listenShared(address string) (net.Listener, error) {
+	if c.Network != nil {
+		return c.Network.Listen("tcp", address)
+	}
+	return relay.Listen(address)
 }
 
 // letGoWithin is how long a node that ends goes on passing clients on, at most.

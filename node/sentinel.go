@@ -24,7 +24,11 @@ func (n *Node) startSentinel() error {
 	if n.cfg.SentinelListen == "" {
 		return nil
 	}
-	ln, err := net.Listen("tcp", n.cfg.SentinelListen)
+	listen := net.Listen
+	if n.cfg.Network != nil {
+		listen = n.cfg.Network.Listen
+	}
+	ln, err := listen("tcp", n.cfg.SentinelListen)
 	if err != nil {
 		return err
 	}
@@ -80,7 +84,7 @@ func (s *sentinelView) View() sentinel.View {
 // Died implements sentinel.Cluster. That a primary cannot be reached from here proves nothing: its
 // address is for clients.
 func (s *sentinelView) Died(p *sentinel.Node) bool {
-	return p.ID != s.cfg.NodeID && sentinel.Refuses(p.Address)
+	return p.ID != s.cfg.NodeID && sentinel.RefusesOn(s.cfg.dialer().DialContext, p.Address)
 }
 
 func asSentinelNode(i etcdfence.NodeInfo) sentinel.Node {

@@ -37,14 +37,23 @@ const RecordHandshake = 0x16
 // maxHello is how long the first line may be.
 const maxHello = MaxState + 4<<10
 
-// Identity is the key of one process.
-type Identity struct {
-	cert tls.Certificate
-	key  string
+// Dialer opens connections, as net.Dialer does.
+type Dialer interface {
+	DialContext(ctx context.Context, network, address string) (net.Conn, error)
 }
 
-// NewIdentity makes a key.
-func NewIdentity() (*Identity, error) {
+// Identity is the key of one process.
+type Identity struct {
+	cert   tls.Certificate
+	key    string
+	dialer Dialer
+}
+
+// NewIdentity makes a key for a process that connects over TCP.
+func NewIdentity() (*Identity, error) { return NewIdentityOn(new(net.Dialer)) }
+
+// NewIdentityOn makes a key for a process that connects through dialer.
+func NewIdentityOn(dialer Dialer) (*Identity, error) {
 	priv, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
 		return nil, fmt.Errorf("channel: %w", err)
@@ -59,7 +68,7 @@ func NewIdentity() (*Identity, error) {
 	if err != nil {
 		return nil, fmt.Errorf("channel: %w", err)
 	}
-	return &Identity{cert: tls.Certificate{Certificate: [][]byte{der}, PrivateKey: priv, Leaf: leaf}, key: fingerprint(leaf)}, nil
+	return &Identity{cert: tls.Certificate{Certificate: [][]byte{der}, PrivateKey: priv, Leaf: leaf}, key: fingerprint(leaf), dialer: dialer}, nil
 }
 
 // fingerprint is a key's SHA-256.
@@ -100,12 +109,18 @@ func (i *Identity) Dial(ctx context.Context, addr, key string) (*tls.Conn, error
 	if key == "" {
 		return nil, errStranger
 	}
-	d := tls.Dialer{Config: i.config(func(k string) bool { return k == key })}
-	nc, err := d.DialContext(ctx, "tcp", addr)
+	nc, err := i.dialer.DialContext(ctx, "tcp", addr)
 	if err != nil {
 		return nil, fmt.Errorf("channel to %s: %w", addr, err)
 	}
-	return nc.(*tls.Conn), nil
+	cfg := i.config(func(k string) bool { return k == key })
+	cfg.ServerName, _, _ = net.SplitHostPort(addr) // the dialer has accepted the address
+	conn := tls.Client(nc, cfg)
+	if err := conn.HandshakeContext(ctx); err != nil {
+		nc.Close()
+		return nil, fmt.Errorf("channel to %s: %w", addr, err)
+	}
+	return conn, nil
 }
 
 // Passed says that what follows is the conversation of a client that has reached another node.

@@ -1,6 +1,7 @@
 package sentinel
 
 import (
+	"context"
 	"crypto/sha256"
 	"encoding/hex"
 	"errors"
@@ -92,8 +93,13 @@ func runID(cluster, node string) string {
 const refusesWithin = 200 * time.Millisecond
 
 // Refuses tells whether nobody listens at an address any more: for implementations of Cluster.
-func Refuses(address string) bool {
-	nc, err := net.DialTimeout("tcp", address, refusesWithin)
+func Refuses(address string) bool { return RefusesOn(new(net.Dialer).DialContext, address) }
+
+// RefusesOn is Refuses on the network that dial connects to.
+func RefusesOn(dial func(ctx context.Context, network, address string) (net.Conn, error), address string) bool {
+	ctx, cancel := context.WithTimeout(context.Background(), refusesWithin)
+	defer cancel()
+	nc, err := dial(ctx, "tcp", address)
 	if err == nil {
 		nc.Close()
 	}
