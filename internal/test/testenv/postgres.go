@@ -33,7 +33,7 @@ func PostgresURL(addr string) string { return "postgres://test@" + addr + "/post
 // StartPostgres returns when the server takes connections.
 func StartPostgres(t TB) *Postgres {
 	t.Helper()
-	NeedsPrograms(t)
+	needsTool(t, "postgres")
 	found, _ := filepath.Glob("/usr/lib/postgresql/*/bin/initdb")
 	if len(found) == 0 {
 		t.Fatalf("PostgreSQL is not installed: apt-get install postgresql")

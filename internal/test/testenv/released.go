@@ -18,6 +18,7 @@ const releasedCommit = "76ae56a89769341c0e294e1b5b816d9a66a06711"
 func Released(t TB) string {
 	t.Helper()
 	NeedsPrograms(t)
+	Extended(t) // a shallow clone lacks the commit
 	path, err := released()
 	if err != nil {
 		t.Fatalf("the released redoubt: %v", err)

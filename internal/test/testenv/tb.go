@@ -106,17 +106,14 @@ var findRoot = sync.OnceValues(func() (string, error) {
 // Tool returns the path of a program the tests run: etcd, etcdctl and versitygw
 // as scripts/bootstrap builds them, aws as Debian installs it, anything else
 // (redis-server, redis-cli, redis-benchmark, redis-check-rdb) from the search
-// path. When there is none the test fails.
+// path. When there is none the test fails. A program that `make test` does not
+// install makes the test Extended.
 func Tool(t TB, name string) string {
 	t.Helper()
-	NeedsPrograms(t)
+	needsTool(t, name)
 	path, err := findTool(Root(t), name)
 	if err != nil {
-		how := "run `make tools`"
-		if name == "terraform" {
-			how = "install Terraform 1.11 or later, https://developer.hashicorp.com/terraform/install, and put it on the PATH"
-		}
-		t.Fatalf("%s is missing, %s: %v", name, how, err)
+		t.Fatalf("%s is missing, run `make tools`: %v", name, err)
 	}
 	return path
 }
@@ -125,7 +122,7 @@ func findTool(root, name string) (string, error) {
 	switch name {
 	case "etcd", "etcdctl", "versitygw", string(Redis62), string(Redis74), string(Redis8), string(Valkey9):
 		return exec.LookPath(filepath.Join(root, ".tools", "bin", name))
-	case "helm": // scripts/bootstrap brings one where the search path has none
+	case "helm", "terraform": // scripts/bootstrap brings one where the search path has none
 		if path, err := exec.LookPath(filepath.Join(root, ".tools", "bin", name)); err == nil {
 			return path, nil
 		}

@@ -1,0 +1,38 @@
+package testenv
+
+import (
+	"runtime"
+	"testing"
+)
+
+// skippingTB is a fakeTB that can skip.
+type skippingTB struct {
+	fakeTB
+	skipped bool
+}
+
+func (s *skippingTB) Skip(...any) {
+	s.skipped = true
+	runtime.Goexit()
+}
+
+func TestOnlyTheCoreTierSkipsAndOnlyForOtherTools(t *testing.T) {
+	NeedsPrograms(t)
+	for _, c := range []struct {
+		tier, tool      string
+		skipped, failed bool
+	}{
+		{coreTier, "sh", false, false},
+		{coreTier, "terraform", true, false},
+		{coreTier, string(Redis8), true, false},
+		{coreTier, "no-such-program", true, false},
+		{"", "no-such-program", false, true},
+	} {
+		t.Setenv(tierVar, c.tier)
+		var tb skippingTB
+		tb.run(func() { Tool(&tb, c.tool) })
+		if tb.skipped != c.skipped || tb.Failed() != c.failed {
+			t.Errorf("%s in tier %q: skipped %v, failed %v; want %v, %v", c.tool, c.tier, tb.skipped, tb.Failed(), c.skipped, c.failed)
+		}
+	}
+}
