@@ -1,6 +1,7 @@
 package agent
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"maps"
@@ -10,7 +11,7 @@ import (
 	"strconv"
 	"strings"
 
-	"sigs.k8s.io/yaml"
+	"go.yaml.in/yaml/v3"
 
 	"github.com/redoubtdb/redoubt/control/fleet"
 	"github.com/redoubtdb/redoubt/etcdfence"
@@ -110,11 +111,21 @@ func (s site) config(a fleet.Assignment, dir string) ([]byte, error) {
 	}
 	maps.Copy(values, s.Flags)
 	maps.Copy(values, own)
-	b, err := yaml.Marshal(values)
+	b, err := marshalConfig(values)
 	if err != nil {
 		return nil, fmt.Errorf("write the node's configuration: %w", err)
 	}
 	return b, nil
+}
+
+// marshalConfig writes a configuration file: sorted keys, and list items without indentation.
+func marshalConfig(values map[string]any) ([]byte, error) {
+	var b bytes.Buffer
+	enc := yaml.NewEncoder(&b)
+	enc.SetIndent(2)
+	enc.CompactSeqIndent()
+	err := errors.Join(enc.Encode(values), enc.Close())
+	return b.Bytes(), err
 }
 
 // args is the command line of a node, or of the relay.

@@ -10,8 +10,6 @@ import (
 	"strings"
 	"sync/atomic"
 
-	"sigs.k8s.io/yaml"
-
 	"github.com/redoubtdb/redoubt/control/fleet"
 	"github.com/redoubtdb/redoubt/internal/etcd/etcdauth"
 	"github.com/redoubtdb/redoubt/internal/telemetry/metricsserver"
@@ -87,7 +85,7 @@ func (s site) relayConfig(dir string) ([]byte, error) {
 	if socket := folder(dir).metrics(); len(socket) <= maxSocket {
 		values["metrics-listen"] = metricsserver.UnixPrefix + socket
 	}
-	b, err := yaml.Marshal(values)
+	b, err := marshalConfig(values)
 	if err != nil {
 		return nil, fmt.Errorf("write the relay's configuration: %w", err)
 	}

@@ -5,7 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 
-	"sigs.k8s.io/yaml"
+	"github.com/redoubtdb/redoubt/internal/base/yamljson"
 )
 
 //go:embed openapi.yaml
@@ -13,7 +13,7 @@ var openAPIYAML []byte
 
 // document is openapi.yaml as JSON.
 var document = func() json.RawMessage {
-	b, err := yaml.YAMLToJSONStrict(openAPIYAML)
+	b, err := yamljson.ToJSON(openAPIYAML)
 	if err != nil {
 		panic(fmt.Sprintf("api: openapi.yaml: %v", err)) // a test reads it
 	}

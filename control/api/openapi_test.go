@@ -9,13 +9,12 @@ import (
 	"strings"
 	"testing"
 
-	"sigs.k8s.io/yaml"
-
 	"github.com/redoubtdb/redoubt/control/api"
 	"github.com/redoubtdb/redoubt/control/fleet"
 	"github.com/redoubtdb/redoubt/control/internal/live"
 	"github.com/redoubtdb/redoubt/control/spec"
 	"github.com/redoubtdb/redoubt/control/wire"
+	"github.com/redoubtdb/redoubt/internal/base/yamljson"
 	"github.com/redoubtdb/redoubt/internal/telemetry/insight"
 )
 
@@ -43,7 +42,7 @@ func readDocument(t *testing.T) (d document, text string) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := yaml.Unmarshal(b, &d); err != nil {
+	if err := yamljson.Unmarshal(b, &d); err != nil {
 		t.Fatal(err)
 	}
 	return d, string(b)

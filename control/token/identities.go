@@ -13,12 +13,11 @@ import (
 	"slices"
 	"strings"
 
-	"sigs.k8s.io/yaml"
-
 	"github.com/redoubtdb/redoubt/control/spec"
 	"github.com/redoubtdb/redoubt/control/wire"
 	"github.com/redoubtdb/redoubt/internal/base/printable"
 	"github.com/redoubtdb/redoubt/internal/base/textfile"
+	"github.com/redoubtdb/redoubt/internal/base/yamljson"
 )
 
 // Identities are those who are let in by an ID token of OpenID Connect, of which nothing is
@@ -82,7 +81,7 @@ func parseIdentities(b []byte) ([]identity, error) {
 	var file struct {
 		Identities []identity `json:"identities"`
 	}
-	if err := yaml.UnmarshalStrict(b, &file); err != nil {
+	if err := yamljson.UnmarshalStrict(b, &file); err != nil {
 		return nil, err
 	}
 	for i := range file.Identities {

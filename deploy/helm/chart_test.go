@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"sigs.k8s.io/yaml"
+	"github.com/redoubtdb/redoubt/internal/base/yamljson"
 )
 
 const alerts = "../monitoring/alerts.yml"
@@ -81,7 +81,7 @@ func TestObjectsFitTogether(t *testing.T) {
 	}
 
 	var file struct{ Groups []any }
-	must(t, yaml.Unmarshal([]byte(read(t, alerts)), &file))
+	must(t, yamljson.Unmarshal([]byte(read(t, alerts)), &file))
 	if got := all.get(t, "PrometheusRule/shop-redoubt").Spec.Groups; !reflect.DeepEqual(got, file.Groups) {
 		t.Errorf("the rules have changed on their way: %v", got)
 	}

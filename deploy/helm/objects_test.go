@@ -10,8 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"sigs.k8s.io/yaml"
-
+	"github.com/redoubtdb/redoubt/internal/base/yamljson"
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
 )
 
@@ -138,7 +137,7 @@ func render(t *testing.T, args ...string) objects {
 	all := objects{}
 	for doc := range strings.SplitSeq(template(t, args...), "\n---\n") {
 		var o object
-		if err := yaml.Unmarshal([]byte(doc), &o); err != nil {
+		if err := yamljson.Unmarshal([]byte(doc), &o); err != nil {
 			t.Fatalf("%v in\n%s", err, doc)
 		}
 		all.add(o)

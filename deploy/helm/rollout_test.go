@@ -10,8 +10,7 @@ import (
 	"strings"
 	"testing"
 
-	"sigs.k8s.io/yaml"
-
+	"github.com/redoubtdb/redoubt/internal/base/yamljson"
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
 )
 
@@ -80,7 +79,7 @@ func TestUpgradeKeepsTheQuorum(t *testing.T) {
 			t.Fatalf("%s: %v, %s", members, err, out)
 		}
 		var o object
-		must(t, yaml.Unmarshal([]byte(set), &o))
+		must(t, yamljson.Unmarshal([]byte(set), &o))
 		if got := o.Spec.UpdateStrategy.RollingUpdate.Partition; got != want {
 			t.Errorf("members %s: partition %d, want %d", members, got, want)
 		}
