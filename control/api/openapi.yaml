@@ -3,259 +3,391 @@ info:
   title: Redoubt control plane
   version: "1"
   description: |
-    Clusters, users, ACLs, parameter groups and snapshots of Redoubt. Names and meaning are those of
-    Amazon MemoryDB where it has them.
+    The control plane (`redoubt control`) manages clusters, users, ACLs, parameter groups and snapshots through this
+    HTTP API. Field names and semantics follow Amazon MemoryDB where it has an equivalent.
 
-    A change names the version of the resource that it was made from, in the field `version` or as
-    `If-Match`, and is refused with 409 when there is a later one. Each change makes an operation. Those of
-    users, ACLs and parameter groups are done at once; those of clusters and snapshots are carried out
-    afterwards: ask for the operation until its state is `done` or `failed`. Several changes of one cluster
-    may be under way at the same time; the newest wins.
+    ## Authentication
 
-    Bodies are read strictly: a field that is not described here is refused.
+    Every path except `/healthz` and the static files of the console (`/console/`) requires
+    `Authorization: Bearer rdt_<id>_<secret>` or an OpenID Connect ID token. This includes paths that do not exist.
+
+    | role | permissions |
+    |---|---|
+    | `read` | Read everything except tokens and the change stream |
+    | `operate` | Read and change everything except tokens |
+    | `admin` | Everything |
+
+    - etcd stores only the SHA-256 hash of a token's secret. Every control plane rejects a token as soon as it is revoked or expires.
+    - A new token expires after 90 days unless you set `expires` (`--expires-in`) or `never_expires` (`--expires-in 0`).
+      A stored token without an expiry time stays valid. An admin can create tokens that outlive its own.
+    - `redoubt token create --bootstrap` writes a token directly to etcd, with the same default expiry. Write access to etcd already grants full control.
+    - Each client address may fail to authenticate 20 times, plus once per second. Beyond that, requests without a valid
+      token get 429 instead of 401. Valid tokens from that address still work, because NAT and load balancers share addresses.
+    - Changes, denied requests and failed logins are written to the audit log.
+
+    ### Token scope
+
+    A token created with `clusters` (`--clusters 'shop,shop-*'`) is limited to the matching clusters. Lists omit
+    everything outside its scope, and other requests outside it get 403.
+
+    | resource | what a scoped token can access |
+    |---|---|
+    | Clusters | Those with a matching name, also as the source of a restore or a change stream. It cannot use `snapshot_uris` or start an import, because these can name any file or server |
+    | Snapshots | Those of matching clusters, whatever the snapshot's name, also as the source of a restore |
+    | Users, ACLs, parameter groups | It can read and reference those with a matching name, those that its clusters and ACLs use, and the built-in ones. It can change only those with a matching name, and only while nothing outside the scope uses them |
+    | Operations, events | Those of resources that it can read, and its own operations |
+    | Hosts, tokens | None. An `admin` token cannot have a scope |
+
+    A scope is not a quota and does not restrict `kms_key_arn`. It matches by name, so a new cluster that reuses a deleted
+    cluster's name brings that cluster's snapshots into scope. A control plane that predates scopes rejects scoped tokens.
+
+    ### OpenID Connect
+
+    A CI job or a pod can present its ID token instead of a stored secret. `redoubt control --oidc-file` names a file,
+    read at startup, that lists the accepted identities. The first match applies.
+
+    ```yaml
+    identities:
+      - name: shop-deploy
+        issuer: https://token.actions.githubusercontent.com
+        audience: redoubt-prod
+        subject: repo:acme/shop:environment:*     # * matches any text
+        claims: {repository_owner_id: "4711"}     # optional; if the claim is a list, one element must match
+        role: operate
+        clusters: [shop, shop-*]                  # optional scope
+        # ca_file: issuer-ca.pem                  # default: the system's root CAs
+      - name: cart-deploy                         # repositories created since July 2026 have IDs in the subject
+        issuer: https://token.actions.githubusercontent.com
+        audience: redoubt-prod
+        subject: repo:acme@4711/cart@815:environment:*
+        role: operate
+    ```
+
+    The issuer must serve its discovery document and keys over HTTPS without authentication. Keys are cached for
+    10 minutes. While they cannot be fetched, ID tokens get 503 and stored tokens keep working.
+
+    | source of the token | environment variable | CLI flag | Terraform provider argument |
+    |---|---|---|---|
+    | The token itself | `REDOUBT_TOKEN` | `--token` | `token` |
+    | A file that another process refreshes | `REDOUBT_TOKEN_FILE` | `--token-file` | `token_file` |
+    | GitHub Actions, on demand (`permissions: id-token: write`) | `REDOUBT_GITHUB_OIDC_AUDIENCE` | `--github-oidc-audience` | `github_oidc_audience` |
+
+    ## TLS
+
+    The API is served only over TLS 1.2 or later. `--tls-cert-file` and `--tls-key-file` are reloaded when they change.
+    Without them, the control plane creates a self-signed certificate in `--dir`, valid for 10 years; clients use that
+    file as their CA. It replaces the certificate, and logs a warning, if `--listen` or `--tls-names` has a name that
+    the certificate does not cover.
+
+    ## Requests
+
+    - **Strict parsing.** Unknown and duplicate fields in a body are rejected.
+    - **Optimistic locking.** A resource's `version` counts the changes to its `spec`. PUT and PATCH must send the version that
+      they are based on, as the `version` field or as `If-Match: "3"`. They get 409 with the current version if it is stale,
+      and 428 if it is missing. For DELETE the version is optional.
+    - **PUT and PATCH.** PUT replaces the whole `spec` and resets omitted fields to their defaults, except the engine version,
+      a cluster's key and `restore_` fields, and a user's passwords. PATCH is a JSON merge patch (RFC 7396). A request that
+      changes nothing does not create a version.
+    - **Idempotency.** A POST that creates a resource accepts an `Idempotency-Key` header. The CLI and the Terraform provider send one.
+    - **References.** Deleting a resource that others reference fails with 409, which names them. The user `default`, the ACL
+      `open-access` and the parameter group `default` are built in and always exist.
+
+    ## Asynchronous operations
+
+    Every change creates an operation, whose ID is in the response.
+
+    - Operations on users, ACLs and parameter groups complete immediately. The resource's status is `modifying` until the
+      change has been published to every affected cluster, and then `active`; it is never `deleting`. Nodes apply it within a second.
+    - The control plane leader runs operations on clusters and snapshots in the background. Poll the operation until its state
+      is `done` or `failed`; the CLI's `--wait` does this.
+    - Concurrent changes to one cluster are merged and the newest wins. A change is not rejected because another is in
+      progress, unless the cluster is being deleted.
+    - A cluster that the registered hosts could never fit is rejected with 422 on `node_memory`, `num_replicas_per_shard` or
+      `availability_zones`. Terraform retries for up to five minutes while there is no host, or while there are too few
+      and one has registered within the last minute.
+    - An operation that waits for capacity, or for a node that cannot start, fails after ten minutes and gives the reason.
+      The desired state is kept and is applied as soon as that becomes possible.
 security:
   - token: []
 paths:
   /healthz:
     get:
-      summary: Whether requests can be answered
+      summary: Check the health of the control plane
       security: []
       responses:
-        "200": {description: They can, content: {application/json: {schema: {$ref: "#/components/schemas/Health"}}}}
+        "200": {description: The control plane can serve requests, content: {application/json: {schema: {$ref: "#/components/schemas/Health"}}}}
         "503": {$ref: "#/components/responses/Problem"}
   /v1/openapi.json:
     get:
-      summary: This document
+      summary: Get the OpenAPI document
       responses:
         "200": {description: OpenAPI 3.1 in JSON, content: {application/json: {schema: {type: object}}}}
         default: {$ref: "#/components/responses/Problem"}
   /v1/clusters:
     get:
-      summary: List clusters, by name in order
+      summary: List clusters, sorted by name
       parameters: [{$ref: "#/components/parameters/after"}, {$ref: "#/components/parameters/limit"}]
       responses:
         "200": {description: One page, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/Page"}], properties: {items: {items: {$ref: "#/components/schemas/ClusterResource"}}}}}}}
         default: {$ref: "#/components/responses/Problem"}
     post:
-      summary: Make a cluster
+      summary: Create a cluster
+      description: |
+        At least one host must be registered (`redoubt agent`). A cluster starts empty, from a snapshot (`snapshot_name`), from
+        RDB files (`snapshot_uris`), or from another cluster's data at a point in time (`restore_from`).
+
+        Point-in-time recovery does not affect the source cluster:
+
+        - A time outside the restorable range is rejected with 422, which gives the range.
+        - Keys that have expired by the time of the restore are omitted.
+        - Log cleanup and deletion of the source's data wait until the data has been copied. Once a cluster is deleted its log
+          is gone, and only its snapshots can be restored.
+        - A restore is rejected while any running control plane is too old to know the `restore_` fields.
+
+        Upgrade all control planes before you set `kms_key_arn`, `encrypt_snapshots` or `ca_generation`: an older one drops
+        unknown fields when it writes the cluster.
       parameters: [{$ref: "#/components/parameters/idempotencyKey"}]
       requestBody: {required: true, content: {application/json: {schema: {$ref: "#/components/schemas/Cluster"}}}}
       responses:
-        "201": {description: "It has been asked for: the operation says when it is there", content: {application/json: {schema: {$ref: "#/components/schemas/ClusterResource"}}}}
+        "201": {description: Accepted; the operation completes when the resource is available, content: {application/json: {schema: {$ref: "#/components/schemas/ClusterResource"}}}}
         default: {$ref: "#/components/responses/Problem"}
   /v1/clusters/{name}:
     parameters: [{$ref: "#/components/parameters/name"}]
     get:
-      summary: Read a cluster
+      summary: Get a cluster
       responses:
         "200": {description: The cluster, content: {application/json: {schema: {$ref: "#/components/schemas/ClusterResource"}}}}
         default: {$ref: "#/components/responses/Problem"}
     put:
-      summary: Replace all that is asked for of a cluster. What is left out has its default
+      summary: Replace the spec of a cluster
       parameters: [{$ref: "#/components/parameters/ifMatch"}]
       requestBody: {required: true, content: {application/json: {schema: {$ref: "#/components/schemas/Cluster"}}}}
       responses:
-        "200": {description: It has been changed; without operation when it was like that already, content: {application/json: {schema: {$ref: "#/components/schemas/ClusterResource"}}}}
+        "200": {description: Updated; `operation` is absent if nothing changed, content: {application/json: {schema: {$ref: "#/components/schemas/ClusterResource"}}}}
         default: {$ref: "#/components/responses/Problem"}
     patch:
-      summary: Change some fields of a cluster. What is left out stays, as in RFC 7396
+      summary: Update fields of a cluster
       parameters: [{$ref: "#/components/parameters/ifMatch"}]
       requestBody: {required: true, content: {application/json: {schema: {$ref: "#/components/schemas/Cluster"}}, application/merge-patch+json: {schema: {$ref: "#/components/schemas/Cluster"}}}}
       responses:
-        "200": {description: It has been changed; without operation when it was like that already, content: {application/json: {schema: {$ref: "#/components/schemas/ClusterResource"}}}}
+        "200": {description: Updated; `operation` is absent if nothing changed, content: {application/json: {schema: {$ref: "#/components/schemas/ClusterResource"}}}}
         default: {$ref: "#/components/responses/Problem"}
     delete:
       summary: Delete a cluster
+      description: |
+        If the final snapshot cannot be created, the operation fails immediately and the data is kept. Send DELETE again with
+        the same `final_snapshot_name`, a different one, or none. Deleting a cluster also ends its import.
       parameters: [{$ref: "#/components/parameters/ifMatch"}]
       requestBody:
         required: false
         content: {application/json: {schema: {$ref: "#/components/schemas/DeleteCluster"}}}
       responses:
-        "202": {description: It is being deleted and gone when the operation is done, content: {application/json: {schema: {$ref: "#/components/schemas/ClusterResource"}}}}
+        "202": {description: Deletion has started and ends with the operation, content: {application/json: {schema: {$ref: "#/components/schemas/ClusterResource"}}}}
         default: {$ref: "#/components/responses/Problem"}
   /v1/users:
     get:
-      summary: List users, by name in order
+      summary: List users, sorted by name
       parameters: [{$ref: "#/components/parameters/after"}, {$ref: "#/components/parameters/limit"}]
       responses:
         "200": {description: One page, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/Page"}], properties: {items: {items: {$ref: "#/components/schemas/UserResource"}}}}}}}
         default: {$ref: "#/components/responses/Problem"}
     post:
-      summary: Make a user
+      summary: Create a user
       parameters: [{$ref: "#/components/parameters/idempotencyKey"}]
       requestBody: {required: true, content: {application/json: {schema: {$ref: "#/components/schemas/UserInput"}}}}
       responses:
-        "201": {description: "It has been made", content: {application/json: {schema: {$ref: "#/components/schemas/UserResource"}}}}
+        "201": {description: Created, content: {application/json: {schema: {$ref: "#/components/schemas/UserResource"}}}}
         default: {$ref: "#/components/responses/Problem"}
   /v1/users/{name}:
     parameters: [{$ref: "#/components/parameters/name"}]
     get:
-      summary: Read a user
+      summary: Get a user
       responses:
         "200": {description: The user, content: {application/json: {schema: {$ref: "#/components/schemas/UserResource"}}}}
         default: {$ref: "#/components/responses/Problem"}
     put:
-      summary: Replace all that is asked for of a user. What is left out has its default
+      summary: Replace the spec of a user
       parameters: [{$ref: "#/components/parameters/ifMatch"}]
       requestBody: {required: true, content: {application/json: {schema: {$ref: "#/components/schemas/UserInput"}}}}
       responses:
-        "200": {description: It has been changed; without operation when it was like that already, content: {application/json: {schema: {$ref: "#/components/schemas/UserResource"}}}}
+        "200": {description: Updated; `operation` is absent if nothing changed, content: {application/json: {schema: {$ref: "#/components/schemas/UserResource"}}}}
         default: {$ref: "#/components/responses/Problem"}
     patch:
-      summary: Change some fields of a user. What is left out stays, as in RFC 7396
+      summary: Update fields of a user
       parameters: [{$ref: "#/components/parameters/ifMatch"}]
       requestBody: {required: true, content: {application/json: {schema: {$ref: "#/components/schemas/UserInput"}}, application/merge-patch+json: {schema: {$ref: "#/components/schemas/UserInput"}}}}
       responses:
-        "200": {description: It has been changed; without operation when it was like that already, content: {application/json: {schema: {$ref: "#/components/schemas/UserResource"}}}}
+        "200": {description: Updated; `operation` is absent if nothing changed, content: {application/json: {schema: {$ref: "#/components/schemas/UserResource"}}}}
         default: {$ref: "#/components/responses/Problem"}
     delete:
       summary: Delete a user
       parameters: [{$ref: "#/components/parameters/ifMatch"}]
       responses:
-        "200": {description: It is gone; this is how it was, content: {application/json: {schema: {$ref: "#/components/schemas/UserResource"}}}}
+        "200": {description: Deleted; the body is the resource's last state, content: {application/json: {schema: {$ref: "#/components/schemas/UserResource"}}}}
         default: {$ref: "#/components/responses/Problem"}
   /v1/acls:
     get:
-      summary: List ACLs, by name in order
+      summary: List ACLs, sorted by name
       parameters: [{$ref: "#/components/parameters/after"}, {$ref: "#/components/parameters/limit"}]
       responses:
         "200": {description: One page, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/Page"}], properties: {items: {items: {$ref: "#/components/schemas/ACLResource"}}}}}}}
         default: {$ref: "#/components/responses/Problem"}
     post:
-      summary: Make an ACL
+      summary: Create an ACL
       parameters: [{$ref: "#/components/parameters/idempotencyKey"}]
       requestBody: {required: true, content: {application/json: {schema: {$ref: "#/components/schemas/ACL"}}}}
       responses:
-        "201": {description: "It has been made", content: {application/json: {schema: {$ref: "#/components/schemas/ACLResource"}}}}
+        "201": {description: Created, content: {application/json: {schema: {$ref: "#/components/schemas/ACLResource"}}}}
         default: {$ref: "#/components/responses/Problem"}
   /v1/acls/{name}:
     parameters: [{$ref: "#/components/parameters/name"}]
     get:
-      summary: Read an ACL
+      summary: Get an ACL
       responses:
         "200": {description: The ACL, content: {application/json: {schema: {$ref: "#/components/schemas/ACLResource"}}}}
         default: {$ref: "#/components/responses/Problem"}
     put:
-      summary: Replace all that is asked for of an ACL. What is left out has its default
+      summary: Replace the spec of an ACL
       parameters: [{$ref: "#/components/parameters/ifMatch"}]
       requestBody: {required: true, content: {application/json: {schema: {$ref: "#/components/schemas/ACL"}}}}
       responses:
-        "200": {description: It has been changed; without operation when it was like that already, content: {application/json: {schema: {$ref: "#/components/schemas/ACLResource"}}}}
+        "200": {description: Updated; `operation` is absent if nothing changed, content: {application/json: {schema: {$ref: "#/components/schemas/ACLResource"}}}}
         default: {$ref: "#/components/responses/Problem"}
     patch:
-      summary: Change some fields of an ACL. What is left out stays, as in RFC 7396
+      summary: Update fields of an ACL
       parameters: [{$ref: "#/components/parameters/ifMatch"}]
       requestBody: {required: true, content: {application/json: {schema: {$ref: "#/components/schemas/ACL"}}, application/merge-patch+json: {schema: {$ref: "#/components/schemas/ACL"}}}}
       responses:
-        "200": {description: It has been changed; without operation when it was like that already, content: {application/json: {schema: {$ref: "#/components/schemas/ACLResource"}}}}
+        "200": {description: Updated; `operation` is absent if nothing changed, content: {application/json: {schema: {$ref: "#/components/schemas/ACLResource"}}}}
         default: {$ref: "#/components/responses/Problem"}
     delete:
       summary: Delete an ACL
       parameters: [{$ref: "#/components/parameters/ifMatch"}]
       responses:
-        "200": {description: It is gone; this is how it was, content: {application/json: {schema: {$ref: "#/components/schemas/ACLResource"}}}}
+        "200": {description: Deleted; the body is the resource's last state, content: {application/json: {schema: {$ref: "#/components/schemas/ACLResource"}}}}
         default: {$ref: "#/components/responses/Problem"}
   /v1/parameter-groups:
     get:
-      summary: List parameter groups, by name in order
+      summary: List parameter groups, sorted by name
       parameters: [{$ref: "#/components/parameters/after"}, {$ref: "#/components/parameters/limit"}]
       responses:
         "200": {description: One page, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/Page"}], properties: {items: {items: {$ref: "#/components/schemas/ParameterGroupResource"}}}}}}}
         default: {$ref: "#/components/responses/Problem"}
     post:
-      summary: Make a parameter group
+      summary: Create a parameter group
       parameters: [{$ref: "#/components/parameters/idempotencyKey"}]
       requestBody: {required: true, content: {application/json: {schema: {$ref: "#/components/schemas/ParameterGroup"}}}}
       responses:
-        "201": {description: "It has been made", content: {application/json: {schema: {$ref: "#/components/schemas/ParameterGroupResource"}}}}
+        "201": {description: Created, content: {application/json: {schema: {$ref: "#/components/schemas/ParameterGroupResource"}}}}
         default: {$ref: "#/components/responses/Problem"}
   /v1/parameter-groups/{name}:
     parameters: [{$ref: "#/components/parameters/name"}]
     get:
-      summary: Read a parameter group
+      summary: Get a parameter group
       responses:
         "200": {description: The parameter group, content: {application/json: {schema: {$ref: "#/components/schemas/ParameterGroupResource"}}}}
         default: {$ref: "#/components/responses/Problem"}
     put:
-      summary: Replace all that is asked for of a parameter group. What is left out has its default
+      summary: Replace the spec of a parameter group
       parameters: [{$ref: "#/components/parameters/ifMatch"}]
       requestBody: {required: true, content: {application/json: {schema: {$ref: "#/components/schemas/ParameterGroup"}}}}
       responses:
-        "200": {description: It has been changed; without operation when it was like that already, content: {application/json: {schema: {$ref: "#/components/schemas/ParameterGroupResource"}}}}
+        "200": {description: Updated; `operation` is absent if nothing changed, content: {application/json: {schema: {$ref: "#/components/schemas/ParameterGroupResource"}}}}
         default: {$ref: "#/components/responses/Problem"}
     patch:
-      summary: Change some fields of a parameter group. What is left out stays, as in RFC 7396
+      summary: Update fields of a parameter group
       parameters: [{$ref: "#/components/parameters/ifMatch"}]
       requestBody: {required: true, content: {application/json: {schema: {$ref: "#/components/schemas/ParameterGroup"}}, application/merge-patch+json: {schema: {$ref: "#/components/schemas/ParameterGroup"}}}}
       responses:
-        "200": {description: It has been changed; without operation when it was like that already, content: {application/json: {schema: {$ref: "#/components/schemas/ParameterGroupResource"}}}}
+        "200": {description: Updated; `operation` is absent if nothing changed, content: {application/json: {schema: {$ref: "#/components/schemas/ParameterGroupResource"}}}}
         default: {$ref: "#/components/responses/Problem"}
     delete:
       summary: Delete a parameter group
       parameters: [{$ref: "#/components/parameters/ifMatch"}]
       responses:
-        "200": {description: It is gone; this is how it was, content: {application/json: {schema: {$ref: "#/components/schemas/ParameterGroupResource"}}}}
+        "200": {description: Deleted; the body is the resource's last state, content: {application/json: {schema: {$ref: "#/components/schemas/ParameterGroupResource"}}}}
         default: {$ref: "#/components/responses/Problem"}
   /v1/snapshots:
     get:
-      summary: List snapshots, by name in order
+      summary: List snapshots, sorted by name
       parameters: [{$ref: "#/components/parameters/after"}, {$ref: "#/components/parameters/limit"}]
       responses:
         "200": {description: One page, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/Page"}], properties: {items: {items: {$ref: "#/components/schemas/SnapshotResource"}}}}}}}
         default: {$ref: "#/components/responses/Problem"}
     post:
-      summary: Make a snapshot
+      summary: Create a snapshot
       parameters: [{$ref: "#/components/parameters/idempotencyKey"}]
       requestBody: {required: true, content: {application/json: {schema: {$ref: "#/components/schemas/Snapshot"}}}}
       responses:
-        "201": {description: "It has been asked for: the operation says when it is there", content: {application/json: {schema: {$ref: "#/components/schemas/SnapshotResource"}}}}
+        "201": {description: Accepted; the operation completes when the resource is available, content: {application/json: {schema: {$ref: "#/components/schemas/SnapshotResource"}}}}
         default: {$ref: "#/components/responses/Problem"}
   /v1/snapshots/{name}:
     parameters: [{$ref: "#/components/parameters/name"}]
     get:
-      summary: Read a snapshot
+      summary: Get a snapshot
       responses:
         "200": {description: The snapshot, content: {application/json: {schema: {$ref: "#/components/schemas/SnapshotResource"}}}}
         default: {$ref: "#/components/responses/Problem"}
     put:
-      summary: Replace all that is asked for of a snapshot. Only the tags of a snapshot can be changed. What is left out has its default
+      summary: Replace a snapshot's tags, the only field that can change
       parameters: [{$ref: "#/components/parameters/ifMatch"}]
       requestBody: {required: true, content: {application/json: {schema: {$ref: "#/components/schemas/Snapshot"}}}}
       responses:
-        "200": {description: It has been changed; without operation when it was like that already, content: {application/json: {schema: {$ref: "#/components/schemas/SnapshotResource"}}}}
+        "200": {description: Updated; `operation` is absent if nothing changed, content: {application/json: {schema: {$ref: "#/components/schemas/SnapshotResource"}}}}
         default: {$ref: "#/components/responses/Problem"}
     patch:
-      summary: Change some fields of a snapshot. Only the tags of a snapshot can be changed. What is left out stays, as in RFC 7396
+      summary: Update a snapshot's tags, the only field that can change
       parameters: [{$ref: "#/components/parameters/ifMatch"}]
       requestBody: {required: true, content: {application/json: {schema: {$ref: "#/components/schemas/Snapshot"}}, application/merge-patch+json: {schema: {$ref: "#/components/schemas/Snapshot"}}}}
       responses:
-        "200": {description: It has been changed; without operation when it was like that already, content: {application/json: {schema: {$ref: "#/components/schemas/SnapshotResource"}}}}
+        "200": {description: Updated; `operation` is absent if nothing changed, content: {application/json: {schema: {$ref: "#/components/schemas/SnapshotResource"}}}}
         default: {$ref: "#/components/responses/Problem"}
     delete:
       summary: Delete a snapshot
       parameters: [{$ref: "#/components/parameters/ifMatch"}]
       responses:
-        "202": {description: It is being deleted and gone when the operation is done, content: {application/json: {schema: {$ref: "#/components/schemas/SnapshotResource"}}}}
+        "202": {description: Deletion has started and ends with the operation, content: {application/json: {schema: {$ref: "#/components/schemas/SnapshotResource"}}}}
         default: {$ref: "#/components/responses/Problem"}
   /v1/clusters/{name}/failover:
     parameters: [{$ref: "#/components/parameters/name"}]
     post:
-      summary: Ask for a planned hand-over of a shard to a replica
+      summary: Start a planned failover of a shard to a replica
       requestBody: {required: false, content: {application/json: {schema: {$ref: "#/components/schemas/Failover"}}}}
       responses:
-        "202": {description: It has been asked for, content: {application/json: {schema: {$ref: "#/components/schemas/Operation"}}}}
+        "202": {description: Accepted, content: {application/json: {schema: {$ref: "#/components/schemas/Operation"}}}}
         default: {$ref: "#/components/responses/Problem"}
   /v1/clusters/{name}/import:
     parameters: [{$ref: "#/components/parameters/name"}]
     get:
-      summary: How far a cluster's import from running servers is
+      summary: Get the progress of a cluster's import
+      description: |
+        | `phase` | meaning |
+        |---|---|
+        | `connecting`, `copying` | Once the sources have responded, the cluster rejects writes with `-IMPORTING` |
+        | `following` | The initial copy is complete and the cluster replicates from the sources. You can switch over |
+        | `copied` | The copy is complete, but the sources block PSYNC, so their writes are not replicated. Stop the writers, then switch with `writers_stopped`, which reads all keys again |
+        | `switching`, `opening`, `canceling` | A request is in progress. A switch that fails, or cannot start within a minute, is abandoned: `switch_error` gives the reason and the import continues |
+        | `switched` | The cluster is live; start and cancel now get 409. The sources accept no writes until `paused_until`, one hour later |
+        | `canceled` | A new import can be started |
+        | `failed` | `problem` gives the reason, such as a wrong password, a cluster that is not empty, or a source that never responded. If copying had started, the cluster rejects writes until you restart, cancel or force the import |
       responses:
         "200": {description: The import, content: {application/json: {schema: {$ref: "#/components/schemas/Import"}}}}
         default: {$ref: "#/components/responses/Problem"}
   /v1/clusters/{name}/start-import:
     parameters: [{$ref: "#/components/parameters/name"}]
     post:
-      summary: Have an empty cluster follow running servers, or go on with the same ones. Needs a token without a scope
+      summary: Start or resume an import from running Redis or Valkey servers
+      description: |
+        Copies the sources into an empty cluster and then replicates their writes, like ElastiCache's StartMigration. Send it
+        again with the same sources to change the credentials or to resume after a failure.
+
+        - It requires a token without a scope, because the control plane connects to addresses that the caller chooses. Link-local
+          and cloud metadata addresses are rejected, also behind a DNS name.
+        - The control plane leader runs the import, and a new leader resumes from the position in the cluster's log. It needs no
+          user in the cluster. It must be able to reach the sources, and may buffer their data in `--temp-dir`.
+        - All sources share one set of credentials. `password` and `client_key` never appear in responses, events or logs. They are
+          stored in etcd until the import ends, encrypted with the control plane's `--encryption-key` if it has one.
+        - All control planes and the cluster's nodes must run a version that supports imports.
       requestBody: {required: true, content: {application/json: {schema: {$ref: "#/components/schemas/NewImport"}}}}
       responses:
         "202": {description: The import, content: {application/json: {schema: {$ref: "#/components/schemas/Import"}}}}
@@ -263,7 +395,9 @@ paths:
   /v1/clusters/{name}/switch-import:
     parameters: [{$ref: "#/components/parameters/name"}]
     post:
-      summary: Pause the sources' writes, compare, and open the cluster
+      summary: Switch over to the cluster, completing the import
+      description: |
+        Pauses writes on the sources, compares the data, and opens the cluster for writes, like ElastiCache's CompleteMigration.
       requestBody: {required: false, content: {application/json: {schema: {$ref: "#/components/schemas/SwitchImport"}}}}
       responses:
         "202": {description: The import, content: {application/json: {schema: {$ref: "#/components/schemas/Import"}}}}
@@ -271,32 +405,57 @@ paths:
   /v1/clusters/{name}/cancel-import:
     parameters: [{$ref: "#/components/parameters/name"}]
     post:
-      summary: Drop the copy and open the cluster. Refused after the switch
+      summary: Cancel the import
+      description: |
+        Deletes the copied data and opens the cluster for writes. Rejected after the switch.
       responses:
         "202": {description: The import, content: {application/json: {schema: {$ref: "#/components/schemas/Import"}}}}
         default: {$ref: "#/components/responses/Problem"}
   /v1/clusters/{name}/check-source:
     parameters: [{$ref: "#/components/parameters/name"}]
     post:
-      summary: Ask whether a new cluster of this name could begin with some data. Nothing is made; 422 says why not
+      summary: Check the data source of a new cluster without creating it
+      description: |
+        Validates `snapshot_uris` or the `restore_` fields for a cluster of this name; 422 gives the reason. `terraform plan` uses it.
       requestBody: {required: false, content: {application/json: {schema: {$ref: "#/components/schemas/Source"}}}}
       responses:
-        "200": {description: It is not refused, content: {application/json: {schema: {$ref: "#/components/schemas/SourceCheck"}}}}
+        "200": {description: The source is acceptable, content: {application/json: {schema: {$ref: "#/components/schemas/SourceCheck"}}}}
         default: {$ref: "#/components/responses/Problem"}
   /v1/clusters/{name}/changes:
     parameters: [{$ref: "#/components/parameters/name"}]
     get:
-      summary: Follow the committed changes of a cluster's data. Needs the role operate
+      summary: Stream a cluster's committed changes (change data capture)
+      description: |
+        The response has the lines of `redoubt changes --json`, and the parameters correspond to its flags. Two other kinds of line appear:
+
+        | line | when |
+        |---|---|
+        | `{"resume":"POSITION"}` | First, and every 10 seconds. Everything up to this position has been sent |
+        | `{"resume":"POSITION","end":true,"error":{...}}` | Last. `error` is absent if `once` reached the end of the log. If this line is missing, the stream was cut off |
+
+        To resume, on any control plane, pass the `position` or `resume` of the last complete line as `from`. A position that is
+        no longer in the log gets 410.
+
+        The stream shows all data, decrypted, regardless of the cluster's ACL. It therefore requires the `operate` role, which
+        could create a user anyway, and the cluster must be in the token's scope. Its start and end are written to the audit log.
+
+        | limit | behaviour |
+        |---|---|
+        | Token | Checked every second. The stream ends if the token expires, is revoked, or cannot be checked within 15 seconds |
+        | Cluster | The stream ends if the cluster is deleted, or its encryption key changes, or its memory grows |
+        | Streams | 16 per control plane and 4 per token; further requests get 503 |
+        | Memory | `values` and `snapshot` load the cluster's data into the control plane. Each such stream counts the cluster's `node_memory` against `redoubt control --changes-memory` (default 1GiB): 413 if it can never fit, 503 while other streams use the memory |
+        | Slow clients | Nothing is buffered. A client that reads less than 128 KiB in 30 seconds is disconnected |
       parameters:
-        - {name: from, in: query, description: "now, oldest, a position to resume at, the number of an entry, or a time", schema: {type: string, default: now}}
-        - {name: match, in: query, description: Patterns of keys, schema: {type: array, maxItems: 32, items: {type: string}}}
-        - {name: db, in: query, description: Databases, schema: {type: array, maxItems: 32, items: {type: integer, minimum: 0}}}
-        - {name: values, in: query, description: Add each key's value after the change, schema: {type: boolean}}
-        - {name: snapshot, in: query, description: Begin with all that exists, schema: {type: boolean}}
-        - {name: once, in: query, description: End at the end of the log, schema: {type: boolean}}
+        - {name: from, in: query, description: "Where to start: `now`, `oldest`, a position to resume from, a log sequence number, or a time", schema: {type: string, default: now}}
+        - {name: match, in: query, description: Only keys that match one of these patterns, schema: {type: array, maxItems: 32, items: {type: string}}}
+        - {name: db, in: query, description: Only these databases, schema: {type: array, maxItems: 32, items: {type: integer, minimum: 0}}}
+        - {name: values, in: query, description: Include each key's value after the change, schema: {type: boolean}}
+        - {name: snapshot, in: query, description: Start with all existing data, schema: {type: boolean}}
+        - {name: once, in: query, description: Stop at the end of the log, schema: {type: boolean}}
       responses:
         "200":
-          description: One object a line
+          description: One JSON object per line
           content:
             application/x-ndjson:
               schema:
@@ -313,56 +472,61 @@ paths:
   /v1/hosts/{name}:
     parameters: [{$ref: "#/components/parameters/host"}]
     get:
-      summary: Read a host
+      summary: Get a host
       responses:
         "200": {description: The host, content: {application/json: {schema: {$ref: "#/components/schemas/Host"}}}}
         default: {$ref: "#/components/responses/Problem"}
   /v1/hosts/{name}/drain:
     parameters: [{$ref: "#/components/parameters/host"}]
     post:
-      summary: Ask for all nodes to be moved away from a host
+      summary: Drain a host, moving all its nodes to other hosts
       responses:
-        "200": {description: It has been asked for, content: {application/json: {schema: {$ref: "#/components/schemas/Host"}}}}
+        "200": {description: Accepted, content: {application/json: {schema: {$ref: "#/components/schemas/Host"}}}}
         default: {$ref: "#/components/responses/Problem"}
   /v1/hosts/{name}/undrain:
     parameters: [{$ref: "#/components/parameters/host"}]
     post:
-      summary: Take back that all nodes are moved away
+      summary: Stop draining a host
       responses:
-        "200": {description: It has been taken back, content: {application/json: {schema: {$ref: "#/components/schemas/Host"}}}}
+        "200": {description: The host accepts nodes again, content: {application/json: {schema: {$ref: "#/components/schemas/Host"}}}}
         default: {$ref: "#/components/responses/Problem"}
   /v1/live:
     get:
-      summary: List clusters with their nodes as etcd has them now
+      summary: List clusters with their current shards and nodes, from etcd alone
       parameters: [{$ref: "#/components/parameters/after"}, {$ref: "#/components/parameters/limit"}]
       responses:
-        "200": {description: A page, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/Page"}], properties: {items: {type: array, items: {$ref: "#/components/schemas/LiveCluster"}}}}}}}
+        "200": {description: One page, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/Page"}], properties: {items: {type: array, items: {$ref: "#/components/schemas/LiveCluster"}}}}}}}
         default: {$ref: "#/components/responses/Problem"}
   /v1/live/{name}:
     parameters: [{$ref: "#/components/parameters/name"}]
     get:
-      summary: Read the figures of a cluster's nodes over the last 15 minutes
-      parameters: [{name: since, in: query, description: Only samples after this time in Unix milliseconds, schema: {type: integer}}]
+      summary: Get the metrics of a cluster's nodes for the last 15 minutes
+      parameters: [{name: since, in: query, description: Only samples after this time (Unix milliseconds), schema: {type: integer}}]
       responses:
         "200": {description: The cluster, content: {application/json: {schema: {$ref: "#/components/schemas/LiveCluster"}}}}
         default: {$ref: "#/components/responses/Problem"}
   /v1/live/{name}/storage:
     parameters: [{$ref: "#/components/parameters/name"}]
     get:
-      summary: Read a cluster's snapshots and segments, and how far back it can be restored
+      summary: Get a cluster's snapshots and segments, and how far back it can be restored
       responses:
-        "200": {description: What was found, content: {application/json: {schema: {$ref: "#/components/schemas/LiveStorage"}}}}
+        "200": {description: "The result, cached for up to 10 seconds", content: {application/json: {schema: {$ref: "#/components/schemas/LiveStorage"}}}}
         default: {$ref: "#/components/responses/Problem"}
   /v1/live/{name}/keys:
     parameters: [{$ref: "#/components/parameters/name"}]
     get:
-      summary: Read slow logs and large and hot keys; names, arguments and clients need the role operate
+      summary: Get a cluster's slow logs, hot keys and large keys
+      description: |
+        The first request starts sampling, which continues for 15 seconds after each request, so poll for results. Key names, command
+        arguments and clients are included only for the `operate` and `admin` roles.
       responses:
-        "200": {description: What the nodes have found so far. They go on for 15 seconds, content: {application/json: {schema: {$ref: "#/components/schemas/LiveKeys"}}}}
+        "200": {description: The results so far, content: {application/json: {schema: {$ref: "#/components/schemas/LiveKeys"}}}}
         default: {$ref: "#/components/responses/Problem"}
   /v1/operations:
     get:
-      summary: List operations, the newest first. Of those that have ended the newest 1,000 are kept
+      summary: List operations, newest first
+      description: |
+        The newest 1,000 finished operations are retained.
       parameters: [{$ref: "#/components/parameters/resource"}, {$ref: "#/components/parameters/after"}, {$ref: "#/components/parameters/limit"}]
       responses:
         "200": {description: One page, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/Page"}], properties: {items: {items: {$ref: "#/components/schemas/Operation"}}}}}}}
@@ -370,60 +534,93 @@ paths:
   /v1/operations/{id}:
     parameters: [{$ref: "#/components/parameters/id"}]
     get:
-      summary: Read an operation
+      summary: Get an operation
       responses:
         "200": {description: The operation, content: {application/json: {schema: {$ref: "#/components/schemas/Operation"}}}}
         default: {$ref: "#/components/responses/Problem"}
   /v1/events:
     get:
-      summary: List events, the newest first. The newest 10,000 are kept
+      summary: List events, newest first
+      description: |
+        The newest 10,000 events are retained.
       parameters: [{$ref: "#/components/parameters/resource"}, {$ref: "#/components/parameters/after"}, {$ref: "#/components/parameters/limit"}]
       responses:
         "200": {description: One page, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/Page"}], properties: {items: {items: {$ref: "#/components/schemas/Event"}}}}}}}
         default: {$ref: "#/components/responses/Problem"}
   /v1/tokens:
     get:
-      summary: List tokens. Needs the role admin
+      summary: List tokens
       responses:
         "200": {description: All tokens, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/Page"}], properties: {items: {items: {$ref: "#/components/schemas/Token"}}}}}}}
         default: {$ref: "#/components/responses/Problem"}
     post:
-      summary: Make a token. Needs the role admin
+      summary: Create a token
       requestBody: {required: true, content: {application/json: {schema: {$ref: "#/components/schemas/NewToken"}}}}
       responses:
-        "201": {description: The token, which is shown this once, content: {application/json: {schema: {$ref: "#/components/schemas/CreatedToken"}}}}
+        "201": {description: The token; its secret is shown only once, content: {application/json: {schema: {$ref: "#/components/schemas/CreatedToken"}}}}
         default: {$ref: "#/components/responses/Problem"}
   /v1/tokens/self:
     get:
-      summary: Read the token that this request has
+      summary: Get the token that authenticates this request
       responses:
         "200": {description: The token, content: {application/json: {schema: {$ref: "#/components/schemas/Token"}}}}
         default: {$ref: "#/components/responses/Problem"}
   /v1/tokens/{id}:
     parameters: [{$ref: "#/components/parameters/id"}]
     delete:
-      summary: Revoke a token, which has no effect from then on. Needs the role admin
+      summary: Revoke a token with immediate effect
       responses:
-        "204": {description: It is gone}
+        "204": {description: Revoked}
         default: {$ref: "#/components/responses/Problem"}
 components:
   securitySchemes:
     token:
       type: http
       scheme: bearer
-      description: A token such as rdt_<id>_<secret>, or an ID token of OpenID Connect that the control plane trusts. It has a role, and may have a scope, beyond which the answer is 403. read may look at everything but tokens, operate change everything but tokens, admin all.
+      description: An API token (`rdt_<id>_<secret>`) or a trusted OpenID Connect ID token. It has a role and optionally a scope; requests outside them get 403.
   parameters:
-    name: {name: name, in: path, required: true, schema: {type: string}}
-    host: {name: name, in: path, required: true, description: The host's id, schema: {type: string}}
-    id: {name: id, in: path, required: true, schema: {type: string}}
-    after: {name: after, in: query, description: "`next` of the page before", schema: {type: string}}
-    limit: {name: limit, in: query, schema: {type: integer, minimum: 1, maximum: 1000, default: 100}}
-    resource: {name: resource, in: query, description: "Only those of one resource, such as clusters/main", schema: {type: string}}
-    ifMatch: {name: If-Match, in: header, description: "The version that it must be at, in quotes, as in ETag. Or give the field `version`", schema: {type: string}}
-    idempotencyKey: {name: Idempotency-Key, in: header, description: "Of your making, for one creation. Sent again with the same key, body and token, it is answered as the first time instead of with 409", schema: {type: string, maxLength: 64}}
+    name: {name: name, in: path, required: true, description: The resource's name, schema: {type: string}}
+    host: {name: name, in: path, required: true, description: The host's ID, schema: {type: string}}
+    id: {name: id, in: path, required: true, description: The resource's ID, schema: {type: string}}
+    after: {name: after, in: query, description: The `next` value of the previous page, schema: {type: string}}
+    limit: {name: limit, in: query, description: Maximum number of items per page, schema: {type: integer, minimum: 1, maximum: 1000, default: 100}}
+    resource: {name: resource, in: query, description: "Only items about this resource, such as `clusters/main`", schema: {type: string}}
+    ifMatch: {name: If-Match, in: header, description: "The expected version, quoted as in `ETag`. An alternative to the `version` field", schema: {type: string}}
+    idempotencyKey: {name: Idempotency-Key, in: header, description: "A unique value chosen by the client. A retry with the same key, body and token gets the original response instead of 409", schema: {type: string, maxLength: 64}}
   responses:
     Problem:
-      description: It was refused or did not work, as RFC 9457 has it
+      description: |
+        Errors are RFC 9457 problem details (`application/problem+json`). Programs should match on `type`. A validation error
+        lists every invalid field:
+
+        ```json
+        {"type":"/problems/invalid","title":"Invalid fields","status":422,
+         "detail":"num_replicas_per_shard: must be between 0 and 5, not 7","instance":"e70c936f-...",
+         "errors":[{"path":"num_replicas_per_shard","message":"must be between 0 and 5, not 7"}]}
+        ```
+
+        | `type` | status | meaning |
+        |---|---|---|
+        | `/problems/malformed` | 400 | The body, a header or a query parameter cannot be parsed |
+        | `/problems/unauthenticated` | 401 | The token is missing, invalid, expired or revoked |
+        | `/problems/forbidden` | 403 | The token's role or scope does not allow the request |
+        | `/problems/not-found` | 404 | The resource or path does not exist |
+        | `/problems/method` | 405 | The path does not support the method; see the `Allow` header |
+        | `/problems/exists` | 409 | The name is already in use |
+        | `/problems/version` | 409 | The resource has changed; `version` is its current version |
+        | `/problems/in-use` | 409 | Other resources reference this one |
+        | `/problems/deleting` | 409 | The resource is being deleted; wait for `operation` |
+        | `/problems/built-in` | 409 | Built-in resources cannot be changed or deleted |
+        | `/problems/phase` | 409 | The import's current phase does not allow the request |
+        | `/problems/gone` | 410 | The position is not in the log |
+        | `/problems/too-large` | 413 | The body is too large, or the cluster's data does not fit in `--changes-memory` |
+        | `/problems/media-type` | 415 | The body is not JSON |
+        | `/problems/invalid` | 422 | Field values are invalid; see `errors` |
+        | `/problems/version-required` | 428 | The change does not say which version it is based on |
+        | `/problems/too-many` | 429 | Too many failed logins from this address. Nothing was changed |
+        | `/problems/internal` | 500 | A fault in the control plane; search its log for `instance` |
+        | `/problems/busy` | 503 | Nothing was changed; retry |
+        | `/problems/unavailable` | 503 | etcd did not respond in time. The change may or may not have been applied |
       content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
   schemas:
     Health:
@@ -434,22 +631,22 @@ components:
       type: object
       properties:
         items: {type: array}
-        next: {type: string, description: What to give as `after` for the next page; absent on the last}
+        next: {type: string, description: "The value of `after` for the next page; absent on the last page"}
     Resource:
       type: object
       properties:
-        version: {type: integer, description: Counts the changes of spec from 1}
-        spec: {type: object}
-        status: {type: object, description: "What has become of it; absent until the reconciler has looked, and for users, ACLs and parameter groups in answers to changes"}
+        version: {type: integer, description: "Starts at 1 and increases with each change to `spec`"}
+        spec: {type: object, description: "The desired state"}
+        status: {type: object, description: "The observed state. Absent until the control plane has reconciled the resource, and in responses to changes of users, ACLs and parameter groups"}
         created: {$ref: "#/components/schemas/Time"}
         updated: {$ref: "#/components/schemas/Time"}
-        deleting: {$ref: "#/components/schemas/Deletion"}
-        operation: {type: string, description: "Of the change that this answers, when it changed something"}
-    ClusterResource: {allOf: [{$ref: "#/components/schemas/Resource"}], properties: {spec: {$ref: "#/components/schemas/Cluster"}}}
+        deleting: {$ref: "#/components/schemas/Deletion", description: "Present while the resource is being deleted"}
+        operation: {type: string, description: "In the response to a change, the ID of its operation; absent if nothing changed"}
+    ClusterResource: {allOf: [{$ref: "#/components/schemas/Resource"}], properties: {spec: {$ref: "#/components/schemas/Cluster"}, status: {$ref: "#/components/schemas/ClusterStatus"}}}
     UserResource: {allOf: [{$ref: "#/components/schemas/Resource"}], properties: {spec: {$ref: "#/components/schemas/User"}, status: {$ref: "#/components/schemas/UserStatus"}}}
     ACLResource: {allOf: [{$ref: "#/components/schemas/Resource"}], properties: {spec: {$ref: "#/components/schemas/ACL"}, status: {$ref: "#/components/schemas/SetStatus"}}}
     ParameterGroupResource: {allOf: [{$ref: "#/components/schemas/Resource"}], properties: {spec: {$ref: "#/components/schemas/ParameterGroup"}, status: {$ref: "#/components/schemas/SetStatus"}}}
-    SnapshotResource: {allOf: [{$ref: "#/components/schemas/Resource"}], properties: {spec: {$ref: "#/components/schemas/Snapshot"}}}
+    SnapshotResource: {allOf: [{$ref: "#/components/schemas/Resource"}], properties: {spec: {$ref: "#/components/schemas/Snapshot"}, status: {$ref: "#/components/schemas/SnapshotStatus"}}}
     Deletion:
       type: object
       properties:
@@ -458,7 +655,7 @@ components:
         operation: {type: string}
     Time: {type: string, format: date-time}
     Name: {type: string, maxLength: 40, pattern: "^[a-z](-?[a-z0-9])*$"}
-    Size: {type: string, description: "An amount of bytes such as 2GiB or 256mb, 1024-based", examples: [2GiB]}
+    Size: {type: string, description: "A size in bytes, such as `2GiB` or `256mb`. Units are powers of 1024", examples: [2GiB]}
     Tags: {type: object, maxProperties: 50, additionalProperties: {type: string, maxLength: 256}}
     Cluster:
       type: object
@@ -466,32 +663,77 @@ components:
       properties:
         name: {$ref: "#/components/schemas/Name"}
         description: {type: string, maxLength: 255}
-        engine_version: {type: string, description: "One that a host has; the newest that enough hosts for its nodes have, if left out. Cannot go back behind one that a node was given"}
-        num_shards: {type: integer, const: 1, default: 1, description: Cluster mode does not exist yet}
+        engine_version: {type: string, description: "A version installed on a host. Defaults to the newest that is installed on enough hosts for the cluster's nodes. An upgrade can be reverted only until the first node is assigned the new version, because the log may then contain entries that an older engine cannot read"}
+        num_shards: {type: integer, const: 1, default: 1, description: "Cluster mode is not supported yet"}
         num_replicas_per_shard: {type: integer, minimum: 0, maximum: 5, default: 1}
-        node_memory: {$ref: "#/components/schemas/Size"}
-        port: {type: integer, minimum: 0, maximum: 65535, default: 0, description: "0: any that the hosts have free. Else 1024 or more"}
-        acl_name: {type: string, description: "Name of an ACL; open-access lets everybody in without a password"}
+        node_memory: {$ref: "#/components/schemas/Size", description: "Total memory of each node, from 64MiB to 24TiB"}
+        port: {type: integer, minimum: 0, maximum: 65535, default: 0, description: "1024 or higher, or 0 for any port that is free on the hosts"}
+        acl_name: {type: string, description: "The cluster's ACL. `open-access` allows all clients without a password"}
         parameter_group_name: {type: string, default: default}
         tls_enabled: {type: boolean, default: true}
         cluster_mode: {type: string, const: disabled, default: disabled}
-        snapshot_retention_limit: {type: integer, minimum: 0, maximum: 35, default: 0, description: "Days; 0: no snapshots by themselves"}
-        snapshot_window: {type: string, description: "UTC, such as 05:00-09:00; 60 minutes at least. An hour of the night, if left out"}
-        maintenance_window: {type: string, description: "UTC, such as sun:23:00-mon:01:30; 60 minutes at least. Kept, and nothing is done in it by itself. An hour of the night, if left out"}
-        availability_zones: {type: array, maxItems: 16, items: {type: string}, description: "That nodes may be in; none: all that have hosts"}
+        snapshot_retention_limit: {type: integer, minimum: 0, maximum: 35, default: 0, description: "Days to retain automatic snapshots; 0 disables them"}
+        snapshot_window: {type: string, description: "Daily window in UTC, such as `05:00-09:00`, of at least 60 minutes. Defaults to one hour at night"}
+        maintenance_window: {type: string, description: "Weekly window in UTC, such as `sun:23:00-mon:01:30`, of at least 60 minutes. It is stored, but nothing is scheduled in it. Defaults to one hour at night"}
+        availability_zones: {type: array, maxItems: 16, items: {type: string}, description: "Zones in which nodes may be placed. Empty means all zones that have hosts"}
         tags: {$ref: "#/components/schemas/Tags"}
-        snapshot_name: {type: string, description: Snapshot that it begins with}
-        snapshot_uris: {type: array, items: {type: string}, description: "RDB files that it begins with, such as s3://bucket/dump.rdb"}
-        skip_unsupported: {type: boolean, description: "Leave out of those files what has no equivalent; an event lists it"}
-        restore_from: {type: string, description: "Cluster whose data it begins with. Without kms_key_arn it is encrypted as that one is. The restore_ fields stay, if left out"}
-        restore_at: {type: string, default: now, description: "Moment of that cluster, such as 2026-12-18T14:31:59Z or -10m. It is kept as a time in UTC"}
-        restore_at_seq: {type: integer, minimum: 1, description: "In place of restore_at: the last entry of the log to take in"}
-        kms_key_arn: {type: string, description: "Key that encrypts its log: the ARN of a key in AWS KMS, or file:PATH of a key file on every host and control plane. Can be given later and changed, not taken away. If left out it stays, and a new cluster gets the control plane's default"}
-        encrypt_snapshots: {type: boolean, default: false, description: "Seal snapshots with that key too: they are no plain RDB files then. Stays, if left out together with kms_key_arn"}
-        ca_generation: {type: integer, minimum: 0, default: 0, description: "Raise it to have the cluster's certificate authority replaced. Cannot go back. Stays, if left out"}
+        snapshot_name: {type: string, description: "Snapshot to restore into the new cluster"}
+        snapshot_uris: {type: array, items: {type: string}, description: "RDB files (`.rdb` or `.rdb.gz`) to load into the new cluster, such as `s3://bucket/dump.rdb`"}
+        skip_unsupported: {type: boolean, description: "Skip unsupported data in those files. The `DataLeftOut` event lists what was skipped"}
+        restore_from: {type: string, description: "Source cluster for point-in-time recovery. Without `kms_key_arn`, the new cluster inherits the source's key and `encrypt_snapshots`. The `restore_` fields are unchanged if omitted"}
+        restore_at: {type: string, default: now, description: "The time to restore to, absolute (`2026-12-18T14:31:59Z`; UTC if it has no zone) or relative (`-10m`). Stored as an absolute UTC time when the cluster is created"}
+        restore_at_seq: {type: integer, minimum: 1, description: "Instead of `restore_at`: the sequence number of the last log entry to restore"}
+        kms_key_arn: {type: string, description: "Master key for encrypting the log: the ARN of an AWS KMS key (not an alias), or `file:PATH` of a key file on every host and control plane. It can be added or changed later, but not removed. Unchanged if omitted; a new cluster defaults to the control plane's `--default-kms-key-arn`"}
+        encrypt_snapshots: {type: boolean, default: false, description: "Also encrypt snapshots with that key; they are then no longer plain RDB files. PUT leaves it unchanged only if `kms_key_arn` is omitted too"}
+        ca_generation: {type: integer, minimum: 0, default: 0, description: "Increase it to rotate the cluster's certificate authority, as `redoubt cluster rotate-ca` does. It cannot decrease. Unchanged if omitted"}
+    ClusterStatus:
+      type: object
+      properties:
+        status: {type: string, enum: [creating, available, modifying, snapshotting, deleting, create-failed]}
+        reason: {type: string, description: "Why the cluster differs from its spec; absent if it matches or is converging"}
+        observed_version: {type: integer, description: "The newest version of the spec that has been fully applied"}
+        cluster_endpoint: {$ref: "#/components/schemas/Endpoint", description: "Routes to the current primary and survives failovers. If the nodes are too old for that, it is the primary's own address"}
+        reader_endpoint: {$ref: "#/components/schemas/Endpoint", description: "Routes to a replica, or to the primary if there is none"}
+        primary_port: {type: integer, description: "The port that routes to the primary on every host"}
+        sentinel_port: {type: integer, description: "The port on which every host serves the Redis Sentinel protocol for this cluster"}
+        ca_certificate: {type: string, description: "The CA certificate for verifying the nodes (PEM); absent without TLS"}
+        shards: {type: array, items: {$ref: "#/components/schemas/ShardStatus"}}
+        engine_version: {type: string, description: "The newest engine version ever assigned to a node"}
+        engine_patch_version: {type: string, description: "The oldest engine version that a node is running"}
+        parameter_group_status: {type: string, description: "`in-sync`, or `applying` while some nodes still run with other parameters"}
+        applied: {type: object, additionalProperties: {$ref: "#/components/schemas/Time"}, description: "For the ACL, its users and the parameter group: the `updated` time of the version published to the nodes"}
+        stopped: {type: boolean, description: "The cluster is being deleted and none of its nodes can acknowledge writes any more"}
+        pending_changes: {type: array, items: {type: string}, description: "The remaining steps, as text"}
+        encryption_keys: {type: array, items: {type: string}, description: "All master keys that the cluster has used, current key first"}
+        restorable_from: {$ref: "#/components/schemas/Time", description: "The earliest time that can be restored. It moves forward if you delete the snapshot at which the retained log starts"}
+        log_retention: {type: string, description: "The effective `log-retention` parameter"}
+    ShardStatus:
+      type: object
+      properties:
+        name: {type: string, examples: ["0001"]}
+        slots: {type: string, examples: [0-16383]}
+        num_nodes: {type: integer}
+        nodes: {type: array, items: {$ref: "#/components/schemas/NodeStatus"}}
+        last_node: {type: integer, description: "The number of the newest node. Numbers are never reused"}
+    NodeStatus:
+      type: object
+      properties:
+        name: {type: string, examples: [shop-0001-003]}
+        availability_zone: {type: string}
+        host: {type: string}
+        role: {type: string, description: "`primary`, `replica`, `loading` or empty"}
+        endpoint: {$ref: "#/components/schemas/Endpoint"}
+        engine: {type: string}
+        state: {type: string}
+        create_time: {$ref: "#/components/schemas/Time"}
+    Endpoint:
+      type: object
+      properties:
+        address: {type: string}
+        port: {type: integer}
     Source:
       type: object
-      description: The fields are a Cluster's
+      description: "The fields have the same meaning as in Cluster"
       properties:
         snapshot_uris: {type: array, items: {type: string}}
         restore_from: {type: string}
@@ -500,21 +742,21 @@ components:
     SourceCheck:
       type: object
       properties:
-        missing: {type: array, items: {$ref: "#/components/schemas/FieldProblem"}, description: What would have to be made first}
+        missing: {type: array, items: {$ref: "#/components/schemas/FieldProblem"}, description: "Sources that do not exist yet and must be created first"}
     StreamNote:
       type: object
       properties:
-        resume: {type: string, description: "The position up to which all was sent, for `from`"}
-        end: {type: boolean, description: Set in the last line}
+        resume: {type: string, description: "Everything up to this position has been sent. Pass it as `from` to resume"}
+        end: {type: boolean, description: "Set on the last line"}
         error: {$ref: "#/components/schemas/Problem"}
     UserInput:
       type: object
       required: [name, access_string]
       properties:
         name: {$ref: "#/components/schemas/Name"}
-        access_string: {type: string, examples: ["on ~app:* +@read"], description: ACL rules of Redis 7 without passwords}
+        access_string: {type: string, examples: ["on ~app:* +@read"], description: "Redis 7 ACL rules, without passwords. Validated with the node's own parser"}
         authentication: {type: string, enum: [password, no-password-required], default: password}
-        passwords: {type: array, maxItems: 2, writeOnly: true, items: {type: string, minLength: 16, maxLength: 128}, description: "Those it has from now on; left out, it keeps those it has. Only SHA-256 of them is kept"}
+        passwords: {type: array, maxItems: 2, writeOnly: true, items: {type: string, minLength: 16, maxLength: 128}, description: "Replaces the user's passwords; unchanged if omitted. Accepted only over TLS, and never returned or logged. Only unsalted SHA-256 hashes are stored, as in Redis, so use long random passwords"}
         tags: {$ref: "#/components/schemas/Tags"}
     User:
       type: object
@@ -527,22 +769,22 @@ components:
     UserStatus:
       type: object
       properties:
-        status: {type: string, enum: [active, modifying, unreadable], description: "unreadable while a node cannot read its access string; modifying until its last change was written for the nodes of all clusters that have it"}
-        acl_names: {type: array, items: {type: string}, description: ACLs that it is in}
+        status: {type: string, enum: [active, modifying, unreadable], description: "`unreadable` while a node, such as one of another version, cannot parse the access string; `modifying` until the last change has been published to every cluster that has the user"}
+        acl_names: {type: array, items: {type: string}, description: "ACLs that contain the user"}
         unread: {type: array, items: {$ref: "#/components/schemas/UnreadRules"}}
     UnreadRules:
       type: object
-      description: A node that cannot read a user's access string
+      description: "A node that cannot parse a user's access string. `redoubt user show` and `terraform plan` warn about it"
       properties:
         cluster: {type: string}
         node: {type: string}
         reason: {type: string}
-        kept: {type: boolean, description: "The user has its earlier rules there; else it cannot log in there"}
+        kept: {type: boolean, description: "If true, the node still applies the user's previous rules. If false, the user cannot log in to that node"}
     SetStatus:
       type: object
       properties:
-        status: {type: string, enum: [active, modifying], description: "modifying until its last change was written for the nodes of all clusters that have it"}
-        clusters: {type: array, items: {type: string}, description: Clusters that have it}
+        status: {type: string, enum: [active, modifying], description: "`modifying` until the last change has been published to every cluster that uses the resource"}
+        clusters: {type: array, items: {type: string}, description: "Clusters that use the resource"}
     ACL:
       type: object
       required: [name]
@@ -557,7 +799,7 @@ components:
         name: {$ref: "#/components/schemas/Name"}
         family: {type: string, enum: [redoubt_redis7, memorydb_redis7, memorydb_valkey7], default: redoubt_redis7}
         description: {type: string, maxLength: 255}
-        parameters: {type: object, additionalProperties: {type: string}, description: "Settings by their redis.conf names"}
+        parameters: {type: object, additionalProperties: {type: string}, description: "Settings by their redis.conf names, and Redoubt's own: `log-retention` (the point-in-time recovery window, such as `90m` or `7d`; default `24h`; `0` keeps the log after the two newest snapshots), `replica-fresh-reads` (`yes` makes replicas reply only once they have every acknowledged write; default `no`) and `replica-fresh-timeout` (milliseconds until such a read fails; default `2000`). Nodes that are too old for one of these log an error and keep running: their log is still retained, but their replicas may return stale data"}
         tags: {$ref: "#/components/schemas/Tags"}
     Snapshot:
       type: object
@@ -566,25 +808,38 @@ components:
         name: {type: string}
         cluster_name: {$ref: "#/components/schemas/Name"}
         tags: {$ref: "#/components/schemas/Tags"}
+    SnapshotStatus:
+      type: object
+      properties:
+        status: {type: string, enum: [creating, available, deleting, failed]}
+        source: {type: string, enum: [manual, automated, system], description: "`manual` snapshots are kept until you delete them. `automated` ones expire after `snapshot_retention_limit` days. `system` ones speed up node starts and support `log-retention`"}
+        reason: {type: string}
+        created_at: {$ref: "#/components/schemas/Time"}
+        cluster_name: {type: string}
+        cluster_configuration: {$ref: "#/components/schemas/Cluster", description: "The cluster's spec at the time of the snapshot"}
+        uris: {type: array, items: {type: string}, description: "One file per shard"}
+        size: {$ref: "#/components/schemas/Size"}
+        keys: {type: integer}
+        encryption_keys: {type: array, items: {type: string}, description: "All master keys that the cluster had used, current key first"}
     DeleteCluster:
       type: object
       properties:
-        final_snapshot_name: {type: string, description: "Made before the cluster goes; none, if left out"}
+        final_snapshot_name: {type: string, description: "Name of a snapshot to create before the cluster is deleted. If omitted, none is created"}
     NewImport:
       type: object
       required: [sources]
       properties:
-        sources: {type: array, minItems: 1, maxItems: 500, items: {type: string}, description: "redis://[user@]host[:port], or rediss:// for TLS; one server, or the primary of each shard"}
+        sources: {type: array, minItems: 1, maxItems: 500, items: {type: string}, description: "`redis://[user@]host[:port]`, or `rediss://` for TLS: one server, or the primary of each shard"}
         password: {type: string, writeOnly: true, maxLength: 4096}
-        ca_certificate: {type: string, maxLength: 16384, description: "PEM; the system's authorities, if left out"}
+        ca_certificate: {type: string, maxLength: 16384, description: "PEM. Defaults to the system's root CAs"}
         client_certificate: {type: string, maxLength: 16384, description: PEM}
         client_key: {type: string, writeOnly: true, maxLength: 4096, description: PEM}
-        skip_unsupported: {type: boolean, description: "Leave out what has no equivalent, such as modules' values"}
+        skip_unsupported: {type: boolean, description: "Skip unsupported data, such as values of module types"}
     SwitchImport:
       type: object
       properties:
-        force: {type: boolean, description: "Open the cluster with what it has, and ask the sources nothing"}
-        writers_stopped: {type: boolean, description: "You have stopped all writers, so nothing is paused. Needed where PSYNC or CLIENT PAUSE is barred"}
+        force: {type: boolean, description: "Open the cluster with the complete copy that it has, without contacting the sources. For sources that no longer exist"}
+        writers_stopped: {type: boolean, description: "Confirms that you have stopped all writers, so the sources are not paused. Required if they block PSYNC or CLIENT PAUSE"}
     Import:
       type: object
       properties:
@@ -592,15 +847,15 @@ components:
         sources: {type: array, items: {type: string}}
         skip_unsupported: {type: boolean}
         phase: {type: string, enum: [connecting, copying, following, copied, switching, opening, canceling, switched, canceled, failed]}
-        problem: {type: string, description: "Why it has failed, or what holds it up"}
-        switch_error: {type: string, description: Why the last switch was given up}
+        problem: {type: string, description: "Why the import failed or is stalled"}
+        switch_error: {type: string, description: "Why the last switch was abandoned"}
         keys: {type: integer}
-        total_keys: {type: integer, description: Of the sources}
+        total_keys: {type: integer, description: "Number of keys on the sources"}
         skipped: {type: integer}
         bytes: {type: integer}
         bytes_per_second: {type: integer}
-        lag_bytes: {type: integer, description: Of the sources' streams that are not committed yet}
-        notes: {type: array, items: {type: string}, description: What was compared and what was left out}
+        lag_bytes: {type: integer, description: "Bytes of the sources' replication streams that are not committed yet"}
+        notes: {type: array, items: {type: string}, description: "What was compared and what was skipped"}
         paused_until: {$ref: "#/components/schemas/Time"}
         started: {$ref: "#/components/schemas/Time"}
         updated: {$ref: "#/components/schemas/Time"}
@@ -608,73 +863,73 @@ components:
       type: object
       properties:
         shard: {type: integer, minimum: 0, default: 0}
-        to: {type: string, description: "Node that is to become the primary; any replica, if left out"}
+        to: {type: string, description: "The node to promote. Defaults to any replica"}
     Host:
       type: object
       properties:
         id: {type: string}
-        instance: {type: string, description: "The directory that its agent works in, by a name that it was given once"}
+        instance: {type: string, description: "Identifies the agent's data directory; assigned once"}
         az: {type: string}
         address: {type: string}
         memory: {$ref: "#/components/schemas/Size"}
         first_port: {type: integer}
         last_port: {type: integer}
-        first_endpoint_port: {type: integer, description: "The first port that may lead to clusters on this host; absent while it holds no endpoints"}
+        first_endpoint_port: {type: integer, description: "Start of the port range for cluster endpoints; absent if the host serves no endpoints"}
         last_endpoint_port: {type: integer}
-        engines: {type: array, items: {type: string}, description: "Versions it has a binary of, oldest first"}
+        engines: {type: array, items: {type: string}, description: "Installed engine versions, oldest first"}
         agent: {type: string, description: Version of the agent}
         started: {$ref: "#/components/schemas/Time"}
         draining: {type: boolean}
-        etcd_user: {type: string, description: The name in the certificate that its agent shows to etcd}
-        encryption_keys: {type: array, items: {type: string}, description: Keys with which its agent unwraps private keys}
+        etcd_user: {type: string, description: "The name in the agent's etcd client certificate"}
+        encryption_keys: {type: array, items: {type: string}, description: "Master keys with which the agent can decrypt private keys"}
     Operation:
       type: object
       properties:
-        id: {type: string, description: Later ones have greater ids}
+        id: {type: string, description: "IDs increase over time"}
         kind: {type: string, enum: [create, update, delete, restore, snapshot, failover]}
         resource: {type: string, examples: [clusters/main]}
-        version: {type: integer, description: "Of the resource, with this change"}
+        version: {type: integer, description: "The resource's version after this change"}
         state: {type: string, enum: [pending, running, done, failed]}
         arguments: {type: object, additionalProperties: {type: string}}
         progress: {$ref: "#/components/schemas/Progress"}
-        by: {type: string, description: Who asked for it}
-        idempotency_key: {type: string, description: What the request had in Idempotency-Key}
+        by: {type: string, description: "The caller that requested it"}
+        idempotency_key: {type: string, description: "The request's `Idempotency-Key`"}
         started: {$ref: "#/components/schemas/Time"}
         ended: {$ref: "#/components/schemas/Time"}
         error: {type: string, description: Why it failed}
     Progress:
       type: object
       properties:
-        done: {type: integer, description: Steps}
-        total: {type: integer, description: "0: not known"}
+        done: {type: integer, description: "Completed steps"}
+        total: {type: integer, description: "Total steps; 0 if unknown"}
         text: {type: string}
     Event:
       type: object
       properties:
-        id: {type: string, description: Later ones have greater ids}
+        id: {type: string, description: "IDs increase over time"}
         time: {$ref: "#/components/schemas/Time"}
         resource: {type: string, examples: [clusters/main]}
         type: {type: string, enum: [Normal, Warning]}
-        reason: {type: string, description: "One word, for programs"}
-        message: {type: string, description: For people}
+        reason: {type: string, description: "A machine-readable word"}
+        message: {type: string, description: "Human-readable text"}
     LiveCluster:
       type: object
       properties:
         name: {type: string}
-        status: {type: string, description: "Absent: no control plane runs it"}
+        status: {type: string, description: "Absent if no control plane manages the cluster"}
         reason: {type: string}
         description: {type: string}
         endpoint: {type: string}
         shards: {type: array, items: {$ref: "#/components/schemas/LiveShard"}}
-        error: {type: string, description: "Why there are no shards"}
+        error: {type: string, description: "Why `shards` is missing"}
     LiveShard:
       type: object
       properties:
         shard: {type: integer}
-        primary: {type: string, description: "Absent: nobody leads"}
+        primary: {type: string, description: "Absent if the shard has no primary"}
         epoch: {type: integer}
-        tail: {type: integer, description: "Last committed entry"}
-        sealed: {type: integer, description: "Last entry that is in a segment"}
+        tail: {type: integer, description: "Sequence number of the last committed log entry"}
+        sealed: {type: integer, description: "Sequence number of the last log entry in a segment"}
         sealed_at: {$ref: "#/components/schemas/Time"}
         nodes: {type: array, items: {$ref: "#/components/schemas/LiveNode"}}
     LiveNode:
@@ -683,31 +938,31 @@ components:
         id: {type: string}
         zone: {type: string}
         address: {type: string}
-        role: {type: string, description: "Primary, replica, loading, deposed or absent"}
+        role: {type: string, description: "`primary`, `replica`, `loading`, `deposed` or `absent`"}
         version: {type: string}
         started: {$ref: "#/components/schemas/Time"}
         snapshotting: {type: boolean}
         snapshot_error: {type: string}
         report: {$ref: "#/components/schemas/NodeReport"}
-        error: {type: string, description: "Why there is no report"}
+        error: {type: string, description: "Why `report` is missing"}
     LiveStorage:
       type: object
       properties:
         snapshots: {type: array, items: {$ref: "#/components/schemas/LiveSnapshot"}, description: "Newest first"}
         logs: {type: array, items: {$ref: "#/components/schemas/LiveLog"}}
-        error: {type: string, description: "Why the rest is not whole"}
+        error: {type: string, description: "Why the result is incomplete"}
     LiveSnapshot:
       type: object
       properties:
         name: {type: string}
-        time: {$ref: "#/components/schemas/Time", description: "That its data is of"}
+        time: {$ref: "#/components/schemas/Time", description: "The time of the snapshot's data"}
         source: {type: string}
         keys: {type: integer}
         bytes: {type: integer}
-        error: {type: string, description: "Why it cannot be used"}
+        error: {type: string, description: "Why the snapshot is unusable"}
     LiveLog:
       type: object
-      description: The segments behind a shard's newest snapshot
+      description: "The segments after a shard's newest snapshot"
       properties:
         shard: {type: integer}
         restorable_from: {$ref: "#/components/schemas/Time"}
@@ -724,23 +979,23 @@ components:
     LiveKeys:
       type: object
       properties:
-        named: {type: boolean, description: "False: names, arguments and clients are left out"}
+        named: {type: boolean, description: "If false, key names, arguments and clients are omitted"}
         nodes: {type: array, items: {$ref: "#/components/schemas/LiveNodeKeys"}}
     LiveNodeKeys:
       type: object
       properties:
         id: {type: string}
         keys: {$ref: "#/components/schemas/NodeKeys"}
-        error: {type: string, description: "Why there are none"}
+        error: {type: string, description: "Why `keys` is missing"}
     NodeReport:
       type: object
       properties:
-        applied: {type: integer, description: "Last committed entry that its data holds"}
+        applied: {type: integer, description: "Sequence number of the last committed log entry that the node has applied"}
         max_memory: {type: integer}
         head_limit: {type: integer}
-        busy: {type: boolean, description: "A command keeps it from taking samples"}
+        busy: {type: boolean, description: "A slow command prevents the node from taking samples"}
         troubles: {type: array, items: {type: string}}
-        terms: {type: array, items: {$ref: "#/components/schemas/NodeTerm"}, description: "The last that this process has led, oldest first"}
+        terms: {type: array, items: {$ref: "#/components/schemas/NodeTerm"}, description: "This process's most recent terms as primary, oldest first"}
         samples: {type: array, items: {$ref: "#/components/schemas/NodeSample"}, description: "Oldest first"}
         keys: {$ref: "#/components/schemas/NodeKeys", description: "Never set here: see /v1/live/{name}/keys"}
     NodeTerm:
@@ -750,7 +1005,7 @@ components:
         began: {$ref: "#/components/schemas/Time"}
     NodeSample:
       type: object
-      description: Two seconds of a node. Rates are per second; durations are in seconds, and absent when there was nothing to time
+      description: "A node's metrics over two seconds. Rates are per second. Durations are in seconds, and absent if nothing was measured"
       properties:
         time: {type: integer, description: "Unix milliseconds, a multiple of 2000"}
         primary: {type: boolean}
@@ -762,7 +1017,7 @@ components:
         command_p99: {type: number}
         commit_p50: {type: number}
         commit_p99: {type: number}
-        lag: {type: integer, description: "Entries that a replica has heard of and not applied"}
+        lag: {type: integer, description: "Log entries that a replica knows of but has not applied"}
         head_bytes: {type: integer}
         data_bytes: {type: integer}
         keys: {type: integer}
@@ -771,7 +1026,7 @@ components:
       type: object
       properties:
         slow: {type: array, items: {$ref: "#/components/schemas/NodeSlow"}, description: "Newest first"}
-        slower_than: {type: number, description: "Seconds; negative: nothing is logged"}
+        slower_than: {type: number, description: "The slow log threshold in seconds; negative if the slow log is disabled"}
         hot: {type: array, items: {$ref: "#/components/schemas/NodeHotKey"}}
         large: {$ref: "#/components/schemas/NodeSearch"}
     NodeSlow:
@@ -795,7 +1050,7 @@ components:
       properties:
         keys: {type: array, items: {$ref: "#/components/schemas/NodeLargeKey"}, description: "Largest first"}
         seen: {type: integer}
-        ended: {$ref: "#/components/schemas/Time", description: "Absent: it is under way"}
+        ended: {$ref: "#/components/schemas/Time", description: "Absent while the scan is running"}
     NodeLargeKey:
       type: object
       properties:
@@ -820,14 +1075,14 @@ components:
       properties:
         description: {type: string, maxLength: 255}
         role: {$ref: "#/components/schemas/Role"}
-        expires: {$ref: "#/components/schemas/Time", description: "In 90 days, if left out"}
+        expires: {$ref: "#/components/schemas/Time", description: "Defaults to 90 days from now"}
         never_expires: {type: boolean, default: false, description: Valid until it is revoked}
         clusters: {$ref: "#/components/schemas/Scope"}
-    Scope: {type: array, minItems: 1, maxItems: 100, items: {type: string}, examples: [[shop, "shop-*"]], description: "Clusters that a token is for, and the names of users, ACLs and parameter groups that it may change; absent: all. Not with the role admin"}
+    Scope: {type: array, minItems: 1, maxItems: 100, items: {type: string}, examples: [[shop, "shop-*"]], description: "Cluster names or name patterns that the token is limited to; they also select the users, ACLs and parameter groups that it may change. Absent means no limit. Not allowed with the `admin` role"}
     CreatedToken:
       allOf: [{$ref: "#/components/schemas/Token"}]
       properties:
-        token: {type: string, description: The token itself}
+        token: {type: string, description: "The bearer token"}
     Role: {type: string, enum: [read, operate, admin]}
     Problem:
       type: object
@@ -836,10 +1091,10 @@ components:
         title: {type: string}
         status: {type: integer}
         detail: {type: string}
-        instance: {type: string, description: "The request, as the server's log and X-Request-Id have it"}
+        instance: {type: string, description: "The request ID, also in the `X-Request-Id` header and the control plane's log"}
         errors: {type: array, items: {$ref: "#/components/schemas/FieldProblem"}}
-        version: {type: integer, description: "That the resource has now, of /problems/version"}
-        operation: {type: string, description: "That has to end first, of /problems/deleting"}
+        version: {type: integer, description: "For `/problems/version`: the resource's current version"}
+        operation: {type: string, description: "For `/problems/deleting`: the operation to wait for"}
     FieldProblem:
       type: object
       properties:
