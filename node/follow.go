@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/redoubtdb/redoubt/etcdfence"
+	"github.com/redoubtdb/redoubt/internal/base/backoff"
 	"github.com/redoubtdb/redoubt/internal/base/broken"
 	"github.com/redoubtdb/redoubt/wal"
 )
@@ -95,16 +96,12 @@ func afterCampaign(err error) (again bool, _ error) {
 	return true, err
 }
 
-// pause waits for about d.
+// pause waits for d with jitter. It returns ctx.Err, since callers pass its error on as a cancellation.
 func pause(ctx context.Context, d time.Duration) error {
-	timer := time.NewTimer(d/2 + rand.N(d))
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-		return nil
-	case <-ctx.Done():
+	if backoff.Sleep(ctx, d/2+rand.N(d)) != nil {
 		return ctx.Err()
 	}
+	return nil
 }
 
 // readSegments applies what has been sealed and trimmed before this node got

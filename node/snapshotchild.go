@@ -1,10 +1,8 @@
 package node
 
 import (
-	"bytes"
 	"context"
 	"errors"
-	"fmt"
 	"io"
 	"os"
 	"os/exec"
@@ -12,19 +10,11 @@ import (
 	"strconv"
 	"strings"
 	"syscall"
-	"time"
 
 	"github.com/redoubtdb/redoubt/etcdfence"
+	"github.com/redoubtdb/redoubt/internal/base/child"
 	"github.com/redoubtdb/redoubt/snapshot"
 )
-
-// childEnds is how long a child may take to end when it is told to: it takes back what it has
-// uploaded.
-const childEnds = 10 * time.Second
-
-// fenceEnv is the variable with which a child gets the key that it works under: it publishes and
-// deletes nothing once that is gone. `redoubt snapshot` reads it.
-const fenceEnv = "REDOUBT_LEADER"
 
 // runSnapshotChild runs `redoubt snapshot automatic` for the node's shard. The child makes itself the
 // first that the kernel ends when memory is short. It ends with ctx, with the node's process, and when
@@ -49,12 +39,7 @@ func runSnapshotChild(ctx context.Context, cfg Config, s *settings, place *etcdf
 	if dump != nil {
 		args = append(args, "--from-stdin")
 	}
-	cmd := exec.CommandContext(ctx, c.Program, args...)
-	cmd.Env = childEnviron(os.Environ(), c.Env, place.Fence())
-	cmd.Cancel = func() error { return cmd.Process.Signal(syscall.SIGTERM) }
-	cmd.WaitDelay = childEnds
-	var errs bytes.Buffer
-	cmd.Stderr = &errs
+	cmd := child.Command(ctx, c.Program, args, childEnviron(os.Environ(), c.Env), place.Fence())
 	held, err := cmd.StdinPipe() // that it ends tells the child of this process's end
 	if err != nil {
 		return err
@@ -82,19 +67,19 @@ func runSnapshotChild(ctx context.Context, cfg Config, s *settings, place *etcdf
 	if sent != nil && !errors.Is(sent, syscall.EPIPE) {
 		return sent
 	}
-	return childError(err, strings.TrimSpace(errs.String()))
+	return childError(err, cmd.Message())
 }
 
 // childEnviron is what a child finds in its environment: no flags of this node's, and a small share of
 // the processors.
-func childEnviron(own, more []string, fence string) []string {
+func childEnviron(own, more []string) []string {
 	var env []string
 	for _, kv := range own {
 		if !strings.HasPrefix(kv, "REDOUBT_") {
 			env = append(env, kv)
 		}
 	}
-	return append(append(env, more...), fenceEnv+"="+fence, "GOMAXPROCS="+strconv.Itoa(max(1, runtime.GOMAXPROCS(0)/4)))
+	return append(append(env, more...), "GOMAXPROCS="+strconv.Itoa(max(1, runtime.GOMAXPROCS(0)/4)))
 }
 
 // childError says in a line why a child failed.
@@ -109,5 +94,5 @@ func childError(err error, said string) error {
 	if said == "" {
 		return err
 	}
-	return fmt.Errorf("%s", strings.ReplaceAll(strings.TrimPrefix(said, "redoubt: "), "\n", " "))
+	return errors.New(strings.ReplaceAll(said, "\n", " "))
 }

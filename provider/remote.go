@@ -12,6 +12,7 @@ import (
 
 	"github.com/redoubtdb/redoubt/control/client"
 	"github.com/redoubtdb/redoubt/control/wire"
+	"github.com/redoubtdb/redoubt/internal/base/backoff"
 )
 
 const (
@@ -157,7 +158,7 @@ func (r *remote[In, Out]) change(ctx context.Context, name string, base, mine In
 		switch {
 		case errors.As(err, &conflict) || err != nil && unsure(err) && ctx.Err() == nil:
 			// Look again: what others changed stays, and what was made needs no second time.
-			if err := pause(ctx); err != nil {
+			if err := backoff.Sleep(ctx, retryPause); err != nil {
 				return nil, err
 			}
 			continue
@@ -177,17 +178,8 @@ func (r *remote[In, Out]) put(ctx context.Context, name string, version int64, i
 	return r.all.Update(ctx, name, version, in)
 }
 
-// pause keeps apart attempts that follow each other.
-func pause(ctx context.Context) error {
-	t := time.NewTimer(200 * time.Millisecond)
-	defer t.Stop()
-	select {
-	case <-t.C:
-		return nil
-	case <-ctx.Done():
-		return context.Cause(ctx)
-	}
-}
+// retryPause is the time between attempts.
+const retryPause = 200 * time.Millisecond
 
 // open is the newest operation that brings a resource to a version and has not ended;
 // "" when there is none.
@@ -264,7 +256,7 @@ func (r *remote[In, Out]) wait(ctx context.Context, operation string) error {
 		if away.IsZero() || time.Since(began) > awayFor {
 			away = began
 		}
-		if !unsure(err) || time.Since(away) > awayFor || pause(ctx) != nil {
+		if !unsure(err) || time.Since(away) > awayFor || backoff.Sleep(ctx, retryPause) != nil {
 			return &waitError{operation, err}
 		}
 	}

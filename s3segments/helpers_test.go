@@ -46,7 +46,7 @@ func openStore(t *testing.T, c Config) *Store {
 		t.Fatal(err)
 	}
 	t.Cleanup(s.Close)
-	s.backoff = backoff{first: time.Millisecond, max: 2 * time.Millisecond}
+	s.backoff = retryDelay{first: time.Millisecond, max: 2 * time.Millisecond}
 	return s
 }
 

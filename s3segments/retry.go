@@ -13,16 +13,17 @@ import (
 
 	"github.com/aws/smithy-go"
 	smithyhttp "github.com/aws/smithy-go/transport/http"
+	"github.com/redoubtdb/redoubt/internal/base/backoff"
 )
 
-// backoff is how long to wait between attempts. The zero value has defaults.
-type backoff struct {
+// retryDelay is how long to wait between attempts. The zero value has defaults.
+type retryDelay struct {
 	first, max time.Duration // default 100 ms and 5 s
 }
 
 // after is the pause after the n-th failure in a row, from 1: doubled each
 // time up to max, and then between half and all of that by chance.
-func (b backoff) after(n int) time.Duration {
+func (b retryDelay) after(n int) time.Duration {
 	first, limit := b.first, b.max
 	if first <= 0 {
 		first = 100 * time.Millisecond
@@ -35,18 +36,6 @@ func (b backoff) after(n int) time.Duration {
 		d = min(limit, first<<(n-1))
 	}
 	return d/2 + rand.N(d/2+1)
-}
-
-// sleep waits, or returns ctx's cause when it ends first.
-func sleep(ctx context.Context, d time.Duration) error {
-	t := time.NewTimer(d)
-	defer t.Stop()
-	select {
-	case <-t.C:
-		return nil
-	case <-ctx.Done():
-		return context.Cause(ctx)
-	}
 }
 
 // errNoAnswer ends an attempt that took too long.
@@ -122,7 +111,7 @@ func (s *Store) do(ctx context.Context, op, what string, size int64, f func(cont
 			return fmt.Errorf("%s %s (attempt %d): %w", op, what, n, err)
 		}
 		s.log.Debug("s3 request failed, trying again", "op", op, "object", what, "attempt", n, "err", err)
-		if cause := sleep(ctx, s.backoff.after(n)); cause != nil {
+		if cause := backoff.Sleep(ctx, s.backoff.after(n)); cause != nil {
 			return fmt.Errorf("%s %s: %w", op, what, errors.Join(cause, err))
 		}
 	}

@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/redoubtdb/redoubt/internal/base/backoff"
 	"github.com/redoubtdb/redoubt/internal/base/broken"
 	"github.com/redoubtdb/redoubt/wal"
 )
@@ -60,7 +61,7 @@ type Sealer struct {
 	owner   *Owner
 	filter  func() FilterBuilder
 	limits  limits
-	backoff backoff
+	backoff retryDelay
 	log     *slog.Logger
 	wake    chan struct{} // the plan may have changed
 
@@ -195,7 +196,7 @@ func (s *Sealer) run(ctx context.Context) error {
 		}
 		failures++
 		s.fail(err)
-		if cause := sleep(ctx, s.backoff.after(failures)); cause != nil {
+		if cause := backoff.Sleep(ctx, s.backoff.after(failures)); cause != nil {
 			return cause
 		}
 	}

@@ -126,7 +126,7 @@ func seal(t *testing.T, s *Store, h *head, size int64, age time.Duration) (seale
 	entries, sealed := h.entries, h.sealed
 	h.mu.Unlock()
 	sealer = NewSealer(SealerConfig{Shard: NewShard(s, 0), Head: h, Epoch: 1, Sealed: sealed, Size: size, Age: age})
-	sealer.backoff = backoff{first: time.Millisecond, max: 5 * time.Millisecond}
+	sealer.backoff = retryDelay{first: time.Millisecond, max: 5 * time.Millisecond}
 	tell(sealer, entries...)
 	ctx, cancel := context.WithCancel(t.Context())
 	ended := make(chan error, 1)

@@ -111,7 +111,7 @@ type Store struct {
 
 	attempts int
 	timeout  time.Duration
-	backoff  backoff
+	backoff  retryDelay
 	log      *slog.Logger
 	metrics  Observer
 	outage   outage

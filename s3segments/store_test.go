@@ -33,7 +33,7 @@ func TestParseURL(t *testing.T) {
 }
 
 func TestBackoff(t *testing.T) {
-	b := backoff{}
+	b := retryDelay{}
 	for n := 1; n < 100; n++ {
 		want := 5 * time.Second
 		if n < 7 {

@@ -18,6 +18,8 @@ import (
 	"path/filepath"
 	"slices"
 	"time"
+
+	"github.com/redoubtdb/redoubt/internal/base/atomicfile"
 )
 
 const selfSignedFor = 10 * 365 * 24 * time.Hour
@@ -52,7 +54,7 @@ func SelfSigned(dir string, hosts, others []string, log *slog.Logger) (cert, key
 		b    []byte
 		mode os.FileMode
 	}{{key, keyPEM, 0o600}, {cert, certPEM, 0o644}} {
-		if err := replaceFile(f.name, f.b, f.mode); err != nil {
+		if err := atomicfile.Write(f.name, f.b, f.mode); err != nil {
 			return "", "", fmt.Errorf("make a certificate: %w", err)
 		}
 	}
@@ -83,14 +85,6 @@ func flawOf(cert, key string, hosts []string, now time.Time) (flaw, err error) {
 		}
 	}
 	return nil, nil
-}
-
-// replaceFile writes a file whole or not at all.
-func replaceFile(name string, b []byte, mode os.FileMode) error {
-	if err := os.WriteFile(name+".new", b, mode); err != nil {
-		return err
-	}
-	return os.Rename(name+".new", name)
 }
 
 func selfSigned(hosts []string, now time.Time) (cert, key []byte, err error) {

@@ -31,7 +31,6 @@ import (
 	"os/exec"
 	"strconv"
 	"strings"
-	"syscall"
 	"time"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
@@ -40,6 +39,7 @@ import (
 	"github.com/redoubtdb/redoubt/control/spec"
 	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/base/bytesize"
+	"github.com/redoubtdb/redoubt/internal/base/child"
 	"github.com/redoubtdb/redoubt/node/command"
 	"github.com/redoubtdb/redoubt/s3segments"
 	"github.com/redoubtdb/redoubt/snapshot"
@@ -281,9 +281,6 @@ func (w *Worker) Remove(ctx context.Context, cluster, name string) error {
 	return w.finish(ctx, cluster, snapshotNote(name))
 }
 
-// killAfter is how long a child may take to end when it is told to.
-const killAfter = 10 * time.Second
-
 // child runs this program for a cluster and returns what it prints. It ends with ctx.
 func (w *Worker) child(ctx context.Context, cluster string, args ...string) ([]byte, error) {
 	return w.childWith(ctx, cluster, nil, args)
@@ -299,13 +296,9 @@ func (w *Worker) childWith(ctx context.Context, cluster string, files []*os.File
 	if nice, err := exec.LookPath("nice"); err == nil {
 		program, args = nice, append([]string{"-n", "10", program}, args...)
 	}
-	cmd := exec.CommandContext(ctx, program, args...)
-	cmd.Env = append(append(environment(), w.cfg.Env...), reconcile.FenceEnv+"="+w.cfg.Fence.String())
-	cmd.Cancel = func() error { return cmd.Process.Signal(syscall.SIGTERM) }
-	cmd.ExtraFiles = files
-	cmd.WaitDelay = killAfter
-	var out, errs bytes.Buffer
-	cmd.Stdout, cmd.Stderr = &out, &errs
+	cmd := child.Command(ctx, program, args, append(environment(), w.cfg.Env...), w.cfg.Fence.String())
+	var out bytes.Buffer
+	cmd.Stdout, cmd.ExtraFiles = &out, files
 	err := cmd.Run()
 	if err == nil {
 		return out.Bytes(), nil
@@ -313,8 +306,7 @@ func (w *Worker) childWith(ctx context.Context, cluster string, files []*os.File
 	if ctx.Err() != nil {
 		return nil, context.Cause(ctx)
 	}
-	text := strings.TrimPrefix(strings.TrimSpace(errs.String()), "redoubt: ")
-	text = strings.ReplaceAll(text, "--skip-unsupported", "the cluster's skip_unsupported")
+	text := strings.ReplaceAll(cmd.Message(), "--skip-unsupported", "the cluster's skip_unsupported")
 	if text == "" {
 		text = err.Error()
 	}

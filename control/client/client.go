@@ -30,6 +30,7 @@ import (
 
 	"github.com/redoubtdb/redoubt/control/spec"
 	"github.com/redoubtdb/redoubt/control/wire"
+	"github.com/redoubtdb/redoubt/internal/base/backoff"
 )
 
 const (
@@ -80,7 +81,7 @@ func New(c Config) (*Client, error) {
 	if c.TokenSource == nil {
 		c.TokenSource = func(context.Context) (wire.Secret, error) { return c.Token, nil }
 	}
-	cl := &Client{base: u, token: c.TokenSource, agent: c.UserAgent, pause: sleep, http: &http.Client{
+	cl := &Client{base: u, token: c.TokenSource, agent: c.UserAgent, pause: backoff.Sleep, http: &http.Client{
 		// The API redirects nobody, and the token is for it alone.
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 		Transport:     c.Transport,
@@ -117,17 +118,6 @@ func transport(ca []byte) (http.RoundTripper, error) {
 
 // Close ends idle connections.
 func (c *Client) Close() { c.http.CloseIdleConnections() }
-
-func sleep(ctx context.Context, d time.Duration) error {
-	t := time.NewTimer(d)
-	defer t.Stop()
-	select {
-	case <-t.C:
-		return nil
-	case <-ctx.Done():
-		return context.Cause(ctx)
-	}
-}
 
 // call is one request.
 type call struct {

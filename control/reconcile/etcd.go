@@ -3,6 +3,7 @@ package reconcile
 import (
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -95,12 +96,12 @@ func (s EtcdShards) Project(ctx context.Context, cluster string, keys map[string
 
 // difference is what makes keys of what there is: all puts, then all deletions.
 func difference(base string, have, want map[string]string) (ops []clientv3.Op) {
-	for _, k := range sortedKeys(want) {
+	for _, k := range slices.Sorted(maps.Keys(want)) {
 		if v, ok := have[k]; !ok || v != want[k] {
 			ops = append(ops, clientv3.OpPut(base+k, want[k]))
 		}
 	}
-	for _, k := range sortedKeys(have) {
+	for _, k := range slices.Sorted(maps.Keys(have)) {
 		if _, ok := want[k]; !ok {
 			ops = append(ops, clientv3.OpDelete(base+k))
 		}
@@ -117,13 +118,4 @@ func (s EtcdShards) commit(ctx context.Context, ops []clientv3.Op) error {
 		return ErrDeposed
 	}
 	return nil
-}
-
-func sortedKeys(m map[string]string) []string {
-	out := make([]string, 0, len(m))
-	for k := range m {
-		out = append(out, k)
-	}
-	slices.Sort(out)
-	return out
 }

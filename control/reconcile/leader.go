@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/redoubtdb/redoubt/internal/base/child"
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.etcd.io/etcd/client/v3/concurrency"
 )
@@ -76,7 +77,7 @@ func (f Fence) Check(ctx context.Context, cli *clientv3.Client) error {
 }
 
 // FenceEnv is the variable with which children of a control plane get its fence.
-const FenceEnv = "REDOUBT_LEADER"
+const FenceEnv = child.FenceEnv
 
 // String is what ParseFence reads.
 func (f Fence) String() string { return fmt.Sprintf("%s@%d", f.Key, f.CreateRevision) }

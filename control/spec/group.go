@@ -2,6 +2,7 @@ package spec
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 )
@@ -52,7 +53,7 @@ func (g *ParameterGroup) Validate() Problems {
 		p.add("family", "must be %q, or MemoryDB's %s, not %q", Family, strings.Join(memoryDBFamilies, " or "), g.Family)
 	}
 	checkDescription(&p, g.Description)
-	for _, name := range sortedKeys(g.Parameters) {
+	for _, name := range slices.Sorted(maps.Keys(g.Parameters)) {
 		p.check("parameters."+name, g.checkParameter(name))
 	}
 	checkTags(&p, g.Tags)

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"maps"
 	"math"
 	"slices"
 	"strings"
@@ -122,7 +123,7 @@ func (g *ParameterGroup) joinedOutputLimit() string {
 // Idle tells which parameters of a valid group have no effect, and why.
 func (g *ParameterGroup) Idle() []string {
 	var all []string
-	for _, name := range sortedKeys(g.Parameters) {
+	for _, name := range slices.Sorted(maps.Keys(g.Parameters)) {
 		if idle, ok := idleParameters[name]; ok {
 			all = append(all, name+": "+idle.why)
 		}

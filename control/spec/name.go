@@ -3,6 +3,7 @@ package spec
 import (
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -57,7 +58,7 @@ func checkTags(p *Problems, tags map[string]string) {
 	if len(tags) > maxTags {
 		p.add("tags", "there may be at most %d, not %d", maxTags, len(tags))
 	}
-	for _, k := range sortedKeys(tags) {
+	for _, k := range slices.Sorted(maps.Keys(tags)) {
 		path := "tags." + k
 		if n := utf8.RuneCountInString(k); n == 0 || n > maxTagKey {
 			p.add(path, "the key must have 1 to %d characters, not %d", maxTagKey, n)
@@ -84,15 +85,6 @@ func checkText(p *Problems, path, text string) {
 			return
 		}
 	}
-}
-
-func sortedKeys[V any](m map[string]V) []string {
-	keys := make([]string, 0, len(m))
-	for k := range m {
-		keys = append(keys, k)
-	}
-	slices.Sort(keys)
-	return keys
 }
 
 // noNil makes lists and maps that were left out empty ones, so that they are the

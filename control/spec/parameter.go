@@ -3,6 +3,7 @@ package spec
 import (
 	"errors"
 	"fmt"
+	"maps"
 	"math"
 	"slices"
 	"strconv"
@@ -26,7 +27,7 @@ func LookupParameter(name string) (Parameter, bool) {
 }
 
 // ParameterNames are all that a group may have, in order.
-func ParameterNames() []string { return sortedKeys(parameters) }
+func ParameterNames() []string { return slices.Sorted(maps.Keys(parameters)) }
 
 // CheckParameter judges a setting of a parameter group.
 func CheckParameter(name, value string) error {

@@ -4,7 +4,9 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
+	"maps"
 	"os"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -165,7 +167,7 @@ any number of clusters. "default" is there always, and empty.
 		heads: []string{"NAME", "PARAMETERS", "VERSION", "STATUS"},
 		row: func(r *wire.Resource[spec.ParameterGroup]) []string {
 			var all []string
-			for _, name := range sortedParameters(r.Spec.Parameters) {
+			for _, name := range slices.Sorted(maps.Keys(r.Spec.Parameters)) {
 				all = append(all, name+"="+r.Spec.Parameters[name])
 			}
 			return []string{r.Spec.Name, strings.Join(all, ", "), strconv.FormatInt(r.Version, 10), phaseOf(r.Status)}
@@ -173,14 +175,6 @@ any number of clusters. "default" is there always, and empty.
 	}
 	cmd.AddCommand(r.commands()...)
 	return cmd
-}
-
-func sortedParameters(m map[string]string) []string {
-	all := map[string]any{}
-	for k := range m {
-		all[k] = nil
-	}
-	return sortedKeys(all)
 }
 
 // resetParameters takes settings out, as null does in a PATCH.

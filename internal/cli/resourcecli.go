@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
+	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -262,7 +263,7 @@ func (r *resourceCLI[In, Out]) print(w io.Writer, found *wire.Resource[Out]) err
 		return err
 	}
 	rows := [][2]string{{"name", fmt.Sprint(spec["name"])}}
-	for _, name := range sortedKeys(spec) {
+	for _, name := range slices.Sorted(maps.Keys(spec)) {
 		if name == "name" {
 			continue
 		}

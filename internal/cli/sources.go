@@ -138,12 +138,3 @@ func unknownKey(key string, known []string) error {
 	}
 	return fmt.Errorf("unknown key %q; keys are the names of flags, without the dashes before them", key)
 }
-
-func sortedKeys(m map[string]any) []string {
-	keys := make([]string, 0, len(m))
-	for k := range m {
-		keys = append(keys, k)
-	}
-	slices.Sort(keys)
-	return keys
-}

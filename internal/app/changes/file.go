@@ -7,9 +7,9 @@ import (
 	"io"
 	"io/fs"
 	"os"
-	"path/filepath"
 	"strings"
 
+	"github.com/redoubtdb/redoubt/internal/base/atomicfile"
 	"github.com/redoubtdb/redoubt/internal/base/flock"
 	"github.com/redoubtdb/redoubt/internal/base/textfile"
 )
@@ -71,14 +71,7 @@ func (s *FileSink) Position(context.Context) (*Position, error) {
 // Begin implements Sink. The file's name is made durable here, or a restart would begin at a later "now". To lose a
 // later renaming only repeats changes.
 func (s *FileSink) Begin(_ context.Context, p Position) error {
-	if err := s.store(p); err != nil {
-		return err
-	}
-	dir, err := os.Open(filepath.Dir(s.path))
-	if err != nil {
-		return err
-	}
-	return errors.Join(dir.Sync(), dir.Close())
+	return atomicfile.Write(s.path, s.content(p), 0o600)
 }
 
 // Deliver implements Sink.
@@ -86,17 +79,7 @@ func (s *FileSink) Deliver(ctx context.Context, b Batch) error {
 	if err := s.send(ctx, b); err != nil {
 		return err
 	}
-	return s.store(b.To)
+	return atomicfile.Checkpoint(s.path, s.content(b.To), 0o600)
 }
 
-func (s *FileSink) store(p Position) error {
-	f, err := os.OpenFile(s.path+".new", os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
-	if err != nil {
-		return err
-	}
-	_, err = fmt.Fprintf(f, "%s\n%s\n", p, s.stream)
-	if err := errors.Join(err, f.Sync(), f.Close()); err != nil {
-		return err
-	}
-	return os.Rename(f.Name(), s.path)
-}
+func (s *FileSink) content(p Position) []byte { return fmt.Appendf(nil, "%s\n%s\n", p, s.stream) }

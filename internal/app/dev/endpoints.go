@@ -9,7 +9,7 @@ import (
 	"path/filepath"
 	"time"
 
-	"syscall"
+	"github.com/redoubtdb/redoubt/internal/base/atomicfile"
 )
 
 // ErrNotRunning: no dev runs on the directory.
@@ -152,33 +152,10 @@ func removeEndpoints(dir string) error {
 	return err
 }
 
-// writeFile makes a file that only its owner can read, by a rename, so that
-// nobody sees half of it, and durable, so that a power loss does not either.
+// writeFile durably replaces a file that only its owner can read.
 func writeFile(path string, b []byte) error {
-	dir := filepath.Dir(path)
-	f, err := os.CreateTemp(dir, "."+filepath.Base(path)+"-*") // mode 0600
-	if err != nil {
-		return fmt.Errorf("dev: %w", err)
-	}
-	_, err = f.Write(b)
-	err = errors.Join(err, f.Sync(), f.Close())
-	if err == nil {
-		err = os.Rename(f.Name(), path)
-	}
-	if err != nil {
-		return fmt.Errorf("dev: write %s: %w", path, errors.Join(err, os.Remove(f.Name())))
-	}
-	return syncDir(dir)
-}
-
-func syncDir(dir string) error {
-	d, err := os.Open(dir)
-	if err != nil {
-		return fmt.Errorf("dev: %w", err)
-	}
-	defer d.Close()
-	if err := d.Sync(); err != nil && !errors.Is(err, syscall.EINVAL) { // not every file system can
-		return fmt.Errorf("dev: sync %s: %w", dir, err)
+	if err := atomicfile.Write(path, b, 0o600); err != nil {
+		return fmt.Errorf("dev: write %s: %w", path, err)
 	}
 	return nil
 }

@@ -5,6 +5,8 @@ import (
 	"bytes"
 	"compress/gzip"
 	"errors"
+	"maps"
+	"slices"
 	"strings"
 	"testing"
 )
@@ -247,7 +249,7 @@ func archive(t *testing.T, files map[string]string) []byte {
 	var buffer bytes.Buffer
 	zipped := gzip.NewWriter(&buffer)
 	packed := tar.NewWriter(zipped)
-	for _, name := range sortedKeys(files) {
+	for _, name := range slices.Sorted(maps.Keys(files)) {
 		header := &tar.Header{Name: name, Mode: 0o644, Size: int64(len(files[name]))}
 		if err := packed.WriteHeader(header); err != nil {
 			t.Fatal(err)

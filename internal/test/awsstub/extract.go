@@ -7,7 +7,9 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"path"
+	"slices"
 	"strings"
 )
 
@@ -73,7 +75,7 @@ type Unread map[string]error
 
 func (u Unread) Error() string {
 	var lines []string
-	for _, folder := range sortedKeys(u) {
+	for _, folder := range slices.Sorted(maps.Keys(u)) {
 		lines = append(lines, fmt.Sprintf("%s: %v", folder, u[folder]))
 	}
 	return fmt.Sprintf("%d types could not be read:\n%s", len(u), strings.Join(lines, "\n"))
@@ -81,7 +83,7 @@ func (u Unread) Error() string {
 
 func (s *Schema) addAll(texts map[string]string) error {
 	unread := Unread{}
-	for _, folder := range sortedKeys(texts) {
+	for _, folder := range slices.Sorted(maps.Keys(texts)) {
 		if err := s.add(folder, texts[folder]); err != nil {
 			unread[folder] = err
 		}

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"sort"
 )
 
 // Schema is what a provider tells Terraform of itself.
@@ -90,13 +89,4 @@ func only(all map[string]Block, names []string) map[string]Block {
 		}
 	}
 	return chosen
-}
-
-func sortedKeys[V any](m map[string]V) []string {
-	keys := make([]string, 0, len(m))
-	for key := range m {
-		keys = append(keys, key)
-	}
-	sort.Strings(keys)
-	return keys
 }

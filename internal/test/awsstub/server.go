@@ -4,7 +4,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"os"
+	"slices"
 
 	"github.com/hashicorp/terraform-plugin-go/tfprotov5"
 	"github.com/hashicorp/terraform-plugin-go/tfprotov5/tf5server"
@@ -136,7 +138,7 @@ var nestings = map[string]tfprotov5.SchemaNestedBlockNestingMode{
 
 func (b *Block) protocol() (*tfprotov5.SchemaBlock, error) {
 	block := &tfprotov5.SchemaBlock{}
-	for _, name := range sortedKeys(b.Attributes) {
+	for _, name := range slices.Sorted(maps.Keys(b.Attributes)) {
 		attribute := b.Attributes[name]
 		//lint:ignore SA1019 deprecated for use outside of tools that read Terraform's JSON, which this is
 		kind, err := tftypes.ParseJSONType(attribute.Type)
@@ -147,7 +149,7 @@ func (b *Block) protocol() (*tfprotov5.SchemaBlock, error) {
 			Name: name, Type: kind, Required: attribute.Required, Optional: attribute.Optional, Computed: attribute.Computed,
 		})
 	}
-	for _, name := range sortedKeys(b.Blocks) {
+	for _, name := range slices.Sorted(maps.Keys(b.Blocks)) {
 		nested := b.Blocks[name]
 		inner, err := nested.Block.protocol()
 		if err != nil {

@@ -2,6 +2,7 @@ package main
 
 import (
 	"fmt"
+	"maps"
 	"os"
 	"slices"
 	"strings"
@@ -72,7 +73,7 @@ func (r *Report) writeExcused(b *strings.Builder) {
 		return
 	}
 	b.WriteString("\n### Not applicable, and why\n")
-	for _, reason := range sortedKeys(tests) {
+	for _, reason := range slices.Sorted(maps.Keys(tests)) {
 		fmt.Fprintf(b, "\n%s (%d):\n\n", reason, len(tests[reason]))
 		for _, t := range tests[reason] {
 			fmt.Fprintf(b, "- %s\n", code(t))
@@ -132,15 +133,6 @@ func code(text string) string {
 		return r
 	}, text)
 	return "`" + strings.TrimSpace(shorten(text)) + "`"
-}
-
-func sortedKeys[V any](m map[string]V) []string {
-	keys := make([]string, 0, len(m))
-	for k := range m {
-		keys = append(keys, k)
-	}
-	slices.Sort(keys)
-	return keys
 }
 
 // Marks of the generated part of a Markdown file.

@@ -4,12 +4,12 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
 	"unicode"
 
+	"github.com/redoubtdb/redoubt/internal/base/atomicfile"
 	"github.com/redoubtdb/redoubt/internal/base/textfile"
 	"github.com/redoubtdb/redoubt/node/acl"
 	"github.com/redoubtdb/redoubt/node/command"
@@ -105,47 +105,16 @@ func (u *Users) load() error {
 
 // save makes the ACL file what the users are now: wholly or not at all, and on disk when
 // it returns.
-func (u *Users) save() (err error) {
+func (u *Users) save() error {
 	var all []*acl.User
 	for _, name := range u.names() {
 		all = append(all, u.get(name))
 	}
 	text, err := u.grammar.FormatFile(all)
+	if err == nil {
+		err = atomicfile.Write(u.file, []byte(text), 0o600)
+	}
 	if err != nil {
-		return fmt.Errorf("save users: %w", err)
-	}
-	dir := filepath.Dir(u.file)
-	f, err := os.CreateTemp(dir, filepath.Base(u.file)+".tmp-") // readable by its owner only
-	if err != nil {
-		return fmt.Errorf("save users: %w", err)
-	}
-	defer func() {
-		if err != nil {
-			err = fmt.Errorf("save users: %w", errors.Join(err, f.Close(), os.Remove(f.Name())))
-		}
-	}()
-	if _, err = f.WriteString(text); err != nil {
-		return err
-	}
-	if err = f.Sync(); err != nil {
-		return err
-	}
-	if err = os.Rename(f.Name(), u.file); err != nil {
-		return err
-	}
-	if err := f.Close(); err != nil {
-		return fmt.Errorf("save users: %w", err)
-	}
-	return syncDir(dir)
-}
-
-// syncDir makes a rename in dir last.
-func syncDir(dir string) error {
-	d, err := os.Open(dir)
-	if err != nil {
-		return fmt.Errorf("save users: %w", err)
-	}
-	if err := errors.Join(d.Sync(), d.Close()); err != nil {
 		return fmt.Errorf("save users: %w", err)
 	}
 	return nil

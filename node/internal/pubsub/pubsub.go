@@ -7,6 +7,7 @@
 package pubsub
 
 import (
+	"maps"
 	"slices"
 
 	"github.com/redoubtdb/redoubt/node/command"
@@ -133,7 +134,7 @@ func (t *Table[L]) Memory(l L) int64 {
 // Of are the names that l listens to, in order.
 func (t *Table[L]) Of(l L, k Kind) []string {
 	if s := t.of[l]; s != nil {
-		return sorted(s.names[k])
+		return slices.Sorted(maps.Keys(s.names[k]))
 	}
 	return nil
 }
@@ -173,13 +174,4 @@ func (t *Table[L]) EachPattern(channel []byte, fn func(pattern string, l L)) {
 			fn(pattern, l)
 		}
 	}
-}
-
-func sorted(names map[string]struct{}) []string {
-	all := make([]string, 0, len(names))
-	for name := range names {
-		all = append(all, name)
-	}
-	slices.Sort(all)
-	return all
 }

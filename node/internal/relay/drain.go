@@ -7,6 +7,8 @@ import (
 	"net"
 	"sync/atomic"
 	"time"
+
+	"github.com/redoubtdb/redoubt/internal/base/backoff"
 )
 
 const (
@@ -53,7 +55,7 @@ func (r *Relay) Drain(ctx context.Context) error {
 		if left == 0 {
 			return nil
 		}
-		if err := pause(ctx, drainStep); err != nil {
+		if err := backoff.Sleep(ctx, drainStep); err != nil {
 			return err
 		}
 	}

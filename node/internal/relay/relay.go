@@ -20,6 +20,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/redoubtdb/redoubt/internal/base/backoff"
 	"github.com/redoubtdb/redoubt/node/internal/channel"
 )
 
@@ -110,7 +111,7 @@ func (r *Relay) accept() {
 		if err != nil {
 			// Out of file descriptors, most likely: wait for some to be freed.
 			r.cfg.Logger.Warn("accept", "err", err)
-			if pause(r.ctx, 100*time.Millisecond) != nil {
+			if backoff.Sleep(r.ctx, 100*time.Millisecond) != nil {
 				return
 			}
 			continue
@@ -255,7 +256,7 @@ func (r *Relay) reach(c *Client) (*tls.Conn, *upstream, error) {
 		}
 		r.leave(to)
 		r.cfg.Logger.Debug("the node that was found does not take a client, trying again", "node", t.Addr, "err", err)
-		if pause(ctx, tryEvery) != nil {
+		if backoff.Sleep(ctx, tryEvery) != nil {
 			return nil, nil, err
 		}
 	}
@@ -383,17 +384,5 @@ func (r *Relay) takeBack(c *Client, up *tls.Conn, said <-chan error, frames *cha
 			return err
 		}
 		c.Early = append(c.Early, b...)
-	}
-}
-
-// pause waits for d.
-func pause(ctx context.Context, d time.Duration) error {
-	t := time.NewTimer(d)
-	defer t.Stop()
-	select {
-	case <-t.C:
-		return nil
-	case <-ctx.Done():
-		return ctx.Err()
 	}
 }

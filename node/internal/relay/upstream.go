@@ -5,6 +5,8 @@ import (
 	"errors"
 	"os"
 	"time"
+
+	"github.com/redoubtdb/redoubt/internal/base/backoff"
 )
 
 const (
@@ -68,7 +70,7 @@ func (r *Relay) mind(u *upstream) {
 			r.cfg.Logger.Warn("the node that clients were passed on to does not answer any more", "node", u.Addr)
 			return
 		}
-		if pause(u.ctx, askEvery) != nil {
+		if backoff.Sleep(u.ctx, askEvery) != nil {
 			return
 		}
 	}

@@ -7,6 +7,7 @@ import (
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
+	"github.com/redoubtdb/redoubt/internal/base/backoff"
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
 )
 
@@ -34,7 +35,7 @@ func endLeaseEarly(ctx context.Context, e *Env) error {
 	if _, err := e.takeover(ctx, p); err != nil {
 		return err
 	}
-	return pause(ctx, longer)
+	return backoff.Sleep(ctx, longer)
 }
 
 // revokeLease ends the lease of a primary's term behind its back. Nobody signs that

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/redoubtdb/redoubt/internal/base/backoff"
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
 )
 
@@ -42,7 +43,7 @@ func killEtcdLeader(ctx context.Context, e *Env) (err error) {
 	if err := e.awaitNewLeader(ctx, i); err != nil {
 		return err
 	}
-	return pause(ctx, longer)
+	return backoff.Sleep(ctx, longer)
 }
 
 // awaitNewLeader waits until etcd has another leader than the one that it lost.
@@ -66,7 +67,7 @@ func killEtcdFollower(ctx context.Context, e *Env) (err error) {
 	e.record.hit("")
 	e.logf("kill -9 %s, a follower", memberName(i))
 	e.C.Etcd.Kill(i)
-	return pause(ctx, down)
+	return backoff.Sleep(ctx, down)
 }
 
 // killEtcdQuorum leaves one member, which can decide nothing.
@@ -102,7 +103,7 @@ func (e *Env) stopEtcd(ctx context.Context, leader bool, d time.Duration) (err e
 	e.record.hit("")
 	e.logf("SIGSTOP %s (leader: %v) for %v", memberName(i), leader, d)
 	e.C.Etcd.Stop(i)
-	return pause(ctx, d)
+	return backoff.Sleep(ctx, d)
 }
 
 // noSpace makes etcd refuse everything that stores: appends, and the leases that
@@ -120,5 +121,5 @@ func noSpace(ctx context.Context, e *Env) (err error) {
 		return err
 	}
 	e.record.hit("")
-	return pause(ctx, d)
+	return backoff.Sleep(ctx, d)
 }

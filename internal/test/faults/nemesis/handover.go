@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/redoubtdb/redoubt/etcdfence"
+	"github.com/redoubtdb/redoubt/internal/base/backoff"
 	"github.com/redoubtdb/redoubt/node"
 )
 
@@ -23,7 +24,7 @@ func handOvers(ctx context.Context, e *Env) error {
 		if err := e.handOver(ctx, named); err != nil {
 			return err
 		}
-		if err := pause(ctx, gap); err != nil {
+		if err := backoff.Sleep(ctx, gap); err != nil {
 			return err
 		}
 	}
@@ -99,7 +100,7 @@ func (e *Env) requestUntilHeeded(ctx context.Context, epoch int64, to string) (t
 			return now, fmt.Errorf("%w within %v: no hand-over from epoch %d to %q: %w", ErrNotRecovered, recoverWithin, epoch, to, err)
 		}
 		e.logf("no hand-over from epoch %d to %q yet (%v), asking again", epoch, to, err)
-		if err := pause(ctx, retryPause); err != nil {
+		if err := backoff.Sleep(ctx, retryPause); err != nil {
 			return now, err
 		}
 	}

@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/redoubtdb/redoubt/internal/base/backoff"
 	"github.com/redoubtdb/redoubt/internal/test/faults/cluster"
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
 )
@@ -90,5 +91,5 @@ func (e *Env) fallBehind(ctx context.Context, n target) error {
 	if err != nil {
 		return err
 	}
-	return pause(ctx, compacted)
+	return backoff.Sleep(ctx, compacted)
 }

@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/redoubtdb/redoubt/internal/base/backoff"
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
 )
 
@@ -79,7 +80,7 @@ func lateAppend(ctx context.Context, e *Env) (err error) {
 	if err != nil {
 		return err
 	}
-	if err := pause(ctx, settle); err != nil {
+	if err := backoff.Sleep(ctx, settle); err != nil {
 		return err
 	}
 	others.heal()
@@ -102,7 +103,7 @@ func (e *Env) etcdLinksBut(id string) links {
 // fault broke, its term may end over asking for that: then nothing is held but
 // what it asked, and that arrives late.
 func (e *Env) awaitHeldAppend(ctx context.Context, p target) error {
-	if err := pause(ctx, settle); err != nil { // what had passed before is in the log then
+	if err := backoff.Sleep(ctx, settle); err != nil { // what had passed before is in the log then
 		return err
 	}
 	return e.await(ctx, "an append of "+p.ID+" is on its way", func(ctx context.Context) error {
@@ -153,7 +154,7 @@ func (e *Env) awaitVacancy(ctx context.Context, epoch int64) error {
 			if st.Leader == nil || st.Leader.Epoch > epoch {
 				return nil
 			}
-			if err := pause(ctx, pollEvery); err != nil {
+			if err := backoff.Sleep(ctx, pollEvery); err != nil {
 				return err
 			}
 		}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/redoubtdb/redoubt/internal/base/backoff"
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
 )
 
@@ -53,7 +54,7 @@ func slowEtcd(ctx context.Context, e *Env) error {
 	l.delay(testenv.Up, delay)
 	l.delay(testenv.Down, delay)
 	e.record.hit("")
-	return pause(ctx, e.scaled(e.lease(1.5, 2)))
+	return backoff.Sleep(ctx, e.scaled(e.lease(1.5, 2)))
 }
 
 func cutPrimaryFromEtcd(ctx context.Context, e *Env) error {
@@ -83,7 +84,7 @@ func (e *Env) isolatePrimary(ctx context.Context, how string, fault func(links))
 	if _, err := e.takeover(ctx, p); err != nil {
 		return err
 	}
-	return pause(ctx, longer)
+	return backoff.Sleep(ctx, longer)
 }
 
 func replicaCutFromEtcd(ctx context.Context, e *Env) error {
@@ -102,7 +103,7 @@ func replicaCutFromEtcd(ctx context.Context, e *Env) error {
 		e.logf("drop all packets between %s and etcd for %v", n.ID, d)
 		l.drop(testenv.Up, testenv.Down)
 	}
-	return pause(ctx, d)
+	return backoff.Sleep(ctx, d)
 }
 
 // slowReplica makes both a replica's data and etcd's answers about the end of the log old by many
@@ -118,7 +119,7 @@ func slowReplica(ctx context.Context, e *Env) error {
 	e.logf("etcd's answers to %s come %v late", n.ID, delay)
 	l.delay(testenv.Down, delay)
 	e.record.hit(n.ID)
-	return pause(ctx, e.scaled(e.lease(1, 1.5)))
+	return backoff.Sleep(ctx, e.scaled(e.lease(1, 1.5)))
 }
 
 // lostAnswers loses what etcd says to the primary, several times and each time
@@ -136,12 +137,12 @@ func lostAnswers(ctx context.Context, e *Env) error {
 		lost, between := e.lease(0.05, 0.3), e.lease(0.1, 0.3)
 		e.logf("lose etcd's answers to %s for %v", p.ID, lost)
 		l.drop(testenv.Down)
-		if err := pause(ctx, lost); err != nil {
+		if err := backoff.Sleep(ctx, lost); err != nil {
 			return err
 		}
 		l.reset()
 		l.heal()
-		if err := pause(ctx, between); err != nil {
+		if err := backoff.Sleep(ctx, between); err != nil {
 			return err
 		}
 	}
@@ -165,12 +166,12 @@ func slowAnswers(ctx context.Context, e *Env) error {
 	e.logf("etcd's answers to %s come %v late", p.ID, delay)
 	e.record.hit(p.ID)
 	l.delay(testenv.Down, delay)
-	if err := pause(ctx, slow); err != nil {
+	if err := backoff.Sleep(ctx, slow); err != nil {
 		return err
 	}
 	e.logf("%s is not heard by etcd any more", p.ID)
 	l.drop(testenv.Up)
-	if err := pause(ctx, delay+delay/4); err != nil {
+	if err := backoff.Sleep(ctx, delay+delay/4); err != nil {
 		return err
 	}
 	e.logf("%s does not hear from etcd any more", p.ID)
@@ -178,7 +179,7 @@ func slowAnswers(ctx context.Context, e *Env) error {
 	if _, err := e.takeover(ctx, p); err != nil {
 		return err
 	}
-	return pause(ctx, longer)
+	return backoff.Sleep(ctx, longer)
 }
 
 // renewalTimeout is how long a primary waits for the answer to a renewal, and from
@@ -196,7 +197,7 @@ func cutClients(ctx context.Context, e *Env) error {
 	e.logf("reset all clients' connections to %s for %v", p.ID, d)
 	e.record.hit(p.ID)
 	p.Client.Cut()
-	return pause(ctx, d)
+	return backoff.Sleep(ctx, d)
 }
 
 // dropClients loses requests, answers or both. When it is over, what was on its
@@ -220,7 +221,7 @@ func dropClients(ctx context.Context, e *Env) error {
 	e.logf("drop %s between clients and %s for %v (arriving later: %v)", what, p.ID, d, late)
 	e.record.hit(p.ID)
 	l.drop(dirs...)
-	if err := pause(ctx, d); err != nil {
+	if err := backoff.Sleep(ctx, d); err != nil {
 		return err
 	}
 	if !late {

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/redoubtdb/redoubt/internal/base/backoff"
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
 )
 
@@ -88,7 +89,7 @@ func isolateEtcdLeader(ctx context.Context, e *Env) error {
 	if err := e.awaitEtcdWithout(ctx, i); err != nil {
 		return err
 	}
-	return pause(ctx, longer)
+	return backoff.Sleep(ctx, longer)
 }
 
 // isolateEtcdFollower: the member answers nothing that needs the others, and what
@@ -107,7 +108,7 @@ func isolateEtcdFollower(ctx context.Context, e *Env) error {
 	if err := e.awaitProgress(ctx); err != nil {
 		return err
 	}
-	return pause(ctx, longer)
+	return backoff.Sleep(ctx, longer)
 }
 
 // splitWithEtcdLeader has the primary on the side of an isolated leader of etcd,
@@ -136,7 +137,7 @@ func splitWithEtcdLeader(ctx context.Context, e *Env) error {
 	if _, err := e.takeover(ctx, p); err != nil {
 		return err
 	}
-	return pause(ctx, longer)
+	return backoff.Sleep(ctx, longer)
 }
 
 // cutEtcdPair keeps two members from each other, one of them the leader, while the
@@ -157,7 +158,7 @@ func cutEtcdPair(ctx context.Context, e *Env) error {
 	if err := e.awaitProgress(ctx); err != nil {
 		return err
 	}
-	return pause(ctx, longer)
+	return backoff.Sleep(ctx, longer)
 }
 
 // dropEtcdPeers: all members live and hear nodes, and none hears another one. Nobody
@@ -169,7 +170,7 @@ func dropEtcdPeers(ctx context.Context, e *Env) error {
 	e.logf("%v between all members of etcd for %v", how, d)
 	e.record.hit("")
 	how.begin(l)
-	return pause(ctx, d)
+	return backoff.Sleep(ctx, d)
 }
 
 // deafEtcdLeader: the leader's messages are stored by the others and it never learns
@@ -202,7 +203,7 @@ func (e *Env) dropOneWay(ctx context.Context, how string, drop func(leader, othe
 	if err := e.awaitEtcdWithout(ctx, i); err != nil {
 		return err
 	}
-	return pause(ctx, longer)
+	return backoff.Sleep(ctx, longer)
 }
 
 // slowEtcdPeers: every entry takes two ways longer to reach a quorum, as between
@@ -214,7 +215,7 @@ func slowEtcdPeers(ctx context.Context, e *Env) error {
 	l.delay(testenv.Up, delay)
 	l.delay(testenv.Down, delay)
 	e.record.hit("")
-	return pause(ctx, e.scaled(e.lease(1.5, 2)))
+	return backoff.Sleep(ctx, e.scaled(e.lease(1.5, 2)))
 }
 
 // awaitEtcdWithout waits until etcd has another leader than the one that it lost,

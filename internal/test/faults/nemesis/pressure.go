@@ -8,6 +8,8 @@ import (
 	"os/exec"
 	"sync"
 	"time"
+
+	"github.com/redoubtdb/redoubt/internal/base/backoff"
 )
 
 const (
@@ -40,7 +42,7 @@ func pressure(ctx context.Context, e *Env) (err error) {
 		if err := e.pulse(pctx, e.between(50*time.Millisecond, 300*time.Millisecond)); err != nil && pctx.Err() == nil {
 			return err
 		}
-		_ = pause(pctx, e.between(100*time.Millisecond, 400*time.Millisecond))
+		_ = backoff.Sleep(pctx, e.between(100*time.Millisecond, 400*time.Millisecond))
 	}
 	if ctx.Err() != nil {
 		return context.Cause(ctx)
@@ -71,7 +73,7 @@ func (e *Env) writeLarge(ctx context.Context, r *rand.Rand) {
 		if r.IntN(2) == 0 && e.doOnPrimary(ctx, "DEL", key(n)) != nil {
 			refused++
 		}
-		_ = pause(ctx, time.Duration(r.Int64N(int64(200*time.Millisecond))))
+		_ = backoff.Sleep(ctx, time.Duration(r.Int64N(int64(200*time.Millisecond))))
 	}
 	hctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), healTimeout)
 	defer cancel()

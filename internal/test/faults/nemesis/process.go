@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/redoubtdb/redoubt/internal/base/backoff"
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
 )
 
@@ -40,7 +41,7 @@ func (e *Env) killPrimary(ctx context.Context, known bool) (err error) {
 	if _, err := e.takeover(ctx, p); err != nil {
 		return err
 	}
-	return pause(ctx, later)
+	return backoff.Sleep(ctx, later)
 }
 
 func killReplica(ctx context.Context, e *Env) (err error) {
@@ -53,7 +54,7 @@ func killReplica(ctx context.Context, e *Env) (err error) {
 	e.record.hit(n.ID)
 	defer func() { err = errors.Join(err, e.revive(n.ID, n.Proc)) }()
 	e.kill(n.Node)
-	return pause(ctx, down)
+	return backoff.Sleep(ctx, down)
 }
 
 // process is a process with the name that it has in the log.
@@ -100,7 +101,7 @@ func (e *Env) crash(ctx context.Context, all []process, down time.Duration) (err
 		e.logf("kill -9 %s", all[i].name)
 		all[i].Kill()
 	}
-	return pause(ctx, down)
+	return backoff.Sleep(ctx, down)
 }
 
 func stopPrimaryShort(ctx context.Context, e *Env) error {
@@ -127,7 +128,7 @@ func (e *Env) stopFor(ctx context.Context, n target, d time.Duration) (err error
 	e.record.hit(n.ID)
 	e.logf("SIGSTOP %s for %v", n.ID, d)
 	n.Proc.Stop()
-	return pause(ctx, d)
+	return backoff.Sleep(ctx, d)
 }
 
 // stopPrimaryLong lets the old primary go on only when it has been overtaken:
@@ -146,5 +147,5 @@ func stopPrimaryLong(ctx context.Context, e *Env) (err error) {
 	if _, err := e.takeover(ctx, p); err != nil {
 		return err
 	}
-	return pause(ctx, longer)
+	return backoff.Sleep(ctx, longer)
 }

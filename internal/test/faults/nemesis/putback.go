@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/redoubtdb/redoubt/internal/base/backoff"
 	"github.com/redoubtdb/redoubt/internal/test/faults/cluster"
 )
 
@@ -53,7 +54,7 @@ func putBackEtcd(ctx context.Context, e *Env) (err error) {
 		e.tellPutBack(false)
 	}()
 	e.logf("etcd's disks are replaced by an older copy, and it is away for another %v", away)
-	if err := pause(ctx, away); err != nil {
+	if err := backoff.Sleep(ctx, away); err != nil {
 		return err
 	}
 	if err := e.reviveEtcd(); err != nil {
@@ -162,9 +163,9 @@ func (e *Env) watchOldLog(ctx context.Context, d time.Duration) error {
 		st, err := e.C.State(ctx)
 		if err == nil && st.Leader != nil {
 			e.logf("%s leads the older log, under epoch %d", st.Leader.NodeID, st.Leader.Epoch)
-			return pause(ctx, 2*e.Lease)
+			return backoff.Sleep(ctx, 2*e.Lease)
 		}
-		if err := pause(ctx, pollEvery); err != nil {
+		if err := backoff.Sleep(ctx, pollEvery); err != nil {
 			return err
 		}
 	}

@@ -7,6 +7,8 @@ import (
 	"math/rand/v2"
 	"sync"
 	"time"
+
+	"github.com/redoubtdb/redoubt/internal/base/backoff"
 )
 
 // recoverWithin bounds how long the shard may take to be well after a fault was
@@ -64,7 +66,7 @@ type runner struct {
 }
 
 func (r *runner) step(ctx context.Context, s Step) error {
-	if err := pause(ctx, s.After); err != nil {
+	if err := backoff.Sleep(ctx, s.After); err != nil {
 		return err
 	}
 	shared := &claims{}
@@ -162,7 +164,7 @@ func (t *task) follow(ctx context.Context, host *task) error {
 	case <-ctx.Done():
 		return context.Cause(ctx)
 	}
-	if err := pause(ctx, t.after); err != nil {
+	if err := backoff.Sleep(ctx, t.after); err != nil {
 		return err
 	}
 	return t.run(ctx)

@@ -9,6 +9,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/redoubtdb/redoubt/internal/base/backoff"
 )
 
 // fake is a runner whose nemeses are a test's.
@@ -102,7 +104,7 @@ func TestStepEnds(t *testing.T) {
 	ctx, cancel := context.WithCancelCause(t.Context())
 	r := fake(func(Event) {}, quick("x", func(ctx context.Context, e *Env) error {
 		cancel(why)
-		return pause(ctx, time.Hour)
+		return backoff.Sleep(ctx, time.Hour)
 	}))
 	if err := r.step(ctx, Step{Nemesis: "x"}); err != why {
 		t.Errorf("ended with %v, want %v", err, why)
@@ -181,7 +183,7 @@ func TestGuestIsEndedWithItsHost(t *testing.T) {
 		}),
 		quick("guest", func(ctx context.Context, _ *Env) error {
 			close(begun)
-			return pause(ctx, time.Hour)
+			return backoff.Sleep(ctx, time.Hour)
 		}))
 	if err := r.step(t.Context(), Step{Nemesis: "host", During: &Step{Nemesis: "guest"}}); !errors.Is(err, boom) {
 		t.Errorf("error: %v", err)

@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/redoubtdb/redoubt/internal/base/backoff"
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
 )
 
@@ -23,7 +24,7 @@ func killS3(ctx context.Context, e *Env) (err error) {
 	e.record.hit("")
 	e.logf("kill -9 S3 for %v", down)
 	s3.Kill()
-	return pause(ctx, down)
+	return backoff.Sleep(ctx, down)
 }
 
 func stopS3(ctx context.Context, e *Env) (err error) {
@@ -33,7 +34,7 @@ func stopS3(ctx context.Context, e *Env) (err error) {
 	e.record.hit("")
 	e.logf("SIGSTOP S3 for %v", d)
 	s3.Stop()
-	return pause(ctx, d)
+	return backoff.Sleep(ctx, d)
 }
 
 func slowS3(ctx context.Context, e *Env) error {
@@ -50,7 +51,7 @@ func slowS3(ctx context.Context, e *Env) error {
 		l.each(func(p *testenv.Proxy) { p.Throttle(testenv.Up, rate) })
 	}
 	e.record.hit("")
-	return pause(ctx, d)
+	return backoff.Sleep(ctx, d)
 }
 
 // s3Links are those of all nodes.
@@ -79,7 +80,7 @@ func s3Away(ctx context.Context, e *Env) (err error) {
 			return err
 		}
 	}
-	if err := pause(ctx, e.scaled(awayFor)-time.Since(begun)); err != nil {
+	if err := backoff.Sleep(ctx, e.scaled(awayFor)-time.Since(begun)); err != nil {
 		return err
 	}
 	if err := back(); err != nil {
@@ -125,7 +126,7 @@ func (e *Env) fillHead(ctx context.Context) error {
 			e.logf("the head is full at write %d: %v", n, err)
 			return nil
 		case err != nil:
-			if err := pause(ctx, retryPause); err != nil {
+			if err := backoff.Sleep(ctx, retryPause); err != nil {
 				return err
 			}
 		case ctx.Err() != nil:

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"time"
 
+	"github.com/redoubtdb/redoubt/internal/base/backoff"
 	"github.com/redoubtdb/redoubt/internal/test/faults/workload"
 )
 
@@ -13,7 +14,7 @@ func slowTransaction(ctx context.Context, e *Env) error {
 	for range 2 {
 		named, lead := e.coin(), e.between(20*time.Millisecond, 200*time.Millisecond)
 		e.transfer(ctx, workload.Slow, recoverWithin)
-		if err := pause(ctx, lead); err != nil {
+		if err := backoff.Sleep(ctx, lead); err != nil {
 			return err
 		}
 		if err := e.handOver(ctx, named); err != nil {
@@ -29,7 +30,7 @@ func largeTransactions(ctx context.Context, e *Env) (err error) {
 	const count, interval = 5, 500 * time.Millisecond
 	how, lead := e.Rand.IntN(3), e.between(0, 200*time.Millisecond)
 	e.transfer(ctx, workload.Large, recoverWithin)
-	if err := pause(ctx, lead); err != nil {
+	if err := backoff.Sleep(ctx, lead); err != nil {
 		return err
 	}
 	back := e.takeS3Away(how)
@@ -38,7 +39,7 @@ func largeTransactions(ctx context.Context, e *Env) (err error) {
 	for range count {
 		next := time.Now().Add(interval)
 		e.transfer(ctx, workload.Large, interval) // all clients may be waiting for S3
-		if err := pause(ctx, time.Until(next)); err != nil {
+		if err := backoff.Sleep(ctx, time.Until(next)); err != nil {
 			return err
 		}
 	}
