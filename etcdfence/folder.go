@@ -12,13 +12,13 @@ import (
 // watchFolder calls fn with the values of all keys of a cluster that begin with prefix, by
 // what follows it, now and after each change, until ctx ends. It survives etcd being
 // away. fn must not keep the map.
-func (s *Shard) watchFolder(ctx context.Context, prefix string, fn func(map[string]string)) error {
-	return s.keepCurrent(ctx, &folderView{s: s, prefix: prefix, fn: fn}, prefix, clientv3.WithPrefix())
+func (c *Cluster) watchFolder(ctx context.Context, prefix string, fn func(map[string]string)) error {
+	return c.keepCurrent(ctx, &folderView{c: c, prefix: prefix, fn: fn}, prefix, clientv3.WithPrefix())
 }
 
 // folderView is the view behind watchFolder.
 type folderView struct {
-	s      *Shard
+	c      *Cluster
 	prefix string
 	fn     func(map[string]string)
 	values map[string]string
@@ -26,7 +26,7 @@ type folderView struct {
 }
 
 func (v *folderView) Sync(ctx context.Context) (int64, error) {
-	resp, err := v.s.read(ctx, clientv3.OpGet(v.prefix, clientv3.WithPrefix()))
+	resp, err := v.c.read(ctx, clientv3.OpGet(v.prefix, clientv3.WithPrefix()))
 	if err != nil {
 		return 0, fmt.Errorf("list %s: %w", v.prefix, err)
 	}

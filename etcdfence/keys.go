@@ -14,48 +14,51 @@ const (
 	seqDigits = 20
 )
 
-// keys are the etcd keys of one shard; see the package comment.
-type keys struct {
-	nodes      string // prefix, with its slash
-	observers  string // prefix, with its slash
-	relays     string // prefix, with its slash
-	users      string // prefix, with its slash
-	parameters string // prefix, with its slash
-	shard      string // prefix, with its slash
-	leader     string
-	sealed     string
-	owner      string
-	handover   string
-	renewed    string
-	log        string // prefix, with its slash
-	logEnd     string // first key past the log
-	pieces     string // prefix, with its slash
-	piecesEnd  string // first key past the pieces
+// folders are the prefixes, each with its slash, of the keys that all shards of a cluster share.
+type folders struct {
+	nodes, observers, relays, users, parameters string
 }
 
-func newKeys(cluster string, shard int) keys {
+func newFolders(cluster string) folders {
 	base := root + cluster + "/"
-	p := base + fmt.Sprintf("shards/%04d/", shard)
-	return keys{
+	return folders{
 		nodes:      base + "nodes/",
 		observers:  base + "observers/",
 		relays:     base + "relays/",
 		users:      base + "users/",
 		parameters: base + "parameters/",
-		shard:      p,
-		leader:     p + "leader",
-		sealed:     p + "sealed",
-		owner:      p + "owner",
-		handover:   p + "handover",
-		renewed:    p + "renewed",
-		log:        p + "log/",
-		logEnd:     clientv3.GetPrefixRangeEnd(p + "log/"),
-		pieces:     p + "pieces/",
-		piecesEnd:  clientv3.GetPrefixRangeEnd(p + "pieces/"),
 	}
 }
 
-func (k *keys) node(id string) string { return k.nodes + id }
+// keys are the etcd keys of one shard; see the package comment.
+type keys struct {
+	shard     string // prefix, with its slash
+	leader    string
+	sealed    string
+	owner     string
+	handover  string
+	renewed   string
+	log       string // prefix, with its slash
+	logEnd    string // first key past the log
+	pieces    string // prefix, with its slash
+	piecesEnd string // first key past the pieces
+}
+
+func newKeys(cluster string, shard int) keys {
+	p := root + cluster + fmt.Sprintf("/shards/%04d/", shard)
+	return keys{
+		shard:     p,
+		leader:    p + "leader",
+		sealed:    p + "sealed",
+		owner:     p + "owner",
+		handover:  p + "handover",
+		renewed:   p + "renewed",
+		log:       p + "log/",
+		logEnd:    clientv3.GetPrefixRangeEnd(p + "log/"),
+		pieces:    p + "pieces/",
+		piecesEnd: clientv3.GetPrefixRangeEnd(p + "pieces/"),
+	}
+}
 
 func (k *keys) entry(seq uint64) string { return k.log + fmt.Sprintf("%020d", seq) }
 

@@ -38,39 +38,39 @@ func renewTimeout(ttl time.Duration) time.Duration { return ttl / 3 }
 
 // grant asks for a new lease once. An answer that is lost leaves a lease that
 // nothing hangs on and that ends by itself.
-func (s *Shard) grant(ctx context.Context, ttl time.Duration) (lease, error) {
+func (c *Cluster) grant(ctx context.Context, ttl time.Duration) (lease, error) {
 	ctx, cancel := attempt(ctx, attemptTimeout(ttl))
 	defer cancel()
-	sent := s.clk.read()
+	sent := c.clk.read()
 	start := time.Now()
-	resp, err := s.cli.Grant(ctx, seconds(ttl))
-	s.o.Metrics.Request("grant", time.Since(start), err)
+	resp, err := c.cli.Grant(ctx, seconds(ttl))
+	c.o.Metrics.Request("grant", time.Since(start), err)
 	if err != nil {
 		return lease{}, fmt.Errorf("grant lease: %w", err)
 	}
-	return lease{id: resp.ID, ttl: time.Duration(resp.TTL) * time.Second, sent: s.countFrom(sent), raftTerm: resp.GetRaftTerm()}, nil
+	return lease{id: resp.ID, ttl: time.Duration(resp.TTL) * time.Second, sent: c.countFrom(sent), raftTerm: resp.GetRaftTerm()}, nil
 }
 
 // countFrom is the instant that a granted or renewed lease is counted from: when
 // it was asked for, which etcd's own count never precedes.
-func (s *Shard) countFrom(asked instant) instant {
+func (c *Cluster) countFrom(asked instant) instant {
 	if broken.Is(broken.LeaseFromAnswer) {
-		return s.clk.read()
+		return c.clk.read()
 	}
 	return asked
 }
 
 // renew asks once to keep the lease. An answer with TTL 0 means it is gone.
 // The revision is etcd's at the time of the answer, 0 when unknown.
-func (s *Shard) renew(ctx context.Context, id clientv3.LeaseID, timeout time.Duration) (ttl time.Duration, rev int64, err error) {
+func (c *Cluster) renew(ctx context.Context, id clientv3.LeaseID, timeout time.Duration) (ttl time.Duration, rev int64, err error) {
 	ctx, cancel := attempt(ctx, timeout)
 	defer cancel()
 	start := time.Now()
-	resp, err := s.keepAliveOnce(ctx, id)
+	resp, err := c.keepAliveOnce(ctx, id)
 	if err == nil && resp.TTL <= 0 {
 		err = rpctypes.ErrLeaseNotFound
 	}
-	s.o.Metrics.Request("renew", time.Since(start), err)
+	c.o.Metrics.Request("renew", time.Since(start), err)
 	if err != nil {
 		return 0, 0, fmt.Errorf("renew lease %x: %w", int64(id), err)
 	}
@@ -81,10 +81,10 @@ func (s *Shard) renew(ctx context.Context, id clientv3.LeaseID, timeout time.Dur
 // without a pause while no server can be reached, so with a connection at hand
 // the request is made directly. A client inside etcd's own process has none;
 // there a server that is not there answers nothing at all.
-func (s *Shard) keepAliveOnce(ctx context.Context, id clientv3.LeaseID) (*clientv3.LeaseKeepAliveResponse, error) {
-	conn := s.cli.ActiveConnection()
+func (c *Cluster) keepAliveOnce(ctx context.Context, id clientv3.LeaseID) (*clientv3.LeaseKeepAliveResponse, error) {
+	conn := c.cli.ActiveConnection()
 	if conn == nil {
-		return s.cli.KeepAliveOnce(ctx, id)
+		return c.cli.KeepAliveOnce(ctx, id)
 	}
 	stream, err := pb.NewLeaseClient(conn).LeaseKeepAlive(ctx)
 	if err != nil {
@@ -104,16 +104,16 @@ func (s *Shard) keepAliveOnce(ctx context.Context, id clientv3.LeaseID) (*client
 
 // revoke ends a lease and deletes what hangs on it, trying until ctx ends. A
 // lease that is gone already is no error.
-func (s *Shard) revoke(ctx context.Context, id clientv3.LeaseID) error {
-	err := s.retry(ctx, "revoke lease", func() error {
-		ctx, cancel := attempt(ctx, attemptTimeout(s.o.LeaseTTL))
+func (c *Cluster) revoke(ctx context.Context, id clientv3.LeaseID) error {
+	err := c.retry(ctx, "revoke lease", func() error {
+		ctx, cancel := attempt(ctx, attemptTimeout(c.o.LeaseTTL))
 		defer cancel()
 		start := time.Now()
-		_, err := s.cli.Revoke(ctx, id)
+		_, err := c.cli.Revoke(ctx, id)
 		if leaseGone(err) {
 			err = nil
 		}
-		s.o.Metrics.Request("revoke", time.Since(start), err)
+		c.o.Metrics.Request("revoke", time.Since(start), err)
 		return err
 	})
 	if err != nil {

@@ -65,7 +65,7 @@ func (t *Term) RaiseLevel(ctx context.Context, to int, may func([]NodeInfo) bool
 	s := t.s
 	var b backoff.Backoff
 	for {
-		nodes := nodesView{s: s, folder: s.k.nodes}
+		nodes := nodesView{c: s.Cluster, folder: s.folders.nodes}
 		rev, err := nodes.Sync(ctx)
 		if err != nil {
 			return 0, fmt.Errorf("raise level: %w", err)
@@ -78,7 +78,7 @@ func (t *Term) RaiseLevel(ctx context.Context, to int, may func([]NodeInfo) bool
 			[]clientv3.Cmp{
 				t.isLeader(),
 				clientv3.Compare(clientv3.ModRevision(s.k.level()), "<", rev+1),
-				clientv3.Compare(clientv3.ModRevision(s.k.nodes), "<", rev+1).WithPrefix(),
+				clientv3.Compare(clientv3.ModRevision(s.folders.nodes), "<", rev+1).WithPrefix(),
 			},
 			[]clientv3.Op{s.putLevel(to)},
 			[]clientv3.Op{clientv3.OpGet(s.k.leader)}))

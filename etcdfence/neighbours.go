@@ -32,8 +32,8 @@ var ours = []string{"/redoubt-control/", root}
 
 // Concerns says what about an etcd is not as it should be for Redoubt, for people: its version, and
 // others who use it. An error is that it did not answer.
-func (s *Shard) Concerns(ctx context.Context) (all []string, err error) {
-	members, err := statuses(ctx, s.cli)
+func (c *Cluster) Concerns(ctx context.Context) (all []string, err error) {
+	members, err := statuses(ctx, c.cli)
 	if err != nil {
 		return nil, err
 	}
@@ -49,7 +49,7 @@ func (s *Shard) Concerns(ctx context.Context) (all []string, err error) {
 		from = clientv3.GetPrefixRangeEnd(prefix)
 	}
 	gets = append(gets, clientv3.OpGet(from, clientv3.WithFromKey(), clientv3.WithCountOnly()))
-	resp, err := s.read(ctx, gets...)
+	resp, err := c.read(ctx, gets...)
 	if errors.Is(err, rpctypes.ErrPermissionDenied) {
 		return all, nil // held to its own cluster, as it should be
 	}

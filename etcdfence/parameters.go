@@ -17,8 +17,8 @@ type Parameter struct {
 
 // WatchParameters calls fn with all parameters of the cluster, by name, now and after each
 // change, until ctx ends. It survives etcd being away.
-func (s *Shard) WatchParameters(ctx context.Context, fn func(map[string]Parameter)) error {
-	return s.watchFolder(ctx, s.k.parameters, func(values map[string]string) {
+func (c *Cluster) WatchParameters(ctx context.Context, fn func(map[string]Parameter)) error {
+	return c.watchFolder(ctx, c.folders.parameters, func(values map[string]string) {
 		all := make(map[string]Parameter, len(values))
 		for name, value := range values {
 			all[name] = parseParameter(name, []byte(value))
@@ -28,8 +28,8 @@ func (s *Shard) WatchParameters(ctx context.Context, fn func(map[string]Paramete
 }
 
 // Parameter reads one parameter of the cluster as it is now; its value is "" when there is none.
-func (s *Shard) Parameter(ctx context.Context, name string) (Parameter, error) {
-	resp, err := s.read(ctx, clientv3.OpGet(s.k.parameters+name))
+func (c *Cluster) Parameter(ctx context.Context, name string) (Parameter, error) {
+	resp, err := c.read(ctx, clientv3.OpGet(c.folders.parameters+name))
 	if err != nil {
 		return Parameter{}, fmt.Errorf("read parameter %q: %w", name, err)
 	}

@@ -20,7 +20,7 @@ func TestKeys(t *testing.T) {
 		{k.leader, "/redoubt/prod/shards/0003/leader"},
 		{k.sealed, "/redoubt/prod/shards/0003/sealed"},
 		{k.handover, "/redoubt/prod/shards/0003/handover"},
-		{k.node("a"), "/redoubt/prod/nodes/a"},
+		{newFolders("prod").nodes + "a", "/redoubt/prod/nodes/a"},
 		{k.entry(42), "/redoubt/prod/shards/0003/log/00000000000000000042"},
 		{k.entry(math.MaxUint64), "/redoubt/prod/shards/0003/log/18446744073709551615"},
 		{k.entryAfter(42), k.entry(43)},

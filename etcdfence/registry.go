@@ -20,7 +20,7 @@ import (
 // owns one goroutine, which renews the lease, registers anew when the lease was
 // lost, and writes what Update says.
 type Registration struct {
-	s       *Shard
+	c       *Cluster
 	folder  string // the key's, with its slash
 	id      string
 	ctx     context.Context
@@ -40,20 +40,20 @@ type Registration struct {
 // Register makes info known under the node's own lease, trying until ctx ends.
 // A registration that an earlier process of the same node left behind is taken
 // over. info.ID must satisfy CheckName.
-func (s *Shard) Register(ctx context.Context, info NodeInfo) (*Registration, error) {
-	return s.register(ctx, s.k.nodes, info)
+func (c *Cluster) Register(ctx context.Context, info NodeInfo) (*Registration, error) {
+	return c.register(ctx, c.folders.nodes, info)
 }
 
-func (s *Shard) register(ctx context.Context, folder string, info NodeInfo) (*Registration, error) {
+func (c *Cluster) register(ctx context.Context, folder string, info NodeInfo) (*Registration, error) {
 	if err := CheckName(info.ID); err != nil {
 		return nil, fmt.Errorf("register node: %w", err)
 	}
-	r := &Registration{s: s, folder: folder, id: info.ID, info: info, done: make(chan struct{}), wake: make(chan struct{}, 1), renewed: make(chan struct{}, 1)}
-	err := s.retry(ctx, "register node", func() (err error) {
-		if r.lease, err = s.grant(ctx, s.o.NodeTTL); err != nil {
+	r := &Registration{c: c, folder: folder, id: info.ID, info: info, done: make(chan struct{}), wake: make(chan struct{}, 1), renewed: make(chan struct{}, 1)}
+	err := c.retry(ctx, "register node", func() (err error) {
+		if r.lease, err = c.grant(ctx, c.o.NodeTTL); err != nil {
 			return err
 		}
-		_, err = s.do(ctx, "put", requestTimeout, clientv3.OpTxn(nil, []clientv3.Op{r.put(info)}, nil))
+		_, err = c.do(ctx, "put", requestTimeout, clientv3.OpTxn(nil, []clientv3.Op{r.put(info)}, nil))
 		return err
 	})
 	if err != nil {
@@ -96,7 +96,7 @@ func (r *Registration) Close() error {
 		<-r.done
 		ctx, cancel := context.WithTimeout(context.Background(), r.lease.ttl)
 		defer cancel()
-		r.endErr = r.s.revoke(ctx, r.lease.id)
+		r.endErr = r.c.revoke(ctx, r.lease.id)
 	})
 	return r.endErr
 }
@@ -111,12 +111,12 @@ func (r *Registration) run() {
 	var warned time.Time
 	renewed := r.lease.sent
 	for {
-		timer := time.NewTimer(renewEvery(r.lease.ttl) - r.s.clk.read().since(renewed))
+		timer := time.NewTimer(renewEvery(r.lease.ttl) - r.c.clk.read().since(renewed))
 		var err error
 		select {
 		case <-timer.C:
-			asked := r.s.clk.read()
-			if _, _, err = r.s.renew(r.ctx, r.lease.id, renewTimeout(r.lease.ttl)); err == nil {
+			asked := r.c.clk.read()
+			if _, _, err = r.c.renew(r.ctx, r.lease.id, renewTimeout(r.lease.ttl)); err == nil {
 				renewed = asked
 			}
 		case <-r.wake:
@@ -137,7 +137,7 @@ func (r *Registration) run() {
 			signal(r.renewed)
 			continue
 		case errors.Is(err, ErrReplaced), permanent(err) && !leaseGone(err):
-			r.s.log.Error("node is not registered any more", "err", err)
+			r.c.log.Error("node is not registered any more", "err", err)
 			r.mu.Lock()
 			r.err = err
 			r.mu.Unlock()
@@ -145,7 +145,7 @@ func (r *Registration) run() {
 		}
 		if time.Since(warned) >= backoff.Max {
 			warned = time.Now()
-			r.s.log.Warn("registration not renewed, trying again", "err", err)
+			r.c.log.Warn("registration not renewed, trying again", "err", err)
 		}
 		signal(r.wake) // an update may have been lost
 		_ = backoff.Sleep(r.ctx, b.Next())
@@ -161,13 +161,13 @@ func signal(c chan<- struct{}) {
 
 // again registers after the lease was lost.
 func (r *Registration) again() error {
-	l, err := r.s.grant(r.ctx, r.s.o.NodeTTL)
+	l, err := r.c.grant(r.ctx, r.c.o.NodeTTL)
 	if err != nil {
 		return err
 	}
 	old := r.lease.id
 	r.lease = l
-	r.s.log.Info("registering again, the node's lease was lost")
+	r.c.log.Info("registering again, the node's lease was lost")
 	return r.swap(clientv3.Compare(clientv3.CreateRevision(r.key()), "=", 0), old)
 }
 
@@ -183,7 +183,7 @@ func (r *Registration) swap(cond clientv3.Cmp, old clientv3.LeaseID) error {
 	info := r.info
 	r.mu.Unlock()
 	for {
-		resp, err := r.s.do(r.ctx, "put", requestTimeout, clientv3.OpTxn(
+		resp, err := r.c.do(r.ctx, "put", requestTimeout, clientv3.OpTxn(
 			[]clientv3.Cmp{cond}, []clientv3.Op{r.put(info)}, []clientv3.Op{clientv3.OpGet(r.key())}))
 		if err != nil || resp.Succeeded {
 			return err
@@ -218,8 +218,8 @@ func (r *Registration) put(info NodeInfo) clientv3.Op {
 }
 
 // Nodes lists the registered nodes of the whole cluster, by id.
-func (s *Shard) Nodes(ctx context.Context) ([]NodeInfo, error) {
-	v := nodesView{s: s, folder: s.k.nodes}
+func (c *Cluster) Nodes(ctx context.Context) ([]NodeInfo, error) {
+	v := nodesView{c: c, folder: c.folders.nodes}
 	if _, err := v.Sync(ctx); err != nil {
 		return nil, err
 	}
@@ -228,13 +228,13 @@ func (s *Shard) Nodes(ctx context.Context) ([]NodeInfo, error) {
 
 // WatchNodes calls fn with all registered nodes of the cluster, by id, now and
 // after each change, until ctx ends. It survives etcd being away.
-func (s *Shard) WatchNodes(ctx context.Context, fn func([]NodeInfo)) error {
-	return s.keepCurrent(ctx, &nodesView{s: s, folder: s.k.nodes, fn: fn}, s.k.nodes, clientv3.WithPrefix())
+func (c *Cluster) WatchNodes(ctx context.Context, fn func([]NodeInfo)) error {
+	return c.keepCurrent(ctx, &nodesView{c: c, folder: c.folders.nodes, fn: fn}, c.folders.nodes, clientv3.WithPrefix())
 }
 
 // nodesView is the view behind Nodes, WatchNodes and WatchRelays.
 type nodesView struct {
-	s      *Shard
+	c      *Cluster
 	folder string
 	fn     func([]NodeInfo)
 	nodes  map[string]NodeInfo // by key
@@ -242,7 +242,7 @@ type nodesView struct {
 }
 
 func (v *nodesView) Sync(ctx context.Context) (int64, error) {
-	resp, err := v.s.read(ctx, clientv3.OpGet(v.folder, clientv3.WithPrefix()))
+	resp, err := v.c.read(ctx, clientv3.OpGet(v.folder, clientv3.WithPrefix()))
 	if err != nil {
 		return 0, fmt.Errorf("list nodes: %w", err)
 	}

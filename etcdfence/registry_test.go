@@ -115,7 +115,7 @@ func TestRegisterAgain(t *testing.T) {
 
 // leaseForTest is the lease as of the last registration seen by etcd.
 func (r *Registration) leaseForTest() clientv3.LeaseID {
-	resp, err := r.s.cli.Get(context.Background(), r.key())
+	resp, err := r.c.cli.Get(context.Background(), r.key())
 	if err != nil || len(resp.Kvs) == 0 {
 		return 0
 	}
@@ -153,7 +153,7 @@ func TestRegistrationOutlivesAnOlderOne(t *testing.T) {
 			e := newEnv(t)
 			s := e.open()
 			r := e.register(s, NodeInfo{ID: "a", Started: started})
-			_, err := e.cli.Put(e.ctx(), s.k.node("a"), mustJSON(NodeInfo{ID: "a", Role: "before", Started: before}))
+			_, err := e.cli.Put(e.ctx(), s.folders.nodes+"a", mustJSON(NodeInfo{ID: "a", Role: "before", Started: before}))
 			e.ok(err)
 			r.Update(NodeInfo{Role: "now", Started: started})
 			testenv.Eventually(t, 10*time.Second, "the node to be registered again", func(ctx context.Context) error {

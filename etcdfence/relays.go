@@ -2,23 +2,20 @@ package etcdfence
 
 import (
 	"context"
-	"fmt"
 
-	"go.etcd.io/etcd/api/v3/mvccpb"
 	clientv3 "go.etcd.io/etcd/client/v3"
-	"golang.org/x/sync/errgroup"
 )
 
 // RegisterRelay makes a process known that passes clients on to the cluster's nodes and is none
 // itself, as Register does for nodes. Of info, ID, Key, Version, Sentinel and Started count, and Relayed:
 // that it reaches the cluster's nodes.
-func (s *Shard) RegisterRelay(ctx context.Context, info NodeInfo) (*Registration, error) {
-	return s.register(ctx, s.k.relays, info)
+func (c *Cluster) RegisterRelay(ctx context.Context, info NodeInfo) (*Registration, error) {
+	return c.register(ctx, c.folders.relays, info)
 }
 
 // Relays is Nodes for relays.
-func (s *Shard) Relays(ctx context.Context) ([]NodeInfo, error) {
-	v := nodesView{s: s, folder: s.k.relays}
+func (c *Cluster) Relays(ctx context.Context) ([]NodeInfo, error) {
+	v := nodesView{c: c, folder: c.folders.relays}
 	if _, err := v.Sync(ctx); err != nil {
 		return nil, err
 	}
@@ -26,86 +23,6 @@ func (s *Shard) Relays(ctx context.Context) ([]NodeInfo, error) {
 }
 
 // WatchRelays is WatchNodes for relays.
-func (s *Shard) WatchRelays(ctx context.Context, fn func([]NodeInfo)) error {
-	return s.keepCurrent(ctx, &nodesView{s: s, folder: s.k.relays, fn: fn}, s.k.relays, clientv3.WithPrefix())
-}
-
-// WatchLeader calls fn with who leads the shard, nil when nobody does, now and after each change,
-// until ctx ends. It survives etcd being away, and keeps Heard true meanwhile. Who follows the log
-// is told by Follow.
-func (s *Shard) WatchLeader(ctx context.Context, fn func(*Leader)) error {
-	g, gctx := errgroup.WithContext(ctx)
-	g.Go(func() error { return s.keepCurrent(gctx, &leaderView{s: s, fn: fn}, s.k.leader) })
-	g.Go(func() error { return s.keepCurrent(gctx, &renewalView{s}, s.k.renewed) })
-	return g.Wait()
-}
-
-// leaderView is the view behind WatchLeader.
-type leaderView struct {
-	s         *Shard
-	fn        func(*Leader)
-	epochBase int64
-	told      *Leader
-	known     bool // something was told
-}
-
-func (v *leaderView) Sync(ctx context.Context) (int64, error) {
-	resp, err := v.s.read(ctx, clientv3.OpGet(v.s.k.sealed), clientv3.OpGet(v.s.k.leader))
-	if err != nil {
-		return 0, fmt.Errorf("read who leads: %w", err)
-	}
-	sealed, l, err := v.s.pointers(kvOf(resp, 0), kvOf(resp, 1))
-	if err != nil {
-		return 0, err
-	}
-	if sealed != nil {
-		v.epochBase = sealed.EpochBase
-	}
-	v.tell(l)
-	return resp.Header.Revision, nil
-}
-
-func (v *leaderView) Apply(_ context.Context, events []*clientv3.Event, _ bool) error {
-	last := events[len(events)-1]
-	if last.Type != clientv3.EventTypePut {
-		v.tell(nil)
-		return nil
-	}
-	return v.put(last.Kv)
-}
-
-func (v *leaderView) put(kv *mvccpb.KeyValue) error {
-	l, err := parseLeader(kv, v.epochBase)
-	if err == nil {
-		v.tell(l)
-	}
-	return err
-}
-
-// tell calls fn when there is something new.
-func (v *leaderView) tell(l *Leader) {
-	if v.known && (l == v.told || l != nil && v.told != nil && *l == *v.told) {
-		return
-	}
-	v.told, v.known = l, true
-	v.fn(l)
-}
-
-// renewalView keeps known when the primary was heard of.
-type renewalView struct{ s *Shard }
-
-func (v *renewalView) Sync(ctx context.Context) (int64, error) {
-	resp, err := v.s.read(ctx, clientv3.OpGet(v.s.k.renewed))
-	if err != nil {
-		return 0, fmt.Errorf("read the last renewal: %w", err)
-	}
-	return resp.Header.Revision, v.s.sawRenewal(resp.Header.Revision, kvOf(resp, 0))
-}
-
-func (v *renewalView) Apply(_ context.Context, events []*clientv3.Event, _ bool) error {
-	last := events[len(events)-1]
-	if last.Type != clientv3.EventTypePut {
-		return v.s.sawRenewal(last.Kv.ModRevision, nil)
-	}
-	return v.s.sawRenewal(last.Kv.ModRevision, last.Kv)
+func (c *Cluster) WatchRelays(ctx context.Context, fn func([]NodeInfo)) error {
+	return c.keepCurrent(ctx, &nodesView{c: c, folder: c.folders.relays, fn: fn}, c.folders.relays, clientv3.WithPrefix())
 }

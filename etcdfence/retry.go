@@ -33,18 +33,18 @@ func attemptTimeout(ttl time.Duration) time.Duration {
 
 // retry calls attempt until it succeeds, fails for good or ctx ends. Only for
 // attempts that may be repeated whatever became of the one before.
-func (s *Shard) retry(ctx context.Context, what string, attempt func() error) error {
-	return s.retryAfter(ctx, backoff.Backoff{}, what, attempt)
+func (c *Cluster) retry(ctx context.Context, what string, attempt func() error) error {
+	return c.retryAfter(ctx, backoff.Backoff{}, what, attempt)
 }
 
 // retryAfter is retry with waits of the caller's.
-func (s *Shard) retryAfter(ctx context.Context, b backoff.Backoff, what string, attempt func() error) error {
+func (c *Cluster) retryAfter(ctx context.Context, b backoff.Backoff, what string, attempt func() error) error {
 	for {
 		err := attempt()
 		if err == nil || permanent(err) {
 			return err
 		}
-		s.log.Log(ctx, level(&b), "etcd request failed, trying again", "request", what, "err", err)
+		c.log.Log(ctx, level(&b), "etcd request failed, trying again", "request", what, "err", err)
 		if cause := backoff.Sleep(ctx, b.Next()); cause != nil {
 			return fmt.Errorf("%s: %w (last attempt: %v)", what, cause, err)
 		}

@@ -4,9 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"log/slog"
 	"sync"
-	"time"
 
 	"github.com/redoubtdb/redoubt/wal"
 	"go.etcd.io/etcd/api/v3/etcdserverpb"
@@ -14,53 +12,26 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 )
 
-const (
-	// requestTimeout bounds one request that no lease waits for.
-	requestTimeout = 5 * time.Second
-	// firstRead bounds the first attempt of a read of few keys, every further one
-	// twice as much as the one before: the next one goes to another member, which
-	// answers when the first stands still.
-	firstRead = 500 * time.Millisecond
-)
-
-// Shard is one shard's keys in etcd. Its methods may be called concurrently.
-// It owns no goroutine; Term and Registration do.
+// Shard is one shard's keys in etcd, and its cluster. Its methods may be called
+// concurrently. It owns no goroutine; Term and Registration do.
 type Shard struct {
-	cli *clientv3.Client
-	id  int
-	k   keys
-	o   Options
-	clk clock
-	log *slog.Logger
+	*Cluster
+	id int
+	k  keys
 
 	mu       sync.Mutex
 	sizes    headIndex // stored sizes of head entries met so far
 	followed *sealedAt // sealed pointer as Follow was told last, nil before
 	prepared *lease    // of the next campaign
 	before   predecessor
-
-	tune tuning
-}
-
-// tuning are bounds that only tests change; 0 is the usual.
-type tuning struct {
-	audit      time.Duration // see etcdwatch.Watcher
-	queueLen   int
-	queueBytes int64
-	pageBytes  int64         // aimed at for one page of a paged read
-	spillStall time.Duration // see spillStall
-	oneLease   bool          // a term keeps its lease after an etcd election
 }
 
 // Open names a shard of a cluster; it does no I/O. The client stays the
 // caller's to close. cluster must satisfy CheckName and shard be in 0..9999.
 func Open(cli *clientv3.Client, cluster string, shard int, o Options) *Shard {
-	o = o.withDefaults()
-	return &Shard{
-		cli: cli, id: shard, k: newKeys(cluster, shard), o: o, clk: newClock(o.Now),
-		log:  o.Logger.With("cluster", cluster, "shard", shard),
-		tune: tuning{pageBytes: 4 << 20, spillStall: spillStall},
-	}
+	c := OpenCluster(cli, cluster, o)
+	c.log = c.log.With("shard", shard)
+	return &Shard{Cluster: c, id: shard, k: newKeys(cluster, shard)}
 }
 
 // State is what etcd holds of a shard at one revision.
@@ -198,32 +169,6 @@ func (s *Shard) RevokeLeaderIf(ctx context.Context, dead func(Leader) bool) (rev
 	// A process of a version that writes no renewals notices by its lease that it was
 	// taken for dead by mistake.
 	return true, s.revoke(ctx, id)
-}
-
-// do sends one transaction, once.
-func (s *Shard) do(ctx context.Context, op string, timeout time.Duration, txn clientv3.Op) (*clientv3.TxnResponse, error) {
-	ctx, cancel := attempt(ctx, timeout)
-	defer cancel()
-	start := time.Now()
-	resp, err := s.cli.Do(ctx, txn)
-	s.o.Metrics.Request(op, time.Since(start), err)
-	if err != nil {
-		return nil, fmt.Errorf("etcd %s: %w", op, err)
-	}
-	return resp.Txn(), nil
-}
-
-// read gets several keys or ranges at one revision, linearizably, trying
-// until ctx ends.
-func (s *Shard) read(ctx context.Context, gets ...clientv3.Op) (*clientv3.TxnResponse, error) {
-	var resp *clientv3.TxnResponse
-	timeout := firstRead
-	err := s.retry(ctx, "read", func() (err error) {
-		resp, err = s.do(ctx, "read", timeout, clientv3.OpTxn(nil, gets, nil))
-		timeout = min(2*timeout, requestTimeout)
-		return err
-	})
-	return resp, err
 }
 
 // sealedAt is a sealed pointer with the revision it was written at.

@@ -19,8 +19,8 @@ type User struct {
 
 // WatchUsers calls fn with all users of the cluster, by name, now and after each change,
 // until ctx ends. It survives etcd being away.
-func (s *Shard) WatchUsers(ctx context.Context, fn func([]User)) error {
-	return s.watchFolder(ctx, s.k.users, func(values map[string]string) {
+func (c *Cluster) WatchUsers(ctx context.Context, fn func([]User)) error {
+	return c.watchFolder(ctx, c.folders.users, func(values map[string]string) {
 		users := make([]User, 0, len(values))
 		for _, name := range slices.Sorted(maps.Keys(values)) {
 			var u User

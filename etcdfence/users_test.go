@@ -38,7 +38,7 @@ func TestWatchUsers(t *testing.T) {
 		s := e.open()
 		put := func(name, value string) int64 {
 			t.Helper()
-			resp, err := cli.Put(e.ctx(), s.k.users+name, value)
+			resp, err := cli.Put(e.ctx(), s.folders.users+name, value)
 			e.ok(err)
 			return resp.Header.Revision
 		}
@@ -55,7 +55,7 @@ func TestWatchUsers(t *testing.T) {
 		put("b", `{"rules":["on"]}`)
 		put("b", `{"rules":"on"}`)
 		w.awaitEvent(t, "users a:on ~* b:on")
-		_, err := cli.Delete(e.ctx(), s.k.users+"b")
+		_, err := cli.Delete(e.ctx(), s.folders.users+"b")
 		e.ok(err)
 		w.awaitEvent(t, "users a:on ~*")
 
@@ -79,7 +79,7 @@ func TestUsersOfAnotherCluster(t *testing.T) {
 	w.awaitEvent(t, "users")
 	_, err := e.cli.Put(e.ctx(), root+"another/users/x", `{"rules":"on"}`)
 	e.ok(err)
-	_, err = e.cli.Put(e.ctx(), s.k.users+"y", `{"rules":"on"}`)
+	_, err = e.cli.Put(e.ctx(), s.folders.users+"y", `{"rules":"on"}`)
 	e.ok(err)
 	w.awaitEvent(t, "users y:on")
 }

@@ -12,10 +12,10 @@ import (
 var errResync = etcdwatch.ErrResync
 
 // keepCurrent drives a view until ctx ends or the view fails for good.
-func (s *Shard) keepCurrent(ctx context.Context, v etcdwatch.View, key string, opts ...clientv3.OpOption) error {
+func (c *Cluster) keepCurrent(ctx context.Context, v etcdwatch.View, key string, opts ...clientv3.OpOption) error {
 	w := etcdwatch.Watcher{
-		Client: s.cli, Log: s.log,
-		Audit: s.tune.audit, QueueLen: s.tune.queueLen, QueueBytes: s.tune.queueBytes,
+		Client: c.cli, Log: c.log,
+		Audit: c.tune.audit, QueueLen: c.tune.queueLen, QueueBytes: c.tune.queueBytes,
 		Passing: func(err error) (string, bool) {
 			return "cannot read an entry from object storage", errors.Is(err, errUnresolved)
 		},

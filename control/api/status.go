@@ -111,7 +111,7 @@ func (a *API) userStatus(ctx context.Context, x *reach) (func(*wire.Resource[spe
 func (a *API) unreadRules(ctx context.Context, clusters []applied) (map[string][]spec.UnreadRules, error) {
 	all := map[string][]spec.UnreadRules{}
 	for _, c := range clusters {
-		nodes, err := etcdfence.Open(a.etcd, c.cluster.Name, 0, etcdfence.Options{Logger: a.log}).Nodes(ctx)
+		nodes, err := etcdfence.OpenCluster(a.etcd, c.cluster.Name, etcdfence.Options{Logger: a.log}).Nodes(ctx)
 		if errors.Is(err, wal.ErrCorrupt) { // what one cluster has written must not keep everybody from their users
 			a.log.Warn("the status of users leaves out a cluster", "cluster", c.cluster.Name, "err", err)
 		} else if err != nil {

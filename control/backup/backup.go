@@ -110,6 +110,10 @@ func (w *Worker) on(ctx context.Context, cluster string, gone bool) (*s3segments
 	return store, snapshot.Open(store, cluster, snapshot.Options{Logger: w.cfg.Logger}), nil
 }
 
+func (w *Worker) cluster(name string) *etcdfence.Cluster {
+	return etcdfence.OpenCluster(w.cfg.Etcd, name, etcdfence.Options{})
+}
+
 func (w *Worker) shard(cluster string, shard int) *etcdfence.Shard {
 	return etcdfence.Open(w.cfg.Etcd, cluster, shard, etcdfence.Options{})
 }
@@ -180,7 +184,7 @@ func (w *Worker) restore(ctx context.Context, store *s3segments.Store, repo *sna
 	}
 	progress("imports")
 	args = append(args, "--name", restored, "--shard", strconv.Itoa(shard))
-	databases, err := w.shard(cluster, shard).Parameter(ctx, "databases")
+	databases, err := w.cluster(cluster).Parameter(ctx, "databases")
 	if err = errors.Join(err, databases.Err); err != nil {
 		return err
 	}

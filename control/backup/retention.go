@@ -75,7 +75,7 @@ func (w *Worker) collect(ctx context.Context, cluster string) error {
 		return err
 	}
 	// Left out, it would be what the nodes say, which may be too old to know the parameter.
-	retention, err := w.shard(cluster, onlyShard).Parameter(ctx, spec.LogRetention)
+	retention, err := w.cluster(cluster).Parameter(ctx, spec.LogRetention)
 	if err = errors.Join(err, retention.Err); err != nil {
 		return err
 	}

@@ -62,7 +62,7 @@ func (p *Plane) etcdClients(ctx context.Context) (c etcdClients, err error) {
 		return c, err
 	}
 	c.users = users.Users
-	if c.concerns, err = etcdfence.Open(etcd, "any", 0, etcdfence.Options{}).Concerns(ctx); err != nil {
+	if c.concerns, err = etcdfence.OpenCluster(etcd, "any", etcdfence.Options{}).Concerns(ctx); err != nil {
 		return c, err
 	}
 	// Clusters are found by their keys: there may be some that no control plane runs.
@@ -80,7 +80,7 @@ func (p *Plane) etcdClients(ctx context.Context) (c etcdClients, err error) {
 		if etcdfence.CheckName(cluster) != nil {
 			continue
 		}
-		if err := c.add(ctx, cluster, etcdfence.Open(etcd, cluster, 0, etcdfence.Options{})); err != nil {
+		if err := c.add(ctx, cluster, etcdfence.OpenCluster(etcd, cluster, etcdfence.Options{})); err != nil {
 			return c, err
 		}
 	}
@@ -88,15 +88,15 @@ func (p *Plane) etcdClients(ctx context.Context) (c etcdClients, err error) {
 	return c, err
 }
 
-func (c *etcdClients) add(ctx context.Context, cluster string, shard *etcdfence.Shard) error {
-	nodes, err := shard.Nodes(ctx)
+func (c *etcdClients) add(ctx context.Context, cluster string, registry *etcdfence.Cluster) error {
+	nodes, err := registry.Nodes(ctx)
 	if err != nil {
 		return err
 	}
 	for _, n := range nodes {
 		c.nodes = append(c.nodes, cluster+"/"+n.ID)
 	}
-	relays, err := shard.Relays(ctx)
+	relays, err := registry.Relays(ctx)
 	for _, r := range relays {
 		c.relays = append(c.relays, r.ID)
 	}

@@ -31,12 +31,12 @@ func (s EtcdShards) State(ctx context.Context, cluster string, shard int) (etcdf
 
 // Nodes lists the registered nodes of a cluster.
 func (s EtcdShards) Nodes(ctx context.Context, cluster string) ([]etcdfence.NodeInfo, error) {
-	return s.open(cluster, 0).Nodes(ctx)
+	return etcdfence.OpenCluster(s.Client, cluster, etcdfence.Options{}).Nodes(ctx)
 }
 
 // Relays lists the hosts that hold the cluster's endpoint.
 func (s EtcdShards) Relays(ctx context.Context, cluster string) ([]etcdfence.NodeInfo, error) {
-	return s.open(cluster, 0).Relays(ctx)
+	return etcdfence.OpenCluster(s.Client, cluster, etcdfence.Options{}).Relays(ctx)
 }
 
 // RequestHandover is fenced by the shard's epoch: a request that comes too late names a
@@ -49,7 +49,7 @@ func (s EtcdShards) RequestHandover(ctx context.Context, cluster string, shard i
 // have come.
 func (s EtcdShards) Watch(ctx context.Context, cluster string, changed func()) error {
 	told := ""
-	return s.open(cluster, 0).WatchNodes(ctx, func(nodes []etcdfence.NodeInfo) {
+	return etcdfence.OpenCluster(s.Client, cluster, etcdfence.Options{}).WatchNodes(ctx, func(nodes []etcdfence.NodeInfo) {
 		var b strings.Builder
 		for _, n := range nodes {
 			fmt.Fprintf(&b, "%s %s %d %s\n", n.ID, n.Role, n.Shard, n.Started)

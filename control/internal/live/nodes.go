@@ -41,7 +41,7 @@ type layout struct {
 }
 
 func (c *viewed) readLayout(ctx context.Context) (l layout, err error) {
-	nodes, err := c.shard(0).Nodes(ctx)
+	nodes, err := etcdfence.OpenCluster(c.viewer.etcd, c.name, etcdfence.Options{Logger: c.viewer.log}).Nodes(ctx)
 	if err != nil {
 		return l, err
 	}
