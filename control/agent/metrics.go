@@ -18,17 +18,17 @@ type metrics struct {
 func newMetrics(r prometheus.Registerer, healthy func() error) *metrics {
 	m := &metrics{
 		states: prometheus.NewGaugeVec(prometheus.GaugeOpts{
-			Name: "redoubt_agent_nodes", Help: "Nodes of this host, by state.",
+			Name: "redoubt_agent_nodes", Help: "Nodes on this host, by state: starting, running, backing-off, stopped, failed.",
 		}, []string{"state"}),
 		steps: prometheus.NewCounterVec(prometheus.CounterOpts{
-			Name: "redoubt_agent_steps_total", Help: "What was done about nodes: start, terminate, kill, settle (end the lease of one that has ended), remove.",
+			Name: "redoubt_agent_steps_total", Help: "Actions taken on nodes: start, renew (the certificate), terminate, kill, settle (revoke the lease of an exited process), remove.",
 		}, []string{"step"}),
 		exits: prometheus.NewCounterVec(prometheus.CounterOpts{
-			Name: "redoubt_agent_exits_total", Help: "Ends of nodes' processes, by exit code or signal.",
+			Name: "redoubt_agent_exits_total", Help: "Node process exits, by exit code or signal; unknown if a previous agent started the process.",
 		}, []string{"reason"}),
 	}
 	registered := prometheus.NewGaugeFunc(prometheus.GaugeOpts{
-		Name: "redoubt_agent_registered", Help: "1 while the host is registered in etcd and knows its assignments.",
+		Name: "redoubt_agent_registered", Help: "1 while the host is registered in etcd and has read its assignments, which is when /healthz returns 200.",
 	}, func() float64 {
 		if healthy() != nil {
 			return 0

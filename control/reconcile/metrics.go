@@ -22,21 +22,21 @@ func newMetrics(r prometheus.Registerer, q *queue) *metrics {
 	m := &metrics{
 		registry: r,
 		passes: prometheus.NewHistogramVec(prometheus.HistogramOpts{
-			Name: "redoubt_control_reconcile_seconds", Help: "Time to look at one resource, decide and act.",
+			Name: "redoubt_control_reconcile_seconds", Help: "Duration of one reconciliation of one resource.",
 			Buckets: prometheus.ExponentialBuckets(0.001, 4, 8),
 		}, []string{"result"}),
 		actions: prometheus.NewCounterVec(prometheus.CounterOpts{
-			Name: "redoubt_control_actions_total", Help: "Actions that were taken.",
+			Name: "redoubt_control_actions_total", Help: "Actions taken by the reconciler.",
 		}, []string{"reason", "result"}),
 		clusters: prometheus.NewGaugeVec(prometheus.GaugeOpts{
-			Name: "redoubt_control_cluster_status", Help: "1 for the status that a cluster has.",
+			Name: "redoubt_control_cluster_status", Help: "1 for the current status of each cluster.",
 		}, []string{"cluster", "status"}),
 		jobs: prometheus.NewCounterVec(prometheus.CounterOpts{
-			Name: "redoubt_control_jobs_total", Help: "Long work that has ended.",
+			Name: "redoubt_control_jobs_total", Help: "Finished background jobs, such as snapshots, restores and deletions.",
 		}, []string{"kind", "result"}),
 	}
 	m.all = []prometheus.Collector{m.passes, m.actions, m.clusters, m.jobs, prometheus.NewGaugeFunc(prometheus.GaugeOpts{
-		Name: "redoubt_control_queue_depth", Help: "Resources that wait for a worker.",
+		Name: "redoubt_control_queue_depth", Help: "Resources waiting to be reconciled.",
 	}, func() float64 { return float64(q.depth()) })}
 	return m
 }
