@@ -170,6 +170,9 @@ type loading struct {
 
 var errLoadTime = errors.New("ERR FUNCTION LOAD timeout")
 
+// OverLimit implements script.Host. The library's error says it.
+func (*loading) OverLimit() {}
+
 // Pause implements script.Host.
 func (l *loading) Pause() error {
 	if time.Now().After(l.until) {

@@ -239,10 +239,22 @@ func (r *scriptRun) Call(proto int, args [][]byte) []byte {
 	e.scripts.client.proto = proto
 	e.callShared(e.scripts.client, out, cmd, args)
 	if out.Over {
+		r.OverLimit()
 		*out = resp.Writer{}
 		out.Error("ERR the reply is larger than what a script may hold")
 	}
 	return out.B
+}
+
+// errScriptTooLarge is why a unit is aborted whose script has exceeded its memory limit.
+var errScriptTooLarge = errors.New("a script exceeded its memory limit after a write")
+
+// OverLimit implements script.Host. Redis has no such limit, so its error must not separate the
+// writes before it from those after it. A unit without changes only gets the error.
+func (r *scriptRun) OverLimit() {
+	if e := r.e; e.admission.granted() && !e.unit.Empty() {
+		e.abortUnit(errScriptTooLarge)
+	}
 }
 
 // admit decides whether the script may run a command, in Redis's order of checks.

@@ -77,7 +77,7 @@ func (l *Thread) Collect() { l.collect(0) }
 func (l *Thread) collect(n int) {
 	m := &l.vm.memory
 	if m.credit += n; n > m.limit {
-		l.memoryError()
+		l.MemoryError()
 	}
 	meter := l.newMeter(m.limit)
 	for t := l; t != nil; t = t.resumer {
@@ -91,12 +91,18 @@ func (l *Thread) collect(n int) {
 	// share of its time.
 	m.earlier, m.live, m.granted = m.allocated(), live, max(m.limit-live, m.limit/16)
 	if m.credit = m.granted; n > 0 && live+n > m.limit {
-		l.memoryError()
+		l.MemoryError()
 	}
 	m.credit -= n
 }
 
-func (l *Thread) memoryError() { l.raise(&Error{Value: String(ErrMemory), fatal: true}) }
+// MemoryError raises ErrMemory.
+func (l *Thread) MemoryError() {
+	if l.vm.OnMemoryError != nil {
+		l.vm.OnMemoryError()
+	}
+	l.raise(&Error{Value: String(ErrMemory), fatal: true})
+}
 
 // Reachable returns how many bytes can be reached from the roots, between two programs. It stops
 // counting beyond limit.

@@ -4,6 +4,8 @@ package lua
 type VM struct {
 	// StringMetatable is the metatable of all strings.
 	StringMetatable *Table
+	// OnMemoryError, if set, is called before ErrMemory is raised, which the program may catch.
+	OnMemoryError func()
 
 	main    *Thread
 	poll    func() error

@@ -22,6 +22,8 @@ type Host interface {
 	// Pause is called about every millisecond while a script runs. The script ends with the
 	// error, if there is one, and cannot catch it.
 	Pause() error
+	// OverLimit is called when the script is refused memory, before it gets the error.
+	OverLimit()
 }
 
 // Levels of redis.log.
@@ -63,7 +65,7 @@ func New(memory int64) *Interpreter {
 
 func newInterpreter(memory int64) *Interpreter {
 	in := &Interpreter{vm: lua.NewVM(int(max(memory, leastMemory)))}
-	in.poll = in.askHost
+	in.poll, in.vm.OnMemoryError = in.askHost, in.overLimit
 	return in
 }
 
@@ -96,6 +98,12 @@ func (in *Interpreter) askHost() error {
 	err := in.host.Pause()
 	in.asked = clock()
 	return err
+}
+
+func (in *Interpreter) overLimit() {
+	if in.host != nil {
+		in.host.OverLimit()
+	}
 }
 
 // run runs body for a host. The error is the host's, or a *lua.Error.

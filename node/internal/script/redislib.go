@@ -124,7 +124,7 @@ func (a *arguments) take(l *lua.Thread) (args [][]byte, why string) {
 		}
 	}
 	if all > maxCommandBytes {
-		l.Raise(lua.String(lua.ErrMemory))
+		l.MemoryError()
 	}
 	l.Work(all / 8)
 	if small > cap(a.bytes) || cap(a.bytes) > keptArguments || cap(a.list) > keptArguments/16 {
