@@ -58,6 +58,15 @@ func (r restored) forOlderNodes(key, dump []byte) ([]byte, bool) {
 	return dump, err == nil
 }
 
+// restoreLevel is the Level of RESTORE, which only a hash with field expiries raises.
+func restoreLevel(args [][]byte) int {
+	const firstType, lastType = 22, 25 // of such hashes in RDB
+	if dump := args[3]; len(dump) > 0 && dump[0] >= firstType && dump[0] <= lastType {
+		return level.Imports
+	}
+	return 0
+}
+
 func prepareRestore(args [][]byte, cfg keyspace.Config) Prepared {
 	ks := keyspace.New(keyspace.Config{Databases: 1})
 	*ks.Config() = cfg // New would take a limit of zero for the default

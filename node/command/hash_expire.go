@@ -26,7 +26,7 @@ const (
 func hashExpireRows() []*Command {
 	set := func(name, how string, form expireForm) *Command {
 		return &Command{Name: name, Summary: "Sets the expiry of fields of a hash " + how, Since: "7.4.0", Arity: -6,
-			Flags: Write | Fast, KeySpecs: one(KeyRW | KeyUpdate), Handler: func(c *Ctx) { expireFields(c, form) }}
+			Flags: Write | Fast, KeySpecs: one(KeyRW | KeyUpdate), Level: AtLevel(level.Imports), Handler: func(c *Ctx) { expireFields(c, form) }}
 	}
 	get := func(name, how string, form expireForm, tips ...string) *Command {
 		return &Command{Name: name, Summary: "Returns the expiry of fields of a hash " + how, Since: "7.4.0", Arity: -5,
@@ -46,12 +46,25 @@ func hashExpireRows() []*Command {
 		{Name: "hpersist", Summary: "Removes the expiry of fields of a hash",
 			Since: "7.4.0", Arity: -5, Flags: Write | Fast, KeySpecs: one(KeyRW | KeyUpdate), Handler: cmdHPersist},
 		{Name: "hgetex", Summary: "Returns fields of a hash and changes their expiry",
-			Since: "8.0.0", Arity: -5, Flags: Write | Fast, KeySpecs: getEx, Handler: cmdHGetEx},
+			Since: "8.0.0", Arity: -5, Flags: Write | Fast, KeySpecs: getEx, Level: fieldExpiryLevel, Handler: cmdHGetEx},
 		{Name: "hsetex", Summary: "Sets fields of a hash with an expiry",
-			Since: "8.0.0", Arity: -6, Flags: Write | DenyOOM | Fast, KeySpecs: one(KeyRW | KeyUpdate), Handler: cmdHSetEx},
+			Since: "8.0.0", Arity: -6, Flags: Write | DenyOOM | Fast, KeySpecs: one(KeyRW | KeyUpdate), Level: fieldExpiryLevel, Handler: cmdHSetEx},
 		{Name: "hgetdel", Summary: "Returns fields of a hash and deletes them",
 			Since: "8.0.0", Arity: -5, Flags: Write | Fast, KeySpecs: one(KeyRW | KeyAccess | KeyDelete), Handler: cmdHGetDel},
 	}
+}
+
+// fieldExpiryLevel is the Level of HGETEX and HSETEX, which only an expiry among the options raises.
+func fieldExpiryLevel(args [][]byte) int {
+	for _, a := range args[2:] {
+		switch {
+		case EqualFold(a, "FIELDS"):
+			return 0
+		case EqualFold(a, "EX"), EqualFold(a, "PX"), EqualFold(a, "EXAT"), EqualFold(a, "PXAT"):
+			return level.Imports
+		}
+	}
+	return 0
 }
 
 // fieldEdit gives fields of the hash at the first argument one expiry, or none, or deletes them.

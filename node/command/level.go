@@ -8,7 +8,22 @@ func (c *Ctx) Writes(level int) bool { return c.Mode == Replay || c.Level >= lev
 
 // NeedsLevel answers that the command cannot be logged in words that all nodes of the
 // shard read.
-func (c *Ctx) NeedsLevel(level int) {
-	c.Error(errorf("ERR '%s' needs all nodes of the shard to read level %d, and the shard is at level %d: upgrade its nodes; level_held_by in the primary's INFO redoubt says which",
-		strings.ReplaceAll(c.Cmd.full, "|", " "), level, max(c.Level, 1)))
+func (c *Ctx) NeedsLevel(level int) { c.Error(c.Cmd.levelError(level, c.Level)) }
+
+// CheckLevel returns the error of a request that cannot be logged in a shard at the given level.
+func (c *Command) CheckLevel(args [][]byte, shard int) error {
+	if c.Level != nil {
+		if needs := c.Level(args); needs > shard {
+			return c.levelError(needs, shard)
+		}
+	}
+	return nil
 }
+
+func (c *Command) levelError(needs, shard int) Error {
+	return errorf("ERR '%s' needs all nodes of the shard to read level %d, and the shard is at level %d: upgrade its nodes; level_held_by in the primary's INFO redoubt says which",
+		strings.ReplaceAll(c.full, "|", " "), needs, max(shard, 1))
+}
+
+// AtLevel is the Command.Level of a command that always needs that level.
+func AtLevel(level int) func([][]byte) int { return func([][]byte) int { return level } }

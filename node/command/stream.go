@@ -10,10 +10,10 @@ func streamRows() []*Command {
 	volatile := []string{TipNondeterministic}
 	rows := []*Command{
 		{Name: "xadd", Summary: "Appends an entry to a stream",
-			Since: "5.0.0", Arity: -5, Flags: Write | DenyOOM | Fast, Tips: volatile, Handler: cmdXAdd, Prepare: prepareXAdd,
+			Since: "5.0.0", Arity: -5, Flags: Write | DenyOOM | Fast, Tips: volatile, Level: trimLevel, Handler: cmdXAdd, Prepare: prepareXAdd,
 			KeySpecs: []KeySpec{{Notes: "UPDATE instead of INSERT because of the optional trimming feature", Flags: update, Index: 1, Step: 1}}},
 		{Name: "xtrim", Summary: "Removes entries from the beginning of a stream",
-			Since: "5.0.0", Arity: -4, Flags: Write, KeySpecs: one(KeyRW | KeyDelete), Tips: volatile, Handler: cmdXTrim},
+			Since: "5.0.0", Arity: -4, Flags: Write, KeySpecs: one(KeyRW | KeyDelete), Tips: volatile, Level: trimLevel, Handler: cmdXTrim},
 		{Name: "xdel", Summary: "Deletes entries of a stream",
 			Since: "5.0.0", Arity: -3, Flags: Write | Fast, KeySpecs: one(KeyRW | KeyDelete), Handler: cmdXDel},
 		{Name: "xdelex", Summary: "Deletes entries of a stream, minding the groups that refer to them",

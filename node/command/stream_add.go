@@ -66,6 +66,30 @@ options:
 	return a.checkTrim(c, xadd)
 }
 
+// trimLevel is the Level of XADD and XTRIM, which only trimming with ACKED raises.
+func trimLevel(args [][]byte) int {
+	var trims, acked bool
+options:
+	for i := 2; i < len(args); i++ {
+		switch a := args[i]; {
+		case EqualFold(a, "MAXLEN"), EqualFold(a, "MINID"):
+			if trims, i = true, i+1; i < len(args) && (EqualFold(args[i], "~") || EqualFold(args[i], "=")) {
+				i++
+			}
+		case EqualFold(a, "LIMIT"):
+			i++
+		case EqualFold(a, "ACKED"):
+			acked = true
+		case !EqualFold(a, "NOMKSTREAM"):
+			break options
+		}
+	}
+	if trims && acked {
+		return level.Imports
+	}
+	return 0
+}
+
 // parseThreshold reads what follows MAXLEN or MINID, of which the option's value is the
 // first argument.
 func (a *streamAdd) parseThreshold(c *Ctx, o *Options, byID bool) (ok bool) {

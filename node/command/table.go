@@ -39,6 +39,10 @@ type Command struct {
 	// Secret tells which arguments must not be shown to people; nil: none.
 	Secret func(args [][]byte) func(i int) bool
 
+	// Level returns the level that all nodes must read for this request to be logged, or 0.
+	// It lets a transaction be refused before it runs; the handler checks for itself. nil: 0.
+	Level func(args [][]byte) int
+
 	// Prepare is called for requests with large arguments; nil: there is nothing to do.
 	Prepare Preparer
 

@@ -229,6 +229,11 @@ func (e *Engine) admit(s *Session, cmd *command.Command, args [][]byte) error {
 		if e.Importing() && !isAbout(cmd, "import") {
 			return errImporting
 		}
+		if s.queues(cmd) { // in EXEC, the rest of the transaction would be committed without it
+			if err := cmd.CheckLevel(args, e.Level()); err != nil {
+				return err
+			}
+		}
 		e.admission = admission{decided: true, refusal: e.checkWrite(size)}
 		return e.admission.refusal
 	case flags&command.Write != 0:

@@ -147,3 +147,64 @@ func TestRejectedUnitAbortsTheTerm(t *testing.T) {
 		t.Errorf("EXEC: %v; the term was aborted with %v", err, log.Aborted())
 	}
 }
+
+// The memory limit of scripts is ours, not Redis's: it never commits a part of a unit.
+func TestScriptBeyondItsMemoryCommitsNothing(t *testing.T) {
+	const debit, credit = `redis.call("DECR", "a") `, ` redis.call("INCR", "b")`
+	for name, grow := range map[string]string{
+		"allocation":   `string.rep("x", 2e6)`,
+		"caught":       `pcall(string.rep, "x", 2e6)`,
+		"reply":        `redis.call("GET", "large")`,
+		"caught reply": `redis.pcall("GET", "large")`,
+	} {
+		for how, c := range map[string]struct {
+			commands [][]string
+			aborted  bool
+		}{
+			"script":       {[][]string{evalOf(debit + grow + credit)}, true},
+			"transaction":  {[][]string{{"MULTI"}, {"DECR", "a"}, evalOf(grow), {"INCR", "b"}, {"EXEC"}}, true},
+			"before write": {[][]string{evalOf(grow + credit)}, false},
+			"no change":    {[][]string{evalOf(`redis.call("DEL", "none") ` + grow)}, false},
+		} {
+			t.Run(name+"/"+how, func(t *testing.T) {
+				e, log, s := primary()
+				e.Limits.Script.Store(1 << 20)
+				ask(t, s, "SET", "large", strings.Repeat("x", 2e6))
+				var err error
+				for _, args := range c.commands {
+					_, err = s.Do(t.Context(), args...)
+				}
+				if errors.Is(err, engine.ErrLost) != c.aborted || (log.Aborted() != nil) != c.aborted || c.aborted && len(log.Units(0)) != 1 {
+					t.Errorf("%v; the term was aborted with %v; %d units", err, log.Aborted(), len(log.Units(0)))
+				}
+			})
+		}
+	}
+}
+
+// A command that older nodes cannot read discards its transaction.
+func TestTransactionBeyondTheLevelIsDiscarded(t *testing.T) {
+	e, _, c := primary()
+	e.HeardLevel(level.Imports)
+	ask(t, c, "HSETEX", "h", "EX", "100", "FIELDS", "1", "f", "v")
+	_, dump, _ := strings.Cut(strings.TrimSuffix(ask(t, c, "DUMP", "h"), "\r\n"), "\r\n")
+	for request, refused := range map[*[]string]bool{
+		{"HEXPIRE", "h", "10", "FIELDS", "1", "f"}:                              true,
+		{"HSETEX", "h", "FNX", "px", "10", "FIELDS", "1", "g", "v"}:             true,
+		{"HSETEX", "h", "FIELDS", "1", "ex", "v"}:                               false,
+		{"HGETEX", "h", "EX", "10", "FIELDS", "1", "f"}:                         true,
+		{"HGETEX", "h", "PERSIST", "FIELDS", "1", "f"}:                          false,
+		{"XADD", "s", "MAXLEN", "~", "1", "LIMIT", "5", "ACKED", "*", "f", "v"}: true,
+		{"XADD", "s", "MAXLEN", "1", "*", "acked", "v"}:                         false,
+		{"XTRIM", "s", "ACKED", "MINID", "5"}:                                   true,
+		{"RESTORE", "r", "0", dump}:                                             true,
+		{"FUNCTION", "LOAD", libraryOf("a", "f", "return 1")}:                   true,
+	} {
+		_, log, c := primary()
+		queue(t, c, []string{"HSET", "h", "f", "v"})
+		queued, ran := ask(t, c, *request...), ask(t, c, "EXEC")
+		if strings.Contains(queued, "needs all nodes") != refused || strings.Contains(ran, "-ERR") || (len(log.Units(0)) == 0) != refused {
+			t.Errorf("%q: %q, then %q", *request, queued, ran)
+		}
+	}
+}
