@@ -18,27 +18,27 @@ import (
 	"github.com/redoubtdb/redoubt/control/wire"
 )
 
-const userAbout = `Makes a user, who may log in to clusters whose ACL names it. The access string is of
-Redis's ACL rules: "on ~app:* +@read". Passwords are read from a file, one a line, one
-or two of them; only SHA-256 of them is kept.`
+const userAbout = `Creates a user, who can log in to any cluster whose ACL includes that user. The access
+string uses Redis ACL rules, such as "on ~app:* +@read". One or two passwords are read
+from a file, one per line; only their SHA-256 hashes are stored.`
 
 func newUser() *cobra.Command {
-	cmd := group("user", "Make, change and delete users of clusters",
-		`Looks after the users who may log in to clusters. Which cluster lets in whom is said
-by ACLs, see "redoubt acl". The user "default" is there always; it is everybody who has
-not logged in, where the ACL is open-access.
+	cmd := group("user", "Create, update and delete database users",
+		`Manages the users who can log in to clusters. ACLs determine which users each cluster
+accepts; see "redoubt acl". The user "default" always exists: on a cluster with the
+open-access ACL, it applies to every client that has not logged in.
 
 `+exitHelp)
 	r := &resourceCLI[wire.UserInput, wire.User]{
-		group: "user", one: "User", many: "users", about: userAbout,
+		group: "user", one: "User", a: "a user", many: "users", about: userAbout,
 		resources: func(c *apiclient.Client) *apiclient.Resources[wire.UserInput, wire.User] { return c.Users },
 		blank:     func(name string) wire.UserInput { return wire.UserInput{Name: name} },
 		flags: func(f *pflag.FlagSet) {
-			f.String("access-string", "", "what the user may do, as ACL rules of Redis without passwords")
-			f.String("authentication", spec.ByPassword, "password or no-password-required")
-			f.String("password-file", "", "file with one or two passwords, one a line; - for the standard input")
+			f.String("access-string", "", "the user's permissions, as Redis ACL rules without passwords")
+			f.String("authentication", spec.ByPassword, "authentication mode: password or no-password-required")
+			f.String("password-file", "", "file with one or two passwords, one per line; - reads standard input")
 			notFields(f, "password-file")
-			f.StringToString("tags", nil, "key=value, for people and programs")
+			f.StringToString("tags", nil, "tags, as key=value pairs")
 		},
 		also:    readPasswords,
 		facts:   factsOfUse,
@@ -108,26 +108,26 @@ func readPasswords(cmd *cobra.Command, fields map[string]any) error {
 		}
 	}
 	if len(passwords) == 0 {
-		return usagef(cmd, "--password-file: %s has no password", file)
+		return usagef(cmd, "--password-file: %s contains no password", file)
 	}
 	fields["passwords"] = passwords
 	return nil
 }
 
 func newACL() *cobra.Command {
-	cmd := group("acl", "Make, change and delete ACLs, which are sets of users",
-		`Looks after ACLs: each is a set of users, and each cluster has one. "open-access" is
-there always: it lets everybody do everything without a password.
+	cmd := group("acl", "Create, update and delete ACLs (sets of users)",
+		`Manages ACLs. An ACL is a set of users, and each cluster has one ACL. The built-in ACL
+"open-access" gives every client full access without a password.
 
 `+exitHelp)
 	r := &resourceCLI[spec.ACL, spec.ACL]{
-		group: "acl", one: "ACL", many: "ACLs",
-		about:     "Makes an ACL, which is a set of users that exist. A cluster that has it lets those users\nin and nobody else.",
+		group: "acl", one: "ACL", a: "an ACL", many: "ACLs",
+		about:     "Creates an ACL from existing users. A cluster with this ACL accepts only those users.",
 		resources: func(c *apiclient.Client) *apiclient.Resources[spec.ACL, spec.ACL] { return c.ACLs },
 		blank:     func(name string) spec.ACL { return spec.ACL{Name: name} },
 		flags: func(f *pflag.FlagSet) {
-			f.StringSlice("user-names", nil, "its users, all of them")
-			f.StringToString("tags", nil, "key=value, for people and programs")
+			f.StringSlice("user-names", nil, "complete list of the ACL's users")
+			f.StringToString("tags", nil, "tags, as key=value pairs")
 		},
 		facts:   factsOfUse,
 		example: "--user-names alice,bob", change: "--user-names alice,bob,carol",
@@ -141,25 +141,26 @@ there always: it lets everybody do everything without a password.
 }
 
 func newParameterGroup() *cobra.Command {
-	cmd := group("parameter-group", "Make, change and delete sets of settings for clusters",
-		`Looks after parameter groups: each is a set of settings by their redis.conf names, for
-any number of clusters. "default" is there always, and empty.
+	cmd := group("parameter-group", "Create, update and delete parameter groups (cluster settings)",
+		`Manages parameter groups. A parameter group is a set of settings, named as in
+redis.conf, that any number of clusters can share. The built-in group "default" is
+empty.
 
 `+exitHelp)
 	r := &resourceCLI[spec.ParameterGroup, spec.ParameterGroup]{
-		group: "parameter-group", one: "Parameter group", many: "parameter groups",
-		about: "Makes a parameter group. Nodes take most settings while they run; for those that need it\nthey are restarted, one after the other. The settings are:\n" +
+		group: "parameter-group", one: "Parameter group", a: "a parameter group", many: "parameter groups",
+		about: "Creates a parameter group. Most settings apply to running nodes; the others trigger a\nrolling restart. The available settings are:\n" +
 			wrap(strings.Join(spec.ParameterNames(), " "), 88),
 		resources: func(c *apiclient.Client) *apiclient.Resources[spec.ParameterGroup, spec.ParameterGroup] {
 			return c.ParameterGroups
 		},
 		blank: func(name string) spec.ParameterGroup { return spec.ParameterGroup{Name: name} },
 		flags: func(f *pflag.FlagSet) {
-			f.StringToString("parameters", nil, "settings, as name=value; an update leaves others as they are")
-			f.StringSlice("reset", nil, "names of settings to take out of it, in an update")
+			f.StringToString("parameters", nil, "settings, as name=value; an update leaves other settings unchanged")
+			f.StringSlice("reset", nil, "settings to remove from the group in an update")
 			notFields(f, "reset")
-			f.String("description", "", "for people")
-			f.StringToString("tags", nil, "key=value, for people and programs")
+			f.String("description", "", "free-form description")
+			f.StringToString("tags", nil, "tags, as key=value pairs")
 		},
 		also:    resetParameters,
 		facts:   factsOfUse,
@@ -191,7 +192,7 @@ func resetParameters(cmd *cobra.Command, fields map[string]any) error {
 	}
 	for _, name := range reset {
 		if _, both := all[name]; both {
-			return usagef(cmd, "--reset: %s is given a value as well", name)
+			return usagef(cmd, "--reset: %s is also set in --parameters", name)
 		}
 		all[name] = nil
 	}

@@ -46,30 +46,31 @@ type agentOptions struct {
 	logLevel, logFormat string
 }
 
-const agentLong = `Runs on each host and starts, watches and stops the nodes that the control plane
-assigns to it, each as a "redoubt node" process in a folder of its own,
-<dir>/nodes/<node>: its log and configuration are there.
+const agentLong = `Runs on each host and starts, monitors and stops the nodes that the control plane
+assigns to it. Each node is a "redoubt node" process with its own directory,
+<dir>/nodes/<node>, which holds its log file and configuration.
 
-The host is known to the control plane for as long as its agent runs. The nodes do
-not depend on it: SIGTERM, Ctrl-C and even kill -9 end the agent and leave its nodes
-running, and the next agent on the same --dir takes them over. To empty a host for
-good, drain it through the control plane. --stop-nodes-on-exit is for laptops: the
-nodes hand over and stop with the agent.
+The host is registered with the control plane while its agent runs. Nodes do not depend
+on the agent: SIGTERM, Ctrl-C and even kill -9 stop the agent but leave its nodes
+running, and the next agent with the same --dir adopts them. To remove all nodes from a
+host permanently, drain it through the control plane. --stop-nodes-on-exit is for local
+development: the nodes fail over and stop with the agent.
 
-A node whose process has ended is started again, after a wait that doubles from half
-a second to a minute with each failure in a row; when it was the primary, the agent
-ends its lease at once, so that another node takes over without waiting for it.
+If a node exits, the agent restarts it with exponential backoff, from half a second up
+to a minute. If that node was the primary, the agent revokes its lease immediately, so
+that another node takes over without waiting for the lease to expire.
 
-A node is held to its memory by GOMEMLIMIT (90 % of it), maxmemory (70 %, which no
-parameter group can set) and, where the agent has a control group of its own (systemd:
-Delegate=yes), memory.max.
+A node's memory is limited by GOMEMLIMIT (90% of it), by maxmemory (70%, which parameter
+groups cannot override) and, if the agent has its own cgroup (systemd: Delegate=yes), by
+memory.max.
 
-Nodes get the agent's etcd, object storage and audit flags, its AWS_* variables, and what
---node-config says. Nothing secret is on their command lines. Where the control plane
-has --etcd-issuer-cert, they show etcd a certificate of their cluster, not the agent's.
+Nodes inherit the agent's etcd, object storage and audit flags, its AWS_* environment
+variables, and the settings in --node-config. No secrets appear on their command lines.
+If the control plane has --etcd-issuer-cert, nodes authenticate to etcd with a
+certificate for their cluster instead of the agent's.
 
-Every flag can also be given as a variable, --host-id as REDOUBT_HOST_ID, and in a
-YAML file (--config) under its name.
+You can also set every flag as an environment variable (--host-id as REDOUBT_HOST_ID) or
+under its name in a YAML file (--config).
 
 ` + exitHelp
 
@@ -107,36 +108,36 @@ func (o *agentOptions) addFlags(set *pflag.FlagSet) {
 	hostname, _ := os.Hostname()
 	set.SortFlags = false
 	o.conn.addPartFlags(set)
-	set.StringVar(&o.hostID, "host-id", hostname, "name of this host, unique among all")
-	set.StringVar(&o.az, "az", "", "availability zone the host is in")
-	set.StringVar(&o.address, "address", "", "IP address that clients reach this host's nodes at")
-	set.StringVar(&o.bind, "bind", "", "address that its nodes listen on (default: --address)")
-	set.Var(&o.memory, "memory", "memory that its nodes may have in all")
-	set.StringVar(&o.ports, "ports", "6379-6479", "ports that its nodes may serve on")
-	set.StringVar(&o.dir, "dir", "/var/lib/redoubt", "directory of the nodes")
-	set.StringVar(&o.engines, "engines", "", "directory with one redoubt program a version, named by it (default: this program under its own version)")
-	set.StringVar(&o.nodeConfig, "node-config", "", "YAML file with flags of redoubt node for all nodes of this host")
-	set.Uint64Var(&o.files, "nofile", 65536, "files, and so connections, that each node may have open")
-	set.DurationVar(&o.grace, "grace", 30*time.Second, "how long a node may take to hand over and stop")
-	set.DurationVar(&o.hostTTL, "host-ttl", fleet.DefaultTTL, "how long the host is known after the agent was last heard of")
-	set.Var(&o.logSize, "log-size", "size at which a node's log is rotated")
-	set.IntVar(&o.logFiles, "log-files", 4, "rotated logs that are kept of each node")
-	set.BoolVar(&o.stopNodes, "stop-nodes-on-exit", false, "stop the nodes with the agent")
+	set.StringVar(&o.hostID, "host-id", hostname, "unique name of this host")
+	set.StringVar(&o.az, "az", "", "availability zone of this host")
+	set.StringVar(&o.address, "address", "", "IP address at which clients reach this host's nodes")
+	set.StringVar(&o.bind, "bind", "", "address that the nodes listen on (default: --address)")
+	set.Var(&o.memory, "memory", "total memory available to the nodes on this host")
+	set.StringVar(&o.ports, "ports", "6379-6479", "port range available to the nodes")
+	set.StringVar(&o.dir, "dir", "/var/lib/redoubt", "directory for the nodes' files")
+	set.StringVar(&o.engines, "engines", "", "directory with one redoubt binary per version, each named after its version (default: only this binary)")
+	set.StringVar(&o.nodeConfig, "node-config", "", "YAML file with redoubt node settings for all nodes on this host")
+	set.Uint64Var(&o.files, "nofile", 65536, "limit on open files, and therefore connections, for each node")
+	set.DurationVar(&o.grace, "grace", 30*time.Second, "time allowed for a node to fail over and stop")
+	set.DurationVar(&o.hostTTL, "host-ttl", fleet.DefaultTTL, "how long the host stays registered after the agent's last heartbeat")
+	set.Var(&o.logSize, "log-size", "size at which a node's log file is rotated")
+	set.IntVar(&o.logFiles, "log-files", 4, "number of rotated log files to keep for each node")
+	set.BoolVar(&o.stopNodes, "stop-nodes-on-exit", false, "stop the nodes when the agent exits")
 	o.wrap.addFlags(set)
-	set.StringVar(&o.relayCert, "relay-etcd-cert", "", "file with a certificate for the name "+etcdauth.Relay+", which the host's relay shows to etcd (default: --etcd-cert)")
-	set.StringVar(&o.relayKey, "relay-etcd-key", "", "file with that certificate's private key")
+	set.StringVar(&o.relayCert, "relay-etcd-cert", "", "etcd client certificate file for the host's relay, issued for the name "+etcdauth.Relay+" (default: --etcd-cert)")
+	set.StringVar(&o.relayKey, "relay-etcd-key", "", "private key file for that certificate")
 	o.audit.addFlags(set)
-	o.metrics.addFlags(set, "address for /metrics and /healthz, and those of nodes: /nodes lists them for Prometheus's http_sd_configs")
-	set.StringVar(&o.logLevel, "log-level", "info", "debug, info, warn or error; of the agent and its nodes")
-	set.StringVar(&o.logFormat, "log-format", "text", "text or json")
-	set.String(configFlag, "", "YAML file with values of flags, by their names")
+	o.metrics.addFlags(set, "address for /metrics and /healthz of the agent and its nodes; /nodes lists the nodes for Prometheus's http_sd_configs")
+	set.StringVar(&o.logLevel, "log-level", "info", "log level of the agent and its nodes: debug, info, warn or error")
+	set.StringVar(&o.logFormat, "log-format", "text", "log format: text or json")
+	set.String(configFlag, "", "YAML configuration file whose keys are flag names")
 }
 
 // config judges the flags. Etcd, Logger and Metrics are left to runAgent.
 func (o *agentOptions) config(cmd *cobra.Command) (agent.Config, error) {
 	var none agent.Config
 	if missing := o.missing(); len(missing) > 0 {
-		return none, usagef(cmd, "%s must be given, as a flag, a variable or in the --config file", strings.Join(missing, ", "))
+		return none, usagef(cmd, "%s must be given as a flag, as an environment variable or in the --config file", strings.Join(missing, ", "))
 	}
 	if err := o.conn.check(cmd); err != nil {
 		return none, err
@@ -305,7 +306,7 @@ func runAgent(cmd *cobra.Command, o *agentOptions, cfg agent.Config) (err error)
 		return usagef(cmd, "%w", err)
 	}
 	if err := agent.LimitFiles(o.files); err != nil {
-		log.Warn("nodes may not have as many files open as --nofile says", "err", err)
+		log.Warn("cannot raise the open-file limit for nodes to --nofile", "err", err)
 	}
 	o.conn.warnPlainEtcd(log)
 	cli, err := o.conn.dialEtcd(ctx)
@@ -332,7 +333,7 @@ func runAgent(cmd *cobra.Command, o *agentOptions, cfg agent.Config) (err error)
 		err = fmt.Errorf("%w: --etcd-cert is for the name %q; this host needs one for %s, and `redoubt control admit %s`", err, cfg.EtcdUser, etcdauth.Host(o.hostID), o.hostID)
 	}
 	if left := a.Running(); len(left) > 0 {
-		fmt.Fprintf(cmd.OutOrStdout(), "The agent has stopped; %d of its nodes go on running: %s.\nThe next agent on %s takes them over.\n",
+		fmt.Fprintf(cmd.OutOrStdout(), "The agent has stopped; %d of its nodes go on running: %s.\nThe next agent that uses %s will adopt them.\n",
 			len(left), strings.Join(left, ", "), o.dir)
 	}
 	return err

@@ -22,10 +22,11 @@ import (
 const defaultAPI = "https://127.0.0.1:8443"
 
 // apiHelp ends the help of every command over the API.
-const apiHelp = `The control plane is reached at --api with a token. Both, and the CA, are also read
-from the environment: REDOUBT_API, REDOUBT_TOKEN and REDOUBT_API_CA. Give the token
-that way: others on this machine see command lines. Without a token and a URL, the
-control plane is that of a running "redoubt dev", found by its directory (--dir).`
+const apiHelp = `The command connects to the control plane at --api and authenticates with a token. You
+can also set the URL, token and CA in the environment: REDOUBT_API, REDOUBT_TOKEN and
+REDOUBT_API_CA. Prefer REDOUBT_TOKEN, because other users of this machine can see
+command lines. Without a token and a URL, the command uses the control plane of a
+running "redoubt dev", found by its directory (--dir).`
 
 // apiFlags say how the control plane is reached.
 type apiFlags struct {
@@ -41,13 +42,13 @@ func addAPI(cmd *cobra.Command) *apiFlags {
 	a := &apiFlags{json: addJSON(cmd)}
 	set := pflag.NewFlagSet("api", pflag.ContinueOnError)
 	set.StringVar(&a.api, "api", defaultAPI, "URL of the control plane")
-	set.StringVar(&a.token, "token", "", "token to show to it (rdt_..., or an ID token)")
-	set.StringVar(&a.tokenFile, "token-file", "", "file with the token, which is read for each request")
-	set.StringVar(&a.gitHubAudience, "github-oidc-audience", "", "show the ID tokens of this job of GitHub Actions, made for this audience")
-	set.StringVar(&a.ca, "api-ca", "", "file with the CA that its certificate is checked against (default: the system's)")
-	set.StringVar(&a.dir, "dir", defaultDir, "directory of a running redoubt dev")
+	set.StringVar(&a.token, "token", "", "API token (rdt_...) or OIDC ID token")
+	set.StringVar(&a.tokenFile, "token-file", "", "file with the token, reread for each request")
+	set.StringVar(&a.gitHubAudience, "github-oidc-audience", "", "authenticate with this GitHub Actions job's ID tokens, issued for this audience")
+	set.StringVar(&a.ca, "api-ca", "", "CA file for verifying the control plane's certificate (default: the system's CAs)")
+	set.StringVar(&a.dir, "dir", defaultDir, "data directory of a running redoubt dev")
 	a.sources = newSources(set)
-	showApart(cmd, set, "Flags for how the control plane is reached:")
+	showApart(cmd, set, "Control plane connection flags:")
 	cmd.Flags().AddFlagSet(set)
 	cmd.Long = strings.TrimSpace(cmd.Long) + "\n\n" + apiHelp
 	cmd.PreRunE = func(cmd *cobra.Command, _ []string) error { return a.sources.fill(cmd) }
@@ -64,7 +65,7 @@ func (a *apiFlags) open(cmd *cobra.Command) (*apiclient.Client, error) {
 		return nil, err
 	}
 	if a.token == "" && source == nil {
-		return nil, usagef(cmd, "a token must be given, as REDOUBT_TOKEN or --token; `redoubt token create --bootstrap` makes the first one")
+		return nil, usagef(cmd, "a token is required: set REDOUBT_TOKEN or --token; `redoubt token create --bootstrap` creates the first one")
 	}
 	var ca []byte
 	if a.ca != "" {
@@ -91,7 +92,7 @@ func (a *apiFlags) tokenSource(cmd *cobra.Command) (apiclient.TokenSource, error
 	case gitHub > max(token, file):
 		return apiclient.GitHubActions(a.gitHubAudience), nil
 	}
-	return nil, usagef(cmd, "give only one of --token, --token-file and --github-oidc-audience, or of their variables")
+	return nil, usagef(cmd, "use only one of --token, --token-file and --github-oidc-audience, or of their environment variables")
 }
 
 // findDev fills in how the control plane of a dev is reached, unless another one is
@@ -101,7 +102,7 @@ func (a *apiFlags) findDev(cmd *cobra.Command) error {
 	switch named := max(from["api"], from["token"], from["token-file"], from["github-oidc-audience"]); {
 	case named == fromDefault || from["dir"] > named:
 	case from["dir"] == named && named == fromFlag:
-		return usagef(cmd, "--dir means a redoubt dev, --api and --token mean another control plane: give one or the other")
+		return usagef(cmd, "--dir selects a redoubt dev, while --api and --token select another control plane: use one or the other")
 	default:
 		return nil
 	}
@@ -141,7 +142,7 @@ func explain(err error) error {
 	var answered *apiclient.Error
 	switch {
 	case errors.As(err, &conflict):
-		return fmt.Errorf("%w.\nSomebody else changed it at the same time: look at it and try again", err)
+		return fmt.Errorf("%w.\nAnother client changed the resource at the same time: check its current state and try again", err)
 	case errors.As(err, &answered) && answered.Type == wire.ProblemInternal:
 		return fmt.Errorf("%w (%s)", err, answered.Instance)
 	}
@@ -156,14 +157,14 @@ type waiting struct {
 
 func addWait(cmd *cobra.Command) *waiting {
 	w := alwaysWait(cmd)
-	cmd.Flags().BoolVar(&w.wait, "wait", false, "wait until it is done")
+	cmd.Flags().BoolVar(&w.wait, "wait", false, "wait for the operation to finish")
 	return w
 }
 
 // alwaysWait is addWait for a command that is of no use without its outcome.
 func alwaysWait(cmd *cobra.Command) *waiting {
 	w := &waiting{wait: true}
-	cmd.Flags().DurationVar(&w.timeout, "timeout", time.Hour, "how long to wait")
+	cmd.Flags().DurationVar(&w.timeout, "timeout", time.Hour, "maximum time to wait")
 	return w
 }
 
@@ -172,7 +173,7 @@ func (w *waiting) follow(cmd *cobra.Command, c *apiclient.Client, operation stri
 	if !w.wait || operation == "" {
 		return nil
 	}
-	ctx, cancel := context.WithTimeoutCause(cmd.Context(), w.timeout, fmt.Errorf("not within %v", w.timeout))
+	ctx, cancel := context.WithTimeoutCause(cmd.Context(), w.timeout, fmt.Errorf("timed out after %v", w.timeout))
 	defer cancel()
 	p := newProgress(cmd.ErrOrStderr(), "waiting")
 	defer p.done()
@@ -196,7 +197,7 @@ func (w *waiting) said(out io.Writer, what, asked, done, operation string) error
 	var err error
 	switch {
 	case operation == "":
-		_, err = fmt.Fprintf(out, "%s is like that already.\n", what)
+		_, err = fmt.Fprintf(out, "%s is unchanged.\n", what)
 	case w.wait:
 		_, err = fmt.Fprintf(out, "%s %s.\n", what, done)
 	default:

@@ -34,16 +34,16 @@ type auditOptions struct {
 }
 
 func (o *auditOptions) addFlags(set *pflag.FlagSet) {
-	set.StringVar(&o.file, "audit-log", auditStderr, "file that audit events are appended to as JSON lines, or stderr, or off")
-	set.StringVar(&o.store, "audit-store", "", "also write audit events to s3://bucket/prefix, at the service of --store")
-	set.IntVar(&o.lockDays, "audit-lock-days", 0, "days for which nobody can delete those objects; the bucket needs Object Lock (default: as the bucket says)")
+	set.StringVar(&o.file, "audit-log", auditStderr, "destination of audit events, as JSON lines: a file to append to, stderr or off")
+	set.StringVar(&o.store, "audit-store", "", "also write audit events to s3://bucket/prefix, on the same S3 service as --store")
+	set.IntVar(&o.lockDays, "audit-lock-days", 0, "days for which audit objects cannot be deleted; requires Object Lock on the bucket (default: the bucket's setting)")
 }
 
 // check reports what is wrong without opening anything.
 func (o *auditOptions) check(cmd *cobra.Command) error {
 	switch {
 	case o.store != "" && !strings.HasPrefix(o.store, "s3://"):
-		return usagef(cmd, "--audit-store must be such as s3://bucket/prefix, not %q", o.store)
+		return usagef(cmd, "--audit-store must have the form s3://bucket/prefix, not %q", o.store)
 	case o.lockDays < 0 || o.lockDays > maxLockDays:
 		return usagef(cmd, "--audit-lock-days must be between 0 and %d, not %d", maxLockDays, o.lockDays)
 	case o.lockDays > 0 && o.store == "":

@@ -34,15 +34,17 @@ type changesOptions struct {
 
 func newChanges() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "changes", Short: "Follow committed changes, or send them to PostgreSQL or a webhook",
-		Long: `Prints every committed change, in order and for ever, with who made it. What was done
-in one step stays together. It reads object storage and etcd, and asks no node.
+		Use: "changes", Short: "Stream changes (change data capture) to stdout, PostgreSQL or a webhook",
+		Long: `Change data capture (CDC): continuously prints every committed change, in order, with
+the client that made it. Changes that were made atomically stay together. The command
+reads from object storage and etcd and puts no load on the nodes.
 
---to postgres://... writes each change into a table exactly once; the position is kept
-beside it. --to https://... posts signed batches, each at least once. Where a position
-is stored, the command goes on from there: --from and --snapshot are for the first run.
+--to postgres://... writes each change to a table exactly once and stores its position
+in the same database. --to https://... posts signed batches with at-least-once delivery.
+If a position is stored, the command resumes from it; --from and --snapshot apply only
+to the first run.
 
---values and --snapshot load the shard's data into this process.
+--values and --snapshot load the shard's data into the memory of this process.
 
 ` + exitHelp,
 		Example: `  redoubt changes --match 'user:*' --values
@@ -53,21 +55,21 @@ is stored, the command goes on from there: --from and --snapshot are for the fir
 	}
 	o := changesOptions{maxValue: changes.DefaultMaxValue}
 	f := cmd.Flags()
-	f.StringVar(&o.from, "from", "now", "now, oldest, an entry's number, a time (2026-12-18T14:31:59Z, -10m), or a position to go on after")
-	f.StringArrayVar(&o.Match, "match", nil, "only keys that match this pattern; may be repeated")
-	f.IntSliceVar(&o.DBs, "db", nil, "only these databases")
-	f.BoolVar(&o.Values, "values", false, "add what each key holds after the change")
-	f.Var(&o.maxValue, "max-value", "leave out values that take more memory than this")
-	f.BoolVar(&o.Snapshot, "snapshot", false, "begin with all that exists at --from")
-	f.BoolVar(&o.Once, "once", false, "end where the log ends now")
-	f.BoolVar(&o.json, "json", false, "print JSON, one change a line")
-	f.StringVar(&o.positionFile, "position-file", "", "file that keeps the position from run to run")
+	f.StringVar(&o.from, "from", "now", "where to start: now, oldest, an entry number, a time (2026-12-18T14:31:59Z, -10m), or a position to resume after")
+	f.StringArrayVar(&o.Match, "match", nil, "include only keys that match this pattern; can be repeated")
+	f.IntSliceVar(&o.DBs, "db", nil, "include only these databases")
+	f.BoolVar(&o.Values, "values", false, "include each key's value after the change")
+	f.Var(&o.maxValue, "max-value", "omit values that use more memory than this")
+	f.BoolVar(&o.Snapshot, "snapshot", false, "start with a snapshot of all keys that exist at --from")
+	f.BoolVar(&o.Once, "once", false, "exit at the current end of the log")
+	f.BoolVar(&o.json, "json", false, "print JSON, one change per line")
+	f.StringVar(&o.positionFile, "position-file", "", "file that stores the position between runs")
 	f.StringVar(&o.to, "to", "", "send to postgres://... or https://... instead of printing")
-	f.StringVar(&o.table, "table", postgres.DefaultTable, "table in PostgreSQL, made if it is not there")
+	f.StringVar(&o.table, "table", postgres.DefaultTable, "PostgreSQL table, created if it does not exist")
 	f.StringVar(&o.secretFile, "webhook-secret-file", "", "file with the secret that signs requests (default: $"+webhookSecretEnv+")")
-	f.BoolVar(&o.plain, "webhook-plain", false, "allow http:// to another machine")
-	f.StringVar(&o.logLevel, "log-level", "info", "debug, info, warn or error")
-	f.StringVar(&o.logFormat, "log-format", "text", "text or json")
+	f.BoolVar(&o.plain, "webhook-plain", false, "allow plain http:// to a remote host")
+	f.StringVar(&o.logLevel, "log-level", "info", "log level: debug, info, warn or error")
+	f.StringVar(&o.logFormat, "log-format", "text", "log format: text or json")
 	t := addTarget(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) (err error) {
 		if t.log, err = newLogger(cmd.ErrOrStderr(), o.logLevel, o.logFormat); err == nil {
@@ -96,19 +98,19 @@ func (o *changesOptions) check(given func(flag string) bool) (err error) {
 	}
 	switch o.MaxValue = int64(o.maxValue); {
 	case given("to") && !o.toPostgres() && !o.toWebhook():
-		return errors.New("--to takes a URL that begins with postgres:// or https://")
+		return errors.New("--to must be a URL that begins with postgres:// or https://")
 	case o.to != "" && o.json:
-		return errors.New("--json is for printing, and does not go with --to")
+		return errors.New("--json applies only to printed output and cannot be combined with --to")
 	case o.toPostgres() && o.positionFile != "":
-		return errors.New("--position-file does not go with PostgreSQL, which keeps the position itself")
+		return errors.New("--position-file cannot be used with PostgreSQL, which stores the position itself")
 	case o.toWebhook() && o.positionFile == "":
-		return errors.New("a webhook needs --position-file, or a restart would leave changes out")
+		return errors.New("a webhook needs --position-file; without it, a restart would skip changes")
 	case !o.toPostgres() && given("table"):
 		return errors.New("--table needs --to postgres://HOST/DATABASE")
 	case !o.toWebhook() && (o.secretFile != "" || o.plain):
-		return errors.New("--webhook-secret-file and --webhook-plain need --to with a webhook's URL")
+		return errors.New("--webhook-secret-file and --webhook-plain need --to with a webhook URL")
 	case given("max-value") && (!o.Values || o.MaxValue <= 0):
-		return errors.New("--max-value needs --values, and a size above 0")
+		return errors.New("--max-value needs --values and must be greater than 0")
 	}
 	return o.Check()
 }
@@ -194,7 +196,7 @@ func (o *changesOptions) secrets() (string, error) {
 	const most = 4096
 	b, err := io.ReadAll(io.LimitReader(f, most+1))
 	if len(b) > most {
-		return "", fmt.Errorf("%s has more than %d bytes, and is no file of secrets", o.secretFile, most)
+		return "", fmt.Errorf("%s is larger than %d bytes, too large for a secret file", o.secretFile, most)
 	}
 	if err == nil {
 		b, err = textfile.Decode(b)

@@ -41,7 +41,7 @@ func (p *changePrinter) Deliver(_ context.Context, b changes.Batch) error {
 
 func (p *changePrinter) Close() error {
 	if p.at != nil {
-		p.log.Info("to go on from here, give --from " + p.at.String())
+		p.log.Info("to resume from here, use --from " + p.at.String())
 	}
 	return nil
 }

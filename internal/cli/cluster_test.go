@@ -150,7 +150,7 @@ func TestStatusWithoutObjectStorage(t *testing.T) {
 	if code != exitFailed || !strings.Contains(stderr, "list snapshots") {
 		t.Errorf("exit code %d, %s", code, stderr)
 	}
-	wantContains(t, "status", out, "primary   n1 at ", "snapshot  unknown, object storage does not answer")
+	wantContains(t, "status", out, "primary   n1 at ", "snapshot  unknown, object storage is unavailable")
 }
 
 // A node that stands still is listed as what it last said; it is not shown as a

@@ -18,34 +18,35 @@ import (
 	"github.com/redoubtdb/redoubt/internal/base/moment"
 )
 
-const clusterAbout = `Asks the control plane for a new cluster. It places the nodes on hosts in different
-availability zones, starts them and tells the endpoint; --wait waits for that. The
-flags have the names that aws_memorydb_cluster has in Terraform.
+const clusterAbout = `Creates a cluster. The control plane places its nodes on hosts in different availability
+zones, starts them and publishes the endpoint; --wait waits for that. The flags are
+named after the arguments of Terraform's aws_memorydb_cluster.
 
---restore-from begins it with the data that another cluster had --at some moment: all
-writes acknowledged before it, none sent after it. That cluster runs on untouched;
-"redoubt cluster show" tells how far back it goes. Unless flags say otherwise, the new
-cluster has its node memory, ACL, parameter group, TLS setting and encryption.`
+For point-in-time recovery, --restore-from seeds the cluster with another cluster's data
+as of --at: every write acknowledged before that time, and none sent after it. The
+source cluster is not affected; "redoubt cluster show" shows how far back it can be
+restored. Unless flags override them, the new cluster inherits the source's node memory,
+ACL, parameter group, TLS setting and encryption.`
 
 func clusterResources() *resourceCLI[spec.Cluster, spec.Cluster] {
 	return &resourceCLI[spec.Cluster, spec.Cluster]{
-		group: "cluster", one: "Cluster", many: "clusters", about: clusterAbout, slow: true,
+		group: "cluster", one: "Cluster", a: "a cluster", many: "clusters", about: clusterAbout, slow: true,
 		resources: func(c *apiclient.Client) *apiclient.Resources[spec.Cluster, spec.Cluster] {
 			return &c.Clusters.Resources
 		},
 		blank: spec.NewCluster,
 		flags: clusterFlags,
-		zero:  map[string]string{"port": "any that the hosts have free", "snapshot_retention_limit": "no scheduled snapshots"},
+		zero:  map[string]string{"port": "any free port", "snapshot_retention_limit": "no scheduled snapshots"},
 		createFlags: func(f *pflag.FlagSet) {
-			f.Int("num-shards", 1, "shards; 1 until there is cluster mode")
-			f.Int("port", 0, "port that nodes serve on; 0: any that the hosts have free")
+			f.Int("num-shards", 1, "number of shards; must be 1, because cluster mode is not supported")
+			f.Int("port", 0, "port that the nodes listen on; 0 picks a free port")
 			f.Bool("tls-enabled", true, "serve clients over TLS")
-			f.String("snapshot-name", "", "snapshot to begin with")
-			f.StringSlice("snapshot-uris", nil, "RDB files to begin with, such as s3://bucket/dump.rdb")
-			f.Bool("skip-unsupported", false, "leave out of those files what has no equivalent, such as modules' values")
-			f.String("restore-from", "", "cluster whose data to begin with")
-			f.String("at", "", "moment of that cluster, such as 2026-12-18T14:31:59Z or -10m (default: now)")
-			f.Int("at-seq", 0, "in place of --at: the last entry of its log to take in")
+			f.String("snapshot-name", "", "snapshot to restore into the new cluster")
+			f.StringSlice("snapshot-uris", nil, "RDB files to import into the new cluster, such as s3://bucket/dump.rdb")
+			f.Bool("skip-unsupported", false, "skip unsupported data in those files, such as module values")
+			f.String("restore-from", "", "source cluster for point-in-time recovery")
+			f.String("at", "", "point in time to restore, such as 2026-12-18T14:31:59Z or -10m (default: now)")
+			f.Int("at-seq", 0, "restore up to and including this log entry, instead of --at")
 		},
 		also:    restoreFields,
 		prepare: likeSource,
@@ -69,7 +70,7 @@ func restoreFields(cmd *cobra.Command, fields map[string]any) error {
 	// An empty variable of a script must not mean an empty cluster, or the present.
 	for _, name := range []string{"restore-from", "at", "at-seq"} {
 		if f := cmd.Flags().Lookup(name); f != nil && f.Changed && f.Value.String() == f.DefValue {
-			return usagef(cmd, "--%s cannot be %q: give a value, or leave it out", name, f.DefValue)
+			return usagef(cmd, "--%s cannot be %q: set a value or omit the flag", name, f.DefValue)
 		}
 	}
 	if seq, ok := fields["at_seq"]; ok {
@@ -108,19 +109,19 @@ func likeSource(cmd *cobra.Command, c *apiclient.Client, in *spec.Cluster) error
 
 func clusterFlags(f *pflag.FlagSet) {
 	var memory byteSize
-	f.Var(&memory, "node-memory", "what each node may use in all, such as 2GiB")
-	f.String("acl-name", "", "ACL that says who may log in; open-access: everybody, without a password")
-	f.Int("num-replicas-per-shard", 1, "replicas beside each primary, up to 5")
-	f.String("parameter-group-name", spec.DefaultParameterGroup, "parameter group with its settings")
-	f.String("engine-version", "", "version of the nodes, one that a host has (default: the newest that enough hosts have)")
-	f.StringSlice("availability-zones", nil, "zones that its nodes may be in (default: all that have hosts)")
-	f.Int("snapshot-retention-limit", 0, "days that automatic snapshots are kept; 0: there are none")
-	f.String("snapshot-window", "", "time of the day in UTC for them, such as 05:00-09:00 (default: an hour of the night)")
-	f.String("maintenance-window", "", "time of the week in UTC, such as sun:23:00-mon:01:30, kept for the move from aws_memorydb_cluster: nothing waits for it, but it must not overlap --snapshot-window (default: an hour of the night)")
-	f.String("kms-key-arn", "", "key that encrypts its log: the ARN of a key in AWS KMS, or file:PATH on every host; it can be changed, not taken away")
-	f.Bool("encrypt-snapshots", false, "seal snapshots with that key too: they are no plain RDB files then")
-	f.String("description", "", "for people")
-	f.StringToString("tags", nil, "key=value, for people and programs")
+	f.Var(&memory, "node-memory", "total memory for each node, such as 2GiB")
+	f.String("acl-name", "", "ACL that lists the users who may log in; open-access allows any client without a password")
+	f.Int("num-replicas-per-shard", 1, "number of replicas per shard, up to 5")
+	f.String("parameter-group-name", spec.DefaultParameterGroup, "parameter group with the cluster's settings")
+	f.String("engine-version", "", "Redoubt version for the nodes, which a host must have installed (default: the newest that enough hosts have)")
+	f.StringSlice("availability-zones", nil, "availability zones for the nodes (default: all zones that have hosts)")
+	f.Int("snapshot-retention-limit", 0, "days to keep scheduled snapshots; 0 disables them")
+	f.String("snapshot-window", "", "daily window for scheduled snapshots in UTC, such as 05:00-09:00 (default: one hour during the night)")
+	f.String("maintenance-window", "", "weekly window in UTC, such as sun:23:00-mon:01:30; accepted for compatibility with aws_memorydb_cluster and delays nothing, but must not overlap --snapshot-window (default: one hour during the night)")
+	f.String("kms-key-arn", "", "key that encrypts the log: an AWS KMS key ARN, or file:PATH present on every host; it can be changed but not removed")
+	f.Bool("encrypt-snapshots", false, "also encrypt snapshots with that key, so they are no longer plain RDB files")
+	f.String("description", "", "free-form description")
+	f.StringToString("tags", nil, "tags, as key=value pairs")
 }
 
 // clusterState is what a cluster's status says to people.
@@ -176,9 +177,9 @@ func (s clusterState) print(w io.Writer, d *wire.Deletion) error {
 }
 
 func newClusters() *cobra.Command {
-	cmd := group("cluster", "Make, change and delete clusters through the control plane",
-		`Looks after the clusters that a control plane runs ("redoubt control"): it makes them,
-changes them in place, hands shards over, makes snapshots of them and deletes them.
+	cmd := group("cluster", "Create, update and delete clusters through the control plane",
+		`Manages the clusters of a control plane ("redoubt control"): creates them, updates them
+in place, runs planned failovers, takes snapshots and deletes them.
 
 `+exitHelp)
 	r := clusterResources()
@@ -189,15 +190,15 @@ changes them in place, hands shards over, makes snapshots of them and deletes th
 func newClusterDelete(r *resourceCLI[spec.Cluster, spec.Cluster]) *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "delete NAME", Aliases: []string{"rm"}, Short: "Delete a cluster and its data",
-		Long: `Deletes a cluster with all its data; snapshots stay. --final-snapshot-name makes one more
-before that, without which nothing is deleted. There is no question: give the name
-with care.
+		Long: `Deletes a cluster and all its data. Its snapshots are kept. --final-snapshot-name takes
+one more snapshot first; if that snapshot fails, nothing is deleted. The command does
+not ask for confirmation.
 
 ` + exitHelp,
 		Example: "  redoubt cluster delete main --final-snapshot-name main-last --wait",
 		Args:    oneArg("name"),
 	}
-	final := cmd.Flags().String("final-snapshot-name", "", "snapshot to make before (default: none)")
+	final := cmd.Flags().String("final-snapshot-name", "", "name of a snapshot to take before the deletion (default: none)")
 	w := addWait(cmd)
 	a := addAPI(cmd)
 	cmd.RunE = withAPI(a, func(cmd *cobra.Command, c *apiclient.Client, args []string) error {
@@ -205,17 +206,18 @@ with care.
 		if err != nil {
 			return err
 		}
-		return r.changed(cmd, c, a, w, args[0], gone, "is being deleted", "is gone")
+		return r.changed(cmd, c, a, w, args[0], gone, "is being deleted", "was deleted")
 	})
 	return cmd
 }
 
 func newClusterRotateCA(r *resourceCLI[spec.Cluster, spec.Cluster]) *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "rotate-ca NAME", Short: "Replace the certificate authority of a cluster",
-		Long: `Gives a cluster a new certificate authority, by raising its ca_generation. When that is
-done, ca_certificate holds the old one and the new one: give it to all clients. After the
-control plane's --ca-overlap nodes show certificates of the new one, and the old one goes.
+		Use: "rotate-ca NAME", Short: "Rotate a cluster's certificate authority",
+		Long: `Creates a new certificate authority (CA) for a cluster by incrementing its
+ca_generation. When the operation finishes, ca_certificate contains both the old and the
+new CA: distribute it to all clients. After the control plane's --ca-overlap, nodes
+present certificates from the new CA and the old CA is removed.
 
 ` + exitHelp,
 		Example: "  redoubt cluster rotate-ca main --wait\n  redoubt cluster show main --json | jq -r .status.ca_certificate > ca.pem",
@@ -232,24 +234,24 @@ control plane's --ca-overlap nodes show certificates of the new one, and the old
 		if err != nil {
 			return err
 		}
-		return r.changed(cmd, c, a, w, args[0], next, "is getting a new authority", "has a new authority: give its ca_certificate to all clients")
+		return r.changed(cmd, c, a, w, args[0], next, "is getting a new CA", "has a new CA: distribute its ca_certificate to all clients")
 	})
 	return cmd
 }
 
 func newClusterFailover() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "failover NAME", Short: "Hand a shard over from its primary to a replica",
-		Long: `Asks the control plane for a planned hand-over of a shard, as "redoubt failover" asks
-the primary itself. Nothing that was acknowledged is lost. When a primary is dead
-nothing has to be done.
+		Use: "failover NAME", Short: "Run a planned failover from a shard's primary to a replica",
+		Long: `Runs a planned failover of a shard through the control plane; "redoubt failover" does
+the same without one. No acknowledged write is lost. If a primary fails, no action is
+needed: failover is automatic.
 
 ` + exitHelp,
 		Example: "  redoubt cluster failover main --wait\n  redoubt cluster failover main --to main-0001-002",
 		Args:    oneArg("name"),
 	}
-	shard := cmd.Flags().Int("shard", 0, "number of the shard")
-	to := cmd.Flags().String("to", "", "node to hand over to (default: any replica)")
+	shard := cmd.Flags().Int("shard", 0, "shard number")
+	to := cmd.Flags().String("to", "", "replica to promote (default: any replica)")
 	w := addWait(cmd)
 	a := addAPI(cmd)
 	cmd.RunE = withAPI(a, func(cmd *cobra.Command, c *apiclient.Client, args []string) error {
@@ -263,7 +265,7 @@ nothing has to be done.
 		if *a.json {
 			return printJSON(cmd.OutOrStdout(), op)
 		}
-		return w.said(cmd.OutOrStdout(), fmt.Sprintf("Shard %d of cluster %s", *shard, args[0]), "is being handed over", "was handed over", op.ID)
+		return w.said(cmd.OutOrStdout(), fmt.Sprintf("Shard %d of cluster %s", *shard, args[0]), "is failing over", "has failed over", op.ID)
 	})
 	return cmd
 }
@@ -271,20 +273,19 @@ nothing has to be done.
 // newClusterSnapshot is the snapshots that the control plane knows of. `redoubt
 // snapshot` works on the object storage itself.
 func newClusterSnapshot() *cobra.Command {
-	cmd := group("snapshot", "Make, list and delete snapshots through the control plane",
-		`Looks after the snapshots of clusters that a control plane runs. "redoubt snapshot" is
-another thing: it works on object storage itself, needs no control plane, and can also
-check snapshots.
+	cmd := group("snapshot", "Create, list and delete snapshots through the control plane",
+		`Manages the snapshots of a control plane's clusters. By contrast, "redoubt snapshot"
+works directly on object storage, needs no control plane, and can also verify snapshots.
 
 `+exitHelp)
 	r := &resourceCLI[spec.Snapshot, spec.Snapshot]{
-		group: "cluster snapshot", one: "Snapshot", many: "snapshots", slow: true,
-		about:     "Asks the control plane for a snapshot of a cluster as it is now. It is made away from\nthe nodes, which notice nothing, and checked before it is published.",
+		group: "cluster snapshot", one: "Snapshot", a: "a snapshot", many: "snapshots", slow: true,
+		about:     "Creates a snapshot of a cluster's current state. The control plane builds it without\nputting load on the nodes, and verifies it before publishing it.",
 		resources: func(c *apiclient.Client) *apiclient.Resources[spec.Snapshot, spec.Snapshot] { return c.Snapshots },
 		blank:     func(name string) spec.Snapshot { return spec.Snapshot{Name: name} },
-		flags:     func(f *pflag.FlagSet) { f.StringToString("tags", nil, "key=value, for people and programs") },
+		flags:     func(f *pflag.FlagSet) { f.StringToString("tags", nil, "tags, as key=value pairs") },
 		createFlags: func(f *pflag.FlagSet) {
-			f.String("cluster-name", "", "cluster that it is of")
+			f.String("cluster-name", "", "cluster to take the snapshot of")
 		},
 		example: "--cluster-name shop --wait", change: "--tags keep=yes",
 		heads: []string{"NAME", "CLUSTER", "STATUS", "MADE", "SIZE", "KEYS"},

@@ -16,10 +16,11 @@ import (
 )
 
 func newClusterImport() *cobra.Command {
-	cmd := group("import", "Have a cluster follow a running Redis or Valkey, and switch to it",
-		`Has the control plane copy running servers into an empty cluster and follow their writes,
-until you switch or cancel. Meanwhile the cluster answers reads and refuses writes.
-"redoubt import" does the same from this machine, without a control plane.
+	cmd := group("import", "Migrate from a running Redis or Valkey server through the control plane",
+		`The control plane copies running servers into an empty cluster and replicates their
+writes until you switch or cancel. During the import, the cluster serves reads and
+rejects writes. "redoubt import" does the same from this machine, without a control
+plane.
 
 `+exitHelp)
 	cmd.AddCommand(newClusterImportStart(), newClusterImportShow(), newClusterImportSwitch(), newClusterImportCancel())
@@ -28,11 +29,11 @@ until you switch or cancel. Meanwhile the cluster answers reads and refuses writ
 
 func newClusterImportStart() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "start NAME", Short: "Begin to copy and follow running servers",
-		Long: `Begins an import, and returns once the control plane has reached the sources; with --wait,
-once the copy is whole. Given the same sources again, it goes on with an import that has
-failed, or changes the login. The password is in the URL, in --from-password-file or in
-REDOUBT_FROM_PASSWORD, and is the same for all sources.
+		Use: "start NAME", Short: "Start copying and replicating from running servers",
+		Long: `Starts an import and returns once the control plane has connected to the sources or,
+with --wait, once the initial copy is complete. Run it again with the same sources to
+resume a failed import or to change the credentials. All sources must share one
+password, given in the URL, in --from-password-file or in REDOUBT_FROM_PASSWORD.
 
 ` + exitHelp,
 		Example: "  redoubt cluster import start main --from redis://old.example.com:6379 --wait",
@@ -40,12 +41,12 @@ REDOUBT_FROM_PASSWORD, and is the same for all sources.
 	}
 	var in wire.NewImport
 	f := cmd.Flags()
-	f.StringArrayVar(&in.Sources, "from", nil, "redis://[user@]host[:port], or rediss:// for TLS; once for each shard")
+	f.StringArrayVar(&in.Sources, "from", nil, "source server, as redis://[user@]host[:port], or rediss:// for TLS; repeat for each shard")
 	f.String("from-password-file", "", "file with the sources' password")
-	f.String("from-ca", "", "file with the CA that their certificates are checked against (default: the control plane's system's)")
-	f.String("from-cert", "", "file with a certificate to show to them")
-	f.String("from-key", "", "file with its private key")
-	f.BoolVar(&in.SkipUnsupported, "skip-unsupported", false, "leave out what has no equivalent, such as modules' values")
+	f.String("from-ca", "", "CA file for verifying the sources' certificates (default: the system CAs of the control plane)")
+	f.String("from-cert", "", "client certificate file for the sources")
+	f.String("from-key", "", "private key file for that certificate")
+	f.BoolVar(&in.SkipUnsupported, "skip-unsupported", false, "skip unsupported data, such as module values")
 	w, a := addWait(cmd), addAPI(cmd)
 	cmd.RunE = withAPI(a, func(cmd *cobra.Command, c *apiclient.Client, args []string) error {
 		if err := readImportLogin(cmd, &in); err != nil {
@@ -92,7 +93,7 @@ func readImportLogin(cmd *cobra.Command, in *wire.NewImport) error {
 			continue
 		}
 		if in.Password != "" && string(in.Password) != password {
-			return usagef(cmd, "the sources need one and the same password: give it once")
+			return usagef(cmd, "all sources must use the same password: specify it once")
 		}
 		if u.User = url.User(u.User.Username()); u.User.Username() == "" {
 			u.User = nil
@@ -107,8 +108,8 @@ func readImportLogin(cmd *cobra.Command, in *wire.NewImport) error {
 
 func newClusterImportShow() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "show NAME", Short: "Show an import's phase, keys, rate and lag",
-		Long:    "Shows how far a cluster's import is, or how it has ended.\n\n" + exitHelp,
+		Use: "show NAME", Short: "Show an import's phase, key count, throughput and lag",
+		Long:    "Shows the progress of a cluster's import, or its result if it has ended.\n\n" + exitHelp,
 		Example: "  redoubt cluster import show main", Args: oneArg("name"),
 	}
 	a := addAPI(cmd)
@@ -124,17 +125,18 @@ func newClusterImportShow() *cobra.Command {
 
 func newClusterImportSwitch() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "switch NAME", Short: "Pause the sources' writes and open the cluster",
-		Long: `Pauses the sources' writes, applies the last of them, compares, and opens the cluster.
-When it exits with 0, applications may turn to the cluster. If the switch is refused,
-the sources take writes again and the cluster goes on following.
+		Use: "switch NAME", Short: "Cut over: pause writes on the sources and enable them on the cluster",
+		Long: `Pauses writes on the sources, applies the last of them, compares the two sides, and
+enables writes on the cluster. When the command exits with 0, point your applications at
+the cluster. If the switch is refused, the sources accept writes again and the cluster
+keeps replicating.
 
 ` + exitHelp,
 		Example: "  redoubt cluster import switch main", Args: oneArg("name"),
 	}
 	var in wire.SwitchImport
-	cmd.Flags().BoolVar(&in.Force, "force", false, "for sources that are gone: open the cluster with what it has, which may lack their last writes")
-	cmd.Flags().BoolVar(&in.WritersStopped, "writers-stopped", false, "you have stopped all writers, so nothing is paused: for sources that bar PSYNC or CLIENT PAUSE")
+	cmd.Flags().BoolVar(&in.Force, "force", false, "if the sources are lost: enable writes on the cluster even though it may lack their last writes")
+	cmd.Flags().BoolVar(&in.WritersStopped, "writers-stopped", false, "confirm that all writers are stopped, so the sources are not paused; for sources that do not allow PSYNC or CLIENT PAUSE")
 	w, a := alwaysWait(cmd), addAPI(cmd)
 	cmd.RunE = withAPI(a, func(cmd *cobra.Command, c *apiclient.Client, args []string) error {
 		if _, err := c.Clusters.SwitchImport(cmd.Context(), args[0], in); err != nil {
@@ -147,8 +149,8 @@ the sources take writes again and the cluster goes on following.
 
 func newClusterImportCancel() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "cancel NAME", Short: "Stop following and drop the copy",
-		Long:    "Ends an import, drops what it has copied, and opens the cluster. The sources stay as they\nare. It is refused after the switch.\n\n" + exitHelp,
+		Use: "cancel NAME", Short: "Cancel an import and delete the copied data",
+		Long:    "Cancels an import, deletes the copied data and enables writes on the cluster. The sources\nare not changed. An import cannot be canceled after the switch.\n\n" + exitHelp,
 		Example: "  redoubt cluster import cancel main", Args: oneArg("name"),
 	}
 	w, a := alwaysWait(cmd), addAPI(cmd)
@@ -163,7 +165,7 @@ func newClusterImportCancel() *cobra.Command {
 
 // awaitImport waits for a phase, and prints the import.
 func (w *waiting) awaitImport(cmd *cobra.Command, c *apiclient.Client, a *apiFlags, name string, want wire.ImportPhase) error {
-	ctx, cancel := context.WithTimeoutCause(cmd.Context(), w.timeout, fmt.Errorf("not within %v", w.timeout))
+	ctx, cancel := context.WithTimeoutCause(cmd.Context(), w.timeout, fmt.Errorf("timed out after %v", w.timeout))
 	defer cancel()
 	p := newProgress(cmd.ErrOrStderr(), "waiting")
 	now, err := c.Clusters.WaitImport(ctx, name, want, func(i *wire.Import) { p.set("%s", i) })
@@ -183,14 +185,14 @@ func printClusterImport(cmd *cobra.Command, a *apiFlags, i *wire.Import) error {
 		rows = append(rows, [2]string{"note", note})
 	}
 	if !i.PausedUntil.IsZero() {
-		rows = append(rows, [2]string{"paused", "the sources take no writes until " + moment.Format(i.PausedUntil) + ": shut them down before"})
+		rows = append(rows, [2]string{"paused", "writes on the sources are paused until " + moment.Format(i.PausedUntil) + ": shut them down before then"})
 	}
 	next := map[wire.ImportPhase]string{
 		wire.ImportCopying:   "redoubt cluster import show " + i.Cluster,
 		wire.ImportFollowing: "redoubt cluster import switch " + i.Cluster,
 		wire.ImportCopied:    "stop the writers, then: redoubt cluster import switch --writers-stopped " + i.Cluster,
 		wire.ImportSwitched:  "applications may turn to the cluster",
-		wire.ImportFailed:    "start it again once that is mended, or cancel it",
+		wire.ImportFailed:    "fix the cause and start the import again, or cancel it",
 	}
 	return details(cmd.OutOrStdout(), append(rows, [2]string{"next", next[i.Phase]}))
 }

@@ -58,7 +58,7 @@ type connection struct {
 }
 
 func (c *connection) addFlags(set *pflag.FlagSet) {
-	set.StringVar(&c.cluster, "cluster", "", "name of the cluster")
+	set.StringVar(&c.cluster, "cluster", "", "cluster name")
 	c.addPartFlags(set)
 }
 
@@ -69,20 +69,20 @@ func (c *connection) addPartFlags(set *pflag.FlagSet) {
 }
 
 func (c *connection) addEtcdFlags(set *pflag.FlagSet) {
-	set.StringSliceVar(&c.etcd, "etcd", nil, "URLs of etcd's members, separated by commas")
-	set.StringVar(&c.etcdCA, "etcd-ca", "", "file with the CA that etcd's certificates are checked against (default: the system's)")
-	set.StringVar(&c.etcdCert, "etcd-cert", "", "file with the certificate to show to etcd")
-	set.StringVar(&c.etcdKey, "etcd-key", "", "file with that certificate's private key")
+	set.StringSliceVar(&c.etcd, "etcd", nil, "comma-separated URLs of the etcd members")
+	set.StringVar(&c.etcdCA, "etcd-ca", "", "CA file for verifying etcd's certificates (default: the system's CAs)")
+	set.StringVar(&c.etcdCert, "etcd-cert", "", "client certificate file for etcd")
+	set.StringVar(&c.etcdKey, "etcd-key", "", "private key file for that certificate")
 }
 
 func (c *connection) addStoreFlags(set *pflag.FlagSet) {
-	set.StringVar(&c.store, "store", "", "object storage, as s3://bucket/prefix")
+	set.StringVar(&c.store, "store", "", "object storage location, as s3://bucket/prefix")
 	set.StringVar(&c.endpoint, "store-endpoint", "", "URL of an S3-compatible service (default: AWS)")
-	set.BoolVar(&c.pathStyle, "store-path-style", false, "put the bucket into the path and not into the host name; most services beside AWS need it")
-	set.StringVar(&c.storeCA, "store-ca", "", "file with the CA that the service's certificate is checked against (default: AWS_CA_BUNDLE, or the system's)")
-	set.StringVar(&c.encryption, "store-encryption", "", "have objects encrypted with AES256, aws:kms or aws:kms:dsse (default: as the bucket says)")
-	set.StringVar(&c.kmsKey, "store-kms-key", "", "id or ARN of the key for aws:kms (default: the account's)")
-	set.StringVar(&c.region, "region", "", "region of the bucket (default: as the AWS configuration says)")
+	set.BoolVar(&c.pathStyle, "store-path-style", false, "use path-style S3 URLs, which most services other than AWS require")
+	set.StringVar(&c.storeCA, "store-ca", "", "CA file for verifying the S3 service's certificate (default: AWS_CA_BUNDLE, or the system's CAs)")
+	set.StringVar(&c.encryption, "store-encryption", "", "server-side encryption for objects: AES256, aws:kms or aws:kms:dsse (default: the bucket's setting)")
+	set.StringVar(&c.kmsKey, "store-kms-key", "", "ID or ARN of the KMS key for aws:kms (default: the account's key)")
+	set.StringVar(&c.region, "region", "", "region of the bucket (default: from the AWS configuration)")
 }
 
 // check reports what is wrong in terms of flags. missing are those that have
@@ -92,7 +92,7 @@ func (c *connection) check(cmd *cobra.Command) error {
 		return usagef(cmd, "--etcd-cert and --etcd-key go together")
 	}
 	if !slices.Contains([]string{"", "AES256", "aws:kms", "aws:kms:dsse"}, c.encryption) {
-		return usagef(cmd, "--store-encryption is AES256, aws:kms or aws:kms:dsse, not %q", c.encryption)
+		return usagef(cmd, "--store-encryption must be AES256, aws:kms or aws:kms:dsse, not %q", c.encryption)
 	}
 	if c.kmsKey != "" && !strings.HasPrefix(c.encryption, "aws:kms") {
 		return usagef(cmd, "--store-kms-key needs --store-encryption aws:kms")
@@ -112,10 +112,10 @@ func (c *connection) check(cmd *cobra.Command) error {
 			return usagef(cmd, "--etcd: %q must begin with https when --etcd-ca or --etcd-cert is given", e)
 		}
 		if (u.Scheme == "https") != c.etcdOverTLS() {
-			return usagef(cmd, "--etcd: all URLs begin with http, or all with https")
+			return usagef(cmd, "--etcd: the URLs must all begin with http, or all with https")
 		}
 		if u.Port() == "" && !socket {
-			return usagef(cmd, "--etcd: %q names no port, etcd's is 2379", e)
+			return usagef(cmd, "--etcd: %q has no port; etcd's default is 2379", e)
 		}
 	}
 	return nil
@@ -221,7 +221,7 @@ func (c *connection) plainHint(ctx context.Context) string {
 		d := tls.Dialer{Config: &tls.Config{InsecureSkipVerify: true}}
 		if nc, err := d.DialContext(ctx, "tcp", strings.TrimPrefix(e, "http://")); err == nil {
 			nc.Close()
-			return "; " + e + " speaks TLS, its URL begins with https://"
+			return "; " + e + " uses TLS, so its URL begins with https://"
 		}
 	}
 	return ""

@@ -87,10 +87,10 @@ func TestConnectionCheck(t *testing.T) {
 		{connection{etcd: []string{"https://h:2379", "http://i:2379"}}, "all with https"},
 		{connection{etcd: []string{"http://h:2379", "https://i:2379"}}, "all with https"},
 		{connection{etcd: []string{"http://h:2379"}, etcdCA: "ca"}, "must begin with https"},
-		{connection{etcd: []string{"https://h"}}, "names no port"},
+		{connection{etcd: []string{"https://h"}}, "has no port"},
 		{connection{etcd: []string{"https://h:2379"}, etcdCert: "c"}, "go together"},
 		{connection{encryption: "aws:kms", kmsKey: "k"}, ""},
-		{connection{encryption: "yes"}, "--store-encryption is"},
+		{connection{encryption: "yes"}, "--store-encryption must be"},
 		{connection{encryption: "AES256", kmsKey: "k"}, "--store-kms-key needs"},
 	} {
 		err := c.conn.check(cmd)

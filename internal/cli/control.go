@@ -45,22 +45,22 @@ type controlOptions struct {
 	logLevel, logFormat string
 }
 
-const controlLong = `Runs a control plane until it is told to stop: the HTTP API that "redoubt cluster",
-Terraform and others use, and the work that makes clusters what they are asked to be,
-on the hosts whose agents ("redoubt agent") are registered. Run as many as you like, all
-on the same etcd: each serves the API, and one of them, which is elected, does the work.
+const controlLong = `Runs a control plane until it is stopped. It serves the HTTP API that "redoubt cluster",
+Terraform and other clients use, and reconciles clusters with their specifications on
+the hosts whose agents ("redoubt agent") are registered. For high availability, run
+several instances on the same etcd: all of them serve the API, and the elected leader
+does the reconciliation.
 
-The API is served over TLS only, with the certificate of --tls-cert-file, which is read
-again when it changes. Without one a self-signed certificate is made in --dir at the
-first start, for laptops: give its file to clients as REDOUBT_API_CA. It is replaced
-when it is not for the address of --listen or one of --tls-names.
+The API is served only over TLS, with the certificate in --tls-cert-file, which is
+reloaded when it changes. Without that flag, the first start creates a self-signed
+certificate in --dir for local development; pass its file to clients as REDOUBT_API_CA.
+It is replaced if it does not cover the --listen address or one of --tls-names.
 
-A browser finds a page that shows the clusters at /console/. Nothing but its files and
-/healthz is served without a token. Make the first one with "redoubt token create
---bootstrap".
+The web console is at /console/. Everything except the console's static files and
+/healthz requires a token. Create the first one with "redoubt token create --bootstrap".
 
-Every flag can also be given as a variable, --listen as REDOUBT_LISTEN, and in a YAML
-file (--config) under its name.
+You can also set every flag as an environment variable (--listen as REDOUBT_LISTEN) or
+under its name in a YAML file (--config).
 
 ` + exitHelp
 
@@ -73,7 +73,7 @@ const controlExample = `  redoubt control --etcd http://10.0.1.5:2379,http://10.
 func newControl() *cobra.Command {
 	var o controlOptions
 	cmd := &cobra.Command{
-		Use: "control", Short: "Run the control plane, which runs clusters",
+		Use: "control", Short: "Run the control plane, which manages clusters",
 		Long: controlLong, Example: controlExample, Args: noArgs,
 	}
 	o.addFlags(cmd.Flags())
@@ -95,37 +95,37 @@ func (o *controlOptions) addFlags(set *pflag.FlagSet) {
 	set.SortFlags = false
 	o.conn.addPartFlags(set)
 	set.StringVar(&o.listen, "listen", ":8443", "address to serve the API on")
-	set.StringVar(&o.tlsCert, "tls-cert-file", "", "file with the API's certificate (default: a self-signed one is made in --dir)")
-	set.StringVar(&o.tlsKey, "tls-key-file", "", "file with that certificate's private key")
-	set.StringVar(&o.dir, "dir", "./redoubt-control", "directory of the self-signed certificate")
-	set.StringSliceVar(&o.names, "tls-names", nil, "names and addresses that a self-signed certificate is for, beside this host's")
+	set.StringVar(&o.tlsCert, "tls-cert-file", "", "certificate file for the API (default: a self-signed certificate created in --dir)")
+	set.StringVar(&o.tlsKey, "tls-key-file", "", "private key file for that certificate")
+	set.StringVar(&o.dir, "dir", "./redoubt-control", "directory for the self-signed certificate")
+	set.StringSliceVar(&o.names, "tls-names", nil, "additional host names and addresses for the self-signed certificate")
 	o.access.addFlags(set)
 	hostname, _ := os.Hostname()
-	set.StringVar(&o.id, "id", hostname, "name of this control plane in the election, for people")
-	set.DurationVar(&o.leaderTTL, "leader-ttl", plane.DefaultTTL, "how long the elected one is waited for when it is not heard of")
-	set.DurationVar(&o.hostGrace, "host-grace", reconcile.DefaultHostGrace, "how long a host must be gone before its nodes are replaced")
-	set.StringVar(&o.endpointAddress, "endpoint-address", "", "DNS name or load balancer over all hosts, by which clients reach clusters (default: the address of one host)")
+	set.StringVar(&o.id, "id", hostname, "display name of this instance in the leader election")
+	set.DurationVar(&o.leaderTTL, "leader-ttl", plane.DefaultTTL, "how long an unresponsive leader keeps its lease")
+	set.DurationVar(&o.hostGrace, "host-grace", reconcile.DefaultHostGrace, "how long a host must be unavailable before its nodes are replaced")
+	set.StringVar(&o.endpointAddress, "endpoint-address", "", "DNS name or load balancer in front of all hosts, through which clients reach clusters (default: the address of one host)")
 	o.storeAccess.addFlags(set)
-	set.StringVar(&o.tempDir, "temp-dir", "", "directory for snapshots' files until they are uploaded (default: the system's)")
+	set.StringVar(&o.tempDir, "temp-dir", "", "directory that holds snapshot files until they are uploaded (default: the system's temporary directory)")
 	o.trust.addFlags(set)
 	o.metrics.addFlags(set, "address for /metrics and /healthz")
-	set.StringVar(&o.logLevel, "log-level", "info", "debug, info, warn or error")
-	set.StringVar(&o.logFormat, "log-format", "text", "text or json")
-	set.String(configFlag, "", "YAML file with values of flags, by their names")
+	set.StringVar(&o.logLevel, "log-level", "info", "log level: debug, info, warn or error")
+	set.StringVar(&o.logFormat, "log-format", "text", "log format: text or json")
+	set.String(configFlag, "", "YAML configuration file whose keys are flag names")
 }
 
 func (o *controlOptions) check(cmd *cobra.Command) error {
 	if len(o.conn.etcd) == 0 || o.conn.store == "" {
-		return usagef(cmd, "--etcd and --store must be given, as flags, variables or in the --config file")
+		return usagef(cmd, "--etcd and --store must be given as flags, as environment variables or in the --config file")
 	}
 	if o.leaderTTL < time.Second {
-		return usagef(cmd, "--leader-ttl must be a second at least, not %v", o.leaderTTL)
+		return usagef(cmd, "--leader-ttl must be at least 1s, not %v", o.leaderTTL)
 	}
 	if o.hostGrace < time.Second {
-		return usagef(cmd, "--host-grace must be a second at least, not %v", o.hostGrace)
+		return usagef(cmd, "--host-grace must be at least 1s, not %v", o.hostGrace)
 	}
 	if name := o.endpointAddress; strings.ContainsAny(name, "/ ") || strings.Contains(name, ":") && net.ParseIP(name) == nil {
-		return usagef(cmd, "--endpoint-address must be a name or an address, such as db.example.com, not %q: each cluster has its own ports there", name)
+		return usagef(cmd, "--endpoint-address must be a host name or IP address without a port, such as db.example.com, not %q: each cluster has its own ports", name)
 	}
 	if (o.tlsCert == "") != (o.tlsKey == "") {
 		return usagef(cmd, "--tls-cert-file and --tls-key-file go together")
@@ -187,7 +187,7 @@ func runControl(cmd *cobra.Command, o *controlOptions) (err error) {
 	if o.selfSigned != "" {
 		fmt.Fprintf(cmd.OutOrStdout(), "Its certificate is self-signed: REDOUBT_API_CA=%s\n", o.selfSigned)
 	}
-	fmt.Fprintln(cmd.OutOrStdout(), "A browser finds the console there, at /console/")
+	fmt.Fprintln(cmd.OutOrStdout(), "The web console is at /console/ on that address")
 	// Either ends the other: a process that does half of it would not be replaced.
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -207,7 +207,7 @@ func (o *controlOptions) open(ctx context.Context, cli *clientv3.Client, log *sl
 	if err != nil {
 		return nil, fmt.Errorf("find this program: %w", err)
 	}
-	octx, cancel := context.WithTimeoutCause(ctx, reachTimeout, fmt.Errorf("etcd does not answer within %v", reachTimeout))
+	octx, cancel := context.WithTimeoutCause(ctx, reachTimeout, fmt.Errorf("etcd did not respond within %v", reachTimeout))
 	defer cancel()
 	return plane.Open(octx, plane.Config{
 		ID: o.id, Etcd: cli, TTL: o.leaderTTL, Logger: log, Metrics: registry, Access: o.access.Access,

@@ -12,10 +12,10 @@ import (
 	"github.com/redoubtdb/redoubt/internal/etcd/etcdauth"
 )
 
-const admitLong = `Makes the user in etcd that a host's agent is with a certificate for the name
-redoubt-host:HOST. It reads what is assigned to that host, says how the host fares, and
-leads clients to clusters; nothing else. Run it with a control plane's certificate,
-before the agent starts. To run it again does no harm.
+const admitLong = `Creates the etcd user for a host's agent, which authenticates with a certificate for the
+name redoubt-host:HOST. That user can only read the host's assignments, report the
+host's status, and route clients to clusters. Run this command with a control plane's
+certificate before you start the agent. It is safe to run again.
 
 ` + exitHelp
 
@@ -29,11 +29,11 @@ const admitTimeout = 30 * time.Second
 func newAdmit(controlFlags []string) *cobra.Command {
 	var conn connection
 	var revoke bool
-	cmd := &cobra.Command{Use: "admit HOST...", Short: "Give hosts their own users in etcd", Long: admitLong, Example: admitExample}
+	cmd := &cobra.Command{Use: "admit HOST...", Short: "Create or revoke the etcd users of hosts", Long: admitLong, Example: admitExample}
 	conn.addEtcdFlags(cmd.Flags())
-	cmd.Flags().String(configFlag, "", "YAML file with values of flags, by their names")
+	cmd.Flags().String(configFlag, "", "YAML configuration file whose keys are flag names")
 	src := newSources(cmd.Flags(), controlFlags...)
-	cmd.Flags().BoolVar(&revoke, "revoke", false, "take the users away")
+	cmd.Flags().BoolVar(&revoke, "revoke", false, "delete the users instead")
 	cmd.RunE = func(cmd *cobra.Command, hosts []string) error {
 		if err := src.fill(cmd); err != nil {
 			return err

@@ -102,13 +102,13 @@ func controlsAccess(t *testing.T) {
 	if err := os.WriteFile(file, []byte("a-long-password-1\na-long-password-2\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if out := mustCLI(t, "user", "create", "alice", "--access-string", "on ~* +@all", "--password-file", file, "--tags", "team=a"); out != "User alice is there.\n" {
+	if out := mustCLI(t, "user", "create", "alice", "--access-string", "on ~* +@all", "--password-file", file, "--tags", "team=a"); out != "User alice was created.\n" {
 		t.Errorf("%q", out)
 	}
-	if out := mustCLI(t, "user", "update", "alice", "--access-string", "on ~* +@read"); out != "User alice has been changed.\n" {
+	if out := mustCLI(t, "user", "update", "alice", "--access-string", "on ~* +@read"); out != "User alice was updated.\n" {
 		t.Errorf("%q", out)
 	}
-	if out := mustCLI(t, "user", "update", "alice", "--access-string", "on ~* +@read"); out != "User alice is like that already.\n" {
+	if out := mustCLI(t, "user", "update", "alice", "--access-string", "on ~* +@read"); out != "User alice is unchanged.\n" {
 		t.Errorf("%q", out)
 	}
 	out := mustCLI(t, "user", "show", "alice")
@@ -157,7 +157,7 @@ func controlsClusters(t *testing.T, etcd *clientv3.Client) {
 			t.Fatal(err)
 		}
 	}
-	if out := mustCLI(t, "cluster", "create", "main", "--node-memory", "1GiB", "--acl-name", "app", "--tls-enabled=false"); !strings.HasPrefix(out, "Cluster main is being made: `redoubt operation wait ") {
+	if out := mustCLI(t, "cluster", "create", "main", "--node-memory", "1GiB", "--acl-name", "app", "--tls-enabled=false"); !strings.HasPrefix(out, "Cluster main is being created: `redoubt operation wait ") {
 		t.Errorf("%q", out)
 	}
 	mustCLI(t, "cluster", "update", "main", "--num-replicas-per-shard", "0", "--availability-zones", "b,a")

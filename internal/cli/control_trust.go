@@ -25,7 +25,7 @@ type wrapOptions struct {
 }
 
 func (o *wrapOptions) addFlags(set *pflag.FlagSet) {
-	set.StringSliceVar(&o.specs, "encryption-key", nil, "awskms:ARN or file:PATH by which private keys in etcd are wrapped, and earlier ones after commas; the same on control planes and hosts")
+	set.StringSliceVar(&o.specs, "encryption-key", nil, "key that wraps the private keys stored in etcd, as awskms:ARN or file:PATH, followed by any previous keys, comma-separated; must be the same on control planes and hosts")
 }
 
 // open reads the keys, and makes their paths good in any directory.
@@ -53,25 +53,25 @@ type trustOptions struct {
 }
 
 func (o *trustOptions) addFlags(set *pflag.FlagSet) {
-	set.StringVar(&o.issuerCert, "etcd-issuer-cert", "", "file with a CA that etcd trusts for clients: nodes get certificates from it that reach their own cluster only")
-	set.StringVar(&o.issuerKey, "etcd-issuer-key", "", "file with that CA's private key")
-	set.BoolVar(&o.etcdAuth, "etcd-auth", false, "switch etcd's auth on, once all hosts and nodes have certificates that it has roles for")
+	set.StringVar(&o.issuerCert, "etcd-issuer-cert", "", "certificate file of a CA that etcd trusts for clients; it issues node certificates that can access only their own cluster")
+	set.StringVar(&o.issuerKey, "etcd-issuer-key", "", "private key file for that CA")
+	set.BoolVar(&o.etcdAuth, "etcd-auth", false, "enable etcd authentication once all hosts and nodes have certificates with matching roles")
 	o.wrap.addFlags(set)
-	set.DurationVar(&o.overlap, "ca-overlap", certs.DefaultOverlap, "how long clients have to take a cluster's new ca_certificate before nodes show certificates of the new authority")
+	set.DurationVar(&o.overlap, "ca-overlap", certs.DefaultOverlap, "time that clients get to install a cluster's new ca_certificate before nodes present certificates from the new CA")
 }
 
 func (o *trustOptions) check(conn *connection) error {
 	switch {
 	case o.overlap < time.Second:
-		return fmt.Errorf("--ca-overlap must be a second at least, not %v", o.overlap)
+		return fmt.Errorf("--ca-overlap must be at least 1s, not %v", o.overlap)
 	case (o.issuerCert == "") != (o.issuerKey == ""):
 		return errors.New("--etcd-issuer-cert and --etcd-issuer-key go together")
 	case o.etcdAuth && o.issuerCert == "":
-		return errors.New("--etcd-auth needs --etcd-issuer-cert, for the certificates of nodes")
+		return errors.New("--etcd-auth needs --etcd-issuer-cert to issue node certificates")
 	case o.issuerCert == "":
 		return o.wrap.open()
 	case conn.etcdCert == "":
-		return errors.New("--etcd-issuer-cert needs an etcd that asks for certificates, and --etcd-cert")
+		return errors.New("--etcd-issuer-cert needs --etcd-cert and an etcd that requires client certificates")
 	}
 	name, err := etcdUser(conn.etcdCert, conn.etcdKey)
 	if err != nil {

@@ -17,7 +17,7 @@ func TestControlTrustFlagErrors(t *testing.T) {
 	for args, want := range map[string]string{
 		"--etcd-auth":          "needs --etcd-issuer-cert",
 		"--etcd-issuer-key k":  "go together",
-		"--ca-overlap 0":       "a second at least",
+		"--ca-overlap 0":       "at least 1s",
 		"--encryption-key key": "--encryption-key: ",
 		leaf:                   "not a certificate authority",
 		leaf + " --etcd-auth":  "would lock this control plane out",

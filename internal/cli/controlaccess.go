@@ -24,17 +24,17 @@ type controlAccess struct {
 }
 
 func (o *controlAccess) addFlags(set *pflag.FlagSet) {
-	set.StringVar(&o.DefaultKMSKeyARN, "default-kms-key-arn", "", "kms_key_arn of new clusters that name none (default: their logs are not encrypted)")
-	set.StringVar(&o.oidcFile, "oidc-file", "", "YAML file with the identities of OpenID Connect that are let in")
-	set.StringSliceVar(&o.proxies, "trusted-proxies", nil, "addresses or networks of HTTP proxies whose X-Forwarded-For is believed, such as 10.0.0.0/24")
+	set.StringVar(&o.DefaultKMSKeyARN, "default-kms-key-arn", "", "kms_key_arn for new clusters that do not set one (default: their logs are not encrypted)")
+	set.StringVar(&o.oidcFile, "oidc-file", "", "YAML file with the OpenID Connect identities that may use the API")
+	set.StringSliceVar(&o.proxies, "trusted-proxies", nil, "addresses or networks of HTTP proxies whose X-Forwarded-For header is trusted, such as 10.0.0.0/24")
 	o.ChangesMemory = api.DefaultChangesMemory
-	set.Var(&o.ChangesMemory, "changes-memory", "memory for the API's streams of changes with values or a snapshot; each counts as its cluster's node_memory")
+	set.Var(&o.ChangesMemory, "changes-memory", "memory budget for API change streams that include values or a snapshot; each stream counts as its cluster's node_memory")
 	o.audit.addFlags(set)
 }
 
 func (o *controlAccess) check(cmd *cobra.Command) (err error) {
 	if o.ChangesMemory == 0 {
-		return usagef(cmd, "--changes-memory cannot be 0: give 1 to refuse all streams with values or a snapshot")
+		return usagef(cmd, "--changes-memory cannot be 0: use 1 to reject all streams that include values or a snapshot")
 	}
 	if err := spec.CheckKMSKey(o.DefaultKMSKeyARN); err != nil && o.DefaultKMSKeyARN != "" {
 		return usagef(cmd, "--default-kms-key-arn %w", err)

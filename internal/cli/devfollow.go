@@ -22,9 +22,9 @@ type devFollow struct {
 
 func addDevFollow(cmd *cobra.Command) *devFollow {
 	o := &devFollow{}
-	cmd.Flags().StringArrayVar(&o.urls, "from", nil, "running server to copy and follow, redis://[user:password@]host:port; once for each shard")
-	cmd.Flags().BoolVar(&o.Switch, "switch", false, "once the copy is whole, pause the writes of --from and take writes here")
-	cmd.Flags().BoolVar(&o.WritersStopped, "writers-stopped", false, "with --switch: you have stopped all writers, so nothing is paused")
+	cmd.Flags().StringArrayVar(&o.urls, "from", nil, "running server to copy and replicate from, as redis://[user:password@]host:port; repeat for each shard")
+	cmd.Flags().BoolVar(&o.Switch, "switch", false, "once the copy is complete, pause writes on the --from server and accept writes here")
+	cmd.Flags().BoolVar(&o.WritersStopped, "writers-stopped", false, "with --switch: confirm that all writers are stopped, so the source is not paused")
 	o.login = addServerFlags(cmd.Flags(), "from", "the source")
 	return o
 }
@@ -33,9 +33,9 @@ func addDevFollow(cmd *cobra.Command) *devFollow {
 func (o *devFollow) check(cmd *cobra.Command, c *dev.Config, password string) error {
 	switch follows := len(o.urls) > 0; {
 	case follows && (c.From.Dir != "" || len(c.Import) > 0):
-		return usagef(cmd, "--from needs an empty cluster: leave out --import and --from-dir")
+		return usagef(cmd, "--from needs an empty cluster: remove --import and --from-dir")
 	case o.WritersStopped && !o.Switch:
-		return usagef(cmd, "--writers-stopped goes with --switch")
+		return usagef(cmd, "--writers-stopped needs --switch")
 	case !follows && o.Switch:
 		return usagef(cmd, "--switch needs --from, the server to switch from")
 	}
@@ -71,7 +71,7 @@ func (o *devFollow) run(ctx context.Context, cmd *cobra.Command, d *dev.Dev) err
 			line.done()
 			fmt.Fprintln(out, "Import:", printable.Line(p.String()))
 			if how, ready := howToSwitch[p.Phase]; ready && p.Phase != last.Phase && !o.Switch {
-				fmt.Fprintln(out, "Reads work, writes are refused. To move over,", how)
+				fmt.Fprintln(out, "Reads are served and writes are rejected. To cut over,", how)
 			}
 			line = newProgress(cmd.ErrOrStderr(), "")
 		}
@@ -84,11 +84,11 @@ func (o *devFollow) run(ctx context.Context, cmd *cobra.Command, d *dev.Dev) err
 		fmt.Fprintln(out, r)
 	case ctx.Err() != nil:
 	case errors.Is(err, importer.ErrNoImport):
-		fmt.Fprintln(out, "The import into this directory has ended: its data stays, and --from is not followed.\nTo import anew, choose another --dir.")
+		fmt.Fprintln(out, "The import into this directory has already ended: its data is kept, and --from is not followed.\nTo start a new import, use a different --dir.")
 	case errors.Is(err, sink.ErrTakenOver):
-		fmt.Fprintln(out, "Another importer has taken over: --from is not followed from here any more.")
+		fmt.Fprintln(out, "Another importer has taken over: this process no longer replicates from --from.")
 	case errors.Is(err, importer.ErrNotEmpty):
-		return errors.New("--from: the directory has data, which stays as it is: start without --from, or choose another with --dir")
+		return errors.New("--from: the directory already has data, which was not changed: start without --from, or use a different --dir")
 	default:
 		return fmt.Errorf("--from: %w", err)
 	}

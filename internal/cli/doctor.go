@@ -37,34 +37,34 @@ type doctorOptions struct {
 
 func newDoctor() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "doctor", Short: "Check etcd, object storage, nodes and the log, and say what to do",
-		Long: `Checks etcd (members, version, settings, quota, other users), object storage, the
-nodes and their limits, the log's checksum chain, the age of snapshots, disks, clocks
-and certificates. Whatever is wrong comes with what to do. It changes no data, goes
-on when a part is down, and works before the first node has started.
+		Use: "doctor", Short: "Diagnose etcd, object storage, nodes and the log, and suggest fixes",
+		Long: `Checks etcd (members, version, settings, quota, use by other programs), object storage,
+the nodes and their limits, the log's checksum chain, snapshot age, disks, clocks and
+certificates. Each problem is reported with a suggested fix. The command changes no
+data, continues when a component is down, and works before the first node has started.
 
-Run it on a node's machine with that node's configuration and credentials.
+Run it on a node's machine, with that node's configuration and credentials.
 
-Exit codes: 0 no problem; 1 failed; 2 wrong usage or configuration; 3 a problem was
-found, or with --strict a warning.`,
+Exit codes: 0 no problems; 1 failure; 2 invalid usage or configuration; 3 a problem was
+found or, with --strict, a warning.`,
 		Example: "  redoubt doctor\n  redoubt doctor --config /etc/redoubt/node.yaml --quick --json",
 		Args:    noArgs,
 	}
 	o := doctorOptions{headLimit: etcdfence.DefaultHeadLimit}
 	asJSON, set := addJSON(cmd), cmd.Flags()
-	set.BoolVar(&o.quick, "quick", false, "only list the log's segments, do not read them")
-	set.BoolVar(&o.strict, "strict", false, "exit with 3 on warnings, too")
-	set.DurationVar(&o.maxSnapshotAge, "max-snapshot-age", 48*time.Hour, "age of the newest snapshot beyond which to warn")
-	set.StringVar(&o.etcdDir, "etcd-data-dir", "", "data directory of a member of etcd on this machine, to check its room")
-	set.Var(&o.headLimit, "head-limit", "that of the nodes, unless a primary tells")
-	set.DurationVar(&o.leaseTTL, "lease-ttl", etcdfence.DefaultLeaseTTL, "that of the nodes")
-	set.StringVar(&o.certFile, "tls-cert-file", "", "that of a node, to check its dates")
-	set.StringVar(&o.caFile, "tls-ca-cert-file", "", "that of a node, to check its dates")
+	set.BoolVar(&o.quick, "quick", false, "only check that no log segment is missing, without reading them")
+	set.BoolVar(&o.strict, "strict", false, "also exit with 3 on warnings")
+	set.DurationVar(&o.maxSnapshotAge, "max-snapshot-age", 48*time.Hour, "warn if the newest snapshot is older than this")
+	set.StringVar(&o.etcdDir, "etcd-data-dir", "", "data directory of a local etcd member, to check its free space")
+	set.Var(&o.headLimit, "head-limit", "the nodes' --head-limit, used if no primary reports it")
+	set.DurationVar(&o.leaseTTL, "lease-ttl", etcdfence.DefaultLeaseTTL, "the nodes' --lease-ttl")
+	set.StringVar(&o.certFile, "tls-cert-file", "", "a node's certificate file, to check its validity period")
+	set.StringVar(&o.caFile, "tls-ca-cert-file", "", "a node's CA file, to check its validity period")
 	o.access.addFlags(cmd)
 	t := addTarget(cmd)
 	t.sources.flags = append(t.sources.flags, "requirepass", "head-limit", "lease-ttl", "tls-cert-file", "tls-ca-cert-file")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		e := &examination{doctorOptions: o, s: &session{target: t}, progress: newProgress(cmd.ErrOrStderr(), "asking etcd")}
+		e := &examination{doctorOptions: o, s: &session{target: t}, progress: newProgress(cmd.ErrOrStderr(), "checking etcd")}
 		e.run(cmd.Context())
 		e.progress.done()
 		if err := errors.Join(cmd.Context().Err(), e.s.close()); err != nil {
@@ -118,20 +118,20 @@ type examination struct {
 
 func (e *examination) run(ctx context.Context) {
 	etcd := e.lookAtEtcd(ctx)
-	e.progress.set("asking object storage")
+	e.progress.set("checking object storage")
 	e.lookAtStore(ctx).Judge(&e.report)
 	if etcd.Err == nil {
 		etcd.HeadLimit, etcd.Err = e.examineShards(ctx)
 	}
 	etcd.Judge(&e.report)
 	if etcd.Err != nil {
-		e.report.Add(doctor.Unchecked, doctor.AreaNodes, "nodes, limits, log and snapshots", "Run this again when etcd answers.")
+		e.report.Add(doctor.Unchecked, doctor.AreaNodes, "nodes, limits, log and snapshots", "Run doctor again when etcd is available.")
 	}
 	e.clocks.Judge(&e.report)
 	e.examineCertificateFiles()
 
 	const etcdLogFiles = 1 << 30 // beside its database
-	e.examineDisk(os.TempDir(), "making snapshots", e.dataset)
+	e.examineDisk(os.TempDir(), "temporary snapshot files", e.dataset)
 	if e.etcdDir != "" {
 		e.examineDisk(e.etcdDir, "etcd", max(0, etcd.Space.Quota-etcd.Space.Size)+etcdLogFiles)
 	}

@@ -49,7 +49,7 @@ func (e *examination) examineShards(ctx context.Context) (headLimits int64, err 
 
 // lookAtNodes asks all nodes of a shard at once.
 func (e *examination) lookAtNodes(ctx context.Context, shard int, registered []etcdfence.NodeInfo) (nodes []doctor.Node) {
-	e.progress.set("asking the nodes of shard %d", shard)
+	e.progress.set("checking the nodes of shard %d", shard)
 	var overTLS []string
 	for _, n := range registered {
 		if n.Shard != shard {
@@ -96,7 +96,7 @@ func askInfo(ctx context.Context, access nodeAccess, n etcdfence.NodeInfo) (map[
 		fields[name] = value
 	}
 	if fields["node_id"] != n.ID {
-		return nil, fmt.Errorf("another server answers there: check the --announce of %s", n.ID)
+		return nil, fmt.Errorf("a different server responds at that address: check the --announce of %s", n.ID)
 	}
 	return fields, nil
 }

@@ -49,7 +49,7 @@ func (e *examination) lookAtStore(ctx context.Context) doctor.Store {
 // examineData looks at what is stored of a shard.
 func (e *examination) examineData(ctx context.Context, s *session, st etcdfence.State, nodes []etcdfence.NodeInfo) {
 	if s.store == nil {
-		e.report.Add(doctor.Unchecked, doctor.AreaLog, fmt.Sprintf("log and snapshots of shard %d", s.shard), "Run this again when object storage answers.")
+		e.report.Add(doctor.Unchecked, doctor.AreaLog, fmt.Sprintf("log and snapshots of shard %d", s.shard), "Run doctor again when object storage is available.")
 		return
 	}
 	e.progress.set("reading the log of shard %d", s.shard)
@@ -102,7 +102,7 @@ func (e *examination) examineSnapshots(ctx context.Context, s *session, tail uin
 		err = cmp.Or(err, ownerErr, doctor.ErrNoOwner)
 	}
 	if err != nil {
-		e.report.Add(doctor.Unchecked, doctor.AreaSnapshots, err.Error(), "Look with `redoubt snapshot ls`.")
+		e.report.Add(doctor.Unchecked, doctor.AreaSnapshots, err.Error(), "Check the snapshots with `redoubt snapshot ls`.")
 		return
 	}
 	facts.Judge(&e.report)

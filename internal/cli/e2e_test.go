@@ -350,9 +350,9 @@ func TestFailover(t *testing.T) {
 	}
 	expect(readJSON[handoverResult](t, "failover", "--dir", dir), 0, 1)
 	expect(readJSON[handoverResult](t, "failover", "--dir", dir, "--to", nodes[0].ID), 1, 0)
-	wantContains(t, "failover", mustCLI(t, "failover", "--dir", dir, "--to", nodes[1].ID), "dev-2 at "+nodes[1].Address+" is the primary of shard 0", "it was dev-1")
-	wantContains(t, "failover to the primary", mustCLI(t, "failover", "--dir", dir, "--to", nodes[1].ID), "dev-2 is the primary of shard 0 already")
-	if _, stderr, code := cli(t, "failover", "--dir", dir, "--to", "dev-9"); code != exitNot || !strings.Contains(stderr, `no replica "dev-9", it has dev-1`) {
+	wantContains(t, "failover", mustCLI(t, "failover", "--dir", dir, "--to", nodes[1].ID), "dev-2 at "+nodes[1].Address+" is the primary of shard 0", "the previous primary was dev-1")
+	wantContains(t, "failover to the primary", mustCLI(t, "failover", "--dir", dir, "--to", nodes[1].ID), "dev-2 is already the primary of shard 0")
+	if _, stderr, code := cli(t, "failover", "--dir", dir, "--to", "dev-9"); code != exitNot || !strings.Contains(stderr, `no replica "dev-9" (its replicas: dev-1)`) {
 		t.Errorf("to a node that is not there: exit code %d, %s", code, stderr)
 	}
 	testenv.Eventually(t, 20*time.Second, "writes to go on", func(context.Context) error {

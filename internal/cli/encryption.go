@@ -20,11 +20,11 @@ type encryptionOptions struct {
 
 func (o *encryptionOptions) addFlags(set *pflag.FlagSet) {
 	o.addKeyFlag(set)
-	set.BoolVar(&o.snapshots, "encrypt-snapshots", false, "encrypt snapshots, too; other programs then read them after \"redoubt snapshot decrypt\"")
+	set.BoolVar(&o.snapshots, "encrypt-snapshots", false, "also encrypt snapshots; other programs can then read them only after \"redoubt snapshot decrypt\"")
 }
 
 func (o *encryptionOptions) addKeyFlag(set *pflag.FlagSet) {
-	set.StringSliceVar(&o.specs, "encryption-key", nil, "master key of the log, awskms:ARN or file:PATH; while it is changed, the new one and then the old")
+	set.StringSliceVar(&o.specs, "encryption-key", nil, "master key for log encryption, as awskms:ARN or file:PATH; during a rotation, NEW,OLD")
 }
 
 // open reads the keys; nil: none is given.

@@ -53,15 +53,17 @@ func describeAddress(any, tls string) string {
 
 func newFailover() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "failover", Short: "Hand a shard over from its primary to a replica",
-		Long: `Asks the primary of a shard to hand over, and waits until another node is the
-primary. The primary stops taking writes, commits what it has executed and lets go
-of the shard; a replica that has applied the whole log takes it. Nothing that was
-acknowledged is lost. Connections to the primary port pause and continue on the next
-primary. Clients of the node's own port get -READONLY and reconnect, as in Redis.
+		Use: "failover", Short: "Run a planned failover from a shard's primary to a replica",
+		Long: `Asks a shard's primary to step down and waits until another node is the primary. The
+primary stops accepting writes, commits the writes it has executed and releases the
+shard. A replica that has applied the whole log then takes over. No acknowledged write
+is lost.
 
-It is for planned work. When a primary is dead nothing has to be done: a replica
-takes over by itself once the lease has ended.
+Connections to the primary port pause and then continue on the new primary. Clients
+connected to the node's own port get -READONLY and reconnect, as with Redis.
+
+Use this command for planned maintenance. If a primary fails, no action is needed: a
+replica takes over automatically when the primary's lease expires.
 
 ` + exitHelp,
 		Example: `  redoubt failover
@@ -69,16 +71,16 @@ takes over by itself once the lease has ended.
   redoubt failover --cluster shop --etcd http://10.0.1.5:2379 --shard 3 --timeout 1m`,
 		Args: noArgs,
 	}
-	to := cmd.Flags().String("to", "", "id of the node to hand over to (default: whichever replica is first)")
-	timeout := cmd.Flags().Duration("timeout", 15*time.Second, "how long to wait for the new primary")
+	to := cmd.Flags().String("to", "", "ID of the replica to promote (default: the first replica that is ready)")
+	timeout := cmd.Flags().Duration("timeout", 15*time.Second, "maximum time to wait for the new primary")
 	asJSON := addJSON(cmd)
 	t := addTarget(cmd)
 	t.noStore = true
 	cmd.RunE = withTarget(t, func(cmd *cobra.Command, s *session, _ []string) error {
 		if *timeout <= 0 {
-			return usagef(cmd, "--timeout must be more than 0")
+			return usagef(cmd, "--timeout must be greater than 0")
 		}
-		ctx, cancel := context.WithTimeoutCause(cmd.Context(), *timeout, fmt.Errorf("not within %v", *timeout))
+		ctx, cancel := context.WithTimeoutCause(cmd.Context(), *timeout, fmt.Errorf("timed out after %v", *timeout))
 		defer cancel()
 		p := newProgress(cmd.ErrOrStderr(), "waiting for the new primary")
 		r, err := handOver(ctx, s, *to)
@@ -90,10 +92,10 @@ takes over by itself once the lease has ended.
 			return printJSON(cmd.OutOrStdout(), r)
 		}
 		if !r.Changed {
-			_, err = fmt.Fprintf(cmd.OutOrStdout(), "%s is the primary of shard %d already\n", r.To.ID, r.Shard)
+			_, err = fmt.Fprintf(cmd.OutOrStdout(), "%s is already the primary of shard %d\n", r.To.ID, r.Shard)
 			return err
 		}
-		_, err = fmt.Fprintf(cmd.OutOrStdout(), "%s at %s is the primary of shard %d, epoch %d, after %d ms; it was %s\n",
+		_, err = fmt.Fprintf(cmd.OutOrStdout(), "%s at %s is the primary of shard %d, epoch %d, after %d ms; the previous primary was %s\n",
 			r.To.ID, describeAddress(r.To.Address, r.To.TLSAddress), r.Shard, r.To.Epoch, r.TookMs, r.From.ID)
 		return err
 	})
@@ -108,7 +110,7 @@ func handOver(ctx context.Context, s *session, to string) (*handoverResult, erro
 		return nil, err
 	}
 	if st.Leader == nil {
-		return nil, fmt.Errorf("shard %d has no primary, so there is nothing to hand over: %w", s.shard, etcdfence.ErrNoLeader)
+		return nil, fmt.Errorf("shard %d has no primary to fail over from: %w", s.shard, etcdfence.ErrNoLeader)
 	}
 	r := &handoverResult{Shard: s.shard, From: brief(st.Leader), To: brief(st.Leader)}
 	if st.Leader.NodeID == to {
@@ -127,11 +129,11 @@ func handOver(ctx context.Context, s *session, to string) (*handoverResult, erro
 	}
 	next, err := awaitPrimary(ctx, fence, st.Leader.Epoch)
 	if err != nil {
-		return nil, fmt.Errorf("%s was asked to hand shard %d over: %w; the request lapses by itself", st.Leader.NodeID, s.shard, err)
+		return nil, fmt.Errorf("%s was asked to step down as primary of shard %d: %w; the request expires automatically", st.Leader.NodeID, s.shard, err)
 	}
 	r.To, r.Changed, r.TookMs = brief(next), true, time.Since(began).Milliseconds()
 	if to != "" && next.NodeID != to {
-		return nil, fmt.Errorf("%s took shard %d over and not %s, which may have been too far behind", next.NodeID, s.shard, to)
+		return nil, fmt.Errorf("%s became the primary of shard %d instead of %s, which may have lagged too far behind", next.NodeID, s.shard, to)
 	}
 	return r, nil
 }
@@ -154,11 +156,11 @@ func checkSuccessor(nodes []etcdfence.NodeInfo, shard int, leader, to string) er
 	case to != "" && slices.Contains(others, to):
 		return fmt.Errorf("node %s is still loading the data and cannot take over yet", to)
 	case to != "":
-		return fmt.Errorf("shard %d has no replica %q, it has %s: %w", shard, to, listOrNone(others), errNotFound)
+		return fmt.Errorf("shard %d has no replica %q (its replicas: %s): %w", shard, to, listOrNone(others), errNotFound)
 	case len(others) > 0:
-		return fmt.Errorf("no replica of shard %d can take over: %s are still loading the data", shard, strings.Join(others, ", "))
+		return fmt.Errorf("no replica of shard %d can take over yet; still loading the data: %s", shard, strings.Join(others, ", "))
 	}
-	return fmt.Errorf("shard %d has no replica that could take over", shard)
+	return fmt.Errorf("shard %d has no replica to fail over to", shard)
 }
 
 func listOrNone(s []string) string {

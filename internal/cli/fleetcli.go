@@ -15,9 +15,9 @@ import (
 )
 
 func newHost() *cobra.Command {
-	cmd := group("host", "List hosts, and move nodes away from them",
-		`Looks after the hosts that nodes run on. A host is known for as long as its agent
-("redoubt agent") is heard of.
+	cmd := group("host", "List and drain hosts",
+		`Manages the hosts that nodes run on. A host is registered as long as its agent ("redoubt
+agent") sends heartbeats.
 
 `+exitHelp)
 	cmd.AddCommand(newHostList(), newHostShow(), newHostDrain(true), newHostDrain(false))
@@ -26,9 +26,9 @@ func newHost() *cobra.Command {
 
 func newHostList() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "ls", Aliases: []string{"list"}, Short: "List the hosts whose agents are registered",
-		Long: `Lists the hosts whose agents are heard of now, by id in order: where they are, what
-their nodes may use in all, and which engines they have.
+		Use: "ls", Aliases: []string{"list"}, Short: "List registered hosts",
+		Long: `Lists the hosts whose agents are currently registered, sorted by ID, with their zone and
+address, the total memory available to nodes, and the installed engine versions.
 
 ` + exitHelp,
 		Example: "  redoubt host ls\n  redoubt host ls --json", Args: noArgs,
@@ -62,8 +62,8 @@ func hostState(h fleet.Host) string {
 func newHostShow() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "show HOST", Short: "Show a host",
-		Long: `Shows what the agent of a host says of it, and whether nodes are being moved away
-from it. --json prints it as the API has it.
+		Long: `Shows the details that a host's agent reports, and whether the host is draining. --json
+prints the API's representation.
 
 ` + exitHelp,
 		Example: "  redoubt host show host-a1", Args: oneArg("host"),
@@ -92,18 +92,18 @@ func printHost(w io.Writer, h *fleet.Host) error {
 
 func newHostDrain(drain bool) *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "drain HOST", Short: "Move all nodes away from a host",
-		Long: `Asks for all nodes of a host to be moved away, and for none to be placed there.
-Primaries are handed over, and a node ends when another has been made elsewhere. It
-stays so until "redoubt host undrain".
+		Use: "drain HOST", Short: "Move all nodes off a host",
+		Long: `Moves all nodes off a host and stops new nodes from being placed on it. Primaries fail
+over, and each node stops once its replacement has been created on another host. The
+host stays drained until you run "redoubt host undrain".
 
 ` + exitHelp,
 		Example: "  redoubt host drain host-a1", Args: oneArg("host"),
 	}
 	if !drain {
-		cmd.Use, cmd.Short, cmd.Example = "undrain HOST", "Let nodes be placed on a host again", "  redoubt host undrain host-a1"
-		cmd.Long = `Takes back "redoubt host drain": nodes may be placed on the host again. Those that were
-moved away do not come back by themselves.
+		cmd.Use, cmd.Short, cmd.Example = "undrain HOST", "Allow nodes on a drained host again", "  redoubt host undrain host-a1"
+		cmd.Long = `Reverses "redoubt host drain", so that nodes can be placed on the host again. Nodes that
+were moved away do not move back automatically.
 
 ` + exitHelp
 	}
@@ -123,9 +123,9 @@ moved away do not come back by themselves.
 }
 
 func newOperation() *cobra.Command {
-	cmd := group("operation", "List and wait for operations, which carry out changes",
-		`Looks after operations: each change that somebody asks for is carried out by one, whose
-state is pending, running, done or failed.
+	cmd := group("operation", "List and wait for control plane operations",
+		`The control plane carries out each requested change as an operation, whose state is
+pending, running, done or failed.
 
 `+exitHelp)
 	cmd.AddCommand(newOperationList(), newOperationWait())
@@ -134,16 +134,16 @@ state is pending, running, done or failed.
 
 // addAbout gives a command the flags that choose what a list is about.
 func addAbout(cmd *cobra.Command) (resource *string, most *int) {
-	resource = cmd.Flags().String("resource", "", "only those of one resource, such as clusters/main")
-	most = cmd.Flags().Int("limit", 50, "how many, the newest; 0: all")
+	resource = cmd.Flags().String("resource", "", "list only those for one resource, such as clusters/main")
+	most = cmd.Flags().Int("limit", 50, "maximum number to list, counting from the newest; 0 lists all")
 	return resource, most
 }
 
 func newOperationList() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "ls", Aliases: []string{"list"}, Short: "List operations, the newest first",
-		Long: `Lists operations, the newest first: what is being carried out, how far it is, and why
-it failed if it did. Of those that have ended the newest 1,000 are kept.
+		Use: "ls", Aliases: []string{"list"}, Short: "List operations, newest first",
+		Long: `Lists operations, newest first, with their progress and, for failed operations, the
+error. The newest 1,000 finished operations are kept.
 
 ` + exitHelp,
 		Example: "  redoubt operation ls\n  redoubt operation ls --resource clusters/main", Args: noArgs,
@@ -173,15 +173,15 @@ it failed if it did. Of those that have ended the newest 1,000 are kept.
 
 func newOperationWait() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "wait OPERATION", Short: "Wait until an operation has ended",
-		Long: `Waits until an operation is done; if it fails, so does this command, and says why. The
-answer to each change names its operation.
+		Use: "wait OPERATION", Short: "Wait for an operation to finish",
+		Long: `Waits for an operation to finish. If the operation fails, this command prints the error
+and fails too. The response to each change includes the ID of its operation.
 
 ` + exitHelp,
 		Example: "  redoubt operation wait 019372ab-12cd-7e3f-9a01-b2c45f3e9a01 --timeout 10m", Args: oneArg("operation"),
 	}
 	w := &waiting{wait: true}
-	cmd.Flags().DurationVar(&w.timeout, "timeout", time.Hour, "how long to wait")
+	cmd.Flags().DurationVar(&w.timeout, "timeout", time.Hour, "maximum time to wait")
 	a := addAPI(cmd)
 	cmd.RunE = withAPI(a, func(cmd *cobra.Command, c *apiclient.Client, args []string) error {
 		if err := w.follow(cmd, c, args[0]); err != nil {
@@ -201,15 +201,15 @@ answer to each change names its operation.
 }
 
 func newEvent() *cobra.Command {
-	cmd := group("event", "List what happened",
-		`Lists events: what was asked for by whom, and what the control plane has done and met
-with.
+	cmd := group("event", "List control plane events",
+		`Events record who requested each change, what the control plane did, and which problems
+it encountered.
 
 `+exitHelp)
 	ls := &cobra.Command{
-		Use: "ls", Aliases: []string{"list"}, Short: "List events, the newest last",
-		Long: `Lists events, the newest last, so that it is what a terminal shows. The newest 10,000
-are kept. --json has the newest first.
+		Use: "ls", Aliases: []string{"list"}, Short: "List events, newest last",
+		Long: `Lists events with the newest last, so that it stays visible in a terminal. With --json,
+the newest comes first. The newest 10,000 events are kept.
 
 ` + exitHelp,
 		Example: "  redoubt event ls\n  redoubt event ls --resource clusters/main --limit 10", Args: noArgs,

@@ -24,11 +24,11 @@ type historyOptions struct {
 
 func newHistory() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "history KEY", Short: "Show when a key was changed, how, and by whom",
-		Long: `Prints the changes of a key that the log still has, the oldest first: time, entry,
-database, effect, and the user, address and client name that made it, or that it was
-expiry or eviction. FLUSHALL, FLUSHDB and SWAPDB are shown whether the key existed then
-or not. Only segments that may have the key are read.
+		Use: "history KEY", Short: "Show when, how and by which client a key was changed",
+		Long: `Prints the changes to a key that are still in the log, oldest first. Each line gives the
+time, entry, database and effect, followed by the user, address and client name, or by
+the cause for an expiry or eviction. FLUSHALL, FLUSHDB and SWAPDB are shown whether or
+not the key existed at the time. Only segments that may contain the key are read.
 
 ` + exitHelp,
 		Example: `  redoubt history user:42
@@ -37,10 +37,10 @@ or not. Only segments that may have the key are read.
 	}
 	var o historyOptions
 	f := cmd.Flags()
-	f.StringVar(&o.since, "since", "", "a time such as 2d or 2026-12-18T14:31:59Z (default: all that is kept)")
-	f.IntSliceVar(&o.DBs, "db", nil, "only these databases")
-	f.BoolVar(&o.json, "json", false, "print JSON, one change a line")
-	f.BoolVar(&o.escaped, "escaped", false, `KEY has escapes such as \x00 and \n`)
+	f.StringVar(&o.since, "since", "", "show changes since this time, such as 2d or 2026-12-18T14:31:59Z (default: the whole retained log)")
+	f.IntSliceVar(&o.DBs, "db", nil, "include only these databases")
+	f.BoolVar(&o.json, "json", false, "print JSON, one change per line")
+	f.BoolVar(&o.escaped, "escaped", false, `interpret escapes such as \x00 and \n in KEY`)
 	t := addTarget(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if err := o.check(args[0]); err != nil {
@@ -66,7 +66,7 @@ func (o *historyOptions) check(key string) (err error) {
 		return fmt.Errorf("--since: %w", err)
 	}
 	if o.Since.After(now) {
-		return fmt.Errorf("--since: %s is still to come", moment.Format(o.Since))
+		return fmt.Errorf("--since: %s is in the future", moment.Format(o.Since))
 	}
 	return nil
 }
@@ -81,7 +81,7 @@ func (o *historyOptions) run(cmd *cobra.Command, s *session, _ []string) error {
 	p := newProgress(cmd.ErrOrStderr(), "listing segments")
 	wipe := sync.OnceFunc(p.done)
 	o.Progress = func(at logread.Searched) {
-		p.set("%d of %d segments asked, %d of %d read", at.Asked, at.Segments, at.Read, at.Matching)
+		p.set("%d of %d segments checked, %d of %d read", at.Asked, at.Segments, at.Read, at.Matching)
 	}
 	out, onTerminal, found := bufio.NewWriter(cmd.OutOrStdout()), isTerminal(cmd.OutOrStdout()), 0
 	searched, err := source.History(ctx, o.HistoryOptions, func(c *changes.Change) error {
@@ -99,10 +99,10 @@ func (o *historyOptions) run(cmd *cobra.Command, s *session, _ []string) error {
 		return err
 	}
 	if found == 0 {
-		fmt.Fprintf(cmd.ErrOrStderr(), "No change of %s was found.\n", appendArg(nil, o.Key))
+		fmt.Fprintf(cmd.ErrOrStderr(), "No changes to %s were found.\n", appendArg(nil, o.Key))
 	}
 	if searched.Oldest > 0 {
-		fmt.Fprintf(cmd.ErrOrStderr(), "The log before entry %d is not kept; the nodes' --log-retention says for how long it is.\n", searched.Oldest)
+		fmt.Fprintf(cmd.ErrOrStderr(), "The log before entry %d is no longer retained; the nodes' --log-retention sets how long it is kept.\n", searched.Oldest)
 	}
 	return nil
 }

@@ -32,7 +32,7 @@ func TestImportIntoNewCluster(t *testing.T) {
 	file := redisDump(t)
 	with := func(args ...string) []string { return append(args, "--config", c.config) }
 	out := mustCLI(t, with("snapshot", "import", file, "--name", "seed")...)
-	wantContains(t, "snapshot import", out, "Imported 2 keys as snapshot seed, after ", "Shard 2 begins with it: start its nodes.", "2, 0 of them with an expiry")
+	wantContains(t, "snapshot import", out, "Imported 2 keys as snapshot seed (took ", "Shard 2 will start from this snapshot: start its nodes.", "2, 0 of them with an expiry")
 	if _, stderr, code := cli(t, with("snapshot", "import", file)...); code != exitFailed || !strings.Contains(stderr, "etcd knows the shard") || !strings.Contains(stderr, "name a new cluster") {
 		t.Errorf("import twice: exit code %d, %s", code, stderr)
 	}
@@ -71,7 +71,7 @@ func TestImportIntoNewCluster(t *testing.T) {
 }
 
 func TestImportUsage(t *testing.T) {
-	if _, stderr, code := cli(t, "snapshot", "import"); code != exitUsage || !strings.Contains(stderr, "needs one RDB or append-only file, or more") {
+	if _, stderr, code := cli(t, "snapshot", "import"); code != exitUsage || !strings.Contains(stderr, "needs at least one RDB or append-only file") {
 		t.Errorf("exit code %d, %s", code, stderr)
 	}
 	if _, stderr, code := cli(t, "dev", "--dir", t.TempDir(), "--recover", "--import", "x.rdb"); code == exitOK || !strings.Contains(stderr, "data comes from one or the other") {

@@ -25,19 +25,20 @@ type liveImport struct {
 
 func newLiveImport() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "import", Short: "Move in from a running Redis or Valkey",
-		Long: `Copies a running Redis or Valkey into an empty cluster and follows its writes, as a
-replica does. Meanwhile the cluster answers reads and refuses writes. Nothing is
-changed at the source. The command may be stopped or killed at any time: run again,
-it goes on or copies anew.
+		Use: "import", Short: "Migrate from a running Redis or Valkey server",
+		Long: `Copies a running Redis or Valkey server into an empty cluster and then replicates its
+writes, as a replica would. During the import, the cluster serves reads and rejects
+writes. The source's data is not modified. You can stop or kill the command at any time:
+when you run it again, it resumes or starts a new copy.
 
-With --switch it waits until it has caught up, pauses the source's writes, applies
-the last of them, compares, opens the cluster, and says that applications may turn.
+With --switch, the command also performs the cutover. It waits until it has caught up,
+pauses writes on the source, applies the last of them, compares the two sides, enables
+writes on the cluster, and tells you when to point your applications at it.
 
-Where the source bars PSYNC, keys are copied by SCAN in two passes. That does not
-follow writes, so the switch needs --writers-stopped.
+If the source does not allow PSYNC, keys are copied with SCAN in two passes. That method
+does not replicate writes, so the cutover requires --writers-stopped.
 
-For files there is "redoubt snapshot import".
+To import files, use "redoubt snapshot import".
 
 ` + exitHelp,
 		Example: `  redoubt import --from redis://old.example.com:6379 --switch
@@ -46,23 +47,23 @@ For files there is "redoubt snapshot import".
   redoubt import --abort --config node.yaml`,
 		Args: func(cmd *cobra.Command, args []string) error {
 			if len(args) > 0 { // not repeated: it may be a URL with a password
-				return usagef(cmd, "%s takes no arguments: name each server by --from, and give files to `redoubt snapshot import`", cmd.CommandPath())
+				return usagef(cmd, "%s takes no arguments: specify each server with --from, or pass files to `redoubt snapshot import`", cmd.CommandPath())
 			}
 			return nil
 		},
 	}
 	o, f := new(liveImport), cmd.Flags()
-	f.StringArrayVar(&o.from, "from", nil, "the source, as redis[s]://[user:password@]host:port; once for each shard of a Redis Cluster")
-	f.StringVar(&o.to, "to", "", "the cluster: its name, or a redis[s]:// URL that leads to its primary (default: that of --cluster or --dir)")
-	f.BoolVar(&o.turn, "switch", false, "once caught up, pause the source's writes, compare, and open the cluster")
-	f.DurationVar(&o.config.Pause, "pause", importer.DefaultPause, "how long the source's writes stay paused after the switch")
-	f.BoolVar(&o.config.WritersStopped, "writers-stopped", false, "with --switch: you have stopped all writers, so nothing is paused")
-	f.BoolVar(&o.config.Replace, "replace", false, "drop all that the cluster has, and begin anew")
-	f.BoolVar(&o.config.SkipUnsupported, "skip-unsupported", false, "leave out what has no equivalent, such as modules' values, and list it")
-	f.BoolVar(&o.config.Scan, "scan", false, "copy by SCAN without trying PSYNC")
-	f.StringVar(&o.config.TempDir, "temp-dir", "", "directory for what has arrived and is not applied yet (default: the system's)")
-	f.BoolVar(&o.end, "end", false, "end an import whose source is gone: open the cluster with what has arrived")
-	f.BoolVar(&o.abort, "abort", false, "give an import up: drop what has arrived and open the cluster, empty")
+	f.StringArrayVar(&o.from, "from", nil, "source server, as redis[s]://[user:password@]host:port; repeat for each shard of a Redis Cluster")
+	f.StringVar(&o.to, "to", "", "target cluster: its name, or a redis[s]:// URL of its primary (default: from --cluster or --dir)")
+	f.BoolVar(&o.turn, "switch", false, "once caught up, pause writes on the source, compare, and enable writes on the cluster")
+	f.DurationVar(&o.config.Pause, "pause", importer.DefaultPause, "how long writes on the source stay paused after the switch")
+	f.BoolVar(&o.config.WritersStopped, "writers-stopped", false, "with --switch: confirm that all writers are stopped, so the source is not paused")
+	f.BoolVar(&o.config.Replace, "replace", false, "delete all data in the cluster and start over")
+	f.BoolVar(&o.config.SkipUnsupported, "skip-unsupported", false, "skip and list unsupported data, such as module values")
+	f.BoolVar(&o.config.Scan, "scan", false, "copy with SCAN without trying PSYNC")
+	f.StringVar(&o.config.TempDir, "temp-dir", "", "directory that buffers received data until it is applied (default: the system's temporary directory)")
+	f.BoolVar(&o.end, "end", false, "finish an import whose source is lost: keep the data received so far and enable writes")
+	f.BoolVar(&o.abort, "abort", false, "abort an import: delete the data received so far and enable writes on the empty cluster")
 	o.source, o.target = addServerFlags(f, "from", "the source"), addServerFlags(f, "to", "the cluster")
 	t := addTarget(cmd)
 	t.noStore = true
@@ -106,19 +107,19 @@ func (o *liveImport) check(cmd *cobra.Command) error {
 	ending := o.end || o.abort
 	switch {
 	case o.end && o.abort || ending && (o.turn || o.config.Replace):
-		return usagef(cmd, "--end and --abort go neither together nor with --switch or --replace")
+		return usagef(cmd, "--end and --abort cannot be combined with each other, or with --switch or --replace")
 	case !ending && len(o.from) == 0:
-		return usagef(cmd, "name the source, as in --from redis://old.example.com:6379")
+		return usagef(cmd, "specify the source, such as --from redis://old.example.com:6379")
 	case !o.turn && (o.config.WritersStopped || cmd.Flags().Changed("pause")):
 		return usagef(cmd, "--writers-stopped and --pause need --switch")
 	case !o.toURL() && (o.target.user+o.target.passwordFile != "" || o.target.wantsTLS()):
-		return usagef(cmd, "a login and certificates for the cluster go with a URL in --to; by its name it is reached with the rights that you have in etcd")
+		return usagef(cmd, "credentials and certificates for the cluster need a URL in --to; a cluster given by name is accessed with your etcd permissions")
 	case o.config.Pause < importer.MinPause:
 		return usagef(cmd, "--pause must be at least %v", importer.MinPause)
 	}
 	for _, url := range o.from {
 		if strings.Count(url, "://") > 1 {
-			return usagef(cmd, "--from takes one URL: give the flag once for each shard")
+			return usagef(cmd, "--from takes one URL: repeat the flag for each shard")
 		}
 		s, err := o.source.server(cmd, url)
 		if err != nil {
@@ -138,7 +139,7 @@ func (o *liveImport) resolve(cmd *cobra.Command, t *target) error {
 		return usagef(cmd, "--to: %w", err)
 	}
 	if t.sources.from["cluster"] == fromFlag && t.conn.cluster != o.to {
-		return usagef(cmd, "--to and --cluster name different clusters: give one")
+		return usagef(cmd, "--to and --cluster name different clusters: use only one")
 	}
 	t.conn.cluster = o.to
 	err := t.resolve(cmd)
@@ -151,9 +152,9 @@ func (o *liveImport) run(ctx context.Context, cmd *cobra.Command) error {
 		if err := importer.End(ctx, o.config.Target, o.abort); err != nil {
 			return err
 		}
-		text := "The import has ended. The cluster takes writes, and lacks whatever had not arrived from the source."
+		text := "The import has ended. The cluster accepts writes, but lacks any data that had not arrived from the source."
 		if o.abort {
-			text = "The import is given up. The cluster is empty and takes writes."
+			text = "The import was aborted. The cluster is empty and accepts writes."
 		}
 		_, err := fmt.Fprintln(cmd.OutOrStdout(), text)
 		return err
@@ -170,7 +171,7 @@ func (o *liveImport) run(ctx context.Context, cmd *cobra.Command) error {
 	if err == nil {
 		_, err = fmt.Fprintln(cmd.OutOrStdout(), result)
 	} else if !d.shown.IsZero() && !errors.Is(err, importer.ErrNoImport) {
-		fmt.Fprintln(d.w, "While an import is under way the cluster takes no writes. Run this again to go on, with --switch to finish, or with --abort to give it up.")
+		fmt.Fprintln(d.w, "The cluster rejects writes while an import is in progress. Run this command again to resume, with --switch to finish, or with --abort to cancel the import.")
 	}
 	return err
 }

@@ -22,11 +22,11 @@ type serverOptions struct {
 
 func addServerFlags(set *pflag.FlagSet, side, whom string) *serverOptions {
 	o := &serverOptions{side: side, tls: tlsfiles.Client{CAFlag: "--" + side + "-ca", CertFlag: "--" + side + "-cert"}}
-	set.StringVar(&o.user, side+"-user", "", "user to log in as at "+whom)
+	set.StringVar(&o.user, side+"-user", "", "username for "+whom)
 	set.StringVar(&o.passwordFile, side+"-password-file", "", "file with the password for "+whom+" (default: "+envName(side+"-password")+")")
-	set.StringVar(&o.tls.CAFile, side+"-ca", "", "file with the CA that the certificate of "+whom+" is checked against (default: the system's)")
-	set.StringVar(&o.tls.CertFile, side+"-cert", "", "file with the certificate to show to "+whom)
-	set.StringVar(&o.tls.KeyFile, side+"-key", "", "file with that certificate's private key")
+	set.StringVar(&o.tls.CAFile, side+"-ca", "", "CA file for verifying the certificate of "+whom+" (default: the system's CAs)")
+	set.StringVar(&o.tls.CertFile, side+"-cert", "", "client certificate file for "+whom)
+	set.StringVar(&o.tls.KeyFile, side+"-key", "", "private key file for that certificate")
 	return o
 }
 
@@ -66,7 +66,7 @@ func (o *serverOptions) complete(cmd *cobra.Command, s *importer.Server) error {
 			return usagef(cmd, "--%s-password-file: %w", o.side, err)
 		}
 		if password = strings.TrimRight(string(b), "\r\n"); password == "" || strings.Contains(password, "\n") {
-			return usagef(cmd, "--%s-password-file: %s must have one line, the password", o.side, o.passwordFile)
+			return usagef(cmd, "--%s-password-file: %s must contain only the password, on one line", o.side, o.passwordFile)
 		}
 	}
 	s.User, s.Password = cmp.Or(s.User, o.user), cmp.Or(s.Password, password)

@@ -25,8 +25,8 @@ const minMetricsToken = 16
 
 func (o *metricsOptions) addFlags(set *pflag.FlagSet, listen string) {
 	set.StringVar(&o.listen, "metrics-listen", "", listen+" (default: none)")
-	set.StringVar(&o.tokenFile, "metrics-token-file", "", "file with a token that has to be shown for metrics, as Authorization: Bearer; without it they are for this machine alone")
-	set.BoolVar(&o.open, "metrics-open", false, "give metrics to everybody who reaches --metrics-listen")
+	set.StringVar(&o.tokenFile, "metrics-token-file", "", "file with the bearer token required to read metrics; without it, only local clients can read them")
+	set.BoolVar(&o.open, "metrics-open", false, "serve metrics without authentication to any client that can reach --metrics-listen")
 }
 
 // start serves what the flags ask for; nil when they ask for nothing.
@@ -35,7 +35,7 @@ func (o *metricsOptions) start(ctx context.Context, metrics prometheus.Gatherer,
 		return nil, nil
 	}
 	if o.open && o.tokenFile != "" {
-		return nil, errors.New("--metrics-open needs no token: leave it or --metrics-token-file out")
+		return nil, errors.New("--metrics-open and --metrics-token-file cannot be combined")
 	}
 	c := metricsserver.Config{Addr: o.listen, Metrics: metrics, Healthy: healthy, Routes: routes, Open: o.open}
 	if o.tokenFile != "" {
@@ -45,7 +45,7 @@ func (o *metricsOptions) start(ctx context.Context, metrics prometheus.Gatherer,
 		}
 		c.Token = strings.TrimSpace(string(b))
 		if len(c.Token) < minMetricsToken || strings.ContainsAny(c.Token, " \r\n\t") {
-			return nil, fmt.Errorf("--metrics-token-file: %s must hold one token of %d characters at least, without spaces", o.tokenFile, minMetricsToken)
+			return nil, fmt.Errorf("--metrics-token-file: %s must contain one token of at least %d characters, without spaces", o.tokenFile, minMetricsToken)
 		}
 	}
 	return metricsserver.Start(ctx, c)

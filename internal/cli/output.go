@@ -17,7 +17,7 @@ import (
 
 // addJSON gives a command its --json flag.
 func addJSON(cmd *cobra.Command) *bool {
-	return cmd.Flags().Bool("json", false, "print JSON, for scripts")
+	return cmd.Flags().Bool("json", false, "print JSON")
 }
 
 // printJSON writes v for scripts, indented so that people can read it too.

@@ -23,7 +23,7 @@ func whoseFolder(err error) error {
 	if !errors.Is(err, s3segments.ErrNotOwner) {
 		return err
 	}
-	return fmt.Errorf("%w.\nTwo clusters cannot share a folder. If that one is meant to be there, give this one another --cluster or\n"+
-		"--store. If not, `redoubt recover --keep-etcd` gives this one the folder and ends that one; what it says with\n"+
-		"--dry-run comes first", err)
+	return fmt.Errorf("%w.\nTwo clusters cannot share a prefix. If the other cluster should keep it, give this one a different --cluster or\n"+
+		"--store. Otherwise, `redoubt recover --keep-etcd` assigns the prefix to this cluster and shuts the other one down;\n"+
+		"run it with --dry-run first", err)
 }

@@ -12,8 +12,8 @@ import (
 // warnPlainEtcd says so when what is written to etcd crosses a network as it is.
 func (c *connection) warnPlainEtcd(log *slog.Logger) {
 	if members := plainElsewhere(c.etcd, ownAddresses()); len(members) > 0 {
-		log.Warn("etcd on another machine is spoken to without TLS, so whoever is on that network can read and change what is in it: "+
-			"give https:// URLs with --etcd-ca, --etcd-cert and --etcd-key", "etcd", strings.Join(members, ","))
+		log.Warn("the connection to a remote etcd does not use TLS, so anyone on that network can read and modify its data: "+
+			"use https:// URLs with --etcd-ca, --etcd-cert and --etcd-key", "etcd", strings.Join(members, ","))
 	}
 }
 

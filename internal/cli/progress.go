@@ -77,15 +77,15 @@ func (p *progress) draw() {
 
 // phaseText says what a snapshot's phase does.
 var phaseText = map[snapshot.Phase]string{
-	snapshot.PhaseSearch:   "looking for the moment",
-	snapshot.PhaseBase:     "loading the snapshot to begin with",
+	snapshot.PhaseSearch:   "searching for the point in time",
+	snapshot.PhaseBase:     "loading the base snapshot",
 	snapshot.PhaseImport:   "reading an RDB file",
 	snapshot.PhaseFetch:    "reading the node's data",
-	snapshot.PhaseReplay:   "applying the log",
+	snapshot.PhaseReplay:   "replaying the log",
 	snapshot.PhaseWrite:    "writing the file",
-	snapshot.PhaseCheck:    "checking the file",
+	snapshot.PhaseCheck:    "verifying the file",
 	snapshot.PhaseUpload:   "uploading",
-	snapshot.PhaseReadBack: "reading back what was uploaded",
+	snapshot.PhaseReadBack: "verifying the upload",
 	snapshot.PhaseDelete:   "deleting",
 }
 

@@ -14,32 +14,32 @@ import (
 
 func newRecover() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "recover", Short: "Rebuild a shard from object storage when etcd is lost or put back",
-		Long: `Rebuilds a shard in a new, empty etcd from object storage alone, when the old etcd
-is lost for good. It loads the newest good snapshot and all segments behind it, says
-up to which entry that reaches, and tells the new etcd to go on from there; nodes
-are started afterwards.
+		Use: "recover", Short: "Rebuild a shard after etcd is lost or restored from a backup",
+		Long: `Disaster recovery: rebuilds a shard in a new, empty etcd from object storage alone,
+after the old etcd is permanently lost. The command loads the newest valid snapshot and
+all later segments, reports the last entry that it recovered, and initializes the new
+etcd to continue from there. Start the nodes afterwards.
 
-What was acknowledged and had not been sealed yet, the head, was only in etcd: it is
-lost with it, and nothing can say how much that was. Usually these are the last few
-seconds; while object storage was away it may have been more. So look first whether
-the disks of the old etcd's members can be brought back, as they were last.
+Acknowledged writes that were not yet sealed (the log head) existed only in etcd and are
+lost with it, and there is no way to tell how many there were. This is usually the last
+few seconds of writes, but can be more if object storage was unavailable. So first check
+whether the disks of the old etcd members can be recovered in their latest state.
 
-Where etcd was put back to an earlier state, as by restoring its disks, the shard goes
-on from where object storage reaches. What etcd has acknowledged beside that, if nodes
-have gone on with it, is first put aside, and "redoubt wal cat --aside" reads it.
---keep-etcd does it the other way round: the log in etcd goes on, and what object
-storage has beside it is put aside.
+If etcd was rolled back to an earlier state, for example by restoring its disks from a
+backup, the shard continues from the end of the log in object storage. If nodes have
+meanwhile written to the rolled-back etcd, those diverged entries are put aside first;
+read them with "redoubt wal cat --aside". --keep-etcd does the opposite: it continues
+the log in etcd and puts aside the diverged entries in object storage.
 
-It refuses when etcd knows the shard and lacks nothing, and while nodes are running. The
-shard's objects are this etcd's from then on: a cluster that still uses them with another
-etcd ends as soon as it notices. To give them back to that one, run it there, with
---keep-etcd.
+The command refuses to run while nodes are running, or if etcd already has the complete
+shard. After a recovery, this etcd owns the shard's objects: a cluster that still uses
+them with another etcd shuts down as soon as it notices. To return them to that cluster,
+run this command against its etcd with --keep-etcd.
 
-A damaged or missing segment is named, and where the log before it ends; --up-to
-recovers up to there. What lies behind is put aside.
+If a segment is damaged or missing, the command names it and reports the last entry
+before it. Use --up-to to recover up to that entry; later entries are put aside.
 
-The data of a "redoubt dev" is recovered by "redoubt dev --recover".
+To recover a "redoubt dev", use "redoubt dev --recover".
 
 ` + exitHelp,
 		Example: `  redoubt recover --cluster shop --etcd http://10.0.1.5:2379 --store s3://shop-redoubt/prod --dry-run
@@ -47,9 +47,9 @@ The data of a "redoubt dev" is recovered by "redoubt dev --recover".
 		Args: noArgs,
 	}
 	var o recovery.Options
-	cmd.Flags().BoolVar(&o.DryRun, "dry-run", false, "say what would be recovered and change nothing")
-	cmd.Flags().BoolVar(&o.KeepEtcd, "keep-etcd", false, "go on with the log in etcd where object storage has another one")
-	cmd.Flags().Uint64Var(&o.UpTo, "up-to", 0, "last entry to recover: the last one of a segment or snapshot (default: all)")
+	cmd.Flags().BoolVar(&o.DryRun, "dry-run", false, "report what would be recovered without changing anything")
+	cmd.Flags().BoolVar(&o.KeepEtcd, "keep-etcd", false, "if the logs in etcd and object storage have diverged, keep the one in etcd")
+	cmd.Flags().Uint64Var(&o.UpTo, "up-to", 0, "last entry to recover, which must be the end of a segment or snapshot (default: all entries)")
 	asJSON := addJSON(cmd)
 	t := addTarget(cmd)
 	resolve := cmd.PreRunE
@@ -62,17 +62,17 @@ The data of a "redoubt dev" is recovered by "redoubt dev --recover".
 	}
 	cmd.RunE = withTarget(t, func(cmd *cobra.Command, s *session, _ []string) error {
 		if o.KeepEtcd && o.UpTo > 0 {
-			return usagef(cmd, "--up-to is for the log in object storage, which --keep-etcd gives up")
+			return usagef(cmd, "--up-to applies to the log in object storage, which --keep-etcd abandons: use only one of them")
 		}
-		p := newProgress(cmd.ErrOrStderr(), "looking")
+		p := newProgress(cmd.ErrOrStderr(), "reading object storage")
 		o.Progress = p.snapshot
 		r, err := recovery.Shard(cmd.Context(), s.repo(), s.fence(), s.shard, o)
 		p.done()
 		if errors.Is(err, recovery.ErrKnown) {
-			return fmt.Errorf("%w.\nThere is nothing to recover: start the shard's nodes, they find their data", err)
+			return fmt.Errorf("%w.\nThere is nothing to recover: start the shard's nodes and they will load their data", err)
 		}
 		if errors.Is(err, snapshot.ErrNotFound) {
-			return fmt.Errorf("%w.\nIf --store and --cluster are right, nothing was ever sealed: start the shard's nodes, they begin anew", err)
+			return fmt.Errorf("%w.\nIf --store and --cluster are correct, nothing was ever sealed: start the shard's nodes and they will start empty", err)
 		}
 		if err != nil {
 			return err
@@ -101,7 +101,7 @@ func describeRecovery(r *snapshot.Recovered) string {
 	if r.KeptEtcd {
 		fmt.Fprintf(&b, "Shard %d goes on with the log that etcd has:\n", r.Shard)
 	} else {
-		fmt.Fprintf(&b, "Recovered shard %d from %s and %s behind it:\n", r.Shard, from, plural(len(r.Segments), "segment", "segments"))
+		fmt.Fprintf(&b, "Recovered shard %d from %s and %s after it:\n", r.Shard, from, plural(len(r.Segments), "segment", "segments"))
 	}
 	fmt.Fprintf(&b, "  last entry    %d, written %s\n", r.Position.Seq, stamp(r.EntryTime))
 	fmt.Fprintf(&b, "  checksum      %016x under epoch %d\n", r.Position.Chain, r.Position.Epoch)
@@ -110,18 +110,18 @@ func describeRecovery(r *snapshot.Recovered) string {
 	}
 	fmt.Fprintf(&b, "  next epoch    above %d\n", r.EpochBase)
 	for _, why := range r.Refused {
-		fmt.Fprintf(&b, "  passed over   %s\n", why)
+		fmt.Fprintf(&b, "  skipped       %s\n", why)
 	}
 	for _, s := range r.BeyondSnapshots {
-		fmt.Fprintf(&b, "  given up      snapshot %s\n", s.Name)
+		fmt.Fprintf(&b, "  abandoned     snapshot %s\n", s.Name)
 	}
 	for _, s := range r.BeyondSegments {
-		fmt.Fprintf(&b, "  given up      %s\n", s.Key)
+		fmt.Fprintf(&b, "  abandoned     %s\n", s.Key)
 	}
 	if r.KeptEtcd {
-		b.WriteString("That is all of it.")
+		b.WriteString("The whole log in etcd is kept.")
 	} else {
-		b.WriteString("Writes acknowledged after that entry were only in etcd and are lost with it. How many\nthere were cannot be known from object storage.")
+		b.WriteString("Writes acknowledged after that entry existed only in etcd and are lost with it. Object\nstorage cannot show how many there were.")
 	}
 	b.WriteString(describeAside(r.Aside))
 	return b.String()
@@ -136,12 +136,12 @@ func describeAside(a *snapshot.Aside) string {
 	if a.Last > 0 {
 		what = fmt.Sprintf("entries %d to %d", a.First, a.Last)
 	}
-	text := fmt.Sprintf("\n\nThe shard does not go on with %s, where writes were acknowledged, too.\n", what)
+	text := fmt.Sprintf("\n\nThe recovered shard excludes %s, which also contain acknowledged writes.\n", what)
 	switch {
 	case a.Name == "":
-		return text + "That would be put aside, into the folder aside/ of the cluster."
+		return text + "They would be put aside under the cluster's aside/ prefix."
 	case a.Last == 0:
-		return text + "That was put aside, in " + a.URL + "."
+		return text + "They were put aside in " + a.URL + "."
 	}
-	return text + fmt.Sprintf("That was put aside, in %s. To read it:\n  %s wal cat --aside %s", a.URL, programName(), a.Name)
+	return text + fmt.Sprintf("They were put aside in %s. To read them:\n  %s wal cat --aside %s", a.URL, programName(), a.Name)
 }

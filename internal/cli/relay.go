@@ -25,15 +25,15 @@ type relayOptions struct {
 	logLevel, logFormat string
 }
 
-const relayLong = `Holds, on one host, the endpoints of all clusters that the control plane runs: for each
-a port that leads to its primary and one for readers, wherever its nodes are.
+const relayLong = `Serves, on one host, the endpoints of all clusters that the control plane manages. For
+each cluster it has one port that forwards to the primary and one for readers, wherever
+the nodes run.
 
-The agent starts one on each host and leaves it running when it ends itself, so that
-clients stay connected while nodes, agents and their program are replaced. There is no
-need to start one by hand.
+The agent starts a relay on each host and leaves it running when the agent exits, so
+clients stay connected while nodes, agents and their binaries are replaced. You do not
+need to start one yourself.
 
-To have it run a newer program, end it: the agent starts another one, and clients connect
-again.
+To upgrade a relay, stop it: the agent starts a new one, and clients reconnect.
 
 ` + exitHelp
 
@@ -42,7 +42,7 @@ const relayExample = `  redoubt relay --host-id host-a1 --bind 10.0.1.17 --etcd 
 func newRelay() *cobra.Command {
 	var o relayOptions
 	cmd := &cobra.Command{
-		Use: "relay", Short: "Hold the ports that lead to clusters, on one host",
+		Use: "relay", Short: "Proxy the endpoints of all clusters on one host",
 		Long: relayLong, Example: relayExample, Args: noArgs,
 	}
 	o.addFlags(cmd.Flags())
@@ -52,7 +52,7 @@ func newRelay() *cobra.Command {
 			return err
 		}
 		if len(o.conn.etcd) == 0 {
-			return usagef(cmd, "--etcd must be given, as a flag, a variable or in the --config file")
+			return usagef(cmd, "--etcd must be given as a flag, as an environment variable or in the --config file")
 		}
 		if err := etcdfence.CheckName(o.hostID); err != nil {
 			return usagef(cmd, "--host-id: %w", err)
@@ -72,15 +72,15 @@ func (o *relayOptions) addFlags(set *pflag.FlagSet) {
 	hostname, _ := os.Hostname()
 	set.SortFlags = false
 	o.conn.addEtcdFlags(set)
-	set.StringVar(&o.hostID, "host-id", hostname, "name of this host, unique among all")
-	set.StringVar(&o.address, "address", "", "address that clients reach this host at (default: --bind)")
-	set.StringVar(&o.bind, "bind", "", "address to listen on (default: all of this host's)")
-	set.IntVar(&o.maxClients, "maxclients", endpoint.DefaultMaxClients, "clients that may be connected to each port")
+	set.StringVar(&o.hostID, "host-id", hostname, "unique name of this host")
+	set.StringVar(&o.address, "address", "", "address at which clients reach this host (default: --bind)")
+	set.StringVar(&o.bind, "bind", "", "address to listen on (default: all interfaces)")
+	set.IntVar(&o.maxClients, "maxclients", endpoint.DefaultMaxClients, "maximum number of client connections per port")
 	o.wrap.addFlags(set)
 	o.metrics.addFlags(set, "address for /metrics and /healthz")
-	set.StringVar(&o.logLevel, "log-level", "info", "debug, info, warn or error")
-	set.StringVar(&o.logFormat, "log-format", "text", "text or json")
-	set.String(configFlag, "", "YAML file with values of flags, by their names")
+	set.StringVar(&o.logLevel, "log-level", "info", "log level: debug, info, warn or error")
+	set.StringVar(&o.logFormat, "log-format", "text", "log format: text or json")
+	set.String(configFlag, "", "YAML configuration file whose keys are flag names")
 }
 
 func runRelay(cmd *cobra.Command, o *relayOptions) (err error) {

@@ -21,6 +21,7 @@ import (
 // fields in JSON, with hyphens.
 type resourceCLI[In, Out any] struct {
 	group, one, many string
+	a                string // the kind with its article: "an ACL"
 	about            string // what such a resource is
 	resources        func(*apiclient.Client) *apiclient.Resources[In, Out]
 	blank            func(name string) In
@@ -48,15 +49,15 @@ func (r *resourceCLI[In, Out]) commands() []*cobra.Command {
 
 func (r *resourceCLI[In, Out]) path() string { return "redoubt " + r.group }
 
-// help is a help text about the kind.
-func (r *resourceCLI[In, Out]) help(format string) string {
-	return wrap(fmt.Sprintf(format, r.many), 88) + "\n\n" + exitHelp
+// resourceHelp returns the description of a command for a kind of resource.
+func resourceHelp(format, kind string) string {
+	return wrap(fmt.Sprintf(format, kind), 88) + "\n\n" + exitHelp
 }
 
 func (r *resourceCLI[In, Out]) list() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "ls", Aliases: []string{"list"}, Short: "List " + r.many,
-		Long:    r.help("Lists all %s, by name in order. --json prints them as the API has them, one list of resources with their versions, specs and statuses."),
+		Long:    resourceHelp("Lists all %s, sorted by name. --json prints the API's representation: one list of resources, each with its version, spec and status.", r.many),
 		Example: fmt.Sprintf("  %s ls\n  %s ls --json | jq -r '.[].spec.name'", r.path(), r.path()),
 		Args:    noArgs,
 	}
@@ -80,8 +81,8 @@ func (r *resourceCLI[In, Out]) list() *cobra.Command {
 
 func (r *resourceCLI[In, Out]) get() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "show NAME", Short: "Show one of the " + r.many,
-		Long:    r.help("Shows all of one of the %s: what was asked for, what has become of it, and which version it is at. --json prints it as the API has it."),
+		Use: "show NAME", Short: "Show " + r.a,
+		Long:    resourceHelp("Shows the details of %s: its spec, its current status and its version. --json prints the API's representation.", r.a),
 		Example: fmt.Sprintf("  %s show main\n  %s show main --json", r.path(), r.path()),
 		Args:    oneArg("name"),
 	}
@@ -101,8 +102,8 @@ func (r *resourceCLI[In, Out]) get() *cobra.Command {
 
 func (r *resourceCLI[In, Out]) create() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "create NAME", Short: "Make one of the " + r.many,
-		Long:    strings.TrimSpace(r.about) + "\n\nWhat is left out has its default, which the answer shows.\n\n" + exitHelp,
+		Use: "create NAME", Short: "Create " + r.a,
+		Long:    strings.TrimSpace(r.about) + "\n\nOmitted flags take their default values, which the response shows.\n\n" + exitHelp,
 		Example: fmt.Sprintf("  %s create main %s", r.path(), r.example),
 		Args:    oneArg("name"),
 	}
@@ -137,15 +138,15 @@ func (r *resourceCLI[In, Out]) create() *cobra.Command {
 		if err != nil {
 			return err
 		}
-		return r.changed(cmd, c, a, w, args[0], made, "is being made", "is there")
+		return r.changed(cmd, c, a, w, args[0], made, "is being created", "was created")
 	})
 	return cmd
 }
 
 func (r *resourceCLI[In, Out]) update() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "update NAME", Short: "Change one of the " + r.many + " in place",
-		Long:    r.help("Changes what the flags name of one of the %s; all else stays. When somebody else changes it at the same time, one of the two is refused and nothing is lost."),
+		Use: "update NAME", Short: "Update " + r.a + " in place",
+		Long:    resourceHelp("Updates %s. Only the fields given as flags change. If another client updates it at the same time, one of the two updates is rejected, so neither is silently overwritten.", r.a),
 		Example: fmt.Sprintf("  %s update main %s", r.path(), r.change),
 		Args:    oneArg("name"),
 	}
@@ -161,7 +162,7 @@ func (r *resourceCLI[In, Out]) update() *cobra.Command {
 			return err
 		}
 		if len(fields) == 0 {
-			return usagef(cmd, "nothing is to be changed: give at least one flag")
+			return usagef(cmd, "nothing to update: set at least one flag")
 		}
 		now, err := r.resources(c).Get(cmd.Context(), args[0])
 		if err != nil {
@@ -171,15 +172,15 @@ func (r *resourceCLI[In, Out]) update() *cobra.Command {
 		if err != nil {
 			return err
 		}
-		return r.changed(cmd, c, a, w, args[0], next, "is being changed", "has been changed")
+		return r.changed(cmd, c, a, w, args[0], next, "is being updated", "was updated")
 	})
 	return cmd
 }
 
 func (r *resourceCLI[In, Out]) delete() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "delete NAME", Aliases: []string{"rm"}, Short: "Delete one of the " + r.many,
-		Long:    r.help("Deletes one of the %s. What others refer to is not deleted: the error says who does. There is no question: give the name with care."),
+		Use: "delete NAME", Aliases: []string{"rm"}, Short: "Delete " + r.a,
+		Long:    resourceHelp("Deletes %s. If other resources still refer to it, the command fails and lists them. The command does not ask for confirmation.", r.a),
 		Example: fmt.Sprintf("  %s delete main", r.path()),
 		Args:    oneArg("name"),
 	}
@@ -190,7 +191,7 @@ func (r *resourceCLI[In, Out]) delete() *cobra.Command {
 		if err != nil {
 			return err
 		}
-		return r.changed(cmd, c, a, w, args[0], gone, "is being deleted", "is gone")
+		return r.changed(cmd, c, a, w, args[0], gone, "is being deleted", "was deleted")
 	})
 	return cmd
 }

@@ -27,8 +27,8 @@ const (
 	exitNot    = 3 // what was named is not there, or what is there is damaged
 )
 
-const exitHelp = `Exit codes: 0 done; 1 failed; 2 wrong usage or configuration; 3 what was named
-is not there, or a check found damage.`
+const exitHelp = `Exit codes: 0 success; 1 failure; 2 invalid usage or configuration; 3 not found, or a
+check found damage.`
 
 // errNotFound: what the command line names is not there.
 var errNotFound = errors.New("not found")
@@ -84,19 +84,19 @@ func report(w io.Writer, err error) {
 	fmt.Fprintf(w, "redoubt: %v\n", err)
 	var usage *usageError
 	if errors.As(err, &usage) && usage.cmd != nil {
-		fmt.Fprintf(w, "Run `%s --help` for how to use it.\n", usage.cmd.CommandPath())
+		fmt.Fprintf(w, "Run `%s --help` for usage.\n", usage.cmd.CommandPath())
 	}
 }
 
 func newRoot() *cobra.Command {
-	root := group("redoubt", "A Redis-compatible database that keeps what it acknowledged",
-		`Redoubt is a Redis-compatible in-memory database that is also the system of
-record: a write is acknowledged once a quorum has it on disk, a failover loses
-nothing, and everything older than the last few seconds is in object storage.
+	root := group("redoubt", "A durable, Redis-compatible in-memory database",
+		`Redoubt is a Redis-compatible in-memory database that can be your system of record. It
+acknowledges a write once a quorum has it on disk, loses no acknowledged write in a
+failover, and keeps everything older than a few seconds in object storage.
 
-Start with "redoubt dev": a whole Redoubt in one process, on this machine. The
-commands that look after data find it by its directory (--dir, default
-./redoubt-data) or a real cluster by --cluster, --etcd and --store.
+Start with "redoubt dev", which runs a complete Redoubt in one process on this machine.
+The commands under Operations find it by its directory (--dir, default ./redoubt-data),
+or connect to a cluster with --cluster, --etcd and --store.
 
 `+exitHelp)
 	root.Version = node.Version()
@@ -105,8 +105,8 @@ commands that look after data find it by its directory (--dir, default
 	root.PersistentPreRun = keepLogFormat
 	root.CompletionOptions.HiddenDefaultCmd = true
 	root.SetFlagErrorFunc(flagError)
-	root.AddGroup(&cobra.Group{ID: "run", Title: "Run:"}, &cobra.Group{ID: "look", Title: "Look after:"},
-		&cobra.Group{ID: "control", Title: "Through a control plane:"})
+	root.AddGroup(&cobra.Group{ID: "run", Title: "Servers:"}, &cobra.Group{ID: "look", Title: "Operations:"},
+		&cobra.Group{ID: "control", Title: "Control plane API:"})
 	add := func(id string, cmds ...*cobra.Command) {
 		for _, c := range cmds {
 			c.GroupID = id

@@ -14,11 +14,11 @@ import (
 )
 
 func newSnapshot() *cobra.Command {
-	cmd := group("snapshot", "Make, list, check, import and remove snapshots",
-		`A snapshot is one RDB file a shard, which a stock redis-server 7.0 loads, and a
-manifest in JSON, both in object storage. It is made by this program, in its own
-memory, from the snapshot before it and the log: the serving nodes do nothing and
-notice nothing. It is published only after the file was loaded back and compared.
+	cmd := group("snapshot", "Create, list, verify, import and remove snapshots",
+		`A snapshot is a backup in object storage: one RDB file per shard, which an unmodified
+redis-server 7.0 can load, and a JSON manifest. This command builds it in its own memory
+from the previous snapshot and the log, so it puts no load on the serving nodes. A
+snapshot is published only after its file has been loaded back and verified.
 
 `+exitHelp)
 	cmd.AddCommand(newSnapshotCreate(), newSnapshotDecrypt(), newSnapshotList(), newSnapshotShow(), newSnapshotVerify(), newSnapshotRemove(), newSnapshotGC(), newSnapshotImport(), newSnapshotAutomatic())
@@ -30,24 +30,25 @@ const allSlots = "0-16383"
 
 func newSnapshotCreate() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "create", Short: "Make a snapshot, away from the serving nodes",
-		Long: `Makes a snapshot of a shard as it is now: loads the newest good snapshot, applies
-the log behind it, writes an RDB file, loads that file back and compares, uploads it,
-reads it back once more, and publishes the manifest last.
+		Use: "create", Short: "Create a snapshot of the current state or of a point in time",
+		Long: `Creates a snapshot of a shard's current state. The command loads the newest valid
+snapshot, replays the log after it, writes an RDB file, loads that file back to verify
+it, uploads it, verifies the upload, and finally publishes the manifest.
 
---at makes it of an earlier moment: all writes that were acknowledged before it are in,
-and none that was sent after it, by the primary's clock. "redoubt status" says how far
-back one can go. The cluster runs on as it is; "redoubt snapshot import --from-cluster"
-begins another one with the snapshot.
+For point-in-time recovery, use --at. The snapshot then contains every write
+acknowledged before that time and no write sent after it, by the primary's clock.
+"redoubt status" shows how far back you can go. The running cluster is not changed; to
+start a new cluster from the snapshot, use "redoubt snapshot import --from-cluster".
 
-It needs memory for the shard's data and room for its file in --temp-dir. When it
-fails nothing is published and what it uploaded is taken away.
+The command needs enough memory for the shard's data and enough space in --temp-dir for
+its RDB file. If it fails, it publishes nothing and removes what it uploaded.
 
-When a part of the log in object storage is lost or damaged, that does not work. Nodes
-that run still have the data, and none could start again. --from-node makes the snapshot
-of what a node has in memory, checked and published in the same way. Name a replica: it
-applies nothing until its data is read, and then goes on. A primary without replicas
-holds writes back for as long. The user needs all keys and the command SNAPSHOT.
+If part of the log in object storage is missing or damaged, the snapshot cannot be built
+from there. Running nodes still have the data, but no node can restart. In that case use
+--from-node, which saves a node's in-memory data and verifies and publishes it in the
+same way. Choose a replica: it pauses replication while its data is read, then catches
+up. A primary without replicas blocks writes for that time. The Redis user needs access
+to all keys and to the SNAPSHOT command.
 
 ` + exitHelp,
 		Example: `  redoubt snapshot create
@@ -59,22 +60,22 @@ holds writes back for as long. The user needs all keys and the command SNAPSHOT.
 		Args: noArgs,
 	}
 	var o snapshot.CreateOptions
-	cmd.Flags().StringVar(&o.Name, "name", "", "name of the snapshot (default: the time, as in 20260102T150405.000Z)")
-	cmd.Flags().Uint64Var(&o.UpTo, "up-to", 0, "the same as --at-seq")
+	cmd.Flags().StringVar(&o.Name, "name", "", "snapshot name (default: the current time, such as 20260102T150405.000Z)")
+	cmd.Flags().Uint64Var(&o.UpTo, "up-to", 0, "alias for --at-seq")
 	addAt(cmd, &o.At, &o.UpTo)
-	cmd.Flags().StringVar(&o.TempDir, "temp-dir", "", "directory for the file until it is uploaded (default: the system's)")
+	cmd.Flags().StringVar(&o.TempDir, "temp-dir", "", "directory that holds the RDB file until it is uploaded (default: the system's temporary directory)")
 	var from nodeAccess
-	cmd.Flags().StringVar(&from.node, "from-node", "", "id or address of the node whose memory to save, in place of what object storage has")
+	cmd.Flags().StringVar(&from.node, "from-node", "", "ID or address of a node whose in-memory data to save, instead of reading object storage")
 	from.addFlags(cmd)
 	asJSON := addJSON(cmd)
 	t := addTarget(cmd)
 	t.sources.flags = append(t.sources.flags, "requirepass")
 	cmd.RunE = withTarget(t, func(cmd *cobra.Command, s *session, _ []string) error {
 		if from.node != "" && (o.UpTo != 0 || !o.At.IsZero()) {
-			return usagef(cmd, "--from-node saves what the node has now, and no earlier state: leave out --up-to, --at and --at-seq")
+			return usagef(cmd, "--from-node saves the node's current data, not an earlier state: remove --up-to, --at and --at-seq")
 		}
 		if o.UpTo != 0 && !o.At.IsZero() {
-			return usagef(cmd, "give one of --at and --up-to")
+			return usagef(cmd, "use only one of --at and --up-to")
 		}
 		var stepped string
 		o.Stepped = func(note string) { stepped = note }
@@ -87,7 +88,7 @@ holds writes back for as long. The user needs all keys and the command SNAPSHOT.
 			return err
 		}
 		began := time.Now()
-		p := newProgress(cmd.ErrOrStderr(), "making the snapshot")
+		p := newProgress(cmd.ErrOrStderr(), "creating the snapshot")
 		o.Progress = p.snapshot
 		o.Shards = []snapshot.Source{{Shard: s.shard, Slots: allSlots, Head: s.fence()}}
 		var m *snapshot.Manifest
@@ -102,7 +103,7 @@ holds writes back for as long. The user needs all keys and the command SNAPSHOT.
 			fmt.Fprintf(cmd.ErrOrStderr(), "Note: %s\n", stepped)
 		}
 		if errors.Is(err, snapshot.ErrEtcdLacks) {
-			fmt.Fprintf(cmd.ErrOrStderr(), "%v.\nNow stop all nodes of the shard, and let `redoubt recover` go on from this snapshot.\n", err)
+			fmt.Fprintf(cmd.ErrOrStderr(), "%v.\nNow stop all nodes of the shard and run `redoubt recover` to continue from this snapshot.\n", err)
 			err = nil
 		}
 		if err != nil {
@@ -111,7 +112,7 @@ holds writes back for as long. The user needs all keys and the command SNAPSHOT.
 		if *asJSON {
 			return printJSON(cmd.OutOrStdout(), m)
 		}
-		fmt.Fprintf(cmd.OutOrStdout(), "Snapshot %s is verified and published, after %s.\n\n", m.Name, span(time.Since(began)))
+		fmt.Fprintf(cmd.OutOrStdout(), "Snapshot %s is verified and published (took %s).\n\n", m.Name, span(time.Since(began)))
 		return printManifest(cmd.OutOrStdout(), s, m)
 	})
 	return cmd
@@ -119,10 +120,10 @@ holds writes back for as long. The user needs all keys and the command SNAPSHOT.
 
 func newSnapshotList() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "ls", Aliases: []string{"list"}, Short: "List snapshots, the newest first",
-		Long: `Lists the published snapshots, the newest first, from their manifests. The files
-are not looked at: "redoubt snapshot verify" does that. The age is that of the data.
-The last line says how far back "redoubt snapshot create --at" can go.
+		Use: "ls", Aliases: []string{"list"}, Short: "List snapshots, newest first",
+		Long: `Lists the published snapshots, newest first. The command reads only their manifests;
+"redoubt snapshot verify" checks the files. AGE is the age of the data in the snapshot.
+The last line shows how far back "redoubt snapshot create --at" can go.
 
 ` + exitHelp,
 		Example: "  redoubt snapshot ls\n  redoubt snapshot ls --json | jq -r '.[0].name'",
@@ -171,7 +172,7 @@ func summaries(all []snapshot.Summary) []summary {
 
 func listSnapshots(w io.Writer, all []snapshot.Summary, now time.Time) error {
 	if len(all) == 0 {
-		_, err := fmt.Fprintln(w, "There are no snapshots; make one with `redoubt snapshot create`.")
+		_, err := fmt.Fprintln(w, "There are no snapshots; create one with `redoubt snapshot create`.")
 		return err
 	}
 	rows := [][]string{{"NAME", "MADE", "AGE", "SHARDS", "KEYS", "SIZE", "UP TO ENTRY"}}
@@ -200,10 +201,10 @@ func listSnapshots(w io.Writer, all []snapshot.Summary, now time.Time) error {
 
 func newSnapshotShow() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "show NAME", Short: "Show what a snapshot holds and where it is",
-		Long: `Shows a snapshot's manifest: when it was made and verified, up to which entry of
-the log it goes, how many keys it holds, and where its files are. --json prints the
-manifest as it is stored.
+		Use: "show NAME", Short: "Show a snapshot's details and location",
+		Long: `Shows a snapshot's manifest: when the snapshot was created and verified, the last log
+entry that it includes, its number of keys, and the location of its files. --json prints
+the manifest as stored.
 
 ` + exitHelp,
 		Example: "  redoubt snapshot show first",

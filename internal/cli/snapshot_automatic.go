@@ -32,22 +32,22 @@ const (
 // newSnapshotAutomatic is what a node runs as a process of its own when a snapshot is due.
 func newSnapshotAutomatic() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "automatic", Short: "Make a snapshot for a node, and remove what it replaces", Hidden: true,
-		Long: `Nodes run this when a snapshot is due; people use "redoubt snapshot create". It clears
-what a killed one has left, makes the snapshot, and removes older ones that were made in
-this way and the log before them. It works for as long as its standard input is open and
-as the key is in etcd that REDOUBT_LEADER names, as key@revision.
+		Use: "automatic", Short: "Create an automatic snapshot for a node and remove older ones", Hidden: true,
+		Long: `Nodes run this command when a snapshot is due; operators use "redoubt snapshot create".
+It cleans up after an interrupted run, creates the snapshot, and removes older automatic
+snapshots and the log before them. It runs only while its standard input is open and the
+key named by REDOUBT_LEADER (as key@revision) exists in etcd.
 
 ` + exitHelp,
 		Example: "  redoubt snapshot automatic --keep-snapshots 2",
 		Args:    noArgs,
 	}
-	keep := cmd.Flags().Int("keep-snapshots", node.DefaultKeepSnapshots, "how many automatic snapshots stay")
+	keep := cmd.Flags().Int("keep-snapshots", node.DefaultKeepSnapshots, "number of automatic snapshots to keep")
 	minLog := byteSize(node.DefaultMinLog)
-	cmd.Flags().Var(&minLog, "min-log", "bytes of log that must be superfluous before any is removed")
+	cmd.Flags().Var(&minLog, "min-log", "minimum size of obsolete log before any is removed")
 	retention := snapshot.Retention{For: snapshot.DefaultRetention}
 	addRetention(cmd.Flags(), &retention)
-	fromStdin := cmd.Flags().Bool("from-stdin", false, "the node's data comes from standard input, and there is little memory")
+	fromStdin := cmd.Flags().Bool("from-stdin", false, "read the node's data from standard input and minimize memory use")
 	t := addTarget(cmd)
 	work := withTarget(t, func(cmd *cobra.Command, s *session, _ []string) error {
 		return makeAutomatic(cmd, s, snapshot.GCOptions{Keep: *keep, Retention: retention, MinLog: int64(minLog), Automated: true, Quick: true}, *fromStdin)
@@ -79,12 +79,12 @@ func makeAutomatic(cmd *cobra.Command, s *session, gc snapshot.GCOptions, fromSt
 	ctx := cmd.Context()
 	place, err := reconcile.ParseFence(os.Getenv(reconcile.FenceEnv))
 	if err != nil {
-		return fmt.Errorf("%s: %w; nodes run this command, `redoubt snapshot create` is for people", reconcile.FenceEnv, err)
+		return fmt.Errorf("%s: %w; only nodes run this command, use `redoubt snapshot create` instead", reconcile.FenceEnv, err)
 	}
 	may := func(ctx context.Context) error {
 		err := place.Check(ctx, s.etcd)
 		if errors.Is(err, reconcile.ErrDeposed) {
-			err = errors.New("another node makes the shard's snapshots now")
+			err = errors.New("another node is now responsible for the shard's snapshots")
 		}
 		return errors.Join(s.notOthers(ctx), err)
 	}
@@ -109,7 +109,7 @@ func makeAutomatic(cmd *cobra.Command, s *session, gc snapshot.GCOptions, fromSt
 		_, err = repo.RunGC(ctx, plan, nil)
 	}
 	if err != nil {
-		return fmt.Errorf("the snapshot is made, and old ones stay: %w", err)
+		return fmt.Errorf("the snapshot was created, but older ones were not removed: %w", err)
 	}
 	return nil
 }
@@ -141,11 +141,11 @@ type snapshotOptions struct {
 }
 
 func (o *snapshotOptions) addFlags(set *pflag.FlagSet) {
-	set.Int64Var(&o.percentage, "auto-aof-rewrite-percentage", node.DefaultLogPercentage, "make a snapshot when the log behind the newest one is larger than it by so many percent; 0: make none")
+	set.Int64Var(&o.percentage, "auto-aof-rewrite-percentage", node.DefaultLogPercentage, "create a snapshot when the log written since the newest one exceeds this percentage of that snapshot's size; 0 disables automatic snapshots")
 	o.minLog = node.DefaultMinLog
-	set.Var(&o.minLog, "auto-aof-rewrite-min-size", "bytes of log below which none is made for that")
-	set.DurationVar(&o.age, "snapshot-age", node.DefaultSnapshotAge, "age of the newest snapshot at which another is made all the same, if anything was written; 0: at none")
-	set.IntVar(&o.keep, "keep-snapshots", node.DefaultKeepSnapshots, "how many snapshots stay of those that nodes made by themselves")
+	set.Var(&o.minLog, "auto-aof-rewrite-min-size", "minimum size of the log before --auto-aof-rewrite-percentage triggers a snapshot")
+	set.DurationVar(&o.age, "snapshot-age", node.DefaultSnapshotAge, "create a snapshot when the newest one is this old and there have been writes since; 0 disables it")
+	set.IntVar(&o.keep, "keep-snapshots", node.DefaultKeepSnapshots, "number of automatic snapshots to keep")
 	o.retention.For = snapshot.DefaultRetention
 	addRetention(set, &o.retention)
 }

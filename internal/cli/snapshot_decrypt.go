@@ -14,10 +14,10 @@ import (
 
 func newSnapshotDecrypt() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "decrypt FILE", Short: "Make an RDB file of an encrypted snapshot",
-		Long: `Decrypts the file of a snapshot that was made with --encrypt-snapshots, so that
-redis-server can load it. It takes the master key that the shard had then, and
-nothing else of the cluster. "redoubt snapshot import" reads such files as they are.
+		Use: "decrypt FILE", Short: "Decrypt an encrypted snapshot into an RDB file",
+		Long: `Decrypts a snapshot file that was created with --encrypt-snapshots, so that redis-server
+can load it. The command needs the master key that the shard used at the time, but no
+access to the cluster. "redoubt snapshot import" reads encrypted files directly.
 
 ` + exitHelp,
 		Example: `  aws s3 cp s3://shop-redoubt/prod/shop/snapshots/first/0000.rdb first.enc
@@ -26,7 +26,7 @@ nothing else of the cluster. "redoubt snapshot import" reads such files as they 
 	}
 	var o encryptionOptions
 	o.addKeyFlag(cmd.Flags())
-	out := cmd.Flags().String("out", "dump.rdb", "file to write, which must not exist")
+	out := cmd.Flags().String("out", "dump.rdb", "output file, which must not exist yet")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		master, err := o.open(cmd)
 		if err != nil {

@@ -27,10 +27,10 @@ func createFromNode(cmd *cobra.Command, s *session, a *nodeAccess, o snapshot.Cr
 	r.stands = func(primary bool) {
 		if primary {
 			said = cmd.ErrOrStderr()
-			fmt.Fprintf(said, "The node at %s is the primary and has no replica: writes wait until its data is read.\n", addr)
+			fmt.Fprintf(said, "The node at %s is the primary and has no replica: writes wait until its data has been read.\n", addr)
 		}
 	}
-	r.moves = func(d time.Duration) { fmt.Fprintf(said, "Writes go on, after %s.\n", span(d)) }
+	r.moves = func(d time.Duration) { fmt.Fprintf(said, "Writes resumed after %s.\n", span(d)) }
 	repo := s.repoIf(func(ctx context.Context) error { return s.ownedBy(ctx, r) })
 	return repo.CreateFromNode(cmd.Context(), snapshot.NodeOptions{
 		Name: o.Name, Shard: o.Shards[0], TempDir: o.TempDir, Progress: o.Progress, Read: r.read,
@@ -75,7 +75,7 @@ func saveHint(ctx context.Context, s *session, err error) error {
 	if best == nil {
 		return err
 	}
-	return fmt.Errorf("%w\nNode %s has the data in memory. Do not restart nodes before this has saved it:\n  %s", err, best.ID, saveCommand(best))
+	return fmt.Errorf("%w\nNode %s has the data in memory. Do not restart nodes until you have saved it with:\n  %s", err, best.ID, saveCommand(best))
 }
 
 // bestHolder is the node to save a shard's data from: the replica that has applied the

@@ -20,18 +20,20 @@ type gcResult struct {
 
 func newSnapshotGC() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "gc", Short: "Delete old snapshots and the segments that nobody needs",
-		Long: `Deletes what is not needed to restore the newest snapshots and everything after
-them: older snapshots, segments whose entries are in every kept snapshot, and what
-was left behind by nodes and snapshotters that died. The kept snapshots are
-downloaded and compared first; a damaged one does not count and is not deleted.
+		Use: "gc", Short: "Delete old snapshots and log segments that are no longer needed",
+		Long: `Deletes everything that is not needed to restore the newest snapshots and the writes
+after them: older snapshots, segments whose entries are in every kept snapshot, and
+objects left behind by crashed nodes and snapshot processes. The snapshots to keep are
+downloaded and verified first. A damaged snapshot does not count as kept and is not
+deleted.
 
-The log also stays, with a snapshot a day, for as long as the nodes' --log-retention
-says (24h if none tells), so that any moment of that time can be restored. The flag of
-that name overrides it: with 0 all goes that the newest snapshots do not need.
+For point-in-time recovery, the log and one snapshot per day are also kept for the
+nodes' --log-retention (24h if no node reports one). This command's --log-retention
+overrides that setting; with 0, everything that the newest snapshots do not need is
+deleted.
 
-The plan, with a reason for every object, is stored under gc/ in object storage
-before anything is deleted. --dry-run prints it and deletes nothing.
+Before it deletes anything, the command stores its plan, with a reason for each object,
+under gc/ in object storage. --dry-run prints the plan and deletes nothing.
 
 ` + exitHelp,
 		Example: `  redoubt snapshot gc --dry-run
@@ -40,11 +42,11 @@ before anything is deleted. --dry-run prints it and deletes nothing.
 	}
 	var o snapshot.GCOptions
 	f := cmd.Flags()
-	f.IntVar(&o.Keep, "keep-snapshots", 3, "how many of the newest good snapshots to keep")
-	f.DurationVar(&o.Grace, "grace", snapshot.DefaultGrace, "how old something must be that looks left behind")
-	f.BoolVar(&o.Quick, "quick", false, "compare only the sizes of the kept snapshots' files")
+	f.IntVar(&o.Keep, "keep-snapshots", 3, "number of newest valid snapshots to keep")
+	f.DurationVar(&o.Grace, "grace", snapshot.DefaultGrace, "minimum age of an orphaned object before it is deleted")
+	f.BoolVar(&o.Quick, "quick", false, "verify only the file sizes of the kept snapshots")
 	addRetention(f, &o.Retention)
-	f.BoolVar(&o.LogOnly, "log-only", false, "remove no snapshot; those that would go stay without the log behind them")
+	f.BoolVar(&o.LogOnly, "log-only", false, "delete only log segments; old snapshots are kept, but without the log after them")
 	dryRun := f.Bool("dry-run", false, "print the plan and delete nothing")
 	asJSON := addJSON(cmd)
 	t := addTarget(cmd)
@@ -53,7 +55,7 @@ before anything is deleted. --dry-run prints it and deletes nothing.
 		if o.Keep < 1 {
 			return usagef(cmd, "--keep-snapshots must be at least 1")
 		}
-		p := newProgress(cmd.ErrOrStderr(), "looking at what is there")
+		p := newProgress(cmd.ErrOrStderr(), "listing snapshots and segments")
 		r := gcResult{DryRun: *dryRun}
 		err := collectGarbage(cmd, s, o, p, &r)
 		p.done()
@@ -119,7 +121,7 @@ func (r *gcResult) print(w io.Writer) error {
 		_, err = fmt.Fprintf(w, "Deleted %s. The plan is in %s\n", what, r.Stored)
 	}
 	if p.More && err == nil {
-		_, err = fmt.Fprintln(w, "There is more to delete than one plan holds: run it again.")
+		_, err = fmt.Fprintln(w, "There is more to delete than fits in one plan: run the command again.")
 	}
 	return err
 }

@@ -23,27 +23,29 @@ const databasesFlag = "databases"
 func newSnapshotImport() *cobra.Command {
 	var from importOrigin
 	cmd := &cobra.Command{
-		Use: "import FILE...", Short: "Begin a new cluster with the data of a redis-server's files",
-		Long: `Reads what a redis-server persists (dump.rdb, appendonly.aof, or the whole
-appendonlydir, of Redis 5 to 8.8 and Valkey up to 9.1) or a snapshot has, makes one
-snapshot of it all, checks it like any other, and tells etcd that the shard begins with
-it. Start the nodes afterwards: they load it. Files may be gzipped.
+		Use: "import FILE...", Short: "Seed a new cluster from RDB or AOF files, or from a snapshot",
+		Long: `Reads Redis persistence files (dump.rdb, appendonly.aof or a whole appendonlydir, from
+Redis 5 to 8.8 or Valkey up to 9.1) or a snapshot's files, which may be gzipped. The
+command merges them into one snapshot, verifies it like any other, and records in etcd
+that the shard starts from it. Start the nodes afterwards; they load that snapshot.
 
-The folder that redis-server runs in (CONFIG GET dir) may be named too: then its
-append-only files are read if it has some, and its RDB file otherwise.
+You can also pass redis-server's working directory (CONFIG GET dir). The command then
+reads its append-only files if there are any, and its RDB file otherwise.
 
-The cluster must be new: no node has run, and nothing of it is in object storage. A
-key may be in one of the files only. Keys that have expired are left out, as Redis
-leaves them out. What has no equivalent here, such as the values of modules, is
-refused by name; --skip-unsupported imports the rest and lists what was left out.
+The cluster must be new: no node has run yet, and it has no data in object storage. A
+key may appear in only one of the files. Expired keys are skipped, as in Redis.
+Unsupported data, such as module values, fails the import with an error that names it;
+--skip-unsupported imports the rest and lists what was skipped.
 
---from-cluster and --from-snapshot name another cluster's snapshot in place of files.
-It is read from object storage and checked against its manifest; that cluster notices
-nothing. If its log is encrypted, its key must be among those of --encryption-key.
+To restore another cluster's snapshot instead of files, use --from-cluster and
+--from-snapshot. The snapshot is read from object storage and verified against its
+manifest, without affecting that cluster. If that cluster's log is encrypted, include
+its key in --encryption-key.
 
-It needs memory for all the data and room for one file in --temp-dir.
+The command needs enough memory for all the data and enough space in --temp-dir for one
+RDB file.
 
-A "redoubt dev" begins with a file by "redoubt dev --import FILE.rdb".
+To seed a "redoubt dev" from a file, use "redoubt dev --import FILE.rdb".
 
 ` + exitHelp,
 		Example: `  redis-cli --rdb dump.rdb
@@ -54,19 +56,19 @@ A "redoubt dev" begins with a file by "redoubt dev --import FILE.rdb".
 				return from.check(cmd, args)
 			}
 			if len(args) == 0 {
-				return usagef(cmd, "%s needs one RDB or append-only file, or more", cmd.CommandPath())
+				return usagef(cmd, "%s needs at least one RDB or append-only file", cmd.CommandPath())
 			}
 			return nil
 		},
 	}
 	o := snapshot.ImportOptions{Slots: allSlots}
-	cmd.Flags().StringVar(&o.Name, "name", "", "name of the snapshot (default: the time, as in 20260102T150405.000Z)")
-	cmd.Flags().StringVar(&o.TempDir, "temp-dir", "", "directory for the file until it is uploaded (default: the system's)")
-	cmd.Flags().IntVar(&o.Databases, databasesFlag, keyspace.DefaultDatabases, "number of databases that the nodes will have: a file with keys in others is refused")
-	cmd.Flags().BoolVar(&o.SkipUnsupported, "skip-unsupported", false, "leave out what has no equivalent, such as the values of modules, and list it")
-	cmd.Flags().StringVar(&from.cluster, "from-cluster", "", "cluster whose snapshot to begin with, in place of files")
-	cmd.Flags().StringVar(&from.snapshot, "from-snapshot", "", "name of that snapshot")
-	cmd.Flags().StringVar(&from.store, "from-store", "", "that cluster's --store, at the same service (default: this one's)")
+	cmd.Flags().StringVar(&o.Name, "name", "", "snapshot name (default: the current time, such as 20260102T150405.000Z)")
+	cmd.Flags().StringVar(&o.TempDir, "temp-dir", "", "directory that holds the RDB file until it is uploaded (default: the system's temporary directory)")
+	cmd.Flags().IntVar(&o.Databases, databasesFlag, keyspace.DefaultDatabases, "number of databases the nodes will have; a file with keys in any other database is rejected")
+	cmd.Flags().BoolVar(&o.SkipUnsupported, "skip-unsupported", false, "skip and list unsupported data, such as module values")
+	cmd.Flags().StringVar(&from.cluster, "from-cluster", "", "cluster whose snapshot to restore, instead of reading files")
+	cmd.Flags().StringVar(&from.snapshot, "from-snapshot", "", "name of the snapshot to restore")
+	cmd.Flags().StringVar(&from.store, "from-store", "", "--store of the source cluster, on the same S3 service (default: this cluster's)")
 	asJSON := addJSON(cmd)
 	t := addTarget(cmd)
 	t.sources.flags = append(t.sources.flags, databasesFlag)
@@ -93,7 +95,7 @@ A "redoubt dev" begins with a file by "redoubt dev --import FILE.rdb".
 		if o.Databases > keyspace.DefaultDatabases {
 			with = fmt.Sprintf(", with --%s %d", databasesFlag, o.Databases)
 		}
-		fmt.Fprintf(cmd.OutOrStdout(), "Shard %d begins with it: start its nodes%s.\n\n", s.shard, with)
+		fmt.Fprintf(cmd.OutOrStdout(), "Shard %d will start from this snapshot: start its nodes%s.\n\n", s.shard, with)
 		return printManifest(cmd.OutOrStdout(), s, in.Manifest)
 	})
 	return cmd
@@ -104,7 +106,7 @@ type importOrigin struct{ cluster, snapshot, store string }
 
 func (o *importOrigin) check(cmd *cobra.Command, files []string) error {
 	if o.cluster == "" || o.snapshot == "" || len(files) > 0 {
-		return usagef(cmd, "give either files, or --from-cluster and --from-snapshot")
+		return usagef(cmd, "pass either files, or both --from-cluster and --from-snapshot")
 	}
 	if err := etcdfence.CheckName(o.cluster); err != nil {
 		return usagef(cmd, "--from-cluster: %w", err)
@@ -136,22 +138,22 @@ func (o *importOrigin) open(ctx context.Context, s *session) (*snapshot.Origin, 
 func importError(err error) error {
 	switch {
 	case errors.Is(err, recovery.ErrKnown):
-		return fmt.Errorf("%w.\nA file can only be what a cluster begins with: name a new cluster, or stop this one and remove its data", err)
+		return fmt.Errorf("%w.\nFiles can be imported only into a new cluster: name a new cluster, or stop this one and remove its data", err)
 	case errors.Is(err, snapshot.ErrDataLeft):
-		return fmt.Errorf("%w.\nTo rebuild the shard from that, run `redoubt recover`; to begin with the file, name a new cluster, or remove the objects", err)
+		return fmt.Errorf("%w.\nTo rebuild the shard from that data, run `redoubt recover`. To import the file, name a new cluster or remove the objects", err)
 	}
 	return whoseFolder(err)
 }
 
 func describeImport(w io.Writer, in *snapshot.Imported, took time.Duration) {
-	fmt.Fprintf(w, "Imported %s as snapshot %s, after %s.\n", plural(in.Manifest.Shards[0].Keys, "key", "keys"), in.Manifest.Name, span(took))
+	fmt.Fprintf(w, "Imported %s as snapshot %s (took %s).\n", plural(in.Manifest.Shards[0].Keys, "key", "keys"), in.Manifest.Name, span(took))
 	for _, note := range in.Notes {
 		fmt.Fprintf(w, "Note: %s.\n", note)
 	}
 	if in.Expired > 0 {
-		fmt.Fprintf(w, "Left out: %s.\n", plural(in.Expired, "expired key", "expired keys"))
+		fmt.Fprintf(w, "Skipped: %s.\n", plural(in.Expired, "expired key", "expired keys"))
 	}
 	if in.Empty > 0 {
-		fmt.Fprintf(w, "Left out: %s.\n", plural(in.Empty, "key without elements", "keys without elements"))
+		fmt.Fprintf(w, "Skipped: %s.\n", plural(in.Empty, "empty key", "empty keys"))
 	}
 }

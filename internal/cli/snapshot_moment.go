@@ -16,8 +16,8 @@ import (
 // addAt gives a command the flags that name an earlier state. Neither takes a value that would mean
 // the present one by accident, as an empty variable does.
 func addAt(cmd *cobra.Command, at *time.Time, seq *uint64) {
-	both := errors.New("give one of --at and --at-seq")
-	cmd.Flags().Func("at", "`moment` to restore, as 2026-12-18T14:31:59Z or -10m: what was acknowledged before it is in, nothing sent after it", func(text string) (err error) {
+	both := errors.New("use only one of --at and --at-seq")
+	cmd.Flags().Func("at", "restore to this `moment`, such as 2026-12-18T14:31:59Z or -10m: includes writes acknowledged before it and none sent after it", func(text string) (err error) {
 		if *seq != 0 {
 			return both
 		}
@@ -26,12 +26,12 @@ func addAt(cmd *cobra.Command, at *time.Time, seq *uint64) {
 		}
 		return err
 	})
-	cmd.Flags().Func("at-seq", "last `entry` of the log to take in, in place of --at", func(text string) (err error) {
+	cmd.Flags().Func("at-seq", "restore up to and including this log `entry`, instead of --at", func(text string) (err error) {
 		if !at.IsZero() {
 			return both
 		}
 		if *seq, err = strconv.ParseUint(text, 10, 64); err != nil || *seq == 0 {
-			return errors.New("give the number of an entry, from 1 on")
+			return errors.New("must be an entry number; entries are numbered from 1 on")
 		}
 		return nil
 	})

@@ -34,8 +34,8 @@ func (v *retentionValue) Set(text string) error {
 
 // addRetention adds the flags for a retention, with what it is as their defaults.
 func addRetention(set *pflag.FlagSet, r *snapshot.Retention) {
-	set.Var((*retentionValue)(&r.For), retentionFlag, "for how long every moment stays restorable, as 90m, 24h or 7d; 0: no log is kept for that")
-	set.Var((*byteSize)(&r.MaxBytes), retentionSizeFlag, "bytes of log and snapshots at which that time is cut short; 0: at none")
+	set.Var((*retentionValue)(&r.For), retentionFlag, "window for point-in-time recovery, such as 90m, 24h or 7d; 0 keeps no log for it")
+	set.Var((*byteSize)(&r.MaxBytes), retentionSizeFlag, "size limit for the retained log and snapshots, which shortens that window when reached; 0 means no limit")
 }
 
 // retentionOf is the most that any node keeps; false when none says.

@@ -15,17 +15,17 @@ import (
 func newSnapshotRemove() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "rm NAME", Aliases: []string{"remove"}, Short: "Remove a snapshot",
-		Long: `Removes a snapshot: the manifest first, then its files. The log is not touched.
+		Long: `Removes a snapshot: first its manifest, then its files. The log is not changed.
 
-It refuses when the data could not be loaded any more without this snapshot: the
-segments that lead up to it were cleaned up and no other snapshot takes their place.
-Make another snapshot first, or give --force to lose the data.
+The command refuses if the shard's data could not be loaded without this snapshot, which
+is the case when the segments before it have been deleted and no other snapshot covers
+them. Create another snapshot first, or use --force and accept the data loss.
 
 ` + exitHelp,
 		Example: "  redoubt snapshot rm first",
 		Args:    oneArg("snapshot name"),
 	}
-	force := cmd.Flags().Bool("force", false, "remove it even if the data cannot be loaded without it")
+	force := cmd.Flags().Bool("force", false, "remove the snapshot even if the data cannot be loaded without it")
 	asJSON := addJSON(cmd)
 	t := addTarget(cmd)
 	cmd.RunE = withTarget(t, func(cmd *cobra.Command, s *session, args []string) error {
@@ -40,7 +40,7 @@ Make another snapshot first, or give --force to lose the data.
 		if *asJSON {
 			return printJSON(cmd.OutOrStdout(), map[string]string{"removed": args[0]})
 		}
-		_, err := fmt.Fprintf(cmd.OutOrStdout(), "Snapshot %s is removed.\n", args[0])
+		_, err := fmt.Fprintf(cmd.OutOrStdout(), "Snapshot %s was removed.\n", args[0])
 		// It may have been the oldest that the log leads on from. It is gone whether or not that can be told.
 		if reach, _ := s.repo().Reach(cmd.Context(), s.shard, s.fence()); err == nil && reach != nil {
 			err = printReach(cmd.OutOrStdout(), s.shard, reach)
@@ -88,7 +88,7 @@ func checkRemovable(ctx context.Context, s *session, name string) error {
 			sealed = doomed.Shards[i].Position.Seq // etcd is lost: this may be what it is recovered from
 		}
 		if !loadableWithout(all, name, on.shard, infos, sealed) {
-			return fmt.Errorf("snapshot %s is needed: without it the data of shard %d cannot be loaded, since its segments do not go back to another snapshot or to the start of the log", name, on.shard)
+			return fmt.Errorf("snapshot %s is needed: without it, the data of shard %d cannot be loaded, because its segments do not reach back to another snapshot or to the start of the log", name, on.shard)
 		}
 	}
 	return nil

@@ -22,13 +22,13 @@ type verifyResult struct {
 
 func newSnapshotVerify() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "verify [NAME]", Short: "Load snapshots and compare them with what was published",
-		Long: `Downloads a snapshot, or every one when none is named, loads it into memory and
-compares it with its manifest: size, SHA-256, position, number of keys and the digest
-over all keys and values.
+		Use: "verify [NAME]", Short: "Verify snapshots against their manifests",
+		Long: `Downloads the named snapshot, or all snapshots if no name is given, loads it into memory
+and compares it with its manifest: size, SHA-256, log position, number of keys, and the
+digest of all keys and values.
 
---replay also builds the same data a second way, from the snapshot before and the
-log between the two, and compares the digests.
+--replay also rebuilds the same data from the previous snapshot and the log between the
+two, and compares the digests.
 
 ` + exitHelp,
 		Example: "  redoubt snapshot verify first\n  redoubt snapshot verify --replay --json",
@@ -39,7 +39,7 @@ log between the two, and compares the digests.
 			return nil
 		},
 	}
-	replay := cmd.Flags().Bool("replay", false, "build the data from the log as well, and compare")
+	replay := cmd.Flags().Bool("replay", false, "also rebuild the data from the log and compare the digests")
 	asJSON := addJSON(cmd)
 	t := addTarget(cmd)
 	cmd.RunE = withTarget(t, func(cmd *cobra.Command, s *session, args []string) error {
@@ -104,7 +104,7 @@ func printVerified(w io.Writer, results []verifyResult) error {
 		for _, v := range r.Shards {
 			fmt.Fprintf(w, "%s: ok, shard %d, %s up to entry %d, digest %s\n", r.Name, v.Shard, plural(v.Keys, "key", "keys"), v.Position.Seq, v.Digest)
 			if v.ReplayedFrom != "" {
-				fmt.Fprintf(w, "  the same from %s and %s behind it\n", v.ReplayedFrom, plural(v.ReplayedEntries, "entry", "entries"))
+				fmt.Fprintf(w, "  the same from %s and %s after it\n", v.ReplayedFrom, plural(v.ReplayedEntries, "entry", "entries"))
 			}
 		}
 	}

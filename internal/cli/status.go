@@ -63,11 +63,11 @@ type spaceStatus struct {
 }
 
 func (s *spaceStatus) String() string {
-	text := "its database"
+	text := "the database"
 	if s.Full {
-		text = "stores nothing, since its database has reached its quota: it"
+		text = "rejects writes because its database has reached its quota: it"
 	}
-	return fmt.Sprintf("%s has %s of at most %s; %s", text, humanSize(s.InUse), humanSize(s.Quota), s.Do)
+	return fmt.Sprintf("%s uses %s of %s; %s", text, humanSize(s.InUse), humanSize(s.Quota), s.Do)
 }
 
 type missingStatus struct {
@@ -108,14 +108,14 @@ type snapshotStatus struct {
 
 func newStatus() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "status", Short: "Show shards, nodes and how far the log is sealed",
-		Long: `Shows every shard that has nodes: who leads it and for how long the lease still
-runs, its nodes and what they have applied, how much of the log is in etcd (the
-head) and how far it is sealed in object storage, the newest snapshot, and how far
-back the shard can be restored. When object storage has lost a part of the sealed
-log, it says so and how to save the data.
+		Use: "status", Short: "Show the status of shards, nodes, the log and snapshots",
+		Long: `Shows each shard that has nodes: its primary and the time left on the primary's lease,
+its nodes and the last entry each has applied, the size of the log head in etcd, the
+last entry sealed to object storage, the newest snapshot, and the window for
+point-in-time recovery. If part of the sealed log is missing from object storage, the
+output says so and explains how to save the data.
 
-A node's applied entry is what it last reported, which it does once a second.
+Nodes report their applied entry once per second, so it can lag by that much.
 
 ` + exitHelp,
 		Example: `  redoubt status
@@ -246,7 +246,7 @@ func (s *session) missing(ctx context.Context, sealed uint64, nodes []etcdfence.
 }
 
 func (m *missingStatus) String() string {
-	text := fmt.Sprintf("entries %s, behind %s: no node could start again; ", m.Entries, m.Behind)
+	text := fmt.Sprintf("entries %s, after %s: no node could start again; ", m.Entries, m.Behind)
 	if m.Save == "" {
 		return text + "restore the objects from a copy of the bucket"
 	}
@@ -281,7 +281,7 @@ func (c *clusterStatus) print(w io.Writer, now time.Time) error {
 }
 
 func (s *shardStatus) print(w io.Writer, c *clusterStatus, now time.Time) error {
-	leader := "nobody"
+	leader := "none"
 	if l := s.Leader; l != nil {
 		leader = fmt.Sprintf("%s at %s, epoch %d, lease of %d s with %d s left", l.ID, describeAddress(l.Address, l.TLSAddress), l.Epoch, l.LeaseTTLSeconds, l.LeaseLeftSeconds)
 	}
@@ -291,7 +291,7 @@ func (s *shardStatus) print(w io.Writer, c *clusterStatus, now time.Time) error 
 	}
 	newest := "none"
 	if c.SnapshotsError != "" {
-		newest = "unknown, object storage does not answer"
+		newest = "unknown, object storage is unavailable"
 	} else if sn := s.Snapshot; sn != nil {
 		newest = fmt.Sprintf("%s, up to entry %d, %s", sn.Name, sn.Seq, age(sn.AsOf, now))
 	}
@@ -306,20 +306,20 @@ func (s *shardStatus) print(w io.Writer, c *clusterStatus, now time.Time) error 
 	}
 	for _, n := range s.Nodes {
 		if !n.Snapshotting.IsZero() {
-			rows = append(rows, [2]string{"", fmt.Sprintf("%s makes another one, for %s now", n.ID, span(now.Sub(n.Snapshotting)))})
+			rows = append(rows, [2]string{"", fmt.Sprintf("%s has been creating a new one for %s", n.ID, span(now.Sub(n.Snapshotting)))})
 		} else if n.SnapshotError != "" {
-			rows = append(rows, [2]string{"", fmt.Sprintf("%s could not make one: %s", n.ID, n.SnapshotError)})
+			rows = append(rows, [2]string{"", fmt.Sprintf("%s failed to create one: %s", n.ID, n.SnapshotError)})
 		}
 	}
 	if s.Reach != nil {
 		rows = append(rows, [2]string{"restore", describeReach(s.Reach, now) + c.retention})
 	}
 	if k := s.DataKey; k != nil {
-		rows = append(rows, [2]string{"data key", fmt.Sprintf("%d, under %s, made %s", k.Generation, k.MasterKey, age(k.Created, now))})
+		rows = append(rows, [2]string{"data key", fmt.Sprintf("%d, wrapped by %s, created %s", k.Generation, k.MasterKey, age(k.Created, now))})
 	}
 	for _, n := range s.Nodes {
 		if n.Encryption.Waits != "" {
-			rows = append(rows, [2]string{"encryption", fmt.Sprintf("waits at %s: %s", n.ID, n.Encryption.Waits)})
+			rows = append(rows, [2]string{"encryption", fmt.Sprintf("blocked on %s: %s", n.ID, n.Encryption.Waits)})
 		}
 	}
 	if e := c.EtcdSpace; e != nil {

@@ -20,7 +20,7 @@ import (
 type storeAccessOptions struct{ point, role string }
 
 func (o *storeAccessOptions) addFlags(set *pflag.FlagSet) {
-	set.StringVar(&o.point, "hosts-access-point", "", "ARN of an S3 access point whose policy is to let each host, named by its EC2 instance id, reach the objects of its clusters")
+	set.StringVar(&o.point, "hosts-access-point", "", "ARN of an S3 access point whose policy the control plane maintains, so that each host (named by its EC2 instance ID) can access the objects of its clusters")
 	set.StringVar(&o.role, "hosts-role", "", "ARN of the hosts' IAM role, for --hosts-access-point")
 }
 

@@ -31,10 +31,10 @@ const (
 )
 
 // targetHelp ends the help of every command that has a target.
-const targetHelp = `The data is that of a running "redoubt dev", found by its directory (--dir), or of
-a real cluster, named by --cluster, --etcd and --store. These flags are also read
-from the environment (REDOUBT_CLUSTER, REDOUBT_ETCD, ...) and from the file that
---config names, which may be a node's. AWS credentials come from the usual places.`
+const targetHelp = `The command connects to a running "redoubt dev", found by its directory (--dir), or to
+the cluster given by --cluster, --etcd and --store. You can also set these flags in the
+environment (REDOUBT_CLUSTER, REDOUBT_ETCD, ...) or in the --config file, which can be a
+node's. AWS credentials come from the standard AWS credential chain.`
 
 // target says which shard of which cluster a command works on.
 type target struct {
@@ -57,14 +57,14 @@ type target struct {
 func addTarget(cmd *cobra.Command) *target {
 	t := &target{log: slog.New(slog.DiscardHandler)}
 	set := pflag.NewFlagSet("target", pflag.ContinueOnError)
-	set.StringVar(&t.dir, "dir", defaultDir, "directory of a running redoubt dev")
-	set.IntVar(&t.shard, "shard", 0, "number of the shard")
-	set.String(configFlag, "", "YAML file with values of flags, by their names")
+	set.StringVar(&t.dir, "dir", defaultDir, "data directory of a running redoubt dev")
+	set.IntVar(&t.shard, "shard", 0, "shard number")
+	set.String(configFlag, "", "YAML configuration file whose keys are flag names")
 	t.conn.addFlags(set)
 	t.encryption.addFlags(set)
 	t.audit.addDirectFlags(cmd, set)
 	t.sources = newSources(set, nodeFlagNames()...)
-	showApart(cmd, set, "Flags for where the data is:")
+	showApart(cmd, set, "Cluster connection flags:")
 	cmd.Flags().AddFlagSet(set)
 	cmd.Long = strings.TrimSpace(cmd.Long) + "\n\n" + targetHelp
 	cmd.PreRunE = func(cmd *cobra.Command, _ []string) (err error) {
@@ -75,7 +75,7 @@ func addTarget(cmd *cobra.Command) *target {
 			return err
 		}
 		if t.master, err = t.encryption.open(cmd); errors.Is(err, fs.ErrNotExist) {
-			return fmt.Errorf("%w\nWhat needs no key, as `snapshot create --from-node`, works with --encryption-key= --encrypt-snapshots=false", err)
+			return fmt.Errorf("%w\nTo run a command that needs no key, such as `snapshot create --from-node`, add --encryption-key= --encrypt-snapshots=false", err)
 		}
 		t.conn.shareKey(t.master)
 		return err
@@ -107,13 +107,13 @@ func (t *target) resolve(cmd *cobra.Command) error {
 	}
 	if !useDir {
 		if missing := t.conn.missing(!t.noEtcd, !t.noStore); len(missing) > 0 {
-			return usagef(cmd, "a real cluster needs %s as well", strings.Join(missing, ", "))
+			return usagef(cmd, "connecting to a cluster also requires %s", strings.Join(missing, ", "))
 		}
 		return nil
 	}
 	e, err := dev.ReadEndpoints(t.dir)
 	if errors.Is(err, dev.ErrNotRunning) {
-		return fmt.Errorf("%w.\nStart it with `redoubt dev --dir %s`, give the directory of another with --dir,\nor name a real cluster with --cluster, --etcd and --store", err, t.dir)
+		return fmt.Errorf("%w.\nStart it with `redoubt dev --dir %s`, point --dir at one that is running,\nor connect to a cluster with --cluster, --etcd and --store", err, t.dir)
 	}
 	if err != nil {
 		return err
@@ -141,7 +141,7 @@ func chooseTarget(from map[string]source) (useDir bool, err error) {
 	case cluster == fromDefault || dir > cluster:
 		return true, nil
 	case dir == cluster:
-		return false, errors.New("--dir means a redoubt dev, --cluster, --etcd and --store mean a real cluster: give one or the other")
+		return false, errors.New("--dir selects a redoubt dev, while --cluster, --etcd and --store select a cluster: use one or the other")
 	}
 	return false, nil
 }
@@ -194,7 +194,7 @@ func (s *session) fenceDeletions(text string) error {
 	}
 	s.conn.beforeDelete = func(ctx context.Context) error {
 		if s.etcd == nil {
-			return fmt.Errorf("%w: this command does not ask etcd", f.Lost())
+			return fmt.Errorf("%w: this command does not connect to etcd", f.Lost())
 		}
 		if err := s.notOthers(ctx); err != nil {
 			return err

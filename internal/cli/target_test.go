@@ -59,10 +59,10 @@ func TestTargetErrors(t *testing.T) {
 	}{
 		{[]string{"status", "--dir", dir}, exitNot, "redoubt dev --dir " + dir},
 		{[]string{"recover", "--dir", dir}, exitNot, "redoubt dev --recover --dir " + dir},
-		{[]string{"status", "--cluster", "c"}, exitUsage, "needs --etcd, --store as well"},
-		{[]string{"failover", "--cluster", "c"}, exitUsage, "needs --etcd as well"},
-		{[]string{"snapshot", "ls", "--cluster", "c"}, exitUsage, "needs --store as well"},
-		{[]string{"status", "--config", config}, exitUsage, "needs --etcd, --store as well"},
+		{[]string{"status", "--cluster", "c"}, exitUsage, "also requires --etcd, --store"},
+		{[]string{"failover", "--cluster", "c"}, exitUsage, "also requires --etcd"},
+		{[]string{"snapshot", "ls", "--cluster", "c"}, exitUsage, "also requires --store"},
+		{[]string{"status", "--config", config}, exitUsage, "also requires --etcd, --store"},
 		{[]string{"status", "--dir", dir, "--cluster", "c"}, exitUsage, "one or the other"},
 		{[]string{"status", "--shard", "10000"}, exitUsage, "--shard must be"},
 		{[]string{"snapshot", "show"}, exitUsage, "needs a snapshot name"},
@@ -183,11 +183,11 @@ func TestCheckSuccessor(t *testing.T) {
 		{nodes, "", exitOK, ""},
 		{nodes, "b", exitOK, ""},
 		{nodes, "c", exitFailed, "still loading"},
-		{nodes, "x", exitNot, `no replica "x", it has b, c`},
+		{nodes, "x", exitNot, `no replica "x" (its replicas: b, c)`},
 		{nodes, "z", exitNot, `no replica "z"`},
-		{nodes[:1], "z", exitNot, "it has none"},
+		{nodes[:1], "z", exitNot, "its replicas: none"},
 		{nodes[:1], "", exitFailed, "has no replica"},
-		{[]etcdfence.NodeInfo{nodes[0], nodes[2]}, "", exitFailed, "c are still loading"},
+		{[]etcdfence.NodeInfo{nodes[0], nodes[2]}, "", exitFailed, "still loading the data: c"},
 	} {
 		err := checkSuccessor(c.nodes, 0, "a", c.to)
 		if exitCode(err) != c.code || err != nil && !strings.Contains(err.Error(), c.want) {

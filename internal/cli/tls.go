@@ -22,7 +22,7 @@ func (o *tlsOptions) addFlags(set *pflag.FlagSet) {
 	set.IntVar(&o.port, "tls-port", 0, "port to serve clients on over TLS, at the address of --listen; 0: none")
 	set.StringVar(&o.announce, "announce-tls", "", "address over TLS to tell others (default: --tls-port at the address of --announce)")
 	set.StringVar(&o.files.CertFile, "tls-cert-file", "", "file with the certificate to show to clients, and those between it and its CA")
-	set.StringVar(&o.files.KeyFile, "tls-key-file", "", "file with that certificate's private key")
+	set.StringVar(&o.files.KeyFile, "tls-key-file", "", "private key file for that certificate")
 	set.StringVar(&o.files.CACertFile, "tls-ca-cert-file", "", "file with the CAs that clients' certificates are checked against")
 	set.StringVar(&o.files.AuthClients, "tls-auth-clients", "yes", "whether clients show a certificate: yes, optional or no")
 	set.StringVar(&o.files.Protocols, "tls-protocols", "", `protocols to speak, "TLSv1.2", "TLSv1.3" or both (default: both)`)

@@ -17,10 +17,10 @@ import (
 )
 
 func newToken() *cobra.Command {
-	cmd := group("token", "Make, list and revoke tokens for the control plane",
-		`Looks after the tokens that the control plane lets in. A token has a role: read may look
-at everything but tokens, operate may change everything but tokens, admin may do all.
-etcd has SHA-256 of tokens only.
+	cmd := group("token", "Create, list and revoke control plane API tokens",
+		`Manages the API tokens of the control plane. Each token has a role: read can view
+everything except tokens, operate can change everything except tokens, and admin can do
+everything. etcd stores only the SHA-256 hash of each token.
 
 `+exitHelp)
 	cmd.AddCommand(newTokenCreate(), newTokenList(), newTokenRevoke())
@@ -29,27 +29,28 @@ etcd has SHA-256 of tokens only.
 
 func newTokenCreate() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "create", Short: "Make a token",
-		Long: `Makes a token and prints it, this once: it cannot be shown again. It expires after 90
-days unless --expires-in says otherwise.
+		Use: "create", Short: "Create an API token",
+		Long: `Creates a token and prints it once; it cannot be shown again. The token expires after 90
+days unless you set --expires-in.
 
-With --clusters it reaches only those clusters and their snapshots. It reads the users,
-ACLs and parameter groups that they use, and changes those whose names --clusters has too.
+--clusters limits the token to those clusters and their snapshots. It can read the
+users, ACLs and parameter groups that they use, and change those whose names also match
+--clusters.
 
-The first one is made by --bootstrap, which needs no token but etcd: whoever may write
-there may do everything anyway. It also helps when the last token of role admin was
-lost. The control plane notes it in its audit log.
+Create the first token with --bootstrap, which needs access to etcd instead of a token;
+write access to etcd already grants full control. Use it also if the last admin token is
+lost. The control plane records it in its audit log.
 
 ` + exitHelp,
 		Example: "  redoubt token create --bootstrap --etcd http://10.0.1.5:2379\n" +
 			"  redoubt token create --role operate --description terraform --expires-in 720h\n" +
 			"  redoubt token create --role operate --clusters 'shop,shop-*'", Args: noArgs,
 	}
-	role := cmd.Flags().String("role", "", "read, operate or admin (with --bootstrap: admin)")
-	description := cmd.Flags().String("description", "", "what it is for")
-	expiresIn := cmd.Flags().Duration("expires-in", 0, "for how long it is valid; 0: until it is revoked (default: 90 days)")
-	clusters := cmd.Flags().StringSlice("clusters", nil, "clusters that it is for: names, or beginnings such as shop-* (default: all)")
-	bootstrap := cmd.Flags().Bool("bootstrap", false, "write it to etcd directly")
+	role := cmd.Flags().String("role", "", "role: read, operate or admin (with --bootstrap: admin)")
+	description := cmd.Flags().String("description", "", "what the token is used for")
+	expiresIn := cmd.Flags().Duration("expires-in", 0, "lifetime of the token; 0 means until it is revoked (default: 90 days)")
+	clusters := cmd.Flags().StringSlice("clusters", nil, "clusters that the token can access: names, or prefixes such as shop-* (default: all)")
+	bootstrap := cmd.Flags().Bool("bootstrap", false, "write the token directly to etcd")
 	var conn connection
 	etcd := etcdFlags(&conn)
 	cmd.Flags().AddFlagSet(etcd)
@@ -131,9 +132,9 @@ func printToken(cmd *cobra.Command, made *wire.CreatedToken, asJSON bool, failed
 
 func newTokenList() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "ls", Aliases: []string{"list"}, Short: "List tokens, the oldest first",
-		Long: `Lists tokens, the oldest first, by their ids, which tokens have between rdt_ and the
-next underscore. The tokens themselves are known to nobody but their owners.
+		Use: "ls", Aliases: []string{"list"}, Short: "List API tokens, oldest first",
+		Long: `Lists tokens by ID, oldest first. A token's ID is the part between rdt_ and the next
+underscore. The tokens themselves are not stored and cannot be listed.
 
 ` + exitHelp,
 		Example: "  redoubt token ls", Args: noArgs,
@@ -158,12 +159,12 @@ next underscore. The tokens themselves are known to nobody but their owners.
 
 func newTokenRevoke() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "revoke ID", Short: "Revoke a token",
-		Long: `Revokes a token, by its id: it has no effect from then on, at any of the control planes.
-"redoubt token ls" lists the ids.
+		Use: "revoke ID", Short: "Revoke an API token",
+		Long: `Revokes a token by its ID, with immediate effect on all control plane instances.
+"redoubt token ls" lists the IDs.
 
 ` + exitHelp,
-		Example: "  redoubt token revoke q7ldm3x2zk4c", Args: oneArg("token's id"),
+		Example: "  redoubt token revoke q7ldm3x2zk4c", Args: oneArg("token ID"),
 	}
 	a := addAPI(cmd)
 	cmd.RunE = withAPI(a, func(cmd *cobra.Command, c *apiclient.Client, args []string) error {
@@ -173,7 +174,7 @@ func newTokenRevoke() *cobra.Command {
 		if *a.json {
 			return printJSON(cmd.OutOrStdout(), map[string]string{"revoked": args[0]})
 		}
-		_, err := fmt.Fprintf(cmd.OutOrStdout(), "Token %s is revoked.\n", args[0])
+		_, err := fmt.Fprintf(cmd.OutOrStdout(), "Token %s was revoked.\n", args[0])
 		return err
 	})
 	return cmd

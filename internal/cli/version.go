@@ -22,9 +22,10 @@ type versionReport struct {
 
 func newVersion() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "version", Short: "Print the version of this program", Args: noArgs,
-		Long: `Prints the version of this program, the Redis version that it tells clients, and the
-newest level of the log that it reads. "redoubt status" has the versions of running nodes.
+		Use: "version", Short: "Print version information", Args: noArgs,
+		Long: `Prints the version of this binary, the Redis version that it reports to clients, and the
+newest log format level that it can read. For the versions of running nodes, use
+"redoubt status".
 
 ` + exitHelp,
 		Example: "  redoubt version\n  redoubt version --json",

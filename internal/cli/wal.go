@@ -14,9 +14,10 @@ import (
 )
 
 func newWAL() *cobra.Command {
-	cmd := group("wal", "Look at the log: what is where, what it says, whether it is whole",
-		`The log is every change a shard has made, in one order. Its newest part, the head,
-is in etcd; the rest is in segments in object storage, each one object.
+	cmd := group("wal", "Inspect and verify the write-ahead log",
+		`The write-ahead log records every change to a shard, in order. Its newest entries, the
+log head, are in etcd. Older entries are sealed into segments, each of which is one
+object in object storage.
 
 `+exitHelp)
 	cmd.AddCommand(newWALList(), newWALCat(), newWALVerify(), newWALRotateKey())
@@ -50,11 +51,12 @@ type headItem struct {
 
 func newWALList() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "ls", Aliases: []string{"list"}, Short: "List the segments and the head",
-		Long: `Lists the segments in object storage and the head in etcd, in the order of the log,
-with the entries each holds. A hole between segments is listed as missing. A segment
-is superseded when others hold all its entries: a primary that lost its place while
-it uploaded left it, and "redoubt snapshot gc" deletes it.
+		Use: "ls", Aliases: []string{"list"}, Short: "List the log's segments and head",
+		Long: `Lists the segments in object storage and the log head in etcd, in log order, with the
+range of entries in each. A gap between segments is listed as missing.
+
+A segment is superseded when other segments contain all its entries. This happens when a
+primary is deposed during an upload. "redoubt snapshot gc" deletes such segments.
 
 ` + exitHelp,
 		Example: "  redoubt wal ls\n  redoubt wal ls --json | jq '.head.bytes'",

@@ -33,18 +33,19 @@ type catOptions struct {
 
 func newWALCat() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "cat", Short: "Print entries of the log as commands",
-		Long: `Prints the entries of the log, from segments and from the head, in order, each
-checked to continue the one before. What was logged are the effects of commands: an
-SPOP is there as SREM, an EXPIRE as PEXPIREAT, a script as the writes it made.
+		Use: "cat", Short: "Print log entries as Redis commands",
+		Long: `Prints log entries in order, from segments and from the log head, and verifies that each
+continues the previous one. The log records the effects of commands: SPOP appears as
+SREM, EXPIRE as PEXPIREAT, and a script as the writes that it made.
 
-An entry begins with a line of its place in the log, its epoch and the time it was
-written. Each command follows with its database in brackets, its arguments quoted as
-redis-cli reads them; what was done in one step is put between MULTI and EXEC.
+Each entry starts with a line that gives its sequence number, its epoch and the time it
+was written. Each command follows with its database in brackets and its arguments quoted
+for redis-cli. Commands that ran atomically appear between MULTI and EXEC.
 
---aside reads what "redoubt recover" has put aside, from its first entry to its last.
+--aside reads the entries that "redoubt recover" put aside, from first to last.
 
---json prints one object a line. Arguments that are not UTF-8 are {"base64": "..."}.
+--json prints one object per line. Arguments that are not valid UTF-8 appear as
+{"base64": "..."}.
 
 ` + exitHelp,
 		Example: `  redoubt wal cat --last 20
@@ -55,23 +56,23 @@ redis-cli reads them; what was done in one step is put between MULTI and EXEC.
 	}
 	var o catOptions
 	f := cmd.Flags()
-	f.Uint64Var(&o.from, "from", 0, "first entry (default: the oldest that is kept)")
-	f.Uint64Var(&o.to, "to", 0, "last entry (default: the last there is)")
-	f.Uint64Var(&o.last, "last", 0, "only so many entries before the end")
-	f.BoolVarP(&o.follow, "follow", "f", false, "go on with what is written from now on; begins 10 entries before the end")
-	f.BoolVar(&o.json, "json", false, "print JSON, one entry a line")
-	f.BoolVar(&o.origins, "origins", false, "say who or what made each change; --json always does")
-	f.StringVar(&o.aside, "aside", "", "name under which a recovery has put entries aside, to read instead of the log")
+	f.Uint64Var(&o.from, "from", 0, "first entry to print (default: the oldest retained entry)")
+	f.Uint64Var(&o.to, "to", 0, "last entry to print (default: the newest entry)")
+	f.Uint64Var(&o.last, "last", 0, "print only this many entries from the end")
+	f.BoolVarP(&o.follow, "follow", "f", false, "keep printing new entries, starting with the last 10")
+	f.BoolVar(&o.json, "json", false, "print JSON, one entry per line")
+	f.BoolVar(&o.origins, "origins", false, "show the client or cause of each change; --json always includes it")
+	f.StringVar(&o.aside, "aside", "", "read the entries that a recovery put aside under this name, instead of the log")
 	t := addTarget(cmd)
 	cmd.RunE = withTarget(t, func(cmd *cobra.Command, s *session, _ []string) error {
 		if o.last > 0 && o.from > 0 {
-			return usagef(cmd, "--from and --last do not go together")
+			return usagef(cmd, "--from and --last cannot be combined")
 		}
 		if o.to > 0 && o.from > o.to {
 			return usagef(cmd, "--from %d is after --to %d", o.from, o.to)
 		}
 		if o.aside != "" && (o.last > 0 || o.follow) {
-			return usagef(cmd, "--aside goes with --from and --to only")
+			return usagef(cmd, "--aside cannot be combined with --last or --follow")
 		}
 		out := bufio.NewWriterSize(cmd.OutOrStdout(), 64<<10)
 		err := catWAL(cmd.Context(), s, o, out)

@@ -16,28 +16,28 @@ import (
 
 func newWALRotateKey() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "rotate-key", Short: "Encrypt what is written from now on with a new data key",
-		Long: `Makes a new data key for the shard and waits until the primary encrypts with it,
-which it does once all nodes hold it. Clients notice nothing, and what was written
-before stays readable.
+		Use: "rotate-key", Short: "Rotate the data key that encrypts new log entries",
+		Long: `Creates a new data key for the shard and waits until the primary encrypts with it, which
+happens once every node has the key. Clients are not affected, and existing data remains
+readable.
 
-To change the master key, restart the nodes one by one with --encryption-key NEW,OLD:
-the primary then makes a data key under NEW by itself.
+To rotate the master key, restart the nodes one at a time with --encryption-key NEW,OLD.
+The primary then automatically creates a data key wrapped by NEW.
 
 ` + exitHelp,
 		Example: "  redoubt wal rotate-key --config /etc/redoubt/node.yaml",
 		Args:    noArgs,
 	}
-	timeout := cmd.Flags().Duration("timeout", time.Minute, "how long to wait for the nodes")
+	timeout := cmd.Flags().Duration("timeout", time.Minute, "maximum time to wait for the nodes")
 	cmd.RunE = withTarget(addTarget(cmd), func(cmd *cobra.Command, s *session, _ []string) error {
 		made, err := rotateKey(cmd.Context(), s)
 		if err != nil {
 			return err
 		}
-		p := newProgress(cmd.ErrOrStderr(), "waiting for the nodes to take the key")
+		p := newProgress(cmd.ErrOrStderr(), "waiting for the nodes to load the key")
 		err = awaitKey(cmd.Context(), s, made.Generation, *timeout)
 		if p.done(); err == nil {
-			_, err = fmt.Fprintf(cmd.OutOrStdout(), "Shard %d is encrypted with data key %d from now on, under %s.\n", s.shard, made.Generation, made.Wrapped.Key)
+			_, err = fmt.Fprintf(cmd.OutOrStdout(), "Shard %d is now encrypted with data key %d, wrapped by %s.\n", s.shard, made.Generation, made.Wrapped.Key)
 		}
 		return err
 	})
@@ -64,7 +64,7 @@ func rotateKey(ctx context.Context, s *session) (made keyring.Record, err error)
 	case was.Generation == 0:
 		return made, keyring.ErrNotYet
 	case was.Wrapped.Key != s.keys.MasterKey():
-		return made, fmt.Errorf("the shard is under %s, and its nodes may not have %s: put the former first in --encryption-key, or restart the nodes with the new one",
+		return made, fmt.Errorf("the shard uses master key %s, and its nodes may not have %s: list the current key first in --encryption-key, or restart the nodes with the new key",
 			was.Wrapped.Key, s.keys.MasterKey())
 	}
 	if err := ring.Advance(ctx, ring.Held().Generation); err != nil {
@@ -84,7 +84,7 @@ func awaitKey(ctx context.Context, s *session, generation uint32, timeout time.D
 			return nil
 		}
 		if err := cmp.Or(err, backoff.Sleep(ctx, 100*time.Millisecond)); err != nil {
-			return fmt.Errorf("data key %d is made and will be used once all nodes hold it; `redoubt status` says who does not: %w", generation, err)
+			return fmt.Errorf("data key %d was created and will be used once all nodes have it; `redoubt status` shows which nodes do not: %w", generation, err)
 		}
 	}
 }

@@ -36,16 +36,19 @@ type walReport struct {
 
 func newWALVerify() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "verify", Short: "Walk the checksum chain of the whole log",
-		Long: `Reads the whole log, from the oldest segment to the end of the head, and checks
-every byte and every step: that each entry continues the running checksum of the one
-before, that no entry is missing, that segments say of themselves what they hold,
-that the sealed pointer in etcd and every snapshot stand on this log, and that the
-log goes back to its start or to a snapshot.
+		Use: "verify", Short: "Verify the checksum chain of the whole log",
+		Long: `Reads the whole log, from the oldest segment to the end of the log head, and verifies
+every byte. It checks that:
 
-Segments that others supersede are read as well. What is wrong is printed with the
-name of the object; the walk goes on behind it. "redoubt snapshot verify" checks what
-is in the snapshots.
+  - each entry continues the running checksum of the previous entry;
+  - no entry is missing;
+  - each segment contains the entries that it claims to contain;
+  - the sealed pointer in etcd and every snapshot refer to a position in this log;
+  - the log reaches back to its first entry or to a snapshot.
+
+Superseded segments are verified too. Each problem is printed with the name of the
+affected object, and verification continues after it. To verify the contents of
+snapshots, use "redoubt snapshot verify".
 
 ` + exitHelp,
 		Example: "  redoubt wal verify\n  redoubt wal verify --json || echo damaged",

@@ -94,7 +94,7 @@ func (v *walVerifier) markSnapshots(ctx context.Context, all []snapshot.Summary,
 		if pos.Seq > tail {
 			// Of a log that had gone further; or made since the tail was read.
 			if st, err := v.s.fence().State(ctx); err == nil && pos.Seq > st.Tail {
-				v.find(object, "stands at %v, and the log ends at entry %d", pos, st.Tail)
+				v.find(object, "refers to %v, but the log ends at entry %d", pos, st.Tail)
 			}
 			continue
 		}
@@ -117,14 +117,14 @@ func (v *walVerifier) checkStart(all []snapshot.Summary) {
 			return
 		}
 	}
-	v.find(v.s.store.URL("shards/"), "the log begins at entry %d, and no snapshot holds what was before", v.report.First)
+	v.find(v.s.store.URL("shards/"), "the log begins at entry %d, and no snapshot covers the earlier entries", v.report.First)
 }
 
 // reached notes a place on the log and compares it with what claims to be there.
 func (v *walVerifier) reached(pos wal.Position) {
 	for _, m := range v.marks[pos.Seq] {
 		if m.pos != pos {
-			v.find(m.object, "stands at %v, the log has %v", m.pos, pos)
+			v.find(m.object, "refers to %v, but the log has %v", m.pos, pos)
 		} else if m.isSnap {
 			v.report.Snapshots++
 		}
@@ -276,7 +276,7 @@ func (v *walVerifier) walkHead(ctx context.Context, pos wal.Position, tail uint6
 	})
 	switch {
 	case err == nil && next.Seq < tail:
-		v.find("etcd: head", "the log should go on to entry %d and ends at %v", tail, next)
+		v.find("etcd: head", "the log should continue to entry %d but ends at %v", tail, next)
 	case err != nil && (exitCode(err) == exitNot || errors.Is(err, etcdfence.ErrDiverged)) && ctx.Err() == nil:
 		v.find("etcd: head", "after %v: %v", next, err)
 	case err != nil:

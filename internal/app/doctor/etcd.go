@@ -43,8 +43,8 @@ const slowSync = 16 * time.Millisecond
 func (e Etcd) Judge(r *Report) {
 	before := len(*r)
 	if e.Err != nil {
-		r.Add(Problem, AreaEtcd, fmt.Sprintf("etcd cannot be used: %v", e.Err),
-			"Check --etcd and its certificates, and bring a majority of the members back. Do not restart nodes that still run.")
+		r.Add(Problem, AreaEtcd, fmt.Sprintf("etcd is unavailable: %v", e.Err),
+			"Check --etcd and its certificates, and restore a quorum of members. Do not restart nodes that are still running.")
 	}
 	up := e.judgeMembers(r)
 	if e.Err != nil {
@@ -53,9 +53,9 @@ func (e Etcd) Judge(r *Report) {
 	switch {
 	case e.Embedded || e.Voters == 0:
 	case e.Voters < 3:
-		r.Add(Warning, AreaEtcd, fmt.Sprintf("etcd cannot lose a member: it has %d", e.Voters), "Run three members, in three zones.")
+		r.Add(Warning, AreaEtcd, fmt.Sprintf("etcd cannot lose a member without losing quorum: it has only %d", e.Voters), "Run three members in three availability zones.")
 	case len(e.Members) < e.Voters:
-		r.Add(Warning, AreaEtcd, fmt.Sprintf("--etcd names %d of %d members", len(e.Members), e.Voters), "Name them all, so that nodes can avoid one that fails.")
+		r.Add(Warning, AreaEtcd, fmt.Sprintf("--etcd lists only %d of %d members", len(e.Members), e.Voters), "List all members, so that nodes can switch to another when one fails.")
 	}
 	if len(e.Plain) > 0 {
 		r.Add(Warning, AreaEtcd, "no TLS to "+strings.Join(e.Plain, ", "), "Use https:// URLs with --etcd-ca, --etcd-cert and --etcd-key.")
@@ -65,14 +65,14 @@ func (e Etcd) Judge(r *Report) {
 		r.Add(Warning, AreaEtcd, text, sentence(advice))
 	}
 	if e.Unseen != nil {
-		r.Add(Unchecked, AreaEtcd, fmt.Sprintf("version, quota and other users: %v", e.Unseen), "Run this again, as etcd's root if it has roles.")
+		r.Add(Unchecked, AreaEtcd, fmt.Sprintf("version, quota and use by other programs: %v", e.Unseen), "Run doctor again, as etcd's root user if authentication is enabled.")
 	} else if len(up) > 0 {
-		r.okSince(before, AreaEtcd, "%d of %d members answer, version %s, no keys of other programs seen", len(up), len(e.Members), up[0].Version)
+		r.okSince(before, AreaEtcd, "%d of %d members answer, version %s, no keys from other programs found", len(up), len(e.Members), up[0].Version)
 		e.judgeSpace(r)
 	}
 	if e.Granted >= e.Lease+time.Second {
-		r.Add(Warning, AreaEtcd, fmt.Sprintf("etcd grants leases of %v where %v is asked for, so failovers take that long", e.Granted, e.Lease),
-			"If the network allows, give etcd --election-timeout=500 --heartbeat-interval=50.")
+		r.Add(Warning, AreaEtcd, fmt.Sprintf("etcd grants leases of %v instead of the requested %v, which lengthens failovers", e.Granted, e.Lease),
+			"If network latency allows, start etcd with --election-timeout=500 --heartbeat-interval=50.")
 	}
 	for _, m := range up {
 		if !e.Embedded {
@@ -86,7 +86,7 @@ func (e Etcd) Judge(r *Report) {
 func (e Etcd) judgeMembers(r *Report) (up []Member) {
 	for _, m := range e.Members {
 		if m.Err != nil {
-			r.Add(Warning, AreaEtcd, fmt.Sprintf("%s does not answer: %v", m.URL, m.Err), "Start that member, or check the network to it.")
+			r.Add(Warning, AreaEtcd, fmt.Sprintf("%s is unreachable: %v", m.URL, m.Err), "Start that member, or check the network connection to it.")
 			continue
 		}
 		if up = append(up, m); m.Cluster != up[0].Cluster {
@@ -94,7 +94,7 @@ func (e Etcd) judgeMembers(r *Report) (up []Member) {
 		}
 		for _, alarm := range m.Alarms {
 			if !strings.Contains(alarm, "NOSPACE") { // see judgeSpace
-				r.Add(Problem, AreaEtcd, m.URL+" reports: "+alarm, "Read that member's log, and `etcdctl alarm list`.")
+				r.Add(Problem, AreaEtcd, m.URL+" reports: "+alarm, "Check that member's log and `etcdctl alarm list`.")
 			}
 		}
 	}
@@ -106,14 +106,14 @@ func (e Etcd) judgeSpace(r *Report) {
 	use := fmt.Sprintf("%s of a quota of %s in use", size(s.InUse), size(s.Quota))
 	switch {
 	case s.Left(0) == 0:
-		r.Add(Problem, AreaEtcd, "etcd is full and writes are refused: "+use, sentence(s.Remedy()))
+		r.Add(Problem, AreaEtcd, "etcd is full and writes are rejected: "+use, sentence(s.Remedy()))
 	case s.Short():
 		r.Add(Warning, AreaEtcd, use, sentence(s.Remedy()))
 	case s.Quota == 0:
-		r.Add(Warning, AreaEtcd, "etcd does not tell its quota, so nodes cannot stop short of it", "Upgrade etcd to 3.6 or later.")
+		r.Add(Warning, AreaEtcd, "etcd does not report its quota, so nodes cannot stop writing before it is reached", "Upgrade etcd to 3.6 or later.")
 	case s.Quota < 4*e.HeadLimit:
 		r.Add(Warning, AreaEtcd, fmt.Sprintf("the quota of %s is less than four times the head limit of %s", size(s.Quota), size(e.HeadLimit)),
-			fmt.Sprintf("Give etcd --quota-backend-bytes=%d or more, or lower --head-limit.", 4*e.HeadLimit))
+			fmt.Sprintf("Start etcd with --quota-backend-bytes=%d or more, or lower --head-limit.", 4*e.HeadLimit))
 	default:
 		r.ok(AreaEtcd, "%s", use)
 	}
@@ -140,7 +140,7 @@ func (m Member) judgeSettings(r *Report) {
 		m.Args = nil // etcd ignores them
 	}
 	if v, given := m.flag("unsafe-no-fsync"); given && !slices.Contains([]string{"false", "f", "0"}, strings.ToLower(v)) {
-		r.Add(Problem, AreaEtcd, m.URL+" runs with --unsafe-no-fsync: a power cut loses acknowledged writes", "Restart it without that flag.")
+		r.Add(Problem, AreaEtcd, m.URL+" runs with --unsafe-no-fsync: a power failure can lose acknowledged writes", "Restart it without that flag.")
 	}
 	number := func(name string) (int64, bool) {
 		v, _ := m.flag(name)
@@ -149,16 +149,16 @@ func (m Member) judgeSettings(r *Report) {
 	}
 	const usualRequest = 1536 << 10
 	if n, given := number("max-request-bytes"); given && n < usualRequest {
-		r.Add(Problem, AreaEtcd, fmt.Sprintf("%s takes requests of only %s, so large entries may be refused", m.URL, size(n)), "Restart it without --max-request-bytes.")
+		r.Add(Problem, AreaEtcd, fmt.Sprintf("%s limits requests to %s, so large log entries may be rejected", m.URL, size(n)), "Restart it without --max-request-bytes.")
 	}
 	const advised = "--snapshot-count=1000 --snapshot-catchup-entries=500"
 	count, hasCount := number("snapshot-count")
 	catchUp, hasCatchUp := number("snapshot-catchup-entries")
 	switch {
 	case count > 1000 || catchUp > 500:
-		r.Add(Warning, AreaEtcd, m.URL+" keeps so many requests in memory that it may take gigabytes", "Give it "+advised+".")
+		r.Add(Warning, AreaEtcd, m.URL+" retains so many Raft entries that it may use gigabytes of memory", "Start it with "+advised+".")
 	case !hasCount || !hasCatchUp:
-		r.Add(Unchecked, AreaEtcd, "settings of "+m.URL+": not seen on its command line", "Make sure that it has "+advised+"; the defaults cost gigabytes.")
+		r.Add(Unchecked, AreaEtcd, "settings of "+m.URL+": not visible on its command line", "Make sure that it runs with "+advised+"; the defaults can use gigabytes of memory.")
 	}
 	r.okSince(before, AreaEtcd, "the command line of %s has safe settings", m.URL)
 }
@@ -166,18 +166,18 @@ func (m Member) judgeSettings(r *Report) {
 func (m Member) judgeDisk(r *Report) {
 	switch {
 	case m.Sync == 0:
-		r.Add(Unchecked, AreaDisks, "the disk of "+m.URL+": its metrics show no recent syncs, or cannot be read", "Look at its etcd_disk_wal_fsync_duration_seconds: the p99 should be about 10 ms or less.")
+		r.Add(Unchecked, AreaDisks, "the disk of "+m.URL+": its metrics show no recent fsyncs or cannot be read", "Check its etcd_disk_wal_fsync_duration_seconds: the p99 should be about 10 ms or less.")
 	case m.Sync > slowSync:
-		r.Add(Warning, AreaDisks, fmt.Sprintf("%s needs up to %v to sync (p99 during this check), and writes wait for that", m.URL, m.Sync), "Give etcd an SSD that nothing else writes to.")
+		r.Add(Warning, AreaDisks, fmt.Sprintf("%s takes up to %v to fsync (p99 during this check), which adds to write latency", m.URL, m.Sync), "Give etcd a dedicated SSD.")
 	default:
-		r.ok(AreaDisks, "%s syncs within %v (p99 during this check)", m.URL, m.Sync)
+		r.ok(AreaDisks, "%s syncs within %v (fsync p99 during this check)", m.URL, m.Sync)
 	}
 }
 
 // sentence makes one of advice that was written to follow a colon.
 func sentence(advice string) string {
 	if advice == "" {
-		return "See docs/OPERATIONS.md."
+		return "See docs/operating/operations.md."
 	}
 	return strings.ToUpper(advice[:1]) + advice[1:] + "."
 }

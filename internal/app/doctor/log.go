@@ -20,22 +20,22 @@ type Log struct {
 func (l Log) Judge(r *Report) {
 	before, name := len(*r), fmt.Sprintf("the log of shard %d", l.Shard)
 	if l.Foreign != nil {
-		r.Add(Problem, AreaLog, l.Foreign.Error(), "Check --cluster, --etcd and --store. If they are right, delete nothing and read `redoubt recover --help`.")
+		r.Add(Problem, AreaLog, l.Foreign.Error(), "Check --cluster, --etcd and --store. If they are correct, do not delete anything, and read `redoubt recover --help`.")
 	}
 	if l.Missing != "" {
-		r.Add(Problem, AreaLog, name+" lacks "+l.Missing, "Do not restart nodes before that, and stop whatever deletes objects.")
+		r.Add(Problem, AreaLog, name+" is missing "+l.Missing, "Do not restart nodes until that is done, and stop whatever is deleting objects.")
 	}
 	if len(l.Damage) > 0 {
 		r.Add(Problem, AreaLog, fmt.Sprintf("%s is damaged (finding 1 of %d): %s", name, len(l.Damage), l.Damage[0]),
 			"Do not restart nodes. Save the data with `redoubt snapshot create --from-node NODE`; `redoubt wal verify` lists all damage.")
 	}
 	if l.Err != nil {
-		r.Add(Unchecked, AreaLog, fmt.Sprintf("%s: %v", name, l.Err), "Fix that, then run `redoubt wal verify`.")
+		r.Add(Unchecked, AreaLog, fmt.Sprintf("%s: %v", name, l.Err), "Fix the error, then run `redoubt wal verify`.")
 	}
 	if l.Walked {
-		r.okSince(before, AreaLog, "%s is whole: the checksum chain holds, entries read: %d", name, l.Entries)
+		r.okSince(before, AreaLog, "%s is intact: the checksum chain holds, entries read: %d", name, l.Entries)
 	} else {
-		r.okSince(before, AreaLog, "%s lacks no segment; their content was not read", name)
+		r.okSince(before, AreaLog, "%s has no missing segments; their contents were not read", name)
 	}
 }
 
@@ -55,7 +55,7 @@ func (s Snapshot) Judge(r *Report) {
 		text = fmt.Sprintf("shard %d is %s old and has no snapshot yet", s.Shard, roughly(s.Age))
 	}
 	if s.Age > s.MaxAge && s.Behind > 0 {
-		r.Add(Warning, AreaSnapshots, text, "Run `redoubt snapshot create`. snapshots_by in INFO says who should have made one.")
+		r.Add(Warning, AreaSnapshots, text, "Run `redoubt snapshot create`. The INFO field snapshots_by shows what should have created one.")
 		return
 	}
 	r.ok(AreaSnapshots, "%s", text)

@@ -19,9 +19,9 @@ func (d Disk) Judge(r *Report) {
 	text := fmt.Sprintf("%s, for %s, has %s free", d.Path, d.For, size(d.Free))
 	switch {
 	case d.Err != nil:
-		r.Add(Unchecked, AreaDisks, fmt.Sprintf("%s, for %s: %v", d.Path, d.For, d.Err), "Name a folder that exists on this machine.")
+		r.Add(Unchecked, AreaDisks, fmt.Sprintf("%s, for %s: %v", d.Path, d.For, d.Err), "Specify a directory that exists on this machine.")
 	case d.Free < d.Need:
-		r.Add(Warning, AreaDisks, text+" and may need "+size(d.Need), "Make room, or use a larger disk.")
+		r.Add(Warning, AreaDisks, text+" and may need "+size(d.Need), "Free up space, or use a larger disk.")
 	default:
 		r.ok(AreaDisks, "%s", text)
 	}
@@ -55,7 +55,7 @@ func (all Clocks) Judge(r *Report) {
 	before := len(*r)
 	all = slices.DeleteFunc(slices.Clone(all), func(c Clock) bool { return c.Said.IsZero() })
 	if len(all) == 0 {
-		r.Add(Unchecked, AreaClocks, "no other clock could be read", "Run this again when etcd or object storage answers.")
+		r.Add(Unchecked, AreaClocks, "no other clock could be read", "Run doctor again when etcd or object storage is available.")
 	}
 	for _, c := range all {
 		level, way, off := Warning, "ahead of", c.offset()
@@ -67,10 +67,10 @@ func (all Clocks) Judge(r *Report) {
 		}
 		if off.Abs() > clockOff {
 			r.Add(level, AreaClocks, fmt.Sprintf("the clock of %s is %s %s this machine's", c.Of, roughly(off.Abs()), way),
-				"Run NTP on both. Expiry, restores to a moment, certificates and S3's signatures go by the clock.")
+				"Run NTP on both machines. Key expiry, point-in-time recovery, certificates and S3 request signatures depend on the clock.")
 		}
 	}
-	r.okSince(before, AreaClocks, "%d read, none found more than %v off this machine's", len(all), clockOff)
+	r.okSince(before, AreaClocks, "%d read, none differs from this machine's by more than %v", len(all), clockOff)
 }
 
 // Validity is when a certificate may be used.
@@ -89,10 +89,10 @@ type Certificate struct {
 func (c Certificate) Judge(r *Report, now time.Time) {
 	switch {
 	case c.Err != nil:
-		r.Add(Unchecked, AreaCertificates, fmt.Sprintf("%s: %v", c.Of, c.Err), "Run this where it can be read.")
+		r.Add(Unchecked, AreaCertificates, fmt.Sprintf("%s: %v", c.Of, c.Err), "Run doctor on a machine that can read it.")
 		return
 	case len(c.All) == 0:
-		r.Add(Problem, AreaCertificates, c.Of+" holds no certificate", "Name a file in PEM format.")
+		r.Add(Problem, AreaCertificates, c.Of+" contains no certificate", "Specify a file in PEM format.")
 		return
 	}
 	byEnd := func(a, b Validity) int { return cmp.Compare(a.Until.Unix(), b.Until.Unix()) }
@@ -100,7 +100,7 @@ func (c Certificate) Judge(r *Report, now time.Time) {
 	if c.Authorities {
 		v = slices.MaxFunc(c.All, byEnd)
 	}
-	const renew = "Replace it. Redoubt reads its files again without a restart."
+	const renew = "Replace it. Redoubt reloads certificate files without a restart."
 	switch left := v.Until.Sub(now); {
 	case left <= 0:
 		r.Add(Problem, AreaCertificates, c.Of+" expired "+roughly(-left)+" ago", renew)

@@ -35,14 +35,14 @@ func (s Shard) Judge(r *Report) {
 	has := func(is func(Node) bool) bool { return slices.ContainsFunc(s.Nodes, is) }
 	switch {
 	case s.Primary == "":
-		r.Add(Problem, AreaNodes, name+" has no primary", "Start its nodes. If they run, their logs say what they wait for.")
+		r.Add(Problem, AreaNodes, name+" has no primary", "Start its nodes. If they are running, their logs show what they are waiting for.")
 	case !has(func(n Node) bool { return n.Role == "replica" && n.ID != s.Primary }):
-		r.Add(Warning, AreaNodes, name+" has no replica that could take over", "Start a node in another zone.")
+		r.Add(Warning, AreaNodes, name+" has no replica to fail over to", "Start a node in another availability zone.")
 	case !has(func(n Node) bool { return n.AZ != s.Nodes[0].AZ }):
-		r.Add(Warning, AreaNodes, "all nodes of "+name+" have the same --az", "Spread them over zones, and give each its --az.")
+		r.Add(Warning, AreaNodes, "all nodes of "+name+" have the same --az", "Spread them across availability zones, and set --az on each.")
 	}
 	if has(func(n Node) bool { return n.Version != s.Nodes[0].Version }) {
-		r.Add(Warning, AreaNodes, "the nodes of "+name+" have different versions", "Finish the upgrade; `redoubt status` lists them.")
+		r.Add(Warning, AreaNodes, "the nodes of "+name+" run different versions", "Finish the upgrade; `redoubt status` shows each node's version.")
 	}
 	r.okSince(before, AreaNodes, "%s has %d nodes, and %s is the primary", name, len(s.Nodes), s.Primary)
 	for _, n := range s.Nodes {
@@ -52,21 +52,21 @@ func (s Shard) Judge(r *Report) {
 
 func (n Node) judge(r *Report) {
 	if n.SnapshotError != "" {
-		r.Add(Warning, AreaSnapshots, n.ID+" could not make a snapshot: "+n.SnapshotError, "Fix that, or run `redoubt snapshot create` on another machine.")
+		r.Add(Warning, AreaSnapshots, n.ID+" failed to create a snapshot: "+n.SnapshotError, "Fix the error, or run `redoubt snapshot create` on another machine.")
 	}
 	if n.Encryption.Waits != "" {
-		r.Add(Warning, AreaNodes, "encryption waits at "+n.ID+": "+n.Encryption.Waits, "Give all nodes the same --encryption-key, and the right to use it.")
+		r.Add(Warning, AreaNodes, "encryption is blocked on "+n.ID+": "+n.Encryption.Waits, "Give all nodes the same --encryption-key and permission to use it.")
 	}
 	if n.Err != nil {
 		r.Add(Unchecked, AreaLimits, fmt.Sprintf("limits and clock of %s at %s: %v", n.ID, n.Address, n.Err),
-			"Check that the node runs and can be reached from here. To log in, set REDISCLI_AUTH, and --user or --cacert if needed.")
+			"Check that the node is running and reachable from this machine. To authenticate, set REDISCLI_AUTH, and --user or --cacert if needed.")
 		return
 	}
 	if n.Info["object_storage"] == "away" {
-		r.Add(Problem, AreaStore, n.ID+" cannot use object storage: "+n.Info["object_storage_error"], "Check that node's network and credentials. Writes stop when the primary's head is full.")
+		r.Add(Problem, AreaStore, n.ID+" cannot access object storage: "+n.Info["object_storage_error"], "Check that node's network and credentials. Writes stop when the primary's log head is full.")
 	}
 	if lag := time.Duration(n.Number("replica_lag_ms")) * time.Millisecond; lag > 10*time.Second {
-		r.Add(Warning, AreaNodes, n.ID+" is "+roughly(lag)+" behind", "Check its link to etcd and its processor use.")
+		r.Add(Warning, AreaNodes, n.ID+" is "+roughly(lag)+" behind", "Check its connection to etcd and its CPU usage.")
 	}
 	n.judgeLimits(r)
 }
@@ -77,12 +77,12 @@ const fewClients = 1000
 func (n Node) judgeLimits(r *Report) {
 	before := len(*r)
 	data, limit, memory := n.Number("used_memory_dataset"), n.Number("maxmemory"), n.Number("total_system_memory")
-	use := fmt.Sprintf("%s holds %s of a maxmemory of %s", n.ID, size(data), size(limit))
+	use := fmt.Sprintf("%s uses %s of its maxmemory of %s", n.ID, size(data), size(limit))
 	keeps := n.Info["maxmemory_policy"] == "noeviction"
 	switch {
 	case limit == 0 || limit > memory:
-		r.Add(Warning, AreaLimits, fmt.Sprintf("%s has no maxmemory below its %s of memory, so the kernel would kill it before it refuses writes", n.ID, size(memory)),
-			"Set maxmemory to about 70% of the memory that the node may use.")
+		r.Add(Warning, AreaLimits, fmt.Sprintf("%s has no maxmemory below its %s of memory, so the kernel's OOM killer would stop it before it rejects writes", n.ID, size(memory)),
+			"Set maxmemory to about 70% of the memory available to the node.")
 	case keeps && data >= limit:
 		r.Add(Problem, AreaLimits, use+" and refuses writes", "Raise maxmemory on all nodes, or delete keys.")
 	case keeps && data > limit/10*9:
@@ -93,10 +93,10 @@ func (n Node) judgeLimits(r *Report) {
 	case clients*10 > most*9:
 		r.Add(Warning, AreaLimits, fmt.Sprintf("%s has %d of at most %d clients", n.ID, clients, most), "Look for leaked connections with CLIENT LIST, or raise maxclients.")
 	case most < fewClients:
-		r.Add(Warning, AreaLimits, fmt.Sprintf("%s accepts only %d clients", n.ID, most), "Unless you chose that, raise its limit on open files (LimitNOFILE, ulimit -n).")
+		r.Add(Warning, AreaLimits, fmt.Sprintf("%s accepts only %d clients", n.ID, most), "Unless this is intended, raise its open-file limit (LimitNOFILE, ulimit -n).")
 	}
 	if head, limit := n.Number("head_bytes"), n.Number("head_limit_bytes"); head > limit/2 {
-		r.Add(Warning, AreaLimits, fmt.Sprintf("the log head of %s holds %s of at most %s", n.ID, size(head), size(limit)), "Writes stop at the limit: see that object storage takes the log, or raise --head-limit.")
+		r.Add(Warning, AreaLimits, fmt.Sprintf("the log head of %s uses %s of its limit of %s", n.ID, size(head), size(limit)), "Writes stop at the limit: check that uploads to object storage succeed, or raise --head-limit.")
 	}
 	r.okSince(before, AreaLimits, "%s, and has %d of %d clients", use, clients, most)
 }

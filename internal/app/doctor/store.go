@@ -8,7 +8,7 @@ import (
 )
 
 // ErrNoOwner is Store.Conditions where there is no object that a write could be tried on.
-var ErrNoOwner = errors.New("no node has used this folder yet")
+var ErrNoOwner = errors.New("no node has used this prefix yet")
 
 // Store is a cluster's folder in object storage.
 type Store struct {
@@ -23,25 +23,25 @@ type Store struct {
 func (s Store) Judge(r *Report) {
 	switch {
 	case s.Err != nil:
-		r.Add(Problem, AreaStore, fmt.Sprintf("%s cannot be used: %v", s.URL, s.Err),
-			"Check --store, --store-endpoint, the credentials and the bucket's policy. Do not restart nodes: they load from there.")
+		r.Add(Problem, AreaStore, fmt.Sprintf("%s is unavailable: %v", s.URL, s.Err),
+			"Check --store, --store-endpoint, the credentials and the bucket policy. Do not restart nodes: they load their data from object storage.")
 		return
 	case s.Conditions == nil:
-		r.ok(AreaStore, "%s can be listed and read, and honours conditional writes", s.URL)
+		r.ok(AreaStore, "%s can be listed and read, and supports conditional writes", s.URL)
 	case errors.Is(s.Conditions, s3segments.ErrNoConditions):
-		r.Add(Problem, AreaStore, s.Conditions.Error(), "Use a service, or a version of it, that honours If-None-Match on PUT.")
+		r.Add(Problem, AreaStore, s.Conditions.Error(), "Use an S3 service or version that supports If-None-Match on PUT.")
 	case errors.Is(s.Conditions, ErrNoOwner):
 		r.ok(AreaStore, "%s can be listed", s.URL)
-		r.Add(Unchecked, AreaStore, "conditional writes: "+s.Conditions.Error(), "Start a node: it tries them before it serves.")
+		r.Add(Unchecked, AreaStore, "conditional writes: "+s.Conditions.Error(), "Start a node: it tests conditional writes before it serves clients.")
 	default:
-		r.Add(Warning, AreaStore, fmt.Sprintf("a read or a conditional write failed: %v", s.Conditions), "If nodes use these credentials, allow them GetObject and PutObject.")
+		r.Add(Warning, AreaStore, fmt.Sprintf("a read or a conditional write failed: %v", s.Conditions), "If nodes use these credentials, grant them GetObject and PutObject.")
 	}
 	before := len(*r)
 	if s.RulesErr != nil {
-		r.Add(Unchecked, AreaStore, fmt.Sprintf("lifecycle rules: %v", s.RulesErr), "Make sure that nothing expires or archives objects below "+s.URL+".")
+		r.Add(Unchecked, AreaStore, fmt.Sprintf("lifecycle rules: %v", s.RulesErr), "Make sure that no rule expires or archives objects under "+s.URL+".")
 	}
 	for _, rule := range s.Rules {
-		r.Add(Problem, AreaStore, fmt.Sprintf("the lifecycle rule %q deletes or archives the log or snapshots", rule), "Remove it, or limit it to another prefix. Redoubt removes what it no longer needs.")
+		r.Add(Problem, AreaStore, fmt.Sprintf("the lifecycle rule %q deletes or archives the log or snapshots", rule), "Remove the rule, or limit it to another prefix. Redoubt deletes objects that it no longer needs.")
 	}
 	r.okSince(before, AreaStore, "no lifecycle rule deletes or archives the data")
 }
