@@ -7,42 +7,65 @@ import (
 	"math"
 	"strconv"
 	"strings"
+	"unicode"
 )
 
 // Size is an amount of bytes. It is a flag's value (pflag.Value) and text in JSON.
 type Size int64
 
-// units are as in redis.conf, with the unambiguous names first: those are
-// printed.
-var units = []struct {
+type unit struct {
 	name   string
 	factor int64
-}{
-	{"TiB", 1 << 40}, {"GiB", 1 << 30}, {"MiB", 1 << 20}, {"KiB", 1 << 10},
-	{"tb", 1 << 40}, {"gb", 1 << 30}, {"mb", 1 << 20}, {"kb", 1 << 10},
-	{"t", 1e12}, {"g", 1e9}, {"m", 1e6}, {"k", 1e3},
-	{"b", 1}, {"", 1},
+	redis  bool // Redis accepts it too
 }
 
-// Parse reads "8MiB", "256mb", "1000"... Upper and lower case are the same.
-// kb is 1024 and k is 1000, as in redis.conf.
+// units are matched in this order. The first four are the ones that are printed.
+var units = []unit{
+	{"TiB", 1 << 40, false}, {"GiB", 1 << 30, false}, {"MiB", 1 << 20, false}, {"KiB", 1 << 10, false},
+	{"tb", 1 << 40, false}, {"gb", 1 << 30, true}, {"mb", 1 << 20, true}, {"kb", 1 << 10, true},
+	{"t", 1e12, false}, {"g", 1e9, true}, {"m", 1e6, true}, {"k", 1e3, true},
+	{"b", 1, true}, {"", 1, true},
+}
+
+// Parse reads a size such as "8MiB", "256mb" or "1000", in any case. As in redis.conf, kb is 1024 and k is 1000.
 func Parse(s string) (Size, error) {
+	n, _, err := parse(s)
+	return n, err
+}
+
+// maxRedis is the largest size that ParseRedis accepts.
+const maxRedis = 1 << 62
+
+// ParseRedis is Parse restricted to the notation of Redis's CONFIG SET: no spaces, no unit above gb, and no KiB,
+// MiB or GiB. A size that it accepts has the same value for Parse.
+func ParseRedis(s string) (Size, error) {
+	n, u, err := parse(s)
+	switch {
+	case err != nil, !u.redis, strings.ContainsFunc(s, unicode.IsSpace):
+		return 0, fmt.Errorf("%q is not a size such as 256mb", s)
+	case n > maxRedis:
+		return 0, fmt.Errorf("%q is too large", s)
+	}
+	return n, nil
+}
+
+func parse(s string) (Size, unit, error) {
 	lower := strings.ToLower(strings.TrimSpace(s))
 	for _, u := range units {
 		digits, ok := strings.CutSuffix(lower, strings.ToLower(u.name))
 		if !ok {
 			continue
 		}
-		n, err := strconv.ParseUint(strings.TrimSpace(digits), 10, 63)
-		if err != nil || strings.HasPrefix(digits, "+") {
+		n, err := strconv.ParseInt(strings.TrimSpace(digits), 10, 64)
+		if err != nil || n < 0 {
 			break
 		}
-		if int64(n) > math.MaxInt64/u.factor {
-			return 0, fmt.Errorf("%q is too large", s)
+		if n > math.MaxInt64/u.factor {
+			return 0, u, fmt.Errorf("%q is too large", s)
 		}
-		return Size(int64(n) * u.factor), nil
+		return Size(n * u.factor), u, nil
 	}
-	return 0, fmt.Errorf("%q is not a size such as 8MiB or 256mb", s)
+	return 0, unit{}, fmt.Errorf("%q is not a size such as 8MiB or 256mb", s)
 }
 
 // String is the shortest form that Parse reads back as s.

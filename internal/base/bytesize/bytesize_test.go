@@ -9,15 +9,31 @@ import (
 func TestParse(t *testing.T) {
 	for in, want := range map[string]Size{
 		"0": 0, "1": 1, "1000": 1000, "7b": 7, "1k": 1000, "1kb": 1024, "1KiB": 1024, "8MiB": 8 << 20, "8mib": 8 << 20,
-		"256mb": 256 << 20, "256MB": 256 << 20, "2m": 2e6, "3gb": 3 << 30, "1TiB": 1 << 40, " 5 MiB ": 5 << 20,
+		"256mb": 256 << 20, "256MB": 256 << 20, "2m": 2e6, "3gb": 3 << 30, "1TiB": 1 << 40, " 5 MiB ": 5 << 20, "+1": 1, "-0": 0,
 	} {
 		if got, err := Parse(in); err != nil || got != want {
 			t.Errorf("Parse(%q) = %d, %v; want %d", in, int64(got), err, int64(want))
 		}
 	}
-	for _, in := range []string{"", "b", "MiB", "-1", "+1", "1.5MiB", "8 miles", "0x10", "99999999999GiB", "9223372036854775808", "1e3", "8MiBs"} {
+	for _, in := range []string{"", "b", "MiB", "-1", "+", "1.5MiB", "8 miles", "0x10", "99999999999GiB", "9223372036854775808", "1e3", "8MiBs"} {
 		if got, err := Parse(in); err == nil {
 			t.Errorf("Parse(%q) = %d, want an error", in, int64(got))
+		}
+	}
+}
+
+func TestParseRedis(t *testing.T) {
+	for in, want := range map[string]Size{
+		"0": 0, "+5": 5, "7B": 7, "1k": 1000, "1kb": 1024, "2m": 2e6, "2MB": 2 << 20, "3g": 3e9, "3gb": 3 << 30, "4294967296gb": 1 << 62,
+	} {
+		got, err := ParseRedis(in)
+		if wide, _ := Parse(in); err != nil || got != want || wide != want {
+			t.Errorf("%q: ParseRedis gives %d, %v and Parse %d; want %d", in, int64(got), err, int64(wide), int64(want))
+		}
+	}
+	for _, in := range []string{"", "kb", "-1", "1.5", "1KiB", "1tb", "1t", " 1", "1 kb", "1kb\n", "4294967297gb", "99999999999gb"} {
+		if got, err := ParseRedis(in); err == nil {
+			t.Errorf("ParseRedis(%q) = %d, want an error", in, int64(got))
 		}
 	}
 }
