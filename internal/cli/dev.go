@@ -260,6 +260,7 @@ func startError(ctx context.Context, err error, dir string) error {
 func printWelcome(w io.Writer, d *dev.Dev, c dev.Config, took time.Duration) {
 	e := d.Endpoints()
 	fmt.Fprintf(w, "Redoubt %s is ready after %s. Data is in %s\n\n", e.Version, span(took), c.Dir)
+	fmt.Fprintln(w, connectAdvice(e.Primary, e.PasswordFile))
 	var rows [][]string
 	roles := d.Roles()
 	for i, n := range e.Nodes {
@@ -312,6 +313,16 @@ In another terminal:
 	if ip := net.ParseIP(c.Bind); c.RequirePass == "" && c.Settings.Directives == nil && ip != nil && !ip.IsLoopback() {
 		fmt.Fprintf(w, "\nWarning: on %s only clients of this machine are let in as long as there is no password; give --requirepass.\n", c.Bind)
 	}
+}
+
+// connectAdvice tells applications where to connect. primary is the address of the primary port, or "" if there is none.
+func connectAdvice(primary, passwordFile string) string {
+	if primary == "" {
+		return "Connect to the primary below. After a failover its port answers writes with READONLY;\n" +
+			"start with --primary-port for a port that follows the primary.\n"
+	}
+	return fmt.Sprintf("Connect applications to %s, which follows the primary through failovers:\n  %s\n",
+		primary, cliCommand(primary, "", passwordFile, node.RolePrimary))
 }
 
 // printAPI says how another cluster is made.
