@@ -9,7 +9,7 @@ import (
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
 	"github.com/redoubtdb/redoubt/node/command"
 	"github.com/redoubtdb/redoubt/node/command/commandtest"
-	"github.com/redoubtdb/redoubt/node/internal/engine"
+	"github.com/redoubtdb/redoubt/node/internal/stats"
 	"github.com/redoubtdb/redoubt/snapshot"
 )
 
@@ -34,7 +34,7 @@ func TestShownArgs(t *testing.T) {
 		if err != nil {
 			t.Fatal(request, err)
 		}
-		if got := strings.Join(engine.ShownArgs(cmd, args), " "); got != want {
+		if got := strings.Join(stats.ShownArgs(cmd, args), " "); got != want {
 			t.Errorf("%s\n is shown as %s\n want        %s", request, got, want)
 		}
 	}

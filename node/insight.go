@@ -15,6 +15,7 @@ import (
 	"github.com/redoubtdb/redoubt/internal/base/backoff"
 	"github.com/redoubtdb/redoubt/internal/telemetry/insight"
 	"github.com/redoubtdb/redoubt/node/internal/engine"
+	"github.com/redoubtdb/redoubt/node/internal/stats"
 	"github.com/redoubtdb/redoubt/wal"
 )
 
@@ -38,7 +39,7 @@ var errNoObserver = errors.New("node: who asks is no observer that etcd knows")
 type insights struct {
 	mu                      sync.Mutex
 	observers               []etcdfence.NodeInfo
-	commits                 engine.Timings
+	commits                 stats.Timings
 	terms                   []insight.Term
 	samples                 []insight.Sample
 	sampled                 time.Time
@@ -119,7 +120,7 @@ type reading struct {
 	*engine.Tally
 	at      time.Time
 	in, out uint64
-	commits engine.Timings
+	commits stats.Timings
 }
 
 func (n *Node) readCounters() *reading {

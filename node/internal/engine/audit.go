@@ -9,6 +9,7 @@ import (
 	"github.com/redoubtdb/redoubt/internal/telemetry/audit"
 	"github.com/redoubtdb/redoubt/node/acl"
 	"github.com/redoubtdb/redoubt/node/command"
+	"github.com/redoubtdb/redoubt/node/internal/redact"
 )
 
 // Commands with the flag Admin are audited, so a new one is unless it is named here. Events are recorded
@@ -57,7 +58,7 @@ func (s *Session) auditRun(cmd *command.Command, args [][]byte, reply []byte) {
 		code, _, _ := bytes.Cut(text, []byte(" "))
 		ev.Outcome, ev.Reason = audit.Failed, string(bytes.TrimSpace(code))
 	} else {
-		ev.Command = append(ev.Command, shownArgs(args, auditSecrets(cmd, args), auditArgs, auditArgLen)[len(ev.Command):]...)
+		ev.Command = append(ev.Command, redact.Args(args, auditSecrets(cmd, args), auditArgs, auditArgLen)[len(ev.Command):]...)
 	}
 	s.e.audit.log.Record(ev)
 }
@@ -74,11 +75,11 @@ func auditSecrets(cmd *command.Command, args [][]byte) func(int) bool {
 	case "acl|setuser":
 		return func(i int) bool { return i > 2 && acl.MayHoldPassword(string(args[i])) }
 	case "acl|deluser", "acl|getuser":
-		return nothing
+		return redact.None
 	case "function|load", "function|restore": // code is data
 		return command.SecretAfter(1)(args)
 	}
-	return secrets(cmd, args)
+	return redact.Secrets(cmd, args)
 }
 
 // auditDenial records that the user's rules forbid a command, if it is an administrative one.

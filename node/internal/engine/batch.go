@@ -40,7 +40,7 @@ func (e *Engine) beginBatch(now time.Time) {
 	e.ctx.Mode = e.mode()
 	e.ctx.Level = e.Level()
 	e.pause.changed = false
-	e.clock = now.Sub(e.stats.started)
+	e.stats.BeginBatch(now)
 }
 
 // More tells whether another command may run: not when the
@@ -51,14 +51,14 @@ func (b Batch) More(slow bool) bool {
 
 // End ends the batch, for s, and tells how long it took. The lock is held still.
 func (b Batch) End(s *Session) time.Duration {
-	s.lastActive = b.began.Sub(b.e.stats.started)
+	s.lastActive = b.began.Sub(b.e.stats.Started)
 	if s.hears() {
 		s.client.Owe()
 	}
 	took := time.Since(b.began)
 	if b.e.scripts.slow == nil {
 		b.e.speaking = speaking{}
-		b.e.readClock(s.lastActive + took)
+		b.e.stats.Advance(s.lastActive+took, b.e.ctx.Now)
 	}
 	return took
 }

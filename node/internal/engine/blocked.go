@@ -177,8 +177,7 @@ func (e *Engine) runAgain(b *blockedClient) error {
 		return nil
 	default:
 		out.Error(err.Error())
-		e.stats.of(b.cmd).rejected++
-		e.stats.errorReply(out.B)
+		e.stats.Reject(b.cmd, out.B)
 	}
 	seq, err := e.endUnit()
 	switch {
@@ -248,7 +247,7 @@ func (e *Engine) end(b *blockedClient, how ending) {
 	case byRole:
 		out.Error(errUnblockedByRole)
 	}
-	e.count(b.cmd, out.B)
+	e.stats.Count(b.cmd, out.B)
 	e.resolve(b, &Answer{out: out, Seq: e.dependsOn(b.cmd, b.wait.Args), Last: how == byRole})
 }
 

@@ -1,8 +1,6 @@
 package engine
 
 import (
-	"time"
-
 	"github.com/redoubtdb/redoubt/internal/base/broken"
 	"github.com/redoubtdb/redoubt/internal/base/large"
 	"github.com/redoubtdb/redoubt/node/command"
@@ -34,7 +32,7 @@ func (e *Engine) invokeAlone(s *Session, out *resp.Writer, cmd *command.Command,
 // rule is judged.
 func (e *Engine) Call(s *Session, out *resp.Writer, cmd *command.Command, args [][]byte) {
 	if e.depth == len(e.nested) {
-		e.nested = append(e.nested, &command.Ctx{Listener: e, Stats: &e.stats.Stats})
+		e.nested = append(e.nested, &command.Ctx{Listener: e, Stats: &e.stats.Keyspace})
 	}
 	x, around := e.nested[e.depth], &e.ctx
 	if e.depth > 0 {
@@ -69,10 +67,7 @@ func (e *Engine) callShared(s *Session, out *resp.Writer, cmd *command.Command, 
 func (e *Engine) invoke(x *command.Ctx, s *Session, out *resp.Writer, cmd *command.Command, args [][]byte) {
 	x.Args, x.Cmd, x.DB, x.Session, x.Out, x.NoTouch = args, cmd, s.db, s, out, s.noTouch
 	timed := e.timesAlone(cmd, args)
-	if len(e.untimed) > 0 && (timed || len(e.untimed) >= maxUntimed) {
-		e.readClock(time.Since(e.stats.started))
-	}
-	before, start := len(out.B), e.clock
+	before, start := len(out.B), e.stats.BeginCommand(timed, e.ctx.Now)
 	x.StringLimit = int(e.Limits.Bulk.Load())
 	again := s.blocked != nil // it has waited
 	cmd.Handler(x)
@@ -88,14 +83,14 @@ func (e *Engine) invoke(x *command.Ctx, s *Session, out *resp.Writer, cmd *comma
 		e.feedMonitors(s, cmd, args)
 	}
 	if timed {
-		e.readClock(time.Since(e.stats.started))
+		e.stats.ReadClock(e.ctx.Now)
 	}
 	if reply := out.B[before:]; len(reply) > 0 || cmd.Flags&command.Blocking == 0 { // otherwise the client waits
-		st := e.count(cmd, reply)
+		st := e.stats.Count(cmd, reply)
 		if timed {
-			e.time(st, s, cmd, args, e.clock-start)
+			e.stats.Took(st, cmd, args, e.stats.Clock()-start, e.ctx.Now, s.peer.Addr, s.name)
 		} else {
-			e.untimed = append(e.untimed, st)
+			e.stats.Share(st)
 		}
 	}
 	if e.unit.Empty() { // otherwise the unit's own entry comes later than all it read

@@ -285,7 +285,7 @@ func (s *Session) describe(now time.Time, running [][]byte) string {
 	if running == nil || s.blocked != nil { // in the second case somebody else runs it, on behalf of s
 		b.Making = 0
 	}
-	clock := now.Sub(s.e.stats.started)
+	clock := now.Sub(s.e.stats.Started)
 	cmd := "NULL"
 	if s.lastCommand != nil {
 		cmd = s.lastCommand.FullName()
@@ -381,7 +381,7 @@ func (f *killFilter) matches(s *Session) bool {
 	return (f.id == nil || *f.id == s.id) &&
 		(f.addr == nil || *f.addr == s.peer.Addr) &&
 		(f.laddr == nil || *f.laddr == s.peer.Local) &&
-		int64((time.Since(s.e.stats.started)-s.created).Seconds()) >= f.minAge &&
+		int64((time.Since(s.e.stats.Started)-s.created).Seconds()) >= f.minAge &&
 		(f.kind == nil || s.is(*f.kind)) &&
 		(f.account == nil || f.account == s.account)
 }

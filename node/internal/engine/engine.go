@@ -13,6 +13,7 @@ import (
 	"github.com/redoubtdb/redoubt/node/command"
 	"github.com/redoubtdb/redoubt/node/internal/fresh"
 	"github.com/redoubtdb/redoubt/node/internal/pubsub"
+	"github.com/redoubtdb/redoubt/node/internal/stats"
 	"github.com/redoubtdb/redoubt/node/keyspace"
 	"github.com/redoubtdb/redoubt/wal"
 )
@@ -65,13 +66,11 @@ type Engine struct {
 	ctx           command.Ctx
 	nested        []*command.Ctx // for commands inside of others, see Call
 	depth         int
-	stats         stats
+	stats         stats.Stats
 	level         atomic.Int64 // of the shard, as last heard; 0: the first
 	written       int64        // when the last unit was executed or applied, Unix milliseconds
 
 	noActiveExpire bool
-	clock          time.Duration   // since stats.started, when it was last read
-	untimed        []*commandStats // of commands that have run since
 	monitors       map[*Session]struct{}
 	listeners      pubsub.Table[*Session]
 	notify         notifying
@@ -81,13 +80,9 @@ type Engine struct {
 	pushes         []pushed // of the unit under way
 	speaking       speaking
 	messages       messageFlow
-	awaited        *awaited  // nil: nobody waits for an entry
-	frozenTime     time.Time // when the last script or transaction began
-	inExec         bool      // the commands of a transaction run
-	counted        bool      // the error that is being answered was counted as another command's
-	percentiles    percentiles
-	latency        Latency
-	slowlog        Slowlog
+	awaited        *awaited      // nil: nobody waits for an entry
+	frozenTime     time.Time     // when the last script or transaction began
+	inExec         bool          // the commands of a transaction run
 	uses           *insight.Uses // nil: nobody asks which keys are hot
 
 	freshByDefault bool
@@ -138,7 +133,7 @@ func New(cfg Config) *Engine {
 	e := &Engine{
 		table: cfg.Table, ks: cfg.Keyspace, clients: cfg.Clients, router: cfg.Router, log: cfg.Logger, host: cfg.Host,
 		last: newLastWrite(), watched: watchTable{}, waits: newWaitTable(),
-		latency: Latency{Tracking: true}, percentiles: usualPercentiles, caches: invalidation{maxKeys: 1_000_000}, slowlog: Slowlog{SlowerThan: 10_000, MaxLen: 128},
+		caches: invalidation{maxKeys: 1_000_000}, stats: stats.New(cfg.Table),
 	}
 	e.audit = newAuditing(cfg.Audit, cfg.Table)
 	e.Limits.init()
@@ -146,9 +141,8 @@ func New(cfg Config) *Engine {
 	e.evicting.init()
 	e.Users = newUsers(cfg.Table, cfg.Logger)
 	e.frozen.over.L = &e.lock
-	e.stats.started = time.Now()
 	e.ctx.Listener = e
-	e.ctx.Stats = &e.stats.Stats
+	e.ctx.Stats = &e.stats.Keyspace
 	e.initScripts()
 	e.adopt(cfg.Keyspace, wal.Position{})
 	return e
@@ -164,7 +158,7 @@ func (e *Engine) Host() any { return e.host }
 func (e *Engine) Table() *command.Table { return e.table }
 
 // Started is when the engine was made.
-func (e *Engine) Started() time.Time { return e.stats.started }
+func (e *Engine) Started() time.Time { return e.stats.Started }
 
 // Role is what the node is to its shard. It does not wait for the lock.
 func (e *Engine) Role() Role { return Role(e.shown.role.Load()) }
@@ -273,7 +267,7 @@ func (e *Engine) Apply(entry *wal.Entry) error {
 	e.applied = entry.Position()
 	e.shown.applied.Store(entry.Seq)
 	e.Fresh.Applied(entry.Seq)
-	e.stats.entriesApplied++
+	e.stats.EntriesApplied++
 	e.sendPushes()
 	e.noteApplied()
 	if len(e.waits.ready) == 0 {

@@ -6,11 +6,12 @@ import (
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
 	"github.com/redoubtdb/redoubt/node/command"
 	"github.com/redoubtdb/redoubt/node/command/commandtest"
+	"github.com/redoubtdb/redoubt/node/internal/stats"
 )
 
 func TestRowsEqualRedis(t *testing.T) {
 	redis := testenv.StartRedis(t)
-	for _, rows := range [][]*command.Command{connectionRows(), transactionRows(), aclRows(), slowlogRows(), moduleRows(), pubSubRows()} {
+	for _, rows := range [][]*command.Command{connectionRows(), transactionRows(), aclRows(), stats.Rows(nil)[:1], moduleRows(), pubSubRows()} {
 		commandtest.CompareRows(t, redis.Addr, rows)
 	}
 	scripts := scriptRows()
@@ -18,6 +19,6 @@ func TestRowsEqualRedis(t *testing.T) {
 	commandtest.CompareSubcommands(t, redis.Addr, scripts[len(scripts)-1], "show")
 	commandtest.CompareSubcommands(t, testenv.Valkey9.Start(t).Addr, scriptRows()[len(scripts)-1], "debug", "exists", "flush", "kill", "load", "help")
 	commandtest.CompareRows(t, redis.Addr, functionRows())
-	commandtest.CompareSubcommands(t, redis.Addr, latencyRows()[0])
+	commandtest.CompareSubcommands(t, redis.Addr, stats.Rows(nil)[1])
 	commandtest.CompareSubcommands(t, redis.Addr, clientRows()[0], "setinfo", "no-touch", "fresh")
 }

@@ -148,7 +148,7 @@ func (e *Engine) evictRound() (end evicted) {
 			break
 		}
 	}
-	e.latency.add("eviction-cycle", e.ctx.Now, time.Since(began))
+	e.stats.Latency.Add("eviction-cycle", e.ctx.Now, time.Since(began))
 	// The only error is the term's end, which the unit that follows meets, too.
 	if _, err := e.endUnit(); err == nil {
 		e.sendPushes()

@@ -60,8 +60,8 @@ func (e *Engine) expireRound(now time.Time, last bool) (more bool) {
 	sampled, due := 0, 0
 	defer func() {
 		took := time.Since(now)
-		e.latency.add("expire-cycle", e.ctx.Now, took)
-		e.stats.expiry.add(took, sampled, due, more && last)
+		e.stats.Latency.Add("expire-cycle", e.ctx.Now, took)
+		e.stats.Expiry.Add(took, sampled, due, more && last)
 	}()
 	e.ctx.ExpiryLag = 0 // the last command may have been a fresh read, before the node led
 	e.beginUnit()
@@ -94,17 +94,6 @@ func (e *Engine) expireFields() (more bool) {
 		if !more || time.Since(began) >= expireFieldsTime || e.unit.Size() >= expireFieldsBytes {
 			return more
 		}
-	}
-}
-
-// add takes in a round that has found due keys among those it sampled.
-func (v *ExpiryView) add(took time.Duration, sampled, due int, capped bool) {
-	v.Took += took
-	if capped {
-		v.Capped++
-	}
-	if sampled > 0 {
-		v.Stale = 0.95*v.Stale + 0.05*float64(due)/float64(sampled)
 	}
 }
 

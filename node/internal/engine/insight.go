@@ -2,38 +2,20 @@ package engine
 
 import (
 	"math/rand/v2"
-	"slices"
-	"strings"
 	"time"
 
-	"github.com/redoubtdb/redoubt/internal/base/printable"
 	"github.com/redoubtdb/redoubt/internal/telemetry/insight"
 	"github.com/redoubtdb/redoubt/node/command"
+	"github.com/redoubtdb/redoubt/node/internal/stats"
 	"github.com/redoubtdb/redoubt/node/keyspace"
 )
 
 // What observers are told, see package insight. Like INFO it is statistics, and waits for no commit.
 
-// Timings count durations. The zero value is empty.
-type Timings struct{ h histogram }
-
-// Add counts one.
-func (t *Timings) Add(d time.Duration) { t.h.add(d) }
-
-// Since returns two percentiles, in seconds, of what was counted after an earlier copy; 0: nothing was.
-func (t *Timings) Since(before *Timings) (p50, p99 float64) {
-	var h histogram
-	for i, n := range t.h.counts {
-		h.counts[i] = n - min(n, before.h.counts[i]) // CONFIG RESETSTAT sets them back
-		h.n += h.counts[i]
-	}
-	return h.percentile(50).Seconds(), h.percentile(99).Seconds()
-}
-
 // Tally is what has run so far, and what data there is.
 type Tally struct {
 	Commands, Errors uint64
-	Took             Timings
+	Took             stats.Timings
 	DataBytes        int64
 	Keys             int
 }
@@ -42,15 +24,7 @@ type Tally struct {
 func (e *Engine) Tally() *Tally {
 	e.lock.Lock()
 	defer e.lock.Unlock()
-	t := &Tally{Commands: e.stats.commands, Errors: e.stats.errorReplies, DataBytes: e.ks.MemoryUsed(), Keys: e.ks.Len()}
-	for _, s := range e.stats.byCommand {
-		if s != nil && s.latency != nil {
-			for i, n := range &s.latency.counts {
-				t.Took.h.counts[i] += n
-			}
-		}
-	}
-	return t
+	return &Tally{Commands: e.stats.Commands, Errors: e.stats.ErrorReplies, Took: e.stats.Timings(), DataBytes: e.ks.MemoryUsed(), Keys: e.ks.Len()}
 }
 
 // CountUses has the use of keys counted in next from now on, or with nil not at all, and returns
@@ -82,20 +56,8 @@ func (e *Engine) SlowCommands(within time.Duration) *insight.Keys {
 	if !e.lock.within(within) {
 		return nil
 	}
-	k := &insight.Keys{SlowerThan: float64(e.slowlog.SlowerThan) / 1e6}
-	newest := slices.Clone(e.slowlog.entries[max(0, len(e.slowlog.entries)-insight.Top):])
-	e.lock.Unlock()
-	for _, s := range slices.Backward(newest) {
-		slow := insight.Slow{
-			Time: time.Unix(s.at, 0).UTC(), Took: s.took.Seconds(), Command: strings.ToUpper(s.args[0]),
-			Client: strings.TrimSpace(s.addr + " " + insight.Shown(s.client)),
-		}
-		for _, a := range s.args[1:] {
-			slow.Arguments = append(slow.Arguments, printable.Line(a))
-		}
-		k.Slow = append(k.Slow, slow)
-	}
-	return k
+	defer e.lock.Unlock()
+	return e.stats.Slowlog.Report()
 }
 
 // searchStep is about how many keys are looked at under one hold of the lock.

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/redoubtdb/redoubt/node/command"
+	"github.com/redoubtdb/redoubt/node/internal/redact"
 )
 
 // MONITOR: clients that are sent every command that is executed, see push.go. What a replica
@@ -40,7 +41,7 @@ func (e *Engine) feedMonitors(s *Session, cmd *command.Command, args [][]byte) {
 	if cmd.Flags&command.Admin != 0 || e.role == Loading {
 		return
 	}
-	line := formatMonitorLine(time.Now(), s.db, s.peer.Addr, args, secrets(cmd, args))
+	line := formatMonitorLine(time.Now(), s.db, s.peer.Addr, args, redact.Secrets(cmd, args))
 	for m := range e.monitors {
 		if m.reply == replyOn {
 			e.push(m, line)
@@ -54,7 +55,7 @@ func formatMonitorLine(now time.Time, db int, addr string, args [][]byte, secret
 	for i, a := range args {
 		line = append(line, ' ')
 		if secret(i) {
-			line = append(line, `"`+redacted+`"`...)
+			line = append(line, `"`+redact.Placeholder+`"`...)
 		} else {
 			line = appendQuoted(line, a)
 		}

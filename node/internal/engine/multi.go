@@ -138,7 +138,7 @@ func exec(x *command.Ctx) {
 		if err := s.permitQueued(q); err != nil {
 			before := len(x.Out.B)
 			x.Out.Error(err.Error())
-			e.stats.errorReply(x.Out.B[before:])
+			e.stats.ErrorReply(x.Out.B[before:])
 			continue
 		}
 		e.callQueued(x, q)

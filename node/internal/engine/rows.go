@@ -1,12 +1,16 @@
 package engine
 
-import "github.com/redoubtdb/redoubt/node/command"
+import (
+	"github.com/redoubtdb/redoubt/node/command"
+	"github.com/redoubtdb/redoubt/node/internal/stats"
+)
 
 // Rows are the commands about clients, users, transactions and what was executed.
 func Rows() []*command.Command {
 	var all []*command.Command
 	for _, rows := range [][]*command.Command{
-		connectionRows(), transactionRows(), clientRows(), aclRows(), slowlogRows(), latencyRows(), moduleRows(), monitorRows(), pubSubRows(), scriptRows(), functionRows(), importRows(),
+		connectionRows(), transactionRows(), clientRows(), aclRows(), stats.Rows(func(x *command.Ctx) *stats.Stats { return &Of(x).stats }),
+		moduleRows(), monitorRows(), pubSubRows(), scriptRows(), functionRows(), importRows(),
 	} {
 		all = append(all, rows...)
 	}

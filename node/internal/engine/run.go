@@ -272,12 +272,7 @@ func (e *Engine) outOfMemory(s *Session, cmd *command.Command, flags command.Fla
 func (e *Engine) refuse(s *Session, out *resp.Writer, cmd *command.Command, err error) {
 	s.fenceImport()
 	before := len(out.B)
-	defer func() {
-		if cmd != nil {
-			e.stats.of(cmd).rejected++
-		}
-		e.stats.errorReply(out.B[before:])
-	}()
+	defer func() { e.stats.Reject(cmd, out.B[before:]) }()
 	if cmd != nil && cmd.Flags&command.RunQueue != 0 {
 		// Redis discards the transaction whatever the reason.
 		s.reject()

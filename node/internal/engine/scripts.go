@@ -185,7 +185,7 @@ func (e *Engine) beginScript(x *command.Ctx, name string, f script.Flags, readOn
 		r = &scriptRun{}
 	}
 	*r = scriptRun{
-		e: e, by: s, request: x.Args, name: name, function: x.Cmd.Flags&command.RunFunction != 0, began: e.stats.started.Add(e.clock),
+		e: e, by: s, request: x.Args, name: name, function: x.Cmd.Flags&command.RunFunction != 0, began: e.stats.Started.Add(e.stats.Clock()),
 		readOnly: readOnly || f&script.NoWrites != 0, allowOOM: f&script.AllowOOM != 0, out: r.out,
 	}
 	e.scripts.run = r
@@ -194,7 +194,7 @@ func (e *Engine) beginScript(x *command.Ctx, name string, f script.Flags, readOn
 
 // ended takes how the script went, and reports whether it was stopped.
 func (r *scriptRun) ended(result script.Result) (stopped bool) {
-	r.e.counted = result.Counted
+	r.e.stats.ErrorCounted = result.Counted
 	// SCRIPT KILL is Redis's own error, and the rest of a transaction runs. An interruption is ours.
 	if result.Stopped != nil && r.e.term != nil && (r.wrote || errors.Is(result.Stopped, ErrInterrupted)) {
 		r.e.abortUnit(result.Stopped)
@@ -230,10 +230,7 @@ func (r *scriptRun) Call(proto int, args [][]byte) []byte {
 	cmd, err := r.admit(args)
 	if err != nil {
 		out.Error(err.Error())
-		if cmd != nil {
-			e.stats.of(cmd).rejected++
-		}
-		e.stats.errorReply(out.B)
+		e.stats.Reject(cmd, out.B)
 		return out.B
 	}
 	e.scripts.client.proto = proto

@@ -4,19 +4,6 @@ import (
 	"github.com/redoubtdb/redoubt/node/command"
 )
 
-// redacted stands for an argument that is not shown.
-const redacted = "(redacted)"
-
-// secrets tells which arguments of a command must not be shown.
-func secrets(cmd *command.Command, args [][]byte) func(i int) bool {
-	if cmd.Secret == nil {
-		return nothing
-	}
-	return cmd.Secret(args)
-}
-
-func nothing(int) bool { return false }
-
 // helloSecret hides who logs in, the password, and everything from the first word on that is out of
 // place: a request that is refused has a password, too.
 func helloSecret(args [][]byte) func(i int) bool {

@@ -119,7 +119,7 @@ const (
 // somebody who is no connection: what would wait for a key answers at once, as in a
 // transaction. The lock is not needed.
 func (e *Engine) NewSession(id int64, p Peer, c Client) *Session {
-	now := time.Since(e.stats.started)
+	now := time.Since(e.stats.Started)
 	return &Session{e: e, client: c, id: id, peer: p, created: now, lastActive: now, state: e.newState()}
 }
 

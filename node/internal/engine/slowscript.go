@@ -99,7 +99,7 @@ func (e *Engine) runWhileBusy(s *Session, out *resp.Writer, args [][]byte) Ran {
 		if e.audit.runs[cmd.Number()] {
 			s.auditRun(cmd, args, out.B[before:])
 		}
-		e.count(cmd, out.B[before:])
+		e.stats.Count(cmd, out.B[before:])
 	case e.Aside(s, out, args):
 		return Ran{}
 	default:

@@ -1,13 +1,11 @@
 package engine
 
 import (
-	"maps"
-	"time"
-
 	"github.com/redoubtdb/redoubt/internal/base/arena"
 	"github.com/redoubtdb/redoubt/node/acl"
 	"github.com/redoubtdb/redoubt/node/command"
 	"github.com/redoubtdb/redoubt/node/internal/pubsub"
+	"github.com/redoubtdb/redoubt/node/internal/stats"
 	"github.com/redoubtdb/redoubt/wal"
 )
 
@@ -19,7 +17,7 @@ type View struct {
 	ErrorReplies   uint64
 	Errors         map[string]uint64     // error replies by their first word
 	Denied         map[acl.Reason]uint64 // see ACL LOG
-	ByCommand      []CommandView         // those that were called or refused, by name
+	ByCommand      []stats.CommandView   // those that were called or refused, by name
 
 	Role      Role
 	Applied   wal.Position
@@ -29,7 +27,7 @@ type View struct {
 	Importing bool   // the shard follows other servers
 	Blocked   int    // clients that wait for a key or the end of CLIENT PAUSE
 	Waits     WaitsView
-	Expiry    ExpiryView
+	Expiry    stats.Expiry
 	Watches   WatchesView
 
 	Scripts   ScriptsView
@@ -44,15 +42,6 @@ type View struct {
 	DBs     []DBView // those with keys
 }
 
-// CommandView is what INFO tells of a command.
-type CommandView struct {
-	Name                    string
-	Calls, Rejected, Failed uint64
-	Total                   time.Duration
-	Tracked                 bool   // it has latencies
-	Latency                 string // their percentiles
-}
-
 // WaitsView is what INFO tells of those who wait for keys.
 type WaitsView struct {
 	Keys      int // that somebody waits for
@@ -62,13 +51,6 @@ type WaitsView struct {
 
 // WatchesView is how many clients WATCH, and how many keys.
 type WatchesView struct{ Clients, Keys int }
-
-// ExpiryView is what INFO tells of the search for expired keys.
-type ExpiryView struct {
-	Stale  float64       // the share of expired keys among those with an expiry, as it was estimated of late
-	Capped uint64        // how often a cycle ended with more to do
-	Took   time.Duration // all of them
-}
 
 // DBView is what INFO and MEMORY tell of a database.
 type DBView struct {
@@ -103,11 +85,11 @@ type TrackingView struct{ Clients, Keys, Items, Prefixes int }
 // View looks at the engine, whose lock is held.
 func (e *Engine) View() *View {
 	v := &View{
-		Stats: e.stats.Stats, Commands: e.stats.commands, EntriesApplied: e.stats.entriesApplied,
-		ErrorReplies: e.stats.errorReplies, Errors: maps.Clone(e.stats.errors), Denied: map[acl.Reason]uint64{},
+		Stats: e.stats.Keyspace, Commands: e.stats.Commands, EntriesApplied: e.stats.EntriesApplied,
+		ErrorReplies: e.stats.ErrorReplies, Errors: e.stats.Errors(), ByCommand: e.stats.ByCommand(), Denied: map[acl.Reason]uint64{},
 		Role: e.role, Applied: e.applied, Executed: e.Executed(), Leaving: e.Leaving(), Frozen: e.Frozen() != nil,
 		Blocked: len(e.waits.waiting) + len(e.pause.postponed),
-		Waits:   e.waits.view(), Importing: e.Importing(), Expiry: e.stats.expiry,
+		Waits:   e.waits.view(), Importing: e.Importing(), Expiry: e.stats.Expiry,
 		MaxMemoryPolicy: e.evicting.policy.String(), Dataset: e.ks.MemoryUsed(), Arena: e.ks.ArenaStats(),
 	}
 	v.Scripts = e.scriptsView()
@@ -127,13 +109,6 @@ func (e *Engine) View() *View {
 	for _, r := range []acl.Reason{acl.DeniedAuth, acl.DeniedCommand, acl.DeniedKey, acl.DeniedChannel} {
 		v.Denied[r] = e.Users.log.Denied(r)
 	}
-	e.stats.called(e.table, func(cmd *command.Command, s *commandStats) {
-		c := CommandView{Name: cmd.FullName(), Calls: s.calls, Rejected: s.rejected, Failed: s.failed, Total: s.total}
-		if s.latency != nil {
-			c.Tracked, c.Latency = true, e.percentiles.of(s.latency)
-		}
-		v.ByCommand = append(v.ByCommand, c)
-	})
 	for i := range e.ks.NumDBs() {
 		db := e.ks.DB(i)
 		if db.Len() == 0 {
@@ -170,5 +145,5 @@ func ViewOf(x *command.Ctx) *View {
 func (e *Engine) Use() (commands uint64, arenas int64) {
 	e.lock.Lock()
 	defer e.lock.Unlock()
-	return e.stats.commands, e.ks.ArenaStats().Allocated
+	return e.stats.Commands, e.ks.ArenaStats().Allocated
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/redoubtdb/redoubt/node/command/commandtest"
 	"github.com/redoubtdb/redoubt/node/internal/engine"
 	"github.com/redoubtdb/redoubt/node/internal/enginetest"
+	"github.com/redoubtdb/redoubt/node/internal/stats"
 )
 
 // single is whether connections have a goroutine each.
@@ -103,13 +104,13 @@ func (s *served) view() *engine.View {
 }
 
 // calls is what INFO commandstats tells of a command.
-func (s *served) calls(name string) engine.CommandView {
+func (s *served) calls(name string) stats.CommandView {
 	for _, c := range s.view().ByCommand {
 		if c.Name == name {
 			return c
 		}
 	}
-	return engine.CommandView{}
+	return stats.CommandView{}
 }
 
 // blocked waits until so many clients wait for a key or the end of CLIENT PAUSE.

@@ -1,4 +1,4 @@
-package engine
+package stats
 
 import (
 	"errors"
@@ -62,13 +62,13 @@ func (ps percentiles) of(h *histogram) string {
 }
 
 // Percentiles are those that INFO latencystats tells.
-func (e *Engine) Percentiles() string { return e.percentiles.String() }
+func (s *Stats) Percentiles() string { return s.percentiles.String() }
 
 // SetPercentiles changes them.
-func (e *Engine) SetPercentiles(v string) error {
+func (s *Stats) SetPercentiles(v string) error {
 	ps, err := parsePercentiles(v)
 	if err == nil {
-		e.percentiles = ps
+		s.percentiles = ps
 	}
 	return err
 }

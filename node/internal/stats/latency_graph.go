@@ -1,4 +1,4 @@
-package engine
+package stats
 
 import (
 	"fmt"
@@ -16,9 +16,9 @@ const (
 	graphTops    = "_o#" // how the topmost row of a column is filled
 )
 
-func latencyGraph(x *command.Ctx) {
+func latencyGraph(s *Stats, x *command.Ctx) {
 	name := string(x.Args[2])
-	e := monitor(x).events[name]
+	e := s.Latency.events[name]
 	if e == nil {
 		x.Out.Error("ERR No samples available for event '" + name + "'")
 		return

@@ -1,4 +1,4 @@
-package engine
+package stats
 
 import (
 	"fmt"
@@ -14,15 +14,12 @@ import (
 const latencyKept = 160
 
 // Latency keeps when what took how long, for events that took at least
-// Threshold. The engine's lock guards it.
+// Threshold.
 type Latency struct {
 	Tracking  bool  // latency-tracking: histograms of commands are kept
 	Threshold int64 // milliseconds, 0: nothing is kept
 	events    map[string]*latencyEvent
 }
-
-// Latency is what LATENCY tells. The lock is held.
-func (e *Engine) Latency() *Latency { return &e.latency }
 
 type latencyEvent struct {
 	samples []latencySample // the newest last, at most one a second
@@ -31,9 +28,9 @@ type latencyEvent struct {
 
 type latencySample struct{ at, ms int64 } // Unix seconds, milliseconds
 
-// add keeps an event that began at a time in Unix milliseconds. It counts for the
+// Add keeps an event that began at a time in Unix milliseconds. It counts for the
 // second in which it ended.
-func (m *Latency) add(event string, began int64, took time.Duration) {
+func (m *Latency) Add(event string, began int64, took time.Duration) {
 	ms := took.Milliseconds()
 	if m.Threshold == 0 || ms < m.Threshold {
 		return
@@ -96,17 +93,17 @@ func (m *Latency) report() string {
 	return b.String()
 }
 
-func latencyRows() []*command.Command {
-	row := func(name, since string, arity int, h func(*command.Ctx), tips ...string) *command.Command {
+func latencyRow(with func(handler) func(*command.Ctx)) *command.Command {
+	row := func(name, since string, arity int, h handler, tips ...string) *command.Command {
 		if tips == nil {
 			tips = []string{"nondeterministic_output", "request_policy:all_nodes", "response_policy:special"}
 		}
-		return &command.Command{Name: name, Since: since, Arity: arity, Flags: AdminAnywhere, Handler: h, Tips: tips}
+		return &command.Command{Name: name, Since: since, Arity: arity, Flags: command.Admin | command.NoScript | command.Loading | command.Stale, Handler: with(h), Tips: tips}
 	}
-	return []*command.Command{{
+	return &command.Command{
 		Name: "latency", Group: "server", Since: "2.8.13", Arity: -2,
 		Sub: []*command.Command{
-			row("doctor", "2.8.13", 2, func(x *command.Ctx) { x.Out.Verbatim("txt", monitor(x).report()) }),
+			row("doctor", "2.8.13", 2, func(s *Stats, x *command.Ctx) { x.Out.Verbatim("txt", s.Latency.report()) }),
 			row("graph", "2.8.13", 3, latencyGraph),
 			row("histogram", "7.0.0", -2, latencyHistogram),
 			row("history", "2.8.13", 3, latencyHistory),
@@ -115,7 +112,7 @@ func latencyRows() []*command.Command {
 			{Name: "help", Since: "2.8.13", Arity: 2, Flags: command.Loading | command.Stale,
 				Handler: func(x *command.Ctx) { x.Help(latencyHelp...) }},
 		},
-	}}
+	}
 }
 
 var latencyHelp = []string{
@@ -135,23 +132,21 @@ var latencyHelp = []string{
 	"    If no commands are specified then all histograms are replied.",
 }
 
-func monitor(x *command.Ctx) *Latency { return &Of(x).latency }
-
-func latencyHistory(x *command.Ctx) {
+func latencyHistory(s *Stats, x *command.Ctx) {
 	var samples []latencySample
-	if e := monitor(x).events[string(x.Args[2])]; e != nil {
+	if e := s.Latency.events[string(x.Args[2])]; e != nil {
 		samples = e.samples
 	}
 	x.Out.Array(len(samples))
-	for _, s := range samples {
+	for _, sample := range samples {
 		x.Out.Array(2)
-		x.Out.Int(s.at)
-		x.Out.Int(s.ms)
+		x.Out.Int(sample.at)
+		x.Out.Int(sample.ms)
 	}
 }
 
-func latencyLatest(x *command.Ctx) {
-	m := monitor(x)
+func latencyLatest(s *Stats, x *command.Ctx) {
+	m := &s.Latency
 	x.Out.Array(len(m.events))
 	for _, name := range m.names() {
 		e := m.events[name]
@@ -164,38 +159,37 @@ func latencyLatest(x *command.Ctx) {
 	}
 }
 
-func latencyReset(x *command.Ctx) {
+func latencyReset(s *Stats, x *command.Ctx) {
 	var names []string
 	for _, a := range x.Args[2:] {
 		names = append(names, string(a))
 	}
-	x.Out.Int(int64(monitor(x).reset(names...)))
+	x.Out.Int(int64(s.Latency.reset(names...)))
 }
 
 // latencyHistogram answers the commands named, a container standing for its
 // subcommands, or all that were called.
-func latencyHistogram(x *command.Ctx) {
-	e := Of(x)
+func latencyHistogram(s *Stats, x *command.Ctx) {
 	type row struct {
 		name string
-		*commandStats
+		*Command
 	}
 	var rows []row
-	take := func(cmd *command.Command, s *commandStats) {
-		if s != nil && s.latency != nil {
-			rows = append(rows, row{cmd.FullName(), s})
+	take := func(cmd *command.Command, c *Command) {
+		if c != nil && c.latency != nil {
+			rows = append(rows, row{cmd.FullName(), c})
 		}
 	}
 	if len(x.Args) == 2 {
-		e.stats.called(e.table, take)
+		s.called(take)
 	}
 	for _, a := range x.Args[2:] {
-		cmd := e.table.Find(a)
+		cmd := s.table.Find(a)
 		if cmd == nil {
 			continue
 		}
 		for _, one := range append([]*command.Command{cmd}, cmd.Sub...) {
-			take(one, e.stats.known(one))
+			take(one, s.known(one))
 		}
 	}
 	x.Out.Map(len(rows))

@@ -1,10 +1,14 @@
-package engine
+package stats
 
 import (
-	"fmt"
+	"slices"
+	"strings"
 	"time"
 
+	"github.com/redoubtdb/redoubt/internal/base/printable"
+	"github.com/redoubtdb/redoubt/internal/telemetry/insight"
 	"github.com/redoubtdb/redoubt/node/command"
+	"github.com/redoubtdb/redoubt/node/internal/redact"
 	"github.com/redoubtdb/redoubt/node/resp"
 )
 
@@ -14,16 +18,13 @@ const (
 	slowArgLen = 128
 )
 
-// Slowlog keeps the newest commands that took long. The engine's lock guards it.
+// Slowlog keeps the newest commands that took long.
 type Slowlog struct {
 	SlowerThan int64 // microseconds, negative: nothing is kept
 	MaxLen     int64
 	nextID     int64
 	entries    []slowEntry // the newest last
 }
-
-// Slowlog is what SLOWLOG tells. The lock is held.
-func (e *Engine) Slowlog() *Slowlog { return &e.slowlog }
 
 type slowEntry struct {
 	id     int64
@@ -34,15 +35,14 @@ type slowEntry struct {
 	client string
 }
 
-func (l *Slowlog) takes(d time.Duration) bool {
+// Takes reports whether a command of this duration is kept.
+func (l *Slowlog) Takes(d time.Duration) bool {
 	return l.SlowerThan >= 0 && d.Microseconds() >= l.SlowerThan
 }
 
-// add keeps a command that began at now, in Unix milliseconds.
-func (l *Slowlog) add(now int64, took time.Duration, cmd *command.Command, args [][]byte, s *Session) {
-	l.entries = append(l.entries, slowEntry{
-		id: l.nextID, at: now / 1000, took: took, args: ShownArgs(cmd, args), addr: s.peer.Addr, client: s.name,
-	})
+func (l *Slowlog) add(e slowEntry) {
+	e.id = l.nextID
+	l.entries = append(l.entries, e)
 	l.nextID++
 	if over := len(l.entries) - int(min(l.MaxLen, int64(len(l.entries)))); over > 0 {
 		l.entries = append([]slowEntry(nil), l.entries[over:]...)
@@ -52,43 +52,43 @@ func (l *Slowlog) add(now int64, took time.Duration, cmd *command.Command, args 
 // ShownArgs are the arguments as people may see them: shortened, and without
 // passwords.
 func ShownArgs(cmd *command.Command, args [][]byte) []string {
-	return shownArgs(args, secrets(cmd, args), slowArgs, slowArgLen)
+	return redact.Args(args, redact.Secrets(cmd, args), slowArgs, slowArgLen)
 }
 
-func shownArgs(args [][]byte, secret func(int) bool, most, longest int) []string {
-	shown := make([]string, 0, min(len(args), most))
-	for i, a := range args {
-		switch {
-		case i == most-1 && len(args) > most:
-			return append(shown, fmt.Sprintf("... (%d more arguments)", len(args)-most+1))
-		case secret(i):
-			shown = append(shown, redacted)
-		case len(a) > longest:
-			shown = append(shown, fmt.Sprintf("%s... (%d more bytes)", a[:longest], len(a)-longest))
-		default:
-			shown = append(shown, string(a))
+// Report returns the newest entries for an observer.
+func (l *Slowlog) Report() *insight.Keys {
+	k := &insight.Keys{SlowerThan: float64(l.SlowerThan) / 1e6}
+	newest := l.entries[max(0, len(l.entries)-insight.Top):]
+	for _, s := range slices.Backward(newest) {
+		slow := insight.Slow{
+			Time: time.Unix(s.at, 0).UTC(), Took: s.took.Seconds(), Command: strings.ToUpper(s.args[0]),
+			Client: strings.TrimSpace(s.addr + " " + insight.Shown(s.client)),
 		}
+		for _, a := range s.args[1:] {
+			slow.Arguments = append(slow.Arguments, printable.Line(a))
+		}
+		k.Slow = append(k.Slow, slow)
 	}
-	return shown
+	return k
 }
 
-func slowlogRows() []*command.Command {
+func slowlogRow(with func(handler) func(*command.Ctx)) *command.Command {
 	const flags = command.Admin | command.Loading | command.Stale
-	return []*command.Command{{
+	return &command.Command{
 		Name: "slowlog", Group: "server", Since: "2.2.12", Arity: -2,
 		Sub: []*command.Command{
-			{Name: "get", Since: "2.2.12", Arity: -2, Flags: flags, Handler: slowlogGet,
+			{Name: "get", Since: "2.2.12", Arity: -2, Flags: flags, Handler: with(slowlogGet),
 				Tips: []string{"request_policy:all_nodes", "nondeterministic_output"}},
 			{Name: "len", Since: "2.2.12", Arity: 2, Flags: flags,
 				Tips:    []string{"request_policy:all_nodes", "response_policy:agg_sum", "nondeterministic_output"},
-				Handler: func(x *command.Ctx) { x.Out.Int(int64(len(Of(x).slowlog.entries))) }},
+				Handler: with(func(s *Stats, x *command.Ctx) { x.Out.Int(int64(len(s.Slowlog.entries))) })},
 			{Name: "reset", Since: "2.2.12", Arity: 2, Flags: flags,
 				Tips:    []string{"request_policy:all_nodes", "response_policy:all_succeeded"},
-				Handler: func(x *command.Ctx) { Of(x).slowlog.entries = nil; x.Out.OK() }},
+				Handler: with(func(s *Stats, x *command.Ctx) { s.Slowlog.entries = nil; x.Out.OK() })},
 			{Name: "help", Since: "6.2.0", Arity: 2, Flags: command.Loading | command.Stale,
 				Handler: func(x *command.Ctx) { x.Help(slowlogHelp...) }},
 		},
-	}}
+	}
 }
 
 var slowlogHelp = []string{
@@ -103,8 +103,8 @@ var slowlogHelp = []string{
 	"    Reset the slowlog.",
 }
 
-func slowlogGet(x *command.Ctx) {
-	l := &Of(x).slowlog
+func slowlogGet(s *Stats, x *command.Ctx) {
+	l := &s.Slowlog
 	count := int64(10)
 	switch len(x.Args) {
 	case 2:

@@ -1,0 +1,133 @@
+package stats
+
+import (
+	"bytes"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/redoubtdb/redoubt/node/command"
+)
+
+// Command holds what INFO commandstats and latencystats report for one command.
+type Command struct {
+	calls, rejected, failed uint64
+	total                   time.Duration
+	latency                 *histogram // nil before the first call that was tracked
+}
+
+// maxErrorNames bounds the names of errors that are told apart.
+const maxErrorNames = 128
+
+// of returns the numbers of a command.
+func (s *Stats) of(cmd *command.Command) *Command {
+	if n := cmd.Number(); n >= len(s.byCommand) {
+		s.byCommand = append(s.byCommand, make([]*Command, n+1-len(s.byCommand))...)
+	}
+	at := &s.byCommand[cmd.Number()]
+	if *at == nil {
+		*at = &Command{}
+	}
+	return *at
+}
+
+// known is of for a command that may not have been called: nil then.
+func (s *Stats) known(cmd *command.Command) *Command {
+	if n := cmd.Number(); n < len(s.byCommand) {
+		return s.byCommand[n]
+	}
+	return nil
+}
+
+// ErrorReply counts an error reply by the first word of it.
+func (s *Stats) ErrorReply(reply []byte) {
+	s.ErrorReplies++
+	name := reply[1:]
+	if i := bytes.IndexAny(name, " \r"); i >= 0 {
+		name = name[:i]
+	}
+	if _, known := s.errors[string(name)]; known || len(s.errors) < maxErrorNames {
+		if s.errors == nil {
+			s.errors = map[string]uint64{}
+		}
+		s.errors[string(name)]++
+	}
+}
+
+// Reject counts a request that was refused with an error reply. cmd is nil if it is unknown.
+func (s *Stats) Reject(cmd *command.Command, reply []byte) {
+	if cmd != nil {
+		s.of(cmd).rejected++
+	}
+	s.ErrorReply(reply)
+}
+
+// Count counts a command that ran and wrote reply. Its duration is given to Took or Share.
+func (s *Stats) Count(cmd *command.Command, reply []byte) *Command {
+	s.Commands++
+	c := s.of(cmd)
+	c.calls++
+	if len(reply) > 0 && reply[0] == '-' {
+		c.failed++
+		if !s.ErrorCounted {
+			s.ErrorReply(reply)
+		}
+	}
+	s.ErrorCounted = false
+	return c
+}
+
+// called calls fn for every command of the table that was called or refused, in
+// the order of their names.
+func (s *Stats) called(fn func(*command.Command, *Command)) {
+	visit := func(cmd *command.Command) {
+		if numbers := s.known(cmd); numbers != nil {
+			fn(cmd, numbers)
+		}
+	}
+	for _, cmd := range s.table.All() {
+		visit(cmd)
+		subs := slices.Clone(cmd.Sub)
+		slices.SortFunc(subs, func(a, b *command.Command) int { return strings.Compare(a.Name, b.Name) })
+		for _, sub := range subs {
+			visit(sub)
+		}
+	}
+}
+
+// CommandView is what INFO tells of a command.
+type CommandView struct {
+	Name                    string
+	Calls, Rejected, Failed uint64
+	Total                   time.Duration
+	Tracked                 bool   // it has latencies
+	Latency                 string // their percentiles
+}
+
+// ByCommand returns the commands that were called or refused, by name.
+func (s *Stats) ByCommand() (all []CommandView) {
+	s.called(func(cmd *command.Command, c *Command) {
+		v := CommandView{Name: cmd.FullName(), Calls: c.calls, Rejected: c.rejected, Failed: c.failed, Total: c.total}
+		if c.latency != nil {
+			v.Tracked, v.Latency = true, s.percentiles.of(c.latency)
+		}
+		all = append(all, v)
+	})
+	return all
+}
+
+// Errors returns the number of error replies by their first word.
+func (s *Stats) Errors() map[string]uint64 { return maps.Clone(s.errors) }
+
+// Timings returns the durations of all commands together.
+func (s *Stats) Timings() (t Timings) {
+	for _, c := range s.byCommand {
+		if c != nil && c.latency != nil {
+			for i, n := range &c.latency.counts {
+				t.h.counts[i] += n
+			}
+		}
+	}
+	return t
+}
