@@ -261,3 +261,11 @@ func (w *Writer) number(prefix byte, text []byte) {
 	w.B = append(w.B, text...)
 	w.B = append(w.B, '\r', '\n')
 }
+
+// BulkStrings writes an array of bulk strings.
+func (w *Writer) BulkStrings(all []string) {
+	w.Array(len(all))
+	for _, s := range all {
+		w.BulkString(s)
+	}
+}

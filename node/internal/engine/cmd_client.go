@@ -9,6 +9,7 @@ import (
 
 	"github.com/redoubtdb/redoubt/node/command"
 	"github.com/redoubtdb/redoubt/node/internal/pubsub"
+	"github.com/redoubtdb/redoubt/node/internal/users"
 	"github.com/redoubtdb/redoubt/node/resp"
 )
 
@@ -372,7 +373,7 @@ type killFilter struct {
 	id          *int64
 	addr, laddr *string
 	kind        *typeOfClient
-	account     *account
+	account     *users.Account
 	minAge      int64 // seconds since it connected
 	skipMe      bool
 }
@@ -397,7 +398,7 @@ func clientKill(x *command.Ctx) {
 		x.Out.OK()
 		return
 	}
-	f, err := parseKillFilter(x.Args[2:], usersOf(x))
+	f, err := parseKillFilter(x.Args[2:], Of(x).Users)
 	if err != nil {
 		x.Out.Error(err.Error())
 		return
@@ -405,7 +406,7 @@ func clientKill(x *command.Ctx) {
 	x.Out.Int(int64(me.kill(f)))
 }
 
-func parseKillFilter(args [][]byte, us *Users) (*killFilter, error) {
+func parseKillFilter(args [][]byte, us *users.Registry) (*killFilter, error) {
 	f := &killFilter{skipMe: true}
 	if len(args)%2 != 0 {
 		return nil, command.ErrSyntax
@@ -439,7 +440,7 @@ func parseKillFilter(args [][]byte, us *Users) (*killFilter, error) {
 			}
 			f.kind = &t
 		case "USER":
-			if f.account = us.all[value]; f.account == nil {
+			if f.account = us.Account(value); f.account == nil {
 				return nil, command.Error("ERR No such user '" + value + "'")
 			}
 		case "SKIPME":

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/redoubtdb/redoubt/node/command"
+	"github.com/redoubtdb/redoubt/node/internal/users"
 	"github.com/redoubtdb/redoubt/node/resp"
 )
 
@@ -53,9 +54,9 @@ func auth(x *command.Ctx) {
 	switch {
 	case len(x.Args) > 3:
 		x.SyntaxError()
-	case usersOf(x).unknown:
-		x.Error(ErrUsersUnknown)
-	case len(x.Args) == 2 && usersOf(x).def.now.Load().NoPass():
+	case Of(x).Users.Unknown():
+		x.Error(users.ErrUnknown)
+	case len(x.Args) == 2 && Of(x).Users.NoPassword():
 		x.Out.Error(errNoPassword)
 	default:
 		if name, password, _ := credentials(x.Cmd, x.Args); s.login(x, name, password) {
@@ -99,14 +100,14 @@ func hello(x *command.Ctx) {
 	}
 	switch user, password, logsIn := credentials(x.Cmd, x.Args); {
 	case !logsIn:
-	case usersOf(x).unknown:
-		x.Error(ErrUsersUnknown)
+	case Of(x).Users.Unknown():
+		x.Error(users.ErrUnknown)
 		return
 	case !s.login(x, user, password):
 		return
 	}
-	if !s.authenticated && usersOf(x).unknown {
-		x.Error(ErrUsersUnknown)
+	if !s.authenticated && Of(x).Users.Unknown() {
+		x.Error(users.ErrUnknown)
 		return
 	}
 	if !s.authenticated {

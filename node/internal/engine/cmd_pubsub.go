@@ -135,7 +135,7 @@ func listNames(k pubsub.Kind) func(*command.Ctx) {
 			x.Out.Error("ERR unknown subcommand or wrong number of arguments for '" + string(x.Args[1]) + "'. Try PUBSUB HELP.")
 			return
 		}
-		writeStrings(x, Of(x).listeners.Matching(k, pattern))
+		x.Out.BulkStrings(Of(x).listeners.Matching(k, pattern))
 	}
 }
 

@@ -166,5 +166,5 @@ func clientTrackingInfo(x *command.Ctx) {
 	x.Out.BulkString("redirect")
 	x.Out.Int(s.redirection())
 	x.Out.BulkString("prefixes")
-	writeStrings(x, prefixes)
+	x.Out.BulkStrings(prefixes)
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/redoubtdb/redoubt/node/internal/fresh"
 	"github.com/redoubtdb/redoubt/node/internal/pubsub"
 	"github.com/redoubtdb/redoubt/node/internal/stats"
+	"github.com/redoubtdb/redoubt/node/internal/users"
 	"github.com/redoubtdb/redoubt/node/keyspace"
 	"github.com/redoubtdb/redoubt/wal"
 )
@@ -36,7 +37,7 @@ type Config struct {
 type Engine struct {
 	Limits  Limits
 	Commits Commits
-	Users   *Users
+	Users   *users.Registry
 	Fresh   *fresh.Gate // of reads that must not be stale; somebody has to Run it
 
 	table   *command.Table
@@ -139,7 +140,7 @@ func New(cfg Config) *Engine {
 	e.Limits.init()
 	e.Fresh = fresh.NewGate()
 	e.evicting.init()
-	e.Users = newUsers(cfg.Table, cfg.Logger)
+	e.Users = users.New(cfg.Table, cfg.Logger)
 	e.frozen.over.L = &e.lock
 	e.ctx.Listener = e
 	e.ctx.Stats = &e.stats.Keyspace

@@ -7,11 +7,12 @@ import (
 	"github.com/redoubtdb/redoubt/node/command"
 	"github.com/redoubtdb/redoubt/node/command/commandtest"
 	"github.com/redoubtdb/redoubt/node/internal/stats"
+	"github.com/redoubtdb/redoubt/node/internal/users"
 )
 
 func TestRowsEqualRedis(t *testing.T) {
 	redis := testenv.StartRedis(t)
-	for _, rows := range [][]*command.Command{connectionRows(), transactionRows(), aclRows(), stats.Rows(nil)[:1], moduleRows(), pubSubRows()} {
+	for _, rows := range [][]*command.Command{connectionRows(), transactionRows(), users.Rows(), stats.Rows(nil)[:1], moduleRows(), pubSubRows()} {
 		commandtest.CompareRows(t, redis.Addr, rows)
 	}
 	scripts := scriptRows()

@@ -86,8 +86,7 @@ func (s *Session) permitImport(x *command.Ctx) error {
 	if u.Unrestricted() {
 		return nil
 	}
-	r := &s.e.Users.request
-	r.Set(x.Cmd, x.Args)
+	r := s.e.Users.Request(x.Cmd, x.Args)
 	if u.CheckAnyKey(r, command.KeyAccess|command.KeyUpdate) {
 		return nil
 	}

@@ -44,7 +44,7 @@ func (s *Session) slowsLogin(cmd *command.Command, args [][]byte) bool {
 		return false
 	}
 	now := time.Now()
-	wait := s.e.Users.failures.Wait(logins.NewAttempt(s.peer.Addr, name, password), now, s.slowed)
+	wait := s.e.Users.Failures.Wait(logins.NewAttempt(s.peer.Addr, name, password), now, s.slowed)
 	if s.slowed = wait > 0; s.slowed {
 		// Chance decides who of an address is next, so that nobody is always too late.
 		s.client.Sleep(now.Add(wait + rand.N(logins.Interval)))
@@ -56,20 +56,20 @@ func (s *Session) slowsLogin(cmd *command.Command, args [][]byte) bool {
 func (s *Session) login(x *command.Ctx, name, password []byte) bool {
 	us, now := s.e.Users, time.Now()
 	attempt := logins.NewAttempt(s.peer.Addr, name, password)
-	if us.failures.Wait(attempt, now, true) > 0 { // it could not wait, as in a transaction
+	if us.Failures.Wait(attempt, now, true) > 0 { // it could not wait, as in a transaction
 		x.Error(errTooManyLogins)
 		return false
 	}
-	user := us.get(string(name))
+	user := us.Get(string(name))
 	if !user.Authenticate(password) {
 		s.logDenial(acl.DeniedAuth, string(x.Args[0]), string(name), x.Args)
-		if total, tell := us.failures.Failed(attempt, now); tell > 0 {
+		if total, tell := us.Failures.Failed(attempt, now); tell > 0 {
 			s.auditLogin(user, tell, total)
 		}
 		x.Error(errWrongPass)
 		return false
 	}
-	us.failures.Succeeded(attempt, now)
-	s.account, s.authenticated = us.all[user.Name()], true
+	us.Failures.Succeeded(attempt, now)
+	s.account, s.authenticated = us.Account(user.Name()), true
 	return true
 }

@@ -2,6 +2,7 @@ package engine
 
 import (
 	"github.com/redoubtdb/redoubt/internal/storage/level"
+	"github.com/redoubtdb/redoubt/node/internal/users"
 	"github.com/redoubtdb/redoubt/wal"
 )
 
@@ -13,12 +14,12 @@ func (e *Engine) madeBy(cause wal.Cause) {
 }
 
 // madeByClient is madeBy of a client's command, which it sent as the user of an account.
-func (e *Engine) madeByClient(s *Session, as *account) {
+func (e *Engine) madeByClient(s *Session, as *users.Account) {
 	if e.unit.Empty() || e.ctx.Level < level.Encryption {
 		return
 	}
 	e.unit.Origin = wal.Origin{Cause: wal.ByClient, Client: s.name, Address: s.peer.Addr}
-	if user := as.now.Load(); user != nil { // or it was removed just now
+	if user := as.User(); user != nil { // or it was removed just now
 		e.unit.Origin.User = user.Name()
 	}
 }

@@ -5,10 +5,11 @@ import (
 
 	"github.com/redoubtdb/redoubt/node/acl"
 	"github.com/redoubtdb/redoubt/node/command"
+	"github.com/redoubtdb/redoubt/node/internal/users"
 )
 
 // user is what the client may do at this moment.
-func (s *Session) user() *acl.User { return s.account.now.Load() }
+func (s *Session) user() *acl.User { return s.account.User() }
 
 // mustAuthenticate tells whether the client may do nothing before AUTH. It changes with
 // the default user.
@@ -23,8 +24,7 @@ func (s *Session) check(cmd *command.Command, args [][]byte) acl.Verdict {
 	if u.Unrestricted() {
 		return acl.Verdict{}
 	}
-	r := &s.e.Users.request
-	r.Set(cmd, args)
+	r := s.e.Users.Request(cmd, args)
 	v := u.Check(r)
 	switch v.Reason {
 	case acl.Allowed:
@@ -40,25 +40,9 @@ func (s *Session) check(cmd *command.Command, args [][]byte) acl.Verdict {
 // permit is check with the error to answer.
 func (s *Session) permit(cmd *command.Command, args [][]byte) error {
 	if v := s.check(cmd, args); v.Reason != acl.Allowed {
-		return command.Error("NOPERM " + denial(v, s.user(), cmd, nil))
+		return command.Error("NOPERM " + users.Denial(v, s.user(), cmd, nil))
 	}
 	return nil
-}
-
-// denial says why a request is denied. With the request's arguments it names what was
-// not allowed, which may be somebody else's key.
-func denial(v acl.Verdict, u *acl.User, cmd *command.Command, args [][]byte) string {
-	switch {
-	case v.Reason == acl.DeniedCommand:
-		return "User " + u.Name() + " has no permissions to run the '" + cmd.FullName() + "' command"
-	case v.Reason == acl.DeniedKey && args == nil:
-		return "No permissions to access a key"
-	case v.Reason == acl.DeniedKey:
-		return "User " + u.Name() + " has no permissions to access the '" + string(args[v.Arg]) + "' key"
-	case args == nil:
-		return "No permissions to access a channel"
-	}
-	return "User " + u.Name() + " has no permissions to access the '" + string(args[v.Arg]) + "' channel"
 }
 
 // whyNotAnyMore ends the answer to a queued command that is no longer allowed.
@@ -84,8 +68,7 @@ func (s *Session) MayReadAnyKey(x *command.Ctx) bool {
 	if u.Unrestricted() {
 		return true
 	}
-	r := &s.e.Users.request
-	r.Set(x.Cmd, x.Args)
+	r := s.e.Users.Request(x.Cmd, x.Args)
 	return u.CheckAnyKey(r, command.KeyAccess)
 }
 
@@ -99,7 +82,7 @@ func (s *Session) logDenial(why acl.Reason, object, user string, args [][]byte) 
 		where = acl.InScript
 	}
 	now := time.Now()
-	s.e.Users.log.Add(acl.Entry{
+	s.e.Users.Log.Add(acl.Entry{
 		Reason: why, Context: where, Object: object, User: user,
 		Client: s.describe(now, args), Updated: now.UnixMilli(),
 	})

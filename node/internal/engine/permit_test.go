@@ -15,13 +15,12 @@ func BenchmarkPermit(b *testing.B) {
 	}
 	for _, rules := range []string{"~* &* +@all", "~user:* &* +@all", "~a:* ~b:* (~user:* +@read)"} {
 		b.Run(rules, func(b *testing.B) {
-			u, err := e.Users.grammar.ParseRules("u", "on nopass "+rules)
+			account, err := e.Users.Unlisted("u", "on nopass "+rules)
 			if err != nil {
 				b.Fatal(err)
 			}
-			e.Users.put(u)
 			s := e.NewSession(1, Peer{}, nil)
-			s.account = e.Users.all["u"]
+			s.account = account
 			b.ReportAllocs()
 			for b.Loop() {
 				if err := s.permit(cmd, args); err != nil {

@@ -3,13 +3,14 @@ package engine
 import (
 	"github.com/redoubtdb/redoubt/node/command"
 	"github.com/redoubtdb/redoubt/node/internal/stats"
+	"github.com/redoubtdb/redoubt/node/internal/users"
 )
 
 // Rows are the commands about clients, users, transactions and what was executed.
 func Rows() []*command.Command {
 	var all []*command.Command
 	for _, rows := range [][]*command.Command{
-		connectionRows(), transactionRows(), clientRows(), aclRows(), stats.Rows(func(x *command.Ctx) *stats.Stats { return &Of(x).stats }),
+		connectionRows(), transactionRows(), clientRows(), users.Rows(), stats.Rows(func(x *command.Ctx) *stats.Stats { return &Of(x).stats }),
 		moduleRows(), monitorRows(), pubSubRows(), scriptRows(), functionRows(), importRows(),
 	} {
 		all = append(all, rows...)

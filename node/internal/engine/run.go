@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/redoubtdb/redoubt/node/command"
+	"github.com/redoubtdb/redoubt/node/internal/users"
 	"github.com/redoubtdb/redoubt/node/resp"
 )
 
@@ -197,8 +198,8 @@ func (e *Engine) admit(s *Session, cmd *command.Command, args [][]byte) error {
 	data := flags&(command.Write|command.ReadOnly) != 0
 	switch {
 	case cmd.Flags&command.NoAuth == 0 && s.mustAuthenticate():
-		if e.Users.unknown {
-			return ErrUsersUnknown // nobody could authenticate
+		if e.Users.Unknown() {
+			return users.ErrUnknown // nobody could authenticate
 		}
 		return errNoAuth
 	case s.tx != nil && cmd.Flags&command.NoMulti != 0:

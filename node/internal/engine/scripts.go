@@ -10,6 +10,7 @@ import (
 	"github.com/redoubtdb/redoubt/node/acl"
 	"github.com/redoubtdb/redoubt/node/command"
 	"github.com/redoubtdb/redoubt/node/internal/script"
+	"github.com/redoubtdb/redoubt/node/internal/users"
 	"github.com/redoubtdb/redoubt/node/resp"
 )
 
@@ -269,7 +270,7 @@ func (r *scriptRun) admit(args [][]byte) (*command.Command, error) {
 		return cmd, command.Error("ERR This Redis command is not allowed from script")
 	}
 	if v := r.by.check(cmd, args); v.Reason != acl.Allowed {
-		return cmd, command.Error("ERR ACL failure in script: " + denial(v, r.by.user(), cmd, nil))
+		return cmd, command.Error("ERR ACL failure in script: " + users.Denial(v, r.by.user(), cmd, nil))
 	}
 	switch {
 	case r.readOnly && cmd.Flags&(command.Write|command.MayReplicate) != 0:

@@ -7,6 +7,7 @@ import (
 
 	"github.com/redoubtdb/redoubt/node/command"
 	"github.com/redoubtdb/redoubt/node/internal/fresh"
+	"github.com/redoubtdb/redoubt/node/internal/users"
 	"github.com/redoubtdb/redoubt/node/resp"
 )
 
@@ -93,7 +94,7 @@ type state struct {
 	name          string
 	libName       string
 	libVer        string
-	account       *account // whom it is logged in as
+	account       *users.Account // whom it is logged in as
 	authenticated bool
 	readonly      bool // READONLY was sent: reads from a replica are accepted
 	noTouch       bool // CLIENT NO-TOUCH ON
@@ -124,7 +125,7 @@ func (e *Engine) NewSession(id int64, p Peer, c Client) *Session {
 }
 
 func (e *Engine) newState() state {
-	return state{proto: 2, account: e.Users.def, authenticated: e.Users.Open()}
+	return state{proto: 2, account: e.Users.Default(), authenticated: e.Users.Open()}
 }
 
 // SessionOf is the session of the client whose command runs.

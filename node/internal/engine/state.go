@@ -147,7 +147,7 @@ func (s *Session) takeSettings(rest *state) State {
 	if rest.reply == replyOff {
 		st.Silent, rest.reply = true, replyOn
 	}
-	if user := take(&rest.account).now.Load(); take(&rest.authenticated) {
+	if user := take(&rest.account).User(); take(&rest.authenticated) {
 		st.User, st.Credentials = user.Name(), credentialsOf(user)
 	}
 	return st
@@ -276,7 +276,7 @@ func (s *Session) continueAs(st State) error {
 	if st.User == "" {
 		return nil
 	}
-	switch user := s.e.Users.get(st.User); {
+	switch user := s.e.Users.Get(st.User); {
 	case user == nil:
 		return errors.New("the client's user is not known here")
 	case !user.Enabled():
@@ -284,7 +284,7 @@ func (s *Session) continueAs(st State) error {
 	case st.Version > 0 && !user.NoPass() && (!user.HasPasswords() || credentialsOf(user) != st.Credentials):
 		return errors.New("the client's user has other passwords here")
 	}
-	s.account, s.authenticated = s.e.Users.all[st.User], true
+	s.account, s.authenticated = s.e.Users.Account(st.User), true
 	return nil
 }
 

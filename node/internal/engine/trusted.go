@@ -8,11 +8,9 @@ const trustedUser = "(import)"
 func (s *Session) Trust() error {
 	s.e.lock.Lock()
 	defer s.e.lock.Unlock()
-	user, err := s.e.Users.grammar.ParseRules(trustedUser, "on ~* &* +@all")
-	if err != nil {
-		return err
+	account, err := s.e.Users.Unlisted(trustedUser, "on ~* &* +@all")
+	if err == nil {
+		s.account, s.authenticated = account, true
 	}
-	s.account, s.authenticated = &account{}, true
-	s.account.now.Store(user)
-	return nil
+	return err
 }

@@ -107,7 +107,7 @@ func (e *Engine) View() *View {
 	}
 	v.Functions = e.libraries().view(e.ks.Libraries())
 	for _, r := range []acl.Reason{acl.DeniedAuth, acl.DeniedCommand, acl.DeniedKey, acl.DeniedChannel} {
-		v.Denied[r] = e.Users.log.Denied(r)
+		v.Denied[r] = e.Users.Log.Denied(r)
 	}
 	for i := range e.ks.NumDBs() {
 		db := e.ks.DB(i)

@@ -1,4 +1,4 @@
-package engine
+package users
 
 import (
 	"crypto/rand"
@@ -9,7 +9,24 @@ import (
 	"github.com/redoubtdb/redoubt/node/command"
 )
 
-func aclRows() []*command.Command {
+// Caller is the client that sends ACL. The session of a command's Ctx implements it.
+type Caller interface {
+	// Users returns the node's users.
+	Users() *Registry
+	// UserName is the user that the client is logged in as.
+	UserName() string
+	// UsersChanged disconnects the clients that a change has left without the rights they are using.
+	UsersChanged(Removed)
+}
+
+func caller(x *command.Ctx) Caller { return x.Session.(Caller) }
+
+// Rows is the command ACL.
+func Rows() []*command.Command {
+	const (
+		anywhere = command.NoScript | command.Loading | command.Stale
+		admin    = anywhere | command.Admin
+	)
 	row := func(name, since string, arity int, flags command.Flags, h func(*command.Ctx), tips ...string) *command.Command {
 		return &command.Command{Name: name, Since: since, Arity: arity, Flags: flags, Handler: h, Tips: tips}
 	}
@@ -21,18 +38,18 @@ func aclRows() []*command.Command {
 	return []*command.Command{{
 		Name: "acl", Group: "server", Since: "6.0.0", Arity: -2,
 		Sub: []*command.Command{
-			row("cat", "6.0.0", -2, Anywhere, aclCat),
-			secret(1, row("deluser", "6.0.0", -3, AdminAnywhere, aclDelUser, everywhere...)),
-			secret(3, row("dryrun", "7.0.0", -4, AdminAnywhere, aclDryRun)), // it may be asked about a login
-			row("genpass", "6.0.0", -2, Anywhere, aclGenPass),
-			secret(1, row("getuser", "6.0.0", 3, AdminAnywhere, aclGetUser)),
-			row("list", "6.0.0", 2, AdminAnywhere, aclList),
-			row("load", "6.0.0", 2, AdminAnywhere, aclLoad),
-			row("log", "6.0.0", -2, AdminAnywhere, aclLog),
-			row("save", "6.0.0", 2, AdminAnywhere, aclSave, everywhere...),
-			secret(1, row("setuser", "6.0.0", -3, AdminAnywhere, aclSetUser, everywhere...)),
-			row("users", "6.0.0", 2, AdminAnywhere, aclUsers),
-			row("whoami", "6.0.0", 2, Anywhere, func(x *command.Ctx) { x.Out.BulkString(SessionOf(x).user().Name()) }),
+			row("cat", "6.0.0", -2, anywhere, aclCat),
+			secret(1, row("deluser", "6.0.0", -3, admin, aclDelUser, everywhere...)),
+			secret(3, row("dryrun", "7.0.0", -4, admin, aclDryRun)), // it may be asked about a login
+			row("genpass", "6.0.0", -2, anywhere, aclGenPass),
+			secret(1, row("getuser", "6.0.0", 3, admin, aclGetUser)),
+			row("list", "6.0.0", 2, admin, aclList),
+			row("load", "6.0.0", 2, admin, aclLoad),
+			row("log", "6.0.0", -2, admin, aclLog),
+			row("save", "6.0.0", 2, admin, aclSave, everywhere...),
+			secret(1, row("setuser", "6.0.0", -3, admin, aclSetUser, everywhere...)),
+			row("users", "6.0.0", 2, admin, aclUsers),
+			row("whoami", "6.0.0", 2, anywhere, func(x *command.Ctx) { x.Out.BulkString(caller(x).UserName()) }),
 			row("help", "6.0.0", 2, command.Loading|command.Stale, func(x *command.Ctx) { x.Help(aclHelp...) }),
 		},
 	}}
@@ -69,12 +86,12 @@ var aclHelp = []string{
 
 const errNoACLFile command.Error = "ERR This Redis instance is not configured to use an ACL file. You may want to specify users via the ACL SETUSER command and then issue a CONFIG REWRITE (assuming you have a Redis configuration file set) in order to store users in the Redis configuration."
 
-func usersOf(x *command.Ctx) *Users { return Of(x).Users }
+func usersOf(x *command.Ctx) *Registry { return caller(x).Users() }
 
 // mayChangeUsers answers an error when the users are not the node's own.
 func mayChangeUsers(x *command.Ctx) bool {
 	if usersOf(x).managed {
-		x.Error(ErrManagedUsers)
+		x.Error(ErrManaged)
 		return false
 	}
 	return true
@@ -101,7 +118,7 @@ func aclSetUser(x *command.Ctx) {
 		x.Out.Error("ERR Usernames can't contain spaces or null characters")
 		return
 	}
-	u := us.get(name)
+	u := us.Get(name)
 	if u == nil {
 		u = us.grammar.New(name)
 	}
@@ -115,7 +132,7 @@ func aclSetUser(x *command.Ctx) {
 		return
 	}
 	us.put(changed)
-	Of(x).cutStrayListeners(SessionOf(x))
+	caller(x).UsersChanged(nil)
 	x.Out.OK()
 }
 
@@ -123,23 +140,21 @@ func aclDelUser(x *command.Ctx) {
 	if !mayChangeUsers(x) {
 		return
 	}
+	var names []string
 	for _, name := range x.Args[2:] {
 		if string(name) == acl.Default {
 			x.Out.Error("ERR The 'default' user cannot be removed")
 			return
 		}
+		names = append(names, string(name))
 	}
-	s, removed := SessionOf(x), int64(0)
-	for _, name := range x.Args[2:] {
-		if s.e.removeUser(string(name), s) {
-			removed++
-		}
-	}
-	x.Out.Int(removed)
+	removed := usersOf(x).remove(names...)
+	caller(x).UsersChanged(removed)
+	x.Out.Int(int64(len(removed)))
 }
 
 func aclGetUser(x *command.Ctx) {
-	u := usersOf(x).get(string(x.Args[2]))
+	u := usersOf(x).Get(string(x.Args[2]))
 	if u == nil {
 		x.Out.Null()
 		return
@@ -153,7 +168,7 @@ func aclGetUser(x *command.Ctx) {
 		w.BulkString(f)
 	}
 	w.BulkString("passwords")
-	writeStrings(x, u.Passwords())
+	x.Out.BulkStrings(u.Passwords())
 	describe := func(d acl.Description) {
 		for _, field := range [][2]string{{"commands", d.Commands}, {"keys", d.Keys}, {"channels", d.Channels}} {
 			w.BulkString(field[0])
@@ -170,23 +185,16 @@ func aclGetUser(x *command.Ctx) {
 	}
 }
 
-func writeStrings(x *command.Ctx, all []string) {
-	x.Out.Array(len(all))
-	for _, s := range all {
-		x.Out.BulkString(s)
-	}
-}
-
 func aclList(x *command.Ctx) {
 	us := usersOf(x)
 	names := us.names()
 	for i, name := range names {
-		names[i] = "user " + name + " " + us.get(name).Describe()
+		names[i] = "user " + name + " " + us.Get(name).Describe()
 	}
-	writeStrings(x, names)
+	x.Out.BulkStrings(names)
 }
 
-func aclUsers(x *command.Ctx) { writeStrings(x, usersOf(x).names()) }
+func aclUsers(x *command.Ctx) { x.Out.BulkStrings(usersOf(x).names()) }
 
 func aclLoad(x *command.Ctx) {
 	us := usersOf(x)
@@ -198,7 +206,7 @@ func aclLoad(x *command.Ctx) {
 		x.Out.Error("ERR " + err.Error())
 		return
 	}
-	Of(x).replaceUsers(all, SessionOf(x))
+	caller(x).UsersChanged(us.Replace(all))
 	x.Out.OK()
 }
 
@@ -218,7 +226,7 @@ func aclSave(x *command.Ctx) {
 func aclCat(x *command.Ctx) {
 	switch len(x.Args) {
 	case 2:
-		writeStrings(x, command.CatNames())
+		x.Out.BulkStrings(command.CatNames())
 		return
 	case 3:
 	default:
@@ -238,7 +246,7 @@ func aclCat(x *command.Ctx) {
 			}
 		}
 	}
-	writeStrings(x, names)
+	x.Out.BulkStrings(names)
 }
 
 // unknownACL answers what Redis answers to a subcommand with too many arguments.
@@ -273,7 +281,7 @@ func aclGenPass(x *command.Ctx) {
 }
 
 func aclLog(x *command.Ctx) {
-	log, count := &usersOf(x).log, int64(10)
+	log, count := &usersOf(x).Log, int64(10)
 	switch {
 	case len(x.Args) > 3:
 		unknownACL(x)
@@ -311,7 +319,7 @@ func aclLog(x *command.Ctx) {
 
 func aclDryRun(x *command.Ctx) {
 	us, name := usersOf(x), string(x.Args[2])
-	u := us.get(name)
+	u := us.Get(name)
 	if u == nil {
 		x.Out.Error("ERR User '" + name + "' not found")
 		return
@@ -326,9 +334,8 @@ func aclDryRun(x *command.Ctx) {
 		x.Out.Error(err.Error())
 		return
 	}
-	us.request.Set(cmd, args)
-	if v := u.Check(&us.request); v.Reason != acl.Allowed {
-		x.Out.BulkString(denial(v, u, cmd, args))
+	if v := u.Check(us.Request(cmd, args)); v.Reason != acl.Allowed {
+		x.Out.BulkString(Denial(v, u, cmd, args))
 		return
 	}
 	x.Out.OK()

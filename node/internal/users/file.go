@@ -1,4 +1,4 @@
-package engine
+package users
 
 import (
 	"errors"
@@ -16,7 +16,7 @@ import (
 )
 
 // readFile reads the users of the ACL file.
-func (u *Users) readFile() (map[string]*acl.User, error) {
+func (u *Registry) readFile() (map[string]*acl.User, error) {
 	b, err := os.ReadFile(u.file)
 	if err != nil {
 		var why *os.PathError
@@ -73,7 +73,7 @@ var (
 )
 
 // Declare makes a user of a line of the configuration. Its error quotes no password.
-func (u *Users) Declare(name string, rules []string) error {
+func (u *Registry) Declare(name string, rules []string) error {
 	if !acl.ValidName(name) {
 		return errors.New("a user's name cannot have spaces")
 	}
@@ -92,7 +92,7 @@ func (u *Users) Declare(name string, rules []string) error {
 }
 
 // load makes the users of the ACL file those of a node that begins.
-func (u *Users) load() error {
+func (u *Registry) load() error {
 	all, err := u.readFile()
 	if err != nil {
 		return fmt.Errorf("users: %w", err)
@@ -105,10 +105,10 @@ func (u *Users) load() error {
 
 // save makes the ACL file what the users are now: wholly or not at all, and on disk when
 // it returns.
-func (u *Users) save() error {
+func (u *Registry) save() error {
 	var all []*acl.User
 	for _, name := range u.names() {
-		all = append(all, u.get(name))
+		all = append(all, u.Get(name))
 	}
 	text, err := u.grammar.FormatFile(all)
 	if err == nil {
