@@ -7,7 +7,7 @@ import (
 
 	"github.com/redoubtdb/redoubt/internal/storage/level"
 	"github.com/redoubtdb/redoubt/node/command"
-	"github.com/redoubtdb/redoubt/node/internal/script"
+	"github.com/redoubtdb/redoubt/node/internal/scripting"
 	"github.com/redoubtdb/redoubt/node/library"
 	"github.com/redoubtdb/redoubt/snapshot/rdb"
 )
@@ -139,15 +139,15 @@ func functionLoad(x *command.Ctx) *libraryChange {
 	if _, there := x.KS.Libraries().Get(h.Name); err == nil && there && !replace {
 		err = errLibraryThere(h.Name)
 	}
-	var lib *script.Library
+	var lib *scripting.Library
 	if err == nil {
-		lib, err = e.load(code)
+		lib, err = e.scripts.libraries.Load(code)
 	}
 	if err != nil {
 		x.Out.Error("ERR " + err.Error())
 		return nil
 	}
-	return &libraryChange{add: []*loaded{{code, lib}}, answer: func(x *command.Ctx) { x.Out.BulkString(lib.Name) }}
+	return &libraryChange{scripting.Change{Add: []*scripting.Library{lib}}, func(x *command.Ctx) { x.Out.BulkString(lib.Name) }}
 }
 
 func functionDelete(x *command.Ctx) *libraryChange {
@@ -156,7 +156,7 @@ func functionDelete(x *command.Ctx) *libraryChange {
 		x.Out.Error("ERR Library not found")
 		return nil
 	}
-	return &libraryChange{remove: name, answer: answerOK}
+	return &libraryChange{scripting.Change{Remove: name}, answerOK}
 }
 
 func functionFlush(x *command.Ctx) *libraryChange {
@@ -168,7 +168,7 @@ func functionFlush(x *command.Ctx) *libraryChange {
 	case x.KS.Libraries().Len() == 0:
 		x.Out.OK()
 	default:
-		return &libraryChange{flush: true, answer: answerOK}
+		return &libraryChange{scripting.Change{Flush: true}, answerOK}
 	}
 	return nil
 }
@@ -184,20 +184,20 @@ func functionRestore(x *command.Ctx) *libraryChange {
 	case command.EqualFold(x.Args[3], "REPLACE"):
 		replace = true
 	case command.EqualFold(x.Args[3], "FLUSH"):
-		c.flush = true
+		c.Flush = true
 	default:
 		x.Out.Error("ERR Wrong restore policy given, value should be either FLUSH, APPEND or REPLACE.")
 		return nil
 	}
 	err := rdb.RestoreLibraries(x.Args[2], func(name, code string) error {
-		for _, other := range c.add {
+		for _, other := range c.Add {
 			if other.Name == name {
 				return errLibraryThere(name)
 			}
 		}
-		lib, err := Of(x).restore(code)
+		lib, err := Of(x).scripts.libraries.Restore(code)
 		if err == nil {
-			c.add = append(c.add, &loaded{code, lib})
+			c.Add = append(c.Add, lib)
 		}
 		return err
 	})
@@ -210,8 +210,8 @@ func functionRestore(x *command.Ctx) *libraryChange {
 	case errors.Is(err, rdb.ErrCorrupt):
 		err = library.Error("failed loading the given functions payload")
 	}
-	for _, lib := range c.add {
-		if _, there := x.KS.Libraries().Get(lib.Name); err == nil && there && !replace && !c.flush {
+	for _, lib := range c.Add {
+		if _, there := x.KS.Libraries().Get(lib.Name); err == nil && there && !replace && !c.Flush {
 			err = library.Error("Library " + lib.Name + " already exists")
 		}
 	}
@@ -247,11 +247,11 @@ func functionList(x *command.Ctx) {
 	}
 	e := Of(x)
 	e.readLibraries()
-	known := e.libraries().loaded
-	var shown []*loaded
+	known := e.libraries()
+	var shown []*scripting.Library
 	for name := range x.KS.Libraries().All() {
 		if pattern == nil || command.Match(pattern, []byte(name), true) {
-			shown = append(shown, known[name])
+			shown = append(shown, known.Library(name))
 		}
 	}
 	x.Out.Array(len(shown))
@@ -260,7 +260,7 @@ func functionList(x *command.Ctx) {
 	}
 }
 
-func describeLibrary(x *command.Ctx, lib *loaded, withCode bool) {
+func describeLibrary(x *command.Ctx, lib *scripting.Library, withCode bool) {
 	w := x.Out
 	if withCode {
 		w.Map(4)
@@ -292,7 +292,7 @@ func describeLibrary(x *command.Ctx, lib *loaded, withCode bool) {
 	}
 	if withCode {
 		w.BulkString("library_code")
-		w.BulkString(lib.code)
+		w.BulkString(lib.Code)
 	}
 }
 
@@ -304,7 +304,7 @@ func functionStats(x *command.Ctx) {
 		x.Error(errBusy)
 		return
 	}
-	f := e.libraries()
+	libraries, functions := e.libraries().Len()
 	w.Map(2)
 	w.BulkString("running_script")
 	if r == nil {
@@ -327,7 +327,7 @@ func functionStats(x *command.Ctx) {
 	w.BulkString("LUA")
 	w.Map(2)
 	w.BulkString("libraries_count")
-	w.Int(int64(len(f.loaded)))
+	w.Int(int64(libraries))
 	w.BulkString("functions_count")
-	w.Int(int64(len(f.byName)))
+	w.Int(int64(functions))
 }

@@ -2,6 +2,7 @@ package engine
 
 import (
 	"github.com/redoubtdb/redoubt/node/command"
+	"github.com/redoubtdb/redoubt/node/internal/scripting"
 )
 
 func scriptRows() []*command.Command {
@@ -80,7 +81,7 @@ func scriptExists(x *command.Ctx) {
 	e := Of(x)
 	x.Out.Array(len(x.Args) - 2)
 	for _, arg := range x.Args[2:] {
-		sha := scriptName(arg)
+		sha := scripting.Name(arg)
 		if source, ok := e.scriptSource(sha); ok {
 			e.retainScript(SessionOf(x), sha, source) // the client will send only the SHA-1
 			x.Out.Int(1)
@@ -93,7 +94,7 @@ func scriptExists(x *command.Ctx) {
 
 // scriptShow answers SCRIPT SHOW. Unlike SCRIPT EXISTS, it neither pins nor logs the script.
 func scriptShow(x *command.Ctx) {
-	e, sha := Of(x), scriptName(x.Args[2])
+	e, sha := Of(x), scripting.Name(x.Args[2])
 	e.readScript(sha)
 	if source, ok := e.scriptSource(sha); ok {
 		x.Out.BulkString(source)
@@ -115,7 +116,7 @@ func scriptFlush(x *command.Ctx) {
 }
 
 func scriptLoad(x *command.Ctx) {
-	sc, err := Of(x).scriptBySource(x.Args[2])
+	sc, err := Of(x).scripts.cache.BySource(x.Args[2])
 	if err != nil {
 		x.Out.Error(err.Error())
 		return

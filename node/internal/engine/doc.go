@@ -24,7 +24,10 @@
 //	blocked, waits         clients that wait for a key, and who is served next
 //	pause, freeze          what waits until data may change again
 //	login, secrets, audit  who gets in and how fast; what is recorded of clients, and what not
-//	users, expire, monitor, slowlog, latency, view ...   by their names
+//	expire, evict, monitor, view ...   by their names
+//
+// Users, statistics, and compiled scripts and libraries are kept by the packages users, stats and
+// scripting, under the engine's lock.
 //
 // # A command
 //

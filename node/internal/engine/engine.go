@@ -183,7 +183,7 @@ func (e *Engine) adopt(ks *keyspace.Keyspace, p wal.Position) {
 	e.thaw()
 	e.retire(ks)
 	e.ks = ks
-	e.scripts.cache.clears = ks.Scripts().Clears()
+	e.scripts.clears = ks.Scripts().Clears()
 	ks.Config().LFU = e.evicting.policy.LFU()
 	e.evicting.picker.Forget()
 	e.hearOfNewKeys()

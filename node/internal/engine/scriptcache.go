@@ -1,11 +1,9 @@
 package engine
 
 import (
-	"bytes"
-
-	"github.com/redoubtdb/redoubt/internal/storage/scriptset"
 	"github.com/redoubtdb/redoubt/node/command"
 	"github.com/redoubtdb/redoubt/node/internal/script"
+	"github.com/redoubtdb/redoubt/node/internal/scripting"
 )
 
 // The script cache has two parts. The logged part is shard state (Keyspace.Scripts): every later
@@ -13,51 +11,20 @@ import (
 // compiled, including scripts that it could not log: on a replica, below level.Scripts, or while
 // the log is full. A primary logs such a script when it is next used.
 
-// maxScriptBytes bounds the source in each part. The least recently used script is evicted first.
-const maxScriptBytes = 16 << 20
-
 const errNoScript command.Error = "NOSCRIPT No matching script. Please use EVAL."
-
-// scriptCache is the local part of the script cache.
-type scriptCache struct {
-	local    scriptset.Set
-	compiled map[string]*script.Script // has the keys of local
-	pins     *pinTable
-	clears   uint64 // of the logged part, when it was last looked at
-	grown    bool   // the local part has grown in the unit under way
-	logged   bool   // so has the logged part
-	evicted  uint64
-}
-
-// clear empties the local part and releases all pins.
-func (c *scriptCache) clear() {
-	c.local.Clear()
-	c.compiled, c.pins = map[string]*script.Script{}, newPinTable()
-}
-
-// scriptName is the name of a script as the cache has it; "" if arg cannot be one.
-func scriptName(arg []byte) string {
-	if len(arg) != scriptset.SHALen {
-		return ""
-	}
-	if bytes.ContainsAny(arg, "ABCDEF") {
-		arg = bytes.ToLower(arg)
-	}
-	return string(arg)
-}
 
 // scriptSource returns the source of a cached script.
 func (e *Engine) scriptSource(sha string) (source string, ok bool) {
-	if source, ok = e.scripts.cache.local.Get(sha); ok {
-		return source, true
+	if sc := e.scripts.cache.Get(sha); sc != nil {
+		return sc.Source, true
 	}
 	return e.ks.Scripts().Get(sha)
 }
 
 // scriptBySHA returns a cached script, which it compiles if only the logged part has it.
 func (e *Engine) scriptBySHA(arg []byte) (*script.Script, error) {
-	sha := scriptName(arg)
-	if sc := e.scripts.cache.compiled[sha]; sc != nil {
+	sha := scripting.Name(arg)
+	if sc := e.scripts.cache.Get(sha); sc != nil {
 		return sc, nil
 	}
 	source, ok := e.ks.Scripts().Get(sha)
@@ -65,25 +32,7 @@ func (e *Engine) scriptBySHA(arg []byte) (*script.Script, error) {
 		e.readScript(sha)
 		return nil, errNoScript
 	}
-	return e.scripts.cache.compile(source)
-}
-
-// scriptBySource returns the script of a source, which it compiles if it is new to this node.
-func (e *Engine) scriptBySource(source []byte) (*script.Script, error) {
-	if sc := e.scripts.cache.compiled[scriptset.Sum(source)]; sc != nil {
-		return sc, nil
-	}
-	return e.scripts.cache.compile(string(source))
-}
-
-func (c *scriptCache) compile(source string) (*script.Script, error) {
-	sc, err := script.Compile(source)
-	if err != nil {
-		return nil, command.Error("ERR " + err.Error())
-	}
-	c.local.Put(sc.SHA, sc.Source)
-	c.compiled[sc.SHA], c.grown = sc, true
-	return sc, nil
+	return e.scripts.cache.Compile(source)
 }
 
 // readScript makes the unit's reply wait until the last change of a script's presence is committed.
@@ -99,8 +48,7 @@ func (e *Engine) retainScript(s *Session, sha, source string) {
 	if e.aborted != nil {
 		return
 	}
-	c := &e.scripts.cache
-	c.local.Use(sha)
+	e.scripts.cache.Use(sha)
 	s.pin(sha, int64(len(source)))
 	if e.ks.Scripts().Use(sha) {
 		e.readScript(sha)
@@ -110,31 +58,21 @@ func (e *Engine) retainScript(s *Session, sha, source string) {
 		e.ks.Scripts().Put(sha, source)
 		e.logState(command.EffectAddScript, source)
 		e.slots = append(e.slots, e.last.slot([]byte(sha)))
-		c.logged = true
+		e.scripts.logged = true
 	}
 }
 
 // trimScripts evicts scripts at the end of a unit, so that none disappears within a transaction.
 func (e *Engine) trimScripts() {
-	c := &e.scripts.cache
-	if c.grown {
-		for _, sha := range c.local.Trim(maxScriptBytes, c.pins.has) {
-			delete(c.compiled, sha)
-			if !e.ks.Scripts().Has(sha) {
-				c.evicted++
-			}
-		}
+	e.scripts.cache.Trim(e.ks.Scripts())
+	if !e.scripts.logged {
+		return
 	}
-	if c.logged {
-		for _, sha := range e.ks.Scripts().Trim(maxScriptBytes, c.pins.has) {
-			e.logState(command.EffectEvictScript, sha)
-			e.slots = append(e.slots, e.last.slot([]byte(sha)))
-			if !c.local.Has(sha) {
-				c.evicted++
-			}
-		}
+	e.scripts.logged = false
+	for _, sha := range e.scripts.cache.TrimLogged(e.ks.Scripts()) {
+		e.logState(command.EffectEvictScript, sha)
+		e.slots = append(e.slots, e.last.slot([]byte(sha)))
 	}
-	c.grown, c.logged = false, false
 }
 
 // flushScripts is SCRIPT FLUSH. A replica cannot change the logged part and leaves it.
@@ -154,19 +92,13 @@ func (e *Engine) flushScripts() error {
 
 // followScriptFlush empties the local part if an applied entry has flushed the logged one.
 func (e *Engine) followScriptFlush() {
-	if e.scripts.cache.clears != e.ks.Scripts().Clears() {
+	if e.scripts.clears != e.ks.Scripts().Clears() {
 		e.forgetScripts()
 	}
 }
 
 func (e *Engine) forgetScripts() {
-	e.scripts.cache.clear()
-	e.scripts.cache.clears = e.ks.Scripts().Clears()
+	e.scripts.cache.Clear()
+	e.scripts.clears = e.ks.Scripts().Clears()
 	e.scripts.lua = nil
-}
-
-// scriptsView reports the larger of the two parts, which mostly contains the other.
-func (e *Engine) scriptsView() ScriptsView {
-	local, logged := &e.scripts.cache.local, e.ks.Scripts()
-	return ScriptsView{Known: max(local.Len(), logged.Len()), Source: max(local.Bytes(), logged.Bytes()), Evicted: e.scripts.cache.evicted}
 }

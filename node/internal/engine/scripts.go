@@ -3,13 +3,13 @@ package engine
 import (
 	"context"
 	"errors"
-	"log/slog"
 	"sync"
 	"time"
 
 	"github.com/redoubtdb/redoubt/node/acl"
 	"github.com/redoubtdb/redoubt/node/command"
 	"github.com/redoubtdb/redoubt/node/internal/script"
+	"github.com/redoubtdb/redoubt/node/internal/scripting"
 	"github.com/redoubtdb/redoubt/node/internal/users"
 	"github.com/redoubtdb/redoubt/node/resp"
 )
@@ -20,16 +20,16 @@ import (
 
 // scripts is what the engine keeps of them. The lock guards it.
 type scripts struct {
-	cache       scriptCache
-	lua         *script.Interpreter // nil: none was needed yet
-	client      *Session            // whose commands are those of scripts
-	funcs       functions
-	loader      *script.Loader // of the functions; nil: none was needed yet
-	loaderLimit int64          // its limit on memory
-	run         *scriptRun     // under way
-	spare       *scriptRun     // for the next one
-	slow        *scriptRun     // run, once it has taken its time and others are let in, see slowscript.go
-	over        sync.Cond      // slow has become nil
+	cache     scripting.Cache
+	clears    uint64 // of the logged scripts, when they were last looked at
+	logged    bool   // a script was logged in the unit under way
+	libraries *scripting.Libraries
+	lua       *script.Interpreter // nil: none was needed yet
+	client    *Session            // whose commands are those of scripts
+	run       *scriptRun          // under way
+	spare     *scriptRun          // for the next one
+	slow      *scriptRun          // run, once it has taken its time and others are let in, see slowscript.go
+	over      sync.Cond           // slow has become nil
 
 	allowAll  bool  // DEBUG SET-DISABLE-DENY-SCRIPTS
 	busyAfter int64 // milliseconds after which a script is slow, 0: never; busy-reply-threshold
@@ -39,7 +39,8 @@ func (e *Engine) initScripts() {
 	e.scripts.busyAfter = 5000
 	e.scripts.over.L = &e.lock
 	e.scripts.client = e.NewSession(0, Peer{Addr: "lua"}, nil)
-	e.scripts.cache.clear()
+	e.scripts.cache.Clear()
+	e.scripts.libraries = scripting.NewLibraries(e.log, e.Limits.Script.Load)
 }
 
 // ScriptBusyAfter is the parameter busy-reply-threshold. The lock is held.
@@ -60,7 +61,7 @@ func eval(x *command.Ctx, readOnly, bySum bool) {
 	if !ok || !keysFit(x, keys) {
 		return
 	}
-	find := e.scriptBySource
+	find := e.scripts.cache.BySource
 	if bySum {
 		find = e.scriptBySHA
 	}
@@ -148,8 +149,8 @@ func (e *Engine) declared(cmd *command.Command, what []byte) script.Flags {
 		}
 		return 0
 	}
-	sha := scriptName(what)
-	if sc := e.scripts.cache.compiled[sha]; sc != nil {
+	sha := scripting.Name(what)
+	if sc := e.scripts.cache.Get(sha); sc != nil {
 		return sc.Flags
 	}
 	if source, ok := e.ks.Scripts().Get(sha); ok {
@@ -324,12 +325,7 @@ func (r *scriptRun) Allowed(args [][]byte) (allowed, known bool) {
 }
 
 // Log implements script.Host.
-func (r *scriptRun) Log(level int, message string) { r.e.logScript(level, message, r.name) }
-
-// logScript logs what a script has to say.
-func (e *Engine) logScript(level int, message, name string) {
-	e.log.Log(context.Background(), [...]slog.Level{slog.LevelDebug, slog.LevelDebug, slog.LevelInfo, slog.LevelWarn}[level], message, "script", name)
-}
+func (r *scriptRun) Log(level int, message string) { scripting.Log(r.e.log, level, message, r.name) }
 
 // errScriptKilled is why a script ends that SCRIPT KILL was for.
 const errScriptKilled script.Error = "Script killed by user with SCRIPT KILL..."

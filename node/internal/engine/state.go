@@ -5,7 +5,6 @@ import (
 	"encoding/hex"
 	"errors"
 	"fmt"
-	"maps"
 	"reflect"
 	"slices"
 	"strings"
@@ -192,13 +191,13 @@ func (s *Session) pinnedScripts() (*PinnedScripts, error) {
 	if p == nil {
 		return nil, nil
 	}
-	shas := slices.Collect(maps.Keys(p.sizes))
+	shas := p.SHAs()
 	for _, sha := range shas {
 		if !s.e.ks.Scripts().Has(sha) {
 			return nil, errors.New("it has used a script that is not in the log")
 		}
 	}
-	return &PinnedScripts{SHAs: shas, Incomplete: p.incomplete}, nil
+	return &PinnedScripts{SHAs: shas, Incomplete: p.Incomplete}, nil
 }
 
 // detachSubscribers stops delivery to the subscribers that follow the primary, once its term has

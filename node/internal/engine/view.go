@@ -5,6 +5,7 @@ import (
 	"github.com/redoubtdb/redoubt/node/acl"
 	"github.com/redoubtdb/redoubt/node/command"
 	"github.com/redoubtdb/redoubt/node/internal/pubsub"
+	"github.com/redoubtdb/redoubt/node/internal/scripting"
 	"github.com/redoubtdb/redoubt/node/internal/stats"
 	"github.com/redoubtdb/redoubt/wal"
 )
@@ -30,8 +31,8 @@ type View struct {
 	Expiry    stats.Expiry
 	Watches   WatchesView
 
-	Scripts   ScriptsView
-	Functions FunctionsView
+	Scripts   scripting.CacheView
+	Functions scripting.LibrariesView
 	PubSub    PubSubView
 	Caching   TrackingView
 
@@ -61,23 +62,8 @@ type DBView struct {
 	KeysMemory, ExpiresMemory int64 // of the tables that find them
 }
 
-// ScriptsView is what INFO tells of Lua scripts.
-type ScriptsView struct {
-	Known   int    // how many are kept
-	Evicted uint64 // how many were forgotten for want of room
-	Source  int64  // bytes of their source
-	Held    int64  // bytes that the last one held, when it was last measured
-}
-
 // PubSubView is how many names clients listen to, and how many clients do.
 type PubSubView struct{ Channels, Patterns, Shard, Clients int }
-
-// FunctionsView is what INFO tells of functions.
-type FunctionsView struct {
-	Libraries, Functions int
-	Source               int64 // bytes that the libraries take
-	Held                 int64 // bytes that they held in their last calls, when it was last measured
-}
 
 // TrackingView is what INFO tells of client-side caching.
 type TrackingView struct{ Clients, Keys, Items, Prefixes int }
@@ -92,7 +78,7 @@ func (e *Engine) View() *View {
 		Waits:   e.waits.view(), Importing: e.Importing(), Expiry: e.stats.Expiry,
 		MaxMemoryPolicy: e.evicting.policy.String(), Dataset: e.ks.MemoryUsed(), Arena: e.ks.ArenaStats(),
 	}
-	v.Scripts = e.scriptsView()
+	v.Scripts = e.scripts.cache.View(e.ks.Scripts())
 	v.Caching.Clients = len(e.caches.trackers)
 	v.Caching.Keys, v.Caching.Items, v.Caching.Prefixes = e.caches.table.Size()
 	v.PubSub = PubSubView{e.listeners.Names(pubsub.Channel), e.listeners.Names(pubsub.Pattern), e.listeners.Names(pubsub.Shard), e.listeners.Len()}
@@ -105,7 +91,7 @@ func (e *Engine) View() *View {
 	if e.scripts.lua != nil {
 		v.Scripts.Held = e.scripts.lua.Held()
 	}
-	v.Functions = e.libraries().view(e.ks.Libraries())
+	v.Functions = e.libraries().View(e.ks.Libraries())
 	for _, r := range []acl.Reason{acl.DeniedAuth, acl.DeniedCommand, acl.DeniedKey, acl.DeniedChannel} {
 		v.Denied[r] = e.Users.Log.Denied(r)
 	}

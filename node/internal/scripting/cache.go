@@ -1,0 +1,112 @@
+// Package scripting keeps what a node knows of scripts between their runs: the cache of compiled
+// scripts, the pins that connections hold on them, and the loaded function libraries.
+//
+// Both have a counterpart in the keyspace, which is logged and which the callers pass in: the
+// sources of the scripts that every primary must know, and those of the libraries. The package
+// knows nothing of sessions or the log, and takes no lock: the engine's lock guards it.
+package scripting
+
+import (
+	"bytes"
+
+	"github.com/redoubtdb/redoubt/internal/storage/scriptset"
+	"github.com/redoubtdb/redoubt/node/command"
+	"github.com/redoubtdb/redoubt/node/internal/script"
+)
+
+// maxBytes bounds the source in the cache, and in the logged set. The least recently used script
+// is evicted first.
+const maxBytes = 16 << 20
+
+// Cache holds the scripts that this node has compiled. It must be cleared before its first use.
+type Cache struct {
+	Evicted uint64 // scripts that neither the cache nor the logged set has any more
+
+	order    scriptset.Set
+	compiled map[string]*script.Script // has the keys of order
+	pins     *pinTable
+	grown    bool // since the last Trim
+}
+
+// Clear empties the cache and releases all pins.
+func (c *Cache) Clear() {
+	c.order.Clear()
+	c.compiled, c.pins = map[string]*script.Script{}, &pinTable{counts: map[string]int{}}
+}
+
+// Name is the name of a script as the cache has it; "" if arg cannot be one.
+func Name(arg []byte) string {
+	if len(arg) != scriptset.SHALen {
+		return ""
+	}
+	if bytes.ContainsAny(arg, "ABCDEF") {
+		arg = bytes.ToLower(arg)
+	}
+	return string(arg)
+}
+
+// Get returns the script of a name, or nil.
+func (c *Cache) Get(sha string) *script.Script { return c.compiled[sha] }
+
+// Use makes a script the most recently used.
+func (c *Cache) Use(sha string) { c.order.Use(sha) }
+
+// BySource returns the script of a source, which it compiles if it is new.
+func (c *Cache) BySource(source []byte) (*script.Script, error) {
+	if sc := c.compiled[scriptset.Sum(source)]; sc != nil {
+		return sc, nil
+	}
+	return c.Compile(string(source))
+}
+
+// Compile adds a script. Its error is a reply.
+func (c *Cache) Compile(source string) (*script.Script, error) {
+	sc, err := script.Compile(source)
+	if err != nil {
+		return nil, command.Error("ERR " + err.Error())
+	}
+	c.order.Put(sc.SHA, sc.Source)
+	c.compiled[sc.SHA], c.grown = sc, true
+	return sc, nil
+}
+
+// Trim evicts unpinned scripts until the cache is within its bound.
+func (c *Cache) Trim(logged *scriptset.Set) {
+	if c.grown {
+		c.trim(logged)
+	}
+}
+
+func (c *Cache) trim(logged *scriptset.Set) {
+	c.grown = false
+	for _, sha := range c.order.Trim(maxBytes, c.pins.has) {
+		delete(c.compiled, sha)
+		if !logged.Has(sha) {
+			c.Evicted++
+		}
+	}
+}
+
+// TrimLogged is Trim for the logged set. It returns what it has evicted, for the caller to log.
+func (c *Cache) TrimLogged(logged *scriptset.Set) []string {
+	evicted := logged.Trim(maxBytes, c.pins.has)
+	for _, sha := range evicted {
+		if !c.order.Has(sha) {
+			c.Evicted++
+		}
+	}
+	return evicted
+}
+
+// CacheView is what INFO reports of scripts.
+type CacheView struct {
+	Known   int    // how many are kept
+	Evicted uint64 // how many were evicted
+	Source  int64  // bytes of their source
+	Held    int64  // bytes that the last one held, when it was last measured; the caller's to set
+}
+
+// View reports the larger of the cache and the logged set, which mostly contains the other.
+func (c *Cache) View(logged *scriptset.Set) CacheView {
+	return CacheView{Known: max(c.order.Len(), logged.Len()), Source: max(c.order.Bytes(), logged.Bytes()), Evicted: c.Evicted}
+}
