@@ -73,11 +73,11 @@ func judgeAppend(e *wal.Entry, createRev, sealedRev int64, a appendAnswer) (verd
 	case a.entry != nil:
 		return impossible, fmt.Errorf("%w: etcd holds %v under our own epoch, not %v", wal.ErrCorrupt, a.entry.Position(), e.Position())
 	case a.sealed == nil:
-		return impossible, fmt.Errorf("%w: sealed pointer is gone", wal.ErrCorrupt)
+		return impossible, fmt.Errorf("%w: the sealed pointer is missing", wal.ErrCorrupt)
 	case a.sealed.rev < sealedRev:
-		return impossible, putBack("the sealed pointer is of revision %d, and was of %d", a.sealed.rev, sealedRev)
+		return impossible, putBack("the sealed pointer has revision %d, but had revision %d before", a.sealed.rev, sealedRev)
 	case a.sealed.rev == sealedRev:
-		return impossible, putBack("the log has no entry %d any more, or lacks a piece of the next", e.Seq-1)
+		return impossible, putBack("the log no longer has entry %d, or lacks a piece of the next entry", e.Seq-1)
 	case a.sealed.Seq < e.Seq:
 		return askAgain, nil
 	}
@@ -87,7 +87,7 @@ func judgeAppend(e *wal.Entry, createRev, sealedRev int64, a appendAnswer) (verd
 
 // putBack is the error that etcd has forgotten what it had confirmed to this term.
 func putBack(format string, args ...any) error {
-	return fmt.Errorf("%w: etcd was put back to an earlier state: %w", ErrDiverged, fmt.Errorf(format, args...))
+	return fmt.Errorf("%w: etcd was put back to an earlier state (restored from a backup): %w", ErrDiverged, fmt.Errorf(format, args...))
 }
 
 // Append makes e, which must continue the log's tail under this epoch, the next
@@ -157,7 +157,7 @@ func (t *Term) follows(e *wal.Entry) error {
 	tail := t.Tail()
 	switch {
 	case e.Epoch != t.epoch:
-		return fmt.Errorf("%w: entry %d has epoch %d, the term is %d", wal.ErrEpoch, e.Seq, e.Epoch, t.epoch)
+		return fmt.Errorf("%w: entry %d has epoch %d, but the term has epoch %d", wal.ErrEpoch, e.Seq, e.Epoch, t.epoch)
 	case e.Seq != tail.Seq+1:
 		return fmt.Errorf("%w: entry %d does not follow %v", wal.ErrGap, e.Seq, tail)
 	case e.Prev != tail.Chain:
@@ -202,9 +202,9 @@ func (t *Term) commit(ctx context.Context, e *wal.Entry, key string, value []byt
 			return fmt.Errorf("append entry %d: %w", e.Seq, err)
 		}
 		t.unsure = true
-		t.s.log.Log(ctx, level(&b), "outcome of append unknown, asking", "seq", e.Seq, "try", try, "err", err)
+		t.s.log.Log(ctx, level(&b), "outcome of append unknown, retrying", "seq", e.Seq, "try", try, "err", err)
 		if cause := backoff.Sleep(ctx, b.Next()); cause != nil {
-			return t.ended(cause, fmt.Sprintf("append: outcome of entry %d unknown after %d tries: %v", e.Seq, try, err))
+			return t.ended(cause, fmt.Sprintf("append: outcome of entry %d unknown after %d attempts: %v", e.Seq, try, err))
 		}
 	}
 }

@@ -44,7 +44,7 @@ func mayLead(b ballot, applied wal.Position) error {
 	case err != nil:
 		return err
 	case b.next:
-		return fmt.Errorf("%w: applied %d, the log goes on", ErrNotCaughtUp, applied.Seq)
+		return fmt.Errorf("%w: applied %d, the log has later entries", ErrNotCaughtUp, applied.Seq)
 	}
 	return nil
 }
@@ -79,7 +79,7 @@ func (s *Shard) Campaign(ctx context.Context, c Candidate, applied wal.Position)
 			rerr = s.endTerm(rctx, l.id, newRenewal(c, l))
 		}
 		if rerr = errors.Join(rerr, s.revoke(rctx, l.id)); rerr != nil {
-			s.log.Warn("a lost campaign's lease stays until it expires", "ttl", l.ttl, "err", rerr)
+			s.log.Warn("cannot revoke the lease of a lost election; it remains until it expires", "ttl", l.ttl, "err", rerr)
 		}
 		return nil, fmt.Errorf("campaign: %w", err)
 	}
@@ -102,7 +102,7 @@ func (s *Shard) outlastPredecessor(ctx context.Context, applied wal.Position, b 
 	}
 	b.renewed = rev
 	if left > 0 {
-		s.log.Info("waiting until whoever led the shard cannot answer any more", "for", left.Round(time.Millisecond))
+		s.log.Info("waiting for the previous primary's lease to expire", "for", left.Round(time.Millisecond))
 		return b, backoff.Sleep(ctx, left)
 	}
 	return b, nil
@@ -159,7 +159,7 @@ func (s *Shard) campaignLease(ctx context.Context) (lease, error) {
 // elect votes until the outcome is known.
 func (s *Shard) elect(ctx context.Context, c Candidate, applied wal.Position, b ballot, l lease) (*Term, error) {
 	if margin(s.o.DriftMargin, l.ttl) >= l.ttl {
-		return nil, fmt.Errorf("drift margin %v leaves nothing of a lease of %v", s.o.DriftMargin, l.ttl)
+		return nil, fmt.Errorf("drift margin %v must be shorter than the lease of %v", s.o.DriftMargin, l.ttl)
 	}
 	r := newRenewal(c, l)
 	leader := clientv3.OpPut(s.k.leader, mustJSON(Leader{
@@ -196,7 +196,7 @@ func (s *Shard) elect(ctx context.Context, c Candidate, applied wal.Position, b 
 		if b.renewed != judged {
 			left, rev := s.predecessorLeft(applied, b.sealed.EpochBase)
 			if left > 0 {
-				return nil, fmt.Errorf("%w: until a moment ago, it may answer for another %v", ErrLeaderExists, left)
+				return nil, fmt.Errorf("%w: the previous primary may still serve requests for another %v", ErrLeaderExists, left)
 			}
 			judged = rev
 		}
@@ -214,7 +214,7 @@ func (s *Shard) vote(ctx context.Context, txn clientv3.Op, applied wal.Position,
 	case permanent(err):
 		return ballot{}, err
 	}
-	s.log.Log(ctx, level(wait), "outcome of campaign unknown, asking", "err", err)
+	s.log.Log(ctx, level(wait), "outcome of campaign unknown, retrying", "err", err)
 	if cause := backoff.Sleep(ctx, wait.Next()); cause != nil {
 		return ballot{}, cause
 	}
@@ -290,7 +290,7 @@ func (s *Shard) won(r renewal, applied wal.Position, b ballot, l lease, head hea
 		return nil, fmt.Errorf("%w: the campaign took longer than the lease of %v", ErrLeaseLost, l.ttl)
 	}
 	t := newTerm(s, l, r, epoch, applied, *b.sealed, head, limit)
-	s.log.Info("won the shard", "node", r.NodeID, "epoch", epoch, "tail", applied.Seq, "lease", l.ttl,
+	s.log.Info("won the shard, now the primary", "node", r.NodeID, "epoch", epoch, "tail", applied.Seq, "lease", l.ttl,
 		"took", now.since(l.sent).Round(time.Millisecond))
 	return t, nil
 }

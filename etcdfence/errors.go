@@ -10,7 +10,7 @@ var (
 	// ErrNotInitialized: the shard has no sealed pointer; Initialize makes it.
 	ErrNotInitialized = errors.New("etcdfence: shard is not initialized")
 	// ErrInitialized: the shard already exists.
-	ErrInitialized = errors.New("etcdfence: shard is initialized already")
+	ErrInitialized = errors.New("etcdfence: shard is already initialized")
 	// ErrLeaderExists: a leader key is there; its lease has not ended.
 	ErrLeaderExists = errors.New("etcdfence: shard has a leader")
 	// ErrNoLeader: nobody leads the shard.
@@ -19,7 +19,7 @@ var (
 	ErrNotCaughtUp = errors.New("etcdfence: not caught up")
 	// ErrDiverged: what was applied is not a prefix of this shard's log. It must
 	// be dropped and loaded again.
-	ErrDiverged = errors.New("etcdfence: applied state is not of this log")
+	ErrDiverged = errors.New("etcdfence: applied state has diverged from the log")
 	// ErrTrimmed: the entry asked for has left the head; read it from segments.
 	ErrTrimmed = errors.New("etcdfence: entry was trimmed from the head")
 	// ErrLeaseLost: the lease ended or its local deadline passed.

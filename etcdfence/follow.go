@@ -144,7 +144,7 @@ func onLog(pos wal.Position, sealed Sealed, at *wal.Entry) error {
 	case pos.Seq == sealed.Seq:
 		return nil
 	case at == nil:
-		return fmt.Errorf("%w: %v, the log ends before", ErrDiverged, pos)
+		return fmt.Errorf("%w: %v, the log ends before that position", ErrDiverged, pos)
 	case at.Position() != pos:
 		return fmt.Errorf("%w: %v, the log has %v", ErrDiverged, pos, at.Position())
 	}

@@ -20,27 +20,27 @@ func (s *Shard) RequestHandover(ctx context.Context, h Handover) error {
 	st, err := s.State(ctx)
 	switch {
 	case err != nil:
-		return fmt.Errorf("request hand-over: %w", err)
+		return fmt.Errorf("request planned failover: %w", err)
 	case st.Leader == nil:
-		return fmt.Errorf("request hand-over: %w", ErrNoLeader)
+		return fmt.Errorf("request planned failover: %w", ErrNoLeader)
 	case h.Epoch != 0 && h.Epoch != st.Leader.Epoch:
-		return fmt.Errorf("request hand-over: %w of epoch %d: it has ended", ErrNoLeader, h.Epoch)
+		return fmt.Errorf("request planned failover: %w of epoch %d: that term has ended", ErrNoLeader, h.Epoch)
 	case st.Leader.NodeID == h.To:
 		return nil
 	}
 	h.Epoch, h.Time = st.Leader.Epoch, time.Now().UTC()
 	var resp *clientv3.TxnResponse
-	err = s.retry(ctx, "request hand-over", func() (err error) {
+	err = s.retry(ctx, "request planned failover", func() (err error) {
 		resp, err = s.do(ctx, "put", requestTimeout, clientv3.OpTxn(
 			[]clientv3.Cmp{clientv3.Compare(clientv3.CreateRevision(s.k.leader), "=", st.Leader.Epoch-st.Sealed.EpochBase)},
 			[]clientv3.Op{clientv3.OpPut(s.k.handover, mustJSON(h), clientv3.WithLease(clientv3.LeaseID(st.Leader.LeaseID)))}, nil))
 		return err
 	})
 	if err != nil {
-		return fmt.Errorf("request hand-over: %w", err)
+		return fmt.Errorf("request planned failover: %w", err)
 	}
 	if !resp.Succeeded {
-		return fmt.Errorf("request hand-over: %w: epoch %d has ended meanwhile", ErrNoLeader, h.Epoch)
+		return fmt.Errorf("request planned failover: %w: the term of epoch %d ended during the request", ErrNoLeader, h.Epoch)
 	}
 	return nil
 }
@@ -62,7 +62,7 @@ type handoverView struct {
 func (v *handoverView) Sync(ctx context.Context) (int64, error) {
 	resp, err := v.s.read(ctx, clientv3.OpGet(v.s.k.handover))
 	if err != nil {
-		return 0, fmt.Errorf("watch hand-over requests: %w", err)
+		return 0, fmt.Errorf("watch planned failover requests: %w", err)
 	}
 	return resp.Header.Revision, v.tell(kvOf(resp, 0))
 }

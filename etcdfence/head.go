@@ -104,7 +104,7 @@ func (s *Shard) contiguous(hp headPage, from uint64) error {
 	for i, kv := range hp.entries {
 		seq, ok := s.k.seq(kv.Key)
 		if want := from + uint64(i); !ok || seq != want {
-			return fmt.Errorf("%w: head has %s where entry %d belongs", wal.ErrGap, kv.Key, want)
+			return fmt.Errorf("%w: head has %s where entry %d was expected", wal.ErrGap, kv.Key, want)
 		}
 	}
 	return nil
@@ -206,7 +206,7 @@ func (s *Shard) headSizes(ctx context.Context, sealed, tail uint64) (headIndex, 
 		return head, err
 	}
 	if head.next() != tail+1 {
-		return head, fmt.Errorf("%w: head ends at %d, should end at %d", wal.ErrGap, head.next()-1, tail)
+		return head, fmt.Errorf("%w: head ends at %d, expected %d", wal.ErrGap, head.next()-1, tail)
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()

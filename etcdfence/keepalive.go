@@ -33,7 +33,7 @@ func (t *Term) keepAlive() {
 	ctx, cancel := context.WithTimeout(t.closing, t.lease.ttl)
 	defer cancel()
 	if err := t.sign(ctx); err != nil && t.closing.Err() == nil {
-		t.s.log.Warn("lease stays until it expires", "epoch", t.epoch, "err", err)
+		t.s.log.Warn("cannot release the lease; it remains until it expires", "epoch", t.epoch, "err", err)
 	}
 }
 
@@ -51,7 +51,7 @@ func (k *keeper) run(ctx context.Context) {
 			b.Reset()
 			k.replaceLease(ctx)
 		case ctx.Err() == nil:
-			t.s.log.Warn("lease not renewed, trying again", "left", t.LeaseLeft(), "err", err)
+			t.s.log.Warn("lease renewal failed, retrying", "left", t.LeaseLeft(), "err", err)
 			_ = backoff.Sleep(ctx, b.Next())
 		}
 	}
@@ -107,7 +107,7 @@ func (k *keeper) replaceLease(ctx context.Context) {
 	l, err := s.grant(ctx, k.lease.ttl)
 	switch {
 	case err != nil:
-		s.log.Debug("lease not replaced after an etcd election", "err", err)
+		s.log.Debug("cannot replace the lease after an etcd election", "err", err)
 	case l.ttl != k.lease.ttl:
 		k.lease.raftTerm = l.raftTerm // successors wait for the TTL that the term began with
 	default:

@@ -31,7 +31,7 @@ type leaderView struct {
 func (v *leaderView) Sync(ctx context.Context) (int64, error) {
 	resp, err := v.s.read(ctx, clientv3.OpGet(v.s.k.sealed), clientv3.OpGet(v.s.k.leader))
 	if err != nil {
-		return 0, fmt.Errorf("read who leads: %w", err)
+		return 0, fmt.Errorf("read the leader key: %w", err)
 	}
 	sealed, l, err := v.s.pointers(kvOf(resp, 0), kvOf(resp, 1))
 	if err != nil {

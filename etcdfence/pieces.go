@@ -75,7 +75,7 @@ func (s *Shard) joinPieces(ctx context.Context, e *wal.Entry) (*wal.Entry, error
 		case sealed.Seq >= e.Seq:
 			return nil, fmt.Errorf("%w: entry %d, sealed up to %d", ErrTrimmed, e.Seq, sealed.Seq)
 		case kvOf(resp, 1) == nil:
-			return nil, putBack("the log has no entry %d any more", e.Seq)
+			return nil, putBack("the log no longer has entry %d", e.Seq)
 		}
 		for _, kv := range resp.Responses[2].GetResponseRange().GetKvs() {
 			whole = large.Append(whole, kv.Value)

@@ -11,7 +11,7 @@ import (
 )
 
 // ErrChanged: the shard is not as it was read, or a node has begun to use it.
-var ErrChanged = errors.New("etcdfence: the shard has changed meanwhile")
+var ErrChanged = errors.New("etcdfence: the shard was modified concurrently")
 
 // Rebuild gives a shard that nobody leads another sealed pointer, in one transaction that
 // compares all that was read of it. The head stays when the pointer stays where it is in

@@ -137,7 +137,7 @@ func (r *Registration) run() {
 			signal(r.renewed)
 			continue
 		case errors.Is(err, ErrReplaced), permanent(err) && !leaseGone(err):
-			r.c.log.Error("node is not registered any more", "err", err)
+			r.c.log.Error("node is no longer registered", "err", err)
 			r.mu.Lock()
 			r.err = err
 			r.mu.Unlock()
@@ -145,7 +145,7 @@ func (r *Registration) run() {
 		}
 		if time.Since(warned) >= backoff.Max {
 			warned = time.Now()
-			r.c.log.Warn("registration not renewed, trying again", "err", err)
+			r.c.log.Warn("cannot renew the node's registration, retrying", "err", err)
 		}
 		signal(r.wake) // an update may have been lost
 		_ = backoff.Sleep(r.ctx, b.Next())
@@ -167,7 +167,7 @@ func (r *Registration) again() error {
 	}
 	old := r.lease.id
 	r.lease = l
-	r.c.log.Info("registering again, the node's lease was lost")
+	r.c.log.Info("the node's lease was lost, registering again")
 	return r.swap(clientv3.Compare(clientv3.CreateRevision(r.key()), "=", 0), old)
 }
 

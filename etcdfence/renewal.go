@@ -44,7 +44,7 @@ func parseRenewal(kv *mvccpb.KeyValue) (r renewal, err error) {
 }
 
 // errDeposed: the leader key is not the term's any more, though its lease may be.
-var errDeposed = errors.New("the leader key is gone")
+var errDeposed = errors.New("the leader key no longer exists")
 
 // writeRenewal records the renewal, once, and moves the leader key to a new lease if there is one. An etcd
 // without space takes no writes, but it deletes: then the key's absence says that the primary lives by its lease.

@@ -44,7 +44,7 @@ func (c *Cluster) retryAfter(ctx context.Context, b backoff.Backoff, what string
 		if err == nil || permanent(err) {
 			return err
 		}
-		c.log.Log(ctx, level(&b), "etcd request failed, trying again", "request", what, "err", err)
+		c.log.Log(ctx, level(&b), "etcd request failed, retrying", "request", what, "err", err)
 		if cause := backoff.Sleep(ctx, b.Next()); cause != nil {
 			return fmt.Errorf("%s: %w (last attempt: %v)", what, cause, err)
 		}

@@ -158,7 +158,7 @@ func (s *Shard) RevokeLeaderIf(ctx context.Context, dead func(Leader) bool) (rev
 	if l == nil || !dead(*l) {
 		return false, nil
 	}
-	s.log.Info("ending the term of a dead leader", "node", l.NodeID)
+	s.log.Info("ending the term of a dead primary", "node", l.NodeID)
 	if last.Lease != l.LeaseID { // it has written none, or lives by its lease alone
 		last = renewal{NodeID: l.NodeID, Address: l.Address, Lease: l.LeaseID, TTL: l.TTL}
 	}

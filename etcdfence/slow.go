@@ -40,7 +40,7 @@ func (r *slowReporter) report(ctx context.Context, s *Shard, asked string, waite
 	r.probing.Go(func() {
 		slow, leader := slowMember(s.probeMembers(ctx), asked)
 		if ctx.Err() == nil {
-			s.log.Warn("etcd is slow to renew the lease, asking all members", "slow_member", slow, "etcd_leader", leader, "waited", waited)
+			s.log.Warn("etcd is slow to renew the lease, sending renewals to all members", "slow_member", slow, "etcd_leader", leader, "waited", waited)
 		}
 	})
 }

@@ -14,7 +14,7 @@ import (
 const snapshotterTTL = 10 * time.Second
 
 // ErrSnapshotterExists: another process makes the shard's snapshots at this moment.
-var ErrSnapshotterExists = errors.New("etcdfence: somebody makes a snapshot of the shard already")
+var ErrSnapshotterExists = errors.New("etcdfence: another process is already creating a snapshot of the shard")
 
 func (k *keys) snapshotter() string { return k.shard + "snapshotter" }
 
@@ -31,7 +31,7 @@ type Snapshotter struct {
 func (s *Shard) BecomeSnapshotter(ctx context.Context, nodeID string) (*Snapshotter, error) {
 	session, err := concurrency.NewSession(s.cli, concurrency.WithTTL(int(snapshotterTTL.Seconds())), concurrency.WithContext(ctx))
 	if err != nil {
-		return nil, fmt.Errorf("begin an etcd session: %w", err)
+		return nil, fmt.Errorf("open an etcd session: %w", err)
 	}
 	p := &Snapshotter{s: s, session: session}
 	key := s.k.snapshotter()

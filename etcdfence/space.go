@@ -53,9 +53,9 @@ func (s Space) Short() bool {
 func (s Space) Remedy() string {
 	switch {
 	case s.Full:
-		return "raise --quota-backend-bytes of its members if the log needs it, then `etcdctl defrag --cluster` and `etcdctl alarm disarm`"
+		return "raise --quota-backend-bytes on the etcd members if the log needs it, then run `etcdctl defrag --cluster` and `etcdctl alarm disarm`"
 	case s.Short():
-		return "see that object storage takes the log, and what else is stored there; or raise --quota-backend-bytes of its members"
+		return "check that uploads to object storage succeed and what else is stored in etcd, or raise --quota-backend-bytes on the etcd members"
 	}
 	return ""
 }
@@ -74,7 +74,7 @@ func (s Space) with(r *clientv3.StatusResponse) Space {
 // statuses asks all members for their status, which each must answer soon.
 func statuses(ctx context.Context, cli *clientv3.Client) ([]*clientv3.StatusResponse, error) {
 	if cli.Maintenance == nil { // a client that somebody has put together
-		return nil, errors.New("read etcd's status: the client has no part for that")
+		return nil, errors.New("read etcd's status: the client has no maintenance API")
 	}
 	endpoints := cli.Endpoints()
 	if len(endpoints) == 0 {
@@ -148,13 +148,13 @@ func (t *Term) watchSpace() {
 			told = sp
 		} else if errors.Is(err, rpctypes.ErrPermissionDenied) {
 			refused.Do(func() {
-				t.s.log.Warn("this version of etcd tells only its root how full it is, so writes are not refused before its quota: upgrade etcd")
+				t.s.log.Warn("this etcd version reports its database size only to the root user, so writes cannot be refused before etcd reaches its quota: upgrade etcd")
 			})
 			t.mu.Lock()
 			t.space.Space = Space{} // against what was known last, appends would add up until none fits
 			t.mu.Unlock()
 		} else if t.ctx.Err() == nil {
-			t.s.log.Debug("etcd's space is not known", "err", err)
+			t.s.log.Debug("cannot read etcd's database size", "err", err)
 		}
 		pause := spaceEvery
 		if told.Short() {
@@ -169,11 +169,11 @@ func (t *Term) tellSpace(was, is Space, first bool) {
 	args := []any{"in_use_bytes", is.InUse, "file_bytes", is.Size, "quota_bytes", is.Quota}
 	switch {
 	case is.Full && !was.Full:
-		t.s.log.Error("etcd has reached its quota and stores nothing: writes are refused, and no other node can take over", append(args, "do", is.Remedy())...)
+		t.s.log.Error("etcd has reached its quota and rejects updates: writes are refused, and failover is not possible", append(args, "do", is.Remedy())...)
 	case is.Short() && !was.Short():
-		t.s.log.Warn("etcd's database is more than half as full as it may be; writes are refused before it reaches its quota", append(args, "do", is.Remedy())...)
+		t.s.log.Warn("etcd's database has used more than half of the usable space; writes will be refused before it reaches its quota", append(args, "do", is.Remedy())...)
 	case was.Short() && !is.Short():
-		t.s.log.Warn("etcd's database has room again", args...)
+		t.s.log.Warn("etcd's database has enough free space again", args...)
 	case first && is.Quota > 0 && is.Quota < 4*t.s.o.HeadLimit:
 		t.s.log.Warn("etcd's quota is less than four times the head limit: writes may be refused before the head is full", append(args, "head_limit_bytes", t.s.o.HeadLimit)...)
 	}

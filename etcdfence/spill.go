@@ -37,7 +37,7 @@ func (t *Term) stageLarge(ctx context.Context, e *wal.Entry, limit int64) (*stag
 		case ctx.Err() == nil && split.try():
 			return split.staged, nil
 		}
-		t.s.log.Warn("large entry waits for object storage", "seq", e.Seq, "bytes", len(e.Payload), "err", err)
+		t.s.log.Warn("cannot upload a large entry to object storage, retrying", "seq", e.Seq, "bytes", len(e.Payload), "err", err)
 		if cause := backoff.Sleep(ctx, b.Next()); cause != nil {
 			return nil, t.ended(cause, fmt.Sprintf("append: store entry %d of %d bytes: %v", e.Seq, len(e.Payload), err))
 		}

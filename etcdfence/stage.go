@@ -69,7 +69,7 @@ func staysInline(size, used, limit int64) bool { return used+size <= limit || si
 // room is invariant 7: the head's bytes in etcd never pass the limit.
 func (t *Term) room(size, limit int64) error {
 	if have := t.HeadBytes(); have+size > limit {
-		return fmt.Errorf("append: %w: %d bytes and %d more, limit %d", wal.ErrHeadFull, have, size, limit)
+		return fmt.Errorf("append: %w: %d bytes used, %d more needed, limit %d", wal.ErrHeadFull, have, size, limit)
 	}
 	return nil
 }

@@ -171,7 +171,7 @@ func (t *Term) lose(cause error) {
 		close(t.lost)
 		t.cancel()
 		if !errors.Is(cause, ErrResigned) {
-			t.s.log.Warn("lost the shard", "epoch", t.epoch, "why", cause)
+			t.s.log.Warn("lost leadership of the shard", "epoch", t.epoch, "why", cause)
 		}
 	})
 }

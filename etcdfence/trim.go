@@ -17,9 +17,9 @@ import (
 func mayTrim(known Sealed, tail wal.Position, next Sealed) error {
 	switch {
 	case next.Seq <= known.Seq:
-		return fmt.Errorf("trim to %d: sealed up to %d already", next.Seq, known.Seq)
+		return fmt.Errorf("trim to %d: already sealed up to %d", next.Seq, known.Seq)
 	case next.Seq > tail.Seq:
-		return fmt.Errorf("trim to %d: committed up to %d only", next.Seq, tail.Seq)
+		return fmt.Errorf("trim to %d: committed only up to %d", next.Seq, tail.Seq)
 	case next.Seq == tail.Seq && next.Position() != tail:
 		return fmt.Errorf("trim to %v: the log has %v: %w", next.Position(), tail, wal.ErrChain)
 	case next.Epoch < known.Epoch || next.Epoch > tail.Epoch:
@@ -46,11 +46,11 @@ func judgeTrim(next Sealed, createRev, sealedRev int64, a trimAnswer) (verdict, 
 	case a.leaderRev != createRev:
 		return fencedOff, nil
 	case a.sealed == nil:
-		return impossible, fmt.Errorf("%w: sealed pointer is gone", wal.ErrCorrupt)
+		return impossible, fmt.Errorf("%w: the sealed pointer is missing", wal.ErrCorrupt)
 	case a.sealed.rev > sealedRev:
 		return askAgain, nil
 	}
-	return impossible, putBack("it refuses to trim to %d, with the sealed pointer of revision %d, known %d", next.Seq, a.sealed.rev, sealedRev)
+	return impossible, putBack("etcd refused to trim to %d: the sealed pointer has revision %d, expected %d", next.Seq, a.sealed.rev, sealedRev)
 }
 
 // Trim moves the sealed pointer to next and deletes the entries up to it, with their
@@ -103,7 +103,7 @@ func (t *Term) Trim(ctx context.Context, next Sealed) error {
 		if permanent(err) {
 			return fmt.Errorf("trim to %d: %w", next.Seq, err)
 		}
-		t.s.log.Log(ctx, level(&b), "outcome of trim unknown, asking", "seq", next.Seq, "err", err)
+		t.s.log.Log(ctx, level(&b), "outcome of trim unknown, retrying", "seq", next.Seq, "err", err)
 		if cause := backoff.Sleep(ctx, b.Next()); cause != nil {
 			return t.ended(cause, fmt.Sprintf("trim to %d: outcome unknown: %v", next.Seq, err))
 		}
@@ -193,7 +193,7 @@ func (t *Term) compact() {
 		if err := t.s.compactTo(t.ctx, rev); err == nil || errors.Is(err, rpctypes.ErrCompacted) {
 			c.compacted(rev)
 		} else if t.ctx.Err() == nil {
-			t.s.log.Warn("etcd was not compacted", "revision", rev, "err", err)
+			t.s.log.Warn("etcd compaction failed", "revision", rev, "err", err)
 		}
 	}
 }

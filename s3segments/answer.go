@@ -11,7 +11,7 @@ import (
 )
 
 // errForeign: something answered in the place of S3.
-var errForeign = errors.New("the answer is not one of S3: is there a proxy on the way, or another service at the endpoint?")
+var errForeign = errors.New("the response is not from S3: check for a proxy in between, or another service at the endpoint")
 
 // answer turns the SDK's errors that answer the question into our own. Only what
 // S3 itself says to this very request counts: a status code may as well be that of

@@ -126,7 +126,7 @@ func (k *keychain) explain(err error) error {
 	defer k.mu.Unlock()
 	hint := renewalHint(k.source)
 	if k.broken != nil {
-		hint += "; when they were last looked for: " + k.broken.Error()
+		hint += "; the last attempt to reload them failed: " + k.broken.Error()
 	}
 	return &refusal{cause: err, hint: hint}
 }
@@ -134,12 +134,13 @@ func (k *keychain) explain(err error) error {
 // renewalHint is how to replace credentials, by the name that the SDK gives their source.
 func renewalHint(source string) string {
 	if file, ok := strings.CutPrefix(source, "SharedConfigCredentials: "); ok {
-		return "the keys are from " + file + ": put such there as may use the bucket, they are taken at once"
+		return "the credentials are from " + file + ": store credentials with access to the bucket there, they take effect immediately"
 	}
 	if source == awsconfig.CredentialsSourceName {
-		return "the keys are from AWS_ACCESS_KEY_ID: start anew with such as may use the bucket, or without, and keep them in ~/.aws/credentials, where they can be renewed"
+		return "the credentials are from AWS_ACCESS_KEY_ID: restart with credentials that have access to the bucket, " +
+			"or unset it and use ~/.aws/credentials, where they can be rotated without a restart"
 	}
-	return fmt.Sprintf("the keys are from %s, which is asked for others every %v", source, renewAfter)
+	return fmt.Sprintf("the credentials are from %s, which is queried for new ones every %v", source, renewAfter)
 }
 
 // refusal is S3's answer that these credentials may not do this.

@@ -7,7 +7,7 @@ import (
 
 var (
 	// ErrExists: a Put with IfNoneMatch found another object under its key.
-	ErrExists = errors.New("s3segments: object exists already")
+	ErrExists = errors.New("s3segments: object already exists")
 	// ErrNotFound: there is no object under the key.
 	ErrNotFound = errors.New("s3segments: no such object")
 	// ErrDamaged: what S3 serves does not have the checksum that S3 keeps of the
@@ -19,9 +19,10 @@ var (
 	ErrStopped = errors.New("s3segments: sealer is stopped")
 	// ErrNoConditions: the service writes over objects though it is told not to (If-None-Match),
 	// or says that it does not know how not to.
-	ErrNoConditions = errors.New("s3segments: this object storage does no conditional writes (If-None-Match), by which a log is kept from being written over: use another service, or a version that does them")
+	ErrNoConditions = errors.New("s3segments: this object storage does not support conditional writes (If-None-Match), " +
+		"which protect the log from being written over: use a service or version that supports them")
 	// ErrConfig: a Config cannot be used.
-	ErrConfig = errors.New("s3segments: bad configuration")
+	ErrConfig = errors.New("s3segments: invalid configuration")
 )
 
 // MissingError names the entries that no segment holds. It is an ErrMissing.

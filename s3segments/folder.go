@@ -88,7 +88,7 @@ func (s *Shard) Keep(ctx context.Context, base wal.Position, read func(fn func(*
 		err = put()
 	}
 	if err != nil {
-		return fmt.Errorf("keep entries after %v: %w", base, err)
+		return fmt.Errorf("copy the entries after %v: %w", base, err)
 	}
 	return nil
 }

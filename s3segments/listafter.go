@@ -29,7 +29,7 @@ func (s *Store) listAfter(ctx context.Context, prefix, after string, firstPage i
 		err := s.do(ctx, "ListObjectsV2", prefix, 0, func(ctx context.Context, _ *attempt) (err error) {
 			page, err = s.cli.ListObjectsV2(ctx, &in)
 			if err == nil { // any page of HTML reads as an empty listing
-				err = must("the bucket's name", page.Name != nil)
+				err = must("the bucket name", page.Name != nil)
 			}
 			return err
 		})
@@ -49,7 +49,7 @@ func (s *Store) listAfter(ctx context.Context, prefix, after string, firstPage i
 			return nil
 		}
 		if in.ContinuationToken = page.NextContinuationToken; aws.ToString(in.ContinuationToken) == "" {
-			return fmt.Errorf("ListObjectsV2 %s: %w: a page that is not the last has no token", prefix, errBody)
+			return fmt.Errorf("ListObjectsV2 %s: %w: a truncated page has no continuation token", prefix, errBody)
 		}
 	}
 }

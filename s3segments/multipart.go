@@ -56,7 +56,7 @@ func (s *Store) putParts(ctx context.Context, key string, f io.ReaderAt, size in
 		if !errors.Is(err, errNoUpload) && !errors.Is(err, errConflict) || try == uploadTries {
 			return err
 		}
-		s.log.Debug("multipart upload begins again", "object", key, "try", try, "err", err)
+		s.log.Debug("restarting a multipart upload", "object", key, "try", try, "err", err)
 	}
 }
 
@@ -74,7 +74,7 @@ func (s *Store) upload(ctx context.Context, key string, f io.ReaderAt, size int6
 			return err
 		}
 		id = out.UploadId
-		return must("an upload's name", id != nil)
+		return must("an upload ID", id != nil)
 	})
 	if err != nil {
 		return err
@@ -194,6 +194,6 @@ func (s *Store) abort(ctx context.Context, key string, id *string) {
 	defer cancel()
 	_, err := s.cli.AbortMultipartUpload(ctx, &s3.AbortMultipartUploadInput{Bucket: &s.bucket, Key: s.key(key), UploadId: id})
 	if err != nil && answer(err) != errNoUpload {
-		s.log.Warn("multipart upload was not aborted", "object", key, "upload", aws.ToString(id), "err", err)
+		s.log.Warn("cannot abort a multipart upload", "object", key, "upload", aws.ToString(id), "err", err)
 	}
 }

@@ -24,13 +24,13 @@ import (
 )
 
 var (
-	errBody     = errors.New("s3segments: response body was cut or damaged")
-	errChecksum = errors.New("s3segments: response body has another checksum")
-	errNoUpload = errors.New("s3segments: multipart upload is gone")
-	errConflict = errors.New("s3segments: multipart upload met another request at its key")
+	errBody     = errors.New("s3segments: response body is truncated or damaged")
+	errChecksum = errors.New("s3segments: response body does not match its checksum")
+	errNoUpload = errors.New("s3segments: multipart upload no longer exists")
+	errConflict = errors.New("s3segments: multipart upload conflicted with another request for the same key")
 	errRange    = errors.New("s3segments: range lies beyond the object's end")
-	errHeldBack = errors.New("s3segments: not sent")
-	errCameBack = errors.New("s3segments: object was not there, and then it was")
+	errHeldBack = errors.New("s3segments: request was not sent")
+	errCameBack = errors.New("s3segments: object was missing, then reappeared")
 )
 
 // ObjectInfo describes an object.

@@ -17,8 +17,8 @@ func TestOutageReason(t *testing.T) {
 		want string
 	}{
 		{fmt.Errorf("https response error StatusCode: 0: %w", refused), "dial tcp: connection refused"},
-		{fmt.Errorf("attempt 3: %w", context.DeadlineExceeded), "no answer in time"},
-		{fmt.Errorf("attempt 3: %w", errNoAnswer), "no answer in time"},
+		{fmt.Errorf("attempt 3: %w", context.DeadlineExceeded), "request timed out"},
+		{fmt.Errorf("attempt 3: %w", errNoAnswer), "request timed out"},
 		{fmt.Errorf("RequestID: x: %w", &smithy.GenericAPIError{Code: "SlowDown", Message: "reduce your rate"}), "SlowDown: reduce your rate"},
 		{errors.New("odd"), "odd"},
 	} {

@@ -62,9 +62,9 @@ func DecodeOwner(b []byte) (*Owner, error) {
 	}
 	switch {
 	case o.Format > ownerFormat:
-		return nil, fmt.Errorf("%w: owner of format %d, this redoubt reads up to %d", wal.ErrNewerFormat, o.Format, ownerFormat)
+		return nil, fmt.Errorf("%w: owner record has format %d, this redoubt reads up to %d", wal.ErrNewerFormat, o.Format, ownerFormat)
 	case o.ID == "" || o.Generation == 0:
-		return nil, fmt.Errorf("%w: owner without an id or a generation", wal.ErrCorrupt)
+		return nil, fmt.Errorf("%w: owner record lacks an id or a generation", wal.ErrCorrupt)
 	}
 	return o, nil
 }
@@ -133,7 +133,7 @@ func (s *Shard) Owner(ctx context.Context) (*Owner, error) {
 	}
 	o, err := DecodeOwner(b)
 	if err == nil && o.Generation != newest {
-		err = fmt.Errorf("%w: owner of generation %d", wal.ErrCorrupt, o.Generation)
+		err = fmt.Errorf("%w: owner record has unexpected generation %d", wal.ErrCorrupt, o.Generation)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", s.store.URL(ownerKey(s.n, newest)), err)

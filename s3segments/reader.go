@@ -43,11 +43,11 @@ func (r *Reader) Header() Header { return r.h }
 func (r *Reader) readHeader() (int, error) {
 	b := r.b
 	if len(b) < 8 || !bytes.Equal(b[:4], headMagic) {
-		return 0, fmt.Errorf("%w: no segment starts here", wal.ErrCorrupt)
+		return 0, fmt.Errorf("%w: missing segment header", wal.ErrCorrupt)
 	}
 	version, size := le.Uint16(b[4:]), int(le.Uint16(b[6:]))
 	if size < 8+crcSize || size > len(b) {
-		return 0, fmt.Errorf("%w: says it has %d bytes, the object has %d", wal.ErrCorrupt, size, len(b))
+		return 0, fmt.Errorf("%w: the header declares %d bytes, the object has %d", wal.ErrCorrupt, size, len(b))
 	}
 	if err := checkCRC(b[:size]); err != nil {
 		return 0, err
@@ -85,7 +85,7 @@ type trailer struct {
 func readTrailer(end []byte, size uint64) (trailer, error) {
 	b := end[max(0, len(end)-trailerSize):]
 	if len(b) < trailerSize || !bytes.Equal(b[24:28], tailMagic) {
-		return trailer{}, fmt.Errorf("trailer: %w: not at the end of %d bytes, the object may be cut off", wal.ErrCorrupt, size)
+		return trailer{}, fmt.Errorf("trailer: %w: not found at the end of %d bytes, the object may be truncated", wal.ErrCorrupt, size)
 	}
 	if err := checkCRC(b); err != nil {
 		return trailer{}, fmt.Errorf("trailer: %w", err)
@@ -104,7 +104,7 @@ func readTrailer(end []byte, size uint64) (trailer, error) {
 // index and trailer make up the whole segment and the whole range.
 func (r *Reader) readIndex(headerSize int) error {
 	if len(r.b) < headerSize+trailerSize {
-		return fmt.Errorf("%w: cut off after %d bytes", wal.ErrCorrupt, len(r.b))
+		return fmt.Errorf("%w: truncated after %d bytes", wal.ErrCorrupt, len(r.b))
 	}
 	t, err := readTrailer(r.b, uint64(len(r.b)))
 	if err != nil {
@@ -119,7 +119,7 @@ func (r *Reader) readIndex(headerSize int) error {
 	}
 	index := r.b[offset:t.filter]
 	if got, want := crc32.Checksum(index, castagnoli), t.indexCRC; got != want {
-		return fmt.Errorf("index: %w: CRC-32C is %08x, should be %08x", wal.ErrCorrupt, got, want)
+		return fmt.Errorf("index: %w: CRC-32C is %08x, expected %08x", wal.ErrCorrupt, got, want)
 	}
 	r.blocks = make([]block, count)
 	at, seq := int64(headerSize), r.h.First()
@@ -127,14 +127,14 @@ func (r *Reader) readIndex(headerSize int) error {
 		e := index[i*indexEntry:]
 		b := block{offset: int64(le.Uint64(e)), first: le.Uint64(e[8:]), size: le.Uint32(e[16:]), entries: le.Uint32(e[20:])}
 		if b.offset != at || b.first != seq || b.entries == 0 || b.size < blockHeader+crcSize || at+int64(b.size) > int64(offset) {
-			return fmt.Errorf("index: %w: block %d is said to be %d bytes at %d with %d entries from %d", wal.ErrCorrupt, i, b.size, b.offset, b.entries, b.first)
+			return fmt.Errorf("index: %w: block %d declares %d bytes at %d with %d entries from %d", wal.ErrCorrupt, i, b.size, b.offset, b.entries, b.first)
 		}
 		at += int64(b.size)
 		seq += uint64(b.entries)
 		r.blocks[i] = b
 	}
 	if at != int64(offset) || seq != r.h.Last()+1 {
-		return fmt.Errorf("index: %w: blocks end at %d with entry %d, should at %d with %d", wal.ErrCorrupt, at, seq-1, offset, r.h.Last())
+		return fmt.Errorf("index: %w: blocks end at %d with entry %d, expected %d with entry %d", wal.ErrCorrupt, at, seq-1, offset, r.h.Last())
 	}
 	return nil
 }
@@ -158,7 +158,7 @@ func (r *Reader) Read(from wal.Position, to uint64, fn func(*wal.Entry) error) (
 		}
 	}
 	if pos.Seq == r.h.Last() && pos != r.h.End {
-		return pos, &readError{fmt.Errorf("%w: the header says %v at the end, the entries %v", wal.ErrChain, r.h.End, pos)}
+		return pos, &readError{fmt.Errorf("%w: the header declares the end position %v, but the entries end at %v", wal.ErrChain, r.h.End, pos)}
 	}
 	return pos, nil
 }
@@ -245,7 +245,7 @@ func (b block) body(raw []byte) ([]byte, error) {
 func checkCRC(b []byte) error {
 	n := len(b) - crcSize
 	if got, want := large.Checksum(b[:n], castagnoli), le.Uint32(b[n:]); got != want {
-		return fmt.Errorf("%w: CRC-32C is %08x, should be %08x", wal.ErrCorrupt, got, want)
+		return fmt.Errorf("%w: CRC-32C is %08x, expected %08x", wal.ErrCorrupt, got, want)
 	}
 	return nil
 }

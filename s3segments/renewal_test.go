@@ -54,7 +54,7 @@ func TestKeysRenewedInTheirFile(t *testing.T) {
 		t.Fatal(err)
 	}
 	write(t, file, keysFile("expired", "secret"))
-	if err := s.Put(t.Context(), "k", nil, PutOptions{}); err == nil || !strings.Contains(err.Error(), "the keys are from "+file) {
+	if err := s.Put(t.Context(), "k", nil, PutOptions{}); err == nil || !strings.Contains(err.Error(), "the credentials are from "+file) {
 		t.Errorf("with other keys: %v", err)
 	}
 	if o, _ := s.Outage(); !strings.HasPrefix(o.Reason(), "InvalidAccessKeyId: ") || !strings.Contains(o.Reason(), file) {
@@ -89,7 +89,7 @@ func TestKeysOfAProgram(t *testing.T) {
 	write(t, config, "[default]\ncredential_process = "+program+"\n")
 	s := chainStore(t, cfg)
 	for range 3 {
-		if err := s.Put(t.Context(), "k", nil, PutOptions{}); err == nil || !strings.Contains(err.Error(), "the keys are from ProcessProvider") {
+		if err := s.Put(t.Context(), "k", nil, PutOptions{}); err == nil || !strings.Contains(err.Error(), "the credentials are from ProcessProvider") {
 			t.Errorf("refused keys: %v", err)
 		}
 	}
@@ -125,7 +125,7 @@ func TestKeysOfAWebIdentity(t *testing.T) {
 		t.Setenv(name, value)
 	}
 	s := chainStore(t, cfg)
-	if err := s.Put(t.Context(), "k", nil, PutOptions{}); err == nil || !strings.Contains(err.Error(), "the keys are from WebIdentityCredentials") {
+	if err := s.Put(t.Context(), "k", nil, PutOptions{}); err == nil || !strings.Contains(err.Error(), "the credentials are from WebIdentityCredentials") {
 		t.Errorf("refused keys: %v", err)
 	}
 	write(t, token, "key")
@@ -141,7 +141,7 @@ func TestKeysOfTheEnvironment(t *testing.T) {
 	awsFiles(t)
 	t.Setenv("AWS_ACCESS_KEY_ID", "old")
 	t.Setenv("AWS_SECRET_ACCESS_KEY", "secret")
-	if err := chainStore(t, cfg).Put(t.Context(), "k", nil, PutOptions{}); err == nil || !strings.Contains(err.Error(), "the keys are from AWS_ACCESS_KEY_ID: start anew") {
+	if err := chainStore(t, cfg).Put(t.Context(), "k", nil, PutOptions{}); err == nil || !strings.Contains(err.Error(), "the credentials are from AWS_ACCESS_KEY_ID: restart") {
 		t.Errorf("got %v", err)
 	}
 }

@@ -39,7 +39,7 @@ func (b retryDelay) after(n int) time.Duration {
 }
 
 // errNoAnswer ends an attempt that took too long.
-var errNoAnswer = errors.New("no answer in time")
+var errNoAnswer = errors.New("request timed out")
 
 // attempt is one try of an operation, under its own time limit.
 type attempt struct {
@@ -110,7 +110,7 @@ func (s *Store) do(ctx context.Context, op, what string, size int64, f func(cont
 		if last {
 			return fmt.Errorf("%s %s (attempt %d): %w", op, what, n, err)
 		}
-		s.log.Debug("s3 request failed, trying again", "op", op, "object", what, "attempt", n, "err", err)
+		s.log.Debug("s3 request failed, retrying", "op", op, "object", what, "attempt", n, "err", err)
 		if cause := backoff.Sleep(ctx, s.backoff.after(n)); cause != nil {
 			return fmt.Errorf("%s %s: %w", op, what, errors.Join(cause, err))
 		}
@@ -222,7 +222,7 @@ func (s *Store) outageGoesOn(err error, failed bool) {
 	o.now.Err = err
 	if failed && !o.warned {
 		o.warned = true
-		s.log.Warn("object storage is away", "bucket", s.bucket, "since", o.now.Since, "err", err)
+		s.log.Warn("object storage is unavailable", "bucket", s.bucket, "since", o.now.Since, "err", err)
 	}
 }
 
@@ -231,7 +231,7 @@ func (s *Store) outageEnds() {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	if o.now != nil && o.warned {
-		s.log.Info("object storage is back", "bucket", s.bucket, "away", time.Since(o.now.Since).Round(time.Millisecond))
+		s.log.Info("object storage is available again", "bucket", s.bucket, "away", time.Since(o.now.Since).Round(time.Millisecond))
 	}
 	o.now, o.warned = nil, false
 }

@@ -368,7 +368,7 @@ func (s *Sealer) adopt(ctx context.Context, seg *sealedSegment) error {
 	if end != h.End {
 		return fmt.Errorf("%w: %s ends with %v, the head with %v", ErrExists, seg.key, end, h.End)
 	}
-	s.log.Info("segment was there already", "segment", seg.key)
+	s.log.Info("segment already exists", "segment", seg.key)
 	return nil
 }
 
@@ -381,7 +381,7 @@ func (s *Sealer) advance(seg *sealedSegment, mark uint64, markAt time.Time) {
 	s.segments++
 	s.bytes += seg.size
 	if s.failed != nil {
-		s.log.Info("sealing goes on", "segment", seg.key, "after", time.Since(s.failedAt).Round(time.Millisecond))
+		s.log.Info("sealing resumed", "segment", seg.key, "after", time.Since(s.failedAt).Round(time.Millisecond))
 	}
 	s.failed, s.failedAt = nil, time.Time{}
 	s.broadcast()
@@ -395,7 +395,7 @@ func (s *Sealer) fail(err error) {
 	defer s.mu.Unlock()
 	if s.failed == nil {
 		s.failedAt = time.Now()
-		s.log.Warn("sealing failed, trying on", "err", err)
+		s.log.Warn("sealing failed, retrying", "err", err)
 	}
 	s.failed = err
 	s.broadcast()

@@ -54,7 +54,7 @@ func list[T any](ctx context.Context, s *Shard, prefix string, parse func(int, O
 		if info, ok := parse(s.n, o); ok {
 			infos = append(infos, info)
 		} else if !strings.HasPrefix(o.Key, latePrefix(s.n)) {
-			s.store.log.Warn("object has another name than those it is among", "object", o.Key)
+			s.store.log.Warn("ignoring an object with an unexpected name", "object", o.Key)
 		}
 		return nil
 	})

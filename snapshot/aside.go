@@ -78,7 +78,7 @@ func (r *Repo) PutAside(ctx context.Context, rec *Recovered, state etcdfence.Sta
 	}
 	rec.Aside.Name, rec.Aside.URL = name, r.store.URL(asidePrefix+name+"/")
 	if err := r.putAside(ctx, rec, state, head, r.store.Folder(asidePrefix+name)); err != nil {
-		return fmt.Errorf("put aside what is given up of shard %d: %w", rec.Shard, err)
+		return fmt.Errorf("put aside the discarded data of shard %d: %w", rec.Shard, err)
 	}
 	return nil
 }
@@ -124,7 +124,7 @@ func recoveryKey(shard int) string { return fmt.Sprintf("recovery-%04d.json", sh
 func (r *Repo) copyAside(ctx context.Context, key string, to *s3segments.Store) (err error) {
 	info, err := r.store.Head(ctx, key)
 	if errors.Is(err, s3segments.ErrNotFound) {
-		r.log.Warn("what is gone cannot be kept", "object", key)
+		r.log.Warn("cannot put an object aside: it no longer exists", "object", key)
 		return nil
 	}
 	if err != nil {
@@ -142,7 +142,7 @@ func (r *Repo) copyAside(ctx context.Context, key string, to *s3segments.Store) 
 	defer body.Close()
 	_, err = io.Copy(f, body)
 	if errors.Is(err, s3segments.ErrDamaged) {
-		r.log.Warn("what is damaged cannot be kept", "object", key, "err", err)
+		r.log.Warn("cannot put an object aside: it is damaged", "object", key, "err", err)
 		return nil
 	}
 	if err != nil {

@@ -64,7 +64,7 @@ func (r *Repo) RemoveUnfinished(ctx context.Context, shard int) (int, error) {
 		return nil
 	})
 	if err != nil {
-		return 0, fmt.Errorf("look for unfinished snapshots: %w", err)
+		return 0, fmt.Errorf("list unfinished snapshots: %w", err)
 	}
 	removed := 0
 	for name, keys := range files {
@@ -74,7 +74,7 @@ func (r *Repo) RemoveUnfinished(ctx context.Context, shard int) (int, error) {
 		// Published since it was listed?
 		if _, err := r.store.Head(ctx, manifestKey(name)); !errors.Is(err, s3segments.ErrNotFound) {
 			if err != nil {
-				return removed, fmt.Errorf("look at snapshot %s: %w", name, err)
+				return removed, fmt.Errorf("check snapshot %s: %w", name, err)
 			}
 			continue
 		}

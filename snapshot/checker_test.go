@@ -64,12 +64,12 @@ func TestCheckerFindsWhatANodeWouldMiss(t *testing.T) {
 	first := w.segments()
 
 	w.delete(first[0].Key, first[2].Key)
-	w.wantLoss(c, "entries 1 to 2, 5 to 6 are in no segment behind the start of the log")
+	w.wantLoss(c, "entries 1 to 2, 5 to 6 are missing from the segments after the start of the log")
 	body := []byte("of other entries")
 	if err := w.store.Put(w.ctx, first[0].Key, body, s3segments.PutOptions{}); err != nil {
 		t.Fatal(err)
 	}
-	if got, want := w.lookAt(c), "entries 5 to 6 are in no segment behind the start of the log"; got != want {
+	if got, want := w.lookAt(c), "entries 5 to 6 are missing from the segments after the start of the log"; got != want {
 		t.Fatalf("the checker says %q, want %q", got, want)
 	}
 }
@@ -87,9 +87,9 @@ func TestCheckerGoesByTheNewestWholeSnapshot(t *testing.T) {
 	w.delete(segments[0].Key, segments[3].Key)
 	w.wantLoss(c, "") // both snapshots hold the one, the newer one both
 	w.delete("snapshots/new/0000.rdb")
-	w.wantLoss(c, "entries 7 to 8 are in no segment behind snapshot old")
+	w.wantLoss(c, "entries 7 to 8 are missing from the segments after snapshot old")
 	w.delete("snapshots/old/manifest.json")
-	w.wantLoss(c, "entries 1 to 2, 7 to 8 are in no segment behind the start of the log")
+	w.wantLoss(c, "entries 1 to 2, 7 to 8 are missing from the segments after the start of the log")
 }
 
 // interrupted does something before the next request that lists segments.
@@ -157,7 +157,7 @@ func TestCheckerReadsEverySegmentInTurn(t *testing.T) {
 	if got := read(1); got != "5" {
 		t.Errorf("read %s", got)
 	}
-	w.wantLoss(c, "entries 5 to 6 are in no segment behind the start of the log; damaged: "+damaged.Key)
+	w.wantLoss(c, "entries 5 to 6 are missing from the segments after the start of the log; damaged: "+damaged.Key)
 	// Once it is put back, it is read again.
 	w.change(damaged.Key, flip(-40))
 	w.lookAt(c)

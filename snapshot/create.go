@@ -105,12 +105,12 @@ func (r *Repo) checkCreate(ctx context.Context, o CreateOptions) error {
 		return err
 	}
 	if len(o.Shards) == 0 || o.UpTo > 0 && len(o.Shards) > 1 {
-		return fmt.Errorf("%d shards and a last entry of %d: give one or more shards, and one with a last entry", len(o.Shards), o.UpTo)
+		return fmt.Errorf("%d shards and last entry %d: specify at least one shard, and exactly one if a last entry is set", len(o.Shards), o.UpTo)
 	}
 	seen := map[int]bool{}
 	for _, s := range o.Shards {
 		if seen[s.Shard] || s.Head == nil || s.Shard < 0 || s.Shard > maxShard {
-			return fmt.Errorf("shard %d is given twice, out of range or without its log", s.Shard)
+			return fmt.Errorf("shard %d is listed twice, is out of range or has no log", s.Shard)
 		}
 		seen[s.Shard] = true
 	}
@@ -120,7 +120,7 @@ func (r *Repo) checkCreate(ctx context.Context, o CreateOptions) error {
 	_, err := r.store.Head(ctx, manifestKey(o.Name))
 	switch {
 	case err == nil:
-		return fmt.Errorf("%w: there is a snapshot %s", ErrNameTaken, o.Name)
+		return fmt.Errorf("%w: snapshot %s already exists", ErrNameTaken, o.Name)
 	case errors.Is(err, s3segments.ErrNotFound):
 		return nil
 	}
@@ -178,7 +178,7 @@ func (r *Repo) replayTo(ctx context.Context, src Source, upTo uint64, p *meter) 
 		if try == createTries || !cleanedUp(err) {
 			return nil, err
 		}
-		r.log.Info("what was being read is gone, looking again", "shard", src.Shard, "err", err)
+		r.log.Info("an object was deleted while it was being read, retrying", "shard", src.Shard, "err", err)
 	}
 }
 

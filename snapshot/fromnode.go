@@ -54,12 +54,12 @@ func (r *Repo) CreateFromNode(ctx context.Context, o NodeOptions) (*Manifest, er
 	case err != nil:
 		return nil, fmt.Errorf("create snapshot %s: %w", o.Name, err)
 	case !state.Initialized:
-		return m, fmt.Errorf("%w: it does not know the shard", ErrEtcdLacks)
+		return m, fmt.Errorf("%w: the shard does not exist in etcd", ErrEtcdLacks)
 	case m.Shards[0].Position.Seq > state.Tail:
-		return m, fmt.Errorf("%w: its log ends with entry %d", ErrEtcdLacks, state.Tail)
+		return m, fmt.Errorf("%w: the log in etcd ends with entry %d", ErrEtcdLacks, state.Tail)
 	}
 	if err := r.goesOn(ctx, o.Shard, m.Shards[0].Position.Seq); err != nil {
-		return m, fmt.Errorf("snapshot %s is published, but the log behind it is not whole: %w", o.Name, err)
+		return m, fmt.Errorf("snapshot %s is published, but the log after it is incomplete: %w", o.Name, err)
 	}
 	return m, nil
 }

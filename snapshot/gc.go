@@ -140,7 +140,7 @@ func decide(inv inventory, keep int, grace time.Duration) (*Plan, error) {
 	p := &Plan{Format: PlanFormat, Cluster: inv.cluster, CreatedAt: inv.now, Reason: fmt.Sprintf("keep the newest %d snapshots", keep)}
 	kept := p.sortSnapshots(inv, keep)
 	if len(kept) == 0 {
-		return nil, fmt.Errorf("%w: make one before anything is cleaned up", ErrNoVerified)
+		return nil, fmt.Errorf("%w: create a snapshot before cleaning up", ErrNoVerified)
 	}
 	before := inv.now.Add(-grace)
 	p.orphanFiles(inv, before)
@@ -272,7 +272,7 @@ func (p *Plan) shardLog(s shardInventory, kept []*Manifest, before, spilled time
 		orphans, err = s3segments.Orphans(s.segments, needed+1, s.sealed, before)
 	}
 	if err != nil {
-		return fmt.Errorf("shard %d: the log behind the oldest kept snapshot is not whole, so nothing is deleted: %w", s.shard, err)
+		return fmt.Errorf("shard %d: the log after the oldest kept snapshot is incomplete, so nothing is deleted: %w", s.shard, err)
 	}
 	for _, seg := range orphans {
 		p.Delete = append(p.Delete, PlanObject{seg.Key, seg.Size, "its entries are in other segments"})
@@ -297,11 +297,11 @@ func (p *Plan) check(cluster string) error {
 	}
 	for _, s := range p.Remove {
 		if kept(s.Name) || CheckName(s.Name) != nil {
-			return fmt.Errorf("%w: it removes snapshot %q, which it keeps", ErrPlan, s.Name)
+			return fmt.Errorf("%w: it both removes and keeps snapshot %q", ErrPlan, s.Name)
 		}
 		for _, f := range s.Files {
 			if !strings.HasPrefix(f.Key, prefix+s.Name+"/") {
-				return fmt.Errorf("%w: %s is no file of snapshot %s", ErrPlan, f.Key, s.Name)
+				return fmt.Errorf("%w: %s does not belong to snapshot %s", ErrPlan, f.Key, s.Name)
 			}
 		}
 	}
@@ -317,11 +317,11 @@ func checkObject(key string, kept func(string) bool) error {
 	name, file, inSnapshot := nameOf(key)
 	switch {
 	case inSnapshot && kept(name):
-		return fmt.Errorf("%w: it deletes %s of a snapshot that it keeps", ErrPlan, key)
+		return fmt.Errorf("%w: it deletes %s, which belongs to a snapshot that it keeps", ErrPlan, key)
 	case inSnapshot && "/"+file == manifestFile:
-		return fmt.Errorf("%w: it deletes %s as if it were data", ErrPlan, key)
+		return fmt.Errorf("%w: it lists the manifest %s as a data object", ErrPlan, key)
 	case inSnapshot, strings.HasPrefix(key, gcPrefix), strings.HasPrefix(key, "shards/"):
 		return nil
 	}
-	return fmt.Errorf("%w: %s is nothing that is cleaned up", ErrPlan, key)
+	return fmt.Errorf("%w: %s is not an object that clean-up may delete", ErrPlan, key)
 }

@@ -402,7 +402,7 @@ func TestRemove(t *testing.T) {
 	if err := w.repo.Remove(w.ctx, "half"); !errors.Is(err, ErrNameTaken) {
 		t.Errorf("may still be made: %v", err)
 	}
-	if _, err := w.repo.Create(w.ctx, w.options("half")); !errors.Is(err, ErrNameTaken) || !strings.Contains(err.Error(), "given up half-way") {
+	if _, err := w.repo.Create(w.ctx, w.options("half")); !errors.Is(err, ErrNameTaken) || !strings.Contains(err.Error(), "was abandoned") {
 		t.Errorf("the name of an unfinished one: %v", err)
 	}
 	w.repo.now = func() time.Time { return time.Now().Add(2 * unfinishedAge) }

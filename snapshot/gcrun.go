@@ -261,7 +261,7 @@ func (r *Repo) stillThere(ctx context.Context, k PlanSnapshot) error {
 		return err
 	}
 	if now := planned(m, k.Why); !m.CreatedAt.Equal(k.CreatedAt) || !slices.Equal(now.Files, k.Files) {
-		return errors.New("it is another one than when the plan was made")
+		return errors.New("it was replaced after the plan was made")
 	}
 	for _, f := range k.Files {
 		if err := r.sameSize(ctx, f); err != nil {
@@ -311,7 +311,7 @@ func (r *Repo) removePlanned(ctx context.Context, s PlanSnapshot, m *meter) erro
 	case err != nil:
 		return err
 	case !now.CreatedAt.Equal(s.CreatedAt):
-		r.log.Warn("a snapshot that was to be removed was made anew and is kept", "snapshot", s.Name)
+		r.log.Warn("keeping a snapshot that was planned for removal: it has been created again", "snapshot", s.Name)
 		return nil
 	default:
 		if err := r.store.Delete(ctx, manifestKey(s.Name)); err != nil {

@@ -22,8 +22,8 @@ type HistoryError struct {
 }
 
 func (e *HistoryError) Error() string {
-	return fmt.Sprintf("%v: %s. Bring the newer etcd back if it is still there. If not, save what a node that runs has in memory "+
-		"(`redoubt snapshot create --from-node`) and stop the shard's nodes; `redoubt recover --dry-run` says what can be done then", e.Kind, e.Detail)
+	return fmt.Sprintf("%v: %s. If etcd was restored from a backup and the newer etcd still exists, bring that one back. "+
+		"Otherwise save the memory of a running node (`redoubt snapshot create --from-node`), stop the shard's nodes, and run `redoubt recover --dry-run` to see the recovery options", e.Kind, e.Detail)
 }
 
 // Is makes errors.Is true for ErrOtherHistory.
@@ -154,7 +154,7 @@ func behind(infos []s3segments.SegmentInfo, claims []claim, state etcdfence.Stat
 		return fmt.Sprintf("object storage has the log up to entry %d (%s), etcd only up to entry %d", last.pos.Seq, last.object, state.Tail)
 	}
 	if given := state.Sealed.EpochBase + state.Revision; newest.pos.Epoch > given {
-		return fmt.Sprintf("object storage has epoch %d (%s), and etcd has given none above %d", newest.pos.Epoch, newest.object, given)
+		return fmt.Sprintf("object storage has epoch %d (%s), but etcd has issued no epoch above %d", newest.pos.Epoch, newest.object, given)
 	}
 	return ""
 }
@@ -219,7 +219,7 @@ func (l *shardLog) checkUnlisted(ctx context.Context, from uint64, claims []clai
 func (l *shardLog) checkClaim(ctx context.Context, infos []s3segments.SegmentInfo, state etcdfence.State, c claim) error {
 	pos, known, err := l.position(ctx, infos, state, c.pos.Seq)
 	if err == nil && known && pos != c.pos {
-		return &HistoryError{ErrForked, fmt.Sprintf("%s stands at %v, and the log in etcd has %v", c.object, c.pos, pos)}
+		return &HistoryError{ErrForked, fmt.Sprintf("%s is at %v, but the log in etcd has %v", c.object, c.pos, pos)}
 	}
 	return err
 }

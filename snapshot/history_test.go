@@ -29,7 +29,7 @@ func TestBehind(t *testing.T) {
 		{"all is sealed", nil, state(20, 0, 9), ""},
 		{"a segment past the end", nil, state(19, 0, 100), "up to entry 20 (shards/0000/segments/11-20-9), etcd only up to entry 19"},
 		{"a snapshot past the end", at, state(24, 0, 100), "up to entry 25 (snapshot s)"},
-		{"an epoch that etcd has not given", at, state(30, 0, 8), "epoch 9 (shards/0000/segments/11-20-9), and etcd has given none above 8"},
+		{"an epoch that etcd has not given", at, state(30, 0, 8), "epoch 9 (shards/0000/segments/11-20-9), but etcd has issued no epoch above 8"},
 		{"epochs of an earlier etcd", at, state(30, 9, 1), ""},
 	} {
 		if got := behind(segments, c.claims, c.state); !strings.Contains(got, c.want) || (got == "") != (c.want == "") {

@@ -109,7 +109,7 @@ func (r *Repo) importFiles(ctx context.Context, o ImportOptions, in *Imported) (
 		return err
 	}
 	if len(o.Files) == 0 && o.From == nil {
-		return errors.New("no files are given")
+		return errors.New("no files were specified")
 	}
 	left, err := r.DataLeft(ctx, o.Shard)
 	if err != nil {
@@ -125,7 +125,7 @@ func (r *Repo) importFiles(ctx context.Context, o ImportOptions, in *Imported) (
 	}
 	if st.ks.Import() != nil {
 		st.ks.SetImport(nil)
-		in.Notes = append(in.Notes, "the data is from the middle of an import and may be a part of its source only; the new cluster does not go on with that import")
+		in.Notes = append(in.Notes, "the data was captured during an import and may be incomplete; the new cluster does not resume that import")
 	}
 	in.Expired = dropExpired(st.ks, r.now().UnixMilli())
 	history := st.ks.Digest().String()
@@ -188,9 +188,9 @@ func (o ImportOptions) advise(err error) error {
 	var lacking *rdb.UnsupportedError
 	switch {
 	case errors.As(err, &lacking):
-		return fmt.Errorf("%w. With %s the rest is imported, and what is left out is listed", err, cmp.Or(o.SkipOption, "--skip-unsupported"))
+		return fmt.Errorf("%w. Use %s to import the rest and list what is skipped", err, cmp.Or(o.SkipOption, "--skip-unsupported"))
 	case errors.Is(err, rdb.ErrCorrupt):
-		return fmt.Errorf("%w. It is cut off or damaged: copy it again, or get a new one with `redis-cli --rdb dump.rdb`", err)
+		return fmt.Errorf("%w. The file is truncated or damaged: copy it again, or get a new one with `redis-cli --rdb dump.rdb`", err)
 	case errors.Is(err, rdb.ErrNewerVersion):
 		return fmt.Errorf("%w. Use a newer redoubt, or import append-only files that were written with `aof-use-rdb-preamble no`", err)
 	}
@@ -201,8 +201,8 @@ func (o ImportOptions) advise(err error) error {
 func checkDatabases(ks *keyspace.Keyspace, n int) error {
 	for i := ks.NumDBs() - 1; i >= n; i-- {
 		if ks.DB(i).Len() > 0 {
-			return fmt.Errorf("%w: there are keys in database %d, and the cluster has databases 0 to %d: "+
-				"give the import and the nodes --databases %d or more (under a control plane, the parameter `databases`)", rdb.ErrUnsupported, i, n-1, i+1)
+			return fmt.Errorf("%w: there are keys in database %d, but the cluster has databases 0 to %d: "+
+				"run the import and the nodes with --databases %d or more (under a control plane, the parameter `databases`)", rdb.ErrUnsupported, i, n-1, i+1)
 		}
 	}
 	return nil
@@ -214,11 +214,11 @@ func (r *Repo) importSource(ctx context.Context, s aof.Source, ks *keyspace.Keys
 		o.Last = i == len(s.Files)-1
 		info, err := r.importFile(ctx, path, ks, o, p)
 		if err == nil && info.Blank && !s.Set {
-			err = fmt.Errorf("%w: it is empty (0 bytes): copy it again, or name the server's RDB file", aof.ErrIncomplete)
+			err = fmt.Errorf("%w: the file is empty (0 bytes): copy it again, or specify the server's RDB file", aof.ErrIncomplete)
 		}
 		if err == nil && info.Base && !s.Set {
-			err = fmt.Errorf("%w: it is the base of an append-only set, and later writes are in the set's other files. Import the directory that "+
-				"has them and their manifest. If nothing else is left of it, say so in a manifest, a file %[2]s.manifest with the line: file %[2]s seq 1 type b",
+			err = fmt.Errorf("%w: it is the base file of a multi-part AOF, and later writes are in the other files. "+
+				"Import the directory that holds them and their manifest. If only this file is left, create the manifest %[2]s.manifest with the line: file %[2]s seq 1 type b",
 				aof.ErrIncomplete, filepath.Base(path))
 		}
 		if err != nil {
@@ -227,14 +227,14 @@ func (r *Repo) importSource(ctx context.Context, s aof.Source, ks *keyspace.Keys
 		in.Empty += info.EmptyKeys
 		in.Requests += info.Requests
 		if info.Scripts > 0 {
-			in.Notes = append(in.Notes, fmt.Sprintf("the cached scripts of %s (%d) were left out: clients load them again, as after a restart of Redis 7", path, info.Scripts))
+			in.Notes = append(in.Notes, fmt.Sprintf("the cached scripts of %s (%d) were skipped: clients load them again, as after a restart of Redis 7", path, info.Scripts))
 		}
 		if info.Cut > 0 {
-			in.Notes = append(in.Notes, fmt.Sprintf("%s ends in the middle of a request or transaction: its last %d bytes were left out, as redis-server does", path, info.Cut))
+			in.Notes = append(in.Notes, fmt.Sprintf("%s ends in the middle of a command or transaction: its last %d bytes were ignored, as redis-server would do", path, info.Cut))
 		}
 	}
 	if s.Left != "" {
-		in.Notes = append(in.Notes, fmt.Sprintf("%s was not read: redis-server begins with the append-only files", s.Left))
+		in.Notes = append(in.Notes, fmt.Sprintf("%s was not read: like redis-server, the import prefers the append-only files", s.Left))
 	}
 	return nil
 }
@@ -258,7 +258,7 @@ func (r *Repo) importFile(ctx context.Context, path string, ks *keyspace.Keyspac
 	content := io.Reader(stored)
 	if magic, _ := stored.Peek(len(keyring.FileMagic)); string(magic) == keyring.FileMagic {
 		if content, err = r.o.Keys.OpenFile(ctx, stored); err != nil {
-			return nil, fmt.Errorf("it is an encrypted snapshot of Redoubt: %w", err)
+			return nil, fmt.Errorf("it is an encrypted Redoubt snapshot: %w", err)
 		}
 	}
 	return aof.Load(content, ks, o)

@@ -152,7 +152,7 @@ func TestImportSaysWhichOptionItTakes(t *testing.T) {
 		c.Do(strings.Fields(r)...)
 	}
 	w, o := newWorld(t), ImportOptions{Files: []string{server.Dir()}}
-	for _, says := range []string{`vectorset (key "v" in database 0). With --skip-unsupported`, "--databases 31"} {
+	for _, says := range []string{`vectorset (key "v" in database 0). Use --skip-unsupported`, "--databases 31"} {
 		if _, err := w.repo.Import(w.ctx, o); !errors.Is(err, rdb.ErrUnsupported) || !strings.Contains(err.Error(), says) {
 			t.Fatalf("%v, want %q", err, says)
 		}
@@ -199,7 +199,7 @@ func TestImportAppendOnlyFiles(t *testing.T) {
 	if b, err := os.ReadFile(bases[0]); err != nil || os.WriteFile(alone, b, 0o600) != nil {
 		t.Fatal(err)
 	}
-	for path, says := range map[string]string{bases[0]: "import the whole directory", alone: "later writes are in the set's other files"} {
+	for path, says := range map[string]string{bases[0]: "import the whole directory", alone: "later writes are in the other files"} {
 		if _, err := newWorld(t).importFiles(path); !errors.Is(err, aof.ErrIncomplete) || !strings.Contains(err.Error(), says) {
 			t.Errorf("%s: %v, want %q", path, err, says)
 		}

@@ -58,7 +58,7 @@ func (r *Repo) Load(ctx context.Context, shard int, o LoadOptions) (*Loaded, err
 		if err == nil || try == loadTries || !cleanedUp(err) {
 			return l, err
 		}
-		r.log.Info("what was being read is gone, looking again", "shard", shard, "err", err)
+		r.log.Info("an object was deleted while it was being read, retrying", "shard", shard, "err", err)
 	}
 }
 

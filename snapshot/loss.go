@@ -48,7 +48,7 @@ func (l *Loss) Ranges() string {
 }
 
 func (l *Loss) String() string {
-	s := fmt.Sprintf("entries %s are in no segment behind %s", l.Ranges(), l.From)
+	s := fmt.Sprintf("entries %s are missing from the segments after %s", l.Ranges(), l.From)
 	if len(l.Damaged) > 0 {
 		s += "; damaged: " + strings.Join(l.Damaged, ", ")
 	}

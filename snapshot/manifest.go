@@ -196,7 +196,7 @@ func parseManifest(name string, b []byte) (*Manifest, error) {
 func checkVersions(name string, format, engine int) error {
 	switch {
 	case format > ManifestFormat:
-		return newer("snapshot %s has a manifest of format %d, this redoubt reads up to %d", name, format, ManifestFormat)
+		return newer("snapshot %s has manifest format %d, this redoubt reads up to %d", name, format, ManifestFormat)
 	case engine > Engine:
 		return newer("snapshot %s was made by engine %d, this redoubt is engine %d", name, engine, Engine)
 	case format < 1 || engine < 1:
@@ -212,19 +212,19 @@ func newer(format string, args ...any) error {
 func (m *Manifest) check(name string) error {
 	switch {
 	case m.Name != name:
-		return fmt.Errorf("it says it is %q", m.Name)
+		return fmt.Errorf("it names snapshot %q", m.Name)
 	case len(m.Shards) == 0:
 		return errors.New("it has no shards")
 	case m.VerifiedAt.IsZero():
-		return errors.New("it does not say when it was verified")
+		return errors.New("it has no verification time")
 	}
 	for i := range m.Shards {
 		s := &m.Shards[i]
 		if s.Shard < 0 || s.Shard > maxShard {
-			return fmt.Errorf("shard number %d", s.Shard)
+			return fmt.Errorf("invalid shard number %d", s.Shard)
 		}
 		if slices.ContainsFunc(m.Shards[:i], func(o Shard) bool { return o.Shard == s.Shard }) {
-			return fmt.Errorf("shard %d is there twice", s.Shard)
+			return fmt.Errorf("shard %d is listed twice", s.Shard)
 		}
 		if err := s.check(name); err != nil {
 			return fmt.Errorf("shard %d: %w", s.Shard, err)
@@ -236,17 +236,17 @@ func (m *Manifest) check(name string) error {
 func (s *Shard) check(name string) error {
 	switch {
 	case s.RDB.Key != rdbKey(name, s.Shard):
-		return fmt.Errorf("its data is said to be in %q", s.RDB.Key)
+		return fmt.Errorf("unexpected data object %q", s.RDB.Key)
 	case s.LogFrom > s.Position.Seq:
-		return fmt.Errorf("its log is said to go on from entry %d, past %v", s.LogFrom, s.Position)
+		return fmt.Errorf("its log continues from entry %d, which is past %v", s.LogFrom, s.Position)
 	case s.RDB.Size <= 0:
-		return fmt.Errorf("its data has %d bytes", s.RDB.Size)
+		return fmt.Errorf("invalid data size of %d bytes", s.RDB.Size)
 	case !isHex(s.RDB.SHA256, 32):
 		return fmt.Errorf("SHA-256 %q", s.RDB.SHA256)
 	case s.Encrypted == nil && !isHex(s.Digest, 32):
 		return fmt.Errorf("digest %q", s.Digest)
 	case s.Position.Epoch < 0 || s.Keys < 0 || s.Expires < 0 || s.Expires > s.Keys:
-		return fmt.Errorf("%v, %d keys, %d with an expiry", s.Position, s.Keys, s.Expires)
+		return fmt.Errorf("invalid values: %v, %d keys, %d with an expiry", s.Position, s.Keys, s.Expires)
 	}
 	keys := 0
 	for db, n := range s.Databases {
@@ -256,7 +256,7 @@ func (s *Shard) check(name string) error {
 		keys += n
 	}
 	if keys != s.Keys {
-		return fmt.Errorf("%d keys in all, %d in its databases", s.Keys, keys)
+		return fmt.Errorf("%d keys in total, but %d in its databases", s.Keys, keys)
 	}
 	return nil
 }

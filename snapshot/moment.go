@@ -38,7 +38,7 @@ type target struct {
 // locate checks a shard's history and finds the last entry that a point takes in.
 func (r *Repo) locate(ctx context.Context, src Source, want point, p *meter) (t target, err error) {
 	if want.seq > 0 && !want.at.IsZero() {
-		return t, errors.New("a moment and a last entry are given: give one of them")
+		return t, errors.New("both a point in time and a last entry were specified: use only one of them")
 	}
 	if t.history, err = r.compareHistory(ctx, src.Shard, src.Head); err != nil {
 		return t, err
@@ -54,7 +54,7 @@ func (r *Repo) locate(ctx context.Context, src Source, want point, p *meter) (t 
 	switch t.upTo = state.Tail; {
 	case err != nil:
 	case want.seq > state.Tail:
-		err = l.refuse(ctx, fmt.Errorf("%w: it ends at entry %d, a snapshot up to %d was asked for", ErrBeyondLog, state.Tail, want.seq))
+		err = l.refuse(ctx, fmt.Errorf("%w: the log ends at entry %d, but a snapshot up to entry %d was requested", ErrBeyondLog, state.Tail, want.seq))
 	case want.seq > 0:
 		t.upTo, t.past = want.seq, want.seq < state.Tail
 	}
@@ -66,7 +66,7 @@ func (r *Repo) locate(ctx context.Context, src Source, want point, p *meter) (t 
 // acknowledged before the moment, and unless a clock went back nothing that was sent after it.
 func (l *shardLog) lastBefore(ctx context.Context, want point, p *meter) (seq uint64, note string, err error) {
 	if want.at.After(l.repo.now()) { // more may be acknowledged until then
-		return 0, "", l.refuse(ctx, fmt.Errorf("%v is still to come", want))
+		return 0, "", l.refuse(ctx, fmt.Errorf("%v is in the future", want))
 	}
 	p.phase(Progress{Phase: PhaseSearch, Shard: l.shard})
 	cut, err := l.entries().Before(ctx, want.at, func(done, total int) {
@@ -99,11 +99,12 @@ func steppedNote(cut logread.Cut, want point) string {
 		return ""
 	}
 	var b strings.Builder
-	fmt.Fprintf(&b, "a clock went back over %v. The log is taken up to entry %d, so that nothing is missing, although entry %d is stamped %s. To choose another end:",
+	fmt.Fprintf(&b, "timestamps in the log go backwards across %v. "+
+		"The log is replayed up to entry %d so that no write is missing, although entry %d has timestamp %s. To choose another end point:",
 		want, cut.Last.Seq, cut.Next.Seq, moment.Format(cut.Next.Time))
 	for i, c := range cut.Choices {
 		if i < maxChoices-1 || c == cut.Last {
-			fmt.Fprintf(&b, "\n  --at-seq %d   stamped %s", c.Seq, moment.Format(c.Time))
+			fmt.Fprintf(&b, "\n  --at-seq %d   timestamp %s", c.Seq, moment.Format(c.Time))
 		}
 	}
 	if more := len(cut.Choices) - maxChoices; more > 0 {
@@ -125,7 +126,7 @@ func (l *shardLog) wholeReach(ctx context.Context) (reach *Reach, tail uint64, e
 func (l *shardLog) refuse(ctx context.Context, why error) error {
 	reach, tail, err := l.wholeReach(ctx)
 	if reach == nil {
-		return errors.Join(fmt.Errorf("%w: %w, and no other is known that can", ErrOutOfReach, why), err)
+		return errors.Join(fmt.Errorf("%w: %w, and no other restore point is known", ErrOutOfReach, why), err)
 	}
 	return fmt.Errorf("%w: %w. Choose from %v to %s (entry %d)", ErrOutOfReach, why, reach, moment.Format(l.repo.now()), tail)
 }

@@ -33,7 +33,7 @@ func (o *Origin) load(ctx context.Context, shard int, limits keyspace.Config, in
 		st, err = o.loadLog(ctx, shard, limits, in, p)
 	}
 	if err == nil && st.pos.Seq > 0 {
-		in.Notes = append(in.Notes, fmt.Sprintf("this is the data after entry %d, stamped %s", st.pos.Seq, moment.Format(entryTime(st.entryTime))))
+		in.Notes = append(in.Notes, fmt.Sprintf("this is the data after entry %d, with timestamp %s", st.pos.Seq, moment.Format(entryTime(st.entryTime))))
 	}
 	return st, err
 }
@@ -52,7 +52,7 @@ func (o *Origin) loadSnapshot(ctx context.Context, shard int, limits keyspace.Co
 
 func (o *Origin) loadLog(ctx context.Context, shard int, limits keyspace.Config, in *Imported, p *meter) (*replay, error) {
 	if o.Head == nil {
-		return nil, errors.New("neither a snapshot nor a log is given")
+		return nil, errors.New("neither a snapshot nor a log was specified")
 	}
 	repo, src := *o.Repo, Source{Shard: shard, Head: o.Head}
 	repo.o.Keyspace = limits

@@ -152,7 +152,7 @@ func (l *shardLog) suspect(ctx context.Context, infos []s3segments.SegmentInfo, 
 }
 
 // errUnknown: nothing tells what was at a place in the log.
-var errUnknown = errors.New("snapshot: not known any more")
+var errUnknown = errors.New("snapshot: the log position is no longer known")
 
 // split takes out of what is on etcd's log what is not on the stored history's.
 func (p *Parting) split(ctx context.Context, stored, common []part, etcds part) error {

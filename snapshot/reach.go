@@ -40,7 +40,7 @@ func (r *Repo) Reach(ctx context.Context, shard int, head Head) (reach *Reach, e
 		}
 	}
 	if err != nil {
-		return nil, fmt.Errorf("find how far back shard %d can be restored: %w", shard, err)
+		return nil, fmt.Errorf("find the earliest restore point of shard %d: %w", shard, err)
 	}
 	return reach, nil
 }

@@ -105,7 +105,7 @@ func (r *Repo) recover(ctx context.Context, shard int, o RecoverOptions) (*Recov
 	}
 	infos, all = rec.leaveOut(o.Parting, infos, all)
 	if len(infos) == 0 && len(all) == 0 {
-		return nil, fmt.Errorf("%w: object storage holds neither segments nor snapshots of it (%s)", ErrNotFound, r.store.URL(""))
+		return nil, fmt.Errorf("%w: object storage holds neither segments nor snapshots of the shard (%s)", ErrNotFound, r.store.URL(""))
 	}
 	rec.look(infos, all, limit)
 	p := newMeter(o.Progress)
@@ -216,7 +216,7 @@ func (l *shardLog) recoverLog(ctx context.Context, st *replay, infos []s3segment
 		}
 	}
 	if upTo > last {
-		return fmt.Errorf("%w: entry %d was asked for; snapshots and segments that end at or before it reach to entry %d: choose that", ErrBeyondLog, upTo, last)
+		return fmt.Errorf("%w: entry %d was requested, but the snapshots and segments that end at or before it only reach entry %d: choose that entry", ErrBeyondLog, upTo, last)
 	}
 	chain, err := s3segments.Chain(within, base+1, last)
 	if err != nil {
@@ -260,7 +260,7 @@ func (r *Repo) Discard(ctx context.Context, rec *Recovered) error {
 		_, err = r.carryOut(ctx, p, nil)
 	}
 	if err != nil {
-		return fmt.Errorf("discard what lies past %v of shard %d: %w", rec.Position, rec.Shard, err)
+		return fmt.Errorf("discard the data after %v of shard %d: %w", rec.Position, rec.Shard, err)
 	}
 	return nil
 }

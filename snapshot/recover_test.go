@@ -106,7 +106,7 @@ func TestRecoverWithDamage(t *testing.T) {
 	if !errors.Is(err, s3segments.ErrMissing) || !strings.Contains(err.Error(), "whole up to entry 20") || !strings.Contains(err.Error(), "21 to 40 are missing") {
 		t.Errorf("missing segment: %v", err)
 	}
-	if _, err := w.recover(30); !errors.Is(err, ErrBeyondLog) || !strings.Contains(err.Error(), "reach to entry 20") {
+	if _, err := w.recover(30); !errors.Is(err, ErrBeyondLog) || !strings.Contains(err.Error(), "only reach entry 20") {
 		t.Errorf("up to where nothing ends: %v", err)
 	}
 	rec, err = w.recover(20)

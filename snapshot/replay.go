@@ -63,7 +63,7 @@ func (r *replay) entry(e *wal.Entry) error {
 		}
 	case wal.KindEpochOpened:
 	default:
-		return newer("entry %d is of kind %v, which this redoubt does not know", e.Seq, e.Kind)
+		return newer("entry %d is of kind %v, which this redoubt does not support", e.Seq, e.Kind)
 	}
 	r.pos = e.Position()
 	r.entryTime = e.Time
@@ -122,7 +122,7 @@ func (l *shardLog) advance(ctx context.Context, st *replay, upTo uint64) error {
 	case err != nil:
 		return fmt.Errorf("shard %d, after %v: %w", l.shard, st.pos, asHistoryError(err))
 	case st.pos.Seq < upTo:
-		return fmt.Errorf("%w: shard %d ends at entry %d, entry %d was asked for", ErrBeyondLog, l.shard, st.pos.Seq, upTo)
+		return fmt.Errorf("%w: shard %d ends at entry %d, but entry %d was requested", ErrBeyondLog, l.shard, st.pos.Seq, upTo)
 	}
 	return nil
 }
@@ -130,7 +130,7 @@ func (l *shardLog) advance(ctx context.Context, st *replay, upTo uint64) error {
 func (l *shardLog) readSegments(ctx context.Context, st *replay, to uint64) error {
 	_, err := l.segments.Read(ctx, st.pos, to, l.into(ctx, st))
 	if err == nil && st.pos.Seq != to {
-		err = fmt.Errorf("%w: segments end at entry %d, entry %d was asked for", ErrBeyondLog, st.pos.Seq, to)
+		err = fmt.Errorf("%w: segments end at entry %d, but entry %d was requested", ErrBeyondLog, st.pos.Seq, to)
 	}
 	return err
 }
@@ -149,5 +149,5 @@ func asHistoryError(err error) error {
 	case off.Ahead():
 		return &HistoryError{ErrEtcdBehind, fmt.Sprintf("object storage has the log up to %v, etcd only up to entry %d", off.Position, off.Tail)}
 	}
-	return &HistoryError{ErrForked, fmt.Sprintf("object storage has %v, etcd says %v", off.Position, off.Sealed)}
+	return &HistoryError{ErrForked, fmt.Sprintf("object storage has %v, but etcd has %v", off.Position, off.Sealed)}
 }

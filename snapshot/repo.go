@@ -177,7 +177,7 @@ func (r *Repo) Show(ctx context.Context, name string) (*Manifest, error) {
 	}
 	m, err := parseManifest(name, b)
 	if err == nil && m.Cluster != r.cluster {
-		return nil, fmt.Errorf("%w: manifest of %s is of cluster %q, not %q", ErrDamaged, name, m.Cluster, r.cluster)
+		return nil, fmt.Errorf("%w: manifest of %s belongs to cluster %q, not %q", ErrDamaged, name, m.Cluster, r.cluster)
 	}
 	return m, err
 }
@@ -214,7 +214,7 @@ func (r *Repo) Remove(ctx context.Context, name string) error {
 	case !published && len(data) == 0:
 		return fmt.Errorf("%w: %s", ErrNotFound, name)
 	case !published && r.now().Sub(newest) < unfinishedAge:
-		return fmt.Errorf("%w: %s is being made, or was given up less than %v ago", ErrNameTaken, name, unfinishedAge)
+		return fmt.Errorf("%w: %s is being created, or was abandoned less than %v ago", ErrNameTaken, name, unfinishedAge)
 	case published:
 		if err := r.store.Delete(ctx, manifestKey(name)); err != nil {
 			return fmt.Errorf("remove snapshot %s: %w", name, err)

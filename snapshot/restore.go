@@ -64,7 +64,7 @@ func (r *Repo) candidates(ctx context.Context, shard int, maxSeq uint64) ([]cand
 			return nil, s.Err
 		}
 		if s.Err != nil {
-			r.log.Error("a snapshot is refused", "snapshot", s.Name, "err", s.Err)
+			r.log.Error("a snapshot is refused as unusable, skipping it", "snapshot", s.Name, "err", s.Err)
 			continue
 		}
 		part, err := s.Manifest.Find(shard)
@@ -97,7 +97,7 @@ func (r *Repo) firstGood(ctx context.Context, found []candidate, cfg keyspace.Co
 		if !errors.Is(err, ErrDamaged) {
 			return nil, nil, refused, err
 		}
-		r.log.Error("a snapshot is refused, taking the one before", "snapshot", found[i].manifest.Name, "shard", found[i].shard.Shard, "err", err)
+		r.log.Error("a snapshot is refused as unusable, trying the previous one", "snapshot", found[i].manifest.Name, "shard", found[i].shard.Shard, "err", err)
 		refused = append(refused, err)
 	}
 	st = newReplay(cfg)
@@ -139,7 +139,7 @@ func (r *Repo) restore(ctx context.Context, c candidate, cfg keyspace.Config, p 
 }
 
 // errMismatch: bytes or data are not those that a manifest describes.
-var errMismatch = errors.New("it is not what was published")
+var errMismatch = errors.New("it does not match the manifest")
 
 func isDamage(err error) bool {
 	for _, e := range []error{errMismatch, cryptfile.ErrDamaged, s3segments.ErrNotFound, s3segments.ErrDamaged, rdb.ErrCorrupt, io.ErrUnexpectedEOF} {
@@ -167,7 +167,7 @@ func (r *Repo) download(ctx context.Context, f File, p *meter) (io.ReadCloser, e
 func (r *Repo) sameSize(ctx context.Context, f File) error {
 	info, err := r.store.Head(ctx, f.Key)
 	if err == nil && info.Size != f.Size {
-		err = fmt.Errorf("%w: it has %d bytes, should have %d", errMismatch, info.Size, f.Size)
+		err = fmt.Errorf("%w: it has %d bytes, expected %d", errMismatch, info.Size, f.Size)
 	}
 	return err
 }
@@ -211,7 +211,7 @@ func compareFile(body io.Reader, want *Shard, ks *keyspace.Keyspace, each func()
 	}
 	got := count()
 	if got.Digest != want.Digest || got.Keys != want.Keys || got.Expires != want.Expires {
-		return fmt.Errorf("%w: it loads as %d keys (%d with an expiry) of digest %s, should be %d (%d) of %s",
+		return fmt.Errorf("%w: it loads as %d keys (%d with an expiry) with digest %s, expected %d (%d) with digest %s",
 			errMismatch, got.Keys, got.Expires, got.Digest, want.Keys, want.Expires, want.Digest)
 	}
 	return nil
@@ -227,12 +227,12 @@ func unsupported(err error, all *summed, want string) error {
 	case sumErr != nil:
 		return sumErr
 	}
-	return newer("the file is sound, and this redoubt is not made or not configured for what it holds: %v", err)
+	return newer("the file is intact, but this version or configuration of redoubt does not support its content: %v", err)
 }
 
 func checkSum(sum hash.Hash, want string) error {
 	if got := hex.EncodeToString(sum.Sum(nil)); got != want {
-		return fmt.Errorf("%w: its SHA-256 is %s, should be %s", errMismatch, got, want)
+		return fmt.Errorf("%w: its SHA-256 is %s, expected %s", errMismatch, got, want)
 	}
 	return nil
 }
@@ -245,7 +245,7 @@ func checkAux(aux map[string]string, want Position) error {
 	case engine > Engine:
 		return newer("the file was made by engine %d, this redoubt is engine %d", engine, Engine)
 	case aux[auxPosition] != want.String():
-		return fmt.Errorf("%w: it holds the data at %q, should be %q", errMismatch, aux[auxPosition], want)
+		return fmt.Errorf("%w: it holds the data at %q, expected %q", errMismatch, aux[auxPosition], want)
 	}
 	return nil
 }

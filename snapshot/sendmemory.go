@@ -78,7 +78,7 @@ func frameLength(r io.Reader) (int64, error) {
 	}
 	n := int64(binary.BigEndian.Uint32(b[:]))
 	if n > maxFrame {
-		return 0, fmt.Errorf("%w: a frame of %d bytes of a node's data", ErrDamaged, n)
+		return 0, fmt.Errorf("%w: oversized frame of %d bytes in the node's data", ErrDamaged, n)
 	}
 	return n, nil
 }

@@ -24,7 +24,7 @@ func tempDir(parent string) (dir string, done func() error, err error) {
 	removeLeft(parent)
 	for {
 		if dir, err = os.MkdirTemp(parent, tempPrefix); err != nil {
-			return "", nil, fmt.Errorf("make a directory for the snapshot's files: %w", err)
+			return "", nil, fmt.Errorf("create a temporary directory for the snapshot: %w", err)
 		}
 		lock, err := flock.Try(filepath.Join(dir, tempLock))
 		if err == nil {

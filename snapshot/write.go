@@ -135,8 +135,8 @@ func (r *Repo) upload(ctx context.Context, file *scratch, name string, s *Shard)
 	}
 	err = r.store.PutFile(ctx, s.RDB.Key, file.object(f), s.RDB.Size, s3segments.PutOptions{IfNoneMatch: true, Metadata: about})
 	if errors.Is(err, s3segments.ErrExists) {
-		return fmt.Errorf("%w: %s is being made by somebody else, or was given up half-way; "+
-			"remove it first or take another name: %w", ErrNameTaken, name, err)
+		return fmt.Errorf("%w: %s is being created by another process, "+
+			"or was abandoned; remove it first or use another name: %w", ErrNameTaken, name, err)
 	}
 	return err
 }
@@ -145,7 +145,7 @@ func (r *Repo) upload(ctx context.Context, file *scratch, name string, s *Shard)
 func (r *Repo) readBack(ctx context.Context, s *Shard, p *meter) error {
 	err := r.compareStored(ctx, s.RDB, p)
 	if err != nil && isDamage(err) {
-		return fmt.Errorf("%w: %s as it was stored: %w", ErrNotRestorable, r.store.URL(s.RDB.Key), err)
+		return fmt.Errorf("%w: stored object %s: %w", ErrNotRestorable, r.store.URL(s.RDB.Key), err)
 	}
 	return err
 }

@@ -158,7 +158,7 @@ func (a *Appender) Add(u *Unit) (uint64, error) {
 	}
 	size := u.Size()
 	if size > MaxPayload {
-		return 0, fmt.Errorf("%w: %d bytes of at most %d", ErrTooLarge, size, MaxPayload)
+		return 0, fmt.Errorf("%w: %d bytes, the limit is %d", ErrTooLarge, size, MaxPayload)
 	}
 	a.mu.Lock()
 	defer a.mu.Unlock()

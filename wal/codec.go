@@ -126,7 +126,7 @@ func Decode(b []byte) (*Entry, error) {
 	}
 	le := binary.LittleEndian
 	if got, want := large.Checksum(b[:len(b)-trailerSize], castagnoli), le.Uint32(b[len(b)-trailerSize:]); got != want {
-		return nil, fmt.Errorf("%w: CRC-32C is %08x, should be %08x", ErrCorrupt, got, want)
+		return nil, fmt.Errorf("%w: CRC-32C is %08x, expected %08x", ErrCorrupt, got, want)
 	}
 	if n := uint64(le.Uint32(b[52:])); n != uint64(len(b)-headerSize-trailerSize) {
 		return nil, fmt.Errorf("%w: body length %d in %d bytes", ErrCorrupt, n, len(b))
@@ -188,7 +188,7 @@ func (e *Entry) decodeBody(flags byte, payloadLen uint32, body []byte) error {
 		return fmt.Errorf("%w: entry %d has flags %#x", ErrNewerFormat, e.Seq, flags)
 	}
 	if len(e.Payload) != int(payloadLen) {
-		return fmt.Errorf("%w: entry %d has %d payload bytes, should have %d", ErrCorrupt, e.Seq, len(e.Payload), payloadLen)
+		return fmt.Errorf("%w: entry %d has %d payload bytes, expected %d", ErrCorrupt, e.Seq, len(e.Payload), payloadLen)
 	}
 	return nil
 }

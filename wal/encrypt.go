@@ -45,7 +45,7 @@ func (c *Encrypter) Generation() uint32 { return c.id.Generation }
 // checksum over those bytes. The seq is the nonce, so each has to be above the last.
 func (c *Encrypter) Encrypt(e *Entry) (*Entry, error) {
 	if e.Seq <= c.last {
-		return nil, fmt.Errorf("wal: entry %d is not encrypted after entry %d, which could use a nonce twice", e.Seq, c.last)
+		return nil, fmt.Errorf("wal: refusing to encrypt entry %d after entry %d: a nonce could be reused", e.Seq, c.last)
 	}
 	c.last = e.Seq
 	out := *e
@@ -71,7 +71,7 @@ func (c *Encrypter) Encrypt(e *Entry) (*Entry, error) {
 func (e *Entry) KeyID() (KeyID, error) {
 	b := e.Payload
 	if !e.Encrypted || len(b) < envelopeSize+tagSize || b[0] != 0 || b[1] != markEncrypted {
-		return KeyID{}, fmt.Errorf("%w: entry %d names no key", ErrCorrupt, e.Seq)
+		return KeyID{}, fmt.Errorf("%w: entry %d has no key ID", ErrCorrupt, e.Seq)
 	}
 	return KeyID{Generation: binary.LittleEndian.Uint32(b[3:]), Salt: [16]byte(b[7:])}, nil
 }
@@ -88,7 +88,7 @@ func (e *Entry) Decrypt(aead cipher.AEAD) (*Entry, error) {
 		n := min(len(rest), pieceSize+tagSize)
 		var err error
 		if body, err = aead.Open(body, nonce(e.Seq, i, n == len(rest)), rest[:n], bound); err != nil {
-			return nil, fmt.Errorf("%w: entry %d does not decrypt: it was changed, or is of another cluster, shard or place in the log", ErrCorrupt, e.Seq)
+			return nil, fmt.Errorf("%w: cannot decrypt entry %d: it was modified, or belongs to another cluster, shard or log position", ErrCorrupt, e.Seq)
 		}
 		rest = rest[n:]
 	}

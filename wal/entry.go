@@ -103,9 +103,9 @@ func (p Position) Check(e *Entry) error {
 	case e.Spill != nil:
 		return fmt.Errorf("%w: entry %d was not resolved from %s", ErrCorrupt, e.Seq, e.Spill.Key)
 	case e.Pieces != nil:
-		return fmt.Errorf("%w: entry %d was not joined from its pieces", ErrCorrupt, e.Seq)
+		return fmt.Errorf("%w: entry %d was not reassembled from its pieces", ErrCorrupt, e.Seq)
 	case e.checksum() != e.Chain:
-		return fmt.Errorf("%w: entry %d says %016x, its content gives %016x", ErrChain, e.Seq, e.Chain, e.checksum())
+		return fmt.Errorf("%w: entry %d has checksum %016x, but its content gives %016x", ErrChain, e.Seq, e.Chain, e.checksum())
 	}
 	return nil
 }

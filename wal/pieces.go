@@ -64,7 +64,7 @@ func (e *Entry) decodePieces(body []byte) error {
 // concatenation of the pieces; the result may alias it. Errors: ErrCorrupt, ErrNewerFormat.
 func Join(e *Entry, whole []byte) (*Entry, error) {
 	if crc := large.Checksum(whole, castagnoli); int64(len(whole)) != e.Pieces.Size || crc != e.Pieces.CRC {
-		return nil, fmt.Errorf("%w: the pieces of entry %d have %d bytes and CRC-32C %08x, should have %d and %08x",
+		return nil, fmt.Errorf("%w: the pieces of entry %d have %d bytes and CRC-32C %08x, expected %d and %08x",
 			ErrCorrupt, e.Seq, len(whole), crc, e.Pieces.Size, e.Pieces.CRC)
 	}
 	full, err := Decode(whole)

@@ -36,7 +36,7 @@ func Resolve(ctx context.Context, e *Entry, r Resolver) (*Entry, error) {
 		return nil, fmt.Errorf("read spilled entry %d from %s: %w", e.Seq, e.Spill.Key, err)
 	}
 	if got := NewRef(e.Spill.Key, b); got != *e.Spill {
-		return nil, fmt.Errorf("%w: spilled entry %d in %s has %d bytes and CRC-32C %08x, should have %d and %08x",
+		return nil, fmt.Errorf("%w: spilled entry %d in %s has %d bytes and CRC-32C %08x, expected %d and %08x",
 			ErrCorrupt, e.Seq, e.Spill.Key, got.Size, got.CRC, e.Spill.Size, e.Spill.CRC)
 	}
 	full, err := Decode(b)

@@ -24,7 +24,7 @@ var (
 	// scripts. The error names it and what to do.
 	ErrUnsupported = errors.New("aof: unsupported content")
 	// ErrIncomplete: the path stands for a part of the data only.
-	ErrIncomplete = errors.New("aof: only a part of the data")
+	ErrIncomplete = errors.New("aof: incomplete data")
 	// ErrAmbiguous: it cannot be known which files are meant.
-	ErrAmbiguous = errors.New("aof: several sets of files")
+	ErrAmbiguous = errors.New("aof: more than one set of files")
 )

@@ -148,7 +148,7 @@ func (s Source) whole(manifest string, given []string) error {
 	if len(missing) == 0 {
 		return nil
 	}
-	return fmt.Errorf("%w: %s belongs together with %s, which has other writes: import the whole directory, %s",
+	return fmt.Errorf("%w: %s belongs with %s, which holds other writes: import the whole directory, %s",
 		ErrIncomplete, strings.Join(given, ", "), strings.Join(missing, ", "), filepath.Dir(manifest))
 }
 
@@ -163,11 +163,11 @@ func find(path string) (Source, error) {
 	case !fi.Mode().IsRegular(): // a pipe is read once
 		return Source{Files: []string{path}}, nil
 	case named(path, ".dfs"):
-		return Source{}, fmt.Errorf("%w: %s is a part of a snapshot in Dragonfly's own format: have Dragonfly write an RDB file, with SAVE RDB, and import that", ErrIncomplete, path)
+		return Source{}, fmt.Errorf("%w: %s is part of a snapshot in Dragonfly's own format: run SAVE RDB on Dragonfly and import the RDB file", ErrIncomplete, path)
 	case named(path, ".base.aof"):
-		return Source{}, fmt.Errorf("%w: %s lacks the writes since it was made: import the whole directory that redis-server keeps it in, with its manifest, or rename it if nothing else is left", ErrIncomplete, path)
+		return Source{}, fmt.Errorf("%w: %s is a base file and lacks the later writes: import the whole append-only directory with its manifest, or rename the file if nothing else is left", ErrIncomplete, path)
 	case named(path, ".incr.aof"):
-		return Source{}, fmt.Errorf("%w: %s has only the writes since its base file: import the whole directory that redis-server keeps it in, with its manifest", ErrIncomplete, path)
+		return Source{}, fmt.Errorf("%w: %s has only the writes since its base file: import the whole append-only directory with its manifest", ErrIncomplete, path)
 	}
 	first, err := readStart(path, 1)
 	return Source{Files: []string{path}, requests: bytes.ContainsAny(first, "*#") || named(path, ".aof")}, err
@@ -249,9 +249,9 @@ func folder(dir string) (Source, error) {
 	case len(dumps) > 1:
 		return Source{}, ambiguous(dir, dumps)
 	}
-	return Source{}, fmt.Errorf("%w: %s has neither an append-only file nor an RDB file: give the folder that redis-server runs in (CONFIG GET dir)", ErrIncomplete, dir)
+	return Source{}, fmt.Errorf("%w: %s has neither an append-only file nor an RDB file: specify the working directory of redis-server (CONFIG GET dir)", ErrIncomplete, dir)
 }
 
 func ambiguous(dir string, found []string) error {
-	return fmt.Errorf("%w: %s has %s: name the one that is meant", ErrAmbiguous, dir, strings.Join(found, ", "))
+	return fmt.Errorf("%w: %s contains %s: specify which one to import", ErrAmbiguous, dir, strings.Join(found, ", "))
 }

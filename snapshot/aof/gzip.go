@@ -43,7 +43,7 @@ func (g gunzipped) Read(p []byte) (int, error) {
 func gzipError(err error) error {
 	switch {
 	case errors.Is(err, io.ErrUnexpectedEOF):
-		return fmt.Errorf("%w: the gzip file is cut off; copy it again", ErrCorrupt)
+		return fmt.Errorf("%w: the gzip file is truncated; copy it again", ErrCorrupt)
 	case errors.Is(err, gzip.ErrChecksum), errors.Is(err, gzip.ErrHeader), errors.As(err, new(flate.CorruptInputError)):
 		return fmt.Errorf("%w: the gzip file is damaged (%w); copy it again", ErrCorrupt, err)
 	}

@@ -20,8 +20,8 @@ func (k otherKind) Unwrap() error { return ErrCorrupt }
 // What to do.
 const (
 	getDump = "; get the server's data with `redis-cli --rdb dump.rdb`, and import that"
-	unpack  = "; unpack it, and import the RDB file or the folder that is in it"
-	asBytes = ", which changes bytes for good; copy the original as a binary file, or have `redis-cli --rdb dump.rdb` write the file itself"
+	unpack  = "; unpack it, and import the RDB file or the directory that it contains"
+	asBytes = ", which damages it irreversibly; copy the original as a binary file, or have `redis-cli --rdb dump.rdb` write the file itself"
 )
 
 // signatures are how binary files begin.
@@ -37,7 +37,7 @@ var signatures = []struct {
 	{"BZh", "compressed with bzip2; unpack it with `bzip2 -d`"},
 	{"\x04\x22\x4d\x18", "compressed with lz4; unpack it with `lz4 -d`"},
 	{gzipMagic, "gzipped twice; unpack it once with `gzip -d`"},
-	{"\xff\xfe", "text in UTF-16, as the > of PowerShell writes it" + asBytes},
+	{"\xff\xfe", "text in UTF-16, as written by PowerShell's > redirection" + asBytes},
 	{"\xfe\xff", "text in UTF-16" + asBytes},
 	{"UkVESVMw", "an RDB file in base64; decode it with `base64 -d`"},
 	{"VkFMS0VZ", "an RDB file in base64; decode it with `base64 -d`"},
@@ -47,8 +47,8 @@ var signatures = []struct {
 	{"SQLite format", "an SQLite database" + getDump},
 	{"RDSG", "a segment of a Redoubt cluster's log; import a snapshot of that cluster, or rebuild it with `redoubt recover`"},
 	{"RDE", "an entry of a Redoubt cluster's log; import a snapshot of that cluster, or rebuild it with `redoubt recover`"},
-	{"RDBTENC", "an encrypted snapshot of Redoubt; import it as it was downloaded, not gzipped, with its --encryption-key"},
-	{"\x00\x00\x00\x00\x00\x00\x00\x00", "filled with zeros at its start, as a copy or download is that has not ended; copy it again"},
+	{"RDBTENC", "an encrypted Redoubt snapshot; import it as downloaded, not gzipped, with its --encryption-key"},
+	{"\x00\x00\x00\x00\x00\x00\x00\x00", "filled with zeros at the start, like an unfinished copy or download; copy it again"},
 }
 
 type textKind struct {
@@ -61,19 +61,19 @@ var texts = sync.OnceValue(func() []textKind {
 	re := regexp.MustCompile
 	return []textKind{
 		{re(`^(REDIS|VALKEY)(\d|$)`), ""},
-		{re(`^(#TS:\d+\r*\n)?\*\d+(\r\r)?\n`), "an append-only file whose ends of lines were converted" + asBytes},
+		{re(`^(#TS:\d+\r*\n)?\*\d+(\r\r)?\n`), "an append-only file whose line endings were converted" + asBytes},
 		{re(`^(#TS:|(#.*\n)*\*(\d|$))`), ""},
-		{re(`^\x{feff}(REDIS\d|VALKEY\d|\*\d|#TS:)`), "a file of Redis that was saved as text" + asBytes},
-		{re(`^(sending REPLCONF|SYNC sent|Warning: Using a password)`), "what redis-cli says while it fetches a file; import the file that was named after --rdb"},
-		{re(`^(\(error\) |-)?(NOAUTH|NOPERM|WRONGPASS|ERR) `), "an error message of Redis; read it, and fetch the file again"},
-		{re(`^version https://git-lfs`), "a pointer of Git LFS; fetch the file with `git lfs pull`"},
-		{re(`<Error>\s*<Code>`), "an error message of S3 in XML, saved in place of the object; read it, and download the file again"},
+		{re(`^\x{feff}(REDIS\d|VALKEY\d|\*\d|#TS:)`), "a Redis file that was saved as text" + asBytes},
+		{re(`^(sending REPLCONF|SYNC sent|Warning: Using a password)`), "the console output of redis-cli; import the file that was named after --rdb"},
+		{re(`^(\(error\) |-)?(NOAUTH|NOPERM|WRONGPASS|ERR) `), "a Redis error message; read it, and fetch the file again"},
+		{re(`^version https://git-lfs`), "a Git LFS pointer; fetch the file with `git lfs pull`"},
+		{re(`<Error>\s*<Code>`), "an S3 error message in XML, saved in place of the object; read it, and download the file again"},
 		{re(`^\x{feff}?\s*<`), "HTML or XML, perhaps a page that was saved in place of the download; download the file again"},
-		{re(`(?s)^\s*\{.*"written_by"`), "the manifest of a Redoubt snapshot; import the .rdb file beside it, or use --from-cluster and --from-snapshot"},
+		{re(`(?s)^\s*\{.*"written_by"`), "the manifest of a Redoubt snapshot; import the .rdb file in the same directory, or use --from-cluster and --from-snapshot"},
 		{re(`^\x{feff}?\s*[{\[]`), "JSON" + getDump},
-		{re(`^\x{feff}?file .* seq \d+ type `), "the manifest of append-only files; give it a name that ends in .manifest, and import its folder"},
+		{re(`^\x{feff}?file .* seq \d+ type `), "the manifest of append-only files; give it a name that ends in .manifest, and import its directory"},
 		{re(`(?mi)^\x{feff}?(# (Redis|Valkey) configuration|(bind|port|dir|save|appendonly|maxmemory|requirepass|daemonize|dbfilename) )`),
-			"a configuration of Redis; give that to --config, and import the folder that its line `dir` names"},
+			"a Redis configuration file; pass it to --config, and import the directory that its `dir` line names"},
 		{re(`(?m)^\x{feff}?user \S+ `), "an ACL file; name it with `aclfile` in the nodes' configuration"},
 		{re(`(?i)^\x{feff}?(select|set|setex|mset|hm?set|sadd|zadd|[lr]push|xadd|del) `), "commands as text; send them to a running cluster with `redis-cli --pipe`"},
 		{re(`^[^\x00-\x1f]*([,;\t][^\x00-\x1f]*)+\r?\n`), "a table (CSV)" + getDump},
@@ -109,7 +109,7 @@ func checkKind(head []byte) error {
 			return k.is
 		}
 	}
-	return otherKind(fmt.Sprintf("of an unknown kind: it begins with %q, neither as an RDB file does nor as an append-only file%s", head[:min(len(head), 6)], getDump))
+	return otherKind(fmt.Sprintf("of an unknown kind: it begins with %q, which matches neither an RDB file nor an append-only file%s", head[:min(len(head), 6)], getDump))
 }
 
 // isTrailer reports whether all that follows an RDB file is what a server adds to it: the 40

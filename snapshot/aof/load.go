@@ -74,10 +74,10 @@ func Load(r io.Reader, ks *keyspace.Keyspace, o LoadOptions) (*Info, error) {
 		case err != nil:
 			return nil, err
 		case o.Merge:
-			return nil, fmt.Errorf("%w: requests, which might change data of the files before it; import it alone, or give only RDB files with it", ErrUnsupported)
+			return nil, fmt.Errorf("%w: the file contains commands, which could change data from the preceding files; import it alone, or only together with RDB files", ErrUnsupported)
 		}
 		if err := p.run(args); err != nil {
-			return nil, fmt.Errorf("%w (the request ends at offset %d)", err, q.offset)
+			return nil, fmt.Errorf("%w (the command ends at offset %d)", err, q.offset)
 		}
 		if !p.queueing {
 			whole = q.offset
@@ -114,7 +114,7 @@ func begin(r io.Reader, ks *keyspace.Keyspace, o LoadOptions, info *Info) (*requ
 	case err != nil && !errors.Is(err, io.EOF):
 		return nil, err
 	case rdb.HasMagic(behind):
-		return nil, otherKind("several RDB files, one behind the other; name each as a file of its own")
+		return nil, otherKind("several concatenated RDB files; pass each as a separate file")
 	case err != nil && isTrailer(behind, first.Aux["df-ver"] != ""):
 		q.r.Reset(strings.NewReader(""))
 	}
@@ -172,7 +172,7 @@ func copied(args [][]byte) [][]byte {
 }
 
 // rewrite is what to do about requests that are not data.
-const rewrite = "have redis-server write the data itself (BGREWRITEAOF) and import again"
+const rewrite = "run BGREWRITEAOF on redis-server and import again"
 
 var others = map[string]string{
 	"eval": "a script; " + rewrite, "evalsha": "a script; " + rewrite,
@@ -216,12 +216,12 @@ func (p *player) call(args [][]byte) error {
 		return fmt.Errorf("%w: %s is %s", ErrUnsupported, name, why)
 	}
 	if why := command.Lacks(args); why != "" {
-		return fmt.Errorf("%w: %q cannot be repeated here (%s); %s", ErrUnsupported, name, why, rewrite)
+		return fmt.Errorf("%w: %q cannot be replayed (%s); %s", ErrUnsupported, name, why, rewrite)
 	}
 	args = command.FromServer(args)
 	cmd, err := p.table.Lookup(args)
 	if cmd == nil {
-		return fmt.Errorf("%w: %q is a command of a module, or of a newer Redis, which redoubt does not have and which may write any key; %s", ErrUnsupported, name, rewrite)
+		return fmt.Errorf("%w: %q is a module command or a command of a newer Redis; redoubt does not support it and cannot tell which keys it writes; %s", ErrUnsupported, name, rewrite)
 	}
 	if err != nil {
 		return fmt.Errorf("%w: %w", ErrCorrupt, err)
@@ -235,7 +235,7 @@ func (p *player) call(args [][]byte) error {
 		if len(args) > 1 {
 			key = fmt.Sprintf(" of %.100q", args[1])
 		}
-		return fmt.Errorf("%w: %s%s in database %d gets %s", ErrCorrupt, name, key, c.DB, bytes.TrimSpace(p.out.B[1:]))
+		return fmt.Errorf("%w: %s%s in database %d failed with %s", ErrCorrupt, name, key, c.DB, bytes.TrimSpace(p.out.B[1:]))
 	}
 	p.unit.Reset()
 	c.KS.Reclaim()

@@ -106,14 +106,14 @@ func TestLoad(t *testing.T) {
 		{"transaction, not the last file", text("MULTI", "SET a 1"), false, "", 0, "not the last file"},
 		{"zeros behind it", text("SET a 1") + "\x00\x00\x00\x00", true, "", 0, "offset 27"},
 		{"damaged length", strings.Replace(text("SET a 1"), "$1\r\na", "$2\r\na", 1), true, "", 0, "offset"},
-		{"something else", "hello", true, "", 0, "neither as an RDB file"},
+		{"something else", "hello", true, "", 0, "neither an RDB file"},
 		{"a script", text("EVAL return 0"), true, "", 0, "BGREWRITEAOF"},
 		{"a library that is none", text("FUNCTION LOAD x"), true, "", 0, "Missing library metadata"},
 		{"a function", text("FCALL f 0"), true, "", 0, "BGREWRITEAOF"},
 		{"a module's", text("JSON.SET a . 1"), true, "", 0, `RedisJSON (ReJSON-RL) (key "a" in database 0)`},
-		{"an unknown one", text("EXSET a 1"), true, "", 0, `"EXSET" is a command of a module`},
+		{"an unknown one", text("EXSET a 1"), true, "", 0, `"EXSET" is a module command`},
 		{"too many databases", text("SELECT 99"), true, "", 0, "database 99"},
-		{"a wrong type", text("SET a 1", "LPUSH a 1"), true, "", 0, `LPUSH of "a" in database 0 gets WRONGTYPE`},
+		{"a wrong type", text("SET a 1", "LPUSH a 1"), true, "", 0, `LPUSH of "a" in database 0 failed with WRONGTYPE`},
 	} {
 		ks, info, err := loadText(t, c.content, LoadOptions{Last: c.last})
 		if c.fails != "" {
@@ -138,12 +138,12 @@ func TestParseManifest(t *testing.T) {
 		"file old.aof seq 1 type h\nfile i.aof seq 4 type i\nfile b.rdb seq 9 type b\n":                    "b.rdb i.aof",
 		"":                         "names no files",
 		"file a seq 1 type h\n":    "names no files",
-		"file ../a seq 1 type i\n": "not the name of a file beside it",
+		"file ../a seq 1 type i\n": "not a file name in the manifest's directory",
 		"file a seq x type i\n":    "line 1 of the manifest: \"x\" is not a number",
-		"file a seq 1 type q\n":    "none of b, i and h",
+		"file a seq 1 type q\n":    "not b, i or h",
 		"file a seq 1 type\n":      "not a list of names and values",
-		"file a type i\n":          "no number",
-		"\nfile a seq 2 type i\nfile b seq 2 type i\n": "line 3 of the manifest: number 2 is not behind 2",
+		"file a type i\n":          "no sequence number",
+		"\nfile a seq 2 type i\nfile b seq 2 type i\n": "line 3 of the manifest: sequence number 2 is not greater than 2",
 		"file a seq 1 type b\nfile b seq 2 type b\n":   "second base",
 	} {
 		members, err := parseManifest([]byte(content))
@@ -190,14 +190,14 @@ func TestFind(t *testing.T) {
 		{"five", "five/dump.rdb", nil},
 		{"two/b.rdb two/a.rdb one/log.aof", "one/log.aof two/a.rdb two/b.rdb", nil},
 
-		{"seven/appendonlydir/a.1.base.rdb", "a.1.incr.aof, which has other writes: import the whole directory", ErrIncomplete},
-		{"seven/appendonlydir/a.1.incr.aof", "belongs together with a.1.base.rdb", ErrIncomplete},
+		{"seven/appendonlydir/a.1.base.rdb", "a.1.incr.aof, which holds other writes: import the whole directory", ErrIncomplete},
+		{"seven/appendonlydir/a.1.incr.aof", "belongs with a.1.base.rdb", ErrIncomplete},
 		{"alone/a.1.incr.aof", "only the writes since its base", ErrIncomplete},
 		{"lost", "names a.1.base.rdb", ErrIncomplete},
 		{"empty", "neither an append-only file nor an RDB file", ErrIncomplete},
 		{"two", "a.rdb, ", ErrAmbiguous},
 		{"shards", "2/a.manifest", ErrAmbiguous},
-		{"alone/a.1.base.aof", "lacks the writes since", ErrIncomplete},
+		{"alone/a.1.base.aof", "lacks the later writes", ErrIncomplete},
 		{"alone/dump-0000.dfs", "SAVE RDB", ErrIncomplete},
 		{"nowhere", "nowhere", os.ErrNotExist},
 	} {

@@ -36,7 +36,7 @@ func readManifest(path string) ([]member, error) {
 		return nil, err
 	}
 	if len(b) > maxManifest {
-		return nil, fmt.Errorf("%w: %s has more than %d bytes, which no manifest has", ErrCorrupt, path, maxManifest)
+		return nil, fmt.Errorf("%w: %s is larger than %d bytes, too large for a manifest", ErrCorrupt, path, maxManifest)
 	}
 	members, err := parseManifest(b)
 	if err != nil {
@@ -64,7 +64,7 @@ func parseManifest(b []byte) ([]member, error) {
 		case m.kind == base && first != nil:
 			err = fmt.Errorf("%w: line %d of the manifest names a second base, %s", ErrCorrupt, i+1, m.name)
 		case m.kind == increment && m.seq <= last:
-			err = fmt.Errorf("%w: line %d of the manifest: number %d is not behind %d", ErrCorrupt, i+1, m.seq, last)
+			err = fmt.Errorf("%w: line %d of the manifest: sequence number %d is not greater than %d", ErrCorrupt, i+1, m.seq, last)
 		}
 		if err != nil {
 			return nil, err
@@ -106,11 +106,11 @@ func parseMember(line []byte) (m member, err error) {
 	}
 	switch {
 	case m.name == "" || m.name != filepath.Base(m.name) || m.name == "." || m.name == "..":
-		return m, fmt.Errorf("%q is not the name of a file beside it", m.name)
+		return m, fmt.Errorf("%q is not a file name in the manifest's directory", m.name)
 	case m.kind != base && m.kind != increment && m.kind != history:
-		return m, fmt.Errorf("type %q is none of b, i and h", m.kind)
+		return m, fmt.Errorf("type %q is not b, i or h", m.kind)
 	case m.seq == 0:
-		return m, fmt.Errorf("%s has no number", m.name)
+		return m, fmt.Errorf("%s has no sequence number", m.name)
 	}
 	return m, nil
 }

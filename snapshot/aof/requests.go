@@ -19,7 +19,7 @@ const (
 )
 
 // errCut: the file ends in the middle of a request.
-var errCut = errors.New("ends in the middle of a request")
+var errCut = errors.New("ends in the middle of a command")
 
 // requests reads the requests of a file.
 type requests struct {
@@ -107,7 +107,7 @@ func (q *requests) argument() error {
 		return cut(err)
 	}
 	if string(end[:]) != "\r\n" {
-		return fmt.Errorf("%w: no end of line behind an argument, at offset %d", ErrCorrupt, q.offset-2)
+		return fmt.Errorf("%w: missing CRLF after an argument, at offset %d", ErrCorrupt, q.offset-2)
 	}
 	return nil
 }
@@ -128,7 +128,7 @@ func (q *requests) number(mark byte, least int) (int, error) {
 			return int(n), nil
 		}
 	}
-	return 0, fmt.Errorf("%w: %q at offset %d, where a line such as %c3 belongs", ErrCorrupt, line[:min(len(line), 20)], at, mark)
+	return 0, fmt.Errorf("%w: %q at offset %d, expected a line such as %c3", ErrCorrupt, line[:min(len(line), 20)], at, mark)
 }
 
 func cut(err error) error {

@@ -131,7 +131,7 @@ func dumpBody(dump []byte) ([]byte, error) {
 	}
 	want := updateCRC(0, dump[:n+2])
 	if got := binary.LittleEndian.Uint64(dump[n+2:]); got != want {
-		return nil, fmt.Errorf("%w: its content has CRC %016x, it says %016x", ErrBadDump, want, got)
+		return nil, fmt.Errorf("%w: checksum mismatch: computed CRC %016x, stored %016x", ErrBadDump, want, got)
 	}
 	return dump[:n:n], nil
 }

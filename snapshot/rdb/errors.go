@@ -17,5 +17,5 @@ var (
 	ErrDuplicate = errors.New("rdb: duplicate key")
 	// ErrBadDump: the version of a dump is newer than MaxVersion, or its
 	// checksum is wrong.
-	ErrBadDump = errors.New("rdb: version or checksum of the dump are wrong")
+	ErrBadDump = errors.New("rdb: DUMP payload version or checksum are wrong")
 )

@@ -31,7 +31,7 @@ func (d *decoder) room(n uint64) int {
 func (d *decoder) fill(f *keyspace.Filler, n uint64, what string, read func(*keyspace.Elements) error) error {
 	take := func(e *keyspace.Elements) error {
 		if name, found := f.Take(e); found {
-			return fmt.Errorf("%w: %s %s is there twice", ErrCorrupt, what, quote(name))
+			return fmt.Errorf("%w: %s %s appears twice", ErrCorrupt, what, quote(name))
 		}
 		return nil
 	}

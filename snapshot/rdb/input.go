@@ -45,7 +45,7 @@ func (in *input) offset() int64 { return in.base + int64(in.pos) }
 // need refuses a length that the rest of the file cannot hold.
 func (in *input) need(n uint64) error {
 	if in.size >= 0 && (in.offset() > in.size || n > uint64(in.size-in.offset())) {
-		return fmt.Errorf("%w: %d bytes promised at offset %d of %d", ErrCorrupt, n, in.offset(), in.size)
+		return fmt.Errorf("%w: %d bytes declared at offset %d of %d", ErrCorrupt, n, in.offset(), in.size)
 	}
 	return nil
 }
@@ -109,7 +109,7 @@ func (f failed) Read([]byte) (int, error) { return 0, f.err }
 
 func (in *input) readError(err error) error {
 	if errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {
-		return fmt.Errorf("%w: the file ends early, at offset %d", ErrCorrupt, in.base+int64(in.end))
+		return fmt.Errorf("%w: unexpected end of file at offset %d", ErrCorrupt, in.base+int64(in.end))
 	}
 	if err != nil {
 		return fmt.Errorf("rdb: read at offset %d: %w", in.base+int64(in.end), err)
@@ -255,7 +255,7 @@ func (in *input) lengthOrEncoding() (v uint64, other bool, err error) {
 func (in *input) length() (uint64, error) {
 	v, other, err := in.lengthOrEncoding()
 	if err == nil && other {
-		err = fmt.Errorf("%w: a string encoding where a length belongs, at offset %d", ErrCorrupt, in.offset()-1)
+		err = fmt.Errorf("%w: expected a length, found a string encoding at offset %d", ErrCorrupt, in.offset()-1)
 	}
 	return v, err
 }
@@ -267,7 +267,7 @@ func (in *input) count(size uint64) (uint64, error) {
 		return 0, err
 	}
 	if in.size >= 0 && n > uint64(max(in.size-in.offset(), 0))/size {
-		return 0, fmt.Errorf("%w: %d items promised at offset %d of %d", ErrCorrupt, n, in.offset(), in.size)
+		return 0, fmt.Errorf("%w: %d items declared at offset %d of %d", ErrCorrupt, n, in.offset(), in.size)
 	}
 	return n, nil
 }

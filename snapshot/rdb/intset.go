@@ -25,7 +25,7 @@ func eachInt(b []byte, fn func(v int64)) error {
 	for i := range int(n) {
 		v := littleInt(b[i*int(width):], int(width))
 		if i > 0 && v <= last {
-			return fmt.Errorf("%w: intset is not in order at integer %d", ErrCorrupt, i)
+			return fmt.Errorf("%w: intset is not sorted at integer %d", ErrCorrupt, i)
 		}
 		fn(v)
 		last = v

@@ -30,7 +30,7 @@ func readLibrary(in *input, op byte, maxString uint64) (name, code string, err e
 	}
 	h, err := library.Parse(code)
 	if err != nil {
-		return "", "", fmt.Errorf("%w: it holds a function library that cannot be one here: %w", ErrUnsupported, err)
+		return "", "", fmt.Errorf("%w: it holds a function library that redoubt cannot load: %w", ErrUnsupported, err)
 	}
 	return h.Name, code, nil
 }

@@ -40,7 +40,7 @@ func openListpack(b []byte) (*listpack, error) { return new(listpack).open(b) }
 // open makes l walk b, and returns it.
 func (l *listpack) open(b []byte) (*listpack, error) {
 	if len(b) < listpackHeader+1 || binary.LittleEndian.Uint32(b) != uint32(len(b)) || b[len(b)-1] != listpackEnd {
-		return nil, fmt.Errorf("%w: listpack of %d bytes has a bad frame", ErrCorrupt, len(b))
+		return nil, fmt.Errorf("%w: listpack of %d bytes has an invalid header or terminator", ErrCorrupt, len(b))
 	}
 	*l = listpack{b: b[:len(b)-1], pos: listpackHeader, count: int(binary.LittleEndian.Uint16(b[4:]))}
 	return l, nil
@@ -52,7 +52,7 @@ func (l *listpack) finish() error { return checkCount("listpack", l.seen, l.coun
 
 func checkCount(what string, seen, count int) error {
 	if count != unknownCount && seen != count {
-		return fmt.Errorf("%w: %s says %d elements and has %d", ErrCorrupt, what, count, seen)
+		return fmt.Errorf("%w: %s declares %d elements but has %d", ErrCorrupt, what, count, seen)
 	}
 	return nil
 }
@@ -144,7 +144,7 @@ func listpackElement(p, scratch []byte) (elem []byte, size int, err error) {
 	return nil, 0, fmt.Errorf("%w: unknown element encoding 0x%02x", ErrCorrupt, b)
 }
 
-var errElementShort = fmt.Errorf("%w: packed element crosses the end", ErrCorrupt)
+var errElementShort = fmt.Errorf("%w: packed element extends past the end", ErrCorrupt)
 
 // packedString is the string of n bytes behind a header of h bytes.
 func packedString(p []byte, h int, n uint64) ([]byte, int, error) {

@@ -131,7 +131,7 @@ func decompress(dst, src []byte) error {
 		if ctrl < lzfMaxLiteral {
 			n := ctrl + 1
 			if n > len(src)-i || n > len(dst)-o {
-				return bad("a literal run crosses the end")
+				return bad("a literal run extends past the end")
 			}
 			if len(src)-i >= lzfMaxLiteral && len(dst)-o >= lzfMaxLiteral {
 				// Moves of a fixed size are no calls. What is too much is overwritten by what follows.
@@ -147,23 +147,23 @@ func decompress(dst, src []byte) error {
 		n := ctrl >> 5
 		if n == 7 {
 			if i >= len(src) {
-				return bad("cut short")
+				return bad("truncated")
 			}
 			n += int(src[i])
 			i++
 		}
 		if i >= len(src) {
-			return bad("cut short")
+			return bad("truncated")
 		}
 		n += 2
 		back := (ctrl&0x1f)<<8 | int(src[i])
 		i++
 		from := o - back - 1
 		if from < 0 {
-			return bad("a copy from before the start")
+			return bad("a back reference points before the start")
 		}
 		if n > len(dst)-o {
-			return bad("a copy crosses the end")
+			return bad("a back reference extends past the end")
 		}
 		if n <= 16 && from+16 <= o && len(dst)-o >= 16 {
 			*(*[16]byte)(dst[o:]) = [16]byte(dst[from:])
@@ -173,7 +173,7 @@ func decompress(dst, src []byte) error {
 		o += n
 	}
 	if o != len(dst) {
-		return bad(fmt.Sprintf("%d bytes where %d were promised", o, len(dst)))
+		return bad(fmt.Sprintf("%d bytes where %d were declared", o, len(dst)))
 	}
 	return nil
 }

@@ -29,8 +29,8 @@ const (
 )
 
 // errDragonflyFormat is for the files of Dragonfly's own format, which begin as RDB files do.
-var errDragonflyFormat = fmt.Errorf("%w: it is a part of a snapshot in Dragonfly's own format (.dfs); "+
-	"have Dragonfly write an RDB file, with SAVE RDB, and import that", ErrUnsupported)
+var errDragonflyFormat = fmt.Errorf("%w: it is part of a snapshot in Dragonfly's own format (.dfs); "+
+	"run SAVE RDB on Dragonfly and import the RDB file", ErrUnsupported)
 
 func (d *decoder) mayBeFork() bool { return !d.valkey && d.info.Version <= forksVersion }
 
@@ -49,8 +49,8 @@ func (d *decoder) forkValue(typ byte) error {
 		p.dragonflyBloom(typ)
 		return d.leaveValue(p, "Bloom filters of Dragonfly")
 	case typ > typeDragonflyBloom2 && typ <= typeDragonflyLast:
-		return fmt.Errorf("%w: a count-min sketch, top-k list or cuckoo filter of Dragonfly (type %d), which redoubt cannot read over; "+
-			"delete the key where the file comes from and save again", ErrUnsupported, typ)
+		return fmt.Errorf("%w: a Dragonfly count-min sketch, top-k list or cuckoo filter (type %d), "+
+			"which redoubt cannot skip; delete the key on the source server and save again", ErrUnsupported, typ)
 	case typ == typeKeyDBCron:
 		p.str()                    // script
 		p.bytes(16)                // start and interval
@@ -74,7 +74,7 @@ func (p *passer) dragonflyBloom(typ byte) {
 		for left := p.length(); left > 0 && p.err == nil; {
 			n := p.length()
 			if n == 0 || n > left {
-				p.unknown("size of a filter's piece", n)
+				p.unknown("filter chunk size", n)
 			}
 			p.bytes(n)
 			left -= n
@@ -93,7 +93,7 @@ func (d *decoder) dragonflyTime() (at int64, expires bool, err error) {
 	}
 	n, ok := resp.ParseInt(text)
 	if !ok || n < -1 || n >= 1<<32 {
-		return 0, false, fmt.Errorf("%w: %s is not a member's time", ErrCorrupt, quote(text))
+		return 0, false, fmt.Errorf("%w: %s is not a valid member expiry time", ErrCorrupt, quote(text))
 	}
 	return (dragonflyEpoch + n) * 1000, n >= 0, nil
 }

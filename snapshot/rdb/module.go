@@ -70,7 +70,7 @@ func (p *passer) module() (used bool) {
 		case moduleString:
 			p.str()
 		default:
-			p.unknown("kind of a module's data", kind)
+			p.unknown("module data opcode", kind)
 		}
 		used = true
 	}
@@ -80,8 +80,8 @@ func (d *decoder) moduleValue(typ byte) error {
 	p := &passer{in: d.in}
 	name := typeName(p.length())
 	if typ == typeModuleOld && p.err == nil {
-		return fmt.Errorf("%w: a value of the module %s in the form from before Redis 4.0, whose end only the module can find; "+
-			"delete the key where the file comes from and save again", ErrUnsupported, name)
+		return fmt.Errorf("%w: a value of the module %s in the format from before Redis 4.0, "+
+			"which only the module can parse; delete the key on the source server and save again", ErrUnsupported, name)
 	}
 	p.module()
 	return d.leaveValue(p, ModuleValues(name))

@@ -221,7 +221,7 @@ func take(b *keyspace.Batch, merge bool) error {
 	case !found:
 		return nil
 	case merge:
-		return fmt.Errorf("%w: the key was there before (key %s in database %d)", ErrDuplicate, quote(key), db.Index())
+		return fmt.Errorf("%w: the key already exists (key %s in database %d)", ErrDuplicate, quote(key), db.Index())
 	}
 	return fmt.Errorf("%w: the key is in the file twice (key %s in database %d)", ErrCorrupt, quote(key), db.Index())
 }
@@ -281,11 +281,11 @@ func (d *decoder) header() error {
 	case v < 1:
 		return fmt.Errorf("%w: version %d", ErrCorrupt, v)
 	case valkey && v > valkeyVersion:
-		return fmt.Errorf("%w: the file is Valkey's, of version %d, this redoubt reads those up to %d, of Valkey 9.1", ErrNewerVersion, v, valkeyVersion)
+		return fmt.Errorf("%w: the file has Valkey RDB version %d, this redoubt reads up to %d (Valkey 9.1)", ErrNewerVersion, v, valkeyVersion)
 	case valkey:
 		return nil
 	case v > MaxVersion:
-		return fmt.Errorf("%w: the file has version %d, this redoubt reads up to %d, of Redis 8.8", ErrNewerVersion, v, MaxVersion)
+		return fmt.Errorf("%w: the file has version %d, this redoubt reads up to %d (Redis 8.8)", ErrNewerVersion, v, MaxVersion)
 	}
 	return nil
 }
@@ -336,7 +336,7 @@ func (d *decoder) record(op byte) error {
 		if d.isKeyMetadata(op) {
 			return d.keyMetadata()
 		}
-		return fmt.Errorf("%w: the file was saved while Valkey moved slots; save again when it has ended", ErrUnsupported)
+		return fmt.Errorf("%w: the file was saved during a Valkey slot migration; save again when the migration has finished", ErrUnsupported)
 	}
 	return d.keyAndValue(op)
 }
@@ -478,7 +478,7 @@ func (d *decoder) keyAndValue(typ byte) error {
 func (d *decoder) value(typ byte) (err error) {
 	switch read, ok := valueReaders[typ]; {
 	case d.valkey && typ > lastValkeyType:
-		err = fmt.Errorf("%w: unknown value type %d of Valkey", ErrCorrupt, typ)
+		err = fmt.Errorf("%w: unknown Valkey value type %d", ErrCorrupt, typ)
 	case ok:
 		err = read(d, typ)
 	case d.mayBeFork():
@@ -512,7 +512,7 @@ func (d *decoder) library(op byte) error {
 	}
 	if _, there := d.ks.Libraries().Get(name); there {
 		if d.merge {
-			return fmt.Errorf("%w: the function library %s was there before", ErrDuplicate, name)
+			return fmt.Errorf("%w: the function library %s already exists", ErrDuplicate, name)
 		}
 		return fmt.Errorf("%w: the function library %s is in the file twice", ErrCorrupt, name)
 	}
@@ -547,7 +547,7 @@ func (d *decoder) end() error {
 			return err
 		}
 		if got := binary.LittleEndian.Uint64(b); got != 0 && got != want {
-			return fmt.Errorf("%w: its content has CRC %016x, it says %016x", ErrCorrupt, want, got)
+			return fmt.Errorf("%w: checksum mismatch: computed CRC %016x, stored %016x", ErrCorrupt, want, got)
 		}
 	}
 	return nil

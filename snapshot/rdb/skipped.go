@@ -33,7 +33,7 @@ func (e *UnsupportedError) Error() string {
 func (e *UnsupportedError) Unwrap() error { return ErrUnsupported }
 
 // errLeftOut: the value was read over.
-var errLeftOut = errors.New("rdb: value left out")
+var errLeftOut = errors.New("rdb: value skipped")
 
 // leave refuses something, or tells that it is left out.
 func (d *decoder) leave(s Skipped) error {

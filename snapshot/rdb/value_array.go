@@ -23,7 +23,7 @@ func (d *decoder) array(byte) error {
 		case arrayInteger, arrayDouble:
 			p.bytes(8)
 		default:
-			p.unknown("kind of an array's element", kind)
+			p.unknown("array element type", kind)
 		}
 	})
 	return d.leaveValue(p, Arrays)

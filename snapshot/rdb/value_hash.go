@@ -104,7 +104,7 @@ func (d *decoder) packedPair(list elements) (field, value []byte, err error) {
 }
 
 func fieldTwice(field []byte) error {
-	return fmt.Errorf("%w: field %s is there twice", ErrCorrupt, quote(field))
+	return fmt.Errorf("%w: field %s appears twice", ErrCorrupt, quote(field))
 }
 
 // A compact hash is written as the listpack that Redis keeps it in, which is

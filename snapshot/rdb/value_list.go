@@ -63,7 +63,7 @@ func (d *decoder) quicklistNode(l *keyspace.List) error {
 		return err
 	}
 	if container != nodePlain && container != nodePacked {
-		return fmt.Errorf("%w: unknown container %d of a list's node", ErrCorrupt, container)
+		return fmt.Errorf("%w: unknown container type %d in a list node", ErrCorrupt, container)
 	}
 	b, err := d.in.str(d.maxString)
 	if err != nil {

@@ -78,7 +78,7 @@ func (d *decoder) intset(byte) error {
 
 func addMember(s *keyspace.Set, member []byte) error {
 	if !s.Add(member) {
-		return fmt.Errorf("%w: member %s is there twice", ErrCorrupt, quote(member))
+		return fmt.Errorf("%w: member %s appears twice", ErrCorrupt, quote(member))
 	}
 	return nil
 }

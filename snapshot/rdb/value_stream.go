@@ -50,7 +50,7 @@ func (d *decoder) streamBlocks(s *keyspace.Stream) error {
 			return err
 		}
 		if len(b) != streamIDSize {
-			return fmt.Errorf("%w: the ID of a stream's block has %d bytes", ErrCorrupt, len(b))
+			return fmt.Errorf("%w: the ID of a stream node has %d bytes", ErrCorrupt, len(b))
 		}
 		id := keyspace.StreamIDFromBinary(b)
 		list, err := d.in.str(2*d.maxString + blockOverhead)
@@ -146,7 +146,7 @@ func (d *decoder) streamGroup(s *keyspace.Stream, typ byte) error {
 	}
 	g, created := s.CreateGroup(name, last, int64(read))
 	if !created {
-		return fmt.Errorf("%w: group %s of the stream is there twice", ErrCorrupt, quote(name))
+		return fmt.Errorf("%w: consumer group %s appears twice in the stream", ErrCorrupt, quote(name))
 	}
 	pending, err := d.streamPending()
 	if err != nil {
@@ -207,7 +207,7 @@ func (d *decoder) streamConsumer(g *keyspace.StreamGroup, typ byte, pending map[
 	}
 	c, created := g.CreateConsumer(name, 0)
 	if !created {
-		return fmt.Errorf("%w: consumer %s is there twice", ErrCorrupt, quote(name))
+		return fmt.Errorf("%w: consumer %s appears twice", ErrCorrupt, quote(name))
 	}
 	if c.SeenTime, err = d.millis(); err != nil {
 		return err
@@ -269,7 +269,7 @@ func (d *decoder) streamAssign(g *keyspace.StreamGroup, c *keyspace.StreamConsum
 		}
 		p, ok := pending[id]
 		if !ok {
-			return fmt.Errorf("%w: entry %v of consumer %s is not pending in its group, or twice", ErrCorrupt, id, quote(c.Name()))
+			return fmt.Errorf("%w: entry %v of consumer %s is not pending in its group, or appears twice", ErrCorrupt, id, quote(c.Name()))
 		}
 		g.Assign(id, c, p.time, p.count)
 		delete(pending, id)
@@ -369,7 +369,7 @@ func (d *decoder) setActive(s *keyspace.Stream) error {
 		}
 	})
 	if !ok || len(times) > 0 {
-		return fmt.Errorf("%w: the times of its consumers are those of others", ErrCorrupt)
+		return fmt.Errorf("%w: the stored consumer times do not match the stream's consumers", ErrCorrupt)
 	}
 	return nil
 }

@@ -298,15 +298,15 @@ func TestStreamThatIsCountedWrong(t *testing.T) {
 func TestBadStreamsAreRefused(t *testing.T) {
 	good := streamFiles[typeStreamListpacks2]
 	for name, c := range map[string]struct{ from, to, says string }{
-		"block's ID":       {"\x10" + rawID(1, 0), "\x0f" + rawID(1, 0)[1:], "the ID of a stream's block"},
+		"block's ID":       {"\x10" + rawID(1, 0), "\x0f" + rawID(1, 0)[1:], "the ID of a stream node"},
 		"block twice":      {oneBlock, "\x02" + oneBlock[1:] + oneBlock[1:], "is not behind block"},
 		"block":            {"\x81a", "\x82a", "block"},
 		"last ID":          {oneBlock + "\x02\x02\x05", oneBlock + "\x02\x02\x04", "has an entry 2-5"},
 		"not pending":      {"\x01" + rawID(2, 5) + at(1000), "\x01" + rawID(2, 6) + at(1000), "is not pending in its group"},
 		"without consumer": {at(900) + "\x01" + rawID(2, 5), at(900) + "\x00", "belong to no consumer"},
 		"pending twice":    {"\x01" + rawID(2, 5) + at(1000) + "\x03", "\x02" + strings.Repeat(rawID(2, 5)+at(1000)+"\x03", 2), "pending twice"},
-		"consumer twice":   {"\x01" + rstr("c"), "\x02" + rstr("c") + at(0) + "\x00" + rstr("c"), "consumer \"c\" is there twice"},
-		"group twice":      {"\x01" + rstr("g"), "\x02" + rstr("g") + "\x00\x00\x00\x00\x00" + rstr("g"), "group \"g\" of the stream is there twice"},
+		"consumer twice":   {"\x01" + rstr("c"), "\x02" + rstr("c") + at(0) + "\x00" + rstr("c"), "consumer \"c\" appears twice"},
+		"group twice":      {"\x01" + rstr("g"), "\x02" + rstr("g") + "\x00\x00\x00\x00\x00" + rstr("g"), "group \"g\" appears twice in the stream"},
 	} {
 		if !strings.Contains(good, c.from) {
 			t.Fatalf("%s: nothing to change", name)

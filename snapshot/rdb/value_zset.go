@@ -144,7 +144,7 @@ func addScored(z *keyspace.ZSet, member []byte, score float64) error {
 		return err
 	}
 	if !z.Set(member, score) {
-		return fmt.Errorf("%w: member %s is there twice", ErrCorrupt, quote(member))
+		return fmt.Errorf("%w: member %s appears twice", ErrCorrupt, quote(member))
 	}
 	return nil
 }

@@ -109,7 +109,7 @@ func (e *encoder) value(key []byte, ref keyspace.Ref) error {
 	e.expire, e.ref = ref.ExpireAt(), ref
 	write, ok := valueWriters[ref.Type()]
 	if !ok {
-		return fmt.Errorf("%w: key %s is a %s, which has no form in a file yet", ErrUnsupported, quote(key), ref.Type())
+		return fmt.Errorf("%w: key %s is a %s, which has no RDB encoding yet", ErrUnsupported, quote(key), ref.Type())
 	}
 	write(e, key, ref)
 	return nil

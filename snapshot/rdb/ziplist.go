@@ -30,7 +30,7 @@ type ziplist struct {
 
 func openZiplist(b []byte) (*ziplist, error) {
 	if len(b) < ziplistHeader+1 || binary.LittleEndian.Uint32(b) != uint32(len(b)) || b[len(b)-1] != ziplistEnd {
-		return nil, fmt.Errorf("%w: ziplist of %d bytes has a bad frame", ErrCorrupt, len(b))
+		return nil, fmt.Errorf("%w: ziplist of %d bytes has an invalid header or terminator", ErrCorrupt, len(b))
 	}
 	return &ziplist{
 		b:     b[:len(b)-1],
@@ -44,7 +44,7 @@ func (z *ziplist) more() bool { return z.pos < len(z.b) }
 
 func (z *ziplist) finish() error {
 	if z.tail != z.pos-z.prev {
-		return fmt.Errorf("%w: ziplist says its last entry is at %d, it is at %d", ErrCorrupt, z.tail, z.pos-z.prev)
+		return fmt.Errorf("%w: ziplist declares its last entry at %d, but it is at %d", ErrCorrupt, z.tail, z.pos-z.prev)
 	}
 	return checkCount("ziplist", z.seen, z.count)
 }
@@ -60,10 +60,10 @@ func (z *ziplist) next(scratch []byte) ([]byte, error) {
 	case p[0] == ziplistBigLen && len(p) >= 5:
 		prev, h = int(binary.LittleEndian.Uint32(p[1:])), 5
 	default:
-		return nil, fmt.Errorf("%w: ziplist entry %d has a bad size of the entry before", ErrCorrupt, z.seen)
+		return nil, fmt.Errorf("%w: ziplist entry %d has an invalid previous-entry length", ErrCorrupt, z.seen)
 	}
 	if prev != z.prev {
-		return nil, fmt.Errorf("%w: ziplist entry %d says the one before has %d bytes, it has %d", ErrCorrupt, z.seen, prev, z.prev)
+		return nil, fmt.Errorf("%w: ziplist entry %d declares a previous entry of %d bytes, but it has %d", ErrCorrupt, z.seen, prev, z.prev)
 	}
 	elem, size, err := ziplistElement(p[h:], scratch)
 	if err != nil {

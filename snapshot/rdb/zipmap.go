@@ -27,7 +27,7 @@ type zipmap struct {
 
 func openZipmap(b []byte) (*zipmap, error) {
 	if len(b) < 2 || b[len(b)-1] != zipmapEnd {
-		return nil, fmt.Errorf("%w: zipmap of %d bytes has a bad frame", ErrCorrupt, len(b))
+		return nil, fmt.Errorf("%w: zipmap of %d bytes has an invalid header or terminator", ErrCorrupt, len(b))
 	}
 	return &zipmap{b: b[:len(b)-1], pos: 1, count: int(b[0])}, nil
 }
@@ -36,7 +36,7 @@ func (z *zipmap) more() bool { return z.pos < len(z.b) }
 
 func (z *zipmap) finish() error {
 	if z.count < zipmapUnknown && z.seen != 2*z.count {
-		return fmt.Errorf("%w: zipmap says %d pairs and has %d", ErrCorrupt, z.count, z.seen/2)
+		return fmt.Errorf("%w: zipmap declares %d pairs but has %d", ErrCorrupt, z.count, z.seen/2)
 	}
 	return nil
 }
@@ -54,7 +54,7 @@ func (z *zipmap) next([]byte) ([]byte, error) {
 		}
 		n, h = uint64(binary.LittleEndian.Uint32(p[1:])), 5
 	case zipmapEnd:
-		return nil, fmt.Errorf("%w: zipmap ends inside", ErrCorrupt)
+		return nil, fmt.Errorf("%w: zipmap is truncated", ErrCorrupt)
 	}
 	free := uint64(0)
 	if z.seen%2 == 1 {

@@ -29,7 +29,7 @@ type FileSink struct {
 func OpenFileSink(path, stream string, send func(context.Context, Batch) error) (*FileSink, error) {
 	lock, err := flock.Try(path + ".lock")
 	if errors.Is(err, flock.ErrHeld) {
-		return nil, fmt.Errorf("another process keeps its position in %s: stop it, or name another file", path)
+		return nil, fmt.Errorf("another process is using the position file %s: stop that process, or use another file", path)
 	}
 	if err != nil {
 		return nil, err
@@ -60,10 +60,10 @@ func (s *FileSink) Position(context.Context) (*Position, error) {
 	first, stream, _ := strings.Cut(string(b), "\n")
 	p, err := ParsePosition(strings.TrimSpace(first))
 	if err != nil { // which is not shown: it may be the file of a secret
-		return nil, fmt.Errorf("%w: %s does not begin with a position; to begin anew, name a file that does not exist", ErrOptions, s.path)
+		return nil, fmt.Errorf("%w: %s does not begin with a position; to start over, specify a file that does not exist", ErrOptions, s.path)
 	}
 	if stream = strings.TrimSpace(stream); stream != "" && stream != s.stream {
-		return nil, fmt.Errorf("%w: %s has the position of `%s`, not of `%s`: name another file, or delete its second line", ErrOptions, s.path, stream, s.stream)
+		return nil, fmt.Errorf("%w: %s holds the position of `%s`, not of `%s`: use another file, or delete its second line", ErrOptions, s.path, stream, s.stream)
 	}
 	return &p, nil
 }

@@ -133,7 +133,7 @@ func (f filter) change(u unit, changed func(effect, db int, key Bytes)) (Change,
 		}
 		r, err := reachOf(logged)
 		if err != nil {
-			return c, fmt.Errorf("%w: %.40q in entry %d is not understood", command.ErrBadEffect, logged.Args[0], c.Seq)
+			return c, fmt.Errorf("%w: cannot parse %.40q in entry %d", command.ErrBadEffect, logged.Args[0], c.Seq)
 		}
 		if !f.wants(logged.Args, r) {
 			continue

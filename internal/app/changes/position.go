@@ -59,7 +59,7 @@ func ParsePosition(text string) (Position, error) {
 			return p, nil
 		}
 	}
-	return Position{}, fmt.Errorf("%.80q is no position", text)
+	return Position{}, fmt.Errorf("%.80q is not a valid position", text)
 }
 
 // MarshalText implements encoding.TextMarshaler.

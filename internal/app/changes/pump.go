@@ -9,7 +9,7 @@ import (
 )
 
 // ErrMoved is how a Sink says that it is not where the stream is: another runner began it, or it was put back.
-var ErrMoved = errors.New("the stored position has moved")
+var ErrMoved = errors.New("the stored position was changed externally")
 
 // Sink takes a stream and knows how far it has come. It waits out its own outages.
 type Sink interface {
@@ -31,7 +31,7 @@ func (s *Source) Pump(ctx context.Context, o Options, to Sink) error {
 		if err := s.pump(ctx, o, to); !errors.Is(err, ErrMoved) {
 			return err
 		}
-		s.log.Logger.Warn("the stored position has moved, going on from there")
+		s.log.Logger.Warn("the stored position was changed externally, resuming from it")
 	}
 }
 

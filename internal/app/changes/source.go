@@ -18,11 +18,11 @@ import (
 
 var (
 	// ErrOptions is the error for what cannot work as it is asked for.
-	ErrOptions = errors.New("bad options")
+	ErrOptions = errors.New("invalid options")
 	// ErrGone is the error for changes that were cleaned up.
 	ErrGone = errors.New("the log does not reach back that far")
 	// ErrOtherLog is the error for a position of another history.
-	ErrOtherLog = errors.New("not of this log")
+	ErrOtherLog = errors.New("not in this log")
 )
 
 // Source is a shard that changes are read from. It is safe for concurrent use.
@@ -79,9 +79,9 @@ type Options struct {
 func (o Options) Check() error {
 	switch {
 	case len(o.Match) > maxPatterns, slices.ContainsFunc(o.Match, func(p string) bool { return len(p) > maxPattern }):
-		return fmt.Errorf("%w: give at most %d patterns of at most %d bytes", ErrOptions, maxPatterns, maxPattern)
+		return fmt.Errorf("%w: specify at most %d patterns of at most %d bytes", ErrOptions, maxPatterns, maxPattern)
 	case slices.Contains(o.Match, ""):
-		return fmt.Errorf("%w: a pattern is empty; leave it out to get all keys", ErrOptions)
+		return fmt.Errorf("%w: a pattern is empty; omit it to match all keys", ErrOptions)
 	case len(o.DBs) > 0 && slices.Min(o.DBs) < 0:
 		return fmt.Errorf("%w: databases are numbered from 0", ErrOptions)
 	}

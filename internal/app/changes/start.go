@@ -43,10 +43,10 @@ func ParseStart(text string, now time.Time) (Start, error) {
 	}
 	t, err := moment.Parse(text, now)
 	if err != nil {
-		return Start{}, fmt.Errorf("%.80q is no place in the log: give now, oldest, an entry's number, a position, or a time such as 2026-12-18T14:31:59Z or -10m", text)
+		return Start{}, fmt.Errorf("%.80q is not a valid starting point: use now, oldest, an entry number, a position, or a time such as 2026-12-18T14:31:59Z or -10m", text)
 	}
 	if t.After(now) {
-		return Start{}, fmt.Errorf("%s is still to come: it is %s now", moment.Format(t), moment.Format(now))
+		return Start{}, fmt.Errorf("%s is in the future: the current time is %s", moment.Format(t), moment.Format(now))
 	}
 	return Start{time: &t}, nil
 }
@@ -70,7 +70,7 @@ func (s *Source) verify(ctx context.Context, p Position) (wal.Position, error) {
 	has, err := s.log.Position(ctx, p.Entry.Seq)
 	switch {
 	case errors.Is(err, logread.ErrBeyond), err == nil && has != p.Entry:
-		return has, fmt.Errorf("position %s is %w: of another cluster, or of entries that a recovery gave up. Begin anew, with a snapshot", p, ErrOtherLog)
+		return has, fmt.Errorf("position %s is %w: it belongs to another cluster, or to entries that a recovery discarded. Start over with a snapshot", p, ErrOtherLog)
 	case err == nil && p.Done > 0 && !p.Snapshot:
 		return s.log.Position(ctx, p.Entry.Seq-1)
 	}
@@ -90,7 +90,7 @@ func (s *Source) lastLeftOut(ctx context.Context, o Options) (uint64, error) {
 	case err != nil || o.From.seq == 0:
 		return st.Tail, err
 	case o.From.seq > st.Tail+1:
-		return 0, fmt.Errorf("entry %d is %w: begin at entry %d (\"now\") or earlier", o.From.seq, logread.ErrBeyond, st.Tail+1)
+		return 0, fmt.Errorf("entry %d is %w: start at entry %d (\"now\") or earlier", o.From.seq, logread.ErrBeyond, st.Tail+1)
 	}
 	return o.From.seq - 1, nil
 }
@@ -98,7 +98,7 @@ func (s *Source) lastLeftOut(ctx context.Context, o Options) (uint64, error) {
 // lastBefore leaves out no entry that is stamped at t or later, though clocks stepped.
 func (s *Source) lastBefore(ctx context.Context, t time.Time, progress func(string)) (uint64, error) {
 	cut, err := s.log.Before(ctx, t, func(done, total int) {
-		progress(fmt.Sprintf("looking for %s, segment %d of %d", moment.Format(t), done, total))
+		progress(fmt.Sprintf("searching for %s, segment %d of %d", moment.Format(t), done, total))
 	})
 	if err != nil {
 		return 0, err
@@ -113,7 +113,7 @@ func (s *Source) lastBefore(ctx context.Context, t time.Time, progress func(stri
 	// The entry is not kept; a snapshot may know its time.
 	parts, err := s.snapshotsFrom(ctx, seq)
 	if err == nil && !slices.ContainsFunc(parts, func(p *snapshot.Shard) bool { return p.Position.Seq == seq && p.EntryTime.Before(t) }) {
-		err = fmt.Errorf("%w: those from %s on", s3segments.ErrMissing, moment.Format(t))
+		err = fmt.Errorf("%w: entries from %s onwards", s3segments.ErrMissing, moment.Format(t))
 	}
 	return seq, err
 }
@@ -156,5 +156,5 @@ func (s *Source) explainGone(ctx context.Context, err error, withData bool) erro
 	if listErr != nil {
 		return errors.Join(err, listErr)
 	}
-	return fmt.Errorf("%w: begin at entry %d (\"oldest\") or later, or anew with a snapshot; the nodes' --log-retention keeps more (%w)", ErrGone, seq+1, err)
+	return fmt.Errorf("%w: start at entry %d (\"oldest\") or later, or start over with a snapshot; raise --log-retention on the nodes to keep more (%w)", ErrGone, seq+1, err)
 }

@@ -187,7 +187,7 @@ func TestStart(t *testing.T) {
 		"1": ErrGone, "2": ErrGone, at[0].String(): ErrGone, "2020-01-01T00:02Z": ErrGone,
 		"7": logread.ErrBeyond, at[4].String(): ErrOtherLog, "9-1-0000000000000000": ErrOtherLog,
 	} {
-		if _, err := read(t, s, from, Options{}); !errors.Is(err, want) || want == ErrGone && !strings.Contains(err.Error(), "begin at entry 3") {
+		if _, err := read(t, s, from, Options{}); !errors.Is(err, want) || want == ErrGone && !strings.Contains(err.Error(), "start at entry 3") {
 			t.Errorf("from %s: %v, want %v", from, err, want)
 		}
 	}

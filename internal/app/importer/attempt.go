@@ -40,7 +40,7 @@ func (im *importer) attempt(ctx context.Context) (Result, error) {
 	g.Go(func() error {
 		err := a.out.Run(ctx, func(err error) { a.meter.problem("target", atTarget(err)) })
 		if len(a.sources) > 1 && wire.Code(err) == "DIVERGED" && strings.Contains(err.Error(), "BUSYKEY") {
-			return refusef("a key is in two sources; delete it from the shard that does not have its slot: %w", err)
+			return refusef("a key exists in two sources; delete it from the shard that does not own its slot: %w", err)
 		}
 		return atTarget(err)
 	})
@@ -89,7 +89,7 @@ func (a *attempt) open(ctx context.Context) error {
 	positions := readPositions(stored)
 	if !a.Scan && !a.anew && mayGoOn(a.sources, positions) {
 		a.from = positions
-		a.Logger.Info("going on from where the import was")
+		a.Logger.Info("resuming the import from its last position")
 		return a.openLinks(ctx)
 	}
 	if err := mayDrop(a.sources, positions, copied); err != nil {
@@ -102,7 +102,7 @@ func (a *attempt) open(ctx context.Context) error {
 	if err := a.openLinks(ctx); err != nil || len(stored) == 0 {
 		return err
 	}
-	a.Logger.Warn(fmt.Sprintf("the import cannot go on from where it was: dropping %d keys and copying anew", copied))
+	a.Logger.Warn(fmt.Sprintf("the import cannot resume from its last position: dropping %d keys and copying again", copied))
 	return atTarget(a.out.Wipe())
 }
 
@@ -128,10 +128,10 @@ func (a *attempt) check(ctx context.Context) (copied int64, err error) {
 	}
 	defer target.Close()
 	if in["redoubt_version"] == "" {
-		return 0, refusef("the target %v is no Redoubt: are --from and --to the wrong way round?", a.Target)
+		return 0, refusef("the target %v is not a Redoubt cluster: are --from and --to swapped?", a.Target)
 	}
 	if _, err := target.Do("IMPORT", "STATUS"); wire.Refused(err) {
-		return 0, refusef("target: %w; an import needs nodes that have the IMPORT command, and a user who may run all commands", err)
+		return 0, refusef("target: %w; an import needs nodes that support the IMPORT command, and a user that may run all commands", err)
 	}
 	var size int64
 	highest := 0
@@ -159,12 +159,12 @@ func (a *attempt) check(ctx context.Context) (copied int64, err error) {
 		return 0, refusef("the source has keys in database %d: start the cluster's nodes with --databases %d or more", highest, highest+1)
 	}
 	if limit := in.Int("maxmemory"); limit > 0 && size > limit {
-		text := fmt.Sprintf("the source's data takes %s there, and the cluster's maxmemory is %s", bytesize.Size(size).Human(), bytesize.Size(limit).Human())
+		text := fmt.Sprintf("the source's data uses %s, and the cluster's maxmemory is %s", bytesize.Size(size).Human(), bytesize.Size(limit).Human())
 		// The same data may take much less room here.
 		if size > 2*limit && !a.SkipUnsupported {
-			return 0, refusef("%s: raise it", text)
+			return 0, refusef("%s: raise maxmemory", text)
 		}
-		a.Logger.Warn(text + ": it may not fit")
+		a.Logger.Warn(text + ": the data may not fit")
 	}
 	if !a.Scan {
 		trial := spool.New(a.TempDir)

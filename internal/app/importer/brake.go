@@ -37,7 +37,7 @@ const (
 func (a *attempt) chooseBrake(conn *wire.Conn, in wire.Info) (b brake, err error) {
 	switch {
 	case in["role"] == "slave":
-		return b, fmt.Errorf("%w: it is a replica, and writes go to its primary %q: name that as the source", ErrSwitch, in["master_host"]+":"+in["master_port"])
+		return b, fmt.Errorf("%w: it is a replica, and writes go to its primary %q: use the primary as the source", ErrSwitch, in["master_host"]+":"+in["master_port"])
 	case a.WritersStopped:
 		return b, nil
 	case a.Scan:
@@ -52,12 +52,12 @@ func (a *attempt) chooseBrake(conn *wire.Conn, in wire.Info) (b brake, err error
 			_, err = conn.All([]string{"CLIENT", "PAUSE", "0", "WRITE"}, b.release, []string{"DISCARD"})
 		}
 	case in.Int("number_of_cached_scripts") > 0:
-		return b, fmt.Errorf("%w: before Redis 6.2 nothing keeps scripts from writing while the data is compared: %s", ErrSwitch, stopWriters)
+		return b, fmt.Errorf("%w: before Redis 6.2, scripts cannot be prevented from writing while the data is compared: %s", ErrSwitch, stopWriters)
 	default:
 		var r wire.Reply
 		r, err = conn.Do("CONFIG", "GET", "min-replicas-*")
 		if err == nil && r.Field("min-replicas-max-lag").Int() == 0 {
-			return b, fmt.Errorf("%w: before Redis 6.2 writes are stopped by %s, which min-replicas-max-lag 0 turns off: %s", ErrSwitch, minReplicas, stopWriters)
+			return b, fmt.Errorf("%w: before Redis 6.2, the importer stops writes with %s, which min-replicas-max-lag 0 disables: %s", ErrSwitch, minReplicas, stopWriters)
 		}
 		before := r.Field(minReplicas).String()
 		if before == tooManyReplicas { // left by an importer that was killed
@@ -66,7 +66,7 @@ func (a *attempt) chooseBrake(conn *wire.Conn, in wire.Info) (b brake, err error
 		b = brake{byReplicas, []string{"CONFIG", "SET", minReplicas, before}}
 	}
 	if wire.Refused(err) {
-		err = fmt.Errorf("%w: its writes cannot be paused (%w): allow that, or %s", ErrSwitch, err, stopWriters)
+		err = fmt.Errorf("%w: cannot pause its writes (%w): grant that permission, or %s", ErrSwitch, err, stopWriters)
 	}
 	return b, err
 }

@@ -80,7 +80,7 @@ func pickSamples(conn *wire.Conn, in wire.Info) (groups []sampled, err error) {
 }
 
 func differs(what error) error {
-	return fmt.Errorf("%w: the copy is not like the source: %w; copy anew with --replace", ErrSwitch, what)
+	return fmt.Errorf("%w: the copy differs from the source: %w; copy again with --replace", ErrSwitch, what)
 }
 
 // compare holds the cluster against the stopped sources: counts, libraries, and samples until the
@@ -168,7 +168,7 @@ func compareCounts(all []*stopped, target wire.Info) error {
 		// A key that was left out may be gone by now, by a command that only its module understands.
 		wrong := func(lacking int64) bool { return lacking < 0 || lacking > skipped[db] }
 		if wrong((w.Keys-w.Expiring)-(g.Keys-g.Expiring)) || frozen && wrong(w.Keys-g.Keys) {
-			return fmt.Errorf("database %d has %d keys at the source (%d expire, %d are left out) and %d in the cluster (%d expire)",
+			return fmt.Errorf("database %d has %d keys at the source (%d with an expiry, %d skipped) and %d in the cluster (%d with an expiry)",
 				db, w.Keys, w.Expiring, skipped[db], g.Keys, g.Expiring)
 		}
 	}

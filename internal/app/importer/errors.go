@@ -17,7 +17,7 @@ var (
 	ErrSwitch = errors.New("not switched")
 
 	// errAnew says that the stream has something that only a new copy can bring over.
-	errAnew = errors.New("the copy begins anew")
+	errAnew = errors.New("restarting the copy")
 )
 
 // refusal is an error that somebody has to act on.

@@ -62,7 +62,7 @@ func (a *attempt) follow(ctx context.Context, s *source) error {
 			err = wire.ErrProtocol
 		}
 		if errors.Is(err, wire.ErrProtocol) {
-			return refusef("its stream has no command at offset %d (%w); --scan copies without it", f.offset, err)
+			return refusef("its replication stream has no valid command at offset %d (%w); use --scan to copy without replication", f.offset, err)
 		}
 		if err != nil {
 			return err
@@ -130,7 +130,7 @@ func (f *follower) load(ctx context.Context) error {
 		_, err = io.Copy(io.Discard, rest)
 	}
 	if err != nil && ctx.Err() == nil && !errors.Is(err, rdb.ErrUnsupported) && !errors.Is(err, spool.ErrDisk) {
-		return refusef("its snapshot cannot be read: %w; --scan copies without it", err)
+		return refusef("its RDB snapshot cannot be read: %w; use --scan to copy without it", err)
 	}
 	if err != nil {
 		return err
@@ -160,7 +160,7 @@ func (f *follower) take(ctx context.Context, args [][]byte) error {
 	case "SELECT":
 		return f.add(ctx, args)
 	case "EVAL", "EVALSHA":
-		return refusef("it sends scripts and not their effects: set lua-replicate-commands to yes there, and begin anew with --replace")
+		return refusef("it replicates scripts instead of their effects: set lua-replicate-commands to yes on the source, and start over with --replace")
 	case "RESTORE-ASKING", "CLUSTER", "TRIMSLOTS", "SFLUSH":
 		return fmt.Errorf("%w: %w", errAnew, errSlotsMove)
 	case "FLUSHALL", "FLUSHDB", "SWAPDB", "FUNCTION":
@@ -168,7 +168,7 @@ func (f *follower) take(ctx context.Context, args [][]byte) error {
 			break
 		}
 		if name != "FUNCTION" || len(args) < 3 || !command.EqualFold(args[1], "LOAD") {
-			return fmt.Errorf("%w: %s ran in one shard, and here it would reach the data of all", errAnew, name)
+			return fmt.Errorf("%w: %s ran on one source shard, but on the target it would affect the data of all shards", errAnew, name)
 		}
 		args = loadLibrary(args[len(args)-1])
 	}
@@ -178,7 +178,7 @@ func (f *follower) take(ctx context.Context, args [][]byte) error {
 	}
 	commands, err := f.s.left.Filter(f.db, replica.Absolute(name, args, ranAt))
 	if err != nil && !errors.Is(err, rdb.ErrUnsupported) {
-		return refusef("%w; copy anew with --replace", err)
+		return refusef("%w; copy again with --replace", err)
 	}
 	for i := 0; i < len(commands) && err == nil; i++ {
 		err = f.add(ctx, commands[i])
@@ -194,7 +194,7 @@ func (f *follower) add(ctx context.Context, args [][]byte) (err error) {
 	}
 	if !f.batch.Fits(args) {
 		if !f.partial || !new(sink.Batch).Fits(args) {
-			return fmt.Errorf("%w: %.40q with %d arguments is more than a node takes at once", errAnew, args[0], len(args))
+			return fmt.Errorf("%w: %.40q with %d arguments exceeds a node's request limit", errAnew, args[0], len(args))
 		}
 		if err := f.flush(ctx); err != nil {
 			return err

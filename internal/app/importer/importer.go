@@ -129,11 +129,11 @@ func (im *importer) advise(err error) error {
 	_, unsupported := errors.AsType[*rdb.UnsupportedError](err)
 	switch {
 	case errors.Is(err, spool.ErrDisk):
-		return refusef("%w; name a directory with room for the source's RDB file by --temp-dir", err)
+		return refusef("%w; set --temp-dir to a directory with enough space for the source's RDB file", err)
 	case unsupported && !im.SkipUnsupported:
-		return refusef("%w; --skip-unsupported leaves it out", err)
+		return refusef("%w; use --skip-unsupported to skip it", err)
 	case wire.Code(err) == "UNSUPPORTED":
-		return refusef("%w; if the application can do without, copy anew with --replace", err)
+		return refusef("%w; if the application does not need it, copy again with --replace", err)
 	case errors.Is(err, rdb.ErrUnsupported):
 		return refusal{err}
 	}
@@ -160,7 +160,7 @@ func End(ctx context.Context, target Server, discard bool) error {
 	defer conn.Close()
 	err = sink.EndNow(conn, discard, func(positions map[string]string) error {
 		if !whole(readPositions(positions)) {
-			return refusef("the first copy is not complete: go on with the import, or drop it with --abort (IMPORT END FORCE opens the cluster with the part that it has)")
+			return refusef("the initial copy is not complete: resume the import, or drop it with --abort (IMPORT END FORCE opens the cluster with the partial data)")
 		}
 		return nil
 	})

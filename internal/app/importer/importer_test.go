@@ -213,10 +213,10 @@ func sourceBackEmpty(t *testing.T, to *peer) {
 	from.fill(100)
 	r := begin(t, config(to, from)).reach(PhaseFollowing)
 	from.restart()
-	r.refused("has come back with 0 keys")
+	r.refused("came back with 0 keys")
 	other := startSource(t, testenv.RedisDebian)
 	other.fill(200)
-	begin(t, config(to, other)).ask().refused("has other data")
+	begin(t, config(to, other)).ask().refused("has different data")
 	if err := End(t.Context(), to.Server, false); err != nil {
 		t.Fatal(err)
 	}
@@ -256,11 +256,11 @@ func refusals(t *testing.T, to *peer) {
 	to.do("SET live data")
 	from.do("ACL SETUSER weak on nopass ~* +@all -client|unpause")
 	refused("--replace", func(c *Config) { c.Replace = false })
-	refused("no import is under way", func(c *Config) { c.Resume = true })
+	refused("no import is in progress", func(c *Config) { c.Resume = true })
 	refused("the target itself", func(c *Config) { c.Sources[0] = to.Server })
-	refused("wrong way round", func(c *Config) { c.Target = from.Server })
-	refused("user and password", func(c *Config) { c.Sources[0].Password = "hunter2" })
-	refused("cannot be paused", func(c *Config) { c.Sources[0].User = "weak" })
+	refused("--from and --to swapped", func(c *Config) { c.Target = from.Server })
+	refused("user name or password", func(c *Config) { c.Sources[0].Password = "hunter2" })
+	refused("cannot pause its writes", func(c *Config) { c.Sources[0].User = "weak" })
 	refused("--writers-stopped", func(c *Config) { c.Scan = true })
 	refused("shards of one Redis Cluster", func(c *Config) { c.Sources = append(c.Sources, from.Server) })
 	refused("--temp-dir", func(c *Config) { c.TempDir = filepath.Join(t.TempDir(), "none") })
@@ -289,7 +289,7 @@ func takenOver(t *testing.T, to *peer) {
 	to.await("GET n", "1")
 	to.do("IMPORT END FORCE")
 	from.do("INCR n")
-	second.refused("no import is under way")
+	second.refused("no import is in progress")
 	to.want("INCR n", "2")
 }
 
@@ -332,7 +332,7 @@ func brokenPause(t *testing.T, to *peer) {
 			write()
 		}
 	})
-	begin(t, c).ask().refused("not switched: source " + from.Address + ": it has taken writes")
+	begin(t, c).ask().refused("not switched: source " + from.Address + ": it accepted writes")
 	to.wantImporting()
 	from.do("INCR n")
 
@@ -387,7 +387,7 @@ func shards(t *testing.T, to *peer) {
 	slot = "CLUSTER SETSLOT " + low.do("CLUSTER KEYSLOT c")
 	high.do("CLIENT UNPAUSE; " + slot + " IMPORTING " + low.do("CLUSTER MYID") + "; ASKING; SET {c} stray; " + slot + " STABLE")
 	c.Scan = false
-	begin(t, c).ask().refused("a key is in two sources")
+	begin(t, c).ask().refused("a key exists in two sources")
 }
 
 func unsupported(t *testing.T, to *peer) {
@@ -465,7 +465,7 @@ func commandLine(t *testing.T, to *peer) {
 	run(1, "--from-ca", "--from", "rediss://mover:hunter2@127.0.0.1:"+port)
 	run(0, "Applications may turn", "--from", "rediss://mover@127.0.0.1:"+port, "--from-ca", files.CAFile, "--from-cert", cert, "--from-key", key,
 		"--from-password-file", files.Write("password", []byte("\ufeffhunter2\r\n")), "--switch")
-	run(1, "no import is under way", "--abort")
+	run(1, "no import is in progress", "--abort")
 	to.want("GET k", "v")
 }
 

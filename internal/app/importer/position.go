@@ -62,7 +62,7 @@ func mayGoOn(sources []*source, positions map[string]position) bool {
 
 // mayDrop refuses to give up a copy of so many keys for sources that may have lost their data, or be others.
 func mayDrop(sources []*source, positions map[string]position, copied int64) error {
-	const choices = "the copy is kept: open the cluster with it by --end, or begin anew by --replace"
+	const choices = "the copy is kept: open the cluster with it using --end, or start over with --replace"
 	var total int64
 	for _, s := range sources {
 		total += s.info.Keys()
@@ -71,9 +71,9 @@ func mayDrop(sources []*source, positions map[string]position, copied int64) err
 		switch p := positions[s.name]; {
 		case copied == 0 || p.PassedBy(s.info):
 		case p.Address != "" && p.Address != s.Address:
-			return refusef("the cluster has a copy of %q, and %v has other data; %s", p.Address, s.Server, choices)
+			return refusef("the cluster has a copy of %q, but %v has different data; %s", p.Address, s.Server, choices)
 		case 2*total < copied || 2*s.info.Keys() < p.Keys:
-			return refusef("source %v has come back with %d keys, less than half of what it had; %s", s.Server, s.info.Keys(), choices)
+			return refusef("source %v came back with %d keys, less than half of what it had; %s", s.Server, s.info.Keys(), choices)
 		}
 	}
 	return nil

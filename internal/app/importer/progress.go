@@ -53,10 +53,10 @@ func (p Progress) String() string {
 		text += fmt.Sprintf(": %d keys, %s/s, %s behind", p.TotalKeys, rate, bytesize.Size(p.LagBytes).Human())
 	}
 	if p.Skipped > 0 {
-		text += fmt.Sprintf(", %d left out", p.Skipped)
+		text += fmt.Sprintf(", %d skipped", p.Skipped)
 	}
 	if p.Problem != "" {
-		text += "; trying again: " + p.Problem
+		text += "; retrying: " + p.Problem
 	}
 	return text
 }
@@ -75,12 +75,12 @@ type Result struct {
 func (r Result) String() string {
 	lines := slices.Clone(r.Notes)
 	if !r.Switched {
-		return strings.Join(append(lines, fmt.Sprintf("Copied %d keys. Later writes are not followed, and the cluster takes none yet.", r.Keys),
+		return strings.Join(append(lines, fmt.Sprintf("Copied %d keys. Later writes to the source are not replicated, and the cluster does not accept writes yet.", r.Keys),
 			"Stop the writers, then run this again with --switch --writers-stopped."), "\n")
 	}
 	lines = append(lines, fmt.Sprintf("Switched in %d ms: %d keys, %d of them compared. Applications may turn to the cluster now.", r.Waited.Milliseconds(), r.Keys, r.Compared))
 	if !r.PausedUntil.IsZero() {
-		lines = append(lines, fmt.Sprintf("The source's writes stay paused until %s. Shut it down before then: what it takes later does not come over.",
+		lines = append(lines, fmt.Sprintf("The source's writes stay paused until %s. Shut it down before then: writes that it accepts later are not copied.",
 			r.PausedUntil.UTC().Format("2006-01-02 15:04:05 UTC")))
 	}
 	return strings.Join(lines, "\n")

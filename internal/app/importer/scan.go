@@ -64,7 +64,7 @@ func (a *attempt) scan(ctx context.Context) (Result, error) {
 		}
 	}
 	if p.changed > 0 {
-		return Result{}, fmt.Errorf("%w: somebody still writes to the source: %s", ErrSwitch, p.changes())
+		return Result{}, fmt.Errorf("%w: a client is still writing to the source: %s", ErrSwitch, p.changes())
 	}
 	if err := a.end(ctx); err != nil {
 		return Result{}, err
@@ -309,13 +309,13 @@ func (p *pass) copyLibraries() error {
 		all, err := libraries(s.conn)
 		switch {
 		case wire.Refused(err) && !s.info.Before(7, 0):
-			p.a.Logger.Warn(fmt.Sprintf("source %v refuses FUNCTION LIST: if it has function libraries, load them after the switch", s.Server))
+			p.a.Logger.Warn(fmt.Sprintf("source %v refused FUNCTION LIST: if it has function libraries, load them after the switch", s.Server))
 		case err != nil && !wire.Refused(err):
 			return atSource(s.Server, err)
 		}
 		for name, code := range all {
 			if other, ok := want[name]; ok && other != code {
-				return refusef("the shards differ in the function library %q: load the same into all", name)
+				return refusef("the shards have different versions of the function library %q: load the same version into all of them", name)
 			}
 			want[name] = code
 		}
@@ -332,4 +332,4 @@ func (p *pass) copyLibraries() error {
 }
 
 // errAgain ends an attempt that has waited for the switch, or has aborted a failover: its connections and its copy are stale by now.
-var errAgain = errors.New("the switch is asked for")
+var errAgain = errors.New("the switch was requested")

@@ -33,7 +33,7 @@ type Server struct {
 func ParseURL(text string) (Server, error) {
 	u, err := url.Parse(strings.TrimSpace(text))
 	if err != nil || u.Hostname() == "" || u.RawQuery+u.Fragment != "" || strings.Contains(u.Path, "@") {
-		return Server{}, errors.New("not a URL such as redis://[user:password@]host:6379; in a password write / ? # % as %2F %3F %23 %25")
+		return Server{}, errors.New("not a URL such as redis://[user:password@]host:6379; in a password, encode / ? # % as %2F %3F %23 %25")
 	}
 	port := cmp.Or(u.Port(), "6379")
 	s := Server{Address: net.JoinHostPort(u.Hostname(), port), User: u.User.Username()}
@@ -49,7 +49,7 @@ func ParseURL(text string) (Server, error) {
 		return Server{}, errors.New("the URL's port must be between 1 and 65535")
 	}
 	if u.Path != "" && u.Path != "/" && u.Path != "/0" {
-		return Server{}, errors.New("an import takes all databases, each under its number: leave out what follows the port")
+		return Server{}, errors.New("an import copies all databases and keeps their numbers: remove what follows the port")
 	}
 	return s, nil
 }
@@ -72,7 +72,7 @@ func (s Server) connect(ctx context.Context) (*wire.Conn, error) {
 		nc, err = new(net.Dialer).DialContext(greeting, "tcp", s.Address)
 	}
 	if _, ok := errors.AsType[*tls.CertificateVerificationError](err); ok {
-		return nil, refusef("%w; check the host's name, or give the authority that signed its certificate (--from-ca, --to-ca)", err)
+		return nil, refusef("%w; check the host name, or specify the CA that signed its certificate (--from-ca, --to-ca)", err)
 	}
 	if err != nil {
 		return nil, err
@@ -99,12 +99,12 @@ func (s Server) logIn(conn *wire.Conn) error {
 	case code == "NOPERM":
 		return nil
 	case code == "NOAUTH":
-		return refusef("it wants a password: give it as redis://:password@host, or in a file")
+		return refusef("it requires a password: give it as redis://:password@host, or in a file")
 	case args[0] == "AUTH" && wire.Refused(err) && code != "DENIED":
 		// Not in the server's words: one that does not know AUTH repeats its arguments.
-		return refusef("it does not take this user and password (%.20s); a password alone is written redis://:password@host", printable.Line(code))
+		return refusef("it rejected the user name or password (%.20s); a password alone is written redis://:password@host", printable.Line(code))
 	case s.TLS == nil && s.Dial == nil && (errors.Is(err, io.EOF) || errors.Is(err, syscall.ECONNRESET) || errors.Is(err, net.ErrClosed)):
-		return fmt.Errorf("no answer (%w); if it speaks TLS, its URL begins with rediss://", err)
+		return fmt.Errorf("no reply (%w); if the server uses TLS, its URL must begin with rediss://", err)
 	}
 	return err
 }

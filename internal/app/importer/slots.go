@@ -12,7 +12,7 @@ import (
 	"github.com/redoubtdb/redoubt/internal/base/printable"
 )
 
-var errSlotsMove = errors.New("slots are moving between the shards; an import needs them to stay")
+var errSlotsMove = errors.New("slots are migrating between the shards; an import needs a stable slot assignment")
 
 // layout is a Redis Cluster as one of its nodes sees it.
 type layout struct {
@@ -71,9 +71,9 @@ func checkShards(sources []*source) error {
 		case s.slots == "":
 			return refusef("%v is not in cluster mode: several sources must be the shards of one Redis Cluster, or a key could be in two of them", s.Server)
 		case all[mine].slots == "":
-			return refusef("%v serves no slots of the Redis Cluster of %v: leave it out", s.Server, sources[0].Server)
+			return refusef("%v serves no slots of the Redis Cluster of %v: remove it from the sources", s.Server, sources[0].Server)
 		case given[mine] != nil:
-			return refusef("%v and %v are the same shard: leave one out", given[mine].Server, s.Server)
+			return refusef("%v and %v are the same shard: remove one from the sources", given[mine].Server, s.Server)
 		case all[mine].slots != s.layout.shards[mine].slots:
 			return errSlotsMove
 		}

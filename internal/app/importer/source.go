@@ -53,15 +53,15 @@ func openSource(ctx context.Context, server Server) (*source, error) {
 		conn.Close()
 		return nil, errAgain
 	case in["redoubt_version"] != "":
-		return nil, refusef("it is a node of Redoubt, perhaps the target itself: a source is a Redis or Valkey, and a cluster is copied by a snapshot")
+		return nil, refusef("it is a Redoubt node, perhaps the target itself: the source must be Redis or Valkey; to copy a Redoubt cluster, use a snapshot")
 	case in["sentinel_masters"] != "":
-		return nil, refusef("it is a Sentinel: name the primary that it watches")
+		return nil, refusef("it is a Sentinel: specify the primary that it monitors")
 	case in.Before(5, 0):
-		return nil, refusef("it is older than Redis 5: save an RDB file and give that to `redoubt snapshot import`")
+		return nil, refusef("it is older than Redis 5: save an RDB file and import it with `redoubt snapshot import`")
 	case in["loading"] == "1":
 		return nil, errors.New("it is loading its data")
 	case in["master_link_status"] == "down":
-		return nil, errors.New("it is a replica that does not reach its primary")
+		return nil, errors.New("it is a replica whose link to its primary is down")
 	}
 	s := &source{Server: server, name: "source", conn: conn, info: in}
 	s.keys.Store(in.Keys())
@@ -76,7 +76,7 @@ func openSource(ctx context.Context, server Server) (*source, error) {
 // leftOut says what was left out, for people.
 func (s *source) leftOut() (lines []string) {
 	for _, line := range s.left.Lines() {
-		lines = append(lines, fmt.Sprintf("Left out of %v: %s", s.Server, line))
+		lines = append(lines, fmt.Sprintf("Skipped from %v: %s", s.Server, line))
 	}
 	return lines
 }

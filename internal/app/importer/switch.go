@@ -142,7 +142,7 @@ func (a *attempt) trySwitch(ctx context.Context, budget time.Duration) (r Result
 		case byPause:
 			r.PausedUntil = until
 		case byReplicas:
-			r.Notes = append(r.Notes, fmt.Sprintf("%v refuses writes with NOREPLICAS until it restarts or gets %s", s.Server, strings.Join(s.brake.release, " ")))
+			r.Notes = append(r.Notes, fmt.Sprintf("%v refuses writes with NOREPLICAS until it restarts or you send it %s", s.Server, strings.Join(s.brake.release, " ")))
 		}
 	}
 	return r, true, nil
@@ -191,7 +191,7 @@ func (s *stopped) stop(ctx context.Context, d time.Duration) error {
 	return await(ctx, &s.committed, s.final.Offset())
 }
 
-var errWrote = errors.New("it has taken writes after they were to stop")
+var errWrote = errors.New("it accepted writes after they should have stopped")
 
 // checkStill makes sure that nothing has changed since stop. The offset alone does not tell: a source
 // goes on pinging its replicas.
@@ -232,7 +232,7 @@ func (a *attempt) release(ctx context.Context, all []*stopped) {
 		}
 		wg.Go(func() {
 			if err := s.brake.undo(ctx, s.Server); err != nil {
-				a.Logger.Warn(fmt.Sprintf("source %v may still hold writes back (%v): send it %s", s.Server, err, strings.Join(s.brake.release, " ")))
+				a.Logger.Warn(fmt.Sprintf("source %v may still be blocking writes (%v): send it %s", s.Server, err, strings.Join(s.brake.release, " ")))
 			}
 		})
 	}
@@ -246,7 +246,7 @@ func (a *attempt) end(ctx context.Context) error {
 	if err := a.out.End(ctx); err != nil {
 		// Not wrapped: whatever the cause, this is what has to be said.
 		return refusef("the cluster has all data but did not confirm the end of the import (%v), and the source's writes stay stopped: "+
-			"if IMPORT STATUS at the cluster is nil, turn the applications; if not, switch again or send CLIENT UNPAUSE to the source", err.Error())
+			"if IMPORT STATUS on the cluster returns nil, point your applications at the cluster; otherwise switch again or send CLIENT UNPAUSE to the source", err.Error())
 	}
 	return nil
 }

@@ -176,7 +176,7 @@ func (d *disk) put(ctx context.Context, bucket, key string, meta map[string]stri
 	}
 	defer func() {
 		if derr := t.discard(); derr != nil {
-			d.log.Warn("temporary file left behind until the next start", "file", t.name, "error", derr)
+			d.log.Warn("cannot remove a temporary file; it remains until the next start", "file", t.name, "error", derr)
 		}
 	}()
 	if _, err := io.Copy(t, in); err != nil {

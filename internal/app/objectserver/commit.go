@@ -156,7 +156,7 @@ func (d *disk) makeRoom(data, key string) error {
 		return nil
 	case errors.Is(err, syscall.ENOTDIR) || errors.Is(err, fs.ErrExist):
 		return gofakes3.ErrorMessagef(gofakes3.ErrInvalidRequest,
-			"this server keeps objects as files: %q is a directory of another key, or has one as its directory", key)
+			"this server stores objects as files: %q conflicts with another key, because one would be a directory of the other", key)
 	}
 	return err
 }

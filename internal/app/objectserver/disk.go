@@ -175,7 +175,7 @@ func (d *disk) readSidecar(name string) sidecar {
 		err = json.Unmarshal(b, &s)
 	}
 	if err != nil && !isAbsent(err) {
-		d.log.Warn("object metadata is unreadable; going on without it", "file", name, "error", err)
+		d.log.Warn("object metadata is unreadable; continuing without it", "file", name, "error", err)
 		return sidecar{}
 	}
 	return s

@@ -13,14 +13,16 @@ import (
 func (f *front) declineEncryption(r *http.Request) error {
 	const (
 		header = "X-Amz-Server-Side-Encryption"
-		advice = "this S3 endpoint cannot encrypt: leave out --store-encryption, and give --encryption-key and --encrypt-snapshots"
+		advice = "this S3 endpoint cannot encrypt: omit --store-encryption, and use --encryption-key and --encrypt-snapshots"
 	)
 	switch method := r.Header.Get(header); {
 	case strings.HasPrefix(method, "aws:kms") || r.Header.Get(header+"-Customer-Algorithm") != "":
 		return gofakes3.ErrorMessage(gofakes3.ErrNotImplemented, advice)
 	case method == "AES256":
 		r.Header.Del(header)
-		f.declined.Do(func() { f.log.Warn("objects that it was asked to encrypt are stored as they come; " + advice) })
+		f.declined.Do(func() {
+			f.log.Warn("server-side encryption was requested, but objects are stored unencrypted; " + advice)
+		})
 	}
 	return nil
 }

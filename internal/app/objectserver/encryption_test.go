@@ -37,7 +37,7 @@ func TestEncryptionIsNotClaimed(t *testing.T) {
 			t.Errorf("read back: %q, %+v, %v", b, out, err)
 		}
 	}
-	if said, err := os.ReadFile(log.Name()); err != nil || strings.Count(string(said), "asked to encrypt") != 1 {
+	if said, err := os.ReadFile(log.Name()); err != nil || strings.Count(string(said), "encryption was requested") != 1 {
 		t.Errorf("logged: %s, %v", said, err)
 	}
 	_, err = c.PutObject(t.Context(), &s3.PutObjectInput{

@@ -76,7 +76,7 @@ func (d *disk) expireUploads(before time.Time) {
 		if old := u.used.Before(before); old && !u.done {
 			u.done = true
 			if err := d.dropUpload(id, u); err != nil {
-				d.log.Warn("abandoned upload stays until the next start", "upload", id, "error", err)
+				d.log.Warn("cannot remove an abandoned upload; it remains until the next start", "upload", id, "error", err)
 			}
 		}
 		u.mu.Unlock()
@@ -140,7 +140,7 @@ func (d *disk) UploadPart(_ context.Context, bucket, key string, id gofakes3.Upl
 	}
 	if drop != "" {
 		if rerr := d.remove(drop); rerr != nil && !isAbsent(rerr) {
-			d.log.Warn("part stays until its upload ends", "file", drop, "error", rerr)
+			d.log.Warn("cannot remove a part; it remains until its upload ends", "file", drop, "error", rerr)
 		}
 	}
 	return `"` + p.md5 + `"`, err
@@ -182,7 +182,7 @@ func (d *disk) CompleteMultipartUpload(ctx context.Context, bucket, key string, 
 	}
 	u.done = true
 	if err := d.dropUpload(id, u); err != nil {
-		d.log.Warn("parts of a completed upload stay until the next start", "upload", id, "error", err)
+		d.log.Warn("cannot remove the parts of a completed upload; they remain until the next start", "upload", id, "error", err)
 	}
 	return "", `"` + o.MD5 + `"`, nil
 }

@@ -32,7 +32,7 @@ func keyPath(key string) (string, error) {
 		names[i] = escapeName(n, valid)
 		if len(names[i]) > maxName {
 			return "", gofakes3.ErrorMessagef(gofakes3.ErrKeyTooLong,
-				"this server keeps objects as files: a name between slashes has at most %d bytes", maxName)
+				"this server stores objects as files: each path component of a key is limited to %d bytes", maxName)
 		}
 	}
 	return strings.Join(names, "/"), nil

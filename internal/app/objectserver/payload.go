@@ -93,7 +93,7 @@ func (p *payload) unchunk(r *http.Request, trailer bool) error {
 	if name := textproto.CanonicalMIMEHeaderKey(r.Header.Get(headerTrailer)); trailer && name != "" {
 		algorithm, ok := checksums[strings.TrimPrefix(name, checksumPrefix)]
 		if !ok {
-			return gofakes3.ErrorInvalidArgument(headerTrailer, name, "not a checksum this server knows")
+			return gofakes3.ErrorInvalidArgument(headerTrailer, name, "unsupported checksum algorithm")
 		}
 		p.expect = append(p.expect, &expectation{name, algorithm(), nil})
 	}
@@ -197,7 +197,7 @@ func (p *payload) nextChunk() error {
 	size, _, _ := strings.Cut(line, ";")
 	n, err := strconv.ParseUint(strings.TrimSpace(size), 16, 62)
 	if err != nil {
-		return gofakes3.ErrorMessagef(gofakes3.ErrInvalidRequest, "aws-chunked: %q is no chunk length", size)
+		return gofakes3.ErrorMessagef(gofakes3.ErrInvalidRequest, "aws-chunked: invalid chunk length %q", size)
 	}
 	p.chunk = int64(n)
 	return nil
@@ -224,10 +224,10 @@ func (p *payload) finish() error {
 	}
 	for _, e := range p.expect {
 		if e.want == nil {
-			return gofakes3.ErrorMessagef(gofakes3.ErrInvalidRequest, "the trailer %s was announced and not sent", e.name)
+			return gofakes3.ErrorMessagef(gofakes3.ErrInvalidRequest, "the trailer %s was declared but not sent", e.name)
 		}
 		if !bytes.Equal(e.hash.Sum(nil), e.want) {
-			return gofakes3.ErrorMessagef(gofakes3.ErrBadDigest, "the payload does not have the %s it was sent with", e.name)
+			return gofakes3.ErrorMessagef(gofakes3.ErrBadDigest, "the payload does not match the %s it was sent with", e.name)
 		}
 	}
 	return io.EOF

@@ -19,7 +19,7 @@ var (
 	// ErrInUse: another server has the directory.
 	ErrInUse = errors.New("objectserver: directory is in use by another server")
 	// ErrConfig: the Config cannot be served.
-	ErrConfig = errors.New("objectserver: bad configuration")
+	ErrConfig = errors.New("objectserver: invalid configuration")
 )
 
 // Config says what a Server serves.
@@ -64,7 +64,7 @@ type Server struct {
 // the network.
 func Start(ctx context.Context, cfg Config) (*Server, error) {
 	if cfg.AccessKey == "" || cfg.SecretKey == "" {
-		return nil, fmt.Errorf("%w: access key and secret key must be given", ErrConfig)
+		return nil, fmt.Errorf("%w: an access key and a secret key are required", ErrConfig)
 	}
 	log := cfg.Logger
 	if log == nil {

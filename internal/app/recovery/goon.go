@@ -13,7 +13,7 @@ import (
 )
 
 // ErrInUse: nodes of the shard are running, or were until a moment ago.
-var ErrInUse = errors.New("recovery: the shard has nodes")
+var ErrInUse = errors.New("recovery: the shard has running nodes")
 
 const (
 	// vacantAfter is how long registrations and leases of dead nodes are waited for:
@@ -81,11 +81,11 @@ func complete(ctx context.Context, fence *etcdfence.Shard, shard int) error {
 	}
 	for _, n := range nodes {
 		if n.Shard == shard && n.Applied > st.Tail {
-			return fmt.Errorf("%w: etcd was put back to an earlier state. Its log ends with entry %d, %s at %s has applied entry %d, and object storage lacks what is between. "+
-				"Bring the newer etcd back, or save that with `redoubt snapshot create --from-node %[4]s`, stop all nodes and run this again", ErrInUse, st.Tail, n.ID, n.Address, n.Applied)
+			return fmt.Errorf("%w: etcd was put back to an earlier state (restored from a backup). Its log ends with entry %d, %s at %s has applied entry %d, "+
+				"and object storage lacks the entries in between. Bring back the newer etcd, or save those entries with `redoubt snapshot create --from-node %[4]s`, stop all nodes and run this command again", ErrInUse, st.Tail, n.ID, n.Address, n.Applied)
 		}
 	}
-	return fmt.Errorf("%w, and has all that object storage has of shard %d", ErrKnown, shard)
+	return fmt.Errorf("%w, and its log is up to date with object storage for shard %d", ErrKnown, shard)
 }
 
 // choose decides which history the shard goes on with, and shows that it can.
@@ -127,8 +127,8 @@ func vacant(ctx context.Context, fence *etcdfence.Shard, shard int, o Options) e
 		case len(there) == 0:
 			return nil
 		case time.Now().After(until):
-			return fmt.Errorf("%w: %s. What only their memory holds goes with them: save it with `redoubt snapshot create --from-node`, then stop them; "+
-				"what is said of nodes that are dead ends with their leases", ErrInUse, strings.Join(there, ", "))
+			return fmt.Errorf("%w: %s. Data that exists only in their memory is lost when they stop: "+
+				"save it with `redoubt snapshot create --from-node`, then stop them; dead nodes stay listed until their leases expire", ErrInUse, strings.Join(there, ", "))
 		}
 		select {
 		case <-time.After(vacantPoll):

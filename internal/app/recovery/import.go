@@ -20,7 +20,7 @@ func Import(ctx context.Context, repo *snapshot.Repo, fence *etcdfence.Shard, o 
 	case err != nil:
 		return nil, fmt.Errorf("import into shard %d: %w", o.Shard, err)
 	case st.Initialized:
-		return nil, fmt.Errorf("%w: shard %d ends at entry %d there", ErrKnown, o.Shard, st.Tail)
+		return nil, fmt.Errorf("%w: the log of shard %d ends at entry %d", ErrKnown, o.Shard, st.Tail)
 	}
 	// Before anything of it is stored: the folder may be another cluster's.
 	if _, err := owner(repo, fence, o.Shard, "redoubt snapshot import").Begin(ctx, repo, false); err != nil {
@@ -36,7 +36,7 @@ func Import(ctx context.Context, repo *snapshot.Repo, fence *etcdfence.Shard, o 
 	err = fence.Initialize(ctx, in.Sealed(time.Now()))
 	if errors.Is(err, etcdfence.ErrInitialized) {
 		// Somebody began another history meanwhile, to which the snapshot is a stranger.
-		return nil, errors.Join(fmt.Errorf("%w: it appeared meanwhile: %w", ErrKnown, err), repo.Remove(ctx, in.Manifest.Name))
+		return nil, errors.Join(fmt.Errorf("%w: it was created concurrently: %w", ErrKnown, err), repo.Remove(ctx, in.Manifest.Name))
 	}
 	if err != nil {
 		return nil, fmt.Errorf("import into shard %d: %w", o.Shard, err)

@@ -18,7 +18,7 @@ import (
 
 // ErrKnown: etcd knows the shard and has all of its log that object storage has, so
 // there is nothing to recover.
-var ErrKnown = errors.New("recovery: etcd knows the shard")
+var ErrKnown = errors.New("recovery: etcd knows the shard already")
 
 // Options say how to recover.
 type Options struct {
@@ -87,7 +87,7 @@ func Shard(ctx context.Context, repo *snapshot.Repo, fence *etcdfence.Shard, sha
 	}
 	err = fence.Initialize(ctx, sealed)
 	if errors.Is(err, etcdfence.ErrInitialized) {
-		return nil, fmt.Errorf("%w: it appeared meanwhile: %w", ErrKnown, err)
+		return nil, fmt.Errorf("%w: it was created concurrently: %w", ErrKnown, err)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("recover shard %d: %w", shard, err)

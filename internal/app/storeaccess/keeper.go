@@ -43,8 +43,8 @@ func NewKeeper(p Point, f *fleet.Fleet, cfg aws.Config, log *slog.Logger, metric
 	}
 	return &Keeper{
 		point: p, fleet: f, client: s3control.NewFromConfig(cfg), log: log, refresh: refreshEvery, retry: retryAfter,
-		current: gauge("redoubt_control_access_policy_current", "1 when the last try to write the policy of the hosts' access point succeeded."),
-		fill:    gauge("redoubt_control_access_policy_fill_ratio", "Size of that policy, as a part of what AWS takes."),
+		current: gauge("redoubt_control_access_policy_current", "1 if the last attempt to write the policy of the hosts' S3 access point succeeded."),
+		fill:    gauge("redoubt_control_access_policy_fill_ratio", "Size of the access point policy, as a fraction of the AWS limit."),
 	}
 }
 
@@ -69,7 +69,7 @@ func (k *Keeper) Run(ctx context.Context) {
 		case ctx.Err() == nil:
 			wait = k.retry
 			k.current.Set(0)
-			k.log.Error("the hosts' access to S3 stays as it was: nodes that are placed now cannot start", "access_point", k.point.arn, "err", err)
+			k.log.Error("cannot update the hosts' S3 access policy: newly placed nodes cannot start", "access_point", k.point.arn, "err", err)
 		}
 	}
 }
@@ -87,7 +87,7 @@ func (k *Keeper) watch(ctx context.Context, changed chan<- struct{}) {
 		}
 	})
 	if ctx.Err() == nil {
-		k.log.Error("the hosts' access to S3 follows their nodes only once a minute from now on", "err", err)
+		k.log.Error("cannot watch node placement: the hosts' S3 access policy is now updated only once a minute", "err", err)
 	}
 }
 
@@ -101,7 +101,7 @@ func (k *Keeper) write(ctx context.Context) error {
 	policy := k.point.Policy(placement(o))
 	k.fill.Set(float64(len(policy)) / MaxPolicy)
 	if len(policy) > MaxPolicy {
-		return fmt.Errorf("the policy has %d bytes and AWS takes %d: use fewer and larger hosts, or move clusters to another deployment", len(policy), MaxPolicy)
+		return fmt.Errorf("the policy has %d bytes and the AWS limit is %d: use fewer and larger hosts, or move clusters to another deployment", len(policy), MaxPolicy)
 	}
 	_, err = k.client.PutAccessPointPolicy(ctx, &s3control.PutAccessPointPolicyInput{AccountId: &k.point.account, Name: &k.point.name, Policy: &policy})
 	return err

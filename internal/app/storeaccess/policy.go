@@ -52,7 +52,7 @@ func ParsePoint(arn, role, store string) (Point, error) {
 	case err != nil || u.Scheme != "s3":
 		return Point{}, fmt.Errorf("%q is not of the form s3://bucket/prefix", store)
 	case strings.ContainsAny(u.Path, "*?$"):
-		return Point{}, errors.New("the store's prefix has *, ? or $ in it, which mean something else in a policy")
+		return Point{}, errors.New("the store's prefix contains *, ? or $, which are special characters in a policy")
 	}
 	prefix := strings.TrimPrefix(strings.Trim(u.Path, "/")+"/", "/")
 	return Point{arn: arn, region: parts[1], account: parts[2], name: parts[3], role: role, prefix: prefix}, nil

@@ -33,7 +33,7 @@ func Parse(text string, now time.Time) (time.Time, error) {
 			}
 		}
 	}
-	return time.Time{}, fmt.Errorf("%.*q is no moment: write it as 2026-12-18T14:31:59Z, or as a time before now such as -10m or 2d", maxText, text)
+	return time.Time{}, fmt.Errorf("%.*q is no moment in a supported format: write it as 2026-12-18T14:31:59Z, or relative to now, such as -10m or 2d", maxText, text)
 }
 
 var term = regexp.MustCompile(`^([0-9.]+)([a-zµ]+) ?`)
@@ -66,7 +66,7 @@ func ParseDuration(text string) (time.Duration, error) {
 			return sum, nil
 		}
 	}
-	return 0, fmt.Errorf("%.*q is no duration: write it as 90s, 10m, 36h or 2d", maxText, text)
+	return 0, fmt.Errorf("%.*q is not a valid duration: write it as 90s, 10m, 36h or 2d", maxText, text)
 }
 
 // Format writes a moment as exactly as the log has it: in UTC, to the millisecond.

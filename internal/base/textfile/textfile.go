@@ -28,13 +28,13 @@ func Decode(b []byte) ([]byte, error) {
 		b = bytes.TrimPrefix(b, []byte("\xef\xbb\xbf"))
 		for i, line := range bytes.Split(b, []byte("\n")) {
 			if !utf8.Valid(line) {
-				return nil, fmt.Errorf("line %d has letters that are not in UTF-8: save the file in UTF-8", i+1)
+				return nil, fmt.Errorf("line %d is not valid UTF-8: save the file in UTF-8", i+1)
 			}
 		}
 		return b, nil
 	}
 	if len(b)%2 != 0 {
-		return nil, errors.New("is in UTF-16 and ends in the middle of a letter: save it in UTF-8")
+		return nil, errors.New("is in UTF-16 and ends in the middle of a character: save it in UTF-8")
 	}
 	units := make([]uint16, len(b)/2)
 	for i := range units {

@@ -27,7 +27,7 @@ func TestDecode(t *testing.T) {
 		}
 	}
 	for saved, want := range map[string]string{
-		"a\nGr\xfc\xdfe\n": "line 2 has letters that are not in UTF-8",
+		"a\nGr\xfc\xdfe\n": "line 2 is not valid UTF-8",
 		"\xff\xfea\x00b":   "UTF-16",
 	} {
 		if got, err := Decode([]byte(saved)); err == nil || !strings.Contains(err.Error(), want) {

@@ -15,7 +15,7 @@ import (
 )
 
 // ErrDamaged: the bytes are not those that were written under this key.
-var ErrDamaged = errors.New("it does not decrypt")
+var ErrDamaged = errors.New("decryption failed")
 
 const (
 	plainSize  = 64 << 10
@@ -32,7 +32,7 @@ func nonce(piece int64) []byte {
 func open(key cipher.AEAD, piece int64, stored []byte) ([]byte, error) {
 	plain, err := key.Open(stored[:0], nonce(piece), stored, nil)
 	if err != nil {
-		return nil, fmt.Errorf("%w from byte %d on", ErrDamaged, piece*plainSize)
+		return nil, fmt.Errorf("%w at byte %d", ErrDamaged, piece*plainSize)
 	}
 	return plain, nil
 }

@@ -35,7 +35,7 @@ func (r *Reader) Generation() uint32 { return r.id.Generation }
 func (r *Reader) Open(ctx context.Context, e *wal.Entry) (*wal.Entry, error) {
 	if !e.Encrypted {
 		if r.aead != nil && e.Kind == wal.KindEffects {
-			return nil, fmt.Errorf("%w: entry %d is in plain text behind encrypted ones: no node has written it", wal.ErrCorrupt, e.Seq)
+			return nil, fmt.Errorf("%w: entry %d is in plain text but follows encrypted entries: no node wrote it", wal.ErrCorrupt, e.Seq)
 		}
 		return e, nil
 	}

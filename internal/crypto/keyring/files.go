@@ -18,7 +18,7 @@ const FileMagic = "RDBTENC1"
 const maxFileHeader = 64 << 10
 
 // ErrNotYet: the shard has no data key.
-var ErrNotYet = errors.New("the shard has no data key yet: start all its nodes with --encryption-key; `redoubt status` says what they wait for")
+var ErrNotYet = errors.New("the shard has no data key yet: start all its nodes with --encryption-key; `redoubt status` shows what they are waiting for")
 
 // Encrypt encrypts a small text under the newest key that is held. purpose says what it is and where it belongs.
 // Error: ErrNotYet.
@@ -99,7 +99,7 @@ func readFileHeader(from io.Reader) (f fileHeader, err error) {
 	}
 	n := binary.LittleEndian.Uint32(b[len(FileMagic):])
 	if string(b[:len(FileMagic)]) != FileMagic || n > maxFileHeader {
-		return f, fmt.Errorf("%w: it does not begin as an encrypted file does", cryptfile.ErrDamaged)
+		return f, fmt.Errorf("%w: missing encrypted-file header", cryptfile.ErrDamaged)
 	}
 	b = make([]byte, n)
 	if _, err := io.ReadFull(from, b); err != nil {

@@ -108,7 +108,7 @@ type held struct {
 // next makes the generation after h.
 func (h *held) next(ctx context.Context, master *masterkey.Keys) (n *held, err error) {
 	if h.Generation == maxGeneration {
-		return nil, fmt.Errorf("a shard has %d data keys at most: restore a snapshot into a new cluster", maxGeneration)
+		return nil, fmt.Errorf("a shard can have at most %d data keys: restore a snapshot into a new cluster", maxGeneration)
 	}
 	key := random(keySize)
 	n = &held{keys: append(slices.Clone(h.keys), key), Record: Record{
@@ -142,7 +142,7 @@ func (r Record) open(ctx context.Context, master *masterkey.Keys) (*held, error)
 	}
 	earlier, err := r.draw(key, nil, "earlier keys").Open(nil, zeroNonce, r.Earlier, nil)
 	if err != nil || len(earlier) != int(r.Generation-1)*keySize {
-		return nil, fmt.Errorf("%w: %v: the keys before it do not decrypt", wal.ErrCorrupt, r)
+		return nil, fmt.Errorf("%w: %v: cannot decrypt the earlier keys", wal.ErrCorrupt, r)
 	}
 	return &held{r, append(slices.Collect(slices.Chunk(earlier, keySize)), key)}, nil
 }

@@ -103,7 +103,7 @@ func (r *Ring) Learn(ctx context.Context, record []byte) error {
 	case err != nil:
 		return err
 	case rec.owner != r.owner:
-		return fmt.Errorf("%w: %v is among those of cluster %q, shard %d", wal.ErrCorrupt, rec, r.Cluster, r.Shard)
+		return fmt.Errorf("%w: %v is stored among the keys of cluster %q, shard %d", wal.ErrCorrupt, rec, r.Cluster, r.Shard)
 	case rec.Generation <= r.Held().Generation:
 		return nil
 	}
@@ -119,7 +119,7 @@ func (r *Ring) take(h *held) error {
 	for {
 		was := r.held.Load()
 		if both := min(was.Generation, h.Generation); !slices.EqualFunc(was.keys[:both], h.keys[:both], bytes.Equal) {
-			return fmt.Errorf("%w: %v is of another cluster of that name", wal.ErrCorrupt, h.Record)
+			return fmt.Errorf("%w: %v belongs to another cluster with the same name", wal.ErrCorrupt, h.Record)
 		}
 		if h.Generation <= was.Generation || r.held.CompareAndSwap(was, h) {
 			return nil
@@ -165,7 +165,7 @@ func (r *Ring) Keep(ctx context.Context) error {
 	case errors.Is(err, s3segments.ErrNotFound):
 		return r.put(ctx, rec)
 	case err == nil && !bytes.Equal(b, rec.Encode()):
-		return fmt.Errorf("%s is not %v as it is in use: move the object away, and the primary stores it anew", r.store.URL(r.object(rec.Generation)), rec)
+		return fmt.Errorf("%s differs from the %v that is in use: move the object away, and the primary will store the key again", r.store.URL(r.object(rec.Generation)), rec)
 	}
 	return err
 }
@@ -189,5 +189,5 @@ func (r *Ring) key(ctx context.Context, generation uint32) ([]byte, error) {
 	if h := r.held.Load(); generation <= h.Generation {
 		return h.keys[generation-1], nil
 	}
-	return nil, fmt.Errorf("%w: %s is not there; restore it, or a later one, from a copy of the bucket", ErrLost, r.store.URL(r.object(generation)))
+	return nil, fmt.Errorf("%w: %s does not exist; restore it, or a later data key, from a copy of the bucket", ErrLost, r.store.URL(r.object(generation)))
 }

@@ -110,7 +110,7 @@ func bound(cluster string, p Purpose) map[string]string {
 
 func (k *Keys) ask(ctx context.Context, id string, request func(context.Context, *masterkey.Keys) error) error {
 	if k == nil || k.byID[id] == nil {
-		return fmt.Errorf("it takes the key %s: add that to --encryption-key", id)
+		return fmt.Errorf("it requires the key %s: add it to --encryption-key", id)
 	}
 	one := k.byID[id]
 	one.mu.Lock()

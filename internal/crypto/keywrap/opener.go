@@ -131,7 +131,7 @@ func (o *Opener) learn(r request, got outcome) {
 		if !errors.Is(o.known[r].err, ErrNotYet) {
 			return // it was told
 		}
-		o.log.Error("a certificate cannot be used yet; what runs goes on with the one that it has", "cluster", r.cluster, "err", got.err)
+		o.log.Error("cannot use a certificate yet; running processes keep their current one", "cluster", r.cluster, "err", got.err)
 	}
 	o.known[r] = got
 	o.call()

@@ -43,7 +43,7 @@ func openFile(path string) (key, error) {
 	}
 	secret, ok := parseKey(b)
 	if !ok {
-		return nil, fmt.Errorf("%s must hold %d random bytes, as they are, in hexadecimal or in base64; `openssl rand -hex %[2]d` makes them", path, keySize)
+		return nil, fmt.Errorf("%s must hold %d random bytes, raw, in hexadecimal or in base64; generate them with `openssl rand -hex %[2]d`", path, keySize)
 	}
 	drawn, err := hkdf.Key(sha256.New, secret, nil, "redoubt master key", keySize+fingerprintSize)
 	if err != nil {
@@ -87,7 +87,7 @@ func (k fileKey) wrap(_ context.Context, secret []byte, bound map[string]string)
 func (k fileKey) unwrap(_ context.Context, blob []byte, bound map[string]string) ([]byte, error) {
 	secret, err := k.aead.Open(nil, nil, blob, canonical(bound))
 	if err != nil {
-		return nil, fmt.Errorf("%w: %s has not wrapped this for %v: it is damaged, or was brought from elsewhere", ErrRefused, k.name, bound)
+		return nil, fmt.Errorf("%w: %s did not wrap this secret for %v: it is damaged, or was copied from elsewhere", ErrRefused, k.name, bound)
 	}
 	return secret, nil
 }

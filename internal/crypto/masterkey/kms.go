@@ -27,7 +27,7 @@ func openKMS(name string) (key, error) {
 	a, err := arn.Parse(name)
 	// An alias can be pointed to another key, which would not unwrap what is stored.
 	if err != nil || a.Service != "kms" || a.Region == "" || !strings.HasPrefix(a.Resource, "key/") {
-		return nil, fmt.Errorf("%q is not of the form arn:aws:kms:REGION:ACCOUNT:key/ID; `aws kms describe-key` tells that of an alias or an id", name)
+		return nil, fmt.Errorf("%q is not of the form arn:aws:kms:REGION:ACCOUNT:key/ID; `aws kms describe-key` shows the ARN for an alias or a key ID", name)
 	}
 	return kmsKey{a}, nil
 }
@@ -61,13 +61,13 @@ func (k kmsKey) unwrap(ctx context.Context, blob []byte, bound map[string]string
 
 // remedies are what to do about KMS's refusals.
 var remedies = map[string]string{
-	"AccessDeniedException":      "allow kms:Encrypt and kms:Decrypt in the key's policy and in that of this machine's role",
+	"AccessDeniedException":      "allow kms:Encrypt and kms:Decrypt in the key policy and in the policy of this machine's IAM role",
 	"DisabledException":          "enable it with `aws kms enable-key`",
-	"KMSInvalidStateException":   "if it is about to be deleted, `aws kms cancel-key-deletion` saves the data",
-	"NotFoundException":          "check the ARN; what a deleted key has wrapped is lost",
-	"InvalidKeyUsageException":   "it takes a symmetric key for ENCRYPT_DECRYPT",
-	"InvalidCiphertextException": "what is wrapped is damaged, or was brought from elsewhere",
-	"IncorrectKeyException":      "another key has wrapped this",
+	"KMSInvalidStateException":   "if the key is pending deletion, run `aws kms cancel-key-deletion` to save the data",
+	"NotFoundException":          "check the ARN; data wrapped by a deleted key is lost",
+	"InvalidKeyUsageException":   "use a symmetric key with key usage ENCRYPT_DECRYPT",
+	"InvalidCiphertextException": "the wrapped secret is damaged, or was copied from elsewhere",
+	"IncorrectKeyException":      "the secret was wrapped by a different key",
 }
 
 // call asks KMS with a client of its own: calls are rare, and credentials may have been renewed since the last.

@@ -22,7 +22,7 @@ var (
 	// ErrMissing: a secret is wrapped by a key that was not given.
 	ErrMissing = errors.New("the encryption key is missing")
 	// ErrRefused: the key may not be used, is no more, or has not wrapped this. Other errors may pass.
-	ErrRefused = errors.New("the encryption key is refused")
+	ErrRefused = errors.New("the encryption key was rejected")
 )
 
 // MaxSecret is how many bytes can be wrapped: KMS takes no more.
@@ -72,7 +72,7 @@ func open(spec string) (key, error) {
 		return openFile(rest)
 	}
 	// Not quoted: somebody may have given the key itself.
-	return nil, errors.New("name it as awskms:ARN or file:PATH")
+	return nil, errors.New("specify it as awskms:ARN or file:PATH")
 }
 
 // ID names the key that wraps, the same on every machine: awskms:ARN, or file# and a fingerprint that tells nothing
@@ -95,10 +95,10 @@ func (k *Keys) ARN() string {
 // Wrap puts a secret under the first key. Errors: ErrMissing, ErrRefused.
 func (k *Keys) Wrap(ctx context.Context, secret []byte, bound map[string]string) (Wrapped, error) {
 	if k == nil {
-		return Wrapped{}, fmt.Errorf("%w: give one with --encryption-key", ErrMissing)
+		return Wrapped{}, fmt.Errorf("%w: specify one with --encryption-key", ErrMissing)
 	}
 	if len(secret) == 0 || len(secret) > MaxSecret {
-		return Wrapped{}, fmt.Errorf("a secret of %d bytes cannot be wrapped, only one of 1 to %d", len(secret), MaxSecret)
+		return Wrapped{}, fmt.Errorf("cannot wrap a secret of %d bytes: the size must be 1 to %d", len(secret), MaxSecret)
 	}
 	blob, err := k.all[0].wrap(ctx, secret, bound)
 	return Wrapped{Key: k.ID(), Blob: blob}, err
@@ -107,14 +107,14 @@ func (k *Keys) Wrap(ctx context.Context, secret []byte, bound map[string]string)
 // Unwrap returns the secret. Errors: ErrMissing, ErrRefused.
 func (k *Keys) Unwrap(ctx context.Context, w Wrapped, bound map[string]string) ([]byte, error) {
 	if k == nil {
-		return nil, fmt.Errorf("%w: it takes %q, give that with --encryption-key", ErrMissing, w.Key)
+		return nil, fmt.Errorf("%w: %q is required, specify it with --encryption-key", ErrMissing, w.Key)
 	}
 	for _, one := range k.all {
 		if one.opens(w.Key) {
 			return one.unwrap(ctx, w.Blob, bound)
 		}
 	}
-	return nil, fmt.Errorf("%w: it takes %q, and --encryption-key has %s; add the other after a comma", ErrMissing, w.Key, strings.Join(k.IDs(), ", "))
+	return nil, fmt.Errorf("%w: %q is required, but --encryption-key has %s; append the required key after a comma", ErrMissing, w.Key, strings.Join(k.IDs(), ", "))
 }
 
 // IDs name all keys as ID does, in their order.

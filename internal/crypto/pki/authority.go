@@ -27,7 +27,7 @@ var (
 	// ErrBadPEM: the text is not what it should be.
 	ErrBadPEM = errors.New("pki: bad PEM")
 	// ErrMismatch: the private key is not the certificate's.
-	ErrMismatch = errors.New("pki: key and certificate do not belong together")
+	ErrMismatch = errors.New("pki: key does not match the certificate")
 	// ErrNotAuthority: the certificate may not sign others.
 	ErrNotAuthority = errors.New("pki: not a certificate authority")
 	// ErrExpired: the authority's own certificate is not valid at that time.
@@ -47,7 +47,7 @@ type Authority struct {
 // people who look at certificates.
 func NewAuthority(name string, now time.Time) (*Authority, error) {
 	if name == "" {
-		return nil, fmt.Errorf("%w: an authority has a name", ErrRequest)
+		return nil, fmt.Errorf("%w: an authority needs a name", ErrRequest)
 	}
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
@@ -73,7 +73,7 @@ func ParseAuthority(certPEM, keyPEM []byte) (*Authority, error) {
 		return nil, err
 	}
 	if len(certs) != 1 {
-		return nil, fmt.Errorf("%w: an authority is one certificate, these are %d", ErrBadPEM, len(certs))
+		return nil, fmt.Errorf("%w: an authority must be one certificate, found %d", ErrBadPEM, len(certs))
 	}
 	if err := mustSign(certs[0]); err != nil {
 		return nil, err
@@ -115,7 +115,7 @@ type Request struct {
 func (r Request) check() error {
 	switch {
 	case r.Name == "":
-		return fmt.Errorf("%w: a certificate has a name", ErrRequest)
+		return fmt.Errorf("%w: a certificate needs a name", ErrRequest)
 	case !r.Server && !r.Client:
 		return fmt.Errorf("%w: %s is neither a server nor a client", ErrRequest, r.Name)
 	case r.Server && len(r.DNSNames)+len(r.IPs) == 0:
@@ -123,7 +123,7 @@ func (r Request) check() error {
 	}
 	for _, ip := range r.IPs {
 		if len(ip) != net.IPv4len && len(ip) != net.IPv6len {
-			return fmt.Errorf("%w: %q is no IP address", ErrRequest, ip)
+			return fmt.Errorf("%w: %q is not an IP address", ErrRequest, ip)
 		}
 	}
 	return nil

@@ -54,7 +54,7 @@ func parseKey(text []byte) (*ecdsa.PrivateKey, error) {
 		return nil, fmt.Errorf("%w: no %s", ErrBadPEM, keyBlock)
 	}
 	if len(bytes.TrimSpace(rest)) > 0 {
-		return nil, fmt.Errorf("%w: something follows the %s", ErrBadPEM, keyBlock)
+		return nil, fmt.Errorf("%w: unexpected data after the %s", ErrBadPEM, keyBlock)
 	}
 	k, err := x509.ParsePKCS8PrivateKey(block.Bytes)
 	if err != nil {

@@ -89,13 +89,13 @@ func (c Client) hint(err error) string {
 	case errors.As(err, &unknown) && c.CAFile == "":
 		return "give the authority's certificate with " + c.CAFlag
 	case errors.As(err, &unknown):
-		return fmt.Sprintf("%s names %s, which has not signed the server's certificate", c.CAFlag, c.CAFile)
+		return fmt.Sprintf("%s names %s, which did not sign the server's certificate", c.CAFlag, c.CAFile)
 	case errors.As(err, &host):
-		return "the server must be named as its certificate names it"
+		return "connect with a host name that the server's certificate lists"
 	case errors.As(err, &invalid) && invalid.Reason == x509.Expired:
-		return "the server's certificate must be renewed, or this machine's clock be set"
+		return "renew the server's certificate, or correct this machine's clock"
 	case errors.As(err, &record):
-		return "the server speaks no TLS there; its URL begins with http:// then"
+		return "the server does not use TLS on this port; use a URL that begins with http://"
 	}
 	// What the other side says has no type of its own in crypto/tls.
 	text := err.Error()
@@ -107,7 +107,7 @@ func (c Client) hint(err error) string {
 			continue
 		}
 		if c.CertFile == "" {
-			return "the server wants a certificate, give it with " + c.CertFlag
+			return "the server requires a client certificate, give it with " + c.CertFlag
 		}
 		return fmt.Sprintf("the server refuses the certificate that %s names, %s", c.CertFlag, c.CertFile)
 	}

@@ -34,7 +34,7 @@ func TestExplain(t *testing.T) {
 	}{
 		{"nothing given", "no", func(*Client) {}, "127.0.0.1", "give the authority's certificate with --x-ca"},
 		{"another authority", "no", func(c *Client) { c.CAFile = otherCA }, "127.0.0.1", "--x-ca names " + otherCA},
-		{"another name", "no", func(c *Client) { c.CAFile = ca }, "127.0.0.9", "named as its certificate"},
+		{"another name", "no", func(c *Client) { c.CAFile = ca }, "127.0.0.9", "host name that the server's certificate lists"},
 		{"no certificate", "yes", func(c *Client) { c.CAFile = ca }, "127.0.0.1", "give it with --x-cert"},
 		{"a stranger's certificate", "yes", func(c *Client) { c.CAFile, c.CertFile, c.KeyFile = ca, wrong, wrongKey }, "127.0.0.1", "refuses the certificate that --x-cert names"},
 	} {
@@ -96,7 +96,7 @@ func TestCredentialsReadAnew(t *testing.T) {
 		t.Fatal(err)
 	}
 	_, port, _ := net.SplitHostPort(addr)
-	if err := call("localhost:" + port); err == nil || !strings.Contains(err.Error(), "named as its certificate") {
+	if err := call("localhost:" + port); err == nil || !strings.Contains(err.Error(), "host name that the server's certificate lists") {
 		t.Errorf("a certificate for 127.0.0.1 as localhost: %v", err)
 	}
 

@@ -133,7 +133,7 @@ func (k *Keeper) look(last string) string {
 	c, err := k.want.read()
 	if err != nil {
 		if err.Error() != last {
-			k.log.Warn("TLS files cannot be read, the certificate in use stays", "err", err)
+			k.log.Warn("cannot read the TLS files, keeping the current certificate", "err", err)
 		}
 		return err.Error()
 	}
@@ -143,7 +143,7 @@ func (k *Keeper) look(last string) string {
 	k.tried = c.sum()
 	l, err := k.want.build(c)
 	if err != nil {
-		k.log.Warn("TLS files have changed and are no good, the certificate in use stays", "err", err)
+		k.log.Warn("TLS files have changed and are invalid, keeping the current certificate", "err", err)
 		return ""
 	}
 	k.use(l)

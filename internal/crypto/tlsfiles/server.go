@@ -89,10 +89,10 @@ func (s Server) build(c contents) (*loaded, error) {
 	if s.CACertFile != "" {
 		config.ClientCAs = x509.NewCertPool()
 		if !config.ClientCAs.AppendCertsFromPEM(c.ca) {
-			return nil, bad("%s: no certificate in it", s.CACertFile)
+			return nil, bad("%s: no certificate found", s.CACertFile)
 		}
 	} else if config.ClientAuth != tls.NoClientCert {
-		return nil, bad("tls-ca-cert-file must be given when clients show certificates, or tls-auth-clients be no")
+		return nil, bad("tls-ca-cert-file is required to verify client certificates; set it, or set tls-auth-clients to no")
 	}
 	return &loaded{config, pair.Leaf}, nil
 }
@@ -113,7 +113,7 @@ func parseProtocols(s string) (lo, hi uint16, err error) {
 	for _, word := range strings.Fields(s) {
 		v, ok := versions[strings.ToLower(word)]
 		if !ok {
-			return 0, 0, fmt.Errorf("%q is none of TLSv1.2 and TLSv1.3", word)
+			return 0, 0, fmt.Errorf("%q is neither TLSv1.2 nor TLSv1.3", word)
 		}
 		if lo == 0 || v < lo {
 			lo = v
@@ -142,7 +142,7 @@ func parseCiphers(s string) ([]uint16, error) {
 	for _, name := range strings.FieldsFunc(s, func(r rune) bool { return r == ':' }) {
 		id, ok := ciphers[strings.ToUpper(name)]
 		if !ok {
-			return nil, fmt.Errorf("%q is no cipher suite with forward secrecy and authenticated encryption, such as ECDHE-ECDSA-AES128-GCM-SHA256", name)
+			return nil, fmt.Errorf("%q is not a cipher suite with forward secrecy and authenticated encryption, such as ECDHE-ECDSA-AES128-GCM-SHA256", name)
 		}
 		suites = append(suites, id)
 	}

@@ -172,7 +172,7 @@ func TestKeeperReloads(t *testing.T) {
 	}
 	old := k.Config()
 	f.write("s.crt", read(newCert)) // as somebody does who copies one after the other
-	look("no good, the certificate in use stays", 1)
+	look("invalid, keeping the current certificate", 1)
 	serves("s")
 	f.write("s.key", read(newKey))
 	look("new connections get the new certificate", 1)
@@ -183,11 +183,11 @@ func TestKeeperReloads(t *testing.T) {
 	if err := os.Remove(key); err != nil {
 		t.Fatal(err)
 	}
-	look("cannot be read", 1)
+	look("cannot read the TLS files", 1)
 	serves("s2")
 	f.write("s.crt", []byte("rubbish"))
 	f.write("s.key", read(newKey))
-	look("no good", 2)
+	look("are invalid", 2)
 	serves("s2")
 }
 

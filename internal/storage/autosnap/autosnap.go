@@ -40,8 +40,8 @@ type Why string
 // The reasons that there are.
 const (
 	NotDue  Why = ""
-	TooLong Why = "the log behind the newest one is too long"
-	TooOld  Why = "the newest one is too old"
+	TooLong Why = "the log since the newest snapshot is too long"
+	TooOld  Why = "the newest snapshot is too old"
 )
 
 // Due tells why a node should make a snapshot now, if it should.

@@ -20,7 +20,7 @@ func ParseRetention(text string) (time.Duration, error) {
 		return 0, err
 	}
 	if d > MaxRetention {
-		return 0, fmt.Errorf("a log is kept for %s at most", FormatRetention(MaxRetention))
+		return 0, fmt.Errorf("log retention cannot exceed %s", FormatRetention(MaxRetention))
 	}
 	return d, nil
 }

@@ -146,7 +146,7 @@ func (k *kind) line(what string, whole []place) string {
 	case len(whole) > 0:
 		parts = append(parts, listed(whole))
 	case len(k.partly) > 0:
-		parts = append(parts, "the rest is imported of "+listed(slices.Collect(maps.Keys(k.partly))))
+		parts = append(parts, "partially imported: "+listed(slices.Collect(maps.Keys(k.partly))))
 	case !k.keyless:
 		parts = append(parts, "only keys that were deleted or replaced later")
 	}

@@ -67,7 +67,7 @@ func Check(level int) error {
 	if level <= Newest {
 		return nil
 	}
-	return fmt.Errorf("the shard is at level %d, this version reads up to level %d; start a newer one, such as the shard's other nodes run",
+	return fmt.Errorf("the shard is at level %d, this version reads up to level %d; run a newer version, such as the one on the shard's other nodes",
 		level, Newest)
 }
 

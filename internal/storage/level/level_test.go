@@ -36,7 +36,7 @@ func TestCheck(t *testing.T) {
 	if err := Check(Newest); err != nil {
 		t.Error(err)
 	}
-	if err := Check(Newest + 1); err == nil || !strings.Contains(err.Error(), "start a newer one") {
+	if err := Check(Newest + 1); err == nil || !strings.Contains(err.Error(), "run a newer version") {
 		t.Errorf("got %v", err)
 	}
 }

@@ -66,11 +66,11 @@ func (r *Record) next(now time.Time, at int, newShard bool, newest int) (to int,
 		if newShard || o.Reads >= newest || slices.Contains(r.here, o) || !now.Before(until) {
 			continue
 		}
-		who = append(who, fmt.Sprintf("%s read up to level %d and may be back until %s", o.ID, o.Reads, clock(until)))
+		who = append(who, fmt.Sprintf("%s read up to level %d and may rejoin until %s", o.ID, o.Reads, clock(until)))
 		to = min(to, o.Reads)
 	}
 	if until := r.began.Add(r.memory); !newShard && now.Before(until) {
-		who = append(who, "nodes that are away may be back until "+clock(until))
+		who = append(who, "offline nodes may rejoin until "+clock(until))
 		to = at
 	}
 	slices.Sort(who)

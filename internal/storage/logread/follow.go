@@ -65,7 +65,7 @@ func (l *Log) Follow(ctx context.Context, pos wal.Position, fn Func, caughtUp fu
 		case lasting(err):
 			return err
 		case l.Logger != nil:
-			l.Logger.Warn("the log cannot be read, trying again", "after", pos.Seq, "err", err)
+			l.Logger.Warn("cannot read the log, retrying", "after", pos.Seq, "err", err)
 		}
 		if err := backoff.Sleep(ctx, wait.Next()); err != nil {
 			return err

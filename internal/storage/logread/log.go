@@ -61,9 +61,9 @@ func (e *OffLogError) Ahead() bool { return e.Position.Seq > e.Tail }
 
 func (e *OffLogError) Error() string {
 	if e.Ahead() {
-		return fmt.Sprintf("%v is not of this log, which ends at entry %d", e.Position, e.Tail)
+		return fmt.Sprintf("%v is not in this log, which ends at entry %d", e.Position, e.Tail)
 	}
-	return fmt.Sprintf("%v is not of this log, which has %v", e.Position, e.Sealed)
+	return fmt.Sprintf("%v is not in this log, which has %v", e.Position, e.Sealed)
 }
 
 // Unwrap returns etcdfence.ErrDiverged.

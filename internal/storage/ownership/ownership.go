@@ -130,7 +130,7 @@ func (s Shard) look(ctx context.Context) (v view, claim etcdfence.Claim, err err
 		}
 	}
 	if v.newest, err = s.Objects.Owner(ctx); err != nil {
-		return v, claim, fmt.Errorf("look whom the shard's objects belong to: %w", err)
+		return v, claim, fmt.Errorf("look up the owner of the shard's objects: %w", err)
 	}
 	return v, claim, nil
 }

@@ -25,7 +25,7 @@ func (s Shard) Whose(ctx context.Context) string {
 		facts = append(facts, "its log last grew at "+newest.UTC().Format(time.RFC3339))
 	}
 	if len(facts) == 0 {
-		return "who put it there is not known"
+		return "its owner is unknown"
 	}
 	return strings.Join(facts, ", and ")
 }

@@ -164,7 +164,7 @@ func (l *Log) take(q *queue, last bool) []byte {
 	if dropped == 0 {
 		return lines
 	}
-	l.o.Logger.Error("audit events were dropped: the destination does not keep up", "destination", q.Name, "events", dropped)
+	l.o.Logger.Error("audit events were dropped: the destination cannot keep up", "destination", q.Name, "events", dropped)
 	return append(lines, l.encode(Event{Action: "audit.dropped", Outcome: Failed, Count: dropped, Reason: "the destination did not keep up"})...)
 }
 
@@ -176,7 +176,7 @@ func (l *Log) write(ctx context.Context, q *queue, lines []byte) error {
 		switch {
 		case err == nil:
 			if failed {
-				l.o.Logger.Info("audit events are written again", "destination", q.Name)
+				l.o.Logger.Info("writing of audit events resumed", "destination", q.Name)
 			}
 			return nil
 		case last:
@@ -184,7 +184,7 @@ func (l *Log) write(ctx context.Context, q *queue, lines []byte) error {
 			l.dropped.Add(int64(n))
 			return fmt.Errorf("%d audit events were not written to %s: %w", n, q.Name, err)
 		case !failed:
-			l.o.Logger.Error("audit events cannot be written: they wait in memory, and are dropped when there are too many", "destination", q.Name, "err", err)
+			l.o.Logger.Error("audit events cannot be written: they are buffered in memory, and dropped when the buffer is full", "destination", q.Name, "err", err)
 		}
 		select {
 		case <-time.After(retryEvery):

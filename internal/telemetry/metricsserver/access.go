@@ -16,10 +16,10 @@ func (c *Config) guard(h http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		switch {
 		case c.Token == "" && !fromHere(r.RemoteAddr):
-			http.Error(w, "metrics are for this machine alone, since no token is set: --metrics-token-file names one, --metrics-open needs none", http.StatusForbidden)
+			http.Error(w, "metrics are served only to this machine because no token is set: set one with --metrics-token-file, or allow access without a token with --metrics-open", http.StatusForbidden)
 		case c.Token != "" && !c.shown(r):
 			w.Header().Set("WWW-Authenticate", "Bearer")
-			http.Error(w, "show the token of --metrics-token-file, as Authorization: Bearer TOKEN", http.StatusUnauthorized)
+			http.Error(w, "send the token from --metrics-token-file as Authorization: Bearer TOKEN", http.StatusUnauthorized)
 		default:
 			h.ServeHTTP(w, r)
 		}

@@ -62,7 +62,7 @@ func askHealth(ctx context.Context, transport http.RoundTripper) error {
 	}
 	resp, err := transport.RoundTrip(req)
 	if err != nil {
-		return fmt.Errorf("%w; see that it runs, with this --metrics-listen", err)
+		return fmt.Errorf("%w; check that the process is running with this --metrics-listen address", err)
 	}
 	defer resp.Body.Close()
 	if resp.StatusCode == http.StatusOK {

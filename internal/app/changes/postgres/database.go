@@ -31,10 +31,10 @@ func parseURL(url string) (*pgx.ConnConfig, error) {
 	config, err := pgx.ParseConfig(url)
 	var file *fs.PathError
 	if errors.As(err, &file) {
-		return nil, fmt.Errorf("%w: PostgreSQL's URL: %w", changes.ErrOptions, file)
+		return nil, fmt.Errorf("%w: PostgreSQL URL: %w", changes.ErrOptions, file)
 	}
 	if err != nil { // which is not shown: in a malformed URL nobody can tell where the password is
-		return nil, fmt.Errorf("%w: PostgreSQL's URL is not like postgres://USER@HOST:PORT/DATABASE?sslmode=verify-full; a password may be in PGPASSWORD", changes.ErrOptions)
+		return nil, fmt.Errorf("%w: the PostgreSQL URL must have the form postgres://USER@HOST:PORT/DATABASE?sslmode=verify-full; the password may be set in PGPASSWORD", changes.ErrOptions)
 	}
 	config.ConnectTimeout = cmp.Or(config.ConnectTimeout, connectTimeout)
 	config.RuntimeParams["application_name"] = cmp.Or(config.RuntimeParams["application_name"], "redoubt changes")
@@ -57,7 +57,7 @@ func (d *database) transact(ctx context.Context, fn func(context.Context, pgx.Tx
 		err := d.try(ctx, fn)
 		switch {
 		case err == nil && failed:
-			d.log.Info("PostgreSQL is back")
+			d.log.Info("PostgreSQL is available again")
 			return nil
 		case err == nil, errors.Is(err, changes.ErrMoved), errors.Is(err, changes.ErrOptions):
 			return err
@@ -67,7 +67,7 @@ func (d *database) transact(ctx context.Context, fn func(context.Context, pgx.Tx
 			return fmt.Errorf("write to PostgreSQL: %w", err)
 		}
 		d.close()
-		d.log.Warn("PostgreSQL takes no changes, trying again", "err", err)
+		d.log.Warn("cannot write changes to PostgreSQL, retrying", "err", err)
 		if err := backoff.Sleep(ctx, wait.Next()); err != nil {
 			return err
 		}

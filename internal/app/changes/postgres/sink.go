@@ -38,7 +38,7 @@ type Sink struct {
 // New does not connect yet. stream is changes.Source.Describe. Error: changes.ErrOptions.
 func New(url, table, stream string, log *slog.Logger) (*Sink, error) {
 	if !tableName.MatchString(table) {
-		return nil, fmt.Errorf("%w: a table is NAME or SCHEMA.NAME, of up to 54 lower-case letters, digits and _", changes.ErrOptions)
+		return nil, fmt.Errorf("%w: the table must be NAME or SCHEMA.NAME, with up to 54 lower-case letters, digits and _", changes.ErrOptions)
 	}
 	config, err := parseURL(url)
 	if err != nil {
@@ -80,7 +80,7 @@ func (s *Sink) create(ctx context.Context, tx pgx.Tx) error {
 		if err := tx.QueryRow(ctx, `SELECT to_regclass($1) IS NOT NULL`, s.table.Sanitize()).Scan(&hasRows); err != nil || hasRows {
 			return err
 		}
-		return fmt.Errorf("%w: the table %s is gone; to begin anew, drop %[2]s_position as well", changes.ErrOptions, s.name)
+		return fmt.Errorf("%w: the table %s no longer exists; to start over, drop %[2]s_position as well", changes.ErrOptions, s.name)
 	}
 	// IF NOT EXISTS alone fails when two runners come at once.
 	_, err = tx.Exec(ctx, `SELECT pg_advisory_xact_lock(hashtext('redoubt changes'));`+fmt.Sprintf(schema, s.table.Sanitize(), s.position))
@@ -96,7 +96,7 @@ func (s *Sink) lock(ctx context.Context, tx pgx.Tx) (*changes.Position, error) {
 	case err != nil:
 		return nil, err
 	case stream != s.stream:
-		return nil, fmt.Errorf("%w: the table %s has the changes of `%s`, not of `%s`: name another with --table", changes.ErrOptions, s.name, stream, s.stream)
+		return nil, fmt.Errorf("%w: the table %s holds the changes of `%s`, not of `%s`: choose another with --table", changes.ErrOptions, s.name, stream, s.stream)
 	}
 	p, err := changes.ParsePosition(text)
 	if err != nil {
@@ -124,7 +124,7 @@ func (s *Sink) Deliver(ctx context.Context, b changes.Batch) error {
 		case err != nil:
 			return err
 		case stored == nil:
-			return fmt.Errorf("%w: the row of %s_position is gone; start again with --from or --snapshot", changes.ErrOptions, s.name)
+			return fmt.Errorf("%w: the row in %s_position no longer exists; start again with --from or --snapshot", changes.ErrOptions, s.name)
 		case stored.Compare(b.From) < 0, stored.Snapshot && stored.Entry != b.From.Entry:
 			return changes.ErrMoved
 		case stored.Compare(b.To) >= 0:

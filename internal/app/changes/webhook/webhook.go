@@ -58,21 +58,21 @@ type Sender struct {
 func New(c Config) (*Sender, error) {
 	u, err := url.Parse(c.URL)
 	if err != nil || u.Hostname() == "" || u.Scheme != "https" && u.Scheme != "http" {
-		return nil, fmt.Errorf("%w: the webhook's URL is not like https://HOST/PATH", changes.ErrOptions)
+		return nil, fmt.Errorf("%w: the webhook URL must have the form https://HOST/PATH", changes.ErrOptions)
 	}
 	if local := u.Hostname() == "localhost" || net.ParseIP(u.Hostname()).IsLoopback(); u.Scheme == "http" && !local && !c.Plain {
-		return nil, fmt.Errorf("%w: http:// sends the data to %s in clear: use https://, or say --webhook-plain", changes.ErrOptions, u.Host)
+		return nil, fmt.Errorf("%w: http:// sends the data to %s unencrypted: use https://, or allow it with --webhook-plain", changes.ErrOptions, u.Host)
 	}
 	s := &Sender{c: c, host: u.Host, client: &http.Client{
 		Timeout: tryTimeout,
 		// A redirect would take the data elsewhere, or become a GET whose success says nothing.
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 	}}
-	const how = "`echo whsec_$(openssl rand -base64 32)` makes one"
+	const how = "generate one with `echo whsec_$(openssl rand -base64 32)`"
 	for secret := range strings.FieldsSeq(c.Secrets) {
 		key, err := base64.StdEncoding.DecodeString(strings.TrimPrefix(secret, "whsec_"))
 		if err != nil || len(key) < minSecret {
-			return nil, fmt.Errorf("%w: a webhook's secret is at least %d bytes in base64; %s", changes.ErrOptions, minSecret, how)
+			return nil, fmt.Errorf("%w: the webhook secret must be at least %d bytes, in base64; %s", changes.ErrOptions, minSecret, how)
 		}
 		signer, err := standardwebhooks.NewWebhookRaw(key)
 		if err != nil {
@@ -108,17 +108,17 @@ func (s *Sender) send(ctx context.Context, all []changes.Change) error {
 		case ctx.Err() != nil:
 			return context.Cause(ctx)
 		case status == http.StatusGone:
-			return fmt.Errorf("the webhook at %s answers 410 Gone: it wants no more changes", s.host)
+			return fmt.Errorf("the webhook at %s returned 410 Gone: it accepts no more changes", s.host)
 		case status == http.StatusRequestEntityTooLarge && len(all) > 1:
 			if err := s.send(ctx, all[:len(all)/2]); err != nil {
 				return err
 			}
 			return s.send(ctx, all[len(all)/2:])
 		case err == nil:
-			err = fmt.Errorf("it answers %d %s", status, http.StatusText(status))
+			err = fmt.Errorf("the webhook returned %d %s", status, http.StatusText(status))
 		}
 		pause := max(wait.Next(), asked)
-		s.c.Logger.Warn("the webhook takes no changes, trying again", "host", s.host, "position", all[0].Position, "bytes", len(body), "in", pause.Round(time.Millisecond), "err", err)
+		s.c.Logger.Warn("webhook delivery failed, retrying", "host", s.host, "position", all[0].Position, "bytes", len(body), "in", pause.Round(time.Millisecond), "err", err)
 		if err := backoff.Sleep(ctx, pause); err != nil {
 			return err
 		}

@@ -35,9 +35,9 @@ const (
 
 var (
 	// ErrBarred says that the source does not let this user replicate.
-	ErrBarred = errors.New("PSYNC is refused")
+	ErrBarred = errors.New("the source refused PSYNC")
 	// ErrGap says that the source cannot go on from a Point.
-	ErrGap = errors.New("the source no longer has the writes since the link broke (it restarted, or its repl-backlog-size is too small)")
+	ErrGap = errors.New("the source no longer has the writes since the replication link broke (it restarted, or its repl-backlog-size is too small)")
 )
 
 // Point is a place in a source's stream. The zero value is none.
@@ -125,7 +125,7 @@ func psync(conn *wire.Conn, from Point) (Point, error) {
 			return Point{f[1], offset}, nil
 		}
 	}
-	return Point{}, fmt.Errorf("%w: PSYNC is answered with %.80q", wire.ErrProtocol, r.Text)
+	return Point{}, fmt.Errorf("%w: unexpected reply to PSYNC: %.80q", wire.ErrProtocol, r.Text)
 }
 
 // announcedPort is 0, or -1 if a Sentinel may be watching the source. Sentinel lists a replica with port 0 until
@@ -234,7 +234,7 @@ func transfer(w io.Writer, r *wire.Reader) error {
 	if !diskless || len(mark) != idSize {
 		size, err := strconv.ParseInt(string(line[1:]), 10, 64)
 		if err != nil || line[0] != '$' || size < 0 {
-			return fmt.Errorf("it begins with %.200q", line)
+			return fmt.Errorf("unexpected header %.200q", line)
 		}
 		_, err = io.CopyN(w, r, size)
 		return err
@@ -264,7 +264,7 @@ func (l *Link) receive(ctx context.Context) error {
 		for {
 			n, err := conn.Read(buf)
 			if err != nil {
-				return fmt.Errorf("the link broke: %w", err)
+				return fmt.Errorf("the replication link broke: %w", err)
 			}
 			l.received += int64(n)
 			l.Times.Reached(l.received, time.Now().UnixMilli())

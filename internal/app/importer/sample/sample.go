@@ -156,7 +156,7 @@ func judge(questions [][]string, want, got []wire.Reply, slack int64, o Options)
 			a, b = a.At(0), b.At(0)
 		} else if q[0] != "PTTL" {
 			if !fading && (b.Err != nil || digest(q[0], a) != digest(q[0], b)) {
-				return "the answer to " + q[0]
+				return "the reply to " + q[0]
 			}
 			continue
 		}
@@ -164,7 +164,7 @@ func judge(questions [][]string, want, got []wire.Reply, slack int64, o Options)
 		later := max(y, 0) - max(x, 0)
 		if (x == never) != (y == never) || later < -slack || later > slack && !o.LateExpiry {
 			if x == absent || y == absent {
-				return "whether it is there"
+				return "whether it exists"
 			}
 			return "its expiry (or the servers' clocks are more than 5 s apart)"
 		}

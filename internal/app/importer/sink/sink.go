@@ -32,10 +32,10 @@ const (
 
 // What ends a Session, beside refusals of the cluster.
 var (
-	ErrNotEmpty  = errors.New("the cluster has data: import into an empty one, or add --replace to drop what it has")
-	ErrNoImport  = errors.New("no import is under way in the cluster: it was switched or ended, or never begun")
-	ErrTakenOver = errors.New("another importer has taken this import over")
-	errLost      = errors.New("the cluster is not where the import left it")
+	ErrNotEmpty  = errors.New("the cluster has data: import into an empty cluster, or add --replace to delete its data")
+	ErrNoImport  = errors.New("no import is in progress in the cluster: it was switched or ended, or never started")
+	ErrTakenOver = errors.New("another importer has taken over this import")
+	errLost      = errors.New("the cluster's import position has changed unexpectedly")
 )
 
 // Sink is one importer's way into a cluster. It has one Session at a time.
@@ -162,7 +162,7 @@ func explain(err error) error {
 	case "OOM":
 		return fmt.Errorf("%w; raise the cluster's maxmemory and run the import again", err)
 	case "READONLY":
-		return fmt.Errorf("%w (the cluster's name or its primary port leads to the primary at all times)", err)
+		return fmt.Errorf("%w (use the cluster's DNS name or its primary port, which always lead to the primary)", err)
 	}
 	return err
 }
