@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/redoubtdb/redoubt/internal/app/admin"
 	"github.com/redoubtdb/redoubt/internal/app/objectserver"
 	"github.com/redoubtdb/redoubt/internal/test/stores"
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
@@ -90,7 +91,7 @@ func TestNodeAndRecover(t *testing.T) {
 	}
 	target := []string{"--config", c.config}
 	with := func(args ...string) []string { return append(args, target...) }
-	st := readJSON[clusterStatus](t, with("status")...)
+	st := readJSON[admin.Status](t, with("status")...)
 	if st.Cluster != "shop" || len(st.Shards) != 1 || st.Shards[0].Shard != 2 || st.Shards[0].Leader.ID != "n1" || st.Shards[0].Leader.Address != c.listen {
 		t.Errorf("status: %+v", st)
 	}
@@ -128,7 +129,7 @@ func TestNodeAndRecover(t *testing.T) {
 	if v, err := client(t, c.listen).Get(t.Context(), "k").Result(); v != "v" {
 		t.Errorf("after the recovery: %q, %v", v, err)
 	}
-	wr := readJSON[walReport](t, with("wal", "verify")...)
+	wr := readJSON[admin.LogReport](t, with("wal", "verify")...)
 	if !wr.OK || wr.First != 1 || wr.Last != 4 {
 		t.Errorf("the log goes on behind what was recovered: %+v", wr)
 	}
@@ -156,10 +157,10 @@ func TestStatusWithoutObjectStorage(t *testing.T) {
 // A node that stands still is listed as what it last said; it is not shown as a
 // second primary.
 func TestStatusOfDeposedPrimary(t *testing.T) {
-	s := shardStatus{Nodes: []nodeStatus{{ID: "n1", Role: "primary"}, {ID: "n2", Role: "primary"}}, Leader: &leaderStatus{}}
+	s := admin.ShardStatus{Nodes: []admin.NodeStatus{{ID: "n1", Role: "primary"}, {ID: "n2", Role: "primary"}}, Leader: &admin.LeaderStatus{}}
 	s.Leader.ID = "n2"
 	var out strings.Builder
-	if err := s.print(&out, &clusterStatus{Cluster: "shop"}, time.Now()); err != nil {
+	if err := printShard(&out, &admin.Status{Cluster: "shop"}, &s, time.Now()); err != nil {
 		t.Fatal(err)
 	}
 	wantContains(t, "status", out.String(), "n1    deposed", "n2    primary")

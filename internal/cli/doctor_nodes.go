@@ -20,7 +20,7 @@ func (e *examination) examineShards(ctx context.Context) (headLimits int64, err 
 	if err != nil {
 		return 0, err
 	}
-	for _, number := range e.s.shardsOf(nodes) {
+	for _, number := range e.s.selection().Of(nodes) {
 		s := e.s.on(number)
 		soon, cancel := briefly(ctx)
 		st, err := s.fence().State(soon)

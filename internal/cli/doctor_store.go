@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/redoubtdb/redoubt/etcdfence"
+	"github.com/redoubtdb/redoubt/internal/app/admin"
 	"github.com/redoubtdb/redoubt/internal/app/doctor"
 	"github.com/redoubtdb/redoubt/internal/crypto/keyring"
 	"github.com/redoubtdb/redoubt/s3segments"
@@ -75,17 +76,16 @@ func (e *examination) lookAtLog(ctx context.Context, s *session, sealed uint64, 
 	if err := s.repo().CheckHistory(ctx, s.shard, s.fence()); err != nil {
 		return err
 	}
-	missing, err := s.missing(ctx, sealed, nodes)
+	missing, err := s.adminShard().FindLoss(ctx, sealed, nodes)
 	if missing != nil {
 		log.Missing = missing.String()
 	}
 	if err != nil || missing != nil || e.quick {
 		return err
 	}
-	v := &walVerifier{s: s, l: s.reader(), progress: e.progress, marks: map[uint64][]mark{}}
-	err = v.verify(ctx)
-	log.Walked, log.Entries = true, v.report.Entries
-	for _, f := range v.report.Findings {
+	r, err := s.adminShard().VerifyLog(ctx, func(entry, last uint64) { e.progress.set("reading the log, entry %d of %d", entry, last) })
+	log.Walked, log.Entries = true, r.Entries
+	for _, f := range r.Findings {
 		log.Damage = append(log.Damage, f.Object+": "+f.Problem)
 	}
 	return err
@@ -94,7 +94,7 @@ func (e *examination) lookAtLog(ctx context.Context, s *session, sealed uint64, 
 func (e *examination) examineSnapshots(ctx context.Context, s *session, tail uint64) {
 	facts := doctor.Snapshot{Shard: s.shard, Behind: tail, MaxAge: e.maxSnapshotAge}
 	all, err := s.repo().List(ctx)
-	if newest := newestSnapshot(all, s.shard); newest != nil {
+	if newest := admin.NewestSnapshot(all, s.shard); newest != nil {
 		facts.Name, facts.Age, facts.Behind = newest.Name, time.Since(newest.AsOf), tail-min(tail, newest.Seq)
 	} else if owner, ownerErr := s.segments().Owner(ctx); owner != nil {
 		facts.Age = time.Since(owner.Time)

@@ -19,6 +19,7 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
+	"github.com/redoubtdb/redoubt/internal/app/admin"
 	"github.com/redoubtdb/redoubt/internal/app/dev"
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
 	"github.com/redoubtdb/redoubt/node"
@@ -138,7 +139,7 @@ func TestWAL(t *testing.T) {
 		t.Errorf("wal ls: %+v", l)
 	}
 	wantContains(t, "wal verify", mustCLI(t, "wal", "verify", "--dir", dir), "The log is whole: entries 1 to 4 of shard 0")
-	r := readJSON[walReport](t, "wal", "verify", "--dir", dir)
+	r := readJSON[admin.LogReport](t, "wal", "verify", "--dir", dir)
 	if !r.OK || r.Entries != 4 || r.InHead != 4 || r.Epochs != 1 {
 		t.Errorf("wal verify: %+v", r)
 	}
@@ -300,7 +301,7 @@ func TestStatus(t *testing.T) {
 	d := startDev(t, dev.Config{Dir: dir, Replicas: 1})
 	fillDev(t, d)
 	testenv.Eventually(t, 10*time.Second, "both nodes have reported", func(context.Context) error {
-		st := readJSON[clusterStatus](t, "status", "--dir", dir)
+		st := readJSON[admin.Status](t, "status", "--dir", dir)
 		if len(st.Shards) != 1 || len(st.Shards[0].Nodes) != 2 || st.Shards[0].Nodes[1].Role != "replica" || st.Shards[0].Nodes[1].Applied != 4 {
 			return fmt.Errorf("%+v", st)
 		}
@@ -339,7 +340,7 @@ func TestFailover(t *testing.T) {
 			i++
 		}
 	}()
-	expect := func(r handoverResult, from, to int) {
+	expect := func(r admin.FailoverResult, from, to int) {
 		t.Helper()
 		if r.From.ID != nodes[from].ID || r.To.ID != nodes[to].ID || r.To.Epoch <= r.From.Epoch || !r.Changed {
 			t.Errorf("failover: %+v, want from %s to %s", r, nodes[from].ID, nodes[to].ID)
@@ -348,8 +349,8 @@ func TestFailover(t *testing.T) {
 			t.Errorf("after the failover the roles are %v", roles)
 		}
 	}
-	expect(readJSON[handoverResult](t, "failover", "--dir", dir), 0, 1)
-	expect(readJSON[handoverResult](t, "failover", "--dir", dir, "--to", nodes[0].ID), 1, 0)
+	expect(readJSON[admin.FailoverResult](t, "failover", "--dir", dir), 0, 1)
+	expect(readJSON[admin.FailoverResult](t, "failover", "--dir", dir, "--to", nodes[0].ID), 1, 0)
 	wantContains(t, "failover", mustCLI(t, "failover", "--dir", dir, "--to", nodes[1].ID), "dev-2 at "+nodes[1].Address+" is the primary of shard 0", "the previous primary was dev-1")
 	wantContains(t, "failover to the primary", mustCLI(t, "failover", "--dir", dir, "--to", nodes[1].ID), "dev-2 is already the primary of shard 0")
 	if _, stderr, code := cli(t, "failover", "--dir", dir, "--to", "dev-9"); code != exitNot || !strings.Contains(stderr, `no replica "dev-9" (its replicas: dev-1)`) {
@@ -368,7 +369,7 @@ func TestFailover(t *testing.T) {
 			t.Fatalf("k%d was acknowledged and is %d, %v", i, got, err)
 		}
 	}
-	r := readJSON[walReport](t, "wal", "verify", "--dir", dir)
+	r := readJSON[admin.LogReport](t, "wal", "verify", "--dir", dir)
 	if !r.OK || r.Epochs != 4 {
 		t.Errorf("wal verify: %+v", r)
 	}
@@ -380,7 +381,7 @@ func TestFailoverToOneOfSeveral(t *testing.T) {
 	d := startDev(t, dev.Config{Dir: dir, Replicas: 3})
 	nodes := d.Endpoints().Nodes
 	testenv.Eventually(t, 10*time.Second, "the replicas can take over", func(context.Context) error {
-		for _, n := range readJSON[clusterStatus](t, "status", "--dir", dir).Shards[0].Nodes {
+		for _, n := range readJSON[admin.Status](t, "status", "--dir", dir).Shards[0].Nodes {
 			if n.Role == node.RoleLoading.String() {
 				return fmt.Errorf("%s is loading", n.ID)
 			}
@@ -388,7 +389,7 @@ func TestFailoverToOneOfSeveral(t *testing.T) {
 		return nil
 	})
 	for _, i := range []int{3, 1, 2, 0} {
-		if r := readJSON[handoverResult](t, "failover", "--dir", dir, "--to", nodes[i].ID); r.To.ID != nodes[i].ID {
+		if r := readJSON[admin.FailoverResult](t, "failover", "--dir", dir, "--to", nodes[i].ID); r.To.ID != nodes[i].ID {
 			t.Errorf("%s was asked for, it is %s", nodes[i].ID, r.To.ID)
 		}
 	}
@@ -434,7 +435,7 @@ func TestWALVerifyDamage(t *testing.T) {
 		t.Fatal(err)
 	}
 	stdout, stderr, code := cli(t, "wal", "verify", "--dir", dir, "--json")
-	var r walReport
+	var r admin.LogReport
 	if err := json.Unmarshal([]byte(stdout), &r); err != nil {
 		t.Fatal(err)
 	}

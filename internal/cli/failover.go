@@ -1,44 +1,14 @@
 package cli
 
 import (
+	"cmp"
 	"context"
-	"errors"
 	"fmt"
-	"slices"
 	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
-
-	"github.com/redoubtdb/redoubt/etcdfence"
-	"github.com/redoubtdb/redoubt/node"
 )
-
-// failoverPoll is how often the shard is looked at while it changes hands.
-const failoverPoll = 20 * time.Millisecond
-
-// handoverResult is what a failover did, for --json.
-type handoverResult struct {
-	Shard   int       `json:"shard"`
-	From    nodeBrief `json:"from"`
-	To      nodeBrief `json:"to"`
-	Changed bool      `json:"changed"` // false: the node asked for was the primary already
-	TookMs  int64     `json:"took_ms"`
-}
-
-// nodeBrief is who led a shard and when.
-type nodeBrief struct {
-	ID      string `json:"id"`
-	Address string `json:"address"`
-	// TLSAddress is where it is reached over TLS; the same as Address when it
-	// is reached no other way.
-	TLSAddress string `json:"tls_address,omitempty"`
-	Epoch      int64  `json:"epoch"`
-}
-
-func brief(l *etcdfence.Leader) nodeBrief {
-	return nodeBrief{ID: l.NodeID, Address: l.Address, TLSAddress: l.TLSAddress, Epoch: l.Epoch}
-}
 
 // describeAddress names where a node is reached, and how, for people.
 func describeAddress(any, tls string) string {
@@ -83,7 +53,7 @@ replica takes over automatically when the primary's lease expires.
 		ctx, cancel := context.WithTimeoutCause(cmd.Context(), *timeout, fmt.Errorf("timed out after %v", *timeout))
 		defer cancel()
 		p := newProgress(cmd.ErrOrStderr(), "waiting for the new primary")
-		r, err := handOver(ctx, s, *to)
+		r, err := s.adminShard().Failover(ctx, *to)
 		p.done()
 		if err != nil {
 			return err
@@ -102,104 +72,4 @@ replica takes over automatically when the primary's lease expires.
 	return cmd
 }
 
-// handOver asks for a hand-over and waits until somebody else serves as primary.
-func handOver(ctx context.Context, s *session, to string) (*handoverResult, error) {
-	fence := s.fence()
-	st, err := s.state(ctx)
-	if err != nil {
-		return nil, err
-	}
-	if st.Leader == nil {
-		return nil, fmt.Errorf("shard %d has no primary to fail over from: %w", s.shard, etcdfence.ErrNoLeader)
-	}
-	r := &handoverResult{Shard: s.shard, From: brief(st.Leader), To: brief(st.Leader)}
-	if st.Leader.NodeID == to {
-		return r, nil
-	}
-	nodes, err := fence.Nodes(ctx)
-	if err != nil {
-		return nil, err
-	}
-	if err := checkSuccessor(nodes, s.shard, st.Leader.NodeID, to); err != nil {
-		return nil, err
-	}
-	began := time.Now()
-	if err := fence.RequestHandover(ctx, etcdfence.Handover{To: to}); err != nil {
-		return nil, err
-	}
-	next, err := awaitPrimary(ctx, fence, st.Leader.Epoch)
-	if err != nil {
-		return nil, fmt.Errorf("%s was asked to step down as primary of shard %d: %w; the request expires automatically", st.Leader.NodeID, s.shard, err)
-	}
-	r.To, r.Changed, r.TookMs = brief(next), true, time.Since(began).Milliseconds()
-	if to != "" && next.NodeID != to {
-		return nil, fmt.Errorf("%s became the primary of shard %d instead of %s, which may have lagged too far behind", next.NodeID, s.shard, to)
-	}
-	return r, nil
-}
-
-// checkSuccessor says why nobody, or not the node that is named, can take over.
-func checkSuccessor(nodes []etcdfence.NodeInfo, shard int, leader, to string) error {
-	var ready, others []string
-	for _, n := range nodes {
-		if n.Shard != shard || n.ID == leader {
-			continue
-		}
-		others = append(others, n.ID)
-		if n.Role == node.RoleReplica.String() {
-			ready = append(ready, n.ID)
-		}
-	}
-	switch {
-	case to == "" && len(ready) > 0 || slices.Contains(ready, to):
-		return nil
-	case to != "" && slices.Contains(others, to):
-		return fmt.Errorf("node %s is still loading the data and cannot take over yet", to)
-	case to != "":
-		return fmt.Errorf("shard %d has no replica %q (its replicas: %s): %w", shard, to, listOrNone(others), errNotFound)
-	case len(others) > 0:
-		return fmt.Errorf("no replica of shard %d can take over yet; still loading the data: %s", shard, strings.Join(others, ", "))
-	}
-	return fmt.Errorf("shard %d has no replica to fail over to", shard)
-}
-
-func listOrNone(s []string) string {
-	if len(s) == 0 {
-		return "none"
-	}
-	return strings.Join(s, ", ")
-}
-
-// awaitPrimary waits until a node leads under a later epoch and says that it
-// serves.
-func awaitPrimary(ctx context.Context, fence *etcdfence.Shard, after int64) (*etcdfence.Leader, error) {
-	tick := time.NewTicker(failoverPoll)
-	defer tick.Stop()
-	for {
-		st, err := fence.State(ctx)
-		if err == nil && st.Leader != nil && st.Leader.Epoch > after {
-			var serves bool
-			if serves, err = saysPrimary(ctx, fence, st.Leader.NodeID); serves {
-				return st.Leader, nil
-			}
-		}
-		if err != nil && ctx.Err() == nil {
-			return nil, err
-		}
-		select {
-		case <-tick.C:
-		case <-ctx.Done():
-			if why := context.Cause(ctx); !errors.Is(why, context.Canceled) {
-				return nil, why
-			}
-			return nil, ctx.Err()
-		}
-	}
-}
-
-func saysPrimary(ctx context.Context, fence *etcdfence.Shard, id string) (bool, error) {
-	nodes, err := fence.Nodes(ctx)
-	return slices.ContainsFunc(nodes, func(n etcdfence.NodeInfo) bool {
-		return n.ID == id && n.Role == node.RolePrimary.String()
-	}), err
-}
+func listOrNone(s []string) string { return cmp.Or(strings.Join(s, ", "), "none") }

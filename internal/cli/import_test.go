@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/redoubtdb/redoubt/internal/app/admin"
 	"github.com/redoubtdb/redoubt/internal/app/dev"
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
 	"github.com/redoubtdb/redoubt/snapshot"
@@ -48,7 +49,7 @@ func TestImportIntoNewCluster(t *testing.T) {
 		}
 		return nil
 	})
-	if wr := readJSON[walReport](t, with("wal", "verify")...); !wr.OK || wr.First != 2 || wr.Last != 3 {
+	if wr := readJSON[admin.LogReport](t, with("wal", "verify")...); !wr.OK || wr.First != 2 || wr.Last != 3 {
 		t.Errorf("wal verify: %+v", wr)
 	}
 	mustCLI(t, with("snapshot", "create", "--name", "next")...)

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/redoubtdb/redoubt/internal/storage/ownership"
 	"github.com/redoubtdb/redoubt/s3segments"
 )
 
@@ -15,7 +14,7 @@ func (s *session) notOthers(ctx context.Context) error {
 	if s.etcd == nil || s.store == nil {
 		return nil // such a command only reads
 	}
-	return ownership.Shard{Etcd: s.fence(), Objects: s.segments()}.Check(ctx)
+	return s.adminShard().CheckOwner(ctx)
 }
 
 // whoseFolder adds what to do when the folder is another cluster's.

@@ -9,14 +9,9 @@ import (
 	"github.com/spf13/cobra"
 
 	apiclient "github.com/redoubtdb/redoubt/control/client"
+	"github.com/redoubtdb/redoubt/internal/app/admin"
 	"github.com/redoubtdb/redoubt/internal/app/dev"
-	"github.com/redoubtdb/redoubt/internal/crypto/cryptfile"
-	"github.com/redoubtdb/redoubt/internal/crypto/keyring"
-	"github.com/redoubtdb/redoubt/internal/crypto/masterkey"
 	"github.com/redoubtdb/redoubt/node"
-	"github.com/redoubtdb/redoubt/s3segments"
-	"github.com/redoubtdb/redoubt/snapshot"
-	"github.com/redoubtdb/redoubt/wal"
 )
 
 // Exit codes, part of what scripts rely on.
@@ -31,7 +26,7 @@ const exitHelp = `Exit codes: 0 success; 1 failure; 2 invalid usage or configura
 check found damage.`
 
 // errNotFound: what the command line names is not there.
-var errNotFound = errors.New("not found")
+var errNotFound = admin.ErrNotFound
 
 // usageError is a mistake in how the program was called.
 type usageError struct {
@@ -47,34 +42,18 @@ func usagef(cmd *cobra.Command, format string, args ...any) error {
 	return &usageError{err: fmt.Errorf(format, args...), cmd: cmd}
 }
 
-// exitCode classes an error.
+// exitCode returns the exit code for an error.
 func exitCode(err error) int {
-	if err == nil {
-		return exitOK
-	}
 	var usage *usageError
-	if errors.As(err, &usage) || errors.Is(err, dev.ErrConfig) || errors.Is(err, s3segments.ErrConfig) || errors.Is(err, snapshot.ErrBadName) ||
-		errors.Is(err, masterkey.ErrConfig) || errors.Is(err, masterkey.ErrMissing) || errors.Is(err, masterkey.ErrRefused) {
-		return exitUsage
-	}
 	var invalid *apiclient.InvalidError
-	if errors.As(err, &invalid) {
-		return exitUsage
-	}
 	var missing *apiclient.NotFoundError
-	// An entry that the log does not have yet is an ordinary failure: a later try may work.
-	if errors.As(err, &missing) || errors.Is(err, snapshot.ErrOutOfReach) && !errors.Is(err, snapshot.ErrBeyondLog) {
+	switch {
+	case err == nil:
+		return exitOK
+	case errors.As(err, &usage), errors.As(err, &invalid), errors.Is(err, dev.ErrConfig), admin.IsMisconfigured(err):
+		return exitUsage
+	case errors.As(err, &missing), errors.Is(err, errDamage), errors.Is(err, errUnwell), errors.Is(err, dev.ErrNotRunning), admin.IsMissingOrDamaged(err):
 		return exitNot
-	}
-	for _, is := range []error{
-		errNotFound, errDamage, errUnwell, dev.ErrNotRunning,
-		snapshot.ErrNotFound, snapshot.ErrDamaged, snapshot.ErrOtherHistory, snapshot.ErrNotRestorable,
-		s3segments.ErrNotFound, s3segments.ErrMissing,
-		wal.ErrCorrupt, wal.ErrChain, wal.ErrGap, wal.ErrEpoch, keyring.ErrLost, cryptfile.ErrDamaged,
-	} {
-		if errors.Is(err, is) {
-			return exitNot
-		}
 	}
 	return exitFailed
 }

@@ -9,8 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/redoubtdb/redoubt/etcdfence"
-	"github.com/redoubtdb/redoubt/node"
+	"github.com/redoubtdb/redoubt/internal/app/admin"
 	"github.com/redoubtdb/redoubt/s3segments"
 	"github.com/redoubtdb/redoubt/snapshot"
 	"github.com/redoubtdb/redoubt/wal"
@@ -75,29 +74,8 @@ func saveHint(ctx context.Context, s *session, err error) error {
 	if best == nil {
 		return err
 	}
-	return fmt.Errorf("%w\nNode %s has the data in memory. Do not restart nodes until you have saved it with:\n  %s", err, best.ID, saveCommand(best))
+	return fmt.Errorf("%w\nNode %s has the data in memory. Do not restart nodes until you have saved it with:\n  %s", err, best.ID, admin.SaveCommand(best))
 }
 
-// bestHolder is the node to save a shard's data from: the replica that has applied the
-// most, or else the primary; nil when none has the data.
-func bestHolder(nodes []etcdfence.NodeInfo, shard int) *etcdfence.NodeInfo {
-	var replica, primary *etcdfence.NodeInfo
-	for i, n := range nodes {
-		switch {
-		case n.Shard != shard:
-		case n.Role == node.RolePrimary.String():
-			primary = &nodes[i]
-		case n.Role == node.RoleReplica.String() && (replica == nil || n.Applied > replica.Applied):
-			replica = &nodes[i]
-		}
-	}
-	if replica != nil {
-		return replica
-	}
-	return primary
-}
-
-// saveCommand saves what a node has in memory.
-func saveCommand(n *etcdfence.NodeInfo) string {
-	return "redoubt snapshot create --from-node " + n.Address
-}
+// bestHolder is the node to save a shard's data from.
+var bestHolder = admin.BestHolder

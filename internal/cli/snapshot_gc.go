@@ -81,7 +81,7 @@ func collectGarbage(cmd *cobra.Command, s *session, o snapshot.GCOptions, p *pro
 	}
 	r.retention = o.Retention
 	o.Heads = map[int]snapshot.Head{}
-	for _, shard := range s.shardsOf(nodes) {
+	for _, shard := range s.selection().Of(nodes) {
 		o.Heads[shard] = s.on(shard).fence()
 	}
 	o.Progress = p.snapshot

@@ -8,6 +8,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/redoubtdb/redoubt/etcdfence"
+	"github.com/redoubtdb/redoubt/internal/app/admin"
 	"github.com/redoubtdb/redoubt/internal/storage/autosnap"
 	"github.com/redoubtdb/redoubt/snapshot"
 )
@@ -38,25 +39,10 @@ func addRetention(set *pflag.FlagSet, r *snapshot.Retention) {
 	set.Var((*byteSize)(&r.MaxBytes), retentionSizeFlag, "size limit for the retained log and snapshots, which shortens that window when reached; 0 means no limit")
 }
 
-// retentionOf is the most that any node keeps; false when none says.
-func retentionOf(nodes []etcdfence.NodeInfo) (r snapshot.Retention, known bool) {
-	for _, n := range nodes {
-		d, err := autosnap.ParseRetention(n.LogRetention)
-		if err != nil { // of an older version
-			continue
-		}
-		if !known || n.LogRetentionSize == 0 || r.MaxBytes != 0 && n.LogRetentionSize > r.MaxBytes {
-			r.MaxBytes = n.LogRetentionSize
-		}
-		r.For, known = max(r.For, d), true
-	}
-	return r, known
-}
-
 // retention is what a clean-up keeps: what its command line says, else the most of what its other
 // sources and the cluster do. A forgotten flag must not delete what the nodes were told to keep.
 func (s *session) retention(ctx context.Context, given snapshot.Retention, nodes []etcdfence.NodeInfo) (snapshot.Retention, error) {
-	r, known := retentionOf(nodes)
+	r, known := admin.RetentionOf(nodes)
 	if !known || s.sources.from[retentionSizeFlag] == fromFlag {
 		r.MaxBytes = given.MaxBytes
 	}

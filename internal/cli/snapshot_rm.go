@@ -8,6 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/redoubtdb/redoubt/internal/app/admin"
 	"github.com/redoubtdb/redoubt/s3segments"
 	"github.com/redoubtdb/redoubt/snapshot"
 )
@@ -76,7 +77,7 @@ func checkRemovable(ctx context.Context, s *session, name string) error {
 		}
 		first := uint64(1) // if the log leads on from any other snapshot, it does from the furthest
 		others := slices.DeleteFunc(slices.Clone(all), func(s snapshot.Summary) bool { return s.Name == name })
-		if furthest := newestSnapshot(others, on.shard); furthest != nil {
+		if furthest := admin.NewestSnapshot(others, on.shard); furthest != nil {
 			first = furthest.Seq + 1
 		}
 		infos, err := on.segments().ListRange(ctx, first, math.MaxUint64)

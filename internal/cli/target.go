@@ -16,6 +16,7 @@ import (
 
 	"github.com/redoubtdb/redoubt/control/reconcile"
 	"github.com/redoubtdb/redoubt/etcdfence"
+	"github.com/redoubtdb/redoubt/internal/app/admin"
 	"github.com/redoubtdb/redoubt/internal/app/dev"
 	"github.com/redoubtdb/redoubt/internal/crypto/keyring"
 	"github.com/redoubtdb/redoubt/internal/crypto/masterkey"
@@ -204,25 +205,28 @@ func (s *session) fenceDeletions(text string) error {
 	return nil
 }
 
-// fence is the shard in etcd.
-func (s *session) fence() *etcdfence.Shard {
-	o := etcdfence.Options{Logger: s.log}
-	if s.store != nil {
-		o.Spill = s.segments()
-	}
-	return etcdfence.Open(s.etcd, s.conn.cluster, s.shard, o)
+// cluster returns the session's clients for package admin.
+func (s *session) cluster() admin.Cluster {
+	return admin.Cluster{Name: s.conn.cluster, Etcd: s.etcd, Store: s.store, Keys: s.keys, Logger: s.log}
 }
 
-// segments is the shard in object storage.
-func (s *session) segments() *s3segments.Shard { return s3segments.NewShard(s.store, s.shard) }
+// adminShard is the shard that the command works on.
+func (s *session) adminShard() admin.Shard { return s.cluster().Shard(s.shard) }
 
-// state is what etcd knows of the shard; an error when it does not know it.
+// selection is the shard that --shard names, or else all shards that have nodes.
+func (t *target) selection() admin.Selection {
+	return admin.Selection{Shard: t.shard, Only: t.sources.from["shard"] != fromDefault}
+}
+
+// fence is the shard in etcd.
+func (s *session) fence() *etcdfence.Shard { return s.adminShard().Fence() }
+
+// segments is the shard in object storage.
+func (s *session) segments() *s3segments.Shard { return s.adminShard().Segments() }
+
+// state reads the shard from etcd, and fails if it does not exist.
 func (s *session) state(ctx context.Context) (etcdfence.State, error) {
-	st, err := s.fence().State(ctx)
-	if err == nil && !st.Initialized {
-		err = fmt.Errorf("cluster %s has no shard %d: %w", s.conn.cluster, s.shard, errNotFound)
-	}
-	return st, err
+	return s.adminShard().State(ctx)
 }
 
 // on is the session for another shard.

@@ -9,7 +9,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/s3segments"
 	"github.com/redoubtdb/redoubt/snapshot"
 )
@@ -167,32 +166,6 @@ func TestCatWindow(t *testing.T) {
 	o.last = 3
 	if from, to := o.window(1, 0); from != 1 || to != 0 {
 		t.Errorf("the last of an empty log: %d to %d", from, to)
-	}
-}
-
-func TestCheckSuccessor(t *testing.T) {
-	nodes := []etcdfence.NodeInfo{
-		{ID: "a", Role: "primary"}, {ID: "b", Role: "replica"}, {ID: "c", Role: "loading"}, {ID: "x", Role: "replica", Shard: 1},
-	}
-	for _, c := range []struct {
-		nodes []etcdfence.NodeInfo
-		to    string
-		code  int
-		want  string
-	}{
-		{nodes, "", exitOK, ""},
-		{nodes, "b", exitOK, ""},
-		{nodes, "c", exitFailed, "still loading"},
-		{nodes, "x", exitNot, `no replica "x" (its replicas: b, c)`},
-		{nodes, "z", exitNot, `no replica "z"`},
-		{nodes[:1], "z", exitNot, "its replicas: none"},
-		{nodes[:1], "", exitFailed, "has no replica"},
-		{[]etcdfence.NodeInfo{nodes[0], nodes[2]}, "", exitFailed, "still loading the data: c"},
-	} {
-		err := checkSuccessor(c.nodes, 0, "a", c.to)
-		if exitCode(err) != c.code || err != nil && !strings.Contains(err.Error(), c.want) {
-			t.Errorf("to %q of %v: %v", c.to, c.nodes, err)
-		}
 	}
 }
 

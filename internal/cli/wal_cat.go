@@ -114,7 +114,7 @@ func catWAL(ctx context.Context, s *session, o catOptions, out *bufio.Writer) er
 	if err != nil {
 		return err
 	}
-	l := s.reader()
+	l := s.adminShard().Log()
 	infos, err := l.Segments.List(ctx)
 	if err != nil {
 		return err

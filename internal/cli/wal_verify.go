@@ -6,33 +6,12 @@ import (
 	"io"
 
 	"github.com/spf13/cobra"
+
+	"github.com/redoubtdb/redoubt/internal/app/admin"
 )
 
 // errDamage: a check found that what is stored is not what was written.
 var errDamage = errors.New("damage was found")
-
-// finding is something wrong.
-type finding struct {
-	Object  string `json:"object"` // s3:// URL, or what of etcd
-	Problem string `json:"problem"`
-}
-
-// walReport is what a walk along the log found.
-type walReport struct {
-	Shard      int       `json:"shard"`
-	OK         bool      `json:"ok"`
-	First      uint64    `json:"first"` // entries that were looked for
-	Last       uint64    `json:"last"`
-	Entries    uint64    `json:"entries"` // that were read and follow each other
-	InSegments uint64    `json:"in_segments"`
-	InHead     uint64    `json:"in_head"`
-	Bytes      int64     `json:"bytes"` // of their payloads
-	Epochs     int       `json:"epochs"`
-	Segments   int       `json:"segments"`
-	Snapshots  int       `json:"snapshots"` // whose position was met on the way
-	Chain      string    `json:"chain"`     // running checksum after the last
-	Findings   []finding `json:"findings"`
-}
 
 func newWALVerify() *cobra.Command {
 	cmd := &cobra.Command{
@@ -58,19 +37,17 @@ snapshots, use "redoubt snapshot verify".
 	t := addTarget(cmd)
 	cmd.RunE = withTarget(t, func(cmd *cobra.Command, s *session, _ []string) error {
 		p := newProgress(cmd.ErrOrStderr(), "reading the log")
-		v := &walVerifier{s: s, l: s.reader(), progress: p, marks: map[uint64][]mark{}}
-		v.report.Shard, v.report.Findings = s.shard, []finding{}
-		err := v.verify(cmd.Context())
+		r, err := s.adminShard().VerifyLog(cmd.Context(), func(entry, last uint64) { p.set("reading the log, entry %d of %d", entry, last) })
 		p.done()
 		if err != nil {
 			return err
 		}
 		if *asJSON {
-			err = printJSON(cmd.OutOrStdout(), v.report)
+			err = printJSON(cmd.OutOrStdout(), r)
 		} else {
-			err = v.report.print(cmd.OutOrStdout())
+			err = printLogReport(cmd.OutOrStdout(), r)
 		}
-		if err == nil && !v.report.OK {
+		if err == nil && !r.OK {
 			err = fmt.Errorf("%w in the log of shard %d", errDamage, s.shard)
 		}
 		return err
@@ -78,7 +55,7 @@ snapshots, use "redoubt snapshot verify".
 	return cmd
 }
 
-func (r *walReport) print(w io.Writer) error {
+func printLogReport(w io.Writer, r admin.LogReport) error {
 	for _, f := range r.Findings {
 		if _, err := fmt.Fprintf(w, "%s: %s\n", f.Object, f.Problem); err != nil {
 			return err

@@ -1,4 +1,4 @@
-package cli
+package admin
 
 import (
 	"context"
@@ -13,6 +13,45 @@ import (
 	"github.com/redoubtdb/redoubt/wal"
 )
 
+// LogProblem is one piece of damage in a log.
+type LogProblem struct {
+	Object  string `json:"object"` // an s3:// URL, or a part of etcd
+	Problem string `json:"problem"`
+}
+
+// LogReport is the result of VerifyLog.
+type LogReport struct {
+	Shard      int          `json:"shard"`
+	OK         bool         `json:"ok"`
+	First      uint64       `json:"first"` // First and Last are the range that should exist
+	Last       uint64       `json:"last"`
+	Entries    uint64       `json:"entries"` // read and verified
+	InSegments uint64       `json:"in_segments"`
+	InHead     uint64       `json:"in_head"`
+	Bytes      int64        `json:"bytes"` // of their payloads
+	Epochs     int          `json:"epochs"`
+	Segments   int          `json:"segments"`
+	Snapshots  int          `json:"snapshots"` // whose position matches the log
+	Chain      string       `json:"chain"`     // running checksum after the last entry
+	Findings   []LogProblem `json:"findings"`
+}
+
+// VerifyLog reads the shard's whole log and checks its checksum chain, and that the sealed pointer
+// and all snapshots refer to it. Damage goes into the report and does not stop the verification.
+// An error means that it could not finish; the report then covers what was read until then.
+// progress, which may be nil, is called periodically with the current and the last entry.
+func (s Shard) VerifyLog(ctx context.Context, progress func(entry, last uint64)) (LogReport, error) {
+	v := &verifier{
+		shard: s, store: s.cluster.Store, log: s.Log(), progress: progress,
+		report: LogReport{Shard: s.number, Findings: []LogProblem{}}, marks: map[uint64][]mark{},
+	}
+	if keys := s.cluster.Keys; keys != nil && keys.MasterKey() != "" {
+		v.keys = keys.Shard(s.number).Reader()
+	}
+	err := v.verify(ctx)
+	return v.report, err
+}
+
 // mark is a position that something claims to be on the log.
 type mark struct {
 	pos    wal.Position
@@ -20,43 +59,41 @@ type mark struct {
 	isSnap bool
 }
 
-// walVerifier walks along a log.
-type walVerifier struct {
-	s        *session
-	l        *logread.Log
-	progress *progress
-	report   walReport
+// verifier is the state of one VerifyLog.
+type verifier struct {
+	shard    Shard
+	store    *s3segments.Store
+	log      *logread.Log
+	progress func(entry, last uint64)
+	report   LogReport
 	marks    map[uint64][]mark // by seq, until they are met
 	epoch    int64             // of the last entry
 	keys     *keyring.Reader   // nil: without a master key, checksums are all that can be checked
 }
 
-func (v *walVerifier) find(object, format string, args ...any) {
-	v.report.Findings = append(v.report.Findings, finding{object, fmt.Sprintf(format, args...)})
+func (v *verifier) find(object, format string, args ...any) {
+	v.report.Findings = append(v.report.Findings, LogProblem{object, fmt.Sprintf(format, args...)})
 }
 
 // verify fills in the report; an error is what kept it from looking.
-func (v *walVerifier) verify(ctx context.Context) error {
-	st, err := v.s.state(ctx)
+func (v *verifier) verify(ctx context.Context) error {
+	st, err := v.shard.State(ctx)
 	if err != nil {
 		return err
 	}
-	infos, err := v.s.segments().List(ctx)
+	infos, err := v.log.Segments.List(ctx)
 	if err != nil {
 		return err
 	}
-	snapshots, err := v.s.repo().List(ctx)
+	snapshots, err := v.shard.cluster.Snapshots().List(ctx)
 	if err != nil {
 		return err
 	}
 	// What lies past the log's end, or beside it, is not met on the walk.
-	if err := v.s.repo().CheckHistory(ctx, v.s.shard, v.s.fence()); errors.Is(err, snapshot.ErrOtherHistory) {
+	if err := v.shard.cluster.Snapshots().CheckHistory(ctx, v.shard.number, v.shard.Fence()); errors.Is(err, snapshot.ErrOtherHistory) {
 		v.find("etcd", "%v", err)
 	} else if err != nil {
 		return err
-	}
-	if v.s.master != nil {
-		v.keys = v.s.keys.Shard(v.s.shard).Reader()
 	}
 	v.report.Last = st.Tail
 	v.report.First = st.Sealed.Seq + 1
@@ -79,21 +116,21 @@ func (v *walVerifier) verify(ctx context.Context) error {
 }
 
 // markSnapshots notes where the snapshots stand.
-func (v *walVerifier) markSnapshots(ctx context.Context, all []snapshot.Summary, tail uint64) {
+func (v *verifier) markSnapshots(ctx context.Context, all []snapshot.Summary, tail uint64) {
 	for _, sum := range all {
-		object := v.s.store.URL("snapshots/" + sum.Name + "/manifest.json")
+		object := v.store.URL("snapshots/" + sum.Name + "/manifest.json")
 		if sum.Err != nil {
 			v.find(object, "%v", sum.Err)
 			continue
 		}
-		part, err := sum.Manifest.Find(v.s.shard)
+		part, err := sum.Manifest.Find(v.shard.number)
 		if err != nil {
 			continue // of other shards
 		}
 		pos := wal.Position(part.Position)
 		if pos.Seq > tail {
 			// Of a log that had gone further; or made since the tail was read.
-			if st, err := v.s.fence().State(ctx); err == nil && pos.Seq > st.Tail {
+			if st, err := v.shard.Fence().State(ctx); err == nil && pos.Seq > st.Tail {
 				v.find(object, "refers to %v, but the log ends at entry %d", pos, st.Tail)
 			}
 			continue
@@ -102,10 +139,10 @@ func (v *walVerifier) markSnapshots(ctx context.Context, all []snapshot.Summary,
 	}
 }
 
-func (v *walVerifier) mark(m mark) { v.marks[m.pos.Seq] = append(v.marks[m.pos.Seq], m) }
+func (v *verifier) mark(m mark) { v.marks[m.pos.Seq] = append(v.marks[m.pos.Seq], m) }
 
 // checkStart makes sure that the data before the oldest entry is somewhere.
-func (v *walVerifier) checkStart(all []snapshot.Summary) {
+func (v *verifier) checkStart(all []snapshot.Summary) {
 	if v.report.First == 1 {
 		return
 	}
@@ -113,15 +150,15 @@ func (v *walVerifier) checkStart(all []snapshot.Summary) {
 		if sum.Err != nil {
 			continue
 		}
-		if part, err := sum.Manifest.Find(v.s.shard); err == nil && part.Position.Seq+1 >= v.report.First {
+		if part, err := sum.Manifest.Find(v.shard.number); err == nil && part.Position.Seq+1 >= v.report.First {
 			return
 		}
 	}
-	v.find(v.s.store.URL("shards/"), "the log begins at entry %d, and no snapshot covers the earlier entries", v.report.First)
+	v.find(v.store.URL("shards/"), "the log begins at entry %d, and no snapshot covers the earlier entries", v.report.First)
 }
 
 // reached notes a place on the log and compares it with what claims to be there.
-func (v *walVerifier) reached(pos wal.Position) {
+func (v *verifier) reached(pos wal.Position) {
 	for _, m := range v.marks[pos.Seq] {
 		if m.pos != pos {
 			v.find(m.object, "refers to %v, but the log has %v", m.pos, pos)
@@ -133,7 +170,7 @@ func (v *walVerifier) reached(pos wal.Position) {
 }
 
 // entry counts an entry that was read and follows the one before.
-func (v *walVerifier) entry(ctx context.Context, e *wal.Entry) error {
+func (v *verifier) entry(ctx context.Context, e *wal.Entry) error {
 	if v.keys != nil {
 		if _, err := v.keys.Open(ctx, e); err != nil {
 			return err
@@ -146,15 +183,15 @@ func (v *walVerifier) entry(ctx context.Context, e *wal.Entry) error {
 		v.report.Epochs++
 	}
 	v.reached(e.Position())
-	if e.Seq%1024 == 0 {
-		v.progress.set("reading the log, entry %d of %d", e.Seq, v.report.Last)
+	if v.progress != nil && e.Seq%1024 == 0 {
+		v.progress(e.Seq, v.report.Last)
 	}
 	return nil
 }
 
 // walkSegments reads the segments that lead to the sealed pointer, and those
 // beside them. It returns the place that the head must continue.
-func (v *walVerifier) walkSegments(ctx context.Context, infos []s3segments.SegmentInfo, sealed etcdfence.Sealed) (wal.Position, error) {
+func (v *verifier) walkSegments(ctx context.Context, infos []s3segments.SegmentInfo, sealed etcdfence.Sealed) (wal.Position, error) {
 	main, err := v.path(infos, sealed.Seq)
 	if err != nil {
 		return wal.Position{}, err
@@ -178,7 +215,7 @@ func (v *walVerifier) walkSegments(ctx context.Context, infos []s3segments.Segme
 	v.reached(pos)
 	for _, s := range main {
 		if s.First > pos.Seq+1 { // the first one, or behind a hole or damage
-			base, err := v.l.Base(ctx, s)
+			base, err := v.log.Base(ctx, s)
 			if v.damage(s.Key, err) {
 				continue
 			}
@@ -188,7 +225,7 @@ func (v *walVerifier) walkSegments(ctx context.Context, infos []s3segments.Segme
 			pos = base
 			v.reached(pos)
 		}
-		next, err := v.s.segments().ReadSegments(ctx, []s3segments.SegmentInfo{s}, pos, min(s.Last, sealed.Seq), func(e *wal.Entry) error {
+		next, err := v.log.Segments.ReadSegments(ctx, []s3segments.SegmentInfo{s}, pos, min(s.Last, sealed.Seq), func(e *wal.Entry) error {
 			v.report.InSegments++
 			return v.entry(ctx, e)
 		})
@@ -205,7 +242,7 @@ func (v *walVerifier) walkSegments(ctx context.Context, infos []s3segments.Segme
 
 // path chooses the segments to read up to the sealed pointer, in order; holes
 // are findings.
-func (v *walVerifier) path(infos []s3segments.SegmentInfo, sealed uint64) ([]s3segments.SegmentInfo, error) {
+func (v *verifier) path(infos []s3segments.SegmentInfo, sealed uint64) ([]s3segments.SegmentInfo, error) {
 	var path []s3segments.SegmentInfo
 	for next := v.report.First; next <= sealed; {
 		chain, err := s3segments.Chain(infos, next, sealed)
@@ -216,7 +253,7 @@ func (v *walVerifier) path(infos []s3segments.SegmentInfo, sealed uint64) ([]s3s
 		case !errors.As(err, &hole):
 			return nil, err
 		}
-		v.find(v.s.store.URL(fmt.Sprintf("shards/%04d/segments/", v.s.shard)), "%v", hole)
+		v.find(v.store.URL(fmt.Sprintf("shards/%04d/segments/", v.shard.number)), "%v", hole)
 		if hole.From > next {
 			if chain, err = s3segments.Chain(infos, next, hole.From-1); err != nil {
 				return nil, err
@@ -230,14 +267,14 @@ func (v *walVerifier) path(infos []s3segments.SegmentInfo, sealed uint64) ([]s3s
 
 // beside reads a segment that the log can be read without, and notes where it
 // says it begins and ends.
-func (v *walVerifier) beside(ctx context.Context, s s3segments.SegmentInfo) error {
-	base, err := v.l.Base(ctx, s)
+func (v *verifier) beside(ctx context.Context, s s3segments.SegmentInfo) error {
+	base, err := v.log.Base(ctx, s)
 	if err == nil {
-		v.mark(mark{pos: base, object: v.s.store.URL(s.Key)})
+		v.mark(mark{pos: base, object: v.store.URL(s.Key)})
 		var end wal.Position
-		end, err = v.s.segments().ReadSegments(ctx, []s3segments.SegmentInfo{s}, base, s.Last, func(*wal.Entry) error { return nil })
+		end, err = v.log.Segments.ReadSegments(ctx, []s3segments.SegmentInfo{s}, base, s.Last, func(*wal.Entry) error { return nil })
 		if err == nil {
-			v.mark(mark{pos: end, object: v.s.store.URL(s.Key)})
+			v.mark(mark{pos: end, object: v.store.URL(s.Key)})
 		}
 	}
 	if v.damage(s.Key, err) || errors.Is(err, s3segments.ErrNotFound) { // cleaned up meanwhile
@@ -247,26 +284,26 @@ func (v *walVerifier) beside(ctx context.Context, s s3segments.SegmentInfo) erro
 }
 
 // damage makes a finding of an error that says that an object is damaged.
-func (v *walVerifier) damage(key string, err error) bool {
+func (v *verifier) damage(key string, err error) bool {
 	if err == nil {
 		return false
 	}
 	var d *s3segments.DamagedError
 	if errors.As(err, &d) {
-		v.find(v.s.store.URL(d.Key), "%v", d.Err)
+		v.find(v.store.URL(d.Key), "%v", d.Err)
 		return true
 	}
-	if errors.Is(err, wal.ErrNewerFormat) || exitCode(err) != exitNot || errors.Is(err, s3segments.ErrNotFound) {
+	if errors.Is(err, wal.ErrNewerFormat) || !IsMissingOrDamaged(err) || errors.Is(err, s3segments.ErrNotFound) {
 		return false
 	}
-	v.find(v.s.store.URL(key), "%v", err)
+	v.find(v.store.URL(key), "%v", err)
 	return true
 }
 
 // walkHead reads the head. What is sealed while it does so is read from the new
 // segments.
-func (v *walVerifier) walkHead(ctx context.Context, pos wal.Position, tail uint64) (wal.Position, error) {
-	next, err := v.l.Read(ctx, pos, tail, func(e *wal.Entry, in logread.Place) error {
+func (v *verifier) walkHead(ctx context.Context, pos wal.Position, tail uint64) (wal.Position, error) {
+	next, err := v.log.Read(ctx, pos, tail, func(e *wal.Entry, in logread.Place) error {
 		if in == logread.InHead {
 			v.report.InHead++
 		} else {
@@ -277,7 +314,7 @@ func (v *walVerifier) walkHead(ctx context.Context, pos wal.Position, tail uint6
 	switch {
 	case err == nil && next.Seq < tail:
 		v.find("etcd: head", "the log should continue to entry %d but ends at %v", tail, next)
-	case err != nil && (exitCode(err) == exitNot || errors.Is(err, etcdfence.ErrDiverged)) && ctx.Err() == nil:
+	case err != nil && (IsMissingOrDamaged(err) || errors.Is(err, etcdfence.ErrDiverged)) && ctx.Err() == nil:
 		v.find("etcd: head", "after %v: %v", next, err)
 	case err != nil:
 		return next, err

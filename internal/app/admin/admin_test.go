@@ -1,0 +1,76 @@
+package admin
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/redoubtdb/redoubt/etcdfence"
+	"github.com/redoubtdb/redoubt/internal/crypto/masterkey"
+	"github.com/redoubtdb/redoubt/snapshot"
+	"github.com/redoubtdb/redoubt/wal"
+)
+
+func TestCheckSuccessor(t *testing.T) {
+	nodes := []etcdfence.NodeInfo{
+		{ID: "a", Role: "primary"}, {ID: "b", Role: "replica"}, {ID: "c", Role: "loading"}, {ID: "x", Role: "replica", Shard: 1},
+	}
+	for _, c := range []struct {
+		nodes    []etcdfence.NodeInfo
+		to       string
+		notFound bool
+		want     string
+	}{
+		{nodes, "", false, ""},
+		{nodes, "b", false, ""},
+		{nodes, "c", false, "still loading"},
+		{nodes, "x", true, `no replica "x" (its replicas: b, c)`},
+		{nodes, "z", true, `no replica "z"`},
+		{nodes[:1], "z", true, "its replicas: none"},
+		{nodes[:1], "", false, "has no replica"},
+		{[]etcdfence.NodeInfo{nodes[0], nodes[2]}, "", false, "still loading the data: c"},
+	} {
+		err := checkSuccessor(c.nodes, 0, "a", c.to)
+		if (err == nil) != (c.want == "") || errors.Is(err, ErrNotFound) != c.notFound || err != nil && !strings.Contains(err.Error(), c.want) {
+			t.Errorf("to %q of %v: %v", c.to, c.nodes, err)
+		}
+	}
+}
+
+func TestSelection(t *testing.T) {
+	nodes := []etcdfence.NodeInfo{{Shard: 3}, {Shard: 1}, {Shard: 3}}
+	for _, c := range []struct {
+		selection Selection
+		nodes     []etcdfence.NodeInfo
+		want      []int
+	}{
+		{Selection{}, nodes, []int{1, 3}},
+		{Selection{Shard: 2}, nil, []int{2}},
+		{Selection{Shard: 2, Only: true}, nodes, []int{2}},
+	} {
+		if got := c.selection.Of(c.nodes); !slices.Equal(got, c.want) {
+			t.Errorf("%+v of %v: %v, want %v", c.selection, c.nodes, got, c.want)
+		}
+	}
+}
+
+func TestIsMissingOrDamaged(t *testing.T) {
+	for _, c := range []struct {
+		err  error
+		want bool
+	}{
+		{nil, false},
+		{context.DeadlineExceeded, false},
+		{fmt.Errorf("entry 7: %w", wal.ErrChain), true},
+		{snapshot.ErrOutOfReach, true},
+		{errors.Join(snapshot.ErrOutOfReach, snapshot.ErrBeyondLog), false},
+		{errors.Join(snapshot.ErrDamaged, masterkey.ErrMissing), false},
+	} {
+		if got := IsMissingOrDamaged(c.err); got != c.want {
+			t.Errorf("%v: %v, want %v", c.err, got, c.want)
+		}
+	}
+}

@@ -1,0 +1,121 @@
+package admin
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/redoubtdb/redoubt/etcdfence"
+	"github.com/redoubtdb/redoubt/node"
+)
+
+// failoverPoll is how often Failover checks for the new primary.
+const failoverPoll = 20 * time.Millisecond
+
+// FailoverResult is the outcome of a planned failover.
+type FailoverResult struct {
+	Shard   int     `json:"shard"`
+	From    Primary `json:"from"`
+	To      Primary `json:"to"`
+	Changed bool    `json:"changed"` // false if the requested node was already the primary
+	TookMs  int64   `json:"took_ms"`
+}
+
+// Failover asks the primary to step down in favor of the replica with the ID to, or of any replica
+// if to is empty. It waits until the new primary serves or ctx ends.
+func (s Shard) Failover(ctx context.Context, to string) (*FailoverResult, error) {
+	fence := s.Fence()
+	st, err := s.State(ctx)
+	if err != nil {
+		return nil, err
+	}
+	if st.Leader == nil {
+		return nil, fmt.Errorf("shard %d has no primary to fail over from: %w", s.number, etcdfence.ErrNoLeader)
+	}
+	r := &FailoverResult{Shard: s.number, From: primaryOf(st.Leader), To: primaryOf(st.Leader)}
+	if st.Leader.NodeID == to {
+		return r, nil
+	}
+	nodes, err := fence.Nodes(ctx)
+	if err != nil {
+		return nil, err
+	}
+	if err := checkSuccessor(nodes, s.number, st.Leader.NodeID, to); err != nil {
+		return nil, err
+	}
+	began := time.Now()
+	if err := fence.RequestHandover(ctx, etcdfence.Handover{To: to}); err != nil {
+		return nil, err
+	}
+	next, err := awaitPrimary(ctx, fence, st.Leader.Epoch)
+	if err != nil {
+		return nil, fmt.Errorf("%s was asked to step down as primary of shard %d: %w; the request expires automatically", st.Leader.NodeID, s.number, err)
+	}
+	r.To, r.Changed, r.TookMs = primaryOf(next), true, time.Since(began).Milliseconds()
+	if to != "" && next.NodeID != to {
+		return nil, fmt.Errorf("%s became the primary of shard %d instead of %s, which may have lagged too far behind", next.NodeID, s.number, to)
+	}
+	return r, nil
+}
+
+// checkSuccessor returns an error if the node to, or with an empty to every node, is unable to take over.
+func checkSuccessor(nodes []etcdfence.NodeInfo, shard int, leader, to string) error {
+	var ready, others []string
+	for _, n := range nodes {
+		if n.Shard != shard || n.ID == leader {
+			continue
+		}
+		others = append(others, n.ID)
+		if n.Role == node.RoleReplica.String() {
+			ready = append(ready, n.ID)
+		}
+	}
+	switch {
+	case to == "" && len(ready) > 0 || slices.Contains(ready, to):
+		return nil
+	case to != "" && slices.Contains(others, to):
+		return fmt.Errorf("node %s is still loading the data and cannot take over yet", to)
+	case to != "":
+		return fmt.Errorf("shard %d has no replica %q (its replicas: %s): %w", shard, to, cmp.Or(strings.Join(others, ", "), "none"), ErrNotFound)
+	case len(others) > 0:
+		return fmt.Errorf("no replica of shard %d can take over yet; still loading the data: %s", shard, strings.Join(others, ", "))
+	}
+	return fmt.Errorf("shard %d has no replica to fail over to", shard)
+}
+
+// awaitPrimary waits until a node leads under a later epoch and reports that it serves.
+func awaitPrimary(ctx context.Context, fence *etcdfence.Shard, after int64) (*etcdfence.Leader, error) {
+	tick := time.NewTicker(failoverPoll)
+	defer tick.Stop()
+	for {
+		st, err := fence.State(ctx)
+		if err == nil && st.Leader != nil && st.Leader.Epoch > after {
+			var serves bool
+			if serves, err = reportsPrimary(ctx, fence, st.Leader.NodeID); serves {
+				return st.Leader, nil
+			}
+		}
+		if err != nil && ctx.Err() == nil {
+			return nil, err
+		}
+		select {
+		case <-tick.C:
+		case <-ctx.Done():
+			if why := context.Cause(ctx); !errors.Is(why, context.Canceled) {
+				return nil, why
+			}
+			return nil, ctx.Err()
+		}
+	}
+}
+
+func reportsPrimary(ctx context.Context, fence *etcdfence.Shard, id string) (bool, error) {
+	nodes, err := fence.Nodes(ctx)
+	return slices.ContainsFunc(nodes, func(n etcdfence.NodeInfo) bool {
+		return n.ID == id && n.Role == node.RolePrimary.String()
+	}), err
+}
