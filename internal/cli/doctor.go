@@ -8,31 +8,25 @@ import (
 	"os"
 	"time"
 
+	"github.com/redis/go-redis/v9"
 	"github.com/spf13/cobra"
-	"golang.org/x/sys/unix"
 
 	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/app/doctor"
 	"github.com/redoubtdb/redoubt/internal/base/printable"
+	"github.com/redoubtdb/redoubt/internal/crypto/keyring"
 )
 
 // errUnwell: `redoubt doctor` found something that has to be done.
 var errUnwell = errors.New("the cluster needs attention")
 
-// doctorWaits is how long one part may take to answer before the examination goes on without it.
-const doctorWaits = 10 * time.Second
-
 // doctorOptions are the flags of `redoubt doctor`.
 type doctorOptions struct {
-	quick, strict  bool
-	maxSnapshotAge time.Duration
-	etcdDir        string
-	access         nodeAccess
-
-	// As a node has them.
+	doctor.Options
+	strict           bool
+	access           nodeAccess
 	headLimit        byteSize
-	leaseTTL         time.Duration
-	certFile, caFile string
+	certFile, caFile string // of a node
 }
 
 func newDoctor() *cobra.Command {
@@ -52,27 +46,26 @@ found or, with --strict, a warning.`,
 	}
 	o := doctorOptions{headLimit: etcdfence.DefaultHeadLimit}
 	asJSON, set := addJSON(cmd), cmd.Flags()
-	set.BoolVar(&o.quick, "quick", false, "only check that no log segment is missing, without reading them")
+	set.BoolVar(&o.Quick, "quick", false, "only check that no log segment is missing, without reading them")
 	set.BoolVar(&o.strict, "strict", false, "also exit with 3 on warnings")
-	set.DurationVar(&o.maxSnapshotAge, "max-snapshot-age", 48*time.Hour, "warn if the newest snapshot is older than this")
-	set.StringVar(&o.etcdDir, "etcd-data-dir", "", "data directory of a local etcd member, to check its free space")
+	set.DurationVar(&o.MaxSnapshotAge, "max-snapshot-age", 48*time.Hour, "warn if the newest snapshot is older than this")
+	set.StringVar(&o.EtcdDir, "etcd-data-dir", "", "data directory of a local etcd member, to check its free space")
 	set.Var(&o.headLimit, "head-limit", "the nodes' --head-limit, used if no primary reports it")
-	set.DurationVar(&o.leaseTTL, "lease-ttl", etcdfence.DefaultLeaseTTL, "the nodes' --lease-ttl")
+	set.DurationVar(&o.LeaseTTL, "lease-ttl", etcdfence.DefaultLeaseTTL, "the nodes' --lease-ttl")
 	set.StringVar(&o.certFile, "tls-cert-file", "", "a node's certificate file, to check its validity period")
 	set.StringVar(&o.caFile, "tls-ca-cert-file", "", "a node's CA file, to check its validity period")
 	o.access.addFlags(cmd)
 	t := addTarget(cmd)
 	t.sources.flags = append(t.sources.flags, "requirepass", "head-limit", "lease-ttl", "tls-cert-file", "tls-ca-cert-file")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		e := &examination{doctorOptions: o, s: &session{target: t}, progress: newProgress(cmd.ErrOrStderr(), "checking etcd")}
-		e.run(cmd.Context())
-		e.progress.done()
-		if err := errors.Join(cmd.Context().Err(), e.s.close()); err != nil {
+		p := newProgress(cmd.ErrOrStderr(), "connecting")
+		findings, err := o.examine(cmd.Context(), t, p)
+		p.done()
+		if err != nil {
 			return err
 		}
-		r := doctorReport{Cluster: t.conn.cluster, Findings: e.report.Sorted()}
+		r := doctorReport{Cluster: t.conn.cluster, Findings: findings}
 		r.OK = r.Findings.Count(doctor.Problem) == 0 && (!o.strict || r.Findings.Count(doctor.Warning) == 0)
-		var err error
 		if *asJSON {
 			err = printJSON(cmd.OutOrStdout(), r)
 		} else {
@@ -106,47 +99,41 @@ func (r doctorReport) print(w io.Writer) error {
 	return err
 }
 
-// examination gathers the facts that package doctor judges.
-type examination struct {
-	doctorOptions
-	s        *session // its store is nil if that cannot be used
-	progress *progress
-	report   doctor.Report
-	clocks   doctor.Clocks
-	dataset  int64 // bytes of the largest node
+// examine opens the target's clients and runs the checks. A client that cannot be opened is a finding.
+func (o *doctorOptions) examine(ctx context.Context, t *target, p *progress) (doctor.Report, error) {
+	s, conn := &session{target: t}, &t.conn
+	target := doctor.Target{
+		EtcdURLs: conn.etcd, EtcdTLS: conn.etcdTLS(), PlainEtcd: plainElsewhere(conn.etcd, ownAddresses()), EtcdHint: conn.plainHint,
+		StoreURL: conn.store, StoreEndpoint: conn.endpoint, DialNode: o.dialNode,
+	}
+	s.etcd, target.EtcdErr = conn.dialEtcd(ctx)
+	if s.store, target.StoreErr = conn.openStore(ctx, t.log, nil); target.StoreErr == nil {
+		s.keys = keyring.New(t.master, s.store, conn.cluster)
+	}
+	target.Cluster = s.cluster()
+
+	o.Shards, o.HeadLimit, o.TempDir = t.selection(), int64(o.headLimit), os.TempDir()
+	if t.devPID != 0 {
+		o.DevDir = t.dir
+	}
+	o.CertificateFiles = []doctor.CertificateFile{
+		{Setting: "--etcd-ca", Path: conn.etcdCA, Authorities: true},
+		{Setting: "--etcd-cert", Path: conn.etcdCert},
+		{Setting: "--store-ca", Path: conn.storeCA, Authorities: true},
+		{Setting: "--tls-ca-cert-file", Path: o.caFile, Authorities: true},
+		{Setting: "--tls-cert-file", Path: o.certFile},
+	}
+	o.Progress = func(step string) { p.set("%s", step) }
+	report, err := doctor.Examine(ctx, target, o.Options)
+	return report, errors.Join(err, s.close())
 }
 
-func (e *examination) run(ctx context.Context) {
-	etcd := e.lookAtEtcd(ctx)
-	e.progress.set("checking object storage")
-	e.lookAtStore(ctx).Judge(&e.report)
-	if etcd.Err == nil {
-		etcd.HeadLimit, etcd.Err = e.examineShards(ctx)
+func (o *doctorOptions) dialNode(n etcdfence.NodeInfo) (*redis.Client, error) {
+	access := o.access
+	access.node = n.ID
+	addr, overTLS, err := access.among([]etcdfence.NodeInfo{n})
+	if err != nil {
+		return nil, err
 	}
-	etcd.Judge(&e.report)
-	if etcd.Err != nil {
-		e.report.Add(doctor.Unchecked, doctor.AreaNodes, "nodes, limits, log and snapshots", "Run doctor again when etcd is available.")
-	}
-	e.clocks.Judge(&e.report)
-	e.examineCertificateFiles()
-
-	const etcdLogFiles = 1 << 30 // beside its database
-	e.examineDisk(os.TempDir(), "temporary snapshot files", e.dataset)
-	if e.etcdDir != "" {
-		e.examineDisk(e.etcdDir, "etcd", max(0, etcd.Space.Quota-etcd.Space.Size)+etcdLogFiles)
-	}
-	if etcd.Embedded {
-		e.examineDisk(e.s.dir, "redoubt dev", e.dataset+etcdLogFiles)
-	}
-}
-
-func (e *examination) examineDisk(path, purpose string, need int64) {
-	var fs unix.Statfs_t
-	err := unix.Statfs(path, &fs)
-	doctor.Disk{Path: path, For: purpose, Err: err, Free: int64(fs.Bavail) * int64(fs.Bsize), Need: need}.Judge(&e.report)
-}
-
-// briefly bounds the wait for one part.
-func briefly(ctx context.Context) (context.Context, context.CancelFunc) {
-	return context.WithTimeoutCause(ctx, doctorWaits, fmt.Errorf("no answer within %v", doctorWaits))
+	return access.connect(addr, overTLS), nil
 }

@@ -1,7 +1,8 @@
-// Package doctor judges what was seen of a deployment, and says what to do about it.
+// Package doctor diagnoses a deployment and suggests fixes.
 //
-// Each type holds facts, and its Judge method turns them into findings. Nothing here does I/O or
-// reads a clock. What could not be seen is never taken for healthy: it is Unchecked.
+// Examine gathers observations from etcd, object storage, the nodes and this machine; all I/O is in
+// the examine files. Each kind of observation is a type whose Judge method, a pure function, turns
+// it into findings. What could not be observed is never assumed to be healthy: it is Unchecked.
 package doctor
 
 import (

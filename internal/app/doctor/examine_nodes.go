@@ -1,4 +1,4 @@
-package cli
+package doctor
 
 import (
 	"cmp"
@@ -9,63 +9,61 @@ import (
 	"time"
 
 	"github.com/redoubtdb/redoubt/etcdfence"
-	"github.com/redoubtdb/redoubt/internal/app/doctor"
 )
 
 // examineShards returns the sum of the shards' head limits. An error is etcd's.
 func (e *examination) examineShards(ctx context.Context) (headLimits int64, err error) {
 	soon, cancel := briefly(ctx)
 	defer cancel()
-	nodes, err := e.s.fence().Nodes(soon)
+	nodes, err := e.target.Nodes(soon)
 	if err != nil {
 		return 0, err
 	}
-	for _, number := range e.s.selection().Of(nodes) {
-		s := e.s.on(number)
+	for _, number := range e.Shards.Of(nodes) {
 		soon, cancel := briefly(ctx)
-		st, err := s.fence().State(soon)
+		st, err := e.target.Shard(number).Fence().State(soon)
 		cancel()
 		if err != nil {
 			return 0, err
 		}
-		shard := doctor.Shard{Number: number, Nodes: e.lookAtNodes(ctx, number, nodes)}
+		shard := Shard{Number: number, Nodes: e.lookAtNodes(ctx, number, nodes)}
 		if st.Leader != nil {
 			shard.Primary = st.Leader.NodeID
 		}
 		if st.Initialized {
 			shard.Judge(&e.report)
 		} else {
-			e.report.Add(doctor.Warning, doctor.AreaNodes, fmt.Sprintf("etcd knows no shard %d of cluster %s", number, s.conn.cluster), "Start its first node, or check --cluster and --etcd.")
+			e.report.Add(Warning, AreaNodes, fmt.Sprintf("etcd knows no shard %d of cluster %s", number, e.target.Name), "Start its first node, or check --cluster and --etcd.")
 		}
 		var limit int64
 		for _, n := range shard.Nodes {
 			limit, e.dataset = max(limit, n.Number("head_limit_bytes")), max(e.dataset, n.Number("used_memory_dataset"))
 		}
-		headLimits += cmp.Or(limit, int64(e.headLimit))
-		e.examineData(ctx, s, st, nodes)
+		headLimits += cmp.Or(limit, e.HeadLimit)
+		e.examineData(ctx, number, st, nodes)
 	}
 	return headLimits, nil
 }
 
 // lookAtNodes asks all nodes of a shard at once.
-func (e *examination) lookAtNodes(ctx context.Context, shard int, registered []etcdfence.NodeInfo) (nodes []doctor.Node) {
-	e.progress.set("checking the nodes of shard %d", shard)
+func (e *examination) lookAtNodes(ctx context.Context, shard int, registered []etcdfence.NodeInfo) (nodes []Node) {
+	e.step("checking the nodes of shard %d", shard)
 	var overTLS []string
 	for _, n := range registered {
 		if n.Shard != shard {
 			continue
 		}
-		if nodes = append(nodes, doctor.Node{NodeInfo: n}); n.TLSAddress != "" {
+		if nodes = append(nodes, Node{NodeInfo: n}); n.TLSAddress != "" {
 			overTLS = append(overTLS, "rediss://"+n.TLSAddress)
 		}
 	}
-	clocks := make(doctor.Clocks, len(nodes))
+	clocks := make(Clocks, len(nodes))
 	var all sync.WaitGroup
 	for i := range nodes {
 		all.Go(func() {
 			n, asked := &nodes[i], time.Now()
-			if n.Info, n.Err = askInfo(ctx, e.access, n.NodeInfo); n.Err == nil {
-				clocks[i] = doctor.Clock{Of: "node " + n.ID, Asked: asked, Answered: time.Now(), Said: time.UnixMicro(n.Number("server_time_usec"))}
+			if n.Info, n.Err = e.askInfo(ctx, n.NodeInfo); n.Err == nil {
+				clocks[i] = Clock{Of: "node " + n.ID, Asked: asked, Answered: time.Now(), Said: time.UnixMicro(n.Number("server_time_usec"))}
 			}
 		})
 	}
@@ -76,15 +74,13 @@ func (e *examination) lookAtNodes(ctx context.Context, shard int, registered []e
 }
 
 // askInfo returns the fields of a node's INFO.
-func askInfo(ctx context.Context, access nodeAccess, n etcdfence.NodeInfo) (map[string]string, error) {
-	access.node = n.ID
-	addr, overTLS, err := access.among([]etcdfence.NodeInfo{n})
+func (e *examination) askInfo(ctx context.Context, n etcdfence.NodeInfo) (map[string]string, error) {
+	cli, err := e.target.DialNode(n)
 	if err != nil {
 		return nil, err
 	}
 	ctx, cancel := briefly(ctx)
 	defer cancel()
-	cli := access.connect(addr, overTLS)
 	context.AfterFunc(ctx, func() { cli.Close() }) // a read does not end with its context
 	text, err := cli.Info(ctx).Result()
 	if err != nil {

@@ -1,4 +1,4 @@
-package cli
+package doctor
 
 import (
 	"cmp"
@@ -15,8 +15,6 @@ import (
 	"time"
 
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
-
-	"github.com/redoubtdb/redoubt/internal/app/doctor"
 )
 
 // maxEtcdPage bounds what is read of a member's metrics, which are some 200 KiB.
@@ -29,21 +27,20 @@ const (
 	syncSampleLimit = 3 * time.Second
 )
 
-// lookAtEtcd connects the session to etcd.
-func (e *examination) lookAtEtcd(ctx context.Context) doctor.Etcd {
-	conn := &e.s.conn
-	facts := doctor.Etcd{Embedded: e.s.devPID != 0, Plain: plainElsewhere(conn.etcd, ownAddresses()), Lease: e.leaseTTL}
-	e.examineServers(ctx, conn.etcd...)
-	if e.s.etcd, facts.Err = conn.dialEtcd(ctx); facts.Err != nil {
+func (e *examination) lookAtEtcd(ctx context.Context) Etcd {
+	t := &e.target
+	facts := Etcd{Err: t.EtcdErr, Embedded: e.DevDir != "", Plain: t.PlainEtcd, Lease: e.LeaseTTL}
+	e.examineServers(ctx, t.EtcdURLs...)
+	if facts.Err != nil {
 		return facts
 	}
-	members, clocks := make([]doctor.Member, len(conn.etcd)), make(doctor.Clocks, len(conn.etcd))
+	members, clocks := make([]Member, len(t.EtcdURLs)), make(Clocks, len(t.EtcdURLs))
 	var all sync.WaitGroup
-	for i, url := range conn.etcd {
+	for i, url := range t.EtcdURLs {
 		all.Go(func() { members[i], clocks[i] = e.lookAtMember(ctx, url) })
 	}
-	if err := e.askQuorum(ctx, &facts); err != nil {
-		facts.Err = fmt.Errorf("%w%s", err, conn.plainHint(ctx))
+	if facts.Err = e.askQuorum(ctx, &facts); facts.Err != nil && t.EtcdHint != nil {
+		facts.Err = fmt.Errorf("%w%s", facts.Err, t.EtcdHint(ctx))
 	}
 	all.Wait()
 	if facts.Err == nil {
@@ -54,10 +51,10 @@ func (e *examination) lookAtEtcd(ctx context.Context) doctor.Etcd {
 }
 
 // askQuorum fills in what holds for etcd as a whole.
-func (e *examination) askQuorum(ctx context.Context, facts *doctor.Etcd) error {
+func (e *examination) askQuorum(ctx context.Context, facts *Etcd) error {
 	ctx, cancel := briefly(ctx)
 	defer cancel()
-	fence := e.s.fence()
+	fence := e.anyShard().Fence()
 	if _, err := fence.State(ctx); err != nil {
 		return err
 	}
@@ -65,7 +62,7 @@ func (e *examination) askQuorum(ctx context.Context, facts *doctor.Etcd) error {
 	facts.Concerns, concernsErr = fence.Concerns(ctx)
 	facts.Space, spaceErr = fence.Space(ctx)
 	facts.Unseen = cmp.Or(concernsErr, spaceErr)
-	if list, err := e.s.etcd.MemberList(ctx); err == nil {
+	if list, err := e.target.Etcd.MemberList(ctx); err == nil {
 		for _, m := range list.Members {
 			if !m.IsLearner {
 				facts.Voters++
@@ -73,21 +70,21 @@ func (e *examination) askQuorum(ctx context.Context, facts *doctor.Etcd) error {
 		}
 	}
 	// The election timeout shows only in the shortest lease. This one holds no key and runs out by itself.
-	if lease, err := e.s.etcd.Grant(ctx, int64(math.Ceil(e.leaseTTL.Seconds()))); err == nil {
+	if lease, err := e.target.Etcd.Grant(ctx, int64(math.Ceil(e.LeaseTTL.Seconds()))); err == nil {
 		facts.Granted = time.Duration(lease.TTL) * time.Second
 	}
 	return nil
 }
 
-func (e *examination) lookAtMember(ctx context.Context, url string) (doctor.Member, doctor.Clock) {
+func (e *examination) lookAtMember(ctx context.Context, url string) (Member, Clock) {
 	ctx, cancel := briefly(ctx)
 	defer cancel()
-	m := doctor.Member{URL: url}
-	if st, err := e.s.etcd.Status(ctx, url); err == nil {
+	m := Member{URL: url}
+	if st, err := e.target.Etcd.Status(ctx, url); err == nil {
 		m.Cluster, m.Version, m.Alarms = st.Header.ClusterId, st.Version, st.Errors
 	} else if !errors.Is(err, rpctypes.ErrPermissionDenied) { // which is an answer
 		m.Err = cmp.Or(context.Cause(ctx), err)
-		return m, doctor.Clock{}
+		return m, Clock{}
 	}
 	page, clock := e.etcdPage(ctx, url, "/debug/vars")
 	var vars struct{ Cmdline []string }
@@ -98,15 +95,15 @@ func (e *examination) lookAtMember(ctx context.Context, url string) (doctor.Memb
 }
 
 // measureDisks fills in the current sync latency of the members that answer.
-func (e *examination) measureDisks(ctx context.Context, members []doctor.Member) {
+func (e *examination) measureDisks(ctx context.Context, members []Member) {
 	before := e.readMetrics(ctx, members)
 	e.causeSyncs(ctx)
 	for i, after := range e.readMetrics(ctx, members) {
-		members[i].Sync = doctor.SyncTime(before[i], after)
+		members[i].Sync = SyncTime(before[i], after)
 	}
 }
 
-func (e *examination) readMetrics(ctx context.Context, members []doctor.Member) []string {
+func (e *examination) readMetrics(ctx context.Context, members []Member) []string {
 	ctx, cancel := briefly(ctx)
 	defer cancel()
 	pages := make([]string, len(members))
@@ -131,7 +128,7 @@ func (e *examination) causeSyncs(ctx context.Context) {
 	tick := time.NewTicker(syncSampleEvery)
 	defer tick.Stop()
 	for range syncSamples {
-		if _, err := e.s.etcd.Grant(ctx, 1); err != nil {
+		if _, err := e.target.Etcd.Grant(ctx, 1); err != nil {
 			return // the syncs of other clients still count
 		}
 		<-tick.C
@@ -139,9 +136,9 @@ func (e *examination) causeSyncs(ctx context.Context) {
 }
 
 // etcdPage is what a member serves over HTTP on its port for clients; nothing if it does not.
-func (e *examination) etcdPage(ctx context.Context, url, path string) ([]byte, doctor.Clock) {
-	clock := doctor.Clock{Of: url, Asked: time.Now(), Step: time.Second}
-	config, err := e.s.conn.etcdTLS().Config()
+func (e *examination) etcdPage(ctx context.Context, url, path string) ([]byte, Clock) {
+	clock := Clock{Of: url, Asked: time.Now(), Step: time.Second}
+	config, err := e.target.EtcdTLS.Config()
 	if err != nil {
 		return nil, clock
 	}

@@ -1,4 +1,4 @@
-package cli
+package doctor
 
 import (
 	"cmp"
@@ -12,27 +12,20 @@ import (
 	"sync"
 	"time"
 
-	"github.com/redoubtdb/redoubt/internal/app/doctor"
 	"github.com/redoubtdb/redoubt/internal/base/textfile"
 )
 
 func (e *examination) examineCertificateFiles() {
-	for _, f := range []struct {
-		flag, path  string
-		authorities bool
-	}{
-		{"--etcd-ca", e.s.conn.etcdCA, true}, {"--etcd-cert", e.s.conn.etcdCert, false}, {"--store-ca", e.s.conn.storeCA, true},
-		{"--tls-ca-cert-file", e.caFile, true}, {"--tls-cert-file", e.certFile, false},
-	} {
-		if f.path != "" {
-			c := doctor.Certificate{Of: f.flag + " " + f.path, Authorities: f.authorities}
-			c.All, c.Err = datesInFile(f.path)
+	for _, f := range e.CertificateFiles {
+		if f.Path != "" {
+			c := Certificate{Of: f.Setting + " " + f.Path, Authorities: f.Authorities}
+			c.All, c.Err = datesInFile(f.Path)
 			c.Judge(&e.report, time.Now())
 		}
 	}
 }
 
-func datesInFile(path string) (all []doctor.Validity, err error) {
+func datesInFile(path string) (all []Validity, err error) {
 	text, err := os.ReadFile(path)
 	if err != nil {
 		return nil, err
@@ -40,7 +33,7 @@ func datesInFile(path string) (all []doctor.Validity, err error) {
 	text, _ = textfile.Decode(text) // what is no text holds no certificate
 	for block, rest := pem.Decode(text); block != nil; block, rest = pem.Decode(rest) {
 		if c, err := x509.ParseCertificate(block.Bytes); err == nil { // the key may be in the same file
-			all = append(all, doctor.Validity{From: c.NotBefore, Until: c.NotAfter})
+			all = append(all, Validity{From: c.NotBefore, Until: c.NotAfter})
 		}
 	}
 	return all, nil
@@ -50,7 +43,7 @@ func datesInFile(path string) (all []doctor.Validity, err error) {
 func (e *examination) examineServers(ctx context.Context, urls ...string) {
 	ctx, cancel := briefly(ctx)
 	defer cancel()
-	shown := make([]doctor.Certificate, len(urls))
+	shown := make([]Certificate, len(urls))
 	var all sync.WaitGroup
 	for i, raw := range urls {
 		if u, err := url.Parse(raw); err == nil && (u.Scheme == "https" || u.Scheme == "rediss") {
@@ -69,10 +62,10 @@ func (e *examination) examineServers(ctx context.Context, urls ...string) {
 
 // datesShown trusts nothing and sends nothing: it has to see an expired certificate, too, and
 // that of a server which refuses clients without one.
-func datesShown(ctx context.Context, addr string) (all []doctor.Validity, err error) {
+func datesShown(ctx context.Context, addr string) (all []Validity, err error) {
 	d := tls.Dialer{Config: &tls.Config{InsecureSkipVerify: true, VerifyConnection: func(s tls.ConnectionState) error {
 		for _, c := range s.PeerCertificates {
-			all = append(all, doctor.Validity{From: c.NotBefore, Until: c.NotAfter})
+			all = append(all, Validity{From: c.NotBefore, Until: c.NotAfter})
 		}
 		return nil
 	}}}

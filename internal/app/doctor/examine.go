@@ -1,0 +1,131 @@
+package doctor
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/redis/go-redis/v9"
+	"golang.org/x/sys/unix"
+
+	"github.com/redoubtdb/redoubt/etcdfence"
+	"github.com/redoubtdb/redoubt/internal/app/admin"
+	"github.com/redoubtdb/redoubt/internal/crypto/tlsfiles"
+)
+
+// componentTimeout is how long Examine waits for one component before it continues without it.
+const componentTimeout = 10 * time.Second
+
+// Target is the deployment to examine. Its clients stay the caller's to close.
+type Target struct {
+	admin.Cluster
+	// EtcdErr and StoreErr say why the caller could not open Cluster.Etcd or Cluster.Store.
+	// They become findings, and the other checks still run.
+	EtcdErr, StoreErr error
+
+	EtcdURLs  []string        // of the members, each of which is checked
+	EtcdTLS   tlsfiles.Client // for reading the members' metrics and command lines
+	PlainEtcd []string        // those of EtcdURLs that cross a network without TLS
+	// EtcdHint, if set, returns text to append to the error when no quorum answers.
+	EtcdHint func(context.Context) string
+
+	StoreURL      string // names the store in the finding on StoreErr
+	StoreEndpoint string // if it is an https:// URL, its certificate is checked
+
+	// DialNode returns a new client for a node; Examine closes it. It is required, and is called concurrently.
+	DialNode func(etcdfence.NodeInfo) (*redis.Client, error)
+}
+
+// Options say what to examine and what to expect.
+type Options struct {
+	Shards         admin.Selection
+	Quick          bool          // check that no segment is missing, but do not read the log
+	MaxSnapshotAge time.Duration // warn above it
+	HeadLimit      int64         // the nodes' setting, used if no primary reports one
+	LeaseTTL       time.Duration // the nodes' setting
+
+	// Directories on this machine whose free space is checked; an empty one is skipped.
+	TempDir string // for snapshot files
+	EtcdDir string // of an etcd member
+	DevDir  string // of a redoubt dev, whose embedded etcd is held to lower standards
+
+	CertificateFiles []CertificateFile
+	// Progress, if set, is told which step is running.
+	Progress func(step string)
+}
+
+// CertificateFile is a PEM file whose validity period is checked.
+type CertificateFile struct {
+	Setting     string // names it in findings, such as "--etcd-ca"
+	Path        string // if empty, nothing is checked
+	Authorities bool   // see Certificate
+}
+
+// Examine checks a deployment and returns its findings, sorted by area. A component that fails
+// is a finding; the only error is that of ctx. It changes no data: its only writes are etcd leases
+// without keys, and conditional puts that object storage is expected to reject.
+func Examine(ctx context.Context, t Target, o Options) (Report, error) {
+	e := &examination{Options: o, target: t}
+	e.run(ctx)
+	if err := ctx.Err(); err != nil {
+		return nil, err
+	}
+	return e.report.Sorted(), nil
+}
+
+// examination is the state of one Examine.
+type examination struct {
+	Options
+	target  Target // its Store is set to nil if that is unavailable
+	report  Report
+	clocks  Clocks
+	dataset int64 // bytes of the largest node
+}
+
+func (e *examination) run(ctx context.Context) {
+	e.step("checking etcd")
+	etcd := e.lookAtEtcd(ctx)
+	e.step("checking object storage")
+	store := e.lookAtStore(ctx)
+	if store.Err != nil {
+		e.target.Store = nil
+	}
+	store.Judge(&e.report)
+	if etcd.Err == nil {
+		etcd.HeadLimit, etcd.Err = e.examineShards(ctx)
+	}
+	etcd.Judge(&e.report)
+	if etcd.Err != nil {
+		e.report.Add(Unchecked, AreaNodes, "nodes, limits, log and snapshots", "Run doctor again when etcd is available.")
+	}
+	e.clocks.Judge(&e.report)
+	e.examineCertificateFiles()
+
+	const etcdLogFiles = 1 << 30 // in addition to its database
+	e.examineDisk(e.TempDir, "temporary snapshot files", e.dataset)
+	e.examineDisk(e.EtcdDir, "etcd", max(0, etcd.Space.Quota-etcd.Space.Size)+etcdLogFiles)
+	e.examineDisk(e.DevDir, "redoubt dev", e.dataset+etcdLogFiles)
+}
+
+func (e *examination) step(format string, args ...any) {
+	if e.Progress != nil {
+		e.Progress(fmt.Sprintf(format, args...))
+	}
+}
+
+// anyShard is the shard through which etcd and object storage as a whole are probed.
+func (e *examination) anyShard() admin.Shard { return e.target.Shard(e.Shards.Shard) }
+
+func (e *examination) examineDisk(path, purpose string, need int64) {
+	if path == "" {
+		return
+	}
+	var fs unix.Statfs_t
+	err := unix.Statfs(path, &fs)
+	Disk{Path: path, For: purpose, Err: err, Free: int64(fs.Bavail) * int64(fs.Bsize), Need: need}.Judge(&e.report)
+}
+
+// briefly bounds the wait for one component.
+func briefly(ctx context.Context) (context.Context, context.CancelFunc) {
+	return context.WithTimeoutCause(ctx, componentTimeout, fmt.Errorf("no answer within %v", componentTimeout))
+}

@@ -1,0 +1,106 @@
+package doctor
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/redoubtdb/redoubt/etcdfence"
+	"github.com/redoubtdb/redoubt/internal/app/admin"
+	"github.com/redoubtdb/redoubt/s3segments"
+	"github.com/redoubtdb/redoubt/snapshot"
+)
+
+func (e *examination) lookAtStore(ctx context.Context) Store {
+	e.examineServers(ctx, e.target.StoreEndpoint)
+	if e.target.StoreErr != nil {
+		return Store{URL: e.target.StoreURL, Err: e.target.StoreErr}
+	}
+	store := e.target.Store
+	ctx, cancel := briefly(ctx)
+	defer cancel()
+	facts := Store{URL: store.URL("")}
+	clock := Clock{Of: "object storage", Asked: time.Now(), Step: time.Second}
+	clock.Said, facts.Err = store.Clock(ctx)
+	clock.Answered = time.Now()
+	e.clocks = append(e.clocks, clock)
+	if facts.Err != nil {
+		if outage, away := store.Outage(); away {
+			facts.Err = errors.New(outage.Reason())
+		}
+		facts.Err = cmp.Or(context.Cause(ctx), facts.Err)
+		return facts
+	}
+	segments := e.anyShard().Segments()
+	if owner, err := segments.Owner(ctx); owner == nil {
+		facts.Conditions = cmp.Or(err, ErrNoOwner)
+	} else {
+		facts.Conditions = segments.CheckConditions(ctx, *owner)
+	}
+	facts.Rules, facts.RulesErr = store.HarmfulRules(ctx)
+	return facts
+}
+
+// examineData looks at what is stored of a shard.
+func (e *examination) examineData(ctx context.Context, shard int, st etcdfence.State, nodes []etcdfence.NodeInfo) {
+	if e.target.Store == nil {
+		e.report.Add(Unchecked, AreaLog, fmt.Sprintf("log and snapshots of shard %d", shard), "Run doctor again when object storage is available.")
+		return
+	}
+	e.step("reading the log of shard %d", shard)
+	log := Log{Shard: shard, Err: e.target.Shard(shard).CheckOwner(ctx)}
+	if log.Err == nil {
+		if !st.Initialized {
+			return
+		}
+		e.examineSnapshots(ctx, shard, st.Tail)
+		log.Err = e.lookAtLog(ctx, shard, st.Sealed.Seq, nodes, &log)
+	}
+	switch {
+	case errors.Is(log.Err, s3segments.ErrNotOwner), errors.Is(log.Err, snapshot.ErrOtherHistory):
+		log.Foreign, log.Err = log.Err, nil
+	case admin.IsMissingOrDamaged(log.Err) && !errors.Is(log.Err, s3segments.ErrNotFound): // not one that was cleaned up meanwhile
+		log.Damage, log.Err = append(log.Damage, log.Err.Error()), nil
+	}
+	log.Judge(&e.report)
+}
+
+// lookAtLog makes the checks of a node that starts, of a primary and of `wal verify`.
+func (e *examination) lookAtLog(ctx context.Context, shard int, sealed uint64, nodes []etcdfence.NodeInfo, log *Log) error {
+	s := e.target.Shard(shard)
+	if err := e.target.Snapshots().CheckHistory(ctx, shard, s.Fence()); err != nil {
+		return err
+	}
+	missing, err := s.FindLoss(ctx, sealed, nodes)
+	if missing != nil {
+		log.Missing = missing.String()
+	}
+	if err != nil || missing != nil || e.Quick {
+		return err
+	}
+	r, err := s.VerifyLog(ctx, func(entry, last uint64) { e.step("reading the log, entry %d of %d", entry, last) })
+	log.Walked, log.Entries = true, r.Entries
+	for _, f := range r.Findings {
+		log.Damage = append(log.Damage, f.Object+": "+f.Problem)
+	}
+	return err
+}
+
+func (e *examination) examineSnapshots(ctx context.Context, shard int, tail uint64) {
+	facts := Snapshot{Shard: shard, Behind: tail, MaxAge: e.MaxSnapshotAge}
+	all, err := e.target.Snapshots().List(ctx)
+	if newest := admin.NewestSnapshot(all, shard); newest != nil {
+		facts.Name, facts.Age, facts.Behind = newest.Name, time.Since(newest.AsOf), tail-min(tail, newest.Seq)
+	} else if owner, ownerErr := e.target.Shard(shard).Segments().Owner(ctx); owner != nil {
+		facts.Age = time.Since(owner.Time)
+	} else {
+		err = cmp.Or(err, ownerErr, ErrNoOwner)
+	}
+	if err != nil {
+		e.report.Add(Unchecked, AreaSnapshots, err.Error(), "Check the snapshots with `redoubt snapshot ls`.")
+		return
+	}
+	facts.Judge(&e.report)
+}

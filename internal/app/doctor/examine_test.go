@@ -1,0 +1,89 @@
+package doctor
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/redis/go-redis/v9"
+	clientv3 "go.etcd.io/etcd/client/v3"
+	"go.uber.org/zap"
+
+	"github.com/redoubtdb/redoubt/etcdfence"
+	"github.com/redoubtdb/redoubt/internal/app/admin"
+	"github.com/redoubtdb/redoubt/internal/app/dev"
+	"github.com/redoubtdb/redoubt/s3segments"
+)
+
+// Examine needs only clients: no logger, keys or callbacks other than DialNode. When one
+// component is unavailable, it still checks the others.
+func TestExamine(t *testing.T) {
+	dir := t.TempDir()
+	d, err := dev.Start(t.Context(), dev.Config{Dir: dir})
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { d.Close() })
+	at := d.Endpoints()
+	etcd, err := clientv3.New(clientv3.Config{Endpoints: at.Etcd, Logger: zap.NewNop()})
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { etcd.Close() })
+	store, err := s3segments.OpenStore(t.Context(), at.StoreConfig())
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { store.Close() })
+	healthy := Target{
+		Cluster: admin.Cluster{Name: at.Cluster, Etcd: etcd, Store: store}, EtcdURLs: at.Etcd,
+		DialNode: func(n etcdfence.NodeInfo) (*redis.Client, error) {
+			return redis.NewClient(&redis.Options{Addr: n.Address}), nil
+		},
+	}
+	options := Options{DevDir: dir, MaxSnapshotAge: time.Hour, LeaseTTL: etcdfence.DefaultLeaseTTL}
+	noEtcd, noStore := healthy, healthy
+	noEtcd.Etcd, noEtcd.EtcdErr = nil, errors.New("bad certificate")
+	noStore.Store, noStore.StoreErr = nil, errors.New("bad URL")
+
+	for name, c := range map[string]struct {
+		target Target
+		want   []Finding
+	}{
+		"healthy": {healthy, []Finding{
+			{Level: OK, Area: AreaEtcd, Text: "1 of 1 members"}, {Level: OK, Area: AreaStore, Text: "conditional writes"},
+			{Level: Warning, Area: AreaNodes, Text: "no replica"}, {Level: OK, Area: AreaLog, Text: "entries read: 1"},
+			{Level: OK, Area: AreaSnapshots, Text: "no snapshot yet"}, {Level: OK, Area: AreaClocks, Text: "3 read"},
+		}},
+		"without etcd": {noEtcd, []Finding{
+			{Level: Problem, Area: AreaEtcd, Text: "bad certificate"}, {Level: OK, Area: AreaStore, Text: "conditional writes"}, {Level: Unchecked, Area: AreaNodes},
+		}},
+		"without object storage": {noStore, []Finding{
+			{Level: OK, Area: AreaEtcd, Text: "1 of 1 members"}, {Level: Problem, Area: AreaStore, Text: "bad URL"}, {Level: Unchecked, Area: AreaLog},
+		}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			report, err := Examine(t.Context(), c.target, options)
+			if err != nil {
+				t.Fatal(err)
+			}
+			for _, want := range c.want {
+				if !slices.ContainsFunc(report, func(f Finding) bool {
+					return f.Level == want.Level && f.Area == want.Area && strings.Contains(f.Text, want.Text)
+				}) {
+					t.Errorf("no finding like %q in %q", want, report)
+				}
+			}
+		})
+	}
+
+	canceled, cancel := context.WithCancel(t.Context())
+	cancel()
+	if report, err := Examine(canceled, healthy, options); !errors.Is(err, context.Canceled) {
+		t.Errorf("a canceled examination returns %q, %v", report, err)
+	}
+}
