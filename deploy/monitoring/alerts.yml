@@ -1,12 +1,13 @@
-# Prometheus rules for Redoubt. docs/MONITORING.md says how to install them.
+# Prometheus rules for Redoubt. docs/operating/monitoring.md explains how to install them and has a
+# runbook for each alert.
 #
-# The names of the scrape jobs must contain "redoubt", and the metrics must keep their own
-# labels cluster and node. A label namespace, if there is one, keeps equally named clusters apart.
+# Scrape job names must contain "redoubt", and the metrics must keep their own cluster and node
+# labels. An optional namespace label distinguishes clusters that have the same name.
 groups:
   - name: redoubt
     interval: 15s
     rules:
-      # These two add the label shard. A node too old to tell its shard counts as shard 0.
+      # These two add the shard label. A node too old to report its shard counts as shard 0.
       - record: redoubt:role
         expr: |
           redoubt_role * on (job, instance, cluster, node) group_left (shard)
@@ -26,38 +27,41 @@ groups:
         annotations:
           summary: "Shard {{ $labels.shard }} of {{ $labels.cluster }} has no primary"
           description: >-
-            Run `redoubt doctor`. If etcd has no quorum, bring its members back; if no node runs, start
-            them. Do not restart nodes that still run. If etcd's disks are lost, see `redoubt recover
-            --help`.
+            Writes are unavailable. Do not restart running nodes. Run `redoubt doctor`. If etcd has no
+            quorum, restore its members. If no node is running, start the nodes.
+          runbook: docs/operating/monitoring.md#redoubtnoprimary
 
       - alert: RedoubtLogIncomplete
         expr: redoubt_sealed_log_missing_entries > 0
         labels: {severity: critical}
         annotations:
-          summary: "Object storage has lost part of the log of {{ $labels.cluster }}"
+          summary: "Part of the log of {{ $labels.cluster }} is missing from object storage"
           description: >-
-            Do not restart nodes. Stop whatever deletes objects, then save the data with the `redoubt
-            snapshot create --from-node` command that `redoubt status` prints.
+            Do not restart nodes: they could not load the data again. Stop whatever is deleting objects,
+            then run the `redoubt snapshot create --from-node` command that `redoubt status` prints.
+          runbook: docs/operating/monitoring.md#redoubtlogincomplete
 
       - alert: RedoubtWritesRefused
         expr: rate(redoubt_error_replies_total{error=~"LOGFULL|OOM"}[2m]) > 0
         for: 2m
         labels: {severity: critical}
         annotations:
-          summary: "Node {{ $labels.node }} of {{ $labels.cluster }} refuses writes with {{ $labels.error }}"
+          summary: "Node {{ $labels.node }} of {{ $labels.cluster }} is rejecting writes with {{ $labels.error }}"
           description: >-
-            For OOM, raise `maxmemory` or delete keys. For LOGFULL, bring object storage back or make
-            room in etcd; `redoubt doctor` says which.
+            For OOM, raise `maxmemory` or delete keys. For LOGFULL, run `redoubt doctor`, then restore
+            access to object storage or free up space in etcd.
+          runbook: docs/operating/monitoring.md#redoubtwritesrefused
 
       - alert: RedoubtEtcdFull
         expr: redoubt_etcd_full == 1
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: "etcd has no room for the log of {{ $labels.cluster }}"
+          summary: "etcd has no space for the log of {{ $labels.cluster }}"
           description: >-
-            Do not restart the primary. Raise `--quota-backend-bytes` member by member, then run `etcdctl
-            defrag --cluster` and `etcdctl alarm disarm`.
+            Do not restart the primary. Raise `--quota-backend-bytes` on one member at a time, then run
+            `etcdctl defrag --cluster` and `etcdctl alarm disarm`.
+          runbook: docs/operating/monitoring.md#redoubtetcdfull
 
       - alert: RedoubtHeadFilling
         expr: redoubt_head_bytes / redoubt_head_limit_bytes > 0.5
@@ -66,8 +70,9 @@ groups:
         annotations:
           summary: "The log head of {{ $labels.cluster }} is {{ $value | humanizePercentage }} full"
           description: >-
-            Writes stop when the head is full. Bring object storage back. If it works but is too slow,
-            raise `--segment-size` and `--head-limit`, or write less.
+            Writes fail when the log head is full. Restore access to object storage. If it is available but
+            too slow, raise `--segment-size` and `--head-limit`, or reduce the write load.
+          runbook: docs/operating/monitoring.md#redoubtheadfilling
 
       - alert: RedoubtTargetDown
         expr: up{job=~".*redoubt.*"} == 0
@@ -76,8 +81,9 @@ groups:
         annotations:
           summary: "Prometheus cannot scrape {{ $labels.instance }}"
           description: >-
-            Start the process; the end of its log says why it stopped. If it runs, look at the target's
-            error in Prometheus: from another machine it needs the token of `--metrics-token-file`.
+            If the process has exited, read the end of its log and restart it. If it is running, check the
+            target's error in Prometheus. Remote scrapes need the token from `--metrics-token-file`.
+          runbook: docs/operating/monitoring.md#redoubttargetdown
 
       - alert: RedoubtNoReplica
         expr: |
@@ -86,10 +92,11 @@ groups:
         for: 2m
         labels: {severity: warning}
         annotations:
-          summary: "Shard {{ $labels.shard }} of {{ $labels.cluster }} has no replica that could take over"
+          summary: "Shard {{ $labels.shard }} of {{ $labels.cluster }} has no replica to fail over to"
           description: >-
-            Start a node in another zone. No data is at risk, but a failover would have to wait for a
-            node to load. Silence this for clusters that are meant to have one node.
+            Start a node in another zone. No data is at risk, but a failover would have to wait for a node
+            to load. Silence this alert for single-node clusters.
+          runbook: docs/operating/monitoring.md#redoubtnoreplica
 
       - alert: RedoubtReplicaBehind
         expr: |
@@ -102,10 +109,11 @@ groups:
         for: 2m
         labels: {severity: warning}
         annotations:
-          summary: "Node {{ $labels.node }} of {{ $labels.cluster }} is behind its primary"
+          summary: "Node {{ $labels.node }} of {{ $labels.cluster }} is lagging behind the primary"
           description: >-
-            Check the replica's link to etcd and its processor use. Until it catches up, it serves old
+            Check the replica's connection to etcd and its CPU usage. Until it catches up, it serves stale
             data and cannot take over.
+          runbook: docs/operating/monitoring.md#redoubtreplicabehind
 
       - alert: RedoubtNodeLoading
         expr: redoubt_role == -1
@@ -114,8 +122,9 @@ groups:
         annotations:
           summary: "Node {{ $labels.node }} of {{ $labels.cluster }} is still loading"
           description: >-
-            See its progress in `INFO persistence`. If there is none, its log says what it waits for:
-            etcd, object storage or the master key. A new snapshot shortens later starts.
+            Check the progress in `INFO persistence`. If there is none, the log says whether the node is
+            waiting for etcd, object storage or the master key. A new snapshot shortens later starts.
+          runbook: docs/operating/monitoring.md#redoubtnodeloading
 
       - alert: RedoubtPrimaryFlapping
         expr: |
@@ -124,70 +133,76 @@ groups:
           ) > 4.5
         labels: {severity: warning}
         annotations:
-          summary: "Shard {{ $labels.shard }} of {{ $labels.cluster }} keeps changing its primary"
+          summary: "Shard {{ $labels.shard }} of {{ $labels.cluster }} is failing over repeatedly"
           description: >-
-            Primaries are losing their lease. Look for slow etcd disks (`redoubt doctor`), packet loss,
-            or nodes short of processor time. On a slow network, raise `--lease-ttl`.
+            Primaries are losing their lease. Check for slow etcd disks (`redoubt doctor`), packet loss and
+            CPU starvation. On a slow network, raise `--lease-ttl`.
+          runbook: docs/operating/monitoring.md#redoubtprimaryflapping
 
       - alert: RedoubtObjectStorageAway
         expr: redoubt_object_storage_up == 0
         for: 2m
         labels: {severity: warning}
         annotations:
-          summary: "Node {{ $labels.node }} of {{ $labels.cluster }} cannot use object storage"
+          summary: "Node {{ $labels.node }} of {{ $labels.cluster }} cannot access object storage"
           description: >-
-            Fix what `object_storage_error` in `INFO redoubt` names: network, credentials or bucket
-            policy. Do not restart nodes, which cannot load without it. Writes go on until the head is
-            full.
+            Do not restart nodes: they cannot load without object storage. Read `object_storage_error` in
+            `INFO redoubt`, and fix the network, credentials or bucket policy. Writes continue until the log
+            head is full.
+          runbook: docs/operating/monitoring.md#redoubtobjectstorageaway
 
       - alert: RedoubtEtcdFilling
         expr: redoubt_etcd_used_bytes / (redoubt_etcd_quota_bytes > 0) > 0.5
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "The etcd of {{ $labels.cluster }} is {{ $value | humanizePercentage }} full"
+          summary: "etcd for {{ $labels.cluster }} is {{ $value | humanizePercentage }} full"
           description: >-
-            Check that object storage takes the log and that nothing else uses this etcd. Its quota
-            should be four times the sum of all head limits.
+            Check that the log is being uploaded to object storage and that no other program uses this etcd.
+            The quota should be at least four times the sum of all head limits.
+          runbook: docs/operating/monitoring.md#redoubtetcdfilling
 
       - alert: RedoubtEtcdErrors
         expr: sum without (op) (rate(redoubt_etcd_errors_total[2m])) > 0
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "Node {{ $labels.node }} of {{ $labels.cluster }} has requests to etcd that fail"
+          summary: "Node {{ $labels.node }} of {{ $labels.cluster }} has failing etcd requests"
           description: >-
-            Run `redoubt doctor` on the node's machine to see which member does not answer, and bring
-            that one back.
+            Run `redoubt doctor` on the node's machine to find the member that does not answer, and restore
+            it.
+          runbook: docs/operating/monitoring.md#redoubtetcderrors
 
       - alert: RedoubtCommitsSlow
         expr: histogram_quantile(0.99, rate(redoubt_commit_latency_seconds_bucket[5m])) > 0.1
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "The slowest 1% of commits in {{ $labels.cluster }} take {{ $value | humanizeDuration }}"
+          summary: "The p99 commit latency of {{ $labels.cluster }} is {{ $value | humanizeDuration }}"
           description: >-
-            Check etcd's disks with `redoubt doctor`, then the network between its members. Writes above
-            1 MiB also wait for object storage.
+            Check etcd's disks with `redoubt doctor`, then the network between its members. Writes over 1
+            MiB also wait for object storage.
+          runbook: docs/operating/monitoring.md#redoubtcommitsslow
 
       - alert: RedoubtMemoryFilling
         expr: redoubt_dataset_bytes / (redoubt_maxmemory_bytes > 0) > 0.9 and redoubt_maxmemory_evicts == 0
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "Node {{ $labels.node }} of {{ $labels.cluster }} uses {{ $value | humanizePercentage }} of maxmemory"
+          summary: "Node {{ $labels.node }} of {{ $labels.cluster }} is using {{ $value | humanizePercentage }} of maxmemory"
           description: >-
-            Raise `maxmemory` on all nodes or delete keys, before writes are refused.
+            Raise `maxmemory` on all nodes or delete keys before writes start to fail.
+          runbook: docs/operating/monitoring.md#redoubtmemoryfilling
 
       - alert: RedoubtClientsNearLimit
         expr: redoubt_connected_clients / redoubt_max_clients > 0.9
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "Node {{ $labels.node }} of {{ $labels.cluster }} uses {{ $value | humanizePercentage }} of maxclients"
+          summary: "Node {{ $labels.node }} of {{ $labels.cluster }} is using {{ $value | humanizePercentage }} of maxclients"
           description: >-
-            Look for leaked connections with `CLIENT LIST`, or raise `maxclients` and the limit on open
-            files.
+            Look for leaked connections with `CLIENT LIST`, or raise `maxclients` and the open file limit.
+          runbook: docs/operating/monitoring.md#redoubtclientsnearlimit
 
       - alert: RedoubtSnapshotOld
         expr: |
@@ -201,28 +216,31 @@ groups:
         annotations:
           summary: "{{ $labels.cluster }} has had no snapshot for two days"
           description: >-
-            Run `redoubt snapshot create`. `snapshots_by` in `INFO redoubt` says who should have made
-            one. Nothing is lost, but starts get slower and the log keeps growing.
+            Run `redoubt snapshot create`. `snapshots_by` in `INFO redoubt` shows what should be taking
+            snapshots. No data is lost, but the log keeps growing and nodes start more slowly.
+          runbook: docs/operating/monitoring.md#redoubtsnapshotold
 
       - alert: RedoubtSnapshotsFailing
         expr: increase(redoubt_snapshot_failures_total[2h]) > 0 unless 0 <= redoubt_snapshot_age_seconds < 7200
         for: 15m
         labels: {severity: warning}
         annotations:
-          summary: "Node {{ $labels.node }} of {{ $labels.cluster }} fails to make snapshots"
+          summary: "Snapshots are failing on node {{ $labels.node }} of {{ $labels.cluster }}"
           description: >-
-            `redoubt status` shows the reason. If the node lacks memory or disk, run `redoubt snapshot
+            `redoubt status` shows the reason. If the node lacks memory or disk space, run `redoubt snapshot
             create` on another machine.
+          runbook: docs/operating/monitoring.md#redoubtsnapshotsfailing
 
       - alert: RedoubtCertificateExpiring
         expr: redoubt_tls_certificate_not_after_seconds - time() < 14 * 86400
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "Node {{ $labels.node }} of {{ $labels.cluster }} has a certificate that expires within 14 days"
+          summary: "The TLS certificate of node {{ $labels.node }} of {{ $labels.cluster }} expires within 14 days"
           description: >-
-            Replace the files; the node reads them without a restart. If a control plane issues them,
-            check that it and the host's agent run.
+            Replace the certificate files. The node reloads them without a restart. If a control plane
+            issues them, check that it and the host's agent are running.
+          runbook: docs/operating/monitoring.md#redoubtcertificateexpiring
 
       - alert: RedoubtAuditEventsDropped
         expr: increase(redoubt_audit_dropped_total[15m]) > 0
@@ -230,7 +248,8 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} dropped audit events"
           description: >-
-            Check that the audit destinations can be written to, and look for a flood of refused logins.
+            Check that the audit destinations are writable, and look for a flood of failed logins.
+          runbook: docs/operating/monitoring.md#redoubtauditeventsdropped
 
       - alert: RedoubtAgentUnregistered
         expr: redoubt_agent_registered == 0
@@ -239,36 +258,42 @@ groups:
         annotations:
           summary: "The agent at {{ $labels.instance }} is not registered in etcd"
           description: >-
-            Check the agent's link to etcd and its certificate; its log has the error. The control plane
-            takes the host for gone.
+            The control plane considers this host lost. Read the agent's log, and check its connection to
+            etcd and its certificate.
+          runbook: docs/operating/monitoring.md#redoubtagentunregistered
 
       - alert: RedoubtNodeCrashing
         expr: sum without (state) (max_over_time(redoubt_agent_nodes{state=~"backing-off|failed"}[3m])) > 0
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "A node of the agent at {{ $labels.instance }} does not stay up"
+          summary: "A node on the agent at {{ $labels.instance }} is crash looping"
           description: >-
-            Read `nodes/NAME/log` in the agent's directory. Usual causes are a bad parameter, a port in
-            use and too little memory.
+            Read `nodes/NAME/log` in the agent's directory. Common causes are an invalid parameter, a port
+            in use and too little memory.
+          runbook: docs/operating/monitoring.md#redoubtnodecrashing
 
       - alert: RedoubtClusterNotAvailable
         expr: group by (namespace, cluster) (redoubt_control_cluster_status{status!~"available|snapshotting"})
         for: 1h
         labels: {severity: warning}
         annotations:
-          summary: "The control plane has not finished with {{ $labels.cluster }}"
+          summary: "A control plane operation on {{ $labels.cluster }} is stuck or has failed"
           description: >-
-            `redoubt operation ls` and `redoubt event ls` show what it waits for, often a host with room.
+            Run `redoubt operation ls` and `redoubt event ls` to see what it is waiting for. Often no host
+            has enough capacity.
+          runbook: docs/operating/monitoring.md#redoubtclusternotavailable
 
       - alert: RedoubtControlJobsFailing
         expr: increase(redoubt_control_jobs_total{result="failed"}[15m]) > 0
         for: 20m
         labels: {severity: warning}
         annotations:
-          summary: "Jobs of kind {{ $labels.kind }} keep failing at {{ $labels.instance }}"
+          summary: "Control plane jobs of kind {{ $labels.kind }} keep failing at {{ $labels.instance }}"
           description: >-
-            Its log has the reason. Check its access to the bucket, and its memory and temporary disk.
+            Read the control plane's log. Check its access to the bucket, its memory and its temporary disk
+            space.
+          runbook: docs/operating/monitoring.md#redoubtcontroljobsfailing
 
       - alert: RedoubtFailover
         expr: |
@@ -277,7 +302,7 @@ groups:
           ) > 1
         labels: {severity: info}
         annotations:
-          summary: "Shard {{ $labels.shard }} of {{ $labels.cluster }} has a new primary"
+          summary: "Shard {{ $labels.shard }} of {{ $labels.cluster }} failed over to a new primary"
           description: >-
-            Nothing, if it was planned. Otherwise read the old primary's log. No acknowledged write was
-            lost.
+            No acknowledged write was lost. If the failover was not planned, read the old primary's log.
+          runbook: docs/operating/monitoring.md#redoubtfailover

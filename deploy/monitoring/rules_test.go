@@ -13,7 +13,12 @@ import (
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
 )
 
-const manual = "../../docs/MONITORING.md"
+const (
+	// manual is the page that lists every metric.
+	manual = "../../docs/reference/metrics.md"
+	// runbooks is the page with a section for each alert, relative to the repository's root.
+	runbooks = "docs/operating/monitoring.md"
+)
 
 func must(t *testing.T, err error) {
 	t.Helper()
@@ -47,9 +52,26 @@ func TestRules(t *testing.T) {
 func TestEveryAlertIsTestedAndExplained(t *testing.T) {
 	const name = `Redoubt[A-Z]\w+`
 	want := matches(name, read(t, "alerts.yml"))
-	for _, path := range []string{"testdata/alerts_test.yml", manual} {
+	for _, path := range []string{"testdata/alerts_test.yml", "../../" + runbooks} {
 		if got := matches(name, read(t, path)); len(got) == 0 || !slices.Equal(got, want) {
 			t.Errorf("%s has %v, the rules have %v", path, got, want)
+		}
+	}
+}
+
+func TestEveryAlertNamesItsRunbook(t *testing.T) {
+	page := read(t, "../../"+runbooks)
+	rules := strings.Split(read(t, "alerts.yml"), "- alert: ")[1:]
+	if len(rules) == 0 {
+		t.Fatal("alerts.yml has no alerts")
+	}
+	for _, rule := range rules {
+		name, _, _ := strings.Cut(rule, "\n")
+		if want := "runbook: " + runbooks + "#" + strings.ToLower(name) + "\n"; !strings.Contains(rule, want) {
+			t.Errorf("%s lacks the annotation %s", name, want)
+		}
+		if !strings.Contains(page, "\n### "+name+"\n") {
+			t.Errorf("%s has no section %s", runbooks, name)
 		}
 	}
 }

@@ -116,7 +116,7 @@ func program(t *testing.T, r release) {
 // provider uses the mirror with the settings that the manual shows.
 func provider(t *testing.T, r release) {
 	dir := t.TempDir()
-	_, settings, _ := strings.Cut(read(t, filepath.Join(testenv.Root(t), "docs", "RELEASES.md")), "```hcl\n")
+	_, settings, _ := strings.Cut(read(t, filepath.Join(testenv.Root(t), "docs", "operating", "install.md")), "```hcl\n")
 	settings, _, found := strings.Cut(settings, "```")
 	if !found {
 		t.Fatal("the page shows no settings for Terraform")
