@@ -4,6 +4,9 @@
 // crypto/sha256 takes as long to copy and pad as to hash, and each round waits for the one before.
 // Here messages are padded where they lie, and processors with x86's SHA extensions hash two at a time.
 // All others use crypto/sha256, which the tests compare with.
+//
+// With those extensions it halves the CPU time of a digest of small hashes: see BenchmarkDigestSmallHashes
+// in node/keyspace.
 package shortsha
 
 import (
