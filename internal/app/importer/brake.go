@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/redoubtdb/redoubt/internal/app/importer/wire"
+	"github.com/redoubtdb/redoubt/internal/base/respreply"
 )
 
 // brake is how a source is kept from taking writes during and after the switch.
@@ -54,7 +55,7 @@ func (a *attempt) chooseBrake(conn *wire.Conn, in wire.Info) (b brake, err error
 	case in.Int("number_of_cached_scripts") > 0:
 		return b, fmt.Errorf("%w: before Redis 6.2, scripts cannot be prevented from writing while the data is compared: %s", ErrSwitch, stopWriters)
 	default:
-		var r wire.Reply
+		var r respreply.Reply
 		r, err = conn.Do("CONFIG", "GET", "min-replicas-*")
 		if err == nil && r.Field("min-replicas-max-lag").Int() == 0 {
 			return b, fmt.Errorf("%w: before Redis 6.2, the importer stops writes with %s, which min-replicas-max-lag 0 disables: %s", ErrSwitch, minReplicas, stopWriters)

@@ -13,7 +13,7 @@ import (
 	"github.com/redoubtdb/redoubt/internal/app/importer/sink"
 	"github.com/redoubtdb/redoubt/internal/app/importer/spool"
 	"github.com/redoubtdb/redoubt/internal/app/importer/values"
-	"github.com/redoubtdb/redoubt/internal/app/importer/wire"
+	"github.com/redoubtdb/redoubt/internal/base/respreply"
 	"github.com/redoubtdb/redoubt/node/command"
 	"github.com/redoubtdb/redoubt/snapshot/rdb"
 )
@@ -46,7 +46,7 @@ func (a *attempt) follow(ctx context.Context, s *source) error {
 			return err
 		}
 	}
-	r := wire.NewReader(readerFunc(func(p []byte) (int, error) {
+	r := respreply.NewReader(readerFunc(func(p []byte) (int, error) {
 		if !f.partial && f.offset > f.sent && s.link.Stream.Empty() {
 			if err := f.flush(ctx); err != nil {
 				return 0, err
@@ -59,9 +59,9 @@ func (a *attempt) follow(ctx context.Context, s *source) error {
 		s.seen.Store(f.offset)
 		request, err := r.Next()
 		if err == nil && len(request.List) == 0 {
-			err = wire.ErrProtocol
+			err = respreply.ErrProtocol
 		}
-		if errors.Is(err, wire.ErrProtocol) {
+		if errors.Is(err, respreply.ErrProtocol) {
 			return refusef("its replication stream has no valid command at offset %d (%w); use --scan to copy without replication", f.offset, err)
 		}
 		if err != nil {

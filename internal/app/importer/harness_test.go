@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/redoubtdb/redoubt/internal/app/importer/wire"
+	"github.com/redoubtdb/redoubt/internal/base/respreply"
 	"github.com/redoubtdb/redoubt/internal/test/stores"
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
 )
@@ -70,7 +71,7 @@ func startSource(t *testing.T, build testenv.RedisBuild, args ...string) *peer {
 	return &peer{Server{Address: r.Addr}, t, r.Process()}
 }
 
-func show(r wire.Reply) string {
+func show(r respreply.Reply) string {
 	if r.Err != nil {
 		return r.Err.Error()
 	}

@@ -24,6 +24,7 @@ import (
 	"github.com/redoubtdb/redoubt/internal/app/importer/spool"
 	"github.com/redoubtdb/redoubt/internal/app/importer/wire"
 	"github.com/redoubtdb/redoubt/internal/base/backoff"
+	"github.com/redoubtdb/redoubt/internal/base/respreply"
 )
 
 const (
@@ -125,7 +126,7 @@ func psync(conn *wire.Conn, from Point) (Point, error) {
 			return Point{f[1], offset}, nil
 		}
 	}
-	return Point{}, fmt.Errorf("%w: unexpected reply to PSYNC: %.80q", wire.ErrProtocol, r.Text)
+	return Point{}, fmt.Errorf("%w: unexpected reply to PSYNC: %.80q", respreply.ErrProtocol, r.Text)
 }
 
 // announcedPort is 0, or -1 if a Sentinel may be watching the source. Sentinel lists a replica with port 0 until
@@ -225,7 +226,7 @@ func (l *Link) reconnect(ctx context.Context, dial wire.Dialer) error {
 }
 
 // transfer copies a snapshot, and the mark that ends a diskless one.
-func transfer(w io.Writer, r *wire.Reader) error {
+func transfer(w io.Writer, r *respreply.Reader) error {
 	line, err := r.Line()
 	if err != nil {
 		return err

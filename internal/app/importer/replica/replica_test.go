@@ -6,7 +6,7 @@ import (
 	"testing"
 	"testing/iotest"
 
-	"github.com/redoubtdb/redoubt/internal/app/importer/wire"
+	"github.com/redoubtdb/redoubt/internal/base/respreply"
 )
 
 func TestAbsolute(t *testing.T) {
@@ -30,7 +30,7 @@ func TestTransfer(t *testing.T) {
 		"$5\r\ndata": "", "$EOF:" + mark + "\r\ndata." + mark[1:]: "", "-ERR no\r\n": "",
 	} {
 		var got strings.Builder
-		err := transfer(&got, wire.NewReader(iotest.OneByteReader(strings.NewReader(sent))))
+		err := transfer(&got, respreply.NewReader(iotest.OneByteReader(strings.NewReader(sent))))
 		if (err != nil) != (want == "") || err == nil && got.String() != want {
 			t.Errorf("%q: %q, %v", sent, got.String(), err)
 		}

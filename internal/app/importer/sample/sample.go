@@ -13,6 +13,7 @@ import (
 	"github.com/cespare/xxhash/v2"
 
 	"github.com/redoubtdb/redoubt/internal/app/importer/wire"
+	"github.com/redoubtdb/redoubt/internal/base/respreply"
 	"github.com/redoubtdb/redoubt/node/hyperloglog"
 )
 
@@ -131,7 +132,7 @@ func plan(source *wire.Conn, keys []string, o Options) ([][][]string, error) {
 }
 
 // members are the questions about what a scan has found in a set or hash.
-func members(scan, key string, found []wire.Reply, o Options) (q [][]string) {
+func members(scan, key string, found []respreply.Reply, o Options) (q [][]string) {
 	for i, m := range found[:min(len(found), 2*elements)] {
 		switch {
 		case scan == "SSCAN":
@@ -147,7 +148,7 @@ func members(scan, key string, found []wire.Reply, o Options) (q [][]string) {
 }
 
 // judge names what differs in the answers about one key, "" if nothing.
-func judge(questions [][]string, want, got []wire.Reply, slack int64, o Options) string {
+func judge(questions [][]string, want, got []respreply.Reply, slack int64, o Options) string {
 	const never, absent = -1, -2
 	fading := false // what is asked about expires about now, so one server may have it and the other not
 	for i, q := range questions {
@@ -174,10 +175,10 @@ func judge(questions [][]string, want, got []wire.Reply, slack int64, o Options)
 }
 
 // digest sums up the answer to a command.
-func digest(command string, r wire.Reply) uint64 {
+func digest(command string, r respreply.Reply) uint64 {
 	h := xxhash.New()
-	var add func(wire.Reply)
-	add = func(r wire.Reply) {
+	var add func(respreply.Reply)
+	add = func(r respreply.Reply) {
 		fmt.Fprintf(h, "%t %d %d %s", r.Null, len(r.List), len(r.Text), r.Text)
 		for _, e := range r.List {
 			add(e)

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/redoubtdb/redoubt/internal/app/importer/wire"
+	"github.com/redoubtdb/redoubt/internal/base/respreply"
 	"github.com/redoubtdb/redoubt/node/keyspace"
 	"github.com/redoubtdb/redoubt/snapshot/rdb"
 )
@@ -30,7 +31,7 @@ type Fetched struct {
 // up the server for as long as a large value takes.
 func (f *Fetcher) Fetch(ks *keyspace.Keyspace, keys []string, piecewise bool) (Fetched, error) {
 	got := Fetched{DB: ks.NewDB()}
-	var dumps []wire.Reply
+	var dumps []respreply.Reply
 	var err error
 	if !f.noDump && !piecewise {
 		if dumps, err = f.Conn.All(wire.ForKeys(keys, "DUMP")...); wire.Refused(err) {
@@ -66,7 +67,7 @@ func (f *Fetcher) Fetch(ks *keyspace.Keyspace, keys []string, piecewise bool) (F
 }
 
 func (f *Fetcher) expiry(db *keyspace.DB, keys []string) (slack int64, err error) {
-	var times []wire.Reply
+	var times []respreply.Reply
 	var since int64
 	if !f.noExpireTime {
 		times, err = f.Conn.All(wire.ForKeys(keys, "PEXPIRETIME")...)

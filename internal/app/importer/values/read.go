@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/redoubtdb/redoubt/internal/app/importer/wire"
+	"github.com/redoubtdb/redoubt/internal/base/respreply"
 	"github.com/redoubtdb/redoubt/node/keyspace"
 	"github.com/redoubtdb/redoubt/snapshot/rdb"
 )
@@ -23,7 +24,7 @@ type reader struct {
 	err  error
 }
 
-func (r *reader) do(args ...string) (reply wire.Reply) {
+func (r *reader) do(args ...string) (reply respreply.Reply) {
 	if r.err == nil {
 		reply, r.err = r.conn.Do(args...)
 	}
@@ -52,7 +53,7 @@ func read(conn *wire.Conn, db *keyspace.DB, key string) error {
 		db.DeleteIfEmpty(name)
 	case "set":
 		s, _ := db.SetForWrite(name)
-		r.scan("SSCAN", func(found wire.Reply) {
+		r.scan("SSCAN", func(found respreply.Reply) {
 			for _, member := range found.List {
 				s.Add(member.Text)
 			}
@@ -60,7 +61,7 @@ func read(conn *wire.Conn, db *keyspace.DB, key string) error {
 		db.DeleteIfEmpty(name)
 	case "zset":
 		z, _ := db.ZSetForWrite(name)
-		r.scan("ZSCAN", func(found wire.Reply) {
+		r.scan("ZSCAN", func(found respreply.Reply) {
 			for i := 0; i < len(found.List) && r.err == nil; i += 2 {
 				var score float64
 				score, r.err = strconv.ParseFloat(found.At(i+1).String(), 64)
@@ -70,7 +71,7 @@ func read(conn *wire.Conn, db *keyspace.DB, key string) error {
 		db.DeleteIfEmpty(name)
 	case "hash":
 		h, _ := db.HashForWrite(name)
-		r.scan("HSCAN", func(found wire.Reply) { r.fields(h, found) })
+		r.scan("HSCAN", func(found respreply.Reply) { r.fields(h, found) })
 		db.DeleteIfEmpty(name)
 	case "stream":
 		s, _ := db.StreamForWrite(name)
@@ -78,14 +79,14 @@ func read(conn *wire.Conn, db *keyspace.DB, key string) error {
 	default:
 		return &rdb.UnsupportedError{Skipped: rdb.Skipped{What: fmt.Sprintf("values of the type %.40q", kind), Key: name}}
 	}
-	if code := wire.Code(r.err); code == "WRONGTYPE" || code == "NOGROUP" || r.err == wire.Error("ERR no such key") {
+	if code := wire.Code(r.err); code == "WRONGTYPE" || code == "NOGROUP" || r.err == respreply.Error("ERR no such key") {
 		db.Delete(name)
 		return nil
 	}
 	return r.err
 }
 
-func (r *reader) scan(command string, each func(found wire.Reply)) {
+func (r *reader) scan(command string, each func(found respreply.Reply)) {
 	for cursor := "0"; r.err == nil; {
 		reply := r.do(command, r.key, cursor, "COUNT", strconv.Itoa(page))
 		each(reply.At(1))
@@ -95,7 +96,7 @@ func (r *reader) scan(command string, each func(found wire.Reply)) {
 	}
 }
 
-func (r *reader) fields(h *keyspace.Hash, found wire.Reply) {
+func (r *reader) fields(h *keyspace.Hash, found respreply.Reply) {
 	if len(found.List) == 0 {
 		return
 	}
@@ -119,13 +120,13 @@ func (r *reader) fields(h *keyspace.Hash, found wire.Reply) {
 }
 
 // streamID is 0-0 for what a server does not tell.
-func streamID(r wire.Reply) (id keyspace.StreamID) {
+func streamID(r respreply.Reply) (id keyspace.StreamID) {
 	_, _ = fmt.Sscanf(r.String(), "%d-%d", &id.MS, &id.Seq)
 	return id
 }
 
 // byID walks over rows that begin with a stream's ID.
-func byID(ask func(from, count string) wire.Reply, each func(keyspace.StreamID, wire.Reply)) {
+func byID(ask func(from, count string) respreply.Reply, each func(keyspace.StreamID, respreply.Reply)) {
 	for from, more := (keyspace.StreamID{}), true; more; {
 		rows := ask(from.String(), strconv.Itoa(page)).List
 		for _, row := range rows {
@@ -138,8 +139,8 @@ func byID(ask func(from, count string) wire.Reply, each func(keyspace.StreamID, 
 }
 
 func (r *reader) stream(s *keyspace.Stream) {
-	byID(func(from, count string) wire.Reply { return r.do("XRANGE", r.key, from, "+", "COUNT", count) },
-		func(id keyspace.StreamID, row wire.Reply) {
+	byID(func(from, count string) respreply.Reply { return r.do("XRANGE", r.key, from, "+", "COUNT", count) },
+		func(id keyspace.StreamID, row respreply.Reply) {
 			var fields [][]byte
 			for _, f := range row.At(1).List {
 				fields = append(fields, f.Text)
@@ -164,8 +165,8 @@ func (r *reader) stream(s *keyspace.Stream) {
 		for _, c := range r.do("XINFO", "CONSUMERS", r.key, name).List {
 			g.CreateConsumer(c.Field("name").Text, now-c.Field("idle").Int())
 		}
-		byID(func(from, count string) wire.Reply { return r.do("XPENDING", r.key, name, from, "+", count) },
-			func(id keyspace.StreamID, row wire.Reply) {
+		byID(func(from, count string) respreply.Reply { return r.do("XPENDING", r.key, name, from, "+", count) },
+			func(id keyspace.StreamID, row respreply.Reply) {
 				c, _ := g.CreateConsumer(row.At(1).Text, now)
 				g.Assign(id, c, time.Now().UnixMilli()-row.At(2).Int(), row.At(3).Int())
 			})

@@ -13,24 +13,29 @@ import (
 	"time"
 
 	"github.com/tidwall/redcon"
+
+	"github.com/redoubtdb/redoubt/internal/base/respreply"
 )
 
 // silence is how long a read or write may make no progress; Redis's repl-timeout is the same.
 const silence = time.Minute
+
+// writeChunk is how many bytes are written under one deadline.
+const writeChunk = 1 << 20
 
 // Dialer makes a connection that is logged in and ends with ctx.
 type Dialer func(ctx context.Context) (*Conn, error)
 
 // Conn is a connection to a server. One goroutine may write while another reads.
 type Conn struct {
-	*Reader
+	*respreply.Reader
 	nc   net.Conn
 	stop func() bool
 }
 
 // NewConn takes nc over, and closes it when ctx ends.
 func NewConn(ctx context.Context, nc net.Conn) *Conn {
-	return &Conn{Reader: NewReader(patient{nc}), nc: nc, stop: context.AfterFunc(ctx, func() { nc.Close() })}
+	return &Conn{Reader: respreply.NewReader(patient{nc}), nc: nc, stop: context.AfterFunc(ctx, func() { nc.Close() })}
 }
 
 type patient struct{ net.Conn }
@@ -48,7 +53,7 @@ func (c *Conn) Close() {
 
 // SendBytes writes what is encoded already.
 func (c *Conn) SendBytes(b []byte) error {
-	for piece := range slices.Chunk(b, step) {
+	for piece := range slices.Chunk(b, writeChunk) {
 		_ = c.nc.SetWriteDeadline(time.Now().Add(silence)) // fails only where Write does
 		if _, err := c.nc.Write(piece); err != nil {
 			return err
@@ -70,18 +75,18 @@ func (c *Conn) Send(commands ...[]string) error {
 }
 
 // Do runs a command. An error reply is its error.
-func (c *Conn) Do(args ...string) (Reply, error) {
+func (c *Conn) Do(args ...string) (respreply.Reply, error) {
 	replies, err := c.Pipe(args)
 	if err != nil {
-		return Reply{}, err
+		return respreply.Reply{}, err
 	}
 	return replies[0], replies[0].Err
 }
 
 // Pipe runs commands in one round trip. Error replies are among the replies.
-func (c *Conn) Pipe(commands ...[]string) ([]Reply, error) {
+func (c *Conn) Pipe(commands ...[]string) ([]respreply.Reply, error) {
 	err := c.Send(commands...)
-	replies := make([]Reply, len(commands))
+	replies := make([]respreply.Reply, len(commands))
 	for i := 0; i < len(replies) && err == nil; i++ {
 		replies[i], err = c.Next()
 	}
@@ -89,7 +94,7 @@ func (c *Conn) Pipe(commands ...[]string) ([]Reply, error) {
 }
 
 // All is Pipe that fails with the first error reply.
-func (c *Conn) All(commands ...[]string) ([]Reply, error) {
+func (c *Conn) All(commands ...[]string) ([]respreply.Reply, error) {
 	replies, err := c.Pipe(commands...)
 	for i := 0; i < len(replies) && err == nil; i++ {
 		err = replies[i].Err

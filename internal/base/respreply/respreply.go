@@ -1,20 +1,29 @@
-package wire
+// Package respreply reads RESP2 values from a server: replies, and the commands of a replication stream.
+//
+// A line ends with CRLF or a bare LF. Empty lines before a value are skipped, because a Redis primary
+// sends them as keep-alives while it prepares a transfer.
+//
+// The server is not trusted. A line is limited to 64 KiB and nesting to 16 levels, and a declared
+// length reserves at most 1 MiB before its data arrives, so memory use is proportional to the bytes
+// received. Malformed input yields ErrProtocol.
+package respreply
 
 import (
 	"bufio"
+	"bytes"
 	"errors"
 	"fmt"
 	"io"
 	"slices"
 	"strconv"
-	"strings"
 
 	"github.com/redoubtdb/redoubt/internal/base/printable"
 )
 
 const (
+	maxLine  = 64 << 10
 	maxDepth = 16
-	// step is the most memory that is reserved on the word of a length alone.
+	// step is the most memory that is reserved for a declared length before its data arrives.
 	step = 1 << 20
 )
 
@@ -25,22 +34,6 @@ var ErrProtocol = errors.New("not the Redis protocol")
 type Error string
 
 func (e Error) Error() string { return printable.Line(string(e)) }
-
-// Code is the first word of the error reply in err, "" if it holds none.
-func Code(err error) string {
-	e, _ := errors.AsType[Error](err)
-	code, _, _ := strings.Cut(string(e), " ")
-	return code
-}
-
-// Refused tells whether err is a reply that asking again will not change.
-func Refused(err error) bool {
-	switch Code(err) {
-	case "", "LOADING", "BUSY", "TRYAGAIN", "MASTERDOWN", "NOMASTERLINK", "CLUSTERDOWN", "MOVED", "ASK", "READONLY", "LOGFULL", "FENCED", "UNBLOCKED":
-		return false
-	}
-	return !strings.Contains(err.Error(), "max number of clients") && !strings.Contains(err.Error(), "BGSAVE failed")
-}
 
 // Reply is a value of RESP2.
 type Reply struct {
@@ -85,21 +78,20 @@ type Reader struct {
 }
 
 // NewReader returns a Reader of r.
-func NewReader(r io.Reader) *Reader { return &Reader{Reader: bufio.NewReaderSize(r, 64<<10)} }
+func NewReader(r io.Reader) *Reader { return &Reader{Reader: bufio.NewReaderSize(r, maxLine)} }
 
-// Line reads the next line, valid until the next read. It passes over the empty lines by which a
-// server that prepares a transfer shows that it is alive.
+// Line returns the next non-empty line without its ending. The result is valid until the next read.
 func (r *Reader) Line() ([]byte, error) {
 	for {
 		line, err := r.ReadSlice('\n')
 		r.Taken += int64(len(line))
 		switch {
 		case errors.Is(err, bufio.ErrBufferFull):
-			return nil, fmt.Errorf("%w: a line has no end", ErrProtocol)
+			return nil, fmt.Errorf("%w: a line is longer than %d bytes", ErrProtocol, maxLine)
 		case err != nil:
 			return nil, err
 		case len(line) > 2:
-			return line[:len(line)-2], nil
+			return bytes.TrimSuffix(line[:len(line)-1], []byte("\r")), nil
 		}
 	}
 }
@@ -122,7 +114,7 @@ func (r *Reader) value(depth int) (Reply, error) {
 	n, err := strconv.Atoi(string(line[1:]))
 	switch {
 	case err != nil || n < -1 || kind != '$' && kind != '*' || depth > maxDepth:
-		return Reply{}, fmt.Errorf("%w: it says %.40q", ErrProtocol, line)
+		return Reply{}, fmt.Errorf("%w: unexpected line %.40q", ErrProtocol, line)
 	case n == -1:
 		return Reply{Null: true}, nil
 	case kind == '$':
