@@ -155,8 +155,8 @@ func TestRecordsAreKeptUntilReclaim(t *testing.T) {
 				t.Fatalf("before Reclaim key and value are %q and %q", k, v)
 			}
 			checkKeyspace(t, ks) // reclaims
-			if poisoned := k[0] != key[0] || v[len(v)-1] != value[len(v)-1]; poisoned != raceEnabled {
-				t.Errorf("after Reclaim the record is overwritten: %v, want %v", poisoned, raceEnabled)
+			if poisoned := k[0] != key[0] || v[len(v)-1] != value[len(v)-1]; poisoned != arena.Poisoning() {
+				t.Errorf("after Reclaim the record is overwritten: %v, want %v", poisoned, arena.Poisoning())
 			}
 			runtime.KeepAlive(ks)
 		})

@@ -13,7 +13,7 @@
 // deleted. The owner calls Reclaim when nobody can hold a reference to what was freed
 // before. Who never calls it keeps all memory until Close.
 //
-// In a build for the race detector Reclaim overwrites what was freed, so that a
+// With the race detector or PoisonFlag, Reclaim overwrites what was freed, so that a
 // reference which was kept too long shows in tests.
 //
 // # Layout

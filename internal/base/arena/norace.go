@@ -2,4 +2,4 @@
 
 package arena
 
-const poisoning = false
+const raceEnabled = false

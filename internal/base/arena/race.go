@@ -2,4 +2,4 @@
 
 package arena
 
-const poisoning = true
+const raceEnabled = true

@@ -1,5 +1,0 @@
-//go:build !race
-
-package keyspace
-
-const raceEnabled = false
