@@ -1,6 +1,6 @@
 # Everything a contributor runs; `make` alone lists it.
 .DEFAULT_GOAL := help
-.PHONY: help tools build check test quick soak migration faults hostile compat frameworks fuzz bench kube dist test-dist walk clean
+.PHONY: help tools build check test test-all quick soak migration faults hostile compat frameworks fuzz bench kube dist test-dist walk clean
 
 # Options of the targets below.
 N ?= $(if $(filter compat,$(MAKECMDGOALS)),1000,200)
@@ -18,18 +18,21 @@ build bench faults soak migration test-dist: export GOFLAGS += -trimpath
 help: ## this list
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  make %-10s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
 
-tools: ## install and build what the tests need (Debian packages, etcd, versitygw, staticcheck, nfpm, helm, the AWS provider's schema)
+tools: ## install what make test-all needs (Debian packages, etcd, versitygw, linters, Terraform, Helm, other Redis versions)
 	@scripts/bootstrap
 
 build: ## build bin/redoubt
 	go build -o bin/redoubt ./cmd/redoubt
 
-check: tools ## format, go vet, staticcheck, govulncheck
+check: tools ## format, go vet, staticcheck, shellcheck, eslint, govulncheck
 	@scripts/check
 	@scripts/vulncheck
 
-test: ## all checks and tests; installs what is missing first
-	@scripts/test
+test: ## static checks and the core tests; needs Go, git and make, and installs the rest
+	@scripts/test core
+
+test-all: ## make test, then every other test: Terraform, other servers, clients, browser, Helm, packages, fault campaigns
+	@scripts/test all
 
 quick: ## the tests that start no other program, in little more than a minute
 	@scripts/test quick

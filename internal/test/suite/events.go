@@ -1,0 +1,72 @@
+package main
+
+import (
+	"bufio"
+	"encoding/json"
+	"fmt"
+	"io"
+	"maps"
+	"slices"
+	"strings"
+)
+
+// An outcome is what one run of go test -json reported.
+type outcome struct {
+	seconds map[string]float64 // of each test and subtest that ended, in whatever way
+	skipped []string
+	cached  bool
+	output  string // of the build, the package, and the tests that failed or never ended
+}
+
+// readEvents reads r to its end. It keeps lines that are not events as output.
+func readEvents(r io.Reader) outcome {
+	o := outcome{seconds: map[string]float64{}}
+	var kept strings.Builder
+	running := map[string][]string{}
+	for lines := bufio.NewReader(r); ; {
+		line, err := lines.ReadBytes('\n')
+		var e struct {
+			Action, Test, Output string
+			Elapsed              float64
+		}
+		switch {
+		case json.Unmarshal(line, &e) != nil:
+			kept.Write(line)
+		case e.Test == "":
+			o.cached = o.cached || strings.Contains(e.Output, "\t(cached)")
+			kept.WriteString(e.Output)
+		case e.Action == "output":
+			running[e.Test] = append(running[e.Test], e.Output)
+		case e.Action == "pass" || e.Action == "fail" || e.Action == "skip":
+			if e.Action == "fail" {
+				kept.WriteString(strings.Join(running[e.Test], ""))
+			}
+			if e.Action == "skip" && !slices.Contains(o.skipped, e.Test) {
+				o.skipped = append(o.skipped, e.Test)
+			}
+			o.seconds[e.Test] += e.Elapsed
+			delete(running, e.Test)
+		}
+		if err != nil {
+			break
+		}
+	}
+	for _, test := range slices.Sorted(maps.Keys(running)) {
+		kept.WriteString(strings.Join(running[test], ""))
+	}
+	o.output = kept.String()
+	return o
+}
+
+// checkSelection fails if the job selected tests by name and they did not run. go test passes in that case.
+func (o outcome) checkSelection(j job) error {
+	for _, test := range j.deferred {
+		if _, ran := o.seconds[test]; !ran {
+			return fmt.Errorf("%s was skipped in the core pass and cannot be run by its name", test)
+		}
+	}
+	if j.tests != "" && len(o.seconds) == 0 {
+		return fmt.Errorf("no test matches %s: update internal/test/suite/plan.go", j.run)
+	}
+	return nil
+}

@@ -1,0 +1,158 @@
+package main
+
+import (
+	"cmp"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/redoubtdb/redoubt/internal/base/arena"
+)
+
+// A kind says how a job is built and what may run alongside it.
+type kind int
+
+const (
+	// concurrent tests run with the race detector.
+	concurrent kind = iota
+	// compute tests are single-threaded or CPU-bound and depend on no lease. They run at a lower
+	// priority, in the CPU time that the others leave.
+	compute
+	// servers tests wait for servers, and run without the race detector.
+	servers
+	// cluster tests start whole clusters. Fewer of them run at once.
+	cluster
+	// alone tests measure timers or use every CPU. Nothing else runs alongside them.
+	alone
+)
+
+// A rule places some tests of one package. The first rule that matches a test applies, and a
+// test that matches none is core and concurrent.
+type rule struct {
+	pkg      string // relative to the module
+	tests    string // a regular expression for the names of top-level tests; empty matches all
+	kind     kind
+	extended bool
+	parallel int // tests at once per CPU, if not one
+}
+
+// A job is one run of go test on one package, or one static check.
+type job struct {
+	rule
+	script    []string // the static check's command
+	run, skip string   // go test's flags of these names
+	broken    bool     // built with the deliberately broken variants
+	deferred  []string // the skipped tests that this job repeats
+}
+
+// A pkg is a package that has tests.
+type pkg struct {
+	path   string // relative to the module
+	broken bool   // has test files for the build tag "broken"
+}
+
+// jobsFor divides the tests of the packages into jobs, each test into exactly one. Jobs come in
+// the order of the plan, followed by those that it does not name.
+func jobsFor(plan []rule, pkgs []pkg) []job {
+	var jobs []job
+	for _, p := range pkgs {
+		var taken []string
+		for _, r := range append(slices.Clone(plan), rule{pkg: p.path}) {
+			if r.pkg != p.path {
+				continue
+			}
+			j := job{rule: r, skip: strings.Join(taken, "|")}
+			if r.tests != "" {
+				j.run = "^(" + r.tests + ")$"
+				jobs, taken = append(jobs, j), append(taken, j.run)
+				continue
+			}
+			jobs = append(jobs, j)
+			if p.broken {
+				if r.kind == concurrent {
+					r.kind = servers
+				}
+				jobs = append(jobs, job{rule: r, run: "^TestBroken", broken: true})
+			}
+			break
+		}
+	}
+	position := func(j job) int {
+		if i := slices.Index(plan, j.rule); i >= 0 {
+			return i
+		}
+		return len(plan)
+	}
+	slices.SortStableFunc(jobs, func(a, b job) int { return cmp.Compare(position(a), position(b)) })
+	return jobs
+}
+
+// repeat returns the job that runs exactly these tests and subtests of j.
+func (j job) repeat(tests []string) job {
+	var patterns []string
+	for _, test := range tests {
+		levels := strings.Split(test, "/")
+		for i, level := range levels {
+			levels[i] = "^" + regexp.QuoteMeta(level) + "$"
+		}
+		patterns = append(patterns, strings.Join(levels, "/"))
+	}
+	j.extended, j.deferred, j.run, j.skip = true, tests, strings.Join(patterns, "|"), ""
+	return j
+}
+
+func (j job) name() string {
+	if j.script != nil {
+		return strings.Join(j.script, " ")
+	}
+	var notes []string
+	if j.kind == concurrent {
+		notes = append(notes, "race")
+	}
+	if j.broken {
+		notes = append(notes, "broken variants")
+	}
+	if j.extended {
+		notes = append(notes, "extended")
+	}
+	if notes == nil {
+		return j.pkg
+	}
+	return j.pkg + " (" + strings.Join(notes, ", ") + ")"
+}
+
+// command returns the job's command line on a machine with that many CPUs.
+func (j job) command(cpus int) []string {
+	var args []string
+	if j.kind == compute {
+		args = []string{"nice", "-n", "5"}
+	}
+	if j.script != nil {
+		return append(args, j.script...)
+	}
+	args = append(args, "go", "test", "-json", "-vet=off", "-timeout=30m")
+	switch j.kind {
+	case concurrent:
+		args = append(args, "-race")
+	case compute, servers:
+		// The checks of memory that a build for the race detector has.
+		args = append(args, "-gcflags=-d=checkptr", "-ldflags="+arena.PoisonFlag)
+	case cluster, alone:
+		// The result depends on programs that go test does not track.
+		args = append(args, "-count=1")
+	}
+	if j.broken {
+		args = append(args, "-tags=broken")
+	}
+	if j.parallel > 0 {
+		args = append(args, "-parallel="+strconv.Itoa(j.parallel*cpus))
+	}
+	if j.run != "" {
+		args = append(args, "-run="+j.run)
+	}
+	if j.skip != "" {
+		args = append(args, "-skip="+j.skip)
+	}
+	return append(args, "./"+j.pkg)
+}

@@ -1,0 +1,92 @@
+package main
+
+import (
+	"bytes"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"os/exec"
+	"slices"
+	"strings"
+)
+
+// listed is what go list says about a package.
+type listed struct {
+	ImportPath                         string
+	Module                             struct{ Path string }
+	TestGoFiles, XTestGoFiles          []string
+	Imports, TestImports, XTestImports []string
+}
+
+func (l listed) path() string { return strings.TrimPrefix(l.ImportPath, l.Module.Path+"/") }
+
+func (l listed) testFiles() []string { return slices.Concat(l.TestGoFiles, l.XTestGoFiles) }
+
+// list returns the packages by their paths in the module.
+func (s *suite) list(env []string, args ...string) (map[string]listed, error) {
+	cmd := exec.Command("go", append([]string{"list", "-json=ImportPath,Module,TestGoFiles,XTestGoFiles,Imports,TestImports,XTestImports"}, args...)...)
+	cmd.Dir, cmd.Env, cmd.Stderr = s.dir, env, s.out
+	out, err := cmd.Output()
+	if err != nil {
+		return nil, fmt.Errorf("go list: %w", err)
+	}
+	all := map[string]listed{}
+	for d := json.NewDecoder(bytes.NewReader(out)); d.More(); {
+		var l listed
+		if err := d.Decode(&l); err != nil {
+			return nil, fmt.Errorf("go list: %w", err)
+		}
+		all[l.path()] = l
+	}
+	return all, nil
+}
+
+// findPackages returns the packages that have tests in any build, and notes what those tests import.
+func (s *suite) findPackages(patterns []string) ([]pkg, error) {
+	race, err := s.list(s.raceEnv, append([]string{"-race"}, patterns...)...)
+	if err != nil {
+		return nil, err
+	}
+	plain, err := s.list(s.plainEnv, patterns...)
+	if err != nil {
+		return nil, err
+	}
+	broken, err := s.list(s.plainEnv, append([]string{"-tags=broken"}, patterns...)...)
+	if err != nil {
+		return nil, err
+	}
+	s.imports = map[string][]string{}
+	var pkgs []pkg
+	for _, path := range slices.Sorted(maps.Keys(plain)) {
+		l := plain[path]
+		tagged := slices.ContainsFunc(broken[path].testFiles(), func(file string) bool { return !slices.Contains(l.testFiles(), file) })
+		if tagged || len(l.testFiles())+len(race[path].testFiles()) > 0 {
+			pkgs = append(pkgs, pkg{path, tagged})
+			s.imports[path] = slices.Concat(l.Imports, l.TestImports, l.XTestImports)
+		}
+	}
+	return pkgs, nil
+}
+
+// compile builds what the jobs import, so that jobs that run at once do not each compile it and
+// no test that depends on a lease competes with the compiler. A job reports what does not compile.
+func (s *suite) compile(jobs []job) {
+	var race, plain []string
+	for _, j := range jobs {
+		if j.kind == concurrent {
+			race = append(race, s.imports[j.pkg]...)
+		} else {
+			plain = append(plain, s.imports[j.pkg]...)
+		}
+	}
+	build := func(env, imports []string, flags ...string) {
+		if len(imports) > 0 {
+			slices.Sort(imports)
+			cmd := exec.Command("go", slices.Concat([]string{"build"}, flags, slices.Compact(imports))...)
+			cmd.Dir, cmd.Env = s.dir, env
+			_ = cmd.Run()
+		}
+	}
+	build(s.raceEnv, race, "-race")
+	build(s.plainEnv, plain)
+}

@@ -1,0 +1,67 @@
+package main
+
+// checks are the static checks.
+var checks = []job{
+	{rule: rule{kind: compute}, script: []string{"scripts/check", "core"}},
+	{rule: rule{kind: compute, extended: true}, script: []string{"scripts/check", "extended"}},
+}
+
+// plan has the exceptions to the default, which is `make test` with the race detector. Each
+// queue starts its jobs in this order, so the slowest come first. To move a single test to
+// `make test-all`, call testenv.Extended in it.
+var plan = []rule{
+	// Whole clusters of real processes.
+	{pkg: "internal/test/integration", tests: "TestKillPrimary", kind: cluster},
+	{pkg: "internal/test/integration", kind: cluster, extended: true},
+	{pkg: "internal/test/clients", kind: cluster, extended: true},
+	{pkg: "internal/test/golden", kind: cluster, extended: true},
+	{pkg: "internal/test/release", kind: cluster, extended: true},
+	{pkg: "internal/test/faults/nemesis", kind: cluster, extended: true},
+	{pkg: "deploy/monitoring", kind: cluster, extended: true},
+	{pkg: "internal/test/browser", kind: cluster, extended: true},
+	{pkg: "internal/test/faults/cluster", kind: cluster, extended: true},
+	{pkg: "deploy/helm", kind: cluster, extended: true},
+
+	// The slowest of the default.
+	{pkg: "node", tests: "TestLargeValues", kind: servers, extended: true}, // TestLargeElements runs the same code with the race detector
+	{pkg: "node"},
+	{pkg: "internal/cli"},
+	{pkg: "node/internal/server"},
+	{pkg: "etcdfence"},
+	{pkg: "s3segments"},
+	{pkg: "snapshot"},
+
+	// The tests that reach the goroutines of otherwise single-threaded packages.
+	{pkg: "node/keyspace", tests: "Test.*Digest.*"},
+	{pkg: "node/internal/script", tests: "TestStop"},
+	{pkg: "snapshot/rdb", tests: "TestRuns.*|TestNothingIsReadBehindTheEnd|TestLargeValues"},
+	{pkg: "internal/base/large", tests: "TestShare"},
+
+	// These spend their time in other programs.
+	{pkg: "bench", kind: servers, extended: true},
+	{pkg: "docs", kind: servers},
+	{pkg: "internal/base/broken", kind: servers},
+	{pkg: "internal/test/testenv", tests: "TestRedoubtWithTags", kind: servers},
+	{pkg: "terraform", kind: compute, extended: true},
+
+	// The race detector makes these five to ten times slower and has nothing to find in them.
+	{pkg: "node/command", kind: compute},
+	{pkg: "node/keyspace", kind: compute},
+	{pkg: "control/reconcile", tests: "TestPlannedChangesNeverStopServing|TestConvergesAfterFailures", kind: compute},
+	{pkg: "node/internal/script", kind: compute},
+	{pkg: "snapshot/rdb", kind: compute},
+	{pkg: "node/resp", kind: compute},
+	{pkg: "snapshot/aof", kind: compute},
+	{pkg: "node/internal/lua", kind: compute},
+	{pkg: "node/geo", kind: compute},
+	{pkg: "node/hyperloglog", kind: compute},
+	{pkg: "internal/base/arena", kind: compute},
+	{pkg: "internal/base/large", kind: compute},
+	{pkg: "internal/storage/keyfilter", kind: compute},
+	{pkg: "internal/storage/listpack", kind: compute},
+	{pkg: "internal/test/suite", kind: compute},
+
+	{pkg: "internal/base/timerslack", kind: alone},
+	{pkg: "internal/test/faults", kind: alone, extended: true},
+	{pkg: "internal/test/faults/hostile", kind: alone, extended: true},
+}
