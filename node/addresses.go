@@ -5,7 +5,6 @@ import (
 	"strconv"
 
 	"github.com/redoubtdb/redoubt/internal/crypto/tlsfiles"
-	"github.com/redoubtdb/redoubt/node/internal/engine"
 	"github.com/redoubtdb/redoubt/node/internal/server"
 )
 
@@ -76,11 +75,13 @@ func firstOf(all ...string) string {
 	return ""
 }
 
-// reached is the address of another node for a client that is connected as p says:
-// who came over TLS goes on over TLS.
-func reached(p engine.Peer, any, tls string) (host, port string) {
-	if p.TLS && tls != "" {
-		return splitAddress(tls)
+// primaryAddress is where the primary is, as a replica's "host port"; "" when there is
+// none.
+func (n *Node) primaryAddress() string {
+	l := n.leader.Leader()
+	if l == nil {
+		return ""
 	}
-	return splitAddress(any)
+	host, port := splitAddress(l.Address)
+	return host + " " + port
 }

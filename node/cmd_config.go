@@ -133,7 +133,7 @@ func configResetStat(x *command.Ctx) {
 	n := of(x)
 	n.engine.ResetStats()
 	n.server.Stats.Reset()
-	n.rates.reset()
+	n.admin.ResetRates()
 	x.Out.OK()
 }
 

@@ -12,6 +12,7 @@ import (
 
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
 	"github.com/redoubtdb/redoubt/node/command"
+	"github.com/redoubtdb/redoubt/node/internal/admin"
 )
 
 var writeCommands = flag.Bool("write-commands", false, "write the table of commands into docs/COMPATIBILITY.md")
@@ -26,7 +27,7 @@ func refusal(name string) string {
 	case name == "script|debug":
 		return "there is no debugger"
 	}
-	return elsewhere[name]
+	return admin.Instead(name)
 }
 
 func minorVersion(v string) string { return v[:max(0, strings.LastIndexByte(v, '.'))] }

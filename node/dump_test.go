@@ -174,7 +174,7 @@ func TestDataMovesOnWithoutItsReader(t *testing.T) {
 		"silent": func(*redis.Conn) {
 			n.engine.Lock()
 			defer n.engine.Unlock()
-			n.dump.idle.Reset(0)
+			n.admin.Dump().KeepFor(0)
 		},
 		"done early": func(c *redis.Conn) {
 			if err := c.Do(t.Context(), "SNAPSHOT", "END").Err(); err == nil || !strings.Contains(err.Error(), "not read to its end") {
@@ -230,7 +230,7 @@ func TestWhoMayReadTheData(t *testing.T) {
 		}
 		c.Conn.Close()
 	}
-	if got := admin.Ask("SNAPSHOT READ"); got != "-"+string(errNoDump) {
+	if got := admin.Ask("SNAPSHOT READ"); !strings.HasPrefix(got, "-ERR no data is being read on this connection") {
 		t.Errorf("without BEGIN: %s", got)
 	}
 	admin.Ask("MULTI")

@@ -237,9 +237,9 @@ func (n *Node) describeEncryption() etcdfence.NodeEncryption {
 }
 
 // infoEncryption tells in INFO which data key the log is under, as far as this node knows.
-func infoEncryption(w *infoWriter, n *Node) {
-	w.field("encryption_data_key", int(n.encryption.floor.Load()))
+func infoEncryption(field infoField, n *Node) {
+	field("encryption_data_key", int(n.encryption.floor.Load()))
 	if waits := n.describeEncryption().Waits; waits != "" {
-		w.field("encryption_waits", waits)
+		field("encryption_waits", waits)
 	}
 }

@@ -2,24 +2,27 @@ package node
 
 import (
 	"fmt"
-	"slices"
 	"strings"
 	"testing"
 
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
 	"github.com/redoubtdb/redoubt/node/command"
 	"github.com/redoubtdb/redoubt/node/command/commandtest"
+	"github.com/redoubtdb/redoubt/node/internal/admin"
 )
 
 func TestRowsEqualRedis(t *testing.T) {
 	redis := testenv.StartRedis(t)
-	for _, rows := range [][]*command.Command{
-		configRows(), infoRows(), debugRows(), elsewhereRows(),
-		slices.DeleteFunc(replicationRows(), func(c *command.Command) bool { return c.Name == "waitaof" }), // of Redis 7.2
-	} {
-		commandtest.CompareRows(t, redis.Addr, rows)
+	commandtest.CompareRows(t, redis.Addr, configRows())
+	for _, row := range admin.Rows() {
+		switch row.Name {
+		case "waitaof", "snapshot": // of Redis 7.2, and ours
+		case "memory":
+			commandtest.CompareSubcommands(t, redis.Addr, row)
+		default:
+			commandtest.CompareRows(t, redis.Addr, []*command.Command{row})
+		}
 	}
-	commandtest.CompareSubcommands(t, redis.Addr, memoryRows()[0])
 }
 
 // debugProtocolScript asks for a value of each type.

@@ -22,7 +22,7 @@ func (n *Node) examineEtcd(ctx context.Context) error {
 }
 
 // infoSpace writes how full etcd's database is.
-func infoSpace(w *infoWriter, p *leadership) {
+func infoSpace(field infoField, p *leadership) {
 	space, left := p.term.Space()
 	state := "ok"
 	switch {
@@ -33,11 +33,11 @@ func infoSpace(w *infoWriter, p *leadership) {
 	case space.Short():
 		state = "short"
 	}
-	w.field("etcd_space", state)
-	w.field("etcd_space_used_bytes", space.InUse)
-	w.field("etcd_space_quota_bytes", space.Quota)
+	field("etcd_space", state)
+	field("etcd_space_used_bytes", space.InUse)
+	field("etcd_space_quota_bytes", space.Quota)
 	if do := space.Remedy(); do != "" {
-		w.field("etcd_space_do", do)
+		field("etcd_space_do", do)
 	}
 }
 

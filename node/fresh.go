@@ -49,12 +49,3 @@ var freshParameters = []parameter{
 		},
 	},
 }
-
-// infoFresh is a part of INFO stats.
-func infoFresh(w *infoWriter, n *Node) {
-	s := n.engine.Fresh.Stats()
-	w.field("fresh_read_waits", s.Waits)
-	w.field("fresh_read_requests", s.Requests)
-	w.field("fresh_read_refusals", s.Refused)
-	w.field("fresh_read_waiting", s.Waiting)
-}

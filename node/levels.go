@@ -107,10 +107,10 @@ func (n *Node) allRead(all []etcdfence.NodeInfo, at int) bool {
 }
 
 // infoLevel tells in INFO what is written, and what a primary waits for.
-func infoLevel(w *infoWriter, n *Node) {
-	w.field("level", n.engine.Level())
-	w.field("level_newest", level.Newest)
+func infoLevel(field infoField, n *Node) {
+	field("level", n.engine.Level())
+	field("level_newest", level.Newest)
 	if held := n.readers.heldBy(); held != "" && n.leading.Load() != nil {
-		w.field("level_held_by", held)
+		field("level_held_by", held)
 	}
 }

@@ -3,6 +3,8 @@ package node
 import (
 	"sync/atomic"
 	"time"
+
+	"github.com/redoubtdb/redoubt/node/internal/admin"
 )
 
 // loadProgress is how far the loading of data at start has come.
@@ -30,4 +32,15 @@ func (p *loadProgress) eta(now time.Time) int64 {
 		return 1
 	}
 	return (now.Unix()-p.started.Load())*left/loaded + 1
+}
+
+func (p *loadProgress) status(now time.Time) admin.Load {
+	l := admin.Load{
+		Started: p.started.Load(), TotalBytes: p.totalBytes.Load(), LoadedBytes: p.loadedBytes.Load(),
+		Percent: p.percent(), SecondsLeft: p.eta(now), Keys: p.keys.Load(),
+	}
+	if phase := p.phase.Load(); phase != nil {
+		l.Phase = *phase
+	}
+	return l
 }

@@ -102,20 +102,20 @@ func (p *leadership) missingEntries() float64 {
 }
 
 // infoSealedLog tells in INFO what a primary knows of the log in object storage.
-func infoSealedLog(w *infoWriter, n *Node, p *leadership) {
+func infoSealedLog(field infoField, n *Node, p *leadership) {
 	s := p.check.found.Load()
 	switch {
 	case s == nil:
-		w.field("sealed_log", "unchecked")
+		field("sealed_log", "unchecked")
 	case s.loss == nil:
-		w.field("sealed_log", "ok")
+		field("sealed_log", "ok")
 	default:
-		w.field("sealed_log", "incomplete")
-		w.field("sealed_log_missing", s.loss.Ranges())
+		field("sealed_log", "incomplete")
+		field("sealed_log_missing", s.loss.Ranges())
 		if len(s.loss.Damaged) > 0 {
-			w.field("sealed_log_damaged", strings.Join(s.loss.Damaged, ","))
+			field("sealed_log_damaged", strings.Join(s.loss.Damaged, ","))
 		}
-		w.field("sealed_log_since", s.since.UTC().Format(time.RFC3339))
-		w.field("sealed_log_do", n.saveCommand(s.loss))
+		field("sealed_log_since", s.since.UTC().Format(time.RFC3339))
+		field("sealed_log_do", n.saveCommand(s.loss))
 	}
 }

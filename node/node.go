@@ -2,13 +2,9 @@ package node
 
 import (
 	"context"
-	"crypto/rand"
-	"crypto/sha256"
-	"encoding/hex"
 	"errors"
 	"fmt"
 	"log/slog"
-	"strconv"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -16,6 +12,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/redoubtdb/redoubt/etcdfence"
+	"github.com/redoubtdb/redoubt/node/internal/admin"
 	"github.com/redoubtdb/redoubt/node/internal/channel"
 	"github.com/redoubtdb/redoubt/node/internal/engine"
 	"github.com/redoubtdb/redoubt/node/internal/relay"
@@ -41,24 +38,20 @@ type Node struct {
 	settings   *settings
 	encryption *encryption
 	server     *server.Server
+	admin      *admin.Admin
 	sentinel   *sentinel.Server // nil: it is not served
 	sentinelAt string           // where others are told that it is
 	metrics    *metrics
 	announce   addresses
 	listening  server.Listeners
-	runID      string
 
 	load           loadProgress
-	rates          rates
 	insights       insights
 	leading        atomic.Pointer[leadership] // the present term as primary; nil: there is none
 	elected        atomic.Bool                // a term is won and not over, begun or not
 	termsWon       atomic.Uint64
-	dump           *dump // under way; the engine's lock guards it
-	purging        atomic.Bool
-	background     sync.WaitGroup // what commands have left to be done
-	ready          atomic.Bool    // has caught up with the log once since it was loaded
-	offLog         atomic.Bool    // etcd's log is not the one that was applied, see stranded
+	ready          atomic.Bool // has caught up with the log once since it was loaded
+	offLog         atomic.Bool // etcd's log is not the one that was applied, see stranded
 	leader         relay.Shard
 	identity       *channel.Identity
 	relays         []*relay.Relay
@@ -78,8 +71,6 @@ type Node struct {
 	newSnapshot    chan struct{} // there is one to look at
 	snapshotter    *snapshotter
 	leaderless     atomic.Int64                    // since when no primary is known, Unix seconds; 0: there is one, or never was
-	heapPeak       atomic.Uint64                   // bytes
-	heapAtStart    uint64                          // bytes, before there was data
 	standBackUntil atomic.Int64                    // Unix ns
 	request        atomic.Pointer[handoverRequest] // the last one heard of
 	changed        chan struct{}                   // the role changed: register anew
@@ -107,13 +98,13 @@ func New(cfg Config) (*Node, error) {
 	n := &Node{
 		cfg: cfg, store: cfg.Store, segments: s3segments.NewShard(cfg.Store, cfg.Shard),
 		log:       cfg.Logger.With("node", cfg.NodeID, "shard", cfg.Shard),
-		listening: ln, announce: cfg.announced(ln.Addr(), ln.TLSAddr()), runID: newRunID(), heapAtStart: heapBytes(), changed: make(chan struct{}, 1), disowned: make(chan error, 1), newSnapshot: make(chan struct{}, 1),
+		listening: ln, announce: cfg.announced(ln.Addr(), ln.TLSAddr()), changed: make(chan struct{}, 1), disowned: make(chan error, 1), newSnapshot: make(chan struct{}, 1),
 		readers: newReaders(time.Now()), encryption: encryption,
 	}
 	n.engine = engine.New(engine.Config{
 		Table: Table(), Keyspace: keyspace.New(keyspace.Config{
 			Databases: cfg.Databases, LFULogFactor: keyspace.DefaultLFULogFactor, LFUDecayTime: keyspace.DefaultLFUDecayTime,
-		}), Logger: n.log, Audit: cfg.Audit, Host: n,
+		}), Logger: n.log, Audit: cfg.Audit, Host: host{n},
 		Clients: func(yield func(*engine.Session) bool) { n.server.Sessions(yield) },
 	})
 	n.snapshotter = newSnapshotter(n)
@@ -136,6 +127,7 @@ func New(cfg Config) (*Node, error) {
 		Settings: &n.settings.Settings, Listeners: ln, Nodes: n.takesClients(ln.Files), Moved: n.moveOnward(), Handshake: cfg.TLS.Handshake, Logger: n.log,
 		Single: cfg.NoEventLoops || cfg.Network != nil,
 	})
+	n.admin = n.newAdmin()
 	n.server.Start()
 	if err := n.startRelays(); err != nil {
 		return nil, errors.Join(fmt.Errorf("node: %w", err), n.Close())
@@ -144,12 +136,6 @@ func New(cfg Config) (*Node, error) {
 		return nil, errors.Join(fmt.Errorf("node: %w", err), n.Close())
 	}
 	return n, nil
-}
-
-func newRunID() string {
-	var b [20]byte
-	rand.Read(b[:])
-	return hex.EncodeToString(b[:])
 }
 
 // Addr is the address that clients reach the node at without TLS; "" when only
@@ -181,7 +167,7 @@ func (n *Node) Run(ctx context.Context) error {
 	g.Go(func() error { return n.watchSnapshots(gctx) })
 	g.Go(func() error { return n.examineEtcd(gctx) })
 	g.Go(func() error { return n.snapshotter.run(gctx) })
-	g.Go(func() error { return n.watchUse(gctx) })
+	g.Go(func() error { return n.admin.Run(gctx) })
 	g.Go(func() error { return n.keepInsights(gctx) })
 	g.Go(func() error { return n.releaseMemory(gctx) })
 	if n.cfg.ManagedParameters {
@@ -234,7 +220,7 @@ func (n *Node) Close() error {
 			errs = append(errs, r.Close())
 		}
 		n.closeErr = errors.Join(append(errs, n.server.Close())...)
-		n.background.Wait()
+		n.admin.Wait()
 	})
 	return n.closeErr
 }
@@ -283,12 +269,3 @@ func (n *Node) lag() (entries uint64, ms int64) {
 	}
 	return entries, ms
 }
-
-// replicationID names the shard's one history, in the place of Redis's
-// replication id.
-func (n *Node) replicationID() string {
-	sum := sha256.Sum256(fmt.Appendf(nil, "%s/%04d", n.cfg.Cluster, n.cfg.Shard))
-	return hex.EncodeToString(sum[:20])
-}
-
-func formatSeq(seq uint64) string { return strconv.FormatUint(seq, 10) }

@@ -88,3 +88,12 @@ func (n *Node) describe() etcdfence.NodeInfo {
 		Role: n.Role().String(), Applied: applied, Dropped: dropped, Version: Version(), Reads: level.Newest, Key: n.identity.Key(), Relayed: true, Observed: true, Started: n.engine.Started(), Updated: time.Now().UTC(),
 	}
 }
+
+// replicas are the shard's other nodes as they last registered.
+func (n *Node) replicas() []etcdfence.NodeInfo {
+	all := n.peers.Load()
+	if all == nil {
+		return nil
+	}
+	return *all
+}

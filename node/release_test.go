@@ -10,6 +10,7 @@ import (
 
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
 	"github.com/redoubtdb/redoubt/node/command/commandtest"
+	"github.com/redoubtdb/redoubt/node/internal/admin"
 )
 
 func TestHeapLimit(t *testing.T) {
@@ -74,7 +75,7 @@ func TestMemoryOfDataIsTold(t *testing.T) {
 	var after map[string]int64
 	// Go's heap is that of the whole process, etcd's among it, and changes meanwhile.
 	testenv.Eventually(t, 20*time.Second, "memory tells of the data", func(context.Context) error {
-		heap := heapBytes()
+		heap := admin.HeapBytes()
 		after = infoMemoryOf(t, ask)
 		for _, name := range []string{"used_memory", "allocator_allocated"} {
 			if got := after[name] - int64(heap); got < keys*size*9/10 {

@@ -5,6 +5,7 @@ import (
 	"sync"
 
 	"github.com/redoubtdb/redoubt/node/command"
+	"github.com/redoubtdb/redoubt/node/internal/admin"
 	"github.com/redoubtdb/redoubt/node/internal/engine"
 )
 
@@ -16,7 +17,7 @@ func Table() *command.Table { return table() }
 // table is built once, since rows are completed in place.
 var table = sync.OnceValue(func() *command.Table {
 	var t *command.Table
-	own := slices.Concat(configRows(), infoRows(), replicationRows(), debugRows(), memoryRows(), snapshotRows(), elsewhereRows())
+	own := slices.Concat(configRows(), admin.Rows())
 	t = command.NewTable(
 		command.Data(),
 		command.Introspection(func() *command.Table { return t }),
@@ -27,4 +28,4 @@ var table = sync.OnceValue(func() *command.Table {
 })
 
 // of is the node that runs a command.
-func of(x *command.Ctx) *Node { return engine.Of(x).Host().(*Node) }
+func of(x *command.Ctx) *Node { return engine.Of(x).Host().(host).Node }

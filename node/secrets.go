@@ -2,8 +2,6 @@ package node
 
 import (
 	"strings"
-
-	"github.com/redoubtdb/redoubt/node/command"
 )
 
 // configSecret hides the passwords of CONFIG SET, and all that follows a name which is none: it may be
@@ -22,15 +20,5 @@ func configSecret(args [][]byte) func(i int) bool {
 		}
 		before := name(i - 1)
 		return i >= lost || before == "requirepass" || before == "masterauth" || before == "masteruser" || strings.HasSuffix(before, "-pass")
-	}
-}
-
-// migrateSecret hides what follows AUTH and AUTH2, wherever they stand.
-func migrateSecret(args [][]byte) func(i int) bool {
-	is := func(i int, word string) bool { return i > 0 && command.EqualFold(args[i], word) }
-	return func(i int) bool {
-		// AUTH may have been given a name as well.
-		option := is(i, "KEYS") || is(i, "COPY") || is(i, "REPLACE")
-		return is(i-1, "AUTH") || is(i-1, "AUTH2") || is(i-2, "AUTH2") || is(i-2, "AUTH") && !option
 	}
 }

@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"os"
 	"time"
+
+	"github.com/redoubtdb/redoubt/node/internal/admin"
 )
 
 // errChildMemory: the snapshot child was killed before it could exhaust the memory.
@@ -35,7 +37,7 @@ func limitChild(ctx context.Context, child *os.Process, free int64) error {
 		}
 		used := privateMemory(child.Pid)
 		if exceedsFree(used, privateMemory(os.Getpid())-own, free) && child.Kill() == nil {
-			return fmt.Errorf("%w: it was stopped at %s, and %s were free", errChildMemory, human(uint64(used)), human(uint64(free)))
+			return fmt.Errorf("%w: it was stopped at %s, and %s were free", errChildMemory, admin.Human(uint64(used)), admin.Human(uint64(free)))
 		}
 	}
 }

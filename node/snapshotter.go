@@ -10,6 +10,7 @@ import (
 
 	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/storage/autosnap"
+	"github.com/redoubtdb/redoubt/node/internal/admin"
 	"github.com/redoubtdb/redoubt/snapshot"
 )
 
@@ -246,7 +247,7 @@ func (s *snapshotter) make(ctx context.Context, place *etcdfence.Snapshotter) er
 	n.engine.Unlock()
 	free := s.free()
 	source := autosnap.Choose(data, free, n.Role() == RoleReplica)
-	err := fmt.Errorf("making a snapshot takes memory for the data once more, %s, and %s are free here", human(uint64(data)), human(uint64(free)))
+	err := fmt.Errorf("making a snapshot takes memory for the data once more, %s, and %s are free here", admin.Human(uint64(data)), admin.Human(uint64(free)))
 	if source == autosnap.ObjectStorage {
 		if err = runSnapshotChild(ctx, n.cfg, n.settings, place, free, nil); !errors.Is(err, errChildMemory) {
 			return err
@@ -256,7 +257,7 @@ func (s *snapshotter) make(ctx context.Context, place *etcdfence.Snapshotter) er
 	}
 	if source == autosnap.Memory {
 		n.log.Info("making the snapshot from this node's memory; it applies no entries meanwhile", "why", err)
-		if err = runSnapshotChild(ctx, n.cfg, n.settings, place, free, n.dumpTo); !errors.Is(err, errChildMemory) {
+		if err = runSnapshotChild(ctx, n.cfg, n.settings, place, free, n.admin.DumpTo); !errors.Is(err, errChildMemory) {
 			return err
 		}
 	}

@@ -1,21 +1,15 @@
-package node
+package admin
 
 import (
 	"bytes"
-	"context"
 	"errors"
-	"fmt"
 	"io"
 	"time"
 
 	"github.com/redoubtdb/redoubt/node/command"
 	"github.com/redoubtdb/redoubt/node/keyspace"
-	"github.com/redoubtdb/redoubt/snapshot"
 	"github.com/redoubtdb/redoubt/snapshot/rdb"
 )
-
-// debugLoadTimeout bounds DEBUG LOADAOF, during which nothing else runs.
-const debugLoadTimeout = time.Minute
 
 // errOtherData: what was written does not read back as what is in memory.
 var errOtherData = errors.New("the data that was read back is not the data in memory, which was kept")
@@ -40,7 +34,7 @@ func debugReload(x *command.Ctx) {
 // debugLoadAOF answers DEBUG LOADAOF: the shard's data is built anew from
 // object storage and the log, as a node does at its start.
 func debugLoadAOF(x *command.Ctx) {
-	debugReplace(x, of(x).rebuild)
+	debugReplace(x, of(x).node.Rebuild)
 }
 
 // debugReplace puts the data that read returns into the place of what is in
@@ -81,27 +75,4 @@ func emptyLike(ks *keyspace.Keyspace) *keyspace.Keyspace {
 	next := keyspace.New(*ks.Config())
 	*next.Config() = *ks.Config()
 	return next
-}
-
-// rebuild builds the data from storage, once all that was executed is there.
-// The engine's lock is held.
-func (n *Node) rebuild() (*keyspace.Keyspace, error) {
-	interruptible, done := n.engine.Interruptible()
-	defer done()
-	ctx, cancel := context.WithTimeoutCause(interruptible, debugLoadTimeout, fmt.Errorf("not within %v", debugLoadTimeout))
-	defer cancel()
-	upTo, limits := n.engine.AppliedSeq(), n.engine.Keyspace().Config()
-	if p := n.leading.Load(); p != nil {
-		if err := p.appender.Drain(ctx); err != nil {
-			return nil, err
-		}
-		upTo = p.appender.Committed()
-	}
-	repo := snapshot.Open(n.store, n.cfg.Cluster, snapshot.Options{Version: Version(), Logger: n.log, Keyspace: *limits, Keys: n.encryption.keys})
-	l, err := repo.LoadTo(ctx, snapshot.Source{Shard: n.cfg.Shard, Head: n.shard}, upTo)
-	if err != nil {
-		return nil, err
-	}
-	*l.Keyspace.Config() = *limits
-	return l.Keyspace, nil
 }

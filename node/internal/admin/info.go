@@ -1,4 +1,4 @@
-package node
+package admin
 
 import (
 	"fmt"
@@ -16,9 +16,6 @@ import (
 	"github.com/redoubtdb/redoubt/node/command"
 	"github.com/redoubtdb/redoubt/node/internal/engine"
 )
-
-// RedisVersion is the version of Redis whose commands and replies are spoken.
-const RedisVersion = engine.RedisVersion
 
 func infoRows() []*command.Command {
 	return []*command.Command{
@@ -46,14 +43,14 @@ func lolwut(x *command.Ctx) {
 			}
 		}
 	}
-	x.Out.Verbatim("txt", "Redoubt ver. "+Version()+", Redis ver. "+RedisVersion+"\n")
+	x.Out.Verbatim("txt", "Redoubt ver. "+of(x).cfg.Version+", Redis ver. "+engine.RedisVersion+"\n")
 }
 
 // infoSection renders one section of INFO.
 type infoSection struct {
 	name  string // lower case, as it is asked for
 	title string
-	write func(*infoWriter, *Node, *engine.View)
+	write func(*infoWriter, *Admin, *engine.View)
 	extra bool // not in the default
 }
 
@@ -65,7 +62,7 @@ var infoSections = []infoSection{
 	{"stats", "Stats", infoStats, false},
 	{"replication", "Replication", infoReplication, false},
 	{"cpu", "CPU", infoCPU, false},
-	{"modules", "Modules", func(*infoWriter, *Node, *engine.View) {}, true},
+	{"modules", "Modules", func(*infoWriter, *Admin, *engine.View) {}, true},
 	{"commandstats", "Commandstats", infoCommandStats, true},
 	{"errorstats", "Errorstats", infoErrorStats, false},
 	{"latencystats", "Latencystats", infoLatencyStats, true},
@@ -76,7 +73,8 @@ var infoSections = []infoSection{
 
 type infoWriter struct {
 	strings.Builder
-	peer engine.Peer // who asks
+	peer   engine.Peer // who asks
+	status Status
 }
 
 func (w *infoWriter) field(name string, value any) { fmt.Fprintf(w, "%s:%v\r\n", name, value) }
@@ -87,13 +85,14 @@ func (w *infoWriter) field(name string, value any) { fmt.Fprintf(w, "%s:%v\r\n",
 func info(x *command.Ctx) {
 	var asked []string
 	usual, all := len(x.Args) == 1, false
-	for _, a := range x.Args[1:] {
-		s := strings.ToLower(string(a))
+	for _, arg := range x.Args[1:] {
+		s := strings.ToLower(string(arg))
 		asked = append(asked, s)
 		usual = usual || s == "default"
 		all = all || s == "all" || s == "everything"
 	}
-	w, n, v := &infoWriter{peer: engine.SessionOf(x).Peer()}, of(x), engine.ViewOf(x)
+	a, v := of(x), engine.ViewOf(x)
+	w := &infoWriter{peer: engine.SessionOf(x).Peer(), status: a.node.Status()}
 	for _, s := range infoSections {
 		if !all && (!usual || s.extra) && !slices.Contains(asked, s.name) {
 			continue
@@ -102,46 +101,47 @@ func info(x *command.Ctx) {
 			w.WriteString("\r\n")
 		}
 		w.WriteString("# " + s.title + "\r\n")
-		s.write(w, n, v)
+		s.write(w, a, v)
 	}
 	x.Out.Verbatim("txt", w.String())
 }
 
-func infoServer(w *infoWriter, n *Node, _ *engine.View) {
-	up := time.Since(n.engine.Started())
-	w.field("redis_version", RedisVersion)
+func infoServer(w *infoWriter, a *Admin, _ *engine.View) {
+	up := time.Since(a.engine.Started())
+	w.field("redis_version", engine.RedisVersion)
 	build, _ := debug.ReadBuildInfo()
 	sha1, dirty := gitRevision(build)
 	w.field("redis_git_sha1", sha1)
 	w.field("redis_git_dirty", dirty)
-	w.field("redoubt_version", Version())
+	w.field("redoubt_version", a.cfg.Version)
 	w.field("redis_mode", "standalone")
 	w.field("os", osName())
 	w.field("arch_bits", 32<<(^uint(0)>>63))
 	w.field("go_version", runtime.Version())
 	w.field("process_id", os.Getpid())
-	w.field("run_id", n.runID)
-	infoListeners(w, n.settings)
+	w.field("run_id", a.runID)
+	infoListeners(w)
 	w.field("server_time_usec", time.Now().UnixMicro())
 	w.field("uptime_in_seconds", int64(up.Seconds()))
 	w.field("uptime_in_days", int64(up.Hours()/24))
-	infoBuild(w, n)
+	infoBuild(w, a)
 }
 
 // infoListeners are the ports that clients are served on.
-func infoListeners(w *infoWriter, s *settings) {
-	n, port := 0, s.port
+func infoListeners(w *infoWriter) {
+	s := &w.status
+	i, port := 0, s.Port
 	if port == 0 {
-		port = s.tlsPort
+		port = s.TLSPort
 	}
 	w.field("tcp_port", port)
 	for _, l := range []struct {
 		name string
 		port int
-	}{{"tcp", s.port}, {"tls", s.tlsPort}} {
+	}{{"tcp", s.Port}, {"tls", s.TLSPort}} {
 		if l.port != 0 {
-			w.field(fmt.Sprintf("listener%d", n), fmt.Sprintf("name=%s,bind=%s,port=%d", l.name, s.bind, l.port))
-			n++
+			w.field(fmt.Sprintf("listener%d", i), fmt.Sprintf("name=%s,bind=%s,port=%d", l.name, s.Bind, l.port))
+			i++
 		}
 	}
 }
@@ -154,20 +154,20 @@ func osName() string {
 	return fmt.Sprintf("%s %s %s", unix.ByteSliceToString(u.Sysname[:]), unix.ByteSliceToString(u.Release[:]), unix.ByteSliceToString(u.Machine[:]))
 }
 
-func infoClients(w *infoWriter, n *Node, v *engine.View) {
-	w.field("connected_clients", n.server.Clients())
-	w.field("maxclients", n.settings.MaxClients.Load())
+func infoClients(w *infoWriter, a *Admin, v *engine.View) {
+	w.field("connected_clients", a.server.Clients())
+	w.field("maxclients", w.status.MaxClients)
 	w.field("tracking_clients", v.Caching.Clients)
 	w.field("blocked_clients", v.Blocked)
-	w.field("waiting_for_commit", n.engine.Commits.Waiting())
-	infoWaiting(w, n, v)
+	w.field("waiting_for_commit", a.engine.Commits.Waiting())
+	infoWaiting(w, a, v)
 }
 
-func infoMemory(w *infoWriter, n *Node, v *engine.View) {
-	r := n.memoryReport(v)
+func infoMemory(w *infoWriter, a *Admin, v *engine.View) {
+	r := a.memoryReport(v)
 	field := func(name string, bytes uint64) {
 		w.field(name, bytes)
-		w.field(name+"_human", human(bytes))
+		w.field(name+"_human", Human(bytes))
 	}
 	field("used_memory", r.heap)
 	field("used_memory_rss", r.rss)
@@ -191,8 +191,8 @@ func infoMemory(w *infoWriter, n *Node, v *engine.View) {
 	over("mem_fragmentation", r.rss, r.heap)
 	w.field("mem_clients_normal", r.clients)
 	infoScripts(w, v)
-	w.field("maxmemory", n.settings.Engine.Memory.Load())
-	w.field("maxmemory_human", human(uint64(n.settings.Engine.Memory.Load())))
+	w.field("maxmemory", a.engine.Limits.Memory.Load())
+	w.field("maxmemory_human", Human(uint64(a.engine.Limits.Memory.Load())))
 	w.field("maxmemory_policy", v.MaxMemoryPolicy)
 	w.field("mem_allocator", "go")
 	infoBuffers(w, &r)
@@ -204,64 +204,50 @@ func infoScripts(w *infoWriter, v *engine.View) {
 	lua, source, f := uint64(v.Scripts.Held), uint64(v.Scripts.Source), &v.Functions
 	w.field("used_memory_lua", lua)
 	w.field("used_memory_vm_eval", lua)
-	w.field("used_memory_lua_human", human(lua))
+	w.field("used_memory_lua_human", Human(lua))
 	w.field("used_memory_scripts_eval", source)
 	w.field("number_of_cached_scripts", v.Scripts.Known)
 	w.field("number_of_functions", f.Functions)
 	w.field("number_of_libraries", f.Libraries)
 	w.field("used_memory_vm_functions", f.Held)
 	w.field("used_memory_vm_total", lua+uint64(f.Held))
-	w.field("used_memory_vm_total_human", human(lua+uint64(f.Held)))
+	w.field("used_memory_vm_total_human", Human(lua+uint64(f.Held)))
 	w.field("used_memory_functions", f.Source)
 	w.field("used_memory_scripts", source+uint64(f.Source))
-	w.field("used_memory_scripts_human", human(source+uint64(f.Source)))
+	w.field("used_memory_scripts_human", Human(source+uint64(f.Source)))
 }
 
-// human prints bytes as redis does: 1.50M.
-func human(n uint64) string {
-	f, units := float64(n), []string{"K", "M", "G", "T"}
-	if n < 1024 {
-		return fmt.Sprintf("%dB", n)
-	}
-	i := -1
-	for f >= 1024 && i < len(units)-1 {
-		f /= 1024
-		i++
-	}
-	return fmt.Sprintf("%.2f%s", f, units[i])
-}
-
-func infoPersistence(w *infoWriter, n *Node, v *engine.View) {
-	p, loading := &n.load, 0
-	if n.Role() == RoleLoading {
+func infoPersistence(w *infoWriter, a *Admin, v *engine.View) {
+	p, loading := &w.status.Load, 0
+	if a.engine.Role() == engine.Loading {
 		loading = 1
 	}
 	w.field("loading", loading)
 	w.field("async_loading", 0)
 	if loading == 1 {
-		w.field("loading_start_time", p.started.Load())
-		w.field("loading_total_bytes", p.totalBytes.Load())
-		w.field("loading_loaded_bytes", p.loadedBytes.Load())
-		w.field("loading_loaded_perc", fmt.Sprintf("%.2f", p.percent()))
-		w.field("loading_eta_seconds", p.eta(time.Now()))
-		if phase := p.phase.Load(); phase != nil {
-			w.field("loading_phase", *phase)
+		w.field("loading_start_time", p.Started)
+		w.field("loading_total_bytes", p.TotalBytes)
+		w.field("loading_loaded_bytes", p.LoadedBytes)
+		w.field("loading_loaded_perc", fmt.Sprintf("%.2f", p.Percent))
+		w.field("loading_eta_seconds", p.SecondsLeft)
+		if p.Phase != "" {
+			w.field("loading_phase", p.Phase)
 		}
 	}
 	saving := 0
-	if v.Frozen || n.snapshotter.since.Load() != 0 {
+	if v.Frozen || !w.status.Snapshots.Running.IsZero() {
 		saving = 1
 	}
 	w.field("rdb_bgsave_in_progress", saving)
 	w.field("aof_enabled", 1)
 	w.field("aof_rewrite_in_progress", 0)
 	w.field("aof_last_write_status", "ok")
-	infoSnapshots(w, n, v)
+	infoSnapshots(w, v)
 }
 
-func infoStats(w *infoWriter, n *Node, v *engine.View) {
-	st := &n.server.Stats
-	commands, input, output := n.rates.now()
+func infoStats(w *infoWriter, a *Admin, v *engine.View) {
+	st := &a.server.Stats
+	commands, input, output := a.rates.now()
 	w.field("total_connections_received", st.Connections.Load())
 	w.field("total_commands_processed", v.Commands)
 	w.field("instantaneous_ops_per_sec", int64(commands))
@@ -273,7 +259,7 @@ func infoStats(w *infoWriter, n *Node, v *engine.View) {
 	w.field("expired_subkeys", v.ExpiredFields)
 	w.field("expired_keys", v.Expired)
 	w.field("evicted_keys", v.Evicted)
-	w.field("evicted_clients", n.server.Evicted())
+	w.field("evicted_clients", a.server.Evicted())
 	w.field("evicted_scripts", v.Scripts.Evicted)
 	w.field("keyspace_hits", v.Hits)
 	w.field("keyspace_misses", v.Misses)
@@ -285,16 +271,16 @@ func infoStats(w *infoWriter, n *Node, v *engine.View) {
 	w.field("tracking_total_prefixes", v.Caching.Prefixes)
 	w.field("client_query_buffer_limit_disconnections", st.QueryLimitCuts.Load())
 	w.field("client_output_buffer_limit_disconnections", st.OutputLimitCuts.Load())
-	infoFresh(w, n)
+	infoFresh(w, a)
 	w.field("total_error_replies", v.ErrorReplies)
 	w.field("acl_access_denied_auth", v.Denied[acl.DeniedAuth])
 	w.field("acl_access_denied_cmd", v.Denied[acl.DeniedCommand])
 	w.field("acl_access_denied_key", v.Denied[acl.DeniedKey])
 	w.field("acl_access_denied_channel", v.Denied[acl.DeniedChannel])
-	infoWork(w, n, v)
+	infoWork(w, a, v)
 }
 
-func infoCPU(w *infoWriter, _ *Node, _ *engine.View) {
+func infoCPU(w *infoWriter, _ *Admin, _ *engine.View) {
 	var u unix.Rusage
 	if unix.Getrusage(unix.RUSAGE_SELF, &u) != nil {
 		return
@@ -304,7 +290,7 @@ func infoCPU(w *infoWriter, _ *Node, _ *engine.View) {
 	infoChildren(w)
 }
 
-func infoCommandStats(w *infoWriter, _ *Node, v *engine.View) {
+func infoCommandStats(w *infoWriter, _ *Admin, v *engine.View) {
 	for _, c := range v.ByCommand {
 		perCall := 0.0
 		if c.Calls > 0 {
@@ -315,13 +301,13 @@ func infoCommandStats(w *infoWriter, _ *Node, v *engine.View) {
 	}
 }
 
-func infoErrorStats(w *infoWriter, _ *Node, v *engine.View) {
+func infoErrorStats(w *infoWriter, _ *Admin, v *engine.View) {
 	for _, name := range slices.Sorted(maps.Keys(v.Errors)) {
 		w.field("errorstat_"+name, fmt.Sprintf("count=%d", v.Errors[name]))
 	}
 }
 
-func infoLatencyStats(w *infoWriter, _ *Node, v *engine.View) {
+func infoLatencyStats(w *infoWriter, _ *Admin, v *engine.View) {
 	for _, c := range v.ByCommand {
 		if c.Tracked {
 			w.field("latency_percentiles_usec_"+c.Name, c.Latency)
@@ -330,66 +316,34 @@ func infoLatencyStats(w *infoWriter, _ *Node, v *engine.View) {
 }
 
 // infoCluster is where clients look whether to ask for slots.
-func infoCluster(w *infoWriter, _ *Node, _ *engine.View) { w.field("cluster_enabled", 0) }
+func infoCluster(w *infoWriter, _ *Admin, _ *engine.View) { w.field("cluster_enabled", 0) }
 
-func infoKeyspace(w *infoWriter, _ *Node, v *engine.View) {
+func infoKeyspace(w *infoWriter, _ *Admin, v *engine.View) {
 	for _, db := range v.DBs {
 		w.field(fmt.Sprintf("db%d", db.ID), fmt.Sprintf("keys=%d,expires=%d,avg_ttl=%d,subexpiry=%d", db.Keys, db.Expires, db.AvgTTL, db.ExpiringHashes))
 	}
 }
 
-func infoRedoubt(w *infoWriter, n *Node, v *engine.View) {
-	p, applied := n.leading.Load(), n.engine.AppliedSeq()
-	w.field("cluster", n.cfg.Cluster)
-	w.field("shard", fmt.Sprintf("%04d", n.cfg.Shard))
-	w.field("node_id", n.cfg.NodeID)
-	w.field("availability_zone", n.cfg.AZ)
-	w.field("node_role", n.Role())
+func infoRedoubt(w *infoWriter, a *Admin, v *engine.View) {
+	w.field("cluster", a.cfg.Cluster)
+	w.field("shard", fmt.Sprintf("%04d", a.cfg.Shard))
+	w.field("node_id", a.cfg.NodeID)
+	w.field("availability_zone", a.cfg.Zone)
+	w.field("node_role", a.engine.Role())
 	// Clients make one map of all sections: behind Replication role is what Redis calls it there.
-	role := n.Role().String()
+	role := a.engine.Role().String()
 	if _, rest, told := strings.Cut(w.String(), "\r\nrole:"); told {
 		role, _, _ = strings.Cut(rest, "\r\n")
 	}
 	w.field("role", role)
-	if p != nil {
-		w.field("epoch", p.term.Epoch())
-		w.field("lease_left_ms", p.term.LeaseLeft().Milliseconds())
-		w.field("seq_executed", p.appender.Executed())
-		w.field("seq_committed", p.appender.Committed())
-		w.field("append_queue_bytes", p.appender.QueuedBytes())
-		w.field("seq_sealed", p.sealedSeq())
-		w.field("head_bytes", p.term.HeadBytes())
-		w.field("head_limit_bytes", p.term.HeadLimit())
-		infoSpace(w, p)
-	} else {
-		w.field("epoch", v.Applied.Epoch)
-		w.field("lease_left_ms", 0)
-		w.field("seq_executed", applied)
-		w.field("seq_committed", max(n.tail.Load(), applied))
-		w.field("seq_sealed", n.sealed.Load())
-	}
-	w.field("applied_entries", v.EntriesApplied)
-	w.field("terms_won", n.termsWon.Load())
-	importing := 0
-	if v.Importing {
-		importing = 1
-	}
-	w.field("importing", importing)
-	infoLevel(w, n)
-	infoEncryption(w, n)
-	w.field("snapshot_age_seconds", int64(n.snapshotAge().Seconds()))
-	w.field("snapshots_by", n.snapshotsBy())
-	if trouble := n.snapshotter.trouble.Load(); trouble != nil {
-		w.field("snapshot_error", *trouble)
-	}
-	if o, away := n.store.Outage(); away {
-		w.field("object_storage", "away")
-		w.field("object_storage_away_since", o.Since.UTC().Format(time.RFC3339))
-		w.field("object_storage_error", strings.ReplaceAll(o.Reason(), "\n", " "))
-	} else {
-		w.field("object_storage", "ok")
-	}
-	if p != nil {
-		infoSealedLog(w, n, p)
-	}
+	a.node.Details(w.field, v)
+}
+
+// infoFresh is a part of INFO stats.
+func infoFresh(w *infoWriter, a *Admin) {
+	s := a.engine.Fresh.Stats()
+	w.field("fresh_read_waits", s.Waits)
+	w.field("fresh_read_requests", s.Requests)
+	w.field("fresh_read_refusals", s.Refused)
+	w.field("fresh_read_waiting", s.Waiting)
 }

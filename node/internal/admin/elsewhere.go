@@ -1,4 +1,4 @@
-package node
+package admin
 
 import (
 	"strings"
@@ -24,6 +24,9 @@ var elsewhere = map[string]string{
 	"psync":        "there is no replication stream; SNAPSHOT BEGIN and READ give the data as an RDB file",
 	"replconf":     "there is no replication stream; SNAPSHOT BEGIN and READ give the data as an RDB file",
 }
+
+// Instead returns what to do instead of a command that is known but not carried out, or "".
+func Instead(name string) string { return elsewhere[name] }
 
 func notHere(x *command.Ctx) {
 	x.Out.Error("ERR " + strings.ToUpper(x.Cmd.Name) + ": " + elsewhere[x.Cmd.Name])
@@ -76,15 +79,7 @@ func migratedKeys(dst []command.KeyPos, args [][]byte) ([]command.KeyPos, error)
 }
 
 // lastSave answers when the newest snapshot was made; 0: there is none.
-func lastSave(x *command.Ctx) { x.Out.Int(of(x).lastSnapshot()) }
-
-// lastSnapshot is when the newest snapshot was made, in Unix seconds; 0: there is none.
-func (n *Node) lastSnapshot() int64 {
-	if s := n.snapshot.Load(); s != nil && s.manifest != nil {
-		return s.manifest.AsOf().Unix()
-	}
-	return 0
-}
+func lastSave(x *command.Ctx) { x.Out.Int(of(x).node.Status().Snapshots.Time) }
 
 // noCluster answers as a redis-server that is no node of a cluster.
 func noCluster(x *command.Ctx) { x.Out.Error("ERR This instance has cluster support disabled") }
@@ -135,4 +130,14 @@ func clusterRows() []*command.Command {
 		}
 	}
 	return rows
+}
+
+// migrateSecret hides what follows AUTH and AUTH2, wherever they stand.
+func migrateSecret(args [][]byte) func(i int) bool {
+	is := func(i int, word string) bool { return i > 0 && command.EqualFold(args[i], word) }
+	return func(i int) bool {
+		// AUTH may have been given a name as well.
+		option := is(i, "KEYS") || is(i, "COPY") || is(i, "REPLACE")
+		return is(i-1, "AUTH") || is(i-1, "AUTH2") || is(i-2, "AUTH2") || is(i-2, "AUTH") && !option
+	}
 }

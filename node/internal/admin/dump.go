@@ -1,4 +1,4 @@
-package node
+package admin
 
 import (
 	"errors"
@@ -29,9 +29,9 @@ const (
 // errDumpOver ends the writing of data that nobody wants any more.
 var errDumpOver = errors.New("node: the dump is over")
 
-// dump is one reading of all data by a client. The engine's lock guards it.
-type dump struct {
-	n     *Node
+// Dump is one reading of all data by a client. The engine's lock guards it.
+type Dump struct {
+	a     *Admin
 	by    *engine.Session
 	ks    *keyspace.Keyspace
 	began time.Time
@@ -47,9 +47,9 @@ type dump struct {
 }
 
 // beginDump makes the data stand still for a client.
-func (n *Node) beginDump(by *engine.Session) error {
-	e := n.engine
-	d := &dump{n: n, by: by, ks: e.Keyspace(), began: time.Now()}
+func (a *Admin) beginDump(by *engine.Session) error {
+	e := a.engine
+	d := &Dump{a: a, by: by, ks: e.Keyspace(), began: time.Now()}
 	if err := e.Freeze(by, d.abandoned); err != nil {
 		return err
 	}
@@ -57,9 +57,15 @@ func (n *Node) beginDump(by *engine.Session) error {
 	d.next, d.stop = iter.Pull(func(yield func([]byte) bool) {
 		d.found, d.err = snapshot.WriteMemory(pieces(yield), d.ks, d.at, e.Level(), e.WrittenAt(), d.began, func() bool { return yield(nil) })
 	})
-	n.dump = d
+	a.dump = d
 	return nil
 }
+
+// Dump returns the dump that is under way, or nil. The engine's lock is held.
+func (a *Admin) Dump() *Dump { return a.dump }
+
+// KeepFor sets how long the dump is kept without a further read.
+func (d *Dump) KeepFor(idle time.Duration) { d.idle.Reset(idle) }
 
 // pieces is a writer whose reader takes what is written before it goes on.
 type pieces func([]byte) bool
@@ -76,8 +82,8 @@ func (yield pieces) Write(b []byte) (int, error) {
 }
 
 // read returns the next piece, which may be empty; false at the end.
-func (d *dump) read() (piece []byte, more bool) {
-	d.idle.Reset(dumpIdle)
+func (d *Dump) read() (piece []byte, more bool) {
+	d.KeepFor(dumpIdle)
 	d.piece = d.piece[:0]
 	for began := time.Now(); len(d.piece) < dumpPiece && time.Since(began) < dumpTime; {
 		b, ok := d.next()
@@ -90,51 +96,40 @@ func (d *dump) read() (piece []byte, more bool) {
 }
 
 // end lets go of what the dump holds.
-func (d *dump) end() {
+func (d *Dump) end() {
 	d.idle.Stop()
 	d.stop()
-	d.n.dump = nil
+	d.a.dump = nil
 }
 
 // abandoned hears that the data changes before it was read to its end.
-func (d *dump) abandoned() {
+func (d *Dump) abandoned() {
 	d.end()
-	d.n.log.Warn("the data was not read to its end, and changes again", "stood still for", time.Since(d.began).Round(time.Millisecond))
-}
-
-// committedPosition is the place in the log that the data stands at; false while something that was
-// executed is not committed.
-func (n *Node) committedPosition() (wal.Position, bool) {
-	p := n.leading.Load()
-	if p == nil {
-		return n.engine.Applied(), true
-	}
-	at := p.appender.Tail()
-	return at, !n.engine.Uncommitted(at)
+	d.a.cfg.Logger.Warn("the data was not read to its end, and changes again", "stood still for", time.Since(d.began).Round(time.Millisecond))
 }
 
 // errStandsStill: the data is being read already, or this is no replica any more.
 var errStandsStill = errors.New("node: the data cannot stand still now")
 
-// dumpTo writes the data of a replica to w, which stands still meanwhile, and describes it.
-func (n *Node) dumpTo(w io.Writer) (snapshot.Shard, error) {
-	e := n.engine
+// DumpTo writes the data of a replica to w, which stands still meanwhile, and describes it.
+func (a *Admin) DumpTo(w io.Writer) (snapshot.Shard, error) {
+	e := a.engine
 	by := e.NewSession(0, engine.Peer{Addr: "the making of a snapshot"}, nil)
 	e.Lock()
-	if n.Role() != RoleReplica || e.Frozen() != nil {
+	if a.engine.Role() != engine.Replica || e.Frozen() != nil {
 		e.Unlock()
 		return snapshot.Shard{}, errStandsStill
 	}
-	if err := n.beginDump(by); err != nil {
+	if err := a.beginDump(by); err != nil {
 		e.Unlock()
 		return snapshot.Shard{}, err
 	}
-	d := n.dump
+	d := a.dump
 	d.at, d.started = e.Applied(), true
 	e.Unlock()
 	for {
 		e.Lock()
-		if n.dump != d {
+		if a.dump != d {
 			e.Unlock()
 			return snapshot.Shard{}, errDumpOver
 		}

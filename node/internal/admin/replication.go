@@ -1,10 +1,14 @@
-package node
+package admin
 
 import (
+	"crypto/sha256"
+	"encoding/hex"
+	"fmt"
 	"math"
+	"net"
+	"strconv"
 	"time"
 
-	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/node/command"
 	"github.com/redoubtdb/redoubt/node/internal/engine"
 	"github.com/redoubtdb/redoubt/node/resp"
@@ -23,12 +27,13 @@ func replicationRows() []*command.Command {
 
 // role answers in the shape of Redis's ROLE. Offsets are seqs of the log.
 func role(x *command.Ctx) {
-	n, w, peer := of(x), x.Out, engine.SessionOf(x).Peer()
-	if p := n.leading.Load(); p != nil {
-		replicas := n.replicas()
+	a, w, peer := of(x), x.Out, engine.SessionOf(x).Peer()
+	state := a.node.Replication()
+	if state.Primary {
+		replicas := state.Replicas
 		w.Array(3)
 		w.BulkString("master")
-		w.Int(int64(p.appender.Committed()))
+		w.Int(int64(state.Committed))
 		w.Array(len(replicas))
 		for _, r := range replicas {
 			host, port := reached(peer, r.Address, r.TLSAddress)
@@ -40,7 +45,7 @@ func role(x *command.Ctx) {
 		return
 	}
 	host, port := "", "0"
-	if l := n.leader.Leader(); l != nil {
+	if l := state.Leader; l != nil {
 		host, port = reached(peer, l.Address, l.TLSAddress)
 	}
 	number, _ := resp.ParseInt([]byte(port))
@@ -48,16 +53,16 @@ func role(x *command.Ctx) {
 	w.BulkString("slave")
 	w.BulkString(host)
 	w.Int(number)
-	w.BulkString(n.linkState())
-	w.Int(int64(n.engine.AppliedSeq()))
+	w.BulkString(a.linkState(state))
+	w.Int(int64(a.engine.AppliedSeq()))
 }
 
 // linkState is the replica's state in ROLE's words.
-func (n *Node) linkState() string {
+func (a *Admin) linkState(r Replication) string {
 	switch {
-	case n.Role() == RoleLoading:
+	case a.engine.Role() == engine.Loading:
 		return "sync"
-	case n.leader.Leader() == nil:
+	case r.Leader == nil:
 		return "connect"
 	}
 	return "connected"
@@ -73,13 +78,13 @@ func wait(x *command.Ctx) {
 	if !waitTimeout(x, 2) {
 		return
 	}
-	n := of(x)
-	if n.Role() != RolePrimary {
+	a := of(x)
+	if a.engine.Role() != engine.Primary {
 		x.Out.Error("ERR WAIT cannot be used with replica instances. Please also note that since Redis 4.0 if a replica is configured to be writable (which is not the default) writes to replicas are just local and are not propagated.")
 		return
 	}
-	n.engine.WaitForAll()
-	x.Out.Int(int64(len(n.replicas())))
+	a.engine.WaitForAll()
+	x.Out.Int(int64(len(a.node.Replication().Replicas)))
 }
 
 // waitAOF answers WAITAOF of Redis 7.2. The log is what an append-only file is there: this
@@ -95,15 +100,15 @@ func waitAOF(x *command.Ctx) {
 	if !waitTimeout(x, 3) {
 		return
 	}
-	n := of(x)
-	if n.Role() != RolePrimary {
+	a := of(x)
+	if a.engine.Role() != engine.Primary {
 		x.Out.Error("ERR WAITAOF cannot be used with replica instances. Please also note that writes to replicas are just local and are not propagated.")
 		return
 	}
-	n.engine.WaitForAll()
+	a.engine.WaitForAll()
 	x.Out.Array(2)
 	x.Out.Int(1)
-	x.Out.Int(int64(len(n.replicas())))
+	x.Out.Int(int64(len(a.node.Replication().Replicas)))
 }
 
 // waitTimeout judges argument i, a timeout, which is never met: a commit that does not
@@ -120,21 +125,13 @@ func waitTimeout(x *command.Ctx, i int) (ok bool) {
 	return ok
 }
 
-// replicas are the shard's other nodes as they last registered.
-func (n *Node) replicas() []etcdfence.NodeInfo {
-	all := n.peers.Load()
-	if all == nil {
-		return nil
-	}
-	return *all
-}
-
-func infoReplication(w *infoWriter, n *Node, v *engine.View) {
-	if p := n.leading.Load(); p != nil {
-		replicas := n.replicas()
+func infoReplication(w *infoWriter, a *Admin, v *engine.View) {
+	state := a.node.Replication()
+	if state.Primary {
+		replicas := state.Replicas
 		w.field("role", "master")
 		w.field("connected_slaves", len(replicas))
-		committed := p.appender.Committed()
+		committed := state.Committed
 		for i, r := range replicas {
 			host, port := reached(w.peer, r.Address, r.TLSAddress)
 			// A replica speaks up only when it has moved: silence is no lag while
@@ -148,39 +145,48 @@ func infoReplication(w *infoWriter, n *Node, v *engine.View) {
 				",lag="+formatSeq(lag)+",id="+r.ID+",az="+r.AZ+",behind_entries="+formatSeq(behind))
 		}
 		w.field("master_failover_state", map[bool]string{false: "no-failover", true: "failover-in-progress"}[v.Leaving])
-		w.field("master_replid", n.replicationID())
+		w.field("master_replid", a.replicationID())
 		w.field("master_repl_offset", committed)
 		infoBacklog(w)
 		return
 	}
 	host, port, up := "", "0", "down"
-	if l := n.leader.Leader(); l != nil {
+	if l := state.Leader; l != nil {
 		host, port = reached(w.peer, l.Address, l.TLSAddress)
 		up = "up"
 	}
-	entries, ms := n.lag()
 	w.field("role", "slave")
 	w.field("master_host", host)
 	w.field("master_port", port)
 	w.field("master_link_status", up)
-	w.field("slave_repl_offset", n.engine.AppliedSeq())
+	w.field("slave_repl_offset", a.engine.AppliedSeq())
 	w.field("slave_read_only", 1)
-	infoLink(w, n, up == "up")
-	w.field("replica_lag_entries", entries)
-	w.field("replica_lag_ms", ms)
+	infoLink(w, a, state)
+	w.field("replica_lag_entries", state.LagEntries)
+	w.field("replica_lag_ms", state.LagMillis)
 	w.field("connected_slaves", 0)
-	w.field("master_replid", n.replicationID())
-	w.field("master_repl_offset", n.engine.AppliedSeq())
+	w.field("master_replid", a.replicationID())
+	w.field("master_repl_offset", a.engine.AppliedSeq())
 	infoBacklog(w)
 }
 
-// primaryAddress is where the primary is, as a replica's "host port"; "" when there is
-// none.
-func (n *Node) primaryAddress() string {
-	l := n.leader.Leader()
-	if l == nil {
-		return ""
+// reached is the address for a client: the one for TLS if the client uses TLS and there is one.
+func reached(p engine.Peer, address, tlsAddress string) (host, port string) {
+	if p.TLS && tlsAddress != "" {
+		address = tlsAddress
 	}
-	host, port := splitAddress(l.Address)
-	return host + " " + port
+	host, port, err := net.SplitHostPort(address)
+	if err != nil {
+		return address, "0"
+	}
+	return host, port
 }
+
+// replicationID names the shard's one history, in the place of Redis's
+// replication id.
+func (a *Admin) replicationID() string {
+	sum := sha256.Sum256(fmt.Appendf(nil, "%s/%04d", a.cfg.Cluster, a.cfg.Shard))
+	return hex.EncodeToString(sum[:20])
+}
+
+func formatSeq(seq uint64) string { return strconv.FormatUint(seq, 10) }

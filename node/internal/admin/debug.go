@@ -1,4 +1,4 @@
-package node
+package admin
 
 import (
 	"encoding/hex"
@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/redoubtdb/redoubt/internal/base/bytesize"
 	"github.com/redoubtdb/redoubt/node/command"
 	"github.com/redoubtdb/redoubt/node/internal/engine"
 	"github.com/redoubtdb/redoubt/node/resp"
@@ -93,8 +94,8 @@ func debugCommand(x *command.Ctx) {
 }
 
 // debugAllowed judges enable-debug-command: no, yes, or local connections only.
-func (n *Node) debugAllowed(p engine.Peer) bool {
-	switch n.settings.debug {
+func (a *Admin) debugAllowed(p engine.Peer) bool {
+	switch a.cfg.Debug {
 	case "yes":
 		return true
 	case "local":
@@ -131,7 +132,7 @@ func debugDigestValue(x *command.Ctx) {
 }
 
 func debugLog(x *command.Ctx) {
-	of(x).log.Warn("DEBUG LOG", "message", string(x.Args[2]))
+	of(x).cfg.Logger.Warn("DEBUG LOG", "message", string(x.Args[2]))
 	x.Out.OK()
 }
 
@@ -149,7 +150,7 @@ func debugAllowFromScripts(x *command.Ctx) {
 }
 
 func debugPackedThreshold(x *command.Ctx) {
-	if n, err := parseMemory(string(x.Args[2])); err != nil || n > 4<<30 {
+	if n, err := bytesize.ParseRedis(string(x.Args[2])); err != nil || n > 4<<30 {
 		x.Out.Error("ERR argument must be a memory value bigger than 1 and smaller than 4gb")
 		return
 	}

@@ -1,9 +1,10 @@
-package node
+package admin
 
 import (
 	"fmt"
 	"hash/fnv"
 	"os"
+	"runtime/debug"
 	"strings"
 	"time"
 
@@ -22,18 +23,17 @@ func (w *infoWriter) always(value any, names string) {
 	}
 }
 
-func infoBuild(w *infoWriter, n *Node) {
+func infoBuild(w *infoWriter, a *Admin) {
 	id := fnv.New64a()
-	fmt.Fprint(id, Version())
+	fmt.Fprint(id, a.cfg.Version)
 	w.field("redis_build_id", fmt.Sprintf("%x", id.Sum64()))
 	w.field("monotonic_clock", "POSIX clock_gettime")
 	w.field("multiplexing_api", "epoll")
 	w.field("atomicvar_api", "sync/atomic")
 	w.field("gcc_version", "0.0.0") // as Redis says when it was built by another compiler
 	w.field("process_supervised", "no")
-	hz, _ := findParameter("hz")
 	w.field("hz", int64(time.Second/lookEvery))
-	w.field("configured_hz", hz.get(n.engine, n.settings))
+	w.field("configured_hz", a.node.Setting("hz"))
 	w.field("lru_clock", time.Now().Unix()&(1<<24-1))
 	program, _ := os.Executable()
 	w.field("executable", program)
@@ -41,8 +41,8 @@ func infoBuild(w *infoWriter, n *Node) {
 	w.always(0, "io_threads_active")
 }
 
-func infoWaiting(w *infoWriter, n *Node, v *engine.View) {
-	input, output := n.server.LargestBuffers()
+func infoWaiting(w *infoWriter, a *Admin, v *engine.View) {
+	input, output := a.server.LargestBuffers()
 	w.field("client_recent_max_input_buffer", input)
 	w.field("client_recent_max_output_buffer", output)
 	w.field("clients_in_timeout_table", v.Waits.Timed)
@@ -63,54 +63,37 @@ func infoBuffers(w *infoWriter, r *memoryReport) {
 }
 
 // infoSnapshots tells of the newest snapshot what Redis tells of its last RDB file.
-func infoSnapshots(w *infoWriter, n *Node, v *engine.View) {
-	status, took, changes := "ok", int64(-1), v.Executed
-	if s := n.snapshot.Load(); s != nil {
-		if s.damaged {
-			status = "err"
-		}
-		if m := s.manifest; m != nil {
-			took = int64(m.VerifiedAt.Sub(m.CreatedAt).Seconds())
-			for _, part := range m.Shards {
-				if part.Shard == n.cfg.Shard {
-					changes -= min(changes, part.Position.Seq)
-				}
-			}
-		}
-	}
-	if n.snapshotter.trouble.Load() != nil {
+func infoSnapshots(w *infoWriter, v *engine.View) {
+	s, status := &w.status.Snapshots, "ok"
+	if s.Failed {
 		status = "err"
 	}
-	w.field("rdb_changes_since_last_save", changes) // entries of the log
-	w.field("rdb_last_save_time", n.lastSnapshot())
+	w.field("rdb_changes_since_last_save", v.Executed-min(v.Executed, s.Seq)) // entries of the log
+	w.field("rdb_last_save_time", s.Time)
 	w.field("rdb_last_bgsave_status", status)
-	w.field("rdb_last_bgsave_time_sec", took)
-	w.field("rdb_last_load_keys_loaded", n.load.keys.Load())
+	w.field("rdb_last_bgsave_time_sec", s.Took)
+	w.field("rdb_last_load_keys_loaded", w.status.Load.Keys)
 	w.field("current_fork_perc", "0.00")
 	w.field("aof_last_bgrewrite_status", "ok")
 	running := int64(-1)
-	if since := n.snapshotter.since.Load(); since != 0 {
-		running = int64(time.Since(time.Unix(0, since)).Seconds())
+	if !s.Running.IsZero() {
+		running = int64(time.Since(s.Running).Seconds())
 	}
 	w.field("rdb_current_bgsave_time_sec", running)
-	w.field("rdb_saves", n.snapshotter.made.Load())
+	w.field("rdb_saves", s.Made)
 	w.always(-1, "aof_last_rewrite_time_sec aof_current_rewrite_time_sec")
 	w.always(0, `current_cow_peak current_cow_size current_cow_size_age current_save_keys_processed current_save_keys_total
 		rdb_last_cow_size rdb_last_load_keys_expired aof_rewrite_scheduled aof_rewrites aof_rewrites_consecutive_failures aof_last_cow_size
 		module_fork_in_progress module_fork_last_cow_size`)
 	// The append-only file is the log's newest part, in etcd, which a primary appends to.
-	size, queue := int64(0), int64(0)
-	if p := n.leading.Load(); p != nil {
-		size, queue = p.term.HeadBytes(), p.appender.QueuedBytes()
-	}
-	w.field("aof_current_size", size)
-	w.field("aof_buffer_length", queue)
+	w.field("aof_current_size", w.status.HeadBytes)
+	w.field("aof_buffer_length", w.status.QueuedBytes)
 	w.always(0, "aof_base_size aof_pending_rewrite aof_pending_bio_fsync aof_delayed_fsync")
 }
 
-func infoWork(w *infoWriter, n *Node, v *engine.View) {
-	w.field("total_reads_processed", n.server.Stats.Reads.Load())
-	w.field("total_writes_processed", n.server.Stats.Writes.Load())
+func infoWork(w *infoWriter, a *Admin, v *engine.View) {
+	w.field("total_reads_processed", a.server.Stats.Reads.Load())
+	w.field("total_writes_processed", a.server.Stats.Writes.Load())
 	w.field("expired_stale_perc", fmt.Sprintf("%.2f", 100*v.Expiry.Stale))
 	w.field("expired_time_cap_reached_count", v.Expiry.Capped)
 	w.field("expire_cycle_cpu_milliseconds", v.Expiry.Took.Milliseconds())
@@ -134,24 +117,23 @@ func infoWork(w *infoWriter, n *Node, v *engine.View) {
 
 // infoLink tells of the way from a replica to its primary, which leads by etcd. One that brings nothing for
 // most of a lease is given up, so that the last word is never old.
-func infoLink(w *infoWriter, n *Node, up bool) {
+func infoLink(w *infoWriter, a *Admin, r Replication) {
 	syncing, heard := 0, 0
-	if n.Role() == RoleLoading {
+	if a.engine.Role() == engine.Loading {
 		syncing = 1
 	}
-	if !up {
+	if r.Leader == nil {
 		heard = -1
 		since := int64(-1)
-		if at := n.leaderless.Load(); at != 0 {
+		if at := r.LeaderlessSince; at != 0 {
 			since = time.Now().Unix() - at
 		}
 		w.field("master_link_down_since_seconds", since)
 	}
 	w.field("master_last_io_seconds_ago", heard)
 	w.field("master_sync_in_progress", syncing)
-	w.field("slave_read_repl_offset", n.engine.AppliedSeq())
-	priority, _ := findParameter("replica-priority")
-	w.field("slave_priority", priority.get(n.engine, n.settings))
+	w.field("slave_read_repl_offset", a.engine.AppliedSeq())
+	w.field("slave_priority", a.node.Setting("replica-priority"))
 	w.field("replica_announced", 1)
 	w.field("master_failover_state", "no-failover")
 }
@@ -170,3 +152,24 @@ func infoChildren(w *infoWriter) {
 		w.field("used_cpu_user_children", fmt.Sprintf("%d.%06d", u.Utime.Sec, u.Utime.Usec))
 	}
 }
+
+// gitRevision is what INFO calls redis_git_sha1 and redis_git_dirty, of the source
+// that this program was built from; zeros when its build does not say.
+func gitRevision(info *debug.BuildInfo) (sha1 string, dirty int) {
+	sha1 = strings.Repeat("0", shortRevision)
+	if info == nil {
+		return sha1, 0
+	}
+	for _, s := range info.Settings {
+		switch {
+		case s.Key == "vcs.revision" && len(s.Value) >= shortRevision:
+			sha1 = s.Value[:shortRevision]
+		case s.Key == "vcs.modified" && s.Value == "true":
+			dirty = 1
+		}
+	}
+	return sha1, dirty
+}
+
+// shortRevision is how many digits of a commit Redis shows.
+const shortRevision = 8

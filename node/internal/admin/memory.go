@@ -1,4 +1,4 @@
-package node
+package admin
 
 import (
 	"fmt"
@@ -77,13 +77,13 @@ func memoryPurge(x *command.Ctx) {
 }
 
 // purge frees memory in the background; once at a time.
-func (n *Node) purge() {
-	if !n.purging.CompareAndSwap(false, true) {
+func (a *Admin) purge() {
+	if !a.purging.CompareAndSwap(false, true) {
 		return
 	}
-	n.background.Go(func() {
-		defer n.purging.Store(false)
-		for n.engine.Release() {
+	a.background.Go(func() {
+		defer a.purging.Store(false)
+		for a.engine.Release() {
 		}
 		debug.FreeOSMemory()
 	})

@@ -1,4 +1,4 @@
-package node
+package admin
 
 import (
 	"context"
@@ -54,30 +54,32 @@ func (r *rates) now() (commands, input, output float64) {
 	return r.commands.perSecond(), r.input.perSecond(), r.output.perSecond()
 }
 
-func (r *rates) reset() {
+// ResetRates is for CONFIG RESETSTAT.
+func (a *Admin) ResetRates() {
+	r := &a.rates
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.commands, r.input, r.output = rate{}, rate{}, rate{}
 }
 
-// watchUse keeps the peak of the heap, the rates and what INFO tells until ctx ends.
-func (n *Node) watchUse(ctx context.Context) error {
+// Run samples the heap's peak, the rates and the engine's view until ctx ends.
+func (a *Admin) Run(ctx context.Context) error {
 	tick := time.NewTicker(lookEvery)
 	defer tick.Stop()
 	last := time.Now()
 	for looks := 0; ; looks++ {
 		if looks%publishEvery == 0 {
-			n.engine.Publish()
+			a.engine.Publish()
 		}
-		commands, allocated := n.engine.Use()
-		n.sawHeap(heapBytes() + uint64(allocated))
+		commands, allocated := a.engine.Use()
+		a.sawHeap(HeapBytes() + uint64(allocated))
 		now := time.Now()
 		if after := now.Sub(last); looks > 0 {
-			n.rates.mu.Lock()
-			n.rates.commands.add(commands, after)
-			n.rates.input.add(n.server.Stats.NetInput.Load(), after)
-			n.rates.output.add(n.server.Stats.NetOutput.Load(), after)
-			n.rates.mu.Unlock()
+			a.rates.mu.Lock()
+			a.rates.commands.add(commands, after)
+			a.rates.input.add(a.server.Stats.NetInput.Load(), after)
+			a.rates.output.add(a.server.Stats.NetOutput.Load(), after)
+			a.rates.mu.Unlock()
 		}
 		last = now
 		select {

@@ -1,4 +1,4 @@
-package node
+package admin
 
 import (
 	"fmt"
@@ -37,8 +37,8 @@ func readMemory(a arena.Stats) memoryUse {
 	return u
 }
 
-// heapBytes is memoryUse.heap alone, without arenas.
-func heapBytes() uint64 {
+// HeapBytes is the size of the objects on Go's heap.
+func HeapBytes() uint64 {
 	s := []runtimemetrics.Sample{{Name: heapObjects}}
 	runtimemetrics.Read(s)
 	return s[0].Value.Uint64()
@@ -55,13 +55,13 @@ func residentBytes() uint64 {
 }
 
 // sawHeap returns the peak, of which bytes may be a new one.
-func (n *Node) sawHeap(bytes uint64) uint64 {
+func (a *Admin) sawHeap(bytes uint64) uint64 {
 	for {
-		peak := n.heapPeak.Load()
+		peak := a.heapPeak.Load()
 		if bytes <= peak {
 			return peak
 		}
-		if n.heapPeak.CompareAndSwap(peak, bytes) {
+		if a.heapPeak.CompareAndSwap(peak, bytes) {
 			return bytes
 		}
 	}
@@ -81,17 +81,15 @@ type memoryReport struct {
 	conns   int
 }
 
-func (n *Node) memoryReport(v *engine.View) memoryReport {
+func (a *Admin) memoryReport(v *engine.View) memoryReport {
+	status := a.node.Status()
 	r := memoryReport{
-		memoryUse: readMemory(v.Arena), startup: n.heapAtStart, clients: n.server.Memory(), system: n.settings.Memory, conns: n.server.Clients(),
-		dataset: v.Dataset, dbs: v.DBs,
+		memoryUse: readMemory(v.Arena), startup: a.heapAtStart, clients: a.server.Memory(), system: status.SystemMemory, conns: a.server.Clients(),
+		dataset: v.Dataset, dbs: v.DBs, queue: status.QueuedBytes,
 	}
-	r.peak = n.sawHeap(r.heap)
+	r.peak = a.sawHeap(r.heap)
 	for _, db := range v.DBs {
 		r.keys += db.Keys
-	}
-	if p := n.leading.Load(); p != nil {
-		r.queue = p.appender.QueuedBytes()
 	}
 	return r
 }
@@ -109,4 +107,18 @@ func ratio(a, b uint64) float64 {
 		return 0
 	}
 	return float64(a) / float64(b)
+}
+
+// Human prints bytes as Redis does: 1.50M.
+func Human(n uint64) string {
+	f, units := float64(n), []string{"K", "M", "G", "T"}
+	if n < 1024 {
+		return fmt.Sprintf("%dB", n)
+	}
+	i := -1
+	for f >= 1024 && i < len(units)-1 {
+		f /= 1024
+		i++
+	}
+	return fmt.Sprintf("%.2f%s", f, units[i])
 }

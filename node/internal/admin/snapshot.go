@@ -1,11 +1,10 @@
-package node
+package admin
 
 import (
 	"encoding/json"
 	"fmt"
 	"time"
 
-	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/node/command"
 	"github.com/redoubtdb/redoubt/node/internal/engine"
 	"github.com/redoubtdb/redoubt/snapshot"
@@ -54,46 +53,34 @@ type ReadSnapshot struct {
 const errNoDump command.Error = "ERR no data is being read on this connection; begin with SNAPSHOT BEGIN"
 
 func snapshotBegin(x *command.Ctx) {
-	n, s := of(x), engine.SessionOf(x)
-	primary := n.Role() == RolePrimary
+	a, s := of(x), engine.SessionOf(x)
+	primary := a.engine.Role() == engine.Primary
 	if !s.MayReadAnyKey(x) {
 		x.Error("NOPERM User " + command.Error(s.UserName()) + " has no permissions to access all keys")
 		return
 	}
-	if by := n.engine.Frozen(); by != nil {
+	if by := a.engine.Frozen(); by != nil {
 		x.Error(command.Error("BUSY the data is being read by " + by.Peer().Addr + " already"))
 		return
 	}
-	if r := n.readyReplica(); r != nil && primary {
+	if r := a.node.Replication().ReadyReplica(); r != nil && primary {
 		x.Error(command.Error(fmt.Sprintf("ERR this node is the primary, which would take no writes meanwhile; use the replica %s at %s", r.ID, r.Address)))
 		return
 	}
-	if err := n.beginDump(s); err != nil {
+	if err := a.beginDump(s); err != nil {
 		x.Error(command.Error("ERR " + err.Error()))
 		return
 	}
 	if primary {
-		n.log.Warn("the data is being read for a snapshot; writes wait until that is over")
+		a.cfg.Logger.Warn("the data is being read for a snapshot; writes wait until that is over")
 	} else {
-		n.log.Info("the data is being read for a snapshot; nothing is applied until that is over")
+		a.cfg.Logger.Info("the data is being read for a snapshot; nothing is applied until that is over")
 	}
-	x.Out.BulkString(n.Role().String())
-}
-
-// readyReplica is the replica that has applied the most; nil when there is none.
-func (n *Node) readyReplica() *etcdfence.NodeInfo {
-	var best *etcdfence.NodeInfo
-	all := n.replicas()
-	for i, r := range all {
-		if r.Role == RoleReplica.String() && (best == nil || r.Applied > best.Applied) {
-			best = &all[i]
-		}
-	}
-	return best
+	x.Out.BulkString(a.engine.Role().String())
 }
 
 // dumpOf is the dump that c reads; nil when the answer is an error.
-func dumpOf(x *command.Ctx) *dump {
+func dumpOf(x *command.Ctx) *Dump {
 	d := of(x).dump
 	if d == nil || d.by != engine.SessionOf(x) {
 		x.Error(errNoDump)
@@ -109,7 +96,7 @@ func snapshotRead(x *command.Ctx) {
 	}
 	if !d.started {
 		// The answer to BEGIN has waited for the commit of all that was executed.
-		at, committed := d.n.committedPosition()
+		at, committed := d.a.node.Committed()
 		if !committed {
 			x.Error("ERR not all that was executed is committed; try again")
 			return
@@ -128,13 +115,13 @@ func snapshotEnd(x *command.Ctx) {
 	if d == nil {
 		return
 	}
-	n := d.n
+	a := d.a
 	// What is left, if the end was not read, is given up.
 	whole := d.started && d.found.Digest != ""
 	d.end()
-	n.engine.Thaw()
+	a.engine.Thaw()
 	stood := time.Since(d.began)
-	n.log.Info("the data has been read and changes again", "whole", whole, "stood still for", stood.Round(time.Millisecond))
+	a.cfg.Logger.Info("the data has been read and changes again", "whole", whole, "stood still for", stood.Round(time.Millisecond))
 	if !whole {
 		why := d.err
 		if why == nil {
@@ -143,10 +130,7 @@ func snapshotEnd(x *command.Ctx) {
 		x.Error(command.Error("ERR the data was not read to its end: " + why.Error()))
 		return
 	}
-	read := ReadSnapshot{Shard: d.found}
-	if o := n.owner.Load(); o != nil {
-		read.Owner = o.ID
-	}
+	read := ReadSnapshot{Shard: d.found, Owner: a.node.Status().Owner}
 	b, err := json.Marshal(read)
 	if err != nil {
 		x.Error(command.Error("ERR " + err.Error()))

@@ -1,0 +1,121 @@
+package node
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/redoubtdb/redoubt/etcdfence"
+	"github.com/redoubtdb/redoubt/node/internal/admin"
+	"github.com/redoubtdb/redoubt/node/keyspace"
+	"github.com/redoubtdb/redoubt/snapshot"
+	"github.com/redoubtdb/redoubt/wal"
+)
+
+// ReadSnapshot describes the data that was read by SNAPSHOT.
+type ReadSnapshot = admin.ReadSnapshot
+
+// host is a node as its commands see it. It implements admin.Node without adding to Node's exported methods.
+type host struct{ *Node }
+
+func (n *Node) newAdmin() *admin.Admin {
+	return admin.New(host{n}, n.engine, n.server, admin.Config{
+		Cluster: n.cfg.Cluster, NodeID: n.cfg.NodeID, Zone: n.cfg.AZ, Shard: n.cfg.Shard,
+		Version: Version(), Debug: n.settings.debug, Logger: n.log,
+	})
+}
+
+// Admin implements admin.Node.
+func (h host) Admin() *admin.Admin { return h.admin }
+
+// Status implements admin.Node.
+func (h host) Status() admin.Status {
+	c := h.settings
+	s := admin.Status{
+		Bind: c.bind, Port: c.port, TLSPort: c.tlsPort, MaxClients: c.MaxClients.Load(), SystemMemory: c.Memory,
+		Load: h.load.status(time.Now()), Snapshots: h.snapshotStatus(),
+	}
+	if p := h.leading.Load(); p != nil {
+		s.HeadBytes, s.QueuedBytes = p.term.HeadBytes(), p.appender.QueuedBytes()
+	}
+	if o := h.owner.Load(); o != nil {
+		s.Owner = o.ID
+	}
+	return s
+}
+
+func (n *Node) snapshotStatus() admin.Snapshots {
+	s := admin.Snapshots{Took: -1, Failed: n.snapshotter.trouble.Load() != nil, Made: uint64(n.snapshotter.made.Load())}
+	if since := n.snapshotter.since.Load(); since != 0 {
+		s.Running = time.Unix(0, since)
+	}
+	seen := n.snapshot.Load()
+	if seen == nil {
+		return s
+	}
+	s.Failed = s.Failed || seen.damaged
+	if m := seen.manifest; m != nil {
+		s.Time, s.Took = m.AsOf().Unix(), int64(m.VerifiedAt.Sub(m.CreatedAt).Seconds())
+		for _, part := range m.Shards {
+			if part.Shard == n.cfg.Shard {
+				s.Seq = part.Position.Seq
+			}
+		}
+	}
+	return s
+}
+
+// Replication implements admin.Node.
+func (h host) Replication() admin.Replication {
+	r := admin.Replication{Replicas: h.replicas(), Leader: h.leader.Leader(), LeaderlessSince: h.leaderless.Load()}
+	r.LagEntries, r.LagMillis = h.lag()
+	if p := h.leading.Load(); p != nil {
+		r.Primary, r.Committed = true, p.appender.Committed()
+	}
+	return r
+}
+
+// readyReplica is the replica that has applied the most; nil when there is none.
+func (n *Node) readyReplica() *etcdfence.NodeInfo { return host{n}.Replication().ReadyReplica() }
+
+// Setting implements admin.Node.
+func (h host) Setting(name string) string {
+	p, _ := findParameter(name)
+	return p.get(h.engine, h.settings)
+}
+
+// Committed implements admih.Node.
+func (h host) Committed() (wal.Position, bool) {
+	p := h.leading.Load()
+	if p == nil {
+		return h.engine.Applied(), true
+	}
+	at := p.appender.Tail()
+	return at, !h.engine.Uncommitted(at)
+}
+
+// debugLoadTimeout bounds DEBUG LOADAOF, during which nothing else runs.
+const debugLoadTimeout = time.Minute
+
+// Rebuild implements admin.Node.
+func (h host) Rebuild() (*keyspace.Keyspace, error) {
+	n := h.Node
+	interruptible, done := n.engine.Interruptible()
+	defer done()
+	ctx, cancel := context.WithTimeoutCause(interruptible, debugLoadTimeout, fmt.Errorf("not within %v", debugLoadTimeout))
+	defer cancel()
+	upTo, limits := n.engine.AppliedSeq(), n.engine.Keyspace().Config()
+	if p := n.leading.Load(); p != nil {
+		if err := p.appender.Drain(ctx); err != nil {
+			return nil, err
+		}
+		upTo = p.appender.Committed()
+	}
+	repo := snapshot.Open(n.store, n.cfg.Cluster, snapshot.Options{Version: Version(), Logger: n.log, Keyspace: *limits, Keys: n.encryption.keys})
+	l, err := repo.LoadTo(ctx, snapshot.Source{Shard: n.cfg.Shard, Head: n.shard}, upTo)
+	if err != nil {
+		return nil, err
+	}
+	*l.Keyspace.Config() = *limits
+	return l.Keyspace, nil
+}

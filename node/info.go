@@ -1,0 +1,58 @@
+package node
+
+import (
+	"strings"
+	"time"
+
+	"github.com/redoubtdb/redoubt/node/internal/engine"
+)
+
+// infoField writes one field of INFO.
+type infoField = func(name string, value any)
+
+// Details implements admin.Node.
+func (h host) Details(field infoField, v *engine.View) {
+	n := h.Node
+	p, applied := n.leading.Load(), n.engine.AppliedSeq()
+	if p != nil {
+		field("epoch", p.term.Epoch())
+		field("lease_left_ms", p.term.LeaseLeft().Milliseconds())
+		field("seq_executed", p.appender.Executed())
+		field("seq_committed", p.appender.Committed())
+		field("append_queue_bytes", p.appender.QueuedBytes())
+		field("seq_sealed", p.sealedSeq())
+		field("head_bytes", p.term.HeadBytes())
+		field("head_limit_bytes", p.term.HeadLimit())
+		infoSpace(field, p)
+	} else {
+		field("epoch", v.Applied.Epoch)
+		field("lease_left_ms", 0)
+		field("seq_executed", applied)
+		field("seq_committed", max(n.tail.Load(), applied))
+		field("seq_sealed", n.sealed.Load())
+	}
+	field("applied_entries", v.EntriesApplied)
+	field("terms_won", n.termsWon.Load())
+	importing := 0
+	if v.Importing {
+		importing = 1
+	}
+	field("importing", importing)
+	infoLevel(field, n)
+	infoEncryption(field, n)
+	field("snapshot_age_seconds", int64(n.snapshotAge().Seconds()))
+	field("snapshots_by", n.snapshotsBy())
+	if trouble := n.snapshotter.trouble.Load(); trouble != nil {
+		field("snapshot_error", *trouble)
+	}
+	if o, away := n.store.Outage(); away {
+		field("object_storage", "away")
+		field("object_storage_away_since", o.Since.UTC().Format(time.RFC3339))
+		field("object_storage_error", strings.ReplaceAll(o.Reason(), "\n", " "))
+	} else {
+		field("object_storage", "ok")
+	}
+	if p != nil {
+		infoSealedLog(field, n, p)
+	}
+}
