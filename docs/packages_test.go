@@ -4,23 +4,74 @@ package docs
 import (
 	"os"
 	"os/exec"
+	"path"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 )
 
 const module = "github.com/redoubtdb/redoubt/"
 
-// TestImportsRunOneWay holds the order of packages in ARCHITECTURE.md against the
-// imports, those of tests left out.
-func TestImportsRunOneWay(t *testing.T) {
-	row, imports := readRows(t), readImports(t)
-	for p := range row {
-		if imports[p] == nil {
-			t.Errorf("the page names %s, which is no package", p)
+// TestMapOfPackages holds the map in ARCHITECTURE.md against the imports, those of tests left out.
+func TestMapOfPackages(t *testing.T) {
+	page, err := os.ReadFile("ARCHITECTURE.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	_, rest, _ := strings.Cut(string(page), "\n## Packages\n")
+	_, rest, _ = strings.Cut(rest, "```\n")
+	list, _, _ := strings.Cut(rest, "\n```")
+	row, imports, used := readRows(list), readImports(t), map[string]bool{}
+	rowOf := func(p string) int {
+		for ; p != "."; p = path.Dir(p) {
+			if row[p] > 0 {
+				used[p] = true
+				return row[p]
+			}
+		}
+		return 0
+	}
+	for from, all := range imports {
+		if isTestSupport(from) {
+			continue
+		}
+		if rowOf(from) == 0 {
+			t.Errorf("the map lacks %s", from)
+		}
+		for _, to := range all {
+			if imports[to] != nil && (isTestSupport(to) || rowOf(to) < rowOf(from)) {
+				t.Errorf("%s imports %s, which is above it in the map", from, to)
+			}
 		}
 	}
-	// above is a package of the page that p leads to, "" for a helper.
+	for p := range row {
+		if !used[p] {
+			t.Errorf("the map names %s, which has no package", p)
+		}
+	}
+}
+
+// isTestSupport reports whether a package is made of tests, or only for them.
+func isTestSupport(p string) bool {
+	top, _, _ := strings.Cut(p, "/")
+	return strings.HasPrefix(p, "internal/test") || strings.HasSuffix(p, "test") || slices.Contains([]string{"bench", "deploy", "docs", "terraform"}, top)
+}
+
+// TestImportsRunOneWay holds the finer order in testdata/order.txt against the imports. A package
+// imports only those in later lines, and helpers that lead to none of the packages listed.
+func TestImportsRunOneWay(t *testing.T) {
+	order, err := os.ReadFile("testdata/order.txt")
+	if err != nil {
+		t.Fatal(err)
+	}
+	row, imports := readRows(string(order)), readImports(t)
+	for p := range row {
+		if imports[p] == nil {
+			t.Errorf("the order names %s, which is no package", p)
+		}
+	}
+	// above is a package of the order that p leads to, "" for a helper.
 	var above func(p string) string
 	above = func(p string) string {
 		if row[p] > 0 {
@@ -38,7 +89,7 @@ func TestImportsRunOneWay(t *testing.T) {
 			switch found := above(to); {
 			case found == "":
 			case found != to:
-				t.Errorf("%s imports %s, which the page does not name and which leads to %s", from, to, found)
+				t.Errorf("%s imports %s, which the order does not name and which leads to %s", from, to, found)
 			case row[to] <= row[from]:
 				t.Errorf("%s imports %s, which does not stand below it", from, to)
 			}
@@ -46,24 +97,18 @@ func TestImportsRunOneWay(t *testing.T) {
 	}
 }
 
-// readRows reads from the page in which row, from 1, each package stands.
-func readRows(t *testing.T) map[string]int {
-	t.Helper()
-	page, err := os.ReadFile("ARCHITECTURE.md")
-	if err != nil {
-		t.Fatal(err)
-	}
-	_, rest, _ := strings.Cut(string(page), "\n## Packages\n")
-	_, rest, _ = strings.Cut(rest, "```\n")
-	list, _, found := strings.Cut(rest, "\n```")
-	if !found {
-		t.Fatal("the page has no list of packages")
-	}
+// folders matches a path, which may end in a list: internal/{base,etcd}.
+var folders = regexp.MustCompile(`([^\s,{]+)(?:\{([^}]*)\})?`)
+
+// readRows returns the line, from 1, that names each path. Two spaces start a comment.
+func readRows(list string) map[string]int {
 	row := map[string]int{}
 	for i, line := range strings.Split(list, "\n") {
-		names, _, _ := strings.Cut(line, "   ")
-		for _, p := range regexp.MustCompile(`[^\s,]+`).FindAllString(names, -1) {
-			row[p] = i + 1
+		names, _, _ := strings.Cut(line, "  ")
+		for _, m := range folders.FindAllStringSubmatch(names, -1) {
+			for end := range strings.SplitSeq(m[2], ",") {
+				row[m[1]+end] = i + 1
+			}
 		}
 	}
 	return row
