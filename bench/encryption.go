@@ -13,7 +13,7 @@ import (
 // runEncryption measures SET on two nodes that differ in --encryption-key alone.
 func (b *bencher) runEncryption(ctx context.Context, h *testenv.Program, c config, out io.Writer) error {
 	fmt.Fprintf(out, "\n## Encryption\n\nSET on a node with one etcd member, without and with --encryption-key; medians of %d rounds.\n\n", b.rounds)
-	fmt.Fprintln(out, "| -c | -P | plain, requests/s | encrypted | of plain | plain, node's CPU µs | encrypted |")
+	fmt.Fprintln(out, "| clients | pipeline | plain, requests/s | encrypted, requests/s | ratio | plain, node CPU µs | encrypted, node CPU µs |")
 	fmt.Fprintln(out, "|--:|--:|--:|--:|--:|--:|--:|")
 	return b.withServers(h, func() error {
 		plain := startRedoubtNode(h, c.redoubt, stores.StartEtcd(h, 1, stores.EtcdOptions{}))

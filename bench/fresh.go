@@ -16,9 +16,9 @@ const writeEvery = 10 * time.Millisecond
 
 // runFresh measures GET that is never stale on three nodes against that on the primary alone.
 func (b *bencher) runFresh(ctx context.Context, h *testenv.Program, c config, out io.Writer) error {
-	fmt.Fprintf(out, "\n## Fresh reads\n\nGET on a shard of three nodes and three etcd members, beside a SET every %v; medians of %d rounds. "+
-		"Clients are spread over the nodes that are read. All share this machine's processors.\n\n", writeEvery, b.rounds)
-	fmt.Fprintln(out, "| -c | -P | read from | requests/s | of the primary alone | p50 ms | p99 ms | primary's CPU µs | nodes' and etcd's CPU µs |")
+	fmt.Fprintf(out, "\n## Fresh reads\n\nGET on a shard of three nodes and three etcd members, alongside a SET every %v; medians of %d rounds. "+
+		"Clients are spread over the nodes that are read. All processes share this machine's CPUs.\n\n", writeEvery, b.rounds)
+	fmt.Fprintln(out, "| clients | pipeline | read from | requests/s | ratio to the primary | p50 ms | p99 ms | primary CPU µs | nodes and etcd CPU µs |")
 	fmt.Fprintln(out, "|--:|--:|---|--:|--:|--:|--:|--:|--:|")
 	return b.withServers(h, func() (err error) {
 		shard, replicas := startShard(h, c.redoubt)

@@ -21,8 +21,8 @@ import (
 
 // runGC compares the latency of GET with little and with much data in the server.
 func (b *bencher) runGC(ctx context.Context, h *testenv.Program, c config, out io.Writer) error {
-	fmt.Fprintf(out, "\n## Garbage collection\n\nGET of random keys, 8 clients, %g s, while one more client sets 2,000 keys a second; %d rounds, and as many with MEMORY PURGE after a quarter, which has Go collect at once.\n\n", b.seconds, b.rounds)
-	fmt.Fprintln(out, "| data | server | purged | GET/s | p50 ms | p99 ms | p99.9 ms | longest ms | collections | their longest pause ms | their share of the processor time |")
+	fmt.Fprintf(out, "\n## Garbage collection\n\nGET of random keys, 8 clients, %g s, while one more client sets 2,000 keys a second; %d rounds, and as many in which MEMORY PURGE forces a collection a quarter of the way through.\n\n", b.seconds, b.rounds)
+	fmt.Fprintln(out, "| data | server | purged | GET/s | p50 ms | p99 ms | p99.9 ms | max ms | collections | longest GC pause ms | GC share of CPU time |")
 	fmt.Fprintln(out, "|---|---|---|--:|--:|--:|--:|--:|--:|--:|--:|")
 	return b.withServers(h, func() error {
 		servers := []*server{startRedisPlain(h)}

@@ -16,9 +16,9 @@ const idleFor = 5 * time.Second
 
 // runIdle measures what connections take that say nothing, and what they do to the speed of others.
 func (b *bencher) runIdle(ctx context.Context, h *testenv.Program, c config, out io.Writer) error {
-	fmt.Fprintf(out, "\n## Idle connections\n\nBytes of the server's own that each of %d connections takes which have said PING and then nothing; the kernel's are not in it. "+
-		"GET with 50 clients without and beside them, medians of %d rounds.\n\n", c.idle, b.rounds)
-	fmt.Fprintln(out, "| server | used, each | RSS, each | GET/s without | GET/s beside them | p99 ms without | p99 ms beside them |")
+	fmt.Fprintf(out, "\n## Idle connections\n\nBytes used by each of %d connections that sent one PING and then stayed idle, excluding the kernel's memory. "+
+		"GET from 50 clients without and with them, medians of %d rounds.\n\n", c.idle, b.rounds)
+	fmt.Fprintln(out, "| server | used, each | RSS, each | GET/s without | GET/s with | p99 ms without | p99 ms with |")
 	fmt.Fprintln(out, "|---|--:|--:|--:|--:|--:|--:|")
 	return b.withServers(h, func() error {
 		servers := []*server{startRedisPlain(h)}

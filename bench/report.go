@@ -54,7 +54,7 @@ func (t *table) write(w io.Writer) {
 		return
 	}
 	fmt.Fprintf(w, "\n## %s\n\n", t.title)
-	fmt.Fprintln(w, "| load | -c | -P | server | requests/s | (min to max) | p50 ms | p99 ms | server CPU µs | all CPU µs | of redis | of always | of WAIT 2 |")
+	fmt.Fprintln(w, "| workload | clients | pipeline | server | requests/s | (min to max) | p50 ms | p99 ms | server CPU µs | all CPU µs | ratio to redis | ratio to always | ratio to WAIT 2 |")
 	fmt.Fprintln(w, "|---|--:|--:|---|--:|--:|--:|--:|--:|--:|--:|--:|--:|")
 	for _, r := range t.rows {
 		cells := []string{
@@ -112,10 +112,10 @@ func goals(single, three *table) []goal {
 		all = append(all, g)
 	}
 	cpu := func(s sample) time.Duration { return s.ServerCPU }
-	atMost("processor time", cpu, busy(opGet, 1), redisPlain, 1)
-	atMost("processor time", cpu, busy(opGet, 16), redisPlain, 0.8)
-	atMost("processor time", cpu, busy(opSet, 1), redisAlways, 1.5)
-	atMost("processor time", cpu, busy(opSet, 16), redisAlways, 1)
+	atMost("CPU time", cpu, busy(opGet, 1), redisPlain, 1)
+	atMost("CPU time", cpu, busy(opGet, 16), redisPlain, 0.8)
+	atMost("CPU time", cpu, busy(opSet, 1), redisAlways, 1.5)
+	atMost("CPU time", cpu, busy(opSet, 16), redisAlways, 1)
 	atMost("p99", func(s sample) time.Duration { return s.P99 }, busy(opGet, 16), redisPlain, 1)
 	for _, s := range []struct {
 		table  *table
@@ -131,7 +131,7 @@ func goals(single, three *table) []goal {
 }
 
 func writeGoals(w io.Writer, all []goal) {
-	fmt.Fprint(w, "\n## Where that stands against the goals\n\n| goal | measured | wanted | |\n|---|--:|--:|---|\n")
+	fmt.Fprint(w, "\n## Performance goals\n\n| goal | measured | wanted | |\n|---|--:|--:|---|\n")
 	for _, g := range all {
 		sign, verdict := "≥", "met"
 		if g.most {

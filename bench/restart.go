@@ -81,8 +81,8 @@ type loaded struct {
 // runLoad lets both servers load the same files and prints how long that takes.
 func (b *bencher) runLoad(ctx context.Context, h *testenv.Program, c config, out io.Writer) error {
 	fmt.Fprintf(out, "\n## Loading a snapshot\n\n%d strings, a tenth as many hashes, and one sorted set of as many members: the same RDB file in both servers, %d starts of each in turn; medians.\n"+
-		"redis-server reads it from disk, Redoubt from an S3 server on the same machine. \"load\" is what the server says, \"takes writes\" counts from the start of the process.\n\n", c.loadKeys, b.rounds)
-	fmt.Fprintln(out, "| file | MiB | server | load s | (min to max) | processor s | takes writes after s | load of redis's |")
+		"redis-server reads it from disk, Redoubt from an S3 server on the same machine. \"load\" is the time that the server reports, and \"first write\" counts from the start of the process.\n\n", c.loadKeys, b.rounds)
+	fmt.Fprintln(out, "| file | MiB | server | load s | (min to max) | CPU s | first write s | ratio to redis |")
 	fmt.Fprintln(out, "|---|--:|---|--:|--:|--:|--:|--:|")
 	for _, k := range loadKinds {
 		if err := b.withServers(h, func() error { return b.loadOne(ctx, h, c, k, out) }); err != nil {

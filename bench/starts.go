@@ -28,7 +28,7 @@ var kilobytes = loadKind{fill: func(db *keyspace.DB, n int) {
 // runStarts measures what waits for the size of the data, and what does not. It takes memory for the data twice.
 func (b *bencher) runStarts(ctx context.Context, h *testenv.Program, c config, out io.Writer) error {
 	fmt.Fprint(out, "\n## Starts and failovers\n\nKeys and values of 1000 bytes, in a snapshot on an S3 server of the same machine; one run each.\n\n")
-	fmt.Fprintln(out, "| data, MB | a node starts and takes writes, s | a new replica has all, s | hand-over | writes after kill -9, s |")
+	fmt.Fprintln(out, "| data, MB | start until first write, s | new replica in sync, s | planned failover | kill -9 until next write, s |")
 	fmt.Fprintln(out, "|--:|--:|--:|--:|--:|")
 	for _, mb := range c.starts {
 		if err := b.withServers(h, func() error { return b.startsRow(ctx, h, c.redoubt, mb, out) }); err != nil {

@@ -35,15 +35,15 @@ const (
 // runSustain measures how many bytes of values a shard takes for as long as somebody writes, when its log has to be
 // sealed as fast as it grows.
 func (b *bencher) runSustain(ctx context.Context, h *testenv.Program, c config, out io.Writer) error {
-	fmt.Fprintf(out, "\n## Sustained writes\n\nSET of random bytes, %d clients with 16 at a time, for %v each. The S3 server that the log is sealed to writes to the same disk. "+
-		"raw: one write of %d KiB after the other, with nothing else going on.\n\n", c.clients[0], c.sustain, rawWrite>>10)
+	fmt.Fprintf(out, "\n## Sustained writes\n\nSET of random bytes, %d clients with pipelines of 16, for %v each. The S3 server that the log is sealed to writes to the same disk. "+
+		"raw: sequential writes of %d KiB on an otherwise idle machine.\n\n", c.clients[0], c.sustain, rawWrite>>10)
 	var options stores.EtcdOptions
 	if mayLock(etcdFile) {
 		options.Args = []string{"--memory-mlock"}
 	} else {
 		fmt.Fprint(out, "etcd's file is not locked in memory (`ulimit -l`). If the system drops it from its cache, the primary may lose its lease.\n\n")
 	}
-	fmt.Fprintln(out, "| etcd members | values | MB/s | in the slowest 10 s | p99 ms of 16 SETs | most in the head, MiB | its limit | raw etcd MB/s | raw disk MB/s | the host took |")
+	fmt.Fprintln(out, "| etcd members | values | MB/s | in the slowest 10 s | p99 ms of 16 SETs | peak log head, MiB | head limit | raw etcd MB/s | raw disk MB/s | CPU steal |")
 	fmt.Fprintln(out, "|--:|--:|--:|--:|--:|--:|--:|--:|--:|--:|")
 	for _, members := range []int{1, 3} {
 		for _, size := range []int{1 << 10, 64 << 10} {
