@@ -2,6 +2,7 @@ package docs
 
 import (
 	"fmt"
+	"io/fs"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -30,7 +31,9 @@ func TestLinksLeadSomewhere(t *testing.T) {
 			t.Errorf("%s: %v", file, err)
 		}
 	}
-	for _, found := range grep(t, `docs/[A-Z]+\.md(#[a-z0-9_-]+)?`, ":!internal/test/golden/testdata") {
+	// The Terraform provider has a docs directory of its own, whose pages have lowercase names.
+	const cited = `docs/([A-Z]+|(getting-started|concepts|operating|reference|internals)/[a-z-]+)\.md(#[a-z0-9_-]+)?`
+	for _, found := range grep(t, cited, ":!internal/test/golden/testdata") {
 		file, link, _ := strings.Cut(found, ":docs/")
 		if err := follow(link); err != nil {
 			t.Errorf("%s: %v", file, err)
@@ -38,17 +41,33 @@ func TestLinksLeadSomewhere(t *testing.T) {
 	}
 }
 
-func TestReadmeLeadsToEveryPage(t *testing.T) {
-	readme, err := os.ReadFile("../README.md")
+func TestIndexLinksToEveryPage(t *testing.T) {
+	index, err := os.ReadFile("README.md")
 	if err != nil {
 		t.Fatal(err)
 	}
-	pages, _ := filepath.Glob("*.md") // the pattern is well formed
-	for _, page := range pages {
-		if !strings.Contains(string(readme), "(docs/"+page+")") {
-			t.Errorf("the README's table lacks %s", page)
+	// A link from the table of old names alone would not lead a new reader to a page.
+	contents, _, _ := strings.Cut(string(index), "\n## Renamed pages")
+	for _, page := range manual(t) {
+		if page != "README.md" && !strings.Contains(contents, "]("+page+")") {
+			t.Errorf("docs/README.md does not link to %s", page)
 		}
 	}
+}
+
+// manual returns the paths of all pages, relative to this directory.
+func manual(t *testing.T) (pages []string) {
+	t.Helper()
+	err := fs.WalkDir(os.DirFS("."), ".", func(path string, _ fs.DirEntry, err error) error {
+		if strings.HasSuffix(path, ".md") {
+			pages = append(pages, path)
+		}
+		return err
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return pages
 }
 
 // follow looks for a file, and for an anchor in it as GitHub makes them of headings.

@@ -15,7 +15,22 @@ import (
 	"github.com/redoubtdb/redoubt/node/internal/admin"
 )
 
-var writeCommands = flag.Bool("write-commands", false, "write the table of commands into docs/COMPATIBILITY.md")
+var updateCommands = flag.Bool("update", false, "regenerate docs/reference/commands.md")
+
+const commandsPage = "../docs/reference/commands.md"
+
+const commandsIntro = `# Redis commands
+
+<!-- Generated from Redoubt, Redis 8.8 and Valkey 9.1: go test ./node -run TestTableOfCommands -update -->
+
+This table lists every command of Redis 8.8 and Valkey 9.1, with the first version of each that has it. Subcommands follow
+their command unless they are listed. [Compatibility](compatibility.md) covers options and differences in behaviour.
+
+An unsupported command of Redis 7.4 returns an error that gives the reason; a later one returns "unknown command".
+Three commands are Redoubt's own: CLIENT FRESH enables [fresh reads](../getting-started/connecting.md#fresh-reads),
+IMPORT carries the writes of a [migration](../operating/migrating.md), and SNAPSHOT reads the dataset as an RDB file.
+
+`
 
 // refusal is why a command of the table is never carried out; empty for all others.
 func refusal(name string) string {
@@ -35,7 +50,7 @@ func minorVersion(v string) string { return v[:max(0, strings.LastIndexByte(v, '
 // standing is a line of the table without its commands.
 type standing struct{ redis, valkey, whyNot string }
 
-// TestTableOfCommands: the table in docs/COMPATIBILITY.md is what the command table and the real servers say.
+// TestTableOfCommands checks docs/reference/commands.md against the command table and the real servers.
 func TestTableOfCommands(t *testing.T) {
 	redis, valkey := documentsOf(t, testenv.Redis8.Start(t).Addr), documentsOf(t, testenv.Valkey9.Start(t).Addr)
 	names := documentsOf(t, startNode(t, nil).Addr())
@@ -60,25 +75,20 @@ func TestTableOfCommands(t *testing.T) {
 		}
 		lines[s] = append(lines[s], strings.ToUpper(strings.ReplaceAll(name, "|", " ")))
 	}
-	const path, begin, end = "../docs/COMPATIBILITY.md", "<!-- begin: commands -->\n\n", "\n<!-- end: commands -->"
-	page, err := os.ReadFile(path)
-	before, rest, _ := strings.Cut(string(page), begin)
-	got, after, found := strings.Cut(rest, end)
-	switch want := formatCommands(lines); {
-	case err != nil || !found:
-		t.Fatalf("no table in %s: %v", path, err)
-	case *writeCommands:
-		if err := os.WriteFile(path, []byte(before+begin+want+end+after), 0o644); err != nil {
+	want := commandsIntro + formatCommands(lines)
+	if *updateCommands {
+		if err := os.WriteFile(commandsPage, []byte(want), 0o644); err != nil {
 			t.Fatal(err)
 		}
-	case got != want:
-		t.Errorf("the table in %s is out of date; run go test ./node -run %s -write-commands", path, t.Name())
+	}
+	if got, err := os.ReadFile(commandsPage); err != nil || string(got) != want {
+		t.Errorf("%s is out of date (read error: %v); run go test ./node -run %s -update", commandsPage, err, t.Name())
 	}
 }
 
 func formatCommands(lines map[standing][]string) string {
 	var b strings.Builder
-	b.WriteString("| commands | Redis | Valkey | here |\n|---|---|---|---|\n")
+	b.WriteString("| Commands | Redis | Valkey | Supported |\n|---|---|---|---|\n")
 	order := func(s standing) string {
 		return fmt.Sprint(s.whyNot != "", cmp.Or(s.redis, "x"), cmp.Or(s.valkey, "x"), s.whyNot)
 	}

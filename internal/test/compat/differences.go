@@ -8,13 +8,13 @@ var differences = []difference{
 	{file: "unit/lazyfree", test: "FLUSHDB ASYNC can reclaim memory in background", reason: noThread},
 	{file: "unit/lazyfree", test: "lazy free a stream with all types of metadata", reason: noThread},
 	{file: "unit/lazyfree", test: "lazy free a stream with deleted cgroup", reason: noThread},
-	{file: "unit/type/incr", test: "INCR uses shared objects in the 0-9999 range", reason: "no value is shared between keys, OBJECT REFCOUNT is always 1"},
-	{file: "unit/type/string", test: "trim on SET with big value", reason: "asks how jemalloc rounds, and runs only where INFO names jemalloc"},
-	{file: "unit/querybuf", test: "query buffer resized correctly", reason: "a connection begins with a buffer of 1 KiB where Redis takes 16"},
-	{file: "unit/querybuf", test: "query buffer resized correctly when not idle", reason: "a large buffer is given back as soon as its command has run"},
-	{file: "unit/replybufsize", test: "verify reply buffer limits", reason: "connections have no reply buffer of their own to resize: replies in the making use pooled memory"},
+	{file: "unit/type/incr", test: "INCR uses shared objects in the 0-9999 range", reason: "Keys share no values, so OBJECT REFCOUNT is always 1"},
+	{file: "unit/type/string", test: "trim on SET with big value", reason: "The test runs only with jemalloc"},
+	{file: "unit/querybuf", test: "query buffer resized correctly", reason: "The query buffer starts at 1 KiB, and at 16 KiB in Redis"},
+	{file: "unit/querybuf", test: "query buffer resized correctly when not idle", reason: "A large query buffer is released as soon as its command has run"},
+	{file: "unit/replybufsize", test: "verify reply buffer limits", reason: "Replies use pooled memory, so a connection has no reply buffer to resize"},
 
-	{file: "unit/auth", test: "For unauthenticated clients output buffer is limited", skip: true, reason: "a client that has not authenticated is cut once it leaves 16 KiB of replies unread; Redis does so at 1 KiB"},
+	{file: "unit/auth", test: "For unauthenticated clients output buffer is limited", skip: true, reason: "An unauthenticated client is disconnected at 16 KiB of unread replies, and at 1 KiB in Redis"},
 
 	// Files and parameters that are not there.
 	{file: "unit/introspection", test: "CONFIG GET hidden configs", reason: noFiles},
@@ -23,11 +23,11 @@ var differences = []difference{
 	{file: "unit/introspection-2", test: "COMMAND LIST FILTERBY PATTERN - list all commands/subcommands", needs: "cluster"},
 
 	// What users may be allowed of commands that are not there.
-	{file: "unit/acl-v2", test: "Test various odd commands for key permissions", reason: "asks about MIGRATE and EVAL: " + noMigrate},
+	{file: "unit/acl-v2", test: "Test various odd commands for key permissions", reason: "The test checks permissions for MIGRATE. " + noMigrate},
 
 	// What scripts and functions do.
-	{file: "unit/tracking", test: "Tracking only occurs for scripts when a command calls a read-only command", skip: true, reason: "as in later versions of Redis, a script's client tracks the keys that it reads, not those that it declares"},
-	{file: "unit/scripting", test: "not enough good replicas", reason: "min-replicas-to-write is taken and does nothing: a write waits for the quorum of etcd"},
+	{file: "unit/tracking", test: "Tracking only occurs for scripts when a command calls a read-only command", skip: true, reason: "As in later Redis versions, client tracking follows the keys that a script reads, not those that it declares"},
+	{file: "unit/scripting", test: "not enough good replicas", reason: "min-replicas-to-write has no effect, because every write waits for the etcd quorum"},
 	{file: "unit/functions", test: "FUNCTION - test debug reload different options", reason: reloadPlain},
 	{file: "unit/functions", test: "FUNCTION - test debug reload with nosave and noflush", reason: reloadPlain},
 
@@ -45,17 +45,17 @@ var differences = []difference{
 	{file: "unit/type/zset", test: "ZMSCORE - skiplist", reason: laterDoubles},
 	{file: "unit/type/zset", test: "ZSCORE after a DEBUG RELOAD - listpack", reason: laterDoubles},
 	{file: "unit/type/zset", test: "ZSCORE after a DEBUG RELOAD - skiplist", reason: laterDoubles},
-	{file: "unit/acl", test: "ACLs set can include subcommands, if already full command exists", reason: "since 7.2 a user is described by the rules it was given; this one is about a command that is allowed already"},
+	{file: "unit/acl", test: "ACLs set can include subcommands, if already full command exists", reason: "Since Redis 7.2, a user's description keeps redundant rules"},
 	{file: "unit/type/stream-cgroups", test: "Blocking XREADGROUP: key deleted", reason: laterXReadGroup},
 	{file: "unit/type/stream-cgroups", test: "Blocking XREADGROUP: key type changed with SET", reason: laterXReadGroup},
 	{file: "unit/type/stream-cgroups", test: "Blocking XREADGROUP: key type changed with transaction", reason: laterXReadGroup},
 	{file: "unit/type/stream-cgroups", test: "Blocking XREADGROUP: flushed DB", reason: laterXReadGroup},
-	{file: "unit/tracking", test: "Regression test for #11715", reason: "there is no cron to be paused by DEBUG PAUSE-CRON: keys beyond the limit go at once"},
+	{file: "unit/tracking", test: "Regression test for #11715", reason: "There is no cron for DEBUG PAUSE-CRON to pause: tracked keys over the limit are evicted at once"},
 
 	// What Redis 7.4 fails as well.
 	{file: "unit/introspection", test: "CLIENT LIST", reason: laterClients},
 	{file: "unit/introspection", test: "CLIENT INFO", reason: laterClients},
-	{file: "unit/introspection", test: "CONFIG sanity", reason: "sets every parameter but the immutable ones of 7.0, and 7.4 has more of those"},
+	{file: "unit/introspection", test: "CONFIG sanity", reason: "The test sets parameters that are immutable in Redis 7.4"},
 
 	// Two connections send at the same time, and whose command is executed first is chance here.
 	{file: "unit/type/stream-cgroups", test: "Blocking XREAD: key type changed with SET", reason: twoAtOnce},

@@ -36,12 +36,12 @@ func percent(c Counts) string {
 	return fmt.Sprintf("%.1f %%", float64(1000*c.Passed/c.Real)/10)
 }
 
-// markdown is the generated part of docs/COMPATIBILITY.md.
+// markdown is the generated part of docs/reference/compatibility.md.
 func (r *Report) markdown() string {
 	var b strings.Builder
-	fmt.Fprintf(&b, "Made on %s by `%s`, with Redis's own tests from the Debian source\npackage of redis %s.\n\n",
+	fmt.Fprintf(&b, "Generated on %s by `%s`, with the test suite from the Debian source\npackage of redis %s.\n\n",
 		r.Made.UTC().Format("2006-01-02 15:04 MST"), r.How, r.Version)
-	b.WriteString("| file | redis-server passes | Redoubt passes | fails | not applicable |\n|---|--:|--:|--:|--:|\n")
+	b.WriteString("| File | Redis passes | Redoubt passes | Redoubt fails | Known differences |\n|---|--:|--:|--:|--:|\n")
 	row := func(name string, c Counts) {
 		fmt.Fprintf(&b, "| %s | %d | %d | %d | %d |\n", name, c.Real, c.Passed, c.Failed, c.Excused)
 	}
@@ -53,7 +53,7 @@ func (r *Report) markdown() string {
 	row("**unit/type**", r.total("unit/type/"))
 	row("**all**", r.total(""))
 	types, all := r.total("unit/type/"), r.total("")
-	fmt.Fprintf(&b, "\nOf what redis-server passes, Redoubt passes %s, and %s of unit/type.\n", percent(all), percent(types))
+	fmt.Fprintf(&b, "\nOf the tests that Redis passes, Redoubt passes %s, and %s of unit/type.\n", percent(all), percent(types))
 	r.writeExcused(&b)
 	r.writeFailed(&b)
 	return b.String()
@@ -72,7 +72,7 @@ func (r *Report) writeExcused(b *strings.Builder) {
 	if len(tests) == 0 {
 		return
 	}
-	b.WriteString("\n### Not applicable, and why\n")
+	b.WriteString("\n### Known differences\n")
 	for _, reason := range slices.Sorted(maps.Keys(tests)) {
 		fmt.Fprintf(b, "\n%s (%d):\n\n", reason, len(tests[reason]))
 		for _, t := range tests[reason] {

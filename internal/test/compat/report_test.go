@@ -24,7 +24,7 @@ func sample() *Report {
 func TestMarkdown(t *testing.T) {
 	text := sample().markdown()
 	for _, want := range []string{
-		"Made on 1970-01-01 00:00 UTC by `make compat J=2`",
+		"Generated on 1970-01-01 00:00 UTC by `make compat J=2`",
 		"redis 5:7.0.15",
 		"| unit/scan | 2 | 1 | 0 | 1 |\n",
 		"| unit/type/set | 3 | 1 | 2 | 0 |\n",

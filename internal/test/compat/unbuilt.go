@@ -23,19 +23,19 @@ func notBuilt(command string) string {
 
 // Reasons that commands and parameters of CONFIG have in common.
 const (
-	noFiles       = "no node writes an RDB or append-only file: every write is in the log, and snapshots are made by redoubt snapshot"
-	noReplication = "replicas follow the log in etcd and S3; there is no replication stream to read"
-	noMigrate     = "MIGRATE is not offered, as in MemoryDB"
-	noShutdown    = "nodes are stopped by whoever runs them: SHUTDOWN is not offered, as in MemoryDB"
-	noThread      = "no thread frees memory in the background: Go's garbage collector does, for DEL and UNLINK alike"
+	noFiles       = "Nodes write no RDB or append-only files: writes go to the log, and redoubt snapshot takes snapshots"
+	noReplication = "There is no replication stream: replicas follow the log in etcd and S3"
+	noMigrate     = "MIGRATE is not supported"
+	noShutdown    = "SHUTDOWN is not supported: stop a node with SIGTERM"
+	noThread      = "There is no lazy-free thread: Go's garbage collector frees memory for both DEL and UNLINK"
 
-	twoAtOnce = "passes or not: the test sends on two connections at the same time and takes it for granted whose command is executed first, as Redis's one thread decides it; TestXReadWaitsForAStreamToComeBack, TestBlockingEqualsRedis and TestPubSubEqualsRedis wait for the one before they send the other"
+	twoAtOnce = "The test sends on two connections at once and assumes the order of Redis's single thread; TestXReadWaitsForAStreamToComeBack, TestBlockingEqualsRedis and TestPubSubEqualsRedis cover the same behaviour without the race"
 
-	reloadPlain     = "DEBUG RELOAD takes no options: there is no file that outlives it"
-	laterScripts    = "since 7.2 scripts may call commands that wait for a key; there they answer at once"
-	laterClients    = "since 7.4 a client's line has the field watch"
-	laterDoubles    = "since 7.2 a double is printed with as few digits as tell it from others"
-	laterXReadGroup = "since 7.2 a reader of a group that waits runs its command again when its key is gone or another, and gets that error"
+	reloadPlain     = "DEBUG RELOAD takes no options, because it writes no file"
+	laterScripts    = "Since Redis 7.2, scripts may call blocking commands, which return at once"
+	laterClients    = "Since Redis 7.4, CLIENT LIST and CLIENT INFO have a watch field"
+	laterDoubles    = "Since Redis 7.2, doubles are printed in their shortest exact form"
+	laterXReadGroup = "Since Redis 7.2, a blocked XREADGROUP runs again when its key is deleted or changes type, and returns that error"
 )
 
 // absentCommands are those that Redoubt is not to have.
@@ -62,7 +62,7 @@ var (
 // heldParameters have one value here, and a test that sets another one is about
 // what Redoubt does not have.
 var heldParameters = map[string]string{
-	"activedefrag": "there is no allocator whose fragments could be moved together: Go's heap has size classes",
+	"activedefrag": "There is no active defragmentation: Go's heap uses size classes",
 	"appendonly":   noFiles, "appendfsync": noFiles, "save": noFiles,
 }
 
