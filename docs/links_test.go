@@ -7,6 +7,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -15,20 +16,31 @@ import (
 
 var (
 	fenced     = regexp.MustCompile("(?ms)^ *```.*?^ *```")
+	codeSpan   = regexp.MustCompile("`[^`\n]*`")
+	localLink  = regexp.MustCompile(`\]\(([^):\s]+)\)`)
 	heading    = regexp.MustCompile(`(?m)^#+ (.+)$`)
 	notInSlugs = regexp.MustCompile(`[^\pL\pN _-]`)
 )
 
 // TestLinksLeadSomewhere follows the links of all pages, and the pages that code and messages name.
 func TestLinksLeadSomewhere(t *testing.T) {
-	for _, found := range grep(t, `\]\([^): ]+\)`, "*.md") {
-		file, link, _ := strings.Cut(strings.TrimSuffix(found, ")"), ":](")
-		if strings.HasPrefix(link, "#") {
-			link = filepath.Base(file) + link
+	// The provider's templates are checked as the pages that they become.
+	pages := grep(t, `\]\(`, "*.md", ":!provider/templates")
+	for _, found := range slices.Compact(pages) {
+		file := strings.TrimSuffix(found, ":](")
+		text, err := os.ReadFile(filepath.Join("..", file))
+		if err != nil {
+			t.Fatal(err)
 		}
-		// The provider's templates are checked as the pages that they become.
-		if err := follow(filepath.Join("..", filepath.Dir(file), link)); err != nil && !strings.HasPrefix(file, "provider/templates/") {
-			t.Errorf("%s: %v", file, err)
+		prose := codeSpan.ReplaceAllString(fenced.ReplaceAllString(string(text), ""), "")
+		for _, m := range localLink.FindAllStringSubmatch(prose, -1) {
+			link := m[1]
+			if strings.HasPrefix(link, "#") {
+				link = filepath.Base(file) + link
+			}
+			if err := follow(filepath.Join("..", filepath.Dir(file), link)); err != nil {
+				t.Errorf("%s: %v", file, err)
+			}
 		}
 	}
 	// The Terraform provider has a docs directory of its own, whose pages have lowercase names.
