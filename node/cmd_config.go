@@ -57,76 +57,40 @@ func configGet(x *command.Ctx) {
 	}
 }
 
-// configSet sets all parameters or none: it judges them in order and puts back
-// what it had changed when one is refused.
 func configSet(x *command.Ctx) {
-	n := of(x)
-	e, s := n.engine, n.settings
 	pairs := x.Args[2:]
 	if len(pairs)%2 != 0 {
 		x.Out.Error("ERR wrong number of arguments for 'config|set' command")
 		return
 	}
-	var chosen []parameter
-	for i := 0; i < len(pairs); i += 2 {
-		name := strings.ToLower(string(pairs[i]))
+	var changes []change
+	for pair := range slices.Chunk(pairs, 2) {
+		name := strings.ToLower(string(pair[0]))
 		p, ok := findParameter(name)
-		if !ok {
-			x.Out.Error("ERR Unknown option or number of arguments for CONFIG SET - '" + string(pairs[i]) + "'")
+		switch {
+		case !ok:
+			x.Out.Error("ERR Unknown option or number of arguments for CONFIG SET - '" + string(pair[0]) + "'")
 			return
-		}
-		if p.set == nil {
+		case p.set == nil:
 			configFailed(x, name, "can't set immutable config")
 			return
-		}
-		for _, q := range chosen {
-			if q.name == p.name {
-				configFailed(x, name, "duplicate parameter")
-				return
-			}
-		}
-		chosen = append(chosen, p)
-	}
-	restorePassword := e.Users.Password()
-	old := make([]string, len(chosen))
-	refuse := func(tried int, name string, err error) {
-		for j := range tried {
-			chosen[j].set(e, s, old[j])
-		}
-		restorePassword()
-		s.tlsStaged = nil
-		configFailed(x, name, err.Error())
-	}
-	for i, p := range chosen {
-		old[i] = p.get(e, s)
-		if err := p.set(e, s, string(pairs[2*i+1])); err != nil {
-			refuse(i, p.name, err)
+		case slices.ContainsFunc(changes, func(c change) bool { return c.name == name }):
+			configFailed(x, name, "duplicate parameter")
 			return
 		}
+		changes = append(changes, change{p, string(pair[1])})
 	}
-	if name, err := s.applyStaged(); err != nil {
-		refuse(len(chosen), name, err)
+	n := of(x)
+	if name, err := n.settings.setAll(changes); err != nil {
+		configFailed(x, name, err.Error())
 		return
 	}
-	if slices.ContainsFunc(chosen, func(p parameter) bool { return p.name == notifyParameter }) {
-		e.NotifySetByClient()
-	}
-	// New protocol limits hold for connections that exist, too.
-	n.server.LimitsChanged()
+	n.server.LimitsChanged() // existing connections get the new protocol limits too
 	x.Out.OK()
 }
 
 func configFailed(x *command.Ctx, name, why string) {
 	x.Out.Error("ERR CONFIG SET failed (possibly related to argument '" + name + "') - " + why)
-}
-
-func findParameter(name string) (parameter, bool) {
-	for _, p := range parameters {
-		if p.name == name {
-			return p, true
-		}
-	}
-	return parameter{}, false
 }
 
 func configResetStat(x *command.Ctx) {

@@ -5,39 +5,45 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"math"
 	"net"
+	"strings"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/redoubtdb/redoubt/etcdfence"
+	"github.com/redoubtdb/redoubt/internal/config"
 	"github.com/redoubtdb/redoubt/internal/crypto/tlsfiles"
 	"github.com/redoubtdb/redoubt/internal/telemetry/audit"
 	"github.com/redoubtdb/redoubt/node/internal/channel"
 	"github.com/redoubtdb/redoubt/node/internal/engine"
-	"github.com/redoubtdb/redoubt/node/internal/eviction"
 	"github.com/redoubtdb/redoubt/node/internal/server"
 	"github.com/redoubtdb/redoubt/s3segments"
 )
 
 // Config is what a node needs to run. Etcd and Store stay the caller's to
 // close, after the node.
+//
+// A field with a setting tag is the setting of that name in docs/reference/settings.md. Its zero value, or a
+// negative number, stands for the default.
 type Config struct {
 	Cluster string // name of the database
-	Shard   int    // number of the shard, from 0
-	NodeID  string // unique in the cluster
-	AZ      string // availability zone, for people and placement
+	Shard   int    `setting:"shard"` // must not be negative
+	NodeID  string `setting:"node-id"`
+	AZ      string `setting:"az"`
 
 	Listen   string // address for clients, host:port; port 0 picks one; "" with TLS: TLS alone
-	Announce string // address that others are told, default the one listened on
+	Announce string `setting:"announce"`
 	TLS      TLSConfig
 
 	// PrimaryListen and ReaderListen are addresses at which clients reach the primary, or a replica,
 	// wherever it is; "": none. Nodes of a host may share them.
-	PrimaryListen, ReaderListen string
+	PrimaryListen string `setting:"primary-listen"`
+	ReaderListen  string `setting:"reader-listen"`
 
-	SentinelListen string // address to answer as a Redis Sentinel does, host:port; port 0 picks one; "": nowhere
+	SentinelListen string `setting:"sentinel-listen"` // port 0 picks one
 
 	// Network replaces the operating system's TCP, for tests. It excludes TLS and implies NoEventLoops. Nil: TCP.
 	Network Network
@@ -51,26 +57,26 @@ type Config struct {
 	// RefuseWrites is asked before each write; its error is the reply. It must be quick. Nil: none is.
 	RefuseWrites func() error
 
-	LeaseTTL    time.Duration // of the leader key, whole seconds; default 2 s
-	HeadLimit   int64         // bytes of log that etcd may hold; default 256 MiB
-	SegmentSize int64         // bytes of log after which a segment is sealed; default 8 MiB
-	SegmentAge  time.Duration // age of the oldest entry after which one is sealed; default 10 s
+	LeaseTTL    time.Duration `setting:"lease-ttl"`    // whole seconds
+	HeadLimit   int64         `setting:"head-limit"`   // bytes
+	SegmentSize int64         `setting:"segment-size"` // bytes
+	SegmentAge  time.Duration `setting:"segment-age"`
 	MaxBatch    int           // bytes of commands committed in one entry; default 512 KiB
 
-	Databases          int    // default 16
-	MaxClients         int    // default 10000, or fewer where the limit on open files is low
-	MaxMemory          string // bytes that the data may take ("4gb"); default "0": no limit
-	MaxMemoryPolicy    string // which keys are evicted beyond that, as in redis.conf; default noeviction: none
-	MaxMemoryClients   string // bytes all clients may take ("256mb"), or percent of maxmemory ("10%"); default a tenth of the memory, "0": no limit
-	RequirePass        string // password of the default user; "" lets everybody in who reaches the port
-	ProtectedMode      string // yes or no: let nobody in from elsewhere while the default user needs no password; default yes
-	ACLPubSubDefault   string // channels of new users: resetchannels or allchannels; default resetchannels
-	ACLFile            string // file with the node's users, for ACL LOAD and ACL SAVE
-	ManagedUsers       bool   // the users are those that etcd has for the cluster, on every node
-	ManagedParameters  bool   // settings follow those that etcd has for the cluster, on every node
-	ReplicaFreshReads  bool   // as a replica, answer no stale reads to clients that have not said CLIENT FRESH OFF
-	NoEventLoops       bool   // each connection has a goroutine, as over TLS and on systems other than Linux
-	EnableDebugCommand string // no, yes or local; default no
+	Databases          int    `setting:"databases"`
+	MaxClients         int    `setting:"maxclients"`
+	MaxMemory          string `setting:"maxmemory"` // such as "4gb"
+	MaxMemoryPolicy    string `setting:"maxmemory-policy"`
+	MaxMemoryClients   string `setting:"maxmemory-clients"` // such as "256mb" or "10%"
+	RequirePass        string `setting:"requirepass"`
+	ProtectedMode      string `setting:"protected-mode"`
+	ACLPubSubDefault   string `setting:"acl-pubsub-default"`
+	ACLFile            string `setting:"aclfile"`
+	ManagedUsers       bool   `setting:"managed-users"`
+	ManagedParameters  bool   `setting:"managed-parameters"`
+	ReplicaFreshReads  bool   `setting:"replica-fresh-reads"`
+	NoEventLoops       bool   `setting:"no-event-loops"`
+	EnableDebugCommand string `setting:"enable-debug-command"`
 
 	// EncryptionKeys are master keys, awskms:ARN or file:PATH. The log is encrypted under the first, once all the shard's
 	// nodes have it; the others open what is still under them. EncryptSnapshots encrypts snapshots as well.
@@ -140,25 +146,14 @@ func (c *Config) Check() error {
 	if err := c.checkListen(); err != nil {
 		return err
 	}
-	switch c.EnableDebugCommand {
-	case "":
-		c.EnableDebugCommand = "no"
-	case "no", "yes", "local":
-	default:
-		return fmt.Errorf("enable-debug-command must be no, yes or local, not %q", c.EnableDebugCommand)
+	if err := c.checkSettings(); err != nil {
+		return err
 	}
 	if err := c.checkUsers(); err != nil {
 		return err
 	}
-	setDefault(&c.LeaseTTL, etcdfence.DefaultLeaseTTL)
-	setDefault(&c.HeadLimit, etcdfence.DefaultHeadLimit)
-	setDefault(&c.SegmentSize, 8<<20)
-	setDefault(&c.SegmentAge, 10*time.Second)
-	setDefault(&c.TLS.Handshake, 10*time.Second)
-	setDefault(&c.Databases, 16)
-	setDefault(&c.MaxClients, 10000)
-	if err := c.checkMemory(); err != nil {
-		return err
+	if c.TLS.Handshake <= 0 {
+		c.TLS.Handshake = 10 * time.Second
 	}
 	if err := c.Snapshots.check(); err != nil {
 		return err
@@ -198,45 +193,28 @@ func (c *Config) checkListen() error {
 
 // checkUsers is Check for who may use the node.
 func (c *Config) checkUsers() error {
-	switch c.ProtectedMode {
-	case "":
-		c.ProtectedMode = "yes"
-	case "no", "yes":
-	default:
-		return fmt.Errorf("protected-mode must be no or yes, not %q", c.ProtectedMode)
-	}
-	switch c.ACLPubSubDefault {
-	case "":
-		c.ACLPubSubDefault = resetChannels
-	case resetChannels, allChannels:
-	default:
-		return fmt.Errorf("acl-pubsub-default must be %s or %s, not %q", resetChannels, allChannels, c.ACLPubSubDefault)
-	}
 	if c.ManagedUsers && (c.RequirePass != "" || c.ACLFile != "") {
-		return errors.New("managed users are kept in etcd, the default user among them: neither requirepass nor aclfile can be given")
+		return errors.New("managed users, including the default user, are kept in etcd: neither requirepass nor aclfile can be given")
 	}
 	return c.Directives.Check(c.ManagedUsers || c.ACLFile != "")
 }
 
-// checkMemory is Check for maxmemory, maxmemory-policy and maxmemory-clients.
-func (c *Config) checkMemory() error {
-	if c.MaxMemory == "" {
-		c.MaxMemory = "0"
-	}
-	if _, err := parseMemory(c.MaxMemory); err != nil {
-		return fmt.Errorf("maxmemory: %w", err)
-	}
-	if c.MaxMemoryPolicy == "" {
-		c.MaxMemoryPolicy = eviction.Policy{}.String()
-	}
-	if _, err := oneOf(eviction.Policies()...)(c.MaxMemoryPolicy); err != nil {
-		return fmt.Errorf("maxmemory-policy: %w", err)
-	}
-	if c.MaxMemoryClients == "" {
-		return nil
-	}
-	if _, err := parseMemoryOrShare(c.MaxMemoryClients); err != nil {
-		return fmt.Errorf("maxmemory-clients: %w", err)
+// checkSettings validates the fields with a setting tag, and fills in their defaults.
+func (c *Config) checkSettings() error {
+	c.MaxClients = min(c.MaxClients, math.MaxInt32) // no limit on open files has room for more
+	fields := config.FieldsOf(c)
+	for name, field := range fields.Sorted() {
+		s, text := config.Lookup(name), fields.Text(name)
+		if text == "" {
+			fields.SetDefault(s)
+			continue
+		}
+		if err := s.Kind.Validate(text); err != nil {
+			return fmt.Errorf("%s: %w", name, err)
+		}
+		if word, ok := field.(*string); ok && s.Kind.Type == config.TypeWord {
+			*word = strings.ToLower(text)
+		}
 	}
 	return nil
 }
@@ -244,10 +222,4 @@ func (c *Config) checkMemory() error {
 // users is what the configuration says of who may use the node.
 func (c *Config) users() engine.UsersConfig {
 	return engine.UsersConfig{RequirePass: c.RequirePass, File: c.ACLFile, Managed: c.ManagedUsers, AllChannels: c.ACLPubSubDefault == allChannels}
-}
-
-func setDefault[T int | int64 | time.Duration](v *T, d T) {
-	if *v <= 0 {
-		*v = d
-	}
 }

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/redoubtdb/redoubt/internal/config"
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
 	"github.com/redoubtdb/redoubt/node/command/commandtest"
 )
@@ -69,8 +70,8 @@ func TestParametersEqualRedis(t *testing.T) {
 	}
 	values := []string{"", "0", "1", "-1", "-5", "yes", "NO", "no", "maybe", "x", "1k", "2mb", "1 2", "900 1 300 10", "0 200 800", "0 0 3000", "101", "70000", "1.5", "{x}", "{title}", "a_b",
 		"2147483648", "save force", "save nosave", "default", "debug", "swapdb", "hostname", "Clients", "relative", "panic"}
-	for _, p := range idleParameters() {
-		if _, there := want[p.name]; !there || judgedOtherwise.MatchString(p.name) {
+	for _, p := range parameters {
+		if _, there := want[p.name]; !there || !config.Lookup(p.name).NoEffect || judgedOtherwise.MatchString(p.name) {
 			continue
 		}
 		for _, v := range values {
@@ -93,7 +94,7 @@ func TestParametersEqualRedis(t *testing.T) {
 func TestSizesEqualRedis(t *testing.T) {
 	redis := testenv.StartRedis(t)
 	ours, theirs := commandtest.Dial(t, startNode(t, nil).Addr()), commandtest.Dial(t, redis.Addr)
-	for _, p := range activeParameters {
+	for _, p := range parameters {
 		if !regexp.MustCompile(`^(hash|zset|list|hll|stream)-|^set-max-intset`).MatchString(p.name) {
 			continue
 		}

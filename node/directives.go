@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/redoubtdb/redoubt/internal/config"
 	"github.com/redoubtdb/redoubt/node/internal/engine"
 	"github.com/redoubtdb/redoubt/node/internal/server"
 )
@@ -19,9 +20,8 @@ type Directives struct {
 	all   []directive
 	users []string
 
-	// Each is tried on these, so that all mistakes are known before a node starts.
-	engine   *engine.Engine
-	settings *settings
+	// trial is a scratch copy that each directive is tried on, so that all mistakes are known before a node starts.
+	trial *settings
 }
 
 type directive struct {
@@ -38,24 +38,24 @@ func DirectiveNames() []string {
 	return names
 }
 
-// Add checks a directive and keeps it. It is not effective if it is about something that a node does not do.
+// Add validates a directive and keeps it. effective is false for a setting that has no effect on a node.
 func (d *Directives) Add(name string, args []string) (effective bool, err error) {
-	if d.engine == nil {
-		d.engine = engine.New(engine.Config{Table: Table()})
-		d.settings = newSettings(&Config{MaxMemoryPolicy: "noeviction"}, server.Listeners{}, d.engine, slog.New(slog.DiscardHandler))
+	if d.trial == nil {
+		d.trial = newSettings(&Config{}, server.Listeners{}, engine.New(engine.Config{Table: Table()}), slog.New(slog.DiscardHandler))
 	}
-	idle := slices.ContainsFunc(idleParameters(), func(p parameter) bool { return p.name == name })
-	if p, _ := findParameter(name); idle && p.set == nil {
+	declared := config.Lookup(name)
+	noEffect := declared != nil && declared.NoEffect
+	if noEffect && !declared.In(config.Runtime) {
 		return false, nil
 	}
 	if name == userDirective {
 		if len(args) == 0 || slices.Contains(d.users, args[0]) {
-			return false, badValue("each user needs a name of its own")
+			return false, badValue("each user needs a unique name")
 		}
 		d.users = append(d.users, args[0])
 	}
 	next := directive{name, args}
-	if err := next.apply(d.engine, d.settings); err != nil || idle {
+	if err := next.apply(d.trial); err != nil || noEffect {
 		return false, err
 	}
 	d.all = append(d.all, next)
@@ -65,25 +65,18 @@ func (d *Directives) Add(name string, args []string) (effective bool, err error)
 // Check reports users in a configuration that keeps its users elsewhere.
 func (d *Directives) Check(usersElsewhere bool) error {
 	if d != nil && len(d.users) > 0 && usersElsewhere {
-		return badValue("user lines do not go with aclfile or managed-users: keep all users in one place")
+		return badValue("user lines cannot be combined with aclfile or managed-users: keep all users in one place")
 	}
 	return nil
 }
 
-func (d directive) apply(e *engine.Engine, s *settings) error {
-	e.Lock()
-	defer e.Unlock()
+func (d directive) apply(s *settings) error {
+	s.engine.Lock()
+	defer s.engine.Unlock()
 	if d.name == userDirective {
-		return e.Users.Declare(d.args[0], d.args[1:])
+		return s.engine.Users.Declare(d.args[0], d.args[1:])
 	}
-	p, known := findParameter(d.name)
-	switch {
-	case !known:
-		return errNoParameter
-	case p.set == nil:
-		return errStartParameter
-	}
-	return p.set(e, s, strings.Join(d.args, " "))
+	return s.set(d.name, strings.Join(d.args, " "))
 }
 
 // configure gives a new node its users and directives, before any client is served.
@@ -93,13 +86,13 @@ func (n *Node) configure() error {
 	}
 	// Redis takes such a file as well, but it may be what a failed copy has left.
 	if n.cfg.ACLFile != "" && n.engine.Users.Open() {
-		n.log.Warn(`the ACL file lets clients in without a password; if that is not meant, give it the line "user default off"`, "file", n.cfg.ACLFile)
+		n.log.Warn(`the ACL file allows clients without a password; if that is not intended, add the line "user default off"`, "file", n.cfg.ACLFile)
 	}
 	if n.cfg.Directives == nil {
 		return nil
 	}
 	for _, d := range n.cfg.Directives.all {
-		if err := d.apply(n.engine, n.settings); err != nil {
+		if err := d.apply(n.settings); err != nil {
 			return fmt.Errorf("%s: %w", d.name, err)
 		}
 	}

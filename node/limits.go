@@ -2,16 +2,11 @@ package node
 
 import (
 	"bytes"
-	"fmt"
 	"math"
 	"os"
 	"strconv"
-	"strings"
-	"sync/atomic"
 
 	"golang.org/x/sys/unix"
-
-	"github.com/redoubtdb/redoubt/node/internal/engine"
 )
 
 // reservedFiles is how many open files are kept from clients: a node that has
@@ -77,51 +72,4 @@ func memoryField(file []byte, name string) int64 {
 		return n
 	}
 	return 0
-}
-
-var maxClientsParam = intParam("maxclients", 1, 1<<32-1, func(s *settings) *atomic.Int64 { return &s.MaxClients })
-
-// setMaxClients refuses what the limit on open files has no room for.
-func setMaxClients(e *engine.Engine, s *settings, v string) error {
-	if n, err := parseRange(v, 1, 1<<32-1); err == nil && n > s.mostClients {
-		return badValue(fmt.Sprintf("The operating system is not able to handle the specified number of clients, try with %d", s.mostClients))
-	}
-	return maxClientsParam.set(e, s, v)
-}
-
-func getClientShare(_ *engine.Engine, s *settings) string {
-	n := s.ClientShare.Load()
-	if n < 0 {
-		return strconv.FormatInt(-n, 10) + "%"
-	}
-	return strconv.FormatInt(n, 10)
-}
-
-func setClientShare(_ *engine.Engine, s *settings, v string) error {
-	n, err := parseMemoryOrShare(v)
-	if err == nil {
-		s.ClientShare.Store(n)
-	}
-	return err
-}
-
-// parseMemoryOrShare reads an amount of memory, or a share of it ("10%"), which
-// is returned as a negative number of percent.
-func parseMemoryOrShare(v string) (int64, error) {
-	digits, share := strings.CutSuffix(v, "%")
-	if !share {
-		n, err := parseMemory(v)
-		if err != nil {
-			return 0, errMemoryOrShareParam
-		}
-		return n, nil
-	}
-	n, err := strconv.ParseUint(digits, 10, 32)
-	switch {
-	case err != nil:
-		return 0, errMemoryOrShareParam
-	case n > 100:
-		return 0, badValue("percentage argument must be less or equal to 100")
-	}
-	return -int64(n), nil
 }

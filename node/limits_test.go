@@ -5,9 +5,6 @@ import (
 	"log/slog"
 	"strings"
 	"testing"
-
-	"github.com/redoubtdb/redoubt/node/internal/engine"
-	"github.com/redoubtdb/redoubt/node/internal/server"
 )
 
 func TestClientsWithin(t *testing.T) {
@@ -51,22 +48,21 @@ func TestMaxMemoryClients(t *testing.T) {
 		{"10%", 0, memory / 10}, {"100%", 0, memory}, // of the machine
 		{"10%", 20_000_000, 2_000_000}, {"1%", 1_000_000, 128 << 10}, {"100%", 2 * memory, 2 * memory},
 	} {
-		n, err := parseMemoryOrShare(c.value)
-		if err != nil {
+		s := testSettings(Config{})
+		s.Memory = memory
+		if err := s.set("maxmemory-clients", c.value); err != nil {
 			t.Errorf("%s: %v", c.value, err)
 		}
-		s := &server.Settings{Memory: memory, Engine: &engine.Limits{}}
-		s.ClientShare.Store(n)
 		s.Engine.Memory.Store(c.maxMemory)
 		if got := s.ClientMemory(); got != c.want {
 			t.Errorf("%s, maxmemory %d, memory %d: %d, want %d", c.value, c.maxMemory, memory, got, c.want)
 		}
 	}
-	if s := newSettings(&Config{}, server.Listeners{}, engine.New(engine.Config{}), slog.New(slog.DiscardHandler)); s.ClientMemory() != s.Memory/10 {
+	if s := testSettings(Config{}); s.ClientMemory() != s.Memory/10 {
 		t.Errorf("by default it is %d of %d bytes", s.ClientMemory(), s.Memory)
 	}
 	for _, value := range []string{"", "x", "%", "-1", "101%", "-5%", "5.5%", "1tb"} {
-		if _, err := parseMemoryOrShare(value); err == nil {
+		if err := testSettings(Config{}).set("maxmemory-clients", value); err == nil {
 			t.Errorf("%q was accepted", value)
 		}
 	}
@@ -91,18 +87,17 @@ func TestMaxClientsWithinOpenFiles(t *testing.T) {
 // TestLogLevel: CONFIG SET loglevel decides what the node logs from then on.
 func TestLogLevel(t *testing.T) {
 	level := &slog.LevelVar{}
-	e := engine.New(engine.Config{})
-	s := newSettings(&Config{LogLevel: level}, server.Listeners{}, e, slog.New(slog.DiscardHandler))
+	s := testSettings(Config{LogLevel: level})
 	for _, c := range []struct {
 		flag slog.Level
 		word string
 	}{{slog.LevelDebug, "debug"}, {slog.LevelInfo, "notice"}, {slog.LevelWarn, "warning"}, {slog.LevelError, "warning"}} {
 		level.Set(c.flag)
-		if got := logLevelParam.get(e, s); got != c.word {
+		if got := valueOf(s, "loglevel"); got != c.word {
 			t.Errorf("started with %v it is %s", c.flag, got)
 		}
 	}
-	if err := logLevelParam.set(e, s, "Debug"); err != nil || level.Level() != slog.LevelDebug {
+	if err := s.set("loglevel", "Debug"); err != nil || level.Level() != slog.LevelDebug {
 		t.Errorf("%v, and the level is %v", err, level.Level())
 	}
 }

@@ -2,7 +2,6 @@ package node
 
 import (
 	"context"
-	"errors"
 	"maps"
 	"slices"
 
@@ -22,7 +21,7 @@ func (n *Node) watchParameters(ctx context.Context) error {
 		changed, problems := m.update(all)
 		n.engine.Unlock()
 		for _, name := range slices.Sorted(maps.Keys(problems)) {
-			n.log.Error("a parameter of the cluster is not set", "parameter", name, "err", problems[name])
+			n.log.Error("cannot apply a parameter of the cluster", "parameter", name, "err", problems[name])
 		}
 		if len(changed) > 0 {
 			n.log.Info("parameters are up to date", "changed", changed)
@@ -38,11 +37,6 @@ type managedParameters struct {
 	started map[string]string // values from before, of those that were set
 	set     map[string]etcdfence.Parameter
 }
-
-var (
-	errNoParameter    = errors.New("there is no such parameter")
-	errStartParameter = errors.New("it takes effect when a node starts")
-)
 
 // update sets what is new or changed, and returns which parameters were set and what is
 // wrong with others. The engine's lock is held.
@@ -66,8 +60,7 @@ func (m *managedParameters) update(all map[string]etcdfence.Parameter) (changed 
 		if _, ok := all[name]; ok {
 			continue
 		}
-		p, _ := findParameter(name)
-		if err := p.set(m.e, m.s, m.started[name]); err != nil {
+		if err := m.s.set(name, m.started[name]); err != nil {
 			problems[name] = err
 			continue
 		}

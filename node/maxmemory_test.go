@@ -19,7 +19,7 @@ func TestMaxMemoryFromTheStart(t *testing.T) {
 		t.Fatalf("beyond maxmemory %q, want %q", got, want)
 	}
 	bad := Config{MaxMemory: "much"}
-	if err := bad.checkMemory(); err == nil || !strings.Contains(err.Error(), "maxmemory: ") {
+	if err := bad.checkSettings(); err == nil || !strings.Contains(err.Error(), "maxmemory: ") {
 		t.Fatalf("bad value: %v", err)
 	}
 }

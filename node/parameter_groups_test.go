@@ -1,16 +1,13 @@
 package node
 
 import (
-	"log/slog"
+	"math"
 	"testing"
 
 	"github.com/redoubtdb/redoubt/control/spec"
-	"github.com/redoubtdb/redoubt/node/internal/engine"
-	"github.com/redoubtdb/redoubt/node/internal/server"
 )
 
-// What parameter groups may have is written down in control/spec, which must not need
-// all of the node. It may not promise what nodes refuse, nor leave out a setting.
+// Parameter groups accept exactly the values that nodes accept, and offer or explain every parameter.
 func TestParameterGroupsKnowSettings(t *testing.T) {
 	known := map[string]parameter{}
 	for _, p := range parameters {
@@ -18,7 +15,7 @@ func TestParameterGroupsKnowSettings(t *testing.T) {
 		_, offered := spec.LookupParameter(p.name)
 		err := spec.CheckParameter(p.name, "")
 		if !offered && err != nil && err.Error() == "there is no such parameter" {
-			t.Errorf("control/spec does not know the setting %s: add it to its parameters or say why groups cannot have it", p.name)
+			t.Errorf("control/spec does not know the setting %s: declare it with Group or NotInGroups", p.name)
 		}
 	}
 	values := []string{
@@ -43,14 +40,9 @@ func TestParameterGroupsKnowSettings(t *testing.T) {
 			continue
 		}
 		for _, v := range values {
-			e := engine.New(engine.Config{})
-			s := newSettings(&Config{}, server.Listeners{}, e, slog.New(slog.DiscardHandler))
-			s.mostClients = 10_000
-			takes := p.set(e, s, v) == nil
-			if name == "maxclients" {
-				// How many this machine can have is for each node to say.
-				takes = maxClientsParam.set(e, s, v) == nil
-			}
+			s := testSettings(Config{})
+			s.mostClients = math.MaxInt64 // each node has a limit of its own, which a group cannot know
+			takes := s.set(name, v) == nil
 			if err := spec.CheckParameter(name, v); (err == nil) != takes {
 				t.Errorf("%s %q: groups say %v, nodes take it: %v", name, v, err, takes)
 			}

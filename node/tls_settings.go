@@ -1,35 +1,32 @@
 package node
 
 import (
-	"strconv"
-	"strings"
-
+	"github.com/redoubtdb/redoubt/internal/config"
 	"github.com/redoubtdb/redoubt/internal/crypto/tlsfiles"
 	"github.com/redoubtdb/redoubt/node/internal/engine"
 )
 
 const (
-	errTLSNotServed badValue = "TLS is not served: --tls-port is given when the node starts"
+	errTLSNotServed badValue = "TLS is not served: start the node with --tls-port"
 	errTLSUpdate    badValue = "Unable to update TLS configuration. Check server logs."
 )
 
-// tlsParam is a setting of TLS. New ones are staged, and judged together once a
-// whole CONFIG SET has been read: a certificate and its key change at the same
-// time.
-func tlsParam(name string, at func(*tlsfiles.Server) *string) parameter {
+// tlsBinding binds a TLS setting. New values are staged, and validated together at the end of the CONFIG SET,
+// because a certificate and its key must change at the same time.
+func tlsBinding(name string, at func(*tlsfiles.Server) *string) binding {
 	get := func(_ *engine.Engine, s *settings) string {
 		t := s.tlsSettings()
 		return *at(&t)
 	}
-	return parameter{name: name, get: get, set: func(e *engine.Engine, s *settings, v string) error {
+	return binding{preset: true, get: get, set: func(e *engine.Engine, s *settings, v config.Value) error {
 		if s.tlsFiles == nil {
-			if v == get(e, s) {
+			if v.Text == get(e, s) {
 				return nil
 			}
 			return errTLSNotServed
 		}
 		t := s.tlsSettings()
-		*at(&t) = v
+		*at(&t) = v.Text
 		if s.tlsStaged == nil {
 			s.tlsStagedBy = name
 		}
@@ -62,29 +59,4 @@ func (s *settings) applyStaged() (name string, err error) {
 		return s.tlsStagedBy, errTLSUpdate
 	}
 	return "", nil
-}
-
-// tlsParameters are the rows of CONFIG for TLS, by name in order.
-var tlsParameters = []parameter{
-	authClientsParam(),
-	tlsParam("tls-ca-cert-file", func(t *tlsfiles.Server) *string { return &t.CACertFile }),
-	tlsParam("tls-cert-file", func(t *tlsfiles.Server) *string { return &t.CertFile }),
-	tlsParam("tls-ciphers", func(t *tlsfiles.Server) *string { return &t.Ciphers }),
-	tlsParam("tls-key-file", func(t *tlsfiles.Server) *string { return &t.KeyFile }),
-	heldParam("tls-port", "Unable to listen on this port: it is fixed when the node starts", func(s *settings) string { return strconv.Itoa(s.tlsPort) }),
-	tlsParam("tls-protocols", func(t *tlsfiles.Server) *string { return &t.Protocols }),
-}
-
-// authClientsParam is tls-auth-clients, whose words Redis judges at once.
-func authClientsParam() parameter {
-	p := tlsParam("tls-auth-clients", func(t *tlsfiles.Server) *string { return &t.AuthClients })
-	stage := p.set
-	p.set = func(e *engine.Engine, s *settings, v string) error {
-		switch lower := strings.ToLower(v); lower {
-		case "no", "yes", "optional":
-			return stage(e, s, lower)
-		}
-		return badValue("argument(s) must be one of the following: no, yes, optional")
-	}
-	return p
 }

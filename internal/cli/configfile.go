@@ -66,7 +66,7 @@ func parseConfig(b []byte) ([]setting, error) {
 		return nil, explainYAML(b, err)
 	}
 	if err := d.Decode(&more); err == nil && !isNull(more.Content[0]) {
-		return nil, fmt.Errorf("line %d: a second document begins here: remove the --- before it", more.Content[0].Line)
+		return nil, fmt.Errorf("line %d: a second document starts here: remove the --- before it", more.Content[0].Line)
 	} else if err != nil && !errors.Is(err, io.EOF) {
 		return nil, explainYAML(b, err)
 	}
@@ -84,7 +84,7 @@ func parseConfig(b []byte) ([]setting, error) {
 		k := root.Content[i]
 		s := setting{key: strings.ToLower(k.Value), line: k.Line, value: root.Content[i+1]}
 		if first, ok := lines[s.key]; ok {
-			return nil, fmt.Errorf("line %d: %s is there already, in line %d: remove one of them", s.line, s.key, first)
+			return nil, fmt.Errorf("line %d: %s is already set in line %d: remove one of them", s.line, s.key, first)
 		}
 		lines[s.key] = s.line
 		if s.value, err = plain(s.value, anchors); err != nil {
@@ -103,18 +103,18 @@ func plain(n *yaml.Node, anchors map[string]bool) (*yaml.Node, error) {
 	}
 	// Letters that mean something to YAML at the beginning of a value would be lost.
 	if n.Anchor != "" && !anchors[n.Anchor] {
-		return nil, fmt.Errorf("begins with &, which YAML takes for itself: put the value in quotes, '&%s'", strings.TrimSpace(n.Anchor+" "+n.Value))
+		return nil, fmt.Errorf("starts with &, which is special in YAML: put the value in quotes, '&%s'", strings.TrimSpace(n.Anchor+" "+n.Value))
 	}
 	if n.Style&yaml.TaggedStyle != 0 && !strings.HasPrefix(n.Tag, "!!") {
-		return nil, fmt.Errorf("begins with !, which YAML takes for itself: put the value in quotes, '%s'", strings.TrimSpace(n.Tag+" "+n.Value))
+		return nil, fmt.Errorf("starts with !, which is special in YAML: put the value in quotes, '%s'", strings.TrimSpace(n.Tag+" "+n.Value))
 	}
 	switch {
 	case isNull(n):
-		return nil, fmt.Errorf("has no value: write one, '' for an empty text, or remove the line%s", quoteHint(n))
+		return nil, fmt.Errorf("has no value: write one, '' for an empty string, or remove the line%s", quoteHint(n))
 	case n.Kind == yaml.ScalarNode:
 		return n, nil
 	case n.Kind != yaml.SequenceNode:
-		return nil, errors.New("must be a plain value or a list, and has lines of its own below it")
+		return nil, errors.New("must be a plain value or a list, not a nested mapping")
 	}
 	list := *n
 	list.Content = slices.Clone(n.Content)
@@ -138,7 +138,7 @@ func quoteHint(n *yaml.Node) string {
 	if n.Value == "" {
 		return ""
 	}
-	return fmt.Sprintf("; if %s is the text that is meant, write it in quotes", n.Value)
+	return fmt.Sprintf("; if you mean the string %s, write it in quotes", n.Value)
 }
 
 // referred are the anchors that aliases refer to.

@@ -22,12 +22,12 @@ func TestConfigTextIsAsWritten(t *testing.T) {
 		o, _, err := nodeFrom(t, nil, nil, "requirepass: "+written+"\nnode-id: "+written+"\n")
 		if written == "a: b" {
 			if err == nil {
-				t.Errorf("%q was taken for %q", written, o.requirePass)
+				t.Errorf("%q was taken for %q", written, o.cfg.RequirePass)
 			}
 			continue
 		}
-		if err != nil || o.requirePass != want || o.nodeID != want {
-			t.Errorf("%s: password %q, node id %q, %v; want %q", written, o.requirePass, o.nodeID, err, want)
+		if err != nil || o.cfg.RequirePass != want || o.cfg.NodeID != want {
+			t.Errorf("%s: password %q, node id %q, %v; want %q", written, o.cfg.RequirePass, o.cfg.NodeID, err, want)
 		}
 	}
 }
@@ -39,20 +39,20 @@ func TestConfigSwitches(t *testing.T) {
 	} {
 		word := map[bool]string{true: "yes", false: "no"}[want]
 		o, _, err := nodeFrom(t, nil, nil, "managed-users: "+written+"\n")
-		if err != nil || o.managedUsers != want {
-			t.Errorf("managed-users: %s: %v, %v", written, o.managedUsers, err)
+		if err != nil || o.cfg.ManagedUsers != want {
+			t.Errorf("managed-users: %s: %v, %v", written, o.cfg.ManagedUsers, err)
 		}
 		if strings.Trim(written, "01") == "" {
 			continue
 		}
 		o, _, err = nodeFrom(t, nil, map[string]string{"REDOUBT_STORE_PATH_STYLE": strings.Trim(written, `"`)},
 			"protected-mode: "+written+"\nenable-debug-command: "+written+"\ntls-auth-clients: "+written+"\n")
-		if err != nil || o.protectedMode != word || o.debugCommand != word || o.tls.files.AuthClients != word || o.conn.pathStyle != want {
+		if err != nil || o.cfg.ProtectedMode != word || o.cfg.EnableDebugCommand != word || o.tls.files.AuthClients != word || o.conn.pathStyle != want {
 			t.Errorf("%s: protected-mode %q, enable-debug-command %q, tls-auth-clients %q, store-path-style %v, %v",
-				written, o.protectedMode, o.debugCommand, o.tls.files.AuthClients, o.conn.pathStyle, err)
+				written, o.cfg.ProtectedMode, o.cfg.EnableDebugCommand, o.tls.files.AuthClients, o.conn.pathStyle, err)
 		}
 	}
-	if o, _, err := nodeFrom(t, nil, nil, "enable-debug-command: local\ntls-auth-clients: optional\n"); err != nil || o.debugCommand != "local" || o.tls.files.AuthClients != "optional" {
+	if o, _, err := nodeFrom(t, nil, nil, "enable-debug-command: local\ntls-auth-clients: optional\n"); err != nil || o.cfg.EnableDebugCommand != "local" || o.tls.files.AuthClients != "optional" {
 		t.Errorf("other words: %+v, %v", o, err)
 	}
 }
@@ -69,8 +69,8 @@ maxmemory: 1e9
 maxmemory-clients: 5%
 lease-ttl: 2500ms
 `)
-	if err != nil || o.databases != 32 || o.maxClients != 10000 || o.headLimit != 1<<30 || o.segmentSize != 2<<20 ||
-		o.maxMemory != "1000000000" || o.maxMemoryClients != "5%" || o.leaseTTL.Milliseconds() != 2500 {
+	if err != nil || o.cfg.Databases != 32 || o.cfg.MaxClients != 10000 || o.cfg.HeadLimit != 1<<30 || o.cfg.SegmentSize != 2<<20 ||
+		o.cfg.MaxMemory != "1000000000" || o.cfg.MaxMemoryClients != "5%" || o.cfg.LeaseTTL.Milliseconds() != 2500 {
 		t.Errorf("%+v, %v", o, err)
 	}
 }
@@ -89,7 +89,7 @@ func TestConfigMessages(t *testing.T) {
 	for file, want := range map[string][]string{
 		"cluster: c\n\nclutter: d\n":               {"line 3", `unknown key "clutter"`},
 		"cluster: c\nnode_id: d\n":                 {"line 2", `did you mean "node-id"`},
-		"cluster: a\naz: b\nCluster: c\n":          {"line 3", "cluster is there already, in line 1"},
+		"cluster: a\naz: b\nCluster: c\n":          {"line 3", "cluster is already set in line 1"},
 		"az: b\nrequirepass:\n":                    {"line 2", "requirepass has no value", "''"},
 		"az: b\nrequirepass: null\n":               {"line 2", "has no value", "write it in quotes"},
 		"az: b\nrequirepass: ~\n":                  {"line 2", "has no value", "write it in quotes"},
@@ -139,7 +139,7 @@ func TestConfigAsEditorsSaveIt(t *testing.T) {
 		"another, empty one":   file + "---\n",
 	} {
 		o, _, err := nodeFrom(t, nil, nil, text)
-		if err != nil || o.conn.cluster != "shop" || o.requirePass != "Gruss 0123" || strings.Join(o.conn.etcd, " ") != "http://a:1 http://b:2" || o.shard != 3 {
+		if err != nil || o.conn.cluster != "shop" || o.cfg.RequirePass != "Gruss 0123" || strings.Join(o.conn.etcd, " ") != "http://a:1 http://b:2" || o.cfg.Shard != 3 {
 			t.Errorf("%s: %+v, %v", name, o, err)
 		}
 	}
@@ -173,7 +173,7 @@ func TestNodeConfigIsHandedOn(t *testing.T) {
 			t.Errorf("%s is not in\n%s", line, b)
 		}
 	}
-	if o, _, err := nodeFrom(t, nil, nil, string(b)); err != nil || o.requirePass != "0123" || !o.metrics.open || o.databases != 100 {
+	if o, _, err := nodeFrom(t, nil, nil, string(b)); err != nil || o.cfg.RequirePass != "0123" || !o.metrics.open || o.cfg.Databases != 100 {
 		t.Errorf("read by a node: %+v, %v", o, err)
 	}
 	write("az: a\nrequirepas: x\n")

@@ -18,59 +18,60 @@ import (
 	"github.com/spf13/pflag"
 	"golang.org/x/sync/errgroup"
 
-	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/app/dev"
 	"github.com/redoubtdb/redoubt/internal/app/recovery"
+	"github.com/redoubtdb/redoubt/internal/config"
 	"github.com/redoubtdb/redoubt/node"
-	"github.com/redoubtdb/redoubt/node/keyspace"
-	"github.com/redoubtdb/redoubt/s3segments"
 	"github.com/redoubtdb/redoubt/snapshot"
 )
 
-const devLong = `Runs a whole Redoubt in one process, without any configuration: etcd, an S3
-endpoint, a primary and its replicas, which talk only through etcd and S3 as they
-do in production. All data is in one directory. It serves once it has printed where.
+const devLong = `Runs all of Redoubt in one process, with no configuration: etcd, an S3 endpoint, a
+primary and its replicas. The nodes replicate only through etcd and S3, as they do in
+production. All data is in one directory. It is ready once it prints its addresses.
 
-A control plane runs inside, with a host in each of three zones: "redoubt cluster",
-"redoubt user" and so on find it by the directory, Terraform by what is printed. The
-nodes of the clusters that it makes are processes of their own, on ports of 127.0.0.1
-(--node-ports). They stop with dev, and the next dev on the directory starts them
-again. When dev was killed, they run on, to no avail, until the next one ends them.
+Connect applications to the primary port (--primary-port, by default 6400), which
+follows the primary through failovers. A node's own port answers writes with READONLY
+while that node is a replica.
 
-Ctrl-C hands over and stops; kill -9, at any moment, loses nothing that was
-acknowledged. Start it again with the same --dir and everything is there. Removing
-the directory removes the data.
+It includes a control plane with one host in each of three zones. "redoubt cluster",
+"redoubt user" and similar commands find it through the directory; Terraform uses the
+settings that dev prints. The nodes of further clusters are separate processes on
+127.0.0.1 (--node-ports). They stop with dev and restart with the next dev on the same
+directory. If dev is killed, they keep running, unusable, until the next dev stops them.
 
-etcd listens on a socket that no other account of this machine can reach. To use
-etcdctl or to add a node, give them the unix:// URL that is printed.
+Ctrl-C shuts down cleanly, and kill -9 loses no acknowledged write. Start it again with
+the same --dir to get your data back. Deleting the directory deletes the data.
 
-If etcd's part of the directory is lost and the objects in s3/ are not, --recover
-rebuilds the data of the first cluster from them, up to the last segment that was
-sealed ("redoubt recover" does the same for others). --import begins
-a new directory with the data of a redis-server: its dump.rdb, appendonlydir or folder.
+etcd listens on a socket that other accounts on this machine cannot reach. To use
+etcdctl or add a node, use the unix:// URL that dev prints.
 
---from copies a running Redis or Valkey into a new directory and follows its writes.
-Meanwhile dev answers reads and refuses writes. With --switch it then pauses the source's
-writes, applies the last of them, compares, and takes writes itself. Started again, it
-goes on where it was; after the switch --from does nothing.
+If etcd/ in the directory is lost but s3/ is intact, --recover rebuilds the first
+cluster up to the last sealed segment ("redoubt recover" does this for other clusters).
+--import initializes a new directory from a redis-server's dump.rdb, appendonlydir or
+data directory.
 
---config gives the first cluster the settings and users of a redis.conf, and --from its
-requirepass. Give it at every start. Flags go before it: while that Redis runs on this
-machine, choose another --port.
+--from copies a running Redis or Valkey into a new directory and replicates its writes.
+Meanwhile dev serves reads and refuses writes. With --switch it then pauses writes on
+the source, applies the remaining ones, compares the data, and starts accepting writes.
+After a restart it resumes where it stopped; after the switch, --from has no effect.
 
---from-dir begins a new directory with the first cluster of another, as it was at the
-moment that --at names, or as it is. That dev may run or not, and is left as it is. So
-that both can run, ports that are not given are free ones then, and there is no control
-plane without --api-port.
+--config applies the settings and users of a redis.conf to the first cluster, and gives
+its requirepass to --from. Pass it at every start. Flags override the file: while that
+Redis is running on this machine, choose another --port.
+
+--from-dir initializes a new directory from the first cluster of another one, in its
+current state or at the point in time given by --at. The other dev may be running and
+is not changed. So that both can run, ports that you do not give are chosen at random,
+and there is no control plane without --api-port.
 
 --encryption-key encrypts the log, the control plane's private keys, and the logs of new
-clusters that name no other key. Give it at every start; commands that are given the
-directory find it. The S3 endpoint encrypts nothing, so snapshots are plain RDB files
-without --encrypt-snapshots (for further clusters: their own setting of that name).
+clusters that name no other key. Pass it at every start; commands that are given the
+directory find it themselves. The S3 endpoint encrypts nothing, so snapshots are plain
+RDB files without --encrypt-snapshots (further clusters have their own such setting).
 
---tls serves clients over TLS beside the plain ports. The certificates come from an
-authority that is made in tls/ of the directory; its certificate, tls/ca.crt, is what
-clients are told to trust. They need not show one themselves.
+--tls serves TLS in addition to the plain ports. Certificates are issued by a CA that
+dev creates in tls/ in the directory. Clients must trust tls/ca.crt, and need no
+certificate of their own.
 
 ` + exitHelp
 
@@ -87,50 +88,41 @@ const devExample = `  redoubt dev
 // slowStart is when a start that takes long is worth a word.
 const slowStart = 3 * time.Second
 
+// devOptions are the values of the flags of `redoubt dev` that are settings.
+type devOptions struct {
+	cfg                 dev.Config
+	snapshots           snapshotOptions
+	nodePorts           string
+	logLevel, logFormat string
+}
+
+// fields says where the value of each of those flags is stored.
+func (o *devOptions) fields() config.Fields {
+	return config.Join(o.cfg.Fields(), o.snapshots.fields(),
+		config.Fields{"node-ports": &o.nodePorts, "log-level": &o.logLevel, "log-format": &o.logFormat})
+}
+
 func newDev() *cobra.Command {
-	var c dev.Config
-	segmentSize, headLimit := byteSize(s3segments.DefaultSegmentSize), byteSize(etcdfence.DefaultHeadLimit)
-	var logLevel, nodePorts string
-	snapshots := snapshotOptions{retention: snapshot.Retention{MaxBytes: dev.RetainedBytes}}
-	var encryption encryptionOptions
+	var o devOptions
+	c := &o.cfg
 	cmd := &cobra.Command{
-		Use: "dev", Short: "Run a whole Redoubt in one process, on this machine",
+		Use: "dev", Short: "Run all of Redoubt in one process on this machine",
 		Long: devLong, Example: devExample, Args: noArgs,
 	}
 	f := cmd.Flags()
 	f.SortFlags = false
-	f.StringVar(&c.Dir, "dir", defaultDir, "directory for the data")
-	f.IntVar(&c.Port, "port", 6379, "port of the first node; replicas get the next ones")
-	f.IntVar(&c.Replicas, "replicas", 1, "replicas beside the primary")
-	f.BoolVar(&c.TLS, "tls", false, "serve clients over TLS as well, with certificates made in the directory")
-	f.IntVar(&c.TLSPort, "tls-port", 7379, "port over TLS of the first node; replicas get the next ones; 0: free ones")
-	f.IntVar(&c.PrimaryPort, "primary-port", 0, "port that reaches the primary, whichever node that is; 0: none (default: 6400 beside the default --port, if it is free)")
-	f.IntVar(&c.ReaderPort, "reader-port", 0, "port that reaches a replica, to read; 0: none (default: 6401, likewise)")
-	f.IntVar(&c.Sentinel, "sentinel-port", 0, "port on which the first node answers as a Redis Sentinel; replicas get the next ones; 0: none")
-	f.IntVar(&c.S3Port, "s3-port", 9000, "port of the S3 endpoint")
-	f.IntVar(&c.MetricsPort, "metrics-port", 0, "port for /metrics and /healthz; 0: none")
-	f.IntVar(&c.APIPort, "api-port", 8443, "port of the control plane's API, on 127.0.0.1; 0: no control plane")
-	f.StringVar(&nodePorts, "node-ports", "6500-6559", "ports on 127.0.0.1 for nodes of clusters that the control plane makes")
-	f.StringVar(&c.Bind, "bind", "127.0.0.1", "address to listen on")
-	f.Var(&segmentSize, "segment-size", "bytes of log that are sealed into a segment")
-	f.DurationVar(&c.SegmentAge, "segment-age", s3segments.DefaultSegmentAge, "age at which entries are sealed all the same")
-	f.Var(&headLimit, "head-limit", "bytes of log that etcd may hold; writes are refused beyond")
-	f.DurationVar(&c.LeaseTTL, "lease-ttl", etcdfence.DefaultLeaseTTL, "how long a dead primary keeps the shard")
-	snapshots.addFlags(f)
-	encryption.addFlags(f)
-	f.IntVar(&c.Settings.Databases, databasesFlag, keyspace.DefaultDatabases, "number of databases to SELECT from; give it at every start")
-	f.StringVar(&c.RequirePass, "requirepass", "", "password that clients must AUTH with")
-	f.StringVar(&c.EnableDebugCommand, "enable-debug-command", "no", "allow DEBUG: no, yes or local")
-	f.BoolVar(&c.Recover, "recover", false, "rebuild the data from s3/ when etcd/ was lost")
-	f.StringVar(&c.From.Dir, "from-dir", "", "directory of another dev to begin with, in a new directory")
+	fields := o.fields()
+	for _, s := range config.DevFlags() {
+		addSettingFlag(f, s, fields)
+	}
+	f.BoolVar(&c.Recover, "recover", false, "rebuild the data from s3/ after etcd/ was lost")
+	f.StringVar(&c.From.Dir, "from-dir", "", "initialize a new directory from the directory of another dev")
 	addAt(cmd, &c.From.At, &c.From.UpTo)
-	f.StringSliceVar(&c.Import, "import", nil, "Redis's RDB or append-only files to begin with, in a new directory")
+	f.StringSliceVar(&c.Import, "import", nil, "initialize a new directory from RDB or append-only files")
 	follow := addDevFollow(cmd)
-	f.BoolVar(&c.SkipUnsupported, "skip-unsupported", false, "with --import or --from: leave out what has no equivalent, such as modules' values")
+	f.BoolVar(&c.SkipUnsupported, "skip-unsupported", false, "with --import or --from: skip unsupported data, such as module values")
 	confFile := f.String(configFlag, "", "redis.conf with the settings and users of the first cluster")
-	explainConf := f.Bool("explain-config", false, "say what becomes of each line of --config, and start nothing")
-	f.StringVar(&logLevel, "log-level", "warn", "debug, info, warn or error")
-	logFormat := f.String("log-format", "text", "text or json")
+	explainConf := f.Bool("explain-config", false, "show how each line of --config is handled, then exit")
 	// The variable by which the other commands find the directory. No others: a
 	// Kubernetes service called redoubt sets REDOUBT_PORT to something else.
 	src := sourcesOf("dir")
@@ -138,7 +130,7 @@ func newDev() *cobra.Command {
 		if err := src.fillFromEnv(cmd); err != nil {
 			return err
 		}
-		log, level, err := newLoggerWithLevel(cmd.ErrOrStderr(), logLevel, *logFormat)
+		log, level, err := newLoggerWithLevel(cmd.ErrOrStderr(), o.logLevel, o.logFormat)
 		if err != nil {
 			return usagef(cmd, "%w", err)
 		}
@@ -146,11 +138,11 @@ func newDev() *cobra.Command {
 		if c.Settings.Databases < 1 {
 			return usagef(cmd, "--%s must be at least 1", databasesFlag)
 		}
-		conf, password, err := devRedisConf(cmd, *confFile, &c)
+		conf, password, err := devRedisConf(cmd, *confFile, c)
 		if *explainConf {
 			return conf.explain(cmd.OutOrStdout(), err)
 		}
-		if err = cmp.Or(err, follow.check(cmd, &c, password)); err != nil {
+		if err = cmp.Or(err, follow.check(cmd, c, password)); err != nil {
 			return err
 		}
 		conf.log(log)
@@ -164,19 +156,17 @@ func newDev() *cobra.Command {
 			c.PrimaryPort = defaultPort(f, "primary-port", c.PrimaryPort, c.Bind, 6400)
 			c.ReaderPort = defaultPort(f, "reader-port", c.ReaderPort, c.Bind, 6401)
 		}
-		c.SegmentSize, c.HeadLimit = int64(segmentSize), int64(headLimit)
-		c.EncryptionKeys, c.EncryptSnapshots = encryption.specs, encryption.snapshots
 		c.Metrics, c.Control = c.MetricsPort != 0, c.APIPort != 0
-		if c.FirstNodePort, c.LastNodePort, err = portRange(nodePorts); err != nil {
+		if c.FirstNodePort, c.LastNodePort, err = portRange(o.nodePorts); err != nil {
 			return usagef(cmd, "--node-ports: %w", err)
 		}
 		if c.Program, err = os.Executable(); err != nil {
 			return fmt.Errorf("find this program: %w", err)
 		}
-		if c.Snapshots, err = snapshots.config(); err != nil {
+		if c.Snapshots, err = o.snapshots.config(); err != nil {
 			return err
 		}
-		return runDev(cmd, c, follow)
+		return runDev(cmd, *c, follow)
 	}
 	return cmd
 }
@@ -243,14 +233,14 @@ func startError(ctx context.Context, err error, dir string) error {
 			err, filepath.Join(dir, "etcd"), filepath.Join(dir, "s3"))
 	}
 	if errors.Is(err, snapshot.ErrOtherHistory) {
-		return fmt.Errorf("%w.\nThat is %s here. If it is all there is, start with --recover: the data goes on from where\n%s reaches, and what %s has beside that is put aside",
+		return fmt.Errorf("%w.\nHere that is %s. If you have no other copy, start with --recover: the data continues from the end of\n%s, and the diverged entries in %s are set aside",
 			err, filepath.Join(dir, "etcd"), filepath.Join(dir, "s3"), filepath.Join(dir, "etcd"))
 	}
 	if errors.Is(err, recovery.ErrKnown) {
 		return fmt.Errorf("%w.\nThe directory %s has data: start without --import, --from-dir and --recover, or choose another with --dir", err, dir)
 	}
 	if errors.Is(err, syscall.ENOSPC) {
-		return fmt.Errorf("%w.\nThe disk of %s is full. Make room and start again: nothing that was acknowledged is lost", err, dir)
+		return fmt.Errorf("%w.\nThe disk of %s is full. Free some space and start again; no acknowledged write is lost", err, dir)
 	}
 	return ignoreCanceled(ctx, err)
 }
@@ -307,11 +297,11 @@ In another terminal:
 		printAPI(w, e.API, dirFlag(c.Dir))
 	}
 	if len(e.EncryptionKey) > 0 && !e.EncryptSnapshots {
-		fmt.Fprint(w, "\nThe log is encrypted, snapshots are not: --encrypt-snapshots does that.\n")
+		fmt.Fprint(w, "\nThe log is encrypted, snapshots are not: --encrypt-snapshots encrypts them.\n")
 	}
 	fmt.Fprint(w, "\nCtrl-C stops it; nothing that was acknowledged is lost, not even by kill -9.\n")
 	if ip := net.ParseIP(c.Bind); c.RequirePass == "" && c.Settings.Directives == nil && ip != nil && !ip.IsLoopback() {
-		fmt.Fprintf(w, "\nWarning: on %s only clients of this machine are let in as long as there is no password; give --requirepass.\n", c.Bind)
+		fmt.Fprintf(w, "\nWarning: on %s only local clients are accepted while there is no password; set --requirepass.\n", c.Bind)
 	}
 }
 

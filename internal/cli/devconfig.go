@@ -4,23 +4,16 @@ import (
 	"errors"
 	"fmt"
 	"net"
-	"slices"
 	"strconv"
 
 	"github.com/spf13/cobra"
 
 	"github.com/redoubtdb/redoubt/internal/app/dev"
+	"github.com/redoubtdb/redoubt/internal/config"
 	"github.com/redoubtdb/redoubt/internal/config/redisconf"
 )
 
-// devDirectives are the flags of a node that dev takes from a redis.conf.
-var devDirectives = []string{
-	"requirepass", "aclfile", "acl-pubsub-default", "protected-mode", "enable-debug-command", "databases",
-	"maxclients", "maxmemory", "maxmemory-policy", "maxmemory-clients", "replica-fresh-reads", "listen",
-	"tls-port", "tls-cert-file", "tls-key-file", "tls-ca-cert-file", "tls-auth-clients", "tls-protocols", "tls-ciphers",
-}
-
-// devRedisConf reads a redis.conf as a node does, and gives dev's nodes its settings. Flags go before it.
+// devRedisConf reads a redis.conf as a node does, and gives dev's nodes its settings. Flags override the file.
 // It returns the file's requirepass too.
 func devRedisConf(cmd *cobra.Command, path string, c *dev.Config) (conf redisConf, password string, _ error) {
 	if path == "" {
@@ -31,7 +24,7 @@ func devRedisConf(cmd *cobra.Command, path string, c *dev.Config) (conf redisCon
 	switch {
 	case err != nil:
 	case len(settings) == 0:
-		err = fmt.Errorf("%s has no settings: it is empty, or all comments; leave --config out if that is meant", path)
+		err = fmt.Errorf("%s has no settings: it is empty or has only comments; omit --config if that is intended", path)
 	default:
 		err = errors.New("dev takes a redis.conf, and its own settings as flags")
 	}
@@ -43,7 +36,7 @@ func devRedisConf(cmd *cobra.Command, path string, c *dev.Config) (conf redisCon
 	o.addFlags(asNode.Flags())
 	src, given := newSources(asNode.Flags()), cmd.Flags().Changed
 	for _, name := range src.flags {
-		if !slices.Contains(devDirectives, name) || name == "listen" && given("bind") && given("port") {
+		if !config.Lookup(name).In(config.DevConf) || name == "listen" && given("bind") && given("port") {
 			src.from[name] = fromFlag
 		}
 	}
@@ -57,21 +50,21 @@ func devRedisConf(cmd *cobra.Command, path string, c *dev.Config) (conf redisCon
 		return src.redis, "", err
 	}
 	o.redis = src.redis
-	if err := errors.Join(o.redis.directives.Check(o.aclFile != ""), o.configureDev(c, given)); err != nil {
+	if err := errors.Join(o.redis.directives.Check(o.cfg.ACLFile != ""), o.configureDev(c, given)); err != nil {
 		return o.redis, "", usagef(cmd, "%s: %w", path, err)
 	}
-	return o.redis, o.requirePass, nil
+	return o.redis, o.cfg.RequirePass, nil
 }
 
+// configureDev copies the settings of a redis.conf to dev's configuration, except those that were given as flags.
 func (o *nodeOptions) configureDev(c *dev.Config, given func(flag string) bool) error {
-	if given(databasesFlag) {
-		o.databases = c.Settings.Databases
+	from, to := config.FieldsOf(&o.cfg), c.Fields()
+	for name := range from {
+		if config.Lookup(name).In(config.DevConf) && !given(name) {
+			to.Copy(name, from)
+		}
 	}
-	c.Settings = dev.Settings{
-		ACLFile: o.aclFile, ACLPubSubDefault: o.pubSubDefault, ProtectedMode: o.protectedMode, Databases: o.databases, MaxClients: o.maxClients,
-		MaxMemory: o.maxMemory, MaxMemoryPolicy: o.maxMemoryPolicy, MaxMemoryClients: o.maxMemoryClients,
-		ReplicaFreshReads: o.freshReads, Directives: o.redis.directives,
-	}
+	c.Settings.Directives = o.redis.directives
 	host, port, err := net.SplitHostPort(o.listen)
 	if err != nil {
 		return err
@@ -81,12 +74,6 @@ func (o *nodeOptions) configureDev(c *dev.Config, given func(flag string) bool) 
 	}
 	if !given("bind") {
 		c.Bind = host
-	}
-	if !given("requirepass") {
-		c.RequirePass = o.requirePass
-	}
-	if !given("enable-debug-command") {
-		c.EnableDebugCommand = o.debugCommand
 	}
 	if o.tls.port != 0 && !given("tls") {
 		c.TLS, c.Settings.TLSFiles = true, &o.tls.files

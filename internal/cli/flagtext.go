@@ -2,19 +2,14 @@ package cli
 
 import (
 	"fmt"
-	"slices"
 	"strconv"
 	"strings"
 
 	"github.com/spf13/pflag"
 	"go.yaml.in/yaml/v3"
+
+	"github.com/redoubtdb/redoubt/internal/config"
 )
-
-// words are flags that take yes or no, and other words beside them.
-var words = []string{"protected-mode", "enable-debug-command", "tls-auth-clients"}
-
-// sizes are flags for amounts whose type is text: they take percents or units of redis.conf.
-var sizes = []string{"maxmemory", "maxmemory-clients"}
 
 // switchText is what a flag is set to by a variable or a file: a switch takes yes and no, on
 // and off, true and false in any case, as in redis.conf. f is nil for a flag of newer versions.
@@ -32,7 +27,7 @@ func switchText(f *pflag.Flag, text string) string {
 		return text
 	case f.Value.Type() == "bool":
 		return strconv.FormatBool(on)
-	case !slices.Contains(words, f.Name):
+	case !isTextOf(f, config.TypeWord) || !settingOf(f).Kind.IsSwitch():
 		return text
 	case on:
 		return "yes"
@@ -49,7 +44,7 @@ func flagText(f *pflag.Flag, s setting) (string, error) {
 		return text, nil
 	}
 	if digits := strings.TrimLeft(text, "+-"); len(digits) > 1 && digits[0] == '0' && digits[1] >= '0' && digits[1] <= '9' {
-		return "", fmt.Errorf("%s begins with a zero: write %s, without it", text, orZero(strings.TrimLeft(digits, "0")))
+		return "", fmt.Errorf("%s has a leading zero, which is ambiguous: write %s", text, orZero(strings.TrimLeft(digits, "0")))
 	}
 	if s.value.Tag != "!!int" && s.value.Tag != "!!float" {
 		return text, nil
@@ -78,5 +73,5 @@ func isNumber(f *pflag.Flag) bool {
 	case "int", "uint64", "size":
 		return true
 	}
-	return slices.Contains(sizes, f.Name)
+	return isTextOf(f, config.TypeSize)
 }

@@ -39,12 +39,12 @@ type nodeAccess struct {
 
 func (a *nodeAccess) addFlags(cmd *cobra.Command) {
 	set := cmd.Flags()
-	set.StringVar(&a.user, "user", "", "user to log in as at the node (default: the default user)")
-	set.StringVar(&a.pass, "pass", "", "password at the node; better given as REDISCLI_AUTH (default: requirepass of the --config file)")
-	set.BoolVar(&a.overTLS, "tls", false, "reach the node over TLS (default: if it serves nothing else)")
-	set.StringVar(&a.files.CAFile, "cacert", "", "file with the CA that the node's certificate is checked against (default: the system's)")
-	set.StringVar(&a.files.CertFile, "cert", "", "file with the certificate to show to the node")
-	set.StringVar(&a.files.KeyFile, "key", "", "file with that certificate's private key")
+	set.StringVar(&a.user, "user", "", "user to authenticate as on the node (default: the default user)")
+	set.StringVar(&a.pass, "pass", "", "password for the node; prefer REDISCLI_AUTH (default: requirepass in the --config file)")
+	set.BoolVar(&a.overTLS, "tls", false, "connect to the node over TLS (default: if it serves only TLS)")
+	set.StringVar(&a.files.CAFile, "cacert", "", "CA file for verifying the node's certificate (default: the system's CAs)")
+	set.StringVar(&a.files.CertFile, "cert", "", "client certificate file for the node")
+	set.StringVar(&a.files.KeyFile, "key", "", "private key file for --cert")
 	a.files.CAFlag, a.files.CertFlag = "--cacert", "--cert"
 	set.StringVar(&a.requirePass, "requirepass", "", "password of the default user, as a node's configuration has it")
 	set.Lookup("requirepass").Hidden = true // so that the file is understood
@@ -162,11 +162,11 @@ func (r *nodeReader) explain(err error) error {
 	hint := ""
 	switch text := err.Error(); {
 	case strings.HasPrefix(text, "ERR unknown command"):
-		hint = "; it is of a version that cannot give its data away: name another node"
+		hint = "; its version cannot send its data: name another node"
 	case strings.HasPrefix(text, "NOAUTH"), strings.HasPrefix(text, "WRONGPASS"):
 		hint = "; give the password as REDISCLI_AUTH, and the user with --user"
 	case strings.HasPrefix(text, "NOPERM"):
-		hint = "; it takes a user with +snapshot and ~*"
+		hint = "; this needs a user with +snapshot and ~*"
 	}
 	return fmt.Errorf("node at %s: %w%s", r.addr, err, hint)
 }

@@ -7,12 +7,14 @@ import (
 	"log/slog"
 	"maps"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 	"go.yaml.in/yaml/v3"
 
+	"github.com/redoubtdb/redoubt/internal/config"
 	"github.com/redoubtdb/redoubt/internal/config/redisconf"
 	"github.com/redoubtdb/redoubt/node"
 )
@@ -25,7 +27,7 @@ type redisConfError struct {
 }
 
 func (e *redisConfError) Error() string {
-	return e.path + ` looks like a redis.conf, which is for redoubt node; write "flag: value" lines here, and Redis's settings in a parameter group`
+	return e.path + ` looks like a redis.conf, which is for redoubt node; write "flag: value" lines here, and put Redis's settings in a parameter group`
 }
 
 // redisConf is what a redis.conf gave beside flags.
@@ -51,9 +53,6 @@ func (s *sources) fromRedisConf(cmd *cobra.Command, file *redisConfError) error 
 		if slices.Contains(s.flags, f.Name) {
 			target.Flags = append(target.Flags, f.Name)
 		}
-		if isList(f) {
-			target.Lists = append(target.Lists, f.Name)
-		}
 		if s.from[f.Name] > fromFile {
 			target.Given = append(target.Given, f.Name)
 		}
@@ -62,16 +61,7 @@ func (s *sources) fromRedisConf(cmd *cobra.Command, file *redisConfError) error 
 		if err := s.fromFile(cmd, setting{key: name, value: &yaml.Node{Kind: yaml.ScalarNode, Value: value}}); err != nil {
 			return errors.Unwrap(err) // without the name
 		}
-		if slices.Contains(atLeastOne, name) {
-			if n, _ := cmd.Flags().GetInt(name); n < 1 {
-				return errors.New("must be at least 1")
-			}
-		}
-		if slices.Contains(judgedLate, name) {
-			_, err := new(node.Directives).Add(name, []string{cmd.Flag(name).Value.String()})
-			return err
-		}
-		return nil
+		return checkDirective(cmd.Flags().Lookup(name))
 	}
 	if !isNode {
 		all = slices.DeleteFunc(all, func(d redisconf.Directive) bool { return d.Name != "dir" && !slices.Contains(target.Flags, d.Name) })
@@ -89,11 +79,21 @@ func (s *sources) fromRedisConf(cmd *cobra.Command, file *redisConfError) error 
 	return nil
 }
 
-// judgedLate are flags that take any text. A node would refuse a wrong one too, but without its line.
-var judgedLate = []string{"maxmemory", "maxmemory-clients", "maxmemory-policy", "protected-mode", "acl-pubsub-default"}
-
-// atLeastOne are flags for which a node takes less as its default. Redis refuses such a line.
-var atLeastOne = []string{databasesFlag, "maxclients"}
+// checkDirective validates the value that a redis.conf gave to a flag, where the flag accepts more than Redis does.
+// A node would reject a wrong text too, but without naming the line, and would read a number below 1 as its default.
+func checkDirective(f *pflag.Flag) error {
+	s := settingOf(f)
+	switch text := f.Value.String(); {
+	case s.In(config.ConfigGet) && s.Kind.Type == config.TypeInteger && s.Kind.Min == 1:
+		if n, _ := strconv.Atoi(text); n < 1 {
+			return errors.New("must be at least 1")
+		}
+	case s.In(config.Runtime) && f.Value.Type() == "string" && !s.CheckedOnUse:
+		_, err := s.Kind.Parse(text)
+		return err
+	}
+	return nil
+}
 
 // log says what is not as in Redis, once for each reason.
 func (c redisConf) log(log *slog.Logger) {
@@ -112,7 +112,7 @@ func (c redisConf) log(log *slog.Logger) {
 func (c redisConf) explain(w io.Writer, unread error) error {
 	if c.directives == nil {
 		if unread == nil {
-			unread = &usageError{err: errors.New("--explain-config needs a redis.conf as --config; of a YAML file every line is applied")}
+			unread = &usageError{err: errors.New("--explain-config needs a redis.conf as --config; every line of a YAML file is applied")}
 		}
 		return unread
 	}

@@ -5,16 +5,13 @@ import (
 	"fmt"
 	"os"
 	"slices"
-	"strings"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
 	"github.com/redoubtdb/redoubt/internal/base/suggest"
+	"github.com/redoubtdb/redoubt/internal/config"
 )
-
-// envPrefix begins the environment variables that flags are read from.
-const envPrefix = "REDOUBT_"
 
 // configFlag names the file that flags are read from.
 const configFlag = "config"
@@ -30,9 +27,7 @@ const (
 )
 
 // envName is the variable that a flag is read from.
-func envName(flag string) string {
-	return envPrefix + strings.ToUpper(strings.ReplaceAll(flag, "-", "_"))
-}
+func envName(flag string) string { return config.EnvName(flag) }
 
 // sources fills in flags that the command line did not give, from REDOUBT_*
 // variables and then from a YAML file whose keys are names of flags.
@@ -136,5 +131,5 @@ func unknownKey(key string, known []string) error {
 	if like := suggest.Nearest(key, known); like != "" {
 		return fmt.Errorf("unknown key %q, did you mean %q?", key, like)
 	}
-	return fmt.Errorf("unknown key %q; keys are the names of flags, without the dashes before them", key)
+	return fmt.Errorf("unknown key %q; keys are flag names without the leading dashes", key)
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/redoubtdb/redoubt/internal/crypto/tlsfiles"
+	"github.com/redoubtdb/redoubt/node"
 	"github.com/redoubtdb/redoubt/snapshot"
 )
 
@@ -59,24 +60,24 @@ func TestSourcesPrecedence(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if o.nodeID != "n3" || src.from["node-id"] != fromFlag {
-		t.Errorf("a flag goes before a variable: %q from %v", o.nodeID, src.from["node-id"])
+	if o.cfg.NodeID != "n3" || src.from["node-id"] != fromFlag {
+		t.Errorf("a flag goes before a variable: %q from %v", o.cfg.NodeID, src.from["node-id"])
 	}
-	if o.shard != 4 || src.from["shard"] != fromEnv || o.headLimit != 512<<20 {
-		t.Errorf("a variable goes before the file: shard %d, head limit %v", o.shard, &o.headLimit)
+	if o.cfg.Shard != 4 || src.from["shard"] != fromEnv || o.cfg.HeadLimit != 512<<20 {
+		t.Errorf("a variable goes before the file: shard %d, head limit %v", o.cfg.Shard, o.cfg.HeadLimit)
 	}
-	if o.conn.cluster != "shop" || src.from["cluster"] != fromFile || o.leaseTTL != 3*time.Second || !o.conn.pathStyle {
+	if o.conn.cluster != "shop" || src.from["cluster"] != fromFile || o.cfg.LeaseTTL != 3*time.Second || !o.conn.pathStyle {
 		t.Errorf("from the file: %+v", o)
 	}
 	if got := strings.Join(o.conn.etcd, " "); got != "http://10.0.0.1:2379 http://10.0.0.2:2379" {
 		t.Errorf("a list in the file: %q", got)
 	}
-	if o.segmentAge != 10*time.Second || o.databases != 20 || o.maxClients != 10000 || src.from["maxclients"] != fromDefault {
+	if o.cfg.SegmentAge != 10*time.Second || o.cfg.Databases != 20 || o.cfg.MaxClients != 10000 || src.from["maxclients"] != fromDefault {
 		t.Errorf("defaults: %+v", o)
 	}
 }
 
-func TestSourcesEveryFlag(t *testing.T) {
+func TestSourcesReachTheirFields(t *testing.T) {
 	values := map[string]string{
 		"cluster": "c", "etcd": "http://a:1,http://b:2", "etcd-ca": "ca", "etcd-cert": "cert", "etcd-key": "key",
 		"store": "s3://b", "store-endpoint": "http://e", "store-path-style": "true", "store-ca": "sca", "region": "r",
@@ -90,11 +91,7 @@ func TestSourcesEveryFlag(t *testing.T) {
 		"tls-auth-clients": "optional", "tls-protocols": "TLSv1.3", "tls-ciphers": "x",
 	}
 	env := map[string]string{}
-	for _, name := range nodeFlagNames() {
-		v, ok := values[name]
-		if !ok {
-			t.Errorf("the flag --%s is new: add it to this test", name)
-		}
+	for name, v := range values {
 		env[envName(name)] = v
 	}
 	o, src, err := nodeFrom(t, nil, env, "")
@@ -113,12 +110,23 @@ func TestSourcesEveryFlag(t *testing.T) {
 			encryption: "aws:kms", kmsKey: "kms",
 		},
 		encryption: encryptionOptions{specs: []string{"file:new", "file:old"}, snapshots: true}, audit: auditOptions{file: "al", store: "s3://as", lockDays: 9},
-		shard: 7, nodeID: "n", az: "z", listen: ":1", announce: ":2", primaryListen: ":5", readerListen: ":6", sentinelListen: ":7", segmentSize: 2 << 20, segmentAge: 2 * time.Second,
-		headLimit: 3 << 30, leaseTTL: 4 * time.Second, requirePass: "p", aclFile: "f", pubSubDefault: "allchannels", managedUsers: true, managedParameters: true, protectedMode: "no", freshReads: true, noEventLoops: true, debugCommand: "local", databases: 5,
-		maxClients: 6, maxMemory: "8mb", maxMemoryPolicy: "allkeys-lru", maxMemoryClients: "7mb", snapshots: snapshotOptions{percentage: 50, minLog: 9 << 20, age: 3 * time.Hour, keep: 4, retention: snapshot.Retention{For: 48 * time.Hour, MaxBytes: 5 << 30}}, metrics: metricsOptions{listen: ":3", tokenFile: "tf", open: true}, logLevel: "info", logFormat: "json",
+		cfg: node.Config{
+			Shard: 7, NodeID: "n", AZ: "z", Announce: ":2", PrimaryListen: ":5", ReaderListen: ":6", SentinelListen: ":7",
+			SegmentSize: 2 << 20, SegmentAge: 2 * time.Second, HeadLimit: 3 << 30, LeaseTTL: 4 * time.Second,
+			RequirePass: "p", ACLFile: "f", ACLPubSubDefault: "allchannels", ManagedUsers: true, ManagedParameters: true, ProtectedMode: "no",
+			ReplicaFreshReads: true, NoEventLoops: true, EnableDebugCommand: "local", Databases: 5,
+			MaxClients: 6, MaxMemory: "8mb", MaxMemoryPolicy: "allkeys-lru", MaxMemoryClients: "7mb",
+		},
+		listen: ":1", snapshots: snapshotOptions{percentage: 50, minLog: 9 << 20, age: 3 * time.Hour, keep: 4, retention: snapshot.Retention{For: 48 * time.Hour, MaxBytes: 5 << 30}}, metrics: metricsOptions{listen: ":3", tokenFile: "tf", open: true}, logLevel: "info", logFormat: "json",
 		tls: tlsOptions{port: 8, announce: ":9", files: tlsfiles.Server{
 			CertFile: "tc", KeyFile: "tk", CACertFile: "tca", AuthClients: "optional", Protocols: "TLSv1.3", Ciphers: "x",
 		}},
+	}
+	defaults, _, _ := nodeFrom(t, nil, nil, "")
+	for name := range o.fields() {
+		if _, listed := values[name]; !listed { // TestEveryFlagIsReadFromEverySource covers it
+			want.fields().Copy(name, defaults.fields())
+		}
 	}
 	if diff := differ(want, *o); diff != "" {
 		t.Error(diff)

@@ -14,10 +14,8 @@ import (
 
 	"github.com/redoubtdb/redoubt/internal/base/bytesize"
 	"github.com/redoubtdb/redoubt/internal/base/suggest"
+	"github.com/redoubtdb/redoubt/internal/config"
 )
-
-// choices are flags that take one of a few words, beside those in words.
-var choices = []string{"maxmemory-policy", "acl-pubsub-default", "log-format"}
 
 var (
 	comma = regexp.MustCompile(`\s*,\s*`)
@@ -36,9 +34,9 @@ func typedText(f *pflag.Flag, text string) string {
 		return strings.TrimRight(comma.ReplaceAllString(strings.TrimSpace(text), ","), ",")
 	case f.Value.Type() == "duration":
 		return durationText(text)
-	case slices.Contains(words, f.Name), slices.Contains(choices, f.Name):
+	case isTextOf(f, config.TypeWord):
 		return strings.ToLower(text)
-	case slices.Contains(sizes, f.Name) && strings.ContainsAny(text, "iItT "): // beyond Redis's units
+	case isTextOf(f, config.TypeSize) && strings.ContainsAny(text, "iItT "): // beyond Redis's units
 		if n, err := bytesize.Parse(text); err == nil {
 			return strconv.FormatInt(int64(n), 10)
 		}
@@ -94,9 +92,9 @@ func typedArgs(root *cobra.Command, args []string) []string {
 
 // expected says what the flags of Go's own types take, whose parsers speak of Go.
 var expected = map[string]string{
-	"bool": "yes or no", "duration": "a time with its unit, such as 500ms, 10s, 5m, 2h or 7d", "float64": "a number",
+	"bool": "yes or no", "duration": "a duration with its unit, such as 500ms, 10s, 5m, 2h or 7d", "float64": "a number",
 	"int": "a whole number", "int32": "a whole number", "int64": "a whole number",
-	"uint": "a whole number from 0 up", "uint32": "a whole number from 0 up", "uint64": "a whole number from 0 up",
+	"uint": "a non-negative whole number", "uint32": "a non-negative whole number", "uint64": "a non-negative whole number",
 	"stringSlice": "a list such as a,b", "stringToString": "a list such as a=1,b=2",
 }
 

@@ -9,6 +9,7 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/redoubtdb/redoubt/internal/config"
 	"github.com/redoubtdb/redoubt/node"
 	"github.com/redoubtdb/redoubt/snapshot"
 )
@@ -30,23 +31,23 @@ var ErrConfig = errors.New("dev: bad configuration")
 
 // Config says what a Dev runs. A port of 0 takes a free one.
 type Config struct {
-	Dir         string // where the data is; made if need be
-	Bind        string // address that clients, S3 and metrics are served on
-	Port        int    // of the first node; its replicas get the next ones
-	Replicas    int    // nodes beside the first
-	PrimaryPort int    // that reaches the primary, whichever node that is; 0: none
-	ReaderPort  int    // that reaches a replica; 0: none
-	S3Port      int    // of the S3 endpoint
+	Dir         string `setting:"dir"`          // where the data is; made if need be
+	Bind        string `setting:"bind"`         // address that clients, S3 and metrics are served on
+	Port        int    `setting:"port"`         // of the first node; its replicas get the next ones
+	Replicas    int    `setting:"replicas"`     // nodes beside the first
+	PrimaryPort int    `setting:"primary-port"` // that reaches the primary, whichever node that is; 0: none
+	ReaderPort  int    `setting:"reader-port"`  // that reaches a replica; 0: none
+	S3Port      int    `setting:"s3-port"`      // of the S3 endpoint
 	Metrics     bool   // whether to serve /metrics and /healthz
-	MetricsPort int    // of these
-	TLS         bool   // whether nodes serve TLS as well
-	TLSPort     int    // of the first node; its replicas get the next ones
-	Sentinel    int    // port on which the first node answers as a Redis Sentinel; its replicas get the next ones; 0: none
+	MetricsPort int    `setting:"metrics-port"`  // of these
+	TLS         bool   `setting:"tls"`           // whether nodes serve TLS as well
+	TLSPort     int    `setting:"tls-port"`      // of the first node; its replicas get the next ones
+	Sentinel    int    `setting:"sentinel-port"` // port on which the first node answers as a Redis Sentinel; its replicas get the next ones; 0: none
 
 	// Control runs a control plane and a host agent in each of three zones, whose
 	// nodes are child processes.
 	Control bool
-	APIPort int    // of the API
+	APIPort int    `setting:"api-port"` // of the API
 	Program string // redoubt: what nodes of further clusters run
 	// FirstNodePort and LastNodePort are what those nodes may serve on.
 	FirstNodePort, LastNodePort int
@@ -65,15 +66,19 @@ type Config struct {
 
 	// EncryptionKeys are master keys as --encryption-key takes them: of the first cluster, of the
 	// control plane's private keys and, the first one, of new clusters that name no other.
-	EncryptionKeys   []string
-	EncryptSnapshots bool // of the first cluster
+	EncryptionKeys   []string `setting:"encryption-key"`
+	EncryptSnapshots bool     `setting:"encrypt-snapshots"` // of the first cluster
 
 	// Passed on to the nodes; zero values take the nodes' defaults.
-	SegmentSize, HeadLimit          int64
-	SegmentAge, LeaseTTL            time.Duration
-	RequirePass, EnableDebugCommand string
-	Snapshots                       node.SnapshotConfig // without Args and Env
-	Settings                        Settings
+	SegmentSize        int64         `setting:"segment-size"`
+	HeadLimit          int64         `setting:"head-limit"`
+	SegmentAge         time.Duration `setting:"segment-age"`
+	LeaseTTL           time.Duration `setting:"lease-ttl"`
+	RequirePass        string        `setting:"requirepass"`
+	EnableDebugCommand string        `setting:"enable-debug-command"`
+
+	Snapshots node.SnapshotConfig // without Args and Env
+	Settings  Settings
 
 	Logger   *slog.Logger   // default: nothing is logged
 	LogLevel *slog.LevelVar // Logger's, which CONFIG SET loglevel changes for all nodes; nil: it stays
@@ -188,16 +193,20 @@ func isNodeID(id string) bool {
 
 // nodeConfig is the configuration of the i-th node, less what it connects to.
 func (c *Config) nodeConfig(i int) node.Config {
-	return node.Config{
-		Cluster: Cluster, Shard: Shard, NodeID: nodeID(i), AZ: "local",
-		Listen:        net.JoinHostPort(c.Bind, strconv.Itoa(portAfter(c.Port, i))),
-		PrimaryListen: c.listenAt(c.PrimaryPort), ReaderListen: c.listenAt(c.ReaderPort), SentinelListen: c.listenAt(portAfter(c.Sentinel, i)),
-		LeaseTTL: c.LeaseTTL, HeadLimit: c.HeadLimit, EmbeddedEtcd: true,
-		MaxBatch:    512 << 10, // measured best for a single member
-		SegmentSize: c.SegmentSize, SegmentAge: c.SegmentAge,
-		RequirePass: c.RequirePass, EnableDebugCommand: c.EnableDebugCommand,
-		Logger: c.Logger, LogLevel: c.LogLevel,
+	cfg := c.Settings.Config
+	to, from := config.FieldsOf(&cfg), config.FieldsOf(c)
+	for name := range to {
+		if _, ok := from[name]; ok {
+			to.Copy(name, from)
+		}
 	}
+	cfg.Cluster, cfg.Shard, cfg.NodeID, cfg.AZ = Cluster, Shard, nodeID(i), "local"
+	cfg.Listen = net.JoinHostPort(c.Bind, strconv.Itoa(portAfter(c.Port, i)))
+	cfg.PrimaryListen, cfg.ReaderListen, cfg.SentinelListen = c.listenAt(c.PrimaryPort), c.listenAt(c.ReaderPort), c.listenAt(portAfter(c.Sentinel, i))
+	cfg.EmbeddedEtcd = true
+	cfg.MaxBatch = 512 << 10 // measured best for a single member
+	cfg.Logger, cfg.LogLevel = c.Logger, c.LogLevel
+	return cfg
 }
 
 // listenAt is the address of a port that all nodes share, "" for none.

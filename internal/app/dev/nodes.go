@@ -57,7 +57,6 @@ func (d *Dev) addNode(i int) error {
 	cfg.EncryptionKeys, cfg.EncryptSnapshots, cfg.Audit = d.keys.specs, d.cfg.EncryptSnapshots, d.audit
 	cfg.Snapshots = d.snapshots()
 	cfg.RefuseWrites = newDisk(d.cfg.Dir, d.cfg.freeBytes).refuse
-	d.cfg.Settings.apply(&cfg)
 	files := d.cfg.Settings.TLSFiles
 	if d.issuer != nil {
 		files = new(d.issuer.files())

@@ -1,24 +1,20 @@
 package dev
 
 import (
+	"github.com/redoubtdb/redoubt/internal/config"
 	"github.com/redoubtdb/redoubt/internal/crypto/tlsfiles"
 	"github.com/redoubtdb/redoubt/node"
 )
 
-// Settings are what a redis.conf gives each node of the first cluster. The names are those of
-// node.Config, and zero values take its defaults.
+// Settings are what each node of the first cluster starts with, unless Config has a field for it.
 type Settings struct {
-	ACLFile, ACLPubSubDefault, ProtectedMode     string
-	MaxMemory, MaxMemoryPolicy, MaxMemoryClients string
-	Databases, MaxClients                        int
-	ReplicaFreshReads                            bool
-	Directives                                   *node.Directives
-	// TLSFiles are served with Config.TLS; nil: certificates of dev's own are.
+	node.Config // the fields with a setting tag, and Directives
+
+	// TLSFiles are served with Config.TLS. If it is nil, dev issues its own certificates.
 	TLSFiles *tlsfiles.Server
 }
 
-func (s Settings) apply(c *node.Config) {
-	c.ACLFile, c.ACLPubSubDefault, c.ProtectedMode = s.ACLFile, s.ACLPubSubDefault, s.ProtectedMode
-	c.MaxMemory, c.MaxMemoryPolicy, c.MaxMemoryClients = s.MaxMemory, s.MaxMemoryPolicy, s.MaxMemoryClients
-	c.Databases, c.MaxClients, c.ReplicaFreshReads, c.Directives = s.Databases, s.MaxClients, s.ReplicaFreshReads, s.Directives
+// Fields says where c stores each setting of dev and of its nodes.
+func (c *Config) Fields() config.Fields {
+	return config.Join(config.FieldsOf(&c.Settings.Config), config.FieldsOf(c))
 }

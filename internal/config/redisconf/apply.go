@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/redoubtdb/redoubt/internal/base/suggest"
+	"github.com/redoubtdb/redoubt/internal/config"
 )
 
 // Outcome is what becomes of a directive.
@@ -30,8 +31,7 @@ type Verdict struct {
 
 // Node is what directives are applied to.
 type Node struct {
-	Flags      []string // names
-	Lists      []string // flags that take several values
+	Flags      []string // names of settings that are flags of a node
 	Given      []string // flags that a stronger source has set
 	Parameters []string // names of what is no flag, and Direct takes
 	SetFlag    func(name, value string) error
@@ -39,17 +39,21 @@ type Node struct {
 	Direct func(name string, args []string) (effective bool, err error)
 }
 
-// flagOf has the directives whose flag has another name.
-var flagOf = map[string]string{"bind": "listen", "port": "listen", "loglevel": "log-level", "availability-zone": "az"}
+// flagOf maps the directives whose flag has another name to that name.
+var flagOf = func() map[string]string {
+	flags := map[string]string{}
+	for s := range config.In(config.Node) {
+		for _, directive := range s.Directives {
+			flags[directive] = s.Name
+		}
+	}
+	return flags
+}()
 
-// valueOf has the values that a flag has another word for.
-var valueOf = map[string]string{
-	"log-level verbose": "info", "log-level notice": "info", "log-level warning": "warn", "log-level nothing": "error",
-	"log-format legacy": "text", "log-format logfmt": "text",
+// isRedisFile reports whether a flag is a path that Redis, too, has. Redis resolves those relative to its dir.
+func isRedisFile(s *config.Setting) bool {
+	return s.Kind.Type == config.TypeFile && s.In(config.ConfigGet)
 }
-
-// redisFiles are the paths that Redis looks for in its dir.
-var redisFiles = []string{"aclfile", "tls-cert-file", "tls-key-file", "tls-ca-cert-file"}
 
 // Apply gives a node the directives. As in Redis, the last one of a name counts.
 func Apply(all []Directive, n Node) []Verdict {
@@ -108,13 +112,14 @@ func (a *applying) apply(d Directive, repeated bool) (Outcome, string) {
 	case err != nil:
 		return Refused, err.Error() + "; correct or remove this line"
 	case !effective:
-		return Ignored, reason(idle, line)
+		return Ignored, config.Lookup(d.Name).Help
 	}
 	return Applied, ""
 }
 
 func (a *applying) setFlag(flag string, d Directive) (note string, err error) {
-	several := d.Name == "bind" || slices.Contains(a.Lists, flag)
+	s := config.Lookup(flag)
+	several := d.Name == "bind" || s.Kind.Type == config.TypeList
 	if len(d.Args) == 0 || len(d.Args) > 1 && (!several || slices.ContainsFunc(d.Args, func(s string) bool { return strings.HasPrefix(s, "#") })) {
 		return "", errOneValue
 	}
@@ -128,13 +133,13 @@ func (a *applying) setFlag(flag string, d Directive) (note string, err error) {
 		value = net.JoinHostPort(a.host, a.port)
 	case several:
 		value = strings.ReplaceAll(strings.Join(d.Args, ","), ",,", ",")
-	case slices.Contains(redisFiles, flag):
+	case isRedisFile(s):
 		value = within(a.dir, value)
 	}
 	if err != nil {
 		return "", err
 	}
-	if other, ok := valueOf[flag+" "+strings.ToLower(value)]; ok {
+	if other, ok := s.Synonyms[strings.ToLower(value)]; ok {
 		value = other
 	}
 	return note, a.SetFlag(flag, value)
@@ -151,7 +156,7 @@ func (a *applying) setPort(text string) (note string, err error) {
 	}
 	a.port = strconv.FormatUint(port, 10)
 	if _, bound := a.last["bind"]; !bound {
-		note = "on 127.0.0.1 only, where Redis would take all addresses; add bind for others"
+		note = "on 127.0.0.1 only, whereas Redis would listen on all addresses; add a bind line for others"
 	}
 	return note, nil
 }
@@ -162,7 +167,7 @@ func bindTo(addresses []string) (host, note string, err error) {
 	wildcards := strings.NewReplacer("::*", "::", "*", "0.0.0.0")
 	host = wildcards.Replace(strings.TrimPrefix(addresses[0], "-"))
 	if host == "" || strings.ContainsAny(host, ", ") {
-		return "", "", errors.New("needs addresses, with spaces between them")
+		return "", "", errors.New("needs addresses separated by spaces")
 	}
 	for _, other := range addresses[1:] {
 		pair := host + " " + wildcards.Replace(other)
@@ -172,7 +177,7 @@ func bindTo(addresses []string) (host, note string, err error) {
 		note = "on " + host + " only: a node listens on one address"
 	}
 	if net.ParseIP(host).IsUnspecified() {
-		note = "on all addresses, IPv4 and IPv6; --announce says which one others are told"
+		note = "on all addresses, IPv4 and IPv6; --announce sets the one that is advertised"
 	}
 	return host, note, nil
 }

@@ -97,7 +97,7 @@ func (r *reader) include(d Directive) (err error) {
 	}
 	for _, path := range paths {
 		if r.files++; r.files > maxFiles {
-			return fmt.Errorf("%v: more than %d files; see whether one includes itself", d, maxFiles)
+			return fmt.Errorf("%v: more than %d files; check whether one includes itself", d, maxFiles)
 		}
 		content, err := os.ReadFile(path)
 		if err != nil {

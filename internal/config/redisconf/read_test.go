@@ -19,7 +19,7 @@ func FuzzApply(f *testing.F) {
 	f.Fuzz(func(t *testing.T, content []byte) {
 		all, _ := parse("f", content)
 		for _, v := range Apply(all, Node{
-			Flags: []string{"listen", "aclfile", "etcd"}, Lists: []string{"etcd"}, Parameters: []string{"hz"},
+			Flags: []string{"listen", "aclfile", "etcd"}, Parameters: []string{"hz"},
 			SetFlag: func(string, string) error { return nil }, Direct: func(string, []string) (bool, error) { return false, nil },
 		}) {
 			if v.Outcome != Applied && v.Why == "" {
