@@ -15,6 +15,7 @@ const alerts = "../monitoring/alerts.yml"
 var monitored = []string{"--set", "metrics.serviceMonitor=true,metrics.labels.release=prometheus", "--set-file", "metrics.rules=" + alerts}
 
 func TestLint(t *testing.T) {
+	t.Parallel()
 	for _, values := range [][]string{monitored, {"-f", "testdata/all.yaml"}} {
 		_, err := helm(t, slices.Concat([]string{"lint", "--strict", chart}, least, values)...)
 		must(t, err)
@@ -22,6 +23,7 @@ func TestLint(t *testing.T) {
 }
 
 func TestMistakesAreRefused(t *testing.T) {
+	t.Parallel()
 	for _, c := range []struct{ release, set, want string }{
 		{"shop", "store.url=", "set store.url"},
 		{"shop", "image.repository=", "set image.repository"},
@@ -43,6 +45,7 @@ func TestMistakesAreRefused(t *testing.T) {
 
 // TestObjectsFitTogether holds what neither a schema nor a process on this machine would notice.
 func TestObjectsFitTogether(t *testing.T) {
+	t.Parallel()
 	all := render(t, append([]string{"--set", "job={status}"}, monitored...)...)
 	for from, want := range map[string]string{
 		"Service/shop-redoubt":                  "Deployment/shop-redoubt",
@@ -89,6 +92,7 @@ func TestObjectsFitTogether(t *testing.T) {
 
 // TestGivenSecretsRenderTheSame is what tools need that apply `helm template` again and again.
 func TestGivenSecretsRenderTheSame(t *testing.T) {
+	t.Parallel()
 	const given = "--set=auth.secret=a,metrics.secret=m,etcd.tlsSecret=e"
 	if first, second := template(t, given), template(t, given); first != second {
 		t.Errorf("first\n%s\nthen\n%s", first, second)

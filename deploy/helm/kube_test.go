@@ -121,7 +121,7 @@ func (r *release) drain() {
 }
 
 func (r *release) upgradeBadly() {
-	if out, ok := r.try("helm", r.upgradeArgs("cluster=other")...); ok || !strings.Contains(out, "is other data") {
+	if out, ok := r.try("helm", r.upgradeArgs("cluster=other")...); ok || !strings.Contains(out, "is a different dataset") {
 		r.t.Fatalf("an upgrade to another cluster: %s", out)
 	}
 	before := r.count

@@ -62,6 +62,7 @@ func stubCluster(t *testing.T, members string) string {
 
 // An upgrade restarts member 2 first, so it may begin only if members 0 and 1 hold the quorum, or none is ready.
 func TestUpgradeKeepsTheQuorum(t *testing.T) {
+	t.Parallel()
 	const roll, hold = 0, 3
 	for members, want := range map[string]int{
 		"rrr": roll, "rrn": roll, "---": roll, "nnn": roll,

@@ -1,57 +1,57 @@
 # docs/KUBERNETES.md is the manual. Required: image.repository, image.tag and store.url.
 
 image:
-  # Where you have pushed the image of `make dist`.
+  # The repository to which you pushed the image built by `make dist`.
   repository: ""
   tag: ""
   pullPolicy: IfNotPresent
-  # Names of Secrets.
+  # Names of image pull Secrets.
   pullSecrets: []
 
-# The cluster's name in etcd and in the bucket. Default: the release's.
+# The cluster's name in etcd and in the bucket. Default: the release name.
 cluster: ""
-# Nodes, the primary included.
+# Number of nodes, including the primary.
 nodes: 3
-# Each node's request and limit, in Mi or Gi. The data may take 60 % of it (config.maxmemory);
-# the rest is for clients, garbage and making snapshots.
+# Memory request and limit of each node, in Mi or Gi. The dataset may use 60% of it (config.maxmemory);
+# the rest is for client buffers, garbage collection and snapshots.
 memory: 2Gi
-# A request. There is no limit: a throttled primary can lose its lease.
+# CPU request. There is no CPU limit, because a throttled primary can lose its lease.
 cpu: 500m
-# Further flags of `redoubt node` by name, such as `maxmemory-policy: allkeys-lru`.
+# Additional `redoubt node` flags, by name, such as `maxmemory-policy: allkeys-lru`.
 config: {}
 
 store:
   # s3://bucket/prefix
   url: ""
   region: ""
-  # For services other than AWS.
+  # For S3-compatible services other than AWS.
   endpoint: ""
   pathStyle: false
-  # A Secret with AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY. Default: the service account's role.
+  # A Secret with AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY. Default: the service account's IAM role.
   credentialsSecret: ""
-  # A Secret with ca.crt, which has signed the service's certificate.
+  # A Secret with ca.crt, the CA of the storage service's certificate.
   caSecret: ""
 
 etcd:
-  # URLs of an etcd that you run. Default: the chart runs three members.
+  # URLs of an external etcd cluster. Default: the chart runs three members.
   endpoints: []
-  # A Secret with ca.crt, tls.crt and tls.key. For its own members the chart makes one by default.
+  # A Secret with ca.crt, tls.crt and tls.key. By default the chart creates one for its own members.
   tlsSecret: ""
-  # The rest is for the chart's members.
-  # Their tag of image.repository, to upgrade them apart from the nodes. Default: image.tag.
+  # The remaining settings apply only to the members that the chart runs.
+  # Image tag for etcd, to upgrade it separately from the nodes. Default: image.tag.
   imageTag: ""
   storageClass: ""
   storage: 20Gi
   memory: 4Gi
   cpu: 500m
-  # What a member with an empty volume does: found a "new" etcd, or join the "existing" one.
+  # What a member with an empty volume does: bootstrap a "new" cluster, or join the "existing" one.
   clusterState: new
-  # "auto" restarts members in an upgrade only if Helm sees that the quorum survives it, which `helm template` never
-  # does. "force" always restarts them: first check that all three are ready.
+  # "auto" restarts members during an upgrade only if Helm can verify that etcd keeps its quorum, which `helm template`
+  # cannot. "force" always restarts them: first check that all three are ready.
   rollout: auto
-  # Lets only this release's pods connect.
+  # Allow connections only from this release's pods.
   networkPolicy: true
-  # docs/OPERATIONS.md#etcd says why these.
+  # docs/OPERATIONS.md#etcd explains these values.
   flags:
     snapshot-count: 1000
     snapshot-catchup-entries: 500
@@ -63,53 +63,53 @@ etcd:
     heartbeat-interval: 50
 
 auth:
-  # A Secret with the key "password". Default: the chart makes one.
+  # A Secret with the key "password". Default: the chart creates one.
   secret: ""
 
 tls:
-  # A Secret with tls.crt and tls.key. With it, clients are served over TLS only.
+  # A Secret with tls.crt and tls.key. If set, clients must connect over TLS.
   secret: ""
-  # Clients must show a certificate that the Secret's ca.crt has signed.
+  # Require client certificates signed by the Secret's ca.crt.
   authClients: false
 
 encryption:
   # A Secret with the log's master key under "key". For AWS KMS set config.encryption-key.
   secret: ""
 
-# Both Services: the primary's and the readers'.
+# Applies to both the primary and the reader Service.
 service:
   type: ClusterIP
   port: 6379
   annotations: {}
 
 metrics:
-  # A Secret with the key "token", which Prometheus has to show. Default: the chart makes one.
+  # A Secret with the key "token", the bearer token that Prometheus must send. Default: the chart creates one.
   secret: ""
-  # Needs the Prometheus Operator.
+  # Requires the Prometheus Operator.
   serviceMonitor: false
   interval: 15s
-  # Makes a PrometheusRule: --set-file metrics.rules=deploy/monitoring/alerts.yml
+  # Creates a PrometheusRule: --set-file metrics.rules=deploy/monitoring/alerts.yml
   rules: ""
-  # Of both, for your Prometheus's selectors.
+  # Labels for the ServiceMonitor and the PrometheusRule, to match your Prometheus's selectors.
   labels: {}
 
 zones:
   key: topology.kubernetes.io/zone
-  # false lets pods share a zone, and run on machines without one: for trials.
+  # If false, pods may share a zone or run on machines without a zone label. For evaluation only.
   required: true
 
-# How long a pod that is told to go still serves, so that Services stop sending clients first.
+# How long a terminating pod keeps serving, so that Services stop routing clients to it first.
 drainSeconds: 5
 
 serviceAccount:
-  # One that exists. Default: the chart makes one.
+  # An existing service account. Default: the chart creates one.
   name: ""
   annotations: {}
 
-# Arguments of one redoubt command to run as a Job: docs/KUBERNETES.md#commands.
+# Arguments of one redoubt command to run as a Job. See docs/KUBERNETES.md#commands.
 job: []
 
-# For all pods.
+# These apply to all pods.
 podAnnotations: {}
 podLabels: {}
 nodeSelector: {}
@@ -124,7 +124,7 @@ podSecurityContext:
   seccompProfile:
     type: RuntimeDefault
 
-# For the nodes and the Job.
+# These apply to the nodes and the Job.
 extraEnv: []
 extraVolumes: []
 extraVolumeMounts: []

@@ -1,7 +1,7 @@
 name: redoubt-etcd
 description: |-
   etcd in the version and with the settings that Redoubt is tested with
-  It can be installed beside the system's own etcd.
+  It can be installed alongside the system's own etcd.
 depends: [systemd]
 contents:
   - {dst: /usr/lib/redoubt-etcd, type: dir}

@@ -1,6 +1,6 @@
 name: redoubt
 description: |-
-  Redis-compatible database that keeps what it acknowledged
+  Redis-compatible database that never loses acknowledged writes
   The node, the host agent, the control plane and the command line.
 depends: [systemd, ca-certificates]
 suggests: [redoubt-etcd]

@@ -79,7 +79,7 @@ imagePullSecrets:
 {{- define "redoubt.container" -}}
 {{- $image := (first .).Values.image -}}
 {{- $own := last . -}}
-{{- $repository := required "set image.repository to where you have pushed the image of `make dist`" $image.repository -}}
+{{- $repository := required "set image.repository to the repository to which you pushed the image built by `make dist`" $image.repository -}}
 {{- $tag := required "set image.tag to the version of the image" $image.tag -}}
 image: {{ printf "%s:%s" $repository ($own.imageTag | default $tag) | quote }}
 imagePullPolicy: {{ $image.pullPolicy }}

@@ -32,9 +32,9 @@
 {{- $instead := dict "cluster" "cluster" "etcd" "etcd.endpoints" "store" "store.url" "requirepass" "auth.secret" "tls-port" "tls.secret" -}}
 {{- range $key, $value := $v.config -}}
   {{- if hasKey $instead $key -}}
-    {{- fail (printf "config.%s is the chart's: set %s instead" $key (get $instead $key)) -}}
+    {{- fail (printf "config.%s is managed by the chart: set %s instead" $key (get $instead $key)) -}}
   {{- else if has $key (list "shard" "node-id" "listen" "announce" "announce-tls" "primary-listen" "reader-listen" "metrics-listen") -}}
-    {{- fail (printf "config.%s is the chart's: remove it" $key) -}}
+    {{- fail (printf "config.%s is managed by the chart: remove it" $key) -}}
   {{- end -}}
   {{- $_ := set $c $key $value -}}
 {{- end -}}

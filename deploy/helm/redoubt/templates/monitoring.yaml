@@ -32,5 +32,5 @@ metadata:
     {{- with $m.labels }}{{ toYaml . | nindent 4 }}{{ end }}
 spec:
   groups:
-    {{- required "metrics.rules has no groups: give the file by --set-file, not --set" (fromYaml .).groups | toYaml | nindent 4 }}
+    {{- required "metrics.rules has no groups: pass the file with --set-file, not --set" (fromYaml .).groups | toYaml | nindent 4 }}
 {{- end }}

@@ -4,7 +4,7 @@
 {{- with lookup "apps/v1" "Deployment" .Release.Namespace (include "redoubt.name" .) }}
 {{- $was := dig "metadata" "annotations" "redoubt/data" $data . }}
 {{- if and .status.readyReplicas (ne $was $data) }}
-{{- fail (printf "this release serves %s, and %s is other data: install another release, or first upgrade this one with nodes=0 alone" $was $data) }}
+{{- fail (printf "this release serves %s, but %s is a different dataset: install another release, or first upgrade this one with only nodes=0 changed" $was $data) }}
 {{- end }}
 {{- end }}
 # Nodes have no disk. Unlike a StatefulSet, a Deployment replaces those of a lost machine,
