@@ -9,6 +9,7 @@ import (
 	"regexp"
 	"runtime"
 	"strings"
+	"sync"
 	"testing"
 
 	"github.com/redoubtdb/redoubt/internal/test/awsstub"
@@ -29,20 +30,24 @@ func TestMain(m *testing.M) {
 
 const schemaFile = "../.tools/aws-schema.json"
 
+// loadSchema parses the AWS provider's large schema once for all tests.
+var loadSchema = sync.OnceValues(func() (*awsstub.Schema, error) { return awsstub.Load(schemaFile) })
+
 // bench is a copy of this folder with a terraform that finds the stub.
 type bench struct {
+	terraform   string // path of the CLI
 	dir         string
 	environment []string
 }
 
 func newBench(t *testing.T) *bench {
 	t.Helper()
-	testenv.Tool(t, "terraform")
-	schema, err := awsstub.Load(schemaFile)
+	terraform := testenv.Tool(t, "terraform")
+	schema, err := loadSchema()
 	if err != nil {
 		t.Fatalf("%v; scripts/aws-schema brings it", err)
 	}
-	b := &bench{dir: filepath.Join(t.TempDir(), "terraform")}
+	b := &bench{terraform: terraform, dir: filepath.Join(t.TempDir(), "terraform")}
 	text := b.copyTree(t)
 	used := schema.Only(typesIn(text, "resource"), typesIn(text, "data"))
 	root := t.TempDir()
@@ -130,7 +135,7 @@ func write(t *testing.T, path, content string) {
 
 // run runs terraform in a folder of the copy.
 func (b *bench) run(folder string, args ...string) (string, error) {
-	command := exec.Command("terraform", args...)
+	command := exec.Command(b.terraform, args...)
 	command.Dir = filepath.Join(b.dir, folder)
 	command.Env = b.environment
 	output, err := command.CombinedOutput()

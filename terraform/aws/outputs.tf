@@ -1,37 +1,37 @@
 output "endpoint" {
-  description = "URL of the control plane: endpoint of the redoubt provider. It resolves inside the VPC."
+  description = "URL of the control plane, for the redoubt provider's endpoint. It resolves inside the VPC."
   value       = module.control.endpoint
   # A provider in the same configuration asks for clusters as soon as it has this.
   depends_on = [module.control, module.hosts]
 }
 
 output "ca_certificate" {
-  description = "CA of the control plane's certificate, PEM: ca_certificate of the redoubt provider."
+  description = "CA certificate (PEM) of the control plane, for the redoubt provider's ca_certificate."
   value       = module.certificates.ca_certificate
 }
 
 output "endpoint_address" {
-  description = "Address that the clusters' endpoints have; null: that of a host for each."
+  description = "Address of the cluster endpoints. If null, each cluster uses the address of one host."
   value       = var.endpoint_address
 }
 
 output "etcd_endpoints" {
-  description = "URLs of etcd's members."
+  description = "URLs of the etcd members."
   value       = module.etcd.endpoints
 }
 
 output "store" {
-  description = "Where segments and snapshots are."
+  description = "S3 location of segments and snapshots."
   value       = module.storage.store
 }
 
 output "kms_key_arn" {
-  description = "Key of the bucket, the disks, the logs, and of clusters that name no other."
+  description = "KMS key of the bucket, volumes and logs, and the default key for clusters."
   value       = module.storage.kms_key_arn
 }
 
 output "vpc_id" {
-  description = "VPC."
+  description = "ID of the VPC."
   value       = module.network.vpc_id
 }
 
@@ -50,31 +50,31 @@ output "security_group_ids" {
 }
 
 output "etcd_instance_ids" {
-  description = "Instances of etcd's members, by member."
+  description = "Instance IDs of the etcd members, by member."
   value       = module.etcd.instance_ids
 }
 
 output "alarm_names" {
-  description = "CloudWatch alarms."
+  description = "Names of the CloudWatch alarms."
   value       = module.monitoring.alarm_names
 }
 
 output "cluster_key_arns" {
-  description = "Keys of cluster_keys, by name: kms_key_arn of a redoubt_cluster."
+  description = "ARNs of the KMS keys created for cluster_keys, by name, for a redoubt_cluster's kms_key_arn."
   value       = module.storage.cluster_key_arns
 }
 
 output "audit_store" {
-  description = "Where audit events are; null without audit."
+  description = "S3 location of audit events. Null unless audit is set."
   value       = one(module.audit[*].store)
 }
 
 output "role_arns" {
-  description = "IAM roles of hosts and control plane, for the policies of your own keys."
+  description = "IAM roles of the hosts and the control plane, for the key policies of your own KMS keys."
   value       = { hosts = module.hosts.role_arn, control = module.control.role_arn }
 }
 
 output "control_security_group_id" {
-  description = "Security group of the control plane's machines, for the sources of imports to let in."
+  description = "Security group of the control plane's machines. Import sources must allow connections from it."
   value       = module.control.security_group_id
 }

@@ -1,37 +1,37 @@
 variable "name" {
-  description = "Name of the deployment. Every resource carries it, and the private zone is NAME.internal."
+  description = "Name of the deployment, included in the name of every resource. The private hosted zone is NAME.internal."
   type        = string
   default     = "redoubt"
   validation {
     condition     = can(regex("^[a-z][a-z0-9-]{1,19}[a-z0-9]$", var.name))
-    error_message = "The name is 3 to 21 characters: lower-case letters, digits and hyphens, beginning with a letter and not ending with a hyphen."
+    error_message = "The name must have 3 to 21 lowercase letters, digits and hyphens, start with a letter, and not end with a hyphen."
   }
 }
 
 # --- network
 
 variable "availability_zones" {
-  description = "Three zones or more to build in; null: the first three of the region."
+  description = "Three or more availability zones to deploy in. If null, the first three of the region."
   type        = list(string)
   default     = null
   validation {
     condition     = var.availability_zones == null ? true : length(distinct(var.availability_zones)) == length(var.availability_zones) && length(var.availability_zones) >= 3
-    error_message = "At least three different zones are needed: with fewer, losing one can lose etcd's majority."
+    error_message = "At least three different zones are required: with fewer, losing one zone can cost etcd its quorum."
   }
 }
 
 variable "vpc_cidr" {
-  description = "Addresses of the VPC that is made."
+  description = "CIDR range of the VPC to create."
   type        = string
   default     = "10.64.0.0/16"
   validation {
     condition     = can(cidrhost(var.vpc_cidr, 0)) && try(tonumber(split("/", var.vpc_cidr)[1]) <= 20, false)
-    error_message = "The VPC's addresses are IPv4 in CIDR notation, /20 or more."
+    error_message = "Must be an IPv4 CIDR range of size /20 or larger."
   }
 }
 
 variable "existing_vpc" {
-  description = "A VPC to use instead: its id, a private subnet for each of three zones or more, and the route tables that get the S3 endpoint (none: there is one already). Set interface_endpoints to what it lacks."
+  description = "An existing VPC to use instead: its ID, a private subnet for each of three or more zones, and the route tables to attach the S3 endpoint to (empty if it already has one). Set interface_endpoints to the endpoints that it lacks."
   type = object({
     vpc_id          = string
     subnet_ids      = map(string)
@@ -40,45 +40,45 @@ variable "existing_vpc" {
   default = null
   validation {
     condition     = var.existing_vpc == null ? true : length(var.existing_vpc.subnet_ids) >= 3
-    error_message = "A subnet in each of at least three zones is needed."
+    error_message = "A subnet is required in each of at least three zones."
   }
 }
 
 variable "nat_gateways" {
-  description = "none: machines reach AWS by endpoints alone, and binaries come from S3; single or per_az: they reach the internet, too."
+  description = "none: machines reach AWS only through VPC endpoints, and binaries must be in S3. single or per_az: they can also reach the internet."
   type        = string
   default     = "none"
   validation {
     condition     = contains(["none", "single", "per_az"], var.nat_gateways)
-    error_message = "One of none, single and per_az."
+    error_message = "Must be none, single or per_az."
   }
   validation {
     condition = var.nat_gateways != "none" || var.existing_vpc != null || alltrue([
       for url in concat([var.redoubt_binary.url, var.etcd_binary.url], [for engine in values(var.engines) : engine.url]) : startswith(url, "s3://")
     ])
-    error_message = "Without NAT gateways machines cannot fetch https:// URLs: put the binaries into S3, or choose single or per_az."
+    error_message = "Without NAT gateways, machines cannot fetch https:// URLs: put the binaries in S3, or choose single or per_az."
   }
 }
 
 variable "interface_endpoints" {
-  description = "AWS services that get an interface endpoint. The default is what machines without NAT need."
+  description = "AWS services that get an interface endpoint. The default covers what machines need without NAT."
   type        = list(string)
   default     = ["acm-pca", "autoscaling", "kms", "logs", "monitoring", "ssm", "ssmmessages"]
 }
 
 variable "client_security_group_ids" {
-  description = "Security groups that Redis clients and users of the API are in."
+  description = "Security groups of Redis clients and API clients."
   type        = list(string)
   default     = []
 }
 
 variable "client_cidrs" {
-  description = "Address ranges that Redis clients and users of the API are in."
+  description = "CIDR ranges of Redis clients and API clients."
   type        = list(string)
   default     = []
   validation {
     condition     = alltrue([for cidr in var.client_cidrs : can(cidrhost(cidr, 0)) && cidr != "0.0.0.0/0"])
-    error_message = "Ranges in CIDR notation; 0.0.0.0/0 is not allowed."
+    error_message = "Must be ranges in CIDR notation; 0.0.0.0/0 is not allowed."
   }
 }
 
@@ -91,21 +91,21 @@ variable "prometheus_security_group_ids" {
 # --- programs
 
 variable "redoubt_binary" {
-  description = "The redoubt program: an s3:// or https:// URL, and the SHA-256 of the file. Before it changes, name its version in engines."
+  description = "The redoubt binary: an s3:// or https:// URL, and the file's SHA-256. Before you change it, list its current version in engines."
   type        = object({ url = string, sha256 = string })
   validation {
     condition     = can(regex("^(s3|https)://.+/.+", var.redoubt_binary.url)) && can(regex("^[0-9a-f]{64}$", var.redoubt_binary.sha256))
-    error_message = "The URL begins with s3:// or https://, and the SHA-256 is 64 hexadecimal digits."
+    error_message = "The URL must start with s3:// or https://, and the SHA-256 must be 64 hexadecimal digits."
   }
 }
 
 variable "engines" {
-  description = "Versions of redoubt that nodes can run, by version, for upgrades node by node; none: that of redoubt_binary, which then must not change: name the old version here first, as hosts that are replaced have what is here and nothing else. Take a version out when no cluster has it."
+  description = "Versions of redoubt that nodes can run, keyed by version, for rolling upgrades. If empty, nodes run redoubt_binary, which then must not change: list the old version here first, because replacement hosts get only these versions. Remove a version once no cluster uses it."
   type        = map(object({ url = string, sha256 = string }))
   default     = {}
   validation {
     condition     = alltrue([for engine in values(var.engines) : can(regex("^(s3|https)://.+/.+", engine.url)) && can(regex("^[0-9a-f]{64}$", engine.sha256))])
-    error_message = "URLs begin with s3:// or https://, and SHA-256s are 64 hexadecimal digits."
+    error_message = "Each URL must start with s3:// or https://, and each SHA-256 must be 64 hexadecimal digits."
   }
 }
 
@@ -114,22 +114,22 @@ variable "etcd_binary" {
   type        = object({ url = string, sha256 = string })
   validation {
     condition     = can(regex("^(s3|https)://.+/.+", var.etcd_binary.url)) && can(regex("^[0-9a-f]{64}$", var.etcd_binary.sha256))
-    error_message = "The URL begins with s3:// or https://, and the SHA-256 is 64 hexadecimal digits."
+    error_message = "The URL must start with s3:// or https://, and the SHA-256 must be 64 hexadecimal digits."
   }
 }
 
 variable "architecture" {
-  description = "arm64 or x86_64: of the image, the instance types and the binaries."
+  description = "CPU architecture of the AMI, the instance types and the binaries: arm64 or x86_64."
   type        = string
   default     = "arm64"
   validation {
     condition     = contains(["arm64", "x86_64"], var.architecture)
-    error_message = "arm64 or x86_64."
+    error_message = "Must be arm64 or x86_64."
   }
 }
 
 variable "ami_id" {
-  description = "Amazon Linux 2023 image; null: the newest. Running etcd members keep theirs until they are replaced."
+  description = "Amazon Linux 2023 AMI. If null, the latest. Running etcd members keep their AMI until they are replaced."
   type        = string
   default     = null
 }
@@ -137,23 +137,23 @@ variable "ami_id" {
 # --- etcd
 
 variable "etcd_members" {
-  description = "3 or 5, spread over the zones."
+  description = "Number of etcd members, spread across the zones: 3 or 5."
   type        = number
   default     = 3
   validation {
     condition     = contains([3, 5], var.etcd_members)
-    error_message = "3 or 5."
+    error_message = "Number of members: 3 or 5."
   }
 }
 
 variable "etcd_instance_type" {
-  description = "Instance type of etcd's members; with instance_store one with NVMe, better two."
+  description = "Instance type of the etcd members. With instance_store it needs an NVMe disk, preferably two."
   type        = string
   default     = "m7g.large"
 }
 
 variable "etcd_storage" {
-  description = "Where etcd keeps its log and data. ebs: two volumes a member that survive the instance; instance_store: the instance's NVMe, faster, and a member that stops joins anew. A write waits for the second-fastest member's sync."
+  description = "Storage for etcd's write-ahead log and data. ebs: two volumes per member, which outlive the instance. instance_store: local NVMe, which is faster, but a member that stops must rejoin the cluster. Each write waits for the fsync of the second-fastest member."
   type = object({
     kind            = optional(string, "ebs")
     volume_type     = optional(string, "gp3") # or io2, which syncs faster
@@ -167,16 +167,16 @@ variable "etcd_storage" {
   default = {}
   validation {
     condition     = contains(["ebs", "instance_store"], var.etcd_storage.kind) && contains(["gp3", "io2"], var.etcd_storage.volume_type)
-    error_message = "kind is ebs or instance_store, volume_type gp3 or io2."
+    error_message = "kind must be ebs or instance_store, and volume_type must be gp3 or io2."
   }
   validation {
     condition     = var.etcd_storage.wal_size >= 4 && var.etcd_storage.data_size * 1073741824 >= 2 * var.etcd_settings.quota_bytes
-    error_message = "The log needs 4 GiB at least, the data twice etcd's quota: a snapshot from another member lies beside the file."
+    error_message = "The log volume needs at least 4 GiB, and the data volume twice etcd's quota, because a snapshot received from another member is stored next to the database."
   }
 }
 
 variable "etcd_settings" {
-  description = "etcd's quota in bytes, at least four times the head limits of all shards in it; election timeout and heartbeat in ms, which bound how soon a dead primary is replaced."
+  description = "etcd's quota in bytes, which should be at least four times the sum of all shards' head limits, and its election timeout and heartbeat interval in ms, which bound how quickly a failed primary is replaced."
   type = object({
     quota_bytes      = optional(number, 8589934592)
     election_timeout = optional(number, 500)
@@ -185,19 +185,19 @@ variable "etcd_settings" {
   default = {}
   validation {
     condition     = var.etcd_settings.quota_bytes >= 1073741824 && var.etcd_settings.election_timeout >= 5 * var.etcd_settings.heartbeat && var.etcd_settings.election_timeout <= 50000
-    error_message = "The quota is 1 GiB at least, the election timeout at least five heartbeats and at most 50 s."
+    error_message = "The quota must be at least 1 GiB, and the election timeout at least five heartbeats and at most 50 s."
   }
 }
 
 # --- hosts
 
 variable "hosts_per_az" {
-  description = "Hosts in each zone."
+  description = "Number of hosts in each zone."
   type        = number
   default     = 1
   validation {
     condition     = var.hosts_per_az >= 1 && var.hosts_per_az <= 100 && floor(var.hosts_per_az) == var.hosts_per_az
-    error_message = "1 to 100."
+    error_message = "Must be between 1 and 100."
   }
 }
 
@@ -208,89 +208,89 @@ variable "host_instance_type" {
 }
 
 variable "host_memory_percent" {
-  description = "Share of a host's memory that its nodes may have in all."
+  description = "Percentage of a host's memory that is available to its nodes."
   type        = number
   default     = 85
   validation {
     condition     = var.host_memory_percent >= 10 && var.host_memory_percent <= 95
-    error_message = "10 to 95."
+    error_message = "Must be between 10 and 95."
   }
 }
 
 variable "host_root_volume_size" {
-  description = "GiB of a host's root disk: programs, logs, and snapshots in the making."
+  description = "Size of a host's root volume in GiB. It holds binaries, logs and temporary snapshot files."
   type        = number
   default     = 50
   validation {
     condition     = var.host_root_volume_size >= 20
-    error_message = "20 GiB at least."
+    error_message = "Must be at least 20 GiB."
   }
 }
 
 variable "node_ports" {
-  description = "Ports that nodes serve Redis clients on."
+  description = "Port range on which nodes serve Redis clients."
   type        = object({ first = number, last = number })
   default     = { first = 6379, last = 6479 }
   validation {
     condition     = var.node_ports.first >= 1024 && var.node_ports.last <= 65535 && var.node_ports.first <= var.node_ports.last
-    error_message = "Ports from 1024 to 65535, the first not above the last."
+    error_message = "Ports must be between 1024 and 65535, and the first must not be greater than the last."
   }
 }
 
 variable "endpoint_address" {
-  description = "Name that reaches all hosts, which the clusters' endpoints then have, as long as they live. One in NAME.internal, such as db.NAME.internal, is made and kept up to date; any other is yours, a DNS name or a load balancer with node_ports of all hosts. null: each cluster's endpoints have the address of one host, and another one when that is gone."
+  description = "DNS name that reaches all hosts, used as the permanent address of cluster endpoints. A name in NAME.internal, such as db.NAME.internal, is created and kept up to date. You manage any other name yourself, as a DNS record or a load balancer that covers node_ports on all hosts. If null, each cluster's endpoints use the address of one host, which changes if that host is lost."
   type        = string
   default     = null
   validation {
     condition     = var.endpoint_address == null ? true : can(regex("^[a-z0-9-]+(\\.[a-z0-9-]+)+$", var.endpoint_address))
-    error_message = "A host name in lower case, without a port."
+    error_message = "Must be a lowercase host name without a port."
   }
   validation {
     condition     = var.endpoint_address == null ? true : !can(regex("^(control|etcd-\\d+)\\.${var.name}\\.internal$", var.endpoint_address))
-    error_message = "That is the name of the control plane or of a member of etcd."
+    error_message = "This name is already used by the control plane or an etcd member."
   }
 }
 
 variable "drain_seconds" {
-  description = "Seconds that a host gets to hand over its shards before auto scaling ends it."
+  description = "Seconds that a host has to fail over its shards before Auto Scaling terminates it."
   type        = number
   default     = 240
   validation {
     condition     = var.drain_seconds >= 30 && var.drain_seconds <= 7000
-    error_message = "30 to 7000 s."
+    error_message = "Must be between 30 and 7000 seconds."
   }
 }
 
 # --- control plane
 
 variable "control_instances" {
-  description = "Instances of the control plane; one leads, the others stand by."
+  description = "Number of control plane instances. One is the leader and the others are standbys."
   type        = number
   default     = 2
   validation {
     condition     = var.control_instances >= 2 && var.control_instances <= 10
-    error_message = "2 to 10: one alone leaves dead hosts unreplaced while it is away."
+    error_message = "Must be between 2 and 10: with a single instance, failed hosts are not replaced while it is down."
   }
 }
 
 variable "control_instance_type" {
-  description = "Instance type of the control plane. It makes the snapshots: it needs the memory of the largest node."
+  description = "Instance type of the control plane. It creates the snapshots, so it needs as much memory as the largest node."
   type        = string
   default     = "r7g.large"
 }
 
 variable "control_root_volume_size" {
-  description = "GiB of the control plane's root disk, where snapshots are made."
+  description = "Size of the control plane's root volume in GiB. It holds temporary snapshot files."
   type        = number
   default     = 50
   validation {
     condition     = var.control_root_volume_size >= 20
-    error_message = "20 GiB at least."
+    error_message = "Must be at least 20 GiB."
   }
 }
 
 variable "deletion_protection" {
-  description = "Keep the control plane's load balancer from being deleted."
+  description = "Protect the control plane's load balancer from deletion."
   type        = bool
   default     = false
 }
@@ -298,63 +298,63 @@ variable "deletion_protection" {
 # --- storage and keys
 
 variable "bucket_name" {
-  description = "Name of the bucket; null: NAME-ACCOUNT-REGION."
+  description = "Name of the bucket. If null, NAME-ACCOUNT-REGION."
   type        = string
   default     = null
 }
 
 variable "bucket_prefix" {
-  description = "Where in the bucket the data is."
+  description = "Key prefix of the data in the bucket."
   type        = string
   default     = "redoubt"
   validation {
     condition     = can(regex("^[A-Za-z0-9._-]+(/[A-Za-z0-9._-]+)*$", var.bucket_prefix))
-    error_message = "Letters, digits, dots, hyphens and underscores, with single slashes between."
+    error_message = "Must consist of letters, digits, dots, hyphens and underscores, in segments separated by single slashes."
   }
 }
 
 variable "noncurrent_version_days" {
-  description = "Days that an object that was deleted can still be brought back."
+  description = "Number of days for which a deleted object can be recovered."
   type        = number
   default     = 14
   validation {
     condition     = var.noncurrent_version_days >= 1
-    error_message = "One day at least."
+    error_message = "Must be at least one day."
   }
 }
 
 variable "force_destroy_bucket" {
-  description = "Let terraform destroy delete the bucket with all data in it."
+  description = "Allow terraform destroy to delete the bucket and all data in it."
   type        = bool
   default     = false
 }
 
 variable "certificate_authority_arn" {
-  description = "A private CA (ACM PCA) to issue the machines' certificates; null: one is made."
+  description = "An existing private CA (ACM PCA) to issue the machines' certificates. If null, one is created."
   type        = string
   default     = null
   validation {
     condition     = var.certificate_authority_arn == null ? true : can(regex("^arn:[a-z-]+:acm-pca:[a-z0-9-]+:[0-9]{12}:certificate-authority/.+$", var.certificate_authority_arn))
-    error_message = "The ARN of a private certificate authority."
+    error_message = "Must be the ARN of a private certificate authority."
   }
 }
 
 # --- watching
 
 variable "alarm_topic_arns" {
-  description = "SNS topics that alarms go to."
+  description = "SNS topics to notify of alarms."
   type        = list(string)
   default     = []
 }
 
 variable "alarm_clusters" {
-  description = "Names of clusters whose lack of a primary is an alarm. Add them once they are there."
+  description = "Names of clusters that raise an alarm when they have no primary. Add them after they are created."
   type        = list(string)
   default     = []
 }
 
 variable "alarm_thresholds" {
-  description = "Where alarms begin: p99 of etcd's syncs in ms, shares in percent."
+  description = "Alarm thresholds: etcd's p99 fsync latency in ms, and usage levels in percent."
   type = object({
     etcd_sync_ms       = optional(number, 10)
     etcd_quota_percent = optional(number, 70)
@@ -367,94 +367,94 @@ variable "alarm_thresholds" {
 }
 
 variable "log_retention_days" {
-  description = "Days that logs are kept; one of the numbers that CloudWatch knows."
+  description = "Log retention in days. Must be a value that CloudWatch Logs supports."
   type        = number
   default     = 30
   validation {
     condition     = contains([1, 3, 5, 7, 14, 30, 60, 90, 120, 150, 180, 365, 400, 545, 731, 1096, 1827, 2192, 2557, 2922, 3288, 3653], var.log_retention_days)
-    error_message = "One of the retention times of CloudWatch Logs: 1, 3, 5, 7, 14, 30, 60, 90, ... days."
+    error_message = "Must be a CloudWatch Logs retention period: 1, 3, 5, 7, 14, 30, 60, 90, ... days."
   }
 }
 
 variable "session_manager" {
-  description = "Let people with the right to it open shells on the machines by AWS Session Manager. There is no SSH."
+  description = "Allow authorised IAM principals to open shells on the machines through AWS Session Manager. There is no SSH access."
   type        = bool
   default     = true
 }
 
 variable "encryption" {
-  description = "Encrypt the log of new clusters, and private keys in etcd, with the deployment's key. It cannot be switched off once clusters have used it."
+  description = "Encrypt the log of new clusters, and private keys in etcd, with the deployment's KMS key. It cannot be disabled once clusters have used it."
   type        = bool
   default     = true
 }
 
 variable "cluster_keys" {
-  description = "Names to make a KMS key for, one for each cluster that is to have its own. Taking a name out deletes its key, and with it the cluster's data."
+  description = "Names of clusters that get their own KMS key. Removing a name deletes its key, which destroys the cluster's data."
   type        = set(string)
   default     = []
   validation {
     condition     = alltrue([for name in var.cluster_keys : can(regex("^[a-z0-9-]{1,63}$", name))])
-    error_message = "Names of clusters: lower-case letters, digits and hyphens."
+    error_message = "Must be cluster names: lowercase letters, digits and hyphens."
   }
   validation {
     condition     = var.encryption || length(var.cluster_keys) == 0
-    error_message = "Keys of clusters need encryption = true."
+    error_message = "cluster_keys requires encryption = true."
   }
 }
 
 variable "own_key_arns" {
-  description = "KMS keys of yours that clusters may name as kms_key_arn."
+  description = "Your own KMS keys that clusters may use as kms_key_arn."
   type        = list(string)
   default     = []
   validation {
     condition     = alltrue([for arn in var.own_key_arns : can(regex("^arn:aws[a-z-]*:kms:[a-z0-9-]+:[0-9]{12}:key/[A-Za-z0-9-]+$", arn))])
-    error_message = "ARNs of keys, arn:aws:kms:REGION:ACCOUNT:key/ID: no aliases and no patterns."
+    error_message = "Must be key ARNs (arn:aws:kms:REGION:ACCOUNT:key/ID), not aliases or patterns."
   }
   validation {
     condition     = var.encryption || length(var.own_key_arns) == 0
-    error_message = "Keys of clusters need encryption = true."
+    error_message = "cluster_keys requires encryption = true."
   }
 }
 
 variable "isolation" {
-  description = "Whether a host reaches only its own clusters in etcd and S3: on for a new deployment. One that runs goes from off by way of etcd and hosts (terraform/README.md)."
+  description = "Restrict each host to its own clusters in etcd and S3. Use on for a new deployment. Migrate a running deployment in steps: off, etcd, hosts, on (terraform/README.md)."
   type        = string
   default     = "off"
   validation {
     condition     = contains(["off", "etcd", "hosts", "on"], var.isolation)
-    error_message = "One of off, etcd, hosts and on."
+    error_message = "Must be off, etcd, hosts or on."
   }
 }
 
 variable "audit" {
-  description = "A bucket for audit events, which Object Lock keeps for so many days, in mode GOVERNANCE or COMPLIANCE; null: they are in the machines' logs only."
+  description = "Create a bucket for audit events, which Object Lock retains for the given days in GOVERNANCE or COMPLIANCE mode. If null, audit events go only to the machines' logs."
   type        = object({ days = number, mode = optional(string, "GOVERNANCE") })
   default     = null
   validation {
     condition     = var.audit == null ? true : var.audit.days >= 1 && var.audit.days <= 36500 && floor(var.audit.days) == var.audit.days && contains(["GOVERNANCE", "COMPLIANCE"], var.audit.mode)
-    error_message = "days is a whole number from 1 to 36500, mode GOVERNANCE or COMPLIANCE."
+    error_message = "days must be an integer from 1 to 36500, and mode must be GOVERNANCE or COMPLIANCE."
   }
 }
 
 variable "oidc" {
-  description = "Content of the control plane's --oidc-file: whose identity tokens the API takes (docs/API.md); null: nobody's."
+  description = "Contents of the control plane's --oidc-file: the OpenID Connect identities that the API accepts (docs/API.md). If null, none are accepted."
   type        = string
   default     = null
   validation {
     condition     = var.oidc == null || var.existing_vpc != null || var.nat_gateways != "none"
-    error_message = "The control plane fetches the issuers' keys: it needs nat_gateways."
+    error_message = "oidc requires nat_gateways, because the control plane fetches the issuers' keys."
   }
 }
 
 variable "snapshot_import" {
-  description = "Buckets in this region whose RDB files clusters may begin with (snapshot_uris), and the KMS keys of those files."
+  description = "Buckets in this region whose RDB files can be loaded into new clusters (snapshot_uris), and the KMS keys of those files."
   type        = object({ buckets = optional(list(string), []), kms_key_arns = optional(list(string), []) })
   default     = {}
   nullable    = false
 }
 
 variable "import_sources" {
-  description = "Networks and ports (default 6379) of running servers that clusters may follow (redoubt_cluster_import)."
+  description = "Networks and ports (default 6379) of running servers that clusters may import from (redoubt_cluster_import)."
   type        = list(object({ cidr = string, port = optional(number, 6379) }))
   default     = []
   nullable    = false

@@ -1,5 +1,5 @@
 # Redoubt's machines in a VPC of their own: etcd, hosts and control plane over three
-# zones. Databases are made afterwards, with the redoubt provider (README).
+# zones. Create clusters afterwards, with the redoubt provider (README).
 provider "aws" {
   region = var.region
   default_tags {
@@ -14,17 +14,17 @@ module "redoubt" {
   redoubt_binary = var.redoubt_binary
   etcd_binary    = var.etcd_binary
 
-  # What clients connect to, whichever hosts come and go.
+  # The DNS name that clients connect to. It stays the same when hosts are replaced.
   endpoint_address = var.endpoint_address
 
   isolation = var.isolation
 
-  # Who may use it: what peers with the VPC, or a VPN.
+  # Networks that may connect, such as a peered VPC or a VPN.
   client_cidrs = var.client_cidrs
 
   etcd_instance_type = "m7g.xlarge"
   etcd_storage = {
-    volume_type = "io2" # syncs in less time than gp3
+    volume_type = "io2" # lower fsync latency than gp3
     wal_size    = 30
     wal_iops    = 8000
   }

@@ -1,10 +1,10 @@
 output "endpoint" {
-  description = "Endpoint of the redoubt provider."
+  description = "Value for the redoubt provider's endpoint."
   value       = module.redoubt.endpoint
 }
 
 output "ca_certificate" {
-  description = "CA certificate of the redoubt provider."
+  description = "Value for the redoubt provider's ca_certificate."
   value       = module.redoubt.ca_certificate
 }
 

@@ -1,5 +1,5 @@
 variable "region" {
-  description = "Region to build in."
+  description = "Region to deploy in."
   type        = string
   default     = "eu-central-1"
 }
@@ -11,7 +11,7 @@ variable "name" {
 }
 
 variable "redoubt_binary" {
-  description = "The redoubt program (arm64): URL and SHA-256."
+  description = "The redoubt binary (arm64): URL and SHA-256."
   type        = object({ url = string, sha256 = string })
 }
 
@@ -21,30 +21,30 @@ variable "etcd_binary" {
 }
 
 variable "client_cidrs" {
-  description = "Address ranges of Redis clients and of where terraform runs."
+  description = "CIDR ranges of Redis clients and of the machine that runs Terraform."
   type        = list(string)
 }
 
 variable "endpoint_address" {
-  description = "Name of the databases' endpoints, such as db.NAME.internal; null: addresses of hosts."
+  description = "DNS name of the cluster endpoints, such as db.NAME.internal. If null, they use host addresses."
   type        = string
   default     = null
 }
 
 variable "clusters" {
-  description = "Databases whose lack of a primary is an alarm; add them once they are there."
+  description = "Clusters that raise an alarm when they have no primary. Add them after they are created."
   type        = list(string)
   default     = []
 }
 
 variable "alarm_email" {
-  description = "Address that alarms are mailed to."
+  description = "Email address for alarm notifications."
   type        = string
   default     = null
 }
 
 variable "isolation" {
-  description = "Whether a host reaches only its own clusters: on for a new deployment."
+  description = "Restrict each host to its own clusters. Use on for a new deployment."
   type        = string
   default     = "off"
 }

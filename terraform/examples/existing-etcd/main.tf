@@ -1,5 +1,5 @@
-# Hosts and control plane on AWS, beside an etcd that is there already and any storage
-# that speaks S3. The pieces of ../../aws are used one by one, without those for etcd,
+# Hosts and control plane on AWS, with an existing etcd and any S3-compatible
+# storage. It uses the modules of ../../aws individually, without those for etcd,
 # the bucket and the private CA.
 provider "aws" {
   region = var.region

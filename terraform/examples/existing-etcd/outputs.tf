@@ -1,4 +1,4 @@
 output "endpoint" {
-  description = "Endpoint of the redoubt provider; its ca_certificate is the CA in etcd.parameters.ca."
+  description = "Value for the redoubt provider's endpoint. Its ca_certificate is the CA in etcd.parameters.ca."
   value       = module.control.endpoint
 }

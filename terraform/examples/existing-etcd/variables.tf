@@ -15,11 +15,11 @@ variable "vpc_id" {
 }
 
 variable "subnet_ids" {
-  description = "Private subnet for each of three zones; they must reach AWS, etcd and the storage."
+  description = "Private subnet for each of three zones. They must be able to reach AWS, etcd and the object storage."
   type        = map(string)
   validation {
     condition     = length(var.subnet_ids) >= 3
-    error_message = "A subnet in each of at least three zones is needed."
+    error_message = "A subnet is required in each of at least three zones."
   }
 }
 
@@ -29,12 +29,12 @@ variable "ami_id" {
 }
 
 variable "redoubt_binary" {
-  description = "The redoubt program (arm64): an https:// URL and its SHA-256."
+  description = "The redoubt binary (arm64): an https:// URL and its SHA-256."
   type        = object({ url = string, sha256 = string })
 }
 
 variable "etcd" {
-  description = "etcd: its URLs, the addresses and port it is at, and SSM parameters (SecureString, written by you) with the CA, a certificate for Redoubt's machines and its key. The control plane serves with that certificate, too: it must name control_host_name."
+  description = "The existing etcd: its URLs, its network addresses and port, and SSM parameters (SecureString, written by you) with the CA, a certificate for Redoubt's machines and its key. The control plane also serves that certificate, so it must include control_host_name."
   type = object({
     endpoints  = list(string)
     cidrs      = list(string)
@@ -44,7 +44,7 @@ variable "etcd" {
 }
 
 variable "store" {
-  description = "Storage: redoubt's --store, --region, --store-endpoint and --store-path-style, the addresses and port it is at, and SSM parameters (SecureString, written by you) with the keys."
+  description = "The existing object storage: redoubt's --store, --region, --store-endpoint and --store-path-style, its network addresses and port, and SSM parameters (SecureString, written by you) with the access keys."
   type = object({
     url         = string
     region      = string
@@ -57,28 +57,28 @@ variable "store" {
 }
 
 variable "secret_key_arn" {
-  description = "KMS key that the parameters are encrypted with; null: AWS's own."
+  description = "KMS key that the parameters are encrypted with. If null, the AWS managed key is used."
   type        = string
   default     = null
 }
 
 variable "zone_id" {
-  description = "Private hosted zone for the control plane's name."
+  description = "Private hosted zone for the control plane's DNS name."
   type        = string
 }
 
 variable "control_host_name" {
-  description = "The control plane's name, in that zone."
+  description = "DNS name of the control plane, in that zone."
   type        = string
 }
 
 variable "endpoint_address" {
-  description = "Name for all hosts, in that zone, which the databases' endpoints then have; null: addresses of hosts."
+  description = "DNS name for all hosts, in that zone, used as the address of cluster endpoints. If null, they use host addresses."
   type        = string
   default     = null
 }
 
 variable "client_cidrs" {
-  description = "Address ranges of Redis clients and of where terraform runs."
+  description = "CIDR ranges of Redis clients and of the machine that runs Terraform."
   type        = list(string)
 }

@@ -1,4 +1,4 @@
-# A cluster with a user of its own, by the control plane on this machine. See README.md.
+# A cluster with its own user, managed by the control plane on this machine. See README.md.
 
 terraform {
   required_version = ">= 1.11"
@@ -9,17 +9,17 @@ terraform {
   }
 }
 
-# Where the control plane is comes from REDOUBT_API, REDOUBT_TOKEN and REDOUBT_API_CA.
+# The provider reads its settings from REDOUBT_API, REDOUBT_TOKEN and REDOUBT_API_CA.
 provider "redoubt" {}
 
 variable "password" {
-  description = "The user's password, 16 to 128 characters. It is in no plan and in no state."
+  description = "The user's password, 16 to 128 characters. It is never stored in the plan or the state."
   type        = string
   ephemeral   = true
 }
 
 variable "replicas" {
-  description = "Replicas beside the primary."
+  description = "Number of replicas, not counting the primary."
   type        = number
   default     = 1
 }
@@ -31,7 +31,7 @@ resource "redoubt_user" "app" {
   authentication_mode {
     type                 = "password"
     passwords_wo         = [var.password]
-    passwords_wo_version = 1 # another number whenever the password is another
+    passwords_wo_version = 1 # change this number whenever the password changes
   }
 }
 
@@ -51,17 +51,17 @@ resource "redoubt_cluster" "laptop" {
 }
 
 output "endpoint" {
-  description = "Where clients connect to."
+  description = "Endpoint for clients."
   value       = "${redoubt_cluster.laptop.cluster_endpoint[0].address}:${redoubt_cluster.laptop.cluster_endpoint[0].port}"
 }
 
 output "readers" {
-  description = "Where clients connect to that only read."
+  description = "Endpoint for read-only clients."
   value       = one([for e in redoubt_cluster.laptop.reader_endpoint : "${e.address}:${e.port}"])
 }
 
 output "redis_cli" {
-  description = "How to look at it."
+  description = "A redis-cli command that connects to the cluster."
   value = join(" ", [
     "redis-cli", "-h", redoubt_cluster.laptop.cluster_endpoint[0].address, "-p", redoubt_cluster.laptop.cluster_endpoint[0].port,
     "--user", redoubt_user.app.user_name, "--askpass",
@@ -69,6 +69,6 @@ output "redis_cli" {
 }
 
 output "nodes" {
-  description = "Its nodes and where they are."
+  description = "The cluster's nodes and their locations."
   value       = { for n in redoubt_cluster.laptop.shards[0].nodes : n.name => n.availability_zone }
 }

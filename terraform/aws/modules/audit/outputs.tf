@@ -1,5 +1,5 @@
 output "store" {
-  description = "What --audit-store of redoubt takes; known once objects are locked."
+  description = "Value for redoubt's --audit-store. Available once Object Lock is configured."
   value       = "s3://${aws_s3_bucket_object_lock_configuration.this.bucket}/events"
 }
 

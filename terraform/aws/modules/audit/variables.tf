@@ -9,11 +9,11 @@ variable "partition" {
 }
 
 variable "days" {
-  description = "Days that an object cannot be deleted."
+  description = "Number of days for which an object cannot be deleted."
   type        = number
 }
 
 variable "mode" {
-  description = "GOVERNANCE or COMPLIANCE."
+  description = "Object Lock mode: GOVERNANCE or COMPLIANCE."
   type        = string
 }

@@ -9,11 +9,11 @@ variable "partition" {
 }
 
 variable "write_once" {
-  description = "Pattern of the keys that nobody overwrites."
+  description = "Pattern of the object keys that cannot be overwritten."
   type        = string
 }
 
 variable "locked" {
-  description = "With Object Lock; otherwise terraform destroy deletes it with all that is in it."
+  description = "Enable Object Lock. Without it, terraform destroy deletes the bucket and all its contents."
   type        = bool
 }

@@ -1,5 +1,5 @@
 variable "name" {
-  description = "Name of the deployment; the CA's common name has it."
+  description = "Name of the deployment, used in the CA's common name."
   type        = string
 }
 
@@ -9,7 +9,7 @@ variable "partition" {
 }
 
 variable "existing_ca_arn" {
-  description = "A private CA (ACM PCA) to issue from, instead of a new one."
+  description = "An existing private CA (ACM PCA) to use instead of creating one."
   type        = string
   default     = null
 }

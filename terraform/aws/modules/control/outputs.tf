@@ -9,22 +9,22 @@ output "security_group_id" {
 }
 
 output "autoscaling_group_name" {
-  description = "Auto-scaling group."
+  description = "Name of the Auto Scaling group."
   value       = aws_autoscaling_group.this.name
 }
 
 output "target_group_arn_suffix" {
-  description = "Target group, as CloudWatch names it."
+  description = "ARN suffix of the target group, for CloudWatch."
   value       = aws_lb_target_group.this.arn_suffix
 }
 
 output "load_balancer_arn_suffix" {
-  description = "Load balancer, as CloudWatch names it."
+  description = "ARN suffix of the load balancer, for CloudWatch."
   value       = aws_lb.this.arn_suffix
 }
 
 output "files" {
-  description = "What the user data writes, by path."
+  description = "Files that the user data writes, by path."
   value       = module.launch.files
 }
 

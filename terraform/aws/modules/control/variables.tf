@@ -1,5 +1,5 @@
 variable "platform" {
-  description = "Where the machines are and what they use, the same for hosts and control plane; its comments say what is what."
+  description = "Placement and shared resources, the same for hosts and the control plane. The comments in its type describe each field."
   type = object({
     name       = string
     region     = string
@@ -10,10 +10,10 @@ variable "platform" {
     subnet_ids = map(string) # private, by availability zone
 
     ami_id               = string
-    binary               = object({ url = string, sha256 = string }) # the redoubt program
+    binary               = object({ url = string, sha256 = string }) # the redoubt binary
     artifact_object_arns = list(string)                              # S3 objects that binaries are read from
 
-    # own: security_group_id is that of etcd; otherwise it is reached at cidrs.
+    # If own is true, security_group_id is etcd's security group. Otherwise etcd is reached at cidrs.
     etcd = object({
       endpoints         = list(string)
       own               = bool
@@ -23,7 +23,7 @@ variable "platform" {
     })
 
     # As redoubt's flags. credentials: SSM parameters (SecureString) with the keys of a
-    # service that is not AWS's, reached at cidrs and port.
+    # non-AWS service, reached at cidrs and port.
     store = object({
       url         = string
       region      = string
@@ -33,14 +33,14 @@ variable "platform" {
       cidrs       = optional(list(string), [])
       port        = optional(number, 443)
     })
-    store_access = optional(object({ bucket_arn = string, prefix = string, kms_key_arn = string })) # AWS's S3 only
+    store_access = optional(object({ bucket_arn = string, prefix = string, kms_key_arn = string })) # Amazon S3 only
 
     # A private CA, or SSM parameters (SecureString) by name.
     certificate = object({
       ca_arn     = optional(string)
       parameters = optional(object({ ca = string, certificate = string, key = string }))
     })
-    secret_key_arn = optional(string) # KMS key of the parameters; null: AWS's own
+    secret_key_arn = optional(string) # KMS key of the parameters; if null, the AWS managed key
 
     kms_key_arn       = string # for disks
     log_group_name    = string
@@ -57,7 +57,7 @@ variable "platform" {
 }
 
 variable "instances" {
-  description = "Instances of the control plane; one leads, the others stand by."
+  description = "Number of control plane instances. One is the leader and the others are standbys."
   type        = number
 }
 
@@ -67,28 +67,28 @@ variable "instance_type" {
 }
 
 variable "root_volume_size" {
-  description = "GiB of the root disk."
+  description = "Size of the root volume in GiB."
   type        = number
 }
 
 variable "template_arn" {
-  description = "Certificate template of the control plane, when it has a private CA."
+  description = "Certificate template for the control plane, if it uses a private CA."
   type        = string
   default     = null
 }
 
 variable "zone_id" {
-  description = "Private hosted zone for its name."
+  description = "Private hosted zone for the control plane's DNS name."
   type        = string
 }
 
 variable "host_name" {
-  description = "Its name."
+  description = "DNS name of the control plane."
   type        = string
 }
 
 variable "endpoint_address" {
-  description = "Name that reaches all hosts, which the clusters' endpoints then have; null: that of one host for each cluster."
+  description = "DNS name that resolves to all hosts, used as the address of cluster endpoints. If null, each cluster's endpoint is the address of one host."
   type        = string
   default     = null
 }
@@ -99,51 +99,51 @@ variable "client_security_group_ids" {
 }
 
 variable "client_cidrs" {
-  description = "Address ranges that may call the API."
+  description = "CIDR ranges that may call the API."
   type        = list(string)
 }
 
 variable "deletion_protection" {
-  description = "Keep the load balancer from being deleted."
+  description = "Protect the load balancer from deletion."
   type        = bool
 }
 
 variable "prometheus_security_group_ids" {
-  description = "Security groups that may scrape the metrics port; none: it listens on the loopback interface only."
+  description = "Security groups that may scrape the metrics port. If empty, it listens only on the loopback interface."
   type        = list(string)
   default     = []
 }
 
 variable "oidc" {
-  description = "Content of the control plane's --oidc-file: whose identity tokens the API takes (docs/API.md); null: nobody's."
+  description = "Contents of the control plane's --oidc-file: the OpenID Connect identities that the API accepts (docs/API.md). If null, none are accepted."
   type        = string
   default     = null
 }
 
 variable "snapshot_import" {
-  description = "Buckets in this region whose RDB files clusters may begin with (snapshot_uris), and the KMS keys of those files."
+  description = "Buckets in this region whose RDB files can be loaded into new clusters (snapshot_uris), and the KMS keys of those files."
   type        = object({ buckets = optional(list(string), []), kms_key_arns = optional(list(string), []) })
   default     = {}
   nullable    = false
   validation {
     condition     = alltrue([for name in var.snapshot_import.buckets : can(regex("^[a-z0-9][a-z0-9.-]{1,61}[a-z0-9]$", name))])
-    error_message = "snapshot_import.buckets are names of buckets, such as memorydb-exports."
+    error_message = "snapshot_import.buckets must be bucket names, such as memorydb-exports."
   }
 }
 
 variable "nodes" {
-  description = "Security group and ports of the nodes, which the control plane asks for its page; null: it does not reach them."
+  description = "Security group and ports of the nodes, which the control plane queries for the console. If null, it cannot reach them."
   type        = object({ security_group_id = string, ports = object({ first = number, last = number }) })
   default     = null
 }
 
 variable "import_sources" {
-  description = "Networks and ports (default 6379) of running servers that clusters may follow (redoubt_cluster_import)."
+  description = "Networks and ports (default 6379) of running servers that clusters may import from (redoubt_cluster_import)."
   type        = list(object({ cidr = string, port = optional(number, 6379) }))
   default     = []
   nullable    = false
   validation {
     condition     = alltrue([for s in var.import_sources : can(cidrnetmask(s.cidr)) && s.port >= 1 && s.port <= 65535])
-    error_message = "Each of import_sources needs an IPv4 network such as 10.1.0.0/24, and a port from 1 to 65535."
+    error_message = "Each entry of import_sources needs an IPv4 network such as 10.1.0.0/24, and a port from 1 to 65535."
   }
 }

@@ -1,4 +1,4 @@
 output "state_machine_arn" {
-  description = "What keeps the name's addresses, for alarms."
+  description = "ARN of the state machine that updates the DNS record, for alarms."
   value       = local.arn
 }

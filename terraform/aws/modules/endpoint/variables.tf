@@ -1,5 +1,5 @@
 variable "name" {
-  description = "Name of the deployment; every resource carries it."
+  description = "Name of the deployment, included in the name of every resource."
   type        = string
 }
 
@@ -9,26 +9,26 @@ variable "region" {
 }
 
 variable "account_id" {
-  description = "Account."
+  description = "AWS account ID."
   type        = string
 }
 
 variable "partition" {
-  description = "Partition of AWS, for ARNs."
+  description = "AWS partition, for ARNs."
   type        = string
 }
 
 variable "zone_id" {
-  description = "Private hosted zone for the name."
+  description = "Private hosted zone for the DNS name."
   type        = string
 }
 
 variable "address" {
-  description = "The name, in that zone."
+  description = "The DNS name, in that zone."
   type        = string
 }
 
 variable "autoscaling_group_names" {
-  description = "Auto-scaling groups of the hosts."
+  description = "Auto Scaling groups of the hosts."
   type        = list(string)
 }

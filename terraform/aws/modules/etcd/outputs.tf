@@ -9,11 +9,11 @@ output "security_group_id" {
 }
 
 output "instance_ids" {
-  description = "Instances, by member."
+  description = "Instance IDs, by member."
   value       = { for name, instance in aws_instance.member : name => instance.id }
 }
 
 output "volume_ids" {
-  description = "Volumes, by member; none with instance_store."
+  description = "Volume IDs, by member. Empty with instance_store."
   value       = { for name, volume in aws_ebs_volume.data : name => { wal = aws_ebs_volume.wal[name].id, data = volume.id } }
 }

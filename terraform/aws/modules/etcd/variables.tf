@@ -1,15 +1,15 @@
 variable "name" {
-  description = "Name of the deployment; every resource carries it."
+  description = "Name of the deployment, included in the name of every resource."
   type        = string
 }
 
 variable "region" {
-  description = "Region."
+  description = "AWS region."
   type        = string
 }
 
 variable "account_id" {
-  description = "Account, for ARNs."
+  description = "AWS account ID, for ARNs."
   type        = string
 }
 
@@ -19,42 +19,42 @@ variable "partition" {
 }
 
 variable "vpc_id" {
-  description = "VPC."
+  description = "ID of the VPC."
   type        = string
 }
 
 variable "subnet_ids" {
-  description = "Private subnet by availability zone. Members are spread over them in order of the zones' names."
+  description = "Private subnet by availability zone. Members are spread across the zones in alphabetical order."
   type        = map(string)
 }
 
 variable "zone_id" {
-  description = "Private hosted zone for the members' names."
+  description = "Private hosted zone for the members' DNS names."
   type        = string
 }
 
 variable "zone_name" {
-  description = "Its name."
+  description = "DNS name of the control plane."
   type        = string
 }
 
 variable "members" {
-  description = "3 or 5."
+  description = "Number of members: 3 or 5."
   type        = number
 }
 
 variable "instance_type" {
-  description = "Instance type. A change reaches a member when it is replaced."
+  description = "Instance type. A change takes effect when a member is replaced."
   type        = string
 }
 
 variable "ami_id" {
-  description = "Amazon Linux 2023 image. A change reaches a member when it is replaced."
+  description = "Amazon Linux 2023 AMI. A change takes effect when a member is replaced."
   type        = string
 }
 
 variable "storage" {
-  description = "ebs: two volumes a member, log and data, that survive the instance; instance_store: the instance's own NVMe, emptied with it."
+  description = "ebs: two volumes per member, for the write-ahead log and the data, which outlive the instance. instance_store: the instance's local NVMe, which is lost with it."
   type = object({
     kind            = string
     volume_type     = string
@@ -68,7 +68,7 @@ variable "storage" {
 }
 
 variable "settings" {
-  description = "etcd's own settings; docs/OPERATIONS.md says why these."
+  description = "etcd settings. docs/OPERATIONS.md explains the values."
   type = object({
     quota_bytes      = number
     election_timeout = number
@@ -92,22 +92,22 @@ variable "ca_arn" {
 }
 
 variable "template_arn" {
-  description = "Certificate template that members may use."
+  description = "Certificate template for the members."
   type        = string
 }
 
 variable "kms_key_arn" {
-  description = "Key for disks and parameters."
+  description = "KMS key for volumes and SSM parameters."
   type        = string
 }
 
 variable "client_security_group_ids" {
-  description = "Security groups that may reach the client port, by what they are."
+  description = "Security groups that may reach the client port, keyed by a descriptive name."
   type        = map(string)
 }
 
 variable "prometheus_security_group_ids" {
-  description = "Security groups that may scrape the metrics port; none: it listens on the loopback interface only."
+  description = "Security groups that may scrape the metrics port. If empty, it listens only on the loopback interface."
   type        = list(string)
 }
 
@@ -117,7 +117,7 @@ variable "log_group_name" {
 }
 
 variable "log_group_arn" {
-  description = "ARN of it."
+  description = "ARN of the log group."
   type        = string
 }
 
@@ -127,12 +127,12 @@ variable "metrics_namespace" {
 }
 
 variable "session_manager" {
-  description = "Let people with the right to it open shells by AWS Session Manager."
+  description = "Allow authorised IAM principals to open shells through AWS Session Manager."
   type        = bool
 }
 
 variable "isolation" {
-  description = "Bucket of the CA of hosts and nodes, which members then trust for clients (modules/isolation); null: none."
+  description = "Bucket that holds the CA of hosts and nodes, which members then trust for client certificates (modules/isolation). Null disables this."
   type        = object({ bucket = string })
   default     = null
 }

@@ -1,5 +1,5 @@
 variable "platform" {
-  description = "Where the machines are and what they use, the same for hosts and control plane; its comments say what is what."
+  description = "Placement and shared resources, the same for hosts and the control plane. The comments in its type describe each field."
   type = object({
     name       = string
     region     = string
@@ -10,10 +10,10 @@ variable "platform" {
     subnet_ids = map(string) # private, by availability zone
 
     ami_id               = string
-    binary               = object({ url = string, sha256 = string }) # the redoubt program
+    binary               = object({ url = string, sha256 = string }) # the redoubt binary
     artifact_object_arns = list(string)                              # S3 objects that binaries are read from
 
-    # own: security_group_id is that of etcd; otherwise it is reached at cidrs.
+    # If own is true, security_group_id is etcd's security group. Otherwise etcd is reached at cidrs.
     etcd = object({
       endpoints         = list(string)
       own               = bool
@@ -23,7 +23,7 @@ variable "platform" {
     })
 
     # As redoubt's flags. credentials: SSM parameters (SecureString) with the keys of a
-    # service that is not AWS's, reached at cidrs and port.
+    # non-AWS service, reached at cidrs and port.
     store = object({
       url         = string
       region      = string
@@ -33,14 +33,14 @@ variable "platform" {
       cidrs       = optional(list(string), [])
       port        = optional(number, 443)
     })
-    store_access = optional(object({ bucket_arn = string, prefix = string, kms_key_arn = string })) # AWS's S3 only
+    store_access = optional(object({ bucket_arn = string, prefix = string, kms_key_arn = string })) # Amazon S3 only
 
     # A private CA, or SSM parameters (SecureString) by name.
     certificate = object({
       ca_arn     = optional(string)
       parameters = optional(object({ ca = string, certificate = string, key = string }))
     })
-    secret_key_arn = optional(string) # KMS key of the parameters; null: AWS's own
+    secret_key_arn = optional(string) # KMS key of the parameters; if null, the AWS managed key
 
     kms_key_arn       = string # for disks
     log_group_name    = string
@@ -57,7 +57,7 @@ variable "platform" {
 }
 
 variable "hosts_per_az" {
-  description = "Hosts in each zone."
+  description = "Number of hosts in each zone."
   type        = number
 }
 
@@ -67,48 +67,48 @@ variable "instance_type" {
 }
 
 variable "memory_percent" {
-  description = "Share of a host's memory that nodes may have in all."
+  description = "Percentage of a host's memory that is available to its nodes."
   type        = number
 }
 
 variable "root_volume_size" {
-  description = "GiB of the root disk: binaries, logs, and the files of snapshots in the making."
+  description = "Size of the root volume in GiB. It holds binaries, logs and temporary snapshot files."
   type        = number
 }
 
 variable "ports" {
-  description = "Ports that nodes may serve on, both ends included."
+  description = "Port range for nodes, inclusive."
   type        = object({ first = number, last = number })
 }
 
 variable "template_arn" {
-  description = "Certificate template of hosts, when they have a private CA."
+  description = "Certificate template for hosts, if they use a private CA."
   type        = string
   default     = null
 }
 
 variable "client_security_group_ids" {
-  description = "Security groups that Redis clients are in."
+  description = "Security groups of Redis clients."
   type        = list(string)
 }
 
 variable "client_cidrs" {
-  description = "Address ranges that Redis clients are in."
+  description = "CIDR ranges of Redis clients."
   type        = list(string)
 }
 
 variable "drain_seconds" {
-  description = "Seconds that a host gets to hand over its shards before auto scaling ends it."
+  description = "Seconds that a host has to fail over its shards before Auto Scaling terminates it."
   type        = number
 }
 
 variable "engines" {
-  description = "Versions of redoubt that nodes can run, by version; none: that of the agent, and platform.binary must not change until it is named here."
+  description = "Versions of redoubt that nodes can run, keyed by version. If empty, nodes run the agent's version, and platform.binary must not change until that version is listed here."
   type        = map(object({ url = string, sha256 = string }))
 }
 
 variable "prometheus_security_group_ids" {
-  description = "Security groups that may scrape the agents' metrics port; none: it listens on the loopback interface only."
+  description = "Security groups that may scrape the agents' metrics port. If empty, it listens only on the loopback interface."
   type        = list(string)
   default     = []
 }

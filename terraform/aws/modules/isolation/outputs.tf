@@ -1,5 +1,5 @@
 output "bucket" {
-  description = "Bucket of the machines' certificates; known once it encrypts."
+  description = "Bucket for the machines' certificates. Available once its encryption is configured."
   value       = aws_s3_bucket_server_side_encryption_configuration.this.bucket
 }
 
@@ -9,6 +9,6 @@ output "bucket_arn" {
 }
 
 output "access_point_alias" {
-  description = "What hosts take for the name of the store's bucket."
+  description = "Access point alias that hosts use in place of the store's bucket name."
   value       = aws_s3_access_point.hosts.alias
 }

@@ -4,26 +4,26 @@ variable "partition" {
 }
 
 variable "bucket_name" {
-  description = "Name of the bucket of the machines' certificates."
+  description = "Name of the bucket for the machines' certificates."
   type        = string
 }
 
 variable "kms_key_arn" {
-  description = "Key of that bucket."
+  description = "KMS key of that bucket."
   type        = string
 }
 
 variable "store_bucket" {
-  description = "Bucket of segments and snapshots."
+  description = "Bucket that holds segments and snapshots."
   type        = string
 }
 
 variable "access_point_name" {
-  description = "Name of the hosts' access point to it."
+  description = "Name of the hosts' access point to the store bucket."
   type        = string
 }
 
 variable "vpc_id" {
-  description = "VPC that alone reaches the access point."
+  description = "The only VPC that may use the access point."
   type        = string
 }

@@ -1,10 +1,10 @@
 output "launch_template_id" {
-  description = "Launch template."
+  description = "ID of the launch template."
   value       = aws_launch_template.this.id
 }
 
 output "launch_template_version" {
-  description = "Newest version of it."
+  description = "Latest version of the launch template."
   value       = aws_launch_template.this.latest_version
 }
 
@@ -14,7 +14,7 @@ output "security_group_id" {
 }
 
 output "files" {
-  description = "What the user data writes, by path."
+  description = "Files that the user data writes, by path."
   value       = module.machine.files
 }
 

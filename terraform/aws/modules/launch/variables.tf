@@ -1,5 +1,5 @@
 variable "platform" {
-  description = "Where the machines are and what they use, the same for hosts and control plane; its comments say what is what."
+  description = "Placement and shared resources, the same for hosts and the control plane. The comments in its type describe each field."
   type = object({
     name       = string
     region     = string
@@ -10,10 +10,10 @@ variable "platform" {
     subnet_ids = map(string) # private, by availability zone
 
     ami_id               = string
-    binary               = object({ url = string, sha256 = string }) # the redoubt program
+    binary               = object({ url = string, sha256 = string }) # the redoubt binary
     artifact_object_arns = list(string)                              # S3 objects that binaries are read from
 
-    # own: security_group_id is that of etcd; otherwise it is reached at cidrs.
+    # If own is true, security_group_id is etcd's security group. Otherwise etcd is reached at cidrs.
     etcd = object({
       endpoints         = list(string)
       own               = bool
@@ -23,7 +23,7 @@ variable "platform" {
     })
 
     # As redoubt's flags. credentials: SSM parameters (SecureString) with the keys of a
-    # service that is not AWS's, reached at cidrs and port.
+    # non-AWS service, reached at cidrs and port.
     store = object({
       url         = string
       region      = string
@@ -33,14 +33,14 @@ variable "platform" {
       cidrs       = optional(list(string), [])
       port        = optional(number, 443)
     })
-    store_access = optional(object({ bucket_arn = string, prefix = string, kms_key_arn = string })) # AWS's S3 only
+    store_access = optional(object({ bucket_arn = string, prefix = string, kms_key_arn = string })) # Amazon S3 only
 
     # A private CA, or SSM parameters (SecureString) by name.
     certificate = object({
       ca_arn     = optional(string)
       parameters = optional(object({ ca = string, certificate = string, key = string }))
     })
-    secret_key_arn = optional(string) # KMS key of the parameters; null: AWS's own
+    secret_key_arn = optional(string) # KMS key of the parameters; if null, the AWS managed key
 
     kms_key_arn       = string # for disks
     log_group_name    = string
@@ -57,7 +57,7 @@ variable "platform" {
 }
 
 variable "role" {
-  description = "hosts or control: part of names, and the system user's role."
+  description = "hosts or control. Used in resource names and as the system user's role."
   type        = string
 }
 
@@ -67,41 +67,41 @@ variable "instance_type" {
 }
 
 variable "root_volume_size" {
-  description = "GiB of the root disk."
+  description = "Size of the root volume in GiB."
   type        = number
 }
 
 variable "template_arn" {
-  description = "Certificate template that the machines may use, when they have a private CA."
+  description = "Certificate template for the machines, if they use a private CA."
   type        = string
   default     = null
 }
 
 variable "certificate_names" {
-  description = "Names in the certificate besides the machine's address."
+  description = "Names in the certificate in addition to the machine's address."
   type        = list(string)
   default     = []
 }
 
 variable "statements" {
-  description = "What the role may do beyond what all machines may, as policy statements."
+  description = "Additional IAM policy statements for this role, beyond those common to all machines."
   type        = any
   default     = []
 }
 
 variable "store_delete" {
-  description = "Whether the role may delete objects of the store."
+  description = "Whether the role may delete objects in the store."
   type        = bool
   default     = false
 }
 
 variable "environment" {
-  description = "Settings of the role's scripts and units."
+  description = "Environment variables for the role's scripts and units."
   type        = map(string)
 }
 
 variable "files" {
-  description = "The role's own files, by path."
+  description = "Files specific to the role, by path."
   type        = map(object({ content = string, mode = optional(string, "0644") }))
 }
 
@@ -111,12 +111,12 @@ variable "units" {
 }
 
 variable "logs" {
-  description = "Log files to ship, by stream name suffix; or patterns with *, each file of which has a stream of its own."
+  description = "Log files to ship, by stream name suffix. For a pattern with *, each file gets its own stream."
   type        = map(string)
 }
 
 variable "binaries" {
-  description = "Programs besides redoubt itself, by name."
+  description = "Binaries to install in addition to redoubt, by name."
   type        = map(object({ url = string, sha256 = string, folder = string }))
   default     = {}
 }

@@ -1,11 +1,11 @@
 variable "region" {
-  description = "Region that the machine calls AWS in."
+  description = "AWS region for the machine's API calls."
   type        = string
 }
 
 
 variable "binaries" {
-  description = "Programs to fetch at first boot. url is s3:// or https://; sha256 is of what it names; a tar is unpacked and members are taken from it."
+  description = "Binaries to download at first boot. url is s3:// or https://, and sha256 is the checksum of the download. A tar archive is unpacked and its members are installed."
   type = map(object({
     url     = string
     sha256  = string
@@ -15,7 +15,7 @@ variable "binaries" {
 }
 
 variable "certificate" {
-  description = "Where /etc/redoubt/tls/current comes from: a private CA, or parameters (SecureString) that an operator wrote."
+  description = "Source of /etc/redoubt/tls/current: a private CA, or SSM parameters (SecureString) written by an operator."
   type = object({
     ca_arn       = optional(string)
     template_arn = optional(string)
@@ -27,7 +27,7 @@ variable "certificate" {
 }
 
 variable "environment" {
-  description = "Settings for the machine's scripts, in /etc/redoubt/machine.env. No secrets: user data is readable on the machine and in the API."
+  description = "Environment variables for the machine's scripts, written to /etc/redoubt/machine.env. Do not put secrets here: user data is readable on the machine and through the EC2 API."
   type        = map(string)
 }
 
@@ -37,7 +37,7 @@ variable "files" {
 }
 
 variable "units" {
-  description = "systemd units to enable and start, in this order, after the certificate is there."
+  description = "systemd units to enable and start, in this order, once the certificate is installed."
   type        = list(string)
 }
 
@@ -47,22 +47,22 @@ variable "log_group" {
 }
 
 variable "logs" {
-  description = "Log files to ship, by stream name suffix; or patterns with *, each file of which has a stream of its own. Those in /var/log/redoubt are kept within 64 MiB and four older ones."
+  description = "Log files to ship, by stream name suffix. For a pattern with *, each file gets its own stream. Files in /var/log/redoubt are rotated at 64 MiB, keeping four old files."
   type        = map(string)
 }
 
 variable "metrics_namespace" {
-  description = "CloudWatch namespace for memory and disk of the machine."
+  description = "CloudWatch namespace for the machine's memory and disk metrics."
   type        = string
 }
 
 variable "user" {
-  description = "System user to make; the certificate's key belongs to it."
+  description = "System user to create. It owns the certificate's private key."
   type        = string
 }
 
 variable "issuer" {
-  description = "Whether the machine fetches the CA of hosts and nodes, into /etc/redoubt/issuer (modules/isolation)."
+  description = "Whether the machine downloads the CA of hosts and nodes to /etc/redoubt/issuer (modules/isolation)."
   type        = bool
   default     = false
 }

@@ -1,15 +1,15 @@
 variable "name" {
-  description = "Name of the deployment; every resource carries it."
+  description = "Name of the deployment, included in the name of every resource."
   type        = string
 }
 
 variable "metrics_namespace" {
-  description = "CloudWatch namespace that the machines write."
+  description = "CloudWatch namespace that the machines publish metrics to."
   type        = string
 }
 
 variable "topic_arns" {
-  description = "SNS topics that alarms go to; none: alarms are to be looked at."
+  description = "SNS topics to notify of alarms. If empty, alarms send no notifications."
   type        = list(string)
 }
 
@@ -19,29 +19,29 @@ variable "clusters" {
 }
 
 variable "etcd" {
-  description = "Members by name with their instances, and whether they run on EBS; null: etcd is elsewhere."
+  description = "Instance IDs of the etcd members by name, and whether they use EBS. Null if etcd is managed elsewhere."
   type        = object({ instance_ids = map(string) })
   default     = null
 }
 
 variable "autoscaling_groups" {
-  description = "Auto-scaling groups that must have as many machines as they should, by what they are."
+  description = "Auto Scaling groups that must be at their desired capacity, keyed by a descriptive name."
   type        = map(string)
 }
 
 variable "endpoint" {
-  description = "State machine that keeps the addresses of the clusters' endpoints; null: there is none."
+  description = "State machine that updates the DNS record of the cluster endpoints. Null if there is none."
   type        = object({ state_machine_arn = string })
   default     = null
 }
 
 variable "control" {
-  description = "Target group and load balancer of the control plane, as CloudWatch names them."
+  description = "ARN suffixes of the control plane's target group and load balancer."
   type        = object({ target_group = string, load_balancer = string })
 }
 
 variable "thresholds" {
-  description = "Where alarms begin."
+  description = "Alarm thresholds."
   type = object({
     etcd_sync_ms       = number
     etcd_quota_percent = number
@@ -53,7 +53,7 @@ variable "thresholds" {
 }
 
 variable "isolation" {
-  description = "Whether the control plane keeps the policy of the hosts' access point."
+  description = "Whether the control plane manages the policy of the hosts' access point."
   type        = bool
   default     = false
 }

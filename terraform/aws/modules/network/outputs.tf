@@ -1,5 +1,5 @@
 output "vpc_id" {
-  description = "The VPC."
+  description = "ID of the VPC."
   value       = local.vpc_id
 }
 

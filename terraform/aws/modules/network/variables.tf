@@ -1,35 +1,35 @@
 variable "name" {
-  description = "Name of the deployment; every resource carries it."
+  description = "Name of the deployment, included in the name of every resource."
   type        = string
 }
 
 variable "region" {
-  description = "Region, for the names of the endpoints' services."
+  description = "AWS region, for the service names of VPC endpoints."
   type        = string
 }
 
 variable "vpc_cidr" {
-  description = "Addresses of the VPC. Unused with existing_vpc."
+  description = "CIDR range of the VPC. Ignored with existing_vpc."
   type        = string
 }
 
 variable "availability_zones" {
-  description = "Zones to make a subnet in. Unused with existing_vpc."
+  description = "Zones in which to create a subnet. Ignored with existing_vpc."
   type        = list(string)
 }
 
 variable "nat_gateways" {
-  description = "none, single or per_az. With none the machines reach AWS through endpoints only."
+  description = "none, single or per_az. With none, machines reach AWS only through VPC endpoints."
   type        = string
 }
 
 variable "interface_endpoints" {
-  description = "Services that get an interface endpoint, by the last part of their names."
+  description = "Services that get an interface endpoint, by the last part of the service name."
   type        = list(string)
 }
 
 variable "bucket_arn" {
-  description = "Bucket that the S3 endpoint lets through."
+  description = "Bucket that the S3 endpoint allows access to."
   type        = string
 }
 
@@ -39,7 +39,7 @@ variable "artifact_bucket_arns" {
 }
 
 variable "existing_vpc" {
-  description = "A VPC to use instead of making one: its id, a private subnet for each zone, and the route tables that get the S3 endpoint (none: there is one already)."
+  description = "An existing VPC to use instead of creating one: its ID, a private subnet for each zone, and the route tables to attach the S3 endpoint to (empty if it already has one)."
   type = object({
     vpc_id          = string
     subnet_ids      = map(string)
@@ -49,13 +49,13 @@ variable "existing_vpc" {
 }
 
 variable "other_bucket_arns" {
-  description = "Further buckets that machines read and write."
+  description = "Additional buckets that machines read and write."
   type        = list(string)
   default     = []
 }
 
 variable "access_point_arn" {
-  description = "Access point by which hosts reach the store; null: none."
+  description = "Access point through which hosts reach the store. Null if there is none."
   type        = string
   default     = null
 }

@@ -1,5 +1,5 @@
 output "assume_role" {
-  description = "Trust policy of machines."
+  description = "IAM trust policy for the machines."
   value = jsonencode({
     Version   = "2012-10-17"
     Statement = [{ Effect = "Allow", Action = "sts:AssumeRole", Principal = { Service = "ec2.amazonaws.com" } }]
@@ -7,7 +7,7 @@ output "assume_role" {
 }
 
 output "statements" {
-  description = "What every machine may do, to be joined with what its role adds."
+  description = "IAM policy statements common to all machines, to be combined with those of each role."
   value = [for entry in [
     {
       when = true

@@ -1,5 +1,5 @@
 variable "region" {
-  description = "Region that metrics are put in."
+  description = "Region that metrics are published in."
   type        = string
 }
 
@@ -9,19 +9,19 @@ variable "artifact_object_arns" {
 }
 
 variable "ca_arn" {
-  description = "Private CA to have certificates issued by; null: none."
+  description = "Private CA that issues the machines' certificates. Null if there is none."
   type        = string
   default     = null
 }
 
 variable "template_arn" {
-  description = "Template that certificates may be issued by."
+  description = "Template that certificates may be issued with."
   type        = string
   default     = null
 }
 
 variable "issues_certificates" {
-  description = "Whether ca_arn is given: it may not be known yet when this must be."
+  description = "Whether ca_arn is set. It is separate because ca_arn may be unknown at plan time."
   type        = bool
   default     = true
 }
@@ -33,22 +33,22 @@ variable "secret_parameter_arns" {
 }
 
 variable "secret_key_arn" {
-  description = "KMS key of those parameters; null: AWS's own."
+  description = "KMS key of those parameters. If null, the AWS managed key is used."
   type        = string
   default     = null
 }
 
 variable "log_group_arn" {
-  description = "Log group to write."
+  description = "Log group to write to."
   type        = string
 }
 
 variable "metrics_namespace" {
-  description = "Metrics namespace to write."
+  description = "CloudWatch namespace to publish metrics to."
   type        = string
 }
 
 variable "session_manager" {
-  description = "Let people with the right to it open shells by AWS Session Manager."
+  description = "Allow authorised IAM principals to open shells through AWS Session Manager."
   type        = bool
 }

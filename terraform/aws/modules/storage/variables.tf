@@ -1,5 +1,5 @@
 variable "name" {
-  description = "Name of the deployment; every resource carries it."
+  description = "Name of the deployment, included in the name of every resource."
   type        = string
 }
 
@@ -9,17 +9,17 @@ variable "bucket_name" {
 }
 
 variable "prefix" {
-  description = "Where in the bucket Redoubt's data is, without slashes at its ends."
+  description = "Key prefix of Redoubt's data in the bucket, without leading or trailing slashes."
   type        = string
 }
 
 variable "noncurrent_version_days" {
-  description = "Days that a deleted or overwritten object can still be brought back."
+  description = "Number of days for which a deleted or overwritten object can be recovered."
   type        = number
 }
 
 variable "force_destroy" {
-  description = "Let terraform destroy delete the bucket with all that is in it."
+  description = "Allow terraform destroy to delete the bucket and all its contents."
   type        = bool
 }
 
@@ -39,19 +39,19 @@ variable "partition" {
 }
 
 variable "cluster_keys" {
-  description = "Names of clusters to make a key for."
+  description = "Names of clusters that get their own KMS key."
   type        = set(string)
   default     = []
 }
 
 variable "own_key_arns" {
-  description = "Further keys that objects may be encrypted with."
+  description = "Additional KMS keys that objects may be encrypted with."
   type        = list(string)
   default     = []
 }
 
 variable "hosts" {
-  description = "The hosts' role, which overwrites no object, and the access point that lets it in, if there is one."
+  description = "The hosts' IAM role, which may not overwrite objects, and its access point, if any."
   type        = object({ role_arn = string, access_point_arn = optional(string) })
   default     = null
 }
