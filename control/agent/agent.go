@@ -163,7 +163,7 @@ func (a *Agent) open(dir, instance string) error {
 		return err
 	}
 	if len(versions) == 0 {
-		return fmt.Errorf("agent: %s has no program: put redoubt there, named by its version", cfg.Engines.Dir)
+		return fmt.Errorf("agent: %s has no engine binary: put redoubt there, named by its version", cfg.Engines.Dir)
 	}
 	site := site{
 		Host: cfg.HostID, AZ: cfg.AZ, Address: cfg.Address, Bind: cfg.Bind,
@@ -178,7 +178,7 @@ func (a *Agent) open(dir, instance string) error {
 	var groups *groups
 	if !cfg.NoGroups {
 		if groups, err = openGroups(groupMount, groupSelf); err != nil {
-			a.log.Warn("memory.max of nodes is not set, GOMEMLIMIT and maxmemory alone hold them", "why", err)
+			a.log.Warn("cannot set memory.max for nodes; only GOMEMLIMIT and maxmemory limit their memory", "why", err)
 			groups = nil
 		}
 	}
@@ -232,7 +232,7 @@ func (a *Agent) Run(ctx context.Context) (err error) {
 	cctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), reportTimeout)
 	defer cancel()
 	if cerr := reporter.Close(cctx); cerr != nil {
-		a.log.Warn("the last status of nodes is not reported", "err", cerr)
+		a.log.Warn("could not report the final status of nodes", "err", cerr)
 	}
 	switch reg := a.reg.Load(); {
 	case reg == nil:
@@ -256,7 +256,7 @@ func (a *Agent) Healthy() error {
 	case reg == nil, !reg.Registered():
 		return errors.New("the host is not registered")
 	case !a.informed.Load():
-		return errors.New("assignments are not read yet")
+		return errors.New("assignments have not been read yet")
 	}
 	return nil
 }
@@ -300,7 +300,7 @@ func (a *Agent) attend(ctx context.Context, reporter *fleet.Reporter) error {
 		// What is assigned is not known, so everything stays as it is; processes are
 		// watched and started again all the same.
 		a.informed.Store(false)
-		a.log.Error("assignments cannot be read, nodes stay as they are", "err", err)
+		a.log.Error("cannot read assignments; leaving nodes unchanged", "err", err)
 		if backoff.Sleep(wctx, corruptRetry) != nil {
 			return ignoreEnd(ctx, context.Cause(wctx))
 		}
@@ -339,11 +339,11 @@ func (a *Agent) tendHost(ctx context.Context, reg *fleet.Registration) {
 			continue
 		}
 		if err := reg.Update(ctx, now); err != nil {
-			a.log.Warn("the host has changed, and that cannot be told", "err", err)
+			a.log.Warn("cannot publish the host's updated registration", "err", err)
 			continue
 		}
 		if !slices.Equal(versions, said.Engines) {
-			a.log.Info("engines have changed", "engines", strings.Join(versions, " "))
+			a.log.Info("installed engines changed", "engines", strings.Join(versions, " "))
 		}
 		said = now
 	}

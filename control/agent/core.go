@@ -82,7 +82,7 @@ func (c *core) found(name string, l left) {
 		n.unwanted = l.unwanted
 	case l.launched != nil:
 		n.ended, n.unsettled = l.launched, true
-		n.message = "it ended while no agent ran"
+		n.message = "it exited while no agent was running"
 	}
 }
 
@@ -279,7 +279,7 @@ func (n *node) status(name string) fleet.Status {
 		}
 		s.PID, s.Started, s.Engine = n.pid, n.began, n.launched.Engine
 		if !n.stopping.IsZero() {
-			s.Message = "it was asked to hand over and stop"
+			s.Message = "it was asked to step down and stop"
 		}
 	case n.assigned != nil && n.assigned.Goal == fleet.Stop && !n.folder:
 		s.State = fleet.Stopped
@@ -293,12 +293,12 @@ func (n *node) status(name string) fleet.Status {
 
 // describe says how a process ended, and the last it wrote.
 func describe(e fleet.Exit) string {
-	text := fmt.Sprintf("it ended with exit code %d", e.Code)
+	text := fmt.Sprintf("it exited with exit code %d", e.Code)
 	switch {
 	case e.Signal != "":
-		text = "it was ended by " + e.Signal
+		text = "it was terminated by " + e.Signal
 	case e.Code < 0:
-		text = "it ended"
+		text = "it exited"
 	}
 	if why := strings.TrimPrefix(said(e), ownError); why != "" {
 		text += ": " + why

@@ -278,12 +278,12 @@ func TestStatus(t *testing.T) {
 	want("answers", fleet.Running, "")
 	c.assign([]fleet.Assignment{*run(2, "v2")}, now)
 	c.next(now)
-	if s := want("changed", fleet.Running, "it was asked to hand over and stop"); s.Generation != 1 || s.Engine != "v1" {
+	if s := want("changed", fleet.Running, "it was asked to step down and stop"); s.Generation != 1 || s.Engine != "v1" {
 		t.Fatalf("%+v", s)
 	}
 	c.exited("n", fleet.Exit{Code: 0}, now)
 	c.next(now)
-	want("ended as it was asked to", fleet.BackingOff, "it ended with exit code 0")
+	want("ended as it was asked to", fleet.BackingOff, "it exited with exit code 0")
 	c.settled("n")
 	steps, _ = c.next(now)
 	c.started(steps[0], 43, now)
@@ -295,10 +295,10 @@ func TestStatus(t *testing.T) {
 		state   fleet.State
 		message string
 	}{
-		{fleet.Exit{Code: 2, Log: []string{"redoubt: bad flag", "Run help"}}, fleet.Failed, "it ended with exit code 2: bad flag"},
-		{fleet.Exit{Code: 2, Log: []string{"panic: oh", "", "goroutine 1"}}, fleet.BackingOff, "it ended with exit code 2: panic: oh"},
-		{fleet.Exit{Code: -1, Signal: "SIGSEGV", Log: []string{"a", "b"}}, fleet.BackingOff, "it was ended by SIGSEGV: b"},
-		{fleet.Exit{Code: -1}, fleet.BackingOff, "it ended"},
+		{fleet.Exit{Code: 2, Log: []string{"redoubt: bad flag", "Run help"}}, fleet.Failed, "it exited with exit code 2: bad flag"},
+		{fleet.Exit{Code: 2, Log: []string{"panic: oh", "", "goroutine 1"}}, fleet.BackingOff, "it exited with exit code 2: panic: oh"},
+		{fleet.Exit{Code: -1, Signal: "SIGSEGV", Log: []string{"a", "b"}}, fleet.BackingOff, "it was terminated by SIGSEGV: b"},
+		{fleet.Exit{Code: -1}, fleet.BackingOff, "it exited"},
 	} {
 		c.exited("n", x.exit, now)
 		want(fmt.Sprint(x.exit), x.state, x.message)

@@ -31,7 +31,7 @@ func takeDir(dir string) (lock *os.File, instance string, err error) {
 	}
 	instance, err = instanceOf(dir)
 	if err != nil {
-		return nil, "", errors.Join(fmt.Errorf("agent: name of the directory: %w", err), lock.Close())
+		return nil, "", errors.Join(fmt.Errorf("agent: directory instance ID: %w", err), lock.Close())
 	}
 	return lock, instance, nil
 }

@@ -28,11 +28,11 @@ type Engines struct {
 func OwnEngine(version string) (Engines, error) {
 	own, err := os.Executable()
 	if err != nil {
-		return Engines{}, fmt.Errorf("find this program: %w", err)
+		return Engines{}, fmt.Errorf("find the agent's executable: %w", err)
 	}
 	self, err := os.Stat(cmp.Or(selfProgram, own))
 	if err != nil {
-		return Engines{}, fmt.Errorf("look at this program: %w", err)
+		return Engines{}, fmt.Errorf("stat the agent's executable: %w", err)
 	}
 	return Engines{Own: own, OwnVersion: version, self: self}, nil
 }
@@ -60,7 +60,7 @@ var (
 	// errNoEngine: there is no program of the version.
 	errNoEngine = errors.New("agent: no such engine")
 	// errReplaced: there was one.
-	errReplaced = errors.New("agent: the program was replaced since this agent started")
+	errReplaced = errors.New("agent: the executable was replaced since this agent started")
 )
 
 // Program is what to run for a version, and by which name it is to be listed.
@@ -100,9 +100,9 @@ func unchanged(path string, was fs.FileInfo) error {
 		return nil
 	}
 	if err == nil || errors.Is(err, fs.ErrNotExist) {
-		return fmt.Errorf("%w: %s; start the agent again for what is there now", errReplaced, path)
+		return fmt.Errorf("%w: %s; restart the agent to use the new one", errReplaced, path)
 	}
-	return fmt.Errorf("look at this program: %w", err)
+	return fmt.Errorf("stat the agent's executable: %w", err)
 }
 
 func isProgram(path string) bool {

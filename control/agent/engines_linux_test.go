@@ -101,7 +101,7 @@ func TestUnchanged(t *testing.T) {
 	must(t, unchanged(file, was))
 	refused := func(how string) {
 		t.Helper()
-		if err := unchanged(file, was); err == nil || !strings.Contains(err.Error(), "the program was replaced since this agent started: "+file) {
+		if err := unchanged(file, was); err == nil || !strings.Contains(err.Error(), "the executable was replaced since this agent started: "+file) {
 			t.Errorf("%s: %v", how, err)
 		}
 	}

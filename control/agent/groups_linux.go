@@ -35,7 +35,7 @@ func openGroups(mount, self string) (*groups, error) {
 	// Version 2 alone is a single line "0::/path".
 	path, ok := strings.CutPrefix(strings.TrimSpace(string(b)), "0::/")
 	if !ok || strings.Contains(path, "\n") || path == "" {
-		return nil, errors.New("the agent is not in a control group (version 2) of its own")
+		return nil, errors.New("the agent is not in its own cgroup (v2)")
 	}
 	g := &groups{dir: filepath.Join(mount, path)}
 	controllers, err := os.ReadFile(filepath.Join(g.dir, "cgroup.controllers"))

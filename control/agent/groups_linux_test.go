@@ -54,8 +54,8 @@ func TestGroups(t *testing.T) {
 
 func TestGroupsThatAreNotThere(t *testing.T) {
 	for name, c := range map[string]struct{ self, controllers, want string }{
-		"version 1":   {"4:memory:/x\n0::/\n", "memory", "not in a control group (version 2) of its own"},
-		"the root":    {"0::/\n", "memory", "not in a control group (version 2) of its own"},
+		"version 1":   {"4:memory:/x\n0::/\n", "memory", "not in its own cgroup (v2)"},
+		"the root":    {"0::/\n", "memory", "not in its own cgroup (v2)"},
 		"no memory":   {"0::/system.slice/redoubt.service\n", "cpu pids", "has no memory controller"},
 		"not visible": {"0::/elsewhere\n", "memory", "no such file"},
 	} {

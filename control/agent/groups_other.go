@@ -15,7 +15,7 @@ type groups struct{}
 const groupMount, groupSelf = "", ""
 
 func openGroups(string, string) (*groups, error) {
-	return nil, errors.New("control groups are Linux's")
+	return nil, errors.New("cgroups require Linux")
 }
 
 func (g *groups) place(*syscall.SysProcAttr, string, bytesize.Size) (func(), error) {

@@ -26,7 +26,7 @@ type host struct {
 }
 
 // errRuns: a process of the node runs.
-var errRuns = errors.New("agent: a process of the node runs already")
+var errRuns = errors.New("agent: the node already has a running process")
 
 func (h *host) folder(node string) folder { return folder(filepath.Join(h.dir, node)) }
 
@@ -57,7 +57,7 @@ func (h *host) findNode(node string) (left, error) {
 	f := h.folder(node)
 	var launch *launchFile
 	if err := readJSON(f.launch(), &launch); err != nil {
-		h.log.Warn("what a node was started with cannot be read", "node", node, "err", err)
+		h.log.Warn("cannot read a node's start configuration", "node", node, "err", err)
 	}
 	var l left
 	if launch != nil {
@@ -76,10 +76,10 @@ func (h *host) findNode(node string) (left, error) {
 	}
 	var pid pidFile
 	if err := readJSON(f.pid(), &pid); err != nil {
-		h.log.Warn("a node's pid cannot be read", "node", node, "err", err)
+		h.log.Warn("cannot read a node's pid", "node", node, "err", err)
 	}
 	if err := readJSON(f.path(stoppingFile), &l.stopping); err != nil {
-		h.log.Warn("whether a node was asked to stop cannot be read", "node", node, "err", err)
+		h.log.Warn("cannot read whether a node was asked to stop", "node", node, "err", err)
 	}
 	l.process = h.adopt(f, pid, launch.LogOffset)
 	return l, nil
@@ -101,7 +101,7 @@ func (h *host) adopt(f folder, pid pidFile, logOffset int64) process {
 		p.pid = 0 // it has become another's
 	}
 	if p.pid == 0 {
-		h.log.Error("a node's process is not found, though it runs: it can be watched and not stopped", "folder", string(f))
+		h.log.Error("a node is running but its process was not found; the agent can monitor it but not stop it", "folder", string(f))
 	}
 	return p
 }
@@ -137,7 +137,7 @@ func (h *host) Start(s step) (process, error) {
 		return nil, err
 	}
 	if err := h.prepare(f, s, offset); err != nil {
-		return nil, fmt.Errorf("prepare folder: %w", err)
+		return nil, fmt.Errorf("prepare directory: %w", err)
 	}
 	cmd := exec.Command(program, args(a, f.config())...)
 	cmd.Args[0] = name
@@ -147,7 +147,7 @@ func (h *host) Start(s step) (process, error) {
 	cmd.SysProcAttr = apart()
 	end, err := h.groups.place(cmd.SysProcAttr, s.node, a.Memory)
 	if err != nil {
-		h.log.Warn("memory.max is not set", "node", s.node, "err", err)
+		h.log.Warn("cannot set memory.max", "node", s.node, "err", err)
 	}
 	began := time.Now().UTC()
 	err = cmd.Start()
@@ -160,7 +160,7 @@ func (h *host) Start(s step) (process, error) {
 	p.handle = openProcess(p.pid, nil)
 	// Without this file the next agent finds the process by its lock.
 	if err := f.writeJSON("pid", pidFile{PID: p.pid, Birth: birthOf(p.pid), Began: began}); err != nil {
-		h.log.Warn("cannot write down a node's pid", "node", s.node, "err", err)
+		h.log.Warn("cannot record a node's pid", "node", s.node, "err", err)
 	}
 	return p, nil
 }
@@ -230,7 +230,7 @@ func (h *host) Renew(s step) error {
 func portFree(addr string) error {
 	l, err := net.Listen("tcp", addr)
 	if err != nil {
-		return fmt.Errorf("its port is not free: %w", err)
+		return fmt.Errorf("its port is in use: %w", err)
 	}
 	return l.Close()
 }
@@ -253,10 +253,10 @@ func (h *host) Remove(node string) error {
 	}
 	defer lock.Close()
 	if err := h.groups.remove(node); err != nil {
-		h.log.Warn("a node's control group stays", "node", node, "err", err)
+		h.log.Warn("cannot remove a node's cgroup", "node", node, "err", err)
 	}
 	if err := os.RemoveAll(string(f)); err != nil {
-		return fmt.Errorf("remove folder: %w", err)
+		return fmt.Errorf("remove directory: %w", err)
 	}
 	return nil
 }

@@ -236,10 +236,10 @@ func TestHostCannotStart(t *testing.T) {
 	}{
 		"engine":    {func(a *fleet.Assignment) { a.Engine = "v0" }, `no such engine: version "v0", this host has deaf, failing, sleeper`},
 		"path":      {func(a *fleet.Assignment) { a.Engine = "../nodes/n1/x" }, "no such engine"},
-		"port":      {func(a *fleet.Assignment) { a.Port++ }, "is not one of this host's"},
+		"port":      {func(a *fleet.Assignment) { a.Port++ }, "is outside this host's range"},
 		"name":      {func(a *fleet.Assignment) { a.Node = ".." }, "must not begin with a dot"},
 		"cluster":   {func(a *fleet.Assignment) { a.Cluster = "a b" }, "is not a letter"},
-		"parameter": {func(a *fleet.Assignment) { a.Parameters = map[string]string{"listen": "0.0.0.0:1"} }, "listen is no parameter"},
+		"parameter": {func(a *fleet.Assignment) { a.Parameters = map[string]string{"listen": "0.0.0.0:1"} }, "unknown parameter listen"},
 	} {
 		s := h.step("sleeper")
 		c.change(&s.assignment)
@@ -250,7 +250,7 @@ func TestHostCannotStart(t *testing.T) {
 	l, err := net.Listen("tcp", h.site.listen(h.step("").assignment))
 	must(t, err)
 	defer l.Close()
-	if _, err := h.Start(h.step("sleeper")); err == nil || !strings.Contains(err.Error(), "its port is not free") {
+	if _, err := h.Start(h.step("sleeper")); err == nil || !strings.Contains(err.Error(), "its port is in use") {
 		t.Error(err)
 	}
 	if err := h.Remove(".."); err == nil {

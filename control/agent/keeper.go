@@ -68,7 +68,7 @@ func (k *keeper) find(end bool) error {
 			k.procs[name] = l.process
 			text := "a node goes on that an earlier agent has started"
 			if end {
-				text = "a node is killed that an earlier agent has started"
+				text = "killing a node that a previous agent started"
 			}
 			k.log.Info(text, "node", name, "pid", l.process.PID())
 		}
@@ -149,29 +149,29 @@ func (k *keeper) do(s step) {
 	case start:
 		p, err := k.machine.Start(s)
 		if err != nil {
-			log.Error("node cannot be started", "err", err)
+			log.Error("cannot start node", "err", err)
 			k.core.startFailed(s.node, err, time.Now())
 			return
 		}
-		log.Info("node is started", "pid", p.PID(), "engine", s.assignment.Engine, "port", s.assignment.Port, "generation", s.assignment.Generation)
+		log.Info("node started", "pid", p.PID(), "engine", s.assignment.Engine, "port", s.assignment.Port, "generation", s.assignment.Generation)
 		k.core.started(s, p.PID(), p.Began())
 		k.procs[s.node] = p
 		k.watch(s.node, p)
 	case renew:
 		err := k.machine.Renew(s)
 		if err != nil {
-			log.Error("node does not get its certificate", "err", err)
+			log.Error("cannot install the node's certificate", "err", err)
 		} else {
-			log.Info("node has another certificate", "generation", s.assignment.Generation)
+			log.Info("node certificate renewed", "generation", s.assignment.Generation)
 			k.asked[s.node].Store(&s.assignment)
 		}
 		k.core.renewed(s, err, time.Now())
 	case terminate:
-		log.Info("node is asked to hand over and stop")
+		log.Info("asking node to step down and stop")
 		k.signal(s.node, syscall.SIGTERM)
 	case kill:
 		if !k.core.nodes[s.node].unwanted {
-			log.Warn("node did not stop in time and is killed", "after", k.grace)
+			log.Warn("node did not stop in time; killing it", "after", k.grace)
 		}
 		k.signal(s.node, syscall.SIGKILL)
 	case settle:
@@ -179,9 +179,9 @@ func (k *keeper) do(s step) {
 	case remove:
 		err := k.machine.Remove(s.node)
 		if err != nil {
-			log.Error("folder of node is not removed", "err", err)
+			log.Error("cannot remove node directory", "err", err)
 		} else {
-			log.Info("folder of node is removed")
+			log.Info("node directory removed")
 		}
 		k.core.removed(s.node, err, time.Now())
 	}
@@ -205,7 +205,7 @@ func (k *keeper) settle(s step) {
 			return
 		}
 		if ctx.Err() == nil {
-			k.log.Warn("the lease of a node that has ended is not ended, trying again", "node", s.node, "err", err)
+			k.log.Warn("cannot revoke the lease of an exited node, retrying", "node", s.node, "err", err)
 		}
 		if backoff.Sleep(ctx, b.Next()) != nil {
 			return
@@ -230,7 +230,7 @@ func (k *keeper) watch(name string, p process) {
 			if k.core.nodes[name].asked() {
 				level = slog.LevelInfo
 			}
-			k.log.Log(k.ctx, level, "node has ended", "node", name, "pid", p.PID(), "code", exit.Code, "signal", exit.Signal)
+			k.log.Log(k.ctx, level, "node exited", "node", name, "pid", p.PID(), "code", exit.Code, "signal", exit.Signal)
 			delete(k.procs, name)
 			delete(k.asked, name)
 			k.core.exited(name, exit, now)
@@ -279,6 +279,6 @@ func (k *keeper) tend() {
 		errs = errors.Join(errs, k.machine.Tend(name))
 	}
 	if errs != nil {
-		k.log.Warn("logs of nodes are not kept within bounds", "err", errs)
+		k.log.Warn("cannot rotate node logs", "err", errs)
 	}
 }

@@ -88,7 +88,7 @@ func (s *stage) Probe(_ context.Context, a fleet.Assignment) error {
 	defer s.mu.Unlock()
 	s.probed = a
 	if !s.serves {
-		return errors.New("it loads its data")
+		return errors.New("it is loading its data")
 	}
 	return nil
 }

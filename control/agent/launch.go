@@ -59,7 +59,7 @@ func (s site) check(a fleet.Assignment) error {
 		return err
 	}
 	if a.Port < s.FirstPort || a.Port > s.LastPort {
-		return fmt.Errorf("port %d is not one of this host's, %d-%d", a.Port, s.FirstPort, s.LastPort)
+		return fmt.Errorf("port %d is outside this host's range, %d-%d", a.Port, s.FirstPort, s.LastPort)
 	}
 	return nil
 }
@@ -105,7 +105,7 @@ func (s site) config(a fleet.Assignment, dir string) ([]byte, error) {
 	for _, name := range slices.Sorted(maps.Keys(a.Parameters)) {
 		_, isOwn := own[name]
 		if _, isSite := s.Flags[name]; isOwn || isSite || name == "config" {
-			return nil, fmt.Errorf("%s is no parameter", name)
+			return nil, fmt.Errorf("unknown parameter %s", name)
 		}
 		values[name] = a.Parameters[name]
 	}

@@ -65,7 +65,7 @@ store: s3://b/p
 	}
 	for _, name := range []string{"node-id", "etcd", "store", "config"} {
 		a.Parameters = map[string]string{name: "x"}
-		if _, err := testSite.config(a, ""); err == nil || !strings.Contains(err.Error(), name+" is no parameter") {
+		if _, err := testSite.config(a, ""); err == nil || !strings.Contains(err.Error(), "unknown parameter "+name) {
 			t.Errorf("parameter %s: %v", name, err)
 		}
 	}

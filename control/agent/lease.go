@@ -44,7 +44,7 @@ func (l leaders) Settle(ctx context.Context, a fleet.Assignment) error {
 		return err
 	}
 	if err != nil && ctx.Err() == nil {
-		l.log.Warn("if a node that has ended was the primary, its lease has to run out", "node", a.Node, "err", err)
+		l.log.Warn("cannot revoke an exited node's lease; if it was the primary, failover waits for the lease to expire", "node", a.Node, "err", err)
 		return nil
 	}
 	return err
@@ -66,7 +66,7 @@ func (l leaders) settle(ctx context.Context, cli *clientv3.Client, a fleet.Assig
 	dead := func(is etcdfence.Leader) bool { return is.NodeID == a.Node && is.Address == l.site.address(a) }
 	revoked, err := shard.RevokeLeaderIf(ctx, dead)
 	if err != nil {
-		return fmt.Errorf("end the lease of %s: %w", a.Node, err)
+		return fmt.Errorf("revoke the lease of %s: %w", a.Node, err)
 	}
 	if revoked {
 		l.log.Warn("a primary has ended, another node may lead at once", "node", a.Node, "cluster", a.Cluster, "shard", a.Shard)

@@ -81,7 +81,7 @@ func (n nodeMetrics) proxy() http.Handler {
 			},
 		},
 		ErrorHandler: func(w http.ResponseWriter, _ *http.Request, err error) {
-			http.Error(w, "the node does not answer: "+err.Error(), http.StatusBadGateway)
+			http.Error(w, "the node does not respond: "+err.Error(), http.StatusBadGateway)
 		},
 	}
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {

@@ -81,7 +81,7 @@ func TestNodeMetrics(t *testing.T) {
 	if err := served.Close(); err != nil {
 		t.Fatal(err)
 	}
-	if code, body := get("/nodes/shop-2/metrics"); code != http.StatusBadGateway || !strings.Contains(body, "does not answer") {
+	if code, body := get("/nodes/shop-2/metrics"); code != http.StatusBadGateway || !strings.Contains(body, "does not respond") {
 		t.Errorf("of a node that has ended: %d %q", code, body)
 	}
 	again, err := metricsserver.Start(t.Context(), metricsserver.Config{Addr: metricsserver.UnixPrefix + left, Metrics: registry, Healthy: func() error { return nil }})

@@ -56,11 +56,11 @@ func judge(answer string) error {
 	case answer == "+PONG":
 		return nil
 	case strings.HasPrefix(answer, "-LOADING"):
-		return errors.New("it loads its data")
+		return errors.New("it is loading its data")
 	case strings.HasPrefix(answer, "-"):
 		return nil
 	}
-	return fmt.Errorf("it answers PING with %.100q", answer)
+	return fmt.Errorf("it replies to PING with %.100q", answer)
 }
 
 func (p ping) dial(ctx context.Context, a fleet.Assignment) (net.Conn, error) {
@@ -71,7 +71,7 @@ func (p ping) dial(ctx context.Context, a fleet.Assignment) (net.Conn, error) {
 	if a.TLS.CA != "" {
 		config.RootCAs = x509.NewCertPool()
 		if !config.RootCAs.AppendCertsFromPEM([]byte(a.TLS.CA)) {
-			return nil, errors.New("its CA is not PEM")
+			return nil, errors.New("its CA certificate is not valid PEM")
 		}
 	}
 	return (&tls.Dialer{Config: config}).DialContext(ctx, "tcp", p.site.listen(a))

@@ -21,7 +21,7 @@ import (
 func TestJudge(t *testing.T) {
 	for answer, want := range map[string]string{
 		"+PONG": "", "-NOAUTH Authentication required.": "", "-ERR max number of clients reached": "",
-		"-LOADING Redis is loading the dataset in memory": "it loads its data", "": "it answers PING", "HTTP/1.1 400 Bad Request": "it answers PING",
+		"-LOADING Redis is loading the dataset in memory": "it is loading its data", "": "it replies to PING", "HTTP/1.1 400 Bad Request": "it replies to PING",
 	} {
 		err := judge(answer)
 		if (err == nil) != (want == "") || err != nil && !strings.Contains(err.Error(), want) {

@@ -127,7 +127,7 @@ func (p *osProcess) send(sig syscall.Signal) error {
 	case p.handle != nil:
 		return p.handle.signal(sig)
 	case p.pid == 0:
-		return fmt.Errorf("%s: its process is not known", p.folder)
+		return fmt.Errorf("%s: its process is unknown", p.folder)
 	}
 	lock, err := flock.Try(p.folder.lock())
 	if err == nil {

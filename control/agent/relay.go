@@ -113,7 +113,7 @@ func probeRelay(ctx context.Context, dir folder) error {
 	}
 	defer resp.Body.Close()
 	if resp.StatusCode != http.StatusOK {
-		return fmt.Errorf("it answers with %s", resp.Status)
+		return fmt.Errorf("it responds with %s", resp.Status)
 	}
 	return nil
 }

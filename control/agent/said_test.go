@@ -16,7 +16,7 @@ func TestReasonIsFoundInAJSONLog(t *testing.T) {
 		t.Fatal(err)
 	}
 	exit := fleet.Exit{Code: exitUsage, Log: tail(path, 0)}
-	if got, want := describe(exit), `it ended with exit code 2: bad "port"`; got != want {
+	if got, want := describe(exit), `it exited with exit code 2: bad "port"`; got != want {
 		t.Errorf("got %s, want %s", got, want)
 	}
 }

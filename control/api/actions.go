@@ -51,9 +51,9 @@ func (a *API) host(r *request) (*fleet.Host, error) {
 }
 
 func (a *API) drain(on bool) handler {
-	reason, message := "DrainRequested", "asked for everything to be moved away"
+	reason, message := "DrainRequested", "requested a drain"
 	if !on {
-		reason, message = "UndrainRequested", "took back that everything is moved away"
+		reason, message = "UndrainRequested", "canceled the drain"
 	}
 	return func(r *request) (reply, error) {
 		was, err := a.host(r)
@@ -82,7 +82,7 @@ func (a *API) failover(r *request) (reply, error) {
 	var in wire.Failover
 	problems := f.over(&in, false)
 	if in.Shard < 0 {
-		problems = append(problems, spec.Problem{Path: "shard", Message: "must be the number of a shard, from 0"})
+		problems = append(problems, spec.Problem{Path: "shard", Message: "must be a shard number, starting at 0"})
 	}
 	if err := problems.Err(); err != nil {
 		return reply{}, err
@@ -124,7 +124,7 @@ func (a *API) getOperation(r *request) (reply, error) {
 		return reply{}, err
 	}
 	if !seesOperation(r, x, op) {
-		return reply{}, outside(x.scope, "this operation is beyond it")
+		return reply{}, outside(x.scope, "this operation is outside it")
 	}
 	return ok(op), nil
 }
@@ -219,6 +219,6 @@ func (a *API) revokeToken(r *request) (reply, error) {
 func (a *API) note(r *request, resource, reason, message string) {
 	err := a.store.Events.Add(r.Context(), wire.Event{Resource: resource, Type: wire.Normal, Reason: reason, Message: r.by() + " " + message})
 	if err != nil {
-		a.log.Warn("an event was not noted", "request", r.id, "resource", resource, "reason", reason, "err", err)
+		a.log.Warn("cannot record an event", "request", r.id, "resource", resource, "reason", reason, "err", err)
 	}
 }

@@ -202,7 +202,7 @@ func (a *API) authenticate(r *request, needs wire.Role) error {
 	}
 	t, err := a.findToken(r.Context(), text)
 	if errors.Is(err, token.ErrIssuerAway) {
-		a.log.Warn("an ID token cannot be checked", "request", r.id, "err", err)
+		a.log.Warn("cannot verify an ID token", "request", r.id, "err", err)
 		return errIssuerAway
 	}
 	if errors.Is(err, token.ErrInvalid) {

@@ -185,6 +185,6 @@ func (a *API) announceTokens(ctx context.Context) {
 		a.access.Audit.Record(audit.Event{Action: "token.bootstrap", Actor: b.Actor, Resource: "tokens/" + b.Token.ID, Changes: differences(nil, b.Token)})
 	})
 	if err != nil && !errors.Is(err, context.Canceled) {
-		a.log.Warn("tokens of --bootstrap may not be in the audit log yet", "err", err)
+		a.log.Warn("tokens created with --bootstrap may be missing from the audit log", "err", err)
 	}
 }

@@ -68,25 +68,25 @@ func (a *API) changes(r *request) (reply, error) {
 func changeOptions(query string, now time.Time) (o changes.Options, err error) {
 	q, err := url.ParseQuery(query)
 	if err != nil {
-		return o, malformed("the query cannot be read: %v", err)
+		return o, malformed("cannot parse the query: %v", err)
 	}
 	switches := map[string]*bool{"values": &o.Values, "snapshot": &o.Snapshot, "once": &o.Once}
 	for name, values := range q {
 		switch {
 		case len(values) > maxFilters:
-			return o, malformed("%.40q may be given %d times at most", name, maxFilters)
+			return o, malformed("%.40q may be given at most %d times", name, maxFilters)
 		case name == "match":
 			o.Match = values
 		case name == "db":
 			for _, v := range values {
 				n, err := strconv.ParseUint(v, 10, 31)
 				if err != nil {
-					return o, malformed("db must be the number of a database, not %.40q", v)
+					return o, malformed("db must be a database number, not %.40q", v)
 				}
 				o.DBs = append(o.DBs, int(n))
 			}
 		case name != "from" && switches[name] == nil:
-			return o, malformed("there is no parameter %.40q here: there are from, match, db, values, snapshot and once", name)
+			return o, malformed("unknown parameter %.40q: valid parameters are from, match, db, values, snapshot and once", name)
 		case len(values) > 1:
 			return o, malformed("%s is given twice", name)
 		case name == "from":
@@ -122,7 +122,7 @@ func (a *API) stream(ctx context.Context, r *request, c *wire.Resource[spec.Clus
 	if !out.begun {
 		return err
 	}
-	last, why := wire.StreamNote{Resume: out.resume, End: true}, "all was sent"
+	last, why := wire.StreamNote{Resume: out.resume, End: true}, "stream complete"
 	if err != nil {
 		p, _, _ := problemOf(err)
 		p.Instance, last.Error, why = r.id, &p, p.Detail
@@ -157,7 +157,7 @@ func (a *API) follow(ctx context.Context, r *request, c *wire.Resource[spec.Clus
 	case errors.Is(err, changes.ErrOptions), errors.Is(err, logread.ErrBeyond):
 		return malformed("%v", err)
 	case errors.Is(err, changes.ErrGone), errors.Is(err, changes.ErrOtherLog):
-		return &refusal{status: http.StatusGone, kind: wire.ProblemGone, title: "Not in the log", detail: err.Error()}
+		return &refusal{status: http.StatusGone, kind: wire.ProblemGone, title: "Position not in the log", detail: err.Error()}
 	case errors.Is(err, etcdfence.ErrNotInitialized):
 		return busy("cluster %s has no log: wait until it is available", c.Spec.Name)
 	}
@@ -181,7 +181,7 @@ func (a *API) whileAllowed(ctx context.Context, r *request, c *wire.Resource[spe
 		case <-ctx.Done():
 			return nil
 		case <-a.streams.closing:
-			return busy("this control plane stops: ask again from the last position")
+			return busy("this control plane is shutting down: reconnect and resume from the last position")
 		case <-time.After(recheckEvery):
 		}
 		if err := a.recheck(ctx, r, c); err != nil {
@@ -199,15 +199,15 @@ func (a *API) recheck(ctx context.Context, r *request, was *wire.Resource[spec.C
 		ended.detail = "the token has expired or was revoked"
 		return &ended
 	} else if err != nil {
-		return busy("the token cannot be checked now: ask again from the last position")
+		return busy("the token cannot be verified right now: reconnect and resume from the last position")
 	}
 	switch is, err := a.store.Clusters.Get(ctx, was.Spec.Name); {
 	case errors.Is(err, store.ErrNotFound), err == nil && !is.Created.Equal(was.Created):
 		return fmt.Errorf("cluster %s was deleted: %w", was.Spec.Name, store.ErrNotFound)
 	case err != nil:
-		return busy("the cluster cannot be read now: ask again from the last position")
+		return busy("the cluster cannot be read right now: reconnect and resume from the last position")
 	case is.Spec.KMSKeyARN != was.Spec.KMSKeyARN, is.Spec.NodeMemory > was.Spec.NodeMemory:
-		return busy("the cluster has another key or more memory: ask again from the last position")
+		return busy("the cluster's encryption key or memory has changed: reconnect and resume from the last position")
 	}
 	return nil
 }

@@ -22,7 +22,7 @@ func (a *API) clusters() *endpoint[spec.Cluster, spec.Cluster, spec.Cluster] {
 	}
 	e.build = func(r *request, was, c *spec.Cluster) (spec.Cluster, error) {
 		if was == nil && slices.Contains(a.reserved, c.Name) {
-			return *c, spec.Problems{{Path: "name", Message: "is that of a cluster that this control plane does not run: choose another"}}
+			return *c, spec.Problems{{Path: "name", Message: "belongs to a cluster that this control plane does not manage: choose another name"}}
 		}
 		if was == nil {
 			if err := a.settleSource(r, c); err != nil {
@@ -102,17 +102,17 @@ func engineFor(c *spec.Cluster, hosts []fleet.Host) (string, error) {
 	case asked != "" && slices.Contains(there, asked):
 		return asked, nil
 	case len(there) == 0 && asked != "":
-		return "", invalid("no host has engine %s, since no host has registered: start `redoubt agent` on one", asked)
+		return "", invalid("no host has engine %s, because no host has registered: start `redoubt agent` on a host", asked)
 	case len(there) == 0:
-		return "", invalid("no host has registered, so the newest engine is not known: start `redoubt agent` on one")
+		return "", invalid("no host has registered, so the newest engine is unknown: start `redoubt agent` on a host")
 	case asked != "":
 		slices.Sort(there)
 		slices.SortStableFunc(there, spec.CompareEngines)
-		return "", invalid("no host has engine %s: there is %s", asked, strings.Join(slices.Compact(there), ", "))
+		return "", invalid("no host has engine %s; available: %s", asked, strings.Join(slices.Compact(there), ", "))
 	}
 	engine, err := placement.DefaultEngine(all, c.AvailabilityZones, 1+c.NumReplicasPerShard)
 	if err != nil {
-		return "", invalid("%v: give a version", err)
+		return "", invalid("%v: specify a version", err)
 	}
 	return engine, nil
 }

@@ -38,10 +38,10 @@ func TestEngineOfNewCluster(t *testing.T) {
 	for i, c := range []struct{ name, body, want string }{
 		{"the default is one for all nodes", `"num_replicas_per_shard":1`, "1.2.0"},
 		{"for one node a newer one", `"num_replicas_per_shard":0,"availability_zones":["a"]`, "1.10.0"},
-		{"no host in the zone", `"availability_zones":["x"]`, "no engine can be chosen: no host in az x takes nodes: give a version"},
+		{"no host in the zone", `"availability_zones":["x"]`, "no engine can be chosen: no host in az x accepts nodes: specify a version"},
 		{"one that is asked for", `"engine_version":"1.10.0"`, "1.10.0"},
-		{"one that no host has", `"engine_version":"9.9.9"`, "no host has engine 9.9.9: there is 1.2.0, 1.10.0"},
-		{"a prefix of one", `"engine_version":"1.2.0-rc1"`, "no host has engine 1.2.0-rc1: there is 1.2.0, 1.10.0"},
+		{"one that no host has", `"engine_version":"9.9.9"`, "no host has engine 9.9.9; available: 1.2.0, 1.10.0"},
+		{"a prefix of one", `"engine_version":"1.2.0-rc1"`, "no host has engine 1.2.0-rc1; available: 1.2.0, 1.10.0"},
 		{"nonsense", `"engine_version":"newest"`, `must be a version such as 1.4.0, not "newest"`},
 	} {
 		a.Hosts.Set(half...)
@@ -52,11 +52,11 @@ func TestEngineOfNewCluster(t *testing.T) {
 	}
 	const plain = `{"name":"d","node_memory":"1GiB","acl_name":"open-access"`
 	a.Hosts.Set(apart...)
-	if got := engineOf(t, a, "POST", "/v1/clusters", plain+`}`); got != "no engine is on 2 hosts in any az: 1.10.0 is on 1, 1.2.0 is on 1: give a version" {
+	if got := engineOf(t, a, "POST", "/v1/clusters", plain+`}`); got != "no engine is on 2 hosts in any az: 1.10.0 is on 1, 1.2.0 is on 1: specify a version" {
 		t.Errorf("hosts have nothing in common: %s", got)
 	}
 	a.Hosts.Set()
-	if got := engineOf(t, a, "POST", "/v1/clusters", plain+`,"engine_version":"1.2.0"}`); !strings.HasPrefix(got, "no host has engine 1.2.0, since no host has registered") {
+	if got := engineOf(t, a, "POST", "/v1/clusters", plain+`,"engine_version":"1.2.0"}`); !strings.HasPrefix(got, "no host has engine 1.2.0, because no host has registered") {
 		t.Errorf("no host: %s", got)
 	}
 }
@@ -83,13 +83,13 @@ func TestEngineOfCluster(t *testing.T) {
 	for _, c := range []struct{ name, status, method, body, want string }{
 		{"back before there was a node", "", "PATCH", `"engine_version":"1.1.0"`, "1.1.0"},
 		{"and on again", `{"engine_version":"1.1.0"}`, "PATCH", `"engine_version":"1.2.0"`, "1.2.0"},
-		{"one that no host has", `{"engine_version":"1.2.0"}`, "PATCH", `"engine_version":"9.9.9"`, "no host has engine 9.9.9: there is 1.1.0, 1.2.0, 1.3.0"},
+		{"one that no host has", `{"engine_version":"1.2.0"}`, "PATCH", `"engine_version":"9.9.9"`, "no host has engine 9.9.9; available: 1.1.0, 1.2.0, 1.3.0"},
 		{"one that a host has", "", "PATCH", `"engine_version":"1.3.0"`, "1.3.0"},
 		{"it was not begun, and is taken back", "", "PATCH", `"engine_version":"1.2.0"`, "1.2.0"},
-		{"but not further", "", "PATCH", `"engine_version":"1.1.0"`, "cannot go back from 1.2.0 to 1.1.0: an older engine may not read what the newer one wrote"},
+		{"but not further", "", "PATCH", `"engine_version":"1.1.0"`, "cannot be downgraded from 1.2.0 to 1.1.0: an older engine may not be able to read what the newer one wrote"},
 		{"again", "", "PATCH", `"engine_version":"1.3.0"`, "1.3.0"},
-		{"begun", `{"engine_version":"1.3.0"}`, "PATCH", `"engine_version":"1.2.0"`, "cannot go back from 1.3.0 to 1.2.0: an older engine may not read what the newer one wrote"},
-		{"a status that cannot be read", `{"engine_version":3}`, "PATCH", `"engine_version":"1.2.0"`, "cannot go back from 1.3.0 to 1.2.0: an older engine may not read what the newer one wrote"},
+		{"begun", `{"engine_version":"1.3.0"}`, "PATCH", `"engine_version":"1.2.0"`, "cannot be downgraded from 1.3.0 to 1.2.0: an older engine may not be able to read what the newer one wrote"},
+		{"a status that cannot be read", `{"engine_version":3}`, "PATCH", `"engine_version":"1.2.0"`, "cannot be downgraded from 1.3.0 to 1.2.0: an older engine may not be able to read what the newer one wrote"},
 		{"left out", "", "PUT", `"node_memory":"2GiB","acl_name":"open-access"`, "1.3.0"},
 	} {
 		if c.status != "" {
@@ -128,10 +128,10 @@ func TestWhatNoHostCanHold(t *testing.T) {
 		return a.Do(t, apitest.Request{Method: method, Path: path, Token: a.Tokens[wire.Operate], Body: body}).Body.String()
 	}
 	for _, c := range []struct{ name, method, path, body, want string }{
-		{"a node", "POST", path, `{"name":"big","node_memory":"900GiB","acl_name":"open-access"}`, "no host can hold a node of 900GiB: the largest in any az has 64GiB"},
+		{"a node", "POST", path, `{"name":"big","node_memory":"900GiB","acl_name":"open-access"}`, "no host can fit a node of 900GiB: the largest in any az has 64GiB"},
 		{"nodes", "POST", path, `{"name":"many","node_memory":"1GiB","acl_name":"open-access","num_replicas_per_shard":4}`, "a primary and 4 replicas need 5 hosts"},
 		{"what they can", "POST", path, `{"name":"main","node_memory":"1GiB","acl_name":"open-access","num_replicas_per_shard":2}`, `"version":1`},
-		{"a larger node", "PATCH", path + "/main", `{"version":1,"node_memory":"65GiB"}`, "no host can hold a node of 65GiB"},
+		{"a larger node", "PATCH", path + "/main", `{"version":1,"node_memory":"65GiB"}`, "no host can fit a node of 65GiB"},
 		{"more nodes", "PATCH", path + "/main", `{"version":1,"num_replicas_per_shard":3}`, "a primary and 3 replicas need 4 hosts"},
 	} {
 		if got := do(c.method, c.path, c.body); !strings.Contains(got, c.want) {

@@ -59,7 +59,7 @@ func parseFields(body []byte) (fields, error) {
 		return nil, err
 	}
 	if _, err := d.Token(); !errors.Is(err, io.EOF) {
-		return nil, malformed("the body must be one JSON object, and something follows it")
+		return nil, malformed("the body must be one JSON object, with no trailing data")
 	}
 	var f fields
 	if err := json.Unmarshal(body, &f); err != nil {
@@ -72,7 +72,7 @@ func parseFields(body []byte) (fields, error) {
 // which encoding/json would take the last, and great depth.
 func walkObject(d *json.Decoder, depth int) error {
 	if depth > maxDepth {
-		return malformed("the body is nested more than %d deep", maxDepth)
+		return malformed("the body is nested more than %d levels deep", maxDepth)
 	}
 	seen := map[string]bool{}
 	for d.More() {
@@ -82,7 +82,7 @@ func walkObject(d *json.Decoder, depth int) error {
 		}
 		name, _ := t.(string)
 		if seen[name] {
-			return malformed("the field %q is in the body twice", name)
+			return malformed("the field %q appears twice in the body", name)
 		}
 		seen[name] = true
 		if err := walkValue(d, depth); err != nil {
@@ -102,7 +102,7 @@ func walkValue(d *json.Decoder, depth int) error {
 		return walkObject(d, depth+1)
 	case json.Delim('['):
 		if depth+1 > maxDepth {
-			return malformed("the body is nested more than %d deep", maxDepth)
+			return malformed("the body is nested more than %d levels deep", maxDepth)
 		}
 		for d.More() {
 			if err := walkValue(d, depth+1); err != nil {
@@ -142,7 +142,7 @@ func (f fields) over(dst any, merge bool) spec.Problems {
 }
 
 func unknownField(name string, known map[string]int) spec.Problem {
-	p := spec.Problem{Path: name, Message: "there is no such field"}
+	p := spec.Problem{Path: name, Message: "unknown field"}
 	like := strings.ToLower(strings.ReplaceAll(name, "-", "_"))
 	if _, ok := known[like]; ok {
 		p.Message += ", did you mean " + strconv.Quote(like) + "?"
@@ -197,7 +197,7 @@ func whyNot(t reflect.Type, err error) string {
 		return err.Error() // of an UnmarshalText of ours
 	}
 	kind, _, _ := strings.Cut(wrong.Value, " ")
-	return fmt.Sprintf("must be %s; there is a JSON %s", inWords(t), kind)
+	return fmt.Sprintf("must be %s, not a JSON %s", inWords(t), kind)
 }
 
 func inWords(t reflect.Type) string {
@@ -206,15 +206,15 @@ func inWords(t reflect.Type) string {
 		return "true or false"
 	case reflect.Int, reflect.Int64:
 		if t.Name() != "int" && t.Name() != "int64" {
-			return "a text such as \"2GiB\""
+			return "a string such as \"2GiB\""
 		}
-		return "a whole number"
+		return "an integer"
 	case reflect.Slice:
-		return "a list of texts"
+		return "a list of strings"
 	case reflect.Map:
-		return "an object of texts"
+		return "an object with string values"
 	}
-	return "a text"
+	return "a string"
 }
 
 // jsonName is a field's name in JSON, "" when it is not in it.
@@ -233,7 +233,7 @@ func (r *request) version(f fields) (*int64, error) {
 	if raw, ok := f["version"]; ok {
 		delete(f, "version")
 		if err := json.Unmarshal(raw, &fromBody); err != nil {
-			return nil, spec.Problems{{Path: "version", Message: "must be a whole number"}}
+			return nil, spec.Problems{{Path: "version", Message: "must be an integer"}}
 		}
 	}
 	if h := r.Header.Get("If-Match"); h != "" && h != "*" {
@@ -249,7 +249,7 @@ func (r *request) version(f fields) (*int64, error) {
 	case fromBody == nil:
 		return fromHeader, nil
 	case fromHeader != nil && *fromHeader != *fromBody:
-		return nil, malformed("If-Match and the field version differ")
+		return nil, malformed("If-Match and the version field differ")
 	}
 	return fromBody, nil
 }

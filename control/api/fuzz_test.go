@@ -147,7 +147,7 @@ func (s *storm) reconcile(kind, name string) {
 	case wire.Snapshots:
 		err = s.Store.Snapshots.Remove(s.t.Context(), s.fence, name)
 	}
-	if err != nil && !errors.Is(err, store.ErrNotFound) && !strings.Contains(err.Error(), "nobody asked") {
+	if err != nil && !errors.Is(err, store.ErrNotFound) && !strings.Contains(err.Error(), "was not requested") {
 		s.t.Errorf("remove %s/%s: %v", kind, name, err)
 	}
 }

@@ -41,7 +41,7 @@ func (a *API) ofImport(handle func(r *request, cluster string, body fields) (*wi
 		}
 		now, err := handle(r, name, body)
 		if why, ok := errors.AsType[imports.Refusal](err); ok {
-			err = &refusal{status: http.StatusConflict, kind: wire.ProblemPhase, title: "Not now", detail: why.Error()}
+			err = &refusal{status: http.StatusConflict, kind: wire.ProblemPhase, title: "Not allowed in this phase", detail: why.Error()}
 		}
 		return reply{status: status, body: now}, err
 	}
@@ -53,7 +53,7 @@ func (a *API) getImport(r *request, cluster string, _ fields) (*wire.Import, err
 
 func (a *API) startImport(r *request, cluster string, body fields) (*wire.Import, error) {
 	if r.token.Clusters.Limited() {
-		return nil, outside(r.token.Clusters, "an import can name any server that the control plane reaches")
+		return nil, outside(r.token.Clusters, "an import can connect to any server that the control plane can reach")
 	}
 	var in wire.NewImport
 	if err := body.over(&in, false).Err(); err != nil {
@@ -66,7 +66,7 @@ func (a *API) startImport(r *request, cluster string, body fields) (*wire.Import
 	r.changes(nil, map[string]any{"sources": in.Sources, "skip_unsupported": in.SkipUnsupported})
 	made, err := a.imports.Start(r.Context(), r.by(), cluster, in)
 	if errors.Is(err, imports.ErrWrap) {
-		a.log.Warn("an import was not started", "request", r.id, "err", err)
+		a.log.Warn("cannot start an import", "request", r.id, "err", err)
 		err = &refusal{status: http.StatusServiceUnavailable, kind: wire.ProblemBusy, title: "Key unavailable",
 			detail: imports.ErrWrap.Error() + ": try again, or see the control plane's log", retryAfter: 2}
 	}

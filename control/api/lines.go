@@ -20,7 +20,7 @@ const (
 	piece = 128 << 10
 )
 
-var errReaderGone = malformed("the reader is gone or does not read")
+var errReaderGone = malformed("the client disconnected or stopped reading")
 
 // lines is the body of a stream of changes. Nothing is queued: a slow reader slows the reading of the log.
 type lines struct {

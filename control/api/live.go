@@ -36,7 +36,7 @@ func (a *API) lookedAt(r *request) (name string, res *wire.Resource[spec.Cluster
 	switch name, err = r.name(); {
 	case err != nil:
 	case !r.mayLook(name):
-		err = outside(r.token.Clusters, ref(wire.Clusters, name)+" is beyond it")
+		err = outside(r.token.Clusters, ref(wire.Clusters, name)+" is outside it")
 	case !slices.Contains(a.reserved, name):
 		res, err = a.store.Clusters.Get(r.Context(), name)
 	}
@@ -96,7 +96,7 @@ func (a *API) getLive(r *request) (reply, error) {
 	var since int64
 	for parameter, values := range r.URL.Query() {
 		if since, err = strconv.ParseInt(values[0], 10, 64); err != nil || parameter != "since" {
-			return reply{}, malformed("the only parameter here is since, a time in Unix milliseconds")
+			return reply{}, malformed("the only valid parameter is since, a time in Unix milliseconds")
 		}
 	}
 	shards, err := a.live.Figures(r.Context(), name, since)

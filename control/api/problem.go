@@ -28,25 +28,25 @@ func (e *refusal) Error() string { return e.detail }
 
 var (
 	errUnauthenticated = &refusal{status: http.StatusUnauthorized, kind: wire.ProblemUnauthenticated, title: "No valid token",
-		detail: "send a token of this control plane, as Authorization: Bearer rdt_..."}
+		detail: "send a valid token for this control plane in the header Authorization: Bearer rdt_..."}
 	errTooMany = &refusal{status: http.StatusTooManyRequests, kind: wire.ProblemTooMany, title: "Too many failed logins",
-		detail: "there were too many requests without a valid token from this address: wait and try again", retryAfter: 5}
+		detail: "too many requests without a valid token from this address: wait and try again", retryAfter: 5}
 	errBusy = &refusal{status: http.StatusServiceUnavailable, kind: wire.ProblemBusy, title: "Busy",
-		detail: "too many requests are being worked on: try again", retryAfter: 1}
+		detail: "too many requests are in progress: try again", retryAfter: 1}
 	errIssuerAway = &refusal{status: http.StatusServiceUnavailable, kind: wire.ProblemBusy, title: "Issuer unavailable",
 		detail: token.ErrIssuerAway.Error() + ": try again, or see the control plane's log", retryAfter: 2}
 	errNoRoute = &refusal{status: http.StatusNotFound, kind: wire.ProblemNotFound, title: "Not found",
-		detail: "there is nothing at this path: /v1/openapi.json lists what there is"}
+		detail: "unknown path: /v1/openapi.json lists all paths"}
 	errMethod = &refusal{status: http.StatusMethodNotAllowed, kind: wire.ProblemMethod, title: "Method not allowed",
-		detail: "this path does not have this method: the header Allow lists those it has"}
+		detail: "this path does not support this method: see the Allow header"}
 	errTooLarge = &refusal{status: http.StatusRequestEntityTooLarge, kind: wire.ProblemTooLarge, title: "Too large",
-		detail: fmt.Sprintf("the body may have at most %d bytes", maxBody)}
+		detail: fmt.Sprintf("the body must not exceed %d bytes", maxBody)}
 	errMediaType = &refusal{status: http.StatusUnsupportedMediaType, kind: wire.ProblemMediaType, title: "Not JSON",
 		detail: "the body must be JSON, with Content-Type: application/json"}
 	errVersionRequired = &refusal{status: http.StatusPreconditionRequired, kind: wire.ProblemVersionRequired, title: "Version required",
-		detail: "say which version this change was made from, as the field version or as If-Match"}
-	errPlain = &refusal{status: http.StatusForbidden, kind: wire.ProblemForbidden, title: "Not over TLS",
-		detail: "passwords are taken over TLS only"}
+		detail: "specify the version that this change is based on, in the version field or the If-Match header"}
+	errPlain = &refusal{status: http.StatusForbidden, kind: wire.ProblemForbidden, title: "TLS required",
+		detail: "passwords are accepted only over TLS"}
 )
 
 func malformed(format string, args ...any) error {
@@ -54,8 +54,8 @@ func malformed(format string, args ...any) error {
 }
 
 func tooWeak(has, needs wire.Role) error {
-	return &refusal{status: http.StatusForbidden, kind: wire.ProblemForbidden, title: "Role too weak",
-		detail: fmt.Sprintf("the token's role is %s, this needs %s", has, needs)}
+	return &refusal{status: http.StatusForbidden, kind: wire.ProblemForbidden, title: "Insufficient role",
+		detail: fmt.Sprintf("the token's role is %s, but this request requires %s", has, needs)}
 }
 
 // problemOf is the answer to an error; known is false for those that nobody has
@@ -79,7 +79,7 @@ func problemOf(err error) (p wire.Problem, retryAfter int, known bool) {
 		set(http.StatusUnprocessableEntity, wire.ProblemInvalid, "Invalid fields")
 		p.Errors = problems
 	case errors.As(err, &version):
-		set(http.StatusConflict, wire.ProblemVersion, "Changed meanwhile")
+		set(http.StatusConflict, wire.ProblemVersion, "Version conflict")
 		p.Version = version.Version
 	case errors.As(err, &inUse):
 		set(http.StatusConflict, wire.ProblemInUse, "In use")
@@ -87,9 +87,9 @@ func problemOf(err error) (p wire.Problem, retryAfter int, known bool) {
 		set(http.StatusConflict, wire.ProblemDeleting, "Being deleted")
 		p.Operation = deleting.Operation
 	case errors.Is(err, store.ErrExists):
-		set(http.StatusConflict, wire.ProblemExists, "Exists already")
+		set(http.StatusConflict, wire.ProblemExists, "Already exists")
 	case errors.Is(err, store.ErrBuiltIn):
-		set(http.StatusConflict, wire.ProblemBuiltIn, "Built in")
+		set(http.StatusConflict, wire.ProblemBuiltIn, "Built-in resource")
 	case errors.Is(err, store.ErrNotFound), errors.Is(err, token.ErrNotFound), errors.Is(err, errNoHost):
 		set(http.StatusNotFound, wire.ProblemNotFound, "Not found")
 	case errors.Is(err, store.ErrBusy):
@@ -97,11 +97,11 @@ func problemOf(err error) (p wire.Problem, retryAfter int, known bool) {
 		retryAfter = 1
 	case fromEtcd(err):
 		set(http.StatusServiceUnavailable, wire.ProblemUnavailable, "etcd is unavailable")
-		p.Detail = "etcd does not answer now: the change may have been made or not; look and try again"
+		p.Detail = "etcd is not responding: the change may or may not have been applied; check the resource and try again"
 		return p, 1, false
 	default:
 		set(http.StatusInternalServerError, wire.ProblemInternal, "Internal error")
-		p.Detail = "this is a fault of the control plane: its log has more at this request's instance"
+		p.Detail = "internal error in the control plane: search its log for this request's instance ID"
 		return p, 0, false
 	}
 	return p, retryAfter, true

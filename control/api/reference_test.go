@@ -140,7 +140,8 @@ func (d *openAPI) page() string {
 	}
 	for _, p := range d.Paths {
 		item := p.value
-		for _, op := range (ordered[*apiOperation]{{"GET", item.Get}, {"POST", item.Post}, {"PUT", item.Put}, {"PATCH", item.Patch}, {"DELETE", item.Delete}}) {
+		operations := ordered[*apiOperation]{{"GET", item.Get}, {"POST", item.Post}, {"PUT", item.Put}, {"PATCH", item.Patch}, {"DELETE", item.Delete}}
+		for _, op := range operations {
 			if op.value == nil {
 				continue
 			}

@@ -51,7 +51,7 @@ const maxKey = 64
 func (r *request) idempotencyKey() (string, error) {
 	key := r.Header.Get(wire.IdempotencyKey)
 	if len(key) > maxKey || strings.ContainsFunc(key, func(c rune) bool { return c <= ' ' || c > '~' }) {
-		return "", malformed("%s must have at most %d letters, digits and marks", wire.IdempotencyKey, maxKey)
+		return "", malformed("%s must have at most %d letters, digits and punctuation characters", wire.IdempotencyKey, maxKey)
 	}
 	return key, nil
 }
@@ -67,13 +67,13 @@ func (r *request) page(others ...string) (after string, limit int, err error) {
 	q := r.URL.Query()
 	for name := range q {
 		if name != "after" && name != "limit" && !slices.Contains(others, name) {
-			return "", 0, malformed("there is no parameter %q here", name)
+			return "", 0, malformed("unknown parameter %q", name)
 		}
 	}
 	limit = usualPage
 	if text := q.Get("limit"); text != "" {
 		if limit, err = strconv.Atoi(text); err != nil || limit < 1 || limit > maxPage {
-			return "", 0, malformed("limit must be a whole number from 1 to %d", maxPage)
+			return "", 0, malformed("limit must be an integer from 1 to %d", maxPage)
 		}
 	}
 	return q.Get("after"), limit, nil

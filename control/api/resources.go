@@ -235,7 +235,7 @@ func (e *endpoint[S, In, Out]) change(r *request, from func(*S) In, merge bool) 
 	if given := e.name(&in); *given == "" {
 		*given = name
 	} else if *given != name {
-		problems = append(problems, spec.Problem{Path: "name", Message: "must be " + strconv.Quote(name) + ", as in the path, or left out: names cannot be changed"})
+		problems = append(problems, spec.Problem{Path: "name", Message: "must be " + strconv.Quote(name) + ", as in the path, or omitted: names cannot be changed"})
 	}
 	if err := problems.Err(); err != nil {
 		return reply{}, err

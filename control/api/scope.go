@@ -123,7 +123,7 @@ func (x *reach) mayRead(kind, name string) error {
 	case kind == wire.Snapshots && x.snapshots[ref(kind, name)] == nil:
 		return fmt.Errorf("%s: %w", ref(kind, name), store.ErrNotFound)
 	}
-	return outside(x.scope, ref(kind, name)+" is beyond it")
+	return outside(x.scope, ref(kind, name)+" is outside it")
 }
 
 func (x *reach) mayChange(kind, name string) error {
@@ -133,7 +133,7 @@ func (x *reach) mayChange(kind, name string) error {
 	case !x.owns(kind, name):
 		return outside(x.scope, "it may only read "+ref(kind, name))
 	case x.shared[ref(kind, name)]:
-		return outside(x.scope, ref(kind, name)+" is also used beyond it")
+		return outside(x.scope, ref(kind, name)+" is also used outside it")
 	}
 	return nil
 }
@@ -142,7 +142,7 @@ func (x *reach) mayDelete(kind, name string) error {
 	err := x.mayChange(kind, name)
 	if x != nil && err == nil && x.restoring[ref(kind, name)] {
 		// That cluster would begin with whichever snapshot has the name next.
-		return outside(x.scope, "a cluster is still to begin with "+ref(kind, name))
+		return outside(x.scope, "a cluster has yet to be restored from "+ref(kind, name))
 	}
 	return err
 }
@@ -165,7 +165,7 @@ func (x *reach) mayStore(kind, name string, resource any, isNew bool) error {
 	case *spec.Cluster:
 		refers = [][2]string{{wire.ACLs, s.ACLName}, {wire.ParameterGroups, s.ParameterGroupName}}
 		if isNew && len(s.SnapshotURIs) > 0 {
-			return outside(x.scope, "snapshot_uris can name the files of any cluster")
+			return outside(x.scope, "snapshot_uris can reference the files of any cluster")
 		}
 		if isNew {
 			refers = append(refers, [2]string{wire.Snapshots, s.SnapshotName}, [2]string{wire.Clusters, s.RestoreFrom})
@@ -180,15 +180,15 @@ func (x *reach) mayStore(kind, name string, resource any, isNew bool) error {
 }
 
 func outside(scope wire.Scope, why string) error {
-	return &refusal{status: http.StatusForbidden, kind: wire.ProblemForbidden, title: "Beyond the token's scope",
-		detail: fmt.Sprintf("the token's scope is %s, and %s: this needs a token with a wider scope", strings.Join(scope, ", "), why)}
+	return &refusal{status: http.StatusForbidden, kind: wire.ProblemForbidden, title: "Outside the token's scope",
+		detail: fmt.Sprintf("the token's scope is %s, and %s: use a token with a wider scope", strings.Join(scope, ", "), why)}
 }
 
 // unlimited is a handler that tokens with a scope do not reach.
 func unlimited(h handler) handler {
 	return func(r *request) (reply, error) {
 		if r.token.Clusters.Limited() {
-			return reply{}, outside(r.token.Clusters, "this is about all clusters")
+			return reply{}, outside(r.token.Clusters, "this request concerns all clusters")
 		}
 		return h(r)
 	}

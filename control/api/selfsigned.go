@@ -33,20 +33,20 @@ func SelfSigned(dir string, hosts, others []string, log *slog.Logger) (cert, key
 	now := time.Now()
 	flaw, err := flawOf(cert, key, hosts, now)
 	if err != nil {
-		return "", "", fmt.Errorf("make a certificate: %w", err)
+		return "", "", fmt.Errorf("create a certificate: %w", err)
 	}
 	if flaw == nil {
 		return cert, key, nil
 	}
 	if !errors.Is(flaw, fs.ErrNotExist) {
-		log.Warn("the self-signed certificate is replaced: clients need the new file", "file", cert, "reason", flaw)
+		log.Warn("replaced the self-signed certificate: clients need the new file", "file", cert, "reason", flaw)
 	}
 	if err := os.MkdirAll(dir, 0o700); err != nil {
-		return "", "", fmt.Errorf("make a certificate: %w", err)
+		return "", "", fmt.Errorf("create a certificate: %w", err)
 	}
 	certPEM, keyPEM, err := selfSigned(slices.Concat(hosts, others), now)
 	if err != nil {
-		return "", "", fmt.Errorf("make a certificate: %w", err)
+		return "", "", fmt.Errorf("create a certificate: %w", err)
 	}
 	// The certificate last: with it, both are there.
 	for _, f := range []struct {
@@ -55,7 +55,7 @@ func SelfSigned(dir string, hosts, others []string, log *slog.Logger) (cert, key
 		mode os.FileMode
 	}{{key, keyPEM, 0o600}, {cert, certPEM, 0o644}} {
 		if err := atomicfile.Write(f.name, f.b, f.mode); err != nil {
-			return "", "", fmt.Errorf("make a certificate: %w", err)
+			return "", "", fmt.Errorf("create a certificate: %w", err)
 		}
 	}
 	return cert, key, nil
@@ -76,12 +76,12 @@ func flawOf(cert, key string, hosts []string, now time.Time) (flaw, err error) {
 		return err, nil
 	}
 	if now.After(pair.Leaf.NotAfter) {
-		return fmt.Errorf("it has expired at %v", pair.Leaf.NotAfter), nil
+		return fmt.Errorf("it expired at %v", pair.Leaf.NotAfter), nil
 	}
 	for _, h := range hosts {
 		ip := net.ParseIP(h)
 		if !slices.Contains(pair.Leaf.DNSNames, h) && (ip == nil || !slices.ContainsFunc(pair.Leaf.IPAddresses, ip.Equal)) {
-			return fmt.Errorf("it is not for %s", h), nil
+			return fmt.Errorf("it is not valid for %s", h), nil
 		}
 	}
 	return nil, nil

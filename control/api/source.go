@@ -24,9 +24,9 @@ type Data interface {
 
 var (
 	errNoData = &refusal{status: http.StatusNotFound, kind: wire.ProblemNotFound, title: "Not found",
-		detail: "this control plane does not read the data of clusters"}
+		detail: "this control plane has no access to cluster data"}
 	errDataAway = &refusal{status: http.StatusServiceUnavailable, kind: wire.ProblemBusy, title: "Data unavailable",
-		detail: "the data cannot be read now: try again, or see the control plane's log", retryAfter: 2}
+		detail: "the data cannot be read right now: try again, or see the control plane's log", retryAfter: 2}
 )
 
 // unread is the answer to an error of Data.
@@ -34,7 +34,7 @@ func (a *API) unread(r *request, err error) error {
 	if _, refused := errors.AsType[spec.Problems](err); refused || err == nil {
 		return err
 	}
-	a.log.Warn("data not read", "request", r.id, "err", err)
+	a.log.Warn("cannot read cluster data", "request", r.id, "err", err)
 	return errDataAway
 }
 
@@ -70,7 +70,7 @@ func (a *API) settleSource(r *request, c *spec.Cluster) error {
 }
 
 func noSource(c *spec.Cluster) spec.Problems {
-	return spec.Problems{{Path: "restore_from", Message: "there is no cluster " + c.RestoreFrom + ": a deleted one can only be restored from a snapshot"}}
+	return spec.Problems{{Path: "restore_from", Message: "there is no cluster " + c.RestoreFrom + ": a deleted cluster can only be restored from a snapshot"}}
 }
 
 func (a *API) fixMoment(r *request, c *spec.Cluster) error {

@@ -19,16 +19,16 @@ func TestRestoreNeedsItsSource(t *testing.T) {
 		status       int
 		source, want string
 	}{
-		{shop, 403, `"restore_from":"bank"`, "clusters/bank is beyond it"},
-		{shop, 403, `"restore_from":"nothing"`, "is beyond it"},
+		{shop, 403, `"restore_from":"bank"`, "clusters/bank is outside it"},
+		{shop, 403, `"restore_from":"nothing"`, "is outside it"},
 		{shop, 403, `"snapshot_uris":["s3://b/a.rdb"]`, "any cluster"},
 		{shop, 422, `"restore_from":"shop","restore_at":"-2d"`, "too early"},
 		{shop, 422, `"restore_from":"shop","restore_at":"lunch"`, "is no moment"},
 		{shop, 422, `"restore_from":"shop","restore_at":"now","restore_at_seq":4`, "not both"},
 		{shop, 422, `"restore_from":"shop","restore_at_seq":-4`, "not -4"},
-		{shop, 422, `"restore_from":"shop-2"`, "another name"},
-		{shop, 422, `"restore_at":"-1m"`, "must be given with a moment"},
-		{admin, 422, `"restore_from":"shop","snapshot_uris":["s3://b/a.rdb"]`, "not with both"},
+		{shop, 422, `"restore_from":"shop-2"`, "a different name"},
+		{shop, 422, `"restore_at":"-1m"`, "is required with restore_at"},
+		{admin, 422, `"restore_from":"shop","snapshot_uris":["s3://b/a.rdb"]`, "not both"},
 		{admin, 422, `"snapshot_uris":["s3://closed/a.rdb"]`, "may not be read"},
 	} {
 		for _, request := range []string{"POST clusters " + copyOf, "POST clusters/shop-2/check-source {"} {

@@ -113,7 +113,7 @@ func (a *API) unreadRules(ctx context.Context, clusters []applied) (map[string][
 	for _, c := range clusters {
 		nodes, err := etcdfence.OpenCluster(a.etcd, c.cluster.Name, etcdfence.Options{Logger: a.log}).Nodes(ctx)
 		if errors.Is(err, wal.ErrCorrupt) { // what one cluster has written must not keep everybody from their users
-			a.log.Warn("the status of users leaves out a cluster", "cluster", c.cluster.Name, "err", err)
+			a.log.Warn("user status omits a cluster that cannot be read", "cluster", c.cluster.Name, "err", err)
 		} else if err != nil {
 			return nil, err
 		}

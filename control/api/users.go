@@ -19,7 +19,7 @@ func buildUser(r *request, was *spec.User, in *wire.UserInput) (spec.User, error
 	// a password from being changed.
 	if (was == nil || was.AccessString != u.AccessString) && spec.CheckAccessString(u.AccessString) == nil {
 		if err := node.CheckUserRules(u.AccessString); err != nil {
-			problems = append(problems, spec.Problem{Path: "access_string", Message: "nodes cannot read it: " + err.Error()})
+			problems = append(problems, spec.Problem{Path: "access_string", Message: "nodes cannot parse it: " + err.Error()})
 		}
 	}
 	if len(in.Passwords) == 0 {

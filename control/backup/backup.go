@@ -124,7 +124,7 @@ func (w *Worker) Initialize(ctx context.Context, cluster string, shard int, file
 	var fetchers []func(*os.File) error
 	for _, uri := range files {
 		fetchers = append(fetchers, func(f *os.File) error {
-			progress("fetches " + uri)
+			progress("downloading " + uri)
 			return w.fetch(ctx, uri, f)
 		})
 	}
@@ -158,10 +158,10 @@ func (w *Worker) initialize(ctx context.Context, cluster string, shard int, file
 
 func (w *Worker) restore(ctx context.Context, store *s3segments.Store, repo *snapshot.Repo, cluster string, shard int, files []func(*os.File) error, progress func(string)) (err error) {
 	if e := w.encryption; len(e.Source) > 0 && len(e.Keys) == 0 {
-		return fmt.Errorf("%w: the snapshot is encrypted: give the new cluster a kms_key_arn, which may be another", reconcile.ErrPermanent)
+		return fmt.Errorf("%w: the snapshot is encrypted: give the new cluster a kms_key_arn, which need not be the same key", reconcile.ErrPermanent)
 	}
 	if err := w.settled(ctx, notes(cluster, snapshotNote(restored))); err != nil {
-		return fmt.Errorf("begin %s with a snapshot: %w", cluster, err)
+		return fmt.Errorf("initialize %s from a snapshot: %w", cluster, err)
 	}
 	if err := w.removeRestored(ctx, store, repo, cluster); err != nil {
 		return err
@@ -228,9 +228,9 @@ func (w *Worker) Create(ctx context.Context, cluster, name string, progress func
 	m, err := repo.Show(ctx, name)
 	if errors.Is(err, snapshot.ErrNotFound) {
 		if err := w.settled(ctx, notes(cluster, snapshotNote(name))); err != nil {
-			return st, fmt.Errorf("make snapshot %s: %w", name, err)
+			return st, fmt.Errorf("create snapshot %s: %w", name, err)
 		}
-		progress("is made")
+		progress("in progress")
 		out, err := w.child(ctx, cluster, w.withKeys("snapshot", "create", "--name", name, "--json")...)
 		if err != nil {
 			return st, err
@@ -269,7 +269,7 @@ func (w *Worker) Remove(ctx context.Context, cluster, name string) error {
 			return err
 		}
 		if err := w.collect(ctx, cluster); err != nil {
-			w.log.Warn("segments not cleaned up", "cluster", cluster, "err", err)
+			w.log.Warn("cannot clean up segments", "cluster", cluster, "err", err)
 		}
 	case !errors.Is(err, snapshot.ErrNotFound):
 		return err

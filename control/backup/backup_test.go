@@ -85,6 +85,7 @@ func must(t *testing.T, err error) {
 // TestLifeOfData: begin a cluster, snapshot it, begin another one with that, delete the
 // first but for the snapshot, begin again under its name with the snapshot.
 func TestLifeOfData(t *testing.T) {
+	t.Parallel()
 	b, ctx := newBench(t), t.Context()
 	quiet := func(string) {}
 	must(t, b.initialize("shop"))
@@ -145,6 +146,7 @@ func TestLifeOfData(t *testing.T) {
 
 // TestWhatCannotBegin says so for good.
 func TestWhatCannotBegin(t *testing.T) {
+	t.Parallel()
 	b := newBench(t)
 	c := b.config.Store
 	c.URL = "s3://" + b.s3.Bucket
@@ -173,6 +175,7 @@ func TestWhatCannotBegin(t *testing.T) {
 // TestManyDatabases: snapshots are made of all databases that nodes have, and begin only clusters
 // whose nodes will have them.
 func TestManyDatabases(t *testing.T) {
+	t.Parallel()
 	b, ctx := newBench(t), t.Context()
 	quiet := func(string) {}
 	must(t, b.initialize("shop"))
@@ -204,6 +207,7 @@ func TestManyDatabases(t *testing.T) {
 
 // TestWhatCannotBeSaved says so for good: a snapshot that was given up half-way has the name.
 func TestWhatCannotBeSaved(t *testing.T) {
+	t.Parallel()
 	b, ctx := newBench(t), t.Context()
 	must(t, b.initialize("shop"))
 	node, _ := b.node("shop")
@@ -214,7 +218,7 @@ func TestWhatCannotBeSaved(t *testing.T) {
 	must(t, err)
 	defer objects.Close()
 	must(t, objects.Put(ctx, "snapshots/half/0000.rdb", []byte("half"), s3segments.PutOptions{}))
-	if _, err := b.Create(ctx, "shop", "half", func(string) {}); !errors.Is(err, reconcile.ErrPermanent) || !strings.Contains(err.Error(), "half-way") {
+	if _, err := b.Create(ctx, "shop", "half", func(string) {}); !errors.Is(err, reconcile.ErrPermanent) || !strings.Contains(err.Error(), "was abandoned") {
 		t.Errorf("made over the rest of another one: %v", err)
 	}
 }

@@ -40,7 +40,7 @@ const everything = "all"
 func snapshotNote(name string) string { return "snapshots/" + name }
 
 // errStray: a request of an earlier control plane may be on its way.
-var errStray = errors.New("an earlier control plane was replaced while it deleted this, and a request of it may be on its way")
+var errStray = errors.New("a previous control plane lost leadership while deleting this, and one of its requests may still be in flight")
 
 // holds is asked before each request that deletes objects.
 func (w *Worker) holds(ctx context.Context) error { return w.cfg.Fence.Check(ctx, w.cfg.Etcd) }
@@ -61,7 +61,7 @@ func (w *Worker) term() string { return strconv.FormatInt(w.cfg.Fence.CreateRevi
 // note says what is going to be deleted.
 func (w *Worker) note(ctx context.Context, cluster, what string) error {
 	if _, err := w.fenced(ctx, clientv3.OpPut(notes(cluster, what)+w.term(), "")); err != nil {
-		return fmt.Errorf("note the deletion of %s of %s: %w", what, cluster, err)
+		return fmt.Errorf("record the deletion of %s of %s: %w", what, cluster, err)
 	}
 	return nil
 }
@@ -71,7 +71,7 @@ func (w *Worker) note(ctx context.Context, cluster, what string) error {
 func (w *Worker) settled(ctx context.Context, prefix string) error {
 	resp, err := w.fenced(ctx, clientv3.OpGet(prefix, clientv3.WithPrefix(), clientv3.WithKeysOnly()))
 	if err != nil {
-		return fmt.Errorf("look for deletions under way: %w", err)
+		return fmt.Errorf("list deletions in progress: %w", err)
 	}
 	wait := strayLife - time.Since(w.elected)
 	if wait <= 0 {
@@ -79,7 +79,7 @@ func (w *Worker) settled(ctx context.Context, prefix string) error {
 	}
 	for _, kv := range resp.Responses[0].GetResponseRange().Kvs {
 		if !strings.HasSuffix(string(kv.Key), "/"+w.term()) {
-			return fmt.Errorf("%w: waits until %s UTC", errStray, time.Now().Add(wait).UTC().Format(time.TimeOnly))
+			return fmt.Errorf("%w: waiting until %s UTC", errStray, time.Now().Add(wait).UTC().Format(time.TimeOnly))
 		}
 	}
 	return nil
@@ -95,7 +95,7 @@ func (w *Worker) finish(ctx context.Context, cluster, what string) error {
 		return err
 	}
 	if _, err := w.fenced(ctx, gone); err != nil {
-		return fmt.Errorf("end the deletion of %s of %s: %w", what, cluster, err)
+		return fmt.Errorf("complete the deletion of %s of %s: %w", what, cluster, err)
 	}
 	return nil
 }

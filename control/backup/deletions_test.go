@@ -92,6 +92,7 @@ func (b *bench) keys(prefix string) int64 {
 // TestDeletionsAreFenced: a deposed control plane deletes nothing, neither in object
 // storage nor in etcd, however far it had come when its time ended.
 func TestDeletionsAreFenced(t *testing.T) {
+	t.Parallel()
 	b, ctx := newBench(t), t.Context()
 	quiet := func(string) {}
 	must(t, b.initialize("shop"))
@@ -142,6 +143,7 @@ func TestDeletionsAreFenced(t *testing.T) {
 // TestNamesAreFreeWhenNobodyDeletes: while a request of an earlier control plane, which had
 // its go-ahead, may be on its way, what it is about cannot be made again.
 func TestNamesAreFreeWhenNobodyDeletes(t *testing.T) {
+	t.Parallel()
 	b, ctx := newBench(t), t.Context()
 	quiet := func(string) {}
 	must(t, b.initialize("shop"))
@@ -185,6 +187,7 @@ func TestNamesAreFreeWhenNobodyDeletes(t *testing.T) {
 
 // TestSnapshotNamesAreFreeWhenNobodyDeletes is the same for snapshots.
 func TestSnapshotNamesAreFreeWhenNobodyDeletes(t *testing.T) {
+	t.Parallel()
 	b, ctx := newBench(t), t.Context()
 	quiet := func(string) {}
 	must(t, b.initialize("shop"))
@@ -221,6 +224,7 @@ func TestSnapshotNamesAreFreeWhenNobodyDeletes(t *testing.T) {
 
 // TestChildrenAreFenced: what a child of a deposed control plane was told to delete stays.
 func TestChildrenAreFenced(t *testing.T) {
+	t.Parallel()
 	b := newBench(t)
 	must(t, b.initialize("shop"))
 	count := b.objects("shop", "snapshots/s/manifest.json")

@@ -47,19 +47,19 @@ func (w *Worker) withFile(ctx context.Context, uri string, use func(store *s3seg
 // judgeFile turns the answers that will stay the same into a fileError.
 func (w *Worker) judgeFile(ctx context.Context, uri string, err error) error {
 	if api, ok := errors.AsType[smithy.APIError](err); errors.Is(err, s3segments.ErrNotFound) || ok && api.ErrorCode() == "NoSuchBucket" {
-		return &fileError{text: uri + " is not there", missing: true}
+		return &fileError{text: uri + " does not exist", missing: true}
 	}
 	answer, ok := errors.AsType[*smithyhttp.ResponseError](err)
 	if !ok || answer.Response == nil {
 		return err
 	}
-	copyIt := fmt.Sprintf("copy the file to %s/%s/ and name that", strings.TrimRight(w.cfg.Store.URL, "/"), imports)
+	copyIt := fmt.Sprintf("copy the file to %s/%s/ and use that URI", strings.TrimRight(w.cfg.Store.URL, "/"), imports)
 	switch status := answer.HTTPStatusCode(); {
 	case status == http.StatusMovedPermanently:
 		return &fileError{text: fmt.Sprintf("%s is in another region: %s", uri, copyIt)}
 	case status == http.StatusForbidden && w.reachesOwnStore(ctx):
-		return &fileError{text: fmt.Sprintf("the control plane may not read %s, or it is not there (403): allow it s3:GetObject, and kms:Decrypt if the file has a key "+
-			"(snapshot_import in the AWS module), or %s", uri, copyIt)}
+		return &fileError{text: fmt.Sprintf("the control plane may not read %s, or it does not exist (403): grant it s3:GetObject, and kms:Decrypt if the file is "+
+			"encrypted (snapshot_import in the AWS module), or %s", uri, copyIt)}
 	}
 	return err
 }

@@ -65,7 +65,7 @@ func (w *Worker) Purge(ctx context.Context, cluster string, keep []string, progr
 	defer to.Close()
 	moved := map[string][]string{}
 	for _, name := range keep {
-		progress("keeps snapshot " + name)
+		progress("retaining snapshot " + name)
 		m, err := repo.Show(ctx, name)
 		switch {
 		case err == nil:
@@ -74,7 +74,7 @@ func (w *Worker) Purge(ctx context.Context, cluster string, keep []string, progr
 			m, err = old.Show(ctx, name)
 		}
 		if err != nil {
-			return nil, fmt.Errorf("keep snapshot %s: %w", name, err)
+			return nil, fmt.Errorf("retain snapshot %s: %w", name, err)
 		}
 		for _, sh := range m.Shards {
 			moved[name] = append(moved[name], to.URL(sh.RDB.Key))
@@ -86,11 +86,11 @@ func (w *Worker) Purge(ctx context.Context, cluster string, keep []string, progr
 		return nil, err
 	}
 	if other != nil {
-		w.log.Warn("the objects of a deleted cluster stay", "cluster", cluster, "why", other)
-		progress("leaves the objects, which " + other.Owner.String() + " uses")
+		w.log.Warn("keeping the objects of a deleted cluster", "cluster", cluster, "why", other)
+		progress("keeping the objects, which " + other.Owner.String() + " uses")
 		return moved, w.purgeKeys(ctx, cluster)
 	}
-	progress("deletes objects")
+	progress("deleting objects")
 	if err := deleteAll(ctx, from, ""); err != nil {
 		return nil, err
 	}
@@ -174,7 +174,7 @@ func (w *Worker) purgeKeys(ctx context.Context, cluster string) error {
 	for _, kv := range resp.Responses[0].GetResponseRange().Kvs {
 		if strings.HasSuffix(string(kv.Key), "/leader") && kv.Lease != 0 {
 			if _, err := w.cfg.Etcd.Revoke(ctx, clientv3.LeaseID(kv.Lease)); err != nil {
-				return fmt.Errorf("purge %s: end the term of its primary: %w", cluster, err)
+				return fmt.Errorf("purge %s: end its primary's term: %w", cluster, err)
 			}
 		}
 	}

@@ -20,8 +20,9 @@ func (w *Worker) ownership(store *s3segments.Store, cluster string, shard int) o
 func (w *Worker) begin(ctx context.Context, store *s3segments.Store, repo *snapshot.Repo, cluster string, shard int) error {
 	_, err := w.ownership(store, cluster, shard).Begin(ctx, repo, w.cfg.Alone)
 	if errors.Is(err, snapshot.ErrDataLeft) || errors.Is(err, s3segments.ErrNotOwner) {
-		return fmt.Errorf("%w: %w. Another cluster %s may be using this --store with another etcd: look there first, and give this one another name. "+
-			"If none is left, see `redoubt recover`, or remove its objects and make the cluster again", reconcile.ErrPermanent, err, cluster)
+		return fmt.Errorf("%w: %w. Another cluster %s may be using this --store with a different etcd: check that first, and if so give this "+
+			"cluster another name. If that cluster no longer exists, see `redoubt recover`, or delete its objects and create the cluster "+
+			"again", reconcile.ErrPermanent, err, cluster)
 	}
 	return err
 }

@@ -12,6 +12,7 @@ import (
 // TestFolderOfAnother: a cluster whose objects were taken over from another etcd can be
 // deleted, and they stay; none begins in a folder that another one has.
 func TestFolderOfAnother(t *testing.T) {
+	t.Parallel()
 	b, ctx := newBench(t), t.Context()
 	quiet := func(string) {}
 	must(t, b.initialize("shop"))

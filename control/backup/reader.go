@@ -30,7 +30,7 @@ func (r *Reader) CheckMoment(ctx context.Context, c *spec.Cluster) error {
 	if older, err := reconcile.TooOldToRestore(ctx, r.w.cfg.Etcd); err != nil {
 		return err
 	} else if len(older) > 0 {
-		return refuse("restore_from", "control plane %q is too old to know this, and would begin an empty cluster: upgrade all control planes first", older[0])
+		return refuse("restore_from", "control plane %q is too old to support this and would create an empty cluster: upgrade all control planes first", older[0])
 	}
 	store, repo, err := r.w.on(ctx, c.RestoreFrom, false)
 	if err != nil {

@@ -26,12 +26,13 @@ func (c closedBucket) RoundTrip(r *http.Request) (*http.Response, error) {
 }
 
 func TestFilesOfOtherBuckets(t *testing.T) {
+	t.Parallel()
 	b, ctx := newBench(t), t.Context()
 	c := b.config
 	c.Store.Transport = closedBucket{&http.Transport{DisableKeepAlives: true}}
 	files := []string{"s3://closed/a.rdb", "s3://absent/a.rdb", "s3://" + b.s3.Bucket + "/a.rdb"}
 	refused, missing, err := backup.NewReader(c).CheckFiles(ctx, files)
-	if err != nil || len(refused) != 1 || len(missing) != 2 || !strings.Contains(refused[0].Message, "allow it s3:GetObject") {
+	if err != nil || len(refused) != 1 || len(missing) != 2 || !strings.Contains(refused[0].Message, "grant it s3:GetObject") {
 		t.Errorf("refused %v, missing %v, %v", refused, missing, err)
 	}
 	for _, file := range files {
@@ -46,6 +47,7 @@ func TestFilesOfOtherBuckets(t *testing.T) {
 }
 
 func TestCleanUpKeepsTheRetention(t *testing.T) {
+	t.Parallel()
 	b, ctx := newBench(t), t.Context()
 	must(t, b.initialize("shop"))
 	_, db := b.node("shop", "--segment-age", "10ms")

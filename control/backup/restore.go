@@ -28,7 +28,7 @@ func (w *Worker) InitializeFrom(ctx context.Context, cluster string, shard int, 
 		one.encryption.Source = from.Encryption.Keys
 	}
 	return one.initialize(ctx, cluster, shard, []func(*os.File) error{func(f *os.File) error {
-		progress("replays the log of " + from.Cluster)
+		progress("replaying the log of " + from.Cluster)
 		err := w.encrypted(from.Encryption).fetchMoment(ctx, cluster, shard, from, f)
 		return errors.Join(err, w.Abandon(ctx, cluster, from.Cluster))
 	}}, progress)

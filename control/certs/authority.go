@@ -78,7 +78,7 @@ func (i *Issuer) WrapAll(ctx context.Context) error {
 			_, err = i.save(ctx, cluster, k, k)
 		}
 		if err != nil {
-			failed = errors.Join(failed, fmt.Errorf("authority of cluster %s: %w", cluster, err))
+			failed = errors.Join(failed, fmt.Errorf("certificate authority of cluster %s: %w", cluster, err))
 		}
 	}
 	return failed
@@ -178,7 +178,7 @@ func (i *Issuer) read(ctx context.Context, cluster string) (k kept, err error) {
 	return k, nil
 }
 
-var errChanged = errors.New("it was changed meanwhile")
+var errChanged = errors.New("it was modified concurrently")
 
 func (i *Issuer) write(ctx context.Context, cluster string, k kept) (kept, error) {
 	value, err := json.Marshal(k)

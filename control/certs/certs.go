@@ -60,7 +60,7 @@ func (i *Issuer) Issue(ctx context.Context, cluster, node, address string) (*fle
 func (i *Issuer) IssueFor(ctx context.Context, cluster, node string, addresses []string) (*fleet.TLS, error) {
 	ca, bundle, err := i.authority(ctx, cluster)
 	if err != nil {
-		return nil, fmt.Errorf("authority of cluster %s: %w", cluster, err)
+		return nil, fmt.Errorf("certificate authority of cluster %s: %w", cluster, err)
 	}
 	request := pki.Request{Name: node, DNSNames: []string{node, cluster}, Server: true}
 	for _, address := range addresses {

@@ -73,10 +73,10 @@ type Client struct {
 func New(c Config) (*Client, error) {
 	u, err := url.Parse(c.URL)
 	if err != nil || u.Host == "" || u.Scheme != "https" {
-		return nil, fmt.Errorf("the API's URL must be such as https://10.0.0.1:8443, not %q", c.URL)
+		return nil, fmt.Errorf("the API URL must look like https://10.0.0.1:8443, not %q", c.URL)
 	}
 	if c.Token == "" && c.TokenSource == nil {
-		return nil, errors.New("a token is needed (rdt_...)")
+		return nil, errors.New("a token is required (rdt_...)")
 	}
 	if c.TokenSource == nil {
 		c.TokenSource = func(context.Context) (wire.Secret, error) { return c.Token, nil }
@@ -110,7 +110,7 @@ func transport(ca []byte) (http.RoundTripper, error) {
 		roots = x509.NewCertPool()
 	}
 	if !roots.AppendCertsFromPEM(ca) {
-		return nil, errors.New("the CA has no certificate in PEM")
+		return nil, errors.New("the CA contains no PEM certificate")
 	}
 	t.TLSClientConfig.RootCAs = roots
 	return t, nil
@@ -236,7 +236,7 @@ func (c *Client) once(ctx context.Context, k call, body []byte, out any) error {
 		return nil
 	}
 	if err := json.Unmarshal(b, out); err != nil {
-		return fmt.Errorf("%s %s: the answer is not what this version of the client reads: %w", k.method, u.Redacted(), err)
+		return fmt.Errorf("%s %s: this client version cannot parse the response: %w", k.method, u.Redacted(), err)
 	}
 	return nil
 }
@@ -255,7 +255,7 @@ func readError(k call, resp *http.Response, body []byte) error {
 	kind, _, err := mime.ParseMediaType(resp.Header.Get("Content-Type"))
 	if err != nil || kind != "application/problem+json" || json.Unmarshal(body, &e.Problem) != nil {
 		e.Problem = wire.Problem{Title: http.StatusText(resp.StatusCode), Status: resp.StatusCode,
-			Detail: fmt.Sprintf("what answered with %s is not the API of Redoubt", resp.Status)}
+			Detail: fmt.Sprintf("the server that responded with %s is not the Redoubt API", resp.Status)}
 	}
 	if s, err := strconv.Atoi(resp.Header.Get("Retry-After")); err == nil && s > 0 {
 		e.RetryAfter = time.Duration(s) * time.Second

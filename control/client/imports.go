@@ -51,7 +51,7 @@ func (e *ImportError) Error() string {
 	case i.Phase == wire.ImportFailed:
 		return fmt.Sprintf("the import of cluster %s failed: %s", i.Cluster, printable.Line(i.Problem))
 	case i.SwitchError != "":
-		return fmt.Sprintf("cluster %s was not switched, and its import goes on: %s", i.Cluster, printable.Line(i.SwitchError))
+		return fmt.Sprintf("cluster %s was not switched, and its import continues: %s", i.Cluster, printable.Line(i.SwitchError))
 	default:
 		return fmt.Sprintf("the import of cluster %s is %s", i.Cluster, i)
 	}
@@ -76,7 +76,7 @@ func (r *Clusters) WaitImport(ctx context.Context, name string, want wire.Import
 		}
 		// Applications wait during a switch, so the first looks are close together.
 		if err := r.c.pause(ctx, min(firstPoll/2+time.Since(began)/20, maxPoll)); err != nil {
-			return last, fmt.Errorf("stopped waiting for the import of cluster %s, which goes on: %w", name, err)
+			return last, fmt.Errorf("stopped waiting for the import of cluster %s, which continues: %w", name, err)
 		}
 	}
 }

@@ -33,7 +33,7 @@ func TokenFile(path string) TokenSource {
 		}
 		words := strings.Fields(string(b))
 		if len(words) != 1 {
-			return "", fmt.Errorf("%s must have a token and nothing else", path)
+			return "", fmt.Errorf("%s must contain only a token", path)
 		}
 		return wire.Secret(words[0]), nil
 	}
@@ -55,7 +55,7 @@ func GitHubActions(audience string) TokenSource {
 		if time.Since(got) >= gitHubTokenFor {
 			fresh, err := askGitHub(ctx, audience)
 			if err != nil {
-				return "", fmt.Errorf("get an ID token of GitHub Actions: %w", err)
+				return "", fmt.Errorf("get an ID token from GitHub Actions: %w", err)
 			}
 			token, got = fresh, time.Now()
 		}
@@ -86,7 +86,7 @@ func askGitHub(ctx context.Context, audience string) (wire.Secret, error) {
 		Value wire.Secret `json:"value"`
 	}
 	if resp.StatusCode != http.StatusOK || json.NewDecoder(io.LimitReader(resp.Body, maxAnswer)).Decode(&answer) != nil || answer.Value == "" {
-		return "", fmt.Errorf("the answer (%s) has none", resp.Status)
+		return "", fmt.Errorf("the response (%s) contains no token", resp.Status)
 	}
 	return answer.Value, nil
 }

@@ -89,7 +89,7 @@ func (f *Fleet) retry(ctx context.Context, what string, attempt func() error) er
 		if b.Long() {
 			level = slog.LevelWarn
 		}
-		f.log.Log(ctx, level, "etcd request failed, trying again", "request", what, "err", err)
+		f.log.Log(ctx, level, "etcd request failed, retrying", "request", what, "err", err)
 		if cause := backoff.Sleep(ctx, b.Next()); cause != nil {
 			return fmt.Errorf("%s: %w (last attempt: %v)", what, cause, err)
 		}

@@ -19,7 +19,7 @@ import (
 type HostTakenError struct{ Holder Host }
 
 func (e *HostTakenError) Error() string {
-	return fmt.Sprintf("host id %s is taken by an agent at %s in %s, started %s: stop that one, or give this one another id",
+	return fmt.Sprintf("host id %s is taken by an agent at %s in %s, started %s: stop that agent, or give this one another id",
 		e.Holder.ID, e.Holder.Address, e.Holder.AZ, e.Holder.Started.UTC().Format(time.RFC3339))
 }
 

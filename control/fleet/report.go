@@ -97,10 +97,10 @@ func (r *Reporter) run() {
 			r.mu.Lock()
 			r.err = fmt.Errorf("report status of %s: %w", r.host, err)
 			r.mu.Unlock()
-			r.f.log.Error("the status of nodes is not reported any more", "err", err)
+			r.f.log.Error("stopped reporting node status", "err", err)
 			return
 		} else if err != nil {
-			r.f.log.Debug("status not written, trying again", "err", err)
+			r.f.log.Debug("cannot write status, retrying", "err", err)
 			wait = max(wait, b.Next())
 			select {
 			case r.wake <- struct{}{}:

@@ -33,7 +33,7 @@ func DefaultEngine(hosts []Host, azs []string, nodes int) (string, error) {
 		}
 	}
 	if there == 0 {
-		return "", fmt.Errorf("%w can be chosen: no host in %s takes nodes", ErrNoEngine, zones(azs))
+		return "", fmt.Errorf("%w can be chosen: no host in %s accepts nodes", ErrNoEngine, zones(azs))
 	}
 	need := max(1, min(nodes, there))
 	var enough, all []string

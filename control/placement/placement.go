@@ -191,9 +191,9 @@ func (h *Host) refuses(r Request, given bytesize.Size) string {
 	case !r.Shared && h.hasShard(r.Cluster, r.Shard):
 		return "with a node of the shard"
 	case h.Memory-h.used+given < r.Memory:
-		return "without the memory"
+		return "without enough memory"
 	case h.port(r.Port) == 0:
-		return "without the port"
+		return "without a free port"
 	}
 	return ""
 }

@@ -66,7 +66,7 @@ func TestPlace(t *testing.T) {
 		{"the emptier host", []Host{host("a1"), host("a2")}, []taken{{"a1", node("d", 0, "n", 6379)}}, ask(), "a2:6379"},
 		{"memory", []Host{host("a1", small), host("b1")}, []taken{{"a1", node("d", 0, "n", 6379)}}, ask(), "b1:6379"},
 		{"no memory", []Host{host("a1", small)}, []taken{{"a1", node("d", 0, "n", 6379)}},
-			ask(func(r *Request) { r.AZs = []string{"a"} }), "no host in az a with 2GiB free and engine 0.2.0 (of 1: 1 without the memory)"},
+			ask(func(r *Request) { r.AZs = []string{"a"} }), "no host in az a with 2GiB free and engine 0.2.0 (of 1: 1 without enough memory)"},
 		{"engine", []Host{host("a1", old), host("b1")}, nil, ask(), "b1:6379"},
 		{"no engine", []Host{host("a1", old), host("b1", draining), host("b2", gone)}, nil, ask(),
 			"no host in any az with 2GiB free and engine 0.2.0 (of 3: 1 draining, 1 gone, 1 without the engine)"},
@@ -76,10 +76,10 @@ func TestPlace(t *testing.T) {
 		{"the fixed port", []Host{host("a1")}, nil, ask(func(r *Request) { r.Port = 6381 }), "a1:6381"},
 		{"the fixed port is taken", []Host{host("a1"), host("b1")}, []taken{{"a1", node("d", 0, "n", 6380)}}, ask(func(r *Request) { r.Port = 6380 }), "b1:6380"},
 		{"a port outside of the range", []Host{host("a1")}, nil, ask(func(r *Request) { r.Port = 7000 }),
-			"no host in any az with 2GiB free, port 7000 free and engine 0.2.0 (of 1: 1 without the port)"},
+			"no host in any az with 2GiB free, port 7000 free and engine 0.2.0 (of 1: 1 without a free port)"},
 		{"ports used up", []Host{host("a1")}, []taken{
 			{"a1", node("d", 0, "n1", 6379)}, {"a1", node("d", 1, "n2", 6380)}, {"a1", node("d", 2, "n3", 6381)}}, ask(),
-			"no host in any az with 2GiB free and engine 0.2.0 (of 1: 1 without the port)"},
+			"no host in any az with 2GiB free and engine 0.2.0 (of 1: 1 without a free port)"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			f := NewFleet(c.hosts)
@@ -111,10 +111,10 @@ func TestFits(t *testing.T) {
 	}{
 		{func(r *Request) {}, ""},
 		{func(r *Request) { r.Memory = 6 * gib }, ""}, // 8 less the other one's 2
-		{func(r *Request) { r.Memory = 7 * gib }, "without the memory"},
+		{func(r *Request) { r.Memory = 7 * gib }, "without enough memory"},
 		{func(r *Request) { r.Port = 6381 }, ""},
 		{func(r *Request) { r.Port = 6379 }, ""},
-		{func(r *Request) { r.Port = 6380 }, "without the port"},
+		{func(r *Request) { r.Port = 6380 }, "without a free port"},
 		{func(r *Request) { r.Engine = "0.3.0" }, "without the engine"},
 	} {
 		r := Request{Cluster: "c", Engine: "0.2.0", Memory: 2 * gib}

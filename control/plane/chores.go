@@ -24,10 +24,10 @@ func (p *Plane) chores(ctx context.Context, issuer *certs.Issuer) {
 	var all sync.WaitGroup
 	defer all.Wait()
 	if len(p.cfg.Keys.IDs()) > 0 {
-		all.Go(func() { p.until(ctx, "not all authorities' keys are wrapped", issuer.WrapAll) })
+		all.Go(func() { p.until(ctx, "cannot encrypt the private keys of all certificate authorities", issuer.WrapAll) })
 	}
 	if p.cfg.EtcdIssuer != nil {
-		all.Go(func() { p.until(ctx, "etcd's auth is not on yet", p.closeEtcd) })
+		all.Go(func() { p.until(ctx, "etcd authentication is not enabled yet", p.closeEtcd) })
 		all.Go(func() { p.compact(ctx) })
 	}
 }
@@ -54,7 +54,7 @@ func (p *Plane) until(ctx context.Context, otherwise string, try func(context.Co
 func (p *Plane) compact(ctx context.Context) {
 	var seen, done int64
 	for backoff.Sleep(ctx, choreEvery) == nil {
-		p.until(ctx, "etcd is not compacted", func(ctx context.Context) error {
+		p.until(ctx, "cannot compact etcd", func(ctx context.Context) error {
 			auth, err := p.cfg.Etcd.AuthStatus(ctx)
 			if err != nil {
 				return err

@@ -39,7 +39,7 @@ func (s *credentials) Prepare(ctx context.Context, c *reconcile.Cluster) (t reco
 	if c.Spec.TLSEnabled {
 		a, err := s.Tend(ctx, c.Name, int64(c.Spec.CAGeneration))
 		if t.Authority = &a; err != nil {
-			failed = fmt.Errorf("the cluster's authority: %w", err)
+			failed = fmt.Errorf("the cluster's certificate authority: %w", err)
 		}
 	}
 	if t.EtcdUsers = s.etcdIssuer != nil; !t.EtcdUsers {

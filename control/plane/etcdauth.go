@@ -37,7 +37,7 @@ func (p *Plane) closeEtcd(ctx context.Context) error {
 	switch err := etcdauth.Enable(ctx, etcd); {
 	case errors.Is(err, etcdauth.ErrNamesIgnored):
 		p.authFails.Store(true)
-		p.cfg.Logger.Error("etcd's auth cannot be on; it is not tried again before this control plane is restarted", "why", err)
+		p.cfg.Logger.Error("cannot enable etcd authentication; restart this control plane to retry", "why", err)
 	case err != nil:
 		return err
 	default:
@@ -117,7 +117,7 @@ func (c etcdClients) lockedOut() []string {
 	}
 	for _, id := range c.relays {
 		if _, ok := c.Hosts[id]; !ok {
-			say("host %s has a relay and no agent", id)
+			say("host %s has a relay but no agent", id)
 		}
 	}
 	own := map[string]bool{} // by node: it runs with its cluster's certificate
@@ -134,7 +134,7 @@ func (c etcdClients) lockedOut() []string {
 	}
 	for n, ok := range own {
 		if !ok {
-			say("node %s does not run with a certificate of its cluster", n)
+			say("node %s is not using its cluster's etcd certificate", n)
 		}
 	}
 	slices.Sort(why)

@@ -95,7 +95,7 @@ func (p *Plane) API() *api.API {
 // Reconcile campaigns, and works whenever it is elected, until ctx ends.
 func (p *Plane) Reconcile(ctx context.Context) error {
 	err := reconcile.Lead(ctx, p.cfg.Etcd, p.cfg.ID, p.cfg.TTL, func(ctx context.Context, f reconcile.Fence) error {
-		p.cfg.Logger.Info("this control plane is the elected one", "id", p.cfg.ID)
+		p.cfg.Logger.Info("this control plane was elected leader", "id", p.cfg.ID)
 		var chores sync.WaitGroup
 		defer chores.Wait()
 		ctx, cancel := context.WithCancel(ctx)
@@ -105,7 +105,7 @@ func (p *Plane) Reconcile(ctx context.Context) error {
 		chores.Go(func() { p.imports(f).Run(ctx) })
 		err := p.driver(f, issuer).Run(ctx)
 		if ctx.Err() == nil {
-			p.cfg.Logger.Error("the reconciler has ended", "err", err)
+			p.cfg.Logger.Error("the reconciler stopped", "err", err)
 		}
 		return err
 	})

@@ -30,8 +30,8 @@ type Assign struct {
 
 // Why the assignment of a node changes that is not restarted.
 const (
-	newCertificate   = "its certificate expires"
-	otherCertificate = "its certificate is to have another authority, or its key another wrapping"
+	newCertificate   = "its certificate is about to expire"
+	otherCertificate = "its certificate needs a new CA, or its private key must be re-encrypted"
 )
 
 func (a Assign) renews() bool { return a.Why == newCertificate || a.Why == otherCertificate }
@@ -110,7 +110,7 @@ func (a Unassign) String() string { return fmt.Sprintf("node %s has left host %s
 func (a Unassign) reason() string { return "NodeGone" }
 
 func (a Handover) String() string {
-	return fmt.Sprintf("hand shard %d over from %s to %s: %s", a.Shard, a.From, a.To, a.Why)
+	return fmt.Sprintf("fail over shard %d from %s to %s: %s", a.Shard, a.From, a.To, a.Why)
 }
 func (a Handover) reason() string { return "Handover" }
 
@@ -119,15 +119,15 @@ func (a StartJob) String() string {
 	case a.Kind == PurgeCluster:
 		return "delete the data"
 	case a.Kind == InitializeShard && a.Snapshot != "":
-		return fmt.Sprintf("begin shard %d with snapshot %s", a.Shard, a.Snapshot)
+		return fmt.Sprintf("initialize shard %d from snapshot %s", a.Shard, a.Snapshot)
 	case a.Kind == InitializeShard && len(a.URIs) > 0:
-		return fmt.Sprintf("begin shard %d with %s", a.Shard, strings.Join(a.URIs, ", "))
+		return fmt.Sprintf("initialize shard %d from %s", a.Shard, strings.Join(a.URIs, ", "))
 	case a.Kind == InitializeShard:
-		return fmt.Sprintf("begin shard %d", a.Shard)
+		return fmt.Sprintf("initialize shard %d", a.Shard)
 	case a.Kind == RemoveSnapshot:
 		return "remove snapshot " + a.Snapshot
 	}
-	return "make snapshot " + a.Snapshot
+	return "create snapshot " + a.Snapshot
 }
 
 func (a StartJob) reason() string {
@@ -143,7 +143,7 @@ func (a CreateSnapshot) String() string {
 func (a CreateSnapshot) reason() string { return "SnapshotDue" }
 func (a DeleteSnapshot) String() string { return fmt.Sprintf("delete snapshot %s: %s", a.Name, a.Why) }
 func (a DeleteSnapshot) reason() string { return "SnapshotExpired" }
-func (a RemoveCluster) String() string  { return fmt.Sprintf("cluster %s is deleted", a.Name) }
+func (a RemoveCluster) String() string  { return fmt.Sprintf("cluster %s was deleted", a.Name) }
 func (a RemoveCluster) reason() string  { return "ClusterDeleted" }
 
 // Event is something to tell people.

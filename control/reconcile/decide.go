@@ -95,7 +95,7 @@ func (d *decider) run() {
 		if d.engine == "" {
 			return
 		}
-		d.pend("engine %s, when a host has it", d.in.Cluster.Spec.EngineVersion)
+		d.pend("upgrade to engine %s once a host has it", d.in.Cluster.Spec.EngineVersion)
 	}
 	if !d.initialize() {
 		return
@@ -125,10 +125,10 @@ func (d *decider) initialize() bool {
 			continue
 		}
 		if d.in.Cluster.Status.ObservedVersion > 0 {
-			d.block("etcd does not know shard %d any more: see `redoubt recover`", i)
+			d.block("etcd has lost shard %d: see `redoubt recover`", i)
 			continue
 		}
-		d.pend("begin shard %d", i)
+		d.pend("initialize shard %d", i)
 		c := &d.in.Cluster.Spec
 		a := StartJob{Key: fmt.Sprintf("initialize/%d", i), Kind: InitializeShard, Shard: i, Snapshot: c.SnapshotName, URIs: c.SnapshotURIs}
 		if j := d.job(a); j.Permanent {

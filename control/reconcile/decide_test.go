@@ -151,11 +151,11 @@ func TestDecide(t *testing.T) {
 		{"a shard begins first", scene(1, func(in *Input) {
 			in.Assigned, in.Nodes, in.Shards = nil, nil, map[int]Shard{0: {}}
 			in.Cluster.Status = spec.ClusterStatus{}
-		}), []string{"begin shard 0"}, "-"},
+		}), []string{"initialize shard 0"}, "-"},
 		{"with a snapshot", scene(1, ask(func(c *spec.Cluster) { c.SnapshotName = "s" }), func(in *Input) {
 			in.Assigned, in.Nodes, in.Shards = nil, nil, map[int]Shard{0: {}}
 			in.Cluster.Status = spec.ClusterStatus{}
-		}), []string{"begin shard 0 with snapshot s"}, "-"},
+		}), []string{"initialize shard 0 from snapshot s"}, "-"},
 		{"nodes in as many zones", scene(2, func(in *Input) { in.Assigned, in.Nodes = nil, nil }, leader(0)),
 			[]string{"assign node shop-0001-004 on host a1", "assign node shop-0001-005 on host b1", "assign node shop-0001-006 on host c1"}, "-"},
 		{"a shard that was there and is not known any more", scene(1, func(in *Input) { in.Shards = map[int]Shard{0: {}} }), nil, "redoubt recover"},
@@ -194,7 +194,7 @@ func TestDecide(t *testing.T) {
 			node(3, func(_ *Assigned, i *etcdfence.NodeInfo) { i.Applied = 50000 })), []string{"restart node shop-0001-002"}, "-"},
 		{"not without a primary", scene(2, moreMemory, leader(0)), nil, "-"},
 		{"the primary hands over last", scene(1, moreMemory, node(2, moved(func(a *fleet.Assignment) { a.Memory = 2 << 30 }))),
-			[]string{"hand shard 0 over from shop-0001-001 to shop-0001-002"}, "-"},
+			[]string{"fail over shard 0 from shop-0001-001 to shop-0001-002"}, "-"},
 		{"once at a time", scene(1, moreMemory, node(2, moved(func(a *fleet.Assignment) { a.Memory = 2 << 30 })), func(in *Input) {
 			st := in.Shards[0]
 			st.Asked = &Asked{Epoch: 7, To: "shop-0001-002", At: noon.Add(-time.Second), Tries: 1}
@@ -204,7 +204,7 @@ func TestDecide(t *testing.T) {
 			st := in.Shards[0]
 			st.Asked = &Asked{Epoch: 7, To: "shop-0001-002", At: noon.Add(-time.Minute), Tries: 1}
 			in.Shards[0] = st
-		}), []string{"hand shard 0 over"}, "-"},
+		}), []string{"fail over shard 0"}, "-"},
 		{"then it is a replica", scene(1, moreMemory, node(2, moved(func(a *fleet.Assignment) { a.Memory = 2 << 30 })), leader(2),
 			node(1, func(_ *Assigned, i *etcdfence.NodeInfo) { i.Role = roleReplica })), []string{"restart node shop-0001-001"}, "-"},
 		{"parameters that take effect at start", scene(1, func(in *Input) { in.AtStart = map[string]string{"databases": "3"} }),
@@ -217,7 +217,7 @@ func TestDecide(t *testing.T) {
 
 		{"no replicas: another node first", scene(0, moreMemory), []string{"assign node shop-0001-002 on host"}, "-"},
 		{"then the shard", scene(1, moreMemory, replicas(0), node(2, moved(func(a *fleet.Assignment) { a.Memory = 2 << 30 }))),
-			[]string{"hand shard 0 over from shop-0001-001 to shop-0001-002"}, "-"},
+			[]string{"fail over shard 0 from shop-0001-001 to shop-0001-002"}, "-"},
 		{"not before that one follows", scene(1, moreMemory, replicas(0), node(2, func(a *Assigned, i *etcdfence.NodeInfo) {
 			moved(func(a *fleet.Assignment) { a.Memory = 2 << 30 })(a, i)
 			i.Role = roleLoading
@@ -228,7 +228,7 @@ func TestDecide(t *testing.T) {
 
 		{"engine: replicas first", scene(2, newEngine), []string{"restart node shop-0001-002"}, "-"},
 		{"all of them", scene(2, newEngine, node(2, upgraded)), []string{"restart node shop-0001-003"}, "-"},
-		{"then the primary", scene(2, newEngine, node(2, upgraded), node(3, upgraded)), []string{"hand shard 0 over"}, "-"},
+		{"then the primary", scene(2, newEngine, node(2, upgraded), node(3, upgraded)), []string{"fail over shard 0"}, "-"},
 		{"also when it is to leave", scene(2, newEngine, node(2, upgraded), host("a1", func(h *Host) { h.Draining = true }), func(in *Input) {
 			more := scene(3).Assigned[3]
 			more.Host, more.Engine = "a2", "0.2.0"
@@ -236,7 +236,7 @@ func TestDecide(t *testing.T) {
 			in.Nodes = append(in.Nodes, scene(3).Nodes[3])
 		}), []string{"restart node shop-0001-003"}, "-"},
 		{"an older engine is refused", scene(2, ask(func(c *spec.Cluster) { c.EngineVersion = "0.0.9" })), nil, "engine_version 0.0.9 is older than 0.1.0"},
-		{"an engine that no host has", scene(1, ask(func(c *spec.Cluster) { c.EngineVersion = "0.3.0" })), nil, "no host has engine 0.3.0: nodes stay with 0.1.0"},
+		{"an engine that no host has", scene(1, ask(func(c *spec.Cluster) { c.EngineVersion = "0.3.0" })), nil, "no host has engine 0.3.0: nodes stay on 0.1.0"},
 		{"lost nodes are replaced all the same", scene(1, ask(func(c *spec.Cluster) { c.EngineVersion = "0.3.0" }), host("b1", gone(time.Minute)), unregistered(2)),
 			[]string{"assign node shop-0001-003 on host", "stop node shop-0001-002 on host b1"}, "no host has engine 0.3.0"},
 		{"an engine that only a host has that is gone", scene(1, ask(func(c *spec.Cluster) { c.EngineVersion = "0.3.0" }), host("c1", func(h *Host) {
@@ -272,7 +272,7 @@ func TestDecide(t *testing.T) {
 
 		{"draining: another one first", scene(1, host("b1", func(h *Host) { h.Draining = true })), []string{"assign node shop-0001-003 on host c"}, "-"},
 		{"a zone that is not the cluster's any more", scene(1, ask(func(c *spec.Cluster) { c.AvailabilityZones = []string{"b", "c"} })),
-			[]string{"assign node shop-0001-003 on host c", "hand shard 0 over from shop-0001-001 to shop-0001-002"}, "-"},
+			[]string{"assign node shop-0001-003 on host c", "fail over shard 0 from shop-0001-001 to shop-0001-002"}, "-"},
 		{"two in one zone and another has room", scene(1, func(in *Input) { in.Assigned[1].Host = "a2" }), []string{"assign node shop-0001-003 on host b"}, "-"},
 		{"not yet when its hosts have just come", scene(1, func(in *Input) {
 			in.Assigned[1].Host = "a2"
@@ -298,7 +298,7 @@ func TestDecide(t *testing.T) {
 			in.Assigned = append(in.Assigned, old)
 			in.Nodes = append(in.Nodes, scene(2).Nodes[2])
 			in.Nodes[0].Role = roleReplica
-		}), []string{"hand shard 0 over from shop-0001-003 to shop-0001-001"}, "-"},
+		}), []string{"fail over shard 0 from shop-0001-003 to shop-0001-001"}, "-"},
 		{"a certificate that expires, the primary's too, without a hand-over", scene(1, secure, certificate(time.Hour)), []string{"renew node shop-0001-001"}, "-"},
 		{"one at a time", scene(1, secure, certificate(time.Hour), node(1, restarting)), nil, "-"},
 		{"not yet", scene(1, secure, certificate(80*24*time.Hour)), nil, "-"},
@@ -383,7 +383,7 @@ func TestDecideDeletion(t *testing.T) {
 		{"even when it failed", scene(1, deleting, stopped, snapshot(spec.Failed)), left, "final snapshot last"},
 		{"then the data", scene(1, deleting, stopped, snapshot(spec.Available)), append(slices.Clone(left), "delete the data"), "-"},
 		{"then all else", scene(1, deleting, stopped, snapshot(spec.Available), func(in *Input) { in.Jobs["purge"] = Job{Done: true} }),
-			append(slices.Clone(left), "delete snapshot auto", "cluster shop is deleted"), "-"},
+			append(slices.Clone(left), "delete snapshot auto", "cluster shop was deleted"), "-"},
 		{"a host that is gone is not waited for", scene(1, deleting, host("b1", gone(time.Hour)), func(in *Input) { in.Cluster.Deleting.FinalSnapshotName = "" },
 			func(in *Input) { stopped(in); in.Assigned[1].Status = nil }), []string{"node shop-0001-001 has left", "delete the data"}, "-"},
 		{"nothing begun, nothing to keep", scene(0, deleting, never),
@@ -392,7 +392,7 @@ func TestDecideDeletion(t *testing.T) {
 			[]string{"delete snapshot last", "delete the data"}, "-"},
 		{"the data is gone, its snapshot is kept", scene(1, deleting, stopped, snapshot(spec.Available), func(in *Input) {
 			in.Jobs["purge"], in.Shards = Job{Done: true}, map[int]Shard{0: {}}
-		}), append(slices.Clone(left), "delete snapshot auto", "cluster shop is deleted"), "-"},
+		}), append(slices.Clone(left), "delete snapshot auto", "cluster shop was deleted"), "-"},
 		{"a shard that is not known any more is no reason to delete its data", scene(1, deleting, stopped, snapshot(spec.Creating), func(in *Input) {
 			in.Shards = map[int]Shard{0: {}}
 		}), left, "redoubt recover"},
@@ -524,7 +524,7 @@ func TestDecideTellsWhatNeverEnds(t *testing.T) {
 	ends := func(restarts int, state fleet.State) func(*Input) {
 		return func(in *Input) {
 			st := in.Assigned[1].Status
-			st.State, st.Restarts, st.Message = state, restarts, "it ended with exit code 1"
+			st.State, st.Restarts, st.Message = state, restarts, "it exited with exit code 1"
 			in.Nodes = in.Nodes[:1]
 		}
 	}
@@ -536,8 +536,8 @@ func TestDecideTellsWhatNeverEnds(t *testing.T) {
 	}{
 		{"no host is large enough, yet", scene(1, huge, op("update"), stalled(time.Minute)), OpRunning, "900GiB free"},
 		{"nor will one be", scene(1, huge, op("update"), stalled(time.Hour)), OpFailed, "900GiB free"},
-		{"a node that ends at once", scene(1, ask(func(*spec.Cluster) {}), op("update"), ends(3, fleet.BackingOff), stalled(time.Hour)), OpFailed, "it ended with exit code 1"},
-		{"and is just started again", scene(1, ask(func(*spec.Cluster) {}), op("update"), ends(9, fleet.Starting), stalled(time.Hour)), OpFailed, "each time that it is started"},
+		{"a node that ends at once", scene(1, ask(func(*spec.Cluster) {}), op("update"), ends(3, fleet.BackingOff), stalled(time.Hour)), OpFailed, "it exited with exit code 1"},
+		{"and is just started again", scene(1, ask(func(*spec.Cluster) {}), op("update"), ends(9, fleet.Starting), stalled(time.Hour)), OpFailed, "every time it is started"},
 		{"one that loads for long", scene(1, ask(func(*spec.Cluster) {}), op("update"), ends(0, fleet.Starting), stalled(time.Hour)), OpRunning, ""},
 		{"a final snapshot that cannot be made", scene(1, failed, op("delete")), OpFailed, "the log is damaged"},
 	} {

@@ -15,19 +15,19 @@ func (d *decider) delete() {
 		return
 	}
 	if d.ownEndpoint() != nil {
-		d.act(SetEndpoint{Why: "the cluster is deleted"})
+		d.act(SetEndpoint{Why: "deleting the cluster"})
 	}
 	if !d.finalSnapshot() || d.manualSnapshots() {
 		return
 	}
 	purge := StartJob{Key: "purge", Kind: PurgeCluster}
 	if j := d.job(purge); !j.Done {
-		d.pend("the data is deleted")
+		d.pend("deleting the data")
 		return
 	}
 	for _, s := range d.in.Snapshots {
 		if s.Status.Source != spec.Manual && !s.Deleting {
-			d.act(DeleteSnapshot{Name: s.Name, Why: "its cluster is deleted"})
+			d.act(DeleteSnapshot{Name: s.Name, Why: "its cluster was deleted"})
 		}
 	}
 	d.act(RemoveCluster{Name: d.in.Cluster.Name})
@@ -38,7 +38,7 @@ func (d *decider) manualSnapshots() bool {
 	for _, s := range d.in.Snapshots {
 		final := s.Name == d.in.Cluster.Deleting.FinalSnapshotName // was dealt with
 		if s.Status.Source == spec.Manual && s.Status.Status == spec.Creating && !s.Deleting && !final {
-			d.pend("snapshot %s is made", s.Name)
+			d.pend("creating snapshot %s", s.Name)
 			return true
 		}
 	}
@@ -55,9 +55,9 @@ func (d *decider) stopAll() bool {
 				continue
 			}
 			if m.Goal == fleet.Run {
-				s.stop(m, "the cluster is deleted")
+				s.stop(m, "deleting the cluster")
 			} else if m.alive() {
-				d.pend("node %s stops", m.Node)
+				d.pend("stopping node %s", m.Node)
 			}
 			all = all && s.gone(m) != ""
 		}
@@ -89,7 +89,7 @@ func (d *decider) finalSnapshot() bool {
 			d.block("shard %d cannot be read", i)
 			return false
 		case !st.Initialized && d.in.Cluster.Status.ObservedVersion > 0:
-			d.stall("final snapshot %s cannot be made, etcd does not know shard %d any more: see `redoubt recover`, or delete the cluster without one", name, i)
+			d.stall("final snapshot %s cannot be created because etcd has lost shard %d: see `redoubt recover`, or delete the cluster without a final snapshot", name, i)
 			return false
 		}
 		begun = begun && st.Initialized // no node has run before all are
@@ -99,17 +99,17 @@ func (d *decider) finalSnapshot() bool {
 		return true
 	case !begun:
 		if !made.Deleting {
-			d.act(DeleteSnapshot{Name: name, Why: "the cluster never began, there is nothing to keep"})
+			d.act(DeleteSnapshot{Name: name, Why: "the cluster was never initialized, so there is no data to keep"})
 		}
 		return true
 	case made == nil:
 		d.act(CreateSnapshot{Name: name, Source: spec.Manual})
 	case made.Status.Status == spec.Failed:
-		d.stall("final snapshot %s cannot be made: %s. The data is kept: delete the cluster again once that is mended, or without a final snapshot", name, made.Status.Reason)
+		d.stall("final snapshot %s cannot be created: %s. The data is kept: delete the cluster again once that is fixed, or without a final snapshot", name, made.Status.Reason)
 		return false
 	case made.Status.Reason != "":
-		d.block("final snapshot %s is tried again: %s", name, made.Status.Reason)
+		d.block("retrying final snapshot %s: %s", name, made.Status.Reason)
 	}
-	d.pend("final snapshot %s is made", name)
+	d.pend("creating final snapshot %s", name)
 	return false
 }

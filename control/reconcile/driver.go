@@ -183,14 +183,14 @@ func (d *Driver) work(ctx context.Context) error {
 		case d.cfg.Fenced(err):
 			return fmt.Errorf("%w: %w", ErrDeposed, err)
 		case ctx.Err() == nil:
-			d.log.Warn("not reconciled, trying again", "resource", key, "err", err)
+			d.log.Warn("reconciliation failed, retrying", "resource", key, "err", err)
 		}
 	}
 }
 
 // pass looks at one key. again is how soon to look again; 0: when something changes.
 func (d *Driver) pass(ctx context.Context, key string) (again time.Duration, err error) {
-	ctx, cancel := context.WithTimeoutCause(ctx, d.cfg.Pass, fmt.Errorf("not within %v", d.cfg.Pass))
+	ctx, cancel := context.WithTimeoutCause(ctx, d.cfg.Pass, fmt.Errorf("timed out after %v", d.cfg.Pass))
 	defer cancel()
 	kind, name, _ := strings.Cut(key, "/")
 	switch kind {
@@ -243,7 +243,7 @@ func (d *Driver) watch(cluster string) {
 			if ctx.Err() != nil {
 				return
 			}
-			d.log.Warn("watch of a cluster's nodes broke off, trying again", "cluster", cluster, "err", err)
+			d.log.Warn("watch on a cluster's nodes failed, retrying", "cluster", cluster, "err", err)
 			select {
 			case <-time.After(maxRetry / 10):
 			case <-ctx.Done():

@@ -13,6 +13,7 @@ import (
 // TestDriverDeletesInTheMiddle: a deletion that is asked for while something else is done
 // to the cluster takes its place. Only what it overtook says so.
 func TestDriverDeletesInTheMiddle(t *testing.T) {
+	t.Parallel()
 	more := shop()
 	more.NumReplicasPerShard, more.EngineVersion = 2, "0.2.0"
 	for _, c := range []struct {

@@ -35,6 +35,7 @@ func (w *world) sources() (out []string, ok bool) {
 // TestDriverMakesSnapshotsByItself: one by distance in the log, one in each day's
 // window, and those go that newer ones have taken the place of.
 func TestDriverMakesSnapshotsByItself(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t)
 		w.resync = 10 * time.Minute // days are long

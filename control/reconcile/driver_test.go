@@ -425,6 +425,7 @@ func shop() spec.Cluster {
 
 // TestDriverCarriesOut: from creation to deletion, with every third write failing.
 func TestDriverCarriesOut(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t)
 		w.flaky = true
@@ -495,6 +496,7 @@ func TestDriverCarriesOut(t *testing.T) {
 
 // TestDriverHandsOverWhenAsked: an operation failover moves the primary once.
 func TestDriverHandsOverWhenAsked(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t)
 		_, stop := w.drive()
@@ -518,6 +520,7 @@ func TestDriverHandsOverWhenAsked(t *testing.T) {
 
 // TestDriverSlowClusterHoldsUpNobody: one whose shards do not answer.
 func TestDriverSlowClusterHoldsUpNobody(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t)
 		w.slow = "slow"
@@ -534,6 +537,7 @@ func TestDriverSlowClusterHoldsUpNobody(t *testing.T) {
 // TestDriverEndsWhenDeposed: the first write that meets the fence ends Run, whoever's
 // words say so.
 func TestDriverEndsWhenDeposed(t *testing.T) {
+	t.Parallel()
 	for _, deposed := range []error{errDeposedInTest, fmt.Errorf("write: %w", ErrDeposed)} {
 		synctest.Test(t, func(t *testing.T) {
 			w := newWorld(t)
@@ -551,6 +555,7 @@ func TestDriverEndsWhenDeposed(t *testing.T) {
 // TestDriverIsElectedAgain: a process that was elected, deposed and is elected again
 // serves metrics while it is the elected one.
 func TestDriverIsElectedAgain(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t)
 		served := func(want bool) {
@@ -574,6 +579,7 @@ func TestDriverIsElectedAgain(t *testing.T) {
 
 // TestDriverSaysWhyItCannotCreate: a file that no try will read.
 func TestDriverSaysWhyItCannotCreate(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t)
 		_, stop := w.drive()

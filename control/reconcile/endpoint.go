@@ -88,13 +88,13 @@ func (d *decider) endpoint() {
 		d.open(0)
 	case own == nil:
 	case own.PrimaryPort == d.in.Cluster.Spec.Port && len(d.in.Nodes) > 0 && !d.relayedNodes():
-		d.act(SetEndpoint{Why: "the engine does not take clients from other hosts"})
+		d.act(SetEndpoint{Why: "the engine does not accept clients forwarded from other hosts"})
 	case own.TLS != nil && (expiring(own.TLS, d.in.Now) || !goodFor(own.TLS, d.endpointAddresses())):
-		d.act(SetEndpoint{Endpoint: own, Addresses: d.endpointAddresses(), Why: "its certificate expires, or is not for all hosts"})
+		d.act(SetEndpoint{Endpoint: own, Addresses: d.endpointAddresses(), Why: "its certificate is about to expire, or does not cover all hosts"})
 	case len(d.endpointAddresses()) > 0 && d.stale(own.TLS, d.in.Trust.signer(), d.in.Hosts...):
 		d.act(SetEndpoint{Endpoint: own, Addresses: d.endpointAddresses(), Why: otherCertificate})
 	case !d.reached() && !d.wasTold(own) && d.in.Now.Sub(d.servesSince()) < reachPatience:
-		d.pend("all hosts are to reach the nodes")
+		d.pend("every host must be able to reach the nodes")
 		d.wake(time.Second)
 	}
 }
@@ -144,12 +144,12 @@ func (d *decider) open(port int) bool {
 	if port != 0 {
 		e.PrimaryPort = port
 	}
-	set := SetEndpoint{Endpoint: e, Why: "clients keep it whatever becomes of the nodes"}
+	set := SetEndpoint{Endpoint: e, Why: "it stays the same across failovers and node changes"}
 	if d.in.Cluster.Spec.TLSEnabled {
 		set.Addresses = d.endpointAddresses()
 	}
 	d.act(set)
-	d.pend("clients get an endpoint")
+	d.pend("creating the client endpoint")
 	return true
 }
 

@@ -44,12 +44,12 @@ func TestPortIsTheEndpoints(t *testing.T) {
 		change []func(*Input)
 		want   string
 	}{
-		"first the endpoint": {[]func(*Input){fresh}, "endpoint at ports 6380 and 6398: clients keep it whatever becomes of the nodes"},
+		"first the endpoint": {[]func(*Input){fresh}, "endpoint at ports 6380 and 6398: it stays the same across failovers and node changes"},
 		"then the nodes":     {[]func(*Input){fresh, own}, "assign node shop-0001-001 on host a1: the shard has too few nodes at 6379"},
 		"old hosts": {[]func(*Input){fresh, host("a2", func(h *Host) { h.FirstEndpointPort = 0 })},
 			"assign node shop-0001-001 on host a1: the shard has too few nodes at 6380"},
 		"an old engine": {[]func(*Input){own, func(in *Input) { in.Cluster.Spec.Port, in.Nodes[0].Relayed = 6380, false }},
-			"close the endpoint: the engine does not take clients from other hosts"},
+			"close the endpoint: the engine does not accept clients forwarded from other hosts"},
 	} {
 		d := Decide(scene(1, append([]func(*Input){relaying}, c.change...)...))
 		got := ""
@@ -74,19 +74,19 @@ func TestEndpointIsOpened(t *testing.T) {
 		change []func(*Input)
 		want   string // the action; "": none
 	}{
-		"all are able":     {nil, "endpoint at ports 6397 and 6398: clients keep it whatever becomes of the nodes"},
+		"all are able":     {nil, "endpoint at ports 6397 and 6398: it stays the same across failovers and node changes"},
 		"an old host":      {[]func(*Input){host("a2", func(h *Host) { h.FirstEndpointPort = 0 })}, ""},
-		"an old host gone": {[]func(*Input){host("a2", func(h *Host) { h.FirstEndpointPort, h.Alive = 0, false })}, "endpoint at ports 6397 and 6398: clients keep it whatever becomes of the nodes"},
+		"an old host gone": {[]func(*Input){host("a2", func(h *Host) { h.FirstEndpointPort, h.Alive = 0, false })}, "endpoint at ports 6397 and 6398: it stays the same across failovers and node changes"},
 		"an old node":      {[]func(*Input){func(in *Input) { in.Nodes[1].Relayed = false }}, ""},
 		"ports are taken": {[]func(*Input){func(in *Input) {
 			in.Endpoints = map[string]fleet.Endpoint{"other": {PrimaryPort: 6396, ReaderPort: 6398}}
 			in.Assigned[0].Port = 6399
-		}}, "endpoint at ports 6394 and 6395: clients keep it whatever becomes of the nodes"},
-		"a host has others":  {[]func(*Input){host("b1", func(h *Host) { h.LastEndpointPort = 6390 })}, "endpoint at ports 6388 and 6389: clients keep it whatever becomes of the nodes"},
-		"two ports":          {[]func(*Input){host("b1", func(h *Host) { h.FirstEndpointPort, h.LastEndpointPort = 6390, 6391 })}, "endpoint at ports 6390 and 6391: clients keep it whatever becomes of the nodes"},
+		}}, "endpoint at ports 6394 and 6395: it stays the same across failovers and node changes"},
+		"a host has others":  {[]func(*Input){host("b1", func(h *Host) { h.LastEndpointPort = 6390 })}, "endpoint at ports 6388 and 6389: it stays the same across failovers and node changes"},
+		"two ports":          {[]func(*Input){host("b1", func(h *Host) { h.FirstEndpointPort, h.LastEndpointPort = 6390, 6391 })}, "endpoint at ports 6390 and 6391: it stays the same across failovers and node changes"},
 		"one port":           {[]func(*Input){host("b1", func(h *Host) { h.FirstEndpointPort, h.LastEndpointPort = 6390, 6390 })}, ""},
 		"no port for all":    {[]func(*Input){host("b1", func(h *Host) { h.FirstEndpointPort, h.LastEndpointPort = 7000, 7010 })}, ""},
-		"few ports":          {[]func(*Input){host("c2", func(h *Host) { h.FirstPort = 6396 })}, "endpoint at ports 6393 and 6394: clients keep it whatever becomes of the nodes"},
+		"few ports":          {[]func(*Input){host("c2", func(h *Host) { h.FirstPort = 6396 })}, "endpoint at ports 6393 and 6394: it stays the same across failovers and node changes"},
 		"it is there":        {[]func(*Input){withEndpoint}, ""},
 		"nobody holds them":  {[]func(*Input){func(in *Input) { in.HoldsEndpoints = false }}, ""},
 		"the cluster is old": {[]func(*Input){func(in *Input) { in.Nodes = nil }}, ""},

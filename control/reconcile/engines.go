@@ -31,10 +31,10 @@ func (d *decider) chooseEngine(hosts []placement.Host) {
 	case asked == "":
 		d.engine = floor
 	case newer(floor, asked):
-		d.refused = fmt.Sprintf("engine_version %s is older than %s: the log may hold entries that it does not read", asked, floor)
+		d.refused = fmt.Sprintf("engine_version %s is older than %s: the log may contain entries that it cannot read", asked, floor)
 		d.engine = floor
 	case newer(asked, floor) && floor != "" && !d.offered(asked):
-		d.lacking = fmt.Sprintf("no host has engine %s: nodes stay with %s", asked, floor)
+		d.lacking = fmt.Sprintf("no host has engine %s: nodes stay on %s", asked, floor)
 		d.engine = floor
 	}
 }

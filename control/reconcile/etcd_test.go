@@ -16,6 +16,7 @@ import (
 
 // TestEtcd: one etcd for what follows.
 func TestEtcd(t *testing.T) {
+	t.Parallel()
 	cli := stores.StartEtcd(t, 1, stores.EtcdOptions{}).Client(t)
 	t.Run("OneLeads", func(t *testing.T) { oneLeads(t, cli) })
 	t.Run("Project", func(t *testing.T) { projects(t, cli) })

@@ -30,16 +30,16 @@ func (d *decider) failover(o Operation) Operation {
 		o.State, o.Text, o.Done, o.Total = OpDone, "node "+st.Leader.NodeID+" is the primary", 1, 1
 		return o
 	case d.in.Now.Sub(o.Started) > failoverTimeout:
-		return o.failed("shard %d was not handed over within %v", i, failoverTimeout)
+		return o.failed("shard %d did not fail over within %v", i, failoverTimeout)
 	}
-	o.State, o.Text, o.Total = OpRunning, fmt.Sprintf("shard %d is handed over", i), 1
+	o.State, o.Text, o.Total = OpRunning, fmt.Sprintf("failing over shard %d", i), 1
 	d.wake(time.Second)
 	if st.Leader == nil || d.handsOver(i) || mine && d.in.Now.Before(asked.At.Add(d.in.Policy.HandoverRetry)) {
 		return o
 	}
 	for _, m := range d.members(i) {
 		if m.Goal == fleet.Run && !m.leader && (to == "" || m.Node == to) && m.ready(st.Tail, d.in.Policy.Lag) {
-			d.act(Handover{Shard: i, From: st.Leader.NodeID, To: m.Node, Epoch: st.Leader.Epoch, Why: "operation " + o.ID + " asks for it"})
+			d.act(Handover{Shard: i, From: st.Leader.NodeID, To: m.Node, Epoch: st.Leader.Epoch, Why: "operation " + o.ID + " requested it"})
 			return o
 		}
 	}

@@ -25,7 +25,7 @@ type Credentials interface {
 }
 
 // errNoCA is of a control plane without Config.Certificates.
-var errNoCA = errors.New("tls_enabled, and this control plane has no CA to issue certificates with")
+var errNoCA = errors.New("tls_enabled is set, but this control plane has no CA to issue certificates")
 
 // trouble is why a cluster lacks certificates.
 type trouble struct {
@@ -42,7 +42,7 @@ func (d *Driver) troubled(cluster string, err error) {
 	if err == nil {
 		d.troubles.Delete(cluster)
 	} else if t := d.trouble(cluster); time.Since(t.since) > keepTrouble {
-		d.log.Warn("a cluster lacks certificates, trying again", "cluster", cluster, "err", err)
+		d.log.Warn("a cluster is missing certificates, retrying", "cluster", cluster, "err", err)
 		d.troubles.Store(cluster, trouble{err.Error(), time.Now()})
 	}
 }
@@ -130,7 +130,7 @@ func (d *Driver) issue(ctx context.Context, in Input, hosts []Host, plain func()
 		t.Wrapped, err = d.cfg.Credentials.Wrap(ctx, by, in.Cluster.Name, t.Key)
 		t.Key = ""
 	} else if len(in.Trust.WrapKeys) > 0 {
-		d.log.Warn("a private key goes to etcd as it is: give every agent the control plane's --encryption-key", "cluster", in.Cluster.Name)
+		d.log.Warn("storing a private key in etcd unencrypted: give every agent the control plane's --encryption-key", "cluster", in.Cluster.Name)
 	}
 	return t, err
 }

@@ -10,7 +10,7 @@ import (
 )
 
 // ErrPermanent marks errors of jobs that will be the same the next time.
-var ErrPermanent = errors.New("reconcile: cannot be done")
+var ErrPermanent = errors.New("reconcile: permanent failure")
 
 // jobs runs long work: a few at a time, and one at a time for each cluster.
 type jobs struct {
@@ -52,7 +52,7 @@ func (j *jobs) start(cluster, key string, do func(ctx context.Context, progress 
 	if one.Running || one.Done {
 		return
 	}
-	one.Running, one.Progress = true, "waits for its turn"
+	one.Running, one.Progress = true, "queued"
 	turn := j.turns[cluster]
 	j.running.Go(func() {
 		defer changed()

@@ -35,7 +35,7 @@ func TooOldToImport(ctx context.Context, cli *clientv3.Client) (ids []string, er
 func tooOld(ctx context.Context, cli *clientv3.Client, word string) (ids []string, err error) {
 	resp, err := cli.Txn(ctx).Then(clientv3.OpGet(restorers, clientv3.WithPrefix()), clientv3.OpGet(electionKey+"/", clientv3.WithPrefix())).Commit()
 	if err != nil {
-		return nil, fmt.Errorf("ask who may be elected: %w", err)
+		return nil, fmt.Errorf("list leader candidates: %w", err)
 	}
 	knows := map[int64]bool{}
 	for _, kv := range resp.Responses[0].GetResponseRange().Kvs {
@@ -68,7 +68,7 @@ func (f Fence) Lost() error { return fmt.Errorf("%w (term %d)", ErrDeposed, f.Cr
 func (f Fence) Check(ctx context.Context, cli *clientv3.Client) error {
 	resp, err := cli.Get(ctx, f.Key, clientv3.WithKeysOnly()) // linearizable: no empty transaction would be
 	if err != nil {
-		return fmt.Errorf("ask who is elected: %w", err)
+		return fmt.Errorf("look up the leader: %w", err)
 	}
 	if len(resp.Kvs) == 0 || resp.Kvs[0].CreateRevision != f.CreateRevision {
 		return f.Lost()
@@ -119,7 +119,7 @@ func Lead(ctx context.Context, cli *clientv3.Client, id string, ttl time.Duratio
 func leadOnce(ctx context.Context, cli *clientv3.Client, id string, ttl time.Duration, lead func(ctx context.Context, f Fence) error) (err error) {
 	session, err := concurrency.NewSession(cli, concurrency.WithTTL(int(ttl.Seconds())), concurrency.WithContext(ctx))
 	if err != nil {
-		return fmt.Errorf("begin an etcd session: %w", err)
+		return fmt.Errorf("start an etcd session: %w", err)
 	}
 	defer func() {
 		// ctx may have ended; the place should be free at once all the same.
@@ -133,7 +133,7 @@ func leadOnce(ctx context.Context, cli *clientv3.Client, id string, ttl time.Dur
 	go func() {
 		select {
 		case <-session.Done():
-			cancel(fmt.Errorf("%w, or etcd was not reached for %v", ErrDeposed, ttl))
+			cancel(fmt.Errorf("%w, or etcd was unreachable for %v", ErrDeposed, ttl))
 		case <-term.Done():
 		}
 	}()

@@ -158,11 +158,11 @@ func (d *decider) outdatedBy(m *member) string {
 	case m.Parameters[keysFlag] != d.in.AtStart[keysFlag], m.Parameters[sealSnapshotsFlag] != d.in.AtStart[sealSnapshotsFlag]:
 		return "the cluster's encryption"
 	case !maps.Equal(m.Parameters, d.in.AtStart):
-		return "parameters that take effect at start"
+		return "parameters that require a restart"
 	case c.TLSEnabled != (m.TLS != nil):
 		return "TLS"
 	case d.ownUser(m.Assignment, m.Host) != (m.Etcd != nil):
-		return "another user in etcd"
+		return "a different etcd user"
 	}
 	return ""
 }

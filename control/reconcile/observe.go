@@ -30,7 +30,7 @@ func (d *Driver) observe(ctx context.Context, c *Cluster) (observed, Access, err
 			if ctx.Err() != nil {
 				return in, access, err
 			}
-			d.log.Warn("shard not read", "cluster", c.Name, "shard", i, "err", err)
+			d.log.Warn("cannot read shard", "cluster", c.Name, "shard", i, "err", err)
 			continue
 		}
 		in.Shards[i] = Shard{Initialized: st.Initialized, Tail: st.Tail, Leader: st.Leader, Asked: d.memory.asked(c.Name, i)}
@@ -115,12 +115,12 @@ func (d *Driver) logOf(ctx context.Context, c *Cluster, snapshots []Snapshot, re
 	}
 	l, err := d.cfg.Snapshotter.Log(ctx, c.Name)
 	if err != nil {
-		d.log.Warn("length of the log not found out", "cluster", c.Name, "err", err)
+		d.log.Warn("cannot determine the log length", "cluster", c.Name, "err", err)
 	}
 	var past Past
 	if r, ok := d.cfg.Snapshotter.(Restorer); ok && err == nil {
 		if past, err = r.Past(ctx, c.Name, retention); err != nil {
-			d.log.Warn("what can be restored not found out", "cluster", c.Name, "err", err)
+			d.log.Warn("cannot determine the restorable range", "cluster", c.Name, "err", err)
 		}
 	}
 	d.mu.Lock()

@@ -51,7 +51,7 @@ func orphanActions(assigned []Assigned, clusters []string) []Action {
 			stop := a.Assignment
 			stop.Goal = fleet.Stop
 			stop.Generation++
-			out = append(out, Assign{Host: a.Host, Assignment: stop, Why: "its cluster is deleted"})
+			out = append(out, Assign{Host: a.Host, Assignment: stop, Why: "its cluster was deleted"})
 		case a.Status != nil && a.Status.State == fleet.Stopped && a.Status.Generation >= a.Generation:
 			out = append(out, Unassign{Host: a.Host, Node: a.Node})
 		}

@@ -26,9 +26,9 @@ func TestOrphanActions(t *testing.T) {
 			one("shop", "shop-0001-001", fleet.Run, 1, status(fleet.Running, 1)),
 			one("shop", "shop-0001-002", fleet.Stop, 2, status(fleet.Stopped, 2)),
 		}, nil},
-		{"one that runs", []Assigned{one("old", "old-0001-001", fleet.Run, 3, status(fleet.Running, 3))}, []string{"stop node old-0001-001 on host h1: its cluster is deleted"}},
-		{"of which nobody has heard", []Assigned{one("old", "old-0001-001", fleet.Run, 3, nil)}, []string{"stop node old-0001-001 on host h1: its cluster is deleted"}},
-		{"also if its agent has stopped it by itself", []Assigned{one("old", "old-0001-001", fleet.Run, 3, status(fleet.Stopped, 3))}, []string{"stop node old-0001-001 on host h1: its cluster is deleted"}},
+		{"one that runs", []Assigned{one("old", "old-0001-001", fleet.Run, 3, status(fleet.Running, 3))}, []string{"stop node old-0001-001 on host h1: its cluster was deleted"}},
+		{"of which nobody has heard", []Assigned{one("old", "old-0001-001", fleet.Run, 3, nil)}, []string{"stop node old-0001-001 on host h1: its cluster was deleted"}},
+		{"also if its agent has stopped it by itself", []Assigned{one("old", "old-0001-001", fleet.Run, 3, status(fleet.Stopped, 3))}, []string{"stop node old-0001-001 on host h1: its cluster was deleted"}},
 		{"that was told to stop", []Assigned{one("old", "old-0001-001", fleet.Stop, 4, nil)}, nil},
 		{"and has not yet", []Assigned{one("old", "old-0001-001", fleet.Stop, 4, status(fleet.Running, 4))}, nil},
 		{"or had stopped before that", []Assigned{one("old", "old-0001-001", fleet.Stop, 4, status(fleet.Stopped, 3))}, nil},
@@ -37,8 +37,8 @@ func TestOrphanActions(t *testing.T) {
 			one("old", "old-0001-001", fleet.Stop, 4, status(fleet.Stopped, 5)),
 			one("shop", "shop-0001-001", fleet.Run, 1, nil),
 			one("older", "older-0001-001", fleet.Run, 1, nil),
-		}, []string{"node old-0001-001 has left host h1", "stop node older-0001-001 on host h1: its cluster is deleted"}},
-		{"a name is no prefix", []Assigned{one("shop2", "shop2-0001-001", fleet.Run, 1, nil)}, []string{"stop node shop2-0001-001 on host h1: its cluster is deleted"}},
+		}, []string{"node old-0001-001 has left host h1", "stop node older-0001-001 on host h1: its cluster was deleted"}},
+		{"a name is no prefix", []Assigned{one("shop2", "shop2-0001-001", fleet.Run, 1, nil)}, []string{"stop node shop2-0001-001 on host h1: its cluster was deleted"}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			var got []string

@@ -13,6 +13,7 @@ import (
 )
 
 func TestQueue(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		q, ctx := newQueue(), t.Context()
 		began := time.Now()
@@ -59,6 +60,7 @@ func TestQueue(t *testing.T) {
 }
 
 func TestJobsTakeTurns(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		j := newJobs(t.Context(), 2, time.Now)
 		var running, most, mine atomic.Int32

@@ -43,7 +43,7 @@ func (s *shardDecider) spread() {
 			continue
 		}
 		if _, err := s.fleet.Place(s.request([]string{z})); err == nil {
-			from.class, from.why = leaving, "az "+from.az+" has more than one node of the shard and az "+z+" has room"
+			from.class, from.why = leaving, "az "+from.az+" has more than one node of the shard and az "+z+" has capacity"
 			return
 		}
 	}
@@ -75,7 +75,7 @@ func (s *shardDecider) add() {
 		if leave == 0 || stay >= s.wanted || stay+leave > s.wanted {
 			return
 		}
-		missing, why = 1, "to take the place of another one"
+		missing, why = 1, "to replace another node"
 	}
 	for range missing {
 		if !s.addOne(why) {
@@ -87,7 +87,7 @@ func (s *shardDecider) add() {
 func (s *shardDecider) addOne(why string) bool {
 	for _, m := range s.run {
 		if m.class != staying && m.why != "" {
-			why = "in the place of " + m.Node + ": " + m.why
+			why = "to replace " + m.Node + ": " + m.why
 			break
 		}
 	}
@@ -112,7 +112,7 @@ func (s *shardDecider) addOne(why string) bool {
 		Managed: true,
 	}
 	s.assign(at.Host, a, s.in.Cluster.Spec.TLSEnabled, why)
-	s.pend("node %s starts in az %s", a.Node, at.AZ)
+	s.pend("starting node %s in az %s", a.Node, at.AZ)
 	// It counts from now on, for the places of the next ones.
 	m := &member{Assigned: Assigned{Host: at.Host, Assignment: a}, az: at.AZ}
 	for i := range s.in.Hosts {

@@ -86,7 +86,7 @@ func (d *decider) operations(settled bool) []Operation {
 		case settled && o.Version <= d.in.Cluster.Version:
 			o.State, o.Text, o.Done, o.Total = OpDone, "", d.total, d.total
 		case d.stalledFor() >= d.in.Policy.StallGrace:
-			o.State, o.Text = OpFailed, d.stalled+"; it is carried out once that has changed"
+			o.State, o.Text = OpFailed, d.stalled+"; the change is applied once that is resolved"
 		default:
 			o.State, o.Text, o.Done, o.Total = OpRunning, d.progress(), d.done, d.total
 		}

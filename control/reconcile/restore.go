@@ -43,7 +43,7 @@ func (d *Driver) restore(ctx context.Context, c *Cluster, shard int, progress fu
 		return err
 	}
 	if source == nil || source.Created.After(c.Created) {
-		return fmt.Errorf("%w: cluster %s is deleted, and its log with it", ErrPermanent, c.Spec.RestoreFrom)
+		return fmt.Errorf("%w: cluster %s was deleted, along with its log", ErrPermanent, c.Spec.RestoreFrom)
 	}
 	from := Origin{Cluster: source.Name, Encryption: source.encryption(), Seq: c.Spec.RestoreAtSeq}
 	if from.At, err = c.Spec.RestoreTime(c.Created); err != nil {
@@ -51,7 +51,7 @@ func (d *Driver) restore(ctx context.Context, c *Cluster, shard int, progress fu
 	}
 	r, ok := d.snapshotter(c.encryption()).(Restorer)
 	if !ok {
-		return fmt.Errorf("%w: this control plane restores snapshots only", ErrPermanent)
+		return fmt.Errorf("%w: this control plane can only restore snapshots", ErrPermanent)
 	}
 	return r.InitializeFrom(ctx, c.Name, shard, from, progress)
 }
@@ -83,7 +83,7 @@ func (d *Driver) unneeded(ctx context.Context, source string) error {
 			if st, err := d.state(ctx, name, i); err != nil {
 				return err
 			} else if !st.Initialized {
-				return fmt.Errorf("waits until cluster %s is restored from %s, or deleted", name, source)
+				return fmt.Errorf("waiting until cluster %s is restored from %s, or deleted", name, source)
 			}
 		}
 	}
@@ -101,6 +101,6 @@ func (d *Driver) collect(ctx context.Context, c *Cluster) {
 		err = r.Collect(ctx, c.Name)
 	}
 	if err != nil && ctx.Err() == nil {
-		d.log.Warn("segments not cleaned up", "cluster", c.Name, "err", err)
+		d.log.Warn("cannot clean up segments", "cluster", c.Name, "err", err)
 	}
 }

@@ -49,6 +49,7 @@ func (b begun) State(context.Context, string, int) (etcdfence.State, error) {
 }
 
 func TestSourceOutlivesItsRestore(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		w, restored := newWorld(t), false
 		d := New(Config{Store: w, Fleet: worldFleet{w}, Shards: begun{worldShards{w}, &restored}, Snapshotter: worldSnapshotter{w}})

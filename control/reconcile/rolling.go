@@ -19,7 +19,7 @@ func (s *shardDecider) remove() []*member {
 	for _, v := range victims {
 		why := v.why
 		if why == "" {
-			why = "the shard has more nodes than it is to have"
+			why = "the shard has more nodes than requested"
 		}
 		switch {
 		case v.leader && v.class != lost:
@@ -27,7 +27,7 @@ func (s *shardDecider) remove() []*member {
 				s.handover(v, s.successors(victims), why)
 			}
 		case v.serving() && s.started, !s.dispensable(v, victims):
-			s.pend("node %s leaves when the others are ready", v.Node)
+			s.pend("node %s will be removed when the others are ready", v.Node)
 		default:
 			s.started = s.started || v.serving()
 			s.stop(v, why)
@@ -90,7 +90,7 @@ func (s *shardDecider) stop(m *member, why string) {
 	a := m.Assignment
 	a.Goal = fleet.Stop
 	s.assign(m.Host, a, false, why)
-	s.pend("node %s stops", m.Node)
+	s.pend("stopping node %s", m.Node)
 	s.run = slices.DeleteFunc(s.run, func(o *member) bool { return o == m })
 }
 
@@ -102,7 +102,7 @@ func (s *shardDecider) update(victims []*member) {
 	for _, m := range s.run {
 		if m.outdated != "" && m.class == staying && !slices.Contains(victims, m) {
 			old = append(old, m)
-			s.pend("node %s gets %s", m.Node, m.outdated)
+			s.pend("node %s needs %s", m.Node, m.outdated)
 		}
 	}
 	if s.started || s.mend() {
@@ -177,7 +177,7 @@ func (s *shardDecider) count(victims []*member) {
 				s.block("node %s: %s", m.Node, m.Status.Message)
 			}
 		case m.why != "":
-			s.pend("node %s is to be replaced: %s", m.Node, m.why)
+			s.pend("node %s will be replaced: %s", m.Node, m.why)
 		}
 	}
 	if s.st.Leader == nil {
@@ -198,7 +198,7 @@ func (m *member) fails() string {
 	case st.State == fleet.Failed || st.State == fleet.BackingOff:
 		return st.Message
 	case st.State == fleet.Starting && st.Restarts >= manyRestarts:
-		return "it ends each time that it is started"
+		return "it exits every time it is started"
 	}
 	return ""
 }
@@ -207,11 +207,11 @@ func (m *member) fails() string {
 func (m *member) stateText() string {
 	switch {
 	case !m.alive():
-		return "on host " + m.Host + ", which is not there"
+		return "on host " + m.Host + ", which is unavailable"
 	case m.Status == nil:
-		return "not known to its agent yet"
+		return "not yet known to its agent"
 	case m.Status.Generation < m.Generation:
-		return "to be changed by its agent"
+		return "waiting for its agent to apply a change"
 	case m.Status.State != fleet.Running:
 		return string(m.Status.State)
 	case m.node == nil:
@@ -219,5 +219,5 @@ func (m *member) stateText() string {
 	case m.node.Role == roleLoading:
 		return roleLoading
 	}
-	return "behind the log"
+	return "catching up with the log"
 }

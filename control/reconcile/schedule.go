@@ -104,7 +104,7 @@ func (d *decider) expire(now time.Time) {
 		case i < 2:
 		case d.in.Retention > 0 && !slices.Contains(d.in.Past.Spare, s.Name):
 		case s.Status.Source == spec.System:
-			d.act(DeleteSnapshot{Name: s.Name, Why: "newer ones are there"})
+			d.act(DeleteSnapshot{Name: s.Name, Why: "newer snapshots exist"})
 		case s.Status.Source == spec.Automated && age > retention:
 			d.act(DeleteSnapshot{Name: s.Name, Why: fmt.Sprintf("it is older than %d days", d.in.Cluster.Spec.SnapshotRetentionLimit)})
 		case s.Status.Source == spec.Automated:

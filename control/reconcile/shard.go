@@ -50,7 +50,7 @@ func (s *shardDecider) forget() {
 	s.members = slices.DeleteFunc(s.members, s.forgetStopped)
 	for _, m := range s.members {
 		if m.Goal == fleet.Stop && m.alive() {
-			s.pend("node %s stops", m.Node)
+			s.pend("stopping node %s", m.Node)
 		}
 	}
 }
@@ -140,12 +140,12 @@ func (s *shardDecider) mustMove(m *member) string {
 	case m.host.Draining:
 		return "host " + m.Host + " is draining"
 	case len(c.AvailabilityZones) > 0 && !slices.Contains(c.AvailabilityZones, m.az):
-		return "az " + m.az + " is not among the cluster's"
+		return "az " + m.az + " is not one of the cluster's availability zones"
 	case m.outdated == "":
 		return ""
 	}
 	if why := s.fleet.Fits(m.Host, m.Node, s.request(nil)); why != "" {
-		return m.outdated + ", which host " + m.Host + " does not have room for (" + why + ")"
+		return m.outdated + ", which host " + m.Host + " has no capacity for (" + why + ")"
 	}
 	return ""
 }
@@ -179,7 +179,7 @@ func (s *shardDecider) sole() *member {
 func (s *shardDecider) dethrone() {
 	for _, m := range s.members {
 		if to := s.successors(nil); m.leader && m.Goal == fleet.Stop && len(to) > 0 {
-			s.handover(m, to, "node "+m.Node+" is to stop")
+			s.handover(m, to, "node "+m.Node+" is being stopped")
 		}
 	}
 }
@@ -187,11 +187,11 @@ func (s *shardDecider) dethrone() {
 // handover asks for a hand-over to a member, unless one is under way.
 func (s *shardDecider) handover(from *member, to []*member, why string) {
 	if len(to) == 0 {
-		s.pend("no replica is ready to take shard %d over from %s", s.i, from.Node)
+		s.pend("no replica is ready to take over shard %d from %s", s.i, from.Node)
 		return
 	}
 	epoch := leaderEpoch(s.st.Leader)
-	s.pend("shard %d is handed over by %s", s.i, from.Node)
+	s.pend("failing over shard %d from %s", s.i, from.Node)
 	s.started = true
 	tries := 0
 	if a := s.st.Asked; a != nil && a.Epoch == epoch {

@@ -526,6 +526,7 @@ func seeds(t *testing.T, n int) (out []uint64) {
 // the control plane itself, somebody serves every shard all the time, whatever is
 // changed when.
 func TestPlannedChangesNeverStopServing(t *testing.T) {
+	t.Parallel()
 	for _, seed := range seeds(t, 40) {
 		s := newSim(t, seed, 1+int(seed%3))
 		s.planned = true
@@ -545,6 +546,7 @@ func TestPlannedChangesNeverStopServing(t *testing.T) {
 // TestConvergesAfterFailures: whatever fails, nothing forbidden is decided, and some
 // time after the failures have ended all is as asked.
 func TestConvergesAfterFailures(t *testing.T) {
+	t.Parallel()
 	for _, seed := range seeds(t, 60) {
 		s := newSim(t, seed, 1+int(seed%3))
 		s.faults = true

@@ -20,7 +20,7 @@ func (d *Driver) skipping(ctx context.Context, c *Cluster, s Snapshotter) Snapsh
 	return able.Skipping(func(notes []string) {
 		e := Event{Warning: true, Reason: "DataLeftOut", Message: strings.Join(notes, " ")}
 		if err := d.cfg.Store.AddEvent(ctx, keyCluster+c.Name, e); err != nil {
-			d.log.Warn("data was left out, and no event says so", "cluster", c.Name, "notes", e.Message, "err", err)
+			d.log.Warn("data was skipped, but the event could not be recorded", "cluster", c.Name, "notes", e.Message, "err", err)
 		}
 	})
 }

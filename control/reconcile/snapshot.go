@@ -57,7 +57,7 @@ func DecideSnapshot(in SnapshotInput) SnapshotDecision {
 		case o.Kind == "delete": // ends with the snapshot
 			o.State, o.Text = OpRunning, in.Removing.Progress
 		case in.Snapshot.Deleting:
-			o = o.failed("the snapshot is deleted")
+			o = o.failed("deleting the snapshot")
 		case st.Status == spec.Available:
 			o.State, o.Text = OpDone, ""
 		case st.Status == spec.Failed:
@@ -65,7 +65,7 @@ func DecideSnapshot(in SnapshotInput) SnapshotDecision {
 		default:
 			o.State, o.Text = OpRunning, in.Making.Progress
 			if in.Making.Err != "" && !in.Making.Running {
-				o.Text = "is tried again: " + in.Making.Err
+				o.Text = "retrying: " + in.Making.Err
 			}
 		}
 		if !o.same(before) {
@@ -87,7 +87,7 @@ func (d *SnapshotDecision) create(in SnapshotInput) {
 		*st = made
 	case j.Running:
 	case in.Cluster == nil:
-		st.Status, st.Reason = spec.Failed, "its cluster is deleted"
+		st.Status, st.Reason = spec.Failed, "its cluster was deleted"
 	case j.Permanent, !final && j.Tries >= maxSnapshotTries && (st.Source != spec.Manual || in.Now.Sub(st.CreatedAt) >= manualPatience):
 		// A final one is tried for ever: its cluster cannot go on, nor go, without it.
 		st.Status = spec.Failed

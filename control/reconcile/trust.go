@@ -34,7 +34,7 @@ type Authority struct {
 // RetireAuthority ends the trust in an authority of which no certificate is in use any more.
 type RetireAuthority struct{}
 
-func (RetireAuthority) String() string { return "the earlier authority leaves ca_certificate" }
+func (RetireAuthority) String() string { return "removing the previous CA from ca_certificate" }
 func (RetireAuthority) reason() string { return "RetireAuthority" }
 
 func (t Trust) signer() *x509.Certificate {
@@ -141,13 +141,13 @@ func (d *decider) authority() {
 		return
 	}
 	if a.Generation != int64(d.in.Cluster.Spec.CAGeneration) {
-		d.pend("a new authority is made")
+		d.pend("creating a new CA")
 	}
 	if !a.HandOver.IsZero() {
 		d.wake(a.HandOver.Sub(d.in.Now))
 		if a.Bundle != d.in.Cluster.Status.CACertificate {
 			d.events = append(d.events, Event{Warning: true, Reason: "NewAuthority",
-				Message: "ca_certificate holds a new authority: give it to all clients before " + a.HandOver.UTC().Format(time.RFC3339)})
+				Message: "ca_certificate contains a new CA: distribute it to all clients before " + a.HandOver.UTC().Format(time.RFC3339)})
 		}
 	}
 	if own := d.ownEndpoint(); !a.Retiring || own != nil && !signedBy(own.TLS, a.Signer) {

@@ -60,7 +60,7 @@ func (r *Relay) Run(ctx context.Context) {
 		if ctx.Err() != nil {
 			return
 		}
-		r.log.Error("endpoints cannot be read, they stay as they are", "err", err)
+		r.log.Error("cannot read endpoints; leaving them unchanged", "err", err)
 		if backoff.Sleep(ctx, unreadRetry) != nil {
 			return
 		}
@@ -94,7 +94,7 @@ func cluster(e fleet.Endpoint) endpoint.Cluster {
 // Healthy is nil when it is known which endpoints there are.
 func (r *Relay) Healthy() error {
 	if !r.informed.Load() {
-		return errors.New("it is not known yet which clusters there are")
+		return errors.New("the list of clusters has not been read yet")
 	}
 	return nil
 }

@@ -29,17 +29,17 @@ var (
 // each command exists is known to the node's own parser, which the API asks as well.
 func CheckAccessString(text string) error {
 	if len(text) > maxAccessString {
-		return fmt.Errorf("may have at most %d bytes, not %d", maxAccessString, len(text))
+		return fmt.Errorf("must not exceed %d bytes, but has %d", maxAccessString, len(text))
 	}
 	rules := strings.Fields(text)
 	if len(rules) == 0 {
-		return errors.New(`must be given, such as "on ~app:* +@read"`)
+		return errors.New(`is required, such as "on ~app:* +@read"`)
 	}
 	var inSelector bool
 	for _, rule := range rules {
 		if strings.HasPrefix(rule, "(") {
 			if inSelector {
-				return fmt.Errorf("%q begins a selector inside of another", rule)
+				return fmt.Errorf("%q opens a selector inside another selector", rule)
 			}
 			inSelector, rule = true, rule[1:]
 		}
@@ -55,7 +55,7 @@ func CheckAccessString(text string) error {
 		inSelector = inSelector && !ends
 	}
 	if inSelector {
-		return errors.New("a selector that begins with ( does not end with )")
+		return errors.New("a selector opened with ( is not closed with )")
 	}
 	return nil
 }
@@ -65,19 +65,19 @@ func checkRule(rule string, inSelector bool) error {
 	switch {
 	case strings.ContainsRune("><#!", rune(rule[0])) || lower == "nopass" || lower == "resetpass":
 		// Not the rule itself: it may be a password.
-		return errors.New("must not have passwords (>, <, #, !, nopass, resetpass): they are the user's passwords and authentication")
+		return errors.New("must not have passwords (>, <, #, !, nopass, resetpass): use the user's passwords and authentication fields")
 	case lower == "reset":
-		return errors.New("must not have \"reset\": the access string is always applied to a new user")
+		return errors.New("must not contain \"reset\": the access string is always applied to a new user")
 	case slices.Contains(plainRules, lower):
 		if inSelector && (lower == "on" || lower == "off" || lower == "clearselectors" || strings.HasSuffix(lower, "payload")) {
-			return fmt.Errorf("%q cannot be in a selector", rule)
+			return fmt.Errorf("%q is not allowed in a selector", rule)
 		}
 		return nil
 	case rule[0] == '~', rule[0] == '&', keyForm.MatchString(rule):
 		return nil
 	case strings.HasPrefix(lower, "+@"), strings.HasPrefix(lower, "-@"):
 		if !slices.Contains(categories, lower[2:]) {
-			return fmt.Errorf("%q: there is no such category; they are %s", rule, strings.Join(categories, ", "))
+			return fmt.Errorf("%q: no such category; valid categories are %s", rule, strings.Join(categories, ", "))
 		}
 		return nil
 	case rule[0] == '+' || rule[0] == '-':

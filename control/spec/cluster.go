@@ -59,10 +59,10 @@ func (c *Cluster) Validate() Problems {
 	}
 	c.validateSize(&p)
 	if c.Port != 0 && (c.Port < 1024 || c.Port > 65535) {
-		p.add("port", "must be between 1024 and 65535, or 0 for any that the hosts have free, not %d", c.Port)
+		p.add("port", "must be between 1024 and 65535, or 0 for any free port, not %d", c.Port)
 	}
 	if c.ACLName == "" {
-		p.add("acl_name", "must be given: the name of an ACL, or %q to let everybody in without a password", OpenAccess)
+		p.add("acl_name", "is required: the name of an ACL, or %q to allow all clients without a password", OpenAccess)
 	} else {
 		p.check("acl_name", CheckName(c.ACLName))
 	}
@@ -71,7 +71,7 @@ func (c *Cluster) Validate() Problems {
 	c.validateSource(&p)
 	c.validateKeys(&p)
 	if len(c.AvailabilityZones) > maxZones {
-		p.add("availability_zones", "there may be at most %d, not %d", maxZones, len(c.AvailabilityZones))
+		p.add("availability_zones", "must have at most %d entries, not %d", maxZones, len(c.AvailabilityZones))
 	}
 	for i, az := range c.AvailabilityZones {
 		if !zoneForm.MatchString(az) {
@@ -88,17 +88,17 @@ func (c *Cluster) validateSize(p *Problems) {
 	case c.NumShards < 1:
 		p.add("num_shards", "must be 1, not %d", c.NumShards)
 	case c.NumShards > 1:
-		p.add("num_shards", "cluster mode does not exist yet: it must be 1, not %d", c.NumShards)
+		p.add("num_shards", "cluster mode is not supported yet: must be 1, not %d", c.NumShards)
 	}
 	if c.ClusterMode != ModeDisabled {
-		p.add("cluster_mode", "cluster mode does not exist yet: it must be %q, not %q", ModeDisabled, c.ClusterMode)
+		p.add("cluster_mode", "cluster mode is not supported yet: must be %q, not %q", ModeDisabled, c.ClusterMode)
 	}
 	if c.NumReplicasPerShard < 0 || c.NumReplicasPerShard > MaxReplicas {
 		p.add("num_replicas_per_shard", "must be between 0 and %d, not %d", MaxReplicas, c.NumReplicasPerShard)
 	}
 	switch {
 	case c.NodeMemory == 0:
-		p.add("node_memory", "must be given: what each node may use in all, such as 2GiB")
+		p.add("node_memory", "is required: the total memory of each node, such as 2GiB")
 	case c.NodeMemory < MinNodeMemory || c.NodeMemory > maxNodeMemory:
 		p.add("node_memory", "must be between 64MiB and 24TiB, not %s", c.NodeMemory)
 	}
@@ -106,14 +106,14 @@ func (c *Cluster) validateSize(p *Problems) {
 
 func (c *Cluster) validateWindows(p *Problems) {
 	if c.SnapshotRetentionLimit < 0 || c.SnapshotRetentionLimit > maxRetention {
-		p.add("snapshot_retention_limit", "must be between 0 (no snapshots by themselves) and %d days, not %d", maxRetention, c.SnapshotRetentionLimit)
+		p.add("snapshot_retention_limit", "must be between 0 (no automatic snapshots) and %d days, not %d", maxRetention, c.SnapshotRetentionLimit)
 	}
 	maintenance, err1 := ParseWeeklyWindow(c.MaintenanceWindow)
 	p.check("maintenance_window", err1)
 	snapshots, err2 := ParseDailyWindow(c.SnapshotWindow)
 	p.check("snapshot_window", err2)
 	if err1 == nil && err2 == nil && maintenance.Overlaps(snapshots) {
-		p.add("snapshot_window", "must not overlap the maintenance window, %s: give %s another time of the day",
+		p.add("snapshot_window", "must not overlap the maintenance window, %s: choose another time of day for %s",
 			c.MaintenanceWindow, c.SnapshotWindow)
 	}
 }
@@ -121,13 +121,13 @@ func (c *Cluster) validateWindows(p *Problems) {
 func (c *Cluster) validateSource(p *Problems) {
 	c.validateRestore(p)
 	if c.SnapshotName != "" && len(c.SnapshotURIs) > 0 {
-		p.add("snapshot_uris", "a cluster begins with snapshot_name or with snapshot_uris, not with both")
+		p.add("snapshot_uris", "set either snapshot_name or snapshot_uris, not both")
 	}
 	if c.SnapshotName != "" {
 		p.check("snapshot_name", CheckSnapshotName(c.SnapshotName))
 	}
 	if len(c.SnapshotURIs) > maxURIs {
-		p.add("snapshot_uris", "there may be at most %d, not %d", maxURIs, len(c.SnapshotURIs))
+		p.add("snapshot_uris", "must have at most %d entries, not %d", maxURIs, len(c.SnapshotURIs))
 	}
 	for i, uri := range c.SnapshotURIs {
 		u, err := url.Parse(uri)
@@ -157,12 +157,12 @@ func (c *Cluster) CheckChange(next *Cluster) Problems {
 		"restore_at_seq": c.RestoreAtSeq != next.RestoreAtSeq,
 	} {
 		if changed {
-			p.add(path, "cannot be changed in place: make another cluster, from a snapshot of this one, and delete this one")
+			p.add(path, "cannot be changed in place: create a new cluster from a snapshot of this one, then delete this one")
 		}
 	}
 	slices.SortFunc(p, func(a, b Problem) int { return strings.Compare(a.Path, b.Path) })
 	if from := c.EngineVersion; from != "" && next.EngineVersion == "" {
-		p.add("engine_version", "cannot be taken away: leave it at %s or give a newer one", from)
+		p.add("engine_version", "cannot be removed: keep %s or specify a newer version", from)
 	}
 	c.checkKeyChange(&p, next)
 	return p
@@ -174,7 +174,7 @@ func (c *Cluster) CheckChange(next *Cluster) Problems {
 func CheckEngineFloor(floor, next string) Problems {
 	var p Problems
 	if floor != "" && CheckEngineVersion(next) == nil && CompareEngines(next, floor) < 0 {
-		p.add("engine_version", "cannot go back from %s to %s: an older engine may not read what the newer one wrote", floor, next)
+		p.add("engine_version", "cannot be downgraded from %s to %s: an older engine may not be able to read what the newer one wrote", floor, next)
 	}
 	return p
 }

@@ -25,7 +25,7 @@ func (a *ACL) Validate() Problems {
 	var p Problems
 	p.check("name", CheckName(a.Name))
 	if len(a.UserNames) > maxMembers {
-		p.add("user_names", "there may be at most %d, not %d", maxMembers, len(a.UserNames))
+		p.add("user_names", "must have at most %d entries, not %d", maxMembers, len(a.UserNames))
 	}
 	for i, u := range a.UserNames {
 		p.check(fmt.Sprintf("user_names[%d]", i), CheckName(u))
@@ -64,7 +64,7 @@ func (g *ParameterGroup) Validate() Problems {
 func (g *ParameterGroup) CheckChange(next *ParameterGroup) Problems {
 	p := sameName(g.Name, next.Name)
 	if g.Family != next.Family {
-		p.add("family", "cannot be changed: make another parameter group")
+		p.add("family", "cannot be changed: create another parameter group")
 	}
 	return p
 }
@@ -72,7 +72,7 @@ func (g *ParameterGroup) CheckChange(next *ParameterGroup) Problems {
 func sameName(was, is string) Problems {
 	var p Problems
 	if was != is {
-		p.add("name", "cannot be changed: make another one")
+		p.add("name", "cannot be changed: create a new resource")
 	}
 	return p
 }

@@ -26,7 +26,7 @@ func CheckImportSources(urls []string) Problems {
 	for i, text := range urls {
 		err := checkImportURL(text)
 		if err == nil && slices.Contains(urls[:i], text) {
-			err = errors.New("is there twice")
+			err = errors.New("is listed twice")
 		}
 		p.check(fmt.Sprintf("sources[%d]", i), err)
 	}
@@ -39,7 +39,7 @@ func checkImportURL(text string) error {
 		return errors.New("must be redis://[user@]host[:port], or rediss:// for TLS")
 	}
 	if _, has := u.User.Password(); has {
-		return errors.New("must not hold the password, since sources are shown: give that by itself")
+		return errors.New("must not contain the password, because sources are displayed: pass it separately")
 	}
 	if u.Path != "" && u.Path != "/" || u.RawQuery != "" || u.Fragment != "" {
 		return errors.New("must end with the host or port: all databases are imported")
@@ -54,7 +54,7 @@ func checkImportURL(text string) error {
 }
 
 // ErrImportAddress: the control plane does not connect there, whoever asks.
-var ErrImportAddress = errors.New("the control plane does not connect to link-local, multicast or unspecified addresses: name the server's own")
+var ErrImportAddress = errors.New("the control plane does not connect to link-local, multicast or unspecified addresses: use the server's own address")
 
 // cloudLocal are where clouds serve a machine its credentials, beside the link-local ranges.
 var cloudLocal = []netip.Prefix{

@@ -23,9 +23,9 @@ func CheckKMSKey(key string) error {
 	file, isFile := strings.CutPrefix(key, keyFilePrefix)
 	switch {
 	case len(key) > maxKeyName:
-		return fmt.Errorf("may have at most %d bytes, not %d", maxKeyName, len(key))
+		return fmt.Errorf("must not exceed %d bytes, but has %d", maxKeyName, len(key))
 	case isFile && (!path.IsAbs(file) || strings.ContainsAny(file, `,"`) || !printable.Is(file)):
-		return fmt.Errorf("must have an absolute path without commas and quotes after file:, unlike %q", key)
+		return fmt.Errorf("must have an absolute path without commas or quotes after file:, not %q", key)
 	case !isFile && !keyARNForm.MatchString(key):
 		return fmt.Errorf("must be the ARN of a key (arn:aws:kms:REGION:ACCOUNT:key/ID, no alias) or file:PATH, not %q", key)
 	}
@@ -44,20 +44,20 @@ func (c *Cluster) validateKeys(p *Problems) {
 	if c.KMSKeyARN != "" {
 		p.check("kms_key_arn", CheckKMSKey(c.KMSKeyARN))
 	} else if c.EncryptSnapshots {
-		p.add("encrypt_snapshots", "needs a key: give kms_key_arn")
+		p.add("encrypt_snapshots", "requires a key: set kms_key_arn")
 	}
 	if c.CAGeneration < 0 || c.CAGeneration > maxCAGeneration {
 		p.add("ca_generation", "must be between 0 and %d, not %d", maxCAGeneration, c.CAGeneration)
 	} else if c.CAGeneration > 0 && !c.TLSEnabled {
-		p.add("ca_generation", "a cluster without TLS has no certificate authority to replace")
+		p.add("ca_generation", "a cluster without TLS has no certificate authority to rotate")
 	}
 }
 
 func (c *Cluster) checkKeyChange(p *Problems, next *Cluster) {
 	if c.KMSKeyARN != "" && next.KMSKeyARN == "" {
-		p.add("kms_key_arn", "cannot be taken away, the log is encrypted: leave it at %s or give another key", c.KMSKeyARN)
+		p.add("kms_key_arn", "cannot be removed because the log is encrypted: keep %s or specify another key", c.KMSKeyARN)
 	}
 	if next.CAGeneration < c.CAGeneration {
-		p.add("ca_generation", "cannot go back from %d to %d: raise it to have the authority replaced once more", c.CAGeneration, next.CAGeneration)
+		p.add("ca_generation", "cannot decrease from %d to %d: increase it to rotate the certificate authority again", c.CAGeneration, next.CAGeneration)
 	}
 }

@@ -56,13 +56,13 @@ var idleParameters = func() map[string]idleParameter {
 		"active-defrag-max-scan-fields", "active-defrag-threshold-lower", "active-defrag-threshold-upper")
 	add(fixedPrefixes["lazyfree-lazy-"], yesNo, "lazyfree-lazy-eviction", "lazyfree-lazy-expire", "lazyfree-lazy-server-del",
 		"lazyfree-lazy-user-del", "lazyfree-lazy-user-flush")
-	add("tables grow a bucket at a time", yesNo, "activerehashing")
-	add("nodes choose the pace of expiry", integer(1, 10), "active-expire-effort")
+	add("hash tables grow one bucket at a time", yesNo, "activerehashing")
+	add("nodes pace key expiry automatically", integer(1, 10), "active-expire-effort")
 	add(fixed["acllog-max-len"], count, "acllog-max-len")
-	add("users have the channels that their access strings name",
+	add("channel permissions come only from access strings",
 		only("resetchannels", "add &* to the access strings of users who need all channels"), "acl-pubsub-default")
-	add("there is no vector search", only("no", "there is no vector search, so keep what needs FT.* commands in MemoryDB"), "search-enabled")
-	add("there is no vector search", count, "search-query-timeout-ms")
+	add("vector search is not supported", only("no", "vector search is not supported, so keep workloads that need FT.* commands in MemoryDB"), "search-enabled")
+	add("vector search is not supported", count, "search-query-timeout-ms")
 	return m
 }()
 
@@ -86,7 +86,7 @@ func (g *ParameterGroup) checkParameter(name string) error {
 		return idle.check(value)
 	case !isOutputPart(name):
 	case whole:
-		return errors.New("is a part of " + outputLimit + ": give one of the two")
+		return errors.New("is part of " + outputLimit + ": set only one of the two")
 	case strings.HasSuffix(name, "-seconds"):
 		return integer(0, math.MaxInt32)(value)
 	default:

@@ -18,17 +18,17 @@ const maxName = 40
 func CheckName(name string) error {
 	switch {
 	case name == "":
-		return errors.New("must be given")
+		return errors.New("is required")
 	case len(name) > maxName:
 		return fmt.Errorf("must have at most %d characters, not %d", maxName, len(name))
 	case name[0] < 'a' || name[0] > 'z':
-		return fmt.Errorf("must begin with a lowercase letter, unlike %q", name)
+		return fmt.Errorf("must begin with a lowercase letter, not %q", name)
 	case strings.HasSuffix(name, "-") || strings.Contains(name, "--"):
-		return fmt.Errorf("must not end with a hyphen or have two in a row, unlike %q", name)
+		return fmt.Errorf("must not end with a hyphen or contain two in a row, as %q does", name)
 	}
 	for _, r := range name {
 		if (r < 'a' || r > 'z') && (r < '0' || r > '9') && r != '-' {
-			return fmt.Errorf("may have lowercase letters, digits and hyphens only: %q has %q", name, r)
+			return fmt.Errorf("may contain only lowercase letters, digits and hyphens: %q has %q", name, r)
 		}
 	}
 	return nil
@@ -56,7 +56,7 @@ const (
 
 func checkTags(p *Problems, tags map[string]string) {
 	if len(tags) > maxTags {
-		p.add("tags", "there may be at most %d, not %d", maxTags, len(tags))
+		p.add("tags", "must have at most %d entries, not %d", maxTags, len(tags))
 	}
 	for _, k := range slices.Sorted(maps.Keys(tags)) {
 		path := "tags." + k
@@ -113,7 +113,7 @@ func sortedSet(list *[]string) {
 func checkUnique(p *Problems, path string, list []string) {
 	for i := 1; i < len(list); i++ {
 		if list[i] == list[i-1] {
-			p.add(fmt.Sprintf("%s[%d]", path, i), "%q is in the list twice", list[i])
+			p.add(fmt.Sprintf("%s[%d]", path, i), "%q is listed twice", list[i])
 		}
 	}
 }

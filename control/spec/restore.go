@@ -47,20 +47,20 @@ func (c *Cluster) ValidateSource() Problems {
 func (c *Cluster) validateRestore(p *Problems) {
 	switch {
 	case c.RestoreFrom == "" && (c.RestoreAt != "" || c.RestoreAtSeq != 0):
-		p.add("restore_from", "must be given with a moment: the cluster whose past this one begins with")
+		p.add("restore_from", "is required with restore_at or restore_at_seq: the cluster to restore from")
 	case c.RestoreFrom == "":
 	case c.RestoreFrom == c.Name:
-		p.add("restore_from", "a cluster is restored into a new one: give that another name")
+		p.add("restore_from", "a restore creates a new cluster: give it a different name")
 	case c.SnapshotName != "" || len(c.SnapshotURIs) > 0:
-		p.add("restore_from", "a cluster begins with another one's past or with a snapshot, not with both")
+		p.add("restore_from", "restore either from another cluster or from a snapshot, not both")
 	default:
 		p.check("restore_from", CheckName(c.RestoreFrom))
 	}
 	_, err := c.RestoreTime(time.Unix(0, 0))
 	p.check("restore_at", err)
 	if c.RestoreAtSeq < 0 {
-		p.add("restore_at_seq", "must be the number of an entry of the log, not %d", c.RestoreAtSeq)
+		p.add("restore_at_seq", "must be the sequence number of a log entry, not %d", c.RestoreAtSeq)
 	} else if c.RestoreAtSeq > 0 && c.RestoreAt != "" {
-		p.add("restore_at_seq", "give a time or an entry, not both")
+		p.add("restore_at_seq", "specify either a time or a sequence number, not both")
 	}
 }

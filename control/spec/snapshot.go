@@ -24,7 +24,7 @@ func (s *Snapshot) CheckChange(next *Snapshot) Problems {
 		p.add("name", "cannot be changed")
 	}
 	if s.ClusterName != next.ClusterName {
-		p.add("cluster_name", "cannot be changed: a snapshot is of one cluster")
+		p.add("cluster_name", "cannot be changed: a snapshot belongs to one cluster")
 	}
 	return p
 }

@@ -153,11 +153,11 @@ type UnreadRules struct {
 
 // String says it to a person.
 func (u UnreadRules) String() string {
-	effect := "the user cannot log in there"
+	effect := "the user cannot log in to that node"
 	if u.Kept {
-		effect = "the user has its earlier rules there"
+		effect = "that node still applies the user's previous rules"
 	}
-	return fmt.Sprintf("node %s cannot read the access string (%s): %s", u.Node, u.Reason, effect)
+	return fmt.Sprintf("node %s cannot parse the access string (%s): %s", u.Node, u.Reason, effect)
 }
 
 // SetStatus is the status of an ACL or a ParameterGroup, by the same rule. What of a

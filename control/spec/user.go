@@ -39,15 +39,15 @@ func (u *User) Validate() Problems {
 	case u.Authentication != ByPassword && u.Authentication != NoPassword:
 		p.add("authentication", "must be %q or %q, not %q", ByPassword, NoPassword, u.Authentication)
 	case u.Authentication == NoPassword && n > 0:
-		p.add("passwords", "must not be given when authentication is %q", NoPassword)
+		p.add("passwords", "must not be set when authentication is %q", NoPassword)
 	case u.Authentication == ByPassword && n == 0:
-		p.add("passwords", "one or two must be given, or authentication %q", NoPassword)
+		p.add("passwords", "one or two are required, unless authentication is %q", NoPassword)
 	case n > MaxPasswords:
-		p.add("passwords", "there may be at most %d, not %d", MaxPasswords, n)
+		p.add("passwords", "must have at most %d entries, not %d", MaxPasswords, n)
 	}
 	for i, h := range u.PasswordHashes {
 		if !hashForm.MatchString(h) {
-			p.add(fmt.Sprintf("password_hashes[%d]", i), "must be SHA-256 in hex")
+			p.add(fmt.Sprintf("password_hashes[%d]", i), "must be a SHA-256 hash in hex")
 		}
 		if i > 0 && h == u.PasswordHashes[0] {
 			p.add(fmt.Sprintf("passwords[%d]", i), "is the same as the first")
@@ -74,7 +74,7 @@ func CheckPassword(password string) error {
 	}
 	for _, r := range password {
 		if r < ' ' || r == 0x7f {
-			return fmt.Errorf("must not have control characters")
+			return fmt.Errorf("must not contain control characters")
 		}
 	}
 	return nil

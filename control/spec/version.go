@@ -21,7 +21,7 @@ func CheckEngineVersion(v string) error {
 		return nil
 	}
 	if IsMemoryDBVersion(v) {
-		return fmt.Errorf("must be a version such as 1.4.0, not %q, which is one of MemoryDB's: leave it out to get the newest", v)
+		return fmt.Errorf("must be a version such as 1.4.0, not %q, which is a MemoryDB version: omit it to get the newest", v)
 	}
 	return fmt.Errorf("must be a version such as 1.4.0, not %q", v)
 }

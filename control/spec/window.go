@@ -24,11 +24,11 @@ type WeeklyWindow struct{ Start, Length time.Duration } // Start since Sunday 00
 func ParseDailyWindow(text string) (DailyWindow, error) {
 	from, to, err := parseSpan(text, parseClock)
 	if err != nil {
-		return DailyWindow{}, fmt.Errorf("must be two times of the day in UTC such as 05:00-09:00, not %q", text)
+		return DailyWindow{}, fmt.Errorf("must be a UTC time range such as 05:00-09:00, not %q", text)
 	}
 	w := DailyWindow{Start: from, Length: (to - from + day) % day}
 	if w.Length < minWindow {
-		return DailyWindow{}, fmt.Errorf("must last 60 minutes at least, %q lasts %d", text, int(w.Length.Minutes()))
+		return DailyWindow{}, fmt.Errorf("must last at least 60 minutes, but %q lasts %d", text, int(w.Length.Minutes()))
 	}
 	return w, nil
 }
@@ -37,14 +37,14 @@ func ParseDailyWindow(text string) (DailyWindow, error) {
 func ParseWeeklyWindow(text string) (WeeklyWindow, error) {
 	from, to, err := parseSpan(text, parseDayClock)
 	if err != nil {
-		return WeeklyWindow{}, fmt.Errorf("must be two times of the week in UTC such as sun:23:00-mon:01:30, not %q", text)
+		return WeeklyWindow{}, fmt.Errorf("must be a weekly UTC time range such as sun:23:00-mon:01:30, not %q", text)
 	}
 	w := WeeklyWindow{Start: from, Length: (to - from + week) % week}
 	switch {
 	case w.Length < minWindow:
-		return WeeklyWindow{}, fmt.Errorf("must last 60 minutes at least, %q lasts %d", text, int(w.Length.Minutes()))
+		return WeeklyWindow{}, fmt.Errorf("must last at least 60 minutes, but %q lasts %d", text, int(w.Length.Minutes()))
 	case w.Length > day:
-		return WeeklyWindow{}, fmt.Errorf("must last 24 hours at most, %q lasts %v", text, w.Length)
+		return WeeklyWindow{}, fmt.Errorf("must last at most 24 hours, but %q lasts %v", text, w.Length)
 	}
 	return w, nil
 }

@@ -281,7 +281,7 @@ func (s *Store) finalSnapshot(ctx context.Context, by, cluster, name string) ([]
 	if err == nil && old.Deleting == nil && old.Spec.ClusterName == cluster && hasFailed(old.Status) {
 		unused = unchanged(s.Snapshots.key(name), mod)
 	} else if err == nil {
-		problems = append(problems, spec.Problem{Path: "name", Message: fmt.Sprintf("there is a snapshot %s already: give another name", name)})
+		problems = append(problems, spec.Problem{Path: "name", Message: fmt.Sprintf("snapshot %s already exists: choose another name", name)})
 	} else if !isNotFound(err) {
 		return nil, nil, err
 	}

@@ -40,7 +40,7 @@ func (v *changesView) Sync(ctx context.Context) (int64, error) {
 	resp, err := v.etcd.Get(ctx, root, clientv3.WithPrefix(), clientv3.WithKeysOnly(), clientv3.WithLimit(1),
 		clientv3.WithSort(clientv3.SortByModRevision, clientv3.SortDescend))
 	if err != nil {
-		return 0, fmt.Errorf("look for changes: %w", err)
+		return 0, fmt.Errorf("watch for changes: %w", err)
 	}
 	now := state{keys: resp.Count}
 	if len(resp.Kvs) > 0 {

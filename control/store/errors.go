@@ -9,12 +9,12 @@ import (
 // Why something is refused.
 var (
 	ErrNotFound = errors.New("not found")
-	ErrExists   = errors.New("exists already")
-	ErrBuiltIn  = errors.New("is there always, as it is, and cannot be changed or deleted")
+	ErrExists   = errors.New("already exists")
+	ErrBuiltIn  = errors.New("is built in and cannot be changed or deleted")
 	// ErrFenced: another process has been elected meanwhile.
 	ErrFenced = errors.New("another control plane has been elected")
 	// ErrBusy: others changed the same thing each time that it was tried.
-	ErrBusy = errors.New("others are changing the same thing, try again")
+	ErrBusy = errors.New("conflict with concurrent changes, try again")
 )
 
 // VersionError says that a resource has been changed since it was read.
@@ -24,7 +24,7 @@ type VersionError struct {
 }
 
 func (e *VersionError) Error() string {
-	return fmt.Sprintf("%s has been changed meanwhile: it is at version %d", e.Resource, e.Version)
+	return fmt.Sprintf("%s was modified concurrently: it is now at version %d", e.Resource, e.Version)
 }
 
 // InUseError says who refers to what should be deleted.

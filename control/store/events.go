@@ -23,7 +23,7 @@ func (e *Events) Add(ctx context.Context, event wire.Event) error {
 	event.ID, event.Time = newID(), e.s.time()
 	op := put(e.key(event.ID), event)
 	if _, err := e.s.etcd.Do(ctx, op); err != nil {
-		return fmt.Errorf("note an event of %s: %w", event.Resource, err)
+		return fmt.Errorf("record an event for %s: %w", event.Resource, err)
 	}
 	e.trim(ctx)
 	return nil
@@ -33,7 +33,7 @@ func (e *Events) Add(ctx context.Context, event wire.Event) error {
 func (e *Events) Note(ctx context.Context, f Fence, event wire.Event) error {
 	event.ID, event.Time = newID(), e.s.time()
 	if _, err := e.s.fenced(ctx, f, nil, put(e.key(event.ID), event)); err != nil {
-		return fmt.Errorf("note an event of %s: %w", event.Resource, err)
+		return fmt.Errorf("record an event for %s: %w", event.Resource, err)
 	}
 	e.trim(ctx)
 	return nil
@@ -64,6 +64,6 @@ var reasons = map[wire.OpKind]string{
 func (e *Events) of(op *wire.Operation) wire.Event {
 	return wire.Event{
 		ID: newID(), Time: op.Started, Resource: op.Resource, Type: wire.Normal, Reason: reasons[op.Kind],
-		Message: fmt.Sprintf("%s asked for %s, version %d, operation %s", op.By, op.Kind, op.Version, op.ID),
+		Message: fmt.Sprintf("%s requested %s, version %d, operation %s", op.By, op.Kind, op.Version, op.ID),
 	}
 }

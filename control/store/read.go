@@ -148,7 +148,7 @@ func (t *target[S]) checkRefs(refs []reference) ([]clientv3.Cmp, spec.Problems) 
 		key := root + r.kind + "/" + r.name
 		kv := t.refs[key]
 		if kv == nil {
-			problems = append(problems, spec.Problem{Path: r.path, Message: fmt.Sprintf("there is no %s: make it first", r.kind+"/"+r.name)})
+			problems = append(problems, spec.Problem{Path: r.path, Message: fmt.Sprintf("there is no %s: create it first", r.kind+"/"+r.name)})
 			continue
 		}
 		var brief struct {

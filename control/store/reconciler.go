@@ -41,7 +41,7 @@ func (c *Collection[S]) Remove(ctx context.Context, f Fence, name string) error 
 			return false, err
 		}
 		if r.Deleting == nil {
-			return false, fmt.Errorf("remove %s: nobody asked for that", c.ref(name))
+			return false, fmt.Errorf("remove %s: its deletion was not requested", c.ref(name))
 		}
 		// The ones before it first: what is left of them after a crash here is found again.
 		open, err := c.s.Operations.open(ctx, c.ref(name))
@@ -53,7 +53,7 @@ func (c *Collection[S]) Remove(ctx context.Context, f Fence, name string) error 
 			if op.ID == r.Deleting.Operation {
 				op.end(c.s.time(), "")
 				ops = append(ops, put(c.s.Operations.key(op.ID), op.Operation))
-			} else if err := c.s.Operations.Finish(ctx, f, op.ID, c.ref(name)+" was deleted before this was carried out"); err != nil {
+			} else if err := c.s.Operations.Finish(ctx, f, op.ID, c.ref(name)+" was deleted before this operation completed"); err != nil {
 				return false, err
 			}
 		}

@@ -72,7 +72,7 @@ func (s *Store) seed(ctx context.Context) error {
 	} {
 		_, err := s.etcd.Txn(ctx).If(absent(key)).Then(put(key, v)).Commit()
 		if err != nil {
-			return fmt.Errorf("make %s: %w", key, err)
+			return fmt.Errorf("create %s: %w", key, err)
 		}
 	}
 	return nil

@@ -114,17 +114,17 @@ func (id *identity) check(before []identity) error {
 	_, twoSubjects := id.Claims["sub"]
 	switch u, err := url.Parse(id.Issuer); {
 	case err != nil || u.Scheme != "https" || u.Host == "":
-		return fmt.Errorf("issuer must be a URL with https, as the claim iss has it, not %q", id.Issuer)
+		return fmt.Errorf("issuer must be an https URL that equals the iss claim, not %q", id.Issuer)
 	case id.Audience == "":
-		return errors.New("audience must be given, or tokens that were meant for other services would be let in")
+		return errors.New("audience is required; without it, tokens issued for other services would be accepted")
 	case id.Subject == "" || twoSubjects:
-		return errors.New("subject must be given, and not as sub under claims")
+		return errors.New("subject is required, and must not be given as sub under claims")
 	case strings.Trim(asked, "*") == "":
-		return errors.New("this lets in everybody whom the issuer knows: give a narrower subject, or claims")
+		return errors.New("this would accept every token from the issuer: specify a narrower subject, or claims")
 	case slices.ContainsFunc(before, func(o identity) bool { return o.Name == id.Name }):
-		return fmt.Errorf("the name %s is there twice", id.Name)
+		return fmt.Errorf("the name %s is used twice", id.Name)
 	case slices.ContainsFunc(before, func(o identity) bool { return o.Issuer == id.Issuer && o.CAFile != id.CAFile }):
-		return errors.New("identities of one issuer must have the same ca_file")
+		return errors.New("identities with the same issuer must have the same ca_file")
 	}
 	return checkRights(id.Role, id.Clusters.Scope).Err()
 }
@@ -156,7 +156,7 @@ func (ids *Identities) Authenticate(ctx context.Context, text string) (*wire.Tok
 			}, nil
 		}
 	}
-	return nil, &InvalidError{fmt.Sprintf("no identity in the control plane's --oidc-file fits the subject %q with the audience %q and its other claims", t.Subject, t.Audience)}
+	return nil, &InvalidError{fmt.Sprintf("no identity in the control plane's --oidc-file matches the subject %q with the audience %q and its other claims", t.Subject, t.Audience)}
 }
 
 // fits reports whether each claim that is asked for is as wanted; of a list, one element.

@@ -122,8 +122,8 @@ func TestIdentitiesThatAreRefused(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, k := range [][3]string{
-		{"https", "http", "with https"}, {"audience: a", "", "audience must"}, {"subject: s", "", "subject must"},
-		{"subject: s", `subject: "*"`, "everybody"}, {"read", "root", "role"}, {"read", "admin", "cannot limit"},
+		{"https", "http", "https URL"}, {"audience: a", "", "audience is required"}, {"subject: s", "", "subject is required"},
+		{"subject: s", `subject: "*"`, "every token"}, {"read", "root", "role"}, {"read", "admin", "cannot limit"},
 		{"[shop]", "[]", "must name"}, {"[shop]", "", "must name"}, {"clusters", "cluster", "unknown field"},
 	} {
 		if _, err := parseIdentities([]byte(strings.Replace(oneIdentity, k[0], k[1], 1))); err == nil || !strings.Contains(err.Error(), k[2]) {

@@ -19,7 +19,7 @@ import (
 )
 
 // ErrIssuerAway: an ID token cannot be judged now.
-var ErrIssuerAway = errors.New("the keys of the token's issuer cannot be read now")
+var ErrIssuerAway = errors.New("the signing keys of the token's issuer cannot be fetched right now")
 
 const (
 	// keysFor is how long an issuer's keys are believed: one that it withdraws ends within that.
@@ -68,7 +68,7 @@ func newIssuer(url, caFile string) (*issuer, error) {
 		}
 		t.TLSClientConfig = &tls.Config{MinVersion: tls.VersionTLS12, RootCAs: x509.NewCertPool()}
 		if !t.TLSClientConfig.RootCAs.AppendCertsFromPEM(pem) {
-			return nil, fmt.Errorf("ca_file: %s has no certificate in PEM", caFile)
+			return nil, fmt.Errorf("ca_file: %s contains no PEM certificate", caFile)
 		}
 	}
 	return &issuer{
@@ -83,7 +83,7 @@ type onlyTLS struct{ next http.RoundTripper }
 // RoundTrip implements http.RoundTripper.
 func (o onlyTLS) RoundTrip(r *http.Request) (*http.Response, error) {
 	if r.URL.Scheme != "https" {
-		return nil, errors.New("keys are taken over https only")
+		return nil, errors.New("keys are fetched only over https")
 	}
 	return o.next.RoundTrip(r)
 }
@@ -93,7 +93,7 @@ func (i *issuer) verify(ctx context.Context, text string) (*oidc.IDToken, error)
 	case i.waiting <- struct{}{}:
 		defer func() { <-i.waiting }()
 	default:
-		return nil, fmt.Errorf("%w: too many wait for %s", ErrIssuerAway, i.url)
+		return nil, fmt.Errorf("%w: too many requests are waiting for %s", ErrIssuerAway, i.url)
 	}
 	v, err := i.current()
 	if err != nil {
@@ -104,7 +104,7 @@ func (i *issuer) verify(ctx context.Context, text string) (*oidc.IDToken, error)
 		return t, nil
 	}
 	if expired, ok := errors.AsType[*oidc.TokenExpiredError](err); ok {
-		return nil, &InvalidError{"the ID token expired at " + expired.Expiry.UTC().Format(time.RFC3339) + ": get another from its issuer"}
+		return nil, &InvalidError{"the ID token expired at " + expired.Expiry.UTC().Format(time.RFC3339) + ": get a new one from its issuer"}
 	}
 	i.asking.Lock()
 	defer i.asking.Unlock()
@@ -152,7 +152,7 @@ func (i *issuer) ask(r *http.Request) ([]byte, error) {
 	}
 	defer resp.Body.Close()
 	if resp.StatusCode != http.StatusOK {
-		return nil, fmt.Errorf("%s answers %s", r.URL, resp.Status)
+		return nil, fmt.Errorf("%s responded with %s", r.URL, resp.Status)
 	}
 	return io.ReadAll(io.LimitReader(resp.Body, maxAnswer))
 }

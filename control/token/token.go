@@ -114,7 +114,7 @@ func (s *Store) check(n wire.NewToken) spec.Problems {
 		p = append(p, spec.Problem{Path: "description", Message: "must be text without control characters"})
 	}
 	if n.NeverExpires && !n.Expires.IsZero() {
-		p = append(p, spec.Problem{Path: "expires", Message: "must be left out with never_expires"})
+		p = append(p, spec.Problem{Path: "expires", Message: "must be omitted when never_expires is set"})
 	}
 	if utf8.RuneCountInString(n.Description) > maxDescription {
 		p = append(p, spec.Problem{Path: "description", Message: fmt.Sprintf("may have at most %d characters", maxDescription)})
@@ -192,7 +192,7 @@ func (s *Store) Authenticate(ctx context.Context, text string) (*wire.Token, err
 		return nil, ErrInvalid
 	}
 	if !r.Expires.IsZero() && !s.now().Before(r.Expires) {
-		return nil, &InvalidError{fmt.Sprintf("token %s expired at %s: make another with `redoubt token create`", r.ID, r.Expires.Format(time.RFC3339))}
+		return nil, &InvalidError{fmt.Sprintf("token %s expired at %s: create another with `redoubt token create`", r.ID, r.Expires.Format(time.RFC3339))}
 	}
 	return &r.Token, nil
 }

@@ -94,7 +94,7 @@ func (i *Import) String() string {
 		text += fmt.Sprintf(", %d keys", i.Keys)
 	}
 	if i.Skipped > 0 {
-		text += fmt.Sprintf(", %d left out", i.Skipped)
+		text += fmt.Sprintf(", %d skipped", i.Skipped)
 	}
 	if i.Problem != "" {
 		text += ": " + i.Problem

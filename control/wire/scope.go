@@ -32,12 +32,12 @@ func (s Scope) Validate(role Role) (p spec.Problems) {
 	}
 	switch {
 	case s != nil && len(s) == 0: // as of a variable that was not set: it must not mean all
-		wrong("must name a cluster; leave it out to allow all")
+		wrong("must name a cluster; omit it to allow all")
 	case len(s) > maxScope:
-		wrong("there may be at most %d, not %d", maxScope, len(s))
+		wrong("must have at most %d entries, not %d", maxScope, len(s))
 		return p
 	case s.Limited() && role == Admin:
-		wrong("cannot limit the role admin, which makes tokens: take operate")
+		wrong("cannot limit the admin role, which can create tokens: use operate")
 	}
 	for _, entry := range s {
 		name := entry
@@ -45,7 +45,7 @@ func (s Scope) Validate(role Role) (p spec.Problems) {
 			name = strings.TrimSuffix(start, "-")
 		}
 		if spec.CheckName(name) != nil {
-			wrong("%q is neither a name such as shop nor the beginning of one such as shop-*", entry)
+			wrong("%q is neither a name such as shop nor a prefix pattern such as shop-*", entry)
 		}
 	}
 	return p

@@ -26,7 +26,7 @@ type Refusal string
 
 func (r Refusal) Error() string { return string(r) }
 
-const errLive Refusal = "the import was switched and the cluster is live: its data stays; to import again, make another cluster"
+const errLive Refusal = "the import was switched and the cluster is live, so its data is kept; to import again, create another cluster"
 
 func notNow(i *store.Import, advice string) error {
 	return Refusal(fmt.Sprintf("%s; the import's phase is %s", advice, &i.Import))
@@ -38,11 +38,11 @@ func start(i *store.Import, in wire.NewImport, login store.ImportLogin, now time
 	case i.Phase == wire.ImportSwitched:
 		return errLive
 	case i.Phase == wire.ImportSwitching || i.Phase == wire.ImportOpening || i.Phase == wire.ImportCanceling:
-		return notNow(i, "wait until what was asked for is done")
+		return notNow(i, "wait for the previous request to finish")
 	case i.Phase == "" || i.Phase.Ended() && !i.Begun:
 		i.Import = wire.Import{Cluster: i.Cluster, Started: now}
 	case !slices.Equal(addresses(sources), addresses(i.Sources)):
-		return Refusal("the cluster has an import from " + named(i.Sources) + ": cancel that first")
+		return Refusal("the cluster has an import from " + named(i.Sources) + ": cancel it first")
 	}
 	i.Sources, i.SkipUnsupported, i.Login = sources, in.SkipUnsupported, login
 	order(i, wire.ImportConnecting)
@@ -71,11 +71,11 @@ func askSwitch(i *store.Import, writersStopped bool, now time.Time) error {
 		order(i, wire.ImportSwitching) // an importer is told this when it starts
 		i.SwitchAsked, i.WritersStopped = now, true
 	case i.Phase == wire.ImportCopied && !writersStopped:
-		return Refusal("the sources bar PSYNC, so their writes are not followed: stop the writers, then switch with writers_stopped (--writers-stopped)")
+		return Refusal("the sources block PSYNC, so their writes are not replicated: stop the writers, then switch with writers_stopped (--writers-stopped)")
 	case i.Ready():
 		i.Phase, i.SwitchAsked, i.SwitchError = wire.ImportSwitching, now, ""
 	case i.Phase != wire.ImportSwitching && i.Phase != wire.ImportSwitched:
-		return notNow(i, "only an import that follows its sources can be switched")
+		return notNow(i, "only an import that is following its sources can be switched")
 	}
 	return nil
 }
@@ -117,7 +117,7 @@ func progressed(i *store.Import, p importer.Progress, now time.Time) *wire.Event
 		i.InDoubt = true
 	case p.Phase == importer.PhaseSwitching:
 	case now.Sub(i.SwitchAsked) > switchWithin:
-		return notSwitched(i, fmt.Sprintf("it was not made within %v (%v): ask again; if a source holds writes back meanwhile, send it CLIENT UNPAUSE", switchWithin, p))
+		return notSwitched(i, fmt.Sprintf("the switch did not complete within %v (%v): try again; if a source still has writes paused, send it CLIENT UNPAUSE", switchWithin, p))
 	case p.Phase == importer.PhaseFollowing:
 		i.InDoubt = true
 	}
@@ -145,7 +145,7 @@ func heldUp(i *store.Import, why string, now time.Time) *wire.Event {
 func notSwitched(i *store.Import, why string) *wire.Event {
 	order(i, wire.ImportConnecting)
 	i.SwitchError = brief(why)
-	return warning("ImportSwitchFailed", "the import goes on without a switch: "+i.SwitchError)
+	return warning("ImportSwitchFailed", "the switch was abandoned and the import continues: "+i.SwitchError)
 }
 
 func end(i *store.Import, phase wire.ImportPhase) {
@@ -161,12 +161,12 @@ func switched(i *store.Import, notes ...string) *wire.Event {
 	if len(notes) > maxNotes {
 		i.Notes = append(i.Notes, fmt.Sprintf("and %d more", len(notes)-maxNotes))
 	}
-	return normal("ImportSwitched", "the cluster takes writes: "+i.Notes[0])
+	return normal("ImportSwitched", "the cluster accepts writes: "+i.Notes[0])
 }
 
 func completed(i *store.Import, r importer.Result) *wire.Event {
 	i.Keys, i.LagBytes, i.PausedUntil = r.Keys, 0, r.PausedUntil.UTC()
-	summary := fmt.Sprintf("%d keys came over, %d were compared, and the switch took %v", r.Keys, r.Compared, r.Waited.Round(time.Millisecond))
+	summary := fmt.Sprintf("%d keys were imported, %d were compared, and the switch took %v", r.Keys, r.Compared, r.Waited.Round(time.Millisecond))
 	return switched(i, append([]string{summary}, r.Notes...)...)
 }
 
@@ -176,13 +176,13 @@ func endedElsewhere(i *store.Import) *wire.Event {
 		return nil
 	}
 	i.Begun = false
-	return failed(i, "somebody has ended it at the cluster itself, which takes writes and follows no more")
+	return failed(i, "the import was ended directly on the cluster, which now accepts writes and no longer follows the sources")
 }
 
 func canceled(i *store.Import) *wire.Event {
 	end(i, wire.ImportCanceled)
 	i.Begun, i.Keys, i.LagBytes = false, 0, 0
-	return normal("ImportCanceled", "the import is canceled, and the cluster takes writes")
+	return normal("ImportCanceled", "the import was canceled, and the cluster accepts writes")
 }
 
 func failed(i *store.Import, why string) *wire.Event {
@@ -210,7 +210,7 @@ func named(sources []string) string {
 var inOurWords = strings.NewReplacer(
 	"--skip-unsupported", "skip_unsupported (--skip-unsupported)", "--writers-stopped", "writers_stopped (--writers-stopped)",
 	"--from-ca, --to-ca", "ca_certificate, --from-ca", "--temp-dir", "the control plane's --temp-dir",
-	"drop it with --abort", "cancel it", "--abort", "a cancel", "--replace", "a new import", "--end", "a switch by force",
+	"drop it with --abort", "cancel it", "--abort", "canceling the import", "--replace", "a new import", "--end", "a forced switch",
 	"start the cluster's nodes with --databases", "set databases in the cluster's parameter group to",
 	": give it as redis://:password@host, or in a file", "", "; a password alone is written redis://:password@host", "",
 )

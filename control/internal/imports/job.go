@@ -25,7 +25,7 @@ const (
 )
 
 // errSuperseded: something else was asked for meanwhile.
-var errSuperseded = errors.New("something else was asked for")
+var errSuperseded = errors.New("superseded by another request")
 
 // outcome changes a stored import.
 type outcome func(*store.Import) *wire.Event
@@ -57,7 +57,7 @@ func (r *Runner) work(ctx context.Context, cluster string, revision int64) {
 			err = (&attempt{Runner: r, asked: i, nodes: nodes, doSwitch: make(chan struct{})}).run(ctx)
 		}
 		if err != nil && !errors.Is(err, errSuperseded) {
-			r.Logger.Debug("an import is held up", "cluster", cluster, "err", err)
+			r.Logger.Debug("an import is stalled", "cluster", cluster, "err", err)
 			_ = backoff.Sleep(ctx, retryAfter)
 		}
 	}
@@ -159,7 +159,7 @@ func (a *attempt) settle(ctx context.Context) (outcome, error) {
 		if i.InDoubt = false; underWay {
 			return nil
 		}
-		return switched(i, "a switch has opened the cluster, but its end was not recorded: make sure that the sources take no writes")
+		return switched(i, "a switch opened the cluster, but its completion was not recorded: make sure that the sources accept no writes")
 	}, err
 }
 
@@ -201,7 +201,7 @@ func (a *attempt) follow(ctx context.Context) (outcome, error) {
 	case errors.Is(err, importer.ErrNoImport):
 		return endedElsewhere, nil
 	case errors.Is(err, importer.ErrNotEmpty):
-		return failure(errors.New("the cluster has data, and an import replaces none: import into a new cluster")), nil
+		return failure(errors.New("the cluster has data, and an import never overwrites data: import into a new cluster")), nil
 	case importer.Permanent(err), errors.Is(err, spec.ErrImportAddress):
 		return failure(err), nil
 	case !a.asked.Begun && a.progress.Load() == nil:

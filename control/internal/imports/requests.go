@@ -40,14 +40,14 @@ func (r Requests) Start(ctx context.Context, by, cluster string, in wire.NewImpo
 	if old, err := reconcile.TooOldToImport(ctx, r.Etcd); err != nil {
 		return nil, err
 	} else if len(old) > 0 {
-		return nil, Refusal("control planes run that are too old for imports: first upgrade " + strings.Join(old, ", "))
+		return nil, Refusal("some control planes are too old for imports: first upgrade " + strings.Join(old, ", "))
 	}
 	login, err := wrap(ctx, r.Keys, cluster, in)
 	if err != nil {
 		return nil, err
 	}
 	return shown(r.Store.ChangeImport(ctx, nil, cluster, func(i *store.Import) (*wire.Event, error) {
-		return normal("ImportRequested", by+" asked for an import from "+named(in.Sources)), start(i, in, login, time.Now().UTC())
+		return normal("ImportRequested", by+" requested an import from "+named(in.Sources)), start(i, in, login, time.Now().UTC())
 	}))
 }
 
@@ -59,16 +59,16 @@ func (r Requests) Get(ctx context.Context, cluster string) (*wire.Import, error)
 // Switch asks for the sources to be paused and the cluster to be opened.
 func (r Requests) Switch(ctx context.Context, by, cluster string, s wire.SwitchImport) (*wire.Import, error) {
 	if s.Force {
-		return r.change(ctx, cluster, normal("ImportSwitchRequested", by+" asked for the cluster to be opened by force"), force)
+		return r.change(ctx, cluster, normal("ImportSwitchRequested", by+" requested a forced switch"), force)
 	}
-	return r.change(ctx, cluster, normal("ImportSwitchRequested", by+" asked for the switch"), func(i *store.Import) error {
+	return r.change(ctx, cluster, normal("ImportSwitchRequested", by+" requested the switch"), func(i *store.Import) error {
 		return askSwitch(i, s.WritersStopped, time.Now().UTC())
 	})
 }
 
 // Cancel asks for the copy to be dropped and the cluster to be opened.
 func (r Requests) Cancel(ctx context.Context, by, cluster string) (*wire.Import, error) {
-	return r.change(ctx, cluster, normal("ImportCancelRequested", by+" asked for the import to be canceled"), askCancel)
+	return r.change(ctx, cluster, normal("ImportCancelRequested", by+" requested cancellation of the import"), askCancel)
 }
 
 func (r Requests) change(ctx context.Context, cluster string, e *wire.Event, change func(*store.Import) error) (*wire.Import, error) {

@@ -28,13 +28,13 @@ const (
 )
 
 // ErrWrap: the control plane's key did not wrap a secret, and nothing was stored.
-var ErrWrap = errors.New("the sources' login could not be encrypted")
+var ErrWrap = errors.New("the source credentials could not be encrypted")
 
 func validate(in wire.NewImport) spec.Problems {
 	p := spec.CheckImportSources(in.Sources)
 	bound := func(path string, size, most int) {
 		if size > most {
-			p = append(p, spec.Problem{Path: path, Message: fmt.Sprintf("may have at most %d bytes", most)})
+			p = append(p, spec.Problem{Path: path, Message: fmt.Sprintf("must not exceed %d bytes", most)})
 		}
 	}
 	bound("password", len(in.Password), maxSecret)
@@ -73,7 +73,7 @@ func unwrap(ctx context.Context, keys *keywrap.Keys, cluster string, l store.Imp
 		}
 		text, err := keys.Unwrap(ctx, cluster, keywrap.Import, fleet.WrappedKey{By: l.WrappedBy, Text: string(*secret)})
 		if err != nil {
-			return l, fmt.Errorf("the sources' login: %w", err)
+			return l, fmt.Errorf("source credentials: %w", err)
 		}
 		*secret = wire.Secret(text)
 	}
@@ -91,7 +91,7 @@ func servers(urls []string, l store.ImportLogin) ([]importer.Server, spec.Proble
 		case s.TLS == nil && l.CACertificate+l.ClientCertificate != "":
 			err = errors.New("must begin with rediss:// when certificates are given")
 		case s.User != "" && l.Password == "":
-			err = errors.New("names a user: give the password too")
+			err = errors.New("includes a user name, so a password is required")
 		}
 		if err != nil {
 			problems = append(problems, spec.Problem{Path: fmt.Sprintf("sources[%d]", i), Message: err.Error()})
@@ -121,13 +121,13 @@ func tlsConfig(l store.ImportLogin) (*tls.Config, spec.Problems) {
 	c := &tls.Config{MinVersion: tls.VersionTLS12}
 	if l.CACertificate != "" {
 		if c.RootCAs = x509.NewCertPool(); !c.RootCAs.AppendCertsFromPEM([]byte(l.CACertificate)) {
-			return nil, spec.Problems{{Path: "ca_certificate", Message: "must be certificates in PEM"}}
+			return nil, spec.Problems{{Path: "ca_certificate", Message: "must be PEM certificates"}}
 		}
 	}
 	if l.ClientCertificate != "" || l.ClientKey != "" {
 		pair, err := tls.X509KeyPair([]byte(l.ClientCertificate), []byte(l.ClientKey))
 		if err != nil {
-			return nil, spec.Problems{{Path: "client_certificate", Message: "must be a certificate in PEM, given with its private key"}}
+			return nil, spec.Problems{{Path: "client_certificate", Message: "must be a PEM certificate, given with its private key"}}
 		}
 		c.Certificates = []tls.Certificate{pair}
 	}

@@ -111,6 +111,6 @@ func (c *viewed) close() {
 		c.store.Close()
 	}
 	if err := c.observer.Close(); err != nil {
-		c.viewer.log.Debug("an observer's key is left to its lease", "cluster", c.name, "err", err)
+		c.viewer.log.Debug("cannot delete an observer key; it expires with its lease", "cluster", c.name, "err", err)
 	}
 }

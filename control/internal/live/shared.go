@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-var errClosed = errors.New("the control plane is stopping")
+var errClosed = errors.New("the control plane is shutting down")
 
 // shared is a value that is read once for all who want it. A failure is shared too, and a reading goes on
 // when who began it leaves: otherwise requests that are given up could make any number of them.

@@ -67,7 +67,7 @@ func (c *viewed) readStorage(ctx context.Context) (s Storage, err error) {
 
 func (c *viewed) list(ctx context.Context, shards []Shard, into *Storage) (err error) {
 	if cfg := c.viewer.objects; cfg.URL == "" {
-		return errors.New("this control plane was given no object storage")
+		return errors.New("this control plane has no object storage configured")
 	} else if c.store == nil {
 		cfg.Cluster = c.name
 		if c.store, err = s3segments.OpenStore(ctx, cfg); err != nil {

@@ -44,7 +44,7 @@ const steps = {
     await typeToken('rdt_wrong');
     await see('[role=alert]', 'does not accept');
     await look('signin');
-    await page.getByLabel('Or choose its file').setInputFiles(endpoints.api.token_file);
+    await page.getByLabel('Or load it from a file').setInputFiles(endpoints.api.token_file);
     await page.locator(`a[href="#/${endpoints.cluster}"]`).press('Enter');
   },
 
@@ -64,8 +64,8 @@ const steps = {
     await linger(30);
     await press('2');
     await see(named('Snapshots'), 'before-the-sale');
-    await see(named('How far back'));
-    await see('.tiles', /Can go back\d+ (s|min)/);
+    await see(named('Point-in-time recovery'));
+    await see('.tiles', /Recovery window\d+ (s|min)/);
     await see('.tiles', /Sealed\d+ \w+ ago/);
     await look('storage');
   },
@@ -76,7 +76,7 @@ const steps = {
     await cli('failover', '--timeout', '90s');
     await see(named(before), 'replica');
     const after = await primary();
-    await see(named('Shard 0'), `${after} is primary since 2`);
+    await see(named('Shard 0'), `${after} has been primary since 2`);
     await look('dev');
     await press('4');
     await see(named('Events'), `${after} became primary`);
@@ -130,7 +130,7 @@ const steps = {
 
   async 'the network goes and comes'() {
     await page.context().setOffline(true);
-    await see('[role=alert]', 'does not answer');
+    await see('[role=alert]', 'is not responding');
     await page.context().setOffline(false);
     await see('header .good', 'live');
   },

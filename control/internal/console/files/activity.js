@@ -33,8 +33,8 @@ export class Activity {
     })));
     const events = [...this.#events, ...terms].sort((a, b) => Date.parse(b.time) - Date.parse(a.time)).slice(0, most);
     return h('div.halves',
-      card('Events', 'newest first', events.length ? h('ol.feed', events.map(event)) : empty('Nothing has happened yet.')),
-      card('Operations', 'asked for through the API', this.#operations.length ? h('ol.feed', this.#operations.map(operation)) : empty('None so far.')));
+      card('Events', 'newest first', events.length ? h('ol.feed', events.map(event)) : empty('No events yet.')),
+      card('Operations', 'requested through the API', this.#operations.length ? h('ol.feed', this.#operations.map(operation)) : empty('No operations yet.')));
   }
 }
 

@@ -16,12 +16,12 @@ export async function get(path) {
   try {
     answer = await fetch('../v1/' + path, { headers: { Authorization: 'Bearer ' + token.get() }, signal: AbortSignal.timeout(20000) });
   } catch {
-    throw new Error('The control plane does not answer');
+    throw new Error('The control plane is not responding');
   }
   const off = Date.parse(answer.headers.get('Date')) + 500 - Date.now();
   if (Math.abs(off - skew) > 2000) skew = off;
   if (answer.ok) return answer.json();
-  const problem = await answer.json().catch(() => ({ title: 'The control plane does not answer', detail: `status ${answer.status}` }));
+  const problem = await answer.json().catch(() => ({ title: 'The control plane is not responding', detail: `status ${answer.status}` }));
   throw Object.assign(new Error(`${problem.title}: ${problem.detail}`), { status: answer.status });
 }
 

@@ -43,7 +43,7 @@ export class Clusters {
     const cards = this.#matching().map(c => summary(c, this.#figures.get(c.name)));
     return [
       h('div.row', h('h1', 'Clusters'), h('input', { type: 'search', placeholder: 'Filter by name', 'aria-label': 'Filter by name', oninput })),
-      h('div.clusters', cards.length ? cards : empty(this.#all.length ? 'No cluster has such a name.' : 'This token sees no cluster. "redoubt cluster create" makes one.')),
+      h('div.clusters', cards.length ? cards : empty(this.#all.length ? 'No cluster matches the filter.' : 'No clusters are visible to this token. Create one with "redoubt cluster create".')),
       this.#activity.draw([...this.#figures.values()]),
     ];
   }

@@ -78,7 +78,7 @@ export const isPrimary = node => node.role === 'primary';
 // troubles are what somebody should know first.
 export function troubles(cluster) {
   const ofNode = n => [
-    n.error, n.role === 'absent' && cluster.status !== 'creating' && 'it does not run, or does not reach etcd',
+    n.error, n.role === 'absent' && cluster.status !== 'creating' && 'it is not running, or cannot reach etcd',
     n.report?.busy && 'it is busy with a slow command', n.snapshot_error, ...(n.report?.troubles ?? []),
   ].filter(Boolean).map(text => `${n.id}: ${text}`);
   return [cluster.error, cluster.reason, ...nodesOf(cluster).flatMap(ofNode)].filter(Boolean);
@@ -91,6 +91,6 @@ export function health(cluster) {
   if (status === 'create-failed') return [status, 'bad'];
   if (status === 'creating' || status === 'deleting') return [status, 'info'];
   if (shards.some(s => !s.primary)) return ['no primary', 'bad'];
-  if (troubles(cluster).length || nodesOf(cluster).some(n => n.role === 'deposed')) return ['needs a look', 'warn'];
+  if (troubles(cluster).length || nodesOf(cluster).some(n => n.role === 'deposed')) return ['needs attention', 'warn'];
   return [status, status === 'available' ? 'good' : 'info'];
 }

@@ -20,17 +20,17 @@ export function keys({ named, nodes }) {
   const silent = nodes.filter(n => n.error).map(n => n.id);
   return [
     h('div.stack',
-      !named && notice('Names of keys, arguments and clients are shown to tokens with the role operate or admin.', 'info'),
-      silent.length > 0 && notice('Left out, for want of an answer: ' + silent.join(', '))),
-    card('Slow log', limit < 0 ? 'off: see slowlog-log-slower-than' : `commands that ran for ${seconds(limit)} or more`, table(slow, 'No command was slow.',
+      !named && notice('Key names, arguments and clients are shown only to tokens with the operate or admin role.', 'info'),
+      silent.length > 0 && notice('Omitted because they did not respond: ' + silent.join(', '))),
+    card('Slow log', limit < 0 ? 'disabled: see slowlog-log-slower-than' : `commands that ran for ${seconds(limit)} or more`, table(slow, 'No slow commands.',
       ['Command', 'grow', s => h('code', h('b', s.command), (s.arguments ?? []).map(a => [' ', h('span.argument', a || '""')]))],
       ['Client', 'wide client', s => s.client ?? (!named && h('span.muted', 'hidden'))], ['Node', 'wide', s => s.node],
-      ['When', '', s => ago(s.time)], ['Took', 'number', s => seconds(s.took)])),
+      ['When', '', s => ago(s.time)], ['Duration', 'number', s => seconds(s.took)])),
     h('div.halves',
-      card('Hot keys', 'estimated over the last 10 s', table(hot, 'None stands out so far. Nodes count while this view is open.',
+      card('Hot keys', 'estimated over the last 10 s', table(hot, 'No hot keys yet. Nodes sample keys while this view is open.',
         ['Key', 'grow', k => name(k, uses(k) / uses(hot[0]))], ['Node', 'wide', k => k.node],
         ['Reads/s', 'number', k => count(k.reads)], ['Writes/s', 'number', k => count(k.writes)])),
-      card('Large keys', ended ? [`of ${seen}, `, ago(ended)] : `searching, ${seen} so far`, table(large, ended ? 'There are no keys.' : 'None so far.',
+      card('Large keys', ended ? [`of ${seen}, `, ago(ended)] : `scanning, ${seen} so far`, table(large, ended ? 'There are no keys.' : 'None so far.',
         ['Key', 'grow', k => name(k, k.bytes / large[0].bytes)], ['Type', '', k => k.type],
         ['Elements', 'number wide', k => exact(k.elements)], ['Size', 'number', k => bytes(k.bytes)]))),
   ];

@@ -18,7 +18,7 @@ let paused = false;
 let open = null; // {view, at, loading, errors}; null: nobody is signed in
 
 async function signIn(text) {
-  if (!/^[!-~]+$/.test(text)) return signOut('That is not a token: one begins with rdt_ and has no spaces.');
+  if (!/^[!-~]+$/.test(text)) return signOut('That is not a valid token: tokens start with rdt_ and contain no spaces.');
   token.set(text);
   try {
     self = await get('tokens/self');
@@ -98,7 +98,7 @@ function draw() {
   if (!open) return render(main, signInForm(signIn, refusal));
   const body = open.view.draw();
   render(main,
-    h('div.stack', { role: 'alert' }, errors.map(text => notice(text + (body ? `. Trying again; the last answer came at ${clock(open.at)}.` : ''), 'bad'))),
+    h('div.stack', { role: 'alert' }, errors.map(text => notice(text + (body ? `. Retrying; last updated at ${clock(open.at)}.` : ''), 'bad'))),
     h('div.stack', { class: errors.length > 0 && 'stale' }, body ?? (!errors.length && empty('Loading…'))));
 }
 

@@ -22,10 +22,10 @@ export function overview(f) {
       ['Commands/s', count(f.current('commands', sum)), `${count(f.current('errors', sum))} errors/s`],
       ['Commit latency, p99', seconds(f.current('commit_p99', Math.max)), `median ${seconds(f.current('commit_p50', Math.max))}`],
       ['Data', bytes(f.current('data_bytes', sum, isPrimary)), plural(f.current('keys', sum, isPrimary), 'key')],
-      ['Clients', count(f.current('clients', sum)), 'of all nodes']),
+      ['Clients', count(f.current('clients', sum)), 'on all nodes']),
     f.cluster.shards.map(s => shard(f, s)),
     h('div.row',
-      h('div', h('h2', 'Over time'), h('p.muted', 'A dashed line marks a new primary.')),
+      h('div', h('h2', 'Metrics'), h('p.muted', 'A dashed line marks a new primary.')),
       h('div.chips', { role: 'group', 'aria-label': 'Range' }, [1, 5, 15].map(m => h('button', { 'aria-pressed': String(m === minutes), onclick: choose(m) }, `${m} min`)))),
     h('div.charts', charts(f).map(c => chart({ ...c, ...shared }))),
   ];
@@ -35,9 +35,9 @@ function charts(f) {
   const pair = (combine, fields) => Object.entries(fields).map(([name, field], i) => ({ name, colour: ['c4', 'c5'][i], at: f.over(field, combine) }));
   return [
     { title: 'Commands', note: 'per second', format: count, series: f.byNode(s => s.commands) },
-    { title: 'Commit latency', note: 'until etcd has an entry', format: seconds, least: 1e-3, series: pair(Math.max, { p99: 'commit_p99', median: 'commit_p50' }) },
-    { title: 'Command latency', note: 'without the commit', format: seconds, least: 1e-5, series: pair(Math.max, { p99: 'command_p99', median: 'command_p50' }) },
-    { title: 'Replica lag', note: 'entries not applied', format: count, series: f.byNode(s => (s.primary ? null : s.lag)) },
+    { title: 'Commit latency', note: 'until etcd commits a log entry', format: seconds, least: 1e-3, series: pair(Math.max, { p99: 'commit_p99', median: 'commit_p50' }) },
+    { title: 'Command latency', note: 'excluding the commit', format: seconds, least: 1e-5, series: pair(Math.max, { p99: 'command_p99', median: 'command_p50' }) },
+    { title: 'Replica lag', note: 'log entries not yet applied', format: count, series: f.byNode(s => (s.primary ? null : s.lag)) },
     { title: 'Network', note: 'per second', format: bytes, series: pair(sum, { in: 'bytes_in', out: 'bytes_out' }) },
     { title: 'Data', note: 'in memory', format: bytes, series: [{ name: 'keys and values', colour: 'c4', at: f.over('data_bytes', sum, s => s.primary) }] },
   ];
@@ -45,10 +45,10 @@ function charts(f) {
 
 function shard(f, s) {
   const began = f.terms.get(`${s.shard}/${s.epoch}`)?.began;
-  const lead = s.primary ? `${s.primary} is primary${began ? ' since ' + date(began) : ''}, epoch ${s.epoch}` : 'Nobody is primary';
+  const lead = s.primary ? `${s.primary} ${began ? 'has been' : 'is'} primary${began ? ' since ' + date(began) : ''}, epoch ${s.epoch}` : 'No primary';
   const zones = [...new Set(s.nodes.map(n => n.zone))].sort();
   return card(`Shard ${s.shard}`, lead, h('div.zones',
-    !zones.length && empty('No node runs.'),
+    !zones.length && empty('No nodes are running.'),
     zones.map(zone => h('div.zone',
       h('h3.muted', zone ? 'Zone ' + zone : 'No zone'),
       h('div.nodes', s.nodes.filter(n => n.zone === zone).map(n => node(f, s, n, began)))))));
@@ -61,8 +61,8 @@ function node(f, s, n, began) {
   return h('article.node', { class: isPrimary(n) && 'leads', 'aria-label': n.id },
     h('div.row',
       h('h4', h('i.dot', { class: f.nodes.get(n.id).colour }), n.id),
-      h('div.chips', n.error && badge('no figures', 'warn'), n.snapshotting && badge('snapshotting'), badge(n.role, roleTone[n.role]))),
+      h('div.chips', n.error && badge('no metrics', 'warn'), n.snapshotting && badge('snapshotting'), badge(n.role, roleTone[n.role]))),
     h('p.muted', [n.address, n.version].filter(Boolean).join(' · ')),
-    facts(isPrimary(n) ? ['Primary for', since(began)] : ['Behind', behind], ['Commands/s', count(latest?.commands)], ['Up for', since(n.started)]),
+    facts(isPrimary(n) ? ['Primary for', since(began)] : ['Lag', behind], ['Commands/s', count(latest?.commands)], ['Uptime', since(n.started)]),
     latest && limit > 0 && h('div', bar(latest.data_bytes / limit), h('p.muted', `${bytes(latest.data_bytes)} of ${bytes(limit)}`)));
 }

@@ -17,10 +17,10 @@ export function signInForm(submit, refusal) {
   };
   return h('form.card.signin', { onsubmit },
     h('h1', 'Sign in'),
-    h('p.muted', 'This page shows your clusters and changes nothing. The token is kept in this tab only.'),
+    h('p.muted', 'The console is read-only. The token is stored in this browser tab only.'),
     h('label', 'Token', h('input', { name: 'token', type: 'password', placeholder: 'rdt_…', autocomplete: 'off', required: true, autofocus: true })),
     h('button.primary', 'Sign in'),
     h('div.stack', { role: 'alert' }, refusal && notice(refusal, 'bad')),
-    h('label', 'Or choose its file', h('input', { type: 'file', onchange })),
-    h('p.muted', h('code', 'redoubt dev'), ' keeps one in the file ', h('code', 'token'), ' of its directory. ', h('code', 'redoubt token create'), ' makes others.'));
+    h('label', 'Or load it from a file', h('input', { type: 'file', onchange })),
+    h('p.muted', h('code', 'redoubt dev'), ' writes one to the file ', h('code', 'token'), ' in its directory. Create others with ', h('code', 'redoubt token create'), '.'));
 }

@@ -13,9 +13,9 @@ export function storage({ snapshots = [], logs = [], error }, f) {
   return [
     h('div.stack', error && notice('Object storage cannot be read: ' + error, 'bad')),
     f.cluster.shards.map(s => shard(f, s, logs.find(l => l.shard === s.shard), usable)),
-    card('Snapshots', 'newest first', table(snapshots, error ? 'Not known.' : 'None yet. "redoubt snapshot create" makes one.',
+    card('Snapshots', 'newest first', table(snapshots, error ? 'Unknown.' : 'No snapshots yet. Create one with "redoubt snapshot create".',
       ['Name', 'grow', s => [h('code', s.name), s.error && h('p', badge('unusable', 'bad'), ' ', s.error)]],
-      ['Source', 'wide', s => s.source], ['Data of', '', s => ago(s.time)],
+      ['Source', 'wide', s => s.source], ['Taken', '', s => ago(s.time)],
       ['Keys', 'number wide', s => exact(s.keys)], ['Size', 'number', s => bytes(s.bytes)])),
   ];
 }
@@ -24,20 +24,20 @@ function shard(f, s, log, snapshots) {
   const primary = s.nodes.find(isPrimary);
   // Rounded up, so that the second which is shown can be restored.
   const from = log?.restorable_from && new Date(Math.ceil(Date.parse(log.restorable_from) / 1000) * 1000).toISOString();
-  const none = log ? 'none yet' : 'not known';
+  const none = log ? 'none yet' : 'unknown';
   const head = [{ name: 'in etcd', colour: 'c4', at: f.over('head_bytes', Math.max, (sample, n) => sample.primary && n.shard === s.shard) }];
   return [
     f.cluster.shards.length > 1 && h('h2', `Shard ${s.shard}`),
     tiles(
-      ['Can go back', since(from), from ? 'to ' + date(from) : none],
+      ['Recovery window', since(from), from ? 'since ' + date(from) : none],
       ['Newest snapshot', ago(snapshots[0]?.time), snapshots[0]?.name ?? none],
       ['Sealed', ago(s.sealed && s.sealed_at), `up to entry ${exact(s.sealed)} of ${exact(s.tail)}`],
-      ['Head', bytes(f.latest(primary)?.head_bytes), `${plural(s.tail - s.sealed, 'entry', 'entries')}, limit ${bytes(primary?.report?.head_limit)}`]),
+      ['Log head', bytes(f.latest(primary)?.head_bytes), `${plural(s.tail - s.sealed, 'entry', 'entries')}, limit ${bytes(primary?.report?.head_limit)}`]),
     from && reach(Date.parse(from), s, snapshots, now()),
     h('div.halves.even',
-      chart({ title: 'Head', note: 'committed, not yet sealed', format: bytes, series: head, ...axis(f) }),
-      card('Segments', log && `${exact(log.segments)} with ${bytes(log.bytes)}${snapshots.length ? ' since the newest snapshot' : ''}`,
-        log?.newest ? segments(log.newest) : empty(log ? 'None yet.' : 'Not known.'))),
+      chart({ title: 'Log head', note: 'committed, not yet sealed', format: bytes, series: head, ...axis(f) }),
+      card('Segments', log && `${exact(log.segments)} totalling ${bytes(log.bytes)}${snapshots.length ? ' since the newest snapshot' : ''}`,
+        log?.newest ? segments(log.newest) : empty(log ? 'None yet.' : 'Unknown.'))),
   ];
 }
 
@@ -46,7 +46,7 @@ function reach(from, s, snapshots, until) {
   const sealed = s.sealed ? share(s.sealed_at) : 0;
   const band = (colour, x, width) => h('rect', { class: colour, x: x + '%', width: width + '%', y: 12, height: 16 });
   const pin = ({ name, time }) => h('rect.c1', { x: share(time) + '%', width: 4, height: 40, rx: 2 }, h('title', `${name}, ${date(time)}`));
-  return card('How far back', 'any moment in here can be restored',
+  return card('Point-in-time recovery', 'you can restore to any time in this range',
     h('svg.reach', { role: 'img', 'aria-label': `From ${date(from)} until now` },
       band('c0', 0, sealed), band('c4', sealed, 100 - sealed), snapshots.filter(x => Date.parse(x.time) >= from).map(pin)),
     h('div.x', h('span', date(from)), h('span', 'now')),
