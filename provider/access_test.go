@@ -38,7 +38,8 @@ func passwords(version int, all ...string) string {
 }
 
 func TestUsersAndACLs(t *testing.T) {
-	startControl(t)
+	t.Parallel()
+	c := startControl(t)
 	app, acl, mode := "redoubt_user.app", "redoubt_acl.main", tfjsonpath.New("authentication_mode").AtSliceIndex(0)
 	members := func(names string) string {
 		return `resource "redoubt_acl" "main" {
@@ -48,7 +49,7 @@ func TestUsersAndACLs(t *testing.T) {
 		`
 	}
 	guest := user("guest", "on ~* +@read", `type = "no-password-required"`)
-	steps(t,
+	c.steps(t,
 		resource.TestStep{
 			Config: user("app", "on ~app:* +@all", passwords(1, "a long password 1")) + guest + members("redoubt_user.app.user_name"),
 			ConfigStateChecks: []statecheck.StateCheck{
@@ -84,6 +85,7 @@ func TestUsersAndACLs(t *testing.T) {
 }
 
 func TestPasswordsAreSentWhenTheirVersionChanges(t *testing.T) {
+	t.Parallel()
 	c := startControl(t)
 	const first, second, third = "the first password", "the second password", "the third password"
 	has := func(all ...string) resource.TestCheckFunc {
@@ -104,7 +106,7 @@ func TestPasswordsAreSentWhenTheirVersionChanges(t *testing.T) {
 		}
 	}
 	app := "redoubt_user.app"
-	steps(t,
+	c.steps(t,
 		resource.TestStep{Config: user("app", "on ~* +@all", passwords(1, first)), Check: has(first)},
 		// Without another version nothing is sent: Terraform cannot see a change.
 		resource.TestStep{Config: user("app", "on ~* +@all", passwords(1, second)), Check: has(first), ConfigPlanChecks: action(app, plancheck.ResourceActionNoop)},
@@ -118,6 +120,7 @@ func TestPasswordsAreSentWhenTheirVersionChanges(t *testing.T) {
 
 // Passwords that are taken away, or announced and not given, would go on working.
 func TestPasswordsThatAreMissing(t *testing.T) {
+	t.Parallel()
 	c := startControl(t)
 	const app, first = "redoubt_user.app", "the first password"
 	asked := func(mode string) string { return user("app", "on ~* +@all", "type = \"password\"\n"+mode) }
@@ -140,9 +143,9 @@ func TestPasswordsThatAreMissing(t *testing.T) {
 		}
 		return nil
 	}
-	steps(t,
+	c.steps(t,
 		resource.TestStep{Config: asked("passwords_wo_version = 1\npasswords_wo = [\"" + first + "\"]")},
-		resource.TestStep{Config: asked(""), PlanOnly: true, ExpectError: words("passwords_wo_version is taken away, and there is no passwords_wo")},
+		resource.TestStep{Config: asked(""), PlanOnly: true, ExpectError: words("passwords_wo_version is removed, but passwords_wo is not set")},
 		resource.TestStep{Config: asked("passwords_wo_version = 0"), PlanOnly: true, ExpectError: words("passwords_wo_version changes from 1 to 0")},
 		resource.TestStep{Config: asked("passwords_wo_version = 2"), PlanOnly: true, ExpectError: words("leave passwords_wo_version = 1")},
 		// The password need not stay in the configuration.
@@ -161,6 +164,7 @@ func TestPasswordsThatAreMissing(t *testing.T) {
 }
 
 func TestParameterGroups(t *testing.T) {
+	t.Parallel()
 	c := startControl(t)
 	group := func(prefix, blocks string) string {
 		return `resource "redoubt_parameter_group" "g" {
@@ -175,7 +179,7 @@ func TestParameterGroups(t *testing.T) {
 		value = "300"
 	}
 	`
-	steps(t,
+	c.steps(t,
 		resource.TestStep{Config: group(`name = "g"`, timeout), ConfigStateChecks: []statecheck.StateCheck{
 			value(g, "family", knownvalue.StringExact(spec.Family)), value(g, "parameter", knownvalue.SetSizeExact(1)),
 		}},
@@ -199,6 +203,7 @@ func TestParameterGroups(t *testing.T) {
 }
 
 func TestSnapshots(t *testing.T) {
+	t.Parallel()
 	c := startControl(t)
 	const s = "redoubt_snapshot.s"
 	snapshot := func(more string) string {
@@ -210,7 +215,7 @@ func TestSnapshots(t *testing.T) {
 		}
 		`
 	}
-	steps(t,
+	c.steps(t,
 		resource.TestStep{Config: snapshot(""), ConfigStateChecks: []statecheck.StateCheck{
 			value(s, "status", knownvalue.StringExact("available")), value(s, "source", knownvalue.StringExact("manual")),
 			statecheck.ExpectKnownValue(s, tfjsonpath.New("cluster_configuration").AtSliceIndex(0).AtMapKey("name"), knownvalue.StringExact("main")),

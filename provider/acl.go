@@ -42,11 +42,11 @@ func (r *aclResource) Metadata(_ context.Context, _ resource.MetadataRequest, re
 func (r *aclResource) Schema(_ context.Context, _ resource.SchemaRequest, resp *resource.SchemaResponse) {
 	attributes := nameAttributes("ACL")
 	attributes["user_names"] = schema.SetAttribute{Optional: true, ElementType: types.StringType,
-		MarkdownDescription: "Users that it has. Without the user `default`, nobody gets in without logging in."}
+		MarkdownDescription: "Names of the users in the ACL. Unless it contains the user `default`, all clients must authenticate."}
 	attributes["tags"] = schema.MapAttribute{Optional: true, ElementType: types.StringType, MarkdownDescription: "Tags."}
 	attributes["tags_all"] = tagsAll
 	resp.Schema = schema.Schema{
-		MarkdownDescription: "An ACL: the users who may log in to the clusters that name it. A change reaches every node of them within a second.",
+		MarkdownDescription: "An access control list (ACL): the users that may log in to the clusters that use it. Changes reach every node of those clusters within a second.",
 		Attributes:          attributes,
 	}
 }

@@ -17,15 +17,18 @@ import (
 func clusterKeys() map[string]schema.Attribute {
 	return map[string]schema.Attribute{
 		"kms_key_arn": schema.StringAttribute{Validators: notEmpty, Optional: true, Computed: true,
-			MarkdownDescription: "Key that encrypts the log: the ARN of a key in AWS KMS, or `file:PATH` of a key file on every host and control plane. " +
-				"It can be given later and changed in place; left out later, it stays. Default: the control plane's `--default-kms-key-arn`, or none.",
+			MarkdownDescription: "Master key for encrypting the log: the ARN of an AWS KMS key, or `file:PATH` of a key file on every host and control plane. " +
+				"It can be added later and changed in place. Removing the argument keeps the current key. Default: the control plane's " +
+				"`--default-kms-key-arn`, or none.",
 			PlanModifiers: []planmodifier.String{stringplanmodifier.UseStateForUnknown()}},
 		"encrypt_snapshots": schema.BoolAttribute{Optional: true, Computed: true,
-			MarkdownDescription: "Whether snapshots are sealed with `kms_key_arn` too, for a bucket that is not trusted. They are no plain RDB files then. Default false; left out later, it stays.",
-			PlanModifiers:       []planmodifier.Bool{boolplanmodifier.UseStateForUnknown()}},
+			MarkdownDescription: "Whether to encrypt snapshots with `kms_key_arn` too, for an untrusted bucket. They are then no longer plain RDB files. " +
+				"Default: false. Removing the argument keeps the current value.",
+			PlanModifiers: []planmodifier.Bool{boolplanmodifier.UseStateForUnknown()}},
 		"ca_generation": schema.Int64Attribute{Optional: true, Computed: true,
-			MarkdownDescription: "Raise it to replace the cluster's certificate authority. After the apply `ca_certificate` holds the old and the new one, " +
-				"and clients must have it within the control plane's `--ca-overlap`. It cannot go back. Default 0; left out later, it stays.",
+			MarkdownDescription: "Increase this number to rotate the cluster's certificate authority. After the apply, `ca_certificate` contains both the old " +
+				"and the new CA; distribute it to clients within the control plane's `--ca-overlap`. It cannot decrease. Default: 0. Removing " +
+				"the argument keeps the current value.",
 			PlanModifiers: []planmodifier.Int64{int64planmodifier.UseStateForUnknown()}},
 	}
 }
@@ -45,5 +48,5 @@ func authorityGoesBack(state, plan *clusterModel) spec.Problems {
 	if plan.CAGeneration.IsUnknown() || plan.CAGeneration.ValueInt64() >= was {
 		return nil
 	}
-	return spec.Problems{{Path: "ca_generation", Message: fmt.Sprintf("cannot go back: the cluster is at %d, so give that or leave it out", was)}}
+	return spec.Problems{{Path: "ca_generation", Message: fmt.Sprintf("cannot decrease: the cluster is at %d, so use that value or omit the argument", was)}}
 }

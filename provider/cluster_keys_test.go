@@ -23,8 +23,8 @@ func TestKeysByAJobsIdentity(t *testing.T) {
 	}
 	c := startControlWith(t, hosts{}, api.Access{Identities: ids, DefaultKMSKeyARN: "file:/default"})
 	issuer.AsGitHub("job")
-	t.Setenv(envToken, "")
-	t.Setenv(envGitHubAudience, oidcstub.Audience)
+	c.env[envToken] = ""
+	c.env[envGitHubAudience] = oidcstub.Audience
 	stored := func(want string) resource.TestCheckFunc {
 		return func(*terraform.State) error {
 			r, err := c.store.Clusters.Get(t.Context(), "main")
@@ -36,7 +36,7 @@ func TestKeysByAJobsIdentity(t *testing.T) {
 	}
 	rotation := action(main, plancheck.ResourceActionUpdate)
 	rotation.PreApply = append(rotation.PreApply, plancheck.ExpectUnknownValue(main, tfjsonpath.New("ca_certificate")))
-	steps(t,
+	c.steps(t,
 		resource.TestStep{Config: cluster("encrypt_snapshots = true"), Check: stored("file:/default true 0")},
 		resource.TestStep{Config: cluster("kms_key_arn = \"file:/own\"\nencrypt_snapshots = false\nca_generation = 1"), ConfigPlanChecks: rotation, Check: stored("file:/own false 1")},
 		resource.TestStep{Config: cluster("ca_generation = 0"), PlanOnly: true, ExpectError: words("the cluster is at 1")},

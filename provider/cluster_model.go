@@ -251,13 +251,14 @@ func clusterAttributes(nameField string, zones []string) attributes {
 
 // lossText is why a replacement is refused.
 func lossText(what []string, configured bool) string {
-	text := fmt.Sprintf("A change of %s takes another cluster: this one would be deleted with all its data. ", quoted(what))
+	text := fmt.Sprintf("Changing %s replaces the cluster: this one would be deleted with all its data. ", quoted(what))
 	if slices.Contains(what, "port") {
-		text += "Leave port out to keep what it has. "
+		text += "Omit port to keep the current one. "
 	}
 	if configured {
-		return text + "Its final_snapshot_name is in the configuration and not in the state yet, by which Terraform deletes: apply that first, then make this change."
+		return text + "Its final_snapshot_name is in the configuration but not yet in the state, which Terraform uses when it deletes: apply that " +
+			"first, then make this change."
 	}
-	return text + "Name a final_snapshot_name and apply that, then make this change, with snapshot_name if the new cluster is to begin with the data; " +
-		"or set prevent_data_loss = false if it may be lost."
+	return text + "Set final_snapshot_name and apply that, then make this change, with snapshot_name if the new cluster should start with the " +
+		"data. Or set prevent_data_loss = false if the data may be lost."
 }

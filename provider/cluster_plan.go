@@ -123,7 +123,7 @@ func (r *clusterResource) planDelete(ctx context.Context, state *clusterModel, d
 	case state.Status.ValueString() == string(spec.Deleting):
 	case final == "":
 		diags.AddAttributeWarning(path.Root("final_snapshot_name"), "The data will be deleted",
-			fmt.Sprintf("Cluster %s is deleted without a final snapshot: its state has no final_snapshot_name. Snapshots that were made of it stay.", state.Name.ValueString()))
+			fmt.Sprintf("Cluster %s will be deleted without a final snapshot, because its state has no final_snapshot_name. Its existing snapshots are kept.", state.Name.ValueString()))
 	default:
 		r.checkFinal(ctx, final, diags)
 	}
@@ -138,8 +138,8 @@ func (r *clusterResource) checkFinal(ctx context.Context, final string, diags *d
 	var gone *client.NotFoundError
 	switch {
 	case err == nil:
-		diags.AddAttributeError(path.Root("final_snapshot_name"), "The final snapshot exists already",
-			fmt.Sprintf("There is a snapshot %s, and it is not replaced. Give another final_snapshot_name and apply that first, or delete the snapshot.", final))
+		diags.AddAttributeError(path.Root("final_snapshot_name"), "The final snapshot already exists",
+			fmt.Sprintf("Snapshot %s exists and will not be overwritten. Set another final_snapshot_name and apply that first, or delete the snapshot.", final))
 	case !errors.As(err, &gone):
 		attributes{}.errored(diags, "The final snapshot could not be checked", err)
 	}

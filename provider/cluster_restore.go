@@ -29,13 +29,15 @@ type restoreModel struct {
 func restoreAttributes() map[string]schema.Attribute {
 	return map[string]schema.Attribute{
 		"restore_from": schema.StringAttribute{Validators: notEmpty, Optional: true,
-			MarkdownDescription: "Cluster whose data a new cluster begins with, as it was at `restore_at`; it runs on untouched. " +
-				"Without a `kms_key_arn` the new one is encrypted as that one is. Taking the `restore_` arguments away later changes nothing; other values are another cluster."},
+			MarkdownDescription: "Source cluster for point-in-time recovery: the new cluster starts with its data as of `restore_at`. The source is not " +
+				"affected. Without `kms_key_arn`, the new cluster inherits the source's encryption. Removing the `restore_` arguments later " +
+				"has no effect; changing them replaces the cluster."},
 		"restore_at": schema.StringAttribute{Validators: notEmpty, Optional: true,
-			MarkdownDescription: "The moment, such as `2026-12-18T14:31:59Z`, or `-10m` for so long before the cluster is created. Default: when it is created."},
+			MarkdownDescription: "The time to restore to: absolute, such as `2026-12-18T14:31:59Z`, or relative to the cluster's creation, such as `-10m`. " +
+				"Default: the time of creation."},
 		"restore_at_seq": schema.Int64Attribute{Optional: true, Validators: []validator.Int64{int64validator.AtLeast(1)},
-			MarkdownDescription: "In place of `restore_at`: the last entry of the log to take in."},
-		"restored_to": schema.StringAttribute{Computed: true, MarkdownDescription: "The time that `restore_at` came to, in UTC."},
+			MarkdownDescription: "Instead of `restore_at`: the sequence number of the last log entry to restore."},
+		"restored_to": schema.StringAttribute{Computed: true, MarkdownDescription: "The UTC time that `restore_at` resolved to."},
 	}
 }
 
@@ -81,13 +83,13 @@ func (r *clusterResource) checkSource(ctx context.Context, c *spec.Cluster, at a
 	var invalid *client.InvalidError
 	switch {
 	case errors.As(err, &invalid):
-		at.problems(diags, "The cluster cannot begin with this", invalid.Fields)
+		at.problems(diags, "Invalid source for the cluster's data", invalid.Fields)
 	case isGone(err): // an older control plane
 	case err != nil:
-		diags.AddWarning("What the cluster begins with could not be checked", sentence(err.Error()))
+		diags.AddWarning("The source of the cluster's data could not be checked", sentence(err.Error()))
 	default:
 		for _, p := range found.Missing {
-			diags.AddAttributeWarning(at.at(p.Path), "What the cluster begins with is not there yet", sentence(p.Message)+" The apply fails unless it makes that first.")
+			diags.AddAttributeWarning(at.at(p.Path), "The source of the cluster's data does not exist yet", sentence(p.Message)+" The apply will fail unless it creates the source first.")
 		}
 	}
 }

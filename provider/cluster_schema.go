@@ -42,20 +42,20 @@ func (r *clusterResource) Schema(ctx context.Context, _ resource.SchemaRequest, 
 		}
 	}
 	resp.Schema = schema.Schema{
-		MarkdownDescription: "A cluster: a primary and its replicas, which the control plane places on hosts in different availability zones " +
-			"and replaces when they fail. All arguments change in place but these: " + quoted(spec.Replaces) + ".",
+		MarkdownDescription: "A cluster: a primary and its replicas, which the control plane places on hosts in different availability zones and replaces " +
+			"when they fail. All arguments can be changed in place except: " + quoted(spec.Replaces) + ".",
 		Attributes: attributes,
 		Blocks: map[string]schema.Block{"timeouts": timeouts.Block(ctx, timeouts.Opts{
 			Create: true, Update: true, Delete: true,
-			CreateDescription: timeoutText("creation or a restore") + " The apply ends with a warning then, since an error would taint; a postcondition on `status` makes it one that does not.",
-			UpdateDescription: timeoutText("a change"),
-			DeleteDescription: "How long to wait for the end of a deletion, its final snapshot included. Default `" + shortDuration(clusterTimeout) + "`.",
+			CreateDescription: timeoutText("creation or restore") + " A timeout is reported as a warning, because an error would taint the resource. To fail the apply without tainting, add a postcondition on `status`.",
+			UpdateDescription: timeoutText("an update"),
+			DeleteDescription: "How long to wait for deletion, including any final snapshot. Default `" + shortDuration(clusterTimeout) + "`.",
 		})},
 	}
 }
 
 func timeoutText(what string) string {
-	return "How long to wait for the end of " + what + ". Default `" + shortDuration(clusterTimeout) + "`. What takes longer goes on, and the next apply waits for the rest."
+	return "How long to wait for " + what + ". Default `" + shortDuration(clusterTimeout) + "`. After a timeout the operation continues, and the next apply waits for it."
 }
 
 // shortDuration is a duration of whole minutes as people write it.
@@ -69,40 +69,44 @@ func clusterArguments() map[string]schema.Attribute {
 	keep := []planmodifier.String{stringplanmodifier.UseStateForUnknown()}
 	return map[string]schema.Attribute{
 		"description": schema.StringAttribute{Optional: true, Computed: true, Default: stringdefault.StaticString(defaultDescription),
-			MarkdownDescription: "Text for people."},
+			MarkdownDescription: "Description of the cluster."},
 		"num_shards": schema.Int64Attribute{Optional: true, Computed: true, Default: int64default.StaticInt64(1),
-			MarkdownDescription: "Number of shards. 1 is all there can be without cluster mode, which does not exist yet."},
+			MarkdownDescription: "Number of shards. Must be 1, because cluster mode is not supported yet."},
 		"num_replicas_per_shard": schema.Int64Attribute{Optional: true, Computed: true, Default: int64default.StaticInt64(1),
-			MarkdownDescription: fmt.Sprintf("Replicas of each shard beside its primary, 0 to %d. Default 1.", spec.MaxReplicas)},
+			MarkdownDescription: fmt.Sprintf("Number of replicas per shard, not counting the primary: 0 to %d. Default 1.", spec.MaxReplicas)},
 		"node_memory": schema.StringAttribute{Optional: true, Computed: true, CustomType: sizeType{},
-			MarkdownDescription: "What each node may use in all, such as `2GiB`. A cluster needs this or `node_type`."},
+			MarkdownDescription: "Total memory of each node, such as `2GiB`. Either this or `node_type` is required."},
 		"port": schema.Int64Attribute{Optional: true, Computed: true,
-			MarkdownDescription: "Port that clients connect to. Default: any that the hosts have free. Cannot be changed in place."},
+			MarkdownDescription: "Port that clients connect to. Default: any port that is free on the hosts. Cannot be changed in place."},
 		"acl_name": schema.StringAttribute{Required: true,
-			MarkdownDescription: "ACL whose users may log in; `open-access` lets everybody in without a password."},
+			MarkdownDescription: "Name of the ACL whose users may log in. `open-access` allows all clients without a password."},
 		"parameter_group_name": schema.StringAttribute{Validators: notEmpty, Optional: true, Computed: true, Default: stringdefault.StaticString(spec.DefaultParameterGroup),
-			MarkdownDescription: "Parameter group whose settings the nodes have. Default `default`."},
+			MarkdownDescription: "Name of the parameter group that configures the nodes. Default `default`."},
 		"engine_version": schema.StringAttribute{Validators: notEmpty, Optional: true, Computed: true, PlanModifiers: keep,
-			MarkdownDescription: "Version of the engine, one that a host has. A newer one is rolled out node by node; once a node was given it, there is no way back. Default: the newest that enough hosts for its nodes have when the cluster is created. A version of MemoryDB, such as `7.1`, is the same as none."},
+			MarkdownDescription: "Engine version, which must be installed on a host. An upgrade is rolled out one node at a time and cannot be reverted once " +
+				"the first node is assigned the new version. Default: the newest version that is installed on enough hosts when the cluster " +
+				"is created. A MemoryDB version, such as `7.1`, is treated as unset."},
 		"tls_enabled": schema.BoolAttribute{Optional: true, Computed: true, Default: booldefault.StaticBool(true),
 			MarkdownDescription: "Whether clients connect over TLS. Default true. Cannot be changed in place."},
 		"cluster_mode": schema.StringAttribute{Validators: notEmpty, Optional: true, Computed: true, Default: stringdefault.StaticString(spec.ModeDisabled),
-			MarkdownDescription: "`disabled`, until there is another."},
+			MarkdownDescription: "Must be `disabled`, because cluster mode is not supported yet."},
 		"snapshot_retention_limit": schema.Int64Attribute{Optional: true, Computed: true, Default: int64default.StaticInt64(0),
-			MarkdownDescription: "Days that automatic snapshots are kept, at most 35; 0, the default, is none."},
+			MarkdownDescription: "Days to retain automatic snapshots, at most 35. The default, 0, disables them."},
 		"snapshot_window": schema.StringAttribute{Validators: notEmpty, Optional: true, Computed: true, PlanModifiers: keep,
-			MarkdownDescription: "When automatic snapshots are made, in UTC, such as `05:00-09:00`. Must not overlap `maintenance_window`. Default: an hour of the night."},
+			MarkdownDescription: "Daily UTC window for automatic snapshots, such as `05:00-09:00`. Must not overlap `maintenance_window`. Default: one hour at night."},
 		"maintenance_window": schema.StringAttribute{Validators: notEmpty, Optional: true, Computed: true, PlanModifiers: keep,
-			MarkdownDescription: "Kept for the move from `aws_memorydb_cluster`, in UTC, such as `sun:23:00-mon:01:30`: what is asked for, and what a failure makes necessary, is done at once and not only then. Default: an hour of a night."},
+			MarkdownDescription: "Weekly UTC window, such as `sun:23:00-mon:01:30`. It is accepted for compatibility with `aws_memorydb_cluster`: changes and " +
+				"repairs are applied immediately, not in this window. Default: one hour at night."},
 		"availability_zones": schema.SetAttribute{Optional: true, ElementType: types.StringType,
-			MarkdownDescription: "Availability zones that the nodes may be in. Default: all that have hosts."},
+			MarkdownDescription: "Availability zones in which nodes may be placed. Default: all zones that have hosts."},
 		"tags":     schema.MapAttribute{Optional: true, ElementType: types.StringType, MarkdownDescription: "Tags."},
 		"tags_all": tagsAll,
 		"final_snapshot_name": schema.StringAttribute{Validators: notEmpty, Optional: true,
-			MarkdownDescription: "Snapshot that is made when the cluster is deleted. It must be applied before the deletion is planned: Terraform deletes by what is in the state."},
+			MarkdownDescription: "Name of a snapshot to create when the cluster is deleted. Apply it before you plan the deletion, because Terraform deletes " +
+				"using the value in the state."},
 		"prevent_data_loss": schema.BoolAttribute{Optional: true, Computed: true, Default: booldefault.StaticBool(true),
-			MarkdownDescription: "Refuse plans that replace the cluster without a `final_snapshot_name`. Default true. " +
-				"Replacements that Terraform does not tell the provider of (`-replace`, `replace_triggered_by`) cannot be refused; `lifecycle.prevent_destroy` does."},
+			MarkdownDescription: "Reject plans that replace the cluster without a `final_snapshot_name`. Default true. The provider cannot see replacements " +
+				"forced by `-replace` or `replace_triggered_by`; use `lifecycle.prevent_destroy` against those."},
 	}
 }
 
@@ -110,12 +114,13 @@ func clusterArguments() map[string]schema.Attribute {
 func clusterSource() map[string]schema.Attribute {
 	return map[string]schema.Attribute{
 		"snapshot_name": schema.StringAttribute{Validators: notEmpty, Optional: true, Computed: true,
-			MarkdownDescription: "Snapshot that a new cluster begins with. Taking it away later changes nothing; another one is another cluster.",
+			MarkdownDescription: "Snapshot to restore into the new cluster. Removing it later has no effect; changing it replaces the cluster.",
 			PlanModifiers:       []planmodifier.String{stringplanmodifier.UseStateForUnknown()}},
 		"skip_unsupported": schema.BoolAttribute{Optional: true,
-			MarkdownDescription: "Leave out of `snapshot_uris` or `snapshot_arns` what has no equivalent, such as modules' values; an event lists it. Changing it later changes nothing."},
+			MarkdownDescription: "Skip unsupported data in `snapshot_uris` or `snapshot_arns`, such as values of module types. An event lists what was " +
+				"skipped. Changing it later has no effect."},
 		"snapshot_uris": schema.ListAttribute{Optional: true, Computed: true, ElementType: types.StringType,
-			MarkdownDescription: "RDB files that a new cluster begins with, such as `s3://bucket/dump.rdb`, in a bucket that the control plane may read. Not together with `snapshot_name`.",
+			MarkdownDescription: "RDB files to load into the new cluster, such as `s3://bucket/dump.rdb`, in a bucket that the control plane can read. Conflicts with `snapshot_name`.",
 			PlanModifiers:       []planmodifier.List{listplanmodifier.UseStateForUnknown()}},
 	}
 }
@@ -130,18 +135,18 @@ func clusterComputed() map[string]schema.Attribute {
 			NestedObject: schema.NestedAttributeObject{Attributes: endpointAttributes()}},
 		"reader_endpoint": schema.ListNestedAttribute{Computed: true, MarkdownDescription: readerText,
 			NestedObject: schema.NestedAttributeObject{Attributes: endpointAttributes()}},
-		"shards": schema.ListNestedAttribute{Computed: true, MarkdownDescription: "The shards.",
+		"shards": schema.ListNestedAttribute{Computed: true, MarkdownDescription: "The cluster's shards.",
 			NestedObject: schema.NestedAttributeObject{Attributes: map[string]schema.Attribute{
 				"name":      schema.StringAttribute{Computed: true, MarkdownDescription: "Name, such as `0001`."},
 				"slots":     schema.StringAttribute{Computed: true, MarkdownDescription: "Slots, such as `0-16383`."},
-				"num_nodes": schema.Int64Attribute{Computed: true, MarkdownDescription: "How many nodes it has."},
-				"nodes": schema.ListNestedAttribute{Computed: true, MarkdownDescription: "The nodes.",
+				"num_nodes": schema.Int64Attribute{Computed: true, MarkdownDescription: "Number of nodes in the shard."},
+				"nodes": schema.ListNestedAttribute{Computed: true, MarkdownDescription: "The shard's nodes.",
 					NestedObject: schema.NestedAttributeObject{Attributes: map[string]schema.Attribute{
 						"name":              schema.StringAttribute{Computed: true, MarkdownDescription: "Name, such as `shop-0001-001`."},
-						"availability_zone": schema.StringAttribute{Computed: true, MarkdownDescription: "Availability zone of its host."},
+						"availability_zone": schema.StringAttribute{Computed: true, MarkdownDescription: "Availability zone of the node's host."},
 						"role":              schema.StringAttribute{Computed: true, MarkdownDescription: "`primary`, `replica` or `loading`."},
-						"create_time":       schema.StringAttribute{Computed: true, MarkdownDescription: "When it was made."},
-						"endpoint": schema.ListNestedAttribute{Computed: true, MarkdownDescription: "Where it serves, a list of one.",
+						"create_time":       schema.StringAttribute{Computed: true, MarkdownDescription: "When the node was created."},
+						"endpoint": schema.ListNestedAttribute{Computed: true, MarkdownDescription: "The node's own address, as a list with one element.",
 							NestedObject: schema.NestedAttributeObject{Attributes: endpointAttributes()}},
 					}}},
 			}}},
@@ -149,9 +154,10 @@ func clusterComputed() map[string]schema.Attribute {
 }
 
 const (
-	statusText    = "What is being done with it: `creating`, `available`, `modifying`, `deleting` or `create-failed`. While a snapshot is made the data source says `snapshotting`; the resource stays `available`, so that plans stay empty."
-	authorityText = "Certificate of the cluster's authority, PEM, by which clients verify the nodes; two while it is being replaced, empty without TLS."
-	patchText     = "The oldest engine that one of its nodes runs."
+	statusText = "`creating`, `available`, `modifying`, `deleting` or `create-failed`. During a snapshot the data source reports " +
+		"`snapshotting`, while the resource stays `available` so that plans stay empty."
+	authorityText = "The CA certificate (PEM) with which clients verify the nodes. It contains two certificates during a rotation, and is empty without TLS."
+	patchText     = "The oldest engine version that a node is running."
 )
 
 // The types of what is computed.

@@ -31,8 +31,9 @@ func value(address, attribute string, want knownvalue.Check) statecheck.StateChe
 }
 
 func TestClusterLifecycle(t *testing.T) {
+	t.Parallel()
 	c := startControl(t)
-	steps(t,
+	c.steps(t,
 		resource.TestStep{Config: cluster(""), ConfigStateChecks: []statecheck.StateCheck{
 			value(main, "id", knownvalue.StringExact("main")),
 			value(main, "description", knownvalue.StringExact("Managed by Terraform")),

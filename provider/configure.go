@@ -56,10 +56,10 @@ func (s settings) config(readFile func(string) ([]byte, error)) (client.Config, 
 		p = append(p, spec.Problem{Path: attribute, Message: fmt.Sprintf(format, args...)})
 	}
 	if s.endpoint == "" {
-		wrong("endpoint", "Say where the control plane is: endpoint = \"https://10.0.0.1:8443\" in the provider block, or the variable %s.", envEndpoint)
+		wrong("endpoint", "Set the control plane's URL: endpoint = \"https://10.0.0.1:8443\" in the provider block, or the environment variable %s.", envEndpoint)
 	}
 	if s.token+s.tokenFile+s.gitHubAudience == "" {
-		wrong("token", "Give a token (rdt_...): the variable %s, or token in the provider block. `redoubt token create --role operate` makes one.", envToken)
+		wrong("token", "Set a token (rdt_...) in the environment variable %s, or as token in the provider block. Create one with `redoubt token create --role operate`.", envToken)
 	}
 	c := client.Config{URL: s.endpoint, Token: wire.Secret(s.token), CA: []byte(s.ca)}
 	switch {
@@ -69,13 +69,13 @@ func (s settings) config(readFile func(string) ([]byte, error)) (client.Config, 
 	case s.token+s.tokenFile == "":
 		c.TokenSource = client.GitHubActions(s.gitHubAudience)
 	default:
-		wrong("token", "Give only one of token, token_file and github_oidc_audience, or of their variables.")
+		wrong("token", "Set only one of token, token_file and github_oidc_audience, including their environment variables.")
 	}
 	if s.caFile != "" {
 		b, err := readFile(s.caFile)
 		switch {
 		case s.ca != "":
-			wrong("ca_file", "Give ca_certificate or ca_file, not both.")
+			wrong("ca_file", "Set ca_certificate or ca_file, not both.")
 		case err != nil:
 			wrong("ca_file", "The file cannot be read: %v", err)
 		}
@@ -83,7 +83,7 @@ func (s settings) config(readFile func(string) ([]byte, error)) (client.Config, 
 	}
 	if s.insecure && s.endpoint != "" {
 		if !loopback(s.endpoint) {
-			wrong("insecure", "Any certificate is taken of a control plane on this machine only, and %s is not on it: give ca_certificate or ca_file.", s.endpoint)
+			wrong("insecure", "Certificate verification can be skipped only for a control plane on this machine, and %s is not: set ca_certificate or ca_file.", s.endpoint)
 		}
 		t := http.DefaultTransport.(*http.Transport).Clone()
 		t.TLSClientConfig = &tls.Config{MinVersion: tls.VersionTLS12, InsecureSkipVerify: true} // refused above unless it stays on this machine
@@ -138,7 +138,7 @@ func (c *connection) take(data any, diags *diag.Diagnostics) {
 	}
 	var ok bool
 	if c.session, ok = data.(*session); !ok {
-		diags.AddError("The provider is at fault", fmt.Sprintf("a resource was given a %T", data))
+		diags.AddError("Internal error in the provider", fmt.Sprintf("a resource was given a %T", data))
 	}
 }
 
@@ -146,8 +146,8 @@ func (c *connection) take(data any, diags *diag.Diagnostics) {
 func (c *connection) there(diags *diag.Diagnostics) bool {
 	if c.session == nil {
 		diags.AddError("The provider's configuration is not known yet",
-			"A value in the provider block is known after apply only, and this needs the control plane now. "+
-				"Apply what the value comes from first: terraform apply -target=...")
+			"A value in the provider block is known only after apply, but this step needs the control plane now. First apply the resource "+
+				"that the value comes from: terraform apply -target=...")
 	}
 	return c.session != nil
 }

@@ -47,25 +47,26 @@ func (r *connectionResource) Configure(_ context.Context, req ephemeral.Configur
 // Schema implements ephemeral.EphemeralResource.
 func (r *connectionResource) Schema(_ context.Context, _ ephemeral.SchemaRequest, resp *ephemeral.SchemaResponse) {
 	resp.Schema = schema.Schema{
-		MarkdownDescription: "How a client connects to a cluster as a user, for what takes ephemeral values: write-only arguments, " +
-			"provider blocks, provisioners. Nothing of it is in a plan or in the state. The password is yours to give: the control plane keeps none. " +
-			"Whether the user exists and the password is right is not tried.",
+		MarkdownDescription: "Connection details for a cluster and a user, for places that accept ephemeral values: write-only arguments, provider blocks " +
+			"and provisioners. Nothing is stored in the plan or the state. You supply the password, because the control plane does not " +
+			"store it. The user and password are not verified.",
 		Attributes: map[string]schema.Attribute{
 			"cluster_name": schema.StringAttribute{Required: true,
-				MarkdownDescription: "Name of the cluster. In the configuration that makes it, write `redoubt_cluster.….id`, which is not known before the cluster is there."},
-			"user_name": schema.StringAttribute{Optional: true, MarkdownDescription: "Who logs in. Default: the user `default`, as in Redis."},
-			"password":  schema.StringAttribute{Optional: true, Sensitive: true, MarkdownDescription: "His password."},
-			"address":   schema.StringAttribute{Computed: true, MarkdownDescription: "Host name or IP address that reaches the primary."},
+				MarkdownDescription: "Name of the cluster. If the same configuration creates the cluster, use `redoubt_cluster.….id`, which is unknown until the cluster exists."},
+			"user_name": schema.StringAttribute{Optional: true, MarkdownDescription: "User to log in as. Default: `default`, as in Redis."},
+			"password":  schema.StringAttribute{Optional: true, Sensitive: true, MarkdownDescription: "The user's password."},
+			"address":   schema.StringAttribute{Computed: true, MarkdownDescription: "Host name or IP address that routes to the primary."},
 			"port":      schema.Int64Attribute{Computed: true, MarkdownDescription: "Port."},
 			"tls_enabled": schema.BoolAttribute{Computed: true,
 				MarkdownDescription: "Whether clients connect over TLS."},
 			"ca_certificate": schema.StringAttribute{Computed: true, MarkdownDescription: authorityText},
 			"uri": schema.StringAttribute{Computed: true, Sensitive: true,
-				MarkdownDescription: "All but the certificate as clients read it: `rediss://user:password@address:port`, `redis://` without TLS."},
+				MarkdownDescription: "Connection URI, which has everything except the CA certificate: `rediss://user:password@address:port`, or `redis://` without TLS."},
 			"reader_address": schema.StringAttribute{Computed: true,
-				MarkdownDescription: "Host name or IP address for clients that only read: of a replica, or of the primary while there is none. Null while the cluster has no `reader_endpoint`."},
+				MarkdownDescription: "Host name or IP address for read-only clients. It routes to a replica, or to the primary if there is none. Null while the " +
+					"cluster has no `reader_endpoint`."},
 			"reader_port": schema.Int64Attribute{Computed: true, MarkdownDescription: "Port of `reader_address`."},
-			"reader_uri":  schema.StringAttribute{Computed: true, Sensitive: true, MarkdownDescription: "As `uri`, for `reader_address`."},
+			"reader_uri":  schema.StringAttribute{Computed: true, Sensitive: true, MarkdownDescription: "Like `uri`, for `reader_address`."},
 		},
 	}
 }
@@ -81,7 +82,7 @@ func (r *connectionResource) Open(ctx context.Context, req ephemeral.OpenRequest
 	now, err := r.Clusters.Get(ctx, name)
 	if isGone(err) {
 		resp.Diagnostics.AddAttributeError(path.Root("cluster_name"), "There is no cluster "+name,
-			"If the same configuration makes it, write the resource's id here, redoubt_cluster.….id: then this waits for it.")
+			"If the same configuration creates it, use the resource's id here, redoubt_cluster.….id, so that Terraform waits for it.")
 		return
 	}
 	if !found(&resp.Diagnostics, "Cluster", name, err) {
@@ -92,7 +93,7 @@ func (r *connectionResource) Open(ctx context.Context, req ephemeral.OpenRequest
 	if e.Address == "" {
 		// No error: the plan may be the one that mends it. Whatever needs the address waits for it.
 		resp.Diagnostics.AddAttributeWarning(path.Root("cluster_name"), "Cluster "+name+" has no endpoint yet",
-			strings.TrimSpace(fmt.Sprintf("It is %s, and nothing serves its clients. %s", status.Status, sentence(status.Reason))))
+			strings.TrimSpace(fmt.Sprintf("Its status is %s, and it does not serve clients yet. %s", status.Status, sentence(status.Reason))))
 		resp.Diagnostics.Append(resp.Result.Set(ctx, m.unserved(now.Spec.TLSEnabled))...)
 		return
 	}

@@ -41,10 +41,11 @@ func TestConnectionURI(t *testing.T) {
 // A connection waits for its cluster, reaches what takes ephemeral values, and is
 // neither in plans, nor in the state, nor in logs.
 func TestConnection(t *testing.T) {
+	t.Parallel()
 	c := startControl(t)
 	const password = "never to be seen"
 	const login = "rediss://app:never%20to%20be%20seen@"
-	w := newWorkspace(t, cluster("engine_version = \""+lasting+"\"")+`
+	w := c.newWorkspace(t, cluster("engine_version = \""+lasting+"\"")+`
 		variable "password" {
 			type      = string
 			ephemeral = true
@@ -86,8 +87,9 @@ func TestConnection(t *testing.T) {
 // A connection to a cluster that nothing serves does not keep the change that mends it from being
 // planned and applied, and then has the address.
 func TestConnectionOfWhatIsMended(t *testing.T) {
+	t.Parallel()
 	c := startControl(t)
-	w := newWorkspace(t, cluster("engine_version = \""+lasting+"\"")+`
+	w := c.newWorkspace(t, cluster("engine_version = \""+lasting+"\"")+`
 		ephemeral "redoubt_connection" "app" {
 			cluster_name = redoubt_cluster.main.id
 			user_name    = "app"

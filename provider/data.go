@@ -50,7 +50,7 @@ func (d *snapshotData) Metadata(_ context.Context, _ datasource.MetadataRequest,
 
 // Schema implements datasource.DataSource.
 func (d *clusterData) Schema(ctx context.Context, _ datasource.SchemaRequest, resp *datasource.SchemaResponse) {
-	resp.Schema = looking(ctx, &clusterResource{}, "A cluster that exists.", "name",
+	resp.Schema = looking(ctx, &clusterResource{}, "Reads an existing cluster.", "name",
 		"name_prefix", "snapshot_name", "snapshot_uris", "skip_unsupported", "final_snapshot_name", "prevent_data_loss")
 	for _, arguments := range []map[string]resourceschema.Attribute{restoreAttributes(), memoryDBArguments()} {
 		for name := range arguments {
@@ -58,32 +58,32 @@ func (d *clusterData) Schema(ctx context.Context, _ datasource.SchemaRequest, re
 		}
 	}
 	resp.Schema.Attributes["restorable_from"] = schema.StringAttribute{Computed: true,
-		MarkdownDescription: "The earliest `restore_at` for a cluster that is restored from this one. The parameter `log-retention` says how far back that is at least."}
+		MarkdownDescription: "The earliest `restore_at` for a restore from this cluster. The `log-retention` parameter sets the minimum window."}
 }
 
 // Schema implements datasource.DataSource.
 func (d *userData) Schema(ctx context.Context, _ datasource.SchemaRequest, resp *datasource.SchemaResponse) {
-	resp.Schema = looking(ctx, &userResource{}, "A user that exists.", "user_name")
+	resp.Schema = looking(ctx, &userResource{}, "Reads an existing user.", "user_name")
 	resp.Schema.Attributes["status"] = schema.StringAttribute{Computed: true,
-		MarkdownDescription: accessStatus.MarkdownDescription + " `unreadable` while a node cannot read the access string."}
-	resp.Schema.Attributes["authentication_mode"] = schema.ListNestedAttribute{Computed: true, MarkdownDescription: "How he logs in: a list of one.",
+		MarkdownDescription: accessStatus.MarkdownDescription + " `unreadable` while a node cannot parse the access string."}
+	resp.Schema.Attributes["authentication_mode"] = schema.ListNestedAttribute{Computed: true, MarkdownDescription: "How the user authenticates, as a list with one element.",
 		NestedObject: schema.NestedAttributeObject{Attributes: map[string]schema.Attribute{
 			"type":           schema.StringAttribute{Computed: true, MarkdownDescription: "`password` or `no-password-required`."},
-			"password_count": schema.Int64Attribute{Computed: true, MarkdownDescription: "How many passwords he has."},
+			"password_count": schema.Int64Attribute{Computed: true, MarkdownDescription: "Number of passwords that the user has."},
 		}}}
 }
 
 // Schema implements datasource.DataSource.
 func (d *aclData) Schema(ctx context.Context, _ datasource.SchemaRequest, resp *datasource.SchemaResponse) {
-	resp.Schema = looking(ctx, newACL(connection{}), "An ACL that exists.", "name", "name_prefix")
+	resp.Schema = looking(ctx, newACL(connection{}), "Reads an existing ACL.", "name", "name_prefix")
 	resp.Schema.Attributes["status"] = accessStatus
 }
 
 // Schema implements datasource.DataSource.
 func (d *groupData) Schema(ctx context.Context, _ datasource.SchemaRequest, resp *datasource.SchemaResponse) {
-	resp.Schema = looking(ctx, newGroup(connection{}), "A parameter group that exists.", "name", "name_prefix")
+	resp.Schema = looking(ctx, newGroup(connection{}), "Reads an existing parameter group.", "name", "name_prefix")
 	resp.Schema.Attributes["status"] = accessStatus
-	resp.Schema.Attributes["parameter"] = schema.SetNestedAttribute{Computed: true, MarkdownDescription: "The settings that it has.",
+	resp.Schema.Attributes["parameter"] = schema.SetNestedAttribute{Computed: true, MarkdownDescription: "The group's parameters.",
 		NestedObject: schema.NestedAttributeObject{Attributes: map[string]schema.Attribute{
 			"name":  schema.StringAttribute{Computed: true, MarkdownDescription: "Name, as in redis.conf."},
 			"value": schema.StringAttribute{Computed: true, MarkdownDescription: "Value."},
@@ -92,12 +92,12 @@ func (d *groupData) Schema(ctx context.Context, _ datasource.SchemaRequest, resp
 
 // Schema implements datasource.DataSource.
 func (d *snapshotData) Schema(ctx context.Context, _ datasource.SchemaRequest, resp *datasource.SchemaResponse) {
-	resp.Schema = looking(ctx, &snapshotResource{}, "A snapshot that exists, also one that was made by schedule.", "name", "name_prefix")
+	resp.Schema = looking(ctx, &snapshotResource{}, "Reads an existing snapshot, manual or automatic.", "name", "name_prefix")
 }
 
 // accessStatus is of what takes effect without an operation that could be waited for.
 var accessStatus = schema.StringAttribute{Computed: true,
-	MarkdownDescription: "`modifying` until its last change was written for the nodes of all clusters that have it, which take it within a second; else `active`."}
+	MarkdownDescription: "`modifying` until the last change has been published to every cluster that uses it, then `active`. Nodes apply a published change within a second."}
 
 // looking is the schema of a data source that is looked up by one of a resource's
 // attributes and has all others but some.
@@ -111,7 +111,7 @@ func looking(ctx context.Context, r resource.Resource, text, by string, without 
 	for name, a := range from.Schema.Attributes {
 		out.Attributes[name] = computed(a)
 	}
-	out.Attributes[by] = schema.StringAttribute{Required: true, MarkdownDescription: "Name of it."}
+	out.Attributes[by] = schema.StringAttribute{Required: true, MarkdownDescription: "Name of the resource to read."}
 	return out
 }
 

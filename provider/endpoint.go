@@ -14,10 +14,12 @@ import (
 // is the primary itself, which is another one after a change that moves nodes.
 
 const (
-	endpointText = "Where clients reach the primary, whichever node that is: a list of one, or of none until there was a primary. " +
-		"Failovers and changes in place leave it as it is; so does the loss of a host, if the control plane has an `--endpoint-address`."
-	readerText = "Where clients that only read reach a replica, or the primary while there is none. A list of one, " +
-		"or of none until there was a primary, and while nodes of the cluster are too old for it: `cluster_endpoint` then changes with each failover."
+	endpointText = "Endpoint that routes to the current primary, as a list with one element (empty until the first primary is elected). It does " +
+		"not change with failovers or in-place updates. It also survives the loss of a host if the control plane has an " +
+		"`--endpoint-address`."
+	readerText = "Endpoint for read-only clients, which routes to a replica, or to the primary if there is none, as a list with one element. " +
+		"It is empty until the first primary is elected, and while the cluster has nodes that are too old to support it; in that case " +
+		"`cluster_endpoint` changes with each failover."
 )
 
 func endpointAttributes() map[string]schema.Attribute {

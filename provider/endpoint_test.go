@@ -52,11 +52,12 @@ var (
 // What depends on the endpoints has nothing to do when nodes are moved, by a change or by a
 // failover.
 func TestEndpointsOutliveNodes(t *testing.T) {
+	t.Parallel()
 	c := startControl(t)
 	known := []statecheck.StateCheck{value(main, "cluster_endpoint", endpointOf("db.test", 6379)), value(main, "reader_endpoint", endpointOf("db.test", 6380))}
 	failsOver := func() { c.moves(t, "main", 6500) }
 	larger := func(arguments string) string { return strings.Replace(lastingCluster(arguments), "1GiB", "2GiB", 1) }
-	steps(t,
+	c.steps(t,
 		resource.TestStep{Config: lastingCluster(""), ConfigStateChecks: known},
 		resource.TestStep{PreConfig: failsOver, Config: lastingCluster(""), ConfigPlanChecks: resource.ConfigPlanChecks{PreApply: []plancheck.PlanCheck{plancheck.ExpectEmptyPlan()}}},
 		resource.TestStep{Config: larger(""), ConfigPlanChecks: changes(consumerStays), ConfigStateChecks: known},
@@ -79,9 +80,10 @@ func TestEndpointsOutliveNodes(t *testing.T) {
 
 // Nodes that are too old have the primary itself as the endpoint, until they are upgraded.
 func TestEndpointsOfOldNodes(t *testing.T) {
-	startControl(t)
+	t.Parallel()
+	c := startControl(t)
 	none := value(main, "reader_endpoint", knownvalue.ListSizeExact(0))
-	steps(t,
+	c.steps(t,
 		resource.TestStep{Config: withConsumer(cluster("")), ConfigStateChecks: []statecheck.StateCheck{value(main, "cluster_endpoint", endpointOf("127.0.0.1", 6379)), none}},
 		resource.TestStep{Config: withConsumer(cluster(`tags = { team = "shop" }`)), ConfigPlanChecks: changes(consumerStays), ConfigStateChecks: []statecheck.StateCheck{none}},
 		resource.TestStep{Config: withConsumer(cluster("num_replicas_per_shard = 2")), ConfigPlanChecks: changes(consumerFollows, endpointUnknown, readersUnknown)},
@@ -94,6 +96,7 @@ func TestEndpointsOfOldNodes(t *testing.T) {
 // The state of a provider that knew of no endpoint for readers gets it by any apply, also
 // by one that does not look at the cluster before.
 func TestReaderEndpointOfAnOlderState(t *testing.T) {
+	t.Parallel()
 	state, err := os.ReadFile(filepath.Join("testdata", "released-state.json"))
 	if err != nil {
 		t.Fatal(err)
@@ -111,10 +114,11 @@ func TestReaderEndpointOfAnOlderState(t *testing.T) {
 		"unrefreshed, only tags":    {`tags = { team = "shop" }`, []string{"-refresh=false"}},
 	} {
 		t.Run(name, func(t *testing.T) {
+			t.Parallel()
 			c := startControl(t)
 			c.set(func() { c.lasting = "1.2.0" }) // the nodes have been replaced since by what has endpoints
-			newWorkspace(t, released("")).apply()
-			w := newWorkspace(t, released(how.arguments)+show)
+			c.newWorkspace(t, released("")).apply()
+			w := c.newWorkspace(t, released(how.arguments)+show)
 			w.write("terraform.tfstate", string(state))
 			w.must(append([]string{"apply", "-auto-approve", "-no-color"}, how.apply...)...)
 			if readers := w.must("output", "-raw", "readers"); readers != "db.test:6380" {

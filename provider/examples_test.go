@@ -15,8 +15,9 @@ import (
 const laptop = "../terraform/examples/laptop"
 
 func TestLaptopExample(t *testing.T) {
+	t.Parallel()
 	c := startControl(t)
-	w := newWorkspace(t, "")
+	w := c.newWorkspace(t, "")
 	b, err := os.ReadFile(filepath.Join(laptop, "main.tf"))
 	if err != nil {
 		t.Fatal(err)
@@ -40,8 +41,9 @@ func TestLaptopExample(t *testing.T) {
 
 // The examples of the documentation fit together, and are valid.
 func TestDocumentedExamples(t *testing.T) {
-	startControl(t)
-	w := newWorkspace(t, "")
+	t.Parallel()
+	c := startControl(t)
+	w := c.newWorkspace(t, "")
 	err := filepath.WalkDir("examples", func(path string, d fs.DirEntry, err error) error {
 		if err == nil && filepath.Ext(path) == ".tf" {
 			b, err := os.ReadFile(path)
@@ -68,6 +70,7 @@ func TestDocumentedExamples(t *testing.T) {
 
 // The documentation is that of the schema.
 func TestDocumentationIsGenerated(t *testing.T) {
+	t.Parallel()
 	testenv.Tool(t, "terraform")
 	fresh := filepath.Join(t.TempDir(), "docs")
 	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)

@@ -58,21 +58,21 @@ func (r *groupResource) Metadata(_ context.Context, _ resource.MetadataRequest, 
 func (r *groupResource) Schema(_ context.Context, _ resource.SchemaRequest, resp *resource.SchemaResponse) {
 	attributes := nameAttributes("parameter group")
 	attributes["description"] = schema.StringAttribute{Optional: true, Computed: true, Default: stringdefault.StaticString(defaultDescription),
-		MarkdownDescription: "Text for people."}
+		MarkdownDescription: "Description of the parameter group."}
 	attributes["family"] = schema.StringAttribute{Validators: notEmpty, Optional: true, Computed: true, Default: stringdefault.StaticString(spec.Family),
-		MarkdownDescription: "`" + spec.Family + "`, or `memorydb_redis7` or `memorydb_valkey7`, which also take MemoryDB's own parameters. Cannot be changed in place.",
+		MarkdownDescription: "`" + spec.Family + "`, or `memorydb_redis7` or `memorydb_valkey7`, which also accept MemoryDB's own parameters. Cannot be changed in place.",
 		PlanModifiers:       []planmodifier.String{stringplanmodifier.RequiresReplace()}}
 	attributes["tags"] = schema.MapAttribute{Optional: true, ElementType: types.StringType, MarkdownDescription: "Tags."}
 	attributes["tags_all"] = tagsAll
 	resp.Schema = schema.Schema{
-		MarkdownDescription: "A parameter group: settings of nodes, by their names in redis.conf, for any number of clusters. " +
-			"Nodes take changes while they run; those that need a restart are restarted one by one, primaries after a hand-over.",
+		MarkdownDescription: "A parameter group: node settings, by their redis.conf names, that any number of clusters can share. Nodes apply changes at " +
+			"runtime. If a setting requires a restart, nodes restart one at a time, the primary after a planned failover.",
 		Attributes: attributes,
 		Blocks: map[string]schema.Block{"parameter": schema.SetNestedBlock{
-			MarkdownDescription: "A setting. Those that are not given are as nodes have them by themselves.",
+			MarkdownDescription: "A parameter. Parameters that are not set keep their defaults.",
 			NestedObject: schema.NestedBlockObject{Attributes: map[string]schema.Attribute{
 				"name":  schema.StringAttribute{Required: true, MarkdownDescription: "One of " + quoted(spec.ParameterNames()) + "."},
-				"value": schema.StringAttribute{Required: true, MarkdownDescription: "Its value."},
+				"value": schema.StringAttribute{Required: true, MarkdownDescription: "The parameter's value."},
 			}},
 		}},
 	}
@@ -129,7 +129,7 @@ func (r *reader) parameters(v types.Set) (map[string]string, spec.Problems) {
 			continue
 		}
 		if _, twice := all[name.ValueString()]; twice {
-			problems = append(problems, spec.Problem{Path: "parameters." + name.ValueString(), Message: "is given twice"})
+			problems = append(problems, spec.Problem{Path: "parameters." + name.ValueString(), Message: "is set twice"})
 		}
 		if value.IsUnknown() {
 			r.unknown["parameters."+name.ValueString()] = true

@@ -6,6 +6,7 @@ import (
 	"encoding/pem"
 	"fmt"
 	"log/slog"
+	"net/http"
 	"net/http/httptest"
 	"os"
 	"sync"
@@ -67,10 +68,11 @@ type control struct {
 	store           *store.Store
 	client          *client.Client
 	log             *log
+	env             map[string]string // the environment variables that its providers see
 }
 
-// startControl starts one whose etcd is empty and its own, and has Terraform's tests
-// find it by variables.
+// startControl starts one whose etcd is empty and its own. Providers find it through env, not through the
+// process's environment, so that tests can run in parallel.
 func startControl(t *testing.T) *control {
 	t.Helper()
 	return startControlWith(t, hosts{}, api.Access{})
@@ -92,9 +94,16 @@ func startControlWith(t *testing.T, registered api.Hosts, access api.Access) *co
 		t.Fatal(err)
 	}
 	c := &control{store: s, tokens: tokens, token: string(made.Secret), log: &log{}}
-	srv := httptest.NewTLSServer(api.New(api.Config{
+	c.standIn = reconcile(t, s, elect(t, cli))
+	handler := api.New(api.Config{
 		Etcd: cli, Store: s, Tokens: tokens, Hosts: registered, Access: access,
 		Logger: slog.New(slog.NewTextHandler(c.log, &slog.HandlerOptions{Level: slog.LevelDebug})),
+	})
+	srv := httptest.NewTLSServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		handler.ServeHTTP(w, r)
+		if r.Method != http.MethodGet {
+			c.wake()
+		}
 	}))
 	t.Cleanup(srv.Close)
 	c.url = srv.URL
@@ -104,14 +113,11 @@ func startControlWith(t *testing.T, registered api.Hosts, access api.Access) *co
 		t.Fatal(err)
 	}
 	t.Cleanup(c.client.Close)
-	c.standIn = reconcile(t, s, elect(t, cli))
 	c.caFile = t.TempDir() + "/ca.pem"
 	if err := os.WriteFile(c.caFile, []byte(c.ca), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	t.Setenv(envEndpoint, c.url)
-	t.Setenv(envToken, c.token)
-	t.Setenv(envCAFile, c.caFile)
+	c.env = map[string]string{envEndpoint: c.url, envToken: c.token, envCAFile: c.caFile}
 	return c
 }
 
@@ -158,12 +164,14 @@ func (l *log) String() string {
 
 // steps runs Terraform through a sequence of configurations, and looks after each
 // whether the next plan is empty.
-func steps(t *testing.T, all ...resource.TestStep) {
+func (c *control) steps(t *testing.T, all ...resource.TestStep) {
 	t.Helper()
-	t.Setenv("TF_ACC_TERRAFORM_PATH", testenv.Tool(t, "terraform"))
+	if err := os.Setenv("TF_ACC_TERRAFORM_PATH", testenv.Tool(t, "terraform")); err != nil { // the same for all tests
+		t.Fatal(err)
+	}
 	resource.UnitTest(t, resource.TestCase{
 		ProtoV6ProviderFactories: map[string]func() (tfprotov6.ProviderServer, error){
-			"redoubt": providerserver.NewProtocol6WithError(New("test")()),
+			"redoubt": providerserver.NewProtocol6WithError(&redoubt{"test", func(name string) string { return c.env[name] }}),
 		},
 		Steps: all,
 	})

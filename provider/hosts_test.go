@@ -28,9 +28,10 @@ func (a *arriving) Hosts(ctx context.Context) ([]fleet.Host, error) {
 }
 
 func TestApplyWhileHostsRegister(t *testing.T) {
+	t.Parallel()
 	a := &arriving{}
-	startControlWith(t, a, api.Access{})
-	steps(t,
+	c := startControlWith(t, a, api.Access{})
+	c.steps(t,
 		resource.TestStep{Config: cluster("num_replicas_per_shard = 1")},
 		resource.TestStep{PreConfig: func() { a.looks.Store(4) }, Config: cluster("num_replicas_per_shard = 2")},
 	)

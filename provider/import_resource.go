@@ -57,10 +57,10 @@ func (r *importResource) ModifyPlan(ctx context.Context, req resource.ModifyPlan
 	case resp.Diagnostics.HasError() || state.phase() == wire.ImportSwitched:
 		return
 	case req.Plan.Raw.IsNull():
-		resp.Diagnostics.AddWarning("The copy will be dropped", "The import of cluster "+state.ID.ValueString()+" is not switched. To keep its data, apply switch = true first.")
+		resp.Diagnostics.AddWarning("The imported data will be deleted", "The import of cluster "+state.ID.ValueString()+" has not been switched. To keep its data, apply switch = true first.")
 		return
 	case plan.Switch.ValueBool() && !plan.WritersStopped.ValueBool():
-		resp.Diagnostics.AddAttributeWarning(path.Root("switch"), "The sources will stop taking writes", "Applications must turn to the cluster when this is applied.")
+		resp.Diagnostics.AddAttributeWarning(path.Root("switch"), "The sources will stop accepting writes", "Point your applications at the cluster once this is applied.")
 	}
 	if !req.State.Raw.IsNull() && !plan.Sources.Equal(state.Sources) {
 		resp.RequiresReplace.Append(path.Root("sources"))
@@ -86,11 +86,11 @@ func (r *importResource) Create(ctx context.Context, req resource.CreateRequest,
 	}
 	if _, failed := errors.AsType[*client.ImportError](err); err != nil && now != nil && !failed && !plan.Switch.ValueBool() {
 		// An error would taint, and the next apply would drop what is copied.
-		resp.Diagnostics.AddWarning("The copy is not whole yet", sentence(err.Error())+" The next apply waits for the rest.")
+		resp.Diagnostics.AddWarning("The copy is not complete yet", sentence(err.Error())+" The next apply waits for it to finish.")
 		return
 	}
 	_, _, at := config.input()
-	at.errored(&resp.Diagnostics, "The import did not succeed", err)
+	at.errored(&resp.Diagnostics, "The import failed", err)
 }
 
 // Update implements resource.Resource.
@@ -107,7 +107,7 @@ func (r *importResource) Update(ctx context.Context, req resource.UpdateRequest,
 		now, err := r.bringAbout(ctx, timeout, &config, !plan.followsLike(&state), &resp.Diagnostics)
 		if err != nil {
 			_, _, at := config.input()
-			at.errored(&resp.Diagnostics, "The import did not succeed", err)
+			at.errored(&resp.Diagnostics, "The import failed", err)
 			return
 		}
 		plan.Phase = types.StringValue(string(now.Phase))
@@ -148,7 +148,7 @@ func (r *importResource) bringAbout(ctx context.Context, timeout time.Duration, 
 		return now, err
 	}
 	if await(wire.ImportSwitched); err == nil {
-		diags.AddWarning("Applications may turn to cluster "+name, switchReport(now))
+		diags.AddWarning("You can now point applications at cluster "+name, switchReport(now))
 	}
 	return now, err
 }
@@ -159,7 +159,7 @@ func switchReport(i *wire.Import) string {
 		lines = append(lines, sentence(note))
 	}
 	if !i.PausedUntil.IsZero() {
-		lines = append(lines, "The sources take no writes until "+i.PausedUntil.UTC().Format(time.RFC3339)+": shut them down before.")
+		lines = append(lines, "The sources accept no writes until "+i.PausedUntil.UTC().Format(time.RFC3339)+": shut them down before then.")
 	}
 	return strings.Join(lines, "\n")
 }
@@ -180,7 +180,7 @@ func (r *importResource) Read(ctx context.Context, req resource.ReadRequest, res
 		attributes{}.errored(&resp.Diagnostics, "The import of cluster "+state.ID.ValueString()+" could not be read", err)
 		return
 	case now.Problem != "":
-		resp.Diagnostics.AddWarning("The import of cluster "+now.Cluster+" does not advance", sentence(now.String()))
+		resp.Diagnostics.AddWarning("The import of cluster "+now.Cluster+" is stalled", sentence(now.String()))
 	}
 	state.ClusterName, state.Phase = state.ID, types.StringValue(string(now.Phase))
 	state.Sources = setValue(ctx, now.Sources, state.Sources, &resp.Diagnostics)

@@ -34,29 +34,33 @@ type importModel struct {
 // Schema implements resource.Resource.
 func (r *importResource) Schema(ctx context.Context, _ resource.SchemaRequest, resp *resource.SchemaResponse) {
 	resp.Schema = schema.Schema{
-		MarkdownDescription: "Has an empty cluster copy and follow running servers of Redis or Valkey. The cluster refuses writes until `switch` is applied. " +
-			"Before the switch, destroying this resource drops the copy. After it, changing or destroying it does nothing to the cluster. It needs a token without a scope.",
+		MarkdownDescription: "Imports data from running Redis or Valkey servers into an empty cluster, then replicates their writes. The cluster rejects " +
+			"writes until `switch` is applied. Before the switch, destroying this resource deletes the imported data. After the switch, " +
+			"changing or destroying it does not affect the cluster. Requires a token without a scope.",
 		Attributes: map[string]schema.Attribute{
 			"id": schema.StringAttribute{Computed: true, MarkdownDescription: "The cluster's name.",
 				PlanModifiers: []planmodifier.String{stringplanmodifier.UseStateForUnknown()}},
-			"cluster_name": schema.StringAttribute{Required: true, Validators: notEmpty, MarkdownDescription: "Cluster that takes the data.",
+			"cluster_name": schema.StringAttribute{Required: true, Validators: notEmpty, MarkdownDescription: "Name of the cluster to import into.",
 				PlanModifiers: []planmodifier.String{stringplanmodifier.RequiresReplace()}},
 			"sources": schema.SetAttribute{Required: true, ElementType: types.StringType,
-				MarkdownDescription: "`redis://[user@]host[:port]`, or `rediss://` for TLS: one server, or the primary of each shard. The control plane must reach them. Other sources begin the copy anew."},
-			"password_wo": schema.StringAttribute{Optional: true, WriteOnly: true, Sensitive: true, MarkdownDescription: "The sources' password."},
+				MarkdownDescription: "`redis://[user@]host[:port]`, or `rediss://` for TLS: one server, or the primary of each shard. The control plane must be " +
+					"able to reach them. Changing the sources restarts the copy."},
+			"password_wo": schema.StringAttribute{Optional: true, WriteOnly: true, Sensitive: true, MarkdownDescription: "Password for the sources."},
 			"password_wo_version": schema.Int64Attribute{Optional: true,
-				MarkdownDescription: "A number that you change to send `password_wo` again."},
+				MarkdownDescription: "Change this number to send `password_wo` again."},
 			"ca_certificate": schema.StringAttribute{Optional: true,
-				MarkdownDescription: "What the sources' certificates are checked against, PEM. Default: the authorities of the control plane's system."},
-			"client_certificate": schema.StringAttribute{Optional: true, MarkdownDescription: "Certificate to show to the sources, PEM."},
-			"client_key_wo":      schema.StringAttribute{Optional: true, WriteOnly: true, Sensitive: true, MarkdownDescription: "Its private key, PEM."},
-			"skip_unsupported":   schema.BoolAttribute{Optional: true, MarkdownDescription: "Leave out what has no equivalent, such as modules' values."},
+				MarkdownDescription: "CA certificates (PEM) for verifying the sources. Default: the root CAs of the control plane's system."},
+			"client_certificate": schema.StringAttribute{Optional: true, MarkdownDescription: "Client certificate (PEM) to present to the sources."},
+			"client_key_wo":      schema.StringAttribute{Optional: true, WriteOnly: true, Sensitive: true, MarkdownDescription: "Private key (PEM) of the client certificate."},
+			"skip_unsupported":   schema.BoolAttribute{Optional: true, MarkdownDescription: "Skip unsupported data, such as values of module types."},
 			"switch": schema.BoolAttribute{Optional: true,
-				MarkdownDescription: "Pause the sources' writes, apply the last of them, compare, and open the cluster. What depends on this resource is applied after that. It cannot be taken back."},
+				MarkdownDescription: "Switch over: pause writes on the sources, apply the remaining ones, compare the data, and open the cluster for writes. " +
+					"Dependent resources are applied afterwards. It cannot be undone."},
 			"writers_stopped": schema.BoolAttribute{Optional: true,
-				MarkdownDescription: "With `switch`: you have stopped all writers, so nothing is paused. Needed for sources that bar PSYNC or CLIENT PAUSE, as managed services do."},
+				MarkdownDescription: "With `switch`: confirms that you have stopped all writers, so the sources are not paused. Required for sources that block " +
+					"PSYNC or CLIENT PAUSE, as managed services do."},
 			"phase": schema.StringAttribute{Computed: true,
-				MarkdownDescription: "`following` (`copied` where PSYNC is barred) or `switched` after an apply. An import that is `failed` or `canceled` is started again by the next one."},
+				MarkdownDescription: "After an apply, `following` (`copied` if PSYNC is blocked) or `switched`. The next apply restarts an import that is `failed` or `canceled`."},
 		},
 		Blocks: map[string]schema.Block{"timeouts": timeouts.Block(ctx, timeouts.Opts{
 			Create: true, Update: true, CreateDescription: timeoutText("the copy"), UpdateDescription: timeoutText("the copy and the switch"),

@@ -35,8 +35,9 @@ var plugin = sync.OnceValues(func() (string, error) {
 })
 
 // newWorkspace makes one with a configuration, and has terraform init it.
-func newWorkspace(t *testing.T, config string) *workspace {
+func (c *control) newWorkspace(t *testing.T, config string) *workspace {
 	t.Helper()
+	testenv.Extended(t)
 	mirror, err := plugin()
 	if err != nil {
 		t.Fatal(err)
@@ -52,6 +53,9 @@ func newWorkspace(t *testing.T, config string) *workspace {
 		w.configure(config)
 	}
 	w.env = append(os.Environ(), "TF_CLI_CONFIG_FILE="+cli, "TF_IN_AUTOMATION=1", "CHECKPOINT_DISABLE=1")
+	for name, value := range c.env {
+		w.env = append(w.env, name+"="+value)
+	}
 	if config != "" {
 		w.must("init", "-no-color")
 	}
@@ -189,6 +193,7 @@ func (c *control) created(t *testing.T) time.Time {
 }
 
 func TestInterruptedCreationIsFinished(t *testing.T) {
+	t.Parallel()
 	for _, how := range []struct {
 		name   string
 		stop   func(*running)
@@ -198,8 +203,9 @@ func TestInterruptedCreationIsFinished(t *testing.T) {
 		{"killed", func(r *running) { _ = syscall.Kill(-r.Process.Pid, syscall.SIGKILL) }, 0},
 	} {
 		t.Run(how.name, func(t *testing.T) {
+			t.Parallel()
 			c := startControl(t)
-			w := newWorkspace(t, cluster(""))
+			w := c.newWorkspace(t, cluster(""))
 			c.hold("clusters/main")
 			apply := w.start("apply", "-auto-approve", "-no-color", "-lock=false")
 			c.begun(t, "clusters/main", wire.OpCreate)
@@ -231,9 +237,10 @@ func TestInterruptedCreationIsFinished(t *testing.T) {
 }
 
 func TestTimeoutsAreNoFailures(t *testing.T) {
+	t.Parallel()
 	c := startControl(t)
 	short := "timeouts {\n create = \"300ms\"\n update = \"300ms\"\n delete = \"300ms\"\n}"
-	w := newWorkspace(t, cluster(short))
+	w := c.newWorkspace(t, cluster(short))
 	c.hold("clusters/main")
 	out := w.apply()
 	if !strings.Contains(out, "Cluster main is not created yet") || !strings.Contains(out, "at step 1 of 3: waiting for a host") {
@@ -255,7 +262,7 @@ func TestTimeoutsAreNoFailures(t *testing.T) {
 		t.Errorf("the cluster: %+v, %v", now, err)
 	}
 	c.hold("clusters/main")
-	if out, code := w.start("destroy", "-auto-approve", "-no-color").end(); code != 1 || !strings.Contains(out, "the next apply waits for the rest") {
+	if out, code := w.start("destroy", "-auto-approve", "-no-color").end(); code != 1 || !strings.Contains(out, "the next apply waits for it to finish") {
 		t.Errorf("a deletion that takes longer: exit code %d\n%s", code, out)
 	}
 	c.release("clusters/main")
@@ -268,8 +275,9 @@ func TestTimeoutsAreNoFailures(t *testing.T) {
 // A postcondition makes an error of a creation that takes longer, and taints nothing:
 // the next apply waits for the rest, and judges again.
 func TestTimeoutsAreErrorsByAPostcondition(t *testing.T) {
+	t.Parallel()
 	c := startControl(t)
-	w := newWorkspace(t, cluster(`
+	w := c.newWorkspace(t, cluster(`
 		timeouts {
 			create = "300ms"
 		}
@@ -295,8 +303,9 @@ func TestTimeoutsAreErrorsByAPostcondition(t *testing.T) {
 }
 
 func TestFailures(t *testing.T) {
+	t.Parallel()
 	c := startControl(t)
-	w := newWorkspace(t, cluster(""))
+	w := c.newWorkspace(t, cluster(""))
 	c.failing("clusters/main", "no host has a gigabyte left")
 	if out, code := w.start("apply", "-auto-approve", "-no-color").end(); code != 1 || !strings.Contains(out, "no host has a gigabyte left") {
 		t.Errorf("a creation that fails: exit code %d\n%s", code, out)
@@ -310,9 +319,10 @@ func TestFailures(t *testing.T) {
 }
 
 func TestSecretsAreNowhere(t *testing.T) {
+	t.Parallel()
 	c := startControl(t)
 	const password = "never to be seen again"
-	w := newWorkspace(t, `
+	w := c.newWorkspace(t, `
 		variable "password" {
 			type      = string
 			ephemeral = true

@@ -36,11 +36,11 @@ type memoryDBModel struct {
 // waysOut of the arguments that have no counterpart. They are refused, since one that was ignored
 // would seem to protect or to alert.
 var waysOut = map[string]string{
-	"subnet_group_name":          "nodes are in the subnets of their hosts; choose among those by `availability_zones`",
-	"security_group_ids":         "nodes are in the security group of their hosts; let clients in by `client_security_group_ids` of the AWS module",
-	"sns_topic_arn":              "alarms go to `alarm_topic_arns` of the AWS module, and `redoubt event ls` lists events",
-	"multi_region_cluster_name":  "a cluster is in one region; copy its snapshots to have the data in another",
-	"data_tiering":               "all data is in memory; give a `node_memory` that holds it",
+	"subnet_group_name":          "nodes run in their hosts' subnets; select among those with `availability_zones`",
+	"security_group_ids":         "nodes use their hosts' security group; allow clients with `client_security_group_ids` in the AWS module",
+	"sns_topic_arn":              "alarms go to `alarm_topic_arns` in the AWS module, and `redoubt event ls` lists events",
+	"multi_region_cluster_name":  "a cluster runs in one region; copy its snapshots to keep the data in another",
+	"data_tiering":               "all data is kept in memory; set a `node_memory` that fits it",
 	"auto_minor_version_upgrade": "nodes are upgraded when you set `engine_version` to a newer release",
 }
 
@@ -49,11 +49,12 @@ var objectARN = regexp.MustCompile(`^arn:aws[a-z-]*:s3:::([^/]+/.+\.rdb(?:\.gz)?
 func memoryDBArguments() map[string]schema.Attribute {
 	all := map[string]schema.Attribute{
 		"node_type": schema.StringAttribute{Optional: true,
-			MarkdownDescription: "A node type of MemoryDB, such as `db.r7g.large`. It sets `node_memory`, unless that is given, so that `maxmemory` is no less than there."},
+			MarkdownDescription: "A MemoryDB node type, such as `db.r7g.large`. Unless `node_memory` is set, it selects a `node_memory` that gives at least " +
+				"the `maxmemory` of that type."},
 		"engine": schema.StringAttribute{Optional: true, Validators: []validator.String{stringvalidator.OneOf("redis", "valkey")},
-			MarkdownDescription: "`redis` or `valkey`, as in MemoryDB. Nodes are the same for both."},
+			MarkdownDescription: "`redis` or `valkey`, as in MemoryDB. Both run the same engine."},
 		"snapshot_arns": schema.ListAttribute{Optional: true, ElementType: types.StringType,
-			MarkdownDescription: "`snapshot_uris` as MemoryDB writes them, such as `arn:aws:s3:::bucket/dump.rdb`.",
+			MarkdownDescription: "`snapshot_uris` in MemoryDB's format, such as `arn:aws:s3:::bucket/dump.rdb`.",
 			Validators: []validator.List{listvalidator.ConflictsWith(path.MatchRoot("snapshot_uris")), listvalidator.NoNullValues(),
 				listvalidator.ValueStringsAre(stringvalidator.RegexMatches(objectARN, "must be an RDB file such as arn:aws:s3:::bucket/dump.rdb"))}},
 		"security_group_ids": schema.SetAttribute{Optional: true, ElementType: types.StringType, MarkdownDescription: "Refused: " + waysOut["security_group_ids"] + "."},
@@ -62,7 +63,7 @@ func memoryDBArguments() map[string]schema.Attribute {
 		all[name] = schema.StringAttribute{Optional: true, MarkdownDescription: "Refused: " + waysOut[name] + "."}
 	}
 	for _, name := range []string{"data_tiering", "auto_minor_version_upgrade"} {
-		all[name] = schema.BoolAttribute{Optional: true, MarkdownDescription: "Can only be false: " + waysOut[name] + "."}
+		all[name] = schema.BoolAttribute{Optional: true, MarkdownDescription: "Must be false: " + waysOut[name] + "."}
 	}
 	return all
 }
@@ -84,7 +85,7 @@ func (m *memoryDBModel) refused(planning bool) spec.Problems {
 		{"auto_minor_version_upgrade", m.AutoMinorVersionUpgrade, m.AutoMinorVersionUpgrade.ValueBool()},
 	} {
 		if a.given || planning && a.value.IsUnknown() {
-			problems = append(problems, spec.Problem{Path: a.name, Message: "leave it out: " + waysOut[a.name]})
+			problems = append(problems, spec.Problem{Path: a.name, Message: "remove this argument: " + waysOut[a.name]})
 		}
 	}
 	return problems
@@ -120,7 +121,7 @@ func translate(config, plan *clusterModel) (problems spec.Problems) {
 	case strings.HasPrefix(name, "db.r6gd."):
 		return spec.Problems{{Path: "node_type", Message: "is a type with data tiering: " + waysOut["data_tiering"]}}
 	default:
-		return spec.Problems{{Path: "node_type", Message: fmt.Sprintf("%q is none of MemoryDB's types db.t4g.*, db.r6g.* and db.r7g.*: give node_memory, such as 16GiB", name)}}
+		return spec.Problems{{Path: "node_type", Message: fmt.Sprintf("%q is not one of MemoryDB's types db.t4g.*, db.r6g.* and db.r7g.*: set node_memory instead, such as 16GiB", name)}}
 	}
 	return nil
 }

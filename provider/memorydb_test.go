@@ -33,9 +33,10 @@ func fromMemoryDB(defaults, arguments string) string {
 }
 
 func TestConfigurationOfMemoryDB(t *testing.T) {
+	t.Parallel()
 	c := startControl(t)
 	const first = "node_type = \"db.t4g.small\"\nengine_version = \"7.2\""
-	w := newWorkspace(t, fromMemoryDB("", first))
+	w := c.newWorkspace(t, fromMemoryDB("", first))
 	for _, k := range []struct{ defaults, arguments, done, want string }{
 		{`team = "all", stage = "test"`, first, "5 added", "2GiB 1.2.0 map[stage:test team:shop] map[stage:test team:all]"},
 		{`stage = "prod"`, first, "5 changed", "2GiB 1.2.0 map[stage:prod team:shop] map[stage:prod]"},
@@ -65,8 +66,8 @@ func TestConfigurationOfMemoryDB(t *testing.T) {
 		fromMemoryDB("", `node_type = "db.r6gd.xlarge"
 			security_group_ids = ["sg-1"]
 			subnet_group_name = "private"
-			auto_minor_version_upgrade = true`): {"give a `node_memory`", "client_security_group_ids", "availability_zones", "set `engine_version`"},
-		fromMemoryDB("", ""): {"Must be given: what each node may use"},
+			auto_minor_version_upgrade = true`): {"set a `node_memory`", "client_security_group_ids", "availability_zones", "set `engine_version`"},
+		fromMemoryDB("", ""): {"Is required: the total memory of each node"},
 		user("app", "on", "type = \"password\"\npasswords = [\"a long password 1\"]"): {"Rename `passwords` to `passwords_wo`"},
 	} {
 		w.configure(config)

@@ -13,7 +13,7 @@ import (
 type clashError struct{ fields []string }
 
 func (e *clashError) Error() string {
-	return "changed by somebody else since this was planned: " + strings.Join(e.fields, ", ")
+	return "changed outside Terraform since this was planned: " + strings.Join(e.fields, ", ")
 }
 
 // merge puts what differs between base and mine over theirs: field by field, lists and

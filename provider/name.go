@@ -69,12 +69,12 @@ func nameAttributes(what string) map[string]schema.Attribute {
 	return map[string]schema.Attribute{
 		"id": idAttribute(),
 		"name": schema.StringAttribute{Optional: true, Computed: true,
-			MarkdownDescription: "Name of the " + what + ": at most 40 lowercase letters, digits and hyphens, the first a letter. " +
-				"Without it and `name_prefix`, one is made. Cannot be changed in place.",
+			MarkdownDescription: "Name of the " + what + ": at most 40 lowercase letters, digits and hyphens, starting with a letter. If neither this nor `name_prefix` is set, a name " +
+				"is generated. Cannot be changed in place.",
 			PlanModifiers: []planmodifier.String{stringplanmodifier.UseStateForUnknown()},
 			Validators:    []validator.String{oneName{stringvalidator.ConflictsWith(path.MatchRoot("name_prefix"))}, stringvalidator.LengthAtLeast(1)}},
 		"name_prefix": schema.StringAttribute{Validators: notEmpty, Optional: true, Computed: true,
-			MarkdownDescription: "What a name that is made begins with, 14 characters at most. Not together with `name`. Cannot be changed in place.",
+			MarkdownDescription: "Prefix for a generated name, at most 14 characters. Conflicts with `name`. Cannot be changed in place.",
 			PlanModifiers:       []planmodifier.String{stringplanmodifier.UseStateForUnknown()}},
 	}
 }
@@ -93,7 +93,7 @@ func (v oneName) ValidateString(ctx context.Context, req validator.StringRequest
 }
 
 func idAttribute() schema.Attribute {
-	return schema.StringAttribute{Computed: true, MarkdownDescription: "The name.",
+	return schema.StringAttribute{Computed: true, MarkdownDescription: "The resource's name.",
 		PlanModifiers: []planmodifier.String{stringplanmodifier.UseStateForUnknown()}}
 }
 

@@ -116,8 +116,9 @@ const existing = `
 // when the primary is elsewhere later, and also when what the state shows then is copied
 // into the configuration.
 func TestGeneratedConfigurationAsksForWishesOnly(t *testing.T) {
+	t.Parallel()
 	c := startControl(t)
-	newWorkspace(t, existing).apply()
+	c.newWorkspace(t, existing).apply()
 	all, err := c.client.Clusters.List(t.Context())
 	if err != nil {
 		t.Fatal(err)
@@ -131,7 +132,7 @@ func TestGeneratedConfigurationAsksForWishesOnly(t *testing.T) {
 	for to, id := range ids {
 		fmt.Fprintf(&imports, "import {\n  to = %s\n  id = %q\n}\n", to, id)
 	}
-	w := newWorkspace(t, imports.String())
+	w := c.newWorkspace(t, imports.String())
 	out := w.must("plan", "-no-color", "-generate-config-out=generated.tf")
 	if want := fmt.Sprintf("Plan: %d to import, 0 to add, 0 to change, 0 to destroy.", len(ids)); !strings.Contains(out, want) {
 		t.Errorf("not %q:\n%s", want, out)
@@ -155,7 +156,7 @@ func TestGeneratedConfigurationAsksForWishesOnly(t *testing.T) {
 	before, after, _ := strings.Cut(generated, `resource "redoubt_cluster" "main" {`)
 	w.write("generated.tf", before+`resource "redoubt_cluster" "main" {`+strings.Replace(after, regexp.MustCompile(` port += null`).FindString(after), " port = "+shown[1], 1))
 	c.moves(t, "main", 6600)
-	if out := w.plansNothing("with the port that the state had shown"); !strings.Contains(out, "The port is not the cluster's own") {
+	if out := w.plansNothing("with the port that the state had shown"); !strings.Contains(out, "The cluster has no fixed port") {
 		t.Errorf("there is no warning:\n%s", out)
 	}
 
@@ -185,13 +186,14 @@ func released(more string) string {
 }
 
 func TestStateOfAnOlderProvider(t *testing.T) {
+	t.Parallel()
 	c := startControl(t)
-	newWorkspace(t, released("")).apply()
+	c.newWorkspace(t, released("")).apply()
 	state, err := os.ReadFile(filepath.Join("testdata", "released-state.json"))
 	if err != nil {
 		t.Fatal(err)
 	}
-	w := newWorkspace(t, released(""))
+	w := c.newWorkspace(t, released(""))
 	w.write("terraform.tfstate", string(state))
 	w.plansNothing("after the upgrade")
 	c.moves(t, "main", 6500)
@@ -219,9 +221,10 @@ func TestStateOfAnOlderProvider(t *testing.T) {
 
 // A snapshot, which may begin at any time, is no drift. The data source shows it.
 func TestSnapshotIsNoDrift(t *testing.T) {
+	t.Parallel()
 	c := startControl(t)
 	config := cluster("") + "\noutput \"whole\" {\n value = redoubt_cluster.main\n }\n"
-	w := newWorkspace(t, config)
+	w := c.newWorkspace(t, config)
 	w.apply()
 	c.observes(t, "main", func(s *spec.ClusterStatus) { s.Status = spec.Snapshotting })
 	w.plansNothing("during a snapshot")
@@ -249,8 +252,9 @@ func TestIsWish(t *testing.T) {
 
 // What others change between a plan and its apply stays, and is seen by the next plan.
 func TestOthersChangeWhatWasPlanned(t *testing.T) {
+	t.Parallel()
 	c := startControl(t)
-	w := newWorkspace(t, cluster(""))
+	w := c.newWorkspace(t, cluster(""))
 	w.apply()
 	w.configure(cluster(`tags = { team = "shop" }`))
 	w.must("plan", "-no-color", "-out=plan")

@@ -22,13 +22,12 @@ func lacksPasswords(was, given modeModel) bool {
 func refusePasswords(name string, was, given modeModel, diags *diag.Diagnostics) {
 	what := fmt.Sprintf("passwords_wo_version changes from %d to %d", was.PasswordsWOVersion.ValueInt64(), given.PasswordsWOVersion.ValueInt64())
 	if given.PasswordsWOVersion.IsNull() {
-		what = "passwords_wo_version is taken away"
+		what = "passwords_wo_version is removed"
 	}
-	diags.AddAttributeError(userAttributes.at("passwords"), "No password is given",
-		fmt.Sprintf("%s, and there is no passwords_wo: user %s would go on with the passwords that he has.\n\n"+
-			"If he is to keep them, leave passwords_wo_version = %d, with or without passwords_wo.\n"+
-			"If he is to have another, give it in passwords_wo, with another version.\n"+
-			"If he is to get in no more, take him out of the user_names of his ACLs, or delete him: that ends his connections, too.",
+	diags.AddAttributeError(userAttributes.at("passwords"), "No password is set",
+		fmt.Sprintf("%s, but passwords_wo is not set: user %s would keep the current passwords.\n\nTo keep them, leave passwords_wo_version = %d, "+
+			"with or without passwords_wo.\nTo change them, set passwords_wo and a new version.\nTo revoke access, remove the user from the "+
+			"user_names of its ACLs, or delete the user. That also closes the user's connections.",
 			what, name, was.PasswordsWOVersion.ValueInt64()))
 }
 

@@ -77,8 +77,8 @@ func warnOfPort(state, config *clusterModel, observed []int64, diags *diag.Diagn
 	if config.Port.ValueInt64() == 0 || isWish(config.Port, observed) {
 		return
 	}
-	diags.AddAttributeWarning(path.Root("port"), "The port is not the cluster's own",
-		fmt.Sprintf("Cluster %s was made without a port and has any that its hosts have free. "+
-			"port = %d is one that was observed, and asks for nothing. Take it out of the configuration; where clients connect to is cluster_endpoint. "+
-			"A port of your choice takes another cluster, made with it.", state.Name.ValueString(), config.Port.ValueInt64()))
+	diags.AddAttributeWarning(path.Root("port"), "The cluster has no fixed port",
+		fmt.Sprintf("Cluster %s was created without a port and uses any that is free on its hosts. port = %d is the observed value, and setting "+
+			"it has no effect. Remove it from the configuration, and use cluster_endpoint to connect. To choose a port, create a new "+
+			"cluster with it.", state.Name.ValueString(), config.Port.ValueInt64()))
 }

@@ -21,11 +21,14 @@ import (
 // source. No registry serves it; provider/docs/index.md says how it is installed.
 const Address = "terraform.local/redoubtdb/redoubt"
 
-type redoubt struct{ version string }
+type redoubt struct {
+	version string
+	getenv  func(string) string
+}
 
 // New returns what makes the provider; version is its own.
 func New(version string) func() provider.Provider {
-	return func() provider.Provider { return &redoubt{version} }
+	return func() provider.Provider { return &redoubt{version, os.Getenv} }
 }
 
 // Metadata implements provider.Provider.
@@ -36,29 +39,30 @@ func (p *redoubt) Metadata(_ context.Context, _ provider.MetadataRequest, resp *
 // Schema implements provider.Provider.
 func (p *redoubt) Schema(_ context.Context, _ provider.SchemaRequest, resp *provider.SchemaResponse) {
 	resp.Schema = schema.Schema{
-		MarkdownDescription: "Clusters of Redoubt, a Redis-compatible in-memory database whose writes are durable when they are " +
-			"acknowledged, and what belongs to them, by a control plane (`redoubt control`, or `redoubt dev` on a laptop). " +
-			"Resources are named and shaped after the AWS provider's `aws_memorydb_*`.",
+		MarkdownDescription: "Manages Redoubt clusters and related resources through a control plane (`redoubt control`, or `redoubt dev` on a laptop). " +
+			"Redoubt is a Redis-compatible in-memory database whose writes are durable once acknowledged. The resources are modelled on " +
+			"the AWS provider's `aws_memorydb_*`.",
 		Attributes: map[string]schema.Attribute{
 			"endpoint": schema.StringAttribute{Optional: true,
-				MarkdownDescription: "The control plane's URL, such as `https://10.0.0.1:8443`. Else the variable `" + envEndpoint + "`."},
+				MarkdownDescription: "The control plane's URL, such as `https://10.0.0.1:8443`. Defaults to the environment variable `" + envEndpoint + "`."},
 			"token": schema.StringAttribute{Optional: true, Sensitive: true,
-				MarkdownDescription: "A token of role operate (`redoubt token create`), or an ID token that the control plane's `--oidc-file` lets in. Else the variable `" + envToken + "`, which keeps it out of the configuration."},
+				MarkdownDescription: "A token with the `operate` role (`redoubt token create`), or an ID token that the control plane's `--oidc-file` accepts. " +
+					"Defaults to the environment variable `" + envToken + "`, which keeps it out of the configuration."},
 			"token_file": schema.StringAttribute{Optional: true,
-				MarkdownDescription: "In place of `token`: a file with it, which is read for each request, as for the ID token of a pod. Else the variable `" + envTokenFile + "`."},
+				MarkdownDescription: "Instead of `token`: a file that contains the token, such as a pod's ID token. It is read for each request. Defaults to the environment variable `" + envTokenFile + "`."},
 			"github_oidc_audience": schema.StringAttribute{Optional: true,
-				MarkdownDescription: "In place of `token`: use the ID tokens of this job of GitHub Actions, made for this audience. Else the variable `" + envGitHubAudience + "`."},
+				MarkdownDescription: "Instead of `token`: request ID tokens for this audience from GitHub Actions. Defaults to the environment variable `" + envGitHubAudience + "`."},
 			"ca_certificate": schema.StringAttribute{Optional: true,
-				MarkdownDescription: "Certificates in PEM that the control plane's is checked against, beside the system's. Not together with `ca_file`."},
+				MarkdownDescription: "CA certificates (PEM) for verifying the control plane, in addition to the system's root CAs. Conflicts with `ca_file`."},
 			"ca_file": schema.StringAttribute{Optional: true,
-				MarkdownDescription: "A file with what `ca_certificate` would have. Else the variable `" + envCAFile + "`."},
+				MarkdownDescription: "A file that contains the value of `ca_certificate`. Defaults to the environment variable `" + envCAFile + "`."},
 			"insecure": schema.BoolAttribute{Optional: true,
-				MarkdownDescription: "Take any certificate. Only for a control plane on this machine: with an `endpoint` elsewhere it is refused."},
+				MarkdownDescription: "Skip certificate verification. Allowed only if `endpoint` is on this machine."},
 		},
 		Blocks: map[string]schema.Block{"default_tags": schema.SingleNestedBlock{
 			MarkdownDescription: "Tags for every resource, as in the AWS provider.",
 			Attributes: map[string]schema.Attribute{"tags": schema.MapAttribute{Optional: true, ElementType: types.StringType,
-				MarkdownDescription: "A resource's own tag of the same key wins. Its `tags_all` has both."}},
+				MarkdownDescription: "A resource's own tag overrides a default tag with the same key. Its `tags_all` contains the merged result."}},
 		}},
 	}
 }
@@ -89,7 +93,7 @@ func (p *redoubt) Configure(ctx context.Context, req provider.ConfigureRequest, 
 		endpoint: m.Endpoint.ValueString(), token: m.Token.ValueString(), tokenFile: m.TokenFile.ValueString(), gitHubAudience: m.GitHubAudience.ValueString(),
 		ca: m.CACertificate.ValueString(), caFile: m.CAFile.ValueString(), insecure: m.Insecure.ValueBool(),
 	}
-	s.fill(os.Getenv)
+	s.fill(p.getenv)
 	config, wrong := s.config(os.ReadFile)
 	for _, w := range wrong {
 		resp.Diagnostics.AddAttributeError(path.Root(w.Path), "The provider is not configured", w.Message)

@@ -280,7 +280,7 @@ func (r *remote[In, Out]) finish(ctx context.Context, name, operation string, p 
 	switch {
 	case errors.As(err, &early):
 		summary := fmt.Sprintf("%s %s is not %s yet", r.what, name, why)
-		text := unfinished(ctx, r.c, early) + "\n\nThe control plane goes on with it. The next apply waits for the rest."
+		text := unfinished(ctx, r.c, early) + "\n\nThe operation continues in the control plane. The next apply waits for it to finish."
 		if why == creation {
 			diags.AddWarning(summary, text)
 		} else {

@@ -30,6 +30,7 @@ func group(description string, parameters map[string]string) spec.ParameterGroup
 }
 
 func TestAdopt(t *testing.T) {
+	t.Parallel()
 	asked := group("mine", nil)
 	for _, k := range []struct {
 		name   string
@@ -54,6 +55,7 @@ func TestAdopt(t *testing.T) {
 		}, false},
 	} {
 		t.Run(k.name, func(t *testing.T) {
+			t.Parallel()
 			c := startControl(t)
 			k.before(t, c)
 			_, adopted, err := c.groups().create(t.Context(), "g", asked)
@@ -88,6 +90,7 @@ func (c *control) another(t *testing.T) *client.Client {
 }
 
 func TestChangesAtTheSameTime(t *testing.T) {
+	t.Parallel()
 	c := startControl(t)
 	base := group("x", nil)
 	c.make(t, c.client, base)
@@ -114,20 +117,21 @@ func TestChangesAtTheSameTime(t *testing.T) {
 }
 
 func TestProviderBlock(t *testing.T) {
+	t.Parallel()
 	c := startControl(t)
 	file := c.caFile
 	const acl = `resource "redoubt_acl" "a" { name = "a" }
 	`
 	for _, name := range []string{envEndpoint, envToken, envCAFile} {
-		t.Setenv(name, "")
+		c.env[name] = ""
 	}
 	block := func(text string) string { return "provider \"redoubt\" {\n" + text + "\n}\n" + acl }
-	steps(t,
-		resource.TestStep{Config: acl, ExpectError: words("Say where the control plane is")},
-		resource.TestStep{Config: block(`endpoint = "` + c.url + `"`), ExpectError: words("Give a token (rdt_...): the variable REDOUBT_TOKEN")},
-		resource.TestStep{Config: block(`endpoint = "` + c.url + "\"\ntoken = \"rdt_x_y\"\ninsecure = true"), ExpectError: words("Send a token of this control plane")},
+	c.steps(t,
+		resource.TestStep{Config: acl, ExpectError: words("Set the control plane's URL")},
+		resource.TestStep{Config: block(`endpoint = "` + c.url + `"`), ExpectError: words("Set a token (rdt_...) in the environment variable REDOUBT_TOKEN")},
+		resource.TestStep{Config: block(`endpoint = "` + c.url + "\"\ntoken = \"rdt_x_y\"\ninsecure = true"), ExpectError: words("Send a valid token for this control plane")},
 		resource.TestStep{Config: block(`endpoint = "` + c.url + "\"\ntoken = \"" + c.token + `"`), ExpectError: words("certificate signed by unknown authority")},
-		resource.TestStep{Config: block("endpoint = \"https://redoubt.example.com:8443\"\ntoken = \"rdt_x\"\ninsecure = true"), ExpectError: words("Any certificate is taken of a control plane on this machine only")},
+		resource.TestStep{Config: block("endpoint = \"https://redoubt.example.com:8443\"\ntoken = \"rdt_x\"\ninsecure = true"), ExpectError: words("verification can be skipped only for a control plane on this machine")},
 		resource.TestStep{Config: block(`endpoint = "` + c.url + "\"\ntoken = \"" + c.token + "\"\nca_file = \"" + file + `"`)},
 		resource.TestStep{Config: block(`endpoint = "` + c.url + "\"\ntoken = \"" + c.token + "\"\nca_certificate = file(\"" + file + `")`)},
 		resource.TestStep{Config: block(`endpoint = "` + c.url + "\"\ntoken = \"" + c.token + "\"\ninsecure = true")},
@@ -136,9 +140,10 @@ func TestProviderBlock(t *testing.T) {
 
 // One apply makes the control plane and what it manages.
 func TestProviderThatIsNotKnownWhenPlanned(t *testing.T) {
+	t.Parallel()
 	c := startControl(t)
-	t.Setenv(envEndpoint, "")
-	steps(t, resource.TestStep{
+	c.env[envEndpoint] = ""
+	c.steps(t, resource.TestStep{
 		Config: `
 		resource "terraform_data" "control" { input = "` + c.url + `" }
 		provider "redoubt" { endpoint = terraform_data.control.output }
@@ -166,6 +171,7 @@ func (f *troubled) RoundTrip(r *http.Request) (*http.Response, error) {
 }
 
 func TestWaitsWhileTheControlPlaneIsInTrouble(t *testing.T) {
+	t.Parallel()
 	c := startControl(t)
 	c.make(t, c.client, group("x", nil))
 	ops, err := c.client.Operations(t.Context(), "parameter-groups/g", 1)

@@ -79,10 +79,10 @@ func (a attributes) errored(diags *diag.Diagnostics, summary string, err error) 
 		a.problems(diags, summary, invalid.Fields)
 	case errors.As(err, &clash):
 		for _, f := range clash.fields {
-			diags.AddAttributeError(a.at(f), summary, "Somebody else has changed this since the plan was made. Plan again to see what it is now.")
+			diags.AddAttributeError(a.at(f), summary, "The resource was changed outside Terraform since the plan was created. Run the plan again to see its current state.")
 		}
 	case errors.As(err, &waiting):
-		diags.AddError(summary, sentence(err.Error())+" The control plane goes on with it, and the next apply waits for the rest.")
+		diags.AddError(summary, sentence(err.Error())+" The operation continues in the control plane, and the next apply waits for it to finish.")
 	case errors.As(err, &answered):
 		diags.AddError(summary, sentence(answered.Detail)+hint(answered))
 	default:
@@ -94,14 +94,15 @@ func (a attributes) errored(diags *diag.Diagnostics, summary string, err error) 
 func hint(e *client.Error) string {
 	switch e.Type {
 	case wire.ProblemUnauthenticated:
-		return fmt.Sprintf(" The token is in the variable %s or in the provider block.", envToken)
+		return fmt.Sprintf(" The token comes from the environment variable %s or the provider block.", envToken)
 	case wire.ProblemExists:
-		return " If it is to be Terraform's from now on, import it: terraform import <address> <name>."
+		return " To manage it with Terraform, import it: terraform import <address> <name>."
 	case wire.ProblemInUse:
-		return " Terraform deletes before it changes what refers to it: apply that change first, without the deletion; " +
-			"or, when it is replaced, have the new one made first, by lifecycle { create_before_destroy = true } and another name."
+		return " Terraform deletes a resource before it updates the resources that reference it. Apply that update first, without the " +
+			"deletion. For a replacement, create the new resource first, with lifecycle { create_before_destroy = true } and a different " +
+			"name."
 	case wire.ProblemInternal:
-		return fmt.Sprintf(" The request is %s.", e.Instance)
+		return fmt.Sprintf(" The request ID is %s.", e.Instance)
 	}
 	return ""
 }

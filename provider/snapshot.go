@@ -62,19 +62,19 @@ var configurationObject = map[string]attr.Type{
 
 // What the attributes of snapshots are, for the resource and the data source.
 const (
-	sourceText        = "`manual`, `automated` (by a cluster's snapshot_window) or `system` (for nodes to start from)."
+	sourceText        = "`manual`, `automated` (created in a cluster's `snapshot_window`) or `system` (created so that nodes start quickly)."
 	snapshotStateText = "`creating`, `available`, `deleting` or `failed`."
-	createdText       = "When it was made."
-	urisText          = "Its files, one for each shard."
+	createdText       = "When the snapshot was created."
+	urisText          = "The snapshot's files, one per shard."
 	sizeText          = "Size of the files in bytes."
-	configurationText = "The cluster as it was when the snapshot was made: a list of one, or of none while that is not known."
+	configurationText = "The cluster's configuration at the time of the snapshot, as a list with one element (empty while it is unknown)."
 )
 
 // Schema implements resource.Resource.
 func (r *snapshotResource) Schema(ctx context.Context, _ resource.SchemaRequest, resp *resource.SchemaResponse) {
 	attributes := nameAttributes("snapshot")
 	for name, a := range map[string]schema.Attribute{
-		"cluster_name": schema.StringAttribute{Required: true, MarkdownDescription: "The cluster that it is made of. Another one is another snapshot."},
+		"cluster_name": schema.StringAttribute{Required: true, MarkdownDescription: "Name of the cluster to snapshot. Changing it replaces the snapshot."},
 		"source":       schema.StringAttribute{Computed: true, MarkdownDescription: sourceText},
 		"status":       schema.StringAttribute{Computed: true, MarkdownDescription: snapshotStateText},
 		"created_at":   schema.StringAttribute{Computed: true, MarkdownDescription: createdText},
@@ -88,11 +88,12 @@ func (r *snapshotResource) Schema(ctx context.Context, _ resource.SchemaRequest,
 		attributes[name] = a
 	}
 	resp.Schema = schema.Schema{
-		MarkdownDescription: "A snapshot of a cluster, in S3 in the format of Redis (RDB). It stays when the cluster goes, and a cluster can begin with it. Only its tags can be changed.",
-		Attributes:          attributes,
+		MarkdownDescription: "A snapshot of a cluster, stored in S3 in Redis's RDB format. It is kept when the cluster is deleted, and can be restored " +
+			"into a new cluster. Only its tags can be changed.",
+		Attributes: attributes,
 		Blocks: map[string]schema.Block{"timeouts": timeouts.Block(ctx, timeouts.Opts{
 			Create: true, Delete: true, CreateDescription: timeoutText("the snapshot"),
-			DeleteDescription: "How long to wait for the end of a deletion. Default `" + shortDuration(clusterTimeout) + "`.",
+			DeleteDescription: "How long to wait for deletion. Default `" + shortDuration(clusterTimeout) + "`.",
 		})},
 	}
 }

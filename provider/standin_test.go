@@ -20,6 +20,7 @@ type standIn struct {
 	t     *testing.T
 	s     *store.Store
 	fence store.Fence
+	woken chan struct{}
 
 	mu      sync.Mutex
 	held    map[string]time.Time // resources whose operations stay open, until when at most
@@ -29,20 +30,21 @@ type standIn struct {
 
 // reconcile runs a stand-in until the test ends.
 func reconcile(t *testing.T, s *store.Store, f store.Fence) *standIn {
-	r := &standIn{t: t, s: s, fence: f, held: map[string]time.Time{}, fail: map[string]string{}, lasting: lasting}
+	r := &standIn{t: t, s: s, fence: f, woken: make(chan struct{}, 1), held: map[string]time.Time{}, fail: map[string]string{}, lasting: lasting}
 	ctx, cancel := context.WithCancel(context.Background())
 	var done sync.WaitGroup
 	done.Go(func() {
-		tick := time.NewTicker(20 * time.Millisecond)
+		tick := time.NewTicker(time.Second) // for holds that expire
 		defer tick.Stop()
 		for {
 			select {
 			case <-ctx.Done():
 				return
 			case <-tick.C:
-				if err := r.round(ctx); err != nil && ctx.Err() == nil {
-					t.Errorf("stand-in: %v", err)
-				}
+			case <-r.woken:
+			}
+			if err := r.round(ctx); err != nil && ctx.Err() == nil {
+				t.Errorf("stand-in: %v", err)
 			}
 		}
 	})
@@ -51,7 +53,7 @@ func reconcile(t *testing.T, s *store.Store, f store.Fence) *standIn {
 }
 
 // holdAtMost bounds hold: Terraform's tests delete what there is when a step fails.
-const holdAtMost = 20 * time.Second
+const holdAtMost = 2 * time.Minute
 
 // hold keeps the operations of a resource open; release lets them go on.
 func (r *standIn) hold(resource string) {
@@ -66,6 +68,15 @@ func (r *standIn) set(change func()) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	change()
+	r.wake()
+}
+
+// wake makes the stand-in look at the open operations.
+func (r *standIn) wake() {
+	select {
+	case r.woken <- struct{}{}:
+	default:
+	}
 }
 
 func (r *standIn) order(resource string) (held bool, why string) {

@@ -14,7 +14,7 @@ import (
 
 // tagsAll holds the tags that the control plane has; the argument tags holds the resource's own.
 var tagsAll = schema.MapAttribute{Computed: true, ElementType: types.StringType,
-	MarkdownDescription: "`tags` together with the provider's `default_tags`."}
+	MarkdownDescription: "`tags` merged with the provider's `default_tags`."}
 
 // defaultTags are those of the provider's block default_tags.
 func (m *providerModel) defaultTags() types.Map {

@@ -41,7 +41,7 @@ type modeModel struct {
 }
 
 // plainPasswords answers the argument of aws_memorydb_user.
-const plainPasswords = "they would be in the state. Rename `passwords` to `passwords_wo`, and add `passwords_wo_version = 1`."
+const plainPasswords = "they would be stored in the state. Rename `passwords` to `passwords_wo`, and add `passwords_wo_version = 1`."
 
 var modeObject = map[string]attr.Type{
 	"type": types.StringType, "passwords_wo": types.ListType{ElemType: types.StringType},
@@ -57,32 +57,34 @@ func (r *userResource) Metadata(_ context.Context, _ resource.MetadataRequest, r
 func (r *userResource) Schema(_ context.Context, _ resource.SchemaRequest, resp *resource.SchemaResponse) {
 	version := path.MatchRelative().AtParent().AtName("passwords_wo_version")
 	resp.Schema = schema.Schema{
-		MarkdownDescription: "A user, who may log in to the clusters whose ACL has him. Passwords are write-only: " +
-			"they are in no plan and in no state (Terraform 1.11 or later), and the control plane keeps SHA-256 of them. " +
-			"A user who is deleted is taken out of the ACLs that have him.",
+		MarkdownDescription: "A user, which can log in to the clusters whose ACL contains it. Passwords are write-only: they are never stored in the plan " +
+			"or the state (Terraform 1.11 or later), and the control plane stores only their SHA-256 hashes. Deleting a user removes it " +
+			"from its ACLs.",
 		Attributes: map[string]schema.Attribute{
 			"id": idAttribute(),
 			"user_name": schema.StringAttribute{Required: true,
-				MarkdownDescription: "Name of the user: at most 40 lowercase letters, digits and hyphens, the first a letter. Cannot be changed in place."},
+				MarkdownDescription: "Name of the user: at most 40 lowercase letters, digits and hyphens, starting with a letter. Cannot be changed in place."},
 			"access_string": schema.StringAttribute{Required: true,
-				MarkdownDescription: "What he may do, by Redis's ACL rules without passwords, such as `on ~app:* +@read`."},
+				MarkdownDescription: "The user's permissions, as Redis ACL rules without passwords, such as `on ~app:* +@read`."},
 			"tags":     schema.MapAttribute{Optional: true, ElementType: types.StringType, MarkdownDescription: "Tags."},
 			"tags_all": tagsAll,
 		},
 		Blocks: map[string]schema.Block{"authentication_mode": schema.ListNestedBlock{
-			MarkdownDescription: "How he logs in.",
+			MarkdownDescription: "How the user authenticates.",
 			Validators:          []validator.List{listvalidator.IsRequired(), listvalidator.SizeAtMost(1)},
 			NestedObject: schema.NestedBlockObject{Attributes: map[string]schema.Attribute{
 				"type": schema.StringAttribute{Required: true,
 					MarkdownDescription: "`" + spec.ByPassword + "` or `" + spec.NoPassword + "`."},
 				"passwords": schema.SetAttribute{Optional: true, Sensitive: true, ElementType: types.StringType, MarkdownDescription: "Refused: " + plainPasswords},
 				"passwords_wo": schema.ListAttribute{Optional: true, WriteOnly: true, Sensitive: true, ElementType: types.StringType,
-					MarkdownDescription: fmt.Sprintf("One or two passwords of 16 to 128 bytes, each of which lets him in; two, so that they can be changed without an outage. "+
-						"Needed at creation by type `%s`. They are sent when `passwords_wo_version` changes; else he keeps those that he has, also when none are given.", spec.ByPassword),
+					MarkdownDescription: fmt.Sprintf("One or two passwords of 16 to 128 bytes. Either one is accepted, so that you can rotate them without downtime. Required at "+
+						"creation for type `%s`. They are sent only when `passwords_wo_version` changes; otherwise the user keeps the current "+
+						"passwords, even if none are set here.", spec.ByPassword),
 					Validators: []validator.List{listvalidator.AlsoRequires(version)}},
 				"passwords_wo_version": schema.Int64Attribute{Optional: true,
-					MarkdownDescription: "A number that you change with the passwords: Terraform cannot see that they have changed. Without `passwords_wo` it must stay as it is."},
-				"password_count": schema.Int64Attribute{Computed: true, MarkdownDescription: "How many passwords he has."},
+					MarkdownDescription: "Change this number whenever you change the passwords, because Terraform cannot detect changes to write-only values. It must " +
+						"not change unless `passwords_wo` is set."},
+				"password_count": schema.Int64Attribute{Computed: true, MarkdownDescription: "Number of passwords that the user has."},
 			}},
 		}},
 	}

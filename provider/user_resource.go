@@ -52,7 +52,7 @@ func (r *userResource) ModifyPlan(ctx context.Context, req resource.ModifyPlanRe
 	has := exists && was.PasswordCount.ValueInt64() > 0
 	if given.Type.ValueString() == spec.ByPassword && given.PasswordsWO.IsNull() && !has {
 		resp.Diagnostics.AddAttributeError(userAttributes.at("passwords"), "Invalid user",
-			fmt.Sprintf("One or two passwords must be given, or type %q.", spec.NoPassword))
+			fmt.Sprintf("Set one or two passwords, or use type %q.", spec.NoPassword))
 	}
 	if exists && lacksPasswords(was, given) {
 		refusePasswords(state.UserName.ValueString(), was, given, &resp.Diagnostics)
@@ -95,7 +95,7 @@ func (r *userResource) Create(ctx context.Context, req resource.CreateRequest, r
 	plan.fill(ctx, made, &resp.Diagnostics)
 	resp.Diagnostics.Append(resp.State.Set(ctx, &plan)...)
 	if err := r.rejoinACLs(ctx, asked.Name); err != nil {
-		userAttributes.errored(&resp.Diagnostics, "User "+asked.Name+" is not in the ACLs that he was in", err)
+		userAttributes.errored(&resp.Diagnostics, "User "+asked.Name+" was not added back to its ACLs", err)
 	}
 }
 
@@ -110,7 +110,7 @@ func (r *userResource) Read(ctx context.Context, req resource.ReadRequest, resp 
 		var status spec.UserStatus
 		_ = json.Unmarshal(now.Status, &status) // what a newer control plane says otherwise is left out
 		for _, u := range status.Unread {
-			resp.Diagnostics.AddAttributeWarning(path.Root("access_string"), "The rules of user "+now.Spec.Name+" are not in force",
+			resp.Diagnostics.AddAttributeWarning(path.Root("access_string"), "The rules of user "+now.Spec.Name+" are not in effect",
 				sentence(u.String())+" Change the rule, or upgrade the cluster's engine.")
 		}
 		state.fill(ctx, now, &resp.Diagnostics)

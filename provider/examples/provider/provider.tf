@@ -7,7 +7,7 @@ terraform {
   }
 }
 
-# The token is in the variable REDOUBT_TOKEN.
+# The token comes from the environment variable REDOUBT_TOKEN.
 provider "redoubt" {
   endpoint = "https://control.example.com:8443"
   ca_file  = "redoubt-ca.pem"

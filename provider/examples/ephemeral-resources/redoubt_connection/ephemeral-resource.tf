@@ -4,8 +4,8 @@ ephemeral "redoubt_connection" "shop" {
   password     = var.shop_password
 }
 
-# Where write-only arguments are taken, as in aws_ssm_parameter's value_wo, the URI goes
-# straight there. Here a key is written when the cluster is new.
+# You can pass the URI directly to a write-only argument, such as aws_ssm_parameter's value_wo.
+# This example writes a key when the cluster is created.
 resource "terraform_data" "first_key" {
   triggers_replace = redoubt_cluster.shop.id
 

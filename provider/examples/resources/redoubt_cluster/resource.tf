@@ -14,7 +14,7 @@ resource "redoubt_cluster" "shop" {
   }
 }
 
-# A cluster that begins with the data of a snapshot.
+# A cluster restored from a snapshot.
 resource "redoubt_cluster" "copy" {
   name              = "shop-copy"
   node_memory       = "4GiB"

@@ -14,6 +14,6 @@ resource "redoubt_cluster_import" "new" {
   sources      = ["redis://old.example.com:6379"]
   password_wo  = var.redis_password
 
-  # Apply again with true when the applications are ready to turn.
+  # Apply again with true when your applications are ready to switch over.
   switch = false
 }

@@ -1,2 +1,2 @@
-# His passwords are sent with the first apply.
+# The first apply sends the user's passwords.
 terraform import redoubt_user.shop shop

@@ -10,6 +10,6 @@ resource "redoubt_user" "shop" {
   authentication_mode {
     type                 = "password"
     passwords_wo         = [var.shop_password]
-    passwords_wo_version = 1 # another number whenever the password is another
+    passwords_wo_version = 1 # change this number whenever the password changes
   }
 }
