@@ -49,6 +49,11 @@ func run(m *testing.M) int {
 	}
 	scratch = dir
 	defer os.RemoveAll(dir)
+	// For child processes: the many short runs of terraform otherwise spend much of their time collecting garbage.
+	if err := os.Setenv("GOGC", "400"); err != nil {
+		fmt.Fprintln(os.Stderr, err)
+		return 1
+	}
 	p := testenv.NewProgram("provider", dir)
 	defer p.Close()
 	if err := p.Catch(func() error { etcd = stores.StartEtcd(p, 1, stores.EtcdOptions{}); return nil }); err != nil {
