@@ -51,9 +51,12 @@ func newBench(t *testing.T) *bench {
 	text := b.copyTree(t)
 	used := schema.Only(typesIn(text, "resource"), typesIn(text, "data"))
 	root := t.TempDir()
-	used.Provider = schema.Provider
 	served := filepath.Join(root, "schema.json")
 	if err := used.Save(served); err != nil {
+		t.Fatal(err)
+	}
+	self, err := os.Executable()
+	if err != nil {
 		t.Fatal(err)
 	}
 	mirror := filepath.Join(root, "mirror")
@@ -62,7 +65,8 @@ func newBench(t *testing.T) *bench {
 	write(t, config, fmt.Sprintf("disable_checkpoint = true\nprovider_installation {\n  filesystem_mirror {\n    path = %q\n  }\n}\n", mirror))
 	b.environment = append(os.Environ(),
 		"TF_CLI_CONFIG_FILE="+config, "TF_IN_AUTOMATION=1", "TF_INPUT=0", "CHECKPOINT_DISABLE=1",
-		awsstub.SchemaVariable+"="+served,
+		awsstub.SchemaVariable+"="+served, "STUB_PROGRAM="+self,
+		"GOGC=400", // terraform and the stub are short-lived, and otherwise spend much of their time collecting garbage
 		"GORACE=atexit_sleep_ms=0") // or the stub, when built with the race detector, ends a second late
 	return b
 }
@@ -109,16 +113,13 @@ func typesIn(text, keyword string) []string {
 
 func (b *bench) placeProvider(t *testing.T, mirror, version string) {
 	t.Helper()
-	self, err := os.Executable()
-	if err != nil {
-		t.Fatal(err)
-	}
 	program := filepath.Join(mirror, "registry.terraform.io/hashicorp/aws", version,
 		runtime.GOOS+"_"+runtime.GOARCH, "terraform-provider-aws_v"+version)
 	if err := os.MkdirAll(filepath.Dir(program), 0o755); err != nil {
 		t.Fatal(err)
 	}
-	if err := os.Symlink(self, program); err != nil {
+	// Terraform hashes the provider's file on every command, so that is a short script and not the test binary.
+	if err := os.WriteFile(program, []byte("#!/bin/sh\nexec \"$STUB_PROGRAM\" \"$@\"\n"), 0o755); err != nil {
 		t.Fatal(err)
 	}
 }
