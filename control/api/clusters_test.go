@@ -128,10 +128,10 @@ func TestWhatNoHostCanHold(t *testing.T) {
 		return a.Do(t, apitest.Request{Method: method, Path: path, Token: a.Tokens[wire.Operate], Body: body}).Body.String()
 	}
 	for _, c := range []struct{ name, method, path, body, want string }{
-		{"a node", "POST", path, `{"name":"big","node_memory":"900GiB","acl_name":"open-access"}`, "no host can fit a node of 900GiB: the largest in any az has 64GiB"},
+		{"a node", "POST", path, `{"name":"big","node_memory":"900GiB","acl_name":"open-access"}`, "no host can hold a node of 900GiB: the largest in any az has 64GiB"},
 		{"nodes", "POST", path, `{"name":"many","node_memory":"1GiB","acl_name":"open-access","num_replicas_per_shard":4}`, "a primary and 4 replicas need 5 hosts"},
 		{"what they can", "POST", path, `{"name":"main","node_memory":"1GiB","acl_name":"open-access","num_replicas_per_shard":2}`, `"version":1`},
-		{"a larger node", "PATCH", path + "/main", `{"version":1,"node_memory":"65GiB"}`, "no host can fit a node of 65GiB"},
+		{"a larger node", "PATCH", path + "/main", `{"version":1,"node_memory":"65GiB"}`, "no host can hold a node of 65GiB"},
 		{"more nodes", "PATCH", path + "/main", `{"version":1,"num_replicas_per_shard":3}`, "a primary and 3 replicas need 4 hosts"},
 	} {
 		if got := do(c.method, c.path, c.body); !strings.Contains(got, c.want) {

@@ -29,10 +29,10 @@ func Capacity(hosts []Host, c *spec.Cluster) spec.Problems {
 	case there == 0:
 		return spec.Problems{{Path: "availability_zones", Message: fmt.Sprintf("there is no host in %s", in)}}
 	case able == 0:
-		return spec.Problems{{Path: "node_memory", Message: fmt.Sprintf("no host can fit a node of %v: the largest in %s has %v for nodes", c.NodeMemory, in, largest)}}
+		return spec.Problems{{Path: "node_memory", Message: fmt.Sprintf("no host can hold a node of %v: the largest in %s has %v for nodes", c.NodeMemory, in, largest)}}
 	case able < nodes:
 		return spec.Problems{{Path: "num_replicas_per_shard", Message: fmt.Sprintf(
-			"a primary and %d replicas need %d hosts, one each: %d in %s can fit a node of %v", nodes-1, nodes, able, in, c.NodeMemory)}}
+			"a primary and %d replicas need %d hosts, one each: %d in %s can hold a node of %v", nodes-1, nodes, able, in, c.NodeMemory)}}
 	}
 	return nil
 }

@@ -27,7 +27,7 @@ func (p *Plane) chores(ctx context.Context, issuer *certs.Issuer) {
 		all.Go(func() { p.until(ctx, "cannot encrypt the private keys of all certificate authorities", issuer.WrapAll) })
 	}
 	if p.cfg.EtcdIssuer != nil {
-		all.Go(func() { p.until(ctx, "etcd authentication is not enabled yet", p.closeEtcd) })
+		all.Go(func() { p.until(ctx, "etcd's auth is not on yet", p.closeEtcd) })
 		all.Go(func() { p.compact(ctx) })
 	}
 }
