@@ -21,6 +21,7 @@ import (
 // them that node and the other commands share.
 type cluster struct {
 	config string
+	yaml   string // the file's settings other than etcd
 	listen string
 	health string
 	s3     *objectserver.Server
@@ -28,17 +29,22 @@ type cluster struct {
 
 func newCluster(t *testing.T) *cluster {
 	t.Helper()
+	c := newClusterWithoutEtcd(t)
+	c.newEtcd(t)
+	return c
+}
+
+func newClusterWithoutEtcd(t *testing.T) *cluster {
+	t.Helper()
 	s3, err := objectserver.Start(t.Context(), objectserver.Config{
-		Dir: t.TempDir(), Addr: "127.0.0.1:0", Bucket: "shop-redoubt", AccessKey: "key", SecretKey: "secret",
+		Dir: t.TempDir(), Addr: "127.0.0.1:0", Bucket: "shop-redoubt", AccessKey: testAccessKey, SecretKey: testSecretKey,
 	})
 	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { s3.Close() })
-	t.Setenv("AWS_ACCESS_KEY_ID", "key")
-	t.Setenv("AWS_SECRET_ACCESS_KEY", "secret")
 	c := &cluster{config: filepath.Join(t.TempDir(), "node.yaml"), listen: testenv.FreeAddr(t), health: testenv.FreeAddr(t), s3: s3}
-	yaml := fmt.Sprintf(`cluster: shop
+	c.yaml = fmt.Sprintf(`cluster: shop
 shard: 2
 node-id: n1
 az: here
@@ -49,18 +55,23 @@ listen: %s
 metrics-listen: %s
 segment-age: 10ms
 head-limit: 64MiB
-`, s3.URL(), c.listen, c.health)
-	if err := os.WriteFile(c.config, []byte(yaml), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	c.newEtcd(t)
+lease-ttl: %v
+`, s3.URL(), c.listen, c.health, longLease)
+	c.writeConfig(t, "")
 	return c
 }
 
 // newEtcd gives the cluster an etcd that knows nothing.
 func (c *cluster) newEtcd(t *testing.T) {
 	t.Helper()
-	t.Setenv("REDOUBT_ETCD", strings.Join(stores.StartEtcd(t, 1, stores.EtcdOptions{}).Endpoints(), ","))
+	c.writeConfig(t, "etcd: "+stores.StartEtcd(t, 1, stores.EtcdOptions{}).Endpoints()[0]+"\n")
+}
+
+func (c *cluster) writeConfig(t *testing.T, more string) {
+	t.Helper()
+	if err := os.WriteFile(c.config, []byte(c.yaml+more), 0o600); err != nil {
+		t.Fatal(err)
+	}
 }
 
 // run starts the node; the returned function stops it and returns the exit code.
@@ -83,6 +94,7 @@ func (c *cluster) set(t *testing.T, key, value string) {
 }
 
 func TestNodeAndRecover(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t)
 	output, _, stop := c.run(t)
 	c.set(t, "k", "v")
@@ -141,6 +153,7 @@ func TestNodeAndRecover(t *testing.T) {
 // Status is looked at when something is wrong: without object storage it shows
 // what etcd knows, and exits with 1.
 func TestStatusWithoutObjectStorage(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t)
 	c.run(t)
 	c.set(t, "k", "v")
@@ -167,7 +180,8 @@ func TestStatusOfDeposedPrimary(t *testing.T) {
 }
 
 func TestRecoverNothing(t *testing.T) {
-	c := newCluster(t)
+	c := newClusterWithoutEtcd(t)
+	t.Setenv("REDOUBT_ETCD", stores.StartEtcd(t, 1, stores.EtcdOptions{}).Endpoints()[0]) // completes the file
 	_, stderr, code := cli(t, "recover", "--config", c.config)
 	if code != exitNot || !strings.Contains(stderr, "neither segments nor snapshots") {
 		t.Errorf("exit code %d, %s", code, stderr)
@@ -179,6 +193,7 @@ func TestRecoverNothing(t *testing.T) {
 
 // A config file that is wrong must not start a node.
 func TestNodeConfigFile(t *testing.T) {
+	t.Parallel()
 	path := filepath.Join(t.TempDir(), "node.yaml")
 	if err := os.WriteFile(path, []byte("cluster: shop\nhead_limit: 1GiB\n"), 0o600); err != nil {
 		t.Fatal(err)

@@ -22,6 +22,7 @@ import (
 // that asks for a client certificate is talked to with, and what is wrong with
 // them is said at once, by flag.
 func TestConnectionTLS(t *testing.T) {
+	t.Parallel()
 	info, err := transport.SelfCert(zap.NewNop(), t.TempDir(), []string{"127.0.0.1:0"}, 1, x509.ExtKeyUsageClientAuth)
 	if err != nil {
 		t.Fatal(err)

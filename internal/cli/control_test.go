@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"bytes"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -10,7 +9,6 @@ import (
 	"path/filepath"
 	"regexp"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 
@@ -21,31 +19,13 @@ import (
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
 )
 
-// lockedBuffer is written by a command while the test reads it.
-type lockedBuffer struct {
-	mu sync.Mutex
-	b  bytes.Buffer
-}
-
-func (l *lockedBuffer) Write(p []byte) (int, error) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.b.Write(p)
-}
-
-func (l *lockedBuffer) String() string {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.b.String()
-}
-
 // startControl runs `redoubt control` on an etcd until the test ends, and points the
 // environment of other commands to it.
-func startControl(t *testing.T, etcd *stores.Etcd) (log *lockedBuffer) {
+func startControl(t *testing.T, etcd *stores.Etcd) (log *syncBuffer) {
 	t.Helper()
 	ctx, cancel := context.WithCancel(t.Context())
-	var out lockedBuffer
-	log = &lockedBuffer{}
+	var out syncBuffer
+	log = &syncBuffer{}
 	done := make(chan int, 1)
 	dir := t.TempDir()
 	go func() {

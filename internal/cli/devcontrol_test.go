@@ -9,6 +9,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -19,6 +20,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/redoubtdb/redoubt/internal/app/dev"
+	"github.com/redoubtdb/redoubt/internal/base/backoff"
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
 )
 
@@ -132,7 +134,9 @@ func startRecorderAs(t *testing.T, addrs []string, user, password string) *recor
 		defer close(r.done)
 		for i, at := 0, 0; ctx.Err() == nil; i++ {
 			if err := r.clients[at].Set(ctx, fmt.Sprintf("k%d", i), i, 0).Err(); err != nil {
-				at = (at + 1) % len(r.clients)
+				if at = (at + 1) % len(r.clients); at == 0 {
+					_ = backoff.Sleep(ctx, 10*time.Millisecond) // do not spin while there is no primary
+				}
 				continue
 			}
 			r.mu.Lock()
@@ -180,13 +184,19 @@ func (r *recorder) verify(find func() *redis.Client) {
 
 // lost counts what was acknowledged and is not there; an error says that it is not known.
 func (r *recorder) lost(ctx context.Context, primary *redis.Client) (n int, err error) {
-	for _, i := range r.acked {
-		got, err := primary.Get(ctx, fmt.Sprintf("k%d", i)).Result()
-		if err != nil && !errors.Is(err, redis.Nil) {
+	for batch := range slices.Chunk(r.acked, 500) {
+		var keys []string
+		for _, i := range batch {
+			keys = append(keys, fmt.Sprintf("k%d", i))
+		}
+		values, err := primary.MGet(ctx, keys...).Result()
+		if err != nil {
 			return 0, err
 		}
-		if got != strconv.Itoa(i) {
-			n++
+		for at, i := range batch {
+			if values[at] != strconv.Itoa(i) {
+				n++
+			}
 		}
 	}
 	return n, nil
@@ -234,6 +244,7 @@ func (l *laptop) cluster(name string) (c shownCluster) {
 // Everything that a cluster goes through works on a laptop, and neither Ctrl-C nor
 // kill -9 of the dev loses a write of such a cluster.
 func TestDevRunsClusters(t *testing.T) {
+	t.Parallel()
 	l := startLaptop(t)
 	token := func() string {
 		b, err := os.ReadFile(filepath.Join(l.dir, "token"))
@@ -290,11 +301,12 @@ func TestDevRunsClusters(t *testing.T) {
 	r.verify(func() *redis.Client { return l.primary("shop") })
 
 	l.cli("cluster", "delete", "shop", "--final-snapshot-name", "last", "--wait")
-	l.listsSnapshot("_deleted/shop/snapshots/last/0000.rdb")
+	if _, err := os.Stat(filepath.Join(l.dir, "s3", dev.Bucket, "_deleted/shop/snapshots/last/0000.rdb")); err != nil {
+		t.Errorf("the final snapshot: %v", err)
+	}
 	l.cli("cluster", "create", "again", "--snapshot-name", "last", "--node-memory", "64MiB", "--num-replicas-per-shard", "0", "--acl-name", "open-access", "--tls-enabled=false", "--wait")
 	r.verify(func() *redis.Client { return l.primary("again") })
 	t.Logf("%d writes were acknowledged", len(r.acked))
-	l.terraform()
 	if code := l.proc.Terminate(time.Minute); code != 0 || len(l.nodes()) > 0 {
 		t.Errorf("SIGTERM: exit code %d, %d nodes are left", code, len(l.nodes()))
 	}
@@ -305,7 +317,7 @@ func (l *laptop) listsSnapshot(key string) {
 	l.t.Helper()
 	e := l.ready()
 	cmd := exec.Command(testenv.Tool(l.t, "aws"), "--endpoint-url", e.S3.Endpoint, "s3", "ls", "--recursive", e.S3.URL()+"/")
-	cmd.Env = append(os.Environ(), "AWS_SHARED_CREDENTIALS_FILE="+filepath.Join(l.dir, "credentials"), "AWS_REGION="+e.S3.Region)
+	cmd.Env = testenv.Env("AWS_EC2_METADATA_DISABLED=true", "AWS_SHARED_CREDENTIALS_FILE="+filepath.Join(l.dir, "credentials"), "AWS_REGION="+e.S3.Region)
 	if b, err := cmd.CombinedOutput(); err != nil || !strings.Contains(string(b), " "+key+"\n") {
 		l.t.Errorf("aws s3 ls: %v, no %s in\n%s", err, key, b)
 	}

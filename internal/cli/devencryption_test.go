@@ -79,6 +79,7 @@ func TestDevEncryptsWithAKeyFile(t *testing.T) {
 
 // Further clusters get the key too. Their processes go to KMS as the user, and to S3 as the dev.
 func TestDevEncryptsClustersWithKMS(t *testing.T) {
+	t.Parallel()
 	kms := kmsstub.Start(t)
 	to, err := url.Parse(kms.URL)
 	if err != nil {
@@ -111,6 +112,7 @@ func TestDevEncryptsClustersWithKMS(t *testing.T) {
 }
 
 func TestRunningNodesAreSavedWhenTheKeyIsGone(t *testing.T) {
+	t.Parallel()
 	dir, key := t.TempDir(), keytest.File(t)
 	fillDev(t, startDev(t, dev.Config{Dir: dir, EncryptionKeys: []string{key}, EncryptSnapshots: true}))
 	if err := os.Remove(strings.TrimPrefix(key, "file:")); err != nil {

@@ -20,6 +20,8 @@ import (
 
 // A cluster's endpoint is the same after all of its nodes were replaced and handed over, and who
 // uses it without any retries has seen no error.
+//
+// It does not run in parallel: if other tests starve the primary until its lease expires, clients see an error.
 func TestEndpointOutlivesNodes(t *testing.T) {
 	l := startLaptop(t)
 	port := strconv.Itoa(l.port + 2) // the first host's

@@ -16,6 +16,7 @@ import (
 )
 
 func TestDevFollowsARedisWithItsConf(t *testing.T) {
+	t.Parallel()
 	testenv.NeedsPrograms(t)
 	ctx, conf := t.Context(), filepath.Join(t.TempDir(), "redis.conf")
 	lines := "requirepass sesame\ndatabases 32\nmaxmemory 100mb\ntimeout 300\nrepl-diskless-sync-delay 0\nuser app on >its-own ~* +@all\n"
@@ -63,6 +64,7 @@ func TestDevFollowsARedisWithItsConf(t *testing.T) {
 }
 
 func TestDevExplainsItsConf(t *testing.T) {
+	t.Parallel()
 	conf := filepath.Join(t.TempDir(), "redis.conf")
 	if err := os.WriteFile(conf, []byte("port 7001\nloadmodule x.so\n"), 0o600); err != nil {
 		t.Fatal(err)
@@ -74,6 +76,7 @@ func TestDevExplainsItsConf(t *testing.T) {
 }
 
 func TestDevNamesAnEmptyConf(t *testing.T) {
+	t.Parallel()
 	for _, text := range []string{"", "# port 7001\n"} {
 		_, stderr, code := cli(t, "dev", "--config", confFile(t, text), "--explain-config")
 		if wantContains(t, "the refusal", stderr, "has no settings"); code != exitUsage {
@@ -84,6 +87,7 @@ func TestDevNamesAnEmptyConf(t *testing.T) {
 
 // The flag that a refused import asks for is there, and goes before a redis.conf.
 func TestDevImportsIntoMoreDatabases(t *testing.T) {
+	t.Parallel()
 	ctx, dir := t.Context(), t.TempDir()
 	source := redis.NewClient(&redis.Options{Addr: testenv.StartRedis(t, "--databases", "32", "--dir", dir).Addr, DB: 20})
 	defer source.Close()

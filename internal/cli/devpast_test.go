@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/redoubtdb/redoubt/internal/test/keytest"
+	"github.com/redoubtdb/redoubt/internal/test/testenv"
 	"github.com/redoubtdb/redoubt/s3segments"
 )
 
@@ -86,6 +87,8 @@ func (p *paste) apiLines(path string) (await func(text string) string) {
 // TestPastOfAManagedCluster: a key of an encrypted cluster is deleted by mistake. The API shows that,
 // and Terraform and the command line each begin a cluster just before it.
 func TestPastOfAManagedCluster(t *testing.T) {
+	t.Parallel()
+	testenv.Extended(t)
 	l, ctx, key := startLaptop(t), t.Context(), keytest.File(t)
 	p := l.shell()
 	p.before = l.pasted("with these in the environment:\n", "/token')\n")

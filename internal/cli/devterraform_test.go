@@ -7,6 +7,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -41,12 +42,26 @@ func (l *laptop) pasted(after, upTo string) string {
 	return text + upTo
 }
 
+var provider struct {
+	once sync.Once
+	out  []byte
+	err  error
+}
+
+// providerMirror installs the Terraform provider, once for all tests, and returns the directory.
+func providerMirror(t *testing.T) string {
+	t.Helper()
+	script, mirror := filepath.Join(testenv.Root(t), "scripts", "install-provider"), filepath.Join(sharedDir, "mirror")
+	provider.once.Do(func() { provider.out, provider.err = exec.Command(script, mirror).CombinedOutput() })
+	if provider.err != nil {
+		t.Fatalf("scripts/install-provider: %v\n%s", provider.err, provider.out)
+	}
+	return mirror
+}
+
 func (l *laptop) shell() *paste {
 	l.t.Helper()
-	root, mirror := testenv.Root(l.t), filepath.Join(l.t.TempDir(), "mirror")
-	if out, err := exec.Command(filepath.Join(root, "scripts", "install-provider"), mirror).CombinedOutput(); err != nil {
-		l.t.Fatalf("scripts/install-provider: %v\n%s", err, out)
-	}
+	root, mirror := testenv.Root(l.t), providerMirror(l.t)
 	p := &paste{t: l.t, dir: l.t.TempDir()}
 	example, err := os.ReadFile(filepath.Join(root, "terraform", "examples", "laptop", "main.tf"))
 	if err != nil {
@@ -57,8 +72,8 @@ func (l *laptop) shell() *paste {
 	p.env = []string{
 		"TF_CLI_CONFIG_FILE=" + filepath.Join(p.dir, "terraform.rc"), "CHECKPOINT_DISABLE=1", "TF_VAR_password=" + laptopPassword,
 		// Nothing of the user's own.
-		"REDOUBT_API=", "REDOUBT_TOKEN=", "REDOUBT_API_CA=", "AWS_CONFIG_FILE=" + os.DevNull, "AWS_PAGER=",
-		"PATH=" + filepath.Dir(testenv.Tool(l.t, "aws")) + ":" + os.Getenv("PATH"),
+		"REDOUBT_API=", "REDOUBT_TOKEN=", "REDOUBT_API_CA=", "AWS_CONFIG_FILE=" + os.DevNull, "AWS_PAGER=", "AWS_EC2_METADATA_DISABLED=true",
+		"PATH=" + filepath.Dir(testenv.Tool(l.t, "terraform")) + ":" + filepath.Dir(testenv.Tool(l.t, "aws")) + ":" + os.Getenv("PATH"),
 	}
 	return p
 }
@@ -111,12 +126,13 @@ func (p *paste) redisCLI(command, want string) {
 	})
 }
 
-// terraform: a new user makes the cluster of the laptop example with what dev prints, the
+// A new user makes the cluster of the laptop example with what dev prints, the
 // variables as the example's page says or the provider block, uses it with redis-cli,
 // changes it in place under load, and destroys it; aws lists its final snapshot.
-func (l *laptop) terraform() {
-	t := l.t
-	l.cli("cluster", "delete", "again", "--wait") // its endpoint takes ports that the next one needs
+func TestDevWithTerraform(t *testing.T) {
+	t.Parallel()
+	testenv.Extended(t)
+	l := startLaptop(t)
 	p := l.shell()
 	p.before = l.pasted("with these in the environment:\n", "/token')\n")
 	p.run("exec terraform init -no-color")
@@ -149,5 +165,9 @@ func (l *laptop) terraform() {
 	const key = " _deleted/laptop/snapshots/laptop-final/0000.rdb\n"
 	if out := p.run(l.pasted("List what is in object storage:\n", "s3://redoubt/\n")); !strings.Contains(out, key) {
 		t.Errorf("aws s3 ls has no%s%s", key, out)
+	}
+	l.listsSnapshot(strings.TrimSpace(key))
+	if code := l.proc.Terminate(time.Minute); code != 0 || len(l.nodes()) > 0 {
+		t.Errorf("SIGTERM: exit code %d, %d nodes are left", code, len(l.nodes()))
 	}
 }

@@ -26,6 +26,9 @@ import (
 	"github.com/redoubtdb/redoubt/snapshot"
 )
 
+// longLease keeps a busy machine from causing a failover in tests that count entries or epochs.
+const longLease = 30 * time.Second
+
 func startDev(t *testing.T, cfg dev.Config) *dev.Dev {
 	t.Helper()
 	d, err := dev.Start(t.Context(), cfg)
@@ -100,8 +103,9 @@ func wantContains(t *testing.T, what, got string, wants ...string) {
 }
 
 func TestWAL(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
-	d := startDev(t, dev.Config{Dir: dir, SegmentAge: time.Hour})
+	d := startDev(t, dev.Config{Dir: dir, LeaseTTL: longLease, SegmentAge: time.Hour})
 	fillDev(t, d)
 
 	out := mustCLI(t, "wal", "cat", "--dir", dir)
@@ -151,8 +155,9 @@ func jsonIgnoringArgs(line string, e *entryJSON) error {
 }
 
 func TestWALFollow(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
-	d := startDev(t, dev.Config{Dir: dir, SegmentAge: 20 * time.Millisecond})
+	d := startDev(t, dev.Config{Dir: dir, LeaseTTL: longLease, SegmentAge: 20 * time.Millisecond})
 	fillDev(t, d)
 	var out syncBuffer
 	ctx, cancel := context.WithCancel(t.Context())
@@ -221,8 +226,9 @@ func (b *syncBuffer) String() string {
 }
 
 func TestSnapshots(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
-	d := startDev(t, dev.Config{Dir: dir, SegmentAge: 20 * time.Millisecond})
+	d := startDev(t, dev.Config{Dir: dir, LeaseTTL: longLease, SegmentAge: 20 * time.Millisecond})
 	fillDev(t, d)
 	target := []string{"--dir", dir}
 	with := func(args ...string) []string { return append(args, target...) }
@@ -297,6 +303,7 @@ func TestSnapshots(t *testing.T) {
 }
 
 func TestStatus(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	d := startDev(t, dev.Config{Dir: dir, Replicas: 1})
 	fillDev(t, d)
@@ -320,8 +327,9 @@ func TestStatus(t *testing.T) {
 
 // A failover under load loses nothing that was acknowledged.
 func TestFailover(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
-	d := startDev(t, dev.Config{Dir: dir, Replicas: 1})
+	d := startDev(t, dev.Config{Dir: dir, LeaseTTL: longLease, Replicas: 1})
 	nodes := d.Endpoints().Nodes
 	clients := []*redis.Client{client(t, nodes[0].Address), client(t, nodes[1].Address)}
 	ctx, stop := context.WithCancel(t.Context())
@@ -377,8 +385,9 @@ func TestFailover(t *testing.T) {
 
 // With several replicas, the one that is named takes over.
 func TestFailoverToOneOfSeveral(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
-	d := startDev(t, dev.Config{Dir: dir, Replicas: 3})
+	d := startDev(t, dev.Config{Dir: dir, LeaseTTL: longLease, Replicas: 3})
 	nodes := d.Endpoints().Nodes
 	testenv.Eventually(t, 10*time.Second, "the replicas can take over", func(context.Context) error {
 		for _, n := range readJSON[admin.Status](t, "status", "--dir", dir).Shards[0].Nodes {
@@ -396,6 +405,7 @@ func TestFailoverToOneOfSeveral(t *testing.T) {
 }
 
 func TestFailoverWithoutReplica(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	startDev(t, dev.Config{Dir: dir})
 	if _, stderr, code := cli(t, "failover", "--dir", dir); code != exitFailed || !strings.Contains(stderr, "has no replica") {
@@ -408,7 +418,7 @@ func TestFailoverWithoutReplica(t *testing.T) {
 func damageDev(t *testing.T) (dir string, files []string) {
 	t.Helper()
 	dir = t.TempDir()
-	d := startDev(t, dev.Config{Dir: dir, SegmentAge: 5 * time.Millisecond})
+	d := startDev(t, dev.Config{Dir: dir, LeaseTTL: longLease, SegmentAge: 5 * time.Millisecond})
 	c := client(t, d.Endpoints().Nodes[0].Address)
 	for i := range 4 {
 		if err := c.Set(t.Context(), fmt.Sprintf("k%d", i), strings.Repeat("x", 200), 0).Err(); err != nil {
@@ -425,6 +435,7 @@ func damageDev(t *testing.T) (dir string, files []string) {
 }
 
 func TestWALVerifyDamage(t *testing.T) {
+	t.Parallel()
 	dir, files := damageDev(t)
 	b, err := os.ReadFile(files[1])
 	if err != nil {
@@ -469,6 +480,7 @@ func TestWALVerifyDamage(t *testing.T) {
 }
 
 func TestSnapshotVerifyDamage(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	fillDev(t, startDev(t, dev.Config{Dir: dir}))
 	mustCLI(t, "snapshot", "create", "--name", "good", "--dir", dir)
@@ -491,7 +503,8 @@ func TestSnapshotVerifyDamage(t *testing.T) {
 
 // The lines that dev prints can be copied as they are.
 func TestDevCommand(t *testing.T) {
-	testenv.NeedsPrograms(t)
+	t.Parallel()
+	awsCLI := testenv.Tool(t, "aws")
 	dir := filepath.Join(t.TempDir(), "it's here")
 	ctx, cancel := context.WithCancel(t.Context())
 	var stdout, stderr syncBuffer
@@ -512,6 +525,7 @@ func TestDevCommand(t *testing.T) {
 	sh := func(line string) string {
 		t.Helper()
 		cmd := exec.Command("sh", "-c", line)
+		cmd.Env = append(os.Environ(), "AWS_ACCESS_KEY_ID=somebody", "AWS_SECRET_ACCESS_KEY=else's") // the lines must override these
 		b, err := cmd.CombinedOutput()
 		if err != nil {
 			t.Fatalf("%s: %v\n%s", line, err, b)
@@ -526,15 +540,9 @@ func TestDevCommand(t *testing.T) {
 		t.Errorf("redis-cli: %s", got)
 	}
 	aws := regexp.MustCompile(`(?s)AWS_SHARED_CREDENTIALS_FILE=.*?--recursive \S+`).FindString(out)
-	t.Setenv("AWS_ACCESS_KEY_ID", "somebody") // the lines are good beside what is set already
-	t.Setenv("AWS_SECRET_ACCESS_KEY", "else's")
-	aws = strings.Replace(aws, "\n    aws ", "\n    "+testenv.Tool(t, "aws")+" ", 1)
-	testenv.Eventually(t, 20*time.Second, "aws lists a segment", func(context.Context) error {
-		if got := sh(aws); !strings.Contains(got, "dev/shards/0000/segments/") {
-			return errors.New(got)
-		}
-		return nil
-	})
+	aws = strings.Replace(aws, "\n    aws ", "\n    "+awsCLI+" ", 1)
+	awaitSealed(t, dir)
+	wantContains(t, "aws s3 ls", sh(aws), "dev/shards/0000/segments/")
 	for _, want := range []string{"status", "snapshot create", "failover"} {
 		line := regexp.MustCompile(`(?m)^  (redoubt|go run ./cmd/redoubt) ` + want + ` .*$`).FindString(out)
 		quoted := "--dir " + shellQuote(dir)

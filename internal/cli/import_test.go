@@ -29,6 +29,7 @@ func redisDump(t *testing.T) string {
 }
 
 func TestImportIntoNewCluster(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t)
 	file := redisDump(t)
 	with := func(args ...string) []string { return append(args, "--config", c.config) }
@@ -72,6 +73,7 @@ func TestImportIntoNewCluster(t *testing.T) {
 }
 
 func TestImportUsage(t *testing.T) {
+	t.Parallel()
 	if _, stderr, code := cli(t, "snapshot", "import"); code != exitUsage || !strings.Contains(stderr, "needs at least one RDB or append-only file") {
 		t.Errorf("exit code %d, %s", code, stderr)
 	}
@@ -81,6 +83,7 @@ func TestImportUsage(t *testing.T) {
 }
 
 func TestDevImport(t *testing.T) {
+	t.Parallel()
 	dir, file := t.TempDir(), redisDump(t)
 	d := startDev(t, dev.Config{Dir: dir, Import: []string{file}})
 	if in := d.Imported(); in == nil || in.Manifest.Shards[0].Keys != 2 {

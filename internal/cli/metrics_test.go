@@ -11,6 +11,7 @@ import (
 )
 
 func TestMetricsToken(t *testing.T) {
+	t.Parallel()
 	file := filepath.Join(t.TempDir(), "token")
 	write := func(content string) {
 		t.Helper()

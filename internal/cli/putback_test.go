@@ -48,6 +48,7 @@ func copyDir(t *testing.T, from, to string) {
 // A copy of etcd's folder from before is put in its place: dev does not go on without
 // what was written since, and brings it back when it is asked to.
 func TestEtcdFolderPutBack(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	etcd, saved := filepath.Join(dir, "etcd"), filepath.Join(t.TempDir(), "etcd")
 	cfg := dev.Config{Dir: dir, SegmentAge: 50 * time.Millisecond}

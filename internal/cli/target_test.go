@@ -46,6 +46,7 @@ func TestChooseTarget(t *testing.T) {
 }
 
 func TestTargetErrors(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	config := filepath.Join(dir, "node.yaml")
 	if err := os.WriteFile(config, []byte("cluster: c\nlisten: :6379\n"), 0o600); err != nil {
@@ -88,6 +89,7 @@ func TestTargetUnreachable(t *testing.T) {
 
 // Every command explains itself and its exit codes.
 func TestHelp(t *testing.T) {
+	t.Parallel()
 	for _, c := range allCommands(newRoot()) {
 		args := append(strings.Fields(c.CommandPath())[1:], "--help")
 		stdout, stderr, code := cli(t, args...)
