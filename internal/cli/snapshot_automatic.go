@@ -14,7 +14,6 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
-	"github.com/spf13/pflag"
 
 	"github.com/redoubtdb/redoubt/control/reconcile"
 	"github.com/redoubtdb/redoubt/node"
@@ -138,16 +137,6 @@ type snapshotOptions struct {
 	age        time.Duration
 	keep       int
 	retention  snapshot.Retention
-}
-
-func (o *snapshotOptions) addFlags(set *pflag.FlagSet) {
-	set.Int64Var(&o.percentage, "auto-aof-rewrite-percentage", node.DefaultLogPercentage, "create a snapshot when the log written since the newest one exceeds this percentage of that snapshot's size; 0 disables automatic snapshots")
-	o.minLog = node.DefaultMinLog
-	set.Var(&o.minLog, "auto-aof-rewrite-min-size", "minimum size of the log before --auto-aof-rewrite-percentage triggers a snapshot")
-	set.DurationVar(&o.age, "snapshot-age", node.DefaultSnapshotAge, "create a snapshot when the newest one is this old and there have been writes since; 0 disables it")
-	set.IntVar(&o.keep, "keep-snapshots", node.DefaultKeepSnapshots, "number of automatic snapshots to keep")
-	o.retention.For = snapshot.DefaultRetention
-	addRetention(set, &o.retention)
 }
 
 // config is what nodes are told, but for how the program reaches the cluster.

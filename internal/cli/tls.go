@@ -5,8 +5,6 @@ import (
 	"net"
 	"strconv"
 
-	"github.com/spf13/pflag"
-
 	"github.com/redoubtdb/redoubt/internal/crypto/tlsfiles"
 	"github.com/redoubtdb/redoubt/node"
 )
@@ -16,17 +14,6 @@ type tlsOptions struct {
 	port     int
 	announce string
 	files    tlsfiles.Server
-}
-
-func (o *tlsOptions) addFlags(set *pflag.FlagSet) {
-	set.IntVar(&o.port, "tls-port", 0, "port to serve clients on over TLS, at the address of --listen; 0: none")
-	set.StringVar(&o.announce, "announce-tls", "", "address over TLS to tell others (default: --tls-port at the address of --announce)")
-	set.StringVar(&o.files.CertFile, "tls-cert-file", "", "file with the certificate to show to clients, and those between it and its CA")
-	set.StringVar(&o.files.KeyFile, "tls-key-file", "", "private key file for that certificate")
-	set.StringVar(&o.files.CACertFile, "tls-ca-cert-file", "", "file with the CAs that clients' certificates are checked against")
-	set.StringVar(&o.files.AuthClients, "tls-auth-clients", "yes", "whether clients show a certificate: yes, optional or no")
-	set.StringVar(&o.files.Protocols, "tls-protocols", "", `protocols to speak, "TLSv1.2", "TLSv1.3" or both (default: both)`)
-	set.StringVar(&o.files.Ciphers, "tls-ciphers", "", "cipher suites of TLS 1.2, in OpenSSL's names with colons between (default: those that are safe)")
 }
 
 // config says where to listen without and with TLS, given --listen.
