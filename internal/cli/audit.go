@@ -34,9 +34,7 @@ type auditOptions struct {
 }
 
 func (o *auditOptions) addFlags(set *pflag.FlagSet) {
-	set.StringVar(&o.file, "audit-log", auditStderr, "destination of audit events, as JSON lines: a file to append to, stderr or off")
-	set.StringVar(&o.store, "audit-store", "", "also write audit events to s3://bucket/prefix, on the same S3 service as --store")
-	set.IntVar(&o.lockDays, "audit-lock-days", 0, "days for which audit objects cannot be deleted; requires Object Lock on the bucket (default: the bucket's setting)")
+	addSettingFlags(set, o.fields(), "audit-log", "audit-store", "audit-lock-days")
 }
 
 // check reports what is wrong without opening anything.

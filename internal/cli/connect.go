@@ -21,6 +21,7 @@ import (
 
 	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/app/dev"
+	"github.com/redoubtdb/redoubt/internal/config"
 	"github.com/redoubtdb/redoubt/internal/crypto/tlsfiles"
 	"github.com/redoubtdb/redoubt/internal/etcd/etcdpick"
 	"github.com/redoubtdb/redoubt/s3segments"
@@ -57,32 +58,26 @@ type connection struct {
 	beforeDelete func(context.Context) error // see s3segments.Config; may be nil
 }
 
+// addSettingFlags gives a command other than node and dev the flags of some node settings.
+func addSettingFlags(set *pflag.FlagSet, fields config.Fields, names ...string) {
+	for _, name := range names {
+		addSettingFlag(set, config.Lookup(name), fields)
+	}
+}
+
 func (c *connection) addFlags(set *pflag.FlagSet) {
-	set.StringVar(&c.cluster, "cluster", "", "cluster name")
+	addSettingFlags(set, c.fields(), "cluster")
 	c.addPartFlags(set)
 }
 
 // addPartFlags are those that are the same for all clusters.
 func (c *connection) addPartFlags(set *pflag.FlagSet) {
 	c.addEtcdFlags(set)
-	c.addStoreFlags(set)
+	addSettingFlags(set, c.fields(), "store", "store-endpoint", "store-path-style", "store-ca", "store-encryption", "store-kms-key", "region")
 }
 
 func (c *connection) addEtcdFlags(set *pflag.FlagSet) {
-	set.StringSliceVar(&c.etcd, "etcd", nil, "comma-separated URLs of the etcd members")
-	set.StringVar(&c.etcdCA, "etcd-ca", "", "CA file for verifying etcd's certificates (default: the system's CAs)")
-	set.StringVar(&c.etcdCert, "etcd-cert", "", "client certificate file for etcd")
-	set.StringVar(&c.etcdKey, "etcd-key", "", "private key file for that certificate")
-}
-
-func (c *connection) addStoreFlags(set *pflag.FlagSet) {
-	set.StringVar(&c.store, "store", "", "object storage location, as s3://bucket/prefix")
-	set.StringVar(&c.endpoint, "store-endpoint", "", "URL of an S3-compatible service (default: AWS)")
-	set.BoolVar(&c.pathStyle, "store-path-style", false, "use path-style S3 URLs, which most services other than AWS require")
-	set.StringVar(&c.storeCA, "store-ca", "", "CA file for verifying the S3 service's certificate (default: AWS_CA_BUNDLE, or the system's CAs)")
-	set.StringVar(&c.encryption, "store-encryption", "", "server-side encryption for objects: AES256, aws:kms or aws:kms:dsse (default: the bucket's setting)")
-	set.StringVar(&c.kmsKey, "store-kms-key", "", "ID or ARN of the KMS key for aws:kms (default: the account's key)")
-	set.StringVar(&c.region, "region", "", "region of the bucket (default: from the AWS configuration)")
+	addSettingFlags(set, c.fields(), "etcd", "etcd-ca", "etcd-cert", "etcd-key")
 }
 
 // check reports what is wrong in terms of flags. missing are those that have
@@ -140,7 +135,7 @@ func (c *connection) missing(needEtcd, needStore bool) []string {
 // first whether etcd and this program come to terms: the client itself would only
 // try again and again.
 func (c *connection) dialEtcd(ctx context.Context) (*clientv3.Client, error) {
-	config := clientv3.Config{
+	cfg := clientv3.Config{
 		Endpoints: c.etcd, DialTimeout: etcdDialTimeout, DialKeepAliveTime: etcdPing, DialKeepAliveTimeout: etcdPingTimeout,
 		Logger: zap.NewNop(), DialOptions: etcdpick.DialOptions(),
 	}
@@ -148,9 +143,9 @@ func (c *connection) dialEtcd(ctx context.Context) (*clientv3.Client, error) {
 		if err := c.probeEtcd(ctx); err != nil {
 			return nil, err
 		}
-		config.DialOptions = append(config.DialOptions, grpc.WithTransportCredentials(c.etcdTLS().Credentials()))
+		cfg.DialOptions = append(cfg.DialOptions, grpc.WithTransportCredentials(c.etcdTLS().Credentials()))
 	}
-	cli, err := clientv3.New(config)
+	cli, err := clientv3.New(cfg)
 	if err != nil {
 		return nil, fmt.Errorf("connect to etcd: %w", err)
 	}

@@ -19,12 +19,7 @@ type encryptionOptions struct {
 }
 
 func (o *encryptionOptions) addFlags(set *pflag.FlagSet) {
-	o.addKeyFlag(set)
-	set.BoolVar(&o.snapshots, "encrypt-snapshots", false, "also encrypt snapshots; other programs can then read them only after \"redoubt snapshot decrypt\"")
-}
-
-func (o *encryptionOptions) addKeyFlag(set *pflag.FlagSet) {
-	set.StringSliceVar(&o.specs, "encryption-key", nil, "master key for log encryption, as awskms:ARN or file:PATH; during a rotation, NEW,OLD")
+	addSettingFlags(set, o.fields(), "encryption-key", "encrypt-snapshots")
 }
 
 // open reads the keys; nil: none is given.

@@ -25,8 +25,7 @@ const minMetricsToken = 16
 
 func (o *metricsOptions) addFlags(set *pflag.FlagSet, listen string) {
 	set.StringVar(&o.listen, "metrics-listen", "", listen+" (default: none)")
-	set.StringVar(&o.tokenFile, "metrics-token-file", "", "file with the bearer token required to read metrics; without it, only local clients can read them")
-	set.BoolVar(&o.open, "metrics-open", false, "serve metrics without authentication to any client that can reach --metrics-listen")
+	addSettingFlags(set, o.fields(), "metrics-token-file", "metrics-open")
 }
 
 // start serves what the flags ask for; nil when they ask for nothing.

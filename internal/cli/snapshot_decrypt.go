@@ -25,7 +25,7 @@ access to the cluster. "redoubt snapshot import" reads encrypted files directly.
 		Args: oneArg("file"),
 	}
 	var o encryptionOptions
-	o.addKeyFlag(cmd.Flags())
+	addSettingFlags(cmd.Flags(), o.fields(), "encryption-key")
 	out := cmd.Flags().String("out", "dump.rdb", "output file, which must not exist yet")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		master, err := o.open(cmd)

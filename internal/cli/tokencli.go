@@ -52,7 +52,8 @@ lost. The control plane records it in its audit log.
 	clusters := cmd.Flags().StringSlice("clusters", nil, "clusters that the token can access: names, or prefixes such as shop-* (default: all)")
 	bootstrap := cmd.Flags().Bool("bootstrap", false, "write the token directly to etcd")
 	var conn connection
-	etcd := etcdFlags(&conn)
+	etcd := pflag.NewFlagSet("etcd", pflag.ContinueOnError)
+	conn.addEtcdFlags(etcd)
 	cmd.Flags().AddFlagSet(etcd)
 	a := addAPI(cmd)
 	fromEnv := newSources(etcd)
@@ -85,17 +86,6 @@ lost. The control plane records it in its audit log.
 		return errors.Join(err, printToken(cmd, made, *a.json, err))
 	}
 	return cmd
-}
-
-// etcdFlags are those of a connection's flags that say how etcd is reached.
-func etcdFlags(conn *connection) *pflag.FlagSet {
-	all := pflag.NewFlagSet("connection", pflag.ContinueOnError)
-	conn.addFlags(all)
-	etcd := pflag.NewFlagSet("etcd", pflag.ContinueOnError)
-	for _, name := range []string{"etcd", "etcd-ca", "etcd-cert", "etcd-key"} {
-		etcd.AddFlag(all.Lookup(name))
-	}
-	return etcd
 }
 
 // bootstrapToken makes a token in etcd itself.
