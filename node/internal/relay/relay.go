@@ -27,8 +27,9 @@ import (
 const (
 	// Patience is how long a client waits for somebody to reach. A failover takes less.
 	Patience = 10 * time.Second
-	// tryEvery is the pause after a node that was found did not take the client.
-	tryEvery = 20 * time.Millisecond
+	// tryEvery is the shortest pause after a node that was found did not take the client, and tryAtLeastEvery the longest.
+	tryEvery        = 20 * time.Millisecond
+	tryAtLeastEvery = time.Second
 	// dialFor bounds one try to reach a node: it may have died a moment ago.
 	dialFor = time.Second
 	// sayBuffer is how much of what a client says is sent at once. Each client has one.
@@ -237,6 +238,8 @@ func (r *Relay) converse(c *Client) error {
 func (r *Relay) reach(c *Client) (*tls.Conn, *upstream, error) {
 	ctx, cancel := context.WithTimeout(r.ctx, Patience)
 	defer cancel()
+	var refusing Target
+	var since time.Time
 	for {
 		t, err := r.cfg.Find(ctx)
 		if err != nil || t.Here {
@@ -256,10 +259,28 @@ func (r *Relay) reach(c *Client) (*tls.Conn, *upstream, error) {
 		}
 		r.leave(to)
 		r.cfg.Logger.Debug("the node that was found does not take a client, trying again", "node", t.Addr, "err", err)
-		if backoff.Sleep(ctx, tryEvery) != nil {
+		if t.Key != refusing.Key || t.Epoch != refusing.Epoch {
+			refusing, since = t, time.Now()
+		}
+		if awaitRetry(ctx, t, time.Since(since)) != nil {
 			return nil, nil, err
 		}
 	}
+}
+
+// awaitRetry pauses before the next try at a node that has not taken a client for so long. Each try costs both nodes
+// a TLS handshake, and while etcd is unavailable a deposed primary remains the target. So the pause grows, but
+// it ends when there is another target.
+func awaitRetry(ctx context.Context, t Target, refusedFor time.Duration) error {
+	paused, cancel := context.WithTimeout(ctx, min(refusedFor/2, tryAtLeastEvery))
+	defer cancel()
+	if err := backoff.Sleep(ctx, tryEvery); err != nil {
+		return err
+	}
+	if paused.Err() == nil {
+		_ = t.Over(paused)
+	}
+	return ctx.Err()
 }
 
 // dial brings a client to a node.
