@@ -24,6 +24,8 @@ var ErrBehind = errors.New("audit: fell behind the clean-up of segments")
 // Options say what is watched.
 type Options struct {
 	Endpoints []string // of etcd's members, around all proxies
+	// Connect makes a client of etcd, which the Auditor closes. Nil: one of Endpoints.
+	Connect   func() (*clientv3.Client, error)
 	Cluster   string
 	Shard     int
 	Segments  *s3segments.Shard // around all proxies
@@ -69,11 +71,14 @@ func Start(o Options) (*Auditor, error) {
 		o: o, prefix: shardPrefix(o.Cluster, o.Shard), history: newHistory(),
 		snapshots: snapshot.Open(o.Segments.Store(), o.Cluster, snapshot.Options{}),
 	}
+	if o.Connect == nil {
+		o.Connect = func() (*clientv3.Client, error) { return dial(o.Endpoints) }
+	}
 	var err error
-	if a.logConn, err = dial(o.Endpoints); err != nil {
+	if a.logConn, err = o.Connect(); err != nil {
 		return nil, err
 	}
-	if a.keysConn, err = dial(o.Endpoints); err != nil {
+	if a.keysConn, err = o.Connect(); err != nil {
 		return nil, errors.Join(err, a.logConn.Close())
 	}
 	a.shard = etcdfence.Open(a.logConn, o.Cluster, o.Shard, etcdfence.Options{Spill: o.Segments})

@@ -17,6 +17,9 @@ const (
 	lookAround   = 20 * time.Millisecond
 )
 
+// bufferSize is small because clients connect very often while they look for the primary.
+const bufferSize = 4 << 10
+
 // What go-redis would log is in the Results.
 func init() { redis.SetLogger(silent{}) }
 
@@ -87,11 +90,14 @@ func (c *Client) Think(ctx context.Context) bool {
 }
 
 func (c *Client) sleep(ctx context.Context, d time.Duration) bool {
-	timer := time.NewTimer(d)
+	slow := c.env.slowdown.Load()
+	timer := time.NewTimer(d * time.Duration(slow.factor))
 	defer timer.Stop()
 	select {
 	case <-timer.C:
 		return ctx.Err() == nil
+	case <-slow.changed:
+		return c.sleep(ctx, d)
 	case <-ctx.Done():
 		return false
 	}
@@ -107,8 +113,9 @@ func (c *Client) Connect(ctx context.Context) bool {
 		}
 		t := c.target()
 		c.db = redis.NewClient(&redis.Options{
-			Addr: t.Addr, MaxRetries: -1, DialTimeout: min(dialTimeout, c.pingIn), ReadTimeout: c.replyIn, WriteTimeout: c.replyIn,
+			Addr: t.Addr, Dialer: c.env.Dial, MaxRetries: -1, DialTimeout: min(dialTimeout, c.pingIn), ReadTimeout: c.replyIn, WriteTimeout: c.replyIn,
 			DisableIdentity: true, PoolSize: 1, Protocol: 2, DialerRetries: 1, ContextTimeoutEnabled: true,
+			ReadBufferSize: bufferSize, WriteBufferSize: bufferSize, PipelinePoolSize: -1,
 		})
 		conn := c.db.Conn()
 		pctx, cancel := context.WithTimeout(ctx, c.pingIn)
@@ -240,6 +247,9 @@ func (c *Client) Exec(write bool, commands ...[]any) Result {
 
 // answered notes an operation that only a primary does.
 func (c *Client) answered(r Result, write bool) {
+	if write && r.Outcome == Done && r.Err == nil {
+		c.env.Written.Add(1)
+	}
 	// Who answers behind a port is not known.
 	if c.only == nil && !c.byPort && r.Err != errNotConnected {
 		c.env.Answers.add(r, write)

@@ -47,7 +47,9 @@ func (e *Env) port(n int) Target {
 // openSession returns a connection that has answered a PING, or nil. Once ctx has ended, the server
 // has Env.Patience to send what it still owes.
 func (e *Env) openSession(ctx context.Context, workload string, t Target) *session {
-	nc, err := net.DialTimeout("tcp", t.Addr, dialTimeout)
+	dialing, cancel := context.WithTimeout(context.Background(), dialTimeout)
+	defer cancel()
+	nc, err := e.Dial(dialing, "tcp", t.Addr)
 	if err != nil {
 		return nil
 	}

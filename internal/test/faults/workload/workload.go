@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"math/rand/v2"
+	"net"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -29,14 +30,20 @@ type Workload interface {
 // Env is what the clients of one round share.
 type Env struct {
 	Targets []Target
-	// Ports reach the primary by way of whichever node; every second client of the primary keeps to
-	// them. There may be none.
-	Ports  []Target
-	Prefix string // of all keys of the round
-	Seed   uint64
-	Think  time.Duration // mean pause of a client between two requests
+	// Ports reach the primary by way of whichever node; one in PortEvery clients of the primary keeps to
+	// them, by default every second. There may be none.
+	Ports     []Target
+	PortEvery int
+	Prefix    string // of all keys of the round
+	Seed      uint64
+	Think     time.Duration // mean pause of a client between two requests
 	// Patience is how long a connection without a timeout may stay unanswered once the clients are told to end.
 	Patience time.Duration
+
+	// Dial opens all connections; by default over TCP.
+	Dial func(ctx context.Context, network, address string) (net.Conn, error)
+	// Written counts the acknowledged writes of Clients.
+	Written atomic.Int64
 
 	FieldExpiry bool // the targets have HSETEX and its kin
 	Clock       *Clock
@@ -46,6 +53,7 @@ type Env struct {
 	// PutBacks counts the beginnings and ends of times in which etcd has an earlier state.
 	PutBacks atomic.Int64
 
+	slowdown  atomic.Pointer[slowdown]
 	scripts   bool
 	requested chan Weight // see RequestTransfer
 	mu        sync.Mutex
@@ -57,9 +65,25 @@ const Think = 10 * time.Millisecond
 
 // NewEnv is an Env whose clock starts now.
 func NewEnv(targets []Target, prefix string, seed uint64) *Env {
-	return &Env{
-		Targets: targets, Prefix: prefix, Seed: seed, Think: Think, Patience: time.Minute,
+	e := &Env{
+		Targets: targets, Prefix: prefix, Seed: seed, PortEvery: 2, Think: Think, Patience: time.Minute, Dial: new(net.Dialer).DialContext,
 		Clock: NewClock(), Answers: &Answers{}, Violations: NewViolations(), requested: make(chan Weight),
+	}
+	e.SlowDown(1)
+	return e
+}
+
+// slowdown is the factor by which the clients' pauses are stretched.
+type slowdown struct {
+	factor  int
+	changed chan struct{}
+}
+
+// SlowDown multiplies every pause of the clients, between requests and between looks for the primary, by a
+// factor. The pauses under way begin again.
+func (e *Env) SlowDown(factor int) {
+	if old := e.slowdown.Swap(&slowdown{factor, make(chan struct{})}); old != nil {
+		close(old.changed)
 	}
 }
 
@@ -74,7 +98,7 @@ func (e *Env) newProcess() int {
 func (e *Env) NewClient() *Client {
 	id := e.newProcess()
 	return &Client{
-		env: e, process: id, at: id, byPort: len(e.Ports) > 0 && id%2 == 0, pause: lookAround, replyIn: replyTimeout, pingIn: replyTimeout,
+		env: e, process: id, at: id, byPort: len(e.Ports) > 0 && id%e.PortEvery == 0, pause: lookAround, replyIn: replyTimeout, pingIn: replyTimeout,
 		Rand: rand.New(rand.NewPCG(e.Seed, uint64(id))),
 	}
 }

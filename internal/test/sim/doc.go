@@ -1,0 +1,38 @@
+// Package sim runs a whole shard of real nodes in one process, under the virtual time of testing/synctest.
+// etcd, S3 and the network are in memory (packages memetcd, mems3 and memnet), and package fabric injects
+// faults between them. Waiting costs nothing, so an outage of minutes takes a fraction of a second, and a
+// busy machine cannot make a deadline expire.
+//
+// # Scenario tests
+//
+// Call [Start] inside synctest.Test. Kill, stop or pause its [Node]s, add rules to its Fabric, stop or
+// restore its Etcd, and use time.Sleep to let time pass. Tests inside package node use package world.
+//
+// # The simulation
+//
+// TestSimulation runs rounds. A round's seed determines its workloads, whether the log is encrypted, and a
+// sequence of faults with their targets and durations: crashes, pauses, partitions, lost and late messages,
+// planned failovers, outages of etcd and S3, and a restore of etcd from a backup. Sealing, snapshots and
+// clean-up run meanwhile. After each fault the shard must recover within a minute and acknowledge 100
+// writes. The checkers are those of the fault campaign, packages workload and audit.
+//
+//	go test -v -run TestSimulation ./internal/test/sim                 # logs failovers per CPU minute
+//	REDOUBT_TEST_SEED=1000 REDOUBT_TEST_ROUNDS=500 go test -timeout 0 -run TestSimulation ./internal/test/sim
+//	go test -tags broken -run TestBroken ./internal/test/sim           # can the checks fail?
+//
+// The seed does not determine the goroutine schedule, so a failure may take several runs to repeat. A
+// failed round therefore prints its seed, the end of its log and of its history, and where the rest is.
+//
+// # What it does not cover
+//
+// The campaign with real processes (internal/test/faults) remains the check for these:
+//
+//   - etcd's members, gRPC, the choice of a member and hedged renewals; etcd's quota
+//   - event loops, TLS for clients, and the child process that makes automatic snapshots
+//   - pauses between two instructions, and clock drift: a paused node's timers still fire, and all
+//     hosts share one clock
+//   - anything that depends on how long a computation takes, such as slow scripts
+//
+// A goroutine that waits for a sync.Mutex keeps virtual time from advancing. If code holds a mutex while it
+// waits for a timer or a message, a test here hangs, and the stacks at its timeout show where.
+package sim

@@ -1,0 +1,85 @@
+package sim
+
+import (
+	"context"
+	"io"
+	"net"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/redoubtdb/redoubt/etcdfence"
+	"github.com/redoubtdb/redoubt/node"
+)
+
+func primary(t *testing.T, s *Shard, after int64) (*Node, int64) {
+	t.Helper()
+	n, epoch, err := s.AwaitPrimary(t.Context(), after)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return n, epoch
+}
+
+// After a crash, the next primary has the data and serves as soon as the lease has expired.
+func TestFailoverTakesOneLease(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := Start(t, Options{})
+		old, epoch := primary(t, s, 0)
+		if _, err := old.Do(t.Context(), "SET", "k", "v"); err != nil {
+			t.Fatal(err)
+		}
+		old.Kill()
+		time.Sleep(etcdfence.DefaultLeaseTTL + 50*time.Millisecond)
+		killed := time.Now()
+		next, _ := primary(t, s, epoch)
+		if late := time.Since(killed); late > 10*time.Millisecond {
+			t.Errorf("the next primary is %v late", late)
+		}
+		if got, err := next.Do(t.Context(), "GET", "k"); got != "v" {
+			t.Errorf("got %v, %v", got, err)
+		}
+	})
+}
+
+type countingNetwork struct {
+	node.Network
+	dials *atomic.Int64
+}
+
+func (n countingNetwork) DialContext(ctx context.Context, network, address string) (net.Conn, error) {
+	n.dials.Add(1)
+	return n.Network.DialContext(ctx, network, address)
+}
+
+// While etcd is unavailable, replicas keep the deposed primary as their target. A client that waits at a
+// primary port must not keep both nodes busy with TLS handshakes.
+func TestRelayBacksOffFromDeposedPrimary(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var dials atomic.Int64
+		s := Start(t, Options{Nodes: 2, Configure: func(c *node.Config) { c.Network = countingNetwork{c.Network, &dials} }})
+		replica := s.Nodes[0]
+		if replica.Is(node.RolePrimary) {
+			replica = s.Nodes[1]
+		}
+		time.Sleep(time.Second) // the nodes learn each other's keys
+		s.Etcd.Stop()
+		time.Sleep(2 * etcdfence.DefaultLeaseTTL)
+
+		dials.Store(0)
+		c, err := s.Admin.Network.DialContext(t.Context(), "tcp", replica.PrimaryAddr)
+		if err != nil {
+			t.Fatal(err)
+		}
+		io.WriteString(c, "PING\r\n")
+		reply, err := io.ReadAll(c)
+		if err != nil || len(reply) == 0 || reply[0] != '-' {
+			t.Errorf("the client got %q, %v", reply, err)
+		}
+		// The stream of messages accounts for one a second.
+		if n := dials.Load(); n < 15 || n > 50 {
+			t.Errorf("%d connections to the deposed primary while one client waited", n)
+		}
+	})
+}
