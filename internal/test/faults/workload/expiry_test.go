@@ -38,7 +38,7 @@ func TestExpiryBrokenConnections(t *testing.T) {
 	env := startShard(t).lying(t)
 	proxy := testenv.NewProxy(t, env.Targets[0].Addr)
 	env.Targets[0].Addr = proxy.Addr()
-	stop := breakOften(proxy)
+	stop := breakOften(env, proxy)
 	w := NewExpiry(env)
 	runFor(t, env, w, 3*time.Second, broken(env))
 	stop()

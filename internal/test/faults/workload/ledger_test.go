@@ -95,7 +95,7 @@ func TestLedgerBrokenConnections(t *testing.T) {
 	proxy := testenv.NewProxy(t, testenv.StartRedis(t).Addr)
 	env := newEnv(Target{"node-0", proxy.Addr()})
 	w := NewLedger(env)
-	stop := breakOften(proxy)
+	stop := breakOften(env, proxy)
 	runFor(t, env, w, 3*time.Second, broken(env))
 	stop()
 	expectClean(t, env, w)

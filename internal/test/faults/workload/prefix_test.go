@@ -85,7 +85,7 @@ func TestPrefixBrokenConnections(t *testing.T) {
 	env := startShard(t).lying(t)
 	proxy := testenv.NewProxy(t, env.Targets[0].Addr)
 	env.Targets[0].Addr = proxy.Addr()
-	stop := breakOften(proxy)
+	stop := breakOften(env, proxy)
 	w := NewPrefix(env)
 	runFor(t, env, w, 2*time.Second, broken(env), func() bool {
 		w.mu.Lock()

@@ -77,18 +77,21 @@ func newEnv(targets ...Target) *Env {
 
 // breakOften breaks all connections through a proxy many times a second until
 // the function that it returns is called. Answers are delayed, so that most of the
-// time something is in flight.
-func breakOften(proxy *testenv.Proxy) (end func()) {
+// time something is in flight. Some operations succeed between two breaks, however slow the machine is.
+func breakOften(env *Env, proxy *testenv.Proxy) (end func()) {
 	proxy.Delay(testenv.Down, 2*time.Millisecond)
 	stop := make(chan struct{})
 	var wg sync.WaitGroup
 	wg.Go(func() {
 		tick := time.NewTicker(20 * time.Millisecond)
 		defer tick.Stop()
-		for {
+		for last := 0; ; {
 			select {
 			case <-tick.C:
-				proxy.Reset()
+				if done := env.Answers.Counts().Done; done >= last+10 {
+					last = done
+					proxy.Reset()
+				}
 			case <-stop:
 				return
 			}
