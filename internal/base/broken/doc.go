@@ -1,7 +1,7 @@
 // Package broken holds the switches of deliberately broken variants of Redoubt:
 // for each invariant of docs/ARCHITECTURE.md at least one way to leave out the
-// guard that keeps it. They prove that the fault campaign (internal/test/faults) can
-// fail. A check that never fails says nothing; one that finds out every variant
+// guard that keeps it. They prove that the fault campaign (internal/test/faults) and the
+// simulation (internal/test/sim) can fail. A check that never fails says nothing; one that finds out every variant
 // says that it would have found a bug of that kind.
 //
 // A guard asks Is. In a normal build the answer is a constant, the compiler

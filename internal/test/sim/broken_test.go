@@ -17,9 +17,30 @@ type aim struct {
 	workload string
 }
 
-var aims = map[broken.Variant]aim{}
+var aims = map[broken.Variant]aim{
+	broken.EarlyReply:       {step{fault: "partition-primary"}, ""},
+	broken.DirtyRead:        {step{fault: "partition-primary"}, "register"},
+	broken.PlainAppend:      {step{fault: "late-append"}, ""},
+	broken.LeaseFromAnswer:  {step{fault: "slow-answers"}, "quiet"},
+	broken.LeaseIgnored:     {step{fault: "partition-primary"}, "quiet"},
+	broken.LeaseEndTrusted:  {step{fault: "end-lease-early"}, "quiet"},
+	broken.OldLogTrusted:    {step{fault: "etcd-restored"}, ""},
+	broken.RelativeExpiry:   {step{}, "expiry"},
+	broken.SplitTransaction: {step{}, "bank"},
+	broken.UnboundedHead:    {step{fault: "s3-outage"}, ""},
+	broken.ShortSnapshot:    {step{fault: "crash-all"}, ""},
+	broken.KeptDirty:        {step{fault: "partition-primary"}, ""},
+	broken.JoinedRequest:    {step{fault: "lost-answers", noise: "slow-replica"}, "fresh"},
+}
+
+// Rounds are short, because some checks run only at their end. Most variants are found in the first.
+const (
+	brokenSteps  = 5
+	brokenRounds = 60
+)
 
 func (a aim) narrow(p plan) plan {
+	p.steps = p.steps[:brokenSteps]
 	if a.fault != "" {
 		p.steps = slices.Repeat([]step{a.step}, len(p.steps))
 	}
@@ -32,11 +53,11 @@ func (a aim) narrow(p plan) plan {
 // TestBrokenVariantsAreFound requires that a check sees the damage of each variant. A shard that is merely
 // slow to recover does not count.
 func TestBrokenVariantsAreFound(t *testing.T) {
-	first, rounds := testenv.Seed(t, 1), 4
+	first := testenv.Seed(t, 1)
 	for _, v := range broken.All() {
 		t.Run(string(v.Variant), func(t *testing.T) {
 			defer broken.Use(v.Variant)()
-			for seed := first; seed < first+uint64(rounds); seed++ {
+			for seed := first; seed < first+brokenRounds; seed++ {
 				r := simulate(t, aims[v.Variant].narrow(newPlan(seed)))
 				if i := slices.IndexFunc(r.violations, func(v workload.Violation) bool { return v.Workload != checkRecovery }); i >= 0 {
 					t.Logf("found with seed %d after %d failovers: %.200v", seed, r.failovers, r.violations[i])
@@ -44,7 +65,7 @@ func TestBrokenVariantsAreFound(t *testing.T) {
 				}
 				t.Logf("not found with seed %d in %d failovers: %v, %v", seed, r.failovers, r.violations, r.err)
 			}
-			t.Errorf("not found in %d rounds: %s", rounds, v.What)
+			t.Errorf("not found in %d rounds: %s", brokenRounds, v.What)
 		})
 	}
 }

@@ -23,6 +23,9 @@
 // The seed does not determine the goroutine schedule, so a failure may take several runs to repeat. A
 // failed round therefore prints its seed, the end of its log and of its history, and where the rest is.
 //
+// TestBrokenVariantsAreFound requires that the checks find every variant of package broken. There is none that
+// they cannot find.
+//
 // # What it does not cover
 //
 // The campaign with real processes (internal/test/faults) remains the check for these:
@@ -32,7 +35,9 @@
 //   - pauses between two instructions, and clock drift: a paused node's timers still fire, and all
 //     hosts share one clock
 //   - anything that depends on how long a computation takes, such as slow scripts
+//   - `redoubt recover`: after a restore, the newest state of etcd always comes back
 //
 // A goroutine that waits for a sync.Mutex keeps virtual time from advancing. If code holds a mutex while it
-// waits for a timer or a message, a test here hangs, and the stacks at its timeout show where.
+// waits for a timer or a message, a test here hangs, and the stacks at its timeout show where. Nor does time
+// advance during a computation, so only the test's timeout bounds porcupine's search.
 package sim
