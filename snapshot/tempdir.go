@@ -28,6 +28,11 @@ func tempDir(parent string) (dir string, done func() error, err error) {
 		}
 		lock, err := flock.Try(filepath.Join(dir, tempLock))
 		if err == nil {
+			if _, err := os.Lstat(lock.Name()); errors.Is(err, os.ErrNotExist) {
+				// Another run's removeLeft deleted the directory between the creation of the file and its lock.
+				_ = lock.Close()
+				continue
+			}
 			return dir, func() error { return errors.Join(os.RemoveAll(dir), lock.Close()) }, nil
 		}
 		err = errors.Join(err, os.RemoveAll(dir))
