@@ -106,8 +106,10 @@ func TestBrokenUnboundedHead(t *testing.T) {
 
 // A lease that etcd has ended early is taken for the end of its primary.
 func TestBrokenLeaseEndTrusted(t *testing.T) {
-	t.Cleanup(broken.Use(broken.LeaseEndTrusted))
-	if old, next := succession(t); !old.Valid() || !next.Valid() {
-		t.Fatalf("epoch %d is valid: %v, its successor: %v", old.Epoch(), old.Valid(), next.Valid())
-	}
+	inVirtualTime(t, func(t *testing.T, e *env) {
+		t.Cleanup(broken.Use(broken.LeaseEndTrusted))
+		if old, next := succession(t, e); !old.Valid() || !next.Valid() {
+			t.Fatalf("epoch %d is valid: %v, its successor: %v", old.Epoch(), old.Valid(), next.Valid())
+		}
+	})
 }

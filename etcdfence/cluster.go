@@ -36,6 +36,7 @@ type tuning struct {
 	queueBytes int64
 	pageBytes  int64         // aimed at for one page of a paged read
 	spillStall time.Duration // see spillStall
+	spaceEvery time.Duration // see spaceEvery
 	oneLease   bool          // a term keeps its lease after an etcd election
 }
 
@@ -45,7 +46,7 @@ func OpenCluster(cli *clientv3.Client, name string, o Options) *Cluster {
 	o = o.withDefaults()
 	return &Cluster{
 		cli: cli, folders: newFolders(name), o: o, clk: newClock(o.Now), log: o.Logger.With("cluster", name),
-		tune: tuning{pageBytes: 4 << 20, spillStall: spillStall},
+		tune: tuning{pageBytes: 4 << 20, spillStall: spillStall, spaceEvery: spaceEvery},
 	}
 }
 

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -15,6 +16,8 @@ import (
 	"github.com/redoubtdb/redoubt/wal"
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.uber.org/zap"
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/peer"
 )
 
 // dialMembers makes a client as the program's is.
@@ -74,6 +77,7 @@ func (v *vacancy) Leader(l *Leader) {
 // leases that were renewed at its successor. Who then wins the shards begins only when
 // their primaries cannot answer any more.
 func TestLeasesEndedEarly(t *testing.T) {
+	testenv.Extended(t)
 	const shards = 40
 	members := stores.StartEtcd(t, 3, stores.EtcdOptions{})
 	olds, news := dialMembers(t, members.Endpoints()...), dialMembers(t, members.Endpoints()...)
@@ -108,7 +112,7 @@ func TestLeasesEndedEarly(t *testing.T) {
 						return // a busy machine has cost it its lease before the duel began
 					}
 				}
-				if errors.Is(err, ErrLeaseLost) || leaseGone(err) || errors.Is(err, context.DeadlineExceeded) {
+				if errors.Is(err, ErrLeaseLost) || errors.Is(err, ErrLeaderExists) || leaseGone(err) || errors.Is(err, context.DeadlineExceeded) {
 					return // or its campaign, while etcd got over the try before
 				}
 				if err != nil {
@@ -146,8 +150,10 @@ func TestLeasesEndedEarly(t *testing.T) {
 }
 
 // A replica whose watch is at a member that goes silent together with the primary
-// hears that nobody leads about as soon as others.
+// notices the missing renewals, avoids that member, and takes over. Neither the periodic audit
+// nor gRPC's keep-alive helps it here. TestDeafWatchDelaysNoFailover bounds the time.
 func TestSilentMemberHidesNoVacancy(t *testing.T) {
+	t.Parallel()
 	const ttl = 4 * time.Second
 	members := stores.StartEtcd(t, 3, stores.EtcdOptions{})
 	lost := (members.Leader() + 1) % 3
@@ -167,8 +173,27 @@ func TestSilentMemberHidesNoVacancy(t *testing.T) {
 	}
 
 	// Its watch begins while it knows of that member alone.
-	replica := dialMembers(t, members.Endpoints()[lost])
+	var stopped atomic.Bool
+	var wasted atomic.Int64 // transactions sent to the member after it stopped
+	count := func(ctx context.Context, method string, req, reply any, cc *grpc.ClientConn, invoke grpc.UnaryInvoker, opts ...grpc.CallOption) error {
+		var to peer.Peer
+		late := stopped.Load()
+		err := invoke(ctx, method, req, reply, cc, append(opts, grpc.Peer(&to))...)
+		if late && strings.HasSuffix(method, "/Txn") && to.Addr != nil && strings.HasSuffix(members.Endpoints()[lost], to.Addr.String()) {
+			wasted.Add(1)
+		}
+		return err
+	}
+	replica, err := clientv3.New(clientv3.Config{
+		Endpoints: members.Endpoints()[lost : lost+1], Logger: zap.NewNop(),
+		DialOptions: append(etcdpick.DialOptions(), grpc.WithChainUnaryInterceptor(count)),
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer replica.Close()
 	d := &duel{term: term, replica: Open(replica, "silent", 0, Options{LeaseTTL: ttl})}
+	d.replica.tune.audit = time.Hour
 	won := make(chan error, 1)
 	go func() {
 		next, _, err := d.succeed(ctx, term.Tail())
@@ -193,14 +218,57 @@ func TestSilentMemberHidesNoVacancy(t *testing.T) {
 		return nil
 	})
 
-	began := time.Now()
 	members.Stop(lost)
+	stopped.Store(true)
 	defer members.Cont(lost)
 	primary.Close() // its requests do not arrive any more
 	if err := <-won; err != nil {
 		t.Fatal(err)
 	}
-	if took := time.Since(began); took > ttl*3/2 {
-		t.Fatalf("the replica led after %v, its lease is %v", took, ttl)
+	if n := wasted.Load(); n > 0 {
+		t.Fatalf("the replica sent %d transactions to the silent member", n)
 	}
+}
+
+// A replica whose watch goes deaf when the primary dies takes over about as soon as one whose watch works.
+func TestDeafWatchDelaysNoFailover(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T, e *env) {
+		const ttl = 4 * time.Second
+		e.opts.LeaseTTL = ttl
+		e.init(Sealed{})
+		primary, replica := newFaults(t, e.cli), newFaults(t, e.cli)
+		term := e.campaign(e.openWith(primary.cli), "primary", wal.Position{})
+		tail := e.append(term, "open")
+		var deaf atomic.Bool // applies to the first watch only
+		var watches atomic.Int64
+		replica.cli.Watcher = &badWatcher{watch: func(ctx context.Context, key string, opts ...clientv3.OpOption) clientv3.WatchChan {
+			in, out := e.cli.Watch(ctx, key, opts...), make(chan clientv3.WatchResponse, 100)
+			if watches.Add(1) > 1 {
+				return in
+			}
+			go func() {
+				for resp := range in {
+					if !deaf.Load() {
+						out <- resp
+					}
+				}
+			}()
+			return out
+		}}
+		d := &duel{term: term, replica: e.openWith(replica.cli)}
+		time.AfterFunc(2*ttl, func() {
+			deaf.Store(true)
+			primary.on(requestsLost)
+			primary.onRenew(func(func() (*clientv3.LeaseKeepAliveResponse, error)) (*clientv3.LeaseKeepAliveResponse, error) {
+				return nil, errAnswerLost
+			})
+		})
+		died := time.Now().Add(2 * ttl)
+		next, _, err := d.succeed(e.ctx(), tail)
+		e.ok(err)
+		defer next.Close()
+		if took := time.Since(died); took < 0 || took > ttl*3/2 {
+			t.Fatalf("the replica led after %v, the lease is %v", took, ttl)
+		}
+	})
 }

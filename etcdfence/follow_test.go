@@ -416,24 +416,25 @@ func TestFollowIgnoresEventsItHasRead(t *testing.T) {
 
 // Watches that break at once are not begged for without a pause.
 func TestFollowBacksOffFromBrokenWatches(t *testing.T) {
-	e := newEnv(t)
-	term := e.campaign(e.init(Sealed{}), "a", wal.Position{})
-	f := newFaults(t, e.cli)
-	var watches atomic.Int64
-	f.cli.Watcher = &badWatcher{watch: func(context.Context, string, ...clientv3.OpOption) clientv3.WatchChan {
-		watches.Add(1)
-		ch := make(chan clientv3.WatchResponse)
-		close(ch)
-		return ch
-	}}
-	r := &recorder{}
-	e.follow(e.openWith(f.cli), wal.Position{}, r)
-	e.append(term, "one")
-	r.awaitTail(t, 1)
-	time.Sleep(500 * time.Millisecond) // the time in which watches are counted
-	if n := watches.Load(); n > 20 {
-		t.Fatalf("%d watches in half a second", n)
-	}
+	inVirtualTime(t, func(t *testing.T, e *env) {
+		term := e.campaign(e.init(Sealed{}), "a", wal.Position{})
+		f := newFaults(t, e.cli)
+		var watches atomic.Int64
+		f.cli.Watcher = &badWatcher{watch: func(context.Context, string, ...clientv3.OpOption) clientv3.WatchChan {
+			watches.Add(1)
+			ch := make(chan clientv3.WatchResponse)
+			close(ch)
+			return ch
+		}}
+		r := &recorder{}
+		e.follow(e.openWith(f.cli), wal.Position{}, r)
+		e.append(term, "one")
+		r.awaitTail(t, 1)
+		time.Sleep(500 * time.Millisecond) // the time in which watches are counted
+		if n := watches.Load(); n > 20 {
+			t.Fatalf("%d watches in half a second", n)
+		}
+	})
 }
 
 // Damage and formats of a newer version end Follow with the entry named,

@@ -47,28 +47,29 @@ func TestDeadlineCountsFromBeforeTheGrant(t *testing.T) {
 
 // The deadline counts from before a renewal was sent, not from its answer.
 func TestDeadlineCountsFromBeforeTheRenewal(t *testing.T) {
-	e := newEnv(t)
-	e.opts.LeaseTTL = time.Second
-	e.opts.DriftMargin = 100 * time.Millisecond
-	f := newFaults(t, e.cli)
-	e.init(Sealed{})
-	clock := newFakeClock()
-	e.opts.Now = clock.Now
-	renewed := make(chan struct{}, 100)
-	f.onRenew(func(send func() (*clientv3.LeaseKeepAliveResponse, error)) (*clientv3.LeaseKeepAliveResponse, error) {
-		resp, err := send()
-		clock.advance(300 * time.Millisecond)
-		renewed <- struct{}{}
-		return resp, err
+	inVirtualTime(t, func(t *testing.T, e *env) {
+		e.opts.LeaseTTL = time.Second
+		e.opts.DriftMargin = 100 * time.Millisecond
+		f := newFaults(t, e.cli)
+		e.init(Sealed{})
+		clock := newFakeClock()
+		e.opts.Now = clock.Now
+		renewed := make(chan struct{}, 100)
+		f.onRenew(func(send func() (*clientv3.LeaseKeepAliveResponse, error)) (*clientv3.LeaseKeepAliveResponse, error) {
+			resp, err := send()
+			clock.advance(300 * time.Millisecond)
+			renewed <- struct{}{}
+			return resp, err
+		})
+		term := e.campaign(e.openWith(f.cli), "a", wal.Position{})
+		<-renewed
+		<-renewed
+		<-renewed // by now the second has been taken note of
+		// Each renewal was sent when the clock had moved 300 ms since the one before.
+		if got, most := term.LeaseLeft(), 900*time.Millisecond-300*time.Millisecond; got > most || !term.Valid() {
+			t.Fatalf("lease left %v, at most %v is true; valid %v", got, most, term.Valid())
+		}
 	})
-	term := e.campaign(e.openWith(f.cli), "a", wal.Position{})
-	<-renewed
-	<-renewed
-	<-renewed // by now the second has been taken note of
-	// Each renewal was sent when the clock had moved 300 ms since the one before.
-	if got, most := term.LeaseLeft(), 900*time.Millisecond-300*time.Millisecond; got > most || !term.Valid() {
-		t.Fatalf("lease left %v, at most %v is true; valid %v", got, most, term.Valid())
-	}
 }
 
 // What etcd grants counts, not what was asked for.
@@ -140,77 +141,78 @@ func TestStalePrimary(t *testing.T) {
 
 // A renewal whose answer comes after the deadline does not bring the term back.
 func TestRenewalAnsweredTooLate(t *testing.T) {
-	e := newEnv(t)
-	e.opts.LeaseTTL = time.Second
-	f := newFaults(t, e.cli)
-	e.init(Sealed{})
-	clock := newFakeClock()
-	e.opts.Now = clock.Now
-	f.onRenew(func(send func() (*clientv3.LeaseKeepAliveResponse, error)) (*clientv3.LeaseKeepAliveResponse, error) {
-		resp, err := send()
-		clock.advance(900 * time.Millisecond)
-		return resp, err
+	inVirtualTime(t, func(t *testing.T, e *env) {
+		e.opts.LeaseTTL = time.Second
+		f := newFaults(t, e.cli)
+		e.init(Sealed{})
+		clock := newFakeClock()
+		e.opts.Now = clock.Now
+		f.onRenew(func(send func() (*clientv3.LeaseKeepAliveResponse, error)) (*clientv3.LeaseKeepAliveResponse, error) {
+			resp, err := send()
+			clock.advance(900 * time.Millisecond)
+			return resp, err
+		})
+		term := e.campaign(e.openWith(f.cli), "a", wal.Position{})
+		lostWithin(t, term, 10*time.Second)
+		e.isErr(term.Err(), ErrLeaseLost)
+		if term.Valid() {
+			t.Fatal("valid")
+		}
 	})
-	term := e.campaign(e.openWith(f.cli), "a", wal.Position{})
-	lostWithin(t, term, 10*time.Second)
-	e.isErr(term.Err(), ErrLeaseLost)
-	if term.Valid() {
-		t.Fatal("valid")
-	}
 }
 
 // Renewals that fail are tried again in time.
 func TestRenewalFailsForAWhile(t *testing.T) {
-	t.Parallel()
-	e := newEnv(t)
-	e.opts.LeaseTTL = 2 * time.Second
-	f := newFaults(t, e.cli)
-	e.init(Sealed{})
-	var mu sync.Mutex
-	tries := 0
-	renewed := make(chan struct{}, 100)
-	f.onRenew(func(send func() (*clientv3.LeaseKeepAliveResponse, error)) (*clientv3.LeaseKeepAliveResponse, error) {
-		mu.Lock()
-		tries++
-		bad := tries%3 != 0
-		mu.Unlock()
-		if bad {
-			return nil, rpctypes.ErrNoLeader
+	inVirtualTime(t, func(t *testing.T, e *env) {
+		e.opts.LeaseTTL = 2 * time.Second
+		f := newFaults(t, e.cli)
+		e.init(Sealed{})
+		var mu sync.Mutex
+		tries := 0
+		renewed := make(chan struct{}, 100)
+		f.onRenew(func(send func() (*clientv3.LeaseKeepAliveResponse, error)) (*clientv3.LeaseKeepAliveResponse, error) {
+			mu.Lock()
+			tries++
+			bad := tries%3 != 0
+			mu.Unlock()
+			if bad {
+				return nil, rpctypes.ErrNoLeader
+			}
+			renewed <- struct{}{}
+			return send()
+		})
+		term := e.campaign(e.openWith(f.cli), "a", wal.Position{})
+		for range 4 {
+			select {
+			case <-renewed:
+			case <-term.Lost():
+				t.Fatalf("lost: %v", term.Err())
+			}
 		}
-		renewed <- struct{}{}
-		return send()
+		if !term.Valid() {
+			t.Fatal("not valid")
+		}
 	})
-	term := e.campaign(e.openWith(f.cli), "a", wal.Position{})
-	for range 4 {
-		select {
-		case <-renewed:
-		case <-term.Lost():
-			t.Fatalf("lost: %v", term.Err())
-		}
-	}
-	if !term.Valid() {
-		t.Fatal("not valid")
-	}
 }
 
 // Nobody calls Valid and no renewal gets through: Lost is closed all the same,
 // before etcd ends the lease.
 func TestDeadlineIsNoticedWithoutAsking(t *testing.T) {
-	t.Parallel()
-	e := newEnv(t)
-	e.opts.LeaseTTL = time.Second
-	f := newFaults(t, e.cli)
-	e.init(Sealed{})
-	f.onRenew(func(func() (*clientv3.LeaseKeepAliveResponse, error)) (*clientv3.LeaseKeepAliveResponse, error) {
-		return nil, errors.New("no way through")
+	inVirtualTime(t, func(t *testing.T, e *env) {
+		e.opts.LeaseTTL = time.Second
+		f := newFaults(t, e.cli)
+		e.init(Sealed{})
+		f.onRenew(func(func() (*clientv3.LeaseKeepAliveResponse, error)) (*clientv3.LeaseKeepAliveResponse, error) {
+			return nil, errors.New("no way through")
+		})
+		start := time.Now()
+		term := e.campaign(e.openWith(f.cli), "a", wal.Position{})
+		lostWithin(t, term, 10*time.Second)
+		if took := time.Since(start); took < 900*time.Millisecond-50*time.Millisecond {
+			t.Fatalf("lost after %v already", took)
+		}
+		e.isErr(term.Err(), ErrLeaseLost)
 	})
-	start := time.Now()
-	term := e.campaign(e.openWith(f.cli), "a", wal.Position{})
-	lostWithin(t, term, 10*time.Second)
-	if took := time.Since(start); took < 900*time.Millisecond-50*time.Millisecond {
-		t.Fatalf("lost after %v already", took)
-	}
-	e.isErr(term.Err(), ErrLeaseLost)
 }
 
 // A lease that is revoked from outside is noticed at the next renewal.

@@ -10,8 +10,11 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
+	"github.com/redoubtdb/redoubt/internal/test/sim/fabric"
+	"github.com/redoubtdb/redoubt/internal/test/sim/memetcd"
 	"github.com/redoubtdb/redoubt/wal"
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.etcd.io/etcd/server/v3/embed"
@@ -147,6 +150,21 @@ func newEnv(t testing.TB) *env {
 func newEnvWith(t testing.TB, cli *clientv3.Client) *env {
 	t.Helper()
 	return &env{TB: t, cli: cli, cluster: clusterName(t), opts: Options{LeaseTTL: longLease, CompactEvery: time.Hour}}
+}
+
+// inVirtualTime runs a test against an in-memory etcd under testing/synctest. Leases and back-off take no
+// real time there, and a busy machine cannot make a lease expire.
+func inVirtualTime(t *testing.T, test func(t *testing.T, e *env)) {
+	synctest.Test(t, func(t *testing.T) {
+		network, server := fabric.New(1), memetcd.New()
+		cli := server.Client(network.Host("node"))
+		t.Cleanup(func() {
+			cli.Close()
+			server.Stop()
+			network.Close()
+		})
+		test(t, newEnvWith(t, cli))
+	})
 }
 
 func (e *env) open() *Shard { return e.openWith(e.cli) }

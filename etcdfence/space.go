@@ -156,7 +156,7 @@ func (t *Term) watchSpace() {
 		} else if t.ctx.Err() == nil {
 			t.s.log.Debug("cannot read etcd's database size", "err", err)
 		}
-		pause := spaceEvery
+		pause := t.s.tune.spaceEvery
 		if told.Short() {
 			pause = spaceHurry
 		}

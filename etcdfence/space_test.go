@@ -41,11 +41,13 @@ func TestSpace(t *testing.T) {
 // TestQuotaIsNotReached: who appends no more than Space says does not take etcd to its quota, and a
 // trim makes room again. When others take etcd there the term is told, and outlives it.
 func TestQuotaIsNotReached(t *testing.T) {
+	testenv.Extended(t)
 	t.Parallel()
-	members := stores.StartEtcd(t, 1, stores.EtcdOptions{QuotaBytes: 48 << 20})
+	members := stores.StartEtcd(t, 1, stores.EtcdOptions{QuotaBytes: 48 << 20, Args: []string{"--unsafe-no-fsync"}})
 	e := newEnvWith(t, members.Client(t))
 	e.opts.HeadLimit, e.opts.CompactEvery = 1<<30, DefaultCompactEvery
 	s := e.init(Sealed{})
+	s.tune.spaceEvery = spaceHurry
 	term := e.campaign(s, "a", wal.Position{})
 	heeded := func(bytes int64) bool { _, left := term.Space(); return left >= bytes }
 	payload := strings.Repeat("x", 256<<10)

@@ -16,8 +16,7 @@ import (
 
 // succession is a primary that hears nothing more from etcd, whose lease etcd has ended
 // before its time, and the replica that takes over.
-func succession(t *testing.T) (old, next *Term) {
-	e := newEnv(t)
+func succession(t *testing.T, e *env) (old, next *Term) {
 	e.opts.LeaseTTL = 2 * time.Second
 	f := newFaults(t, e.cli)
 	e.init(Sealed{})
@@ -45,77 +44,78 @@ func requestsLost(string, sendFunc) (clientv3.OpResponse, error) {
 
 // Whoever wins leads only when the one before cannot answer any more.
 func TestWinnerOutlastsThePredecessor(t *testing.T) {
-	t.Parallel()
-	if old, next := succession(t); old.Valid() || !next.Valid() {
-		t.Fatalf("epoch %d is valid: %v, its successor: %v", old.Epoch(), old.Valid(), next.Valid())
-	}
+	inVirtualTime(t, func(t *testing.T, e *env) {
+		if old, next := succession(t, e); old.Valid() || !next.Valid() {
+			t.Fatalf("epoch %d is valid: %v, its successor: %v", old.Epoch(), old.Valid(), next.Valid())
+		}
+	})
 }
 
 // A primary whose lease was ended early says so when it learns of it, and the next one
 // need not wait for the rest.
 func TestPredecessorSignsWhenItLearns(t *testing.T) {
-	t.Parallel()
-	e := newEnv(t)
-	e.opts.LeaseTTL = 20 * time.Second
-	s := e.init(Sealed{})
-	old := e.campaign(s, "a", wal.Position{})
-	tail := e.append(old, "one")
-	r := &recorder{}
-	replica := e.open()
-	e.follow(replica, wal.Position{}, r)
-	r.awaitTail(t, 1)
-	e.ok(s.revoke(e.ctx(), old.lease.id))
-	r.awaitEvent(t, "nobody")
-	if left := replica.CampaignWait(tail); left < 10*time.Second {
-		t.Fatalf("a campaign would wait %v for a primary that lives", left)
-	}
-	e.isErr(old.Append(e.ctx(), next(old, "two")), wal.ErrFenced) // so it learns
-	testenv.Eventually(t, 10*time.Second, "the replica to hear that nobody answers", func(context.Context) error {
-		if replica.CampaignWait(tail) > 0 {
-			return errors.New("it would wait")
+	inVirtualTime(t, func(t *testing.T, e *env) {
+		e.opts.LeaseTTL = 20 * time.Second
+		s := e.init(Sealed{})
+		old := e.campaign(s, "a", wal.Position{})
+		tail := e.append(old, "one")
+		r := &recorder{}
+		replica := e.open()
+		e.follow(replica, wal.Position{}, r)
+		r.awaitTail(t, 1)
+		e.ok(s.revoke(e.ctx(), old.lease.id))
+		r.awaitEvent(t, "nobody")
+		if left := replica.CampaignWait(tail); left < 10*time.Second {
+			t.Fatalf("a campaign would wait %v for a primary that lives", left)
 		}
-		return nil
+		e.isErr(old.Append(e.ctx(), next(old, "two")), wal.ErrFenced) // so it learns
+		testenv.Eventually(t, 10*time.Second, "the replica to hear that nobody answers", func(context.Context) error {
+			if replica.CampaignWait(tail) > 0 {
+				return errors.New("it would wait")
+			}
+			return nil
+		})
+		e.campaign(replica, "b", tail)
 	})
-	e.campaign(replica, "b", tail)
 }
 
 // An etcd without a leader refuses at once, and counts leases anew when it has one: the
 // end of a term is signed soon after, however long that took.
 func TestEndIsSignedSoonAfterAnElection(t *testing.T) {
-	t.Parallel()
-	e := newEnv(t)
-	f := newFaults(t, e.cli)
-	e.init(Sealed{})
-	term := e.campaign(e.openWith(f.cli), "a", wal.Position{})
-	var refused atomic.Int64
-	f.on(func(_ string, send sendFunc) (clientv3.OpResponse, error) {
-		if refused.Add(1) <= 20 {
-			return clientv3.OpResponse{}, rpctypes.ErrNoLeader
-		}
-		return send()
+	inVirtualTime(t, func(t *testing.T, e *env) {
+		f := newFaults(t, e.cli)
+		e.init(Sealed{})
+		term := e.campaign(e.openWith(f.cli), "a", wal.Position{})
+		var refused atomic.Int64
+		f.on(func(_ string, send sendFunc) (clientv3.OpResponse, error) {
+			if refused.Add(1) <= 20 {
+				return clientv3.OpResponse{}, rpctypes.ErrNoLeader
+			}
+			return send()
+		})
+		ctx, cancel := context.WithTimeout(e.ctx(), 5*time.Second) // with usual waits it takes seven at least
+		defer cancel()
+		e.ok(term.Resign(ctx))
 	})
-	ctx, cancel := context.WithTimeout(e.ctx(), 5*time.Second) // with usual waits it takes seven at least
-	defer cancel()
-	e.ok(term.Resign(ctx))
 }
 
 // A lease that is kept is not enough: who comes next goes by what was written down.
 func TestUnwrittenRenewalsDoNotCount(t *testing.T) {
-	t.Parallel()
-	e := newEnv(t)
-	e.opts.LeaseTTL = 4 * time.Second
-	f := newFaults(t, e.cli)
-	e.init(Sealed{})
-	term := e.campaign(e.openWith(f.cli), "a", wal.Position{})
-	f.on(func(op string, send sendFunc) (clientv3.OpResponse, error) {
-		if op == "put" {
-			return clientv3.OpResponse{}, errAnswerLost
-		}
-		return send()
+	inVirtualTime(t, func(t *testing.T, e *env) {
+		e.opts.LeaseTTL = 4 * time.Second
+		f := newFaults(t, e.cli)
+		e.init(Sealed{})
+		term := e.campaign(e.openWith(f.cli), "a", wal.Position{})
+		f.on(func(op string, send sendFunc) (clientv3.OpResponse, error) {
+			if op == "put" {
+				return clientv3.OpResponse{}, errAnswerLost
+			}
+			return send()
+		})
+		lostWithin(t, term, 8*time.Second)
+		e.isErr(term.Err(), ErrLeaseLost)
+		f.on(nil)
 	})
-	lostWithin(t, term, 8*time.Second)
-	e.isErr(term.Err(), ErrLeaseLost)
-	f.on(nil)
 }
 
 // While etcd has no space for renewals the lease alone keeps a primary, and who comes
@@ -187,31 +187,31 @@ func TestDeathIsSignedAfterTheLease(t *testing.T) {
 // Who has met what etcd does not hold any more, since it was put back to an earlier
 // state, goes by what it now holds.
 func TestRenewalOfAnEtcdPutBack(t *testing.T) {
-	t.Parallel()
-	e := newEnv(t)
-	e.opts.LeaseTTL = time.Second
-	s := e.init(Sealed{})
-	old := e.campaign(s, "a", wal.Position{})
-	tail := e.append(old, "one")
-	replica := e.open()
-	stop := e.follow(replica, wal.Position{}, &recorder{})
-	testenv.Eventually(t, 10*time.Second, "the replica to hear of a renewal", func(context.Context) error {
-		if !replica.renews() {
-			return errors.New("it has not")
+	inVirtualTime(t, func(t *testing.T, e *env) {
+		e.opts.LeaseTTL = time.Second
+		s := e.init(Sealed{})
+		old := e.campaign(s, "a", wal.Position{})
+		tail := e.append(old, "one")
+		replica := e.open()
+		stop := e.follow(replica, wal.Position{}, &recorder{})
+		testenv.Eventually(t, 10*time.Second, "the replica to hear of a renewal", func(context.Context) error {
+			if !replica.renews() {
+				return errors.New("it has not")
+			}
+			return nil
+		})
+		e.isErr(stop(), context.Canceled)
+		replica.before.asOf, replica.before.rev = 1<<40, 1<<40
+		e.ok(old.Resign(e.ctx()))
+		ctx, cancel := context.WithTimeout(e.ctx(), 10*time.Second)
+		defer cancel()
+		for {
+			next, err := replica.Campaign(ctx, Candidate{NodeID: "b"}, tail)
+			if err == nil {
+				e.ok(next.Close())
+				return
+			}
+			e.isErr(err, ErrLeaderExists)
 		}
-		return nil
 	})
-	e.isErr(stop(), context.Canceled)
-	replica.before.asOf, replica.before.rev = 1<<40, 1<<40
-	e.ok(old.Resign(e.ctx()))
-	ctx, cancel := context.WithTimeout(e.ctx(), 10*time.Second)
-	defer cancel()
-	for {
-		next, err := replica.Campaign(ctx, Candidate{NodeID: "b"}, tail)
-		if err == nil {
-			e.ok(next.Close())
-			return
-		}
-		e.isErr(err, ErrLeaderExists)
-	}
 }

@@ -52,6 +52,7 @@ func xmlError(status int, code string) said {
 // Only S3's own word on the object itself says that it is missing, there already or
 // shorter, and only S3's own "200 OK" that it is stored.
 func TestAnswersOfOthersAreOutages(t *testing.T) {
+	t.Parallel()
 	page := func(status int) said {
 		return said{status: status, mime: "text/html", body: "<html><body>Sign in</body></html>"}
 	}

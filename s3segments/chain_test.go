@@ -42,6 +42,7 @@ func keysOf(infos []SegmentInfo) string {
 }
 
 func TestChain(t *testing.T) {
+	t.Parallel()
 	for _, tt := range []struct {
 		name        string
 		segments    string
@@ -83,6 +84,7 @@ func TestChain(t *testing.T) {
 }
 
 func TestExtent(t *testing.T) {
+	t.Parallel()
 	for _, tt := range []struct {
 		segments string
 		first    uint64
@@ -106,6 +108,7 @@ func TestExtent(t *testing.T) {
 // Whatever the segments: a chain holds every entry, in order, or a missing
 // entry is really in no segment.
 func TestChainProperty(t *testing.T) {
+	t.Parallel()
 	rapid.Check(t, func(rt *rapid.T) {
 		segments := rapid.SliceOf(rapid.Custom(func(rt *rapid.T) SegmentInfo {
 			first := rapid.Uint64Range(1, 30).Draw(rt, "first")
@@ -150,6 +153,7 @@ func TestChainProperty(t *testing.T) {
 }
 
 func TestGarbage(t *testing.T) {
+	t.Parallel()
 	now := time.Now()
 	before := now.Add(-time.Hour)
 	for _, tt := range []struct {
@@ -185,6 +189,7 @@ func TestGarbage(t *testing.T) {
 }
 
 func TestSpillsBelow(t *testing.T) {
+	t.Parallel()
 	now := time.Now()
 	spills := []SpillInfo{
 		{Key: "sealed", Seq: 5, LastModified: now.Add(-2 * time.Hour)},
@@ -202,6 +207,7 @@ func TestSpillsBelow(t *testing.T) {
 }
 
 func TestNames(t *testing.T) {
+	t.Parallel()
 	if got, want := segmentKey(7, 1, 20, 3), "shards/0007/segments/00000000000000000001-00000000000000000020-3.seg"; got != want {
 		t.Errorf("segment %s, want %s", got, want)
 	}

@@ -7,11 +7,33 @@ import (
 	"net/http"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 	"github.com/aws/aws-sdk-go-v2/service/s3/types"
 )
+
+// acceptsUploads answers the requests of a multipart upload with success, and stores nothing.
+type acceptsUploads struct{}
+
+func (acceptsUploads) RoundTrip(r *http.Request) (*http.Response, error) {
+	if r.Body != nil {
+		defer r.Body.Close()
+	}
+	body, ok := map[string]string{
+		"CreateMultipartUpload":   "<InitiateMultipartUploadResult><UploadId>1</UploadId></InitiateMultipartUploadResult>",
+		"UploadPart":              "",
+		"CompleteMultipartUpload": `<CompleteMultipartUploadResult><ETag>"e"</ETag></CompleteMultipartUploadResult>`,
+	}[operation(r)]
+	if !ok {
+		return errorAnswer(r, status403)
+	}
+	return &http.Response{
+		StatusCode: 200, ProtoMajor: 1, ProtoMinor: 1, Request: r, Header: http.Header{"Content-Type": {"application/xml"}, "Etag": {`"e"`}},
+		Body: io.NopCloser(strings.NewReader(body)),
+	}, nil
+}
 
 // slowToComplete takes its time to put parts together.
 type slowToComplete struct {
@@ -79,37 +101,42 @@ func (b *blanks) Read(p []byte) (int, error) {
 // AWS names minutes for large objects. Whoever gave up after Config.AttemptTimeout
 // would never store them.
 func TestCompletionMayTakeLong(t *testing.T) {
-	cfg := startS3(t)
-	cfg.AttemptTimeout, cfg.Attempts = time.Second, 2
-	slow := &slowToComplete{RoundTripper: &http.Transport{}, silent: 2 * cfg.AttemptTimeout}
-	cfg.Transport = slow
-	body := bytes.Repeat([]byte("z"), multipartFrom+1)
-	if err := openStore(t, cfg).Put(t.Context(), "k", body, PutOptions{IfNoneMatch: true}); err != nil || slow.asked != 1 {
-		t.Errorf("%v after %d requests", err, slow.asked)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		cfg := noServer()
+		cfg.AttemptTimeout, cfg.Attempts = time.Second, 2
+		slow := &slowToComplete{RoundTripper: acceptsUploads{}, silent: 2 * cfg.AttemptTimeout}
+		cfg.Transport = slow
+		body := bytes.Repeat([]byte("z"), multipartFrom+1)
+		if err := openStore(t, cfg).Put(t.Context(), "k", body, PutOptions{IfNoneMatch: true}); err != nil || slow.asked != 1 {
+			t.Errorf("%v after %d requests", err, slow.asked)
+		}
+	})
 }
 
 // However long it takes, blanks are a sign that it goes on.
 func TestCompletionGoesOnWithItsSigns(t *testing.T) {
-	cfg := startS3(t)
-	cfg.AttemptTimeout, cfg.Attempts = time.Second, 1
-	cfg.Transport = &slowToComplete{RoundTripper: &http.Transport{}, blanks: cfg.AttemptTimeout}
-	s := openStore(t, cfg)
-	up, err := s.cli.CreateMultipartUpload(t.Context(), &s3.CreateMultipartUploadInput{Bucket: &s.bucket, Key: s.key("k"), ChecksumAlgorithm: types.ChecksumAlgorithmCrc32})
-	if err != nil {
-		t.Fatal(err)
-	}
-	body := strings.NewReader("z")
-	parts, err := s.uploadParts(t.Context(), "k", up.UploadId, body, 1)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := s.complete(t.Context(), "k", up.UploadId, parts, body, 1, PutOptions{}, new(bool)); err != nil {
-		t.Error(err)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		cfg := noServer()
+		cfg.AttemptTimeout, cfg.Attempts = time.Second, 1
+		cfg.Transport = &slowToComplete{RoundTripper: acceptsUploads{}, blanks: cfg.AttemptTimeout}
+		s := openStore(t, cfg)
+		up, err := s.cli.CreateMultipartUpload(t.Context(), &s3.CreateMultipartUploadInput{Bucket: &s.bucket, Key: s.key("k"), ChecksumAlgorithm: types.ChecksumAlgorithmCrc32})
+		if err != nil {
+			t.Fatal(err)
+		}
+		body := strings.NewReader("z")
+		parts, err := s.uploadParts(t.Context(), "k", up.UploadId, body, 1)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if err := s.complete(t.Context(), "k", up.UploadId, parts, body, 1, PutOptions{}, new(bool)); err != nil {
+			t.Error(err)
+		}
+	})
 }
 
 func TestCompletionFailsAfter200(t *testing.T) {
+	t.Parallel()
 	cfg := startS3(t)
 	body := bytes.Repeat([]byte("z"), multipartFrom+1)
 	slow := &slowToComplete{RoundTripper: &http.Transport{}, bodies: []string{
@@ -127,6 +154,7 @@ func TestCompletionFailsAfter200(t *testing.T) {
 
 // After a conflict the upload is void: to complete it again fails for ever.
 func TestConflictBeginsANewUpload(t *testing.T) {
+	t.Parallel()
 	s, f := newFaulty(t, startS3(t))
 	f.on("CompleteMultipartUpload", status409)
 	body := bytes.Repeat([]byte("z"), multipartFrom+1)

@@ -11,6 +11,7 @@ import (
 // each time it is read. That is damage, which has remedies of its own, and not an
 // outage, which is waited out.
 func TestRottenObjectIsNoOutage(t *testing.T) {
+	t.Parallel()
 	cfg := startS3(t)
 	key := putSegment(t, openStore(t, cfg), wal.Position{}, 1, history(wal.Position{}, 1, 10, small))
 	for _, attempts := range []int{2, 6} {

@@ -10,6 +10,7 @@ import (
 )
 
 func TestSegmentsKeepTheirFilter(t *testing.T) {
+	t.Parallel()
 	shard := NewShard(openStore(t, startS3(t)), 0)
 	fetch := func(b []byte) ([]byte, error) {
 		if err := shard.store.Put(t.Context(), "segment", b, PutOptions{}); err != nil {

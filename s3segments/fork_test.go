@@ -9,6 +9,7 @@ import (
 )
 
 func TestOverlaps(t *testing.T) {
+	t.Parallel()
 	seg := func(first, last uint64) SegmentInfo {
 		return SegmentInfo{Key: fmt.Sprintf("%d-%d", first, last), First: first, Last: last}
 	}
@@ -71,6 +72,7 @@ func putRange(t *testing.T, s *Shard, log []*wal.Entry, first, last int, epoch i
 }
 
 func TestFindFork(t *testing.T) {
+	t.Parallel()
 	one, two := forkedLog(60, 41, "one"), forkedLog(60, 41, "two")
 	type put struct {
 		log         []*wal.Entry

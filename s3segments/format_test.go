@@ -36,6 +36,7 @@ func sameEntries(a, b []*wal.Entry) bool {
 }
 
 func TestWriteReadAnyRange(t *testing.T) {
+	t.Parallel()
 	rapid.Check(t, func(rt *rapid.T) {
 		base := wal.Position{
 			Seq:   rapid.Uint64Range(0, math.MaxUint64-2000).Draw(rt, "base"),
@@ -68,6 +69,7 @@ func isDamage(err error) bool {
 }
 
 func TestEveryFlippedBitIsFound(t *testing.T) {
+	t.Parallel()
 	base := wal.Position{Seq: 10, Epoch: 2, Chain: 77}
 	entries := history(base, 3, 12, func(i int) int { return i * i * 100 })
 	b, _ := segmentOf(t, base, 3, entries)
@@ -75,15 +77,19 @@ func TestEveryFlippedBitIsFound(t *testing.T) {
 		if testing.Short() && i%5 > 0 {
 			continue
 		}
-		flipped := bytes.Clone(b)
-		flipped[i] ^= 1 << (i % 8)
-		if _, _, err := readAll(flipped, base, math.MaxUint64); !isDamage(err) {
+		b[i] ^= 1 << (i % 8)
+		if _, _, err := readAll(b, base, math.MaxUint64); !isDamage(err) {
 			t.Fatalf("byte %d of %d flipped: %v", i, len(b), err)
 		}
+		b[i] ^= 1 << (i % 8)
+	}
+	if got, _, err := readAll(b, base, math.MaxUint64); err != nil || !sameEntries(got, entries) {
+		t.Fatalf("with every bit restored: %v", err)
 	}
 }
 
 func TestEveryCutIsFound(t *testing.T) {
+	t.Parallel()
 	base := wal.Position{}
 	b, _ := segmentOf(t, base, 1, history(base, 1, 20, small))
 	for n := range b {
@@ -97,6 +103,7 @@ func TestEveryCutIsFound(t *testing.T) {
 }
 
 func TestWrongHistoryIsFound(t *testing.T) {
+	t.Parallel()
 	base := wal.Position{Seq: 5, Epoch: 1, Chain: 1}
 	entries := history(base, 1, 5, small)
 	b, _ := segmentOf(t, base, 1, entries)
@@ -112,6 +119,7 @@ func TestWrongHistoryIsFound(t *testing.T) {
 }
 
 func TestWriterRefusesWhatDoesNotFollow(t *testing.T) {
+	t.Parallel()
 	entries := history(wal.Position{}, 1, 3, small)
 	w := NewWriter(Header{Cluster: testCluster})
 	if err := w.Add(entries[1]); !errors.Is(err, wal.ErrGap) {
@@ -164,6 +172,7 @@ func reseal(b []byte) {
 }
 
 func TestNewerFormatIsRefused(t *testing.T) {
+	t.Parallel()
 	base := wal.Position{}
 	b, h := segmentOf(t, base, 1, history(base, 1, 3, small))
 	newer := bytes.Clone(b)
@@ -240,6 +249,7 @@ func goldenEntries() (wal.Position, []*wal.Entry) {
 
 // TestGoldenSegment fails when the format changes without a new version.
 func TestGoldenSegment(t *testing.T) {
+	t.Parallel()
 	base, entries := goldenEntries()
 	b, err := os.ReadFile(golden)
 	if err != nil {

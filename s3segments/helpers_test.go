@@ -38,6 +38,11 @@ func startS3(t *testing.T) Config {
 	}
 }
 
+// noServer is a Config for tests whose transport answers every request itself. They can run under testing/synctest.
+func noServer() Config {
+	return Config{URL: "s3://bucket/some/prefix", Cluster: testCluster, Endpoint: "http://s3.invalid", PathStyle: true, AccessKey: "key", SecretKey: "secret"}
+}
+
 // openStore opens a Store with short pauses between its attempts.
 func openStore(t *testing.T, c Config) *Store {
 	t.Helper()

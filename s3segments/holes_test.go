@@ -10,6 +10,7 @@ import (
 )
 
 func TestHoles(t *testing.T) {
+	t.Parallel()
 	for _, tt := range []struct {
 		segments    string
 		first, last uint64
@@ -32,6 +33,7 @@ func TestHoles(t *testing.T) {
 
 // There are holes where Chain finds no way, and the first is the one that it names.
 func TestHolesAgreeWithChain(t *testing.T) {
+	t.Parallel()
 	rapid.Check(t, func(t *rapid.T) {
 		var all []SegmentInfo
 		for range rapid.IntRange(0, 8).Draw(t, "segments") {

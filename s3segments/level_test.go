@@ -12,6 +12,7 @@ import (
 // TestSegmentHasTheLevelOfItsEntries: one entry that an older version does not read
 // makes it refuse the segment at its first bytes.
 func TestSegmentHasTheLevelOfItsEntries(t *testing.T) {
+	t.Parallel()
 	var entries []*wal.Entry
 	at := wal.Position{}
 	for range 3 {

@@ -14,6 +14,7 @@ import (
 
 // The bucket exists only as a rule for its names: five million segments of so many entries each.
 func TestListRangeAmongMillions(t *testing.T) {
+	t.Parallel()
 	const segments = 5_000_000
 	for _, each := range []uint64{1, 7, 100_000} {
 		name := func(i int) string { return "c/" + segmentKey(0, uint64(i)*each+1, uint64(i+1)*each, 1) }

@@ -11,6 +11,7 @@ import (
 )
 
 func TestOutageReason(t *testing.T) {
+	t.Parallel()
 	refused := &net.OpError{Op: "dial", Net: "tcp", Err: errors.New("connection refused")}
 	for _, c := range []struct {
 		err  error

@@ -21,6 +21,7 @@ func putOwner(t *testing.T, s *Shard, id string, generation uint64) Owner {
 }
 
 func TestOwners(t *testing.T) {
+	t.Parallel()
 	s := NewShard(openStore(t, startS3(t)), 3)
 	ctx := t.Context()
 	if o, err := s.Owner(ctx); o != nil || err != nil {
@@ -55,6 +56,7 @@ func TestOwners(t *testing.T) {
 }
 
 func TestUnreadableOwner(t *testing.T) {
+	t.Parallel()
 	for text, want := range map[string]error{
 		`{`: wal.ErrCorrupt, `{"format":1,"generation":1}`: wal.ErrCorrupt, `{"format":1,"id":"a"}`: wal.ErrCorrupt,
 		`{"format":2,"id":"a","generation":1}`: wal.ErrNewerFormat,
@@ -79,6 +81,7 @@ func ownedSealer(t *testing.T, s *Store, h *head) error {
 // TestSealerMindsANewOwner: another cluster takes the folder over at some step of a
 // seal. Either it finds the segment, or the entries stay in the head.
 func TestSealerMindsANewOwner(t *testing.T) {
+	t.Parallel()
 	const isSegment = "/segments/"
 	for _, c := range []struct {
 		name     string

@@ -11,6 +11,7 @@ import (
 )
 
 func TestAdvancing(t *testing.T) {
+	t.Parallel()
 	cfg := startS3(t)
 	for name, c := range map[string]struct {
 		change func(*Sealer)
@@ -41,6 +42,7 @@ func TestAdvancing(t *testing.T) {
 
 // A Sealer that has rested for long is waited for from the commit that makes a segment due.
 func TestAdvancingAfterARest(t *testing.T) {
+	t.Parallel()
 	s := NewSealer(SealerConfig{Shard: NewShard(openStore(t, startS3(t)), 0), Size: 2000})
 	s.limits.patience, s.idle, s.movedAt = time.Hour, true, time.Now().Add(-2*time.Hour)
 	tell(s, history(wal.Position{}, 1, 10, small)...)
@@ -50,6 +52,7 @@ func TestAdvancingAfterARest(t *testing.T) {
 }
 
 func TestAllowance(t *testing.T) {
+	t.Parallel()
 	for name, c := range map[string]struct{ got, want allowance }{
 		"half of a segment":          {allowance(0).afterSegment(100), 50},
 		"is not saved up":            {allowance(30).afterSegment(100), 50},
@@ -81,6 +84,7 @@ func (h watchedHead) ReadHead(ctx context.Context, from, to uint64, fn func(*wal
 
 // The next segment is built while the first is on its way, and the log is whole if that one fails then.
 func TestBuildsAhead(t *testing.T) {
+	t.Parallel()
 	for _, failure := range []error{nil, errInjected} {
 		cfg := startS3(t)
 		entries := history(wal.Position{}, 1, 30, small)

@@ -35,6 +35,7 @@ func collect(s *Shard, from wal.Position, to uint64) ([]*wal.Entry, wal.Position
 }
 
 func TestReadAnyRangeAcrossSegments(t *testing.T) {
+	t.Parallel()
 	s := openStore(t, startS3(t))
 	shard := NewShard(s, 0)
 	entries := history(wal.Position{}, 1, 100, func(i int) int { return i * 50 })
@@ -55,6 +56,7 @@ func TestReadAnyRangeAcrossSegments(t *testing.T) {
 }
 
 func TestReadNamesWhatIsMissing(t *testing.T) {
+	t.Parallel()
 	s := openStore(t, startS3(t))
 	shard := NewShard(s, 0)
 	entries := history(wal.Position{}, 1, 30, small)
@@ -76,6 +78,7 @@ func TestReadNamesWhatIsMissing(t *testing.T) {
 }
 
 func TestReadNamesWhatIsDamaged(t *testing.T) {
+	t.Parallel()
 	s := openStore(t, startS3(t))
 	shard := NewShard(s, 0)
 	entries := history(wal.Position{}, 1, 30, small)
@@ -137,6 +140,7 @@ func TestReadNamesWhatIsDamaged(t *testing.T) {
 }
 
 func TestReadTakesAnotherSegmentForADamagedOne(t *testing.T) {
+	t.Parallel()
 	s := openStore(t, startS3(t))
 	shard := NewShard(s, 0)
 	entries := history(wal.Position{}, 1, 30, small)
@@ -157,6 +161,7 @@ func TestReadTakesAnotherSegmentForADamagedOne(t *testing.T) {
 }
 
 func TestReadStopsWhenTold(t *testing.T) {
+	t.Parallel()
 	s := openStore(t, startS3(t))
 	shard := NewShard(s, 0)
 	entries := history(wal.Position{}, 1, 30, small)
@@ -187,6 +192,7 @@ func TestReadStopsWhenTold(t *testing.T) {
 }
 
 func TestReadFromAnotherHistory(t *testing.T) {
+	t.Parallel()
 	s := openStore(t, startS3(t))
 	entries := history(wal.Position{}, 1, 20, small)
 	layOut(t, s, entries, 1, 10, 10)
@@ -201,6 +207,7 @@ func TestReadFromAnotherHistory(t *testing.T) {
 
 // Read fetches ahead, but never more bytes than its bound and one segment.
 func TestPrefetchIsBounded(t *testing.T) {
+	t.Parallel()
 	cfg := startS3(t)
 	entries := history(wal.Position{}, 1, 120, func(int) int { return 2000 })
 	plain := openStore(t, cfg)

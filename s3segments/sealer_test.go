@@ -155,6 +155,7 @@ func sealNow(t *testing.T, s *Sealer) {
 }
 
 func TestSealBySize(t *testing.T) {
+	t.Parallel()
 	cfg := startS3(t)
 	entries := history(wal.Position{}, 1, 105, small)
 	h := newHead(t, cfg, entries)
@@ -201,6 +202,7 @@ func waitStats(t *testing.T, s *Sealer, ok func(SealerStats) bool) {
 }
 
 func TestSealByAge(t *testing.T) {
+	t.Parallel()
 	cfg := startS3(t)
 	entries := history(wal.Position{}, 1, 8, small)
 	h := newHead(t, cfg, entries[:3])
@@ -217,6 +219,7 @@ func TestSealByAge(t *testing.T) {
 // Everything that can go wrong on the way to S3 goes wrong; the head only
 // lets go of what is safe (see head.durable), and in the end all is sealed.
 func TestSealThroughFaults(t *testing.T) {
+	t.Parallel()
 	cfg := startS3(t)
 	cfg.Attempts = 2
 	for name, script := range map[string][]fault{
@@ -255,6 +258,7 @@ func TestSealThroughFaults(t *testing.T) {
 // While S3 is away for long, the Sealer says so and since when, lets go of
 // nothing, and goes on by itself.
 func TestSealAfterAnOutage(t *testing.T) {
+	t.Parallel()
 	cfg := startS3(t)
 	cfg.Attempts = 2
 	s, f := newFaulty(t, cfg)
@@ -290,6 +294,7 @@ func TestSealAfterAnOutage(t *testing.T) {
 // A primary that ends between the upload and the trim leaves a segment that
 // its next try under the same epoch adopts, and that a successor overlaps.
 func TestSealerEndsBeforeTheTrim(t *testing.T) {
+	t.Parallel()
 	cfg := startS3(t)
 	s, f := newFaulty(t, cfg)
 	entries := history(wal.Position{}, 1, 30, small)
@@ -319,6 +324,7 @@ func TestSealerEndsBeforeTheTrim(t *testing.T) {
 }
 
 func TestSealerDoesNotAdoptAnotherLog(t *testing.T) {
+	t.Parallel()
 	cfg := startS3(t)
 	s := openStore(t, cfg)
 	entries := history(wal.Position{}, 1, 10, small)
@@ -340,6 +346,7 @@ func TestSealerDoesNotAdoptAnotherLog(t *testing.T) {
 }
 
 func TestSuccessorOverlapsAnOrphan(t *testing.T) {
+	t.Parallel()
 	cfg := startS3(t)
 	s := openStore(t, cfg)
 	entries := history(wal.Position{}, 1, 40, small)
@@ -368,6 +375,7 @@ func TestSuccessorOverlapsAnOrphan(t *testing.T) {
 }
 
 func TestFencedSealerStops(t *testing.T) {
+	t.Parallel()
 	cfg := startS3(t)
 	h := newHead(t, cfg, history(wal.Position{}, 1, 10, small))
 	h.fail = []error{fmt.Errorf("trim: %w", wal.ErrFenced)}
@@ -383,6 +391,7 @@ func TestFencedSealerStops(t *testing.T) {
 
 // A spilled entry is in its segment whole: the spill is not needed any more.
 func TestSpilledEntryIsSealedWhole(t *testing.T) {
+	t.Parallel()
 	cfg := startS3(t)
 	s := openStore(t, cfg)
 	shard := NewShard(s, 0)
@@ -405,6 +414,7 @@ func TestSpilledEntryIsSealedWhole(t *testing.T) {
 }
 
 func TestPlan(t *testing.T) {
+	t.Parallel()
 	now := time.Now()
 	l := limits{size: 1000, age: 10 * time.Second}
 	at := func(seq uint64) wal.Position { return wal.Position{Seq: seq} }
@@ -429,6 +439,7 @@ func TestPlan(t *testing.T) {
 }
 
 func TestBacklog(t *testing.T) {
+	t.Parallel()
 	t0 := time.Now()
 	at := func(seq uint64) wal.Position { return wal.Position{Seq: seq} }
 	var b backlog

@@ -62,6 +62,7 @@ func lenientStore(t *testing.T, l *lenient, c Config) *Store {
 // Services beside AWS know checksums in headers, as they were before 2025, and many know
 // no others.
 func TestChecksumsAreInHeaders(t *testing.T) {
+	t.Parallel()
 	l := &lenient{}
 	s := lenientStore(t, l, Config{})
 	large := make([]byte, multipartFrom+1)
@@ -85,6 +86,7 @@ func TestChecksumsAreInHeaders(t *testing.T) {
 }
 
 func TestEncryptionIsAskedFor(t *testing.T) {
+	t.Parallel()
 	large := make([]byte, multipartFrom+1)
 	for _, c := range []Config{{}, {Encryption: "AES256"}, {Encryption: "aws:kms", KMSKey: "key-1"}} {
 		l := &lenient{}
@@ -102,6 +104,7 @@ func TestEncryptionIsAskedFor(t *testing.T) {
 }
 
 func TestServiceWithoutConditions(t *testing.T) {
+	t.Parallel()
 	for name, status := range map[string]int{"ignores them": 0, "refuses them": http.StatusNotImplemented} {
 		l := &lenient{status: status}
 		s := NewShard(lenientStore(t, l, Config{}), 0)

@@ -8,12 +8,14 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/redoubtdb/redoubt/wal"
 )
 
 func TestParseURL(t *testing.T) {
+	t.Parallel()
 	for _, tt := range []struct{ url, bucket, prefix string }{
 		{"s3://b", "b", ""},
 		{"s3://b/", "b", ""},
@@ -33,6 +35,7 @@ func TestParseURL(t *testing.T) {
 }
 
 func TestBackoff(t *testing.T) {
+	t.Parallel()
 	b := retryDelay{}
 	for n := 1; n < 100; n++ {
 		want := 5 * time.Second
@@ -48,6 +51,7 @@ func TestBackoff(t *testing.T) {
 }
 
 func TestRequestsAreTriedAgain(t *testing.T) {
+	t.Parallel()
 	cfg := startS3(t)
 	for _, tt := range []struct {
 		name   string
@@ -77,6 +81,7 @@ func TestRequestsAreTriedAgain(t *testing.T) {
 }
 
 func TestReadsAreTriedAgain(t *testing.T) {
+	t.Parallel()
 	cfg := startS3(t)
 	body := bytes.Repeat([]byte("0123456789"), 5000)
 	if err := openStore(t, cfg).Put(t.Context(), "k", body, PutOptions{}); err != nil {
@@ -109,6 +114,7 @@ func TestReadsAreTriedAgain(t *testing.T) {
 // The answer to a conditional put is lost: its retry is refused because the
 // first try went through, and must not be taken for somebody else's object.
 func TestLostAnswerToConditionalPut(t *testing.T) {
+	t.Parallel()
 	cfg := startS3(t)
 	big := bytes.Repeat([]byte("x"), multipartFrom+1)
 	for _, tt := range []struct {
@@ -144,6 +150,7 @@ func TestLostAnswerToConditionalPut(t *testing.T) {
 // Without an attempt of unknown outcome, an object that is there is somebody
 // else's even if the bytes are the same.
 func TestExistsIsNotReadBackWithoutDoubt(t *testing.T) {
+	t.Parallel()
 	s, f := newFaulty(t, startS3(t))
 	if err := s.Put(t.Context(), "k", []byte("v"), PutOptions{}); err != nil {
 		t.Fatal(err)
@@ -157,6 +164,7 @@ func TestExistsIsNotReadBackWithoutDoubt(t *testing.T) {
 }
 
 func TestMultipartFaults(t *testing.T) {
+	t.Parallel()
 	cfg := startS3(t)
 	body := make([]byte, 3*minPartSize+1)
 	for i := range body {
@@ -190,6 +198,7 @@ func TestMultipartFaults(t *testing.T) {
 
 // A restarted embedded endpoint forgets uploads in progress.
 func TestForgottenUploadBeginsAgain(t *testing.T) {
+	t.Parallel()
 	s, f := newFaulty(t, startS3(t))
 	forgot := false
 	f.hook = func(op, _ string) {
@@ -216,6 +225,7 @@ func TestForgottenUploadBeginsAgain(t *testing.T) {
 }
 
 func TestPutFileFromDisk(t *testing.T) {
+	t.Parallel()
 	s := openStore(t, startS3(t))
 	name := filepath.Join(t.TempDir(), "f")
 	body := bytes.Repeat([]byte("0123456789abcdef"), multipartFrom/16+1)
@@ -236,6 +246,7 @@ func TestPutFileFromDisk(t *testing.T) {
 }
 
 func TestPartSize(t *testing.T) {
+	t.Parallel()
 	for _, tt := range []struct{ size, want int64 }{
 		{1, minPartSize},
 		{minPartSize * maxParts, minPartSize},
@@ -251,25 +262,28 @@ func TestPartSize(t *testing.T) {
 }
 
 func TestAttemptTimeout(t *testing.T) {
-	cfg := startS3(t)
-	cfg.AttemptTimeout = 200 * time.Millisecond
-	cfg.Attempts = 3
-	s, f := newFaulty(t, cfg)
-	f.on("PUT", hang, status403)
-	if err := s.Put(t.Context(), "k", []byte("v"), PutOptions{}); err == nil || errors.Is(err, errNoAnswer) || f.count("PUT") != 2 {
-		t.Errorf("denied after no answer: %v after %d requests", err, f.count("PUT"))
-	}
-	f.all("HEAD", hang)
-	if _, err := s.Head(t.Context(), "k"); !errors.Is(err, errNoAnswer) || f.count("HEAD") != 3 {
-		t.Errorf("%v after %d requests", err, f.count("HEAD"))
-	}
-	o, away := s.Outage()
-	if !away || !errors.Is(o.Err, errNoAnswer) || o.Since.IsZero() {
-		t.Errorf("outage %v: %+v", away, o)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		cfg := noServer()
+		cfg.AttemptTimeout = 200 * time.Millisecond
+		cfg.Attempts = 3
+		s, f := newFaulty(t, cfg)
+		f.on("PUT", hang, status403)
+		if err := s.Put(t.Context(), "k", []byte("v"), PutOptions{}); err == nil || errors.Is(err, errNoAnswer) || f.count("PUT") != 2 {
+			t.Errorf("denied after no answer: %v after %d requests", err, f.count("PUT"))
+		}
+		f.all("HEAD", hang)
+		if _, err := s.Head(t.Context(), "k"); !errors.Is(err, errNoAnswer) || f.count("HEAD") != 3 {
+			t.Errorf("%v after %d requests", err, f.count("HEAD"))
+		}
+		o, away := s.Outage()
+		if !away || !errors.Is(o.Err, errNoAnswer) || o.Since.IsZero() {
+			t.Errorf("outage %v: %+v", away, o)
+		}
+	})
 }
 
 func TestCancelEndsRetries(t *testing.T) {
+	t.Parallel()
 	cfg := startS3(t)
 	cfg.Attempts = 1 << 30
 	s, f := newFaulty(t, cfg)
@@ -290,6 +304,7 @@ func TestCancelEndsRetries(t *testing.T) {
 }
 
 func TestOutageIsFromFirstFailureToNextSuccess(t *testing.T) {
+	t.Parallel()
 	cfg := startS3(t)
 	cfg.Attempts = 2
 	s, f := newFaulty(t, cfg)
@@ -318,6 +333,7 @@ func TestOutageIsFromFirstFailureToNextSuccess(t *testing.T) {
 }
 
 func TestCheckNamesWhatIsWrong(t *testing.T) {
+	t.Parallel()
 	cfg := startS3(t)
 	cfg.URL = "s3://nowhere"
 	if err := openStore(t, cfg).Check(t.Context()); err == nil || !bytes.Contains([]byte(err.Error()), []byte("bucket does not exist")) {
@@ -330,6 +346,7 @@ func TestCheckNamesWhatIsWrong(t *testing.T) {
 }
 
 func TestResolveDamagedSpill(t *testing.T) {
+	t.Parallel()
 	s := openStore(t, startS3(t))
 	shard := NewShard(s, 0)
 	e := wal.Position{}.Next(wal.KindEffects, 1, 1, []byte("payload"))
@@ -362,6 +379,7 @@ func TestResolveDamagedSpill(t *testing.T) {
 
 // BeforeDelete is asked for each attempt, and what it refuses does not go out.
 func TestBeforeDelete(t *testing.T) {
+	t.Parallel()
 	errNo := errors.New("no")
 	asked, answers := 0, []error{nil, nil, errNo}
 	c := startS3(t)

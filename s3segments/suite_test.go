@@ -9,6 +9,7 @@ import (
 )
 
 func TestSuiteOnEmbeddedEndpoint(t *testing.T) {
+	t.Parallel()
 	s, err := objectserver.Start(t.Context(), objectserver.Config{
 		Dir: t.TempDir(), Addr: "127.0.0.1:0", Bucket: "bucket", AccessKey: "key", SecretKey: "secret",
 	})

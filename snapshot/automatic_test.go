@@ -17,6 +17,7 @@ import (
 
 // What was never published goes at once, if its name says that a node was making it.
 func TestRemoveUnfinished(t *testing.T) {
+	t.Parallel()
 	w := gcWorld(t)
 	now := time.Now()
 	good, left, other := AutomaticName(0, now), AutomaticName(0, now.Add(time.Second)), AutomaticName(1, now)
@@ -41,6 +42,7 @@ func TestRemoveUnfinished(t *testing.T) {
 }
 
 func TestDistance(t *testing.T) {
+	t.Parallel()
 	w := gcWorld(t)
 	d, err := w.repo.Distance(w.ctx, 0)
 	if err != nil || d.Newest == nil || d.Newest.Name != "two" || d.Data == 0 || d.Log != 0 {
@@ -59,6 +61,7 @@ func TestDistance(t *testing.T) {
 
 // Files of processes that were killed go with the next run; those of one that works stay.
 func TestTempDirsOfTheDead(t *testing.T) {
+	t.Parallel()
 	parent := t.TempDir()
 	alive, done, err := tempDir(parent)
 	if err != nil {
@@ -88,6 +91,7 @@ func TestTempDirsOfTheDead(t *testing.T) {
 // A replica whose machine has no memory for the data once more hands its own to another process, which
 // checks what it has written piece by piece, and no less.
 func TestHandedOnAndCheckedInPieces(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t)
 	w.writeRandom(testRand(5), 300)
 	w.seal(300)

@@ -56,6 +56,7 @@ func (w *world) wantLoss(c *Checker, want string) {
 }
 
 func TestCheckerFindsWhatANodeWouldMiss(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t)
 	c := w.repo.Checker(0)
 	w.wantLoss(c, "")
@@ -75,6 +76,7 @@ func TestCheckerFindsWhatANodeWouldMiss(t *testing.T) {
 }
 
 func TestCheckerGoesByTheNewestWholeSnapshot(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t)
 	c := w.repo.Checker(0)
 	w.sealedLog(2)
@@ -109,6 +111,7 @@ func (i *interrupted) RoundTrip(r *http.Request) (*http.Response, error) {
 
 // A clean-up behind a snapshot that was not there yet when snapshots were listed.
 func TestCheckerLooksAgain(t *testing.T) {
+	t.Parallel()
 	config := startObjects(t)
 	i := &interrupted{RoundTripper: &http.Transport{}}
 	config.Transport = i
@@ -127,7 +130,8 @@ func TestCheckerLooksAgain(t *testing.T) {
 }
 
 func TestCheckerReadsEverySegmentInTurn(t *testing.T) {
-	w := newWorld(t)
+	t.Parallel()
+	w := newWorldOn(t, t.Context(), startObjects(t), "testing") // its modification times are finer than seconds
 	c := w.repo.Checker(0)
 	w.sealedLog(3)
 	w.wantLoss(c, "")
@@ -168,6 +172,7 @@ func TestCheckerReadsEverySegmentInTurn(t *testing.T) {
 }
 
 func TestCheckerWithoutObjectStorageSaysNothing(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t)
 	c := w.repo.Checker(0)
 	w.sealedLog(1)

@@ -36,6 +36,7 @@ func randomWorld(t testing.TB, n int, sealed uint64) *world {
 }
 
 func TestCreatedSnapshotIsDescribedAndReadByRedis(t *testing.T) {
+	t.Parallel()
 	w := randomWorld(t, 300, 200)
 	dir := t.TempDir()
 	o := w.options("first")
@@ -104,6 +105,7 @@ func redisAgrees(t *testing.T, w *world, s Shard) {
 
 // A file that does not restore to the same data never becomes visible. (Invariant 9.)
 func TestDamagedWriterIsNotPublished(t *testing.T) {
+	t.Parallel()
 	type save = func(io.Writer, *keyspace.Keyspace, rdb.SaveOptions) (int64, error)
 	dropKey := func(w io.Writer, ks *keyspace.Keyspace, o rdb.SaveOptions) (int64, error) {
 		ks.DB(0).Delete([]byte("a"))
@@ -151,6 +153,7 @@ func TestDamagedWriterIsNotPublished(t *testing.T) {
 
 // What object storage holds is compared too, before the manifest.
 func TestStoredFileIsReadBack(t *testing.T) {
+	t.Parallel()
 	w := randomWorld(t, 50, 0)
 	o := w.options("bad")
 	o.Progress = func(p Progress) {
@@ -167,6 +170,7 @@ func TestStoredFileIsReadBack(t *testing.T) {
 }
 
 func TestCreateTrimmedMeanwhile(t *testing.T) {
+	t.Parallel()
 	w := randomWorld(t, 100, 20)
 	sealed := false
 	w.log.before = func(seq uint64) {
@@ -183,6 +187,7 @@ func TestCreateTrimmedMeanwhile(t *testing.T) {
 
 // A head that always says it was trimmed ends in an error, not in a loop.
 func TestCreateOfUnreachableHead(t *testing.T) {
+	t.Parallel()
 	w := randomWorld(t, 10, 0)
 	w.log.before = func(uint64) {
 		w.log.mu.Lock()
@@ -195,6 +200,7 @@ func TestCreateOfUnreachableHead(t *testing.T) {
 }
 
 func TestCreateUpTo(t *testing.T) {
+	t.Parallel()
 	w := randomWorld(t, 120, 70)
 	w.create("tail")
 	for name, upTo := range map[string]uint64{"in-a-segment": 33, "segment-end": 70, "in-the-head": 90} {
@@ -213,6 +219,7 @@ func TestCreateUpTo(t *testing.T) {
 }
 
 func TestCreateOfEmptyShard(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t)
 	if m := w.create("empty"); m.Shards[0].Keys != 0 || m.Shards[0].Position.Seq != 0 || !m.Shards[0].EntryTime.IsZero() {
 		t.Errorf("%+v", m)
@@ -225,6 +232,7 @@ func TestCreateOfEmptyShard(t *testing.T) {
 }
 
 func TestSeveralShards(t *testing.T) {
+	t.Parallel()
 	w := randomWorld(t, 40, 0)
 	other := &world{t: t, ctx: w.ctx, log: &testLog{epoch: 9}, live: keyspace.New(keyspace.Config{}), digest: map[uint64]string{}}
 	other.apply = newReplayer(other.live)
@@ -272,6 +280,7 @@ func (b *brokenAfterState) State(ctx context.Context) (st etcdfence.State, err e
 }
 
 func TestNameIsTaken(t *testing.T) {
+	t.Parallel()
 	w := randomWorld(t, 30, 0)
 	w.create("s")
 	before, err := w.store.Get(w.ctx, "snapshots/s/manifest.json")
@@ -292,6 +301,7 @@ func TestNameIsTaken(t *testing.T) {
 
 // Of many at once one wins, and what is published is whole.
 func TestManyOfOneName(t *testing.T) {
+	t.Parallel()
 	w := randomWorld(t, 30, 0)
 	var wg sync.WaitGroup
 	errs := make([]error, 5)
@@ -317,6 +327,7 @@ func TestManyOfOneName(t *testing.T) {
 }
 
 func TestCancelledCreateLeavesNothing(t *testing.T) {
+	t.Parallel()
 	for _, at := range []Phase{PhaseReplay, PhaseWrite, PhaseCheck, PhaseUpload, PhaseReadBack} {
 		w := randomWorld(t, 60, 30)
 		ctx, cancel := context.WithCancel(w.ctx)

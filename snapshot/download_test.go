@@ -11,6 +11,7 @@ import (
 )
 
 func TestRangeReader(t *testing.T) {
+	t.Parallel()
 	object := make([]byte, 10_007)
 	for i := range object {
 		object[i] = byte(i * i >> 3)
@@ -41,6 +42,7 @@ func TestRangeReader(t *testing.T) {
 }
 
 func TestRangeReaderErrors(t *testing.T) {
+	t.Parallel()
 	broken := errors.New("connection reset")
 	for name, c := range map[string]struct {
 		fetch func(ctx context.Context, offset, n int64, _ []byte) ([]byte, error)
@@ -71,6 +73,7 @@ func TestRangeReaderErrors(t *testing.T) {
 
 // Closing, and the end of the context, end downloads that hang.
 func TestRangeReaderEnds(t *testing.T) {
+	t.Parallel()
 	hang := func(ctx context.Context, _, _ int64, _ []byte) ([]byte, error) {
 		<-ctx.Done()
 		return nil, context.Cause(ctx)

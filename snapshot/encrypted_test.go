@@ -16,6 +16,7 @@ import (
 )
 
 func TestTemporaryFilesAreEncrypted(t *testing.T) {
+	t.Parallel()
 	f, err := Open(nil, "testing", Options{}).newScratch(t.Context(), t.TempDir(), 0)
 	if err != nil {
 		t.Fatal(err)
@@ -33,6 +34,7 @@ func (w *world) encrypting(specs ...string) {
 }
 
 func TestEncryptedSnapshots(t *testing.T) {
+	t.Parallel()
 	ok := func(err error) {
 		t.Helper()
 		if err != nil {

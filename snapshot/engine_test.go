@@ -9,6 +9,7 @@ import (
 
 // Versions without function libraries read snapshots without any, and refuse those that have some.
 func TestOlderVersionsReadWhatTheyKnow(t *testing.T) {
+	t.Parallel()
 	bare, full := keyspace.New(keyspace.Config{}), keyspace.New(keyspace.Config{})
 	full.Libraries().Put("a", "#!lua name=a\n")
 	timed := keyspace.New(keyspace.Config{})

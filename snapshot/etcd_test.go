@@ -93,7 +93,8 @@ func (p *primary) write() {
 // With a real etcd: snapshots are made while a primary writes and seals, a node
 // loads, and with etcd lost the shard goes on in a new one.
 func TestWithEtcd(t *testing.T) {
-	w := newWorld(t)
+	t.Parallel()
+	w := newWorldOn(t, t.Context(), startObjects(t), "testing")
 	cli := stores.StartEtcd(t, 1, stores.EtcdOptions{}).Client(t)
 	shard := etcdfence.Open(cli, "testing", 0, etcdfence.Options{Spill: w.shard})
 	if _, err := w.repo.Load(w.ctx, 0, LoadOptions{Head: shard}); !errors.Is(err, etcdfence.ErrNotInitialized) {

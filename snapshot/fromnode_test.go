@@ -24,6 +24,7 @@ func (w *world) memory(name string) NodeOptions {
 }
 
 func TestMemoryMakesUpForALostSegment(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t)
 	w.writeRandom(testRand(1), 300)
 	w.seal(100)
@@ -48,6 +49,7 @@ func TestMemoryMakesUpForALostSegment(t *testing.T) {
 }
 
 func TestMemoryThatIsNotWhatItSaysIsNotPublished(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t)
 	w.writeRandom(testRand(3), 50)
 	spoiled := func(change func(*Shard)) error {
@@ -74,6 +76,7 @@ func TestMemoryThatIsNotWhatItSaysIsNotPublished(t *testing.T) {
 
 // A node that is behind a second hole is better than none, and it is said.
 func TestMemoryBeforeAnotherHole(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t)
 	w.sealedLog(2)
 	o := w.memory("early")

@@ -37,6 +37,7 @@ func object(key string, hours int) s3segments.ObjectInfo {
 }
 
 func TestDecide(t *testing.T) {
+	t.Parallel()
 	type segs = []s3segments.SegmentInfo
 	four := segs{seg(1, 10, 3, 90), seg(11, 20, 3, 80), seg(21, 30, 4, 70), seg(31, 40, 4, 60)}
 	for _, c := range []struct {
@@ -134,6 +135,7 @@ func automated(c checked) checked {
 // Nodes remove only what they have made by themselves. What people made stays, and the log need not
 // lead on from it; a clean-up by hand afterwards knows that.
 func TestDecideAutomated(t *testing.T) {
+	t.Parallel()
 	four := []s3segments.SegmentInfo{seg(1, 10, 3, 90), seg(11, 20, 3, 80), seg(21, 30, 4, 70), seg(31, 40, 4, 60)}
 	for _, c := range []struct {
 		name      string
@@ -186,6 +188,7 @@ func TestDecideAutomated(t *testing.T) {
 // A shard that a kept snapshot lacks keeps what the others need, and all of it
 // when none has it.
 func TestDecideShards(t *testing.T) {
+	t.Parallel()
 	a, b := snap("a", 30, 1), snap("b", 40, 2)
 	b.Manifest.Shards = append(b.Manifest.Shards, Shard{Shard: 1, Position: Position{Seq: 10}})
 	inv := inventory{now: gcNow, snapshots: []checked{a, b}, shards: []shardInventory{
@@ -204,6 +207,7 @@ func TestDecideShards(t *testing.T) {
 }
 
 func TestDecideIsBounded(t *testing.T) {
+	t.Parallel()
 	inv := inventory{now: gcNow, snapshots: []checked{snap("a", 1, 1)}}
 	for i := range maxPlan + 1 {
 		inv.files = append(inv.files, object(fmt.Sprintf("snapshots/x%d/0000.rdb", i), 99))
@@ -215,6 +219,7 @@ func TestDecideIsBounded(t *testing.T) {
 }
 
 func TestPlanCheck(t *testing.T) {
+	t.Parallel()
 	keep := []PlanSnapshot{{Name: "k"}}
 	for name, c := range map[string]struct {
 		p   Plan
@@ -261,6 +266,7 @@ func (w *world) gcOptions(keep int) GCOptions {
 }
 
 func TestCleanUp(t *testing.T) {
+	t.Parallel()
 	w := gcWorld(t)
 	before := w.keys("")
 	p, err := w.repo.PlanGC(w.ctx, w.gcOptions(2))
@@ -310,6 +316,7 @@ func TestCleanUp(t *testing.T) {
 }
 
 func TestCleanUpChecksWhatItKeeps(t *testing.T) {
+	t.Parallel()
 	w := gcWorld(t)
 	w.change(rdbKey("two", 0), flip(-3))
 	p, err := w.repo.PlanGC(w.ctx, w.gcOptions(1))
@@ -333,6 +340,7 @@ func TestCleanUpChecksWhatItKeeps(t *testing.T) {
 
 // A plan that does not fit any more deletes nothing.
 func TestOutdatedPlans(t *testing.T) {
+	t.Parallel()
 	w := gcWorld(t)
 	p, err := w.repo.PlanGC(w.ctx, w.gcOptions(1))
 	if err != nil {
@@ -360,6 +368,7 @@ func TestOutdatedPlans(t *testing.T) {
 
 // What took the name of something planned away stays.
 func TestPlanSparesNewcomers(t *testing.T) {
+	t.Parallel()
 	w := gcWorld(t)
 	if err := w.store.Put(w.ctx, "snapshots/three/0000.rdb", []byte("half"), s3segments.PutOptions{}); err != nil {
 		t.Fatal(err)
@@ -385,6 +394,7 @@ func TestPlanSparesNewcomers(t *testing.T) {
 }
 
 func TestRemove(t *testing.T) {
+	t.Parallel()
 	w := randomWorld(t, 10, 0)
 	w.create("s")
 	if err := w.repo.Remove(w.ctx, "s"); err != nil || len(w.keys("snapshots/")) != 0 {
@@ -412,6 +422,7 @@ func TestRemove(t *testing.T) {
 }
 
 func TestList(t *testing.T) {
+	t.Parallel()
 	w := randomWorld(t, 10, 0)
 	if all, err := w.repo.List(w.ctx); err != nil || len(all) != 0 {
 		t.Errorf("%v, %v", all, err)

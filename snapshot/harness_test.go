@@ -13,6 +13,8 @@ import (
 
 	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/app/objectserver"
+	"github.com/redoubtdb/redoubt/internal/test/sim/fabric"
+	"github.com/redoubtdb/redoubt/internal/test/sim/mems3"
 	"github.com/redoubtdb/redoubt/node/command"
 	"github.com/redoubtdb/redoubt/node/keyspace"
 	"github.com/redoubtdb/redoubt/s3segments"
@@ -39,6 +41,13 @@ func startObjects(t testing.TB) s3segments.Config {
 	}
 }
 
+// memoryObjects is an S3 service in memory. It spares the tests a socket and several fsyncs for every object.
+func memoryObjects(t testing.TB) s3segments.Config {
+	network := fabric.New(1)
+	t.Cleanup(network.Close)
+	return new(mems3.Server).Config(network.Host("test"), "")
+}
+
 // world is a shard with its log, its live data and a store.
 type world struct {
 	t      testing.TB
@@ -54,7 +63,7 @@ type world struct {
 }
 
 func newWorld(t testing.TB) *world {
-	return newWorldOn(t, t.Context(), startObjects(t), "testing")
+	return newWorldOn(t, t.Context(), memoryObjects(t), "testing")
 }
 
 func newWorldOn(t testing.TB, ctx context.Context, c s3segments.Config, cluster string) *world {

@@ -14,6 +14,7 @@ import (
 )
 
 func TestBehind(t *testing.T) {
+	t.Parallel()
 	state := func(tail uint64, base, revision int64) etcdfence.State {
 		return etcdfence.State{Tail: tail, Sealed: etcdfence.Sealed{EpochBase: base}, Revision: revision}
 	}
@@ -93,6 +94,7 @@ func (w *world) refused(kind error) {
 }
 
 func TestEtcdPutBack(t *testing.T) {
+	t.Parallel()
 	w, old := forkedWorld(t)
 	w.putBack(old)
 	w.refused(ErrEtcdBehind)
@@ -100,6 +102,7 @@ func TestEtcdPutBack(t *testing.T) {
 
 // A second history that has gone past the first one's end, with and without segments.
 func TestEtcdPutBackAndGoneOn(t *testing.T) {
+	t.Parallel()
 	w, old := forkedWorld(t)
 	w.putBack(old)
 	w.log.epoch = 50
@@ -113,6 +116,7 @@ func TestEtcdPutBackAndGoneOn(t *testing.T) {
 
 // Of the first history nothing is left but a snapshot, which the second has passed.
 func TestEtcdPutBackBeforeSnapshot(t *testing.T) {
+	t.Parallel()
 	w, old := forkedWorld(t)
 	w.writeRandom(testRand(22), 2)
 	w.create("first")
@@ -128,6 +132,7 @@ func TestEtcdPutBackBeforeSnapshot(t *testing.T) {
 
 // The log reaches as far as the segments, and etcd cannot have given their epochs.
 func TestEpochsFromTheFuture(t *testing.T) {
+	t.Parallel()
 	w, _ := forkedWorld(t)
 	w.log.epoch--
 	w.refused(ErrEtcdBehind)
@@ -137,6 +142,7 @@ func TestEpochsFromTheFuture(t *testing.T) {
 // points to yet; a spill may lie past the end of the log; a damaged segment under a
 // snapshot is there to be cleaned up. None of this looks like another history.
 func TestSoundShardIsNotRefused(t *testing.T) {
+	t.Parallel()
 	w := randomWorld(t, 40, 10)
 	old := w.log.sealedAt()
 	w.seal(30)
@@ -167,6 +173,7 @@ func TestSoundShardIsNotRefused(t *testing.T) {
 // A cluster that still worked with the old etcd was uploading a segment when the shard
 // was rebuilt in a new one: it comes after the recovery, and is in nobody's way.
 func TestStrayAfterRecovery(t *testing.T) {
+	t.Parallel()
 	w := randomWorld(t, 100, 60)
 	rec, err := w.recover(0)
 	if err != nil {

@@ -49,6 +49,7 @@ func (w *world) beginWith(in *Imported) {
 }
 
 func TestImportAndGoOn(t *testing.T) {
+	t.Parallel()
 	first := redisFile(t, "SET a 1", "HSET h f v g w", "SELECT 3", "SET b 2 EX 10000", "SET gone 1 PX 1")
 	second := redisFile(t, "SET c 3", "SET kept 1 EX 5000")
 	w := newWorld(t)
@@ -83,6 +84,7 @@ func TestImportAndGoOn(t *testing.T) {
 // A damaged snapshot of the import has no log that could stand in for it: the shard
 // must not begin empty.
 func TestDamagedImportIsNotAnEmptyShard(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t)
 	in, err := w.importFiles(redisFile(t, "SET a 1"))
 	if err != nil {
@@ -98,6 +100,7 @@ func TestDamagedImportIsNotAnEmptyShard(t *testing.T) {
 }
 
 func TestImportRefuses(t *testing.T) {
+	t.Parallel()
 	good := redisFile(t, "SET a 1")
 	same := redisFile(t, "SET a 2")
 	cut := filepath.Join(t.TempDir(), "cut.rdb")
@@ -146,6 +149,8 @@ func TestImportRefuses(t *testing.T) {
 }
 
 func TestImportSaysWhichOptionItTakes(t *testing.T) {
+	testenv.Extended(t)
+	t.Parallel()
 	server := testenv.Redis8.Start(t, "--databases", "40")
 	c := commandtest.Dial(t, server.Addr)
 	for _, r := range []string{"VADD v VALUES 1 1 e", "SELECT 20", "SET a 1", "SELECT 30", "SET a 1", "SAVE"} {
@@ -189,6 +194,7 @@ func appendOnlyFolder(t *testing.T) string {
 // What redis-server writes after its last base file is imported too, and is not left out
 // without a word where only the base is given.
 func TestImportAppendOnlyFiles(t *testing.T) {
+	t.Parallel()
 	dir := appendOnlyFolder(t)
 	set := filepath.Join(dir, "appendonlydir")
 	bases, err := filepath.Glob(filepath.Join(set, "*.base.rdb"))

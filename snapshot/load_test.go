@@ -17,6 +17,7 @@ import (
 )
 
 func TestLoad(t *testing.T) {
+	t.Parallel()
 	w := randomWorld(t, 200, 50)
 	if l := w.mustLoad(); l.Position.Seq != 50 || l.Snapshot != nil {
 		t.Errorf("without a snapshot: %v from %v", l.Position, l.Snapshot)
@@ -44,6 +45,7 @@ func TestLoad(t *testing.T) {
 }
 
 func TestLoadOfShardThatIsNone(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t)
 	w.log.none = true
 	if _, err := w.load(); !errors.Is(err, etcdfence.ErrNotInitialized) {
@@ -53,6 +55,7 @@ func TestLoadOfShardThatIsNone(t *testing.T) {
 
 // A damaged snapshot is refused and named, and the one before is used.
 func TestDamagedSnapshotIsRefused(t *testing.T) {
+	t.Parallel()
 	for name, damage := range map[string]func(w *world){
 		"first byte":           func(w *world) { w.change("snapshots/new/0000.rdb", flip(0)) },
 		"a byte in the middle": func(w *world) { w.change("snapshots/new/0000.rdb", flip(2000)) },
@@ -103,6 +106,7 @@ func TestDamagedSnapshotIsRefused(t *testing.T) {
 
 // With all snapshots damaged the start of the log serves, as long as it is there.
 func TestAllSnapshotsDamaged(t *testing.T) {
+	t.Parallel()
 	w := randomWorld(t, 60, 20)
 	w.seal(60)
 	w.create("a")
@@ -129,6 +133,7 @@ func TestAllSnapshotsDamaged(t *testing.T) {
 }
 
 func TestMissingAndDamagedSegmentsAreNamed(t *testing.T) {
+	t.Parallel()
 	w := randomWorld(t, 30, 10)
 	w.seal(20)
 	w.seal(30)
@@ -155,6 +160,7 @@ func TestMissingAndDamagedSegmentsAreNamed(t *testing.T) {
 }
 
 func TestNewerSnapshotsAreRefused(t *testing.T) {
+	t.Parallel()
 	replace := func(old, new string) func([]byte) []byte {
 		return func(b []byte) []byte { return []byte(strings.Replace(string(b), old, new, 1)) }
 	}
@@ -190,6 +196,7 @@ func TestNewerSnapshotsAreRefused(t *testing.T) {
 
 // The engine is also in the file, and an entry's kind may be newer.
 func TestNewerEngineInFileAndLog(t *testing.T) {
+	t.Parallel()
 	if err := checkAux(map[string]string{auxEngine: strconv.Itoa(Engine + 1), auxPosition: Position{}.String()}, Position{}); !errors.Is(err, ErrNewerFormat) {
 		t.Error(err)
 	}
@@ -205,6 +212,7 @@ func TestNewerEngineInFileAndLog(t *testing.T) {
 // A sound snapshot that this node cannot hold is not passed over like a damaged
 // one; a flipped byte that makes a value look like a type we do not know is damage.
 func TestUnsupportedContent(t *testing.T) {
+	t.Parallel()
 	w := randomWorld(t, 20, 20)
 	w.create("before")
 	w.write("9 SET k v")
@@ -224,6 +232,7 @@ func TestUnsupportedContent(t *testing.T) {
 }
 
 func TestOtherHistoryIsRefused(t *testing.T) {
+	t.Parallel()
 	w := randomWorld(t, 60, 30)
 	w.create("s")
 	// etcd was put back to an earlier state.
@@ -241,6 +250,7 @@ func TestOtherHistoryIsRefused(t *testing.T) {
 
 // What is cleaned up while it is read is looked for again.
 func TestLoadWhileCleanedUp(t *testing.T) {
+	t.Parallel()
 	w := randomWorld(t, 60, 60)
 	w.create("old")
 	w.writeRandom(testRand(4), 20)
@@ -268,6 +278,7 @@ func TestLoadWhileCleanedUp(t *testing.T) {
 }
 
 func TestLoadIsCancelled(t *testing.T) {
+	t.Parallel()
 	w := randomWorld(t, 60, 60)
 	w.create("s")
 	ctx, cancel := context.WithCancel(w.ctx)
@@ -279,6 +290,7 @@ func TestLoadIsCancelled(t *testing.T) {
 
 // Verify with Replay finds a snapshot that is sound in itself and wrong.
 func TestVerifyReplayFindsWrongData(t *testing.T) {
+	t.Parallel()
 	w := randomWorld(t, 40, 40)
 	w.create("before")
 	w.writeRandom(testRand(5), 20)
@@ -312,6 +324,7 @@ func TestVerifyReplayFindsWrongData(t *testing.T) {
 }
 
 func TestVerifyReplay(t *testing.T) {
+	t.Parallel()
 	w := randomWorld(t, 40, 40)
 	w.create("first")
 	w.writeRandom(testRand(6), 20)

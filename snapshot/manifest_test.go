@@ -11,6 +11,7 @@ import (
 )
 
 func TestCheckName(t *testing.T) {
+	t.Parallel()
 	for _, good := range []string{"first", "2026-03-04", "a", "A.b_c-1", DefaultName(time.Now()), strings.Repeat("x", 100)} {
 		if err := CheckName(good); err != nil {
 			t.Error(err)
@@ -36,6 +37,7 @@ func goodManifest() *Manifest {
 }
 
 func TestManifestRoundTrip(t *testing.T) {
+	t.Parallel()
 	want := goodManifest()
 	b, err := want.encode()
 	if err != nil {
@@ -58,6 +60,7 @@ func TestManifestRoundTrip(t *testing.T) {
 }
 
 func TestManifestRefused(t *testing.T) {
+	t.Parallel()
 	for name, change := range map[string]func(m *Manifest){
 		"another name":        func(m *Manifest) { m.Name = "x" },
 		"no shards":           func(m *Manifest) { m.Shards = nil },

@@ -169,6 +169,8 @@ func (l *timeline) restore(name string, at time.Time, keep Retention) string {
 }
 
 func TestRandomMoments(t *testing.T) {
+	testenv.Extended(t)
+	t.Parallel()
 	for seed := range uint64(testenv.Rounds(t, 1)) {
 		seed += testenv.Seed(t, 0)
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
@@ -213,6 +215,7 @@ func TestRandomMoments(t *testing.T) {
 }
 
 func TestSteppedClockOffersEntries(t *testing.T) {
+	t.Parallel()
 	l := newTimeline(t, 1)
 	for _, skew := range []time.Duration{-time.Hour, 0, -time.Hour, 0} {
 		l.skew = skew
@@ -226,6 +229,7 @@ func TestSteppedClockOffersEntries(t *testing.T) {
 }
 
 func TestRefusalsNameTheRange(t *testing.T) {
+	t.Parallel()
 	l := newTimeline(t, 1)
 	l.send(5)
 	l.seal(5)
@@ -247,6 +251,7 @@ func TestRefusalsNameTheRange(t *testing.T) {
 
 // Not even when the primary's clock was ahead.
 func TestOldMomentIsNotTheNewestSnapshot(t *testing.T) {
+	t.Parallel()
 	l := newTimeline(t, 1)
 	l.skew = time.Hour
 	l.send(10)
@@ -266,6 +271,7 @@ func TestOldMomentIsNotTheNewestSnapshot(t *testing.T) {
 }
 
 func TestImportFromAnotherCluster(t *testing.T) {
+	t.Parallel()
 	l, key := newTimeline(t, 1), keytest.File(t)
 	l.send(10)
 	l.create("plain")

@@ -67,6 +67,7 @@ func (w *world) entriesAside(name string) map[uint64]wal.Position {
 // The shard goes on from where object storage reaches, and what etcd had gone on with
 // is kept, to the last entry.
 func TestRecoverFromAnOlderEtcd(t *testing.T) {
+	t.Parallel()
 	for _, c := range partingCases() {
 		t.Run(c.name, func(t *testing.T) {
 			w, old := forkedWorld(t)
@@ -148,6 +149,7 @@ func (w *world) goOnFrom(rec *Recovered) {
 
 // The shard goes on with etcd's log, and what object storage had beside it is kept.
 func TestRecoverKeepingEtcd(t *testing.T) {
+	t.Parallel()
 	for _, c := range partingCases() {
 		t.Run(c.name, func(t *testing.T) {
 			w, old := forkedWorld(t)
@@ -199,6 +201,7 @@ func TestRecoverKeepingEtcd(t *testing.T) {
 
 // A term that spilled an entry and sealed nothing has used its epoch, too.
 func TestRecoverCountsEpochsOfSpills(t *testing.T) {
+	t.Parallel()
 	w := randomWorld(t, 10, 10)
 	e := w.log.entry(10).Position().Next(wal.KindEffects, 90, time.Now().UnixMilli(), []byte(strings.Repeat("x", 100)))
 	if _, err := w.shard.Spill(w.ctx, e); err != nil {

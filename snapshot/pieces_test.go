@@ -21,6 +21,7 @@ func (inOutage) Unavailable() bool { return true }
 
 // A snapshot, and the copy that a recovery puts aside, contain an entry that the head has in pieces.
 func TestHeadInPieces(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t)
 	cli := stores.StartEtcd(t, 1, stores.EtcdOptions{}).Client(t)
 	check := func(err error) {

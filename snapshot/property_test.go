@@ -14,7 +14,8 @@ import (
 // loads is the live data as it was at that place, and with the rest of the log it
 // is the live data. (Invariants 5 and 9.)
 func TestAnySnapshotPlusLaterEntriesIsTheLiveState(t *testing.T) {
-	objects := startObjects(t)
+	t.Parallel()
+	objects := memoryObjects(t)
 	for seed := range uint64(testenv.Rounds(t, 15)) {
 		t.Run(fmt.Sprintf("seed %d", seed), func(t *testing.T) {
 			r := &randomRun{

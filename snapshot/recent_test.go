@@ -13,6 +13,7 @@ import (
 )
 
 func TestOldSegmentsAreNotListed(t *testing.T) {
+	t.Parallel()
 	objects := startObjects(t)
 	to, err := url.Parse(objects.Endpoint)
 	if err != nil {
@@ -66,6 +67,7 @@ func TestOldSegmentsAreNotListed(t *testing.T) {
 // etcd was put back, a second history was sealed far before the newest snapshot, and then the newer
 // etcd came back. All from that snapshot on is in order.
 func TestForkAmongOldSegments(t *testing.T) {
+	t.Parallel()
 	w, old := forkedWorld(t)
 	if m := w.create("late"); m.Shards[0].LogFrom != 26 {
 		t.Fatalf("%+v", m.Shards[0])
@@ -79,6 +81,7 @@ func TestForkAmongOldSegments(t *testing.T) {
 }
 
 func TestForeignSnapshotAmongOldSegments(t *testing.T) {
+	t.Parallel()
 	w, _ := forkedWorld(t)
 	w.create("late")
 	m, err := w.repo.Show(w.ctx, "common")

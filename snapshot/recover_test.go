@@ -31,6 +31,7 @@ func (w *world) checkRecovered(rec *Recovered, seq uint64) {
 }
 
 func TestRecoverAndGoOn(t *testing.T) {
+	t.Parallel()
 	w := randomWorld(t, 100, 30)
 	w.seal(60)
 	rec, err := w.recover(0)
@@ -64,6 +65,7 @@ func TestRecoverAndGoOn(t *testing.T) {
 
 // A snapshot of entries that were not sealed yet saves them.
 func TestRecoverFromSnapshotPastTheSegments(t *testing.T) {
+	t.Parallel()
 	w := randomWorld(t, 50, 30)
 	w.create("s")
 	rec, err := w.recover(0)
@@ -83,6 +85,7 @@ func TestRecoverFromSnapshotPastTheSegments(t *testing.T) {
 }
 
 func TestRecoverWithDamage(t *testing.T) {
+	t.Parallel()
 	w := randomWorld(t, 60, 20)
 	w.seal(40)
 	w.create("s")
@@ -143,6 +146,7 @@ func (w *world) mustLoadAt(rec *Recovered) *keyspace.Keyspace {
 }
 
 func TestRecoverNothing(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t)
 	if _, err := w.recover(0); !errors.Is(err, ErrNotFound) {
 		t.Error(err)
@@ -154,6 +158,7 @@ func TestRecoverNothing(t *testing.T) {
 
 // Epochs of snapshots and orphans count, so that no epoch is used twice.
 func TestRecoverEpochBase(t *testing.T) {
+	t.Parallel()
 	w := randomWorld(t, 10, 10)
 	infos, err := w.shard.List(w.ctx)
 	if err != nil {

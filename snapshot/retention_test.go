@@ -11,6 +11,7 @@ import (
 
 // A month of hourly snapshots of 1000 bytes, each after 1000 bytes of log and with a clean-up.
 func TestRetentionOverTime(t *testing.T) {
+	t.Parallel()
 	for _, c := range []struct {
 		keep        Retention
 		least, most int // hours that can be restored
@@ -57,6 +58,7 @@ func TestRetentionOverTime(t *testing.T) {
 }
 
 func TestRetentionRestsOnASoundSnapshot(t *testing.T) {
+	t.Parallel()
 	l, keep := newTimeline(t, 1), Retention{For: time.Hour}
 	for _, name := range []string{"expired", "sound", "damaged"} {
 		l.send(5)

@@ -11,6 +11,7 @@ import (
 )
 
 func TestSummed(t *testing.T) {
+	t.Parallel()
 	file := bytes.Repeat([]byte("0123456789"), 3*summedPart/10+7)
 	want := sha256.Sum256(file)
 	for _, r := range []io.Reader{bytes.NewReader(file), iotest.HalfReader(bytes.NewReader(file)), iotest.DataErrReader(bytes.NewReader(file))} {

@@ -45,6 +45,7 @@ func gzippedFolder(t *testing.T, dir string) string {
 }
 
 func TestOtherKindsAreNamed(t *testing.T) {
+	t.Parallel()
 	var tarred, zipped strings.Builder
 	files, tw, zw := fstest.MapFS{"dump.rdb": {Data: []byte(smallRDB)}}, tar.NewWriter(&tarred), zip.NewWriter(&zipped)
 	if err := errors.Join(tw.AddFS(files), tw.Close(), zw.AddFS(files), zw.Close()); err != nil {
@@ -82,6 +83,7 @@ func TestOtherKindsAreNamed(t *testing.T) {
 }
 
 func TestDamagedGzipIsRefused(t *testing.T) {
+	t.Parallel()
 	for _, content := range []string{smallRDB, strings.Repeat(text("SET a 1"), 400)} {
 		whole := gzipped(content)
 		for n := 1; n < len(whole); n++ {
@@ -98,6 +100,7 @@ func TestDamagedGzipIsRefused(t *testing.T) {
 }
 
 func TestMarkOfATransfer(t *testing.T) {
+	t.Parallel()
 	mark := strings.Repeat("0a1b", 10)
 	if ks, _, err := loadText(t, smallRDB+mark, LoadOptions{}); err != nil || show(ks, "a") != "0:a=1" {
 		t.Error(err)
@@ -108,6 +111,7 @@ func TestMarkOfATransfer(t *testing.T) {
 }
 
 func TestCommandsOfModules(t *testing.T) {
+	t.Parallel()
 	var left leftout.List
 	ks, _, err := loadText(t, text("SET c 1", "JSON.MSET j $ 1 k $ 2 \x1bl $ 3", "JSON.DEL k", "RENAME j b", "FT.CREATE c SCHEMA f TEXT",
 		"OWN.NOTE c", "RENAME c a", "SELECT 1", "BF.ADD f 1"), LoadOptions{LeftOut: &left})

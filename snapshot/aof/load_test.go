@@ -49,6 +49,7 @@ func show(ks *keyspace.Keyspace, keys ...string) string {
 
 // Function libraries are in an append-only file as they were sent.
 func TestLibraries(t *testing.T) {
+	t.Parallel()
 	var b strings.Builder
 	for _, args := range [][]string{
 		{"FUNCTION", "LOAD", "#!lua name=a\nfirst"}, {"function", "load", "replace", "#!lua name=a\nsecond"},
@@ -69,6 +70,7 @@ func TestLibraries(t *testing.T) {
 }
 
 func TestLoad(t *testing.T) {
+	t.Parallel()
 	preamble := func() string {
 		var b strings.Builder
 		ks, _, err := loadText(t, text("SET a 7"), LoadOptions{})
@@ -132,6 +134,7 @@ func TestLoad(t *testing.T) {
 }
 
 func TestParseManifest(t *testing.T) {
+	t.Parallel()
 	for content, want := range map[string]string{
 		"file a.1.base.rdb seq 1 type b\nfile a.1.incr.aof seq 1 type i\nfile a.2.incr.aof seq 2 type i\n": "a.1.base.rdb a.1.incr.aof a.2.incr.aof",
 		"# of a server\r\nfile \"a b.aof\" seq 1 type i startoffset 17\r\n":                                "a b.aof",
@@ -158,6 +161,7 @@ func TestParseManifest(t *testing.T) {
 }
 
 func TestFind(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	for name, content := range map[string]string{
 		"seven/dump.rdb": "REDIS0010", "seven/appendonlydir/a.1.base.rdb": "REDIS0010", "seven/appendonlydir/a.1.incr.aof": "*1", "seven/temp-12.rdb": "",

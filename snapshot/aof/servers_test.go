@@ -146,6 +146,7 @@ func (s server) fill(suffix string) []string {
 
 // Every form in which a server persists its data is read as that data, and so are its dumps.
 func TestFilesOfRealServers(t *testing.T) {
+	t.Parallel()
 	for _, build := range []testenv.RedisBuild{testenv.Redis62, testenv.RedisDebian, testenv.Redis74, testenv.Redis8, testenv.Valkey9} {
 		t.Run(string(build), func(t *testing.T) {
 			t.Parallel()

@@ -29,6 +29,7 @@ func footed(version uint16, body string) []byte {
 }
 
 func TestDumpRestore(t *testing.T) {
+	t.Parallel()
 	ks, back := keyspace.New(keyspace.Config{}), keyspace.New(keyspace.Config{})
 	fillMixed(ks, 3)
 	for i := range ks.NumDBs() {
@@ -45,6 +46,7 @@ func TestDumpRestore(t *testing.T) {
 }
 
 func TestDumpAppends(t *testing.T) {
+	t.Parallel()
 	ks := keyspace.New(keyspace.Config{})
 	ks.DB(0).SetString([]byte("k"), []byte("v"))
 	ref, _ := ks.DB(0).Lookup([]byte("k"))
@@ -55,6 +57,7 @@ func TestDumpAppends(t *testing.T) {
 }
 
 func TestDumpLimit(t *testing.T) {
+	t.Parallel()
 	ks := keyspace.New(keyspace.Config{})
 	fillMixed(ks, 3)
 	ks.DB(0).Each(func(key []byte, ref keyspace.Ref) bool {
@@ -72,6 +75,7 @@ func TestDumpLimit(t *testing.T) {
 // TestDumpsAndRedis: a redis-server restores what was dumped here, and the other way
 // round.
 func TestDumpsAndRedis(t *testing.T) {
+	t.Parallel()
 	ctx := context.Background()
 	c := redisOn(t, nil)
 	ks := keyspace.New(keyspace.Config{})
@@ -121,6 +125,7 @@ func sameForm(a, b []byte) bool {
 }
 
 func TestBadDumps(t *testing.T) {
+	t.Parallel()
 	good := footed(Version, "\x00\x05value")
 	for name, c := range map[string]struct {
 		dump []byte
@@ -159,6 +164,7 @@ func TestBadDumps(t *testing.T) {
 }
 
 func TestDumpsOfOtherVersions(t *testing.T) {
+	t.Parallel()
 	for _, version := range []uint16{1, 9, 11, MaxVersion, valkeyVersion} {
 		ks := keyspace.New(keyspace.Config{})
 		if err := Restore(footed(version, "\x00\x05value"), ks, ks.DB(0), []byte("k"), 7); err != nil {

@@ -123,6 +123,7 @@ func sameContent(a, b *keyspace.Keyspace) bool {
 }
 
 func TestSaveLoad(t *testing.T) {
+	t.Parallel()
 	rapid.Check(t, func(t *rapid.T) {
 		ks := keyspace.New(keyspace.Config{})
 		fillRandom(t, ks)
@@ -148,6 +149,7 @@ func TestSaveLoad(t *testing.T) {
 
 // Huge values and hashes cross every buffer boundary.
 func TestSaveLoadLarge(t *testing.T) {
+	t.Parallel()
 	ks := keyspace.New(keyspace.Config{})
 	noise := make([]byte, 1<<20)
 	for i, x := 0, uint32(1); i < len(noise); i++ {
@@ -295,6 +297,7 @@ func listed(l *keyspace.List) []string {
 }
 
 func TestOldFiles(t *testing.T) {
+	t.Parallel()
 	for _, c := range oldFiles {
 		ks, _, err := load(c.file)
 		if err != nil {
@@ -306,6 +309,7 @@ func TestOldFiles(t *testing.T) {
 }
 
 func TestNewerVersionsLoad(t *testing.T) {
+	t.Parallel()
 	for _, v := range []int{11, 12} {
 		// 0xf4: a cluster slot's sizes, written from 7.4 on.
 		ks, info, err := load(file(v, "\xfe\x00", "\xf4\x05\x01\x00", "\x00"+rstr("k")+rstr("v")))
@@ -317,6 +321,7 @@ func TestNewerVersionsLoad(t *testing.T) {
 
 // A set as Redis 7.2 and later write small ones, which 7.0 does not read.
 func TestListpackSet(t *testing.T) {
+	t.Parallel()
 	ks, _, err := load(file(11, "\xfe\x00", "\x14"+rstr("s")+rstr("\x0d\x00\x00\x00\x02\x00\x81f\x02\xdf\xff\x02\xff")))
 	if got := fmt.Sprint(contents(ks)); err != nil || got != "map[s.-1: s.f:]" {
 		t.Fatalf("%s, %v", got, err)
@@ -334,6 +339,7 @@ func valkeyFile(version int, records ...string) []byte {
 }
 
 func TestValkeyFile(t *testing.T) {
+	t.Parallel()
 	ks, info, err := load(valkeyFile(80, "\x00"+rstr("k")+rstr("v")))
 	if err != nil || info.Version != 80 {
 		t.Fatalf("%+v, %v", info, err)
@@ -344,6 +350,7 @@ func TestValkeyFile(t *testing.T) {
 }
 
 func TestRefused(t *testing.T) {
+	t.Parallel()
 	str := "\x00" + rstr("k") + rstr("v")
 	badCRC := file(10, str)
 	badCRC[len(badCRC)-1] ^= 1
@@ -404,6 +411,7 @@ func TestRefused(t *testing.T) {
 }
 
 func TestCutFilesAreRefused(t *testing.T) {
+	t.Parallel()
 	for _, f := range oldFiles {
 		for cut := range f.file {
 			for _, size := range []int64{int64(cut), -1} {
@@ -418,6 +426,7 @@ func TestCutFilesAreRefused(t *testing.T) {
 
 // Every single flipped bit of a file with a checksum is noticed.
 func TestFlippedBitsAreRefused(t *testing.T) {
+	t.Parallel()
 	ks := keyspace.New(keyspace.Config{})
 	ks.DB(0).SetString([]byte("k"), bytes.Repeat([]byte("value"), 10))
 	h := ks.NewHash()
@@ -435,6 +444,7 @@ func TestFlippedBitsAreRefused(t *testing.T) {
 
 // The first release candidates of 7.0 kept a library's name beside its source.
 func TestLibrariesOfOld(t *testing.T) {
+	t.Parallel()
 	ks, _, err := load(file(10, "\xf6"+rstr("a")+rstr("LUA")+"\x00"+rstr("source"), "\xf6"+rstr("b")+rstr("LUA")+"\x01"+rstr("described")+rstr("source")))
 	if err != nil {
 		t.Fatal(err)
@@ -447,6 +457,7 @@ func TestLibrariesOfOld(t *testing.T) {
 }
 
 func TestEmptyValuesAreDropped(t *testing.T) {
+	t.Parallel()
 	ks, info, err := load(file(9, "\xfc\x00\xd8\xc3\x2c\xbb\x03\x00\x00\x04"+rstr("h")+"\x00", "\x0d"+rstr("z")+rstr(zl(10, 0, "")), "\x02"+rstr("s")+"\x00",
 		"\x05"+rstr("y")+"\x00", "\x0c"+rstr("x")+rstr(zl(10, 0, "")), "\x0b"+rstr("i")+rstr("\x02\x00\x00\x00\x00\x00\x00\x00"), "\x00"+rstr("k")+rstr("v")))
 	if err != nil || info.EmptyKeys != 6 || fmt.Sprint(contents(ks)) != "map[k:v]" {
@@ -455,6 +466,7 @@ func TestEmptyValuesAreDropped(t *testing.T) {
 }
 
 func TestAuxFields(t *testing.T) {
+	t.Parallel()
 	long := strings.Repeat("s", maxAuxKept+1)
 	_, info, err := load(file(7, "\xfa"+rstr("lua")+rstr(long), "\xfa"+rstr("a")+rstr("1"), "\xfa"+rstr("a")+rstr("2")))
 	if err != nil || fmt.Sprint(info.Aux) != "map[a:2]" {
@@ -463,6 +475,7 @@ func TestAuxFields(t *testing.T) {
 }
 
 func TestMaxString(t *testing.T) {
+	t.Parallel()
 	b := file(10, "\x00"+rstr("key")+rstr("value"))
 	ks := keyspace.New(keyspace.Config{})
 	if _, err := Load(bytes.NewReader(b), ks, LoadOptions{Size: -1, MaxString: 4}); !errors.Is(err, ErrTooLarge) {
@@ -474,6 +487,7 @@ func TestMaxString(t *testing.T) {
 }
 
 func TestWriteErrorsAreReported(t *testing.T) {
+	t.Parallel()
 	ks := keyspace.New(keyspace.Config{})
 	for i := range 20000 {
 		ks.DB(0).SetString(fmt.Append(nil, i), fmt.Appendf(nil, "%064x", i*i*7919))
@@ -523,6 +537,7 @@ func TestSaveStreams(t *testing.T) {
 
 // TestUsageIsKept: a file tells when keys were used, or how often, if it is asked to.
 func TestUsageIsKept(t *testing.T) {
+	t.Parallel()
 	for _, lfu := range []bool{false, true} {
 		for _, usage := range []bool{false, true} {
 			ks := keyspace.New(keyspace.Config{LFU: lfu})

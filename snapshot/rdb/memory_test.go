@@ -10,6 +10,7 @@ import (
 // TestLoadLeavesNoGarbage: what was loaded takes no more memory outside of Go's heap than
 // what was written key by key.
 func TestLoadLeavesNoGarbage(t *testing.T) {
+	t.Parallel()
 	ks := keyspace.New(keyspace.Config{})
 	for i := range 100_000 {
 		ks.DB(0).SetStringExpireAt(fmt.Append(nil, i), []byte("v"), int64(i), keyspace.FormAuto)

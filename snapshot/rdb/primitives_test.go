@@ -15,6 +15,7 @@ import (
 )
 
 func TestCRC64Jones(t *testing.T) {
+	t.Parallel()
 	// The check value that the CRC's definition gives.
 	if got := updateCRC(0, []byte("123456789")); got != 0xe9c6d914c4b8d9ca {
 		t.Fatalf("check value %016x", got)
@@ -53,6 +54,7 @@ func written(t testing.TB, fn func(*output)) []byte {
 func reading(b []byte) *input { return newInput(bytes.NewReader(b), int64(len(b))) }
 
 func TestLengths(t *testing.T) {
+	t.Parallel()
 	for n, want := range map[uint64]string{
 		0: "\x00", 63: "\x3f", 64: "\x40\x40", 16383: "\x7f\xff", 16384: "\x80\x00\x00\x40\x00",
 		math.MaxUint32: "\x80\xff\xff\xff\xff", math.MaxUint32 + 1: "\x81\x00\x00\x00\x01\x00\x00\x00\x00",
@@ -79,6 +81,7 @@ func TestLengths(t *testing.T) {
 }
 
 func TestStringEncodings(t *testing.T) {
+	t.Parallel()
 	for _, c := range []struct{ s, want string }{
 		{"", "\x00"}, {"abc", "\x03abc"}, {"0", "\xc0\x00"}, {"-1", "\xc0\xff"}, {"127", "\xc0\x7f"},
 		{"128", "\xc1\x80\x00"}, {"-32768", "\xc1\x00\x80"}, {"32768", "\xc2\x00\x80\x00\x00"},
@@ -99,6 +102,7 @@ func TestStringEncodings(t *testing.T) {
 }
 
 func TestStringRoundTrip(t *testing.T) {
+	t.Parallel()
 	rapid.Check(t, func(t *rapid.T) {
 		var s []byte
 		for range rapid.IntRange(0, 20).Draw(t, "parts") {
@@ -130,6 +134,7 @@ func TestStringRoundTrip(t *testing.T) {
 
 // Strings around and above the size of the buffers, in awkward reads.
 func TestLargeStrings(t *testing.T) {
+	t.Parallel()
 	var b bytes.Buffer
 	o := newOutput(&b)
 	sizes := []int{ioBuffer - 1, ioBuffer, ioBuffer + 1, 1, 3*ioBuffer + 7, scratchStep + ioBuffer, 2*scratchStep + 5, scratchKeep + 1, 2}
@@ -164,6 +169,7 @@ func TestLargeStrings(t *testing.T) {
 }
 
 func TestReadErrorIsNotCorruption(t *testing.T) {
+	t.Parallel()
 	broken := errors.New("connection reset")
 	in := newInput(io.MultiReader(strings.NewReader("\x0aabc"), iotest.ErrReader(broken)), -1)
 	if _, err := in.str(100); !errors.Is(err, broken) || errors.Is(err, ErrCorrupt) {
@@ -204,6 +210,7 @@ func TestClaimedLengthsAreNotAllocated(t *testing.T) {
 }
 
 func TestLZFRefuses(t *testing.T) {
+	t.Parallel()
 	for name, c := range map[string]struct {
 		src  string
 		size int
@@ -228,6 +235,7 @@ func TestLZFRefuses(t *testing.T) {
 }
 
 func TestLZFIsAboutAsSmallAsItGets(t *testing.T) {
+	t.Parallel()
 	var c compressor
 	for range 3 { // the table is used again: old places must not be found
 		src := bytes.Repeat([]byte("0123456789abcdef"), 4096)
@@ -266,6 +274,7 @@ var packedValues = []string{
 }
 
 func TestListpackRoundTrip(t *testing.T) {
+	t.Parallel()
 	var l listpackBuilder
 	l.reset()
 	for _, s := range packedValues {
@@ -288,6 +297,7 @@ func TestListpackRoundTrip(t *testing.T) {
 }
 
 func TestListpackRefuses(t *testing.T) {
+	t.Parallel()
 	for name, b := range map[string]string{
 		"no room for a header":    "\x06\x00\x00\x00\x00\x00",
 		"wrong total":             "\x09\x00\x00\x00\x00\x00\xff",
@@ -316,6 +326,7 @@ func zl(tail, count int, entries string) string {
 }
 
 func TestZiplist(t *testing.T) {
+	t.Parallel()
 	long := strings.Repeat("x", 300)
 	for name, c := range map[string]struct {
 		b    string
@@ -355,6 +366,7 @@ func TestZiplist(t *testing.T) {
 }
 
 func TestIntset(t *testing.T) {
+	t.Parallel()
 	for name, c := range map[string]struct{ b, want string }{
 		"empty":               {"\x02\x00\x00\x00\x00\x00\x00\x00", "[]"},
 		"2 bytes":             {"\x02\x00\x00\x00\x03\x00\x00\x00\x00\x80\xff\xff\x01\x00", "[-32768 -1 1]"},
@@ -381,6 +393,7 @@ func TestIntset(t *testing.T) {
 }
 
 func TestZipmap(t *testing.T) {
+	t.Parallel()
 	long := strings.Repeat("x", 300)
 	for name, c := range map[string]struct {
 		b    string

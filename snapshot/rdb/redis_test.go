@@ -279,6 +279,7 @@ func compareZSet(t *testing.T, c *redis.Client, db int, key string, z *keyspace.
 }
 
 func TestRedisLoadsWhatSaveWrote(t *testing.T) {
+	t.Parallel()
 	ks := keyspace.New(keyspace.Config{})
 	fillMixed(ks, 1)
 	file := save(t, ks, Aux{"redoubt-engine", "1"}, Aux{"redoubt-position", "seq 1 epoch 2 chain 3"})
@@ -301,6 +302,7 @@ func TestRedisLoadsWhatSaveWrote(t *testing.T) {
 // What redis-server saved is read by Load: the same in every form that its
 // settings can give a value.
 func TestLoadReadsWhatRedisSaved(t *testing.T) {
+	t.Parallel()
 	for name, args := range map[string][]string{
 		"defaults":     nil,
 		"uncompressed": {"--rdbcompression", "no"},
@@ -316,6 +318,7 @@ func TestLoadReadsWhatRedisSaved(t *testing.T) {
 		"LRU":          {"--maxmemory-policy", "allkeys-lru", "--maxmemory", "1gb"},
 	} {
 		t.Run(name, func(t *testing.T) {
+			t.Parallel()
 			ks := keyspace.New(keyspace.Config{})
 			fillMixed(ks, 2)
 			c := redisOn(t, nil, args...)
@@ -393,6 +396,7 @@ func store(t *testing.T, c *redis.Client, ks *keyspace.Keyspace) {
 
 // redis-server reads the same as we do in files made by hand.
 func TestRedisAgreesOnOldFiles(t *testing.T) {
+	t.Parallel()
 	for _, f := range oldFiles {
 		t.Run(f.name, func(t *testing.T) {
 			ks, _, err := load(f.file)
@@ -406,6 +410,7 @@ func TestRedisAgreesOnOldFiles(t *testing.T) {
 
 // Function libraries go through a file in both directions, with the data.
 func TestLibrariesThroughRedis(t *testing.T) {
+	t.Parallel()
 	ctx := context.Background()
 	code := func(name string) string {
 		return "#!lua name=" + name + "\nredis.register_function('" + name + "', function() return '" + name + "' end)" + strings.Repeat(" ", 1000)

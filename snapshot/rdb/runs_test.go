@@ -34,6 +34,7 @@ func loadInRuns(r io.Reader, size int64, buffer int) (*keyspace.Keyspace, *Info,
 // TestRunsMeanTheSame: a file that is loaded on all processors gives what it gives when it is
 // read from front to back, and one that is damaged the same error.
 func TestRunsMeanTheSame(t *testing.T) {
+	t.Parallel()
 	inRuns, refused := 0, 0
 	rapid.Check(t, func(t *rapid.T) {
 		ks := keyspace.New(keyspace.Config{})
@@ -112,6 +113,7 @@ func (p pieces) Read(b []byte) (int, error) { return p.r.Read(b[:min(len(b), p.n
 
 // TestNothingIsReadBehindTheEnd: a file may come over a connection that stays open.
 func TestNothingIsReadBehindTheEnd(t *testing.T) {
+	t.Parallel()
 	for i := range 70 { // the checksum begins with anything
 		b := file(10, "\x00"+rstr(fmt.Sprint("k", i))+rstr("v"), "\xfe\x01", "\x00"+rstr("k")+rstr("v"))
 		if _, _, err := load(b); err != nil {
@@ -135,6 +137,7 @@ func (n nothingMore) Read([]byte) (int, error) {
 // TestRunsTellTheFirstError: however the work is shared out, the first thing that is wrong in a
 // file is what is told.
 func TestRunsTellTheFirstError(t *testing.T) {
+	t.Parallel()
 	var records []string
 	for i := range 2000 {
 		records = append(records, "\x00"+rstr(fmt.Sprint("k", i))+rstr("v"))
@@ -153,6 +156,7 @@ func TestRunsTellTheFirstError(t *testing.T) {
 // TestLargeValues: a value is the same in whichever order its elements are in the
 // file, and a member that is there twice is found.
 func TestLargeValues(t *testing.T) {
+	t.Parallel()
 	const n = 3 * fillAside
 	member := func(i int) string {
 		return rstr(fmt.Sprintf("m%06d", i)) + string([]byte{0, 0, 0, 0, 0, byte(i), byte(i >> 8), 0x40})

@@ -13,6 +13,7 @@ import (
 )
 
 func TestScanHandsOverEverything(t *testing.T) {
+	t.Parallel()
 	ks := keyspace.New(keyspace.Config{Databases: 100})
 	fillMixed(ks, 1)
 	fillStreams(ks, 1)
@@ -37,6 +38,7 @@ func TestScanHandsOverEverything(t *testing.T) {
 }
 
 func TestScanEnds(t *testing.T) {
+	t.Parallel()
 	b := file(11, "\x02"+rstr("empty")+"\x00", "\x00"+rstr("a")+rstr("1"))
 	if info, _, err := Scan(io.MultiReader(bytes.NewReader(b), nothingMore{t}), ScanOptions{}); err != nil || info.EmptyKeys != 1 {
 		t.Errorf("%+v, %v", info, err)

@@ -59,6 +59,7 @@ func collect(all *[]Skipped) func(Skipped) error {
 }
 
 func TestExtrasAreRefusedOrListed(t *testing.T) {
+	t.Parallel()
 	for _, c := range extras {
 		b, ks := between(c.version, c.records), keyspace.New(keyspace.Config{})
 		var skipped []Skipped
@@ -83,6 +84,7 @@ func TestExtrasAreRefusedOrListed(t *testing.T) {
 }
 
 func TestRedisAgreesOnVersion13(t *testing.T) {
+	t.Parallel()
 	for _, c := range extras {
 		if c.version != 13 {
 			continue
@@ -99,6 +101,7 @@ func TestRedisAgreesOnVersion13(t *testing.T) {
 }
 
 func TestDumpWithMetadata(t *testing.T) {
+	t.Parallel()
 	var skipped []Skipped
 	got, err := Supported(footed(13, metadata+"\x00\x01v"), 3, []byte("k"), collect(&skipped))
 	if err != nil || !bytes.Equal(got, footed(Version, "\x00\x01v")) || len(skipped) != 1 || skipped[0].DB != 3 {
@@ -107,6 +110,7 @@ func TestDumpWithMetadata(t *testing.T) {
 }
 
 func TestDragonfly(t *testing.T) {
+	t.Parallel()
 	ks, _, err := load(file(9, "\x1f\x01k\x02\x01f\xc0\x07\xc0\x05\x01g\x01w\xc0\xff"))
 	if err != nil {
 		t.Fatal(err)

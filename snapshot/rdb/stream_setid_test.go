@@ -10,6 +10,7 @@ import (
 // TestStreamThatWentBack: XSETID may go back to the last entry that is left, behind
 // entries that were deleted; lower IDs than theirs then follow in their block.
 func TestStreamThatWentBack(t *testing.T) {
+	t.Parallel()
 	id := func(ms uint64) keyspace.StreamID { return keyspace.StreamID{MS: ms} }
 	for _, blockEntries := range []int{100, 3} { // new entries in the same block, and in another
 		ks := keyspace.New(keyspace.Config{StreamNodeMaxEntries: blockEntries})

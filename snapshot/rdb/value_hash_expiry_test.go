@@ -34,6 +34,7 @@ func expiringFiles() [][]byte {
 }
 
 func TestExpiringFieldsLoad(t *testing.T) {
+	t.Parallel()
 	want := keyspace.New(keyspace.Config{})
 	h, _ := want.DB(0).HashForWrite([]byte("h"))
 	h.SetWithExpiry([]byte("a"), []byte("1"), 50)
@@ -56,6 +57,7 @@ func TestExpiringFieldsLoad(t *testing.T) {
 }
 
 func TestBadExpiringFieldsAreRefused(t *testing.T) {
+	t.Parallel()
 	const h, a = "\x01h", "\x01a\x011"
 	for _, f := range [][]byte{
 		file(12, "\x16"+h+"\x02\x32"+a+"\x00"+a),

@@ -85,6 +85,7 @@ func fillStreams(ks *keyspace.Keyspace, seed uint64) {
 }
 
 func TestSaveLoadStreams(t *testing.T) {
+	t.Parallel()
 	rapid.Check(t, func(t *rapid.T) {
 		ks := keyspace.New(keyspace.Config{StreamNodeMaxEntries: rapid.IntRange(1, 50).Draw(t, "entries")})
 		s := ks.NewStream()
@@ -187,6 +188,7 @@ func ourGroupText(b *strings.Builder, g *keyspace.StreamGroup) {
 // TestStreamsThroughRedis: redis-server loads what Save wrote and tells the same of
 // it, and Load reads what redis-server saves again.
 func TestStreamsThroughRedis(t *testing.T) {
+	t.Parallel()
 	ks := keyspace.New(keyspace.Config{})
 	fillStreams(ks, 1)
 	c := redisOn(t, save(t, ks), "--sanitize-dump-payload", "yes")
@@ -248,6 +250,7 @@ var streamFiles = map[byte]string{
 
 // TestStreamVersions: the three forms are read as the same stream.
 func TestStreamVersions(t *testing.T) {
+	t.Parallel()
 	var digests []keyspace.Digest
 	for typ, content := range streamFiles {
 		ks, _, err := load(file(11, "\xfe\x00", string(typ)+rstr("s")+content))
@@ -283,6 +286,7 @@ func TestStreamVersions(t *testing.T) {
 
 // Early versions of Redis 5 could count a stream's entries wrong. Those that are there count.
 func TestStreamThatIsCountedWrong(t *testing.T) {
+	t.Parallel()
 	for typ, content := range streamFiles {
 		ks, _, err := load(file(10, "\xfe\x00", string(typ)+rstr("s")+strings.Replace(content, oneBlock+"\x02", oneBlock+"\x05", 1)))
 		if err != nil {
@@ -296,6 +300,7 @@ func TestStreamThatIsCountedWrong(t *testing.T) {
 }
 
 func TestBadStreamsAreRefused(t *testing.T) {
+	t.Parallel()
 	good := streamFiles[typeStreamListpacks2]
 	for name, c := range map[string]struct{ from, to, says string }{
 		"block's ID":       {"\x10" + rawID(1, 0), "\x0f" + rawID(1, 0)[1:], "the ID of a stream node"},

@@ -22,6 +22,7 @@ func withControl(t *testing.T, dir string) Config {
 // The hosts are there when Start returns, one in each zone, and share what there is of
 // memory and ports.
 func TestControlHosts(t *testing.T) {
+	t.Parallel()
 	d := start(t, withControl(t, t.TempDir()))
 	o, err := fleet.Open(d.etcd.client, fleet.Options{}).Overview(t.Context())
 	if err != nil || len(o.Hosts) != len(zones) {
@@ -54,6 +55,7 @@ func TestControlHosts(t *testing.T) {
 // The token in the directory stays the same for as long as it is good, and there is
 // always one that is.
 func TestControlToken(t *testing.T) {
+	t.Parallel()
 	cfg := withControl(t, t.TempDir())
 	var secrets []string
 	for _, spoil := range []func(*Dev, string){

@@ -48,6 +48,7 @@ func client(t *testing.T, d *Dev, i int) *redis.Client {
 }
 
 func TestDev(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	cfg := Config{Dir: dir, Replicas: 2, Metrics: true, RequirePass: ""}
 	d := start(t, cfg)
@@ -55,7 +56,7 @@ func TestDev(t *testing.T) {
 	if read, err := ReadEndpoints(dir); err != nil || fmt.Sprint(read) != fmt.Sprint(e) {
 		t.Errorf("read from the directory: %+v, %v; want %+v", read, err, e)
 	}
-	testenv.Eventually(t, 10*time.Second, "the replicas are there", func(context.Context) error {
+	testenv.Eventually(t, time.Minute, "the replicas are there", func(context.Context) error {
 		if got := fmt.Sprint(d.Roles()); got != "[primary replica replica]" {
 			return fmt.Errorf("roles after a clean start: %s", got)
 		}
@@ -100,7 +101,7 @@ func TestDev(t *testing.T) {
 
 func eventuallyValue(t *testing.T, c *redis.Client, replica bool, key, want string) {
 	t.Helper()
-	testenv.Eventually(t, 10*time.Second, key+" is there", func(ctx context.Context) error {
+	testenv.Eventually(t, time.Minute, key+" is there", func(ctx context.Context) error {
 		got, err := "", error(nil)
 		if replica {
 			pipe := c.Pipeline()
@@ -143,6 +144,7 @@ func health(t *testing.T, metrics string) {
 // A dev that was killed leaves its primary's lease behind: here a term that is
 // not ended stands for it. The next one must not wait until it expires.
 func TestStartAfterKill(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	d := start(t, Config{Dir: dir})
 	if err := client(t, d, 0).Set(t.Context(), "k", "v", 0).Err(); err != nil {
@@ -152,17 +154,16 @@ func TestStartAfterKill(t *testing.T) {
 		t.Fatal(err)
 	}
 	leaveLease(t, dir, nodeID(0))
-	began := time.Now()
 	again := start(t, Config{Dir: dir})
-	took := time.Since(began)
-	if took > deadLease/2 {
-		t.Errorf("ready after %v, although the dead primary's lease of %v could be revoked", took, deadLease)
+	if roles := again.Roles(); roles[0] != node.RolePrimary {
+		t.Fatalf("the node is %v, although the dead primary's lease could be revoked", roles[0])
 	}
 	eventuallyValue(t, client(t, again, 0), false, "k", "v")
 }
 
 // Another process's node is not this directory's to end.
 func TestStartLeavesOtherNodesAlone(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	if err := start(t, Config{Dir: dir}).Close(); err != nil {
 		t.Fatal(err)
@@ -179,6 +180,7 @@ func TestStartLeavesOtherNodesAlone(t *testing.T) {
 }
 
 func TestLeaseTTL(t *testing.T) {
+	t.Parallel()
 	const want = 45 * time.Second
 	d := start(t, Config{Dir: t.TempDir(), LeaseTTL: want})
 	st, err := d.shard().State(t.Context())
@@ -191,7 +193,8 @@ func TestLeaseTTL(t *testing.T) {
 	}
 }
 
-const deadLease = 60 * time.Second
+// deadLease outlasts any test run, so a node leads only if the lease was revoked.
+const deadLease = 24 * time.Hour
 
 // leaveLease makes a node the leader as a process leaves it that was killed: on a
 // lease that nobody renews.
@@ -244,13 +247,14 @@ func TestPortInUse(t *testing.T) {
 }
 
 func TestRecover(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	cfg := Config{Dir: dir, SegmentAge: 10 * time.Millisecond}
 	d := start(t, cfg)
 	if err := client(t, d, 0).Set(t.Context(), "k", "v", 0).Err(); err != nil {
 		t.Fatal(err)
 	}
-	testenv.Eventually(t, 10*time.Second, "everything is sealed", func(ctx context.Context) error {
+	testenv.Eventually(t, time.Minute, "everything is sealed", func(ctx context.Context) error {
 		st, err := d.shard().State(ctx)
 		if err == nil && st.HeadEntries > 0 {
 			err = fmt.Errorf("%d entries in the head", st.HeadEntries)

@@ -20,6 +20,7 @@ import (
 
 // A full disk costs writes alone, and only as long as it is full.
 func TestFullDisk(t *testing.T) {
+	t.Parallel()
 	var free atomic.Int64
 	free.Store(1 << 40)
 	dir := t.TempDir()
@@ -29,7 +30,7 @@ func TestFullDisk(t *testing.T) {
 		t.Fatal(err)
 	}
 	free.Store(diskReserve - 1)
-	testenv.Eventually(t, 10*time.Second, "writes are refused", func(ctx context.Context) error {
+	testenv.Eventually(t, time.Minute, "writes are refused", func(ctx context.Context) error {
 		if err := c.Set(ctx, "k", "w", 0).Err(); err == nil || !strings.Contains(err.Error(), "the disk of "+dir) {
 			return fmt.Errorf("got %v", err)
 		}
@@ -39,7 +40,7 @@ func TestFullDisk(t *testing.T) {
 		t.Errorf("read: %q, %v", got, err)
 	}
 	free.Store(diskReserve)
-	testenv.Eventually(t, 10*time.Second, "writes are taken again", func(ctx context.Context) error {
+	testenv.Eventually(t, time.Minute, "writes are taken again", func(ctx context.Context) error {
 		return c.Set(ctx, "k", "x", 0).Err()
 	})
 }

@@ -15,6 +15,7 @@ import (
 // etcd has no port, neither for clients nor for peers, and its socket is in a folder
 // that only the owner gets into, wherever the directory is and whoever may read that.
 func TestEtcdIsTheOwners(t *testing.T) {
+	t.Parallel()
 	for name, sub := range map[string]string{"near": "d", "deep": strings.Repeat("deep/", 40), "odd": "a b,%#?"} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

@@ -32,6 +32,7 @@ func writtenIn(t *testing.T, dir string) map[string]string {
 }
 
 func TestFromDir(t *testing.T) {
+	t.Parallel()
 	dir, keys := t.TempDir(), []string{keytest.File(t)}
 	old := start(t, Config{Dir: dir, EncryptionKeys: keys, SegmentAge: time.Hour})
 	set := func(value string) {

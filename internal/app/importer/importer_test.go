@@ -28,7 +28,10 @@ func TestImport(t *testing.T) {
 		"failover to a replica": failoverToReplica, "failover without a replica": failoverWithoutReplica,
 		"write quorum": writeQuorumExcludesImporter, "sentinel": sentinelIgnoresImporter, "source shuts down": sourceShutsDown,
 	}
+	// These need other servers than Debian's, and are skipped before a cluster is started for them.
+	extended := map[string]bool{"slow target": true, "shards": true, "unsupported": true}
 	for i, build := range []testenv.RedisBuild{testenv.Redis62, testenv.RedisDebian, testenv.Redis74, testenv.Redis8, testenv.Valkey9} {
+		extended[string(build)] = build != testenv.RedisDebian
 		cases[string(build)] = func(t *testing.T, to *peer) {
 			everyWay(t, to, startSource(t, build, "--repl-diskless-sync", []string{"no", "yes"}[i%2]))
 		}
@@ -41,7 +44,12 @@ func TestImport(t *testing.T) {
 		slots <- struct{}{}
 		wg.Go(func() {
 			defer func() { <-slots }()
-			t.Run(name, func(t *testing.T) { run(t, s.cluster(t)) })
+			t.Run(name, func(t *testing.T) {
+				if extended[name] {
+					testenv.Extended(t)
+				}
+				run(t, s.cluster(t))
+			})
 		})
 	}
 	wg.Wait()
@@ -75,7 +83,8 @@ func everyWay(t *testing.T, to, from *peer) {
 	if strings.Contains(stats, "cmdstat_client") || strings.Contains(stats, "cmdstat_config:") || strings.Contains(stats, "cmdstat_config|set") {
 		t.Errorf("the source was touched before the switch:\n%s", stats)
 	}
-	if got := r.switched(); got.Keys != from.info().Keys() || got.Compared == 0 || time.Until(got.PausedUntil) < DefaultPause/2 {
+	asked := time.Now()
+	if got := r.switched(); got.Keys != from.info().Keys() || got.Compared == 0 || got.PausedUntil.Sub(asked) < DefaultPause/2 {
 		t.Errorf("result: %+v", got)
 	}
 	same()

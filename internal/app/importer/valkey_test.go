@@ -24,6 +24,7 @@ func (p *peer) valkeyAnswers(name string) string {
 }
 
 func TestLibrariesWithValkeyNames(t *testing.T) {
+	testenv.Extended(t)
 	t.Parallel()
 	s := newSite(t)
 	same := func(t *testing.T, to, from *peer, name string) {

@@ -14,6 +14,8 @@ import (
 
 // TestAWSCLI runs what the README tells people to run, with Debian's awscli.
 func TestAWSCLI(t *testing.T) {
+	// Not parallel: until a child process execs, it holds the directory locks of other tests.
+	testenv.Extended(t)
 	s := startServer(t, t.TempDir())
 	work := t.TempDir()
 	aws := func(args ...string) []byte {

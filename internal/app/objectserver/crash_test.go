@@ -41,6 +41,7 @@ func crashAfter(d *disk, n int) (crashed func() bool) {
 }
 
 func TestCrashAtEveryStep(t *testing.T) {
+	t.Parallel()
 	type state struct{ body, meta string }
 	none, old, fresh := state{}, state{"old", "m-old"}, state{"new", "m-new"}
 	putState := func(d *disk, key string, s state) error {
@@ -104,6 +105,7 @@ func TestCrashAtEveryStep(t *testing.T) {
 // A kill does not lose what was written and not fsynced; only the order of the
 // steps tells that power loss would not either.
 func TestNothingIsRenamedUnsyncedOrAcknowledgedUnsynced(t *testing.T) {
+	t.Parallel()
 	d := newDisk(t, t.TempDir())
 	var log []string
 	d.before = func(op, name string) error {
@@ -180,6 +182,7 @@ func startChild(t *testing.T, dir string) (cmd *exec.Cmd, url string) {
 // again and again, and checks that each object is whole, with the metadata of
 // the same write, and no older than the last one acknowledged.
 func TestKillWhileWriting(t *testing.T) {
+	// Not parallel: until a child process execs, it holds the directory locks of other tests.
 	dir := t.TempDir()
 	acked := make([]int, 4) // by key: the last generation acknowledged
 	name := func(key int) string { return fmt.Sprintf("k%d", key) }

@@ -85,6 +85,7 @@ func dialAlways(addr string) *http.Transport {
 }
 
 func TestFilesLookLikeKeys(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	d := newDisk(t, dir)
 	keys := map[string]string{
@@ -120,6 +121,7 @@ func TestFilesLookLikeKeys(t *testing.T) {
 }
 
 func TestRefusedKeys(t *testing.T) {
+	t.Parallel()
 	d := newDisk(t, t.TempDir())
 	if err := putDisk(d, "k", "v", nil); err != nil {
 		t.Fatal(err)
@@ -153,6 +155,7 @@ func TestRefusedKeys(t *testing.T) {
 }
 
 func TestSymbolicLinksDoNotLeaveTheDirectory(t *testing.T) {
+	t.Parallel()
 	dir, outside := t.TempDir(), t.TempDir()
 	d := newDisk(t, dir)
 	secret := filepath.Join(outside, "secret")
@@ -178,6 +181,7 @@ func TestSymbolicLinksDoNotLeaveTheDirectory(t *testing.T) {
 }
 
 func TestForeignFilesAreAdopted(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	d := newDisk(t, dir)
 	byHand := filepath.Join(dir, testBucket, "by-hand")
@@ -209,6 +213,7 @@ func TestForeignFilesAreAdopted(t *testing.T) {
 // The modification time tells contents apart, so it must differ even where
 // the clock stands still.
 func TestSameSizeOverwriteKeepsMetadataApart(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	d := newDisk(t, dir)
 	if err := putDisk(d, "k", "1", map[string]string{"X-Amz-Meta-M": "1"}); err != nil {

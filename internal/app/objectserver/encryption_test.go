@@ -13,6 +13,7 @@ import (
 )
 
 func TestEncryptionIsNotClaimed(t *testing.T) {
+	t.Parallel()
 	log, err := os.Create(filepath.Join(t.TempDir(), "log"))
 	if err != nil {
 		t.Fatal(err)

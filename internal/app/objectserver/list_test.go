@@ -34,6 +34,7 @@ func conflicts(a, b string) bool {
 }
 
 func TestListingAgainstModel(t *testing.T) {
+	t.Parallel()
 	name := rapid.StringMatching(`[a.%\-0\x01]{0,2}`)
 	part := rapid.Map(rapid.SliceOfN(name, 1, 4), func(n []string) string { return strings.Join(n, "/") })
 	rapid.Check(t, func(rt *rapid.T) {

@@ -31,6 +31,7 @@ func sha(b string) string {
 }
 
 func TestVerifyPayload(t *testing.T) {
+	t.Parallel()
 	const streaming = "STREAMING-UNSIGNED-PAYLOAD-TRAILER"
 	crc := crc32Base64("hello")
 	for _, tt := range []struct {
@@ -118,6 +119,7 @@ func FuzzChunkedPayload(f *testing.F) {
 
 // The SDK streams with a trailer only over TLS, so the request is made here.
 func TestStreamingUploadWithTrailer(t *testing.T) {
+	t.Parallel()
 	s := startServer(t, t.TempDir())
 	send := func(trailer string) int {
 		body := "5\r\nhello\r\n0\r\nx-amz-checksum-crc32:" + trailer + "\r\n\r\n"

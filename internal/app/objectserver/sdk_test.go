@@ -23,6 +23,7 @@ import (
 )
 
 func TestPutGetHead(t *testing.T) {
+	t.Parallel()
 	c := client(startServer(t, t.TempDir()))
 	body := []byte("one segment, as it were")
 	sum := md5.Sum(body)
@@ -31,6 +32,7 @@ func TestPutGetHead(t *testing.T) {
 
 	for _, algorithm := range append([]types.ChecksumAlgorithm{""}, types.ChecksumAlgorithmCrc32.Values()[:5]...) {
 		key := "shards/0000/segments/" + string(algorithm) + ".seg"
+		before := time.Now()
 		out, err := c.PutObject(t.Context(), &s3.PutObjectInput{
 			Bucket: aws.String(testBucket), Key: &key, Body: bytes.NewReader(body),
 			Metadata: meta, ContentType: aws.String("application/x-redoubt"), ChecksumAlgorithm: algorithm,
@@ -48,8 +50,9 @@ func TestPutGetHead(t *testing.T) {
 		if aws.ToString(o.ETag) != etag || !maps.Equal(o.Metadata, meta) || aws.ToString(o.ContentType) != "application/x-redoubt" {
 			t.Errorf("%s: got ETag %s metadata %v type %s", algorithm, aws.ToString(o.ETag), o.Metadata, aws.ToString(o.ContentType))
 		}
-		if age := time.Since(aws.ToTime(o.LastModified)); age < -2*time.Second || age > time.Minute {
-			t.Errorf("%s: Last-Modified is %v away", algorithm, age)
+		// The header has whole seconds.
+		if at := aws.ToTime(o.LastModified); at.Before(before.Add(-2*time.Second)) || at.After(time.Now().Add(2*time.Second)) {
+			t.Errorf("%s: Last-Modified is %v, the put began at %v", algorithm, at, before)
 		}
 		head, err := c.HeadObject(t.Context(), &s3.HeadObjectInput{Bucket: aws.String(testBucket), Key: &key})
 		if err != nil || aws.ToInt64(head.ContentLength) != int64(len(body)) || !maps.Equal(head.Metadata, meta) {
@@ -59,6 +62,7 @@ func TestPutGetHead(t *testing.T) {
 }
 
 func TestRangeReads(t *testing.T) {
+	t.Parallel()
 	c := client(startServer(t, t.TempDir()))
 	body := []byte("0123456789")
 	put(t, c, "digits", body)
@@ -85,6 +89,7 @@ func TestRangeReads(t *testing.T) {
 }
 
 func TestConditionalPutHasOneWinner(t *testing.T) {
+	t.Parallel()
 	c := client(startServer(t, t.TempDir()))
 	for round := range 5 {
 		key := fmt.Sprintf("race-%d", round)
@@ -113,6 +118,7 @@ func TestConditionalPutHasOneWinner(t *testing.T) {
 }
 
 func TestIfMatch(t *testing.T) {
+	t.Parallel()
 	c := client(startServer(t, t.TempDir()))
 	put(t, c, "k", []byte("v1"))
 	sum := md5.Sum([]byte("v1"))
@@ -133,6 +139,7 @@ func TestIfMatch(t *testing.T) {
 }
 
 func TestMultipart(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	c := client(startServer(t, dir))
 	big := make([]byte, 12<<20)
@@ -181,6 +188,7 @@ func TestMultipart(t *testing.T) {
 }
 
 func TestListing(t *testing.T) {
+	t.Parallel()
 	c := client(startServer(t, t.TempDir()))
 	keys := []string{"a", "b/1", "b/2", "b/c/3", "b-x", "b0", "d"}
 	for _, k := range keys {
@@ -213,6 +221,7 @@ func TestListing(t *testing.T) {
 }
 
 func TestDelete(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	c := client(startServer(t, dir))
 	put(t, c, "x/y/1", []byte("1"))
@@ -232,6 +241,7 @@ func TestDelete(t *testing.T) {
 }
 
 func TestRequestsMustBeSigned(t *testing.T) {
+	t.Parallel()
 	s := startServer(t, t.TempDir())
 	for _, tt := range []struct{ key, secret, code string }{
 		{testKey, "wrong", "SignatureDoesNotMatch"},
@@ -255,6 +265,7 @@ func TestRequestsMustBeSigned(t *testing.T) {
 }
 
 func TestPresignedAndVirtualHost(t *testing.T) {
+	t.Parallel()
 	s := startServer(t, t.TempDir())
 	put(t, client(s), "a key", []byte("v"))
 	req, err := s3.NewPresignClient(client(s)).PresignGetObject(t.Context(), &s3.GetObjectInput{Bucket: aws.String(testBucket), Key: aws.String("a key")})
@@ -282,6 +293,7 @@ func TestPresignedAndVirtualHost(t *testing.T) {
 }
 
 func TestRestartKeepsObjects(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	s := startServer(t, dir)
 	c := client(s)

@@ -35,6 +35,8 @@ type Config struct {
 	// Logger gets refused requests at debug level and failures of the disk at
 	// error level. Nil discards them.
 	Logger *slog.Logger
+
+	listen func(network, address string) (net.Listener, error) // nil outside tests
 }
 
 const (
@@ -92,7 +94,13 @@ func (s *Server) start(ctx context.Context, cfg Config, log *slog.Logger) error 
 			return fmt.Errorf("%w: bucket %q: %w", ErrConfig, cfg.Bucket, err)
 		}
 	}
-	l, err := (&net.ListenConfig{}).Listen(ctx, "tcp", cfg.Addr)
+	listen := cfg.listen
+	if listen == nil {
+		listen = func(network, address string) (net.Listener, error) {
+			return new(net.ListenConfig).Listen(ctx, network, address)
+		}
+	}
+	l, err := listen("tcp", cfg.Addr)
 	if err != nil {
 		return fmt.Errorf("s3 endpoint: %w", err)
 	}

@@ -1,26 +1,38 @@
 package objectserver
 
 import (
-	"net"
 	"testing"
+	"testing/synctest"
 	"time"
+
+	"github.com/redoubtdb/redoubt/internal/test/sim/fabric"
+	"github.com/redoubtdb/redoubt/internal/test/sim/memnet"
 )
 
 // TestCloseWaitsForRequestsOnly: a connection that was opened and not used is none.
 func TestCloseWaitsForRequestsOnly(t *testing.T) {
-	s := startServer(t, t.TempDir())
-	for range 10 {
-		c, err := net.Dial("tcp", s.addr.String())
+	synctest.Test(t, func(t *testing.T) {
+		network := fabric.New(1)
+		defer network.Close()
+		stack := new(memnet.Network).Stack(network.Host("test"))
+		s, err := Start(t.Context(), Config{Dir: t.TempDir(), Addr: "127.0.0.1:0", AccessKey: testKey, SecretKey: testSecret, listen: stack.Listen})
 		if err != nil {
 			t.Fatal(err)
 		}
-		defer c.Close()
-	}
-	began := time.Now()
-	if err := s.Close(); err != nil {
-		t.Fatal(err)
-	}
-	if took := time.Since(began); took > closeGrace/2 {
-		t.Errorf("Close took %v", took)
-	}
+		for range 10 {
+			c, err := stack.DialContext(t.Context(), "tcp", s.addr.String())
+			if err != nil {
+				t.Fatal(err)
+			}
+			defer c.Close()
+		}
+		synctest.Wait() // until the server has accepted them
+		began := time.Now()
+		if err := s.Close(); err != nil {
+			t.Fatal(err)
+		}
+		if took := time.Since(began); took > closeGrace/2 {
+			t.Errorf("Close took %v", took)
+		}
+	})
 }

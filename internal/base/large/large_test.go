@@ -58,7 +58,7 @@ func TestEqualsTheUsual(t *testing.T) {
 func TestMake(t *testing.T) {
 	for _, size := range [][2]int{{0, 0}, {5, 9}, {From - 1, From}, {From, 3*From + 5}, {0, 9 << 20}, {9<<20 + 1, 9<<20 + 1}} {
 		b := Make(size[0], size[1])
-		if len(b) != size[0] || cap(b) < size[1] || bytes.ContainsFunc(b, func(r rune) bool { return r != 0 }) {
+		if len(b) != size[0] || cap(b) < size[1] || bytes.Count(b, []byte{0}) != len(b) {
 			t.Errorf("Make(%d, %d) has %d of %d bytes, not all of them 0", size[0], size[1], len(b), cap(b))
 		}
 		clear(b[:cap(b)])
