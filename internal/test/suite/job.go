@@ -102,6 +102,20 @@ func (j job) repeat(tests []string) job {
 	return j
 }
 
+// slotsPerCPU is the capacity of a queue for each CPU.
+const slotsPerCPU = 3
+
+// slots returns how much of its queue the job occupies.
+func (j job) slots() int {
+	switch {
+	case j.kind == compute && j.extended: // leaves room for the clusters of the extended pass
+		return 2 * slotsPerCPU
+	case j.kind == compute || j.kind == cluster:
+		return slotsPerCPU
+	}
+	return slotsPerCPU - 1
+}
+
 func (j job) name() string {
 	if j.script != nil {
 		return strings.Join(j.script, " ")

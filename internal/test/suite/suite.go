@@ -55,8 +55,8 @@ func (s *suite) run(all bool, patterns []string) error {
 	}
 	s.pass("make test", core)
 
-	// The jobs that took longest tend to have the longest skipped tests.
-	for _, r := range slowestFirst(s.results) {
+	mostSkipped := func(a, b result) int { return len(b.skipped) - len(a.skipped) }
+	for _, r := range slices.SortedStableFunc(slices.Values(s.results), mostSkipped) {
 		if len(r.skipped) > 0 {
 			extended = append(extended, r.repeat(r.skipped))
 		}
@@ -92,22 +92,27 @@ func (s *suite) pass(name string, jobs []job) {
 		return slices.DeleteFunc(slices.Clone(jobs), func(j job) bool { return !slices.Contains(kinds, j.kind) })
 	}
 	var wg sync.WaitGroup
-	wg.Go(func() { s.queue(of(compute), s.cpus) })
-	s.queue(of(concurrent, servers, cluster), s.cpus+1)
+	wg.Go(func() { s.queue(of(compute), s.cpus*slotsPerCPU) })
+	s.queue(of(concurrent, servers, cluster), s.cpus*slotsPerCPU)
 	wg.Wait()
 	s.queue(of(alone), 1)
 	fmt.Fprintf(s.out, "== %s took %.0fs\n", name, time.Since(start).Seconds())
 }
 
-// queue starts the jobs in order, at most width at once, and returns when all have ended.
-func (s *suite) queue(jobs []job, width int) {
+// queue starts the jobs in order, each as soon as its slots are free, and returns when all have ended.
+func (s *suite) queue(jobs []job, capacity int) {
 	var wg sync.WaitGroup
-	slots := make(chan struct{}, width)
+	slots := make(chan struct{}, capacity)
 	for _, j := range jobs {
-		slots <- struct{}{}
+		need := min(j.slots(), capacity)
+		for range need {
+			slots <- struct{}{}
+		}
 		wg.Go(func() {
 			r := s.execute(j)
-			<-slots
+			for range need {
+				<-slots
+			}
 			s.mu.Lock()
 			defer s.mu.Unlock()
 			s.results = append(s.results, r)
