@@ -158,6 +158,7 @@ func ourRules(c *commandtest.Client, user string) []string {
 // from 7.2, which keeps the rules: there our description, given to the other server,
 // has to make a user that it describes like the first.
 func TestACLEqualsRedis(t *testing.T) {
+	t.Parallel()
 	redis := testenv.StartRedis(t, "--enable-debug-command", "local")
 	n := startNode(t, nil)
 	admin := &bothServers{t, commandtest.Dial(t, n.Addr()), commandtest.Dial(t, redis.Addr)}
@@ -270,6 +271,7 @@ func commandsOfBoth(t *testing.T, theirs *commandtest.Client) []*command.Command
 // TestACLConversationsEqualRedis are whole conversations; "u>" in front sends a request on a
 // connection that is to be somebody else's.
 func TestACLConversationsEqualRedis(t *testing.T) {
+	t.Parallel()
 	redis := testenv.StartRedis(t, "--enable-debug-command", "local")
 	n := startNode(t, nil)
 	for name, script := range map[string]string{
@@ -475,6 +477,7 @@ func compareLogs(t *testing.T, admin *bothServers) {
 
 // TestCategoriesEqualRedis compares ACL CAT, as far as both have the commands.
 func TestCategoriesEqualRedis(t *testing.T) {
+	t.Parallel()
 	redis := testenv.StartRedis(t)
 	n := startNode(t, nil)
 	admin := &bothServers{t, commandtest.Dial(t, n.Addr()), commandtest.Dial(t, redis.Addr)}

@@ -14,6 +14,7 @@ import (
 // TestACLFilesOfLaterServers reads the files that they save of users who name each of their commands
 // and categories.
 func TestACLFilesOfLaterServers(t *testing.T) {
+	t.Parallel()
 	for _, build := range []testenv.RedisBuild{testenv.Redis8, testenv.Valkey9} {
 		path := filepath.Join(t.TempDir(), "users.acl")
 		if err := os.WriteFile(path, nil, 0o600); err != nil {
@@ -48,6 +49,7 @@ func TestACLFilesOfLaterServers(t *testing.T) {
 }
 
 func TestRulesAboutWhatIsAbsent(t *testing.T) {
+	t.Parallel()
 	c := talk(t, startNode(t, nil))
 	c.Expect([2]string{"ACL SETUSER u on ~k* +@json +JSON.GET +client|capa +vadd +msetex", "+OK"})
 	for request, want := range map[string]string{
@@ -68,6 +70,7 @@ func TestRulesAboutWhatIsAbsent(t *testing.T) {
 
 // An application's file names commands of all kinds, also those that are refused here.
 func TestACLFileOfAnApplication(t *testing.T) {
+	t.Parallel()
 	path := filepath.Join(t.TempDir(), "users.acl")
 	if err := os.WriteFile(path, []byte(`user default off
 user shop on >a ~shop:* &* +@all -shutdown -bgsave -replicaof

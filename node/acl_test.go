@@ -24,6 +24,7 @@ const (
 
 // TestACLLogOfRedis72: entries have ids and times, which 7.0 has not, and INFO counts.
 func TestACLLogOfRedis72(t *testing.T) {
+	t.Parallel()
 	n := startNode(t, nil)
 	c := talk(t, n)
 	began := time.Now().UnixMilli()
@@ -60,6 +61,7 @@ func TestACLLogOfRedis72(t *testing.T) {
 
 // TestACLFile: users are loaded at start and by ACL LOAD, and kept by ACL SAVE.
 func TestACLFile(t *testing.T) {
+	t.Parallel()
 	file := filepath.Join(t.TempDir(), "users.acl")
 	write := func(text string) {
 		t.Helper()
@@ -131,6 +133,7 @@ func TestACLFile(t *testing.T) {
 }
 
 func TestOpenACLFileIsWarnedOf(t *testing.T) {
+	t.Parallel()
 	for text, want := range map[string]bool{"": true, "user u on >p\n": true, "user default off\n": false, "user default on >p\n": false} {
 		file := filepath.Join(t.TempDir(), "users.acl")
 		if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
@@ -165,6 +168,7 @@ func readFile(t *testing.T, name string) string {
 // TestProtectedMode compares with redis-server who is let in, by the machine's own
 // address.
 func TestProtectedMode(t *testing.T) {
+	t.Parallel()
 	host := ownAddress(t)
 	redis := testenv.StartRedis(t, "--bind", "0.0.0.0", "--protected-mode", "yes")
 	_, port, err := net.SplitHostPort(redis.Addr)
@@ -229,6 +233,7 @@ func ownAddress(t *testing.T) string {
 
 // TestPasswordsAreNotShown in what a node tells of commands.
 func TestPasswordsAreNotShown(t *testing.T) {
+	t.Parallel()
 	n := startNode(t, func(c *Config) { c.RequirePass = "p4ss-one" })
 	c := dial(t, n)
 	c.Expect([2]string{"AUTH p4ss-one", "+OK"}, [2]string{"CONFIG SET slowlog-log-slower-than 0", "+OK"},

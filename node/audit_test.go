@@ -14,6 +14,7 @@ import (
 // Failed logins and administrative commands are recorded without passwords, and with the address of the
 // client rather than of the node that has passed it on.
 func TestAuditOfANode(t *testing.T) {
+	t.Parallel()
 	var lines bytes.Buffer
 	log := audit.New(audit.Options{}, audit.Stream("test", &lines))
 	defer log.Close()

@@ -14,6 +14,7 @@ import (
 // A planned hand-over answers those who wait and ends their connections; it does not
 // wait for them. What was served before it gets its answer.
 func TestHandoverUnblocks(t *testing.T) {
+	t.Parallel()
 	store := testStore(t)
 	first := startNode(t, func(c *Config) { c.Store = store })
 	cfg := first.cfg

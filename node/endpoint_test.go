@@ -46,6 +46,7 @@ func holding(t *testing.T, cluster string, c *endpoint.TLS) (h *endpoint.Holder,
 // Whoever holds an endpoint outlives the nodes: all of them are replaced, one after the other, and
 // clients without retries see no error, nor is anything lost.
 func TestNodesAreReplacedBehindAnEndpoint(t *testing.T) {
+	t.Parallel()
 	cfg := Config{
 		Cluster: fmt.Sprintf("c%d", clusters.Add(1)), NodeID: "n1", AZ: "a", Listen: "127.0.0.1:0",
 		Etcd: etcd, Store: testStore(t), LeaseTTL: longLease, MaxClients: 1000,
@@ -110,6 +111,7 @@ func TestNodesAreReplacedBehindAnEndpoint(t *testing.T) {
 
 // Who holds an endpoint tells clients in Sentinel mode where the primary is, after a hand-over, too.
 func TestEndpointIsASentinel(t *testing.T) {
+	t.Parallel()
 	first, second := relayed(t, nil)
 	_, primary, _ := holding(t, first.cfg.Cluster, nil)
 	host, port := splitAddress(primary)

@@ -12,6 +12,7 @@ import (
 )
 
 func TestRowsEqualRedis(t *testing.T) {
+	t.Parallel()
 	redis := testenv.StartRedis(t)
 	commandtest.CompareRows(t, redis.Addr, configRows())
 	for _, row := range admin.Rows() {
@@ -38,6 +39,7 @@ func debugProtocolScript(proto int) string {
 // real redis-server and compares every reply byte by byte. A line is a request;
 // "2>" in front sends it on a second connection.
 func TestConversationsEqualRedis(t *testing.T) {
+	t.Parallel()
 	redis := testenv.StartRedis(t, "--enable-debug-command", "local")
 	n := startNode(t, nil)
 	for name, script := range map[string]string{

@@ -17,6 +17,7 @@ import (
 // TestEvictionEqualsRedis: which keys may go, what clients are told when none may, and what CONFIG says
 // of the policy, as a real redis-server has it.
 func TestEvictionEqualsRedis(t *testing.T) {
+	t.Parallel()
 	redis, n := testenv.StartRedis(t), startNode(t, nil)
 	after := func(addr, policy string) (all []string) {
 		c, listener := commandtest.Talk(t, addr), commandtest.Talk(t, addr)
@@ -81,6 +82,8 @@ func TestEvictionEqualsRedis(t *testing.T) {
 // TestEvictionOutlivesAFailover: a replica has the data of the primary, whatever was evicted, and goes
 // on with it when it is one.
 func TestEvictionOutlivesAFailover(t *testing.T) {
+	testenv.Extended(t)
+	t.Parallel()
 	n1 := startNode(t, func(c *Config) { c.MaxMemory, c.MaxMemoryPolicy = "300kb", "allkeys-lru" })
 	cfg := n1.cfg
 	cfg.NodeID = "n2"

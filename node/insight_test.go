@@ -20,6 +20,7 @@ import (
 
 // The channel lets relays in too, and every host may register one for any cluster.
 func TestOnlyObserversAreAnswered(t *testing.T) {
+	t.Parallel()
 	n := startNode(t, nil)
 	id, err := channel.NewIdentity()
 	if err != nil {
@@ -63,6 +64,7 @@ func TestOnlyObserversAreAnswered(t *testing.T) {
 
 // Figures alone make a node do nothing about keys, and the slow log comes without passwords.
 func TestKeysAreLookedAtOnlyWhenAskedFor(t *testing.T) {
+	t.Parallel()
 	n := startNode(t, nil)
 	c, o := commandtest.Dial(t, n.Addr()), observer.New(n.shard)
 	defer o.Close()

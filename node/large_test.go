@@ -178,6 +178,7 @@ func sameData(t *testing.T, n, replica *Node) {
 // One large element of each type is written, dumped, restored and read. With -v and
 // REDOUBT_TEST_LARGE_MB=500 it tells how long that holds up others.
 func TestLargeElements(t *testing.T) {
+	testenv.Extended(t)
 	mb, err := strconv.Atoi(os.Getenv("REDOUBT_TEST_LARGE_MB"))
 	if err != nil {
 		mb = 2

@@ -30,6 +30,8 @@ var (
 	etcd   *clientv3.Client
 )
 
+// The tests share one etcd, each with a cluster of its own, and most run in parallel. A test runs
+// alone if it depends on a short lease or timeout, or measures the process's memory or etcd's size.
 func TestMain(m *testing.M) {
 	dir, err := os.MkdirTemp("", "redoubt-node-test-")
 	if err != nil {

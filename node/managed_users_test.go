@@ -17,6 +17,7 @@ import (
 )
 
 func TestManagedUsersUpdate(t *testing.T) {
+	t.Parallel()
 	m := managedUsers{grammar: acl.Grammar{Table: Table()}}
 	hash := "#" + strings.Repeat("0", 64)
 	step := func(want string, wantProblems int, all ...etcdfence.User) {
@@ -59,6 +60,7 @@ func TestManagedUsersUpdate(t *testing.T) {
 }
 
 func TestCheckUserRules(t *testing.T) {
+	t.Parallel()
 	for rules, want := range map[string]string{
 		"on ~* +@all -eval -config|set -snapshot (~a +get)": "<nil>",
 		"on +@all -evl\x1b": `rule "-evl\x1b": ` + string(acl.ErrUnknownCommand),
@@ -181,6 +183,7 @@ func TestManagedUsers(t *testing.T) {
 // TestManagedUsersUnknown: before the users have been read nobody is told that a password is
 // wrong, or needed.
 func TestManagedUsersUnknown(t *testing.T) {
+	t.Parallel()
 	cfg := Config{
 		Cluster: fmt.Sprintf("c%d", clusters.Add(1)), NodeID: "n1", Listen: "127.0.0.1:0", Etcd: etcd, Store: testStore(t), ManagedUsers: true,
 	}
@@ -196,6 +199,7 @@ func TestManagedUsersUnknown(t *testing.T) {
 }
 
 func TestUsersConfig(t *testing.T) {
+	t.Parallel()
 	for _, change := range []func(*Config){
 		func(c *Config) { c.ManagedUsers, c.RequirePass = true, "x" },
 		func(c *Config) { c.ManagedUsers, c.ACLFile = true, "x" },

@@ -15,6 +15,7 @@ import (
 // TestMonitorEqualsRedis compares every line that a connection is sent that monitors
 // another one, but for times and ports.
 func TestMonitorEqualsRedis(t *testing.T) {
+	t.Parallel()
 	redis, n := testenv.StartRedis(t, "--enable-debug-command", "local"), startNode(t, nil)
 	personal := regexp.MustCompile(`\+[0-9]+\.[0-9]{6} \[(\d+) 127\.0\.0\.1:[0-9]+\]`)
 	var told [2][]string

@@ -210,6 +210,7 @@ const notified = `
 // TestNotificationsEqualRedis compares the events of many commands, in order, with those of a
 // real redis-server.
 func TestNotificationsEqualRedis(t *testing.T) {
+	t.Parallel()
 	redis, n := testenv.StartRedis(t), startNode(t, nil)
 	told := func(addr, classes string) []string {
 		listener, c, other := commandtest.Talk(t, addr), commandtest.Dial(t, addr), commandtest.Dial(t, addr)

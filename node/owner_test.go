@@ -27,6 +27,7 @@ func (o overwriting) RoundTrip(r *http.Request) (*http.Response, error) {
 // No shard begins on a service that writes over objects. One that is there goes on, and the log says what
 // is the matter.
 func TestServiceThatWritesOver(t *testing.T) {
+	t.Parallel()
 	server, err := objectserver.Start(t.Context(), objectserver.Config{
 		Dir: t.TempDir(), Addr: "127.0.0.1:0", Bucket: "test", AccessKey: "key", SecretKey: "secret",
 	})

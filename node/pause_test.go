@@ -15,6 +15,7 @@ import (
 // A planned hand-over during a pause: what is paused is told where it stands, and the
 // shard goes on elsewhere.
 func TestHandoverDuringPause(t *testing.T) {
+	t.Parallel()
 	for _, mode := range []string{"WRITE", "ALL"} {
 		t.Run(mode, func(t *testing.T) {
 			n1 := startNode(t, nil)

@@ -93,6 +93,7 @@ func heldNode(t *testing.T, change func(*Config)) (*Node, *heldKV) {
 // Invariant 10: when the term ends before the commit, what was executed is not
 // served by anybody: those who wait are cut and the value is the old one.
 func TestUncommittedWritesAreDroppedWithTheTerm(t *testing.T) {
+	t.Parallel()
 	n, kv := heldNode(t, nil)
 	writer, reader := talk(t, n), talk(t, n)
 	writer.Ask("SET k old")
@@ -130,6 +131,7 @@ func TestUncommittedWritesAreDroppedWithTheTerm(t *testing.T) {
 // Invariants 4 and 5: after a planned hand-over the other node has everything,
 // its epoch's opening entry is in the log, and both hold the same data.
 func TestHandover(t *testing.T) {
+	t.Parallel()
 	store := testStore(t)
 	first := startNode(t, func(c *Config) { c.Store = store })
 	cfg := first.cfg
@@ -195,6 +197,7 @@ func TestHandover(t *testing.T) {
 // The data comes back from object storage and etcd alone, and the expiry of keys
 // is in the log.
 func TestRestartAndExpiry(t *testing.T) {
+	t.Parallel()
 	store := testStore(t)
 	sealEarly := func(c *Config) { c.Store, c.SegmentSize, c.SegmentAge = store, 4096, 50*time.Millisecond }
 	first := startNode(t, sealEarly)
@@ -231,6 +234,7 @@ func TestRestartAndExpiry(t *testing.T) {
 
 // A shard that etcd has forgotten is not begun anew over its own data.
 func TestForgottenShardIsRefused(t *testing.T) {
+	t.Parallel()
 	store := testStore(t)
 	n := startNode(t, func(c *Config) { c.Store, c.SegmentSize, c.SegmentAge = store, 4096, 50*time.Millisecond })
 	c := talk(t, n)
@@ -256,6 +260,7 @@ func TestForgottenShardIsRefused(t *testing.T) {
 }
 
 func TestRequirePass(t *testing.T) {
+	t.Parallel()
 	n := startNode(t, func(c *Config) { c.RequirePass = "secret" })
 	c := dial(t, n)
 	for _, step := range [][2]string{

@@ -16,6 +16,7 @@ import (
 // Who listens at a replica hears what is published at the primary, and finds there what was written before. So it
 // is after a hand-over.
 func TestListenersAtReplicas(t *testing.T) {
+	t.Parallel()
 	first, second := relayed(t, nil)
 	primary, replica := first, second
 	for round := range 2 {
@@ -77,6 +78,7 @@ func TestListenersAtReplicas(t *testing.T) {
 
 // Who has come to the primary listens on with the next one.
 func TestListenersSurviveAHandover(t *testing.T) {
+	t.Parallel()
 	first, second := relayed(t, nil)
 	here, there := commandtest.Talk(t, primaryPort(first)), commandtest.Talk(t, primaryPort(second))
 	for _, c := range []*commandtest.Talker{here, there} {

@@ -8,6 +8,7 @@ import (
 // TestRepliesOfRedis72 are those that the redis-server of the other tests, 7.0, does not
 // know.
 func TestRepliesOfRedis72(t *testing.T) {
+	t.Parallel()
 	n := startNode(t, nil)
 	c := talk(t, n)
 	for request, want := range map[string]string{
@@ -25,6 +26,7 @@ func TestRepliesOfRedis72(t *testing.T) {
 
 // RESET leaves what the client library has said of itself.
 func TestResetKeepsTheLibrary(t *testing.T) {
+	t.Parallel()
 	c := talk(t, startNode(t, nil))
 	c.Expect([2]string{"CLIENT SETINFO LIB-NAME jedis", "+OK"}, [2]string{"CLIENT SETINFO LIB-VER 5", "+OK"},
 		[2]string{"CLIENT SETNAME n", "+OK"}, [2]string{"RESET", "+RESET"})
@@ -35,6 +37,7 @@ func TestResetKeepsTheLibrary(t *testing.T) {
 
 // TestDoublesOfRedis72 goes through the replies that have doubles.
 func TestDoublesOfRedis72(t *testing.T) {
+	t.Parallel()
 	c := talk(t, startNode(t, nil))
 	for _, step := range [][2]string{
 		{"ZADD z 1 a 1e-7 b 1e17 c", ":3"},
@@ -65,6 +68,7 @@ func TestDoublesOfRedis72(t *testing.T) {
 
 // A key that expires in a transaction has nothing for those who wait for it: it serves them after.
 func TestExpiredInTheTransaction(t *testing.T) {
+	t.Parallel()
 	n := startNode(t, nil)
 	for _, tt := range [][2]string{
 		{"BLPOP k 0", "RPUSH k a"}, {"BLMPOP 0 1 k LEFT", "RPUSH k a"}, {"BLMOVE k l LEFT LEFT 0", "RPUSH k a"},
@@ -86,6 +90,7 @@ func TestExpiredInTheTransaction(t *testing.T) {
 
 // What a node leaves to others says so.
 func TestElsewhere(t *testing.T) {
+	t.Parallel()
 	c := talk(t, startNode(t, nil))
 	for _, request := range []string{"SAVE", "BGSAVE", "BGSAVE SCHEDULE", "BGREWRITEAOF", "REPLICAOF NO ONE", "SLAVEOF a 1", "FAILOVER", "SHUTDOWN NOSAVE",
 		"MIGRATE a 1 k 0 5", "SYNC", "PSYNC ? -1", "REPLCONF capa eof"} {

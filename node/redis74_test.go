@@ -105,6 +105,7 @@ var otherRows = map[string]string{
 // TestAllOfTheVersionIsThere: every command of the Redis that a node says it is has the same row here, and each
 // of its options is taken, or refused in the same words. What is refused as a whole has its reason in refusal.
 func TestAllOfTheVersionIsThere(t *testing.T) {
+	t.Parallel()
 	theirs, ours := testenv.Redis74.Start(t).Addr, startNode(t, nil).Addr()
 	// Examples change connections and end them, so each has its own.
 	ask := func(addr, setup string, request ...string) commandtest.Value {
@@ -147,6 +148,7 @@ func TestAllOfTheVersionIsThere(t *testing.T) {
 }
 
 func TestRepliesEqualRedis74(t *testing.T) {
+	t.Parallel()
 	both := &bothServers{t, commandtest.Dial(t, startNode(t, nil).Addr()), commandtest.Dial(t, testenv.Redis74.Start(t).Addr)}
 	for _, age := range []string{"0", "-1", "x", "100000", "9223372036854775807"} {
 		both.same("CLIENT", "KILL", "MAXAGE", age, "SKIPME", "no")
@@ -167,6 +169,7 @@ func TestRepliesEqualRedis74(t *testing.T) {
 }
 
 func TestClientsOfRedis74(t *testing.T) {
+	t.Parallel()
 	n := startNode(t, nil)
 	c, other := talk(t, n), talk(t, n)
 	counts := func(want string) {
@@ -193,6 +196,7 @@ func TestClientsOfRedis74(t *testing.T) {
 }
 
 func TestLastEntryIsWaitedFor(t *testing.T) {
+	t.Parallel()
 	n := startNode(t, nil)
 	waits, c := talk(t, n), talk(t, n)
 	c.Get("XADD s MAXLEN 0 1 a gone")

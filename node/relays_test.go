@@ -48,6 +48,7 @@ func readerPort(n *Node) string  { return n.relays[1].Addr() }
 // The primary port of any node reaches the primary, which sees who the client really is; the
 // readers' port reaches a replica. After a hand-over both are what they were.
 func TestPrimaryPort(t *testing.T) {
+	t.Parallel()
 	first, second := relayed(t, nil)
 	for range 2 {
 		here, there := commandtest.Talk(t, primaryPort(first)), commandtest.Talk(t, primaryPort(second))
@@ -91,6 +92,7 @@ func TestPrimaryPort(t *testing.T) {
 
 // What is passed on is as large as it is, both ways, and the end of one side is that of the other.
 func TestPassedOnInFull(t *testing.T) {
+	t.Parallel()
 	_, second := relayed(t, nil)
 	c := commandtest.Dial(t, primaryPort(second))
 	value := strings.Repeat("0123456789abcdef", 1<<18)
@@ -107,6 +109,7 @@ func TestPassedOnInFull(t *testing.T) {
 
 // Nobody who is no node gets to be taken for one, and what no node says is refused.
 func TestStrangersAreNoNodes(t *testing.T) {
+	t.Parallel()
 	first, second := relayed(t, nil)
 	if _, err := second.identity.Dial(t.Context(), first.Addr(), second.identity.Key()); err == nil {
 		t.Error("a node with another key than etcd has is talked to")
@@ -116,6 +119,7 @@ func TestStrangersAreNoNodes(t *testing.T) {
 // An application with a pool of connections and default settings sees no error in planned
 // hand-overs, and nothing is executed twice or not at all.
 func TestPlannedHandoversAreNotSeen(t *testing.T) {
+	t.Parallel()
 	first, second := relayed(t, nil)
 	const clients = 8
 	var done atomic.Bool
@@ -182,6 +186,7 @@ func TestPlannedHandoversAreNotSeen(t *testing.T) {
 
 // TLS holds at the primary port, beside plain clients or alone, and through a hand-over.
 func TestPrimaryPortOverTLS(t *testing.T) {
+	t.Parallel()
 	c := newCerts(t)
 	for _, alone := range []bool{false, true} {
 		first, second := relayed(t, func(cfg *Config) {
@@ -220,6 +225,7 @@ func TestPrimaryPortOverTLS(t *testing.T) {
 // A node that is asked for a term that is over, or by a client that protected mode keeps out,
 // says so.
 func TestPassedClientsAreJudged(t *testing.T) {
+	t.Parallel()
 	first, second := relayed(t, nil)
 	epoch := first.leading.Load().term.Epoch()
 	for want, p := range map[string]channel.Passed{

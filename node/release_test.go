@@ -56,6 +56,7 @@ func infoMemoryOf(t *testing.T, ask func(...string) string) map[string]int64 {
 // TestMemoryOfDataIsTold: what data takes is in used_memory wherever it is, and after
 // FLUSHALL and DEBUG RELOAD nothing of the old data stays.
 func TestMemoryOfDataIsTold(t *testing.T) {
+	testenv.Extended(t)
 	const keys, size = 20_000, 1000
 	n := startNode(t, nil)
 	client := commandtest.Dial(t, n.Addr())

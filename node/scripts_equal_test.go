@@ -9,6 +9,7 @@ import (
 )
 
 func TestScriptShowEqualsValkey(t *testing.T) {
+	t.Parallel()
 	const sha = "e0e1f9fabfc9d4800c877a703b823ac0578ff8db"
 	commandtest.Play(t, startNode(t, nil).Addr(), testenv.Valkey9.Start(t).Addr, map[string]string{"show": `
 		1> script show ` + sha + `

@@ -6,6 +6,7 @@ import (
 )
 
 func TestNoFormOfPasswordIsShown(t *testing.T) {
+	t.Parallel()
 	n := startNode(t, nil)
 	c, monitor := talk(t, n), talk(t, n)
 	c.Expect([2]string{"CONFIG SET slowlog-log-slower-than 0", "+OK"})

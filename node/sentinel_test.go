@@ -19,6 +19,7 @@ import (
 // TestSentinelFindsThePrimary: any node of a cluster knows who leads and who else can be asked,
 // before and after a hand-over; while nobody leads it names nobody.
 func TestSentinelFindsThePrimary(t *testing.T) {
+	t.Parallel()
 	n1 := startNode(t, func(c *Config) { c.LeaseTTL, c.SentinelListen = 10*time.Second, "127.0.0.1:0" })
 	cfg := n1.cfg
 	cfg.NodeID = "n2"
@@ -56,6 +57,7 @@ func TestSentinelFindsThePrimary(t *testing.T) {
 // TestWhoASentinelHasSentGoesOn: a client that was told where the primary is, and never asks again, goes on
 // after a hand-over on the same connection. One that reads from a replica stays there.
 func TestWhoASentinelHasSentGoesOn(t *testing.T) {
+	t.Parallel()
 	first, second := relayed(t, func(c *Config) { c.SentinelListen = "127.0.0.1:0" })
 	writer, reader := commandtest.Talk(t, first.Addr()), commandtest.Talk(t, first.Addr())
 	reader.Expect([2]string{"READONLY", "+OK"})
@@ -81,6 +83,7 @@ func TestWhoASentinelHasSentGoesOn(t *testing.T) {
 
 // In Sentinel mode, a former primary forwards the commands that read the script cache.
 func TestSentinelModeForwardsScriptCacheReads(t *testing.T) {
+	t.Parallel()
 	first, second := relayed(t, func(c *Config) { c.SentinelListen = "127.0.0.1:0" })
 	exists, show := commandtest.Talk(t, first.Addr()), commandtest.Talk(t, first.Addr())
 	sha := exists.Get(`SCRIPT LOAD "return 1"`)
@@ -99,6 +102,7 @@ func TestSentinelModeForwardsScriptCacheReads(t *testing.T) {
 // TestPresentLeader: who was heard of last is not named when it is known to be gone, or when the
 // node has not heard of it for as long as its lease lasts.
 func TestPresentLeader(t *testing.T) {
+	t.Parallel()
 	n1 := startNode(t, func(c *Config) { c.LeaseTTL = longLease })
 	l := n1.presentLeader()
 	if l == nil || l.NodeID != "n1" {
@@ -136,6 +140,7 @@ func TestPresentLeader(t *testing.T) {
 // TestRoleIsRedissInAllOfInfo: clients make one map of INFO, and some leave a node whose role is
 // neither master nor slave.
 func TestRoleIsRedissInAllOfInfo(t *testing.T) {
+	t.Parallel()
 	db := plainRedis(t, startNode(t, nil).Addr())
 	for section, want := range map[string]string{"default": "master", "redoubt": "primary"} {
 		text, err := db.Info(t.Context(), section).Result()

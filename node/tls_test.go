@@ -119,6 +119,7 @@ func say(t *testing.T, nc net.Conn, request string) string {
 // TestTLSBesidePlain: one node, two ports, the same data, and each client is told
 // of the port it came by.
 func TestTLSBesidePlain(t *testing.T) {
+	t.Parallel()
 	c := newCerts(t)
 	n := startNode(t, func(cfg *Config) { cfg.TLS = c.config("no") })
 	ctx := t.Context()
@@ -190,6 +191,7 @@ func TestTLSBesidePlain(t *testing.T) {
 // TestTLSAlone: without a plain port nothing is served without TLS, and what others
 // are told says so.
 func TestTLSAlone(t *testing.T) {
+	t.Parallel()
 	c := newCerts(t)
 	var cfg Config
 	n := startNode(t, func(c2 *Config) { c2.Listen, c2.TLS = "", c.config("no"); cfg = *c2 })
@@ -238,6 +240,7 @@ func TestTLSAlone(t *testing.T) {
 }
 
 func TestAnnounced(t *testing.T) {
+	t.Parallel()
 	for _, c := range []struct {
 		announce, announceTLS, plain, tls string
 		want                              addresses
@@ -360,6 +363,7 @@ func clientHello(t *testing.T) []byte {
 // TestTLSHandshakeBytes: what a client sends for a handshake that it does not end
 // is bounded, and counts as memory of clients.
 func TestTLSHandshakeBytes(t *testing.T) {
+	t.Parallel()
 	c := newCerts(t)
 	n := startNode(t, func(cfg *Config) {
 		cfg.TLS = c.config("no")
@@ -407,6 +411,7 @@ func TestTLSHandshakeBytes(t *testing.T) {
 // TestTLSGoodbye: the end of a conversation is said, so that a client can tell it
 // from an attacker's cut.
 func TestTLSGoodbye(t *testing.T) {
+	t.Parallel()
 	c := newCerts(t)
 	n := startNode(t, func(cfg *Config) { cfg.TLS = c.config("no") })
 	for _, request := range []string{"QUIT\r\n", "*1\r\n!\r\n"} {
@@ -482,6 +487,7 @@ func TestTLSKillFull(t *testing.T) {
 // TestTLSReload: certificates are replaced under a running node, by files that
 // change and by CONFIG SET; connections that exist go on.
 func TestTLSReload(t *testing.T) {
+	t.Parallel()
 	c := newCerts(t)
 	n := startNode(t, func(cfg *Config) { cfg.TLS = c.config("no") })
 	ctx := t.Context()
@@ -548,6 +554,7 @@ func TestTLSReload(t *testing.T) {
 
 // TestTLSSettingsEqualRedis: CONFIG says of TLS what redis-server says, with TLS.
 func TestTLSSettingsEqualRedis(t *testing.T) {
+	t.Parallel()
 	c := newCerts(t)
 	cfg := c.config("optional")
 	port := testenv.FreePort(t)
@@ -583,6 +590,7 @@ func TestTLSSettingsEqualRedis(t *testing.T) {
 // TestTLSRedisCLI: Debian's redis-cli and redis-benchmark, and every way to show a
 // certificate or not.
 func TestTLSRedisCLI(t *testing.T) {
+	testenv.Extended(t)
 	cli, bench := testenv.Tool(t, "redis-cli"), testenv.Tool(t, "redis-benchmark")
 	c := newCerts(t)
 	cert, key := c.issue("client")

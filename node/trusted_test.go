@@ -16,6 +16,7 @@ import (
 )
 
 func TestOnlyObserversImportWithoutLogin(t *testing.T) {
+	t.Parallel()
 	n := startNode(t, nil)
 	commandtest.Dial(t, n.Addr()).Do("ACL", "SETUSER", "default", "off", "-@all")
 

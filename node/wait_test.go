@@ -3,6 +3,7 @@ package node
 import "testing"
 
 func TestWaitAOF(t *testing.T) {
+	t.Parallel()
 	n, kv := heldNode(t, nil)
 	c := talk(t, n)
 	for request, want := range map[string]string{

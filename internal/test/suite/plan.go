@@ -23,8 +23,9 @@ var plan = []rule{
 	{pkg: "deploy/helm", kind: cluster, extended: true},
 
 	// The slowest of the default.
-	{pkg: "node", tests: "TestLargeValues", kind: servers, extended: true}, // TestLargeElements runs the same code with the race detector
-	{pkg: "node"},
+	{pkg: "node", tests: "TestLargeValues", kind: servers, extended: true},        // TestLargeElements runs the same code with the race detector
+	{pkg: "node", tests: "TestUsageEqualRedis|TestACLEqualsRedis", kind: servers}, // one client, many requests
+	{pkg: "node", parallel: 2},
 	{pkg: "internal/cli"},
 	{pkg: "node/internal/server"},
 	{pkg: "etcdfence"},

@@ -76,6 +76,7 @@ func TestBatchIsFast(t *testing.T) {
 // Beside connections with pipelines of slow commands, a client that asks for
 // little waits for a few of those commands and not for one of each connection.
 func TestSmallRequestsBesideSlowPipelines(t *testing.T) {
+	testenv.Extended(t)
 	const crowd, tries = 24, 9
 	n := serve(t)
 	small := talk(t, n)

@@ -19,6 +19,7 @@ import (
 
 // A client may say all it has to say before it reads the first answer, as redis-py's pipelines do.
 func TestWholePipelineBeforeTheFirstReply(t *testing.T) {
+	testenv.Extended(t)
 	const commands = 1_000_000
 	s := serve(t)
 	talk(t, s).Ask("SET k value")
@@ -98,6 +99,7 @@ func (s *served) cuts(who string) {
 
 // Who has yet to say a password leaves next to nothing unread.
 func TestStrangersAreCut(t *testing.T) {
+	testenv.Extended(t)
 	s := serve(t)
 	talk(t, s).Ask("ACL SETUSER default resetpass >secret")
 	c := commandtest.Whisper(t, s.addr)
