@@ -22,6 +22,12 @@ var plan = []rule{
 	{pkg: "internal/test/faults/cluster", kind: cluster, extended: true},
 	{pkg: "deploy/helm", kind: cluster, extended: true},
 
+	// Slow tests of the migration tool and of the fault campaign's own parts.
+	{pkg: "internal/app/importer", extended: true},
+	{pkg: "internal/test/faults/workload", tests: "TestModels.*", kind: compute},
+	{pkg: "internal/test/faults/workload", extended: true},
+	{pkg: "internal/test/faults/audit", tests: "TestAuditorOfRealNodes", extended: true},
+
 	// The slowest of the default.
 	{pkg: "node", tests: "TestLargeValues", kind: servers, extended: true},        // TestLargeElements runs the same code with the race detector
 	{pkg: "node", tests: "TestUsageEqualRedis|TestACLEqualsRedis", kind: servers}, // one client, many requests
