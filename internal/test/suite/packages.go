@@ -12,7 +12,7 @@ import (
 
 // listed is what go list says about a package.
 type listed struct {
-	ImportPath                         string
+	ImportPath, Name                   string
 	Module                             struct{ Path string }
 	TestGoFiles, XTestGoFiles          []string
 	Imports, TestImports, XTestImports []string
@@ -24,7 +24,7 @@ func (l listed) testFiles() []string { return slices.Concat(l.TestGoFiles, l.XTe
 
 // list returns the packages by their paths in the module.
 func (s *suite) list(env []string, args ...string) (map[string]listed, error) {
-	cmd := exec.Command("go", append([]string{"list", "-json=ImportPath,Module,TestGoFiles,XTestGoFiles,Imports,TestImports,XTestImports"}, args...)...)
+	cmd := exec.Command("go", append([]string{"list", "-json=ImportPath,Name,Module,TestGoFiles,XTestGoFiles,Imports,TestImports,XTestImports"}, args...)...)
 	cmd.Dir, cmd.Env, cmd.Stderr = s.dir, env, s.out
 	out, err := cmd.Output()
 	if err != nil {
@@ -59,6 +59,9 @@ func (s *suite) findPackages(patterns []string) ([]pkg, error) {
 	var pkgs []pkg
 	for _, path := range slices.Sorted(maps.Keys(plain)) {
 		l := plain[path]
+		if l.Name == "main" && strings.HasPrefix(path, "cmd/") {
+			s.programImports = append(s.programImports, l.Imports...)
+		}
 		tagged := slices.ContainsFunc(broken[path].testFiles(), func(file string) bool { return !slices.Contains(l.testFiles(), file) })
 		if tagged || len(l.testFiles())+len(race[path].testFiles()) > 0 {
 			pkgs = append(pkgs, pkg{path, tagged})
@@ -71,7 +74,7 @@ func (s *suite) findPackages(patterns []string) ([]pkg, error) {
 // compile builds what the jobs import, so that jobs that run at once do not each compile it and
 // no test that depends on a lease competes with the compiler. A job reports what does not compile.
 func (s *suite) compile(jobs []job) {
-	var race, plain []string
+	race, plain := slices.Clone(s.programImports), slices.Clone(s.programImports)
 	for _, j := range jobs {
 		if j.kind == concurrent {
 			race = append(race, s.imports[j.pkg]...)

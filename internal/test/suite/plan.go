@@ -21,6 +21,7 @@ var plan = []rule{
 	{pkg: "internal/test/browser", kind: cluster, extended: true},
 	{pkg: "internal/test/faults/cluster", kind: cluster, extended: true},
 	{pkg: "deploy/helm", kind: cluster, extended: true},
+	{pkg: "internal/test/pages", kind: cluster},
 
 	// Slow tests of the migration tool and of the fault campaign's own parts.
 	{pkg: "internal/app/importer", extended: true},

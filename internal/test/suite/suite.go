@@ -22,6 +22,7 @@ type suite struct {
 
 	raceEnv, plainEnv []string            // the two build configurations
 	imports           map[string][]string // of each package and its tests
+	programImports    []string            // of the programs in cmd/, which tests build
 
 	mu      sync.Mutex // guards out and results while jobs run
 	out     io.Writer
