@@ -16,7 +16,6 @@ import (
 // Who listens at a replica hears what is published at the primary, and finds there what was written before. So it
 // is after a hand-over.
 func TestListenersAtReplicas(t *testing.T) {
-	t.Parallel()
 	first, second := relayed(t, nil)
 	primary, replica := first, second
 	for round := range 2 {

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"regexp"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/redoubtdb/redoubt/internal/base/arena"
@@ -34,7 +33,6 @@ type rule struct {
 	tests    string // a regular expression for the names of top-level tests; empty matches all
 	kind     kind
 	extended bool
-	parallel int // tests at once per CPU, if not one
 }
 
 // A job is one run of go test on one package, or one static check.
@@ -136,8 +134,8 @@ func (j job) name() string {
 	return j.pkg + " (" + strings.Join(notes, ", ") + ")"
 }
 
-// command returns the job's command line on a machine with that many CPUs.
-func (j job) command(cpus int) []string {
+// command returns the job's command line.
+func (j job) command() []string {
 	var args []string
 	if j.kind == compute {
 		args = []string{"nice", "-n", "5"}
@@ -158,9 +156,6 @@ func (j job) command(cpus int) []string {
 	}
 	if j.broken {
 		args = append(args, "-tags=broken")
-	}
-	if j.parallel > 0 {
-		args = append(args, "-parallel="+strconv.Itoa(j.parallel*cpus))
 	}
 	if j.run != "" {
 		args = append(args, "-run="+j.run)

@@ -32,7 +32,7 @@ var plan = []rule{
 	// The slowest of the default.
 	{pkg: "node", tests: "TestLargeValues", kind: servers, extended: true},        // TestLargeElements runs the same code with the race detector
 	{pkg: "node", tests: "TestUsageEqualRedis|TestACLEqualsRedis", kind: servers}, // one client, many requests
-	{pkg: "node", parallel: 2},
+	{pkg: "node"},
 	{pkg: "internal/cli"},
 	{pkg: "node/internal/server"},
 	{pkg: "etcdfence"},

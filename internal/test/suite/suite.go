@@ -124,7 +124,7 @@ func (s *suite) queue(jobs []job, capacity int) {
 }
 
 func (s *suite) execute(j job) result {
-	args := j.command(s.cpus)
+	args := j.command()
 	cmd := exec.Command(args[0], args[1:]...)
 	cmd.Dir, cmd.Env = s.dir, s.plainEnv
 	if j.kind == concurrent {
