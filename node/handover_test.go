@@ -1,15 +1,66 @@
 package node
 
 import (
+	"bufio"
 	"context"
 	"errors"
+	"io"
+	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/redoubtdb/redoubt/etcdfence"
+	"github.com/redoubtdb/redoubt/internal/test/sim/world"
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
 	"github.com/redoubtdb/redoubt/node/internal/engine"
 )
+
+// simulated starts nodes on an in-memory etcd, S3 and network, under virtual time.
+type simulated struct {
+	t     *testing.T
+	world *world.World
+}
+
+func simulate(t *testing.T, test func(*testing.T, simulated)) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) { test(t, simulated{t, world.New(t, 1)}) })
+}
+
+// config is that of a new process.
+func (s simulated) config(id string) Config {
+	p := s.world.Process(id, "c")
+	return Config{Cluster: "c", NodeID: id, Listen: "127.0.0.1:0", Network: p.Network, Etcd: p.Etcd, Store: p.Store, LeaseTTL: longLease}
+}
+
+// start runs n1 and waits until it leads.
+func (s simulated) start(change func(*Config)) *Node {
+	s.t.Helper()
+	cfg := s.config("n1")
+	if change != nil {
+		change(&cfg)
+	}
+	n := runNode(s.t, cfg)
+	waitRole(s.t, n, RolePrimary)
+	return n
+}
+
+// ask returns the first line of the reply to a request; "" if the node closes the connection instead.
+func (s simulated) ask(n *Node, request string) string {
+	s.t.Helper()
+	c, err := n.cfg.Network.DialContext(s.t.Context(), "tcp", n.Addr())
+	if err != nil {
+		s.t.Fatal(err)
+	}
+	defer c.Close()
+	c.SetDeadline(time.Now().Add(time.Minute))
+	io.WriteString(c, request+"\r\n")
+	line, err := bufio.NewReader(c).ReadString('\n')
+	if err != nil && err != io.EOF {
+		s.t.Fatalf("%s: %v", request, err)
+	}
+	return strings.TrimSpace(line)
+}
 
 // heldReply is told whether it may leave.
 type heldReply chan bool
@@ -21,6 +72,7 @@ func (r heldReply) Cut()           { r <- false }
 // TestHandoverAnswersWhatWasExecuted: a batch that has been executed when a planned
 // hand-over ends the term, and whose goroutine gets to its replies only then, gets
 // them out: its writes are committed, and the lease is not let go before.
+// It runs in real time, because the node holds the engine's lock while it waits for the batch.
 func TestHandoverAnswersWhatWasExecuted(t *testing.T) {
 	n1 := startNode(t, func(c *Config) { c.LeaseTTL = 10 * time.Second })
 	cfg := n1.cfg
@@ -62,19 +114,19 @@ func TestHandoverAnswersWhatWasExecuted(t *testing.T) {
 // TestHandoverWaitsForReplica: a primary that is asked to hand over to a node which it does
 // not know of yet does so when that has come.
 func TestHandoverWaitsForReplica(t *testing.T) {
-	n1 := startNode(t, func(c *Config) { c.LeaseTTL = 10 * time.Second })
-	if err := n1.shard.RequestHandover(t.Context(), etcdfence.Handover{To: "n2"}); err != nil {
-		t.Fatal(err)
-	}
-	testenv.Eventually(t, 10*time.Second, "the primary to hear of it", func(context.Context) error {
-		if n1.request.Load() == nil {
-			return errors.New("it has not")
+	simulate(t, func(t *testing.T, s simulated) {
+		n1 := s.start(nil)
+		if err := n1.shard.RequestHandover(t.Context(), etcdfence.Handover{To: "n2"}); err != nil {
+			t.Fatal(err)
 		}
-		return nil
+		testenv.Eventually(t, 10*time.Second, "the primary to hear of it", func(context.Context) error {
+			if n1.request.Load() == nil {
+				return errors.New("it has not")
+			}
+			return nil
+		})
+		n2 := runNode(t, s.config("n2"))
+		waitRole(t, n2, RolePrimary)
+		waitRole(t, n1, RoleReplica)
 	})
-	cfg := n1.cfg
-	cfg.NodeID = "n2"
-	n2 := runNode(t, cfg)
-	waitRole(t, n2, RolePrimary)
-	waitRole(t, n1, RoleReplica)
 }

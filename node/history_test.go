@@ -28,19 +28,21 @@ func TestSegmentBeyond(t *testing.T) {
 
 // After a lapse in contact, a node does not rely on what its watch has told it about the others.
 func TestRegistrationsAreReadAgainAfterLapse(t *testing.T) {
-	n := startNode(t, nil)
-	applied := n.describe().Applied
-	ahead, err := n.shard.Register(t.Context(), etcdfence.NodeInfo{ID: "n3", Applied: applied + 100})
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer ahead.Close()
-	lagging := &Node{cfg: Config{NodeID: "n2"}, shard: n.shard, segments: n.segments, log: slog.New(slog.DiscardHandler)}
-	lagging.rollCall.reached(time.Now().Add(-time.Hour))
-	lagging.rollCall.reached(time.Now())
-	for range 2 {
-		if err := lagging.mayContinueLog(t.Context(), applied); !errors.Is(err, etcdfence.ErrDiverged) {
-			t.Fatalf("got %v", err)
+	simulate(t, func(t *testing.T, s simulated) {
+		n := s.start(nil)
+		applied := n.describe().Applied
+		ahead, err := n.shard.Register(t.Context(), etcdfence.NodeInfo{ID: "n3", Applied: applied + 100})
+		if err != nil {
+			t.Fatal(err)
 		}
-	}
+		defer ahead.Close()
+		lagging := &Node{cfg: Config{NodeID: "n2"}, shard: n.shard, segments: n.segments, log: slog.New(slog.DiscardHandler)}
+		lagging.rollCall.reached(time.Now().Add(-time.Hour))
+		lagging.rollCall.reached(time.Now())
+		for range 2 {
+			if err := lagging.mayContinueLog(t.Context(), applied); !errors.Is(err, etcdfence.ErrDiverged) {
+				t.Fatalf("got %v", err)
+			}
+		}
+	})
 }

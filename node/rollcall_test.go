@@ -1,7 +1,6 @@
 package node
 
 import (
-	"fmt"
 	"testing"
 	"time"
 
@@ -82,17 +81,14 @@ func TestRollCallAfterLapse(t *testing.T) {
 // The last term is signed, so no lease holds the newcomer back, and no other node is registered, as in a backup
 // that is older than the nodes that run.
 func TestNewcomerWaitsForTheWordOfOthers(t *testing.T) {
-	t.Parallel()
-	cfg := Config{
-		Cluster: fmt.Sprintf("c%d", clusters.Add(1)), NodeID: "n1", Listen: "127.0.0.1:0",
-		Etcd: etcd, Store: testStore(t), LeaseTTL: longLease,
-	}
-	n, stop := beginNode(t, cfg)
-	waitRole(t, n, RolePrimary)
-	stop()
-	began := time.Now()
-	waitRole(t, runNode(t, cfg), RolePrimary)
-	if took := time.Since(began); took < rollCallFor {
-		t.Errorf("it led after %v, and other nodes have %v to say how far the log went", took, rollCallFor)
-	}
+	simulate(t, func(t *testing.T, s simulated) {
+		n, stop := beginNode(t, s.config("n1"))
+		waitRole(t, n, RolePrimary)
+		stop()
+		began := time.Now()
+		waitRole(t, runNode(t, s.config("n1")), RolePrimary)
+		if took := time.Since(began); took < rollCallFor {
+			t.Errorf("it led after %v, and other nodes have %v to say how far the log went", took, rollCallFor)
+		}
+	})
 }

@@ -16,25 +16,27 @@ import (
 // A primary that finds etcd put back has to drop its data. A node that starts then has only its word
 // that the log went further.
 func TestWhoDroppedItsDataSaysHowFarTheLogWent(t *testing.T) {
-	n := startNode(t, func(c *Config) { c.SegmentAge = time.Hour })
-	c, keys := talk(t, n), "/redoubt/"+n.cfg.Cluster
-	c.Ask("SET k acknowledged")
-	last := n.describe().Applied
-	if _, err := etcd.Delete(t.Context(), fmt.Sprintf("%s/shards/0000/log/%020d", keys, last)); err != nil {
-		t.Fatal(err)
-	}
-	c.Send("SET k refused")
-	newcomer := &Node{cfg: Config{NodeID: "n2"}, shard: n.shard}
-	heldBack := func(ctx context.Context) error {
-		nodes, err := n.shard.Nodes(ctx)
-		if err != nil || len(nodes) == 0 || nodes[0].Applied > 0 || !errors.Is(newcomer.outrun(ctx, nodes, last-1), etcdfence.ErrDiverged) {
-			return fmt.Errorf("%+v, %v", nodes, err)
+	simulate(t, func(t *testing.T, s simulated) {
+		n := s.start(func(c *Config) { c.SegmentAge = time.Hour })
+		etcd, keys := n.cfg.Etcd, "/redoubt/"+n.cfg.Cluster
+		s.ask(n, "SET k acknowledged")
+		last := n.describe().Applied
+		if _, err := etcd.Delete(t.Context(), fmt.Sprintf("%s/shards/0000/log/%020d", keys, last)); err != nil {
+			t.Fatal(err)
 		}
-		return nil
-	}
-	testenv.Eventually(t, time.Minute, "a newcomer is held back", heldBack)
-	if _, err := etcd.Put(t.Context(), keys+"/nodes/n1", `{"id":"n1"}`, clientv3.WithIgnoreLease()); err != nil {
-		t.Fatal(err)
-	}
-	testenv.Eventually(t, time.Minute, "also when the node's own key was put back", heldBack)
+		s.ask(n, "SET k refused")
+		newcomer := &Node{cfg: Config{NodeID: "n2"}, shard: n.shard}
+		heldBack := func(ctx context.Context) error {
+			nodes, err := n.shard.Nodes(ctx)
+			if err != nil || len(nodes) == 0 || nodes[0].Applied > 0 || !errors.Is(newcomer.outrun(ctx, nodes, last-1), etcdfence.ErrDiverged) {
+				return fmt.Errorf("%+v, %v", nodes, err)
+			}
+			return nil
+		}
+		testenv.Eventually(t, time.Minute, "a newcomer is held back", heldBack)
+		if _, err := etcd.Put(t.Context(), keys+"/nodes/n1", `{"id":"n1"}`, clientv3.WithIgnoreLease()); err != nil {
+			t.Fatal(err)
+		}
+		testenv.Eventually(t, time.Minute, "also when the node's own key was put back", heldBack)
+	})
 }
