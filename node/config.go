@@ -205,6 +205,9 @@ func (c *Config) checkSettings() error {
 	fields := config.FieldsOf(c)
 	for name, field := range fields.Sorted() {
 		s, text := config.Lookup(name), fields.Text(name)
+		if s == nil {
+			return fmt.Errorf("the setting %s is not declared in internal/config", name)
+		}
 		if text == "" {
 			fields.SetDefault(s)
 			continue
