@@ -52,7 +52,9 @@ var plan = []rule{
 	{pkg: "internal/test/testenv", tests: "TestRedoubtWithTags", kind: servers},
 	{pkg: "terraform", kind: compute, extended: true},
 
-	// The race detector makes these five to ten times slower and has nothing to find in them.
+	// The race detector makes these five to ten times slower. They are single-threaded, except for the
+	// simulation, whose nodes run with the race detector in the tests of package node.
+	{pkg: "internal/test/sim", kind: compute},
 	{pkg: "node/command", kind: compute},
 	{pkg: "node/keyspace", kind: compute},
 	{pkg: "control/reconcile", tests: "TestPlannedChangesNeverStopServing|TestConvergesAfterFailures", kind: compute},
