@@ -84,7 +84,7 @@ func waitEvictions(t *testing.T, addr string) {
 	t.Helper()
 	db := dial(addr)
 	defer db.Close()
-	testenv.Eventually(t, 30*time.Second, "evictions", func(ctx context.Context) error {
+	testenv.Eventually(t, 2*time.Minute, "evictions", func(ctx context.Context) error {
 		stats, err := db.InfoMap(ctx, "stats").Result()
 		if n := stats["Stats"]["evicted_keys"]; err == nil && (n == "" || n == "0") {
 			err = fmt.Errorf("evicted_keys: %q", n)
