@@ -22,7 +22,7 @@ const (
 	servers
 	// cluster tests start whole clusters. Fewer of them run at once.
 	cluster
-	// alone tests measure timers or use every CPU. Nothing else runs alongside them.
+	// alone tests use every CPU or must not wait for one. Nothing else runs alongside them.
 	alone
 )
 
@@ -47,7 +47,7 @@ type job struct {
 // A pkg is a package that has tests.
 type pkg struct {
 	path   string // relative to the module
-	broken bool   // has test files for the build tag "broken"
+	broken bool   // has TestBroken tests that need the build tag "broken"
 }
 
 // jobsFor divides the tests of the packages into jobs, each test into exactly one. Jobs come in

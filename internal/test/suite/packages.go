@@ -5,14 +5,16 @@ import (
 	"encoding/json"
 	"fmt"
 	"maps"
+	"os"
 	"os/exec"
+	"path/filepath"
 	"slices"
 	"strings"
 )
 
 // listed is what go list says about a package.
 type listed struct {
-	ImportPath, Name                   string
+	ImportPath, Name, Dir              string
 	Module                             struct{ Path string }
 	TestGoFiles, XTestGoFiles          []string
 	Imports, TestImports, XTestImports []string
@@ -24,7 +26,7 @@ func (l listed) testFiles() []string { return slices.Concat(l.TestGoFiles, l.XTe
 
 // list returns the packages by their paths in the module.
 func (s *suite) list(env []string, args ...string) (map[string]listed, error) {
-	cmd := exec.Command("go", append([]string{"list", "-json=ImportPath,Name,Module,TestGoFiles,XTestGoFiles,Imports,TestImports,XTestImports"}, args...)...)
+	cmd := exec.Command("go", append([]string{"list", "-json=ImportPath,Name,Dir,Module,TestGoFiles,XTestGoFiles,Imports,TestImports,XTestImports"}, args...)...)
 	cmd.Dir, cmd.Env, cmd.Stderr = s.dir, env, s.out
 	out, err := cmd.Output()
 	if err != nil {
@@ -62,7 +64,13 @@ func (s *suite) findPackages(patterns []string) ([]pkg, error) {
 		if l.Name == "main" && strings.HasPrefix(path, "cmd/") {
 			s.programImports = append(s.programImports, l.Imports...)
 		}
-		tagged := slices.ContainsFunc(broken[path].testFiles(), func(file string) bool { return !slices.Contains(l.testFiles(), file) })
+		tagged := slices.ContainsFunc(broken[path].testFiles(), func(file string) bool {
+			if slices.Contains(l.testFiles(), file) {
+				return false
+			}
+			text, err := os.ReadFile(filepath.Join(l.Dir, file))
+			return err != nil || bytes.Contains(text, []byte("\nfunc TestBroken")) // go test reports the error
+		})
 		if tagged || len(l.testFiles())+len(race[path].testFiles()) > 0 {
 			pkgs = append(pkgs, pkg{path, tagged})
 			s.imports[path] = slices.Concat(l.Imports, l.TestImports, l.XTestImports)
@@ -74,16 +82,20 @@ func (s *suite) findPackages(patterns []string) ([]pkg, error) {
 // compile builds what the jobs import, so that jobs that run at once do not each compile it and
 // no test that depends on a lease competes with the compiler. A job reports what does not compile.
 func (s *suite) compile(jobs []job) {
-	race, plain := slices.Clone(s.programImports), slices.Clone(s.programImports)
+	var race, plain, broken []string
 	for _, j := range jobs {
-		if j.kind == concurrent {
+		switch {
+		case j.broken:
+			broken = append(broken, s.imports[j.pkg]...)
+		case j.kind == concurrent:
 			race = append(race, s.imports[j.pkg]...)
-		} else {
+		default:
 			plain = append(plain, s.imports[j.pkg]...)
 		}
 	}
 	build := func(env, imports []string, flags ...string) {
 		if len(imports) > 0 {
+			imports = append(imports, s.programImports...)
 			slices.Sort(imports)
 			cmd := exec.Command("go", slices.Concat([]string{"build"}, flags, slices.Compact(imports))...)
 			cmd.Dir, cmd.Env = s.dir, env
@@ -92,4 +104,5 @@ func (s *suite) compile(jobs []job) {
 	}
 	build(s.raceEnv, race, "-race")
 	build(s.plainEnv, plain)
+	build(s.plainEnv, broken, "-tags=broken")
 }

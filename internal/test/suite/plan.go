@@ -11,7 +11,7 @@ var checks = []job{
 // `make test-all`, call testenv.Extended in it.
 var plan = []rule{
 	// Whole clusters of real processes.
-	{pkg: "internal/test/integration", tests: "TestKillPrimary", kind: cluster},
+	{pkg: "internal/test/integration", tests: "TestKillPrimary", kind: alone},
 	{pkg: "internal/test/integration", kind: cluster, extended: true},
 	{pkg: "internal/test/clients", kind: cluster, extended: true},
 	{pkg: "internal/test/golden", kind: cluster, extended: true},
@@ -71,7 +71,9 @@ var plan = []rule{
 	{pkg: "internal/storage/listpack", kind: compute},
 	{pkg: "internal/test/suite", kind: compute},
 
-	{pkg: "internal/base/timerslack", kind: alone},
+	{pkg: "internal/base/timerslack", kind: compute}, // works only without cgo
+
+	// The fault campaigns.
 	{pkg: "internal/test/faults", kind: alone, extended: true},
 	{pkg: "internal/test/faults/hostile", kind: alone, extended: true},
 }
