@@ -23,7 +23,8 @@ var plan = []rule{
 	{pkg: "deploy/helm", kind: cluster, extended: true},
 	{pkg: "internal/test/pages", kind: cluster},
 
-	// Slow tests of the migration tool and of the fault campaign's own parts.
+	// Slow tests of the migration tool, the benchmark and the fault campaign's own parts.
+	{pkg: "bench", extended: true},
 	{pkg: "internal/app/importer", extended: true},
 	{pkg: "internal/test/faults/workload", tests: "TestModels.*", kind: compute},
 	{pkg: "internal/test/faults/workload", extended: true},
@@ -46,7 +47,6 @@ var plan = []rule{
 	{pkg: "internal/base/large", tests: "TestShare"},
 
 	// These spend their time in other programs.
-	{pkg: "bench", kind: servers, extended: true},
 	{pkg: "docs", kind: servers},
 	{pkg: "internal/base/broken", kind: servers},
 	{pkg: "internal/test/testenv", tests: "TestRedoubtWithTags", kind: servers},
