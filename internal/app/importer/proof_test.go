@@ -60,6 +60,7 @@ func (a *application) writeTo(t *testing.T, find func() *peer) (stop func()) {
 // TestProof imports under writes while importer, source and the cluster's primary are killed in
 // random order, each once a round. Then it switches, and the application turns when it is told.
 func TestProof(t *testing.T) {
+	testenv.Extended(t)
 	t.Parallel()
 	s := newSite(t)
 	seed := testenv.Seed(t, rand.Uint64N(1<<32))
