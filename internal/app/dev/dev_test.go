@@ -27,7 +27,9 @@ import (
 
 func start(t *testing.T, cfg Config) *Dev {
 	t.Helper()
-	d, err := Start(t.Context(), cfg)
+	ctx, cancel := context.WithTimeout(t.Context(), 3*time.Minute) // so that a start that hangs fails its own test
+	t.Cleanup(cancel)
+	d, err := Start(ctx, cfg)
 	if err != nil {
 		t.Fatal(err)
 	}
