@@ -3,11 +3,9 @@ package node
 import (
 	"context"
 	"errors"
-	"strconv"
 	"time"
 
 	"github.com/redoubtdb/redoubt/etcdfence"
-	"github.com/redoubtdb/redoubt/node/internal/engine"
 )
 
 // Why etcd's answer is of no use to a fresh read, in words for clients.
@@ -33,19 +31,4 @@ func (n *Node) serveFreshReads(ctx context.Context) error {
 		return 0, errEtcdDenies
 	})
 	return ctx.Err()
-}
-
-var freshParameters = []parameter{
-	boolParam("replica-fresh-reads", (*engine.Engine).FreshByDefault),
-	{
-		name: "replica-fresh-timeout",
-		get:  func(e *engine.Engine, _ *settings) string { return strconv.FormatInt(e.Fresh.Timeout.Load(), 10) },
-		set: func(e *engine.Engine, _ *settings, v string) error {
-			ms, err := parseRange(v, 1, time.Minute.Milliseconds())
-			if err == nil {
-				e.Fresh.Timeout.Store(ms)
-			}
-			return err
-		},
-	},
 }

@@ -19,18 +19,18 @@ func registerUse(n *Node, r readings) {
 		}
 		return keys
 	})
-	r.gauge("dataset_bytes", "Memory that keys and values take.", func() float64 { return float64(view().Dataset) })
-	r.gauge("maxmemory_bytes", "Memory that they may take; 0: no limit.", func() float64 { return float64(n.engine.Limits.Memory.Load()) })
+	r.gauge("dataset_bytes", "Memory used by keys and values.", func() float64 { return float64(view().Dataset) })
+	r.gauge("maxmemory_bytes", "The maxmemory setting; 0 means no limit.", func() float64 { return float64(n.engine.Limits.Memory.Load()) })
 	r.flag("maxmemory_evicts", "1 unless maxmemory-policy is noeviction.", func() bool { return view().MaxMemoryPolicy != "noeviction" })
-	r.gauge("max_clients", "Connections that are accepted.", func() float64 { return float64(n.settings.MaxClients.Load()) })
+	r.gauge("max_clients", "Maximum number of client connections.", func() float64 { return float64(n.settings.MaxClients.Load()) })
 	r.counter("keyspace_hits_total", "Reads that found their key.", func() uint64 { return view().Hits })
 	r.counter("keyspace_misses_total", "Reads that did not find their key.", func() uint64 { return view().Misses })
-	r.counter("expired_keys_total", "Keys deleted because their time was up.", func() uint64 { return view().Expired })
+	r.counter("expired_keys_total", "Keys deleted because they expired.", func() uint64 { return view().Expired })
 	r.counter("evicted_keys_total", "Keys deleted to stay below maxmemory.", func() uint64 { return view().Evicted })
 	r.MustRegister(commandMetrics{
 		view:    view,
-		calls:   prometheus.NewDesc(namespace+"_commands_total", "Commands that ran.", []string{"command"}, nil),
-		seconds: prometheus.NewDesc(namespace+"_command_seconds_total", "Time that they ran, without the wait for a commit.", []string{"command"}, nil),
+		calls:   prometheus.NewDesc(namespace+"_commands_total", "Commands executed.", []string{"command"}, nil),
+		seconds: prometheus.NewDesc(namespace+"_command_seconds_total", "Execution time of commands, excluding the wait for the commit.", []string{"command"}, nil),
 		errors:  prometheus.NewDesc(namespace+"_error_replies_total", "Error replies, by their first word.", []string{"error"}, nil),
 	})
 }

@@ -42,7 +42,7 @@ const (
 )
 
 // bindings has an entry for each setting that CONFIG shows and that has an effect or a computed value.
-var bindings = withParameters(freshParameters, map[string]binding{
+var bindings = map[string]binding{
 	"bind":     shown(func(s *settings) string { return s.bind }),
 	"port":     shown(func(s *settings) string { return strconv.Itoa(s.port) }),
 	"tls-port": shown(func(s *settings) string { return strconv.Itoa(s.tlsPort) }),
@@ -62,6 +62,9 @@ var bindings = withParameters(freshParameters, map[string]binding{
 		func(e *engine.Engine, n int64) { e.Users.SetLogMax(n) }),
 	"protected-mode":       atomicSwitch(func(s *settings) *atomic.Bool { return &s.Protected }),
 	"enable-debug-command": shown(func(s *settings) string { return s.debug }),
+
+	"replica-fresh-reads":   engineSwitch((*engine.Engine).FreshByDefault),
+	"replica-fresh-timeout": atomicInt(func(s *settings) *atomic.Int64 { return &s.engine.Fresh.Timeout }),
 
 	"auto-aof-rewrite-percentage": preset(atomicInt(func(s *settings) *atomic.Int64 { return &s.snapshotPercentage })),
 	"auto-aof-rewrite-min-size":   preset(atomicInt(func(s *settings) *atomic.Int64 { return &s.snapshotMinLog })),
@@ -117,7 +120,7 @@ var bindings = withParameters(freshParameters, map[string]binding{
 	"dir":         shown(func(*settings) string { return workingDir() }),
 	"io-threads":  shown(func(*settings) string { return strconv.Itoa(runtime.GOMAXPROCS(0)) }),
 	"tcp-backlog": shown(func(*settings) string { return listenBacklog() }),
-})
+}
 
 func preset(b binding) binding {
 	b.preset = true
