@@ -1,10 +1,10 @@
-# Configuration of redoubt-agent. The keys are the flags of "redoubt agent --help".
+# For redoubt-agent; the keys are the flags of "redoubt agent --help".
 dir: /var/lib/redoubt
-# Holds every installed version, so that nodes of the previous version can still start after an upgrade.
+# Has every version that was installed, so that nodes of the last one can start after an upgrade.
 engines: /usr/lib/redoubt/engines
 metrics-listen: 127.0.0.1:9121
 
-# Set these for your deployment:
+# To be filled in:
 #az: eu-central-1a
 #address: 10.0.1.17
 #memory: 16GiB
