@@ -18,8 +18,8 @@ import (
 	"github.com/redoubtdb/redoubt/internal/crypto/tlsfiles"
 	"github.com/redoubtdb/redoubt/internal/telemetry/audit"
 	"github.com/redoubtdb/redoubt/node/internal/channel"
-	"github.com/redoubtdb/redoubt/node/internal/engine"
 	"github.com/redoubtdb/redoubt/node/internal/server"
+	"github.com/redoubtdb/redoubt/node/internal/users"
 	"github.com/redoubtdb/redoubt/s3segments"
 )
 
@@ -223,6 +223,6 @@ func (c *Config) checkSettings() error {
 }
 
 // users is what the configuration says of who may use the node.
-func (c *Config) users() engine.UsersConfig {
-	return engine.UsersConfig{RequirePass: c.RequirePass, File: c.ACLFile, Managed: c.ManagedUsers, AllChannels: c.ACLPubSubDefault == allChannels}
+func (c *Config) users() users.Config {
+	return users.Config{RequirePass: c.RequirePass, File: c.ACLFile, Managed: c.ManagedUsers, AllChannels: c.ACLPubSubDefault == allChannels}
 }

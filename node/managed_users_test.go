@@ -13,7 +13,7 @@ import (
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
 	"github.com/redoubtdb/redoubt/node/acl"
 	"github.com/redoubtdb/redoubt/node/command/commandtest"
-	"github.com/redoubtdb/redoubt/node/internal/engine"
+	"github.com/redoubtdb/redoubt/node/internal/users"
 )
 
 func TestManagedUsersUpdate(t *testing.T) {
@@ -143,7 +143,7 @@ func TestManagedUsers(t *testing.T) {
 		c.Expect([2]string{"AUTH " + u + " wrong", wrongPass}, [2]string{"READONLY", "+OK"}, [2]string{"GET a1", "$-1"}, [2]string{"GET b1", noKey})
 		// They are changed in one place only.
 		for _, r := range []string{"ACL SETUSER v on", "ACL SETUSER other -@all", "ACL DELUSER other", "ACL LOAD", "ACL SAVE"} {
-			c.Expect([2]string{r, "-" + string(engine.ErrManagedUsers)})
+			c.Expect([2]string{r, "-" + string(users.ErrManaged)})
 		}
 		c.Expect([2]string{"CONFIG SET requirepass x", "-ERR CONFIG SET failed (possibly related to argument 'requirepass') - the users of this cluster are managed"})
 		if got := c.Bulks("ACL USERS"); strings.Join(got, " ") != "default "+u+" other" {
@@ -194,7 +194,7 @@ func TestManagedUsersUnknown(t *testing.T) {
 	defer n.Close()
 	c := dial(t, n)
 	for _, r := range []string{"AUTH u p", "AUTH p", "HELLO 3 AUTH u p", "HELLO 3", "PING", "GET k"} {
-		c.Expect([2]string{r, "-" + string(engine.ErrUsersUnknown)})
+		c.Expect([2]string{r, "-" + string(users.ErrUnknown)})
 	}
 }
 

@@ -19,6 +19,7 @@ import (
 	"github.com/redoubtdb/redoubt/node/internal/engine"
 	"github.com/redoubtdb/redoubt/node/internal/eviction"
 	"github.com/redoubtdb/redoubt/node/internal/server"
+	"github.com/redoubtdb/redoubt/node/internal/stats"
 	"github.com/redoubtdb/redoubt/node/keyspace"
 )
 
@@ -107,13 +108,13 @@ var bindings = map[string]binding{
 	"hll-sparse-max-bytes":      keyspaceInt(func(c *keyspace.Config) *int { return &c.HLLSparseMaxBytes }),
 
 	"loglevel":                  {get: getLogLevel, set: setLogLevel},
-	"slowlog-log-slower-than":   engineInt(func(e *engine.Engine) *int64 { return &e.Slowlog().SlowerThan }),
-	"slowlog-max-len":           engineInt(func(e *engine.Engine) *int64 { return &e.Slowlog().MaxLen }),
-	"latency-monitor-threshold": engineInt(func(e *engine.Engine) *int64 { return &e.Latency().Threshold }),
-	"latency-tracking":          engineSwitch(func(e *engine.Engine) *bool { return &e.Latency().Tracking }),
-	engine.PercentilesParam: {
-		get: func(e *engine.Engine, _ *settings) string { return e.Percentiles() },
-		set: func(e *engine.Engine, _ *settings, v config.Value) error { return e.SetPercentiles(v.Text) },
+	"slowlog-log-slower-than":   engineInt(func(e *engine.Engine) *int64 { return &e.Stats().Slowlog.SlowerThan }),
+	"slowlog-max-len":           engineInt(func(e *engine.Engine) *int64 { return &e.Stats().Slowlog.MaxLen }),
+	"latency-monitor-threshold": engineInt(func(e *engine.Engine) *int64 { return &e.Stats().Latency.Threshold }),
+	"latency-tracking":          engineSwitch(func(e *engine.Engine) *bool { return &e.Stats().Latency.Tracking }),
+	stats.PercentilesParam: {
+		get: func(e *engine.Engine, _ *settings) string { return e.Stats().Percentiles() },
+		set: func(e *engine.Engine, _ *settings, v config.Value) error { return e.Stats().SetPercentiles(v.Text) },
 	},
 
 	"replicaof":   {get: getReplicaOf},

@@ -19,18 +19,3 @@ func (e *Engine) ResetStats() {
 func (e *Engine) timesAlone(cmd *command.Command, args [][]byte) bool {
 	return cmd.Flags&command.Fast == 0 || len(args) > FewArgs || e.stats.Slowlog.Takes(BatchTime) || e.scripts.run != nil
 }
-
-// PercentilesParam is the parameter that names the percentiles of INFO latencystats.
-const PercentilesParam = stats.PercentilesParam
-
-// Latency is the latency monitor. The lock is held for this and all below.
-func (e *Engine) Latency() *stats.Latency { return &e.stats.Latency }
-
-// Slowlog is the slow log.
-func (e *Engine) Slowlog() *stats.Slowlog { return &e.stats.Slowlog }
-
-// Percentiles are those of INFO latencystats.
-func (e *Engine) Percentiles() string { return e.stats.Percentiles() }
-
-// SetPercentiles changes them.
-func (e *Engine) SetPercentiles(v string) error { return e.stats.SetPercentiles(v) }

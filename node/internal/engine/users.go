@@ -13,11 +13,6 @@ var errUserRemoved = errors.New("node: the connection's user was removed")
 // errChannelTaken: the client listens to a channel that its user may not use any more.
 var errChannelTaken = errors.New("node: the connection's user may not use its channels any more")
 
-// Kept for the settings.
-type UsersConfig = users.Config
-
-const ErrManagedUsers, ErrUsersUnknown = users.ErrManaged, users.ErrUnknown
-
 // ReplaceUsers is users.Registry.Replace. Clients continue as the user of the same name, or are
 // disconnected. The lock is held.
 func (e *Engine) ReplaceUsers(all map[string]*acl.User) { e.usersChanged(e.Users.Replace(all), nil) }
