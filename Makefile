@@ -50,7 +50,7 @@ faults: tools ## break a cluster in every way and judge what clients saw (DURATI
 hostile: tools ## attack a node with what no client should send (DURATION=5m SEED=1)
 	@go run ./internal/test/faults/hostile $(call flag,duration,DURATION) $(call flag,seed,SEED) $(ARGS)
 
-compat: ## generated commands beside redis-server (N=1000 sequences), then Redis's own test suite (ONLY='unit/type/*' J=2 BASELINE=1 OUT=docs/COMPATIBILITY.md)
+compat: ## generated commands beside redis-server (N=1000 sequences), then Redis's own test suite (ONLY='unit/type/*' J=2 BASELINE=1 OUT=docs/reference/compatibility.md)
 	@scripts/bootstrap compat
 	REDOUBT_TEST_SEED=1000 REDOUBT_TEST_ROUNDS=$(N) go test -count=1 -run TestEqualsRedis -timeout 0 ./node/command
 	@go run ./internal/test/compat $(call flag,only,ONLY) $(call flag,j,J) $(call flag,out,OUT) $(if $(BASELINE),-baseline) $(ARGS)
@@ -75,7 +75,7 @@ test-dist: tools ## as root: install, upgrade and remove real releases on three 
 	@scripts/machine prepare
 	go test -count=1 -v -timeout 60m ./internal/test/release -whole
 
-walk: ## as root, after make dist: type docs/INSTALL.md on a fresh machine
+walk: ## as root, after make dist: type docs/operating/install.md on a fresh machine
 	@scripts/bootstrap machine
 	@scripts/walk
 

@@ -52,7 +52,7 @@ func (s *givenScope) UnmarshalJSON(b []byte) error {
 	return err
 }
 
-// ReadIdentities reads a YAML file, as docs/API.md describes it. No issuer is asked yet.
+// ReadIdentities reads a YAML file, as docs/operating/control-plane.md describes it. No issuer is asked yet.
 func ReadIdentities(path string) (*Identities, error) {
 	b, err := os.ReadFile(path)
 	if err != nil {

@@ -21,7 +21,7 @@ import (
 	"github.com/redoubtdb/redoubt/internal/test/stores"
 )
 
-// TestLifeOfARelease does what docs/KUBERNETES.md describes, while clients write through the Service.
+// TestLifeOfARelease does what docs/operating/kubernetes.md describes, while clients write through the Service.
 func TestLifeOfARelease(t *testing.T) {
 	s3 := stores.StartVersityGW(t)
 	r := &release{kubelet: &kubelet{t: t, plane: startPlane(t), host: newHost(t, objects{}), pods: map[string]*placed{}}}

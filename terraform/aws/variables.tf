@@ -437,7 +437,7 @@ variable "audit" {
 }
 
 variable "oidc" {
-  description = "Contents of the control plane's --oidc-file: the OpenID Connect identities that the API accepts (docs/API.md). If null, none are accepted."
+  description = "Contents of the control plane's --oidc-file: the OpenID Connect identities that the API accepts (docs/operating/control-plane.md). If null, none are accepted."
   type        = string
   default     = null
   validation {

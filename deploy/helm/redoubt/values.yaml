@@ -1,4 +1,4 @@
-# docs/KUBERNETES.md is the manual. Required: image.repository, image.tag and store.url.
+# docs/operating/kubernetes.md is the manual. Required: image.repository, image.tag and store.url.
 
 image:
   # The repository to which you pushed the image built by `make dist`.
@@ -51,7 +51,7 @@ etcd:
   rollout: auto
   # Allow connections only from this release's pods.
   networkPolicy: true
-  # docs/OPERATIONS.md#etcd explains these values.
+  # docs/operating/operations.md#configure-etcd explains these values.
   flags:
     snapshot-count: 1000
     snapshot-catchup-entries: 500
@@ -106,7 +106,7 @@ serviceAccount:
   name: ""
   annotations: {}
 
-# Arguments of one redoubt command to run as a Job. See docs/KUBERNETES.md#commands.
+# Arguments of one redoubt command to run as a Job. See docs/operating/kubernetes.md#run-commands.
 job: []
 
 # These apply to all pods.

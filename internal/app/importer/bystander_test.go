@@ -12,7 +12,7 @@ import (
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
 )
 
-// documentedRights are those that docs/MIGRATING.md requires at a source.
+// documentedRights are those that docs/operating/migrating.md requires at a source.
 const documentedRights = "~* +@read +@connection +@transaction +info +psync +replconf +function|list +cluster|nodes"
 
 func (p *peer) hostPort() string { return strings.Replace(p.Address, ":", " ", 1) }

@@ -18,7 +18,7 @@ import (
 	"github.com/redoubtdb/redoubt/internal/base/printable"
 )
 
-// Event is one line. docs/AUDIT.md lists the actions.
+// Event is one line. docs/operating/security.md#audit-log lists the actions.
 type Event struct {
 	Time    time.Time `json:"time"`              // default: now
 	Action  string    `json:"audit"`             // such as login, command, cluster.update

@@ -1,4 +1,4 @@
-// Package clients proves docs/CONNECTING.md with the client libraries that applications use.
+// Package clients proves docs/getting-started/connecting.md with the client libraries that applications use.
 //
 // Each application is a process of its own with one library, its default settings and four
 // workers: redis-py (redispy.py), ioredis and node-redis (ioredis.js, noderedis.js) and go-redis
@@ -11,5 +11,5 @@
 // Others (frameworks/, frameworks_test.go) check by themselves what they need.
 //
 // go test -v -count=1 -run TestClients ./internal/test/clients prints the table of
-// docs/RELIABILITY.md.
+// docs/reference/performance.md#client-libraries.
 package clients

@@ -16,7 +16,7 @@ import (
 	"github.com/redoubtdb/redoubt/snapshot"
 )
 
-// The drill of docs/RESTORE.md. Every write makes a key, so a snapshot's count says how many are in it.
+// The drill of docs/operating/backup-and-restore.md#point-in-time-recovery. Every write makes a key, so a snapshot's count says how many are in it.
 func TestRestoreDrill(t *testing.T) {
 	t.Parallel()
 	oldKey, newKey := keytest.File(t), keytest.File(t)

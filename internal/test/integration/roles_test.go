@@ -154,7 +154,7 @@ func (g *guarded) primary() (on *hostProc, folder string) {
 	return on, folder
 }
 
-// A fleet that runs is given etcd's roles and wrapped keys, by the steps of docs/ROLES.md, and
+// A fleet that runs is given etcd's roles and wrapped keys, by the steps of docs/operating/control-plane.md#isolate-clusters-in-etcd, and
 // everything goes on working under them.
 func TestFleetIsHeldApart(t *testing.T) {
 	t.Parallel()

@@ -115,7 +115,7 @@ variable "prometheus_security_group_ids" {
 }
 
 variable "oidc" {
-  description = "Contents of the control plane's --oidc-file: the OpenID Connect identities that the API accepts (docs/API.md). If null, none are accepted."
+  description = "Contents of the control plane's --oidc-file: the OpenID Connect identities that the API accepts (docs/operating/control-plane.md). If null, none are accepted."
   type        = string
   default     = null
 }
