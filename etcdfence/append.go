@@ -87,7 +87,7 @@ func judgeAppend(e *wal.Entry, createRev, sealedRev int64, a appendAnswer) (verd
 
 // putBack is the error that etcd has forgotten what it had confirmed to this term.
 func putBack(format string, args ...any) error {
-	return fmt.Errorf("%w: etcd was put back to an earlier state (restored from a backup): %w", ErrDiverged, fmt.Errorf(format, args...))
+	return fmt.Errorf("%w: etcd was restored from a backup: %w", ErrDiverged, fmt.Errorf(format, args...))
 }
 
 // Append makes e, which must continue the log's tail under this epoch, the next

@@ -41,7 +41,7 @@ func (h *headUse) admit(size int64) error {
 	fits, used := h.fits(size), h.committed+h.queued
 	switch least := etcdfence.StoredBytes(int(size)); {
 	case h.down && size > etcdfence.DefaultMaxInline && !(h.pieces && fits):
-		return command.Error(fmt.Sprintf("LOGFULL a write of %d bytes goes to the log by way of object storage, which has been %s; smaller writes are accepted while the log head has room",
+		return command.Error(fmt.Sprintf("LOGFULL a write of %d bytes is too large for etcd and needs object storage, which has been %s; smaller writes are accepted while the log head has room",
 			size, h.since()))
 	case fits:
 		return nil
@@ -49,7 +49,7 @@ func (h *headUse) admit(size int64) error {
 		return command.Error(fmt.Sprintf("ERR a write of %d bytes takes up to %d bytes of the log head, which may have %d at most and keeps %d of them free",
 			size, least, h.limit, headReserve))
 	case h.down:
-		return command.Error(fmt.Sprintf("LOGFULL the log head holds %d of at most %d bytes because object storage has been %s; reads go on, writes resume by themselves when it is back",
+		return command.Error(fmt.Sprintf("LOGFULL the log head holds %d of at most %d bytes because object storage has been %s; reads continue, and writes resume automatically when it is back",
 			used, h.limit, h.since()))
 	}
 	return command.Error(fmt.Sprintf("LOGFULL the log head holds %d of at most %d bytes and is being sealed to object storage; try again", used, h.limit))

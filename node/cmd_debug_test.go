@@ -69,7 +69,7 @@ func TestDebugLoadAOFFindsADifference(t *testing.T) {
 	n.engine.Lock()
 	n.engine.Keyspace().DB(0).SetString([]byte("unlogged"), []byte("1"))
 	n.engine.Unlock()
-	if reply := string(c.Do("debug", "loadaof")); !strings.HasPrefix(reply, "-ERR the data that was read back is not") {
+	if reply := string(c.Do("debug", "loadaof")); !strings.HasPrefix(reply, "-ERR the reloaded data differs from") {
 		t.Error(reply)
 	}
 	if reply := string(c.Do("dbsize")); reply != ":2\r\n" {

@@ -147,7 +147,7 @@ func TestLonePrimaryHoldsWritesBackWhileItIsRead(t *testing.T) {
 	beginDump(t, c, "primary")
 	w.Send("SET k new")
 	admin.Ask("CLIENT UNPAUSE") // has nothing to do with it
-	if got := admin.Ask("DEBUG POPULATE 10 other"); got != "-"+string("ERR the data is being saved and cannot change; try again later") {
+	if got := admin.Ask("DEBUG POPULATE 10 other"); got != "-"+string("ERR writes are paused while a snapshot is read from memory; try again later") {
 		t.Errorf("DEBUG POPULATE: %s", got)
 	}
 	ks, found := readAll(t, c, func() {
@@ -230,7 +230,7 @@ func TestWhoMayReadTheData(t *testing.T) {
 		}
 		c.Conn.Close()
 	}
-	if got := admin.Ask("SNAPSHOT READ"); !strings.HasPrefix(got, "-ERR no data is being read on this connection") {
+	if got := admin.Ask("SNAPSHOT READ"); !strings.HasPrefix(got, "-ERR no snapshot is in progress on this connection") {
 		t.Errorf("without BEGIN: %s", got)
 	}
 	admin.Ask("MULTI")

@@ -117,7 +117,7 @@ func (n *Node) apply(ctx context.Context, stored *wal.Entry) error {
 		if errors.Is(err, wal.ErrCorrupt) || errors.Is(err, wal.ErrNewerFormat) || final(err) && c.ring.Held().Generation == 0 {
 			return err
 		}
-		n.log.Warn("cannot follow the log without its data key, trying again", "err", err)
+		n.log.Warn("cannot read the log without its data key, retrying", "err", err)
 		if err := pause(ctx, keysRetry); err != nil {
 			return err
 		}
@@ -147,7 +147,7 @@ func (n *Node) watchKeys(ctx context.Context) error {
 		}
 		err := n.encryption.ring.Learn(ctx, record)
 		if n.encryption.failed.set(errorText(err)) {
-			n.log.Warn("cannot unwrap the shard's data key, trying on", "err", err)
+			n.log.Warn("cannot unwrap the shard's data key, retrying", "err", err)
 		}
 		if err != nil {
 			again = time.After(keysRetry)
@@ -208,7 +208,7 @@ func (n *Node) manageKeys(ctx context.Context, p *leadership) {
 			wait = keysRetry
 		}
 		if why := cmp.Or(errorText(err), d.Waits); ctx.Err() == nil && p.keysWait.set(why) && (err != nil || d.Write == 0) {
-			n.log.Warn("encryption waits", "log encrypted", d.Write > 0, "why", why)
+			n.log.Warn("encryption has not started yet", "log encrypted", d.Write > 0, "why", why)
 		}
 	}
 }

@@ -46,9 +46,9 @@ func infoSpace(field infoField, p *leadership) {
 func judgeSpace(space etcdfence.Space, left, bytes int64) error {
 	switch {
 	case space.Full:
-		return command.Error(fmt.Sprintf("LOGFULL etcd has reached its quota of %d bytes and stores nothing; reads go on; %s", space.Quota, space.Remedy()))
+		return command.Error(fmt.Sprintf("LOGFULL etcd has reached its quota of %d bytes and refuses writes; reads continue; %s", space.Quota, space.Remedy()))
 	case bytes > left:
-		return command.Error(strings.TrimSuffix(fmt.Sprintf("LOGFULL etcd's database has %d bytes of at most %d, and what is left is kept for trimming the log; reads go on, writes resume by themselves when there is room; %s",
+		return command.Error(strings.TrimSuffix(fmt.Sprintf("LOGFULL etcd's database has %d bytes of at most %d, and the rest is reserved for trimming the log; reads continue, and writes resume automatically when there is room; %s",
 			space.InUse, space.Quota, space.Remedy()), "; "))
 	}
 	return nil

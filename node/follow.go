@@ -80,7 +80,7 @@ func (n *Node) campaign(ctx context.Context, applied wal.Position) (*etcdfence.T
 	if !again {
 		return nil, err
 	}
-	n.log.Warn("campaign failed, trying again", "err", err)
+	n.log.Warn("election failed, retrying", "err", err)
 	return nil, pause(ctx, 100*time.Millisecond)
 }
 

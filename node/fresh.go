@@ -10,8 +10,8 @@ import (
 
 // Why etcd's answer is of no use to a fresh read, in words for clients.
 var (
-	errOtherLog   = errors.New("etcd was put back to an earlier state and lacks what was acknowledged")
-	errEtcdDenies = errors.New("etcd does not tell where the log ends; see this node's log")
+	errOtherLog   = errors.New("etcd was restored from a backup and has lost acknowledged writes")
+	errEtcdDenies = errors.New("cannot read the end of the log from etcd; see this node's log")
 )
 
 // serveFreshReads asks etcd for the reads of a replica that must not be stale, until ctx ends.

@@ -101,5 +101,5 @@ func TestFreshReadsNeedEtcd(t *testing.T) {
 	ahead.Seq += 10
 	replica.engine.Skip(ahead)
 	defer replica.engine.Skip(at)
-	expect("GET k", "-MASTERDOWN No fresh read: etcd was put back")
+	expect("GET k", "-MASTERDOWN No fresh read: etcd was restored from a backup")
 }

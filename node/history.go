@@ -66,7 +66,7 @@ func (n *Node) checkSegments(ctx context.Context, applied uint64) error {
 func segmentBeyond(segments []s3segments.SegmentInfo, st etcdfence.State) error {
 	for _, s := range segments {
 		if s.Last > st.Tail && s.Epoch > st.Sealed.EpochBase {
-			return fmt.Errorf("%w: etcd was put back to an earlier state: segment %s ends with entry %d, and the log with entry %d",
+			return fmt.Errorf("%w: etcd was restored from a backup: segment %s ends with entry %d, and the log with entry %d",
 				etcdfence.ErrDiverged, s.Key, s.Last, st.Tail)
 		}
 	}

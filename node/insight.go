@@ -32,7 +32,7 @@ const (
 	slowLogWithin = 300 * time.Millisecond
 )
 
-var errNoObserver = errors.New("node: who asks is no observer that etcd knows")
+var errNoObserver = errors.New("node: unknown observer key")
 
 // insights are what the node keeps for observers. Samples are always taken, so that who comes to look
 // after something has happened sees it. Keys are looked at only while somebody asks for them.

@@ -18,7 +18,7 @@ import (
 const drainFor = 5 * time.Second
 
 // errHandover ends a term because somebody asked for it.
-var errHandover = errors.New("node: planned hand-over")
+var errHandover = errors.New("node: planned failover")
 
 // lead is one term as primary, from the epoch's opening entry to its end. It
 // returns nil when the node can go on as a replica with the data it has, and
@@ -64,7 +64,7 @@ func (n *Node) lead(ctx context.Context, term *etcdfence.Term) error {
 		why = context.Cause(lctx)
 	}
 	planned := errors.Is(why, errHandover) || ctx.Err() != nil
-	n.log.Info("leaving the primary's place", "epoch", term.Epoch(), "why", why, "planned", planned)
+	n.log.Info("stepping down as primary", "epoch", term.Epoch(), "why", why, "planned", planned)
 	began := time.Now()
 	if planned {
 		n.drain(p)
@@ -74,7 +74,7 @@ func (n *Node) lead(ctx context.Context, term *etcdfence.Term) error {
 	cancel(nil)
 	duties.Wait()
 	n.endTerm(ctx, term, planned)
-	n.log.Info("left the primary's place", "epoch", term.Epoch(), "drained in", drained, "took", time.Since(began))
+	n.log.Info("stepped down as primary", "epoch", term.Epoch(), "drained in", drained, "took", time.Since(began))
 	if !clean {
 		return errReload
 	}
@@ -134,7 +134,7 @@ func (n *Node) drain(p *leadership) {
 	ctx, cancel := context.WithTimeout(context.Background(), min(drainFor, p.term.LeaseLeft()))
 	defer cancel()
 	if err := p.appender.Drain(ctx); err != nil {
-		n.log.Warn("hand-over could not commit everything", "err", err)
+		n.log.Warn("planned failover: some executed writes could not be committed", "err", err)
 	}
 }
 
@@ -186,7 +186,7 @@ func (n *Node) endTerm(ctx context.Context, term *etcdfence.Term, planned bool) 
 // that was without a leader counts the lease anew, and nobody could lead meanwhile.
 func (n *Node) closeTerm(ctx context.Context, term *etcdfence.Term) {
 	if err := term.Close(); err != nil && !lost(err) {
-		n.log.Warn("etcd could not be told of the end of the term, trying on", "epoch", term.Epoch(), "err", err)
+		n.log.Warn("cannot record the end of the term in etcd, retrying", "epoch", term.Epoch(), "err", err)
 		n.untold.Go(func() { _ = term.Resign(ctx) })
 	}
 }
@@ -223,7 +223,7 @@ func (n *Node) heardHandover(ctx context.Context, h etcdfence.Handover) {
 	case h.To == "" || h.To == n.cfg.NodeID:
 		// While the primary commits what it has and lets go.
 		if err := n.shard.Prepare(ctx); err != nil {
-			n.log.Debug("no lease in advance of a hand-over", "err", err)
+			n.log.Debug("no lease in advance of a planned failover", "err", err)
 		}
 	}
 }
@@ -241,7 +241,7 @@ func (n *Node) considerHandover() {
 	case time.Now().After(r.until):
 		n.request.CompareAndSwap(r, nil)
 	case !canTakeOver(n.replicas(), r.To):
-		n.log.Warn("asked to hand over, and no such replica is there yet", "to", r.To)
+		n.log.Warn("failover requested, but the target replica is not ready yet", "to", r.To)
 	default:
 		p.end(errHandover)
 	}

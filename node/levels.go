@@ -44,7 +44,7 @@ func (r *readers) next(now time.Time, at int, newShard bool, log *slog.Logger) i
 	defer r.mu.Unlock()
 	to, held := r.seen.Next(now, at, newShard)
 	if held != r.held && held != "" {
-		log.Info("what is written waits for older nodes", "level", at, "newest", level.Newest, "held by", held)
+		log.Info("the format level cannot rise until older nodes are upgraded", "level", at, "newest", level.Newest, "held by", held)
 	}
 	r.held = held
 	return to
@@ -87,11 +87,11 @@ func (n *Node) tryLevel(ctx context.Context, term *etcdfence.Term, newShard bool
 	}
 	at, err := term.RaiseLevel(ctx, to, func(all []etcdfence.NodeInfo) bool { return n.allRead(all, to) })
 	if err != nil {
-		n.log.Warn("cannot raise the shard's level, trying again", "err", err)
+		n.log.Warn("cannot raise the shard's format level, retrying", "err", err)
 		return false
 	}
 	if n.engine.HeardLevel(at); at > was {
-		n.log.Info("all nodes read it: the shard's level has risen", "level", at, "was", was)
+		n.log.Info("raised the shard's format level, as all nodes support it", "level", at, "was", was)
 	}
 	return at > was
 }

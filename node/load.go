@@ -30,7 +30,7 @@ func (n *Node) loadData(ctx context.Context) error {
 		if err == nil || ctx.Err() != nil || final(err) {
 			return err
 		}
-		n.log.Warn("cannot load the data yet, trying again", "err", err)
+		n.log.Warn("cannot load the data yet, retrying", "err", err)
 		if err := pause(ctx, wait); err != nil {
 			return err
 		}

@@ -73,10 +73,10 @@ func (n *Node) noteLog(p *leadership, loss *snapshot.Loss) {
 		now.since = before.since
 	case loss != nil:
 		now.since = time.Now()
-		n.log.Error("object storage has lost a part of the log: nodes that run have the data, and none could start again",
+		n.log.Error("part of the log is missing from object storage: running nodes still have the data, but no node could restart",
 			"missing", loss.Ranges(), "behind", loss.From, "damaged", loss.Damaged, "do", n.saveCommand(loss))
 	case lost:
-		n.log.Warn("object storage has all of the log again", "after", time.Since(before.since).Round(time.Second))
+		n.log.Warn("the log in object storage is complete again", "after", time.Since(before.since).Round(time.Second))
 	}
 	p.check.found.Store(now)
 }

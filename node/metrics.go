@@ -37,11 +37,11 @@ func newMetrics(n *Node, r prometheus.Registerer) *metrics {
 	const ns = namespace
 	latency := prometheus.ExponentialBuckets(100e-6, 2, 16) // 0.1 ms to 3.3 s
 	m := &metrics{
-		commitLatency: prometheus.NewHistogram(prometheus.HistogramOpts{Namespace: ns, Name: "commit_latency_seconds", Help: "Time from an append's request to the quorum's answer.", Buckets: latency}),
+		commitLatency: prometheus.NewHistogram(prometheus.HistogramOpts{Namespace: ns, Name: "commit_latency_seconds", Help: "Latency of an append, from the request to the etcd quorum's acknowledgement.", Buckets: latency}),
 		groupUnits:    prometheus.NewHistogram(prometheus.HistogramOpts{Namespace: ns, Name: "commit_group_units", Help: "Commands and transactions committed by one append.", Buckets: prometheus.ExponentialBuckets(1, 2, 13)}),
 		groupBytes:    prometheus.NewHistogram(prometheus.HistogramOpts{Namespace: ns, Name: "commit_group_bytes", Help: "Payload bytes committed by one append, uncompressed.", Buckets: prometheus.ExponentialBuckets(64, 4, 10)}),
-		etcdRequests:  prometheus.NewHistogramVec(prometheus.HistogramOpts{Namespace: ns, Name: "etcd_request_seconds", Help: "Time of a request to etcd.", Buckets: latency}, []string{"op"}),
-		etcdErrors:    prometheus.NewCounterVec(prometheus.CounterOpts{Namespace: ns, Name: "etcd_errors_total", Help: "Requests to etcd that failed; they are repeated."}, []string{"op"}),
+		etcdRequests:  prometheus.NewHistogramVec(prometheus.HistogramOpts{Namespace: ns, Name: "etcd_request_seconds", Help: "Latency of requests to etcd.", Buckets: latency}, []string{"op"}),
+		etcdErrors:    prometheus.NewCounterVec(prometheus.CounterOpts{Namespace: ns, Name: "etcd_errors_total", Help: "Failed requests to etcd. They are retried."}, []string{"op"}),
 		headEntries:   prometheus.NewGauge(prometheus.GaugeOpts{Namespace: ns, Name: "head_entries", Help: "Entries of the log that are in etcd, as this primary counts them."}),
 	}
 	r.MustRegister(m.commitLatency, m.groupUnits, m.groupBytes, m.etcdRequests, m.etcdErrors, m.headEntries)
@@ -50,16 +50,16 @@ func newMetrics(n *Node, r prometheus.Registerer) *metrics {
 	registerShard(n, read)
 	gauge, counter := read.gauge, read.counter
 	gauge("head_bytes", "Bytes of the log head in etcd; 0 on a replica.", func() float64 { return n.ofTerm(func(p *leadership) float64 { return float64(p.term.HeadBytes()) }) })
-	gauge("encryption_data_key", "Generation of the data key that the log is encrypted with, as far as this node knows; 0: it is not.", func() float64 { return float64(n.encryption.floor.Load()) })
-	gauge("head_limit_bytes", "Bytes that the log head may have.", func() float64 { return float64(n.cfg.HeadLimit) })
-	gauge("lease_left_seconds", "Time until the primary's lease ends locally; 0 on a replica.", func() float64 { return n.ofTerm(func(p *leadership) float64 { return p.term.LeaseLeft().Seconds() }) })
+	gauge("encryption_data_key", "Generation of the data key that the log is encrypted with, as far as this node knows; 0 if the log is not encrypted.", func() float64 { return float64(n.encryption.floor.Load()) })
+	gauge("head_limit_bytes", "Size limit of the log head in bytes.", func() float64 { return float64(n.cfg.HeadLimit) })
+	gauge("lease_left_seconds", "Time until the primary's lease expires by its own clock; 0 on a replica.", func() float64 { return n.ofTerm(func(p *leadership) float64 { return p.term.LeaseLeft().Seconds() }) })
 	gauge("append_queue_bytes", "Payload bytes executed and not committed.", func() float64 {
 		return n.ofTerm(func(p *leadership) float64 { return float64(p.appender.QueuedBytes()) })
 	})
-	gauge("seal_lag_entries", "Committed entries that are in no segment.", func() float64 {
+	gauge("seal_lag_entries", "Committed entries that are not yet sealed to object storage.", func() float64 {
 		return n.ofTerm(func(p *leadership) float64 { return float64(p.appender.Committed() - p.sealedSeq()) })
 	})
-	gauge("sealed_log_missing_entries", "Entries that have left etcd and that a node which starts would not find in object storage.", func() float64 {
+	gauge("sealed_log_missing_entries", "Entries that were trimmed from etcd and are missing from object storage.", func() float64 {
 		return n.ofTerm((*leadership).missingEntries)
 	})
 	gauge("role", "1 on the primary, 0 on a replica, -1 while loading.", func() float64 {
@@ -71,20 +71,20 @@ func newMetrics(n *Node, r prometheus.Registerer) *metrics {
 		}
 		return -1
 	})
-	gauge("applied_seq", "Last committed entry of the log that the data holds.", func() float64 { return float64(n.describe().Applied) })
-	gauge("replication_lag_entries", "Entries that a replica has heard of and not applied.", func() float64 { entries, _ := n.lag(); return float64(entries) })
-	gauge("replication_lag_seconds", "How long ago the newest entry that a replica applied was written, while there are newer ones.", func() float64 { _, ms := n.lag(); return float64(ms) / 1000 })
+	gauge("applied_seq", "Sequence number of the last committed entry that this node has applied.", func() float64 { return float64(n.describe().Applied) })
+	gauge("replication_lag_entries", "Entries that a replica knows of and has not applied yet.", func() float64 { entries, _ := n.lag(); return float64(entries) })
+	gauge("replication_lag_seconds", "Age of the last entry that a replica has applied, while newer entries exist.", func() float64 { _, ms := n.lag(); return float64(ms) / 1000 })
 	gauge("snapshot_age_seconds", "Age of the newest snapshot; -1 when there is none.", func() float64 { return n.snapshotAge().Seconds() })
 	read.flag("snapshot_in_progress", "1 while this node has a snapshot made.", func() bool { return n.snapshotter.since.Load() != 0 })
-	counter("snapshots_total", "Snapshots that this node has had made by itself.", n.snapshotter.made.Load)
-	counter("snapshot_failures_total", "Tries at one that failed.", n.snapshotter.failed.Load)
+	counter("snapshots_total", "Automatic snapshots that this node has completed.", n.snapshotter.made.Load)
+	counter("snapshot_failures_total", "Automatic snapshots that failed on this node.", n.snapshotter.failed.Load)
 	gauge("arena_mapped_bytes", "Memory for short strings, outside of Go's heap.", func() float64 { return float64(arena.Mapped()) })
-	r.MustRegister(prometheus.NewCounterFunc(prometheus.CounterOpts{Namespace: ns, Name: "tls_handshake_failures_total", Help: "Clients that could not be served over TLS."},
+	r.MustRegister(prometheus.NewCounterFunc(prometheus.CounterOpts{Namespace: ns, Name: "tls_handshake_failures_total", Help: "Failed TLS handshakes with clients."},
 		func() float64 { return float64(n.server.Stats.TLSFailures.Load()) }))
 	if n.cfg.TLS.Listen != "" {
 		gauge("tls_certificate_not_after_seconds", "When the certificate shown to clients expires, in Unix time.", func() float64 { return float64(n.settings.tlsFiles.NotAfter().Unix()) })
 	}
-	gauge("connected_clients", "Connections of clients.", func() float64 { return float64(n.server.Clients()) })
+	gauge("connected_clients", "Open client connections.", func() float64 { return float64(n.server.Clients()) })
 	return m
 }
 
@@ -103,7 +103,7 @@ func registerShard(n *Node, r readings) {
 		return s
 	}
 	r.gauge("etcd_used_bytes", "Bytes in use in the database of etcd's fullest member; 0 on a replica.", func() float64 { return float64(space().InUse) })
-	r.gauge("etcd_quota_bytes", "Quota of etcd's database; 0 on a replica, or if etcd does not tell.", func() float64 { return float64(space().Quota) })
+	r.gauge("etcd_quota_bytes", "Quota of etcd's database; 0 on a replica, or if etcd does not report it.", func() float64 { return float64(space().Quota) })
 	r.flag("etcd_full", "1 while etcd has no room for the log; 0 on a replica.", func() bool { return space().Left(0) == 0 })
 	r.gauge("snapshot_lag_entries", "Entries of the log after the newest snapshot.", func() float64 {
 		applied := n.describe().Applied

@@ -21,8 +21,8 @@ type storeMetrics struct {
 func NewStoreMetrics(r prometheus.Registerer) s3segments.Observer {
 	buckets := prometheus.ExponentialBuckets(1e-3, 2, 16) // 1 ms to 33 s
 	m := &storeMetrics{
-		requests:    prometheus.NewHistogramVec(prometheus.HistogramOpts{Namespace: namespace, Name: "s3_request_seconds", Help: "Time of one attempt at a request to object storage.", Buckets: buckets}, []string{"op"}),
-		errors:      prometheus.NewCounterVec(prometheus.CounterOpts{Namespace: namespace, Name: "s3_errors_total", Help: "Attempts at requests to object storage that failed."}, []string{"op"}),
+		requests:    prometheus.NewHistogramVec(prometheus.HistogramOpts{Namespace: namespace, Name: "s3_request_seconds", Help: "Latency of each attempt at a request to object storage.", Buckets: buckets}, []string{"op"}),
+		errors:      prometheus.NewCounterVec(prometheus.CounterOpts{Namespace: namespace, Name: "s3_errors_total", Help: "Failed attempts at requests to object storage."}, []string{"op"}),
 		sealSeconds: prometheus.NewHistogram(prometheus.HistogramOpts{Namespace: namespace, Name: "seal_seconds", Help: "Time from building a segment to the head being trimmed.", Buckets: buckets}),
 		sealedBytes: prometheus.NewCounter(prometheus.CounterOpts{Namespace: namespace, Name: "sealed_bytes_total", Help: "Bytes of segments uploaded."}),
 	}

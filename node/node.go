@@ -112,7 +112,7 @@ func New(cfg Config) (*Node, error) {
 	n.settings = newSettings(&cfg, ln, n.engine, n.log)
 	n.settings.primary = n.primaryAddress
 	if most := n.settings.mostClients; int64(cfg.MaxClients) > most {
-		n.log.Warn("maxclients is lowered to what the limit on open files has room for", "maxclients", cfg.MaxClients, "now", most)
+		n.log.Warn("maxclients was lowered to fit the open file limit", "maxclients", cfg.MaxClients, "now", most)
 	}
 	n.shard = etcdfence.Open(cfg.Etcd, cfg.Cluster, cfg.Shard, etcdfence.Options{
 		HeadLimit: cfg.HeadLimit, LeaseTTL: cfg.LeaseTTL, Spill: n.segments, Logger: n.log, Metrics: n.metrics,

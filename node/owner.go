@@ -101,7 +101,7 @@ func (n *Node) createShard(ctx context.Context) error {
 func (n *Node) checkConditions(ctx context.Context, owner s3segments.Owner, exists bool) error {
 	err := n.segments.CheckConditions(ctx, owner)
 	if exists && errors.Is(err, s3segments.ErrNoConditions) {
-		n.log.Error("what protects the log in object storage from being written over is not there", "err", err)
+		n.log.Error("object storage does not protect the log from being overwritten", "err", err)
 		return nil
 	}
 	return err

@@ -89,7 +89,7 @@ func childError(err error, said string) error {
 		return err
 	}
 	if st, ok := exit.Sys().(syscall.WaitStatus); ok && st.Signaled() && st.Signal() == syscall.SIGKILL {
-		return errors.New("the process that was making it was killed, as the kernel does when memory is short")
+		return errors.New("the snapshot process was killed, probably by the OOM killer")
 	}
 	if said == "" {
 		return err

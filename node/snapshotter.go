@@ -200,7 +200,7 @@ func (s *snapshotter) take(ctx context.Context) {
 	if err != nil {
 		s.notUntil, s.overdue = time.Now().Add(othersAtIt), time.Time{}
 		if !errors.Is(err, etcdfence.ErrSnapshotterExists) {
-			n.log.Warn("cannot ask etcd who makes snapshots", "err", err)
+			n.log.Warn("cannot acquire the snapshot lock in etcd", "err", err)
 		}
 		return
 	}
@@ -224,7 +224,7 @@ func (s *snapshotter) take(ctx context.Context) {
 		s.notUntil = time.Now().Add(autosnap.Retry(s.failures))
 		text := err.Error()
 		s.trouble.Store(&text)
-		n.log.Error("no snapshot could be made", "err", err, "failures", s.failures, "next try in", time.Until(s.notUntil).Round(time.Second))
+		n.log.Error("automatic snapshot failed", "err", err, "failures", s.failures, "next try in", time.Until(s.notUntil).Round(time.Second))
 	default:
 		s.failures = 0
 		s.made.Add(1)
@@ -247,7 +247,7 @@ func (s *snapshotter) make(ctx context.Context, place *etcdfence.Snapshotter) er
 	n.engine.Unlock()
 	free := s.free()
 	source := autosnap.Choose(data, free, n.Role() == RoleReplica)
-	err := fmt.Errorf("making a snapshot takes memory for the data once more, %s, and %s are free here", admin.Human(uint64(data)), admin.Human(uint64(free)))
+	err := fmt.Errorf("a snapshot needs memory for a second copy of the data, %s, but only %s are free", admin.Human(uint64(data)), admin.Human(uint64(free)))
 	if source == autosnap.ObjectStorage {
 		if err = runSnapshotChild(ctx, n.cfg, n.settings, place, free, nil); !errors.Is(err, errChildMemory) {
 			return err
@@ -256,7 +256,7 @@ func (s *snapshotter) make(ctx context.Context, place *etcdfence.Snapshotter) er
 		source = autosnap.WithoutReplay(free, n.Role() == RoleReplica)
 	}
 	if source == autosnap.Memory {
-		n.log.Info("making the snapshot from this node's memory; it applies no entries meanwhile", "why", err)
+		n.log.Info("taking the snapshot from this node's memory; replication is paused meanwhile", "why", err)
 		if err = runSnapshotChild(ctx, n.cfg, n.settings, place, free, n.admin.DumpTo); !errors.Is(err, errChildMemory) {
 			return err
 		}

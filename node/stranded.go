@@ -34,8 +34,8 @@ func (n *Node) stranded(ctx context.Context, why error) error {
 	}
 	n.leader.Led(nil)
 	n.leftLog()
-	n.log.Error("etcd was put back to an earlier state and lacks what was acknowledged. This node keeps its data, answers reads (after READONLY) "+
-		"and will not lead. Do not stop it before the newer etcd is back or its data was saved; then stop all nodes of the shard "+
+	n.log.Error("etcd was restored from a backup and has lost acknowledged writes. This node keeps its data, answers reads (after READONLY) "+
+		"and will not lead. Do not stop it until the newer etcd is back or you have saved its data; then stop all nodes of the shard "+
 		"and run `redoubt recover --dry-run`", "save", "redoubt snapshot create --from-node "+n.announce.any, "applied", n.engine.Position(), "err", why)
 	return pause(ctx, strandedEvery)
 }
@@ -64,7 +64,7 @@ func (n *Node) outrun(ctx context.Context, nodes []etcdfence.NodeInfo, own uint6
 	if err != nil || first.Applied <= st.Tail {
 		return err
 	}
-	return fmt.Errorf("%w: etcd was put back to an earlier state: node %s has applied entry %d, and the log ends with entry %d",
+	return fmt.Errorf("%w: etcd was restored from a backup: node %s has applied entry %d, and the log ends with entry %d",
 		etcdfence.ErrDiverged, first.ID, first.Applied, st.Tail)
 }
 
@@ -84,7 +84,7 @@ func (n *Node) hasDropped(ctx context.Context) error {
 		n.leftLog()
 	}
 	if err != nil {
-		return fmt.Errorf("etcd was put back to an earlier state and lacks what was acknowledged: %w", err)
+		return fmt.Errorf("etcd was restored from a backup and has lost acknowledged writes: %w", err)
 	}
 	return nil
 }

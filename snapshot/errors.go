@@ -20,9 +20,9 @@ var (
 	// ErrOtherHistory: segments, head and snapshots do not belong to one log.
 	ErrOtherHistory = errors.New("snapshot: belongs to a different log")
 	// ErrEtcdBehind: object storage has more of the log than etcd. See HistoryError.
-	ErrEtcdBehind = errors.New("snapshot: etcd was put back to an earlier state")
+	ErrEtcdBehind = errors.New("snapshot: etcd was restored from a backup")
 	// ErrForked: there are two histories of the same entries. See HistoryError.
-	ErrForked = errors.New("snapshot: the log has diverged into two histories, for example because etcd was put back to an earlier state (restored from a backup)")
+	ErrForked = errors.New("snapshot: the log has diverged into two histories, for example because etcd was restored from a backup")
 	// ErrBeyondLog: the log does not reach as far as was asked.
 	ErrBeyondLog = errors.New("snapshot: beyond the end of the log")
 	// ErrOutOfReach: a moment or an entry is no longer kept, or still to come. The text

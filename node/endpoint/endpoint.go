@@ -215,7 +215,7 @@ func (c *held) keep(ctx context.Context, what string, do func(context.Context) e
 		if ctx.Err() != nil {
 			return
 		}
-		c.log.Warn("an endpoint is not held as it should be, trying again", "what", what, "err", err)
+		c.log.Warn("cannot serve an endpoint, retrying", "what", what, "err", err)
 		if backoff.Sleep(ctx, b.Next()) != nil {
 			return
 		}

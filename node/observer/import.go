@@ -18,7 +18,7 @@ import (
 const primaryWithin = 10 * time.Second
 
 // ErrTooOld: a node of the cluster has a version that knows no imports.
-var ErrTooOld = errors.New("its version takes no imports: upgrade the cluster's engine first")
+var ErrTooOld = errors.New("its version does not support imports: upgrade the cluster's engine first")
 
 // DialImport connects to the shard's primary as a client that needs no login and may do everything,
 // whatever the cluster's users and TLS settings are. The connection is the caller's to close, and ends

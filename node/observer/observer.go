@@ -66,7 +66,7 @@ func (o *Observer) Ask(ctx context.Context, nodes []etcdfence.NodeInfo, question
 	for i, n := range nodes {
 		a := &answers[i]
 		if !n.Observed {
-			a.Err = errors.New("its version gives no figures: upgrade it")
+			a.Err = errors.New("its version reports no metrics to the control plane: upgrade it")
 			continue
 		}
 		if o.links[n.ID] == nil {
@@ -104,7 +104,7 @@ func (o *Observer) register(ctx context.Context) (err error) {
 		o.info = etcdfence.NodeInfo{ID: "o" + strings.ToLower(rand.Text()), Key: o.identity.Key(), Started: time.Now().UTC()}
 	}
 	if o.reg, err = o.cluster.RegisterObserver(ctx, o.info); err != nil {
-		return fmt.Errorf("it cannot be asked before etcd has stored who asks: %w", err)
+		return fmt.Errorf("cannot register as an observer in etcd: %w", err)
 	}
 	return backoff.Sleep(ctx, heardAfter)
 }

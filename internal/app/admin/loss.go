@@ -18,7 +18,7 @@ type Loss struct {
 
 // String describes the loss and its remedy.
 func (l *Loss) String() string {
-	text := fmt.Sprintf("entries %s, after %s: no node could start again; ", l.Entries, l.After)
+	text := fmt.Sprintf("entries %s, after %s: no node could restart; ", l.Entries, l.After)
 	if l.Save == "" {
 		return text + "restore the objects from a copy of the bucket"
 	}

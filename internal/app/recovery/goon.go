@@ -81,7 +81,7 @@ func complete(ctx context.Context, fence *etcdfence.Shard, shard int) error {
 	}
 	for _, n := range nodes {
 		if n.Shard == shard && n.Applied > st.Tail {
-			return fmt.Errorf("%w: etcd was put back to an earlier state (restored from a backup). Its log ends with entry %d, %s at %s has applied entry %d, "+
+			return fmt.Errorf("%w: etcd was restored from a backup. Its log ends with entry %d, %s at %s has applied entry %d, "+
 				"and object storage lacks the entries in between. Bring back the newer etcd, or save those entries with `redoubt snapshot create --from-node %[4]s`, stop all nodes and run this command again", ErrInUse, st.Tail, n.ID, n.Address, n.Applied)
 		}
 	}

@@ -40,7 +40,7 @@ func All() []Info {
 		{LeaseIgnored, 3, "a primary answers until etcd tells it that its term is over, whatever its own clock says"},
 		{LeaseEndTrusted, 3, "a new primary does not wait for the one before, whose lease etcd may have ended early"},
 		{UnreadTail, 4, "a replica is promoted without having applied the last entry that it received"},
-		{OldLogTrusted, 4, "when etcd was put back to an earlier state, nodes drop what its log lacks and go on from there"},
+		{OldLogTrusted, 4, "when etcd was restored from a backup, nodes drop what its log lacks and go on from there"},
 		{RelativeExpiry, 5, "an expiry is logged as a time from now, which every node and every replay counts from its own now"},
 		{SplitTransaction, 6, "every effect of a transaction goes into an entry of its own"},
 		{UnboundedHead, 7, "neither admission nor the append minds the head's limit"},

@@ -165,7 +165,7 @@ func TestIdlePrimaryCutFromEtcd(t *testing.T) {
 	p.Cut()
 	c.waitPrimary(old.id)
 	testenv.Eventually(t, 20*time.Second, "the old primary to give up on its lease", func(context.Context) error {
-		if log := old.proc.Log(); !strings.Contains(log, "etcd could not be told of the end of the term") {
+		if log := old.proc.Log(); !strings.Contains(log, "cannot record the end of the term in etcd") {
 			return errors.New("it has not said so")
 		}
 		return nil
@@ -194,7 +194,7 @@ func TestEtcdAwayForLong(t *testing.T) {
 	<-renewals
 	etcd.Kill(0)
 	testenv.Eventually(t, 20*time.Second, "the primary to give up on its lease", func(context.Context) error {
-		if log := old.proc.Log(); !strings.Contains(log, "etcd could not be told of the end of the term") {
+		if log := old.proc.Log(); !strings.Contains(log, "cannot record the end of the term in etcd") {
 			return errors.New("it has not said so")
 		}
 		return nil

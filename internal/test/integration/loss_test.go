@@ -41,7 +41,7 @@ func TestLostSegment(t *testing.T) {
 	must(t, os.Remove(c.file(c.segments()[0].Key)))
 	sealedLog("sealed_log:incomplete")
 	sealedLog("sealed_log_do:redoubt snapshot create --from-node " + c.nodes[1].addr)
-	wantContains(t, "status", c.run("status"), "no node could start again", "--from-node "+c.nodes[1].addr)
+	wantContains(t, "status", c.run("status"), "no node could restart", "--from-node "+c.nodes[1].addr)
 	c.wantFailure(3, []string{"snapshot", "create"}, "Do not restart nodes", "--from-node "+c.nodes[1].addr)
 
 	c.run("snapshot", "create", "--name", "saved", "--from-node", c.nodes[1].id)

@@ -86,7 +86,7 @@ func TestEtcdPutBack(t *testing.T) {
 
 	c.etcd.PutBack(old)
 	c.restartEtcd()
-	putBack := []string{"etcd was put back to an earlier state", "redoubt recover --dry-run"}
+	putBack := []string{"etcd was restored from a backup", "redoubt recover --dry-run"}
 	c.refuses(m, putBack...)
 	objects := len(c.segments())
 	c.wantFailure(3, []string{"snapshot", "gc", "--keep-snapshots", "1"}, putBack...)
@@ -171,7 +171,7 @@ func TestEtcdPutBackUnderNodes(t *testing.T) {
 	notices := func(m *member, logged int) {
 		t.Helper()
 		testenv.Eventually(t, time.Minute, m.id+" to notice", func(context.Context) error {
-			if !strings.Contains(m.proc.Log()[logged:], "etcd was put back to an earlier state") {
+			if !strings.Contains(m.proc.Log()[logged:], "etcd was restored from a backup") {
 				return errors.New("it says nothing")
 			}
 			return nil

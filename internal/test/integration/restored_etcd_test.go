@@ -46,7 +46,7 @@ func TestRestoredEtcdWithoutRegistrations(t *testing.T) {
 
 	c.killEtcd()
 	testenv.Eventually(t, time.Minute, "the primary to give up on etcd", func(context.Context) error {
-		if !strings.Contains(running.proc.Log(), "etcd could not be told of the end of the term") {
+		if !strings.Contains(running.proc.Log(), "cannot record the end of the term in etcd") {
 			return errors.New("it has not")
 		}
 		return nil
@@ -92,5 +92,5 @@ func TestRestoredEtcdUnderLaggingReplica(t *testing.T) {
 	c.restartEtcd()
 	logged := len(replica.proc.Log())
 	link.Heal()
-	c.refusesToLead(replica, logged, st.Tail, "etcd was put back to an earlier state: segment")
+	c.refusesToLead(replica, logged, st.Tail, "etcd was restored from a backup: segment")
 }

@@ -12,7 +12,7 @@ import (
 )
 
 // errOtherData: what was written does not read back as what is in memory.
-var errOtherData = errors.New("the data that was read back is not the data in memory, which was kept")
+var errOtherData = errors.New("the reloaded data differs from the data in memory, which was kept")
 
 // debugReload answers DEBUG RELOAD: all data is written as an RDB file, read back,
 // and takes the place of what was in memory. The file is never stored. Both

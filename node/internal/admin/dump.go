@@ -105,11 +105,11 @@ func (d *Dump) end() {
 // abandoned hears that the data changes before it was read to its end.
 func (d *Dump) abandoned() {
 	d.end()
-	d.a.cfg.Logger.Warn("the data was not read to its end, and changes again", "stood still for", time.Since(d.began).Round(time.Millisecond))
+	d.a.cfg.Logger.Warn("the snapshot reader stopped early; changes to the data resume", "stood still for", time.Since(d.began).Round(time.Millisecond))
 }
 
 // errStandsStill: the data is being read already, or this is no replica any more.
-var errStandsStill = errors.New("node: the data cannot stand still now")
+var errStandsStill = errors.New("node: the data cannot be frozen for a snapshot now")
 
 // DumpTo writes the data of a replica to w, which stands still meanwhile, and describes it.
 func (a *Admin) DumpTo(w io.Writer) (snapshot.Shard, error) {

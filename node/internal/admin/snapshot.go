@@ -33,13 +33,13 @@ func snapshotRows() []*command.Command {
 
 var snapshotHelp = []string{
 	"BEGIN",
-	"    Make the data stand still for this connection, to be read. A replica applies",
+	"    Freeze the data so that this connection can read it. A replica applies",
 	"    nothing meanwhile; a primary without replicas holds writes back.",
 	"READ",
 	"    Return the next piece of the data as an RDB file, which may be empty; null at",
 	"    the end.",
 	"END",
-	"    Describe what was read, and let the data change again.",
+	"    Describe what was read, and unfreeze the data.",
 }
 
 // ReadSnapshot describes the data that was read by SNAPSHOT.
@@ -50,7 +50,7 @@ type ReadSnapshot struct {
 	Owner string `json:"owner,omitempty"`
 }
 
-const errNoDump command.Error = "ERR no data is being read on this connection; begin with SNAPSHOT BEGIN"
+const errNoDump command.Error = "ERR no snapshot is in progress on this connection; send SNAPSHOT BEGIN first"
 
 func snapshotBegin(x *command.Ctx) {
 	a, s := of(x), engine.SessionOf(x)
@@ -64,7 +64,7 @@ func snapshotBegin(x *command.Ctx) {
 		return
 	}
 	if r := a.node.Replication().ReadyReplica(); r != nil && primary {
-		x.Error(command.Error(fmt.Sprintf("ERR this node is the primary, which would take no writes meanwhile; use the replica %s at %s", r.ID, r.Address)))
+		x.Error(command.Error(fmt.Sprintf("ERR this node is the primary, which would have to pause writes; use the replica %s at %s", r.ID, r.Address)))
 		return
 	}
 	if err := a.beginDump(s); err != nil {
@@ -72,9 +72,9 @@ func snapshotBegin(x *command.Ctx) {
 		return
 	}
 	if primary {
-		a.cfg.Logger.Warn("the data is being read for a snapshot; writes wait until that is over")
+		a.cfg.Logger.Warn("a snapshot is being read from memory; writes are paused until it ends")
 	} else {
-		a.cfg.Logger.Info("the data is being read for a snapshot; nothing is applied until that is over")
+		a.cfg.Logger.Info("a snapshot is being read from memory; replication is paused until it ends")
 	}
 	x.Out.BulkString(a.engine.Role().String())
 }
@@ -98,7 +98,7 @@ func snapshotRead(x *command.Ctx) {
 		// The answer to BEGIN has waited for the commit of all that was executed.
 		at, committed := d.a.node.Committed()
 		if !committed {
-			x.Error("ERR not all that was executed is committed; try again")
+			x.Error("ERR some writes are not committed yet; try again")
 			return
 		}
 		d.at, d.started = at, true
@@ -121,7 +121,7 @@ func snapshotEnd(x *command.Ctx) {
 	d.end()
 	a.engine.Thaw()
 	stood := time.Since(d.began)
-	a.cfg.Logger.Info("the data has been read and changes again", "whole", whole, "stood still for", stood.Round(time.Millisecond))
+	a.cfg.Logger.Info("the snapshot has been read; changes to the data resume", "whole", whole, "stood still for", stood.Round(time.Millisecond))
 	if !whole {
 		why := d.err
 		if why == nil {

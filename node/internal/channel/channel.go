@@ -84,7 +84,7 @@ func (i *Identity) Key() string { return i.key }
 func PeerKey(s tls.ConnectionState) string { return fingerprint(s.PeerCertificates[0]) }
 
 // errStranger: the other side is no node of this shard, or not any more.
-var errStranger = errors.New("channel: the other side is no node that etcd knows")
+var errStranger = errors.New("channel: the peer's key is not registered in etcd")
 
 // config accepts whoever has a key that known says yes to.
 func (i *Identity) config(known func(key string) bool) *tls.Config {
@@ -182,7 +182,7 @@ func Receive(nc net.Conn) (Passed, error) {
 		}
 	}
 	if err != nil {
-		return p, fmt.Errorf("channel: what the other node wants: %w", err)
+		return p, fmt.Errorf("channel: read the peer's request: %w", err)
 	}
 	return p, nil
 }

@@ -14,7 +14,7 @@ import (
 // reads, health, the lease, and a hand-over.
 
 // errFrozen is for writes by commands that are none by their row.
-const errFrozen command.Error = "ERR the data is being saved and cannot change; try again later"
+const errFrozen command.Error = "ERR writes are paused while a snapshot is read from memory; try again later"
 
 // frozen says for whom the data stands still. The engine's lock guards what is not atomic.
 type frozen struct {

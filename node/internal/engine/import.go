@@ -17,9 +17,9 @@ import (
 // it would leave a gap.
 
 const (
-	errImporting command.Error = "IMPORTING this cluster follows another server and takes no writes until the import is switched (redoubt import --switch)"
-	errNotEmpty  command.Error = "NOTEMPTY the cluster has data; import into an empty one, or have it replaced"
-	errFenced    command.Error = "FENCED this connection is not the importer, or no longer; send IMPORT RESUME and go on from its answer"
+	errImporting command.Error = "IMPORTING this cluster is importing from another server and accepts no writes until the switchover (redoubt import --switch)"
+	errNotEmpty  command.Error = "NOTEMPTY the cluster has data; import into an empty cluster, or let the import replace the data"
+	errFenced    command.Error = "FENCED this connection is not the current importer; send IMPORT RESUME and continue from its reply"
 )
 
 var wordIMPORT = []byte("IMPORT")

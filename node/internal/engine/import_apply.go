@@ -63,7 +63,7 @@ func readImported(x *command.Ctx, words [][]byte) (commands []imported, err erro
 		}
 		cmd, err := s.e.table.Lookup(args)
 		if err != nil || !importable(cmd) {
-			return nil, fmt.Errorf("UNSUPPORTED %.64q with %d arguments is no change of data that this version knows", args[0], len(args)-1)
+			return nil, fmt.Errorf("UNSUPPORTED %.64q with %d arguments is not a write command that this version supports", args[0], len(args)-1)
 		}
 		if err := s.permit(cmd, args); err != nil {
 			return nil, err

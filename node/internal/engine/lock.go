@@ -149,7 +149,7 @@ func (e *Engine) LockFor(long bool) { e.lock.take(long) }
 func (e *Engine) UnlockFor(long bool) { e.lock.release(long) }
 
 // ErrInterrupted is why a command ends that was told to stop.
-var ErrInterrupted = errors.New("the command was interrupted: the node's role changes")
+var ErrInterrupted = errors.New("the command was interrupted: the node's role is changing")
 
 // interruptible is the command under way that can be told to stop.
 type interruptible struct {

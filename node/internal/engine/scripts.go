@@ -240,7 +240,7 @@ func (r *scriptRun) Call(proto int, args [][]byte) []byte {
 	if out.Over {
 		r.OverLimit()
 		*out = resp.Writer{}
-		out.Error("ERR the reply is larger than what a script may hold")
+		out.Error("ERR the reply exceeds the memory limit for scripts")
 	}
 	return out.B
 }

@@ -53,7 +53,7 @@ func (r *scriptRun) Pause() error {
 	}
 	if e.scripts.slow == nil {
 		e.scripts.slow = r
-		e.log.Warn("a script takes long; others are refused until it ends, or SCRIPT KILL or FUNCTION KILL ends it", "script", r.name, "after", after)
+		e.log.Warn("slow script detected; other clients get BUSY until it ends or is stopped with SCRIPT KILL or FUNCTION KILL", "script", r.name, "after", after)
 	}
 	long := e.lock.heldLong
 	e.lock.release(long)

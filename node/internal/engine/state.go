@@ -246,7 +246,7 @@ func (s *Session) Continue(st State) error {
 	e.Lock()
 	defer e.lock.Unlock()
 	if st.Version > stateVersion || st.DB < 0 || st.DB >= e.ks.NumDBs() || st.Proto != 2 && st.Proto != 3 || st.Fresh > freshOff {
-		return errors.New("the client has set what is not known here")
+		return errors.New("the client's session has state that this node does not support")
 	}
 	if err := s.continueAs(st); err != nil {
 		return err
@@ -323,7 +323,7 @@ func (s *Session) continueSubscriptions(subs *Subscriptions) error {
 	case subs == nil:
 		return nil
 	case len(subs.Names) > len(kinds):
-		return errors.New("the client listens to what is not known here")
+		return errors.New("the client has a subscription that this node does not support")
 	case !e.messages.backlog.continues(subs.Through):
 		return errors.New("the messages that the client has missed are not kept")
 	case subs.Notify != e.Notify():

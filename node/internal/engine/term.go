@@ -94,14 +94,14 @@ func (e *Engine) StepDown(tail wal.Position, left time.Duration) (clean bool) {
 	e.endMessages(t)
 	e.invalidateAll()
 	if !clean {
-		e.log.Warn("dropping what was executed and not committed", "executed", executed, "committed", tail.Seq)
+		e.log.Warn("discarding uncommitted writes", "executed", executed, "committed", tail.Seq)
 		e.role = Loading
 		e.closeSubscribers()
 		e.adopt(keyspace.New(*e.ks.Config()), wal.Position{})
 	}
 	// Everything is committed and nobody else leads yet. They do not need the lock.
 	if clean && t.Valid() && !e.Commits.drain(left) {
-		e.log.Warn("not all that was executed got its answer before the lease ended")
+		e.log.Warn("some executed commands were not answered before the lease expired")
 	}
 	// Cuts whoever waits for a write that this node will not see committed.
 	e.Commits.Begin(tail.Seq)

@@ -12,7 +12,7 @@ import (
 )
 
 // errNobody: there was no node to reach for as long as a client was willing to wait.
-var errNobody = errors.New("relay: nobody leads the shard")
+var errNobody = errors.New("relay: the shard has no primary")
 
 // Shard is who is who in a shard, as far as this process knows, for those who look for a node.
 type Shard struct {

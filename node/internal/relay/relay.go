@@ -197,7 +197,7 @@ func (r *Relay) receive(nc net.Conn) (*Client, error) {
 	}
 	switch overTLS := first[0] == channel.RecordHandshake; {
 	case overTLS && r.cfg.Handshake == nil, !overTLS && !r.cfg.Plain:
-		return nil, errors.New("it does not speak as clients are served")
+		return nil, errors.New("the client uses TLS on a plain port, or the reverse")
 	case !overTLS:
 		return &Client{Conn: nc, Early: first}, nil
 	}

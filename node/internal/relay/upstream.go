@@ -67,7 +67,7 @@ func (r *Relay) mind(u *upstream) {
 			nc.Close()
 		}
 		if errors.Is(err, context.DeadlineExceeded) || errors.Is(err, os.ErrDeadlineExceeded) {
-			r.cfg.Logger.Warn("the node that clients were passed on to does not answer any more", "node", u.Addr)
+			r.cfg.Logger.Warn("the node that clients were forwarded to has stopped responding", "node", u.Addr)
 			return
 		}
 		if backoff.Sleep(u.ctx, askEvery) != nil {

@@ -65,7 +65,7 @@ func (f *Libraries) Restore(code string) (*Library, error) {
 func (f *Libraries) reload(name, code string) *Library {
 	lib, err := f.currentLoader().LoadStored(f.host(reloadTime), code)
 	if err != nil {
-		f.log.Error("a function library does not load here: it has no functions until it is replaced", "library", name, "err", err)
+		f.log.Error("a function library failed to load; its functions are unavailable until it is replaced", "library", name, "err", err)
 		lib = &script.Library{Name: name, Err: err}
 	}
 	return &Library{code, lib}

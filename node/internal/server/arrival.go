@@ -48,7 +48,7 @@ type Arrival struct {
 
 // errMoved ends conversations with the primary when it is elsewhere, so that the client connects
 // again and lands right.
-var errMoved = errors.New("node: this node is not the primary any more")
+var errMoved = errors.New("node: this node is no longer the primary")
 
 // errNotPrimary refuses a client that another node has passed on.
 const errNotPrimary = "this node does not lead the epoch"
@@ -80,7 +80,7 @@ func (c *conn) arrive(a Arrival) error {
 	if len(a.State) > 0 {
 		var st engine.State
 		if err := json.Unmarshal(a.State, &st); err != nil {
-			return fmt.Errorf("what the client had set: %w", err)
+			return fmt.Errorf("restore the client's session: %w", err)
 		}
 		if err := c.session.Continue(st); err != nil {
 			return err

@@ -68,6 +68,6 @@ func (s *Server) handshakeFailed(c *conn, err error) {
 	s.Stats.TLSFailures.Add(1)
 	now, last := time.Now().Unix(), s.warnedTLS.Load()
 	if now-last >= warnEvery && s.warnedTLS.CompareAndSwap(last, now) {
-		s.log.Warn("a client could not be served over TLS; more of this is logged once a minute", "addr", c.nc.RemoteAddr(), "err", err)
+		s.log.Warn("a client could not be served over TLS; further failures are logged once a minute", "addr", c.nc.RemoteAddr(), "err", err)
 	}
 }

@@ -21,13 +21,13 @@ import (
 const maxHandshake = 32 << 10
 
 // errLong: a handshake is not that long.
-var errLong = errors.New("the client sends more than a handshake takes")
+var errLong = errors.New("the client's handshake is too large")
 
 // ErrHandshake: the client and the node did not come to terms on TLS.
 var ErrHandshake = errors.New("node: TLS handshake failed")
 
 // ErrSilent: the client has left without a word.
-var ErrSilent = errors.New("the client has said nothing")
+var ErrSilent = errors.New("the client sent nothing")
 
 // Slots are those of the handshakes that compute.
 type Slots chan struct{}

@@ -17,7 +17,7 @@ import (
 
 // Errors of a node whose users are managed.
 const (
-	ErrManaged command.Error = "ERR the users of this cluster are managed: they are in etcd, the same for all of its nodes, and are changed there"
+	ErrManaged command.Error = "ERR the users of this cluster are managed in etcd for all of its nodes; change them through the control plane"
 	ErrUnknown command.Error = "LOADING the users of this cluster have not been read from etcd yet"
 )
 
