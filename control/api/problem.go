@@ -55,7 +55,7 @@ func malformed(format string, args ...any) error {
 
 func tooWeak(has, needs wire.Role) error {
 	return &refusal{status: http.StatusForbidden, kind: wire.ProblemForbidden, title: "Insufficient role",
-		detail: fmt.Sprintf("the token's role is %s, but this request requires %s", has, needs)}
+		detail: fmt.Sprintf("the token's role is %s, but this request needs %s", has, needs)}
 }
 
 // problemOf is the answer to an error; known is false for those that nobody has
