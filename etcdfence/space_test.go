@@ -60,7 +60,8 @@ func TestQuotaIsNotReached(t *testing.T) {
 		})
 	}
 	known()
-	for round := range 3 {
+	// The first payload compresses to a twentieth: thousands of small entries, then fewer large ones.
+	for round, payload := range []string{payload, incompressible(len(payload)), incompressible(len(payload))} {
 		testenv.Eventually(t, 30*time.Second, "room for the log", func(context.Context) error {
 			if sp, left := term.Space(); left < 8<<20 {
 				return fmt.Errorf("round %d: %d left of %+v", round, left, sp)
