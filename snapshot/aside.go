@@ -44,7 +44,7 @@ func (r *Repo) ReadAside(ctx context.Context, name string, shard int, fn func(*w
 		return err
 	}
 	if len(infos) == 0 {
-		return fmt.Errorf("%w: no log of shard %d was put aside as %s", ErrNotFound, shard, name)
+		return fmt.Errorf("%w: no log of shard %d was set aside as %s", ErrNotFound, shard, name)
 	}
 	next := uint64(0)
 	for _, s := range infos { // in the order of their first entries
@@ -78,7 +78,7 @@ func (r *Repo) PutAside(ctx context.Context, rec *Recovered, state etcdfence.Sta
 	}
 	rec.Aside.Name, rec.Aside.URL = name, r.store.URL(asidePrefix+name+"/")
 	if err := r.putAside(ctx, rec, state, head, r.store.Folder(asidePrefix+name)); err != nil {
-		return fmt.Errorf("put aside the discarded data of shard %d: %w", rec.Shard, err)
+		return fmt.Errorf("set aside the discarded data of shard %d: %w", rec.Shard, err)
 	}
 	return nil
 }

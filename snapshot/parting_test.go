@@ -14,7 +14,7 @@ import (
 type partingCase struct {
 	name   string
 	second func(w *world) // what etcd has gone on with after it was put back
-	keep   uint64         // entries of it that are to be put aside, from the common ones on
+	keep   uint64         // entries of it that are to be set aside, from the common ones on
 }
 
 func partingCases() []partingCase {
@@ -100,7 +100,7 @@ func TestRecoverFromAnOlderEtcd(t *testing.T) {
 			}
 			if aside != nil {
 				if aside.First > 16 || aside.Last != c.keep {
-					t.Errorf("put aside %+v", aside)
+					t.Errorf("set aside %+v", aside)
 				}
 				kept := w.entriesAside(aside.Name)
 				for seq := uint64(16); seq <= c.keep; seq++ {
@@ -142,7 +142,7 @@ func (w *world) goOnFrom(rec *Recovered) {
 		w.t.Error(err)
 	}
 	if after := w.keys(asidePrefix); !slices.Equal(before, after) {
-		w.t.Errorf("a clean-up took what was put aside: had %v, left %v", before, after)
+		w.t.Errorf("a clean-up took what was set aside: had %v, left %v", before, after)
 	}
 	w.mustLoad()
 }

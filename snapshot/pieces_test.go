@@ -61,6 +61,6 @@ func TestHeadInPieces(t *testing.T) {
 	var kept []byte
 	check(w.repo.ReadAside(w.ctx, rec.Aside.Name, 0, func(e *wal.Entry) error { kept = append(kept, e.Payload...); return nil }))
 	if !bytes.Equal(kept, e.Payload) {
-		t.Errorf("%d bytes were put aside, the entry has %d", len(kept), len(e.Payload))
+		t.Errorf("%d bytes were set aside, the entry has %d", len(kept), len(e.Payload))
 	}
 }

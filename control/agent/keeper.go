@@ -66,7 +66,7 @@ func (k *keeper) find(end bool) error {
 		k.core.found(name, l)
 		if l.process != nil {
 			k.procs[name] = l.process
-			text := "a node goes on that an earlier agent has started"
+			text := "adopted a node that an earlier agent started"
 			if end {
 				text = "killing a node that a previous agent started"
 			}

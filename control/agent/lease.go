@@ -69,7 +69,7 @@ func (l leaders) settle(ctx context.Context, cli *clientv3.Client, a fleet.Assig
 		return fmt.Errorf("revoke the lease of %s: %w", a.Node, err)
 	}
 	if revoked {
-		l.log.Warn("a primary has ended, another node may lead at once", "node", a.Node, "cluster", a.Cluster, "shard", a.Shard)
+		l.log.Warn("a primary has exited; a replica can take over at once", "node", a.Node, "cluster", a.Cluster, "shard", a.Shard)
 	}
 	return nil
 }

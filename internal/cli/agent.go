@@ -333,7 +333,7 @@ func runAgent(cmd *cobra.Command, o *agentOptions, cfg agent.Config) (err error)
 		err = fmt.Errorf("%w: --etcd-cert is for the name %q; this host needs one for %s, and `redoubt control admit %s`", err, cfg.EtcdUser, etcdauth.Host(o.hostID), o.hostID)
 	}
 	if left := a.Running(); len(left) > 0 {
-		fmt.Fprintf(cmd.OutOrStdout(), "The agent has stopped; %d of its nodes go on running: %s.\nThe next agent that uses %s will adopt them.\n",
+		fmt.Fprintf(cmd.OutOrStdout(), "The agent has stopped; %d of its nodes keep running: %s.\nThe next agent that uses %s will adopt them.\n",
 			len(left), strings.Join(left, ", "), o.dir)
 	}
 	return err

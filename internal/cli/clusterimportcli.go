@@ -191,7 +191,7 @@ func printClusterImport(cmd *cobra.Command, a *apiFlags, i *wire.Import) error {
 		wire.ImportCopying:   "redoubt cluster import show " + i.Cluster,
 		wire.ImportFollowing: "redoubt cluster import switch " + i.Cluster,
 		wire.ImportCopied:    "stop the writers, then: redoubt cluster import switch --writers-stopped " + i.Cluster,
-		wire.ImportSwitched:  "applications may turn to the cluster",
+		wire.ImportSwitched:  "point your applications at the cluster",
 		wire.ImportFailed:    "fix the cause and start the import again, or cancel it",
 	}
 	return details(cmd.OutOrStdout(), append(rows, [2]string{"next", next[i.Phase]}))

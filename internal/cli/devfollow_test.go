@@ -50,7 +50,7 @@ func TestDevFollowsARedisWithItsConf(t *testing.T) {
 	p.Kill()
 	do(server.Addr, "2 <nil>", "INCR", "n")
 	p.RestartWith(append(args, "--switch"))
-	says("may turn")
+	says("Point your applications")
 	do(server.Addr, "sync_full:1\r", "INFO", "stats")
 	do(addr, "3 <nil>", "INCR", "n")
 

@@ -27,7 +27,7 @@ whether the disks of the old etcd members can be recovered in their latest state
 
 If etcd was rolled back to an earlier state, for example by restoring its disks from a
 backup, the shard continues from the end of the log in object storage. If nodes have
-meanwhile written to the rolled-back etcd, those diverged entries are put aside first;
+meanwhile written to the rolled-back etcd, those diverged entries are set aside first;
 read them with "redoubt wal cat --aside". --keep-etcd does the opposite: it continues
 the log in etcd and puts aside the diverged entries in object storage.
 
@@ -37,7 +37,7 @@ them with another etcd shuts down as soon as it notices. To return them to that 
 run this command against its etcd with --keep-etcd.
 
 If a segment is damaged or missing, the command names it and reports the last entry
-before it. Use --up-to to recover up to that entry; later entries are put aside.
+before it. Use --up-to to recover up to that entry; later entries are set aside.
 
 To recover a "redoubt dev", use "redoubt dev --recover".
 
@@ -99,7 +99,7 @@ func describeRecovery(r *snapshot.Recovered) string {
 		from = "snapshot " + r.Snapshot
 	}
 	if r.KeptEtcd {
-		fmt.Fprintf(&b, "Shard %d goes on with the log that etcd has:\n", r.Shard)
+		fmt.Fprintf(&b, "Shard %d continues from the log in etcd:\n", r.Shard)
 	} else {
 		fmt.Fprintf(&b, "Recovered shard %d from %s and %s after it:\n", r.Shard, from, plural(len(r.Segments), "segment", "segments"))
 	}
@@ -139,9 +139,9 @@ func describeAside(a *snapshot.Aside) string {
 	text := fmt.Sprintf("\n\nThe recovered shard excludes %s, which also contain acknowledged writes.\n", what)
 	switch {
 	case a.Name == "":
-		return text + "They would be put aside under the cluster's aside/ prefix."
+		return text + "They would be set aside under the cluster's aside/ prefix."
 	case a.Last == 0:
-		return text + "They were put aside in " + a.URL + "."
+		return text + "They were set aside in " + a.URL + "."
 	}
-	return text + fmt.Sprintf("They were put aside in %s. To read them:\n  %s wal cat --aside %s", a.URL, programName(), a.Name)
+	return text + fmt.Sprintf("They were set aside in %s. To read them:\n  %s wal cat --aside %s", a.URL, programName(), a.Name)
 }

@@ -96,7 +96,7 @@ func collectGarbage(cmd *cobra.Command, s *session, o snapshot.GCOptions, p *pro
 func (r *gcResult) print(w io.Writer) error {
 	p := r.Plan
 	for _, d := range p.Damaged {
-		fmt.Fprintf(w, "damaged, left alone: %s\n", d)
+		fmt.Fprintf(w, "damaged, skipped: %s\n", d)
 	}
 	for _, k := range p.Keep {
 		fmt.Fprintf(w, "keep    snapshot %s, %s\n", k.Name, k.Why)

@@ -42,7 +42,7 @@ Each entry starts with a line that gives its sequence number, its epoch and the 
 was written. Each command follows with its database in brackets and its arguments quoted
 for redis-cli. Commands that ran atomically appear between MULTI and EXEC.
 
---aside reads the entries that "redoubt recover" put aside, from first to last.
+--aside reads the entries that "redoubt recover" set aside, from first to last.
 
 --json prints one object per line. Arguments that are not valid UTF-8 appear as
 {"base64": "..."}.
@@ -62,7 +62,7 @@ for redis-cli. Commands that ran atomically appear between MULTI and EXEC.
 	f.BoolVarP(&o.follow, "follow", "f", false, "keep printing new entries, starting with the last 10")
 	f.BoolVar(&o.json, "json", false, "print JSON, one entry per line")
 	f.BoolVar(&o.origins, "origins", false, "show the client or cause of each change; --json always includes it")
-	f.StringVar(&o.aside, "aside", "", "read the entries that a recovery put aside under this name, instead of the log")
+	f.StringVar(&o.aside, "aside", "", "read the entries that a recovery set aside under this name, instead of the log")
 	t := addTarget(cmd)
 	cmd.RunE = withTarget(t, func(cmd *cobra.Command, s *session, _ []string) error {
 		if o.last > 0 && o.from > 0 {

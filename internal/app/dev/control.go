@@ -252,7 +252,7 @@ func (c *control) stop() error {
 	}
 	for _, a := range c.agents {
 		if left := a.Running(); len(left) > 0 {
-			errs = append(errs, fmt.Errorf("dev: nodes go on running: %s", strings.Join(left, ", ")))
+			errs = append(errs, fmt.Errorf("dev: nodes keep running: %s", strings.Join(left, ", ")))
 		}
 		errs = append(errs, a.Close())
 	}

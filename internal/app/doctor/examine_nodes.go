@@ -33,7 +33,7 @@ func (e *examination) examineShards(ctx context.Context) (headLimits int64, err 
 		if st.Initialized {
 			shard.Judge(&e.report)
 		} else {
-			e.report.Add(Warning, AreaNodes, fmt.Sprintf("etcd knows no shard %d of cluster %s", number, e.target.Name), "Start its first node, or check --cluster and --etcd.")
+			e.report.Add(Warning, AreaNodes, fmt.Sprintf("etcd has no shard %d of cluster %s", number, e.target.Name), "Start its first node, or check --cluster and --etcd.")
 		}
 		var limit int64
 		for _, n := range shard.Nodes {

@@ -472,7 +472,7 @@ func commandLine(t *testing.T, to *peer) {
 	run(2, "%2F", "--from", "redis://:hunter2/x@"+from.Address)
 	run(2, "takes no arguments", "redis://:hunter2@"+from.Address)
 	run(1, "--from-ca", "--from", "rediss://mover:hunter2@127.0.0.1:"+port)
-	run(0, "Applications may turn", "--from", "rediss://mover@127.0.0.1:"+port, "--from-ca", files.CAFile, "--from-cert", cert, "--from-key", key,
+	run(0, "Point your applications", "--from", "rediss://mover@127.0.0.1:"+port, "--from-ca", files.CAFile, "--from-cert", cert, "--from-key", key,
 		"--from-password-file", files.Write("password", []byte("\ufeffhunter2\r\n")), "--switch")
 	run(1, "no import is in progress", "--abort")
 	to.want("GET k", "v")

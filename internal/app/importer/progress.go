@@ -78,7 +78,7 @@ func (r Result) String() string {
 		return strings.Join(append(lines, fmt.Sprintf("Copied %d keys. Later writes to the source are not replicated, and the cluster does not accept writes yet.", r.Keys),
 			"Stop the writers, then run this again with --switch --writers-stopped."), "\n")
 	}
-	lines = append(lines, fmt.Sprintf("Switched in %d ms: %d keys, %d of them compared. Applications may turn to the cluster now.", r.Waited.Milliseconds(), r.Keys, r.Compared))
+	lines = append(lines, fmt.Sprintf("Switched in %d ms: %d keys, %d of them compared. Point your applications at the cluster now.", r.Waited.Milliseconds(), r.Keys, r.Compared))
 	if !r.PausedUntil.IsZero() {
 		lines = append(lines, fmt.Sprintf("The source's writes stay paused until %s. Shut it down before then: writes that it accepts later are not copied.",
 			r.PausedUntil.UTC().Format("2006-01-02 15:04:05 UTC")))

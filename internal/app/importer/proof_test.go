@@ -89,7 +89,7 @@ func TestProof(t *testing.T) {
 	until := func(what string, holds func(*peer) bool) (p *peer) {
 		t.Helper()
 		testenv.Eventually(t, long, what, func(context.Context) error {
-			if !mover.Running() && !strings.Contains(mover.Log(), "Applications may turn") {
+			if !mover.Running() && !strings.Contains(mover.Log(), "Point your applications") {
 				t.Fatalf("the importer has given up:\n%s", mover.Log())
 			}
 			if p = primary(); p == nil || !holds(p) {
@@ -131,7 +131,7 @@ func TestProof(t *testing.T) {
 	following()
 	mover.Kill()
 	mover.RestartWith(append(args, "--switch"))
-	if code := mover.Wait(long); code != 0 || !strings.Contains(mover.Log(), "Applications may turn") {
+	if code := mover.Wait(long); code != 0 || !strings.Contains(mover.Log(), "Point your applications") {
 		t.Fatalf("exit %d:\n%s", code, mover.Log())
 	}
 	t.Logf("%v:\n%s", time.Since(began).Round(time.Millisecond), mover.Log())

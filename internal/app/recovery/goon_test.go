@@ -104,7 +104,7 @@ func (w *twice) wants(rec *snapshot.Recovered, kept, aside []*wal.Entry) {
 	}))
 	for _, e := range aside[5:] {
 		if !found[e.Position()] {
-			w.t.Errorf("%v was not put aside", e.Position())
+			w.t.Errorf("%v was not set aside", e.Position())
 		}
 	}
 	if _, err := w.recover(Options{}); !errors.Is(err, ErrKnown) {

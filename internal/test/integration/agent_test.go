@@ -50,7 +50,7 @@ const (
 	// longTTL is the lease of nodes where nothing but the agent may end it in time.
 	longTTL = "20s"
 	// What an agent says when it has taken over a node, and when it is known.
-	takenOver  = "a node goes on that an earlier agent has started"
+	takenOver  = "adopted a node that an earlier agent started"
 	registered = "host is registered"
 )
 
@@ -390,7 +390,7 @@ func TestAgentRestart(t *testing.T) {
 
 	// SIGTERM leaves the nodes, too, and says so.
 	pid = pidOf(primary.folder())
-	if code := primary.proc.Terminate(20 * time.Second); code != 0 || !strings.Contains(primary.proc.Log(), "1 of its nodes go on running: "+primary.node()) {
+	if code := primary.proc.Terminate(20 * time.Second); code != 0 || !strings.Contains(primary.proc.Log(), "1 of its nodes keep running: "+primary.node()) {
 		t.Errorf("SIGTERM: exit %d\n%s", code, primary.proc.Log())
 	}
 	if !held(primary.folder()) || pidOf(primary.folder()) != pid {
@@ -550,7 +550,7 @@ func TestAgentTLS(t *testing.T) {
 	// Its lease is that of its TLS address.
 	must(t, syscall.Kill(pid, syscall.SIGKILL))
 	h.await(a, "running again", func(s fleet.Status) bool { return s.State == fleet.Running && s.PID != pid })
-	if log := a.proc.Log(); !strings.Contains(log, "a primary has ended, another node may lead at once") {
+	if log := a.proc.Log(); !strings.Contains(log, "a primary has exited; a replica can take over at once") {
 		t.Errorf("its lease was not ended:\n%s", log)
 	}
 }

@@ -208,7 +208,7 @@ func importsByCommandLine(h *hosts, tf *terraform, source string) {
 	name, db = "scanned", connectTo(t, tf.api, "scanned")
 	cli(0, "copied", "start", "--from=redis://barred:"+sourcePassword+"@"+source, "--wait")
 	cli(1, "stop the writers", "switch")
-	cli(0, "may turn", "switch", "--writers-stopped")
+	cli(0, "point your applications", "switch", "--writers-stopped")
 	write(t, tf.api, name, "a")
 	has(1002)
 

@@ -80,7 +80,7 @@ func TestTwoEtcds(t *testing.T) {
 	m.proc.Kill()
 
 	// The first one can have the folder back, with all that it had acknowledged.
-	wantContains(t, "recover --dry-run", first.run("recover", "--keep-etcd", "--dry-run"), "goes on with the log that etcd has", "would be put aside")
+	wantContains(t, "recover --dry-run", first.run("recover", "--keep-etcd", "--dry-run"), "continues from the log in etcd", "would be set aside")
 	wantContains(t, "recover", first.run("recover", "--keep-etcd"), "wal cat --aside")
 	first.restart(first.nodes[0])
 	old := dial(first.nodes[0].addr)

@@ -122,16 +122,16 @@ func TestEtcdPutBack(t *testing.T) {
 	c.write(m, "second", 30)
 	released.Kill()
 	c.refuses(m, "redoubt recover --dry-run")
-	wantContains(t, "recover --dry-run", c.run("recover", "--dry-run"), "Nothing was changed", "put aside")
+	wantContains(t, "recover --dry-run", c.run("recover", "--dry-run"), "Nothing was changed", "set aside")
 	out := c.run("recover")
-	wantContains(t, "recover", out, "put aside")
+	wantContains(t, "recover", out, "set aside")
 	c.restart(m)
 	if after, second := c.has(m, "after"), c.has(m, "second"); after != 200 || second != 0 {
 		t.Errorf("%d of 200 keys, and %d of the second history", after, second)
 	}
 	command := regexp.MustCompile(`redoubt (wal cat --aside \S+)`).FindStringSubmatch(out)
 	if command == nil {
-		t.Fatalf("no command to read what was put aside in\n%s", out)
+		t.Fatalf("no command to read what was set aside in\n%s", out)
 	}
 	if kept := strings.Count(c.run(strings.Fields(command[1])...), "] set second"); kept != 30 {
 		t.Errorf("%d of 30 writes of the second history are kept", kept)

@@ -274,7 +274,7 @@ func (g *guarded) withoutKMS() {
 	pid := pidOf(folder)
 	restart(on.proc, on.args)
 	must(g.t, syscall.Kill(pid, syscall.SIGKILL))
-	g.logs(on.proc, "a primary has ended, another node may lead at once")
+	g.logs(on.proc, "a primary has exited; a replica can take over at once")
 	g.use(clusterName)
 	g.until("the node to be started again", func(context.Context) bool { return pidOf(folder) != pid && held(folder) })
 	g.kms.SetAway(false)

@@ -312,7 +312,7 @@ func TestSnapshotDamaged(t *testing.T) {
 	// Nor does a later snapshot build on it, nor a clean-up count it.
 	c.run("snapshot", "create", "--name", "newest")
 	c.run("snapshot", "verify", "newest", "--replay")
-	wantContains(t, "gc", c.run("snapshot", "gc", "--log-retention", "0", "--keep-snapshots", "2", "--dry-run"), "keep    snapshot newest", "keep    snapshot older", "damaged, left alone: newer")
+	wantContains(t, "gc", c.run("snapshot", "gc", "--log-retention", "0", "--keep-snapshots", "2", "--dry-run"), "keep    snapshot newest", "keep    snapshot older", "damaged, skipped: newer")
 }
 
 // TestSnapshotGC deletes what the kept snapshot makes superfluous, by a plan that
