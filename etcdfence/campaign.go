@@ -290,7 +290,7 @@ func (s *Shard) won(r renewal, applied wal.Position, b ballot, l lease, head hea
 		return nil, fmt.Errorf("%w: the campaign took longer than the lease of %v", ErrLeaseLost, l.ttl)
 	}
 	t := newTerm(s, l, r, epoch, applied, *b.sealed, head, limit)
-	s.log.Info("won the shard, now the primary", "node", r.NodeID, "epoch", epoch, "tail", applied.Seq, "lease", l.ttl,
+	s.log.Info("won the election", "node", r.NodeID, "epoch", epoch, "tail", applied.Seq, "lease", l.ttl,
 		"took", now.since(l.sent).Round(time.Millisecond))
 	return t, nil
 }

@@ -61,7 +61,7 @@ func (c *Cluster) Concerns(ctx context.Context) (all []string, err error) {
 		foreign += r.GetResponseRange().Count
 	}
 	if foreign > 0 {
-		all = append(all, fmt.Sprintf("etcd holds %d keys of others (not Redoubt's): Redoubt's compaction also discards their history, and they share its quota; give Redoubt a dedicated etcd", foreign))
+		all = append(all, fmt.Sprintf("etcd holds %d keys of other programs: Redoubt's compaction also discards their history, and they share its quota; give Redoubt a dedicated etcd", foreign))
 	}
 	return all, nil
 }

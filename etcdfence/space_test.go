@@ -116,7 +116,7 @@ func TestConcerns(t *testing.T) {
 		t.Errorf("an etcd of its own: %q, %v", all, err)
 	}
 	put("/registry/pods/a", "/redoubt", "/redoubt-other/x", "zzz")
-	if all, err := s.Concerns(e.ctx()); err != nil || len(all) != 1 || !strings.Contains(all[0], "4 keys of others") {
+	if all, err := s.Concerns(e.ctx()); err != nil || len(all) != 1 || !strings.Contains(all[0], "4 keys of other programs") {
 		t.Errorf("one that others use: %q, %v", all, err)
 	}
 }

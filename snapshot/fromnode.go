@@ -14,7 +14,7 @@ import (
 
 // ErrEtcdLacks: the snapshot was made, and etcd does not have what it holds, because it was
 // lost or put back to an earlier state. The shard is to be recovered from it.
-var ErrEtcdLacks = errors.New("snapshot: etcd lacks what was saved")
+var ErrEtcdLacks = errors.New("snapshot: etcd lacks entries that were saved from memory")
 
 // NodeOptions say what snapshot to make of a node's memory.
 type NodeOptions struct {

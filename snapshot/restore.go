@@ -64,7 +64,7 @@ func (r *Repo) candidates(ctx context.Context, shard int, maxSeq uint64) ([]cand
 			return nil, s.Err
 		}
 		if s.Err != nil {
-			r.log.Error("a snapshot is refused as unusable, skipping it", "snapshot", s.Name, "err", s.Err)
+			r.log.Error("unusable snapshot, skipping it", "snapshot", s.Name, "err", s.Err)
 			continue
 		}
 		part, err := s.Manifest.Find(shard)
@@ -97,7 +97,7 @@ func (r *Repo) firstGood(ctx context.Context, found []candidate, cfg keyspace.Co
 		if !errors.Is(err, ErrDamaged) {
 			return nil, nil, refused, err
 		}
-		r.log.Error("a snapshot is refused as unusable, trying the previous one", "snapshot", found[i].manifest.Name, "shard", found[i].shard.Shard, "err", err)
+		r.log.Error("unusable snapshot, trying the previous one", "snapshot", found[i].manifest.Name, "shard", found[i].shard.Shard, "err", err)
 		refused = append(refused, err)
 	}
 	st = newReplay(cfg)

@@ -20,7 +20,7 @@ var (
 	// another history or was damaged.
 	ErrChain = errors.New("wal: running checksum does not match")
 	// ErrEpoch: an entry's epoch is older than that of the entry before it.
-	ErrEpoch = errors.New("wal: epoch went back")
+	ErrEpoch = errors.New("wal: epoch decreased")
 	// ErrEncrypted: a payload was read before Entry.Decrypt.
 	ErrEncrypted = errors.New("wal: the entry is encrypted")
 	// ErrClosed: the Appender was closed.

@@ -23,7 +23,7 @@ func TestRestoreNeedsItsSource(t *testing.T) {
 		{shop, 403, `"restore_from":"nothing"`, "is outside it"},
 		{shop, 403, `"snapshot_uris":["s3://b/a.rdb"]`, "any cluster"},
 		{shop, 422, `"restore_from":"shop","restore_at":"-2d"`, "too early"},
-		{shop, 422, `"restore_from":"shop","restore_at":"lunch"`, "is no moment"},
+		{shop, 422, `"restore_from":"shop","restore_at":"lunch"`, "is not a time"},
 		{shop, 422, `"restore_from":"shop","restore_at":"now","restore_at_seq":4`, "not both"},
 		{shop, 422, `"restore_from":"shop","restore_at_seq":-4`, "not -4"},
 		{shop, 422, `"restore_from":"shop-2"`, "a different name"},

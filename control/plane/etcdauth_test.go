@@ -22,7 +22,7 @@ func TestAuthWaitsForAllWhomItWouldLockOut(t *testing.T) {
 		"the agent's certificate": {func(c *etcdClients) { c.Assigned["a"]["n"] = fleet.Assignment{Cluster: "shop", Goal: fleet.Run} }, "node shop/n"},
 		"not restarted yet":       {func(c *etcdClients) { c.Statuses["a"]["n"] = fleet.Status{Generation: 1, State: fleet.Running} }, "node shop/n"},
 		"refused by etcd":         {func(c *etcdClients) { c.Statuses["a"]["n"] = fleet.Status{Generation: 2, State: fleet.BackingOff} }, "node shop/n"},
-		"others in this etcd":     {func(c *etcdClients) { c.concerns = []string{"keys of others"} }, "keys of others"},
+		"others in this etcd":     {func(c *etcdClients) { c.concerns = []string{"keys of other programs"} }, "keys of other programs"},
 	} {
 		all := etcdClients{users: []string{"redoubt-host:a"}, nodes: []string{"shop/n"}, relays: []string{"a"}, Overview: fleet.Overview{
 			Hosts:    map[string]fleet.Host{"a": {EtcdUser: "redoubt-host:a"}},

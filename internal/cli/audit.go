@@ -95,7 +95,7 @@ func (o *auditOptions) open(cmd *cobra.Command, conn *connection, source string,
 	l := audit.New(audit.Options{Source: source, Cluster: conn.cluster, Logger: log}, to...)
 	if registry != nil {
 		registry.MustRegister(prometheus.NewCounterFunc(prometheus.CounterOpts{
-			Name: "redoubt_audit_dropped_total", Help: "Audit events that a destination did not get.",
+			Name: "redoubt_audit_dropped_total", Help: "Audit events that could not be delivered to a destination.",
 		}, func() float64 { return float64(l.Dropped()) }))
 	}
 	return l, nil

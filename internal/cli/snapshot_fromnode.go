@@ -70,12 +70,9 @@ func saveHint(ctx context.Context, s *session, err error) error {
 	if nerr != nil {
 		return err
 	}
-	best := bestHolder(nodes, s.shard)
+	best := admin.BestHolder(nodes, s.shard)
 	if best == nil {
 		return err
 	}
 	return fmt.Errorf("%w\nNode %s has the data in memory. Do not restart nodes until you have saved it with:\n  %s", err, best.ID, admin.SaveCommand(best))
 }
-
-// bestHolder is the node to save a shard's data from.
-var bestHolder = admin.BestHolder

@@ -43,8 +43,8 @@ func NewKeeper(p Point, f *fleet.Fleet, cfg aws.Config, log *slog.Logger, metric
 	}
 	return &Keeper{
 		point: p, fleet: f, client: s3control.NewFromConfig(cfg), log: log, refresh: refreshEvery, retry: retryAfter,
-		current: gauge("redoubt_control_access_policy_current", "1 when the last try to write the policy of the hosts' access point succeeded."),
-		fill:    gauge("redoubt_control_access_policy_fill_ratio", "Size of that policy, as a part of what AWS takes."),
+		current: gauge("redoubt_control_access_policy_current", "1 if the last update of the hosts' S3 access point policy succeeded."),
+		fill:    gauge("redoubt_control_access_policy_fill_ratio", "Size of the access point policy as a fraction of the AWS limit."),
 	}
 }
 

@@ -33,7 +33,7 @@ func Parse(text string, now time.Time) (time.Time, error) {
 			}
 		}
 	}
-	return time.Time{}, fmt.Errorf("%.*q is no moment in a supported format: write it as 2026-12-18T14:31:59Z, or relative to now, such as -10m or 2d", maxText, text)
+	return time.Time{}, fmt.Errorf("%.*q is not a time in a supported format: write it as 2026-12-18T14:31:59Z, or relative to now, such as -10m or 2d", maxText, text)
 }
 
 var term = regexp.MustCompile(`^([0-9.]+)([a-zµ]+) ?`)

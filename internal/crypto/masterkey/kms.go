@@ -86,5 +86,5 @@ func (k kmsKey) call(ctx context.Context, ask func(context.Context, *kms.Client)
 	case errors.As(err, &api) && remedies[api.ErrorCode()] != "":
 		return nil, fmt.Errorf("%w: %s: %s (%s): %s", ErrRefused, k.id(), api.ErrorCode(), api.ErrorMessage(), remedies[api.ErrorCode()])
 	}
-	return nil, fmt.Errorf("KMS cannot be asked for %s: %w", k.id(), err)
+	return nil, fmt.Errorf("KMS is unavailable for %s: %w", k.id(), err)
 }

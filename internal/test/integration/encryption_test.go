@@ -238,7 +238,7 @@ func TestKMSAway(t *testing.T) {
 	}
 
 	was.proc.Restart()
-	c.waitNode("the node to say what it waits for", func(e etcdfence.NodeEncryption) bool { return strings.Contains(e.Waits, "KMS cannot be asked") })
+	c.waitNode("the node to say what it waits for", func(e etcdfence.NodeEncryption) bool { return strings.Contains(e.Waits, "KMS is unavailable") })
 	kms.SetAway(false)
 	c.waitServing(was)
 	c.sameEverywhere()

@@ -239,7 +239,7 @@ func TestEtcdGoneUnderNodes(t *testing.T) {
 				c.wantFailure(1, []string{"snapshot", "create", "--from-node", stranger.addr}, "belong to another etcd")
 			}
 			wantContains(t, "snapshot create", c.run("snapshot", "create", "--name", "saved", "--from-node", replica.addr),
-				"etcd lacks what was saved", "redoubt recover")
+				"etcd lacks entries that were saved from memory", "redoubt recover")
 			c.killAll()
 			wantContains(t, "recover", c.run("recover"), "from snapshot saved")
 			c.restart(replica)

@@ -17,13 +17,13 @@ func (c *cluster) refusesToLead(m *member, logged int, lost uint64, why string) 
 	c.t.Helper()
 	testenv.Eventually(c.t, time.Minute, m.id+" to decide", func(context.Context) error {
 		log := m.proc.Log()[logged:]
-		if !strings.Contains(log, why) && !strings.Contains(log, "won the shard") {
+		if !strings.Contains(log, why) && !strings.Contains(log, "won the election") {
 			return errors.New("it has not")
 		}
 		return nil
 	})
 	st, err := c.shard.State(c.t.Context())
-	if log := m.proc.Log()[logged:]; err != nil || st.Tail >= lost || strings.Contains(log, "won the shard") {
+	if log := m.proc.Log()[logged:]; err != nil || st.Tail >= lost || strings.Contains(log, "won the election") {
 		c.t.Fatalf("a second history has begun: %+v, %v\n%s", st, err, log)
 	}
 }

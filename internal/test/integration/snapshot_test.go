@@ -304,7 +304,7 @@ func TestSnapshotDamaged(t *testing.T) {
 	c.flip("snapshots/newer/0000.rdb")
 
 	added := c.addNode(1, clusterOptions{})
-	wantContains(t, "log of the new node", added.proc.Log(), "a snapshot is refused", "snapshot=newer", "snapshots/newer/0000.rdb")
+	wantContains(t, "log of the new node", added.proc.Log(), "unusable snapshot", "snapshot=newer", "snapshots/newer/0000.rdb")
 	c.sameEverywhere()
 	c.wantFailure(3, []string{"snapshot", "verify"}, "newer: FAILED", "snapshots/newer/0000.rdb", "older: ok")
 	c.run("snapshot", "verify", "older")

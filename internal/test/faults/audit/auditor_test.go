@@ -138,7 +138,7 @@ func testOlderEpoch(w *world) {
 	stale := w.pos.Next(wal.KindEffects, w.pos.Epoch-1, 1, set("k", "of a deposed primary"))
 	_, err := w.cli.Put(w.ctx, w.key(stale.Seq), string(wal.Encode(nil, stale)))
 	w.ok(err)
-	w.finds(checkLog, "epoch went back")
+	w.finds(checkLog, "epoch decreased")
 	w.finds(checkFence, fmt.Sprintf("while epoch %d of a owned the shard", w.pos.Epoch))
 	w.ends(nil)
 	w.ok(w.auditor.Close()) // the violation says it all

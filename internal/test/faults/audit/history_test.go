@@ -91,7 +91,7 @@ func TestHistoryRefuses(t *testing.T) {
 		{"an entry again", effects(wal.Position{Seq: at.Seq - 1, Epoch: 5, Chain: at.Chain}, set("k", "2")), "gap"},
 		{"of another history", effects(wal.Position{Seq: at.Seq, Epoch: 5, Chain: at.Chain + 1}, set("k", "2")), "checksum"},
 		{"changed on the way", changed, "checksum"},
-		{"of an older epoch", at.Next(wal.KindEffects, 4, 1, set("k", "2")), "epoch went back"},
+		{"of an older epoch", at.Next(wal.KindEffects, 4, 1, set("k", "2")), "epoch decreased"},
 		{"a new epoch without its opening", at.Next(wal.KindEffects, 6, 1, set("k", "2")), "does not open it"},
 		{"an epoch opened twice", opening(at, 5, "a"), "a second time"},
 		{"an epoch opened for nobody", opening(at, 6, ""), "for nobody"},
