@@ -54,7 +54,7 @@ func TestRestoreDrill(t *testing.T) {
 	wantContains(t, "gc", c.run("snapshot", "gc", "--keep-snapshots", "1"), "--log-retention 7d", "nothing to delete")
 	wantContains(t, "ls", c.run("snapshot", "ls"), "can be restored to any moment since")
 	c.wantFailure(3, []string{"snapshot", "create", "--at", "-2d"}, "Choose from", "(entry 1)")
-	c.wantFailure(2, []string{"snapshot", "create", "--at", ""}, "no moment")
+	c.wantFailure(2, []string{"snapshot", "create", "--at", ""}, "is not a time")
 	c.wantFailure(2, []string{"snapshot", "create", "--at-seq", "0"}, "from 1 on")
 	c.wantFailure(2, []string{"snapshot", "create", "--at", "-1s", "--at-seq", "3"}, "one of")
 
