@@ -34,7 +34,7 @@ func cpuTime(t *testing.T) time.Duration {
 }
 
 func TestSimulation(t *testing.T) {
-	first, rounds, began := testenv.Seed(t, 1), testenv.Rounds(t, 8), cpuTime(t)
+	first, rounds, began := testenv.Seed(t, 1), testenv.Rounds(t, 14), cpuTime(t)
 	var mu sync.Mutex
 	var total result
 	t.Cleanup(func() {
