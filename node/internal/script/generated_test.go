@@ -114,7 +114,7 @@ type emptyHost struct{ pauses int }
 func (*emptyHost) Call(int, [][]byte) []byte              { return []byte("-ERR unknown command\r\n") }
 func (*emptyHost) Allowed([][]byte) (allowed, known bool) { return false, false }
 func (*emptyHost) Log(int, string)                        {}
-func (*emptyHost) OverLimit() {}
+func (*emptyHost) OverLimit()                             {}
 
 func (h *emptyHost) Pause() error {
 	if h.pauses++; h.pauses > mostPauses {

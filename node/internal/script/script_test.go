@@ -25,7 +25,7 @@ func (h *fakeHost) Call(_ int, args [][]byte) []byte {
 }
 func (h *fakeHost) Allowed([][]byte) (allowed, known bool) { return true, true }
 func (h *fakeHost) Log(int, string)                        {}
-func (*fakeHost) OverLimit() {}
+func (*fakeHost) OverLimit()                               {}
 
 func (h *fakeHost) Pause() error {
 	if h.pause == nil {
