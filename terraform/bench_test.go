@@ -66,7 +66,7 @@ func newBench(t *testing.T) *bench {
 	b.environment = append(os.Environ(),
 		"TF_CLI_CONFIG_FILE="+config, "TF_IN_AUTOMATION=1", "TF_INPUT=0", "CHECKPOINT_DISABLE=1",
 		awsstub.SchemaVariable+"="+served, "STUB_PROGRAM="+self,
-		"GOGC=400", // terraform and the stub are short-lived, and otherwise spend much of their time collecting garbage
+		"GOGC=400",                 // terraform and the stub are short-lived, and otherwise spend much of their time collecting garbage
 		"GORACE=atexit_sleep_ms=0") // or the stub, when built with the race detector, ends a second late
 	return b
 }
