@@ -66,6 +66,7 @@ func runWithEtcd(m *testing.M) (code int, err error) {
 // times faster, and no test here cuts its power.
 func startEtcd(dir string, noFsync bool) (*embed.Etcd, error) {
 	cfg := embed.NewConfig()
+	cfg.EnableGRPCGateway = false // it reads os.Stderr in the background, which m.Run replaces under go test -json
 	cfg.Dir = dir
 	local := url.URL{Scheme: "http", Host: "127.0.0.1:0"}
 	cfg.ListenClientUrls, cfg.AdvertiseClientUrls = []url.URL{local}, []url.URL{local}

@@ -51,6 +51,7 @@ func TestMain(m *testing.M) {
 func startEtcd(dir string) (*embed.Etcd, error) {
 	local := []url.URL{{Scheme: "http", Host: "127.0.0.1:0"}}
 	cfg := embed.NewConfig()
+	cfg.EnableGRPCGateway = false // it reads os.Stderr in the background, which m.Run replaces under go test -json
 	cfg.Dir = dir
 	cfg.ListenClientUrls, cfg.AdvertiseClientUrls = local, local
 	cfg.ListenPeerUrls, cfg.AdvertisePeerUrls = local, local

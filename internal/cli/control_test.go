@@ -65,7 +65,7 @@ func TestControl(t *testing.T) {
 		t.Errorf("tokens:\n%s", out)
 	}
 	t.Setenv("REDOUBT_TOKEN", operator)
-	if _, stderr, code := cli(t, "token", "ls"); code != exitFailed || !strings.Contains(stderr, "requires admin") {
+	if _, stderr, code := cli(t, "token", "ls"); code != exitFailed || !strings.Contains(stderr, "needs admin") {
 		t.Errorf("tokens for an operator: %d %s", code, stderr)
 	}
 	t.Run("access", controlsAccess)
