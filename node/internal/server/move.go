@@ -33,7 +33,10 @@ func (s *Server) MoveOn() {
 }
 
 // Stay takes MoveOn back: the node is the primary again.
-func (s *Server) Stay() { s.moving.Store(false) }
+func (s *Server) Stay() {
+	s.terms.Add(1)
+	s.moving.Store(false)
+}
 
 // EndOfTerm ends the conversations of those who have come to the primary and are still here, after
 // a while if they may be moving on.
@@ -49,10 +52,11 @@ func (s *Server) EndOfTerm() {
 		end()
 		return
 	}
+	term := s.terms.Load()
 	s.wg.Go(func() {
 		select {
 		case <-time.After(moveWithin):
-			if s.moving.Load() {
+			if s.terms.Load() == term { // the clients of a later term have a deadline of their own
 				end()
 			}
 		case <-s.ctx.Done():

@@ -37,8 +37,9 @@ type Server struct {
 	wg             sync.WaitGroup
 
 	memory clientMemory
-	moving atomic.Bool  // see MoveOn
-	warned atomic.Int64 // Unix seconds of the last warnCrossProtocol
+	moving atomic.Bool   // see MoveOn
+	terms  atomic.Uint64 // how often the node has become the primary
+	warned atomic.Int64  // Unix seconds of the last warnCrossProtocol
 
 	handshakes chan struct{} // slots of those that compute
 	warnedTLS  atomic.Int64  // Unix seconds of the last handshakeFailed that was logged
