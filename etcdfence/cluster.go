@@ -14,7 +14,7 @@ const (
 	requestTimeout = 5 * time.Second
 	// firstRead bounds the first attempt of a read of few keys, every further one
 	// twice as much as the one before: the next one goes to another member, which
-	// answers when the first stands still.
+	// answers if the first has stalled.
 	firstRead = 500 * time.Millisecond
 )
 

@@ -13,7 +13,7 @@ import (
 
 // Run executes a command line and returns the exit code.
 func Run(ctx context.Context, args []string, stdout, stderr io.Writer) int {
-	// Whatever a command prints, no text of somebody else gives orders to a terminal.
+	// Escape control characters, so that keys and other untrusted text cannot control the terminal.
 	stdout, stderr = printable.NewWriter(stdout), printable.NewWriter(stderr)
 	root := newRoot()
 	root.SetArgs(typedArgs(root, args))

@@ -13,7 +13,7 @@ import (
 )
 
 // A node gives its data away piece by piece, to `redoubt snapshot create --from-node`.
-// The data stands still for it: a replica applies no entry, a primary holds writes back
+// The data is frozen meanwhile: a replica applies no entry, a primary holds writes back
 // as CLIENT PAUSE does. All else goes on between two pieces: reads, health, the lease,
 // and a hand-over. The node needs neither disk nor more memory than a piece.
 
@@ -22,7 +22,7 @@ const (
 	// the encoder, and dumpTime how long it works for them under the engine's lock.
 	dumpPiece = 512 << 10
 	dumpTime  = 2 * time.Millisecond
-	// dumpIdle is how long the data stands still for somebody who does not ask.
+	// dumpIdle is how long the data stays frozen for a client that does not read.
 	dumpIdle = 30 * time.Second
 )
 
@@ -111,7 +111,7 @@ func (d *Dump) abandoned() {
 // errStandsStill: the data is being read already, or this is no replica any more.
 var errStandsStill = errors.New("node: the data cannot be frozen for a snapshot now")
 
-// DumpTo writes the data of a replica to w, which stands still meanwhile, and describes it.
+// DumpTo freezes a replica's data, writes it to w, and describes it.
 func (a *Admin) DumpTo(w io.Writer) (snapshot.Shard, error) {
 	e := a.engine
 	by := e.NewSession(0, engine.Peer{Addr: "the making of a snapshot"}, nil)

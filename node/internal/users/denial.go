@@ -6,7 +6,7 @@ import (
 )
 
 // Denial says why a request is denied. With the request's arguments it names what was
-// not allowed, which may be somebody else's key.
+// not allowed, which may be another user's key.
 func Denial(v acl.Verdict, u *acl.User, cmd *command.Command, args [][]byte) string {
 	switch {
 	case v.Reason == acl.DeniedCommand:
