@@ -37,9 +37,13 @@ const (
 	Pieces = 5
 	// Scripts brought the script cache into the log and into snapshots. It shares its level with Pieces.
 	Scripts = Pieces
+	// Restores brought the progress of restores into a running cluster.
+	Restores = 6
+	// StreamDelivery brought idempotent XADD and messages that consumers have released. It shares its level with Restores.
+	StreamDelivery = Restores
 
 	// newest is the last row of table.
-	newest = Pieces
+	newest = Restores
 )
 
 var table = []Level{
@@ -48,6 +52,7 @@ var table = []Level{
 	{Encryption, "encrypted entries and snapshots, the origin of each unit, a filter of keys in each segment"},
 	{Imports, "fields of hashes that expire, the effects of later commands than Redis 7.2 has, the state of an import"},
 	{Pieces, "large entries stored in etcd in pieces, the script cache"},
+	{Restores, "the progress of a live restore, idempotent stream producers, released stream messages"},
 }
 
 // Level is a step in what is written.
