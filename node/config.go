@@ -63,6 +63,8 @@ type Config struct {
 	SegmentAge  time.Duration `setting:"segment-age"`
 	MaxBatch    int           // bytes of commands committed in one entry; default 512 KiB
 
+	AppendsInFlight int `setting:"appends-in-flight"`
+
 	Databases          int    `setting:"databases"`
 	MaxClients         int    `setting:"maxclients"`
 	MaxMemory          string `setting:"maxmemory"` // such as "4gb"

@@ -26,6 +26,7 @@ type SnapshotConfig struct {
 	LogPercentage int64         // of log behind the newest snapshot, relative to its size, at which there is another; 0: none is made
 	MinLog        int64         // bytes of log below which none is made for that
 	Age           time.Duration // of the newest one, at which there is another if anything was written; 0: at none
+	Segments      int           // sealed since the newest one, at which there is another; 0 disables this
 	Keep          int           // how many stay of those that were made by themselves
 
 	Retention snapshot.Retention // what stays beside them, so that earlier moments can be restored

@@ -135,6 +135,7 @@ type snapshotOptions struct {
 	percentage int64
 	minLog     byteSize
 	age        time.Duration
+	segments   int
 	keep       int
 	retention  snapshot.Retention
 }
@@ -149,7 +150,7 @@ func (o *snapshotOptions) config() (node.SnapshotConfig, error) {
 	if _, err := os.Stat(self); err == nil {
 		program = self
 	}
-	return node.SnapshotConfig{Program: program, LogPercentage: o.percentage, MinLog: int64(o.minLog), Age: o.age, Keep: o.keep, Retention: o.retention}, nil
+	return node.SnapshotConfig{Program: program, LogPercentage: o.percentage, MinLog: int64(o.minLog), Age: o.age, Segments: o.segments, Keep: o.keep, Retention: o.retention}, nil
 }
 
 // args are the flags with which another process of this program reaches the same cluster.
