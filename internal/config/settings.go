@@ -45,7 +45,7 @@ var sections = []section{
 			NotInGroups: "it is the cluster's port",
 			Help:        "port that the node listens on; in a redis.conf it sets the port of --listen"},
 		{Name: "no-event-loops", Kind: Switch, Default: "no", Places: Node,
-			Help: "serve each connection with its own goroutine, as with TLS and outside Linux; slower, and meant for comparison"},
+			Help: "serve each connection with its own goroutine, as on systems other than Linux; slower, and meant for comparison"},
 	}},
 
 	{"TLS", []*Setting{
