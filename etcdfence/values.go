@@ -96,6 +96,7 @@ type NodeInfo struct {
 	// UnreadUsers are the managed users whose rules it cannot read; nil: none.
 	UnreadUsers *UnreadUsers   `json:"unread_users,omitempty"`
 	Encryption  NodeEncryption `json:"encryption,omitzero"`
+	Placement   NodePlacement  `json:"placement,omitzero"`
 	// LogRetention and LogRetentionSize are its settings of those names; "": of a version without them.
 	LogRetention     string `json:"log_retention,omitempty"`
 	LogRetentionSize int64  `json:"log_retention_size,omitempty"`
@@ -116,11 +117,37 @@ type NodeEncryption struct {
 	Waits     string `json:"waits,omitempty"`      // what keeps it from a newer data key, or the first
 }
 
+// NodePlacement is a node's distance to etcd's leader, and what follows from it. It is zero for older versions.
+type NodePlacement struct {
+	Follows    bool          `json:"follows,omitempty"`            // its follow-etcd-leader setting
+	EtcdLeader uint64        `json:"etcd_leader,omitempty,string"` // ID of the member that RTT refers to; 0: not measured
+	RTT        time.Duration `json:"rtt_ns,omitempty"`
+	// Reason is why the primary is where it is, and Nearer the ID of a nearer node. Only the primary sets them.
+	Reason string `json:"reason,omitempty"`
+	Nearer string `json:"nearer,omitempty"`
+}
+
+// Cause is why a planned failover was requested. It tells the next primary whether it may move again.
+type Cause string
+
+// The causes.
+const (
+	// CauseOperator keeps the primary on the named node. Requests of older versions have it too.
+	CauseOperator Cause = ""
+	// CauseMaintenance only wants the primary off its node, as in a drain or an upgrade.
+	CauseMaintenance Cause = "maintenance"
+	// CausePlacement is the primary's own request to be nearer to etcd's leader. It yields to the others.
+	CausePlacement Cause = "placement"
+	// CausePin names the current primary. It starts no failover, and keeps the primary where it is.
+	CausePin Cause = "pin"
+)
+
 // Handover asks the primary to let another node take the shard.
 type Handover struct {
 	To    string    `json:"to"`    // node to take over; empty: whoever is first
 	Epoch int64     `json:"epoch"` // the term that is asked to end; see RequestHandover
 	Time  time.Time `json:"time"`  // when it was asked; set by RequestHandover
+	Cause Cause     `json:"cause,omitempty"`
 }
 
 func parseSealed(kv *mvccpb.KeyValue) (Sealed, error) {

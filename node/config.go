@@ -63,7 +63,8 @@ type Config struct {
 	SegmentAge  time.Duration `setting:"segment-age"`
 	MaxBatch    int           // bytes of commands committed in one entry; default 512 KiB
 
-	AppendsInFlight int `setting:"appends-in-flight"`
+	AppendsInFlight  int  `setting:"appends-in-flight"`
+	FollowEtcdLeader bool `setting:"follow-etcd-leader"`
 
 	Databases          int    `setting:"databases"`
 	MaxClients         int    `setting:"maxclients"`

@@ -175,6 +175,7 @@ func (f *follower) Leader(l *etcdfence.Leader) {
 	f.n.sentinel.Changed()
 	if l != nil {
 		f.n.engine.MetPrimary()
+		f.n.placement.sawPrimary(l.NodeID)
 	}
 	if l != nil && l.NodeID != f.n.cfg.NodeID {
 		f.n.standBackUntil.Store(0) // somebody else has taken over
@@ -195,13 +196,18 @@ func (f *follower) CaughtUp(tail uint64) {
 
 // Handover leaves the shard to another node that a planned hand-over names.
 func (f *follower) Handover(h etcdfence.Handover) {
-	if h.To != "" && h.To != f.n.cfg.NodeID {
+	f.n.placement.heard(h)
+	switch {
+	case h.To == "" || h.Cause == etcdfence.CausePin:
+	case h.To == f.n.cfg.NodeID:
+		f.n.standBackUntil.Store(0) // it may replace a request that named another node
+	default:
 		f.n.standBack()
 	}
 }
 
 // reconsider ends the Follow when this node should campaign, or looks again
-// when it is done standing back, or waiting for whoever led last or for the roll call.
+// when it is done standing back, or waiting for whoever led last, for the roll call or for a nearer replica.
 func (f *follower) reconsider() {
 	back := f.n.standsBack()
 	ready, led := f.told.Load() && f.caughtUp.Load(), f.n.leader.Leader() != nil
@@ -214,6 +220,10 @@ func (f *follower) reconsider() {
 		}
 		if f.n.awaitsRollCall() {
 			f.again.Reset(rollCallEvery)
+			return
+		}
+		if wait := f.n.headStartLeft(f.n.engine.Position().Epoch); wait > 0 {
+			f.again.Reset(wait)
 			return
 		}
 		f.vacant()

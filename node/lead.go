@@ -24,7 +24,8 @@ var errHandover = errors.New("node: planned failover")
 // returns nil when the node can go on as a replica with the data it has, and
 // errReload when it executed what was not committed.
 func (n *Node) lead(ctx context.Context, term *etcdfence.Term) error {
-	first := term.Tail().Epoch <= snapshot.ImportEpoch // nobody has led it yet
+	previous := term.Tail().Epoch
+	first := previous <= snapshot.ImportEpoch // nobody has led it yet
 	n.elected.Store(true)
 	if err := n.openEpoch(ctx, term); err != nil {
 		n.elected.Store(false)
@@ -53,6 +54,7 @@ func (n *Node) lead(ctx context.Context, term *etcdfence.Term) error {
 	duty(func(ctx context.Context) { n.checkLog(ctx, p) })
 	duty(func(ctx context.Context) { n.raiseLevel(ctx, p) })
 	duty(func(ctx context.Context) { n.manageKeys(ctx, p) })
+	duty(func(ctx context.Context) { n.followEtcdLeader(ctx, term.Epoch(), previous) })
 
 	var why error
 	select {
@@ -213,6 +215,10 @@ type handoverRequest struct {
 
 // heardHandover takes part in a planned hand-over, as primary or as who comes next.
 func (n *Node) heardHandover(ctx context.Context, h etcdfence.Handover) {
+	n.placement.heard(h)
+	if h.Cause == etcdfence.CausePin {
+		return
+	}
 	if h.To != n.cfg.NodeID {
 		// Kept by replicas, too: one may have won the shard and not know it yet.
 		n.request.Store(&handoverRequest{h, time.Now().Add(handoverStands)})

@@ -62,6 +62,7 @@ type Node struct {
 	bringers       atomic.Pointer[[]etcdfence.NodeInfo] // relays: processes that pass clients on and are no nodes
 	readers        *readers
 	rollCall       rollCall
+	placement      placement
 	unreadUsers    atomic.Pointer[etcdfence.UnreadUsers] // nil: none
 	sealed         atomic.Uint64                         // newest sealed seq heard of
 	tail           atomic.Uint64                         // newest seq heard of
@@ -166,6 +167,7 @@ func (n *Node) Run(ctx context.Context) error {
 	g.Go(func() error { return n.watchKeys(gctx) })
 	g.Go(func() error { return n.watchSnapshots(gctx) })
 	g.Go(func() error { return n.examineEtcd(gctx) })
+	g.Go(func() error { return n.measureEtcd(gctx) })
 	g.Go(func() error { return n.snapshotter.run(gctx) })
 	g.Go(func() error { return n.admin.Run(gctx) })
 	g.Go(func() error { return n.keepInsights(gctx) })

@@ -30,6 +30,8 @@ type settings struct {
 	snapshotMinLog     atomic.Int64 // auto-aof-rewrite-min-size
 	logRetention       atomic.Int64 // a time.Duration
 
+	followEtcdLeader atomic.Bool
+
 	primary   func() string // its "host port"; "": there is none
 	databases int
 	debug     string // enable-debug-command: no, yes or local

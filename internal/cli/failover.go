@@ -32,6 +32,10 @@ is lost.
 Connections to the primary port pause and then continue on the new primary. Clients
 connected to the node's own port get -READONLY and reconnect, as with Redis.
 
+With follow-etcd-leader, the node that --to names stays the primary until the next
+failover, even if it was the primary already. Without --to, the primary does not move
+back to its previous node until that node has restarted.
+
 Use this command for planned maintenance. If a primary fails, no action is needed: a
 replica takes over automatically when the primary's lease expires.
 
@@ -41,7 +45,7 @@ replica takes over automatically when the primary's lease expires.
   redoubt failover --cluster shop --etcd http://10.0.1.5:2379 --shard 3 --timeout 1m`,
 		Args: noArgs,
 	}
-	to := cmd.Flags().String("to", "", "ID of the replica to promote (default: the first replica that is ready)")
+	to := cmd.Flags().String("to", "", "ID of the replica to promote (default: a replica that is ready, preferably near etcd's leader)")
 	timeout := cmd.Flags().Duration("timeout", 15*time.Second, "maximum time to wait for the new primary")
 	asJSON := addJSON(cmd)
 	t := addTarget(cmd)

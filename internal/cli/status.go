@@ -22,6 +22,9 @@ last entry sealed to object storage, the newest snapshot, and the window for
 point-in-time recovery. If part of the sealed log is missing from object storage, the
 output says so and explains how to save the data.
 
+The location line gives the primary's round-trip time to etcd's leader. If a replica is
+nearer, it says why the primary has not moved there.
+
 Nodes report their applied entry once per second, so it can lag by that much.
 
 ` + exitHelp,
@@ -84,11 +87,16 @@ func printShard(w io.Writer, c *admin.Status, s *admin.ShardStatus, now time.Tim
 		{"cluster", c.Cluster},
 		{"shard", strconv.Itoa(s.Shard)},
 		{"primary", leader},
+	}
+	if s.Placement != nil {
+		rows = append(rows, [2]string{"location", s.Placement.Text})
+	}
+	rows = append(rows, [][2]string{
 		{"log", fmt.Sprintf("ends at entry %d", s.Tail)},
 		{"head", fmt.Sprintf("%s, %s, in etcd", plural(s.HeadEntries, "entry", "entries"), humanSize(s.HeadBytes))},
 		{"sealed", sealed},
 		{"snapshot", newest},
-	}
+	}...)
 	for _, n := range s.Nodes {
 		if !n.Snapshotting.IsZero() {
 			rows = append(rows, [2]string{"", fmt.Sprintf("%s has been creating a new one for %s", n.ID, span(now.Sub(n.Snapshotting)))})

@@ -95,6 +95,8 @@ var sections = []section{
 			Help: "TTL of the primary's lease, which must expire before a replica replaces a failed primary"},
 		{Name: "appends-in-flight", Kind: Integer(0, 16), Default: "0", Places: Node,
 			Help: "maximum number of log appends sent to etcd at once; 0 chooses it from the measured latency"},
+		{Name: "follow-etcd-leader", Kind: Switch, Default: "no", Places: Node | Runtime | Group,
+			Help: "move the primary to the replica nearest to etcd's leader by a planned failover, which lowers write latency across zones"},
 		{Name: "replica-fresh-reads", Kind: Switch, Default: "no", Places: Node | DevConf | Runtime | Group,
 			Help: "make reads on a replica wait until they cannot be stale; a client can override this with CLIENT FRESH"},
 		{Name: "replica-fresh-timeout", Kind: Integer(1, 60_000), Default: "2000", Places: Runtime | Group,

@@ -26,7 +26,8 @@ type FailoverResult struct {
 }
 
 // Failover asks the primary to step down in favor of the replica with the ID to, or of any replica
-// if to is empty. It waits until the new primary serves or ctx ends.
+// if to is empty. It waits until the new primary serves or ctx ends. A named node keeps the role until
+// the next failover, whatever follow-etcd-leader says, even if it was the primary already.
 func (s Shard) Failover(ctx context.Context, to string) (*FailoverResult, error) {
 	fence := s.Fence()
 	st, err := s.State(ctx)
@@ -38,6 +39,9 @@ func (s Shard) Failover(ctx context.Context, to string) (*FailoverResult, error)
 	}
 	r := &FailoverResult{Shard: s.number, From: primaryOf(st.Leader), To: primaryOf(st.Leader)}
 	if st.Leader.NodeID == to {
+		if err := fence.RequestHandover(ctx, etcdfence.Handover{To: to, Epoch: st.Leader.Epoch, Cause: etcdfence.CausePin}); err != nil {
+			return nil, err
+		}
 		return r, nil
 	}
 	nodes, err := fence.Nodes(ctx)

@@ -28,7 +28,8 @@ type Status struct {
 // ShardStatus is the state of one shard.
 type ShardStatus struct {
 	Shard       int             `json:"shard"`
-	Leader      *LeaderStatus   `json:"leader"` // nil without a primary
+	Leader      *LeaderStatus   `json:"leader"`              // nil without a primary
+	Placement   *Placement      `json:"placement,omitempty"` // nil unless the primary has measured its distance to etcd
 	Nodes       []NodeStatus    `json:"nodes"`
 	Tail        uint64          `json:"tail"` // last committed entry
 	Sealed      uint64          `json:"sealed"`
@@ -93,6 +94,8 @@ type NodeStatus struct {
 	SnapshotError string    `json:"snapshot_error,omitempty"`
 
 	Encryption etcdfence.NodeEncryption `json:"encryption,omitzero"`
+	// EtcdLeaderRTTMicros is its round-trip time to etcd's leader; 0 if unknown.
+	EtcdLeaderRTTMicros int64 `json:"etcd_leader_rtt_us,omitempty"`
 }
 
 // SnapshotStatus describes one shard's part of a snapshot.
@@ -157,10 +160,11 @@ func (s Shard) status(ctx context.Context, nodes []etcdfence.NodeInfo, snapshots
 			return nil, fmt.Errorf("read the leader's lease: %w", err)
 		}
 		r.Leader = &LeaderStatus{primaryOf(st.Leader), lease.GrantedTTL, max(lease.TTL, 0)}
+		r.Placement = PlacementOf(st.Leader.NodeID, nodes)
 	}
 	for _, n := range nodes {
 		if n.Shard == s.number {
-			r.Nodes = append(r.Nodes, NodeStatus{n.ID, n.Address, n.TLSAddress, n.AZ, n.Role, n.Applied, n.Version, n.Started, n.Snapshotting, n.SnapshotError, n.Encryption})
+			r.Nodes = append(r.Nodes, NodeStatus{n.ID, n.Address, n.TLSAddress, n.AZ, n.Role, n.Applied, n.Version, n.Started, n.Snapshotting, n.SnapshotError, n.Encryption, n.Placement.RTT.Microseconds()})
 		}
 	}
 	r.Snapshot = NewestSnapshot(snapshots, s.number)

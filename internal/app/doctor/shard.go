@@ -45,6 +45,7 @@ func (s Shard) Judge(r *Report) {
 		r.Add(Warning, AreaNodes, "the nodes of "+name+" run different versions", "Finish the upgrade; `redoubt status` shows each node's version.")
 	}
 	r.okSince(before, AreaNodes, "%s has %d nodes, and %s is the primary", name, len(s.Nodes), s.Primary)
+	s.checkPlacement(r)
 	for _, n := range s.Nodes {
 		n.judge(r)
 	}

@@ -97,6 +97,11 @@ type picker struct {
 }
 
 func (p *picker) Pick(info balancer.PickInfo) (balancer.PickResult, error) {
+	if n, ok := info.Ctx.Value(probeKey{}).(int); ok {
+		n %= len(p.addrs)
+		picked(info.Ctx, p.addrs[n], nil)
+		return balancer.PickResult{SubConn: p.conns[n]}, nil
+	}
 	sent := p.b.now()
 	first, trial, hurry := 0, false, hurried(info.Ctx)
 	if hurry {

@@ -27,6 +27,10 @@
 // A lease renewal cannot wait for a timeout. It is repeated while the first attempt is still pending, and a
 // [Rotation] sends each attempt to the next member.
 //
+// # Probes
+//
+// A status request ([Probe]) goes to the member that it names, and does not affect the choice for other requests.
+//
 // The decisions are in members and quickest, pure functions of the time; the rest is what gRPC
 // asks of a balancer (google.golang.org/grpc/balancer/base).
 package etcdpick

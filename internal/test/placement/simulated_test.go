@@ -1,0 +1,190 @@
+package placement
+
+import (
+	"slices"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/redoubtdb/redoubt/etcdfence"
+	"github.com/redoubtdb/redoubt/internal/app/admin"
+	"github.com/redoubtdb/redoubt/internal/etcd/locality"
+	"github.com/redoubtdb/redoubt/internal/test/sim"
+	"github.com/redoubtdb/redoubt/internal/test/sim/fabric"
+	"github.com/redoubtdb/redoubt/internal/test/sim/memetcd"
+	"github.com/redoubtdb/redoubt/node"
+)
+
+const (
+	zoneLatency = 2 * time.Millisecond
+	// measured is long enough for the nodes to forget their earlier distances.
+	measured = 65 * time.Second
+	// moved is long enough for a move that is due.
+	moved = locality.Settle + 5*time.Second
+)
+
+// zones is a shard whose primary, at first, is far from etcd, as is one replica.
+type zones struct {
+	*sim.Shard
+	t                *testing.T
+	first, near, far *sim.Node
+}
+
+func inZones(t *testing.T, test func(z *zones)) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		z := &zones{t: t, Shard: sim.Start(t, sim.Options{})}
+		z.first, _ = z.primary()
+		replicas := slices.DeleteFunc(slices.Clone(z.Nodes), func(n *sim.Node) bool { return n == z.first })
+		z.near, z.far = replicas[0], replicas[1]
+		for _, n := range []*sim.Node{z.first, z.far} {
+			z.Fabric.Add(fabric.Rule{From: n.ID, To: memetcd.Host, Delay: zoneLatency}, fabric.Rule{From: memetcd.Host, To: n.ID, Delay: zoneLatency})
+		}
+		time.Sleep(measured)
+		test(z)
+	})
+}
+
+func (z *zones) ok(err error) {
+	z.t.Helper()
+	if err != nil {
+		z.t.Fatal(err)
+	}
+}
+
+func (z *zones) primary() (*sim.Node, int64) {
+	z.t.Helper()
+	n, epoch, err := z.AwaitPrimary(z.t.Context(), 0)
+	z.ok(err)
+	return n, epoch
+}
+
+func (z *zones) follow() {
+	z.t.Helper()
+	for _, n := range z.Nodes {
+		_, err := n.Do(z.t.Context(), "CONFIG", "SET", "follow-etcd-leader", "yes")
+		z.ok(err)
+	}
+}
+
+func (z *zones) failover(to string) {
+	z.t.Helper()
+	_, err := admin.Cluster{Name: sim.Cluster, Etcd: z.Admin.Etcd}.Shard(0).Failover(z.t.Context(), to)
+	z.ok(err)
+}
+
+// expect waits, and then checks which node is the primary and the reason that status gives.
+func (z *zones) expect(wait time.Duration, want *sim.Node, reason locality.Reason) {
+	z.t.Helper()
+	time.Sleep(wait)
+	got, _ := z.primary()
+	nodes, err := z.Fence.Nodes(z.t.Context())
+	z.ok(err)
+	if p := admin.PlacementOf(got.ID, nodes); got != want || p == nil || p.Reason != reason {
+		z.t.Fatalf("the primary is %s, %+v; want %s, %s", got.ID, p, want.ID, reason)
+	}
+}
+
+func TestPrimaryMovesOnlyWithTheSetting(t *testing.T) {
+	inZones(t, func(z *zones) {
+		_, err := z.first.Do(z.t.Context(), "SET", "k", "v")
+		z.ok(err)
+		z.expect(moved, z.first, locality.Disabled)
+		z.follow()
+		z.expect(locality.Settle-time.Second, z.first, locality.Settling)
+		z.expect(5*time.Second, z.near, locality.Nearest)
+		if got, err := z.near.Do(z.t.Context(), "GET", "k"); got != "v" {
+			z.t.Errorf("GET: %v, %v", got, err)
+		}
+	})
+}
+
+func TestProbesDoNotRewriteRegistrations(t *testing.T) {
+	inZones(t, func(z *zones) {
+		far := func() etcdfence.NodeInfo {
+			nodes, err := z.Fence.Nodes(z.t.Context())
+			z.ok(err)
+			return nodes[slices.Index(z.Nodes, z.far)]
+		}
+		before := far()
+		time.Sleep(measured)
+		if after := far(); before.Placement.RTT < 2*zoneLatency || after != before {
+			z.t.Errorf("before %+v, after %+v", before, after)
+		}
+	})
+}
+
+func TestNamedPrimaryStays(t *testing.T) {
+	inZones(t, func(z *zones) {
+		z.follow()
+		z.failover(z.first.ID) // which is the primary
+		z.expect(moved, z.first, locality.Pinned)
+		z.failover(z.far.ID)
+		z.expect(moved, z.far, locality.Pinned)
+		z.failover("")
+		z.expect(moved, z.near, locality.Nearest)
+	})
+}
+
+func TestPrimaryReturnsToDrainedNodeAfterRestart(t *testing.T) {
+	inZones(t, func(z *zones) {
+		z.follow()
+		z.expect(moved, z.near, locality.Nearest)
+		z.ok(z.Fence.RequestHandover(z.t.Context(), etcdfence.Handover{To: z.far.ID, Cause: etcdfence.CauseMaintenance}))
+		z.expect(moved, z.far, locality.Vacated)
+		z.near.Stop()
+		z.near.Start()
+		z.expect(moved+3*time.Second, z.near, locality.Nearest)
+	})
+}
+
+func TestPrimaryWaitsForOtherNodes(t *testing.T) {
+	inZones(t, func(z *zones) {
+		nodes, err := z.Fence.Nodes(z.t.Context())
+		z.ok(err)
+		z.follow()
+		for reason, other := range map[locality.Reason]etcdfence.NodeInfo{
+			locality.Loading:   {ID: "loading", Role: node.RoleLoading.String(), Version: nodes[0].Version, Reads: nodes[0].Reads},
+			locality.Upgrading: {ID: "older", Role: node.RoleReplica.String(), Version: "0.0.1"},
+			locality.Sharded:   {ID: "elsewhere", Role: node.RolePrimary.String(), Shard: 1},
+		} {
+			registration, err := z.Fence.Register(z.t.Context(), other)
+			z.ok(err)
+			z.expect(moved, z.first, reason)
+			z.ok(registration.Close())
+		}
+		z.expect(moved, z.near, locality.Nearest)
+	})
+}
+
+// The near replica would win a plain race, so it is held back for most of its head start.
+func TestElectionPrefersNearReplica(t *testing.T) {
+	inZones(t, func(z *zones) {
+		z.Fabric.Add(fabric.Rule{From: memetcd.Host, To: z.near.ID, Delay: locality.HeadStart / 4})
+		z.first.Stop()
+		if got, _ := z.primary(); got != z.near {
+			z.t.Errorf("%s won", got.ID)
+		}
+	})
+}
+
+func TestElectionDoesNotWaitLongForDeadReplica(t *testing.T) {
+	inZones(t, func(z *zones) {
+		z.near.Kill()
+		z.first.Stop()
+		time.Sleep(locality.HeadStart + 10*zoneLatency)
+		if !z.far.Is(node.RolePrimary) {
+			z.t.Error("the far replica has not taken over")
+		}
+	})
+}
+
+func TestNamedSuccessorDoesNotYield(t *testing.T) {
+	inZones(t, func(z *zones) {
+		z.ok(z.Fence.RequestHandover(z.t.Context(), etcdfence.Handover{To: z.far.ID}))
+		time.Sleep(locality.HeadStart)
+		if !z.far.Is(node.RolePrimary) {
+			z.t.Error("the named replica has not taken over")
+		}
+	})
+}
