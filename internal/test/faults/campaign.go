@@ -50,6 +50,9 @@ func (r *round) replay() string {
 	if r.think != workload.Think {
 		s += fmt.Sprintf(" THINK=%v", r.think)
 	}
+	if r.zones > 0 {
+		s += fmt.Sprintf(" ZONES=%v", r.zones)
+	}
 	if r.variant != "" {
 		s += fmt.Sprintf(" BROKEN=%s", r.variant)
 	}

@@ -4,6 +4,7 @@
 //
 //	go run ./internal/test/faults -duration 30m
 //	go run ./internal/test/faults -seed 4711            # one round, again
+//	go run ./internal/test/faults -zones 1ms            # in three zones, with follow-etcd-leader
 //	go run ./internal/test/faults -broken all           # can the checks fail?
 //
 // A campaign is a sequence of rounds. A round starts a cluster of its own (three

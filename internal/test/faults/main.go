@@ -26,6 +26,7 @@ type config struct {
 	laps     int           // times that each fault happens in a round
 	scale    float64       // stretches outages
 	think    time.Duration // mean pause of a client between two requests
+	zones    time.Duration // one-way latency between zones; 0: there are none
 	only     []string
 	broken   string // a variant, "all", or "" for Redoubt as it is
 	out      string // artifacts go below it
@@ -68,6 +69,9 @@ func parse(args []string) (*config, error) {
 		for _, n := range nemesis.All() {
 			fmt.Fprintf(fs.Output(), "  %-26s %s\n", n.Name, n.About)
 		}
+		for _, n := range nemesis.AcrossZones() {
+			fmt.Fprintf(fs.Output(), "  %-26s with -zones: %s\n", n.Name, n.About)
+		}
 		fmt.Fprintf(fs.Output(), "\nBroken variants:\n")
 		for _, v := range broken.All() {
 			fmt.Fprintf(fs.Output(), "  %-26s %s\n", v.Variant, v.What)
@@ -80,6 +84,7 @@ func parse(args []string) (*config, error) {
 	fs.IntVar(&c.laps, "laps", 1, "how often each fault happens in a round")
 	fs.Float64Var(&c.scale, "scale", 1, "stretches outages that may take long")
 	fs.DurationVar(&c.think, "think", workload.Think, "mean pause of a client between two requests: the longer, the less load")
+	fs.DurationVar(&c.zones, "zones", 0, "spread the cluster over three zones with this one-way latency, such as 1ms, and set follow-etcd-leader")
 	fs.StringVar(&only, "only", "", "comma-separated faults, in place of all")
 	fs.StringVar(&c.broken, "broken", "", "run deliberately broken variants, which must be found out: a name or \"all\"")
 	fs.StringVar(&c.out, "out", "", "folder for what is left of a round that found something (default bin/faults)")
@@ -101,8 +106,11 @@ func (c *config) check(rest []string) error {
 	if c.rounds < 1 || c.laps < 1 || c.scale <= 0 || c.think <= 0 || c.duration < 0 {
 		return errors.New("-rounds, -laps, -scale and -think must be positive; see -h")
 	}
+	if c.zones < 0 || c.zones > maxZoneLatency {
+		return fmt.Errorf("-zones must be between 0 and %v", maxZoneLatency)
+	}
 	known := map[string]bool{}
-	for _, n := range nemesis.All() {
+	for _, n := range c.nemeses() {
 		known[n.Name] = true
 	}
 	for _, name := range c.only {
@@ -124,13 +132,24 @@ func (c *config) check(rest []string) error {
 	return err
 }
 
+// maxZoneLatency keeps a round trip well within etcd's heartbeat interval of 50 ms.
+const maxZoneLatency = 10 * time.Millisecond
+
+// nemeses are the faults that the cluster allows.
+func (c *config) nemeses() []nemesis.Nemesis {
+	if c.zones > 0 {
+		return append(nemesis.All(), nemesis.AcrossZones()...)
+	}
+	return nemesis.All()
+}
+
 // names are the faults that a round has.
 func (c *config) names() []string {
 	if c.only != nil {
 		return c.only
 	}
 	var names []string
-	for _, n := range nemesis.All() {
+	for _, n := range c.nemeses() {
 		names = append(names, n.Name)
 	}
 	return names

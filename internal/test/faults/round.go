@@ -107,7 +107,7 @@ func (r *round) start() error {
 		return err
 	}
 	r.cluster = cluster.Start(r.program, cluster.Options{
-		LeaseTTL: leaseTTL, HeadLimit: strconv.Itoa(headLimit), Broken: string(r.variant),
+		LeaseTTL: leaseTTL, HeadLimit: strconv.Itoa(headLimit), Broken: string(r.variant), ZoneLatency: r.zones,
 		Plain: r.seed%4 == 0, // three rounds of four are encrypted
 		// Every second node, so that each round has primaries of both kinds.
 		NoEventLoops: func(node int) bool { return (r.seed+uint64(node))%2 == 1 },

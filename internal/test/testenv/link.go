@@ -1,6 +1,7 @@
 package testenv
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"io"
@@ -28,8 +29,9 @@ type link struct {
 
 // chunk is a piece of a flow on its way.
 type chunk struct {
-	b   []byte
-	due time.Time
+	b       []byte
+	due     time.Time
+	precise bool // only the link's latency delays it
 }
 
 func (p *Proxy) accept() {
@@ -104,9 +106,11 @@ func (p *Proxy) forward(l *link, dir Direction) {
 		defer close(queue)
 		end = p.read(l, dir, queue)
 	})
+	var clock alarm
+	defer clock.close()
 	for c := range queue {
 		n := int64(len(c.b))
-		if err := p.deliver(l, dir, c); err != nil {
+		if err := p.deliver(l, dir, c, &clock); err != nil {
 			p.failed(l, dir)
 		}
 		p.held[dir].Add(-n)
@@ -158,15 +162,15 @@ func (p *Proxy) holdsEnds() bool {
 
 // read queues what comes from a flow's source until that ends, and returns how.
 func (p *Proxy) read(l *link, dir Direction, queue chan<- chunk) error {
+	b := make([]byte, chunkSize)
 	for {
-		b := make([]byte, chunkSize)
 		n, err := l.ends[dir].Read(b)
 		if n > 0 {
 			p.held[dir].Add(int64(n))
 			p.mu.Lock()
-			due := time.Now().Add(p.flows[dir].delay)
+			delay, latency := p.flows[dir].delay, p.latency
 			p.mu.Unlock()
-			queue <- chunk{b[:n], due} // forward drains the queue to its end
+			queue <- chunk{bytes.Clone(b[:n]), time.Now().Add(delay + latency), delay == 0} // forward drains the queue to its end
 		}
 		if err == nil {
 			continue
@@ -181,8 +185,12 @@ func (p *Proxy) read(l *link, dir Direction, queue chan<- chunk) error {
 }
 
 // deliver writes c when it is due and its flow is open, at the flow's pace.
-func (p *Proxy) deliver(l *link, dir Direction, c chunk) error {
-	if wait := time.Until(c.due); wait > 0 {
+func (p *Proxy) deliver(l *link, dir Direction, c chunk, clock *alarm) error {
+	if wait := time.Until(c.due); wait > 0 && c.precise {
+		if err := clock.sleep(wait); err != nil {
+			return err
+		}
+	} else if wait > 0 {
 		timer := time.NewTimer(wait)
 		defer timer.Stop()
 		select {

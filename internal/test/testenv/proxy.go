@@ -26,13 +26,14 @@ type Proxy struct {
 	cancel context.CancelFunc
 	wg     sync.WaitGroup // accept loop and links
 
-	mu     sync.Mutex
-	target string
-	cut    bool
-	links  map[*link]struct{}
-	flows  [2]flowFault
-	ends   chan struct{} // closed while ends of clients' connections are passed on
-	held   [2]atomic.Int64
+	mu      sync.Mutex
+	target  string
+	cut     bool
+	latency time.Duration
+	links   map[*link]struct{}
+	flows   [2]flowFault
+	ends    chan struct{} // closed while ends of clients' connections are passed on
+	held    [2]atomic.Int64
 }
 
 type flowFault struct {
@@ -101,6 +102,14 @@ func (p *Proxy) Delay(dir Direction, d time.Duration) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.flows[dir].delay = d
+}
+
+// SetLatency delays both flows by d, precisely and in addition to Delay. It is a property of the link and no
+// fault, so Heal leaves it.
+func (p *Proxy) SetLatency(d time.Duration) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.latency = d
 }
 
 // Throttle lets no more than so many bytes a second through one flow, over all

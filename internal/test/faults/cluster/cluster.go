@@ -45,6 +45,9 @@ type Options struct {
 	Broken string
 	// Plain leaves the log unencrypted.
 	Plain bool
+	// ZoneLatency puts node i and etcd member i in zone i, and clients in a fourth zone, with this one-way latency
+	// between any two. The nodes then run with follow-etcd-leader. 0: all are in one place.
+	ZoneLatency time.Duration
 }
 
 func (o Options) withDefaults() Options {
@@ -91,6 +94,7 @@ func Start(t testenv.TB, o Options) *Cluster {
 		Etcd: stores.StartEtcd(t, etcdMembers, stores.EtcdOptions{PeerLinks: true}),
 		S3:   stores.StartVersityGW(t),
 	}
+	c.Etcd.SpreadOverZones(o.ZoneLatency)
 	c.bin = testenv.Redoubt(t)
 	if o.Broken != "" {
 		c.bin = testenv.RedoubtWithTags(t, "broken")

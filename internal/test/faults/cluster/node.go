@@ -24,13 +24,17 @@ func (c *Cluster) startNode(t testenv.TB, i int) *Node {
 	t.Helper()
 	n := &Node{ID: fmt.Sprintf("node-%d", i), Direct: testenv.FreeAddr(t), Port: testenv.FreeAddr(t)}
 	var etcd []string
-	for _, url := range c.Etcd.Endpoints() {
+	for member, url := range c.Etcd.Endpoints() {
 		p := testenv.NewProxy(t, strings.TrimPrefix(url, "http://"))
+		if member != i {
+			p.SetLatency(c.options.ZoneLatency)
+		}
 		n.Etcd = append(n.Etcd, p)
 		etcd = append(etcd, "http://"+p.Addr())
 	}
 	n.S3 = testenv.NewProxy(t, strings.TrimPrefix(c.S3.Endpoint, "http://"))
 	n.Client = testenv.NewProxy(t, n.Direct)
+	n.Client.SetLatency(c.options.ZoneLatency) // other nodes connect through it too
 	n.Addr = n.Client.Addr()
 	n.Proc = testenv.Start(t, testenv.Command{
 		Name: n.ID, Path: c.bin, Args: c.nodeArgs(i, n, etcd), Env: c.env(), Forbid: testenv.RedoubtForbid,
@@ -47,6 +51,9 @@ func (c *Cluster) nodeArgs(i int, n *Node, etcd []string) []string {
 	}
 	if o.NoEventLoops != nil && o.NoEventLoops(i) {
 		args = append(args, "--no-event-loops")
+	}
+	if o.ZoneLatency > 0 {
+		args = append(args, "--follow-etcd-leader")
 	}
 	if o.LeaseTTL != 0 {
 		args = append(args, "--lease-ttl", o.LeaseTTL.String())
