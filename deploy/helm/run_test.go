@@ -110,6 +110,9 @@ func TestImportAndServeOverTLS(t *testing.T) {
 	if got, err := client.ConfigGet(ctx, "maxmemory").Result(); got["maxmemory"] != "100000000" {
 		t.Errorf("config.maxmemory: %v, %v", got, err)
 	}
+	if got, err := client.ConfigGet(ctx, "follow-etcd-leader").Result(); got["follow-etcd-leader"] != "yes" {
+		t.Errorf("followEtcdLeader: %v, %v", got, err)
+	}
 	if info, err := client.Info(ctx, "redoubt").Result(); !strings.Contains(info, "encryption_data_key:1") {
 		t.Errorf("the log is not encrypted: %s, %v", info, err)
 	}

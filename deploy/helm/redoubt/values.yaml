@@ -17,6 +17,8 @@ nodes: 3
 memory: 2Gi
 # CPU request. There is no CPU limit, because a throttled primary can lose its lease.
 cpu: 500m
+# Keep the primary in the zone of etcd's leader, which lowers write latency. Each move is a planned failover.
+followEtcdLeader: true
 # Additional `redoubt node` flags, by name, such as `maxmemory-policy: allkeys-lru`.
 config: {}
 

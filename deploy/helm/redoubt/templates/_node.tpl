@@ -29,7 +29,7 @@
 {{- else if $v.tls.authClients -}}
   {{- fail "tls.authClients needs tls.secret" -}}
 {{- end -}}
-{{- $instead := dict "cluster" "cluster" "etcd" "etcd.endpoints" "store" "store.url" "requirepass" "auth.secret" "tls-port" "tls.secret" -}}
+{{- $instead := dict "cluster" "cluster" "etcd" "etcd.endpoints" "store" "store.url" "requirepass" "auth.secret" "tls-port" "tls.secret" "follow-etcd-leader" "followEtcdLeader" -}}
 {{- range $key, $value := $v.config -}}
   {{- if hasKey $instead $key -}}
     {{- fail (printf "config.%s is managed by the chart: set %s instead" $key (get $instead $key)) -}}
@@ -96,6 +96,10 @@ env:
   - {name: REDOUBT_AZ, valueFrom: {fieldRef: {fieldPath: "metadata.labels['topology.kubernetes.io/zone']"}}}
   - {name: REDOUBT_CONFIG, value: /etc/redoubt/config/node.yaml}
   - {name: GOMEMLIMIT, value: {{ include "redoubt.share" (list .Values.memory 90) }}MiB}
+  {{- /* Not in the configuration file, where an older image would reject it. */}}
+  {{- if .Values.followEtcdLeader }}
+  - {name: REDOUBT_FOLLOW_ETCD_LEADER, value: "yes"}
+  {{- end }}
   {{- /* The second is for `redoubt snapshot create --from-node`. */}}
   {{- range list "REDOUBT_REQUIREPASS" "REDISCLI_AUTH" }}
   - name: {{ . }}

@@ -2,6 +2,11 @@ resource "redoubt_parameter_group" "shop" {
   name = "shop"
 
   parameter {
+    name  = "follow-etcd-leader" # lowers write latency across zones
+    value = "yes"
+  }
+
+  parameter {
     name  = "timeout"
     value = "300"
   }
