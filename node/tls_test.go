@@ -448,7 +448,8 @@ func (r *recorder) Read(b []byte) (int, error) {
 	return n, err
 }
 
-// TestTLSKillFull: to close a client that takes nothing waits for nobody.
+// TestTLSKillFull: clients with full sockets are closed although they never read again. The server's
+// TestTLSKillDoesNotWait checks in virtual time that no timeout is involved.
 func TestTLSKillFull(t *testing.T) {
 	c := newCerts(t)
 	n := startNode(t, func(cfg *Config) { cfg.TLS = c.config("no") })
@@ -473,15 +474,17 @@ func TestTLSKillFull(t *testing.T) {
 		}
 		return nil
 	})
-	began := time.Now()
 	for _, nc := range full {
 		if got := admin.ClientKillByFilter(ctx, "ADDR", nc.LocalAddr().String()).Val(); got != 1 {
 			t.Errorf("%d killed", got)
 		}
 	}
-	if took := time.Since(began); took > 3*time.Second {
-		t.Errorf("to kill 8 clients took %v", took)
-	}
+	testenv.Eventually(t, 20*time.Second, "the clients and their replies to be gone", func(context.Context) error {
+		if clients, memory := n.server.Clients(), n.server.Memory(); clients != 1 || memory > 1<<20 {
+			return fmt.Errorf("%d clients hold %d bytes", clients, memory)
+		}
+		return nil
+	})
 }
 
 // TestTLSReload: certificates are replaced under a running node, by files that

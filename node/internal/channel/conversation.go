@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"sync"
 	"time"
 )
 
@@ -39,27 +40,45 @@ const frameHead = 5
 // MaxState bounds what a client may have set.
 const MaxState = 1 << 20
 
-// Framed is the serving node's side. What is written are replies.
+// Framed is the serving node's side. What is written are replies. One goroutine writes at a time.
 type Framed struct {
 	net.Conn
-	buf []byte // one writer at a time
+	frame  *[]byte // the frame in progress, from frameBuffers; nil: there is none
+	unsent []byte  // its rest
 }
 
-// NetConn is the connection below.
-func (f *Framed) NetConn() net.Conn { return f.Conn }
+// frameBuffers are shared, so that a connection has none between writes.
+var frameBuffers = sync.Pool{New: func() any { return new([]byte) }}
 
 // Write sends replies.
-func (f *Framed) Write(b []byte) (int, error) { return f.write(Replies, b) }
+func (f *Framed) Write(b []byte) (int, error) { return f.write(Replies, b, f.Conn.Write) }
 
-func (f *Framed) write(k Kind, b []byte) (int, error) {
+// WriteNow sends as many replies as the connection accepts without blocking. A frame counts as written once all of
+// it is. After a short write, the next Write or WriteNow must begin with the rest of b.
+func (f *Framed) WriteNow(b []byte) (int, error) {
+	now, ok := f.Conn.(interface{ WriteNow([]byte) (int, error) })
+	if !ok {
+		return 0, nil
+	}
+	return f.write(Replies, b, now.WriteNow)
+}
+
+func (f *Framed) write(k Kind, b []byte, write func([]byte) (int, error)) (int, error) {
 	sent := 0
 	for first := true; first || sent < len(b); first = false {
-		part := b[sent:min(len(b), sent+maxFrame)]
-		f.buf = append(binary.BigEndian.AppendUint32(append(f.buf[:0], byte(k)), uint32(len(part))), part...)
-		if _, err := f.Conn.Write(f.buf); err != nil {
+		if f.frame == nil {
+			part := b[sent:min(len(b), sent+maxFrame)]
+			f.frame = frameBuffers.Get().(*[]byte)
+			*f.frame = append(binary.BigEndian.AppendUint32(append((*f.frame)[:0], byte(k)), uint32(len(part))), part...)
+			f.unsent = *f.frame
+		}
+		n, err := write(f.unsent)
+		if f.unsent = f.unsent[n:]; err != nil || len(f.unsent) > 0 {
 			return sent, err
 		}
-		sent += len(part)
+		sent += len(*f.frame) - frameHead
+		frameBuffers.Put(f.frame)
+		f.frame, f.unsent = nil, nil
 	}
 	return sent, nil
 }
@@ -81,7 +100,7 @@ func (f *Framed) MoveOn(state json.RawMessage, rest []byte, most int, within tim
 	if len(more) > most {
 		return errors.New("channel: the client has sent too much to be moved")
 	}
-	_, err = f.write(Rest, append(rest, more...))
+	_, err = f.write(Rest, append(rest, more...), f.Conn.Write)
 	return err
 }
 

@@ -128,12 +128,9 @@ func (c *Conn) noted(in, out, hungUp bool) bool {
 	return false
 }
 
-// ErrNothing is what ReadNow returns where Read would wait.
-var ErrNothing = errNothing{}
-
-type errNothing struct{}
-
-func (errNothing) Error() string { return "nothing can be read now" }
+// ErrNothing is what ReadNow returns where Read would wait. It is a temporary net.Error, so crypto/tls can resume
+// after it.
+var ErrNothing error = syscall.EAGAIN
 
 // ReadNow is Read without waiting; ErrNothing: the client has said nothing.
 func (c *Conn) ReadNow(b []byte) (int, error) {

@@ -6,28 +6,25 @@ import (
 	"io"
 	"net"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/redoubtdb/redoubt/node/internal/channel"
 )
 
 // Who waits for an answer when a relay ends has it, and then the end.
-func TestDrainWaitsForAnswers(t *testing.T) {
+func TestDrainWaitsForAnswers(t *testing.T) { synctest.Test(t, drainWaitsForAnswers) }
+
+func drainWaitsForAnswers(t *testing.T) {
 	id, err := channel.NewIdentity()
 	if err != nil {
 		t.Fatal(err)
 	}
-	ln, err := tls.Listen("tcp", "127.0.0.1:0", id.Accepting(func(string) bool { return true }))
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer ln.Close()
 	asked, answer := make(chan error), make(chan struct{})
-	go func() { // the node that the client has come for
-		nc, err := ln.Accept()
-		if err == nil {
-			_, err = channel.Receive(nc)
-		}
+	node := func(raw net.Conn) {
+		nc := tls.Server(raw, id.Accepting(func(string) bool { return true }))
+		defer raw.Close()
+		_, err := channel.Receive(nc)
 		if err == nil {
 			err = channel.Answer(nc, "")
 		}
@@ -38,18 +35,12 @@ func TestDrainWaitsForAnswers(t *testing.T) {
 		<-answer
 		_, err = (&channel.Framed{Conn: nc}).Write([]byte("+PONG\r\n"))
 		asked <- err
-	}()
-	r := start(t, func(c *Config) {
-		c.Find = func(context.Context) (Target, error) {
-			return Target{Addr: ln.Addr().String(), Key: id.Key(), Over: goesOn}, nil
-		}
-	})
-	client, err := net.Dial("tcp", r.Addr())
-	if err != nil {
-		t.Fatal(err)
+		_, _ = io.Copy(io.Discard, nc)
 	}
-	defer client.Close()
-	_ = client.SetDeadline(time.Now().Add(20 * time.Second))
+	client, r := overPipes(t, node, func(context.Context) (Target, error) {
+		return Target{Addr: "node:1", Key: id.Key(), Over: goesOn}, nil
+	})
+	time.Sleep(time.Second) // the relay orders requests and replies by their time
 	if _, err := io.WriteString(client, "PING\r\n"); err != nil {
 		t.Fatal(err)
 	}
@@ -62,7 +53,7 @@ func TestDrainWaitsForAnswers(t *testing.T) {
 	case err := <-drained:
 		t.Errorf("drained while a client waits: %v", err)
 		return
-	case <-time.After(10 * quietFor):
+	case <-time.After(Patience):
 	}
 	close(answer)
 	if b, err := io.ReadAll(client); string(b) != "+PONG\r\n" || err != nil {

@@ -8,6 +8,7 @@ import (
 	"net"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/redoubtdb/redoubt/node/internal/channel"
@@ -106,25 +107,52 @@ func goesOn(ctx context.Context) error { <-ctx.Done(); return ctx.Err() }
 // A host that is lost takes connections no more, or takes them and says nothing. Clients do not wait
 // for it once it is known that another node is the one.
 func TestASilentNodeIsGivenUp(t *testing.T) {
-	silent, err := net.Listen("tcp", "127.0.0.1:0")
+	synctest.Test(t, func(t *testing.T) {
+		asked := 0
+		client, _ := overPipes(t, func(net.Conn) {}, func(context.Context) (Target, error) {
+			asked++
+			return Target{Here: asked > 1, Addr: "node:1", Key: "k", Over: func(context.Context) error { return nil }}, nil
+		})
+		began := time.Now()
+		if got, err := io.ReadAll(client); string(got) != "served \n" || err != nil {
+			t.Errorf("%q, %v", got, err)
+		}
+		if took := time.Since(began); took > silentFor+tryEvery {
+			t.Errorf("a client waited %v of virtual time for a node that is no longer the target", took)
+		}
+	})
+}
+
+// pipeDialer connects to a node in memory, which is a function that serves one connection.
+type pipeDialer func(net.Conn)
+
+func (serve pipeDialer) DialContext(context.Context, string, string) (net.Conn, error) {
+	near, far := net.Pipe()
+	go serve(far)
+	return near, nil
+}
+
+// addressed gives a pipe the addresses that the channel requires.
+type addressed struct{ net.Conn }
+
+func (addressed) LocalAddr() net.Addr  { return &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1), Port: 1} }
+func (addressed) RemoteAddr() net.Addr { return &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1), Port: 2} }
+
+// overPipes starts a relay with one client and no sockets, for tests in virtual time.
+func overPipes(t *testing.T, node pipeDialer, find func(context.Context) (Target, error)) (net.Conn, *Relay) {
+	t.Helper()
+	id, err := channel.NewIdentityOn(node)
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer silent.Close()
-	asked := 0
 	r := start(t, func(c *Config) {
-		c.Find = func(context.Context) (Target, error) {
-			asked++
-			return Target{Here: asked > 1, Addr: silent.Addr().String(), Key: "k", Over: func(context.Context) error { return nil }}, nil
-		}
+		c.Listener.Close()
+		c.Listener, c.Identity, c.Find = nil, id, find
 	})
-	began := time.Now()
-	if got := talk(t, r, "P"); got != "served P\n" {
-		t.Errorf("%q", got)
-	}
-	if took := time.Since(began); took >= dialFor {
-		t.Errorf("a client waited %v for a node that is not the one any more", took)
-	}
+	client, accepted := net.Pipe()
+	t.Cleanup(func() { client.Close() })
+	r.GoOn(&Client{Conn: addressed{accepted}})
+	return client, r
 }
 
 // Who is waiting for a node when the relay is closed does not hold it up.

@@ -109,17 +109,15 @@ func (s *Server) portableID() int64 {
 // meet finds out whether it is a node that has connected to the port of clients, by the first
 // bytes that it has sent, and then whom it brings.
 func (c *conn) meet() error {
-	if c.srv.nodes.Accepting == nil || c.early != nil || !c.rd.StartsWith(channel.RecordHandshake) {
+	if c.srv.nodes.Accepting == nil || c.early != nil || c.tls() != nil || !c.rd.StartsWith(channel.RecordHandshake) {
 		return nil
 	}
-	nc, err := c.quit()
-	if err != nil {
-		return err
-	}
-	t := newTLSConn(channel.Unread(nc, c.rd.Take()), c.srv.nodes.Accepting, c.srv.handshakes)
+	c.alone()
+	t := newTLSConn(channel.Unread(c.nc, c.rd.Take()), c.srv.nodes.Accepting, c.srv.handshakes)
 	if err := c.handshake(t, c.srv.handshake); err != nil {
 		return err
 	}
+	t.Rebind(newAtOnce(c.nc))
 	c.nc = t
 	if err := c.receivePassed(t); err != nil {
 		return err
@@ -136,13 +134,17 @@ func (c *conn) receivePassed(t *tlsConn) error {
 	if err != nil {
 		return err
 	}
-	if p.Observe {
+	if p.Observe || p.Messages != 0 { // neither sends commands
+		if _, err := c.quit(); err != nil {
+			return err
+		}
+	}
+	switch {
+	case p.Observe:
 		return c.beObserved(t)
-	}
-	if p.Import {
+	case p.Import:
 		return c.serveImporter(t)
-	}
-	if p.Messages != 0 {
+	case p.Messages != 0:
 		return c.beTold(t, p)
 	}
 	refused := c.judgePassed(p)
@@ -153,7 +155,7 @@ func (c *conn) receivePassed(t *tlsConn) error {
 		return io.EOF
 	}
 	c.framed = &channel.Framed{Conn: t}
-	c.out.speak(c.framed)
+	c.out.speak(c.framed, c.loop)
 	c.moved = nil // it is the other node that takes it back
 	c.session.ComesFrom(engine.Peer{Addr: p.Client, Local: p.Local, TLS: p.TLS}, c.srv.portableID())
 	// Only now: a subscriber is sent messages at once, and a session that cannot continue here must be

@@ -70,7 +70,7 @@ type conn struct {
 	pace   pace
 
 	loop    *loop        // serves it while nobody has to wait for the client; nil: it has a goroutine
-	watched *poller.Conn // nc, if a loop serves it or has
+	watched *poller.Conn // the socket of nc, if a loop serves it or has
 	driver  *driver      // the goroutine that serves it now is a loop's; nil: its own
 
 	*batch // being executed, or suspended
@@ -187,10 +187,13 @@ func (c *conn) sent(bytes int) {
 
 // hear reads without waiting if the goroutine is a loop's.
 func (c *conn) hear(b []byte) (int, error) {
-	if c.driver != nil {
-		return c.watched.ReadNow(b)
+	if c.driver == nil {
+		return c.nc.Read(b)
 	}
-	return c.nc.Read(b)
+	if t := c.tls(); t != nil {
+		return t.ReadNow(b)
+	}
+	return c.watched.ReadNow(b)
 }
 
 // runBuffered runs every whole command that has been read, first those of a batch that was suspended.

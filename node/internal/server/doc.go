@@ -11,7 +11,7 @@
 //	fresh                 a client that waits until its read cannot be stale
 //	memory, settings      what clients may take, and who goes when it is more
 //
-// Connections over plain TCP are served by event loops (loop.go). Others have a goroutine that reads and runs
+// On Linux, connections are served by event loops (loop.go). Elsewhere each has a goroutine that reads and runs
 // commands, and once a reply had to wait for its commit a second one that sends such replies. The first goes on
 // reading and running meanwhile. Both ways run the same code.
 //

@@ -25,6 +25,6 @@ func (c *conn) serveImporter(t *tlsConn) error {
 		return io.EOF
 	}
 	c.rd.SetAuthenticated(true)
-	c.out.speak(t)
+	c.out.speak(t, c.loop)
 	return nil
 }

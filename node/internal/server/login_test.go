@@ -3,24 +3,53 @@ package server
 import (
 	"fmt"
 	"strings"
+	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/redoubtdb/redoubt/node/command/commandtest"
 	"github.com/redoubtdb/redoubt/node/internal/logins"
 )
 
-// Wrong passwords are answered no faster for coming over many connections, and who is logged in goes on.
+// After the first burst, one wrong password is answered per interval, however many connections send them.
+func TestFailedLoginRate(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := servePipes(t)
+		ask(t, s.pipe(), "ACL SETUSER default >right")
+		const beyond = 5
+		var answered atomic.Int64
+		for i := range logins.Burst + beyond {
+			go func() {
+				if got := ask(t, s.pipe(), fmt.Sprint(loginForms[i%3], i)); got != wrongPass {
+					t.Error(got)
+				}
+				answered.Add(1)
+			}()
+		}
+		time.Sleep(logins.Interval - time.Nanosecond)
+		for want := int64(logins.Burst); want <= logins.Burst+beyond; want++ {
+			synctest.Wait()
+			if got := answered.Load(); got != want {
+				t.Errorf("%d logins were answered, want %d", got, want)
+			}
+			time.Sleep(logins.Interval)
+		}
+	})
+}
+
+var loginForms = []string{"AUTH ", "AUTH default ", "HELLO 3 SETNAME auth AUTH default "}
+
+// Delayed logins do not hold up authenticated clients, and neither a transaction nor a pipeline avoids the delay.
 func TestFailedLoginsAreSlowed(t *testing.T) {
 	n := serve(t)
 	admin := talk(t, n)
 	admin.Expect([2]string{"ACL SETUSER default >right", "+OK"})
 	const beyond = 5
-	began := time.Now()
 	var all []*commandtest.Talker
 	for i := range logins.Burst + beyond {
 		c := commandtest.Whisper(t, n.addr)
-		c.Send(fmt.Sprint([]string{"AUTH ", "AUTH default ", "HELLO 3 SETNAME auth AUTH default "}[i%3], i))
+		c.Send(fmt.Sprint(loginForms[i%3], i))
 		all = append(all, c)
 	}
 	for _, c := range all {
@@ -28,9 +57,6 @@ func TestFailedLoginsAreSlowed(t *testing.T) {
 		if got := c.Line(); got != wrongPass {
 			t.Fatal(got)
 		}
-	}
-	if took := time.Since(began); took < beyond*logins.Interval { // a busy machine only adds to it
-		t.Errorf("%d passwords were tried in %v", len(all), took)
 	}
 	// A transaction cannot wait, and is no way around.
 	admin.Ask("MULTI")

@@ -20,8 +20,8 @@ import (
 // loop or is its own. Where nobody could know that a command takes long, the loop is taken away from its goroutine
 // after a moment (relieve).
 //
-// Plain TCP on Linux is served that way. TLS, clients that other nodes pass on and other systems have a goroutine
-// each.
+// All TCP connections on Linux are served that way, including TLS and clients that other nodes forward. A TLS
+// handshake runs on the connection's own goroutine first. On other systems each connection keeps a goroutine.
 
 const (
 	// processorsALoop: there is one loop for so many processors: several wait for the engine and for each other's processors.
@@ -248,8 +248,18 @@ func (s *Server) watchLoops() {
 	}
 }
 
-// adopt has a loop watch a client's connection, if one can, and returns what it is then.
+// adopt has a loop watch a client's connection, if one can, and returns the connection to use from now on.
 func (s *Server) adopt(c *conn, nc net.Conn) net.Conn {
+	t, overTLS := nc.(*tlsConn)
+	if !overTLS {
+		return s.watch(c, nc)
+	}
+	t.Rebind(newAtOnce(s.watch(c, t.Socket())))
+	return t
+}
+
+// watch is adopt for a socket.
+func (s *Server) watch(c *conn, nc net.Conn) net.Conn {
 	tcp, ok := nc.(*net.TCPConn)
 	if !ok || len(s.loops) == 0 {
 		return nc
@@ -264,8 +274,8 @@ func (s *Server) adopt(c *conn, nc net.Conn) net.Conn {
 	return watched
 }
 
-// quit gives a connection back to package net: it takes a goroutine from now on. c.nc stays, for somebody may be
-// waking the client at this moment.
+// quit returns a connection to package net, for its next owner. c.nc and c.watched stay, because another goroutine
+// may be waking the client at this moment.
 func (c *conn) quit() (net.Conn, error) {
 	if c.loop == nil {
 		return c.nc, nil
@@ -275,8 +285,12 @@ func (c *conn) quit() (net.Conn, error) {
 	if err != nil {
 		return nil, err
 	}
+	if t := c.tls(); t != nil {
+		t.Rebind(newAtOnce(nc))
+		nc = t
+	}
 	c.loop = nil
-	c.out.speak(nc)
+	c.out.speak(nc, nil)
 	return nc, nil
 }
 
@@ -342,7 +356,11 @@ func (c *conn) park() error {
 	}
 	c.driver = nil
 	c.parked.Store(true)
-	c.watched.Park()
+	if t := c.tls(); t != nil && t.Buffered() {
+		c.watched.Post() // the socket will not report what TLS has already read
+	} else {
+		c.watched.Park()
+	}
 	return errParked
 }
 

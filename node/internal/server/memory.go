@@ -210,8 +210,8 @@ func (c *conn) weigh() {
 	if c.loop == nil {
 		n += goroutineMemory
 	}
-	if _, ok := c.nc.(*tlsConn); ok {
-		n += tlsMemory
+	if t := c.tls(); t != nil {
+		n += int64(t.Memory())
 	}
 	if n != c.weighed {
 		c.mem.add(n - c.weighed)

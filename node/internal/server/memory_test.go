@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
@@ -113,7 +114,9 @@ func TestNobodyGoesForWhoIsLeaving(t *testing.T) {
 }
 
 // While evicted connections hold more than the limit, nobody takes more.
-func TestWaitForTheEvictedToGo(t *testing.T) {
+func TestWaitForTheEvictedToGo(t *testing.T) { synctest.Test(t, waitForTheEvictedToGo) }
+
+func waitForTheEvictedToGo(t *testing.T) {
 	var m clientMemory
 	a, b := footprint{all: &m}, footprint{all: &m}
 	a.add(100)
@@ -133,10 +136,11 @@ func TestWaitForTheEvictedToGo(t *testing.T) {
 		t.Errorf("a connection that ends while it waits: %v", err)
 	}
 	a.end()
+	synctest.Wait()
 	select {
 	case err := <-waited:
 		t.Errorf("went on while 100 bytes are held: %v", err)
-	case <-time.After(20 * time.Millisecond):
+	default:
 	}
 	b.end()
 	if err := <-waited; err != nil {

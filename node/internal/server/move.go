@@ -3,7 +3,6 @@ package server
 import (
 	"encoding/json"
 	"errors"
-	"net"
 	"strconv"
 	"time"
 
@@ -80,6 +79,7 @@ func (c *conn) mustMove() bool { return c.forPrimary.Load() && c.srv.moving.Load
 // move ends the conversation here for the client to continue on another node, from command number
 // next of the batch on, if there is one. A client that cannot is closed once it has its replies.
 func (c *conn) move(next int) error {
+	c.alone()
 	d, refusal := c.session.Leave()
 	if err := c.out.wait(); err != nil {
 		return err
@@ -142,6 +142,6 @@ func (o *output) detach() {
 }
 
 // nobody is the connection of an output that has none any more.
-type nobody struct{ net.Conn }
+type nobody struct{ atOnce }
 
 func (nobody) Close() error { return nil }

@@ -24,8 +24,7 @@ var errOutputLimit = errors.New("node: client output buffer limit reached")
 // loop when they are released. What the client does not take, and without a loop all others, are written by a second
 // goroutine that is started when it is needed. So the first one always reads on.
 type output struct {
-	nc    net.Conn
-	now   atOnce // writes to nc
+	nc    atOnce
 	owner outputOwner
 	loop  *loop // sends what is released; nil: the second goroutine does
 
@@ -45,6 +44,7 @@ type output struct {
 	err      error              // why nothing is sent any more
 	cancel   context.CancelFunc // ends the last wait, see during
 	softAt   *time.Time         // since when the soft limit is passed; nil: it is not
+	recheck  *time.Timer        // see watchLimit; nil: not running
 }
 
 // outputOwner is whose an output is. Its methods are called with the output's lock and must not wait.
@@ -66,6 +66,9 @@ const (
 	keepHeld   = 128     // replies: a message from each of 64 clients in one turn of a loop, and what append adds
 )
 
+// recheckEvery is the period of watchLimit. The soft limit's duration is a number of seconds.
+const recheckEvery = time.Second
+
 type heldReply struct {
 	seq uint64
 	b   []byte
@@ -78,14 +81,14 @@ type mark struct {
 }
 
 func newOutput(nc net.Conn, owner outputOwner) *output {
-	return &output{nc: nc, now: newAtOnce(nc), owner: owner}
+	return &output{nc: newAtOnce(nc), owner: owner}
 }
 
-// speak makes nc what is written to while nothing is, by the second goroutine from now on.
-func (o *output) speak(nc net.Conn) {
+// speak switches to nc, and to loop l, which may be nil. No write may be in progress.
+func (o *output) speak(nc net.Conn, l *loop) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	o.nc, o.now, o.loop = nc, newAtOnce(nc), nil
+	o.nc, o.loop = newAtOnce(nc), l
 	if o.err != nil {
 		nc.Close()
 	}
@@ -156,12 +159,14 @@ func (o *output) flush(b []byte) error {
 	if len(b) == 0 {
 		return nil
 	}
-	n, err := o.now.WriteNow(b)
+	n, err := o.nc.WriteNow(b)
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	if rest := b[n:]; err == nil && len(rest) > 0 && o.err == nil {
 		o.putBack(rest, len(b))
 		o.judge(0)
+	} else if o.softAt != nil {
+		o.judge(0) // b no longer counts toward the soft limit
 	}
 	return o.wrote(n, err)
 }
@@ -177,24 +182,13 @@ func (o *output) findReady() {
 // write sends b without the lock held; it returns with the lock.
 func (o *output) write(b []byte) error {
 	o.writing = true
-	lim := o.owner.outputLimit()
-	timed := lim.Soft > 0 && o.heldSize > lim.Soft
-	until := time.Now()
-	if o.softAt != nil {
-		until = *o.softAt
-	}
+	o.watchLimit()
+	nc, extra := o.nc, ciphertext(o.nc, len(b))
+	o.owner.holds(extra)
 	o.mu.Unlock()
-	if timed {
-		o.nc.SetWriteDeadline(until.Add(lim.SoftFor))
-	}
-	n, err := o.nc.Write(b)
-	if timed {
-		o.nc.SetWriteDeadline(time.Time{})
-		if errors.Is(err, os.ErrDeadlineExceeded) {
-			err = errOutputLimit
-		}
-	}
+	n, err := nc.Write(b)
 	o.mu.Lock()
+	o.owner.holds(-extra)
 	return o.wrote(n, err)
 }
 
@@ -245,7 +239,7 @@ func (o *output) sendReleased(joined []byte) []byte {
 		o.remove(n)
 		o.writing = true
 		o.mu.Unlock()
-		sent, err := o.now.WriteNow(b)
+		sent, err := o.nc.WriteNow(b)
 		o.mu.Lock()
 		o.unread -= int64(len(b))
 		o.count(-len(b), -n)
@@ -300,6 +294,7 @@ func (o *output) judge(more int64) error {
 		if o.softAt == nil {
 			now := time.Now()
 			o.softAt = &now
+			o.watchLimit()
 		} else if time.Since(*o.softAt) > lim.SoftFor {
 			o.fail(errOutputLimit)
 		}
@@ -307,6 +302,22 @@ func (o *output) judge(more int64) error {
 		o.softAt = nil
 	}
 	return o.err
+}
+
+// watchLimit applies the limit periodically for as long as replies are held. Otherwise it would be applied only when
+// a reply is added or sent, and a stuck client would outlast both the soft limit and a limit that CONFIG SET has lowered.
+func (o *output) watchLimit() {
+	if o.recheck != nil || o.err != nil {
+		return
+	}
+	o.recheck = time.AfterFunc(recheckEvery, func() {
+		o.mu.Lock()
+		defer o.mu.Unlock()
+		o.recheck = nil
+		if o.err == nil && o.judge(0) == nil && o.heldSize > 0 {
+			o.watchLimit()
+		}
+	})
 }
 
 // count accounts for replies that are held, or with negative numbers no more.
@@ -439,6 +450,9 @@ func (o *output) fail(err error) (first bool) {
 	o.err = err
 	o.nc.Close()
 	o.ended.Store(true)
+	if o.recheck != nil {
+		o.recheck.Stop()
+	}
 	if o.cancel != nil {
 		o.cancel()
 	}
@@ -530,12 +544,12 @@ func (o *output) end(err error) bool {
 	return o.fail(err)
 }
 
-// close ends the connection and waits for the second goroutine.
+// close ends the connection and waits for the second goroutine, and for a write of the loop.
 func (o *output) close() {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	o.fail(net.ErrClosed)
-	for o.started {
+	for o.started || o.writing {
 		o.changed.Wait(&o.mu)
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/redoubtdb/redoubt/node/internal/engine"
@@ -215,17 +216,23 @@ func TestOutputLimits(t *testing.T) {
 // The time that a large reply may take under a soft limit is not a deadline for
 // what is sent after it.
 func TestSoftLimitForgetsWhatWasSent(t *testing.T) {
-	server, client := pair(t)
-	g := &engine.Commits{}
-	gen := g.Begin(0)
-	o := newOutput(server, &tally{limit: OutputLimit{Soft: 10, SoftFor: 50 * time.Millisecond}})
-	defer o.close()
-	r := bufio.NewReader(client)
-	replies(t, o, g, gen, "longer_than_ten_bytes", 0)
-	expect(t, r, "longer_than_ten_bytes")
-	<-time.After(100 * time.Millisecond) // past the deadline of the reply that was sent in time
-	replies(t, o, g, gen, "short", 0)
-	expect(t, r, "short")
+	const softFor = recheckEvery / 10 // no periodic check comes in between
+	limit := OutputLimit{Soft: 10, SoftFor: softFor}
+	synctest.Test(t, func(t *testing.T) {
+		server, client := net.Pipe()
+		g := &engine.Commits{}
+		gen := g.Begin(0)
+		held, direct := newOutput(server, &tally{limit: limit}), newOutput(takesAll{}, &tally{limit: limit})
+		defer held.close()
+		defer direct.close()
+		r := bufio.NewReader(client)
+		for _, reply := range []string{"longer_than_ten_bytes", "longer_than_ten_again", "short"} {
+			replies(t, direct, g, gen, reply, 0)
+			replies(t, held, g, gen, reply, 0)
+			expect(t, r, reply)
+			time.Sleep(2 * softFor)
+		}
+	})
 }
 
 // A large reply that waits is not copied, and what is held counts until it has

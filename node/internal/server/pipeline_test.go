@@ -12,7 +12,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/redoubtdb/redoubt/internal/crypto/pki"
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
 	"github.com/redoubtdb/redoubt/node/command/commandtest"
 )
@@ -25,7 +24,7 @@ func TestWholePipelineBeforeTheFirstReply(t *testing.T) {
 	talk(t, s).Ask("SET k value")
 	for name, dial := range map[string]func() net.Conn{
 		"plain": func() net.Conn { return talk(t, s).Conn },
-		"TLS":   func() net.Conn { return overTLS(t, s) },
+		"TLS":   func() net.Conn { return talkTLS(t, s, tls.VersionTLS13).Conn },
 	} {
 		nc := dial()
 		some := strings.Repeat("*2\r\n$3\r\nGET\r\n$1\r\nk\r\n", 1000)
@@ -44,27 +43,6 @@ func TestWholePipelineBeforeTheFirstReply(t *testing.T) {
 			}
 		}
 	}
-}
-
-// overTLS is a client of s that speaks TLS.
-func overTLS(t *testing.T, s *served) net.Conn {
-	t.Helper()
-	ca, err := pki.NewAuthority("test CA", time.Now())
-	if err != nil {
-		t.Fatal(err)
-	}
-	issued, err := ca.Issue(pki.Request{Name: "server", IPs: []net.IP{net.IPv4(127, 0, 0, 1)}, Server: true}, time.Now())
-	if err != nil {
-		t.Fatal(err)
-	}
-	certificate, err := tls.X509KeyPair(issued.CertPEM, issued.KeyPEM)
-	if err != nil {
-		t.Fatal(err)
-	}
-	here, there := pair(t)
-	s.handshake = time.Minute
-	s.receive(newTLSConn(here, &tls.Config{Certificates: []tls.Certificate{certificate}}, handshakeSlots()), Arrival{})
-	return tls.Client(there, &tls.Config{InsecureSkipVerify: true})
 }
 
 // What a client does not read is bounded by client-output-buffer-limit still.

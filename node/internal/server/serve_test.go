@@ -4,8 +4,11 @@ import (
 	"context"
 	"flag"
 	"fmt"
+	"io"
 	"log/slog"
+	"net"
 	"os"
+	"strings"
 	"testing"
 	"time"
 
@@ -67,7 +70,10 @@ func serveReplica(t *testing.T, rows ...*command.Command) *served {
 	s.settings.Init()
 	s.settings.MaxClients.Store(1000)
 	s.settings.Engine, e.Limits.Reply = &e.Limits, s.settings.ReplyLimit
-	s.Server = New(e, Config{Settings: s.settings, Listeners: ln, Single: single, Logger: slog.New(slog.DiscardHandler)})
+	s.Server = New(e, Config{
+		Settings: s.settings, Listeners: ln, Single: single, Handshake: time.Minute, Logger: slog.New(slog.DiscardHandler),
+		Nodes: Nodes{Leads: func(int64) bool { return true }, Begin: func(int64) {}},
+	})
 	e.Ready()
 	e.MetPrimary()
 	s.Start()
@@ -77,6 +83,48 @@ func serveReplica(t *testing.T, rows ...*command.Command) *served {
 		}
 	})
 	return s
+}
+
+// servePipes makes a primary without listeners or loops, for tests in virtual time.
+func servePipes(t *testing.T) *served {
+	t.Helper()
+	s := &served{t: t, settings: &Settings{}}
+	e := engine.New(engine.Config{
+		Table:   command.NewTable(command.Data(), engine.Rows()),
+		Clients: func(yield func(*engine.Session) bool) { s.Sessions(yield) },
+	})
+	s.settings.Init()
+	s.settings.MaxClients.Store(1000)
+	s.settings.Engine, e.Limits.Reply = &e.Limits, s.settings.ReplyLimit
+	s.Server = New(e, Config{Settings: s.settings, Single: true, Handshake: time.Minute, Logger: slog.New(slog.DiscardHandler)})
+	e.Ready()
+	e.MetPrimary()
+	s.log = enginetest.Lead(e)
+	t.Cleanup(func() { s.Close() })
+	return s
+}
+
+// pipe connects a client to s. It has no buffer, so a client that does not read is stuck at once.
+func (s *served) pipe() net.Conn {
+	client, server := net.Pipe()
+	s.t.Cleanup(func() { client.Close() })
+	s.welcome(server, Arrival{})
+	return client
+}
+
+// ask sends a request and returns the first line of its reply. The rest of the reply stays unread.
+func ask(t *testing.T, nc net.Conn, request string) string {
+	t.Helper()
+	if _, err := io.WriteString(nc, request+"\r\n"); err != nil {
+		t.Fatal(err)
+	}
+	var line []byte
+	for b := make([]byte, 1); b[0] != '\n'; line = append(line, b[0]) {
+		if _, err := io.ReadFull(nc, b); err != nil {
+			t.Fatal(err)
+		}
+	}
+	return strings.TrimSpace(string(line))
 }
 
 // talk is a client of s.

@@ -60,7 +60,7 @@ type Config struct {
 	Listeners Listeners
 	Handshake time.Duration // how long a client may take for that of TLS
 	Nodes     Nodes
-	Single    bool // no event loops: each connection has a goroutine, as over TLS and on systems other than Linux
+	Single    bool // no event loops: each connection has a goroutine, as on systems other than Linux
 	// Moved takes clients of the node's own ports that want what only the primary does, as
 	// Arrival.Moved does; nil: they are told so.
 	Moved  func(nc net.Conn, state json.RawMessage, early []byte)
@@ -197,7 +197,7 @@ func (s *Server) run(c *conn, a Arrival) {
 	case a.Moved != nil:
 		c.session.SetAffinity(engine.SentinelReplica)
 	}
-	if t, ok := c.nc.(*tlsConn); err == nil && ok && !t.ConnectionState().HandshakeComplete {
+	if t := c.tls(); err == nil && t != nil && !t.ConnectionState().HandshakeComplete {
 		if err = c.handshake(t, s.handshake); err == nil && t.ConnectionState().NegotiatedProtocol == channel.Protocol {
 			err = c.receivePassed(t)
 		}
@@ -211,12 +211,13 @@ func (s *Server) run(c *conn, a Arrival) {
 
 // finish ends a connection whose conversation is over because of err, unless its client is left to a loop.
 func (c *conn) finish(err error) {
-	switch {
-	case err == errParked:
+	if err == errParked {
 		return
-	case errors.Is(err, io.EOF):
-		_ = c.out.waitClient() // it may have said all it has to say, and read on
-	case c.onward == nil:
+	}
+	if errors.Is(err, io.EOF) {
+		_ = c.out.waitClient() // it may have closed only its sending side
+	}
+	if c.onward == nil {
 		c.farewell()
 	}
 	c.end(err)

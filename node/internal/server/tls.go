@@ -6,18 +6,30 @@ import (
 	"net"
 	"time"
 
+	"github.com/redoubtdb/redoubt/node/internal/channel"
 	"github.com/redoubtdb/redoubt/node/internal/tlsconn"
 )
 
-const (
-	// farewellTimeout is how long a client is told that the conversation is over.
-	farewellTimeout = time.Second
-	// tlsMemory is what TLS takes for an idle connection: keys and its buffer.
-	tlsMemory = 10 << 10
-)
+// farewellTimeout is how long close_notify waits for a write that is in progress.
+const farewellTimeout = time.Second
 
 // tlsConn is a client's connection over TLS.
 type tlsConn = tlsconn.Conn
+
+// tls returns the connection's TLS layer, or nil.
+func (c *conn) tls() *tlsConn {
+	t, _ := c.nc.(*tlsConn)
+	return t
+}
+
+// ciphertext is how many bytes nc keeps in addition to a write of n bytes, while that waits for the client.
+func ciphertext(nc net.Conn, n int) int64 {
+	switch nc.(type) {
+	case *tlsConn, *channel.Framed:
+		return int64(min(n, tlsconn.WriteChunk))
+	}
+	return 0
+}
 
 func newTLSConn(nc net.Conn, config *tls.Config, slots tlsconn.Slots) *tlsConn {
 	return tlsconn.New(nc, config, slots)
@@ -48,13 +60,14 @@ func (s *Server) Handshake(nc net.Conn) (net.Conn, error) {
 	return t, t.Agree(s.handshake, nil)
 }
 
-// farewell tells the client that nothing follows, so that it does not take the
-// end for an attack. Only the connection's goroutine may call it.
+// farewell sends close_notify, so that the client can tell the end of the connection from a truncation attack.
+// Only the connection's goroutine may call it.
 func (c *conn) farewell() {
-	t, ok := c.nc.(*tlsConn)
-	if !ok || c.out.over() != nil {
+	t := c.tls()
+	if t == nil || c.out.over() != nil {
 		return
 	}
+	c.alone()
 	_ = t.SetWriteDeadline(time.Now().Add(farewellTimeout)) // for what is being written now
 	_ = t.CloseWrite()
 }

@@ -15,6 +15,26 @@ import (
 	"github.com/redoubtdb/redoubt/internal/crypto/pki"
 )
 
+// certificate returns a server's certificate for 127.0.0.1, and the pool that trusts it.
+func certificate(t *testing.T) (tls.Certificate, *x509.CertPool) {
+	t.Helper()
+	ca, err := pki.NewAuthority("test CA", time.Now())
+	if err != nil {
+		t.Fatal(err)
+	}
+	issued, err := ca.Issue(pki.Request{Name: "server", IPs: []net.IP{net.IPv4(127, 0, 0, 1)}, Server: true}, time.Now())
+	if err != nil {
+		t.Fatal(err)
+	}
+	pair, err := tls.X509KeyPair(issued.CertPEM, issued.KeyPEM)
+	if err != nil {
+		t.Fatal(err)
+	}
+	pool := x509.NewCertPool()
+	pool.AddCert(ca.Certificate())
+	return pair, pool
+}
+
 // countingKey notes how many handshakes sign at the same time.
 type countingKey struct {
 	crypto.Signer
@@ -35,20 +55,7 @@ func (k *countingKey) Sign(rand io.Reader, digest []byte, o crypto.SignerOpts) (
 // TestTLSHandshakesCompute: however many handshakes there are, no more compute at
 // the same time than have slots.
 func TestTLSHandshakesCompute(t *testing.T) {
-	ca, err := pki.NewAuthority("test CA", time.Now())
-	if err != nil {
-		t.Fatal(err)
-	}
-	issued, err := ca.Issue(pki.Request{Name: "server", IPs: []net.IP{net.IPv4(127, 0, 0, 1)}, Server: true}, time.Now())
-	if err != nil {
-		t.Fatal(err)
-	}
-	pair, err := tls.X509KeyPair(issued.CertPEM, issued.KeyPEM)
-	if err != nil {
-		t.Fatal(err)
-	}
-	pool := x509.NewCertPool()
-	pool.AddCert(ca.Certificate())
+	pair, pool := certificate(t)
 	key := &countingKey{Signer: pair.PrivateKey.(crypto.Signer)}
 	pair.PrivateKey = key
 	config := &tls.Config{Certificates: []tls.Certificate{pair}}

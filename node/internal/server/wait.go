@@ -25,7 +25,13 @@ func (c *conn) Sleep(until time.Time) {
 }
 
 // Wake implements engine.Client.
-func (c *conn) Wake() { c.nc.SetReadDeadline(longPast) }
+func (c *conn) Wake() {
+	if c.watched != nil {
+		c.watched.SetReadDeadline(longPast) // not c.nc: a late call must not reach the next owner, see quit
+		return
+	}
+	c.nc.SetReadDeadline(longPast)
+}
 
 // Gone implements engine.Client.
 func (c *conn) Gone() bool { return c.out.ended.Load() }

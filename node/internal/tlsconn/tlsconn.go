@@ -1,103 +1,200 @@
-// Package tlsconn is a node's side of its clients' TLS connections.
+// Package tlsconn is a TLS connection that an event loop can serve. crypto/tls implements the protocol, and this
+// package owns the socket below it.
 //
-// What a handshake computes is worth many commands. Thousands of them at once, as after a
-// failover, must not keep the processors from everything else, the renewal of the
-// primary's lease first of all. So a handshake holds one of a few slots whenever it is not
-// waiting for the client.
+// # Handshakes
+//
+// A handshake costs as much CPU time as many commands. Thousands at once, as after a failover, must not starve
+// everything else, least of all the renewal of the primary's lease. So a handshake holds one of a few slots
+// whenever it is not waiting for the client. Handshakes always block.
+//
+// # Reading
+//
+// ReadNow does not block. crypto/tls keeps a partial record when its transport returns a temporary error, and
+// continues with it on the next call. It also reads ahead, so it can hold input of which the socket gives no
+// further notice. Check Buffered before waiting for the socket.
+//
+// # Writing
+//
+// crypto/tls cannot resume a short write, and its reader takes the write lock to answer a key update. So after
+// the handshake it only appends records to a queue, which is flushed outside its locks. A record cannot be taken
+// back once it is encrypted. WriteNow reports its plaintext as unwritten until the socket has accepted the whole
+// record, and the next write must begin with that plaintext, as with OpenSSL's SSL_write.
 package tlsconn
 
 import (
 	"crypto/tls"
 	"errors"
-	"fmt"
-	"io"
 	"net"
-	"runtime"
+	"os"
+	"sync"
+	"syscall"
 	"time"
 )
 
-// maxHandshake is how many bytes a client may send for its handshake. A hello
-// and a chain of certificates take a few thousand.
-const maxHandshake = 32 << 10
+const (
+	// WriteChunk is how much plaintext is encrypted for one system call. It bounds the ciphertext that waits
+	// for a slow peer.
+	WriteChunk = 64 << 10
+	// closeTimeout is how long CloseWrite waits for the peer, as in crypto/tls.
+	closeTimeout = 5 * time.Second
+	// stateMemory is the size of a connection's keys and other state.
+	stateMemory = 6 << 10
+)
 
-// errLong: a handshake is not that long.
-var errLong = errors.New("the client's handshake is too large")
+// errRetry reports a caller that has broken the contract of WriteNow.
+var errRetry = errors.New("tlsconn: a write does not repeat what the last one left unwritten")
 
-// ErrHandshake: the client and the node did not come to terms on TLS.
-var ErrHandshake = errors.New("node: TLS handshake failed")
-
-// ErrSilent: the client has left without a word.
-var ErrSilent = errors.New("the client sent nothing")
-
-// Slots are those of the handshakes that compute.
-type Slots chan struct{}
-
-// NewSlots lets half of the processors' worth of handshakes compute at the same time.
-func NewSlots() Slots { return make(Slots, max(1, runtime.GOMAXPROCS(0)/2)) }
-
-// Conn is a client's connection over TLS.
+// Conn is a TLS connection. One goroutine at a time may read.
 type Conn struct {
 	*tls.Conn
-	raw *pacedConn
+	transport transport
+
+	buffered bool  // see Buffered
+	readErr  error // ends the input, after the plaintext that came before it
+
+	writing  sync.Mutex // guards the fields below, and flushing
+	sealed   int        // bytes at the start of the next write that are already encrypted
+	writeErr error
 }
 
-// New makes a connection of nc, over which nothing was said yet. Agree comes first.
+// New returns the server's side of a connection over nc. Call Agree first.
 func New(nc net.Conn, config *tls.Config, slots Slots) *Conn {
-	raw := &pacedConn{Conn: nc, slots: slots}
-	return &Conn{tls.Server(raw, config), raw}
+	t := &Conn{buffered: true} // the handshake may read ahead
+	t.transport.handshake = &handshake{slots: slots}
+	t.Rebind(nc)
+	t.Conn = tls.Server(&t.transport, config)
+	return t
 }
 
-// Close ends the connection without a word to the client. To say goodbye may
-// wait for a client that reads nothing, and who closes a connection holds locks.
-func (t *Conn) Close() error { return t.raw.Close() }
-
-// Agree is the handshake, within timeout. took is told how much the client has sent for it,
-// which is held until then; nil: nobody asks.
-func (t *Conn) Agree(timeout time.Duration, took func(bytes int)) error {
-	t.raw.took = took
-	slots := t.raw.slots
-	slots <- struct{}{}
-	err := t.SetDeadline(time.Now().Add(timeout))
-	if err == nil {
-		err = t.Handshake()
+// Socket returns the connection at the bottom, without any wrappers that have a NetConn method.
+func (t *Conn) Socket() net.Conn {
+	nc := t.transport.socket.Load().Conn
+	for {
+		wrapper, ok := nc.(interface{ NetConn() net.Conn })
+		if !ok {
+			return nc
+		}
+		nc = wrapper.NetConn()
 	}
-	t.raw.slots = nil
-	<-slots
-	if err == nil {
-		err = t.SetDeadline(time.Time{})
-	}
-	if errors.Is(err, io.EOF) && t.raw.sent == 0 {
-		err = ErrSilent
-	}
-	if err != nil {
-		return fmt.Errorf("%w: %w", ErrHandshake, err)
-	}
-	return nil
 }
 
-// pacedConn is the connection below TLS. Only the connection's goroutine reads.
-type pacedConn struct {
-	net.Conn
-	slots Slots // nil once the handshake is over
-	took  func(bytes int)
-	sent  int
+// Rebind continues over nc, which is another handle for the same socket. No read or write may be in progress.
+// ReadNow and WriteNow use nc's methods of the same names.
+func (t *Conn) Rebind(nc net.Conn) {
+	s := &socket{Conn: nc}
+	s.reader, _ = nc.(nonblockingReader)
+	s.writer, _ = nc.(nonblockingWriter)
+	t.transport.socket.Store(s)
 }
 
-// NetConn is the connection below.
-func (p *pacedConn) NetConn() net.Conn { return p.Conn }
+// Memory estimates the bytes that the connection keeps between writes. Only the reader may call it.
+func (t *Conn) Memory() int { return stateMemory + t.transport.inputSize }
 
-func (p *pacedConn) Read(b []byte) (int, error) {
-	if p.slots == nil {
-		return p.Conn.Read(b)
+// Buffered reports whether a read might succeed or fail without further input from the socket. Only the reader may
+// call it.
+func (t *Conn) Buffered() bool { return t.buffered }
+
+// Read implements net.Conn. It returns data or an error, never both.
+func (t *Conn) Read(b []byte) (int, error) {
+	t.buffered = true
+	n, err := t.decrypt(b)
+	if n > 0 {
+		return n, nil
 	}
-	<-p.slots
-	n, err := p.Conn.Read(b)
-	if p.sent += n; p.sent > maxHandshake {
-		n, err = 0, errLong
+	return 0, err
+}
+
+// ReadNow fills b from all complete records that have arrived. It returns syscall.EAGAIN where Read would block.
+// The socket must have a ReadNow method that does the same.
+func (t *Conn) ReadNow(b []byte) (n int, err error) {
+	t.transport.mode = readOnce
+	for n < len(b) && err == nil {
+		var more int
+		more, err = t.decrypt(b[n:])
+		n += more
 	}
-	if p.took != nil {
-		p.took(n)
+	t.transport.mode = readBlocking
+	t.buffered = err != syscall.EAGAIN
+	if n > 0 {
+		return n, nil
 	}
-	p.slots <- struct{}{}
+	return 0, err
+}
+
+// decrypt reads at most one record, and sends what crypto/tls has answered meanwhile: a key update or an alert.
+func (t *Conn) decrypt(b []byte) (int, error) {
+	if t.readErr != nil {
+		return 0, t.readErr
+	}
+	n, err := t.Conn.Read(b)
+	if err != nil && err != syscall.EAGAIN && !errors.Is(err, os.ErrDeadlineExceeded) {
+		t.readErr = err
+	}
+	// What stays in the queue precedes the next write, which is all that the protocol requires.
+	if t.transport.queued.Load() && t.writing.TryLock() {
+		t.flush(t.transport.socket.Load().writer == nil)
+		t.writing.Unlock()
+	}
 	return n, err
 }
+
+// Write implements net.Conn. After an error, including a timeout, all further writes fail.
+func (t *Conn) Write(b []byte) (int, error) {
+	t.writing.Lock()
+	defer t.writing.Unlock()
+	return t.write(b, true)
+}
+
+// WriteNow writes as much of b as the socket accepts without blocking. After a short write, the next Write or
+// WriteNow must begin with the rest of b.
+func (t *Conn) WriteNow(b []byte) (int, error) {
+	if t.transport.socket.Load().writer == nil || !t.writing.TryLock() {
+		return 0, nil
+	}
+	defer t.writing.Unlock()
+	return t.write(b, false)
+}
+
+func (t *Conn) write(b []byte, block bool) (n int, _ error) {
+	if t.writeErr == nil && len(b) < t.sealed {
+		t.writeErr = errRetry
+	}
+	for n < len(b) && t.writeErr == nil {
+		if t.sealed == 0 {
+			t.sealed, t.writeErr = t.Conn.Write(b[n:min(len(b), n+WriteChunk)])
+		}
+		if !t.flush(block) {
+			break
+		}
+		n, t.sealed = n+t.sealed, 0
+	}
+	return n, t.writeErr
+}
+
+// flush reports whether the whole queue was sent. t.writing is held.
+func (t *Conn) flush(block bool) (done bool) {
+	if t.writeErr == nil {
+		done, t.writeErr = t.transport.flush(block)
+	}
+	return done
+}
+
+// CloseWrite sends close_notify, after any write that is in progress.
+func (t *Conn) CloseWrite() error {
+	t.writing.Lock()
+	defer t.writing.Unlock()
+	if t.writeErr != nil {
+		return t.writeErr
+	}
+	if err := t.Conn.CloseWrite(); err != nil {
+		return err
+	}
+	if err := t.SetWriteDeadline(time.Now().Add(closeTimeout)); err != nil {
+		return err
+	}
+	t.flush(true)
+	return t.writeErr
+}
+
+// Close closes the socket without close_notify. Sending that could block, and callers hold locks.
+func (t *Conn) Close() error { return t.transport.Close() }
