@@ -117,7 +117,8 @@ func (n *Node) letClientsGo() {
 func (n *Node) relaying(ln net.Listener, reader bool, find func(context.Context) (relay.Target, error)) relay.Config {
 	return relay.Config{
 		Listener: ln, Reader: reader, Identity: n.identity, Find: find, Plain: n.cfg.Listen != "", Logger: n.log,
-		Most: func() int { return int(n.settings.MaxClients.Load()) },
+		NoLoops: n.cfg.NoEventLoops,
+		Most:    func() int { return int(n.settings.MaxClients.Load()) },
 		Serve: func(by *relay.Relay, c *relay.Client) {
 			n.server.Serve(c.Conn, server.Arrival{
 				Primary: !reader, Reader: reader, State: c.State, Early: c.Early,

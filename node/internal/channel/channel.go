@@ -26,6 +26,8 @@ import (
 	"net"
 	"strings"
 	"time"
+
+	"github.com/redoubtdb/redoubt/node/internal/tlsconn"
 )
 
 // Protocol is the ALPN name by which a node is told from a client.
@@ -106,6 +108,18 @@ func (i *Identity) Accepting(known func(key string) bool) *tls.Config { return i
 
 // Dial connects to the node that serves clients at addr and has a key.
 func (i *Identity) Dial(ctx context.Context, addr, key string) (*tls.Conn, error) {
+	return dial(ctx, i, addr, key, func(ctx context.Context, nc net.Conn, cfg *tls.Config) (*tls.Conn, error) {
+		conn := tls.Client(nc, cfg)
+		return conn, conn.HandshakeContext(ctx)
+	})
+}
+
+// DialForLoop is Dial for a connection that an event loop can serve.
+func (i *Identity) DialForLoop(ctx context.Context, addr, key string) (*tlsconn.Conn, error) {
+	return dial(ctx, i, addr, key, tlsconn.Connect)
+}
+
+func dial[C any](ctx context.Context, i *Identity, addr, key string, handshake func(context.Context, net.Conn, *tls.Config) (*C, error)) (*C, error) {
 	if key == "" {
 		return nil, errStranger
 	}
@@ -115,8 +129,8 @@ func (i *Identity) Dial(ctx context.Context, addr, key string) (*tls.Conn, error
 	}
 	cfg := i.config(func(k string) bool { return k == key })
 	cfg.ServerName, _, _ = net.SplitHostPort(addr) // the dialer has accepted the address
-	conn := tls.Client(nc, cfg)
-	if err := conn.HandshakeContext(ctx); err != nil {
+	conn, err := handshake(ctx, nc, cfg)
+	if err != nil {
 		nc.Close()
 		return nil, fmt.Errorf("channel to %s: %w", addr, err)
 	}

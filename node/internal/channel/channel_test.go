@@ -187,3 +187,29 @@ func FuzzFrames(f *testing.F) {
 		}
 	})
 }
+
+// JoinReplies takes exactly the leading frames that Frames reads as complete replies.
+func FuzzJoinReplies(f *testing.F) {
+	const two = "\x00\x00\x00\x00\x02ok\x00\x00\x00\x00\x01!"
+	for _, tail := range []string{"", "\x00\x00", "\x00\x00\x00\x00\x02o", "\x01\x00\x00\x00\x02{}" + two, "\x00\xff\xff\xff\xff"} {
+		f.Add([]byte(two + tail))
+	}
+	f.Fuzz(func(t *testing.T, b []byte) {
+		var want []byte
+		wantRest := b
+		for frames := NewFrames(readOnly{Reader: bytes.NewReader(b)}); ; {
+			kind, content, size, err := frames.Next()
+			if err != nil || kind != Replies {
+				break
+			}
+			got, _ := io.ReadAll(content)
+			if len(got) < size {
+				break
+			}
+			want, wantRest = append(want, got...), wantRest[frameHead+size:]
+		}
+		if replies, rest := JoinReplies(bytes.Clone(b)); !bytes.Equal(replies, want) || !bytes.Equal(rest, wantRest) {
+			t.Errorf("%q and %q, want %q and %q", replies, rest, want, wantRest)
+		}
+	})
+}

@@ -105,10 +105,31 @@ func (f *Framed) MoveOn(state json.RawMessage, rest []byte, most int, within tim
 }
 
 // Frames reads the frames of a conversation that was passed on.
-type Frames struct{ r *bufio.Reader }
+type Frames struct {
+	src unread
+	r   *bufio.Reader // of src; nil until it is needed
+}
 
 // NewFrames reads from the serving node.
-func NewFrames(nc net.Conn) *Frames { return &Frames{bufio.NewReaderSize(nc, maxFrame+frameHead)} }
+func NewFrames(nc net.Conn) *Frames { return &Frames{src: unread{Conn: nc}} }
+
+// Buffered reports whether input has been taken from the connection and not yet returned.
+func (f *Frames) Buffered() bool { return len(f.src.early) > 0 || f.r != nil && f.r.Buffered() > 0 }
+
+// Unread supplies bytes that the caller has read from the connection itself, while nothing was Buffered.
+func (f *Frames) Unread(b []byte) { f.src.early = b }
+
+// JoinReplies joins, in place, the contents of the complete frames of replies at the start of b. rest is what follows them.
+func JoinReplies(b []byte) (replies, rest []byte) {
+	for replies = b[:0]; len(b) >= frameHead && Kind(b[0]) == Replies; {
+		size := binary.BigEndian.Uint32(b[1:])
+		if size > MaxState || int(size) > len(b)-frameHead {
+			break
+		}
+		replies, b = append(replies, b[frameHead:frameHead+size]...), b[frameHead+size:]
+	}
+	return replies, b
+}
 
 // Copy writes what a frame of size bytes holds to w, without a buffer of its own.
 func (f *Frames) Copy(w io.Writer, size int) error {
@@ -133,6 +154,9 @@ func (f *Frames) Copy(w io.Writer, size int) error {
 
 // Next is the next frame's kind and what it holds, to be read before the next call.
 func (f *Frames) Next() (Kind, io.Reader, int, error) {
+	if f.r == nil {
+		f.r = bufio.NewReaderSize(&f.src, maxFrame+frameHead)
+	}
 	head := make([]byte, frameHead)
 	if _, err := io.ReadFull(f.r, head); err != nil {
 		return 0, nil, 0, err

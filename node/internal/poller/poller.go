@@ -41,7 +41,7 @@ func New() (*Poller, error) {
 func (p *Poller) Watch(nc *net.TCPConn, owner any) (_ *Conn, err error) {
 	defer func() {
 		if err == nil {
-			err = nc.Close()
+			_ = nc.Close() // fails only if it was closed meanwhile, which does not affect the copy
 		}
 	}()
 	fd, err := take(nc)

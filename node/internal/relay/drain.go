@@ -2,13 +2,13 @@ package relay
 
 import (
 	"context"
-	"crypto/tls"
 	"errors"
 	"net"
 	"sync/atomic"
 	"time"
 
 	"github.com/redoubtdb/redoubt/internal/base/backoff"
+	"github.com/redoubtdb/redoubt/node/internal/tlsconn"
 )
 
 const (
@@ -20,8 +20,8 @@ const (
 
 // conversation is one client's, with whatever nodes it talks to.
 type conversation struct {
-	up          atomic.Pointer[tls.Conn] // to the present one; nil: it waits for one
-	said, heard atomic.Int64             // Unix ns when the client, and the node, have said something last
+	up          atomic.Pointer[tlsconn.Conn] // to the present one; nil: it waits for one
+	said, heard atomic.Int64                 // Unix ns when the client, and the node, have said something last
 }
 
 func (v *conversation) says()  { v.said.Store(time.Now().UnixNano()) }
@@ -30,7 +30,7 @@ func (v *conversation) hears() { v.heard.Store(time.Now().UnixNano()) }
 // quiet tells whether the client has been answered.
 func (v *conversation) quiet(now time.Time) bool {
 	said, heard := v.said.Load(), v.heard.Load()
-	return v.up.Load() != nil && heard >= said && now.UnixNano()-max(said, heard) > int64(quietFor)
+	return heard >= said && now.UnixNano()-max(said, heard) > int64(quietFor)
 }
 
 // Drain ends conversations before Close does, each when the client has its answer, so that few clients
@@ -47,8 +47,8 @@ func (r *Relay) Drain(ctx context.Context) error {
 		r.mu.Lock()
 		left := len(r.talking)
 		for v := range r.talking {
-			if v.quiet(now) {
-				v.up.Load().Close()
+			if up := v.up.Load(); up != nil && v.quiet(now) {
+				up.Close()
 			}
 		}
 		r.mu.Unlock()

@@ -11,7 +11,6 @@ package relay
 
 import (
 	"context"
-	"crypto/tls"
 	"encoding/json"
 	"errors"
 	"io"
@@ -22,6 +21,7 @@ import (
 
 	"github.com/redoubtdb/redoubt/internal/base/backoff"
 	"github.com/redoubtdb/redoubt/node/internal/channel"
+	"github.com/redoubtdb/redoubt/node/internal/tlsconn"
 )
 
 const (
@@ -32,7 +32,7 @@ const (
 	tryAtLeastEvery = time.Second
 	// dialFor bounds one try to reach a node: it may have died a moment ago.
 	dialFor = time.Second
-	// sayBuffer is how much of what a client says is sent at once. Each client has one.
+	// sayBuffer is how much of what a client says is sent at once without a loop.
 	sayBuffer = 4 << 10
 )
 
@@ -72,17 +72,20 @@ type Config struct {
 	// Plain tells whether clients may do without TLS.
 	Plain bool
 	// Most is how many clients may be passed on at the same time.
-	Most   func() int
-	Logger *slog.Logger
+	Most func() int
+	// NoLoops leaves all copying to the two goroutines of each client.
+	NoLoops bool
+	Logger  *slog.Logger
 }
 
-// Relay accepts clients until Close. It owns a goroutine for that, and two for each client that
-// is passed on.
+// Relay accepts clients until Close. It owns a goroutine for that, those of its event loops, and two for each
+// client that is forwarded.
 type Relay struct {
 	cfg    Config
 	ctx    context.Context
 	cancel context.CancelFunc
 	wg     sync.WaitGroup
+	loops  loops
 
 	mu        sync.Mutex
 	conns     map[net.Conn]struct{} // nil: closed
@@ -186,7 +189,7 @@ func (r *Relay) Close() error {
 	r.conns = nil
 	r.mu.Unlock()
 	r.wg.Wait()
-	return err
+	return errors.Join(err, r.loops.stop())
 }
 
 // receive finds out whether a client speaks TLS, by its first byte.
@@ -210,9 +213,14 @@ var errEnded = errors.New("the conversation has ended")
 
 // converse lets a client talk to the node that it has come for, and to the next one when that
 // has to go on elsewhere. It returns nil when this node serves it now.
-func (r *Relay) converse(c *Client) error {
+func (r *Relay) converse(c *Client) (err error) {
 	v := r.begin()
 	defer r.end(v)
+	defer func() {
+		if err != nil {
+			c.Conn.Close() // pass may have replaced the one that run knows
+		}
+	}()
 	for {
 		up, to, err := r.reach(c)
 		if err != nil {
@@ -235,7 +243,7 @@ func (r *Relay) converse(c *Client) error {
 }
 
 // reach connects to the node that a client has come for; nil: it is this one.
-func (r *Relay) reach(c *Client) (*tls.Conn, *upstream, error) {
+func (r *Relay) reach(c *Client) (*tlsconn.Conn, *upstream, error) {
 	ctx, cancel := context.WithTimeout(r.ctx, Patience)
 	defer cancel()
 	var refusing Target
@@ -284,11 +292,11 @@ func awaitRetry(ctx context.Context, t Target, refusedFor time.Duration) error {
 }
 
 // dial brings a client to a node.
-func (r *Relay) dial(ctx context.Context, t *upstream, c *Client) (*tls.Conn, error) {
+func (r *Relay) dial(ctx context.Context, t *upstream, c *Client) (*tlsconn.Conn, error) {
 	ctx, cancel := context.WithTimeout(ctx, dialFor)
 	defer cancel()
 	defer context.AfterFunc(t.ctx, cancel)()
-	up, err := r.cfg.Identity.Dial(ctx, t.Addr, t.Key)
+	up, err := r.cfg.Identity.DialForLoop(ctx, t.Addr, t.Key)
 	if err != nil {
 		return nil, err
 	}
@@ -314,51 +322,77 @@ var longPast = time.Unix(1, 0)
 
 // pass copies both ways until one side ends, or until the other node says that the client has to
 // go on elsewhere: c is then as it is to go on.
-func (r *Relay) pass(c *Client, v *conversation, up *tls.Conn, to *upstream) (moved bool, err error) {
+func (r *Relay) pass(c *Client, v *conversation, up *tlsconn.Conn, to *upstream) (moved bool, err error) {
+	l := r.link(c, v, up)
+	client := c.Conn
 	v.up.Store(up)
 	defer v.up.Store(nil)
-	stop := context.AfterFunc(to.ctx, func() { up.Close() })
-	defer stop()
+	defer up.Close()
+	defer context.AfterFunc(to.ctx, func() { up.Close() })()
+	defer context.AfterFunc(r.ctx, func() { client.Close() })()
 	said := make(chan error, 1)
-	go func() { said <- r.say(c, v, up) }()
+	go func() { said <- r.say(c, v, up, l) }()
 	frames := channel.NewFrames(up)
+	state, err := hear(client, v, frames, l)
+	if err != nil {
+		if closer, ok := client.(interface{ CloseWrite() error }); ok && c.TLS {
+			_ = closer.CloseWrite() // so that the client does not take the end for an attack
+		}
+		_ = client.Close()
+		up.Close()
+		<-said
+		return false, err
+	}
+	if err := r.takeBack(c, up, said, frames, state); err != nil || l == nil {
+		return true, err
+	}
+	nc, err := l.client.unwatch()
+	if err == nil {
+		c.Conn = nc
+	}
+	return true, err
+}
+
+// hear copies replies to the client until the node moves it on, and returns the client's state. l may be nil.
+func hear(client net.Conn, v *conversation, frames *channel.Frames, l *link) (state io.Reader, _ error) {
 	for {
-		kind, content, size, err := frames.Next()
-		if err == nil && kind == channel.Moved {
-			err = r.takeBack(c, up, said, frames, content)
-			up.Close()
-			return true, err
-		}
-		if err == nil {
-			err = frames.Copy(c.Conn, size)
-			v.hears()
-		}
-		if err != nil {
-			if closer, ok := c.Conn.(interface{ CloseWrite() error }); ok && c.TLS {
-				_ = c.Conn.SetWriteDeadline(time.Now().Add(time.Second))
-				_ = closer.CloseWrite() // so that the client does not take the end for an attack
+		if l != nil && !frames.Buffered() {
+			if err := l.copyReplies(frames); err != nil {
+				return nil, err
 			}
-			_ = c.Conn.Close()
-			up.Close()
-			<-said
-			return false, err
 		}
+		kind, content, size, err := frames.Next()
+		if err != nil || kind == channel.Moved {
+			return content, err
+		}
+		if err := frames.Copy(client, size); err != nil {
+			return nil, err
+		}
+		v.hears()
 	}
 }
 
 // say sends what the client says until it has said all (c.done) or one side cannot go on. The
-// error is that something was read from the client and not sent.
-func (r *Relay) say(c *Client, v *conversation, up *tls.Conn) error {
+// error is that something was read from the client and not sent. l may be nil.
+func (r *Relay) say(c *Client, v *conversation, up *tlsconn.Conn, l *link) error {
 	if len(c.Early) == 0 {
 		v.hears() // it is owed nothing
 	}
 	_, err := up.Write(c.Early)
 	c.Early = nil
-	for buf := make([]byte, sayBuffer); err == nil && !c.done; {
-		n, readErr := c.Conn.Read(buf)
-		if n > 0 {
+	read := l.copyRequests
+	if l == nil {
+		buf := make([]byte, sayBuffer)
+		read = func() ([]byte, error) {
+			n, err := c.Conn.Read(buf)
+			return buf[:n], err
+		}
+	}
+	for err == nil && !c.done {
+		b, readErr := read()
+		if len(b) > 0 {
 			v.says()
-			_, err = up.Write(buf[:n])
+			_, err = up.Write(b)
 		}
 		if readErr != nil && !errors.Is(readErr, io.EOF) {
 			return err
@@ -373,7 +407,7 @@ func (r *Relay) say(c *Client, v *conversation, up *tls.Conn) error {
 
 // takeBack ends what is said to a node that has moved a client on, and takes what it has not
 // executed.
-func (r *Relay) takeBack(c *Client, up *tls.Conn, said <-chan error, frames *channel.Frames, state io.Reader) error {
+func (r *Relay) takeBack(c *Client, up *tlsconn.Conn, said <-chan error, frames *channel.Frames, state io.Reader) error {
 	err := errors.Join(c.Conn.SetReadDeadline(longPast), up.SetDeadline(time.Now().Add(dialFor)))
 	if err == nil {
 		c.State, err = io.ReadAll(state)

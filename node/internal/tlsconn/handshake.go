@@ -1,6 +1,8 @@
 package tlsconn
 
 import (
+	"context"
+	"crypto/tls"
 	"errors"
 	"fmt"
 	"io"
@@ -29,7 +31,7 @@ func NewSlots() Slots { return make(Slots, max(1, runtime.GOMAXPROCS(0)/2)) }
 
 // handshake is the state of a handshake in progress.
 type handshake struct {
-	slots    Slots
+	slots    Slots // nil for a client
 	took     func(bytes int)
 	received int
 }
@@ -58,8 +60,20 @@ func (t *Conn) Agree(timeout time.Duration, took func(bytes int)) error {
 	return nil
 }
 
-// read gives up the slot while it waits for the client.
+// Connect runs a client's handshake over nc. It takes no slot, and closes nc if ctx ends first.
+func Connect(ctx context.Context, nc net.Conn, config *tls.Config) (*Conn, error) {
+	t := over(nc, nil)
+	t.Conn = tls.Client(&t.transport, config)
+	err := t.HandshakeContext(ctx)
+	t.transport.handshake = nil
+	return t, err
+}
+
+// read gives up the slot while it waits for the peer.
 func (h *handshake) read(nc net.Conn, b []byte) (int, error) {
+	if h.slots == nil {
+		return nc.Read(b)
+	}
 	<-h.slots
 	n, err := nc.Read(b)
 	if h.received += n; h.received > maxHandshake {

@@ -59,10 +59,15 @@ type Conn struct {
 
 // New returns the server's side of a connection over nc. Call Agree first.
 func New(nc net.Conn, config *tls.Config, slots Slots) *Conn {
+	t := over(nc, slots)
+	t.Conn = tls.Server(&t.transport, config)
+	return t
+}
+
+func over(nc net.Conn, slots Slots) *Conn {
 	t := &Conn{buffered: true} // the handshake may read ahead
 	t.transport.handshake = &handshake{slots: slots}
 	t.Rebind(nc)
-	t.Conn = tls.Server(&t.transport, config)
 	return t
 }
 
