@@ -63,6 +63,7 @@ func (r *clusterResource) ModifyPlan(ctx context.Context, req resource.ModifyPla
 		at.problems(&resp.Diagnostics, "Invalid cluster", problems)
 	} else if !exists {
 		r.checkSource(ctx, &asked, at, &resp.Diagnostics)
+		r.checkPort(ctx, asked.Port, &resp.Diagnostics)
 	} else if len(resp.RequiresReplace) == 0 {
 		at.problems(&resp.Diagnostics, "Invalid change", r.goesBack(ctx, &state, asked.EngineVersion))
 		at.problems(&resp.Diagnostics, "Invalid change", authorityGoesBack(&state, &plan))

@@ -10,6 +10,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/path"
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
+	"github.com/redoubtdb/redoubt/control/placement"
 	"github.com/redoubtdb/redoubt/control/spec"
 	"github.com/redoubtdb/redoubt/control/wire"
 )
@@ -81,4 +82,20 @@ func warnOfPort(state, config *clusterModel, observed []int64, diags *diag.Diagn
 		fmt.Sprintf("Cluster %s was created without a port and uses any that is free on its hosts. port = %d is the observed value, and setting "+
 			"it has no effect. Remove it from the configuration, and use cluster_endpoint to connect. To choose a port, create a new "+
 			"cluster with it.", state.Name.ValueString(), config.Port.ValueInt64()))
+}
+
+// checkPort warns at plan time that a new cluster's port is outside every host's range, because a
+// replacement deletes the old cluster before the control plane rejects the new one. It is not an
+// error, as the same apply may add hosts. If the hosts cannot be listed, the apply reports it.
+func (r *clusterResource) checkPort(ctx context.Context, port int, diags *diag.Diagnostics) {
+	if r.session == nil || port == 0 {
+		return
+	}
+	hosts, err := r.Client.Hosts(ctx)
+	if err != nil {
+		return
+	}
+	for _, p := range placement.CheckPort(hosts, port) {
+		diags.AddAttributeWarning(path.Root("port"), "No host can use this port", sentence(p.Message)+" The apply will fail unless it adds such hosts first.")
+	}
 }

@@ -3,6 +3,7 @@ package placement
 import (
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/redoubtdb/redoubt/control/spec"
 	"github.com/redoubtdb/redoubt/internal/base/bytesize"
@@ -34,5 +35,48 @@ func Capacity(hosts []Host, c *spec.Cluster) spec.Problems {
 		return spec.Problems{{Path: "num_replicas_per_shard", Message: fmt.Sprintf(
 			"a primary and %d replicas need %d hosts, one each: %d in %s can hold a node of %v", nodes-1, nodes, able, in, c.NodeMemory)}}
 	}
-	return nil
+	all := make([]spec.Host, len(hosts))
+	for i, h := range hosts {
+		all[i] = h.Host
+	}
+	return CheckPort(all, c.Port)
+}
+
+// maxRanges is how many port ranges a message lists.
+const maxRanges = 5
+
+// CheckPort reports a port that is outside every host's range, for nodes as well as for endpoints.
+// Port 0 stands for any port. Without a host that reports a range, it reports nothing.
+func CheckPort(hosts []spec.Host, port int) spec.Problems {
+	var ranges [][2]int
+	for _, h := range hosts {
+		for _, r := range [][2]int{{h.FirstPort, h.LastPort}, {h.FirstEndpointPort, h.LastEndpointPort}} {
+			if r[0] > 0 {
+				ranges = append(ranges, r)
+			}
+		}
+	}
+	if port == 0 || len(ranges) == 0 || slices.ContainsFunc(ranges, func(r [2]int) bool { return r[0] <= port && port <= r[1] }) {
+		return nil
+	}
+	return spec.Problems{{Path: "port", Message: fmt.Sprintf(
+		"port %d is outside the range of every host (%s): choose a port in that range, or omit it to get a free one", port, describeRanges(ranges))}}
+}
+
+// describeRanges lists port ranges in order, merging those that overlap or touch.
+func describeRanges(ranges [][2]int) string {
+	slices.SortFunc(ranges, func(a, b [2]int) int { return a[0] - b[0] })
+	var parts []string
+	for i := 0; i < len(ranges); {
+		if len(parts) == maxRanges {
+			parts = append(parts, "and others")
+			break
+		}
+		first, last := ranges[i][0], ranges[i][1]
+		for i++; i < len(ranges) && ranges[i][0] <= last+1; i++ {
+			last = max(last, ranges[i][1])
+		}
+		parts = append(parts, fmt.Sprintf("%d-%d", first, last))
+	}
+	return strings.Join(parts, ", ")
 }

@@ -31,3 +31,28 @@ func TestCapacity(t *testing.T) {
 		}
 	}
 }
+
+func TestCapacityChecksThePort(t *testing.T) {
+	ports := func(first, last int) func(*Host) { return func(h *Host) { h.FirstPort, h.LastPort = first, last } }
+	endpoints := func(h *Host) { h.FirstEndpointPort, h.LastEndpointPort = 7000, 7050 }
+	hosts := []Host{host("a1", ports(7010, 7019)), host("b1", ports(8000, 8009)), host("c1", ports(7000, 7009))}
+	for _, c := range []struct {
+		name  string
+		hosts []Host
+		port  int
+		want  string // "": it fits
+	}{
+		{"any port", hosts, 0, ""},
+		{"the first of a range", hosts, 7000, ""},
+		{"the last of a range", hosts, 8009, ""},
+		{"below all ranges", hosts, 6379, "port: port 6379 is outside the range of every host (7000-7019, 8000-8009)"},
+		{"between two ranges", hosts, 7020, "port: port 7020 is outside"},
+		{"only for endpoints", []Host{host("a1", ports(7000, 7009), endpoints)}, 7040, ""},
+		{"no range is reported", []Host{host("a1", ports(0, 0))}, 6379, ""},
+	} {
+		got := Capacity(c.hosts, &spec.Cluster{NodeMemory: 1 << 30, Port: c.port}).Error()
+		if c.want == "" && got != "" || !strings.HasPrefix(got, c.want) {
+			t.Errorf("%s: %q, want %q", c.name, got, c.want)
+		}
+	}
+}

@@ -192,6 +192,8 @@ func (h *Host) refuses(r Request, given bytesize.Size) string {
 		return "with a node of the shard"
 	case h.Memory-h.used+given < r.Memory:
 		return "without enough memory"
+	case r.Port > 0 && (r.Port < h.FirstPort || r.Port > h.LastPort):
+		return fmt.Sprintf("with only ports %d-%d", h.FirstPort, h.LastPort)
 	case h.port(r.Port) == 0:
 		return "without a free port"
 	}

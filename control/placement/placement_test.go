@@ -76,7 +76,7 @@ func TestPlace(t *testing.T) {
 		{"the fixed port", []Host{host("a1")}, nil, ask(func(r *Request) { r.Port = 6381 }), "a1:6381"},
 		{"the fixed port is taken", []Host{host("a1"), host("b1")}, []taken{{"a1", node("d", 0, "n", 6380)}}, ask(func(r *Request) { r.Port = 6380 }), "b1:6380"},
 		{"a port outside of the range", []Host{host("a1")}, nil, ask(func(r *Request) { r.Port = 7000 }),
-			"no host in any az with 2GiB free, port 7000 free and engine 0.2.0 (of 1: 1 without a free port)"},
+			"no host in any az with 2GiB free, port 7000 free and engine 0.2.0 (of 1: 1 with only ports 6379-6381)"},
 		{"ports used up", []Host{host("a1")}, []taken{
 			{"a1", node("d", 0, "n1", 6379)}, {"a1", node("d", 1, "n2", 6380)}, {"a1", node("d", 2, "n3", 6381)}}, ask(),
 			"no host in any az with 2GiB free and engine 0.2.0 (of 1: 1 without a free port)"},
