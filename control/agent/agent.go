@@ -190,7 +190,7 @@ func (a *Agent) open(dir, instance string) error {
 	a.fleet = fleet.Open(cfg.Etcd, fleet.Options{TTL: cfg.HostTTL, Logger: a.log})
 	a.metrics = newMetrics(cfg.Metrics, a.Healthy)
 	a.keeper = newKeeper(keeperConfig{
-		machine: m, leases: leaders{cli: cfg.Etcd, dial: cfg.DialEtcd, dir: a.nodes, site: site, log: a.log}, prober: ping{site, a.nodes}, log: a.log,
+		machine: m, leases: leaders{cli: cfg.Etcd, dial: cfg.DialEtcd, dir: a.nodes, site: site, log: a.log}, prober: checker{site, a.nodes}, log: a.log,
 		pacing: pacing{first: cfg.FirstRetry, most: cfg.MostRetry, stable: cfg.Stable}, grace: cfg.Grace, random: rand.Float64,
 		observe: a.metrics,
 	})

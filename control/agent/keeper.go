@@ -242,14 +242,14 @@ func (k *keeper) watch(name string, p process) {
 
 // probe asks a process whether it serves, until ctx ends.
 func (k *keeper) probe(ctx context.Context, name string, how *atomic.Pointer[fleet.Assignment], p process) {
-	serves, misses := false, 0
+	serves, hasServed, misses := false, false, 0
 	for {
-		err := k.prober.Probe(ctx, *how.Load())
+		err := k.prober.Probe(ctx, *how.Load(), hasServed)
 		switch {
 		case ctx.Err() != nil:
 			return
 		case err == nil:
-			misses = 0
+			hasServed, misses = true, 0
 		default:
 			misses++
 		}

@@ -83,7 +83,7 @@ func (s *stage) Settle(_ context.Context, a fleet.Assignment) error {
 	return nil
 }
 
-func (s *stage) Probe(_ context.Context, a fleet.Assignment) error {
+func (s *stage) Probe(_ context.Context, a fleet.Assignment, _ bool) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.probed = a
@@ -339,8 +339,8 @@ func TestKeeperStopsAllAfterAnOutage(t *testing.T) {
 		began := time.Now()
 		k.stopAll()
 		s.want(t, "stopped", "settle n")
-		if took := time.Since(began); took > time.Second {
-			t.Fatalf("took %v", took)
+		if waited := time.Since(began); waited != 0 { // the clock is virtual
+			t.Fatalf("it waited %v for a timer", waited)
 		}
 	})
 }

@@ -43,6 +43,6 @@ type leases interface {
 
 // prober asks nodes whether they serve.
 type prober interface {
-	// Probe returns nil when the node serves.
-	Probe(ctx context.Context, a fleet.Assignment) error
+	// Probe returns nil when the node serves. hasServed says that an earlier probe of the same process succeeded.
+	Probe(ctx context.Context, a fleet.Assignment, hasServed bool) error
 }

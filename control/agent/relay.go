@@ -1,11 +1,8 @@
 package agent
 
 import (
-	"context"
 	"fmt"
 	"maps"
-	"net"
-	"net/http"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -90,30 +87,4 @@ func (s site) relayConfig(dir string) ([]byte, error) {
 		return nil, fmt.Errorf("write the relay's configuration: %w", err)
 	}
 	return b, nil
-}
-
-// probeRelay asks the relay whether it serves.
-func probeRelay(ctx context.Context, dir folder) error {
-	if len(dir.metrics()) > maxSocket {
-		return nil // that it runs has to do
-	}
-	client := http.Client{Transport: &http.Transport{
-		DisableKeepAlives: true,
-		DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) {
-			return new(net.Dialer).DialContext(ctx, "unix", dir.metrics())
-		},
-	}}
-	r, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://relay/healthz", nil)
-	if err != nil {
-		return err
-	}
-	resp, err := client.Do(r)
-	if err != nil {
-		return err
-	}
-	defer resp.Body.Close()
-	if resp.StatusCode != http.StatusOK {
-		return fmt.Errorf("it responds with %s", resp.Status)
-	}
-	return nil
 }
