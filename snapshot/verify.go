@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"slices"
 
 	"github.com/redoubtdb/redoubt/wal"
@@ -31,14 +32,17 @@ type Verified struct {
 	// was not asked for: a snapshot, or the start of the log.
 	ReplayedFrom    string `json:"replayed_from,omitempty"`
 	ReplayedEntries uint64 `json:"replayed_entries,omitempty"`
+	// ReplaySkipped says why the data was not built a second time although that was
+	// asked for: the log before the snapshot is no longer kept. That is not damage.
+	ReplaySkipped string `json:"replay_skipped,omitempty"`
 }
 
 // Verify downloads a snapshot, loads it and compares it with its manifest: size,
 // SHA-256, CRC, position, counts and digest of each shard. It holds one shard's
 // data in memory at a time.
 //
-// Errors: ErrNotFound, ErrDamaged, ErrNewerFormat; with Replay also
-// *s3segments.MissingError when the segments were cleaned up since.
+// Errors: ErrNotFound, also if the snapshot is removed meanwhile; ErrDamaged;
+// ErrNewerFormat; with Replay also *s3segments.MissingError when the log has a gap.
 func (r *Repo) Verify(ctx context.Context, name string, o VerifyOptions) ([]Verified, error) {
 	m, err := r.Show(ctx, name)
 	if err != nil {
@@ -53,6 +57,9 @@ func (r *Repo) Verify(ctx context.Context, name string, o VerifyOptions) ([]Veri
 			err = r.verifyReplay(ctx, c, &v, o.Heads[v.Shard], p)
 		}
 		if err != nil {
+			if _, gone := r.Show(ctx, name); errors.Is(gone, ErrNotFound) {
+				err = gone
+			}
 			return done, fmt.Errorf("verify %s: %w", name, err)
 		}
 		done = append(done, v)
@@ -74,22 +81,51 @@ func (r *Repo) verifyShard(ctx context.Context, c candidate, p *meter) (Verified
 	return Verified{Shard: s.Shard, Keys: s.Keys, Digest: s.Digest, Position: s.Position}, nil
 }
 
-// verifyReplay builds the data of c from what came before it.
+// verifyReplay builds the data of c from what came before it, if that is still kept.
 func (r *Repo) verifyReplay(ctx context.Context, c candidate, v *Verified, head Head, p *meter) error {
-	before, err := r.candidates(ctx, v.Shard, v.Position.Seq)
+	l := r.shardLog(v.Shard, head)
+	begin, err := l.begin(ctx)
 	if err != nil {
 		return err
 	}
-	before = slices.DeleteFunc(before, func(o candidate) bool { return o.shard.Position.Seq >= v.Position.Seq })
-	st, _, refused, err := r.firstGood(ctx, before, r.o.Keyspace, p)
+	for {
+		err = r.replayAndCompare(ctx, c, v, l, begin, p)
+		if !cleanedUp(err) {
+			return err
+		}
+		now, beginErr := l.begin(ctx)
+		if beginErr != nil || now <= begin {
+			return errors.Join(err, beginErr)
+		}
+		begin = now // a clean-up has overtaken the replay
+		v.ReplayedFrom, v.ReplayedEntries = "", 0
+	}
+}
+
+// replayAndCompare is verifyReplay for a log whose oldest entry is begin.
+func (r *Repo) replayAndCompare(ctx context.Context, c candidate, v *Verified, l *shardLog, begin uint64, p *meter) error {
+	before, err := r.candidates(ctx, v.Shard, math.MaxUint64)
+	if err != nil {
+		return err
+	}
+	// A clean-up deletes only the start of the log, and only what a snapshot covers.
+	trimmed := begin > 1 && slices.ContainsFunc(before, func(o candidate) bool { return o.leadsInto(begin) })
+	before = slices.DeleteFunc(before, func(o candidate) bool {
+		return o.shard.Position.Seq >= v.Position.Seq || trimmed && !o.leadsInto(begin)
+	})
+	st, from, refused, err := r.firstGood(ctx, before, r.o.Keyspace, p)
 	if err != nil {
 		return err
 	}
 	defer st.close()
+	if trimmed && from == nil && len(refused) == 0 {
+		v.ReplaySkipped = fmt.Sprintf("the log before entry %d is no longer kept", begin)
+		return nil
+	}
 	v.ReplayedFrom, v.ReplayedEntries = st.from, v.Position.Seq-st.pos.Seq
 	p.phase(Progress{Phase: PhaseReplay, Shard: v.Shard, TotalEntries: v.ReplayedEntries})
 	st.applied = func(*wal.Entry) { p.entry() }
-	if err := r.replayAgain(ctx, v, head, st); err != nil {
+	if err := l.replayTo(ctx, st, v.Position.Seq); err != nil {
 		return fmt.Errorf("replay from %s: %w", st.from, errors.Join(append([]error{err}, refused...)...))
 	}
 	got := Shard{Shard: v.Shard, Position: Position(st.pos)}
@@ -101,10 +137,10 @@ func (r *Repo) verifyReplay(ctx context.Context, c candidate, v *Verified, head 
 	return nil
 }
 
-func (r *Repo) replayAgain(ctx context.Context, v *Verified, head Head, st *replay) error {
-	l := r.shardLog(v.Shard, head)
-	if head != nil {
-		return l.advance(ctx, st, v.Position.Seq)
+// replayTo applies entries up to and with seq upTo, from the head too if there is one.
+func (l *shardLog) replayTo(ctx context.Context, st *replay, upTo uint64) error {
+	if l.head != nil {
+		return l.advance(ctx, st, upTo)
 	}
-	return l.readSegments(ctx, st, v.Position.Seq)
+	return l.readSegments(ctx, st, upTo)
 }

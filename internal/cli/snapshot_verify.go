@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 
 	"github.com/spf13/cobra"
 
@@ -28,7 +29,8 @@ and compares it with its manifest: size, SHA-256, log position, number of keys, 
 digest of all keys and values.
 
 --replay also rebuilds the same data from the previous snapshot and the log between the
-two, and compares the digests.
+two, and compares the digests. If that part of the log has been cleaned up, as it usually
+has for the oldest snapshot, the command says so and skips the replay.
 
 ` + exitHelp,
 		Example: "  redoubt snapshot verify first\n  redoubt snapshot verify --replay --json",
@@ -58,6 +60,9 @@ two, and compares the digests.
 		p.done()
 		if err != nil {
 			return err
+		}
+		if len(args) == 0 { // a clean-up may have removed some since they were listed
+			results = slices.DeleteFunc(results, func(r verifyResult) bool { return errors.Is(r.err, snapshot.ErrNotFound) })
 		}
 		if *asJSON {
 			err = printJSON(cmd.OutOrStdout(), results)
@@ -105,6 +110,9 @@ func printVerified(w io.Writer, results []verifyResult) error {
 			fmt.Fprintf(w, "%s: ok, shard %d, %s up to entry %d, digest %s\n", r.Name, v.Shard, plural(v.Keys, "key", "keys"), v.Position.Seq, v.Digest)
 			if v.ReplayedFrom != "" {
 				fmt.Fprintf(w, "  the same from %s and %s after it\n", v.ReplayedFrom, plural(v.ReplayedEntries, "entry", "entries"))
+			}
+			if v.ReplaySkipped != "" {
+				fmt.Fprintf(w, "  not replayed: %s\n", v.ReplaySkipped)
 			}
 		}
 	}
