@@ -32,26 +32,20 @@ func clientsWithin(files uint64) int64 {
 // unknownMemory is taken for the memory of a machine that does not tell.
 const unknownMemory = 4 << 30
 
-// AvailableMemory is how many bytes this process may use: the machine's memory,
-// or less if its container or GOMEMLIMIT says so.
+// AvailableMemory is how many bytes this process may use: the machine's memory, or less
+// if a cgroup (of a container or a systemd unit) or GOMEMLIMIT says so.
 func AvailableMemory() int64 {
-	most := int64(unknownMemory)
-	if b, err := os.ReadFile("/proc/meminfo"); err == nil {
-		if total := memoryField(b, "MemTotal:"); total > 0 {
-			most = total
-		}
+	limit, _ := cgroupMemory(os.DirFS("/"))
+	return min(machineMemory("MemTotal:"), limit, softLimit())
+}
+
+// machineMemory is a field of /proc/meminfo in bytes, or unknownMemory.
+func machineMemory(field string) int64 {
+	meminfo, _ := os.ReadFile("/proc/meminfo")
+	if n := memoryField(meminfo, field); n > 0 {
+		return n
 	}
-	for _, file := range []string{"/sys/fs/cgroup/memory.max", "/sys/fs/cgroup/memory/memory.limit_in_bytes"} {
-		b, err := os.ReadFile(file)
-		if err != nil {
-			continue
-		}
-		// "max" is no number: there is no limit.
-		if n, err := strconv.ParseInt(string(bytes.TrimSpace(b)), 10, 64); err == nil && n > 0 {
-			most = min(most, n)
-		}
-	}
-	return min(most, softLimit())
+	return unknownMemory
 }
 
 // memoryField reads a line such as "MemTotal:       24034232 kB" of a file of the kernel's; 0 if
