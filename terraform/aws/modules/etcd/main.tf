@@ -160,5 +160,5 @@ resource "aws_instance" "member" {
   }
 
   # What the first boot needs.
-  depends_on = [aws_iam_role_policy.this, aws_ssm_parameter.state, aws_route53_record.member]
+  depends_on = [aws_iam_role_policy.this, aws_ssm_parameter.state, aws_route53_record.member, aws_vpc_security_group_egress_rule.aws]
 }

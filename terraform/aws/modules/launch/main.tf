@@ -95,5 +95,6 @@ resource "aws_launch_template" "this" {
     tags          = { Name = local.name }
   }
 
-  depends_on = [aws_iam_role_policy.this]
+  # What the first boot needs.
+  depends_on = [aws_iam_role_policy.this, aws_vpc_security_group_egress_rule.aws]
 }

@@ -4,6 +4,7 @@ locals {
     "/usr/local/lib/redoubt/certificate" = file("${path.module}/files/certificate.sh")
     "/usr/local/lib/redoubt/metadata"    = file("${path.module}/files/metadata.sh")
     "/usr/local/lib/redoubt/metrics"     = file("${path.module}/files/metrics.sh")
+    "/usr/local/lib/redoubt/retry"       = file("${path.module}/files/retry.sh")
   }
 
   environment = merge({
@@ -52,37 +53,39 @@ locals {
     { "/etc/redoubt/cloudwatch.json" = { content = local.cloudwatch, mode = "0644" } },
     { "/etc/redoubt/logrotate.conf" = { content = file("${path.module}/files/logrotate.conf"), mode = "0644" } },
     { for unit in [
-      "redoubt-certificate.service", "redoubt-certificate.timer", "redoubt-metrics.service", "redoubt-metrics.timer", "redoubt-logs.service", "redoubt-logs.timer",
+      "redoubt-boot.service", "redoubt-certificate.service", "redoubt-certificate.timer",
+      "redoubt-metrics.service", "redoubt-metrics.timer", "redoubt-logs.service", "redoubt-logs.timer",
     ] : "/etc/systemd/system/${unit}" => { content = file("${path.module}/files/${unit}"), mode = "0644" } },
     var.issuer ? { "/usr/local/lib/redoubt/issuer" = { content = file("${path.module}/files/issuer.sh"), mode = "0755" } } : {},
     var.files,
   )
 
-  # One step after the other; the first that fails ends the boot there, and what is
-  # missing shows as a machine that never becomes healthy.
-  boot = join("\n", concat(
-    ["#!/bin/bash", "set -euo pipefail", "/usr/local/lib/redoubt/metadata"],
+  # The first boot. Each step is retried until it succeeds, and all are run again if the
+  # machine restarts before the last one, so each must be safe to repeat.
+  steps = concat(
+    ["/usr/local/lib/redoubt/metadata"],
     [for name in sort(keys(var.binaries)) : format("/usr/local/lib/redoubt/fetch '%s' '%s' '%s' %s",
       "${var.binaries[name].folder}/${name}", var.binaries[name].url, var.binaries[name].sha256, join(" ", var.binaries[name].members))
     ],
     [
-      "id -u ${var.user} >/dev/null 2>&1 || useradd --system --no-create-home --shell /usr/sbin/nologin ${var.user}",
-      "dnf -y -q install amazon-cloudwatch-agent logrotate",
+      "sh -c 'id -u ${var.user} >/dev/null 2>&1 || useradd --system --no-create-home --shell /usr/sbin/nologin ${var.user}'",
+      "dnf -y -q --refresh install amazon-cloudwatch-agent logrotate",
       "systemctl daemon-reload",
       "systemctl enable --now redoubt-certificate.service",
       "systemctl enable --now redoubt-certificate.timer redoubt-metrics.timer redoubt-logs.timer",
       "/opt/aws/amazon-cloudwatch-agent/bin/amazon-cloudwatch-agent-ctl -a fetch-config -m ec2 -s -c file:/etc/redoubt/cloudwatch.json",
     ],
-    var.issuer ? ["(set -a; . /etc/redoubt/machine.env; /usr/local/lib/redoubt/issuer)"] : [],
+    var.issuer ? ["/usr/local/lib/redoubt/issuer"] : [],
     [for unit in var.units : "systemctl enable --now ${unit}"],
-    [""],
-  ))
+    ["systemctl disable redoubt-boot.service"],
+  )
+  boot = join("\n", concat(["#!/bin/bash", "set -euo pipefail"], [for step in local.steps : "/usr/local/lib/redoubt/retry ${step}"], [""]))
 
   cloud_config = "#cloud-config\n${yamlencode({
     write_files = concat(
       [for path in sort(keys(local.files)) : { path = path, content = local.files[path].content, permissions = local.files[path].mode }],
       [{ path = "/usr/local/lib/redoubt/boot", content = local.boot, permissions = "0755" }],
     )
-    runcmd = [["/usr/local/lib/redoubt/boot"]]
+    runcmd = [["systemctl", "enable", "--now", "--no-block", "redoubt-boot.service"]]
   })}"
 }
