@@ -273,7 +273,7 @@ func commandsOfBoth(t *testing.T, theirs *commandtest.Client) []*command.Command
 func TestACLConversationsEqualRedis(t *testing.T) {
 	t.Parallel()
 	redis := testenv.StartRedis(t, "--enable-debug-command", "local")
-	n := startNode(t, nil)
+	n := startNode(t, withoutZone)
 	for name, script := range map[string]string{
 		"errors": `
 			acl

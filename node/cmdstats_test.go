@@ -174,7 +174,7 @@ func TestInfoOfSnapshotsAndWaits(t *testing.T) {
 		}
 		return nil
 	}
-	if p := told("persistence"); p["rdb_last_save_time"] != "0" || p["rdb_last_bgsave_status"] != "ok" || p["rdb_last_bgsave_time_sec"] != "-1" {
+	if p := told("persistence"); p["rdb_last_save_time"] != fmt.Sprint(n.engine.Started().Unix()) || p["rdb_last_bgsave_status"] != "ok" || p["rdb_last_bgsave_time_sec"] != "-1" {
 		t.Errorf("without a snapshot: %v", p)
 	}
 	c.Ask("SET a 1")

@@ -41,7 +41,7 @@ func debugProtocolScript(proto int) string {
 func TestConversationsEqualRedis(t *testing.T) {
 	t.Parallel()
 	redis := testenv.StartRedis(t, "--enable-debug-command", "local")
-	n := startNode(t, nil)
+	n := startNode(t, withoutZone)
 	for name, script := range map[string]string{
 		"errors": `
 			nosuchcommand

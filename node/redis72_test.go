@@ -1,6 +1,7 @@
 package node
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 )
@@ -91,7 +92,8 @@ func TestExpiredInTheTransaction(t *testing.T) {
 // What a node leaves to others says so.
 func TestElsewhere(t *testing.T) {
 	t.Parallel()
-	c := talk(t, startNode(t, nil))
+	n := startNode(t, nil)
+	c := talk(t, n)
 	for _, request := range []string{"SAVE", "BGSAVE", "BGSAVE SCHEDULE", "BGREWRITEAOF", "REPLICAOF NO ONE", "SLAVEOF a 1", "FAILOVER", "SHUTDOWN NOSAVE",
 		"MIGRATE a 1 k 0 5", "SYNC", "PSYNC ? -1", "REPLCONF capa eof"} {
 		name, _, _ := strings.Cut(request, " ")
@@ -99,5 +101,5 @@ func TestElsewhere(t *testing.T) {
 			t.Errorf("%s: %q", request, got)
 		}
 	}
-	c.Expect([2]string{"LASTSAVE", ":0"})
+	c.Expect([2]string{"LASTSAVE", fmt.Sprint(":", n.engine.Started().Unix())})
 }

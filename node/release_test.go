@@ -78,15 +78,15 @@ func TestMemoryOfDataIsTold(t *testing.T) {
 	testenv.Eventually(t, 20*time.Second, "memory tells of the data", func(context.Context) error {
 		heap := admin.HeapBytes()
 		after = infoMemoryOf(t, ask)
-		for _, name := range []string{"used_memory", "allocator_allocated"} {
-			if got := after[name] - int64(heap); got < keys*size*9/10 {
-				return fmt.Errorf("%s tells of %d bytes beside the heap, for %d", name, got, keys*size)
-			}
+		if got := after["allocator_allocated"] - int64(heap); got < keys*size*9/10 {
+			return fmt.Errorf("allocator_allocated has %d bytes outside the heap, for %d", got, keys*size)
 		}
 		return nil
 	})
-	if grown := after["used_memory_dataset"] - before["used_memory_dataset"]; grown < keys*size {
-		t.Errorf("used_memory_dataset grew by %d for %d bytes", grown, keys*size)
+	for _, name := range []string{"used_memory", "used_memory_dataset"} {
+		if grown := after[name] - before[name]; grown < keys*size {
+			t.Errorf("%s grew by %d for %d bytes", name, grown, keys*size)
+		}
 	}
 	if after["allocator_active"] < after["allocator_allocated"] || after["allocator_resident"] < after["allocator_active"] {
 		t.Errorf("%v", after)

@@ -58,8 +58,9 @@ type Admin struct {
 	runID  string
 
 	rates       rates
-	heapAtStart uint64        // bytes, before there was data
-	heapPeak    atomic.Uint64 // bytes
+	heapAtStart uint64 // bytes, before there was data
+	heapPeak    peak
+	usedPeak    peak // of what maxmemory bounds
 	purging     atomic.Bool
 	background  sync.WaitGroup // what commands have left to be done
 	dump        *Dump          // under way; the engine's lock guards it

@@ -78,8 +78,20 @@ func migratedKeys(dst []command.KeyPos, args [][]byte) ([]command.KeyPos, error)
 	return dst, nil
 }
 
-// lastSave answers when the newest snapshot was made; 0: there is none.
-func lastSave(x *command.Ctx) { x.Out.Int(of(x).node.Status().Snapshots.Time) }
+func lastSave(x *command.Ctx) {
+	a := of(x)
+	status := a.node.Status()
+	x.Out.Int(a.lastSaveTime(&status.Snapshots))
+}
+
+// lastSaveTime is when the newest snapshot was made, in Unix seconds. Without a snapshot it is
+// when the node started, as in Redis.
+func (a *Admin) lastSaveTime(s *Snapshots) int64 {
+	if s.Time == 0 {
+		return a.engine.Started().Unix()
+	}
+	return s.Time
+}
 
 // noCluster answers as a redis-server that is no node of a cluster.
 func noCluster(x *command.Ctx) { x.Out.Error("ERR This instance has cluster support disabled") }

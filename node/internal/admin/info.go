@@ -125,6 +125,7 @@ func infoServer(w *infoWriter, a *Admin, _ *engine.View) {
 	w.field("uptime_in_seconds", int64(up.Seconds()))
 	w.field("uptime_in_days", int64(up.Hours()/24))
 	infoBuild(w, a)
+	w.field("availability_zone", a.cfg.Zone) // where Valkey's clients look for it
 }
 
 // infoListeners are the ports that clients are served on.
@@ -169,10 +170,10 @@ func infoMemory(w *infoWriter, a *Admin, v *engine.View) {
 		w.field(name, bytes)
 		w.field(name+"_human", Human(bytes))
 	}
-	field("used_memory", r.heap)
+	field("used_memory", r.used)
 	field("used_memory_rss", r.rss)
-	field("used_memory_peak", r.peak)
-	w.field("used_memory_peak_perc", fmt.Sprintf("%.2f%%", 100*ratio(r.heap, r.peak)))
+	field("used_memory_peak", r.usedPeak)
+	w.field("used_memory_peak_perc", fmt.Sprintf("%.2f%%", 100*ratio(r.used, r.usedPeak)))
 	w.field("used_memory_overhead", r.overhead())
 	w.field("used_memory_startup", r.startup)
 	w.field("used_memory_dataset", r.dataset)
@@ -242,7 +243,7 @@ func infoPersistence(w *infoWriter, a *Admin, v *engine.View) {
 	w.field("aof_enabled", 1)
 	w.field("aof_rewrite_in_progress", 0)
 	w.field("aof_last_write_status", "ok")
-	infoSnapshots(w, v)
+	infoSnapshots(w, a, v)
 }
 
 func infoStats(w *infoWriter, a *Admin, v *engine.View) {

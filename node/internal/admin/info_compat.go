@@ -57,19 +57,19 @@ func infoWaiting(w *infoWriter, a *Admin, v *engine.View) {
 func infoBuffers(w *infoWriter, r *memoryReport) {
 	w.field("mem_replication_backlog", r.queue)
 	w.field("mem_total_replication_buffers", r.queue)
-	w.field("mem_not_counted_for_evict", max(0, int64(r.heap)-r.dataset)) // as maxmemory bounds the data alone
+	w.field("mem_not_counted_for_evict", max(0, int64(r.heap)-int64(r.used)))
 	w.always(0, "mem_clients_slaves mem_cluster_links mem_aof_buffer active_defrag_running lazyfree_pending_objects lazyfreed_objects")
 	w.always(0, "allocator_muzzy mem_overhead_db_hashtable_rehashing") // tables grow in place
 }
 
 // infoSnapshots tells of the newest snapshot what Redis tells of its last RDB file.
-func infoSnapshots(w *infoWriter, v *engine.View) {
+func infoSnapshots(w *infoWriter, a *Admin, v *engine.View) {
 	s, status := &w.status.Snapshots, "ok"
 	if s.Failed {
 		status = "err"
 	}
 	w.field("rdb_changes_since_last_save", v.Executed-min(v.Executed, s.Seq)) // entries of the log
-	w.field("rdb_last_save_time", s.Time)
+	w.field("rdb_last_save_time", a.lastSaveTime(s))
 	w.field("rdb_last_bgsave_status", status)
 	w.field("rdb_last_bgsave_time_sec", s.Took)
 	w.field("rdb_last_load_keys_loaded", w.status.Load.Keys)

@@ -27,9 +27,9 @@ func TestDiagnose(t *testing.T) {
 }
 
 func TestHeapPeak(t *testing.T) {
-	var n Admin
+	var p peak
 	for _, c := range [][2]uint64{{5, 5}, {3, 5}, {9, 9}, {9, 9}, {0, 9}} {
-		if got := n.sawHeap(c[0]); got != c[1] {
+		if got := p.observe(c[0]); got != c[1] {
 			t.Errorf("after %d: %d, want %d", c[0], got, c[1])
 		}
 	}

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"os"
 	runtimemetrics "runtime/metrics"
+	"sync/atomic"
 
 	"github.com/redoubtdb/redoubt/internal/base/arena"
 	"github.com/redoubtdb/redoubt/node/internal/engine"
@@ -54,14 +55,17 @@ func residentBytes() uint64 {
 	return resident * uint64(os.Getpagesize())
 }
 
-// sawHeap returns the peak, of which bytes may be a new one.
-func (a *Admin) sawHeap(bytes uint64) uint64 {
+// peak is the largest of the samples so far. It is safe for concurrent use.
+type peak struct{ most atomic.Uint64 }
+
+// observe adds a sample and returns the peak.
+func (p *peak) observe(bytes uint64) uint64 {
 	for {
-		peak := a.heapPeak.Load()
-		if bytes <= peak {
-			return peak
+		most := p.most.Load()
+		if bytes <= most {
+			return most
 		}
-		if a.heapPeak.CompareAndSwap(peak, bytes) {
+		if p.most.CompareAndSwap(most, bytes) {
 			return bytes
 		}
 	}
@@ -70,24 +74,26 @@ func (a *Admin) sawHeap(bytes uint64) uint64 {
 // memoryReport is memoryUse and what it is for.
 type memoryReport struct {
 	memoryUse
-	peak    uint64 // of heap, since the process began
-	startup uint64 // heap when the node was made
-	dataset int64  // keys and values, and what finds them
-	clients int64
-	queue   int64 // writes that wait for their commit
-	keys    int
-	dbs     []engine.DBView
-	system  int64 // what the process may use
-	conns   int
+	used     uint64 // what maxmemory bounds
+	usedPeak uint64
+	peak     uint64 // of heap, since the process began
+	startup  uint64 // heap when the node was made
+	dataset  int64  // keys and values, and what finds them
+	clients  int64
+	queue    int64 // writes that wait for their commit
+	keys     int
+	dbs      []engine.DBView
+	system   int64 // what the process may use
+	conns    int
 }
 
 func (a *Admin) memoryReport(v *engine.View) memoryReport {
 	status := a.node.Status()
 	r := memoryReport{
 		memoryUse: readMemory(v.Arena), startup: a.heapAtStart, clients: a.server.Memory(), system: status.SystemMemory, conns: a.server.Clients(),
-		dataset: v.Dataset, dbs: v.DBs, queue: status.QueuedBytes,
+		used: uint64(v.UsedMemory()), dataset: v.Dataset, dbs: v.DBs, queue: status.QueuedBytes,
 	}
-	r.peak = a.sawHeap(r.heap)
+	r.peak, r.usedPeak = a.heapPeak.observe(r.heap), a.usedPeak.observe(r.used)
 	for _, db := range v.DBs {
 		r.keys += db.Keys
 	}

@@ -62,7 +62,7 @@ func (a *Admin) ResetRates() {
 	r.commands, r.input, r.output = rate{}, rate{}, rate{}
 }
 
-// Run samples the heap's peak, the rates and the engine's view until ctx ends.
+// Run samples the peaks of memory, the rates and the engine's view until ctx ends.
 func (a *Admin) Run(ctx context.Context) error {
 	tick := time.NewTicker(lookEvery)
 	defer tick.Stop()
@@ -72,7 +72,8 @@ func (a *Admin) Run(ctx context.Context) error {
 			a.engine.Publish()
 		}
 		commands, allocated := a.engine.Use()
-		a.sawHeap(HeapBytes() + uint64(allocated))
+		a.heapPeak.observe(HeapBytes() + uint64(allocated))
+		a.usedPeak.observe(uint64(a.engine.Published().UsedMemory()))
 		now := time.Now()
 		if after := now.Sub(last); looks > 0 {
 			a.rates.mu.Lock()

@@ -128,7 +128,11 @@ func (s *Session) introduce(w *resp.Writer) {
 	if s.e.role == Primary {
 		role = "master"
 	}
-	w.Map(7)
+	fields := 7
+	if s.e.zone != "" {
+		fields++
+	}
+	w.Map(fields)
 	w.BulkString("server")
 	w.BulkString("redis")
 	w.BulkString("version")
@@ -143,6 +147,10 @@ func (s *Session) introduce(w *resp.Writer) {
 	w.BulkString(role)
 	w.BulkString("modules")
 	w.Array(0)
+	if s.e.zone != "" { // as in Valkey, whose clients prefer replicas in their own zone
+		w.BulkString("availability_zone")
+		w.BulkString(s.e.zone)
+	}
 }
 
 func quit(x *command.Ctx) {

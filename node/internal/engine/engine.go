@@ -28,6 +28,7 @@ type Config struct {
 	Router   Router             // default: every key is here
 	Logger   *slog.Logger       // default: nothing is logged
 	Audit    *audit.Log         // default: nothing is recorded
+	Zone     string             // the availability zone that HELLO reports; default: none
 	// Host is what the engine is part of, for handlers of commands that are not of this package.
 	Host any
 }
@@ -46,6 +47,7 @@ type Engine struct {
 	log     *slog.Logger
 	audit   auditing
 	host    any
+	zone    string
 
 	lock          fairLock
 	running       interruptible
@@ -132,7 +134,7 @@ func New(cfg Config) *Engine {
 		cfg.Logger = slog.New(slog.DiscardHandler)
 	}
 	e := &Engine{
-		table: cfg.Table, ks: cfg.Keyspace, clients: cfg.Clients, router: cfg.Router, log: cfg.Logger, host: cfg.Host,
+		table: cfg.Table, ks: cfg.Keyspace, clients: cfg.Clients, router: cfg.Router, log: cfg.Logger, host: cfg.Host, zone: cfg.Zone,
 		last: newLastWrite(), watched: watchTable{}, waits: newWaitTable(),
 		caches: invalidation{maxKeys: 1_000_000}, stats: stats.New(cfg.Table),
 	}
