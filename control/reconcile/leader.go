@@ -19,8 +19,11 @@ const electionKey = "/redoubt-control/leader"
 // restorers has a key, on the same lease, for each control plane in the election that knows restore_from.
 const restorers = "/redoubt-control/restorers/"
 
-// knowsImports is a word in the value of such a key.
-const knowsImports = "imports"
+// Words in the value of such a key.
+const (
+	knowsImports      = "imports"
+	knowsLiveRestores = "live-restores"
+)
 
 // TooOldToRestore names the control planes that may be elected and do not know restore_from.
 func TooOldToRestore(ctx context.Context, cli *clientv3.Client) (ids []string, err error) {
@@ -30,6 +33,11 @@ func TooOldToRestore(ctx context.Context, cli *clientv3.Client) (ids []string, e
 // TooOldToImport names the control planes that may be elected and would not carry out imports.
 func TooOldToImport(ctx context.Context, cli *clientv3.Client) (ids []string, err error) {
 	return tooOld(ctx, cli, knowsImports)
+}
+
+// TooOldToRestoreLive names the control planes that may be elected and would not run restores into a running cluster.
+func TooOldToRestoreLive(ctx context.Context, cli *clientv3.Client) (ids []string, err error) {
+	return tooOld(ctx, cli, knowsLiveRestores)
 }
 
 func tooOld(ctx context.Context, cli *clientv3.Client, word string) (ids []string, err error) {
@@ -137,7 +145,7 @@ func leadOnce(ctx context.Context, cli *clientv3.Client, id string, ttl time.Dur
 		case <-term.Done():
 		}
 	}()
-	if _, err := cli.Put(term, fmt.Sprintf("%s%x", restorers, session.Lease()), knowsImports, clientv3.WithLease(session.Lease())); err != nil {
+	if _, err := cli.Put(term, fmt.Sprintf("%s%x", restorers, session.Lease()), knowsImports+" "+knowsLiveRestores, clientv3.WithLease(session.Lease())); err != nil {
 		return fmt.Errorf("campaign: %w", err)
 	}
 	e := concurrency.NewElection(session, electionKey)
