@@ -77,7 +77,7 @@ func (f footprintOf) less(g footprintOf) footprintOf {
 // runMemory stores keys of every kind in fresh servers and prints what a key takes.
 func (b *bencher) runMemory(ctx context.Context, h *testenv.Program, c config, out io.Writer) error {
 	fmt.Fprintf(out, "\n## Memory\n\nBytes per key with %d keys (a thousandth as many for large values, a tenth for streams), after subtracting an empty server.\n"+
-		"used is used_memory, after a garbage collection in Redoubt; dataset is used_memory_dataset.\n\n", b.keys)
+		"used is used_memory in Redis, and allocator_allocated after a garbage collection in Redoubt; dataset is used_memory_dataset.\n\n", b.keys)
 	fmt.Fprintln(out, "| value | redis used | redis RSS | redoubt used | redoubt dataset | redoubt RSS | ratio, used | ratio, RSS |")
 	fmt.Fprintln(out, "|---|--:|--:|--:|--:|--:|--:|--:|")
 	for _, k := range memoryKinds() {
@@ -180,7 +180,11 @@ func footprint(ctx context.Context, s *server) (f footprintOf, err error) {
 // memoryOf reads a server's memory.
 func memoryOf(ctx context.Context, s *server) (f footprintOf, err error) {
 	info, err := infoOf(ctx, s.addr)
-	for name, to := range map[string]*int64{"used_memory": &f.used, "used_memory_dataset": &f.dataset, "used_memory_rss": &f.rss} {
+	used := "used_memory"
+	if info["redoubt_version"] != "" { // whose used_memory is only what maxmemory bounds
+		used = "allocator_allocated"
+	}
+	for name, to := range map[string]*int64{used: &f.used, "used_memory_dataset": &f.dataset, "used_memory_rss": &f.rss} {
 		if err == nil {
 			*to, err = strconv.ParseInt(info[name], 10, 64)
 		}

@@ -87,7 +87,7 @@ func (c *campaign) crowd(ctx context.Context) {
 		return
 	}
 	c.judgeGood("crowd")
-	c.n.settle(before.Number("used_memory") + restSlack)
+	c.n.settle(before.Number("allocator_allocated") + restSlack)
 }
 
 func (c *campaign) hand() *Hand {
@@ -165,7 +165,7 @@ func (c *campaign) judgeMemory(phase string, base, most int64) {
 // afterwards checks what an attack has left: nothing, and a node that answers
 // promptly again.
 func (c *campaign) afterwards(ctx context.Context, phase string, before Info) {
-	after := c.n.settle(before.Number("used_memory") + restSlack)
+	after := c.n.settle(before.Number("allocator_allocated") + restSlack)
 	c.sum.commands = after.Number("total_commands_processed")
 	c.sum.evicted, c.sum.errors = after.Number("evicted_clients"), after.Number("total_error_replies")
 	if got, want := after["terms_won"], before["terms_won"]; got != want {

@@ -106,8 +106,8 @@ func (n *node) settle(most int64) Info {
 		if got := info.Number("connected_clients"); got != goodClients+1 {
 			return fmt.Errorf("%d clients are connected, want %d", got, goodClients+1)
 		}
-		if got := info.Number("used_memory"); got > most {
-			return fmt.Errorf("used_memory is %s, want at most %s", MiB(got), MiB(most))
+		if got := info.Number("allocator_allocated"); got > most {
+			return fmt.Errorf("allocator_allocated is %s, want at most %s", MiB(got), MiB(most))
 		}
 		return nil
 	})
