@@ -105,7 +105,7 @@ func New(cfg Config) (*Node, error) {
 	n.engine = engine.New(engine.Config{
 		Table: Table(), Keyspace: keyspace.New(keyspace.Config{
 			Databases: cfg.Databases, LFULogFactor: keyspace.DefaultLFULogFactor, LFUDecayTime: keyspace.DefaultLFUDecayTime,
-		}), Logger: n.log, Audit: cfg.Audit, Host: host{n},
+		}), Logger: n.log, Audit: cfg.Audit, Host: host{n}, Zone: cfg.AZ,
 		Clients: func(yield func(*engine.Session) bool) { n.server.Sessions(yield) },
 	})
 	n.snapshotter = newSnapshotter(n)
