@@ -49,6 +49,7 @@ func (s Shard) Judge(r *Report) {
 	for _, n := range s.Nodes {
 		n.judge(r)
 	}
+	s.judgeEncryption(r)
 }
 
 func (n Node) judge(r *Report) {
