@@ -47,6 +47,10 @@ type PutOptions struct {
 	// IfNoneMatch makes the Put fail with ErrExists if there is another object
 	// under the key already.
 	IfNoneMatch bool
+	// NoReadBack is for callers that may only write. A retry that finds an object under
+	// the key fails with ErrExists without checking whether an earlier attempt stored
+	// it. Such an object goes up in one request.
+	NoReadBack bool
 	// Metadata is user metadata; S3 keeps names in lower case, and takes up to
 	// 2 KB of US-ASCII.
 	Metadata map[string]string
@@ -80,7 +84,7 @@ func (s *Store) Put(ctx context.Context, key string, body []byte, o PutOptions) 
 // PutFile is Put with size bytes of f, an *os.File say, which is read several
 // times and in several places at once.
 func (s *Store) PutFile(ctx context.Context, key string, f io.ReaderAt, size int64, o PutOptions) error {
-	if size > multipartFrom && o.LockUntil.IsZero() {
+	if size > multipartFrom && o.LockUntil.IsZero() && !o.NoReadBack {
 		return s.putParts(ctx, key, f, size, o)
 	}
 	sum, err := crc32Of(io.NewSectionReader(f, 0, size))
@@ -90,7 +94,7 @@ func (s *Store) PutFile(ctx context.Context, key string, f io.ReaderAt, size int
 	unsure := false // an attempt whose outcome is not known may have stored it
 	return s.do(ctx, "PutObject", key, size, func(ctx context.Context, a *attempt) error {
 		err := s.put(ctx, key, io.NewSectionReader(f, 0, size), sum, o)
-		if unsure && errors.Is(err, ErrExists) {
+		if unsure && errors.Is(err, ErrExists) && !o.NoReadBack {
 			return s.ours(ctx, a, key, f, size)
 		}
 		unsure = unsure || err != nil

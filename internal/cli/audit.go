@@ -114,7 +114,8 @@ func (o *auditOptions) bucket(ctx context.Context, conn connection, source strin
 	}
 	return bucket.Destination(s.URL(""), source, time.Duration(o.lockDays)*24*time.Hour, func(ctx context.Context, key string, body []byte, until time.Time) error {
 		defer s.Close() // the next object is seconds away, or hours
-		if err := s.Put(ctx, key, body, s3segments.PutOptions{IfNoneMatch: true, LockUntil: until}); !errors.Is(err, s3segments.ErrExists) {
+		// The key contains the content's hash, so an object that exists is this one.
+		if err := s.Put(ctx, key, body, s3segments.PutOptions{IfNoneMatch: true, NoReadBack: true, LockUntil: until}); !errors.Is(err, s3segments.ErrExists) {
 			return err
 		}
 		return nil
