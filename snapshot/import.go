@@ -127,6 +127,7 @@ func (r *Repo) importFiles(ctx context.Context, o ImportOptions, in *Imported) (
 		st.ks.SetImport(nil)
 		in.Notes = append(in.Notes, "the data was captured during an import and may be incomplete; the new cluster does not resume that import")
 	}
+	st.ks.SetRestore(nil) // its plan refers to another log
 	in.Expired = dropExpired(st.ks, r.now().UnixMilli())
 	history := st.ks.Digest().String()
 	if r.o.Keys.MasterKey() != "" {

@@ -10,6 +10,7 @@ import "github.com/redoubtdb/redoubt/internal/storage/scriptset"
 type shardState struct {
 	scripts scriptset.Set
 	notify  *NotifyOverride
+	restore *Restore
 }
 
 // NotifyOverride is a value of notify-keyspace-events that a client has set on a primary.

@@ -1,6 +1,7 @@
 package rdb
 
 import (
+	"encoding/json"
 	"strings"
 
 	"github.com/redoubtdb/redoubt/internal/storage/scriptset"
@@ -14,6 +15,8 @@ const (
 	auxScript = "redoubt-script"
 	// auxNotify is the two fields of a keyspace.NotifyOverride, separated by a space.
 	auxNotify = "redoubt-notify"
+	// auxRestore is a keyspace.Restore in JSON.
+	auxRestore = "redoubt-restore"
 )
 
 func (e *encoder) shardState(ks *keyspace.Keyspace) {
@@ -22,6 +25,10 @@ func (e *encoder) shardState(ks *keyspace.Keyspace) {
 	}
 	if o := ks.NotifyOverride(); o != nil {
 		e.aux(auxNotify, o.Value+" "+o.Replaces)
+	}
+	if r := ks.Restore(); r != nil {
+		text, _ := json.Marshal(r) // it consists of numbers and strings
+		e.aux(auxRestore, string(text))
 	}
 }
 
@@ -34,6 +41,12 @@ func (d *decoder) shardState(name string, value []byte) bool {
 		var o keyspace.NotifyOverride
 		o.Value, o.Replaces, _ = strings.Cut(string(value), " ")
 		d.ks.SetNotifyOverride(o)
+	case auxRestore:
+		r := new(keyspace.Restore)
+		if json.Unmarshal(value, r) != nil {
+			return false // like any aux field that is not understood
+		}
+		d.ks.SetRestore(r)
 	default:
 		return false
 	}

@@ -123,6 +123,7 @@ func (e *Engine) Event(class command.EventClass, event string, db int, key []byt
 	e.notifyOf(class, event, db, key)
 	if class == command.EventExpired || event == command.FieldsExpired {
 		e.invalidate(key, nil) // it is nobody's doing, though somebody's command has met it
+		e.watched.expired(db, key)
 	}
 	if command.Wakes(class, event) {
 		e.wake(db, key)

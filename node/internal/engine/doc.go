@@ -18,6 +18,7 @@
 //	scripts, functions     Lua, inside the unit of its command
 //	scriptcache, scriptpins, shardstate   what every later primary must know
 //	multi, watch           transactions
+//	import, restore        live imports; restores into the running shard
 //	push, publish, relay   messages, and what else is sent unasked
 //	backlog                the first messages of a term, for subscribers that arrive late
 //	notify, tracking       keyspace notifications; client-side caching

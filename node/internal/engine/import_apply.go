@@ -82,7 +82,7 @@ func readImported(x *command.Ctx, words [][]byte) (commands []imported, err erro
 
 // importable tells whether servers send a command to their replicas to change data. PFCOUNT keeps its result in the key.
 func importable(cmd *command.Command) bool {
-	return cmd.Flags&command.Write != 0 && !isAbout(cmd, "import") || cmd.Name == "pfcount" || cmd.Name == "select"
+	return cmd.Flags&command.Write != 0 && !isAbout(cmd, "import") && !isAbout(cmd, "liverestore") || cmd.Name == "pfcount" || cmd.Name == "select"
 }
 
 // runImported runs commands inside the unit under way, up to the first that fails.

@@ -11,7 +11,7 @@ func Rows() []*command.Command {
 	var all []*command.Command
 	for _, rows := range [][]*command.Command{
 		connectionRows(), transactionRows(), clientRows(), users.Rows(), stats.Rows(func(x *command.Ctx) *stats.Stats { return &Of(x).stats }),
-		moduleRows(), monitorRows(), pubSubRows(), scriptRows(), functionRows(), importRows(),
+		moduleRows(), monitorRows(), pubSubRows(), scriptRows(), functionRows(), importRows(), restoreRows(),
 	} {
 		all = append(all, rows...)
 	}

@@ -17,6 +17,19 @@ type watched struct {
 	existed bool
 	expired bool // it was past its expiry already: for a client there was none
 	due     int  // so were as many of its fields
+
+	// For live restores, which decide key by key.
+	writes  int  // changes since then, other than by expiry
+	inDoubt bool // its whole database may have changed
+	staging bool // it holds the first pieces of a value
+}
+
+// exact reports whether the key is watched and writes is its true count. w may be nil.
+func (w *watched) exact() bool { return w != nil && !w.inDoubt }
+
+// watchOf is nil if the client does not watch the key.
+func (s *Session) watchOf(db int, key []byte) *watched {
+	return s.e.watched[watchKey{db, string(key)}][s]
 }
 
 // watchTable knows who watches a key.
@@ -30,11 +43,19 @@ type keyState struct{ exists, expired bool }
 // what now tells.
 func (t watchTable) touch(db int, key []byte, now func(key []byte) keyState) {
 	for s, w := range t[watchKey{db, string(key)}] {
+		w.writes++
 		if w.expired && !now(key).exists {
 			w.expired, w.existed = false, false
 			continue
 		}
 		s.watchBroken = true
+	}
+}
+
+// expired says that the last touch of the key was the expiry of it or of some fields.
+func (t watchTable) expired(db int, key []byte) {
+	for _, w := range t[watchKey{db, string(key)}] {
+		w.writes--
 	}
 }
 
@@ -46,6 +67,7 @@ func (t watchTable) touchDB(db int, now func(key []byte) keyState) {
 			continue
 		}
 		for s, w := range sessions {
+			w.inDoubt = true
 			next := now([]byte(k.key))
 			if w.existed && !w.expired || next.exists && !next.expired {
 				s.watchBroken = true
@@ -58,8 +80,8 @@ func (t watchTable) touchDB(db int, now func(key []byte) keyState) {
 // touchAll breaks everybody's transactions.
 func (t watchTable) touchAll() {
 	for _, sessions := range t {
-		for s := range sessions {
-			s.watchBroken = true
+		for s, w := range sessions {
+			s.watchBroken, w.inDoubt = true, true
 		}
 	}
 }
@@ -72,7 +94,7 @@ func (s *Session) watch(db int, key []byte, now int64) {
 	}
 	if t[k][s] == nil {
 		is := s.e.keyState(db, key, now)
-		t[k][s] = &watched{k, is.exists, is.expired, s.e.dueFields(db, key, now)}
+		t[k][s] = &watched{key: k, existed: is.exists, expired: is.expired, due: s.e.dueFields(db, key, now)}
 		s.watching = append(s.watching, t[k][s])
 		s.watchMemory += watchedMemory + int64(len(key))
 	}

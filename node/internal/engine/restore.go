@@ -1,0 +1,185 @@
+package engine
+
+import (
+	"bytes"
+	"encoding/json"
+	"fmt"
+
+	"github.com/redoubtdb/redoubt/internal/storage/level"
+	"github.com/redoubtdb/redoubt/node/command"
+	"github.com/redoubtdb/redoubt/node/keyspace"
+	"github.com/redoubtdb/redoubt/node/resp"
+)
+
+// Live restores. A client (internal/app/restore) has a plan of numbered steps, one per key, and other clients
+// keep writing. For each batch of steps it sends WATCH, reads the log up to the entry in the reply, and sends
+// APPLY, with SKIP for the keys that the log shows were written since the plan. The primary skips those that
+// were written since WATCH. APPLY names its first step, which must be the next one, and logs the progress in
+// the unit of its keys. So no step runs twice, whichever connections and primaries are involved.
+
+const (
+	errNoRestore   command.Error = "NORESTORE this restore is not in progress"
+	errRestoring   command.Error = "RESTORING another restore is unfinished; resume or cancel it first"
+	errRestoreSync command.Error = "TRYAGAIN the restore or its keys have changed; send LIVERESTORE STATUS and WATCH again"
+	errRestoreOOM  command.Error = "OOM the restore would exceed 'maxmemory'"
+)
+
+const (
+	maxRestoreID   = 64
+	maxRestorePlan = 1 << 20
+)
+
+func restoreRows() []*command.Command {
+	const admin = command.NoScript | command.NoMulti | command.Admin
+	// Not DenyOOM: that evicts to make room.
+	const change = admin | command.Write
+	const data = change | command.SkipSlowlog
+	row := &command.Command{Name: "liverestore", Summary: "Commands with which redoubt restore writes keys back", Group: "server", Since: "7.2.0", Arity: -2, Sub: []*command.Command{
+		{Name: "status", Summary: "Returns the primary's position and the last restore", Arity: 2, Flags: admin, Handler: restoring(restoreStatus)},
+		{Name: "begin", Summary: "Begins a restore", Arity: 5, Flags: change, Handler: restoring(restoreBegin), Secret: command.SecretAfter(3)},
+		{Name: "watch", Summary: "Watches the keys of a restore's next steps", Arity: -2, Flags: data, Handler: restoring(restoreWatch), Secret: command.SecretAfter(1)},
+		{Name: "stage", Summary: "Adds to a value that is too large for one request", Arity: -7, Flags: data, Handler: restoring(restoreStage), Secret: command.SecretAfter(2)},
+		{Name: "apply", Summary: "Runs a restore's next steps and stores its progress", Arity: -(stepsFrom + stepWords), Flags: data,
+			Handler: restoring(restoreApply), Prepare: prepareSteps, Secret: command.SecretAfter(3)},
+		{Name: "cancel", Summary: "Ends an unfinished restore", Arity: 3, Flags: change, Handler: restoring(restoreCancel)},
+	}}
+	for _, sub := range row.Sub {
+		sub.Keyspace = true
+	}
+	row.Sub = append(row.Sub, &command.Command{Name: "help", Summary: "Lists the subcommands", Arity: 2, Flags: command.Loading | command.Stale,
+		Handler: func(x *command.Ctx) { x.Help(restoreHelp...) }})
+	for _, sub := range row.Sub {
+		sub.Since = row.Since
+	}
+	return []*command.Command{row}
+}
+
+var restoreHelp = []string{
+	"STATUS",
+	"    Return the primary's last entry, epoch, time and request size limit, and the last restore.",
+	"BEGIN <id> <steps> <plan>",
+	"    Begin a restore, unless another one is unfinished.",
+	"WATCH [<db> <key> ...]",
+	"    Watch these keys instead of any others, and return the last entry and the epoch.",
+	"STAGE <id> <db> <key> FIRST|NEXT <command> [<argument> ...]",
+	"    Run a command on the restore's staging key, which is to replace <key>. FIRST deletes it before.",
+	"APPLY <id> <step> CREATE|REPLACE|DELETE|SKIP <db> <key> <expiry> <dump> [...]",
+	"    Run steps, except on keys that changed since WATCH, and return one outcome each. An empty",
+	"    <dump> stands for the staging key. The outcomes end before a step that fails.",
+	"CANCEL <id>",
+	"    End the restore. The keys that it has written stay.",
+}
+
+// restoring makes the handler of a subcommand, which replies unless it returns an error.
+func restoring(run func(x *command.Ctx) error) func(*command.Ctx) {
+	return func(x *command.Ctx) {
+		var err error
+		switch e := Of(x); {
+		case e.term == nil:
+			err = ErrReadOnly
+		case !x.Writes(level.Restores):
+			x.NeedsLevel(level.Restores)
+		default:
+			err = run(x)
+		}
+		if err != nil {
+			x.Out.Error(err.Error())
+		}
+	}
+}
+
+func restoreStatus(x *command.Ctx) error {
+	e := Of(x)
+	if e.Importing() {
+		return errImporting
+	}
+	x.Out.Map(5)
+	for _, field := range []struct {
+		name  string
+		value int64
+	}{{"seq", int64(e.term.executed)}, {"epoch", e.term.epoch}, {"time", x.Now}, {"max-bulk", e.Limits.Bulk.Load()}} {
+		x.Out.BulkString(field.name)
+		x.Out.Int(field.value)
+	}
+	x.Out.BulkString("restore")
+	text, _ := json.Marshal(x.KS.Restore()) // it consists of numbers and strings
+	x.Out.Bulk(text)
+	return nil
+}
+
+func restoreBegin(x *command.Ctx) error {
+	id, plan := x.Args[2], x.Args[4]
+	steps, ok := resp.ParseInt(x.Args[3])
+	switch last := x.KS.Restore(); {
+	case !ok || steps < 1:
+		return command.Error("ERR the number of steps must be positive")
+	case !validRestoreID(id) || len(plan) > maxRestorePlan:
+		return fmt.Errorf("ERR a restore has an ID of 1 to %d letters and digits, and a plan of up to %d bytes", maxRestoreID, maxRestorePlan)
+	case last != nil && last.ID == string(id): // the first reply was lost
+	case last.Unfinished():
+		return errRestoring
+	default:
+		x.BeginRestore(&keyspace.Restore{ID: string(id), User: SessionOf(x).restoreUser(), Plan: bytes.Clone(plan), Steps: int(steps)})
+	}
+	x.Out.OK()
+	return nil
+}
+
+func validRestoreID(id []byte) bool {
+	other := func(r rune) bool { return (r < '0' || r > '9') && (r|0x20 < 'a' || r|0x20 > 'z') }
+	return len(id) > 0 && len(id) <= maxRestoreID && !bytes.ContainsFunc(id, other)
+}
+
+// restoreUser is the client's user name as JSON preserves it.
+func (s *Session) restoreUser() string { return string([]rune(s.UserName())) }
+
+// ownRestore returns the unfinished restore that the request names, if the client may work on it: its user
+// began it, or may write all keys.
+func ownRestore(x *command.Ctx) (*keyspace.Restore, error) {
+	r, s := x.KS.Restore(), SessionOf(x)
+	if !r.Unfinished() || r.ID != string(x.Args[2]) {
+		return nil, errNoRestore
+	}
+	if u := s.user(); r.User != s.restoreUser() && !u.Unrestricted() && !u.CheckAnyKey(s.e.Users.Request(x.Cmd, x.Args), command.KeyUpdate) {
+		return nil, command.Error("NOPERM User " + u.Name() + " needs write access to all keys (~*) to work on the restore of another user")
+	}
+	return r, nil
+}
+
+func restoreWatch(x *command.Ctx) error {
+	s := SessionOf(x)
+	if len(x.Args)%2 != 0 {
+		return command.ErrSyntax
+	}
+	s.unwatch()
+	for i := 2; i < len(x.Args); i += 2 {
+		db, err := restoreDB(x, x.Args[i])
+		if err != nil {
+			return err
+		}
+		s.watch(db, x.Args[i+1], x.Now)
+	}
+	x.Out.Array(2)
+	x.Out.Int(int64(s.e.term.executed))
+	x.Out.Int(s.e.term.epoch)
+	return nil
+}
+
+func restoreDB(x *command.Ctx, word []byte) (int, error) {
+	n, ok := resp.ParseInt(word)
+	if !ok || n < 0 || n >= int64(x.KS.NumDBs()) {
+		return 0, fmt.Errorf("ERR the restore needs database %.20q, and this cluster has 0 to %d", word, x.KS.NumDBs()-1)
+	}
+	return int(n), nil
+}
+
+func restoreCancel(x *command.Ctx) error {
+	r, err := ownRestore(x)
+	if err != nil {
+		return err
+	}
+	dropStaged(x, r)
+	x.AdvanceRestore(keyspace.RestoreProgress{Counts: r.Counts, Cancelled: true})
+	x.Out.OK()
+	return nil
+}

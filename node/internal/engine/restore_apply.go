@@ -1,0 +1,253 @@
+package engine
+
+import (
+	"bytes"
+	"fmt"
+	"slices"
+
+	"github.com/redoubtdb/redoubt/internal/base/large"
+	"github.com/redoubtdb/redoubt/node/acl"
+	"github.com/redoubtdb/redoubt/node/command"
+	"github.com/redoubtdb/redoubt/node/keyspace"
+	"github.com/redoubtdb/redoubt/node/resp"
+)
+
+const (
+	stepsFrom = 4 // the argument of LIVERESTORE APPLY at which the steps begin
+	stepWords = 5
+
+	// restoreHeadroom stays free below maxmemory. It covers the tables of a database, which grow in steps.
+	restoreHeadroom = 256 << 10
+	// stagedElement is at least the memory that an element takes beyond twice its length.
+	stagedElement = 128
+)
+
+// step is one key of LIVERESTORE APPLY.
+type step struct {
+	action    string // CREATE, REPLACE, DELETE or SKIP
+	db        int
+	key, dump []byte
+	expireAt  int64
+}
+
+func (st step) stores() bool { return st.action == "CREATE" || st.action == "REPLACE" }
+func (st step) staged() bool { return st.stores() && len(st.dump) == 0 }
+
+// prepareSteps decodes the first large dump before the lock is taken.
+func prepareSteps(args [][]byte, cfg keyspace.Config) command.Prepared {
+	i := slices.IndexFunc(args, func(a []byte) bool { return len(a) >= large.From })
+	if i < stepsFrom || (i-stepsFrom)%stepWords != stepWords-1 {
+		return nil
+	}
+	return command.PrepareDump(args[i-2], args[i], cfg)
+}
+
+// readSteps validates all steps before any runs.
+func readSteps(x *command.Ctx, r *keyspace.Restore) (steps []step, err error) {
+	s, words := SessionOf(x), x.Args[stepsFrom:]
+	if first, ok := resp.ParseInt(x.Args[3]); !ok || len(words)%stepWords != 0 || len(words)/stepWords > r.Steps-int(first) {
+		return nil, command.ErrSyntax
+	} else if int(first) != r.Done() {
+		return nil, errRestoreSync
+	}
+	for w := range slices.Chunk(words, stepWords) {
+		st := step{action: string(bytes.ToUpper(w[0][:min(len(w[0]), 8)])), key: w[2], dump: w[4]}
+		if st.db, err = restoreDB(x, w[1]); err != nil {
+			return nil, err
+		}
+		var ok bool
+		if st.expireAt, ok = resp.ParseInt(w[3]); !ok || st.expireAt < 0 || !st.stores() && st.action != "DELETE" && st.action != "SKIP" {
+			return nil, command.ErrSyntax
+		}
+		if st.expireAt == 0 {
+			st.expireAt = keyspace.NoExpire
+		}
+		switch {
+		case st.staged() && len(words) > stepWords:
+			return nil, command.Error("ERR a staged value needs a request of its own")
+		case st.action != "SKIP" && !s.watchOf(st.db, st.key).exact():
+			return nil, errRestoreSync
+		}
+		steps = append(steps, st)
+	}
+	return steps, nil
+}
+
+func restoreApply(x *command.Ctx) error {
+	r, err := ownRestore(x)
+	if err != nil {
+		return err
+	}
+	steps, err := readSteps(x, r)
+	if err != nil {
+		return err
+	}
+	progress := r.RestoreProgress
+	var outcomes []keyspace.StepOutcome
+	for _, st := range steps {
+		var outcome keyspace.StepOutcome
+		x.DB = st.db
+		if outcome, err = runStep(x, r, st); err != nil {
+			break
+		}
+		outcomes = append(outcomes, outcome)
+		progress.Counts[outcome]++
+	}
+	SessionOf(x).unwatch()
+	dropStaged(x, r)
+	if len(outcomes) == 0 {
+		return err
+	}
+	x.AdvanceRestore(progress)
+	x.Out.Array(len(outcomes)) // a step that failed is the first of the next request, which gets its error
+	for _, outcome := range outcomes {
+		x.Out.Int(int64(outcome))
+	}
+	return nil
+}
+
+// runStep decides about one key and writes it. After an error the key is unchanged.
+func runStep(x *command.Ctx, r *keyspace.Restore, st step) (keyspace.StepOutcome, error) {
+	s := SessionOf(x)
+	switch {
+	case st.action == "SKIP":
+		return keyspace.StepSkipped, nil
+	case !s.mayRestore(st.key, st.stores()):
+		return keyspace.StepDenied, nil
+	case s.watchOf(st.db, st.key).writes > 0:
+		return keyspace.StepSkipped, nil
+	}
+	old, exists := x.LookupWrite(st.key)
+	switch {
+	case !st.stores():
+		x.DeleteIn(st.db, st.key)
+		return keyspace.StepDeleted, nil
+	case exists && st.action == "CREATE":
+		return keyspace.StepSkipped, nil
+	case st.expireAt != keyspace.NoExpire && st.expireAt <= x.Now:
+		return keyspace.StepExpired, nil
+	}
+	outcome, freed := keyspace.StepCreated, int64(0)
+	if exists {
+		outcome, freed = keyspace.StepOverwritten, old.MemoryUsed()
+	}
+	if st.staged() {
+		if !s.stagingIntact(st.db, r) {
+			return 0, errRestoreSync
+		}
+		if _, found := x.LookupWrite(stagingKey(r)); !found { // all of its fields have expired
+			return keyspace.StepExpired, nil
+		}
+		x.StoreStaged(stagingKey(r), st.key, st.expireAt)
+		return outcome, nil
+	}
+	value, err := x.ReadDump(st.key, st.dump)
+	if err != nil {
+		return 0, fmt.Errorf("ERR bad dump of %.100q: %w", st.key, err)
+	}
+	if until := value.Ref().LivesUntil(); until != keyspace.NoExpire && until < x.Now {
+		return keyspace.StepExpired, nil
+	}
+	if !s.e.hasRoom(value.Ref().MemoryUsed() - freed) {
+		return 0, errRestoreOOM
+	}
+	x.StoreDump(value, st.expireAt)
+	return outcome, nil
+}
+
+// hasRoom reports whether the data may grow by so many bytes without causing an eviction.
+func (e *Engine) hasRoom(bytes int64) bool {
+	limit := e.Limits.Memory.Load()
+	return limit == 0 || bytes <= 0 || e.ks.MemoryUsed()+bytes+restoreHeadroom <= limit
+}
+
+// mayRestore applies the user's rules for RESTORE, or for DEL, to a key.
+func (s *Session) mayRestore(key []byte, stores bool) bool {
+	if s.user().Unrestricted() {
+		return true
+	}
+	args := [][]byte{[]byte("DEL"), key}
+	if stores {
+		args = [][]byte{[]byte("RESTORE"), key, []byte("0"), nil}
+	}
+	cmd, err := s.e.table.Lookup(args)
+	return err == nil && s.check(cmd, args).Reason == acl.Allowed
+}
+
+func stagingKey(r *keyspace.Restore) []byte { return []byte(command.StagingPrefix + r.ID) }
+
+// dropStaged deletes the staging key, which SWAPDB may have moved to any database.
+func dropStaged(x *command.Ctx, r *keyspace.Restore) {
+	key := stagingKey(r)
+	for db := range x.KS.NumDBs() {
+		x.DeleteIn(db, key)
+	}
+}
+
+// stagingIntact reports whether the staging key holds exactly what this client has put there.
+func (s *Session) stagingIntact(db int, r *keyspace.Restore) bool {
+	w := s.watchOf(db, stagingKey(r))
+	return w.exact() && w.staging && w.writes == 0
+}
+
+func restoreStage(x *command.Ctx) error {
+	r, err := ownRestore(x)
+	if err != nil {
+		return err
+	}
+	s, key, first := SessionOf(x), stagingKey(r), command.EqualFold(x.Args[5], "FIRST")
+	db, err := restoreDB(x, x.Args[3])
+	if err != nil {
+		return err
+	}
+	args := slices.Concat(x.Args[6:7], [][]byte{key}, x.Args[7:])
+	cmd, err := s.e.table.Lookup(args)
+	switch {
+	case err != nil:
+		return err
+	case !first && !command.EqualFold(x.Args[5], "NEXT"):
+		return command.ErrSyntax
+	case !buildsOneKey(cmd):
+		return fmt.Errorf("ERR '%s' cannot build a staged value", cmd.FullName())
+	case !s.mayRestore(x.Args[4], true):
+		return command.Error("DENIEDKEY this user may not restore the key")
+	case !first && !s.stagingIntact(db, r):
+		return errRestoreSync
+	case first:
+		dropStaged(x, r)
+		s.watch(db, key, x.Now)
+	}
+	w := s.watchOf(db, key)
+	w.staging = false // until this piece is in
+	if !s.e.hasRoom(stagedGrowth(x, db, args)) {
+		dropStaged(x, r)
+		return errRestoreOOM
+	}
+	own, out := s.db, resp.Writer{Later: true}
+	s.db = db
+	s.e.Call(s, &out, cmd, args)
+	s.db = own
+	if len(out.B) > 0 && out.B[0] == '-' {
+		return command.Error(bytes.TrimSpace(out.B[1:]))
+	}
+	w.staging, w.writes = true, 0
+	x.Out.OK()
+	return nil
+}
+
+// buildsOneKey reports whether a command writes its first argument and touches no other key.
+func buildsOneKey(cmd *command.Command) bool {
+	return cmd.Flags&(command.Write|command.Blocking|command.MovableKeys|command.Admin) == command.Write &&
+		cmd.First == 1 && cmd.Last == 1 && cmd.Name != "move"
+}
+
+// stagedGrowth bounds the memory that a command adds to the staging key.
+func stagedGrowth(x *command.Ctx, db int, args [][]byte) (n int64) {
+	for _, a := range args {
+		n += 2*int64(len(a)) + stagedElement
+	}
+	if ref, ok := x.KS.DB(db).Lookup(args[1]); ok && ref.Type() == keyspace.TypeString {
+		n += ref.MemoryUsed() // its buffer may double
+	}
+	return n
+}
