@@ -1,0 +1,111 @@
+package past
+
+import (
+	"errors"
+	"slices"
+
+	"github.com/redoubtdb/redoubt/node/command"
+	"github.com/redoubtdb/redoubt/node/keyspace"
+	"github.com/redoubtdb/redoubt/wal"
+)
+
+// slice is the part of a log that some keys depend on. It is built from the last effect to the first, and then
+// applied from the first to the last. It does no I/O.
+type slice struct {
+	needed *Set // the keys whose state matters before the effects seen so far
+
+	// marks is a stack with a bit for each write of those effects: whether its key matters afterwards.
+	marks []uint64
+	n     int
+
+	change Change
+	keep   []bool
+}
+
+var errOtherLog = errors.New("the log has changed between two readings")
+
+func (s *slice) push(mark bool) {
+	if s.n%64 == 0 {
+		s.marks = append(s.marks, 0)
+	}
+	if mark {
+		s.marks[s.n/64] |= 1 << (s.n % 64)
+	}
+	s.n++
+}
+
+func (s *slice) pop() bool {
+	s.n--
+	return s.marks[s.n/64]&(1<<(s.n%64)) != 0
+}
+
+// runs reports whether the effect must be executed for the writes that are kept. A removal needs no execution.
+func (s *slice) runs() bool {
+	for i, w := range s.change.Writes {
+		if s.keep[i] && w.how != removed {
+			return true
+		}
+	}
+	return false
+}
+
+// prepend takes in the effect before those seen so far.
+func (s *slice) prepend(f wal.Effect) error {
+	c := &s.change
+	if err := c.Parse(f); err != nil {
+		return err
+	}
+	s.needed.removeWhole(c)
+	s.keep = s.keep[:0]
+	for _, w := range c.Writes {
+		s.keep = append(s.keep, s.needed.Has(w.DB, w.Name))
+	}
+	for i, w := range slices.Backward(c.Writes) {
+		if s.push(s.keep[i]); s.keep[i] && w.how != updated {
+			s.needed.remove(w.Key)
+		}
+	}
+	if s.runs() {
+		for _, k := range c.sources {
+			s.needed.Add(k)
+		}
+	}
+	return nil
+}
+
+// apply applies the next effect as far as it matters. Keys that do not matter may hold anything, so those that
+// it writes are deleted before, where they could make it fail, and after, to free their memory.
+func (s *slice) apply(ks *keyspace.Keyspace, r *command.Replayer, f wal.Effect) error {
+	c := &s.change
+	if err := c.Parse(f); err != nil {
+		return err
+	}
+	if len(c.Writes) > s.n {
+		return errOtherLog
+	}
+	s.keep = s.keep[:0]
+	for range c.Writes {
+		s.keep = append(s.keep, s.pop())
+	}
+	drop := func(k Key) {
+		if ks.Has(k.DB) && ks.DB(k.DB).Delete(k.Name) {
+			ks.Reclaim()
+		}
+	}
+	if s.runs() || c.All || len(c.Whole) > 0 {
+		for i, w := range c.Writes {
+			if (!s.keep[i] || w.how == replaced) && !slices.ContainsFunc(c.sources, w.equal) {
+				drop(w.Key)
+			}
+		}
+		if err := r.Apply([]wal.Effect{f}); err != nil {
+			return err
+		}
+	}
+	for i, w := range c.Writes {
+		if !s.keep[i] || w.how == removed {
+			drop(w.Key)
+		}
+	}
+	return nil
+}

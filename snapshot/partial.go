@@ -1,0 +1,101 @@
+package snapshot
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"time"
+
+	"github.com/redoubtdb/redoubt/node/keyspace"
+	"github.com/redoubtdb/redoubt/snapshot/rdb"
+	"github.com/redoubtdb/redoubt/wal"
+)
+
+// What a reader needs that wants some keys of an earlier state, and replays the log by itself.
+
+// Locate finds the last entry that a moment takes in, as CreateOptions.At does, or checks that the log has the
+// entry seq. note is not empty if a clock went back over the moment. progress may be nil.
+//
+// Errors: ErrOutOfReach, *HistoryError.
+func (r *Repo) Locate(ctx context.Context, src Source, at time.Time, seq uint64, progress func(Progress)) (upTo uint64, note string, err error) {
+	t, err := r.locate(ctx, src, point{seq, at}, newMeter(progress))
+	return t.upTo, t.note, err
+}
+
+// ExplainGap returns ErrOutOfReach, with the range that can be restored, if err comes from garbage collection of
+// the log up to entry seq. It returns any other error as it is.
+func (r *Repo) ExplainGap(ctx context.Context, src Source, seq uint64, err error) error {
+	if !cleanedUp(err) {
+		return err
+	}
+	l := r.shardLog(src.Shard, src.Head)
+	if reach, _, _ := l.wholeReach(ctx); reach != nil && seq < reach.Seq {
+		return l.refuse(ctx, tooEarly(point{seq: seq}))
+	}
+	return err
+}
+
+// Base is a shard's part of a snapshot.
+type Base struct {
+	repo *Repo
+	candidate
+}
+
+// Bases lists the snapshots of a shard up to an entry, the furthest in the log first. Error: ErrNewerFormat.
+func (r *Repo) Bases(ctx context.Context, shard int, upTo uint64) ([]Base, error) {
+	found, err := r.candidates(ctx, shard, upTo)
+	bases := make([]Base, len(found))
+	for i, c := range found {
+		bases[i] = Base{r, c}
+	}
+	return bases, err
+}
+
+// Position is that of the data in the log.
+func (b Base) Position() wal.Position { return wal.Position(b.shard.Position) }
+
+// Select loads the keys that want accepts into an empty keyspace, and checks the file's SHA-256 and position. It
+// holds no other keys in memory. progress may be nil. Errors: ErrDamaged, ErrNewerFormat.
+func (b Base) Select(ctx context.Context, ks *keyspace.Keyspace, want func(db int, key []byte) bool, progress func(Progress)) error {
+	p := newMeter(progress)
+	p.phase(Progress{Phase: PhaseBase, Shard: b.shard.Shard, TotalBytes: b.shard.RDB.Size})
+	body, err := b.repo.download(ctx, b.shard.RDB, p)
+	if err == nil {
+		defer body.Close()
+		err = b.selectFrom(ctx, body, ks, want)
+	}
+	switch what := fmt.Sprintf("snapshot %s, shard %d", b.manifest.Name, b.shard.Shard); {
+	case err == nil:
+		return nil
+	case errors.Is(err, rdb.ErrNewerVersion):
+		return newer("%s: %v", what, err)
+	case isDamage(err):
+		return fmt.Errorf("%w: %s: %w", ErrDamaged, what, err)
+	default:
+		return fmt.Errorf("%s: %w", what, err)
+	}
+}
+
+func (b Base) selectFrom(ctx context.Context, body io.Reader, ks *keyspace.Keyspace, want func(db int, key []byte) bool) error {
+	content, err := b.repo.describeContent(ctx, b.shard)
+	if err == nil && b.shard.Encrypted != nil {
+		body, err = b.repo.o.Keys.Shard(b.shard.Shard).OpenFile(ctx, body)
+	}
+	if err != nil {
+		return err
+	}
+	all := newSummed(body)
+	defer all.stop()
+	info, err := rdb.Select(all, ks, want)
+	if errors.Is(err, rdb.ErrUnsupported) || errors.Is(err, rdb.ErrTooLarge) {
+		return unsupported(err, all, content.RDB.SHA256)
+	}
+	if err == nil {
+		err = all.check(content.RDB.SHA256)
+	}
+	if err != nil {
+		return err
+	}
+	return checkAux(info.Aux, content.Position)
+}

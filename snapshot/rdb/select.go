@@ -1,0 +1,98 @@
+package rdb
+
+import (
+	"bytes"
+	"fmt"
+	"io"
+
+	"github.com/redoubtdb/redoubt/internal/base/large"
+	"github.com/redoubtdb/redoubt/node/keyspace"
+)
+
+// Select is Load of the keys that want accepts, from a file that Save wrote. The values of other keys are
+// skipped without being held in memory, except for the consumer groups of one stream at a time.
+func Select(r io.Reader, ks *keyspace.Keyspace, want func(db int, key []byte) bool) (*Info, error) {
+	d := newDecoder(r, ks, LoadOptions{Size: -1}) // with a size, tables would be made for all keys
+	err := d.header()
+	for err == nil {
+		var op byte
+		switch op, err = d.in.byte(); {
+		case err != nil:
+		case op == opEOF:
+			return &d.info, d.end()
+		case op >= opSlotImport:
+			err = d.record(op)
+		default:
+			err = d.selectKey(op, want)
+		}
+	}
+	return nil, err
+}
+
+func (d *decoder) selectKey(typ byte, want func(db int, key []byte) bool) error {
+	key, err := d.in.str(d.maxString)
+	if err != nil {
+		return fmt.Errorf("read a key: %w", err)
+	}
+	d.key = large.Append(d.key[:0], key)
+	if !want(d.number, d.key) {
+		err = d.skipValue(typ)
+		d.out.Clear()
+	} else if err = d.value(typ); err == nil {
+		err = take(d.out, false)
+		d.ks.Reclaim()
+	}
+	if err != nil {
+		return fmt.Errorf("%w (key %s in database %d)", err, quote(d.key), d.number)
+	}
+	d.expire, d.used = keyspace.NoExpire, 0
+	return nil
+}
+
+// skipValue reads past a value. It may leave a key in d.out.
+func (d *decoder) skipValue(typ byte) error {
+	p := &passer{in: d.in}
+	switch typ {
+	case typeString, typeSetIntset, typeHashListpack, typeZSetListpack, typeSetListpack:
+		p.str()
+	case typeSet:
+		p.times(p.length(), p.str)
+	case typeHash:
+		p.times(p.length(), func() { p.str(); p.str() })
+	case typeHashExpiring:
+		p.bytes(8)
+		p.times(p.length(), func() { p.length(); p.str(); p.str() })
+	case typeZSet2:
+		p.times(p.length(), func() { p.str(); p.bytes(8) })
+	case typeListQuicklist2:
+		p.times(p.length(), func() { p.length(); p.str() })
+	case typeStreamListpacks2, typeStreamListpacks3, typeStreamListpacks4, typeStreamListpacks5:
+		if p.times(p.length(), func() { p.str(); p.str() }); p.err == nil {
+			return d.streamWithoutBlocks(typ)
+		}
+	default:
+		return d.value(typ)
+	}
+	return p.err
+}
+
+// streamWithoutBlocks decodes what follows a stream's blocks, as that of a stream which has none.
+func (d *decoder) streamWithoutBlocks(typ byte) error {
+	file := d.in
+	defer func() { d.in = file }()
+	d.in = &input{r: io.MultiReader(bytes.NewReader([]byte{0}), bytewise{file}), buf: make([]byte, 256), size: -1}
+	return d.value(typ)
+}
+
+// bytewise reads one byte at a time, so that a buffer in front of it takes no more than is needed.
+type bytewise struct{ in *input }
+
+func (b bytewise) Read(p []byte) (n int, err error) {
+	if len(p) == 0 {
+		return 0, nil
+	}
+	if p[0], err = b.in.byte(); err != nil {
+		return 0, err
+	}
+	return 1, nil
+}
