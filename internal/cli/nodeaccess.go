@@ -93,19 +93,21 @@ func (a *nodeAccess) connect(addr string, overTLS bool) *redis.Client {
 	return redis.NewClient(&redis.Options{
 		Addr: addr, Username: a.user, Password: a.password(), Protocol: 2, DisableIdentity: true,
 		MaxRetries: -1, DialerRetries: 1, PoolSize: 1, ReadTimeout: nodeAnswers, WriteTimeout: nodeAnswers,
-		Dialer: func(ctx context.Context, network, addr string) (net.Conn, error) {
-			d := net.Dialer{Timeout: reachTimeout}
-			if !overTLS {
-				return d.DialContext(ctx, network, addr)
-			}
-			config, err := a.files.Config()
-			if err != nil {
-				return nil, err
-			}
-			nc, err := (&tls.Dialer{NetDialer: &d, Config: config}).DialContext(ctx, network, addr)
-			return nc, a.files.Explain(err)
-		},
+		Dialer: func(ctx context.Context, _, addr string) (net.Conn, error) { return a.dial(ctx, addr, overTLS) },
 	})
+}
+
+func (a *nodeAccess) dial(ctx context.Context, addr string, overTLS bool) (net.Conn, error) {
+	d := net.Dialer{Timeout: reachTimeout}
+	if !overTLS {
+		return d.DialContext(ctx, "tcp", addr)
+	}
+	config, err := a.files.Config()
+	if err != nil {
+		return nil, err
+	}
+	nc, err := (&tls.Dialer{NetDialer: &d, Config: config}).DialContext(ctx, "tcp", addr)
+	return nc, a.files.Explain(err)
 }
 
 // nodeReader reads the data of a node.

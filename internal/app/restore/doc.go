@@ -1,0 +1,37 @@
+// Package restore brings keys of a running shard back to their state at an earlier moment, by ordinary
+// logged writes.
+//
+//	r := restore.Open(cluster, 0, primary)
+//	plan, err := r.Plan(ctx, request, progress) // reads only
+//	defer plan.Close()
+//	show(plan.Summary)
+//	status, err := plan.Apply(ctx, progress)
+//
+// # The plan
+//
+// A plan compares the selected keys at two points of the log: the requested one, and the log's end when the
+// plan is made, its position. Both states are rebuilt from snapshots and the log (package past), without
+// work for the nodes. A Basis holds everything that a plan depends on, so any process computes the same
+// steps from it. That is how a plan is confirmed in one request and applied in another (Replan), and how an
+// interrupted restore continues (Resume).
+//
+// # Guarantees
+//
+// A key that is written after the plan's position is skipped, whatever the write was and even if the key is
+// missing again. A flush or SWAPDB is a write to every key of its databases. Expiry is not a write. The
+// primary watches each batch of keys and names its last entry; the restore reads the log up to that entry;
+// the primary then writes the batch, except for keys that changed while it watched. So the log covers what
+// came before, across any failover, and the primary covers the rest, atomically with the write.
+//
+// Each key appears whole. One that does not fit in a request is built under StagingPrefix and then renamed.
+//
+// The shard stores the basis and the number of finished steps, in the same unit as their keys. It has at
+// most one unfinished restore, and remembers the last one.
+//
+// A restore never evicts. It stops with ErrMemory before the key that would exceed maxmemory.
+//
+// Expiry times are absolute: keys and hash fields whose time has passed are not restored. Function libraries
+// are left as they are.
+//
+// Nothing here reads flags or the environment, prints, or leaves a goroutine running.
+package restore

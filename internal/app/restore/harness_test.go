@@ -1,0 +1,158 @@
+package restore
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"math"
+	"net"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/redoubtdb/redoubt/etcdfence"
+	"github.com/redoubtdb/redoubt/internal/app/admin"
+	"github.com/redoubtdb/redoubt/internal/base/respreply"
+	"github.com/redoubtdb/redoubt/internal/crypto/keyring"
+	"github.com/redoubtdb/redoubt/internal/storage/logread"
+	"github.com/redoubtdb/redoubt/internal/test/keytest"
+	"github.com/redoubtdb/redoubt/internal/test/sim"
+	"github.com/redoubtdb/redoubt/node"
+	"github.com/redoubtdb/redoubt/snapshot"
+	"github.com/redoubtdb/redoubt/wal"
+)
+
+// shard is two real nodes under virtual time, and a Restorer for them.
+type shard struct {
+	*sim.Shard
+	*Restorer
+	t         *testing.T
+	cluster   admin.Cluster
+	encrypted bool
+	made      int // snapshots
+}
+
+// nodeLog is shown if the test fails.
+type nodeLog struct {
+	sync.Mutex
+	text bytes.Buffer
+}
+
+func (l *nodeLog) Write(p []byte) (int, error) {
+	l.Lock()
+	defer l.Unlock()
+	return l.text.Write(p)
+}
+
+func startShard(t *testing.T, seed uint64, encrypted bool) *shard {
+	s, log := &shard{t: t, encrypted: encrypted}, &nodeLog{}
+	t.Cleanup(func() {
+		if t.Failed() {
+			t.Logf("the nodes logged:\n%s", &log.text)
+		}
+	})
+	var keys []string
+	if encrypted {
+		keys = []string{keytest.File(t)}
+	}
+	s.Shard = sim.Start(t, sim.Options{Seed: seed, Nodes: 2, Log: log, Configure: func(c *node.Config) {
+		c.SegmentAge, c.EncryptionKeys = 200*time.Millisecond, keys
+	}})
+	s.cluster = admin.Cluster{Name: sim.Cluster, Etcd: s.Admin.Etcd, Store: s.Admin.Store}
+	if encrypted {
+		s.cluster.Keys = keyring.New(keytest.Open(t, keys...), s.Admin.Store, sim.Cluster)
+	}
+	s.Restorer = Open(s.cluster, 0, Primary{Dial: s.dial})
+	return s
+}
+
+func (s *shard) must(err error) {
+	s.t.Helper()
+	if err != nil {
+		s.t.Fatal(err)
+	}
+}
+
+func (s *shard) dial(ctx context.Context) (net.Conn, error) {
+	st, err := s.Fence.State(ctx)
+	if err != nil {
+		return nil, err
+	}
+	if st.Leader == nil {
+		return nil, etcdfence.ErrNoLeader
+	}
+	return s.Admin.Network.DialContext(ctx, "tcp", st.Leader.Address)
+}
+
+// client is not connected yet.
+func (s *shard) client() *link { return &link{primary: Primary{Dial: s.dial, Name: "application"}} }
+
+// do sends commands in one pipeline, and returns the last reply. None may fail.
+func (s *shard) do(commands ...string) respreply.Reply {
+	s.t.Helper()
+	var all [][]string
+	for _, c := range commands {
+		all = append(all, strings.Fields(c))
+	}
+	l := s.client()
+	defer l.close()
+	s.must(l.connect(s.t.Context()))
+	replies, err := l.conn.All(all...)
+	s.must(err)
+	return replies[len(replies)-1]
+}
+
+func (s *shard) expect(command, want string) {
+	s.t.Helper()
+	if got := s.do(command).String(); got != want {
+		s.t.Errorf("%s: %q, want %q", command, got, want)
+	}
+}
+
+func (s *shard) leader() *sim.Node {
+	n, _, err := s.AwaitPrimary(s.t.Context(), 0)
+	s.must(err)
+	return n
+}
+
+func (s *shard) tail() uint64 {
+	st, err := s.Fence.State(s.t.Context())
+	s.must(err)
+	return st.Tail
+}
+
+func (s *shard) repo() *snapshot.Repo {
+	return snapshot.Open(s.Admin.Store, sim.Cluster, snapshot.Options{Keys: s.cluster.Keys, Encrypt: s.encrypted})
+}
+
+func (s *shard) snapshot() *snapshot.Manifest {
+	s.made++
+	m, err := s.repo().Create(s.t.Context(), snapshot.CreateOptions{Name: fmt.Sprint("s", s.made), Shards: []snapshot.Source{{Slots: "0-16383", Head: s.Fence}}})
+	s.must(err)
+	return m
+}
+
+func (s *shard) entries() (all []*wal.Entry) {
+	_, err := s.log.Read(s.t.Context(), wal.Position{}, math.MaxUint64, func(e *wal.Entry, _ logread.Place) error {
+		all = append(all, e)
+		return nil
+	})
+	s.must(err)
+	return all
+}
+
+func (s *shard) plan(r Request) *Plan {
+	s.t.Helper()
+	p, err := s.Plan(s.t.Context(), r, nil)
+	s.must(err)
+	s.t.Cleanup(p.Close)
+	return p
+}
+
+func (s *shard) restore(r Request) Result {
+	s.t.Helper()
+	result, err := s.plan(r).Apply(s.t.Context(), nil)
+	s.must(err)
+	return result
+}

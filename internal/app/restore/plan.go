@@ -1,0 +1,232 @@
+package restore
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"crypto/sha256"
+	"encoding/binary"
+	"encoding/hex"
+	"slices"
+
+	"github.com/redoubtdb/redoubt/internal/app/restore/past"
+	"github.com/redoubtdb/redoubt/node/keyspace"
+	"github.com/redoubtdb/redoubt/wal"
+)
+
+// Plan is the steps of a restore, with the values that they write. It is for one goroutine.
+type Plan struct {
+	Summary Summary
+
+	restorer *Restorer
+	then     *keyspace.Keyspace // the keys at the restore point
+	steps    []step             // in the order of compareSteps
+
+	// What the log says was written after the plan's position, up to the entry read.
+	read       wal.Position
+	writtenDBs map[int]bool
+	writtenAll bool
+}
+
+// Close releases the plan's memory.
+func (p *Plan) Close() {
+	p.steps = nil
+	p.then.Close()
+}
+
+// verdict is what a plan makes of a key.
+type verdict uint8
+
+const (
+	same verdict = iota
+	create
+	overwrite
+	remove
+	leaveChanged
+	leaveAdded
+	leaveExpired
+)
+
+// step is a key that the plan changes.
+type step struct {
+	key     []byte
+	db      int32
+	action  verdict // create, overwrite or remove
+	written bool    // after the plan's position
+}
+
+// compareSteps puts deletions first, because they free memory.
+func compareSteps(a, b step) int {
+	if (a.action == remove) != (b.action == remove) {
+		return cmp.Compare(b.action, a.action)
+	}
+	return cmp.Or(cmp.Compare(a.db, b.db), bytes.Compare(a.key, b.key))
+}
+
+// facts are what is known about a key.
+type facts struct {
+	existed bool // at the restore point
+	expired bool // and that state of it has expired since
+	exists  bool // at the plan's position
+	equal   bool // to its state then, if it has both
+}
+
+func decide(mode Mode, f facts) verdict {
+	switch {
+	case !f.existed && !f.exists:
+		return same
+	case !f.existed && mode == Exact:
+		return remove
+	case !f.existed:
+		return leaveAdded
+	case f.expired:
+		return leaveExpired
+	case !f.exists:
+		return create
+	case f.equal:
+		return same
+	case mode == Overwrite, mode == Exact:
+		return overwrite
+	}
+	return leaveChanged
+}
+
+// build computes the plan of a basis.
+func (r *Restorer) build(ctx context.Context, b Basis, progress Progress) (_ *Plan, err error) {
+	defer func() { err = r.snapshots.ExplainGap(ctx, r.source(), b.Seq, err) }()
+	changed, position, err := r.changedKeys(ctx, b, progress)
+	if err != nil {
+		return nil, err
+	}
+	// One state at a time is in memory.
+	ks, err := r.history(progress).Load(ctx, past.Point{Seq: b.Position}, changed)
+	if err != nil {
+		return nil, err
+	}
+	now, err := outline(ctx, ks, changed, b.Planned.UnixMilli(), progress)
+	if ks.Close(); err != nil {
+		return nil, err
+	}
+	p := &Plan{Summary: Summary{Basis: b}, restorer: r, read: position, writtenDBs: map[int]bool{}}
+	if p.then, err = r.history(progress).Load(ctx, b.point(), changed); err != nil {
+		return nil, err
+	}
+	if err := p.compare(ctx, changed, now, progress); err != nil {
+		p.Close()
+		return nil, err
+	}
+	return p, nil
+}
+
+type keyName struct {
+	db   int
+	name string
+}
+
+// keyOutline is what a plan needs of a key's present state.
+type keyOutline struct {
+	digest keyspace.Digest
+	bytes  int64
+}
+
+func expired(ref keyspace.Ref, now int64) bool {
+	until := ref.LivesUntil()
+	return until != keyspace.NoExpire && until < now
+}
+
+// eachKey calls fn for the keys of ks that are in a set. fn may change values, but no keys.
+func eachKey(ctx context.Context, ks *keyspace.Keyspace, in *past.Set, progress Progress, fn func(db *keyspace.DB, ref keyspace.Ref)) error {
+	seen, total := int64(0), int64(ks.Len())
+	for n := 0; n < ks.NumDBs() && ctx.Err() == nil; n++ {
+		ks.DB(n).Each(func(name []byte, ref keyspace.Ref) bool {
+			if in.Has(n, name) {
+				fn(ks.DB(n), ref)
+			}
+			if seen++; seen%4096 != 0 {
+				return true
+			}
+			progress("comparing keys", seen, total)
+			return ctx.Err() == nil
+		})
+	}
+	return context.Cause(ctx)
+}
+
+// dropExpiredFields deletes the expired fields of a hash that has others.
+func dropExpiredFields(ref keyspace.Ref, now int64) {
+	var due [][]byte
+	if view := ref.Hash().At(now); view.Hides() {
+		view.EachDue(func(field []byte) bool {
+			due = append(due, bytes.Clone(field))
+			return true
+		})
+	}
+	for _, field := range due {
+		ref.Hash().Del(field)
+	}
+}
+
+// outline describes the keys of a set that have not expired.
+func outline(ctx context.Context, ks *keyspace.Keyspace, in *past.Set, now int64, progress Progress) (map[keyName]keyOutline, error) {
+	keys := map[keyName]keyOutline{}
+	err := eachKey(ctx, ks, in, progress, func(db *keyspace.DB, ref keyspace.Ref) {
+		if !expired(ref, now) {
+			dropExpiredFields(ref, now)
+			digest, _ := db.KeyDigest(ref.Key())
+			keys[keyName{db.Index(), string(ref.Key())}] = keyOutline{digest, ref.MemoryUsed()}
+		}
+	})
+	return keys, err
+}
+
+// compare makes the steps and the summary. It empties present.
+func (p *Plan) compare(ctx context.Context, in *past.Set, present map[keyName]keyOutline, progress Progress) error {
+	s := &p.Summary
+	mode, then, now := s.Basis.Request.Mode, s.Basis.Time.UnixMilli(), s.Basis.Planned.UnixMilli()
+	counts := map[verdict]*Keys{create: &s.Create, overwrite: &s.Overwrite, remove: &s.Delete, leaveChanged: &s.Changed, leaveAdded: &s.Added, leaveExpired: &s.Expired}
+	note := func(db int, key []byte, v verdict, growth int64) {
+		switch v {
+		case create, overwrite, remove:
+			p.steps = append(p.steps, step{key: key, db: int32(db), action: v})
+			s.Bytes += growth
+		case leaveChanged, leaveAdded, leaveExpired:
+			counts[v].add(db, key)
+		}
+	}
+	err := eachKey(ctx, p.then, in, progress, func(db *keyspace.DB, ref keyspace.Ref) {
+		if expired(ref, then) {
+			return
+		}
+		name := keyName{db.Index(), string(ref.Key())}
+		is, exists := present[name]
+		delete(present, name)
+		f := facts{existed: true, expired: expired(ref, now), exists: exists}
+		if !f.expired {
+			dropExpiredFields(ref, now)
+		}
+		if exists && !f.expired {
+			digest, _ := db.KeyDigest(ref.Key())
+			f.equal = digest == is.digest
+		}
+		note(name.db, ref.Key(), decide(mode, f), ref.MemoryUsed()-is.bytes)
+	})
+	if err != nil {
+		return err
+	}
+	for name, is := range present {
+		note(name.db, []byte(name.name), decide(mode, facts{exists: true}), -is.bytes)
+		delete(present, name)
+	}
+	progress("sorting keys", 0, 0)
+	slices.SortFunc(p.steps, compareSteps)
+	sum := sha256.New()
+	var head []byte
+	for _, st := range p.steps {
+		counts[st.action].add(int(st.db), st.key)
+		head = binary.AppendUvarint(binary.AppendUvarint(append(head[:0], byte(st.action)), uint64(st.db)), uint64(len(st.key)))
+		sum.Write(head)
+		sum.Write(st.key)
+	}
+	s.Basis.Checksum = hex.EncodeToString(sum.Sum(nil)[:16])
+	return nil
+}

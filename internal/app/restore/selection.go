@@ -1,0 +1,94 @@
+package restore
+
+import (
+	"bytes"
+	"context"
+	"slices"
+	"strings"
+
+	"github.com/redoubtdb/redoubt/internal/app/restore/past"
+	"github.com/redoubtdb/redoubt/internal/storage/logread"
+	"github.com/redoubtdb/redoubt/node/command"
+	"github.com/redoubtdb/redoubt/wal"
+)
+
+// Literal returns the pattern that matches exactly one key.
+func Literal(key string) string {
+	var b strings.Builder
+	for i := range len(key) {
+		if strings.IndexByte(`*?[]\`, key[i]) >= 0 {
+			b.WriteByte('\\')
+		}
+		b.WriteByte(key[i])
+	}
+	return b.String()
+}
+
+// selection is the keys that a request covers.
+type selection struct {
+	patterns []*command.Pattern // none: all
+	dbs      []int              // none: all
+}
+
+func newSelection(r Request) selection {
+	s := selection{dbs: r.DBs}
+	if !slices.Contains(r.Match, "*") { // as with KEYS, that includes the empty name
+		for _, p := range r.Match {
+			s.patterns = append(s.patterns, command.CompilePattern([]byte(p), false))
+		}
+	}
+	return s
+}
+
+func (s selection) hasDB(db int) bool { return len(s.dbs) == 0 || slices.Contains(s.dbs, db) }
+
+func (s selection) hasName(name []byte) bool {
+	return !bytes.HasPrefix(name, []byte(StagingPrefix)) &&
+		(len(s.patterns) == 0 || slices.ContainsFunc(s.patterns, func(p *command.Pattern) bool { return p.Match(name) }))
+}
+
+// maxNamed bounds the memory for the names of changed keys. Beyond it, all selected keys are compared.
+const maxNamed = 256 << 20
+
+// changedKeys returns a set with all selected keys that were written between a basis's restore point and its
+// position, and the position. The other keys need no memory: they differ by expiry at most.
+func (r *Restorer) changedKeys(ctx context.Context, b Basis, progress Progress) (*past.Set, wal.Position, error) {
+	const perName = 64
+	sel := newSelection(b.Request)
+	changed, named := past.NewSet(sel.hasName), 0
+	from, err := r.log.Position(ctx, b.Seq)
+	if err != nil {
+		return nil, from, err
+	}
+	var c past.Change
+	end, err := r.log.Read(ctx, from, b.Position, func(e *wal.Entry, _ logread.Place) error {
+		progress("finding the changed keys", int64(e.Seq-b.Seq), int64(b.Position-b.Seq))
+		return past.Effects(e, func(unit int, f wal.Effect) error {
+			if f.Expired || b.point().Includes(e.Seq, unit) {
+				return nil
+			}
+			if err := c.Parse(f); err != nil {
+				return err
+			}
+			for _, w := range c.Writes {
+				if sel.hasDB(w.DB) && sel.hasName(w.Name) && changed.Add(w.Key) {
+					named += perName + len(w.Name)
+				}
+			}
+			for _, db := range c.Whole {
+				if sel.hasDB(db) {
+					changed.AddMatching(db)
+				}
+			}
+			if c.All || named > maxNamed {
+				changed.AddMatching(sel.dbs...)
+				named = 0
+			}
+			return nil
+		})
+	})
+	if err == nil && end.Seq != b.Position {
+		err = &logread.OffLogError{Position: wal.Position{Seq: b.Position}, Tail: end.Seq}
+	}
+	return changed, end, err
+}

@@ -1,0 +1,106 @@
+package cli
+
+import (
+	"cmp"
+	"fmt"
+	"io"
+	"strings"
+
+	"github.com/redoubtdb/redoubt/internal/app/restore"
+	"github.com/redoubtdb/redoubt/internal/base/moment"
+)
+
+// keysShown is how many keys a line names.
+const keysShown = 5
+
+// someKeys names the first keys, and their databases other than 0.
+func someKeys(k restore.Keys) string {
+	var names []string
+	for _, key := range k.Examples[:min(len(k.Examples), keysShown)] {
+		if key.DB != 0 {
+			key.Name = fmt.Sprintf("[%d] %s", key.DB, key.Name)
+		}
+		names = append(names, key.Name)
+	}
+	if k.Count > len(names) {
+		names = append(names, "...")
+	}
+	return strings.Join(names, ", ")
+}
+
+func describePoint(b restore.Basis) string {
+	if b.Request.BeforeFlush {
+		return "just before the flush at " + moment.Format(b.Time)
+	}
+	return fmt.Sprintf("%s (entry %d)", moment.Format(b.Time), b.Seq)
+}
+
+func printRestorePlan(w io.Writer, s restore.Summary) error {
+	var text strings.Builder
+	fmt.Fprintf(&text, "Plan to restore to %s:\n", describePoint(s.Basis))
+	line := func(verb string, k restore.Keys, why string) {
+		if k.Count > 0 {
+			fmt.Fprintf(&text, "  %-9s  %s%s: %s\n", verb, plural(k.Count, "key", "keys"), why, someKeys(k))
+		}
+	}
+	line("create", s.Create, "")
+	line("overwrite", s.Overwrite, "")
+	line("delete", s.Delete, "")
+	line("leave", s.Changed, " changed since (--overwrite resets them)")
+	line("leave", s.Added, " added since (--exact deletes them)")
+	line("leave", s.Expired, " whose TTL of that time has run out")
+	if s.Steps() == 0 {
+		text.WriteString("There is nothing to restore.\n")
+	} else if s.Bytes >= 1<<20 {
+		fmt.Fprintf(&text, "The data grows by about %s.\n", humanSize(s.Bytes))
+	}
+	for _, note := range s.Notes {
+		fmt.Fprintf(&text, "Note: %s\n", note)
+	}
+	_, err := io.WriteString(w, text.String())
+	return err
+}
+
+func printRestoreResult(w io.Writer, r restore.Result) error {
+	var text strings.Builder
+	fmt.Fprintf(&text, "Restored %d of %s: %d created, %d overwritten, %d deleted.\n",
+		r.Created+r.Overwritten+r.Deleted, plural(r.Steps, "key", "keys"), r.Created, r.Overwritten, r.Deleted)
+	skipped := func(n int, why string, seen restore.Keys) {
+		if n == 0 {
+			return
+		}
+		if seen.Count > 0 {
+			why += ": " + someKeys(restore.Keys{Count: n, Examples: seen.Examples})
+		}
+		fmt.Fprintf(&text, "  skipped %s %s\n", plural(n, "key", "keys"), why)
+	}
+	skipped(r.Skipped, "written after the plan was made", r.SkippedKeys)
+	skipped(r.Expired, "whose TTL ran out after the plan was made", restore.Keys{})
+	skipped(r.Denied, "that the user may not write", r.DeniedKeys)
+	fmt.Fprintf(&text, "The state before this restore is --at-seq %d.\n", r.Basis.Position)
+	_, err := io.WriteString(w, text.String())
+	return err
+}
+
+func printRestoreStatus(w io.Writer, s *restore.Status) error {
+	if s == nil {
+		_, err := fmt.Fprintln(w, "The shard has had no restore.")
+		return err
+	}
+	req := s.Basis.Request
+	var patterns []string
+	for _, p := range req.Match {
+		patterns = append(patterns, string(appendArg(nil, []byte(p))))
+	}
+	return details(w, [][2]string{
+		{"state", string(s.State)},
+		{"restore to", describePoint(s.Basis)},
+		{"mode", string(req.Mode)},
+		{"keys", cmp.Or(strings.Join(patterns, " "), "all")},
+		{"databases", cmp.Or(strings.Trim(fmt.Sprint(req.DBs), "[]"), "all")},
+		{"planned", fmt.Sprintf("%s (entry %d) by user %s", moment.Format(s.Basis.Planned), s.Basis.Position, s.User)},
+		{"progress", fmt.Sprintf("%d of %s", s.Done(), plural(s.Steps, "key", "keys"))},
+		{"restored", fmt.Sprintf("%d created, %d overwritten, %d deleted", s.Created, s.Overwritten, s.Deleted)},
+		{"skipped", fmt.Sprintf("%d written after the plan, %d expired, %d denied", s.Skipped, s.Expired, s.Denied)},
+	})
+}

@@ -1,0 +1,67 @@
+package cli
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/redis/go-redis/v9"
+
+	"github.com/redoubtdb/redoubt/internal/app/dev"
+	"github.com/redoubtdb/redoubt/internal/app/restore"
+)
+
+func TestRestoreCommand(t *testing.T) {
+	t.Parallel()
+	dir, ctx := t.TempDir(), t.Context()
+	cfg := dev.Config{Dir: dir}
+	cfg.RequirePass, cfg.LeaseTTL = "sesame", longLease
+	d := startDev(t, cfg)
+	c := redis.NewClient(&redis.Options{Addr: d.Endpoints().Nodes[0].Address, Password: "sesame"})
+	defer c.Close()
+	with := func(args ...string) []string { return append([]string{"restore", "--dir", dir}, args...) }
+	fails := func(code int, text string, args ...string) {
+		t.Helper()
+		if _, stderr, got := cli(t, with(args...)...); got != code || !strings.Contains(stderr, text) {
+			t.Errorf("%q: exit code %d, %s", args, got, stderr)
+		}
+	}
+	answer := func(input string) (string, error) {
+		var out strings.Builder
+		root := newRoot()
+		root.SetArgs(with("--before-flush"))
+		root.SetIn(strings.NewReader(input))
+		root.SetOut(&out)
+		root.SetErr(&out)
+		err := root.ExecuteContext(ctx)
+		return out.String(), err
+	}
+	fails(exitUsage, "specify the moment")
+	fails(exitUsage, "only one of", "--at", "-1m", "--resume")
+	fails(exitUsage, "remove --match", "--resume", "--exact")
+	fails(exitUsage, "pattern is empty", "--before-flush", "--match", "")
+	fails(exitNot, "no FLUSHALL", "--before-flush")
+	fails(exitNot, "no unfinished restore", "--resume")
+	fails(exitNot, "does not go back", "--at", "-1h")
+	fails(exitFailed, "REDISCLI_AUTH", "--status", "--pass", "wrong")
+
+	for _, command := range [][]any{{"MSET", "a,b", 1, "b\x1b", 1, "c", 1}, {"FLUSHALL"}, {"MSET", "c", 2, "d", 2}} {
+		if err := c.Do(ctx, command...).Err(); err != nil {
+			t.Fatal(err)
+		}
+	}
+	wantContains(t, "a dry run", mustCLI(t, with("--before-flush", "--exact", "--dry-run")...),
+		`create     2 keys: a,b, "b\x1b"`, "overwrite  1 key: c", "delete     1 key: d")
+	for _, no := range []string{"", "\n", "no\n"} {
+		if out, err := answer(no); err == nil || !strings.Contains(out, "Change 2 keys? [y/N]") || c.DBSize(ctx).Val() != 2 {
+			t.Errorf("after the answer %q: %v\n%s", no, err, out)
+		}
+	}
+	if r := readJSON[restoreReport](t, with("--before-flush", "--match", "a,b", "--yes")...); r.Result.Created != 1 || r.Result.State != restore.Finished {
+		t.Errorf("got %+v", r.Result)
+	}
+	if out, err := answer("Y\r\n"); err != nil || !strings.Contains(out, "Restored 1 of 1 key") || c.DBSize(ctx).Val() != 4 {
+		t.Errorf("after a confirmation: %v\n%s", err, out)
+	}
+	wantContains(t, "the status", mustCLI(t, with("--status")...), "finished", "1 of 1 key")
+	wantContains(t, "the history", mustCLI(t, "history", "a,b", "--dir", dir), "RESTORE a,b", "redoubt-restore")
+}
