@@ -29,7 +29,8 @@ type changesOptions struct {
 	positionFile, secretFile string
 	logLevel, logFormat      string
 	maxValue                 bytesize.Size
-	json, plain              bool
+	format                   changeFormat
+	plain                    bool
 }
 
 func newChanges() *cobra.Command {
@@ -44,10 +45,12 @@ in the same database. --to https://... posts signed batches with at-least-once d
 If a position is stored, the command resumes from it; --from and --snapshot apply only
 to the first run.
 
---values and --snapshot load the shard's data into the memory of this process.
+--deltas adds the fields, elements or bytes that each command changed. --values instead
+repeats the whole value of a key at every change, so use it only for small values. Both
+flags, and --snapshot, load the shard's data into the memory of this process.
 
 ` + exitHelp,
-		Example: `  redoubt changes --match 'user:*' --values
+		Example: `  redoubt changes --match 'user:*' --deltas
   redoubt changes --from -10m --once --json
   redoubt changes --snapshot --to postgres://app@localhost/shop
   redoubt changes --to https://example.com/hook --webhook-secret-file secret --position-file position`,
@@ -58,11 +61,12 @@ to the first run.
 	f.StringVar(&o.from, "from", "now", "where to start: now, oldest, an entry number, a time (2026-12-18T14:31:59Z, -10m), or a position to resume after")
 	f.StringArrayVar(&o.Match, "match", nil, "include only keys that match this pattern; can be repeated")
 	f.IntSliceVar(&o.DBs, "db", nil, "include only these databases")
-	f.BoolVar(&o.Values, "values", false, "include each key's value after the change")
+	f.BoolVar(&o.Deltas, "deltas", false, "include the parts of each key that changed")
+	f.BoolVar(&o.Values, "values", false, "include each key's whole value after every change")
 	f.Var(&o.maxValue, "max-value", "omit values that use more memory than this")
 	f.BoolVar(&o.Snapshot, "snapshot", false, "start with a snapshot of all keys that exist at --from")
 	f.BoolVar(&o.Once, "once", false, "exit at the current end of the log")
-	f.BoolVar(&o.json, "json", false, "print JSON, one change per line")
+	o.format.addFlags(f)
 	f.StringVar(&o.positionFile, "position-file", "", "file that stores the position between runs")
 	f.StringVar(&o.to, "to", "", "send to postgres://... or https://... instead of printing")
 	f.StringVar(&o.table, "table", postgres.DefaultTable, "PostgreSQL table, created if it does not exist")
@@ -99,8 +103,12 @@ func (o *changesOptions) check(given func(flag string) bool) (err error) {
 	switch o.MaxValue = int64(o.maxValue); {
 	case given("to") && !o.toPostgres() && !o.toWebhook():
 		return errors.New("--to must be a URL that begins with postgres:// or https://")
-	case o.to != "" && o.json:
+	case o.to != "" && o.format.json:
 		return errors.New("--json applies only to printed output and cannot be combined with --to")
+	case o.to != "" && o.format.full:
+		return errors.New("--full applies only to printed output and cannot be combined with --to")
+	case o.Values && o.Deltas:
+		return errors.New("use only one of --values and --deltas")
 	case o.toPostgres() && o.positionFile != "":
 		return errors.New("--position-file cannot be used with PostgreSQL, which stores the position itself")
 	case o.toWebhook() && o.positionFile == "":
@@ -151,9 +159,13 @@ func (o *changesOptions) run(cmd *cobra.Command, s *session, _ []string) error {
 			s.log.Info(text)
 		}
 	}
-	if err = source.Pump(ctx, o.Options, sink); !o.Once {
+	counted := &countingSink{changesSink: sink}
+	if err = source.Pump(ctx, o.Options, counted); !o.Once {
 		err = ignoreCanceled(cmd.Context(), err)
+	} else if err == nil {
+		s.log.Info("reached the end of the log: " + o.summary(counted))
 	}
+	o.format.explain(cmd.ErrOrStderr())
 	return errors.Join(err, sink.Close())
 }
 
@@ -163,8 +175,35 @@ type changesSink interface {
 	io.Closer
 }
 
+// countingSink counts the changes that a sink has accepted.
+type countingSink struct {
+	changesSink
+	changes int
+}
+
+func (c *countingSink) Deliver(ctx context.Context, b changes.Batch) error {
+	err := c.changesSink.Deliver(ctx, b)
+	if err == nil {
+		c.changes += len(b.Changes)
+	}
+	return err
+}
+
+// summary says how much a run has delivered.
+func (o *changesOptions) summary(c *countingSink) string {
+	if table, ok := c.changesSink.(*postgres.Sink); ok {
+		return fmt.Sprintf("wrote %s to %s", plural(table.Written(), "row", "rows"), o.table)
+	}
+	verb := "printed "
+	if o.toWebhook() {
+		verb = "sent "
+	}
+	return verb + plural(c.changes, "change", "changes")
+}
+
 func (o *changesOptions) sink(cmd *cobra.Command, s *session, stream string) (changesSink, error) {
-	printer := &changePrinter{w: cmd.OutOrStdout(), json: o.json, log: s.log}
+	o.format.fitTo(cmd.OutOrStdout())
+	printer := &changePrinter{w: cmd.OutOrStdout(), format: &o.format, log: s.log}
 	switch {
 	case o.toPostgres():
 		return postgres.New(o.to, o.table, stream, s.log)

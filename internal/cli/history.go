@@ -18,8 +18,9 @@ import (
 // historyOptions are the flags of `redoubt history`.
 type historyOptions struct {
 	changes.HistoryOptions
-	since         string
-	json, escaped bool
+	since   string
+	format  changeFormat
+	escaped bool
 }
 
 func newHistory() *cobra.Command {
@@ -29,6 +30,7 @@ func newHistory() *cobra.Command {
 time, entry, database and effect, followed by the user, address and client name, or by
 the cause for an expiry or eviction. FLUSHALL, FLUSHDB and SWAPDB are shown whether or
 not the key existed at the time. Only segments that may contain the key are read.
+On a terminal, long values are shortened unless you pass --full or --json.
 
 ` + exitHelp,
 		Example: `  redoubt history user:42
@@ -39,7 +41,7 @@ not the key existed at the time. Only segments that may contain the key are read
 	f := cmd.Flags()
 	f.StringVar(&o.since, "since", "", "show changes since this time, such as 2d or 2026-12-18T14:31:59Z (default: the whole retained log)")
 	f.IntSliceVar(&o.DBs, "db", nil, "include only these databases")
-	f.BoolVar(&o.json, "json", false, "print JSON, one change per line")
+	o.format.addFlags(f)
 	f.BoolVar(&o.escaped, "escaped", false, `interpret escapes such as \x00 and \n in KEY`)
 	t := addTarget(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
@@ -83,13 +85,14 @@ func (o *historyOptions) run(cmd *cobra.Command, s *session, _ []string) error {
 	o.Progress = func(at logread.Searched) {
 		p.set("%d of %d segments checked, %d of %d read", at.Asked, at.Segments, at.Read, at.Matching)
 	}
+	o.format.fitTo(cmd.OutOrStdout())
 	out, onTerminal, found := bufio.NewWriter(cmd.OutOrStdout()), isTerminal(cmd.OutOrStdout()), 0
 	searched, err := source.History(ctx, o.HistoryOptions, func(c *changes.Change) error {
 		found++
 		if onTerminal {
 			wipe()
 		}
-		if _, err := out.Write(appendChange(nil, c, o.json)); err != nil || !onTerminal {
+		if _, err := out.Write(o.format.append(nil, c)); err != nil || !onTerminal {
 			return err
 		}
 		return out.Flush()
@@ -98,6 +101,7 @@ func (o *historyOptions) run(cmd *cobra.Command, s *session, _ []string) error {
 	if err := errors.Join(err, out.Flush()); err != nil {
 		return err
 	}
+	o.format.explain(cmd.ErrOrStderr())
 	if found == 0 {
 		fmt.Fprintf(cmd.ErrOrStderr(), "No changes to %s were found.\n", appendArg(nil, o.Key))
 	}

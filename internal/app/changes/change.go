@@ -36,6 +36,7 @@ type Effect struct {
 	Keys    []Bytes `json:"keys"` // that it changes
 	Command []Bytes `json:"command"`
 	Expired bool    `json:"expired,omitempty"` // the time of the key or fields had come, whoever's command has met it
+	Deltas  []Delta `json:"deltas,omitempty"`  // with Options.Deltas
 }
 
 // AppendJSON appends the change as a line.
@@ -43,15 +44,25 @@ func (c *Change) AppendJSON(dst []byte) []byte { return append(append(dst, JSON(
 
 // size is about how many bytes the change takes.
 func (c *Change) size() int {
-	const perArgument = 24
 	n := 0
 	for _, f := range c.Effects {
-		for _, a := range f.Command {
-			n += perArgument + len(a)
+		n += sizeOf(f.Command)
+		for i := range f.Deltas {
+			n += f.Deltas[i].size()
 		}
 	}
 	for _, v := range c.Values {
 		n += len(v.Key) + len(v.Value) + len(v.FieldsExpireAt)
+	}
+	return n
+}
+
+// perElement is the overhead of one element of a slice, for size estimates.
+const perElement = 24
+
+func sizeOf(all []Bytes) (n int) {
+	for _, b := range all {
+		n += perElement + len(b)
 	}
 	return n
 }

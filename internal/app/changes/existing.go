@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/redoubtdb/redoubt/node/command"
 	"github.com/redoubtdb/redoubt/node/keyspace"
 	"github.com/redoubtdb/redoubt/snapshot/rdb"
 )
@@ -30,6 +31,12 @@ func (s *Stream) existing(ctx context.Context, out *batcher) error {
 			return err
 		}
 	}
+	var scratch differ
+	if s.o.Deltas {
+		scratch.data = keyspace.New(keyspace.Config{Databases: s.data.NumDBs()})
+		defer scratch.data.Close()
+		scratch.replay = command.NewReplayer(table(), scratch.data, nil)
+	}
 	for n := range s.data.NumDBs() {
 		if !s.filter.wantsDB(n) {
 			at.Done += s.data.DB(n).Len()
@@ -40,6 +47,9 @@ func (s *Stream) existing(ctx context.Context, out *batcher) error {
 				continue
 			}
 			effects, err := recreate(n, ref)
+			if err == nil && s.o.Deltas {
+				err = scratch.rebuild(effects)
+			}
 			if err != nil {
 				return err
 			}

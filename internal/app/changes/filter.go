@@ -123,11 +123,16 @@ func eachUnit(e *wal.Entry, fn func(unit) error) error {
 	})
 }
 
-// change copies what is wanted of a unit, which may be no effect. changed is told the wanted keys, each with the
-// number of its effect in the change; it may be nil.
-func (f filter) change(u unit, changed func(effect, db int, key Bytes)) (Change, error) {
+// changedKey is a key that an effect changes.
+type changedKey struct {
+	KeyName
+	logged, effect int // the effect's index in the unit, and in the change
+}
+
+// change copies the wanted effects of a unit, which may be none. It calls changed, if not nil, for each wanted key.
+func (f filter) change(u unit, changed func(changedKey)) (Change, error) {
 	c := Change{Position: u.after, Seq: u.entry.Seq, Index: u.index, Time: time.UnixMilli(u.entry.Time).UTC(), Cause: u.by.Cause.String()}
-	for _, logged := range u.effects {
+	for n, logged := range u.effects {
 		if command.IsImportEffect(logged.Args) || command.IsStateEffect(logged.Args) {
 			continue
 		}
@@ -147,7 +152,7 @@ func (f filter) change(u unit, changed func(effect, db int, key Bytes)) (Change,
 			e.Keys = append(e.Keys, key)
 			for _, db := range r.dbs {
 				if changed != nil && f.wantsDB(db) && f.wantsKey(key) {
-					changed(len(c.Effects), db, key)
+					changed(changedKey{KeyName{db, key}, n, len(c.Effects)})
 				}
 			}
 		}

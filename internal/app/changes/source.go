@@ -64,6 +64,8 @@ type Options struct {
 	DBs   []int    // none: all
 	// Values adds what keys hold after each change. The shard's data is kept in memory for that.
 	Values bool
+	// Deltas adds to each effect the parts of keys that it changed. It keeps the data in memory too, and excludes Values.
+	Deltas bool
 	// MaxValue is the memory in bytes beyond which a key's value is left out: a large hash would be repeated for each
 	// of its fields.
 	MaxValue int64
@@ -75,9 +77,17 @@ type Options struct {
 	Progress func(text string)
 }
 
+// keepsData reports whether the stream maintains a copy of the shard's data for as long as it runs.
+func (o Options) keepsData() bool { return o.Values || o.Deltas }
+
+// LoadsData reports whether the options need the shard's data in memory. So does a Position within a snapshot.
+func (o Options) LoadsData() bool { return o.keepsData() || o.Snapshot }
+
 // Check returns ErrOptions for what Open would refuse of any log.
 func (o Options) Check() error {
 	switch {
+	case o.Values && o.Deltas:
+		return fmt.Errorf("%w: choose either values or deltas", ErrOptions)
 	case len(o.Match) > maxPatterns, slices.ContainsFunc(o.Match, func(p string) bool { return len(p) > maxPattern }):
 		return fmt.Errorf("%w: specify at most %d patterns of at most %d bytes", ErrOptions, maxPatterns, maxPattern)
 	case slices.Contains(o.Match, ""):
@@ -100,6 +110,9 @@ func (s *Source) Describe(o Options) string {
 	}
 	if o.Values {
 		text += " --values"
+	}
+	if o.Deltas {
+		text += " --deltas"
 	}
 	return text
 }

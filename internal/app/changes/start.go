@@ -83,7 +83,7 @@ func (s *Source) lastLeftOut(ctx context.Context, o Options) (uint64, error) {
 	case from.time != nil:
 		return s.lastBefore(ctx, *from.time, o.Progress)
 	case from.oldest:
-		return s.lastGone(ctx, o.Values || o.Snapshot)
+		return s.lastGone(ctx, o.LoadsData())
 	}
 	st, err := s.log.State(ctx)
 	switch {

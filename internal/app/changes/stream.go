@@ -20,7 +20,7 @@ type Stream struct {
 	start  Position
 	base   wal.Position       // of the last entry that is not read
 	tail   uint64             // when it was opened
-	data   *keyspace.Keyspace // nil without values and snapshot
+	data   *keyspace.Keyspace // nil unless the options need it
 	replay *command.Replayer
 }
 
@@ -39,7 +39,7 @@ func (s *Source) Open(ctx context.Context, o Options) (*Stream, error) {
 	}
 	st := &Stream{source: s, o: o, filter: newFilter(o)}
 	if err := st.open(ctx); err != nil {
-		return nil, s.explainGone(ctx, err, o.Values || o.Snapshot)
+		return nil, s.explainGone(ctx, err, o.LoadsData())
 	}
 	return st, nil
 }
@@ -50,7 +50,7 @@ func (s *Stream) open(ctx context.Context) (err error) {
 		return err
 	}
 	state, err := src.log.State(ctx)
-	if s.tail = state.Tail; err != nil || !s.o.Values && !s.start.Snapshot {
+	if s.tail = state.Tail; err != nil || !s.o.keepsData() && !s.start.Snapshot {
 		return err
 	}
 	s.o.Progress(fmt.Sprintf("loading the data as of entry %d", s.base.Seq))
@@ -90,7 +90,7 @@ func (s *Stream) Run(ctx context.Context, deliver func(Batch) error) (err error)
 			return err
 		}
 	}
-	if !s.o.Values {
+	if !s.o.keepsData() {
 		s.Close()
 	}
 	entry := func(e *wal.Entry, _ logread.Place) error {
@@ -108,14 +108,17 @@ func (s *Stream) Run(ctx context.Context, deliver func(Batch) error) (err error)
 	if ctx.Err() != nil {
 		return context.Cause(ctx)
 	}
-	return errors.Join(s.source.explainGone(ctx, err, s.o.Values), out.flush())
+	return errors.Join(s.source.explainGone(ctx, err, s.o.keepsData()), out.flush())
 }
 
 func (s *Stream) unit(ctx context.Context, u unit, out *batcher) (err error) {
 	var c Change
-	if s.o.Values {
+	switch {
+	case s.o.Values:
 		c, err = s.apply(u)
-	} else {
+	case s.o.Deltas:
+		c, err = differ{s.data, s.replay, s.filter}.change(u)
+	default:
 		c, err = s.filter.change(u, nil)
 	}
 	if err != nil || u.after.Compare(s.start) <= 0 {
@@ -132,13 +135,13 @@ func (s *Stream) apply(u unit) (Change, error) {
 	}
 	var values []Value
 	places := map[name]int{}
-	c, err := s.filter.change(u, func(effect, db int, key Bytes) {
-		if i, seen := places[name{db, string(key)}]; seen {
-			values[i].Effect = effect
+	c, err := s.filter.change(u, func(k changedKey) {
+		if i, seen := places[name{k.DB, string(k.Key)}]; seen {
+			values[i].Effect = k.effect
 			return
 		}
-		places[name{db, string(key)}] = len(values)
-		values = append(values, Value{DB: db, Key: key, Effect: effect})
+		places[name{k.DB, string(k.Key)}] = len(values)
+		values = append(values, Value{DB: k.DB, Key: k.Key, Effect: k.effect})
 	})
 	if err != nil {
 		return c, err

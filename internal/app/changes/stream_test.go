@@ -56,6 +56,9 @@ func brief(all []Change) string {
 		var parts []string
 		for _, f := range c.Effects {
 			parts = append(parts, fmt.Sprint(f.DB, " ", strings.Trim(fmt.Sprintf("%s", f.Command), "[]")))
+			for _, d := range f.Deltas {
+				parts = append(parts, fmt.Sprintf("%d %s~%s", d.DB, d.Key, JSON(d.Edit)))
+			}
 		}
 		for _, v := range c.Values {
 			parts = append(parts, fmt.Sprintf("%d %s=%s", v.DB, v.Key, v.Value))
@@ -80,7 +83,7 @@ func TestFilters(t *testing.T) {
 	expect(t, s, "1", Options{DBs: []int{1}, Values: true}, `0 COPY a c DB 1 REPLACE; 1 c="1" | 0 SWAPDB 1 3 | 5 FLUSHALL`)
 	expect(t, s, "1", Options{DBs: []int{0, 2}, Match: []string{"b", "d"}, Values: true},
 		`0 SET b 2; 0 b="2" | 0 MOVE b 2; 0 b=; 2 b="2" | 0 RENAME a d; 0 d="1" | 5 FLUSHALL`)
-	for _, o := range []Options{{DBs: []int{-1}}, {Match: []string{""}}, {Match: []string{strings.Repeat("*", maxPattern+1)}}} {
+	for _, o := range []Options{{DBs: []int{-1}}, {Values: true, Deltas: true}, {Match: []string{""}}, {Match: []string{strings.Repeat("*", maxPattern+1)}}} {
 		if _, err := read(t, s, "1", o); !errors.Is(err, ErrOptions) {
 			t.Errorf("%+v: %v", o, err)
 		}
@@ -143,7 +146,7 @@ func TestResumeAfterEveryChange(t *testing.T) {
 	w.Seal()
 	w.Write("0 INCR a", "0 INCR a")
 	expect(t, s, "2", Options{Snapshot: true, Match: []string{"[bs]"}}, "0 SET b 1 | 2 SADD s x y; 2 PEXPIREAT s 5 | 0 INCR b")
-	for _, o := range []Options{{Snapshot: true, DBs: []int{0, 2}}, {Snapshot: true, Values: true}} {
+	for _, o := range []Options{{Snapshot: true, DBs: []int{0, 2}}, {Snapshot: true, Values: true}, {Snapshot: true, Deltas: true}} {
 		all, err := read(t, s, "2", o)
 		if err != nil || len(all) < 11 {
 			t.Fatal(brief(all), err)

@@ -34,10 +34,7 @@ func (v *Value) fill(ks *keyspace.Keyspace, most int64) {
 	}
 	v.Type, v.ExpiresAt = ref.Type().String(), max(ref.ExpireAt(), 0)
 	if v.TooLarge = ref.MemoryUsed() > most; !v.TooLarge {
-		v.Value = JSON(content(ref))
-		if all := fieldExpiries(ref); len(all) > 0 {
-			v.FieldsExpireAt = JSON(expiriesObject(all))
-		}
+		v.Value, v.FieldsExpireAt = JSON(content(ref)), expiriesJSON(fieldExpiries(ref))
 	}
 }
 
@@ -50,25 +47,36 @@ func content(ref keyspace.Ref) any {
 	case keyspace.TypeZSet:
 		var pairs [][2]any
 		ref.ZSet().Each(func(member []byte, score float64) bool {
-			pair := [2]any{clone(member), score}
-			if math.IsInf(score, 0) { // no number in JSON
-				pair[1] = scoreText(score)
-			}
-			pairs = append(pairs, pair)
+			pairs = append(pairs, scored(clone(member), score))
 			return true
 		})
 		return pairs
 	case keyspace.TypeStream:
-		entries := [][2]any{}
-		ref.Stream().Range(keyspace.StreamID{}, keyspace.StreamID{MS: math.MaxUint64, Seq: math.MaxUint64}, func(e *keyspace.StreamEntry) bool {
-			var flat []Bytes
-			e.Each(func(field, value []byte) { flat = append(flat, clone(field), clone(value)) })
-			entries = append(entries, [2]any{e.ID.String(), flat})
-			return true
-		})
-		return entries
+		return entries(ref.Stream(), keyspace.StreamID{})
 	}
 	return elements(ref)
+}
+
+// scored is a member of a sorted set with its score. JSON has no number for infinity.
+func scored(member Bytes, score float64) [2]any {
+	if math.IsInf(score, 0) {
+		return [2]any{member, scoreText(score)}
+	}
+	return [2]any{member, score}
+}
+
+var maxStreamID = keyspace.StreamID{MS: math.MaxUint64, Seq: math.MaxUint64}
+
+// entries lists a stream's entries from an ID on.
+func entries(s *keyspace.Stream, from keyspace.StreamID) [][2]any {
+	all := [][2]any{}
+	s.Range(from, maxStreamID, func(e *keyspace.StreamEntry) bool {
+		var flat []Bytes
+		e.Each(func(field, value []byte) { flat = append(flat, clone(field), clone(value)) })
+		all = append(all, [2]any{e.ID.String(), flat})
+		return true
+	})
+	return all
 }
 
 // elements are the arguments that make a list, set, hash or sorted set, in an order that is the same in any process.
@@ -126,8 +134,11 @@ func fieldExpiries(ref keyspace.Ref) (all []fieldExpiry) {
 	return all
 }
 
-// expiriesObject is object of expiries.
-func expiriesObject(all []fieldExpiry) any {
+// expiriesJSON encodes expiries in the same form as object does values. It returns nil if there are none.
+func expiriesJSON(all []fieldExpiry) json.RawMessage {
+	if len(all) == 0 {
+		return nil
+	}
 	byName, pairs := map[string]int64{}, [][2]any{}
 	for _, f := range all {
 		if pairs = append(pairs, [2]any{f.name, f.at}); f.name.IsText() {
@@ -135,9 +146,9 @@ func expiriesObject(all []fieldExpiry) any {
 		}
 	}
 	if len(byName) < len(all) {
-		return pairs
+		return JSON(pairs)
 	}
-	return byName
+	return JSON(byName)
 }
 
 // object leaves pairs as they are if a field can be no name in JSON.

@@ -106,7 +106,7 @@ func TestChangesReplayedIntoRedis(t *testing.T) {
 	writeAnything(t, db, rng, writes)
 	want, err := db.Do(ctx, "DEBUG", "DIGEST").Text()
 	logtest.Must(t, err)
-	for _, args := range [][]string{{"--from", "-1h"}, {"--snapshot", "--values", "--from", fmt.Sprint(half.Tail + 1)}, {"--snapshot"}} {
+	for _, args := range [][]string{{"--from", "-1h"}, {"--snapshot", "--values", "--from", fmt.Sprint(half.Tail + 1)}, {"--snapshot"}, {"--deltas", "--from", "1"}} {
 		pipe, all := other.Pipeline(), c.printedChanges(args...)
 		pipe.FlushAll(ctx)
 		pipe.FunctionFlush(ctx)
@@ -145,6 +145,10 @@ func TestHistorySaysWho(t *testing.T) {
 	const line, byApp = `\S+Z \d+ \[0\] `, `  # by user default from 127.0.0.1:\d+, client app\n`
 	want := regexp.MustCompile(`^` + line + `SET "k\\n" 1 PXAT \d+` + byApp + line + `DEL "k\\n"  # by expiry\n` + line + `RENAME a "k\\n"` + byApp + line + `DEL "k\\n"  # by eviction\n$`)
 	if out, code := c.redoubt("history", "--escaped", `k\n`, "--since", "2d"); code != 0 || !want.MatchString(out) {
+		t.Errorf("exit code %d:\n%s", code, out)
+	}
+	if out, code := c.redoubt("changes", "--once", "--deltas", "--from", "1", "--match", "a"); code != 0 ||
+		!strings.Contains(out, ` ~ [0] a string {"length":1,"value":"2"}`) || !strings.Contains(out, "printed 2 changes") {
 		t.Errorf("exit code %d:\n%s", code, out)
 	}
 	for args, want := range map[string]int{

@@ -66,7 +66,11 @@ func StartPostgres(t TB) *Postgres {
 }
 
 func (p *Postgres) command(name string, args ...string) Command {
-	c := Command{Name: name, Path: filepath.Join(p.bin, name), Args: append([]string{"-D", p.dir}, args...), Dir: p.dir}
+	return p.unprivileged(Command{Name: name, Path: filepath.Join(p.bin, name), Args: append([]string{"-D", p.dir}, args...), Dir: p.dir})
+}
+
+// unprivileged makes a command run as nobody if the tests run as root.
+func (p *Postgres) unprivileged(c Command) Command {
 	if id := strconv.Itoa(nobody); os.Getuid() == 0 {
 		c.Args = append([]string{"--reuid", id, "--regid", id, "--clear-groups", "--pdeathsig", "keep", c.Path}, c.Args...)
 		c.Path = Tool(p.t, "setpriv")

@@ -23,8 +23,10 @@ const (
 	// tryTimeout ends a transaction with a server that has fallen silent.
 	tryTimeout = 5 * time.Minute
 	// begin has the server take the position's lock from a runner that stands still. Only at this level of isolation
-	// does who has waited for the lock see the position as it is then.
-	begin = `BEGIN ISOLATION LEVEL READ COMMITTED; SET LOCAL idle_in_transaction_session_timeout = '1min'; SET LOCAL statement_timeout = '4min'`
+	// does who has waited for the lock see the position as it is then. Behind a pooler, another client may have left
+	// its search_path on the connection, under which the tables would be created again.
+	begin = `BEGIN ISOLATION LEVEL READ COMMITTED; SET LOCAL search_path TO DEFAULT; ` +
+		`SET LOCAL idle_in_transaction_session_timeout = '1min'; SET LOCAL statement_timeout = '4min'`
 )
 
 func parseURL(url string) (*pgx.ConnConfig, error) {
@@ -39,6 +41,8 @@ func parseURL(url string) (*pgx.ConnConfig, error) {
 	config.ConnectTimeout = cmp.Or(config.ConnectTimeout, connectTimeout)
 	config.RuntimeParams["application_name"] = cmp.Or(config.RuntimeParams["application_name"], "redoubt changes")
 	config.RuntimeParams["client_encoding"] = "UTF8"
+	// Named prepared statements belong to a session. Behind a pooler they collide, or are missing in the next transaction.
+	config.DefaultQueryExecMode = pgx.QueryExecModeExec
 	return config, nil
 }
 
@@ -63,6 +67,8 @@ func (d *database) transact(ctx context.Context, fn func(context.Context, pgx.Tx
 			return err
 		case ctx.Err() != nil:
 			return context.Cause(ctx)
+		case strings.Contains(err.Error(), "statement pooling mode"): // PgBouncer reports it as a connection error
+			return fmt.Errorf("%w: exactly-once delivery needs transactions: set PgBouncer's pool_mode to transaction or session (%w)", changes.ErrOptions, err)
 		case !d.reached || !passing(err):
 			return fmt.Errorf("write to PostgreSQL: %w", err)
 		}

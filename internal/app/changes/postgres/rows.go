@@ -36,7 +36,11 @@ func rows(all []changes.Change) (rows [][]any) {
 			if f.Expired {
 				by = []any{wal.ByExpiry.String(), nil, nil, nil}
 			}
-			row := []any{int64(c.Seq), c.Index, i, c.Time, f.DB, string(f.Command[0]), keys(f.Keys), command(f.Command), array(after[i])}
+			result := array(after[i])
+			if len(f.Deltas) > 0 {
+				result = array(f.Deltas)
+			}
+			row := []any{int64(c.Seq), c.Index, i, c.Time, f.DB, string(f.Command[0]), keys(f.Keys), command(f.Command), result}
 			rows = append(rows, append(row, by...))
 		}
 	}

@@ -4,6 +4,8 @@
 // changes that lie behind its position, and moves it. So it does not matter who has written the others: an earlier try
 // whose answer was lost, or a second runner. A position before the batch, as after a failover of PostgreSQL that lost
 // commits, sends the stream back there.
+//
+// No state is kept in the database session, so a pooler may run each transaction on another connection.
 package postgres
 
 import (
@@ -33,6 +35,7 @@ type Sink struct {
 	table    pgx.Identifier
 	position string // its table, quoted
 	stream   string
+	written  int64
 }
 
 // New does not connect yet. stream is changes.Source.Describe. Error: changes.ErrOptions.
@@ -116,9 +119,13 @@ func (s *Sink) Begin(ctx context.Context, p changes.Position) error {
 	})
 }
 
+// Written is the number of rows that this sink has inserted. Rows that another runner inserted first do not count.
+func (s *Sink) Written() int64 { return s.written }
+
 // Deliver implements changes.Sink.
 func (s *Sink) Deliver(ctx context.Context, b changes.Batch) error {
-	return s.db.transact(ctx, func(ctx context.Context, tx pgx.Tx) error {
+	var inserted int64 // outlives a try whose commit was not acknowledged
+	err := s.db.transact(ctx, func(ctx context.Context, tx pgx.Tx) error {
 		stored, err := s.lock(ctx, tx)
 		switch {
 		case err != nil:
@@ -131,11 +138,15 @@ func (s *Sink) Deliver(ctx context.Context, b changes.Batch) error {
 			return nil
 		}
 		if i := slices.IndexFunc(b.Changes, func(c changes.Change) bool { return c.Position.Compare(*stored) > 0 }); i >= 0 {
-			if _, err := tx.CopyFrom(ctx, s.table, columns, pgx.CopyFromRows(rows(b.Changes[i:]))); err != nil {
+			if inserted, err = tx.CopyFrom(ctx, s.table, columns, pgx.CopyFromRows(rows(b.Changes[i:]))); err != nil {
 				return err
 			}
 		}
 		_, err = tx.Exec(ctx, `UPDATE `+s.position+` SET position = $1, seq = $2, updated = now()`, b.To.String(), int64(b.To.Entry.Seq))
 		return err
 	})
+	if err == nil {
+		s.written += inserted
+	}
+	return err
 }

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgconn"
 	"golang.org/x/sync/errgroup"
 
 	"github.com/redoubtdb/redoubt/internal/app/changes"
@@ -37,8 +38,31 @@ func is(t *testing.T, err, want error) {
 }
 
 func TestSink(t *testing.T) {
-	ctx, url := t.Context(), testenv.PostgresURL(testenv.StartPostgres(t).Addr)
-	db, err := pgx.Connect(ctx, url)
+	server := testenv.StartPostgres(t)
+	direct := testenv.PostgresURL(server.Addr)
+	// With one server connection, every client inherits the session of the previous one. With three, it may change
+	// between transactions.
+	for name, url := range map[string]string{
+		"direct":                direct,
+		"one pooled connection": testenv.PostgresURL(server.StartPgBouncer("transaction", 1)),
+		"three pooled":          testenv.PostgresURL(server.StartPgBouncer("transaction", 3)),
+	} {
+		t.Run(name, func(t *testing.T) { testSink(t, direct, url) })
+	}
+	t.Run("statement pooling", func(t *testing.T) {
+		s, err := New(testenv.PostgresURL(server.StartPgBouncer("statement", 1)), "t", "a", quiet)
+		is(t, err, nil)
+		defer s.Close()
+		if _, err := s.Position(t.Context()); !errors.Is(err, changes.ErrOptions) || !strings.Contains(err.Error(), "pool_mode") {
+			t.Fatal(err)
+		}
+	})
+}
+
+// testSink tests sinks that connect to url. It checks the results over direct.
+func testSink(t *testing.T, direct, url string) {
+	ctx := t.Context()
+	db, err := pgx.Connect(ctx, direct)
 	is(t, err, nil)
 	defer db.Close(ctx)
 	exec := func(t *testing.T, sql string) {
@@ -66,10 +90,53 @@ func TestSink(t *testing.T) {
 		return s
 	}
 
+	exec(t, `DROP SCHEMA IF EXISTS public, other CASCADE; DROP USER IF EXISTS runner; CREATE SCHEMA public; GRANT USAGE ON SCHEMA public TO PUBLIC`)
+
+	t.Run("restarts", func(t *testing.T) {
+		begun(t, "again").Close()
+		for seq := range uint64(3) {
+			s := open(t, url, "again", "a")
+			p, err := s.Position(ctx)
+			is(t, errors.Join(err, s.Deliver(ctx, batch(0, seq+1)), s.Close()), nil)
+			if *p != at(seq) || s.Written() != 1 {
+				t.Fatalf("run %d starts at %v and writes %d rows", seq, p, s.Written())
+			}
+		}
+		expect(t, `SELECT string_agg(seq::text, ' ' ORDER BY seq) FROM again`, "1 2 3")
+	})
+	t.Run("sessions are shared with other clients", func(t *testing.T) {
+		s := begun(t, "shared")
+		other, err := pgconn.Connect(ctx, url)
+		is(t, err, nil)
+		defer other.Close(ctx)
+		run := func(sql string) []*pgconn.Result {
+			results, err := other.Exec(ctx, sql).ReadAll()
+			is(t, err, nil)
+			return results
+		}
+		run(`CREATE SCHEMA other; SET search_path TO other`)
+		defer run(`RESET search_path`)
+		_, err = s.Position(ctx)
+		is(t, errors.Join(err, s.Deliver(ctx, batch(0, 1))), nil)
+		expect(t, `SELECT count(*)::text FROM public.shared`, "1")
+		left := run(`SELECT concat_ws(' ', current_setting('statement_timeout'), current_setting('idle_in_transaction_session_timeout'),
+			(SELECT count(*) FROM pg_prepared_statements), (SELECT count(*) FROM pg_locks WHERE locktype = 'advisory'))`)
+		if got := string(left[0].Rows[0][0]); got != "0 0 0 0" {
+			t.Errorf("timeouts, prepared statements and advisory locks left in the session: %s", got)
+		}
+	})
+	t.Run("deltas", func(t *testing.T) {
+		b := batch(0, 1)
+		b.Changes[0].Effects[0].Deltas = []changes.Delta{{Key: []byte("k"), Type: "list", Edit: changes.Edit{Length: 2, Splices: []changes.Splice{{At: 1, Insert: []changes.Bytes{[]byte("b")}}}}}}
+		is(t, begun(t, "deltas").Deliver(ctx, b), nil)
+		expect(t, `SELECT after->0->>'splices' FROM deltas`, `[{"at": 1, "insert": ["b"]}]`)
+	})
 	t.Run("runners whose batches overlap", func(t *testing.T) {
 		var g errgroup.Group
+		var runners []*Sink
 		for _, step := range []uint64{2, 3, 4, 5} {
 			s := open(t, url, "public.order", "a")
+			runners = append(runners, s)
 			g.Go(func() error {
 				if _, err := s.Position(ctx); err != nil {
 					return err
@@ -86,6 +153,9 @@ func TestSink(t *testing.T) {
 		}
 		is(t, g.Wait(), nil)
 		expect(t, `SELECT count(*) || ' ' || max(seq) FROM "order"`, "120 120")
+		if sum := runners[0].Written() + runners[1].Written() + runners[2].Written() + runners[3].Written(); sum != 120 {
+			t.Errorf("the runners report %d rows", sum)
+		}
 	})
 	t.Run("rows and position go together", func(t *testing.T) {
 		s := begun(t, "whole")
