@@ -19,9 +19,7 @@ func (c *Cluster) RestoreTime(now time.Time) (time.Time, error) {
 
 // RestoreIsRelative reports whether the moment to restore depends on when it is asked for.
 func (c *Cluster) RestoreIsRelative() bool {
-	one, _ := c.RestoreTime(time.Unix(0, 0))
-	other, _ := c.RestoreTime(time.Unix(1, 0))
-	return c.RestoreFrom != "" && c.RestoreAtSeq == 0 && !one.Equal(other)
+	return c.RestoreFrom != "" && c.RestoreAtSeq == 0 && (c.RestoreAt == "" || moment.IsRelative(c.RestoreAt))
 }
 
 // FixRestore writes RestoreAt as a time in UTC, so that a restore which begins later or is tried

@@ -81,8 +81,9 @@ func restoreFields(cmd *cobra.Command, fields map[string]any) error {
 		if err != nil {
 			return usagef(cmd, "--at: %w", err)
 		}
-		from, _ := fields["restore_from"].(string)
-		if c := (spec.Cluster{RestoreFrom: from, RestoreAt: text}); !c.RestoreIsRelative() {
+		echoMoment(cmd, "--at", text, at)
+		// The control plane counts "-10m" from its own clock. It cannot read the rest, which depends on the local zone.
+		if !moment.IsAgo(text) {
 			text = at.Format(time.RFC3339Nano)
 		}
 		fields["restore_at"] = text

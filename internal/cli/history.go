@@ -39,7 +39,7 @@ On a terminal, long values are shortened unless you pass --full or --json.
 	}
 	var o historyOptions
 	f := cmd.Flags()
-	f.StringVar(&o.since, "since", "", "show changes since this time, such as 2d or 2026-12-18T14:31:59Z (default: the whole retained log)")
+	f.StringVar(&o.since, "since", "", "show changes since this time, such as 2d, yesterday or 2026-12-18T14:31:59Z (default: the whole retained log)")
 	f.IntSliceVar(&o.DBs, "db", nil, "include only these databases")
 	o.format.addFlags(f)
 	f.BoolVar(&o.escaped, "escaped", false, `interpret escapes such as \x00 and \n in KEY`)
@@ -47,6 +47,9 @@ On a terminal, long values are shortened unless you pass --full or --json.
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if err := o.check(args[0]); err != nil {
 			return usagef(cmd, "%w", err)
+		}
+		if o.since != "" {
+			echoMoment(cmd, "--since", o.since, o.Since)
 		}
 		return classChanges(cmd, withTarget(t, o.run)(cmd, args))
 	}
@@ -68,7 +71,7 @@ func (o *historyOptions) check(key string) (err error) {
 		return fmt.Errorf("--since: %w", err)
 	}
 	if o.Since.After(now) {
-		return fmt.Errorf("--since: %s is in the future", moment.Format(o.Since))
+		return fmt.Errorf("--since: %s is in the future: the current time is %s", moment.Format(o.Since), moment.Format(now))
 	}
 	return nil
 }

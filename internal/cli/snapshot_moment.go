@@ -21,10 +21,14 @@ func addAt(cmd *cobra.Command, at *time.Time, seq *uint64) {
 		if *seq != 0 {
 			return both
 		}
-		if *at, err = moment.Parse(text, time.Now()); err == nil && at.IsZero() {
+		if *at, err = moment.Parse(text, time.Now()); err != nil {
+			return err
+		}
+		if at.IsZero() {
 			return errors.New("no log goes back that far")
 		}
-		return err
+		echoMoment(cmd, "--at", text, *at)
+		return nil
 	})
 	cmd.Flags().Func("at-seq", "restore up to and including this log `entry`, instead of --at", func(text string) (err error) {
 		if !at.IsZero() {

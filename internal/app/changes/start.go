@@ -20,14 +20,15 @@ import (
 type Start struct {
 	oldest bool
 	seq    uint64
-	time   *time.Time
+	time   *time.Time // with seq: the number is a time too, and counts as one if the log has no such entry
 	after  *Position
 }
 
 // After goes on behind a position.
 func After(p Position) Start { return Start{after: &p} }
 
-// ParseStart reads "now", "oldest", the number of the first entry, a moment that has passed, or a Position.
+// ParseStart reads "now", "oldest", the number of the first entry, a moment that has passed, or a Position. A
+// number of ten or more digits that lies beyond the end of the log is a Unix time.
 func ParseStart(text string, now time.Time) (Start, error) {
 	switch text = strings.TrimSpace(text); strings.ToLower(text) {
 	case "", "now":
@@ -35,20 +36,41 @@ func ParseStart(text string, now time.Time) (Start, error) {
 	case "oldest":
 		return Start{oldest: true}, nil
 	}
+	t, timeErr := moment.Parse(text, now)
 	if seq, err := strconv.ParseUint(text, 10, 64); err == nil {
+		if timeErr == nil && len(text) >= 10 && !t.After(now) {
+			return Start{seq: max(seq, 1), time: &t}, nil
+		}
 		return Start{seq: max(seq, 1)}, nil
 	}
 	if p, err := ParsePosition(text); err == nil {
 		return After(p), nil
 	}
-	t, err := moment.Parse(text, now)
-	if err != nil {
+	if timeErr != nil && !moment.Unrecognized(timeErr) {
+		return Start{}, timeErr
+	}
+	if timeErr != nil {
 		return Start{}, fmt.Errorf("%.80q is not a valid starting point: use now, oldest, an entry number, a position, or a time such as 2026-12-18T14:31:59Z or -10m", text)
 	}
 	if t.After(now) {
 		return Start{}, fmt.Errorf("%s is in the future: the current time is %s", moment.Format(t), moment.Format(now))
 	}
 	return Start{time: &t}, nil
+}
+
+// String is a text that ParseStart reads as the same start, at any time and in any time zone.
+func (s Start) String() string {
+	switch {
+	case s.oldest:
+		return "oldest"
+	case s.after != nil:
+		return s.after.String()
+	case s.seq > 0:
+		return strconv.FormatUint(s.seq, 10)
+	case s.time != nil:
+		return s.time.UTC().Format(time.RFC3339Nano)
+	}
+	return "now"
 }
 
 // resolve finds the position that a stream begins at, and the one in the log that it reads on from.
@@ -80,7 +102,7 @@ func (s *Source) verify(ctx context.Context, p Position) (wal.Position, error) {
 // lastLeftOut is the entry before a stream's first.
 func (s *Source) lastLeftOut(ctx context.Context, o Options) (uint64, error) {
 	switch from := o.From; {
-	case from.time != nil:
+	case from.time != nil && from.seq == 0:
 		return s.lastBefore(ctx, *from.time, o.Progress)
 	case from.oldest:
 		return s.lastGone(ctx, o.LoadsData())
@@ -89,6 +111,8 @@ func (s *Source) lastLeftOut(ctx context.Context, o Options) (uint64, error) {
 	switch {
 	case err != nil || o.From.seq == 0:
 		return st.Tail, err
+	case o.From.seq > st.Tail+1 && o.From.time != nil:
+		return s.lastBefore(ctx, *o.From.time, o.Progress)
 	case o.From.seq > st.Tail+1:
 		return 0, fmt.Errorf("entry %d is %w: start at entry %d (\"now\") or earlier", o.From.seq, logread.ErrBeyond, st.Tail+1)
 	}
@@ -97,6 +121,7 @@ func (s *Source) lastLeftOut(ctx context.Context, o Options) (uint64, error) {
 
 // lastBefore leaves out no entry that is stamped at t or later, though clocks stepped.
 func (s *Source) lastBefore(ctx context.Context, t time.Time, progress func(string)) (uint64, error) {
+	s.log.Logger.Info("starting at " + moment.Format(t))
 	cut, err := s.log.Before(ctx, t, func(done, total int) {
 		progress(fmt.Sprintf("searching for %s, segment %d of %d", moment.Format(t), done, total))
 	})

@@ -177,7 +177,12 @@ func TestStart(t *testing.T) {
 	}
 	const fromThird = "0 SET k 3 | 0 SET k 4 | 0 SET k 5"
 	expect(t, s, "now", Options{}, "")
-	expect(t, s, "2020-01-01T00:06Z", Options{}, fromThird)
+	for _, from := range []string{"2020-01-01T00:06Z", "1577837160", "@1577837160", "1577837160000", "1 Jan 2020 00:06 UTC"} {
+		expect(t, s, from, Options{}, fromThird)
+	}
+	if _, err := ParseStart("01/02/2020", time.Now()); err == nil || !strings.Contains(err.Error(), "ambiguous") {
+		t.Errorf("an ambiguous date: %v", err)
+	}
 	_, err := s.repo.Create(t.Context(), snapshot.CreateOptions{Name: "s", UpTo: 2, TempDir: t.TempDir(), Shards: []snapshot.Source{{Slots: "0-16383", Head: w.Head}}})
 	must(t, errors.Join(err, w.Store.Delete(t.Context(), segments[0])))
 	expect(t, s, "oldest", Options{Snapshot: true}, "0 SET k 2 | "+fromThird)
