@@ -15,6 +15,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-framework/types"
 
 	"github.com/redoubtdb/redoubt/control/client"
+	"github.com/redoubtdb/redoubt/internal/base/textfile"
 )
 
 // Address is where Terraform looks for the provider: required_providers has it as
@@ -94,7 +95,7 @@ func (p *redoubt) Configure(ctx context.Context, req provider.ConfigureRequest, 
 		ca: m.CACertificate.ValueString(), caFile: m.CAFile.ValueString(), insecure: m.Insecure.ValueBool(),
 	}
 	s.fill(p.getenv)
-	config, wrong := s.config(os.ReadFile)
+	config, wrong := s.config(textfile.ReadPEM)
 	for _, w := range wrong {
 		resp.Diagnostics.AddAttributeError(path.Root(w.Path), "The provider is not configured", w.Message)
 	}

@@ -16,6 +16,7 @@ import (
 	apiclient "github.com/redoubtdb/redoubt/control/client"
 	"github.com/redoubtdb/redoubt/control/spec"
 	"github.com/redoubtdb/redoubt/control/wire"
+	"github.com/redoubtdb/redoubt/internal/base/textfile"
 )
 
 const userAbout = `Creates a user, who can log in to any cluster whose ACL includes that user. The access
@@ -98,15 +99,13 @@ func readPasswords(cmd *cobra.Command, fields map[string]any) error {
 	} else {
 		b, err = os.ReadFile(file)
 	}
+	if err == nil {
+		b, err = textfile.Decode(b)
+	}
 	if err != nil {
 		return usagef(cmd, "--password-file: %w", err)
 	}
-	var passwords []string
-	for line := range strings.Lines(string(b)) {
-		if p := strings.TrimRight(line, "\r\n"); p != "" {
-			passwords = append(passwords, p)
-		}
-	}
+	passwords := textfile.Lines(b)
 	if len(passwords) == 0 {
 		return usagef(cmd, "--password-file: %s contains no password", file)
 	}

@@ -16,6 +16,7 @@ import (
 	"github.com/redoubtdb/redoubt/control/wire"
 	"github.com/redoubtdb/redoubt/internal/app/dev"
 	"github.com/redoubtdb/redoubt/internal/base/printable"
+	"github.com/redoubtdb/redoubt/internal/base/textfile"
 	"github.com/redoubtdb/redoubt/node"
 )
 
@@ -69,7 +70,7 @@ func (a *apiFlags) open(cmd *cobra.Command) (*apiclient.Client, error) {
 	}
 	var ca []byte
 	if a.ca != "" {
-		if ca, err = os.ReadFile(a.ca); err != nil {
+		if ca, err = textfile.ReadPEM(a.ca); err != nil {
 			return nil, usagef(cmd, "--api-ca: %w", err)
 		}
 	}

@@ -227,18 +227,10 @@ func (o *changesOptions) secrets() (string, error) {
 	if o.secretFile == "" {
 		return os.Getenv(webhookSecretEnv), nil
 	}
-	f, err := os.Open(o.secretFile)
-	if err != nil {
-		return "", err
-	}
-	defer f.Close()
 	const most = 4096
-	b, err := io.ReadAll(io.LimitReader(f, most+1))
+	b, err := textfile.Read(o.secretFile)
 	if len(b) > most {
 		return "", fmt.Errorf("%s is larger than %d bytes, too large for a secret file", o.secretFile, most)
-	}
-	if err == nil {
-		b, err = textfile.Decode(b)
 	}
 	return string(b), err
 }

@@ -3,14 +3,15 @@ package cli
 import (
 	"context"
 	"fmt"
-	"net/url"
 	"os"
 	"strings"
 
 	"github.com/spf13/cobra"
 
 	apiclient "github.com/redoubtdb/redoubt/control/client"
+	"github.com/redoubtdb/redoubt/control/spec"
 	"github.com/redoubtdb/redoubt/control/wire"
+	"github.com/redoubtdb/redoubt/internal/app/importer"
 	"github.com/redoubtdb/redoubt/internal/base/moment"
 	"github.com/redoubtdb/redoubt/internal/base/textfile"
 )
@@ -69,14 +70,16 @@ func readImportLogin(cmd *cobra.Command, in *wire.NewImport) error {
 	if len(in.Sources) == 0 {
 		return usagef(cmd, "--from must be given, such as redis://old.example.com:6379")
 	}
-	for flag, to := range map[string]*string{
-		"from-password-file": (*string)(&in.Password), "from-ca": &in.CACertificate, "from-cert": &in.ClientCertificate, "from-key": (*string)(&in.ClientKey),
-	} {
+	if path := cmd.Flag("from-password-file").Value.String(); path != "" {
+		password, err := textfile.ReadPassword(path)
+		if err != nil {
+			return usagef(cmd, "--from-password-file: %w", err)
+		}
+		in.Password = wire.Secret(password)
+	}
+	for flag, to := range map[string]*string{"from-ca": &in.CACertificate, "from-cert": &in.ClientCertificate, "from-key": (*string)(&in.ClientKey)} {
 		if path := cmd.Flag(flag).Value.String(); path != "" {
-			b, err := os.ReadFile(path)
-			if err == nil {
-				b, err = textfile.Decode(b)
-			}
+			b, err := textfile.ReadPEM(path)
 			if err != nil {
 				return usagef(cmd, "--%s: %w", flag, err)
 			}
@@ -84,21 +87,20 @@ func readImportLogin(cmd *cobra.Command, in *wire.NewImport) error {
 		}
 	}
 	for i, text := range in.Sources {
-		u, err := url.Parse(text)
+		s, err := importer.ParseURL(text)
 		if err != nil {
-			continue // the API says what is wrong, without repeating it
+			return usagef(cmd, "--from: %w", err)
 		}
-		password, has := u.User.Password()
-		if !has {
+		if spec.CheckImportSources([]string{text}) != nil { // the API takes only plain URLs
+			in.Sources[i] = s.URL()
+		}
+		if s.Password == "" {
 			continue
 		}
-		if in.Password != "" && string(in.Password) != password {
+		if in.Password != "" && string(in.Password) != s.Password {
 			return usagef(cmd, "all sources must use the same password: specify it once")
 		}
-		if u.User = url.User(u.User.Username()); u.User.Username() == "" {
-			u.User = nil
-		}
-		in.Sources[i], in.Password = u.String(), wire.Secret(password)
+		in.Password = wire.Secret(s.Password)
 	}
 	if in.Password == "" {
 		in.Password = wire.Secret(os.Getenv(envName("from-password")))

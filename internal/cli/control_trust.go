@@ -1,10 +1,8 @@
 package cli
 
 import (
-	"crypto/tls"
 	"errors"
 	"fmt"
-	"os"
 	"path/filepath"
 	"strings"
 	"time"
@@ -15,6 +13,7 @@ import (
 	"github.com/redoubtdb/redoubt/internal/base/textfile"
 	"github.com/redoubtdb/redoubt/internal/crypto/keywrap"
 	"github.com/redoubtdb/redoubt/internal/crypto/pki"
+	"github.com/redoubtdb/redoubt/internal/crypto/tlsfiles"
 	"github.com/redoubtdb/redoubt/internal/etcd/etcdauth"
 )
 
@@ -97,10 +96,7 @@ func (o *trustOptions) issuer() func() (*pki.Authority, error) {
 func (o *trustOptions) readIssuer() (ca *pki.Authority, err error) {
 	var texts [2][]byte
 	for i, path := range []string{o.issuerCert, o.issuerKey} {
-		if texts[i], err = os.ReadFile(path); err == nil {
-			texts[i], err = textfile.Decode(texts[i])
-		}
-		if err != nil {
+		if texts[i], err = textfile.ReadPEM(path); err != nil {
 			break
 		}
 	}
@@ -118,7 +114,7 @@ func etcdUser(certFile, keyFile string) (string, error) {
 	if certFile == "" {
 		return "", nil
 	}
-	pair, err := tls.LoadX509KeyPair(certFile, keyFile)
+	pair, err := tlsfiles.LoadPair(certFile, keyFile)
 	if err != nil {
 		return "", err
 	}

@@ -3,7 +3,6 @@ package cli
 import (
 	"cmp"
 	"os"
-	"strings"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
@@ -58,15 +57,8 @@ func (o *serverOptions) complete(cmd *cobra.Command, s *importer.Server) error {
 	}
 	password := os.Getenv(envName(o.side + "-password"))
 	if o.passwordFile != "" {
-		b, err := os.ReadFile(o.passwordFile)
-		if err == nil {
-			b, err = textfile.Decode(b)
-		}
-		if err != nil {
+		if password, err = textfile.ReadPassword(o.passwordFile); err != nil {
 			return usagef(cmd, "--%s-password-file: %w", o.side, err)
-		}
-		if password = strings.TrimRight(string(b), "\r\n"); password == "" || strings.Contains(password, "\n") {
-			return usagef(cmd, "--%s-password-file: %s must contain only the password, on one line", o.side, o.passwordFile)
 		}
 	}
 	s.User, s.Password = cmp.Or(s.User, o.user), cmp.Or(s.Password, password)

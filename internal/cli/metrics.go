@@ -4,12 +4,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
 	"strings"
 
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/spf13/pflag"
 
+	"github.com/redoubtdb/redoubt/internal/base/textfile"
 	"github.com/redoubtdb/redoubt/internal/telemetry/metricsserver"
 )
 
@@ -38,7 +38,7 @@ func (o *metricsOptions) start(ctx context.Context, metrics prometheus.Gatherer,
 	}
 	c := metricsserver.Config{Addr: o.listen, Metrics: metrics, Healthy: healthy, Routes: routes, Open: o.open}
 	if o.tokenFile != "" {
-		b, err := os.ReadFile(o.tokenFile)
+		b, err := textfile.Read(o.tokenFile)
 		if err != nil {
 			return nil, fmt.Errorf("--metrics-token-file: %w", err)
 		}

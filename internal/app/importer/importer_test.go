@@ -507,7 +507,7 @@ func TestBrakeOfOldVersions(t *testing.T) {
 func TestParseURL(t *testing.T) {
 	for text, want := range map[string]string{
 		"redis://h": "h:6379   false", " REDISS://u:s%2Fcret@[::1]:7/0": "[::1]:7 u s/cret true", "valkey://:se@cret@h/": "h:6379  se@cret false",
-		"h:6379": "", "http://:secret@h": "", "redis://:secret@h/2": "", "redis://h:70000": "", "redis://u:1/secret@h": "", "redis://u:1#secret@h": "", "redis://:secret%@h": "",
+		"h:6379": "h:6379   false", "http://:secret@h": "", "redis://:secret@h/2": "", "redis://h:70000": "", "redis://u:1/secret@h": "", "redis://u:1#secret@h": "", "redis://:secret%@h": "",
 	} {
 		s, err := ParseURL(text)
 		got := fmt.Sprintf("%v %s %s %t", s, s.User, s.Password, s.TLS != nil)

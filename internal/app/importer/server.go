@@ -1,16 +1,12 @@
 package importer
 
 import (
-	"cmp"
 	"context"
 	"crypto/tls"
 	"errors"
 	"fmt"
 	"io"
 	"net"
-	"net/url"
-	"strconv"
-	"strings"
 	"syscall"
 	"time"
 
@@ -27,31 +23,6 @@ type Server struct {
 	TLS            *tls.Config // nil: in clear
 	// Dial, if set, takes the place of Address and TLS. The target's leads to the primary of the moment.
 	Dial func(ctx context.Context) (net.Conn, error)
-}
-
-// ParseURL reads redis[s]://[user:password@]host[:port]. Its errors repeat nothing of the text.
-func ParseURL(text string) (Server, error) {
-	u, err := url.Parse(strings.TrimSpace(text))
-	if err != nil || u.Hostname() == "" || u.RawQuery+u.Fragment != "" || strings.Contains(u.Path, "@") {
-		return Server{}, errors.New("not a URL such as redis://[user:password@]host:6379; in a password, encode / ? # % as %2F %3F %23 %25")
-	}
-	port := cmp.Or(u.Port(), "6379")
-	s := Server{Address: net.JoinHostPort(u.Hostname(), port), User: u.User.Username()}
-	s.Password, _ = u.User.Password()
-	switch u.Scheme {
-	case "redis", "valkey":
-	case "rediss", "valkeys":
-		s.TLS = &tls.Config{MinVersion: tls.VersionTLS12}
-	default:
-		return Server{}, errors.New("the URL must begin with redis://, or rediss:// for TLS")
-	}
-	if n, err := strconv.ParseUint(port, 10, 16); err != nil || n == 0 {
-		return Server{}, errors.New("the URL's port must be between 1 and 65535")
-	}
-	if u.Path != "" && u.Path != "/" && u.Path != "/0" {
-		return Server{}, errors.New("an import copies all databases and keeps their numbers: remove what follows the port")
-	}
-	return s, nil
 }
 
 // String names the server without its login.

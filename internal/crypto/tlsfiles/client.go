@@ -7,9 +7,10 @@ import (
 	"errors"
 	"fmt"
 	"net"
-	"os"
 	"strings"
 	"time"
+
+	"github.com/redoubtdb/redoubt/internal/base/textfile"
 )
 
 // Client says how servers are talked to. All files may be absent: servers are
@@ -26,7 +27,7 @@ type Client struct {
 func (c Client) Config() (*tls.Config, error) {
 	config := &tls.Config{MinVersion: tls.VersionTLS12}
 	if c.CAFile != "" {
-		b, err := os.ReadFile(c.CAFile)
+		b, err := textfile.ReadPEM(c.CAFile)
 		if err != nil {
 			return nil, fmt.Errorf("%w: %s: %w", ErrSettings, c.CAFlag, err)
 		}
@@ -36,7 +37,7 @@ func (c Client) Config() (*tls.Config, error) {
 		}
 	}
 	if c.CertFile != "" {
-		pair, err := tls.LoadX509KeyPair(c.CertFile, c.KeyFile)
+		pair, err := LoadPair(c.CertFile, c.KeyFile)
 		if err != nil {
 			return nil, fmt.Errorf("%w: %s: %w", ErrSettings, c.CertFlag, err)
 		}
@@ -45,6 +46,19 @@ func (c Client) Config() (*tls.Config, error) {
 		config.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return &pair, nil }
 	}
 	return config, nil
+}
+
+// LoadPair is tls.LoadX509KeyPair for files as any editor may have saved them.
+func LoadPair(certFile, keyFile string) (tls.Certificate, error) {
+	cert, err := textfile.ReadPEM(certFile)
+	if err != nil {
+		return tls.Certificate{}, err
+	}
+	key, err := textfile.ReadPEM(keyFile)
+	if err != nil {
+		return tls.Certificate{}, err
+	}
+	return tls.X509KeyPair(cert, key)
 }
 
 // dialTimeout bounds a connection and its handshake.

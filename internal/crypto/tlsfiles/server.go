@@ -6,9 +6,10 @@ import (
 	"encoding/pem"
 	"errors"
 	"fmt"
-	"os"
 	"strings"
 	"time"
+
+	"github.com/redoubtdb/redoubt/internal/base/textfile"
 )
 
 // ErrSettings: files or settings that nobody can be served with.
@@ -42,7 +43,7 @@ func (s Server) read() (contents, error) {
 		if f.path == "" {
 			continue
 		}
-		b, err := os.ReadFile(f.path)
+		b, err := textfile.ReadPEM(f.path)
 		if err != nil {
 			return c, fmt.Errorf("%w: %s: %w", ErrSettings, f.what, err)
 		}
