@@ -213,7 +213,7 @@ func (a *API) authenticate(r *request, needs wire.Role) error {
 	}
 	a.logins.succeeded(r.from, text)
 	r.token = t
-	if slices.Index(wire.Roles, t.Role) < slices.Index(wire.Roles, needs) {
+	if !t.Role.Includes(needs) {
 		return tooWeak(t.Role, needs)
 	}
 	return nil

@@ -57,7 +57,7 @@ func TestEveryRouteNeedsItsToken(t *testing.T) {
 				t.Errorf("%s %s with the token as %s: %d", r.Method, r.Path, what, code)
 			}
 		}
-		for i, role := range wire.Roles {
+		for i, role := range apitest.Roles {
 			mayDo := i >= indexOf(r.Role)
 			code, body := ask(a.Tokens[role], nil)
 			if refused := code == http.StatusForbidden; refused == mayDo || code == http.StatusUnauthorized {
@@ -80,7 +80,7 @@ func TestEveryRouteNeedsItsToken(t *testing.T) {
 }
 
 func indexOf(role wire.Role) int {
-	for i, r := range wire.Roles {
+	for i, r := range apitest.Roles {
 		if r == role {
 			return i
 		}
@@ -209,7 +209,7 @@ func TestProblems(t *testing.T) {
 		{"GET", all + "?name=x", "", nil, wire.ProblemMalformed, "parameter"},
 		{"POST", one, "{}", nil, wire.ProblemMethod, "Allow"},
 		{"POST", "/v1/clusters/none/failover", "", nil, wire.ProblemNotFound, ""},
-		{"POST", "/v1/tokens", `{"role":"root"}`, nil, wire.ProblemInvalid, "read, operate or admin"},
+		{"POST", "/v1/tokens", `{"role":"root"}`, nil, wire.ProblemInvalid, "read, read-data, operate or admin"},
 		{"POST", "/v1/tokens", `{"role":"read","expires":"soon"}`, nil, wire.ProblemInvalid, "expires"},
 		{"DELETE", "/v1/tokens/none", "", nil, wire.ProblemNotFound, ""},
 	} {

@@ -82,7 +82,7 @@ func TestRefusalsAreAudited(t *testing.T) {
 	admin, end := audited(t)
 	var refused, failed int64 = 0, 10 * api.Failures
 	for _, r := range api.Routes() {
-		if r.Role == wire.Operate || r.Role == wire.Admin {
+		if r.Role.Includes(wire.ReadData) {
 			refused++
 			admin.a.Do(t, apitest.Request{Method: r.Method, Path: concrete(r.Path), Token: admin.a.Tokens[wire.Read]})
 		}

@@ -13,12 +13,13 @@ info:
 
     | role | permissions |
     |---|---|
-    | `read` | Read everything except tokens and the change stream |
+    | `read` | Read everything except tokens and the data in clusters |
+    | `read-data` | Also read keys, values, their history and the change stream. Each such request is audited |
     | `operate` | Read and change everything except tokens |
     | `admin` | Everything |
 
     - etcd stores only the SHA-256 hash of a token's secret. Every control plane rejects a token as soon as it is revoked or expires.
-    - A new token expires after 90 days unless you set `expires` (`--expires-in`) or `never_expires` (`--expires-in 0`).
+    - A new token expires after 90 days without use, unless you set `expires` (`--expires-in`) or `never_expires` (`--expires-in 0`).
       A stored token without an expiry time stays valid. An admin can create tokens that outlive its own.
     - `redoubt token create --bootstrap` writes a token directly to etcd, with the same default expiry. Write access to etcd already grants full control.
     - Each client address may fail to authenticate 20 times, plus once per second. Beyond that, requests without a valid
@@ -1067,7 +1068,8 @@ components:
         role: {$ref: "#/components/schemas/Role"}
         created: {$ref: "#/components/schemas/Time"}
         created_by: {type: string}
-        expires: {$ref: "#/components/schemas/Time"}
+        expires: {$ref: "#/components/schemas/Time", description: "Absent if the token never expires"}
+        sliding: {type: boolean, description: "Using the token moves `expires` to 90 days from then. A use is recorded at most once per hour"}
         clusters: {$ref: "#/components/schemas/Scope"}
     NewToken:
       type: object
@@ -1075,7 +1077,7 @@ components:
       properties:
         description: {type: string, maxLength: 255}
         role: {$ref: "#/components/schemas/Role"}
-        expires: {$ref: "#/components/schemas/Time", description: "Defaults to 90 days from now"}
+        expires: {$ref: "#/components/schemas/Time", description: "A fixed expiry. By default, the token expires after 90 days without use"}
         never_expires: {type: boolean, default: false, description: Valid until it is revoked}
         clusters: {$ref: "#/components/schemas/Scope"}
     Scope: {type: array, minItems: 1, maxItems: 100, items: {type: string}, examples: [[shop, "shop-*"]], description: "Cluster names or name patterns that the token is limited to; they also select the users, ACLs and parameter groups that it may change. Absent means no limit. Not allowed with the `admin` role"}
@@ -1083,7 +1085,7 @@ components:
       allOf: [{$ref: "#/components/schemas/Token"}]
       properties:
         token: {type: string, description: "The bearer token"}
-    Role: {type: string, enum: [read, operate, admin]}
+    Role: {type: string, enum: [read, read-data, operate, admin]}
     Problem:
       type: object
       properties:

@@ -155,13 +155,16 @@ func TestScopeSeesItsSnapshotGo(t *testing.T) {
 func TestTokensExpireByDefault(t *testing.T) {
 	a := apitest.Start(t)
 	admin := caller{t, a, a.Tokens[wire.Admin]}
-	if made := parsed[wire.Token](t, admin.do(201, `POST tokens {"role":"read"}`)); made.Expires.Sub(made.Created).Round(time.Hour) != 90*24*time.Hour {
+	if made := parsed[wire.Token](t, admin.do(201, `POST tokens {"role":"read"}`)); made.Expires.Sub(made.Created).Round(time.Hour) != 90*24*time.Hour || !made.Sliding {
 		t.Errorf("by default: %+v", made)
 	}
 	for _, got := range []string{admin.do(201, `POST tokens {"role":"read","never_expires":true}`), admin.do(200, "GET tokens/self")} {
 		if strings.Contains(got, "expires") {
 			t.Errorf("one without an end: %s", got)
 		}
+	}
+	if parsed[wire.Token](t, admin.do(201, `POST tokens {"role":"read","expires":"2999-01-01T00:00:00Z"}`)).Sliding {
+		t.Error("an explicit expiry slides")
 	}
 	admin.do(422, `POST tokens {"role":"read","never_expires":true,"expires":"2999-01-01T00:00:00Z"}`)
 }

@@ -26,6 +26,9 @@ func (p *Plane) chores(ctx context.Context, issuer *certs.Issuer) {
 	if len(p.cfg.Keys.IDs()) > 0 {
 		all.Go(func() { p.until(ctx, "cannot encrypt the private keys of all certificate authorities", issuer.WrapAll) })
 	}
+	if p.cfg.Metrics != nil {
+		all.Go(func() { p.publishTokenMetrics(ctx) })
+	}
 	if p.cfg.EtcdIssuer != nil {
 		all.Go(func() { p.until(ctx, "etcd's auth is not on yet", p.closeEtcd) })
 		all.Go(func() { p.compact(ctx) })

@@ -78,7 +78,7 @@ func (s *Store) create(ctx context.Context, by string, n wire.NewToken, note *Bo
 	secret := strings.ToLower(rand.Text() + rand.Text())
 	r := record{
 		Token: wire.Token{ID: id, Description: n.Description, Role: n.Role, CreatedBy: by, Expires: n.Expires.UTC(),
-			Created: s.now().UTC().Truncate(time.Millisecond)},
+			Sliding: n.Sliding && !n.Expires.IsZero(), Created: s.now().UTC().Truncate(time.Millisecond)},
 		Hash: hashOf(secret),
 	}
 	if n.Expires.IsZero() {
@@ -127,8 +127,8 @@ func (s *Store) check(n wire.NewToken) spec.Problems {
 
 func checkRights(role wire.Role, scope wire.Scope) spec.Problems {
 	p := scope.Validate(role)
-	if !slices.Contains(wire.Roles, role) {
-		p = append(p, spec.Problem{Path: "role", Message: fmt.Sprintf("must be read, operate or admin, not %q", role)})
+	if !role.Includes(wire.Read) {
+		p = append(p, spec.Problem{Path: "role", Message: fmt.Sprintf("must be read, read-data, operate or admin, not %q", role)})
 	}
 	return p
 }
@@ -172,7 +172,8 @@ var (
 )
 
 // Authenticate finds the token that a text is; ErrInvalid when it is none. It asks
-// etcd each time, so that a token that is revoked has no effect from then on.
+// etcd each time, so that a token that is revoked has no effect from then on. It counts as a use
+// of a sliding token.
 func (s *Store) Authenticate(ctx context.Context, text string) (*wire.Token, error) {
 	m := textForm.FindStringSubmatch(text)
 	if m == nil {
@@ -191,11 +192,18 @@ func (s *Store) Authenticate(ctx context.Context, text string) (*wire.Token, err
 	if subtle.ConstantTimeCompare([]byte(hashOf(m[2])), []byte(cmp.Or(r.ScopedHash, r.Hash))) != 1 {
 		return nil, ErrInvalid
 	}
-	if !r.Expires.IsZero() && !s.now().Before(r.Expires) {
-		return nil, &InvalidError{fmt.Sprintf("token %s expired at %s: create another with `redoubt token create`", r.ID, r.Expires.Format(time.RFC3339))}
+	if s.expired(&r.Token) {
+		when := r.Expires.Format(time.RFC3339)
+		if r.Sliding {
+			when += fmt.Sprintf(", after %d days without use", wire.TokenLifetime/(24*time.Hour))
+		}
+		return nil, &InvalidError{fmt.Sprintf("token %s expired at %s: create another with `redoubt token create`", r.ID, when)}
 	}
+	s.renew(ctx, &r, resp.Kvs[0])
 	return &r.Token, nil
 }
+
+func (s *Store) expired(t *wire.Token) bool { return !t.Expires.IsZero() && !s.now().Before(t.Expires) }
 
 // IDOf is the id that a text claims to be the token of; "" when it has not the form of one.
 func IDOf(text string) string {

@@ -4,6 +4,7 @@ package wire
 
 import (
 	"encoding/json"
+	"slices"
 	"time"
 
 	"github.com/redoubtdb/redoubt/control/spec"
@@ -112,18 +113,27 @@ const (
 	Warning EventType = "Warning"
 )
 
-// Role is what a token may do; each may do what those before it may.
+// Role is what a token may do. Each role includes those before it.
 type Role string
 
 // Roles.
 const (
-	Read    Role = "read"    // look at everything but tokens
-	Operate Role = "operate" // change everything but tokens
-	Admin   Role = "admin"
+	Read     Role = "read"      // read everything except tokens and the data in clusters
+	ReadData Role = "read-data" // also read keys, values and their changes
+	Operate  Role = "operate"   // change everything except tokens
+	Admin    Role = "admin"
 )
 
-// Roles are all there are, from the least to the most.
+// Roles are the roles for managing resources, from the least to the most. ReadData is not among them: use
+// Role.Includes to compare roles.
 var Roles = []Role{Read, Operate, Admin}
+
+// Includes reports whether r may do everything that other may. An unknown role includes none.
+func (r Role) Includes(other Role) bool {
+	order := []Role{Read, ReadData, Operate, Admin}
+	needed := slices.Index(order, other)
+	return needed >= 0 && slices.Index(order, r) >= needed
+}
 
 // Token is a bearer token as it is shown.
 type Token struct {
@@ -134,25 +144,29 @@ type Token struct {
 	CreatedBy   string    `json:"created_by"`
 	Expires     time.Time `json:"expires,omitzero"`   // absent: never
 	Clusters    Scope     `json:"clusters,omitempty"` // absent: all
+	// Sliding: each use moves Expires to TokenLifetime from then.
+	Sliding bool `json:"sliding,omitempty"`
 }
 
 // NewToken asks for a token.
 type NewToken struct {
 	Description string    `json:"description,omitempty"`
 	Role        Role      `json:"role"`
-	Expires     time.Time `json:"expires,omitzero"` // the API's default: after TokenLifetime
+	Expires     time.Time `json:"expires,omitzero"` // the API's default: after TokenLifetime without use
 	// NeverExpires asks for one that is valid until it is revoked.
 	NeverExpires bool  `json:"never_expires,omitempty"`
 	Clusters     Scope `json:"clusters,omitzero"` // absent: all
+	// Sliding is set by Default, for the token store. A client asks for it by omitting Expires.
+	Sliding bool `json:"-"`
 }
 
-// TokenLifetime is how long a token is valid unless something else is asked for.
+// TokenLifetime is how long a token stays valid without use, unless it was created with an expiry.
 const TokenLifetime = 90 * 24 * time.Hour
 
-// Default gives an expiry to a token that is asked for without a word on it.
+// Default gives a sliding expiry to a request that says nothing about expiry.
 func (n *NewToken) Default(now time.Time) {
 	if n.Expires.IsZero() && !n.NeverExpires {
-		n.Expires = now.Add(TokenLifetime).UTC().Truncate(time.Second)
+		n.Expires, n.Sliding = now.Add(TokenLifetime).UTC().Truncate(time.Second), true
 	}
 }
 

@@ -242,6 +242,20 @@ groups:
             issues them, check that it and the host's agent are running.
           runbook: docs/operating/monitoring.md#redoubtcertificateexpiring
 
+      # In the last 14 days, or the last quarter of a shorter lifetime. Tokens for a day or less are meant to expire.
+      - alert: RedoubtTokenExpiring
+        expr: |
+          redoubt_control_token_expires_seconds - time()
+            < clamp_max((redoubt_control_token_expires_seconds - redoubt_control_token_created_seconds > 25 * 3600) / 4, 14 * 86400)
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "API token {{ $labels.token }} ({{ $labels.role }}) expires in {{ $value | humanizeDuration }}"
+          description: >-
+            Find it with `redoubt token ls`. If it expires only when unused, any request with it renews it.
+            Otherwise replace it. Revoke it if it is no longer needed.
+          runbook: docs/operating/monitoring.md#redoubttokenexpiring
+
       - alert: RedoubtAuditEventsDropped
         expr: increase(redoubt_audit_dropped_total[15m]) > 0
         labels: {severity: warning}

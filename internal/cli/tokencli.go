@@ -19,8 +19,9 @@ import (
 func newToken() *cobra.Command {
 	cmd := group("token", "Create, list and revoke control plane API tokens",
 		`Manages the API tokens of the control plane. Each token has a role: read can view
-everything except tokens, operate can change everything except tokens, and admin can do
-everything. etcd stores only the SHA-256 hash of each token.
+everything except tokens and data, read-data can also read keys, values and their changes,
+operate can change everything except tokens, and admin can do everything. etcd stores only
+the SHA-256 hash of each token.
 
 `+exitHelp)
 	cmd.AddCommand(newTokenCreate(), newTokenList(), newTokenRevoke())
@@ -31,7 +32,7 @@ func newTokenCreate() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "create", Short: "Create an API token",
 		Long: `Creates a token and prints it once; it cannot be shown again. The token expires after 90
-days unless you set --expires-in.
+days without use. With --expires-in, it expires at a fixed time instead, or never.
 
 --clusters limits the token to those clusters and their snapshots. It can read the
 users, ACLs and parameter groups that they use, and change those whose names also match
@@ -46,9 +47,9 @@ lost. The control plane records it in its audit log.
 			"  redoubt token create --role operate --description terraform --expires-in 720h\n" +
 			"  redoubt token create --role operate --clusters 'shop,shop-*'", Args: noArgs,
 	}
-	role := cmd.Flags().String("role", "", "role: read, operate or admin (with --bootstrap: admin)")
+	role := cmd.Flags().String("role", "", "role: read, read-data, operate or admin (with --bootstrap: admin)")
 	description := cmd.Flags().String("description", "", "what the token is used for")
-	expiresIn := cmd.Flags().Duration("expires-in", 0, "lifetime of the token; 0 means until it is revoked (default: 90 days)")
+	expiresIn := cmd.Flags().Duration("expires-in", 0, "lifetime of the token; 0 means until it is revoked (default: until it is unused for 90 days)")
 	clusters := cmd.Flags().StringSlice("clusters", nil, "clusters that the token can access: names, or prefixes such as shop-* (default: all)")
 	bootstrap := cmd.Flags().Bool("bootstrap", false, "write the token directly to etcd")
 	var conn connection
@@ -63,13 +64,12 @@ lost. The control plane records it in its audit log.
 			n.Expires = time.Now().Add(*expiresIn).UTC().Truncate(time.Second)
 		}
 		n.NeverExpires = *expiresIn == 0 && cmd.Flags().Changed("expires-in")
-		n.Default(time.Now())
 		if cmd.Flags().Changed("clusters") {
 			n.Clusters = append(wire.Scope{}, *clusters...)
 		}
 		if !*bootstrap {
 			if n.Role == "" {
-				return usagef(cmd, "--role must be given: read, operate or admin")
+				return usagef(cmd, "--role must be given: read, read-data, operate or admin")
 			}
 			return withAPI(a, func(cmd *cobra.Command, c *apiclient.Client, _ []string) error {
 				made, err := c.CreateToken(cmd.Context(), n)
@@ -82,6 +82,7 @@ lost. The control plane records it in its audit log.
 		if n.Role == "" {
 			n.Role = wire.Admin
 		}
+		n.Default(time.Now())
 		made, err := bootstrapToken(cmd, &conn, n)
 		return errors.Join(err, printToken(cmd, made, *a.json, err))
 	}
@@ -114,10 +115,17 @@ func printToken(cmd *cobra.Command, made *wire.CreatedToken, asJSON bool, failed
 	case asJSON:
 		return printJSON(w, made)
 	case !made.Expires.IsZero() && isTerminal(cmd.ErrOrStderr()):
-		fmt.Fprintf(cmd.ErrOrStderr(), "Token %s expires at %s.\n", made.ID, stamp(made.Expires))
+		fmt.Fprintf(cmd.ErrOrStderr(), "Token %s expires at %s.\n", made.ID, expiryText(&made.Token))
 	}
 	_, err := fmt.Fprintln(w, string(made.Secret))
 	return err
+}
+
+func expiryText(t *wire.Token) string {
+	if t.Sliding {
+		return stamp(t.Expires) + " if unused"
+	}
+	return stamp(t.Expires)
 }
 
 func newTokenList() *cobra.Command {
@@ -140,7 +148,7 @@ underscore. The tokens themselves are not stored and cannot be listed.
 		}
 		rows := [][]string{{"ID", "ROLE", "CREATED", "EXPIRES", "BY", "CLUSTERS", "DESCRIPTION"}}
 		for _, t := range all {
-			rows = append(rows, []string{t.ID, string(t.Role), stamp(t.Created), stamp(t.Expires), t.CreatedBy, cmp.Or(strings.Join(t.Clusters, ","), "all"), t.Description})
+			rows = append(rows, []string{t.ID, string(t.Role), stamp(t.Created), expiryText(&t), t.CreatedBy, cmp.Or(strings.Join(t.Clusters, ","), "all"), t.Description})
 		}
 		return table(cmd.OutOrStdout(), rows)
 	})

@@ -25,6 +25,9 @@ import (
 	"github.com/redoubtdb/redoubt/control/wire"
 )
 
+// Roles lists all roles, from the least to the most.
+var Roles = []wire.Role{wire.Read, wire.ReadData, wire.Operate, wire.Admin}
+
 // API is a running one.
 type API struct {
 	URL     string
@@ -61,7 +64,7 @@ func StartWith(t testing.TB, access api.Access) *API {
 	}
 	a.Hosts.Set(hosts...)
 	tokens := token.Open(etcd)
-	for _, role := range wire.Roles {
+	for _, role := range Roles {
 		made, err := tokens.Create(t.Context(), "the test", wire.NewToken{Role: role, Description: string(role)})
 		if err != nil {
 			t.Fatal(err)

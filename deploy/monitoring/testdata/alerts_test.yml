@@ -267,6 +267,28 @@ tests:
         eval_time: 10m
         exp_samples: [{labels: '{cluster="bad"}', value: 1}]
 
+  - name: TokenExpiring
+    interval: 1m
+    input_series:
+      - {series: 'redoubt_control_token_created_seconds{job="redoubt",token="bad",role="read"}', values: -9000000x90}
+      - {series: 'redoubt_control_token_expires_seconds{job="redoubt",token="bad",role="read"}', values: 1200000x90}
+      - {series: 'redoubt_control_token_created_seconds{job="redoubt",token="bad-week",role="read"}', values: -500000x90}
+      - {series: 'redoubt_control_token_expires_seconds{job="redoubt",token="bad-week",role="read"}', values: 100000x90}
+      - {series: 'redoubt_control_token_created_seconds{job="redoubt",token="good",role="read"}', values: -9000000x90}
+      - {series: 'redoubt_control_token_expires_seconds{job="redoubt",token="good",role="read"}', values: 1300000x90}
+      - {series: 'redoubt_control_token_created_seconds{job="redoubt",token="good-week",role="read"}', values: -400000x90}
+      - {series: 'redoubt_control_token_expires_seconds{job="redoubt",token="good-week",role="read"}', values: 200000x90}
+      - {series: 'redoubt_control_token_created_seconds{job="redoubt",token="good-day",role="read"}', values: -80000x90}
+      - {series: 'redoubt_control_token_expires_seconds{job="redoubt",token="good-day",role="read"}', values: 6400x90}
+      - {series: 'redoubt_control_token_created_seconds{job="redoubt",token="good-never",role="read"}', values: 0x90}
+      - {series: 'redoubt_control_token_expires_seconds{job="redoubt",token="good-never",role="read"}', values: Inf Inf Inf Inf Inf Inf Inf Inf Inf Inf Inf}
+    promql_expr_test:
+      - expr: group by (token) (ALERTS{alertname="RedoubtTokenExpiring",alertstate="firing"})
+        eval_time: 9m
+      - expr: group by (token) (ALERTS{alertname="RedoubtTokenExpiring",alertstate="firing"})
+        eval_time: 10m
+        exp_samples: [{labels: '{token="bad"}', value: 1}, {labels: '{token="bad-week"}', value: 1}]
+
   - name: AuditEventsDropped
     interval: 1m
     input_series:
