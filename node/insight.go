@@ -163,7 +163,14 @@ func (n *Node) sampleBetween(a, b *reading) insight.Sample {
 	s := insight.Sample{
 		Time: b.at.Round(insight.Step).UnixMilli(), DataBytes: b.DataBytes, Keys: b.Keys, Clients: n.server.Clients(),
 		Commands: perSecond(a.Commands, b.Commands), Errors: perSecond(a.Errors, b.Errors), BytesIn: perSecond(a.in, b.in), BytesOut: perSecond(a.out, b.out),
+		Hits: new(perSecond(a.Hits, b.Hits)), Misses: new(perSecond(a.Misses, b.Misses)),
+		Evicted: new(perSecond(a.Evicted, b.Evicted)), Expired: new(perSecond(a.Expired, b.Expired)),
 	}
+	rates := map[string]float64{}
+	for name, calls := range b.Calls {
+		rates[name] = perSecond(a.Calls[name], calls)
+	}
+	s.ByCommand = insight.Busiest(rates)
 	s.CommandP50, s.CommandP99 = b.Took.Since(&a.Took)
 	s.CommitP50, s.CommitP99 = b.commits.Since(&a.commits)
 	if p := n.leading.Load(); p != nil {

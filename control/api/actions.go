@@ -149,15 +149,19 @@ func (a *API) listEvents(r *request) (reply, error) {
 	if err != nil {
 		return reply{}, err
 	}
+	kind := wire.EventType(r.URL.Query().Get("type"))
+	if kind != "" && kind != wire.Normal && kind != wire.Warning {
+		return reply{}, malformed("type must be Normal or Warning")
+	}
 	return listNewest(r, a.store.Events.Select, func(e *wire.Event) (string, string, bool) {
-		return e.ID, e.Resource, x.seesPast(e.Resource, e.Time)
-	})
+		return e.ID, e.Resource, (kind == "" || kind == e.Type) && x.seesPast(e.Resource, e.Time)
+	}, "type")
 }
 
 // listNewest pages through what is listed from the newest on.
 func listNewest[T any](r *request, list func(ctx context.Context, before string, limit int, want func(*T) bool) ([]T, bool, error),
-	about func(*T) (id, resource string, seen bool)) (reply, error) {
-	after, limit, err := r.page("resource")
+	about func(*T) (id, resource string, seen bool), parameters ...string) (reply, error) {
+	after, limit, err := r.page(append(parameters, "resource")...)
 	if err != nil {
 		return reply{}, err
 	}

@@ -41,7 +41,8 @@ type Config struct {
 	Hosts  Hosts
 	// Objects is where clusters have their segments and snapshots. It is only read.
 	Objects s3segments.Config
-	Data    Data // nil: nothing is restored to a moment, and no changes are served
+	Data    Data    // nil: nothing is restored to a moment, and no changes are served
+	History History // nil: the history of keys is not served
 	// Reserved are names of clusters that somebody else runs on the same etcd and object
 	// storage: they are refused.
 	Reserved []string
@@ -76,6 +77,7 @@ type API struct {
 	live     *live.Viewer
 	imports  imports.Requests
 	data     Data
+	history  History
 	streams  *streams
 	reserved []string
 	log      *slog.Logger
@@ -92,7 +94,7 @@ type API struct {
 // New makes an API.
 func New(c Config) *API {
 	a := &API{
-		data: c.Data, streams: newStreams(cmp.Or(c.Access.ChangesMemory, DefaultChangesMemory)),
+		data: c.Data, history: c.History, streams: newStreams(cmp.Or(c.Access.ChangesMemory, DefaultChangesMemory)),
 		etcd: c.Etcd, store: c.Store, tokens: c.Tokens, hosts: c.Hosts, reserved: c.Reserved, log: c.Logger, access: c.Access,
 		mux: http.NewServeMux(), slots: make(chan struct{}, maxRequests), logins: newLogins(),
 	}

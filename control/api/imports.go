@@ -41,7 +41,7 @@ func (a *API) ofImport(handle func(r *request, cluster string, body fields) (*wi
 		}
 		now, err := handle(r, name, body)
 		if why, ok := errors.AsType[imports.Refusal](err); ok {
-			err = &refusal{status: http.StatusConflict, kind: wire.ProblemPhase, title: "Not allowed in this phase", detail: why.Error()}
+			err = wrongPhase(why.Error())
 		}
 		return reply{status: status, body: now}, err
 	}

@@ -2,7 +2,6 @@ package api
 
 import (
 	"context"
-	"encoding/json"
 	"net/http"
 	"slices"
 	"sync"
@@ -63,7 +62,7 @@ func (l *lines) batch(ctx context.Context, b changes.Batch) error {
 		}
 	}
 	if l.resume = b.To.String(); first {
-		return l.note(ctx, wire.StreamNote{Resume: l.resume})
+		return l.write(ctx, noteLine(wire.StreamNote{Resume: l.resume}))
 	}
 	return nil
 }
@@ -72,22 +71,31 @@ func (l *lines) batch(ctx context.Context, b changes.Batch) error {
 func (l *lines) keepAlive(ctx context.Context) (err error) {
 	for err == nil && backoff.Sleep(ctx, noteEvery) == nil {
 		l.mu.Lock()
-		err = l.note(ctx, wire.StreamNote{Resume: l.resume})
+		err = l.write(ctx, noteLine(wire.StreamNote{Resume: l.resume}))
 		l.mu.Unlock()
 	}
 	return err
 }
 
-// note and write are for who holds mu, or is the only one left.
-func (l *lines) note(ctx context.Context, n wire.StreamNote) error {
-	b, err := json.Marshal(n)
-	if err != nil {
-		return err
+// end writes the last line, with the error that ended the stream, if any.
+func (l *lines) end(ctx context.Context, r *request, last wire.StreamNote, err error) {
+	if last.End = true; err != nil {
+		p, _, _ := problemOf(err)
+		p.Instance, last.Error = r.id, &p
 	}
-	return l.write(ctx, append(b, '\n'))
+	_ = l.send(context.WithoutCancel(ctx), noteLine(last)) // the client may be gone
 }
 
-// write sends whole lines. Once ctx has ended it stops, even within a long one.
+func noteLine(n wire.StreamNote) []byte { return append(changes.JSON(n), '\n') }
+
+// send writes whole lines.
+func (l *lines) send(ctx context.Context, text []byte) error {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.write(ctx, text)
+}
+
+// write is send with mu held. Once ctx has ended it stops, even within a long line.
 func (l *lines) write(ctx context.Context, text []byte) error {
 	if l.torn {
 		return errReaderGone

@@ -437,8 +437,8 @@ paths:
         To resume, on any control plane, pass the `position` or `resume` of the last complete line as `from`. A position that is
         no longer in the log gets 410.
 
-        The stream shows all data, decrypted, regardless of the cluster's ACL. It therefore requires the `operate` role, which
-        could create a user anyway, and the cluster must be in the token's scope. Its start and end are written to the audit log.
+        The stream shows all data, decrypted, regardless of the cluster's ACL. It therefore requires the `read-data` role,
+        and the cluster must be in the token's scope. Its start and end are written to the audit log.
 
         | limit | behaviour |
         |---|---|
@@ -463,6 +463,55 @@ paths:
                 anyOf:
                   - {type: object, required: [position], description: "A change, as `redoubt changes --json` prints it"}
                   - {$ref: "#/components/schemas/StreamNote"}
+        default: {$ref: "#/components/responses/Problem"}
+  /v1/clusters/{name}/history:
+    parameters: [{$ref: "#/components/parameters/name"}]
+    get:
+      summary: Get the changes to a key that are still in the log
+      description: |
+        The response has the lines of `redoubt history --json`, oldest first, and notes as in the change stream: some with
+        `search`, and a last one with `end`. The limits and auditing of the change stream apply.
+      parameters:
+        - {$ref: "#/components/parameters/key"}
+        - {name: db, in: query, description: Only these databases, schema: {type: array, maxItems: 32, items: {type: integer, minimum: 0}}}
+        - {name: since, in: query, description: "Only changes since this time, absolute (UTC if it has no zone) or relative (`-10m`)", schema: {type: string}}
+        - {name: last, in: query, description: "Only the newest changes, each shortened to 10 commands of 16 arguments of 256 bytes", schema: {type: integer, minimum: 1, maximum: 200}}
+        - {name: before, in: query, description: "Only changes before the one with this `position`", schema: {type: string}}
+      responses:
+        "200":
+          description: One JSON object per line
+          content:
+            application/x-ndjson:
+              schema:
+                anyOf:
+                  - {type: object, required: [position], description: "A change, as `redoubt history --json` prints it"}
+                  - {$ref: "#/components/schemas/StreamNote"}
+        default: {$ref: "#/components/responses/Problem"}
+  /v1/clusters/{name}/keys:
+    parameters: [{$ref: "#/components/parameters/name"}]
+    get:
+      summary: Search a cluster's keys
+      description: |
+        Runs `SCAN` on the primary, regardless of the cluster's ACL, and is written to the audit log. A request examines at most about
+        200,000 keys, so a page may be empty although `next` is set. After a failover, the cursor gets 410.
+      parameters:
+        - {$ref: "#/components/parameters/db"}
+        - {name: match, in: query, description: "A glob-style pattern, as in `SCAN`", schema: {type: string, default: "*"}}
+        - {name: type, in: query, description: Only keys of this type, schema: {type: string, enum: [string, list, set, zset, hash, stream]}}
+        - {$ref: "#/components/parameters/cursor"}
+      responses:
+        "200": {description: One page, content: {application/json: {schema: {$ref: "#/components/schemas/KeyPage"}}}}
+        default: {$ref: "#/components/responses/Problem"}
+  /v1/clusters/{name}/value:
+    parameters: [{$ref: "#/components/parameters/name"}]
+    get:
+      summary: Get a page of a key's value
+      description: |
+        Reads from the primary, regardless of the cluster's ACL, and is written to the audit log. A page has 16 KiB of a string, or
+        about 100 elements, each cut to 4 KiB. Reading does not affect eviction.
+      parameters: [{$ref: "#/components/parameters/key"}, {$ref: "#/components/parameters/db"}, {$ref: "#/components/parameters/cursor"}]
+      responses:
+        "200": {description: "One page; `type` is `none` if the key does not exist", content: {application/json: {schema: {$ref: "#/components/schemas/ValuePage"}}}}
         default: {$ref: "#/components/responses/Problem"}
   /v1/hosts:
     get:
@@ -544,7 +593,7 @@ paths:
       summary: List events, newest first
       description: |
         The newest 10,000 events are retained.
-      parameters: [{$ref: "#/components/parameters/resource"}, {$ref: "#/components/parameters/after"}, {$ref: "#/components/parameters/limit"}]
+      parameters: [{name: type, in: query, description: Only events of this type, schema: {type: string, enum: [Normal, Warning]}}, {$ref: "#/components/parameters/resource"}, {$ref: "#/components/parameters/after"}, {$ref: "#/components/parameters/limit"}]
       responses:
         "200": {description: One page, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/Page"}], properties: {items: {items: {$ref: "#/components/schemas/Event"}}}}}}}
         default: {$ref: "#/components/responses/Problem"}
@@ -584,6 +633,9 @@ components:
     host: {name: name, in: path, required: true, description: The host's ID, schema: {type: string}}
     id: {name: id, in: path, required: true, description: The resource's ID, schema: {type: string}}
     after: {name: after, in: query, description: The `next` value of the previous page, schema: {type: string}}
+    key: {name: key, in: query, required: true, description: "The key's bytes, percent-encoded", schema: {type: string}}
+    db: {name: db, in: query, description: The database number, schema: {type: integer, minimum: 0, default: 0}}
+    cursor: {name: cursor, in: query, description: The `next` value of the previous page, schema: {type: string}}
     limit: {name: limit, in: query, description: Maximum number of items per page, schema: {type: integer, minimum: 1, maximum: 1000, default: 100}}
     resource: {name: resource, in: query, description: "Only items about this resource, such as `clusters/main`", schema: {type: string}}
     ifMatch: {name: If-Match, in: header, description: "The expected version, quoted as in `ETag`. An alternative to the `version` field", schema: {type: string}}
@@ -612,8 +664,8 @@ components:
         | `/problems/in-use` | 409 | Other resources reference this one |
         | `/problems/deleting` | 409 | The resource is being deleted; wait for `operation` |
         | `/problems/built-in` | 409 | Built-in resources cannot be changed or deleted |
-        | `/problems/phase` | 409 | The import's current phase does not allow the request |
-        | `/problems/gone` | 410 | The position is not in the log |
+        | `/problems/phase` | 409 | The current phase of the cluster, import or restore does not allow the request |
+        | `/problems/gone` | 410 | The position is not in the log, or the cursor is no longer valid |
         | `/problems/too-large` | 413 | The body is too large, or the cluster's data does not fit in `--changes-memory` |
         | `/problems/media-type` | 415 | The body is not JSON |
         | `/problems/invalid` | 422 | Field values are invalid; see `errors` |
@@ -748,8 +800,79 @@ components:
       type: object
       properties:
         resume: {type: string, description: "Everything up to this position has been sent. Pass it as `from` to resume"}
+        search: {$ref: "#/components/schemas/SearchProgress"}
+        earlier: {type: integer, description: "In the last line of a history with `last`: the number of earlier changes"}
+        oldest: {type: integer, description: "In the last line of a history: the oldest retained log entry, if earlier ones have been deleted"}
         end: {type: boolean, description: "Set on the last line"}
         error: {$ref: "#/components/schemas/Problem"}
+    SearchProgress:
+      type: object
+      description: "How far the search for a key's history is, in segments"
+      properties:
+        segments: {type: integer, description: "In the requested time"}
+        checked: {type: integer, description: "Whose key filter has been read"}
+        matching: {type: integer, description: "That may contain the key"}
+        read: {type: integer}
+    Bytes:
+      type: object
+      description: "A byte string. The empty string has no fields"
+      properties:
+        text: {type: string, description: "The bytes, if they are UTF-8"}
+        base64: {type: string, description: "The bytes, otherwise"}
+        omitted: {type: integer, description: "The number of bytes cut off at the end"}
+    Key:
+      type: object
+      properties:
+        name: {$ref: "#/components/schemas/Bytes"}
+        type: {type: string, description: "As `TYPE` returns it; empty in a search if the name is longer than 4 KiB"}
+        ttl_ms: {type: integer, description: "Absent if the key does not expire"}
+        length: {type: integer, description: "Bytes of a string, or the number of elements"}
+        memory: {type: integer, description: "As `MEMORY USAGE` returns it"}
+    KeyPage:
+      type: object
+      properties:
+        items: {type: array, items: {$ref: "#/components/schemas/Key"}}
+        next: {type: string, description: "Absent when the search is complete"}
+        databases: {type: array, items: {$ref: "#/components/schemas/Database"}, description: "The databases that have keys"}
+    Database:
+      type: object
+      properties:
+        db: {type: integer}
+        keys: {type: integer}
+    ValuePage:
+      allOf: [{$ref: "#/components/schemas/Key"}]
+      properties:
+        items: {type: array, items: {$ref: "#/components/schemas/ValueItem"}}
+        next: {type: string, description: "Absent on the last page"}
+        groups: {type: array, items: {$ref: "#/components/schemas/ConsumerGroup"}, description: "The first 50 consumer groups of a stream"}
+        omitted_groups: {type: integer}
+    ValueItem:
+      type: object
+      description: "A part of a string, an element of a collection, or an entry of a stream"
+      properties:
+        index: {type: integer, description: "The offset in a string, or the index in a list or sorted set"}
+        id: {type: string, description: "The ID of a stream entry"}
+        field: {$ref: "#/components/schemas/Bytes"}
+        value: {$ref: "#/components/schemas/Bytes"}
+        score: {type: string}
+        ttl_ms: {type: integer, description: "The TTL of a hash field"}
+        fields: {type: array, items: {$ref: "#/components/schemas/ValueItem"}, description: "The first 50 fields of a stream entry"}
+        omitted_fields: {type: integer}
+    ConsumerGroup:
+      type: object
+      properties:
+        name: {$ref: "#/components/schemas/Bytes"}
+        last_delivered: {type: string}
+        pending: {type: integer}
+        lag: {type: integer, description: "Absent if unknown"}
+        consumer_count: {type: integer}
+        consumers: {type: array, items: {$ref: "#/components/schemas/Consumer"}, description: "The first 50"}
+    Consumer:
+      type: object
+      properties:
+        name: {$ref: "#/components/schemas/Bytes"}
+        pending: {type: integer}
+        idle_ms: {type: integer}
     UserInput:
       type: object
       required: [name, access_string]
@@ -1023,6 +1146,11 @@ components:
         data_bytes: {type: integer}
         keys: {type: integer}
         clients: {type: integer}
+        hits: {type: number, description: "Lookups by reading commands that found their key. Older nodes omit this and the following fields"}
+        misses: {type: number}
+        evicted: {type: number, description: "Keys deleted to stay below `maxmemory`"}
+        expired: {type: number, description: "Keys deleted because they expired"}
+        by_command: {type: object, additionalProperties: {type: number}, description: "The 20 most frequent commands, by name"}
     NodeKeys:
       type: object
       properties:

@@ -11,6 +11,7 @@ import (
 
 	"github.com/redoubtdb/redoubt/control/api"
 	"github.com/redoubtdb/redoubt/control/fleet"
+	"github.com/redoubtdb/redoubt/control/internal/browse"
 	"github.com/redoubtdb/redoubt/control/internal/live"
 	"github.com/redoubtdb/redoubt/control/spec"
 	"github.com/redoubtdb/redoubt/control/wire"
@@ -90,6 +91,9 @@ func TestOpenAPIFields(t *testing.T) {
 		"NodeReport": reflect.TypeFor[insight.Report](), "NodeTerm": reflect.TypeFor[insight.Term](), "NodeSample": reflect.TypeFor[insight.Sample](),
 		"NodeKeys": reflect.TypeFor[insight.Keys](), "NodeSlow": reflect.TypeFor[insight.Slow](), "NodeHotKey": reflect.TypeFor[insight.HotKey](),
 		"NodeSearch": reflect.TypeFor[insight.Search](), "NodeLargeKey": reflect.TypeFor[insight.LargeKey](),
+		"Bytes": reflect.TypeFor[browse.Bytes](), "Key": reflect.TypeFor[browse.Key](), "KeyPage": reflect.TypeFor[browse.Keys](), "Database": reflect.TypeFor[browse.Database](),
+		"ValuePage": reflect.TypeFor[browse.Value](), "ValueItem": reflect.TypeFor[browse.Item](),
+		"ConsumerGroup": reflect.TypeFor[browse.Group](), "Consumer": reflect.TypeFor[browse.Consumer](), "SearchProgress": reflect.TypeFor[wire.SearchProgress](),
 		"CreatedToken": reflect.TypeFor[wire.CreatedToken](), "Problem": reflect.TypeFor[wire.Problem](), "FieldProblem": reflect.TypeFor[spec.Problem](),
 	}
 	for name, s := range d.Components.Schemas {

@@ -37,7 +37,6 @@ func (a *API) routes() []route {
 		{http.MethodGet, "/v1/openapi.json", wire.Read, a.openAPI},
 		{http.MethodPost, "/v1/clusters/{name}/failover", wire.Operate, a.failover},
 		{http.MethodPost, "/v1/clusters/{name}/check-source", wire.Operate, a.checkSource},
-		a.changesRoute(),
 		{http.MethodGet, "/v1/hosts", wire.Read, unlimited(a.listHosts)},
 		{http.MethodGet, "/v1/hosts/{name}", wire.Read, unlimited(a.getHost)},
 		{http.MethodPost, "/v1/hosts/{name}/drain", wire.Operate, unlimited(a.drain(true))},
@@ -51,6 +50,7 @@ func (a *API) routes() []route {
 		{http.MethodDelete, "/v1/tokens/{id}", wire.Admin, unlimited(a.revokeToken)},
 	}
 	all = append(all, a.liveRoutes()...)
+	all = append(all, a.dataRoutes()...)
 	all = append(all, a.importRoutes()...)
 	all = append(all, a.clusters().routes()...)
 	all = append(all, a.users().routes()...)

@@ -10,8 +10,6 @@ import (
 	"github.com/redoubtdb/redoubt/control/spec"
 	"github.com/redoubtdb/redoubt/internal/app/changes"
 	"github.com/redoubtdb/redoubt/internal/base/moment"
-	"github.com/redoubtdb/redoubt/internal/crypto/keyring"
-	"github.com/redoubtdb/redoubt/internal/crypto/masterkey"
 	"github.com/redoubtdb/redoubt/s3segments"
 )
 
@@ -90,16 +88,12 @@ func (r *Reader) CheckFiles(ctx context.Context, uris []string) (refused, missin
 
 // Changes delivers those of a cluster, as changes.Stream.Run does. keys are its master keys.
 func (r *Reader) Changes(ctx context.Context, cluster string, keys []string, o changes.Options, deliver func(changes.Batch) error) error {
-	master, err := masterkey.Open(keys)
-	if err != nil {
-		return err
-	}
-	store, _, err := r.w.on(ctx, cluster, false)
+	store, ring, err := r.Open(ctx, cluster, keys)
 	if err != nil {
 		return err
 	}
 	defer store.Close()
-	stream, err := changes.NewSource(r.w.cfg.Etcd, store, keyring.New(master, store, cluster), cluster, onlyShard, r.w.log).Open(ctx, o)
+	stream, err := changes.NewSource(r.w.cfg.Etcd, store, ring, cluster, onlyShard, r.w.log).Open(ctx, o)
 	if err != nil {
 		return err
 	}

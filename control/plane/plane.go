@@ -85,8 +85,9 @@ func Open(ctx context.Context, cfg Config) (*Plane, error) {
 func (p *Plane) API() *api.API {
 	data := p.cfg.Backup
 	data.Etcd, data.Logger = p.cfg.Etcd, p.cfg.Logger
+	reader := backup.NewReader(data)
 	return api.New(api.Config{
-		Data: backup.NewReader(data),
+		Data: reader, History: reader,
 		Etcd: p.cfg.Etcd, Store: p.store, Tokens: token.Open(p.cfg.Etcd), Hosts: hosts{p.fleet}, Reserved: p.cfg.Reserved, Logger: p.cfg.Logger,
 		Access: p.cfg.Access, Objects: p.cfg.Backup.Store, Keys: p.cfg.Keys,
 	})

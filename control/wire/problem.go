@@ -36,8 +36,8 @@ const (
 	ProblemInUse           = "/problems/in-use"           // 409: others refer to it
 	ProblemDeleting        = "/problems/deleting"         // 409: it is being deleted
 	ProblemBuiltIn         = "/problems/built-in"         // 409: it is there always and as it is
-	ProblemPhase           = "/problems/phase"            // 409: the import's phase does not allow it
-	ProblemGone            = "/problems/gone"             // 410: the log does not hold that position
+	ProblemPhase           = "/problems/phase"            // 409: the phase of the cluster, import or restore does not allow it
+	ProblemGone            = "/problems/gone"             // 410: the position or cursor is no longer valid
 	ProblemTooLarge        = "/problems/too-large"        // 413
 	ProblemMediaType       = "/problems/media-type"       // 415
 	ProblemVersionRequired = "/problems/version-required" // 428

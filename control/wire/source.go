@@ -20,8 +20,22 @@ type SourceCheck struct {
 type StreamNote struct {
 	// Resume is the position up to which all was sent.
 	Resume string `json:"resume,omitempty"`
+	// Search says how far the search for a key's history is.
+	Search *SearchProgress `json:"search,omitempty"`
+	// Earlier, in the last line of a history, counts the changes before those that were sent.
+	Earlier int `json:"earlier,omitempty"`
+	// Oldest, in the last line of a history, is the oldest retained entry if earlier ones were deleted.
+	Oldest uint64 `json:"oldest,omitempty"`
 	// End is set in the last line. Without one the stream has broken off.
 	End bool `json:"end,omitempty"`
 	// Error is why it ends, unless all that was asked for was sent.
 	Error *Problem `json:"error,omitempty"`
+}
+
+// SearchProgress counts the segments in a search for a key's history.
+type SearchProgress struct {
+	Segments int `json:"segments"` // in the requested time
+	Checked  int `json:"checked"`  // whose key filter has been read
+	Matching int `json:"matching"` // that may contain the key
+	Read     int `json:"read"`
 }

@@ -7,6 +7,8 @@ import (
 
 	"github.com/redoubtdb/redoubt/control/spec"
 	"github.com/redoubtdb/redoubt/internal/app/changes"
+	"github.com/redoubtdb/redoubt/internal/storage/logread"
+	"github.com/redoubtdb/redoubt/wal"
 )
 
 // data is an api.Data in which clusters go back a day and have one change, and the bucket closed
@@ -33,4 +35,15 @@ func (data) Changes(ctx context.Context, _ string, _ []string, o changes.Options
 	}
 	<-ctx.Done()
 	return ctx.Err()
+}
+
+// History has five changes for every key, in entries 1 to 5. Each sets it to 1,000 two-byte characters.
+func (data) History(_ context.Context, _ string, _ []string, o changes.HistoryOptions, fn func(*changes.Change) error) (logread.Searched, error) {
+	for seq := uint64(1); seq <= 5; seq++ {
+		set := changes.Effect{Keys: []changes.Bytes{o.Key}, Command: []changes.Bytes{[]byte("SET"), o.Key, []byte(strings.Repeat("é", 1000))}}
+		if err := fn(&changes.Change{Position: changes.Position{Entry: wal.Position{Seq: seq}}, Seq: seq, Effects: []changes.Effect{set}}); err != nil {
+			return logread.Searched{}, err
+		}
+	}
+	return logread.Searched{Oldest: 1}, nil
 }

@@ -41,6 +41,8 @@ type Reply struct {
 	List []Reply
 	Null bool
 	Err  error // an Error
+	// Omitted counts the bytes of a string beyond Reader.MaxString.
+	Omitted int
 }
 
 // String is the text of a string or a number.
@@ -75,6 +77,8 @@ type Reader struct {
 	*bufio.Reader
 	// Taken counts the bytes that Line and Next have read.
 	Taken int64
+	// MaxString is how many bytes of a bulk string are kept; 0 keeps all.
+	MaxString int
 }
 
 // NewReader returns a Reader of r.
@@ -132,7 +136,10 @@ func (r *Reader) value(depth int) (Reply, error) {
 }
 
 func (r *Reader) bulk(n int) (Reply, error) {
-	b := []byte{}
+	b, omitted := []byte{}, 0
+	if r.MaxString > 0 && n > r.MaxString {
+		n, omitted = r.MaxString, n-r.MaxString
+	}
 	for len(b) < n {
 		have, more := len(b), min(n-len(b), max(step, len(b)))
 		b = slices.Grow(b, more)[:have+more]
@@ -140,7 +147,7 @@ func (r *Reader) bulk(n int) (Reply, error) {
 			return Reply{}, err
 		}
 	}
-	r.Taken += int64(n) + 2
-	_, err := r.Discard(2)
-	return Reply{Text: b}, err
+	r.Taken += int64(n+omitted) + 2
+	_, err := r.Discard(omitted + 2)
+	return Reply{Text: b, Omitted: omitted}, err
 }

@@ -7,7 +7,9 @@
 package insight
 
 import (
+	"cmp"
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 
@@ -70,6 +72,25 @@ type Sample struct {
 	DataBytes  int64   `json:"data_bytes"`
 	Keys       int     `json:"keys"`
 	Clients    int     `json:"clients"`
+	// Hits and Misses are lookups of keys by reading commands. These four are absent from an older node's samples.
+	Hits    *float64 `json:"hits,omitempty"`
+	Misses  *float64 `json:"misses,omitempty"`
+	Evicted *float64 `json:"evicted,omitempty"`
+	Expired *float64 `json:"expired,omitempty"`
+	// ByCommand has the rates of the Top most frequent commands.
+	ByCommand map[string]float64 `json:"by_command,omitempty"`
+}
+
+// Busiest returns the Top highest rates, without those that are zero.
+func Busiest(rates map[string]float64) map[string]float64 {
+	names := slices.SortedFunc(maps.Keys(rates), func(a, b string) int { return cmp.Or(cmp.Compare(rates[b], rates[a]), cmp.Compare(a, b)) })
+	top := map[string]float64{}
+	for _, name := range names[:min(len(names), Top)] {
+		if rates[name] > 0 {
+			top[name] = rates[name]
+		}
+	}
+	return top
 }
 
 // Append returns the newest Kept of both. It changes neither, so readers may keep what they have.

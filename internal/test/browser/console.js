@@ -2,13 +2,13 @@
 const assert = require('node:assert/strict');
 const fs = require('node:fs');
 const { chromium } = require('playwright-core');
+const { awkward, fill, markup } = require('./data');
 const { api, cli, connect, dir, endpoints, eventually, load, patience, plant, run, sleep } = require('./dev');
 
 const shots = process.env.CONSOLE_SHOTS;
-const markup = '<img src=x onerror=alert(1)>';
 const [wide, narrow] = [{ width: 1360, height: 860 }, { width: 360, height: 740 }];
 const complaints = [];
-let page;
+let page, redis;
 
 const see = (selector, hasText) => page.locator(selector, { hasText }).first().waitFor();
 const named = name => `[aria-label="${name}"]`;
@@ -32,6 +32,14 @@ async function look(name) {
   await page.setViewportSize(wide);
   assert.doesNotMatch(await page.innerText('body'), /undefined|NaN|\bnull\b|\[object/);
 }
+
+async function search(pattern) {
+  await page.getByLabel('Pattern or key name').fill(pattern);
+  await press('Enter');
+}
+
+const openKey = name => page.getByRole('link', { name, exact: true }).click();
+const button = name => page.getByRole('button', { name }).first().click();
 
 async function typeToken(text) {
   await page.getByLabel('Token').fill(text);
@@ -58,6 +66,58 @@ const steps = {
     await look('keys');
   },
 
+  async 'the key browser shows each type'() {
+    await press('5');
+    await search('user:*');
+    await see(named('Keys') + ' [role=status]', /^5 keys$/);
+    await see(named('Keys') + ' tr', /user:42:biostring2\d h/);
+    await openKey('user:42:bio');
+    await see(named('Value') + ' .text-line', markup);
+    await openKey('user:scores');
+    await see(named('Value') + ' tbody', '0grace7.51adainf');
+    await openKey('user:events');
+    await see(named('Value') + ' tr', '1-2kind ordertotal 17.90');
+    await see(named('Consumer groups') + ' tr', /billingworker-1: 1 pending.*1-111$/);
+    await look('stream');
+    await openKey('user:queue');
+    await see(named('Value') + ' tr:last-child', 'job-99');
+    await button('Next');
+    await see(named('Value') + ' tr:last-child', 'job-129');
+    await see(named('History') + ' li:first-child', 'job-129');
+    await button('Older');
+    await see(named('History') + ' li:first-child', 'job-104');
+    await look('list');
+    await openKey('user:42');
+    await see(named('Value') + ' tr', /planpro1 h/);
+    await see(named('History') + ' li', /HSET user:42 plan pro.*by default \(loader\) from 127\.0\.0\.1/);
+    await button('Restore to before');
+    await see(named('Restore command'), /^redoubt restore --db 0 --match user:42 --at-seq \d+ --exact$/);
+    assert.equal(await page.locator('main img').count(), 0);
+    await look('data');
+  },
+
+  async 'a deleted key has a history'() {
+    await redis.del('user:scores');
+    await search('user:scores');
+    await page.getByRole('link', { name: 'history of a deleted key' }).click();
+    await see(named('Value'), 'does not exist');
+    await see(named('History') + ' li:first-child', 'DEL user:scores');
+  },
+
+  async 'the restore command selects one key'() {
+    await search('odd:*');
+    for (const link of [awkward[0].name.toString(), '"odd:\\x00\\xff\\x0a\\"\\\\*"']) {
+      await openKey(link);
+      await see(named('Value') + ' h2', link);
+      await see(named('Value') + ' pre', 'bad');
+      await button('Restore to before');
+      await button('Copy');
+      await see('button', 'Copied');
+      console.log(await page.evaluate(() => navigator.clipboard.readText()));
+    }
+    await look('binary');
+  },
+
   async 'storage'() {
     await linger(20);
     await cli('snapshot', 'create', '--name', 'before-the-sale');
@@ -77,6 +137,8 @@ const steps = {
     await see(named(before), 'replica');
     const after = await primary();
     await see(named('Shard 0'), `${after} has been primary since 2`);
+    await see('.tiles', /Hit rate100%0 evictions/);
+    await see(named('Commands by name') + ' tbody tr:first-child', /^SET/);
     await look('dev');
     await press('4');
     await see(named('Events'), `${after} became primary`);
@@ -86,6 +148,7 @@ const steps = {
     await press('c');
     await see(named('Operations'), 'done create clusters/shop');
     await see('a[href="#/shop"]', /3 nodes in 3 zones.*Commit p99\d/);
+    await see(named('Health'), 'No problems in 2 clusters');
     await look('clusters');
     await page.click('a[href="#/shop"]');
     await see('main', markup);
@@ -95,7 +158,11 @@ const steps = {
     const { pid } = JSON.parse(fs.readFileSync(file));
     process.kill(pid, 'SIGSTOP'); // first, or its agent would have it back before the page has looked
     try {
-      await see('.notice', before);
+      await press('c');
+      await see(named('Health') + ' li', before);
+      await see('.clusters > :first-child', 'shop');
+      await look('unhealthy');
+      await page.click(named('Health') + ' a');
       await see(`.node.leads:not(${named(before)})`, /Primary for\d/);
       await look('failover');
     } finally {
@@ -144,6 +211,8 @@ const steps = {
     await page.goto(`${endpoints.api.url}/console/#/${endpoints.cluster}/keys`);
     await see(named('Slow log'), 'STRLEN');
     assert.doesNotMatch(await page.innerText('main'), /onerror|visits/);
+    await press('5');
+    await see('.notice', 'needs the role read-data');
     await api('DELETE', 'tokens/' + id);
     await see('[role=alert]', 'revoked');
     assert.equal(await page.evaluate(() => sessionStorage.length), 0);
@@ -165,7 +234,7 @@ async function startShop() {
 }
 
 async function visit(browser) {
-  page = await browser.newPage({ ignoreHTTPSErrors: true, viewport: wide });
+  page = await browser.newPage({ ignoreHTTPSErrors: true, viewport: wide, permissions: ['clipboard-read', 'clipboard-write'] });
   page.setDefaultTimeout(patience);
   page.on('pageerror', error => complaints.push(error.stack));
   page.on('console', m => m.type() === 'error' && !m.text().startsWith('Failed to load resource') && complaints.push(m.text()));
@@ -177,7 +246,8 @@ async function visit(browser) {
 }
 
 run(async () => {
-  const redis = connect(endpoints.primary);
+  redis = connect(endpoints.primary, { connectionName: 'loader' });
+  await fill(redis);
   await plant(redis, markup + '\u202e' + 'long'.repeat(50));
   load(redis, '<b>visits</b>');
   await api('GET', `live/${endpoints.cluster}/keys`); // so that nodes count while the browser starts

@@ -24,7 +24,15 @@ run(async () => {
   assert.doesNotMatch(await keys(reader), /secret|session|cart|"client"/);
   assert.doesNotMatch(JSON.stringify(await api('GET', path, reader)), /secret/);
 
+  const value = `clusters/${endpoints.cluster}/value?key=secret-large`;
+  await api('GET', value, { ...reader, status: 403 });
+  const dataReader = await as({ role: 'read-data', clusters: [endpoints.cluster] });
+  const { length, items, next } = await api('GET', value, dataReader);
+  assert.deepEqual([length, items[0].value.text, next], [200000, 'x'.repeat(16384), 'string:16384']);
+  assert.doesNotMatch(await keys(dataReader), /secret/); // the slow log is not audited
+
   const stranger = await as({ role: 'operate', clusters: ['other'] });
   for (const part of ['', '/keys', '/storage']) await api('GET', path + part, { ...stranger, status: 403 });
+  await api('GET', value, { ...stranger, status: 403 });
   assert.deepEqual((await api('GET', 'live', stranger)).items, []);
 });

@@ -14,7 +14,9 @@ import (
 
 // Tally is what has run so far, and what data there is.
 type Tally struct {
+	command.Stats
 	Commands, Errors uint64
+	Calls            map[string]uint64 // by command
 	Took             stats.Timings
 	DataBytes        int64
 	Keys             int
@@ -24,7 +26,10 @@ type Tally struct {
 func (e *Engine) Tally() *Tally {
 	e.lock.Lock()
 	defer e.lock.Unlock()
-	return &Tally{Commands: e.stats.Commands, Errors: e.stats.ErrorReplies, Took: e.stats.Timings(), DataBytes: e.ks.MemoryUsed(), Keys: e.ks.Len()}
+	return &Tally{
+		Stats: e.stats.Keyspace, Commands: e.stats.Commands, Errors: e.stats.ErrorReplies, Calls: e.stats.Calls(),
+		Took: e.stats.Timings(), DataBytes: e.ks.MemoryUsed(), Keys: e.ks.Len(),
+	}
 }
 
 // CountUses has the use of keys counted in next from now on, or with nil not at all, and returns

@@ -1,27 +1,33 @@
 // Events and operations, of one cluster or of all.
 
-import { get } from './api.js';
+import { get, now } from './api.js';
 import { h } from './dom.js';
 import { ago, badge, bar, card, empty } from './parts.js';
 
 const most = 30;
+const mostOfAll = 10; // on the first page, where they must not hide the clusters' health
+const warningsFor = 24 * 3600000;
 const tones = { pending: 'info', running: 'info', done: 'good', failed: 'bad' };
 
 export class Activity {
-  #query = `?limit=${most}`;
+  #most;
+  #query;
   #events = null;
+  #warnings = null;
   #operations = null;
   #newest = null;
 
   constructor(cluster) {
-    if (cluster) this.#query += '&resource=' + encodeURIComponent('clusters/' + cluster);
+    this.#most = cluster ? most : mostOfAll;
+    this.#query = `limit=${this.#most}` + (cluster ? '&resource=' + encodeURIComponent('clusters/' + cluster) : '');
   }
 
   // To find one cluster's, the API may have to read all. So it is asked only when something can have changed.
   async load() {
     const newest = (await get('events?limit=1')).items?.[0]?.id;
     if (newest === this.#newest && this.#operations.every(o => o.ended)) return;
-    [this.#events, this.#operations] = await Promise.all(['events', 'operations'].map(async kind => (await get(kind + this.#query)).items ?? []));
+    const lists = ['events?type=Warning&', 'events?', 'operations?'].map(async path => (await get(path + this.#query)).items ?? []);
+    [this.#warnings, this.#events, this.#operations] = await Promise.all(lists);
     this.#newest = newest;
   }
 
@@ -31,10 +37,15 @@ export class Activity {
     const terms = figures.flatMap(f => [...f.terms.values()].map(t => ({
       time: t.began, resource: 'clusters/' + f.cluster.name, message: `${t.id} became primary, in epoch ${t.epoch}`,
     })));
-    const events = [...this.#events, ...terms].sort((a, b) => Date.parse(b.time) - Date.parse(a.time)).slice(0, most);
-    return h('div.halves',
-      card('Events', 'newest first', events.length ? h('ol.feed', events.map(event)) : empty('No events yet.')),
-      card('Operations', 'requested through the API', this.#operations.length ? h('ol.feed', this.#operations.map(operation)) : empty('No operations yet.')));
+    const warnings = this.#warnings.filter(e => now() - Date.parse(e.time) < warningsFor);
+    const routine = this.#events.filter(e => !warnings.some(w => w.id === e.id));
+    const events = [...routine, ...terms].sort((a, b) => Date.parse(b.time) - Date.parse(a.time)).slice(0, this.#most);
+    return [
+      warnings.length > 0 && card('Warnings', 'in the last 24 hours', h('ol.feed', warnings.map(event))),
+      h('div.halves',
+        card('Events', 'newest first', events.length ? h('ol.feed', events.map(event)) : empty('No events yet.')),
+        card('Operations', 'requested through the API', this.#operations.length ? h('ol.feed', this.#operations.map(operation)) : empty('No operations yet.'))),
+    ];
   }
 }
 

@@ -11,18 +11,35 @@ let skew = 0;
 // now is the control plane's time: the browser's clock may be wrong.
 export const now = () => Date.now() + skew;
 
-export async function get(path) {
+const errorOf = problem => Object.assign(new Error(`${problem.title}: ${problem.detail}`), { status: problem.status });
+
+async function request(path, signal) {
   let answer;
   try {
-    answer = await fetch('../v1/' + path, { headers: { Authorization: 'Bearer ' + token.get() }, signal: AbortSignal.timeout(20000) });
+    answer = await fetch('../v1/' + path, { headers: { Authorization: 'Bearer ' + token.get() }, signal });
   } catch {
     throw new Error('The control plane is not responding');
   }
   const off = Date.parse(answer.headers.get('Date')) + 500 - Date.now();
   if (Math.abs(off - skew) > 2000) skew = off;
-  if (answer.ok) return answer.json();
+  if (answer.ok) return answer;
   const problem = await answer.json().catch(() => ({ title: 'The control plane is not responding', detail: `status ${answer.status}` }));
-  throw Object.assign(new Error(`${problem.title}: ${problem.detail}`), { status: answer.status });
+  throw errorOf({ ...problem, status: answer.status });
+}
+
+export const get = async (path, ...signals) => (await request(path, AbortSignal.any([AbortSignal.timeout(20000), ...signals]))).json();
+
+// lines yields the objects of a streamed response as they arrive, and throws the error in its last line.
+export async function* lines(path, signal) {
+  const reader = (await request(path, signal)).body.pipeThrough(new TextDecoderStream()).getReader();
+  for (let rest = '', chunk; !(chunk = await reader.read()).done; ) {
+    const whole = (rest + chunk.value).split('\n');
+    rest = whole.pop();
+    for (const line of whole.map(text => JSON.parse(text))) {
+      if (line.error) throw errorOf(line.error);
+      yield line;
+    }
+  }
 }
 
 export async function getAll(path) {

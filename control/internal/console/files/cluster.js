@@ -2,6 +2,7 @@
 
 import { Activity } from './activity.js';
 import { get } from './api.js';
+import { Data } from './data.js';
 import { h } from './dom.js';
 import { Figures, health, troubles } from './figures.js';
 import { keys } from './keys.js';
@@ -9,18 +10,31 @@ import { overview } from './overview.js';
 import { badge, empty, notice } from './parts.js';
 import { storage } from './storage.js';
 
-export const tabs = { overview: 'Overview', storage: 'Storage', keys: 'Keys', activity: 'Activity' };
+export const tabs = { overview: 'Overview', storage: 'Storage', keys: 'Keys', activity: 'Activity', data: 'Data' };
 
 export class Cluster {
   tab = 'overview';
   #answers = {}; // by tab
   #figures;
   #activity;
+  #data; // null: the token's role may not read data
 
-  constructor(name) {
+  constructor(name, role) {
     this.title = name;
     this.#figures = new Figures(name);
     this.#activity = new Activity(name);
+    this.#data = role === 'read' ? null : new Data(name, this.link('data'));
+  }
+
+  // show opens a tab; query is the rest of the address.
+  show(tab, query) {
+    this.tab = Object.hasOwn(tabs, tab) ? tab : 'overview';
+    if (this.tab === 'data') this.#data?.open(query);
+    else this.close();
+  }
+
+  close() {
+    this.#data?.close();
   }
 
   link(tab) {
@@ -31,7 +45,7 @@ export class Cluster {
     const { tab } = this;
     const all = { figures: () => this.#figures.load() };
     if (tab === 'activity') all[tab] = () => this.#activity.load();
-    else if (tab !== 'overview') all[tab] = async () => (this.#answers[tab] = await get(`${this.#figures.path}/${tab}`));
+    else if (tab === 'keys' || tab === 'storage') all[tab] = async () => (this.#answers[tab] = await get(`${this.#figures.path}/${tab}`));
     return all;
   }
 
@@ -51,6 +65,7 @@ export class Cluster {
   #body() {
     if (this.tab === 'overview') return overview(this.#figures);
     if (this.tab === 'activity') return this.#activity.draw([this.#figures]);
+    if (this.tab === 'data') return this.#data?.draw(this.#figures.cluster) ?? notice('Reading keys and values needs the role read-data. Create such a token with "redoubt token create --role read-data".', 'info');
     const answer = this.#answers[this.tab];
     return answer ? { keys, storage }[this.tab](answer, this.#figures) : empty('Loading…');
   }

@@ -1,14 +1,15 @@
-// The first view: all clusters that the token sees.
+// The first view: all clusters that the token sees. What needs attention comes first.
 
 import { Activity } from './activity.js';
 import { getAll } from './api.js';
 import { sparkline, timesOf } from './chart.js';
 import { h, redraw } from './dom.js';
-import { Figures, health, isPrimary, nodesOf, sum } from './figures.js';
+import { Figures, health, isPrimary, nodesOf, sum, troubles } from './figures.js';
 import { bytes, count, plural, seconds } from './format.js';
-import { badge, empty, facts, roleTone } from './parts.js';
+import { badge, card, empty, facts, roleTone } from './parts.js';
 
 const range = 2 * 60000;
+const urgency = ['bad', 'warn', 'info', 'good'];
 const withFigures = 12; // the nodes of further clusters are asked when the filter brings them up
 
 export class Clusters {
@@ -22,8 +23,14 @@ export class Clusters {
     return { list: () => this.#load(), activity: () => this.#activity.load() };
   }
 
+  // byUrgency is all clusters, with their nodes' reports where those were asked for.
+  #byUrgency() {
+    const rank = cluster => urgency.indexOf(health(cluster)[1]);
+    return this.#all.map(c => this.#figures.get(c.name)?.cluster ?? c).sort((a, b) => rank(a) - rank(b));
+  }
+
   #matching() {
-    return this.#all.filter(c => c.name.includes(this.#filter));
+    return this.#byUrgency().filter(c => c.name.includes(this.#filter));
   }
 
   async #load() {
@@ -43,16 +50,25 @@ export class Clusters {
     const cards = this.#matching().map(c => summary(c, this.#figures.get(c.name)));
     return [
       h('div.row', h('h1', 'Clusters'), h('input', { type: 'search', placeholder: 'Filter by name', 'aria-label': 'Filter by name', oninput })),
+      this.#all.length > 0 && overallHealth(this.#byUrgency()),
       h('div.clusters', cards.length ? cards : empty(this.#all.length ? 'No cluster matches the filter.' : 'No clusters are visible to this token. Create one with "redoubt cluster create".')),
       this.#activity.draw([...this.#figures.values()]),
     ];
   }
 }
 
-function summary(listed, figures) {
-  const cluster = figures?.cluster ?? listed;
+const linkTo = cluster => '#/' + encodeURIComponent(cluster.name);
+
+function overallHealth(clusters) {
+  const unwell = clusters.filter(c => ['bad', 'warn'].includes(health(c)[1]));
+  if (!unwell.length) return h('p.notice.good', { 'aria-label': 'Health' }, `No problems in ${plural(clusters.length, 'cluster')}.`);
+  const problem = c => h('li', h('div', h('p', h('a.action', { href: linkTo(c) }, c.name), ' ', badge(...health(c))), troubles(c).map(text => h('p', text))));
+  return card('Health', `problems in ${unwell.length} of ${plural(clusters.length, 'cluster')}`, h('ol.feed', unwell.map(problem)));
+}
+
+function summary(cluster, figures) {
   const nodes = nodesOf(cluster);
-  return h('a.card.cluster', { href: '#/' + encodeURIComponent(cluster.name) },
+  return h('a.card.cluster', { href: linkTo(cluster) },
     h('div.row', h('h2', cluster.name), badge(...health(cluster))),
     h('p.muted', `${plural(cluster.shards.length, 'shard')}, ${plural(nodes.length, 'node')} in ${plural(new Set(nodes.map(n => n.zone)).size, 'zone')}`),
     figures?.cluster && [

@@ -13,6 +13,7 @@ export const exact = known(n => n.toLocaleString('en'));
 export const count = known(n => scaled(n, 1000, ['', 'k', 'M', 'G']));
 export const bytes = known(n => scaled(n, 1024, [' B', ' KiB', ' MiB', ' GiB', ' TiB']));
 export const seconds = known(s => (s ? scaled(s * 1e6, 1000, [' µs', ' ms', ' s']) : '0'));
+export const percent = known(share => Number((100 * share).toFixed(1)) + '%');
 export const plural = (n, one, many = one + 's') => `${exact(n)} ${n === 1 ? one : many}`;
 
 export const span = known(ms => {
@@ -22,6 +23,8 @@ export const span = known(ms => {
   if (s < 86400) return `${Math.floor(s / 3600)} h ${Math.floor(s / 60) % 60} min`;
   return `${Math.floor(s / 86400)} d ${Math.floor(s / 3600) % 24} h`;
 });
+
+export const ttl = ms => (ms ? span(ms) : 'none');
 
 // Swedish dates are written as ISO 8601 has them.
 const local = new Intl.DateTimeFormat('sv', { dateStyle: 'short', timeStyle: 'medium' });

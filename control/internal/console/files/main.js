@@ -30,6 +30,7 @@ async function signIn(text) {
 
 function signOut(why) {
   token.forget();
+  open?.view.close?.();
   self = open = null;
   refusal = why;
   draw();
@@ -37,13 +38,15 @@ function signOut(why) {
 
 function navigate() {
   if (!self) return;
-  const [, name, tab] = location.hash.split('/');
+  const [path, query = ''] = location.hash.split('?');
+  const [, name, tab] = path.split('/');
   if (!(open?.view instanceof Cluster && open.view.title === name)) {
-    open = { view: name ? new Cluster(name) : new Clusters(), at: now(), loading: new Set(), errors: new Map() };
+    open?.view.close?.();
+    open = { view: name ? new Cluster(name, self.role) : new Clusters(), at: now(), loading: new Set(), errors: new Map() };
     main.focus();
     scrollTo(0, 0);
   }
-  open.view.tab = Object.hasOwn(tabs, tab) ? tab : 'overview';
+  open.view.show?.(tab, query);
   pause(false);
 }
 
@@ -93,7 +96,7 @@ function draw() {
       open && h('button', { onclick: () => signOut('') }, 'Sign out')));
   render(footer, open && [
     h('span', `Role ${self.role}, ${self.clusters ? 'for ' + self.clusters.join(', ') : 'all clusters'}. Times are local.`),
-    h('span.chips.wide', Object.entries({ c: 'clusters', '1–4': 'views', '← →': 'in a chart', p: 'pause', t: 'theme' }).map(([key, what]) => h('span', h('kbd', key), ' ', what))),
+    h('span.chips.wide', Object.entries({ c: 'clusters', '1–5': 'views', '← →': 'in a chart', p: 'pause', t: 'theme' }).map(([key, what]) => h('span', h('kbd', key), ' ', what))),
   ]);
   if (!open) return render(main, signInForm(signIn, refusal));
   const body = open.view.draw();
@@ -103,7 +106,7 @@ function draw() {
 }
 
 function onKey(e) {
-  if (!open || e.ctrlKey || e.metaKey || e.altKey || e.target.localName === 'input') return;
+  if (!open || e.ctrlKey || e.metaKey || e.altKey || e.target.matches('input, select')) return;
   const tab = Object.keys(tabs)[e.key - 1];
   if (tab && open.view instanceof Cluster) location.hash = open.view.link(tab);
   else if (e.key === 'c') location.hash = '#/';

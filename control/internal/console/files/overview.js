@@ -1,9 +1,10 @@
 // A cluster's nodes by zone, and its figures over time.
 
 import { chart, timesOf } from './chart.js';
+import { commandsByName } from './commands.js';
 import { h, redraw } from './dom.js';
 import { isPrimary, sum } from './figures.js';
-import { bytes, count, date, plural, seconds } from './format.js';
+import { bytes, count, date, percent, plural, seconds } from './format.js';
 import { badge, bar, card, empty, facts, roleTone, since, tiles } from './parts.js';
 
 let minutes = 5;
@@ -20,6 +21,7 @@ export function overview(f) {
   return [
     tiles(
       ['Commands/s', count(f.current('commands', sum)), `${count(f.current('errors', sum))} errors/s`],
+      ['Hit rate', percent(hitRate(f.current('hits', sum), f.current('misses', sum))), `${count(f.current('evicted', sum))} evictions/s`],
       ['Commit latency, p99', seconds(f.current('commit_p99', Math.max)), `median ${seconds(f.current('commit_p50', Math.max))}`],
       ['Data', bytes(f.current('data_bytes', sum, isPrimary)), plural(f.current('keys', sum, isPrimary), 'key')],
       ['Clients', count(f.current('clients', sum)), 'on all nodes']),
@@ -28,16 +30,23 @@ export function overview(f) {
       h('div', h('h2', 'Metrics'), h('p.muted', 'A dashed line marks a new primary.')),
       h('div.chips', { role: 'group', 'aria-label': 'Range' }, [1, 5, 15].map(m => h('button', { 'aria-pressed': String(m === minutes), onclick: choose(m) }, `${m} min`)))),
     h('div.charts', charts(f).map(c => chart({ ...c, ...shared }))),
+    commandsByName(f, shared.times, `${minutes} min`),
   ];
 }
 
+const hitRate = (hits, misses) => (hits + misses > 0 ? hits / (hits + misses) : undefined);
+
 function charts(f) {
+  const [hits, misses] = [f.over('hits', sum), f.over('misses', sum)];
   const pair = (combine, fields) => Object.entries(fields).map(([name, field], i) => ({ name, colour: ['c4', 'c5'][i], at: f.over(field, combine) }));
   return [
     { title: 'Commands', note: 'per second', format: count, series: f.byNode(s => s.commands) },
     { title: 'Commit latency', note: 'until etcd commits a log entry', format: seconds, least: 1e-3, series: pair(Math.max, { p99: 'commit_p99', median: 'commit_p50' }) },
     { title: 'Command latency', note: 'excluding the commit', format: seconds, least: 1e-5, series: pair(Math.max, { p99: 'command_p99', median: 'command_p50' }) },
     { title: 'Replica lag', note: 'log entries not yet applied', format: count, series: f.byNode(s => (s.primary ? null : s.lag)) },
+    { title: 'Hit rate', note: 'reads that found their key', format: percent, least: 1, series: [{ name: 'all nodes', colour: 'c4', at: t => hitRate(hits(t), misses(t)) }] },
+    { title: 'Evictions and expiries', note: 'keys per second', format: count, series: pair(sum, { evicted: 'evicted', expired: 'expired' }) },
+    { title: 'Clients', note: 'connected', format: count, series: f.byNode(s => s.clients) },
     { title: 'Network', note: 'per second', format: bytes, series: pair(sum, { in: 'bytes_in', out: 'bytes_out' }) },
     { title: 'Data', note: 'in memory', format: bytes, series: [{ name: 'keys and values', colour: 'c4', at: f.over('data_bytes', sum, s => s.primary) }] },
   ];

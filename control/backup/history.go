@@ -1,0 +1,34 @@
+package backup
+
+import (
+	"context"
+
+	"github.com/redoubtdb/redoubt/internal/app/changes"
+	"github.com/redoubtdb/redoubt/internal/crypto/keyring"
+	"github.com/redoubtdb/redoubt/internal/crypto/masterkey"
+	"github.com/redoubtdb/redoubt/internal/storage/logread"
+	"github.com/redoubtdb/redoubt/s3segments"
+)
+
+// History finds the changes of a key, as changes.Source.History does. keys are the cluster's master keys.
+func (r *Reader) History(ctx context.Context, cluster string, keys []string, o changes.HistoryOptions, fn func(*changes.Change) error) (logread.Searched, error) {
+	store, ring, err := r.Open(ctx, cluster, keys)
+	if err != nil {
+		return logread.Searched{}, err
+	}
+	defer store.Close()
+	return changes.NewSource(r.w.cfg.Etcd, store, ring, cluster, onlyShard, r.w.log).History(ctx, o, fn)
+}
+
+// Open returns a cluster's objects and the data keys that its master keys unwrap. The caller closes the store.
+func (r *Reader) Open(ctx context.Context, cluster string, keys []string) (*s3segments.Store, *keyring.Keys, error) {
+	master, err := masterkey.Open(keys)
+	if err != nil {
+		return nil, nil, err
+	}
+	store, _, err := r.w.on(ctx, cluster, false)
+	if err != nil {
+		return nil, nil, err
+	}
+	return store, keyring.New(master, store, cluster), nil
+}

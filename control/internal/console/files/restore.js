@@ -1,0 +1,20 @@
+// The command line that restores one key, for a POSIX shell.
+
+import { escaped, textOf } from './bytes.js';
+
+const quoted = word => (/^[\w@%+:,./-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`);
+
+const globCharacters = new Set(new TextEncoder().encode('*?[]\\'));
+
+// Other characters may be invisible, or be changed on their way through a clipboard and a terminal.
+const safeToPaste = /^[ -~\p{L}\p{N}]+$/u;
+
+// restoreCommand makes a key what it was after log entry seq. No control plane manages the cluster of `redoubt dev`,
+// which the command finds by itself.
+export function restoreCommand({ cluster, db, key, seq }) {
+  const pattern = Uint8Array.from([...key].flatMap(b => (globCharacters.has(b) ? [0x5c, b] : [b])));
+  const text = textOf(pattern) ?? '';
+  const match = safeToPaste.test(text) ? ['--match', text] : ['--escaped', '--match', escaped(pattern)];
+  const target = cluster.status ? ['--api', new URL('..', location.href).href.replace(/\/$/, ''), '--cluster', cluster.name] : [];
+  return ['redoubt', 'restore', ...target, '--db', db, ...match, '--at-seq', seq, '--exact'].map(word => quoted(String(word))).join(' ');
+}
