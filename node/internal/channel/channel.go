@@ -155,6 +155,8 @@ type Passed struct {
 	Observe bool `json:"observe,omitempty"`
 	// Import is an observer that goes on as a client of the primary, without login or frames. Epoch is then NoTerm.
 	Import bool `json:"import,omitempty"`
+	// Actor, with Import, is on whose behalf the observer connects. The log records it as the user.
+	Actor string `json:"actor,omitempty"`
 }
 
 // NoTerm is an epoch that nobody leads: a node that does not know what is asked for refuses it.

@@ -1,14 +1,14 @@
 package engine
 
-// trustedUser is what the log and CLIENT LIST call a trusted client. No managed user can have the name.
-const trustedUser = "(import)"
+import "cmp"
 
 // Trust lets a client do everything without a login. Its account is none of the node's users, so no
-// change of those touches it and nobody can log in as it. The lock is not held.
-func (s *Session) Trust() error {
+// change of those touches it and nobody can log in as it. The log and CLIENT LIST show the actor, by
+// default "import", in parentheses, which no managed user's name has. The lock is not held.
+func (s *Session) Trust(actor string) error {
 	s.e.lock.Lock()
 	defer s.e.lock.Unlock()
-	account, err := s.e.Users.Unlisted(trustedUser, "on ~* &* +@all")
+	account, err := s.e.Users.Unlisted("("+cmp.Or(actor, "import")+")", "on ~* &* +@all")
 	if err == nil {
 		s.account, s.authenticated = account, true
 	}

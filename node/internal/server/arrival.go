@@ -143,7 +143,7 @@ func (c *conn) receivePassed(t *tlsConn) error {
 	case p.Observe:
 		return c.beObserved(t)
 	case p.Import:
-		return c.serveImporter(t)
+		return c.serveImporter(t, p.Actor)
 	case p.Messages != 0:
 		return c.beTold(t, p)
 	}
