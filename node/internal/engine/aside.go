@@ -7,7 +7,7 @@ import (
 
 // MayAside tells whether a command could be run by Aside, for its client's goroutine.
 func (e *Engine) MayAside(s *Session, args [][]byte) bool {
-	cmd, err := e.table.Lookup(args)
+	cmd, err := e.offered.Lookup(args)
 	return err == nil && cmd.Flags&command.Aside != 0 && s.tx == nil && e.shown.view.Load() != nil && !s.mustAuthenticate()
 }
 

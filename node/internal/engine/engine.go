@@ -42,6 +42,7 @@ type Engine struct {
 	Fresh   *fresh.Gate // of reads that must not be stale; somebody has to Run it
 
 	table   *command.Table
+	offered *command.Table // to clients: table without the commands that are disabled
 	clients iter.Seq[*Session]
 	router  Router
 	log     *slog.Logger
@@ -138,6 +139,7 @@ func New(cfg Config) *Engine {
 		last: newLastWrite(), watched: watchTable{}, waits: newWaitTable(),
 		caches: invalidation{maxKeys: 1_000_000}, stats: stats.New(cfg.Table),
 	}
+	e.offered = cfg.Table
 	e.audit = newAuditing(cfg.Audit, cfg.Table)
 	e.Limits.init()
 	e.Fresh = fresh.NewGate()

@@ -78,7 +78,7 @@ func (e *Engine) Run(s *Session, out *resp.Writer, args [][]byte) (Ran, error) {
 	out.Proto = s.proto
 	e.beginUnit()
 	e.speaking = speaking{s: s, out: out}
-	cmd, err := e.table.Lookup(args)
+	cmd, err := e.offered.Lookup(args)
 	if cmd == nil && crossProtocol(args[0]) {
 		s.over.Store(true)
 		return Ran{Outcome: Foreign}, nil

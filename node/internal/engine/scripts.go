@@ -259,7 +259,7 @@ func (r *scriptRun) OverLimit() {
 // admit decides whether the script may run a command, in Redis's order of checks.
 func (r *scriptRun) admit(args [][]byte) (*command.Command, error) {
 	e := r.e
-	cmd, err := e.table.Lookup(args)
+	cmd, err := e.offered.Lookup(args)
 	switch e.abortIfTooLarge(); {
 	case e.aborted != nil:
 		return nil, command.Error("ERR " + e.aborted.Error())
@@ -311,7 +311,7 @@ func mayWriteByScript(flags command.Flags) bool {
 
 // Allowed implements script.Host.
 func (r *scriptRun) Allowed(args [][]byte) (allowed, known bool) {
-	cmd, err := r.e.table.Lookup(args)
+	cmd, err := r.e.offered.Lookup(args)
 	if cmd == nil {
 		return false, false
 	}

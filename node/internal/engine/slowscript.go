@@ -73,7 +73,7 @@ func (e *Engine) awaitScript() {
 func (e *Engine) runWhileBusy(s *Session, out *resp.Writer, args [][]byte) Ran {
 	before := len(out.B)
 	out.Proto = s.proto
-	cmd, err := e.table.Lookup(args)
+	cmd, err := e.offered.Lookup(args)
 	switch {
 	case cmd == nil && crossProtocol(args[0]):
 		s.over.Store(true)
