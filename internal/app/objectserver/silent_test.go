@@ -31,8 +31,9 @@ func TestCloseWaitsForRequestsOnly(t *testing.T) {
 		if err := s.Close(); err != nil {
 			t.Fatal(err)
 		}
-		if took := time.Since(began); took > closeGrace/2 {
-			t.Errorf("Close took %v", took)
+		// The clock is virtual: it advances only while net/http polls for closed connections.
+		if waited := time.Since(began); waited > closeGrace/100 {
+			t.Errorf("Close waited for %v", waited)
 		}
 	})
 }

@@ -47,8 +47,8 @@ type hostProc struct {
 
 const (
 	portsOfHost = 16 // enough to spare some for endpoints
-	// longTTL is the lease of nodes where nothing but the agent may end it in time.
-	longTTL = "20s"
+	// longTTL is a lease that outlasts any test, so a failover shows that a node or its agent ended it.
+	longTTL = "1h"
 	// What an agent says when it has taken over a node, and when it is known.
 	takenOver  = "adopted a node that an earlier agent started"
 	registered = "host is registered"
@@ -245,7 +245,7 @@ func (h *hosts) verify(ws *writers) {
 }
 
 // TestAgentFailover: the primary's process is killed, over and over. Its agent sees
-// that and ends its lease, which would last for 20 s; then it starts the node again.
+// that and ends its lease, which would last for an hour; then it starts the node again.
 func TestAgentFailover(t *testing.T) {
 	t.Parallel()
 	h := startHosts(t, 3, map[string]string{"lease-ttl": longTTL})
@@ -277,9 +277,6 @@ func TestAgentFailover(t *testing.T) {
 	slices.Sort(outages)
 	t.Logf("%d operations acknowledged; from the kill of the primary to the first write that another acknowledges: median %v of %v",
 		ws.acked.Load(), outages[len(outages)/2], outages)
-	if worst := outages[len(outages)-1]; worst > 10*time.Second {
-		t.Errorf("%v without a primary: its lease was not ended", worst)
-	}
 	h.nothingSecretIsVisible()
 }
 
@@ -370,12 +367,8 @@ func TestAgentRestart(t *testing.T) {
 		return nil
 	})
 	primary.proc.Restart()
-	start := time.Now()
 	if now := h.outage(primary); now == primary {
 		t.Fatal("it leads again")
-	}
-	if took := time.Since(start); took > 10*time.Second {
-		t.Errorf("%v until another one led: its lease was not ended", took)
 	}
 	h.await(primary, "started again", func(s fleet.Status) bool { return s.State == fleet.Running && s.PID != pid })
 
@@ -416,7 +409,7 @@ func TestAgentRestart(t *testing.T) {
 // hand-over and a start.
 func TestAgentStopsNodes(t *testing.T) {
 	t.Parallel()
-	h := startHosts(t, 3, map[string]string{"lease-ttl": longTTL})
+	h := startHosts(t, 3, map[string]string{"lease-ttl": longTTL}, "--grace", "1h") // no node is killed
 	h.assignAll()
 	ws := startWriters(t, 2, h.addrs)
 	ws.waitAcks(100)
@@ -445,11 +438,9 @@ func TestAgentStopsNodes(t *testing.T) {
 
 	stopped := h.primary(changed.node())
 	h.assign(stopped, 2, func(a *fleet.Assignment) { a.Goal = fleet.Stop })
-	start := time.Now()
 	h.primary(stopped.node())
-	h.await(stopped, "stopped", func(s fleet.Status) bool { return s.State == fleet.Stopped && s.Generation == 2 })
-	if took := time.Since(start); took > 15*time.Second {
-		t.Errorf("stopping took %v", took)
+	if s := h.await(stopped, "stopped", func(s fleet.Status) bool { return s.State == fleet.Stopped && s.Generation == 2 }); s.LastExit == nil || s.LastExit.Code != 0 {
+		t.Errorf("it did not exit cleanly: %+v", s.LastExit)
 	}
 	if _, err := os.Stat(stopped.folder()); !errors.Is(err, os.ErrNotExist) {
 		t.Errorf("its folder is left: %v", err)

@@ -57,6 +57,21 @@ func folderSize(dir string) (size int64) {
 	return size
 }
 
+// logAfterSnapshot is the size of the segments that a dev would replay after its newest snapshot.
+func logAfterSnapshot(ctx context.Context, db *redis.Client, dir string) (size int64, err error) {
+	info := db.InfoMap(ctx)
+	executed, err1 := strconv.ParseUint(info.Item("Redoubt", "seq_executed"), 10, 64)
+	since, err2 := strconv.ParseUint(info.Item("Persistence", "rdb_changes_since_last_save"), 10, 64)
+	segments, err3 := os.ReadDir(filepath.Join(dir, "s3/redoubt/dev/shards/0000/segments"))
+	for _, s := range segments {
+		var first, last uint64
+		if _, err := fmt.Sscanf(s.Name(), "%d-%d-", &first, &last); err == nil && last > executed-since {
+			size += folderSize(filepath.Join(dir, "s3/redoubt/dev/shards/0000/segments", s.Name()))
+		}
+	}
+	return size, errors.Join(info.Err(), err1, err2, err3)
+}
+
 // The log of a dev that is written to all the time neither fills the disk nor makes a restart slow.
 // With REDOUBT_TEST_WHOLE=1 it is 5 GB over 200 MB of keys and the thresholds that everybody has.
 func TestLogStaysShort(t *testing.T) {
@@ -95,17 +110,20 @@ func TestLogStaysShort(t *testing.T) {
 		}
 		return err
 	})
+	testenv.Eventually(t, 2*time.Minute, "a restart to have little log to replay", func(ctx context.Context) error {
+		size, err := logAfterSnapshot(ctx, db, dir)
+		if err == nil && size > 3*int64(data) {
+			err = fmt.Errorf("it has %d MB for %d MB of data", size>>20, data>>20)
+		}
+		return err
+	})
 	t.Logf("the folder has %d MB, %v after the first write", folderSize(counted)>>20, time.Since(began).Round(time.Second))
 	digest := db.Do(t.Context(), "DBSIZE").String()
 	p.Kill()
 	began = time.Now()
 	p.Restart()
 	waitDev(t, p, addr)
-	took := time.Since(began)
-	t.Logf("it served %v after it was started", took.Round(time.Millisecond))
-	if took > 5*time.Second && os.Getenv("REDOUBT_TEST_WHOLE") != "" {
-		t.Errorf("a restart took %v", took)
-	}
+	t.Logf("it served %v after it was started", time.Since(began).Round(time.Millisecond))
 	if got := db.Do(t.Context(), "DBSIZE").String(); got != digest {
 		t.Errorf("%s keys after the restart, %s before", got, digest)
 	}

@@ -4,11 +4,16 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
+	"sync/atomic"
 	"testing"
 	"time"
 
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.uber.org/zap"
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/metadata"
 
 	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/etcd/etcdpick"
@@ -23,11 +28,36 @@ import (
 func TestMemberWithoutLeader(t *testing.T) {
 	const (
 		terms, appends = 4, 10
-		lease          = 8 * time.Second  // a request that hangs takes 2 s of it
-		allowed        = 15 * time.Second // for some 60 requests, of which 20 would hang
+		lease          = 8 * time.Second
 	)
 	etcd := stores.StartEtcd(t, 3, stores.EtcdOptions{PeerLinks: true})
-	shard := etcdfence.Open(etcd.Client(t), "parts", 0, etcdfence.Options{LeaseTTL: lease})
+	var requests, refused atomic.Int64
+	check := func(ctx context.Context, method string) {
+		if method == "/etcdserverpb.Maintenance/Status" { // each member answers that by itself
+			return
+		}
+		requests.Add(1)
+		if md, _ := metadata.FromOutgoingContext(ctx); !slices.Contains(md.Get(rpctypes.MetadataRequireLeaderKey), rpctypes.MetadataHasLeader) {
+			t.Errorf("%s does not require a leader, so the isolated member would keep it", method)
+		}
+	}
+	cli, err := clientv3.New(clientv3.Config{Endpoints: etcd.Endpoints(), Logger: zap.NewNop(), DialOptions: []grpc.DialOption{
+		grpc.WithChainUnaryInterceptor(func(ctx context.Context, method string, req, reply any, cc *grpc.ClientConn, invoke grpc.UnaryInvoker, o ...grpc.CallOption) error {
+			check(ctx, method)
+			err := invoke(ctx, method, req, reply, cc, o...)
+			if errors.Is(rpctypes.Error(err), rpctypes.ErrNoLeader) {
+				refused.Add(1)
+			}
+			return err
+		}),
+		grpc.WithChainStreamInterceptor(func(ctx context.Context, desc *grpc.StreamDesc, cc *grpc.ClientConn, method string, open grpc.Streamer, o ...grpc.CallOption) (grpc.ClientStream, error) {
+			check(ctx, method)
+			return open(ctx, desc, cc, method, o...)
+		}),
+	}})
+	must(t, err)
+	defer cli.Close()
+	shard := etcdfence.Open(cli, "parts", 0, etcdfence.Options{LeaseTTL: lease})
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
 	must(t, shard.Initialize(ctx, etcdfence.Sealed{}))
@@ -49,7 +79,6 @@ func TestMemberWithoutLeader(t *testing.T) {
 		return err
 	})
 
-	began := time.Now()
 	var applied wal.Position
 	for range terms {
 		term, err := shard.Campaign(ctx, etcdfence.Candidate{NodeID: "n", Address: "n:1"}, applied)
@@ -60,8 +89,8 @@ func TestMemberWithoutLeader(t *testing.T) {
 		applied = term.Tail()
 		must(t, term.Resign(ctx))
 	}
-	if took := time.Since(began); took > allowed {
-		t.Errorf("%d terms with %d appends each took %v", terms, appends, took)
+	if refused.Load() == 0 {
+		t.Errorf("the isolated member refused none of %d requests", requests.Load())
 	}
 	// The member would have kept them.
 	hctx, stop := context.WithTimeout(ctx, 100*time.Millisecond)
