@@ -41,55 +41,6 @@ func mayFit(e *wal.Entry, size int) bool {
 	return len(e.Payload) <= size || !e.Encrypted && len(e.Payload) <= wal.MostCompressed*size
 }
 
-// verdict is what a fenced transaction's answer means.
-type verdict int
-
-const (
-	committed  verdict = iota + 1 // done, by this try or an earlier one
-	fencedOff                     // the shard is not ours any more
-	askAgain                      // our sealed pointer was out of date; try with the new one
-	impossible                    // etcd holds what cannot be there
-)
-
-// appendAnswer is an append transaction's answer.
-type appendAnswer struct {
-	succeeded bool
-	leaderRev int64      // CreateRevision of the leader key, 0: absent
-	entry     *wal.Entry // what log/<seq> holds; nil: nothing
-	sealed    *sealedAt  // nil: absent
-}
-
-// judgeAppend decides what became of entry e, sent under the leader key created
-// at createRev with the sealed pointer known as of sealedRev.
-func judgeAppend(e *wal.Entry, createRev, sealedRev int64, a appendAnswer) (verdict, error) {
-	switch {
-	case a.succeeded:
-		return committed, nil
-	case a.entry != nil && a.entry.Position() == e.Position():
-		// Even if the leader has changed since: it is in the log.
-		return committed, nil
-	case a.leaderRev != createRev:
-		return fencedOff, nil
-	case a.entry != nil:
-		return impossible, fmt.Errorf("%w: etcd holds %v under our own epoch, not %v", wal.ErrCorrupt, a.entry.Position(), e.Position())
-	case a.sealed == nil:
-		return impossible, fmt.Errorf("%w: the sealed pointer is missing", wal.ErrCorrupt)
-	case a.sealed.rev < sealedRev:
-		return impossible, putBack("the sealed pointer has revision %d, but had revision %d before", a.sealed.rev, sealedRev)
-	case a.sealed.rev == sealedRev:
-		return impossible, putBack("the log no longer has entry %d, or lacks a piece of the next entry", e.Seq-1)
-	case a.sealed.Seq < e.Seq:
-		return askAgain, nil
-	}
-	return impossible, fmt.Errorf("%w: entry %d refused with sealed pointer at %d (revision %d, known %d)",
-		wal.ErrCorrupt, e.Seq, a.sealed.Seq, a.sealed.rev, sealedRev)
-}
-
-// putBack is the error that etcd has forgotten what it had confirmed to this term.
-func putBack(format string, args ...any) error {
-	return fmt.Errorf("%w: etcd was restored from a backup: %w", ErrDiverged, fmt.Errorf(format, args...))
-}
-
 // Append makes e, which must continue the log's tail under this epoch, the next
 // entry. nil: it is committed on the quorum. Unknown outcomes are resolved by
 // asking with the same seq until ctx ends or the term is lost. Errors:
@@ -105,117 +56,211 @@ func putBack(format string, args ...any) error {
 //   - anything else: e may or may not be in the log. Append it again, unchanged,
 //     or end the term; never append another entry in its place.
 //
-// e and its payload are not kept. One append runs at a time.
+// e and its payload are not kept. One Append runs at a time; Begin allows several entries in flight.
 func (t *Term) Append(ctx context.Context, e *wal.Entry) error { return t.AppendLeaving(ctx, e, 0) }
 
 // AppendLeaving is Append with a head limit that is lower by free bytes.
 func (t *Term) AppendLeaving(ctx context.Context, e *wal.Entry, free int64) error {
 	t.appendMu.Lock()
 	defer t.appendMu.Unlock()
-	start := time.Now()
-	stored, err := t.append(ctx, e, t.HeadLimit()-free)
-	t.s.o.Metrics.Append(time.Since(start), stored, err)
-	return err
+	finish, err := t.BeginLeaving(ctx, e, free)
+	if err != nil {
+		return err
+	}
+	return finish()
 }
 
-func (t *Term) append(ctx context.Context, e *wal.Entry, limit int64) (stored int, err error) {
-	if !t.Valid() && !broken.Is(broken.PlainAppend) {
-		return 0, t.over("append")
-	}
-	if err := t.follows(e); err != nil {
-		return 0, fmt.Errorf("append: %w", err)
-	}
+// Begin implements wal.Pipeline. It is the first half of Append, for an entry that continues the one begun before.
+// It returns when e has room in the head and needs only one more request. An entry that does not fit into that
+// request first waits until all earlier ones are committed. Both halves have Append's errors.
+func (t *Term) Begin(ctx context.Context, e *wal.Entry) (finish func() error, err error) {
+	return t.BeginLeaving(ctx, e, 0)
+}
+
+// BeginLeaving is Begin with a head limit that is lower by free bytes.
+func (t *Term) BeginLeaving(ctx context.Context, e *wal.Entry, free int64) (finish func() error, err error) {
+	start := time.Now()
 	ctx, release := t.bind(ctx)
-	defer release()
 	if broken.Is(broken.PlainAppend) {
 		ctx = context.WithoutCancel(ctx) // nobody calls a late append back
 	}
-	st, err := t.stage(ctx, e, limit)
+	st, err := t.begin(ctx, e, t.HeadLimit()-free)
 	if err != nil {
-		return 0, err
+		release()
+		t.s.o.Metrics.Append(time.Since(start), 0, err)
+		return nil, err
 	}
-	size := st.size
-	if err := t.writePieces(ctx, e, st); err != nil {
-		return int(size), err
-	}
-	if err := t.commit(ctx, e, t.s.k.entry(e.Seq), st.value, st.lastPiece); err != nil {
-		return int(size), err
-	}
-	t.staged = nil
-	t.mu.Lock()
-	t.tail = e.Position()
-	t.head.add(e.Seq, size)
-	t.space.appended += size
-	t.mu.Unlock()
-	t.observeHead()
-	return int(size), nil
+	return func() error {
+		defer release()
+		err := t.commit(ctx, st, false)
+		t.s.o.Metrics.Append(time.Since(start), int(st.size), err)
+		return err
+	}, nil
 }
 
-// follows checks what Position.Check does, less the checksum over the payload,
-// which was just computed by whoever made e.
+// begin stages e, puts it in flight and stores its pieces.
+func (t *Term) begin(ctx context.Context, e *wal.Entry, limit int64) (*stagedEntry, error) {
+	t.stageMu.Lock()
+	defer t.stageMu.Unlock()
+	if !t.Valid() && !broken.Is(broken.PlainAppend) {
+		return nil, t.over("append")
+	}
+	if err := t.follows(e); err != nil {
+		return nil, fmt.Errorf("append: %w", err)
+	}
+	st, err := t.stage(ctx, e, limit)
+	if err != nil {
+		return nil, err
+	}
+	t.mu.Lock()
+	t.add(st.at, st.size, wal.Identity(st.value))
+	t.mu.Unlock()
+	return st, t.writePieces(ctx, st)
+}
+
+// follows checks what Position.Check does, less the checksum over the payload, which the caller has just computed.
 func (t *Term) follows(e *wal.Entry) error {
-	tail := t.Tail()
+	t.mu.Lock()
+	end := t.end()
+	t.mu.Unlock()
 	switch {
 	case e.Epoch != t.epoch:
 		return fmt.Errorf("%w: entry %d has epoch %d, but the term has epoch %d", wal.ErrEpoch, e.Seq, e.Epoch, t.epoch)
-	case e.Seq != tail.Seq+1:
-		return fmt.Errorf("%w: entry %d does not follow %v", wal.ErrGap, e.Seq, tail)
-	case e.Prev != tail.Chain:
-		return fmt.Errorf("%w: entry %d continues %016x, not %v", wal.ErrChain, e.Seq, e.Prev, tail)
+	case e.Seq != end.Seq+1:
+		return fmt.Errorf("%w: entry %d does not follow %v", wal.ErrGap, e.Seq, end)
+	case e.Prev != end.Chain:
+		return fmt.Errorf("%w: entry %d continues %016x, not %v", wal.ErrChain, e.Seq, e.Prev, end)
 	}
 	return nil
 }
 
-// commit puts e's log key, or one of its pieces, and sends that transaction until its
-// outcome is known. after is the key of the piece that must exist; "": none.
-func (t *Term) commit(ctx context.Context, e *wal.Entry, key string, value []byte, after string) error {
-	put := clientv3.OpPut(key, "")
-	put.WithValueBytes(value) // OpPut would copy it
+// commit stores st's log key, or its next piece. After an error the entry is abandoned.
+func (t *Term) commit(ctx context.Context, st *stagedEntry, piece bool) error {
+	err := t.send(ctx, st, piece)
+	if err != nil {
+		t.mark(st.at.Seq, func(f *flight) { f.abandoned = true })
+	}
+	return err
+}
+
+// send repeats commit's transaction until its outcome is known.
+func (t *Term) send(ctx context.Context, st *stagedEntry, piece bool) error {
+	seq, put := st.at.Seq, st.put(&t.s.k, piece)
 	var b backoff.Backoff
 	for try := 1; ; try++ {
-		sealed := t.sealedAt()
-		resp, err := t.s.do(etcdpick.Hurry(ctx), "append", t.attemptTimeout(), t.appendTxn(e.Seq, sealed, put, after))
+		r, raftTerm, unconfirmed := t.nextRequest(seq, piece)
+		if !unconfirmed {
+			return nil
+		}
+		resp, err := t.s.do(etcdpick.Hurry(ctx, raftTerm), "append", t.attemptTimeout(), t.s.k.appendTxn(r, t.createRev, put, st.lastPiece))
 		if err == nil {
-			a, err := t.appendAnswer(resp)
-			if err != nil {
-				return fmt.Errorf("append entry %d: %w", e.Seq, err)
+			if again, err := t.answered(ctx, r, resp); !again {
+				return err
 			}
-			switch v, err := judgeAppend(e, t.createRev, sealed.rev, a); v {
-			case committed:
-				t.unsure = false
-				if !a.succeeded && a.leaderRev != t.createRev {
-					t.lose(fmt.Errorf("%w: leader key changed after entry %d", wal.ErrFenced, e.Seq))
-				}
-				return nil
-			case fencedOff:
-				return t.fencedAppend(e)
-			case impossible:
-				// What this node has executed is not what the log says.
-				t.lose(err)
-				return fmt.Errorf("append: %w", err)
-			case askAgain:
-				t.adopt(*a.sealed)
-				continue
-			}
+			continue
 		}
 		if permanent(err) {
-			return fmt.Errorf("append entry %d: %w", e.Seq, err)
+			return fmt.Errorf("append entry %d: %w", seq, err)
 		}
-		t.unsure = true
-		t.s.log.Log(ctx, level(&b), "outcome of append unknown, retrying", "seq", e.Seq, "try", try, "err", err)
+		t.mark(seq, func(f *flight) { f.unsure = true })
+		t.s.log.Log(ctx, level(&b), "outcome of append unknown, retrying", "seq", seq, "try", try, "err", err)
 		if cause := backoff.Sleep(ctx, b.Next()); cause != nil {
-			return t.ended(cause, fmt.Sprintf("append: outcome of entry %d unknown after %d attempts: %v", e.Seq, try, err))
+			return t.ended(cause, fmt.Sprintf("append: outcome of entry %d unknown after %d attempts: %v", seq, try, err))
 		}
 	}
 }
 
-// fencedAppend ends the term. When every try was answered, e is certainly not
-// in the log; else a lost one may have put it there, and it was trimmed since.
-func (t *Term) fencedAppend(e *wal.Entry) error {
-	if t.unsure {
-		return t.fenced("outcome of entry %d unknown, leader key changed", e.Seq)
+func (t *Term) nextRequest(seq uint64, piece bool) (r appendRequest, raftTerm uint64, unconfirmed bool) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	r, unconfirmed = t.request(seq, piece)
+	t.windowChanged()
+	return r, t.raftTerm, unconfirmed
+}
+
+// answered acts on etcd's response to r, and reports whether to send the request again.
+func (t *Term) answered(ctx context.Context, r appendRequest, resp *clientv3.TxnResponse) (again bool, err error) {
+	seq := r.at.Seq
+	a, err := t.s.appendAnswer(resp)
+	if err != nil {
+		return false, fmt.Errorf("append entry %d: %w", seq, err)
 	}
-	return t.fenced("entry %d refused, leader key changed", e.Seq)
+	t.mu.Lock()
+	t.seenRev, t.raftTerm = max(t.seenRev, resp.Header.Revision), resp.Header.RaftTerm
+	inFlight := sizeOf(t.flights)
+	v, err := t.settle(r, t.createRev, a)
+	t.space.appended += inFlight - sizeOf(t.flights)
+	t.windowChanged()
+	t.mu.Unlock()
+	switch v {
+	case committed:
+		t.observeHead()
+		if !a.succeeded && a.leaderRev != t.createRev {
+			t.lose(fmt.Errorf("%w: leader key changed after entry %d", wal.ErrFenced, seq))
+		}
+		return false, nil
+	case fencedOff:
+		return false, t.fencedAppend(seq)
+	case askAgain:
+		t.trimmed(*a.sealed)
+		return true, nil
+	case overtook:
+		if cause := t.awaitWindow(ctx, func() bool { return t.mayResend(seq) }); cause != nil {
+			return false, t.ended(cause, fmt.Sprintf("append: outcome of entry %d unknown while its predecessor is in flight", seq))
+		}
+		return true, nil
+	}
+	t.lose(err) // what this node has executed is not what the log says
+	return false, fmt.Errorf("append: %w", err)
+}
+
+// mark changes an entry that is still in flight.
+func (t *Term) mark(seq uint64, change func(*flight)) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if f := t.flight(seq); f != nil {
+		change(f)
+	}
+}
+
+// awaitWindow blocks until ready, which is called with t.mu held, reports true. It returns ctx's cause if that ends first.
+func (t *Term) awaitWindow(ctx context.Context, ready func() bool) error {
+	for {
+		t.mu.Lock()
+		if ready() {
+			t.mu.Unlock()
+			return nil
+		}
+		if t.changed == nil {
+			t.changed = make(chan struct{})
+		}
+		changed := t.changed
+		t.mu.Unlock()
+		select {
+		case <-changed:
+		case <-ctx.Done():
+			return context.Cause(ctx)
+		}
+	}
+}
+
+// windowChanged wakes awaitWindow. t.mu is held.
+func (t *Term) windowChanged() {
+	if t.changed != nil {
+		close(t.changed)
+		t.changed = nil
+	}
+}
+
+// fencedAppend ends the term. When every try was answered, the entry is certainly not
+// in the log; else a lost one may have put it there, and it was trimmed since.
+func (t *Term) fencedAppend(seq uint64) error {
+	unsure := true
+	t.mark(seq, func(f *flight) { unsure = f.unsure })
+	if unsure {
+		return t.fenced("outcome of entry %d unknown, leader key changed", seq)
+	}
+	return t.fenced("entry %d refused, leader key changed", seq)
 }
 
 // ended is the error of a call whose context ended: because the term did, or
@@ -225,53 +270,4 @@ func (t *Term) ended(cause error, what string) error {
 		return t.over(what)
 	}
 	return fmt.Errorf("%s: %w", what, cause)
-}
-
-func (t *Term) sealedAt() sealedAt {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	return t.sealed
-}
-
-func (t *Term) appendTxn(seq uint64, sealed sealedAt, put clientv3.Op, after string) clientv3.Op {
-	key := t.s.k.entry(seq)
-	if broken.Is(broken.PlainAppend) {
-		return clientv3.OpTxn(nil, []clientv3.Op{put}, nil)
-	}
-	cmps := []clientv3.Cmp{
-		t.isLeader(),
-		clientv3.Compare(clientv3.CreateRevision(key), "=", 0),
-		clientv3.Compare(clientv3.ModRevision(t.s.k.sealed), "=", sealed.rev),
-	}
-	if sealed.Seq < seq-1 {
-		cmps = append(cmps, t.s.isThere(seq-1))
-	}
-	if after != "" {
-		cmps = append(cmps, clientv3.Compare(clientv3.CreateRevision(after), ">", 0))
-	}
-	return clientv3.OpTxn(cmps,
-		[]clientv3.Op{put},
-		[]clientv3.Op{clientv3.OpGet(t.s.k.leader), clientv3.OpGet(key), clientv3.OpGet(t.s.k.sealed)})
-}
-
-// isThere compares that the head has an entry.
-func (s *Shard) isThere(seq uint64) clientv3.Cmp {
-	return clientv3.Compare(clientv3.CreateRevision(s.k.entry(seq)), ">", 0)
-}
-
-func (t *Term) appendAnswer(resp *clientv3.TxnResponse) (a appendAnswer, err error) {
-	t.saw(resp.Header.Revision)
-	if a.succeeded = resp.Succeeded; a.succeeded {
-		return a, nil
-	}
-	if kv := kvOf(resp, 0); kv != nil {
-		a.leaderRev = kv.CreateRevision
-	}
-	if kv := kvOf(resp, 1); kv != nil {
-		if a.entry, err = t.s.header(kv); err != nil {
-			return a, err
-		}
-	}
-	a.sealed, _, err = t.s.pointers(kvOf(resp, 2), nil)
-	return a, err
 }

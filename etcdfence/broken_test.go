@@ -113,3 +113,19 @@ func TestBrokenLeaseEndTrusted(t *testing.T) {
 		}
 	})
 }
+
+func TestBrokenAppendGuardsFailTheModel(t *testing.T) {
+	for variant, c := range map[broken.Variant]struct{ setup, damage string }{
+		broken.UnorderedAppend:    {"lost and late requests", "without its predecessor"},
+		broken.AnyPredecessor:     {"another history", "without its predecessor"},
+		broken.GapRetried:         {"a restore", "repeated without end"},
+		broken.LateAnswerBelieved: {"trims", "ended without cause"},
+		broken.UncountedFlights:   {"a full head", "exceeds the head's limit"},
+	} {
+		restore := broken.Use(variant)
+		if _, err := explore(modelSetups[c.setup]); err == nil || !strings.Contains(err.Error(), c.damage) {
+			t.Errorf("%s: %v, want %q", variant, err, c.damage)
+		}
+		restore()
+	}
+}

@@ -229,7 +229,7 @@ func (s *Shard) campaignTxn(applied wal.Position, sealed sealedAt, renewedRev in
 		clientv3.Compare(clientv3.CreateRevision(s.k.entry(applied.Seq+1)), "=", 0),
 	}
 	if sealed.Seq < applied.Seq {
-		cmps = append(cmps, s.isThere(applied.Seq))
+		cmps = append(cmps, s.k.isThere(applied.Seq))
 	}
 	// Pieces past the tail belong to an entry that an earlier primary did not commit.
 	orphans := clientv3.OpDelete(s.k.piecesAfter(applied.Seq), clientv3.WithRange(s.k.piecesEnd))

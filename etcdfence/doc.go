@@ -41,7 +41,7 @@
 //	If   CreateRevision(leader) == ours      the shard is still ours
 //	     CreateRevision(log/<seq>) == 0      and this seq is free
 //	     ModRevision(sealed) == known        and nothing was trimmed since
-//	     CreateRevision(log/<seq-1>) > 0     unless that is sealed
+//	     log/<seq-1> is its predecessor      unless that is sealed
 //	Then Put(log/<seq>, entry)
 //	Else Get(leader), Get(log/<seq>), Get(sealed)
 //
@@ -51,11 +51,22 @@
 // entry was appended, sealed and trimmed meanwhile: without it such a try
 // would find its seq free and bring a trimmed entry back.
 //
-// That log/<seq-1> exists follows from the rest for as long as etcd remembers: the
-// campaign proves the tail, a term sends seq only once seq-1 is known to be committed,
-// and nobody else writes under its epoch. It is compared for an etcd that is put back to
-// an earlier state within the lease: term and sealed pointer may be the same there, and
-// the entry would be acknowledged behind a hole in the log.
+// The predecessor is compared by its header, which has its epoch, seq and running checksum.
+// For a term's first entry it only has to exist: the campaign has proved the tail.
+//
+// # Several appends in flight
+//
+// Term.Begin lets an entry be sent before its predecessor is confirmed. Requests can overtake
+// each other, but the last comparison keeps the log free of holes. The rules are in window:
+//
+//   - A stored entry confirms all entries before it.
+//   - Answers for a confirmed entry are ignored. It may have been trimmed by then.
+//   - A request that is refused for its predecessor is repeated only if that was unconfirmed
+//     when the request was sent, and only after it was confirmed or sent again. Otherwise etcd has
+//     lost a confirmed entry, as when it is restored from a backup within the lease, and the term ends.
+//   - The head's limit counts all entries in flight.
+//   - Nothing is sent after an entry that waits for room or for object storage, and such an
+//     entry is not uploaded or split before all earlier ones are confirmed.
 //
 // # Pieces
 //

@@ -27,6 +27,14 @@ func (x *headIndex) add(seq uint64, size int64) {
 	x.bytes += size
 }
 
+// size is that of entry seq; 0 if it is not in the run.
+func (x *headIndex) size(seq uint64) int64 {
+	if seq < x.first || seq >= x.next() {
+		return 0
+	}
+	return int64(x.sizes[seq-x.first])
+}
+
 // dropThrough forgets the entries up to and with seq.
 func (x *headIndex) dropThrough(seq uint64) {
 	if seq < x.first || len(x.sizes) == 0 {

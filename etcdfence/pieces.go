@@ -42,13 +42,14 @@ func (s *splitter) try() bool {
 }
 
 // writePieces stores those of st's pieces that etcd has not confirmed yet, in order.
-func (t *Term) writePieces(ctx context.Context, e *wal.Entry, st *stagedEntry) error {
+func (t *Term) writePieces(ctx context.Context, st *stagedEntry) error {
 	for st.written < len(st.pieces) {
-		key := t.s.k.piece(e.Seq, st.written)
-		if err := t.commit(ctx, e, key, st.pieces[st.written], st.lastPiece); err != nil {
+		if err := t.commit(ctx, st, true); err != nil {
 			return fmt.Errorf("piece %d of %d: %w", st.written+1, len(st.pieces), err)
 		}
-		st.written, st.lastPiece = st.written+1, key
+		st.lastPiece = t.s.k.piece(st.at.Seq, st.written)
+		st.pieces[st.written] = nil // Term.staged outlives the append, and must not keep a large entry in memory
+		st.written++
 	}
 	return nil
 }

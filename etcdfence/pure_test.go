@@ -166,7 +166,7 @@ func TestJudgeAppend(t *testing.T) {
 		{"put back to before a trim", appendAnswer{leaderRev: ours, sealed: sealed(2, known-9)}, impossible},
 		{"no sealed pointer", appendAnswer{leaderRev: ours}, impossible},
 	} {
-		got, err := judgeAppend(e, ours, known, c.a)
+		got, err := judgeAppend(appendRequest{at: e.Position(), sealed: sealedAt{rev: known}}, ours, c.a)
 		if got != c.want || (err != nil) != (c.want == impossible) {
 			t.Errorf("%s: got %v, %v; want %v", c.name, got, err, c.want)
 		}

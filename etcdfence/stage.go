@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	"github.com/redoubtdb/redoubt/wal"
+	clientv3 "go.etcd.io/etcd/client/v3"
 )
 
 // stagedEntry is the form in which an entry is stored in etcd: inline, as a reference to a
@@ -24,11 +25,22 @@ func (t *Term) newStaged(e *wal.Entry, value []byte, pieces [][]byte) *stagedEnt
 	return &stagedEntry{at: e.Position(), value: value, size: t.s.k.storedSize(value), pieces: pieces}
 }
 
+// put is the operation that stores the log key, or the next piece.
+func (st *stagedEntry) put(k *keys, piece bool) clientv3.Op {
+	key, value := k.entry(st.at.Seq), st.value
+	if piece {
+		key, value = k.piece(st.at.Seq, st.written), st.pieces[st.written]
+	}
+	put := clientv3.OpPut(key, "")
+	put.WithValueBytes(value) // OpPut would copy it
+	return put
+}
+
 // stage chooses how e is stored, within a head of limit bytes. An entry that is appended again
 // keeps its form: a delayed request of the first attempt may still be the one that commits it.
 func (t *Term) stage(ctx context.Context, e *wal.Entry, limit int64) (*stagedEntry, error) {
 	switch st := t.staged; {
-	case st == nil:
+	case st == nil || st.at.Seq != e.Seq:
 	case st.at == e.Position():
 		return st, nil
 	case st.pieces != nil:
@@ -47,12 +59,16 @@ func (t *Term) stage(ctx context.Context, e *wal.Entry, limit int64) (*stagedEnt
 
 func (t *Term) chooseForm(ctx context.Context, e *wal.Entry, limit int64) (*stagedEntry, error) {
 	if value := t.encodeInline(e); value != nil {
-		if size := t.s.k.entrySize(len(value)); t.s.o.Spill == nil || staysInline(size, t.HeadBytes(), limit) {
+		if size := t.s.k.entrySize(len(value)); t.s.o.Spill == nil || staysInline(size, t.reservedBytes(), limit) {
 			return t.newStaged(e, bytes.Clone(value), nil), nil
 		}
 	}
 	if t.s.o.Spill == nil {
 		return nil, fmt.Errorf("append: %w: %d bytes do not fit into etcd, and no object store is configured", wal.ErrTooLarge, len(e.Payload))
+	}
+	// Objects and pieces may only be left behind for the entry right after the tail.
+	if cause := t.awaitWindow(ctx, t.idle); cause != nil {
+		return nil, t.ended(cause, fmt.Sprintf("append: entry %d waits for its predecessors", e.Seq))
 	}
 	// Asked before the object is written: a full head must not fill the store.
 	if err := t.room(refRoom, limit); err != nil {
@@ -68,7 +84,7 @@ func staysInline(size, used, limit int64) bool { return used+size <= limit || si
 
 // room is invariant 7: the head's bytes in etcd never pass the limit.
 func (t *Term) room(size, limit int64) error {
-	if have := t.HeadBytes(); have+size > limit {
+	if have := t.reservedBytes(); have+size > limit {
 		return fmt.Errorf("append: %w: %d bytes used, %d more needed, limit %d", wal.ErrHeadFull, have, size, limit)
 	}
 	return nil

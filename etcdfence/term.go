@@ -15,7 +15,7 @@ import (
 )
 
 // Term is a node's time as a shard's leader, from a won campaign until its
-// lease ends, it is fenced or gives up. It is a wal.Writer. It owns four
+// lease ends, it is fenced or gives up. It is a wal.Writer and a wal.Pipeline. It owns four
 // goroutines: renewal, the watches over the deadline and over etcd's space, and compaction;
 // Close or Resign ends them.
 type Term struct {
@@ -36,30 +36,33 @@ type Term struct {
 	close    context.CancelFunc // of closing
 	wg       sync.WaitGroup
 
-	appendMu sync.Mutex // one append at a time; guards buf, staged and unsure
+	appendMu sync.Mutex // one Append at a time
+	stageMu  sync.Mutex // one entry is staged at a time; guards buf and staged
 	buf      []byte
-	staged   *stagedEntry // the entry after tail, once a request for it may have been sent
-	unsure   bool         // an answer about the entry after tail was lost
+	staged   *stagedEntry // the latest entry that was put in flight
 	trimMu   sync.Mutex   // one trim at a time
 	endMu    sync.Mutex   // one end at a time; guards signed
 	signed   bool
 
-	mu      sync.Mutex
-	tail    wal.Position // last entry known to be committed
-	sealed  sealedAt
-	head    headIndex // exactly the entries after sealed up to tail
-	seenRev int64     // newest etcd revision met
-	trimRev int64     // revision of the last trim
-	space   spaceSeen
+	mu sync.Mutex
+	window
+	changed  chan struct{} // closed when the window changes; nil: no goroutine waits
+	seenRev  int64         // newest etcd revision met
+	trimRev  int64         // revision of the last trim
+	raftTerm uint64        // of etcd, at the latest append
+	space    spaceSeen
 }
 
-var _ wal.Writer = (*Term)(nil)
+var (
+	_ wal.Writer   = (*Term)(nil)
+	_ wal.Pipeline = (*Term)(nil)
+)
 
 func newTerm(s *Shard, l lease, r renewal, epoch int64, tail wal.Position, sealed sealedAt, head headIndex, limit instant) *Term {
 	t := &Term{
 		s: s, epoch: epoch, createRev: epoch - sealed.EpochBase, lease: l, renewal: r,
 		deadline: newDeadline(limit), lost: make(chan struct{}),
-		tail: tail, sealed: sealed, head: head,
+		window: window{tail: tail, sealed: sealed, head: head},
 	}
 	t.ctx, t.cancel = context.WithCancel(context.Background())
 	t.closing, t.close = context.WithCancel(context.Background())
@@ -126,6 +129,20 @@ func (t *Term) HeadBytes() int64 {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	return t.head.bytes
+}
+
+// EntrySize is how many of HeadBytes a committed entry takes; 0 once it is trimmed.
+func (t *Term) EntrySize(seq uint64) int64 {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.head.size(seq)
+}
+
+// reservedBytes is HeadBytes with the entries in flight.
+func (t *Term) reservedBytes() int64 {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.reserved()
 }
 
 // HeadEntries is how many entries the head holds.
@@ -263,20 +280,14 @@ func (t *Term) observeHead() {
 	t.s.o.Metrics.Head(n, bytes)
 }
 
-// adopt takes over a sealed pointer that is newer than the known one. The
-// caller has made sure that this term wrote it.
-func (t *Term) adopt(sealed sealedAt) {
+// trimmed takes note of a sealed pointer. The caller has made sure that this term wrote it.
+func (t *Term) trimmed(sealed sealedAt) {
 	t.mu.Lock()
-	if sealed.rev > t.sealed.rev {
-		t.sealed = sealed
-		t.head.dropThrough(sealed.Seq)
-		t.trimRev = sealed.rev
-	}
+	t.adopt(sealed)
+	t.trimRev = max(t.trimRev, sealed.rev)
 	t.mu.Unlock()
 	t.s.learnSealed(sealed.Seq)
 	t.observeHead()
 }
 
-func (t *Term) isLeader() clientv3.Cmp {
-	return clientv3.Compare(clientv3.CreateRevision(t.s.k.leader), "=", t.createRev)
-}
+func (t *Term) isLeader() clientv3.Cmp { return t.s.k.isLeader(t.createRev) }

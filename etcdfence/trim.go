@@ -88,7 +88,7 @@ func (t *Term) Trim(ctx context.Context, next Sealed) error {
 			}
 			switch v, err := judgeTrim(next, t.createRev, known.rev, a); v {
 			case committed:
-				t.adopt(*a.sealed)
+				t.trimmed(*a.sealed)
 				return nil
 			case fencedOff:
 				return t.fenced("trim to %d refused, leader key changed", next.Seq)
@@ -96,7 +96,7 @@ func (t *Term) Trim(ctx context.Context, next Sealed) error {
 				t.lose(err)
 				return err
 			case askAgain:
-				t.adopt(*a.sealed) // of an earlier Trim whose outcome was unknown
+				t.trimmed(*a.sealed) // of an earlier Trim whose outcome was unknown
 				continue
 			}
 		}
@@ -117,7 +117,7 @@ func (t *Term) trimTxn(sealedRev int64, next Sealed) clientv3.Op {
 		[]clientv3.Cmp{
 			t.isLeader(),
 			clientv3.Compare(clientv3.ModRevision(k.sealed), "=", sealedRev),
-			t.s.isThere(next.Seq),
+			k.isThere(next.Seq),
 		},
 		append([]clientv3.Op{
 			clientv3.OpPut(k.sealed, mustJSON(next)),

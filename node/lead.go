@@ -105,10 +105,11 @@ func (n *Node) promote(term *etcdfence.Term, end context.CancelCauseFunc, first 
 	n.chooseKey(p)
 	p.appender = wal.NewAppender(reservedWriter{term}, term.Epoch(), at, wal.AppenderConfig{
 		MaxBatch: n.cfg.MaxBatch, MaxQueue: p.queueLimit(), Stored: etcdfence.StoredBytes, Level: e.Level, Encrypter: p.encrypter.Load,
+		InFlight: n.cfg.AppendsInFlight,
 		Committed: func(at wal.Position) {
 			e.Commits.Commit(at.Seq)
 			p.headAtMost.Store(term.HeadBytes())
-			p.sealer.Committed(at, n.metrics.stored.Load())
+			p.sealer.Committed(at, term.EntrySize(at.Seq))
 			p.warnHead(n.log)
 		},
 		Appended: n.appended,

@@ -100,7 +100,7 @@ func (p *leadership) outrunsSealer() bool {
 }
 
 // warnHead logs when the head passes half of its limit, and when it is back
-// below a quarter. It is called from the appender's goroutine alone.
+// below a quarter. The appender calls it, one call at a time.
 func (p *leadership) warnHead(log *slog.Logger) {
 	used, limit := p.term.HeadBytes(), p.term.HeadLimit()
 	switch {

@@ -25,9 +25,6 @@ type metrics struct {
 	etcdErrors    *prometheus.CounterVec
 	headEntries   prometheus.Gauge
 
-	// stored is the size of the last append as it is in the head. Appends are
-	// one at a time, and each is observed before its commit is told of.
-	stored atomic.Int64
 	// logged is how many payload bytes of the log have come by, as primary or replica.
 	logged atomic.Uint64
 }
@@ -55,6 +52,9 @@ func newMetrics(n *Node, r prometheus.Registerer) *metrics {
 	gauge("lease_left_seconds", "Time until the primary's lease expires by its own clock; 0 on a replica.", func() float64 { return n.ofTerm(func(p *leadership) float64 { return p.term.LeaseLeft().Seconds() }) })
 	gauge("append_queue_bytes", "Payload bytes executed and not committed.", func() float64 {
 		return n.ofTerm(func(p *leadership) float64 { return float64(p.appender.QueuedBytes()) })
+	})
+	gauge("append_depth", "Appends that may be in flight at once; 0 on a replica.", func() float64 {
+		return n.ofTerm(func(p *leadership) float64 { return float64(p.appender.Depth()) })
 	})
 	gauge("seal_lag_entries", "Committed entries that are not yet sealed to object storage.", func() float64 {
 		return n.ofTerm(func(p *leadership) float64 { return float64(p.appender.Committed() - p.sealedSeq()) })
@@ -151,12 +151,8 @@ func (m *metrics) appended(s wal.AppendStats) {
 	m.logged.Add(uint64(s.Bytes))
 }
 
-// Append observes what etcdfence stored; latency is measured around it already.
-func (m *metrics) Append(_ time.Duration, storedBytes int, err error) {
-	if err == nil {
-		m.stored.Store(int64(storedBytes))
-	}
-}
+// Append implements etcdfence.Observer. The appender reports appends itself.
+func (m *metrics) Append(time.Duration, int, error) {}
 
 // Request observes a request to etcd.
 func (m *metrics) Request(op string, d time.Duration, err error) {

@@ -29,3 +29,8 @@ type reservedWriter struct{ term *etcdfence.Term }
 func (w reservedWriter) Append(ctx context.Context, e *wal.Entry) error {
 	return w.term.AppendLeaving(ctx, e, headReserve/2)
 }
+
+// Begin implements wal.Pipeline.
+func (w reservedWriter) Begin(ctx context.Context, e *wal.Entry) (finish func() error, err error) {
+	return w.term.BeginLeaving(ctx, e, headReserve/2)
+}

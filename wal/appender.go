@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math/rand/v2"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -24,6 +23,15 @@ type Writer interface {
 	Append(ctx context.Context, e *Entry) error
 }
 
+// Pipeline is a Writer that can have several entries in flight.
+type Pipeline interface {
+	// Begin fixes e's place after the entry that was begun before. It may block, and has Append's errors. If it
+	// succeeds, finish must be called once: that sends e, and returns nil when e and all entries before it are
+	// committed. The calls of finish may run concurrently with each other and with Begin. An error of
+	// finish ends the writer's epoch.
+	Begin(ctx context.Context, e *Entry) (finish func() error, err error)
+}
+
 // AppenderConfig tunes an Appender.
 type AppenderConfig struct {
 	// MaxBatch is how many payload bytes of units one entry takes at most; a
@@ -33,6 +41,9 @@ type AppenderConfig struct {
 	// MaxQueue is how many payload bytes may wait before WaitRoom blocks.
 	// Default 64 MiB.
 	MaxQueue int64
+	// InFlight is how many entries may be in flight at once, if the Writer is a Pipeline. Default: a
+	// number that follows the measured latency.
+	InFlight int
 	// Now is the wall clock that entries are stamped with. Default time.Now.
 	Now func() time.Time
 	// Stored is how many bytes of the log's head that many of payload take at most. Default: as
@@ -44,7 +55,7 @@ type AppenderConfig struct {
 	// Encrypter is asked what to encrypt each entry with; nil: nothing. Default: nothing.
 	Encrypter func() *Encrypter
 	// Committed is called after each committed entry with the position after
-	// it, in order, from one goroutine. It must not block.
+	// it, in order, one call at a time. It must not block.
 	Committed func(p Position)
 	// Appended observes each successful append. It must not block.
 	Appended func(AppendStats)
@@ -86,23 +97,28 @@ func (b *batch) release() {
 	b.parts = nil
 }
 
-// Appender writes a shard's log by group commit: one append is in flight, and
-// what is added meanwhile goes out together in the next. Order in the log is
-// the order of Add. It owns one goroutine; Close ends it.
+// Appender writes a shard's log by group commit: what is added while appends are in flight goes out
+// together in the next one. Order in the log is the order of Add. It owns one goroutine, and another for
+// each append that overlaps with others; Close ends them.
 type Appender struct {
-	w      Writer
+	w      Pipeline
 	cfg    AppenderConfig
 	epoch  int64
 	cancel context.CancelFunc
-	wake   chan struct{} // capacity 1: something was added
-	done   chan struct{} // closed when the goroutine has ended
+	wake   chan struct{} // capacity 1: something was added, or may be sent now
+	done   chan struct{} // closed when the goroutines have ended
 
 	queued    atomic.Int64  // payload bytes added and not committed
 	stored    atomic.Int64  // what they will take of the head, at most
 	committed atomic.Uint64 // seq of tail, for readers without the lock
 
+	commitMu sync.Mutex // keeps the calls of Committed in order; taken before mu
+
 	mu      sync.Mutex
 	tail    Position
+	flights []flight // after tail, oldest first
+	pacer   pacer
+	pacing  bool     // the goroutine waits for its turn, and further units need not wake it
 	full    []*batch // closed batches, oldest first
 	open    *batch   // takes the next unit; its seq follows the last of full
 	free    []byte   // payload memory of the last committed batch
@@ -138,9 +154,13 @@ func NewAppender(w Writer, epoch int64, tail Position, cfg AppenderConfig) *Appe
 	if cfg.Encrypter == nil {
 		cfg.Encrypter = func() *Encrypter { return nil }
 	}
+	pipeline, ok := w.(Pipeline)
+	if !ok {
+		pipeline, cfg.InFlight = serial{w}, 1
+	}
 	ctx, cancel := context.WithCancel(context.Background())
 	a := &Appender{
-		w: w, cfg: cfg, epoch: epoch, cancel: cancel, tail: tail,
+		w: pipeline, cfg: cfg, epoch: epoch, cancel: cancel, tail: tail, pacer: pacer{fixed: cfg.InFlight},
 		wake: make(chan struct{}, 1), done: make(chan struct{}),
 		open: &batch{seq: tail.Seq + 1},
 	}
@@ -205,12 +225,17 @@ func (a *Appender) Mark() (uint64, error) {
 // added counts what was added to the open batch, whose seq it returns.
 func (a *Appender) added() uint64 {
 	if a.open.units++; a.gathered() {
-		select {
-		case a.wake <- struct{}{}:
-		default:
-		}
+		a.nudge()
 	}
 	return a.open.seq
+}
+
+// nudge wakes the goroutine.
+func (a *Appender) nudge() {
+	select {
+	case a.wake <- struct{}{}:
+	default:
+	}
 }
 
 // closeBatch moves the open batch to the queue and opens the next.
@@ -254,6 +279,13 @@ func (a *Appender) QueuedStored() int64 { return a.stored.Load() }
 
 // Committed is the seq of the last committed entry.
 func (a *Appender) Committed() uint64 { return a.committed.Load() }
+
+// Depth is how many appends may be in flight at present.
+func (a *Appender) Depth() int {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return a.pacer.depth()
+}
 
 // Tail is the position after the last committed entry.
 func (a *Appender) Tail() Position {
@@ -350,120 +382,5 @@ func (a *Appender) fail(err error) {
 	defer a.mu.Unlock()
 	if a.err == nil {
 		a.err = err
-	}
-}
-
-func (a *Appender) run(ctx context.Context) {
-	defer close(a.done)
-	var p patience
-	for {
-		select {
-		case <-a.wake:
-		case <-ctx.Done():
-			return
-		}
-		for b := a.take(); b != nil; b = a.take() {
-			latency, err := a.append(ctx, b)
-			if err != nil {
-				a.fail(err)
-				return
-			}
-			a.gather(ctx, &p, b.units, latency)
-		}
-	}
-}
-
-// take removes the oldest batch, or the open one; nil when nothing waits.
-func (a *Appender) take() *batch {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	if len(a.full) == 0 {
-		ended := a.err != nil && !broken.Is(broken.PlainAppend)
-		if a.open.units == 0 || ended {
-			return nil
-		}
-		a.closeBatch()
-	}
-	b := a.full[0]
-	a.full[0] = nil
-	a.full = a.full[1:]
-	return b
-}
-
-// Bounds of the wait between two attempts while the head is full. Trimming
-// comes every second at most, so polling faster would not help.
-const (
-	fullRetryMin = 20 * time.Millisecond
-	fullRetryMax = time.Second
-)
-
-// entry makes a batch the entry that follows the tail.
-func (a *Appender) entry(b *batch) (*Entry, error) {
-	b.join()
-	tail := a.Tail()
-	e := &Entry{Level: a.cfg.Level(), Kind: KindEffects, Epoch: a.epoch, Seq: tail.Seq + 1, Time: a.cfg.Now().UnixMilli(), Prev: tail.Chain, Payload: b.payload}
-	if c := a.cfg.Encrypter(); c != nil {
-		return c.Encrypt(e)
-	}
-	e.Chain = e.checksum()
-	return e, nil
-}
-
-func (a *Appender) append(ctx context.Context, b *batch) (time.Duration, error) {
-	e, err := a.entry(b)
-	if err != nil {
-		return 0, err
-	}
-	wait := fullRetryMin
-	for {
-		start := time.Now()
-		err := a.w.Append(ctx, e)
-		if err == nil {
-			latency := time.Since(start)
-			a.commit(e, b, latency)
-			return latency, nil
-		}
-		if !errors.Is(err, ErrHeadFull) {
-			return 0, fmt.Errorf("append entry %d: %w", e.Seq, err)
-		}
-		timer := time.NewTimer(wait/2 + rand.N(wait/2))
-		select {
-		case <-timer.C:
-		case <-ctx.Done():
-			timer.Stop()
-			return 0, ErrClosed
-		}
-		wait = min(wait*2, fullRetryMax)
-	}
-}
-
-func (a *Appender) commit(e *Entry, b *batch, latency time.Duration) {
-	a.mu.Lock()
-	a.tail = e.Position()
-	a.committed.Store(e.Seq)
-	a.stored.Add(-b.stored)
-	left := a.queued.Add(-int64(b.size))
-	if a.room != nil && left <= a.cfg.MaxQueue {
-		close(a.room)
-		a.room = nil
-	}
-	keep := a.waiters[:0]
-	for _, w := range a.waiters {
-		if w.seq <= e.Seq {
-			close(w.ch)
-		} else {
-			keep = append(keep, w)
-		}
-	}
-	a.waiters = keep
-	if cap(b.payload) <= 2*a.cfg.MaxBatch {
-		a.free = b.payload
-	}
-	a.mu.Unlock()
-	if a.cfg.Committed != nil {
-		a.cfg.Committed(e.Position())
-	}
-	if a.cfg.Appended != nil {
-		a.cfg.Appended(AppendStats{Latency: latency, Units: b.units, Bytes: len(b.payload)})
 	}
 }

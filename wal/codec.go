@@ -17,6 +17,7 @@ import (
 const (
 	formatVersion = level.Newest // up to which entries are read
 	headerSize    = 56
+	identitySize  = 48 // the header up to and including the running checksum
 	trailerSize   = 4
 	refHeaderSize = 12
 
@@ -57,6 +58,9 @@ func Encode(dst []byte, e *Entry) []byte {
 	body, flags := z.compress(e.Payload)
 	return encode(dst, e, uint32(len(e.Payload)), body, flags)
 }
+
+// Identity is the prefix of an encoded entry that tells it from every other: its position, time, predecessor and form.
+func Identity(encoded []byte) string { return string(encoded[:identitySize]) }
 
 // compressor compresses payloads, all but large ones in the same memory.
 type compressor struct{ room []byte }

@@ -95,4 +95,6 @@ func (a *Appender) await(units int) bool {
 }
 
 // gathered tells whether the goroutine has no reason to wait for more units. a.mu is held.
-func (a *Appender) gathered() bool { return a.open.units >= a.wanted || len(a.full) > 0 }
+func (a *Appender) gathered() bool {
+	return !a.pacing && a.open.units >= a.wanted || len(a.full) > 0
+}

@@ -21,6 +21,12 @@ const (
 	KeptDirty        Variant = "kept-dirty"
 	NewerFormat      Variant = "newer-format"
 	JoinedRequest    Variant = "joined-request"
+
+	UnorderedAppend    Variant = "unordered-append"
+	AnyPredecessor     Variant = "any-predecessor"
+	GapRetried         Variant = "gap-retried"
+	LateAnswerBelieved Variant = "late-answer-believed"
+	UncountedFlights   Variant = "uncounted-flights"
 )
 
 // Info describes a variant.
@@ -30,12 +36,22 @@ type Info struct {
 	What      string // it does, for people
 }
 
+// Staged reports whether the variant shows only in an arranged sequence of events. The simulation has a
+// scenario for each of these, and random faults are not expected to find them.
+func (v Variant) Staged() bool {
+	return v == AnyPredecessor || v == GapRetried || v == LateAnswerBelieved || v == UncountedFlights
+}
+
 // All lists the variants, in the order of what they break.
 func All() []Info {
 	return []Info{
 		{EarlyReply, 1, "replies leave before the write that they depend on is committed"},
 		{DirtyRead, 1, "reads of keys whose last write is not committed answer at once"},
 		{PlainAppend, 2, "an append is a plain put, whoever leads and whatever the place holds, and is not given up when the term ends"},
+		{UnorderedAppend, 2, "an append is stored even if its unconfirmed predecessor has not arrived"},
+		{AnyPredecessor, 2, "an append follows whatever entry has the preceding seq"},
+		{GapRetried, 2, "an append is repeated although etcd has lost its confirmed predecessor"},
+		{LateAnswerBelieved, 2, "the refusal of a late request ends the term, although its entry was confirmed and trimmed"},
 		{LeaseFromAnswer, 3, "the lease's deadline is counted from the answer's arrival and not from before the request"},
 		{LeaseIgnored, 3, "a primary answers until etcd tells it that its term is over, whatever its own clock says"},
 		{LeaseEndTrusted, 3, "a new primary does not wait for the one before, whose lease etcd may have ended early"},
@@ -44,6 +60,7 @@ func All() []Info {
 		{RelativeExpiry, 5, "an expiry is logged as a time from now, which every node and every replay counts from its own now"},
 		{SplitTransaction, 6, "every effect of a transaction goes into an entry of its own"},
 		{UnboundedHead, 7, "neither admission nor the append minds the head's limit"},
+		{UncountedFlights, 7, "the head's limit does not count the entries in flight"},
 		{TrimFirst, 8, "entries leave etcd before the segment that holds them is uploaded"},
 		{ShortSnapshot, 9, "a snapshot lacks the effects of the last entry that it says it holds"},
 		{KeptDirty, 10, "a deposed primary keeps what it executed and did not commit, and goes on as a replica"},

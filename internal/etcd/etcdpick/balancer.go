@@ -105,7 +105,7 @@ func (p *picker) Pick(info balancer.PickInfo) (balancer.PickResult, error) {
 	sent := p.b.now()
 	first, trial, hurry := 0, false, hurried(info.Ctx)
 	if hurry {
-		first, trial = p.b.quickest.first(p.addrs)
+		first, trial = p.b.quickest.first(info.Ctx, p.addrs)
 	} else {
 		first = int(p.b.next.Add(1) % uint32(len(p.addrs)))
 	}

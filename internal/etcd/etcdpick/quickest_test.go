@@ -42,7 +42,7 @@ func TestHurriedRequestsGoToTheQuickest(t *testing.T) {
 		}
 		return got
 	}
-	for _, c := range []struct {
+	for raftTerm, c := range []struct {
 		name  string
 		takes [3]time.Duration
 		want  int
@@ -51,11 +51,16 @@ func TestHurriedRequestsGoToTheQuickest(t *testing.T) {
 		{"another one", [3]time.Duration{3 * ms, 2 * ms, 3 * ms}, 1},
 		{"which falls silent", [3]time.Duration{2 * ms, never, 3 * ms}, 0},
 	} {
-		if got := send(Hurry(t.Context()), c.takes); got[c.want] < 600 || c.takes[1] == never && got[1] > 3 {
+		if got := send(Hurry(t.Context(), uint64(raftTerm)), c.takes); got[c.want] < 600 || c.takes[1] == never && got[1] > 3 {
 			t.Errorf("%s: the members got %v", c.name, got)
 		}
 	}
 	now = now.Add(time.Minute)
+	settled := [3]time.Duration{2 * ms, 3 * ms, 3 * ms}
+	send(Hurry(t.Context(), 9), settled)
+	if got := send(Hurry(t.Context(), 9), settled); got[0] < 895 {
+		t.Errorf("without an election, trials should become rare: the members got %v", got)
+	}
 	if got := send(t.Context(), [3]time.Duration{ms, 2 * ms, 3 * ms}); got != [3]int{300, 300, 300} {
 		t.Errorf("other requests go in turn, not %v", got)
 	}

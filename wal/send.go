@@ -1,0 +1,210 @@
+package wal
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/redoubtdb/redoubt/internal/base/backoff"
+	"github.com/redoubtdb/redoubt/internal/base/broken"
+)
+
+// serial makes a Pipeline of depth 1 from any Writer.
+type serial struct{ Writer }
+
+func (s serial) Begin(ctx context.Context, e *Entry) (func() error, error) {
+	return func() error { return nil }, s.Append(ctx, e)
+}
+
+// flight is a batch whose entry is begun and not committed.
+type flight struct {
+	*batch
+	at    Position
+	began time.Time
+}
+
+// run turns batches into entries, in order, until the Appender fails or is closed.
+func (a *Appender) run(ctx context.Context) {
+	defer close(a.done)
+	var overlapping sync.WaitGroup
+	defer overlapping.Wait()
+	var p patience
+	for last := a.Tail(); ; {
+		b, alone := a.next(ctx)
+		if b == nil {
+			return
+		}
+		f, finish, err := a.begin(ctx, last, b)
+		if err != nil {
+			a.abort(err)
+			return
+		}
+		if last = f.at; !alone {
+			overlapping.Go(func() { a.finish(f, finish) })
+			continue
+		}
+		if !a.finish(f, finish) {
+			return
+		}
+		a.gather(ctx, &p, b.units, time.Since(f.began))
+	}
+}
+
+// abort ends the Appender, and the appends in flight with it.
+func (a *Appender) abort(err error) {
+	a.fail(err)
+	a.cancel()
+}
+
+// next waits for a batch and for its turn; nil: the Appender has ended. alone says that no append may overlap with it.
+func (a *Appender) next(ctx context.Context) (b *batch, alone bool) {
+	for {
+		b, alone, wait := a.take(time.Now())
+		if b != nil {
+			return b, alone
+		}
+		var due <-chan time.Time
+		if wait > 0 {
+			due = time.After(wait)
+		}
+		select {
+		case <-a.wake:
+		case <-due:
+		case <-ctx.Done():
+			return nil, false
+		}
+	}
+}
+
+// take removes the oldest batch, or the open one, if it may be sent now. Otherwise the goroutine
+// should wait until it is woken, and for at most wait if that is not 0.
+func (a *Appender) take(now time.Time) (b *batch, alone bool, wait time.Duration) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	select {
+	case <-a.wake: // whatever it announced is seen below
+	default:
+	}
+	ended := a.err != nil && !broken.Is(broken.PlainAppend)
+	if a.pacing = false; ended || len(a.full) == 0 && a.open.units == 0 {
+		return nil, false, 0
+	}
+	load := load{appends: len(a.flights), backlog: len(a.full) > 0}
+	if load.appends > 0 {
+		bytes := 0
+		for _, f := range a.flights {
+			bytes += f.size
+		}
+		load.heavy, load.sinceLast = bytes > a.cfg.MaxBatch, now.Sub(a.flights[load.appends-1].began)
+	}
+	if send, wait := a.pacer.turn(load); !send {
+		a.pacing = true
+		return nil, false, wait
+	}
+	if len(a.full) == 0 {
+		a.closeBatch()
+	}
+	b = a.full[0]
+	a.full[0] = nil
+	a.full = a.full[1:]
+	return b, a.pacer.depth() == 1, 0
+}
+
+// entry makes a batch the entry that follows last.
+func (a *Appender) entry(last Position, b *batch) (*Entry, error) {
+	b.join()
+	e := &Entry{Level: a.cfg.Level(), Kind: KindEffects, Epoch: a.epoch, Seq: last.Seq + 1, Time: a.cfg.Now().UnixMilli(), Prev: last.Chain, Payload: b.payload}
+	if c := a.cfg.Encrypter(); c != nil {
+		return c.Encrypt(e)
+	}
+	e.Chain = e.checksum()
+	return e, nil
+}
+
+// Bounds of the wait between two attempts while the head is full. Trimming
+// comes every second at most, so polling faster would not help.
+const (
+	fullRetryMin = 20 * time.Millisecond
+	fullRetryMax = time.Second
+)
+
+// begin puts a batch in flight, waiting for room in the head if it must.
+func (a *Appender) begin(ctx context.Context, last Position, b *batch) (flight, func() error, error) {
+	e, err := a.entry(last, b)
+	if err != nil {
+		return flight{}, nil, err
+	}
+	for wait := fullRetryMin; ; wait = min(wait*2, fullRetryMax) {
+		f := flight{batch: b, at: e.Position(), began: time.Now()}
+		finish, err := a.w.Begin(ctx, e)
+		if err == nil {
+			a.mu.Lock()
+			defer a.mu.Unlock()
+			a.flights = append(a.flights, f)
+			return f, finish, nil
+		}
+		if !errors.Is(err, ErrHeadFull) {
+			return flight{}, nil, fmt.Errorf("append entry %d: %w", e.Seq, err)
+		}
+		if backoff.Sleep(ctx, wait/2+rand.N(wait/2)) != nil {
+			return flight{}, nil, ErrClosed
+		}
+	}
+}
+
+// finish completes an append, and commits its entry with all earlier ones. It reports whether it has.
+func (a *Appender) finish(f flight, finish func() error) bool {
+	if err := finish(); err != nil {
+		a.abort(fmt.Errorf("append entry %d: %w", f.at.Seq, err))
+		return false
+	}
+	a.commitMu.Lock()
+	defer a.commitMu.Unlock()
+	for a.Committed() < f.at.Seq {
+		at, stats := a.commitOldest()
+		if a.cfg.Committed != nil {
+			a.cfg.Committed(at)
+		}
+		if a.cfg.Appended != nil {
+			a.cfg.Appended(stats)
+		}
+	}
+	return true
+}
+
+// commitOldest moves the tail to the oldest entry in flight, and wakes the goroutines that wait for that.
+func (a *Appender) commitOldest() (Position, AppendStats) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	f := a.flights[0]
+	a.flights = slices.Delete(a.flights, 0, 1)
+	latency := time.Since(f.began)
+	if a.pacer.observe(latency); a.pacing {
+		a.nudge()
+	}
+	a.tail = f.at
+	a.committed.Store(f.at.Seq)
+	a.stored.Add(-f.stored)
+	left := a.queued.Add(-int64(f.size))
+	if a.room != nil && left <= a.cfg.MaxQueue {
+		close(a.room)
+		a.room = nil
+	}
+	keep := a.waiters[:0]
+	for _, w := range a.waiters {
+		if w.seq <= f.at.Seq {
+			close(w.ch)
+		} else {
+			keep = append(keep, w)
+		}
+	}
+	a.waiters = keep
+	if cap(f.payload) <= 2*a.cfg.MaxBatch {
+		a.free = f.payload
+	}
+	return f.at, AppendStats{Latency: latency, Units: f.units, Bytes: len(f.payload)}
+}
