@@ -21,6 +21,7 @@ var aims = map[broken.Variant]aim{
 	broken.EarlyReply:       {step{fault: "partition-primary"}, ""},
 	broken.DirtyRead:        {step{fault: "partition-primary"}, "register"},
 	broken.PlainAppend:      {step{fault: "late-append"}, ""},
+	broken.UnorderedAppend:  {step{fault: "lost-requests"}, ""},
 	broken.LeaseFromAnswer:  {step{fault: "slow-answers"}, "quiet"},
 	broken.LeaseIgnored:     {step{fault: "partition-primary"}, "quiet"},
 	broken.LeaseEndTrusted:  {step{fault: "end-lease-early"}, "quiet"},
@@ -57,6 +58,14 @@ func TestBrokenVariantsAreFound(t *testing.T) {
 	for _, v := range broken.All() {
 		t.Run(string(v.Variant), func(t *testing.T) {
 			defer broken.Use(v.Variant)()
+			if v.Variant.Staged() {
+				err := stage(t, appendScenarios[v.Variant])
+				if err == nil {
+					t.Fatalf("not found by its scenario: %s", v.What)
+				}
+				t.Logf("found: %v", err)
+				return
+			}
 			for seed := first; seed < first+brokenRounds; seed++ {
 				r := simulate(t, aims[v.Variant].narrow(newPlan(seed)))
 				if i := slices.IndexFunc(r.violations, func(v workload.Violation) bool { return v.Workload != checkRecovery }); i >= 0 {

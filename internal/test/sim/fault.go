@@ -28,6 +28,7 @@ var faults = map[string]struct {
 	"partition-primary": {6, partitionPrimary},
 	"end-lease-early":   {3, endLeaseEarly},
 	"lost-answers":      {2, lostAnswers},
+	"lost-requests":     {3, lostRequests},
 	"slow-answers":      {3, slowAnswers},
 	"late-append":       {3, lateAppend},
 	"etcd-election":     {2, etcdElection},

@@ -52,6 +52,25 @@ func lostAnswers(_ context.Context, f *fault) error {
 	return nil
 }
 
+// lostRequests loses and delays single requests and answers under full load, so that appends in flight overtake
+// each other. Then the primary dies, and its successor shows what was stored.
+func lostRequests(ctx context.Context, f *fault) error {
+	f.env.SlowDown(paceHealthy)
+	for range 8 {
+		rule := fabric.Between(f.primary.ID, memetcd.Host, fabric.Drop)[f.rand.IntN(2)]
+		if f.coin() {
+			rule.Effect, rule.Delay = fabric.Pass, f.between(time.Millisecond, lease/2)
+		}
+		remove := f.add(rule)
+		f.wait(time.Millisecond, 10*time.Millisecond)
+		remove()
+		f.wait(time.Millisecond, 20*time.Millisecond)
+	}
+	f.env.SlowDown(paceFault)
+	f.crash(f.primary)
+	return f.takeover(ctx)
+}
+
 // slowAnswers delays the answers to renewals by almost their timeout, and then lets no request through. A primary
 // that counts its lease from the answer believes in it for longer than etcd does.
 func slowAnswers(ctx context.Context, f *fault) error {

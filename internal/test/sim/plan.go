@@ -13,6 +13,7 @@ import (
 type plan struct {
 	seed      uint64
 	encrypted bool
+	inFlight  int // appends; 0: it follows the latency
 	workloads []string
 	steps     []step
 }
@@ -28,7 +29,7 @@ func (s step) String() string {
 }
 
 func (p plan) String() string {
-	return fmt.Sprintf("seed %d, encrypted: %v, workloads %v, faults %v", p.seed, p.encrypted, p.workloads, p.steps)
+	return fmt.Sprintf("seed %d, encrypted: %v, appends in flight: %d, workloads %v, faults %v", p.seed, p.encrypted, p.inFlight, p.workloads, p.steps)
 }
 
 const (
@@ -40,7 +41,7 @@ const (
 func newPlan(seed uint64) plan {
 	r := rand.New(rand.NewPCG(seed, 0))
 	// The ledger reads every write back. The probe measures outages, at a thousand writes a second.
-	p := plan{seed: seed, encrypted: r.IntN(2) == 0, workloads: []string{"ledger"}}
+	p := plan{seed: seed, encrypted: r.IntN(2) == 0, inFlight: []int{0, 4, 8}[seed%3], workloads: []string{"ledger"}}
 	all := workload.All(workload.NewEnv(nil, "", seed))
 	for _, i := range r.Perm(len(all)) {
 		if name := all[i].Name(); name != "ledger" && name != "probe" && len(p.workloads) <= extraWorkloads {

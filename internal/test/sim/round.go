@@ -93,6 +93,7 @@ func (r *round) start(t *testing.T) (err error) {
 	r.env = workload.NewEnv(nil, "", r.plan.seed)
 	r.Shard = Start(t, Options{Seed: r.plan.seed, Log: &r.result.log, Configure: func(c *node.Config) {
 		c.LeaseTTL, c.HeadLimit, c.SegmentSize, c.SegmentAge, c.EncryptionKeys = lease, headLimit, segmentSize, segmentAge, masterKeys
+		c.AppendsInFlight = r.plan.inFlight
 	}})
 	for _, n := range r.Nodes {
 		r.env.Targets = append(r.env.Targets, workload.Target{ID: n.ID, Addr: n.Addr})
