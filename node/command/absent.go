@@ -8,10 +8,7 @@ import (
 // What Redis 8 or Valkey 9 have and no table here has. Clients get "unknown command" for it, by which their
 // libraries tell what a server can do. ACL rules may name it, and imports say why they stop at it.
 
-const (
-	noIdempotence = "streams keep no IDs of producers"
-	noModules     = "there are no modules"
-)
+const noModules = "there are no modules"
 
 // absent are full names of commands, by the reason why they are not here.
 var absent = map[string]string{
@@ -20,12 +17,9 @@ var absent = map[string]string{
 	"there are no vector sets": "vadd vcard vdim vemb vgetattr vinfo vismember vlinks vrandmember vrange vrem vsetattr vsim",
 	"there is no cluster mode": "cluster|cancelslotmigrations cluster|flushslot cluster|getslotmigrations cluster|migrateslots " +
 		"cluster|migration cluster|slot-stats cluster|syncslots clusterscan trimslots",
-	noIdempotence: "xcfgset xidmprecord",
-	"a pending entry always has a consumer; use XCLAIM": "xnack",
-	"time and traffic are not counted by key":           "hotkeys hotkeys|get hotkeys|help hotkeys|reset hotkeys|start hotkeys|stop",
-	"only slow commands are logged; use SLOWLOG":        "commandlog commandlog|get commandlog|help commandlog|len commandlog|reset",
-	"replicas do not redirect; use the primary port":    "client|capa",
-	"data comes in by `redoubt import`":                 "client|import-source",
+	"time and traffic are not counted by key":    "hotkeys hotkeys|get hotkeys|help hotkeys|reset hotkeys|start hotkeys|stop",
+	"only slow commands are logged; use SLOWLOG": "commandlog commandlog|get commandlog|help commandlog|len commandlog|reset",
+	"data comes in by `redoubt import`":          "client|import-source",
 }
 
 var whyAbsent = func() map[string]string {
@@ -61,10 +55,6 @@ func AbsentCategory(name string) bool { return slices.Contains(absentCategories,
 // Absent, or has an option that is. It is empty otherwise, also for a command that nobody knows.
 func Lacks(args [][]byte) (why string) {
 	switch {
-	case EqualFold(args[0], "XADD"):
-		if end, _ := trimOptions(args); end < len(args) && isIdempotence(args[end]) {
-			return "XADD has no IDMP and IDMPAUTO: " + noIdempotence
-		}
 	case EqualFold(args[0], "GEOSEARCHSTORE"):
 		for i := 3; i < len(args); i++ {
 			if EqualFold(args[i], "BYPOLYGON") {
@@ -79,5 +69,3 @@ func Lacks(args [][]byte) (why string) {
 	}
 	return ""
 }
-
-func isIdempotence(word []byte) bool { return EqualFold(word, "IDMP") || EqualFold(word, "IDMPAUTO") }

@@ -57,6 +57,12 @@ type Wait struct {
 	// Until is when the client is answered that nothing came, in Unix
 	// milliseconds; 0 waits for ever. A command that is run again keeps its first.
 	Until int64
+	// Claims runs the command again also when entries of one of its streams are
+	// delivered or released (XREADGROUP CLAIM); see PendingListener.
+	Claims bool
+	// Retry is when the command is run again though nothing has changed, in Unix
+	// milliseconds; 0: never. Each run of the command sets it anew.
+	Retry int64
 	// Args is what is run again in the place of the request as it came, with what
 	// depends on the time of the request replaced (XREAD's $); nil: Ctx.Args.
 	Args [][]byte
@@ -88,6 +94,18 @@ func (w Wait) Remaining(now int64) [][]byte {
 
 // maxTimeoutMillis is a timeout of over 100,000 years, which a float64 still holds exactly.
 const maxTimeoutMillis = 1 << 52
+
+// PendingListener is a Listener that also hears when entries of a stream are delivered or
+// released, which has no event. It serves waits with Claims.
+type PendingListener interface {
+	PendingChanged(db int, key []byte)
+}
+
+func (c *Ctx) pendingChanged(key []byte) {
+	if l, ok := c.Listener.(PendingListener); ok {
+		l.PendingChanged(c.DB, key)
+	}
+}
 
 // Blocker lets the client of the command that is being run wait.
 type Blocker interface {

@@ -58,11 +58,25 @@ func (r restored) forOlderNodes(key, dump []byte) ([]byte, bool) {
 	return dump, err == nil
 }
 
-// restoreLevel is the Level of RESTORE, which only a hash with field expiries raises.
+// hasDeliveryState reports whether the value is a stream that needs level.StreamDelivery.
+func (r restored) hasDeliveryState(key []byte) bool {
+	ref, _ := r.Lookup(key)
+	s := ref.Stream()
+	return s != nil && s.HasDeliveryState()
+}
+
+// restoreLevel is the Level of RESTORE. A hash with field expiries raises it, and so does a stream
+// with idempotent producers or released entries.
 func restoreLevel(args [][]byte) int {
-	const firstType, lastType = 22, 25 // of such hashes in RDB
-	if dump := args[3]; len(dump) > 0 && dump[0] >= firstType && dump[0] <= lastType {
+	const firstHash, lastHash, firstStream, lastStream = 22, 25, 26, 27 // such types in RDB
+	switch dump := args[3]; {
+	case len(dump) == 0:
+	case dump[0] >= firstHash && dump[0] <= lastHash:
 		return level.Imports
+	case dump[0] >= firstStream && dump[0] <= lastStream: // Redis 8.6 and later write every stream so
+		if restore(keyspace.New(keyspace.Config{Databases: 1}), args).hasDeliveryState(args[1]) {
+			return level.StreamDelivery
+		}
 	}
 	return 0
 }
@@ -160,6 +174,10 @@ func cmdRestore(c *Ctx) {
 		return
 	case err != nil:
 		c.Error("ERR Bad data format")
+		return
+	}
+	if !c.Writes(level.StreamDelivery) && aside.hasDeliveryState(key) {
+		c.NeedsLevel(level.StreamDelivery)
 		return
 	}
 	if !c.Writes(level.Imports) {

@@ -16,7 +16,7 @@ func withoutLimit(args [][]byte) [][]byte {
 	if !EqualFold(args[0], "XADD") && !EqualFold(args[0], "XTRIM") {
 		return args
 	}
-	_, limits := trimOptions(args)
+	limits := exactLimits(args)
 	if len(limits) > 0 {
 		args = slices.Clone(args)
 	}
@@ -26,8 +26,8 @@ func withoutLimit(args [][]byte) [][]byte {
 	return args
 }
 
-// trimOptions finds where the options of XADD or XTRIM end, and each LIMIT among them if the threshold is exact.
-func trimOptions(args [][]byte) (end int, limits []int) {
+// exactLimits finds each LIMIT among the options of XADD or XTRIM, if the threshold is exact.
+func exactLimits(args [][]byte) (limits []int) {
 	is := func(i int, words ...string) bool {
 		return i < len(args) && slices.ContainsFunc(words, func(w string) bool { return EqualFold(args[i], w) })
 	}
@@ -36,6 +36,10 @@ func trimOptions(args [][]byte) (end int, limits []int) {
 		switch {
 		case is(i, "NOMKSTREAM", "KEEPREF", "DELREF", "ACKED"):
 			i++
+		case is(i, "IDMP"):
+			i += 3
+		case is(i, "IDMPAUTO"):
+			i += 2
 		case is(i, "MAXLEN", "MINID"):
 			exact = !is(i+1, "~")
 			if is(i+1, "=", "~") {
@@ -46,9 +50,9 @@ func trimOptions(args [][]byte) (end int, limits []int) {
 			limits = append(limits, i)
 			i += 2
 		case exact:
-			return i, limits
+			return limits
 		default:
-			return i, nil
+			return nil
 		}
 	}
 }

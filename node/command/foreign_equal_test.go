@@ -22,7 +22,7 @@ func TestWhatServersPropagate(t *testing.T) {
 	table := newTable()
 	for build, more := range map[testenv.RedisBuild][]request{
 		testenv.Redis62: nil, testenv.RedisDebian: nil, testenv.Redis74: nil,
-		testenv.Redis8:  slices.Concat(redis8StringRequests, redis8Combinations, redis8StreamRequests, []request{claimingRead}),
+		testenv.Redis8:  slices.Concat(redis8StringRequests, redis8Combinations, redis8StreamRequests, deliveryRequests, []request{claimingRead}),
 		testenv.Valkey9: slices.Concat(valkeyStringRequests, redis8StringRequests),
 	} {
 		writes := slices.DeleteFunc(slices.Concat(allRequests(), streamRequests, more), func(r request) bool {
@@ -152,13 +152,10 @@ func (f *follower) compare() {
 
 func TestLacks(t *testing.T) {
 	for request, want := range map[string]string{
-		"XNACK s g FAIL IDS 1 5":                                       "XCLAIM",
-		"xadd s acked maxlen = 3 idmpauto p 1-0 a 1":                   "IDMP",
-		"xadd s idmp p i * a 1":                                        "IDMP",
-		"geosearchstore d g asc bypolygon 3 0 0 5 0 0 5":               "BYPOLYGON",
-		"JSON.SET k $ 1":                                               "modules",
-		"xadd idmp 1-0 idmp 1":                                         "",
-		"xadd s maxlen":                                                "",
+		"VADD k VALUES 1 1 e":                            "vector sets",
+		"xadd s idmp p i * a 1":                          "",
+		"geosearchstore d g asc bypolygon 3 0 0 5 0 0 5": "BYPOLYGON",
+		"JSON.SET k $ 1":                                 "modules",
 		"geosearchstore d bypolygon frommember bypolygon byradius 1 m": "",
 		"nosuch": "",
 	} {

@@ -1,6 +1,10 @@
 package command
 
-import "strings"
+import (
+	"strings"
+
+	"github.com/redoubtdb/redoubt/internal/storage/level"
+)
 
 // Writes tells whether an effect that came with a level may be logged: all nodes of the
 // shard read it. An effect that is applied was logged.
@@ -12,7 +16,7 @@ func (c *Ctx) NeedsLevel(level int) { c.Error(c.Cmd.levelError(level, c.Level)) 
 
 // CheckLevel returns the error of a request that cannot be logged in a shard at the given level.
 func (c *Command) CheckLevel(args [][]byte, shard int) error {
-	if c.Level != nil {
+	if c.Level != nil && shard < level.Newest {
 		if needs := c.Level(args); needs > shard {
 			return c.levelError(needs, shard)
 		}

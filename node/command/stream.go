@@ -1,6 +1,9 @@
 package command
 
-import "github.com/redoubtdb/redoubt/node/keyspace"
+import (
+	"github.com/redoubtdb/redoubt/internal/storage/level"
+	"github.com/redoubtdb/redoubt/node/keyspace"
+)
 
 func streamRows() []*Command {
 	const (
@@ -8,6 +11,7 @@ func streamRows() []*Command {
 		update = KeyRW | KeyUpdate
 	)
 	volatile := []string{TipNondeterministic}
+	delivery := AtLevel(level.StreamDelivery)
 	rows := []*Command{
 		{Name: "xadd", Summary: "Appends an entry to a stream",
 			Since: "5.0.0", Arity: -5, Flags: Write | DenyOOM | Fast, Tips: volatile, Level: trimLevel, Handler: cmdXAdd, Prepare: prepareXAdd,
@@ -22,6 +26,10 @@ func streamRows() []*Command {
 			Since: "8.2.0", Arity: -6, Flags: Write | Fast, KeySpecs: one(update | KeyDelete), Handler: cmdXAckDel},
 		{Name: "xsetid", Summary: "Sets the last ID of a stream",
 			Since: "5.0.0", Arity: -3, Flags: Write | DenyOOM | Fast, KeySpecs: one(update), Handler: cmdXSetID},
+		{Name: "xcfgset", Summary: "Sets how long a stream remembers idempotent IDs, and how many",
+			Since: "8.6.0", Arity: -2, Flags: Write | Fast, KeySpecs: one(update), Level: delivery, Handler: cmdXCfgSet},
+		{Name: "xidmprecord", Summary: "Records the idempotent ID of an existing entry",
+			Since: "8.6.2", Arity: 5, Flags: Write | DenyOOM | Fast, KeySpecs: one(update), Level: delivery, Handler: cmdXIdmpRecord},
 		{Name: "xlen", Summary: "Counts the entries of a stream",
 			Since: "5.0.0", Arity: 2, Flags: ReadOnly | Fast, KeySpecs: one(KeyRO), Handler: cmdXLen},
 		{Name: "xrange", Summary: "Returns the entries between two IDs",
@@ -34,6 +42,8 @@ func streamRows() []*Command {
 			Since: "5.0.0", Arity: -7, Flags: Write | Blocking, KeySpecs: streamKeys(4), Handler: cmdXReadGroup},
 		{Name: "xack", Summary: "Acknowledges entries that were delivered to a group",
 			Since: "5.0.0", Arity: -4, Flags: Write | Fast, KeySpecs: one(update), Handler: cmdXAck},
+		{Name: "xnack", Summary: "Releases pending entries so that any consumer can claim them",
+			Since: "8.8.0", Arity: -7, Flags: Write | Fast, KeySpecs: one(update), Level: delivery, Handler: cmdXNack},
 		{Name: "xpending", Summary: "Tells what is pending in a group",
 			Since: "5.0.0", Arity: -3, Flags: ReadOnly, KeySpecs: one(access), Tips: volatile, Handler: cmdXPending},
 		{Name: "xclaim", Summary: "Makes pending entries another consumer's",
@@ -109,6 +119,10 @@ func (c *Ctx) streamID(id keyspace.StreamID) {
 // streamEntry answers an entry: its ID and its fields.
 func (c *Ctx) streamEntry(e *keyspace.StreamEntry) {
 	c.Out.Array(2)
+	c.streamIDAndFields(e)
+}
+
+func (c *Ctx) streamIDAndFields(e *keyspace.StreamEntry) {
 	c.streamID(e.ID)
 	c.Out.Array(2 * e.Len())
 	e.Each(func(field, value []byte) {

@@ -20,6 +20,7 @@ type streamAdd struct {
 	trim     keyspace.StreamTrim
 	hasLimit bool
 	refs     references
+	idempotence
 }
 
 // parse reads the options of XADD, up to the ID, or of XTRIM; when ok is false an
@@ -48,12 +49,17 @@ options:
 		case xadd && o.Is("NOMKSTREAM"):
 			a.noCreate = true
 		case a.refs.parse(&o):
-		case xadd && isIdempotence(o.word):
-			c.Error("ERR syntax error, IDMP and IDMPAUTO are not supported: " + noIdempotence)
-			return false
+		case xadd && (o.Is("IDMP") && o.Values(2) || o.Is("IDMPAUTO") && o.Value()):
+			if !a.idempotence.parse(c, o.Pos, o.Is("IDMPAUTO")) {
+				return false
+			}
 		case xadd:
 			if a.id, a.autoSeq, ok = parseStreamID(c.Args[o.Pos], idAutoSeq, 0); !ok {
 				c.Error(errStreamID)
+				return false
+			}
+			if a.pid != nil && !c.timeless() {
+				c.Error("ERR syntax error, IDMP/IDMPAUTO can be used only with auto-generated IDs")
 				return false
 			}
 			break options
@@ -63,10 +69,14 @@ options:
 		}
 	}
 	a.idArg = o.Pos
+	if a.pid != nil && !c.Writes(level.StreamDelivery) {
+		c.NeedsLevel(level.StreamDelivery)
+		return false
+	}
 	return a.checkTrim(c, xadd)
 }
 
-// trimLevel is the Level of XADD and XTRIM, which only trimming with ACKED raises.
+// trimLevel is the Level of XADD and XTRIM, which idempotence and trimming with ACKED raise.
 func trimLevel(args [][]byte) int {
 	var trims, acked bool
 options:
@@ -80,7 +90,9 @@ options:
 			i++
 		case EqualFold(a, "ACKED"):
 			acked = true
-		case !EqualFold(a, "NOMKSTREAM"):
+		case EqualFold(a, "IDMP"), EqualFold(a, "IDMPAUTO"):
+			return level.StreamDelivery
+		case !EqualFold(a, "NOMKSTREAM") && !EqualFold(a, "KEEPREF") && !EqualFold(a, "DELREF"):
 			break options
 		}
 	}
@@ -168,6 +180,9 @@ func cmdXAdd(c *Ctx) {
 	if !ok {
 		return
 	}
+	if a.derive(fields); a.answerDuplicate(c, s) {
+		return
+	}
 	created := s == nil
 	switch {
 	case created && a.noCreate:
@@ -196,12 +211,29 @@ func cmdXAdd(c *Ctx) {
 		c.db().SetObject(key, s)
 	}
 	c.streamID(id)
-	removed, gaps := a.trimStream(c, key, s)
-	c.effectAdd(key, s, id, fields, removed > 0, gaps)
+	removed := a.trimAndRecord(c, s, id, fields)
 	c.Changed(EventStream, "xadd", key)
 	if removed > 0 {
 		c.event(EventStream, "xtrim", key)
 	}
+}
+
+// trimAndRecord trims the stream after an entry was added, and records the effects of both.
+func (a *streamAdd) trimAndRecord(c *Ctx, s *keyspace.Stream, id keyspace.StreamID, fields [][]byte) (removed int64) {
+	key := c.Args[1]
+	if a.pid == nil {
+		removed, gaps := a.trimStream(c, key, s)
+		c.effectAdd(key, s, id, fields, removed > 0, gaps)
+		return removed
+	}
+	// The trim comes last, because XIDMPRECORD from a client needs the entry to exist.
+	c.effectAdd(key, s, id, fields, false, false)
+	c.recordIdempotent(key, s, a.idempotence, id)
+	removed, gaps := a.trimStream(c, key, s)
+	if removed > 0 {
+		c.effectTrim(key, s, gaps)
+	}
+	return removed
 }
 
 // newID is the ID of the entry to add behind last. Error: keyspace.ErrStreamOrder
@@ -238,7 +270,7 @@ func cmdXTrim(c *Ctx) {
 	}
 	n, gaps := a.trimStream(c, key, s)
 	if n > 0 {
-		c.endEffect(c.appendTrim(c.beginEffect(wordXTRIM, key), s, gaps), true)
+		c.effectTrim(key, s, gaps)
 		c.Changed(EventStream, "xtrim", key)
 	}
 	c.Out.Int(n)

@@ -77,7 +77,7 @@ func cmdXAutoClaim(c *Ctx) {
 	for _, id := range claims {
 		p, _, _ := g.Pending(id)
 		if !q.justID {
-			p.Count++
+			p.Count = redelivered(p.Count)
 		}
 		d.assign(id, p.Count)
 		c.answerClaimed(s, id, q.justID)
@@ -105,7 +105,7 @@ func (q *streamAutoClaim) choose(nowMs int64, s *keyspace.Stream, g *keyspace.St
 	const attempts = 10 // looked at for each one that is asked for
 	count := min(q.count, maxAutoClaim)
 	left, tries := count, count*attempts
-	g.PendingFrom(q.start, func(id keyspace.StreamID, p keyspace.StreamPending, _ *keyspace.StreamConsumer) bool {
+	g.PendingFrom(q.start, func(id keyspace.StreamID, p keyspace.StreamPending, owner *keyspace.StreamConsumer) bool {
 		if left == 0 || tries == 0 {
 			next = id
 			return false
@@ -115,7 +115,7 @@ func (q *streamAutoClaim) choose(nowMs int64, s *keyspace.Stream, g *keyspace.St
 		case !s.Has(id):
 			gone = append(gone, id)
 			left--
-		case q.minIdle <= 0 || nowMs-p.Time >= q.minIdle:
+		case owner == nil || q.minIdle <= 0 || nowMs-p.Time >= q.minIdle:
 			claims = append(claims, id)
 			left--
 		}

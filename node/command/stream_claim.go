@@ -135,14 +135,14 @@ func (q *streamClaim) claim(c *Ctx, s *keyspace.Stream, g *keyspace.StreamGroup,
 	d := deliveries{c: c, key: c.Args[1], group: g, consumer: consumer.StreamConsumer, time: q.time}
 	a := c.beginArray()
 	for _, id := range q.ids {
-		p, _, pending := g.Pending(id)
+		p, owner, pending := g.Pending(id)
 		switch {
 		case !s.Has(id):
 			if g.Ack(id) {
 				gone = append(gone, id)
 			}
 			continue
-		case !pending && !q.force, pending && q.minIdle > 0 && c.Now-p.Time < q.minIdle:
+		case !pending && !q.force, owner != nil && q.minIdle > 0 && c.Now-p.Time < q.minIdle:
 			continue
 		case !pending:
 			p.Count = 1
@@ -150,7 +150,7 @@ func (q *streamClaim) claim(c *Ctx, s *keyspace.Stream, g *keyspace.StreamGroup,
 		if q.counts {
 			p.Count = q.count
 		} else if !q.justID {
-			p.Count++
+			p.Count = redelivered(p.Count)
 		}
 		d.assign(id, p.Count)
 		c.answerClaimed(s, id, q.justID)

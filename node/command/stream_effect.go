@@ -24,6 +24,11 @@ func (c *Ctx) effectAdd(key []byte, s *keyspace.Stream, id keyspace.StreamID, fi
 	c.endEffect(effect, true)
 }
 
+// effectTrim records a trim by the number of entries that it left.
+func (c *Ctx) effectTrim(key []byte, s *keyspace.Stream, gaps bool) {
+	c.endEffect(c.appendTrim(c.beginEffect(wordXTRIM, key), s, gaps), true)
+}
+
 // appendTrim appends the options that repeat a trim. One that left gaps has no older words: XDEL
 // would change the stream's highest deleted ID.
 func (c *Ctx) appendTrim(effect [][]byte, s *keyspace.Stream, gaps bool) [][]byte {
@@ -90,6 +95,7 @@ func (d *deliveries) record() {
 	effect = append(effect, wordTIME, c.digits(d.time), wordRETRYCOUNT, strconv.AppendInt(count[:0], d.count, 10), wordFORCE, wordJUSTID)
 	c.endEffect(effect, true)
 	d.ids = d.ids[:0]
+	c.pendingChanged(d.key)
 }
 
 // appendIDs appends IDs as arguments.

@@ -37,8 +37,7 @@ var xinfoHelp = []string{
 
 func xinfoStream(c *Ctx, s *keyspace.Stream) {
 	if len(c.Args) == 3 {
-		c.Out.Map(10)
-		streamFacts(c, s)
+		streamFacts(c, s, 3)
 		c.info("groups", int64(s.Groups()))
 		c.Out.BulkString("first-entry")
 		c.streamEnd(func(fn func(*keyspace.StreamEntry) bool) { s.Range(keyspace.StreamID{}, keyspace.MaxStreamID, fn) })
@@ -61,8 +60,7 @@ func xinfoStream(c *Ctx, s *keyspace.Stream) {
 			count = usual
 		}
 	}
-	c.Out.Map(9)
-	streamFacts(c, s)
+	streamFacts(c, s, 2)
 	full := fullInfo{c: c, count: int(min(count, 1<<62))}
 	full.entries(s)
 	c.Out.BulkString("groups")
@@ -93,8 +91,14 @@ func (c *Ctx) infoOrNull(name string, n int64, known bool) {
 	}
 }
 
-// streamFacts answers the pairs that both forms of XINFO STREAM begin with.
-func streamFacts(c *Ctx, s *keyspace.Stream) {
+// streamFacts begins both forms of XINFO STREAM. The caller answers more pairs after those.
+func streamFacts(c *Ctx, s *keyspace.Stream, more int) {
+	const facts = 7
+	producers := showsProducers(s)
+	if producers {
+		more += producerFactCount
+	}
+	c.Out.Map(facts + more)
 	c.info("length", int64(s.Len()))
 	c.info("radix-tree-keys", int64(s.Blocks()))
 	c.info("radix-tree-nodes", int64(s.RadixNodes()))
@@ -102,6 +106,9 @@ func streamFacts(c *Ctx, s *keyspace.Stream) {
 	c.infoID("max-deleted-entry-id", s.MaxDeletedID())
 	c.info("entries-added", int64(s.EntriesAdded()))
 	c.infoID("recorded-first-entry-id", s.FirstID())
+	if producers {
+		producerFacts(c, s)
+	}
 }
 
 // streamEnd answers the first entry that walk meets, or that there is none.
@@ -138,11 +145,15 @@ func (f *fullInfo) entries(s *keyspace.Stream) {
 
 func (f *fullInfo) group(g *keyspace.StreamGroup) {
 	c := f.c
-	c.Out.Map(7)
+	released := g.ReleasedLen() // shown only if there are any, see showsProducers
+	c.Out.Map(7 + min(released, 1))
 	c.Out.BulkString("name")
 	c.Out.Bulk(g.Name())
 	groupFacts(c, g)
 	c.info("pel-count", int64(g.PendingLen()))
+	if released > 0 {
+		c.info("nacked-count", int64(released))
+	}
 	c.Out.BulkString("pending")
 	a := c.beginArray()
 	g.PendingFrom(keyspace.StreamID{}, func(id keyspace.StreamID, p keyspace.StreamPending, consumer *keyspace.StreamConsumer) bool {

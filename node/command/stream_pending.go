@@ -121,14 +121,17 @@ func (q *pendingQuery) answer(c *Ctx, g *keyspace.StreamGroup) {
 		if q.count <= int64(a.n) || q.stop.Less(id) {
 			return false
 		}
-		idle := c.Now - p.Time
-		if q.minIdle != 0 && idle < q.minIdle {
-			return true
+		idle := int64(-1) // of a released entry
+		if consumer != nil {
+			if q.minIdle != 0 && c.Now-p.Time < q.minIdle {
+				return true
+			}
+			idle = max(0, c.Now-p.Time)
 		}
 		c.Out.Array(4)
 		c.streamID(id)
 		c.Out.Bulk(consumer.Name())
-		c.Out.Int(max(0, idle))
+		c.Out.Int(idle)
 		c.Out.Int(p.Count)
 		a.n++
 		return true

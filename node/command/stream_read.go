@@ -10,6 +10,8 @@ import (
 type streamRead struct {
 	group, consumer []byte // XREADGROUP
 	noAck           bool
+	claims          bool  // CLAIM
+	minIdle         int64 // its milliseconds
 	count           int64 // 0: any
 	blocks          bool
 	until           int64 // see Wait
@@ -78,6 +80,10 @@ func (r *streamRead) parse(c *Ctx, grouped bool) (ok bool) {
 				return false
 			}
 			r.group, r.consumer = c.Args[o.Pos-1], c.Args[o.Pos]
+		case o.Is("CLAIM") && o.Value():
+			if !r.parseClaim(c, o.Pos, grouped) {
+				return false
+			}
 		case o.Is("NOACK"):
 			if !grouped {
 				c.Error("ERR The NOACK option is only supported by XREADGROUP. You called XREAD instead.")
@@ -96,8 +102,11 @@ func (r *streamRead) parse(c *Ctx, grouped bool) (ok bool) {
 // wait is what the client waits for. What "$" stands for does not move on meanwhile. A
 // group's reader is told when its group is gone.
 func (r *streamRead) wait(c *Ctx) Wait {
-	w := Wait{Keys: r.keys, Type: keyspace.TypeStream, AnyChange: r.group != nil, Until: r.until}
+	w := Wait{Keys: r.keys, Type: keyspace.TypeStream, AnyChange: r.group != nil, Until: r.until, Claims: r.claims}
 	for i := range r.streams {
+		if at := r.nextClaim(i); at > 0 && (w.Retry == 0 || at < w.Retry) {
+			w.Retry = at
+		}
 		if at := r.firstID + i; string(text(c.Args[at])) == "$" {
 			if w.Args == nil {
 				w.Args = slices.Clone(c.Args)

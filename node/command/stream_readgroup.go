@@ -12,13 +12,15 @@ func (r *streamRead) serveGroup(c *Ctx, i int, s *keyspace.Stream) bool {
 		consumer.record(c, key)
 		return true
 	}
+	idle := r.idleEntries(c, from.group)
 	last, ok := s.LastEntryID()
-	if !ok || !from.group.LastID().Less(last) {
+	unread := ok && from.group.LastID().Less(last)
+	if len(idle) == 0 && !unread {
 		consumer.record(c, key)
 		return false
 	}
 	r.answerKey(c, i)
-	r.deliver(c, i, s, &consumer)
+	r.deliver(c, i, s, &consumer, idle)
 	return true
 }
 
@@ -47,29 +49,37 @@ func (s *seenConsumer) record(c *Ctx, key []byte) {
 	}
 }
 
-// deliver answers the entries that the group has not read, and makes them pending
-// for the consumer unless noAck.
-func (r *streamRead) deliver(c *Ctx, i int, s *keyspace.Stream, consumer *seenConsumer) {
+// deliver answers the idle entries, and then those that the group has not read. They become
+// pending for the consumer, the latter unless noAck.
+func (r *streamRead) deliver(c *Ctx, i int, s *keyspace.Stream, consumer *seenConsumer, idle []keyspace.StreamID) {
 	key, g := r.keys[i], r.streams[i].group
 	place, read := g.LastID(), g.EntriesRead()
 	d := deliveries{c: c, key: key, group: g, consumer: consumer.StreamConsumer, time: c.Now}
-	start, _ := place.Next()
 	a := c.beginArray()
-	s.Range(start, keyspace.MaxStreamID, func(e *keyspace.StreamEntry) bool {
-		g.Delivered(e.ID)
-		c.streamEntry(e)
-		if !r.noAck {
-			d.assign(e.ID, 1)
-		}
-		a.n++
-		return r.more(a.n) && !c.Out.Over // or the effect would grow on
-	})
+	a.n = claimIdle(&d, s, idle)
+	assigned := a.n > 0
+	if start, _ := place.Next(); r.more(a.n) && !c.Out.Over && place != keyspace.MaxStreamID {
+		s.Range(start, keyspace.MaxStreamID, func(e *keyspace.StreamEntry) bool {
+			g.Delivered(e.ID)
+			if r.claims {
+				c.claimedEntry(e, 0, 0)
+			} else {
+				c.streamEntry(e)
+			}
+			if !r.noAck {
+				d.assign(e.ID, 1)
+				assigned = true
+			}
+			a.n++
+			return r.more(a.n) && !c.Out.Over // or the effect would grow on
+		})
+	}
 	a.end()
-	if r.noAck {
-		consumer.record(c, key)
-	} else if a.n > 0 {
+	if assigned {
 		consumer.Active(c.Now)
 		d.record()
+	} else {
+		consumer.record(c, key)
 	}
 	if g.LastID() != place || g.EntriesRead() != read {
 		c.effectGroupID(key, g)
@@ -100,7 +110,7 @@ func (r *streamRead) answerPending(c *Ctx, i int, s *keyspace.Stream, consumer *
 			continue
 		}
 		p, _, _ := from.group.Pending(id)
-		d.assign(id, p.Count+1)
+		d.assign(id, redelivered(p.Count))
 	}
 	d.record()
 	if len(ids) > 0 {

@@ -40,6 +40,7 @@ var (
 	wordXDEL        = []byte("XDEL")
 	wordXACK        = []byte("XACK")
 	wordXCLAIM      = []byte("XCLAIM")
+	wordXIDMPRECORD = []byte("XIDMPRECORD")
 	wordXGROUP      = []byte("XGROUP")
 	wordMAXLEN      = []byte("MAXLEN")
 	wordEquals      = []byte("=")

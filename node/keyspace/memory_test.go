@@ -119,6 +119,15 @@ func TestMemoryUsedIsTheHeap(t *testing.T) {
 			g.Assign(StreamID{rng.Uint64N(1 << 20), 0}, c, 0, 1)
 			g.Ack(StreamID{rng.Uint64N(1 << 20), 0})
 		},
+		"stream producers and claims": func(db *DB, rng *rand.Rand, key []byte, i int) {
+			s, _ := db.StreamForWrite(fmt.Append(nil, i%20))
+			s.Record(fmt.Append(nil, "producer", rng.IntN(40)), key, StreamID{uint64(i), 0})
+			g, created := s.CreateGroup(nil, StreamID{}, 0)
+			if created {
+				g.EachClaimable(nil)
+			}
+			g.Release(StreamID{rng.Uint64N(1 << 20), 0}, 1)
+		},
 		"deleted": func(db *DB, rng *rand.Rand, key []byte, i int) {
 			db.SetString(key, make([]byte, 100))
 			if i%4 != 0 {

@@ -22,7 +22,8 @@ type Stream struct {
 	maxDeleted StreamID
 	added      uint64
 
-	groups ordered[[]byte, *StreamGroup]
+	groups    ordered[[]byte, *StreamGroup]
+	producers *streamProducers // nil until they are used
 
 	parts int64 // bytes of everything below this struct
 }
@@ -67,7 +68,16 @@ func (s *Stream) EntriesAdded() uint64 { return s.added }
 
 // SetLastID, SetMaxDeletedID and SetEntriesAdded set what the stream remembers beside
 // its entries (XSETID). The caller has compared them with those.
-func (s *Stream) SetLastID(id StreamID) { s.lastID = id }
+func (s *Stream) SetLastID(id StreamID) {
+	if id.Less(s.lastID) { // IDs of removed entries, which the indexes omit, may be added again
+		s.EachGroup(func(g *StreamGroup) bool {
+			g.dropClaimIndex()
+			return true
+		})
+		s.reckon()
+	}
+	s.lastID = id
+}
 
 // SetMaxDeletedID sets MaxDeletedID; see SetLastID.
 func (s *Stream) SetMaxDeletedID(id StreamID) { s.maxDeleted = id }
@@ -157,10 +167,18 @@ func (s *Stream) clone(home *account) Object {
 		return b
 	})
 	c.length, c.first, c.lastID, c.maxDeleted, c.added = s.length, s.first, s.lastID, s.maxDeleted, s.added
-	s.groups.each(func(_ []byte, g **StreamGroup) bool {
-		(*g).cloneTo(c)
-		return true
-	})
+	s.CopyGroupsAndProducers(c)
 	c.reckon()
 	return c
+}
+
+// CopyGroupsAndProducers gives a stream that has neither a copy of those of s.
+func (s *Stream) CopyGroupsAndProducers(to *Stream) {
+	s.EachGroup(func(g *StreamGroup) bool {
+		g.cloneTo(to)
+		return true
+	})
+	to.SetProducerLimits(s.ProducerLimits())
+	s.EachRecord(func(pid, iid []byte, id StreamID, _ int) { to.Record(pid, iid, id) })
+	to.SetProducerStats(s.ProducerStats())
 }

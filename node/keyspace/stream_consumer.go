@@ -79,7 +79,7 @@ func (g *StreamGroup) DeleteConsumer(name []byte) (pending int, found bool) {
 	s := g.stream
 	pending = c.pending.n
 	c.EachPending(StreamID{}, func(id StreamID) bool {
-		g.pending.del(id)
+		g.remove(id)
 		return true
 	})
 	g.consumers.del(name)
@@ -92,8 +92,13 @@ func (g *StreamGroup) DeleteConsumer(name []byte) (pending int, found bool) {
 	return pending, true
 }
 
-// Name is the consumer's name.
-func (c *StreamConsumer) Name() []byte { return c.name }
+// Name is the consumer's name. It is empty for nil, the consumer of a released entry.
+func (c *StreamConsumer) Name() []byte {
+	if c == nil {
+		return []byte{}
+	}
+	return c.name
+}
 
 // PendingLen is the number of entries that are pending for the consumer.
 func (c *StreamConsumer) PendingLen() int { return c.pending.n }

@@ -12,10 +12,13 @@ const (
 	streamPartGroup
 	streamPartConsumer
 	streamPartPending
+	streamPartReleased
+	streamPartLimits
+	streamPartRecord
 )
 
-// content covers entries, what the stream remembers beside them, groups, consumers
-// and pending entries, but not the times of consumers; see StreamConsumer.
+// content covers entries, what the stream remembers beside them, groups, consumers, pending
+// entries and idempotent producers. It omits the times of consumers and ProducerStats.
 func (s *Stream) content(d *digester) [digestSize]byte {
 	var all sum
 	var b []byte
@@ -47,11 +50,24 @@ func (s *Stream) content(d *digester) [digestSize]byte {
 			b = id.AppendBinary(b[:0])
 			b = binary.LittleEndian.AppendUint64(b, uint64(p.Time))
 			b = binary.LittleEndian.AppendUint64(b, uint64(p.Count))
-			b = append(b, c.name...)
+			b = append(b, c.Name()...)
 			part(streamPartPending, g.name)
 			return true
 		})
+		for rank, id := range g.Released() {
+			b = binary.LittleEndian.AppendUint64(id.AppendBinary(b[:0]), uint64(rank))
+			part(streamPartReleased, g.name)
+		}
 		return true
+	})
+	if l := s.ProducerLimits(); l != DefaultProducerLimits() {
+		b = binary.LittleEndian.AppendUint64(b[:0], uint64(l.Seconds))
+		b = binary.LittleEndian.AppendUint64(b, uint64(l.Records))
+		part(streamPartLimits, nil)
+	}
+	s.EachRecord(func(pid, iid []byte, id StreamID, _ int) {
+		b = append(id.AppendBinary(b[:0]), iid...)
+		part(streamPartRecord, pid)
 	})
 	return all.digest()
 }

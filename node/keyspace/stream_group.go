@@ -20,6 +20,11 @@ type StreamGroup struct {
 	// numbers are the consumers by StreamPending.consumer, nil where it is free.
 	numbers []*StreamConsumer
 	free    []uint32
+
+	// See stream_claimable.go.
+	released int         // pending entries without a consumer
+	releases int64       // calls of Release
+	byTime   *claimIndex // nil until it is needed
 }
 
 // StreamPending is an entry that was delivered and not acknowledged. The entry itself
@@ -82,6 +87,7 @@ func (s *Stream) DestroyGroup(name []byte) bool {
 	})
 	g.consumers.release()
 	g.pending.release()
+	g.dropClaimIndex()
 	s.parts -= g.own()
 	s.reckon()
 	return true
@@ -103,20 +109,24 @@ func (g *StreamGroup) SetLastID(id StreamID, read int64) { g.lastID, g.read = id
 // PendingLen is the number of pending entries.
 func (g *StreamGroup) PendingLen() int { return g.pending.n }
 
-// Pending is the pending entry of that ID and the consumer it was delivered to; false
-// when there is none.
+// Pending is the pending entry of that ID and its consumer, which is nil for a released
+// entry; false when there is none.
 func (g *StreamGroup) Pending(id StreamID) (StreamPending, *StreamConsumer, bool) {
 	p := g.pending.get(id)
 	if p == nil {
 		return StreamPending{}, nil, false
 	}
-	return *p, g.numbers[p.consumer], true
+	entry, c := g.visible(p)
+	return entry, c, true
 }
 
 // PendingFrom calls fn with the pending entries from from on, in order until it
-// returns false.
+// returns false. The consumer of a released entry is nil.
 func (g *StreamGroup) PendingFrom(from StreamID, fn func(id StreamID, p StreamPending, c *StreamConsumer) bool) {
-	g.pending.from(from, func(id StreamID, p *StreamPending) bool { return fn(id, *p, g.numbers[p.consumer]) })
+	g.pending.from(from, func(id StreamID, p *StreamPending) bool {
+		entry, c := g.visible(p)
+		return fn(id, entry, c)
+	})
 }
 
 // LastPending is the highest ID of a pending entry, false when there is none.
@@ -128,17 +138,51 @@ func (g *StreamGroup) LastPending() (StreamID, bool) {
 // Assign makes an entry pending for c, a consumer of this group, whoever it was
 // pending for before.
 func (g *StreamGroup) Assign(id StreamID, c *StreamConsumer, time, count int64) {
-	if p := g.pending.get(id); p == nil {
-		g.pending.set(id, StreamPending{time, count, c.number})
-		c.pending.set(id, struct{}{})
-	} else {
-		if p.consumer != c.number {
-			g.numbers[p.consumer].pending.del(id)
-			c.pending.set(id, struct{}{})
+	g.put(id, StreamPending{time, count, c.number})
+}
+
+// put stores a pending entry, in place of any of that ID.
+func (g *StreamGroup) put(id StreamID, p StreamPending) {
+	old := g.pending.get(id)
+	if old == nil || old.consumer != p.consumer {
+		if old != nil {
+			g.disown(id, old.consumer)
 		}
-		*p = StreamPending{time, count, c.number}
+		if p.consumer == noConsumer {
+			g.released++
+		} else {
+			g.numbers[p.consumer].pending.set(id, struct{}{})
+		}
+	}
+	if g.byTime != nil {
+		if old != nil {
+			g.byTime.del(delivery{old.Time, id})
+		}
+		g.byTime.set(delivery{p.Time, id}, struct{}{})
+	}
+	if old != nil {
+		*old = p
+	} else {
+		g.pending.set(id, p)
 	}
 	g.stream.reckon()
+}
+
+// disown takes a pending entry from its consumer, or from the released ones.
+func (g *StreamGroup) disown(id StreamID, consumer uint32) {
+	if consumer == noConsumer {
+		g.released--
+	} else {
+		g.numbers[consumer].pending.del(id)
+	}
+}
+
+// remove deletes a pending entry everywhere but at its consumer.
+func (g *StreamGroup) remove(id StreamID) {
+	if g.byTime != nil {
+		g.byTime.del(delivery{g.pending.get(id).Time, id})
+	}
+	g.pending.del(id)
 }
 
 // Ack makes an entry pending no longer and reports whether it was.
@@ -147,8 +191,8 @@ func (g *StreamGroup) Ack(id StreamID) bool {
 	if p == nil {
 		return false
 	}
-	g.numbers[p.consumer].pending.del(id)
-	g.pending.del(id)
+	g.disown(id, p.consumer)
+	g.remove(id)
 	g.stream.reckon()
 	return true
 }
@@ -161,7 +205,12 @@ func (g *StreamGroup) cloneTo(s *Stream) {
 		return true
 	})
 	g.PendingFrom(StreamID{}, func(id StreamID, p StreamPending, owner *StreamConsumer) bool {
-		c.Assign(id, c.Consumer(owner.name), p.Time, p.Count)
+		if owner != nil {
+			c.Assign(id, c.Consumer(owner.name), p.Time, p.Count)
+		}
 		return true
 	})
+	for _, id := range g.Released() {
+		c.Release(id, g.pending.get(id).Count)
+	}
 }

@@ -175,15 +175,9 @@ func TestFilesOfRealServers(t *testing.T) {
 func TestWhatRedis8HasBeyond(t *testing.T) {
 	t.Parallel()
 	s := startServer(t, testenv.Redis8)
-	const pending = "XADD k 1-1 a b; XADD k 2-1 a b; XGROUP CREATE k g 0; XREADGROUP GROUP g c STREAMS k >;"
-	for _, c := range []struct {
-		writes, what, read string // without a read, the key is left out
-	}{
-		{"VADD k VALUES 2 1 2 e SETATTR {}", "values of the module vectorset", ""},
-		{"ARINSERT k x; ARSET k 99999999999 hello 12 1.5 " + strings.Repeat("long", 50), rdb.Arrays, ""},
-		{"XADD k MAXLEN ~ 9 IDMP p 1 * a b; XADD k IDMP p 1 * a b; XADD k IDMPAUTO q * c d", rdb.StreamProducers, "XRANGE k - +"},
-		{"XADD k * a b; XCFGSET k IDMP-DURATION 500", rdb.StreamProducers, "XRANGE k - +"},
-		{pending + "XNACK k g FATAL IDS 1 2-1; XGROUP DELCONSUMER k g c", rdb.StreamReleased, "XAUTOCLAIM k g d 100000000 0"},
+	for _, c := range []struct{ writes, what string }{
+		{"VADD k VALUES 2 1 2 e SETATTR {}", "values of the module vectorset"},
+		{"ARINSERT k x; ARSET k 99999999999 hello 12 1.5 " + strings.Repeat("long", 50), rdb.Arrays},
 	} {
 		s.must("FLUSHALL")
 		s.rewrite("yes")
@@ -211,16 +205,34 @@ func TestWhatRedis8HasBeyond(t *testing.T) {
 		s.rewrite("yes")
 		s.Do("RESTORE", "k", "0", dump, "REPLACE")
 		load("RESTORE", "")
-		if c.read == "" {
-			s.must("DEL k")
-			c.read = "EXISTS k"
-		}
-		want := string(s.Do(strings.Fields(c.read)...))
+		s.must("DEL k")
 		for form, ks := range loaded {
-			s.same(c.what+" in "+form, ks)
-			if got := ask(ks, c.read); got != want {
-				t.Errorf("%s in %s: %q, the server: %q", c.read, form, got, want)
-			}
+			s.same(c.what+" in "+form, ks, "EXISTS k")
+		}
+	}
+}
+
+// Idempotent producers and released entries come over in every form in which Redis persists them.
+func TestDeliveryStateOfRedis8(t *testing.T) {
+	t.Parallel()
+	s := startServer(t, testenv.Redis8)
+	s.must(`XADD k 1-1 a b; XADD k 2-1 a b; XADD k 3-1 a b; XGROUP CREATE k g 0; XREADGROUP GROUP g c STREAMS k >; XCFGSET k IDMP-DURATION 86400;
+		XADD k MAXLEN ~ 9 LIMIT 5 IDMP p 1 * a b; XADD k IDMP p 1 * a b; XADD k IDMPAUTO q MAXLEN ~ 9 LIMIT 5 * c d;
+		XNACK k g FATAL IDS 1 3-1; XNACK k g SILENT IDS 1 1-1; SAVE`)
+	loaded := map[string]*keyspace.Keyspace{"requests": s.load("", nil), "dump.rdb": s.load("dump.rdb", nil)}
+	s.rewrite("no")
+	loaded["rewritten requests"] = s.load("", nil)
+	want := keyspace.New(keyspace.Config{})
+	if err := rdb.Restore([]byte(s.dump("k")), want, want.DB(0), []byte("k"), keyspace.NoExpire); err != nil {
+		t.Fatal(err)
+	}
+	ref, _ := want.DB(0).Lookup([]byte("k"))
+	if _, records := ref.Stream().Tracked(0); records != 2 || fmt.Sprint(ref.Stream().Group([]byte("g")).Released()) != "[3-1 1-1]" {
+		t.Fatalf("the dump has %d records, or other released entries", records)
+	}
+	for form, ks := range loaded {
+		if s.same(form, ks, "XPENDING k g"); ks.Digest() != want.Digest() {
+			t.Errorf("%s and the dump differ", form)
 		}
 	}
 }

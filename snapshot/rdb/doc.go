@@ -69,6 +69,8 @@
 //	15  stream               see below                     (before 7.0)
 //	19  stream               see below
 //	21  stream               see below                     (from 7.2; written in dumps alone)
+//	26  stream               see below                     (from 8.6; not written)
+//	27  stream               see below                     (from 8.8; written in dumps alone)
 //	22 to 25  hash with fields that expire, see value_hash_expiry.go. It is written as 24, which
 //	                          makes its file or dump one of version 12, for Redis from 7.4
 //
@@ -86,7 +88,13 @@
 //	raw ID   = the same in 16 bytes, big-endian
 //
 // What is in braces is missing in type 15, what is in brackets is there from type 21 on.
-// Types 26 and 27 end with idempotent producers, and groups of type 27 with released entries.
+// Types 26 and 27 end with idempotent producers, and groups of type 27 with released entries:
+//
+//	producers = length (seconds) length (records of each) length producer...
+//	            length (records ever added) length (duplicates)
+//	producer  = string (name) length record...
+//	record    = string (idempotent ID) ID
+//	released  = length raw ID...             in the order of their release
 //
 // What has no equivalent (module.go, value_array.go, makers.go) is refused by name with
 // ErrUnsupported, or left out and told to LoadOptions.Skip.
@@ -101,7 +109,8 @@
 //	dump = type value u16 u64    version of the format, CRC-64 (Jones) of what precedes
 //
 // Their version is that of files, but for streams whose consumers were not all active when they were last
-// seen: those have type 21 and version 11, of Redis 7.2.
+// seen: those have type 21 and version 11, of Redis 7.2. Streams with idempotent producers or released entries
+// have type 27 and version 14, of Redis 8.8.
 //
 // The libraries of FUNCTION DUMP and FUNCTION RESTORE are records of a file with the same end.
 //
@@ -109,5 +118,6 @@
 //
 // Save writes redis-ver, redis-bits, ctime and used-mem as Redis does, then what
 // the caller adds. Redis ignores names that it does not know. One of those is redoubt-stream-active, right
-// before a stream whose consumers were not all active when they were last seen: see auxActive.
+// before a stream whose consumers were not all active when they were last seen: see auxActive. Another is
+// redoubt-stream-delivery, before a stream with idempotent producers or released entries: see auxDelivery.
 package rdb

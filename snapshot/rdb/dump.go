@@ -85,8 +85,7 @@ func restore(dump []byte, ks *keyspace.Keyspace, db *keyspace.DB, key []byte, ex
 		return err
 	}
 	d := &decoder{
-		// The whole dump is in the buffer already and nothing follows it.
-		in:        &input{r: bytes.NewReader(nil), buf: body, end: len(body), size: int64(len(body))},
+		in:        bufferInput(body),
 		ks:        ks,
 		db:        db,
 		out:       db.NewBatch(),
@@ -118,6 +117,11 @@ func restore(dump []byte, ks *keyspace.Keyspace, db *keyspace.DB, key []byte, ex
 	}
 	db.Take(d.out, true)
 	return nil
+}
+
+// bufferInput reads b, which nothing follows, without copying it.
+func bufferInput(b []byte) *input {
+	return &input{r: bytes.NewReader(nil), buf: b, end: len(b), size: int64(len(b))}
 }
 
 // dumpBody is a dump without its footer, which has been checked.

@@ -36,8 +36,11 @@ func BeginDump(ref keyspace.Ref, limit int) (*Dump, error) {
 	if err == nil {
 		h := ref.Hash()
 		version := uint16(VersionFor(h != nil && h.Expiring() > 0))
-		if ref.Type() == keyspace.TypeStream && e.active {
+		switch stream := ref.Type() == keyspace.TypeStream; {
+		case stream && e.streamType == typeStreamListpacks3:
 			version = activeVersion
+		case stream && e.streamType == typeStreamListpacks5:
+			version = releasedVersion
 		}
 		out.bytes(binary.LittleEndian.AppendUint16(nil, version))
 		err = out.flush()

@@ -22,6 +22,8 @@ const (
 	metadataVersion = 13
 	// activeVersion is the first that says when consumers of streams were active.
 	activeVersion = 11
+	// releasedVersion is the first in which streams have released entries.
+	releasedVersion = 14
 	// crcVersion is the first one that ends in a checksum.
 	crcVersion = 5
 )
@@ -247,6 +249,7 @@ type decoder struct {
 	maxString uint64
 	merge     bool
 	active    []byte // of the next key, see auxActive
+	delivery  []byte // of the next key, see auxDelivery
 	info      Info
 
 	valkey        bool                // numbers of types and records are Valkey's
@@ -398,6 +401,10 @@ func (d *decoder) aux() error {
 	}
 	if name == auxActive {
 		d.active = bytes.Clone(value)
+		return nil
+	}
+	if name == auxDelivery {
+		d.delivery = large.Append(d.delivery, value)
 		return nil
 	}
 	if name == "lua" {

@@ -42,7 +42,7 @@ func (s *skim) key() bool {
 			s.skip(1)
 			continue
 		case opAux:
-			if s.active() {
+			if s.streamAux() {
 				continue
 			}
 		}
@@ -59,15 +59,18 @@ func (s *skim) key() bool {
 
 func (s *skim) stopped() bool { return s.short || s.odd }
 
-// active passes the aux field that belongs to the next key.
-func (s *skim) active() bool {
-	const name = string(rune(len(auxActive))) + auxActive
-	if rest := s.b[s.pos:]; len(rest) < len(name) {
-		s.short = string(rest) == name[:len(rest)]
-	} else if string(rest[:len(name)]) == name {
-		s.pos += len(name)
-		s.str()
-		return !s.stopped()
+// streamAux passes an aux field that belongs to the next key.
+func (s *skim) streamAux() bool {
+	const active, delivery = string(rune(len(auxActive))) + auxActive, string(rune(len(auxDelivery))) + auxDelivery
+	rest := s.b[s.pos:]
+	for _, name := range [...]string{active, delivery} {
+		if len(rest) < len(name) {
+			s.short = s.short || string(rest) == name[:len(rest)]
+		} else if string(rest[:len(name)]) == name {
+			s.pos += len(name)
+			s.str()
+			return !s.stopped()
+		}
 	}
 	s.odd = !s.short
 	return false
@@ -117,21 +120,16 @@ func (s *skim) stream(typ byte) {
 			s.each(func() { s.skip(streamIDSize) })
 		})
 		if typ >= typeStreamListpacks5 {
-			s.only(0) // released entries
+			s.each(func() { s.skip(streamIDSize) })
 		}
 	})
 	if typ >= typeStreamListpacks4 {
-		s.only(producersSeconds)
-		s.only(producersEntries)
-		s.only(0)
 		s.lengths(2)
-	}
-}
-
-// only passes a length if it is n.
-func (s *skim) only(n uint64) {
-	if !s.stopped() && s.length() != n && !s.short {
-		s.odd = true
+		s.each(func() {
+			s.str()
+			s.each(func() { s.str(); s.lengths(2) })
+		})
+		s.lengths(2)
 	}
 }
 

@@ -133,10 +133,14 @@ func (p *passer) unknown(what string, n uint64) {
 
 // Kinds of Skipped that requests make, too.
 const (
-	Arrays = "arrays of Redis 8.8"
-	// StreamProducers is how a stream knows an entry that is added again.
+	Arrays       = "arrays of Redis 8.8"
+	MemberExpiry = "expiry times of members (KeyDB, Dragonfly)"
+)
+
+// Kinds of Skipped that earlier versions reported.
+//
+// Deprecated: both are supported, and never skipped.
+const (
 	StreamProducers = "streams' records of idempotent producers (XADD IDMP)"
-	// StreamReleased entries stay pending, for a consumer whose name is empty.
-	StreamReleased = "the released state of pending entries (XNACK)"
-	MemberExpiry   = "expiry times of members (KeyDB, Dragonfly)"
+	StreamReleased  = "the released state of pending entries (XNACK)"
 )

@@ -28,9 +28,12 @@ func (d *decoder) stream(typ byte) error {
 		}
 	}
 	if typ >= typeStreamListpacks4 {
-		if err := d.streamProducers(); err != nil {
+		if err := d.streamProducers(s); err != nil {
 			return err
 		}
+	}
+	if err := d.setDelivery(s); err != nil {
+		return err
 	}
 	if err := d.setActive(s); err != nil {
 		return err
@@ -162,7 +165,8 @@ func (d *decoder) streamGroup(s *keyspace.Stream, typ byte) error {
 		}
 	}
 	if typ >= typeStreamListpacks5 {
-		if err := d.streamReleased(g, pending); err != nil {
+		err := d.takePending(pending, "the released ones", func(id keyspace.StreamID, p delivery) { g.Release(id, p.count) })
+		if err != nil {
 			return fmt.Errorf("%w (group %s)", err, quote(name))
 		}
 	}
@@ -218,79 +222,52 @@ func (d *decoder) streamConsumer(g *keyspace.StreamGroup, typ byte, pending map[
 			return err
 		}
 	}
-	n, err := d.in.count(streamIDSize)
-	if err != nil {
-		return err
-	}
-	return d.streamAssign(g, c, n, pending)
+	return d.takePending(pending, "consumer "+quote(c.Name()), func(id keyspace.StreamID, p delivery) { g.Assign(id, c, p.time, p.count) })
 }
 
-// streamReleased reads the entries that XNACK took from their consumers. Here every pending entry
-// has one, so they get the empty name under which Redis lists them, and can be claimed as there.
-func (d *decoder) streamReleased(g *keyspace.StreamGroup, pending map[keyspace.StreamID]delivery) error {
-	n, err := d.in.count(streamIDSize)
-	if err != nil || n == 0 {
-		return err
-	}
-	if err := d.leaveOfNext(StreamReleased); err != nil {
-		return err
-	}
-	nobody, _ := g.CreateConsumer([]byte{}, 0)
-	return d.streamAssign(g, nobody, n, pending)
-}
-
-// For how long, and how many, entries of a producer Redis remembers unless it is told otherwise.
-const (
-	producersSeconds = 100
-	producersEntries = 100
-)
-
-// streamProducers passes what every stream has from Redis 8.6 on, and few use.
-func (d *decoder) streamProducers() error {
-	p := &passer{in: d.in}
-	seconds, entries, producers := p.length(), p.length(), p.length()
-	p.times(producers, func() {
-		p.str()
-		p.times(p.length(), func() { p.str(); p.lengths(2) })
-	})
-	p.lengths(2) // statistics
-	if p.err != nil || producers == 0 && seconds == producersSeconds && entries == producersEntries {
-		return p.err
-	}
-	return d.leaveOfNext(StreamProducers)
-}
-
-// streamAssign reads which n entries are a consumer's, and takes them out of pending.
-func (d *decoder) streamAssign(g *keyspace.StreamGroup, c *keyspace.StreamConsumer, n uint64, pending map[keyspace.StreamID]delivery) error {
-	for range n {
-		id, err := d.rawStreamID()
-		if err != nil {
-			return err
-		}
+// takePending reads a list of entries, takes them out of pending and calls fn with each. whose names the list in an error.
+func (d *decoder) takePending(pending map[keyspace.StreamID]delivery, whose string, fn func(keyspace.StreamID, delivery)) error {
+	return d.eachStreamID(func(id keyspace.StreamID) error {
 		p, ok := pending[id]
 		if !ok {
-			return fmt.Errorf("%w: entry %v of consumer %s is not pending in its group, or appears twice", ErrCorrupt, id, quote(c.Name()))
+			return fmt.Errorf("%w: entry %v of %s is not pending in its group, or appears twice", ErrCorrupt, id, whose)
 		}
-		g.Assign(id, c, p.time, p.count)
+		fn(id, p)
 		delete(pending, id)
-	}
-	return nil
+		return nil
+	})
 }
 
-// stream writes the form of Redis 7.0. It has no place for the time a consumer was last active: in a
-// file that goes before the key where it has to be told, and a dump has the form of 7.2 then.
+// eachStreamID reads a length and as many IDs in their binary form.
+func (d *decoder) eachStreamID(fn func(keyspace.StreamID) error) error {
+	n, err := d.in.count(streamIDSize)
+	for ; err == nil && n > 0; n-- {
+		var id keyspace.StreamID
+		if id, err = d.rawStreamID(); err == nil {
+			err = fn(id)
+		}
+	}
+	return err
+}
+
+// stream writes the oldest form that holds the stream. In a file that is always the form of Redis 7.0,
+// and aux fields before the key have the rest.
 func (e *encoder) stream(key []byte, ref keyspace.Ref) {
 	s := ref.Stream()
-	e.active = false
-	if times, told := activeTimes(s); told && e.bare {
-		e.active = true
-		e.key(typeStreamListpacks3, key)
-	} else {
+	times, told := activeTimes(s)
+	e.streamType = typeStreamListpacks2
+	switch {
+	case !e.bare:
 		if told {
 			e.aux(auxActive, string(times))
 		}
-		e.key(typeStreamListpacks2, key)
+		e.streamDelivery(s)
+	case s.HasDeliveryState():
+		e.streamType = typeStreamListpacks5
+	case told:
+		e.streamType = typeStreamListpacks3
 	}
+	e.key(e.streamType, key)
 	e.out.length(uint64(s.Blocks()))
 	s.EachBlock(func(id keyspace.StreamID, list []byte) bool {
 		e.out.str(id.AppendBinary(nil))
@@ -307,6 +284,9 @@ func (e *encoder) stream(key []byte, ref keyspace.Ref) {
 		e.streamGroup(g)
 		return e.out.err == nil
 	})
+	if e.streamType == typeStreamListpacks5 {
+		e.streamProducers(s)
+	}
 }
 
 func (e *encoder) streamID(id keyspace.StreamID) {
@@ -326,20 +306,54 @@ func (e *encoder) streamGroup(g *keyspace.StreamGroup) {
 		e.out.length(uint64(p.Count))
 		return e.out.err == nil
 	})
-	e.out.length(uint64(g.Consumers()))
+	released := g.Released()
+	if e.streamType == typeStreamListpacks5 {
+		e.out.length(uint64(g.Consumers()))
+		g.EachConsumer(func(c *keyspace.StreamConsumer) bool { return e.streamConsumer(c, nil) })
+		e.streamIDs(released)
+		return
+	}
+	// See auxDelivery.
+	if lacksPlaceholder(g) {
+		e.out.length(uint64(g.Consumers()) + 1)
+		e.streamConsumer(&keyspace.StreamConsumer{}, released)
+	} else {
+		e.out.length(uint64(g.Consumers()))
+	}
 	g.EachConsumer(func(c *keyspace.StreamConsumer) bool {
-		e.out.str(c.Name())
-		e.out.uint64(uint64(c.SeenTime))
-		if e.active {
-			e.out.uint64(uint64(c.ActiveTime))
+		if len(c.Name()) == 0 {
+			return e.streamConsumer(c, released)
 		}
-		e.out.length(uint64(c.PendingLen()))
-		c.EachPending(keyspace.StreamID{}, func(pending keyspace.StreamID) bool {
-			e.out.bytes(pending.AppendBinary(id[:0]))
-			return e.out.err == nil
-		})
+		return e.streamConsumer(c, nil)
+	})
+}
+
+// streamConsumer writes a consumer, with more pending entries than its own. It reports whether writing may continue.
+func (e *encoder) streamConsumer(c *keyspace.StreamConsumer, more []keyspace.StreamID) bool {
+	var id [streamIDSize]byte
+	e.out.str(c.Name())
+	e.out.uint64(uint64(c.SeenTime))
+	if e.streamType >= typeStreamListpacks3 {
+		e.out.uint64(uint64(c.ActiveTime))
+	}
+	e.out.length(uint64(c.PendingLen() + len(more)))
+	c.EachPending(keyspace.StreamID{}, func(pending keyspace.StreamID) bool {
+		e.out.bytes(pending.AppendBinary(id[:0]))
 		return e.out.err == nil
 	})
+	for _, pending := range more {
+		e.out.bytes(pending.AppendBinary(id[:0]))
+	}
+	return e.out.err == nil
+}
+
+// streamIDs writes a length and as many IDs in their binary form.
+func (e *encoder) streamIDs(ids []keyspace.StreamID) {
+	var raw [streamIDSize]byte
+	e.out.length(uint64(len(ids)))
+	for _, id := range ids {
+		e.out.bytes(id.AppendBinary(raw[:0]))
+	}
 }
 
 // auxActive is the aux field before a stream with the times at which its consumers were last active, as

@@ -57,7 +57,9 @@ type encoder struct {
 	ref    keyspace.Ref       // the key being written
 	list   listpackBuilder
 	packed []byte // an intset being put together
-	active bool   // of the stream being written: it says when consumers were active
+
+	streamType byte     // of the stream being written
+	delivery   *encoder // writes auxDelivery; nil before the first
 }
 
 func (e *encoder) header(ks *keyspace.Keyspace, o SaveOptions) {

@@ -2,7 +2,6 @@ package leftout
 
 import (
 	"fmt"
-	"math"
 	"slices"
 	"strconv"
 	"strings"
@@ -71,16 +70,6 @@ func translate(name string, db int, args request) (lost []rdb.Skipped, run []req
 		return of(rdb.ModuleValues("vectorset"), false), nil, nil
 	case "expiremember", "expirememberat", "pexpirememberat":
 		return of(rdb.MemberExpiry, true), nil, nil
-	case "xcfgset", "xidmprecord":
-		return of(rdb.StreamProducers, true), nil, nil
-	case "xadd":
-		if plain, found := withoutProducer(args); found {
-			return of(rdb.StreamProducers, true), plain, nil
-		}
-	case "xnack":
-		if claim := asClaim(args); claim != nil {
-			return of(rdb.StreamReleased, true), []request{claim}, nil
-		}
 	case "restore", "restore-asking":
 		if len(args) >= 4 {
 			return restore(db, args)
@@ -139,48 +128,6 @@ func restore(db int, args request) (lost []rdb.Skipped, run []request, err error
 		return lost, []request{words("DEL", args[1])}, nil
 	}
 	return lost, []request{slices.Concat(args[:3], request{dump}, args[4:])}, nil
-}
-
-// withoutProducer is what an XADD with IDMP or IDMPAUTO has added; false if it has neither.
-func withoutProducer(args request) (run []request, found bool) {
-	from, to := 0, 0
-	for i := 2; i < len(args); {
-		switch {
-		case is(args, i, "NOMKSTREAM", "KEEPREF", "DELREF", "ACKED"):
-			i++
-		case is(args, i, "MAXLEN", "MINID") && is(args, i+1, "=", "~"):
-			i += 3
-		case is(args, i, "MAXLEN", "MINID", "LIMIT"):
-			i += 2
-		case is(args, i, "IDMP"):
-			from, to, i = i, i+3, i+3
-		case is(args, i, "IDMPAUTO"):
-			from, to, i = i, i+2, i+2
-		case from == 0:
-			return nil, false
-		case is(args, i, "*"): // Redis propagates an entry that it knew already, too, but gives it no ID
-			return nil, true
-		default:
-			return []request{slices.Concat(args[:from], args[to:])}, true
-		}
-	}
-	return nil, false
-}
-
-// asClaim is XNACK key group mode IDS n id..., with its options, as a claim by the consumer
-// without a name, which is how such entries of a file are read; nil if it makes no sense.
-// The mode SILENT lowers the count of deliveries by one, which this does not.
-func asClaim(args request) request {
-	at := find(args, 4, "IDS")
-	n, ok := number(args, at+1)
-	if at < 0 || !ok || n < 1 || n > len(args)-at-2 {
-		return nil
-	}
-	claim := slices.Concat(words("XCLAIM", args[1], args[2], []byte{}, digits(0)), args[at+2:at+2+n], words("TIME", digits(0)), words("JUSTID"))
-	if is(args, 3, "FATAL") {
-		claim = append(claim, words("RETRYCOUNT", digits(math.MaxInt64))...)
-	}
-	return slices.Concat(claim, args[4:at], args[at+2+n:]) // RETRYCOUNT and FORCE mean the same
 }
 
 func words(name string, args ...[]byte) request { return append(request{[]byte(name)}, args...) }

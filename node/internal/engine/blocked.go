@@ -39,6 +39,7 @@ type blockedClient struct {
 	timed     bool         // it waits for a time only
 	postponed bool         // by CLIENT PAUSE, after a key has woken it
 	term      *term        // in which the wait began; nil: in none
+	retry     *time.Timer  // see retryAt; may be nil
 
 	mu     sync.Mutex
 	over   bool    // nobody may serve it any more
@@ -62,17 +63,19 @@ func (s *Session) Block(w command.Wait) {
 	e := s.e
 	if b := s.blocked; b != nil {
 		b.more = true // it keeps its place
+		e.retryAt(b, w.Retry)
 		return
 	}
 	b := &blockedClient{s: s, cmd: e.ctx.Cmd, wait: w, term: e.term}
 	b.wait.Args, b.wait.Keys = CopyArgs(w.Args), nil
-	b.waiter = waiter{typ: w.Type, anyChange: w.AnyChange, client: b}
+	b.waiter = waiter{typ: w.Type, anyChange: w.AnyChange, claims: w.Claims, client: b}
 	memory := queuedMemory + ArgsMemory(b.wait.Args)
 	for _, k := range w.Keys {
 		b.keys = append(b.keys, watchKey{s.db, string(k)})
 		memory += watchedMemory + int64(len(k))
 	}
 	e.waits.add(&b.waiter)
+	e.retryAt(b, w.Retry)
 	s.blocked, s.waited = b, b
 	s.waitMemory.Store(memory)
 	until := time.Time{}
@@ -215,6 +218,7 @@ func (e *Engine) moveWait(b *blockedClient) {
 // unblock takes b out of the table.
 func (e *Engine) unblock(b *blockedClient) {
 	e.waits.remove(&b.waiter)
+	e.retryAt(b, 0)
 	if b.s.blocked == b {
 		b.s.blocked = nil
 	}

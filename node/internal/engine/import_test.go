@@ -108,7 +108,7 @@ func TestImporterIsFenced(t *testing.T) {
 	refusedWith(t, c, "LOGFULL", applying(2, "INCR n"))
 	log.Refuse(nil)
 	fenced()
-	for _, bad := range []string{"JSON.SET k $ 1", "NOSUCH k", "XADD s IDMP p i 1-0 a 1", "SET k", "SELECT 16", "SELECT x", "EVAL return 0", "IMPORT END", "ACL DELUSER u", "MULTI"} {
+	for _, bad := range []string{"JSON.SET k $ 1", "NOSUCH k", "GEOSEARCHSTORE d g BYPOLYGON 3 0 0 5 0 0 5", "SET k", "SELECT 16", "SELECT x", "EVAL return 0", "IMPORT END", "ACL DELUSER u", "MULTI"} {
 		refusedWith(t, c, "UNSUPPORTED", applying(2, "INCR n", bad))
 		fenced()
 	}

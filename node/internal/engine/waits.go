@@ -22,6 +22,7 @@ type waitQueue struct {
 	list.List
 	types     [8]int // how many wait for a value of each type
 	anyChange int    // and how many for any change at all
+	claims    int    // and how many for pending entries, see claims.go
 	ready     bool   // the key is in ready
 }
 
@@ -30,6 +31,7 @@ type waiter struct {
 	keys      []watchKey
 	typ       keyspace.Type
 	anyChange bool
+	claims    bool
 	client    *blockedClient
 
 	arrival uint64
@@ -56,6 +58,9 @@ func (q *waitQueue) count(w *waiter, n int) {
 	q.types[w.typ] += n
 	if w.anyChange {
 		q.anyChange += n
+	}
+	if w.claims {
+		q.claims += n
 	}
 }
 

@@ -17,6 +17,9 @@ const page = 1000
 // gone is the time to live of a key or field that is not there.
 const gone = -2
 
+// releasedIdle is the idle time that XPENDING shows for an entry after XNACK.
+const releasedIdle = -1
+
 // reader reads one key. After an error every reply is empty, which ends each loop.
 type reader struct {
 	conn *wire.Conn
@@ -155,6 +158,11 @@ func (r *reader) stream(s *keyspace.Stream) {
 	}
 	s.SetMaxDeletedID(streamID(info.Field("max-deleted-entry-id")))
 	s.SetEntriesAdded(max(s.EntriesAdded(), uint64(info.Field("entries-added").Int())))
+	// No command lists the records of idempotent producers, so only their limits are read.
+	limits := keyspace.ProducerLimits{Seconds: info.Field("idmp-duration").Int(), Records: info.Field("idmp-maxsize").Int()}
+	if limits.Seconds > 0 && limits.Records > 0 {
+		s.SetProducerLimits(limits)
+	}
 	for _, group := range r.do("XINFO", "GROUPS", r.key).List {
 		name, taken := group.Field("name").String(), int64(keyspace.UnknownEntriesRead)
 		if n := group.Field("entries-read"); !n.Null {
@@ -167,6 +175,10 @@ func (r *reader) stream(s *keyspace.Stream) {
 		}
 		byID(func(from, count string) respreply.Reply { return r.do("XPENDING", r.key, name, from, "+", count) },
 			func(id keyspace.StreamID, row respreply.Reply) {
+				if row.At(2).Int() == releasedIdle && len(row.At(1).Text) == 0 {
+					g.Release(id, row.At(3).Int())
+					return
+				}
 				c, _ := g.CreateConsumer(row.At(1).Text, now)
 				g.Assign(id, c, time.Now().UnixMilli()-row.At(2).Int(), row.At(3).Int())
 			})

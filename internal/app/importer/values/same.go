@@ -35,8 +35,8 @@ func faded(v keyspace.Ref, nowMs int64) (all bool) {
 	return all
 }
 
-// digest is that of a value without its expiry, without fields that have expired, and without the times
-// of a stream's deliveries, which typed reads tell only roughly.
+// digest is that of a value without its expiry, without fields that have expired, and without what typed
+// reads of a stream tell roughly or not at all: the times of deliveries, the order of releases, and idempotent producers.
 func digest(ks *keyspace.Keyspace, db *keyspace.DB, key []byte, nowMs int64) keyspace.Digest {
 	plain := ks.NewDB()
 	db.CopyTo(plain, key, key)
@@ -52,10 +52,16 @@ func digest(ks *keyspace.Keyspace, db *keyspace.DB, key []byte, nowMs int64) key
 		})
 	case keyspace.TypeStream:
 		s, _ := plain.StreamForWrite(key)
+		s.ForgetProducers()
+		s.SetProducerLimits(keyspace.DefaultProducerLimits())
 		v.Stream().EachGroup(func(g *keyspace.StreamGroup) bool {
 			to := s.Group(g.Name())
 			g.PendingFrom(keyspace.StreamID{}, func(id keyspace.StreamID, p keyspace.StreamPending, c *keyspace.StreamConsumer) bool {
-				to.Assign(id, to.Consumer(c.Name()), 0, p.Count)
+				if c == nil {
+					to.Release(id, p.Count)
+				} else {
+					to.Assign(id, to.Consumer(c.Name()), 0, p.Count)
+				}
 				return true
 			})
 			return true

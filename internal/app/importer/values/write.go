@@ -141,26 +141,14 @@ func (w *Writer) stream(s *keyspace.Stream) {
 		[]byte("MAXDELETEDID"), s.MaxDeletedID().Append(nil))
 }
 
-// restoreGroups makes a stream without entries that has the groups of s, which may be nil. Only RESTORE can:
+// restoreGroups makes a stream without entries that has the groups and producers of s, which may be nil. Only RESTORE can:
 // no other command makes an entry pending that has been deleted.
 func (w *Writer) restoreGroups(s *keyspace.Stream) {
 	ks := keyspace.New(keyspace.Config{Databases: 1})
 	defer ks.Close()
 	bare := ks.NewStream()
 	if s != nil {
-		s.EachGroup(func(g *keyspace.StreamGroup) bool {
-			to, _ := bare.CreateGroup(g.Name(), g.LastID(), g.EntriesRead())
-			g.EachConsumer(func(c *keyspace.StreamConsumer) bool {
-				made, _ := to.CreateConsumer(c.Name(), c.SeenTime)
-				made.ActiveTime = c.ActiveTime
-				return true
-			})
-			g.PendingFrom(keyspace.StreamID{}, func(id keyspace.StreamID, p keyspace.StreamPending, c *keyspace.StreamConsumer) bool {
-				to.Assign(id, to.Consumer(c.Name()), p.Time, p.Count)
-				return true
-			})
-			return true
-		})
+		s.CopyGroupsAndProducers(bare)
 	}
 	db := ks.NewDB()
 	db.SetObject(w.key, bare)
