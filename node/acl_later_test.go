@@ -51,7 +51,7 @@ func TestACLFilesOfLaterServers(t *testing.T) {
 func TestRulesAboutWhatIsAbsent(t *testing.T) {
 	t.Parallel()
 	c := talk(t, startNode(t, nil))
-	c.Expect([2]string{"ACL SETUSER u on ~k* +@json +JSON.GET +client|capa +vadd +msetex", "+OK"})
+	c.Expect([2]string{"ACL SETUSER u on ~k* +@json +JSON.GET +client|import-source +vadd +msetex", "+OK"})
 	for request, want := range map[string]string{
 		"ACL DRYRUN u GET k":                   "no permissions to run",
 		"ACL DRYRUN u CLIENT ID":               "no permissions to run",

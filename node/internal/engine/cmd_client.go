@@ -9,8 +9,6 @@ import (
 
 	"github.com/redoubtdb/redoubt/node/command"
 	"github.com/redoubtdb/redoubt/node/internal/pubsub"
-	"github.com/redoubtdb/redoubt/node/internal/users"
-	"github.com/redoubtdb/redoubt/node/resp"
 )
 
 func clientRows() []*command.Command {
@@ -24,6 +22,7 @@ func clientRows() []*command.Command {
 			row("getname", "2.6.9", 2, Anywhere, clientGetName),
 			row("setname", "2.6.9", 3, Anywhere, clientSetName, "request_policy:all_nodes", "response_policy:all_succeeded"),
 			row("setinfo", "7.2.0", 4, Anywhere, clientSetInfo, "request_policy:all_nodes", "response_policy:all_succeeded"),
+			row("capa", "8.0.0", -3, Anywhere|command.AllowBusy, clientCapa),
 			row("getredir", "6.0.0", 2, Anywhere, func(x *command.Ctx) { x.Out.Int(SessionOf(x).redirection()) }),
 			row("tracking", "6.0.0", -3, Anywhere, clientTracking),
 			row("caching", "6.0.0", 3, Anywhere, clientCaching),
@@ -46,6 +45,8 @@ func clientRows() []*command.Command {
 var clientHelp = []string{
 	"CACHING (YES|NO)",
 	"    Enable/disable tracking of the keys for next command in OPTIN/OPTOUT modes.",
+	"CAPA <capability> [<capability> ...]",
+	"    Declare client capabilities. With REDIRECT, a replica answers -REDIRECT instead of -READONLY.",
 	"FRESH (ON|OFF)",
 	"    Have reads on a replica wait until it has every acknowledged write. ON implies READONLY.",
 	"GETREDIR",
@@ -59,10 +60,12 @@ var clientHelp = []string{
 	"KILL <ip:port>",
 	"    Kill connection made from <ip:port>.",
 	"KILL <option> <value> [<option> <value> [...]]",
-	"    Kill connections. Options are: ID, ADDR, LADDR, TYPE, USER, MAXAGE and",
+	"    Kill connections. Options are: ID, ADDR, LADDR, IP, TYPE, USER, NAME, LIB-NAME,",
+	"    LIB-VER, DB, FLAGS and CAPA, each also with the prefix NOT-; MAXAGE, IDLE and",
 	"    SKIPME (YES|NO, default: yes).",
-	"LIST [TYPE (NORMAL|MASTER|REPLICA|PUBSUB)] [ID <id> [<id> ...]]",
-	"    Return information about client connections.",
+	"LIST [<option> <value> [...]]",
+	"    Return information about client connections. Options are those of KILL;",
+	"    SKIPME defaults to no.",
 	"NO-EVICT (ON|OFF)",
 	"    Protect current client connection from eviction.",
 	"NO-TOUCH (ON|OFF)",
@@ -140,35 +143,15 @@ func clientInfo(x *command.Ctx) {
 }
 
 func clientList(x *command.Ctx) {
-	keep := func(*Session) bool { return true }
-	switch args := x.Args[2:]; {
-	case len(args) == 0:
-	case len(args) == 2 && command.EqualFold(args[0], "TYPE"):
-		t, ok := clientType(args[1])
-		if !ok {
-			x.Out.Error("ERR Unknown client type '" + string(args[1]) + "'")
-			return
-		}
-		keep = func(s *Session) bool { return s.is(t) }
-	case len(args) >= 2 && command.EqualFold(args[0], "ID"):
-		ids := map[int64]bool{}
-		for _, a := range args[1:] {
-			id, ok := resp.ParseInt(a)
-			if !ok {
-				x.Out.Error("ERR Invalid client ID")
-				return
-			}
-			ids[id] = true
-		}
-		keep = func(s *Session) bool { return ids[s.id] }
-	default:
-		x.SyntaxError()
+	f, err := parseClientFilter(Of(x), x.Args[2:], false)
+	if err != nil {
+		x.Out.Error(err.Error())
 		return
 	}
 	var b strings.Builder
 	now := time.Now()
 	for _, s := range Of(x).connected() {
-		if keep(s) {
+		if f.matches(s, SessionOf(x)) {
 			running := [][]byte(nil)
 			if s == SessionOf(x) {
 				running = x.Args
@@ -181,34 +164,6 @@ func clientList(x *command.Ctx) {
 		}
 	}
 	x.Out.Verbatim("txt", b.String())
-}
-
-// A client's type, for CLIENT LIST and KILL. Of Redis's others, masters and replicas, there are none.
-type typeOfClient uint8
-
-const (
-	typeNormal typeOfClient = iota
-	typePubSub
-	typeReplication
-)
-
-func clientType(name []byte) (t typeOfClient, ok bool) {
-	switch strings.ToLower(string(name)) {
-	case "normal":
-		return typeNormal, true
-	case "pubsub":
-		return typePubSub, true
-	case "master", "replica", "slave":
-		return typeReplication, true
-	}
-	return 0, false
-}
-
-func (s *Session) is(t typeOfClient) bool {
-	if s.subscribed.Load() {
-		return t == typePubSub
-	}
-	return t == typeNormal
 }
 
 // connected are the clients by id, without those that have gone and only have to be
@@ -224,10 +179,8 @@ func (e *Engine) connected() []*Session {
 	return all
 }
 
-// describe is the client's line in CLIENT LIST. running are the arguments of the
-// command that it runs at the moment; those that run none have no replies in the making
-// either.
-func (s *Session) describe(now time.Time, running [][]byte) string {
+// flags are the client's letters in CLIENT LIST.
+func (s *Session) flags() string {
 	flags := ""
 	if s.monitors {
 		flags += "O"
@@ -268,9 +221,13 @@ func (s *Session) describe(now time.Time, running [][]byte) string {
 	if s.fresh == freshOn {
 		flags += "F"
 	}
-	if flags == "" {
-		flags = "N"
-	}
+	return cmp.Or(flags, "N")
+}
+
+// describe is the client's line in CLIENT LIST. running are the arguments of the
+// command that it runs at the moment; those that run none have no replies in the making
+// either.
+func (s *Session) describe(now time.Time, running [][]byte) string {
 	queued, queuedBytes := -1, int64(0)
 	if s.tx != nil {
 		queued, queuedBytes = len(s.tx.commands), s.tx.memory
@@ -293,7 +250,7 @@ func (s *Session) describe(now time.Time, running [][]byte) string {
 	}
 	return fmt.Sprintf("id=%d addr=%s laddr=%s fd=%d name=%s age=%d idle=%d flags=%s db=%d sub=%d psub=%d ssub=%d multi=%d watch=%d qbuf=%d qbuf-free=%d argv-mem=%d multi-mem=%d rbs=%d rbp=%d obl=0 oll=%d omem=%d tot-mem=%d events=r cmd=%s user=%s redir=%d resp=%d lib-name=%s lib-ver=%s",
 		s.id, s.peer.Addr, s.peer.Local, -1, s.name,
-		int((clock - s.created).Seconds()), int((clock - s.lastActive).Seconds()), flags, s.db,
+		int((clock - s.created).Seconds()), int((clock - s.lastActive).Seconds()), s.flags(), s.db,
 		s.e.listeners.Count(s, pubsub.Channel), s.e.listeners.Count(s, pubsub.Pattern), s.e.listeners.Count(s, pubsub.Shard),
 		queued, len(s.watching), b.Received, b.Free, args, queuedBytes, b.Making, b.Making, b.Replies, b.Held, b.Total, cmd, s.user().Name(), s.redirection(), s.proto, s.libName, s.libVer)
 }
@@ -368,37 +325,19 @@ func clientUnblock(x *command.Ctx) {
 	x.Out.Int(unblocked)
 }
 
-// killFilter is what CLIENT KILL was asked for; a nil field means any.
-type killFilter struct {
-	id          *int64
-	addr, laddr *string
-	kind        *typeOfClient
-	account     *users.Account
-	minAge      int64 // seconds since it connected
-	skipMe      bool
-}
-
-func (f *killFilter) matches(s *Session) bool {
-	return (f.id == nil || *f.id == s.id) &&
-		(f.addr == nil || *f.addr == s.peer.Addr) &&
-		(f.laddr == nil || *f.laddr == s.peer.Local) &&
-		int64((time.Since(s.e.stats.Started)-s.created).Seconds()) >= f.minAge &&
-		(f.kind == nil || s.is(*f.kind)) &&
-		(f.account == nil || f.account == s.account)
-}
-
 func clientKill(x *command.Ctx) {
 	me := SessionOf(x)
 	if len(x.Args) == 3 { // the form of old: CLIENT KILL ip:port
 		addr := string(x.Args[2])
-		if me.kill(&killFilter{addr: &addr}) == 0 {
+		from := func(s *Session) bool { return s.peer.Addr == addr }
+		if me.kill(&clientFilter{conditions: map[string]condition{"ADDR": from}}) == 0 {
 			x.Out.Error("ERR No such client")
 			return
 		}
 		x.Out.OK()
 		return
 	}
-	f, err := parseKillFilter(x.Args[2:], Of(x).Users)
+	f, err := parseClientFilter(Of(x), x.Args[2:], true)
 	if err != nil {
 		x.Out.Error(err.Error())
 		return
@@ -406,66 +345,13 @@ func clientKill(x *command.Ctx) {
 	x.Out.Int(int64(me.kill(f)))
 }
 
-func parseKillFilter(args [][]byte, us *users.Registry) (*killFilter, error) {
-	f := &killFilter{skipMe: true}
-	if len(args)%2 != 0 {
-		return nil, command.ErrSyntax
-	}
-	for ; len(args) > 0; args = args[2:] {
-		value := string(args[1])
-		switch strings.ToUpper(string(args[0])) {
-		case "ID":
-			id, ok := resp.ParseInt(args[1])
-			if !ok || id < 1 {
-				return nil, command.Error("ERR client-id should be greater than 0")
-			}
-			f.id = &id
-		case "MAXAGE":
-			age, ok := resp.ParseInt(args[1])
-			if !ok {
-				return nil, command.Error("ERR maxage is not an integer or out of range")
-			}
-			if age < 1 {
-				return nil, command.Error("ERR maxage should be greater than 0")
-			}
-			f.minAge = age
-		case "ADDR":
-			f.addr = &value
-		case "LADDR":
-			f.laddr = &value
-		case "TYPE":
-			t, ok := clientType(args[1])
-			if !ok {
-				return nil, command.Error("ERR Unknown client type '" + value + "'")
-			}
-			f.kind = &t
-		case "USER":
-			if f.account = us.Account(value); f.account == nil {
-				return nil, command.Error("ERR No such user '" + value + "'")
-			}
-		case "SKIPME":
-			switch strings.ToLower(value) {
-			case "yes":
-				f.skipMe = true
-			case "no":
-				f.skipMe = false
-			default:
-				return nil, command.ErrSyntax
-			}
-		default:
-			return nil, command.ErrSyntax
-		}
-	}
-	return f, nil
-}
-
 // kill ends the clients that match and returns their number. The one that asks
 // ends after its reply.
-func (s *Session) kill(f *killFilter) int {
+func (s *Session) kill(f *clientFilter) int {
 	n := 0
 	for other := range s.e.clients {
 		switch {
-		case !f.matches(other) || other == s && f.skipMe:
+		case !f.matches(other, s):
 			continue
 		case other == s:
 			s.over.Store(true)

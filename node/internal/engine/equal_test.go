@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"slices"
 	"testing"
 
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
@@ -21,5 +22,8 @@ func TestRowsEqualRedis(t *testing.T) {
 	commandtest.CompareSubcommands(t, testenv.Valkey9.Start(t).Addr, scriptRows()[len(scripts)-1], "debug", "exists", "flush", "kill", "load", "help")
 	commandtest.CompareRows(t, redis.Addr, functionRows())
 	commandtest.CompareSubcommands(t, redis.Addr, stats.Rows(nil)[1])
-	commandtest.CompareSubcommands(t, redis.Addr, clientRows()[0], "setinfo", "no-touch", "fresh")
+	commandtest.CompareSubcommands(t, redis.Addr, clientRows()[0], "setinfo", "no-touch", "fresh", "capa")
+	capa := clientRows()[0]
+	capa.Sub = slices.DeleteFunc(capa.Sub, func(c *command.Command) bool { return c.Name != "capa" })
+	commandtest.CompareSubcommands(t, testenv.Valkey9.Start(t).Addr, capa)
 }

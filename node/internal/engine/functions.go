@@ -47,7 +47,7 @@ func fcall(x *command.Ctx, readOnly bool) {
 	f := e.function(x.Args[1])
 	switch {
 	case e.role != Primary && !s.readsReplica(): // the primary may have the function
-		x.Error(errReplicaRead)
+		x.Out.Error(s.replicaReadError().Error())
 		return
 	case f == nil:
 		x.Out.Error(e.libraries().NotFound())

@@ -20,7 +20,7 @@ import (
 // session whose state it has not carried, and TestSessionStateIsClassified fails for a field that
 // is not accounted for.
 
-// stateVersion is that of State. Nodes that read level.Scripts know all of its fields.
+// stateVersion is that of State. Nodes that read level.Scripts know all of its fields but Redirects.
 const stateVersion = 1
 
 // State is what a client has set, for another node to continue with.
@@ -39,6 +39,9 @@ type State struct {
 	NoEvict     bool      `json:"no_evict,omitempty"`
 	NoTouch     bool      `json:"no_touch,omitempty"`
 	Fresh       Freshness `json:"fresh,omitempty"`
+	// Redirects is CLIENT CAPA redirect. Older nodes ignore it, which is harmless: a connection that moves is
+	// forwarded instead of redirected.
+	Redirects bool `json:"redirects,omitempty"`
 
 	Cursors       []uint64       `json:"cursors,omitempty"` // of unfinished scans
 	Progress      *Progress      `json:"progress,omitempty"`
@@ -139,7 +142,7 @@ func take[T any](p *T) T {
 // takeSettings moves the client's settings and identity out of rest.
 func (s *Session) takeSettings(rest *state) State {
 	st := State{
-		Version: stateVersion, ID: s.id, NoEvict: s.noEvict.Load(), Cursors: s.cursors.all(),
+		Version: stateVersion, ID: s.id, NoEvict: s.noEvict.Load(), Redirects: s.followsRedirects, Cursors: s.cursors.all(),
 		DB: take(&rest.db), Proto: take(&rest.proto), Name: take(&rest.name), LibName: take(&rest.libName), LibVer: take(&rest.libVer),
 		ReadOnly: take(&rest.readonly), NoTouch: take(&rest.noTouch), Fresh: take(&rest.fresh),
 	}
@@ -256,7 +259,7 @@ func (s *Session) Continue(st State) error {
 	}
 	s.db, s.proto, s.name, s.libName, s.libVer, s.readonly = st.DB, st.Proto, st.Name, st.LibName, st.LibVer, st.ReadOnly
 	s.noEvict.Store(st.NoEvict)
-	s.noTouch, s.fresh = st.NoTouch, st.Fresh
+	s.noTouch, s.fresh, s.followsRedirects = st.NoTouch, st.Fresh, st.Redirects
 	if st.Silent {
 		s.reply = replyOff
 	}

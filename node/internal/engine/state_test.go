@@ -21,6 +21,7 @@ func TestSessionStateIsClassified(t *testing.T) {
 		"account": carried, "authenticated": carried, "readonly": carried, "noTouch": carried, "fresh": carried,
 		"reply": carried, "noEvict": carried, "tx": carried, "requeued": carried, "watching": carried, "watchBroken": carried,
 		"interrupted": carried, "subscribed": carried, "detached": carried, "pins": carried, "cursors": carried,
+		"followsRedirects": carried,
 
 		"over": closes, "monitors": closes, "tracking": closes, "redirectTarget": closes, "blocked": closes, "waited": closes,
 

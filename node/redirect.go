@@ -1,0 +1,17 @@
+package node
+
+import (
+	"github.com/redoubtdb/redoubt/node/internal/admin"
+	"github.com/redoubtdb/redoubt/node/internal/engine"
+)
+
+var _ engine.PrimaryFinder = host{}
+
+// PrimaryAddress implements engine.PrimaryFinder.
+func (h host) PrimaryAddress(p engine.Peer) string {
+	l := h.leader.Leader()
+	if l == nil || l.NodeID == h.cfg.NodeID {
+		return ""
+	}
+	return admin.RedirectAddress(p, l)
+}
