@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"strconv"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -78,6 +79,7 @@ type restoreBackend interface {
 type restoreOptions struct {
 	restore.Request
 	overwrite, exact       bool
+	escaped                bool
 	yes, dryRun            bool
 	resume, cancel, status bool
 	json                   *bool
@@ -86,8 +88,10 @@ type restoreOptions struct {
 func addRestoreFlags(cmd *cobra.Command) *restoreOptions {
 	o, f := &restoreOptions{}, cmd.Flags()
 	addAt(cmd, &o.At, &o.AtSeq)
+	f.IntVar(&o.AtUnits, "at-units", 0, "with --at-seq, also include this many commands or transactions of the next entry")
 	f.BoolVar(&o.BeforeFlush, "before-flush", false, "restore to just before the last FLUSHALL or FLUSHDB, instead of --at")
 	f.StringArrayVar(&o.Match, "match", nil, "restore only keys that match this `pattern`, as for KEYS; can be repeated")
+	f.BoolVar(&o.escaped, "escaped", false, `interpret escapes such as \x00 and \n in --match`)
 	f.IntSliceVar(&o.DBs, "db", nil, "restore only these databases (default: all)")
 	f.BoolVar(&o.overwrite, "overwrite", false, "also reset keys that have changed since")
 	f.BoolVar(&o.exact, "exact", false, "like --overwrite, and also delete keys that did not exist then")
@@ -116,7 +120,7 @@ func (o *restoreOptions) check(cmd *cobra.Command) error {
 	case o.cancel && o.dryRun:
 		return usagef(cmd, "--cancel has no dry run; --status shows what it would cancel")
 	case o.resume || o.cancel || o.status:
-		if len(o.Match)+len(o.DBs) > 0 || o.overwrite || o.exact {
+		if len(o.Match)+len(o.DBs) > 0 || o.AtUnits != 0 || o.overwrite || o.exact {
 			return usagef(cmd, "--resume, --cancel and --status refer to the last restore, whose keys and mode are fixed: remove --match, --db, --overwrite and --exact")
 		}
 		return nil
@@ -124,6 +128,12 @@ func (o *restoreOptions) check(cmd *cobra.Command) error {
 		o.Mode = restore.Exact
 	case o.overwrite:
 		o.Mode = restore.Overwrite
+	}
+	for i := 0; o.escaped && i < len(o.Match); i++ {
+		var err error
+		if o.Match[i], err = strconv.Unquote(`"` + o.Match[i] + `"`); err != nil {
+			return usagef(cmd, `with --escaped, write a byte as \xff, a backslash as \\ and a quote as \"`)
+		}
 	}
 	if err := o.Check(); err != nil {
 		return usagef(cmd, "%w", err)

@@ -32,6 +32,9 @@ func describePoint(b restore.Basis) string {
 	if b.Request.BeforeFlush {
 		return "just before the flush at " + moment.Format(b.Time)
 	}
+	if b.Units > 0 {
+		return fmt.Sprintf("%s (entry %d and %s of the next)", moment.Format(b.Time), b.Seq, plural(b.Units, "unit", "units"))
+	}
 	return fmt.Sprintf("%s (entry %d)", moment.Format(b.Time), b.Seq)
 }
 

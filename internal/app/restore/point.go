@@ -3,6 +3,7 @@ package restore
 import (
 	"context"
 	"errors"
+	"fmt"
 	"time"
 
 	"github.com/redoubtdb/redoubt/internal/app/restore/past"
@@ -33,6 +34,9 @@ func (r *Restorer) locate(ctx context.Context, b *Basis, progress Progress) (not
 	b.Seq, b.Time = min(seq, b.Position), b.Request.At.UTC()
 	if !b.Time.IsZero() {
 		return notes, nil
+	}
+	if b.Units = b.Request.AtUnits; b.Units > 0 && b.Seq == b.Position {
+		return nil, fmt.Errorf("%w: entry %d is the last one, so no units follow it", ErrRequest, b.Seq)
 	}
 	// The state after an entry lasts until the next one.
 	b.Time = b.Planned

@@ -50,6 +50,8 @@ type Request struct {
 	At time.Time `json:"at,omitzero"`
 	// AtSeq selects the state after this log entry.
 	AtSeq uint64 `json:"at_seq,omitempty"`
+	// AtUnits, with AtSeq, also includes this many units of the next entry.
+	AtUnits int `json:"at_units,omitempty"`
 	// BeforeFlush selects the state just before the last FLUSHALL, or the last FLUSHDB of one of DBs.
 	BeforeFlush bool `json:"before_flush,omitempty"`
 
@@ -80,6 +82,8 @@ func (r Request) Check() error {
 	switch {
 	case points != 1:
 		why = "specify exactly one restore point: a time, a log entry, or the last flush"
+	case r.AtUnits < 0, r.AtUnits > 0 && r.AtSeq == 0:
+		why = "the number of units must be positive, and needs a log entry"
 	case len(r.Match) > maxPatterns || size > maxPatternBytes:
 		why = fmt.Sprintf("specify at most %d patterns, of at most %d bytes in total", maxPatterns, maxPatternBytes)
 	case slices.Contains(r.Match, ""):
