@@ -129,6 +129,9 @@ func (r *Repo) importFiles(ctx context.Context, o ImportOptions, in *Imported) (
 	}
 	st.ks.SetRestore(nil) // its plan refers to another log
 	in.Expired = dropExpired(st.ks, r.now().UnixMilli())
+	if st.ks.HasDeliveryState() { // no log says so for data from files
+		st.level = max(st.level, level.StreamDelivery)
+	}
 	history := st.ks.Digest().String()
 	if r.o.Keys.MasterKey() != "" {
 		history = rand.Text() // the running checksum is to confirm no guess

@@ -68,6 +68,9 @@ func readImported(x *command.Ctx, words [][]byte) (commands []imported, err erro
 		if err := s.permit(cmd, args); err != nil {
 			return nil, err
 		}
+		if err := cmd.CheckLevel(args, x.Level); err != nil {
+			return nil, err
+		}
 		if cmd.Name != "select" {
 			commands = append(commands, imported{db, cmd, args})
 			continue
