@@ -274,9 +274,13 @@ func (e *Engine) refuse(s *Session, out *resp.Writer, cmd *command.Command, err 
 	s.fenceImport()
 	before := len(out.B)
 	defer func() { e.stats.Reject(cmd, out.B[before:]) }()
+	err, redirected := s.redirect(err)
 	if cmd != nil && cmd.Flags&command.RunQueue != 0 {
 		// Redis discards the transaction whatever the reason.
-		s.reject()
+		if s.reject(); redirected {
+			out.Error(err.Error())
+			return
+		}
 		out.Error("EXECABORT Transaction discarded because of: " + strings.TrimPrefix(err.Error(), "ERR "))
 		return
 	}

@@ -100,7 +100,7 @@ func (e *Engine) admitScript(s *Session, f script.Flags, readOnly bool) error {
 	writes := f&script.Declared != 0 && f&script.NoWrites == 0
 	switch {
 	case e.role != Primary && !s.readsReplica():
-		return errReplicaRead
+		return s.replicaReadError()
 	case writes && e.role != Primary:
 		return command.Error("READONLY Can not run script with write flag on readonly replica")
 	case writes && readOnly:
