@@ -90,7 +90,7 @@ func addRestoreFlags(cmd *cobra.Command) *restoreOptions {
 	addAt(cmd, &o.At, &o.AtSeq)
 	f.IntVar(&o.AtUnits, "at-units", 0, "with --at-seq, also include this many commands or transactions of the next entry")
 	f.BoolVar(&o.BeforeFlush, "before-flush", false, "restore to just before the last FLUSHALL or FLUSHDB, instead of --at")
-	f.StringArrayVar(&o.Match, "match", nil, "restore only keys that match this `pattern`, as for KEYS; can be repeated")
+	f.StringArrayVar((*[]string)(&o.Match), "match", nil, "restore only keys that match this `pattern`, as for KEYS; can be repeated")
 	f.BoolVar(&o.escaped, "escaped", false, `interpret escapes such as \x00 and \n in --match`)
 	f.IntSliceVar(&o.DBs, "db", nil, "restore only these databases (default: all)")
 	f.BoolVar(&o.overwrite, "overwrite", false, "also reset keys that have changed since")

@@ -56,7 +56,7 @@ func TestRestoreCommand(t *testing.T) {
 			t.Errorf("after the answer %q: %v\n%s", no, err, out)
 		}
 	}
-	if r := readJSON[restoreReport](t, with("--before-flush", "--match", "a,b", "--yes")...); r.Result.Created != 1 || r.Result.State != restore.Finished {
+	if r := readJSON[restoreReport](t, with("--before-flush", "--escaped", "--match", `\x61,b`, "--yes")...); r.Result.Created != 1 || r.Result.State != restore.Finished {
 		t.Errorf("got %+v", r.Result)
 	}
 	if out, err := answer("Y\r\n"); err != nil || !strings.Contains(out, "Restored 1 of 1 key") || c.DBSize(ctx).Val() != 4 {

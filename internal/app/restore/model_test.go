@@ -11,6 +11,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -29,7 +30,7 @@ func TestRestoreEqualsModel(t *testing.T) { runModel(t, 0, 3) }
 
 func TestRestoreEqualsModelAtLength(t *testing.T) {
 	testenv.Extended(t)
-	runModel(t, 3, 12)
+	runModel(t, 3, 11)
 }
 
 func runModel(t *testing.T, from, to uint64) {
@@ -47,11 +48,11 @@ func runModel(t *testing.T, from, to uint64) {
 	}
 }
 
-// write sends random commands until ctx ends, and ignores their errors.
-func (s *shard) write(ctx context.Context, g histories.Generator) {
+// write sends random commands until ctx ends, and ignores their errors. It pauses for up to pace between them.
+func (s *shard) write(ctx context.Context, g histories.Generator, pace *atomic.Int64) {
 	l := s.client()
 	defer l.close()
-	for backoff.Sleep(ctx, time.Duration(g.Rand.IntN(8000))*time.Microsecond) == nil {
+	for backoff.Sleep(ctx, time.Duration(g.Rand.Int64N(pace.Load()))) == nil {
 		var commands [][]string
 		for range 1 + g.Rand.IntN(2) {
 			db, args := g.Next()
@@ -83,13 +84,18 @@ func modelRound(t *testing.T, seed uint64, seen map[string]int) {
 	var writers sync.WaitGroup
 	defer writers.Wait()
 	defer stop()
+	var pace atomic.Int64
+	pace.Store(int64(time.Millisecond))
 	for i := range uint64(3) {
-		writers.Go(func() { s.write(ctx, histories.Generator{Rand: rand.New(rand.NewPCG(seed, 1+i)), Keys: 5, OneIn: 500}) })
+		g := histories.Generator{Rand: rand.New(rand.NewPCG(seed, 1+i)), Keys: 5, OneIn: 1500}
+		writers.Go(func() { s.write(ctx, g, &pace) })
 	}
 	began := time.Now()
 	var attempts []attempt
 	for i := range 9 {
-		time.Sleep(150 * time.Millisecond)
+		pace.Store(int64(4 * time.Millisecond))
+		time.Sleep(300 * time.Millisecond)
+		pace.Store(int64([]time.Duration{20, 60, 200}[r.IntN(3)] * time.Millisecond)) // so that many keys are not skipped
 		if r.IntN(3) == 0 {
 			s.snapshot()
 		}

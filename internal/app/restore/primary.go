@@ -154,19 +154,8 @@ func (l *link) state() (shardState, error) {
 	return st, err
 }
 
-// storedBasis is a Basis as the shard stores it. JSON strings cannot hold all patterns.
-type storedBasis struct {
-	Basis
-	Match [][]byte `json:"match,omitempty"`
-}
-
 func (b Basis) encode() string {
-	stored := storedBasis{Basis: b}
-	for _, p := range b.Request.Match {
-		stored.Match = append(stored.Match, []byte(p))
-	}
-	stored.Request.Match = nil
-	text, _ := json.Marshal(stored) // its times come from a log and a clock
+	text, _ := json.Marshal(b) // its times come from a log and a clock
 	return string(text)
 }
 
@@ -175,15 +164,11 @@ func parseStatus(reply respreply.Reply) (*Status, error) {
 	if err := json.Unmarshal(reply.Text, &r); err != nil || r == nil {
 		return nil, err
 	}
-	var stored storedBasis
-	if json.Unmarshal(r.Plan, &stored) != nil {
-		stored = storedBasis{} // it cannot be resumed, but must remain possible to cancel
+	s := &Status{State: Unfinished, User: r.User, Steps: r.Steps}
+	if json.Unmarshal(r.Plan, &s.Basis) != nil {
+		s.Basis = Basis{} // it cannot be resumed, but must remain possible to cancel
 	}
-	for _, p := range stored.Match {
-		stored.Request.Match = append(stored.Request.Match, string(p))
-	}
-	stored.ID = r.ID
-	s := &Status{Basis: stored.Basis, State: Unfinished, User: r.User, Steps: r.Steps}
+	s.Basis.ID = r.ID
 	for outcome, n := range r.Counts {
 		s.count(keyspace.StepOutcome(outcome), n)
 	}

@@ -1,10 +1,12 @@
 package restore
 
 import (
+	"encoding/json"
 	"errors"
 	"fmt"
 	"slices"
 	"time"
+	"unicode/utf8"
 
 	"github.com/redoubtdb/redoubt/node/command"
 )
@@ -55,9 +57,48 @@ type Request struct {
 	// BeforeFlush selects the state just before the last FLUSHALL, or the last FLUSHDB of one of DBs.
 	BeforeFlush bool `json:"before_flush,omitempty"`
 
-	Match []string `json:"match,omitempty"` // patterns as for KEYS, of which a key must match one; none: all keys
+	Match Patterns `json:"match,omitempty"` // a key must match one; none: all keys
 	DBs   []int    `json:"dbs,omitempty"`   // none: all
 	Mode  Mode     `json:"mode,omitempty"`
+}
+
+// Patterns are glob-style patterns as for KEYS. In JSON each is a string, or {"base64": "..."} unless it is UTF-8.
+type Patterns []string
+
+type binaryPattern struct {
+	Base64 []byte `json:"base64"`
+}
+
+// MarshalJSON implements json.Marshaler.
+func (ps Patterns) MarshalJSON() ([]byte, error) {
+	list := make([]any, len(ps))
+	for i, p := range ps {
+		if list[i] = p; !utf8.ValidString(p) {
+			list[i] = binaryPattern{[]byte(p)}
+		}
+	}
+	return json.Marshal(list)
+}
+
+// UnmarshalJSON implements json.Unmarshaler.
+func (ps *Patterns) UnmarshalJSON(text []byte) error {
+	var list []json.RawMessage
+	if err := json.Unmarshal(text, &list); err != nil {
+		return err
+	}
+	*ps = nil
+	for _, item := range list {
+		var p string
+		if json.Unmarshal(item, &p) != nil {
+			var b binaryPattern
+			if json.Unmarshal(item, &b) != nil {
+				return errors.New(`a pattern must be a string or {"base64": "..."}`)
+			}
+			p = string(b.Base64)
+		}
+		*ps = append(*ps, p)
+	}
+	return nil
 }
 
 // Limits of a Request. The shard stores it.
