@@ -11,9 +11,6 @@ import (
 	"golang.org/x/sync/semaphore"
 )
 
-// fetchers is how many segments are fetched at once.
-const fetchers = 8
-
 // Read calls fn for the entries after from up to and with to, in order, each
 // checked to follow the one before, the first to follow from. It returns the
 // position after the last entry that fn took. Segments ahead are fetched in
@@ -115,23 +112,21 @@ func (s *Shard) readChain(ctx context.Context, chain []SegmentInfo, pos wal.Posi
 	return pos, nil
 }
 
-// weight is what a segment takes of the prefetch budget; the largest takes all.
-func (s *Shard) weight(i SegmentInfo) int64 { return min(max(i.Size, 0), s.prefetch) }
-
 // fetch gets the segments of a chain in parallel and queues them in order,
 // each as soon as the budget has room for it.
 func (s *Shard) fetch(ctx context.Context, chain []SegmentInfo, budget *semaphore.Weighted, queue chan<- *fetched) {
 	defer close(queue)
 	var g errgroup.Group
-	g.SetLimit(fetchers)
+	slots := semaphore.NewWeighted(s.slots())
 	for _, info := range chain {
-		if budget.Acquire(ctx, s.weight(info)) != nil {
+		if budget.Acquire(ctx, s.weight(info)) != nil || slots.Acquire(ctx, s.slotsOf(info)) != nil {
 			break
 		}
 		f := &fetched{info: info, done: make(chan struct{})}
 		queue <- f // has room for the whole chain
 		g.Go(func() error {
 			defer close(f.done)
+			defer slots.Release(s.slotsOf(info))
 			f.body, f.err = s.store.Get(ctx, info.Key)
 			if errors.Is(f.err, ErrNotFound) || errors.Is(f.err, ErrDamaged) {
 				f.err = &DamagedError{info.Key, f.err}

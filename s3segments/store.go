@@ -225,8 +225,8 @@ func transport(c Config) http.RoundTripper {
 	t.DialContext = (&net.Dialer{Timeout: dialTimeout, KeepAlive: 30 * time.Second}).DialContext
 	t.DialTLSContext = c.DialTLS
 	t.ResponseHeaderTimeout = 0 // an attempt's own timeout knows how many bytes go out first
-	t.MaxIdleConnsPerHost = 64  // as many as a search of the log asks at once
-	t.MaxConnsPerHost = 64
+	t.MaxConnsPerHost = MaxConnections(openFileLimit())
+	t.MaxIdleConns, t.MaxIdleConnsPerHost = t.MaxConnsPerHost, t.MaxConnsPerHost
 	return t
 }
 

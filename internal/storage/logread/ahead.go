@@ -5,11 +5,13 @@ import (
 	"sync"
 
 	"golang.org/x/sync/semaphore"
+
+	"github.com/redoubtdb/redoubt/s3segments"
 )
 
 const (
 	// requestsAhead is how many segments are asked about at once: a search is mostly waiting for small answers.
-	requestsAhead = 64
+	requestsAhead = s3segments.MaxParallelReads
 	// bytesAhead bounds the segments that are held whole meanwhile.
 	bytesAhead = 64 << 20
 )
