@@ -213,10 +213,12 @@ func (v *verifier) walkSegments(ctx context.Context, infos []s3segments.SegmentI
 		pos = sealed.Position()
 	}
 	v.reached(pos)
-	for _, s := range main {
-		if s.First > pos.Seq+1 { // the first one, or behind a hole or damage
+	// Runs of segments are fetched in parallel. They start short after damage, which discards what was fetched ahead.
+	for length := 1; len(main) > 0; {
+		if s := main[0]; s.First > pos.Seq+1 { // the first one, or after a hole or damage
 			base, err := v.log.Base(ctx, s)
 			if v.damage(s.Key, err) {
+				main = main[1:]
 				continue
 			}
 			if err != nil {
@@ -225,19 +227,47 @@ func (v *verifier) walkSegments(ctx context.Context, infos []s3segments.SegmentI
 			pos = base
 			v.reached(pos)
 		}
-		next, err := v.log.Segments.ReadSegments(ctx, []s3segments.SegmentInfo{s}, pos, min(s.Last, sealed.Seq), func(e *wal.Entry) error {
+		run := adjacent(main, length)
+		next, err := v.log.Segments.ReadSegments(ctx, run, pos, min(run[len(run)-1].Last, sealed.Seq), func(e *wal.Entry) error {
 			v.report.InSegments++
 			return v.entry(ctx, e)
 		})
-		if err != nil && !v.damage(s.Key, err) {
-			return pos, err
+		read := len(run)
+		length = 2 * read
+		if err != nil {
+			failed := culprit(run, next, err)
+			if !v.damage(run[failed].Key, err) {
+				return pos, err
+			}
+			read, length = failed+1, 1
 		}
-		pos = next
+		pos, main = next, main[read:]
 	}
 	if pos.Seq != sealed.Seq {
 		return sealed.Position(), nil // found fault with already
 	}
 	return pos, nil
+}
+
+// adjacent is the leading segments, up to a limit, that have neither gap nor overlap between them.
+func adjacent(segments []s3segments.SegmentInfo, limit int) []s3segments.SegmentInfo {
+	n := 1
+	for n < min(limit, len(segments)) && segments[n].First == segments[n-1].Last+1 {
+		n++
+	}
+	return segments[:n]
+}
+
+// culprit is the index of the segment at which reading a run failed, after it had reached a position.
+func culprit(run []s3segments.SegmentInfo, reached wal.Position, err error) int {
+	var d *s3segments.DamagedError
+	named := errors.As(err, &d)
+	for i, s := range run {
+		if s.Last > reached.Seq || named && s.Key == d.Key {
+			return i
+		}
+	}
+	return len(run) - 1
 }
 
 // path chooses the segments to read up to the sealed pointer, in order; holes

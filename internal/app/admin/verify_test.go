@@ -1,0 +1,61 @@
+package admin
+
+import (
+	"fmt"
+	"slices"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/redoubtdb/redoubt/etcdfence"
+	"github.com/redoubtdb/redoubt/internal/test/sim/world"
+	"github.com/redoubtdb/redoubt/s3segments"
+	"github.com/redoubtdb/redoubt/wal"
+)
+
+// Segments are fetched in parallel, and each damaged one is reported without hiding its neighbors.
+func TestVerifyLogOfManySegments(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		must := func(err error) {
+			t.Helper()
+			if err != nil {
+				t.Fatal(err)
+			}
+		}
+		const segments = 300
+		damaged := []int{0, 20, 21, 100, segments - 1}
+		p := world.New(t, 1).Process("admin", "c")
+		var pos wal.Position
+		var want []string
+		for i := range segments {
+			w := s3segments.NewWriter(s3segments.Header{Cluster: "c", Epoch: 1, Base: pos})
+			must(w.Add(pos.Next(wal.KindEffects, 1, 0, []byte("effects"))))
+			body, h, err := w.Finish()
+			must(err)
+			key := fmt.Sprintf("shards/0000/segments/%020d-%020d-1.seg", h.First(), h.Last())
+			if pos = h.End; slices.Contains(damaged, i) {
+				body[len(body)/2] ^= 1
+				want = append(want, p.Store.URL(key))
+			}
+			must(p.Store.Put(t.Context(), key, body, s3segments.PutOptions{}))
+		}
+		shard := Cluster{Name: "c", Etcd: p.Etcd, Store: p.Store}.Shard(0)
+		must(shard.Fence().Initialize(t.Context(), etcdfence.Sealed{Seq: pos.Seq, Epoch: 1, Chain: pos.Chain, EpochBase: 1}))
+
+		began := time.Now()
+		must(p.Store.Check(t.Context()))
+		request := time.Since(began)
+		report, err := shard.VerifyLog(t.Context(), nil)
+		must(err)
+		var found []string
+		for _, f := range report.Findings {
+			found = append(found, f.Object)
+		}
+		if !slices.Equal(found, want) || int(report.InSegments) != segments-len(damaged) {
+			t.Errorf("%d entries verified; findings: %v", report.InSegments, report.Findings)
+		}
+		if rounds := int(time.Since(began) / request); rounds > segments/5 {
+			t.Errorf("it took as long as %d requests in a row", rounds)
+		}
+	})
+}
