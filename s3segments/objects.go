@@ -42,6 +42,11 @@ type ObjectInfo struct {
 	Metadata     map[string]string // user metadata; not set by List
 }
 
+// Same reports whether two listings show one object, unchanged.
+func (o ObjectInfo) Same(other ObjectInfo) bool {
+	return o.Key == other.Key && o.Size == other.Size && o.ETag == other.ETag && o.LastModified.Equal(other.LastModified)
+}
+
 // PutOptions tunes Put and PutFile.
 type PutOptions struct {
 	// IfNoneMatch makes the Put fail with ErrExists if there is another object

@@ -117,26 +117,35 @@ func parseOwner(shard int, key string) (uint64, bool) {
 
 // Owner is whom the shard's folder belongs to, nil when nobody has said.
 func (s *Shard) Owner(ctx context.Context) (*Owner, error) {
-	var newest uint64
-	err := s.store.List(ctx, ownersPrefix(s.n), func(o ObjectInfo) error {
-		if generation, ok := parseOwner(s.n, o.Key); ok {
-			newest = max(newest, generation)
+	_, generation, err := s.newestOwner(ctx)
+	if err != nil || generation == 0 {
+		return nil, err
+	}
+	return s.readOwner(ctx, generation)
+}
+
+// newestOwner finds the record of the highest generation, which is 0 if there is none.
+func (s *Shard) newestOwner(ctx context.Context) (object ObjectInfo, newest uint64, err error) {
+	err = s.store.List(ctx, ownersPrefix(s.n), func(o ObjectInfo) error {
+		if generation, ok := parseOwner(s.n, o.Key); ok && generation > newest {
+			object, newest = o, generation
 		}
 		return nil
 	})
-	if err != nil || newest == 0 {
-		return nil, err
-	}
-	b, err := s.store.Get(ctx, ownerKey(s.n, newest))
+	return object, newest, err
+}
+
+func (s *Shard) readOwner(ctx context.Context, generation uint64) (*Owner, error) {
+	b, err := s.store.Get(ctx, ownerKey(s.n, generation))
 	if err != nil {
 		return nil, err
 	}
 	o, err := DecodeOwner(b)
-	if err == nil && o.Generation != newest {
+	if err == nil && o.Generation != generation {
 		err = fmt.Errorf("%w: owner record has unexpected generation %d", wal.ErrCorrupt, o.Generation)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("%s: %w", s.store.URL(ownerKey(s.n, newest)), err)
+		return nil, fmt.Errorf("%s: %w", s.store.URL(ownerKey(s.n, generation)), err)
 	}
 	return o, nil
 }
