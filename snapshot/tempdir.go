@@ -22,11 +22,16 @@ func tempDir(parent string) (dir string, done func() error, err error) {
 		parent = os.TempDir()
 	}
 	removeLeft(parent)
+	return lockedDir(parent, flock.Try)
+}
+
+// lockedDir makes a directory and locks it. It starts over if another run's removeLeft gets to the lock first.
+func lockedDir(parent string, tryLock func(path string) (*os.File, error)) (dir string, done func() error, err error) {
 	for {
 		if dir, err = os.MkdirTemp(parent, tempPrefix); err != nil {
 			return "", nil, fmt.Errorf("create a temporary directory for the snapshot: %w", err)
 		}
-		lock, err := flock.Try(filepath.Join(dir, tempLock))
+		lock, err := tryLock(filepath.Join(dir, tempLock))
 		if err == nil {
 			if _, err := os.Lstat(lock.Name()); errors.Is(err, os.ErrNotExist) {
 				// Another run's removeLeft deleted the directory between the creation of the file and its lock.
@@ -36,7 +41,7 @@ func tempDir(parent string) (dir string, done func() error, err error) {
 			return dir, func() error { return errors.Join(os.RemoveAll(dir), lock.Close()) }, nil
 		}
 		err = errors.Join(err, os.RemoveAll(dir))
-		if !errors.Is(err, flock.ErrHeld) { // by who took it for left behind in this moment
+		if !errors.Is(err, flock.ErrHeld) {
 			return "", nil, err
 		}
 	}
