@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -15,19 +16,17 @@ import (
 
 // A pipeline of slow commands does not keep the others waiting for all of it.
 func TestOthersRunBetweenSlowCommands(t *testing.T) {
+	t.Parallel()
 	n := startNode(t, nil)
 	slow, other := talk(t, n), talk(t, n)
 	const commands = 40
-	start := time.Now()
-	slow.Send(strings.Repeat("DEBUG SLEEP 0.05\r\n", commands-1) + "DEBUG SLEEP 0.05")
-	slow.Line() // the pipeline is running now
-	other.Ask("GET k")
-	waited := time.Since(start)
-	for range commands - 1 {
-		slow.Line()
-	}
-	if whole := time.Since(start); waited > whole/2 {
-		t.Errorf("another client waited %v for a pipeline that took %v", waited, whole)
+	other.Block("BLPOP started 0\r\nGET done") // the GET becomes runnable once the pipeline is running
+	slow.Send("RPUSH started x\r\nSET done 0" + strings.Repeat("\r\nDEBUG SLEEP 0.05\r\nINCR done", commands))
+	expectReply(t, other, "[started x]")
+	if reply := other.Reply(); reply != "$-1" {
+		if done, err := strconv.Atoi(reply); err != nil || done > commands/2 {
+			t.Errorf("another client waited for %s of %d slow commands", reply, commands)
+		}
 	}
 }
 

@@ -3,7 +3,6 @@ package node
 import (
 	"context"
 	"errors"
-	"fmt"
 	"strings"
 	"testing"
 	"time"
@@ -18,10 +17,12 @@ import (
 
 // Function libraries are there after a hand-over, after a restart from the log, and after one from a snapshot; they count
 // in INFO, and outlive FLUSHALL.
-func TestLibrariesLast(t *testing.T) {
+func TestLibrariesLast(t *testing.T) { simulate(t, testLibrariesLast) }
+
+func testLibrariesLast(t *testing.T, s simulated) {
 	ctx := t.Context()
 	dial := func(n *Node) *redis.Client {
-		db := redis.NewClient(&redis.Options{Addr: n.Addr(), DisableIdentity: true, MaxRetries: -1})
+		db := redis.NewClient(&redis.Options{Addr: n.Addr(), Dialer: n.cfg.Network.DialContext, DisableIdentity: true, MaxRetries: -1})
 		t.Cleanup(func() { db.Close() })
 		return db
 	}
@@ -38,10 +39,8 @@ func TestLibrariesLast(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	cfg := Config{
-		Cluster: fmt.Sprintf("c%d", clusters.Add(1)), NodeID: "n1", AZ: "a", Listen: "127.0.0.1:0",
-		Etcd: etcd, Store: testStore(t), LeaseTTL: 2 * time.Second, EnableDebugCommand: "local",
-	}
+	cfg := s.config("n1")
+	cfg.LeaseTTL, cfg.EnableDebugCommand = 2*time.Second, "local"
 	one, stopOne := beginNode(t, cfg)
 	waitRole(t, one, RolePrimary)
 	load(one, "old") // a new shard is at the newest level at once

@@ -32,6 +32,7 @@ var (
 
 // The tests share one etcd, each with a cluster of its own, and most run in parallel. A test runs
 // alone if it depends on a short lease or timeout, or measures the process's memory or etcd's size.
+// Tests that wait for leases and timers use simulate instead.
 func TestMain(m *testing.M) {
 	dir, err := os.MkdirTemp("", "redoubt-node-test-")
 	if err != nil {
@@ -107,20 +108,25 @@ func beginNode(t *testing.T, cfg Config) (n *Node, stop func()) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	return n, runUntilStop(t, n)
+}
+
+// runUntilStop is beginNode for a node that exists.
+func runUntilStop(t *testing.T, n *Node) (stop func()) {
 	ctx, cancel := context.WithCancel(context.Background())
 	ended := make(chan error, 1)
 	go func() { ended <- n.Run(ctx) }()
 	stop = sync.OnceFunc(func() {
 		cancel()
 		if err := <-ended; err != nil {
-			t.Errorf("node %s: %v", cfg.NodeID, err)
+			t.Errorf("node %s: %v", n.cfg.NodeID, err)
 		}
 		if err := n.Close(); err != nil {
-			t.Errorf("close node %s: %v", cfg.NodeID, err)
+			t.Errorf("close node %s: %v", n.cfg.NodeID, err)
 		}
 	})
 	t.Cleanup(stop)
-	return n, stop
+	return stop
 }
 
 func waitRole(t *testing.T, n *Node, want Role) {
@@ -161,11 +167,11 @@ func testStoreBy(t *testing.T, transport http.RoundTripper) *s3segments.Store {
 // talk is a client of n.
 func talk(t *testing.T, n *Node) *commandtest.Talker {
 	t.Helper()
-	return commandtest.Talk(t, n.Addr())
+	return dialerOf(n).Talk(t, n.Addr())
 }
 
 // dial is talk for a client that has to authenticate first.
 func dial(t *testing.T, n *Node) *commandtest.Talker {
 	t.Helper()
-	return commandtest.Whisper(t, n.Addr())
+	return dialerOf(n).Whisper(t, n.Addr())
 }

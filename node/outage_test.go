@@ -5,34 +5,20 @@ import (
 	"encoding/hex"
 	"errors"
 	"fmt"
-	"net/http"
 	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
-	"go.etcd.io/etcd/server/v3/etcdserver/api/v3client"
 
 	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/storage/level"
 	"github.com/redoubtdb/redoubt/internal/test/keytest"
-	"github.com/redoubtdb/redoubt/internal/test/testenv"
+	"github.com/redoubtdb/redoubt/internal/test/sim/fabric"
+	"github.com/redoubtdb/redoubt/internal/test/sim/mems3"
 	"github.com/redoubtdb/redoubt/node/command/commandtest"
 )
-
-// switchedS3 is an S3 that can be taken down.
-type switchedS3 struct {
-	http.Transport
-	down atomic.Bool
-}
-
-func (s *switchedS3) RoundTrip(r *http.Request) (*http.Response, error) {
-	if s.down.Load() {
-		return nil, errors.New("connection refused")
-	}
-	return s.Transport.RoundTrip(r)
-}
 
 // switchedKV is a node's link to etcd. Once it is cut, the node can write nothing, as after a crash.
 type switchedKV struct {
@@ -47,60 +33,35 @@ func (k *switchedKV) Do(ctx context.Context, op clientv3.Op) (clientv3.OpRespons
 	return k.KV.Do(ctx, op)
 }
 
-// outageShard is a shard whose S3 can be taken down.
+// outageShard is a simulated shard whose S3 can be taken down.
 type outageShard struct {
-	t     *testing.T
-	s3    *switchedS3
+	simulated
 	first *Node
 }
 
-func newOutageShard(t *testing.T, change func(*Config)) *outageShard {
-	s := &outageShard{t: t, s3: &switchedS3{}}
-	t.Cleanup(s.s3.CloseIdleConnections)
-	s.first = startNode(t, func(c *Config) {
-		c.Store, c.SegmentSize, c.SegmentAge = testStoreBy(t, s.s3), 64<<10, 20*time.Millisecond
-		change(c)
+func withOutageShard(t *testing.T, change func(*Config), test func(*testing.T, *outageShard)) {
+	simulate(t, func(t *testing.T, s simulated) {
+		first := s.start(func(c *Config) {
+			c.SegmentSize, c.SegmentAge, c.EnableDebugCommand = 64<<10, 20*time.Millisecond, "local"
+			change(c)
+		})
+		awaitTrue(t, "the level of pieces", func() bool { return first.engine.Level() >= level.Pieces })
+		test(t, &outageShard{s, first})
 	})
-	s.until("the level of pieces", func() bool { return s.first.engine.Level() >= level.Pieces })
-	return s
-}
-
-func (s *outageShard) until(what string, cond func() bool) {
-	s.t.Helper()
-	testenv.Eventually(s.t, time.Minute, what, func(context.Context) error {
-		if !cond() {
-			return errors.New("not yet")
-		}
-		return nil
-	})
-}
-
-// addReplica starts a node with a link to etcd of its own.
-func (s *outageShard) addReplica(id string) (*Node, *switchedKV) {
-	s.t.Helper()
-	cli := v3client.New(member.Server)
-	s.t.Cleanup(func() { cli.Close() })
-	kv := &switchedKV{KV: cli.KV}
-	cli.KV = kv
-	cfg := s.first.cfg
-	cfg.NodeID, cfg.Etcd, cfg.Metrics = id, cli, nil
-	n := runNode(s.t, cfg)
-	s.t.Cleanup(func() { kv.cut.Store(false) })
-	waitRole(s.t, n, RoleReplica)
-	return n, kv
 }
 
 // takeS3Down returns once the primary knows of the outage.
-func (s *outageShard) takeS3Down() {
+func (s *outageShard) takeS3Down() (restore func()) {
 	s.t.Helper()
-	s.s3.down.Store(true)
+	restore = s.world.Fabric.Add(fabric.Rule{To: mems3.Host, Effect: fabric.Refuse})
 	talk(s.t, s.first).Expect([2]string{"SET unsealed 1", "+OK"})
-	s.until("the outage to be known", s.first.segments.Unavailable)
+	awaitTrue(s.t, "the outage to be known", s.first.segments.Unavailable)
+	return restore
 }
 
 func (s *outageShard) pieces() int64 {
 	s.t.Helper()
-	resp, err := etcd.Get(s.t.Context(), "/redoubt/"+s.first.cfg.Cluster+"/shards/0000/pieces/", clientv3.WithPrefix(), clientv3.WithCountOnly())
+	resp, err := s.first.cfg.Etcd.Get(s.t.Context(), "/redoubt/"+s.first.cfg.Cluster+"/shards/0000/pieces/", clientv3.WithPrefix(), clientv3.WithCountOnly())
 	if err != nil {
 		s.t.Fatal(err)
 	}
@@ -133,51 +94,52 @@ func pushInTransaction(t *testing.T, c *commandtest.Talker, scripts int) {
 func TestLargeUnitsCommitWithoutS3(t *testing.T) {
 	for name, keys := range map[string][]string{"plain": nil, "encrypted": {keytest.File(t)}} {
 		t.Run(name, func(t *testing.T) {
-			s := newOutageShard(t, func(c *Config) { c.HeadLimit, c.EncryptionKeys = 32<<20, keys })
-			s.until("the data key", func() bool { return keys == nil || s.first.leading.Load().encrypter.Load() != nil })
-			second, secondKV := s.addReplica("n2")
-			s.takeS3Down()
-			c := talk(t, s.first)
-			pushInTransaction(t, c, 2000)
-			c.Expect([2]string{transfer(2000), ":10"})
-			if got := s.pieces(); got < 6 {
-				t.Fatalf("etcd holds %d pieces of two entries of 2 MB", got)
-			}
-			digest, tail := c.Ask("DEBUG DIGEST"), s.first.leading.Load().term.Tail().Seq
-			whole := func(n *Node) {
-				t.Helper()
-				s.until(n.cfg.NodeID+" to catch up", func() bool { return n.leading.Load() != nil || n.engine.Position().Seq >= tail })
-				c := talk(t, n)
-				c.Expect([2]string{"READONLY", "+OK"}, [2]string{"LLEN queue", ":2000"}, [2]string{"LLEN list", ":2000"}, [2]string{"DEBUG DIGEST", digest})
-				if got := c.Get("MGET debit credit"); got != "[-10 10]" {
-					t.Fatalf("%s has the accounts %s", n.cfg.NodeID, got)
+			withOutageShard(t, func(c *Config) { c.HeadLimit, c.EncryptionKeys = 32<<20, keys }, func(t *testing.T, s *outageShard) {
+				awaitTrue(t, "the data key", func() bool { return keys == nil || s.first.leading.Load().encrypter.Load() != nil })
+				secondKV := &switchedKV{}
+				second := s.addReplica(s.first, "n2", func(c *Config) { secondKV.KV, c.Etcd.KV = c.Etcd.KV, secondKV })
+				defer secondKV.cut.Store(false)
+				restoreS3 := s.takeS3Down()
+				c := talk(t, s.first)
+				pushInTransaction(t, c, 2000)
+				c.Expect([2]string{transfer(2000), ":10"})
+				if got := s.pieces(); got < 6 {
+					t.Fatalf("etcd holds %d pieces of two entries of 2 MB", got)
 				}
-			}
-			whole(second)
+				digest, tail := c.Ask("DEBUG DIGEST"), s.first.leading.Load().term.Tail().Seq
+				whole := func(n *Node) {
+					t.Helper()
+					awaitTrue(t, n.cfg.NodeID+" to catch up", func() bool { return n.leading.Load() != nil || n.engine.Position().Seq >= tail })
+					c := talk(t, n)
+					c.Expect([2]string{"READONLY", "+OK"}, [2]string{"LLEN queue", ":2000"}, [2]string{"LLEN list", ":2000"}, [2]string{"DEBUG DIGEST", digest})
+					if got := c.Get("MGET debit credit"); got != "[-10 10]" {
+						t.Fatalf("%s has the accounts %s", n.cfg.NodeID, got)
+					}
+				}
+				whole(second)
 
-			s.until("the replica to be known", func() bool { return canTakeOver(s.first.replicas(), "n2") })
-			if err := s.first.shard.RequestHandover(t.Context(), etcdfence.Handover{To: "n2"}); err != nil {
-				t.Fatal(err)
-			}
-			waitRole(t, second, RolePrimary)
-			waitRole(t, s.first, RoleReplica)
-			whole(second)
+				if err := s.first.shard.RequestHandover(t.Context(), etcdfence.Handover{To: "n2"}); err != nil {
+					t.Fatal(err)
+				}
+				waitRole(t, second, RolePrimary)
+				waitRole(t, s.first, RoleReplica)
+				whole(second)
 
-			secondKV.cut.Store(true)
-			if err := s.first.shard.RevokeLeader(t.Context(), "n2"); err != nil {
-				t.Fatal(err)
-			}
-			waitRole(t, s.first, RolePrimary)
-			whole(s.first)
+				secondKV.cut.Store(true)
+				if err := s.first.shard.RevokeLeader(t.Context(), "n2"); err != nil {
+					t.Fatal(err)
+				}
+				waitRole(t, s.first, RolePrimary)
+				whole(s.first)
 
-			s.s3.down.Store(false)
-			p := s.first.leading.Load()
-			s.until("the head to be sealed", func() bool { return p.sealedSeq() == p.term.Tail().Seq })
-			if pieces, head := s.pieces(), p.term.HeadBytes(); pieces != 0 || head != 0 {
-				t.Fatalf("after sealing: %d pieces, %d bytes in the head", pieces, head)
-			}
-			third, _ := s.addReplica("n3")
-			whole(third)
+				restoreS3()
+				p := s.first.leading.Load()
+				awaitTrue(t, "the head to be sealed", func() bool { return p.sealedSeq() == p.term.Tail().Seq })
+				if pieces, head := s.pieces(), p.term.HeadBytes(); pieces != 0 || head != 0 {
+					t.Fatalf("after sealing: %d pieces, %d bytes in the head", pieces, head)
+				}
+				whole(s.addReplica(s.first, "n3", nil))
+			})
 		})
 	}
 }
@@ -186,17 +148,18 @@ func TestLargeUnitsCommitWithoutS3(t *testing.T) {
 func TestReserveOutlastsAFullHead(t *testing.T) {
 	for _, kilobytes := range []int{500, 1200} {
 		t.Run(fmt.Sprint(kilobytes, " kB"), func(t *testing.T) {
-			s := newOutageShard(t, func(c *Config) { c.HeadLimit = 12 << 20 })
-			s.takeS3Down()
-			c, p := talk(t, s.first), s.first.leading.Load()
-			const size = 200 << 10
-			for p.Admit(size+100) == nil {
-				c.Expect([2]string{fmt.Sprintf("*3\r\n$3\r\nSET\r\n$1\r\nk\r\n$%d\r\n%s", size, noise[:size]), "+OK"})
-			}
-			c.Expect([2]string{transfer(kilobytes), ":10"})
-			if got := c.Ask("SET refused 1"); !strings.HasPrefix(got, "-LOGFULL ") {
-				t.Errorf("a write while the reserve is in use: %s", got)
-			}
+			withOutageShard(t, func(c *Config) { c.HeadLimit = 12 << 20 }, func(t *testing.T, s *outageShard) {
+				s.takeS3Down()
+				c, p := talk(t, s.first), s.first.leading.Load()
+				const size = 200 << 10
+				for p.Admit(size+100) == nil {
+					c.Expect([2]string{fmt.Sprintf("*3\r\n$3\r\nSET\r\n$1\r\nk\r\n$%d\r\n%s", size, noise[:size]), "+OK"})
+				}
+				c.Expect([2]string{transfer(kilobytes), ":10"})
+				if got := c.Ask("SET refused 1"); !strings.HasPrefix(got, "-LOGFULL ") {
+					t.Errorf("a write while the reserve is in use: %s", got)
+				}
+			})
 		})
 	}
 }
@@ -205,26 +168,27 @@ func TestUnitBeyondTheReserveWaitsForS3(t *testing.T) {
 	// The first fits into one etcd request, but not into the head.
 	for _, kilobytes := range []int{800, 3000} {
 		t.Run(fmt.Sprint(kilobytes, " kB"), func(t *testing.T) {
-			s := newOutageShard(t, func(c *Config) { c.HeadLimit = int64(kilobytes) * 700 })
-			s.takeS3Down()
-			writer, other, p := talk(t, s.first), talk(t, s.first), s.first.leading.Load()
-			committed := p.Committed()
-			writer.Send(transfer(kilobytes))
-			s.until("the unit to be queued", func() bool { return p.appender.QueuedBytes() > p.term.HeadLimit() })
-			if got := other.Get("GET unsealed"); got != "1" {
-				t.Errorf("a read of another key: %s", got)
-			}
-			if got := other.Ask("SET refused 1"); !strings.HasPrefix(got, "-LOGFULL ") {
-				t.Errorf("a write after the waiting unit: %s", got)
-			}
-			if err := p.WaitRoom(t.Context()); err != nil || p.Full() || p.Committed() != committed || s.pieces() != 0 {
-				t.Fatalf("committed %d after %d, %d pieces, full: %v, %v", p.Committed(), committed, s.pieces(), p.Full(), err)
-			}
-			s.s3.down.Store(false)
-			if got := writer.Line(); got != ":10" || s.first.leading.Load() != p {
-				t.Fatalf("when S3 is back: %s, term: %v", got, p.term.Err())
-			}
-			other.Expect([2]string{"LLEN list", fmt.Sprint(":", kilobytes)})
+			withOutageShard(t, func(c *Config) { c.HeadLimit = int64(kilobytes) * 700 }, func(t *testing.T, s *outageShard) {
+				restoreS3 := s.takeS3Down()
+				writer, other, p := talk(t, s.first), talk(t, s.first), s.first.leading.Load()
+				committed := p.Committed()
+				writer.Send(transfer(kilobytes))
+				awaitTrue(t, "the unit to be queued", func() bool { return p.appender.QueuedBytes() > p.term.HeadLimit() })
+				if got := other.Get("GET unsealed"); got != "1" {
+					t.Errorf("a read of another key: %s", got)
+				}
+				if got := other.Ask("SET refused 1"); !strings.HasPrefix(got, "-LOGFULL ") {
+					t.Errorf("a write after the waiting unit: %s", got)
+				}
+				if err := p.WaitRoom(t.Context()); err != nil || p.Full() || p.Committed() != committed || s.pieces() != 0 {
+					t.Fatalf("committed %d after %d, %d pieces, full: %v, %v", p.Committed(), committed, s.pieces(), p.Full(), err)
+				}
+				restoreS3()
+				if got := writer.Line(); got != ":10" || s.first.leading.Load() != p {
+					t.Fatalf("when S3 is back: %s, term: %v", got, p.term.Err())
+				}
+				other.Expect([2]string{"LLEN list", fmt.Sprint(":", kilobytes)})
+			})
 		})
 	}
 }

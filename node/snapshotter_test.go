@@ -155,15 +155,7 @@ func TestSnapshotWithoutMemory(t *testing.T) {
 		t.Fatal(err)
 	}
 	n.snapshotter.free = func() int64 { return 1 << 20 }
-	ctx, cancel := context.WithCancel(context.Background())
-	ended := make(chan error, 1)
-	go func() { ended <- n.Run(ctx) }()
-	t.Cleanup(func() {
-		cancel()
-		if err := errors.Join(<-ended, n.Close()); err != nil {
-			t.Error(err)
-		}
-	})
+	runUntilStop(t, n)
 	waitRole(t, n, RolePrimary)
 	writeNoise(t, n)
 	testenv.Eventually(t, 20*time.Second, "it is said", func(context.Context) error {
@@ -188,15 +180,7 @@ func TestSnapshotOfOwnData(t *testing.T) {
 		t.Fatal(err)
 	}
 	n.snapshotter.free = func() int64 { return autosnap.Reserve }
-	ctx, cancel := context.WithCancel(context.Background())
-	ended := make(chan error, 1)
-	go func() { ended <- n.Run(ctx) }()
-	t.Cleanup(func() {
-		cancel()
-		if err := errors.Join(<-ended, n.Close()); err != nil {
-			t.Error(err)
-		}
-	})
+	runUntilStop(t, n)
 	waitRole(t, n, RoleReplica)
 	writeNoise(t, primary)
 	if ran := eventuallyRan(t, dir, 1); !strings.Contains(ran, "--from-stdin") {

@@ -2,6 +2,7 @@ package commandtest
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -22,29 +23,53 @@ type Talker struct {
 	R    *bufio.Reader
 	ID   string // CLIENT ID; "" for one of Whisper
 
-	t     testenv.TB
-	addr  string
-	other *Talker // looks at CLIENT LIST
+	t      testenv.TB
+	dialer Dialer
+	addr   string
+	other  *Talker // looks at CLIENT LIST
+}
+
+// Dialer makes Talkers. The zero value uses the operating system's TCP.
+type Dialer struct {
+	// Dial is as net.Dialer.DialContext, which is the default.
+	Dial func(ctx context.Context, network, addr string) (net.Conn, error)
+	// Lifetime is when a connection's deadline ends a test that hangs; default one minute.
+	Lifetime time.Duration
 }
 
 // Talk connects to addr until the end of the test.
 func Talk(t testenv.TB, addr string) *Talker {
 	t.Helper()
-	c := Whisper(t, addr)
-	c.ID = strings.TrimPrefix(c.Ask("CLIENT ID"), ":")
-	return c
+	return Dialer{}.Talk(t, addr)
 }
 
 // Whisper is Talk for a client that has to authenticate first.
 func Whisper(t testenv.TB, addr string) *Talker {
 	t.Helper()
-	nc, err := net.Dial("tcp", addr)
+	return Dialer{}.Whisper(t, addr)
+}
+
+// Talk connects to addr until the end of the test.
+func (d Dialer) Talk(t testenv.TB, addr string) *Talker {
+	t.Helper()
+	c := d.Whisper(t, addr)
+	c.ID = strings.TrimPrefix(c.Ask("CLIENT ID"), ":")
+	return c
+}
+
+// Whisper is Talk for a client that has to authenticate first.
+func (d Dialer) Whisper(t testenv.TB, addr string) *Talker {
+	t.Helper()
+	if d.Dial == nil {
+		d.Dial = new(net.Dialer).DialContext
+	}
+	nc, err := d.Dial(context.Background(), "tcp", addr)
 	if err != nil {
 		t.Fatalf("%v", err)
 	}
 	t.Cleanup(func() { nc.Close() })
-	nc.SetDeadline(time.Now().Add(time.Minute))
-	return &Talker{t: t, addr: addr, Conn: nc, R: bufio.NewReader(nc)}
+	nc.SetDeadline(time.Now().Add(cmp.Or(d.Lifetime, time.Minute)))
+	return &Talker{t: t, dialer: d, addr: addr, Conn: nc, R: bufio.NewReader(nc)}
 }
 
 // Send sends one request, or several with line ends between them.
@@ -125,7 +150,7 @@ func (c *Talker) Gone() {
 func (c *Talker) Listed() string {
 	c.t.Helper()
 	if c.other == nil {
-		c.other = Whisper(c.t, c.addr)
+		c.other = c.dialer.Whisper(c.t, c.addr)
 	}
 	return c.other.Get("CLIENT LIST ID " + c.ID)
 }
