@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"math"
 	"sync/atomic"
 	"time"
@@ -26,7 +27,7 @@ type SnapshotConfig struct {
 	LogPercentage int64         // of log behind the newest snapshot, relative to its size, at which there is another; 0: none is made
 	MinLog        int64         // bytes of log below which none is made for that
 	Age           time.Duration // of the newest one, at which there is another if anything was written; 0: at none
-	Segments      int           // sealed since the newest one, at which there is another; 0 disables this
+	Segments      int           // sealed since the newest one, per 64 MiB of its size, at which there is another; 0 disables this
 	Keep          int           // how many stay of those that were made by themselves
 
 	Retention snapshot.Retention // what stays beside them, so that earlier moments can be restored
@@ -34,10 +35,11 @@ type SnapshotConfig struct {
 
 // Defaults of SnapshotConfig. The first two are Redis's.
 const (
-	DefaultLogPercentage = 100
-	DefaultMinLog        = 64 << 20
-	DefaultSnapshotAge   = 24 * time.Hour
-	DefaultKeepSnapshots = 2
+	DefaultLogPercentage    = 100
+	DefaultMinLog           = 64 << 20
+	DefaultSnapshotAge      = 24 * time.Hour
+	DefaultKeepSnapshots    = 2
+	DefaultSnapshotSegments = autosnap.DefaultSegments
 )
 
 // check is Config.Check for snapshots.
@@ -52,6 +54,8 @@ func (c *SnapshotConfig) check() error {
 		return fmt.Errorf("auto-aof-rewrite-min-size must not be negative, as %d is", c.MinLog)
 	case c.Age < 0:
 		return fmt.Errorf("snapshot-age must not be negative, as %v is", c.Age)
+	case c.Segments < 0:
+		return fmt.Errorf("snapshot-segments must not be negative, as %d is", c.Segments)
 	case c.Retention.For < 0 || c.Retention.For > autosnap.MaxRetention:
 		return fmt.Errorf("log-retention must be between 0 and %s, not %v", autosnap.FormatRetention(autosnap.MaxRetention), c.Retention.For)
 	case c.Retention.MaxBytes < 0:
@@ -79,6 +83,8 @@ type snapshotter struct {
 	n    *Node
 	repo *snapshot.Repo
 	free func() int64 // memory that is left
+	// child is runSnapshotChild, except in tests.
+	child func(context.Context, Config, *settings, *etcdfence.Snapshotter, int64, func(io.Writer) (snapshot.Shard, error)) error
 
 	seen     snapshot.Distance // as of the last look
 	looked   time.Time
@@ -96,7 +102,7 @@ type snapshotter struct {
 }
 
 func newSnapshotter(n *Node) *snapshotter {
-	return &snapshotter{n: n, repo: snapshot.Open(n.store, n.cfg.Cluster, snapshot.Options{Logger: n.log}), free: freeMemory}
+	return &snapshotter{n: n, repo: snapshot.Open(n.store, n.cfg.Cluster, snapshot.Options{Logger: n.log}), free: freeMemory, child: runSnapshotChild}
 }
 
 // snapshotsBy says who makes the shard's snapshots: "nodes", "control plane", or "nobody" but people.
@@ -170,14 +176,14 @@ func (s *snapshotter) hasReplica() bool {
 func (s *snapshotter) due() autosnap.Why {
 	n := s.n
 	l := autosnap.Log{
-		Bytes: s.seen.Log + int64(n.metrics.logged.Load()-s.logged), Data: s.seen.Data, Age: time.Since(n.engine.Started()),
-		Others: s.hasReplica(),
+		Bytes: s.seen.Log + int64(n.metrics.logged.Load()-s.logged), Segments: s.seen.Segments, Data: s.seen.Data,
+		Age: time.Since(n.engine.Started()), Others: s.hasReplica(),
 	}
 	if m := s.seen.Newest; m != nil {
 		l.Age = time.Since(m.AsOf())
 	}
 	growth := autosnap.Growth{Share: float64(n.settings.snapshotPercentage.Load()) / 100, Least: n.settings.snapshotMinLog.Load()}
-	return autosnap.Policy{Growth: growth, Age: n.cfg.Snapshots.Age}.Due(l)
+	return autosnap.Policy{Growth: growth, Segments: autosnap.SegmentLimit(n.cfg.Snapshots.Segments), Age: n.cfg.Snapshots.Age}.Due(l)
 }
 
 // look asks object storage how far the log has come.
@@ -214,7 +220,7 @@ func (s *snapshotter) take(ctx context.Context) {
 	began := time.Now()
 	s.since.Store(began.UnixNano())
 	defer s.since.Store(0)
-	n.log.Info("making a snapshot", "because", why, "log", s.seen.Log, "data", s.seen.Data)
+	n.log.Info("making a snapshot", "because", why, "log", s.seen.Log, "segments", s.seen.Segments, "data", s.seen.Data)
 	err = s.make(ctx, place)
 	switch {
 	case ctx.Err() != nil:
@@ -250,7 +256,7 @@ func (s *snapshotter) make(ctx context.Context, place *etcdfence.Snapshotter) er
 	source := autosnap.Choose(data, free, n.Role() == RoleReplica)
 	err := fmt.Errorf("a snapshot needs memory for a second copy of the data, %s, but only %s are free", admin.Human(uint64(data)), admin.Human(uint64(free)))
 	if source == autosnap.ObjectStorage {
-		if err = runSnapshotChild(ctx, n.cfg, n.settings, place, free, nil); !errors.Is(err, errChildMemory) {
+		if err = s.child(ctx, n.cfg, n.settings, place, free, nil); !errors.Is(err, errChildMemory) {
 			return err
 		}
 		free = s.free()
@@ -258,7 +264,7 @@ func (s *snapshotter) make(ctx context.Context, place *etcdfence.Snapshotter) er
 	}
 	if source == autosnap.Memory {
 		n.log.Info("taking the snapshot from this node's memory; replication is paused meanwhile", "why", err)
-		if err = runSnapshotChild(ctx, n.cfg, n.settings, place, free, n.admin.DumpTo); !errors.Is(err, errChildMemory) {
+		if err = s.child(ctx, n.cfg, n.settings, place, free, n.admin.DumpTo); !errors.Is(err, errChildMemory) {
 			return err
 		}
 	}

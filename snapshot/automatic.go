@@ -22,9 +22,10 @@ func automaticOf(shard int) string { return fmt.Sprintf("%s%04d-", automaticPref
 
 // Distance is how far a shard's log has come since its newest snapshot.
 type Distance struct {
-	Newest *Manifest // that reaches furthest into the log; nil: there is none
-	Data   int64     // bytes of its file
-	Log    int64     // bytes of the segments behind it
+	Newest   *Manifest // that reaches furthest into the log; nil: there is none
+	Data     int64     // bytes of its file
+	Log      int64     // bytes of the segments behind it
+	Segments int       // their number
 }
 
 // Distance looks at listings and manifests only.
@@ -43,6 +44,7 @@ func (r *Repo) Distance(ctx context.Context, shard int) (d Distance, err error) 
 		}
 	}
 	infos, err := s3segments.NewShard(r.store, shard).ListFrom(ctx, upTo+1)
+	d.Segments = len(infos)
 	for _, s := range infos {
 		d.Log += s.Size
 	}

@@ -45,13 +45,13 @@ func TestDistance(t *testing.T) {
 	t.Parallel()
 	w := gcWorld(t)
 	d, err := w.repo.Distance(w.ctx, 0)
-	if err != nil || d.Newest == nil || d.Newest.Name != "two" || d.Data == 0 || d.Log != 0 {
+	if err != nil || d.Newest == nil || d.Newest.Name != "two" || d.Data == 0 || d.Log != 0 || d.Segments != 0 {
 		t.Errorf("%+v, %v", d, err)
 	}
 	if err := w.repo.Remove(w.ctx, "two"); err != nil {
 		t.Fatal(err)
 	}
-	if d, err = w.repo.Distance(w.ctx, 0); err != nil || d.Newest.Name != "one" || d.Log == 0 {
+	if d, err = w.repo.Distance(w.ctx, 0); err != nil || d.Newest.Name != "one" || d.Log == 0 || d.Segments == 0 {
 		t.Errorf("%+v, %v", d, err)
 	}
 	if d, err = w.repo.Distance(w.ctx, 7); err != nil || d.Newest != nil || d.Log != 0 {

@@ -17,17 +17,35 @@ func (g Growth) Exceeded(log, data int64) bool {
 	return log > max(g.Least, int64(g.Share*float64(data)))
 }
 
+// DefaultSegments is the default SegmentLimit. A node replays so many small segments in about a second.
+const DefaultSegments = 1000
+
+// segmentLimitPer is the size of a snapshot that takes about as long to load as DefaultSegments take to fetch.
+const segmentLimitPer = 64 << 20
+
+// SegmentLimit bounds the number of segments after the newest snapshot, because each takes a request when a node
+// starts. It applies per 64 MiB of a larger snapshot: rewriting that would cost much and hardly shorten a start.
+// 0 is no limit.
+type SegmentLimit int
+
+// Reached reports whether so many segments are too many after a snapshot of so many bytes.
+func (l SegmentLimit) Reached(segments int, data int64) bool {
+	return l > 0 && float64(segments) >= float64(l)*max(1, float64(data)/segmentLimitPer)
+}
+
 // Policy is when a node makes a snapshot.
 type Policy struct {
 	Growth
-	Age time.Duration // of the newest one, at which there is another if anything was written; 0: at none
+	Segments SegmentLimit
+	Age      time.Duration // of the newest one, at which there is another if anything was written; 0: at none
 }
 
 // Log is what a node knows of the log behind the newest snapshot.
 type Log struct {
-	Bytes int64         // of the segments behind it
-	Data  int64         // bytes of the snapshot; 0: there is none
-	Age   time.Duration // of the snapshot; without one, for how long the node has been running
+	Bytes    int64         // of the segments behind it
+	Segments int           // their number
+	Data     int64         // bytes of the snapshot; 0: there is none
+	Age      time.Duration // of the snapshot; without one, for how long the node has been running
 	// Others: this node is the primary, and has replicas that should do it. It does so all the same
 	// when twice as much has been written or twice the time has passed: they may be of a version
 	// that makes no snapshots, or unable to.
@@ -41,6 +59,7 @@ type Why string
 const (
 	NotDue  Why = ""
 	TooLong Why = "the log since the newest snapshot is too long"
+	TooMany Why = "too many segments were sealed since the newest snapshot"
 	TooOld  Why = "the newest snapshot is too old"
 )
 
@@ -53,6 +72,8 @@ func (p Policy) Due(l Log) Why {
 	switch {
 	case p.Exceeded(l.Bytes/patience, l.Data):
 		return TooLong
+	case p.Segments.Reached(l.Segments/int(patience), l.Data):
+		return TooMany
 	case p.Age > 0 && l.Bytes > 0 && l.Age > p.Age*time.Duration(patience):
 		return TooOld
 	}

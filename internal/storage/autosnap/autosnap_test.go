@@ -7,9 +7,9 @@ import (
 
 func TestDue(t *testing.T) {
 	const mb = 1 << 20
-	p := Policy{Growth: Growth{Share: 1, Least: 64 * mb}, Age: 24 * time.Hour}
+	p := Policy{Growth: Growth{Share: 1, Least: 64 * mb}, Segments: 1000, Age: 24 * time.Hour}
 	never := p
-	never.Age = 0
+	never.Age, never.Segments = 0, 0
 	for _, c := range []struct {
 		name string
 		p    Policy
@@ -22,6 +22,14 @@ func TestDue(t *testing.T) {
 		{"less than the data", p, Log{Bytes: 199 * mb, Data: 200 * mb}, NotDue},
 		{"more than the data", p, Log{Bytes: 201 * mb, Data: 200 * mb}, TooLong},
 		{"little data: the least counts", p, Log{Bytes: 60 * mb, Data: mb}, NotDue},
+		{"few segments", p, Log{Bytes: mb, Segments: 999}, NotDue},
+		{"many segments", p, Log{Bytes: mb, Segments: 1000, Data: 64 * mb}, TooMany},
+		{"many segments, and no limit", never, Log{Bytes: mb, Segments: 1e6}, NotDue},
+		{"few segments for the data", p, Log{Bytes: mb, Segments: 1999, Data: 128 * mb}, NotDue},
+		{"many segments for the data", p, Log{Bytes: mb, Segments: 2000, Data: 128 * mb}, TooMany},
+		{"a day of segments after a huge snapshot", p, Log{Bytes: mb, Segments: 8640, Data: 100_000 * mb}, NotDue},
+		{"a primary leaves many segments to replicas", p, Log{Bytes: mb, Segments: 1999, Others: true}, NotDue},
+		{"until there are twice as many", p, Log{Bytes: mb, Segments: 2000, Others: true}, TooMany},
 		{"old", p, Log{Bytes: 1, Data: mb, Age: 25 * time.Hour}, TooOld},
 		{"old and nothing written since", p, Log{Data: mb, Age: 1000 * time.Hour}, NotDue},
 		{"old, and age does not count", never, Log{Bytes: 1, Data: mb, Age: 1000 * time.Hour}, NotDue},
