@@ -36,6 +36,7 @@
 //	clusters/<name>              a resource each: spec, version, status
 //	users/, acls/, parameter-groups/, snapshots/<name>
 //	imports/<cluster>            its import from running servers, and their login
+//	restores/<cluster>           its latest live restore
 //	operations/<id>, events/<id>, tokens/<id>
 //	unannounced-tokens/<id>      a --bootstrap token, until it is in the audit log
 //	deletions/<cluster>/...      objects that are being deleted (package backup)

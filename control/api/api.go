@@ -16,6 +16,7 @@ import (
 	"github.com/redoubtdb/redoubt/control/internal/console"
 	"github.com/redoubtdb/redoubt/control/internal/imports"
 	"github.com/redoubtdb/redoubt/control/internal/live"
+	"github.com/redoubtdb/redoubt/control/internal/restores"
 	"github.com/redoubtdb/redoubt/control/store"
 	"github.com/redoubtdb/redoubt/control/token"
 	"github.com/redoubtdb/redoubt/control/wire"
@@ -43,6 +44,8 @@ type Config struct {
 	Objects s3segments.Config
 	Data    Data    // nil: nothing is restored to a moment, and no changes are served
 	History History // nil: the history of keys is not served
+	// Restores opens the objects of clusters for live restores; nil: there are none.
+	Restores restores.Objects
 	// Reserved are names of clusters that somebody else runs on the same etcd and object
 	// storage: they are refused.
 	Reserved []string
@@ -63,7 +66,8 @@ type Access struct {
 	Audit *audit.Log
 	// DefaultKMSKeyARN is given to new clusters that name no key.
 	DefaultKMSKeyARN string
-	// ChangesMemory bounds the sum of node_memory over the streams of changes that hold a cluster's data.
+	// ChangesMemory bounds the sum of node_memory over the streams of changes that hold a cluster's data,
+	// and the memory for a live restore.
 	ChangesMemory bytesize.Size
 }
 
@@ -78,6 +82,7 @@ type API struct {
 	imports  imports.Requests
 	data     Data
 	history  History
+	restores *restores.Service // nil without Config.Restores
 	streams  *streams
 	reserved []string
 	log      *slog.Logger
@@ -103,6 +108,9 @@ func New(c Config) *API {
 	}
 	a.live = live.New(c.Etcd, c.Objects, a.log)
 	a.imports = imports.Requests{Etcd: c.Etcd, Store: c.Store, Keys: c.Keys}
+	if c.Restores != nil {
+		a.restores = &restores.Service{Etcd: c.Etcd, Store: c.Store, Objects: c.Restores, Dial: a.live.Dial, Memory: a.streams.memory, Logger: a.log}
+	}
 	a.table = a.routes()
 	for _, r := range a.table {
 		a.mux.Handle(r.method+" "+r.path, a.serve(r))

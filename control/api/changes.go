@@ -41,7 +41,7 @@ func changeOptions(query string, now time.Time) (o changes.Options, err error) {
 	if err != nil {
 		return o, malformed("cannot parse the query: %v", err)
 	}
-	switches := map[string]*bool{"values": &o.Values, "snapshot": &o.Snapshot, "once": &o.Once}
+	switches := map[string]*bool{"values": &o.Values, "deltas": &o.Deltas, "snapshot": &o.Snapshot, "once": &o.Once}
 	for name, values := range q {
 		switch {
 		case len(values) > maxFilters:
@@ -52,13 +52,17 @@ func changeOptions(query string, now time.Time) (o changes.Options, err error) {
 			if o.DBs, err = parseDatabases(values); err != nil {
 				return o, err
 			}
-		case name != "from" && switches[name] == nil:
-			return o, malformed("unknown parameter %.40q: valid parameters are from, match, db, values, snapshot and once", name)
+		case name != "from" && name != "max_value" && switches[name] == nil:
+			return o, malformed("unknown parameter %.40q: valid parameters are from, match, db, values, max_value, deltas, snapshot and once", name)
 		case len(values) > 1:
 			return o, malformed("%s is given twice", name)
 		case name == "from":
 			if o.From, err = changes.ParseStart(values[0], now); err != nil {
 				return o, malformed("from: %v", err)
+			}
+		case name == "max_value":
+			if o.MaxValue, err = strconv.ParseInt(values[0], 10, 64); err != nil || o.MaxValue < 1 {
+				return o, malformed("max_value must be a positive number of bytes")
 			}
 		default:
 			if *switches[name], err = strconv.ParseBool(values[0]); err != nil {
@@ -73,7 +77,7 @@ func changeOptions(query string, now time.Time) (o changes.Options, err error) {
 func (a *API) streamChanges(ctx context.Context, r *request, c *wire.Resource[spec.Cluster], o changes.Options) error {
 	var held bytesize.Size
 	// One that is resumed in the middle of its snapshot loads the data unasked.
-	if from, _ := changes.ParsePosition(strings.TrimSpace(r.URL.Query().Get("from"))); o.Values || o.Snapshot || from.Snapshot {
+	if from, _ := changes.ParsePosition(strings.TrimSpace(r.URL.Query().Get("from"))); o.LoadsData() || from.Snapshot {
 		held = c.Spec.NodeMemory
 	}
 	out, err := a.streamLines(ctx, r, a.changesRoute(), c, held, func(ctx context.Context, out *lines, begin func()) error {

@@ -114,7 +114,7 @@ func (a *API) browse(r *request, c *wire.Resource[spec.Cluster], q url.Values, r
 	if err != nil {
 		return reply{}, err
 	}
-	nc, err := a.live.Dial(r.Context(), c.Spec.Name)
+	nc, err := a.live.Dial(r.Context(), c.Spec.Name, r.by())
 	if err != nil {
 		return reply{}, browseError(err)
 	}

@@ -445,13 +445,15 @@ paths:
         | Token | Checked every second. The stream ends if the token expires, is revoked, or cannot be checked within 15 seconds |
         | Cluster | The stream ends if the cluster is deleted, or its encryption key changes, or its memory grows |
         | Streams | 16 per control plane and 4 per token; further requests get 503 |
-        | Memory | `values` and `snapshot` load the cluster's data into the control plane. Each such stream counts the cluster's `node_memory` against `redoubt control --changes-memory` (default 1GiB): 413 if it can never fit, 503 while other streams use the memory |
+        | Memory | `values`, `deltas` and `snapshot` load the cluster's data into the control plane. Each such stream counts the cluster's `node_memory` against `redoubt control --changes-memory` (default 1GiB): 413 if it can never fit, 503 while other streams use the memory |
         | Slow clients | Nothing is buffered. A client that reads less than 128 KiB in 30 seconds is disconnected |
       parameters:
         - {name: from, in: query, description: "Where to start: `now`, `oldest`, a position to resume from, a log sequence number, or a time", schema: {type: string, default: now}}
         - {name: match, in: query, description: Only keys that match one of these patterns, schema: {type: array, maxItems: 32, items: {type: string}}}
         - {name: db, in: query, description: Only these databases, schema: {type: array, maxItems: 32, items: {type: integer, minimum: 0}}}
         - {name: values, in: query, description: Include each key's value after the change, schema: {type: boolean}}
+        - {name: max_value, in: query, description: Omit values that use more bytes of memory than this, schema: {type: integer, minimum: 1, default: 1048576}}
+        - {name: deltas, in: query, description: Include the parts of each key that changed, schema: {type: boolean}}
         - {name: snapshot, in: query, description: Start with all existing data, schema: {type: boolean}}
         - {name: once, in: query, description: Stop at the end of the log, schema: {type: boolean}}
       responses:
@@ -463,6 +465,56 @@ paths:
                 anyOf:
                   - {type: object, required: [position], description: "A change, as `redoubt changes --json` prints it"}
                   - {$ref: "#/components/schemas/StreamNote"}
+        default: {$ref: "#/components/responses/Problem"}
+  /v1/clusters/{name}/plan-restore:
+    parameters: [{$ref: "#/components/parameters/name"}]
+    post:
+      summary: Plan a restore of keys into the running cluster
+      description: |
+        Works as `redoubt restore --dry-run` does, and changes nothing. The response has lines with `progress`, and a last line
+        with `end` and either `plan` or `error`. It counts as a stream against the limits of the change stream.
+
+        The control plane loads the selected keys into its memory. If it grows by more than `redoubt control --changes-memory`
+        (default 1GiB), the request fails with 413.
+      requestBody: {required: true, content: {application/json: {schema: {$ref: "#/components/schemas/RestoreRequest"}}}}
+      responses:
+        "200": {description: One JSON object per line, content: {application/x-ndjson: {schema: {$ref: "#/components/schemas/StreamNote"}}}}
+        default: {$ref: "#/components/responses/Problem"}
+  /v1/clusters/{name}/start-restore:
+    parameters: [{$ref: "#/components/parameters/name"}]
+    post:
+      summary: Apply the plan of a restore, or resume it
+      description: |
+        The control plane leader writes the keys, regardless of the cluster's ACL, and skips those that were written after the plan
+        was made. It continues through failovers, and a new leader resumes it. The log records the caller's token as the user.
+
+        Sending the same `basis` again resumes a stopped restore, and otherwise changes nothing. All control planes and the
+        cluster's nodes must run a version that supports live restores.
+      requestBody: {required: true, content: {application/json: {schema: {$ref: "#/components/schemas/StartRestore"}}}}
+      responses:
+        "202": {description: The restore, content: {application/json: {schema: {$ref: "#/components/schemas/Restore"}}}}
+        default: {$ref: "#/components/responses/Problem"}
+  /v1/clusters/{name}/cancel-restore:
+    parameters: [{$ref: "#/components/parameters/name"}]
+    post:
+      summary: Cancel the unfinished restore
+      description: |
+        The keys that it has written stay.
+      responses:
+        "202": {description: The restore, content: {application/json: {schema: {$ref: "#/components/schemas/Restore"}}}}
+        default: {$ref: "#/components/responses/Problem"}
+  /v1/clusters/{name}/restore:
+    parameters: [{$ref: "#/components/parameters/name"}]
+    get:
+      summary: Get the progress of a cluster's latest restore
+      description: |
+        | `state` | meaning |
+        |---|---|
+        | `running`, `canceling` | The control plane is working on it. `problem` says why the last attempt failed, if one did |
+        | `stopped` | It is unfinished, and no control plane is working on it: it reached `maxmemory`, failed five times without progress, or was started without the API. Start it again or cancel it |
+        | `finished`, `canceled` | It is over |
+      responses:
+        "200": {description: The restore, content: {application/json: {schema: {$ref: "#/components/schemas/Restore"}}}}
         default: {$ref: "#/components/responses/Problem"}
   /v1/clusters/{name}/history:
     parameters: [{$ref: "#/components/parameters/name"}]
@@ -665,6 +717,7 @@ components:
         | `/problems/deleting` | 409 | The resource is being deleted; wait for `operation` |
         | `/problems/built-in` | 409 | Built-in resources cannot be changed or deleted |
         | `/problems/phase` | 409 | The current phase of the cluster, import or restore does not allow the request |
+        | `/problems/unfinished` | 409 | Another restore must be resumed or canceled first |
         | `/problems/gone` | 410 | The position is not in the log, or the cursor is no longer valid |
         | `/problems/too-large` | 413 | The body is too large, or the cluster's data does not fit in `--changes-memory` |
         | `/problems/media-type` | 415 | The body is not JSON |
@@ -803,8 +856,85 @@ components:
         search: {$ref: "#/components/schemas/SearchProgress"}
         earlier: {type: integer, description: "In the last line of a history with `last`: the number of earlier changes"}
         oldest: {type: integer, description: "In the last line of a history: the oldest retained log entry, if earlier ones have been deleted"}
+        progress: {$ref: "#/components/schemas/RestoreProgress"}
+        plan: {$ref: "#/components/schemas/RestorePlan", description: "In the last line of the response to `plan-restore`"}
         end: {type: boolean, description: "Set on the last line"}
         error: {$ref: "#/components/schemas/Problem"}
+    RestoreRequest:
+      type: object
+      description: "Set exactly one of `at`, `at_seq`, `before_flush` and `resume`"
+      properties:
+        at: {type: string, description: "The time to restore to, absolute (UTC if it has no zone) or relative (`-10m`)"}
+        at_seq: {type: integer, minimum: 1, description: "Restore to the state after this log entry"}
+        at_units: {type: integer, minimum: 0, description: "With `at_seq`: also include this many commands or transactions of the next entry"}
+        before_flush: {type: boolean, description: "Restore to just before the last FLUSHALL or FLUSHDB"}
+        resume: {type: boolean, description: "Return the plan of the unfinished restore. Excludes all other fields"}
+        match: {type: array, items: {type: string}, description: "Only keys that match one of these patterns"}
+        escaped: {type: boolean, description: 'The patterns contain escapes such as `\xff`, for keys that are not UTF-8'}
+        dbs: {type: array, items: {type: integer, minimum: 0}, description: "Only these databases"}
+        mode: {type: string, enum: [missing, overwrite, exact], default: missing, description: "`missing` creates keys that are missing now, `overwrite` also resets changed keys, and `exact` also deletes keys that did not exist then"}
+    RestoreBasis:
+      type: object
+      description: "Identifies a plan. Pass it on unchanged"
+      properties:
+        id: {type: string}
+        request: {$ref: "#/components/schemas/RestoreRequest"}
+        seq: {type: integer, description: "The restore point is after this log entry"}
+        units: {type: integer, description: "It also includes this many commands or transactions of the next entry"}
+        time: {$ref: "#/components/schemas/Time", description: "The time of the restore point"}
+        position: {type: integer, description: "Keys written after this log entry are skipped"}
+        planned: {$ref: "#/components/schemas/Time"}
+        checksum: {type: string}
+    RestorePlan:
+      type: object
+      properties:
+        basis: {$ref: "#/components/schemas/RestoreBasis"}
+        create: {$ref: "#/components/schemas/RestoreKeys", description: "Keys to create"}
+        overwrite: {$ref: "#/components/schemas/RestoreKeys", description: "Keys to overwrite"}
+        delete: {$ref: "#/components/schemas/RestoreKeys", description: "Keys to delete"}
+        changed: {$ref: "#/components/schemas/RestoreKeys", description: "Changed keys that this mode leaves"}
+        added: {$ref: "#/components/schemas/RestoreKeys", description: "New keys that this mode leaves"}
+        expired: {$ref: "#/components/schemas/RestoreKeys", description: "Keys that are not restored because their expiry time has passed"}
+        bytes: {type: integer, description: "The estimated growth of the dataset"}
+        notes: {type: array, items: {type: string}, description: "Warnings"}
+    RestoreKeys:
+      type: object
+      properties:
+        count: {type: integer}
+        examples: {type: array, items: {$ref: "#/components/schemas/RestoreKey"}}
+    RestoreKey:
+      type: object
+      properties:
+        db: {type: integer}
+        name: {type: string, description: "Shortened if it is long, and quoted unless it is plain text"}
+    StartRestore:
+      type: object
+      required: [basis]
+      properties:
+        basis: {$ref: "#/components/schemas/RestoreBasis"}
+    Restore:
+      type: object
+      properties:
+        basis: {$ref: "#/components/schemas/RestoreBasis"}
+        state: {type: string, enum: [running, canceling, stopped, finished, canceled]}
+        user: {type: string, description: "The token or ACL user that started it"}
+        problem: {type: string}
+        out_of_memory: {type: boolean, description: "It stopped because the next key would exceed `maxmemory`"}
+        progress: {$ref: "#/components/schemas/RestoreProgress"}
+        steps: {type: integer, description: "The number of keys in the plan; 0 until the first write"}
+        created: {type: integer}
+        overwritten: {type: integer}
+        deleted: {type: integer}
+        skipped: {type: integer, description: "Keys that were written after the plan was made"}
+        expired: {type: integer, description: "Keys whose expiry time passed after the plan was made"}
+        denied: {type: integer, description: "Keys that ACL rules protected, in a restore that did not use the API"}
+        skipped_keys: {$ref: "#/components/schemas/RestoreKeys", description: "The skipped keys that the last attempt saw"}
+    RestoreProgress:
+      type: object
+      properties:
+        phase: {type: string, examples: [restoring keys]}
+        done: {type: integer}
+        total: {type: integer, description: "0 if unknown"}
     SearchProgress:
       type: object
       description: "How far the search for a key's history is, in segments"

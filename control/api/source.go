@@ -31,7 +31,8 @@ var (
 
 // unread is the answer to an error of Data.
 func (a *API) unread(r *request, err error) error {
-	if _, refused := errors.AsType[spec.Problems](err); refused || err == nil {
+	_, invalid := errors.AsType[spec.Problems](err)
+	if _, refused := errors.AsType[*refusal](err); invalid || refused || err == nil {
 		return err
 	}
 	a.log.Warn("cannot read cluster data", "request", r.id, "err", err)

@@ -41,17 +41,17 @@ func busy(format string, args ...any) error {
 
 // take finds room for a stream that holds so much of a cluster's data, until done is called.
 func (s *streams) take(token string, data bytesize.Size) (done func(), err error) {
-	const elsewhere = "run `redoubt changes` on another machine"
+	const elsewhere = "run `redoubt changes` with --etcd and --store"
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	switch {
 	case data > s.memory:
 		return nil, &refusal{status: http.StatusRequestEntityTooLarge, kind: wire.ProblemTooLarge, title: "Too large", detail: fmt.Sprintf(
-			"values and snapshot need the cluster's node_memory, %s, but the control plane's --changes-memory is %s: raise it, or %s", data, s.memory, elsewhere)}
+			"values, deltas and snapshot need the cluster's node_memory, %s, but the control plane's --changes-memory is %s: raise it, or %s", data, s.memory, elsewhere)}
 	case s.open >= maxStreams || s.of[token] >= maxStreamsOfToken:
 		return nil, busy("a control plane serves at most %d streams, and %d per token: close one, or %s", maxStreams, maxStreamsOfToken, elsewhere)
 	case s.taken+data > s.memory:
-		return nil, busy("other streams with values or snapshot are using the control plane's --changes-memory: try again, or %s", elsewhere)
+		return nil, busy("other streams with values, deltas or snapshot are using the control plane's --changes-memory: try again, or %s", elsewhere)
 	}
 	s.open, s.of[token], s.taken = s.open+1, s.of[token]+1, s.taken+data
 	return func() {

@@ -131,6 +131,9 @@ type call struct {
 	idempotent bool
 }
 
+// String is the method and path.
+func (k *call) String() string { return k.method + " /v1/" + strings.Join(k.path, "/") }
+
 // repeatable reports whether it comes to the same when it is carried out twice.
 func (k *call) repeatable() bool {
 	return k.method == http.MethodGet || k.method == http.MethodDelete || k.key != "" || k.idempotent
@@ -138,6 +141,11 @@ func (k *call) repeatable() bool {
 
 // do sends a request, again where that is right, and reads the answer into out.
 func (c *Client) do(ctx context.Context, k call, out any) error {
+	return c.retry(ctx, k, func(body []byte) error { return c.once(ctx, k, body, out) })
+}
+
+// retry calls send with the request's body, and again after errors that allow it.
+func (c *Client) retry(ctx context.Context, k call, send func(body []byte) error) error {
 	var body []byte
 	if k.body != nil {
 		var err error
@@ -147,7 +155,7 @@ func (c *Client) do(ctx context.Context, k call, out any) error {
 	}
 	pause := firstPause
 	for try := 1; ; try++ {
-		err := c.once(ctx, k, body, out)
+		err := send(body)
 		after, again := c.mayRetry(&k, err)
 		if err == nil || !again || try == maxTries || ctx.Err() != nil {
 			return err
@@ -196,15 +204,40 @@ func untrusted(err error) bool {
 func (c *Client) once(ctx context.Context, k call, body []byte, out any) error {
 	ctx, cancel := context.WithTimeout(ctx, tryTimeout)
 	defer cancel()
+	answer, err := c.send(ctx, k, body)
+	if err != nil {
+		return err
+	}
+	defer answer.Close()
+	b, err := io.ReadAll(io.LimitReader(answer, maxAnswer))
+	if err != nil {
+		return &url.Error{Op: k.method, URL: c.url(k).Redacted(), Err: err}
+	}
+	if out == nil || len(b) == 0 {
+		return nil
+	}
+	if err := json.Unmarshal(b, out); err != nil {
+		return fmt.Errorf("%s %s: this client version cannot parse the response: %w", k.method, c.url(k).Redacted(), err)
+	}
+	return nil
+}
+
+func (c *Client) url(k call) *url.URL {
 	u := c.base.JoinPath(append([]string{"v1"}, escaped(k.path)...)...)
 	u.RawQuery = k.query.Encode()
+	return u
+}
+
+// send sends a request once, and returns the body of a successful response.
+func (c *Client) send(ctx context.Context, k call, body []byte) (io.ReadCloser, error) {
+	u := c.url(k)
 	req, err := http.NewRequestWithContext(ctx, k.method, u.String(), bytes.NewReader(body))
 	if err != nil {
-		return fmt.Errorf("%s %s: %w", k.method, u.Redacted(), err)
+		return nil, fmt.Errorf("%s %s: %w", k.method, u.Redacted(), err)
 	}
 	token, err := c.token(ctx)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	req.Header.Set("Authorization", "Bearer "+string(token))
 	req.Header.Set("Accept", "application/json")
@@ -222,23 +255,17 @@ func (c *Client) once(ctx context.Context, k call, body []byte, out any) error {
 	}
 	resp, err := c.http.Do(req)
 	if err != nil {
-		return err
+		return nil, err
+	}
+	if resp.StatusCode >= 200 && resp.StatusCode <= 299 {
+		return resp.Body, nil
 	}
 	defer resp.Body.Close()
 	b, err := io.ReadAll(io.LimitReader(resp.Body, maxAnswer))
 	if err != nil {
-		return &url.Error{Op: k.method, URL: u.Redacted(), Err: err}
+		return nil, &url.Error{Op: k.method, URL: u.Redacted(), Err: err}
 	}
-	if resp.StatusCode < 200 || resp.StatusCode > 299 {
-		return readError(k, resp, b)
-	}
-	if out == nil || len(b) == 0 {
-		return nil
-	}
-	if err := json.Unmarshal(b, out); err != nil {
-		return fmt.Errorf("%s %s: this client version cannot parse the response: %w", k.method, u.Redacted(), err)
-	}
-	return nil
+	return nil, readError(k, resp, b)
 }
 
 func escaped(path []string) []string {
@@ -251,7 +278,7 @@ func escaped(path []string) []string {
 
 // readError makes the error of an answer that says that something is wrong.
 func readError(k call, resp *http.Response, body []byte) error {
-	e := &Error{Request: k.method + " /v1/" + strings.Join(k.path, "/")}
+	e := &Error{Request: k.String()}
 	kind, _, err := mime.ParseMediaType(resp.Header.Get("Content-Type"))
 	if err != nil || kind != "application/problem+json" || json.Unmarshal(body, &e.Problem) != nil {
 		e.Problem = wire.Problem{Title: http.StatusText(resp.StatusCode), Status: resp.StatusCode,
@@ -260,6 +287,11 @@ func readError(k call, resp *http.Response, body []byte) error {
 	if s, err := strconv.Atoi(resp.Header.Get("Retry-After")); err == nil && s > 0 {
 		e.RetryAfter = time.Duration(s) * time.Second
 	}
+	return classify(e)
+}
+
+// classify wraps an error in the type that says more about it, if there is one.
+func classify(e *Error) error {
 	switch e.Type {
 	case wire.ProblemNotFound:
 		return &NotFoundError{e}

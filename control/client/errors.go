@@ -39,7 +39,13 @@ type InvalidError struct {
 	Fields []spec.Problem
 }
 
-func (e *InvalidError) Error() string { return spec.Problems(e.Fields).Error() }
+func (e *InvalidError) Error() string {
+	if len(e.Fields) == 0 {
+		return e.Err.Error()
+	}
+	return spec.Problems(e.Fields).Error()
+}
+
 func (e *InvalidError) Unwrap() error { return e.Err }
 
 // OperationError: an operation that was waited for has failed.

@@ -6,6 +6,7 @@
 package plane
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -22,6 +23,8 @@ import (
 	"github.com/redoubtdb/redoubt/control/certs"
 	"github.com/redoubtdb/redoubt/control/fleet"
 	"github.com/redoubtdb/redoubt/control/internal/imports"
+	"github.com/redoubtdb/redoubt/control/internal/live"
+	"github.com/redoubtdb/redoubt/control/internal/restores"
 	"github.com/redoubtdb/redoubt/control/reconcile"
 	"github.com/redoubtdb/redoubt/control/spec"
 	"github.com/redoubtdb/redoubt/control/store"
@@ -83,14 +86,18 @@ func Open(ctx context.Context, cfg Config) (*Plane, error) {
 
 // API is what the control plane serves.
 func (p *Plane) API() *api.API {
-	data := p.cfg.Backup
-	data.Etcd, data.Logger = p.cfg.Etcd, p.cfg.Logger
-	reader := backup.NewReader(data)
+	reader := p.reader()
 	return api.New(api.Config{
-		Data: reader, History: reader,
+		Data: reader, History: reader, Restores: reader,
 		Etcd: p.cfg.Etcd, Store: p.store, Tokens: token.Open(p.cfg.Etcd), Hosts: hosts{p.fleet}, Reserved: p.cfg.Reserved, Logger: p.cfg.Logger,
 		Access: p.cfg.Access, Objects: p.cfg.Backup.Store, Keys: p.cfg.Keys,
 	})
+}
+
+func (p *Plane) reader() *backup.Reader {
+	data := p.cfg.Backup
+	data.Etcd, data.Logger = p.cfg.Etcd, p.cfg.Logger
+	return backup.NewReader(data)
 }
 
 // Reconcile campaigns, and works whenever it is elected, until ctx ends.
@@ -104,6 +111,7 @@ func (p *Plane) Reconcile(ctx context.Context) error {
 		issuer := &certs.Issuer{Etcd: p.cfg.Etcd, Fence: f, Keys: p.cfg.Keys, Overlap: p.cfg.CAOverlap}
 		chores.Go(func() { p.chores(ctx, issuer) })
 		chores.Go(func() { p.imports(f).Run(ctx) })
+		chores.Go(func() { p.runRestores(ctx, f) })
 		err := p.driver(f, issuer).Run(ctx)
 		if ctx.Err() == nil {
 			p.cfg.Logger.Error("the reconciler stopped", "err", err)
@@ -119,6 +127,19 @@ func (p *Plane) Reconcile(ctx context.Context) error {
 // imports is what carries out imports for one elected time.
 func (p *Plane) imports(f reconcile.Fence) *imports.Runner {
 	return &imports.Runner{Etcd: p.cfg.Etcd, Store: p.store, Fence: store.Fence(f), Keys: p.cfg.Keys, TempDir: p.cfg.Backup.TempDir, Logger: p.cfg.Logger}
+}
+
+// runRestores runs the live restores of all clusters until ctx ends.
+func (p *Plane) runRestores(ctx context.Context, f reconcile.Fence) {
+	var closing sync.WaitGroup
+	defer closing.Wait()
+	primaries := live.New(p.cfg.Etcd, p.cfg.Backup.Store, p.cfg.Logger)
+	closing.Go(func() { primaries.Run(ctx) })
+	service := &restores.Service{
+		Etcd: p.cfg.Etcd, Store: p.store, Objects: p.reader(), Dial: primaries.Dial,
+		Memory: cmp.Or(p.cfg.Access.ChangesMemory, api.DefaultChangesMemory), Logger: p.cfg.Logger,
+	}
+	(&restores.Runner{Service: service, Leader: f.Holds(), Audit: p.cfg.Access.Audit}).Run(ctx)
 }
 
 // driver is what works for one elected time.

@@ -37,6 +37,7 @@ const (
 	ProblemDeleting        = "/problems/deleting"         // 409: it is being deleted
 	ProblemBuiltIn         = "/problems/built-in"         // 409: it is there always and as it is
 	ProblemPhase           = "/problems/phase"            // 409: the phase of the cluster, import or restore does not allow it
+	ProblemUnfinished      = "/problems/unfinished"       // 409: another restore must be resumed or canceled first
 	ProblemGone            = "/problems/gone"             // 410: the position or cursor is no longer valid
 	ProblemTooLarge        = "/problems/too-large"        // 413
 	ProblemMediaType       = "/problems/media-type"       // 415

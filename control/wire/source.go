@@ -16,7 +16,7 @@ type SourceCheck struct {
 	Missing []spec.Problem `json:"missing,omitempty"`
 }
 
-// StreamNote is a line of a stream of changes that is no change.
+// StreamNote is a line of a streamed response that is not a change.
 type StreamNote struct {
 	// Resume is the position up to which all was sent.
 	Resume string `json:"resume,omitempty"`
@@ -26,6 +26,10 @@ type StreamNote struct {
 	Earlier int `json:"earlier,omitempty"`
 	// Oldest, in the last line of a history, is the oldest retained entry if earlier ones were deleted.
 	Oldest uint64 `json:"oldest,omitempty"`
+	// Progress says how far the plan of a restore is.
+	Progress *RestoreProgress `json:"progress,omitempty"`
+	// Plan is in the last line of the response to plan-restore.
+	Plan *RestorePlan `json:"plan,omitempty"`
 	// End is set in the last line. Without one the stream has broken off.
 	End bool `json:"end,omitempty"`
 	// Error is why it ends, unless all that was asked for was sent.

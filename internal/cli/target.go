@@ -14,6 +14,7 @@ import (
 	"github.com/spf13/pflag"
 	clientv3 "go.etcd.io/etcd/client/v3"
 
+	apiclient "github.com/redoubtdb/redoubt/control/client"
 	"github.com/redoubtdb/redoubt/control/reconcile"
 	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/app/admin"
@@ -51,11 +52,17 @@ type target struct {
 
 	encryption encryptionOptions
 	master     *masterkey.Keys
+
+	apiFlags *apiFlags         // nil: the command cannot go through the control plane
+	api      *apiclient.Client // nil: it does not
 }
 
 // addTarget gives a command the flags that choose its target, and the reading
 // of the environment and the configuration file before it runs.
-func addTarget(cmd *cobra.Command) *target {
+func addTarget(cmd *cobra.Command) *target { return addTargetWith(cmd, nil) }
+
+// addTargetWith is addTarget with more connection flags, which may be nil.
+func addTargetWith(cmd *cobra.Command, more *pflag.FlagSet) *target {
 	t := &target{log: slog.New(slog.DiscardHandler)}
 	set := pflag.NewFlagSet("target", pflag.ContinueOnError)
 	set.StringVar(&t.dir, "dir", defaultDir, "data directory of a running redoubt dev")
@@ -64,6 +71,7 @@ func addTarget(cmd *cobra.Command) *target {
 	t.conn.addFlags(set)
 	t.encryption.addFlags(set)
 	t.audit.addDirectFlags(cmd, set)
+	set.AddFlagSet(more)
 	t.sources = newSources(set, nodeFlagNames()...)
 	showApart(cmd, set, "Cluster connection flags:")
 	cmd.Flags().AddFlagSet(set)
@@ -71,6 +79,9 @@ func addTarget(cmd *cobra.Command) *target {
 	cmd.PreRunE = func(cmd *cobra.Command, _ []string) (err error) {
 		if err := t.sources.fill(cmd); err != nil {
 			return err
+		}
+		if t.apiFlags != nil && usesAPI(t.sources.from) {
+			return t.resolveAPI(cmd)
 		}
 		if err := t.resolve(cmd); err != nil {
 			return err
@@ -267,6 +278,10 @@ func (s *session) close() error {
 // withTarget is the RunE of a command that works on an open target.
 func withTarget(t *target, run func(*cobra.Command, *session, []string) error) func(*cobra.Command, []string) error {
 	return func(cmd *cobra.Command, args []string) (err error) {
+		if t.api != nil { // the control plane audits the requests
+			defer t.api.Close()
+			return explain(run(cmd, &session{target: t}, args))
+		}
 		s, err := t.open(cmd.Context())
 		if err != nil {
 			return err

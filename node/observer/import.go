@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/redoubtdb/redoubt/etcdfence"
@@ -23,18 +24,22 @@ var ErrTooOld = errors.New("its version does not support imports: upgrade the cl
 // DialImport connects to the shard's primary as a client that needs no login and may do everything,
 // whatever the cluster's users and TLS settings are. The connection is the caller's to close, and ends
 // with the primary's term.
-func (o *Observer) DialImport(ctx context.Context) (net.Conn, error) {
+func (o *Observer) DialImport(ctx context.Context) (net.Conn, error) { return o.DialAs(ctx, "") }
+
+// DialAs is DialImport on behalf of an actor, whom the log and CLIENT LIST show as the user. Spaces in the name
+// become colons. An older node shows "import" instead.
+func (o *Observer) DialAs(ctx context.Context, actor string) (net.Conn, error) {
 	ctx, cancel := context.WithTimeout(ctx, primaryWithin)
 	defer cancel()
 	for {
-		nc, err := o.dialImport(ctx)
+		nc, err := o.dialImport(ctx, strings.Join(strings.Fields(actor), ":"))
 		if err == nil || errors.Is(err, ErrTooOld) || backoff.Sleep(ctx, heardAfter) != nil {
 			return nc, err
 		}
 	}
 }
 
-func (o *Observer) dialImport(ctx context.Context) (net.Conn, error) {
+func (o *Observer) dialImport(ctx context.Context, actor string) (net.Conn, error) {
 	primary, err := o.primary(ctx)
 	if err != nil {
 		return nil, err
@@ -51,7 +56,7 @@ func (o *Observer) dialImport(ctx context.Context) (net.Conn, error) {
 		return nil, err
 	}
 	stop := context.AfterFunc(ctx, func() { _ = nc.Close() })
-	err = channel.Pass(nc, channel.Passed{Epoch: channel.NoTerm, Import: true, Client: nc.LocalAddr().String(), Local: nc.RemoteAddr().String()})
+	err = channel.Pass(nc, channel.Passed{Epoch: channel.NoTerm, Import: true, Actor: actor, Client: nc.LocalAddr().String(), Local: nc.RemoteAddr().String()})
 	if !stop() {
 		err = context.Cause(ctx)
 	}

@@ -2,12 +2,15 @@ package apitest
 
 import (
 	"context"
+	"errors"
 	"strings"
 	"time"
 
 	"github.com/redoubtdb/redoubt/control/spec"
 	"github.com/redoubtdb/redoubt/internal/app/changes"
+	"github.com/redoubtdb/redoubt/internal/crypto/keyring"
 	"github.com/redoubtdb/redoubt/internal/storage/logread"
+	"github.com/redoubtdb/redoubt/s3segments"
 	"github.com/redoubtdb/redoubt/wal"
 )
 
@@ -46,4 +49,8 @@ func (data) History(_ context.Context, _ string, _ []string, o changes.HistoryOp
 		}
 	}
 	return logread.Searched{Oldest: 1}, nil
+}
+
+func (data) Open(context.Context, string, []string) (*s3segments.Store, *keyring.Keys, error) {
+	return nil, nil, errors.New("this API has no object storage")
 }

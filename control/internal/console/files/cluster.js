@@ -10,7 +10,7 @@ import { overview } from './overview.js';
 import { badge, empty, notice } from './parts.js';
 import { storage } from './storage.js';
 
-export const tabs = { overview: 'Overview', storage: 'Storage', keys: 'Keys', activity: 'Activity', data: 'Data' };
+export const tabs = { overview: 'Overview', storage: 'Storage', keys: 'Hot keys', activity: 'Activity', data: 'Data' };
 
 export class Cluster {
   tab = 'overview';

@@ -6,7 +6,7 @@ import { sparkline, timesOf } from './chart.js';
 import { h, redraw } from './dom.js';
 import { Figures, health, isPrimary, nodesOf, sum, troubles } from './figures.js';
 import { bytes, count, plural, seconds } from './format.js';
-import { badge, card, empty, facts, roleTone } from './parts.js';
+import { badge, card, empty, facts, notice, roleTone } from './parts.js';
 
 const range = 2 * 60000;
 const urgency = ['bad', 'warn', 'info', 'good'];
@@ -15,6 +15,7 @@ const withFigures = 12; // the nodes of further clusters are asked when the filt
 export class Clusters {
   title = 'Clusters';
   #all = null;
+  #reported = false; // the nodes have been asked
   #filter = '';
   #figures = new Map();
   #activity = new Activity();
@@ -39,6 +40,7 @@ export class Clusters {
     this.#figures = new Map(first.map(({ name }) => [name, this.#figures.get(name) ?? new Figures(name, range)]));
     redraw();
     await Promise.all([...this.#figures].map(([name, f]) => f.load().catch(() => this.#figures.delete(name))));
+    this.#reported = true;
   }
 
   draw() {
@@ -50,7 +52,7 @@ export class Clusters {
     const cards = this.#matching().map(c => summary(c, this.#figures.get(c.name)));
     return [
       h('div.row', h('h1', 'Clusters'), h('input', { type: 'search', placeholder: 'Filter by name', 'aria-label': 'Filter by name', oninput })),
-      this.#all.length > 0 && overallHealth(this.#byUrgency()),
+      this.#all.length > 0 && overallHealth(this.#byUrgency(), this.#reported),
       h('div.clusters', cards.length ? cards : empty(this.#all.length ? 'No cluster matches the filter.' : 'No clusters are visible to this token. Create one with "redoubt cluster create".')),
       this.#activity.draw([...this.#figures.values()]),
     ];
@@ -59,8 +61,9 @@ export class Clusters {
 
 const linkTo = cluster => '#/' + encodeURIComponent(cluster.name);
 
-function overallHealth(clusters) {
+function overallHealth(clusters, reported) {
   const unwell = clusters.filter(c => ['bad', 'warn'].includes(health(c)[1]));
+  if (!unwell.length && !reported) return notice('Checking the nodes…', 'info');
   if (!unwell.length) return h('p.notice.good', { 'aria-label': 'Health' }, `No problems in ${plural(clusters.length, 'cluster')}.`);
   const problem = c => h('li', h('div', h('p', h('a.action', { href: linkTo(c) }, c.name), ' ', badge(...health(c))), troubles(c).map(text => h('p', text))));
   return card('Health', `problems in ${unwell.length} of ${plural(clusters.length, 'cluster')}`, h('ol.feed', unwell.map(problem)));

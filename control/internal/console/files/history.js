@@ -57,7 +57,7 @@ export class History {
 
   #changes(cluster, { changes, positions, earlier, oldest }, busy) {
     return [
-      changes.length ? h('ol.feed.changes', { class: busy && 'stale' }, changes.map(c => this.#change(cluster, c, changes))) : empty('The retained log has no changes to this key.'),
+      changes.length ? h('ol.feed.changes', { class: busy && 'stale' }, changes.map(c => this.#change(cluster, c))) : empty('The retained log has no changes to this key.'),
       !earlier && oldest && h('p.muted', `The log before entry ${exact(oldest)} is no longer retained.`),
       (earlier || positions.length > 0) && h('div.row',
         h('span.muted', earlier && plural(earlier, 'older change')),
@@ -67,7 +67,7 @@ export class History {
     ];
   }
 
-  #change(cluster, change, all) {
+  #change(cluster, change) {
     const chosen = this.#chosen?.position === change.position ? this.#chosen : null;
     const choice = (after, label) => {
       const pressed = chosen?.after === after;
@@ -82,11 +82,11 @@ export class History {
         change.effects.map(({ command: [name, ...rest] }) => h('p', h('code', h('b', name), rest.map(a => [' ', h('span.argument.bytes', readable(bytesOf(a)))])))),
         h('p.muted', h('time', { datetime: change.time }, date(change.time)), ` · entry ${change.seq} · ${author(change)}`)),
       this.#at.key.length > 0 && h('div.chips', h('span.muted', 'Restore to'), choice(false, 'before'), choice(true, 'after')),
-      chosen && this.#restore(cluster, change, chosen.after, all.filter(c => c.seq === change.seq).length > 1));
+      chosen && this.#restore(cluster, change, chosen.after));
   }
 
-  #restore(cluster, change, after, sharesEntry) {
-    const command = restoreCommand({ cluster, ...this.#at, seq: after ? change.seq : change.seq - 1 });
+  #restore(cluster, change, after) {
+    const command = restoreCommand({ cluster, ...this.#at, change, after });
     const copy = async () => {
       const text = await navigator.clipboard.writeText(command).then(() => 'Copied', () => 'Select the command to copy it');
       this.#copied = { command, text };
@@ -97,8 +97,7 @@ export class History {
       h('div.row',
         h('span.muted',
           'It shows a plan and asks before it writes. ',
-          cluster.status ? 'Set REDOUBT_TOKEN to an operate token, and REDOUBT_API_CA for a private CA. ' : 'Run it where you started redoubt dev, or add --dir. ',
-          sharesEntry && `All changes of entry ${change.seq} are ${after ? 'kept' : 'undone'} together.`),
+          cluster.status ? 'Set REDOUBT_TOKEN to an operate token, and REDOUBT_API_CA for a private CA.' : 'Run it where you started redoubt dev, or add --dir.'),
         h('button.primary', { onclick: copy }, this.#copied?.command === command ? this.#copied.text : 'Copy')));
   }
 }

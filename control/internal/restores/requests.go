@@ -1,0 +1,197 @@
+package restores
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"reflect"
+	"strings"
+	"time"
+
+	"github.com/redoubtdb/redoubt/control/reconcile"
+	"github.com/redoubtdb/redoubt/control/store"
+	"github.com/redoubtdb/redoubt/control/wire"
+	"github.com/redoubtdb/redoubt/internal/app/restore"
+	"github.com/redoubtdb/redoubt/internal/app/restorewire"
+	"github.com/redoubtdb/redoubt/internal/base/moment"
+)
+
+// askWithin is how long a request waits for the primary's record of a restore.
+const askWithin = 5 * time.Second
+
+var (
+	// ErrNoPrimary is the error when the primary does not respond in time.
+	ErrNoPrimary = errors.New("the cluster's primary is not responding")
+	// ErrOldControlPlane is the error when a control plane that could become the leader would ignore a job.
+	ErrOldControlPlane = errors.New("some control planes are too old for live restores")
+)
+
+// Check returns restore.ErrRequest for a request that is invalid for any cluster.
+func Check(in wire.RestoreRequest) error {
+	if in.Resume {
+		if !reflect.DeepEqual(in, wire.RestoreRequest{Resume: true}) {
+			return fmt.Errorf("%w: resume cannot be combined with other fields", restore.ErrRequest)
+		}
+		return nil
+	}
+	request, err := restorewire.DecodeRequest(in, time.Now().UTC())
+	if err != nil {
+		return err
+	}
+	return request.Check()
+}
+
+// Plan makes the plan of a request that passes Check. It changes nothing. Errors: ErrTooLarge, and those of
+// restore.Restorer.Plan and Resume.
+func (s *Service) Plan(ctx context.Context, c Cluster, by string, in wire.RestoreRequest, progress restore.Progress) (summary wire.RestorePlan, _ error) {
+	request, err := restorewire.DecodeRequest(in, time.Now().UTC())
+	if err != nil {
+		return summary, err
+	}
+	err = withinMemory(ctx, s.Memory, func(ctx context.Context) error {
+		return s.withRestorer(ctx, c, by, func(r *restore.Restorer) (err error) {
+			var plan *restore.Plan
+			if in.Resume {
+				plan, err = s.resume(ctx, c, r, progress)
+			} else {
+				plan, err = r.Plan(ctx, request, progress)
+			}
+			if err == nil {
+				summary = restorewire.EncodePlan(plan.Summary)
+				plan.Close()
+			}
+			return err
+		})
+	})
+	return summary, err
+}
+
+// resume plans the cluster's unfinished restore, or else an unfinished job that the cluster has not heard of.
+func (s *Service) resume(ctx context.Context, c Cluster, r *restore.Restorer, progress restore.Progress) (*restore.Plan, error) {
+	plan, err := r.Resume(ctx, progress)
+	if !errors.Is(err, restore.ErrNone) {
+		return plan, err
+	}
+	j, err := s.changeJob(ctx, c, func(*job) error { return nil })
+	if err != nil {
+		return nil, err
+	}
+	if j.Begun || j.State != wire.RestoreRunning && j.State != wire.RestoreStopped {
+		return nil, restore.ErrNone
+	}
+	basis, err := restorewire.DecodeBasis(j.Basis)
+	if err != nil {
+		return nil, err
+	}
+	return r.Replan(ctx, basis, progress)
+}
+
+// Start asks the leader to apply a plan, or to resume it. Errors: ErrOldControlPlane, restore.ErrRequest,
+// restore.ErrUnfinished.
+func (s *Service) Start(ctx context.Context, c Cluster, by string, b wire.RestoreBasis) (*wire.Restore, error) {
+	if b.ID == "" || b.Checksum == "" || b.Request.Resume {
+		return nil, fmt.Errorf("%w: basis must be that of a plan, unchanged", restore.ErrRequest)
+	}
+	if err := Check(b.Request); err != nil {
+		return nil, err
+	}
+	if old, err := reconcile.TooOldToRestoreLive(ctx, s.Etcd); err != nil {
+		return nil, err
+	} else if len(old) > 0 {
+		return nil, fmt.Errorf("%w: first upgrade %s", ErrOldControlPlane, strings.Join(old, ", "))
+	}
+	var started bool
+	j, err := s.changeJob(ctx, c, func(j *job) error {
+		was := j.State
+		err := j.start(c, by, b)
+		started = j.State != was
+		return err
+	})
+	if err != nil {
+		return nil, err
+	}
+	if started {
+		s.note(ctx, c, wire.Normal, "LiveRestoreRequested", "%s requested restore %s, to %s", by, b.ID, moment.Format(b.Time))
+	}
+	return &j.Restore, nil
+}
+
+// Get returns a cluster's latest restore. While the primary does not respond, that is the latest one that used the API.
+// Errors: store.ErrNotFound, ErrNoPrimary.
+func (s *Service) Get(ctx context.Context, c Cluster, by string) (*wire.Restore, error) {
+	j, err := s.changeJob(ctx, c, func(*job) error { return nil })
+	if err != nil {
+		return nil, err
+	}
+	stored, err := s.ask(ctx, c, by, (*restore.Restorer).Status)
+	switch r := latest(j, stored); {
+	case r != nil:
+		return r, nil
+	case err != nil:
+		return nil, err
+	}
+	return nil, fmt.Errorf("restore of cluster %s: %w", c.Name, store.ErrNotFound)
+}
+
+// Cancel ends a cluster's unfinished restore; the keys that it has written stay. The leader cancels one that it is
+// running. Errors: restore.ErrNone, ErrNoPrimary.
+func (s *Service) Cancel(ctx context.Context, c Cluster, by string) (*wire.Restore, error) {
+	j, err := s.changeJob(ctx, c, func(j *job) error {
+		if j.State == wire.RestoreRunning {
+			j.State = wire.RestoreCanceling
+		}
+		return nil
+	})
+	if err != nil {
+		return nil, err
+	}
+	canceled := &j.Restore
+	if !j.State.Active() {
+		if canceled, err = s.cancelStopped(ctx, c, by); err != nil {
+			return nil, err
+		}
+	}
+	s.note(ctx, c, wire.Normal, "LiveRestoreCancelRequested", "%s canceled restore %s", by, canceled.Basis.ID)
+	return canceled, nil
+}
+
+// cancelStopped cancels a restore that no control plane is running. The cluster may never have heard of it.
+func (s *Service) cancelStopped(ctx context.Context, c Cluster, by string) (*wire.Restore, error) {
+	stored, err := s.ask(ctx, c, by, (*restore.Restorer).Cancel)
+	if err != nil && !errors.Is(err, restore.ErrNone) {
+		return nil, err
+	}
+	var changed bool
+	j, err := s.changeJob(ctx, c, func(j *job) error {
+		if changed = j.State == wire.RestoreStopped && (stored != nil || !j.Begun); changed {
+			j.State, j.Problem, j.OutOfMemory = wire.RestoreCanceled, "", false
+		}
+		return nil
+	})
+	switch {
+	case err != nil:
+		return nil, err
+	case stored != nil:
+		return stored, nil
+	case !changed:
+		return nil, restore.ErrNone
+	}
+	return &j.Restore, nil
+}
+
+// ask runs a method of the restorer that only involves the primary.
+func (s *Service) ask(ctx context.Context, c Cluster, by string, method func(*restore.Restorer, context.Context) (*restore.Status, error)) (stored *wire.Restore, _ error) {
+	ctx, cancel := context.WithTimeoutCause(ctx, askWithin, ErrNoPrimary)
+	defer cancel()
+	err := s.withRestorer(ctx, c, by, func(r *restore.Restorer) error {
+		status, err := method(r, ctx)
+		if err == nil && status != nil {
+			stored = new(restorewire.EncodeStatus(*status))
+		}
+		return err
+	})
+	if err != nil && ctx.Err() != nil {
+		err = context.Cause(ctx)
+	}
+	return stored, err
+}

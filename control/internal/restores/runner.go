@@ -1,0 +1,84 @@
+package restores
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"sync"
+	"time"
+
+	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"github.com/redoubtdb/redoubt/control/store"
+	"github.com/redoubtdb/redoubt/internal/base/backoff"
+	"github.com/redoubtdb/redoubt/internal/telemetry/audit"
+)
+
+const (
+	// pollEvery is how soon the leader notices a request, and how old a job's progress may be.
+	pollEvery = 500 * time.Millisecond
+	// etcdWithin bounds a request to etcd.
+	etcdWithin = 15 * time.Second
+	// keepFor is how long a job is kept after it has ended.
+	keepFor = 7 * 24 * time.Hour
+)
+
+var (
+	errDeposed    = errors.New("this control plane is no longer the leader")
+	errSuperseded = errors.New("the restore was canceled, or its cluster deleted")
+)
+
+// Runner applies the plans of all jobs for one term as leader.
+type Runner struct {
+	*Service
+	Leader clientv3.Cmp // holds during that term
+	Audit  *audit.Log   // is told when a restore ends; may be nil
+}
+
+// Run works until ctx ends, and returns when all that it began has ended.
+func (r *Runner) Run(ctx context.Context) {
+	var attempts sync.WaitGroup
+	defer attempts.Wait()
+	var busy sync.Map // by cluster
+	for ; ctx.Err() == nil; _ = backoff.Sleep(ctx, pollEvery) {
+		for _, j := range r.activeJobs(ctx) {
+			if _, is := busy.LoadOrStore(j.Cluster.Name, true); !is {
+				attempts.Go(func() {
+					defer busy.Delete(j.Cluster.Name)
+					(&attempt{Runner: r, job: j}).run(ctx)
+				})
+			}
+		}
+	}
+}
+
+// activeJobs lists the jobs that need work, and deletes those that have ended long ago or whose cluster is gone. It
+// ignores errors, which the reconciler reports.
+func (r *Runner) activeJobs(ctx context.Context) (active []*job) {
+	ctx, cancel := context.WithTimeout(ctx, etcdWithin)
+	defer cancel()
+	resp, err := r.Etcd.Get(ctx, prefix, clientv3.WithPrefix())
+	if err != nil {
+		return nil
+	}
+	for _, kv := range resp.Kvs {
+		switch j := new(job); {
+		case json.Unmarshal(kv.Value, j) != nil: // requests for that cluster report it
+		case j.State.Active() && !r.isGone(ctx, j.Cluster):
+			active = append(active, j)
+		case j.State.Active(), time.Since(j.Updated) > keepFor:
+			key := string(kv.Key)
+			_, _ = r.Etcd.Txn(ctx).If(r.Leader, clientv3.Compare(clientv3.ModRevision(key), "=", kv.ModRevision)).Then(clientv3.OpDelete(key)).Commit()
+		}
+	}
+	return active
+}
+
+// isGone reports whether a cluster is known to have been deleted.
+func (r *Runner) isGone(ctx context.Context, c Cluster) bool {
+	if c.Created.IsZero() {
+		return false
+	}
+	found, err := r.Store.Clusters.Get(ctx, c.Name)
+	return errors.Is(err, store.ErrNotFound) || err == nil && !found.Created.Equal(c.Created)
+}
