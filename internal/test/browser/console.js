@@ -3,12 +3,12 @@ const assert = require('node:assert/strict');
 const fs = require('node:fs');
 const { chromium } = require('playwright-core');
 const { awkward, fill, markup } = require('./data');
-const { api, cli, connect, dir, endpoints, eventually, load, patience, plant, run, sleep } = require('./dev');
+const { api, cli, connect, dir, endpoints, eventually, load, patience, plant, run, shell, sleep } = require('./dev');
 
 const shots = process.env.CONSOLE_SHOTS;
 const [wide, narrow] = [{ width: 1360, height: 860 }, { width: 360, height: 740 }];
 const complaints = [];
-let page, redis;
+let page, redis, shop;
 
 const see = (selector, hasText) => page.locator(selector, { hasText }).first().waitFor();
 const named = name => `[aria-label="${name}"]`;
@@ -40,6 +40,15 @@ async function search(pattern) {
 
 const openKey = name => page.getByRole('link', { name, exact: true }).click();
 const button = name => page.getByRole('button', { name }).first().click();
+
+// runCopiedCommand runs the restore command that the page offers in a shell, and returns it.
+async function runCopiedCommand() {
+  await button('Copy');
+  await see('button', 'Copied');
+  const command = await page.evaluate(() => navigator.clipboard.readText());
+  await shell(command + ' --yes');
+  return command;
+}
 
 async function typeToken(text) {
   await page.getByLabel('Token').fill(text);
@@ -91,9 +100,12 @@ const steps = {
     await see(named('Value') + ' tr', /planpro1 h/);
     await see(named('History') + ' li', /HSET user:42 plan pro.*by default \(loader\) from 127\.0\.0\.1/);
     await button('Restore to before');
-    await see(named('Restore command'), /^redoubt restore --db 0 --match user:42 --at-seq \d+ --exact$/);
+    await see(named('Restore command'), /^redoubt restore --db 0 --match user:42 --at-seq \d+( --at-units \d+)? --exact$/);
     assert.equal(await page.locator('main img').count(), 0);
     await look('data');
+    await page.locator(named('History') + ' li', { hasText: 'plan pro' }).getByRole('button', { name: 'before' }).click();
+    await runCopiedCommand();
+    assert.equal(await redis.hget('user:42', 'plan'), 'free'); // the pipeline's changes share a log entry
   },
 
   async 'a deleted key has a history'() {
@@ -111,10 +123,9 @@ const steps = {
       await see(named('Value') + ' h2', link);
       await see(named('Value') + ' pre', 'bad');
       await button('Restore to before');
-      await button('Copy');
-      await see('button', 'Copied');
-      console.log(await page.evaluate(() => navigator.clipboard.readText()));
+      await runCopiedCommand();
     }
+    for (const { name, neighbour } of awkward) assert.deepEqual(await redis.mget(name, neighbour), ['good', 'bad']);
     await look('binary');
   },
 
@@ -162,7 +173,7 @@ const steps = {
       await see(named('Health') + ' li', before);
       await see('.clusters > :first-child', 'shop');
       await look('unhealthy');
-      await page.click(named('Health') + ' a');
+      await page.click('.cluster[href="#/shop"]');
       await see(`.node.leads:not(${named(before)})`, /Primary for\d/);
       await look('failover');
     } finally {
@@ -176,6 +187,20 @@ const steps = {
     await press('4');
     await see(named('Events'), 'became primary');
     await look('activity');
+  },
+
+  async 'a key of a managed cluster is restored with a token'() {
+    await shop.set(awkward[1].name, 'good');
+    await shop.set(awkward[1].name, 'bad');
+    await press('5');
+    await search('odd:*');
+    await page.click(named('Keys') + ' td a');
+    await button('Restore to before');
+    assert.ok((await runCopiedCommand()).startsWith(`redoubt restore --api ${endpoints.api.url} --cluster shop `));
+    assert.equal(await shop.get(awkward[1].name), 'good');
+    await page.locator(named('History')).getByRole('button', { name: 'Reload' }).click();
+    await see(named('History') + ' li:first-child', 'by (token:');
+    await look('restored');
   },
 
   async 'the keyboard'() {
@@ -229,7 +254,8 @@ async function startShop() {
   await eventually(async () => {
     const { status, cluster_endpoint: at, ca_certificate: ca } = (await api('GET', 'clusters/shop')).status;
     assert.equal(status, 'available');
-    load(connect(`${at.address}:${at.port}`, { tls: { ca } }), 'orders');
+    shop = connect(`${at.address}:${at.port}`, { tls: { ca } });
+    load(shop, 'orders');
   });
 }
 

@@ -13,6 +13,12 @@ const patience = 90000;
 
 const cli = (...args) => promisify(execFile)(program, [...args, '--dir', dir]);
 
+// shell runs a command line in which `redoubt` is the program under test. One with --api gets a token, as a user's would.
+function shell(line) {
+  const access = line.includes(' --api ') ? { REDOUBT_TOKEN: admin, REDOUBT_API_CA: endpoints.api.ca_file } : { REDOUBT_DIR: dir };
+  return promisify(execFile)('sh', ['-c', `redoubt() { "$0" "$@"; }; ${line}`, program], { env: { ...process.env, ...access } });
+}
+
 async function api(method, path, { body, token = admin, status } = {}) {
   const answer = await fetch(`${endpoints.api.url}/v1/${path}`, {
     method, body: JSON.stringify(body), headers: { Authorization: 'Bearer ' + token, 'Content-Type': 'application/json' },
@@ -53,4 +59,4 @@ const run = main => main().then(() => process.exit(0), error => {
   process.exit(1);
 });
 
-module.exports = { api, cli, connect, dir, endpoints, eventually, load, patience, plant, run, sleep };
+module.exports = { api, cli, connect, dir, endpoints, eventually, load, patience, plant, run, shell, sleep };
