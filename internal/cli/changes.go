@@ -74,7 +74,7 @@ flags, and --snapshot, load the shard's data into the memory of this process.
 	f.BoolVar(&o.plain, "webhook-plain", false, "allow plain http:// to a remote host")
 	f.StringVar(&o.logLevel, "log-level", "info", "log level: debug, info, warn or error")
 	f.StringVar(&o.logFormat, "log-format", "text", "log format: text or json")
-	t := addTarget(cmd)
+	t := addTargetOrAPI(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) (err error) {
 		if t.log, err = newLogger(cmd.ErrOrStderr(), o.logLevel, o.logFormat); err == nil {
 			err = o.check(cmd.Flags().Changed)
@@ -135,7 +135,10 @@ func classChanges(cmd *cobra.Command, err error) error {
 }
 
 // changes is the shard as a source of them.
-func (s *session) changes(ctx context.Context) (*changes.Source, error) {
+func (s *session) changes(ctx context.Context) (changeSource, error) {
+	if s.api != nil {
+		return apiChanges{s.api.Clusters, s.conn.cluster, s.log}, nil
+	}
 	_, err := s.state(ctx)
 	return changes.NewSource(s.etcd, s.store, s.keys, s.conn.cluster, s.shard, s.log), err
 }

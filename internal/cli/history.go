@@ -43,7 +43,7 @@ On a terminal, long values are shortened unless you pass --full or --json.
 	f.IntSliceVar(&o.DBs, "db", nil, "include only these databases")
 	o.format.addFlags(f)
 	f.BoolVar(&o.escaped, "escaped", false, `interpret escapes such as \x00 and \n in KEY`)
-	t := addTarget(cmd)
+	t := addTargetOrAPI(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if err := o.check(args[0]); err != nil {
 			return usagef(cmd, "%w", err)

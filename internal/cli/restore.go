@@ -39,7 +39,7 @@ maxmemory, continue with --resume or give up with --cancel.
 	var access nodeAccess
 	cmd.Flags().StringVar(&access.node, "address", "", "host:port that always reaches the primary (default: the primary's own address, from etcd)")
 	access.addFlags(cmd)
-	t := addTarget(cmd)
+	t := addTargetOrAPI(cmd)
 	t.sources.flags = append(t.sources.flags, "requirepass")
 	resolve := cmd.PreRunE
 	cmd.PreRunE = func(cmd *cobra.Command, args []string) error {
@@ -49,6 +49,9 @@ maxmemory, continue with --resume or give up with --cancel.
 		return resolve(cmd, args)
 	}
 	cmd.RunE = withTarget(t, func(cmd *cobra.Command, s *session, _ []string) error {
+		if s.api != nil {
+			return o.run(cmd.Context(), cmd, newAPIRestore(s, cmd.ErrOrStderr()))
+		}
 		ctx, cancel := s.whileRunning(cmd.Context())
 		defer cancel()
 		b, err := openDirectRestore(ctx, cmd, s, access)
