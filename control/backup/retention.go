@@ -16,7 +16,7 @@ import (
 // onlyShard is a cluster's, until there is cluster mode.
 const onlyShard = 0
 
-// Log is how many bytes of segments lie behind the newest snapshot.
+// Log measures the segments after the newest snapshot.
 func (w *Worker) Log(ctx context.Context, cluster string) (reconcile.Log, error) {
 	store, repo, err := w.on(ctx, cluster, false)
 	if err != nil {
@@ -24,7 +24,7 @@ func (w *Worker) Log(ctx context.Context, cluster string) (reconcile.Log, error)
 	}
 	defer store.Close()
 	d, err := repo.Distance(ctx, onlyShard)
-	return reconcile.Log{Known: err == nil, Bytes: d.Log, SnapshotSize: d.Data}, err
+	return reconcile.Log{Known: err == nil, Bytes: d.Log, Segments: d.Segments, SnapshotSize: d.Data}, err
 }
 
 // Past implements reconcile.Restorer.

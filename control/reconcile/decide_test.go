@@ -428,6 +428,8 @@ func TestDecideSnapshots(t *testing.T) {
 		{"but not at once", scene(0, daily, have("x", spec.Automated, spec.Failed, time.Minute)), nil},
 		{"the log is long", scene(0, long), []string{"system snapshot"}},
 		{"but not for so much data", scene(0, func(in *Input) { in.Log = Log{Known: true, Bytes: 1 << 30, SnapshotSize: 4 << 30} }), nil},
+		{"the log has many segments", scene(0, func(in *Input) { in.Log = Log{Known: true, Bytes: 1 << 20, Segments: 1000} }), []string{"system snapshot"}},
+		{"but few for so much data", scene(0, func(in *Input) { in.Log = Log{Known: true, Bytes: 1 << 20, Segments: 8640, SnapshotSize: 4 << 30} }), nil},
 		{"retention", scene(0, ask(func(c *spec.Cluster) { c.SnapshotRetentionLimit = 2 }), have("m", spec.Manual, spec.Available, 99*day),
 			have("x", spec.Automated, spec.Available, 3*day), have("y", spec.Automated, spec.Available, 1*day), have("z", spec.Automated, spec.Available, 2*time.Hour)),
 			[]string{"delete snapshot x"}},

@@ -142,6 +142,7 @@ type Snapshot struct {
 type Log struct {
 	Known        bool
 	Bytes        int64 // in segments behind the newest snapshot
+	Segments     int   // their number
 	SnapshotSize int64
 }
 

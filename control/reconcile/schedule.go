@@ -49,7 +49,8 @@ func (d *decider) due(now time.Time) string {
 	}
 	l := d.in.Log
 	growth := autosnap.Growth{Share: d.in.Policy.LogPerData, Least: d.in.Policy.MinLog}
-	if l.Known && (growth.Exceeded(l.Bytes, l.SnapshotSize) || d.dayIsOver(now)) && !d.failedLately(now) {
+	long := growth.Exceeded(l.Bytes, l.SnapshotSize) || autosnap.SegmentLimit(autosnap.DefaultSegments).Reached(l.Segments, l.SnapshotSize)
+	if l.Known && (long || d.dayIsOver(now)) && !d.failedLately(now) {
 		return spec.System
 	}
 	return ""
