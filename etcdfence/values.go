@@ -100,6 +100,8 @@ type NodeInfo struct {
 	// LogRetention and LogRetentionSize are its settings of those names; "": of a version without them.
 	LogRetention     string `json:"log_retention,omitempty"`
 	LogRetentionSize int64  `json:"log_retention_size,omitempty"`
+	// ObjectStorage is "ok", or "away" while its requests fail; "": it does not share the checks of an idle shard.
+	ObjectStorage string `json:"object_storage,omitempty"`
 	// Snapshotting is since when the node has a snapshot of the shard made by itself; zero: it does not.
 	// SnapshotError is why its last try failed, and what to do.
 	Snapshotting  time.Time `json:"snapshotting,omitzero"`

@@ -22,7 +22,8 @@ const (
 	keysLookEvery = 100 * time.Millisecond
 	// keysRetry is the time between two tries at KMS or object storage.
 	keysRetry = time.Second
-	// keysKeepEvery is how often a primary makes sure that object storage and etcd have the newest data key.
+	// keysKeepEvery is how often a primary makes sure that object storage and etcd have the newest data key,
+	// unless the shard is idle.
 	keysKeepEvery = time.Minute
 )
 
@@ -191,17 +192,17 @@ func (n *Node) manageKeys(ctx context.Context, p *leadership) {
 	if n.encryption.keys.MasterKey() == "" {
 		return
 	}
-	var keepAt time.Time
+	var kept time.Time
 	for wait := time.Duration(1); pause(ctx, wait) == nil; {
 		held := n.encryption.ring.Held().Generation
 		d := n.chooseKey(p)
 		var err error
 		if d.Advance {
-			keepAt, err = time.Time{}, n.encryption.ring.Advance(ctx, held)
+			kept, err = time.Time{}, n.encryption.ring.Advance(ctx, held)
 		}
-		if err == nil && time.Now().After(keepAt) {
+		if err == nil && time.Since(kept) > keysKeepEvery && n.checkDue(kept) {
 			if err = n.keepKeys(ctx, p); err == nil {
-				keepAt = time.Now().Add(keysKeepEvery)
+				kept = time.Now()
 			}
 		}
 		if wait = keysLookEvery; err != nil {

@@ -12,7 +12,7 @@ import (
 
 // Bounds of how often the primary looks whether object storage has the whole log. In
 // between it is as often as six segments may be sealed for their age, so that looking
-// costs little beside sealing.
+// costs little beside sealing. An idle shard is checked less often, unless a loss is known.
 const (
 	logCheckMin = time.Second
 	logCheckMax = time.Minute
@@ -37,7 +37,12 @@ type logState struct {
 func (n *Node) checkLog(ctx context.Context, p *leadership) {
 	checker := snapshot.Open(n.store, n.cfg.Cluster, snapshot.Options{Logger: n.log}).Checker(n.cfg.Shard)
 	every := logCheckEvery(n.cfg.SegmentAge)
+	var complete time.Time // when the log was last found complete; zero: it is not known to be
 	for pause(ctx, every) == nil {
+		if !n.checkDue(complete) {
+			continue
+		}
+		complete = time.Time{}
 		if err := checker.ReadOne(ctx); err != nil {
 			n.log.Debug("cannot read a segment to check it", "err", err)
 		}
@@ -50,6 +55,9 @@ func (n *Node) checkLog(ctx context.Context, p *leadership) {
 			continue
 		}
 		n.noteLog(p, loss)
+		if loss == nil {
+			complete = time.Now()
+		}
 	}
 }
 

@@ -71,6 +71,7 @@ type Node struct {
 	snapshot       atomic.Pointer[seenSnapshot]
 	newSnapshot    chan struct{} // there is one to look at
 	snapshotter    *snapshotter
+	activity       activity
 	leaderless     atomic.Int64                    // since when no primary is known, Unix seconds; 0: there is one, or never was
 	standBackUntil atomic.Int64                    // Unix ns
 	request        atomic.Pointer[handoverRequest] // the last one heard of

@@ -3,6 +3,7 @@ package node
 import (
 	"context"
 	"errors"
+	"slices"
 	"time"
 
 	"github.com/redoubtdb/redoubt/etcdfence"
@@ -11,9 +12,13 @@ import (
 	"github.com/redoubtdb/redoubt/snapshot"
 )
 
-// ownerLookEvery is how often a node looks whether the shard's objects are still its
-// cluster's. The sealer does so, too, when a term begins and whenever it seals.
-const ownerLookEvery = 30 * time.Second
+const (
+	// ownerCheckEvery is how often a node checks that the shard's objects are still its cluster's. The sealer
+	// checks independently: when a term begins, and before each upload and each trim.
+	ownerCheckEvery = 30 * time.Second
+	// ownerTick is how often a node decides whether that check is due.
+	ownerTick = time.Second
+)
 
 func (n *Node) ownership() ownership.Shard {
 	return ownership.Shard{Etcd: n.shard, Objects: n.segments, By: "node " + n.cfg.NodeID}
@@ -29,10 +34,15 @@ func (n *Node) disown(err error) {
 
 // watchOwner ends the node when another cluster has taken the shard's objects over,
 // also one that has nothing to seal: it would answer from what is past. What it has
-// acknowledged stays in etcd.
+// acknowledged stays in etcd. Its requests also reveal an outage of object storage, and the end of one.
+//
+// The nodes of an idle shard take turns. One that finds an outage reports it in its registration, and one that
+// finds another owner exits. The others see either change and check at once.
 func (n *Node) watchOwner(ctx context.Context) error {
-	tick := time.NewTicker(ownerLookEvery)
+	check := n.segments.OwnerCheck()
+	tick := time.NewTicker(ownerTick)
 	defer tick.Stop()
+	last := newRotation(time.Now(), n.cfg.NodeID, nil)
 	for {
 		select {
 		case err := <-n.disowned:
@@ -41,15 +51,63 @@ func (n *Node) watchOwner(ctx context.Context) error {
 		case <-ctx.Done():
 			return ctx.Err()
 		}
-		owner := n.owner.Load()
-		if owner == nil {
-			continue // nothing is loaded yet
+		now := newRotation(time.Now(), n.cfg.NodeID, n.replicas())
+		due := now.due(last, n.sharesChecks())
+		last = now
+		owner := n.owner.Load() // nil: nothing is loaded yet
+		if !due || owner == nil {
+			continue
 		}
-		// That object storage is away is noticed elsewhere, and no reason to stop.
-		if err := n.segments.StillOwner(ctx, *owner); errors.Is(err, s3segments.ErrNotOwner) {
+		// The store records an outage, which is no reason to stop.
+		if err := check.StillOwner(ctx, *owner); errors.Is(err, s3segments.ErrNotOwner) {
 			return err
 		}
 	}
+}
+
+// sharesChecks reports whether the node may rely on its peers' checks. For that it must be in contact with etcd.
+func (n *Node) sharesChecks() bool {
+	return n.idleFor() >= idleAfter && !n.offLog.Load() && !n.rollCall.open(time.Now(), true)
+}
+
+// Values of etcdfence.NodeInfo.ObjectStorage.
+const (
+	objectStorageOK   = "ok"
+	objectStorageAway = "away"
+)
+
+func (n *Node) objectStorageState() string {
+	if n.segments.Unavailable() {
+		return objectStorageAway
+	}
+	return objectStorageOK
+}
+
+// rotation says which node checks an idle shard's owner in a period of ownerCheckEvery. Periods are counted by
+// the wall clock, so the nodes need not agree on them through etcd.
+type rotation struct {
+	period int64
+	self   string
+	nodes  []string // self and the peers that can check for it, sorted
+}
+
+func newRotation(now time.Time, self string, peers []etcdfence.NodeInfo) rotation {
+	r := rotation{period: now.Unix() / int64(ownerCheckEvery/time.Second), self: self, nodes: []string{self}}
+	for _, p := range peers {
+		if p.ObjectStorage == objectStorageOK && p.Role != RoleLoading.String() {
+			r.nodes = append(r.nodes, p.ID)
+		}
+	}
+	slices.Sort(r.nodes)
+	return r
+}
+
+// due reports whether the node should check now, given the rotation that it last saw.
+func (r rotation) due(last rotation, shared bool) bool {
+	if !slices.Equal(r.nodes, last.nodes) {
+		return true
+	}
+	return r.period != last.period && (!shared || r.nodes[r.period%int64(len(r.nodes))] == r.self)
 }
 
 // first makes sure that no other node has data of a shard that etcd does not know.

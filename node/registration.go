@@ -64,7 +64,7 @@ func (n *Node) register(ctx context.Context) error {
 			n.letClientsGo() // other nodes take them from one that is registered
 			return ctx.Err()
 		}
-		if now := n.describe(); n.offLog.Load() || now.Dropped != said.Dropped || now.Role != said.Role || now.Applied != said.Applied || now.Snapshotting != said.Snapshotting || now.SnapshotError != said.SnapshotError || now.UnreadUsers != said.UnreadUsers || now.Encryption != said.Encryption || now.LogRetention != said.LogRetention || now.Placement != said.Placement {
+		if now := n.describe(); n.offLog.Load() || now.Dropped != said.Dropped || now.ObjectStorage != said.ObjectStorage || now.Role != said.Role || now.Applied != said.Applied || now.Snapshotting != said.Snapshotting || now.SnapshotError != said.SnapshotError || now.UnreadUsers != said.UnreadUsers || now.Encryption != said.Encryption || now.LogRetention != said.LogRetention || now.Placement != said.Placement {
 			reg.Update(now)
 			said = now
 		}
@@ -84,7 +84,7 @@ func (n *Node) describe() etcdfence.NodeInfo {
 	making, trouble := n.snapshotter.state()
 	return etcdfence.NodeInfo{
 		Snapshotting: making, SnapshotError: trouble, UnreadUsers: n.unreadUsers.Load(), Encryption: n.describeEncryption(), Placement: n.describePlacement(),
-		LogRetention: n.settings.retention(), LogRetentionSize: n.cfg.Snapshots.Retention.MaxBytes,
+		LogRetention: n.settings.retention(), LogRetentionSize: n.cfg.Snapshots.Retention.MaxBytes, ObjectStorage: n.objectStorageState(),
 		ID: n.cfg.NodeID, Address: n.announce.any, TLSAddress: n.announce.tls, Sentinel: n.sentinelAt, AZ: n.cfg.AZ, Shard: n.cfg.Shard,
 		Role: n.Role().String(), Applied: applied, Dropped: dropped, Version: Version(), Reads: level.Newest, Key: n.identity.Key(), Relayed: true, Observed: true, Started: n.engine.Started(), Updated: time.Now().UTC(),
 	}

@@ -8,7 +8,7 @@ import (
 )
 
 // snapshotLookEvery is how often a node looks which snapshot is the newest, for
-// INFO and metrics.
+// INFO and metrics, unless the shard is idle.
 const snapshotLookEvery = 30 * time.Second
 
 // seenSnapshot is the newest snapshot that can be read.
@@ -28,16 +28,21 @@ func (n *Node) snapshotAge() time.Duration {
 // watchSnapshots keeps the newest snapshot in view until ctx ends. That
 // object storage is away is noticed elsewhere.
 func (n *Node) watchSnapshots(ctx context.Context) error {
-	repo := snapshot.Open(n.store, n.cfg.Cluster, snapshot.Options{Logger: n.log})
+	catalog := snapshot.Open(n.store, n.cfg.Cluster, snapshot.Options{Logger: n.log}).Catalog()
 	tick := time.NewTicker(snapshotLookEvery)
 	defer tick.Stop()
+	var listed time.Time
 	for {
-		if all, err := repo.List(ctx); err == nil {
-			n.snapshot.Store(newest(all))
+		if began := time.Now(); n.checkDue(listed) {
+			if all, err := catalog.List(ctx); err == nil {
+				n.snapshot.Store(newest(all))
+				listed = began
+			}
 		}
 		select {
 		case <-tick.C:
 		case <-n.newSnapshot:
+			listed = time.Time{}
 		case <-ctx.Done():
 			return ctx.Err()
 		}

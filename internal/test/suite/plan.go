@@ -53,8 +53,9 @@ var plan = []rule{
 	{pkg: "terraform", kind: compute, extended: true},
 
 	// The race detector makes these five to ten times slower. They are single-threaded, except for the
-	// simulation, whose nodes run with the race detector in the tests of package node.
+	// simulations, whose nodes run with the race detector in the tests of package node.
 	{pkg: "internal/test/sim", kind: compute},
+	{pkg: "internal/test/s3usage", kind: compute},
 	{pkg: "node/command", kind: compute},
 	{pkg: "node/keyspace", kind: compute},
 	{pkg: "control/reconcile", tests: "TestPlannedChangesNeverStopServing|TestConvergesAfterFailures", kind: compute},
