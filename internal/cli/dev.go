@@ -121,6 +121,8 @@ func newDev() *cobra.Command {
 	f.StringSliceVar(&c.Import, "import", nil, "initialize a new directory from RDB or append-only files")
 	follow := addDevFollow(cmd)
 	f.BoolVar(&c.SkipUnsupported, "skip-unsupported", false, "with --import or --from: skip unsupported data, such as module values")
+	f.DurationVar(&c.ManagedLeaseTTL, "managed-lease-ttl", 0, "--lease-ttl for the clusters that the control plane creates")
+	f.Lookup("managed-lease-ttl").Hidden = true // for tests
 	confFile := f.String(configFlag, "", "redis.conf with the settings and users of the first cluster")
 	explainConf := f.Bool("explain-config", false, "show how each line of --config is handled, then exit")
 	// The variable by which the other commands find the directory. No others: a

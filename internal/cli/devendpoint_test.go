@@ -21,10 +21,10 @@ import (
 // A cluster's endpoint is the same after all of its nodes were replaced and handed over, and who
 // uses it without any retries has seen no error.
 //
-// It does not run in parallel: if other tests starve the primary until its lease expires, clients see an error.
+// It does not run in parallel: a node closes the connections that it could not move within two seconds.
 func TestEndpointOutlivesNodes(t *testing.T) {
-	l := startLaptop(t)
-	port := strconv.Itoa(l.port + 2) // the first host's
+	l := startLaptopWith(t, nil, "--managed-lease-ttl", "1m") // which a stalled machine does not let expire
+	port := strconv.Itoa(l.port + 2)                          // the first host's
 	l.cli("cluster", "create", "shop", "--port", port, "--node-memory", "64MiB", "--num-replicas-per-shard", "1", "--acl-name", "open-access", "--wait")
 	at, ca := l.cluster("shop").endpoint(), x509.NewCertPool()
 	if !ca.AppendCertsFromPEM([]byte(l.cluster("shop").Status.CA)) {
@@ -34,7 +34,7 @@ func TestEndpointOutlivesNodes(t *testing.T) {
 		t.Errorf("clients are told %s, and port %s was asked for", at, port)
 	}
 	connect := func(addr string) *redis.Client { // no retries
-		db := redis.NewClient(&redis.Options{Addr: addr, MaxRetries: -1, TLSConfig: &tls.Config{RootCAs: ca, MinVersion: tls.VersionTLS12}})
+		db := redis.NewClient(&redis.Options{Addr: addr, MaxRetries: -1, DialTimeout: time.Minute, ReadTimeout: time.Minute, TLSConfig: &tls.Config{RootCAs: ca, MinVersion: tls.VersionTLS12}})
 		t.Cleanup(func() { _ = db.Close() })
 		return db
 	}

@@ -77,6 +77,9 @@ type Config struct {
 	RequirePass        string        `setting:"requirepass"`
 	EnableDebugCommand string        `setting:"enable-debug-command"`
 
+	// ManagedLeaseTTL is LeaseTTL for the nodes of further clusters.
+	ManagedLeaseTTL time.Duration
+
 	Snapshots node.SnapshotConfig // without Args and Env
 	Settings  Settings
 

@@ -127,12 +127,16 @@ func (d *Dev) startAgents(ctx context.Context, env []string) error {
 	})
 }
 
-// nodeFlags are those with which nodes of further clusters reach etcd and S3.
+// nodeFlags are those with which nodes of further clusters reach etcd and S3, and their lease.
 func (d *Dev) nodeFlags() map[string]any {
-	return map[string]any{
+	flags := map[string]any{
 		"etcd": d.endpoints.Etcd, "store": d.endpoints.S3.URL(), "store-endpoint": d.endpoints.S3.Endpoint,
 		"store-path-style": true, "region": d.endpoints.S3.Region,
 	}
+	if d.cfg.ManagedLeaseTTL > 0 {
+		flags["lease-ttl"] = d.cfg.ManagedLeaseTTL.String()
+	}
+	return flags
 }
 
 // childArgs are the same on a command line.
