@@ -182,7 +182,7 @@ func TestStaleTermIsFenced(t *testing.T) {
 	if old.Valid() {
 		t.Fatal("valid after being fenced")
 	}
-	lostWithin(t, old, time.Second)
+	lostWithin(t, old, beforeRenewal)
 	e.isErr(old.Err(), wal.ErrFenced)
 	e.wantLog("1:one")
 

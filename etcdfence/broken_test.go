@@ -87,7 +87,7 @@ func TestBrokenLeaseIgnored(t *testing.T) {
 	}
 	e.isErr(term.Append(e.ctx(), next(term, "other two")), wal.ErrFenced)
 	e.wantLog("1:one", "2:two")
-	lostWithin(t, term, time.Second)
+	lostWithin(t, term, beforeRenewal)
 }
 
 func TestBrokenUnboundedHead(t *testing.T) {

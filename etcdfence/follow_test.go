@@ -325,10 +325,11 @@ func TestFollowWaitsForEtcd(t *testing.T) {
 	var requests atomic.Int64
 	e.opts.Metrics = observer{request: func(op string, err error) { requests.Add(1) }}
 	r := &recorder{}
+	began := time.Now()
 	stop := e.follow(e.openWith(dial(t, p.addr)), wal.Position{}, r)
 	time.Sleep(500 * time.Millisecond) // the time in which requests are counted
-	if n := requests.Load(); n > 20 {
-		t.Fatalf("%d requests in half a second while etcd is away", n)
+	if n, took := requests.Load(), time.Since(began); float64(n) > 40*took.Seconds() {
+		t.Fatalf("%d requests in %v while etcd is unavailable", n, took)
 	}
 	p.heal()
 	r.awaitTail(t, 1)
@@ -427,12 +428,13 @@ func TestFollowBacksOffFromBrokenWatches(t *testing.T) {
 			return ch
 		}}
 		r := &recorder{}
+		began := time.Now()
 		e.follow(e.openWith(f.cli), wal.Position{}, r)
 		e.append(term, "one")
 		r.awaitTail(t, 1)
 		time.Sleep(500 * time.Millisecond) // the time in which watches are counted
-		if n := watches.Load(); n > 20 {
-			t.Fatalf("%d watches in half a second", n)
+		if n, took := watches.Load(), time.Since(began); float64(n) > 40*took.Seconds() {
+			t.Fatalf("%d watches in %v", n, took)
 		}
 	})
 }

@@ -1,11 +1,14 @@
 package etcdfence
 
 import (
+	"context"
 	"errors"
+	"fmt"
 	"sync"
 	"testing"
 	"time"
 
+	"github.com/redoubtdb/redoubt/internal/test/testenv"
 	"github.com/redoubtdb/redoubt/wal"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
@@ -84,21 +87,36 @@ func TestGrantedTTLCounts(t *testing.T) {
 
 // Renewal keeps a term for much longer than its lease.
 func TestLeaseIsRenewed(t *testing.T) {
-	t.Parallel()
-	eachClient(t, func(t *testing.T, cli *clientv3.Client) {
-		t.Parallel()
-		e := newEnvWith(t, cli)
+	inVirtualTime(t, func(t *testing.T, e *env) {
 		e.opts.LeaseTTL = 2 * time.Second
 		term := e.campaign(e.init(Sealed{}), "a", wal.Position{})
-		select {
-		case <-term.Lost():
-			t.Fatalf("lost: %v", term.Err())
-		case <-time.After(4500 * time.Millisecond):
-		}
+		time.Sleep(time.Minute)
 		if !term.Valid() || term.LeaseLeft() <= 0 || term.Err() != nil {
 			t.Fatalf("valid %v, left %v, err %v", term.Valid(), term.LeaseLeft(), term.Err())
 		}
 		e.append(term, "one")
+	})
+}
+
+// With each kind of client, a renewal extends the term, and the next one notices that the lease was revoked.
+func TestRenewalsOnRealEtcd(t *testing.T) {
+	t.Parallel()
+	eachClient(t, func(t *testing.T, cli *clientv3.Client) {
+		t.Parallel()
+		e := newEnvWith(t, cli)
+		e.opts.LeaseTTL = 9 * time.Second
+		s := e.init(Sealed{})
+		term := e.campaign(s, "a", wal.Position{})
+		deadline := func() time.Time { return time.Now().Add(term.LeaseLeft()) }
+		first := deadline()
+		testenv.Eventually(t, time.Minute, "a renewal", func(context.Context) error {
+			if !term.Valid() || deadline().Sub(first) < time.Second {
+				return fmt.Errorf("left %v, err %v", term.LeaseLeft(), term.Err())
+			}
+			return nil
+		})
+		e.append(term, "one")
+		revokeFromOutside(t, e, s, term, time.Minute)
 	})
 }
 
@@ -123,7 +141,7 @@ func TestStalePrimary(t *testing.T) {
 		t.Fatal("valid at the deadline")
 	}
 	e.isErr(stale.Err(), ErrLeaseLost)
-	lostWithin(t, stale, time.Second)
+	lostWithin(t, stale, beforeRenewal)
 	clock.advance(-time.Hour)
 	if stale.Valid() {
 		t.Fatal("a term that was lost came back")
@@ -217,21 +235,24 @@ func TestDeadlineIsNoticedWithoutAsking(t *testing.T) {
 
 // A lease that is revoked from outside is noticed at the next renewal.
 func TestRevokedLeaseIsNoticed(t *testing.T) {
-	t.Parallel()
-	eachClient(t, func(t *testing.T, cli *clientv3.Client) {
-		e := newEnvWith(t, cli)
-		e.opts.LeaseTTL = time.Second
+	inVirtualTime(t, func(t *testing.T, e *env) {
+		e.opts.LeaseTTL = 9 * time.Second
 		s := e.init(Sealed{})
-		term := e.campaign(s, "a", wal.Position{})
-		e.ok(s.RevokeLeader(e.ctx(), "somebody else"))
-		if st, err := s.State(e.ctx()); err != nil || st.Leader == nil {
-			t.Fatalf("another node's revocation hit the leader: %+v, %v", st, err)
-		}
-		e.ok(s.RevokeLeader(e.ctx(), "a"))
-		lostWithin(t, term, 10*time.Second)
-		e.isErr(term.Err(), ErrLeaseLost)
-		e.ok(s.RevokeLeader(e.ctx(), "a")) // nobody leads: nothing to do
+		revokeFromOutside(t, e, s, e.campaign(s, "a", wal.Position{}), e.opts.LeaseTTL/2)
 	})
+}
+
+// revokeFromOutside revokes the lease of node a, which must notice in time.
+func revokeFromOutside(t *testing.T, e *env, s *Shard, term *Term, within time.Duration) {
+	t.Helper()
+	e.ok(s.RevokeLeader(e.ctx(), "somebody else"))
+	if st, err := s.State(e.ctx()); err != nil || st.Leader == nil {
+		t.Fatalf("another node's revocation hit the leader: %+v, %v", st, err)
+	}
+	e.ok(s.RevokeLeader(e.ctx(), "a"))
+	lostWithin(t, term, within)
+	e.isErr(term.Err(), ErrLeaseLost)
+	e.ok(s.RevokeLeader(e.ctx(), "a")) // there is no leader: nothing to do
 }
 
 func TestResignAndClose(t *testing.T) {

@@ -135,6 +135,9 @@ func clusterName(t testing.TB) string {
 // longLease is a TTL that no slow test machine lets run out.
 const longLease = time.Minute
 
+// beforeRenewal bounds a wait for what should happen at once, and not as a result of renewing a longLease.
+const beforeRenewal = longLease / 4
+
 // env is one shard under test. Each node of it opens it with a client of its own.
 type env struct {
 	testing.TB
