@@ -7,10 +7,12 @@ import (
 	"strconv"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/redoubtdb/redoubt/s3segments"
 )
 
 // reservedFiles is how many open files are kept from clients: a node that has
-// none left for etcd loses its lease.
+// none left for etcd loses its lease. It includes s3segments.MinConnections.
 const reservedFiles = 128
 
 // mostClients is how many clients the limit on open files leaves room for.
@@ -26,7 +28,8 @@ func mostClients() int64 {
 // clientsWithin is how many clients may be connected when so many files may be
 // open.
 func clientsWithin(files uint64) int64 {
-	return int64(max(1, min(files, math.MaxInt32)-min(files, reservedFiles)))
+	reserved := uint64(reservedFiles + s3segments.MaxConnections(files) - s3segments.MinConnections)
+	return int64(max(1, min(files, math.MaxInt32)-min(files, reserved)))
 }
 
 // unknownMemory is taken for the memory of a machine that does not tell.

@@ -12,8 +12,9 @@ func TestClientsWithin(t *testing.T) {
 		files uint64
 		want  int64
 	}{
-		{0, 1}, {reservedFiles, 1}, {reservedFiles + 1, 1}, {reservedFiles + 2, 2}, {20000, 20000 - reservedFiles},
-		{1<<64 - 1, 1<<31 - 1 - reservedFiles}, // no limit
+		{0, 1}, {reservedFiles, 1}, {reservedFiles + 1, 1}, {reservedFiles + 2, 2}, {10240, 10240 - reservedFiles},
+		{20000, 20000 - 320},         // more connections to object storage
+		{1<<64 - 1, 1<<31 - 1 - 320}, // no limit
 	} {
 		if got := clientsWithin(c.files); got != c.want {
 			t.Errorf("%d files: %d clients, want %d", c.files, got, c.want)
