@@ -61,7 +61,7 @@ frameworks: tools ## the own tests of asynq beside redis-server, in about seven 
 fuzz: ## every fuzz target for TIME each (TIME=30s)
 	@scripts/fuzz $(TIME)
 
-bench: tools build ## compare with redis-server, side by side (ARGS="-ops commands"; go run ./bench -h)
+bench: tools build ## write latency across zones, and throughput against Redis and Valkey (ARGS="-ops zones"; go run ./bench -h)
 	@go run ./bench $(ARGS)
 
 kube: tools ## install, drain and upgrade the Helm chart on a real Kubernetes API server

@@ -1,8 +1,9 @@
-// Adds jobs with BullMQ, processes them, and prints what the server has stored of them.
+// Adds jobs with BullMQ, processes them, and prints what the server has stored of them and the time taken.
 // Arguments: host, port, number of jobs.
 'use strict';
 
 const { createHash } = require('node:crypto');
+const { performance } = require('node:perf_hooks');
 const { Queue, Worker } = require('bullmq');
 
 const [host, port, count] = process.argv.slice(-3);
@@ -30,16 +31,21 @@ async function work() {
   worker.on('error', fail).on('failed', (job, err) => fail(err));
   let completed = 0;
   await new Promise((resolve) => worker.on('completed', () => ++completed === jobs && resolve()));
+  const finished = performance.now();
   await worker.close();
+  return finished;
 }
 
 async function main() {
   const queue = new Queue('bench', { connection }).on('error', fail);
+  await queue.waitUntilReady();
+  const began = performance.now();
   await add(queue);
-  await work();
+  const elapsed = (await work()) - began;
   const stored = (await queue.getCompleted()).map((job) => JSON.stringify([job.data, job.returnvalue, job.attemptsMade]));
   if (stored.length !== jobs) throw new Error(`${stored.length} of ${jobs} jobs are completed`);
   console.log(JSON.stringify(await queue.getJobCounts()), createHash('sha256').update(stored.sort().join()).digest('hex'));
+  console.log(`elapsed ${elapsed.toFixed(3)}ms`);
   await queue.close();
 }
 

@@ -13,6 +13,7 @@ type test struct {
 	command []string // in place of a test
 	before  []string // a command that the server gets once, before the load
 	hears   string   // a channel that listenersOf connections have subscribed to meanwhile; "": none
+	tls     []string // redis-benchmark's flags for TLS; nil: none
 }
 
 // listenersOf is how many connections a message of PUBLISH goes to.
@@ -49,17 +50,22 @@ var tests = map[string]test{
 // allCommands is what "commands" in -ops stands for, in redis-benchmark's order.
 const allCommands = "ping,set,get,incr,lpush,rpush,lpop,rpop,sadd,hset,spop,zadd,zpopmin,lrange,mset,xadd,evalsha,publish"
 
+// otherOps are the remaining names in -ops.
+var otherOps = map[string][]string{
+	"zones": {opZones}, "mix": {opMix}, "get-tls": {opGetTLS}, "forwarded": {opGetForwarded, opSetForwarded}, "bullmq": {opBullMQ},
+}
+
 // parseOps reads -ops.
 func parseOps(list string) (ops []string, err error) {
 	for _, name := range strings.Split(strings.ReplaceAll(list, "commands", allCommands), ",") {
 		t, ok := tests[name]
 		switch {
-		case name == "mix":
-			ops = append(ops, opMix)
+		case otherOps[name] != nil:
+			ops = append(ops, otherOps[name]...)
 		case ok:
 			ops = append(ops, t.op)
 		default:
-			return nil, fmt.Errorf("-ops: %q is none of mix, commands, %s", name, strings.ReplaceAll(allCommands, ",", ", "))
+			return nil, fmt.Errorf("-ops: %q is none of zones, mix, get-tls, forwarded, bullmq, commands, %s", name, strings.ReplaceAll(allCommands, ",", ", "))
 		}
 	}
 	return ops, nil
@@ -80,5 +86,5 @@ func (t test) args() []string {
 	if t.command != nil {
 		return t.command
 	}
-	return []string{"-t", t.flag}
+	return append([]string{"-t", t.flag}, t.tls...)
 }

@@ -47,7 +47,7 @@ func TestCommandsRun(t *testing.T) {
 	if err := run(testContext(t), c, &out, t.Output()); err != nil {
 		t.Fatal(err)
 	}
-	if n := strings.Count(out.String(), " | redis, appendfsync always | "); n != len(tests) {
+	if n := strings.Count(out.String(), " | Redis 8.8 | "); n != len(tests) {
 		t.Errorf("%d rows, want %d:\n%s", n, len(tests), out.String())
 	}
 }

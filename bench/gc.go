@@ -1,7 +1,6 @@
 package main
 
 import (
-	"bufio"
 	"bytes"
 	"context"
 	"errors"
@@ -15,6 +14,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/redoubtdb/redoubt/internal/base/respreply"
 	"github.com/redoubtdb/redoubt/internal/test/stores"
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
 )
@@ -25,7 +25,7 @@ func (b *bencher) runGC(ctx context.Context, h *testenv.Program, c config, out i
 	fmt.Fprintln(out, "| data | server | purged | GET/s | p50 ms | p99 ms | p99.9 ms | max ms | collections | longest GC pause ms | GC share of CPU time |")
 	fmt.Fprintln(out, "|---|---|---|--:|--:|--:|--:|--:|--:|--:|--:|")
 	return b.withServers(h, func() error {
-		servers := []*server{startRedisPlain(h)}
+		servers := []*server{redis8.startPlain(h, nil)}
 		if !c.redisOnly {
 			node := startRedoubtNode(h, c.redoubt, stores.StartEtcd(h, 1, stores.EtcdOptions{}), "--head-limit", "1GiB")
 			node.name = "redoubt"
@@ -157,8 +157,8 @@ func purgeAfter(ctx context.Context, addr string, d time.Duration) error {
 	if _, err := conn.Write(appendCommand(nil, "MEMORY", []byte("PURGE"))); err != nil {
 		return err
 	}
-	if a, err := readAnswer(bufio.NewReader(conn)); err != nil || a.kind != '+' {
-		return fmt.Errorf("MEMORY PURGE: %s, %w", a.text, err)
+	if _, err := readReply(respreply.NewReader(conn)); err != nil {
+		return fmt.Errorf("MEMORY PURGE: %w", err)
 	}
 	return nil
 }
@@ -172,7 +172,7 @@ func trickle(ctx context.Context, addr string, keys int, value []byte) error {
 	}
 	defer conn.Close()
 	defer context.AfterFunc(ctx, func() { conn.Close() })()
-	r := bufio.NewReader(conn)
+	r := respreply.NewReader(conn)
 	tick := time.NewTicker(every)
 	defer tick.Stop()
 	var out []byte
@@ -185,8 +185,8 @@ func trickle(ctx context.Context, addr string, keys int, value []byte) error {
 			return err
 		}
 		for range batch {
-			if a, err := readAnswer(r); err != nil || a.kind != '+' {
-				return fmt.Errorf("SET: %s, %w", a.text, err)
+			if _, err := readReply(r); err != nil {
+				return fmt.Errorf("SET: %w", err)
 			}
 		}
 		<-tick.C

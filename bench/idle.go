@@ -1,13 +1,13 @@
 package main
 
 import (
-	"bufio"
 	"context"
 	"fmt"
 	"io"
 	"net"
 	"time"
 
+	"github.com/redoubtdb/redoubt/internal/base/respreply"
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
 )
 
@@ -21,9 +21,9 @@ func (b *bencher) runIdle(ctx context.Context, h *testenv.Program, c config, out
 	fmt.Fprintln(out, "| server | used, each | RSS, each | GET/s without | GET/s with | p99 ms without | p99 ms with |")
 	fmt.Fprintln(out, "|---|--:|--:|--:|--:|--:|--:|")
 	return b.withServers(h, func() error {
-		servers := []*server{startRedisPlain(h)}
+		servers := []*server{redis8.startPlain(h, nil)}
 		if !c.redisOnly {
-			servers = append(servers, startRedoubtDev(h, c.redoubt))
+			servers = append(servers, startRedoubtDev(h, c.redoubt, false))
 		}
 		for _, s := range servers {
 			b.say("idle connections: %s", s.name)
@@ -43,8 +43,8 @@ func (b *bencher) idleRow(ctx context.Context, s *server, n int) (string, error)
 		return "", err
 	}
 	// Redis refuses more than 10,000 by default.
-	if a, err := do(ctx, s.addr, "CONFIG", "SET", "maxclients", fmt.Sprint(n+1000)); err != nil || a.kind == '-' {
-		return "", fmt.Errorf("CONFIG SET maxclients: %s, %w", a.text, err)
+	if _, err := do(ctx, s.addr, "CONFIG", "SET", "maxclients", fmt.Sprint(n+1000)); err != nil {
+		return "", fmt.Errorf("CONFIG SET maxclients: %w", err)
 	}
 	k := benchCase{opGet, 50, 1}
 	on := []contestant{b.on(s, k)}
@@ -87,7 +87,7 @@ func sitIdle(ctx context.Context, addr string, n int) (leave func(), err error) 
 			nc.Close()
 		}
 	}
-	r := bufio.NewReader(nil)
+	r := respreply.NewReader(nil)
 	ping := appendCommand(nil, "PING")
 	for range n {
 		nc, err := (&net.Dialer{Timeout: dialTimeout}).DialContext(ctx, "tcp", addr)
@@ -99,8 +99,8 @@ func sitIdle(ctx context.Context, addr string, n int) (leave func(), err error) 
 			return leave, err
 		}
 		r.Reset(nc)
-		if a, err := readAnswer(r); err != nil || a.kind != '+' {
-			return leave, fmt.Errorf("PING on connection %d: %s, %w", len(conns), a.text, err)
+		if _, err := readReply(r); err != nil {
+			return leave, fmt.Errorf("PING on connection %d: %w", len(conns), err)
 		}
 	}
 	return leave, nil

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"bufio"
 	"bytes"
 	"context"
 	cryptorand "crypto/rand"
@@ -15,6 +14,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/redoubtdb/redoubt/internal/base/respreply"
 )
 
 // load is a closed-loop load of GET and SET: each client sends a batch of
@@ -80,7 +81,7 @@ func (l load) measure(ctx context.Context) (sample, *histogram, error) {
 	start := time.Now()
 	for i, conn := range conns {
 		wg.Go(func() {
-			c := &loadClient{load: l, conn: conn, r: bufio.NewReaderSize(conn, 64<<10), rng: rand.New(rand.NewPCG(1, uint64(i)))}
+			c := &loadClient{load: l, conn: conn, r: respreply.NewReader(conn), rng: rand.New(rand.NewPCG(1, uint64(i)))}
 			for ctx.Err() == nil {
 				first := int(taken[i%len(addrs)].Add(int64(l.pipeline))) - l.pipeline
 				if first*len(addrs) >= l.requests {
@@ -120,7 +121,7 @@ func (l load) begin(conn net.Conn) error {
 	if _, err := io.WriteString(conn, strings.Join(l.first, " ")+"\r\n"); err != nil {
 		return err
 	}
-	return (&loadClient{r: bufio.NewReader(conn)}).expect('+')
+	return (&loadClient{r: respreply.NewReader(conn)}).expect('+')
 }
 
 // noiseMore is how many different random values of a size a client has.
@@ -129,7 +130,7 @@ const noiseMore = 1 << 20
 type loadClient struct {
 	load
 	conn  net.Conn
-	r     *bufio.Reader
+	r     *respreply.Reader
 	rng   *rand.Rand
 	out   []byte
 	value []byte
@@ -182,23 +183,31 @@ func (c *loadClient) batch(first int) error {
 }
 
 // expect reads one answer: '+' OK, '$' a value that is there, ':' the replicas
-// that a WAIT reached.
+// that a WAIT reached. Unlike readReply it allocates nothing, since it shares the CPUs with the servers.
 func (c *loadClient) expect(kind byte) error {
-	a, err := readAnswer(c.r)
-	if err != nil {
-		return err
-	}
+	line, err := c.r.Line()
 	switch {
-	case a.kind == '-':
-		return fmt.Errorf("the server answered %s", a.text)
-	case a.kind != kind:
-		return fmt.Errorf("an answer of kind %q, want %q", a.kind, kind)
-	case kind == '$' && a.n < 0:
-		return errors.New("a key of the load is not there")
-	case kind == ':' && a.n < c.wait:
-		return fmt.Errorf("WAIT reached %d replicas, want %d", a.n, c.wait)
+	case err != nil:
+		return fmt.Errorf("read an answer: %w", err)
+	case line[0] == '-':
+		return fmt.Errorf("the server answered %s", line[1:])
+	case line[0] != kind:
+		return fmt.Errorf("an answer of kind %q, want %q", line[0], kind)
+	case kind == '+':
+		return nil
 	}
-	return nil
+	n, err := strconv.Atoi(string(line[1:]))
+	switch {
+	case err != nil:
+		return fmt.Errorf("read an answer: %w", err)
+	case kind == ':' && n < c.wait:
+		return fmt.Errorf("WAIT reached %d replicas, want %d", n, c.wait)
+	case kind == '$' && n < 0:
+		return errors.New("a key of the load is not there")
+	case kind == '$':
+		_, err = c.r.Discard(n + len("\r\n"))
+	}
+	return err
 }
 
 func keyName(n int) []byte { return fmt.Appendf(nil, "key:%012d", n) }
@@ -223,38 +232,11 @@ func appendBulk(b, s []byte) []byte {
 	return append(b, "\r\n"...)
 }
 
-// answer is a RESP answer that is no array.
-type answer struct {
-	kind byte   // its first byte
-	n    int    // of ':' the number, of '$' the length, -1: null
-	text string // of '+' and '-' the line
-}
-
-// readAnswer reads one answer and discards a bulk string's bytes.
-func readAnswer(r *bufio.Reader) (answer, error) {
-	line, err := r.ReadSlice('\n')
-	if err != nil {
-		return answer{}, fmt.Errorf("read an answer: %w", err)
+// readReply reads one reply. An error reply is an error.
+func readReply(r *respreply.Reader) (respreply.Reply, error) {
+	reply, err := r.Next()
+	if err == nil && reply.Err != nil {
+		err = fmt.Errorf("the server answered %w", reply.Err)
 	}
-	line = bytes.TrimRight(line, "\r\n")
-	if len(line) == 0 {
-		return answer{}, errors.New("read an answer: an empty line")
-	}
-	a := answer{kind: line[0]}
-	switch a.kind {
-	case '+', '-':
-		a.text = string(line[1:])
-	case ':', '$':
-		if a.n, err = strconv.Atoi(string(line[1:])); err != nil {
-			return answer{}, fmt.Errorf("read an answer: %w", err)
-		}
-		if a.kind == '$' && a.n >= 0 {
-			if _, err := io.CopyN(io.Discard, r, int64(a.n)+2); err != nil {
-				return answer{}, fmt.Errorf("read an answer: %w", err)
-			}
-		}
-	default:
-		return answer{}, fmt.Errorf("read an answer: kind %q is not one the load asks for", a.kind)
-	}
-	return a, nil
+	return reply, err
 }

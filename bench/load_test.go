@@ -1,7 +1,6 @@
 package main
 
 import (
-	"bufio"
 	"context"
 	"os/exec"
 	"strconv"
@@ -9,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/redoubtdb/redoubt/internal/base/respreply"
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
 )
 
@@ -38,8 +38,8 @@ func TestLoad(t *testing.T) {
 	if _, err := fill.run(ctx); err != nil {
 		t.Fatal(err)
 	}
-	if got, err := do(ctx, r.Addr, "DBSIZE"); err != nil || got.n != keys {
-		t.Fatalf("%d keys after the fill, %v, want %d", got.n, err, keys)
+	if got, err := do(ctx, r.Addr, "DBSIZE"); err != nil || got.Int() != keys {
+		t.Fatalf("%d keys after the fill, %v, want %d", got.Int(), err, keys)
 	}
 
 	mix := base
@@ -99,35 +99,14 @@ func TestExpect(t *testing.T) {
 		{"$-1\r\n", '$', "a key of the load is not there"},
 		{"-LOGFULL full\r\n", '+', "the server answered LOGFULL full"},
 		{"+OK\r\n", '$', "an answer of kind"},
+		{"$3\r\nab", '$', "EOF"},
+		{"$x\r\n", '$', "read an answer"},
+		{"", '+', "read an answer"},
 	} {
-		client := &loadClient{load: load{wait: 2}, r: bufio.NewReader(strings.NewReader(c.in))}
+		client := &loadClient{load: load{wait: 2}, r: respreply.NewReader(strings.NewReader(c.in))}
 		err := client.expect(c.kind)
 		if (err == nil) != (c.err == "") || err != nil && !strings.Contains(err.Error(), c.err) {
 			t.Errorf("expect(%q) of %q: %v, want %q", c.kind, c.in, err, c.err)
-		}
-	}
-}
-
-func TestReadAnswer(t *testing.T) {
-	for _, c := range []struct {
-		in   string
-		want answer
-		ok   bool
-	}{
-		{"+OK\r\n", answer{kind: '+', text: "OK"}, true},
-		{"-ERR no\r\n", answer{kind: '-', text: "ERR no"}, true},
-		{":2\r\n", answer{kind: ':', n: 2}, true},
-		{"$3\r\nabc\r\n", answer{kind: '$', n: 3}, true},
-		{"$-1\r\n", answer{kind: '$', n: -1}, true},
-		{"$3\r\nab", answer{}, false},
-		{"$x\r\n", answer{}, false},
-		{"*1\r\n", answer{}, false},
-		{"\r\n", answer{}, false},
-		{"", answer{}, false},
-	} {
-		got, err := readAnswer(bufio.NewReader(strings.NewReader(c.in)))
-		if got != c.want || (err == nil) != c.ok {
-			t.Errorf("readAnswer(%q) = %+v, %v", c.in, got, err)
 		}
 	}
 }

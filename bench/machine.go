@@ -15,12 +15,12 @@ import (
 // writeHeader says what the run is: command, time, machine and versions, as far
 // as the machine tells.
 func writeHeader(ctx context.Context, w io.Writer, b *bencher) {
-	fmt.Fprintf(w, "# Redoubt beside redis-server\n\n")
+	fmt.Fprintf(w, "# Redoubt compared with Redis and Valkey\n\n")
 	args := append([]string{"go run ./bench"}, os.Args[1:]...)
 	fmt.Fprintf(w, "`%s`, %s, %d rounds of %s, %d keys, values of %d bytes.\n",
 		strings.Join(args, " "), time.Now().UTC().Format("2006-01-02 15:04 UTC"), b.rounds, b.length(), b.keys, b.size)
-	fmt.Fprintf(w, "%d processors (%s), %s, %s, %s, commit %s.\n", runtime.NumCPU(),
-		processor(), output(ctx, "uname", "-sr"), output(ctx, "redis-server", "--version"),
+	fmt.Fprintf(w, "%d processors (%s), %s, %s, commit %s.\n", runtime.NumCPU(),
+		processor(), output(ctx, "uname", "-sr"),
 		runtime.Version(), output(ctx, "git", "describe", "--always", "--dirty"))
 }
 

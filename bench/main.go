@@ -1,27 +1,24 @@
-// Command bench compares Redoubt with redis-server on one machine in one run: `make
-// bench`, or `go run ./bench -h` for what can be set.
+// Command bench measures Redoubt on one machine, and compares it with Redis 8.8 and Valkey 9.1 in the same run:
+// `make bench`, or `go run ./bench -h` for the options. The report goes to standard output as Markdown, and progress
+// to standard error.
 //
-// Two sets of servers are started one after the other. "single": Redoubt in one
-// process with one etcd member (redoubt dev), plain redis-server, and
-// redis-server with appendfsync always. "three": a Redoubt node on a cluster of
-// three etcd processes, the same two redis-servers, and a redis-server with two
-// replicas, all appendfsync always, whose writes are followed by WAIT 2, which is
-// what promises as much. A pipelined batch ends in one WAIT, not one each: the
-// kinder reading for redis-server.
+// It first measures write latency across three simulated zones (-ops zones), as a multiple of a bare put at etcd's leader.
 //
-// GET, SET and the other commands (-ops commands) are redis-benchmark's. The mix, and SET against WAIT, come from a
-// load of our own on both sides. Each load runs on all servers in turn, for
-// several rounds; medians are printed, with the lowest and highest rate. The
-// latency of a pipelined request is that of its batch. Processor time is read
-// from /proc over the whole measurement and is that of the servers alone, not of
-// the S3 server and not of the load, which shares the machine's processors: trust
-// the ratios more than the rates. A measurement during which the host of a virtual
-// machine took the processors away (steal) is repeated, see -repeat.
+// It then measures throughput on two sets of servers. "single" has redoubt dev with its embedded etcd, and each
+// reference server without persistence and with appendfsync always. "three" has a node on three etcd processes, the
+// same reference servers, and each with two replicas and WAIT 2 after its writes, which is as durable. A pipeline ends
+// with one WAIT, which favours the reference. Ratios refer to the faster reference server of each row.
 //
-// The raw rows, beside the SET of one client, say what the machine gives: a write
-// and fdatasync, an etcd put, and the etcd transaction that an append is.
+// Single commands come from redis-benchmark. The mix, and SET against WAIT, come from our own load generator on
+// both sides. Each load runs on all servers in turn, for several rounds, and medians are printed. The
+// latency of a pipelined request is that of its batch.
 //
-// The report goes to standard output as Markdown, progress to standard error.
+// CPU time is read from /proc, and is that of the servers alone, without the S3 server and the load generator. "CPU busy"
+// is the share of time that the whole machine was not idle: near 100 %, a result is limited by this machine's CPUs.
+// A measurement during which the hypervisor stole CPU time is repeated; see -repeat.
+//
+// The raw rows, next to the SET of one client, show what the machine can do: a write
+// and fdatasync, an etcd put, and the etcd transaction of an append.
 package main
 
 import (
@@ -39,28 +36,30 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/redoubtdb/redoubt/internal/test/stores"
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
 )
 
 // config is the command line.
 type config struct {
 	options
-	sets      []string
-	redisOnly bool
-	memory    bool
-	encrypted bool
-	fresh     bool
-	scripts   bool
-	gcKeys    int // strings; 0, and no gcHashes: no look at garbage collection
-	gcHashes  int
-	loadKeys  int           // of the files that are loaded; 0: none
-	starts    []int         // MB of data that nodes start with
-	idle      int           // connections that say nothing; 0: no look at them
-	sustain   time.Duration // how long to write without a pause; 0: not at all
-	repeat    time.Duration // for measurements that the host has disturbed
-	redoubt   string
-	dir       string
+	sets        []string
+	redisOnly   bool
+	memory      bool
+	encrypted   bool
+	fresh       bool
+	scripts     bool
+	gcKeys      int // strings; 0, and no gcHashes: no look at garbage collection
+	gcHashes    int
+	loadKeys    int           // of the files that are loaded; 0: none
+	starts      []int         // MB of data that nodes start with
+	idle        int           // connections that say nothing; 0: no look at them
+	sustain     time.Duration // how long to write without a pause; 0: not at all
+	repeat      time.Duration // for measurements that the host has disturbed
+	zoneLatency time.Duration // one way
+	zoneRate    int           // writes a second
+	nodeFlags   []string
+	redoubt     string
+	dir         string
 }
 
 const (
@@ -87,7 +86,7 @@ func main() {
 
 func parseFlags(args []string, usage io.Writer) (config, error) {
 	c := config{options: options{clients: []int{50, 1}, pipelines: []int{1, 16}}}
-	sets, ops := setSingle+","+setThree, "get,set,mix"
+	sets, ops := setSingle+","+setThree, "zones,get,get-tls,set,mix,forwarded,bullmq"
 	f := flag.NewFlagSet("bench", flag.ContinueOnError)
 	f.SetOutput(usage)
 	f.IntVar(&c.rounds, "rounds", 3, "measurements of each server in each case; medians are reported")
@@ -97,12 +96,18 @@ func parseFlags(args []string, usage io.Writer) (config, error) {
 	f.IntVar(&c.keys, "keys", 100_000, "different keys")
 	f.IntVar(&c.size, "size", 64, "bytes of a value")
 	f.StringVar(&sets, "sets", sets, "which servers: single (one etcd member), three (three etcd members)")
-	f.StringVar(&ops, "ops", ops, "which loads: mix, redis-benchmark's (get, lpush, zadd, ...), or commands for all of these")
+	f.StringVar(&ops, "ops", ops, "which loads: zones, mix, get-tls, forwarded, bullmq, redis-benchmark's (get, lpush, zadd, ...), or commands for all of the latter")
+	f.DurationVar(&c.zoneLatency, "zone-latency", time.Millisecond, "one-way latency between zones, for -ops zones")
+	f.IntVar(&c.zoneRate, "zone-rate", 2000, "writes per second, for -ops zones")
+	f.Func("node-flags", "further flags for the nodes of zones, forwarded and the set three, such as --appends-in-flight=1; may be repeated", func(s string) error {
+		c.nodeFlags = append(c.nodeFlags, strings.Fields(s)...)
+		return nil
+	})
 	f.Func("clients", "numbers of connections (default 50,1)", numbers(&c.clients))
 	f.Func("pipelines", "requests sent before their answers are awaited (default 1,16)", numbers(&c.pipelines))
 	f.BoolVar(&c.memory, "memory", false, "measure what -keys keys of each kind take, in place of speed")
-	f.BoolVar(&c.encrypted, "encryption", false, "measure what --encryption-key costs a SET, in place of comparing with redis-server")
-	f.BoolVar(&c.fresh, "fresh", false, "measure fresh reads of three nodes against reads of the primary, in place of comparing with redis-server")
+	f.BoolVar(&c.encrypted, "encryption", false, "measure what --encryption-key costs a SET, in place of comparing with Redis")
+	f.BoolVar(&c.fresh, "fresh", false, "measure fresh reads of three nodes against reads of the primary, in place of comparing with Redis")
 	f.BoolVar(&c.scripts, "scripts", false, "measure the CPU time of Lua scripts against Redis 8.8, in place of the other commands")
 	f.IntVar(&c.gcKeys, "gc", 0, "measure what garbage collection does to GET with so many keys (30000000 of 64 bytes are about 4 GiB), in place of speed")
 	f.IntVar(&c.gcHashes, "gc-hashes", 0, "the same with so many hashes of ten fields beside the strings (12000000 are about 4 GiB)")
@@ -131,6 +136,9 @@ func parseFlags(args []string, usage io.Writer) (config, error) {
 	}
 	if c.rounds < 1 || c.keys < 1 || c.size < 1 || c.seconds <= 0 || c.requests < 0 || min(c.gcKeys, c.gcHashes, c.loadKeys, c.idle) < 0 || c.sustain < 0 {
 		return config{}, errors.New("-rounds, -seconds, -keys and -size must be positive")
+	}
+	if c.zoneRate < 1 || c.zoneLatency < minZoneLatency || c.zoneLatency > maxZoneLatency {
+		return config{}, fmt.Errorf("-zone-rate must be positive, and -zone-latency between %v and %v", minZoneLatency, maxZoneLatency)
 	}
 	return c, nil
 }
@@ -172,13 +180,18 @@ func run(ctx context.Context, c config, out, progress io.Writer) error {
 		if c.memory || c.encrypted || c.fresh || c.scripts || c.gcKeys+c.gcHashes+c.loadKeys+c.idle+len(c.starts) > 0 || c.sustain > 0 {
 			return b.runData(ctx, h, c, out)
 		}
+		if slices.Contains(c.ops, opZones) && !c.redisOnly {
+			if err := b.withServers(h, func() error { return b.runZones(ctx, h, c, out) }); err != nil {
+				return err
+			}
+		}
 		single, three := &table{title: "One etcd member"}, &table{title: "Three etcd members"}
 		for _, set := range []struct {
 			name  string
 			run   func(context.Context, *testenv.Program, config, *table) error
 			table *table
 		}{{setSingle, b.runSingle, single}, {setThree, b.runThree, three}} {
-			if !slices.Contains(c.sets, set.name) {
+			if !slices.Contains(c.sets, set.name) || len(b.cases()) == 0 {
 				continue
 			}
 			err := b.withServers(h, func() error { return set.run(ctx, h, c, set.table) })
@@ -186,9 +199,6 @@ func run(ctx context.Context, c config, out, progress io.Writer) error {
 			if err != nil {
 				return err
 			}
-		}
-		if !c.redisOnly {
-			writeGoals(out, goals(single, three))
 		}
 		if h.Failed() {
 			return errors.New("a server misbehaved, see above: the numbers mean nothing")
@@ -282,81 +292,4 @@ func (b *bencher) withServers(h *testenv.Program, fn func() error) error {
 		h.Fail()
 	}
 	return err
-}
-
-// runSingle measures the servers whose writes go to one disk once.
-func (b *bencher) runSingle(ctx context.Context, h *testenv.Program, c config, t *table) error {
-	b.say("starting the servers of one etcd member")
-	servers := []*server{startRedisPlain(h), startRedisAlways(h)}
-	if !c.redisOnly {
-		servers = append(servers, startRedoubtDev(h, c.redoubt))
-	}
-	return b.runSet(ctx, h, stores.StartEtcd(h, 1, stores.EtcdOptions{}), servers, b.cases(), t)
-}
-
-// runThree measures those whose writes go to three disks.
-func (b *bencher) runThree(ctx context.Context, h *testenv.Program, c config, t *table) error {
-	b.say("starting the servers of three etcd members")
-	etcd := stores.StartEtcd(h, 3, stores.EtcdOptions{})
-	servers := []*server{startRedisPlain(h), startRedisAlways(h), startRedisWait(h)}
-	if !c.redisOnly {
-		servers = append(servers, startRedoubtNode(h, c.redoubt, etcd))
-	}
-	var extra []string
-	if slices.Contains(b.ops, opSet) {
-		extra = append(extra, opTrio)
-	}
-	return b.runSet(ctx, h, etcd, servers, b.cases(extra...), t)
-}
-
-func (b *bencher) runSet(ctx context.Context, h *testenv.Program, etcd *stores.Etcd, servers []*server, cases []benchCase, t *table) error {
-	for _, s := range servers {
-		if err := b.fill(ctx, s); err != nil {
-			return err
-		}
-	}
-	sync, closeSync, err := syncProbe(h.TempDir())
-	if err != nil {
-		return err
-	}
-	defer closeSync()
-	cli := etcd.Client(h)
-	txn, err := txnProbe(ctx, cli)
-	if err != nil {
-		return err
-	}
-	probes := []*probe{sync, putProbe(cli), txn}
-	for i, k := range cases {
-		b.say("%s: load %d of %d", t.title, i+1, len(cases))
-		var all []contestant
-		for _, s := range servers {
-			if competes(s, k) {
-				all = append(all, b.on(s, k))
-			}
-		}
-		if k == (benchCase{opSet, 1, 1}) {
-			for _, p := range probes {
-				all = append(all, contestant{p.name, p.run})
-			}
-		}
-		results, err := b.measure(ctx, k, all)
-		if err != nil {
-			return err
-		}
-		t.add(k, all, results)
-	}
-	return nil
-}
-
-// competes leaves out what says nothing: reads of the server that waits for its
-// replicas are a redis-server's, redis-benchmark cannot WAIT, and a single
-// redis-server does not write to three disks.
-func competes(s *server, c benchCase) bool {
-	switch c.Op {
-	case opMix:
-		return true
-	case opTrio:
-		return s.wait > 0 || s.name == redoubtTri
-	}
-	return s.wait == 0
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"slices"
 	"time"
 )
 
@@ -13,6 +14,12 @@ const (
 	opSet  = "SET"
 	opMix  = "80% GET, 20% SET"
 	opTrio = "SET on three disks"
+
+	opGetTLS       = "GET over TLS"
+	opGetForwarded = "GET, forwarded"
+	opSetForwarded = "SET, forwarded"
+	opBullMQ       = "BullMQ jobs, added and processed"
+	opZones        = "zones" // has a table of its own
 )
 
 // benchCase is one load, put on several servers in turn.
@@ -49,11 +56,17 @@ type options struct {
 func (o options) cases(extra ...string) []benchCase {
 	var cases []benchCase
 	for _, op := range append(append([]string(nil), o.ops...), extra...) {
+		if op == opZones || op == opBullMQ {
+			continue
+		}
 		for _, p := range o.pipelines {
 			for _, c := range o.clients {
 				cases = append(cases, benchCase{op, c, p})
 			}
 		}
+	}
+	if slices.Contains(o.ops, opBullMQ) { // last, because it deletes the keys of the others
+		cases = append(cases, benchCase{opBullMQ, bullMQConcurrency, 1})
 	}
 	return cases
 }
@@ -65,6 +78,7 @@ type bencher struct {
 	progress  io.Writer
 	started   time.Time
 	referee   referee
+	bullMQ    bullMQ
 }
 
 func (b *bencher) say(format string, args ...any) {
@@ -90,13 +104,22 @@ func (b *bencher) on(s *server, c benchCase) contestant {
 		addr: s.addr, clients: c.Clients, pipeline: c.Pipeline,
 		keys: b.keys, size: b.size, wait: s.wait,
 	}
+	own, isTest := testOf(c.Op)
 	switch c.Op {
+	case opBullMQ:
+		return b.bullMQ.on(s)
+	case opGetTLS:
+		own, isTest, l.addr = tests["get"], true, s.tlsAddr
+		own.tls = []string{"--tls", "--cacert", s.caFile}
+	case opGetForwarded:
+		own, isTest = tests["get"], true
+	case opSetForwarded:
+		own, isTest = tests["set"], true
 	case opMix:
 		l.writes = 1
 	case opTrio:
 		l.writes = allWrites
 	}
-	own, isTest := testOf(c.Op)
 	return contestant{s.name, func(ctx context.Context, requests int) (sample, error) {
 		l.requests = requests
 		if own.hears != "" {
@@ -108,7 +131,7 @@ func (b *bencher) on(s *server, c benchCase) contestant {
 		}
 		return s.timed(func() (sample, error) {
 			if isTest {
-				return redisBenchmark(ctx, b.benchmark, own, s.addr, l)
+				return redisBenchmark(ctx, b.benchmark, own, l.addr, l)
 			}
 			return l.run(ctx)
 		})
@@ -171,6 +194,9 @@ const (
 func (b *bencher) calibrate(ctx context.Context, c benchCase, t contestant) (int, error) {
 	if b.requests > 0 {
 		return b.requests, nil
+	}
+	if c.Op == opBullMQ {
+		return bullMQJobs, nil
 	}
 	n := 2 * c.Clients * c.Pipeline
 	n = max(n, 100)

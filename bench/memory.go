@@ -1,11 +1,9 @@
 package main
 
 import (
-	"bufio"
 	"context"
 	"fmt"
 	"io"
-	"net"
 	"strconv"
 	"strings"
 	"time"
@@ -78,12 +76,12 @@ func (f footprintOf) less(g footprintOf) footprintOf {
 func (b *bencher) runMemory(ctx context.Context, h *testenv.Program, c config, out io.Writer) error {
 	fmt.Fprintf(out, "\n## Memory\n\nBytes per key with %d keys (a thousandth as many for large values, a tenth for streams), after subtracting an empty server.\n"+
 		"used is used_memory in Redis, and allocator_allocated after a garbage collection in Redoubt; dataset is used_memory_dataset.\n\n", b.keys)
-	fmt.Fprintln(out, "| value | redis used | redis RSS | redoubt used | redoubt dataset | redoubt RSS | ratio, used | ratio, RSS |")
+	fmt.Fprintln(out, "| value | Redis 8.8 used | Redis 8.8 RSS | redoubt used | redoubt dataset | redoubt RSS | ratio, used | ratio, RSS |")
 	fmt.Fprintln(out, "|---|--:|--:|--:|--:|--:|--:|--:|")
 	for _, k := range memoryKinds() {
 		var of [2]footprintOf
 		err := b.withServers(h, func() error {
-			servers := []*server{startRedisPlain(h)}
+			servers := []*server{redis8.startPlain(h, nil)}
 			if !c.redisOnly {
 				servers = append(servers, startRedoubtNode(h, c.redoubt, stores.StartEtcd(h, 1, stores.EtcdOptions{})))
 			}
@@ -155,8 +153,8 @@ func footprint(ctx context.Context, s *server) (f footprintOf, err error) {
 		case <-time.After(settlePause):
 		}
 	}
-	if a, err := do(ctx, s.addr, "MEMORY", "PURGE"); err != nil || a.kind == '-' {
-		return f, fmt.Errorf("MEMORY PURGE: %s, %w", a.text, err)
+	if _, err := do(ctx, s.addr, "MEMORY", "PURGE"); err != nil {
+		return f, fmt.Errorf("MEMORY PURGE: %w", err)
 	}
 	// It is done in the background: wait until it has brought all that it will.
 	for steady := 0; steady < steadyReads; steady++ {
@@ -194,30 +192,12 @@ func memoryOf(ctx context.Context, s *server) (f footprintOf, err error) {
 
 // infoOf is INFO everything as fields.
 func infoOf(ctx context.Context, addr string) (map[string]string, error) {
-	conn, err := new(net.Dialer).DialContext(ctx, "tcp", addr)
+	body, err := do(ctx, addr, "INFO", "everything")
 	if err != nil {
-		return nil, err
-	}
-	defer conn.Close()
-	conn.SetDeadline(time.Now().Add(time.Minute))
-	if _, err := conn.Write(appendCommand(nil, "INFO", []byte("everything"))); err != nil {
-		return nil, err
-	}
-	r := bufio.NewReader(conn)
-	line, err := r.ReadString('\n')
-	if err != nil || line[0] != '$' {
-		return nil, fmt.Errorf("INFO: %q, %w", line, err)
-	}
-	n, err := strconv.Atoi(strings.TrimSpace(line[1:]))
-	if err != nil {
-		return nil, err
-	}
-	body := make([]byte, n)
-	if _, err := io.ReadFull(r, body); err != nil {
-		return nil, err
+		return nil, fmt.Errorf("INFO: %w", err)
 	}
 	fields := map[string]string{}
-	for _, l := range strings.Split(string(body), "\r\n") {
+	for _, l := range strings.Split(body.String(), "\r\n") {
 		if name, value, ok := strings.Cut(l, ":"); ok {
 			fields[name] = value
 		}

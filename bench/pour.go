@@ -1,12 +1,12 @@
 package main
 
 import (
-	"bufio"
 	"context"
-	"fmt"
 	"net"
 	"sync"
 	"sync/atomic"
+
+	"github.com/redoubtdb/redoubt/internal/base/respreply"
 )
 
 // Bounds of pour.
@@ -39,7 +39,7 @@ func pourOne(ctx context.Context, addr string, n int, next *atomic.Int64, comman
 	}
 	defer conn.Close()
 	defer context.AfterFunc(ctx, func() { conn.Close() })()
-	r := bufio.NewReaderSize(conn, 64<<10)
+	r := respreply.NewReader(conn)
 	var out []byte
 	for ctx.Err() == nil {
 		first := int(next.Add(pourPipeline)) - pourPipeline
@@ -58,11 +58,7 @@ func pourOne(ctx context.Context, addr string, n int, next *atomic.Int64, comman
 			sent <- err
 		}()
 		for range last - first {
-			a, err := readAnswer(r)
-			if err == nil && a.kind == '-' {
-				err = fmt.Errorf("the server answered %s", a.text)
-			}
-			if err != nil {
+			if _, err := readReply(r); err != nil {
 				conn.Close()
 				<-sent
 				return err

@@ -96,14 +96,15 @@ func TestHistogram(t *testing.T) {
 
 func testTable() *table {
 	t := &table{title: "Three"}
-	servers := []contestant{{name: redisPlain}, {name: redisAlways}, {name: redoubtTri}, {name: rawTxn}}
+	servers := []contestant{{name: "Redis 8.8"}, {name: "Redis 8.8, appendfsync always"}, {name: "Valkey 9.1, appendfsync always"}, {name: redoubtTri}, {name: rawTxn}}
 	t.add(benchCase{opSet, 1, 1}, servers, []result{
-		{sample: sample{Ops: 40000, P50: 25 * time.Microsecond, ServerCPU: 10 * time.Microsecond, AllCPU: 10 * time.Microsecond}, minOps: 39000, maxOps: 1234567},
+		{sample: sample{Ops: 40000, P50: 25 * time.Microsecond, ServerCPU: 10 * time.Microsecond, AllCPU: 10 * time.Microsecond, Busy: 0.5}, minOps: 39000, maxOps: 1234567},
+		{sample: sample{Ops: 1500}},
 		{sample: sample{Ops: 2000, P50: 500 * time.Microsecond}},
 		{sample: sample{Ops: 1000, P50: 1100 * time.Microsecond}},
 		{sample: sample{Ops: 1100, P50: 1000 * time.Microsecond, ServerCPU: unknown, AllCPU: unknown}},
 	})
-	t.add(benchCase{opTrio, 50, 1}, []contestant{{name: redisWait}, {name: redoubtTri}}, []result{
+	t.add(benchCase{opTrio, 50, 1}, []contestant{{name: redis8.named(withReplicas)}, {name: redoubtTri}}, []result{
 		{sample: sample{Ops: 10000}}, {sample: sample{Ops: 9000}},
 	})
 	return t
@@ -115,10 +116,10 @@ func TestTable(t *testing.T) {
 	out := b.String()
 	for _, want := range []string{
 		"\n## Three\n",
-		"| SET | 1 | 1 | redis | 40,000 | 39,000 to 1,234,567 | 0.025 | 0.000 | 10.0 | 10.0 | 1.00 | 20.00 | - |\n",
-		"| SET | 1 | 1 | redoubt, 3 etcd members | 1,000 | 0 to 0 | 1.100 | 0.000 | 0.0 | 0.0 | 0.03 | 0.50 | - |\n",
-		"| SET | 1 | 1 | raw etcd transaction | 1,100 | 0 to 0 | 1.000 | 0.000 | - | - | - | - | - |\n",
-		"| SET on three disks | 50 | 1 | redoubt, 3 etcd members | 9,000 | 0 to 0 | 0.000 | 0.000 | 0.0 | 0.0 | - | - | 0.90 |\n",
+		"| SET | 1 | 1 | Redis 8.8 | 40,000 | 39,000 to 1,234,567 | 0.025 | 0.000 | 10.0 | 10.0 | 50 % | 1.00 | 20.00 | - |\n",
+		"| SET | 1 | 1 | redoubt, 3 etcd members | 1,000 | 0 to 0 | 1.100 | 0.000 | 0.0 | 0.0 | - | 0.03 | 0.50 | - |\n",
+		"| SET | 1 | 1 | raw etcd transaction | 1,100 | 0 to 0 | 1.000 | 0.000 | - | - | - | - | - | - |\n",
+		"| SET on three disks | 50 | 1 | redoubt, 3 etcd members | 9,000 | 0 to 0 | 0.000 | 0.000 | 0.0 | 0.0 | - | - | - | 0.90 |\n",
 	} {
 		if !strings.Contains(out, want) {
 			t.Errorf("no %q in\n%s", want, out)
@@ -128,22 +129,6 @@ func TestTable(t *testing.T) {
 	for _, line := range strings.Split(rows, "\n") {
 		if strings.Count(line, "|") != strings.Count(header, "|") {
 			t.Errorf("the columns of %q are not the header's", line)
-		}
-	}
-}
-
-func TestGoals(t *testing.T) {
-	var b strings.Builder
-	writeGoals(&b, goals(&table{}, testTable()))
-	out := b.String()
-	for _, want := range []string{
-		"| GET, -P 1, against redis | - | ≥ 1.05 | not measured |",
-		"| SET, three etcd members, -P 1, against redis, 2 replicas, WAIT 2 | 0.90 | ≥ 1.20 | missed |",
-		"| p50 of SET with one client, redoubt, 3 etcd members, against the raw transaction | 1.10 | ≤ 1.20 | met |",
-		"| p50 of SET with one client, redoubt, 1 etcd member, against the raw transaction | - | ≤ 1.20 | not measured |",
-	} {
-		if !strings.Contains(out, want) {
-			t.Errorf("no %q in\n%s", want, out)
 		}
 	}
 }
@@ -168,7 +153,7 @@ func TestParseFlags(t *testing.T) {
 		t.Errorf("cases %v, want %v", got, want)
 	}
 	for _, bad := range [][]string{
-		{"-sets", "four"}, {"-ops", "del"}, {"-clients", "0"}, {"-pipelines", "x"}, {"-rounds", "0"}, {"extra"}, {"-nothing"},
+		{"-sets", "four"}, {"-ops", "del"}, {"-clients", "0"}, {"-pipelines", "x"}, {"-rounds", "0"}, {"-zone-rate", "0"}, {"-zone-latency", "1s"}, {"extra"}, {"-nothing"},
 	} {
 		if _, err := parseFlags(bad, io.Discard); err == nil {
 			t.Errorf("%q: no error", bad)
@@ -180,19 +165,15 @@ func TestParseFlags(t *testing.T) {
 }
 
 func TestCompetes(t *testing.T) {
-	waits, plain, node := &server{name: redisWait, wait: 2}, &server{name: redisPlain}, &server{name: redoubtTri}
-	for _, c := range []struct {
-		op   string
-		want [3]bool // waits, plain, node
-	}{
-		{opGet, [3]bool{false, true, true}},
-		{opSet, [3]bool{false, true, true}},
-		{opMix, [3]bool{true, true, true}},
-		{opTrio, [3]bool{true, false, true}},
+	servers := []string{redis8.name, redis8.named(withFsync), redis8.named(withReplicas), redoubtTri, redoubtForwarded}
+	for op, want := range map[string]string{
+		opGet: "x..x.", opGetTLS: "x..x.", opSet: "xx.x.", opBullMQ: "xx.x.", opMix: "xxxx.", opTrio: "..xx.",
+		opGetForwarded: "x...x", opSetForwarded: ".x..x",
 	} {
-		k := benchCase{Op: c.op, Clients: 1, Pipeline: 1}
-		if got := [3]bool{competes(waits, k), competes(plain, k), competes(node, k)}; got != c.want {
-			t.Errorf("%s: %v, want %v", c.op, got, c.want)
+		for i, name := range servers {
+			if got := competes(&server{name: name}, benchCase{op, 1, 1}); got != (want[i] == 'x') {
+				t.Errorf("%s on %s: %v", op, name, got)
+			}
 		}
 	}
 }

@@ -101,7 +101,7 @@ func (b *bencher) loadOne(ctx context.Context, h *testenv.Program, c config, k l
 		return err
 	}
 	starts := []func() loaded{func() loaded { return startOnFile(h, redisOnFile(h, dir)) }}
-	names := []string{redisPlain}
+	names := []string{redis8.name}
 	if !c.redisOnly {
 		b.say("load: %s: making it a snapshot", k.name)
 		etcd, store := stores.StartEtcd(h, 1, stores.EtcdOptions{}), stores.StartVersityGW(h)
@@ -163,7 +163,7 @@ func importFile(ctx context.Context, bin string, etcd *stores.Etcd, store *store
 	defer cancel()
 	output, code, err := testenv.Run(ctx, testenv.Command{
 		Name: "redoubt-import", Path: bin, Env: store.Env(), Forbid: testenv.RedoubtForbid,
-		Args: append([]string{"snapshot", "import", file, "--name", imported, "--temp-dir", filepath.Dir(file)}, clusterFlags(etcd, store)...),
+		Args: append([]string{"snapshot", "import", file, "--name", imported, "--temp-dir", filepath.Dir(file)}, clusterFlags(etcd.Endpoints(), store)...),
 	})
 	if err != nil || code != 0 {
 		return errors.Join(fmt.Errorf("import: exit code %d\n%s", code, output), err)
@@ -196,7 +196,7 @@ type onFile struct {
 func redisOnFile(h *testenv.Program, dir string) onFile {
 	port := testenv.FreePort(h)
 	return onFile{
-		testenv.Command{Name: "redis-server-load", Path: testenv.Tool(h, "redis-server"), Args: []string{
+		testenv.Command{Name: "redis-server-load", Path: testenv.Tool(h, string(redis8.build)), Args: []string{
 			"--port", strconv.Itoa(port), "--bind", "127.0.0.1", "--dir", dir, "--save", "", "--daemonize", "no",
 		}},
 		"127.0.0.1:" + strconv.Itoa(port), regexp.MustCompile(`DB loaded from disk: ([0-9.]+) seconds`),

@@ -17,7 +17,7 @@ func TestRestart(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, k := range loadKinds {
-		if !strings.Contains(out.String(), "\n| "+k.name+" | 0 | redis | ") {
+		if !strings.Contains(out.String(), "\n| "+k.name+" | 0 | Redis 8.8 | ") {
 			t.Errorf("no row of %s in\n%s", k.name, out.String())
 		}
 	}

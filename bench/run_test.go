@@ -11,7 +11,7 @@ import (
 // TestRun is the whole program, small and without Redoubt.
 func TestRun(t *testing.T) {
 	c, err := parseFlags([]string{
-		"-redis-only", "-rounds", "1", "-requests", "40", "-keys", "100", "-clients", "1", "-pipelines", "1",
+		"-redis-only", "-ops", "zones,get,set,mix", "-rounds", "1", "-requests", "40", "-keys", "100", "-clients", "1", "-pipelines", "1",
 	}, io.Discard)
 	if err != nil {
 		t.Fatal(err)
@@ -22,11 +22,11 @@ func TestRun(t *testing.T) {
 	}
 	report := out.String()
 	for _, want := range []string{
-		"# Redoubt beside redis-server\n", "1 rounds of 40 requests, 100 keys, values of 64 bytes.",
+		"# Redoubt compared with Redis and Valkey\n", "1 rounds of 40 requests, 100 keys, values of 64 bytes.",
 		"\n## One etcd member\n", "\n## Three etcd members\n",
-		"| GET | 1 | 1 | redis |", "| SET | 1 | 1 | redis, appendfsync always |",
+		"| GET | 1 | 1 | Redis 8.8 |", "| SET | 1 | 1 | Valkey 9.1, appendfsync always |",
 		"| SET | 1 | 1 | raw write and fdatasync |", "| SET | 1 | 1 | raw etcd put |", "| SET | 1 | 1 | raw etcd transaction |",
-		"| 80% GET, 20% SET | 1 | 1 | redis, 2 replicas, WAIT 2 |", "| SET on three disks | 1 | 1 | redis, 2 replicas, WAIT 2 |",
+		"| 80% GET, 20% SET | 1 | 1 | Redis 8.8, 2 replicas, WAIT 2 |", "| SET on three disks | 1 | 1 | Valkey 9.1, 2 replicas, WAIT 2 |",
 	} {
 		if !strings.Contains(report, want) {
 			t.Errorf("no %q in\n%s", want, report)
@@ -47,7 +47,7 @@ func TestSustain(t *testing.T) {
 	if err := run(testContext(t), c, &out, t.Output()); err != nil {
 		t.Fatal(err)
 	}
-	for _, want := range []string{"\n| redis | ", "\n| redoubt, 1 etcd member | ", "\n| 1 | 64 KiB | ", "\n| 3 | 1 KiB | ", "\n| 1 | 16 | ", "\n| 7 | "} {
+	for _, want := range []string{"\n| Redis 8.8 | ", "\n| redoubt, 1 etcd member | ", "\n| 1 | 64 KiB | ", "\n| 3 | 1 KiB | ", "\n| 1 | 16 | ", "\n| 7 | "} {
 		row, _, _ := strings.Cut(out.String()[strings.Index(out.String(), want)+1:], "\n")
 		if !strings.HasPrefix(row, want[1:]) || strings.Contains(row, "| 0 |") {
 			t.Errorf("no %q, or nothing measured, in\n%s", want, out.String())

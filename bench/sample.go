@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// unknown marks processor time that could not be measured.
+// unknown marks a time that was not measured.
 const unknown time.Duration = -1
 
 // sample is what one measurement found, or the median of several.
@@ -16,6 +16,7 @@ type sample struct {
 	// Processor time a request: of the process that answers clients, and of all
 	// that belong to it (etcd members, replicas).
 	ServerCPU, AllCPU time.Duration
+	Busy              float64 // share of the time that the machine's CPUs were not idle; 0: unknown
 }
 
 // result is what all rounds of one case found about one server.
@@ -35,6 +36,7 @@ func summarize(samples []sample) result {
 			P99:       median(each(samples, func(s sample) time.Duration { return s.P99 })),
 			ServerCPU: median(each(samples, func(s sample) time.Duration { return s.ServerCPU })),
 			AllCPU:    median(each(samples, func(s sample) time.Duration { return s.AllCPU })),
+			Busy:      median(each(samples, func(s sample) float64 { return s.Busy })),
 		},
 		minOps: slices.Min(ops),
 		maxOps: slices.Max(ops),

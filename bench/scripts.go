@@ -35,8 +35,7 @@ func (b *bencher) runScripts(ctx context.Context, h *testenv.Program, c config, 
 	fmt.Fprintln(out, "| workload | Redis 8.8, µs | Redoubt, µs | ratio | lowest and highest ratio |")
 	fmt.Fprintln(out, "|---|--:|--:|--:|--:|")
 	return b.withServers(h, func() error {
-		r := testenv.Redis8.Start(h)
-		started := []*server{{name: string(testenv.Redis8), addr: r.Addr, front: r.Process()}}
+		started := []*server{redis8.startPlain(h, nil)}
 		if !c.redisOnly { // with etcd in a process of its own, whose CPU time is not counted
 			node := startRedoubtNode(h, c.redoubt, stores.StartEtcd(h, 1, stores.EtcdOptions{}))
 			node.name = redoubtOne

@@ -1,25 +1,25 @@
 package main
 
 import (
-	"bufio"
 	"context"
-	"fmt"
 	"net"
+	"path/filepath"
 	"strconv"
 	"strings"
 	"time"
 
+	"github.com/redoubtdb/redoubt/internal/base/respreply"
 	"github.com/redoubtdb/redoubt/internal/test/stores"
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
 )
 
-// Names of the servers in the report.
+// Names of Redoubt's servers in the report.
 const (
-	redisPlain  = "redis"
-	redisAlways = "redis, appendfsync always"
-	redisWait   = "redis, 2 replicas, WAIT 2"
-	redoubtOne  = "redoubt, 1 etcd member"
-	redoubtTri  = "redoubt, 3 etcd members"
+	redoubtOne = "redoubt, 1 etcd member"
+	redoubtTri = "redoubt, 3 etcd members"
+
+	redoubtDirect    = "redoubt, at the primary of 2 nodes"
+	redoubtForwarded = "redoubt, through the replica's primary port"
 )
 
 // server is one of those compared.
@@ -28,8 +28,10 @@ type server struct {
 	addr    string             // answers clients
 	front   *testenv.Process   // the process at addr
 	rest    []*testenv.Process // others that serve it
-	metrics string             // where a Redoubt node's metrics are, "" for redis-server
+	metrics string             // where a Redoubt node's metrics are, "" for a reference server
 	wait    int                // replicas that its writes wait for, by WAIT
+
+	tlsAddr, caFile string // "": it does not serve TLS
 }
 
 // cpu returns the processor time used so far by the front process and by all.
@@ -52,56 +54,34 @@ func (s *server) cpu() (front, all time.Duration, err error) {
 // ready bounds the time until a server takes a write.
 const ready = 60 * time.Second
 
-// durable makes redis-server sync each write to disk before its answer. The
-// rewrite of a grown log is off: it would fall into some rounds and not others.
-var durable = []string{"--appendonly", "yes", "--appendfsync", "always", "--auto-aof-rewrite-percentage", "0"}
+// clusterName is that of every cluster of nodes.
+const clusterName = "bench"
 
-func startRedisPlain(tb testenv.TB) *server {
-	r := testenv.StartRedis(tb)
-	return &server{name: redisPlain, addr: r.Addr, front: r.Process()}
-}
-
-func startRedisAlways(tb testenv.TB) *server {
-	r := testenv.StartRedis(tb, durable...)
-	return &server{name: redisAlways, addr: r.Addr, front: r.Process()}
-}
-
-// startRedisWait starts what promises with redis-server what Redoubt promises
-// with three etcd members: each write is on three disks before its answer.
-func startRedisWait(tb testenv.TB) *server {
-	const replicas = 2
-	primary := testenv.StartRedis(tb, append([]string{"--repl-diskless-sync-delay", "0"}, durable...)...)
-	host, port, _ := strings.Cut(primary.Addr, ":")
-	s := &server{name: redisWait, addr: primary.Addr, front: primary.Process(), wait: replicas}
-	for range replicas {
-		r := testenv.StartRedis(tb, append([]string{"--replicaof", host + " " + port}, durable...)...)
-		s.rest = append(s.rest, r.Process())
+func startRedoubtDev(tb testenv.TB, bin string, withTLS bool) *server {
+	port := func() string { return strconv.Itoa(testenv.FreePort(tb)) }
+	dir, plain := tb.TempDir(), port()
+	s := &server{name: redoubtOne, addr: net.JoinHostPort("127.0.0.1", plain)}
+	args := []string{"dev", "--dir", dir, "--bind", "127.0.0.1", "--replicas", "0", "--port", plain, "--s3-port", port(), "--api-port", "0", "--metrics-port", port()}
+	if withTLS {
+		secure := port()
+		args = append(args, "--tls", "--tls-port", secure)
+		s.tlsAddr, s.caFile = net.JoinHostPort("127.0.0.1", secure), filepath.Join(dir, "tls", "ca.crt")
 	}
-	testenv.Eventually(tb, ready, "both replicas acknowledge", func(ctx context.Context) error {
-		if err := probeWrite(ctx, s.addr); err != nil {
-			return err
-		}
-		n, err := do(ctx, s.addr, "WAIT", strconv.Itoa(replicas), "1000")
-		if err == nil && n.n < replicas {
-			err = fmt.Errorf("WAIT reached %d", n.n)
-		}
-		return err
-	})
-	return s
-}
-
-func startRedoubtDev(tb testenv.TB, bin string) *server {
-	port, s3, metrics := testenv.FreePort(tb), testenv.FreePort(tb), testenv.FreePort(tb)
-	p := testenv.Start(tb, testenv.Command{
-		Name: "redoubt-dev", Path: bin, Forbid: testenv.RedoubtForbid,
-		Args: []string{
-			"dev", "--dir", tb.TempDir(), "--bind", "127.0.0.1", "--replicas", "0",
-			"--port", strconv.Itoa(port), "--s3-port", strconv.Itoa(s3), "--api-port", "0", "--metrics-port", strconv.Itoa(metrics),
-		},
-	})
-	s := &server{name: redoubtOne, addr: net.JoinHostPort("127.0.0.1", strconv.Itoa(port)), front: p}
+	s.front = testenv.Start(tb, testenv.Command{Name: "redoubt-dev", Path: bin, Forbid: testenv.RedoubtForbid, Args: args})
 	waitWritable(tb, s)
 	return s
+}
+
+// startRedoubtPair starts a primary and a replica. It returns the primary's own port, and the replica's primary port.
+func startRedoubtPair(tb testenv.TB, bin string, etcd *stores.Etcd, flags []string) []*server {
+	store, port := stores.StartVersityGW(tb), testenv.FreeAddr(tb)
+	flags = append([]string{"--lease-ttl", "30s"}, flags...) // the roles have to stay, however busy the machine is
+	direct := startRedoubtNodeOn(tb, bin, etcd, store, flags...)
+	command, _, _ := nodeCommand(tb, bin, etcd, store, append(flags, "--node-id", "bench-1", "--primary-listen", port)...)
+	forwarded := &server{name: redoubtForwarded, addr: port, front: testenv.Start(tb, command), rest: append([]*testenv.Process{direct.front}, direct.rest...)}
+	direct.name, direct.rest = redoubtDirect, append(direct.rest, forwarded.front)
+	waitWritable(tb, forwarded)
+	return []*server{direct, forwarded}
 }
 
 // startRedoubtNode starts one node on an etcd cluster and an S3 server. The S3
@@ -124,6 +104,11 @@ func startRedoubtNodeOn(tb testenv.TB, bin string, etcd *stores.Etcd, store *sto
 
 // nodeCommand starts a node that is reached, and measured, at the addresses.
 func nodeCommand(tb testenv.TB, bin string, etcd *stores.Etcd, store *stores.S3, more ...string) (c testenv.Command, addr, metrics string) {
+	return nodeCommandAt(tb, bin, etcd.Endpoints(), store, more...)
+}
+
+// nodeCommandAt is nodeCommand with the URLs of etcd's members.
+func nodeCommandAt(tb testenv.TB, bin string, etcd []string, store *stores.S3, more ...string) (c testenv.Command, addr, metrics string) {
 	addr, metrics = testenv.FreeAddr(tb), testenv.FreeAddr(tb)
 	args := append([]string{"node"}, clusterFlags(etcd, store)...)
 	args = append(args, "--shard", "0", "--node-id", "bench-0", "--az", "az-a", "--listen", addr, "--announce", addr, "--metrics-listen", metrics)
@@ -131,9 +116,9 @@ func nodeCommand(tb testenv.TB, bin string, etcd *stores.Etcd, store *stores.S3,
 }
 
 // clusterFlags name the cluster and where its log is.
-func clusterFlags(etcd *stores.Etcd, store *stores.S3) []string {
+func clusterFlags(etcd []string, store *stores.S3) []string {
 	return []string{
-		"--cluster", "bench", "--etcd", strings.Join(etcd.Endpoints(), ","),
+		"--cluster", clusterName, "--etcd", strings.Join(etcd, ","),
 		"--store", store.URL("bench"), "--store-endpoint", store.Endpoint, "--store-path-style", "--region", store.Region,
 	}
 }
@@ -148,32 +133,29 @@ func waitWritable(tb testenv.TB, s *server) {
 }
 
 func probeWrite(ctx context.Context, addr string) error {
-	a, err := do(ctx, addr, "SET", "ready", "1")
-	if err == nil && a.kind != '+' {
-		err = fmt.Errorf("SET: %s", a.text)
-	}
+	_, err := do(ctx, addr, "SET", "ready", "1")
 	return err
 }
 
-// do sends one command on a connection of its own.
-func do(ctx context.Context, addr, name string, args ...string) (answer, error) {
-	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
+// do sends one command on a connection of its own. An error reply is an error.
+func do(ctx context.Context, addr, name string, args ...string) (respreply.Reply, error) {
+	ctx, cancel := context.WithTimeout(ctx, ready)
 	defer cancel()
 	conn, err := new(net.Dialer).DialContext(ctx, "tcp", addr)
 	if err != nil {
-		return answer{}, err
+		return respreply.Reply{}, err
 	}
 	defer conn.Close()
 	deadline, _ := ctx.Deadline()
 	if err := conn.SetDeadline(deadline); err != nil {
-		return answer{}, err
+		return respreply.Reply{}, err
 	}
 	list := make([][]byte, len(args))
 	for i, arg := range args {
 		list[i] = []byte(arg)
 	}
 	if _, err := conn.Write(appendCommand(nil, name, list...)); err != nil {
-		return answer{}, err
+		return respreply.Reply{}, err
 	}
-	return readAnswer(bufio.NewReader(conn))
+	return readReply(respreply.NewReader(conn))
 }

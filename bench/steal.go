@@ -14,7 +14,7 @@ import (
 const mostStolen = 0.05
 
 // ticks is the time of all processors since the machine's start.
-type ticks struct{ all, stolen uint64 }
+type ticks struct{ all, stolen, idle uint64 }
 
 // readTicks is zero where the system does not tell.
 func readTicks() ticks {
@@ -28,12 +28,16 @@ func parseTicks(stat string) (t ticks) {
 	if len(fields) < 9 || fields[0] != "cpu" {
 		return ticks{}
 	}
-	for _, f := range fields[1:9] {
+	const idle, iowait = 3, 4
+	for i, f := range fields[1:9] {
 		n, err := strconv.ParseUint(f, 10, 64)
 		if err != nil {
 			return ticks{}
 		}
 		t.all, t.stolen = t.all+n, n
+		if i == idle || i == iowait {
+			t.idle += n
+		}
 	}
 	return t
 }
@@ -41,6 +45,12 @@ func parseTicks(stat string) (t ticks) {
 // stolenSince is the share of the processors' time that the host has taken since before.
 func (t ticks) stolenSince(before ticks) float64 {
 	return float64(t.stolen-before.stolen) / float64(max(t.all-before.all, 1))
+}
+
+// busySince is the share of the processors' time that was not idle since before; 0 if the system does not tell.
+func (t ticks) busySince(before ticks) float64 {
+	all := float64(t.all) - float64(before.all)
+	return (all - float64(t.idle) + float64(before.idle)) / max(all, 1)
 }
 
 // referee repeats measurements that the host has disturbed, whichever server's they are and whatever came out.
@@ -59,7 +69,9 @@ func (r *referee) take(now func() ticks, measure func() (sample, error)) (sample
 		if err != nil {
 			return s, err
 		}
-		if now().stolenSince(before) > mostStolen {
+		after := now()
+		s.Busy = after.busySince(before)
+		if after.stolenSince(before) > mostStolen {
 			if r.left -= time.Since(began); r.left > 0 {
 				r.repeated++
 				continue

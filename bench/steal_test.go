@@ -8,13 +8,19 @@ import (
 
 func TestParseTicks(t *testing.T) {
 	for stat, want := range map[string]ticks{
-		"cpu  10 1 20 300 4 0 5 60 7 0\ncpu0 1 2 3": {all: 400, stolen: 60},
+		"cpu  10 1 20 300 4 0 5 60 7 0\ncpu0 1 2 3": {all: 400, stolen: 60, idle: 304},
 		"cpu  10 1 20 300\ncpu0 1 2 3 4":            {},
 		"":                                          {},
 	} {
 		if got := parseTicks(stat); got != want {
 			t.Errorf("%q: %v, want %v", stat, got, want)
 		}
+	}
+}
+
+func TestBusy(t *testing.T) {
+	if got := (ticks{all: 600, idle: 350}).busySince(ticks{all: 400, idle: 300}); got != 0.75 {
+		t.Errorf("%v, want 0.75", got)
 	}
 }
 

@@ -1,0 +1,187 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"math/rand/v2"
+	"net"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/redoubtdb/redoubt/etcdfence"
+	"github.com/redoubtdb/redoubt/internal/base/respreply"
+	"github.com/redoubtdb/redoubt/internal/test/stores"
+	"github.com/redoubtdb/redoubt/internal/test/testenv"
+)
+
+// The load across zones.
+const (
+	zoneCount   = 3
+	zoneClients = 64
+
+	minZoneLatency = 250 * time.Microsecond // the primary would not move for less
+	maxZoneLatency = 10 * time.Millisecond  // etcd would need a longer heartbeat interval
+)
+
+// zonedShard has a node and an etcd member in each zone.
+type zonedShard struct {
+	server          // the primary
+	etcd            *stores.Etcd
+	leader, primary int // their zones
+}
+
+// startZonedShard starts the first node away from etcd's leader, as two of three are, and waits until the primary has
+// moved. If the flags turn follow-etcd-leader off, it stays there.
+func startZonedShard(tb testenv.TB, c config) *zonedShard {
+	z := &zonedShard{server: server{name: redoubtTri}, etcd: stores.StartEtcd(tb, zoneCount, stores.EtcdOptions{PeerLinks: true})}
+	z.etcd.SpreadOverZones(c.zoneLatency)
+	store, first := stores.StartVersityGW(tb), z.etcd.Leader()+1
+	var nodes [zoneCount]server
+	for i := range zoneCount {
+		zone := (first + i) % zoneCount
+		endpoints := z.etcd.EndpointsFrom(tb, zone, c.zoneLatency)
+		flags := []string{"--node-id", strconv.Itoa(zone), "--az", fmt.Sprint("zone-", zone), "--follow-etcd-leader"}
+		command, addr, _ := nodeCommandAt(tb, c.redoubt, endpoints, store, append(flags, c.nodeFlags...)...)
+		nodes[zone] = server{name: redoubtTri, addr: addr, front: testenv.Start(tb, command)}
+		if i == 0 {
+			waitWritable(tb, &nodes[zone])
+		}
+	}
+	shard := etcdfence.Open(z.etcd.Client(tb), clusterName, 0, etcdfence.Options{})
+	testenv.Eventually(tb, ready, "the primary is in its place", func(ctx context.Context) error {
+		registered, err := shard.Nodes(ctx) // in the order of their zones
+		if err != nil {
+			return err
+		}
+		if z.leader, err = z.etcd.FindLeader(ctx); err != nil {
+			return err
+		}
+		for zone, n := range registered {
+			if len(registered) == zoneCount && n.Role == "primary" && n.Placement.Reason != "" && (zone == z.leader || !n.Placement.Follows) {
+				z.primary = zone
+				return probeWrite(ctx, nodes[zone].addr)
+			}
+		}
+		return fmt.Errorf("etcd's leader is in zone %d; nodes: %+v", z.leader, registered)
+	})
+	z.server = nodes[z.primary]
+	for zone, n := range nodes {
+		if z.rest = append(z.rest, z.etcd.Process(zone)); zone != z.primary {
+			z.rest = append(z.rest, n.front)
+		}
+	}
+	return z
+}
+
+// setters connects clients that each send one SET per call. Their connections end with ctx.
+func (b *bencher) setters(ctx context.Context, addr string, n int) (clients []func(context.Context) error, err error) {
+	for i := range n {
+		conn, err := (&net.Dialer{Timeout: dialTimeout}).DialContext(ctx, "tcp", addr)
+		if err != nil {
+			return nil, err
+		}
+		context.AfterFunc(ctx, func() { conn.Close() })
+		c := &loadClient{
+			load: load{pipeline: 1, writes: allWrites, keys: b.keys, size: b.size},
+			conn: conn, r: respreply.NewReader(conn), rng: rand.New(rand.NewPCG(1, uint64(i))),
+		}
+		clients = append(clients, func(context.Context) error { return c.batch(0) })
+	}
+	return clients, nil
+}
+
+// zoneLoad is a row of the table, and its measurements.
+type zoneLoad struct {
+	name string
+	paced
+	samples         []sample
+	writes, appends int
+}
+
+// runZones measures write latency in three zones against the floor, a bare put at etcd's leader.
+func (b *bencher) runZones(ctx context.Context, h *testenv.Program, c config, out io.Writer) error {
+	b.say("starting three zones, and waiting for the primary to move to etcd's leader")
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	z := startZonedShard(h, c)
+	clients, err := b.setters(ctx, z.addr, zoneClients)
+	if err != nil {
+		return err
+	}
+	put := putProbe(z.etcd.Client(h, z.etcd.Endpoints()[z.leader]))
+	barePut := func(ctx context.Context) error {
+		put.next++
+		return put.once(ctx, put.next)
+	}
+	second := time.Duration(b.seconds * float64(time.Second))
+	loads := []*zoneLoad{
+		{name: "put at etcd's leader (the floor)", paced: paced{clients: []func(context.Context) error{barePut}, length: 2 * second}},
+		{name: "lone SET", paced: paced{clients: clients[:1], length: 2 * second}},
+		{name: fmt.Sprintf("SET at %s/s", thousands(float64(c.zoneRate))), paced: paced{clients, zoneClients * time.Second / time.Duration(c.zoneRate), 5 * second}},
+	}
+	if _, err := loads[2].run(ctx); err != nil { // the primary learns which member answers soonest
+		return fmt.Errorf("warm-up: %w", err)
+	}
+	for round := range b.rounds {
+		for _, l := range loads {
+			if err := b.measureInZones(ctx, z, l); err != nil {
+				return fmt.Errorf("%s: %w", l.name, err)
+			}
+			b.say("three zones, round %d of %d: %s, p50 %s ms", round+1, b.rounds, l.name, millis(l.samples[round].P50))
+		}
+	}
+	where := "in the zone of etcd's leader"
+	if z.primary != z.leader {
+		where = "not " + where
+	}
+	fmt.Fprintf(out, "\n## Writes across three zones\n\nA node and an etcd member in each zone, %v apart each way. The primary is %s, and clients are in the primary's zone. "+
+		"Node flags: `%s`.\n\n", c.zoneLatency, where, strings.Join(append([]string{"--follow-etcd-leader"}, c.nodeFlags...), " "))
+	writeZoneLoads(out, loads)
+	leader, err := z.etcd.FindLeader(ctx)
+	if err == nil && leader != z.leader {
+		fmt.Fprint(out, "\n**etcd elected another leader during these measurements.** Run them again.\n")
+	}
+	return err
+}
+
+func (b *bencher) measureInZones(ctx context.Context, z *zonedShard, l *zoneLoad) error {
+	var before, after int
+	s, err := b.referee.take(readTicks, func() (s sample, err error) {
+		if before, err = committed(ctx, z.addr); err != nil {
+			return s, err
+		}
+		if s, err = z.timed(func() (sample, error) { return l.run(ctx) }); err != nil {
+			return s, err
+		}
+		after, err = committed(ctx, z.addr)
+		return s, err
+	})
+	l.samples, l.writes, l.appends = append(l.samples, s), l.writes+s.Requests, l.appends+after-before
+	return err
+}
+
+// committed is the seq of a node's last committed entry.
+func committed(ctx context.Context, addr string) (int, error) {
+	info, err := infoOf(ctx, addr)
+	if err != nil {
+		return 0, err
+	}
+	return strconv.Atoi(info["seq_committed"])
+}
+
+// writeZoneLoads prints the table. The first load is the floor.
+func writeZoneLoads(w io.Writer, loads []*zoneLoad) {
+	fmt.Fprintln(w, "| workload | clients | requests/s | p50 ms | p50 / floor | p99 ms | p99 / floor | writes per append | all CPU µs | CPU busy |")
+	fmt.Fprintln(w, "|---|--:|--:|--:|--:|--:|--:|--:|--:|--:|")
+	floor := float64(summarize(loads[0].samples).P50)
+	for i, l := range loads {
+		r, batch := summarize(l.samples), "-"
+		if i > 0 && l.appends > 0 {
+			batch = fmt.Sprintf("%.1f", float64(l.writes)/float64(l.appends))
+		}
+		fmt.Fprintf(w, "| %s | %d | %s | %s | %s | %s | %s | %s | %s | %s |\n", l.name, len(l.clients), thousands(r.Ops),
+			millis(r.P50), times(float64(r.P50)/floor), millis(r.P99), times(float64(r.P99)/floor), batch, micros(r.AllCPU), percent(r.Busy))
+	}
+}
