@@ -1,0 +1,57 @@
+package integration
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/redoubtdb/redoubt/internal/test/stores"
+	"github.com/redoubtdb/redoubt/internal/test/testenv"
+)
+
+// The primary is in another zone than etcd's leader. It stays while a node of the first release runs, and moves under
+// load once that node is gone.
+func TestPrimaryFollowsEtcdLeader(t *testing.T) {
+	t.Parallel()
+	const latency = 5 * time.Millisecond // well above the noise of a busy machine
+	released := testenv.Released(t)
+	// No spontaneous election may move etcd's leader.
+	etcd := stores.StartEtcd(t, 3, stores.EtcdOptions{ElectionTimeout: 2 * time.Second})
+	c := newCluster(t, etcd, stores.StartVersityGW(t))
+	leader := etcd.Leader()
+	inZone := func(offset int) []string { return etcd.EndpointsFrom(t, (leader+offset)%3, latency) }
+	follow := []string{"--follow-etcd-leader", "--lease-ttl", "10s"}
+	c.addNode(0, clusterOptions{endpoints: inZone(1), args: follow})
+	old := c.addNode(1, clusterOptions{endpoints: inZone(2), program: released})
+	near := c.addNode(2, clusterOptions{endpoints: inZone(0), args: follow})
+	awaitStatus := func(parts ...string) {
+		t.Helper()
+		testenv.Eventually(t, time.Minute, fmt.Sprint("status says ", parts), func(context.Context) error {
+			out, _ := c.redoubt("status")
+			for _, part := range parts {
+				if !strings.Contains(out, part) {
+					return fmt.Errorf("it says:\n%s", out)
+				}
+			}
+			return nil
+		})
+	}
+	awaitStatus("primary   node-0", "node-2 is nearer", "but the nodes run different versions")
+	if out, code := c.redoubtOf(released, "status"); code != 0 {
+		t.Errorf("the released status: exit %d\n%s", code, out)
+	}
+
+	ws := startWriters(t, 1, c.addrs)
+	old.proc.Terminate(20 * time.Second)
+	if got := c.waitPrimary("node-0"); got != near {
+		t.Fatalf("%s is the primary", got.id)
+	}
+	awaitStatus("primary   node-2", "no node in another zone is clearly nearer")
+	ws.waitAcks(10)
+	ws.end()
+	db := dial(near.addr)
+	defer db.Close()
+	ws.verify(db)
+}
