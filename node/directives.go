@@ -6,7 +6,9 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/redoubtdb/redoubt/internal/base/suggest"
 	"github.com/redoubtdb/redoubt/internal/config"
+	"github.com/redoubtdb/redoubt/node/command"
 	"github.com/redoubtdb/redoubt/node/internal/engine"
 	"github.com/redoubtdb/redoubt/node/internal/server"
 )
@@ -14,11 +16,12 @@ import (
 // userDirective declares a user, as a line of an ACL file does.
 const userDirective = "user"
 
-// Directives are lines of a redis.conf that a node starts with: users, and parameters of CONFIG SET
-// for which Config has no field. The zero value has none.
+// Directives are lines of a redis.conf that a node starts with: users, disabled commands, and parameters of
+// CONFIG SET for which Config has no field. The zero value has none.
 type Directives struct {
-	all   []directive
-	users []string
+	all      []directive
+	users    []string
+	disabled []string // names of commands
 
 	// trial is a scratch copy that each directive is tried on, so that all mistakes are known before a node starts.
 	trial *settings
@@ -62,6 +65,29 @@ func (d *Directives) Add(name string, args []string) (effective bool, err error)
 	return true, nil
 }
 
+// Disable makes a command unknown to clients. effective is false for a command of Redis or Valkey that a node lacks anyway.
+func (d *Directives) Disable(name string) (effective bool, err error) {
+	name = strings.ToLower(name)
+	switch {
+	case strings.Contains(name, "|"):
+		return false, badValue("only whole commands can be disabled; deny a subcommand to users instead, as in: user default on >PASSWORD ~* &* +@all -config|set")
+	case Table().Find([]byte(name)) != nil:
+		d.disabled = append(d.disabled, name)
+		return true, nil
+	case command.Absent(name) != "":
+		return false, nil
+	}
+	// A misspelled name must not leave the command enabled.
+	var names []string
+	for _, c := range Table().All() {
+		names = append(names, c.Name)
+	}
+	if like := suggest.Nearest(name, names); like != "" {
+		return false, badValue(fmt.Sprintf("no such command, did you mean %q?", strings.ToUpper(like)))
+	}
+	return false, badValue("no such command; correct or remove this line")
+}
+
 // Check reports users in a configuration that keeps its users elsewhere.
 func (d *Directives) Check(usersElsewhere bool) error {
 	if d != nil && len(d.users) > 0 && usersElsewhere {
@@ -90,6 +116,9 @@ func (n *Node) configure() error {
 	}
 	if n.cfg.Directives == nil {
 		return nil
+	}
+	for _, name := range n.cfg.Directives.disabled {
+		n.engine.Disable(name)
 	}
 	for _, d := range n.cfg.Directives.all {
 		if err := d.apply(n.settings); err != nil {

@@ -48,7 +48,7 @@ func (s *sources) fromRedisConf(cmd *cobra.Command, file *redisConfError) error 
 	}
 	isNode := slices.Contains(s.flags, "node-id")
 	s.redis.directives = &node.Directives{}
-	target := redisconf.Node{Parameters: node.DirectiveNames(), Direct: s.redis.directives.Add}
+	target := redisconf.Node{Parameters: node.DirectiveNames(), Direct: s.redis.directives.Add, Disable: s.redis.directives.Disable}
 	nodeFlagSet().VisitAll(func(f *pflag.Flag) {
 		if slices.Contains(s.flags, f.Name) {
 			target.Flags = append(target.Flags, f.Name)

@@ -32,10 +32,12 @@ func TestRedisConfVerdicts(t *testing.T) {
 			"hz 100": "ignored +a node paces", "tcp-backlog 511": "ignored .*somaxconn", "masterauth sesame": "ignored +replicas",
 			"cluster-enabled no": "ignored", `unixsocket ""`: "ignored", "replicaof no one": "ignored", "port 1": "applied .*127.0.0.1 only",
 			"bind 127.0.0.1 ::1": "applied .*one address", "bind * -::*": "applied .*--announce", "port 0\ntls-port 1": "port +applied",
+			"rename-command FLUSHDB \"\"\nrename-command flushall ''": "(?s):1 +rename-command +applied.*:2 +rename-command +applied", `rename-command JSON.DEL ""`: "ignored",
 			"databases 1\ndatabases 2": ":1 +databases +ignored", "maxclients 5": "ignored +--maxclients is set", "port 1\nlisten :2": "port +ignored",
 		},
 		exitUsage: {
 			"rename-command CONFIG sesame": "refused .*deny", "cluster-enabled YES": "refused", "slaveof a 1": "refused", "loadmodule a.so": "refused",
+			`rename-command FLUSHAL ""`: `did you mean "FLUSHALL"`, `rename-command config|set ""`: "refused .*whole commands", "rename-command FLUSHALL": "refused",
 			"unixsocket /a": "refused", "replica-read-only no": "refused", "tls-key-file-pass sesame": "refused", "port 0": "refused", "port 70000": "refused",
 			"bind 127.0.0.1 10.0.0.1": "refused .*one address", `bind ""`: "refused", "requirepass sesame # old": "refused .*comments",
 			"timeuot 1": `did you mean "timeout"`, "timeout soon\nmaxmemory lots": "line 1: timeout.*\n.*line 2: maxmemory", "databases 010": "write 10",
@@ -83,7 +85,7 @@ hash-max-ziplist-entries 7
 client-output-buffer-limit normal 1mb 0 0
 client-output-buffer-limit pubsub 2mb 1mb 5
 `
-	shared := confFile(t, settings+"save 900 1\nrequirepass \"01 \\x41#\"\nuser app on '>two words' ~app:* +@all -flushall\n")
+	shared := confFile(t, settings+"save 900 1\nrename-command KEYS \"\"\nrequirepass \"01 \\x41#\"\nuser app on '>two words' ~app:* +@all -flushall\n")
 	ctx, theirs := t.Context(), testenv.StartRedis(t, "--include", shared)
 	etcd, s3 := stores.StartEtcd(t, 1, stores.EtcdOptions{}), stores.StartVersityGW(t)
 	for _, pair := range append(s3.Env(), "AWS_EC2_METADATA_DISABLED=true") {
@@ -116,6 +118,7 @@ client-output-buffer-limit pubsub 2mb 1mb 5
 		}
 	}
 	wantContains(t, "a denied command", app.FlushAll(ctx).String(), "NOPERM")
+	wantContains(t, "a disabled command", ours.Keys(ctx, "*").String(), "ERR unknown command 'keys'")
 	wantContains(t, "no password", login(addr, "", "").Get(ctx, "k").String(), "NOAUTH")
 	wantContains(t, "the log", log.String(), "configuration ignored", "directives=save")
 	wantContains(t, "status", mustCLI(t, "status", "--config", path), addr)

@@ -12,7 +12,7 @@ import (
 // returns: the one these rows end up in.
 func Introspection(t func() *Table) []*Command {
 	on := func(f func(*Ctx, *Table)) func(*Ctx) {
-		return func(c *Ctx) { f(c, t()) }
+		return func(c *Ctx) { f(c, c.Offered(t())) }
 	}
 	return []*Command{{
 		Name: "command", Summary: "Describes all commands", Group: "server", Since: "2.8.13", Arity: -1, Flags: Loading | Stale,

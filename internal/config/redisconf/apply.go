@@ -37,6 +37,8 @@ type Node struct {
 	SetFlag    func(name, value string) error
 	// Direct takes a parameter, and reports whether it has an effect.
 	Direct func(name string, args []string) (effective bool, err error)
+	// Disable takes the name of a command that clients must not run, and reports whether the node has that command.
+	Disable func(command string) (effective bool, err error)
 }
 
 // flagOf maps the directives whose flag has another name to that name.
@@ -84,6 +86,8 @@ func (a *applying) apply(d Directive, repeated bool) (Outcome, string) {
 	isFlag, line := slices.Contains(a.Flags, flag), strings.ToLower(d.Name+" "+strings.Join(d.Args, " "))
 	_, ownName := a.last[flag]
 	switch {
+	case d.Name == "rename-command":
+		return a.renameCommand(d.Args)
 	case reason(refusals, line) != "":
 		return Refused, reason(refusals, line)
 	case slices.Contains(a.Given, flag) || renamed && ownName:
@@ -113,6 +117,24 @@ func (a *applying) apply(d Directive, repeated bool) (Outcome, string) {
 		return Refused, err.Error() + "; correct or remove this line"
 	case !effective:
 		return Ignored, config.Lookup(d.Name).Help
+	}
+	return Applied, ""
+}
+
+// renameCommand accepts only the form that disables a command. A new name is a secret, and is not quoted.
+func (a *applying) renameCommand(args []string) (Outcome, string) {
+	switch {
+	case len(args) != 2:
+		return Refused, `needs a command and "", as in: rename-command FLUSHALL ""; comments need a line of their own`
+	case args[1] != "":
+		return Refused, `commands can be disabled with "" but not renamed; to keep one for administrators, remove this line and deny the command to other users, ` +
+			`as in: user default on >PASSWORD ~* &* +@all -flushall`
+	}
+	switch effective, err := a.Disable(args[0]); {
+	case err != nil:
+		return Refused, err.Error()
+	case !effective:
+		return Ignored, "Redoubt does not have that command"
 	}
 	return Applied, ""
 }

@@ -25,7 +25,6 @@ func reason(rules []rule, line string) string {
 
 // refusals are what applications or their safety rely on, and a node cannot do.
 var refusals = []rule{
-	when(`rename-command`, "commands cannot be renamed; remove this line and deny the command to users instead, as in: user default on >PASSWORD ~* &* +@all -flushall"),
 	when(`(replicaof|slaveof) \S+ \d+`, "nodes find their primary in etcd; remove this line, and import existing data with `redoubt snapshot import`"),
 	when(`cluster-enabled yes`, "a node is not a member of a Redis Cluster; remove this line, and connect as to a single server"),
 	when(`loadmodule`, "modules are not supported; remove this line if your applications do not need this one"),

@@ -325,7 +325,7 @@ func aclDryRun(x *command.Ctx) {
 		return
 	}
 	args := x.Args[3:]
-	cmd, err := us.grammar.Table.Lookup(args)
+	cmd, err := x.Offered(us.grammar.Table).Lookup(args)
 	switch {
 	case cmd == nil:
 		x.Out.Error("ERR Command '" + string(args[0]) + "' not found")
