@@ -41,7 +41,7 @@ func (p *primary) run(db int, line string) (deltas []Delta) {
 	must(p.t, err)
 	var u wal.Unit
 	p.now++
-	cmd.Handler(&command.Ctx{Args: args, Cmd: cmd, KS: p.data, DB: db, Now: p.now, Mode: command.Primary, Level: level.Imports, Out: &resp.Writer{Proto: 2}, Unit: &u})
+	cmd.Handler(&command.Ctx{Args: args, Cmd: cmd, KS: p.data, DB: db, Now: p.now, Mode: command.Primary, Level: level.StreamDelivery, Out: &resp.Writer{Proto: 2}, Unit: &u})
 	if u.Empty() {
 		return nil
 	}
@@ -192,6 +192,7 @@ var inPlace = []string{
 	"ZADD y? 0 % 0 % 0 %", "ZREMRANGEBYLEX y? [% [%", "GEOADD z? # # %",
 	"XADD x? * f %", "XADD x? * MAXLEN = f #", "XADD x? MAXLEN # * f %", "XADD x? ACKED MAXLEN # * f %", "XTRIM x? MAXLEN #", "XTRIM x? MAXLEN # ACKED",
 	"XDEL x? ID ID", "XGROUP CREATE x? g 0", "XREADGROUP GROUP g c STREAMS x? >", "XACK x? g ID ID ID ID ID ID ID ID", "XACKDEL x? g IDS 1 ID",
+	"XADD x? IDMP p %# MAXLEN # * f %", "XCFGSET x? IDMP-MAXSIZE 1#", "XNACK x? g FAIL IDS 2 ID ID", "XREADGROUP GROUP g c CLAIM 0 STREAMS x? >",
 }
 
 // replacing are commands whose deltas may have whole values.

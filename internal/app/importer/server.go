@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"strings"
 	"syscall"
 	"time"
 
@@ -72,8 +73,12 @@ func (s Server) logIn(conn *wire.Conn) error {
 	case code == "NOAUTH":
 		return refusef("it requires a password: give it as redis://:password@host, or in a file")
 	case args[0] == "AUTH" && wire.Refused(err) && code != "DENIED":
+		advice := "a password alone is written redis://:password@host"
+		if s.Password != strings.TrimSpace(s.Password) {
+			advice = "the password begins or ends with white space, which counts as part of it"
+		}
 		// Not in the server's words: one that does not know AUTH repeats its arguments.
-		return refusef("it rejected the user name or password (%.20s); a password alone is written redis://:password@host", printable.Line(code))
+		return refusef("it rejected the user name or password (%.20s); %s", printable.Line(code), advice)
 	case s.TLS == nil && s.Dial == nil && (errors.Is(err, io.EOF) || errors.Is(err, syscall.ECONNRESET) || errors.Is(err, net.ErrClosed)):
 		return fmt.Errorf("no reply (%w); if the server uses TLS, its URL must begin with rediss://", err)
 	}

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+
+	"github.com/redoubtdb/redoubt/internal/test/testenv"
 )
 
 func TestURLsAsPeopleWriteThem(t *testing.T) {
@@ -43,4 +45,12 @@ func FuzzParseURL(f *testing.F) {
 			t.Fatalf("%q becomes %q, which is read as %+v, %v", text, s.URL(), again, err)
 		}
 	})
+}
+
+func TestStraySpaceInPasswordIsNamed(t *testing.T) {
+	t.Parallel()
+	s := Server{Address: testenv.StartRedis(t, "--requirepass", "sesame").Addr, Password: "sesame "}
+	if _, err := s.connect(t.Context()); err == nil || !strings.Contains(err.Error(), "white space") || strings.Contains(err.Error(), "sesame") {
+		t.Error(err)
+	}
 }
