@@ -25,10 +25,21 @@ type pair struct {
 	primary, replica *Node
 }
 
+func openAllPorts(c *Config) {
+	c.PrimaryListen, c.ReaderListen, c.SentinelListen = "127.0.0.1:0", "127.0.0.1:0", "127.0.0.1:0"
+}
+
+// newPair starts a pair that is reached over TCP.
+func newPair(t *testing.T) *pair {
+	t.Helper()
+	first, second := relayed(t, openAllPorts)
+	return &pair{t, first, second}
+}
+
 // eachPair runs a test under virtual time, and again over TCP, where event loops serve the connections.
 func eachPair(t *testing.T, change func(*Config), test func(*testing.T, *pair)) {
 	configure := func(c *Config) {
-		c.PrimaryListen, c.ReaderListen, c.SentinelListen = "127.0.0.1:0", "127.0.0.1:0", "127.0.0.1:0"
+		openAllPorts(c)
 		if change != nil {
 			change(c)
 		}
