@@ -152,7 +152,7 @@ func TestIdleShardNoticesANewOwner(t *testing.T) {
 			simulate(t, func(t *testing.T, s *shard) {
 				nodes := s.startThree()
 				time.Sleep(untilIdle)
-				defer s.Fabric.Add(fabric.Rule{To: memetcd.Host, Effect: etcd})()
+				defer s.Fabric.Add(fabric.Between("", memetcd.Host, etcd)...)()
 				awaitPeriod()
 				objects := s3segments.NewShard(s.store, 0)
 				s.must(objects.PutOwner(t.Context(), objects.NewOwner("other", 2)))
