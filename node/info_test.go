@@ -2,9 +2,11 @@ package node
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 
+	"github.com/redoubtdb/redoubt/internal/test/testenv"
 	"github.com/redoubtdb/redoubt/node/command/commandtest"
 )
 
@@ -27,6 +29,29 @@ func TestUsedMemoryIsWhatMaxmemoryBounds(t *testing.T) {
 	do("SET", "large", "small")
 	if now := infoMemoryOf(t, do); now["used_memory"] > used-1<<19 || now["used_memory_peak"] != used {
 		t.Errorf("after freeing 1 MiB of %d: used_memory %d, used_memory_peak %d", used, now["used_memory"], now["used_memory_peak"])
+	}
+}
+
+func TestAvailabilityZoneEqualsValkey(t *testing.T) {
+	t.Parallel()
+	for _, zone := range []string{"", "eu-west-1a"} {
+		describe := func(addr string) (fields []string) {
+			c := commandtest.Dial(t, addr)
+			for _, proto := range []string{"3", "2"} {
+				for pair := range slices.Chunk(replyOf(t, c, "HELLO", proto).Elems, 2) {
+					if fields = append(fields, pair[0].Text); pair[0].Text == "availability_zone" {
+						fields = append(fields, pair[1].Text)
+					}
+				}
+			}
+			got, ok := infoFields(replyOf(t, c, "INFO", "server").Text)["Server"]["availability_zone"]
+			return append(fields, fmt.Sprint(got, ok))
+		}
+		got := describe(startNode(t, func(c *Config) { c.AZ = zone }).Addr())
+		want := describe(testenv.Valkey9.Start(t, "--availability-zone", zone).Addr)
+		if !slices.Equal(got, want) {
+			t.Errorf("zone %q\n got %q\nwant %q", zone, got, want)
+		}
 	}
 }
 
