@@ -98,8 +98,8 @@ var innerPackages = map[string]string{
 	module + "/internal/tlsfiles":      module + "/internal/crypto/tlsfiles",
 }
 
-// innerMoves finds the types that have moved with an internal package and are otherwise
-// what they were. Programs cannot name them and meet them only in what they call.
+// innerMoves finds the types that have moved with an internal package and still have
+// all their members. Programs cannot name them and meet them only in what they call.
 func innerMoves(then, now map[string]*types.Package) map[string]string {
 	moved := map[string]string{}
 	for from, to := range innerPackages {
@@ -108,12 +108,24 @@ func innerMoves(then, now map[string]*types.Package) map[string]string {
 		}
 		for _, name := range then[from].Scope().Names() {
 			was, is := then[from].Scope().Lookup(name), now[to].Scope().Lookup(name)
-			if _, isType := was.(*types.TypeName); isType && is != nil && maps.Equal(members(was.Type()), members(is.Type())) {
+			if _, isType := was.(*types.TypeName); isType && is != nil && hasMembersOf(is.Type(), was.Type()) {
 				moved[from+"."+name] = to + "." + name
 			}
 		}
 	}
 	return moved
+}
+
+// hasMembersOf reports whether a type has every member of an earlier one. As in any exported type, new
+// fields and methods are compatible, but not those of an interface: members lists that as a whole.
+func hasMembersOf(is, was types.Type) bool {
+	has := members(is)
+	for member := range members(was) {
+		if !has[member] {
+			return false
+		}
+	}
+	return true
 }
 
 // members are the exported fields and methods of a type, with their own types.
