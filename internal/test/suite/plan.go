@@ -55,6 +55,7 @@ var plan = []rule{
 	// The race detector makes these five to ten times slower. They are single-threaded, except for the
 	// simulations, whose nodes run with the race detector in the tests of package node.
 	{pkg: "internal/test/sim", kind: compute},
+	{pkg: "internal/test/placement", kind: compute},
 	{pkg: "internal/test/s3usage", kind: compute},
 	{pkg: "node/command", kind: compute},
 	{pkg: "node/keyspace", kind: compute},
