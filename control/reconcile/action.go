@@ -7,6 +7,7 @@ import (
 
 	"github.com/redoubtdb/redoubt/control/fleet"
 	"github.com/redoubtdb/redoubt/control/spec"
+	"github.com/redoubtdb/redoubt/etcdfence"
 )
 
 // Action is one thing to do. Each can be done twice without harm.
@@ -46,6 +47,16 @@ type Handover struct {
 	To    string
 	Epoch int64
 	Why   string
+	Named bool // a user chose To, which then stays the primary whatever follow-etcd-leader says
+}
+
+// request is what etcd is given.
+func (a Handover) request() etcdfence.Handover {
+	h := etcdfence.Handover{To: a.To, Epoch: a.Epoch, Cause: etcdfence.CauseMaintenance}
+	if a.Named {
+		h.Cause = etcdfence.CauseOperator
+	}
+	return h
 }
 
 // StartJob begins long work, unless it runs.

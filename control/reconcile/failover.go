@@ -39,7 +39,7 @@ func (d *decider) failover(o Operation) Operation {
 	}
 	for _, m := range d.members(i) {
 		if m.Goal == fleet.Run && !m.leader && (to == "" || m.Node == to) && m.ready(st.Tail, d.in.Policy.Lag) {
-			d.act(Handover{Shard: i, From: st.Leader.NodeID, To: m.Node, Epoch: st.Leader.Epoch, Why: "operation " + o.ID + " requested it"})
+			d.act(Handover{Shard: i, From: st.Leader.NodeID, To: m.Node, Epoch: st.Leader.Epoch, Why: "operation " + o.ID + " requested it", Named: to != ""})
 			return o
 		}
 	}

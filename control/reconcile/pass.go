@@ -150,7 +150,7 @@ func (d *Driver) carryOut(ctx context.Context, c *Cluster, made Decision) error 
 		switch a := a.(type) {
 		case Handover:
 			d.memory.ask(c.Name, a, time.Now())
-			err = d.cfg.Shards.RequestHandover(ctx, c.Name, a.Shard, etcdfence.Handover{To: a.To, Epoch: a.Epoch})
+			err = d.cfg.Shards.RequestHandover(ctx, c.Name, a.Shard, a.request())
 			if errors.Is(err, etcdfence.ErrNoLeader) {
 				err = nil // it has ended by itself
 			}
