@@ -27,7 +27,6 @@ type decider struct {
 	lacking string   // why no host can run the engine that is asked for; "" if one can
 	failed  string   // why the cluster cannot be created
 	stalled string   // why something does not go on until somebody does something about it
-	noRoom  bool     // a node fits on no host
 	again   time.Duration
 	done    int // nodes as asked
 	total   int // nodes asked for

@@ -28,9 +28,6 @@ type Policy struct {
 	// for it is told that it has failed: until then a host may be replaced. The control plane
 	// carries the change out later, too, once one can.
 	StallGrace time.Duration
-	// NoRoomGrace replaces StallGrace when a node fits on no host and nothing is in progress
-	// that could make room for it.
-	NoRoomGrace time.Duration
 	// SettledHost is how long a host must have been there before nodes move to it for
 	// no other reason than that it is in another zone.
 	SettledHost time.Duration
@@ -58,7 +55,6 @@ func (p Policy) withDefaults() Policy {
 	def(&p.HandoverRetry, 15*time.Second)
 	def(&p.SettledHost, 5*time.Minute)
 	def(&p.StallGrace, 10*time.Minute)
-	def(&p.NoRoomGrace, 30*time.Second)
 	if p.Lag == 0 {
 		p.Lag = 10000
 	}
@@ -193,9 +189,7 @@ type Input struct {
 	Operations []Operation // not ended yet
 	// Stalled is since when Decision.Stalled has been set; zero: it was not.
 	Stalled time.Time
-	// FleetIdle: no other cluster is being changed or deleted, and no host was lost within StallGrace.
-	FleetIdle bool
-	Trust     Trust
+	Trust   Trust
 	// Retention is how far back the cluster is to stay restorable, and Past what there is for that.
 	Retention time.Duration
 	Past      Past

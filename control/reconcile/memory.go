@@ -18,8 +18,6 @@ type memory struct {
 	down    map[string]downSince // by node
 	handed  map[shardKey]*Asked
 	stalled map[string]time.Time // by cluster
-	busy    map[string]bool      // clusters that are being changed or deleted
-	lost    time.Time            // when a host last disappeared
 	elected time.Time
 }
 
@@ -34,10 +32,7 @@ type shardKey struct {
 }
 
 func newMemory() *memory {
-	return &memory{
-		hosts: map[string]*Host{}, down: map[string]downSince{}, handed: map[shardKey]*Asked{},
-		stalled: map[string]time.Time{}, busy: map[string]bool{},
-	}
+	return &memory{hosts: map[string]*Host{}, down: map[string]downSince{}, handed: map[shardKey]*Asked{}, stalled: map[string]time.Time{}}
 }
 
 // keepGone is how long a host without nodes is known after it has gone: clients may still be told
@@ -77,9 +72,6 @@ func (m *memory) see(now time.Time, live []fleet.Host, assigned []Assigned) []Ho
 	for id, h := range m.hosts {
 		if h.Alive && !there[id] {
 			h.Alive, h.Since = false, now
-		}
-		if !h.Alive && h.Since.After(m.lost) {
-			m.lost = h.Since
 		}
 		if !h.Alive && !used[id] && now.Sub(h.Since) >= keepGone {
 			delete(m.hosts, id)
@@ -146,24 +138,6 @@ func (m *memory) stalledSince(cluster string) time.Time {
 	return m.stalled[cluster]
 }
 
-// noteBusy records whether a cluster is being changed or deleted, which may free room on hosts.
-func (m *memory) noteBusy(cluster string, busy bool) {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	if busy {
-		m.busy[cluster] = true
-	} else {
-		delete(m.busy, cluster)
-	}
-}
-
-// idle reports whether no other cluster is busy and no host has been lost after since.
-func (m *memory) idle(cluster string, since time.Time) bool {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	return len(m.busy) == b2i(m.busy[cluster]) && !m.lost.After(since)
-}
-
 func (m *memory) asked(cluster string, shard int) *Asked {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -186,7 +160,6 @@ func (m *memory) forget(cluster string) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	delete(m.stalled, cluster)
-	delete(m.busy, cluster)
 	for k := range m.handed {
 		if k.cluster == cluster {
 			delete(m.handed, k)

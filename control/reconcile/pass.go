@@ -71,7 +71,6 @@ func (d *Driver) decide(ctx context.Context, in Input) (Decision, error) {
 	in.Hosts = d.memory.see(in.Now, view.Hosts, view.Assigned)
 	d.memory.notServing(in.Now, in.Cluster.Name, in.Assigned, in.Nodes)
 	in.Stalled = d.memory.stalledSince(in.Cluster.Name)
-	in.FleetIdle = d.memory.idle(in.Cluster.Name, in.Now.Add(-in.Policy.withDefaults().StallGrace))
 	made := Decide(in)
 	unissued := cmp.Or(unprepared, d.issueAll(ctx, in, &made))
 	if errors.Is(unissued, ErrDeposed) {
@@ -79,7 +78,6 @@ func (d *Driver) decide(ctx context.Context, in Input) (Decision, error) {
 	}
 	d.troubled(in.Cluster.Name, unissued)
 	d.memory.stall(in.Now, in.Cluster.Name, made.Stalled)
-	d.memory.noteBusy(in.Cluster.Name, !made.Stalled && (in.Cluster.Deleting != nil || len(made.Status.PendingChanges) > 0))
 	if !sameJSON(made.Status, in.Cluster.Status) {
 		if err := d.cfg.Store.SetClusterStatus(ctx, in.Cluster.Name, made.Status); err != nil {
 			return made, err

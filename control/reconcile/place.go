@@ -102,7 +102,6 @@ func (s *shardDecider) addOne(why string) bool {
 	}
 	if err != nil {
 		s.stall("shard %d: %v", s.i, err)
-		s.noRoom = true
 		return false
 	}
 	st := &s.status.Shards[s.i]

@@ -85,7 +85,7 @@ func (d *decider) operations(settled bool) []Operation {
 			o.State, o.Text = OpFailed, d.failed
 		case settled && o.Version <= d.in.Cluster.Version:
 			o.State, o.Text, o.Done, o.Total = OpDone, "", d.total, d.total
-		case d.stalledFor() >= d.stallGrace():
+		case d.stalledFor() >= d.in.Policy.StallGrace:
 			o.State, o.Text = OpFailed, d.stalled+"; the change is applied once that is resolved"
 		default:
 			o.State, o.Text, o.Done, o.Total = OpRunning, d.progress(), d.done, d.total
@@ -103,25 +103,6 @@ func (d *decider) stalledFor() time.Duration {
 		return 0
 	}
 	return d.in.Now.Sub(d.in.Stalled)
-}
-
-// stallGrace is how long an operation waits for a stall to end. Terraform shows no progress, so
-// waiting for room that nothing is going to make would only hide the reason.
-func (d *decider) stallGrace() time.Duration {
-	p := d.in.Policy
-	if d.noRoom && !d.roomMayAppear() {
-		return min(p.NoRoomGrace, p.StallGrace)
-	}
-	return p.StallGrace
-}
-
-// roomMayAppear reports whether hosts or nodes are being added, replaced or removed.
-func (d *decider) roomMayAppear() bool {
-	changing := func(h Host) bool { return !h.Alive || h.Draining || d.in.Now.Sub(h.Since) < d.in.Policy.NoRoomGrace }
-	moving := func(a Assigned) bool {
-		return a.Goal == fleet.Stop || a.Cluster == d.in.Cluster.Name && !a.NotServing.IsZero()
-	}
-	return !d.in.FleetIdle || len(d.actions) > 0 || slices.ContainsFunc(d.in.Hosts, changing) || slices.ContainsFunc(d.in.Assigned, moving)
 }
 
 // progress is what is being done, or why it is not.
