@@ -11,7 +11,9 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/redoubtdb/redoubt/internal/base/respreply"
 	"github.com/redoubtdb/redoubt/internal/crypto/masterkey"
+	"github.com/redoubtdb/redoubt/internal/storage/level"
 	"github.com/redoubtdb/redoubt/node/command"
 	"github.com/redoubtdb/redoubt/s3segments"
 	"github.com/redoubtdb/redoubt/snapshot"
@@ -221,6 +223,38 @@ func TestEncryptedLogNeedsItsKey(t *testing.T) {
 		_, err := Open(s.cluster, 0, s.primary).Plan(t.Context(), Request{BeforeFlush: true}, nil)
 		wantError(t, err, masterkey.ErrMissing)
 	})
+}
+
+func TestClientsHearOfRestoredKeys(t *testing.T) {
+	inShard(t, func(t *testing.T, s *shard) {
+		s.do("SET a 1", "FLUSHALL", "CONFIG SET notify-keyspace-events Kg")
+		listener, reader := s.client(), s.client()
+		for _, l := range []*link{listener, reader} {
+			defer l.close()
+			s.must(l.connect(t.Context()))
+		}
+		replies, err := listener.conn.All([]string{"CLIENT", "ID"}, []string{"SUBSCRIBE", "__redis__:invalidate"}, []string{"SUBSCRIBE", "__keyspace@0__:a"})
+		s.must(err)
+		_, err = reader.conn.All([]string{"CLIENT", "TRACKING", "ON", "REDIRECT", replies[0].String()}, []string{"GET", "a"})
+		s.must(err)
+		s.restore(Request{BeforeFlush: true})
+		var heard []string
+		for range 2 {
+			m, err := listener.conn.Next()
+			s.must(err)
+			heard = append(heard, fmt.Sprintf("%s %s%s", m.At(1), m.At(2), m.At(2).At(0)))
+		}
+		if slices.Sort(heard); !slices.Equal(heard, []string{"__keyspace@0__:a restore", "__redis__:invalidate a"}) {
+			t.Errorf("heard %q", heard)
+		}
+	})
+}
+
+func TestRefusalsOfOlderShards(t *testing.T) {
+	row := command.Command{Level: command.AtLevel(level.Restores)}
+	for _, reply := range []string{"ERR unknown command 'LIVERESTORE', with args beginning with: 'STATUS'", row.CheckLevel(nil, level.Scripts).Error()} {
+		wantError(t, explain(respreply.Error(reply)), ErrTooOld)
+	}
 }
 
 func TestRequestCheck(t *testing.T) {

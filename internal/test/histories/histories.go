@@ -22,6 +22,7 @@ var (
 		`sunionstore K E E|sinterstore E E E|sdiffstore E E E|zadd Z n v n v|zincrby Z n v|zpopmin Z|zunionstore Z 2 Z E|`+
 		`zinterstore K 2 Z Z|zdiffstore Z 2 Z Z|zrangestore K Z 0 1|xadd X * v v|xadd X maxlen 3 * v v|xgroup create X g 0 mkstream|`+
 		`xreadgroup group g v count 1 streams X >|xautoclaim X g v 0 0 count 1|pfadd P v v|pfmerge P P P|pfcount P|`+
+		`xadd X idmp v v * v v|xadd X 1-1 v v|xnack X g fail ids 1 1-1 force|xcfgset X idmp-maxsize n|`+
 		`del K|del K K|pexpire K t|persist K|rename K K|rename L L|rename E E|copy K K replace|copy K K db d replace|move K d`, "|")
 	rare = []string{"swapdb d d", "swapdb d d", "flushdb", "flushall"}
 )
