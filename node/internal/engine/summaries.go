@@ -20,6 +20,7 @@ var summaries = map[string]string{
 	"auth":                 "Logs the connection in",
 	"client":               "Commands about connections",
 	"client|caching":       "Says whether the next command's keys are tracked",
+	"client|capa":          "Declares a capability of the client",
 	"client|tracking":      "Tells the connection when keys that it has read change",
 	"client|fresh":         "Has the connection's reads on a replica wait until they cannot be stale",
 	"client|getname":       "Returns the name of the connection",
