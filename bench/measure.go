@@ -211,5 +211,9 @@ func (b *bencher) calibrate(ctx context.Context, c benchCase, t contestant) (int
 		}
 		n = n * 8
 	}
-	return max(min(int(s.Ops*b.seconds), maxRequests), c.Clients*c.Pipeline), nil
+	seconds := b.seconds
+	if c.Op == opGetTLS {
+		seconds *= 3 // redis-benchmark's time includes the handshakes
+	}
+	return max(min(int(s.Ops*seconds), maxRequests), c.Clients*c.Pipeline), nil
 }
