@@ -15,12 +15,17 @@ func TestOlderVersionsReadWhatTheyKnow(t *testing.T) {
 	timed := keyspace.New(keyspace.Config{})
 	h, _ := timed.DB(1).HashForWrite([]byte("h"))
 	h.SetWithExpiry([]byte("f"), nil, 1)
+	idempotent, limits := keyspace.New(keyspace.Config{}), keyspace.DefaultProducerLimits()
+	limits.Seconds++
+	s, _ := idempotent.DB(0).StreamForWrite([]byte("s"))
+	s.SetProducerLimits(limits)
 	for _, c := range []struct {
 		ks       *keyspace.Keyspace
 		at, want int
 	}{
-		{bare, level.First, level.First}, {bare, level.Functions, level.First}, {bare, level.Scripts + 1, level.Scripts + 1},
-		{full, level.Functions, level.Functions}, {full, level.First, level.Functions}, {full, level.Scripts + 1, level.Scripts + 1},
+		{bare, level.First, level.First}, {bare, level.Functions, level.First}, {bare, level.Restores + 1, level.Restores + 1},
+		{full, level.Functions, level.Functions}, {full, level.First, level.Functions}, {full, level.Restores + 1, level.Restores + 1},
+		{bare, level.Restores, level.First}, {idempotent, level.StreamDelivery, level.StreamDelivery},
 		{bare, level.Scripts, level.First}, {timed, level.Scripts, level.Imports},
 		{bare, level.Encryption, level.First}, {full, level.Encryption, level.Functions},
 		{bare, level.Imports, level.First}, {timed, level.First, level.Imports}, {timed, level.Imports, level.Imports},
