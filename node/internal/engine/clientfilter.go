@@ -2,7 +2,6 @@ package engine
 
 import (
 	"fmt"
-	"net"
 	"strings"
 	"time"
 
@@ -182,8 +181,8 @@ func (s *Session) attribute(option string) string {
 	case "LADDR":
 		return s.peer.Local
 	case "IP":
-		ip, _, _ := net.SplitHostPort(s.peer.Addr)
-		return ip
+		host := s.peer.Addr[:max(0, strings.LastIndexByte(s.peer.Addr, ':'))]
+		return strings.Trim(host, "[]")
 	case "NAME":
 		return s.name
 	case "LIB-NAME":
