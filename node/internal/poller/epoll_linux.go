@@ -47,14 +47,14 @@ func (e *events) interrupt() {
 	_, _ = unix.Write(e.wake, (*[8]byte)(unsafe.Pointer(&one))[:])
 }
 
-// poll returns how many events there are; wait, too, but for none it waits.
-//
-// Calls that cannot wait say nothing to Go's scheduler (RawSyscall): that costs more than they do.
-func (e *events) poll() (int, error) {
-	n, _, errno := syscall.RawSyscall6(unix.SYS_EPOLL_PWAIT, uintptr(e.epoll), uintptr(unsafe.Pointer(&e.list[0])), uintptr(len(e.list)), 0, 0, 0)
+// poll returns the number of events, and waits at most millis for the first. It does not notify Go's scheduler
+// (RawSyscall), which costs more than a short call does.
+func (e *events) poll(millis uintptr) (int, error) {
+	n, _, errno := syscall.RawSyscall6(unix.SYS_EPOLL_PWAIT, uintptr(e.epoll), uintptr(unsafe.Pointer(&e.list[0])), uintptr(len(e.list)), millis, 0, 0)
 	return counted(n, errno)
 }
 
+// wait is poll without a timeout. Other goroutines can use the processor meanwhile.
 func (e *events) wait() (int, error) {
 	forever := -1
 	n, _, errno := syscall.Syscall6(unix.SYS_EPOLL_PWAIT, uintptr(e.epoll), uintptr(unsafe.Pointer(&e.list[0])), uintptr(len(e.list)), uintptr(forever), 0, 0)

@@ -16,7 +16,7 @@ func (*events) close() error                { return nil }
 func (*events) add(int, int32) error        { return errors.ErrUnsupported }
 func (*events) remove(int)                  {}
 func (*events) interrupt()                  {}
-func (*events) poll() (int, error)          { return 0, errors.ErrUnsupported }
+func (*events) poll(uintptr) (int, error)   { return 0, errors.ErrUnsupported }
 func (*events) wait() (int, error)          { return 0, errors.ErrUnsupported }
 func (*events) of(int) (int, int32)         { return -1, 0 }
 func (*events) what(int) (in, out, up bool) { return }

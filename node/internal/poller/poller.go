@@ -19,6 +19,7 @@ type Poller struct {
 	events   events
 	woken    atomic.Bool // Wake was called and Wait has not returned since
 	sleeping atomic.Bool // Wait waits for the system, which Wake has to interrupt
+	load     load        // only Wait uses it
 
 	mu     sync.Mutex
 	conns  []*Conn // by fd
@@ -98,17 +99,20 @@ func (p *Poller) Wake() {
 // this processor while it sleeps.
 func (p *Poller) Wait(ready []*Conn, yield bool) ([]*Conn, error) {
 	before := len(ready)
+	if yield {
+		p.load.yield()
+	}
 	for {
 		woken := p.woken.Swap(false)
-		n, err := p.events.poll()
+		n, err := p.events.poll(0)
 		if err == nil && n == 0 && !woken && yield {
 			runtime.Gosched()
-			n, err = p.events.poll()
+			n, err = p.events.poll(0)
 		}
 		if err == nil && n == 0 && !woken {
 			p.sleeping.Store(true)
 			if !p.woken.Load() { // otherwise whoever did may not have seen that we sleep
-				n, err = p.events.wait()
+				n, err = p.sleep()
 			}
 			p.sleeping.Store(false)
 			woken = p.woken.Swap(false)
@@ -116,6 +120,7 @@ func (p *Poller) Wait(ready []*Conn, yield bool) ([]*Conn, error) {
 		if err != nil {
 			return ready, err
 		}
+		p.load.events += n
 		p.mu.Lock()
 		if p.closed {
 			p.mu.Unlock()
