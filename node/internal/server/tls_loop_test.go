@@ -208,6 +208,19 @@ func TestTLSBufferedInput(t *testing.T) {
 	})
 }
 
+// A fresh read suspends its batch, while the rest of the pipeline waits inside TLS.
+func TestTLSBufferedInputAfterAFreshRead(t *testing.T) {
+	l := serveLagging(t)
+	c := talkTLS(t, l.served, tls.VersionTLS13)
+	c.Expect([2]string{"CLIENT FRESH ON", "+OK"})
+	l.writer.Expect([2]string{"SET k v", "+OK"})
+	c.Send("GET k" + strings.Repeat("\r\nGET k", 200))
+	l.follow(1)
+	for range 201 {
+		c.expectReplies("v")
+	}
+}
+
 // In TLS 1.3 the first command can share a segment with the end of the handshake.
 func TestTLSCommandWithTheHandshake(t *testing.T) {
 	s := serve(t)

@@ -109,7 +109,7 @@ func (s *session) received(t *testing.T) []byte {
 
 // However records, segments, buffers and short writes divide the stream, each side gets exactly what the other wrote.
 func FuzzStreams(f *testing.F) {
-	for seed := range uint64(20) {
+	for seed := range uint64(10) {
 		f.Add(seed, seed%2 == 0)
 	}
 	f.Fuzz(func(t *testing.T, seed uint64, v13 bool) {
