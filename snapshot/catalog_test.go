@@ -23,7 +23,7 @@ func TestCatalogFollowsChanges(t *testing.T) {
 		}
 		return all
 	}
-	if readable("one", "two")[0].Manifest != readable("one", "two")[0].Manifest {
+	if first, again := readable("one", "two"), readable("one", "two"); first[0].Manifest != again[0].Manifest {
 		t.Error("an unchanged manifest was read again")
 	}
 	w.change(manifestKey("two"), flip(0))
