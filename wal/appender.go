@@ -98,8 +98,8 @@ func (b *batch) release() {
 }
 
 // Appender writes a shard's log by group commit: what is added while appends are in flight goes out
-// together in the next one. Order in the log is the order of Add. It owns one goroutine, and another for
-// each append that overlaps with others; Close ends them.
+// together in the next one. Order in the log is the order of Add. It owns a goroutine for
+// each append that may be in flight; Close ends them.
 type Appender struct {
 	w      Pipeline
 	cfg    AppenderConfig
@@ -118,7 +118,7 @@ type Appender struct {
 	tail    Position
 	flights []flight // after tail, oldest first
 	pacer   pacer
-	pacing  bool     // the goroutine waits for its turn, and further units need not wake it
+	pacing  bool     // the next sender waits for its turn, and further units need not wake it
 	full    []*batch // closed batches, oldest first
 	open    *batch   // takes the next unit; its seq follows the last of full
 	free    []byte   // payload memory of the last committed batch
@@ -154,6 +154,7 @@ func NewAppender(w Writer, epoch int64, tail Position, cfg AppenderConfig) *Appe
 	if cfg.Encrypter == nil {
 		cfg.Encrypter = func() *Encrypter { return nil }
 	}
+	cfg.InFlight = max(cfg.InFlight, 0)
 	pipeline, ok := w.(Pipeline)
 	if !ok {
 		pipeline, cfg.InFlight = serial{w}, 1
@@ -230,7 +231,7 @@ func (a *Appender) added() uint64 {
 	return a.open.seq
 }
 
-// nudge wakes the goroutine.
+// nudge wakes the sender that holds the baton.
 func (a *Appender) nudge() {
 	select {
 	case a.wake <- struct{}{}:

@@ -125,6 +125,7 @@ func TestEntriesInFlightCommitInOrder(t *testing.T) {
 		answers[2] <- nil
 		synctest.Wait()
 		answers[1] <- nil
+		synctest.Wait()
 		answers[4] <- ErrFenced // ends the append of entry 3 too
 		<-a.Done()
 		if err := a.Close(); !errors.Is(err, ErrFenced) || !slices.Equal(committed, []uint64{1, 2}) || a.Tail().Seq != 2 {

@@ -1,6 +1,7 @@
 package wal
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -27,30 +28,54 @@ type flight struct {
 	began time.Time
 }
 
-// run turns batches into entries, in order, until the Appender fails or is closed.
+// baton is held by the one sender that may begin the next entry.
+type baton struct {
+	last     Position // of the entry that was begun last
+	patience patience
+}
+
+// run owns the senders, one for each append that may be in flight, until the Appender fails or is closed.
 func (a *Appender) run(ctx context.Context) {
 	defer close(a.done)
-	var overlapping sync.WaitGroup
-	defer overlapping.Wait()
-	var p patience
-	for last := a.Tail(); ; {
+	turn := make(chan *baton, 1)
+	turn <- &baton{last: a.Tail()}
+	var senders sync.WaitGroup
+	for range cmp.Or(a.cfg.InFlight, maxDepth) {
+		senders.Go(func() {
+			for a.send(ctx, turn) {
+			}
+		})
+	}
+	senders.Wait()
+}
+
+// send takes the baton and appends batches, until one of them may overlap with the next. It reports whether the
+// Appender continues. The goroutine that is woken for a batch also sends it, which saves a write one more wake-up.
+func (a *Appender) send(ctx context.Context, turn chan *baton) bool {
+	var held *baton
+	select {
+	case held = <-turn:
+	case <-ctx.Done():
+		return false
+	}
+	for {
 		b, alone := a.next(ctx)
 		if b == nil {
-			return
+			return false
 		}
-		f, finish, err := a.begin(ctx, last, b)
+		f, finish, err := a.begin(ctx, held.last, b)
 		if err != nil {
 			a.abort(err)
-			return
+			return false
 		}
-		if last = f.at; !alone {
-			overlapping.Go(func() { a.finish(f, finish) })
-			continue
+		if held.last = f.at; !alone {
+			turn <- held
+			return a.finish(f, finish)
 		}
 		if !a.finish(f, finish) {
-			return
+			return false
 		}
-		a.gather(ctx, &p, b.units, time.Since(f.began))
+		a.gather(ctx, &held.patience, b.units, time.Since(f.began))
 	}
 }
 
@@ -80,7 +105,7 @@ func (a *Appender) next(ctx context.Context) (b *batch, alone bool) {
 	}
 }
 
-// take removes the oldest batch, or the open one, if it may be sent now. Otherwise the goroutine
+// take removes the oldest batch, or the open one, if it may be sent now. Otherwise the sender
 // should wait until it is woken, and for at most wait if that is not 0.
 func (a *Appender) take(now time.Time) (b *batch, alone bool, wait time.Duration) {
 	a.mu.Lock()
