@@ -200,20 +200,20 @@ func (b *bencher) calibrate(ctx context.Context, c benchCase, t contestant) (int
 	}
 	n := 2 * c.Clients * c.Pipeline
 	n = max(n, 100)
+	seconds, enough := b.seconds, calibrationTime
+	if c.Op == opGetTLS { // redis-benchmark's time includes the handshakes, which alone can take calibrationTime
+		seconds, enough = 3*seconds, 10*enough
+	}
 	var s sample
 	for range calibrationRuns {
 		var err error
 		if s, err = t.run(ctx, n); err != nil {
 			return 0, err
 		}
-		if float64(n)/s.Ops >= calibrationTime.Seconds() {
+		if float64(n)/s.Ops >= enough.Seconds() {
 			break
 		}
 		n = n * 8
-	}
-	seconds := b.seconds
-	if c.Op == opGetTLS {
-		seconds *= 3 // redis-benchmark's time includes the handshakes
 	}
 	return max(min(int(s.Ops*seconds), maxRequests), c.Clients*c.Pipeline), nil
 }
