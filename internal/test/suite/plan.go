@@ -57,6 +57,7 @@ var plan = []rule{
 	{pkg: "internal/test/sim", kind: compute},
 	{pkg: "internal/test/placement", kind: compute},
 	{pkg: "internal/test/s3usage", kind: compute},
+	{pkg: "internal/app/restore", tests: "TestRestoreEqualsModel", kind: compute},
 	{pkg: "node/command", kind: compute},
 	{pkg: "node/keyspace", kind: compute},
 	{pkg: "control/reconcile", tests: "TestPlannedChangesNeverStopServing|TestConvergesAfterFailures", kind: compute},

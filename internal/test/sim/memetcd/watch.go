@@ -107,6 +107,7 @@ type watcher struct {
 	conn
 	open    context.Context
 	close   context.CancelFunc
+	mu      sync.Mutex // no watch starts once Close waits for those that run
 	running sync.WaitGroup
 }
 
@@ -122,7 +123,10 @@ func (c *watcher) Watch(ctx context.Context, key string, opts ...clientv3.OpOpti
 	ctx, cancel := context.WithCancel(ctx)
 	unwatch := context.AfterFunc(c.open, cancel)
 	end := func() { unwatch(); cancel(); close(out) }
-	if c.open.Err() != nil || !route.Await(route.Due(), ctx.Done()) {
+	arrived := c.open.Err() == nil && route.Await(route.Due(), ctx.Done())
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if !arrived || c.open.Err() != nil {
 		end()
 		return out
 	}
@@ -191,7 +195,9 @@ func (c *watcher) RequestProgress(ctx context.Context) error {
 
 // Close ends all watches.
 func (c *watcher) Close() error {
+	c.mu.Lock()
 	c.close()
+	c.mu.Unlock()
 	c.running.Wait()
 	return nil
 }
