@@ -14,6 +14,8 @@ import (
 	"github.com/redoubtdb/redoubt/internal/base/respreply"
 	"github.com/redoubtdb/redoubt/internal/crypto/masterkey"
 	"github.com/redoubtdb/redoubt/internal/storage/level"
+	"github.com/redoubtdb/redoubt/internal/test/sim/fabric"
+	"github.com/redoubtdb/redoubt/internal/test/sim/mems3"
 	"github.com/redoubtdb/redoubt/node/command"
 	"github.com/redoubtdb/redoubt/s3segments"
 	"github.com/redoubtdb/redoubt/snapshot"
@@ -91,6 +93,25 @@ func TestResumeRevivesNoJob(t *testing.T) {
 		s.expect("DBSIZE", "1")
 		_, err = s.Resume(t.Context(), nil)
 		wantError(t, err, ErrNone)
+	})
+}
+
+// A write that only S3 still knows of is not overwritten while S3 is unavailable.
+func TestApplyWaitsForS3(t *testing.T) {
+	inShard(t, func(t *testing.T, s *shard) {
+		s.do("RPUSH consumed job", "SET kept 1", "FLUSHALL")
+		p := s.plan(Request{BeforeFlush: true})
+		s.do("RPUSH consumed new", "LPOP consumed")
+		time.Sleep(time.Second) // those are sealed and trimmed
+		const outage = 20 * time.Second
+		began := time.Now()
+		time.AfterFunc(outage, s.Fabric.Add(fabric.Rule{To: mems3.Host, Effect: fabric.Refuse}))
+		result, err := p.Apply(t.Context(), nil)
+		if err != nil || result.Created != 1 || result.Skipped != 1 || time.Since(began) < outage {
+			t.Errorf("got %+v, %v after %v", result, err, time.Since(began))
+		}
+		s.expect("EXISTS consumed", "0")
+		s.expect("GET kept", "1")
 	})
 }
 
