@@ -8,8 +8,11 @@ const (
 	appendGap = 1500 * time.Microsecond
 	// maxDepth bounds that number. With it, a write waits an eighth of an append's latency on average.
 	maxDepth = 4
-	// baseSpan is for how many appends, at least, a minimum of their latency is remembered.
+	// baseSpan is for how many small appends, at least, a minimum of their latency is remembered.
 	baseSpan = 4096
+	// smallAppend is the payload up to which an append's latency is that of the network and the disk's sync. A larger
+	// one is slow for the CPU time of its bytes, which more appends in flight would not shorten.
+	smallAppend = 16 << 10
 )
 
 // pacer decides when the next append may start. Without it, as many appends as are allowed would leave together
@@ -17,18 +20,21 @@ const (
 type pacer struct {
 	fixed    int           // depth; 0: it follows the latency
 	smoothed time.Duration // moving average of the latency
-	// The minimum latency of the current and of the previous baseSpan appends; 0: there were none.
+	// The minimum latency of the current and of the previous baseSpan small appends; 0: there were none.
 	least, leastBefore time.Duration
 	count              int // of the current span
 }
 
-// observe takes the latency of a committed append.
-func (p *pacer) observe(latency time.Duration) {
+// observe takes the latency and the payload size of a committed append.
+func (p *pacer) observe(latency time.Duration, bytes int) {
 	latency = max(latency, 1)
 	if p.smoothed == 0 {
 		p.smoothed = latency
 	}
 	p.smoothed += (min(latency, 4*p.smoothed) - p.smoothed) / 8 // one stall must not slow many appends
+	if bytes > smallAppend {
+		return
+	}
 	if p.count == baseSpan {
 		p.leastBefore, p.least, p.count = p.least, 0, 0
 	}
@@ -40,7 +46,7 @@ func (p *pacer) observe(latency time.Duration) {
 // depth is how many appends may be in flight. It grows with the latency of an idle etcd, and shrinks when appends
 // take much longer than that: they are queueing then, and fewer, larger ones are faster.
 func (p *pacer) depth() int {
-	if p.fixed > 0 || p.smoothed == 0 {
+	if p.fixed > 0 || p.least == 0 {
 		return max(p.fixed, 1)
 	}
 	base := p.least

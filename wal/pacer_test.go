@@ -27,13 +27,24 @@ func TestDepthFollowsLatency(t *testing.T) {
 		{"etcd's leader has moved away", ms, 5 * ms, 2 * baseSpan, maxDepth},
 	} {
 		var p pacer
-		p.observe(c.idle)
+		p.observe(c.idle, 1)
 		for range c.appends {
-			p.observe(c.busy)
+			p.observe(c.busy, 1)
 		}
 		if got := p.depth(); got != c.want {
 			t.Errorf("%s: depth %d, want %d", c.name, got, c.want)
 		}
+	}
+}
+
+func TestLargeAppendsDoNotRaiseTheDepth(t *testing.T) {
+	var p pacer
+	p.observe(ms/2, 1)
+	for range 3 * baseSpan {
+		p.observe(5*ms, smallAppend+1)
+	}
+	if got := p.depth(); got != 1 {
+		t.Errorf("depth %d for a member on the same machine", got)
 	}
 }
 

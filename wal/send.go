@@ -208,7 +208,7 @@ func (a *Appender) commitOldest() (Position, AppendStats) {
 	f := a.flights[0]
 	a.flights = slices.Delete(a.flights, 0, 1)
 	latency := time.Since(f.began)
-	if a.pacer.observe(latency); a.pacing {
+	if a.pacer.observe(latency, f.size); a.pacing {
 		a.nudge()
 	}
 	a.tail = f.at
