@@ -175,7 +175,7 @@ func TestRandomMoments(t *testing.T) {
 		seed += testenv.Seed(t, 0)
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			l, keep, seen := newTimeline(t, seed), Retention{For: 6 * time.Hour}, map[string]int{}
-			for step := 0; seen["exact"]+seen["stepped"] < 50 || seen["refused"] == 0 || seen["stepped"] == 0; step++ {
+			for step := 0; seen["exact"]+seen["stepped"] < 50 || seen["refused"] == 0 || seen["stepped"] == 0 || l.key < 2; step++ {
 				if step == 500 {
 					t.Fatalf("only %v", seen)
 				}
