@@ -102,6 +102,11 @@ func TestLogStaysShort(t *testing.T) {
 	defer db.Close()
 	testenv.Eventually(t, 2*time.Minute, "the folder to be small", func(ctx context.Context) error {
 		if size := folderSize(counted); size > most {
+			// The log between the two newest snapshots stays. It is long if the newer one was short of CPU time,
+			// and only further writes bring the next one.
+			if since, err := logAfterSnapshot(ctx, db, dir); err == nil && since < 2*int64(data) {
+				overwrite(t, addr, data, data/1000)
+			}
 			return fmt.Errorf("it has %d MB: s3 %d, etcd %d", size>>20, folderSize(filepath.Join(dir, "s3"))>>20, folderSize(filepath.Join(dir, "etcd"))>>20)
 		}
 		info, err := db.Info(ctx, "persistence").Result()
