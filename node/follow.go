@@ -207,7 +207,7 @@ func (f *follower) Handover(h etcdfence.Handover) {
 }
 
 // reconsider ends the Follow when this node should campaign, or looks again
-// when it is done standing back, or waiting for whoever led last, for the roll call or for a nearer replica.
+// when it is done standing back, or waiting for the last primary, for the roll call or for a nearer replica.
 func (f *follower) reconsider() {
 	back := f.n.standsBack()
 	ready, led := f.told.Load() && f.caughtUp.Load(), f.n.leader.Leader() != nil

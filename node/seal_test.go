@@ -65,7 +65,7 @@ func TestWritesWaitForTheSealer(t *testing.T) {
 		}
 		s3.hangs.Store(true)
 		if refusal := write(2 * headLimit); !strings.HasPrefix(refusal, "-LOGFULL ") {
-			t.Errorf("while S3 stands still: %q", refusal)
+			t.Errorf("while S3 stalls: %q", refusal)
 		}
 	})
 }

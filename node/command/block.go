@@ -61,7 +61,7 @@ type Wait struct {
 	// delivered or released (XREADGROUP CLAIM); see PendingListener.
 	Claims bool
 	// Retry is when the command is run again though nothing has changed, in Unix
-	// milliseconds; 0: never. Each run of the command sets it anew.
+	// milliseconds; 0: never. Each run of the command sets it again.
 	Retry int64
 	// Args is what is run again in the place of the request as it came, with what
 	// depends on the time of the request replaced (XREAD's $); nil: Ctx.Args.

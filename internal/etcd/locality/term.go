@@ -68,7 +68,7 @@ type move struct {
 // NewTerm begins a term.
 func NewTerm(now time.Time, etcdTerm uint64) *Term { return &Term{began: now, etcdTerm: etcdTerm} }
 
-// Review decides. With the reason Moving, the caller requests a planned failover to Nearer. If the term goes on
+// Review decides. With the reason Moving, the caller requests a planned failover to Nearer. If the term continues
 // regardless, the next such decision comes after another Settle.
 func (t *Term) Review(now time.Time, f Facts) Decision {
 	d := t.decide(now, f)
