@@ -43,11 +43,11 @@ func (w watched) Read(b []byte) (int, error) {
 }
 
 // engineOf is the engine version that data needs which was made from a log of a level. Of all that the levels up to
-// level.Restores have brought, only function libraries, expiries of fields, the state of an import and streams'
+// level.Slots have brought, only function libraries, expiries of fields, the state of an import and streams'
 // delivery state are data: without them the first version reads it. Earlier versions skip shard state, which they never had.
 func engineOf(ks *keyspace.Keyspace, at int) int {
 	switch {
-	case at > level.Restores:
+	case at > level.Slots:
 	case ks.HasDeliveryState():
 		at = level.StreamDelivery
 	case ks.HasExpiringFields() || ks.Import() != nil:

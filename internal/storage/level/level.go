@@ -41,9 +41,15 @@ const (
 	Restores = 6
 	// StreamDelivery brought idempotent XADD and messages that consumers have released. It shares its level with Restores.
 	StreamDelivery = Restores
+	// Slots brought the ownership and migration of hash slots.
+	Slots = 7
+	// JSON brought JSON documents. It shares its level with Slots.
+	JSON = Slots
+	// Indexes brought the definitions of search indexes. It shares its level with Slots.
+	Indexes = Slots
 
 	// newest is the last row of table.
-	newest = Restores
+	newest = Slots
 )
 
 var table = []Level{
@@ -53,6 +59,7 @@ var table = []Level{
 	{Imports, "fields of hashes that expire, the effects of later commands than Redis 7.2 has, the state of an import"},
 	{Pieces, "large entries stored in etcd in pieces, the script cache"},
 	{Restores, "the progress of a live restore, idempotent stream producers, released stream messages"},
+	{Slots, "the ownership and migration of hash slots, JSON documents, search indexes"},
 }
 
 // Level is a step in what is written.
