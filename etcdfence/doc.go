@@ -9,6 +9,10 @@
 //
 //	nodes/<id>                       JSON NodeInfo, on the node's own lease
 //	relays/<id>                      the same of who passes clients on and is no node
+//	topology                         JSON Topology; absent unless the cluster is sharded
+//	primaries/<nnnn>                 JSON Primary, on the primary's lease; only in cluster mode
+//	slots/<nnnn>                     the slots of a shard, as its primary has published them
+//	moves/                           requests to move slots, and their progress
 //	users/<name>                     JSON User; only read here, the control plane writes them
 //	shards/<nnnn>/keys/<generation>  the newest wrapped data key, see package internal/crypto/keyring
 //	shards/<nnnn>/leader             JSON Leader, on the primary's lease

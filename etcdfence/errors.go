@@ -26,6 +26,8 @@ var (
 	ErrLeaseLost = errors.New("etcdfence: lease lost")
 	// ErrResigned: the term was given up by its owner.
 	ErrResigned = errors.New("etcdfence: resigned")
+	// ErrIDInUse: a running node of another shard has the same node ID.
+	ErrIDInUse = errors.New("the node ID is in use")
 	// ErrReplaced: another process registered under the same node id.
 	ErrReplaced = errors.New("etcdfence: another process registered as this node")
 )

@@ -17,6 +17,8 @@ const (
 // folders are the prefixes, each with its slash, of the keys that all shards of a cluster share.
 type folders struct {
 	nodes, observers, relays, users, parameters string
+	shards, primaries                           string
+	topology                                    string // a single key
 }
 
 func newFolders(cluster string) folders {
@@ -27,6 +29,9 @@ func newFolders(cluster string) folders {
 		relays:     base + "relays/",
 		users:      base + "users/",
 		parameters: base + "parameters/",
+		shards:     base + "shards/",
+		primaries:  base + "primaries/",
+		topology:   base + "topology",
 	}
 }
 
@@ -34,6 +39,7 @@ func newFolders(cluster string) folders {
 type keys struct {
 	shard     string // prefix, with its slash
 	leader    string
+	primary   string // the leader key's mirror, see Primary
 	sealed    string
 	owner     string
 	handover  string
@@ -49,6 +55,7 @@ func newKeys(cluster string, shard int) keys {
 	return keys{
 		shard:     p,
 		leader:    p + "leader",
+		primary:   newFolders(cluster).primaries + fmt.Sprintf("%04d", shard),
 		sealed:    p + "sealed",
 		owner:     p + "owner",
 		handover:  p + "handover",

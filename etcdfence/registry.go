@@ -44,6 +44,29 @@ func (c *Cluster) Register(ctx context.Context, info NodeInfo) (*Registration, e
 	return c.register(ctx, c.folders.nodes, info)
 }
 
+// CheckNodeID returns ErrIDInUse if a running node of another shard has an ID, which Register would take from it.
+// It waits for the registration of a dead process to expire.
+func (c *Cluster) CheckNodeID(ctx context.Context, id string, shard int) error {
+	const every = 250 * time.Millisecond
+	for waited := time.Duration(0); ; waited += every {
+		resp, err := c.read(ctx, clientv3.OpGet(c.folders.nodes+id))
+		if err != nil {
+			return fmt.Errorf("read the registration of node %s: %w", id, err)
+		}
+		var other NodeInfo
+		if kv := kvOf(resp, 0); kv == nil || json.Unmarshal(kv.Value, &other) != nil || other.Shard == shard {
+			return nil
+		}
+		if waited > c.o.NodeTTL+time.Second {
+			return fmt.Errorf("%w: %s is a running node of shard %d, at %s; give every node of the cluster its own --node-id",
+				ErrIDInUse, id, other.Shard, other.Address)
+		}
+		if err := backoff.Sleep(ctx, every); err != nil {
+			return err
+		}
+	}
+}
+
 func (c *Cluster) register(ctx context.Context, folder string, info NodeInfo) (*Registration, error) {
 	if err := CheckName(info.ID); err != nil {
 		return nil, fmt.Errorf("register node: %w", err)

@@ -56,9 +56,11 @@ func (k *keeper) writeRenewal(ctx context.Context) (answer, error) {
 	ops := []clientv3.Op{clientv3.OpPut(keys.renewed, mustJSON(t.renewal))}
 	if k.leaving != 0 {
 		// The comparison makes a delayed duplicate harmless after a later move.
-		ops = append(ops, clientv3.OpTxn(
-			[]clientv3.Cmp{clientv3.Compare(clientv3.LeaseValue(keys.leader), "=", k.leaving)},
-			[]clientv3.Op{clientv3.OpPut(keys.leader, "", clientv3.WithIgnoreValue(), clientv3.WithLease(k.lease.id))}, nil))
+		for _, key := range []string{keys.leader, keys.primary} {
+			ops = append(ops, clientv3.OpTxn(
+				[]clientv3.Cmp{clientv3.Compare(clientv3.LeaseValue(key), "=", k.leaving)},
+				[]clientv3.Op{clientv3.OpPut(key, "", clientv3.WithIgnoreValue(), clientv3.WithLease(k.lease.id))}, nil))
+		}
 	}
 	resp, err := do(ops...)
 	if errors.Is(err, rpctypes.ErrNoSpace) && k.leaving == 0 {
@@ -86,7 +88,7 @@ func (s *Shard) endTerm(ctx context.Context, id clientv3.LeaseID, r renewal) err
 	sign := clientv3.OpPut(s.k.renewed, mustJSON(r.signed()))
 	txn := clientv3.OpTxn(
 		[]clientv3.Cmp{clientv3.Compare(clientv3.LeaseValue(s.k.leader), "=", id)},
-		[]clientv3.Op{sign, clientv3.OpDelete(s.k.leader), clientv3.OpDelete(s.k.handover)},
+		[]clientv3.Op{sign, clientv3.OpDelete(s.k.leader), clientv3.OpDelete(s.k.primary), clientv3.OpDelete(s.k.handover)},
 		// etcd may have ended the lease before its time, and nobody has led since.
 		[]clientv3.Op{clientv3.OpTxn(
 			[]clientv3.Cmp{clientv3.Compare(clientv3.Value(s.k.renewed), "=", mustJSON(r))},

@@ -97,6 +97,7 @@ type NodeInfo struct {
 	UnreadUsers *UnreadUsers   `json:"unread_users,omitempty"`
 	Encryption  NodeEncryption `json:"encryption,omitzero"`
 	Placement   NodePlacement  `json:"placement,omitzero"`
+	Cluster     NodeCluster    `json:"cluster,omitzero"`
 	// LogRetention and LogRetentionSize are its settings of those names; "": of a version without them.
 	LogRetention     string `json:"log_retention,omitempty"`
 	LogRetentionSize int64  `json:"log_retention_size,omitempty"`

@@ -1,0 +1,67 @@
+package etcdfence
+
+import (
+	"fmt"
+	"slices"
+)
+
+// NodeCluster is what a node in cluster mode adds to its registration. It is zero for other nodes.
+type NodeCluster struct {
+	// Address and TLSAddress are where the node speaks the cluster protocol, as in Leader.
+	Address    string `json:"address,omitempty"`
+	TLSAddress string `json:"tls_address,omitempty"`
+	// StandalonePort names a setting that opens a standalone, primary, reader or Sentinel port; "": none is open.
+	StandalonePort string `json:"standalone_port,omitempty"`
+	// Member reports that the node's shard is part of the cluster, as far as the node knows.
+	Member    bool  `json:"member,omitempty"`
+	MaxMemory int64 `json:"maxmemory,omitempty"` // bytes; 0: no limit
+	Databases int   `json:"databases,omitempty"`
+	// Access is equal on nodes that have the same users and access rules.
+	Access            string `json:"access,omitempty"`
+	ManagedParameters bool   `json:"managed_parameters,omitempty"`
+}
+
+// Enabled reports whether the node is in cluster mode.
+func (c NodeCluster) Enabled() bool { return c.Address != "" }
+
+// CheckJoin reports why a cluster with topology t (nil: not sharded yet) cannot be sharded or be joined by some
+// shards, judging by the registered nodes. UpdateTopology enforces it.
+func CheckJoin(t *Topology, joining []int, nodes []NodeInfo) error {
+	for _, n := range nodes {
+		switch {
+		case !t.Has(n.Shard) && !slices.Contains(joining, n.Shard):
+		case !n.Cluster.Enabled():
+			return fmt.Errorf("node %s of shard %d is not in cluster mode: restart it with --cluster-enabled", n.ID, n.Shard)
+		case n.Cluster.StandalonePort != "":
+			return fmt.Errorf("node %s of shard %d has a port for standalone clients (%s), which cannot serve a sharded cluster: "+
+				"move its clients to the cluster protocol, and restart it with --cluster-enabled and without that setting", n.ID, n.Shard, n.Cluster.StandalonePort)
+		}
+	}
+	for _, n := range nodes {
+		if !slices.Contains(joining, n.Shard) {
+			continue
+		}
+		for _, member := range nodes {
+			if t.Has(member.Shard) && member.Role == "primary" {
+				if err := checkAlike(n, member); err != nil {
+					return fmt.Errorf("shard %d cannot join: %w", n.Shard, err)
+				}
+			}
+		}
+	}
+	return nil
+}
+
+// checkAlike compares the settings that a new node must share with the cluster's primaries.
+func checkAlike(n, member NodeInfo) error {
+	switch a, b := n.Cluster, member.Cluster; {
+	case a.Access != b.Access:
+		return fmt.Errorf("node %s has other users or access rules than node %s: give both the same requirepass, aclfile or managed-users, "+
+			"rename-command, protected-mode and tls-auth-clients, and repeat any ACL SETUSER on both (compare ACL LIST)", n.ID, member.ID)
+	case a.Databases != b.Databases:
+		return fmt.Errorf("node %s has %d databases and node %s has %d: restart it with the same number", n.ID, a.Databases, member.ID, b.Databases)
+	case a.ManagedParameters != b.ManagedParameters:
+		return fmt.Errorf("only one of the nodes %s and %s has managed-parameters: give both the same setting", n.ID, member.ID)
+	}
+	return nil
+}
