@@ -48,6 +48,8 @@ func (w watched) Read(b []byte) (int, error) {
 func engineOf(ks *keyspace.Keyspace, at int) int {
 	switch {
 	case at > level.Slots:
+	case ks.Indexes().Len() > 0:
+		at = level.Indexes
 	case ks.HasDeliveryState():
 		at = level.StreamDelivery
 	case ks.HasExpiringFields() || ks.Import() != nil:

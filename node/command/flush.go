@@ -24,6 +24,9 @@ func cmdFlushDB(c *Ctx) {
 		db.Flush()
 		c.Effect(wordFLUSHDB)
 	}
+	if c.DB == 0 {
+		c.dropIndexes()
+	}
 	c.ChangedDB(c.DB) // also an empty one: clients then forget what they have cached
 	c.Out.OK()
 }
@@ -36,6 +39,7 @@ func cmdFlushAll(c *Ctx) {
 		c.KS.FlushAll()
 		c.Effect(wordFLUSHALL)
 	}
+	c.dropIndexes()
 	for db := range c.KS.NumDBs() {
 		c.ChangedDB(db)
 	}

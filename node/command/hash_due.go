@@ -51,6 +51,7 @@ func (c *Ctx) meet(h *keyspace.Hash, names [][]byte, step int) {
 	if !c.deletesDue(h) {
 		return
 	}
+	c.KS.WillChange(c.Args[1], h)
 	effect := [][]byte{wordHDEL, c.Args[1]}
 	for i := 0; i < len(names); i += step {
 		if c.live(h).IsDue(names[i]) && h.Del(names[i]) {
@@ -70,6 +71,7 @@ func (c *Ctx) field(h *keyspace.Hash) ([]byte, bool) {
 
 // deleteSomeDue is one step in a hash that has fields that are due, and others.
 func (c *Ctx) deleteSomeDue(db int, key []byte, h *keyspace.Hash) {
+	c.KS.WillChange(key, h)
 	effect, size := [][]byte{wordHDEL, key}, 0
 	c.live(h).EachDue(func(name []byte) bool {
 		effect, size = append(effect, name), size+len(name)

@@ -45,6 +45,9 @@ func (c *Ctx) lookupIn(db int, key []byte) (keyspace.Ref, bool) {
 	ref, ok := c.find(db, key)
 	if ok {
 		c.use(ref)
+		if c.KS.BeforeChange != nil {
+			c.KS.WillChange(key, ref.Object())
+		}
 	}
 	return ref, ok
 }

@@ -121,8 +121,13 @@ type Keyspace struct {
 	// seconds and minutes are the time, as usage has it, see SetTime.
 	seconds, minutes uint32
 
+	indexes     Indexes
+	indexMemory int64
+
 	// Added, if set, hears of every key that comes to a numbered database. key is valid during the call.
 	Added func(db int, key []byte)
+	// BeforeChange, if set, hears WillChange. A running search uses it to keep the value that it has seen.
+	BeforeChange func(key []byte, o Object)
 }
 
 // New returns an empty Keyspace. Zero fields of cfg take their defaults, but for those of LFU.
@@ -247,14 +252,15 @@ func (ks *Keyspace) Close() {
 	ks.libraries.Clear()
 	ks.importing = nil
 	ks.shard = shardState{}
+	ks.indexes, ks.indexMemory = Indexes{}, 0
 	ks.pool.Close()
 }
 
-// MemoryUsed estimates the bytes that keys, values, tables and libraries occupy, in
+// MemoryUsed estimates the bytes that keys, values, tables, libraries and indexes occupy, in
 // allocation classes of the arena and the Go heap. It is kept up to date by every change and
 // costs nothing to ask (INFO used_memory_dataset).
 func (ks *Keyspace) MemoryUsed() int64 {
-	n := ks.libraries.Bytes()
+	n := ks.libraries.Bytes() + ks.indexMemory
 	for _, db := range ks.dbs {
 		n += db.MemoryUsed()
 	}

@@ -20,6 +20,7 @@ const (
 )
 
 func (e *encoder) shardState(ks *keyspace.Keyspace) {
+	e.indexes(ks.Indexes())
 	for source := range ks.Scripts().Sources() {
 		e.aux(auxScript, source)
 	}
@@ -48,7 +49,7 @@ func (d *decoder) shardState(name string, value []byte) bool {
 		}
 		d.ks.SetRestore(r)
 	default:
-		return false
+		return d.indexes(name, value)
 	}
 	return true
 }

@@ -1,0 +1,66 @@
+package command
+
+import "github.com/redoubtdb/redoubt/node/keyspace"
+
+// The effects that change the definitions of search indexes, from level.Indexes on. They are shard state.
+const (
+	effectSetIndex  = statePrefix + "SETINDEX"  // the name and the arguments of a keyspace.IndexDefinition
+	effectDropIndex = statePrefix + "DROPINDEX" // the name
+	effectSetAlias  = statePrefix + "SETALIAS"  // the alias and the index's name
+	effectDropAlias = statePrefix + "DROPALIAS" // the alias
+)
+
+// SetIndex stores and logs the definition of a search index.
+func (c *Ctx) SetIndex(name string, args []string) {
+	c.changeIndexes(append([]string{effectSetIndex, name}, args...)...)
+}
+
+// DropIndex removes the definition of a search index and its aliases, and logs that.
+func (c *Ctx) DropIndex(name string) { c.changeIndexes(effectDropIndex, name) }
+
+// SetIndexAlias stores and logs an alias of a search index.
+func (c *Ctx) SetIndexAlias(alias, name string) { c.changeIndexes(effectSetAlias, alias, name) }
+
+// DropIndexAlias removes an alias, and logs that.
+func (c *Ctx) DropIndexAlias(alias string) { c.changeIndexes(effectDropAlias, alias) }
+
+func (c *Ctx) changeIndexes(effect ...string) {
+	args := make([][]byte, len(effect))
+	for i, word := range effect {
+		args[i] = []byte(word)
+	}
+	applyIndexEffect(c.KS, args)
+	c.EffectIn(0, args...)
+}
+
+// dropIndexes removes all search indexes when a client flushes database 0, as Redis does. A flush that is
+// replayed has its own effects for that, and one that is imported says nothing about the indexes here.
+func (c *Ctx) dropIndexes() {
+	if c.timeless() {
+		return
+	}
+	for _, d := range c.KS.Indexes().All() {
+		c.DropIndex(d.Name)
+	}
+}
+
+// applyIndexEffect applies an effect on the definitions of search indexes, and reports whether it is one.
+func applyIndexEffect(ks *keyspace.Keyspace, args [][]byte) bool {
+	switch name, n := string(args[0]), len(args)-1; {
+	case name == effectSetIndex && n > 1:
+		d := &keyspace.IndexDefinition{Name: string(args[1])}
+		for _, a := range args[2:] {
+			d.Args = append(d.Args, string(a))
+		}
+		ks.Indexes().Put(d)
+	case name == effectDropIndex && n == 1:
+		ks.Indexes().Delete(string(args[1]))
+	case name == effectSetAlias && n == 2:
+		ks.Indexes().SetAlias(string(args[1]), string(args[2]))
+	case name == effectDropAlias && n == 1:
+		ks.Indexes().DeleteAlias(string(args[1]))
+	default:
+		return false
+	}
+	return true
+}
