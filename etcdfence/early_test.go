@@ -174,12 +174,17 @@ func TestSilentMemberHidesNoVacancy(t *testing.T) {
 
 	// Its watch begins while it knows of that member alone.
 	var stopped atomic.Bool
-	var wasted atomic.Int64 // transactions sent to the member after it stopped
+	var noticed atomic.Pointer[time.Time] // the replica's first transaction after the member stopped
+	var wasted atomic.Int64               // transactions sent to the member while it must be excluded
 	count := func(ctx context.Context, method string, req, reply any, cc *grpc.ClientConn, invoke grpc.UnaryInvoker, opts ...grpc.CallOption) error {
 		var to peer.Peer
-		late := stopped.Load()
+		now, excluded := time.Now(), false
+		if stopped.Load() && strings.HasSuffix(method, "/Txn") {
+			noticed.CompareAndSwap(nil, &now)
+			excluded = now.Sub(*noticed.Load()) < ttl/2 // a failover that takes longer may meet the member's probe
+		}
 		err := invoke(ctx, method, req, reply, cc, append(opts, grpc.Peer(&to))...)
-		if late && strings.HasSuffix(method, "/Txn") && to.Addr != nil && strings.HasSuffix(members.Endpoints()[lost], to.Addr.String()) {
+		if excluded && to.Addr != nil && strings.HasSuffix(members.Endpoints()[lost], to.Addr.String()) {
 			wasted.Add(1)
 		}
 		return err
@@ -222,6 +227,17 @@ func TestSilentMemberHidesNoVacancy(t *testing.T) {
 	stopped.Store(true)
 	defer members.Cont(lost)
 	primary.Close() // its requests do not arrive any more
+	testenv.Eventually(t, 20*time.Second, "the replica to notice the silence", func(context.Context) error {
+		if noticed.Load() == nil {
+			return errors.New("it has not")
+		}
+		return nil
+	})
+	for range 6 { // members are used in turn, so these would reach each of them
+		if _, err := d.replica.State(ctx); err != nil {
+			t.Fatal(err)
+		}
+	}
 	if err := <-won; err != nil {
 		t.Fatal(err)
 	}

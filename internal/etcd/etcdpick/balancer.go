@@ -116,7 +116,7 @@ func (p *picker) Pick(info balancer.PickInfo) (balancer.PickResult, error) {
 	} else {
 		at = choose()
 	}
-	picked(info.Ctx, p.addrs[at], func() { p.b.members.silent(p.addrs[at], p.b.now()) })
+	picked(info.Ctx, p.addrs[at], func(silence time.Duration) { p.b.members.silent(p.addrs[at], silence, p.b.now()) })
 	return balancer.PickResult{SubConn: p.conns[at], Done: func(d balancer.DoneInfo) {
 		now := p.b.now()
 		p.b.members.answered(p.addrs[at], sent, now, d.BytesReceived, d.Err)

@@ -76,17 +76,16 @@ func (m *members) answered(addr string, sent, now time.Time, heard bool, err err
 	}
 }
 
-// silent takes note that nothing comes on a stream from addr on which something should
-// have come by now. It may have been so for long: the next trial is not to hold up what
-// has to be done about it.
-func (m *members) silent(addr string, now time.Time) {
+// silent excludes a member whose stream has been silent for too long. The exclusion lasts
+// at least as long as the silence, so that no probe delays the failover that may follow.
+func (m *members) silent(addr string, silence time.Duration, now time.Time) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	s := m.state[addr]
 	if s == nil {
 		s = m.add(addr)
 	}
-	s.pause = max(s.pause, 2*firstPause)
+	s.pause = max(s.pause, 2*firstPause, silence)
 	s.until = now.Add(s.pause)
 }
 

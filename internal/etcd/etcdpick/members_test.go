@@ -114,14 +114,22 @@ func TestChoice(t *testing.T) {
 		s := newScript(t)
 		stream := s.send(1, "b")
 		s.pass(time.Minute)
-		s.m.silent("b", s.now)
+		s.m.silent("b", firstPause, s.now)
 		stream(0, status.Error(codes.Canceled, "")) // given up
 		s.send(1, "c")(0, nil)
 		s.pass(2 * firstPause)
-		s.m.silent("b", s.now) // another one: no trial goes there now
+		s.m.silent("b", firstPause, s.now) // another one: no trial goes there now
 		s.send(1, "c")(0, nil)
 		s.pass(2 * firstPause)
 		s.send(1, "b")(0, nil)
+		s.send(1, "b")(0, nil)
+	})
+	t.Run("a long silence excludes a member for as long", func(t *testing.T) {
+		s := newScript(t)
+		s.m.silent("b", time.Minute, s.now)
+		s.pass(time.Minute - time.Second)
+		s.send(1, "c")(0, nil)
+		s.pass(time.Second)
 		s.send(1, "b")(0, nil)
 	})
 	t.Run("the pause is bounded", func(t *testing.T) {

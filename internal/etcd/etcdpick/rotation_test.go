@@ -12,8 +12,8 @@ func TestRotationReachesEveryMember(t *testing.T) {
 	now := time.Now()
 	b := &pickerBuilder{members: newMembers(), now: func() time.Time { return now }}
 	p := &picker{b: b, addrs: []string{"a", "b", "c"}, conns: make([]balancer.SubConn, 3)}
-	b.members.silent("a", now)
-	b.members.silent("b", now)
+	b.members.silent("a", firstPause, now)
+	b.members.silent("b", firstPause, now)
 	var r Rotation
 	got := ""
 	for range 5 {

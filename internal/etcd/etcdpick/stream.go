@@ -3,14 +3,15 @@ package etcdpick
 import (
 	"context"
 	"sync"
+	"time"
 )
 
 // Stream is a request that etcd answers for as long as it likes: a watch. That a
 // member has gone silent is known only to whoever knows what should have come.
 type Stream struct {
 	mu     sync.Mutex
-	member string // address
-	silent func() // of the member it goes to; nil: not known
+	member string              // address
+	silent func(time.Duration) // excludes that member; nil: not known
 }
 
 type streamKey struct{}
@@ -34,20 +35,19 @@ func (s *Stream) Member() string {
 	return s.member
 }
 
-// Silent says that what should have come did not: the member that the stream goes to
-// is left out like one that does not answer. With a client that does not choose its
-// members by this package it does nothing.
-func (s *Stream) Silent() {
+// Silent reports that expected events have not arrived for some time, and excludes the
+// stream's member. It does nothing if the client does not use this package's balancer.
+func (s *Stream) Silent(silence time.Duration) {
 	s.mu.Lock()
 	silent := s.silent
 	s.mu.Unlock()
 	if silent != nil {
-		silent()
+		silent(silence)
 	}
 }
 
 // picked tells the Stream of a request, if it has one, where it goes.
-func picked(ctx context.Context, member string, silent func()) {
+func picked(ctx context.Context, member string, silent func(time.Duration)) {
 	if s, ok := ctx.Value(streamKey{}).(*Stream); ok {
 		s.mu.Lock()
 		s.member, s.silent = member, silent

@@ -150,7 +150,7 @@ func (w Watcher) watch(ctx context.Context, v View, rev int64, key string, opts 
 			// A watch that went deaf looks like one on which nothing happens. Only one
 			// with a pulse tells, but a new one costs little.
 			if pulsed {
-				stream.Silent()
+				stream.Silent(silence)
 			}
 			return fmt.Errorf("%w: nothing came for %v", ErrResync, silence)
 		case <-ctx.Done():
