@@ -6,6 +6,7 @@ import (
 	"go/token"
 	"io/fs"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -17,13 +18,13 @@ func TestAllListsEveryVariantOnce(t *testing.T) {
 	listed := map[Variant]bool{}
 	covered := map[int]bool{}
 	for _, i := range All() {
-		if listed[i.Variant] || i.What == "" || i.Invariant < 1 || i.Invariant > 11 && i.Invariant != 14 {
+		if listed[i.Variant] || i.What == "" || i.Invariant < 1 || i.Invariant > 11 && !slices.Contains([]int{14, 19, 20}, i.Invariant) {
 			t.Errorf("%+v", i)
 		}
 		listed[i.Variant], covered[i.Invariant] = true, true
 	}
-	if len(covered) != 12 {
-		t.Errorf("of invariants 1 to 11 and 14, these are broken by a variant: %v", covered)
+	if len(covered) != 14 {
+		t.Errorf("of invariants 1 to 11, 14, 19 and 20, these are broken by a variant: %v", covered)
 	}
 	for name, v := range constants(t) {
 		if !listed[v] {
@@ -40,7 +41,8 @@ func TestEveryVariantIsAskedFor(t *testing.T) {
 		switch {
 		case err != nil:
 			return err
-		case d.IsDir() && strings.HasPrefix(d.Name(), ".") && path != root, path == filepath.Join(root, "internal"):
+		case d.IsDir() && strings.HasPrefix(d.Name(), ".") && path != root,
+			d.IsDir() && filepath.Dir(path) == filepath.Join(root, "internal") && d.Name() != "slot":
 			return fs.SkipDir
 		case !strings.HasSuffix(path, ".go") || strings.HasSuffix(path, "_test.go"):
 			return nil
@@ -64,7 +66,7 @@ func TestEveryVariantIsAskedFor(t *testing.T) {
 	}
 	for name := range constants(t) {
 		if !asked[name] {
-			t.Errorf("nothing outside of internal/ asks broken.Is(broken.%s)", name)
+			t.Errorf("no product code asks broken.Is(broken.%s)", name)
 		}
 	}
 }

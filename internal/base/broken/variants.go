@@ -27,6 +27,11 @@ const (
 	GapRetried         Variant = "gap-retried"
 	LateAnswerBelieved Variant = "late-answer-believed"
 	UncountedFlights   Variant = "uncounted-flights"
+
+	ReleaseUnready      Variant = "release-unready"
+	ServedAfterFence    Variant = "served-after-fence"
+	TargetTimeout       Variant = "target-timeout"
+	PositionOutsideUnit Variant = "position-outside-unit"
 )
 
 // Info describes a variant.
@@ -40,6 +45,11 @@ type Info struct {
 // scenario for each of these, and random faults are not expected to find them.
 func (v Variant) Staged() bool {
 	return v == AnyPredecessor || v == GapRetried || v == LateAnswerBelieved || v == UncountedFlights
+}
+
+// Sharded reports whether the variant shows only while slots move between shards.
+func (v Variant) Sharded() bool {
+	return v == ReleaseUnready || v == ServedAfterFence || v == TargetTimeout || v == PositionOutsideUnit
 }
 
 // All lists the variants, in the order of what they break.
@@ -66,5 +76,9 @@ func All() []Info {
 		{KeptDirty, 10, "a deposed primary keeps what it executed and did not commit, and goes on as a replica"},
 		{NewerFormat, 11, "an entry of a newer format is taken for an empty one"},
 		{JoinedRequest, 14, "a fresh read takes the answer to the request that was under way when it came"},
+		{ServedAfterFence, 19, "the source of a move answers reads of its slots after the fence"},
+		{TargetTimeout, 19, "the target of a move takes the slots when it has waited too long for the source's decision"},
+		{ReleaseUnready, 20, "the source of a move releases the slots without the target's ready"},
+		{PositionOutsideUnit, 20, "the target of a move stores the source position one unit later than the data"},
 	}
 }

@@ -17,7 +17,7 @@ func variants(name string) ([]broken.Info, error) {
 	}
 	var found []broken.Info
 	for _, v := range broken.All() {
-		if name == "all" && !v.Variant.Staged() || name == string(v.Variant) {
+		if name == "all" && !v.Variant.Staged() && !v.Variant.Sharded() || name == string(v.Variant) {
 			found = append(found, v)
 		}
 	}

@@ -56,6 +56,9 @@ func (a aim) narrow(p plan) plan {
 func TestBrokenVariantsAreFound(t *testing.T) {
 	first := testenv.Seed(t, 1)
 	for _, v := range broken.All() {
+		if v.Variant.Sharded() {
+			continue // these rounds have one shard; see the enumeration in internal/slot/migration
+		}
 		t.Run(string(v.Variant), func(t *testing.T) {
 			defer broken.Use(v.Variant)()
 			if v.Variant.Staged() {
