@@ -97,6 +97,8 @@ func (h *header) object() Object {
 		return (*ZSet)(unsafe.Pointer(h))
 	case TypeStream:
 		return (*Stream)(unsafe.Pointer(h))
+	case TypeJSON:
+		return (*JSON)(unsafe.Pointer(h))
 	}
 	panic("keyspace: box of unknown type " + h.box().typ.String())
 }
