@@ -42,6 +42,8 @@ func (t Type) String() string {
 		return "hash"
 	case TypeStream:
 		return "stream"
+	case TypeJSON:
+		return JSONTypeName
 	}
 	return "unknown"
 }
