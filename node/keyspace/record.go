@@ -56,8 +56,10 @@ type box struct {
 	home   *account
 	size   int64 // bytes this object added to home
 	typ    Type
-	stored bool  // home is the account of a store
-	pairs  int32 // fields of a packed Hash, which stays in its allocation class by using this padding
+	stored bool // home is the account of a store
+	// hashSlot is the key's hash slot plus one while its store has tables by slot, else 0.
+	hashSlot uint16
+	pairs    int32 // fields of a packed Hash, which stays in its allocation class by using this padding
 }
 
 // store is the database's content that the object is in, or nil. A store begins with its account.
