@@ -260,7 +260,7 @@ func (s *Shard) count(ks *keyspace.Keyspace) {
 func (s *Shard) countKeys(ks *keyspace.Keyspace) {
 	s.Keys, s.Expires, s.ExpiringHashes, s.Databases = 0, 0, 0, map[string]int{}
 	for i := range ks.NumDBs() {
-		db := ks.DB(i)
+		db := ks.DB(i).Stored()
 		if db.Len() == 0 {
 			continue
 		}

@@ -88,8 +88,11 @@ func (c *Ctx) expired(ref keyspace.Ref) bool {
 }
 
 // DeleteExpired deletes a key of a primary because its time has come, with its
-// effect and notification.
+// effect and notification. A key of a frozen or hidden slot stays.
 func (c *Ctx) DeleteExpired(db int, key []byte) {
+	if c.KS.Exempt(key) {
+		return
+	}
 	if !c.deleteLapsedHash(db, key) && c.drop(db, key, EventExpired, "expired") && c.Stats != nil {
 		c.Stats.Expired++
 	}

@@ -4,7 +4,7 @@ import "encoding/binary"
 
 // Batch has keys with their values on the way into a database. It is filled without
 // touching the database, so that many can be filled side by side while another one is
-// taken in; only Config and SetTime must be left alone meanwhile.
+// taken in; only Config, SetTime and SetOwnership must be left alone meanwhile.
 //
 // A file is loaded this way: Take is the only step that has to be one after the other,
 // and it is short.
@@ -146,7 +146,7 @@ func (b *Batch) AddString(key, val []byte, atMs int64) {
 	}
 	b.records = b.records[:at+size]
 	writeInline(b.records[at:], b.db.arena != nil, key, val, atMs, b.db.ks.fresh())
-	b.keys = append(b.keys, batchKey{hash: hashOf(key), at: uint32(at), size: uint32(size)})
+	b.keys = append(b.keys, batchKey{hash: b.db.hash(key), at: uint32(at), size: uint32(size)})
 }
 
 // AddObject adds a key with a value that the batch has made.
@@ -167,7 +167,7 @@ func (b *Batch) AddObject(key []byte, obj Object, atMs int64) {
 
 func (b *Batch) addBox(key []byte, x *box) {
 	x.setUsage(b.db.ks.fresh())
-	b.keys = append(b.keys, batchKey{hash: hashOf(key), box: x})
+	b.keys = append(b.keys, batchKey{hash: b.db.hash(key), box: x})
 }
 
 // AddAbsent adds a key that must not be in the database, and will not be.
@@ -197,11 +197,11 @@ func (db *DB) Take(b *Batch, replace bool) (key []byte, found bool) {
 		for i := range part {
 			hashes[i] = part[i].hash
 		}
-		db.keys.touch(hashes[:len(part)])
+		db.touch(hashes[:len(part)])
 		for i := range part {
 			k := &part[i]
 			h := b.record(k)
-			slot := db.keys.find(k.hash, h.keyBytes())
+			slot := db.keysOf(k.hash).find(k.hash, h.keyBytes())
 			if slot != nil && !replace {
 				return h.keyBytes(), true
 			}
@@ -218,15 +218,35 @@ func (db *DB) Take(b *Batch, replace bool) (key []byte, found bool) {
 	return nil, false
 }
 
+// touch is table.touch in the tables of keys.
+//
+//go:noinline
+func (s *store) touch(hashes []uint64) (all uint64) {
+	for _, hash := range hashes {
+		if t := s.keysOf(hash); t.n > 0 {
+			all |= t.bucketOf(hash).meta
+		}
+	}
+	return all
+}
+
 // Expect makes room in an empty database for as many keys, and as many with an expiry, as
 // are about to come. Fit gives back what was too much.
 func (db *DB) Expect(keys, expires int) {
-	db.keys.expect(keys)
-	db.expires.expect(expires)
+	switch {
+	case !db.bySlot:
+		db.keys.expect(keys)
+		db.expires.expect(expires)
+	case db.slots == nil && keys > 0:
+		db.slotTables().expect(keys, expires, db.ks.storedSlots(), db.ks.exempt)
+	}
 }
 
 // Fit gives the room back that Expect made for more keys than came.
 func (db *DB) Fit() {
+	if db.slots != nil {
+		db.slots.fit(db.ks.exempt)
+	}
 	db.keys.fit()
 	db.expires.fit()
 }

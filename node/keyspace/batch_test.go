@@ -12,7 +12,7 @@ import (
 // TestBatch: keys that come in batches are what they are when they are written one by one.
 func TestBatch(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		one, ks := New(Config{}), New(Config{})
+		one, ks := New(Config{}), New(Config{Slots: rapid.Bool().Draw(t, "slots")})
 		all := rapid.IntRange(0, 3000).Draw(t, "keys")
 		expected := rapid.SampledFrom([]int{0, all / 2, all, 10 * all, 30_000}).Draw(t, "expected")
 		ks.DB(0).Expect(expected, expected)

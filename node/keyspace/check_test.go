@@ -38,13 +38,17 @@ func checkTable(t failer, tb *table) {
 			checkBucket(t, tb, i, b)
 		}
 	}
-	if count != tb.count || overflows != tb.overflows {
+	if count != tb.count || overflows != int(tb.overflows) {
 		t.Fatalf("table has %d records and %d overflows, counts %d and %d", count, overflows, tb.count, tb.overflows)
 	}
-	if tb.n > 1 && 2*count < shrinkLoad*(int(tb.n)-1) || 2*count > growLoad*int(tb.n) {
+	most := growLoad
+	if tb.tight {
+		most = tightLoad
+	}
+	if tb.n > 1 && 2*count < shrinkLoad*(int(tb.n)-1) || 2*count > most*int(tb.n) {
 		t.Fatalf("%d records in %d buckets", count, tb.n)
 	}
-	for i := tb.n; i < uint64(len(tb.segments)-1)*segmentBuckets+uint64(len(tb.segments[0])); i++ {
+	for i := tb.n; i < tb.capacity(); i++ {
 		if *tb.at(i) != (bucket{}) {
 			t.Fatalf("bucket %d of %d is not empty", i, tb.n)
 		}
@@ -79,15 +83,16 @@ func checkKeyspace(t failer, ks *Keyspace) {
 		checkTable(t, &db.keys)
 		checkTable(t, &db.expires)
 		checkPins(t, db)
+		inArenas += int64(arena.Size(bucketSize)) * checkSlotTables(t, db)
 		if db.arena != nil {
 			inArenas += int64(arena.Size(bucketSize)) * int64(db.keys.overflows+db.expires.overflows)
 		}
 		var mem int64
 		expiring := 0
-		db.keys.each(func(h *header) bool {
+		db.each(hidden, func(h *header) bool {
 			if h.hasExpire() {
 				expiring++
-				if slot := db.expires.find(hashOf(h.keyBytes()), h.keyBytes()); slot == nil || *slot != h {
+				if slot := db.expiresOf(db.hash(h.keyBytes())).find(hashOf(h.keyBytes()), h.keyBytes()); slot == nil || *slot != h {
 					t.Fatalf("db %d: %q is not in the index of expiries", db.id, h.keyBytes())
 				}
 			}
@@ -106,8 +111,8 @@ func checkKeyspace(t failer, ks *Keyspace) {
 			}
 			return true
 		})
-		if expiring != db.expires.count {
-			t.Fatalf("db %d: %d keys expire, %d are in the index", db.id, expiring, db.expires.count)
+		if expiring != db.Stored().Expires() {
+			t.Fatalf("db %d: %d keys expire, %d are in the index", db.id, expiring, db.Stored().Expires())
 		}
 		if mem != db.mem {
 			t.Fatalf("db %d: account says %d bytes, records are %d", db.id, db.mem, mem)
@@ -122,7 +127,7 @@ func checkKeyspace(t failer, ks *Keyspace) {
 func checkPins(t failer, db *DB) {
 	t.Helper()
 	n := 0
-	db.keys.each(func(h *header) bool {
+	db.each(hidden, func(h *header) bool {
 		if h.boxed() {
 			n++
 			if b := h.box(); int(b.pin) >= db.pins.n || *db.pins.at(int(b.pin)) != b {

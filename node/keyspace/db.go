@@ -17,6 +17,9 @@ type store struct {
 	// chains holds the overflow buckets of the tables, apart so that few of them do not
 	// keep the regions of many records that are gone.
 	chains *arena.Arena
+	// bySlot says that keys and expires stay empty, and slots has the tables, from the first key on.
+	bySlot bool
+	slots  *slotTables
 	keys   table
 	// pins keep all other records alive if there is an arena.
 	pins pins
@@ -24,14 +27,15 @@ type store struct {
 	expires      table
 	expireCursor uint64
 	avgTTL       int64
-	// hashes are those with fields that expire, by the earliest.
-	hashes schedule
+	// hashes are those with fields that expire, by the earliest. Frozen and hidden ones move to
+	// parked when they are due, to make way for the others.
+	hashes, parked schedule
 }
 
 // newStore makes an empty store whose records and tables are nothing to the garbage
 // collector.
 func (ks *Keyspace) newStore() *store {
-	s := &store{account: account{cfg: &ks.cfg}, arena: ks.pool.NewArena(), chains: ks.pool.NewArena()}
+	s := &store{account: account{cfg: &ks.cfg}, arena: ks.pool.NewArena(), chains: ks.pool.NewArena(), bySlot: ks.bySlot}
 	s.keys.arena, s.expires.arena = s.chains, s.chains
 	return s
 }
@@ -40,7 +44,10 @@ func (ks *Keyspace) newStore() *store {
 func (ks *Keyspace) newHeapStore() *store { return &store{account: account{cfg: &ks.cfg}} }
 
 // own makes the store the owner of a record that has just come into its tables.
-func (s *store) own(h *header) {
+func (s *store) own(hash uint64, h *header) {
+	if s.bySlot {
+		s.slots.own(hash, h)
+	}
 	if !h.boxed() {
 		s.mem += int64(h.memory())
 		return
@@ -48,7 +55,7 @@ func (s *store) own(h *header) {
 	h.box().moveTo(&s.account)
 	h.box().stored = true
 	if x := h.expiringHash(); x != nil {
-		s.hashes.add(x.times.first, h)
+		s.schedule(x.times.first, h)
 	}
 	if s.arena != nil {
 		s.pins.add(h.box())
@@ -56,7 +63,13 @@ func (s *store) own(h *header) {
 }
 
 // disown is the opposite, of a record that the table of keys does not hold any more.
-func (s *store) disown(h *header, to *account) {
+func (s *store) disown(hash uint64, h *header, to *account) {
+	if x := h.expiringHash(); x != nil {
+		s.unschedule(x.times.first, h)
+	}
+	if s.bySlot {
+		s.slots.disown(hash, h)
+	}
 	if !h.boxed() {
 		s.mem -= int64(h.memory())
 		h.free(s.arena)
@@ -64,9 +77,6 @@ func (s *store) disown(h *header, to *account) {
 	}
 	h.box().moveTo(to)
 	h.box().stored = false
-	if x := h.expiringHash(); x != nil {
-		s.hashes.del(deadline{x.times.first, h})
-	}
 	if s.arena != nil {
 		s.pins.remove(h.box())
 	}
@@ -82,11 +92,12 @@ type DB struct {
 // Index is the database's number.
 func (db *DB) Index() int { return db.id }
 
-// Len is the number of keys, expired ones included.
-func (db *DB) Len() int { return db.keys.count }
+// Len is the number of keys, expired ones included. Like all that counts, lists or draws keys, it leaves
+// out hidden ones; see Stored.
+func (db *DB) Len() int { return db.size(frozen, allKeys) }
 
 // Expires is the number of keys that have an expiry.
-func (db *DB) Expires() int { return db.expires.count }
+func (db *DB) Expires() int { return db.size(frozen, expiringKeys) }
 
 // MemoryUsed is the database's part of Keyspace.MemoryUsed.
 func (db *DB) MemoryUsed() int64 {
@@ -97,12 +108,25 @@ func (db *DB) MemoryUsed() int64 {
 // Overhead is the part of MemoryUsed that finds keys and those of them that expire,
 // rather than holding anything.
 func (db *DB) Overhead() (keys, expires int64) {
+	if st := db.slots; st != nil {
+		return st.bytes[allKeys] + db.pins.memory(), st.bytes[expiringKeys] + db.hashes.bytes + db.parked.bytes
+	}
 	return db.keys.memory() + db.pins.memory(), db.expires.memory() + db.hashes.bytes
+}
+
+// find returns the hash of key, and the place of its record or nil.
+func (s *store) find(key []byte) (hash uint64, slot **header) {
+	if s.bySlot {
+		hash = slottedHash(key)
+		return hash, s.keysOf(hash).find(hash, key)
+	}
+	hash = hashOf(key)
+	return hash, s.keys.find(hash, key)
 }
 
 // Lookup finds key, without judging its expiry.
 func (db *DB) Lookup(key []byte) (Ref, bool) {
-	slot := db.keys.find(hashOf(key), key)
+	_, slot := db.find(key)
 	if slot == nil {
 		return Ref{}, false
 	}
@@ -112,8 +136,7 @@ func (db *DB) Lookup(key []byte) (Ref, bool) {
 // Delete removes key in constant time whatever its value, and reports whether it
 // was there.
 func (db *DB) Delete(key []byte) bool {
-	hash := hashOf(key)
-	slot := db.keys.find(hash, key)
+	hash, slot := db.find(key)
 	if slot == nil {
 		return false
 	}
@@ -131,15 +154,20 @@ func (db *DB) DeleteIfEmpty(key []byte) bool {
 	return db.Delete(key)
 }
 
-// Flush empties the database in constant time.
+// Flush empties the database in constant time. It leaves the hidden keys that a move of slots still
+// needs (migration.State.Kept), which takes time in proportion to the hidden keys.
 func (db *DB) Flush() {
 	if db.arena == nil {
 		db.store = db.ks.newHeapStore()
 		return
 	}
-	db.arena.Drop()
-	db.chains.Drop()
+	old := db.store
 	db.store = db.ks.newStore()
+	if old.slots != nil {
+		db.keep(old)
+	}
+	old.arena.Drop()
+	old.chains.Drop()
 }
 
 // SetObject stores obj under key in the place of any value and removes the
@@ -152,7 +180,7 @@ func (db *DB) SetObject(key []byte, obj Object) {
 	b.setKey(key)
 	b.setExpire(NoExpire)
 	b.setUsage(db.ks.fresh())
-	db.put(hashOf(key), &b.header)
+	db.put(&b.header)
 }
 
 // HashForWrite returns the hash at key, which it makes when key is absent. The caller
@@ -189,8 +217,7 @@ func forWrite[T Object](db *DB, key []byte, empty func(home *account) T) (T, err
 // Rename moves the value and expiry of src to dst, replacing what dst held. It
 // reports whether src was there.
 func (db *DB) Rename(src, dst []byte) bool {
-	hash := hashOf(src)
-	slot := db.keys.find(hash, src)
+	hash, slot := db.find(src)
 	if slot == nil {
 		return false
 	}
@@ -206,37 +233,36 @@ func (db *DB) Rename(src, dst []byte) bool {
 		h.setUsage(usage)
 	}
 	db.Delete(dst) // so that what is there now counts as added
-	db.put(hashOf(dst), h)
+	db.put(h)
 	return true
 }
 
 // CopyTo copies the value and expiry of src to dst in database to, replacing what
 // dst held there. It reports whether src was there.
 func (db *DB) CopyTo(to *DB, src, dst []byte) bool {
-	slot := db.keys.find(hashOf(src), src)
+	_, slot := db.find(src)
 	if slot == nil {
 		return false
 	}
 	h := *slot
 	to.Delete(dst)
 	if h.typ() == TypeString {
-		to.put(hashOf(dst), to.copyString(dst, h))
+		to.put(to.copyString(dst, h))
 		return true
 	}
 	c := h.object().clone(&to.ks.detached).base()
 	c.setKey(dst)
 	c.setExpire(h.expireAt())
 	c.setUsage(to.ks.fresh())
-	to.put(hashOf(dst), &c.header)
+	to.put(&c.header)
 	return true
 }
 
 // Move takes key from db to database to with its expiry. It changes nothing and
 // returns false when db has no such key or the other database has one.
 func (db *DB) Move(to *DB, key []byte) bool {
-	hash := hashOf(key)
-	slot := db.keys.find(hash, key)
-	if slot == nil || to.keys.find(hash, key) != nil {
+	hash, slot := db.find(key)
+	if _, taken := to.find(key); slot == nil || taken != nil {
 		return false
 	}
 	h, usage := *slot, (*slot).usage()
@@ -245,7 +271,7 @@ func (db *DB) Move(to *DB, key []byte) bool {
 		h = to.newString(h.flags, key, h.str(), h.expireAt())
 		h.setUsage(usage)
 	}
-	to.put(hash, h)
+	to.put(h)
 	return true
 }
 
@@ -263,7 +289,7 @@ func (db *DB) Adopt(from *DB, key []byte, atMs int64) {
 
 // Each calls fn with every key, in no order, until it returns false.
 func (db *DB) Each(fn func(key []byte, ref Ref) bool) {
-	db.keys.each(func(h *header) bool { return fn(h.keyBytes(), Ref{h}) })
+	db.each(frozen, func(h *header) bool { return fn(h.keyBytes(), Ref{h}) })
 	runtime.KeepAlive(db)
 }
 
@@ -272,56 +298,55 @@ func (db *DB) Each(fn func(key []byte, ref Ref) bool) {
 // there from its first to its last call at least once, however the database changes
 // between calls. Any cursor is valid.
 func (db *DB) Scan(cursor uint64, count int, fn func(key []byte, ref Ref)) (next uint64) {
-	next = db.keys.scan(cursor, count, func(h *header) { fn(h.keyBytes(), Ref{h}) })
+	next = db.scan(frozen, allKeys, cursor, count, func(h *header) { fn(h.keyBytes(), Ref{h}) })
 	runtime.KeepAlive(db)
 	return next
 }
 
 // RandomKey picks a key, each with the same probability; false when there is none.
-func (db *DB) RandomKey(rng *rand.Rand) ([]byte, Ref, bool) {
-	if db.keys.count == 0 {
-		return nil, Ref{}, false
-	}
-	h := db.keys.random(rng)
-	return h.keyBytes(), Ref{h}, true
+func (db *DB) RandomKey(rng *rand.Rand) ([]byte, Ref, bool) { return db.random(frozen, allKeys, rng) }
+
+// RandomEvictable is RandomKey without frozen keys.
+func (db *DB) RandomEvictable(rng *rand.Rand) ([]byte, Ref, bool) {
+	return db.random(active, allKeys, rng)
 }
 
-// RandomExpiring is RandomKey of those with an expiry.
+// RandomExpiring is RandomEvictable of those with an expiry.
 func (db *DB) RandomExpiring(rng *rand.Rand) ([]byte, Ref, bool) {
-	if db.expires.count == 0 {
-		return nil, Ref{}, false
-	}
-	h := db.expires.random(rng)
-	return h.keyBytes(), Ref{h}, true
+	return db.random(active, expiringKeys, rng)
 }
 
 // Sample calls fn with about n keys from a random place on, only with those that have an expiry if
-// expiring is set, and returns how many it were: none only if there is none.
+// expiring is set, and returns how many it were: none only if there is none. It leaves out frozen keys.
 func (db *DB) Sample(rng *rand.Rand, expiring bool, n int, fn func(Ref)) (seen int) {
-	t := &db.keys
+	k := allKeys
 	if expiring {
-		t = &db.expires
+		k = expiringKeys
 	}
 	visit := func(h *header) {
 		seen++
 		fn(Ref{h})
 	}
-	for next := rng.Uint64(); seen < min(n, t.count); {
-		next = t.scan(next, n-seen, visit)
+	for n = min(n, db.size(active, k)); seen < n; {
+		t := db.draw(active, k, rng)
+		for next, enough := rng.Uint64(), min(n, seen+t.count); seen < enough; {
+			next = t.scan(next, enough-seen, visit)
+		}
 	}
 	return seen
 }
 
 // put stores a complete record that is in no table, in the place of any of the same
 // key.
-func (db *DB) put(hash uint64, h *header) {
-	db.putAt(hash, db.keys.find(hash, h.keyBytes()), h)
+func (db *DB) put(h *header) {
+	hash, slot := db.find(h.keyBytes())
+	db.putAt(hash, slot, h)
 }
 
 // putAt is put with the slot of the key at hand, nil when it is absent.
 func (db *DB) putAt(hash uint64, slot **header, h *header) {
 	if slot == nil {
-		db.keys.insert(hash, h)
+		db.insertKey(hash, h)
 		if db.ks.Added != nil && db.id >= 0 {
 			db.ks.Added(db.id, h.keyBytes())
 		}
@@ -331,26 +356,40 @@ func (db *DB) putAt(hash uint64, slot **header, h *header) {
 		*slot = h
 		db.forget(hash, old)
 	}
+	db.admit(hash, h)
+}
+
+// admit does the rest for a record that has come into the table of keys. Places in tables are not valid after it.
+func (db *DB) admit(hash uint64, h *header) {
 	if h.hasExpire() {
-		db.expires.insert(hash, h)
+		db.insertExpiring(hash, h)
 	}
-	db.own(h)
+	db.own(hash, h)
+	if db.bySlot {
+		db.slots.grown(hash, db.ks.exempt)
+	}
 }
 
 // take removes a record from the database. An object of it lives on, owned by nobody; an
 // inline record can be read until the next Reclaim.
 func (db *DB) take(hash uint64, h *header) {
+	if db.bySlot {
+		db.slots.remove(allKeys, hash, h)
+		db.forget(hash, h)
+		db.slots.shrunk(hash, db.ks.exempt)
+		return
+	}
 	db.keys.remove(hash, h)
 	db.forget(hash, h)
 }
 
-// forget undoes what put did beside the table of keys, which must not hold the record
+// forget undoes admit. The table of keys must not hold the record
 // any more.
 func (db *DB) forget(hash uint64, h *header) {
 	if h.hasExpire() {
-		db.expires.remove(hash, h)
+		db.removeExpiring(hash, h)
 	}
-	db.disown(h, &db.ks.detached)
+	db.disown(hash, h, &db.ks.detached)
 }
 
 // swapRecord puts h in the place of the inline record in slot in the tables, same key,
@@ -359,8 +398,8 @@ func (db *DB) swapRecord(hash uint64, slot **header, h *header) {
 	old := *slot
 	*slot = h
 	if old.hasExpire() {
-		db.expires.replace(hash, old, h)
+		db.expiresOf(hash).replace(hash, old, h)
 	}
-	db.disown(old, &db.ks.detached)
-	db.own(h)
+	db.disown(hash, old, &db.ks.detached)
+	db.own(hash, h)
 }

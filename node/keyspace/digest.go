@@ -69,7 +69,7 @@ func (ks *Keyspace) DigestInSteps(goOn func() bool) Digest {
 	d := newDigester()
 	d.goOn = goOn
 	for _, db := range ks.dbs {
-		db.keys.each(func(h *header) bool {
+		db.each(hidden, func(h *header) bool {
 			s.add(d.record(db.id, h))
 			return !d.ended
 		})

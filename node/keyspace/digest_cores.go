@@ -15,7 +15,7 @@ const (
 	digestMembers = 1 << 12
 )
 
-// Digest computes the digest of all databases and libraries, in one pass over all keys. All
+// Digest computes the digest of all databases and libraries, in one pass over all keys, hidden ones too. All
 // processors take part; nobody may change the data meanwhile.
 func (ks *Keyspace) Digest() Digest {
 	defer runtime.KeepAlive(ks)
@@ -42,7 +42,12 @@ func (db *DB) digest() sum {
 	}
 	// Boxes are read in the order of their pins, which after a load is that of their memory. Their
 	// places cancel out, unless the table leads to other boxes than those.
-	s := db.keys.digest(func(d *digester, h *header, s *sum) {
+	var tables []*table
+	db.eachTable(hidden, func(t *table) bool {
+		tables = append(tables, t)
+		return true
+	})
+	s := digestTables(tables, func(d *digester, h *header, s *sum) {
 		if h.boxed() && db.arena != nil {
 			s[0] += uint64(h.box().pin) + 1
 		} else {
@@ -92,8 +97,23 @@ func (d *digester) largeRecord(db int, h *header) [digestSize]byte {
 
 // digest adds up what fn adds for each record of the table, on all processors.
 func (t *table) digest(fn func(d *digester, h *header, s *sum)) sum {
-	return onAllCores(int((t.n+digestBuckets-1)/digestBuckets), func(d *digester, part int, s *sum) {
-		first := uint64(part) * digestBuckets
+	return digestTables([]*table{t}, fn)
+}
+
+// digestTables is table.digest of several tables.
+func digestTables(tables []*table, fn func(d *digester, h *header, s *sum)) sum {
+	type piece struct {
+		*table
+		first uint64
+	}
+	var pieces []piece
+	for _, t := range tables {
+		for first := uint64(0); first < t.n; first += digestBuckets {
+			pieces = append(pieces, piece{t, first})
+		}
+	}
+	return onAllCores(len(pieces), func(d *digester, i int, s *sum) {
+		t, first := pieces[i].table, pieces[i].first
 		t.eachTouched(first, min(first+digestBuckets, t.n), func(h *header) { fn(d, h, s) })
 	})
 }

@@ -97,6 +97,21 @@
 // interval's end, hence an element present from the first to the last call is
 // returned at least once, and one absent throughout never.
 //
+// # Hash slots
+//
+// With Config.Slots, a database keeps its keys by hash slot, so that those of one slot can be counted,
+// listed and deleted without a look at all others. It still has one arena. A slot with many keys has
+// tables of its own. Consecutive slots with few keys share them, because 16,384 tables of a few keys each
+// would take a multiple of the memory of one. Such a range of slots is a part. It is divided when it
+// exceeds 1,024 keys, and merged with its neighbors when they are nearly empty. A database without keys has
+// no parts. Keys and bytes are counted for each slot.
+//
+// The shard's ownership (Keyspace.SetOwnership) makes slots frozen or hidden. Keys of both kinds are left
+// out of what serves expiry and eviction: ExpireSample, DueHash, Sample, RandomEvictable and RandomExpiring.
+// Hidden keys are also left out of counts, Each, Scan, RandomKey and RedisDigest. Look-ups,
+// writes, Digest, MemoryUsed, DB.Stored and the functions of one slot see them. A part never mixes these
+// classes, so leaving out a slot costs nothing per key.
+//
 // # Fields that expire
 //
 // A packed hash keeps the expiries of its fields in a list beside them, a large one in their

@@ -3,8 +3,7 @@ package keyspace
 // SetExpire gives key the absolute expiry atMs in unix milliseconds, in the past or
 // not; NoExpire removes it. It reports whether key is there.
 func (db *DB) SetExpire(key []byte, atMs int64) bool {
-	hash := hashOf(key)
-	slot := db.keys.find(hash, key)
+	hash, slot := db.find(key)
 	if slot == nil {
 		return false
 	}
@@ -51,11 +50,11 @@ func (s ExpireSample) Stale() float64 {
 
 // ExpireSample looks at the next keys with an expiry, about limit of them, going
 // round all of them over many calls, and returns those due at nowMs. As in Redis a
-// key is due once nowMs is after its expiry. The database is not changed.
+// key is due once nowMs is after its expiry. The database is not changed. Frozen and hidden keys are left out.
 func (db *DB) ExpireSample(nowMs int64, limit int) ExpireSample {
 	var s ExpireSample
 	var ttls, alive int64
-	db.expireCursor = db.expires.scan(db.expireCursor, limit, func(h *header) {
+	db.expireCursor = db.scan(active, expiringKeys, db.expireCursor, limit, func(h *header) {
 		s.Sampled++
 		if at := h.expireAt(); at < nowMs {
 			s.Due = append(s.Due, h.keyBytes())
@@ -83,7 +82,7 @@ func (db *DB) learnTTL(mean int64) {
 // AvgTTL estimates the mean time to live in milliseconds of the keys with an
 // expiry, from the samples taken so far; zero before the first (INFO avg_ttl).
 func (db *DB) AvgTTL() int64 {
-	if db.expires.count == 0 {
+	if db.Expires() == 0 {
 		return 0
 	}
 	return db.avgTTL

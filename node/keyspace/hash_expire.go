@@ -183,9 +183,9 @@ func (h *Hash) retime() {
 		was := t.first
 		t.sumUp()
 		if s := h.store(); s != nil && t.first != was {
-			s.hashes.del(deadline{was, &h.header})
+			s.unschedule(was, &h.header)
 			if t.n > 0 {
-				s.hashes.add(t.first, &h.header)
+				s.schedule(t.first, &h.header)
 			}
 		}
 		if t.n == 0 {
@@ -221,15 +221,58 @@ func (r Ref) LivesUntil() int64 {
 }
 
 // ExpiringHashes is the number of hashes in which a field has an expiry.
-func (db *DB) ExpiringHashes() int { return db.hashes.n }
+func (db *DB) ExpiringHashes() int { return db.size(frozen, expiringHashes) }
 
-// DueHash finds the hash with the earliest expiry of a field; false unless nowMs is after that.
+// DueHash finds the hash with the earliest expiry of a field; false unless nowMs is after that. It leaves
+// out frozen and hidden keys.
 func (db *DB) DueHash(nowMs int64) (Ref, bool) {
-	first, _, ok := db.hashes.first()
-	return Ref{first.r}, ok && first.at < nowMs
+	for {
+		first, _, ok := db.hashes.first()
+		if due := ok && first.at < nowMs; !due || !db.exempt(first.r) {
+			return Ref{first.r}, due
+		}
+		db.hashes.del(first)
+		db.parked.add(first.at, first.r)
+	}
 }
 
-// HasExpiringFields tells whether a field of any hash has an expiry.
+// exempt is Keyspace.Exempt of a box in the database.
+func (db *DB) exempt(h *header) bool {
+	return db.bySlot && db.ks.exempt.class(int(h.box().hashSlot-1)) != active
+}
+
+// unpark schedules the parked hashes again that are no longer frozen or hidden.
+func (db *DB) unpark() {
+	var back []deadline
+	db.parked.each(func(d deadline, _ *struct{}) bool {
+		if !db.exempt(d.r) {
+			back = append(back, d)
+		}
+		return true
+	})
+	for _, d := range back {
+		db.parked.del(d)
+		db.hashes.add(d.at, d.r)
+	}
+}
+
+// schedule notes a hash of the store with the earliest expiry of its fields.
+func (s *store) schedule(at int64, h *header) {
+	s.hashes.add(at, h)
+	if s.bySlot {
+		s.slots.count(s.slots.partOf(int(h.box().hashSlot-1)), expiringHashes, 1)
+	}
+}
+
+// unschedule is the opposite, if the hash is noted.
+func (s *store) unschedule(at int64, h *header) {
+	d := deadline{at, h}
+	if noted := s.hashes.del(d) || s.parked.del(d); noted && s.bySlot {
+		s.slots.count(s.slots.partOf(int(h.box().hashSlot-1)), expiringHashes, -1)
+	}
+}
+
+// HasExpiringFields tells whether a field of any hash has an expiry, also of a hidden one.
 func (ks *Keyspace) HasExpiringFields() bool {
-	return slices.ContainsFunc(ks.dbs, func(db *DB) bool { return db.hashes.n > 0 })
+	return slices.ContainsFunc(ks.dbs, func(db *DB) bool { return db.size(hidden, expiringHashes) > 0 })
 }

@@ -31,7 +31,7 @@ type timedValue struct {
 func TestFieldExpiryEqualsModel(t *testing.T) {
 	for seed := range uint64(12) {
 		rng := rand.New(rand.NewPCG(seed, 0))
-		ks := New(Config{Databases: 2, HashMaxListpackEntries: 20})
+		ks := New(Config{Databases: 2, Slots: seed%2 == 1, HashMaxListpackEntries: 20})
 		db, other, key := ks.DB(0), ks.DB(1), []byte("h")
 		model := map[string]timedValue{}
 		for step := range 1500 {

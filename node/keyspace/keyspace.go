@@ -103,6 +103,8 @@ type Config struct {
 	// Grows: there are as many databases as the data asks for, see Has. It is for programs
 	// that read what nodes have written and are not told how many those have.
 	Grows bool
+	// Slots keeps the keys by hash slot, for cluster mode. It is fixed once the Keyspace is made.
+	Slots bool
 }
 
 // maxGrown bounds the databases of a Keyspace that grows: a damaged number must not take
@@ -118,6 +120,9 @@ type Keyspace struct {
 	libraries library.Set
 	importing Import
 	shard     shardState
+	// bySlot is Config.Slots, or that something has needed the keys by slot since.
+	bySlot bool
+	exempt *exemptSlots
 	// pool is the memory of the databases' arenas. It does not refer to the Keyspace.
 	pool *arena.Pool
 	// seconds and minutes are the time, as usage has it, see SetTime.
@@ -170,7 +175,7 @@ func New(cfg Config) *Keyspace {
 	if cfg.StreamNodeMaxEntries == 0 {
 		cfg.StreamNodeMaxEntries = DefaultStreamNodeMaxEntries
 	}
-	ks := &Keyspace{cfg: cfg, pool: &arena.Pool{}}
+	ks := &Keyspace{cfg: cfg, bySlot: cfg.Slots, pool: &arena.Pool{}}
 	runtime.AddCleanup(ks, (*arena.Pool).Close, ks.pool)
 	ks.detached.cfg = &ks.cfg
 	ks.dbs = make([]*DB, cfg.Databases)
@@ -217,7 +222,7 @@ func (ks *Keyspace) Swap(i, j int) {
 // Libraries are the function libraries, which belong to no database: FlushAll leaves them.
 func (ks *Keyspace) Libraries() *library.Set { return &ks.libraries }
 
-// FlushAll empties every database in constant time.
+// FlushAll is DB.Flush of every database.
 func (ks *Keyspace) FlushAll() {
 	for _, db := range ks.dbs {
 		db.Flush()
@@ -250,6 +255,7 @@ func (ks *Keyspace) ArenaStats() arena.Stats { return ks.pool.Stats() }
 // Nobody may hold a slice of a record any more. It is idempotent, and the
 // Keyspace can be filled again.
 func (ks *Keyspace) Close() {
+	ks.setExempt(nil)
 	ks.FlushAll()
 	ks.libraries.Clear()
 	ks.importing = nil

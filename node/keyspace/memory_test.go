@@ -7,6 +7,7 @@ import (
 	"math/rand/v2"
 	"runtime"
 	"strconv"
+	"strings"
 	"testing"
 	"unsafe"
 
@@ -135,11 +136,15 @@ func TestMemoryUsedIsTheHeap(t *testing.T) {
 			}
 		},
 	}
+	const bySlot = " by slot"
+	for _, name := range []string{"expiring", "hashes", "deleted"} {
+		fills[name+bySlot] = fills[name]
+	}
 	for name, fill := range fills {
 		t.Run(name, func(t *testing.T) {
 			rng := rand.New(rand.NewPCG(5, 6))
 			before, _ := heap()
-			ks := New(Config{})
+			ks := New(Config{Slots: strings.HasSuffix(name, bySlot)})
 			buf := make([]byte, 0, 16)
 			for i := range 30_000 {
 				fill(ks.DB(0), rng, key16(buf, i), i)

@@ -39,6 +39,9 @@ func (b *box) MemoryUsed() int64 { return b.size }
 
 // settle makes the owner's account agree with a new size of the object.
 func (b *box) settle(size int64) {
+	if b.hashSlot != 0 {
+		b.store().slots.use(int(b.hashSlot-1), 0, size-b.size)
+	}
 	b.home.mem += size - b.size
 	b.size = size
 }

@@ -44,7 +44,7 @@ func (d *redisDigest) value(h *header) {
 	}
 }
 
-// RedisDigest is what redis-server's DEBUG DIGEST answers for the same data.
+// RedisDigest is what redis-server's DEBUG DIGEST answers for the same data, without hidden keys.
 func (ks *Keyspace) RedisDigest() [20]byte {
 	var all redisDigest
 	for _, db := range ks.dbs {
@@ -52,7 +52,7 @@ func (ks *Keyspace) RedisDigest() [20]byte {
 			continue
 		}
 		all.mixUint32(uint32(db.id))
-		db.keys.each(func(h *header) bool {
+		db.each(frozen, func(h *header) bool {
 			var d redisDigest
 			d.mix(h.keyBytes())
 			d.value(h)

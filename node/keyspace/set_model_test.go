@@ -174,7 +174,7 @@ func (s *machine) setPop(t *rapid.T) {
 // TestSetAlgebraAgainstModel also exercises the choice of how to subtract.
 func TestSetAlgebraAgainstModel(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		ks := New(Config{SetMaxIntsetEntries: 9, SetMaxListpackEntries: 6, SetMaxListpackValue: 300})
+		ks := New(Config{Slots: rapid.Bool().Draw(t, "slots"), SetMaxIntsetEntries: 9, SetMaxListpackEntries: 6, SetMaxListpackValue: 300})
 		sets := make([]*Set, rapid.IntRange(1, 5).Draw(t, "sets"))
 		models := make([]map[string]bool, len(sets))
 		for i := range sets {

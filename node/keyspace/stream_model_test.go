@@ -209,6 +209,7 @@ var streamKey = []byte("stream")
 func TestStreamAgainstModel(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		ks := New(Config{
+			Slots:                rapid.Bool().Draw(t, "slots"),
 			StreamNodeMaxEntries: rapid.SampledFrom([]int{1, 3, 10, 100}).Draw(t, "entries"),
 			StreamNodeMaxBytes:   rapid.SampledFrom([]int{60, 200, 4096, -1}).Draw(t, "bytes"),
 		})

@@ -103,7 +103,7 @@ func (s *Stream) HasDeliveryState() bool {
 // HasDeliveryState reports whether any stream HasDeliveryState. It looks at every key.
 func (ks *Keyspace) HasDeliveryState() (has bool) {
 	for _, db := range ks.dbs {
-		db.Each(func(_ []byte, ref Ref) bool {
+		db.Stored().Each(func(_ []byte, ref Ref) bool {
 			s := ref.Stream()
 			has = s != nil && s.HasDeliveryState()
 			return !has

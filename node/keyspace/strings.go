@@ -26,14 +26,14 @@ func (f StringForm) flags() uint8 {
 
 // SetString stores a string in the place of any value and removes the expiry.
 func (db *DB) SetString(key, val []byte) {
-	hash := hashOf(key)
-	db.setString(hash, db.keys.find(hash, key), key, val, NoExpire, 0)
+	hash, slot := db.find(key)
+	db.setString(hash, slot, key, val, NoExpire, 0)
 }
 
 // SetStringKeepExpire is SetString, but keeps the expiry that key has.
 func (db *DB) SetStringKeepExpire(key, val []byte, form StringForm) {
-	hash, at := hashOf(key), NoExpire
-	slot := db.keys.find(hash, key)
+	hash, slot := db.find(key)
+	at := NoExpire
 	if slot != nil {
 		at = (*slot).expireAt()
 	}
@@ -43,8 +43,8 @@ func (db *DB) SetStringKeepExpire(key, val []byte, form StringForm) {
 // SetStringExpireAt is SetString with a new expiry in unix milliseconds (or
 // NoExpire) and a form.
 func (db *DB) SetStringExpireAt(key, val []byte, atMs int64, form StringForm) {
-	hash := hashOf(key)
-	db.setString(hash, db.keys.find(hash, key), key, val, atMs, form.flags())
+	hash, slot := db.find(key)
+	db.setString(hash, slot, key, val, atMs, form.flags())
 }
 
 // AdoptString is SetString with a form for a value that was made for this: it may
@@ -59,7 +59,7 @@ func (db *DB) AdoptString(key, val []byte, form StringForm) {
 	s.setKey(key)
 	s.setUsage(db.ks.fresh())
 	s.settle(s.weigh())
-	db.put(hashOf(key), &s.header)
+	db.put(&s.header)
 }
 
 func (db *DB) setString(hash uint64, slot **header, key, val []byte, at int64, flags uint8) {
@@ -147,9 +147,9 @@ func boxString(home *account, flags uint8, key, val []byte, at int64) *header {
 func (db *DB) indexExpire(hash uint64, h *header, at int64) {
 	switch had := h.hasExpire(); {
 	case had && at == NoExpire:
-		db.expires.remove(hash, h)
+		db.removeExpiring(hash, h)
 	case !had && at != NoExpire:
-		db.expires.insert(hash, h)
+		db.insertExpiring(hash, h)
 	}
 }
 
@@ -157,8 +157,7 @@ func (db *DB) indexExpire(hash uint64, h *header, at int64) {
 // returns the new length in bytes. The caller has checked the limit of a string's
 // length. ErrWrongType when key holds another type.
 func (db *DB) AppendString(key, tail []byte) (int, error) {
-	hash := hashOf(key)
-	slot := db.keys.find(hash, key)
+	hash, slot := db.find(key)
 	if slot == nil {
 		db.setString(hash, nil, key, tail, NoExpire, 0)
 		return len(tail), nil
@@ -199,11 +198,10 @@ func (db *DB) SetRange(key []byte, off int, val []byte) (int, error) {
 // mutation. The string is raw from now on, its expiry stays. ErrWrongType as
 // AppendString.
 func (db *DB) StringForWrite(key []byte, size int) ([]byte, error) {
-	hash := hashOf(key)
-	slot := db.keys.find(hash, key)
+	hash, slot := db.find(key)
 	if slot == nil {
 		db.setString(hash, nil, key, nil, NoExpire, flagRaw)
-		slot = db.keys.find(hash, key)
+		_, slot = db.find(key)
 	}
 	if (*slot).typ() != TypeString {
 		return nil, ErrWrongType

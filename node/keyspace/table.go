@@ -24,6 +24,8 @@ const (
 	// below shrinkLoad/2. The gap keeps it still while keys come and go.
 	growLoad   = 9
 	shrinkLoad = 4
+	// tightLoad is growLoad of a tight table that has no room for another bucket.
+	tightLoad = 10
 )
 
 // bucket is one cache line. Byte i of meta is the tag of slot i (zero: empty);
@@ -47,7 +49,10 @@ type table struct {
 	n         uint64
 	mask      uint64
 	count     int
-	overflows int
+	overflows int32
+	// tight is for a table that is one of many, whose unused buckets would add up. Its last segment
+	// grows by about a tenth of the table at a time, and it fills its buckets more before that.
+	tight bool
 }
 
 func tagOf(hash uint64) uint64 { return hash>>57 | 0x80 }
@@ -111,7 +116,7 @@ func (t *table) insert(hash uint64, h *header) {
 	}
 	t.push(t.bucketOf(hash), tagOf(hash), h)
 	t.count++
-	if 2*t.count > growLoad*int(t.n) {
+	if 2*t.count > growLoad*int(t.n) && (!t.tight || t.n < t.capacity() || 2*t.count > tightLoad*int(t.n)) {
 		t.split()
 	}
 }
@@ -217,8 +222,36 @@ func (t *table) join() {
 	t.release()
 }
 
+// capacity is the number of buckets that a table with segments has room for.
+func (t *table) capacity() uint64 {
+	k := len(t.segments) - 1
+	return uint64(k<<segmentBits + len(t.segments[k]))
+}
+
+// resizeLast gives the last segment of a tight table room for at least n buckets, or its full size.
+func (t *table) resizeLast(n uint64) {
+	last := &t.segments[len(t.segments)-1]
+	if size := min(allocSize(int(n)*bucketSize)/bucketSize, segmentBuckets); size != len(*last) {
+		old := *last
+		*last = t.newBuckets(size)
+		copy(*last, old)
+	}
+}
+
+// inLast is the number of buckets in use in the last segment.
+func (t *table) inLast() uint64 { return t.n - uint64(len(t.segments)-1)<<segmentBits }
+
 // reserve makes room for bucket i, the next one.
 func (t *table) reserve(i uint64) {
+	if t.tight {
+		if i == t.capacity() {
+			if i%segmentBuckets == 0 {
+				t.segments = append(t.segments, nil)
+			}
+			t.resizeLast(t.inLast() + 1 + i/12)
+		}
+		return
+	}
 	if i>>segmentBits > 0 {
 		if int(i>>segmentBits) == len(t.segments) {
 			t.segments = append(t.segments, t.newBuckets(segmentBuckets))
@@ -240,6 +273,12 @@ func (t *table) release() {
 		}
 		return
 	}
+	if t.tight {
+		if 3*t.n <= 2*t.capacity() {
+			t.resizeLast(t.n)
+		}
+		return
+	}
 	if first := t.segments[0]; int(t.n)*4 <= len(first) {
 		t.segments[0] = t.newBuckets(len(first) / 2)
 		copy(t.segments[0], first)
@@ -252,15 +291,17 @@ func (t *table) expect(n int) {
 	if t.n > 0 || buckets < 2 {
 		return
 	}
-	if buckets <= segmentBuckets {
-		t.segments = [][]bucket{t.newBuckets(1 << bits.Len64(buckets-1))}
-	} else {
-		t.segments = make([][]bucket, (buckets+segmentBuckets-1)>>segmentBits)
-		for i := range t.segments {
-			t.segments[i] = t.newBuckets(segmentBuckets)
-		}
-	}
 	t.n, t.mask = buckets, 1<<bits.Len64(buckets)-1
+	t.segments = make([][]bucket, (buckets+segmentBuckets-1)>>segmentBits)
+	last := len(t.segments) - 1
+	for i := range last {
+		t.segments[i] = t.newBuckets(segmentBuckets)
+	}
+	if t.tight {
+		t.resizeLast(t.inLast())
+	} else {
+		t.segments[last] = t.newBuckets(min(1<<bits.Len64(buckets-1), segmentBuckets))
+	}
 }
 
 // touch brings the buckets of hashes into the processor's cache. It waits for all of them
@@ -279,23 +320,41 @@ func (t *table) touch(hashes []uint64) (all uint64) {
 
 // fit gives back what a table has that expected more records than came.
 func (t *table) fit() {
-	for t.n > 1 && 2*t.count < shrinkLoad*int(t.n) {
+	load := shrinkLoad
+	if t.tight {
+		load = growLoad
+	}
+	for t.n > 1 && 2*t.count < load*int(t.n) && 2*t.count <= growLoad*int(t.n-1) {
 		t.join()
+	}
+	if t.tight && t.n > 0 {
+		t.resizeLast(t.inLast())
+	}
+}
+
+// drop frees the overflow buckets of a table that is not used any more.
+func (t *table) drop() {
+	for i := uint64(0); t.overflows > 0; i++ {
+		for b := t.at(i).next(); b != nil; b = b.next() {
+			t.freeOverflow(b)
+		}
 	}
 }
 
 // each calls fn with every record until it returns false.
 func (t *table) each(fn func(*header) bool) { t.eachIn(0, t.n, fn) }
 
-// eachIn is each of the buckets from one up to, without, another.
-func (t *table) eachIn(from, to uint64, fn func(*header) bool) {
+// eachIn is each of the buckets from one up to, without, another. It reports whether it
+// got to the end.
+func (t *table) eachIn(from, to uint64, fn func(*header) bool) bool {
 	for i := from; i < to; i++ {
 		for b := t.at(i); b != nil; b = b.next() {
 			for j := range b.used() {
 				if !fn(b.slots[j]) {
-					return
+					return false
 				}
 			}
 		}
 	}
+	return true
 }

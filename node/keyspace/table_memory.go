@@ -63,12 +63,12 @@ func (t *table) memory() int64 {
 	if t.n == 0 {
 		return 0
 	}
-	first := len(t.segments[0]) * bucketSize
+	last := len(t.segments[len(t.segments)-1]) * bucketSize
 	if t.arena == nil {
-		first = tracedAllocSize(first)
+		last = tracedAllocSize(last)
 	} else {
-		first = allocSize(first)
+		last = allocSize(last)
 	}
 	n := int64(len(t.segments)-1)*segmentBuckets + int64(t.overflows)
-	return n*int64(bucketSize) + int64(first) + int64(cap(t.segments))*int64(unsafe.Sizeof(t.segments[0]))
+	return n*int64(bucketSize) + int64(last) + int64(cap(t.segments))*int64(unsafe.Sizeof(t.segments[0]))
 }

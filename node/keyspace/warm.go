@@ -13,15 +13,18 @@ const WarmAtOnce = 16
 // Finding one key waits for memory twice, for its bucket and then for its record. Here each step is taken for all keys
 // before the next, so that the waits overlap.
 func (db *DB) Warm(keys [][]byte) {
-	t := &db.keys
-	if t.count == 0 {
-		return
-	}
 	var buckets [WarmAtOnce]*bucket
 	var found [WarmAtOnce]uint64
-	for i, key := range keys {
-		hash := hashOf(key)
-		buckets[i], found[i] = t.bucketOf(hash), tagOf(hash)
+	switch t := &db.keys; {
+	case db.slots != nil:
+		db.warmBySlot(keys, &buckets, &found)
+	case t.count == 0:
+		return
+	default:
+		for i, key := range keys {
+			hash := hashOf(key)
+			buckets[i], found[i] = t.bucketOf(hash), tagOf(hash)
+		}
 	}
 	for i := range keys {
 		found[i] = buckets[i].candidates(found[i])
@@ -33,4 +36,24 @@ func (db *DB) Warm(keys [][]byte) {
 		}
 	}
 	runtime.KeepAlive(read)
+}
+
+// noBucket stands in for the bucket of a table that has none.
+var noBucket bucket
+
+// warmBySlot finds the buckets and tags of keys in tables by slot, which takes more steps.
+func (db *DB) warmBySlot(keys [][]byte, buckets *[WarmAtOnce]*bucket, tags *[WarmAtOnce]uint64) {
+	var hashes [WarmAtOnce]uint64
+	var tables [WarmAtOnce]*table
+	for i, key := range keys {
+		hashes[i] = slottedHash(key)
+	}
+	for i := range keys {
+		tables[i] = db.keysOf(hashes[i])
+	}
+	for i := range keys {
+		if buckets[i], tags[i] = &noBucket, tagOf(hashes[i]); tables[i].n > 0 {
+			buckets[i] = tables[i].bucketOf(hashes[i])
+		}
+	}
 }

@@ -190,7 +190,7 @@ func checkRanges(t failer, z *ZSet, want []zmember) {
 // TestZSetAgainstModel makes trees of several levels and lets them shrink again.
 func TestZSetAgainstModel(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		ks := New(Config{ZSetMaxListpackEntries: rapid.SampledFrom([]int{5, 128}).Draw(t, "entries")})
+		ks := New(Config{Slots: rapid.Bool().Draw(t, "slots"), ZSetMaxListpackEntries: rapid.SampledFrom([]int{5, 128}).Draw(t, "entries")})
 		z, err := ks.DB(0).ZSetForWrite([]byte("z"))
 		if err != nil {
 			t.Fatal(err)

@@ -17,7 +17,7 @@ type Picker struct {
 	next int         // the database that a random key comes from
 }
 
-// candidate is a key that may go. It may be gone already.
+// candidate is a key that may go. It may be gone already, or its slot may have been frozen since.
 type candidate struct {
 	score uint64
 	db    int
@@ -40,7 +40,7 @@ func (p *Picker) Pick(ks *keyspace.Keyspace, by Policy, samples int, rng *rand.R
 		for len(p.pool) > 0 {
 			c := p.pool[len(p.pool)-1]
 			p.pool = p.pool[:len(p.pool)-1]
-			if ref, there := ks.DB(c.db).Lookup(c.key); there && (!by.volatile || ref.ExpireAt() != keyspace.NoExpire) {
+			if ref, there := ks.DB(c.db).Lookup(c.key); there && !ks.Exempt(c.key) && (!by.volatile || ref.ExpireAt() != keyspace.NoExpire) {
 				return c.db, c.key, true
 			}
 		}
@@ -81,7 +81,7 @@ func (p *Picker) offer(score uint64, db int, key []byte) {
 func (p *Picker) random(ks *keyspace.Keyspace, by Policy, rng *rand.Rand) (db int, key []byte, found bool) {
 	for range ks.NumDBs() {
 		p.next = (p.next + 1) % ks.NumDBs()
-		pick := ks.DB(p.next).RandomKey
+		pick := ks.DB(p.next).RandomEvictable
 		if by.volatile {
 			pick = ks.DB(p.next).RandomExpiring
 		}
