@@ -45,6 +45,19 @@ type Config struct {
 
 	SentinelListen string `setting:"sentinel-listen"` // port 0 picks one
 
+	// ClusterEnabled makes the node's own ports speak the cluster protocol. ClusterListen and ClusterTLSListen
+	// serve it alongside them instead, while the cluster has one shard; port 0 picks one.
+	ClusterEnabled   bool   `setting:"cluster-enabled"`
+	ClusterListen    string `setting:"cluster-listen"`
+	ClusterTLSListen string `setting:"cluster-tls-listen"`
+
+	// What cluster clients are told of the node, if not the addresses that it announces or listens on.
+	ClusterAnnounceIP            string `setting:"cluster-announce-ip"`
+	ClusterAnnouncePort          int    `setting:"cluster-announce-port"`
+	ClusterAnnounceTLSPort       int    `setting:"cluster-announce-tls-port"`
+	ClusterAnnounceHostname      string `setting:"cluster-announce-hostname"`
+	ClusterPreferredEndpointType string `setting:"cluster-preferred-endpoint-type"`
+
 	// Network replaces the operating system's TCP, for tests. It excludes TLS and implies NoEventLoops. Nil: TCP.
 	Network Network
 
@@ -103,13 +116,17 @@ type Network interface {
 	DialContext(ctx context.Context, network, address string) (net.Conn, error)
 }
 
-// listenForClients opens the node's own ports.
-func (c *Config) listenForClients() (server.Listeners, error) {
+// listenForClients opens the node's own ports and its cluster ports.
+func (c *Config) listenForClients() (own server.Listeners, err error) {
 	if c.Network == nil {
-		return c.listen()
+		own, err = c.listen()
+	} else {
+		own.Plain, err = c.Network.Listen("tcp", c.Listen)
 	}
-	plain, err := c.Network.Listen("tcp", c.Listen)
-	return server.Listeners{Plain: plain}, err
+	if err != nil {
+		return own, err
+	}
+	return c.listenForCluster(own)
 }
 
 // dialer connects to other nodes.
@@ -147,6 +164,9 @@ func (c *Config) Check() error {
 		return errors.New("encrypt-snapshots needs an encryption-key")
 	}
 	if err := c.checkListen(); err != nil {
+		return err
+	}
+	if err := c.checkCluster(); err != nil {
 		return err
 	}
 	if err := c.checkSettings(); err != nil {

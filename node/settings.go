@@ -13,6 +13,7 @@ import (
 	"github.com/redoubtdb/redoubt/internal/config"
 	"github.com/redoubtdb/redoubt/internal/crypto/tlsfiles"
 	"github.com/redoubtdb/redoubt/internal/storage/autosnap"
+	"github.com/redoubtdb/redoubt/node/internal/cluster"
 	"github.com/redoubtdb/redoubt/node/internal/engine"
 	"github.com/redoubtdb/redoubt/node/internal/server"
 )
@@ -31,6 +32,10 @@ type settings struct {
 	logRetention       atomic.Int64 // a time.Duration
 
 	followEtcdLeader atomic.Bool
+
+	clusterEnabled  bool
+	announced       atomic.Pointer[cluster.Endpoint] // the cluster-announce-* settings; never nil
+	endpointChanged func()                           // is told of their change, with the engine's lock held; may be nil
 
 	primary   func() string // its "host port"; "": there is none
 	databases int
@@ -57,6 +62,8 @@ func newSettings(c *Config, ln server.Listeners, e *engine.Engine, log *slog.Log
 		mostClients: mostClients() - c.sentinelClients(),
 	}
 	s.Init()
+	s.clusterEnabled = c.ClusterEnabled
+	s.announced.Store(&cluster.Endpoint{})
 	s.Memory, s.Engine = AvailableMemory(), &e.Limits
 	e.Limits.Reply = s.ReplyLimit
 	e.Limits.Script.Store(min(engine.MaxScriptMemory, s.Memory/8))

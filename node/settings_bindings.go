@@ -16,6 +16,7 @@ import (
 
 	"github.com/redoubtdb/redoubt/internal/config"
 	"github.com/redoubtdb/redoubt/internal/crypto/tlsfiles"
+	"github.com/redoubtdb/redoubt/node/internal/cluster"
 	"github.com/redoubtdb/redoubt/node/internal/engine"
 	"github.com/redoubtdb/redoubt/node/internal/eviction"
 	"github.com/redoubtdb/redoubt/node/internal/server"
@@ -47,6 +48,15 @@ var bindings = map[string]binding{
 	"bind":     shown(func(s *settings) string { return s.bind }),
 	"port":     shown(func(s *settings) string { return strconv.Itoa(s.port) }),
 	"tls-port": shown(func(s *settings) string { return strconv.Itoa(s.tlsPort) }),
+
+	"cluster-enabled":                 shown(func(s *settings) string { return config.FormatSwitch(s.clusterEnabled) }),
+	"cluster-announce-ip":             announcedText(func(e *cluster.Endpoint) *string { return &e.IP }),
+	"cluster-announce-hostname":       announcedText(func(e *cluster.Endpoint) *string { return &e.Hostname }),
+	"cluster-announce-port":           announcedPort(func(e *cluster.Endpoint) *int { return &e.Port }),
+	"cluster-announce-tls-port":       announcedPort(func(e *cluster.Endpoint) *int { return &e.TLSPort }),
+	"cluster-preferred-endpoint-type": {get: getEndpointType, set: setEndpointType},
+	"cluster-hold-timeout":            engineInt(func(e *engine.Engine) *int64 { return &e.ClusterSettings().HoldTimeout }),
+	"cluster-slot-stats-enabled":      engineSwitch(func(e *engine.Engine) *bool { return &e.ClusterSettings().SlotStats }),
 
 	"tls-auth-clients": tlsBinding("tls-auth-clients", func(t *tlsfiles.Server) *string { return &t.AuthClients }),
 	"tls-ca-cert-file": tlsBinding("tls-ca-cert-file", func(t *tlsfiles.Server) *string { return &t.CACertFile }),

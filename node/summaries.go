@@ -3,10 +3,8 @@ package node
 // summaries are what COMMAND DOCS says of the commands about the server, by
 // full name.
 var summaries = map[string]string{
-	"asking":              "Fails: a node is no member of a Redis cluster",
 	"bgrewriteaof":        "Fails: every write is in the log",
 	"bgsave":              "Fails: snapshots are made by redoubt snapshot create",
-	"cluster":             "Commands of a Redis cluster, which a node is no member of",
 	"config":              "Commands about parameters of the server",
 	"config|get":          "Returns the values of parameters",
 	"config|help":         "Explains the subcommands",

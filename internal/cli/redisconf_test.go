@@ -30,13 +30,14 @@ func TestRedisConfVerdicts(t *testing.T) {
 		exitOK: {
 			"TIMEOUT\t300": "timeout +applied", "save 900 1": "ignored .*snapshot import", "appendonly no": "ignored +every write",
 			"hz 100": "ignored +a node paces", "tcp-backlog 511": "ignored .*somaxconn", "masterauth sesame": "ignored +replicas",
-			"cluster-enabled no": "ignored", `unixsocket ""`: "ignored", "replicaof no one": "ignored", "port 1": "applied .*127.0.0.1 only",
+			"cluster-enabled YES": "applied", "cluster-announce-hostname a.example": "applied", "cluster-node-timeout 5000": "ignored .*no cluster bus",
+			"cluster-blacklist-ttl 60": "ignored", `unixsocket ""`: "ignored", "replicaof no one": "ignored", "port 1": "applied .*127.0.0.1 only",
 			"bind 127.0.0.1 ::1": "applied .*one address", "bind * -::*": "applied .*--announce", "port 0\ntls-port 1": "port +applied",
 			"rename-command FLUSHDB \"\"\nrename-command flushall ''": "(?s):1 +rename-command +applied.*:2 +rename-command +applied", `rename-command JSON.DEL ""`: "ignored",
 			"databases 1\ndatabases 2": ":1 +databases +ignored", "maxclients 5": "ignored +--maxclients is set", "port 1\nlisten :2": "port +ignored",
 		},
 		exitUsage: {
-			"rename-command CONFIG sesame": "refused .*deny", "cluster-enabled YES": "refused", "slaveof a 1": "refused", "loadmodule a.so": "refused",
+			"rename-command CONFIG sesame": "refused .*deny", "slaveof a 1": "refused", "loadmodule a.so": "refused",
 			`rename-command FLUSHAL ""`: `did you mean "FLUSHALL"`, `rename-command config|set ""`: "refused .*whole commands", "rename-command FLUSHALL": "refused",
 			"unixsocket /a": "refused", "replica-read-only no": "refused", "tls-key-file-pass sesame": "refused", "port 0": "refused", "port 70000": "refused",
 			"bind 127.0.0.1 10.0.0.1": "refused .*one address", `bind ""`: "refused", "requirepass sesame # old": "refused .*comments",

@@ -17,7 +17,7 @@ var families = map[string]string{
 	"tls-":           "TLS is controlled by the cluster's tls_enabled",
 	"lazyfree-lazy-": "memory is always freed in the background",
 	"active-defrag-": noDefrag,
-	"cluster-":       "nodes are not members of a Redis Cluster",
+	"cluster-":       "cluster mode is configured on each node",
 	"min-replicas-":  alwaysSynced,
 	"min-slaves-":    alwaysSynced,
 	"repl-":          followsLog,

@@ -48,6 +48,27 @@ var sections = []section{
 			Help: "serve each connection with its own goroutine, as on systems other than Linux; slower, and meant for comparison"},
 	}},
 
+	{"Cluster mode", []*Setting{
+		{Name: "cluster-enabled", Kind: Switch, Default: "no", Places: Node | ConfigGet, NotInGroups: "it is the cluster's cluster_mode",
+			Help: "serve the Redis Cluster protocol on --listen and --tls-port"},
+		{Name: "cluster-listen", Kind: address, Places: Node,
+			Help: "address to serve the Redis Cluster protocol on while --listen stays standalone; for a cluster with one shard"},
+		{Name: "cluster-tls-listen", Kind: address, Places: Node, Help: "like --cluster-listen, over TLS with the certificate of --tls-port"},
+		{Name: "cluster-announce-ip", Kind: announcedHost, DefaultNote: "the host of --announce", Places: Node | Runtime,
+			Help: "IP address advertised to cluster clients"},
+		{Name: "cluster-announce-port", Kind: port, Default: "0", Places: Node | Runtime,
+			Help: "port advertised to cluster clients; 0 advertises the cluster port"},
+		{Name: "cluster-announce-tls-port", Kind: port, Default: "0", Places: Node | Runtime,
+			Help: "TLS port advertised to cluster clients; 0 advertises the cluster TLS port"},
+		{Name: "cluster-announce-hostname", Kind: hostName, Places: Node | Runtime, Help: "host name advertised to cluster clients"},
+		{Name: "cluster-preferred-endpoint-type", Kind: oneOf("ip", "hostname", "unknown-endpoint"), Default: "ip", Places: Node | Runtime,
+			Help: "how redirects and CLUSTER SLOTS name a node: ip, hostname or unknown-endpoint"},
+		{Name: "cluster-hold-timeout", Kind: Integer(1, 3_600_000), Default: "30000", Places: Runtime,
+			Help: "milliseconds for which a cluster client's request is held during a failover or slot migration before its connection is closed"},
+		{Name: "cluster-slot-stats-enabled", Kind: Switch, Default: "no", Places: Runtime,
+			Help: "report memory, CPU time and traffic in CLUSTER SLOT-STATS, in addition to key counts"},
+	}},
+
 	{"TLS", []*Setting{
 		{Name: "tls-port", Kind: port, Default: "0", Places: Node | DevConf | Runtime, Fixed: fixedPort,
 			Help: "port to serve TLS on, at the host of --listen; 0 disables TLS"},

@@ -196,3 +196,11 @@ var replicaPriority = count.then(func(v Value) (Value, error) {
 var protectedPath = syntax("protected path", func(string) (string, error) {
 	return "", invalid{redis: "can't set protected config"}
 })
+
+// announcedHost refuses what would break a line of CLUSTER NODES.
+var announcedHost = syntax("IP address or host name", func(v string) (string, error) {
+	if strings.ContainsFunc(v, func(r rune) bool { return r <= ' ' || strings.ContainsRune(",@[]", r) }) {
+		return "", invalid{redis: "Cluster announce IP must be a valid IPv4 or IPv6 address, or a host name"}
+	}
+	return v, nil
+})

@@ -14,9 +14,10 @@ const noModules = "there are no modules"
 var absent = map[string]string{
 	"there is no array type": "arcount ardel ardelrange arget argetrange argrep arinfo arinsert arlastitems arlen armget armset " +
 		"arnext arop arring arscan arseek arset",
-	"there are no vector sets": "vadd vcard vdim vemb vgetattr vinfo vismember vlinks vrandmember vrange vrem vsetattr vsim",
-	"there is no cluster mode": "cluster|cancelslotmigrations cluster|flushslot cluster|getslotmigrations cluster|migrateslots " +
-		"cluster|migration cluster|slot-stats cluster|syncslots clusterscan trimslots",
+	"there are no vector sets":                                 "vadd vcard vdim vemb vgetattr vinfo vismember vlinks vrandmember vrange vrem vsetattr vsim",
+	"CLUSTERSCAN is not implemented; use SCAN on each primary": "clusterscan",
+	"slots are moved by `redoubt reshard`": "cluster|cancelslotmigrations cluster|flushslot cluster|getslotmigrations cluster|migrateslots " +
+		"cluster|migration cluster|syncslots trimslots",
 	"time and traffic are not counted by key":    "hotkeys hotkeys|get hotkeys|help hotkeys|reset hotkeys|start hotkeys|stop",
 	"only slow commands are logged; use SLOWLOG": "commandlog commandlog|get commandlog|help commandlog|len commandlog|reset",
 	"data comes in by `redoubt import`":          "client|import-source",

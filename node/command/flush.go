@@ -47,6 +47,11 @@ func cmdFlushAll(c *Ctx) {
 }
 
 func cmdSwapDB(c *Ctx) {
+	// It could not be atomic across shards, and would swap keys that are being moved.
+	if c.Mode != Replay && (c.speaksCluster() || c.KS.Ownership() != nil) {
+		c.Error("ERR SWAPDB is not allowed in cluster mode")
+		return
+	}
 	a, ok := c.int32(1, "ERR invalid first DB index")
 	if !ok {
 		return

@@ -36,12 +36,12 @@ func geoRows() []*Command {
 			KeySpecs: []KeySpec{Key(1, store), Key(2, access)}, Handler: cmdGeoSearchStore},
 		{Name: "georadius", Summary: "Returns or stores the members in a circle; an old form of GEOSEARCH",
 			Since: "3.2.0", Arity: -6, Flags: Write | DenyOOM,
-			KeySpecs: []KeySpec{Key(1, access), after("STORE", 6), after("STOREDIST", 6)}, Handler: cmdGeoRadius},
+			KeySpecs: []KeySpec{Key(1, access), after("STORE", 6), after("STOREDIST", 6)}, GetKeys: geoRadiusKeys(6), Handler: cmdGeoRadius},
 		{Name: "georadius_ro", Summary: "Returns the members in a circle; an old form of GEOSEARCH",
 			Since: "3.2.10", Arity: -6, Flags: ReadOnly, KeySpecs: one(access), Handler: cmdGeoRadiusRO},
 		{Name: "georadiusbymember", Summary: "Returns or stores the members around one; an old form of GEOSEARCH",
 			Since: "3.2.0", Arity: -5, Flags: Write | DenyOOM,
-			KeySpecs: []KeySpec{Key(1, access), after("STORE", 5), after("STOREDIST", 5)}, Handler: cmdGeoRadiusByMember},
+			KeySpecs: []KeySpec{Key(1, access), after("STORE", 5), after("STOREDIST", 5)}, GetKeys: geoRadiusKeys(5), Handler: cmdGeoRadiusByMember},
 		{Name: "georadiusbymember_ro", Summary: "Returns the members around one; an old form of GEOSEARCH",
 			Since: "3.2.10", Arity: -5, Flags: ReadOnly, KeySpecs: one(access), Handler: cmdGeoRadiusByMemberRO},
 	}
@@ -212,4 +212,23 @@ func cmdGeoDist(c *Ctx) {
 		return
 	}
 	c.answerDistance(geo.Distance(a, b) / unit)
+}
+
+// geoRadiusKeys is the GetKeys of a command whose options begin at argument from. Of several destinations the last
+// counts, whereas the key specs find the first.
+func geoRadiusKeys(from int) func([]KeyPos, [][]byte) ([]KeyPos, error) {
+	return func(dst []KeyPos, args [][]byte) ([]KeyPos, error) {
+		dst = append(dst, KeyPos{1, KeyRO | KeyAccess})
+		stored := 0
+		for i := from; i+1 < len(args); i++ {
+			if EqualFold(args[i], "STORE") || EqualFold(args[i], "STOREDIST") {
+				i++
+				stored = i
+			}
+		}
+		if stored > 0 {
+			dst = append(dst, KeyPos{stored, KeyOW | KeyUpdate})
+		}
+		return dst, nil
+	}
 }

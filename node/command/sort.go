@@ -100,11 +100,19 @@ func (s *sorting) parse(c *Ctx, mayStore bool) bool {
 		case o.Is("BY") && o.Value():
 			s.by = c.Args[o.Pos]
 			s.unsorted = s.unsorted || bytes.IndexByte(cString(s.by), '*') < 0
+			if bytes.IndexByte(cString(s.by), '*') >= 0 && c.speaksCluster() && !patternInSlot(s.by, c.Args[1]) {
+				c.Error(errSortPattern("BY"))
+				return false
+			}
 			if bytes.IndexByte(cString(s.by), '*') >= 0 && !c.mayReadAnyKey() {
 				c.Error("ERR BY option of SORT denied due to insufficient ACL permissions.")
 				return false
 			}
 		case o.Is("GET") && o.Value():
+			if pattern := c.Args[o.Pos]; c.speaksCluster() && string(pattern) != "#" && !patternInSlot(pattern, c.Args[1]) {
+				c.Error(errSortPattern("GET"))
+				return false
+			}
 			if !c.mayReadAnyKey() {
 				c.Error("ERR GET option of SORT denied due to insufficient ACL permissions.")
 				return false

@@ -104,6 +104,8 @@ func (a *applying) apply(d Directive, repeated bool) (Outcome, string) {
 		return Applied, "only to find files with relative paths; no data is read from it or written to it"
 	case reason(needless, line) != "":
 		return Ignored, reason(needless, line)
+	case !slices.Contains(a.Parameters, d.Name) && strings.HasPrefix(d.Name, "cluster-"):
+		return Ignored, whyNoBus
 	case !slices.Contains(a.Parameters, d.Name):
 		if like := suggest.Nearest(d.Name, slices.Concat(a.Flags, a.Parameters)); like != "" {
 			return Refused, fmt.Sprintf("unknown, did you mean %q?", like)

@@ -26,7 +26,6 @@ func reason(rules []rule, line string) string {
 // refusals are what applications or their safety rely on, and a node cannot do.
 var refusals = []rule{
 	when(`(replicaof|slaveof) \S+ \d+`, "nodes find their primary in etcd; remove this line, and import existing data with `redoubt snapshot import`"),
-	when(`cluster-enabled yes`, "a node is not a member of a Redis Cluster; remove this line, and connect as to a single server"),
 	when(`loadmodule`, "modules are not supported; remove this line if your applications do not need this one"),
 	when(`unixsocket \S+`, "clients are served over TCP only; point them at 127.0.0.1 and remove this line"),
 	when(`tls-auth-clients-user (cn|uri)`, "certificates do not authenticate users; give those users passwords, and remove this line"),
@@ -44,7 +43,8 @@ var needless = []rule{
 	when(`logfile|syslog-\S+|crash-\S+|log-timestamp-format|hide-user-data-from-log`, "a node logs to stderr, in its own format"),
 	when(`daemonize|supervised|pidfile`, "a node stays in the foreground; run it under systemd or in a container"),
 	when(`(replicaof|slaveof) no one|repl-\S+|dual-channel-replication-enabled|primary(auth|user)|replica-full-sync-buffer-limit`, whyReplicas),
-	when(`cluster-\S+|slot-migration-\S+`, "a node is not a member of a Redis Cluster"),
+	when(`cluster-(databases|slot-stats-enabled (mem|cpu|net))`, "cluster mode has all databases, and cluster-slot-stats-enabled yes reports all metrics"),
+	when(`(cluster-)?slot-migration-\S+`, "slots are moved by `redoubt reshard`"),
 	when(`io-threads\S*|\S+[_-]cpulist|max-new-\S+-per-cycle|prefetch-batch-max-size|events-per-io-thread|lookahead|min-\S+-avoid-copy-reply\S*`, "a node uses all CPUs automatically"),
 	when(`(array|vset)-\S+`, "there are no arrays or vector sets"),
 	when(`stream-idmp-\S+`, "a stream keeps 100 idempotent IDs per producer for 100 seconds, unless XCFGSET sets other limits"),
@@ -61,5 +61,6 @@ var needless = []rule{
 // Reasons that declared settings share with directives of other Redis versions.
 var (
 	whyProcess  = config.Lookup("oom-score-adj").Help
+	whyNoBus    = config.Lookup("cluster-port").Help
 	whyReplicas = config.Lookup("repl-timeout").Help
 )

@@ -57,8 +57,6 @@ func elsewhereRows() []*command.Command {
 		migrate,
 		{Name: "lastsave", Group: "server", Since: "1.0.0", Arity: 1, Flags: command.Loading | command.Stale | command.Fast,
 			Categories: command.CatAdmin | command.CatDangerous, Tips: []string{command.TipNondeterministic}, Handler: lastSave},
-		{Name: "asking", Group: "cluster", Since: "3.0.0", Arity: 1, Flags: command.Fast, Categories: command.CatConnection, Handler: noCluster},
-		{Name: "cluster", Group: "cluster", Since: "3.0.0", Arity: -2, Sub: clusterRows()},
 	}
 }
 
@@ -91,57 +89,6 @@ func (a *Admin) lastSaveTime(s *Snapshots) int64 {
 		return a.engine.Started().Unix()
 	}
 	return s.Time
-}
-
-// noCluster answers as a redis-server that is no node of a cluster.
-func noCluster(x *command.Ctx) { x.Out.Error("ERR This instance has cluster support disabled") }
-
-// clusterRows are the subcommands of CLUSTER, all of which noCluster answers.
-func clusterRows() []*command.Command {
-	const (
-		ask    = command.Stale
-		always = command.Stale | command.Loading
-		admin  = command.Stale | command.Admin
-		change = admin | command.NoAsyncLoading
-	)
-	varies := []string{command.TipNondeterministic}
-	rows := []*command.Command{
-		{Name: "addslots", Arity: -3, Flags: change},
-		{Name: "addslotsrange", Since: "7.0.0", Arity: -4, Flags: change},
-		{Name: "bumpepoch", Arity: 2, Flags: change, Tips: varies},
-		{Name: "count-failure-reports", Arity: 3, Flags: admin, Tips: varies},
-		{Name: "countkeysinslot", Arity: 3, Flags: ask},
-		{Name: "delslots", Arity: -3, Flags: change},
-		{Name: "delslotsrange", Since: "7.0.0", Arity: -4, Flags: change},
-		{Name: "failover", Arity: -2, Flags: change},
-		{Name: "flushslots", Arity: 2, Flags: change},
-		{Name: "forget", Arity: 3, Flags: change},
-		{Name: "getkeysinslot", Arity: 4, Flags: ask, Tips: varies},
-		{Name: "help", Since: "5.0.0", Arity: 2, Flags: always},
-		{Name: "info", Arity: 2, Flags: ask, Tips: varies},
-		{Name: "keyslot", Arity: 3, Flags: ask},
-		{Name: "links", Since: "7.0.0", Arity: 2, Flags: ask, Tips: varies},
-		{Name: "meet", Arity: -4, Flags: change},
-		{Name: "myid", Arity: 2, Flags: ask},
-		{Name: "myshardid", Since: "7.2.0", Arity: 2, Flags: ask, Tips: varies},
-		{Name: "nodes", Arity: 2, Flags: ask, Tips: varies},
-		{Name: "replicas", Since: "5.0.0", Arity: 3, Flags: admin, Tips: varies},
-		{Name: "replicate", Arity: 3, Flags: change},
-		{Name: "reset", Arity: -2, Flags: admin | command.NoScript},
-		{Name: "saveconfig", Arity: 2, Flags: change},
-		{Name: "set-config-epoch", Arity: 3, Flags: change},
-		{Name: "setslot", Arity: -4, Flags: change},
-		{Name: "shards", Since: "7.0.0", Arity: 2, Flags: always, Tips: varies},
-		{Name: "slaves", Arity: 3, Flags: admin, Tips: varies},
-		{Name: "slots", Arity: 2, Flags: always, Tips: varies},
-	}
-	for _, r := range rows {
-		r.Handler, r.Summary = noCluster, "Fails: a node is no member of a Redis cluster"
-		if r.Since == "" {
-			r.Since = "3.0.0"
-		}
-	}
-	return rows
 }
 
 // migrateSecret hides what follows AUTH and AUTH2, wherever they stand.

@@ -114,7 +114,7 @@ func infoServer(w *infoWriter, a *Admin, _ *engine.View) {
 	w.field("redis_git_sha1", sha1)
 	w.field("redis_git_dirty", dirty)
 	w.field("redoubt_version", a.cfg.Version)
-	w.field("redis_mode", "standalone")
+	w.field("redis_mode", w.peer.Mode())
 	w.field("os", osName())
 	w.field("arch_bits", 32<<(^uint(0)>>63))
 	w.field("go_version", runtime.Version())
@@ -317,7 +317,13 @@ func infoLatencyStats(w *infoWriter, _ *Admin, v *engine.View) {
 }
 
 // infoCluster is where clients look whether to ask for slots.
-func infoCluster(w *infoWriter, _ *Admin, _ *engine.View) { w.field("cluster_enabled", 0) }
+func infoCluster(w *infoWriter, _ *Admin, _ *engine.View) {
+	enabled := 0
+	if w.peer.Cluster {
+		enabled = 1
+	}
+	w.field("cluster_enabled", enabled)
+}
 
 func infoKeyspace(w *infoWriter, _ *Admin, v *engine.View) {
 	for _, db := range v.DBs {

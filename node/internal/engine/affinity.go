@@ -44,8 +44,11 @@ func (s *Session) forwards() bool {
 	return s.affinity == ThePrimary || (s.affinity == SentinelPrimary || s.affinity == SentinelReplica) && !s.readonly
 }
 
-// readsReplica reports whether the client accepts reads from a replica.
-func (s *Session) readsReplica() bool { return s.readonly || s.affinity == SentinelReplica }
+// readsReplica reports whether the client accepts reads from a replica. A cluster client's reads of keys
+// are redirected before this matters; those without keys are fresh reads unless it has sent READONLY.
+func (s *Session) readsReplica() bool {
+	return s.readonly || s.affinity == SentinelReplica || s.peer.Cluster
+}
 
 // ListensToPrimary reports whether a client in Sentinel mode has subscribed on the primary, and so
 // must follow it without waiting for its next command. The lock is held.

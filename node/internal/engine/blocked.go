@@ -19,7 +19,7 @@ import (
 // replies of a batch: that of the term in which the command ran.
 //
 // No wait outlasts the node's role or its data. A client that can be forwarded continues its wait
-// on another node, with the remaining timeout. Others get -UNBLOCKED and are closed, as in Redis.
+// on another node, with the remaining timeout, and a cluster client is redirected. Others get -UNBLOCKED and are closed, as in Redis.
 
 const errUnblockedByRole = "UNBLOCKED force unblock from blocking operation, instance state changed (master -> replica?)"
 
@@ -54,6 +54,8 @@ type Answer struct {
 	Over  bool   // the reply has become longer than it may be: the conversation ends without it
 	Last  bool   // the conversation ends after it
 	Moves bool   // there is no reply: the wait continues on another node, see Session.Leave
+	// Retry is the request that the client runs next, on this node; there is no reply. nil: none.
+	Retry [][]byte
 
 	out *resp.Writer // what Awake makes Reply of, without the lock
 }
@@ -178,6 +180,9 @@ func (e *Engine) runAgain(b *blockedClient) error {
 	case errForward:
 		e.moveWait(b)
 		return nil
+	case errHeld:
+		e.retryWait(b)
+		return nil
 	default:
 		out.Error(err.Error())
 		e.stats.Reject(b.cmd, out.B)
@@ -237,6 +242,10 @@ const (
 func (e *Engine) end(b *blockedClient, how ending) {
 	if b.term != nil && b.term != e.term {
 		how = byRole // it cannot be told that nothing came: it may have, elsewhere
+	}
+	if how == byRole && b.s.peer.Cluster {
+		e.retryWait(b)
+		return
 	}
 	if how == byRole && !e.serving() && (b.s.forwards() || b.s.affinity == AnyReplica) {
 		e.moveWait(b)
@@ -315,6 +324,9 @@ func (s *Session) Awake(why Waking) (a *Answer, over bool) {
 	s.waitMemory.Store(0) // without the lock, as over: others may be looking at the client
 	if a == nil {
 		return nil, true
+	}
+	if a.Retry != nil {
+		return a, true
 	}
 	a.out.Fill()
 	a.Reply, a.Over = a.out.B, a.out.Over

@@ -142,7 +142,7 @@ func (s *Session) introduce(w *resp.Writer) {
 	w.BulkString("id")
 	w.Int(s.id)
 	w.BulkString("mode")
-	w.BulkString("standalone")
+	w.BulkString(s.peer.Mode())
 	w.BulkString("role")
 	w.BulkString(role)
 	w.BulkString("modules")

@@ -10,6 +10,7 @@
 //	affinity, state, cursors   which node a client wants; moving it there
 //	lock, batch            who executes next; what runs under one hold of the lock
 //	run, permit, route     what may run, and what comes of it
+//	slots, hold, slotstats cluster mode: which slots are served, requests that wait, usage
 //	call                   a command, perhaps inside of another
 //	prepare                what is done about large arguments before the lock is taken
 //	unit                   what is committed whole or not at all

@@ -11,6 +11,7 @@ import (
 	"github.com/redoubtdb/redoubt/internal/telemetry/audit"
 	"github.com/redoubtdb/redoubt/internal/telemetry/insight"
 	"github.com/redoubtdb/redoubt/node/command"
+	"github.com/redoubtdb/redoubt/node/internal/cluster"
 	"github.com/redoubtdb/redoubt/node/internal/fresh"
 	"github.com/redoubtdb/redoubt/node/internal/pubsub"
 	"github.com/redoubtdb/redoubt/node/internal/stats"
@@ -25,10 +26,12 @@ type Config struct {
 	Table    *command.Table     // default: the commands on data and those of Rows
 	Keyspace *keyspace.Keyspace // default: an empty one
 	Clients  iter.Seq[*Session] // all who are connected, for commands about them; default: nobody
-	Router   Router             // default: every key is here
 	Logger   *slog.Logger       // default: nothing is logged
 	Audit    *audit.Log         // default: nothing is recorded
 	Zone     string             // the availability zone that HELLO reports; default: none
+	// Cluster is the source of the view in cluster mode, see ViewChanged; nil: the node is standalone.
+	Cluster cluster.Source
+	Shard   int // the number of the node's shard
 	// Host is what the engine is part of, for handlers of commands that are not of this package.
 	Host any
 }
@@ -44,7 +47,6 @@ type Engine struct {
 	table   *command.Table
 	offered *command.Table // to clients: table without the commands that are disabled
 	clients iter.Seq[*Session]
-	router  Router
 	log     *slog.Logger
 	audit   auditing
 	host    any
@@ -65,6 +67,7 @@ type Engine struct {
 	waits         *waitTable
 	pause         pausing
 	frozen        frozen
+	cluster       clusterState
 	evicting      evicting
 	scripts       scripts
 	ctx           command.Ctx
@@ -118,6 +121,7 @@ func (e *Engine) publish() {
 	e.shown.applied.Store(e.applied.Seq)
 	e.shown.term.Store(e.term)
 	e.Fresh.Applied(e.applied.Seq)
+	e.releaseHeld() // the role may have changed
 }
 
 // New makes an engine, whose data is being loaded: see Adopt and Ready.
@@ -135,7 +139,7 @@ func New(cfg Config) *Engine {
 		cfg.Logger = slog.New(slog.DiscardHandler)
 	}
 	e := &Engine{
-		table: cfg.Table, ks: cfg.Keyspace, clients: cfg.Clients, router: cfg.Router, log: cfg.Logger, host: cfg.Host, zone: cfg.Zone,
+		table: cfg.Table, ks: cfg.Keyspace, clients: cfg.Clients, log: cfg.Logger, host: cfg.Host, zone: cfg.Zone,
 		last: newLastWrite(), watched: watchTable{}, waits: newWaitTable(),
 		caches: invalidation{maxKeys: 1_000_000}, stats: stats.New(cfg.Table),
 	}
@@ -149,6 +153,7 @@ func New(cfg Config) *Engine {
 	e.ctx.Listener = e
 	e.ctx.Stats = &e.stats.Keyspace
 	e.initScripts()
+	e.initCluster(cfg)
 	e.adopt(cfg.Keyspace, wal.Position{})
 	return e
 }
@@ -198,6 +203,7 @@ func (e *Engine) adopt(ks *keyspace.Keyspace, p wal.Position) {
 	e.watched.touchAll()
 	e.invalidateAll()
 	e.unblockAll()
+	e.deriveSlots()
 }
 
 // ReplaceData is Adopt for a command that has built the same data anew. Its unit must have changed
@@ -260,10 +266,12 @@ func (e *Engine) Apply(entry *wal.Entry) error {
 	e.ks.SetTime(entry.Time)
 	if entry.Kind == wal.KindEffects {
 		e.slots = e.slots[:0]
+		ownership := e.ks.Ownership()
 		if err := units.each(entry.Payload, e.replayer.Apply); err != nil {
 			return err
 		}
 		e.followScriptFlush()
+		e.slotsChanged(ownership)
 	}
 	if entry.Kind == wal.KindEpochOpened {
 		e.previousEpoch = e.applied.Epoch

@@ -173,41 +173,6 @@ func TestCommandInsideOfAnother(t *testing.T) {
 	}
 }
 
-// router sends the keys that begin with "far" elsewhere.
-type router struct{ asked []string }
-
-func (r *router) Route(cmd *command.Command, args [][]byte) error {
-	r.asked = append(r.asked, cmd.FullName())
-	keys, err := cmd.AppendKeys(nil, args)
-	if err != nil {
-		return err
-	}
-	for _, k := range keys {
-		if strings.HasPrefix(string(args[k.Index]), "far") {
-			return command.Error("MOVED 1 127.0.0.1:7001")
-		}
-	}
-	return nil
-}
-
-// The router decides after the user's rules and before all else, also about a transaction as a
-// whole.
-func TestRouter(t *testing.T) {
-	r := &router{}
-	e := engine.New(engine.Config{Router: r})
-	enginetest.Lead(e)
-	c := client(e)
-	const moved = "-MOVED 1 127.0.0.1:7001"
-	expect(t, c, "SET near 1", "+OK", "SET far 1", moved, "MGET near far2", moved,
-		"MULTI", "+OK", "SET near 2", "+QUEUED", "GET far", moved, "EXEC", "-EXECABORT Transaction discarded because of previous errors.", "GET near", "$1 1")
-	expect(t, c, "ACL SETUSER u on nopass ~near +@all", "+OK", "AUTH u x", "+OK")
-	asked := len(r.asked)
-	expect(t, c, "GET far", "-NOPERM No permissions to access a key")
-	if len(r.asked) != asked {
-		t.Error("the router is asked about what the user may not do")
-	}
-}
-
 // Who will not wait is told that the engine is busy, and takes it as soon as it is free.
 func TestBusy(t *testing.T) {
 	e, _, _ := primary()

@@ -32,7 +32,7 @@ func (e *Engine) LoadedUpTo(written time.Time) { e.logTime = max(0, written.Unix
 
 // readsFresh tells whether the client's reads have to pass the gate: a primary's are fresh by its lease.
 func (s *Session) readsFresh() bool {
-	return s.e.term == nil && (s.fresh == freshOn || s.fresh == freshAsNode && s.e.freshByDefault)
+	return s.e.term == nil && (s.fresh == freshOn || s.fresh == freshAsNode && (s.e.freshByDefault || s.peer.Cluster && !s.readonly))
 }
 
 // Ticket is what a client waits for whose command was Behind. Its own goroutine asks, without the lock.

@@ -9,6 +9,7 @@ type transaction struct {
 	commands  []queued
 	flags     command.Flags // of all queued commands, or-ed
 	size      int64         // bytes of arguments
+	slot      keySlot       // of their keys, for a cluster client
 	scripts   bool          // one of the commands runs a script that may write
 	sources   bool          // one of the commands carries a script
 	publishes bool          // one of the commands publishes a message

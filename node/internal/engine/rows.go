@@ -15,7 +15,7 @@ func Rows() []*command.Command {
 	} {
 		all = append(all, rows...)
 	}
-	return command.Summarize(all, summaries)
+	return append(command.Summarize(all, summaries), clusterRows()...)
 }
 
 // Flags that many rows share.

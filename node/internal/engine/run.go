@@ -86,7 +86,10 @@ func (e *Engine) Run(s *Session, out *resp.Writer, args [][]byte) (Ran, error) {
 	ran := Ran{Slow: !Fast(cmd, len(args))}
 	if err == nil {
 		s.lastCommand = cmd
-		err = e.admit(s, cmd, args)
+		if err = e.admit(s, cmd, args); err != nil && err == errHeld && s.client != nil {
+			return Ran{Outcome: e.hold(s)}, nil
+		}
+		s.heldUntil = 0
 		if s.readsFresh() {
 			var behind bool
 			if behind, err = e.admitFresh(s, cmd, err); behind {
@@ -110,8 +113,13 @@ func (e *Engine) Run(s *Session, out *resp.Writer, args [][]byte) (Ran, error) {
 		ran.Outcome = Postponed
 		return ran, nil
 	case s.queues(cmd):
+		if s.peer.Cluster && !s.tx.spoiled {
+			s.tx.slot = s.tx.slot.join(e.cluster.current)
+		}
 		s.tx.queue(cmd, s.flagsOf(cmd, args), args, e.Limits.Query.Load())
 		out.SimpleString("QUEUED")
+	case s.peer.Cluster && e.cluster.current > 0:
+		e.invokeInSlot(s, out, cmd, args)
 	default:
 		e.invokeAlone(s, out, cmd, args)
 	}
@@ -208,8 +216,14 @@ func (e *Engine) admit(s *Session, cmd *command.Command, args [][]byte) error {
 	if err := s.permit(cmd, args); err != nil {
 		return err
 	}
-	if err := e.route(s, cmd, args); err != nil {
-		return err
+	if s.peer.Cluster {
+		if err := e.route(s, cmd, args, flags); err != nil {
+			return err
+		}
+	} else if e.cluster.partial {
+		if err := e.checkStandaloneRequest(s, cmd, args); err != nil {
+			return err
+		}
 	}
 	if s.onlyListens() && cmd.Flags&command.Listening == 0 {
 		return command.Error("ERR Can't execute '" + cmd.FullName() + "': only (P|S)SUBSCRIBE / (P|S)UNSUBSCRIBE / PING / QUIT / RESET are allowed in this context")
@@ -218,7 +232,7 @@ func (e *Engine) admit(s *Session, cmd *command.Command, args [][]byte) error {
 	case e.mustForward(s, cmd, flags):
 		return errForward
 	case e.loads(cmd, flags):
-		return errLoading
+		return e.whileLoading(s, cmd)
 	case e.role == Primary && e.outOfMemory(s, cmd, flags):
 		return errOOM
 	case !data:
@@ -236,6 +250,9 @@ func (e *Engine) admit(s *Session, cmd *command.Command, args [][]byte) error {
 			}
 		}
 		e.admission = admission{decided: true, refusal: e.checkWrite(size)}
+		if s.peer.Cluster && e.admission.refusal == errLeaseOver {
+			return errHeld
+		}
 		return e.admission.refusal
 	case flags&command.Write != 0:
 		return ErrReadOnly
@@ -275,6 +292,7 @@ func (e *Engine) refuse(s *Session, out *resp.Writer, cmd *command.Command, err 
 	before := len(out.B)
 	defer func() { e.stats.Reject(cmd, out.B[before:]) }()
 	err, redirected := s.redirect(err)
+	redirected = redirected || s.peer.Cluster && isRouting(err)
 	if cmd != nil && cmd.Flags&command.RunQueue != 0 {
 		// Redis discards the transaction whatever the reason.
 		if s.reject(); redirected {

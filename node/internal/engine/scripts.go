@@ -99,6 +99,8 @@ func keysFit(x *command.Ctx, keys int64) bool {
 func (e *Engine) admitScript(s *Session, f script.Flags, readOnly bool) error {
 	writes := f&script.Declared != 0 && f&script.NoWrites == 0
 	switch {
+	case f&script.NoCluster != 0 && s.peer.Cluster:
+		return errNoCluster
 	case e.role != Primary && !s.readsReplica():
 		return s.replicaReadError()
 	case writes && e.role != Primary:
@@ -168,7 +170,9 @@ type scriptRun struct {
 	function bool
 	readOnly bool
 	allowOOM bool
-	wrote    bool // it has called a command that writes
+	wrote    bool    // it has called a command that writes
+	confined bool    // to one slot
+	slot     keySlot // of its keys so far
 	out      resp.Writer
 
 	began     time.Time
@@ -190,6 +194,8 @@ func (e *Engine) beginScript(x *command.Ctx, name string, f script.Flags, readOn
 		e: e, by: s, request: x.Args, name: name, function: x.Cmd.Flags&command.RunFunction != 0, began: e.stats.Started.Add(e.stats.Clock()),
 		readOnly: readOnly || f&script.NoWrites != 0, allowOOM: f&script.AllowOOM != 0, out: r.out,
 	}
+	c.peer.Cluster, c.peer.TLS, c.peer.Local = s.peer.Cluster, s.peer.TLS, s.peer.Local
+	r.slot, r.confined = e.scriptSlot(f)
 	e.scripts.run = r
 	return r
 }
@@ -279,7 +285,7 @@ func (r *scriptRun) admit(args [][]byte) (*command.Command, error) {
 	case !r.allowOOM && !r.wrote && cmd.Flags&command.DenyOOM != 0 && e.evicting.exhausted:
 		return cmd, errOOM
 	}
-	if err := e.route(e.scripts.client, cmd, args); err != nil {
+	if err := r.route(cmd, args); err != nil {
 		return cmd, err
 	}
 	writes := cmd.Flags&command.Write != 0

@@ -18,6 +18,16 @@ type Peer struct {
 	Addr  string // its address, host:port
 	Local string // the address that it has reached
 	TLS   bool
+	// Cluster says that the port that it has reached speaks the cluster protocol.
+	Cluster bool
+}
+
+// Mode is the mode that HELLO and INFO report to the client.
+func (p Peer) Mode() string {
+	if p.Cluster {
+		return "cluster"
+	}
+	return "standalone"
 }
 
 // Client is what is behind a session that can wait and be told things: a connection. The engine
@@ -84,6 +94,7 @@ type Session struct {
 	postponed        bool            // the command that is next waits for the end of CLIENT PAUSE
 	slowed           bool            // the command that is next is a login that has waited
 	redirectTarget   bool            // another client has named it in CLIENT TRACKING REDIRECT
+	heldUntil        time.Duration   // as created: when the command that is next stops being held; 0: it is not held
 	affinity         Affinity
 	followsRedirects bool // CLIENT CAPA redirect, which RESET keeps
 	aside            bool // its command runs without the lock, see Engine.Aside

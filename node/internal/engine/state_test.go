@@ -31,7 +31,7 @@ func TestSessionStateIsClassified(t *testing.T) {
 		"created": unobserved, "lastActive": unobserved, "lastCommand": unobserved,
 		"waitMemory": unobserved, "listenMemory": unobserved, "watchMemory": unobserved,
 		// About one command, which has either finished or runs again.
-		"ticket": unobserved, "loud": unobserved, "postponed": unobserved, "slowed": unobserved, "aside": unobserved,
+		"ticket": unobserved, "loud": unobserved, "postponed": unobserved, "slowed": unobserved, "aside": unobserved, "heldUntil": unobserved,
 	}
 	for _, f := range reflect.VisibleFields(reflect.TypeFor[Session]()) {
 		if !f.Anonymous && classes[f.Name] == "" {

@@ -26,7 +26,7 @@ type View struct {
 	Leaving   bool   // a planned hand-over has stopped writes
 	Frozen    bool   // the data is being read and stands still
 	Importing bool   // the shard follows other servers
-	Blocked   int    // clients that wait for a key or the end of CLIENT PAUSE
+	Blocked   int    // clients that wait for a key or the end of CLIENT PAUSE, or are held
 	Waits     WaitsView
 	Expiry    stats.Expiry
 	Watches   WatchesView
@@ -74,7 +74,7 @@ func (e *Engine) View() *View {
 		Stats: e.stats.Keyspace, Commands: e.stats.Commands, EntriesApplied: e.stats.EntriesApplied,
 		ErrorReplies: e.stats.ErrorReplies, Errors: e.stats.Errors(), ByCommand: e.stats.ByCommand(), Denied: map[acl.Reason]uint64{},
 		Role: e.role, Applied: e.applied, Executed: e.Executed(), Leaving: e.Leaving(), Frozen: e.Frozen() != nil,
-		Blocked: len(e.waits.waiting) + len(e.pause.postponed),
+		Blocked: len(e.waits.waiting) + len(e.pause.postponed) + len(e.cluster.held),
 		Waits:   e.waits.view(), Importing: e.Importing(), Expiry: e.stats.Expiry,
 		MaxMemoryPolicy: e.evicting.policy.String(), Dataset: e.ks.MemoryUsed(), Arena: e.ks.ArenaStats(),
 	}

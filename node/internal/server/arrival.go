@@ -39,6 +39,7 @@ type Nodes struct {
 type Arrival struct {
 	Primary bool // to the primary, wherever it is: the conversation does not go on here when this node is not it any more
 	Reader  bool // to read from a replica, without READONLY
+	Cluster bool // to a cluster port, where it stays
 	// State is what it has set elsewhere, Early what it has said before it came here.
 	State json.RawMessage
 	Early []byte

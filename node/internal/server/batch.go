@@ -1,6 +1,7 @@
 package server
 
 import (
+	"slices"
 	"sync"
 
 	"github.com/redoubtdb/redoubt/internal/base/large"
@@ -115,6 +116,16 @@ func (b *batch) start(i int) int {
 
 // command is command number i.
 func (b *batch) command(i int) [][]byte { return b.args[b.start(i):b.ends[i]] }
+
+// restart makes the batch a request, followed by the commands from number next on.
+func (b *batch) restart(request [][]byte, next int) {
+	start := b.start(next)
+	b.args = slices.Replace(b.args, 0, start, request...)
+	b.ends = slices.Replace(b.ends, 0, next, start)
+	for i := range b.ends {
+		b.ends[i] += len(request) - start
+	}
+}
 
 // mark notes that what was written since the last mark waits for
 // seq. Replies of one connection keep their order, so a reply may as well wait

@@ -245,8 +245,13 @@ func (c *conn) runBatch(next int) error {
 		case engine.Behind:
 			err = c.awaitFresh(next)
 		case engine.Blocked:
-			if err = c.awaitServed(next, c.protocolErr != nil); err == errWaitMoves {
+			var retry [][]byte
+			if retry, err = c.awaitServed(next, c.protocolErr != nil); err == errWaitMoves {
 				return c.move(next)
+			}
+			if retry != nil {
+				c.restart(retry, next)
+				next = 0
 			}
 		case engine.Forward:
 			return c.move(next)

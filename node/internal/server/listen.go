@@ -12,6 +12,10 @@ import (
 type Listeners struct {
 	Plain, TLS net.Listener     // nil: not served
 	Files      *tlsfiles.Keeper // of TLS
+
+	Cluster bool // Plain and TLS speak the cluster protocol
+	// ClusterPlain and ClusterTLS speak it alongside standalone ports; nil: not served.
+	ClusterPlain, ClusterTLS net.Listener
 }
 
 // Listen opens addresses, "" for what is not served. files are to be given with tls, and become
@@ -37,7 +41,7 @@ func Listen(plain, tls string, files *tlsfiles.Keeper) (l Listeners, err error) 
 // stop ends the accepting.
 func (l Listeners) stop() error {
 	var errs []error
-	for _, ln := range []net.Listener{l.Plain, l.TLS} {
+	for _, ln := range []net.Listener{l.Plain, l.TLS, l.ClusterPlain, l.ClusterTLS} {
 		if ln != nil {
 			errs = append(errs, ln.Close())
 		}
@@ -62,6 +66,22 @@ func (l Listeners) Addr() string { return address(l.Plain) }
 
 // TLSAddr is where they are accepted over TLS; "" when it is not served.
 func (l Listeners) TLSAddr() string { return address(l.TLS) }
+
+// ClusterAddr is where the cluster protocol is served without TLS; "": nowhere.
+func (l Listeners) ClusterAddr() string {
+	if l.Cluster {
+		return l.Addr()
+	}
+	return address(l.ClusterPlain)
+}
+
+// ClusterTLSAddr is where it is served over TLS; "": nowhere.
+func (l Listeners) ClusterTLSAddr() string {
+	if l.Cluster {
+		return l.TLSAddr()
+	}
+	return address(l.ClusterTLS)
+}
 
 func address(ln net.Listener) string {
 	if ln == nil {

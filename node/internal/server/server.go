@@ -82,20 +82,27 @@ func (s *Server) Start() {
 	if !s.single {
 		s.startLoops()
 	}
-	if s.ln.Plain != nil {
-		s.wg.Add(1)
-		go s.accept(s.ln.Plain, func(nc net.Conn) net.Conn { return nc })
+	plain := func(nc net.Conn) net.Conn { return nc }
+	secure := func(nc net.Conn) net.Conn { return newTLSConn(nc, s.ln.Files.Config(), s.handshakes) }
+	start := func(ln net.Listener, wrap func(net.Conn) net.Conn, cluster bool) {
+		if ln == nil {
+			return
+		}
+		a := Arrival{Moved: s.moved}
+		if cluster {
+			a = Arrival{Cluster: true} // its clients are redirected, never forwarded
+		}
+		s.wg.Go(func() { s.accept(ln, wrap, a) })
 	}
-	if s.ln.TLS != nil {
-		s.wg.Add(1)
-		go s.accept(s.ln.TLS, func(nc net.Conn) net.Conn { return newTLSConn(nc, s.ln.Files.Config(), s.handshakes) })
-	}
+	start(s.ln.Plain, plain, s.ln.Cluster)
+	start(s.ln.TLS, secure, s.ln.Cluster)
+	start(s.ln.ClusterPlain, plain, true)
+	start(s.ln.ClusterTLS, secure, true)
 }
 
 // accept runs one listener. The handshake of TLS is left to the connection's own
 // goroutine: whoever takes long over it holds up nobody.
-func (s *Server) accept(ln net.Listener, wrap func(net.Conn) net.Conn) {
-	defer s.wg.Done()
+func (s *Server) accept(ln net.Listener, wrap func(net.Conn) net.Conn, a Arrival) {
 	pause := 5 * time.Millisecond
 	for {
 		nc, err := ln.Accept()
@@ -115,7 +122,7 @@ func (s *Server) accept(ln net.Listener, wrap func(net.Conn) net.Conn) {
 		}
 		pause = 5 * time.Millisecond
 		s.keepAlive(nc)
-		s.receive(wrap(nc), Arrival{Moved: s.moved})
+		s.receive(wrap(nc), a)
 	}
 }
 
@@ -159,7 +166,7 @@ func (s *Server) welcome(nc net.Conn, a Arrival) bool {
 	nc = s.adopt(c, nc)
 	c.nc = nc
 	_, overTLS := nc.(*tlsConn)
-	peer := engine.Peer{Addr: nc.RemoteAddr().String(), Local: s.localName(nc), TLS: overTLS}
+	peer := engine.Peer{Addr: nc.RemoteAddr().String(), Local: s.localName(nc), TLS: overTLS, Cluster: a.Cluster}
 	id := s.nextID.Add(1)
 	if a.Moved != nil {
 		id = s.portableID()

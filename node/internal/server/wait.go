@@ -10,8 +10,8 @@ import (
 	"github.com/redoubtdb/redoubt/node/internal/engine"
 )
 
-// What a connection's goroutine does while its client waits for a key, its turn to log in or the
-// end of CLIENT PAUSE: it reads on, so that it notices the client leave, but what arrives stays in the
+// What a connection's goroutine does while its client waits for a key, its turn to log in, the
+// end of CLIENT PAUSE or of a hold: it reads on, so that it notices the client leave, but what arrives stays in the
 // buffer. The engine wakes it by a read deadline in the past.
 
 // longPast is such a deadline.
@@ -58,8 +58,8 @@ func (c *conn) Buffers() engine.Buffers {
 
 // awaitServed reads on until the client that has just begun to wait is answered. next
 // is the first command of the batch that has not run. unreadable: the reader has met
-// bytes that are no commands.
-func (c *conn) awaitServed(next int, unreadable bool) error {
+// bytes that are no commands. retry is the request to run before that one, if any.
+func (c *conn) awaitServed(next int, unreadable bool) (retry [][]byte, _ error) {
 	c.keepRest(next)
 	defer func() { c.rest = 0 }()
 	for {
@@ -72,7 +72,10 @@ func (c *conn) awaitServed(next int, unreadable bool) error {
 			why = engine.Leaving
 		}
 		if a, over := c.session.Awake(why); over {
-			return c.answer(a, err)
+			if a != nil {
+				retry = a.Retry
+			}
+			return retry, c.answer(a, err)
 		}
 	}
 }
@@ -141,6 +144,10 @@ func (c *conn) answer(a *engine.Answer, err error) error {
 	}
 	if err == nil && a.Over {
 		err = errOutputLimit
+	}
+	if a.Retry != nil {
+		a.Answered()
+		return err
 	}
 	c.w.B = large.Append(c.w.B, a.Reply)
 	c.mark(a.Seq)

@@ -1,0 +1,196 @@
+package engine
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"github.com/redoubtdb/redoubt/internal/slot"
+	"github.com/redoubtdb/redoubt/node/command"
+	"github.com/redoubtdb/redoubt/node/resp"
+)
+
+// slotCounters count the requests of cluster clients for one slot. All but commands count only with
+// cluster-slot-stats-enabled.
+type slotCounters struct {
+	commands          int64
+	cpu               time.Duration
+	bytesIn, bytesOut int64
+}
+
+// SlotUsage is what one slot takes on a node.
+type SlotUsage struct {
+	Slot     int
+	Keys     int64 // in all databases
+	Memory   int64 // bytes
+	Commands int64 // of cluster clients, since the node started
+
+	cpuMicros, bytesIn, bytesOut int64
+}
+
+// SlotUsage returns the usage of each slot that the shard owns, in order. The lock is not held.
+func (e *Engine) SlotUsage() []SlotUsage {
+	e.Lock()
+	defer e.lock.Unlock()
+	return e.usageOf(e.cluster.owned)
+}
+
+func (e *Engine) usageOf(slots slot.Set) []SlotUsage {
+	all := make([]SlotUsage, 0, slots.Len())
+	for at := range slots.Slots() {
+		u := SlotUsage{Slot: at, Memory: e.ks.SlotMemory(at)}
+		if e.cluster.usage != nil {
+			n := &e.cluster.usage[at]
+			u.Commands, u.cpuMicros, u.bytesIn, u.bytesOut = n.commands, n.cpu.Microseconds(), n.bytesIn, n.bytesOut
+		}
+		all = append(all, u)
+	}
+	for i := range e.ks.NumDBs() {
+		if db := e.ks.DB(i); db.Len() > 0 {
+			for j := range all {
+				all[j].Keys += int64(db.SlotLen(all[j].Slot))
+			}
+		}
+	}
+	return all
+}
+
+// invokeInSlot is invokeAlone for a cluster client's request with keys, which it counts.
+func (e *Engine) invokeInSlot(s *Session, out *resp.Writer, cmd *command.Command, args [][]byte) {
+	n := &e.cluster.usage[e.cluster.current.number()]
+	n.commands++
+	if !e.cluster.SlotStats {
+		e.invokeAlone(s, out, cmd, args)
+		return
+	}
+	n.bytesIn += requestSize(args)
+	if s.tx != nil && cmd.Flags&command.RunQueue != 0 {
+		for _, q := range s.tx.commands {
+			n.bytesIn += requestSize(q.args)
+		}
+	}
+	replied, began := out.Len(), time.Now()
+	e.invokeAlone(s, out, cmd, args)
+	n.cpu += time.Since(began)
+	n.bytesOut += int64(out.Len() - replied)
+}
+
+// requestSize is the length of a request as an array of bulk strings.
+func requestSize(args [][]byte) int64 {
+	header := func(n int) int {
+		size := len("$0\r\n")
+		for ; n >= 10; n /= 10 {
+			size++
+		}
+		return size
+	}
+	size := header(len(args))
+	for _, a := range args {
+		size += header(len(a)) + len(a) + len("\r\n")
+	}
+	return int64(size)
+}
+
+// slotMetric is a value that CLUSTER SLOT-STATS reports.
+type slotMetric struct {
+	name string
+	of   func(*SlotUsage) int64
+}
+
+// slotMetrics are in Redis's order. Without cluster-slot-stats-enabled there is only the first.
+var slotMetrics = []slotMetric{
+	{"key-count", func(u *SlotUsage) int64 { return u.Keys }},
+	{"memory-bytes", func(u *SlotUsage) int64 { return u.Memory }},
+	{"cpu-usec", func(u *SlotUsage) int64 { return u.cpuMicros }},
+	{"network-bytes-in", func(u *SlotUsage) int64 { return u.bytesIn }},
+	{"network-bytes-out", func(u *SlotUsage) int64 { return u.bytesOut }},
+}
+
+func clusterSlotStats(x *command.Ctx) {
+	e, metrics := Of(x), slotMetrics
+	if !e.cluster.SlotStats {
+		metrics = metrics[:1]
+	}
+	var usage []SlotUsage
+	var ok bool
+	switch {
+	case len(x.Args) == 5 && command.EqualFold(x.Args[2], "SLOTSRANGE"):
+		usage, ok = e.usageInRange(x)
+	case command.EqualFold(x.Args[2], "ORDERBY"):
+		usage, ok = e.usageInOrder(x, metrics)
+	default:
+		x.Out.Error("ERR unknown subcommand or wrong number of arguments for '" + string(x.Args[1]) + "'. Try CLUSTER HELP.")
+	}
+	if !ok {
+		return
+	}
+	x.Out.Array(len(usage))
+	for i := range usage {
+		x.Out.Array(2)
+		x.Out.Int(int64(usage[i].Slot))
+		x.Out.Map(len(metrics))
+		for _, m := range metrics {
+			x.Out.BulkString(m.name)
+			x.Out.Int(m.of(&usage[i]))
+		}
+	}
+}
+
+func (e *Engine) usageInRange(x *command.Ctx) ([]SlotUsage, bool) {
+	const invalid = "ERR Invalid or out of range slot"
+	first, ok := x.IntWithin(3, 0, slot.Count-1, invalid)
+	if !ok {
+		return nil, false
+	}
+	last, ok := x.IntWithin(4, 0, slot.Count-1, invalid)
+	if !ok {
+		return nil, false
+	}
+	if first > last {
+		x.Out.Errorf("ERR Start slot number %d is greater than end slot number %d", first, last)
+		return nil, false
+	}
+	return e.usageOf(e.cluster.owned.Intersect(slot.SetOf(slot.Range{First: int(first), Last: int(last)}))), true
+}
+
+func (e *Engine) usageInOrder(x *command.Ctx, metrics []slotMetric) ([]SlotUsage, bool) {
+	by := slices.IndexFunc(metrics, func(m slotMetric) bool { return command.EqualFold(x.Args[3], m.name) })
+	if by < 0 {
+		x.Out.Error("ERR Unrecognized sort metric for ORDERBY.")
+		return nil, false
+	}
+	limit, sign, limits, orders := int64(slot.Count), -1, 0, 0
+	for i := 4; i < len(x.Args); i++ {
+		switch arg := x.Args[i]; {
+		case command.EqualFold(arg, "LIMIT") && i+1 < len(x.Args):
+			var ok bool
+			i++
+			if limit, ok = x.IntWithin(i, 1, slot.Count, "ERR Limit has to lie in between 1 and 16384 (maximum number of slots)."); !ok {
+				return nil, false
+			}
+			limits++
+		case command.EqualFold(arg, "ASC"):
+			sign, orders = 1, orders+1
+		case command.EqualFold(arg, "DESC"):
+			sign, orders = -1, orders+1
+		default:
+			x.SyntaxError()
+			return nil, false
+		}
+		if limits > 1 || orders > 1 {
+			x.Out.Error("ERR Multiple filters of the same type are disallowed.")
+			return nil, false
+		}
+	}
+	usage, of := e.usageOf(e.cluster.owned), metrics[by].of
+	order := make([]*SlotUsage, len(usage))
+	for i := range usage {
+		order[i] = &usage[i]
+	}
+	slices.SortFunc(order, func(a, b *SlotUsage) int { return cmp.Or(sign*cmp.Compare(of(a), of(b)), a.Slot-b.Slot) })
+	top := make([]SlotUsage, min(len(order), int(limit)))
+	for i := range top {
+		top[i] = *order[i]
+	}
+	return top, true
+}
