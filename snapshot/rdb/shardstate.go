@@ -2,8 +2,10 @@ package rdb
 
 import (
 	"encoding/json"
+	"fmt"
 	"strings"
 
+	"github.com/redoubtdb/redoubt/internal/slot/migration"
 	"github.com/redoubtdb/redoubt/internal/storage/scriptset"
 	"github.com/redoubtdb/redoubt/node/keyspace"
 )
@@ -17,6 +19,8 @@ const (
 	auxNotify = "redoubt-notify"
 	// auxRestore is a keyspace.Restore in JSON.
 	auxRestore = "redoubt-restore"
+	// auxOwnership is a migration.State in JSON. Only shards of a sharded cluster have it.
+	auxOwnership = "redoubt-ownership"
 )
 
 func (e *encoder) shardState(ks *keyspace.Keyspace) {
@@ -31,6 +35,23 @@ func (e *encoder) shardState(ks *keyspace.Keyspace) {
 		text, _ := json.Marshal(r) // it consists of numbers and strings
 		e.aux(auxRestore, string(text))
 	}
+	if s := ks.Ownership(); s != nil {
+		e.aux(auxOwnership, string(s.Encode()))
+	}
+}
+
+// ownership loads auxOwnership. Without it the shard would serve keys that are not its own, so it is
+// never skipped.
+func (d *decoder) ownership(value []byte) error {
+	s, err := migration.Parse(value)
+	if err != nil {
+		return fmt.Errorf("%w: %s: %w", ErrCorrupt, auxOwnership, err)
+	}
+	if err := d.drain(); err != nil { // no batch may be on its way while the tables change
+		return err
+	}
+	d.ks.SetOwnership(s)
+	return nil
 }
 
 // shardState loads an aux field that holds shard state, and reports whether it is one.
