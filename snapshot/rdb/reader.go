@@ -396,6 +396,9 @@ func (d *decoder) aux() error {
 		d.ks.SetImport(im)
 		return nil
 	}
+	if name == auxOwnership {
+		return d.ownership(value)
+	}
 	if d.shardState(name, value) {
 		return nil
 	}

@@ -41,7 +41,7 @@ func Save(w io.Writer, ks *keyspace.Keyspace, o SaveOptions) (int64, error) {
 	e.header(ks, o)
 	e.libraries(ks.Libraries())
 	for i := range ks.NumDBs() {
-		if err := e.database(ks.DB(i)); err != nil {
+		if err := e.database(ks.DB(i).Stored()); err != nil {
 			return 0, err
 		}
 	}
@@ -87,7 +87,7 @@ func (e *encoder) aux(name, value string) {
 	e.out.str([]byte(value))
 }
 
-func (e *encoder) database(db *keyspace.DB) error {
+func (e *encoder) database(db keyspace.Stored) error {
 	if db.Len() == 0 {
 		return nil
 	}
