@@ -10,6 +10,7 @@ type NodeCluster struct {
 	// Address and TLSAddress are where the node speaks the cluster protocol, as in Leader.
 	Address    string `json:"address,omitempty"`
 	TLSAddress string `json:"tls_address,omitempty"`
+	Hostname   string `json:"hostname,omitempty"` // cluster-announce-hostname
 	// StandalonePort names a setting that opens a standalone, primary, reader or Sentinel port; "": none is open.
 	StandalonePort string `json:"standalone_port,omitempty"`
 	// Member reports that the node's shard is part of the cluster, as far as the node knows.

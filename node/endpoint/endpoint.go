@@ -1,5 +1,5 @@
 // Package endpoint holds ports on a host by which clients reach clusters, wherever their nodes are:
-// one for the primary of each cluster, and one for readers.
+// one for the primary of each cluster, one for readers, and one for clients of the cluster protocol.
 //
 // It is no node and holds no data. What arrives is passed on over the channel between nodes, with the
 // client's own address, and goes on with the next primary in a planned hand-over. So nodes come
@@ -53,6 +53,9 @@ type Cluster struct {
 	Shard       int
 	PrimaryPort int
 	ReaderPort  int
+	// ClusterPort leads cluster clients to a node of any shard, from which they learn the others. It does not depend on
+	// Shard, and stays valid through failovers and resharding. 0: none.
+	ClusterPort int
 	// SentinelPort answers as a Redis Sentinel does, for clients that look for nodes themselves.
 	SentinelPort int  // 0: none
 	TLS          *TLS // nil: plain
@@ -163,6 +166,8 @@ type held struct {
 	shard   *etcdfence.Shard
 	who     relay.Shard
 	nodes   atomic.Pointer[[]etcdfence.NodeInfo]
+	members atomic.Pointer[[]etcdfence.NodeInfo] // of all shards, in cluster mode
+	turn    atomic.Uint32                        // of members
 	relays  atomic.Pointer[[]etcdfence.NodeInfo] // this one among them
 	tells   atomic.Pointer[sentinel.Server]      // nil: none
 	reaches chan struct{}                        // closed when all nodes have been reached once
@@ -186,6 +191,8 @@ func (h *Holder) begin(c Cluster) *held {
 		},
 		"nodes": func(ctx context.Context) error {
 			return one.shard.WatchNodes(ctx, func(all []etcdfence.NodeInfo) {
+				members := slices.DeleteFunc(slices.Clone(all), func(i etcdfence.NodeInfo) bool { return !i.Cluster.Member })
+				one.members.Store(&members)
 				all = slices.DeleteFunc(all, func(i etcdfence.NodeInfo) bool { return i.Shard != c.Shard || !i.Relayed })
 				one.nodes.Store(&all)
 				one.who.Wake()
@@ -230,7 +237,7 @@ func (c *held) end() {
 // renew takes what changes without a new port; false: it is another endpoint.
 func (c *held) renew(to Cluster) bool {
 	was := c.cluster
-	if (c.tls.Load() == nil) != (to.TLS == nil) || was.Shard != to.Shard || was.PrimaryPort != to.PrimaryPort || was.ReaderPort != to.ReaderPort || was.SentinelPort != to.SentinelPort {
+	if (c.tls.Load() == nil) != (to.TLS == nil) || was.Shard != to.Shard || was.PrimaryPort != to.PrimaryPort || was.ReaderPort != to.ReaderPort || was.SentinelPort != to.SentinelPort || was.ClusterPort != to.ClusterPort {
 		return false
 	}
 	c.setTLS(to.TLS)
@@ -294,6 +301,9 @@ func (c *held) look(ctx context.Context) error {
 	d := net.Dialer{Timeout: lookWithin}
 	for reached := 0; ; reached = 0 {
 		all := c.known()
+		if c.cluster.ClusterPort != 0 {
+			all = c.knownMembers()
+		}
 		for _, n := range all {
 			nc, err := d.DialContext(ctx, "tcp", n.Address)
 			if err != nil {
@@ -324,10 +334,10 @@ func (c *held) serve(ctx context.Context) (err error) {
 		}
 	}()
 	for _, p := range []struct {
-		port   int
-		reader bool
-		find   func(context.Context) (relay.Target, error)
-	}{{c.cluster.PrimaryPort, false, c.primary}, {c.cluster.ReaderPort, true, c.reader}} {
+		port            int
+		reader, cluster bool
+		find            func(context.Context) (relay.Target, error)
+	}{{c.cluster.PrimaryPort, false, false, c.primary}, {c.cluster.ReaderPort, true, false, c.reader}, {c.cluster.ClusterPort, false, true, c.member}} {
 		if p.port == 0 {
 			continue
 		}
@@ -336,7 +346,7 @@ func (c *held) serve(ctx context.Context) (err error) {
 			return err
 		}
 		cfg := relay.Config{
-			Listener: ln, Reader: p.reader, Identity: c.h.identity, Find: p.find, Plain: c.tls.Load() == nil, Logger: c.log,
+			Listener: ln, Reader: p.reader, Cluster: p.cluster, Identity: c.h.identity, Find: p.find, Plain: c.tls.Load() == nil, Logger: c.log,
 			Most: func() int { return c.h.cfg.MaxClients },
 		}
 		if !cfg.Plain {

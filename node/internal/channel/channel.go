@@ -1,4 +1,4 @@
-// Package channel is how the nodes of a shard reach each other.
+// Package channel is how the nodes of a cluster reach each other.
 //
 // There is no port of its own: a node connects to where another one serves clients and speaks TLS
 // 1.3 there, with an ALPN name that no client has. Each side knows the other by its key, which
@@ -85,8 +85,11 @@ func (i *Identity) Key() string { return i.key }
 // PeerKey is the key of the other side of a connection of the channel.
 func PeerKey(s tls.ConnectionState) string { return fingerprint(s.PeerCertificates[0]) }
 
-// errStranger: the other side is no node of this shard, or not any more.
+// errStranger: the other side is no node of this cluster, or not any more.
 var errStranger = errors.New("channel: the peer's key is not registered in etcd")
+
+// OtherProcess reports whether Dial has failed because a process with another key has answered.
+func OtherProcess(err error) bool { return errors.Is(err, errStranger) }
 
 // config accepts whoever has a key that known says yes to.
 func (i *Identity) config(known func(key string) bool) *tls.Config {
@@ -144,6 +147,8 @@ type Passed struct {
 	Local  string `json:"local"`            // the one that it has reached
 	TLS    bool   `json:"tls,omitempty"`    // it came over TLS
 	Reader bool   `json:"reader,omitempty"` // it wants to read from a replica
+	// Cluster is a client of the cluster endpoint, which any node in cluster mode serves. Epoch is then NoTerm.
+	Cluster bool `json:"cluster,omitempty"`
 	// State is what the client had set where it was served before (engine.State); nothing: it is new.
 	State json.RawMessage `json:"state,omitempty"`
 	// Messages is no client, but asks for the messages that are published during a term. Epoch is then NoTerm.
@@ -151,6 +156,9 @@ type Passed struct {
 	// Markers and After come with Messages; see engine.MessageRequest.
 	Markers bool  `json:"markers,omitempty"`
 	After   int64 `json:"after,omitempty"`
+	// Feed is no client either, but asks for messages by channel (package feed). Epoch is then NoTerm.
+	Feed      bool `json:"feed,omitempty"`
+	SameShard bool `json:"same_shard,omitempty"` // comes with Feed
 	// Observe is no client either, but goes on with questions (package insight). Epoch is then NoTerm.
 	Observe bool `json:"observe,omitempty"`
 	// Import is an observer that goes on as a client of the primary, without login or frames. Epoch is then NoTerm.

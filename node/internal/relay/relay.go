@@ -61,6 +61,7 @@ type Client struct {
 type Config struct {
 	Listener net.Listener // becomes the relay's own to close; nil: clients come by GoOn alone
 	Reader   bool         // it reaches replicas
+	Cluster  bool         // it reaches any node, in the cluster protocol
 	Identity *channel.Identity
 	// Find returns the node to reach. It waits for one until ctx ends.
 	Find func(ctx context.Context) (Target, error)
@@ -253,7 +254,7 @@ func (r *Relay) reach(c *Client) (*tlsconn.Conn, *upstream, error) {
 		if err != nil || t.Here {
 			return nil, nil, err
 		}
-		if t.Epoch != 0 && t.Epoch == c.left {
+		if t.Epoch > 0 && t.Epoch == c.left {
 			// It is about to let go of the shard. Asking it again and again would only hold it up.
 			if err := t.Over(ctx); err != nil {
 				return nil, nil, err
@@ -304,7 +305,8 @@ func (r *Relay) dial(ctx context.Context, t *upstream, c *Client) (*tlsconn.Conn
 	err = up.SetDeadline(deadline)
 	if err == nil {
 		err = channel.Pass(up, channel.Passed{
-			Epoch: t.Epoch, Client: c.Conn.RemoteAddr().String(), Local: c.Conn.LocalAddr().String(), TLS: c.TLS, Reader: r.cfg.Reader, State: c.State,
+			Epoch: t.Epoch, Client: c.Conn.RemoteAddr().String(), Local: c.Conn.LocalAddr().String(), TLS: c.TLS, State: c.State,
+			Reader: r.cfg.Reader, Cluster: r.cfg.Cluster,
 		})
 	}
 	if err == nil {
