@@ -120,6 +120,9 @@ func publishes(cmd *command.Command) bool {
 func publish(k pubsub.Kind) func(*command.Ctx) {
 	return func(x *command.Ctx) {
 		Of(x).relay(k, x.Args[1], x.Args[2])
+		if k == pubsub.Channel {
+			Of(x).feedMessage(SessionOf(x), x.Args[1], x.Args[2])
+		}
 		x.Out.Int(int64(Of(x).broadcast(keptMessage{kind: k, channel: x.Args[1], text: x.Args[2], published: true})))
 	}
 }

@@ -41,6 +41,7 @@ type messageFlow struct {
 	hearing  chan struct{} // closed when the stream ends; nil: there is none
 	backlog  *backlog
 	replicas map[*Session]MessageRequest
+	feeds    feeds
 }
 
 // MessageRequest is what a replica says when it asks for the stream.
@@ -127,6 +128,7 @@ func (e *Engine) endMessages(t *term) {
 	}
 	clear(e.messages.replicas)
 	e.messages.backlog, e.messages.through = nil, t.epoch
+	e.messages.feeds.backlog = nil // it may depend on writes that were not committed
 }
 
 // joinFlow starts to deliver the messages of a term, which continue the earlier ones or not.

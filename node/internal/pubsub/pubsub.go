@@ -30,6 +30,9 @@ const nameMemory = 160
 // Table is the subscriptions of listeners of type L. The zero value is empty. It is for one
 // goroutine at a time.
 type Table[L comparable] struct {
+	// Changed, if set, is called when a name gets its first listener or loses its last one.
+	Changed func(k Kind, name string, has bool)
+
 	names [kinds]map[string]map[L]struct{}
 	of    map[L]*subscriptions
 }
@@ -66,6 +69,7 @@ func (t *Table[L]) Subscribe(l L, k Kind, name string) bool {
 	}
 	if t.names[k][name] == nil {
 		t.names[k][name] = map[L]struct{}{}
+		t.changed(k, name, true)
 	}
 	t.names[k][name][l] = struct{}{}
 	return true
@@ -84,11 +88,18 @@ func (t *Table[L]) Unsubscribe(l L, k Kind, name string) bool {
 	s.memory -= nameMemory + int64(len(name))
 	if delete(t.names[k][name], l); len(t.names[k][name]) == 0 {
 		delete(t.names[k], name)
+		t.changed(k, name, false)
 	}
 	if t.total(l) == 0 {
 		delete(t.of, l)
 	}
 	return true
+}
+
+func (t *Table[L]) changed(k Kind, name string, has bool) {
+	if t.Changed != nil {
+		t.Changed(k, name, has)
+	}
 }
 
 // Forget ends up to most subscriptions of l, and reports whether it has none left.
