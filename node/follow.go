@@ -186,6 +186,9 @@ func (f *follower) Leader(l *etcdfence.Leader) {
 
 // CaughtUp hears that everything known was delivered.
 func (f *follower) CaughtUp(tail uint64) {
+	if !f.n.ready.Load() && !f.n.admitData() {
+		return
+	}
 	f.n.caughtUp(tail)
 	if f.n.leader.Leader() != nil {
 		f.n.offLog.Store(false) // nobody leads a log that others have outrun

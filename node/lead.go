@@ -55,6 +55,9 @@ func (n *Node) lead(ctx context.Context, term *etcdfence.Term) error {
 	duty(func(ctx context.Context) { n.raiseLevel(ctx, p) })
 	duty(func(ctx context.Context) { n.manageKeys(ctx, p) })
 	duty(func(ctx context.Context) { n.followEtcdLeader(ctx, term.Epoch(), previous) })
+	if n.cfg.clusterMode() {
+		duty(func(ctx context.Context) { n.announcePrimary(ctx, p) })
+	}
 
 	var why error
 	select {

@@ -82,6 +82,7 @@ func (n *Node) hearFrom(ctx context.Context, t relay.Target) error {
 	}
 	req, ended := n.engine.BeginHearing()
 	defer ended()
+	defer n.hearingStream(t.Key)()
 	err = channel.Pass(nc, channel.Passed{
 		Epoch: channel.NoTerm, Messages: t.Epoch, Markers: req.Markers, After: req.After,
 		Client: nc.LocalAddr().String(), Local: nc.RemoteAddr().String(),

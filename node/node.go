@@ -14,6 +14,7 @@ import (
 	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/node/internal/admin"
 	"github.com/redoubtdb/redoubt/node/internal/channel"
+	"github.com/redoubtdb/redoubt/node/internal/cluster"
 	"github.com/redoubtdb/redoubt/node/internal/engine"
 	"github.com/redoubtdb/redoubt/node/internal/relay"
 	"github.com/redoubtdb/redoubt/node/internal/sentinel"
@@ -63,6 +64,7 @@ type Node struct {
 	readers        *readers
 	rollCall       rollCall
 	placement      placement
+	topology       topology
 	unreadUsers    atomic.Pointer[etcdfence.UnreadUsers] // nil: none
 	sealed         atomic.Uint64                         // newest sealed seq heard of
 	tail           atomic.Uint64                         // newest seq heard of
@@ -103,16 +105,23 @@ func New(cfg Config) (*Node, error) {
 		listening: ln, announce: cfg.announced(ln.Addr(), ln.TLSAddr()), changed: make(chan struct{}, 1), disowned: make(chan error, 1), newSnapshot: make(chan struct{}, 1),
 		readers: newReaders(time.Now()), encryption: encryption,
 	}
+	n.topology.refused = make(chan error, 1)
+	var view cluster.Source
+	if cfg.clusterMode() {
+		view = &n.topology
+	}
 	n.engine = engine.New(engine.Config{
 		Table: Table(), Keyspace: keyspace.New(keyspace.Config{
-			Databases: cfg.Databases, LFULogFactor: keyspace.DefaultLFULogFactor, LFUDecayTime: keyspace.DefaultLFUDecayTime,
-		}), Logger: n.log, Audit: cfg.Audit, Host: host{n}, Zone: cfg.AZ,
+			Databases: cfg.Databases, LFULogFactor: keyspace.DefaultLFULogFactor, LFUDecayTime: keyspace.DefaultLFUDecayTime, Slots: cfg.clusterMode(),
+		}), Logger: n.log, Audit: cfg.Audit, Host: host{n}, Zone: cfg.AZ, Cluster: view, Shard: cfg.Shard,
 		Clients: func(yield func(*engine.Session) bool) { n.server.Sessions(yield) },
 	})
+	n.startFeeds()
 	n.snapshotter = newSnapshotter(n)
 	n.metrics = newMetrics(n, cfg.Metrics)
 	n.settings = newSettings(&cfg, ln, n.engine, n.log)
 	n.settings.primary = n.primaryAddress
+	n.settings.endpointChanged = n.reregister
 	if most := n.settings.mostClients; int64(cfg.MaxClients) > most {
 		n.log.Warn("maxclients was lowered to fit the open file limit", "maxclients", cfg.MaxClients, "now", most)
 	}
@@ -154,13 +163,28 @@ func (n *Node) Role() Role { return n.engine.Role() }
 // Run loads the data and serves, as replica or primary, until ctx ends; a
 // primary then hands over. It returns early only when the node cannot go on:
 // the log or a snapshot is damaged or of a newer format, or the shard's data
-// and etcd do not belong together, or not any more.
+// and etcd do not belong together, or not any more, or the node may not be part of
+// its sharded cluster (see ErrShardRemoved).
 func (n *Node) Run(ctx context.Context) error {
 	g, gctx := errgroup.WithContext(ctx)
+	admitted := sync.OnceValue(func() error { return n.awaitMembership(gctx) })
+	asMember := func(run func(context.Context) error) {
+		g.Go(func() error {
+			if err := admitted(); err != nil {
+				return err
+			}
+			return run(gctx)
+		})
+	}
+	g.Go(func() error { return n.watchTopology(gctx) })
+	g.Go(func() error { return n.awaitRefusal(gctx) })
+	for _, run := range n.clusterDuties() {
+		g.Go(func() error { return run(gctx) })
+	}
 	g.Go(func() error { return n.watchPeers(gctx) })
 	g.Go(func() error { return n.watchRelays(gctx) })
 	g.Go(func() error { return n.hearMessages(gctx) })
-	g.Go(func() error { return n.register(gctx) })
+	asMember(n.register)
 	g.Go(func() error { return n.serveFreshReads(gctx) })
 	g.Go(func() error { return n.watchHandover(gctx) })
 	g.Go(func() error { return n.watchOwner(gctx) })
@@ -179,7 +203,7 @@ func (n *Node) Run(ctx context.Context) error {
 	if n.cfg.ManagedUsers {
 		g.Go(func() error { return n.watchUsers(gctx) })
 	}
-	g.Go(func() error { return n.runRoles(gctx) })
+	asMember(n.runRoles)
 	err := g.Wait()
 	n.untold.Wait()
 	if ctx.Err() != nil && errors.Is(err, context.Canceled) {
@@ -218,6 +242,7 @@ func (n *Node) runRoles(ctx context.Context) error {
 // its context have ended.
 func (n *Node) Close() error {
 	n.closeOnce.Do(func() {
+		n.engine.EndFeeds(lastMessages)
 		errs := []error{n.sentinel.Close(), n.onward.Close()}
 		for _, r := range n.relays {
 			errs = append(errs, r.Close())
@@ -228,9 +253,15 @@ func (n *Node) Close() error {
 	return n.closeErr
 }
 
-// roleChanged lets the registration tell the others, and the sentinel clients.
+// roleChanged lets the registration tell the others, and the sentinel and the view clients.
 func (n *Node) roleChanged() {
 	n.sentinel.Changed()
+	n.leader.Wake()
+	n.reregister()
+}
+
+// reregister makes the registration compare what it has said with the node's state now.
+func (n *Node) reregister() {
 	select {
 	case n.changed <- struct{}{}:
 	default:

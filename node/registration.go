@@ -22,6 +22,7 @@ func (n *Node) watchPeers(ctx context.Context) error {
 		n.rollCall.saw(peers) // after that: outrun goes by peers
 		n.sentinel.Changed()
 		n.readers.saw(time.Now(), peers)
+		n.learn(func(f *clusterFacts) { f.nodes = all })
 		n.leader.Wake() // its key may be known now
 		n.considerHandover()
 	})
@@ -42,7 +43,7 @@ func (n *Node) others(all []etcdfence.NodeInfo) []etcdfence.NodeInfo {
 // register keeps the node's entry under nodes/ until ctx ends. It fails when
 // another process registers under the same id: two nodes must not share one.
 func (n *Node) register(ctx context.Context) error {
-	said := n.describe()
+	said := n.registration()
 	reg, err := n.shard.Register(ctx, said)
 	if err != nil {
 		return err
@@ -64,19 +65,32 @@ func (n *Node) register(ctx context.Context) error {
 			n.letClientsGo() // other nodes take them from one that is registered
 			return ctx.Err()
 		}
-		if now := n.describe(); n.offLog.Load() || now.Dropped != said.Dropped || now.ObjectStorage != said.ObjectStorage || now.Role != said.Role || now.Applied != said.Applied || now.Snapshotting != said.Snapshotting || now.SnapshotError != said.SnapshotError || now.UnreadUsers != said.UnreadUsers || now.Encryption != said.Encryption || now.LogRetention != said.LogRetention || now.Placement != said.Placement {
+		if now := n.registration(); n.offLog.Load() || now.Dropped != said.Dropped || now.ObjectStorage != said.ObjectStorage || now.Role != said.Role || now.Applied != said.Applied || now.Snapshotting != said.Snapshotting || now.SnapshotError != said.SnapshotError || now.UnreadUsers != said.UnreadUsers || now.Encryption != said.Encryption || now.LogRetention != said.LogRetention || now.Placement != said.Placement || now.Cluster != said.Cluster {
 			reg.Update(now)
 			said = now
 		}
 	}
 }
 
+// registration adds to describe what needs the engine's lock.
+func (n *Node) registration() etcdfence.NodeInfo {
+	info := n.describe()
+	if n.cfg.clusterMode() {
+		info.Cluster.Access = n.describeAccess()
+	}
+	return info
+}
+
+// committedSeq is the last committed entry that the node's data has.
+func (n *Node) committedSeq() uint64 {
+	if p := n.leading.Load(); p != nil {
+		return p.appender.Committed()
+	}
+	return n.engine.AppliedSeq()
+}
+
 // describe is what the node says of itself.
 func (n *Node) describe() etcdfence.NodeInfo {
-	applied := n.engine.AppliedSeq()
-	if p := n.leading.Load(); p != nil {
-		applied = p.appender.Committed()
-	}
 	var dropped uint64
 	if at := n.dropped.Load(); at != nil {
 		dropped = at.Seq
@@ -84,9 +98,9 @@ func (n *Node) describe() etcdfence.NodeInfo {
 	making, trouble := n.snapshotter.state()
 	return etcdfence.NodeInfo{
 		Snapshotting: making, SnapshotError: trouble, UnreadUsers: n.unreadUsers.Load(), Encryption: n.describeEncryption(), Placement: n.describePlacement(),
-		LogRetention: n.settings.retention(), LogRetentionSize: n.cfg.Snapshots.Retention.MaxBytes, ObjectStorage: n.objectStorageState(),
+		LogRetention: n.settings.retention(), LogRetentionSize: n.cfg.Snapshots.Retention.MaxBytes, ObjectStorage: n.objectStorageState(), Cluster: n.describeCluster(),
 		ID: n.cfg.NodeID, Address: n.announce.any, TLSAddress: n.announce.tls, Sentinel: n.sentinelAt, AZ: n.cfg.AZ, Shard: n.cfg.Shard,
-		Role: n.Role().String(), Applied: applied, Dropped: dropped, Version: Version(), Reads: level.Newest, Key: n.identity.Key(), Relayed: true, Observed: true, Started: n.engine.Started(), Updated: time.Now().UTC(),
+		Role: n.Role().String(), Applied: n.committedSeq(), Dropped: dropped, Version: Version(), Reads: level.Newest, Key: n.identity.Key(), Relayed: true, Observed: true, Started: n.engine.Started(), Updated: time.Now().UTC(),
 	}
 }
 

@@ -21,7 +21,7 @@ func (n *Node) takesClients(files *tlsfiles.Keeper) server.Nodes {
 	accepting := n.identity.Accepting(func(key string) bool {
 		has := func(i etcdfence.NodeInfo) bool { return i.Key == key }
 		relays := n.bringers.Load()
-		return slices.ContainsFunc(n.replicas(), has) || relays != nil && slices.ContainsFunc(*relays, has) || n.insights.observes(key)
+		return slices.ContainsFunc(n.replicas(), has) || slices.ContainsFunc(n.clusterPeers(), has) || relays != nil && slices.ContainsFunc(*relays, has) || n.insights.observes(key)
 	})
 	if files != nil {
 		files.Divert(func(h *tls.ClientHelloInfo) *tls.Config {

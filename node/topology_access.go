@@ -1,0 +1,75 @@
+package node
+
+import (
+	"crypto/pbkdf2"
+	"crypto/sha256"
+	"crypto/tls"
+	"encoding/hex"
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+)
+
+const (
+	// accessRounds makes guessing passwords from the digest expensive. Relays may read it, but not the users.
+	accessRounds = 10_000
+	// accessLockWait is how long the registration waits for a busy engine before it repeats the last digest.
+	accessLockWait = 50 * time.Millisecond
+)
+
+// accessDigest caches the digest of a node's access rules.
+type accessDigest struct {
+	mu     sync.Mutex
+	rules  string
+	digest string
+}
+
+// describeAccess returns a digest of everything that decides who may do what on this node. Users and rules are set
+// per node unless they are managed, so a shard joins only if its digests equal the others' (etcdfence.CheckJoin).
+func (n *Node) describeAccess() string {
+	a := &n.topology.access
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if a.digest == "" {
+		n.engine.LockFor(false)
+	} else if !n.engine.LockWithin(accessLockWait) {
+		return a.digest
+	}
+	rules := n.accessRules()
+	n.engine.UnlockFor(false)
+	if rules != a.rules {
+		key, err := pbkdf2.Key(sha256.New, rules, []byte("redoubt access "+n.cfg.Cluster), accessRounds, 16)
+		if err != nil {
+			panic(err) // only for a salt or key that is too short
+		}
+		a.rules, a.digest = rules, hex.EncodeToString(key)
+	}
+	return a.digest
+}
+
+// accessRules is the text behind the digest. The engine's lock is held.
+func (n *Node) accessRules() string {
+	var disabled []string
+	if d := n.cfg.Directives; d != nil {
+		for _, name := range d.disabled {
+			disabled = append(disabled, strings.ToLower(name))
+		}
+	}
+	slices.Sort(disabled)
+	users := []string{"managed"}
+	if !n.cfg.ManagedUsers {
+		users = n.engine.Users.Rules()
+	}
+	return fmt.Sprintf("%q %q protected=%t debug=%s plain=%t certificates=%t",
+		users, slices.Compact(disabled), n.settings.Protected.Load(), n.cfg.EnableDebugCommand, n.cfg.Listen != "", n.requiresCertificates())
+}
+
+// requiresCertificates reports whether TLS clients must present a certificate.
+func (n *Node) requiresCertificates() bool {
+	if n.listening.Files == nil {
+		return false
+	}
+	return n.listening.Files.Config().ClientAuth == tls.RequireAndVerifyClientCert
+}
