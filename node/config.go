@@ -50,6 +50,8 @@ type Config struct {
 	ClusterEnabled   bool   `setting:"cluster-enabled"`
 	ClusterListen    string `setting:"cluster-listen"`
 	ClusterTLSListen string `setting:"cluster-tls-listen"`
+	// ClusterEndpointListen is one more cluster port, with and without TLS, that the nodes of a host may share.
+	ClusterEndpointListen string `setting:"cluster-endpoint-listen"`
 
 	// What cluster clients are told of the node, if not the addresses that it announces or listens on.
 	ClusterAnnounceIP            string `setting:"cluster-announce-ip"`

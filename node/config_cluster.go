@@ -25,6 +25,8 @@ func (c *Config) checkCluster() error {
 		return errors.New("sentinel-listen sends clients to the node's own ports, which cluster-enabled makes cluster ports; use cluster-listen to serve both kinds of clients")
 	case c.hasClusterPort() && c.Shard != 0:
 		return errors.New("cluster-listen and cluster-tls-listen are for a cluster with one shard; start the nodes of other shards with cluster-enabled")
+	case c.ClusterEndpointListen != "" && !c.clusterMode():
+		return errors.New("cluster-endpoint-listen needs cluster-enabled or cluster-listen")
 	case c.ClusterTLSListen != "" && c.TLS.Listen == "":
 		return errors.New("cluster-tls-listen needs tls-port and its certificate")
 	}

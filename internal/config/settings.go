@@ -54,6 +54,8 @@ var sections = []section{
 		{Name: "cluster-listen", Kind: address, Places: Node,
 			Help: "address to serve the Redis Cluster protocol on while --listen stays standalone; for a cluster with one shard"},
 		{Name: "cluster-tls-listen", Kind: address, Places: Node, Help: "like --cluster-listen, over TLS with the certificate of --tls-port"},
+		{Name: "cluster-endpoint-listen", Kind: address, Places: Node,
+			Help: "address from which cluster clients discover the cluster; the nodes of a host may share it, whatever their shards"},
 		{Name: "cluster-announce-ip", Kind: announcedHost, DefaultNote: "the host of --announce", Places: Node | Runtime,
 			Help: "IP address advertised to cluster clients"},
 		{Name: "cluster-announce-port", Kind: port, Default: "0", Places: Node | Runtime,

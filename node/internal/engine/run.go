@@ -112,6 +112,9 @@ func (e *Engine) Run(s *Session, out *resp.Writer, args [][]byte) (Ran, error) {
 	case cmd.Flags&command.NoAuth != 0 && s.slowsLogin(cmd, args):
 		ran.Outcome = Postponed
 		return ran, nil
+	case cmd.Flags&command.Listening != 0 && e.awaitsFeeds(s, cmd, args):
+		ran.Outcome = Postponed
+		return ran, nil
 	case s.queues(cmd):
 		if s.peer.Cluster && !s.tx.spoiled {
 			s.tx.slot = s.tx.slot.join(e.cluster.current)

@@ -33,6 +33,8 @@ type Nodes struct {
 	Report func(key string, q insight.Question) (insight.Report, error)
 	// Observes tells whether a key of the channel is an observer's.
 	Observes func(key string) bool
+	// RefusesCluster returns why a client of a relay's cluster endpoint is not served, or "".
+	RefusesCluster func(overTLS bool) string
 }
 
 // Arrival says what a client has come for.
@@ -135,7 +137,7 @@ func (c *conn) receivePassed(t *tlsConn) error {
 	if err != nil {
 		return err
 	}
-	if p.Observe || p.Messages != 0 { // neither sends commands
+	if p.Observe || p.Feed || p.Messages != 0 { // none of them sends commands
 		if _, err := c.quit(); err != nil {
 			return err
 		}
@@ -145,6 +147,8 @@ func (c *conn) receivePassed(t *tlsConn) error {
 		return c.beObserved(t)
 	case p.Import:
 		return c.serveImporter(t, p.Actor)
+	case p.Feed:
+		return c.beFed(t, p)
 	case p.Messages != 0:
 		return c.beTold(t, p)
 	}
@@ -158,7 +162,11 @@ func (c *conn) receivePassed(t *tlsConn) error {
 	c.framed = &channel.Framed{Conn: t}
 	c.out.speak(c.framed, c.loop)
 	c.moved = nil // it is the other node that takes it back
-	c.session.ComesFrom(engine.Peer{Addr: p.Client, Local: p.Local, TLS: p.TLS}, c.srv.portableID())
+	c.session.ComesFrom(engine.Peer{Addr: p.Client, Local: p.Local, TLS: p.TLS, Cluster: p.Cluster}, c.srv.portableID())
+	if p.Cluster {
+		c.session.SetAffinity(engine.ThisNode)
+		return nil
+	}
 	// Only now: a subscriber is sent messages at once, and a session that cannot continue here must be
 	// closed, whereas the other node retries after a refusal.
 	return c.arrive(Arrival{Primary: !p.Reader, Reader: p.Reader, State: p.State})
@@ -172,6 +180,8 @@ func (c *conn) judgePassed(p channel.Passed) (refused string) {
 		return "the client's address: " + err.Error()
 	case c.srv.protects(addr):
 		return errProtected
+	case p.Cluster:
+		return c.srv.nodes.RefusesCluster(p.TLS)
 	}
 	if p.Reader {
 		return ""
