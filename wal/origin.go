@@ -17,10 +17,12 @@ const (
 	ByExpiry
 	// ByEviction: the data was beyond maxmemory.
 	ByEviction
+	// ByMigration: keys came from another shard, or were deleted after they had gone there. That is no change of the data.
+	ByMigration
 )
 
 func (c Cause) String() string {
-	if names := [...]string{"unknown", "client", "expiry", "eviction"}; int(c) < len(names) {
+	if names := [...]string{"unknown", "client", "expiry", "eviction", "migration"}; int(c) < len(names) {
 		return names[c]
 	}
 	return fmt.Sprintf("cause-%d", uint8(c))

@@ -41,6 +41,9 @@ func (r *Replayer) Apply(effects []wal.Effect) error {
 	if broken.Is(broken.RelativeExpiry) {
 		c.Now = time.Now().UnixMilli()
 	}
+	if len(effects) > 0 && IsMigration(effects[0].Args) {
+		defer r.silence()()
+	}
 	for i := range effects {
 		e := &effects[i]
 		cmd, err := r.table.Lookup(e.Args)
@@ -64,6 +67,26 @@ func (r *Replayer) Apply(effects []wal.Effect) error {
 	}
 	c.KS.Reclaim()
 	return nil
+}
+
+// silence keeps changes from the listener and from Keyspace.Added until restore is called.
+func (r *Replayer) silence() (restore func()) {
+	c := &r.ctx
+	listener, added := c.Listener, c.KS.Added
+	c.Listener, c.KS.Added = nil, nil
+	return func() { c.Listener, c.KS.Added = listener, added }
+}
+
+// ApplyMigrated is Apply for effects that continue a unit which began with EffectMigrate. It returns how
+// many it has applied.
+func (r *Replayer) ApplyMigrated(effects []wal.Effect) (applied int, err error) {
+	defer r.silence()()
+	for i := range effects {
+		if err := r.Apply(effects[i : i+1]); err != nil {
+			return i, err
+		}
+	}
+	return len(effects), nil
 }
 
 func badEffect(e *wal.Effect, why string) error {

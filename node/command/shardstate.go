@@ -37,7 +37,7 @@ func applyStateEffect(ks *keyspace.Keyspace, args [][]byte) bool {
 	case name == EffectNotify && n == 2:
 		ks.SetNotifyOverride(keyspace.NotifyOverride{Value: string(args[1]), Replaces: string(args[2])})
 	default:
-		return applyIndexEffect(ks, args) || n == 1 && replayRestore(ks, name, args[1])
+		return applyMoveEffect(ks, args) || applyIndexEffect(ks, args) || n == 1 && replayRestore(ks, name, args[1])
 	}
 	return true
 }

@@ -38,6 +38,7 @@ type term struct {
 	leaving    bool     // a planned hand-over stopped writes
 	tainted    bool     // something was executed that the log did not take
 	importer   *Session // see import.go; nil: nobody
+	moves      termMoves
 }
 
 // Lead makes the engine execute writes for a term that begins at the position of its data. The

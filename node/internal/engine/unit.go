@@ -50,6 +50,9 @@ func (e *Engine) endUnit() (uint64, error) {
 	if e.unit.Empty() {
 		return e.wait, nil
 	}
+	if e.everything || e.term.moves.fenced {
+		e.guardMoves()
+	}
 	seq, err := e.term.Add(&e.unit)
 	if err != nil {
 		e.dropPushes()
@@ -63,6 +66,9 @@ func (e *Engine) endUnit() (uint64, error) {
 	}
 	for _, s := range e.slots {
 		e.last.slots[s] = seq
+	}
+	if e.term.moves.pending {
+		e.ownershipLogged(seq)
 	}
 	return seq, nil
 }

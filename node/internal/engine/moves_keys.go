@@ -1,0 +1,187 @@
+package engine
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/redoubtdb/redoubt/internal/base/large"
+	"github.com/redoubtdb/redoubt/internal/slot"
+	"github.com/redoubtdb/redoubt/internal/slot/migration"
+	"github.com/redoubtdb/redoubt/node/command"
+	"github.com/redoubtdb/redoubt/node/keyspace"
+	"github.com/redoubtdb/redoubt/wal"
+)
+
+// ErrMoveOver says that a move is no longer in the phase that a step was meant for.
+var ErrMoveOver = errors.New("the move has ended")
+
+// NoRoomError says that a step of a move was not run because the log has no room for it now.
+type NoRoomError struct{ error }
+
+// Incoming is one unit of the keys that a move brings. They stay hidden: nothing expires, is evicted, notifies or wakes.
+type Incoming struct {
+	Effects []wal.Effect
+	// Shared are effects on what all shards have in common. They are applied only while the shard has no slots:
+	// afterwards, clients send it these changes themselves.
+	Shared []wal.Effect
+	Size   int64 // bytes of the effects
+	Memory int64 // bytes that must be free below maxmemory
+
+	Check []KeyCheck
+	// Then returns the ownership to log in the same unit. It may be nil.
+	Then func(*migration.State, migration.Keys) *migration.State
+}
+
+// KeyCheck is what a key must be once an Incoming is applied.
+type KeyCheck struct {
+	DB     int
+	Key    []byte
+	Digest keyspace.Digest
+	// Length is that of a large value, whose digest would hold the lock for too long; 0: compare Digest.
+	Length int
+}
+
+// ValueLength is the number of a value's bytes or elements.
+func ValueLength(ref keyspace.Ref) int {
+	if o := ref.Object(); o != nil {
+		return o.Len()
+	}
+	return len(ref.Str())
+}
+
+func (c *KeyCheck) holds(ks *keyspace.Keyspace) bool {
+	if c.Length > 0 {
+		ref, found := ks.DB(c.DB).Lookup(c.Key)
+		return found && ValueLength(ref) == c.Length
+	}
+	digest, _ := ks.DB(c.DB).KeyDigest(c.Key)
+	return digest == c.Digest
+}
+
+// Receive applies and logs a unit of a move at its target, and returns its entry, or 0. If the shard cannot take the
+// keys, it drops the move. Errors: ErrMoveOver, NoRoomError, ErrLost.
+func (e *Engine) Receive(ctx context.Context, m *migration.Move, in *Incoming) (uint64, error) {
+	if in.Size >= large.From {
+		units := largeUnits{units: [][]wal.Effect{in.Effects}}
+		for i := range in.Effects {
+			units.share(in.Effects[i].Args, int(in.Size))
+		}
+		defer units.release()
+		e.prepareUnits(units.units)
+	}
+	return e.runMoveUnit(ctx, func() error {
+		st := e.ks.Ownership()
+		if st.Receiving(m) == nil {
+			return ErrMoveOver
+		}
+		if in.Size > 0 {
+			if err := e.term.Admit(in.Size); err != nil {
+				return NoRoomError{err}
+			}
+		}
+		if err := e.receive(st, in); err != nil {
+			e.setOwnership(st.Drop(m, migration.Failure{Reason: err.Error()}))
+			return ErrMoveOver
+		}
+		if in.Then != nil {
+			e.setOwnership(in.Then(st, slotKeys{e.ks}))
+		}
+		return nil
+	})
+}
+
+// receive applies the effects of in, or returns why the move must be dropped.
+func (e *Engine) receive(st *migration.State, in *Incoming) error {
+	limit, used := e.Limits.Memory.Load(), withoutData+e.ks.MemoryUsed()
+	if limit != 0 && in.Memory > 0 && used+in.Memory > limit {
+		return fmt.Errorf("shard %d has no room: it uses %d bytes and needs %d more, and its maxmemory is %d", st.Shard(), used, in.Memory, limit)
+	}
+	for _, f := range in.Effects {
+		if !e.ks.Has(f.DB) {
+			return fmt.Errorf("the keys are in database %d, and shard %d has %d databases; start its nodes with more --databases", f.DB, st.Shard(), e.ks.NumDBs())
+		}
+	}
+	if len(in.Shared) > 0 && st.Owned().Empty() {
+		defer e.inheritNotify()
+		if err := e.applyMigrated(in.Shared); err != nil {
+			return err
+		}
+	}
+	if err := e.applyMigrated(in.Effects); err != nil {
+		return err
+	}
+	for i := range in.Check {
+		if c := &in.Check[i]; !c.holds(e.ks) {
+			return fmt.Errorf("the copy of a key in slot %d of database %d differs from the original", slot.Of(c.Key), c.DB)
+		}
+	}
+	return nil
+}
+
+// applyMigrated applies effects as a replica will, and adds those that succeed to the unit under way.
+func (e *Engine) applyMigrated(effects []wal.Effect) error {
+	n, err := e.replayer.ApplyMigrated(effects)
+	if n > 0 && e.unit.Empty() {
+		e.unit.Add(0, []byte(command.EffectMigrate))
+	}
+	for _, f := range effects[:n] {
+		e.unit.Add(f.DB, f.Args...)
+	}
+	return err
+}
+
+// Purge is the place of DeleteHidden in a move's slots. The zero value is the beginning.
+type Purge struct {
+	db, slot int
+	cursor   uint64
+	Done     bool
+}
+
+// purgeKeys bounds the keys that one unit deletes.
+const purgeKeys = 512
+
+// DeleteHidden deletes and logs some keys of a move that is still in m's phase, in which they are hidden. It takes about
+// size bytes of the log at most, and returns their entry, or 0. Errors: ErrMoveOver, NoRoomError, ErrLost.
+func (e *Engine) DeleteHidden(ctx context.Context, m *migration.Move, p *Purge, size int64) (uint64, error) {
+	return e.runMoveUnit(ctx, func() error {
+		if now := e.ks.Ownership().Find(m); now == nil || now.Phase != m.Phase {
+			return ErrMoveOver
+		}
+		var effects []wal.Effect
+		next, keys, used := *p, 0, int64(0)
+		for keys < purgeKeys && used < size && next.seek(e.ks, &m.Slots) {
+			del := wal.Effect{DB: next.db, Args: [][]byte{[]byte("DEL")}}
+			next.cursor = e.ks.DB(next.db).ScanSlot(next.slot, next.cursor, purgeKeys/8, func(key []byte, _ keyspace.Ref) {
+				del.Args = append(del.Args, large.Clone(key, len(key)))
+				keys, used = keys+1, used+int64(len(key))
+			})
+			if len(del.Args) > 1 {
+				effects = append(effects, del)
+			}
+			if next.cursor == 0 {
+				next.slot++
+			}
+		}
+		if keys > 0 {
+			if err := e.term.Admit(used); err != nil {
+				return NoRoomError{err}
+			}
+		}
+		*p = next
+		return e.applyMigrated(effects)
+	})
+}
+
+// seek goes on to the next slot that has keys, and reports whether there is one.
+func (p *Purge) seek(ks *keyspace.Keyspace, slots *slot.Set) bool {
+	for ; p.db < ks.NumDBs(); p.db, p.slot, p.cursor = p.db+1, 0, 0 {
+		for db := ks.DB(p.db); p.slot < slot.Count && db.Stored().Len() > 0; p.slot, p.cursor = p.slot+1, 0 {
+			if slots.Has(p.slot) && db.SlotLen(p.slot) > 0 {
+				return true
+			}
+		}
+	}
+	p.Done = true
+	return false
+}

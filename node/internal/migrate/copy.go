@@ -1,0 +1,142 @@
+package migrate
+
+import (
+	"context"
+	"math"
+
+	"github.com/redoubtdb/redoubt/etcdfence"
+	"github.com/redoubtdb/redoubt/internal/slot/migration"
+	"github.com/redoubtdb/redoubt/node/internal/engine"
+	"github.com/redoubtdb/redoubt/node/keyspace"
+	"github.com/redoubtdb/redoubt/wal"
+)
+
+// copier logs the keys of a loaded keyspace at the target, in batches.
+type copier struct {
+	*job
+	ctx  context.Context
+	from *keyspace.Keyspace
+	in   engine.Incoming
+	keys int64 // that are complete with this batch
+	err  error // of the first batch that has failed
+
+	text  []byte   // of the batch's arguments, which must outlive the values that they come from
+	words [][]byte // its arguments
+}
+
+// copy copies the move's slots as of one source position, which it returns.
+func (j *job) copy(ctx context.Context, source Source) (migration.Position, error) {
+	j.progressed(func(p *etcdfence.MoveProgress) { *p = etcdfence.MoveProgress{Waiting: p.Waiting} })
+	ks, loaded, err := source.load(ctx, j.move.Source, j.move.Slots)
+	if err != nil {
+		return migration.Position{}, err
+	}
+	defer ks.Close()
+	var total etcdfence.MoveProgress
+	for n := range j.move.Slots.Slots() {
+		total.TotalBytes += ks.SlotMemory(n)
+		for db := range ks.NumDBs() {
+			total.TotalKeys += int64(ks.DB(db).SlotLen(n))
+		}
+	}
+	j.progressed(func(p *etcdfence.MoveProgress) { *p = total })
+	if err := j.send(ctx, &engine.Incoming{Memory: total.TotalBytes}); err != nil { // refuse before anything is copied
+		return migration.Position{}, err
+	}
+	c := &copier{job: j, ctx: ctx, from: ks}
+	c.copyShared()
+	for n := range j.move.Slots.Slots() {
+		for db := range ks.NumDBs() {
+			c.copySlot(ks.DB(db), n)
+		}
+	}
+	at := migration.Position(loaded)
+	c.in.Then = func(st *migration.State, _ migration.Keys) *migration.State { return st.Copied(j.move, at) }
+	if c.flush(); c.err == nil {
+		j.progressed(func(p *etcdfence.MoveProgress) { p.Keys, p.Bytes = p.TotalKeys, p.TotalBytes })
+	}
+	return at, c.err
+}
+
+func (c *copier) copyShared() {
+	for _, kind := range shared {
+		for _, effect := range kind.copy(c.from) {
+			f := wal.Effect{}
+			for _, word := range effect {
+				f.Args, c.in.Size = append(f.Args, []byte(word)), c.in.Size+int64(len(word))
+			}
+			c.in.Shared = append(c.in.Shared, f)
+			c.flushIfFull()
+		}
+	}
+}
+
+// copySlot copies the keys of a slot, and frees their memory.
+func (c *copier) copySlot(db *keyspace.DB, slot int) {
+	if c.err != nil || db.SlotLen(slot) == 0 {
+		return
+	}
+	const page = 256
+	var refs []keyspace.Ref
+	for cursor := uint64(0); c.err == nil; {
+		refs = refs[:0]
+		cursor = db.ScanSlot(slot, cursor, page, func(_ []byte, ref keyspace.Ref) { refs = append(refs, ref) })
+		for _, ref := range refs {
+			c.copyKey(db, ref)
+		}
+		if cursor == 0 {
+			break
+		}
+	}
+	db.DeleteFromSlot(slot, math.MaxInt)
+	c.from.Reclaim()
+	c.from.Surplus(math.MaxInt64).Release()
+}
+
+// keep returns a copy of an argument that is valid until the batch is sent.
+func (c *copier) keep(word []byte) []byte {
+	c.text = append(c.text, word...)
+	return c.text[len(c.text)-len(word) : len(c.text) : len(c.text)]
+}
+
+// add adds an effect to the batch. It copies the arguments, except for large ones, which never change.
+func (c *copier) add(db int, args ...[]byte) {
+	first := len(c.words)
+	for _, a := range args {
+		if c.in.Size += int64(len(a)) + 2; len(a) < maxBatch {
+			a = c.keep(a)
+		}
+		c.words = append(c.words, a)
+	}
+	c.in.Effects = append(c.in.Effects, wal.Effect{DB: db, Args: c.words[first:len(c.words):len(c.words)]})
+}
+
+// batchKeys bounds the keys of a batch, since each costs time under the lock however small it is.
+const batchKeys = 1024
+
+// flushIfFull reports whether the copy goes on.
+func (c *copier) flushIfFull() bool {
+	if c.in.Size >= c.batchSize || c.keys >= batchKeys {
+		c.flush()
+	}
+	return c.err == nil
+}
+
+// flush sends the batch.
+func (c *copier) flush() {
+	bytes := max(c.in.Memory, c.in.Size)
+	if c.in.Memory = bytes; c.err == nil {
+		c.err = c.throttle(c.ctx, bytes)
+	}
+	if c.err == nil {
+		c.err = c.yieldHead(c.ctx)
+	}
+	if c.err == nil {
+		c.err = c.send(c.ctx, &c.in)
+	}
+	if c.err == nil {
+		c.progressed(func(p *etcdfence.MoveProgress) { p.Keys, p.Bytes = p.Keys+c.keys, min(p.Bytes+bytes, p.TotalBytes) })
+	}
+	c.in = engine.Incoming{Effects: c.in.Effects[:0], Check: c.in.Check[:0]}
+	c.text, c.words, c.keys = c.text[:0], c.words[:0], 0
+}

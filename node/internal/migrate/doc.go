@@ -1,0 +1,13 @@
+// Package migrate takes a primary's part in moving slots between shards. Package migration makes the
+// decisions; this one does the I/O around them, for one term.
+//
+// The driver watches the requests and the states that other shards have published, logs each step that
+// follows from them, and publishes the shard's state once it is committed. It runs one job for each move
+// that has keys to copy or to delete. Everything that a job must remember is in the log, so the next primary
+// continues it.
+//
+// The target never contacts the source's nodes. It rebuilds the moving slots from the source's snapshot and log
+// in a keyspace of its own (load.go), logs their keys in batches (copy.go), and then applies the source's
+// later effects on them (follow.go). A copy that a failover interrupts starts again. Afterwards each unit
+// carries its source position, so no effect is lost or applied twice.
+package migrate

@@ -1,0 +1,141 @@
+package migrate
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+
+	"github.com/redoubtdb/redoubt/internal/slot"
+	"github.com/redoubtdb/redoubt/internal/storage/logread"
+	"github.com/redoubtdb/redoubt/node/command"
+	"github.com/redoubtdb/redoubt/node/keyspace"
+	"github.com/redoubtdb/redoubt/snapshot"
+	"github.com/redoubtdb/redoubt/wal"
+)
+
+// Source is what storage has of the shard that slots come from.
+type Source struct {
+	Log       *logread.Log // with Keys
+	Snapshots *snapshot.Repo
+	// Keyspace returns an empty one that grows, with the target's limits of encodings.
+	Keyspace func() *keyspace.Keyspace
+}
+
+// table is what the source's effects are read with.
+var table = sync.OnceValue(func() *command.Table {
+	return command.NewTable(command.Data(), command.LibraryEffects(), command.ImportEffects())
+})
+
+// reach is where the keys of an effect are, relative to some slots.
+type reach uint8
+
+const (
+	keyless reach = 0
+	inside  reach = 1
+	outside reach = 2
+	across        = inside | outside // only outside of cluster mode, before the cluster was sharded
+)
+
+func reachOf(f wal.Effect, slots *slot.Set) (r reach) {
+	for n := range table().EffectSlots(f.Args) {
+		if slots.Has(n) {
+			r |= inside
+		} else {
+			r |= outside
+		}
+	}
+	return r
+}
+
+// errAcross says that the keys of some slots depend on those of others.
+var errAcross = errors.New("an entry of the source's log combines keys of the moving slots with others")
+
+// load returns a keyspace with the source's keys of some slots, and its shard state, as of the end of its log. The
+// keyspace holds no other keys, unless an entry since the snapshot has computed some of these from them.
+// The caller closes it.
+func (s Source) load(ctx context.Context, shard int, slots slot.Set) (*keyspace.Keyspace, wal.Position, error) {
+	state, err := s.Log.State(ctx)
+	if err != nil {
+		return nil, wal.Position{}, err
+	}
+	bases, err := s.Snapshots.Bases(ctx, shard, state.Tail)
+	if err != nil {
+		return nil, wal.Position{}, err
+	}
+	for {
+		ks := s.Keyspace()
+		at, err := s.loadInto(ctx, ks, bases, state.Tail, &slots)
+		if err == nil {
+			return ks, at, nil
+		}
+		ks.Close()
+		switch {
+		case errors.Is(err, errAcross):
+			slots = slot.All()
+		case errors.Is(err, snapshot.ErrDamaged) && len(bases) > 0:
+			bases = bases[1:]
+		default:
+			return nil, at, fmt.Errorf("read the data of shard %d: %w", shard, err)
+		}
+	}
+}
+
+// loadInto starts from the first of bases, or from the beginning of the log if there is none.
+func (s Source) loadInto(ctx context.Context, ks *keyspace.Keyspace, bases []snapshot.Base, upTo uint64, slots *slot.Set) (from wal.Position, _ error) {
+	if len(bases) > 0 {
+		from = bases[0].Position()
+		if err := bases[0].Select(ctx, ks, func(_ int, key []byte) bool { return slots.Has(slot.Of(key)) }, nil); err != nil {
+			return from, err
+		}
+	}
+	replayer := command.NewReplayer(table(), ks, nil)
+	var kept []wal.Effect
+	return s.Log.Read(ctx, from, upTo, func(e *wal.Entry, _ logread.Place) error {
+		return eachUnit(e, func(effects []wal.Effect) error {
+			kept = kept[:0]
+			for _, f := range effects {
+				r := reachOf(f, slots)
+				if r == across {
+					var separable bool
+					if f, separable = narrow(f, slots); !separable {
+						return errAcross
+					}
+				}
+				if r != outside {
+					kept = append(kept, f)
+				}
+			}
+			return replayer.Apply(kept)
+		})
+	})
+}
+
+// narrow returns the part of an effect that concerns some slots, if its keys do not depend on each other.
+func narrow(f wal.Effect, slots *slot.Set) (_ wal.Effect, separable bool) {
+	step := 1
+	if command.EqualFold(f.Args[0], "MSET") {
+		step = 2
+	} else if !command.EqualFold(f.Args[0], "DEL") {
+		return f, false
+	}
+	args := [][]byte{f.Args[0]}
+	for i := 1; i+step <= len(f.Args); i += step {
+		if slots.Has(slot.Of(f.Args[i])) {
+			args = append(args, f.Args[i:i+step]...)
+		}
+	}
+	f.Args = args
+	return f, true
+}
+
+// eachUnit is wal.EachUnit for an entry of any kind.
+func eachUnit(e *wal.Entry, fn func([]wal.Effect) error) error {
+	switch e.Kind {
+	case wal.KindEpochOpened:
+		return nil
+	case wal.KindEffects:
+		return wal.EachUnit(e.Payload, fn)
+	}
+	return fmt.Errorf("%w: entry %d is of kind %v", wal.ErrNewerFormat, e.Seq, e.Kind)
+}

@@ -1,0 +1,67 @@
+package node
+
+import (
+	"context"
+
+	"github.com/redoubtdb/redoubt/etcdfence"
+	"github.com/redoubtdb/redoubt/internal/slot/migration"
+	"github.com/redoubtdb/redoubt/internal/storage/logread"
+	"github.com/redoubtdb/redoubt/node/internal/migrate"
+	"github.com/redoubtdb/redoubt/node/keyspace"
+	"github.com/redoubtdb/redoubt/s3segments"
+	"github.com/redoubtdb/redoubt/snapshot"
+)
+
+// slotsBeforeRecovery returns the slots that a recovered shard of a sharded cluster has started with, if it has
+// lost all its entries about slots. Otherwise it returns nil. A shard that was never recovered asks nobody.
+func (n *Node) slotsBeforeRecovery(ctx context.Context, term *etcdfence.Term) (*migration.State, error) {
+	if !n.cfg.clusterMode() || term.Sealed().EpochBase == 0 {
+		return nil, nil
+	}
+	if st, _, _ := n.engine.Ownership(); st != nil {
+		return nil, nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, term.LeaseLeft())
+	defer cancel()
+	t, err := n.shard.Topology(ctx)
+	if err != nil || t == nil || !t.Has(n.cfg.Shard) || n.cfg.Shard != 0 && n.load.keys.Load() > 0 {
+		return nil, err
+	}
+	return migration.Initial(n.cfg.Shard, t.Shard(n.cfg.Shard).Initial), nil
+}
+
+// moveSlots takes the shard's part in moves until the term ends.
+func (n *Node) moveSlots(ctx context.Context, p *leadership) {
+	if !n.cfg.clusterMode() {
+		return
+	}
+	err := migrate.Run(ctx, migrate.Config{
+		Shard: n.cfg.Shard, Engine: n.engine, Cluster: n.shard.Cluster, Term: p.term, Source: n.moveSource, Logger: n.log,
+		Crowded: func() bool {
+			h := p.headUse()
+			return h.committed+h.queued > h.limit/2
+		},
+		Outage: func() bool {
+			_, down := p.away()
+			return down
+		},
+	})
+	if ctx.Err() == nil {
+		n.log.Error("this primary can move no slots", "err", err)
+	}
+}
+
+// moveSource opens another shard's snapshots and log.
+func (n *Node) moveSource(shard int) migrate.Source {
+	n.engine.Lock()
+	limits := *n.engine.Keyspace().Config()
+	n.engine.Unlock()
+	limits.Databases, limits.Grows = 0, true
+	segments := s3segments.NewShard(n.store, shard)
+	head := etcdfence.Open(n.cfg.Etcd, n.cfg.Cluster, shard, etcdfence.Options{Spill: segments, Logger: n.log})
+	return migrate.Source{
+		Log:       &logread.Log{Segments: segments, Head: head, Keys: n.encryption.keys.Shard(shard), Logger: n.log},
+		Snapshots: snapshot.Open(n.store, n.cfg.Cluster, snapshot.Options{Version: Version(), Logger: n.log, Keys: n.encryption.keys}),
+		Keyspace:  func() *keyspace.Keyspace { return keyspace.New(limits) },
+	}
+}
