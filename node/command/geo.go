@@ -214,20 +214,16 @@ func cmdGeoDist(c *Ctx) {
 	c.answerDistance(geo.Distance(a, b) / unit)
 }
 
-// geoRadiusKeys is the GetKeys of a command whose options begin at argument from. Of several destinations the last
-// counts, whereas the key specs find the first.
+// geoRadiusKeys is the GetKeys of a command whose options begin at argument from. It finds every destination:
+// the key specs find only the first, and the last is written.
 func geoRadiusKeys(from int) func([]KeyPos, [][]byte) ([]KeyPos, error) {
 	return func(dst []KeyPos, args [][]byte) ([]KeyPos, error) {
 		dst = append(dst, KeyPos{1, KeyRO | KeyAccess})
-		stored := 0
 		for i := from; i+1 < len(args); i++ {
 			if EqualFold(args[i], "STORE") || EqualFold(args[i], "STOREDIST") {
 				i++
-				stored = i
+				dst = append(dst, KeyPos{i, KeyOW | KeyUpdate})
 			}
-		}
-		if stored > 0 {
-			dst = append(dst, KeyPos{stored, KeyOW | KeyUpdate})
 		}
 		return dst, nil
 	}

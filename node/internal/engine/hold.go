@@ -59,3 +59,15 @@ func (e *Engine) retryWait(b *blockedClient) {
 	b.answer = &Answer{Batch: e.answering(time.Time{}), Retry: b.wait.Remaining(time.Now().UnixMilli())}
 	b.s.client.Wake()
 }
+
+// HasClusterClients reports whether a client is connected to a cluster port. The lock is not held.
+func (e *Engine) HasClusterClients() bool {
+	e.lock.Lock()
+	defer e.lock.Unlock()
+	for s := range e.clients {
+		if s.peer.Cluster && s.lastCommand != nil { // other nodes connect to that port too, and send no commands
+			return true
+		}
+	}
+	return false
+}
