@@ -48,7 +48,7 @@ var multiKeyRequests = []string{
 	"PFADD $H a", "PFCOUNT $H $H", "PFMERGE $H $H", "XREAD STREAMS $X $X 0 0", "XREAD COUNT 1 STREAMS $X 0",
 	"GEOADD $G 1 1 a", "GEORADIUS $G 1 1 9 km STORE $G", "GEOSEARCHSTORE $G $G FROMLONLAT 1 1 BYRADIUS 9 km",
 	"SORT $L STORE $L", "SORT $L BY $S*", "SORT $L BY *$S", "SORT $L BY nosort GET $S", "SORT_RO $L GET # GET $S*", "SORT $L GET $S*->f",
-	"SPUBLISH $S m", "SWAPDB 0 0", "DBSIZE", "WATCH $S $S", "UNWATCH", "MULTI", "MULTI", "EXEC", "EXEC", "EXEC", "DISCARD", "ASKING",
+	"SPUBLISH $S m", "SWAPDB 0 0", "DBSIZE", "UNWATCH", "ASKING",
 }
 
 // scriptRequest calls a script or function with any flags, whose keys are declared or not.
@@ -83,12 +83,19 @@ redis.register_function{function_name='never', callback=set, flags={'no-cluster'
 
 func TestClusterModeEqualsRedis(t *testing.T) {
 	ours, theirs := clusterOracle(t)
-	differences := 0
+	differences, transaction := 0, ""
 	same := func(request ...string) string {
 		t.Helper()
 		got, want := string(ours.Do(request...)), string(theirs.Do(request...))
+		if request[0] == "MULTI" && want[0] == '+' {
+			transaction = ""
+		}
+		transaction += fmt.Sprintf("%q: %q\n", request, want)
 		if got != want {
 			t.Errorf("%q\n got  %q\n want %q", request, got, want)
+			if request[0] == "EXEC" {
+				t.Log(transaction)
+			}
 			if differences++; differences > 10 {
 				t.FailNow()
 			}
@@ -101,18 +108,28 @@ func TestClusterModeEqualsRedis(t *testing.T) {
 	key := func(kind string) string {
 		return []string{"{a}", "{a}", "{a}", "{a}x", "{b}", "{}"}[rng.IntN(6)] + kind
 	}
-	placeholder, refused := regexp.MustCompile(`\$.`), 0
-	for range 4000 {
-		request := scriptRequest(rng, key)
-		if rng.IntN(5) > 0 {
-			request = strings.Fields(placeholder.ReplaceAllStringFunc(multiKeyRequests[rng.IntN(len(multiKeyRequests))], func(p string) string { return key(p[1:]) }))
+	placeholder := regexp.MustCompile(`\$.`)
+	generate := func() []string {
+		if rng.IntN(5) == 0 {
+			return scriptRequest(rng, key)
 		}
-		if strings.HasPrefix(same(request...), "-CROSSSLOT") {
-			refused++
-		}
+		return strings.Fields(placeholder.ReplaceAllStringFunc(multiKeyRequests[rng.IntN(len(multiKeyRequests))], func(p string) string { return key(p[1:]) }))
 	}
-	if refused < 400 || refused > 3000 {
-		t.Errorf("%d requests were across slots; the generator should make both kinds", refused)
+	outcomes := map[string]int{} // of EXEC, by their first two bytes
+	for range 600 {
+		same(generate()...)
+		if rng.IntN(4) == 0 {
+			same("WATCH", key("S"), key("S"))
+		}
+		same(generate()...)
+		same("MULTI")
+		for range 1 + rng.IntN(3) {
+			same(generate()...)
+		}
+		outcomes[same("EXEC")[:2]]++
+	}
+	if outcomes["-C"] < 10 || outcomes["-E"] < 10 || outcomes["*2"] < 10 {
+		t.Errorf("the generator should make transactions that run, abort and span slots: %v", outcomes)
 	}
 
 	same("RESET")
