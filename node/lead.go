@@ -9,6 +9,7 @@ import (
 
 	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/base/broken"
+	"github.com/redoubtdb/redoubt/internal/slot/migration"
 	"github.com/redoubtdb/redoubt/snapshot"
 	"github.com/redoubtdb/redoubt/wal"
 )
@@ -27,7 +28,11 @@ func (n *Node) lead(ctx context.Context, term *etcdfence.Term) error {
 	previous := term.Tail().Epoch
 	first := previous <= snapshot.ImportEpoch // nobody has led it yet
 	n.elected.Store(true)
-	if err := n.openEpoch(ctx, term); err != nil {
+	slots, err := n.slotsBeforeRecovery(ctx, term)
+	if err == nil {
+		err = n.openEpoch(ctx, term)
+	}
+	if err != nil {
 		n.elected.Store(false)
 		n.log.Warn("lost the term before it began", "epoch", term.Epoch(), "err", err)
 		n.closeTerm(ctx, term)
@@ -39,7 +44,7 @@ func (n *Node) lead(ctx context.Context, term *etcdfence.Term) error {
 	n.engine.AwaitLastMessages(lastMessagesBeforeTerm)
 	lctx, cancel := context.WithCancelCause(ctx)
 	n.insights.led(term.Epoch())
-	p := n.promote(term, cancel, first)
+	p := n.promote(term, cancel, first, slots)
 	n.log.Info("primary", "epoch", term.Epoch(), "seq", n.engine.Position().Seq)
 	n.considerHandover()
 
@@ -54,6 +59,7 @@ func (n *Node) lead(ctx context.Context, term *etcdfence.Term) error {
 	duty(func(ctx context.Context) { n.checkLog(ctx, p) })
 	duty(func(ctx context.Context) { n.raiseLevel(ctx, p) })
 	duty(func(ctx context.Context) { n.manageKeys(ctx, p) })
+	duty(func(ctx context.Context) { n.moveSlots(ctx, p) })
 	duty(func(ctx context.Context) { n.followEtcdLeader(ctx, term.Epoch(), previous) })
 	if n.cfg.clusterMode() {
 		duty(func(ctx context.Context) { n.announcePrimary(ctx, p) })
@@ -100,7 +106,7 @@ func (n *Node) openEpoch(ctx context.Context, term *etcdfence.Term) error {
 }
 
 // promote makes the engine execute writes.
-func (n *Node) promote(term *etcdfence.Term, end context.CancelCauseFunc, first bool) *leadership {
+func (n *Node) promote(term *etcdfence.Term, end context.CancelCauseFunc, first bool, slots *migration.State) *leadership {
 	e := n.engine
 	at := e.Position() // only this goroutine applies entries
 	p := &leadership{term: term, end: end, first: first, away: n.store.Outage, level: e.Level, refuse: n.cfg.RefuseWrites, sealer: n.newSealer(term, at)}
@@ -122,6 +128,7 @@ func (n *Node) promote(term *etcdfence.Term, end context.CancelCauseFunc, first 
 	e.Lock()
 	defer e.Unlock()
 	e.Lead(p)
+	e.BeginMoves(term.Sealed().EpochBase, slots)
 	n.leading.Store(p)
 	n.opened.Store(term.Epoch())
 	n.termsWon.Add(1)
