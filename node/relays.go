@@ -108,6 +108,7 @@ func (n *Node) letClientsGo() {
 			})
 		}
 	}
+	n.redirectClusterClients(ctx)
 	draining.Wait()
 	cancel()
 	watching.Wait()
