@@ -30,7 +30,7 @@ type Distance struct {
 
 // Distance looks at listings and manifests only.
 func (r *Repo) Distance(ctx context.Context, shard int) (d Distance, err error) {
-	all, err := r.List(ctx)
+	all, err := r.listFor(ctx, shard)
 	if err != nil {
 		return d, err
 	}

@@ -15,7 +15,7 @@ import (
 // Source is a shard that a snapshot is made of.
 type Source struct {
 	Shard int
-	Slots string // hash slots it owns, as in "0-16383"
+	Slots string // hash slots it owns unless its log says otherwise, as in "0-16383"
 	Head  Head
 }
 

@@ -29,6 +29,7 @@
 //	moment             only if the data is of an earlier time than created_at: that time
 //	shards[]
 //	  shard, slots     number, and the hash slots it owned
+//	  sharded          only in a sharded cluster, where slots comes from the shard's log
 //	  position         seq, epoch and chain of the last entry in it
 //	  entry_time       when that entry was written
 //	  engine           version that its data needs; missing: 2 or less
@@ -51,6 +52,10 @@
 // and both objects in their user metadata, for `aws s3api head-object`: kind, engine,
 // engine-version, format, cluster, snapshot; the file also shard, position, keys,
 // checksum and digest.
+//
+// A shard of a sharded cluster has snapshots of its own, at positions that have nothing to do with
+// those of other shards. Its file has the aux field redoubt-ownership, and also the keys of slots
+// that are moving in or out. It starts that shard's nodes, and cannot be imported.
 //
 // # Making one
 //
@@ -76,6 +81,9 @@
 // shard is the oldest position among the snapshots that are kept; segments whose
 // entries are all at or below it are needed by nobody. Whatever is behind the
 // floor must be whole, else nothing is deleted at all.
+//
+// Snapshots are counted for each shard. A move of slots lowers its source's floor to the last
+// snapshot from before the move.
 //
 // A Retention lowers the floor to the last snapshot of before its time, and keeps one a day
 // from there on. Every entry and moment since can then be restored (CreateOptions.At, Reach).

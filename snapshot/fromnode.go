@@ -112,7 +112,9 @@ func readMemory(ctx context.Context, o NodeOptions, file *scratch, p *meter) (Sh
 		s, err = o.Read(ctx, watched{ctx: ctx, w: w, p: p})
 		return err
 	})
-	s.RDB, s.Shard, s.Slots = content, o.Shard.Shard, o.Shard.Slots
+	if s.RDB, s.Shard = content, o.Shard.Shard; !s.Sharded {
+		s.Slots = o.Shard.Slots
+	}
 	return s, err
 }
 

@@ -117,9 +117,27 @@ func (i *inventory) mayGo(c checked) bool {
 
 // retains tells whether the retention needs a snapshot.
 func (i *inventory) retains(m *Manifest) bool {
-	return slices.ContainsFunc(i.shards, func(s shardInventory) bool {
-		return s.retained != nil && slices.ContainsFunc(s.retained.snapshots, func(c candidate) bool { return c.manifest == m })
-	})
+	return slices.ContainsFunc(i.shards, func(s shardInventory) bool { return s.retained.has(m) })
+}
+
+// pins tells whether a move of slots needs a snapshot.
+func (i *inventory) pins(m *Manifest) bool {
+	return slices.ContainsFunc(i.shards, func(s shardInventory) bool { return s.pinned.has(m) })
+}
+
+// newest has the good snapshots of each shard so far, newest first. Snapshots are counted by shard,
+// because a sharded cluster has each shard in snapshots of its own.
+type newest map[int][]*Manifest
+
+func (n newest) add(m *Manifest) {
+	for i := range m.Shards {
+		n[m.Shards[i].Shard] = append(n[m.Shards[i].Shard], m)
+	}
+}
+
+// fewest returns those of the snapshot's shard that has the fewest.
+func (n newest) fewest(m *Manifest) []*Manifest {
+	return n[slices.MinFunc(m.Shards, func(a, b Shard) int { return len(n[a.Shard]) - len(n[b.Shard]) }).Shard]
 }
 
 type shardInventory struct {
@@ -128,9 +146,10 @@ type shardInventory struct {
 	segments []s3segments.SegmentInfo // those that only the retention keeps may be left out
 	spills   []s3segments.SpillInfo
 	retained *retained // nil: there is no retention
+	pinned   *retained // nil: no move reads the shard's log
 }
 
-// decide makes a plan that keeps the newest keep good snapshots and everything
+// decide makes a plan that keeps the newest keep good snapshots of each shard and everything
 // that is needed to get from any of them to the end of the log, and what is retained. Things that may
 // still be in use are left alone until they have not changed for grace.
 //
@@ -168,21 +187,29 @@ func decide(inv inventory, keep int, grace time.Duration) (*Plan, error) {
 // that the log must reach back to.
 func (p *Plan) sortSnapshots(inv inventory, keep int) []*Manifest {
 	var kept []*Manifest
+	byShard := newest{}
 	for _, s := range inv.snapshots {
+		var newer []*Manifest
+		if s.Manifest != nil {
+			newer = byShard.fewest(s.Manifest)
+		}
 		switch {
 		case s.other:
-		case s.err != nil && inv.automated && inv.mayGo(s) && len(kept) >= keep:
+		case s.err != nil && inv.automated && inv.mayGo(s) && len(newer) >= keep:
 			p.Remove = append(p.Remove, planned(s.Manifest, "damaged, and newer ones are good"))
 		case s.err != nil:
 			p.Damaged = append(p.Damaged, fmt.Sprintf("%s: %v", s.Name, s.err))
-		case len(kept) < keep:
+		case len(newer) < keep:
 			kept = append(kept, s.Manifest)
-			p.Keep = append(p.Keep, planned(s.Manifest, fmt.Sprintf("number %d of the newest %d", len(kept), keep)))
+			byShard.add(s.Manifest)
+			p.Keep = append(p.Keep, planned(s.Manifest, fmt.Sprintf("number %d of the newest %d", len(newer)+1, keep)))
 		case inv.retains(s.Manifest):
 			p.Keep = append(p.Keep, planned(s.Manifest, "for the log's retention"))
-		case inv.mayGo(s) && !s.Manifest.Moment.IsZero() && s.Manifest.CreatedAt.After(kept[keep-1].AsOf()):
+		case inv.mayGo(s) && !s.Manifest.Moment.IsZero() && s.Manifest.CreatedAt.After(newer[keep-1].AsOf()):
 			kept = append(kept, s.Manifest)
 			p.Keep = append(p.Keep, planned(s.Manifest, "of an earlier moment, and made lately"))
+		case inv.pins(s.Manifest):
+			p.Keep = append(p.Keep, planned(s.Manifest, "for a move of slots that is in progress"))
 		case inv.mayGo(s):
 			p.Remove = append(p.Remove, planned(s.Manifest, fmt.Sprintf("older than the newest %d", keep)))
 		}
@@ -254,6 +281,9 @@ func (p *Plan) shardLog(s shardInventory, kept []*Manifest, before, spilled time
 	floor := needed
 	if s.retained != nil {
 		floor = min(floor, s.retained.after)
+	}
+	if s.pinned != nil {
+		floor = min(floor, s.pinned.after)
 	}
 	p.Shards = append(p.Shards, PlanShard{Shard: s.shard, Sealed: s.sealed, Floor: floor})
 	// A segment past the sealed pointer may be about to be pointed to.

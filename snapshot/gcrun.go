@@ -18,14 +18,14 @@ const DefaultGrace = 24 * time.Hour
 
 // GCOptions say what a clean-up keeps.
 type GCOptions struct {
-	// Keep is how many snapshots stay, at least 1.
+	// Keep is how many snapshots of each shard stay, at least 1.
 	Keep int
 	// Retention keeps more: the log, and snapshots along it.
 	Retention Retention
 	// LogOnly removes no snapshot. The log is kept for the newest ones and the Retention.
 	LogOnly bool
 	// Heads are the logs of the cluster's shards. A shard that is not given keeps all
-	// of its log.
+	// of its log, and the snapshots that have none of the given shards stay.
 	Heads map[int]Head
 	// Grace is how long something must not have changed that looks left behind.
 	Grace time.Duration
@@ -81,30 +81,43 @@ func (r *Repo) takeInventory(ctx context.Context, o GCOptions) (inventory, error
 	if inv.plans, err = r.objects(ctx, gcPrefix); err != nil {
 		return inv, err
 	}
-	all, err := r.List(ctx)
+	shards := slices.Sorted(maps.Keys(o.Heads))
+	var all []Summary
+	if o.Automated && len(shards) == 1 {
+		all, err = r.listFor(ctx, shards[0])
+	} else {
+		all, err = r.List(ctx)
+	}
 	if err != nil {
 		return inv, err
 	}
-	p, good, retaining := newMeter(o.Progress), 0, o.Retention.For > 0
+	// retaining has the shards that have no good snapshot from before the retention yet.
+	p, good, retaining := newMeter(o.Progress), newest{}, slices.Clone(shards)
+	if o.Retention.For <= 0 {
+		retaining = nil
+	}
 	for _, s := range all {
 		if errors.Is(s.Err, ErrNewerFormat) {
 			return inv, s.Err
 		}
-		c := checked{Summary: s, err: s.Err}
-		c.other = o.Automated && c.err == nil && !holds(s.Manifest, o.Heads)
-		if c.err == nil && !c.other && (good < o.Keep || retaining || !s.Manifest.Moment.IsZero()) {
-			if c.err, err = r.inspect(ctx, s.Manifest, o.Quick, p); err != nil {
+		c, m := checked{Summary: s, err: s.Err}, s.Manifest
+		c.other = c.err == nil && len(shards) > 0 && (!slices.ContainsFunc(shards, m.has) || o.Automated && !holds(m, o.Heads))
+		if c.err == nil && !c.other && (len(good.fewest(m)) < o.Keep || slices.ContainsFunc(retaining, m.has) || !m.Moment.IsZero()) {
+			if c.err, err = r.inspect(ctx, m, o.Quick, p); err != nil {
 				return inv, err
 			}
 			if c.err == nil {
-				good++
-				retaining = retaining && !o.Retention.beginsBehind(inv.now, s.Manifest, o.Heads)
+				good.add(m)
+				retaining = slices.DeleteFunc(retaining, func(shard int) bool {
+					part, err := m.Find(shard)
+					return err == nil && o.Retention.before(inv.now, candidate{m, part})
+				})
 			}
 		}
 		inv.snapshots = append(inv.snapshots, c)
 	}
 	p.end()
-	for _, shard := range slices.Sorted(maps.Keys(o.Heads)) {
+	for _, shard := range shards {
 		s, err := r.shardInventory(ctx, shard, o, inv)
 		if err != nil {
 			return inv, fmt.Errorf("shard %d: %w", shard, err)
@@ -117,7 +130,7 @@ func (r *Repo) takeInventory(ctx context.Context, o GCOptions) (inventory, error
 // holds tells whether a snapshot has all these shards.
 func holds(m *Manifest, shards map[int]Head) bool {
 	for shard := range shards {
-		if _, err := m.Find(shard); err != nil {
+		if !m.has(shard) {
 			return false
 		}
 	}
@@ -174,6 +187,9 @@ func (r *Repo) shardInventory(ctx context.Context, shard int, o GCOptions, inv i
 		if c.err == nil {
 			sound = append(sound, c.Summary)
 		}
+	}
+	if s.pinned, err = pinned(ctx, shard, head, sound); err != nil {
+		return s, err
 	}
 	claims, err := r.claims(ctx, shard, head, sound)
 	if err != nil {

@@ -84,7 +84,7 @@ func (i *Imported) Level() int { return level.OfEngine(i.Manifest.Engine) }
 // take the snapshot's place: were it damaged, nodes would miss entry 1 and stop, and
 // not begin with an empty log. Make further snapshots as usual.
 //
-// Errors: ErrBadName, ErrNameTaken, ErrNotRestorable, ErrDataLeft, and those of
+// Errors: ErrBadName, ErrNameTaken, ErrNotRestorable, ErrDataLeft, etcdfence.ErrSharded, and those of
 // aof.Find, aof.Load and rdb.Load, with the file's name; of an Origin, those of Create and Show.
 func (r *Repo) Import(ctx context.Context, o ImportOptions) (*Imported, error) {
 	created := r.now().UTC()
@@ -179,6 +179,9 @@ func (r *Repo) importData(ctx context.Context, o ImportOptions, in *Imported, p 
 		}
 		if err := r.importSource(ctx, s, st.ks, load, in, p); err != nil {
 			return nil, o.advise(err)
+		}
+		if err := dropOwnership(st.ks); err != nil {
+			return nil, err
 		}
 		for _, line := range load.LeftOut.Lines() {
 			in.Notes = append(in.Notes, "left out "+line)
@@ -289,7 +292,7 @@ func dropExpired(ks *keyspace.Keyspace, now int64) (dropped int) {
 	return dropped
 }
 
-// DataLeft names an object of the shard, or of a snapshot, that object storage
+// DataLeft names an object of the shard, or a snapshot that may have the shard, that object storage
 // holds; "" when there is none, so that a first history may begin.
 func (r *Repo) DataLeft(ctx context.Context, shard int) (string, error) {
 	segments, err := r.shardLog(shard, nil).segments.List(ctx)
@@ -299,9 +302,11 @@ func (r *Repo) DataLeft(ctx context.Context, shard int) (string, error) {
 	if len(segments) > 0 {
 		return segments[len(segments)-1].Key, nil
 	}
-	all, err := r.List(ctx)
-	if err != nil || len(all) == 0 {
-		return "", err
+	all, err := r.listFor(ctx, shard)
+	for _, s := range all {
+		if s.Err != nil || s.Manifest.has(shard) {
+			return "snapshot " + s.Name, nil
+		}
 	}
-	return "snapshot " + all[0].Name, nil
+	return "", err
 }

@@ -71,6 +71,10 @@ type Shard struct {
 	Databases map[string]int `json:"keys_per_database"`
 	Expires   int            `json:"keys_with_expiry"`
 	Digest    string         `json:"digest"` // keyspace.Digest, in hexadecimal; "" when Encrypted
+	// Sharded is set when the shard belongs to a sharded cluster, and Slots comes from its log. Without it,
+	// Slots says nothing about other shards: independent shards under one prefix each have all slots.
+	// The counts and the digest include the keys of slots that are moving in or out.
+	Sharded bool `json:"sharded,omitempty"`
 	// ExpiringHashes counts the hashes in which a field has an expiry.
 	ExpiringHashes int `json:"hashes_with_field_expiry,omitempty"`
 	// Encrypted is set when the file is, and holds the checksums of its content under the key.
@@ -125,6 +129,10 @@ func (m *Manifest) Find(shard int) (*Shard, error) {
 		}
 	}
 	return nil, fmt.Errorf("%w: snapshot %s has no shard %d", ErrNotFound, m.Name, shard)
+}
+
+func (m *Manifest) has(shard int) bool {
+	return slices.ContainsFunc(m.Shards, func(s Shard) bool { return s.Shard == shard })
 }
 
 var nameForm = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9._-]{0,99}$`)

@@ -34,6 +34,7 @@ func WriteMemory(w io.Writer, ks *keyspace.Keyspace, at wal.Position, needs int,
 	if _, err := rdb.Save(w, ks, s.saveOptions(now)); err != nil {
 		return s, err
 	}
+	s.describeSlots(ks, "")
 	s.countKeys(ks)
 	s.Digest = ks.DigestInSteps(goOn).String()
 	return s, nil

@@ -32,6 +32,9 @@ func (o *Origin) load(ctx context.Context, shard int, limits keyspace.Config, in
 	} else {
 		st, err = o.loadLog(ctx, shard, limits, in, p)
 	}
+	if err == nil {
+		err = dropOwnership(st.ks)
+	}
 	if err == nil && st.pos.Seq > 0 {
 		in.Notes = append(in.Notes, fmt.Sprintf("this is the data after entry %d, with timestamp %s", st.pos.Seq, moment.Format(entryTime(st.entryTime))))
 	}
@@ -41,6 +44,9 @@ func (o *Origin) load(ctx context.Context, shard int, limits keyspace.Config, in
 func (o *Origin) loadSnapshot(ctx context.Context, shard int, limits keyspace.Config, p *meter) (*replay, error) {
 	m, err := o.Repo.Show(ctx, o.Snapshot)
 	if err != nil {
+		return nil, err
+	}
+	if err := m.RefusePartial(); err != nil {
 		return nil, err
 	}
 	part, err := m.Find(shard)

@@ -36,6 +36,8 @@ type Recovered struct {
 	Keys      int       `json:"keys"`
 	Digest    string    `json:"digest"`
 	Level     int       `json:"level"` // that nodes must read, see etcdfence.Shard.Level
+	// Sharded says that the shard belongs to a sharded cluster.
+	Sharded bool `json:"sharded,omitempty"`
 	// Refused says what was wrong with damaged snapshots that were passed over.
 	Refused []string `json:"refused,omitempty"`
 	// Beyond are snapshots and segments past Position, or of the other history. They
@@ -128,6 +130,7 @@ func (r *Repo) recover(ctx context.Context, shard int, o RecoverOptions) (*Recov
 		return nil, errors.Join(append([]error{err}, refused...)...)
 	}
 	p.end()
+	rec.Sharded = st.ks.Ownership() != nil
 	rec.Position, rec.EntryTime, rec.Level = Position(st.pos), entryTime(st.entryTime), st.level
 	counts := Shard{}
 	counts.count(st.ks)

@@ -111,9 +111,14 @@ const listParallel = 8
 // List reads the manifests of all published snapshots, the newest data first; those
 // that cannot be read come last. It does not look at the data.
 func (r *Repo) List(ctx context.Context) ([]Summary, error) {
+	return r.list(ctx, func(string) bool { return true })
+}
+
+// list is List of the snapshots whose names are wanted.
+func (r *Repo) list(ctx context.Context, wanted func(name string) bool) ([]Summary, error) {
 	var names []string
 	err := r.store.List(ctx, prefix, func(o s3segments.ObjectInfo) error {
-		if name, file, ok := nameOf(o.Key); ok && "/"+file == manifestFile {
+		if name, file, ok := nameOf(o.Key); ok && "/"+file == manifestFile && wanted(name) {
 			names = append(names, name)
 		}
 		return nil

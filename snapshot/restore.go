@@ -54,7 +54,7 @@ func partsOf(all []Summary, shard int) (found []candidate) {
 // first, none beyond maxSeq. Snapshots whose manifest is damaged are logged and
 // left out. Error: ErrNewerFormat.
 func (r *Repo) candidates(ctx context.Context, shard int, maxSeq uint64) ([]candidate, error) {
-	all, err := r.List(ctx)
+	all, err := r.listFor(ctx, shard)
 	if err != nil {
 		return nil, err
 	}

@@ -35,22 +35,17 @@ type retained struct {
 	snapshots []candidate
 }
 
+// has reports whether a snapshot stays. r may be nil.
+func (r *retained) has(m *Manifest) bool {
+	return r != nil && slices.ContainsFunc(r.snapshots, func(c candidate) bool { return c.manifest == m })
+}
+
 // before tells whether a snapshot is of before the time that is kept, so that older ones are not
 // needed. Two clocks must say so: a primary's that was behind must not make its log look old. A
 // snapshot of an earlier moment is made for a restore and removed after it: nothing rests on it.
 func (k Retention) before(now time.Time, c candidate) bool {
 	horizon := now.Add(-k.For)
 	return c.manifest.Moment.IsZero() && c.manifest.CreatedAt.Before(horizon) && c.shard.EntryTime.Before(horizon)
-}
-
-// beginsBehind is before for all of some shards.
-func (k Retention) beginsBehind(now time.Time, m *Manifest, shards map[int]Head) bool {
-	for shard := range shards {
-		if part, err := m.Find(shard); err != nil || !k.before(now, candidate{m, part}) {
-			return false
-		}
-	}
-	return true
 }
 
 // retain decides what stays of a log that begins with entry begin: all behind the last snapshot of

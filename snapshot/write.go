@@ -42,9 +42,9 @@ func (w watched) Read(b []byte) (int, error) {
 	return n, err
 }
 
-// engineOf is the engine version that data needs which was made from a log of a level. Of all that the levels up to
-// level.Slots have brought, only function libraries, expiries of fields, the state of an import and streams'
-// delivery state are data: without them the first version reads it. Earlier versions skip shard state, which they never had.
+// engineOf is the engine version that data needs which was made from a log of a level. Up to level.Slots, that
+// depends on what the data holds now. Earlier versions skip shard state, which they never had, but they must
+// not ignore a shard's ownership.
 func engineOf(ks *keyspace.Keyspace, at int) int {
 	switch {
 	case at > level.Slots:
@@ -67,7 +67,8 @@ func engineOf(ks *keyspace.Keyspace, at int) int {
 // writeFile writes the data of st to a file and describes it. The keyspace is
 // closed: the file is loaded back next, and one of the two is enough to hold.
 func (r *Repo) writeFile(ctx context.Context, st *replay, file *scratch, shard int, slots string, created time.Time, p *meter) (Shard, error) {
-	s := Shard{Shard: shard, Slots: slots, Position: Position(st.pos), EntryTime: entryTime(st.entryTime), Engine: engineOf(st.ks, st.level)}
+	s := Shard{Shard: shard, Position: Position(st.pos), EntryTime: entryTime(st.entryTime), Engine: engineOf(st.ks, st.level)}
+	s.describeSlots(st.ks, slots)
 	s.count(st.ks)
 	var err error
 	s.RDB, err = file.write(func(w io.Writer) error {

@@ -135,9 +135,12 @@ func classChanges(cmd *cobra.Command, err error) error {
 }
 
 // changes is the shard as a source of them.
-func (s *session) changes(ctx context.Context) (changeSource, error) {
+func (s *session) changes(ctx context.Context, cmd *cobra.Command) (changeSource, error) {
 	if s.api != nil {
 		return apiChanges{s.api.Clusters, s.conn.cluster, s.log}, nil
+	}
+	if err := s.fence().RefuseSharded(ctx, "redoubt "+cmd.Name()); err != nil { // before a sink is set up
+		return nil, err
 	}
 	_, err := s.state(ctx)
 	return changes.NewSource(s.etcd, s.store, s.keys, s.conn.cluster, s.shard, s.log), err
@@ -146,7 +149,7 @@ func (s *session) changes(ctx context.Context) (changeSource, error) {
 func (o *changesOptions) run(cmd *cobra.Command, s *session, _ []string) error {
 	ctx, cancel := s.whileRunning(cmd.Context())
 	defer cancel()
-	source, err := s.changes(ctx)
+	source, err := s.changes(ctx, cmd)
 	if err != nil {
 		return err
 	}

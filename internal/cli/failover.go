@@ -36,6 +36,8 @@ With follow-etcd-leader, the node that --to names stays the primary until the ne
 failover, even if it was the primary already. Without --to, the primary does not move
 back to its previous node until that node has restarted.
 
+In a sharded cluster, name the shard with --shard, or one of its replicas with --to.
+
 Use this command for planned maintenance. If a primary fails, no action is needed: a
 replica takes over automatically when the primary's lease expires.
 
@@ -56,6 +58,10 @@ replica takes over automatically when the primary's lease expires.
 		}
 		ctx, cancel := context.WithTimeoutCause(cmd.Context(), *timeout, fmt.Errorf("timed out after %v", *timeout))
 		defer cancel()
+		s, err := s.failoverShard(ctx, *to)
+		if err != nil {
+			return err
+		}
 		p := newProgress(cmd.ErrOrStderr(), "waiting for the new primary")
 		r, err := s.adminShard().Failover(ctx, *to)
 		p.done()

@@ -79,7 +79,7 @@ func (o *historyOptions) check(key string) (err error) {
 func (o *historyOptions) run(cmd *cobra.Command, s *session, _ []string) error {
 	ctx, cancel := s.whileRunning(cmd.Context())
 	defer cancel()
-	source, err := s.changes(ctx)
+	source, err := s.changes(ctx, cmd)
 	if err != nil {
 		return err
 	}

@@ -78,6 +78,9 @@ To import files, use "redoubt snapshot import".
 		return o.resolve(cmd, t)
 	}
 	byName := withTarget(t, func(cmd *cobra.Command, s *session, _ []string) error {
+		if err := s.fence().RefuseSharded(cmd.Context(), "redoubt import"); err != nil {
+			return err
+		}
 		if _, err := s.state(cmd.Context()); err != nil {
 			return err
 		}

@@ -25,6 +25,9 @@ func openDirectRestore(ctx context.Context, cmd *cobra.Command, s *session, a no
 	if _, _, err := net.SplitHostPort(a.node); err != nil && a.node != "" {
 		return nil, usagef(cmd, "--address: %q is not host:port", a.node)
 	}
+	if err := s.fence().RefuseSharded(ctx, "redoubt restore"); err != nil {
+		return nil, err
+	}
 	if _, err := s.state(ctx); err != nil {
 		return nil, err
 	}

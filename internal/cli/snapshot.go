@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"strconv"
 	"time"
 
@@ -50,6 +51,9 @@ same way. Choose a replica: it pauses replication while its data is read, then c
 up. A primary without replicas blocks writes for that time. The Redis user needs access
 to all keys and to the SNAPSHOT command.
 
+A sharded cluster has no snapshot of all its shards. The command refuses it unless --shard
+or --from-node names one shard, and it refuses --at.
+
 ` + exitHelp,
 		Example: `  redoubt snapshot create
   redoubt snapshot create --from-node 10.0.2.17:6379
@@ -77,6 +81,14 @@ to all keys and to the SNAPSHOT command.
 		if o.UpTo != 0 && !o.At.IsZero() {
 			return usagef(cmd, "use only one of --at and --up-to")
 		}
+		s, err := s.snapshotShard(cmd.Context(), from.node, o.UpTo != 0 || !o.At.IsZero())
+		if err != nil {
+			return err
+		}
+		source, err := s.snapshotSource(cmd.Context())
+		if err != nil {
+			return err
+		}
 		var stepped string
 		o.Stepped = func(note string) { stepped = note }
 		if o.Name != "" {
@@ -90,9 +102,8 @@ to all keys and to the SNAPSHOT command.
 		began := time.Now()
 		p := newProgress(cmd.ErrOrStderr(), "creating the snapshot")
 		o.Progress = p.snapshot
-		o.Shards = []snapshot.Source{{Shard: s.shard, Slots: allSlots, Head: s.fence()}}
+		o.Shards = []snapshot.Source{source}
 		var m *snapshot.Manifest
-		var err error
 		if from.node != "" {
 			m, err = createFromNode(cmd, s, &from, o)
 		} else if m, err = s.repo().Create(cmd.Context(), o); err != nil && !errors.Is(err, snapshot.ErrOutOfReach) {
@@ -108,6 +119,9 @@ to all keys and to the SNAPSHOT command.
 		}
 		if err != nil {
 			return err
+		}
+		if m.RefusePartial() != nil {
+			fmt.Fprintf(cmd.ErrOrStderr(), "Note: the cluster is sharded, and this snapshot holds only shard %d.\n", s.shard)
 		}
 		if *asJSON {
 			return printJSON(cmd.OutOrStdout(), m)
@@ -142,6 +156,9 @@ The last line shows how far back "redoubt snapshot create --at" can go.
 		}
 		if err := listSnapshots(cmd.OutOrStdout(), all, time.Now()); err != nil {
 			return err
+		}
+		if slices.ContainsFunc(all, func(s snapshot.Summary) bool { return s.Err == nil && s.Manifest.Shards[0].Sharded }) {
+			return nil // a sharded cluster cannot be restored
 		}
 		reach, err := s.repo().Reach(cmd.Context(), s.shard, nil)
 		if reach != nil {
@@ -243,7 +260,7 @@ func printManifest(w io.Writer, s *session, m *snapshot.Manifest) error {
 		}
 		fmt.Fprintln(w)
 		err = errors.Join(err, details(w, [][2]string{
-			{"shard", fmt.Sprintf("%d, slots %s", part.Shard, part.Slots)},
+			{"shard", fmt.Sprintf("%d, slots %s", part.Shard, cmp.Or(part.Slots, "none"))},
 			{"last entry", last},
 			{"keys", fmt.Sprintf("%d, %d of them with an expiry", part.Keys, part.Expires)},
 			{"digest", cmp.Or(part.Digest, "encrypted, as the file is")},

@@ -93,7 +93,11 @@ func makeAutomatic(cmd *cobra.Command, s *session, gc snapshot.GCOptions, fromSt
 	if _, err := repo.RemoveUnfinished(ctx, s.shard); err != nil {
 		return err
 	}
-	name, shard := snapshot.AutomaticName(s.shard, time.Now()), snapshot.Source{Shard: s.shard, Slots: allSlots, Head: s.fence()}
+	shard, err := s.snapshotSource(ctx)
+	if err != nil {
+		return err
+	}
+	name := snapshot.AutomaticName(s.shard, time.Now())
 	if fromStdin {
 		_, err = repo.CreateFromNode(ctx, snapshot.NodeOptions{Name: name, Source: snapshot.Automated, Shard: shard, Read: snapshot.ReceiveMemory(cmd.InOrStdin())})
 	} else {

@@ -42,7 +42,7 @@ under gc/ in object storage. --dry-run prints the plan and deletes nothing.
 	}
 	var o snapshot.GCOptions
 	f := cmd.Flags()
-	f.IntVar(&o.Keep, "keep-snapshots", 3, "number of newest valid snapshots to keep")
+	f.IntVar(&o.Keep, "keep-snapshots", 3, "number of newest valid snapshots to keep of each shard")
 	f.DurationVar(&o.Grace, "grace", snapshot.DefaultGrace, "minimum age of an orphaned object before it is deleted")
 	f.BoolVar(&o.Quick, "quick", false, "verify only the file sizes of the kept snapshots")
 	addRetention(f, &o.Retention)

@@ -128,6 +128,9 @@ func (o *importOrigin) open(ctx context.Context, s *session) (*snapshot.Origin, 
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", store.URL(""), err)
 	}
+	if err := m.RefusePartial(); err != nil {
+		return nil, err
+	}
 	if m.Shards[0].Encrypted != nil && s.sources.from["encrypt-snapshots"] != fromFlag {
 		s.encryption.snapshots = true
 	}

@@ -42,6 +42,9 @@ them. Create another snapshot first, or use --force and accept the data loss.
 			return printJSON(cmd.OutOrStdout(), map[string]string{"removed": args[0]})
 		}
 		_, err := fmt.Fprintf(cmd.OutOrStdout(), "Snapshot %s was removed.\n", args[0])
+		if t, _ := s.fence().Topology(cmd.Context()); t != nil {
+			return err // a sharded cluster cannot be restored
+		}
 		// It may have been the oldest that the log leads on from. It is gone whether or not that can be told.
 		if reach, _ := s.repo().Reach(cmd.Context(), s.shard, s.fence()); err == nil && reach != nil {
 			err = printReach(cmd.OutOrStdout(), s.shard, reach)

@@ -81,7 +81,10 @@ has for the oldest snapshot, the command says so and skips the replay.
 // in its result, the error is for what keeps it from being looked at.
 func verifySnapshots(ctx context.Context, s *session, names []string, replay bool, p *progress) ([]verifyResult, error) {
 	results := make([]verifyResult, 0, len(names))
-	heads := map[int]snapshot.Head{s.shard: s.fence()}
+	heads, err := s.heads(ctx)
+	if err != nil {
+		return nil, err
+	}
 	for _, name := range names {
 		done, err := s.repo().Verify(ctx, name, snapshot.VerifyOptions{Replay: replay, Heads: heads, Progress: p.snapshot})
 		if err != nil && exitCode(err) != exitNot && !errors.Is(err, snapshot.ErrNewerFormat) {

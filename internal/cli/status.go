@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -10,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/redoubtdb/redoubt/internal/app/admin"
+	"github.com/redoubtdb/redoubt/internal/slot"
 	"github.com/redoubtdb/redoubt/node"
 )
 
@@ -21,6 +23,9 @@ its nodes and the last entry each has applied, the size of the log head in etcd,
 last entry sealed to object storage, the newest snapshot, and the window for
 point-in-time recovery. If part of the sealed log is missing from object storage, the
 output says so and explains how to save the data.
+
+For a sharded cluster, it begins with a table of all shards and their slots, and shows
+the moves of slots that are in progress.
 
 The location line gives the primary's round-trip time to etcd's leader. If a replica is
 nearer, it says why the primary has not moved there.
@@ -57,8 +62,14 @@ func describeSpace(s *admin.SpaceStatus) string {
 }
 
 func printStatus(w io.Writer, c *admin.Status, now time.Time) error {
+	sharded := len(c.Shards) > 1 && c.Shards[0].Membership != nil
+	if sharded {
+		if err := printShards(w, c.Shards); err != nil {
+			return err
+		}
+	}
 	for i, s := range c.Shards {
-		if i > 0 {
+		if i > 0 || sharded {
 			fmt.Fprintln(w)
 		}
 		if err := printShard(w, c, &s, now); err != nil {
@@ -66,6 +77,32 @@ func printStatus(w io.Writer, c *admin.Status, now time.Time) error {
 		}
 	}
 	return nil
+}
+
+// printShards is the overview of a sharded cluster.
+func printShards(w io.Writer, shards []admin.ShardStatus) error {
+	rows := [][]string{{"SHARD", "STATE", "PRIMARY", "NODES", "SLOTS"}}
+	for _, s := range shards {
+		primary := "none"
+		if s.Leader != nil {
+			primary = s.Leader.ID
+		}
+		state := cmp.Or(string(s.Membership.State), "not joined")
+		rows = append(rows, []string{strconv.Itoa(s.Shard), state, primary, strconv.Itoa(len(s.Nodes)), describeSlotSet(s.Membership.Slots)})
+	}
+	return table(w, rows)
+}
+
+// describeSlotSet gives the number of slots and their first ranges.
+func describeSlotSet(slots slot.Set) string {
+	const most = 6
+	switch ranges := slots.Ranges(); {
+	case len(ranges) == 0:
+		return "none"
+	case len(ranges) > most:
+		return fmt.Sprintf("%d (%s and %s)", slots.Len(), slot.SetOf(ranges[:most]...), plural(len(ranges)-most, "more range", "more ranges"))
+	}
+	return fmt.Sprintf("%d (%s)", slots.Len(), slots)
 }
 
 func printShard(w io.Writer, c *admin.Status, s *admin.ShardStatus, now time.Time) error {
@@ -86,8 +123,14 @@ func printShard(w io.Writer, c *admin.Status, s *admin.ShardStatus, now time.Tim
 	rows := [][2]string{
 		{"cluster", c.Cluster},
 		{"shard", strconv.Itoa(s.Shard)},
-		{"primary", leader},
 	}
+	if m := s.Membership; m != nil {
+		rows = append(rows, [2]string{"slots", describeSlotSet(m.Slots)})
+		for _, move := range m.Moves {
+			rows = append(rows, [2]string{"move", fmt.Sprintf("%s from shard %d to shard %d: %s", describeSlotSet(move.Slots), move.Source, move.Target, move.Phase)})
+		}
+	}
+	rows = append(rows, [2]string{"primary", leader})
 	if s.Placement != nil {
 		rows = append(rows, [2]string{"location", s.Placement.Text})
 	}

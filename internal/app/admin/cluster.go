@@ -34,9 +34,13 @@ type Cluster struct {
 
 func (c Cluster) logger() *slog.Logger { return cmp.Or(c.Logger, slog.New(slog.DiscardHandler)) }
 
+func (c Cluster) fence() *etcdfence.Cluster {
+	return etcdfence.OpenCluster(c.Etcd, c.Name, etcdfence.Options{Logger: c.logger()})
+}
+
 // Nodes lists the registered nodes of all shards.
 func (c Cluster) Nodes(ctx context.Context) ([]etcdfence.NodeInfo, error) {
-	return etcdfence.OpenCluster(c.Etcd, c.Name, etcdfence.Options{Logger: c.logger()}).Nodes(ctx)
+	return c.fence().Nodes(ctx)
 }
 
 // Snapshots opens the cluster's snapshots for reading. The result does not check ownership,

@@ -2,6 +2,7 @@ package admin
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
@@ -28,8 +29,9 @@ type Status struct {
 // ShardStatus is the state of one shard.
 type ShardStatus struct {
 	Shard       int             `json:"shard"`
-	Leader      *LeaderStatus   `json:"leader"`              // nil without a primary
-	Placement   *Placement      `json:"placement,omitempty"` // nil unless the primary has measured its distance to etcd
+	Membership  *Membership     `json:"membership,omitempty"` // nil unless the cluster is sharded
+	Leader      *LeaderStatus   `json:"leader"`               // nil without a primary
+	Placement   *Placement      `json:"placement,omitempty"`  // nil unless the primary has measured its distance to etcd
 	Nodes       []NodeStatus    `json:"nodes"`
 	Tail        uint64          `json:"tail"` // last committed entry
 	Sealed      uint64          `json:"sealed"`
@@ -113,6 +115,10 @@ func (c Cluster) Status(ctx context.Context, shards Selection) (*Status, error) 
 	if err != nil {
 		return nil, err
 	}
+	sharding, err := c.sharding(ctx)
+	if err != nil {
+		return nil, err
+	}
 	status := &Status{Cluster: c.Name}
 	if sp, err := c.Shard(shards.Shard).Fence().Space(ctx); err == nil && sp.Short() {
 		status.EtcdSpace = &SpaceStatus{InUse: sp.InUse, Quota: sp.Quota, Full: sp.Full, Do: sp.Remedy()}
@@ -121,16 +127,21 @@ func (c Cluster) Status(ctx context.Context, shards Selection) (*Status, error) 
 		status.Retention = &r
 	}
 	snapshots, storeErr := c.Snapshots().List(ctx)
-	for _, number := range shards.Of(nodes) {
+	for _, number := range sharding.selected(shards, nodes) {
 		shard := c.Shard(number)
 		st, err := shard.status(ctx, nodes, snapshots)
+		member := sharding.membership(number)
+		if errors.Is(err, ErrNotFound) && member != nil && member.State != "" { // no node of it has run yet
+			status.Shards = append(status.Shards, ShardStatus{Shard: number, Membership: member, Nodes: []NodeStatus{}})
+			continue
+		}
 		if err != nil {
 			return nil, err
 		}
-		if storeErr == nil {
+		if st.Membership = member; storeErr == nil {
 			st.Missing, storeErr = shard.FindLoss(ctx, st.Sealed, nodes)
 		}
-		if storeErr == nil && st.Missing == nil {
+		if storeErr == nil && st.Missing == nil && member == nil { // a sharded cluster cannot be restored
 			st.Reach, storeErr = c.Snapshots().Reach(ctx, number, shard.Fence())
 		}
 		status.Shards = append(status.Shards, *st)

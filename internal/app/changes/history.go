@@ -23,6 +23,9 @@ func (s *Source) History(ctx context.Context, o HistoryOptions, fn func(*Change)
 	if err := (Options{DBs: o.DBs}).Check(); err != nil {
 		return logread.Searched{}, err
 	}
+	if err := s.fence.RefuseSharded(ctx, "redoubt history"); err != nil {
+		return logread.Searched{}, err
+	}
 	f := filter{dbs: o.DBs, match: func(key []byte) bool { return bytes.Equal(key, o.Key) }}
 	return s.log.Search(ctx, o.Key, o.Since, o.Progress, func(e *wal.Entry, _ logread.Place) error {
 		return eachUnit(e, func(u unit) error {

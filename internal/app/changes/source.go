@@ -28,6 +28,7 @@ var (
 // Source is a shard that changes are read from. It is safe for concurrent use.
 type Source struct {
 	log     *logread.Log
+	fence   *etcdfence.Shard
 	repo    *snapshot.Repo
 	cluster string
 	shard   int
@@ -42,9 +43,9 @@ func NewSource(etcd *clientv3.Client, store *s3segments.Store, keys *keyring.Key
 	}
 	log = cmp.Or(log, slog.New(slog.DiscardHandler))
 	return &Source{
-		log:     &logread.Log{Segments: segments, Head: head, Keys: keys.Shard(shard), Logger: log},
-		repo:    snapshot.Open(store, cluster, snapshot.Options{Keys: keys, Logger: log}),
-		cluster: cluster, shard: shard,
+		log:   &logread.Log{Segments: segments, Head: head, Keys: keys.Shard(shard), Logger: log},
+		repo:  snapshot.Open(store, cluster, snapshot.Options{Keys: keys, Logger: log}),
+		fence: head, cluster: cluster, shard: shard,
 	}
 }
 

@@ -26,9 +26,13 @@ type Stream struct {
 
 // Open finds where a stream begins, and loads the data if the stream needs it.
 //
-// Errors: ErrOptions, ErrGone, ErrOtherLog, logread.ErrBeyond, etcdfence.ErrNotInitialized, those of storage.
+// Errors: ErrOptions, ErrGone, ErrOtherLog, logread.ErrBeyond, etcdfence.ErrNotInitialized,
+// etcdfence.ErrSharded, those of storage.
 func (s *Source) Open(ctx context.Context, o Options) (*Stream, error) {
 	if err := o.Check(); err != nil {
+		return nil, err
+	}
+	if err := s.fence.RefuseSharded(ctx, "redoubt changes"); err != nil {
 		return nil, err
 	}
 	if o.MaxValue <= 0 {

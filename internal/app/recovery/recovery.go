@@ -48,11 +48,14 @@ const spare = 1_000_000_000
 //
 // Where etcd knows the shard and was put back to an earlier state, see goOn.
 //
-// Errors: ErrKnown, ErrInUse, and those of snapshot.Repo.Recover.
+// Errors: ErrKnown, ErrInUse, etcdfence.ErrSharded, and those of snapshot.Repo.Recover.
 func Shard(ctx context.Context, repo *snapshot.Repo, fence *etcdfence.Shard, shard int, o Options) (*snapshot.Recovered, error) {
 	// Before anything is taken over.
 	if err := repo.CheckKeys(ctx, shard); err != nil {
 		return nil, fmt.Errorf("recover shard %d: %w", shard, err)
+	}
+	if err := refuseLostTopology(ctx, repo, fence, shard, o); err != nil {
+		return nil, err
 	}
 	st, err := fence.State(ctx)
 	switch {

@@ -17,9 +17,10 @@ import (
 // it would leave a gap.
 
 const (
-	errImporting command.Error = "IMPORTING this cluster is importing from another server and accepts no writes until the switchover (redoubt import --switch)"
-	errNotEmpty  command.Error = "NOTEMPTY the cluster has data; import into an empty cluster, or let the import replace the data"
-	errFenced    command.Error = "FENCED this connection is not the current importer; send IMPORT RESUME and continue from its reply"
+	errImporting     command.Error = "IMPORTING this cluster is importing from another server and accepts no writes until the switchover (redoubt import --switch)"
+	errNotEmpty      command.Error = "NOTEMPTY the cluster has data; import into an empty cluster, or let the import replace the data"
+	errImportSharded command.Error = "ERR the cluster is sharded, and IMPORT does not support sharded clusters"
+	errFenced        command.Error = "FENCED this connection is not the current importer; send IMPORT RESUME and continue from its reply"
 )
 
 var wordIMPORT = []byte("IMPORT")
@@ -139,6 +140,8 @@ func importBegin(x *command.Ctx) error {
 	switch {
 	case err != nil:
 		return err
+	case x.KS.Ownership() != nil:
+		return errImportSharded
 	case replace:
 		commands, err := readImported(x, dropEverything)
 		if err == nil {

@@ -18,10 +18,11 @@ import (
 // the unit of its keys. So no step runs twice, whichever connections and primaries are involved.
 
 const (
-	errNoRestore   command.Error = "NORESTORE this restore is not in progress"
-	errRestoring   command.Error = "RESTORING another restore is unfinished; resume or cancel it first"
-	errRestoreSync command.Error = "TRYAGAIN the restore or its keys have changed; send LIVERESTORE STATUS and WATCH again"
-	errRestoreOOM  command.Error = "OOM the restore would exceed 'maxmemory'"
+	errNoRestore      command.Error = "NORESTORE this restore is not in progress"
+	errRestoring      command.Error = "RESTORING another restore is unfinished; resume or cancel it first"
+	errRestoreSync    command.Error = "TRYAGAIN the restore or its keys have changed; send LIVERESTORE STATUS and WATCH again"
+	errRestoreSharded command.Error = "ERR the cluster is sharded, and LIVERESTORE does not support sharded clusters"
+	errRestoreOOM     command.Error = "OOM the restore would exceed 'maxmemory'"
 )
 
 const (
@@ -77,6 +78,8 @@ func restoring(run func(x *command.Ctx) error) func(*command.Ctx) {
 		switch e := Of(x); {
 		case e.term == nil:
 			err = ErrReadOnly
+		case x.KS.Ownership() != nil:
+			err = errRestoreSharded
 		case !x.Writes(level.Restores):
 			x.NeedsLevel(level.Restores)
 		default:
