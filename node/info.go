@@ -38,6 +38,9 @@ func (h host) Details(field infoField, v *engine.View) {
 		importing = 1
 	}
 	field("importing", importing)
+	if hub := n.topology.feeds; hub != nil {
+		field("message_feeds", hub.Feeds())
+	}
 	infoLevel(field, n)
 	infoEncryption(field, n)
 	field("snapshot_age_seconds", int64(n.snapshotAge().Seconds()))

@@ -143,6 +143,9 @@ func New(cfg Config) (*Node, error) {
 	if err := n.startRelays(); err != nil {
 		return nil, errors.Join(fmt.Errorf("node: %w", err), n.Close())
 	}
+	if err := n.startClusterEndpoint(); err != nil {
+		return nil, errors.Join(fmt.Errorf("node: %w", err), n.Close())
+	}
 	if err := n.startSentinel(); err != nil {
 		return nil, errors.Join(fmt.Errorf("node: %w", err), n.Close())
 	}

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"sync"
 	"sync/atomic"
-	"time"
 
 	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/slot"
@@ -197,18 +196,4 @@ func (c *Config) standalonePort() string {
 		return "sentinel-listen"
 	}
 	return ""
-}
-
-// announcePrimary is a duty of a term in cluster mode: it tells the other shards where to redirect.
-func (n *Node) announcePrimary(ctx context.Context, p *leadership) {
-	for {
-		err := p.term.Announce(ctx)
-		if err == nil || ctx.Err() != nil || lost(err) {
-			return
-		}
-		n.log.Warn("cannot announce the primary to the other shards, retrying", "err", err)
-		if pause(ctx, time.Second) != nil {
-			return
-		}
-	}
 }

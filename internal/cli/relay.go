@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"context"
 	"errors"
 	"os"
 
@@ -20,6 +21,7 @@ type relayOptions struct {
 	hostID              string
 	address, bind       string
 	maxClients          int
+	only                clusterEndpointOptions
 	wrap                wrapOptions
 	metrics             metricsOptions
 	logLevel, logFormat string
@@ -33,11 +35,15 @@ The agent starts a relay on each host and leaves it running when the agent exits
 clients stay connected while nodes, agents and their binaries are replaced. You do not
 need to start one yourself.
 
+With --cluster-endpoint, the relay needs no control plane. It then serves one port from
+which cluster clients discover a cluster in cluster mode, through failovers and resharding.
+
 To upgrade a relay, stop it: the agent starts a new one, and clients reconnect.
 
 ` + exitHelp
 
-const relayExample = `  redoubt relay --host-id host-a1 --bind 10.0.1.17 --etcd http://10.0.1.5:2379`
+const relayExample = `  redoubt relay --host-id host-a1 --bind 10.0.1.17 --etcd http://10.0.1.5:2379
+  redoubt relay --cluster-endpoint shop:6379 --etcd http://10.0.1.5:2379`
 
 func newRelay() *cobra.Command {
 	var o relayOptions
@@ -60,6 +66,9 @@ func newRelay() *cobra.Command {
 		if err := o.conn.check(cmd); err != nil {
 			return err
 		}
+		if _, err := o.only.cluster(); err != nil && o.only != (clusterEndpointOptions{}) {
+			return usagef(cmd, "%w", err)
+		}
 		if err := o.wrap.open(); err != nil {
 			return usagef(cmd, "%w", err)
 		}
@@ -76,6 +85,7 @@ func (o *relayOptions) addFlags(set *pflag.FlagSet) {
 	set.StringVar(&o.address, "address", "", "address at which clients reach this host (default: --bind)")
 	set.StringVar(&o.bind, "bind", "", "address to listen on (default: all interfaces)")
 	set.IntVar(&o.maxClients, "maxclients", endpoint.DefaultMaxClients, "maximum number of client connections per port")
+	o.only.addFlags(set)
 	o.wrap.addFlags(set)
 	o.metrics.addFlags(set, "address for /metrics and /healthz")
 	set.StringVar(&o.logLevel, "log-level", "info", "log level: debug, info, warn or error")
@@ -95,20 +105,28 @@ func runRelay(cmd *cobra.Command, o *relayOptions) (err error) {
 		return err
 	}
 	defer func() { err = errors.Join(err, closeEtcd(cli)) }()
-	r, err := relay.Open(endpoint.Config{
-		ID: o.hostID, Bind: o.bind, Address: o.address, Version: node.Version(), MaxClients: o.maxClients, Etcd: cli, Logger: log,
-	})
+	cfg := endpoint.Config{ID: o.hostID, Bind: o.bind, Address: o.address, Version: node.Version(), MaxClients: o.maxClients, Etcd: cli, Logger: log}
+	if o.only.endpoint != "" {
+		h, err := endpoint.Open(cfg)
+		if err != nil {
+			return err
+		}
+		return errors.Join(o.serve(ctx, func() error { return serving(h) }, func() { o.only.hold(ctx, h, log) }), h.Close())
+	}
+	r, err := relay.Open(cfg)
 	if err != nil {
 		return err
 	}
-	defer func() { err = errors.Join(err, r.Close()) }()
-	registry := metricsserver.NewRegistry()
-	m, err := o.metrics.start(ctx, registry, r.Healthy)
-	if err != nil {
-		return err
-	}
-	defer func() { err = errors.Join(err, m.Close()) }()
 	r.Keys = o.wrap.keys
-	r.Run(ctx)
-	return nil
+	return errors.Join(o.serve(ctx, r.Healthy, func() { r.Run(ctx) }), r.Close())
+}
+
+// serve offers metrics and the health check while run runs.
+func (o *relayOptions) serve(ctx context.Context, healthy func() error, run func()) error {
+	m, err := o.metrics.start(ctx, metricsserver.NewRegistry(), healthy)
+	if err != nil {
+		return err
+	}
+	run()
+	return m.Close()
 }
