@@ -170,15 +170,6 @@ func (n *Node) Role() Role { return n.engine.Role() }
 // its sharded cluster (see ErrShardRemoved).
 func (n *Node) Run(ctx context.Context) error {
 	g, gctx := errgroup.WithContext(ctx)
-	admitted := sync.OnceValue(func() error { return n.awaitMembership(gctx) })
-	asMember := func(run func(context.Context) error) {
-		g.Go(func() error {
-			if err := admitted(); err != nil {
-				return err
-			}
-			return run(gctx)
-		})
-	}
 	g.Go(func() error { return n.watchTopology(gctx) })
 	g.Go(func() error { return n.awaitRefusal(gctx) })
 	for _, run := range n.clusterDuties() {
@@ -187,7 +178,6 @@ func (n *Node) Run(ctx context.Context) error {
 	g.Go(func() error { return n.watchPeers(gctx) })
 	g.Go(func() error { return n.watchRelays(gctx) })
 	g.Go(func() error { return n.hearMessages(gctx) })
-	asMember(n.register)
 	g.Go(func() error { return n.serveFreshReads(gctx) })
 	g.Go(func() error { return n.watchHandover(gctx) })
 	g.Go(func() error { return n.watchOwner(gctx) })
@@ -206,7 +196,13 @@ func (n *Node) Run(ctx context.Context) error {
 	if n.cfg.ManagedUsers {
 		g.Go(func() error { return n.watchUsers(gctx) })
 	}
-	asMember(n.runRoles)
+	g.Go(func() error {
+		if err := n.awaitMembership(gctx); err != nil {
+			return err
+		}
+		g.Go(func() error { return n.register(gctx) })
+		return n.runRoles(gctx)
+	})
 	err := g.Wait()
 	n.untold.Wait()
 	if ctx.Err() != nil && errors.Is(err, context.Canceled) {

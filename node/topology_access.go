@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 )
 
@@ -19,9 +18,8 @@ const (
 	accessLockWait = 50 * time.Millisecond
 )
 
-// accessDigest caches the digest of a node's access rules.
+// accessDigest caches the digest of a node's access rules. It belongs to the registration's goroutine.
 type accessDigest struct {
-	mu     sync.Mutex
 	rules  string
 	digest string
 }
@@ -30,8 +28,6 @@ type accessDigest struct {
 // per node unless they are managed, so a shard joins only if its digests equal the others' (etcdfence.CheckJoin).
 func (n *Node) describeAccess() string {
 	a := &n.topology.access
-	a.mu.Lock()
-	defer a.mu.Unlock()
 	if a.digest == "" {
 		n.engine.LockFor(false)
 	} else if !n.engine.LockWithin(accessLockWait) {
