@@ -41,7 +41,8 @@
 	VFMADD231PS Y4, Y4, sum; \
 	VFMADD231PS Y6, Y6, other
 
-// LOOP applies STEP to all blocks, four at a time while it can.
+// LOOP applies STEP to all blocks, four at a time while it can. It prefetches into the second-level cache, which
+// has more requests in flight than the first.
 #define LOOP(STEP) \
 	VXORPS     Y0, Y0, Y0; \
 	VXORPS     Y1, Y1, Y1; \
@@ -49,8 +50,8 @@
 	VXORPS     Y3, Y3, Y3; \
 	JMP        test;       \
 four:                      \
-	PREFETCHT0 (DX);       \
-	PREFETCHT0 64(DX);     \
+	PREFETCHT1 (DX);       \
+	PREFETCHT1 64(DX);     \
 	STEP(0, Y0, Y1);       \
 	STEP(32, Y2, Y3);      \
 	STEP(64, Y1, Y0);      \
@@ -62,7 +63,7 @@ four:                      \
 test:                      \
 	CMPQ       CX, $128;   \
 	JAE        four;       \
-	PREFETCHT0 (DX);       \
+	PREFETCHT1 (DX);       \
 one:                       \
 	TESTQ      CX, CX;     \
 	JZ         done;       \

@@ -53,6 +53,9 @@ func (c Config) FromNumbers(numbers []float64) (Vector, error) {
 
 // prepare validates data, and normalizes it in place for the cosine metric.
 func (c Config) prepare(data []byte) (Vector, error) {
+	if c.Type == Float32 && prepareFloat32(data, c.Metric == Cosine) {
+		return Vector{data}, nil
+	}
 	var largest float64
 	for i := range c.Dim {
 		if f := math.Abs(c.Type.get(data, i)); !(f <= largest) {
@@ -78,6 +81,26 @@ func (c Config) prepare(data []byte) (Vector, error) {
 		c.Type.put(data, i, c.Type.get(data, i)*scale/length)
 	}
 	return Vector{data}, nil
+}
+
+// prepareFloat32 is the fast path of prepare. It reports false, and leaves data alone, if a component is not finite.
+func prepareFloat32(data []byte, normalize bool) bool {
+	var squares float64
+	for rest := data; len(rest) >= 4; rest = rest[4:] {
+		f := float64(math.Float32frombits(binary.LittleEndian.Uint32(rest)))
+		squares += f * f
+	}
+	if !(squares <= math.MaxFloat64) {
+		return false
+	}
+	if normalize && squares > 0 {
+		scale := 1 / math.Sqrt(squares)
+		for rest := data; len(rest) >= 4; rest = rest[4:] {
+			f := math.Float32frombits(binary.LittleEndian.Uint32(rest))
+			binary.LittleEndian.PutUint32(rest, math.Float32bits(float32(float64(f)*scale)))
+		}
+	}
+	return true
 }
 
 func (t Type) get(data []byte, i int) float64 {
