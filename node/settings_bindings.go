@@ -49,7 +49,7 @@ var bindings = map[string]binding{
 	"port":     shown(func(s *settings) string { return strconv.Itoa(s.port) }),
 	"tls-port": shown(func(s *settings) string { return strconv.Itoa(s.tlsPort) }),
 
-	"cluster-enabled":                 shown(func(s *settings) string { return config.FormatSwitch(s.clusterEnabled) }),
+	"cluster-enabled":                 {get: getClusterEnabled},
 	"cluster-announce-ip":             announcedText(func(e *cluster.Endpoint) *string { return &e.IP }),
 	"cluster-announce-hostname":       announcedText(func(e *cluster.Endpoint) *string { return &e.Hostname }),
 	"cluster-announce-port":           announcedPort(func(e *cluster.Endpoint) *int { return &e.Port }),

@@ -36,6 +36,14 @@ func announcedPort(at func(*cluster.Endpoint) *int) binding {
 	return b
 }
 
+// getClusterEnabled tells a client the mode of the port that it has reached, as INFO does.
+func getClusterEnabled(e *engine.Engine, s *settings) string {
+	if peer, ok := e.ActingPeer(); ok {
+		return config.FormatSwitch(peer.Cluster)
+	}
+	return config.FormatSwitch(s.clusterEnabled)
+}
+
 func getEndpointType(e *engine.Engine, _ *settings) string {
 	return string(e.ClusterSettings().EndpointType)
 }

@@ -18,6 +18,7 @@ import (
 	"github.com/redoubtdb/redoubt/node/internal/enginetest"
 	"github.com/redoubtdb/redoubt/node/internal/server"
 	"github.com/redoubtdb/redoubt/node/keyspace"
+	"github.com/redoubtdb/redoubt/node/resp"
 )
 
 // In these tests the node "self" and its peer form shard 0, and the node "far" is shard 1. The key a is in slot
@@ -273,8 +274,10 @@ func TestPrimaryThatStepsDownHoldsThenRedirects(t *testing.T) {
 	n.e.StopWriting()
 	n.e.Unlock()
 	write, script, flush := n.held("SET b 1"), n.held(`EVAL "return redis.call('set','b',1)" 1 b`), n.held("FLUSHALL")
+	scripts := n.held("SCRIPT FLUSH")
 	says(t, n.client(), "GET b", "$-1")
 	n.log.StepDown()
+	replies(t, scripts, "+OK")
 	n.awaitHeld(4)
 	n.see("peer", cluster.Online, cluster.Online)
 	for _, c := range []*commandtest.Talker{blocked, write, script} {
@@ -303,4 +306,30 @@ func TestClusterReplica(t *testing.T) {
 	write := n.held("SET b 1")
 	enginetest.Lead(n.e)
 	replies(t, write, "+OK")
+}
+
+// BenchmarkRouting is a GET on a standalone port and on a cluster port of the same node.
+func BenchmarkRouting(b *testing.B) {
+	n := &clusterNode{slots: cluster.Unsharded()}
+	n.e = engine.New(engine.Config{Keyspace: keyspace.New(keyspace.Config{Slots: true}), Cluster: n})
+	enginetest.Lead(n.e)
+	n.see("self", cluster.Online, cluster.Online)
+	requests := make([][][]byte, 10_000)
+	for i := range requests {
+		requests[i] = [][]byte{[]byte("GET"), fmt.Appendf(nil, "key:%012d", i)}
+	}
+	for _, peer := range []engine.Peer{{}, {Cluster: true}} {
+		b.Run(peer.Mode(), func(b *testing.B) {
+			s, out := n.e.NewSession(1, peer, nil), &resp.Writer{}
+			n.e.Lock()
+			defer n.e.Unlock()
+			defer n.e.Begin(time.Now()).Answered()
+			for i := 0; b.Loop(); i++ {
+				out.B = out.B[:0]
+				if _, err := n.e.Run(s, out, requests[i%len(requests)]); err != nil || out.B[0] != '$' {
+					b.Fatalf("%s, %v", out.B, err)
+				}
+			}
+		})
+	}
 }

@@ -134,6 +134,8 @@ func (e *Engine) routeKeyless(s *Session, cmd *command.Command, writes bool) err
 	switch {
 	case c.view == nil && (writes || isAbout(cmd, "cluster")):
 		return errHeld
+	case e.Leaving() && cmd.FullName() == "script|flush": // a primary logs it, a replica need not
+		return errHeld
 	case !writes || e.serving():
 		return nil
 	}
@@ -214,6 +216,14 @@ func (r *scriptRun) route(cmd *command.Command, args [][]byte) error {
 		r.slot = joined
 	}
 	return nil
+}
+
+// ActingPeer returns the peer of the client whose command runs, and false if there is none. The lock is held.
+func (e *Engine) ActingPeer() (Peer, bool) {
+	if e.acting == nil {
+		return Peer{}, false
+	}
+	return e.acting.peer, true
 }
 
 // SpeaksCluster implements command.ClusterSession.
