@@ -163,7 +163,10 @@ func TestEachPortKeepsItsMode(t *testing.T) {
 			t.Errorf("HELLO on the %s port: %s", mode, got)
 		}
 	}
-	if u := n.e.SlotUsage()[15495]; u.Keys != 2 || u.Commands != 3 || u.Memory == 0 {
+	for range 300 {
+		c.Get("EXISTS a")
+	}
+	if u := n.e.SlotUsage()[15495]; u.Keys != 2 || u.Commands != 303 || u.Memory == 0 {
 		t.Errorf("usage: %+v", u)
 	}
 }

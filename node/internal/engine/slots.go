@@ -33,7 +33,7 @@ type clusterState struct {
 
 	uncommitted *uncommittedSlots // nil: there are none
 	held        map[*Session]struct{}
-	usage       *[slot.Count]slotCounters
+	usage       *slotTable
 	keys        []command.KeyPos // scratch
 }
 
@@ -52,7 +52,7 @@ func (e *Engine) initCluster(cfg Config) {
 	c.ClusterSettings = ClusterSettings{HoldTimeout: 30_000, EndpointType: cluster.ByIP}
 	c.shard, c.source = cfg.Shard, cfg.Cluster
 	if c.source != nil {
-		c.usage = new([slot.Count]slotCounters)
+		c.usage = new(slotTable)
 	}
 }
 

@@ -2,6 +2,7 @@ package engine
 
 import (
 	"cmp"
+	"math"
 	"slices"
 	"time"
 
@@ -16,6 +17,20 @@ type slotCounters struct {
 	commands          int64
 	cpu               time.Duration
 	bytesIn, bytesOut int64
+}
+
+// slotTable has the counters of all slots.
+type slotTable struct {
+	// recent are the low bits of each slot's commands. They are kept apart because every request adds to them,
+	// and the full table does not stay in the CPU's cache.
+	recent [slot.Count]uint8
+	totals [slot.Count]slotCounters
+}
+
+func (t *slotTable) count(at int) {
+	if t.recent[at]++; t.recent[at] == 0 {
+		t.totals[at].commands += math.MaxUint8 + 1
+	}
 }
 
 // SlotUsage is what one slot takes on a node.
@@ -40,8 +55,8 @@ func (e *Engine) usageOf(slots slot.Set) []SlotUsage {
 	for at := range slots.Slots() {
 		u := SlotUsage{Slot: at, Memory: e.ks.SlotMemory(at)}
 		if e.cluster.usage != nil {
-			n := &e.cluster.usage[at]
-			u.Commands, u.cpuMicros, u.bytesIn, u.bytesOut = n.commands, n.cpu.Microseconds(), n.bytesIn, n.bytesOut
+			n := &e.cluster.usage.totals[at]
+			u.Commands, u.cpuMicros, u.bytesIn, u.bytesOut = n.commands+int64(e.cluster.usage.recent[at]), n.cpu.Microseconds(), n.bytesIn, n.bytesOut
 		}
 		all = append(all, u)
 	}
@@ -57,12 +72,13 @@ func (e *Engine) usageOf(slots slot.Set) []SlotUsage {
 
 // invokeInSlot is invokeAlone for a cluster client's request with keys, which it counts.
 func (e *Engine) invokeInSlot(s *Session, out *resp.Writer, cmd *command.Command, args [][]byte) {
-	n := &e.cluster.usage[e.cluster.current.number()]
-	n.commands++
+	at := e.cluster.current.number()
+	e.cluster.usage.count(at)
 	if !e.cluster.SlotStats {
 		e.invokeAlone(s, out, cmd, args)
 		return
 	}
+	n := &e.cluster.usage.totals[at]
 	n.bytesIn += requestSize(args)
 	if s.tx != nil && cmd.Flags&command.RunQueue != 0 {
 		for _, q := range s.tx.commands {
