@@ -1,0 +1,120 @@
+package search
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	"github.com/redoubtdb/redoubt/internal/slot"
+	"github.com/redoubtdb/redoubt/node/internal/search/index"
+	"github.com/redoubtdb/redoubt/node/keyspace"
+)
+
+// scan is the progress of indexing the keys that existed before an index. Keys that change meanwhile
+// are indexed like any others.
+type scan struct {
+	bySlot bool // a scan by slots also meets the keys of hidden slots
+	slot   int
+	cursor uint64
+	seen   int
+}
+
+// next visits a few keys, and reports whether there are more.
+func (sc *scan) next(db *keyspace.DB, visit func(key []byte, ref keyspace.Ref)) bool {
+	const count = 4
+	if !sc.bySlot {
+		sc.cursor = db.Scan(sc.cursor, count, visit)
+		return sc.cursor != 0
+	}
+	if sc.cursor = db.ScanSlot(sc.slot, sc.cursor, count, visit); sc.cursor == 0 {
+		sc.slot++
+	}
+	return sc.slot < slot.Count && db.Stored().Len() > 0
+}
+
+// build does one step of an index's scan, if it has one.
+func (s *Set) build(d *derived) {
+	if d.scan == nil {
+		return
+	}
+	if bySlot := s.ks.Ownership() != nil; bySlot != d.scan.bySlot {
+		*d.scan = scan{bySlot: bySlot}
+	}
+	const keyWork, fieldWork = 4, 50 // and one for each byte
+	work, definition := 0, d.index.Schema()
+	visit := func(key []byte, ref keyspace.Ref) {
+		d.scan.seen++
+		if work += keyWork + len(definition.Prefixes); ref.Object() != nil && definition.Covers(key) && !d.index.Has(key) {
+			work += fieldWork*len(definition.Fields) + d.index.Update(string(key), ref)
+		}
+	}
+	for ; work <= index.WorkSlice && d.scan != nil; work++ {
+		if !d.scan.next(s.ks.DB(0), visit) {
+			d.scan = nil
+		}
+	}
+	s.account(d)
+}
+
+// progress is the part of the existing keys that are indexed, from 0 to 1.
+func (s *Set) progress(d *derived) float64 {
+	if d.scan == nil {
+		return 1
+	}
+	const almost = 0.99
+	return min(almost, float64(d.scan.seen)/float64(max(s.ks.DB(0).Stored().Len(), 1)))
+}
+
+// Begin does the first step of building a new index, which completes it if there are few keys.
+func (s *Set) Begin(name string) {
+	if d, err := s.find(name); err == nil {
+		s.build(d)
+	}
+}
+
+// Run builds indexes and their graphs, and expires cursors, until ctx ends. lock is the engine's.
+// Without Run searches stay correct: they do the remaining work themselves.
+func (s *Set) Run(ctx context.Context, lock sync.Locker) {
+	var graphs sync.WaitGroup
+	defer graphs.Wait()
+	r := index.Background(ctx, lock)
+	defer r.Close()
+	const expireEvery = 10 * time.Second
+	tick := time.NewTicker(expireEvery)
+	defer tick.Stop()
+	for more := false; r.Locked(func() int {
+		more = s.step(ctx, &graphs)
+		return index.WorkSlice + 1
+	}); {
+		for idle := !more; idle; {
+			r.Close()
+			select {
+			case <-s.wake:
+				idle = false
+			case now := <-tick.C:
+				s.Cursors.Expire(now)
+			case <-ctx.Done():
+				return
+			}
+		}
+	}
+}
+
+// step starts the graphs of new indexes and does one step of one scan. It reports whether there may be more to do.
+func (s *Set) step(ctx context.Context, graphs *sync.WaitGroup) (more bool) {
+	s.Update()
+	for _, d := range s.indexes {
+		if d.index != nil && d.stop == nil {
+			var own context.Context
+			own, d.stop = context.WithCancel(ctx)
+			for _, graph := range d.index.Graphs() {
+				graphs.Go(func() { graph.Run(own) })
+			}
+		}
+		if d.scan != nil && !more {
+			s.build(d)
+			more = true
+		}
+	}
+	return more
+}

@@ -1,0 +1,141 @@
+package index
+
+import (
+	"cmp"
+	"strings"
+
+	"github.com/google/btree"
+
+	"github.com/redoubtdb/redoubt/node/internal/search/text"
+)
+
+// posting is a term and the documents that have it.
+type posting struct {
+	term   string
+	number uint32 // stands for the term in documents; reused after the last of them is gone
+	docs   docSet
+}
+
+// inflection is a term that differs from its stem.
+type inflection struct{ stem, term string }
+
+// terms is the part of a dictionary that views read.
+type terms struct {
+	postings    *btree.BTreeG[*posting]
+	inflections *btree.BTreeG[inflection]
+}
+
+// dictionary holds the terms of a TEXT or TAG field.
+type dictionary struct {
+	terms
+	language text.Language // empty: no stemming
+	byNumber []*posting
+	unused   []uint32 // places in byNumber
+	records  int      // pairs of a term and a document
+	bytes    int64
+}
+
+// Estimates of memory.
+const (
+	postingBytes    = 112 // without its term
+	inflectionBytes = 56  // without its stem
+	recordBytes     = 3
+)
+
+// gap separates the values of a field in a document's terms, so that no phrase spans two.
+const gap = ^uint32(0)
+
+func newDictionary(language text.Language) *dictionary {
+	const degree = 16
+	return &dictionary{language: language, terms: terms{
+		postings: btree.NewG(degree, func(a, b *posting) bool { return a.term < b.term }),
+		inflections: btree.NewG(degree, func(a, b inflection) bool {
+			return cmp.Or(strings.Compare(a.stem, b.stem), strings.Compare(a.term, b.term)) < 0
+		}),
+	}}
+}
+
+func (d *dictionary) snapshot() terms { return terms{d.postings.Clone(), d.inflections.Clone()} }
+
+// find returns the posting of a term, or nil.
+func (t terms) find(term string) *posting {
+	p, _ := t.postings.Get(&posting{term: term})
+	return p
+}
+
+// own returns p, or the copy that replaces it if a view may read it.
+func (d *dictionary) own(g *generations, p *posting) *posting {
+	if !g.shared(p.docs.born) {
+		return p
+	}
+	own := *p
+	own.docs.own(g)
+	d.postings.ReplaceOrInsert(&own)
+	d.byNumber[own.number] = &own
+	return &own
+}
+
+// add records that a document has a term, and returns the term's number.
+func (d *dictionary) add(g *generations, term string, id uint32) uint32 {
+	p := d.find(term)
+	if p == nil {
+		p = d.addTerm(g, strings.Clone(term))
+	}
+	if d.own(g, p).docs.add(g, id) {
+		d.records++
+	}
+	return p.number
+}
+
+func (d *dictionary) addTerm(g *generations, term string) *posting {
+	p := &posting{term: term, number: uint32(len(d.byNumber)), docs: docSet{born: g.current}}
+	if last := len(d.unused) - 1; last >= 0 {
+		p.number, d.unused = d.unused[last], d.unused[:last]
+		d.byNumber[p.number] = p
+	} else {
+		d.byNumber = append(d.byNumber, p)
+	}
+	d.postings.ReplaceOrInsert(p)
+	d.bytes += postingBytes + int64(len(term))
+	if in, ok := d.inflectionOf(term); ok {
+		d.inflections.ReplaceOrInsert(in)
+		d.bytes += inflectionBytes + int64(len(in.stem))
+	}
+	return p
+}
+
+// remove takes a document out of the postings of its terms, which may repeat.
+func (d *dictionary) remove(g *generations, numbers []uint32, id uint32) {
+	for _, number := range numbers {
+		if number == gap || d.byNumber[number] == nil {
+			continue
+		}
+		p := d.own(g, d.byNumber[number])
+		if p.docs.remove(g, id) {
+			d.records--
+		}
+		if p.docs.empty() {
+			d.removeTerm(p)
+		}
+	}
+}
+
+func (d *dictionary) removeTerm(p *posting) {
+	d.postings.Delete(p)
+	d.byNumber[p.number], d.unused = nil, append(d.unused, p.number)
+	d.bytes -= postingBytes + int64(len(p.term))
+	if in, ok := d.inflectionOf(p.term); ok {
+		d.inflections.Delete(in)
+		d.bytes -= inflectionBytes + int64(len(in.stem))
+	}
+}
+
+func (d *dictionary) inflectionOf(term string) (inflection, bool) {
+	if d.language == "" {
+		return inflection{}, false
+	}
+	stem := d.language.Stem(term)
+	return inflection{stem, term}, stem != term
+}
+
+func (d *dictionary) memory() int64 { return d.bytes + recordBytes*int64(d.records) }

@@ -1,0 +1,225 @@
+package index
+
+import (
+	"github.com/RoaringBitmap/roaring/v2"
+
+	"github.com/redoubtdb/redoubt/node/internal/search/schema"
+	"github.com/redoubtdb/redoubt/node/internal/search/vector"
+	"github.com/redoubtdb/redoubt/node/keyspace"
+)
+
+// Doc is one version of an indexed key.
+type Doc struct {
+	Key string
+
+	object  keyspace.Object // guarded by the engine's lock; all else is immutable
+	values  []value         // by field
+	expires int64           // 0: never
+	born    uint64
+	id      uint32
+	length  uint32 // words in all TEXT fields
+	score   float32
+}
+
+func (d *Doc) memory() int64 {
+	const docBytes = 96 + 8 + 40 // the struct, and its places in the table and the map
+	n := docBytes + int64(len(d.Key))
+	for i := range d.values {
+		n += d.values[i].memory()
+	}
+	return n
+}
+
+// Index is the derived form of one definition. The engine's lock guards it.
+type Index struct {
+	schema      *schema.Schema
+	fields      []*field
+	generations generations
+
+	byKey     map[string]*Doc
+	docs      docTable
+	live      docSet
+	unused    *roaring.Bitmap // IDs below nextID; the lowest is reused first, which keeps sets dense
+	nextID    uint32
+	deadlines numbers // of the documents that expire
+	length    int64   // of all documents
+	docBytes  int64
+
+	failures Failures
+}
+
+// Failures describes the writes that left a document out of the index, since it was built on this node.
+type Failures struct {
+	Count     int64
+	LastError string
+	LastKey   string
+}
+
+// New returns an empty index.
+func New(s *schema.Schema) (*Index, error) {
+	x := &Index{schema: s, byKey: map[string]*Doc{}, unused: roaring.New()}
+	for _, def := range s.Fields {
+		f, err := newField(s, def)
+		if err != nil {
+			return nil, err
+		}
+		x.fields = append(x.fields, f)
+	}
+	return x, nil
+}
+
+// Schema returns the definition.
+func (x *Index) Schema() *schema.Schema { return x.schema }
+
+// Graphs returns the vector indexes whose Run the caller must keep running.
+func (x *Index) Graphs() (graphs []*vector.Index) {
+	for _, f := range x.fields {
+		if f.vectors != nil && f.Vector.Algorithm == vector.HNSW {
+			graphs = append(graphs, f.vectors)
+		}
+	}
+	return graphs
+}
+
+// hasType reports whether a key's value, which may be the zero Ref, has the type that s indexes.
+func hasType(s *schema.Schema, ref keyspace.Ref) bool {
+	if s.JSON {
+		return ref.JSON() != nil
+	}
+	return ref.Hash() != nil
+}
+
+// Accepts reports whether an index of s holds a key.
+func Accepts(s *schema.Schema, ref keyspace.Ref) bool {
+	if !hasType(s, ref) || !s.Covers(ref.Key()) {
+		return false
+	}
+	_, err := extract(s, ref.Object())
+	return err == nil
+}
+
+// Has reports whether a key is indexed.
+func (x *Index) Has(key []byte) bool { return x.byKey[string(key)] != nil }
+
+// Update brings a key that the schema covers up to date. ref is its value, or zero if it does not exist.
+// Update returns the number of bytes that it has read.
+func (x *Index) Update(key string, ref keyspace.Ref) int {
+	old := x.byKey[key]
+	if !hasType(x.schema, ref) {
+		x.remove(old)
+		return 0
+	}
+	read, err := extract(x.schema, ref.Object())
+	if err != nil {
+		x.failures = Failures{x.failures.Count + 1, err.Error(), key}
+		x.remove(old)
+		return read.bytes
+	}
+	d := &Doc{Key: key, object: ref.Object(), expires: max(ref.LivesUntil(), 0), born: x.generations.current, score: float32(read.score)}
+	if old == nil {
+		old = x.blank(x.newID())
+		x.live.add(&x.generations, old.id)
+	} else {
+		d.Key = old.Key
+		x.docBytes -= old.memory()
+	}
+	d.id, d.values = old.id, make([]value, len(x.fields))
+	for i, f := range x.fields {
+		d.values[i] = f.update(x, d.id, old.values[i], &read.inputs[i])
+		f.setMissing(&x.generations, d.id, !read.inputs[i].present)
+		if f.Type == schema.Text {
+			d.length += uint32(len(d.values[i].terms))
+		}
+	}
+	updateDeadline(&x.generations, &x.deadlines, d.id, old.expires, d.expires)
+	x.docs.set(&x.generations, d.id, d)
+	x.byKey[d.Key] = d
+	x.length += int64(d.length) - int64(old.length)
+	x.docBytes += d.memory()
+	return read.bytes
+}
+
+// blank returns a document without fields.
+func (x *Index) blank(id uint32) *Doc {
+	d := &Doc{id: id, values: make([]value, len(x.fields))}
+	for i := range d.values {
+		d.values[i].bits = absent
+	}
+	return d
+}
+
+func (x *Index) newID() uint32 {
+	if x.unused.IsEmpty() {
+		x.nextID++
+		return x.nextID - 1
+	}
+	id := x.unused.Minimum()
+	x.unused.Remove(id)
+	return id
+}
+
+func (x *Index) remove(d *Doc) {
+	if d == nil {
+		return
+	}
+	for i, f := range x.fields {
+		f.update(x, d.id, d.values[i], &input{})
+		f.setMissing(&x.generations, d.id, false)
+	}
+	updateDeadline(&x.generations, &x.deadlines, d.id, d.expires, 0)
+	x.docs.set(&x.generations, d.id, nil)
+	x.live.remove(&x.generations, d.id)
+	x.unused.Add(d.id)
+	delete(x.byKey, d.Key)
+	x.length -= int64(d.length)
+	x.docBytes -= d.memory()
+}
+
+// Viewed reports whether a view is open.
+func (x *Index) Viewed() bool { return x.generations.views > 0 }
+
+// Preserve is called before a key's value may change in place. If an open view can see that value, the view
+// gets a copy, and Preserve reports true: the caller must Update the key, even if it does not change.
+func (x *Index) Preserve(ks *keyspace.Keyspace, key []byte, o keyspace.Object) bool {
+	d := x.byKey[string(key)]
+	if d == nil || d.object != o || !x.generations.shared(d.born) {
+		return false
+	}
+	d.object = ks.Copy(o)
+	return true
+}
+
+// Stats are the sizes of an index.
+type Stats struct {
+	Docs, MaxID    int
+	Terms, Records int
+	PendingVectors int // not yet in a graph
+
+	// Estimates of memory.
+	InvertedBytes, VectorBytes, DocBytes int64
+
+	Failures Failures
+}
+
+// Memory is the estimate for the whole index.
+func (s *Stats) Memory() int64 { return s.InvertedBytes + s.VectorBytes + s.DocBytes }
+
+// Stats takes time in proportion to the number of fields.
+func (x *Index) Stats() Stats {
+	s := Stats{Docs: len(x.byKey), MaxID: int(x.nextID), DocBytes: x.docBytes + entryBytes*int64(x.deadlines.n), Failures: x.failures}
+	for _, f := range x.fields {
+		s.Records += f.ordered.n
+		s.InvertedBytes += entryBytes * int64(f.ordered.n+f.deadlines.n)
+		if d := f.dictionary; d != nil {
+			s.Terms += d.postings.Len()
+			s.Records += d.records
+			s.InvertedBytes += d.memory()
+		}
+		if f.vectors != nil {
+			v := f.vectors.Stats()
+			s.VectorBytes += v.Memory
+			s.PendingVectors += v.Pending
+		}
+	}
+	return s
+}

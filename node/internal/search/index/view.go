@@ -1,0 +1,58 @@
+package index
+
+import (
+	"math"
+
+	"github.com/redoubtdb/redoubt/node/internal/search/schema"
+	"github.com/redoubtdb/redoubt/node/internal/search/vector"
+)
+
+// A View is an index, and the values of its keys, at one moment.
+type View struct {
+	index     *Index
+	now       int64
+	docs      docTable
+	live      docSet
+	deadlines numbers
+	count     int   // of documents
+	length    int64 // of all documents
+	fields    []fieldView
+}
+
+type fieldView struct {
+	fieldSets
+	terms   terms
+	vectors *vector.View
+}
+
+// View fixes the present state, in which whatever expires before now is absent. The engine's lock is held.
+func (x *Index) View(now int64) *View {
+	x.generations.current++
+	x.generations.views++
+	v := &View{index: x, now: now, docs: x.docs, live: x.live, deadlines: x.deadlines, count: len(x.byKey), length: x.length}
+	v.fields = make([]fieldView, len(x.fields))
+	for i, f := range x.fields {
+		if v.fields[i].fieldSets = f.fieldSets; f.dictionary != nil {
+			v.fields[i].terms = f.dictionary.snapshot()
+		} else if f.vectors != nil {
+			v.fields[i].vectors = f.vectors.View()
+		}
+	}
+	return v
+}
+
+// Close ends the view, after its searches have returned. The engine's lock is held.
+func (v *View) Close() {
+	v.index.generations.views--
+	for i := range v.fields {
+		if vectors := v.fields[i].vectors; vectors != nil {
+			vectors.Close()
+		}
+	}
+}
+
+// Schema returns the definition of the view's index.
+func (v *View) Schema() *schema.Schema { return v.index.schema }
+
+// due returns the deadlines that have passed.
+func (v *View) due(deadlines *numbers) span { return deadlines.between(math.Inf(-1), float64(v.now-1)) }

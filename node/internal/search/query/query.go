@@ -1,0 +1,122 @@
+// Package query parses the query language of FT.SEARCH and FT.AGGREGATE into a tree.
+//
+// It knows no index: field names are checked when the tree is evaluated. Parameters are
+// substituted while parsing, and never read as syntax. Errors are replies.
+package query
+
+// Limits of a query.
+const (
+	// MaxLength bounds the bytes of a query, and separately those of the parameters that it uses as words, tags or numbers.
+	MaxLength = 128 << 10
+	// MaxDepth bounds the nesting of parentheses and operators.
+	MaxDepth = 64
+	// MaxTerms bounds the words, tags and other conditions.
+	MaxTerms = 10_000
+)
+
+// Query is a parsed query.
+type Query struct {
+	Root Node
+	KNN  *KNN // nil: all documents that match Root
+}
+
+// KNN selects the K nearest among the documents that match.
+type KNN struct {
+	K          int
+	Field      string
+	Blob       string
+	As         string // the name of the distance in results
+	EFRuntime  int    // 0: the field's
+	BruteForce bool   // HYBRID_POLICY ADHOC_BF
+}
+
+// Node is a condition on a document: one of the types below.
+type Node interface{ node() }
+
+type (
+	// All matches every document.
+	All struct{}
+	// And matches what all of its nodes match.
+	And []Node
+	// Or matches what any of its nodes matches.
+	Or []Node
+	// Not matches what its node does not.
+	Not struct{ Node Node }
+	// Optional matches every document, and raises the score of those that match its node.
+	Optional struct{ Node Node }
+	// Weighted multiplies the score of its node.
+	Weighted struct {
+		Node   Node
+		Weight float64
+	}
+	// Term matches a word in any of Fields, or in any TEXT field if there are none.
+	Term struct {
+		Fields []string
+		Pattern
+	}
+	// Phrase matches consecutive lower-case words, without stemming. Without words it matches an empty value.
+	Phrase struct {
+		Fields []string
+		Words  []string
+	}
+	// Tags matches any of its patterns in a TAG field.
+	Tags struct {
+		Field    string
+		Patterns []Pattern
+	}
+	// Range matches numbers from Min to Max, both included.
+	Range struct {
+		Field    string
+		Min, Max float64
+	}
+	// Circle matches points within a distance.
+	Circle struct {
+		Field            string
+		Lon, Lat, Meters float64
+	}
+	// Missing matches documents that lack a field.
+	Missing struct{ Field string }
+	// VectorRange matches vectors within a distance.
+	VectorRange struct {
+		Field   string
+		Radius  float64
+		Blob    string
+		Epsilon float64 // 0: the field's
+		As      string  // the name of the distance in results; empty: it is not returned
+	}
+)
+
+func (All) node()         {}
+func (And) node()         {}
+func (Or) node()          {}
+func (Not) node()         {}
+func (Optional) node()    {}
+func (Weighted) node()    {}
+func (Term) node()        {}
+func (Phrase) node()      {}
+func (Tags) node()        {}
+func (Range) node()       {}
+func (Circle) node()      {}
+func (Missing) node()     {}
+func (VectorRange) node() {}
+
+// Walk calls fn with n and every node below it.
+func Walk(n Node, fn func(Node)) {
+	fn(n)
+	var below []Node
+	switch n := n.(type) {
+	case And:
+		below = n
+	case Or:
+		below = n
+	case Not:
+		below = []Node{n.Node}
+	case Optional:
+		below = []Node{n.Node}
+	case Weighted:
+		below = []Node{n.Node}
+	}
+	for _, child := range below {
+		Walk(child, fn)
+	}
+}

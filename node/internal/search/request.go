@@ -1,0 +1,114 @@
+package search
+
+import (
+	"time"
+
+	"github.com/redoubtdb/redoubt/node/internal/search/index"
+	"github.com/redoubtdb/redoubt/node/internal/search/query"
+	"github.com/redoubtdb/redoubt/node/internal/search/schema"
+)
+
+// Limits of a request.
+const (
+	// MaxResults bounds the offset plus the number in LIMIT of FT.SEARCH.
+	MaxResults = 1_000_000
+	// MaxArguments bounds the arguments of a request.
+	MaxArguments = 16 << 10
+)
+
+// Request is what FT.SEARCH and FT.AGGREGATE have in common.
+type Request struct {
+	Index   string        // a name or an alias
+	Timeout time.Duration // 0: none
+
+	criteria index.Criteria
+	dialect  int
+	params   map[string]string
+}
+
+// readOption reads an option that both commands have, and reports whether it is one.
+func (q *Request) readOption(option string, a *schema.Args) bool {
+	switch option {
+	case "VERBATIM":
+		q.criteria.Verbatim = true
+	case "LANGUAGE":
+		q.criteria.Language = a.Language()
+	case "TIMEOUT":
+		const longest = 1 << 40
+		q.Timeout = time.Duration(min(a.Count(option), longest)) * time.Millisecond
+	case "DIALECT":
+		if q.dialect = a.Count(option); q.dialect < 1 || q.dialect > 4 {
+			a.Fail("DIALECT requires a non negative integer >=1 and <= 4")
+		}
+	case "SCORER":
+		if scorer := a.Keyword(); scorer != "BM25STD" && scorer != "BM25" {
+			a.Unsupported("the scorer " + scorer)
+		}
+	case "PARAMS":
+		q.readParams(a)
+	case "WITHCOUNT", "WITHOUTCOUNT": // the count is always exact
+	case "HIGHLIGHT", "SUMMARIZE", "SLOP", "INORDER", "EXPANDER", "EXPLAINSCORE", "PAYLOAD", "WITHPAYLOADS", "NOSTOPWORDS", "GEOFILTER", "FORMAT":
+		a.Unsupported(option)
+	default:
+		return false
+	}
+	return true
+}
+
+func (q *Request) readParams(a *schema.Args) {
+	list := a.List("PARAMS")
+	if len(list)%2 != 0 || q.params != nil {
+		a.Fail("Parameters must be specified once, in PARAM VALUE pairs")
+		return
+	}
+	q.params = map[string]string{}
+	for i := 0; i < len(list); i += 2 {
+		if _, known := q.params[list[i]]; known {
+			a.Fail("Duplicate parameter `%.100s`", list[i])
+		}
+		q.params[list[i]] = list[i+1]
+	}
+}
+
+// parseQuery follows the options, which may hold its parameters.
+func (q *Request) parseQuery(text string, a *schema.Args) (err error) {
+	if a.Err() != nil {
+		return a.Err()
+	}
+	q.criteria.Lenient = q.dialect < 2
+	q.criteria.Query, err = query.Parse(text, q.params, q.dialect)
+	return err
+}
+
+// asArrays reports whether the values of JSON documents are returned as arrays of all matches.
+func (q *Request) asArrays() bool { return q.dialect >= 3 }
+
+// distanceNames are the names under which the query yields distances.
+func (q *Request) distanceNames() (names []string) {
+	query.Walk(q.criteria.Query.Root, func(n query.Node) {
+		if r, ok := n.(query.VectorRange); ok && r.As != "" {
+			names = append(names, r.As)
+		}
+	})
+	if knn := q.criteria.Query.KNN; knn != nil {
+		names = append(names, knn.As)
+	}
+	return names
+}
+
+func (q *Request) match(r *index.Runner, v *View, allow func(key string) bool) (*index.Matches, error) {
+	c := q.criteria
+	c.Allow = allow
+	return v.Match(r, c)
+}
+
+// Both returns the keys that two filters allow. A nil filter allows all.
+func Both(a, b func(key string) bool) func(key string) bool {
+	switch {
+	case a == nil:
+		return b
+	case b == nil:
+		return a
+	}
+	return func(key string) bool { return a(key) && b(key) }
+}

@@ -1,0 +1,259 @@
+package search
+
+import (
+	"context"
+	"slices"
+
+	"github.com/redoubtdb/redoubt/node/internal/search/aggregate"
+	"github.com/redoubtdb/redoubt/node/internal/search/index"
+	"github.com/redoubtdb/redoubt/node/internal/search/schema"
+	"github.com/redoubtdb/redoubt/node/keyspace"
+)
+
+// MaxIndexes bounds the indexes of a shard, and separately their aliases.
+const MaxIndexes = 1000
+
+// Set is the indexes of one node. The engine's lock guards it, except for Cursors and Run.
+type Set struct {
+	Cursors aggregate.Cursors
+
+	ks       *keyspace.Keyspace
+	version  uint64 // of the definitions that indexes are derived from
+	indexes  map[string]*derived
+	byPrefix map[string][]*derived
+	lengths  []int // of the prefixes, ascending
+
+	changed   []string // keys that are yet to be indexed, in order
+	isChanged map[string]struct{}
+
+	viewed map[*index.Index]struct{} // with an open view; they may have been dropped
+	wake   chan struct{}             // tells Run that there may be work
+}
+
+// derived is the index of one definition.
+type derived struct {
+	definition *keyspace.IndexDefinition
+	index      *index.Index
+	err        error // why this version cannot read the definition; index is nil then
+	scan       *scan // nil once all existing keys are indexed
+	memory     int64 // as the keyspace has it
+	uses       int64
+	stop       context.CancelFunc // ends the construction of its graphs; nil until Run has started that
+}
+
+// Attach discards all indexes and derives those of ks from now on.
+func (s *Set) Attach(ks *keyspace.Keyspace) {
+	if s.wake == nil {
+		s.wake, s.viewed, s.isChanged = make(chan struct{}, 1), map[*index.Index]struct{}{}, map[string]struct{}{}
+	}
+	for _, d := range s.indexes {
+		s.discard(d)
+	}
+	s.ks, s.indexes = ks, nil
+	s.follow()
+}
+
+// Touched notes that a key has changed.
+func (s *Set) Touched(db int, key []byte) {
+	if len(s.lengths) > 0 && db == 0 {
+		s.touched(key)
+	}
+}
+
+func (s *Set) touched(key []byte) {
+	covered := slices.ContainsFunc(s.lengths, func(n int) bool { return n <= len(key) && s.byPrefix[string(key[:n])] != nil })
+	if !covered {
+		return
+	}
+	if _, known := s.isChanged[string(key)]; !known {
+		name := string(key)
+		s.changed, s.isChanged[name] = append(s.changed, name), struct{}{}
+	}
+}
+
+// TouchedDB notes that any key of a database may have changed. The indexes are built again.
+func (s *Set) TouchedDB(db int) {
+	if db == 0 && len(s.indexes) > 0 {
+		s.Attach(s.ks)
+	}
+}
+
+// Update brings the indexes up to date with the definitions and the keys that have changed.
+func (s *Set) Update() {
+	if len(s.changed) > 0 || s.version != s.ks.Indexes().Version() {
+		s.update()
+	}
+}
+
+func (s *Set) update() {
+	if s.version != s.ks.Indexes().Version() {
+		s.follow()
+	}
+	for _, key := range s.changed {
+		ref, _ := s.ks.DB(0).Lookup([]byte(key))
+		for _, n := range s.lengths {
+			if n > len(key) {
+				break
+			}
+			for _, d := range s.byPrefix[key[:n]] {
+				d.index.Update(key, ref)
+				s.account(d)
+			}
+		}
+		delete(s.isChanged, key)
+	}
+	const keep = 1024
+	if clear(s.changed); len(s.changed) > keep {
+		s.changed, s.isChanged = nil, map[string]struct{}{}
+	}
+	s.changed = s.changed[:0]
+}
+
+// account tells the keyspace what an index takes now.
+func (s *Set) account(d *derived) {
+	stats := d.index.Stats()
+	s.ks.SetIndexMemory(s.ks.IndexMemory() + stats.Memory() - d.memory)
+	d.memory = stats.Memory()
+}
+
+// follow makes the indexes those of the keyspace's definitions.
+func (s *Set) follow() {
+	definitions := s.ks.Indexes()
+	for name, d := range s.indexes {
+		if definitions.Get(name) != d.definition {
+			s.discard(d)
+			delete(s.indexes, name)
+		}
+	}
+	if s.indexes == nil {
+		s.indexes = map[string]*derived{}
+	}
+	s.version, s.byPrefix, s.lengths = definitions.Version(), map[string][]*derived{}, nil
+	for _, definition := range definitions.All() {
+		d := s.indexes[definition.Name]
+		if d == nil {
+			d = derive(definition)
+			s.indexes[definition.Name] = d
+			s.notify()
+		}
+		if d.index == nil {
+			continue
+		}
+		for _, prefix := range d.index.Schema().Prefixes {
+			s.byPrefix[prefix], s.lengths = append(s.byPrefix[prefix], d), append(s.lengths, len(prefix))
+		}
+	}
+	slices.Sort(s.lengths)
+	s.lengths = slices.Compact(s.lengths)
+}
+
+func derive(definition *keyspace.IndexDefinition) *derived {
+	d := &derived{definition: definition}
+	parsed, err := schema.Parse(definition.Args)
+	if err == nil {
+		d.index, err = index.New(parsed)
+	}
+	if err != nil {
+		d.err = schema.Replyf("ERR this node cannot read the definition of the index: %v", err)
+		return d
+	}
+	d.scan = &scan{}
+	return d
+}
+
+func (s *Set) discard(d *derived) {
+	if d.stop != nil {
+		d.stop()
+	}
+	s.ks.SetIndexMemory(s.ks.IndexMemory() - d.memory)
+	s.Cursors.DropIndex(d.definition.Name)
+}
+
+func (s *Set) notify() {
+	select {
+	case s.wake <- struct{}{}:
+	default:
+	}
+}
+
+// NoSuchIndex is the error of a query. Libraries match on its text.
+func NoSuchIndex(name string) error { return schema.Replyf("%.200s: no such index", name) }
+
+// find returns the up-to-date index of a name or an alias.
+func (s *Set) find(name string) (*derived, error) {
+	s.Update()
+	definition := s.ks.Indexes().Resolve(name)
+	if definition == nil {
+		return nil, NoSuchIndex(name)
+	}
+	d := s.indexes[definition.Name]
+	return d, d.err
+}
+
+// Schema returns the parsed definition of a name or an alias.
+func (s *Set) Schema(name string) (*schema.Schema, error) {
+	d, err := s.find(name)
+	if err != nil {
+		return nil, err
+	}
+	return d.index.Schema(), nil
+}
+
+// A View is an open view of an index.
+type View struct {
+	*index.View
+	Name  string // of the index, not of an alias
+	index *index.Index
+}
+
+// Open returns a view of an index at a time, which the caller must Close. If the index is still
+// being built, Open does one step of that, and returns nil unless it was the last.
+func (s *Set) Open(name string, now int64) (*View, error) {
+	d, err := s.find(name)
+	if err != nil {
+		return nil, err
+	}
+	if s.build(d); d.scan != nil {
+		return nil, nil
+	}
+	d.uses++
+	s.viewed[d.index] = struct{}{}
+	if s.ks.BeforeChange == nil {
+		s.ks.BeforeChange = s.preserve
+	}
+	return &View{d.index.View(now), d.definition.Name, d.index}, nil
+}
+
+// Close ends a view.
+func (s *Set) Close(v *View) {
+	if v.View.Close(); !v.index.Viewed() {
+		delete(s.viewed, v.index)
+	}
+	if len(s.viewed) == 0 {
+		s.ks.BeforeChange = nil
+	}
+}
+
+func (s *Set) preserve(key []byte, o keyspace.Object) {
+	for x := range s.viewed {
+		if x.Preserve(s.ks, key, o) {
+			s.Touched(0, key)
+		}
+	}
+}
+
+// Keys returns the keys that an index holds, or will once it is built, without those of hidden slots.
+// It looks at every key of the database.
+func (s *Set) Keys(name string) (keys []string, err error) {
+	d, err := s.find(name)
+	if err != nil {
+		return nil, err
+	}
+	s.ks.DB(0).Each(func(key []byte, ref keyspace.Ref) bool {
+		if d.index.Has(key) || d.scan != nil && index.Accepts(d.index.Schema(), ref) {
+			keys = append(keys, string(key))
+		}
+		return true
+	})
+	return keys, nil
+}
