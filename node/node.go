@@ -190,6 +190,7 @@ func (n *Node) Run(ctx context.Context) error {
 	g.Go(func() error { return n.admin.Run(gctx) })
 	g.Go(func() error { return n.keepInsights(gctx) })
 	g.Go(func() error { return n.releaseMemory(gctx) })
+	g.Go(func() error { return n.engine.RunIndexes(gctx) })
 	if n.cfg.ManagedParameters {
 		g.Go(func() error { return n.watchParameters(gctx) })
 	}

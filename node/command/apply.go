@@ -20,6 +20,9 @@ var ErrBadEffect = errors.New("command: effect cannot be applied")
 // back. It keeps its memory from one effect to the next and is for one
 // goroutine at a time.
 type Replayer struct {
+	// Migrated hears of the changes that a migration makes, in place of the listener. It may be nil.
+	Migrated Listener
+
 	table *Table
 	ctx   Ctx
 	out   resp.Writer
@@ -73,7 +76,7 @@ func (r *Replayer) Apply(effects []wal.Effect) error {
 func (r *Replayer) silence() (restore func()) {
 	c := &r.ctx
 	listener, added := c.Listener, c.KS.Added
-	c.Listener, c.KS.Added = nil, nil
+	c.Listener, c.KS.Added = r.Migrated, nil
 	return func() { c.Listener, c.KS.Added = listener, added }
 }
 

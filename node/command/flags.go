@@ -73,12 +73,14 @@ const (
 	CatConnection
 	CatTransaction
 	CatScripting
+	CatJSON
+	CatSearch
 )
 
 var catNames = [...]string{
 	"keyspace", "read", "write", "set", "sortedset", "list", "hash", "string",
 	"bitmap", "hyperloglog", "geo", "stream", "pubsub", "admin", "fast", "slow",
-	"blocking", "dangerous", "connection", "transaction", "scripting",
+	"blocking", "dangerous", "connection", "transaction", "scripting", "json", "search",
 }
 
 // Names are the categories' names in Redis's order, without the leading "@".

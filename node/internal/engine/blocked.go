@@ -40,6 +40,7 @@ type blockedClient struct {
 	postponed bool         // by CLIENT PAUSE, after a key has woken it
 	term      *term        // in which the wait began; nil: in none
 	retry     *time.Timer  // see retryAt; may be nil
+	cancel    func()       // ends the search that it waits for, see search.go; nil: it waits for keys
 
 	mu     sync.Mutex
 	over   bool    // nobody may serve it any more
@@ -224,6 +225,9 @@ func (e *Engine) moveWait(b *blockedClient) {
 func (e *Engine) unblock(b *blockedClient) {
 	e.waits.remove(&b.waiter)
 	e.retryAt(b, 0)
+	if b.cancel != nil {
+		b.cancel()
+	}
 	if b.s.blocked == b {
 		b.s.blocked = nil
 	}
@@ -243,7 +247,7 @@ func (e *Engine) end(b *blockedClient, how ending) {
 	if b.term != nil && b.term != e.term {
 		how = byRole // it cannot be told that nothing came: it may have, elsewhere
 	}
-	if how == byRole && b.s.peer.Cluster {
+	if how == byRole && b.s.peer.Cluster || how != byClient && b.cancel != nil {
 		e.retryWait(b)
 		return
 	}

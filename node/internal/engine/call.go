@@ -85,7 +85,7 @@ func (e *Engine) invoke(x *command.Ctx, s *Session, out *resp.Writer, cmd *comma
 	if timed {
 		e.stats.ReadClock(e.ctx.Now)
 	}
-	if reply := out.B[before:]; len(reply) > 0 || cmd.Flags&command.Blocking == 0 { // otherwise the client waits
+	if reply := out.B[before:]; len(reply) > 0 || cmd.Flags&command.Blocking == 0 && s.blocked == nil { // otherwise the client waits
 		st := e.stats.Count(cmd, reply)
 		if timed {
 			e.stats.Took(st, cmd, args, e.stats.Clock()-start, e.ctx.Now, s.peer.Addr, s.name)
@@ -102,6 +102,7 @@ func (e *Engine) invoke(x *command.Ctx, s *Session, out *resp.Writer, cmd *comma
 // for WATCH.
 func (e *Engine) Touched(db int, key []byte) {
 	e.slots = append(e.slots, e.last.slot(key))
+	e.indexes.Touched(db, key)
 	e.invalidate(key, e.acting)
 	if len(e.watched) > 0 {
 		e.watched.touch(db, key, func(key []byte) keyState { return e.keyState(db, key, e.ctx.Now) })
@@ -111,6 +112,7 @@ func (e *Engine) Touched(db int, key []byte) {
 // TouchedDB implements command.Listener: any key of a database may have changed.
 func (e *Engine) TouchedDB(db int) {
 	e.everything = true
+	e.indexes.TouchedDB(db)
 	e.invalidateAll()
 	e.watched.touchDB(db, func(key []byte) keyState { return e.keyState(db, key, e.ctx.Now) })
 	for _, k := range e.waits.keysOf(db) {
@@ -124,6 +126,9 @@ func (e *Engine) Event(class command.EventClass, event string, db int, key []byt
 	if class == command.EventExpired || event == command.FieldsExpired {
 		e.invalidate(key, nil) // it is nobody's doing, though somebody's command has met it
 		e.watched.expired(db, key)
+	}
+	if class == command.EventEvicted {
+		e.indexes.Update() // what its entries took is free before the next key is chosen
 	}
 	if command.Wakes(class, event) {
 		e.wake(db, key)

@@ -24,6 +24,7 @@
 //	backlog                the first messages of a term, for subscribers that arrive late
 //	notify, tracking       keyspace notifications; client-side caching
 //	blocked, waits         clients that wait for a key, and who is served next
+//	indexes, search        search indexes, and searches that run without the lock
 //	pause, freeze          what waits until data may change again
 //	login, secrets, audit  who gets in and how fast; what is recorded of clients, and what not
 //	expire, evict, monitor, view ...   by their names

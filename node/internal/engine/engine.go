@@ -14,6 +14,7 @@ import (
 	"github.com/redoubtdb/redoubt/node/internal/cluster"
 	"github.com/redoubtdb/redoubt/node/internal/fresh"
 	"github.com/redoubtdb/redoubt/node/internal/pubsub"
+	"github.com/redoubtdb/redoubt/node/internal/search"
 	"github.com/redoubtdb/redoubt/node/internal/stats"
 	"github.com/redoubtdb/redoubt/node/internal/users"
 	"github.com/redoubtdb/redoubt/node/keyspace"
@@ -70,6 +71,7 @@ type Engine struct {
 	cluster       clusterState
 	evicting      evicting
 	scripts       scripts
+	indexes       search.Set
 	ctx           command.Ctx
 	nested        []*command.Ctx // for commands inside of others, see Call
 	depth         int
@@ -199,7 +201,9 @@ func (e *Engine) adopt(ks *keyspace.Keyspace, p wal.Position) {
 	e.applied = p
 	e.publish()
 	e.noteApplied()
+	e.indexes.Attach(ks)
 	e.replayer = command.NewReplayer(e.table, ks, e)
+	e.replayer.Migrated = indexListener{&e.indexes}
 	e.watched.touchAll()
 	e.invalidateAll()
 	e.unblockAll()
@@ -271,6 +275,7 @@ func (e *Engine) Apply(entry *wal.Entry) error {
 			return err
 		}
 		e.followScriptFlush()
+		e.indexes.Update()
 		e.slotsChanged(ownership)
 	}
 	if entry.Kind == wal.KindEpochOpened {

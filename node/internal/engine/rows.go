@@ -1,6 +1,8 @@
 package engine
 
 import (
+	"slices"
+
 	"github.com/redoubtdb/redoubt/node/command"
 	"github.com/redoubtdb/redoubt/node/internal/stats"
 	"github.com/redoubtdb/redoubt/node/internal/users"
@@ -15,7 +17,7 @@ func Rows() []*command.Command {
 	} {
 		all = append(all, rows...)
 	}
-	return append(command.Summarize(all, summaries), clusterRows()...)
+	return slices.Concat(command.Summarize(all, summaries), clusterRows(), searchRows())
 }
 
 // Flags that many rows share.

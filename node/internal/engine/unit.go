@@ -37,6 +37,7 @@ func (e *Engine) beginUnit() {
 // that the unit's replies wait for. An error means that the term
 // is over and the reply must not leave.
 func (e *Engine) endUnit() (uint64, error) {
+	e.indexes.Update()
 	if e.aborted != nil && e.admission.granted() {
 		e.messages.backlog = nil // it has the messages that are dropped here
 		if e.dropPushes(); !e.unit.Empty() {
