@@ -1,8 +1,10 @@
 package etcdfence
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 )
 
 // NodeCluster is what a node in cluster mode adds to its registration. It is zero for other nodes.
@@ -18,7 +20,9 @@ type NodeCluster struct {
 	MaxMemory int64 `json:"maxmemory,omitempty"` // bytes; 0: no limit
 	Databases int   `json:"databases,omitempty"`
 	// Access is equal on nodes that have the same users and access rules.
-	Access            string `json:"access,omitempty"`
+	Access string `json:"access,omitempty"`
+	// Parameters are those that applications depend on, as name=value with spaces between.
+	Parameters        string `json:"parameters,omitempty"`
 	ManagedParameters bool   `json:"managed_parameters,omitempty"`
 }
 
@@ -38,19 +42,37 @@ func CheckJoin(t *Topology, joining []int, nodes []NodeInfo) error {
 				"move its clients to the cluster protocol, and restart it with --cluster-enabled and without that setting", n.ID, n.Shard, n.Cluster.StandalonePort)
 		}
 	}
+	primaries := slices.DeleteFunc(slices.Clone(nodes), func(n NodeInfo) bool { return !t.Has(n.Shard) || n.Role != "primary" })
 	for _, n := range nodes {
 		if !slices.Contains(joining, n.Shard) {
 			continue
 		}
-		for _, member := range nodes {
-			if t.Has(member.Shard) && member.Role == "primary" {
-				if err := checkAlike(n, member); err != nil {
-					return fmt.Errorf("shard %d cannot join: %w", n.Shard, err)
-				}
-			}
+		err := checkParameters(n, primaries)
+		for _, member := range primaries {
+			err = cmp.Or(checkAlike(n, member), err)
+		}
+		if err != nil {
+			return fmt.Errorf("shard %d cannot join: %w", n.Shard, err)
 		}
 	}
 	return nil
+}
+
+// checkParameters requires that a new primary has the parameters of one of the others. CONFIG SET changes one node,
+// so those may differ among themselves.
+func checkParameters(n NodeInfo, primaries []NodeInfo) (err error) {
+	if n.Role != "primary" {
+		return nil
+	}
+	own := strings.Fields(n.Cluster.Parameters)
+	for _, member := range primaries {
+		missing := slices.DeleteFunc(strings.Fields(member.Cluster.Parameters), func(p string) bool { return slices.Contains(own, p) })
+		if len(missing) == 0 {
+			return nil
+		}
+		err = fmt.Errorf("node %s has %s and node %s does not: set the same there, at its start or with CONFIG SET", member.ID, strings.Join(missing, " "), n.ID)
+	}
+	return err
 }
 
 // checkAlike compares the settings that a new node must share with the cluster's primaries.

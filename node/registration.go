@@ -76,7 +76,7 @@ func (n *Node) register(ctx context.Context) error {
 func (n *Node) registration() etcdfence.NodeInfo {
 	info := n.describe()
 	if n.cfg.clusterMode() {
-		info.Cluster.Access = n.describeAccess()
+		info.Cluster.Access, info.Cluster.Parameters = n.describeJoinTerms()
 	}
 	return info
 }

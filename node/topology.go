@@ -28,7 +28,7 @@ type topology struct {
 	view   atomic.Pointer[cluster.View]
 	nodes  atomic.Pointer[[]etcdfence.NodeInfo] // the other nodes of member shards, in cluster mode
 	member atomic.Bool                          // the node's shard is part of the cluster
-	access accessDigest
+	terms  joinTerms
 
 	feeds  *feed.Hub                   // nil: the node is not in cluster mode
 	stream atomic.Pointer[heardStream] // nil: no primary's messages are being received

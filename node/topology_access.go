@@ -18,23 +18,29 @@ const (
 	accessLockWait = 50 * time.Millisecond
 )
 
-// accessDigest caches the digest of a node's access rules. It belongs to the registration's goroutine.
-type accessDigest struct {
-	rules  string
-	digest string
+// sharedParameters change what applications see, so a new shard must have the same values as the others.
+var sharedParameters = []string{"maxmemory-policy", notifyParameter, "proto-max-bulk-len", "replica-fresh-reads", "timeout"}
+
+// joinTerms is what a node last registered for etcdfence.CheckJoin. It belongs to the registration's goroutine.
+type joinTerms struct {
+	rules, digest, parameters string
 }
 
-// describeAccess returns a digest of everything that decides who may do what on this node. Users and rules are set
-// per node unless they are managed, so a shard joins only if its digests equal the others' (etcdfence.CheckJoin).
-func (n *Node) describeAccess() string {
-	a := &n.topology.access
+// describeJoinTerms returns a digest of everything that decides who may do what on this node, and its shared
+// parameters. Both are set per node unless they are managed.
+func (n *Node) describeJoinTerms() (access, parameters string) {
+	a := &n.topology.terms
 	if a.digest == "" {
 		n.engine.LockFor(false)
 	} else if !n.engine.LockWithin(accessLockWait) {
-		return a.digest
+		return a.digest, a.parameters
 	}
-	rules := n.accessRules()
+	rules, values := n.accessRules(), make([]string, len(sharedParameters))
+	for i, name := range sharedParameters {
+		values[i] = name + "=" + bindings[name].get(n.engine, n.settings)
+	}
 	n.engine.UnlockFor(false)
+	a.parameters = strings.Join(values, " ")
 	if rules != a.rules {
 		key, err := pbkdf2.Key(sha256.New, rules, []byte("redoubt access "+n.cfg.Cluster), accessRounds, 16)
 		if err != nil {
@@ -42,7 +48,7 @@ func (n *Node) describeAccess() string {
 		}
 		a.rules, a.digest = rules, hex.EncodeToString(key)
 	}
-	return a.digest
+	return a.digest, a.parameters
 }
 
 // accessRules is the text behind the digest. The engine's lock is held.

@@ -199,7 +199,7 @@ func TestIdleWritesPerShardDoNotGrowWithShards(t *testing.T) {
 	}
 }
 
-func TestNewShardJoinsOnlyWithTheSameAccessRules(t *testing.T) {
+func TestNewShardJoinsOnlyWithTheSameRulesAndParameters(t *testing.T) {
 	withSharded(t, ShardedOptions{Nodes: 1}, func(c shardedTest) {
 		const user = "ACL SETUSER default -flushall"
 		old := c.dial(c.Shards[0].Nodes[0])
@@ -211,7 +211,13 @@ func TestNewShardJoinsOnlyWithTheSameAccessRules(t *testing.T) {
 		c.want(joining, "GET a", "MOVED 15495 "+c.Shards[0].Nodes[0].Addr)
 		c.wantRefusal(c.setState(1, etcdfence.Joining), "other users or access rules")
 
+		const policy = "CONFIG SET maxmemory-policy allkeys-lru"
 		c.want(joining, user, "OK")
+		c.want(old, policy, "OK")
+		time.Sleep(2 * time.Second)
+		c.wantRefusal(c.setState(1, etcdfence.Joining), "s0n1 has maxmemory-policy=allkeys-lru and node s1n1 does not")
+
+		c.want(joining, policy, "OK")
 		time.Sleep(2 * time.Second)
 		c.ok(errors.Join(c.setState(1, etcdfence.Joining), c.AwaitHealthy(c.t.Context())))
 		c.want(old, "SET a 1", "OK")
@@ -411,5 +417,31 @@ func TestSubscribersAreClosedWhenMessagesMayBeLost(t *testing.T) {
 		heal()
 		s.wantNothing(10*time.Second, true)
 		sharded.wantNothing(time.Second, false)
+	})
+}
+
+func TestFeedCarriesOnlyWhatIsSubscribedAndIsBounded(t *testing.T) {
+	withSharded(t, ShardedOptions{Shards: 2, Nodes: 1}, func(c shardedTest) {
+		near, far := c.nodes()[0], c.nodes()[1]
+		s, publisher := c.subscribe(near, "subscribe", "news"), c.dial(far)
+		c.want(publisher, `CONFIG SET client-output-buffer-limit "replica 64kb 0 0"`, "OK")
+		flood := func(channel string) {
+			defer c.Fabric.Add(fabric.Rule{From: far.ID, To: near.ID, Effect: fabric.Hold})()
+			for range 200 {
+				c.want(publisher, "PUBLISH "+channel+" "+strings.Repeat("x", 16<<10), ":0")
+			}
+		}
+		flood("unheard")
+		c.want(publisher, "EVAL \"return redis.call('PUBLISH', 'news', 'script')\" 0", ":0")
+		s.want(bulks("message", "news", "script"))
+
+		flood("news")
+		c.ok(s.conn.SetReadDeadline(time.Now().Add(20 * time.Second)))
+		if n, err := io.Copy(io.Discard, s.conn); errors.Is(err, os.ErrDeadlineExceeded) {
+			t.Errorf("the subscriber has got %d bytes and is still connected", n)
+		}
+
+		time.Sleep(2 * time.Minute)
+		c.want(c.dial(near), "INFO redoubt", "message_feeds:0\r\n")
 	})
 }
