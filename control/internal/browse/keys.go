@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/redoubtdb/redoubt/internal/base/respreply"
+	"github.com/redoubtdb/redoubt/internal/data/datatype"
 )
 
 const (
@@ -17,11 +18,11 @@ const (
 	maxScanned = 200_000
 )
 
-// lengthCommands has, by type, the command that returns a value's length.
-var lengthCommands = map[string]string{"string": "STRLEN", "list": "LLEN", "set": "SCARD", "zset": "ZCARD", "hash": "HLEN", "stream": "XLEN"}
-
 // IsType reports whether TYPE can return a name for an existing key.
-func IsType(name string) bool { return lengthCommands[name] != "" }
+func IsType(name string) bool {
+	_, ok := datatype.Named(name)
+	return ok
+}
 
 // Key describes a key without its value.
 type Key struct {
@@ -95,8 +96,8 @@ func (b *Browser) describe(names []respreply.Reply) ([]Key, error) {
 			continue
 		}
 		k.Type, k.TTL, k.Memory = r[3*i].String(), max(r[3*i+1].Int(), 0), r[3*i+2].Int()
-		if IsType(k.Type) {
-			measured, commands = append(measured, k), append(commands, []string{lengthCommands[k.Type], name.String()})
+		if length, _ := datatype.Named(k.Type); length != "" {
+			measured, commands = append(measured, k), append(commands, []string{length, name.String()})
 		}
 	}
 	if r, err = b.conn.Pipe(commands...); err != nil {

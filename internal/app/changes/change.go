@@ -7,10 +7,9 @@
 package changes
 
 import (
-	"bytes"
-	"encoding/json"
 	"time"
-	"unicode/utf8"
+
+	"github.com/redoubtdb/redoubt/internal/data/datatype"
 )
 
 // CauseSnapshot is the Cause of what existed when a stream began. The others are those of wal.Cause.
@@ -68,26 +67,7 @@ func sizeOf(all []Bytes) (n int) {
 }
 
 // JSON encodes what is made of this package's types, all of which can be.
-func JSON(v any) []byte {
-	var b bytes.Buffer
-	enc := json.NewEncoder(&b)
-	enc.SetEscapeHTML(false)
-	if err := enc.Encode(v); err != nil {
-		panic(err)
-	}
-	return b.Bytes()[:b.Len()-1]
-}
+func JSON(v any) []byte { return datatype.Marshal(v) }
 
 // Bytes is a byte string. In JSON it is a string if it is text, and else {"base64": "..."}.
-type Bytes []byte
-
-// IsText tells UTF-8 without a zero byte, which PostgreSQL takes in no text.
-func (b Bytes) IsText() bool { return utf8.Valid(b) && bytes.IndexByte(b, 0) < 0 }
-
-// MarshalJSON implements json.Marshaler.
-func (b Bytes) MarshalJSON() ([]byte, error) {
-	if b.IsText() {
-		return JSON(string(b)), nil
-	}
-	return json.Marshal(map[string][]byte{"base64": b})
-}
+type Bytes = datatype.Bytes

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/redoubtdb/redoubt/internal/data/datatype"
 	"github.com/redoubtdb/redoubt/node/command"
 	"github.com/redoubtdb/redoubt/node/keyspace"
 	"github.com/redoubtdb/redoubt/wal"
@@ -93,9 +94,9 @@ func (d differ) apply(f wal.Effect, keys []KeyName) ([]Delta, error) {
 			deleted = append(deleted, Delta{DB: key.DB, Key: key.Key, Type: "none"})
 			continue
 		}
-		edit := Edit{Length: length(after)}
+		edit := Edit{Length: datatype.Length(after)}
 		if diffs[i] == nil || !diffs[i](&edit, after) {
-			edit = Edit{Length: edit.Length, Value: JSON(content(after)), FieldsExpireAt: expiriesJSON(fieldExpiries(after))}
+			edit = Edit{Length: edit.Length, Value: datatype.JSON(after), FieldsExpireAt: datatype.ExpiriesJSON(datatype.FieldExpiries(after))}
 		}
 		existing = append(existing, Delta{DB: key.DB, Key: key.Key, Type: after.Type().String(), Edit: edit, ExpiresAt: max(after.ExpireAt(), 0)})
 	}
@@ -142,22 +143,6 @@ func (d differ) prepare(cmd *command.Command, f wal.Effect, key KeyName) diff {
 		return streamDiff(cmd.Name, f.Args, before.Stream())
 	}
 	return nil
-}
-
-func length(ref keyspace.Ref) int {
-	switch ref.Type() {
-	case keyspace.TypeList:
-		return ref.List().Len()
-	case keyspace.TypeHash:
-		return ref.Hash().Len()
-	case keyspace.TypeSet:
-		return ref.Set().Len()
-	case keyspace.TypeZSet:
-		return ref.ZSet().Len()
-	case keyspace.TypeStream:
-		return ref.Stream().Len()
-	}
-	return len(ref.Str())
 }
 
 // change applies a unit, and returns its change with deltas.

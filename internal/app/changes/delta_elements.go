@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/redoubtdb/redoubt/internal/data/datatype"
 	"github.com/redoubtdb/redoubt/node/command"
 	"github.com/redoubtdb/redoubt/node/keyspace"
 	"github.com/redoubtdb/redoubt/node/resp"
@@ -69,13 +70,13 @@ func hashDiff(names [][]byte, before *keyspace.Hash) diff {
 		func(ref keyspace.Ref, name []byte) (field, bool) { return get(ref.Hash(), name) },
 		func(e *Edit, changed []element[field]) {
 			var pairs [][2]Bytes
-			var expiries []fieldExpiry
+			var expiries []datatype.FieldExpiry
 			for _, f := range changed {
 				if pairs = append(pairs, [2]Bytes{f.name, Bytes(f.state.value)}); f.state.expiresAt != keyspace.NoExpire {
-					expiries = append(expiries, fieldExpiry{f.name, f.state.expiresAt})
+					expiries = append(expiries, datatype.FieldExpiry{Name: f.name, At: f.state.expiresAt})
 				}
 			}
-			e.Upserts, e.FieldsExpireAt = JSON(object(pairs)), expiriesJSON(expiries)
+			e.Upserts, e.FieldsExpireAt = JSON(datatype.Fields(pairs)), datatype.ExpiriesJSON(expiries)
 		})
 }
 
@@ -99,7 +100,7 @@ func zsetDiff(names [][]byte, before *keyspace.ZSet) diff {
 		func(e *Edit, changed []element[float64]) {
 			var pairs [][2]any
 			for _, m := range changed {
-				pairs = append(pairs, scored(m.name, m.state))
+				pairs = append(pairs, datatype.Scored(m.name, m.state))
 			}
 			e.Upserts = JSON(pairs)
 		})
@@ -150,7 +151,7 @@ func streamDiff(name string, args [][]byte, before *keyspace.Stream) diff {
 		}
 		var added [][2]any
 		if next, ok := last.Next(); ok {
-			added = entries(after.Stream(), next)
+			added = datatype.Entries(after.Stream(), next)
 		}
 		if len(added) > 0 {
 			e.Upserts = JSON(added)
@@ -166,7 +167,7 @@ func trimCandidates(args [][]byte, s *keyspace.Stream) (ids []keyspace.StreamID)
 	}
 	acked := len(args) > 5 && command.EqualFold(args[5], "ACKED")
 	excess := s.Len() + 1 - number(args[4]) // XADD adds an entry first
-	s.Range(keyspace.StreamID{}, maxStreamID, func(e *keyspace.StreamEntry) bool {
+	s.Range(keyspace.StreamID{}, keyspace.MaxStreamID, func(e *keyspace.StreamEntry) bool {
 		if !acked || !s.PendingInAny(e.ID) {
 			ids = append(ids, e.ID)
 		}

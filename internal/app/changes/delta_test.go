@@ -12,6 +12,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/redoubtdb/redoubt/internal/data/datatype"
 	"github.com/redoubtdb/redoubt/internal/storage/level"
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
 	"github.com/redoubtdb/redoubt/node/command"
@@ -267,7 +268,7 @@ func TestDeltaSizeIsIndependentOfKeySize(t *testing.T) {
 
 func TestDeltaStream(t *testing.T) {
 	w, s := start(t)
-	members := make([]string, 3*elementsPerEffect)
+	members := make([]string, 3*datatype.ArgsPerCommand)
 	for i := range members {
 		members[i] = fmt.Sprint(i)
 	}

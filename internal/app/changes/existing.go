@@ -4,12 +4,11 @@ import (
 	"bytes"
 	"context"
 	"slices"
-	"strconv"
 	"time"
 
+	"github.com/redoubtdb/redoubt/internal/data/datatype"
 	"github.com/redoubtdb/redoubt/node/command"
 	"github.com/redoubtdb/redoubt/node/keyspace"
-	"github.com/redoubtdb/redoubt/snapshot/rdb"
 )
 
 // existing delivers what is left of the snapshot: libraries by name, then keys by database and name. A position
@@ -77,57 +76,11 @@ func sorted(db *keyspace.DB) []keyspace.Ref {
 	return refs
 }
 
-// adders are the commands that take a type's elements.
-var adders = map[keyspace.Type]string{
-	keyspace.TypeList: "RPUSH", keyspace.TypeSet: "SADD", keyspace.TypeHash: "HSET", keyspace.TypeZSet: "ZADD",
-}
-
-// elementsPerEffect is even, for those that come in pairs.
-const elementsPerEffect = 1024
-
-// forgetActive keeps a stream's dump readable by Redis 7.0, whose form has no place for when a consumer was last
-// active. That time is no logical state, and the data is this process's own copy.
-func forgetActive(s *keyspace.Stream) {
-	s.EachGroup(func(g *keyspace.StreamGroup) bool {
-		g.EachConsumer(func(c *keyspace.StreamConsumer) bool {
-			c.ActiveTime = c.SeenTime
-			return true
-		})
-		return true
-	})
-}
-
 // recreate returns the effects that make a key where there is none.
 func recreate(db int, ref keyspace.Ref) (effects []Effect, err error) {
-	key := clone(ref.Key())
-	add := func(name string, args ...Bytes) {
-		effects = append(effects, Effect{DB: db, Keys: []Bytes{key}, Command: append([]Bytes{Bytes(name), key}, args...)})
+	commands, err := datatype.Commands(ref)
+	for _, args := range commands {
+		effects = append(effects, Effect{DB: db, Keys: []Bytes{args[1]}, Command: args})
 	}
-	switch adder := adders[ref.Type()]; {
-	case ref.Type() == keyspace.TypeString:
-		add("SET", clone(ref.Str()))
-	case adder != "":
-		for some := range slices.Chunk(elements(ref), elementsPerEffect) {
-			add(adder, some...)
-		}
-	default: // a stream, with its groups and what is pending in them
-		forgetActive(ref.Stream())
-		dump, err := rdb.AppendDump(nil, ref, 0)
-		if err != nil {
-			return nil, err
-		}
-		add("RESTORE", Bytes("0"), dump)
-	}
-	for left := fieldExpiries(ref); len(left) > 0; {
-		at := left[0].at
-		var names []Bytes
-		for ; len(left) > 0 && left[0].at == at && len(names) < elementsPerEffect; left = left[1:] {
-			names = append(names, left[0].name)
-		}
-		add("HPEXPIREAT", append([]Bytes{strconv.AppendInt(nil, at, 10), Bytes("FIELDS"), Bytes(strconv.Itoa(len(names)))}, names...)...)
-	}
-	if at := ref.ExpireAt(); at != keyspace.NoExpire {
-		add("PEXPIREAT", strconv.AppendInt(nil, at, 10))
-	}
-	return effects, nil
+	return effects, err
 }

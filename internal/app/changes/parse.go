@@ -1,7 +1,6 @@
 package changes
 
 import (
-	"bytes"
 	"encoding/json"
 	"fmt"
 	"slices"
@@ -47,20 +46,6 @@ func (c *Change) findEffects() {
 	for i, v := range c.Values {
 		c.Values[i].Effect = last[name{v.DB, string(v.Key)}]
 	}
-}
-
-// UnmarshalJSON implements json.Unmarshaler.
-func (b *Bytes) UnmarshalJSON(encoded []byte) error {
-	var text string
-	if !bytes.HasPrefix(encoded, []byte("{")) {
-		err := json.Unmarshal(encoded, &text)
-		*b = Bytes(text)
-		return err
-	}
-	var binary struct{ Base64 []byte }
-	err := json.Unmarshal(encoded, &binary)
-	*b = binary.Base64
-	return err
 }
 
 // UnmarshalText implements encoding.TextUnmarshaler.

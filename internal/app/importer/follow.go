@@ -12,8 +12,8 @@ import (
 	"github.com/redoubtdb/redoubt/internal/app/importer/replica"
 	"github.com/redoubtdb/redoubt/internal/app/importer/sink"
 	"github.com/redoubtdb/redoubt/internal/app/importer/spool"
-	"github.com/redoubtdb/redoubt/internal/app/importer/values"
 	"github.com/redoubtdb/redoubt/internal/base/respreply"
+	"github.com/redoubtdb/redoubt/internal/data/datatype"
 	"github.com/redoubtdb/redoubt/node/command"
 	"github.com/redoubtdb/redoubt/snapshot/rdb"
 )
@@ -101,7 +101,7 @@ func (f *follower) flush(ctx context.Context) error {
 // load applies the snapshot.
 func (f *follower) load(ctx context.Context) error {
 	db := 0
-	w := values.Writer{Exclusive: len(f.a.sources) > 1, Emit: func(args ...[]byte) error {
+	w := datatype.Writer{Exclusive: len(f.a.sources) > 1, Emit: func(args ...[]byte) error {
 		if f.batch.Add(db, args...); f.batch.Full() {
 			return f.flush(ctx)
 		}

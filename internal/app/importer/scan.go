@@ -14,6 +14,7 @@ import (
 	"github.com/redoubtdb/redoubt/internal/app/importer/sink"
 	"github.com/redoubtdb/redoubt/internal/app/importer/values"
 	"github.com/redoubtdb/redoubt/internal/app/importer/wire"
+	"github.com/redoubtdb/redoubt/internal/data/datatype"
 	"github.com/redoubtdb/redoubt/node/keyspace"
 )
 
@@ -284,7 +285,7 @@ func (p *pass) copyKeys(ctx context.Context, s *source, from *values.Fetcher, ke
 	if err != nil {
 		return atTarget(err)
 	}
-	w := values.Writer{Emit: func(args ...[]byte) error { return p.emit(ctx, s, args...) }}
+	w := datatype.Writer{Emit: func(args ...[]byte) error { return p.emit(ctx, s, args...) }}
 	for _, key := range keys {
 		name := []byte(key)
 		if values.Same(ks, want, got, name, time.Now().UnixMilli()) {

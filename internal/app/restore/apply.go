@@ -9,9 +9,9 @@ import (
 
 	"github.com/tidwall/redcon"
 
-	"github.com/redoubtdb/redoubt/internal/app/importer/values"
 	"github.com/redoubtdb/redoubt/internal/app/importer/wire"
 	"github.com/redoubtdb/redoubt/internal/app/restore/past"
+	"github.com/redoubtdb/redoubt/internal/data/datatype"
 	"github.com/redoubtdb/redoubt/internal/storage/logread"
 	"github.com/redoubtdb/redoubt/node/keyspace"
 	"github.com/redoubtdb/redoubt/snapshot/rdb"
@@ -203,7 +203,7 @@ func (a *applying) stage(st step, value keyspace.Ref) error {
 		a.progress(fmt.Sprintf("restoring %s (%d MiB sent)", shown(0, st.key).Name, sent>>20), int64(a.result.Done()), int64(len(a.steps)))
 		return errors.Join(refused, err)
 	}
-	w := values.Writer{Emit: func(args ...[]byte) error {
+	w := datatype.Writer{Emit: func(args ...[]byte) error {
 		pieces = redcon.AppendArray(pieces, 5+len(args))
 		pieces = appendWords(pieces, "LIVERESTORE", "STAGE", a.Summary.Basis.ID, strconv.Itoa(int(st.db)), string(st.key), place, string(args[0]))
 		for _, arg := range args[2:] {

@@ -14,6 +14,7 @@ import (
 
 	"github.com/redoubtdb/redoubt/internal/app/importer/wire"
 	"github.com/redoubtdb/redoubt/internal/base/respreply"
+	"github.com/redoubtdb/redoubt/internal/data/datatype"
 	"github.com/redoubtdb/redoubt/node/hyperloglog"
 )
 
@@ -35,8 +36,6 @@ type Options struct {
 type Difference struct{ Key, In string }
 
 func (d *Difference) Error() string { return fmt.Sprintf("key %.200q differs in %s", d.Key, d.In) }
-
-var sizeCommand = map[string]string{"string": "STRLEN", "list": "LLEN", "set": "SCARD", "zset": "ZCARD", "hash": "HLEN", "stream": "XLEN"}
 
 // Compare returns a *Difference if one of the keys differs in the selected databases.
 func Compare(source, target *wire.Conn, keys []string, o Options) error {
@@ -84,7 +83,7 @@ func plan(source *wire.Conn, keys []string, o Options) ([][][]string, error) {
 		if kinds[i].Err != nil {
 			return nil, kinds[i].Err
 		}
-		if name, ok := sizeCommand[kinds[i].String()]; ok {
+		if name, _ := datatype.Named(kinds[i].String()); name != "" {
 			sizing[i][0] = name
 		}
 	}

@@ -1,3 +1,4 @@
+// Package values reads values from a server and compares them.
 package values
 
 import (

@@ -1,6 +1,4 @@
-// Package values turns a value into the commands that make it, none of them large unless one element
-// is, and reads a value from a server by the commands of its type.
-package values
+package datatype
 
 import (
 	"bytes"
@@ -21,7 +19,7 @@ var (
 	wordABSTTL  = []byte("ABSTTL")
 )
 
-// Writer makes commands of values.
+// Writer turns values into commands, none of them large unless one element is. It does not copy or change the value.
 type Writer struct {
 	// Emit gets each command, which is valid during the call.
 	Emit func(args ...[]byte) error
@@ -99,38 +97,33 @@ func (w *Writer) pieces(v keyspace.Ref) {
 		w.restoreGroups(nil)
 		w.emit("DEL")
 	}
-	switch v.Type() {
-	case keyspace.TypeString:
-		w.emit("SET", nil)
-		for piece := range slices.Chunk(v.Str(), pieceBytes) {
-			w.emit("APPEND", piece)
-		}
-	case keyspace.TypeList:
-		it := v.List().Iterate(true)
-		for e, ok := it.Next(); ok && w.err == nil; e, ok = it.Next() {
-			w.add("RPUSH", e)
-		}
-		w.flush("RPUSH")
-	case keyspace.TypeSet:
-		v.Set().Each(func(member []byte) bool { return w.add("SADD", member) })
-		w.flush("SADD")
-	case keyspace.TypeZSet:
-		v.ZSet().Each(func(member []byte, score float64) bool {
-			return w.add("ZADD", strconv.AppendFloat(nil, score, 'g', -1, 64), member)
-		})
-		w.flush("ZADD")
-	case keyspace.TypeHash:
-		v.Hash().Each(func(field, value []byte) bool { return w.add("HSET", field, value) })
-		w.flush("HSET")
-		v.Hash().EachWithExpiry(func(field, _ []byte, at int64) bool {
-			return at == keyspace.NoExpire || w.emit("HPEXPIREAT", number(at), []byte("FIELDS"), []byte("1"), field)
-		})
-	case keyspace.TypeStream:
-		w.stream(v.Stream())
+	if d := types[v.Type()]; d.pieces != nil {
+		d.pieces(w, v)
+	} else {
+		w.elements(d, v)
 	}
 }
 
-func (w *Writer) stream(s *keyspace.Stream) {
+// elements emits a collection by the command that adds its elements.
+func (w *Writer) elements(d *description, v keyspace.Ref) {
+	d.each(v, func(element ...[]byte) bool { return w.add(d.adder, element...) })
+	w.flush(d.adder)
+	if h := v.Hash(); h != nil {
+		h.EachWithExpiry(func(field, _ []byte, at int64) bool {
+			return at == keyspace.NoExpire || w.emit("HPEXPIREAT", number(at), []byte("FIELDS"), []byte("1"), field)
+		})
+	}
+}
+
+func (w *Writer) string(v keyspace.Ref) {
+	w.emit("SET", nil)
+	for piece := range slices.Chunk(v.Str(), pieceBytes) {
+		w.emit("APPEND", piece)
+	}
+}
+
+func (w *Writer) stream(v keyspace.Ref) {
+	s := v.Stream()
 	w.restoreGroups(s)
 	s.Range(keyspace.StreamID{}, keyspace.MaxStreamID, func(e *keyspace.StreamEntry) bool {
 		args := [][]byte{e.ID.Append(nil)}
