@@ -66,7 +66,7 @@ func (g *aclGenerator) rule(inSelector bool) string {
 		case 9:
 			return "&" + g.pattern()
 		case 10, 11, 12, 13:
-			return g.pick("+@", "-@", "+@") + g.pick(append(command.CatNames(), "nosuch", "READ")...)
+			return g.pick("+@", "-@", "+@") + g.pick(append(coreCategories(), "nosuch", "READ")...)
 		case 14, 15, 16, 17, 18:
 			c := g.commands[g.IntN(len(g.commands))]
 			return g.pick("+", "+", "-") + c.FullName()
@@ -250,6 +250,9 @@ func compareUser(t *testing.T, admin *bothServers) {
 	}
 }
 
+// coreCategories are the ACL categories of a server without modules.
+func coreCategories() []string { return slices.DeleteFunc(command.CatNames(), commandtest.OfModule) }
+
 // commandsOfBoth are the commands and subcommands that the node and the other have.
 func commandsOfBoth(t *testing.T, theirs *commandtest.Client) []*command.Command {
 	t.Helper()
@@ -282,7 +285,6 @@ func TestACLConversationsEqualRedis(t *testing.T) {
 			acl help
 			acl cat nosuch
 			acl cat read x
-			acl cat
 			acl setuser
 			acl getuser
 			acl getuser nosuch
@@ -481,7 +483,10 @@ func TestCategoriesEqualRedis(t *testing.T) {
 	redis := testenv.StartRedis(t)
 	n := startNode(t, nil)
 	admin := &bothServers{t, commandtest.Dial(t, n.Addr()), commandtest.Dial(t, redis.Addr)}
-	admin.same("ACL", "CAT")
+	categories := func(c *commandtest.Client) []string { return strings.Fields(string(c.Do("ACL", "CAT")))[1:] }
+	if got, want := categories(admin.ours), append(categories(admin.theirs), "$4", "json", "$6", "search"); !slices.Equal(got, want) {
+		t.Errorf("ACL CAT\n got %s\nwant %s", got, want)
+	}
 	both := map[string]bool{}
 	for _, c := range commandsOfBoth(t, admin.theirs) {
 		both[c.FullName()] = true
@@ -496,7 +501,7 @@ func TestCategoriesEqualRedis(t *testing.T) {
 		slices.Sort(names)
 		return strings.Join(names, " ")
 	}
-	for _, cat := range command.CatNames() {
+	for _, cat := range coreCategories() {
 		if got, want := inCategory(admin.ours, cat), inCategory(admin.theirs, cat); got != want {
 			t.Errorf("@%s\n got %s\nwant %s", cat, got, want)
 		}

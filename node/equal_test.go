@@ -88,10 +88,8 @@ func TestConversationsEqualRedis(t *testing.T) {
 			hset h a 1 b 2
 			config get maxclients
 			client trackinginfo
-			module list
 			del h`,
 		"modules": `
-			module list
 			module list x
 			module load /x
 			module loadex /x

@@ -92,7 +92,7 @@ func (a *API) searchKeys(r *request, c *wire.Resource[spec.Cluster]) (reply, err
 		return reply{}, err
 	}
 	if t := q.Get("type"); t != "" && !browse.IsType(t) {
-		return reply{}, malformed("type must be string, list, set, zset, hash or stream, not %.40q", t)
+		return reply{}, malformed("type must be string, list, set, zset, hash, stream or ReJSON-RL, not %.40q", t)
 	}
 	return a.browse(r, c, q, func(b *browse.Browser) (any, error) { return b.Search(q.Get("match"), q.Get("type"), q.Get("cursor")) })
 }

@@ -549,7 +549,7 @@ paths:
       parameters:
         - {$ref: "#/components/parameters/db"}
         - {name: match, in: query, description: "A glob-style pattern, as in `SCAN`", schema: {type: string, default: "*"}}
-        - {name: type, in: query, description: Only keys of this type, schema: {type: string, enum: [string, list, set, zset, hash, stream]}}
+        - {name: type, in: query, description: Only keys of this type, schema: {type: string, enum: [string, list, set, zset, hash, stream, ReJSON-RL]}}
         - {$ref: "#/components/parameters/cursor"}
       responses:
         "200": {description: One page, content: {application/json: {schema: {$ref: "#/components/schemas/KeyPage"}}}}

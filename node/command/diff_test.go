@@ -57,7 +57,7 @@ func TestEqualsRedis(t *testing.T) {
 			rows = cmd.Sub
 		}
 		for _, r := range rows {
-			if successes[r.FullName()] < minSuccesses && !notGenerated[r.FullName()] && commandtest.Oracle(r) == testenv.RedisDebian {
+			if successes[r.FullName()] < minSuccesses && !notGenerated[r.FullName()] && !commandtest.OfModule(r.Group) && commandtest.Oracle(r) == testenv.RedisDebian {
 				t.Errorf("%s succeeded only %d times: the sequences do not test it", r.FullName(), successes[r.FullName()])
 			}
 		}

@@ -66,11 +66,13 @@ func (r restored) hasDeliveryState(key []byte) bool {
 }
 
 // restoreLevel is the Level of RESTORE. A hash with field expiries raises it, and so does a stream
-// with idempotent producers or released entries.
+// with idempotent producers or released entries, and a JSON document.
 func restoreLevel(args [][]byte) int {
 	const firstHash, lastHash, firstStream, lastStream = 22, 25, 26, 27 // such types in RDB
 	switch dump := args[3]; {
 	case len(dump) == 0:
+	case rdb.IsJSONDump(dump):
+		return level.JSON
 	case dump[0] >= firstHash && dump[0] <= lastHash:
 		return level.Imports
 	case dump[0] >= firstStream && dump[0] <= lastStream: // Redis 8.6 and later write every stream so
@@ -174,6 +176,10 @@ func cmdRestore(c *Ctx) {
 		return
 	case err != nil:
 		c.Error("ERR Bad data format")
+		return
+	}
+	if ref, _ := aside.Lookup(key); ref.JSON() != nil && !c.Writes(level.JSON) {
+		c.NeedsLevel(level.JSON)
 		return
 	}
 	if !c.Writes(level.StreamDelivery) && aside.hasDeliveryState(key) {

@@ -155,7 +155,7 @@ func TestLacks(t *testing.T) {
 		"VADD k VALUES 1 1 e":                            "vector sets",
 		"xadd s idmp p i * a 1":                          "",
 		"geosearchstore d g asc bypolygon 3 0 0 5 0 0 5": "BYPOLYGON",
-		"JSON.SET k $ 1":                                 "modules",
+		"TS.ADD k 1 1":                                   "modules",
 		"geosearchstore d bypolygon frommember bypolygon byradius 1 m": "",
 		"nosuch": "",
 	} {

@@ -11,7 +11,9 @@ import (
 func TestRowsEqualRedis(t *testing.T) {
 	rows := map[testenv.RedisBuild][]*command.Command{}
 	for _, r := range append(command.Data(), command.Introspection(nil)...) {
-		rows[commandtest.Oracle(r)] = append(rows[commandtest.Oracle(r)], r)
+		if !commandtest.OfModule(r.Group) {
+			rows[commandtest.Oracle(r)] = append(rows[commandtest.Oracle(r)], r)
+		}
 	}
 	for build, rows := range rows {
 		commandtest.CompareRows(t, build.Start(t).Addr, rows)

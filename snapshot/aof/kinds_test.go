@@ -113,12 +113,12 @@ func TestMarkOfATransfer(t *testing.T) {
 func TestCommandsOfModules(t *testing.T) {
 	t.Parallel()
 	var left leftout.List
-	ks, _, err := loadText(t, text("SET c 1", "JSON.MSET j $ 1 k $ 2 \x1bl $ 3", "JSON.DEL k", "RENAME j b", "FT.CREATE c SCHEMA f TEXT",
+	ks, _, err := loadText(t, text("SET c 1", "TS.MADD j 1 1 k 1 2 \x1bl 1 3", "TS.ADD k 2 2", "DEL k", "RENAME j b", "FT.CREATE c SCHEMA f TEXT",
 		"OWN.NOTE c", "RENAME c a", "SELECT 1", "BF.ADD f 1"), LoadOptions{LeftOut: &left})
 	const want = `indexes of the module RediSearch or valkey-search (FT.*): 1 request
 the commands "OWN.*" of a module: 1 key ("a"), 1 request
 values of the module RedisBloom (MBbloom--): 1 key ("f" in database 1), 1 request
-values of the module RedisJSON (ReJSON-RL): 2 keys ("\x1bl", "b"), 2 requests`
+values of the module RedisTimeSeries (TSDB-TYPE): 2 keys ("\x1bl", "b"), 2 requests`
 	if got := strings.Join(left.Lines(), "\n"); err != nil || got != want || show(ks, "a", "b", "c") != "0:a=1" || left.Keys(0) != 3 || left.Count() != 5 {
 		t.Errorf("%v, %s:\n%s", err, show(ks, "a", "b", "c"), got)
 	}

@@ -112,7 +112,7 @@ func TestLoad(t *testing.T) {
 		{"a script", text("EVAL return 0"), true, "", 0, "BGREWRITEAOF"},
 		{"a library that is none", text("FUNCTION LOAD x"), true, "", 0, "Missing library metadata"},
 		{"a function", text("FCALL f 0"), true, "", 0, "BGREWRITEAOF"},
-		{"a module's", text("JSON.SET a . 1"), true, "", 0, `RedisJSON (ReJSON-RL) (key "a" in database 0)`},
+		{"a module's", text("TS.ADD a 1 1"), true, "", 0, `RedisTimeSeries (TSDB-TYPE) (key "a" in database 0)`},
 		{"an unknown one", text("EXSET a 1"), true, "", 0, `"EXSET" is a module command`},
 		{"too many databases", text("SELECT 99"), true, "", 0, "database 99"},
 		{"a wrong type", text("SET a 1", "LPUSH a 1"), true, "", 0, `LPUSH of "a" in database 0 failed with WRONGTYPE`},

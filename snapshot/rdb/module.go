@@ -4,6 +4,8 @@ import (
 	"encoding/binary"
 	"fmt"
 	"slices"
+
+	"github.com/redoubtdb/redoubt/node/keyspace"
 )
 
 // What stands before each thing that a module saves.
@@ -55,30 +57,36 @@ func moduleName(name string) string {
 
 // module passes what a module has saved, and reports whether that was more than counts of nothing.
 func (p *passer) module() (used bool) {
-	for {
-		switch kind := p.length(); kind {
-		case moduleEnd:
-			return used
-		case moduleSigned, moduleUnsigned:
-			if p.length() == 0 {
-				continue
-			}
-		case moduleFloat:
-			p.bytes(4)
-		case moduleDouble:
-			p.bytes(8)
-		case moduleString:
-			p.str()
-		default:
-			p.unknown("module data opcode", kind)
-		}
-		used = true
+	for kind := p.length(); kind != moduleEnd; kind = p.length() {
+		used = p.moduleItem(kind) || used
 	}
+	return used
+}
+
+// moduleItem passes one item, and reports whether it is other than the number 0.
+func (p *passer) moduleItem(kind uint64) (used bool) {
+	switch kind {
+	case moduleSigned, moduleUnsigned:
+		return p.length() != 0
+	case moduleFloat:
+		p.bytes(4)
+	case moduleDouble:
+		p.bytes(8)
+	case moduleString:
+		p.str()
+	default:
+		p.unknown("module data opcode", kind)
+	}
+	return true
 }
 
 func (d *decoder) moduleValue(typ byte) error {
 	p := &passer{in: d.in}
-	name := typeName(p.length())
+	id := p.length()
+	name := typeName(id)
+	if typ == typeModule && name == keyspace.JSONTypeName {
+		return d.json(p, id&^jsonTypeID)
+	}
 	if typ == typeModuleOld && p.err == nil {
 		return fmt.Errorf("%w: a value of the module %s in the format from before Redis 4.0, "+
 			"which only the module can parse; delete the key on the source server and save again", ErrUnsupported, name)

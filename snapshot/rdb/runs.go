@@ -135,7 +135,7 @@ func (d *decoder) cut() bool {
 	}
 	in, n := d.in, 0
 	for {
-		more, short := wholeKeys(in.buf[in.pos+n:in.end], d.valkey)
+		more, short := wholeKeys(in.buf[in.pos+n:in.end], d.valkey, d.skip != nil)
 		n += more
 		if !short || n >= len(in.buf)/2 || !in.more() {
 			break

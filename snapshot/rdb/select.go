@@ -55,6 +55,9 @@ func (d *decoder) skipValue(typ byte) error {
 	switch typ {
 	case typeString, typeSetIntset, typeHashListpack, typeZSetListpack, typeSetListpack:
 		p.str()
+	case typeModule:
+		p.length()
+		p.module()
 	case typeSet:
 		p.times(p.length(), p.str)
 	case typeHash:

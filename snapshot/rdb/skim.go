@@ -11,13 +11,14 @@ type skim struct {
 	short bool // the piece ends too early
 	odd   bool // something is there that no record has, or that is left out
 
-	valkey bool // see decoder
+	valkey   bool // see decoder
+	skipping bool // the decoder leaves out what is unsupported
 }
 
 // wholeKeys returns how many bytes of b are whole records of keys, from its start, and whether
 // b ends within the next one.
-func wholeKeys(b []byte, valkey bool) (n int, short bool) {
-	s := skim{b: b, valkey: valkey}
+func wholeKeys(b []byte, valkey, skipping bool) (n int, short bool) {
+	s := skim{b: b, valkey: valkey, skipping: skipping}
 	for s.key() {
 		n = s.pos
 	}
@@ -93,6 +94,8 @@ func (s *skim) value(typ byte) {
 		s.each(func() { s.length(); s.str() })
 	case typeStreamListpacks, typeStreamListpacks2, typeStreamListpacks3, typeStreamListpacks4, typeStreamListpacks5:
 		s.stream(typ)
+	case typeModule:
+		s.json()
 	default: // with typeZSet, which Redis has not written since version 4
 		s.odd = true
 	}

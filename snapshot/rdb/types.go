@@ -82,6 +82,7 @@ var valueWriters = map[keyspace.Type]func(e *encoder, key []byte, ref keyspace.R
 	keyspace.TypeList:   (*encoder).listValue,
 	keyspace.TypeZSet:   (*encoder).zset,
 	keyspace.TypeStream: (*encoder).stream,
+	keyspace.TypeJSON:   (*encoder).json,
 }
 
 func unsupportedType(typ byte) error { return fmt.Errorf("%w: unknown value type %d", ErrCorrupt, typ) }

@@ -44,7 +44,7 @@ func TestExpiringFieldsLoad(t *testing.T) {
 			t.Errorf("%q has other data: %v", f, err)
 		}
 		record := f[9 : len(f)-9]
-		if n, _ := wholeKeys(record, f[0] == 'V'); n != len(record) {
+		if n, _ := wholeKeys(record, f[0] == 'V', false); n != len(record) {
 			t.Errorf("%d bytes of %q are passed", n, record)
 		}
 	}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/redoubtdb/redoubt/internal/base/respreply"
 	"github.com/redoubtdb/redoubt/internal/data/datatype"
+	"github.com/redoubtdb/redoubt/node/keyspace"
 )
 
 const (
@@ -98,13 +99,16 @@ func (b *Browser) describe(names []respreply.Reply) ([]Key, error) {
 		k.Type, k.TTL, k.Memory = r[3*i].String(), max(r[3*i+1].Int(), 0), r[3*i+2].Int()
 		if length, _ := datatype.Named(k.Type); length != "" {
 			measured, commands = append(measured, k), append(commands, []string{length, name.String()})
+		} else if k.Type == keyspace.JSONTypeName {
+			measured = append(measured, k, k)
+			commands = append(commands, []string{"JSON.OBJLEN", name.String(), "$"}, []string{"JSON.ARRLEN", name.String(), "$"})
 		}
 	}
 	if r, err = b.conn.Pipe(commands...); err != nil {
 		return nil, err
 	}
 	for i, k := range measured {
-		k.Length = r[i].Int() // 0 if the type has just changed
+		k.Length += r[i].Int() + r[i].At(0).Int() // a JSON command replies with an array; 0 if the type has just changed
 	}
 	return keys, nil
 }

@@ -1,11 +1,13 @@
 package browse
 
 import (
+	"math"
 	"slices"
 	"strconv"
 	"strings"
 
 	"github.com/redoubtdb/redoubt/internal/base/respreply"
+	"github.com/redoubtdb/redoubt/node/keyspace"
 )
 
 const (
@@ -13,6 +15,8 @@ const (
 	stringPage = 16 << 10
 	// pageMemory is roughly how much the node sends for a page. Large elements make pages shorter.
 	pageMemory = 1 << 20
+	// documentMemory is the size of the largest JSON document that is shown.
+	documentMemory = 4 << 20
 )
 
 // Value is a page of a key's value.
@@ -25,7 +29,7 @@ type Value struct {
 	OmittedGroups int `json:"omitted_groups,omitempty"`
 }
 
-// Item is a part of a string, an element of a collection, or an entry of a stream.
+// Item is a part of a string or of a JSON document's text, an element of a collection, or an entry of a stream.
 type Item struct {
 	Index  *int64 `json:"index,omitempty"`  // the offset in a string; the index in a list or sorted set
 	ID     string `json:"id,omitempty"`     // of a stream entry
@@ -63,6 +67,8 @@ func (b *Browser) Read(key, cursor string) (*Value, error) {
 		err = b.readRange(v, key, cursor, count)
 	case "set", "hash":
 		err = b.readScan(v, key, cursor, count)
+	case keyspace.JSONTypeName:
+		err = b.readJSON(v, key, cursor)
 	case "stream":
 		err = b.readStream(v, key, cursor, count)
 	}
@@ -101,6 +107,25 @@ func (b *Browser) readString(v *Value, key, cursor string) error {
 		v.Next = decimal(from + int64(len(r.Text)))
 	}
 	v.Items = []Item{{Index: &from, Value: new(bytesOf(r))}}
+	return err
+}
+
+// readJSON reads a page of a document's indented text. The node sends all of it for each page, so a document
+// above documentMemory has no items.
+func (b *Browser) readJSON(v *Value, key, cursor string) error {
+	from, err := offsetOf(cursor)
+	if err != nil || v.Memory > documentMemory {
+		return err
+	}
+	b.conn.MaxString = int(min(from, math.MaxInt32-stringPage)) + stringPage
+	r, err := b.conn.Do("JSON.GET", key, "INDENT", "  ", "NEWLINE", "\n", "SPACE", " ")
+	b.conn.MaxString = maxItem
+	page := respreply.Reply{Text: r.Text[min(from, int64(len(r.Text))):]}
+	if r.Omitted > 0 {
+		page.Text = wholeCharacters(page.Text)
+		v.Next = decimal(from + int64(len(page.Text)))
+	}
+	v.Items = []Item{{Index: &from, Value: new(bytesOf(page))}}
 	return err
 }
 

@@ -37,6 +37,8 @@ type Edit struct {
 	Splices []Splice `json:"splices,omitempty"`
 	// Patches overwrite parts of a string, after it has been padded with zero bytes or cut to Length.
 	Patches []Patch `json:"patches,omitempty"`
+	// JSONPatch edits a JSON document, as in RFC 6902.
+	JSONPatch []Operation `json:"json_patch,omitempty"`
 	// FieldsExpireAt has those hash fields of Value or Upserts that expire, as in Value.
 	FieldsExpireAt json.RawMessage `json:"fields_expire_at,omitempty"`
 }
@@ -52,6 +54,9 @@ func (d *Delta) size() int {
 	n := len(d.Key) + len(d.Value) + len(d.Upserts) + len(d.FieldsExpireAt) + sizeOf(d.Deletes)
 	for _, s := range d.Splices {
 		n += perElement + sizeOf(s.Insert)
+	}
+	for _, op := range d.JSONPatch {
+		n += perElement + len(op.Path) + len(op.Value)
 	}
 	for _, p := range d.Patches {
 		n += perElement + len(p.Bytes)
@@ -139,6 +144,8 @@ func (d differ) prepare(cmd *command.Command, f wal.Effect, key KeyName) diff {
 		return zsetDiff(f.Args[2:], before.ZSet())
 	case t == keyspace.TypeZSet && rangeReaders[cmd.Name] != "":
 		return zsetDiff(d.readRange(rangeReaders[cmd.Name], f), before.ZSet())
+	case t == keyspace.TypeJSON && cmd.Categories&command.CatJSON != 0:
+		return documentDiff(cmd.Name, f.Args[2:], before.JSON().Root())
 	case t == keyspace.TypeStream && cmd.Categories&command.CatStream != 0:
 		return streamDiff(cmd.Name, f.Args, before.Stream())
 	}

@@ -42,7 +42,7 @@ func (p *primary) run(db int, line string) (deltas []Delta) {
 	must(p.t, err)
 	var u wal.Unit
 	p.now++
-	cmd.Handler(&command.Ctx{Args: args, Cmd: cmd, KS: p.data, DB: db, Now: p.now, Mode: command.Primary, Level: level.StreamDelivery, Out: &resp.Writer{Proto: 2}, Unit: &u})
+	cmd.Handler(&command.Ctx{Args: args, Cmd: cmd, KS: p.data, DB: db, Now: p.now, Mode: command.Primary, Level: level.JSON, Out: &resp.Writer{Proto: 2}, Unit: &u})
 	if u.Empty() {
 		return nil
 	}

@@ -36,6 +36,7 @@ var types = map[keyspace.Type]*description{
 	keyspace.TypeZSet:   {length: "ZCARD", adder: "ZADD", each: eachOfZSet, json: zsetJSON},
 	keyspace.TypeHash:   {length: "HLEN", adder: "HSET", each: eachOfHash, unordered: true, json: hashJSON},
 	keyspace.TypeStream: {length: "XLEN", command: streamCommand, pieces: (*Writer).stream, json: streamJSON},
+	keyspace.TypeJSON:   {command: documentCommand, pieces: (*Writer).document, json: documentJSON},
 }
 
 // Named reports whether TYPE can reply a name for an existing key. lengthCommand returns the Length of such a
@@ -51,6 +52,9 @@ func Named(name string) (lengthCommand string, ok bool) {
 
 // Length is the number of a value's elements, or of a string's bytes.
 func Length(ref keyspace.Ref) int {
+	if doc := ref.JSON(); doc != nil {
+		return doc.Root().Len()
+	}
 	if o := ref.Object(); o != nil {
 		return o.Len()
 	}

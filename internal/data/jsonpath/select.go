@@ -23,7 +23,14 @@ type Budget struct{ steps int }
 
 // NewBudget returns enough for a few passes over a document.
 func NewBudget(root jsondoc.Value) Budget {
-	return Budget{min(baseSteps+stepsPerByte*root.Size(), maxSteps)}
+	b := Budget{baseSteps}
+	b.Extend(root)
+	return b
+}
+
+// Extend adds the share of another document.
+func (b *Budget) Extend(root jsondoc.Value) {
+	b.steps = min(b.steps+stepsPerByte*root.Size(), maxSteps)
 }
 
 // Spend takes steps from the budget, and reports whether it had them.

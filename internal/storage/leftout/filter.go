@@ -46,15 +46,12 @@ func (l *List) Filter(db int, args [][]byte) (run [][][]byte, err error) {
 			k.requests++
 		}
 	}
-	if (name == "json.del" || name == "json.forget") && (len(args) == 2 || is(args, 2, "$", ".")) {
-		delete(l.absent[db], string(args[1]))
-	}
 	return run, nil
 }
 
 // translate splits a request into what has no equivalent and what has.
 func translate(name string, db int, args request) (lost []rdb.Skipped, run []request, err error) {
-	if prefix, _, dotted := strings.Cut(name, "."); dotted && (prefix != "keydb" || name == "keydb.cron") {
+	if prefix, _, dotted := strings.Cut(name, "."); dotted && !command.IsJSON(name) && (prefix != "keydb" || name == "keydb.cron") {
 		return ofModule(prefix, name, db, args), nil, nil
 	}
 	if len(args) < 2 {
@@ -100,7 +97,7 @@ func ofModule(prefix, name string, db int, args request) (lost []rdb.Skipped) {
 		return []rdb.Skipped{{What: what}}
 	}
 	step := len(args)
-	if name == "json.mset" || name == "ts.madd" {
+	if name == "ts.madd" {
 		step = 3
 	}
 	for i := 1; i < len(args); i += step {

@@ -2,6 +2,7 @@ package leftout
 
 import (
 	"bytes"
+	"slices"
 	"sync"
 	"time"
 
@@ -17,6 +18,9 @@ func (l *List) follow(db int, args request) []request {
 	cmd, err := table().Lookup(args)
 	if err != nil {
 		return []request{args}
+	}
+	if cmd.Categories&command.CatJSON != 0 {
+		return l.followJSON(db, cmd, args)
 	}
 	switch cmd.Name {
 	case "flushall":
@@ -49,6 +53,26 @@ func (l *List) follow(db int, args request) []request {
 		return append(l.replace(db, cmd, args), args)
 	}
 	return []request{args}
+}
+
+// followJSON drops the changes to documents that were left out. Such a key stays absent until it is deleted.
+func (l *List) followJSON(db int, cmd *command.Command, args request) []request {
+	perKey, kept := len(args)-1, request{args[0]}
+	if cmd.Name == "json.mset" {
+		perKey = 3
+	}
+	for part := range slices.Chunk(args[1:], perKey) {
+		if _, absent := l.absent[db][string(part[0])]; !absent {
+			kept = append(kept, part...)
+		}
+	}
+	if (cmd.Name == "json.del" || cmd.Name == "json.forget") && (len(args) == 2 || is(args, 2, "$", ".")) {
+		delete(l.absent[db], string(args[1]))
+	}
+	if len(kept) == 1 {
+		return nil
+	}
+	return []request{kept}
 }
 
 // copy makes one key as absent as another is, and reports whether they are.

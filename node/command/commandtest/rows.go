@@ -24,6 +24,9 @@ func Oracle(row *command.Command) testenv.RedisBuild {
 	return testenv.RedisDebian
 }
 
+// OfModule reports whether a group of commands or an ACL category is a module's in Redis. No server of the tests has it.
+func OfModule(name string) bool { return name == "json" || name == "search" }
+
 // ChangedIn74 reports whether Redis 7.0 judges a command's arguments in another order, or says
 // something else of its keys.
 func ChangedIn74(name string) bool {

@@ -2,8 +2,31 @@ package engine
 
 import "github.com/redoubtdb/redoubt/node/command"
 
-// There are no modules. MODULE answers as a redis-server does that has loaded none and
-// may load none (enable-module-command no): clients ask which there are.
+// No module can be loaded: MODULE answers as a redis-server does with enable-module-command no. It lists the
+// modules whose commands are built in, because client libraries look for them.
+
+// builtInModules are those modules, each with the version that its commands follow.
+var builtInModules = []struct {
+	name    string
+	version int64
+}{
+	{"ReJSON", 80800},
+}
+
+func moduleList(x *command.Ctx) {
+	x.Out.Array(len(builtInModules))
+	for _, m := range builtInModules {
+		x.Out.Map(4)
+		x.Out.BulkString("name")
+		x.Out.BulkString(m.name)
+		x.Out.BulkString("ver")
+		x.Out.Int(m.version)
+		x.Out.BulkString("path")
+		x.Out.BulkString("")
+		x.Out.BulkString("args")
+		x.Out.Array(0)
+	}
+}
 
 const errModuleOff command.Error = `ERR MODULE command not allowed. If the enable-module-command option is set to "local", you can run it from a local connection, otherwise you need to set this option in the configuration file, and then restart the server.`
 
@@ -16,7 +39,7 @@ func moduleRows() []*command.Command {
 		Name: "module", Group: "server", Since: "4.0.0", Arity: -2,
 		Sub: []*command.Command{
 			{Name: "list", Since: "4.0.0", Arity: 2, Flags: command.Admin | command.NoScript, Tips: []string{"nondeterministic_output_order"},
-				Handler: func(x *command.Ctx) { x.Out.Array(0) }},
+				Handler: moduleList},
 			refused("load", "4.0.0", -3),
 			refused("loadex", "7.0.0", -3),
 			refused("unload", "4.0.0", 3),

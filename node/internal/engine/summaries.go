@@ -51,7 +51,7 @@ var summaries = map[string]string{
 	"latency|history":      "Returns the latencies of an event with their times",
 	"latency|latest":       "Returns the latest latency of each event",
 	"latency|reset":        "Forgets events",
-	"module":               "Commands about modules, of which there are none",
+	"module":               "Commands about modules",
 	"module|help":          "Explains the subcommands",
 	"module|list":          "Returns the loaded modules: none",
 	"module|load":          "Fails: no modules can be loaded",

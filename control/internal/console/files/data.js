@@ -9,7 +9,7 @@ import { card, empty, notice, table } from './parts.js';
 import { Query } from './query.js';
 import { Value } from './value.js';
 
-const types = ['string', 'hash', 'list', 'set', 'zset', 'stream'];
+const types = ['string', 'hash', 'list', 'set', 'zset', 'stream', 'ReJSON-RL'];
 const mostKeys = 2000; // on the page; further results replace the first
 
 export class Data {

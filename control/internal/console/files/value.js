@@ -39,11 +39,12 @@ export class Value {
 
   #content(v, busy) {
     const { cursors, next } = v;
+    const isText = v.type === 'string' || v.type === 'ReJSON-RL';
     return [
       facts(['Length', plural(v.length, ...(units[v.type] ?? ['element']))], ['Memory', bytes(v.memory)], ['TTL', ttl(v.ttl_ms)]),
-      h('div.scroll', { class: busy && 'stale', tabindex: 0 }, v.type === 'string' ? string(v.items[0]) : table(v.items, 'This page is empty.', ...columns(v))),
+      h('div.scroll', { class: busy && 'stale', tabindex: 0 }, isText ? string(v.items[0]) : table(v.items, 'This page is empty.', ...columns(v))),
       (next || cursors.length > 1) && h('div.row',
-        h('span.muted', `Page ${cursors.length}`, v.type === 'string' && `, from byte ${exact(v.items[0].index)}`),
+        h('span.muted', `Page ${cursors.length}`, isText && `, from byte ${exact(v.items[0].index)}`),
         h('div.chips',
           h('button', { disabled: cursors.length === 1, onclick: () => this.#load(cursors.slice(0, -1)) }, 'Previous'),
           h('button', { disabled: !next, onclick: () => this.#load([...cursors, next]) }, 'Next'))),
@@ -53,8 +54,9 @@ export class Value {
 }
 
 // Text keeps its lines. Anything else is escaped.
-function string({ value }) {
-  const all = bytesOf(value);
+function string(item) {
+  if (!item) return empty('This document is too large to show. Read parts of it with JSON.GET.');
+  const all = bytesOf(item.value);
   const text = textOf(all);
   return h('pre', text && !/[^\P{Cc}\n]/u.test(text) ? text.split('\n').map(line => h('span.text-line', line)) : `"${escaped(all)}"`);
 }

@@ -1,6 +1,7 @@
 package postgres
 
 import (
+	"bytes"
 	"encoding/hex"
 
 	"github.com/redoubtdb/redoubt/internal/app/changes"
@@ -72,9 +73,22 @@ func tooLarge(all []changes.Bytes) bool {
 
 func array[T any](elements []T) any {
 	if b := changes.JSON(elements); len(elements) > 0 && len(b) <= maxCell {
-		return b
+		return withoutNUL(b)
 	}
 	return nil
+}
+
+// withoutNUL replaces U+0000, which a JSON document may have and jsonb refuses, with U+FFFD.
+func withoutNUL(text []byte) []byte {
+	for i := 0; i < len(text); i++ {
+		if text[i] != '\\' {
+			continue
+		}
+		if i++; bytes.HasPrefix(text[i:], []byte("u0000")) {
+			copy(text[i:], "ufffd")
+		}
+	}
+	return text
 }
 
 // keys writes those that are no text as PostgreSQL does a bytea.

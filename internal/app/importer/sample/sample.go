@@ -6,6 +6,7 @@ package sample
 
 import (
 	"fmt"
+	"math"
 	"slices"
 	"strconv"
 	"time"
@@ -15,7 +16,9 @@ import (
 	"github.com/redoubtdb/redoubt/internal/app/importer/wire"
 	"github.com/redoubtdb/redoubt/internal/base/respreply"
 	"github.com/redoubtdb/redoubt/internal/data/datatype"
+	"github.com/redoubtdb/redoubt/internal/data/jsondoc"
 	"github.com/redoubtdb/redoubt/node/hyperloglog"
+	"github.com/redoubtdb/redoubt/node/keyspace"
 )
 
 const (
@@ -107,6 +110,8 @@ func plan(source *wire.Conn, keys []string, o Options) ([][][]string, error) {
 				q = append(q, sizing[i], []string{"GETRANGE", key, "-4096", "-1"})
 			}
 		case kinds[n+i].Int()/size*min(size, elements) > readBytes:
+		case kind == keyspace.JSONTypeName:
+			q = append(q, []string{"JSON.GET", key})
 		case kind == "list":
 			q = append(q, []string{"LRANGE", key, "0", first}, []string{"LRANGE", key, last, "-1"})
 		case kind == "zset":
@@ -155,7 +160,7 @@ func judge(questions [][]string, want, got []respreply.Reply, slack int64, o Opt
 		if q[0] == "HPTTL" {
 			a, b = a.At(0), b.At(0)
 		} else if q[0] != "PTTL" {
-			if !fading && (b.Err != nil || digest(q[0], a) != digest(q[0], b)) {
+			if !fading && (b.Err != nil || !sameReply(q[0], a, b)) {
 				return "the reply to " + q[0]
 			}
 			continue
@@ -171,6 +176,36 @@ func judge(questions [][]string, want, got []respreply.Reply, slack int64, o Opt
 		fading = x != never && min(x, y) <= slack
 	}
 	return ""
+}
+
+func sameReply(command string, a, b respreply.Reply) bool {
+	if command == "JSON.GET" && !a.Null && !b.Null {
+		x, errX := jsondoc.Parse(a.Text)
+		y, errY := jsondoc.Parse(b.Text)
+		return errX == nil && errY == nil && sameJSON(x, y, false)
+	}
+	return digest(command, a) == digest(command, b)
+}
+
+// sameJSON ignores the order of members, which RedisJSON changes when it deletes one, and the last digits of
+// floats. RedisJSON may store those of an array in 16 bits, and prints only the digits that these have.
+func sameJSON(a, b jsondoc.Value, inArray bool) bool {
+	switch {
+	case a.Kind() == jsondoc.Float && b.IsNumber(), b.Kind() == jsondoc.Float && a.IsNumber():
+		tolerance := 1e-14
+		if inArray {
+			tolerance = 1.0 / 128
+		}
+		return math.Abs(a.Float()-b.Float()) <= tolerance*math.Abs(a.Float())
+	case !a.IsContainer() || a.Kind() != b.Kind() || a.Len() != b.Len():
+		return jsondoc.Equal(a, b)
+	}
+	for step, x := range a.Children() {
+		if y, ok := b.Child(step); !ok || !sameJSON(x, y, !step.IsName()) {
+			return false
+		}
+	}
+	return true
 }
 
 // digest sums up the answer to a command.

@@ -56,7 +56,7 @@ func (f *Fetcher) Fetch(ks *keyspace.Keyspace, keys []string, piecewise bool) (F
 				}
 			}
 		}
-		err := read(f.Conn, got.DB, key)
+		err := read(f.Conn, ks, got.DB, key)
 		if u, ok := errors.AsType[*rdb.UnsupportedError](err); ok {
 			got.Unsupported = append(got.Unsupported, u.Skipped)
 		} else if err != nil {

@@ -7,6 +7,7 @@ import (
 
 	"github.com/redoubtdb/redoubt/internal/app/importer/wire"
 	"github.com/redoubtdb/redoubt/internal/base/respreply"
+	"github.com/redoubtdb/redoubt/internal/data/jsondoc"
 	"github.com/redoubtdb/redoubt/node/keyspace"
 	"github.com/redoubtdb/redoubt/snapshot/rdb"
 )
@@ -37,7 +38,7 @@ func (r *reader) do(args ...string) (reply respreply.Reply) {
 // read puts a server's value of key into db, which does not have the key, without its expiry. It takes
 // several commands: of a value that changes meanwhile it may give a mixture, or nothing. A type
 // that Redoubt lacks is an *rdb.UnsupportedError.
-func read(conn *wire.Conn, db *keyspace.DB, key string) error {
+func read(conn *wire.Conn, ks *keyspace.Keyspace, db *keyspace.DB, key string) error {
 	r, name := &reader{conn: conn, key: key}, []byte(key)
 	// None of the ForWrite methods fails for a key that is not there.
 	switch kind := r.do("TYPE", key).String(); kind {
@@ -79,6 +80,14 @@ func read(conn *wire.Conn, db *keyspace.DB, key string) error {
 	case "stream":
 		s, _ := db.StreamForWrite(name)
 		r.stream(s)
+	case keyspace.JSONTypeName:
+		if text := r.do("JSON.GET", key); !text.Null && r.err == nil {
+			root, err := jsondoc.Parse(text.Text)
+			if err != nil {
+				return &rdb.UnsupportedError{Skipped: rdb.Skipped{What: rdb.UnreadableJSON(err), Key: name}}
+			}
+			db.SetObject(name, ks.NewJSON(root))
+		}
 	default:
 		return &rdb.UnsupportedError{Skipped: rdb.Skipped{What: fmt.Sprintf("values of the type %.40q", kind), Key: name}}
 	}

@@ -1,0 +1,153 @@
+package command
+
+import (
+	"math"
+	"strings"
+
+	"github.com/redoubtdb/redoubt/internal/data/jsondoc"
+	"github.com/redoubtdb/redoubt/internal/data/jsonpath"
+)
+
+var (
+	wordJSONTOGGLE    = []byte("JSON.TOGGLE")
+	wordJSONSTRAPPEND = []byte("JSON.STRAPPEND")
+)
+
+func jsonToggle(c *Ctx) error {
+	u := jsonUpdate{accepts: isKind(jsondoc.Bool), noMatch: errJSONNoPath + " or not a bool",
+		apply: func(e *jsonEdit, root *jsondoc.Value, at jsondoc.Pointer, v jsondoc.Value) jsonResult {
+			v = jsondoc.NewBool(!v.Bool())
+			root.Set(at, v)
+			e.effect(wordJSONTOGGLE, at)
+			return jsonResult{v, true}
+		}}
+	return u.answer(c, c.Args[2], func(c *Ctx, v jsondoc.Value) {
+		switch {
+		case jsonpath.IsLegacy(c.Args[2]):
+			c.Out.BulkString(v.String())
+		case v.Bool():
+			c.Out.Int(1)
+		default:
+			c.Out.Int(0)
+		}
+	})
+}
+
+func jsonStrAppend(c *Ctx) error {
+	if len(c.Args) > 4 {
+		return wrongArity(c.Cmd)
+	}
+	path, text := wordLegacyRoot, c.Args[len(c.Args)-1]
+	if len(c.Args) == 4 {
+		path = c.Args[2]
+	}
+	suffix, err := jsondoc.Parse(text)
+	if err != nil {
+		return err
+	}
+	const longerLength = 4 // the encoding of the length may grow too
+	u := jsonUpdate{accepts: isKind(jsondoc.String), noMatch: errJSONNoPath + " or not a string",
+		growth: len(suffix.Str()) + longerLength, argBytes: len(text),
+		check: func(jsondoc.Value) error {
+			if suffix.Kind() != jsondoc.String {
+				return errJSONExpected(jsondoc.String)
+			}
+			return nil
+		},
+		apply: func(e *jsonEdit, root *jsondoc.Value, at jsondoc.Pointer, v jsondoc.Value) jsonResult {
+			joined := strings.Join([]string{v.Str(), suffix.Str()}, "") // always a new allocation, unlike +
+			root.Set(at, jsondoc.NewString(joined))
+			e.effect(wordJSONSTRAPPEND, at, text)
+			return jsonCount(len(joined))
+		}}
+	return u.answer(c, path, (*Ctx).replyJSONScalar)
+}
+
+// jsonArithmetic is an operation on two integers, which reports overflow, and on any other two numbers.
+type jsonArithmetic struct {
+	integers func(a, b int64) (int64, bool)
+	floats   func(a, b float64) float64
+}
+
+var (
+	jsonAdd = jsonArithmetic{
+		func(a, b int64) (int64, bool) { return a + b, (a+b > a) == (b > 0) },
+		func(a, b float64) float64 { return a + b },
+	}
+	jsonMultiply = jsonArithmetic{multiplyInts, func(a, b float64) float64 { return a * b }}
+	jsonPower    = jsonArithmetic{powerOfInt, math.Pow}
+)
+
+func multiplyInts(a, b int64) (int64, bool) {
+	return a * b, a == 0 || a*b/a == b && (a != -1 || b != math.MinInt64)
+}
+
+func powerOfInt(base, exponent int64) (n int64, ok bool) {
+	if exponent < 0 || exponent > math.MaxUint32 {
+		return 0, false
+	}
+	for n, ok = 1, true; ok && exponent > 0; exponent /= 2 {
+		if exponent%2 == 1 {
+			n, ok = multiplyInts(n, base)
+		}
+		if ok && exponent > 1 {
+			base, ok = multiplyInts(base, base)
+		}
+	}
+	return n, ok
+}
+
+func (op jsonArithmetic) calculate(a, b jsondoc.Value) (jsondoc.Value, error) {
+	x, xIsInt := a.Int()
+	y, yIsInt := b.Int()
+	switch {
+	case !b.IsNumber():
+		return a, Error("ERR bad input number")
+	case xIsInt && yIsInt:
+		if n, ok := op.integers(x, y); ok {
+			return jsondoc.NewInt(n), nil
+		}
+		return a, Error("ERR numeric overflow")
+	}
+	f := op.floats(a.Float(), b.Float())
+	if math.IsInf(f, 0) || math.IsNaN(f) {
+		return a, Error("ERR result is not a number")
+	}
+	return jsondoc.NewFloat(f), nil
+}
+
+// run logs each result as JSON.SET.
+func (op jsonArithmetic) run(c *Ctx) error {
+	operand, err := jsondoc.Parse(c.Args[3])
+	if err != nil {
+		return err
+	}
+	const numberSize = 11 // the most that a number takes
+	u := jsonUpdate{accepts: jsondoc.Value.IsNumber, noMatch: errJSONNoPath + " or does not contains a number",
+		growth: numberSize, argBytes: numberSize,
+		check: func(v jsondoc.Value) error {
+			_, err := op.calculate(v, operand)
+			return err
+		},
+		apply: func(e *jsonEdit, root *jsondoc.Value, at jsondoc.Pointer, v jsondoc.Value) jsonResult {
+			v, _ = op.calculate(v, operand) // check has passed
+			root.Set(at, v)
+			e.effect(wordJSONSET, at, v.Append(nil))
+			return jsonResult{v, true}
+		}}
+	single := jsonpath.IsLegacy(c.Args[2]) && c.Out.Proto < 3
+	results, err := u.run(c, c.Args[2], single)
+	switch {
+	case err != nil:
+		return err
+	case c.Out.Proto >= 3:
+		c.replyJSONResults(results, false, (*Ctx).replyJSONScalar)
+	default:
+		values := make([]jsondoc.Value, len(results))
+		for i, r := range results {
+			values[i] = r.value
+		}
+		c.replyJSONMatches(&jsondoc.Format{}, values, single)
+	}
+	return nil
+}

@@ -1,0 +1,25 @@
+package aof
+
+import (
+	"testing"
+
+	"github.com/redoubtdb/redoubt/internal/storage/leftout"
+)
+
+func TestJSONCommands(t *testing.T) {
+	t.Parallel()
+	ks, _, err := loadText(t, text(`JSON.MSET a . {"n":[1]} b $ 2`, "JSON.NUMINCRBY a $..[*] 1", "JSON.FORGET b"), LoadOptions{})
+	if ref, _ := ks.DB(0).Lookup([]byte("a")); err != nil || ks.Len() != 1 || ref.JSON().Root().String() != `{"n":[2]}` {
+		t.Errorf("%d keys: %v", ks.Len(), err)
+	}
+}
+
+func TestCommandsOnASkippedDocument(t *testing.T) {
+	t.Parallel()
+	const version9 = "REDIS0009\x07\x01k\x81\x45\xe2\x52\x38\xdf\x91\x2c\x09\x00\xff\x00\x00\x00\x00\x00\x00\x00\x00"
+	var left leftout.List
+	ks, _, err := loadText(t, version9+text("JSON.SET k $.a 1", "JSON.MSET k $.a 2 j $ 3", "JSON.DEL k", "JSON.SET k $ 4"), LoadOptions{LeftOut: &left})
+	if err != nil || ks.Len() != 2 || left.Keys(0) != 0 {
+		t.Errorf("%d keys, and %d left out: %v", ks.Len(), left.Keys(0), err)
+	}
+}
