@@ -132,6 +132,9 @@ func (r *Repo) importFiles(ctx context.Context, o ImportOptions, in *Imported) (
 	if st.ks.HasDeliveryState() { // no log says so for data from files
 		st.level = max(st.level, level.StreamDelivery)
 	}
+	if st.ks.HasJSON() {
+		st.level = max(st.level, level.JSON)
+	}
 	history := st.ks.Digest().String()
 	if r.o.Keys.MasterKey() != "" {
 		history = rand.Text() // the running checksum is to confirm no guess

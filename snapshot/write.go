@@ -52,6 +52,8 @@ func engineOf(ks *keyspace.Keyspace, at int) int {
 		at = level.Slots
 	case ks.Indexes().Len() > 0:
 		at = level.Indexes
+	case ks.HasJSON():
+		at = level.JSON
 	case ks.HasDeliveryState():
 		at = level.StreamDelivery
 	case ks.HasExpiringFields() || ks.Import() != nil:

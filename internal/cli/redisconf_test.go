@@ -33,7 +33,7 @@ func TestRedisConfVerdicts(t *testing.T) {
 			"cluster-enabled YES": "applied", "cluster-announce-hostname a.example": "applied", "cluster-node-timeout 5000": "ignored .*no cluster bus",
 			"cluster-blacklist-ttl 60": "ignored", `unixsocket ""`: "ignored", "replicaof no one": "ignored", "port 1": "applied .*127.0.0.1 only",
 			"bind 127.0.0.1 ::1": "applied .*one address", "bind * -::*": "applied .*--announce", "port 0\ntls-port 1": "port +applied",
-			"rename-command FLUSHDB \"\"\nrename-command flushall ''": "(?s):1 +rename-command +applied.*:2 +rename-command +applied", `rename-command JSON.DEL ""`: "ignored",
+			"rename-command FLUSHDB \"\"\nrename-command flushall ''": "(?s):1 +rename-command +applied.*:2 +rename-command +applied", `rename-command TS.DEL ""`: "ignored",
 			"databases 1\ndatabases 2": ":1 +databases +ignored", "maxclients 5": "ignored +--maxclients is set", "port 1\nlisten :2": "port +ignored",
 		},
 		exitUsage: {

@@ -42,6 +42,9 @@ var (
 // Absent says why there is no command of a full name in lower case, which Redis 8 or Valkey 9 or one of their
 // modules has. It is empty for any other name.
 func Absent(name string) (why string) {
+	if IsJSON(name) {
+		return ""
+	}
 	prefix, rest, _ := strings.Cut(name, ".")
 	if rest != "" && strings.Trim(rest, "abcdefghijklmnopqrstuvwxyz_|") == "" && slices.Contains(modulePrefixes, prefix) {
 		return noModules
