@@ -128,6 +128,17 @@ func (n *clusterNode) awaitHeld(want int) {
 	})
 }
 
+// awaitUncommitted waits until at least so many replies wait for a commit.
+func (n *clusterNode) awaitUncommitted(want int) {
+	n.t.Helper()
+	testenv.Eventually(n.t, 20*time.Second, "replies to wait for the log", func(context.Context) error {
+		if got := n.e.Commits.Waiting(); got < want {
+			return fmt.Errorf("%d wait, want %d", got, want)
+		}
+		return nil
+	})
+}
+
 // replies checks the next replies of a client.
 func replies(t *testing.T, c *commandtest.Talker, all ...string) {
 	t.Helper()
@@ -183,7 +194,7 @@ func TestFencedSlotIsHeldThenRedirected(t *testing.T) {
 
 	n.log.Hold()
 	n.move(migration.Released)
-	read.Waits(1) // the redirect must not leave before the release is committed
+	n.awaitUncommitted(3) // the redirects must not leave before the release is committed
 	says(t, c, "EXISTS {b}other", ":0")
 	n.log.Release()
 	replies(t, read, "-MOVED 15495"+toFar)
@@ -211,7 +222,7 @@ func TestAbortedMoveServesOnceCommitted(t *testing.T) {
 	read := n.held("GET a")
 	n.log.Hold()
 	n.move(migration.Aborted)
-	read.Waits(1)
+	n.awaitUncommitted(1)
 	n.log.Release()
 	replies(t, read, "1")
 }
