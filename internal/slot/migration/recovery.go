@@ -12,6 +12,14 @@ func recovered(shard int) Failure {
 	return Failure{fmt.Sprintf("shard %d was recovered from object storage", shard), true}
 }
 
+// FirstUnder returns an Initial state for a shard with an epoch base that it had before it joined a sharded
+// cluster. Such a shard has nothing to compare.
+func (s *State) FirstUnder(base int64) *State {
+	next := *s
+	next.Base = base
+	return &next
+}
+
 // Under returns the state with which a term of an epoch base must begin: s, unless the shard was
 // recovered since s was logged.
 func (s *State) Under(base int64) *State {
@@ -32,14 +40,30 @@ func (s *State) acknowledge(peer *State) *State {
 	maps.Copy(next.Seen, s.Seen)
 	next.Seen[peer.Number] = peer.Base
 	next.end(recovered(peer.Number), func(m *Move) bool { return m.Target == peer.Number })
-	for i := range next.Records {
-		if m := &next.Records[i]; m.Phase == Released && m.Target == peer.Number && !peer.knows(m) {
-			next.enter(m, Aborted)
-			m.Failure, m.Reclaimed = recovered(peer.Number), true
-			next.learn(slot.Claim{Slots: m.Slots, Shard: s.Number, Generation: m.Generation + 1})
+	next.reconcile(peer)
+	return next.finish()
+}
+
+// reconcile settles, in a state that is being edited, the moves to a peer that can acquire none of them any
+// more. The slots that it lacks come back, and those that it has are released.
+func (s *State) reconcile(peer *State) {
+	for i := range s.Records {
+		if m := &s.Records[i]; m.Phase == Released && m.Target == peer.Number && !peer.knows(m) {
+			s.enter(m, Aborted)
+			m.Failure, m.Reclaimed = Failure{fmt.Sprintf("shard %d has lost the slots in a recovery", peer.Number), true}, true
+			s.learn(slot.Claim{Slots: m.Slots, Shard: s.Number, Generation: m.Generation + 1})
 		}
 	}
-	return next.finish()
+	s.yieldTo(peer)
+}
+
+// yieldTo releases, in a state that is being edited, the slots that a peer has acquired from it.
+func (s *State) yieldTo(peer *State) {
+	for i := range peer.Records {
+		if m := &peer.Records[i]; m.Source == s.Number && m.acquired() {
+			s.yield(*m)
+		}
+	}
 }
 
 // compare ends a recovery once all other shards have acknowledged it. Slots that have a higher generation
@@ -62,11 +86,10 @@ func (s *State) compare(v *View) *State {
 	next := s.edit()
 	next.Comparing = false
 	for _, peer := range peers {
-		for i := range peer.Records {
-			if m := &peer.Records[i]; m.Source == s.Number && m.acquired() {
-				next.yield(*m)
-			}
-		}
+		next.reconcile(peer)
+	}
+	for _, peer := range peers {
+		next.yieldTo(peer) // slots that have just come back may have gone to another peer since
 	}
 	// Only a shard that went back further than its sealed log has missed a move that all others have forgotten.
 	for _, peer := range peers {

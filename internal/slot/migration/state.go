@@ -179,10 +179,7 @@ func (s *State) finish() *State {
 		m := &s.Records[i]
 		switch m.Phase {
 		case Fenced:
-			d.frozen = d.frozen.Union(m.Slots)
-			if !broken.Is(broken.ServedAfterFence) {
-				d.held = d.held.Union(m.Slots)
-			}
+			d.held, d.frozen = d.held.Union(m.Slots), d.frozen.Union(m.Slots)
 		case Ready:
 			d.held = d.held.Union(m.Slots)
 			fallthrough
@@ -201,6 +198,9 @@ func (s *State) finish() *State {
 		d.held, d.frozen = d.held.Union(*s.owned), *s.owned
 	}
 	d.served = s.owned.Minus(d.held)
+	if broken.Is(broken.ServedAfterFence) {
+		d.served = d.served.Union(d.kept.Minus(d.held))
+	}
 	s.derived = d
 	return s
 }

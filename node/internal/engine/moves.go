@@ -78,7 +78,7 @@ func (e *Engine) AssignSlots(ctx context.Context, slots slot.Set) error {
 		case slots != slot.All() && e.ks.Len() > 0:
 			return fmt.Errorf("shard %d has keys that were written outside of cluster mode, and cannot join a sharded cluster", shard)
 		default:
-			e.setOwnership(migration.Initial(shard, slots).Under(e.term.moves.base))
+			e.setOwnership(migration.Initial(shard, slots).FirstUnder(e.term.moves.base)) // a member would have ownership from BeginMoves
 		}
 		return nil
 	})
