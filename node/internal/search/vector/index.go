@@ -100,6 +100,7 @@ func (x *Index) Set(id uint32, vectors ...Vector) {
 		x.version++
 		r.created.Store(x.version)
 		r.deleted.Store(never)
+		x.table.countLive(s, 1, x.version)
 		if x.config.Algorithm == HNSW {
 			x.pending.push(&x.table, s)
 		}
@@ -144,6 +145,7 @@ func (x *Index) remove(id uint32) {
 	for s := x.firstSlot(id); s != noSlot; s = x.table.record(s).sibling {
 		r := x.table.record(s)
 		r.deleted.Store(x.version)
+		x.table.countLive(s, -1, x.version)
 		r.reusable, r.previousDeleted = x.version, x.deleted.last
 		x.deleted.push(&x.table, s)
 		x.vectors--

@@ -221,6 +221,26 @@ func checkView(ctx context.Context, v *View, q Vector, filter Filter, want []Res
 	return nil
 }
 
+// Full chunks are scanned without their records, which must not reveal later changes.
+func TestScanOfFullChunksSeesItsMoment(t *testing.T) {
+	f := newFixture(t, Config{Dim: 3})
+	f.fill(0, 3*maxChunkSlots)
+	q := f.point()
+	for _, change := range []func(){
+		func() {},
+		func() { f.set(5) },
+		func() { f.set(9000, q) }, // fills the first chunk again
+		func() { f.set(9000) },
+	} {
+		v, want := f.View(), f.model.nearest(L2, q, nil)
+		change()
+		if got, err := v.KNN(t.Context(), f.encode(q), math.MaxInt, nil, Options{}); err != nil || !slices.Equal(got, want) {
+			t.Errorf("got %d results, want %d; %v", len(got), len(want), err)
+		}
+		v.Close()
+	}
+}
+
 func TestRecallSurvivesReplacement(t *testing.T) {
 	const n = 2000
 	f := newFixture(t, Config{Algorithm: HNSW, Dim: 16, M: 8, EFConstruction: 60})

@@ -8,7 +8,8 @@ import (
 )
 
 const (
-	scanBatch = 64
+	scanBatch        = 64
+	prefetchDistance = 6 << 10 // bytes ahead of a sequential scan
 
 	// A filter with less than one in sparseFilter of the slots is enumerated. Otherwise all slots are tested against it.
 	sparseFilter = 8
@@ -84,11 +85,35 @@ func (s *search) bruteForce() {
 	if s.filter != nil && s.matches < int(s.slots)/sparseFilter {
 		s.considerFilter()
 	} else {
-		for at := slot(0); at < s.slots && s.err == nil; at++ {
-			s.consider(at)
+		for i := 0; i < len(s.chunks) && s.err == nil; i++ {
+			s.considerChunk(i)
 		}
 	}
 	s.flush()
+}
+
+// considerChunk scans a chunk. If all of its vectors pass, it reads only the records of those that are near enough.
+func (s *search) considerChunk(i int) {
+	c := s.chunks[i]
+	if s.filter != nil || c.fullSince.Load() > s.view.version {
+		for at := slot(i) << s.shift; at < min(slot(i+1)<<s.shift, s.slots); at++ {
+			s.consider(at)
+		}
+		return
+	}
+	following := s.chunks[min(i+1, len(s.chunks)-1)].vectors
+	for j := range c.records {
+		at, next := j*s.stride, following
+		if ahead := at + prefetchDistance; ahead < len(c.vectors) {
+			next = c.vectors[ahead:]
+		} else if ahead -= len(c.vectors); ahead < len(following) {
+			next = following[ahead:]
+		}
+		if d := s.distance(s.query, c.vectors[at:at+s.stride], next); d <= s.results.bound {
+			s.results.offer(c.records[j].doc, d)
+		}
+	}
+	s.spend(len(c.vectors) + len(c.records)*stepCost/4)
 }
 
 // considerFilter looks up the vectors of the filter's documents. The index maps documents to their present vectors

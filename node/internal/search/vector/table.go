@@ -41,6 +41,9 @@ type chunk struct {
 	records []record
 	bottom  []atomic.Uint32    // for each slot, its links on layer 0
 	upper   []*[]atomic.Uint32 // for each slot, its links on the layers above, if any
+
+	live      int           // guarded by Index.mu
+	fullSince atomic.Uint64 // the version since which all slots have been live, or never
 }
 
 // A table stores vectors and their links. It only grows, so a copy stays valid for the slots that it has.
@@ -81,10 +84,20 @@ func (t *table) grow() slot {
 		if t.m > 0 {
 			c.bottom, c.upper = make([]atomic.Uint32, n*(2*t.m+1)), make([]*[]atomic.Uint32, n)
 		}
+		c.fullSince.Store(never)
 		t.chunks = append(t.chunks, c)
 	}
 	t.slots++
 	return t.slots - 1
+}
+
+// countLive records that a slot became live (1) or was deleted (-1) at a version.
+func (t *table) countLive(s slot, change int, version uint64) {
+	c := t.chunks[s>>t.shift]
+	if c.live += change; c.live < len(c.records) {
+		version = never
+	}
+	c.fullSince.Store(version)
 }
 
 func (t *table) record(s slot) *record { return &t.chunks[s>>t.shift].records[s&t.mask] }
