@@ -48,6 +48,7 @@ type config struct {
 	encrypted   bool
 	fresh       bool
 	scripts     bool
+	vectors     int // in the vector indexes; 0: they are not measured
 	gcKeys      int // strings; 0, and no gcHashes: no look at garbage collection
 	gcHashes    int
 	loadKeys    int           // of the files that are loaded; 0: none
@@ -109,6 +110,7 @@ func parseFlags(args []string, usage io.Writer) (config, error) {
 	f.BoolVar(&c.encrypted, "encryption", false, "measure what --encryption-key costs a SET, in place of comparing with Redis")
 	f.BoolVar(&c.fresh, "fresh", false, "measure fresh reads of three nodes against reads of the primary, in place of comparing with Redis")
 	f.BoolVar(&c.scripts, "scripts", false, "measure the CPU time of Lua scripts against Redis 8.8, in place of the other commands")
+	f.IntVar(&c.vectors, "vectors", 0, "compare vector search over so many vectors (100000) with hnswlib and faiss, in place of speed")
 	f.IntVar(&c.gcKeys, "gc", 0, "measure what garbage collection does to GET with so many keys (30000000 of 64 bytes are about 4 GiB), in place of speed")
 	f.IntVar(&c.gcHashes, "gc-hashes", 0, "the same with so many hashes of ten fields beside the strings (12000000 are about 4 GiB)")
 	f.IntVar(&c.loadKeys, "load", 0, "measure how long the servers take to load RDB files of so many keys or members, in place of speed")
@@ -134,7 +136,7 @@ func parseFlags(args []string, usage io.Writer) (config, error) {
 	if c.ops, err = parseOps(ops); err != nil {
 		return config{}, err
 	}
-	if c.rounds < 1 || c.keys < 1 || c.size < 1 || c.seconds <= 0 || c.requests < 0 || min(c.gcKeys, c.gcHashes, c.loadKeys, c.idle) < 0 || c.sustain < 0 {
+	if c.rounds < 1 || c.keys < 1 || c.size < 1 || c.seconds <= 0 || c.requests < 0 || min(c.gcKeys, c.gcHashes, c.loadKeys, c.idle, c.vectors) < 0 || c.sustain < 0 {
 		return config{}, errors.New("-rounds, -seconds, -keys and -size must be positive")
 	}
 	if c.zoneRate < 1 || c.zoneLatency < minZoneLatency || c.zoneLatency > maxZoneLatency {
@@ -177,7 +179,7 @@ func run(ctx context.Context, c config, out, progress io.Writer) error {
 		b.referee.left = c.repeat
 		writeHeader(ctx, out, b)
 		defer b.referee.write(out)
-		if c.memory || c.encrypted || c.fresh || c.scripts || c.gcKeys+c.gcHashes+c.loadKeys+c.idle+len(c.starts) > 0 || c.sustain > 0 {
+		if c.memory || c.encrypted || c.fresh || c.scripts || c.gcKeys+c.gcHashes+c.loadKeys+c.idle+c.vectors+len(c.starts) > 0 || c.sustain > 0 {
 			return b.runData(ctx, h, c, out)
 		}
 		if slices.Contains(c.ops, opZones) && !c.redisOnly {
@@ -242,6 +244,11 @@ func (b *bencher) runData(ctx context.Context, h *testenv.Program, c config, out
 	}
 	if c.scripts {
 		if err := b.runScripts(ctx, h, c, out); err != nil {
+			return err
+		}
+	}
+	if c.vectors > 0 {
+		if err := b.runVectors(ctx, h, c.vectors, out); err != nil {
 			return err
 		}
 	}
