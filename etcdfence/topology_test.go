@@ -121,3 +121,25 @@ func TestAnnouncedPrimaryEndsWithItsTerm(t *testing.T) {
 		want(Primary{})
 	})
 }
+
+func TestAnnouncedPrimaryMovesToANewLease(t *testing.T) {
+	for _, announceFirst := range []bool{true, false} {
+		e := newEnv(t)
+		term := e.campaign(e.init(Sealed{}), "a", wal.Position{})
+		if announceFirst {
+			e.ok(term.Announce(e.ctx()))
+		}
+		k := manualKeeper(term)
+		k.raftTerm = k.lease.raftTerm + 1
+		k.replaceLease(e.ctx())
+		e.ok(k.renew(e.ctx()))
+		if !announceFirst {
+			e.ok(term.Announce(e.ctx()))
+		}
+		resp, err := e.cli.Get(e.ctx(), term.s.k.primary)
+		e.ok(err)
+		if len(resp.Kvs) != 1 || resp.Kvs[0].Lease != int64(k.lease.id) || k.lease.id == term.lease.id {
+			t.Errorf("announced first: %t; got %v, want lease %d", announceFirst, resp.Kvs, k.lease.id)
+		}
+	}
+}
