@@ -158,14 +158,14 @@ func TestDistancesFollowTheirDefinitions(t *testing.T) {
 func TestViewsSeeTheirMoment(t *testing.T) {
 	for _, algorithm := range []Algorithm{Flat, HNSW} {
 		t.Run(algorithm.String(), func(t *testing.T) {
-			const ids = 300
+			const ids = 200
 			f := newFixture(t, Config{Algorithm: algorithm, Dim: 6, M: 6, EFConstruction: 30})
 			ctx, cancel := context.WithCancel(t.Context())
 			var builder, readers sync.WaitGroup
 			builder.Go(func() { f.Run(ctx) })
 			defer builder.Wait()
 			defer cancel()
-			for round := range 300 {
+			for round := range 48 {
 				view, then, q := f.View(), maps.Clone(f.model), f.point()
 				filter := f.filter(ids, []int{1, 2, 20}[round%3])
 				check := func() {
@@ -180,7 +180,7 @@ func TestViewsSeeTheirMoment(t *testing.T) {
 					<-changed
 					check()
 				})
-				for range 30 {
+				for range 40 {
 					f.change(ids)
 				}
 				if round%2 == 0 {

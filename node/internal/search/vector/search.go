@@ -58,9 +58,13 @@ func (s *search) release() {
 	walkers.Put(s.walker)
 }
 
+// visible avoids a cache miss on the record if the whole chunk is visible.
+func (s *search) visible(at slot) bool {
+	return s.chunks[at>>s.shift].fullSince.Load() <= s.view.version || s.record(at).visibleAt(s.view.version)
+}
+
 func (s *search) passes(at slot) bool {
-	r := s.record(at)
-	return r.visibleAt(s.view.version) && (s.filter == nil || s.filter.Contains(r.doc))
+	return s.visible(at) && (s.filter == nil || s.filter.Contains(s.record(at).doc))
 }
 
 // consider queues a vector for comparison with the query if it passes. The caller ends with flush.
@@ -180,15 +184,6 @@ func (s *search) budget() int {
 	return s.matches
 }
 
-// collect offers a node to the results, and reports whether it passes.
-func (s *search) collect(c candidate) bool {
-	if !s.passes(c.slot) {
-		return false
-	}
-	s.results.offer(s.record(c.slot).doc, c.distance)
-	return true
-}
-
 // nearestInGraph reports whether it found k documents.
 func (s *search) nearestInGraph() bool {
 	width := max(s.options.EFRuntime, s.results.k)
@@ -196,7 +191,11 @@ func (s *search) nearestInGraph() bool {
 		return false
 	}
 	from := s.descend(s.query, s.entry, 0)
-	for first := true; s.traverse(from, beamSearch{query: s.query, width: width, reach: noReach, limit: s.budget(), accept: s.collect}); first = false {
+	passes := func(c candidate) bool { return s.passes(c.slot) }
+	for first := true; s.traverse(from, beamSearch{query: s.query, width: width, reach: noReach, limit: s.budget(), accept: passes}); first = false {
+		for _, c := range s.beam {
+			s.results.offer(s.record(c.slot).doc, -c.distance)
+		}
 		if first {
 			s.considerPending()
 		}
@@ -220,8 +219,10 @@ func (s *search) rangeInGraph() bool {
 	complete := s.traverse(s.descend(s.query, s.entry, 0), beamSearch{
 		query: s.query, width: width, reach: min(s.results.bound*(1+s.options.Epsilon), math.MaxFloat64), limit: s.budget(),
 		accept: func(c candidate) bool {
-			s.collect(c)
-			return s.record(c.slot).visibleAt(s.view.version)
+			if c.distance <= s.results.bound && s.passes(c.slot) {
+				s.results.offer(s.record(c.slot).doc, c.distance)
+			}
+			return s.visible(c.slot)
 		},
 	})
 	if !complete || len(s.beam) < width { // a short beam means that the traversal was confined to a part of the graph
