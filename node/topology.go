@@ -1,13 +1,16 @@
 package node
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/redoubtdb/redoubt/etcdfence"
+	"github.com/redoubtdb/redoubt/internal/base/backoff"
 	"github.com/redoubtdb/redoubt/internal/slot"
 	"github.com/redoubtdb/redoubt/node/internal/cluster"
 	"github.com/redoubtdb/redoubt/node/internal/feed"
@@ -15,6 +18,9 @@ import (
 
 // ErrShardRemoved is returned by Run when the node's shard is no longer part of its cluster.
 var ErrShardRemoved = errors.New("the shard was removed from the cluster")
+
+// removedLinger is how long a running node of a removed shard still redirects clients that have an old slot map.
+const removedLinger = 10 * time.Second
 
 // topology is what a node knows of the other shards. Every node watches the topology key. A node in cluster mode also
 // watches the published slots and the announced primaries, whatever the number of shards.
@@ -76,7 +82,14 @@ func (n *Node) clusterDuties() []func(context.Context) error {
 func (n *Node) watchTopology(ctx context.Context) error {
 	return n.shard.WatchTopology(ctx, func(t *etcdfence.Topology) error {
 		n.learn(func(f *clusterFacts) { f.topology, f.topologyRead = t, true })
-		return n.checkMembership(t, n.ready.Load())
+		serving := n.ready.Load()
+		err := n.checkMembership(t, serving)
+		if serving && errors.Is(err, ErrShardRemoved) {
+			n.log.Info("the shard was removed from the cluster; redirecting clients, then exiting", "in", removedLinger)
+			n.engine.EndFeeds(lastMessages) // the other nodes no longer ask for its messages
+			return cmp.Or(backoff.Sleep(ctx, removedLinger), err)
+		}
+		return err
 	})
 }
 
