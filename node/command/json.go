@@ -124,13 +124,13 @@ func jsonOf(ref keyspace.Ref, found bool) (*keyspace.JSON, error) {
 
 var wordLegacyRoot = []byte(".")
 
-// optionalPath is argument i, which must be the last, or the root if there is none.
-func (c *Ctx) optionalPath(i int) ([]byte, error) {
-	switch len(c.Args) {
-	case i:
+// optionalPath is the only argument after the key, or the root if there is none.
+func (c *Ctx) optionalPath(rest [][]byte) ([]byte, error) {
+	switch len(rest) {
+	case 0:
 		return wordLegacyRoot, nil
-	case i + 1:
-		return c.Args[i], nil
+	case 1:
+		return rest[0], nil
 	}
 	return nil, wrongArity(c.Cmd)
 }

@@ -180,7 +180,7 @@ type jsonQuery struct {
 
 // run takes a key and an optional path.
 func (q *jsonQuery) run(c *Ctx) error {
-	path, err := c.optionalPath(2)
+	path, err := c.optionalPath(c.Args[2:])
 	if err != nil {
 		return err
 	}
@@ -265,7 +265,7 @@ func jsonType(c *Ctx) error {
 }
 
 func jsonDebugMemory(c *Ctx) error {
-	path, err := c.optionalPath(3)
+	path, err := c.optionalPath(c.Args[3:])
 	if err != nil {
 		return err
 	}

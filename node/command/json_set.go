@@ -1,6 +1,7 @@
 package command
 
 import (
+	"bytes"
 	"slices"
 
 	"github.com/redoubtdb/redoubt/internal/data/jsondoc"
@@ -271,17 +272,34 @@ func jsonMerge(c *Ctx) error {
 }
 
 // editOptionalPath is editJSON of a command that takes a key and an optional path.
-func (c *Ctx) editOptionalPath() (*jsonEdit, error) {
-	path, err := c.optionalPath(2)
+func (c *Ctx) editOptionalPath(args [][]byte) (*jsonEdit, error) {
+	path, err := c.optionalPath(args[2:])
 	if err != nil {
 		return nil, err
 	}
 	return c.editJSON(c.Args[1], path)
 }
 
+// wordKEEPROOT is an option of JSON.DEL that only an import may use.
+var wordKEEPROOT = []byte("KEEPROOT")
+
+// BeforeRedis8 gives a command of Valkey or an older Redis the meaning that it had there, for Ctx.Foreign: their
+// JSON.DEL keeps a key whose root it leaves empty. It does not change args.
+func BeforeRedis8(args [][]byte) [][]byte {
+	if len(args) == 3 && (EqualFold(args[0], "JSON.DEL") || EqualFold(args[0], "JSON.FORGET")) {
+		return append(slices.Clip(args), wordKEEPROOT)
+	}
+	return args
+}
+
 // jsonDel also deletes a key whose root it leaves empty, as RedisJSON does since Redis 8.
 func jsonDel(c *Ctx) error {
-	e, err := c.editOptionalPath()
+	args := c.Args
+	keepRoot := c.Foreign && len(args) == 4 && bytes.Equal(args[3], wordKEEPROOT)
+	if keepRoot {
+		args = args[:3]
+	}
+	e, err := c.editOptionalPath(args)
 	if err != nil {
 		return err
 	}
@@ -293,9 +311,9 @@ func jsonDel(c *Ctx) error {
 	}
 	if targets = outermost(targets); len(targets) > 0 {
 		if !e.isRoot() {
-			e.delete(targets)
+			e.delete(targets, keepRoot)
 		}
-		if e.isRoot() || e.doc.Root().Len() == 0 {
+		if e.isRoot() || e.doc.Root().Len() == 0 && !keepRoot {
 			if e.isRoot() || e.rewrite {
 				c.Effect(wordJSONDEL, e.key, wordRoot)
 			}
@@ -314,7 +332,7 @@ func jsonDel(c *Ctx) error {
 const rewriteMoves = 1 << 22
 
 // delete removes sorted targets, of which none is inside another, with one pass over each parent.
-func (e *jsonEdit) delete(targets []jsonpath.Match) {
+func (e *jsonEdit) delete(targets []jsonpath.Match, keepRoot bool) {
 	parentOf := func(m jsonpath.Match) jsondoc.Pointer { return m.At[:len(m.At)-1] }
 	// Children before their parents, so that each location is still right, and siblings together.
 	slices.SortStableFunc(targets, func(a, b jsonpath.Match) int { return parentOf(a).Compare(parentOf(b)) })
@@ -335,14 +353,14 @@ func (e *jsonEdit) delete(targets []jsonpath.Match) {
 			root.Delete(at, steps...)
 		}
 	})
-	e.rewrite = e.rewrite || moves > max(rewriteMoves, 16*e.size())
+	e.rewrite = e.rewrite || moves > max(rewriteMoves, 16*e.size()) || keepRoot && e.doc.Root().Len() == 0
 	for _, m := range targets {
 		e.effect(wordJSONDEL, m.At)
 	}
 }
 
 func jsonClear(c *Ctx) error {
-	e, err := c.editOptionalPath()
+	e, err := c.editOptionalPath(c.Args)
 	if err != nil {
 		return err
 	}

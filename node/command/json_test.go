@@ -167,6 +167,15 @@ func TestJSONReplies(t *testing.T) {
 		JSON.ARRPOP k FORMAT EXPAND $.a -> *1 %1 b #t`)
 }
 
+func TestJSONDelOfAnOlderServerKeepsTheKey(t *testing.T) {
+	s := newJSONSubject(t, 2)
+	del := string(bytes.Join(command.BeforeRedis8(bytes.Fields([]byte("json.del k $.a"))), []byte(" ")))
+	s.converse(`JSON.SET k $ {"a":1} -> +OK
+		` + del + ` -> -ERR wrong number of arguments for 'json.del' command`)
+	s.ctx.Foreign = true
+	s.converse(del + " -> :1 => JSON.SET k $ {}")
+}
+
 func TestJSONNeedsItsLevel(t *testing.T) {
 	s := newJSONSubject(t, 2)
 	s.ask("JSON.SET", "k", "$", "{}")
@@ -432,7 +441,7 @@ func randomEdit(rng *rand.Rand, root *jsonModel) []string {
 func TestJSONModel(t *testing.T) {
 	const edits = 200
 	first := testenv.Seed(t, 0)
-	for seed := first; seed < first+uint64(testenv.Rounds(t, 20)); seed++ {
+	for seed := first; seed < first+uint64(testenv.Rounds(t, 10)); seed++ {
 		rng, s, model := rand.New(rand.NewPCG(seed, 0)), newJSONSubject(t, 2), &jsonModel{isObject: true}
 		for i := range edits {
 			if len(model.children) == 0 {

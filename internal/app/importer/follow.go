@@ -176,6 +176,9 @@ func (f *follower) take(ctx context.Context, args [][]byte) error {
 	if name != "DEL" && name != "UNLINK" && name != "HDEL" {
 		f.s.written.Store(f.offset)
 	}
+	if f.s.info.Before(8, 0) { // as every Valkey says of itself
+		args = command.BeforeRedis8(args)
+	}
 	commands, err := f.s.left.Filter(f.db, replica.Absolute(name, args, ranAt))
 	if err != nil && !errors.Is(err, rdb.ErrUnsupported) {
 		return refusef("%w; copy again with --replace", err)
