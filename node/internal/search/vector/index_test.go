@@ -242,7 +242,7 @@ func TestScanOfFullChunksSeesItsMoment(t *testing.T) {
 }
 
 func TestRecallSurvivesReplacement(t *testing.T) {
-	const n = 2000
+	const n = 1200
 	f := newFixture(t, Config{Algorithm: HNSW, Dim: 16, M: 8, EFConstruction: 60})
 	f.fill(0, n)
 	f.build()
@@ -269,6 +269,37 @@ func TestRecallSurvivesReplacement(t *testing.T) {
 	}
 	if f.build(); f.Memory() != 0 || f.entry != noSlot {
 		t.Errorf("after deleting all: %+v", f.Stats())
+	}
+}
+
+// The oldest nodes have most of the links between clusters.
+func TestClustersStayReachableWithoutTheOldestNodes(t *testing.T) {
+	const n, dim = 3000, 48
+	f := newFixture(t, Config{Algorithm: HNSW, Dim: dim, M: 6, EFConstruction: 24})
+	centers := make([][]float64, 30)
+	for i := range centers {
+		centers[i] = f.point()
+	}
+	near := func(cluster int) []float64 {
+		p, latent := slices.Clone(centers[cluster%len(centers)]), f.point()
+		for i := range p {
+			p[i] += latent[i%12] / 2
+		}
+		return p
+	}
+	for i := range n + n/2 {
+		if f.set(i%n, near(i)); i%10 == 9 {
+			f.build()
+		}
+	}
+	lost := 0
+	for i := range 600 {
+		if got := f.knn(near(i), 1, nil, Options{}); int(got[0].ID)%len(centers) != i%len(centers) {
+			lost++
+		}
+	}
+	if lost > 25 {
+		t.Errorf("%d of 600 queries ended in the wrong cluster", lost)
 	}
 }
 

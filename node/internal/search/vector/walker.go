@@ -108,22 +108,22 @@ func (w *walker) expand(query []byte, s slot, layer int) []candidate {
 	return w.score(query, w.batch)
 }
 
-// descend walks greedily from entry through the layers above layer, and returns the nearest node that it finds.
+// descentWidth is the beam width on the upper layers. HNSW's greedy descent, of width 1, often ends in the wrong
+// cluster once the oldest nodes are deleted, because they have most of the links between clusters.
+const descentWidth = 4
+
+// descend searches from entry through the layers above layer, and returns the nearest node that it finds.
 func (w *walker) descend(query []byte, entry slot, layer int) candidate {
 	w.visited.reserve(w.slots)
-	defer w.forgetVisits()
-	w.visit(entry)
 	nearest := candidate{w.distance(query, w.vector(entry), nil), entry}
-	for l := w.topLayer(entry); l > layer && w.err == nil; {
-		from := nearest.slot
-		for _, c := range w.expand(query, from, l) {
-			if c.distance < nearest.distance {
-				nearest = c
-			}
+	accept := func(c candidate) bool {
+		if c.distance < nearest.distance {
+			nearest = c
 		}
-		if nearest.slot == from {
-			l--
-		}
+		return true
+	}
+	for l := w.topLayer(entry); l > layer && w.err == nil; l-- {
+		w.traverse(nearest, beamSearch{query: query, layer: l, width: descentWidth, reach: noReach, limit: math.MaxInt, accept: accept})
 	}
 	return nearest
 }
