@@ -61,8 +61,8 @@ var idleParameters = func() map[string]idleParameter {
 	add(fixed["acllog-max-len"], count, "acllog-max-len")
 	add("channel permissions come only from access strings",
 		only("resetchannels", "add &* to the access strings of users who need all channels"), "acl-pubsub-default")
-	add("vector search is not supported", only("no", "vector search is not supported, so keep workloads that need FT.* commands in MemoryDB"), "search-enabled")
-	add("vector search is not supported", count, "search-query-timeout-ms")
+	add("search is always enabled", yesNo, "search-enabled")
+	add("a search has a timeout only if it passes TIMEOUT", count, "search-query-timeout-ms")
 	return m
 }()
 

@@ -15,7 +15,7 @@ func TestMemoryDBParameters(t *testing.T) {
 		t.Errorf("problems %v, settings %v, idle %v", p, g.Settings(), g.Idle())
 	}
 	for _, k := range [][3]string{
-		{"acl-pubsub-default", "allchannels", "add &*"}, {"search-enabled", "yes", "vector search is not supported"}, {"activedefrag", "1", "yes or no"},
+		{"acl-pubsub-default", "allchannels", "add &*"}, {"search-enabled", "1", "yes or no"}, {"activedefrag", "1", "yes or no"},
 		{outputLimit, "normal 0 0 0", "one of the two"}, {outputLimit + "-normal-soft-limit", "1 2", "amount"}, {"hash-max-ziplist-value", "1", "listpack"},
 	} {
 		bad := g

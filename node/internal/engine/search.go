@@ -29,7 +29,7 @@ const (
 const inPlaceSteps = 50
 
 // A searchTask is the part of an FT command that may take long. It writes its reply to j.out, or returns an error.
-// It may be run a second time after index.ErrLong.
+// It is run again after index.ErrLong and index.ErrChanged.
 type searchTask func(j *searchJob) error
 
 // searchJob is one run of a searchTask.
@@ -43,6 +43,7 @@ type searchJob struct {
 	inPlace *command.Ctx // nil: it runs in the background
 	seq     uint64       // that the reply waits for
 	views   []*search.View
+	keepAll bool // see index.View.KeepAll
 }
 
 // runSearch runs a task for the client of x, with a timeout unless that is 0.
@@ -66,7 +67,11 @@ func (e *Engine) runSearch(x *command.Ctx, timeout time.Duration, task searchTas
 	out := &resp.Writer{Proto: x.Out.Proto, Limit: e.Limits.reply()}
 	j = &searchJob{Runner: index.Background(ctx, e), out: out, s: s, cmd: x.Cmd, args: b.wait.Args, seq: e.dependsOn(x.Cmd, x.Args)}
 	go func() {
-		_ = j.run(task) // the error is the reply
+		if err := j.run(task); errors.Is(err, index.ErrChanged) {
+			j.Close()
+			j.Runner, j.keepAll = index.Background(ctx, e), true
+			_ = j.run(task) // the error is the reply
+		}
 		j.Close()
 		e.finishSearch(j, b, began)
 	}()
@@ -79,7 +84,7 @@ func searchContext(timeout time.Duration) (context.Context, context.CancelFunc) 
 	return context.WithTimeoutCause(context.Background(), timeout, errSearchTimeout)
 }
 
-// run writes the task's reply or its error, but nothing for index.ErrLong.
+// run writes the task's reply or its error, but nothing for an error after which it is run again.
 func (j *searchJob) run(task searchTask) error {
 	before, over := len(j.out.B), j.out.Over
 	err := task(j)
@@ -91,7 +96,7 @@ func (j *searchJob) run(task searchTask) error {
 	}
 	if err != nil {
 		j.out.Truncate(before)
-		if j.out.Over = over; !errors.Is(err, index.ErrLong) {
+		if j.out.Over = over; !errors.Is(err, index.ErrLong) && !errors.Is(err, index.ErrChanged) {
 			j.out.Error(err.Error())
 		}
 	}
@@ -132,7 +137,9 @@ func (j *searchJob) open(name string) (v *search.View, allow func(key string) bo
 			j.Fail(err)
 			return index.WorkSlice + 1
 		}
-		j.views = append(j.views, v)
+		if j.views = append(j.views, v); j.keepAll {
+			v.KeepAll()
+		}
 		allow = search.Both(j.s.keyFilter(j.cmd, j.args, command.KeyAccess, v.Schema().Prefixes), e.visibleKeys())
 		j.Fail(e.checkUnsharded())
 		return 0

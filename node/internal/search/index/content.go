@@ -1,6 +1,7 @@
 package index
 
 import (
+	"errors"
 	"strings"
 	"unsafe"
 
@@ -42,6 +43,9 @@ type Content struct {
 	err    error
 }
 
+// ErrChanged says that a large value has changed since the view was fixed. The search is to be repeated on a new view, with KeepAll.
+var ErrChanged = errors.New("a large document has changed during the search")
+
 // Load calls fn with the content of each document, taking the engine's lock for bounded steps.
 // It fails the runner once fn has read more than MaxLoadedBytes.
 func (v *View) Load(r *Runner, docs []*Doc, fn func(i int, c *Content)) {
@@ -49,7 +53,10 @@ func (v *View) Load(r *Runner, docs []*Doc, fn func(i int, c *Content)) {
 	for i := 0; i < len(docs) && r.Err() == nil; {
 		r.Locked(func() int {
 			for c.work = 0; i < len(docs) && c.work < WorkSlice && r.Err() == nil; i++ {
-				c.object = docs[i].object
+				if c.object = docs[i].object; c.object == nil {
+					r.Fail(ErrChanged)
+					break
+				}
 				c.work += lookupWork
 				fn(i, c)
 				r.Fail(c.err)

@@ -11,7 +11,8 @@
 //
 // An index keeps no copy of the data. A Doc points to its key's value, which a search reads under the
 // lock, in bounded steps. A value that is deleted or replaced stays intact. Before one is changed in place,
-// Preserve gives the Doc a copy, if an open view can see it.
+// Preserve gives the Doc a copy, if an open view can see it. A large value is copied only for a search that
+// has already failed once for lack of it.
 //
 // # Expiry
 //

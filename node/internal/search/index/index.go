@@ -12,7 +12,7 @@ import (
 type Doc struct {
 	Key string
 
-	object  keyspace.Object // guarded by the engine's lock; all else is immutable
+	object  keyspace.Object // nil: it has changed, see ErrChanged. The engine's lock guards it; all else is immutable
 	values  []value         // by field
 	expires int64           // 0: never
 	born    uint64
@@ -35,6 +35,7 @@ type Index struct {
 	schema      *schema.Schema
 	fields      []*field
 	generations generations
+	keepingAll  int // open views that need large values preserved too
 
 	byKey     map[string]*Doc
 	docs      docTable
@@ -178,14 +179,20 @@ func (x *Index) remove(d *Doc) {
 // Viewed reports whether a view is open.
 func (x *Index) Viewed() bool { return x.generations.views > 0 }
 
+// maxPreserved is the size beyond which a value is copied only for a view that has asked for that. Most searches
+// never read a given document, and a small write to a large one must not pay for a copy.
+const maxPreserved = 32 << 10
+
 // Preserve is called before a key's value may change in place. If an open view can see that value, the view
-// gets a copy, and Preserve reports true: the caller must Update the key, even if it does not change.
+// gets a copy or loses it, and Preserve reports true: the caller must Update the key, even if it does not change.
 func (x *Index) Preserve(ks *keyspace.Keyspace, key []byte, o keyspace.Object) bool {
 	d := x.byKey[string(key)]
 	if d == nil || d.object != o || !x.generations.shared(d.born) {
 		return false
 	}
-	d.object = ks.Copy(o)
+	if d.object = nil; o.MemoryUsed() <= maxPreserved || x.keepingAll > 0 {
+		d.object = ks.Copy(o)
+	}
 	return true
 }
 

@@ -50,6 +50,9 @@ type rangeMatch struct {
 // Match evaluates criteria. The Matches are valid while the view is open.
 func (v *View) Match(r *Runner, c Criteria) (*Matches, error) {
 	m := &Matches{view: v, runner: r, criteria: c}
+	if c.Query.KNN != nil && !r.Long() {
+		return nil, r.Err()
+	}
 	expired := m.collect(v.due(&v.deadlines))
 	if m.matchLargeRange(expired) {
 		return m, r.Err()

@@ -10,6 +10,7 @@ import (
 // A View is an index, and the values of its keys, at one moment.
 type View struct {
 	index     *Index
+	keepsAll  bool
 	now       int64
 	docs      docTable
 	live      docSet
@@ -41,9 +42,17 @@ func (x *Index) View(now int64) *View {
 	return v
 }
 
+// KeepAll makes sure that no search of the view fails with ErrChanged. It is called under the same hold of the lock as View.
+func (v *View) KeepAll() {
+	v.keepsAll = true
+	v.index.keepingAll++
+}
+
 // Close ends the view, after its searches have returned. The engine's lock is held.
 func (v *View) Close() {
-	v.index.generations.views--
+	if v.index.generations.views--; v.keepsAll {
+		v.index.keepingAll--
+	}
 	for i := range v.fields {
 		if vectors := v.fields[i].vectors; vectors != nil {
 			vectors.Close()
