@@ -18,6 +18,8 @@ var absent = map[string]string{
 	"CLUSTERSCAN is not implemented; use SCAN on each primary": "clusterscan",
 	"slots are moved by `redoubt reshard`": "cluster|cancelslotmigrations cluster|flushslot cluster|getslotmigrations cluster|migrateslots " +
 		"cluster|migration cluster|syncslots trimslots",
+	"search supports a subset of the FT commands": "ft.add ft.config ft.del ft.dictadd ft.dictdel ft.dictdump ft.drop ft.explain ft.explaincli ft.get " +
+		"ft.hybrid ft.mget ft.profile ft.spellcheck ft.sugadd ft.sugdel ft.sugget ft.suglen ft.synadd ft.syndump ft.synupdate ft.tagvals",
 	"time and traffic are not counted by key":    "hotkeys hotkeys|get hotkeys|help hotkeys|reset hotkeys|start hotkeys|stop",
 	"only slow commands are logged; use SLOWLOG": "commandlog commandlog|get commandlog|help commandlog|len commandlog|reset",
 	"data comes in by `redoubt import`":          "client|import-source",
@@ -35,8 +37,8 @@ var whyAbsent = func() map[string]string {
 
 // What the modules bring that come with Redis 8 and Valkey: their commands begin with a word and a dot.
 var (
-	modulePrefixes   = strings.Fields("json ft _ft search ts timeseries bf cf cms topk tdigest")
-	absentCategories = strings.Fields("array json search timeseries bloom cuckoo cms topk tdigest")
+	modulePrefixes   = strings.Fields("json _ft search ts timeseries bf cf cms topk tdigest")
+	absentCategories = strings.Fields("array timeseries bloom cuckoo cms topk tdigest")
 )
 
 // Absent says why there is no command of a full name in lower case, which Redis 8 or Valkey 9 or one of their

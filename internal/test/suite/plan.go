@@ -43,6 +43,7 @@ var plan = []rule{
 	// The tests that reach the goroutines of otherwise single-threaded packages.
 	{pkg: "node/keyspace", tests: "Test.*Digest.*"},
 	{pkg: "node/internal/script", tests: "TestStop"},
+	{pkg: "node/internal/search", tests: "TestViewsEqualModel|TestAggregateAlongsideWrites|TestSearchWaitsForTheBuild"},
 	{pkg: "snapshot/rdb", tests: "TestRuns.*|TestNothingIsReadBehindTheEnd|TestLargeValues"},
 	{pkg: "internal/base/large", tests: "TestShare"},
 
@@ -63,6 +64,7 @@ var plan = []rule{
 	{pkg: "control/reconcile", tests: "TestPlannedChangesNeverStopServing|TestConvergesAfterFailures", kind: compute},
 	{pkg: "node/internal/script", kind: compute},
 	{pkg: "snapshot/rdb", kind: compute},
+	{pkg: "node/internal/search", kind: compute},
 	{pkg: "node/resp", kind: compute},
 	{pkg: "snapshot/aof", kind: compute},
 	{pkg: "node/internal/lua", kind: compute},

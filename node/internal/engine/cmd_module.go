@@ -11,6 +11,7 @@ var builtInModules = []struct {
 	version int64
 }{
 	{"ReJSON", 80800},
+	{"search", 80000},
 }
 
 func moduleList(x *command.Ctx) {
