@@ -48,6 +48,7 @@ type config struct {
 	encrypted   bool
 	fresh       bool
 	scripts     bool
+	json        bool
 	vectors     int // in the vector indexes; 0: they are not measured
 	gcKeys      int // strings; 0, and no gcHashes: no look at garbage collection
 	gcHashes    int
@@ -110,6 +111,7 @@ func parseFlags(args []string, usage io.Writer) (config, error) {
 	f.BoolVar(&c.encrypted, "encryption", false, "measure what --encryption-key costs a SET, in place of comparing with Redis")
 	f.BoolVar(&c.fresh, "fresh", false, "measure fresh reads of three nodes against reads of the primary, in place of comparing with Redis")
 	f.BoolVar(&c.scripts, "scripts", false, "measure the CPU time of Lua scripts against Redis 8.8, in place of the other commands")
+	f.BoolVar(&c.json, "json", false, "compare JSON.GET with HGET, and the memory of documents with that of hashes, in place of the other commands")
 	f.IntVar(&c.vectors, "vectors", 0, "compare vector search over so many vectors (100000) with hnswlib and faiss, in place of speed")
 	f.IntVar(&c.gcKeys, "gc", 0, "measure what garbage collection does to GET with so many keys (30000000 of 64 bytes are about 4 GiB), in place of speed")
 	f.IntVar(&c.gcHashes, "gc-hashes", 0, "the same with so many hashes of ten fields beside the strings (12000000 are about 4 GiB)")
@@ -179,7 +181,7 @@ func run(ctx context.Context, c config, out, progress io.Writer) error {
 		b.referee.left = c.repeat
 		writeHeader(ctx, out, b)
 		defer b.referee.write(out)
-		if c.memory || c.encrypted || c.fresh || c.scripts || c.gcKeys+c.gcHashes+c.loadKeys+c.idle+c.vectors+len(c.starts) > 0 || c.sustain > 0 {
+		if c.memory || c.encrypted || c.fresh || c.scripts || c.json || c.gcKeys+c.gcHashes+c.loadKeys+c.idle+c.vectors+len(c.starts) > 0 || c.sustain > 0 {
 			return b.runData(ctx, h, c, out)
 		}
 		if slices.Contains(c.ops, opZones) && !c.redisOnly {
@@ -244,6 +246,11 @@ func (b *bencher) runData(ctx context.Context, h *testenv.Program, c config, out
 	}
 	if c.scripts {
 		if err := b.runScripts(ctx, h, c, out); err != nil {
+			return err
+		}
+	}
+	if c.json {
+		if err := b.runJSON(ctx, h, c, out); err != nil {
 			return err
 		}
 	}
