@@ -4,7 +4,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
+	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/storage/logread"
 	"github.com/redoubtdb/redoubt/node/command"
 	"github.com/redoubtdb/redoubt/node/keyspace"
@@ -82,8 +84,8 @@ func (s *Stream) Close() {
 }
 
 // Run delivers the stream, once, until ctx ends or deliver fails. The first batch is empty and comes at once. deliver
-// may take any time and keep what it is given. Errors: ErrGone when clean-up overtakes the reader, and those of
-// logread.Log.Follow.
+// may take any time and keep what it is given. Errors: ErrGone when clean-up overtakes the reader,
+// etcdfence.ErrSharded when the cluster is resharded, and those of logread.Log.Follow.
 func (s *Stream) Run(ctx context.Context, deliver func(Batch) error) (err error) {
 	out := &batcher{Batch: Batch{From: s.start, To: s.start}, deliver: deliver}
 	if err := deliver(out.Batch); err != nil {
@@ -116,6 +118,9 @@ func (s *Stream) Run(ctx context.Context, deliver func(Batch) error) (err error)
 }
 
 func (s *Stream) unit(ctx context.Context, u unit, out *batcher) (err error) {
+	if slices.ContainsFunc(u.effects, func(e wal.Effect) bool { return command.LoggedOwnership(e.Args) != nil }) {
+		return fmt.Errorf("%w since entry %d, and redoubt changes does not support sharded clusters", etcdfence.ErrSharded, u.entry.Seq)
+	}
 	var c Change
 	switch {
 	case s.o.Values:

@@ -1,0 +1,145 @@
+package cli
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"github.com/redoubtdb/redoubt/etcdfence"
+	"github.com/redoubtdb/redoubt/internal/app/admin"
+	"github.com/redoubtdb/redoubt/internal/slot"
+	"github.com/redoubtdb/redoubt/internal/test/stores"
+	"github.com/redoubtdb/redoubt/internal/test/testenv"
+	"github.com/redoubtdb/redoubt/snapshot"
+)
+
+// runInBackground runs a command line until it ends by itself, stop is called or the test ends.
+func runInBackground(t *testing.T, args ...string) (output *syncBuffer, ended <-chan struct{}, stop func()) {
+	ctx, cancel := context.WithCancel(t.Context())
+	output, done := &syncBuffer{}, make(chan struct{})
+	go func() {
+		defer close(done)
+		Run(ctx, args, output, output)
+	}()
+	stop = func() { cancel(); <-done }
+	t.Cleanup(stop)
+	return output, done, stop
+}
+
+func TestCommandsOnAShardedCluster(t *testing.T) {
+	t.Parallel()
+	const patience = time.Minute
+	c, etcdURL := newClusterWithoutEtcd(t), stores.StartEtcd(t, 1, stores.EtcdOptions{}).Endpoints()[0]
+	c.yaml = strings.Replace(c.yaml, "shard: 2", "shard: 0\ncluster-enabled: true", 1)
+	c.writeConfig(t, "etcd: "+etcdURL+"\n")
+	line := func(text string) []string { return append(strings.Fields(text), "--config", c.config) }
+	_, _, stopFirst := runInBackground(t, line("node")...)
+	conn := client(t, c.listen)
+
+	// With one shard, cluster mode changes nothing for the tools.
+	c.set(t, "bar", "old") // slot 5061
+	before := readJSON[snapshot.Manifest](t, line("snapshot create --name whole")...).Shards[0]
+	c.set(t, "bar", "new")
+	c.set(t, "foo", "moves") // slot 12182
+	mustCLI(t, line(fmt.Sprintf("restore --at-seq %d --match bar --overwrite --yes", before.Position.Seq))...)
+	if got := conn.Get(t.Context(), "bar").Val(); got != "old" || before.Sharded || before.Slots != allSlots {
+		t.Errorf("restored %q from %+v", got, before)
+	}
+	wantContains(t, "history", mustCLI(t, line("history bar")...), "new")
+	changes, changesEnded, _ := runInBackground(t, line("changes --from oldest")...)
+	testenv.Eventually(t, patience, "changes follows the log", func(context.Context) error {
+		if !strings.Contains(changes.String(), "moves") {
+			return errors.New(changes.String())
+		}
+		return nil
+	})
+
+	stops := []func(){stopFirst}
+	for _, id := range []string{"n2", "n3"} {
+		_, _, stop := runInBackground(t, line(fmt.Sprintf("node --shard 1 --node-id %s --listen %s --metrics-listen %s", id, testenv.FreeAddr(t), testenv.FreeAddr(t)))...)
+		stops = append(stops, stop)
+	}
+	etcd, err := clientv3.New(clientv3.Config{Endpoints: []string{etcdURL}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer etcd.Close()
+	fence := etcdfence.OpenCluster(etcd, "shop", etcdfence.Options{})
+	testenv.Eventually(t, patience, "shard 1 joins", func(ctx context.Context) error {
+		_, err := fence.UpdateTopology(ctx, func(top *etcdfence.Topology) error {
+			if !top.Has(1) {
+				top.Shards = append(top.Shards, etcdfence.ShardEntry{Number: 1, State: etcdfence.Active})
+			}
+			return nil
+		})
+		return err
+	})
+	upper := slot.SetOf(slot.Split(2)[1])
+	if err := fence.RequestMove(t.Context(), etcdfence.MoveRequest{ID: "m", Slots: upper, Source: 0, Target: 1}); err != nil {
+		t.Fatal(err)
+	}
+	var replica string
+	testenv.Eventually(t, patience, "the move has ended", func(context.Context) error {
+		st := readJSON[admin.Status](t, line("status --shard 1")...).Shards[0]
+		for _, n := range st.Nodes {
+			if n.Role == "replica" {
+				replica = n.ID
+			}
+		}
+		if m := st.Membership; m.Slots != upper || len(m.Moves) > 0 || replica == "" {
+			return fmt.Errorf("%+v", st)
+		}
+		return nil
+	})
+	<-changesEnded
+	wantContains(t, "a running changes", changes.String(), "the cluster is sharded since entry")
+
+	// The configuration file names shard 0, which must not pass for the whole cluster.
+	all := []string{"--cluster", "shop", "--etcd", etcdURL, "--store", "s3://shop-redoubt/prod", "--store-endpoint", c.s3.URL(), "--store-path-style"}
+	for _, step := range []struct {
+		args []string
+		code int
+		want string
+	}{
+		{line("snapshot create"), exitFailed, "the cluster is sharded, and redoubt snapshot create does not"},
+		{line("snapshot create --shard 1 --at-seq 1"), exitFailed, "the cluster is sharded, and redoubt snapshot create --at does not"},
+		{line("snapshot import --shard 2 dump.rdb"), exitFailed, "the cluster is sharded, and redoubt snapshot import does not"},
+		{line("restore --at-seq 2 --yes"), exitFailed, "the cluster is sharded, and redoubt restore does not"},
+		{line("changes --once"), exitFailed, "the cluster is sharded, and redoubt changes does not"},
+		{line("history bar"), exitFailed, "the cluster is sharded, and redoubt history does not"},
+		{line("import --from redis://" + c.listen), exitFailed, "the cluster is sharded, and redoubt import does not"},
+		{append([]string{"failover"}, all...), exitFailed, "choose one of the shards [0 1] with --shard"},
+
+		{append([]string{"status"}, all...), exitOK, "8192 (8192-16383)"},
+		{line("failover --to " + replica), exitOK, "is the primary of shard 1"},
+		{line("snapshot create --shard 1 --name upper"), exitOK, "1, slots 8192-16383"},
+		{line("snapshot create --from-node n1 --name lower"), exitOK, "0, slots 0-8191"},
+		{line("snapshot verify --replay"), exitOK, "upper"},
+		{line("wal verify --shard 1"), exitOK, ""},
+		{append([]string{"snapshot", "gc", "--keep-snapshots", "1", "--log-retention", "0"}, all...), exitOK, "delete  snapshot whole"},
+		{line("snapshot show upper"), exitOK, "1, 0 of them with an expiry"},
+		{line("snapshot import --cluster copy --from-cluster shop --from-snapshot upper"), exitFailed, "the cluster is sharded, and this is only the data of shard 1"},
+	} {
+		if stdout, stderr, code := cli(t, step.args...); code != step.code || !strings.Contains(stdout+stderr, step.want) {
+			t.Errorf("redoubt %v: exit code %d, want %d and %q in\n%s%s", step.args, code, step.code, step.want, stdout, stderr)
+		}
+	}
+	for _, command := range [][]any{{"IMPORT", "BEGIN", "REPLACE"}, {"LIVERESTORE", "STATUS"}} {
+		if err := conn.Do(t.Context(), command...).Err(); err == nil || !strings.Contains(err.Error(), "the cluster is sharded") {
+			t.Errorf("%v: %v", command, err)
+		}
+	}
+
+	for _, stop := range stops {
+		stop()
+	}
+	c.newEtcd(t)
+	if _, stderr, code := cli(t, line("recover")...); code != exitFailed || !strings.Contains(stderr, "the cluster is sharded, and redoubt recover does not") {
+		t.Errorf("recover without the topology: exit code %d, %s", code, stderr)
+	}
+}
