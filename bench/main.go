@@ -9,6 +9,9 @@
 // same reference servers, and each with two replicas and WAIT 2 after its writes, which is as durable. A pipeline ends
 // with one WAIT, which favours the reference. Ratios refer to the faster reference server of each row.
 //
+// -ops cluster compares cluster mode with a standalone node: GET, SET and memory per key. -ops migration moves slots
+// under load, in Redoubt and in Valkey 9.1. It needs about six times -migrate in memory, and runs only if it is named.
+//
 // Single commands come from redis-benchmark. The mix, and SET against WAIT, come from our own load generator on
 // both sides. Each load runs on all servers in turn, for several rounds, and medians are printed. The
 // latency of a pipelined request is that of its batch.
@@ -59,6 +62,7 @@ type config struct {
 	repeat      time.Duration // for measurements that the host has disturbed
 	zoneLatency time.Duration // one way
 	zoneRate    int           // writes a second
+	migrateMB   int           // that -ops migration moves
 	nodeFlags   []string
 	redoubt     string
 	dir         string
@@ -88,7 +92,7 @@ func main() {
 
 func parseFlags(args []string, usage io.Writer) (config, error) {
 	c := config{options: options{clients: []int{50, 1}, pipelines: []int{1, 16}}}
-	sets, ops := setSingle+","+setThree, "zones,get,get-tls,set,mix,forwarded,bullmq"
+	sets, ops := setSingle+","+setThree, "zones,get,get-tls,set,mix,forwarded,bullmq,cluster"
 	f := flag.NewFlagSet("bench", flag.ContinueOnError)
 	f.SetOutput(usage)
 	f.IntVar(&c.rounds, "rounds", 3, "measurements of each server in each case; medians are reported")
@@ -98,10 +102,11 @@ func parseFlags(args []string, usage io.Writer) (config, error) {
 	f.IntVar(&c.keys, "keys", 100_000, "different keys")
 	f.IntVar(&c.size, "size", 64, "bytes of a value")
 	f.StringVar(&sets, "sets", sets, "which servers: single (one etcd member), three (three etcd members)")
-	f.StringVar(&ops, "ops", ops, "which loads: zones, mix, get-tls, forwarded, bullmq, redis-benchmark's (get, lpush, zadd, ...), or commands for all of the latter")
+	f.StringVar(&ops, "ops", ops, "which loads: zones, mix, get-tls, forwarded, bullmq, cluster, migration, redis-benchmark's (get, lpush, zadd, ...), or commands for all of the latter")
 	f.DurationVar(&c.zoneLatency, "zone-latency", time.Millisecond, "one-way latency between zones, for -ops zones")
 	f.IntVar(&c.zoneRate, "zone-rate", 2000, "writes per second, for -ops zones")
-	f.Func("node-flags", "further flags for the nodes of zones, forwarded and the set three, such as --appends-in-flight=1; may be repeated", func(s string) error {
+	f.IntVar(&c.migrateMB, "migrate", 1024, "MiB of values to move, for -ops migration")
+	f.Func("node-flags", "further flags for the nodes of zones, forwarded, cluster, migration and the set three, such as --appends-in-flight=1; may be repeated", func(s string) error {
 		c.nodeFlags = append(c.nodeFlags, strings.Fields(s)...)
 		return nil
 	})
@@ -138,8 +143,8 @@ func parseFlags(args []string, usage io.Writer) (config, error) {
 	if c.ops, err = parseOps(ops); err != nil {
 		return config{}, err
 	}
-	if c.rounds < 1 || c.keys < 1 || c.size < 1 || c.seconds <= 0 || c.requests < 0 || min(c.gcKeys, c.gcHashes, c.loadKeys, c.idle, c.vectors) < 0 || c.sustain < 0 {
-		return config{}, errors.New("-rounds, -seconds, -keys and -size must be positive")
+	if c.rounds < 1 || c.keys < 1 || c.size < 1 || c.migrateMB < 1 || c.seconds <= 0 || c.requests < 0 || min(c.gcKeys, c.gcHashes, c.loadKeys, c.idle, c.vectors) < 0 || c.sustain < 0 {
+		return config{}, errors.New("-rounds, -seconds, -keys, -size and -migrate must be positive")
 	}
 	if c.zoneRate < 1 || c.zoneLatency < minZoneLatency || c.zoneLatency > maxZoneLatency {
 		return config{}, fmt.Errorf("-zone-rate must be positive, and -zone-latency between %v and %v", minZoneLatency, maxZoneLatency)
@@ -201,6 +206,16 @@ func run(ctx context.Context, c config, out, progress io.Writer) error {
 			err := b.withServers(h, func() error { return set.run(ctx, h, c, set.table) })
 			set.table.write(out) // what was measured before an error, too
 			if err != nil {
+				return err
+			}
+		}
+		if slices.Contains(c.ops, opCluster) && !c.redisOnly {
+			if err := b.runCluster(ctx, h, c, out); err != nil {
+				return err
+			}
+		}
+		if slices.Contains(c.ops, opMigration) {
+			if err := b.runMigration(ctx, h, c, out); err != nil {
 				return err
 			}
 		}

@@ -19,7 +19,9 @@ const (
 	opGetForwarded = "GET, forwarded"
 	opSetForwarded = "SET, forwarded"
 	opBullMQ       = "BullMQ jobs, added and processed"
-	opZones        = "zones" // has a table of its own
+	opZones        = "zones" // this and the following have tables of their own
+	opCluster      = "cluster"
+	opMigration    = "migration"
 )
 
 // benchCase is one load, put on several servers in turn.
@@ -56,7 +58,7 @@ type options struct {
 func (o options) cases(extra ...string) []benchCase {
 	var cases []benchCase
 	for _, op := range append(append([]string(nil), o.ops...), extra...) {
-		if op == opZones || op == opBullMQ {
+		if op == opZones || op == opCluster || op == opMigration || op == opBullMQ {
 			continue
 		}
 		for _, p := range o.pipelines {

@@ -18,9 +18,10 @@ type reference struct {
 }
 
 var (
-	redis8 = reference{"Redis 8.8", testenv.Redis8}
+	redis8  = reference{"Redis 8.8", testenv.Redis8}
+	valkey9 = reference{"Valkey 9.1", testenv.Valkey9}
 	// references all run each workload of the throughput tables. Ratios refer to the faster one.
-	references = []reference{redis8, {"Valkey 9.1", testenv.Valkey9}}
+	references = []reference{redis8, valkey9}
 )
 
 // setup is how durable a reference server is. It ends the server's name in the report.
