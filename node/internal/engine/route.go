@@ -136,6 +136,8 @@ func (e *Engine) routeKeyless(s *Session, cmd *command.Command, writes bool) err
 		return errHeld
 	case e.Leaving() && cmd.FullName() == "script|flush": // a primary logs it, a replica need not
 		return errHeld
+	case writes && cmd.Keyspace && e.ks.Ownership().Has(migration.Ready):
+		return errHeld // a flush would miss the keys that are about to be acquired
 	case !writes || e.serving():
 		return nil
 	}

@@ -88,12 +88,26 @@ func (e *Engine) slotsChanged(before *migration.State) {
 	e.deriveSlots()
 	if t := e.term; t != nil {
 		changed := differing(owned, c.owned).Union(differing(serves, c.serves))
+		changed = changed.Minus(acquired(before).Intersect(c.serves))
 		if u := c.uncommitted; u != nil && u.term == t && u.seq > t.Committed() {
 			changed = changed.Union(u.slots)
 		}
 		c.uncommitted = &uncommittedSlots{slots: changed, term: t, seq: t.executed}
 	}
 	e.releaseHeld()
+}
+
+// acquired returns the slots that a shard was ready to take over. If it serves them now, their source has committed
+// the release. Any later primary would acquire them too, so replies need not wait for this one's entry.
+func acquired(before *migration.State) (slots slot.Set) {
+	if before.Has(migration.Ready) {
+		for _, m := range before.Moves() {
+			if m.Phase == migration.Ready {
+				slots = slots.Union(m.Slots)
+			}
+		}
+	}
+	return slots
 }
 
 func differing(a, b slot.Set) slot.Set { return a.Minus(b).Union(b.Minus(a)) }
