@@ -88,6 +88,9 @@ func (n *Node) report(key string, q insight.Question) (insight.Report, error) {
 	if missing := n.ofTerm((*leadership).missingEntries); missing > 0 {
 		r.Troubles = append(r.Troubles, fmt.Sprintf("object storage has lost %.0f entries of the log: `redoubt status` says how to save the data", missing))
 	}
+	if q.Slots {
+		r.Slots = n.reportSlots()
+	}
 	if q.Keys {
 		r.Keys = n.engine.SlowCommands(slowLogWithin)
 	}

@@ -33,6 +33,7 @@ const (
 // is safe for concurrent use.
 type Observer struct {
 	cluster *etcdfence.Shard
+	dialer  Dialer
 
 	mu       sync.Mutex
 	identity *channel.Identity
@@ -42,8 +43,17 @@ type Observer struct {
 }
 
 // New makes an observer of the cluster that a shard belongs to.
-func New(cluster *etcdfence.Shard) *Observer {
-	return &Observer{cluster: cluster, links: map[string]*link{}}
+func New(cluster *etcdfence.Shard) *Observer { return NewOn(cluster, nil) }
+
+// Dialer connects to nodes, as a net.Dialer does.
+type Dialer = channel.Dialer
+
+// NewOn is New for an observer that connects through dialer. A nil dialer uses TCP.
+func NewOn(cluster *etcdfence.Shard, dialer Dialer) *Observer {
+	if dialer == nil {
+		dialer = new(net.Dialer)
+	}
+	return &Observer{cluster: cluster, dialer: dialer, links: map[string]*link{}}
 }
 
 // Answer is a node's report with all samples that are known of it, or why there is none.
@@ -60,9 +70,22 @@ func (o *Observer) Ask(ctx context.Context, nodes []etcdfence.NodeInfo, question
 	o.keepOnly(nodes)
 	ctx, cancel := context.WithTimeout(ctx, answerWithin)
 	defer cancel()
-	register := sync.OnceValue(func() error { return o.register(ctx) })
 	answers := make([]Answer, len(nodes))
 	var asking sync.WaitGroup
+	// Callers wait on a channel: waiting inside a sync.Once would stop a simulation's virtual time.
+	var registerErr error
+	registered := make(chan struct{})
+	start := sync.OnceFunc(func() {
+		asking.Go(func() {
+			registerErr = o.register(ctx)
+			close(registered)
+		})
+	})
+	register := func() error {
+		start()
+		<-registered
+		return registerErr
+	}
 	for i, n := range nodes {
 		a := &answers[i]
 		if !n.Observed {
@@ -98,7 +121,7 @@ func (o *Observer) register(ctx context.Context) (err error) {
 		return nil
 	}
 	if o.identity == nil {
-		if o.identity, err = channel.NewIdentity(); err != nil {
+		if o.identity, err = channel.NewIdentityOn(o.dialer); err != nil {
 			return err
 		}
 		o.info = etcdfence.NodeInfo{ID: "o" + strings.ToLower(rand.Text()), Key: o.identity.Key(), Started: time.Now().UTC()}

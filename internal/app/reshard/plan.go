@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/base/bytesize"
 	"github.com/redoubtdb/redoubt/internal/slot"
 )
@@ -15,14 +16,12 @@ const (
 	moveSlots     = 4096
 	moveBytes     = 256 << 20
 	movesPerShard = 16
-
-	lastShardNumber = 9999
 )
 
 // Cluster is what the planner knows.
 type Cluster struct {
 	Shards []Shard // that belong to the cluster, by number
-	// Spare are shards that have nodes and do not belong to the cluster yet, by number.
+	// Spare are shards that have nodes and do not belong to the cluster yet, in the order of preference.
 	Spare []Shard
 	// StartsNodes says that the nodes of a new shard are started automatically, as by redoubt dev.
 	StartsNodes bool
@@ -57,16 +56,19 @@ func Plan(c *Cluster, goal Goal) (*Job, error) {
 	if err := goal.Check(); err != nil {
 		return nil, err
 	}
+	if err := obstacle(c.Shards); err != nil {
+		return nil, err
+	}
 	added, err := c.newShards(goal.Shards - len(c.Shards))
 	if err != nil {
 		return nil, err
 	}
 	shards := slices.Concat(c.Shards, added)
+	if err := obstacle(added); err != nil {
+		return nil, err
+	}
 	var owned slot.Set
 	for _, s := range shards {
-		if s.Obstacle != "" {
-			return nil, refuse("shard %d: %s", s.Number, s.Obstacle)
-		}
 		owned = owned.Union(s.Slots)
 	}
 	if missing := slot.All().Minus(owned); !missing.Empty() {
@@ -107,6 +109,16 @@ func Plan(c *Cluster, goal Goal) (*Job, error) {
 	return job, nil
 }
 
+// obstacle returns a refusal if one of the shards cannot take part.
+func obstacle(shards []Shard) error {
+	for _, s := range shards {
+		if s.Obstacle != "" {
+			return refuse("shard %d: %s", s.Number, s.Obstacle)
+		}
+	}
+	return nil
+}
+
 func (c *Cluster) share(slots slot.Set) Share {
 	return Share{Slots: slots.Len(), Bytes: c.Bytes.sum(slots), Load: c.Load.sum(slots)}
 }
@@ -117,8 +129,8 @@ func (c *Cluster) newShards(n int) ([]Shard, error) {
 		return c.Spare[:max(n, 0)], nil
 	}
 	missing := n - len(c.Spare)
-	if c.Next+missing-1 > lastShardNumber {
-		return nil, refuse("shard numbers are never reused, and end at %d", lastShardNumber)
+	if c.Next+missing-1 > etcdfence.MaxShard {
+		return nil, refuse("shard numbers are never reused, and end at %d", etcdfence.MaxShard)
 	}
 	if !c.StartsNodes {
 		which := fmt.Sprintf("shard %d has", c.Next)

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/slot"
 )
 
@@ -184,7 +185,7 @@ func TestPlanRefusals(t *testing.T) {
 		"shard 7: too old":            {3, func(c *Cluster) { c.Spare = []Shard{{Number: 7, Obstacle: "too old"}} }},
 		"shards 2 to 3 have no nodes": {4, func(c *Cluster) { c.StartsNodes = false }},
 		"no shard owns slots 9":       {3, func(c *Cluster) { c.Shards[0].Slots.Remove(9) }},
-		"never reused":                {4, func(c *Cluster) { c.Next = lastShardNumber }},
+		"never reused":                {4, func(c *Cluster) { c.Next = etcdfence.MaxShard }},
 	} {
 		cluster := evenCluster(2, 1024)
 		c.change(cluster)

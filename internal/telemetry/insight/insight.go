@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/redoubtdb/redoubt/internal/base/printable"
+	"github.com/redoubtdb/redoubt/internal/slot"
 )
 
 const (
@@ -34,6 +35,8 @@ type Question struct {
 	Keys bool `json:"keys,omitempty"`
 	// Search, with Keys, has it look for its largest keys as well.
 	Search bool `json:"search,omitempty"`
+	// Slots asks for Report.Slots.
+	Slots bool `json:"slots,omitempty"`
 }
 
 // Report is a node's answer.
@@ -46,6 +49,16 @@ type Report struct {
 	Terms     []Term   `json:"terms,omitempty"`   // the last that this process has led, oldest first
 	Samples   []Sample `json:"samples,omitempty"` // oldest first
 	Keys      *Keys    `json:"keys,omitempty"`    // nil: not asked for, or the node is busy
+
+	Slots *SlotUsage `json:"slots,omitempty"` // nil: not asked for, or the node is not in cluster mode
+}
+
+// SlotUsage is what each slot of a node's shard takes. The lists are in the order of the slots.
+type SlotUsage struct {
+	Slots    slot.Set `json:"slots"`
+	Memory   []int64  `json:"memory"`         // bytes
+	Commands []int64  `json:"commands"`       // since the node started
+	Busy     string   `json:"busy,omitempty"` // why no slot can move now
 }
 
 // Term is a time as primary.
