@@ -9,6 +9,7 @@ import (
 	"net"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"syscall"
@@ -69,6 +70,12 @@ clusters that name no other key. Pass it at every start; commands that are given
 directory find it themselves. The S3 endpoint encrypts nothing, so snapshots are plain
 RDB files without --encrypt-snapshots (further clusters have their own such setting).
 
+--shards or --cluster-enabled starts in cluster mode. --port then reaches some node, as
+the address for cluster clients, and the nodes take the next free ports. Each node is a
+process, which dev restarts if you kill it. "redoubt reshard" changes the number of
+shards, and the directory remembers it. --cluster-port instead serves cluster clients
+alongside standalone ones, from one shard.
+
 --tls serves TLS in addition to the plain ports. Certificates are issued by a CA that
 dev creates in tls/ in the directory. Clients must trust tls/ca.crt, and need no
 certificate of their own.
@@ -77,6 +84,7 @@ certificate of their own.
 
 const devExample = `  redoubt dev
   redoubt dev --dir /tmp/try --port 7000 --replicas 2 --s3-port 9100
+  redoubt dev --shards 3
   redoubt dev --dir /tmp/copy --import dump.rdb
   redoubt dev --config redis.conf --port 7000 --from redis://127.0.0.1:6379 --switch
   redoubt dev --dir ./restored --port 7000 --from-dir ./redoubt-data --at -10m
@@ -115,6 +123,9 @@ func newDev() *cobra.Command {
 	for _, s := range config.DevFlags() {
 		addSettingFlag(f, s, fields)
 	}
+	f.BoolVar(&c.Settings.ClusterEnabled, "cluster-enabled", false, "serve the Redis Cluster protocol on --port and the following ports")
+	f.IntVar(&c.Shards, "shards", 0, "number of shards of a new directory; implies --cluster-enabled (default: one)")
+	f.IntVar(&c.ClusterPort, "cluster-port", 0, "port for cluster clients of the first node, alongside --port; replicas use the following ports; 0 disables it")
 	f.BoolVar(&c.Recover, "recover", false, "rebuild the data from s3/ after etcd/ was lost")
 	f.StringVar(&c.From.Dir, "from-dir", "", "initialize a new directory from the directory of another dev")
 	addAt(cmd, &c.From.At, &c.From.UpTo)
@@ -136,7 +147,13 @@ func newDev() *cobra.Command {
 		if err != nil {
 			return usagef(cmd, "%w", err)
 		}
-		c.Logger, c.LogLevel = log, level
+		c.Logger, c.LogLevel, c.LogFlags = log, level, []string{"--log-level", o.logLevel, "--log-format", o.logFormat}
+		if c.Shards == 0 && f.Changed("shards") {
+			return usagef(cmd, "--shards must be at least 1")
+		}
+		if c.Shards > 1 && len(follow.urls) > 0 {
+			return usagef(cmd, "--from fills one shard: start with --cluster-enabled instead of --shards, and run `redoubt reshard` after the switch")
+		}
 		if c.Settings.Databases < 1 {
 			return usagef(cmd, "--%s must be at least 1", databasesFlag)
 		}
@@ -157,6 +174,7 @@ func newDev() *cobra.Command {
 		} else if !f.Changed("port") && strconv.Itoa(c.Port) == f.Lookup("port").DefValue {
 			c.PrimaryPort = defaultPort(f, "primary-port", c.PrimaryPort, c.Bind, 6400)
 			c.ReaderPort = defaultPort(f, "reader-port", c.ReaderPort, c.Bind, 6401)
+			c.Defaulted = slices.DeleteFunc([]string{"primary-port", "reader-port"}, f.Changed)
 		}
 		c.Metrics, c.Control = c.MetricsPort != 0, c.APIPort != 0
 		if c.FirstNodePort, c.LastNodePort, err = portRange(o.nodePorts); err != nil {
@@ -252,15 +270,27 @@ func startError(ctx context.Context, err error, dir string) error {
 func printWelcome(w io.Writer, d *dev.Dev, c dev.Config, took time.Duration) {
 	e := d.Endpoints()
 	fmt.Fprintf(w, "Redoubt %s is ready after %s. Data is in %s\n\n", e.Version, span(took), c.Dir)
-	fmt.Fprintln(w, connectAdvice(e.Primary, e.PasswordFile))
+	clustered := e.ClusterEndpoint != ""
+	if clustered {
+		fmt.Fprintln(w, clusterAdvice(e, c))
+	} else {
+		fmt.Fprintln(w, connectAdvice(e.Primary, e.PasswordFile))
+	}
 	var rows [][]string
-	roles := d.Roles()
-	for i, n := range e.Nodes {
-		rows = append(rows, []string{"  " + roles[i].String(), n.ID, n.Address, cliCommand(n.Address, "", e.PasswordFile, roles[i])})
+	for _, n := range e.Nodes {
+		role := d.Role(n.ID)
+		if clustered {
+			rows = append(rows, []string{"  " + role.String(), n.ID, describeAddress(n.Address, n.TLSAddress), "shard " + strconv.Itoa(n.Shard)})
+			continue
+		}
+		rows = append(rows, []string{"  " + role.String(), n.ID, n.Address, cliCommand(n.Address, "", e.PasswordFile, role)})
+		if n.ClusterAddress != "" {
+			rows = append(rows, []string{"", "cluster", n.ClusterAddress, clusterCLI(n.ClusterAddress, "", e.PasswordFile)})
+		}
 		if n.TLSAddress != "" {
 			how := "with the certificates of --config"
 			if e.TLSCA != "" {
-				how = cliCommand(n.TLSAddress, e.TLSCA, e.PasswordFile, roles[i])
+				how = cliCommand(n.TLSAddress, e.TLSCA, e.PasswordFile, role)
 			}
 			rows = append(rows, []string{"", "over TLS", n.TLSAddress, how})
 		}
@@ -291,10 +321,12 @@ List what is in object storage:
     aws --profile default --endpoint-url %s s3 ls --recursive %s/
 
 In another terminal:
-  %[6]s status%[5]s
-  %[6]s snapshot create%[5]s --name first
-  %[6]s failover%[5]s
-`, shellQuote(e.S3.CredentialsFile), e.S3.Region, e.S3.Endpoint, e.S3.URL(), dirFlag(c.Dir), programName())
+`, shellQuote(e.S3.CredentialsFile), e.S3.Region, e.S3.Endpoint, e.S3.URL())
+	if clustered {
+		printClusterCommands(w, e, c.Dir)
+	} else {
+		fmt.Fprintf(w, "  %[1]s status%[2]s\n  %[1]s snapshot create%[2]s --name first\n  %[1]s failover%[2]s\n", programName(), dirFlag(c.Dir))
+	}
 	if e.API != nil {
 		printAPI(w, e.API, dirFlag(c.Dir))
 	}

@@ -353,8 +353,8 @@ func TestFailover(t *testing.T) {
 		if r.From.ID != nodes[from].ID || r.To.ID != nodes[to].ID || r.To.Epoch <= r.From.Epoch || !r.Changed {
 			t.Errorf("failover: %+v, want from %s to %s", r, nodes[from].ID, nodes[to].ID)
 		}
-		if roles := d.Roles(); roles[to] != node.RolePrimary {
-			t.Errorf("after the failover the roles are %v", roles)
+		if role := d.Role(d.Endpoints().Nodes[to].ID); role != node.RolePrimary {
+			t.Errorf("after the failover the successor is a %v", role)
 		}
 	}
 	expect(readJSON[admin.FailoverResult](t, "failover", "--dir", dir), 0, 1)

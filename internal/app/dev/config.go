@@ -1,6 +1,7 @@
 package dev
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -17,7 +18,7 @@ import (
 // What every dev is called.
 const (
 	Cluster = "dev"       // name of the cluster
-	Shard   = 0           // number of its one shard
+	Shard   = 0           // number of its first shard
 	Bucket  = "redoubt"   // bucket of its S3 endpoint
 	Region  = "us-east-1" // what the endpoint is told to be in
 )
@@ -44,11 +45,20 @@ type Config struct {
 	TLSPort     int    `setting:"tls-port"`      // of the first node; its replicas get the next ones
 	Sentinel    int    `setting:"sentinel-port"` // port on which the first node answers as a Redis Sentinel; its replicas get the next ones; 0: none
 
+	// Shards is the number of shards of a new directory, and implies Settings.ClusterEnabled; 0: one. In cluster mode
+	// the nodes are child processes, Port reaches any of them, and their own ports are the next free ones.
+	Shards int
+	// ClusterPort is where the first node serves cluster clients alongside its standalone port; its replicas get
+	// the next ones; 0: none.
+	ClusterPort int
+	// Defaulted names the flags among primary-port and reader-port that were not given. Cluster mode drops those ports.
+	Defaulted []string
+
 	// Control runs a control plane and a host agent in each of three zones, whose
 	// nodes are child processes.
 	Control bool
 	APIPort int    `setting:"api-port"` // of the API
-	Program string // redoubt: what nodes of further clusters run
+	Program string // redoubt: what child processes run
 	// FirstNodePort and LastNodePort are what those nodes may serve on.
 	FirstNodePort, LastNodePort int
 
@@ -85,6 +95,7 @@ type Config struct {
 
 	Logger   *slog.Logger   // default: nothing is logged
 	LogLevel *slog.LevelVar // Logger's, which CONFIG SET loglevel changes for all nodes; nil: it stays
+	LogFlags []string       // give a child process a logger like Logger
 
 	freeBytes func(dir string) (int64, error) // of tests; default: what the file system says
 }
@@ -116,7 +127,7 @@ func (c *Config) check() error {
 	for _, p := range []struct {
 		flag string
 		port int
-	}{{"--port", c.Port}, {"--tls-port", c.TLSPort}, {"--primary-port", c.PrimaryPort}, {"--reader-port", c.ReaderPort}, {"--sentinel-port", c.Sentinel}, {"--s3-port", c.S3Port}, {"--metrics-port", c.MetricsPort}, {"--api-port", c.APIPort}} {
+	}{{"--port", c.Port}, {"--tls-port", c.TLSPort}, {"--primary-port", c.PrimaryPort}, {"--reader-port", c.ReaderPort}, {"--sentinel-port", c.Sentinel}, {"--cluster-port", c.ClusterPort}, {"--s3-port", c.S3Port}, {"--metrics-port", c.MetricsPort}, {"--api-port", c.APIPort}} {
 		if p.port < 0 || p.port > math.MaxUint16 {
 			return bad("%s must be between 0 and 65535, not %d", p.flag, p.port)
 		}
@@ -124,7 +135,7 @@ func (c *Config) check() error {
 	if n := c.LastNodePort - c.FirstNodePort + 1; c.Control && (c.FirstNodePort < 1 || c.LastNodePort > math.MaxUint16 || n < len(zones)) {
 		return bad("--node-ports must be a range of %d ports or more, not %d-%d", len(zones), c.FirstNodePort, c.LastNodePort)
 	}
-	if err := c.checkFrom(); err != nil {
+	if err := cmp.Or(c.checkFrom(), c.checkCluster()); err != nil {
 		return bad("%v", err)
 	}
 	return c.checkClashes()
@@ -147,14 +158,19 @@ func (c *Config) checkClashes() error {
 		return nil
 	}
 	var errs []error
-	for i := range c.Replicas + 1 {
+	nodes := c.Replicas + 1
+	if c.Settings.ClusterEnabled {
+		nodes = 1 // only the endpoint is fixed
+	}
+	for i := range nodes {
 		what := "--port"
 		if i > 0 {
 			what = fmt.Sprintf("replica %d (--port and the next ones)", i)
 		}
 		errs = append(errs, take(portAfter(c.Port, i), what))
 	}
-	for i := range c.Replicas + 1 {
+	for i := range nodes {
+		errs = append(errs, take(portAfter(c.ClusterPort, i), "--cluster-port and the next ones"))
 		if c.TLS {
 			errs = append(errs, take(portAfter(c.TLSPort, i), "--tls-port and the next ones"))
 		}
@@ -181,21 +197,26 @@ func portAfter(first, i int) int {
 	return first + i
 }
 
-// nodeID is the id of the i-th node.
-func nodeID(i int) string { return "dev-" + strconv.Itoa(i+1) }
+// nodeID is the id of a shard's i-th node.
+func nodeID(shard, i int) string {
+	if shard == Shard {
+		return "dev-" + strconv.Itoa(i+1)
+	}
+	return fmt.Sprintf("dev-s%d-%d", shard, i+1)
+}
 
-// isNodeID reports whether a node of some dev has, or had, this id.
-func isNodeID(id string) bool {
+// isNodeID reports whether a node of some dev has, or had, this id in a shard.
+func isNodeID(shard int, id string) bool {
 	for i := range MaxReplicas + 1 {
-		if id == nodeID(i) {
+		if id == nodeID(shard, i) {
 			return true
 		}
 	}
 	return false
 }
 
-// nodeConfig is the configuration of the i-th node, less what it connects to.
-func (c *Config) nodeConfig(i int) node.Config {
+// nodeConfig is the configuration of a shard's i-th node, less what it connects to.
+func (c *Config) nodeConfig(shard, i int) node.Config {
 	cfg := c.Settings.Config
 	to, from := config.FieldsOf(&cfg), config.FieldsOf(c)
 	for name := range to {
@@ -203,13 +224,19 @@ func (c *Config) nodeConfig(i int) node.Config {
 			to.Copy(name, from)
 		}
 	}
-	cfg.Cluster, cfg.Shard, cfg.NodeID, cfg.AZ = Cluster, Shard, nodeID(i), "local"
+	cfg.Shard, cfg.NodeID, cfg.AZ = shard, nodeID(shard, i), "local"
 	cfg.Listen = net.JoinHostPort(c.Bind, strconv.Itoa(portAfter(c.Port, i)))
 	cfg.PrimaryListen, cfg.ReaderListen, cfg.SentinelListen = c.listenAt(c.PrimaryPort), c.listenAt(c.ReaderPort), c.listenAt(portAfter(c.Sentinel, i))
-	cfg.EmbeddedEtcd = true
-	cfg.MaxBatch = 512 << 10 // measured best for a single member
+	cfg.ClusterListen = c.listenAt(portAfter(c.ClusterPort, i))
 	cfg.Logger, cfg.LogLevel = c.Logger, c.LogLevel
 	return cfg
+}
+
+// complete adds what is the same for every node of a dev, in its own process or in a child.
+func complete(cfg *node.Config, e Endpoints, disk *disk) {
+	cfg.Cluster, cfg.EmbeddedEtcd, cfg.RefuseWrites = Cluster, true, disk.refuse
+	cfg.EncryptionKeys, cfg.EncryptSnapshots = e.EncryptionKey, e.EncryptSnapshots
+	cfg.MaxBatch = 512 << 10 // measured best for a single member
 }
 
 // listenAt is the address of a port that all nodes share, "" for none.

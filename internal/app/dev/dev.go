@@ -7,6 +7,7 @@ import (
 	"net"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"sync"
 	"syscall"
@@ -29,6 +30,8 @@ const (
 	// replicaPatience is how long Start waits for the replicas once there is a
 	// primary; they catch up by themselves.
 	replicaPatience = 300 * time.Millisecond
+
+	auditName = "audit.jsonl"
 )
 
 // Dev is a running dev. It owns everything it has started.
@@ -43,12 +46,18 @@ type Dev struct {
 	store     *s3segments.Store
 	registry  *prometheus.Registry
 	metrics   *metricsserver.Server
-	issuer    *issuer // nil without TLS
-	nodes     []*member
-	control   *control // nil without a control plane
-	endpoints Endpoints
+	issuer    *issuer   // nil without TLS
+	control   *control  // nil without a control plane
+	endpoints Endpoints // without Nodes
 	recovered *snapshot.Recovered
 	imported  *snapshot.Imported
+
+	shards    []int      // that have nodes; after Start, only followTopology uses it
+	childLock *os.File   // see lockChildren; nil: no node has run as a child
+	pidFiles  sync.Mutex // held while one is changed
+
+	mu    sync.Mutex
+	nodes []*member
 
 	failOnce sync.Once
 	failed   chan struct{} // closed when a part has ended by itself
@@ -60,7 +69,7 @@ type Dev struct {
 	closeErr  error
 }
 
-// Start runs everything and returns when the shard has a primary. ctx bounds
+// Start runs everything and returns when each shard has a primary. ctx bounds
 // only the start. Errors: ErrConfig, ErrLocked (as *LockedError),
 // snapshot.ErrDataLeft when etcd/ is gone and s3/ is not, and those of the parts.
 func Start(ctx context.Context, cfg Config) (*Dev, error) {
@@ -96,13 +105,19 @@ func (d *Dev) start(ctx context.Context) error {
 	d.endpoints = Endpoints{PID: os.Getpid(), Started: time.Now().UTC(), Version: node.Version(), Cluster: Cluster}
 	d.endpoints.EncryptionKey, d.endpoints.EncryptSnapshots = d.keys.specs, d.cfg.EncryptSnapshots
 	for _, step := range []func(context.Context) error{
-		d.startPrivate, d.startAudit, d.startS3, d.startEtcd, d.recover, d.begin, d.importFiles, d.startTLS, d.makeNodes, d.startMetrics, d.runNodes, d.startControl,
+		d.startPrivate, d.startAudit, d.startS3, d.startEtcd, d.findShards, d.recover, d.begin, d.importFiles, d.startTLS, d.chooseEndpoint, d.makeNodes, d.startMetrics, d.runNodes, d.startControl,
 	} {
 		if err := step(ctx); err != nil {
 			return err
 		}
 	}
-	return d.endpoints.write(d.cfg.Dir)
+	if err := d.Endpoints().write(d.cfg.Dir); err != nil {
+		return err
+	}
+	if d.cfg.Settings.ClusterEnabled {
+		d.followTopology()
+	}
+	return nil
 }
 
 func (d *Dev) startPrivate(context.Context) (err error) {
@@ -114,7 +129,7 @@ func (d *Dev) startPrivate(context.Context) (err error) {
 }
 
 func (d *Dev) startAudit(context.Context) error {
-	file, err := audit.File(filepath.Join(d.cfg.Dir, "audit.jsonl"))
+	file, err := audit.File(filepath.Join(d.cfg.Dir, auditName))
 	if err != nil {
 		return fmt.Errorf("dev: %w", err)
 	}
@@ -165,21 +180,21 @@ func (d *Dev) startEtcd(ctx context.Context) error {
 	}
 	d.endpoints.Etcd = []string{d.etcd.url()}
 	d.watch(d.etcd.server.Err(), "etcd")
-	return d.revokeDead(ctx)
+	return nil
 }
 
 // revokeDead ends the term of a primary of the directory's last run, which the
 // lock proves to be dead, so that nobody waits for it.
-func (d *Dev) revokeDead(ctx context.Context) error {
-	_, err := d.shard().RevokeLeaderIf(ctx, func(l etcdfence.Leader) bool { return isNodeID(l.NodeID) })
+func (d *Dev) revokeDead(ctx context.Context, shard int) error {
+	_, err := d.shard(shard).RevokeLeaderIf(ctx, func(l etcdfence.Leader) bool { return isNodeID(shard, l.NodeID) })
 	if err != nil {
 		return fmt.Errorf("dev: end the last run's lease: %w", err)
 	}
 	return nil
 }
 
-func (d *Dev) shard() *etcdfence.Shard {
-	return etcdfence.Open(d.etcd.client, Cluster, Shard, etcdfence.Options{Logger: d.cfg.Logger})
+func (d *Dev) shard(number int) *etcdfence.Shard {
+	return etcdfence.Open(d.etcd.client, Cluster, number, etcdfence.Options{Logger: d.cfg.Logger})
 }
 
 func (d *Dev) startMetrics(ctx context.Context) error {
@@ -188,36 +203,46 @@ func (d *Dev) startMetrics(ctx context.Context) error {
 	}
 	var err error
 	addr := net.JoinHostPort(d.cfg.Bind, strconv.Itoa(d.cfg.MetricsPort))
-	if d.metrics, err = metricsserver.Start(ctx, metricsserver.Config{Addr: addr, Metrics: d.registry, Healthy: d.healthy}); err != nil {
+	if d.metrics, err = metricsserver.Start(ctx, metricsserver.Config{Addr: addr, Metrics: prometheus.GathererFunc(d.gather), Healthy: d.healthy}); err != nil {
 		return listenError(err, "--metrics-port", d.cfg.MetricsPort)
 	}
 	d.endpoints.Metrics = "http://" + reachable(d.metrics.Addr()) + "/metrics"
 	return nil
 }
 
-// healthy says what keeps the shard from being served.
+// healthy says what keeps a shard from being served.
 func (d *Dev) healthy() error {
 	select {
 	case <-d.failed:
 		return d.failure
 	default:
 	}
-	if d.leader() == nil {
-		return errors.New("no primary")
+	members := d.members()
+	for _, m := range members {
+		if !slices.ContainsFunc(members, func(other *member) bool { return other.Shard == m.Shard && other.primary() }) {
+			return fmt.Errorf("no primary of shard %d", m.Shard)
+		}
 	}
 	return nil
 }
 
 // Endpoints says where everything is reached.
-func (d *Dev) Endpoints() Endpoints { return d.endpoints }
-
-// Roles says what each node is now, in the order of Endpoints().Nodes.
-func (d *Dev) Roles() []node.Role {
-	roles := make([]node.Role, len(d.nodes))
-	for i, m := range d.nodes {
-		roles[i] = m.node.Role()
+func (d *Dev) Endpoints() Endpoints {
+	e := d.endpoints
+	for _, m := range d.members() {
+		e.Nodes = append(e.Nodes, m.Node)
 	}
-	return roles
+	return e
+}
+
+// Role says what a node is now. One that is down or unknown counts as loading.
+func (d *Dev) Role(id string) node.Role {
+	for _, m := range d.members() {
+		if m.ID == id {
+			return m.node.Role()
+		}
+	}
+	return node.RoleLoading
 }
 
 // Failed is closed when a part that the rest needs has ended; Err says which.
@@ -278,7 +303,7 @@ func (d *Dev) close() error {
 	if d.control != nil {
 		stop("control plane", d.control.stop)
 	}
-	stop("nodes", d.stopNodes)
+	stop("nodes", func() error { return stopInOrder(d.members()) })
 	stop("audit log", d.audit.Close)
 	if d.metrics != nil {
 		stop("metrics", d.metrics.Close)
@@ -291,6 +316,9 @@ func (d *Dev) close() error {
 	}
 	if d.private != nil {
 		errs = append(errs, d.private.remove())
+	}
+	if d.childLock != nil {
+		errs = append(errs, d.childLock.Close())
 	}
 	return errors.Join(append(errs, d.lock.Close())...)
 }

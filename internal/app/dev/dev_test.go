@@ -59,7 +59,7 @@ func TestDev(t *testing.T) {
 		t.Errorf("read from the directory: %+v, %v; want %+v", read, err, e)
 	}
 	testenv.Eventually(t, time.Minute, "the replicas are there", func(context.Context) error {
-		if got := fmt.Sprint(d.Roles()); got != "[primary replica replica]" {
+		if got := fmt.Sprint([]node.Role{d.Role("dev-1"), d.Role("dev-2"), d.Role("dev-3")}); got != "[primary replica replica]" {
 			return fmt.Errorf("roles after a clean start: %s", got)
 		}
 		return nil
@@ -155,10 +155,10 @@ func TestStartAfterKill(t *testing.T) {
 	if err := d.Close(); err != nil {
 		t.Fatal(err)
 	}
-	leaveLease(t, dir, nodeID(0))
+	leaveLease(t, dir, nodeID(Shard, 0))
 	again := start(t, Config{Dir: dir})
-	if roles := again.Roles(); roles[0] != node.RolePrimary {
-		t.Fatalf("the node is %v, although the dead primary's lease could be revoked", roles[0])
+	if role := again.Role("dev-1"); role != node.RolePrimary {
+		t.Fatalf("the node is %v, although the dead primary's lease could be revoked", role)
 	}
 	eventuallyValue(t, client(t, again, 0), false, "k", "v")
 }
@@ -172,10 +172,10 @@ func TestStartLeavesOtherNodesAlone(t *testing.T) {
 	}
 	leaveLease(t, dir, "elsewhere")
 	d := start(t, Config{Dir: dir})
-	if roles := d.Roles(); roles[0] != node.RoleReplica {
-		t.Errorf("another node leads, and this one is %v", roles[0])
+	if role := d.Role("dev-1"); role != node.RoleReplica {
+		t.Errorf("another node leads, and this one is %v", role)
 	}
-	st, err := d.shard().State(t.Context())
+	st, err := d.shard(Shard).State(t.Context())
 	if err != nil || st.Leader == nil || st.Leader.NodeID != "elsewhere" {
 		t.Errorf("the other node's lease: %+v, %v", st.Leader, err)
 	}
@@ -185,7 +185,7 @@ func TestLeaseTTL(t *testing.T) {
 	t.Parallel()
 	const want = 45 * time.Second
 	d := start(t, Config{Dir: t.TempDir(), LeaseTTL: want})
-	st, err := d.shard().State(t.Context())
+	st, err := d.shard(Shard).State(t.Context())
 	if err != nil || st.Leader == nil {
 		t.Fatalf("the leader: %+v, %v", st.Leader, err)
 	}
@@ -257,7 +257,7 @@ func TestRecover(t *testing.T) {
 		t.Fatal(err)
 	}
 	testenv.Eventually(t, time.Minute, "everything is sealed", func(ctx context.Context) error {
-		st, err := d.shard().State(ctx)
+		st, err := d.shard(Shard).State(ctx)
 		if err == nil && st.HeadEntries > 0 {
 			err = fmt.Errorf("%d entries in the head", st.HeadEntries)
 		}

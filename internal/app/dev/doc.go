@@ -7,8 +7,9 @@
 // # The directory
 //
 //	LOCK           held with flock while a dev runs on the directory; its pid
+//	LOCK.nodes     held with flock by a dev in cluster mode and by its nodes
 //	redoubt.json   Endpoints of the dev that runs now; removed on a clean stop
-//	redoubt.run/   for the owner alone, and gone with the run: the clients' password and
+//	redoubt.run/   for the owner alone, and gone with the run: the clients' password, pid files and
 //	               etcd's socket, which is in a temporary folder where it cannot be here
 //	credentials    keys of the S3 endpoint, in the AWS tools' own format
 //	tls/           with Config.TLS: the nodes' authority (ca.crt, ca.key) and
@@ -25,6 +26,13 @@
 // the process that holds it, however it ends, so whoever gets it knows that the
 // nodes of the last run are dead and may revoke their leases at once. That
 // redoubt.json exists proves nothing.
+//
+// # Cluster mode
+//
+// In cluster mode each node is a child process, so that it can be killed on its own. Dev
+// restarts it, and starts and stops the nodes of shards as the topology in etcd says. A
+// child exits as soon as its stdin closes, so it does not outlive a killed dev. The next
+// dev waits for that by taking LOCK.nodes.
 //
 // # Start and stop
 //

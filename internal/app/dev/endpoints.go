@@ -7,9 +7,14 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"time"
 
+	clientv3 "go.etcd.io/etcd/client/v3"
+	"go.uber.org/zap"
+
 	"github.com/redoubtdb/redoubt/internal/base/atomicfile"
+	"github.com/redoubtdb/redoubt/internal/etcd/etcdpick"
 )
 
 // ErrNotRunning: no dev runs on the directory.
@@ -33,12 +38,28 @@ type Endpoints struct {
 	TLSCA   string    `json:"tls_ca,omitempty"`  // file with the nodes' authority
 	API     *API      `json:"api,omitempty"`     // nil without a control plane
 
+	// ClusterEndpoint reaches some node, also over TLS, for cluster clients to start from. It is empty unless the
+	// nodes' own ports speak the cluster protocol.
+	ClusterEndpoint string `json:"cluster_endpoint,omitempty"`
+
 	// PasswordFile has the password that clients log in with; empty without.
 	PasswordFile string `json:"password_file,omitempty"`
 	// EncryptionKey names the keys of the cluster as --encryption-key does, good in any
 	// working directory; EncryptSnapshots is the flag of that name.
 	EncryptionKey    []string `json:"encryption_key,omitempty"`
 	EncryptSnapshots bool     `json:"encrypt_snapshots,omitempty"`
+}
+
+// Shards returns the numbers of the shards that have nodes.
+func (e Endpoints) Shards() (shards []int) {
+	for _, n := range e.Nodes {
+		shards = append(shards, n.Shard)
+	}
+	return slices.Compact(shards)
+}
+
+func (e Endpoints) dialEtcd() (*clientv3.Client, error) {
+	return clientv3.New(clientv3.Config{Endpoints: e.Etcd, Logger: zap.NewNop(), DialOptions: etcdpick.DialOptions()})
 }
 
 // API is where the control plane is reached.
@@ -71,11 +92,14 @@ func (s S3) URL() string {
 // Node is a node's id and the address clients reach it at.
 type Node struct {
 	ID      string `json:"id"`
+	Shard   int    `json:"shard,omitempty"`
 	Address string `json:"address"`
 	// TLSAddress is where clients reach it over TLS; empty without.
 	TLSAddress string `json:"tls_address,omitempty"`
 	// Sentinel is where it answers as a Redis Sentinel; empty without.
 	Sentinel string `json:"sentinel,omitempty"`
+	// ClusterAddress is where it serves cluster clients alongside standalone ones; empty without.
+	ClusterAddress string `json:"cluster_address,omitempty"`
 }
 
 // ReadEndpoints finds the dev that runs on a directory. ErrNotRunning when none

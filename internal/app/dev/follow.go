@@ -31,7 +31,10 @@ type Following struct {
 // it is switched. It goes on with an import of an earlier run, and returns importer.ErrNoImport if
 // that has ended. It replaces no data: importer.ErrNotEmpty. It must have returned before Close.
 func (d *Dev) Follow(ctx context.Context, f Following, tell func(importer.Progress)) (importer.Result, error) {
-	nodes := observer.New(d.shard())
+	if err := d.cluster().RefuseSharded(ctx, "an import"); err != nil {
+		return importer.Result{}, err
+	}
+	nodes := observer.New(d.shard(Shard))
 	defer nodes.Close()
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"slices"
 	"strconv"
 	"sync"
 	"time"
@@ -12,34 +13,62 @@ import (
 	"github.com/redoubtdb/redoubt/node"
 )
 
+// runner is a node in this process (node.Node) or in a child (process).
+type runner interface {
+	Run(context.Context) error
+	Role() node.Role
+	Close() error
+}
+
 // member is one node and the goroutine that runs it.
 type member struct {
-	id     string
-	node   *node.Node
+	Node
+	node   runner
+	ports  []int // reserved for a child
 	cancel context.CancelFunc
 	done   chan struct{}
 	err    error // of Run, unless the Dev failed with it; set before done is closed
 }
 
-// makeNodes makes the nodes, which listen from here on and answer -LOADING.
+func (m *member) primary() bool { return m.node.Role() == node.RolePrimary }
+
+// first reports whether m is its shard's first node, which is the primary after a start.
+func (m *member) first() bool { return m.ID == nodeID(m.Shard, 0) }
+
+// members returns the nodes, ordered by shard.
+func (d *Dev) members() []*member {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return slices.Clone(d.nodes)
+}
+
+// makeNodes makes the nodes. Those in this process listen from here on and answer -LOADING.
 func (d *Dev) makeNodes(context.Context) error {
-	for i := range d.cfg.Replicas + 1 {
-		if err := d.addNode(i); err != nil {
+	d.endpoints.Primary, d.endpoints.Reader = reachable(d.cfg.listenAt(d.cfg.PrimaryPort)), reachable(d.cfg.listenAt(d.cfg.ReaderPort))
+	for _, shard := range d.shards {
+		if err := d.addShard(shard); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// runNodes starts the first node, waits until the shard has a primary, and
-// starts the replicas.
+// runNodes starts each shard's first node, waits until all shards have a primary, and starts the replicas.
 func (d *Dev) runNodes(ctx context.Context) error {
-	d.run(d.nodes[0])
+	members := d.members()
+	for _, m := range members {
+		if m.first() {
+			d.run(m)
+		}
+	}
 	if err := d.await(ctx, d.served); err != nil {
 		return err
 	}
-	for _, m := range d.nodes[1:] {
+	for _, m := range members {
 		d.run(m)
+	}
+	if d.cfg.Settings.ClusterEnabled { // any node may get a client of the endpoint
+		return d.await(ctx, d.registered)
 	}
 	patience, cancel := context.WithTimeout(ctx, replicaPatience)
 	defer cancel()
@@ -50,27 +79,47 @@ func (d *Dev) runNodes(ctx context.Context) error {
 	return err
 }
 
-// addNode makes the i-th node, which listens from here on.
-func (d *Dev) addNode(i int) error {
-	cfg := d.cfg.nodeConfig(i)
-	cfg.Etcd, cfg.Store, cfg.Metrics = d.etcd.client, d.store, d.registry
-	cfg.EncryptionKeys, cfg.EncryptSnapshots, cfg.Audit = d.keys.specs, d.cfg.EncryptSnapshots, d.audit
-	cfg.Snapshots = d.snapshots()
-	cfg.RefuseWrites = newDisk(d.cfg.Dir, d.cfg.freeBytes).refuse
+// addShard makes the nodes of a shard.
+func (d *Dev) addShard(shard int) error {
+	d.mu.Lock()
+	defer d.mu.Unlock()
 	files := d.cfg.Settings.TLSFiles
 	if d.issuer != nil {
 		files = new(d.issuer.files())
 	}
-	if d.cfg.TLS {
-		cfg.TLS = node.TLSConfig{Listen: net.JoinHostPort(d.cfg.Bind, strconv.Itoa(portAfter(d.cfg.TLSPort, i))), Files: *files}
+	create := d.newNode
+	if d.cfg.Settings.ClusterEnabled {
+		create = d.newProcess
 	}
+	for i := range d.cfg.Replicas + 1 {
+		cfg := d.cfg.nodeConfig(shard, i)
+		cfg.Snapshots = d.snapshots()
+		if d.cfg.TLS {
+			cfg.TLS = node.TLSConfig{Listen: net.JoinHostPort(d.cfg.Bind, strconv.Itoa(portAfter(d.cfg.TLSPort, i))), Files: *files}
+		}
+		m := &member{Node: Node{ID: cfg.NodeID, Shard: shard}}
+		if err := create(m, cfg); err != nil {
+			return err
+		}
+		d.nodes = append(d.nodes, m)
+	}
+	return nil
+}
+
+// newNode makes m a node in this process, which listens from here on.
+func (d *Dev) newNode(m *member, cfg node.Config) error {
+	cfg.Etcd, cfg.Store, cfg.Metrics, cfg.Audit = d.etcd.client, d.store, d.registry, d.audit
+	complete(&cfg, d.endpoints, newDisk(d.cfg.Dir, d.cfg.freeBytes))
 	n, err := node.New(cfg)
 	if err != nil {
-		return listenError(err, "--port, --tls-port or --sentinel-port (replicas take the next ones, see --replicas)", refusedPort(err, portAfter(d.cfg.Port, i)))
+		port := refusedPort(err, portAfter(d.cfg.Port, len(d.nodes)))
+		if first := d.cfg.ClusterPort; first != 0 && port == first+len(d.nodes) {
+			return listenError(err, "--cluster-port (replicas take the next ones, see --replicas)", port)
+		}
+		return listenError(err, "--port, --tls-port or --sentinel-port (replicas take the next ones, see --replicas)", port)
 	}
-	d.nodes = append(d.nodes, &member{id: cfg.NodeID, node: n})
-	d.endpoints.Primary, d.endpoints.Reader = reachable(cfg.PrimaryListen), reachable(cfg.ReaderListen)
-	d.endpoints.Nodes = append(d.endpoints.Nodes, Node{ID: cfg.NodeID, Address: reachable(n.Addr()), TLSAddress: reachable(n.TLSAddr()), Sentinel: reachable(n.SentinelAddr())})
+	m.node, m.Address, m.TLSAddress = n, reachable(n.Addr()), reachable(n.TLSAddr())
+	m.Sentinel, m.ClusterAddress = reachable(n.SentinelAddr()), reachable(n.ClusterAddr())
 	return nil
 }
 
@@ -92,20 +141,24 @@ func refusedPort(err error, otherwise int) int {
 	return otherwise
 }
 
-// run starts a node's life. That it ends before it is told to fails the Dev.
+// run starts a node, unless it is running. If it ends by itself while its shard exists, the Dev fails.
 func (d *Dev) run(m *member) {
+	if m.cancel != nil {
+		return
+	}
 	ctx, cancel := context.WithCancel(context.Background())
 	m.cancel, m.done = cancel, make(chan struct{})
 	go func() {
 		defer close(m.done)
 		err := m.node.Run(ctx)
 		switch {
+		case errors.Is(err, node.ErrShardRemoved):
 		case ctx.Err() != nil:
 			m.err = err
 		case err == nil:
-			d.fail(fmt.Errorf("node %s ended", m.id))
+			d.fail(fmt.Errorf("node %s ended", m.ID))
 		default:
-			d.fail(fmt.Errorf("node %s: %w", m.id, err))
+			d.fail(fmt.Errorf("node %s: %w", m.ID, err))
 		}
 	}()
 }
@@ -128,54 +181,40 @@ func (d *Dev) await(ctx context.Context, ready func(context.Context) (bool, erro
 	}
 }
 
-// served: the first node is the primary, or follows one that is not of this
-// process: etcd listens, so somebody may have added a node.
+// served: the first node of each shard is the primary, or follows one that is not of this
+// dev: etcd listens, so somebody may have added a node.
 func (d *Dev) served(ctx context.Context) (bool, error) {
-	switch d.nodes[0].node.Role() {
-	case node.RolePrimary:
-		return true, nil
-	case node.RoleReplica:
-		st, err := d.shard().State(ctx)
-		return st.Leader != nil && !isNodeID(st.Leader.NodeID), err
-	}
-	return false, nil
-}
-
-// loaded: every node holds the data.
-func (d *Dev) loaded(context.Context) (bool, error) {
-	for _, m := range d.nodes {
-		if m.node.Role() == node.RoleLoading {
+	for _, m := range d.members() {
+		switch role := m.node.Role(); {
+		case !m.first(), role == node.RolePrimary:
+		case role == node.RoleLoading:
 			return false, nil
+		default:
+			if st, err := d.shard(m.Shard).State(ctx); err != nil || st.Leader == nil || isNodeID(m.Shard, st.Leader.NodeID) {
+				return false, err
+			}
 		}
 	}
 	return true, nil
 }
 
-// leader is the node of this process that is the primary, nil when none is.
-func (d *Dev) leader() *member {
-	for _, m := range d.nodes {
-		if m.node.Role() == node.RolePrimary {
-			return m
-		}
-	}
-	return nil
+// loaded: every node holds the data.
+func (d *Dev) loaded(context.Context) (bool, error) {
+	return !slices.ContainsFunc(d.members(), func(m *member) bool { return m.node.Role() == node.RoleLoading }), nil
 }
 
-// stopNodes ends the replicas first: with one there, the primary would hand
+// stopInOrder ends the replicas first: with one there, a primary would hand
 // over to it, and it to the next.
-func (d *Dev) stopNodes() error {
-	primary := d.leader()
-	var replicas []*member
-	for _, m := range d.nodes {
-		if m != primary {
+func stopInOrder(members []*member) error {
+	var replicas, primaries []*member
+	for _, m := range members {
+		if m.primary() {
+			primaries = append(primaries, m)
+		} else {
 			replicas = append(replicas, m)
 		}
 	}
-	err := stopAll(replicas)
-	if primary != nil {
-		err = errors.Join(err, stopAll([]*member{primary}))
-	}
-	return err
+	return errors.Join(stopAll(replicas), stopAll(primaries))
 }
 
 // stopAll ends members at the same time and waits.
@@ -201,7 +240,7 @@ func (m *member) stop() error {
 		err = m.err
 	}
 	if err = errors.Join(err, m.node.Close()); err != nil {
-		return fmt.Errorf("stop node %s: %w", m.id, err)
+		return fmt.Errorf("stop node %s: %w", m.ID, err)
 	}
 	return nil
 }

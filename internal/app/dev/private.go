@@ -81,6 +81,9 @@ func socketIn(folder string) (string, error) {
 	return path, ln.Close()
 }
 
+// socketFor names another socket in the folder of etcd's. The name must not be longer than that one's.
+func (p *private) socketFor(name string) string { return filepath.Join(filepath.Dir(p.socket), name) }
+
 // ownersAlone reports whether a folder is this account's and lets no other one in.
 func ownersAlone(folder string) bool {
 	info, err := os.Lstat(folder)

@@ -16,7 +16,7 @@ func (d *Dev) recover(ctx context.Context) error {
 		return nil
 	}
 	var err error
-	d.recovered, err = recovery.Shard(ctx, d.repo(), d.shard(), Shard, recovery.Options{})
+	d.recovered, err = recovery.Shard(ctx, d.repo(), d.shard(Shard), Shard, recovery.Options{})
 	if err != nil {
 		return fmt.Errorf("dev: %w", err)
 	}
@@ -26,7 +26,7 @@ func (d *Dev) recover(ctx context.Context) error {
 // importFiles begins the shard with RDB files or another dev's data, if the Config says so.
 func (d *Dev) importFiles(ctx context.Context) (err error) {
 	begin := func(ctx context.Context, name string, from *snapshot.Origin) (err error) {
-		d.imported, err = recovery.Import(ctx, d.repo(), d.shard(), snapshot.ImportOptions{
+		d.imported, err = recovery.Import(ctx, d.repo(), d.shard(Shard), snapshot.ImportOptions{
 			Name: name, Shard: Shard, Slots: "0-16383", Files: d.cfg.Import, From: from, Progress: d.cfg.Progress,
 			Databases: d.cfg.Settings.Databases, SkipUnsupported: d.cfg.SkipUnsupported,
 		})

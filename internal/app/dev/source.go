@@ -14,12 +14,10 @@ import (
 	"time"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
-	"go.uber.org/zap"
 
 	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/app/objectserver"
 	"github.com/redoubtdb/redoubt/internal/crypto/keyring"
-	"github.com/redoubtdb/redoubt/internal/etcd/etcdpick"
 	"github.com/redoubtdb/redoubt/s3segments"
 	"github.com/redoubtdb/redoubt/snapshot"
 )
@@ -93,6 +91,9 @@ func (d *Dev) withOrigin(ctx context.Context, fn func(context.Context, *snapshot
 	if err != nil {
 		return fmt.Errorf("read %s: %w", from.Dir, err)
 	}
+	if err := etcdfence.OpenCluster(s.etcd, Cluster, etcdfence.Options{Logger: d.cfg.Logger}).RefuseSharded(ctx, "--from-dir"); err != nil {
+		return fmt.Errorf("read %s: %w", from.Dir, err)
+	}
 	store, err := s3segments.OpenStore(ctx, s.objects)
 	if err != nil {
 		return err
@@ -107,7 +108,7 @@ func (d *Dev) withOrigin(ctx context.Context, fn func(context.Context, *snapshot
 
 // connect reads a dev that runs.
 func (s *source) connect(e Endpoints) (err error) {
-	if s.etcd, err = clientv3.New(clientv3.Config{Endpoints: e.Etcd, Logger: zap.NewNop(), DialOptions: etcdpick.DialOptions()}); err != nil {
+	if s.etcd, err = e.dialEtcd(); err != nil {
 		return err
 	}
 	s.objects = e.StoreConfig()

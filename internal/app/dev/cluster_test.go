@@ -1,0 +1,120 @@
+package dev
+
+import (
+	"crypto/tls"
+	"crypto/x509"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"os"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/redis/go-redis/v9"
+
+	"github.com/redoubtdb/redoubt/internal/test/testenv"
+	"github.com/redoubtdb/redoubt/node"
+)
+
+func wantConfigError(t *testing.T, err error, text string) {
+	t.Helper()
+	if !errors.Is(err, ErrConfig) || !strings.Contains(err.Error(), text) {
+		t.Errorf("got %v, want a configuration error with %q", err, text)
+	}
+}
+
+func TestClusterFlagsThatDoNotCombine(t *testing.T) {
+	enabled := Settings{Config: node.Config{ClusterEnabled: true}}
+	for want, cfg := range map[string]Config{
+		"--shards must be between":                                 {Shards: MaxShards + 1},
+		"--shards cannot be combined with --primary-port":          {Shards: 3, PrimaryPort: 7000},
+		"--shards cannot be combined with --sentinel-port":         {Shards: 1, Sentinel: 7000},
+		"--cluster-enabled cannot be combined with --cluster-port": {Settings: enabled, ClusterPort: 7000},
+		"--recover does not support":                               {Shards: 2, Recover: true},
+		"then run `redoubt reshard`":                               {Shards: 2, Import: []string{"dump.rdb"}},
+		"and for --cluster-port":                                   {Port: 7000, Replicas: 1, ClusterPort: 7001},
+	} {
+		cfg.Dir, cfg.Program = "dir", "redoubt"
+		wantConfigError(t, cfg.check(), want)
+	}
+	cfg := Config{Dir: "dir", Program: "redoubt", Shards: 3, PrimaryPort: 6400, Defaulted: []string{"primary-port"}}
+	if err := cfg.check(); err != nil || cfg.PrimaryPort != 0 {
+		t.Errorf("the default primary port is %d: %v", cfg.PrimaryPort, err)
+	}
+}
+
+func clusterClient(t *testing.T, o *redis.ClusterOptions) *redis.ClusterClient {
+	db := redis.NewClusterClient(o)
+	t.Cleanup(func() { db.Close() })
+	return db
+}
+
+func TestClusterPortOnAnExistingDirectory(t *testing.T) {
+	t.Parallel()
+	cfg := Config{Dir: t.TempDir(), Program: "unused"}
+	d := start(t, cfg)
+	must(t, errors.Join(client(t, d, 0).MSet(t.Context(), "a", 1, "b", 2).Err(), d.Close()))
+
+	cfg.Shards = 3
+	_, err := Start(t.Context(), cfg)
+	wantConfigError(t, err, "already has a cluster with one shard")
+
+	cfg.Shards, cfg.ClusterPort = 0, testenv.FreePort(t)
+	d = start(t, cfg)
+	db := clusterClient(t, &redis.ClusterOptions{Addrs: []string{d.Endpoints().Nodes[0].ClusterAddress}})
+	must(t, db.Incr(t.Context(), "a").Err())
+	if got, err := client(t, d, 0).MGet(t.Context(), "a", "b").Result(); fmt.Sprint(got) != "[2 2]" {
+		t.Errorf("the standalone port has %v, %v", got, err)
+	}
+}
+
+// The nodes are child processes, and get everything that nodes in dev's own process get.
+func TestShardsHaveTheSettingsOfDev(t *testing.T) {
+	testenv.Extended(t)
+	t.Parallel()
+	directives := new(node.Directives)
+	_, err := directives.Add("user", []string{"app", "on", ">\xffsecret", "~*", "+@all"})
+	must(t, err)
+	cfg := Config{
+		Dir: t.TempDir(), Program: testenv.Redoubt(t), Shards: 2, Replicas: 1, Metrics: true, TLS: true, RequirePass: "other",
+		Port: testenv.FreePorts(t, 5), TLSPort: testenv.FreePorts(t, 5), Settings: Settings{Config: node.Config{Directives: directives}},
+	}
+	d := start(t, cfg)
+	e := d.Endpoints()
+	ca, err := os.ReadFile(e.TLSCA)
+	must(t, err)
+	trust := &tls.Config{RootCAs: x509.NewCertPool()}
+	trust.RootCAs.AppendCertsFromPEM(ca)
+	db := clusterClient(t, &redis.ClusterOptions{Addrs: []string{e.ClusterEndpoint}, TLSConfig: trust, Username: "app", Password: "\xffsecret"})
+	for _, key := range []string{"a", "b"} { // one in each shard
+		must(t, db.Set(t.Context(), key, key, 0).Err())
+	}
+	resp, err := http.Get(e.Metrics)
+	must(t, err)
+	defer resp.Body.Close()
+	metrics, err := io.ReadAll(resp.Body)
+	if err != nil || resp.StatusCode != http.StatusOK || !strings.Contains(string(metrics), `node="dev-s1-2"`) {
+		t.Errorf("the metrics lack a child's: %s, %v\n%.500s", resp.Status, err, metrics)
+	}
+	other := Config{Dir: t.TempDir(), Program: cfg.Program, Shards: 1, Port: cfg.Port}
+	if _, err := Start(t.Context(), other); err == nil || !strings.Contains(err.Error(), "is in use") {
+		t.Errorf("a second dev on the same port: %v", err)
+	}
+	copied := Config{Dir: t.TempDir(), From: From{Dir: cfg.Dir}}
+	if _, err := Start(t.Context(), copied); err == nil || !strings.Contains(err.Error(), "--from-dir does not support sharded") {
+		t.Errorf("a copy of one shard: %v", err)
+	}
+	must(t, d.Close())
+
+	plain := Config{Dir: cfg.Dir, Program: cfg.Program, Port: cfg.Port, ReaderPort: cfg.TLSPort}
+	_, err = Start(t.Context(), plain)
+	wantConfigError(t, err, "cannot be combined with --reader-port")
+	plain.ReaderPort = 0
+	e = start(t, plain).Endpoints()
+	db = clusterClient(t, &redis.ClusterOptions{Addrs: []string{e.ClusterEndpoint}})
+	if got := db.Get(t.Context(), "a").Val() + db.Get(t.Context(), "b").Val(); got != "ab" || !slices.Equal(e.Shards(), []int{0, 1}) {
+		t.Errorf("a restart without flags has the shards %v and the values %q", e.Shards(), got)
+	}
+}

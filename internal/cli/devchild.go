@@ -1,0 +1,23 @@
+package cli
+
+import (
+	"github.com/spf13/cobra"
+
+	"github.com/redoubtdb/redoubt/internal/app/dev"
+)
+
+// newDevChild is the command of a node that `redoubt dev` runs as a child process. Its argument identifies the node
+// in process listings.
+func newDevChild() *cobra.Command {
+	cmd := &cobra.Command{Use: dev.ChildCommand + " NODE", Short: "Run one node for redoubt dev", Hidden: true, Args: oneArg("node ID")}
+	level := cmd.Flags().String("log-level", "warn", "debug, info, warn or error")
+	format := cmd.Flags().String("log-format", "text", "text or json")
+	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
+		log, level, err := newLoggerWithLevel(cmd.ErrOrStderr(), *level, *format)
+		if err != nil {
+			return usagef(cmd, "%w", err)
+		}
+		return dev.RunChild(cmd.Context(), log, level)
+	}
+	return cmd
+}
