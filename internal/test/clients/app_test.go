@@ -2,6 +2,7 @@ package clients
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"io"
 	"os"
@@ -29,12 +30,14 @@ type settings struct {
 	endpoint             // the one URL's; none in Sentinel mode
 	Sentinels []endpoint `json:"sentinels,omitempty"`
 	Cluster   string     `json:"cluster"`
-	Username  string     `json:"username"`
-	Password  string     `json:"password"`
-	CA        string     `json:"ca,omitempty"` // file; none: in clear
-	Key       string     `json:"key"`          // its workers' keys begin with it
-	Workers   int        `json:"workers"`
-	PauseMs   int        `json:"pause_ms"` // between an answer and the next request
+	// ClusterMode makes it use the library's cluster client, starting from the endpoint.
+	ClusterMode bool   `json:"cluster_mode"`
+	Username    string `json:"username"`
+	Password    string `json:"password"`
+	CA          string `json:"ca,omitempty"` // file; none: in clear
+	Key         string `json:"key"`          // its workers' keys begin with it
+	Workers     int    `json:"workers"`
+	PauseMs     int    `json:"pause_ms"` // between an answer and the next request
 }
 
 // libraries are what applications are written with. REDOUBT_TEST_LIBRARY names the one that is tested
@@ -54,10 +57,10 @@ func program(t *testing.T, library string) (path string, args []string) {
 	switch library {
 	case "redis-py":
 		return testenv.Tool(t, "python3"), []string{filepath.Join(here, "redispy.py")}
-	case "go-redis":
+	case "go-redis", "rueidis":
 		self, err := os.Executable()
 		must(t, err)
-		return self, []string{asGoRedis}
+		return self, []string{map[string]string{"go-redis": asGoRedis, "rueidis": asRueidisWorkers}[library]}
 	}
 	return testenv.Tool(t, "node"), []string{filepath.Join(here, strings.ReplaceAll(library, "-", "")+".js")}
 }
@@ -74,7 +77,7 @@ type app struct {
 
 func startApp(t *testing.T, library string, s settings) *app {
 	t.Helper()
-	s.Key = library + " " + t.Name()
+	s.Key = cmp.Or(s.Key, library+" "+t.Name())
 	s.Workers, s.PauseMs = workers, pauseMs
 	config, err := json.Marshal(s)
 	must(t, err)

@@ -10,6 +10,9 @@
 // while primaries are killed, and through 20 planned failovers with default settings (planned_test.go).
 // Others (frameworks/, frameworks_test.go) check by themselves what they need.
 //
+// sharded_test.go proves docs/operating/cluster-mode.md: the cluster clients of those libraries, of rueidis and of
+// Valkey GLIDE, and BullMQ, go through resharding and planned failovers on `redoubt dev`.
+//
 // go test -v -count=1 -run TestClients ./internal/test/clients prints the table of
 // docs/reference/performance.md#client-libraries.
 package clients

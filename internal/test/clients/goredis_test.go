@@ -22,7 +22,7 @@ const asGoRedis = "go-redis"
 func TestMain(m *testing.M) {
 	if len(os.Args) == 3 {
 		// This program is an application, see there.
-		if run := map[string]func(string) error{asGoRedis: runGoRedis, asAsynq: runAsynq, asRueidis: runRueidis}[os.Args[1]]; run != nil {
+		if run := map[string]func(string) error{asGoRedis: runGoRedis, asAsynq: runAsynq, asRueidis: runRueidis, asRueidisWorkers: runRueidisWorkers}[os.Args[1]]; run != nil {
 			if err := run(os.Args[2]); err != nil {
 				fmt.Fprintln(os.Stderr, err)
 				os.Exit(1)
@@ -43,16 +43,24 @@ func runGoRedis(config string) error {
 	if err != nil {
 		return err
 	}
-	var wg sync.WaitGroup
-	for i := range s.Workers {
-		wg.Go(func() { workGoRedis(client, &s, i) })
-	}
-	wg.Wait()
+	ctx := context.Background()
+	s.runWorkers(
+		func(key string) (int64, error) { return client.Incr(ctx, key).Result() },
+		func(key string) (int64, error) { return client.Get(ctx, key).Int64() })
 	return nil
 }
 
+// runWorkers runs the workers of an application in Go. It does not return.
+func (s *settings) runWorkers(count, read func(key string) (int64, error)) {
+	var wg sync.WaitGroup
+	for i := range s.Workers {
+		wg.Go(func() { s.work(i, count, read) })
+	}
+	wg.Wait()
+}
+
 // goRedis is a client with the library's default settings.
-func (s *settings) goRedis() (*redis.Client, error) {
+func (s *settings) goRedis() (redis.UniversalClient, error) {
 	var overTLS *tls.Config
 	if s.CA != "" {
 		pem, err := os.ReadFile(s.CA)
@@ -61,6 +69,11 @@ func (s *settings) goRedis() (*redis.Client, error) {
 		}
 		overTLS = &tls.Config{RootCAs: x509.NewCertPool()}
 		overTLS.RootCAs.AppendCertsFromPEM(pem)
+	}
+	if s.ClusterMode {
+		return redis.NewClusterClient(&redis.ClusterOptions{
+			Addrs: []string{net.JoinHostPort(s.Host, strconv.Itoa(s.Port))}, Username: s.Username, Password: s.Password, TLSConfig: overTLS,
+		}), nil
 	}
 	if s.Sentinels == nil {
 		return redis.NewClient(&redis.Options{
@@ -74,16 +87,16 @@ func (s *settings) goRedis() (*redis.Client, error) {
 	return redis.NewFailoverClient(o), nil
 }
 
-func workGoRedis(client *redis.Client, s *settings, worker int) {
-	ctx, key := context.Background(), fmt.Sprintf("%s:%d", s.Key, worker)
+func (s *settings) work(worker int, count, read func(key string) (int64, error)) {
+	key := fmt.Sprintf("%s:%d", s.Key, worker)
 	for reads := false; ; reads = !reads {
 		said := line{Worker: worker, Op: "count"}
 		var err error
 		if reads {
 			said.Op = "read"
-			said.Value, err = client.Get(ctx, key).Int64()
+			said.Value, err = read(key)
 		} else {
-			said.Value, err = client.Incr(ctx, key).Result()
+			said.Value, err = count(key)
 		}
 		if err != nil {
 			said.Error = err.Error()

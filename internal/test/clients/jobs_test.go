@@ -33,6 +33,7 @@ type jobSettings struct {
 	Kinds    []string `json:"kinds"`
 	PauseMs  int      `json:"pause_ms"` // between two jobs
 	LaterMs  int      `json:"later_ms"` // when scheduled ones are due
+	Prefix   string   `json:"prefix"`   // of the queue's keys, in cluster mode
 }
 
 // queue is an application with a framework for jobs.

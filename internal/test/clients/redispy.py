@@ -14,6 +14,8 @@ tls = {"ssl": True, "ssl_ca_certs": config["ca"]} if config.get("ca") else {}
 if config.get("sentinels"):
     sentinels = [(s["host"], s["port"]) for s in config["sentinels"]]
     client = Sentinel(sentinels, sentinel_kwargs=tls).master_for(config["cluster"], **login, **tls)
+elif config["cluster_mode"]:
+    client = redis.RedisCluster(host=config["host"], port=config["port"], **login, **tls)
 else:
     client = redis.Redis(host=config["host"], port=config["port"], **login, **tls)
 

@@ -14,6 +14,26 @@ import (
 // asRueidis is the first argument of a test program that is to be the application with rueidis.
 const asRueidis = "rueidis"
 
+// asRueidisWorkers is the same for runRueidisWorkers.
+const asRueidisWorkers = "rueidis-workers"
+
+// runRueidisWorkers is the counting application with rueidis, which detects cluster mode by itself.
+func runRueidisWorkers(config string) error {
+	var s settings
+	if err := json.Unmarshal([]byte(config), &s); err != nil {
+		return err
+	}
+	client, err := rueidis.NewClient(rueidis.ClientOption{InitAddress: []string{local(s.Port)}, Username: s.Username, Password: s.Password})
+	if err != nil {
+		return err
+	}
+	ctx := context.Background()
+	s.runWorkers(
+		func(key string) (int64, error) { return client.Do(ctx, client.B().Incr().Key(key).Build()).AsInt64() },
+		func(key string) (int64, error) { return client.Do(ctx, client.B().Get().Key(key).Build()).AsInt64() })
+	return nil
+}
+
 // runRueidis has rueidis, with its defaults, keep values that another client changes.
 func runRueidis(config string) error {
 	var s jobSettings
