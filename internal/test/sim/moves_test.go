@@ -37,6 +37,8 @@ const everyType = `
 	HSET Khash f 1 g 2
 	HEXPIRE Khash 10000 FIELDS 1 f
 	EXPIRE Khash 20000
+	JSON.SET Kjson $ {"a":[1,2.5,null]}
+	JSON.ARRAPPEND Kjson $.a true
 	PFADD Khll a b c
 	GEOADD Kgeo 13.4 52.5 berlin
 	XADD Kstream IDMP producer request * f v
@@ -62,7 +64,9 @@ func (c *moveTest) values(shard int, keys map[int][]string) (text string) {
 			case "hash":
 				text += c.on(shard, db, "HPEXPIRETIME", key, "FIELDS", 2, "f", "g")
 			case "stream":
-				text += c.on(shard, db, "XPENDING", key, "group") + c.on(shard, db, "XINFO", "STREAM", key)
+				text += c.on(shard, db, "XPENDING", key, "group") + c.on(shard, db, "XINFO", "GROUPS", key)
+				_, info, _ := strings.Cut(c.on(shard, db, "XINFO", "STREAM", key), "last-generated-id") // after the layout
+				text += info
 			}
 		}
 	}
@@ -283,6 +287,19 @@ func TestFlushRestartsAMove(t *testing.T) {
 	})
 }
 
+// A client that flushes the target and then the source must not keep the keys that were on their way.
+func TestFlushWaitsAtATargetThatIsReady(t *testing.T) {
+	withMoves(t, ShardedOptions{Shards: 2}, func(c *moveTest) {
+		c.run(0, 0, "SET {b}k v")
+		source, ready, id := c.primary(0), c.when(1, migration.Ready), c.request(0, 1, 0)
+		c.wait(ready)
+		time.AfterFunc(500*time.Millisecond, c.holdBack(source))
+		c.run(1, 0, "FLUSHALL")
+		c.finish(id, etcdfence.MoveDone)
+		c.want(1, "EXISTS {b}k", "0")
+	})
+}
+
 func TestNothingChangesAFencedSlot(t *testing.T) {
 	withMoves(t, ShardedOptions{Shards: 2}, func(c *moveTest) {
 		c.run(0, 0, "SET {b}k v\nSET {b}expires v PX 500")
@@ -352,7 +369,15 @@ func TestLargeKeysMoveInPiecesDuringAnS3Outage(t *testing.T) {
 			EXPIRE {b}string 10000
 			HSET {b}hash f v
 			HEXPIRE {b}hash 10000 FIELDS 1 f
-			XGROUP CREATE {b}stream group 0`)
+			XGROUP CREATE {b}stream group 0
+			XADD {b}stream IDMP producer request * f v
+			XREADGROUP GROUP group consumer COUNT 20 STREAMS {b}stream >
+			XTRIM {b}stream MAXLEN 2990
+			XADD {b}stream 9000000000000-1 f deleted
+			XDEL {b}stream 9000000000000-1`)
+		if reply := c.on(0, 0, "JSON.SET", "{b}json", "$", `["`+strings.Repeat("x", 1200_000)+`"]`); reply != "OK" {
+			c.t.Fatal(reply)
+		}
 		keys := map[int][]string{}
 		want := c.values(0, keys)
 

@@ -61,6 +61,7 @@ var plan = []rule{
 	{pkg: "internal/app/restore", tests: "TestRestoreEqualsModel", kind: compute},
 	{pkg: "node/command", kind: compute},
 	{pkg: "node/keyspace", kind: compute},
+	{pkg: "internal/slot/migration", kind: compute},
 	{pkg: "control/reconcile", tests: "TestPlannedChangesNeverStopServing|TestConvergesAfterFailures", kind: compute},
 	{pkg: "node/internal/script", kind: compute},
 	{pkg: "snapshot/rdb", kind: compute},

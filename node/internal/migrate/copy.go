@@ -6,6 +6,7 @@ import (
 
 	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/slot/migration"
+	"github.com/redoubtdb/redoubt/node/command"
 	"github.com/redoubtdb/redoubt/node/internal/engine"
 	"github.com/redoubtdb/redoubt/node/keyspace"
 	"github.com/redoubtdb/redoubt/wal"
@@ -19,6 +20,8 @@ type copier struct {
 	in   engine.Incoming
 	keys int64 // that are complete with this batch
 	err  error // of the first batch that has failed
+
+	mirror *command.Replayer // also gets the effects, unless it is nil
 
 	text  []byte   // of the batch's arguments, which must outlive the values that they come from
 	words [][]byte // its arguments
@@ -109,14 +112,17 @@ func (c *copier) add(db int, args ...[]byte) {
 		c.words = append(c.words, a)
 	}
 	c.in.Effects = append(c.in.Effects, wal.Effect{DB: db, Args: c.words[first:len(c.words):len(c.words)]})
+	if c.mirror != nil && c.err == nil {
+		c.err = c.mirror.Apply(c.in.Effects[len(c.in.Effects)-1:])
+	}
 }
 
-// batchKeys bounds the keys of a batch, since each costs time under the lock however small it is.
-const batchKeys = 1024
+// batchEffects bounds the effects of a batch, since each costs time under the lock however small it is.
+const batchEffects = 1024
 
 // flushIfFull reports whether the copy goes on.
 func (c *copier) flushIfFull() bool {
-	if c.in.Size >= c.batchSize || c.keys >= batchKeys {
+	if c.in.Size >= c.batchSize || len(c.in.Effects) >= batchEffects {
 		c.flush()
 	}
 	return c.err == nil

@@ -5,15 +5,18 @@ import (
 	"fmt"
 	"strconv"
 
+	"github.com/redoubtdb/redoubt/internal/slot"
+	"github.com/redoubtdb/redoubt/node/command"
 	"github.com/redoubtdb/redoubt/node/internal/engine"
 	"github.com/redoubtdb/redoubt/node/keyspace"
 	"github.com/redoubtdb/redoubt/node/resp"
 	"github.com/redoubtdb/redoubt/snapshot/rdb"
 )
 
-// A value that fits a batch goes as one SET or RESTORE, and its digest is compared. A larger string, list, hash,
-// set or sorted set goes in pieces, each in a unit of its own, and its length is compared. Any other large value goes as one
-// RESTORE, which primary and replicas decode before they take the engine's lock.
+// A value that fits a batch goes as one SET or RESTORE, and the engine compares its digest. A larger one goes in
+// pieces, each in a unit of its own. Its digest would hold the engine's lock for too long, so it is compared with that of
+// a second copy, which the same effects build outside the lock. A large value of a type without pieces goes as one
+// RESTORE, which primary and replicas decode before they take the lock.
 
 func number(n int64) []byte { return strconv.AppendInt(nil, n, 10) }
 
@@ -23,16 +26,13 @@ func (c *copier) copyKey(db *keyspace.DB, ref keyspace.Ref) {
 		return
 	}
 	check := engine.KeyCheck{DB: db.Index()}
+	check.Digest, _ = db.KeyDigest(ref.Key())
 	if memory := ref.MemoryUsed(); memory <= c.batchSize {
-		check.Digest, _ = db.KeyDigest(ref.Key())
 		c.in.Memory += memory
 		c.copyWhole(db.Index(), ref)
 	} else {
 		check.Length = engine.ValueLength(ref)
-		if check.Length == 0 { // a stream that has only groups
-			check.Digest, _ = db.KeyDigest(ref.Key())
-		}
-		c.copyLarge(db.Index(), ref)
+		c.copyAndCompare(db.Index(), ref, check.Digest)
 	}
 	check.Key = c.keep(ref.Key())
 	c.in.Check = append(c.in.Check, check)
@@ -57,6 +57,20 @@ func (c *copier) copyWhole(db int, ref keyspace.Ref) {
 	}
 }
 
+// copyAndCompare copies a large value, and fails unless its effects give a value with a digest.
+func (c *copier) copyAndCompare(db int, ref keyspace.Ref, want keyspace.Digest) {
+	second := keyspace.New(*c.from.Config())
+	defer second.Close()
+	c.mirror = command.NewReplayer(table(), second, nil)
+	c.copyLarge(db, ref)
+	if c.mirror = nil; c.err != nil {
+		return
+	}
+	if got, _ := second.DB(db).KeyDigest(ref.Key()); got != want {
+		c.err = refusal{Reason: fmt.Sprintf("the copy of a large %v in slot %d of database %d differs from the original", ref.Type(), slot.Of(ref.Key()), db)}
+	}
+}
+
 func (c *copier) copyLarge(db int, ref keyspace.Ref) {
 	p := &pieces{c: c, db: db, key: ref.Key()}
 	c.add(db, []byte("DEL"), p.key)
@@ -74,6 +88,8 @@ func (c *copier) copyLarge(db int, ref keyspace.Ref) {
 		ref.ZSet().Each(func(member []byte, score float64) bool { return p.add("ZADD", resp.AppendDouble(nil, score), member) })
 	case keyspace.TypeHash:
 		p.hash(ref.Hash())
+	case keyspace.TypeStream:
+		p.stream(ref.Stream())
 	default:
 		c.in.Memory += ref.MemoryUsed()
 		c.copyWhole(db, ref)
@@ -103,10 +119,7 @@ func (p *pieces) add(name string, words ...[]byte) bool {
 		p.args = append(p.args, []byte(name), p.key)
 	}
 	for _, w := range words {
-		if p.size += int64(len(w)); len(w) < maxBatch {
-			w = bytes.Clone(w) // an iterator may use its memory again
-		}
-		p.args = append(p.args, w)
+		p.args, p.size = append(p.args, own(w)), p.size+int64(len(w))
 	}
 	if p.size >= p.c.batchSize || len(p.args) >= pieceElements {
 		p.end()
@@ -147,4 +160,32 @@ func (p *pieces) hash(h *keyspace.Hash) {
 		}
 		return p.c.flushIfFull()
 	})
+}
+
+// stream restores the groups and producers first, as a stream without entries.
+func (p *pieces) stream(s *keyspace.Stream) {
+	c := p.c
+	aside, bare := c.from.NewDB(), c.from.NewStream()
+	s.CopyGroupsAndProducers(bare)
+	aside.SetObject(p.key, bare)
+	ref, _ := aside.Lookup(p.key)
+	c.copyWhole(p.db, ref)
+	var id []byte
+	s.Range(keyspace.StreamID{}, keyspace.MaxStreamID, func(e *keyspace.StreamEntry) bool {
+		id = e.ID.Append(id[:0])
+		p.args = append(p.args, []byte("XADD"), p.key, id)
+		e.Each(func(field, value []byte) { p.args = append(p.args, own(field), own(value)) })
+		p.end()
+		return c.flushIfFull()
+	})
+	c.add(p.db, []byte("XSETID"), p.key, s.LastID().Append(nil),
+		[]byte("ENTRIESADDED"), strconv.AppendUint(nil, s.EntriesAdded(), 10), []byte("MAXDELETEDID"), s.MaxDeletedID().Append(nil))
+}
+
+// own returns a word that stays valid while an iterator goes on, which may use its memory again for a short one.
+func own(word []byte) []byte {
+	if len(word) < maxBatch {
+		return bytes.Clone(word)
+	}
+	return word
 }
