@@ -163,7 +163,8 @@ func (s *State) decide(m, theirs *Move, r *Request, v *View) *State {
 	case phase == Dropped:
 		return s.fail(m, Aborted, theirs.Failure)
 	case m.Phase == Copying:
-		if phase != CaughtUp || v.Full {
+		// Acknowledging a base takes back released slots, so it must come first.
+		if phase != CaughtUp || v.Full || v.Peers[m.Target].Base != s.Seen[m.Target] {
 			return nil
 		}
 		return s.change(m, Fenced, func(_ *State, m *Move) { m.FencedIn, m.Digest = v.Epoch, v.Keys.Digest(&m.Slots) })

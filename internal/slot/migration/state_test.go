@@ -30,6 +30,15 @@ func TestSourceReleasesOnlyAnEqualCopy(t *testing.T) {
 	}
 }
 
+func TestSourceFencesOnlyAfterItHasAcknowledgedTheTarget(t *testing.T) {
+	_, target, v := fence(presence{})
+	source := Initial(0, slot.All()).Next(&View{Requests: v.Requests})
+	v.Peers[1] = target.FirstUnder(9)
+	if next := source.Next(v); next.Has(Fenced) || next.Seen[1] != 9 {
+		t.Errorf("got %s", next.Encode())
+	}
+}
+
 func TestSourceStopsTryingAfterMaxAttempts(t *testing.T) {
 	s, r := Initial(0, slot.All()), request("m", 0, 0, 1)
 	for range 2 * MaxAttempts {
