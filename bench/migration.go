@@ -70,6 +70,9 @@ func (b *bencher) migrate(ctx context.Context, s twoShards, mb int, out io.Write
 	defer cancel()
 	keys := 2 * mb << 20 / migrationValue
 	b.say("migration: %s takes %d keys", s.name, keys)
+	if _, err := do(ctx, s.source, "FLUSHALL"); err != nil { // the key of probeWrite
+		return err
+	}
 	_, err := load{addr: s.source, clients: 8, pipeline: 64, requests: keys, writes: allWrites, keys: keys, size: migrationValue, fill: true, random: true}.run(ctx)
 	if err == nil && s.filled != nil {
 		err = s.filled(ctx)
