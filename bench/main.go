@@ -56,6 +56,7 @@ type config struct {
 	gcKeys      int // strings; 0, and no gcHashes: no look at garbage collection
 	gcHashes    int
 	loadKeys    int           // of the files that are loaded; 0: none
+	search      []int         // numbers of documents in a search index
 	starts      []int         // MB of data that nodes start with
 	idle        int           // connections that say nothing; 0: no look at them
 	sustain     time.Duration // how long to write without a pause; 0: not at all
@@ -122,6 +123,7 @@ func parseFlags(args []string, usage io.Writer) (config, error) {
 	f.IntVar(&c.gcHashes, "gc-hashes", 0, "the same with so many hashes of ten fields beside the strings (12000000 are about 4 GiB)")
 	f.IntVar(&c.loadKeys, "load", 0, "measure how long the servers take to load RDB files of so many keys or members, in place of speed")
 	f.Func("starts", "measure starts and failovers with so many MB of data (1000,5000), in place of speed", numbers(&c.starts))
+	f.Func("search", "measure search indexes of so many documents (100000,1000000), in place of speed", numbers(&c.search))
 	f.IntVar(&c.idle, "idle", 0, "measure what so many idle connections take, in place of speed")
 	f.DurationVar(&c.sustain, "sustain", 0, "measure how many MB/s can be written for so long, in place of speed")
 	f.BoolVar(&c.redisOnly, "redis-only", false, "leave Redoubt out")
@@ -186,7 +188,7 @@ func run(ctx context.Context, c config, out, progress io.Writer) error {
 		b.referee.left = c.repeat
 		writeHeader(ctx, out, b)
 		defer b.referee.write(out)
-		if c.memory || c.encrypted || c.fresh || c.scripts || c.json || c.gcKeys+c.gcHashes+c.loadKeys+c.idle+c.vectors+len(c.starts) > 0 || c.sustain > 0 {
+		if c.memory || c.encrypted || c.fresh || c.scripts || c.json || c.gcKeys+c.gcHashes+c.loadKeys+c.idle+c.vectors+len(c.starts)+len(c.search) > 0 || c.sustain > 0 {
 			return b.runData(ctx, h, c, out)
 		}
 		if slices.Contains(c.ops, opZones) && !c.redisOnly {
@@ -271,6 +273,11 @@ func (b *bencher) runData(ctx context.Context, h *testenv.Program, c config, out
 	}
 	if c.vectors > 0 {
 		if err := b.runVectors(ctx, h, c.vectors, out); err != nil {
+			return err
+		}
+	}
+	if len(c.search) > 0 {
+		if err := b.runSearch(ctx, h, c, out); err != nil {
 			return err
 		}
 	}
