@@ -8,6 +8,8 @@ const (
 	effectDropIndex = statePrefix + "DROPINDEX" // the name
 	effectSetAlias  = statePrefix + "SETALIAS"  // the alias and the index's name
 	effectDropAlias = statePrefix + "DROPALIAS" // the alias
+	// effectAllIndexes replaces all definitions and aliases. It has their IndexEffects, each after the number of its words.
+	effectAllIndexes = statePrefix + "INDEXES"
 )
 
 // SetIndex stores and logs the definition of a search index.
@@ -59,6 +61,8 @@ func applyIndexEffect(ks *keyspace.Keyspace, args [][]byte) bool {
 		ks.Indexes().SetAlias(string(args[1]), string(args[2]))
 	case name == effectDropAlias && n == 1:
 		ks.Indexes().DeleteAlias(string(args[1]))
+	case name == effectAllIndexes:
+		return replaceIndexes(ks, args[1:])
 	default:
 		return false
 	}

@@ -2,13 +2,18 @@ package command
 
 import (
 	"slices"
+	"strconv"
 
 	"github.com/redoubtdb/redoubt/node/keyspace"
 )
 
+// IndexSlot is the slot to which the definitions of search indexes belong. In a sharded cluster only its owner changes
+// them, and they move with it. The other shards have copies.
+const IndexSlot = 0
+
 // IsIndexEffect reports whether an effect changes the definitions of search indexes.
 func IsIndexEffect(args [][]byte) bool {
-	return slices.Contains([]string{effectSetIndex, effectDropIndex, effectSetAlias, effectDropAlias}, string(args[0]))
+	return slices.Contains([]string{effectSetIndex, effectDropIndex, effectSetAlias, effectDropAlias, effectAllIndexes}, string(args[0]))
 }
 
 // IndexEffects returns the effects that give another shard the same search indexes and aliases.
@@ -21,4 +26,65 @@ func IndexEffects(x *keyspace.Indexes) (effects [][]string) {
 		effects = append(effects, []string{effectSetAlias, alias, name})
 	}
 	return effects
+}
+
+// AllIndexesEffect returns the effect that leaves another shard with exactly these search indexes and aliases.
+func AllIndexesEffect(x *keyspace.Indexes) [][]byte {
+	args := [][]byte{[]byte(effectAllIndexes)}
+	for _, effect := range IndexEffects(x) {
+		args = append(args, []byte(strconv.Itoa(len(effect))))
+		for _, word := range effect {
+			args = append(args, []byte(word))
+		}
+	}
+	return args
+}
+
+// IsAllIndexesEffect reports whether an effect is one of AllIndexesEffect.
+func IsAllIndexesEffect(args [][]byte) bool {
+	return len(args) > 0 && string(args[0]) == effectAllIndexes
+}
+
+// ReplaceIndexes applies and logs another shard's AllIndexesEffect. It reports whether the effect is valid.
+func (c *Ctx) ReplaceIndexes(effect [][]byte) bool {
+	if !IsAllIndexesEffect(effect) || !replaceIndexes(c.KS, effect[1:]) {
+		return false
+	}
+	c.EffectIn(0, effect...)
+	return true
+}
+
+// replaceIndexes applies effectAllIndexes, or nothing if that is malformed. It keeps the definitions that do not change,
+// so that their indexes are not built again.
+func replaceIndexes(ks *keyspace.Keyspace, words [][]byte) bool {
+	var effects [][][]byte
+	wanted := map[string][][]byte{}
+	for len(words) > 0 {
+		n, err := strconv.Atoi(string(words[0]))
+		if err != nil || n < 3 || n >= len(words) {
+			return false
+		}
+		effect := words[1 : n+1]
+		if name := string(effect[0]); name == effectSetIndex {
+			wanted[string(effect[1])] = effect[2:]
+		} else if name != effectSetAlias || n != 3 {
+			return false
+		}
+		effects, words = append(effects, effect), words[n+1:]
+	}
+	x := ks.Indexes()
+	for _, alias := range x.Aliases() {
+		x.DeleteAlias(alias)
+	}
+	for _, d := range x.All() {
+		if !slices.EqualFunc(d.Args, wanted[d.Name], func(a string, b []byte) bool { return a == string(b) }) {
+			x.Delete(d.Name)
+		}
+	}
+	for _, effect := range effects {
+		if string(effect[0]) == effectSetAlias || x.Get(string(effect[1])) == nil {
+			applyIndexEffect(ks, effect)
+		}
+	}
+	return true
 }

@@ -121,6 +121,11 @@ func (e *Engine) AwaitCommit(ctx context.Context, seq uint64) error {
 	if t == nil {
 		return ErrLost
 	}
+	return e.awaitCommitIn(ctx, t, seq)
+}
+
+// awaitCommitIn is AwaitCommit for an entry of a term that may be over.
+func (e *Engine) awaitCommitIn(ctx context.Context, t *term, seq uint64) error {
 	w := &waitingReply{done: make(chan struct{})}
 	e.Commits.Hold(t.generation, seq, w)
 	select {
@@ -179,6 +184,9 @@ func (e *Engine) setOwnership(next *migration.State) {
 		return
 	}
 	e.unit.Add(0, command.OwnershipEffect(before, next)...)
+	if before != nil && next.Has(migration.Fenced) && before.Access(command.IndexSlot) == migration.Serve && next.Access(command.IndexSlot) == migration.Hold {
+		e.unit.Add(0, command.AllIndexesEffect(e.ks.Indexes())...) // for the target, whose copy may be stale
+	}
 	e.ks.SetOwnership(next)
 	if !next.SameAccess(before) && !m.pending {
 		m.pending, m.before = true, before

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/redoubtdb/redoubt/internal/base/large"
 	"github.com/redoubtdb/redoubt/internal/slot"
@@ -104,7 +105,11 @@ func (e *Engine) receive(st *migration.State, in *Incoming) error {
 	}
 	if len(in.Shared) > 0 && st.Owned().Empty() {
 		defer e.inheritNotify()
-		if err := e.applyMigrated(in.Shared); err != nil {
+		shared := in.Shared
+		if st.Access(command.IndexSlot) == migration.Hold { // another move has brought the definitions themselves
+			shared = slices.DeleteFunc(slices.Clone(shared), func(f wal.Effect) bool { return command.IsIndexEffect(f.Args) })
+		}
+		if err := e.applyMigrated(shared); err != nil {
 			return err
 		}
 	}

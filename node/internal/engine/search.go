@@ -22,7 +22,7 @@ import (
 const (
 	errSearchTimeout command.Error = "Timeout limit was reached"
 	errIndexBuilding command.Error = "TRYAGAIN The index is being built, and a transaction or script cannot wait for that. FT.INFO shows the progress."
-	errSearchSharded command.Error = "ERR search is not supported on a cluster with several shards"
+	errSearchSharded command.Error = "TRYAGAIN The cluster was resharded during the search."
 )
 
 // inPlaceSteps bounds the steps of building an index that a transaction or script does under the lock.
@@ -179,7 +179,7 @@ func (e *Engine) visibleKeys() func(key string) bool {
 	return func(key string) bool { return !hidden.Has(slot.Of([]byte(key))) }
 }
 
-// checkUnsharded refuses a search that would see only a part of the cluster's documents.
+// checkUnsharded refuses a search of this shard alone if slots have left since it began; see Session.spansShards.
 func (e *Engine) checkUnsharded() error {
 	if ownership := e.ks.Ownership(); ownership != nil && ownership.Owned() != slot.All() {
 		return errSearchSharded

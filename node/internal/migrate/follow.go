@@ -78,7 +78,7 @@ func (f *follower) take(effect wal.Effect, level int) error {
 		if effect, separable = narrow(effect, &f.move.Slots); !separable {
 			return refusal{Reason: errAcross.Error(), Retry: true}
 		}
-	case r == inside:
+	case r == inside, command.IsAllIndexesEffect(effect.Args) && f.move.Slots.Has(command.IndexSlot):
 	case command.ChangesDatabases(effect.Args):
 		return refusal{Reason: fmt.Sprintf("shard %d was flushed", f.move.Source), Retry: true}
 	case r == keyless && changesShared(effect.Args):

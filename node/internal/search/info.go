@@ -4,6 +4,7 @@ import (
 	"cmp"
 
 	"github.com/redoubtdb/redoubt/node/internal/search/aggregate"
+	"github.com/redoubtdb/redoubt/node/internal/search/index"
 	"github.com/redoubtdb/redoubt/node/internal/search/schema"
 	"github.com/redoubtdb/redoubt/node/internal/search/text"
 	"github.com/redoubtdb/redoubt/node/internal/search/vector"
@@ -39,14 +40,39 @@ func write(w *resp.Writer, value any) {
 	}
 }
 
-// WriteInfo writes the reply to FT.INFO. Clients read it by position, so it has Redis's entries in Redis's
-// order, with 0 for the structures that do not exist here.
-func (s *Set) WriteInfo(w *resp.Writer, name string) error {
+// Info is the state of an index, on one shard or on all.
+type Info struct {
+	Name                string
+	Stats               index.Stats
+	Progress            float64 // see Set.progress
+	Uses                int64
+	Cursors, AllCursors int
+}
+
+// Info returns the state of an index and its definition.
+func (s *Set) Info(name string) (*Info, *schema.Schema, error) {
 	d, err := s.find(name)
 	if err != nil {
-		return err
+		return nil, nil, err
 	}
-	definition, stats := d.index.Schema(), d.index.Stats()
+	info := &Info{Name: d.definition.Name, Stats: d.index.Stats(), Progress: s.progress(d), Uses: d.uses}
+	info.Cursors, info.AllCursors = s.Cursors.Count(info.Name)
+	return info, d.index.Schema(), nil
+}
+
+// WriteInfo writes the reply to FT.INFO for this shard alone.
+func (s *Set) WriteInfo(w *resp.Writer, name string) error {
+	info, definition, err := s.Info(name)
+	if err == nil {
+		info.Write(w, definition)
+	}
+	return err
+}
+
+// Write writes the reply to FT.INFO. Clients read it by position, so it has Redis's entries in Redis's
+// order, with 0 for the structures that do not exist here.
+func (i *Info) Write(w *resp.Writer, definition *schema.Schema) {
+	stats := &i.Stats
 	var attributes []any
 	for _, f := range definition.Fields {
 		attributes = append(attributes, describeField(f, w.Proto >= 3))
@@ -54,32 +80,30 @@ func (s *Set) WriteInfo(w *resp.Writer, name string) error {
 	megabytes := func(bytes int64) float64 { return float64(bytes) / (1 << 20) }
 	per := func(n int64, of int) float64 { return float64(n) / float64(max(of, 1)) }
 	indexing := 0
-	if d.scan != nil {
+	if i.Progress < 1 {
 		indexing = 1
 	}
-	cursors, allCursors := s.Cursors.Count(d.definition.Name)
 	info := pairs{
-		"index_name", d.definition.Name, "index_options", definition.Options, "index_definition", describe(definition), "attributes", attributes,
+		"index_name", i.Name, "index_options", definition.Options, "index_definition", describe(definition), "attributes", attributes,
 		"num_docs", stats.Docs, "max_doc_id", stats.MaxID, "num_terms", stats.Terms, "num_records", stats.Records,
 		"inverted_sz_mb", megabytes(stats.InvertedBytes), "vector_index_sz_mb", megabytes(stats.VectorBytes),
 		"total_inverted_index_blocks", 0, "offset_vectors_sz_mb", 0.0, "doc_table_size_mb", megabytes(stats.DocBytes),
 		"sortable_values_size_mb", 0.0, "key_table_size_mb", 0.0,
 		"records_per_doc_avg", per(int64(stats.Records), stats.Docs), "bytes_per_record_avg", per(stats.InvertedBytes, stats.Records),
 		"offsets_per_term_avg", 0.0, "offset_bits_per_record_avg", 0.0,
-		"hash_indexing_failures", stats.Failures.Count, "indexing", indexing, "percent_indexed", s.progress(d),
+		"hash_indexing_failures", stats.Failures.Count, "indexing", indexing, "percent_indexed", i.Progress,
 		"gc_stats", pairs{"bytes_collected", 0.0, "total_ms_run", 0.0, "total_cycles", 0.0, "average_cycle_time_ms", 0.0,
 			"last_run_time_ms", 0.0, "gc_numeric_trees_missed", 0.0, "gc_blocks_denied", 0.0},
-		"cursor_stats", pairs{"global_idle", allCursors, "global_total", allCursors, "index_capacity", aggregate.MaxCursorsPerIndex, "index_total", cursors},
+		"cursor_stats", pairs{"global_idle", i.AllCursors, "global_total", i.AllCursors, "index_capacity", aggregate.MaxCursorsPerIndex, "index_total", i.Cursors},
 	}
 	if definition.OwnStopWords {
 		info = append(info, "stopwords_list", definition.StopWords)
 	}
 	write(w, append(info,
-		"total_index_memory_sz_mb", megabytes(stats.Memory()), "number_of_uses", d.uses, "pending_vectors", stats.PendingVectors,
+		"total_index_memory_sz_mb", megabytes(stats.Memory()), "number_of_uses", i.Uses, "pending_vectors", stats.PendingVectors,
 		"Index Errors", pairs{"indexing failures", stats.Failures.Count,
 			"last indexing error", cmp.Or(stats.Failures.LastError, "N/A"), "last indexing error key", cmp.Or(stats.Failures.LastKey, "N/A")},
 	))
-	return nil
 }
 
 func describe(s *schema.Schema) pairs {

@@ -176,7 +176,7 @@ func TestMigratedKeysAreIndexedButHidden(t *testing.T) {
 	const all = `{"slots":"0-16383","shard":0,"generation":1}`
 	at := slot.Of([]byte("d:0"))
 	own(fmt.Sprintf(`%s,{"slots":"%d","shard":1,"generation":2}],"moves":[{"id":"m","slots":"%[2]d","source":0,"target":1,"generation":2,"phase":%q}]}`, all, at, migration.Released))
-	c.expect("FT.SEARCH i *", "-ERR search is not supported on a cluster with several shards", "FT.CREATE late SCHEMA t TAG", "OK")
+	c.expect("FT.SEARCH i *", "-TRYAGAIN The cluster was resharded during the search.", "FT.CREATE late SCHEMA t TAG", "OK")
 	for c.info("late", "indexing") == "1" {
 		c.value("FT.SEARCH", "late", "*")
 	}
