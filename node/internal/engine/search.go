@@ -65,11 +65,11 @@ func (e *Engine) runSearch(x *command.Ctx, timeout time.Duration, task searchTas
 	b := s.blocked
 	b.cancel = cancel
 	out := &resp.Writer{Proto: x.Out.Proto, Limit: e.Limits.reply()}
-	j = &searchJob{Runner: index.Background(ctx, e), out: out, s: s, cmd: x.Cmd, args: b.wait.Args, seq: e.dependsOn(x.Cmd, x.Args)}
+	j = &searchJob{Runner: e.indexes.Background(ctx, e), out: out, s: s, cmd: x.Cmd, args: b.wait.Args, seq: e.dependsOn(x.Cmd, x.Args)}
 	go func() {
 		if err := j.run(task); errors.Is(err, index.ErrChanged) {
 			j.Close()
-			j.Runner, j.keepAll = index.Background(ctx, e), true
+			j.Runner, j.keepAll = e.indexes.Background(ctx, e), true
 			_ = j.run(task) // the error is the reply
 		}
 		j.Close()

@@ -40,12 +40,12 @@ func (s *Set) build(d *derived) {
 	if bySlot := s.ks.Ownership() != nil; bySlot != d.scan.bySlot {
 		*d.scan = scan{bySlot: bySlot}
 	}
-	const keyWork, fieldWork = 4, 50 // and one for each byte
+	const keyWork, fieldWork, byteWork = 8, 80, 4
 	work, definition := 0, d.index.Schema()
 	visit := func(key []byte, ref keyspace.Ref) {
 		d.scan.seen++
 		if work += keyWork + len(definition.Prefixes); ref.Object() != nil && definition.Covers(key) && !d.index.Has(key) {
-			work += fieldWork*len(definition.Fields) + d.index.Update(string(key), ref)
+			work += fieldWork*len(definition.Fields) + byteWork*d.index.Update(string(key), ref)
 		}
 	}
 	for ; work <= index.WorkSlice && d.scan != nil; work++ {
@@ -65,11 +65,31 @@ func (s *Set) progress(d *derived) float64 {
 	return min(almost, float64(d.scan.seen)/float64(max(s.ks.DB(0).Stored().Len(), 1)))
 }
 
-// Begin does the first step of building a new index, which completes it if there are few keys.
+// Begin does the first steps of building a new index, which complete it if there are few keys.
 func (s *Set) Begin(name string) {
-	if d, err := s.find(name); err == nil {
+	const steps = 4
+	d, err := s.find(name)
+	for i := 0; i < steps && err == nil; i++ {
 		s.build(d)
 	}
+}
+
+// Background returns a runner for work that takes the engine's lock in steps. All such runners wait
+// for it in one line, so that other clients wait for at most one of their steps. The lock is not needed.
+func (s *Set) Background(ctx context.Context, lock sync.Locker) *index.Runner {
+	return index.Background(ctx, queuedLock{&s.line, lock})
+}
+
+type queuedLock struct{ line, lock sync.Locker }
+
+func (q queuedLock) Lock() {
+	q.line.Lock()
+	q.lock.Lock()
+}
+
+func (q queuedLock) Unlock() {
+	q.lock.Unlock()
+	q.line.Unlock()
 }
 
 // Run builds indexes and their graphs, and expires cursors, until ctx ends. lock is the engine's.
@@ -77,7 +97,7 @@ func (s *Set) Begin(name string) {
 func (s *Set) Run(ctx context.Context, lock sync.Locker) {
 	var graphs sync.WaitGroup
 	defer graphs.Wait()
-	r := index.Background(ctx, lock)
+	r := s.Background(ctx, lock)
 	defer r.Close()
 	const expireEvery = 10 * time.Second
 	tick := time.NewTicker(expireEvery)

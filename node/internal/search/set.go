@@ -3,6 +3,7 @@ package search
 import (
 	"context"
 	"slices"
+	"sync"
 
 	"github.com/redoubtdb/redoubt/node/internal/search/aggregate"
 	"github.com/redoubtdb/redoubt/node/internal/search/index"
@@ -13,9 +14,10 @@ import (
 // MaxIndexes bounds the indexes of a shard, and separately their aliases.
 const MaxIndexes = 1000
 
-// Set is the indexes of one node. The engine's lock guards it, except for Cursors and Run.
+// Set is the indexes of one node. The engine's lock guards it, except for Cursors, Background and Run.
 type Set struct {
 	Cursors aggregate.Cursors
+	line    sync.Mutex // see Background
 
 	ks       *keyspace.Keyspace
 	version  uint64 // of the definitions that indexes are derived from

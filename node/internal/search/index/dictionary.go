@@ -28,7 +28,8 @@ type terms struct {
 // dictionary holds the terms of a TEXT or TAG field.
 type dictionary struct {
 	terms
-	language text.Language // empty: no stemming
+	language text.Language     // empty: no stemming
+	numbers  map[string]uint32 // by term: faster than the tree, but not for views
 	byNumber []*posting
 	unused   []uint32 // places in byNumber
 	records  int      // pairs of a term and a document
@@ -37,7 +38,7 @@ type dictionary struct {
 
 // Estimates of memory.
 const (
-	postingBytes    = 112 // without its term
+	postingBytes    = 144 // without its term
 	inflectionBytes = 56  // without its stem
 	recordBytes     = 3
 )
@@ -47,7 +48,7 @@ const gap = ^uint32(0)
 
 func newDictionary(language text.Language) *dictionary {
 	const degree = 16
-	return &dictionary{language: language, terms: terms{
+	return &dictionary{language: language, numbers: map[string]uint32{}, terms: terms{
 		postings: btree.NewG(degree, func(a, b *posting) bool { return a.term < b.term }),
 		inflections: btree.NewG(degree, func(a, b inflection) bool {
 			return cmp.Or(strings.Compare(a.stem, b.stem), strings.Compare(a.term, b.term)) < 0
@@ -77,17 +78,17 @@ func (d *dictionary) own(g *generations, p *posting) *posting {
 
 // add records that a document has a term, and returns the term's number.
 func (d *dictionary) add(g *generations, term string, id uint32) uint32 {
-	p := d.find(term)
-	if p == nil {
-		p = d.addTerm(g, strings.Clone(term))
+	number, known := d.numbers[term]
+	if !known {
+		number = d.addTerm(g, strings.Clone(term))
 	}
-	if d.own(g, p).docs.add(g, id) {
+	if d.own(g, d.byNumber[number]).docs.add(g, id) {
 		d.records++
 	}
-	return p.number
+	return number
 }
 
-func (d *dictionary) addTerm(g *generations, term string) *posting {
+func (d *dictionary) addTerm(g *generations, term string) uint32 {
 	p := &posting{term: term, number: uint32(len(d.byNumber)), docs: docSet{born: g.current}}
 	if last := len(d.unused) - 1; last >= 0 {
 		p.number, d.unused = d.unused[last], d.unused[:last]
@@ -95,13 +96,14 @@ func (d *dictionary) addTerm(g *generations, term string) *posting {
 	} else {
 		d.byNumber = append(d.byNumber, p)
 	}
+	d.numbers[term] = p.number
 	d.postings.ReplaceOrInsert(p)
 	d.bytes += postingBytes + int64(len(term))
 	if in, ok := d.inflectionOf(term); ok {
 		d.inflections.ReplaceOrInsert(in)
 		d.bytes += inflectionBytes + int64(len(in.stem))
 	}
-	return p
+	return p.number
 }
 
 // remove takes a document out of the postings of its terms, which may repeat.
@@ -121,6 +123,7 @@ func (d *dictionary) remove(g *generations, numbers []uint32, id uint32) {
 }
 
 func (d *dictionary) removeTerm(p *posting) {
+	delete(d.numbers, p.term)
 	d.postings.Delete(p)
 	d.byNumber[p.number], d.unused = nil, append(d.unused, p.number)
 	d.bytes -= postingBytes + int64(len(p.term))
