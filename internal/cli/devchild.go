@@ -9,7 +9,15 @@ import (
 // newDevChild is the command of a node that `redoubt dev` runs as a child process. Its argument identifies the node
 // in process listings.
 func newDevChild() *cobra.Command {
-	cmd := &cobra.Command{Use: dev.ChildCommand + " NODE", Short: "Run one node for redoubt dev", Hidden: true, Args: oneArg("node ID")}
+	cmd := &cobra.Command{
+		Use: dev.ChildCommand + " NODE", Short: "Run one node for redoubt dev", Hidden: true, Args: oneArg("node ID"),
+		Long: `In cluster mode, "redoubt dev" starts this command for each of its nodes and sends it the
+node's configuration on stdin. It exits when dev does. To run a node yourself, use
+"redoubt node".
+
+` + exitHelp,
+		Example: "  redoubt " + dev.ChildCommand + " dev-1",
+	}
 	level := cmd.Flags().String("log-level", "warn", "debug, info, warn or error")
 	format := cmd.Flags().String("log-format", "text", "text or json")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {

@@ -31,9 +31,9 @@ and asks before it changes anything. Clients see a short pause and one MOVED for
 slot that moves.
 
 --shards spreads the slots evenly over that many shards, and moves as few as possible.
-redoubt dev starts and stops the nodes itself. Elsewhere, first start the nodes of each new
-shard with "redoubt node --cluster-enabled --shard N". The nodes of a removed shard exit by
-themselves. --rebalance keeps the shards, and evens out their memory or their load.
+redoubt dev starts and stops the nodes itself. Elsewhere, first start the nodes of each
+new shard with "redoubt node --cluster-enabled --shard N". The nodes of a removed shard
+exit by themselves. --rebalance keeps the shards, and evens out their memory or load.
 
 The command continues through failovers and retries aborted moves. If it is interrupted,
 moves in progress complete and no others start. Continue with --resume, or end with

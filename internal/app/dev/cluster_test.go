@@ -1,6 +1,7 @@
 package dev
 
 import (
+	"context"
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
@@ -11,9 +12,11 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/redis/go-redis/v9"
 
+	"github.com/redoubtdb/redoubt/internal/app/reshard"
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
 	"github.com/redoubtdb/redoubt/node"
 )
@@ -70,16 +73,17 @@ func TestClusterPortOnAnExistingDirectory(t *testing.T) {
 	}
 }
 
-// The nodes are child processes, and get everything that nodes in dev's own process get.
-func TestShardsHaveTheSettingsOfDev(t *testing.T) {
+// The nodes are child processes, and get everything that nodes in dev's own process get. The endpoint and the
+// directory outlive shard 0.
+func TestShardedDev(t *testing.T) {
 	testenv.Extended(t)
 	t.Parallel()
 	directives := new(node.Directives)
 	_, err := directives.Add("user", []string{"app", "on", ">\xffsecret", "~*", "+@all"})
 	must(t, err)
 	cfg := Config{
-		Dir: t.TempDir(), Program: testenv.Redoubt(t), Shards: 2, Replicas: 1, Metrics: true, TLS: true, RequirePass: "other",
-		Port: testenv.FreePorts(t, 5), TLSPort: testenv.FreePorts(t, 5), Settings: Settings{Config: node.Config{Directives: directives}},
+		Dir: t.TempDir(), Program: testenv.Redoubt(t), Shards: 3, Replicas: 1, Metrics: true, SegmentAge: 200 * time.Millisecond, TLS: true, RequirePass: "other",
+		Port: testenv.FreePorts(t, 7), TLSPort: testenv.FreePorts(t, 7), Settings: Settings{Config: node.Config{Directives: directives}},
 	}
 	d := start(t, cfg)
 	e := d.Endpoints()
@@ -88,7 +92,7 @@ func TestShardsHaveTheSettingsOfDev(t *testing.T) {
 	trust := &tls.Config{RootCAs: x509.NewCertPool()}
 	trust.RootCAs.AppendCertsFromPEM(ca)
 	db := clusterClient(t, &redis.ClusterOptions{Addrs: []string{e.ClusterEndpoint}, TLSConfig: trust, Username: "app", Password: "\xffsecret"})
-	for _, key := range []string{"a", "b"} { // one in each shard
+	for _, key := range []string{"a", "b"} { // in shards 2 and 0
 		must(t, db.Set(t.Context(), key, key, 0).Err())
 	}
 	resp, err := http.Get(e.Metrics)
@@ -106,7 +110,18 @@ func TestShardsHaveTheSettingsOfDev(t *testing.T) {
 	if _, err := Start(t.Context(), copied); err == nil || !strings.Contains(err.Error(), "--from-dir does not support sharded") {
 		t.Errorf("a copy of one shard: %v", err)
 	}
-	must(t, d.Close())
+
+	// Shard 1 has one slot more than the others, so it is the one that stays.
+	_, err = reshard.Run(t.Context(), reshard.Config{Etcd: d.etcd.client, Cluster: Cluster, StartsNodes: true}, reshard.Goal{Shards: 1}, 0, nil)
+	must(t, err)
+	testenv.Eventually(t, time.Minute, "the other shards to stop", func(context.Context) error {
+		if e, err := ReadEndpoints(cfg.Dir); !slices.Equal(e.Shards(), []int{1}) {
+			return fmt.Errorf("shards %v, %v", e.Shards(), err)
+		}
+		return nil
+	})
+	db = clusterClient(t, &redis.ClusterOptions{Addrs: []string{e.ClusterEndpoint}, Password: cfg.RequirePass})
+	must(t, errors.Join(db.Get(t.Context(), "b").Err(), d.Err(), d.Close()))
 
 	plain := Config{Dir: cfg.Dir, Program: cfg.Program, Port: cfg.Port, ReaderPort: cfg.TLSPort}
 	_, err = Start(t.Context(), plain)
@@ -114,7 +129,7 @@ func TestShardsHaveTheSettingsOfDev(t *testing.T) {
 	plain.ReaderPort = 0
 	e = start(t, plain).Endpoints()
 	db = clusterClient(t, &redis.ClusterOptions{Addrs: []string{e.ClusterEndpoint}})
-	if got := db.Get(t.Context(), "a").Val() + db.Get(t.Context(), "b").Val(); got != "ab" || !slices.Equal(e.Shards(), []int{0, 1}) {
+	if got := db.Get(t.Context(), "a").Val() + db.Get(t.Context(), "b").Val(); got != "ab" || !slices.Equal(e.Shards(), []int{1}) {
 		t.Errorf("a restart without flags has the shards %v and the values %q", e.Shards(), got)
 	}
 }

@@ -11,6 +11,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/app/importer"
 	"github.com/redoubtdb/redoubt/internal/base/backoff"
 	"github.com/redoubtdb/redoubt/node/observer"
@@ -31,14 +32,17 @@ type Following struct {
 // it is switched. It goes on with an import of an earlier run, and returns importer.ErrNoImport if
 // that has ended. It replaces no data: importer.ErrNotEmpty. It must have returned before Close.
 func (d *Dev) Follow(ctx context.Context, f Following, tell func(importer.Progress)) (importer.Result, error) {
+	marker, asked := filepath.Join(d.cfg.Dir, followedName), make(chan struct{})
 	if err := d.cluster().RefuseSharded(ctx, "an import"); err != nil {
+		if _, missing := os.Stat(marker); missing == nil && errors.Is(err, etcdfence.ErrSharded) {
+			err = importer.ErrNoImport // it has ended before the resharding
+		}
 		return importer.Result{}, err
 	}
 	nodes := observer.New(d.shard(Shard))
 	defer nodes.Close()
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
-	marker, asked := filepath.Join(d.cfg.Dir, followedName), make(chan struct{})
 	begun := sync.OnceFunc(func() {
 		if err := writeFile(marker, nil); err != nil {
 			cancel(fmt.Errorf("dev: %w", err))
