@@ -13,6 +13,7 @@
 //	primaries/<nnnn>                 JSON Primary, on the primary's lease; only in cluster mode
 //	slots/<nnnn>                     the slots of a shard, as its primary has published them
 //	moves/                           requests to move slots, and their progress
+//	reshard                          the last resharding job, see package internal/app/reshard
 //	users/<name>                     JSON User; only read here, the control plane writes them
 //	shards/<nnnn>/keys/<generation>  the newest wrapped data key, see package internal/crypto/keyring
 //	shards/<nnnn>/leader             JSON Leader, on the primary's lease
