@@ -36,7 +36,8 @@ clients stay connected while nodes, agents and their binaries are replaced. You 
 need to start one yourself.
 
 With --cluster-endpoint, the relay needs no control plane. It then serves one port from
-which cluster clients discover a cluster in cluster mode, through failovers and resharding.
+which cluster clients discover a cluster in cluster mode, also during failovers
+and resharding.
 
 To upgrade a relay, stop it: the agent starts a new one, and clients reconnect.
 
