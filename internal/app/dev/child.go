@@ -148,7 +148,7 @@ func (s *childSpec) run(ctx context.Context, log *slog.Logger, level *slog.Level
 	}
 	defer func() { err = errors.Join(err, n.Close()) }()
 	if err := pinShared(ctx, cfg.ClusterEndpointListen); err != nil {
-		log.Info("the cluster endpoint spreads its clients over the nodes", "err", err)
+		log.Warn("the cluster endpoint spreads its clients over the nodes; give redis-benchmark a node's own port", "err", err)
 	}
 	if s.Metrics != "" {
 		server, err := metricsserver.Start(ctx, metricsserver.Config{Addr: "unix:" + s.Metrics, Metrics: registry, Open: true, Healthy: ctx.Err})

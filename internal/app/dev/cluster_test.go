@@ -95,6 +95,16 @@ func TestShardedDev(t *testing.T) {
 	for _, key := range []string{"a", "b"} { // in shards 2 and 0
 		must(t, db.Set(t.Context(), key, key, 0).Err())
 	}
+	answered := map[string]bool{}
+	for range 10 {
+		seed := redis.NewClient(&redis.Options{Addr: e.ClusterEndpoint, Password: cfg.RequirePass})
+		id, err := seed.ClusterMyID(t.Context()).Result()
+		must(t, errors.Join(err, seed.Close()))
+		answered[id] = true
+	}
+	if len(answered) != 1 {
+		t.Errorf("%d nodes answer at the endpoint, which breaks redis-benchmark", len(answered))
+	}
 	resp, err := http.Get(e.Metrics)
 	must(t, err)
 	defer resp.Body.Close()

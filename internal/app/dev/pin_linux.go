@@ -20,6 +20,7 @@ func pinShared(ctx context.Context, address string) error {
 	lc := net.ListenConfig{Control: func(_, _ string, c syscall.RawConn) error {
 		return control(c, func(fd int) error { return unix.SetsockoptInt(fd, unix.SOL_SOCKET, unix.SO_REUSEPORT, 1) })
 	}}
+	lc.SetMultipathTCP(false) // such a socket takes no filter
 	ln, err := lc.Listen(ctx, "tcp", address)
 	if err != nil {
 		return err
