@@ -117,6 +117,7 @@ func New(cfg Config) (*Node, error) {
 		Clients: func(yield func(*engine.Session) bool) { n.server.Sessions(yield) },
 	})
 	n.startFeeds()
+	n.startFanout()
 	n.snapshotter = newSnapshotter(n)
 	n.metrics = newMetrics(n, cfg.Metrics)
 	n.settings = newSettings(&cfg, ln, n.engine, n.log)

@@ -31,7 +31,7 @@ func (n *Node) takesClients(files *tlsfiles.Keeper) server.Nodes {
 			return nil
 		})
 	}
-	return server.Nodes{Accepting: accepting, Leads: n.leads, Elected: n.elected.Load, Begin: n.awaitTerm, Report: n.report, Observes: n.insights.observes, RefusesCluster: n.refusesClusterClient}
+	return server.Nodes{Accepting: accepting, Leads: n.leads, Elected: n.elected.Load, Begin: n.awaitTerm, Report: n.report, Observes: n.insights.observes, RefusesCluster: n.refusesClusterClient, Fanout: n.fanoutFor}
 }
 
 // leads tells whether this node leads a term; 0: any.

@@ -13,6 +13,7 @@ import (
 	"github.com/redoubtdb/redoubt/internal/base/backoff"
 	"github.com/redoubtdb/redoubt/internal/slot"
 	"github.com/redoubtdb/redoubt/node/internal/cluster"
+	"github.com/redoubtdb/redoubt/node/internal/fanout"
 	"github.com/redoubtdb/redoubt/node/internal/feed"
 )
 
@@ -37,6 +38,7 @@ type topology struct {
 	terms  joinTerms
 
 	feeds  *feed.Hub                   // nil: the node is not in cluster mode
+	fanout *fanout.Coordinator         // likewise
 	stream atomic.Pointer[heardStream] // nil: no primary's messages are being received
 }
 
@@ -75,7 +77,7 @@ func (n *Node) clusterDuties() []func(context.Context) error {
 	if !n.cfg.clusterMode() {
 		return nil
 	}
-	return []func(context.Context) error{n.watchPrimaries, n.watchPublishedSlots, n.keepView, n.topology.feeds.Run}
+	return []func(context.Context) error{n.watchPrimaries, n.watchPublishedSlots, n.keepView, n.topology.feeds.Run, n.topology.fanout.Run}
 }
 
 // watchTopology follows the topology until ctx ends, or until the node may not serve under it.

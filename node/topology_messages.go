@@ -25,18 +25,23 @@ func (n *Node) startFeeds() {
 
 // dialFeed opens the feed of another node, by the deadline of ctx.
 func (n *Node) dialFeed(ctx context.Context, p feed.Peer) (net.Conn, error) {
-	nc, err := n.identity.Dial(ctx, p.Addr, p.Key)
+	nc, err := n.dialPeer(ctx, p.Addr, p.Key, channel.Passed{Feed: true, SameShard: p.SameShard})
 	if errors.Is(err, syscall.ECONNREFUSED) || channel.OtherProcess(err) {
 		return nil, fmt.Errorf("%w: %w", feed.ErrGone, err)
 	}
+	return nc, err
+}
+
+// dialPeer connects to another node for a purpose other than forwarding a client, by the deadline of ctx.
+func (n *Node) dialPeer(ctx context.Context, addr, key string, purpose channel.Passed) (net.Conn, error) {
+	nc, err := n.identity.Dial(ctx, addr, key)
 	if err != nil {
 		return nil, err
 	}
 	deadline, _ := ctx.Deadline()
 	if err = nc.SetDeadline(deadline); err == nil {
-		err = channel.Pass(nc, channel.Passed{
-			Epoch: channel.NoTerm, Feed: true, SameShard: p.SameShard, Client: nc.LocalAddr().String(), Local: nc.RemoteAddr().String(),
-		})
+		purpose.Epoch, purpose.Client, purpose.Local = channel.NoTerm, nc.LocalAddr().String(), nc.RemoteAddr().String()
+		err = channel.Pass(nc, purpose)
 	}
 	if err = errors.Join(err, nc.SetDeadline(time.Time{})); err != nil {
 		nc.Close()

@@ -84,7 +84,7 @@ func (h searchHandler) handle(x *command.Ctx) {
 		for i, a := range x.Args[1:] {
 			args[i] = string(a)
 		}
-		if err := h(x, args); err != nil {
+		if err := SessionOf(x).searchHandler(h)(x, args); err != nil {
 			x.Out.Error(err.Error())
 		}
 	}
@@ -270,45 +270,63 @@ func ftAggregate(x *command.Ctx, args []string) error {
 		if err != nil {
 			return err
 		}
-		if request.Pipeline.Cursor == nil {
-			search.WriteAggregate(j.Runner, j.out, result)
-			return nil
-		}
-		page, err := e.indexes.Cursors.Open(aggregate.Owner{Index: v.Name, User: user}, result, *request.Pipeline.Cursor, time.Now())
-		if err == nil {
-			search.WritePage(j.Runner, j.out, page)
-		}
-		return err
+		return j.writeAggregation(request, aggregate.Owner{Index: v.Name, User: user}, result)
 	})
 	return nil
 }
 
-// cursorOf reads the index and the ID that follow a subcommand of FT.CURSOR.
-func cursorOf(x *command.Ctx, a *schema.Args) (aggregate.Owner, int64) {
-	a.Skip(1)
-	name, id := a.String("FT.CURSOR"), a.Count("the cursor's ID")
-	if d := x.KS.Indexes().Resolve(name); d != nil {
-		name = d.Name
-	} else {
-		a.Fail("%v", search.NoSuchIndex(name))
+// writeAggregation writes a result, or its first page if the request asks for a cursor.
+func (j *searchJob) writeAggregation(request *search.Aggregation, owner aggregate.Owner, result aggregate.Result) error {
+	if request.Pipeline.Cursor == nil {
+		search.WriteAggregate(j.Runner, j.out, result)
+		return nil
 	}
-	return aggregate.Owner{Index: name, User: SessionOf(x).UserName()}, int64(id)
+	page, err := j.s.e.indexes.Cursors.Open(owner, result, *request.Pipeline.Cursor, time.Now())
+	if err == nil {
+		search.WritePage(j.Runner, j.out, page)
+	}
+	return err
 }
 
-func ftCursorRead(x *command.Ctx, args []string) error {
-	a, count := schema.NewArgs(args), 0
-	owner, id := cursorOf(x, a)
+// cursorRequest is a parsed FT.CURSOR READ or DEL.
+type cursorRequest struct {
+	delete bool
+	index  string
+	id     int64
+	count  int
+}
+
+func parseCursor(args []string) (cursorRequest, error) {
+	a := schema.NewArgs(args)
+	r := cursorRequest{delete: a.Keyword() == "DEL", index: a.String("FT.CURSOR"), id: int64(a.Count("the cursor's ID"))}
 	if a.Take("COUNT") {
-		count = a.Count("COUNT")
+		r.count = a.Count("COUNT")
 	}
 	if a.More() {
 		a.Keyword()
 		a.Unknown()
 	}
-	if a.Err() != nil {
-		return a.Err()
+	return r, a.Err()
+}
+
+// cursorOf parses FT.CURSOR, and returns who asks for the cursor.
+func cursorOf(x *command.Ctx, args []string) (r cursorRequest, _ aggregate.Owner, err error) {
+	if r, err = parseCursor(args); err != nil {
+		return r, aggregate.Owner{}, err
 	}
-	page, err := Of(x).indexes.Cursors.Read(owner, id, count, time.Now())
+	d := x.KS.Indexes().Resolve(r.index)
+	if d == nil {
+		return r, aggregate.Owner{}, search.NoSuchIndex(r.index)
+	}
+	return r, aggregate.Owner{Index: d.Name, User: SessionOf(x).UserName()}, nil
+}
+
+func ftCursorRead(x *command.Ctx, args []string) error {
+	r, owner, err := cursorOf(x, args)
+	if err != nil {
+		return err
+	}
+	page, err := Of(x).indexes.Cursors.Read(owner, r.id, r.count, time.Now())
 	if err != nil {
 		return err
 	}
@@ -323,11 +341,9 @@ func ftCursorRead(x *command.Ctx, args []string) error {
 }
 
 func ftCursorDel(x *command.Ctx, args []string) error {
-	a := schema.NewArgs(args)
-	owner, id := cursorOf(x, a)
-	err := a.Err()
+	r, owner, err := cursorOf(x, args)
 	if err == nil {
-		err = Of(x).indexes.Cursors.Delete(owner, id, time.Now())
+		err = Of(x).indexes.Cursors.Delete(owner, r.id, time.Now())
 	}
 	if err == nil {
 		x.Out.OK()

@@ -12,6 +12,7 @@ import (
 	"github.com/redoubtdb/redoubt/internal/telemetry/insight"
 	"github.com/redoubtdb/redoubt/node/command"
 	"github.com/redoubtdb/redoubt/node/internal/cluster"
+	"github.com/redoubtdb/redoubt/node/internal/fanout"
 	"github.com/redoubtdb/redoubt/node/internal/fresh"
 	"github.com/redoubtdb/redoubt/node/internal/pubsub"
 	"github.com/redoubtdb/redoubt/node/internal/search"
@@ -72,6 +73,7 @@ type Engine struct {
 	evicting      evicting
 	scripts       scripts
 	indexes       search.Set
+	fanout        *fanout.Coordinator // nil: the node is not in cluster mode
 	ctx           command.Ctx
 	nested        []*command.Ctx // for commands inside of others, see Call
 	depth         int

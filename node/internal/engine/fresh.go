@@ -63,7 +63,7 @@ func (e *Engine) admitFresh(s *Session, cmd *command.Command, refusal error) (be
 // readsNow tells whether a command of the client is going to look at a replica's data.
 func (s *Session) readsNow(cmd *command.Command) bool {
 	if s.tx == nil {
-		return s.readsReplica() && readsData(cmd)
+		return s.readsReplica() && readsData(cmd) && !s.fansOut(cmd)
 	}
 	return cmd.Flags&command.RunQueue != 0 && !s.tx.spoiled && (len(s.watching) > 0 || s.tx.reads())
 }

@@ -95,6 +95,7 @@ type Session struct {
 	slowed           bool            // the command that is next is a login that has waited
 	redirectTarget   bool            // another client has named it in CLIENT TRACKING REDIRECT
 	heldUntil        time.Duration   // as created: when the command that is next stops being held; 0: it is not held
+	shardWrite       shardWrite      // nil, unless the session runs one FT command for its coordinator
 	affinity         Affinity
 	followsRedirects bool // CLIENT CAPA redirect, which RESET keeps
 	aside            bool // its command runs without the lock, see Engine.Aside

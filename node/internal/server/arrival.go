@@ -1,6 +1,7 @@
 package server
 
 import (
+	"context"
 	"crypto/tls"
 	"encoding/json"
 	"errors"
@@ -35,6 +36,8 @@ type Nodes struct {
 	Observes func(key string) bool
 	// RefusesCluster returns why a client of a relay's cluster endpoint is not served, or "".
 	RefusesCluster func(overTLS bool) string
+	// Fanout returns what serves the FT requests of the process with a key of the channel; nil: it may send none.
+	Fanout func(key string) func(context.Context, net.Conn) error
 }
 
 // Arrival says what a client has come for.
@@ -137,7 +140,7 @@ func (c *conn) receivePassed(t *tlsConn) error {
 	if err != nil {
 		return err
 	}
-	if p.Observe || p.Feed || p.Messages != 0 { // none of them sends commands
+	if p.Observe || p.Feed || p.Search || p.Messages != 0 { // none of them sends commands
 		if _, err := c.quit(); err != nil {
 			return err
 		}
@@ -149,6 +152,8 @@ func (c *conn) receivePassed(t *tlsConn) error {
 		return c.serveImporter(t, p.Actor)
 	case p.Feed:
 		return c.beFed(t, p)
+	case p.Search:
+		return c.serveFanout(t)
 	case p.Messages != 0:
 		return c.beTold(t, p)
 	}

@@ -1,0 +1,143 @@
+package engine
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"slices"
+	"strings"
+
+	"github.com/redoubtdb/redoubt/internal/slot/migration"
+	"github.com/redoubtdb/redoubt/node/command"
+	"github.com/redoubtdb/redoubt/node/internal/fanout"
+	"github.com/redoubtdb/redoubt/node/keyspace"
+)
+
+// What a primary writes for the coordinator of an FT command (package fanout). A client's command is admitted, logged
+// and attributed as if that client had sent it here.
+
+// A shardWrite runs in place of alone, the handler of an FT command.
+type shardWrite func(x *command.Ctx, args []string, alone searchHandler) error
+
+// writeFor runs a request's command, and returns its error once its outcome is committed.
+func (e *Engine) writeFor(ctx context.Context, req *fanout.Request, write shardWrite) (failed error) {
+	e.Lock()
+	s, err := e.sessionFor(req)
+	e.lock.Unlock()
+	if err != nil {
+		return err
+	}
+	s.shardWrite = func(x *command.Ctx, args []string, alone searchHandler) error {
+		failed = write(x, args, alone)
+		return failed
+	}
+	reply, err := s.Do(ctx, req.Args...)
+	switch {
+	case err != nil:
+		return err
+	case failed != nil, !bytes.HasPrefix(reply, []byte("-")):
+		return failed
+	}
+	refusal := strings.TrimSpace(string(reply[1:]))
+	if code, _, _ := strings.Cut(refusal, " "); code == "READONLY" || code == "LOADING" || code == "BUSY" {
+		return fanout.Unavailable(refusal)
+	}
+	return errors.New(refusal)
+}
+
+// define changes the definitions, if this shard owns them.
+func (e *Engine) define(ctx context.Context, req *fanout.Request) error {
+	return e.writeFor(ctx, req, func(x *command.Ctx, args []string, alone searchHandler) error {
+		switch {
+		case !e.cluster.serves.Has(command.IndexSlot):
+			return errNotOwner
+		case req.Repeated && inEffect(x.KS.Indexes(), x.Cmd.Name, args):
+			x.Out.OK()
+			return nil
+		}
+		return alone(x, args)
+	})
+}
+
+// inEffect reports whether the definitions are as a command would leave them.
+func inEffect(definitions *keyspace.Indexes, name string, args []string) bool {
+	d := definitions.Resolve(args[0])
+	target, isAlias := definitions.Alias(args[0])
+	switch name {
+	case "ft.create":
+		return d != nil && !isAlias && slices.Equal(d.Args, args[1:])
+	case "ft.alter":
+		fields := args[3:] // after SCHEMA ADD
+		return d != nil && slices.Equal(d.Args[max(len(d.Args)-len(fields), 0):], fields)
+	case "ft.dropindex":
+		return d == nil
+	case "ft.aliasadd":
+		return isAlias && target == args[1]
+	case "ft.aliasdel":
+		return !isAlias
+	}
+	return false
+}
+
+// deleteShardDocuments deletes an index's keys in the slots that the shard serves. The user must be allowed to delete
+// every key with the index's prefixes, because the other shards could not undo their part after a refusal.
+func (e *Engine) deleteShardDocuments(ctx context.Context, req *fanout.Request, send func(*fanout.Part) error) error {
+	var h *fanout.Header
+	err := e.writeFor(ctx, req, func(x *command.Ctx, _ []string, _ searchHandler) error {
+		if h = e.header(req); fanout.SameDefinition(h.Definition, req.Definition) {
+			definition, err := e.indexes.Schema(req.Index)
+			if err != nil {
+				return err
+			}
+			if SessionOf(x).keyFilter(x.Cmd, x.Args, command.KeyDelete, definition.Prefixes) != nil {
+				return errIndexNoPerm
+			}
+			keys, _ := e.indexes.Keys(req.Index) // the index exists
+			served := e.servedKeys()
+			for _, key := range keys {
+				if served == nil || served(key) {
+					x.DeleteIn(0, []byte(key))
+				}
+			}
+		}
+		x.Out.OK()
+		return nil
+	})
+	if err != nil {
+		return err
+	}
+	return send(&fanout.Part{Header: h})
+}
+
+// ownsIndexes reports whether the definitions are this shard's, or may become that without another copy. The lock is held.
+func (e *Engine) ownsIndexes() bool {
+	st := e.ks.Ownership()
+	return st == nil || st.Access(command.IndexSlot) != migration.Elsewhere
+}
+
+// CopiesIndexes implements fanout.Shard.
+func (e *Engine) CopiesIndexes() bool {
+	e.Lock()
+	defer e.lock.Unlock()
+	return e.serving() && !e.ownsIndexes() && e.ks.Indexes().Len() > 0
+}
+
+// CopyIndexes implements fanout.Shard. A search waits for the commit.
+func (e *Engine) CopyIndexes(ctx context.Context, all [][]byte) error {
+	_, err := e.runMoveUnit(ctx, func() error {
+		if e.ownsIndexes() || slices.EqualFunc(command.AllIndexesEffect(e.ks.Indexes()), all, bytes.Equal) {
+			return nil
+		}
+		if err := e.MayWrite(ArgsMemory(all)); err != nil {
+			return fanout.Unavailable(err.Error())
+		}
+		if !e.ctx.ReplaceIndexes(all) {
+			return errUnknownRequest
+		}
+		return nil
+	})
+	if errors.Is(err, ErrLost) {
+		return errNotPrimary
+	}
+	return err
+}

@@ -1,0 +1,12 @@
+// Package fanout runs the FT commands on a cluster with several shards. The node that a client has reached
+// coordinates: it sends a Request to the primary of each shard, and merges the Parts with which they respond.
+//
+// Each response begins with the slots that it covers. The coordinator repeats the request unless every slot is
+// covered exactly once, so a stale slot map, a move or a failover delays a search but does not change its result.
+//
+// The owner of command.IndexSlot decides which indexes and aliases exist. A change takes effect when that shard commits
+// it. The others keep copies, which they fetch from it: when the coordinator of a change asks them to, when a search
+// finds that their definition differs, and periodically. No result is ever based on a stale copy.
+//
+// The package knows neither the engine nor etcd.
+package fanout
