@@ -52,6 +52,8 @@ func TestRulesAboutWhatIsAbsent(t *testing.T) {
 	t.Parallel()
 	c := talk(t, startNode(t, nil))
 	c.Expect([2]string{"ACL SETUSER u on ~k* +@json +JSON.GET +client|import-source +vadd +msetex", "+OK"})
+	// Earlier versions accepted and stored any name of a module's command.
+	c.Expect([2]string{"ACL SETUSER u +ft.search +ft.config|get -ft.config|set -ft.cursor|gc -ft._debug +ft._createifnx -json.other", "+OK"})
 	for request, want := range map[string]string{
 		"ACL DRYRUN u GET k":                   "no permissions to run",
 		"ACL DRYRUN u CLIENT ID":               "no permissions to run",

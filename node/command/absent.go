@@ -8,7 +8,10 @@ import (
 // What Redis 8 or Valkey 9 have and no table here has. Clients get "unknown command" for it, by which their
 // libraries tell what a server can do. ACL rules may name it, and imports say why they stop at it.
 
-const noModules = "there are no modules"
+const (
+	noModules    = "there are no modules"
+	searchSubset = "only a subset of the FT commands is supported"
+)
 
 // absent are full names of commands, by the reason why they are not here.
 var absent = map[string]string{
@@ -18,8 +21,6 @@ var absent = map[string]string{
 	"CLUSTERSCAN is not implemented; use SCAN on each primary": "clusterscan",
 	"slots are moved by `redoubt reshard`": "cluster|cancelslotmigrations cluster|flushslot cluster|getslotmigrations cluster|migrateslots " +
 		"cluster|migration cluster|syncslots trimslots",
-	"search supports a subset of the FT commands": "ft.add ft.config ft.del ft.dictadd ft.dictdel ft.dictdump ft.drop ft.explain ft.explaincli ft.get " +
-		"ft.hybrid ft.mget ft.profile ft.spellcheck ft.sugadd ft.sugdel ft.sugget ft.suglen ft.synadd ft.syndump ft.synupdate ft.tagvals",
 	"time and traffic are not counted by key":    "hotkeys hotkeys|get hotkeys|help hotkeys|reset hotkeys|start hotkeys|stop",
 	"only slow commands are logged; use SLOWLOG": "commandlog commandlog|get commandlog|help commandlog|len commandlog|reset",
 	"data comes in by `redoubt import`":          "client|import-source",
@@ -35,23 +36,31 @@ var whyAbsent = func() map[string]string {
 	return reasons
 }()
 
-// What the modules bring that come with Redis 8 and Valkey: their commands begin with a word and a dot.
+// The commands of the modules that come with Redis 8 and Valkey begin with a word and a dot. Stored ACL rules and
+// configuration files may have any name with such a prefix, so no prefix can be removed.
 var (
-	modulePrefixes   = strings.Fields("json _ft search ts timeseries bf cf cms topk tdigest")
+	whyByPrefix = map[string]string{
+		"json": "only a subset of the JSON commands is supported", "ft": searchSubset, "_ft": searchSubset, "search": searchSubset,
+		"ts": noModules, "timeseries": noModules, "bf": noModules, "cf": noModules, "cms": noModules, "topk": noModules, "tdigest": noModules,
+	}
 	absentCategories = strings.Fields("array timeseries bloom cuckoo cms topk tdigest")
+
+	// searchCommands are the FT commands that exist. The engine has their rows.
+	searchCommands = strings.Fields("ft.create ft.alter ft.dropindex ft.aliasadd ft.aliasupdate ft.aliasdel ft._list ft.info " +
+		"ft.search ft.aggregate ft.cursor ft.cursor|read ft.cursor|del")
 )
 
 // Absent says why there is no command of a full name in lower case, which Redis 8 or Valkey 9 or one of their
 // modules has. It is empty for any other name.
 func Absent(name string) (why string) {
-	if IsJSON(name) {
+	switch prefix, rest, _ := strings.Cut(name, "."); {
+	case rest == "" || strings.Trim(rest, "abcdefghijklmnopqrstuvwxyz_|") != "":
+		return whyAbsent[name]
+	case IsJSON(name) || slices.Contains(searchCommands, name):
 		return ""
+	default:
+		return whyByPrefix[prefix]
 	}
-	prefix, rest, _ := strings.Cut(name, ".")
-	if rest != "" && strings.Trim(rest, "abcdefghijklmnopqrstuvwxyz_|") == "" && slices.Contains(modulePrefixes, prefix) {
-		return noModules
-	}
-	return whyAbsent[name]
 }
 
 // AbsentCategory reports whether a name in lower case is that of an ACL category which has only Absent commands.
