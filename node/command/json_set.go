@@ -106,14 +106,23 @@ func (a *jsonAssignment) newMember() ([]jsonpath.Match, error) {
 
 // sizes returns how much the assignment puts into the document, and how much it overwrites.
 func (a *jsonAssignment) sizes() (added, replaced int) {
+	if added = len(a.targets) * a.value.Size(); a.adds {
+		return added + nameSizes(a.targets), 0
+	}
 	for _, m := range a.targets {
-		if added += a.value.Size(); !a.adds {
-			replaced += m.Value.Size()
-		} else if len(m.At) > 0 {
-			added += jsondoc.NameSize(m.At[len(m.At)-1].Name)
-		}
+		replaced += m.Value.Size()
 	}
 	return added, replaced
+}
+
+// nameSizes is what the names of those targets that are members add to a document.
+func nameSizes(targets []jsonpath.Match) (size int) {
+	for _, m := range targets {
+		if last := len(m.At) - 1; last >= 0 && m.At[last].IsName() {
+			size += jsondoc.NameSize(m.At[last].Name)
+		}
+	}
+	return size
 }
 
 // size is that of the document, or 0 if there is none.
@@ -229,6 +238,8 @@ func jsonMSet(c *Ctx) (err error) {
 		size, again := sizes[string(a.key)]
 		if !again || a.isRoot() {
 			size = a.size() - replaced
+		} else if !a.adds { // an earlier assignment may remove the members that this one sets
+			added += nameSizes(a.targets)
 		}
 		if err := c.checkJSONSize(size + added); err != nil {
 			return err

@@ -13,6 +13,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/redoubtdb/redoubt/internal/data/jsondoc"
 	"github.com/redoubtdb/redoubt/internal/storage/level"
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
 	"github.com/redoubtdb/redoubt/node/command"
@@ -227,6 +228,15 @@ func TestJSONLimits(t *testing.T) {
 	path := wal.Effect{Args: bytes.Fields([]byte("JSON.SET k $.o 1"))}
 	if err := s.replayer.Apply([]wal.Effect{path}); !errors.Is(err, command.ErrBadEffect) {
 		t.Errorf("an effect with a path: %v", err)
+	}
+}
+
+// A snapshot with a document beyond the limit could not be loaded.
+func TestJSONMSetCountsNamesThatItAddsAgain(t *testing.T) {
+	s, half := newJSONSubject(t, 2), strings.Repeat("x", jsondoc.MaxSize/2)
+	s.ask("JSON.SET", "k", "$", `{"`+half+`":1}`)
+	if got := s.ask("JSON.MSET", "k", "$", `{"a":"`+half+`"}`, "k", "$.*", "2"); !strings.Contains(got, "size limit") {
+		t.Error(got)
 	}
 }
 
