@@ -34,10 +34,12 @@ func TestRedisConfVerdicts(t *testing.T) {
 			"cluster-blacklist-ttl 60": "ignored", `unixsocket ""`: "ignored", "replicaof no one": "ignored", "port 1": "applied .*127.0.0.1 only",
 			"bind 127.0.0.1 ::1": "applied .*one address", "bind * -::*": "applied .*--announce", "port 0\ntls-port 1": "port +applied",
 			"rename-command FLUSHDB \"\"\nrename-command flushall ''": "(?s):1 +rename-command +applied.*:2 +rename-command +applied", `rename-command TS.DEL ""`: "ignored",
+			"loadmodule ./modules/redisjson/rejson.so": "ignored +the JSON", "loadmodule /usr/lib/libsearch.so --reader-threads 2": "ignored +the FT",
+			"search-timeout 500":       "ignored +the FT",
 			"databases 1\ndatabases 2": ":1 +databases +ignored", "maxclients 5": "ignored +--maxclients is set", "port 1\nlisten :2": "port +ignored",
 		},
 		exitUsage: {
-			"rename-command CONFIG sesame": "refused .*deny", "slaveof a 1": "refused", "loadmodule a.so": "refused",
+			"rename-command CONFIG sesame": "refused .*deny", "slaveof a 1": "refused", "loadmodule a.so": "refused", "loadmodule redisbloom.so": "refused",
 			`rename-command FLUSHAL ""`: `did you mean "FLUSHALL"`, `rename-command config|set ""`: "refused .*whole commands", "rename-command FLUSHALL": "refused",
 			"unixsocket /a": "refused", "replica-read-only no": "refused", "tls-key-file-pass sesame": "refused", "port 0": "refused", "port 70000": "refused",
 			"bind 127.0.0.1 10.0.0.1": "refused .*one address", `bind ""`: "refused", "requirepass sesame # old": "refused .*comments",

@@ -88,6 +88,8 @@ func (a *applying) apply(d Directive, repeated bool) (Outcome, string) {
 	switch {
 	case d.Name == "rename-command":
 		return a.renameCommand(d.Args)
+	case reason(builtIn, line) != "":
+		return Ignored, reason(builtIn, line)
 	case reason(refusals, line) != "":
 		return Refused, reason(refusals, line)
 	case slices.Contains(a.Given, flag) || renamed && ownName:

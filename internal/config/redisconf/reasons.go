@@ -58,6 +58,12 @@ var needless = []rule{
 	when(`list-max-ziplist-(entries|value)`, "Redis itself no longer uses it"),
 }
 
+// builtIn are the directives of modules whose commands a node has. They take precedence over refusals.
+var builtIn = []rule{
+	when(`loadmodule (.*/)?(rejson|librejson|libjson)\.so`, "the JSON commands are built in"),
+	when(`loadmodule (.*/)?(redisearch|libsearch)\.so|search[-.]\S+`, "the FT commands are built in, and have no settings"),
+}
+
 // Reasons that declared settings share with directives of other Redis versions.
 var (
 	whyProcess  = config.Lookup("oom-score-adj").Help

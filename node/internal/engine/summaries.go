@@ -53,7 +53,7 @@ var summaries = map[string]string{
 	"latency|reset":        "Forgets events",
 	"module":               "Commands about modules",
 	"module|help":          "Explains the subcommands",
-	"module|list":          "Returns the loaded modules: none",
+	"module|list":          "Lists the built-in modules",
 	"module|load":          "Fails: no modules can be loaded",
 	"module|loadex":        "Fails: no modules can be loaded",
 	"module|unload":        "Fails: no modules can be loaded",
