@@ -131,6 +131,16 @@ func testSink(t *testing.T, direct, url string) {
 		is(t, begun(t, "deltas").Deliver(ctx, b), nil)
 		expect(t, `SELECT after->0->>'splices' FROM deltas`, `[{"at": 1, "insert": ["b"]}]`)
 	})
+	t.Run("JSON documents", func(t *testing.T) {
+		b, document := batch(0, 2), []byte(`{"n":18446744073709551615,"s":["\u0000","\\u0000","\\\u0000"]}`)
+		b.Changes[0].Values = []changes.Value{{Key: []byte("k"), Type: "ReJSON-RL", Value: document}}
+		patch := []changes.Operation{{Op: "add", Path: "/\x00", Value: document}}
+		b.Changes[1].Effects[0].Deltas = []changes.Delta{{Key: []byte("k"), Type: "ReJSON-RL", Edit: changes.Edit{JSONPatch: patch}}}
+		is(t, begun(t, "documents").Deliver(ctx, b), nil)
+		stored := strings.ReplaceAll(`{"n": 18446744073709551615, "s": ["?", "\\u0000", "\\?"]}`, "?", "\ufffd")
+		expect(t, `SELECT after->0->>'value' FROM documents WHERE seq = 1`, stored)
+		expect(t, `SELECT after->0->'json_patch'->0->>'value' FROM documents WHERE seq = 2`, stored)
+	})
 	t.Run("runners whose batches overlap", func(t *testing.T) {
 		var g errgroup.Group
 		var runners []*Sink
