@@ -201,9 +201,14 @@ func (v Value) offset(i int) int {
 func (v Value) findPacked(name string) (value Value, i int) {
 	for rest := v.bytes()[headerSize:]; rest != ""; i++ {
 		var own string
-		own, rest = cutCounted(rest)
-		if value, rest = decode(rest); own == name {
+		switch own, rest = cutCounted(rest); {
+		case own == name:
+			value, _ = decode(rest)
 			return value, i
+		case rest[0] >= shortString: // the most frequent kind is passed without a call
+			rest = rest[1+int(rest[0]-shortString):]
+		default:
+			_, rest = decode(rest)
 		}
 	}
 	return Value{}, -1
