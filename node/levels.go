@@ -82,6 +82,10 @@ func (n *Node) raiseLevel(ctx context.Context, p *leadership) {
 func (n *Node) tryLevel(ctx context.Context, term *etcdfence.Term, newShard bool) bool {
 	was := n.engine.Level()
 	to := n.readers.next(time.Now(), was, newShard, n.log)
+	// A member of a sharded cluster cannot work below this level, so it does not wait for older nodes that are offline.
+	if t := n.topology.current().topology; t != nil && t.Has(n.cfg.Shard) {
+		to = max(to, level.Slots)
+	}
 	if to <= was {
 		return false
 	}

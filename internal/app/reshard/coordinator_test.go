@@ -290,6 +290,19 @@ func TestRefusalsFromTheRunningCluster(t *testing.T) {
 	})
 }
 
+// A new shard is in the same state if its first primary crashes before it has raised the format level.
+func TestShardDoesNotWaitForAnOlderNodeThatHasLeft(t *testing.T) {
+	inCluster(t, func(ctx context.Context, c *testCluster) {
+		old, err := Open(c.cfg).cluster.Register(ctx, etcdfence.NodeInfo{ID: "old", Shard: 1, Reads: 6, Role: "loading"})
+		c.must(err)
+		c.startNode("n1", 1, nil)
+		c.must(old.Close())
+		_, err = Run(ctx, c.cfg, Goal{Shards: 2}, 0, nil)
+		c.must(err)
+		c.check(ctx, 0, 1)
+	})
+}
+
 func TestAbortedMoveIsRequestedAgain(t *testing.T) {
 	inCluster(t, func(ctx context.Context, c *testCluster) {
 		c.startNode("n1", 1, nil)
