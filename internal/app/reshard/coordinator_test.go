@@ -290,6 +290,20 @@ func TestRefusalsFromTheRunningCluster(t *testing.T) {
 	})
 }
 
+func TestResumeAppliesItsRateToMovesInProgress(t *testing.T) {
+	inCluster(t, func(ctx context.Context, c *testCluster) {
+		c.startNode("n1", 1, nil)
+		began := time.Now()
+		c.interruptAt(ctx, c.start(ctx, Goal{Shards: 2}, MinRate), func(Progress) bool { return time.Since(began) > time.Second })
+		co := Open(c.cfg)
+		c.must(co.Resume(ctx, new(int64(0))))
+		if _, err := co.Finish(ctx, nil); err != nil || time.Since(began) > 20*time.Second { // of virtual time
+			c.t.Fatalf("after %v: %v", time.Since(began), err)
+		}
+		c.check(ctx, 0, 1)
+	})
+}
+
 // A new shard is in the same state if its first primary crashes before it has raised the format level.
 func TestShardDoesNotWaitForAnOlderNodeThatHasLeft(t *testing.T) {
 	inCluster(t, func(ctx context.Context, c *testCluster) {

@@ -99,6 +99,8 @@ func decide(job *Job, o *observation) actions {
 	if len(a.states) > 0 {
 		return a
 	}
+	width := parallelism(job)
+	rate := (job.BytesPerSecond + int64(width) - 1) / int64(width)
 	var requested slot.Set
 	copying := map[int]bool{}
 	for _, r := range o.requests {
@@ -109,12 +111,12 @@ func decide(job *Job, o *observation) actions {
 		case r.Phase != etcdfence.MoveMoved:
 			copying[r.Source], copying[r.Target] = true, true
 			a.wait(cmp.Or(o.unready(r.Source), o.unready(r.Target), r.Progress.Waiting))
-			if job.State == Cancelling && !r.Cancelled {
+			// A copy at a rate that the job no longer has starts again.
+			if outdated := r.BytesPerSecond != rate && r.Phase != etcdfence.MoveCatchingUp; (job.State == Cancelling || outdated) && !r.Cancelled {
 				a.cancel = append(a.cancel, r.ID)
 			}
 		}
 	}
-	width := parallelism(job)
 	for _, m := range left {
 		if len(copying) >= 2*width || copying[m.Source] || copying[m.Target] || !m.Slots.Intersect(requested).Empty() {
 			continue
@@ -124,7 +126,6 @@ func decide(job *Job, o *observation) actions {
 			continue
 		}
 		copying[m.Source], copying[m.Target] = true, true
-		rate := (job.BytesPerSecond + int64(width) - 1) / int64(width)
 		a.request = append(a.request, etcdfence.MoveRequest{Slots: m.Slots, Source: m.Source, Target: m.Target, BytesPerSecond: rate})
 	}
 	switch {

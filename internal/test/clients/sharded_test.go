@@ -2,6 +2,7 @@ package clients
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -252,9 +253,13 @@ func TestReshardWhilePrimariesAreKilled(t *testing.T) {
 	w.await(t, 500)
 
 	// At this rate the first moves outlast everything that happens to them below.
-	reshard := testenv.Start(t, d.command("reshard", "--shards", "5", "--rate", "4KiB", "--yes"))
-	d.awaitShards(5)
-	w.await(t, 200)
+	reshard := testenv.Start(t, d.command("reshard", "--shards", "5", "--rate", "2KiB", "--yes"))
+	testenv.Eventually(t, time.Minute, "the new shards to have primaries", func(context.Context) error {
+		_, third := os.Stat(dev.PrimaryPIDFile(d.dir, 3))
+		_, fourth := os.Stat(dev.PrimaryPIDFile(d.dir, 4))
+		return errors.Join(third, fourth)
+	})
+	w.await(t, 300)
 	if code := reshard.Interrupt(time.Minute); code != 1 || !strings.Contains(reshard.Log(), "Continue it with --resume") {
 		t.Fatalf("after Ctrl-C: exit %d\n%s", code, reshard.Log())
 	}
@@ -263,7 +268,7 @@ func TestReshardWhilePrimariesAreKilled(t *testing.T) {
 	d.awaitShards(5)
 	d.run("unfinished", d.command("reshard", "--status"))
 
-	reshard = testenv.Start(t, d.command("reshard", "--resume", "--rate", "200KiB"))
+	reshard = testenv.Start(t, d.command("reshard", "--resume", "--rate", "400KiB"))
 	kills := 0
 	for ; kills < 5 || reshard.Running() && kills < 8; kills++ {
 		d.killPrimary([]int{3, 0, 4, 1, 2}[kills%5])
