@@ -39,7 +39,7 @@ type shardRead struct {
 
 // ServeShard implements fanout.Shard. The lock is not held.
 func (e *Engine) ServeShard(ctx context.Context, req *fanout.Request, send func(*fanout.Part) error) error {
-	r := &shardRead{Runner: index.Background(ctx, e), e: e, req: req}
+	r := &shardRead{Runner: e.indexes.Background(ctx, e), e: e, req: req}
 	r.send = func(p *fanout.Part) error {
 		r.Close() // other searches need the processor while this one waits
 		return send(p)
