@@ -42,7 +42,7 @@ func (n *Node) primaryOf(shard int) (_ fanout.Peer, known bool) {
 	return fanout.Peer{}, false
 }
 
-func (n *Node) dialFanout(ctx context.Context, p fanout.Peer) (net.Conn, error) {
+func (n *Node) dialFanout(ctx context.Context, p fanout.Peer) (fanout.Conn, error) {
 	return n.dialPeer(ctx, p.Addr, p.Key, channel.Passed{Search: true})
 }
 
@@ -52,5 +52,5 @@ func (n *Node) fanoutFor(key string) func(context.Context, net.Conn) error {
 	if !slices.ContainsFunc(n.clusterPeers(), func(i etcdfence.NodeInfo) bool { return i.Key == key }) {
 		return nil
 	}
-	return n.topology.fanout.Serve
+	return func(ctx context.Context, nc net.Conn) error { return n.topology.fanout.Serve(ctx, nc) }
 }

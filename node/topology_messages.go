@@ -24,7 +24,7 @@ func (n *Node) startFeeds() {
 }
 
 // dialFeed opens the feed of another node, by the deadline of ctx.
-func (n *Node) dialFeed(ctx context.Context, p feed.Peer) (net.Conn, error) {
+func (n *Node) dialFeed(ctx context.Context, p feed.Peer) (feed.Conn, error) {
 	nc, err := n.dialPeer(ctx, p.Addr, p.Key, channel.Passed{Feed: true, SameShard: p.SameShard})
 	if errors.Is(err, syscall.ECONNREFUSED) || channel.OtherProcess(err) {
 		return nil, fmt.Errorf("%w: %w", feed.ErrGone, err)

@@ -2,7 +2,7 @@ package cluster
 
 import (
 	"cmp"
-	"net"
+	"net/netip"
 	"strconv"
 )
 
@@ -26,11 +26,12 @@ type Client struct {
 
 // ip replaces a wildcard address, which no client can connect to, with the one that this client has used.
 func (c Client) ip(e Endpoint) string {
-	if e.IP != "" && !net.ParseIP(e.IP).IsUnspecified() {
+	announced, _ := netip.ParseAddr(e.IP) // it may be a host name
+	local, err := netip.ParseAddrPort(c.Local)
+	if err != nil || e.IP != "" && !announced.IsUnspecified() {
 		return e.IP
 	}
-	host, _, _ := net.SplitHostPort(c.Local)
-	return host
+	return local.Addr().String()
 }
 
 func (c Client) host(e Endpoint) string {

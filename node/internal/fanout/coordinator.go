@@ -3,7 +3,6 @@ package fanout
 import (
 	"context"
 	"fmt"
-	"net"
 	"slices"
 	"time"
 
@@ -33,7 +32,7 @@ type Config struct {
 	Cluster cluster.Source
 	Primary func(shard int) (_ Peer, known bool)
 	Peers   func() []Peer // all other nodes
-	Dial    func(context.Context, Peer) (net.Conn, error)
+	Dial    func(context.Context, Peer) (Conn, error)
 }
 
 // Coordinator is one node's part in the FT commands. Its methods are safe for concurrent use.

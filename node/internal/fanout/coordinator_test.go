@@ -70,7 +70,7 @@ func withRemoteShard(t *testing.T, serve Handler, test func(c *Command, s *fakeS
 		remote := New(Config{Shard: s, Cluster: s, Primary: func(int) (Peer, bool) { return Peer{}, true }})
 		c := New(Config{
 			Shard: s, Cluster: s, Primary: func(int) (Peer, bool) { return Peer{ID: "remote"}, true },
-			Dial: func(context.Context, Peer) (net.Conn, error) {
+			Dial: func(context.Context, Peer) (Conn, error) {
 				near, far := net.Pipe()
 				dials.Add(1)
 				running.Go(func() { _ = remote.Serve(ctx, far) })

@@ -4,7 +4,7 @@ import (
 	"context"
 	"encoding/gob"
 	"errors"
-	"net"
+	"io"
 	"slices"
 	"sync"
 	"time"
@@ -31,14 +31,21 @@ type frame struct {
 	Retry bool   // the error is Unavailable
 }
 
+// Conn is a connection to a peer, such as a net.Conn.
+type Conn interface {
+	io.ReadWriteCloser
+	SetReadDeadline(time.Time) error
+	SetWriteDeadline(time.Time) error
+}
+
 type conn struct {
-	net.Conn
+	Conn
 	enc       *gob.Encoder
 	dec       *gob.Decoder
 	idleSince time.Time
 }
 
-func newConn(nc net.Conn) *conn {
+func newConn(nc Conn) *conn {
 	return &conn{Conn: nc, enc: gob.NewEncoder(nc), dec: gob.NewDecoder(nc)}
 }
 
@@ -57,7 +64,7 @@ func (c *conn) read(message any, within time.Duration) error {
 }
 
 // Serve responds to the requests of another node until the connection fails or ctx ends, and closes it.
-func (c *Coordinator) Serve(ctx context.Context, nc net.Conn) error {
+func (c *Coordinator) Serve(ctx context.Context, nc Conn) error {
 	defer nc.Close()
 	defer context.AfterFunc(ctx, func() { _ = nc.Close() })()
 	for peer := newConn(nc); ; {
@@ -109,7 +116,7 @@ func (c *conn) call(req *Request, send func(*Part) error) (frame, error) {
 
 // pool keeps the connections to other nodes between requests.
 type pool struct {
-	dial func(context.Context, Peer) (net.Conn, error)
+	dial func(context.Context, Peer) (Conn, error)
 
 	mu     sync.Mutex
 	idle   map[Peer][]*conn // oldest first

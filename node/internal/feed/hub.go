@@ -3,8 +3,8 @@ package feed
 import (
 	"context"
 	"errors"
+	"io"
 	"log/slog"
-	"net"
 	"sync"
 	"time"
 )
@@ -28,10 +28,16 @@ type Peer struct {
 	SameShard bool
 }
 
+// Conn is a connection to a peer, such as a net.Conn.
+type Conn interface {
+	io.ReadWriteCloser
+	SetWriteDeadline(time.Time) error
+}
+
 // Config is what a Hub needs. The functions are called from several goroutines, and may call the Hub.
 type Config struct {
 	// Dial opens a feed. Its error wraps ErrGone if the peer's process is known to be dead.
-	Dial func(context.Context, Peer) (net.Conn, error)
+	Dial func(context.Context, Peer) (Conn, error)
 	// Deliver sends a message to the node's subscribers. It must not keep the slices.
 	Deliver func(from Peer, channel, text []byte)
 	// Missed reports that the current subscribers may have missed a message.

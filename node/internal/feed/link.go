@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net"
 	"time"
 
 	"github.com/redoubtdb/redoubt/internal/base/backoff"
@@ -116,7 +115,7 @@ func (l *link) connect(ctx context.Context) (fed bool, err error) {
 }
 
 // request sends the hub's topics and then their changes, one batch at a time.
-func (l *link) request(ctx context.Context, nc net.Conn, synced <-chan bool) (fed bool, err error) {
+func (l *link) request(ctx context.Context, nc Conn, synced <-chan bool) (fed bool, err error) {
 	h := l.hub
 	h.update(func() {
 		l.changes, l.down = make(map[Topic]bool, len(h.topics)), false
@@ -147,7 +146,7 @@ func (l *link) request(ctx context.Context, nc net.Conn, synced <-chan bool) (fe
 }
 
 // exchange sends changes and waits for their confirmation.
-func exchange(ctx context.Context, nc net.Conn, changes map[Topic]bool, replay bool, synced <-chan bool) (complete bool, err error) {
+func exchange(ctx context.Context, nc Conn, changes map[Topic]bool, replay bool, synced <-chan bool) (complete bool, err error) {
 	var w resp.Writer
 	for t, added := range changes {
 		r := Request{Op: Unsubscribe, Topic: t}
@@ -176,7 +175,7 @@ func exchange(ctx context.Context, nc net.Conn, changes map[Topic]bool, replay b
 }
 
 // receive handles records until the connection or the feed ends.
-func (l *link) receive(nc net.Conn, synced chan<- bool) error {
+func (l *link) receive(nc Conn, synced chan<- bool) error {
 	rd := resp.NewReader(resp.Limits{})
 	rd.SetAuthenticated(true)
 	for {
