@@ -27,7 +27,7 @@ func TestRefusedWhenPlanned(t *testing.T) {
 	var all []resource.TestStep
 	for _, k := range []struct{ config, want string }{
 		{cluster("num_shards = 2"), "num_shards = 2"},
-		{cluster("num_shards = 2"), "Cluster mode is not supported yet: must be 1, not 2."},
+		{cluster("num_shards = 2"), "The control plane does not support cluster mode yet: must be 1, not 2."},
 		{cluster(`cluster_mode = "enabled"`), `must be "disabled", not "enabled".`},
 		{cluster("num_replicas_per_shard = 9"), "Must be between 0 and 5, not 9."},
 		{cluster("port = 80"), "Must be between 1024 and 65535"},

@@ -770,7 +770,7 @@ components:
         name: {$ref: "#/components/schemas/Name"}
         description: {type: string, maxLength: 255}
         engine_version: {type: string, description: "A version installed on a host. Defaults to the newest that is installed on enough hosts for the cluster's nodes. An upgrade can be reverted only until the first node is assigned the new version, because the log may then contain entries that an older engine cannot read"}
-        num_shards: {type: integer, const: 1, default: 1, description: "Cluster mode is not supported yet"}
+        num_shards: {type: integer, const: 1, default: 1, description: "The control plane does not support cluster mode yet"}
         num_replicas_per_shard: {type: integer, minimum: 0, maximum: 5, default: 1}
         node_memory: {$ref: "#/components/schemas/Size", description: "Total memory of each node, from 64MiB to 24TiB"}
         port: {type: integer, minimum: 0, maximum: 65535, default: 0, description: "1024 or higher, or 0 for any port that is free on the hosts"}

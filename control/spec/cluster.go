@@ -88,10 +88,10 @@ func (c *Cluster) validateSize(p *Problems) {
 	case c.NumShards < 1:
 		p.add("num_shards", "must be 1, not %d", c.NumShards)
 	case c.NumShards > 1:
-		p.add("num_shards", "cluster mode is not supported yet: must be 1, not %d", c.NumShards)
+		p.add("num_shards", "the control plane does not support cluster mode yet: must be 1, not %d", c.NumShards)
 	}
 	if c.ClusterMode != ModeDisabled {
-		p.add("cluster_mode", "cluster mode is not supported yet: must be %q, not %q", ModeDisabled, c.ClusterMode)
+		p.add("cluster_mode", "the control plane does not support cluster mode yet: must be %q, not %q", ModeDisabled, c.ClusterMode)
 	}
 	if c.NumReplicasPerShard < 0 || c.NumReplicasPerShard > MaxReplicas {
 		p.add("num_replicas_per_shard", "must be between 0 and %d, not %d", MaxReplicas, c.NumReplicasPerShard)

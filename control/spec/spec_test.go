@@ -45,9 +45,9 @@ func TestClusterValidate(t *testing.T) {
 	}{
 		{"defaults", func(*Cluster) {}, "", ""},
 		{"no name", func(c *Cluster) { c.Name = "" }, "name", "is required"},
-		{"shards", func(c *Cluster) { c.NumShards = 2 }, "num_shards", "cluster mode is not supported yet"},
+		{"shards", func(c *Cluster) { c.NumShards = 2 }, "num_shards", "the control plane does not support cluster mode yet"},
 		{"negative shards", func(c *Cluster) { c.NumShards = -1 }, "num_shards", "must be 1"},
-		{"cluster mode", func(c *Cluster) { c.ClusterMode = "enabled" }, "cluster_mode", "cluster mode is not supported yet"},
+		{"cluster mode", func(c *Cluster) { c.ClusterMode = "enabled" }, "cluster_mode", "the control plane does not support cluster mode yet"},
 		{"replicas", func(c *Cluster) { c.NumReplicasPerShard = 6 }, "num_replicas_per_shard", "between 0 and 5"},
 		{"most replicas", func(c *Cluster) { c.NumReplicasPerShard = 5 }, "", ""},
 		{"no replicas", func(c *Cluster) { c.NumReplicasPerShard = 0 }, "", ""},

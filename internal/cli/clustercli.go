@@ -38,7 +38,7 @@ func clusterResources() *resourceCLI[spec.Cluster, spec.Cluster] {
 		flags: clusterFlags,
 		zero:  map[string]string{"port": "any free port", "snapshot_retention_limit": "no scheduled snapshots"},
 		createFlags: func(f *pflag.FlagSet) {
-			f.Int("num-shards", 1, "number of shards; must be 1, because cluster mode is not supported")
+			f.Int("num-shards", 1, "number of shards; must be 1, because the control plane does not support cluster mode yet")
 			f.Int("port", 0, "port that the nodes listen on; 0 picks a free port")
 			f.Bool("tls-enabled", true, "serve clients over TLS")
 			f.String("snapshot-name", "", "snapshot to restore into the new cluster")
