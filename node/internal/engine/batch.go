@@ -12,11 +12,15 @@ type Batch struct {
 	e     *Engine
 	term  *term // in which it runs; nil: in none
 	began time.Time
+	empty bool // it has no replies to judge
 }
 
 // Begin begins a batch. The lock is held, until after End.
 func (e *Engine) Begin(now time.Time) Batch {
 	b := e.answering(now)
+	if c := &e.cluster; c.source != nil {
+		c.leaseOver = e.term != nil && !e.term.Valid()
+	}
 	if e.scripts.slow == nil { // otherwise what a batch has belongs to it
 		e.beginBatch(now)
 	}
@@ -67,10 +71,16 @@ func (b Batch) End(s *Session) time.Duration {
 // them does (invariant 3 of docs/ARCHITECTURE.md): a process that was stopped between a check and
 // the read would answer from the past. The lock is not held.
 func (b Batch) Judge() error {
-	if b.term != nil && !b.term.Valid() {
+	if b.term != nil && !b.empty && !b.term.Valid() {
 		return ErrLost
 	}
 	return nil
+}
+
+// WithoutReplies is the batch if its first command was held. Nothing has run, so the connection outlasts the lease.
+func (b Batch) WithoutReplies() Batch {
+	b.empty = true
+	return b
 }
 
 // Generation is what replies that wait for a commit are registered under in Commits.

@@ -48,7 +48,7 @@ var multiKeyRequests = []string{
 	"PFADD $H a", "PFCOUNT $H $H", "PFMERGE $H $H", "XREAD STREAMS $X $X 0 0", "XREAD COUNT 1 STREAMS $X 0",
 	"GEOADD $G 1 1 a", "GEORADIUS $G 1 1 9 km STORE $G", "GEOSEARCHSTORE $G $G FROMLONLAT 1 1 BYRADIUS 9 km",
 	"SORT $L STORE $L", "SORT $L BY $S*", "SORT $L BY *$S", "SORT $L BY nosort GET $S", "SORT_RO $L GET # GET $S*", "SORT $L GET $S*->f",
-	"SPUBLISH $S m", "SWAPDB 0 0", "DBSIZE", "UNWATCH", "ASKING",
+	"SPUBLISH $S m", "SWAPDB 0 0", "DBSIZE", "UNWATCH", "ASKING", "MULTI", "WATCH $S", "WATCH $S $S",
 }
 
 // scriptRequest calls a script or function with any flags, whose keys are declared or not.
@@ -83,12 +83,18 @@ redis.register_function{function_name='never', callback=set, flags={'no-cluster'
 
 func TestClusterModeEqualsRedis(t *testing.T) {
 	ours, theirs := clusterOracle(t)
-	differences, transaction := 0, ""
+	differences, transaction, queuedScript := 0, "", false
 	same := func(request ...string) string {
 		t.Helper()
 		got, want := string(ours.Do(request...)), string(theirs.Do(request...))
 		if request[0] == "MULTI" && want[0] == '+' {
 			transaction = ""
+		}
+		switch request[0] {
+		case "EVAL", "FCALL":
+			queuedScript = queuedScript || want == "+QUEUED\r\n"
+		case "EXEC":
+			queuedScript = false
 		}
 		transaction += fmt.Sprintf("%q: %q\n", request, want)
 		if got != want {
@@ -110,7 +116,8 @@ func TestClusterModeEqualsRedis(t *testing.T) {
 	}
 	placeholder := regexp.MustCompile(`\$.`)
 	generate := func() []string {
-		if rng.IntN(5) == 0 {
+		// Redis does not confine a transaction's second script to the slot of its declared keys. Redoubt does.
+		if rng.IntN(5) == 0 && !queuedScript {
 			return scriptRequest(rng, key)
 		}
 		return strings.Fields(placeholder.ReplaceAllStringFunc(multiKeyRequests[rng.IntN(len(multiKeyRequests))], func(p string) string { return key(p[1:]) }))
@@ -130,6 +137,11 @@ func TestClusterModeEqualsRedis(t *testing.T) {
 	}
 	if outcomes["-C"] < 10 || outcomes["-E"] < 10 || outcomes["*2"] < 10 {
 		t.Errorf("the generator should make transactions that run, abort and span slots: %v", outcomes)
+	}
+
+	// After a watched key has changed, the keys of further commands do not count.
+	for request := range strings.SplitSeq("RESET;WATCH a;SET a 1;MULTI;SET a 1;SET b 1;EXEC;WATCH a;SET a 1;MULTI;SET a 1;SET b 1;MGET a b;EXEC", ";") {
+		same(strings.Fields(request)...)
 	}
 
 	same("RESET")

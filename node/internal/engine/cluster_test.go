@@ -300,6 +300,32 @@ func TestPrimaryThatStepsDownHoldsThenRedirects(t *testing.T) {
 	replies(t, flush, "-MOVED 0"+toPeer)
 }
 
+// A paused process finds its lease expired before it has stepped down.
+func TestPrimaryWhoseLeaseHasExpiredHoldsThenRedirects(t *testing.T) {
+	n := clusterPrimary(t)
+	read, write, ping, alone := n.client(), n.client(), n.client(), commandtest.Talk(t, n.ln.Addr())
+	n.log.Lose()
+	read.Send("GET b")
+	write.Send("SET b 1")
+	ping.Send("PING")
+	n.awaitHeld(3)
+	alone.Send("GET b")
+	alone.Gone()
+	n.log.StepDown()
+	n.see("peer", cluster.Online, cluster.Online)
+	replies(t, read, "-MOVED 3300"+toPeer)
+	replies(t, write, "-MOVED 3300"+toPeer)
+	replies(t, ping, "+PONG")
+}
+
+func TestReplicaOfAShardWithoutSlotsRedirectsKeylessWrites(t *testing.T) {
+	n := loadingNode(t)
+	n.slots.Learn(slot.Claim{Slots: slot.All(), Shard: 1, Generation: 2})
+	n.e.Ready()
+	n.see("peer", cluster.Online, cluster.Online)
+	says(t, n.client(), "FUNCTION FLUSH", "-MOVED 0"+toPeer, "FLUSHALL", "-MOVED 0"+toPeer, "SET b 1", "-MOVED 3300"+toFar)
+}
+
 func TestClusterReplica(t *testing.T) {
 	n := loadingNode(t)
 	slots := n.held("CLUSTER MYID")

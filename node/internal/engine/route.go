@@ -91,6 +91,8 @@ func (e *Engine) route(s *Session, cmd *command.Command, args [][]byte, flags co
 		c.current = e.slotOf(cmd, args)
 	}
 	switch {
+	case c.leaseOver && e.term != nil: // no reply could leave; the node is about to step down
+		return errHeld
 	case c.current == severalSlots:
 		return errCrossSlot
 	case c.current > 0 && c.serves.Has(c.current.number()) && e.serving():
@@ -146,10 +148,8 @@ func (e *Engine) routeKeyless(s *Session, cmd *command.Command, writes bool) err
 			return e.redirectTo(s, c.shard, a.First)
 		}
 	}
-	if e.role == Replica && c.view.RedirectTarget(c.shard) != nil {
-		return nil // MOVED would have to name a slot of another shard; the replica refuses the write
-	}
-	return errHeld
+	// MOVED must name a slot, and this shard has none. If the client remembers it, the primary corrects that.
+	return e.redirectTo(s, c.shard, 0)
 }
 
 // redirectTo sends a request to the primary of a shard, or holds it until there is one.

@@ -66,6 +66,7 @@ type Ran struct {
 	Outcome Outcome
 	Seq     uint64 // the entry that the reply waits for
 	Slow    bool   // it may have taken its time
+	Held    bool   // it has not run, see hold.go
 }
 
 // Run runs one command of a batch for s, whose reply goes to out. The lock is held. An error
@@ -87,7 +88,7 @@ func (e *Engine) Run(s *Session, out *resp.Writer, args [][]byte) (Ran, error) {
 	if err == nil {
 		s.lastCommand = cmd
 		if err = e.admit(s, cmd, args); err != nil && err == errHeld && s.client != nil {
-			return Ran{Outcome: e.hold(s)}, nil
+			return Ran{Outcome: e.hold(s), Held: true}, nil
 		}
 		s.heldUntil = 0
 		if s.readsFresh() {
@@ -116,7 +117,7 @@ func (e *Engine) Run(s *Session, out *resp.Writer, args [][]byte) (Ran, error) {
 		ran.Outcome = Postponed
 		return ran, nil
 	case s.queues(cmd):
-		if s.peer.Cluster && !s.tx.spoiled {
+		if s.peer.Cluster && !s.tx.spoiled && !s.watchBroken { // Redis routes EXEC without commands that can never run
 			s.tx.slot = s.tx.slot.join(e.cluster.current)
 		}
 		s.tx.queue(cmd, s.flagsOf(cmd, args), args, e.Limits.Query.Load())

@@ -18,8 +18,9 @@ type ClusterSettings struct {
 
 // clusterState is what routing needs, derived from the shard's ownership and the view. The lock guards it.
 type clusterState struct {
-	partial bool    // the log has ownership, and not every slot may be served
-	current keySlot // of the cluster client's request that was admitted last
+	partial   bool    // the log has ownership, and not every slot may be served
+	leaseOver bool    // the primary's lease had expired when the batch began
+	current   keySlot // of the cluster client's request that was admitted last
 	ClusterSettings
 	shard  int
 	source cluster.Source // nil: the node is not in cluster mode

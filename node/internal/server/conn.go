@@ -350,6 +350,9 @@ func (c *conn) executeLocked(next int, long bool) (int, engine.Outcome, error) {
 	if ran.Outcome == engine.Foreign {
 		c.srv.warnCrossProtocol(c)
 	}
+	if ran.Held && len(c.marks) == 0 {
+		b = b.WithoutReplies()
+	}
 	free, err := c.hold(b, err)
 	if d := c.driver; d != nil && free < len(c.w.B) {
 		d.wrote = true
