@@ -83,6 +83,10 @@ func checkAlike(n, member NodeInfo) error {
 			"rename-command, protected-mode and tls-auth-clients, and repeat any ACL SETUSER on both (compare ACL LIST)", n.ID, member.ID)
 	case a.Databases != b.Databases:
 		return fmt.Errorf("node %s has %d databases and node %s has %d: restart it with the same number", n.ID, a.Databases, member.ID, b.Databases)
+	case (n.Encryption.MasterKey == "") != (member.Encryption.MasterKey == ""): // a target reads the source's log
+		return fmt.Errorf("only one of the nodes %s and %s has an encryption key: give both the same encryption-key", n.ID, member.ID)
+	case member.Encryption.Snapshots && !n.Encryption.Snapshots:
+		return fmt.Errorf("node %s encrypts its snapshots and node %s does not: restart it with encrypt-snapshots", member.ID, n.ID)
 	case a.ManagedParameters != b.ManagedParameters:
 		return fmt.Errorf("only one of the nodes %s and %s has managed-parameters: give both the same setting", n.ID, member.ID)
 	}
