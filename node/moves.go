@@ -2,10 +2,12 @@ package node
 
 import (
 	"context"
+	"errors"
 
 	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/slot/migration"
 	"github.com/redoubtdb/redoubt/internal/storage/logread"
+	"github.com/redoubtdb/redoubt/node/internal/engine"
 	"github.com/redoubtdb/redoubt/node/internal/migrate"
 	"github.com/redoubtdb/redoubt/node/keyspace"
 	"github.com/redoubtdb/redoubt/s3segments"
@@ -46,7 +48,7 @@ func (n *Node) moveSlots(ctx context.Context, p *leadership) {
 			return down
 		},
 	})
-	if ctx.Err() == nil {
+	if ctx.Err() == nil && !lost(err) && !errors.Is(err, engine.ErrLost) { // otherwise the next primary continues
 		n.log.Error("this primary can move no slots", "err", err)
 	}
 }
