@@ -17,8 +17,13 @@ import (
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
 )
 
+// asker is one server or a sharded cluster.
+type asker interface {
+	Ask(context.Context, []Question) ([]Exchange, error)
+}
+
 // answersAsThen puts the questions of a release again.
-func answersAsThen(t *testing.T, r *Release, file string, d Databases) {
+func answersAsThen(t *testing.T, r *Release, file string, d asker) {
 	t.Helper()
 	then, err := ParseTranscript(r.Read(file))
 	if err != nil {

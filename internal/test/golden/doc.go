@@ -32,6 +32,9 @@
 //	                and questions. Writes below "# pieces" run while large entries cannot be uploaded
 //	level.tar.gz    the folder of a `redoubt dev` that ran the writes
 //	answers.txt     the questions, and its answers
+//	sharded.tar.gz  if level.txt has writes below "# sharded": the folder of a `redoubt dev --shards`
+//	                that ran them, finished one resharding and was stopped during another
+//	sharded.txt     every key of that cluster, and the replies to "# sharded questions"
 //	master.key      if that is encrypted: the key, which protects nothing else
 //
 // What its Go packages exported is read from its source, in the clone's history.

@@ -48,6 +48,9 @@ func (r *Release) levelFlags(more ...string) []string {
 	return append(more, "--encryption-key", "file:"+key, "--encrypt-snapshots")
 }
 
+// has reports whether level.txt has a heading.
+func (r *Release) has(name string) bool { return strings.Contains(r.Read(levelFile), "\n# "+name+"\n") }
+
 // part returns the questions below a heading of level.txt.
 func (r *Release) part(name string) (all []Question) {
 	r.t.Helper()
@@ -73,17 +76,7 @@ func (r *Release) part(name string) (all []Question) {
 func (r *Release) MakeLevel(program string) error {
 	dir := r.t.TempDir()
 	l := StartLaptop(r.t, program, dir, Ports(r.t), r.levelFlags("--replicas", "0", "--segment-age", "50ms")...)
-	write := func(part string) {
-		done, err := l.ask(r.part(part))
-		for _, x := range done {
-			if strings.HasPrefix(x.Answer, "(error)") {
-				err = errors.Join(err, fmt.Errorf("%v: %s", x.Question, x.Answer))
-			}
-		}
-		if err != nil {
-			r.t.Fatalf("%v", err)
-		}
-	}
+	write := func(part string) { r.mustSucceed(l.ask(r.part(part))) }
 	write("snapshot")
 	l.Run("snapshot", "create", "--name", "golden")
 	if r.levelFlags() != nil {
@@ -94,7 +87,7 @@ func (r *Release) MakeLevel(program string) error {
 	l.Stop()
 	l = StartLaptop(r.t, program, dir, Ports(r.t), r.levelFlags("--replicas", "0", "--segment-age", "1000h")...)
 	write("head")
-	if strings.Contains(r.Read(levelFile), "\n# pieces\n") {
+	if r.has("pieces") {
 		// A file in the place of the folder makes every upload of a large entry fail.
 		spills := filepath.Join(dir, "s3", "redoubt", "dev", "shards", "0000", "spills")
 		if err := os.WriteFile(spills, nil, 0o600); err != nil {
@@ -107,7 +100,25 @@ func (r *Release) MakeLevel(program string) error {
 	}
 	answers, err := l.ask(r.part("questions"))
 	l.Stop()
-	return errors.Join(err, r.write(levelAnswerFile, FormatTranscript(answers)), Pack(filepath.Join(r.Dir, levelDataFile), dir))
+	err = errors.Join(err, r.write(levelAnswerFile, FormatTranscript(answers)), Pack(filepath.Join(r.Dir, levelDataFile), dir))
+	if err == nil && r.has("sharded") {
+		err = r.makeSharded(program)
+	}
+	return err
+}
+
+// mustSucceed fails if a request has failed or was refused.
+func (r *Release) mustSucceed(done []Exchange, err error) []Exchange {
+	r.t.Helper()
+	for _, x := range done {
+		if strings.HasPrefix(x.Answer, "(error)") {
+			err = errors.Join(err, fmt.Errorf("%v: %s", x.Question, x.Answer))
+		}
+	}
+	if err != nil {
+		r.t.Fatalf("%v", err)
+	}
+	return done
 }
 
 func (l *Laptop) ask(questions []Question) ([]Exchange, error) {

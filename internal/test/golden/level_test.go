@@ -1,7 +1,11 @@
 package golden
 
 import (
+	"context"
+	"fmt"
 	"path/filepath"
+	"slices"
+	"strings"
 	"testing"
 
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
@@ -22,4 +26,54 @@ func TestLevelsOpen(t *testing.T) {
 			l.Stop()
 		})
 	}
+}
+
+// A sharded cluster opens with every key exactly once, and its unfinished resharding can be completed.
+func TestShardedLevelsOpen(t *testing.T) {
+	t.Parallel()
+	sharded := slices.DeleteFunc(Levels(t), func(r *Release) bool { return !r.has("sharded") })
+	if len(sharded) == 0 {
+		t.Fatal("no level has a sharded cluster")
+	}
+	for _, r := range sharded {
+		t.Run(r.Name, func(t *testing.T) {
+			dir := t.TempDir()
+			if err := Unpack(filepath.Join(r.Dir, shardedDataFile), dir); err != nil {
+				t.Fatal(err)
+			}
+			l := StartLaptop(t, testenv.Redoubt(t), dir, Ports(t), shardedFlags...)
+			check := func(shards int) {
+				t.Helper()
+				s := l.Shards()
+				if len(s.primaries) != shards {
+					t.Fatalf("%d shards, want %d", len(s.primaries), shards)
+				}
+				answersAsThen(t, r, shardedAnswerFile, s)
+				questions, err := s.Questions(t.Context())
+				if want := strings.Count(r.Read(shardedAnswerFile), "] pexpiretime "); err != nil || countKeys(questions) != want {
+					t.Errorf("the shards list %d keys, want %d: %v", countKeys(questions), want, err)
+				}
+			}
+			testenv.Eventually(t, patience, "the interrupted move completes", func(context.Context) error {
+				if at := l.resharding(); at.Slots == 0 {
+					return fmt.Errorf("%+v", at)
+				}
+				return nil
+			})
+			check(3)
+			l.Run("snapshot", "verify")
+			l.Run("reshard", "--resume", "--rate", "0")
+			check(2)
+			l.Stop()
+		})
+	}
+}
+
+func countKeys(questions []Question) (n int) {
+	for _, q := range questions {
+		if q.Args[0] == "pexpiretime" {
+			n++
+		}
+	}
+	return n
 }

@@ -17,6 +17,8 @@ var readers = map[string][][]string{
 	"set":    {{"smembers", ""}},
 	"zset":   {{"zrange", "", "0", "-1", "withscores"}},
 	"stream": {{"xrange", "", "-", "+"}, {"xinfo", "stream", "", "full", "count", "0"}},
+
+	"ReJSON-RL": {{"json.get", ""}},
 }
 
 // Over is a key whose time is over when the data is opened, and that nobody had deleted:

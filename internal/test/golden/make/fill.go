@@ -101,6 +101,19 @@ func (f *filler) all(first int) {
 	f.large(first)
 	f.restore(first)
 	f.transaction(first)
+	f.indexes(strconv.Itoa(first))
+}
+
+// indexes runs the commands on search indexes, which exist only in database 0.
+func (f *filler) indexes(suffix string) {
+	f.t.Helper()
+	for _, command := range []string{
+		"ft.create users# prefix 1 user: schema name text", "ft.alter users# schema add age numeric",
+		"ft.create dropped# on json schema $.n as n numeric", "ft.aliasadd people# dropped#", "ft.aliasupdate people# users#",
+		"ft.aliasadd removed# users#", "ft.aliasdel removed#", "ft.dropindex dropped#",
+	} {
+		f.run(0, strings.Fields(strings.ReplaceAll(command, "#", suffix))...)
+	}
 }
 
 // large makes values that are beyond the compact encodings.
