@@ -257,7 +257,7 @@ func TestSearchMissesAndDoublesNothingDuringMovesAndFailovers(t *testing.T) {
 		for round := range 4 {
 			source, target := round%2, 1-round%2
 			acquired := c.when(target, migration.Acquired)
-			id := c.moveRange(source, target, 0, 4000)
+			id := c.moveRange(source, target, 1-round/2, 4000) // the last two moves include the definitions
 			if c.wait(acquired); round >= 2 { // the first target is killed, then the last source
 				c.primary(1).Kill()
 				c.primary(1)
@@ -326,6 +326,11 @@ func TestIndexDefinitionsAgreeOnAllShards(t *testing.T) {
 		if got := c.on(2, 0, anyWords(createItems)...); got != "OK" && got != "error Index already exists" {
 			t.Fatal(got)
 		}
+
+		// A flush drops a shard's copy, and the next search restores it.
+		c.run(2, 0, "FLUSHALL")
+		c.addItems(c.Client(), 30)
+		c.wantEverywhere("[10]", "FT.SEARCH", "fast", "@color:{red}", "LIMIT", 0, 0)
 
 		// The definitions move to a shard whose copy is stale.
 		c.run(1, 0, "FLUSHALL")
