@@ -108,6 +108,20 @@ const steps = {
     assert.equal(await redis.hget('user:42', 'plan'), 'free'); // the pipeline's changes share a log entry
   },
 
+  async 'a JSON document is shown as text'() {
+    await redis.call('JSON.SET', 'doc:small', '$', JSON.stringify({ note: markup, tags: ['a'] }));
+    await redis.call('JSON.SET', 'doc:large', '$', JSON.stringify(['x'.repeat(5 << 20)]));
+    await search('doc:*');
+    await see(named('Keys') + ' tr', 'doc:smallReJSON-RL');
+    await openKey('doc:small');
+    await see(named('Value') + ' .text-line', `"note": ${JSON.stringify(markup)},`);
+    assert.equal(await page.locator('main img').count(), 0);
+    await look('document');
+    await openKey('doc:large');
+    await see(named('Value'), 'too large to show');
+    await redis.del('doc:large');
+  },
+
   async 'a deleted key has a history'() {
     await redis.del('user:scores');
     await search('user:scores');
