@@ -56,8 +56,8 @@ func (s *Shard) putLevel(to int) clientv3.Op {
 }
 
 // RaiseLevel raises the shard's level to one that all its nodes read: may is asked with
-// those of the cluster that are registered, and the level rises only if none of them has
-// said anything since, this term still owns the shard and nobody else has raised it. It
+// those of the cluster that are registered, and the level rises only if no node has registered
+// since and none of the shard's has changed, this term still owns the shard and nobody else has raised it. It
 // returns the level that the shard is at then; below to when may said no.
 func (t *Term) RaiseLevel(ctx context.Context, to int, may func([]NodeInfo) bool) (int, error) {
 	ctx, release := t.bind(ctx)
@@ -74,12 +74,19 @@ func (t *Term) RaiseLevel(ctx context.Context, to int, may func([]NodeInfo) bool
 		if err != nil || at >= to || !may(nodes.list()) {
 			return at, err
 		}
+		unchanged := []clientv3.Cmp{
+			t.isLeader(),
+			clientv3.Compare(clientv3.ModRevision(s.k.level()), "<", rev+1),
+			clientv3.Compare(clientv3.CreateRevision(s.folders.nodes), "<", rev+1).WithPrefix(),
+		}
+		// Busy nodes update their registrations all the time. In a large cluster, some node always has.
+		for key, n := range nodes.nodes {
+			if n.Shard == s.id {
+				unchanged = append(unchanged, clientv3.Compare(clientv3.ModRevision(key), "<", rev+1))
+			}
+		}
 		resp, err := s.do(ctx, "put", t.attemptTimeout(), clientv3.OpTxn(
-			[]clientv3.Cmp{
-				t.isLeader(),
-				clientv3.Compare(clientv3.ModRevision(s.k.level()), "<", rev+1),
-				clientv3.Compare(clientv3.ModRevision(s.folders.nodes), "<", rev+1).WithPrefix(),
-			},
+			unchanged,
 			[]clientv3.Op{s.putLevel(to)},
 			[]clientv3.Op{clientv3.OpGet(s.k.leader)}))
 		switch {

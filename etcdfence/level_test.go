@@ -65,6 +65,30 @@ func TestRaiseLevel(t *testing.T) {
 	})
 }
 
+func TestRaiseLevelIgnoresUpdatesOfOtherShards(t *testing.T) {
+	e := newEnv(t)
+	s := e.open()
+	e.ok(s.Initialize(e.ctx(), Sealed{}))
+	term := e.campaign(s, "own", wal.Position{})
+	for i, n := range []NodeInfo{{ID: "own"}, {ID: "other", Shard: 1}} {
+		register := func() {
+			_, err := s.cli.Put(e.ctx(), s.folders.nodes+n.ID, mustJSON(n))
+			e.ok(err)
+		}
+		register()
+		asks, to := 0, 2+i
+		at, err := term.RaiseLevel(e.ctx(), to, func([]NodeInfo) bool {
+			if asks++; asks == 1 {
+				register()
+			}
+			return true
+		})
+		if want := map[string]int{"own": 2, "other": 1}[n.ID]; err != nil || at != to || asks != want {
+			t.Errorf("after an update of node %s: level %d, %v, and %d attempts, want %d", n.ID, at, err, asks, want)
+		}
+	}
+}
+
 // TestRaiseLevelIsFenced: who leads no more must not decide what the next one writes.
 func TestRaiseLevelIsFenced(t *testing.T) {
 	e := newEnv(t)
