@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/redoubtdb/redoubt/etcdfence"
+	"github.com/redoubtdb/redoubt/internal/slot"
 	"github.com/redoubtdb/redoubt/internal/storage/level"
 	"github.com/redoubtdb/redoubt/wal"
 )
@@ -72,10 +73,17 @@ func (n *Node) watchLevel(ctx context.Context) error {
 // the newest or the term ends.
 func (n *Node) raiseLevel(ctx context.Context, p *leadership) {
 	for n.engine.Level() < level.Newest && ctx.Err() == nil {
-		if !n.tryLevel(ctx, p.term, p.first) && pause(ctx, levelLookEvery) != nil {
+		if !n.tryLevel(ctx, p.term, p.first || n.awaitsSlotsLevel()) && pause(ctx, levelLookEvery) != nil {
 			return
 		}
 	}
+}
+
+// awaitsSlotsLevel reports whether the shard was created for a sharded cluster, and its first primary has failed
+// before it raised the level. Such a shard has no data yet, so an older node that is offline has nothing to return to.
+func (n *Node) awaitsSlotsLevel() bool {
+	entry := n.topology.current().topology.Shard(n.cfg.Shard)
+	return entry != nil && entry.Initial != slot.All() && n.engine.Level() < level.Slots
 }
 
 // tryLevel raises the shard's level if that may be, and reports whether it has risen.

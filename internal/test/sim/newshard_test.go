@@ -1,0 +1,42 @@
+package sim
+
+import (
+	"context"
+	"errors"
+	"testing"
+	"time"
+
+	"github.com/redoubtdb/redoubt/internal/app/reshard"
+	"github.com/redoubtdb/redoubt/internal/storage/level"
+	"github.com/redoubtdb/redoubt/internal/test/sim/fabric"
+	"github.com/redoubtdb/redoubt/internal/test/sim/memetcd"
+)
+
+// The next primary must not wait minutes for older nodes before it raises the format level.
+func TestNewShardJoinsAfterItsFirstPrimaryHasCrashed(t *testing.T) {
+	withMoves(t, ShardedOptions{Shards: 2, Nodes: 1}, func(c *moveTest) {
+		s := c.NewShard(2, nil)
+		heal := c.Fabric.Add(fabric.Rule{From: s.Nodes[0].ID, To: memetcd.Host, Delay: 150 * time.Millisecond})
+		s.StartAll()
+		c.ok(await(c.ctx, "the first epoch is open", func(ctx context.Context) error {
+			st, err := s.Fence.State(ctx)
+			if err == nil && st.Tail == 0 {
+				err = errors.New("the log is empty")
+			}
+			return err
+		}))
+		s.Nodes[0].Kill()
+		heal()
+		s.StartAll()
+		c.ok(s.AwaitHealthy(c.ctx))
+		if at, err := s.Fence.Level(c.ctx); err != nil || at >= level.Slots {
+			c.t.Fatalf("the crash came too late: level %d, %v", at, err)
+		}
+		c.ok(bounded(c.ctx, func(ctx context.Context) error {
+			cfg := reshard.Config{Etcd: c.Admin.Etcd, Cluster: Cluster, Dialer: c.Admin.Network}
+			_, err := reshard.Run(ctx, cfg, reshard.Goal{Shards: 3}, 0, nil)
+			return err
+		}))
+		c.want(2, "DBSIZE", "0")
+	})
+}
