@@ -70,7 +70,7 @@ func TestRaiseLevelIgnoresUpdatesOfOtherShards(t *testing.T) {
 	s := e.open()
 	e.ok(s.Initialize(e.ctx(), Sealed{}))
 	term := e.campaign(s, "own", wal.Position{})
-	for i, n := range []NodeInfo{{ID: "own"}, {ID: "other", Shard: 1}} {
+	for i, n := range []NodeInfo{{ID: "own", Shard: s.id}, {ID: "other", Shard: s.id + 1}} {
 		register := func() {
 			_, err := s.cli.Put(e.ctx(), s.folders.nodes+n.ID, mustJSON(n))
 			e.ok(err)

@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"strings"
 
+	"github.com/redoubtdb/redoubt/internal/slot/migration"
 	"github.com/redoubtdb/redoubt/internal/test/faults/workload"
 )
 
@@ -19,9 +20,18 @@ const pictures = 5
 // measure takes what the report tells from the round's parts.
 func (r *round) measure() {
 	r.result.Counts = r.env.Answers.Counts()
-	r.result.Entries = r.auditor.Entries()
-	r.result.Epochs = len(r.auditor.Epochs())
-	r.result.MaxHead = r.auditor.MaxHead()
+	r.result.Epochs = 1
+	for _, s := range r.all {
+		r.result.Entries += s.auditor.Entries()
+		r.result.Epochs += max(0, len(s.auditor.Epochs())-1)
+		r.result.MaxHead = max(r.result.MaxHead, s.auditor.MaxHead())
+	}
+	if r.resharder != nil {
+		r.result.Resharding = &resharding{
+			Jobs: r.resharder.Tally(), Moves: r.auditors().Attempts(migration.Acquired), Aborts: r.auditors().Attempts(migration.Aborted),
+			Writes: r.env.Written.Load(),
+		}
+	}
 	unknowns := r.env.Answers.Unknowns()
 	for i := range r.result.Faults {
 		f := &r.result.Faults[i]

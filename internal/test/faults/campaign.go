@@ -53,10 +53,13 @@ func (r *round) replay() string {
 	if r.zones > 0 {
 		s += fmt.Sprintf(" ZONES=%v", r.zones)
 	}
+	if r.shards > 0 {
+		s += fmt.Sprintf(" SHARDS=%d", r.shards)
+	}
 	if r.variant != "" {
 		s += fmt.Sprintf(" BROKEN=%s", r.variant)
 	}
-	if r.only != nil {
+	if r.only != nil && r.at.Phase == "" { // otherwise the variant has chosen the fault
 		s += fmt.Sprintf(" ONLY=%s", strings.Join(r.only, ","))
 	}
 	return s

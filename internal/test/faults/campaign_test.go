@@ -10,11 +10,15 @@ import (
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
 )
 
-// TestCampaign is one round: every fault once, every workload, every check. Its
-// seed is another each time; REDOUBT_FAULTS_SEED repeats one.
+// TestCampaign is one round: every fault once, every workload, every check.
 func TestCampaign(t *testing.T) {
+	runRound(t, &config{think: workload.Think})
+}
+
+// runRound uses another seed each time; REDOUBT_FAULTS_SEED repeats one.
+func runRound(t *testing.T, c *config) {
 	testenv.NeedsPrograms(t)
-	c := &config{seed: uint64(time.Now().UnixNano() / 1e6), rounds: 1, laps: 1, scale: 1, think: workload.Think, stdout: t.Output()}
+	c.seed, c.rounds, c.laps, c.scale, c.stdout = uint64(time.Now().UnixNano()/1e6), 1, 1, 1, t.Output()
 	if s := os.Getenv("REDOUBT_FAULTS_SEED"); s != "" {
 		seed, err := strconv.ParseUint(s, 10, 64)
 		if err != nil {

@@ -21,22 +21,33 @@ func (r *round) check(ctx context.Context) error {
 		name string
 		run  func(context.Context) error
 	}{
+		{"moves", r.checkMoves},
+		{"ownership", r.checkOwnership},
 		{"histories", r.checkHistories},
 		{"one primary", r.checkOnePrimary},
 		{"digests", r.checkDigests},
 		{"log", r.checkLog},
 		{"snapshot", r.checkSnapshot},
+		{"removed shards", r.checkRemoved},
 		{"restart", r.checkRestart},
 		{"newer format", r.checkNewerFormat},
 	}
 	var errs []error
 	for _, s := range steps {
+		if r.shards > 0 && r.violated() {
+			break // slots may have no owner, or still be moving
+		}
 		r.journal.detail("checking %s", s.name)
 		if err := s.run(ctx); err != nil {
 			errs = append(errs, fmt.Errorf("check %s: %w", s.name, err))
 		}
 	}
 	return errors.Join(errs...)
+}
+
+func (r *round) violated() bool {
+	kept, _ := r.env.List()
+	return len(kept) > 0
 }
 
 // checkHistories has every workload judge what its clients recorded.
@@ -61,78 +72,86 @@ func (r *round) checkHistories(ctx context.Context) error {
 func (r *round) checkOnePrimary(ctx context.Context) error {
 	// Taken first, so that the log then holds the epochs of all of them.
 	answers := r.env.Answers.List()
-	if err := r.catchUp(ctx); err != nil {
-		return err
+	for _, s := range r.running() {
+		if err := s.catchUp(ctx); err != nil {
+			return err
+		}
 	}
-	if err := audit.OnePrimary(r.auditor.Epochs(), answers); err != nil {
-		r.env.Report("one primary", "%v", err)
+	for _, s := range r.all {
+		if err := audit.OnePrimary(s.auditor.Epochs(), r.env.Cluster.Answers(s.Number, answers)); err != nil {
+			r.env.Report("one primary", "%v", err)
+		}
 	}
 	return nil
 }
 
 // catchUp waits until the witness has seen the whole log.
-func (r *round) catchUp(ctx context.Context) error {
+func (s *shard) catchUp(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, healthyWithin)
 	defer cancel()
-	st, err := r.cluster.Shard().State(ctx)
+	st, err := s.Shard().State(ctx)
 	if err != nil {
 		return err
 	}
-	return r.auditor.CatchUp(ctx, st.Tail)
+	return s.auditor.CatchUp(ctx, st.Tail)
 }
 
-// checkDigests: every node holds what the log says (invariant 5 of docs/ARCHITECTURE.md).
+// checkDigests: every node holds what its shard's log says (invariant 5 of docs/ARCHITECTURE.md).
 func (r *round) checkDigests(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, healthyWithin)
 	defer cancel()
-	// Keys go on expiring, so that the log may move on while nodes are asked.
-	var differ error
-	for range 10 {
-		same, err := r.sameDigests(ctx)
+	for _, s := range r.running() {
+		// Keys go on expiring, so that the log may move on while nodes are asked.
+		differ, err := s.sameDigests(ctx)
+		for tries := 1; tries < 10 && differ != nil; tries++ {
+			differ, err = s.sameDigests(ctx)
+		}
 		if err != nil {
 			return err
 		}
-		if same == nil {
-			return nil
+		if differ != nil {
+			r.env.Report("digests", "%v", differ)
 		}
-		differ = same
 	}
-	r.env.Report("digests", "%v", differ)
 	return nil
 }
 
 // sameDigests compares all nodes and the witness once; the first error says how
 // they differ, the second what kept them from being compared.
-func (r *round) sameDigests(ctx context.Context) (differ, err error) {
-	before, err := r.cluster.Shard().State(ctx)
+func (s *shard) sameDigests(ctx context.Context) (differ, err error) {
+	before, err := s.Shard().State(ctx)
 	if err != nil {
 		return nil, err
 	}
 	digests := map[string]string{}
-	for _, n := range r.cluster.Nodes {
-		if digests[n.ID], err = r.cluster.Digest(ctx, n, before.Tail); err != nil {
+	for _, n := range s.Nodes {
+		if digests[n.ID], err = s.Digest(ctx, n, before.Tail); err != nil {
 			return nil, err
 		}
 	}
-	if err := r.auditor.CatchUp(ctx, before.Tail); err != nil {
+	if err := s.auditor.CatchUp(ctx, before.Tail); err != nil {
 		return nil, err
 	}
-	digests["the log"] = r.auditor.Digest()
+	digests["the log"] = s.auditor.Digest()
 	return audit.SameDigest(digests), nil
 }
 
 // checkLog reads segments and head once more with the tool that people use.
-func (r *round) checkLog(ctx context.Context) error {
-	return r.tool(ctx, "wal", "verify")
+func (r *round) checkLog(ctx context.Context) (err error) {
+	for _, s := range r.members() {
+		err = errors.Join(err, r.tool(ctx, "wal", "verify", "--shard", fmt.Sprint(s.Number)))
+	}
+	return err
 }
 
-// checkSnapshot makes a last snapshot, and has it loaded and compared with the
+// checkSnapshot makes a last snapshot of each shard, and has it loaded and compared with the
 // log (invariant 9).
-func (r *round) checkSnapshot(ctx context.Context) error {
-	if err := r.tool(ctx, "snapshot", "create", "--name", "last"); err != nil {
-		return err
+func (r *round) checkSnapshot(ctx context.Context) (err error) {
+	for _, s := range r.members() {
+		name, shard := fmt.Sprint("last-", s.Number), fmt.Sprint("--shard=", s.Number)
+		err = errors.Join(err, r.tool(ctx, "snapshot", "create", shard, "--name", name), r.tool(ctx, "snapshot", "verify", shard, name))
 	}
-	return r.tool(ctx, "snapshot", "verify", "last")
+	return err
 }
 
 // tool runs a command of the program that must succeed now.
@@ -150,19 +169,19 @@ func (r *round) tool(ctx context.Context, args ...string) error {
 // checkRestart kills all nodes at once and starts them again: what they load from
 // snapshot, segments and head must be what they held.
 func (r *round) checkRestart(ctx context.Context) error {
-	for _, n := range r.cluster.Nodes {
-		n.Proc.Kill()
-	}
-	if err := r.cluster.Heal(); err != nil {
+	r.killAll()
+	if err := r.heal(ctx, "after all nodes were killed"); err != nil {
 		return err
 	}
-	hctx, cancel := context.WithTimeout(ctx, healthyWithin)
-	defer cancel()
-	if err := r.cluster.WaitHealthy(hctx); err != nil {
-		r.env.Report(slowRecovery, "after all nodes were killed: %v", err)
-		return nil
-	}
 	return r.checkDigests(ctx)
+}
+
+func (r *round) killAll() {
+	for _, s := range r.running() {
+		for _, n := range s.Nodes {
+			n.Proc.Kill()
+		}
+	}
 }
 
 func lastLine(s string) string {

@@ -5,6 +5,7 @@
 //	go run ./internal/test/faults -duration 30m
 //	go run ./internal/test/faults -seed 4711            # one round, again
 //	go run ./internal/test/faults -zones 1ms            # in three zones, with follow-etcd-leader
+//	go run ./internal/test/faults -shards 3             # with continuous resharding
 //	go run ./internal/test/faults -broken all           # can the checks fail?
 //
 // A campaign is a sequence of rounds. A round starts a cluster of its own (three
@@ -16,6 +17,7 @@
 //
 // Package cluster has the processes and links, nemesis the faults, workload the
 // clients and the checks of what they saw, and audit the checks of the log.
+// With -shards, package resharder keeps slots moving, and each fault hits one shard.
 // Command hostile, below this one, attacks a node through its port instead.
 //
 // When something is found, the round ends; its seed, faults, history, pictures and

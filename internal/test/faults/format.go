@@ -25,33 +25,32 @@ const stoppedWithin = 20 * time.Second
 // Redoubt might have, and starts the nodes: each must stop and say so
 // (invariant 11). It is the last check, for after it the log cannot be used.
 func (r *round) checkNewerFormat(ctx context.Context) error {
-	if err := r.catchUp(ctx); err != nil {
+	s := r.running()[0]
+	if err := s.catchUp(ctx); err != nil {
 		return err
 	}
-	for _, n := range r.cluster.Nodes {
-		n.Proc.Kill()
-	}
+	r.killAll()
 	// Whatever a node had still written has its place before the entry.
-	if err := r.catchUp(ctx); err != nil {
+	if err := s.catchUp(ctx); err != nil {
 		return err
 	}
-	tail := r.auditor.Position()
-	if err := r.auditor.Close(); err != nil { // the entry is no node's
+	tail := s.auditor.Position()
+	if err := s.auditor.Close(); err != nil { // the entry is no node's
 		return err
 	}
 	e := tail.Next(wal.KindEffects, tail.Epoch, time.Now().UnixMilli(), nil)
 	value := wal.Encode(nil, e)
 	value[formatByte] = laterFormat
-	key := fmt.Sprintf("/redoubt/%s/shards/0000/log/%020d", cluster.Name, e.Seq)
-	if _, err := r.cluster.EtcdClient().Put(ctx, key, string(value)); err != nil {
+	key := fmt.Sprintf("/redoubt/%s/shards/%04d/log/%020d", cluster.Name, s.Number, e.Seq)
+	if _, err := s.EtcdClient().Put(ctx, key, string(value)); err != nil {
 		return err
 	}
-	if err := r.cluster.Heal(); err != nil {
+	if err := s.Heal(); err != nil {
 		return err
 	}
 	ctx, cancel := context.WithTimeout(ctx, stoppedWithin)
 	defer cancel()
-	for _, n := range r.cluster.Nodes {
+	for _, n := range s.Nodes {
 		if err := testenv.Await(ctx, n.ID+" stops", func(context.Context) error { return stoppedForFormat(n) }); err != nil {
 			r.env.Report("newer format", "an entry of a later format is at the end of the log: %v", err)
 		}

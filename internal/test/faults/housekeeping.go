@@ -27,12 +27,15 @@ func (r *round) keepHouse(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		}
-		secret := r.cluster.Keys() != nil && n%2 == 0
+		// A snapshot has one shard, so they take turns.
+		shards := r.members()
+		shard := fmt.Sprint("--shard=", shards[n%len(shards)].Number)
+		secret := r.cluster.Keys() != nil && n/len(shards)%2 == 0
 		if secret {
-			r.house(ctx, "wal", "rotate-key", "--timeout", "2s")
+			r.house(ctx, "wal", "rotate-key", shard, "--timeout", "2s")
 		}
-		r.house(ctx, "snapshot", "create", "--name", fmt.Sprintf("s%03d", n), fmt.Sprint("--encrypt-snapshots=", secret))
-		r.house(ctx, "snapshot", "gc", "--log-retention", "0", "--keep-snapshots", fmt.Sprint(snapshotsKept), "--grace", "1m")
+		r.house(ctx, "snapshot", "create", shard, "--name", fmt.Sprintf("s%03d", n), fmt.Sprint("--encrypt-snapshots=", secret))
+		r.house(ctx, "snapshot", "gc", shard, "--log-retention", "0", "--keep-snapshots", fmt.Sprint(snapshotsKept), "--grace", "1m")
 	}
 }
 

@@ -36,9 +36,6 @@ func (j *journal) begin(clock *workload.Clock, r *round) {
 	j.clock = clock
 	j.mu.Unlock()
 	j.detail("seed %d; to repeat: %s", r.seed, r.replay())
-	for _, n := range r.cluster.Nodes {
-		j.detail("%s at %s, behind a proxy at %s", n.ID, n.Direct, n.Addr)
-	}
 }
 
 // detail writes a line to the file.

@@ -9,12 +9,14 @@ import (
 	"os"
 	"os/signal"
 	"path/filepath"
+	"slices"
 	"strings"
 	"syscall"
 	"time"
 
 	"github.com/redoubtdb/redoubt/internal/base/broken"
 	"github.com/redoubtdb/redoubt/internal/test/faults/nemesis"
+	"github.com/redoubtdb/redoubt/internal/test/faults/resharder"
 	"github.com/redoubtdb/redoubt/internal/test/faults/workload"
 )
 
@@ -27,9 +29,11 @@ type config struct {
 	scale    float64       // stretches outages
 	think    time.Duration // mean pause of a client between two requests
 	zones    time.Duration // one-way latency between zones; 0: there are none
+	shards   int           // at the start of a round that reshards; 0: one standalone shard
 	only     []string
-	broken   string // a variant, "all", or "" for Redoubt as it is
-	out      string // artifacts go below it
+	at       resharder.Moment // of every fault that can be aimed; the zero value: the seed decides
+	broken   string           // a variant, "all", or "" for Redoubt as it is
+	out      string           // artifacts go below it
 	keep     bool
 	stdout   io.Writer
 }
@@ -85,6 +89,7 @@ func parse(args []string) (*config, error) {
 	fs.Float64Var(&c.scale, "scale", 1, "stretches outages that may take long")
 	fs.DurationVar(&c.think, "think", workload.Think, "mean pause of a client between two requests: the longer, the less load")
 	fs.DurationVar(&c.zones, "zones", 0, "spread the cluster over three zones with this one-way latency, such as 1ms, and set follow-etcd-leader")
+	fs.IntVar(&c.shards, "shards", 0, "run a cluster of about this many shards, and reshard it all the time")
 	fs.StringVar(&only, "only", "", "comma-separated faults, in place of all")
 	fs.StringVar(&c.broken, "broken", "", "run deliberately broken variants, which must be found out: a name or \"all\"")
 	fs.StringVar(&c.out, "out", "", "folder for what is left of a round that found something (default bin/faults)")
@@ -109,6 +114,9 @@ func (c *config) check(rest []string) error {
 	if c.zones < 0 || c.zones > maxZoneLatency {
 		return fmt.Errorf("-zones must be between 0 and %v", maxZoneLatency)
 	}
+	if c.shards != 0 && (c.shards < 2 || c.shards > maxShards) {
+		return fmt.Errorf("-shards must be between 2 and %d", maxShards)
+	}
 	known := map[string]bool{}
 	for _, n := range c.nemeses() {
 		known[n.Name] = true
@@ -118,7 +126,7 @@ func (c *config) check(rest []string) error {
 			return fmt.Errorf("-only %s: there is no such fault; see -h", name)
 		}
 	}
-	if _, err := variants(c.broken); err != nil {
+	if _, err := c.variants(); err != nil {
 		return err
 	}
 	if c.seed == 0 {
@@ -137,10 +145,11 @@ const maxZoneLatency = 10 * time.Millisecond
 
 // nemeses are the faults that the cluster allows.
 func (c *config) nemeses() []nemesis.Nemesis {
+	all := nemesis.All()
 	if c.zones > 0 {
-		return append(nemesis.All(), nemesis.AcrossZones()...)
+		all = append(all, nemesis.AcrossZones()...)
 	}
-	return nemesis.All()
+	return slices.DeleteFunc(all, func(n nemesis.Nemesis) bool { return c.shards > 0 && slices.Contains(standaloneOnly, n.Name) })
 }
 
 // names are the faults that a round has.

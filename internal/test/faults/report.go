@@ -26,6 +26,7 @@ func (t *totals) report() string {
 	byLoad := map[string]int{}
 	head := int64(0)
 	var entries uint64
+	moves := 0
 	for _, r := range t.rounds {
 		ops += r.judged()
 		unknown += r.Counts.Unknown
@@ -34,6 +35,9 @@ func (t *totals) report() string {
 		faults += len(r.Faults)
 		violations += len(r.Violations)
 		entries += r.Entries
+		if r.Resharding != nil {
+			moves += r.Resharding.Moves
+		}
 		head = max(head, r.MaxHead)
 		for k, n := range r.Operations {
 			byLoad[k] += n
@@ -50,6 +54,9 @@ func (t *totals) report() string {
 	row("commands refused, of unknown outcome", fmt.Sprintf("%d, %d", refused, unknown))
 	row("log entries", entries)
 	row("failovers", epochs)
+	if moves > 0 {
+		row("moves of slots", moves)
+	}
 	row("faults", faults)
 	row("most bytes in the head", fmt.Sprintf("%d of %d", head, int64(headLimit)))
 	row("**violations**", violations)

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/redoubtdb/redoubt/internal/test/faults/resharder"
 	"github.com/redoubtdb/redoubt/internal/test/faults/workload"
 )
 
@@ -18,12 +19,30 @@ type result struct {
 	Entries    uint64          `json:"log_entries"`
 	Epochs     int             `json:"epochs"`
 	MaxHead    int64           `json:"max_head_bytes"`
+	Resharding *resharding     `json:"resharding,omitempty"`
 	Faults     []fault         `json:"faults"`
 	Violations []string        `json:"violations"`
 	// FoundAfter is when the first violation was found, from the start of the
 	// load.
 	FoundAfter time.Duration `json:"found_after_ns,omitempty"`
 	FoundBy    string        `json:"found_by,omitempty"`
+}
+
+// resharding is what a sharded round has done.
+type resharding struct {
+	Jobs   resharder.Tally `json:"jobs"`
+	Moves  int             `json:"moves"`
+	Aborts int             `json:"aborted_attempts"`
+	Writes int64           `json:"acknowledged_writes"`
+}
+
+// enough fails a sharded round in which too little has happened to prove anything.
+func (r *result) enough() error {
+	const moves, writes, faultsPerFailover = 5, 1000, 5
+	if s := r.Resharding; s != nil && (s.Moves < moves || s.Writes < writes || r.Epochs-1 < len(r.Faults)/faultsPerFailover) {
+		return fmt.Errorf("too little has happened: %d moves, %d acknowledged writes, %d failovers", s.Moves, s.Writes, r.Epochs-1)
+	}
+	return nil
 }
 
 // house counts commands of the redoubt program.
@@ -68,6 +87,9 @@ func (r *result) judged() int {
 func (r *result) line() string {
 	s := fmt.Sprintf("%.0fs: %d operations judged, %d faults, %d epochs, %d log entries, head at most %d KiB",
 		r.Took.Seconds(), r.judged(), len(r.Faults), r.Epochs, r.Entries, r.MaxHead>>10)
+	if m := r.Resharding; m != nil {
+		s += fmt.Sprintf("; %d moves, %d aborted attempts, jobs: %v", m.Moves, m.Aborts, m.Jobs)
+	}
 	const shown = 5
 	for _, v := range r.Violations[:min(shown, len(r.Violations))] {
 		s += "\n  VIOLATION " + v

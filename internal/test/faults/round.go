@@ -7,6 +7,7 @@ import (
 	"math/rand/v2"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"sync"
 	"time"
@@ -15,6 +16,7 @@ import (
 	"github.com/redoubtdb/redoubt/internal/test/faults/audit"
 	"github.com/redoubtdb/redoubt/internal/test/faults/cluster"
 	"github.com/redoubtdb/redoubt/internal/test/faults/nemesis"
+	"github.com/redoubtdb/redoubt/internal/test/faults/resharder"
 	"github.com/redoubtdb/redoubt/internal/test/faults/workload"
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
 	"github.com/redoubtdb/redoubt/s3segments"
@@ -39,12 +41,36 @@ type round struct {
 	result  *result
 
 	program *testenv.Program
-	cluster *cluster.Cluster
+	cluster *cluster.Cluster // shard 0, also for what all shards share
 	env     *workload.Env
-	auditor *audit.Auditor
 	loads   []workload.Workload
 	journal *journal
 	began   time.Time
+
+	watch     *resharder.Watch // nil without -shards
+	resharder *resharder.Resharder
+
+	mu  sync.Mutex
+	all []*shard // by number
+}
+
+// shard is a shard of a round, and the witness of its log.
+type shard struct {
+	*cluster.Cluster
+	auditor *audit.Auditor
+	retired bool // it has been removed; guarded by round.mu
+}
+
+// running returns the shards that should have nodes, including a spare one.
+func (r *round) running() []*shard {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return slices.DeleteFunc(slices.Clone(r.all), func(s *shard) bool { return s.retired })
+}
+
+// members returns the shards that belong to the cluster.
+func (r *round) members() []*shard {
+	return slices.DeleteFunc(r.running(), func(s *shard) bool { return r.watch != nil && !slices.Contains(r.watch.Members(), s.Number) })
 }
 
 func newRound(c *config, seed uint64, v broken.Variant) *round {
@@ -77,10 +103,15 @@ func (r *round) run(ctx context.Context) (err error) {
 
 // live is the round while its processes run.
 func (r *round) live(ctx context.Context) (err error) {
-	if err := r.start(); err != nil {
+	if err := r.start(ctx); err != nil {
 		return fmt.Errorf("start: %w", err)
 	}
-	defer func() { err = errors.Join(err, r.auditor.Close(), r.env.Trace.Close(), r.journal.Close()) }()
+	defer func() {
+		for _, s := range r.all {
+			err = errors.Join(err, s.auditor.Close())
+		}
+		err = errors.Join(err, r.env.Trace.Close(), r.journal.Close())
+	}()
 	if err := r.env.UseScripts(ctx); err != nil {
 		return fmt.Errorf("start: %w", err)
 	}
@@ -94,11 +125,11 @@ func (r *round) live(ctx context.Context) (err error) {
 		r.note(kept, more)
 		return errFound
 	}
-	return errors.Join(loadErr, checkErr)
+	return errors.Join(loadErr, checkErr, r.result.enough())
 }
 
 // start brings up the cluster, the witness of its log and the clients' memory.
-func (r *round) start() error {
+func (r *round) start(ctx context.Context) error {
 	trace, err := os.Create(filepath.Join(r.dir, "history.log"))
 	if err != nil {
 		return err
@@ -106,26 +137,56 @@ func (r *round) start() error {
 	if r.journal, err = newJournal(r.dir, r.stdout); err != nil {
 		return err
 	}
-	r.cluster = cluster.Start(r.program, cluster.Options{
+	o := cluster.Options{
 		LeaseTTL: leaseTTL, HeadLimit: strconv.Itoa(headLimit), Broken: string(r.variant), ZoneLatency: r.zones,
 		Plain: r.seed%4 == 0, // three rounds of four are encrypted
 		// Every second node, so that each round has primaries of both kinds.
 		NoEventLoops: func(node int) bool { return (r.seed+uint64(node))%2 == 1 },
-	})
+	}
+	var shards []*cluster.Cluster
+	if r.shards > 0 {
+		shards = cluster.StartSharded(r.program, o, r.shards)
+	} else {
+		shards = append(shards, cluster.Start(r.program, o))
+	}
+	r.cluster = shards[0]
 	r.env = workload.NewEnv(r.cluster.Targets(), fmt.Sprintf("%d:", r.seed), r.seed)
-	r.env.Ports = r.cluster.Ports()
 	r.env.Think, r.env.FieldExpiry = r.think, true
 	r.env.Trace = workload.NewTrace(trace)
+	r.journal.begin(r.env.Clock, r)
+	if r.shards == 0 {
+		r.env.Ports = r.cluster.Ports()
+	} else if err := r.startWatch(ctx); err != nil {
+		return err
+	}
 	r.loads = workload.All(r.env)
-	r.auditor, err = audit.Start(audit.Options{
-		Endpoints: r.cluster.Etcd.Endpoints(), Cluster: cluster.Name,
-		Segments: s3segments.NewShard(r.cluster.Store(), 0), HeadLimit: headLimit, Keys: r.cluster.Keys(),
+	for _, c := range shards {
+		if err := r.add(c); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// add makes the next shard known to the round and its clients, and starts its witness.
+func (r *round) add(c *cluster.Cluster) error {
+	auditor, err := audit.Start(audit.Options{
+		Endpoints: c.Etcd.Endpoints(), Cluster: cluster.Name, Shard: c.Number,
+		Segments: s3segments.NewShard(c.Store(), c.Number), HeadLimit: headLimit, Keys: c.Keys(),
 		Clock: r.env.Clock, Violations: r.env.Violations,
 	})
 	if err != nil {
 		return err
 	}
-	r.journal.begin(r.env.Clock, r)
+	for _, n := range c.Nodes {
+		r.journal.detail("%s at %s, behind a proxy at %s", n.ID, n.Direct, n.Addr)
+	}
+	if r.shards > 0 {
+		r.env.Cluster.Add(c.Targets())
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.all = append(r.all, &shard{Cluster: c, auditor: auditor})
 	return nil
 }
 
@@ -138,12 +199,32 @@ func (r *round) underLoad(ctx context.Context) error {
 	defer func() { stop(); wg.Wait() }()
 	wg.Go(func() { r.env.Run(lctx, r.loads) })
 	wg.Go(func() { r.keepHouse(lctx) })
+	if r.shards > 0 {
+		if err := r.startResharding(ctx); err != nil {
+			return err
+		}
+		defer r.resharder.Close()
+	}
 	err := r.inject(lctx)
-	err = errors.Join(err, r.cluster.Heal())
+	err = errors.Join(err, r.heal(ctx, "after the last fault was healed"))
+	if r.shards > 0 && err == nil {
+		err = r.finishResharding(ctx)
+	}
+	return err
+}
+
+// heal undoes all faults, and reports a shard that does not become healthy.
+func (r *round) heal(ctx context.Context, when string) (err error) {
+	for _, s := range r.running() {
+		err = errors.Join(err, r.watch.WhileInUse(ctx, s.Number, func(context.Context) error { return s.Heal() }))
+	}
 	hctx, cancel := context.WithTimeout(ctx, healthyWithin)
 	defer cancel()
-	if herr := r.cluster.WaitHealthy(hctx); herr != nil && ctx.Err() == nil {
-		r.env.Report(slowRecovery, "the shard is not well %v after the last fault was healed: %v", healthyWithin, herr)
+	for _, s := range r.running() {
+		if herr := r.watch.WhileInUse(hctx, s.Number, s.WaitHealthy); herr != nil && ctx.Err() == nil {
+			r.env.Report(slowRecovery, "shard %d is not well %v %s: %v", s.Number, healthyWithin, when, herr)
+			break
+		}
 	}
 	return err
 }
@@ -170,7 +251,12 @@ func (r *round) inject(ctx context.Context) error {
 		for _, s := range steps {
 			r.journal.detail("scheduled: %v", s)
 		}
-		err := nemesis.Run(ctx, e, steps, func(ev nemesis.Event) { r.observe(ctx, ev) })
+		var err error
+		if r.shards > 0 {
+			err = r.runOnShards(ctx, e, steps)
+		} else {
+			err = nemesis.Run(ctx, e, steps, func(ev nemesis.Event) { r.observe(ctx, 0, ev) })
+		}
 		switch {
 		case errors.Is(err, nemesis.ErrNotRecovered):
 			r.env.Report(slowRecovery, "%v", err)
@@ -188,17 +274,17 @@ func (r *round) inject(ctx context.Context) error {
 // then is not there.
 func (r *round) putBack(earlier bool) {
 	if earlier {
-		r.auditor.Suspend()
+		r.all[0].auditor.Suspend()
 	}
 	r.env.PutBacks.Add(1)
 	if !earlier {
-		r.auditor.Resume()
+		r.all[0].auditor.Resume()
 	}
 }
 
-// observe notes a fault that is over.
-func (r *round) observe(ctx context.Context, ev nemesis.Event) {
-	clock, answers := r.env.Clock, r.env.Answers.List()
+// observe notes a fault of a shard that is over.
+func (r *round) observe(ctx context.Context, shard int, ev nemesis.Event) {
+	clock, answers := r.env.Clock, r.env.Cluster.Answers(shard, r.env.Answers.List())
 	f := fault{Name: ev.Name, With: ev.With, Node: ev.Node, At: clock.At(ev.Injected), End: clock.At(ev.End)}
 	f.Outage = audit.LongestGap(answers, f.At, f.End)
 	if !ev.Led.IsZero() {

@@ -10,19 +10,22 @@ import (
 	"github.com/redoubtdb/redoubt/internal/base/broken"
 )
 
-// variants are the broken variants that a name stands for.
-func variants(name string) ([]broken.Info, error) {
-	if name == "" {
+// variants are the broken variants that -broken stands for. With -shards, "all" is those of the migration.
+func (c *config) variants() ([]broken.Info, error) {
+	if c.broken == "" {
 		return nil, nil
 	}
 	var found []broken.Info
 	for _, v := range broken.All() {
-		if name == "all" && !v.Variant.Staged() && !v.Variant.Sharded() || name == string(v.Variant) {
+		if c.broken == "all" && !v.Variant.Staged() && v.Variant.Sharded() == (c.shards > 0) || c.broken == string(v.Variant) {
 			found = append(found, v)
 		}
 	}
-	if found == nil {
-		return nil, fmt.Errorf("-broken %s: there is no such variant; see -h", name)
+	switch {
+	case found == nil:
+		return nil, fmt.Errorf("-broken %s: there is no such variant; see -h", c.broken)
+	case found[0].Variant.Sharded() && c.shards == 0:
+		return nil, fmt.Errorf("-broken %s shows only while slots move; add -shards 3", c.broken)
 	}
 	return found, nil
 }
@@ -31,7 +34,7 @@ func variants(name string) ([]broken.Info, error) {
 // as many as a campaign was asked for. A variant that is not found out is an
 // error: the checks are blind to it.
 func runVariants(ctx context.Context, c *config) error {
-	list, err := variants(c.broken)
+	list, err := c.variants()
 	if err != nil {
 		return err
 	}
@@ -80,6 +83,12 @@ func findOut(ctx context.Context, c *config, v broken.Info) (*result, error) {
 			aimed.only, aimed.laps = []string{fault}, aimedLaps
 			c = &aimed
 			fmt.Fprintf(c.stdout, "  going on with %s alone\n", fault)
+		}
+		if aim, sharded := moveAims[v.Variant]; sharded && c.only == nil {
+			aimed := *c
+			aimed.only, aimed.laps, aimed.at = []string{aim.fault}, aimedLaps, aim.at
+			c = &aimed
+			fmt.Fprintf(c.stdout, "  with %s alone, at %v\n", aim.fault, aim.at)
 		}
 		r := newRound(c, c.seed+uint64(n), v.Variant)
 		err := r.run(ctx)

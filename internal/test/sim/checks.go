@@ -17,7 +17,8 @@ const checkWithin = 10 * time.Minute
 // check examines a healed shard whose clients have ended, up to the first violation. Its error is what kept it from that.
 func (r *round) check(ctx context.Context) error {
 	for _, check := range []func(context.Context) error{
-		r.checkOnePrimary, r.checkHistories, r.checkDigests, r.checkSnapshot, r.checkRestart, r.checkNewerFormat,
+		r.checkMoves, r.checkOwnership, r.checkOnePrimary, r.checkHistories, r.checkDigests, r.checkSnapshot,
+		r.checkRemoved, r.checkRestart, r.checkNewerFormat,
 	} {
 		ctx, cancel := context.WithTimeout(ctx, checkWithin)
 		err := check(ctx)
@@ -30,21 +31,26 @@ func (r *round) check(ctx context.Context) error {
 }
 
 // catchUp waits until the auditor has checked the whole log, and returns its last entry.
-func (r *round) catchUp(ctx context.Context) (tail uint64, err error) {
-	st, err := r.Fence.State(ctx)
+func (s *member) catchUp(ctx context.Context) (tail uint64, err error) {
+	st, err := s.Fence.State(ctx)
 	if err != nil {
 		return 0, err
 	}
-	return st.Tail, r.auditor.CatchUp(ctx, st.Tail)
+	return st.Tail, s.auditor.CatchUp(ctx, st.Tail)
 }
 
-// checkOnePrimary requires that one primary at a time explains the answers, in the order of the log's epochs.
+// checkOnePrimary requires that one primary at a time explains a shard's answers, in the order of its log's epochs.
 func (r *round) checkOnePrimary(ctx context.Context) error {
-	if _, err := r.catchUp(ctx); err != nil {
-		return err
+	for _, s := range r.running() {
+		if _, err := s.catchUp(ctx); err != nil {
+			return err
+		}
 	}
-	if err := audit.OnePrimary(r.auditor.Epochs(), r.env.Answers.List()); err != nil {
-		r.env.Report("one primary", "%v", err)
+	answers := r.env.Answers.List()
+	for _, s := range r.all() {
+		if err := audit.OnePrimary(s.auditor.Epochs(), r.env.Cluster.Answers(s.number, answers)); err != nil {
+			r.env.Report("one primary", "%v", err)
+		}
 	}
 	return nil
 }
@@ -62,16 +68,23 @@ func (r *round) checkHistories(ctx context.Context) (err error) {
 	return err
 }
 
-// checkDigests requires that every node holds what the log says. Keys still expire, so it repeats the
-// comparison until the log has stood still during one.
-func (r *round) checkDigests(ctx context.Context) error {
+// checkDigests requires that every node holds what its shard's log says.
+func (r *round) checkDigests(ctx context.Context) (err error) {
+	for _, s := range r.running() {
+		err = errors.Join(err, r.compareDigests(ctx, s))
+	}
+	return err
+}
+
+// compareDigests repeats the comparison until the log has stood still during one, because keys still expire.
+func (r *round) compareDigests(ctx context.Context, s *member) error {
 	return await(ctx, "the digests are compared", func(ctx context.Context) error {
-		tail, err := r.catchUp(ctx)
+		tail, err := s.catchUp(ctx)
 		if err != nil {
 			return err
 		}
-		digests := map[string]string{"the log": r.auditor.Digest()}
-		for _, n := range r.Nodes {
+		digests := map[string]string{"the log": s.auditor.Digest()}
+		for _, n := range s.Nodes {
 			if err := n.caughtUp(ctx, tail); err != nil {
 				return err
 			}
@@ -81,7 +94,7 @@ func (r *round) checkDigests(ctx context.Context) error {
 			}
 			digests[n.ID] = fmt.Sprint(digest)
 		}
-		if after, err := r.catchUp(ctx); err != nil || after != tail {
+		if after, err := s.catchUp(ctx); err != nil || after != tail {
 			return errors.Join(err, fmt.Errorf("the log has gone on from entry %d", tail))
 		}
 		if err := audit.SameDigest(digests); err != nil {
@@ -93,9 +106,9 @@ func (r *round) checkDigests(ctx context.Context) error {
 
 // checkSnapshot makes a last snapshot and compares it with a replay of the log.
 func (r *round) checkSnapshot(ctx context.Context) error {
-	err := r.snapshot(ctx, "last")
-	if err == nil {
-		_, err = r.repo().Verify(ctx, "last", snapshot.VerifyOptions{Replay: true, Heads: r.heads()})
+	names, err := r.snapshot(ctx, "last")
+	for i := 0; err == nil && i < len(names); i++ {
+		_, err = r.repo().Verify(ctx, names[i], snapshot.VerifyOptions{Replay: true, Heads: r.heads()})
 	}
 	if err != nil {
 		r.env.Report("snapshot", "%v", err)
@@ -106,8 +119,7 @@ func (r *round) checkSnapshot(ctx context.Context) error {
 // checkRestart requires that all nodes load from snapshot, segments and head what they had in memory.
 func (r *round) checkRestart(ctx context.Context) error {
 	r.killAll()
-	r.StartAll()
-	if err := r.AwaitHealthy(ctx); err != nil {
+	if err := r.awaitHealthy(ctx); err != nil {
 		r.env.Report(checkRecovery, "after all nodes were killed: %v", err)
 		return nil
 	}
@@ -116,8 +128,10 @@ func (r *round) checkRestart(ctx context.Context) error {
 
 func (r *round) killAll() {
 	r.reportExits()
-	for _, n := range r.Nodes {
-		n.Kill()
+	for _, s := range r.running() {
+		for _, n := range s.Nodes {
+			n.Kill()
+		}
 	}
 }
 
@@ -125,21 +139,22 @@ func (r *round) killAll() {
 // The log is unusable afterwards.
 func (r *round) checkNewerFormat(ctx context.Context) error {
 	const formatByte, laterFormat = 3, 255
+	s := r.running()[0]
 	r.killAll()
 	time.Sleep(lease) // requests that are on their way arrive
-	if _, err := r.catchUp(ctx); err != nil {
+	if _, err := s.catchUp(ctx); err != nil {
 		return err
 	}
-	tail := r.auditor.Position()
-	r.auditor.Suspend()
+	tail := s.auditor.Position()
+	s.auditor.Suspend()
 	e := tail.Next(wal.KindEffects, tail.Epoch, time.Now().UnixMilli(), nil)
 	value := wal.Encode(nil, e)
 	value[formatByte] = laterFormat
-	if _, err := r.Admin.Etcd.Put(ctx, fmt.Sprintf("/redoubt/%s/shards/0000/log/%020d", Cluster, e.Seq), string(value)); err != nil {
+	if _, err := r.admin.Etcd.Put(ctx, fmt.Sprintf("/redoubt/%s/shards/%04d/log/%020d", Cluster, s.number, e.Seq), string(value)); err != nil {
 		return err
 	}
-	r.StartAll()
-	for _, n := range r.Nodes {
+	s.StartAll()
+	for _, n := range s.Nodes {
 		err := await(ctx, n.ID+" exits", func(context.Context) error {
 			if !errors.Is(n.Err(), wal.ErrNewerFormat) {
 				return fmt.Errorf("running: %v, error: %v", n.Running(), n.Err())

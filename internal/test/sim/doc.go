@@ -26,6 +26,13 @@
 // TestBrokenVariantsAreFound requires that the checks find every variant of package broken. There is none that
 // they cannot find.
 //
+// # Sharded rounds
+//
+// TestShardedSimulation starts with three shards, and package resharder keeps slots moving between two to four.
+// Each fault hits one shard, most of them the source or the target of a move that has just reached a phase. Clients
+// follow MOVED. The logs of all shards are compared after each fault, and at the end the resharding must finish
+// with every slot and key on one shard. TestBrokenMigrationsAreFound covers the variants of the migration.
+//
 // # What it does not cover
 //
 // The campaign with real processes (internal/test/faults) remains the check for these:

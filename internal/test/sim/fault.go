@@ -6,6 +6,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/redis/go-redis/v9"
+
 	"github.com/redoubtdb/redoubt/internal/test/faults/workload"
 	"github.com/redoubtdb/redoubt/internal/test/sim/fabric"
 	"github.com/redoubtdb/redoubt/internal/test/sim/memetcd"
@@ -58,11 +60,28 @@ var noises = map[string]func(*fault) []fabric.Rule{
 // fault is a step in progress.
 type fault struct {
 	*round
+	*member // that is hit
 	rand    *rand.Rand
 	primary *Node // when the step began
 	epoch   int64 // of that primary
 	undos   []func()
 }
+
+// inject runs a step's fault on the shard that aim has chosen.
+func (f *fault) inject(ctx context.Context, s step) (err error) {
+	if f.primary, f.epoch, err = f.AwaitPrimary(ctx, 0); err != nil {
+		return err
+	}
+	f.log.Info("FAULT", "fault", s, "primary", f.primary.ID, "epoch", f.epoch)
+	f.env.SlowDown(paceFault)
+	if s.noise != "" {
+		f.add(noises[s.noise](f)...)
+	}
+	return faults[s.fault].inject(ctx, f)
+}
+
+// key returns a key that the shard serves.
+func (f *fault) key(name string) string { return f.watch.Key(f.number, name) }
 
 // undo registers what ends a part of the fault, and returns it for an earlier call. It must be idempotent.
 func (f *fault) undo(end func()) func() {
@@ -114,12 +133,15 @@ func (f *fault) crash(n *Node) {
 }
 
 // takeover waits until a later primary has acknowledged a write. The write is to the key by which the
-// workload "quiet" detects stale reads.
+// workload "quiet" detects stale reads. If another shard has that key, the primary must redirect to it.
 func (f *fault) takeover(ctx context.Context) error {
 	return await(ctx, "a new primary takes a write", func(ctx context.Context) error {
 		n, _, err := f.AwaitPrimary(ctx, f.epoch)
 		if err == nil {
 			_, err = n.Do(ctx, "INCR", workload.QuietKey)
+		}
+		if f.cluster != nil && redis.HasErrorPrefix(err, "MOVED") {
+			return nil
 		}
 		return err
 	})

@@ -90,7 +90,7 @@ func laggingReplica(ctx context.Context, f *fault) error {
 		return err
 	}
 	err = await(ctx, "the log is trimmed past the replica", func(ctx context.Context) error {
-		if _, err := f.primary.Do(ctx, "INCR", "lag"); err != nil {
+		if _, err := f.primary.Do(ctx, "INCR", f.key("lag")); err != nil {
 			return err
 		}
 		st, err := f.Fence.State(ctx)

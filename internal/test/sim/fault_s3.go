@@ -30,7 +30,7 @@ func (f *fault) fillHead(ctx context.Context) error {
 	_, _ = rand.NewChaCha8(seed).Read(value) // never fails
 	return await(ctx, "the head is full", func(ctx context.Context) error {
 		for ; written <= headLimit; written += len(value) {
-			if _, err := f.primary.Do(ctx, "SET", "filler", value, "PX", 1000); err != nil && strings.Contains(err.Error(), "LOGFULL") {
+			if _, err := f.primary.Do(ctx, "SET", f.key("filler"), value, "PX", 1000); err != nil && strings.Contains(err.Error(), "LOGFULL") {
 				return nil
 			} else if err != nil {
 				return err

@@ -24,12 +24,16 @@ const (
 func (r *round) keepHouse(ctx context.Context) {
 	var covered uint64
 	for n := 1; backoff.Sleep(ctx, snapshotEvery) == nil; n++ {
-		if r.auditor.Entries() == covered {
+		var entries uint64
+		for _, s := range r.all() {
+			entries += s.auditor.Entries()
+		}
+		if entries == covered {
 			continue
 		}
-		covered = r.auditor.Entries()
+		covered = entries
 		restores := r.env.PutBacks.Load()
-		err := r.snapshot(ctx, fmt.Sprintf("s%03d", n))
+		_, err := r.snapshot(ctx, fmt.Sprintf("s%03d", n))
 		if err == nil {
 			err = r.cleanUp(ctx)
 		}
@@ -51,19 +55,32 @@ func isDamage(err error) bool {
 }
 
 func (r *round) repo() *snapshot.Repo {
-	return snapshot.Open(r.Admin.Store, Cluster, snapshot.Options{Keys: r.keys, Encrypt: r.keys != nil})
+	return snapshot.Open(r.admin.Store, Cluster, snapshot.Options{Keys: r.keys, Encrypt: r.keys != nil})
 }
 
-func (r *round) heads() map[int]snapshot.Head { return map[int]snapshot.Head{0: r.Fence} }
+func (r *round) heads() map[int]snapshot.Head {
+	heads := map[int]snapshot.Head{}
+	for _, s := range r.members() {
+		heads[s.number] = s.Fence
+	}
+	return heads
+}
 
-// snapshot does what `redoubt snapshot create` does in a process of its own.
-func (r *round) snapshot(ctx context.Context, name string) error {
-	_, err := r.repo().Create(ctx, snapshot.CreateOptions{Name: name, Shards: []snapshot.Source{{Slots: "0-16383", Head: r.Fence}}})
-	if err == nil {
+// snapshot does what `redoubt snapshot create` does in a process of its own, for each shard. It returns their names.
+func (r *round) snapshot(ctx context.Context, prefix string) (names []string, err error) {
+	for _, s := range r.members() {
+		name, source := fmt.Sprint(prefix, "-", s.number), snapshot.Source{Shard: s.number, Head: s.Fence}
+		if r.cluster == nil {
+			source.Slots = "0-16383"
+		}
+		if _, err := r.repo().Create(ctx, snapshot.CreateOptions{Name: name, Shards: []snapshot.Source{source}}); err != nil {
+			return nil, err
+		}
+		names = append(names, name)
 		r.result.snapshots++
 		r.log.Info("made a snapshot", "name", name)
 	}
-	return err
+	return names, nil
 }
 
 // cleanUp does what `redoubt snapshot gc` does.

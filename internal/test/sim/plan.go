@@ -6,6 +6,7 @@ import (
 	"math/rand/v2"
 	"slices"
 
+	"github.com/redoubtdb/redoubt/internal/test/faults/resharder"
 	"github.com/redoubtdb/redoubt/internal/test/faults/workload"
 )
 
@@ -16,20 +17,35 @@ type plan struct {
 	inFlight  int // appends; 0: it follows the latency
 	workloads []string
 	steps     []step
+
+	shards  int  // at the start; 0: one standalone shard, and no resharding
+	nodes   int  // of each of those shards
+	allJobs bool // the round lasts until every kind of resharding has run
 }
 
 // step is one fault, possibly with a lesser one on top. Both are names.
-type step struct{ fault, noise string }
+type step struct {
+	fault, noise string
+	at           resharder.Moment
+}
 
 func (s step) String() string {
-	if s.noise == "" {
-		return s.fault
+	text := s.fault
+	if s.noise != "" {
+		text += "+" + s.noise
 	}
-	return s.fault + "+" + s.noise
+	if s.at.Phase != "" {
+		text += fmt.Sprint("@", s.at)
+	}
+	return text
 }
 
 func (p plan) String() string {
-	return fmt.Sprintf("seed %d, encrypted: %v, appends in flight: %d, workloads %v, faults %v", p.seed, p.encrypted, p.inFlight, p.workloads, p.steps)
+	text := fmt.Sprintf("seed %d, encrypted: %v, appends in flight: %d, workloads %v, faults %v", p.seed, p.encrypted, p.inFlight, p.workloads, p.steps)
+	if p.shards > 0 {
+		text += fmt.Sprintf(", %d shards of %d nodes", p.shards, p.nodes)
+	}
+	return text
 }
 
 const (
@@ -59,6 +75,27 @@ func newPlan(seed uint64) plan {
 			s.noise = lesser[r.IntN(len(lesser))]
 		}
 		p.steps = append(p.steps, s)
+	}
+	return p
+}
+
+const stepsPerShardedRound = 12
+
+// newShardedPlan is newPlan for three shards that are resharded all the time. Most faults are aimed at a move.
+func newShardedPlan(seed uint64) plan {
+	p, r := newPlan(seed), rand.New(rand.NewPCG(seed, 1<<32))
+	p.shards, p.nodes, p.allJobs = 3, 2, true
+	if seed%4 == 0 {
+		p.nodes = 3
+	}
+	// On a restored etcd, an idle shard would rightly continue, and lose its writes when the newest state comes back.
+	p.steps = slices.DeleteFunc(p.steps, func(s step) bool { return s.fault == "etcd-restored" })
+	p.steps = p.steps[:min(len(p.steps), stepsPerShardedRound)]
+	for i, s := range p.steps {
+		// These two write to the shard, which a new target does not allow yet.
+		if s.fault != "s3-outage" && s.fault != "lagging-replica" {
+			p.steps[i].at = resharder.DrawMoment(r)
+		}
 	}
 	return p
 }

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/redoubtdb/redoubt/internal/test/faults/resharder"
 	"github.com/redoubtdb/redoubt/internal/test/faults/workload"
 )
 
@@ -18,10 +19,13 @@ type result struct {
 	violations []workload.Violation
 	err        error // what kept the round from being checked
 
-	failovers int
-	writes    int64 // acknowledged
-	snapshots int
-	elapsed   time.Duration // virtual
+	failovers     int
+	moves, aborts int // attempts at moves that have succeeded, and that have not
+	jobs          resharder.Tally
+	operations    int   // that were checked
+	writes        int64 // acknowledged
+	snapshots     int
+	elapsed       time.Duration // virtual
 
 	log     bytes.Buffer // of the faults and the nodes
 	history bytes.Buffer // of the clients

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"math/rand/v2"
 	"slices"
 	"sync"
@@ -15,8 +16,10 @@ import (
 
 	"github.com/redoubtdb/redoubt/internal/crypto/keyring"
 	"github.com/redoubtdb/redoubt/internal/test/faults/audit"
+	"github.com/redoubtdb/redoubt/internal/test/faults/resharder"
 	"github.com/redoubtdb/redoubt/internal/test/faults/workload"
 	"github.com/redoubtdb/redoubt/internal/test/keytest"
+	"github.com/redoubtdb/redoubt/internal/test/sim/world"
 	"github.com/redoubtdb/redoubt/node"
 	"github.com/redoubtdb/redoubt/s3segments"
 )
@@ -50,16 +53,32 @@ const (
 	checkExit     = "exit"
 )
 
-// round is the life of one shard under a plan.
+// round is the life of one shard, or of a sharded cluster, under a plan.
 type round struct {
-	*Shard
-	plan    plan
-	env     *workload.Env
-	loads   []workload.Workload
-	auditor *audit.Auditor
-	keys    *keyring.Keys // nil: the log is plain
+	*world.World
+	admin *world.Process
+	log   *slog.Logger
+	plan  plan
+	env   *workload.Env
+	loads []workload.Workload
+	keys  *keyring.Keys // nil: the log is plain
+
+	cluster   *Sharded
+	watch     *resharder.Watch
+	resharder *resharder.Resharder
+
+	mu     sync.Mutex
+	shards []*member // by number
 
 	result *result
+}
+
+// member is a shard of a round, and the auditor of its log.
+type member struct {
+	*Shard
+	number  int
+	auditor *audit.Auditor
+	retired bool // it has been removed; guarded by round.mu
 }
 
 // run executes a plan and checks what happened. It must be called inside synctest.Test. The result is
@@ -72,10 +91,17 @@ func run(t *testing.T, p plan) *result {
 		if len(r.violations()) == 0 {
 			err = errors.Join(err, r.check(t.Context()))
 		}
-		r.result.failovers, r.result.writes = len(r.auditor.Epochs())-1, r.env.Written.Load()
-		err = errors.Join(err, r.auditor.Close(), r.env.Trace.Close())
+		r.countMoves()
 	}
-	r.result.violations, r.result.err, r.result.elapsed = r.violations(), err, time.Duration(r.env.Clock.Now())
+	for _, s := range r.all() {
+		r.result.failovers += len(s.auditor.Epochs()) - 1
+		err = errors.Join(err, s.auditor.Close())
+	}
+	for _, w := range r.loads {
+		r.result.operations += w.Operations()
+	}
+	r.result.writes, r.result.elapsed = r.env.Written.Load(), time.Duration(r.env.Clock.Now())
+	r.result.violations, r.result.err = r.violations(), errors.Join(err, r.env.Trace.Close())
 	return r.result
 }
 
@@ -84,39 +110,113 @@ func (r *round) violations() []workload.Violation {
 	return kept
 }
 
-// start brings up the shard, the auditor of its log, and the clients' state.
+// all returns the shards that the round has had.
+func (r *round) all() []*member {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return slices.Clone(r.shards)
+}
+
+// running returns the shards that should have nodes, including a spare one.
+func (r *round) running() []*member {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return slices.DeleteFunc(slices.Clone(r.shards), func(s *member) bool { return s.retired })
+}
+
+// members returns the shards that belong to the cluster.
+func (r *round) members() []*member {
+	if r.watch == nil {
+		return r.all()
+	}
+	numbers := r.watch.Members()
+	return slices.DeleteFunc(r.all(), func(s *member) bool { return !slices.Contains(numbers, s.number) })
+}
+
+// start brings up the shards, the auditors of their logs, and the clients' state.
 func (r *round) start(t *testing.T) (err error) {
 	var masterKeys []string
 	if r.plan.encrypted {
 		masterKeys = []string{keytest.File(t)}
 	}
 	r.env = workload.NewEnv(nil, "", r.plan.seed)
-	r.Shard = Start(t, Options{Seed: r.plan.seed, Log: &r.result.log, Configure: func(c *node.Config) {
+	r.env.FieldExpiry, r.env.Trace = true, workload.NewTrace(history{&r.result.history})
+	r.env.PortEvery = 5 // each of their connections costs a TLS handshake between nodes
+	shards := r.startShards(t, func(c *node.Config) {
 		c.LeaseTTL, c.HeadLimit, c.SegmentSize, c.SegmentAge, c.EncryptionKeys = lease, headLimit, segmentSize, segmentAge, masterKeys
 		c.AppendsInFlight = r.plan.inFlight
-	}})
-	for _, n := range r.Nodes {
-		r.env.Targets = append(r.env.Targets, workload.Target{ID: n.ID, Addr: n.Addr})
-		r.env.Ports = append(r.env.Ports, workload.Target{ID: "via-" + n.ID, Addr: n.PrimaryAddr})
-	}
-	r.env.Dial = r.Process(clientHost, Cluster).Network.DialContext
-	r.env.PortEvery = 5 // each of their connections costs a TLS handshake between nodes
-	r.env.FieldExpiry, r.env.Trace = true, workload.NewTrace(history{&r.result.history})
+	})
+	r.World, r.admin, r.log = shards[0].World, shards[0].Admin, shards[0].log
+	r.env.Targets, r.env.Dial = targets(shards[0]), r.Process(clientHost, Cluster).Network.DialContext
 	r.loads = slices.DeleteFunc(workload.All(r.env), func(w workload.Workload) bool { return !slices.Contains(r.plan.workloads, w.Name()) })
-
-	o := audit.Options{
-		Connect: func() (*clientv3.Client, error) { return r.Etcd.Client(r.Admin.Host), nil },
-		Cluster: Cluster, Segments: s3segments.NewShard(r.Admin.Store, 0), HeadLimit: headLimit, Clock: r.env.Clock, Violations: r.env.Violations,
-	}
 	if r.plan.encrypted {
-		r.keys = keyring.New(keytest.Open(t, masterKeys...), r.Admin.Store, Cluster)
-		o.Keys = r.keys.Shard(0)
+		r.keys = keyring.New(keytest.Open(t, masterKeys...), r.admin.Store, Cluster)
 	}
-	if err := r.env.UseScripts(t.Context()); err != nil {
+	for _, s := range shards {
+		if err := r.add(s); err != nil {
+			return err
+		}
+	}
+	if r.cluster != nil {
+		if r.watch, err = resharder.StartWatch(t.Context(), r.cluster.Etcd); err != nil {
+			return err
+		}
+		t.Cleanup(r.watch.Close)
+	}
+	return bounded(t.Context(), r.env.UseScripts)
+}
+
+func (r *round) startShards(t *testing.T, configure func(*node.Config)) (shards []*Shard) {
+	if r.plan.shards == 0 {
+		s := Start(t, Options{Seed: r.plan.seed, Log: &r.result.log, Configure: configure})
+		for _, n := range s.Nodes {
+			r.env.Ports = append(r.env.Ports, workload.Target{ID: "via-" + n.ID, Addr: n.PrimaryAddr})
+		}
+		return []*Shard{s}
+	}
+	r.env.UseCluster()
+	r.cluster = StartSharded(t, ShardedOptions{Seed: r.plan.seed, Shards: r.plan.shards, Nodes: r.plan.nodes, Log: &r.result.log, Configure: configure})
+	for n := range r.plan.shards {
+		shards = append(shards, r.cluster.Shards[n])
+	}
+	return shards
+}
+
+func targets(s *Shard) (all []workload.Target) {
+	for _, n := range s.Nodes {
+		all = append(all, workload.Target{ID: n.ID, Addr: n.Addr})
+	}
+	return all
+}
+
+// add makes the next shard known to the round and its clients, and starts its auditor.
+func (r *round) add(s *Shard) (err error) {
+	m := &member{Shard: s, number: len(r.all())}
+	o := audit.Options{
+		Connect: func() (*clientv3.Client, error) { return r.Etcd.Client(r.admin.Host), nil },
+		Cluster: Cluster, Shard: m.number, Segments: s3segments.NewShard(r.admin.Store, m.number), HeadLimit: headLimit,
+		Clock: r.env.Clock, Violations: r.env.Violations,
+	}
+	if r.keys != nil {
+		o.Keys = r.keys.Shard(m.number)
+	}
+	if m.auditor, err = audit.Start(o); err != nil {
 		return err
 	}
-	r.auditor, err = audit.Start(o)
-	return err
+	if r.cluster != nil {
+		r.env.Cluster.Add(targets(s))
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.shards = append(r.shards, m)
+	return nil
+}
+
+// bounded gives fn as long as a shard has to recover.
+func bounded(ctx context.Context, fn func(context.Context) error) error {
+	ctx, cancel := context.WithTimeout(ctx, recoverWithin)
+	defer cancel()
+	return fn(ctx)
 }
 
 // history is a buffer that a workload.Trace can close.
@@ -132,48 +232,67 @@ func (r *round) underLoad(ctx context.Context) error {
 	defer stop()
 	wg.Go(func() { r.env.Run(ctx, r.loads) })
 	wg.Go(func() { r.keepHouse(ctx) })
-	err := r.awaitWrites(ctx)
+	err := errors.Join(r.tend(ctx), r.awaitWrites(ctx))
+	if r.cluster != nil {
+		r.startResharding()
+		defer r.resharder.Close()
+	}
 	for i := 0; err == nil && i < len(r.plan.steps) && len(r.violations()) == 0; i++ {
 		err = r.step(ctx, i)
 	}
+	if r.cluster != nil && err == nil {
+		err = r.finishResharding(ctx)
+	}
 	if errors.Is(err, context.DeadlineExceeded) {
 		r.env.Report(checkRecovery, "%v", err)
-		return nil
+		return r.checkMoves(ctx) // which may show the cause
 	}
 	return err
 }
 
-// step injects one fault, and waits until the shard has recovered and taken writes again.
-func (r *round) step(ctx context.Context, i int) (err error) {
+// step injects one fault, and waits until all shards have recovered and clients have written again.
+func (r *round) step(ctx context.Context, i int) error {
 	s := r.plan.steps[i]
 	f := &fault{round: r, rand: rand.New(rand.NewPCG(r.plan.seed, uint64(1+i)))}
-	if f.primary, f.epoch, err = r.AwaitPrimary(ctx, 0); err != nil {
-		return err
+	err := f.aim(ctx, s.at)
+	if err == nil {
+		err = r.watch.WhileInUse(ctx, f.number, func(ctx context.Context) error { return f.inject(ctx, s) })
 	}
-	r.log.Info("FAULT", "step", i, "fault", s, "primary", f.primary.ID, "epoch", f.epoch)
-	r.env.SlowDown(paceFault)
-	if s.noise != "" {
-		f.undo(r.Fabric.Add(noises[s.noise](f)...))
-	}
-	err = faults[s.fault].inject(ctx, f)
 	f.heal()
 	if err != nil {
 		return fmt.Errorf("%v: %w", s, err)
 	}
 	r.log.Info("HEALED", "step", i)
 	r.reportExits()
-	r.StartAll()
-	if err := r.AwaitHealthy(ctx); err != nil {
+	if err := r.awaitHealthy(ctx); err != nil {
 		return fmt.Errorf("after %v: %w", s, err)
+	}
+	if err := r.checkMoves(ctx); err != nil {
+		return err
 	}
 	return r.awaitWrites(ctx)
 }
 
+// awaitHealthy starts the nodes that are down, and waits until all have caught up.
+func (r *round) awaitHealthy(ctx context.Context) error {
+	for _, s := range r.running() {
+		s.StartAll()
+	}
+	for _, s := range r.running() {
+		if err := r.watch.WhileInUse(ctx, s.number, s.AwaitHealthy); err != nil {
+			return fmt.Errorf("shard %d: %w", s.number, err)
+		}
+	}
+	return r.tend(ctx)
+}
+
 // reportExits reports the nodes that have given up. No fault is a reason for that.
 func (r *round) reportExits() {
-	for _, n := range r.Nodes {
-		if err := n.Err(); err != nil {
-			r.env.Report(checkExit, "%v", err)
+	for _, s := range r.running() {
+		for _, n := range s.Nodes {
+			if err := n.Err(); err != nil && !errors.Is(err, node.ErrShardRemoved) {
+				r.env.Report(checkExit, "%v", err)
+			}
 		}
 	}
 }

@@ -12,6 +12,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/redoubtdb/redoubt/internal/test/faults/resharder"
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
 )
 
@@ -33,21 +34,28 @@ func cpuTime(t *testing.T) time.Duration {
 	return time.Duration(u.Utime.Nano() + u.Stime.Nano())
 }
 
-func TestSimulation(t *testing.T) {
-	first, rounds, began := testenv.Seed(t, 1), testenv.Rounds(t, 14), cpuTime(t)
+// simulateRounds runs rounds in parallel, and passes each one without violations to check.
+func simulateRounds(t *testing.T, rounds int, newPlan func(seed uint64) plan, check func(*testing.T, *result)) {
+	name, first, began := t.Name(), testenv.Seed(t, 1), cpuTime(t)
 	var mu sync.Mutex
-	var total result
+	total := result{jobs: resharder.Tally{}}
 	t.Cleanup(func() {
 		cpu := cpuTime(t) - began
 		t.Logf("%d failovers, %d acknowledged writes and %d snapshots in %v of virtual time and %v of CPU time: %.0f failovers per CPU minute",
 			total.failovers, total.writes, total.snapshots, total.elapsed.Round(time.Second), cpu.Round(time.Millisecond), float64(total.failovers)/cpu.Minutes())
+		if total.moves > 0 {
+			t.Logf("%d moves, %d aborted attempts, %d operations checked, jobs: %v", total.moves, total.aborts, total.operations, total.jobs)
+		}
 	})
-	for seed := first; seed < first+uint64(rounds); seed++ {
+	for i := range testenv.Rounds(t, rounds) {
+		seed := first + uint64(i)
 		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
 			t.Parallel()
 			r := simulate(t, newPlan(seed))
 			if r.failed() {
-				t.Errorf("%srepeat: REDOUBT_TEST_SEED=%d REDOUBT_TEST_ROUNDS=1 go test -count=20 -run TestSimulation ./internal/test/sim", r.report(), seed)
+				t.Errorf("%srepeat: REDOUBT_TEST_SEED=%d REDOUBT_TEST_ROUNDS=1 go test -count=20 -run %s ./internal/test/sim", r.report(), seed, name)
+			} else {
+				check(t, r)
 			}
 			mu.Lock()
 			defer mu.Unlock()
@@ -55,6 +63,25 @@ func TestSimulation(t *testing.T) {
 			total.writes += r.writes
 			total.snapshots += r.snapshots
 			total.elapsed += r.elapsed
+			total.moves += r.moves
+			total.aborts += r.aborts
+			total.operations += r.operations
+			for kind, n := range r.jobs {
+				total.jobs[kind] += n
+			}
 		})
 	}
+}
+
+func TestSimulation(t *testing.T) {
+	simulateRounds(t, 14, newPlan, func(*testing.T, *result) {})
+}
+
+func TestShardedSimulation(t *testing.T) {
+	simulateRounds(t, 1, newShardedPlan, func(t *testing.T, r *result) {
+		if r.moves < 8 || r.failovers < 4 || r.writes < 1500 || r.operations < 2000 || len(r.jobs.Missing()) > 0 {
+			t.Errorf("too little has happened: %d moves, %d failovers, %d acknowledged writes, %d operations checked, jobs %v",
+				r.moves, r.failovers, r.writes, r.operations, r.jobs)
+		}
+	})
 }

@@ -63,6 +63,7 @@ type Auditor struct {
 	tail    uint64 // last entry that was seen in the head
 	seals   []etcdfence.Sealed
 	sealed  uint64 // segments compared
+	retired bool
 }
 
 // Start begins to watch. The shard need not exist yet.

@@ -22,6 +22,11 @@
 // very entries that were in the head. A segment that is gone because a snapshot
 // covers it is none of the Auditor's business.
 //
+// # Sharded clusters
+//
+// Each shard has an Auditor, and Cluster compares them. A step of a move must rest on a step that the other
+// shard has committed. When no move is left, every slot and every key must be on exactly one shard.
+//
 // # What is a violation and what an error
 //
 // A violation is a broken promise of the shard and goes to workload.Violations.

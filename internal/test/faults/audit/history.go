@@ -47,11 +47,12 @@ type history struct {
 	epochs  []Epoch
 	effects uint64
 	bytes   int64 // of payloads
+	moves   moveLog
 }
 
 func newHistory() *history {
 	ks := keyspace.New(keyspace.Config{})
-	return &history{ks: ks, replay: command.NewReplayer(node.Table(), ks, nil)}
+	return &history{ks: ks, replay: command.NewReplayer(node.Table(), ks, nil), moves: moveLog{}}
 }
 
 // add takes the next entry, seen at a time. Its error is a *finding, after which
@@ -66,7 +67,12 @@ func (h *history) add(e *wal.Entry, at int64) error {
 	if e.Kind == wal.KindEffects {
 		err := wal.EachUnit(e.Payload, func(unit []wal.Effect) error {
 			h.effects += uint64(len(unit))
-			return h.replay.Apply(unit)
+			before := h.ks.Ownership()
+			err := h.replay.Apply(unit)
+			if st := h.ks.Ownership(); st != before {
+				h.moves.add(st)
+			}
+			return err
 		})
 		if err != nil {
 			return found(checkLog, "entry %d of epoch %d: %v", e.Seq, e.Epoch, err)

@@ -18,11 +18,8 @@ import (
 	"github.com/redoubtdb/redoubt/s3segments"
 )
 
-// Name of the cluster in etcd and S3; it has one shard, number 0.
-const (
-	Name  = "faults"
-	shard = 0
-)
+// Name of the cluster in etcd and S3.
+const Name = "faults"
 
 const (
 	etcdMembers  = 3
@@ -66,46 +63,40 @@ func (o Options) withDefaults() Options {
 	return o
 }
 
-// Cluster is a running shard.
+// Cluster is a running shard, with the etcd and S3 of its cluster.
 type Cluster struct {
-	Etcd  *stores.Etcd
-	S3    *stores.S3
-	Nodes []*Node
+	*common
+	Number int // of the shard
+	Nodes  []*Node
 
-	options Options
-	bin     string
-	master  []string // as --encryption-key takes it
-	keys    *keyring.Keys
-	tmp     string // for temporary files of redoubt processes
-	client  *clientv3.Client
-	shard   *etcdfence.Shard
-	store   *s3segments.Store
+	shard *etcdfence.Shard
 	// members are the shard as each etcd member knows it, by index.
 	members  []*etcdfence.Shard
 	answered atomic.Int32 // which of them answered last
 }
 
-// Start starts everything and returns when a primary and caught-up replicas
+// common is what the shards of a cluster share.
+type common struct {
+	Etcd *stores.Etcd
+	S3   *stores.S3
+
+	options Options
+	sharded bool
+	bin     string
+	master  []string // as --encryption-key takes it
+	keys    *keyring.Keys
+	tmp     string // for temporary files of redoubt processes
+	client  *clientv3.Client
+	clients []*clientv3.Client // of one etcd member each
+	store   *s3segments.Store
+}
+
+// Start starts a standalone shard and returns when a primary and caught-up replicas
 // serve. It is all ended by t's Cleanup.
 func Start(t testenv.TB, o Options) *Cluster {
 	t.Helper()
-	c := &Cluster{
-		options: o.withDefaults(), tmp: t.TempDir(),
-		Etcd: stores.StartEtcd(t, etcdMembers, stores.EtcdOptions{PeerLinks: true}),
-		S3:   stores.StartVersityGW(t),
-	}
-	c.Etcd.SpreadOverZones(o.ZoneLatency)
-	c.bin = testenv.Redoubt(t)
-	if o.Broken != "" {
-		c.bin = testenv.RedoubtWithTags(t, "broken")
-	}
-	if !o.Plain {
-		c.master = []string{keytest.File(t)}
-	}
-	c.connect(t)
-	for i := range c.options.Nodes {
-		c.Nodes = append(c.Nodes, c.startNode(t, i))
-	}
+	c := &Cluster{common: startCommon(t, o)}
+	c.startNodes(t)
 	ctx, cancel := context.WithTimeout(context.Background(), startTimeout)
 	defer cancel()
 	if err := c.WaitHealthy(ctx); err != nil {
@@ -114,8 +105,39 @@ func Start(t testenv.TB, o Options) *Cluster {
 	return c
 }
 
+func startCommon(t testenv.TB, o Options) *common {
+	t.Helper()
+	c := &common{
+		options: o.withDefaults(), tmp: t.TempDir(),
+		Etcd: stores.StartEtcd(t, etcdMembers, stores.EtcdOptions{PeerLinks: true}),
+		S3:   stores.StartVersityGW(t),
+	}
+	c.Etcd.SpreadOverZones(o.ZoneLatency)
+	if o.Broken != "" {
+		c.bin = testenv.RedoubtWithTags(t, "broken")
+	} else {
+		c.bin = testenv.Redoubt(t)
+	}
+	if !o.Plain {
+		c.master = []string{keytest.File(t)}
+	}
+	c.connect(t)
+	return c
+}
+
+func (c *Cluster) startNodes(t testenv.TB) {
+	t.Helper()
+	c.shard = c.open(c.client)
+	for _, cli := range c.clients {
+		c.members = append(c.members, c.open(cli))
+	}
+	for i := range c.options.Nodes {
+		c.Nodes = append(c.Nodes, c.startNode(t, i))
+	}
+}
+
 // connect makes the clients that go around the proxies.
-func (c *Cluster) connect(t testenv.TB) {
+func (c *common) connect(t testenv.TB) {
 	t.Helper()
 	store, err := s3segments.OpenStore(context.Background(), s3segments.Config{
 		URL: c.S3.URL(Name), Cluster: Name, Endpoint: c.S3.Endpoint, Region: c.S3.Region, PathStyle: true,
@@ -127,14 +149,13 @@ func (c *Cluster) connect(t testenv.TB) {
 	t.Cleanup(store.Close)
 	c.store, c.keys = store, keyring.New(keytest.Open(t, c.master...), store, Name)
 	c.client = c.Etcd.Client(t)
-	c.shard = c.open(c.client)
 	for _, url := range c.Etcd.Endpoints() {
-		c.members = append(c.members, c.open(c.Etcd.Client(t, url)))
+		c.clients = append(c.clients, c.Etcd.Client(t, url))
 	}
 }
 
 func (c *Cluster) open(cli *clientv3.Client) *etcdfence.Shard {
-	return etcdfence.Open(cli, Name, shard, etcdfence.Options{Spill: s3segments.NewShard(c.store, shard)})
+	return etcdfence.Open(cli, Name, c.Number, etcdfence.Options{Spill: s3segments.NewShard(c.store, c.Number)})
 }
 
 // EtcdClient is a client of all etcd members. Of its requests, and of Shard's, a
@@ -152,7 +173,7 @@ func (c *Cluster) Keys() *keyring.Ring {
 	if c.options.Plain {
 		return nil
 	}
-	return c.keys.Shard(shard)
+	return c.keys.Shard(c.Number)
 }
 
 // Targets are the nodes as clients reach them: through their proxies.

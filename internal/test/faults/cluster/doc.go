@@ -13,6 +13,8 @@
 // like) goes around all proxies, so that what it sees is what is there and not what
 // a fault lets through.
 //
+// A sharded cluster (StartSharded) is one Cluster for each shard, all with the same etcd and S3.
+//
 // Nothing here breaks anything; a fault is made with the methods of the proxies,
 // the processes and the etcd cluster. Heal undoes them all.
 //

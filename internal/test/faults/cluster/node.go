@@ -16,13 +16,16 @@ type Node struct {
 	Client *testenv.Proxy // from clients to the node
 	Addr   string         // the client proxy's, which the node announces
 	Direct string         // the node's own, for observers
-	Port   string         // its primary port
+	Port   string         // its primary port; a sharded cluster has none
 }
 
 // startNode starts node i without waiting until it serves.
 func (c *Cluster) startNode(t testenv.TB, i int) *Node {
 	t.Helper()
 	n := &Node{ID: fmt.Sprintf("node-%d", i), Direct: testenv.FreeAddr(t), Port: testenv.FreeAddr(t)}
+	if c.sharded {
+		n.ID, n.Port = fmt.Sprintf("s%d-%s", c.Number, n.ID), ""
+	}
 	var etcd []string
 	for member, url := range c.Etcd.Endpoints() {
 		p := testenv.NewProxy(t, strings.TrimPrefix(url, "http://"))
@@ -45,9 +48,14 @@ func (c *Cluster) startNode(t testenv.TB, i int) *Node {
 func (c *Cluster) nodeArgs(i int, n *Node, etcd []string) []string {
 	o := c.options
 	args := []string{
-		"node", "--cluster", Name, "--shard", fmt.Sprint(shard), "--node-id", n.ID, "--az", string(rune('a' + i)),
-		"--listen", n.Direct, "--announce", n.Addr, "--primary-listen", n.Port, "--enable-debug-command", "local", "--log-level", "info",
+		"node", "--cluster", Name, "--shard", fmt.Sprint(c.Number), "--node-id", n.ID, "--az", string(rune('a' + i)),
+		"--listen", n.Direct, "--announce", n.Addr, "--enable-debug-command", "local", "--log-level", "info",
 		"--head-limit", o.HeadLimit, "--segment-size", o.SegmentSize, "--segment-age", o.SegmentAge.String(),
+	}
+	if c.sharded {
+		args = append(args, "--cluster-enabled", "--cluster-announce-port", n.Addr[strings.LastIndex(n.Addr, ":")+1:])
+	} else {
+		args = append(args, "--primary-listen", n.Port)
 	}
 	if o.NoEventLoops != nil && o.NoEventLoops(i) {
 		args = append(args, "--no-event-loops")

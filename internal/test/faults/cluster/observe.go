@@ -85,7 +85,7 @@ func (c *Cluster) Primary(ctx context.Context) (*Node, error) {
 }
 
 // WaitPrimary waits until a node other than the one named leads and answers a
-// read.
+// read, or redirects it to another shard.
 func (c *Cluster) WaitPrimary(ctx context.Context, not string) (*Node, error) {
 	what := "a primary answers"
 	if not != "" {
@@ -102,7 +102,7 @@ func (c *Cluster) WaitPrimary(ctx context.Context, not string) (*Node, error) {
 		}
 		primary = n
 		return n.ask(ctx, func(ctx context.Context, conn *redis.Conn) error {
-			if err := conn.Get(ctx, "no-such-key").Err(); !errors.Is(err, redis.Nil) {
+			if err := conn.Get(ctx, "no-such-key").Err(); !errors.Is(err, redis.Nil) && !(c.sharded && redis.HasErrorPrefix(err, "MOVED")) {
 				return fmt.Errorf("%s leads and answers a read with %v", n.ID, err)
 			}
 			return nil

@@ -165,20 +165,27 @@ func (e *Env) takeover(ctx context.Context, old target) (target, error) {
 }
 
 // awaitWrite waits until a primary with a later epoch than after has acknowledged
-// a write.
+// a write, or has redirected it to another shard.
 func (e *Env) awaitWrite(ctx context.Context, after int64) (now target, err error) {
 	err = e.await(ctx, "the new primary takes a write", func(ctx context.Context) error {
 		if now, err = e.awaitLeader(ctx, after); err != nil {
 			return err
 		}
-		return do(ctx, now.Node, "SET", workload.QuietKey, now.epoch)
+		err := do(ctx, now.Node, "SET", workload.QuietKey, now.epoch)
+		if e.Key != nil && redis.HasErrorPrefix(err, "MOVED") {
+			return nil
+		}
+		return err
 	})
 	return now, err
 }
 
-// set writes a value through the link that clients use.
-func set(ctx context.Context, n *cluster.Node, key string, value []byte) error {
-	return do(ctx, n, "SET", keyPrefix+key, value)
+// key names a key that a nemesis writes.
+func (e *Env) key(name string) string {
+	if e.Key == nil {
+		return keyPrefix + name
+	}
+	return e.Key(keyPrefix + name)
 }
 
 // do sends one command through the link that clients use, once.

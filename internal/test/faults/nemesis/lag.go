@@ -79,7 +79,7 @@ func (e *Env) fallBehind(ctx context.Context, n target) error {
 	}
 	missed := st.Tail + 1
 	err = e.await(ctx, fmt.Sprintf("the log is trimmed past entry %d", missed), func(ctx context.Context) error {
-		if err := e.doOnPrimary(ctx, "SET", keyPrefix+"lag", noise(e.Rand, lagValue)); err != nil {
+		if err := e.doOnPrimary(ctx, "SET", e.key("lag"), noise(e.Rand, lagValue)); err != nil {
 			return err
 		}
 		st, err := e.C.State(ctx)

@@ -55,7 +55,7 @@ func lateAppend(ctx context.Context, e *Env) (err error) {
 	}()
 	l.each((*testenv.Proxy).HoldEnds)
 	l.drop(testenv.Up)
-	writer.Go(func() { _ = set(ctx, p.Node, "late-append", value) }) // nobody will answer
+	writer.Go(func() { _ = do(ctx, p.Node, "SET", e.key("late-append"), value) }) // nobody will answer
 	if err := e.awaitHeldAppend(ctx, p); err != nil {
 		return err
 	}

@@ -26,6 +26,9 @@ type Env struct {
 	// ended. May be nil.
 	Transfer func(ctx context.Context, w workload.Weight)
 
+	// Key returns a key with this name that the shard serves. Nil: it is standalone, and serves all.
+	Key func(name string) string
+
 	name   string  // of the nemesis
 	claims *claims // shared with the nemesis that runs at the same time, if any
 	record *record

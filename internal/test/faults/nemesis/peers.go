@@ -232,7 +232,7 @@ func (e *Env) awaitEtcdWithout(ctx context.Context, lost int) error {
 func (e *Env) awaitProgress(ctx context.Context) error {
 	began := time.Now()
 	err := e.await(ctx, "a write is taken", func(ctx context.Context) error {
-		return e.doOnPrimary(ctx, "SET", keyPrefix+"parted", e.name)
+		return e.doOnPrimary(ctx, "SET", e.key("parted"), e.name)
 	})
 	if err == nil {
 		e.logf("a write was taken after %v", time.Since(began).Round(time.Millisecond))

@@ -63,7 +63,7 @@ func (e *Env) pulse(ctx context.Context, d time.Duration) error {
 // writeLarge writes and deletes large values until ctx ends. That some are
 // refused, for want of room in the head, is as it should be.
 func (e *Env) writeLarge(ctx context.Context, r *rand.Rand) {
-	key := func(n int) string { return fmt.Sprint(keyPrefix, "large", n) }
+	key := func(n int) string { return e.key(fmt.Sprint("large", n)) }
 	refused := 0
 	for n := 0; ctx.Err() == nil; n = (n + 1) % largeKeys {
 		size := largeLeast + r.IntN(largeMost-largeLeast)

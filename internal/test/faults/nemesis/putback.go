@@ -122,7 +122,7 @@ func (e *Env) swapEtcd(copied string) {
 func (e *Env) awaitEntries(ctx context.Context, more uint64) error {
 	first := uint64(0)
 	return e.await(ctx, fmt.Sprintf("the log has %d more entries", more), func(ctx context.Context) error {
-		if err := e.doOnPrimary(ctx, "SET", keyPrefix+"put-back", first); err != nil {
+		if err := e.doOnPrimary(ctx, "SET", e.key("put-back"), first); err != nil {
 			return err
 		}
 		st, err := e.C.State(ctx)

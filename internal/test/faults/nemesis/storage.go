@@ -88,7 +88,7 @@ func s3Away(ctx context.Context, e *Env) (err error) {
 	}
 	// DEL is a write too: it is taken once the head has room again.
 	return e.await(ctx, "writes are taken again", func(ctx context.Context) error {
-		return e.doOnPrimary(ctx, "DEL", keyPrefix+"fill")
+		return e.doOnPrimary(ctx, "DEL", e.key("fill"))
 	})
 }
 
@@ -120,7 +120,7 @@ func (e *Env) fillHead(ctx context.Context) error {
 	ctx, cancel := context.WithTimeoutCause(ctx, fillTime, fmt.Errorf("the head was not full within %v", fillTime))
 	defer cancel()
 	for n := 1; ; n++ {
-		err := e.doOnPrimary(ctx, "SET", keyPrefix+"fill", noise(e.Rand, fillValue))
+		err := e.doOnPrimary(ctx, "SET", e.key("fill"), noise(e.Rand, fillValue))
 		switch {
 		case logFull(err):
 			e.logf("the head is full at write %d: %v", n, err)

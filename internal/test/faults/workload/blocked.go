@@ -3,6 +3,7 @@ package workload
 import (
 	"context"
 	"fmt"
+	"slices"
 	"sync/atomic"
 	"time"
 )
@@ -37,7 +38,11 @@ func (w *Blocked) Run(ctx context.Context, n int, c *Client) {
 		case consumers:
 			w.produce(ctx, c, s)
 		case consumers + 1:
-			w.idle(ctx, c, s)
+			if w.env.Cluster != nil {
+				w.idleUntilEnd(ctx, c, s)
+			} else {
+				w.idle(ctx, c, s)
+			}
 		default:
 			for !s.closed && ctx.Err() == nil {
 				w.consume(ctx, c, s)
@@ -116,6 +121,27 @@ func (w *Blocked) idle(ctx context.Context, c *Client, s *session) {
 	defer context.AfterFunc(ctx, func() { s.nc.Close() })()
 	if r := s.do(command...); r.Outcome == Done {
 		s.report("%v has nothing to wait for and was answered with %v (error: %v)", command, r.Value, r.Err)
+	}
+}
+
+// idleUntilEnd waits without a timeout for a key that is written when ctx ends. A client that was left behind when
+// its slot moved gets no reply then, which the session reports.
+func (w *Blocked) idleUntilEnd(ctx context.Context, c *Client, s *session) {
+	key, pushed := w.env.key(w.Name(), "{end}", s.process), make(chan error, 1)
+	stop := context.AfterFunc(ctx, func() {
+		ctx, cancel := context.WithTimeout(context.Background(), w.env.Patience)
+		defer cancel()
+		_, err := c.Ask(ctx, "LPUSH", key, "end")
+		pushed <- err
+	})
+	r := s.do("BLPOP", key, 0)
+	if r.Outcome == Done && !slices.Equal(texts(r.Value), []string{key, "end"}) {
+		s.report("BLPOP %s without a timeout was answered with %v (error: %v)", key, r.Value, r.Err)
+	}
+	if !stop() {
+		if err := <-pushed; err != nil {
+			s.report("LPUSH %s: %v", key, err)
+		}
 	}
 }
 

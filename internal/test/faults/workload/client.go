@@ -46,6 +46,7 @@ type Result struct {
 	Call, Return int64
 	Process      int    // one operation at a time
 	Node         string // that was asked
+	connection   int
 }
 
 // String is Value as a string; "" for nil.
@@ -63,7 +64,7 @@ func (r Result) Int() int64 {
 // Target is a node that clients may connect to.
 type Target struct{ ID, Addr string }
 
-// Client is one connection's worth of load. It is used by one goroutine.
+// Client is one connection's worth of load. It is used by one goroutine. In a cluster it follows MOVED.
 type Client struct {
 	env     *Env
 	Rand    *rand.Rand
@@ -76,8 +77,10 @@ type Client struct {
 	byPort  bool          // it keeps to Env.Ports
 	watches bool          // its next transaction hangs on what it has read
 	at      int
-	db      *redis.Client
-	conn    *redis.Conn
+	link
+
+	router     *router // nil: the shard is standalone
+	undeclared bool    // the next operation is a script that does not declare its key
 }
 
 // Env returns what all clients of the round share.
@@ -111,28 +114,9 @@ func (c *Client) Connect(ctx context.Context) bool {
 		if ctx.Err() != nil {
 			return false
 		}
-		t := c.target()
-		c.db = redis.NewClient(&redis.Options{
-			Addr: t.Addr, Dialer: c.env.Dial, MaxRetries: -1, DialTimeout: min(dialTimeout, c.pingIn), ReadTimeout: c.replyIn, WriteTimeout: c.replyIn,
-			DisableIdentity: true, PoolSize: 1, Protocol: 2, DialerRetries: 1, ContextTimeoutEnabled: true,
-			ReadBufferSize: bufferSize, WriteBufferSize: bufferSize, PipelinePoolSize: -1,
-		})
-		conn := c.db.Conn()
-		pctx, cancel := context.WithTimeout(ctx, c.pingIn)
-		err := conn.Ping(pctx).Err()
-		cancel()
-		if err == nil && c.only != nil {
-			err = conn.Do(ctx, "READONLY").Err()
-		}
-		if err == nil && c.fresh {
-			err = conn.Do(ctx, "CLIENT", "FRESH", "ON").Err()
-		}
-		if err == nil {
-			c.conn = conn
+		if c.router == nil && c.dial(ctx) || c.router != nil && c.switchTo(ctx, c.env.Cluster.seed(c.at, c.router.position)) {
 			return true
 		}
-		conn.Close()
-		c.leave()
 		if !c.sleep(ctx, c.pause/2+time.Duration(c.Rand.Int64N(int64(c.pause)))) {
 			return false
 		}
@@ -140,7 +124,33 @@ func (c *Client) Connect(ctx context.Context) bool {
 	return true
 }
 
+// dial connects to the client's target, and reports whether it has answered. If not, the client leaves it.
+func (c *Client) dial(ctx context.Context) bool {
+	c.db = redis.NewClient(&redis.Options{
+		Addr: c.target().Addr, Dialer: c.env.Dial, MaxRetries: -1, DialTimeout: min(dialTimeout, c.pingIn), ReadTimeout: c.replyIn, WriteTimeout: c.replyIn,
+		DisableIdentity: true, PoolSize: 1, Protocol: 2, DialerRetries: 1, ContextTimeoutEnabled: true,
+		ReadBufferSize: bufferSize, WriteBufferSize: bufferSize, PipelinePoolSize: -1,
+	})
+	c.conn, c.serial = c.db.Conn(), int(c.env.connections.Add(1))
+	pctx, cancel := context.WithTimeout(ctx, c.pingIn)
+	err := c.conn.Ping(pctx).Err()
+	cancel()
+	if err == nil && c.only != nil {
+		err = c.conn.Do(ctx, "READONLY").Err()
+	}
+	if err == nil && c.fresh {
+		err = c.conn.Do(ctx, "CLIENT", "FRESH", "ON").Err()
+	}
+	if err != nil {
+		c.leave()
+	}
+	return err == nil
+}
+
 func (c *Client) target() Target {
+	if c.router != nil {
+		return c.router.current
+	}
 	if c.only != nil {
 		return *c.only
 	}
@@ -152,19 +162,24 @@ func (c *Client) target() Target {
 
 // leave gives the connection up; the next one goes to the next node.
 func (c *Client) leave() {
-	if c.conn != nil {
-		c.conn.Close()
-		c.conn = nil
-	}
-	if c.db != nil {
-		c.db.Close()
-		c.db = nil
+	c.link.close()
+	c.watches = false
+	if c.router != nil {
+		c.router.forgetCurrent()
 	}
 	c.at++
 }
 
-// Close gives the connection up.
-func (c *Client) Close() { c.leave() }
+// Close gives all connections up.
+func (c *Client) Close() {
+	c.leave()
+	if c.router != nil {
+		for _, l := range c.router.idle {
+			l.close()
+		}
+		clear(c.router.idle)
+	}
+}
 
 // LookEvery sets how long the client waits between two looks for the primary.
 func (c *Client) LookEvery(d time.Duration) { c.pause = d }
@@ -183,9 +198,9 @@ func (c *Client) Read(args ...any) Result { return c.call(false, args) }
 // primary.
 func (c *Client) Watch(keys ...any) Result {
 	args := append([]any{"WATCH"}, keys...)
-	r := c.do(func(ctx context.Context) (any, error) { return c.conn.Do(ctx, args...).Result() })
+	r := c.do(keyOf(args), func(ctx context.Context) (any, error) { return c.conn.Do(ctx, args...).Result() })
 	c.env.Trace.note(r, args)
-	c.watches = true
+	c.watches = r.Outcome == Done
 	return r
 }
 
@@ -201,14 +216,15 @@ func (c *Client) Ask(ctx context.Context, args ...any) (Result, error) {
 }
 
 func (c *Client) call(write bool, args []any) Result {
+	key := keyOf(args)
 	if !waits(args) && c.scripted() {
-		args = c.inScript(args)
+		args = c.inScript(key, args)
 	}
-	return c.send(write, args)
+	return c.send(write, key, args)
 }
 
-func (c *Client) send(write bool, args []any) Result {
-	r := c.do(func(ctx context.Context) (any, error) { return c.conn.Do(ctx, args...).Result() })
+func (c *Client) send(write bool, key string, args []any) Result {
+	r := c.do(key, func(ctx context.Context) (any, error) { return c.conn.Do(ctx, args...).Result() })
 	c.answered(r, write)
 	c.env.Trace.note(r, args)
 	return r
@@ -217,17 +233,20 @@ func (c *Client) send(write bool, args []any) Result {
 // Exec sends MULTI, commands and EXEC at once. Its Value is the list of their
 // replies; the outcome is Aborted when a watched key had changed.
 func (c *Client) Exec(write bool, commands ...[]any) Result {
+	key := keyOf(commands[0])
 	if !c.watches && c.scripted() {
-		return c.send(write, allInScript(commands))
+		return c.send(write, key, c.allInScript(key, commands))
 	}
-	c.watches = false
-	r := c.do(func(ctx context.Context) (any, error) {
+	r := c.do(key, func(ctx context.Context) (any, error) {
 		replies, err := c.conn.TxPipelined(ctx, func(p redis.Pipeliner) error {
 			for _, args := range commands {
 				p.Do(ctx, args...)
 			}
 			return nil
 		})
+		if c.router != nil && redis.HasErrorPrefix(err, "EXECABORT") {
+			return nil, abortedBy(replies, err)
+		}
 		if err != nil && !errors.Is(err, redis.Nil) {
 			return nil, err
 		}
@@ -240,6 +259,7 @@ func (c *Client) Exec(write bool, commands ...[]any) Result {
 		}
 		return values, nil
 	})
+	c.watches = false
 	c.answered(r, write)
 	c.env.Trace.note(r, []any{"MULTI", commands, "EXEC"})
 	return r
@@ -262,26 +282,47 @@ var errNotConnected = errors.New("not connected")
 // Cmd is one command of an Exec.
 func Cmd(args ...any) []any { return args }
 
-// do runs one operation. It is not bound to the round's context: what was sent
+// do runs one operation on a key. It is not bound to the round's context: what was sent
 // when the round ends is still answered and recorded.
-func (c *Client) do(op func(context.Context) (any, error)) Result {
-	ctx := context.Background()
-	r := Result{Process: c.process, Node: c.target().ID, Call: c.env.Clock.Now()}
-	if c.conn == nil {
-		r.Outcome, r.Return, r.Err = Refused, r.Call, errNotConnected
-		return r
+func (c *Client) do(key string, op func(context.Context) (any, error)) (r Result) {
+	if c.router != nil {
+		r = c.follow(key, op)
+	} else {
+		r = c.attempt(op)
 	}
-	value, err := op(ctx)
-	r.Return = c.env.Clock.Now()
-	r.Outcome, r.Value, r.Err = judge(value, err)
-	switch r.Outcome {
-	case Refused:
+	c.undeclared = false
+	switch {
+	case r.Err == errNotConnected:
+	case r.Outcome == Refused:
 		c.leave()
-	case Unknown:
+	case r.Outcome == Unknown:
 		c.leave()
 		c.process = c.env.newProcess()
 	}
 	return r
+}
+
+// attempt sends an operation once.
+func (c *Client) attempt(op func(context.Context) (any, error)) Result {
+	r := Result{Process: c.process, Node: c.target().ID, connection: c.serial, Call: c.env.Clock.Now()}
+	if c.conn == nil {
+		r.Outcome, r.Return, r.Err = Refused, r.Call, errNotConnected
+		return r
+	}
+	value, err := op(context.Background())
+	r.Return = c.env.Clock.Now()
+	r.Outcome, r.Value, r.Err = judge(value, err)
+	return r
+}
+
+// abortedBy returns the error for which a command of an aborted transaction was not queued.
+func abortedBy(commands []redis.Cmder, abort error) error {
+	for _, command := range commands {
+		if err := command.Err(); err != nil && err.Error() != abort.Error() {
+			return err
+		}
+	}
+	return abort
 }
 
 // judge tells what became of an operation from the client's answer.

@@ -29,6 +29,9 @@
 // Transfers, Blocked and Subscribers check what one connection to the primary port observes
 // across failovers. Their connections have no timeouts and are not replaced after an error.
 //
+// In a sharded cluster (Env.UseCluster), the same workloads run with clients that follow MOVED. Keys that
+// are used together have a hash tag. ASK, TRYAGAIN, CLUSTERDOWN and the errors of a failover are violations.
+//
 // Reads on replicas may be behind and are no part of those histories; they are
 // judged by what must hold at any moment.
 package workload

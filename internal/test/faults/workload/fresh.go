@@ -3,6 +3,7 @@ package workload
 import (
 	"context"
 	"fmt"
+	"slices"
 	"sync/atomic"
 )
 
@@ -90,7 +91,7 @@ func (w *Fresh) read(ctx context.Context, target int, follows bool) {
 func getSomehow(c *Client, key string) Result {
 	switch c.Rand.IntN(4) {
 	case 0:
-		return c.Read("EVAL_RO", runOne, 0, "GET", key)
+		return c.Read(slices.Concat(Cmd("EVAL_RO", runOne), c.scriptKeys(key), Cmd("GET", key))...)
 	case 1:
 		r := c.Exec(false, Cmd("GET", key))
 		if replies, _ := r.Value.([]any); len(replies) == 1 {

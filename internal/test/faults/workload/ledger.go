@@ -3,6 +3,7 @@ package workload
 import (
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 	"sync/atomic"
 	"time"
@@ -13,6 +14,7 @@ const (
 	ledgerClients = 4
 	ledgerLines   = 1500 // of one client; then it writes the oldest again
 	ledgerBatch   = 250  // are read back at once
+	ledgerTags    = 64   // over which a client spreads its lines in a cluster; even
 )
 
 // Ledger writes and deletes strings and the fields of one hash, each by one
@@ -62,9 +64,17 @@ type place []any
 func (w *Ledger) place(n, i int) place {
 	name := fmt.Sprintf("%d:%d", n, i%ledgerLines)
 	if i%2 == 0 {
-		return place{w.env.key(w.Name(), name)}
+		return place{w.env.key(w.Name(), w.tag(n, i%ledgerLines), name)}
 	}
 	return place{w.env.key(w.Name(), "hash"), name}
+}
+
+// tag begins the key of a client's line. Lines with the same tag can be read at once.
+func (w *Ledger) tag(n, line int) string {
+	if w.env.Cluster == nil {
+		return ""
+	}
+	return w.env.tag(fmt.Sprint(n, ".", line%ledgerTags))
 }
 
 func (p place) isField() bool { return len(p) == 2 }
@@ -130,15 +140,17 @@ func (w *Ledger) judge(l *line, got string) {
 
 // Check reads every line back.
 func (w *Ledger) Check(ctx context.Context, c *Client) error {
-	for _, lines := range w.lines {
-		for _, fields := range []bool{false, true} {
-			kind := make([]*line, 0, len(lines))
-			for i := range lines {
-				if lines[i].place.isField() == fields {
-					kind = append(kind, &lines[i])
-				}
+	for n, lines := range w.lines {
+		kinds := map[string][]*line{}
+		for i := range lines {
+			kind := "field"
+			if !lines[i].place.isField() {
+				kind = w.tag(n, i)
 			}
-			for batch := range slices.Chunk(kind, ledgerBatch) {
+			kinds[kind] = append(kinds[kind], &lines[i])
+		}
+		for _, kind := range slices.Sorted(maps.Keys(kinds)) {
+			for batch := range slices.Chunk(kinds[kind], ledgerBatch) {
 				if err := w.checkBatch(ctx, c, batch); err != nil {
 					return fmt.Errorf("%s: read back: %w", w.Name(), err)
 				}

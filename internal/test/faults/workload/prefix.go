@@ -126,7 +126,7 @@ func (w *Prefix) extend(n int) *chain {
 	defer w.mu.Unlock()
 	ch := &chain{}
 	for i := range ch.keys {
-		ch.keys[i] = w.env.key(w.Name(), n, ".", len(w.chains[n]), ":", keyNames[i:i+1])
+		ch.keys[i] = w.env.key(w.Name(), w.env.tag(fmt.Sprint(n, ".", len(w.chains[n]))), ":", keyNames[i:i+1])
 	}
 	w.chains[n] = append(w.chains[n], ch)
 	return ch
@@ -202,8 +202,13 @@ func raise(v *atomic.Int64, n int64) {
 	}
 }
 
-// shown is what one connection has shown of each chain.
-type shown map[*chain]*[chainKeys]int64
+// shown is what each connection of a client has shown of each chain.
+type shown map[shownAt]*[chainKeys]int64
+
+type shownAt struct {
+	chain      *chain
+	connection int
+}
 
 // read reads until ctx ends.
 func (w *Prefix) read(ctx context.Context, c *Client, primary bool) {
@@ -249,11 +254,12 @@ func (w *Prefix) judge(r Result, seen reading, ch *chain, from int, last shown) 
 		w.env.Report(w.Name(), "reading %v was answered with %v", seen.keys, r.Err)
 		return true
 	}
-	if last[ch] == nil {
-		last[ch] = &[chainKeys]int64{}
+	at := shownAt{ch, r.connection}
+	if last[at] == nil {
+		last[at] = &[chainKeys]int64{}
 	}
 	n := len(seen.keys)
-	seen.last = last[ch][from : from+n]
+	seen.last = last[at][from : from+n]
 	seen.sent = make([]int64, n)
 	load(seen.sent, ch.sent[from:from+n]) // after the answer has come
 	var err error

@@ -25,13 +25,38 @@ return replies`
 
 // UseScripts has the clients of the primary send a part of their commands by scripts, from now on.
 func (e *Env) UseScripts(ctx context.Context) error {
+	// It may be there from a try whose answer was lost.
+	load := Cmd("FUNCTION", "LOAD", "REPLACE", library)
 	c := e.NewClient()
 	defer c.Close()
-	// It may be there from a try whose answer was lost.
-	if _, err := c.Ask(ctx, "FUNCTION", "LOAD", "REPLACE", library); err != nil {
+	var err error
+	if e.Cluster == nil {
+		_, err = c.Ask(ctx, load...)
+	} else {
+		err = c.askEveryShard(ctx, load...)
+	}
+	if err != nil {
 		return fmt.Errorf("load the function: %w", err)
 	}
 	e.scripts = true
+	return nil
+}
+
+// askEveryShard is Ask for a write without keys, which cluster clients send to each primary.
+func (c *Client) askEveryShard(ctx context.Context, command ...any) error {
+	for _, nodes := range c.env.Cluster.all() {
+		r := Result{Outcome: Refused}
+		for i := 0; r.Outcome != Done; i++ {
+			if !c.Think(ctx) {
+				return ctx.Err()
+			}
+			c.switchTo(ctx, nodes[i%len(nodes)])
+			r = c.Read(command...)
+		}
+		if r.Err != nil {
+			return r.Err
+		}
+	}
 	return nil
 }
 
@@ -44,18 +69,17 @@ func waits(command []any) bool {
 	return name == "BRPOP" || name == "BLMOVE" || slices.Contains(command, any("BLOCK"))
 }
 
-// inScript is a command that runs another.
-func (c *Client) inScript(command []any) []any {
-	way := []any{"EVAL", runOne, 0}
+// inScript is a command that runs another, whose first key is given.
+func (c *Client) inScript(key string, command []any) []any {
 	if c.Rand.IntN(2) == 0 {
-		way = []any{"FCALL", "run", 0}
+		return slices.Concat(Cmd("FCALL", "run"), c.scriptKeys(key), command)
 	}
-	return append(way, command...)
+	return slices.Concat(Cmd("EVAL", runOne), c.evalKeys(key), command)
 }
 
 // allInScript is a command that runs others as one.
-func allInScript(commands [][]any) []any {
-	all := []any{"EVAL", runAll, 0}
+func (c *Client) allInScript(key string, commands [][]any) []any {
+	all := append(Cmd("EVAL", runAll), c.evalKeys(key)...)
 	for _, command := range commands {
 		all = append(append(all, len(command)), command...)
 	}

@@ -14,7 +14,7 @@ import (
 
 // session is one connection to a primary port, for workloads that check what a connection observes
 // across failovers. Unlike a Client it shows every reply as it came, stays after an error, and has no
-// timeout while the faults last: only the server ends it.
+// timeout while the faults last: only the server ends it. In a cluster it is a connection to any node, and MOVED ends it too.
 type session struct {
 	env      *Env
 	workload string
@@ -24,20 +24,32 @@ type session struct {
 	rd       *bufio.Reader
 	unwatch  func() bool
 	closed   bool
+
+	redirected *Target // by the reply that has ended it
 }
 
-// eachSession calls use with one connection after another, each to the next primary port, until ctx ends.
+// eachSession calls use with one connection after another until ctx ends. Each goes to the next primary port, or
+// to the node that the last one was redirected to.
 func (c *Client) eachSession(ctx context.Context, workload string, use func(*session)) {
+	var redirected *Target
 	for at := c.at; c.sleep(ctx, c.pause); at++ {
-		if s := c.env.openSession(ctx, workload, c.env.port(at)); s != nil {
+		to := c.env.port(at)
+		if redirected != nil {
+			to, redirected = *redirected, nil
+		}
+		if s := c.env.openSession(ctx, workload, to); s != nil {
 			use(s)
 			s.close()
+			redirected = s.redirected
 		}
 	}
 }
 
 // port is the nth way to the primary: a primary port if there are any.
 func (e *Env) port(n int) Target {
+	if e.Cluster != nil {
+		return e.Cluster.seed(n, anyNode)
+	}
 	if len(e.Ports) > 0 {
 		return e.Ports[n%len(e.Ports)]
 	}
@@ -106,7 +118,7 @@ func (s *session) receive() (any, error) {
 }
 
 // pipeline sends commands and reads their replies, which are the Value of a result that is Done.
-// The outcome is Unknown if the connection was closed first.
+// The outcome is Unknown if the connection was closed first, and Refused after a redirect.
 func (s *session) pipeline(commands ...[]any) Result {
 	r := Result{Process: s.process, Node: s.node, Call: s.env.Clock.Now()}
 	replies := make([]any, len(commands))
@@ -119,6 +131,16 @@ func (s *session) pipeline(commands ...[]any) Result {
 		r.Outcome = Unknown
 		s.close()
 		return r
+	}
+	if isError(replies[len(replies)-1]) { // of a transaction, this is the reply to EXEC
+		for _, reply := range replies {
+			refusal, _ := reply.(errorReply)
+			if to, moved := s.env.redirect(string(refusal), anyNode); moved {
+				r.Outcome, r.Err, s.redirected = Refused, refusal, &to
+				s.close()
+				return r
+			}
+		}
 	}
 	r.Value = replies
 	return r

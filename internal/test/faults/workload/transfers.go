@@ -57,13 +57,13 @@ func (w *Transfers) Run(ctx context.Context, n int, c *Client) {
 	var script *transferScript
 	opened := int64(-1)
 	c.eachSession(ctx, w.Name(), func(s *session) {
-		if style != evalOnce || script == nil {
+		if style != evalOnce || script == nil || env.Cluster != nil { // each shard has its own scripts
 			script = newTransferScript(s.process)
 		}
 		for !s.closed && c.Connect(ctx) && c.Think(ctx) {
 			g := env.generation()
 			switch bank := w.bank.bank(g); {
-			case n == 0 && !w.padded.Load():
+			case n == 0 && !w.padded.Load() && env.Cluster == nil: // it would have to be in every bank's slot
 				w.padded.Store(w.storePadding(s))
 			case c.Rand.IntN(100) < 20 || w.bank.ops.crowded(bank):
 				w.bank.audit(c, bank)
@@ -117,7 +117,11 @@ func (w *Transfers) transfer(c *Client, s *session, script *transferScript, bank
 	op := choose(c)
 	op.kind = "transfer"
 	steps := planTransfer(c.Rand, w.weight(c), account(bank, op.from), account(bank, op.to), op.amount)
-	commands, sendsSource := script.transaction(steps, w.paddingKey())
+	padding := w.paddingKey()
+	if s.env.Cluster != nil {
+		padding = bank + ":padding" // declared, and never used by a light transaction
+	}
+	commands, sendsSource := script.transaction(steps, padding)
 	r := s.pipeline(commands...)
 	if r.Outcome == Done {
 		r.Outcome, r.Value, r.Err = checkTransaction(r.Value.([]any))

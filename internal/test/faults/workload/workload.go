@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"net"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -30,6 +31,7 @@ type Workload interface {
 // Env is what the clients of one round share.
 type Env struct {
 	Targets []Target
+	Cluster *Cluster // nil: one standalone shard; see UseCluster
 	// Ports reach the primary by way of whichever node; one in PortEvery clients of the primary keeps to
 	// them, by default every second. There may be none.
 	Ports     []Target
@@ -53,11 +55,12 @@ type Env struct {
 	// PutBacks counts the beginnings and ends of times in which etcd has an earlier state.
 	PutBacks atomic.Int64
 
-	slowdown  atomic.Pointer[slowdown]
-	scripts   bool
-	requested chan Weight // see RequestTransfer
-	mu        sync.Mutex
-	processes int
+	slowdown    atomic.Pointer[slowdown]
+	scripts     bool
+	connections atomic.Int64
+	requested   chan Weight // see RequestTransfer
+	mu          sync.Mutex
+	processes   int
 }
 
 // Think is Env.Think by default: with it the clients keep two cores busy.
@@ -97,10 +100,14 @@ func (e *Env) newProcess() int {
 // NewClient is a client of the primary.
 func (e *Env) NewClient() *Client {
 	id := e.newProcess()
-	return &Client{
+	c := &Client{
 		env: e, process: id, at: id, byPort: len(e.Ports) > 0 && id%e.PortEvery == 0, pause: lookAround, replyIn: replyTimeout, pingIn: replyTimeout,
 		Rand: rand.New(rand.NewPCG(e.Seed, uint64(id))),
 	}
+	if e.Cluster != nil {
+		c.router = newRouter()
+	}
+	return c
 }
 
 // NewReplicaClient is a client that stays with one node and accepts reads that
@@ -108,6 +115,9 @@ func (e *Env) NewClient() *Client {
 func (e *Env) NewReplicaClient(t Target) *Client {
 	c := e.NewClient()
 	c.only = &t
+	if c.router != nil {
+		c.router.position = slices.Index(e.Targets, t)
+	}
 	return c
 }
 
