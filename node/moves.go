@@ -2,12 +2,10 @@ package node
 
 import (
 	"context"
-	"errors"
 
 	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/slot/migration"
 	"github.com/redoubtdb/redoubt/internal/storage/logread"
-	"github.com/redoubtdb/redoubt/node/internal/engine"
 	"github.com/redoubtdb/redoubt/node/internal/migrate"
 	"github.com/redoubtdb/redoubt/node/keyspace"
 	"github.com/redoubtdb/redoubt/s3segments"
@@ -48,7 +46,7 @@ func (n *Node) moveSlots(ctx context.Context, p *leadership) {
 			return down
 		},
 	})
-	if ctx.Err() == nil && !lost(err) && !errors.Is(err, engine.ErrLost) { // otherwise the next primary continues
+	if ctx.Err() == nil {
 		n.log.Error("this primary can move no slots", "err", err)
 	}
 }

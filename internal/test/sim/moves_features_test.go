@@ -150,7 +150,7 @@ func TestPlannedFailoversDuringAMoveFailNoWriteAndLogNoError(t *testing.T) {
 		c.fill(0, 200)
 		a, id := c.startAppending("b", 20*time.Millisecond), c.request(0, 1, 20_000)
 		c.awaitLoaded(id)
-		heal := c.Fabric.Add(fabric.Rule{To: memetcd.Host, Delay: 150 * time.Millisecond}) // draining outlasts a step of the move
+		heal := c.Fabric.Add(fabric.Rule{To: memetcd.Host, Delay: 150 * time.Millisecond}) // so that writes are in flight
 		c.sharded().failOver(0)
 		c.sharded().failOver(1)
 		heal()
