@@ -15,6 +15,11 @@ func TestCampaign(t *testing.T) {
 	runRound(t, &config{think: workload.Think})
 }
 
+// TestShardedCampaign is a short round with three shards: every kind of resharding, and a few faults aimed at moves.
+func TestShardedCampaign(t *testing.T) {
+	runRound(t, &config{think: 10 * workload.Think, shards: 3, only: []string{"kill-primary-known", "stop-primary-long", "kill-all-nodes", "hand-overs"}})
+}
+
 // runRound uses another seed each time; REDOUBT_FAULTS_SEED repeats one.
 func runRound(t *testing.T, c *config) {
 	testenv.NeedsPrograms(t)
