@@ -258,7 +258,7 @@ func TestSearchMissesAndDoublesNothingDuringMovesAndFailovers(t *testing.T) {
 			source, target := round%2, 1-round%2
 			acquired := c.when(target, migration.Acquired)
 			id := c.moveRange(source, target, 1-round/2, 4000) // the last two moves include the definitions
-			if c.wait(acquired); round >= 2 { // the first target is killed, then the last source
+			if c.wait(acquired); round >= 2 {                  // the first target is killed, then the last source
 				c.primary(1).Kill()
 				c.primary(1)
 				c.Shards[1].StartAll()
