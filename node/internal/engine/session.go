@@ -88,14 +88,14 @@ type Session struct {
 	pins             *scripting.Pins // nil: it has used no script
 	cursors          *openCursors    // nil: it has none
 	ticket           *fresh.Ticket   // for what it has sent so far; nil: it has none
+	heldUntil        time.Duration   // as created: when the command that is next stops being held; 0: it is not held
+	shardWrite       shardWrite      // nil, unless the session runs one FT command for its coordinator
 	subscribed       atomic.Bool     // it listens to channels
 	monitors         bool            // MONITOR was sent
 	loud             bool            // the reply leaves whatever CLIENT REPLY says
 	postponed        bool            // the command that is next waits for the end of CLIENT PAUSE
 	slowed           bool            // the command that is next is a login that has waited
 	redirectTarget   bool            // another client has named it in CLIENT TRACKING REDIRECT
-	heldUntil        time.Duration   // as created: when the command that is next stops being held; 0: it is not held
-	shardWrite       shardWrite      // nil, unless the session runs one FT command for its coordinator
 	affinity         Affinity
 	followsRedirects bool // CLIENT CAPA redirect, which RESET keeps
 	aside            bool // its command runs without the lock, see Engine.Aside
