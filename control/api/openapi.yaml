@@ -1252,6 +1252,7 @@ components:
         terms: {type: array, items: {$ref: "#/components/schemas/NodeTerm"}, description: "This process's most recent terms as primary, oldest first"}
         samples: {type: array, items: {$ref: "#/components/schemas/NodeSample"}, description: "Oldest first"}
         keys: {$ref: "#/components/schemas/NodeKeys", description: "Never set here: see /v1/live/{name}/keys"}
+        slots: {type: object, description: "Never set here: the usage of each hash slot, which only `redoubt reshard` requests"}
     NodeTerm:
       type: object
       properties:
