@@ -57,6 +57,7 @@ func TestClusterEndpointsWithAndWithoutTLS(t *testing.T) {
 			seed := redis.NewClient(&redis.Options{Addr: o.Addrs[0], TLSConfig: o.TLSConfig, MaxRetries: -1})
 			defer seed.Close()
 			testenv.Eventually(t, time.Minute, fmt.Sprintf("endpoint %+v to name both shards", e), func(ctx context.Context) error {
+				//lint:ignore SA1019 most cluster clients read CLUSTER SLOTS
 				slots, err := seed.ClusterSlots(ctx).Result()
 				if err == nil && (len(slots) != 2 || slots[0].Nodes[0].Addr != local(first) || slots[1].Nodes[0].Addr != local(first+1)) {
 					err = fmt.Errorf("the slots are %v", slots)
