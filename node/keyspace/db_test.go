@@ -227,7 +227,7 @@ func TestFlushAllAndSwap(t *testing.T) {
 func TestTypeNames(t *testing.T) {
 	for typ, want := range map[Type]string{
 		TypeString: "string", TypeList: "list", TypeSet: "set", TypeZSet: "zset",
-		TypeHash: "hash", TypeStream: "stream", 5: "unknown",
+		TypeHash: "hash", TypeStream: "stream", TypeJSON: "ReJSON-RL", 7: "unknown",
 	} {
 		if typ.String() != want {
 			t.Errorf("type %d is %q, want %q", typ, typ, want)
