@@ -106,12 +106,12 @@ func (e *Env) requestUntilHeeded(ctx context.Context, epoch int64, to string) (t
 	}
 }
 
-// successors are the nodes that say that they could take over.
+// successors are the shard's nodes that say that they could take over.
 func (e *Env) successors(ctx context.Context, leader string) ([]string, error) {
 	all, err := e.C.Shard().Nodes(ctx)
 	var ready []string
 	for _, n := range all {
-		if n.ID != leader && n.Role == node.RoleReplica.String() {
+		if n.Shard == e.C.Number && n.ID != leader && n.Role == node.RoleReplica.String() {
 			ready = append(ready, n.ID)
 		}
 	}
