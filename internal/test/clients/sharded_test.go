@@ -100,12 +100,12 @@ func keyInEveryThird(library string) string {
 	}
 }
 
-// glideTimeout is GLIDE's error after its default limit of 250 ms. A busy machine exceeds that without any event, so it
-// fails the test only when REDOUBT_TEST_LIBRARY has GLIDE tested alone.
+// glideTimeout is GLIDE's error after its default limit of 250 ms. A busy machine exceeds that without any event, and a
+// planned failover sometimes does. It fails the test only when REDOUBT_TEST_LIBRARY has GLIDE tested alone.
 const glideTimeout = "TimeoutError: timed out"
 
 // TestClusterClients takes each library, with its default settings, from one shard to three and to two, with planned
-// failovers in between. None sees an error or loses a write.
+// failovers in between. None loses a write or sees an error, except for glideTimeout.
 func TestClusterClients(t *testing.T) {
 	d := startShardedDev(t, "--cluster-enabled")
 	var apps []*app
