@@ -182,7 +182,7 @@ func (d *Dev) await(ctx context.Context, ready func(context.Context) (bool, erro
 }
 
 // served: the first node of each shard is the primary, or follows one that is not of this
-// dev: etcd listens, so somebody may have added a node.
+// dev: etcd listens, so a user may have added a node.
 func (d *Dev) served(ctx context.Context) (bool, error) {
 	for _, m := range d.members() {
 		switch role := m.node.Role(); {

@@ -76,7 +76,7 @@ func All() []Info {
 		{KeptDirty, 10, "a deposed primary keeps what it executed and did not commit, and goes on as a replica"},
 		{NewerFormat, 11, "an entry of a newer format is taken for an empty one"},
 		{JoinedRequest, 14, "a fresh read takes the answer to the request that was under way when it came"},
-		{ServedAfterFence, 19, "the source of a move goes on answering from the keys that it keeps after the fence and the release"},
+		{ServedAfterFence, 19, "the source of a move continues to answer from the keys that it keeps after the fence and the release"},
 		{TargetTimeout, 19, "the target of a move takes the slots when it has waited too long for the source's decision"},
 		{ReleaseUnready, 20, "the source of a move releases the slots without the target's ready"},
 		{PositionOutsideUnit, 20, "the target of a move stores the source position one unit later than the data"},

@@ -50,7 +50,7 @@ func (s *State) Reached(m *Move, source Phase, keys Keys) *State {
 func (s *State) Drop(m *Move, f Failure) *State { return s.fail(m, Dropped, f) }
 
 // Flushed gives up the moves that a flush has interrupted. It returns s if there are none. A move that
-// is Ready goes on: the flush has left its keys (Kept).
+// is Ready continues: the flush has left its keys (Kept).
 func (s *State) Flushed() *State {
 	f := Failure{fmt.Sprintf("shard %d was flushed", s.Number), true}
 	return s.giveUp(f, func(m *Move) bool { return m.Phase != Ready })

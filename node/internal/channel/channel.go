@@ -159,7 +159,7 @@ type Passed struct {
 	// Feed is no client either, but asks for messages by channel (package feed). Epoch is then NoTerm.
 	Feed      bool `json:"feed,omitempty"`
 	SameShard bool `json:"same_shard,omitempty"` // comes with Feed
-	// Search is no client either, but goes on with FT requests (package fanout). Epoch is then NoTerm.
+	// Search is not a client either, and continues with FT requests (package fanout). Epoch is then NoTerm.
 	Search bool `json:"search,omitempty"`
 	// Observe is no client either, but goes on with questions (package insight). Epoch is then NoTerm.
 	Observe bool `json:"observe,omitempty"`

@@ -52,7 +52,7 @@ func (e *Engine) whileLoading(s *Session, cmd *command.Command) error {
 }
 
 // retryWait ends the wait of b, whose mu is held, without a reply. The client runs the command again with the rest
-// of its timeout, and is then redirected, held or blocked anew.
+// of its timeout, and is then redirected, held or blocked again.
 func (e *Engine) retryWait(b *blockedClient) {
 	e.unblock(b)
 	b.over = true

@@ -178,7 +178,7 @@ func (e *Engine) DeleteHidden(ctx context.Context, m *migration.Move, p *Purge, 
 	})
 }
 
-// seek goes on to the next slot that has keys, and reports whether there is one.
+// seek advances to the next slot that has keys, and reports whether there is one.
 func (p *Purge) seek(ks *keyspace.Keyspace, slots *slot.Set) bool {
 	for ; p.db < ks.NumDBs(); p.db, p.slot, p.cursor = p.db+1, 0, 0 {
 		for db := ks.DB(p.db); p.slot < slot.Count && db.Stored().Len() > 0; p.slot, p.cursor = p.slot+1, 0 {

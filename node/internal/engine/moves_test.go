@@ -57,7 +57,7 @@ func TestWriteThatPassesTheFenceAbortsTheMove(t *testing.T) {
 	}
 	expect(t, c, applying(2, "SET a 1"), "+OK")
 	if st, _, _ := e.Ownership(); !st.Has(migration.Aborted) {
-		t.Errorf("the move goes on: %s", st.Encode())
+		t.Errorf("the move continues: %s", st.Encode())
 	}
 	entries := log.Entries()
 	if units := log.Units(entries[len(entries)-1].Seq); len(units) != 1 || !strings.Contains(units[0], "SET") || !strings.Contains(units[0], "aborted") {

@@ -120,7 +120,7 @@ func (c *copier) add(db int, args ...[]byte) {
 // batchEffects bounds the effects of a batch, since each costs time under the lock however small it is.
 const batchEffects = 1024
 
-// flushIfFull reports whether the copy goes on.
+// flushIfFull reports whether the copy continues.
 func (c *copier) flushIfFull() bool {
 	if c.in.Size >= c.batchSize || len(c.in.Effects) >= batchEffects {
 		c.flush()
