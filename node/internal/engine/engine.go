@@ -96,8 +96,9 @@ type Engine struct {
 	inExec         bool          // the commands of a transaction run
 	uses           *insight.Uses // nil: nobody asks which keys are hot
 
-	freshByDefault bool
-	logTime        int64 // when the last entry that a replica has was written, Unix milliseconds
+	newReplicaUntil time.Duration // since the start; see isNewReplica
+	freshByDefault  bool
+	logTime         int64 // when the last entry that a replica has was written, Unix milliseconds
 
 	shown published
 
@@ -227,7 +228,7 @@ func (e *Engine) Ready() {
 	e.lock.Lock()
 	defer e.lock.Unlock()
 	if e.role == Loading {
-		e.role = Replica
+		e.becomeReplica()
 		e.publish()
 	}
 }

@@ -24,6 +24,23 @@ const (
 // stamped when it is sent, so those behind it may hold commands that ran earlier and prolonged the key.
 const expirySlack = 1000
 
+// newReplicaPeriod is how long a client that asked a Sentinel may still take a new replica for the primary. The node
+// may have stepped down or restarted between the Sentinel's reply and the client's connection.
+const newReplicaPeriod = 5 * time.Second
+
+// becomeReplica changes the role. The lock is held.
+func (e *Engine) becomeReplica() {
+	e.role, e.newReplicaUntil = Replica, time.Since(e.stats.Started)+newReplicaPeriod
+}
+
+// isNewReplica reports whether the node became a replica within newReplicaPeriod. It reads no clock afterwards.
+func (e *Engine) isNewReplica() bool {
+	if e.newReplicaUntil != 0 && time.Since(e.stats.Started) >= e.newReplicaUntil {
+		e.newReplicaUntil = 0
+	}
+	return e.newReplicaUntil != 0
+}
+
 // FreshByDefault is replica-fresh-reads. The lock is held.
 func (e *Engine) FreshByDefault() *bool { return &e.freshByDefault }
 
@@ -32,7 +49,12 @@ func (e *Engine) LoadedUpTo(written time.Time) { e.logTime = max(0, written.Unix
 
 // readsFresh tells whether the client's reads have to pass the gate: a primary's are fresh by its lease.
 func (s *Session) readsFresh() bool {
-	return s.e.term == nil && (s.fresh == freshOn || s.fresh == freshAsNode && (s.e.freshByDefault || s.peer.Cluster && !s.readonly))
+	return s.e.term == nil && (s.fresh == freshOn || s.fresh == freshAsNode && (s.e.freshByDefault || s.mayExpectPrimary()))
+}
+
+// mayExpectPrimary reports whether a client of a replica may believe that it is connected to the primary.
+func (s *Session) mayExpectPrimary() bool {
+	return !s.readonly && (s.peer.Cluster || s.affinity == SentinelReplica && s.e.isNewReplica())
 }
 
 // Ticket is what a client waits for whose command was Behind. Its own goroutine asks, without the lock.

@@ -88,7 +88,8 @@ func (e *Engine) StepDown(tail wal.Position, left time.Duration) (clean bool) {
 	t := e.term
 	executed := t.executed
 	clean = !e.Uncommitted(tail) || broken.Is(broken.KeptDirty)
-	e.term, e.role = nil, Replica
+	e.term = nil
+	e.becomeReplica()
 	e.applied, e.logTime = tail, e.written
 	e.publish()
 	e.unblockAll()

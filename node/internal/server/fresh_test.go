@@ -1,16 +1,24 @@
 package server
 
 import (
+	"bufio"
 	"context"
+	"encoding/json"
+	"errors"
 	"fmt"
+	"io"
+	"log/slog"
+	"net"
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/redoubtdb/redoubt/internal/storage/level"
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
 	"github.com/redoubtdb/redoubt/node/command/commandtest"
+	"github.com/redoubtdb/redoubt/node/internal/engine"
 	"github.com/redoubtdb/redoubt/node/internal/enginetest"
 	"github.com/redoubtdb/redoubt/node/keyspace"
 	"github.com/redoubtdb/redoubt/wal"
@@ -193,5 +201,53 @@ func TestFreshReadsExpireByTheLog(t *testing.T) {
 			c.Expect([2]string{"EXISTS k", want}, [2]string{"EVAL return(#redis.call(ARGV[1],ARGV[2])) 0 keys *", want})
 			plain.Expect([2]string{"EXISTS k", byOwnClock})
 		}
+	}
+}
+
+// A Sentinel has named the node, which steps down or restarts before the client connects.
+func TestNewReplicaServesSentinelClientsFreshReads(t *testing.T) {
+	for _, wasPrimary := range []bool{true, false} {
+		synctest.Test(t, func(t *testing.T) {
+			var s *served
+			e := engine.New(engine.Config{Clients: func(yield func(*engine.Session) bool) { s.Sessions(yield) }})
+			s = &served{t: t, settings: &Settings{}}
+			s.settings.Init()
+			s.settings.MaxClients.Store(10)
+			s.settings.Engine, e.Limits.Reply = &e.Limits, s.settings.ReplyLimit
+			s.Server = New(e, Config{Settings: s.settings, Single: true, Logger: slog.New(slog.DiscardHandler), Nodes: Nodes{Elected: func() bool { return false }}})
+			defer s.Close()
+			e.Ready()
+			e.MetPrimary()
+			if wasPrimary {
+				time.Sleep(time.Minute)
+				enginetest.Lead(e).StepDown()
+			}
+			ctx, cancel := context.WithCancel(t.Context())
+			defer cancel()
+			go e.Fresh.Run(ctx, func(context.Context) (uint64, error) { return 0, errors.New("asked etcd") })
+
+			get := func(setup string) string {
+				client, conn := net.Pipe()
+				defer client.Close()
+				s.welcome(conn, Arrival{Moved: func(net.Conn, json.RawMessage, []byte) {}})
+				if _, err := io.WriteString(client, setup+"\r\nGET k\r\n"); err != nil {
+					t.Fatal(err)
+				}
+				replies := bufio.NewScanner(client)
+				replies.Scan()
+				replies.Scan()
+				return replies.Text()
+			}
+			if got := get("PING"); !strings.Contains(got, "asked etcd") {
+				t.Errorf("was primary %v: the read was not fresh: %q", wasPrimary, got)
+			}
+			if got := get("READONLY"); got != "$-1" {
+				t.Errorf("was primary %v: after READONLY: %q", wasPrimary, got)
+			}
+			time.Sleep(5 * time.Second)
+			if got := get("PING"); got != "$-1" {
+				t.Errorf("was primary %v: later: %q", wasPrimary, got)
+			}
+		})
 	}
 }
