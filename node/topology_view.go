@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/slot"
@@ -14,10 +15,15 @@ import (
 	"github.com/redoubtdb/redoubt/node/internal/feed"
 )
 
+// settleWithin bounds how long a view is unsettled after a shard has lost its primary. An election usually takes less.
+const settleWithin = 200 * time.Millisecond
+
 // keepView rebuilds the view after each change, until ctx ends. The node has no view, and so holds the requests of
 // cluster clients, until each watch has reported once.
 func (n *Node) keepView(ctx context.Context) error {
 	b := viewBuilder{cluster: n.cfg.Cluster, last: map[int]lastPrimary{}}
+	settled := time.AfterFunc(settleWithin, n.leader.Wake)
+	defer settled.Stop()
 	return n.leader.Until(ctx, func() (done bool) {
 		f := n.topology.current()
 		if !f.complete() {
@@ -25,7 +31,12 @@ func (n *Node) keepView(ctx context.Context) error {
 		}
 		n.meetMembers(f)
 		self := etcdfence.NodeInfo{ID: n.cfg.NodeID, Shard: n.cfg.Shard, Role: n.Role().String(), Applied: n.committedSeq(), Cluster: n.clusterAddresses()}
-		if v := b.build(f, self, n.ownPrimary()); !sameView(v, n.topology.view.Load()) {
+		v := b.build(f, self, n.ownPrimary())
+		if left := b.unsettledFor(v, time.Now()); left > 0 {
+			v.Unsettled = true
+			settled.Reset(left)
+		}
+		if !sameView(v, n.topology.view.Load()) {
 			n.topology.view.Store(v)
 			n.engine.ViewChanged()
 		}
@@ -34,7 +45,7 @@ func (n *Node) keepView(ctx context.Context) error {
 }
 
 func sameView(a, b *cluster.View) bool {
-	return b != nil && a.Slots == b.Slots && reflect.DeepEqual(a.Shards, b.Shards)
+	return b != nil && a.Slots == b.Slots && a.Unsettled == b.Unsettled && reflect.DeepEqual(a.Shards, b.Shards)
 }
 
 // ownPrimary is the primary of the node's shard, or nil. The leader key is more direct than the announcement, which
@@ -80,6 +91,7 @@ func (n *Node) clusterPeers() []etcdfence.NodeInfo {
 type viewBuilder struct {
 	cluster string
 	last    map[int]lastPrimary
+	vacant  map[int]time.Time // since when each shard has had no primary
 
 	topology         *etcdfence.Topology
 	published, slots *slot.Map
@@ -121,6 +133,24 @@ func (b *viewBuilder) build(f clusterFacts, self etcdfence.NodeInfo, own *etcdfe
 		v.Shards = append(v.Shards, s)
 	}
 	return v
+}
+
+// unsettledFor returns for how much longer v, the view at now, is unsettled.
+func (b *viewBuilder) unsettledFor(v *cluster.View, now time.Time) (left time.Duration) {
+	vacant := map[int]time.Time{}
+	for _, s := range v.Shards {
+		if _, led := b.last[s.Number]; !led || s.Primary.Health != cluster.Failed {
+			continue
+		}
+		since, known := b.vacant[s.Number]
+		if !known {
+			since = now
+		}
+		vacant[s.Number] = since
+		left = max(left, settleWithin-now.Sub(since))
+	}
+	b.vacant = vacant
+	return left
 }
 
 // slotMap merges the initial and the published claims. It keeps the map for as long as they give the same.

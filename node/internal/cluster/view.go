@@ -30,6 +30,9 @@ type View struct {
 	Slots *slot.Map
 	// Shards are sorted by number.
 	Shards []Shard
+	// Unsettled is set for a short time after a shard has lost its primary. Nodes learn of the next one at
+	// different moments, so their descriptions of the cluster would differ.
+	Unsettled bool
 }
 
 // Shard is a shard and those of its nodes that have a cluster port.

@@ -136,6 +136,8 @@ func (e *Engine) routeKeyless(s *Session, cmd *command.Command, writes bool) err
 	switch {
 	case c.view == nil && (writes || isAbout(cmd, "cluster")):
 		return errHeld
+	case c.view != nil && c.view.Unsettled && cmd.FullName() == "cluster|slots":
+		return errHeld // GLIDE compares the replies of all nodes, and pauses for half a second after a tie
 	case e.Leaving() && cmd.FullName() == "script|flush": // a primary logs it, a replica need not
 		return errHeld
 	case writes && cmd.Keyspace && e.ks.Ownership().Has(migration.Ready):
