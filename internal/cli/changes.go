@@ -134,13 +134,21 @@ func classChanges(cmd *cobra.Command, err error) error {
 	return err
 }
 
-// changes is the shard as a source of them.
+// changes is the shard as a source of them, or the whole cluster if it is sharded.
 func (s *session) changes(ctx context.Context, cmd *cobra.Command) (changeSource, error) {
 	if s.api != nil {
 		return apiChanges{s.api.Clusters, s.conn.cluster, s.log}, nil
 	}
-	if err := s.fence().RefuseSharded(ctx, "redoubt "+cmd.Name()); err != nil { // before a sink is set up
+	switch t, err := s.fence().Topology(ctx); {
+	case err != nil:
 		return nil, err
+	case t == nil:
+	case cmd.Name() == "changes": // before a sink is set up
+		return nil, s.fence().RefuseSharded(ctx, "redoubt changes")
+	case s.shard != 0 && s.sources.from["shard"] == fromFlag:
+		return nil, usagef(cmd, "the cluster is sharded, and keys move between its shards: omit --shard to read all of them")
+	default:
+		return changes.NewSource(s.etcd, s.store, s.keys, s.conn.cluster, 0, s.log), nil
 	}
 	_, err := s.state(ctx)
 	return changes.NewSource(s.etcd, s.store, s.keys, s.conn.cluster, s.shard, s.log), err

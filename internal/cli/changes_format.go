@@ -46,6 +46,9 @@ func (f *changeFormat) append(dst []byte, c *changes.Change) []byte {
 		return c.AppendJSON(dst)
 	}
 	head, indent := fmt.Sprintf("%s %d", moment.Format(c.Time), c.Seq), ""
+	if c.Shard != nil {
+		head = fmt.Sprintf("%s %d:%d", moment.Format(c.Time), *c.Shard, c.Seq)
+	}
 	if len(c.Effects) > 1 {
 		dst, indent = fmt.Appendf(dst, "%s MULTI\n", head), "  "
 	}

@@ -30,6 +30,8 @@ func newHistory() *cobra.Command {
 time, entry, database and effect, followed by the user, address and client name, or by
 the cause for an expiry or eviction. FLUSHALL, FLUSHDB and SWAPDB are shown whether or
 not the key existed at the time. Only segments that may contain the key are read.
+In a sharded cluster, the history follows the key from shard to shard, and each entry
+is shown as SHARD:ENTRY.
 On a terminal, long values are shortened unless you pass --full or --json.
 
 ` + exitHelp,
@@ -88,6 +90,10 @@ func (o *historyOptions) run(cmd *cobra.Command, s *session, _ []string) error {
 	o.Progress = func(at logread.Searched) {
 		p.set("%d of %d segments checked, %d of %d read", at.Asked, at.Segments, at.Read, at.Matching)
 	}
+	var truncated []string
+	o.Truncated = func(shard int, oldest uint64) {
+		truncated = append(truncated, fmt.Sprintf("The log of shard %d before entry %d", shard, oldest))
+	}
 	o.format.fitTo(cmd.OutOrStdout())
 	out, onTerminal, found := bufio.NewWriter(cmd.OutOrStdout()), isTerminal(cmd.OutOrStdout()), 0
 	searched, err := source.History(ctx, o.HistoryOptions, func(c *changes.Change) error {
@@ -108,8 +114,11 @@ func (o *historyOptions) run(cmd *cobra.Command, s *session, _ []string) error {
 	if found == 0 {
 		fmt.Fprintf(cmd.ErrOrStderr(), "No changes to %s were found.\n", appendArg(nil, o.Key))
 	}
-	if searched.Oldest > 0 {
-		fmt.Fprintf(cmd.ErrOrStderr(), "The log before entry %d is no longer retained; the nodes' --log-retention sets how long it is kept.\n", searched.Oldest)
+	if searched.Oldest > 0 && truncated == nil {
+		truncated = []string{fmt.Sprintf("The log before entry %d", searched.Oldest)}
+	}
+	for _, log := range truncated {
+		fmt.Fprintf(cmd.ErrOrStderr(), "%s is no longer retained; the nodes' --log-retention sets how long it is kept.\n", log)
 	}
 	return nil
 }

@@ -18,6 +18,7 @@ const CauseSnapshot = "snapshot"
 // Change is what was done in one step. It shares no memory with the log.
 type Change struct {
 	Position Position  `json:"position"`
+	Shard    *int      `json:"shard,omitempty"` // whose log Seq counts in; nil unless the cluster is sharded
 	Seq      uint64    `json:"seq"`
 	Index    int       `json:"index"` // in the entry or snapshot, from 0
 	Time     time.Time `json:"time"`  // of the entry; in a snapshot, of reading it

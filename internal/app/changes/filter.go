@@ -104,6 +104,11 @@ type unit struct {
 	effects []wal.Effect
 }
 
+// migrates reports whether the unit belongs to a move of slots, which changes nothing that a client can see.
+func (u unit) migrates() bool {
+	return u.by.Cause == wal.ByMigration || len(u.effects) > 0 && command.IsMigration(u.effects[0].Args)
+}
+
 // eachUnit calls fn for the units of an entry.
 func eachUnit(e *wal.Entry, fn func(unit) error) error {
 	if e.Kind == wal.KindEpochOpened {
@@ -132,6 +137,9 @@ type changedKey struct {
 // change copies the wanted effects of a unit, which may be none. It calls changed, if not nil, for each wanted key.
 func (f filter) change(u unit, changed func(changedKey)) (Change, error) {
 	c := Change{Position: u.after, Seq: u.entry.Seq, Index: u.index, Time: time.UnixMilli(u.entry.Time).UTC(), Cause: u.by.Cause.String()}
+	if u.migrates() {
+		return c, nil
+	}
 	for n, logged := range u.effects {
 		if command.IsImportEffect(logged.Args) || command.IsStateEffect(logged.Args) {
 			continue

@@ -15,17 +15,28 @@ type HistoryOptions struct {
 	DBs      []int                  // none: all
 	Since    time.Time              // zero: all that is kept
 	Progress func(logread.Searched) // may be nil
+	// Truncated is told, in a sharded cluster, the Searched.Oldest of each shard that has one. May be nil.
+	Truncated func(shard int, oldest uint64)
 }
 
 // History calls fn for the changes of a key, the oldest first. Those of a whole database (FLUSHALL, FLUSHDB, SWAPDB)
-// are among them whether the key was there or not: the log does not say.
+// are among them whether the key was there or not: the log does not say. In a sharded cluster they come from
+// each shard that has owned the key's slot, in the order of ownership.
 func (s *Source) History(ctx context.Context, o HistoryOptions, fn func(*Change) error) (logread.Searched, error) {
 	if err := (Options{DBs: o.DBs}).Check(); err != nil {
 		return logread.Searched{}, err
 	}
-	if err := s.fence.RefuseSharded(ctx, "redoubt history"); err != nil {
+	switch t, err := s.topology(ctx); {
+	case err != nil:
 		return logread.Searched{}, err
+	case t != nil:
+		return s.shardedHistory(ctx, o, fn)
 	}
+	return s.search(ctx, o, fn)
+}
+
+// search is History in the log of one shard.
+func (s *Source) search(ctx context.Context, o HistoryOptions, fn func(*Change) error) (logread.Searched, error) {
 	f := filter{dbs: o.DBs, match: func(key []byte) bool { return bytes.Equal(key, o.Key) }}
 	return s.log.Search(ctx, o.Key, o.Since, o.Progress, func(e *wal.Entry, _ logread.Place) error {
 		return eachUnit(e, func(u unit) error {

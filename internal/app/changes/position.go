@@ -6,6 +6,7 @@ import (
 	"math"
 	"regexp"
 	"strconv"
+	"strings"
 
 	"github.com/redoubtdb/redoubt/wal"
 )
@@ -17,6 +18,9 @@ type Position struct {
 	// the data after the entry are.
 	Done     int
 	Snapshot bool
+	// Shards is set in a sharded cluster: the position in each shard's log, as text. Entry then has only a Seq, which is
+	// the sum of theirs. It rises with every entry that a stream reads.
+	Shards string
 }
 
 // rank orders the positions of one entry.
@@ -27,13 +31,20 @@ func (p Position) rank() int {
 	return p.Done
 }
 
-// Compare orders two positions of one stream.
+// Compare orders two positions of one stream. In a sharded cluster they must be of one run of it.
 func (p Position) Compare(q Position) int {
 	return cmp.Or(cmp.Compare(p.Entry.Seq, q.Entry.Seq), cmp.Compare(p.rank(), q.rank()))
 }
 
-// String is seq-epoch-checksum, followed by -uN within an entry and -sN within a snapshot.
+// String is seq-epoch-checksum, followed by -uN within an entry and -sN within a snapshot. In a sharded cluster it
+// is a list of shard:seq-epoch-checksum, separated by commas and followed by ",sN" within a snapshot.
 func (p Position) String() string {
+	if p.Shards != "" && p.Snapshot {
+		return p.Shards + ",s" + strconv.Itoa(p.Done)
+	}
+	if p.Shards != "" {
+		return p.Shards
+	}
 	s := fmt.Sprintf("%d-%d-%016x", p.Entry.Seq, p.Entry.Epoch, p.Entry.Chain)
 	switch {
 	case p.Snapshot:
@@ -48,6 +59,18 @@ var positionText = regexp.MustCompile(`^(\d+)-(\d+)-([0-9a-f]{16})(?:-([us])(\d+
 
 // ParsePosition reads what String writes, and nothing else.
 func ParsePosition(text string) (Position, error) {
+	parse := parseLogPosition
+	if strings.Contains(text, ":") {
+		parse = parseShardedPosition
+	}
+	if p, ok := parse(text); ok && p.String() == text {
+		return p, nil
+	}
+	return Position{}, fmt.Errorf("%.80q is not a valid position", text)
+}
+
+// parseLogPosition reads a position in one log.
+func parseLogPosition(text string) (Position, bool) {
 	if m := positionText.FindStringSubmatch(text); m != nil {
 		p := Position{Snapshot: m[4] == "s"}
 		// A number that is out of range does not print as it was given.
@@ -56,10 +79,10 @@ func ParsePosition(text string) (Position, error) {
 		p.Entry.Chain, _ = strconv.ParseUint(m[3], 16, 64)
 		p.Done, _ = strconv.Atoi(m[5])
 		if p.String() == text && (p.Entry.Seq > 0 || p.Done == 0) {
-			return p, nil
+			return p, true
 		}
 	}
-	return Position{}, fmt.Errorf("%.80q is not a valid position", text)
+	return Position{}, false
 }
 
 // MarshalText implements encoding.TextMarshaler.

@@ -2,6 +2,7 @@ package changes
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -25,13 +26,14 @@ var (
 	ErrOtherLog = errors.New("not in this log")
 )
 
-// Source is a shard that changes are read from. It is safe for concurrent use.
+// Source is a shard that changes are read from. Shard 0 of a sharded cluster stands for all its shards. It is safe for concurrent use.
 type Source struct {
 	log     *logread.Log
 	fence   *etcdfence.Shard
 	repo    *snapshot.Repo
 	cluster string
 	shard   int
+	on      func(shard int) *Source // another shard of the cluster
 }
 
 // NewSource makes no request. Without keys an encrypted log is refused; log may be nil.
@@ -46,7 +48,17 @@ func NewSource(etcd *clientv3.Client, store *s3segments.Store, keys *keyring.Key
 		log:   &logread.Log{Segments: segments, Head: head, Keys: keys.Shard(shard), Logger: log},
 		repo:  snapshot.Open(store, cluster, snapshot.Options{Keys: keys, Logger: log}),
 		fence: head, cluster: cluster, shard: shard,
+		on: func(shard int) *Source { return NewSource(etcd, store, keys, cluster, shard, log) },
 	}
+}
+
+// topology returns nil if the cluster is not sharded. Error: ErrOptions for a shard that does not stand for the cluster.
+func (s *Source) topology(ctx context.Context) (*etcdfence.Topology, error) {
+	t, err := s.fence.Topology(ctx)
+	if t != nil && s.shard != 0 {
+		return nil, fmt.Errorf("%w: the cluster is sharded, and keys move between its shards: omit --shard to read all of them", ErrOptions)
+	}
+	return t, err
 }
 
 // Limits of Options.
