@@ -10,11 +10,13 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 
 	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/crypto/keyring"
+	"github.com/redoubtdb/redoubt/internal/slot"
 	"github.com/redoubtdb/redoubt/internal/storage/leftout"
 	"github.com/redoubtdb/redoubt/internal/storage/level"
 	"github.com/redoubtdb/redoubt/node/keyspace"
@@ -32,6 +34,9 @@ type ImportOptions struct {
 	Name  string // of the snapshot; see CheckName; "" is DefaultName
 	Shard int
 	Slots string // hash slots it owns, as in "0-16383"
+	// Shards, if above 1, divides the data among the shards 0 to Shards-1 of a new sharded cluster, with the
+	// slots of slot.Split. Shard and Slots are then ignored.
+	Shards int
 	// Files are RDB files, as redis-server or a snapshot has them, append-only files, or
 	// folders of either, gzipped or not; see aof.Find. A key may be in one of them only.
 	Files []string
@@ -45,9 +50,11 @@ type ImportOptions struct {
 	SkipUnsupported bool
 	// SkipOption is what that error calls SkipUnsupported; "" is "--skip-unsupported".
 	SkipOption string
-	// TempDir is where the shard's file is written before it is uploaded; "" is the
-	// system's.
+	// TempDir is where the data is written before it is uploaded; "" is the system's.
 	TempDir string
+	// Alone says that no other process uses the cluster's objects, so that the files of an interrupted import
+	// under the same name may be deleted.
+	Alone bool
 	// Progress is told how far it has come, a few times a second. May be nil.
 	Progress func(Progress)
 }
@@ -68,8 +75,11 @@ type Imported struct {
 
 // Sealed is the pointer to initialise the shard with (etcdfence.Shard.Initialize):
 // its log goes on behind the import.
-func (i *Imported) Sealed(now time.Time) etcdfence.Sealed {
-	p := i.Manifest.Shards[0].Position
+func (i *Imported) Sealed(now time.Time) etcdfence.Sealed { return i.SealedOf(0, now) }
+
+// SealedOf is Sealed for the n-th shard of the manifest.
+func (i *Imported) SealedOf(n int, now time.Time) etcdfence.Sealed {
+	p := i.Manifest.Shards[n].Position
 	return etcdfence.Sealed{Seq: p.Seq, Epoch: p.Epoch, Chain: p.Chain, EpochBase: ImportEpoch, Time: now.UTC()}
 }
 
@@ -79,6 +89,9 @@ func (i *Imported) Level() int { return level.OfEngine(i.Manifest.Engine) }
 // Import makes the snapshot that a new shard begins with from Redis's files: loads them,
 // writes and checks a file as Create does, and publishes it. The shard must be
 // initialised with Imported.Sealed next.
+//
+// With ImportOptions.Shards the snapshot has a file for each shard, and all are published at once.
+// Memory is needed for the largest source, which is a file or a set of append-only files, plus one shard.
 //
 // The data stands for the log's first entry, which is in no segment. So nothing can
 // take the snapshot's place: were it damaged, nodes would miss entry 1 and stop, and
@@ -111,24 +124,79 @@ func (r *Repo) importFiles(ctx context.Context, o ImportOptions, in *Imported) (
 	if len(o.Files) == 0 && o.From == nil {
 		return errors.New("no files were specified")
 	}
-	left, err := r.DataLeft(ctx, o.Shard)
+	targets, err := r.importTargets(ctx, o)
 	if err != nil {
 		return err
-	}
-	if left != "" {
-		return fmt.Errorf("%w: %s", ErrDataLeft, left)
 	}
 	p := newMeter(o.Progress)
-	st, err := r.importData(ctx, o, in, p)
+	inputs, err := r.importInputs(ctx, o, in, p)
 	if err != nil {
 		return err
 	}
-	if st.ks.Import() != nil {
-		st.ks.SetImport(nil)
-		in.Notes = append(in.Notes, "the data was captured during an import and may be incomplete; the new cluster does not resume that import")
+	dir, done, err := tempDir(o.TempDir)
+	if err != nil {
+		return err
 	}
-	st.ks.SetRestore(nil) // its plan refers to another log
-	in.Expired = dropExpired(st.ks, r.now().UnixMilli())
+	defer func() { err = errors.Join(err, done()) }()
+
+	dataOf := func(int) (*replay, error) { return inputs[0].read(in) }
+	if len(inputs) > 1 || len(targets) > 1 {
+		s := r.newSplitter(dir, len(targets), o.From == nil, in, p)
+		defer s.common.Close()
+		for _, input := range inputs {
+			if err := s.add(ctx, input); err != nil {
+				return err
+			}
+		}
+		dataOf = func(n int) (*replay, error) { return s.shard(ctx, n) }
+	}
+	for n, target := range targets {
+		st, err := dataOf(n)
+		if err == nil {
+			err = r.storeImported(ctx, st, target, dir, in, p)
+		}
+		if err != nil {
+			return errors.Join(err, r.takeBack(ctx, in.Manifest))
+		}
+	}
+	p.end()
+	in.Manifest.VerifiedAt = r.now().UTC()
+	return r.publish(ctx, in.Manifest)
+}
+
+// importTargets returns the shards to fill, after checking that they are new. Error: ErrDataLeft.
+func (r *Repo) importTargets(ctx context.Context, o ImportOptions) ([]Source, error) {
+	targets := []Source{{Shard: o.Shard, Slots: o.Slots}}
+	if o.Shards > maxShard+1 {
+		return nil, fmt.Errorf("a cluster has at most %d shards, not %d", maxShard+1, o.Shards)
+	}
+	if o.Shards > 1 {
+		targets = nil
+		for n, slots := range slot.Split(o.Shards) {
+			targets = append(targets, Source{Shard: n, Slots: slots.String()})
+		}
+	}
+	var files []string
+	for _, t := range targets {
+		left, err := r.DataLeft(ctx, t.Shard)
+		if err != nil {
+			return nil, err
+		}
+		if left != "" {
+			return nil, fmt.Errorf("%w: %s", ErrDataLeft, left)
+		}
+		files = append(files, rdbKey(o.Name, t.Shard))
+	}
+	if o.Alone { // no manifest has these shards
+		return targets, r.store.Delete(ctx, files...)
+	}
+	return targets, nil
+}
+
+// storeImported stores st as a shard's data after entry 1, and closes it.
+func (r *Repo) storeImported(ctx context.Context, st *replay, target Source, dir string, in *Imported, p *meter) error {
+	defer st.close()
+	in.Expired += dropExpired(st.ks, r.now().UnixMilli())
 	if st.ks.HasDeliveryState() { // no log says so for data from files
 		st.level = max(st.level, level.StreamDelivery)
 	}
@@ -138,59 +206,77 @@ func (r *Repo) importFiles(ctx context.Context, o ImportOptions, in *Imported) (
 	history := st.ks.Digest().String()
 	if r.o.Keys.MasterKey() != "" {
 		history = rand.Text() // the running checksum is to confirm no guess
-		if err := r.o.Keys.Shard(o.Shard).Advance(ctx, 0); err != nil {
+		if err := r.o.Keys.Shard(target.Shard).Advance(ctx, 0); err != nil {
 			return err
 		}
 	}
 	first := wal.Position{}.Next(wal.KindEpochOpened, ImportEpoch, r.now().UnixMilli(), []byte("import "+history))
 	st.pos, st.entryTime = first.Position(), first.Time
-
-	dir, done, err := tempDir(o.TempDir)
+	file, err := r.newScratch(ctx, dir, target.Shard)
 	if err != nil {
 		return err
 	}
-	defer func() { err = errors.Join(err, done()) }()
-	file, err := r.newScratch(ctx, dir, o.Shard)
-	if err != nil {
-		return err
-	}
-	if err := r.storeShard(ctx, st, Source{Shard: o.Shard, Slots: o.Slots}, file, in.Manifest, p); err != nil {
-		return errors.Join(err, r.takeBack(ctx, in.Manifest))
-	}
-	p.end()
-	in.Manifest.VerifiedAt = r.now().UTC()
-	return r.publish(ctx, in.Manifest)
+	return r.storeShard(ctx, st, target, file, in.Manifest, p)
 }
 
-// importData loads what the shard begins with.
-func (r *Repo) importData(ctx context.Context, o ImportOptions, in *Imported, p *meter) (*replay, error) {
+// input is a part of the data that loads by itself, without ownership.
+type input struct {
+	name string // for messages
+	load func() (*replay, error)
+}
+
+// read loads the input, without the state of work that its cluster was doing.
+func (i input) read(in *Imported) (*replay, error) {
+	st, err := i.load()
+	if err != nil {
+		return nil, err
+	}
+	if st.ks.Import() != nil {
+		st.ks.SetImport(nil)
+		in.note("the data was captured during an import and may be incomplete; the new cluster does not resume that import")
+	}
+	st.ks.SetRestore(nil) // its plan refers to another log
+	return st, nil
+}
+
+// note adds a note, unless it is there already.
+func (i *Imported) note(text string) {
+	if !slices.Contains(i.Notes, text) {
+		i.Notes = append(i.Notes, text)
+	}
+}
+
+// importInputs lists what the new cluster begins with.
+func (r *Repo) importInputs(ctx context.Context, o ImportOptions, in *Imported, p *meter) ([]input, error) {
 	limits := r.o.Keyspace
 	limits.Databases, limits.Grows = o.Databases, false
 	if o.From != nil {
-		return o.From.load(ctx, o.Shard, limits, in, p)
+		return o.From.inputs(ctx, o.Shard, limits, in, p)
 	}
 	sources, err := aof.Find(o.Files)
 	if err != nil {
 		return nil, err
 	}
 	limits.Grows = true // only where keys are in the end counts, and the refusal can say how many it takes
-	st := newReplay(limits)
+	inputs := make([]input, len(sources))
 	for i, s := range sources {
-		load := aof.LoadOptions{Merge: i > 0, Table: table()}
-		if o.SkipUnsupported {
-			load.LeftOut = new(leftout.List)
-		}
-		if err := r.importSource(ctx, s, st.ks, load, in, p); err != nil {
-			return nil, o.advise(err)
-		}
-		if err := dropOwnership(st.ks); err != nil {
-			return nil, err
-		}
-		for _, line := range load.LeftOut.Lines() {
-			in.Notes = append(in.Notes, "left out "+line)
-		}
+		inputs[i] = input{name: s.Files[0], load: func() (*replay, error) {
+			// Without a manifest, a file's commands may be meant for the keys of another file. Merge refuses them.
+			load := aof.LoadOptions{Merge: i > 0 && !s.Set, Table: table()}
+			if o.SkipUnsupported {
+				load.LeftOut = new(leftout.List)
+			}
+			st := newReplay(limits)
+			if err := r.importSource(ctx, s, st.ks, load, in, p); err != nil {
+				return nil, o.advise(err)
+			}
+			for _, line := range load.LeftOut.Lines() {
+				in.Notes = append(in.Notes, "left out "+line)
+			}
+			return st, cmp.Or(dropOwnership(st.ks), checkDatabases(st.ks, cmp.Or(o.Databases, keyspace.DefaultDatabases)))
+		}}
 	}
-	return st, checkDatabases(st.ks, cmp.Or(o.Databases, keyspace.DefaultDatabases))
+	return inputs, nil
 }
 
 // advise adds what to do about a file that is not read.

@@ -22,6 +22,9 @@ func (s *Shard) describeSlots(ks *keyspace.Keyspace, named string) {
 // RefusePartial returns an error that wraps etcdfence.ErrSharded if the snapshot holds only some of
 // its cluster's slots.
 func (m *Manifest) RefusePartial() error {
+	if m.dividesSlots() {
+		return nil
+	}
 	for i := range m.Shards {
 		if s := &m.Shards[i]; s.Sharded && s.Slots != slot.All().String() {
 			return fmt.Errorf("snapshot %s: %w", m.Name, partial(s.Shard))
@@ -30,8 +33,73 @@ func (m *Manifest) RefusePartial() error {
 	return nil
 }
 
+// dividesSlots reports whether the snapshot has several shards, and each slot is in exactly one of them.
+func (m *Manifest) dividesSlots() bool {
+	var seen slot.Set
+	for i := range m.Shards {
+		slots, err := slot.ParseSet(m.Shards[i].Slots)
+		if err != nil || !seen.Intersect(slots).Empty() {
+			return false
+		}
+		seen = seen.Union(slots)
+	}
+	return len(m.Shards) > 1 && seen == slot.All()
+}
+
 func partial(shard int) error {
-	return fmt.Errorf("%w, and this is only the data of shard %d: importing and restoring do not support sharded clusters", etcdfence.ErrSharded, shard)
+	return fmt.Errorf("%w, and this is only the data of shard %d: importing and restoring need a snapshot of all shards", etcdfence.ErrSharded, shard)
+}
+
+// inputs lists the origin's data: every file of a snapshot of all shards, or else the data of one shard.
+func (o *Origin) inputs(ctx context.Context, shard int, limits keyspace.Config, in *Imported, p *meter) ([]input, error) {
+	one := []input{{name: "cluster " + o.Repo.cluster, load: func() (*replay, error) { return o.load(ctx, shard, limits, in, p) }}}
+	if o.Snapshot == "" {
+		return one, nil
+	}
+	m, err := o.Repo.Show(ctx, o.Snapshot)
+	if err != nil || !m.dividesSlots() {
+		return one, err
+	}
+	inputs := make([]input, len(m.Shards))
+	for i := range m.Shards {
+		part := &m.Shards[i]
+		if err := o.Repo.CheckKeys(ctx, part.Shard); err != nil { // as in load
+			return nil, err
+		}
+		inputs[i] = input{name: fmt.Sprintf("shard %d", part.Shard), load: func() (*replay, error) {
+			st, err := o.Repo.restore(ctx, candidate{m, part}, limits, p)
+			if err != nil {
+				return nil, err
+			}
+			if own := st.ks.Ownership(); own != nil && len(own.Moves()) > 0 { // it may have keys of other shards
+				st.close()
+				return nil, partial(part.Shard)
+			}
+			st.ks.SetOwnership(nil)
+			return st, nil
+		}}
+	}
+	return inputs, nil
+}
+
+// ShardedImport returns the snapshot that Import has made with ImportOptions.Shards, or nil if there is none.
+func (r *Repo) ShardedImport(ctx context.Context) (*Imported, error) {
+	all, err := r.List(ctx)
+	for _, s := range all {
+		if s.Err == nil && s.Manifest.dividesSlots() && s.Manifest.isImport() {
+			return &Imported{Manifest: s.Manifest}, nil
+		}
+	}
+	return nil, err
+}
+
+func (m *Manifest) isImport() bool {
+	for n := range m.Shards {
+		if s := &m.Shards[n]; s.Shard != n || !s.Sharded || s.Position.Seq != 1 || s.Position.Epoch != ImportEpoch {
+			return false
+		}
+	}
+	return true
 }
 
 // dropOwnership turns imported data into that of a new cluster, which must have all slots. Error: etcdfence.ErrSharded.

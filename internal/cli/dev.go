@@ -73,8 +73,9 @@ RDB files without --encrypt-snapshots (further clusters have their own such sett
 --shards or --cluster-enabled starts in cluster mode. --port then reaches some node, as
 the address for cluster clients, and the nodes take the next free ports. Each node is a
 process, which dev restarts if you kill it. "redoubt reshard" changes the number of
-shards, and the directory remembers it. --cluster-port instead serves cluster clients
-alongside standalone ones, from one shard.
+shards, and the directory remembers it. With --import or --from-dir, the data is divided
+among the shards. --cluster-port instead serves cluster clients alongside standalone
+ones, from one shard.
 
 --tls serves TLS in addition to the plain ports. Certificates are issued by a CA that
 dev creates in tls/ in the directory. Clients must trust tls/ca.crt, and need no
@@ -86,6 +87,7 @@ const devExample = `  redoubt dev
   redoubt dev --dir /tmp/try --port 7000 --replicas 2 --s3-port 9100
   redoubt dev --shards 3
   redoubt dev --dir /tmp/copy --import dump.rdb
+  redoubt dev --dir /tmp/split --shards 3 --import a.rdb,b.rdb
   redoubt dev --config redis.conf --port 7000 --from redis://127.0.0.1:6379 --switch
   redoubt dev --dir ./restored --port 7000 --from-dir ./redoubt-data --at -10m
   redoubt dev --encryption-key file:$HOME/redoubt.key --encrypt-snapshots

@@ -42,14 +42,20 @@ To restore another cluster's snapshot instead of files, use --from-cluster and
 manifest, without affecting that cluster. If that cluster's log is encrypted, include
 its key in --encryption-key.
 
-The command needs enough memory for all the data and enough space in --temp-dir for one
-RDB file.
+With --shards the new cluster is sharded. The keys are divided by hash slot, whatever
+number of shards they come from, and every shard gets all functions, scripts and index
+definitions. If the command is interrupted, run it again.
+
+The command needs enough space in --temp-dir for all the data, and enough memory for
+it. With --shards it needs memory only for the largest file (or appendonlydir) plus
+one shard.
 
 To seed a "redoubt dev" from a file, use "redoubt dev --import FILE.rdb".
 
 ` + exitHelp,
 		Example: `  redis-cli --rdb dump.rdb
   redoubt snapshot import dump.rdb --cluster shop --etcd http://10.0.1.5:2379 --store s3://shop-redoubt/prod
+  redoubt snapshot import a.rdb b.rdb c.rdb --shards 4 --config node.yaml
   redoubt snapshot import --config drill.yaml --from-cluster shop --from-snapshot before-deploy`,
 		Args: func(cmd *cobra.Command, args []string) error {
 			if from != (importOrigin{}) {
@@ -63,6 +69,7 @@ To seed a "redoubt dev" from a file, use "redoubt dev --import FILE.rdb".
 	}
 	o := snapshot.ImportOptions{Slots: allSlots}
 	cmd.Flags().StringVar(&o.Name, "name", "", "snapshot name (default: the current time, such as 20260102T150405.000Z)")
+	cmd.Flags().IntVar(&o.Shards, "shards", 0, "create a sharded cluster with this number of shards (default: one shard)")
 	cmd.Flags().StringVar(&o.TempDir, "temp-dir", "", "directory that holds the RDB file until it is uploaded (default: the system's temporary directory)")
 	cmd.Flags().IntVar(&o.Databases, databasesFlag, keyspace.DefaultDatabases, "number of databases the nodes will have; a file with keys in any other database is rejected")
 	cmd.Flags().BoolVar(&o.SkipUnsupported, "skip-unsupported", false, "skip and list unsupported data, such as module values")
@@ -73,6 +80,15 @@ To seed a "redoubt dev" from a file, use "redoubt dev --import FILE.rdb".
 	t := addTarget(cmd)
 	t.sources.flags = append(t.sources.flags, databasesFlag)
 	cmd.RunE = withTarget(t, func(cmd *cobra.Command, s *session, args []string) error {
+		switch {
+		case !cmd.Flags().Changed("shards"):
+		case o.Shards < 1 || o.Shards > etcdfence.MaxShard+1:
+			return usagef(cmd, "--shards must be between 1 and %d", etcdfence.MaxShard+1)
+		case s.sources.from["shard"] == fromFlag:
+			return usagef(cmd, "--shards fills all shards of a new cluster, and cannot be combined with --shard")
+		default:
+			s = s.on(0) // a node's configuration file may name any shard
+		}
 		if from.cluster != "" {
 			var err error
 			if o.From, err = from.open(cmd.Context(), s); err != nil {
@@ -82,7 +98,7 @@ To seed a "redoubt dev" from a file, use "redoubt dev --import FILE.rdb".
 		began := time.Now()
 		p := newProgress(cmd.ErrOrStderr(), "importing")
 		o.Progress, o.Shard, o.Files = p.snapshot, s.shard, args
-		in, err := recovery.Import(cmd.Context(), s.repo(), s.fence(), o)
+		in, err := s.importData(cmd.Context(), o)
 		p.done()
 		if err != nil {
 			return importError(err)
@@ -95,10 +111,22 @@ To seed a "redoubt dev" from a file, use "redoubt dev --import FILE.rdb".
 		if o.Databases > keyspace.DefaultDatabases {
 			with = fmt.Sprintf(", with --%s %d", databasesFlag, o.Databases)
 		}
-		fmt.Fprintf(cmd.OutOrStdout(), "Shard %d will start from this snapshot: start its nodes%s.\n\n", s.shard, with)
+		if o.Shards > 1 {
+			fmt.Fprintf(cmd.OutOrStdout(), "Shards 0 to %d will start from this snapshot: start their nodes in cluster mode (--cluster-enabled)%s.\n\n", o.Shards-1, with)
+		} else {
+			fmt.Fprintf(cmd.OutOrStdout(), "Shard %d will start from this snapshot: start its nodes%s.\n\n", s.shard, with)
+		}
 		return printManifest(cmd.OutOrStdout(), s, in.Manifest)
 	})
 	return cmd
+}
+
+// importData fills the session's shard, or all shards of a new sharded cluster.
+func (s *session) importData(ctx context.Context, o snapshot.ImportOptions) (*snapshot.Imported, error) {
+	if o.Shards <= 1 {
+		return recovery.Import(ctx, s.repo(), s.fence(), o)
+	}
+	return recovery.ImportShards(ctx, s.repo(), func(n int) *etcdfence.Shard { return s.on(n).fence() }, o)
 }
 
 // importOrigin is the flags that name another cluster's snapshot.
@@ -149,7 +177,14 @@ func importError(err error) error {
 }
 
 func describeImport(w io.Writer, in *snapshot.Imported, took time.Duration) {
-	fmt.Fprintf(w, "Imported %s as snapshot %s (took %s).\n", plural(in.Manifest.Shards[0].Keys, "key", "keys"), in.Manifest.Name, span(took))
+	keys, into := 0, ""
+	for i := range in.Manifest.Shards {
+		keys += in.Manifest.Shards[i].Keys
+	}
+	if n := len(in.Manifest.Shards); n > 1 {
+		into = fmt.Sprintf(" into %d shards", n)
+	}
+	fmt.Fprintf(w, "Imported %s%s as snapshot %s (took %s).\n", plural(keys, "key", "keys"), into, in.Manifest.Name, span(took))
 	for _, note := range in.Notes {
 		fmt.Fprintf(w, "Note: %s.\n", note)
 	}

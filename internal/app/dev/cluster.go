@@ -37,8 +37,6 @@ func (c *Config) checkCluster() error {
 		return fmt.Errorf("--shards must be between 1 and %d, not %d", MaxShards, c.Shards)
 	case c.Shards > 1 && c.Recover:
 		return errors.New("--recover does not support sharded clusters")
-	case c.Shards > 1 && (len(c.Import) > 0 || c.From.Dir != ""):
-		return errors.New("--import and --from-dir fill one shard: start with --cluster-enabled instead of --shards, then run `redoubt reshard`")
 	case c.Shards > 0:
 		return c.enableCluster("--shards")
 	case c.Settings.ClusterEnabled:
@@ -67,6 +65,9 @@ func (d *Dev) cluster() *etcdfence.Cluster {
 // findShards reads the directory's shards, or creates those of a new one. A sharded directory keeps its own number
 // of shards and is in cluster mode, whatever the Config says.
 func (d *Dev) findShards(ctx context.Context) error {
+	if err := d.importShards(ctx); err != nil {
+		return fmt.Errorf("dev: %w", err)
+	}
 	t, err := d.cluster().Topology(ctx)
 	if err == nil && t == nil && d.cfg.Shards > 1 {
 		t, err = d.createShards(ctx)
@@ -101,7 +102,7 @@ func (d *Dev) createShards(ctx context.Context) (*etcdfence.Topology, error) {
 			return nil, err
 		}
 	}
-	t, err := d.cluster().CreateTopology(ctx, d.cfg.Shards)
+	t, err := d.shard(Shard).SeedTopology(ctx, d.cfg.Shards)
 	if errors.Is(err, etcdfence.ErrHasData) {
 		return nil, fmt.Errorf("%w: %s already has a cluster with one shard: start with --cluster-enabled instead of --shards, then run `redoubt reshard --shards %d`",
 			ErrConfig, d.cfg.Dir, d.cfg.Shards)

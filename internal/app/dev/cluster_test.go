@@ -36,7 +36,6 @@ func TestClusterFlagsThatDoNotCombine(t *testing.T) {
 		"--shards cannot be combined with --sentinel-port":         {Shards: 1, Sentinel: 7000},
 		"--cluster-enabled cannot be combined with --cluster-port": {Settings: enabled, ClusterPort: 7000},
 		"--recover does not support":                               {Shards: 2, Recover: true},
-		"then run `redoubt reshard`":                               {Shards: 2, Import: []string{"dump.rdb"}},
 		"and for --cluster-port":                                   {Port: 7000, Replicas: 1, ClusterPort: 7001},
 	} {
 		cfg.Dir, cfg.Program = "dir", "redoubt"

@@ -65,9 +65,9 @@ type Config struct {
 	// Recover rebuilds the shard from object storage before the nodes start.
 	// Only for a directory whose etcd/ was lost.
 	Recover bool
-	// Import are Redis's files that the shard begins with. Only for a new directory.
+	// Import are Redis's files that the cluster begins with. Only for a new directory.
 	Import []string
-	// From is another dev that the shard begins with. Only for a new directory.
+	// From is another dev that the cluster begins with. Only for a new directory.
 	From From
 	// SkipUnsupported has Import and Dev.Follow leave out what has no equivalent.
 	SkipUnsupported bool

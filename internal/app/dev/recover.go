@@ -23,23 +23,47 @@ func (d *Dev) recover(ctx context.Context) error {
 	return nil
 }
 
-// importFiles begins the shard with RDB files or another dev's data, if the Config says so.
-func (d *Dev) importFiles(ctx context.Context) (err error) {
-	begin := func(ctx context.Context, name string, from *snapshot.Origin) (err error) {
-		d.imported, err = recovery.Import(ctx, d.repo(), d.shard(Shard), snapshot.ImportOptions{
-			Name: name, Shard: Shard, Slots: "0-16383", Files: d.cfg.Import, From: from, Progress: d.cfg.Progress,
-			Databases: d.cfg.Settings.Databases, SkipUnsupported: d.cfg.SkipUnsupported,
-		})
+// importShards runs before the topology is read. It finishes an interrupted import into several shards, whatever
+// the Config says, or else does one if the Config asks for it.
+func (d *Dev) importShards(ctx context.Context) (err error) {
+	if d.imported, err = recovery.FinishImport(ctx, d.repo(), d.shard); err != nil || d.imported != nil || d.cfg.Shards <= 1 {
 		return err
+	}
+	return d.withImport(ctx, func(ctx context.Context, o snapshot.ImportOptions) (err error) {
+		d.imported, err = recovery.ImportShards(ctx, d.repo(), d.shard, o)
+		return err
+	})
+}
+
+// importFiles begins a single shard with RDB files or another dev's data, if the Config says so.
+func (d *Dev) importFiles(ctx context.Context) error {
+	if d.imported != nil {
+		return nil
+	}
+	err := d.withImport(ctx, func(ctx context.Context, o snapshot.ImportOptions) (err error) {
+		d.imported, err = recovery.Import(ctx, d.repo(), d.shard(Shard), o)
+		return err
+	})
+	if err != nil {
+		return fmt.Errorf("dev: %w", err)
+	}
+	return nil
+}
+
+// withImport calls fn if the Config names data to begin with, while that can be read.
+func (d *Dev) withImport(ctx context.Context, fn func(context.Context, snapshot.ImportOptions) error) error {
+	o := snapshot.ImportOptions{
+		Name: "import", Shard: Shard, Slots: "0-16383", Shards: d.cfg.Shards, Files: d.cfg.Import, Progress: d.cfg.Progress,
+		Databases: d.cfg.Settings.Databases, SkipUnsupported: d.cfg.SkipUnsupported, Alone: true,
 	}
 	switch {
 	case d.cfg.From.Dir != "":
-		err = d.withOrigin(ctx, func(ctx context.Context, from *snapshot.Origin) error { return begin(ctx, "restored", from) })
+		return d.withOrigin(ctx, func(ctx context.Context, from *snapshot.Origin) error {
+			o.Name, o.From = "restored", from
+			return fn(ctx, o)
+		})
 	case len(d.cfg.Import) > 0:
-		err = begin(ctx, "import", nil)
-	}
-	if err != nil {
-		return fmt.Errorf("dev: %w", err)
+		return fn(ctx, o)
 	}
 	return nil
 }

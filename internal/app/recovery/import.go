@@ -13,6 +13,8 @@ import (
 // Import begins a shard with the data of RDB files: they become its first snapshot,
 // and the shard is initialized to go on behind it. Nodes can be started then.
 //
+// It handles one shard; see ImportShards.
+//
 // Errors: ErrKnown, etcdfence.ErrSharded, s3segments.ErrNotOwner, and those of snapshot.Repo.Import.
 func Import(ctx context.Context, repo *snapshot.Repo, fence *etcdfence.Shard, o snapshot.ImportOptions) (*snapshot.Imported, error) {
 	if err := fence.RefuseSharded(ctx, "redoubt snapshot import"); err != nil {

@@ -20,10 +20,25 @@ func refuseLostTopology(ctx context.Context, repo *snapshot.Repo, fence *etcdfen
 		return fmt.Errorf("recover shard %d: %w", shard, err)
 	}
 	if sharded {
+		if err := refuseInterruptedImport(ctx, repo, fence); err != nil {
+			return err
+		}
 		return fmt.Errorf("%w, and redoubt recover does not support sharded clusters whose list of shards was lost with etcd.\n"+
 			"Restore etcd from a backup that was made after the last resharding, then recover each shard with --shard", etcdfence.ErrSharded)
 	}
 	return nil
+}
+
+// refuseInterruptedImport says what to do if this etcd has stored an import, and not yet created the topology.
+func refuseInterruptedImport(ctx context.Context, repo *snapshot.Repo, fence *etcdfence.Shard) error {
+	if claim, err := fence.Claim(ctx); err != nil || claim.Value == "" {
+		return err
+	}
+	in, err := repo.ShardedImport(ctx)
+	if in == nil {
+		return err
+	}
+	return fmt.Errorf("%w, and its import was interrupted: run `redoubt snapshot import --shards %d` again to finish it", etcdfence.ErrSharded, len(in.Manifest.Shards))
 }
 
 // wasSharded looks for a shard's ownership in manifests, and in its log if there are signs of several shards.

@@ -1,0 +1,30 @@
+package cli
+
+import (
+	"strings"
+	"testing"
+)
+
+func TestImportIntoShards(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t) // its file names shard 2
+	line := func(text string) []string { return append(strings.Fields(text), "--config", c.config) }
+	importing := "snapshot import " + redisDump(t) + " --name seed --shards "
+	for _, bad := range []string{"0", "2 --shard 1"} {
+		if _, stderr, code := cli(t, line(importing+bad)...); code != exitUsage {
+			t.Errorf("--shards %s: exit code %d, %s", bad, code, stderr)
+		}
+	}
+	wantContains(t, "snapshot import", mustCLI(t, line(importing+"3")...), "Imported 2 keys into 3 shards as snapshot seed", "Shards 0 to 2 will start", "2, slots 10923-16383")
+	if _, stderr, code := cli(t, line(importing+"3")...); code != exitFailed || !strings.Contains(stderr, "name a new cluster") {
+		t.Errorf("import twice: exit code %d, %s", code, stderr)
+	}
+	mustCLI(t, line("snapshot verify")...)
+	mustCLI(t, line("snapshot gc --keep-snapshots 1 --log-retention 0")...)
+
+	runInBackground(t, line("node --cluster-enabled")...)
+	c.set(t, "foo", "later")
+	if got, err := client(t, c.listen).Get(t.Context(), "greeting").Result(); got != "from redis" { // slot 12714
+		t.Errorf("%q, %v", got, err)
+	}
+}
