@@ -12,6 +12,7 @@ import (
 	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/base/backoff"
 	"github.com/redoubtdb/redoubt/internal/slot"
+	"github.com/redoubtdb/redoubt/internal/slot/migration"
 	"github.com/redoubtdb/redoubt/node/internal/cluster"
 	"github.com/redoubtdb/redoubt/node/internal/fanout"
 	"github.com/redoubtdb/redoubt/node/internal/feed"
@@ -47,6 +48,7 @@ type clusterFacts struct {
 	topologyRead bool
 	topology     *etcdfence.Topology
 	published    *slot.Map
+	fenced       map[int]bool // the shards that are about to release slots
 	primaries    map[int]etcdfence.Primary
 	nodes        []etcdfence.NodeInfo
 }
@@ -103,8 +105,13 @@ func (n *Node) watchPrimaries(ctx context.Context) error {
 
 func (n *Node) watchPublishedSlots(ctx context.Context) error {
 	return n.shard.WatchSlots(ctx, func(all etcdfence.Slots) {
-		merged := all.Map()
-		n.learn(func(f *clusterFacts) { f.published = merged })
+		merged, fenced := all.Map(), map[int]bool{}
+		for shard, st := range all {
+			if st.Has(migration.Fenced) {
+				fenced[shard] = true
+			}
+		}
+		n.learn(func(f *clusterFacts) { f.published, f.fenced = merged, fenced })
 	})
 }
 

@@ -15,7 +15,7 @@ import (
 	"github.com/redoubtdb/redoubt/node/internal/feed"
 )
 
-// settleWithin bounds how long a view is unsettled after a shard has lost its primary. An election usually takes less.
+// settleWithin bounds how long a view is unsettled by one election or one fence. Both usually take less.
 const settleWithin = 200 * time.Millisecond
 
 // keepView rebuilds the view after each change, until ctx ends. The node has no view, and so holds the requests of
@@ -32,7 +32,7 @@ func (n *Node) keepView(ctx context.Context) error {
 		n.meetMembers(f)
 		self := etcdfence.NodeInfo{ID: n.cfg.NodeID, Shard: n.cfg.Shard, Role: n.Role().String(), Applied: n.committedSeq(), Cluster: n.clusterAddresses()}
 		v := b.build(f, self, n.ownPrimary())
-		if left := b.unsettledFor(v, time.Now()); left > 0 {
+		if left := b.unsettledFor(v, f.fenced, time.Now()); left > 0 {
 			v.Unsettled = true
 			settled.Reset(left)
 		}
@@ -89,9 +89,9 @@ func (n *Node) clusterPeers() []etcdfence.NodeInfo {
 
 // viewBuilder makes views from facts. It remembers each shard's last primary, and the slot map.
 type viewBuilder struct {
-	cluster string
-	last    map[int]lastPrimary
-	vacant  map[int]time.Time // since when each shard has had no primary
+	cluster  string
+	last     map[int]lastPrimary
+	changing map[int]time.Time // since when each shard has had no primary, or a fence
 
 	topology         *etcdfence.Topology
 	published, slots *slot.Map
@@ -136,20 +136,21 @@ func (b *viewBuilder) build(f clusterFacts, self etcdfence.NodeInfo, own *etcdfe
 }
 
 // unsettledFor returns for how much longer v, the view at now, is unsettled.
-func (b *viewBuilder) unsettledFor(v *cluster.View, now time.Time) (left time.Duration) {
-	vacant := map[int]time.Time{}
+func (b *viewBuilder) unsettledFor(v *cluster.View, fenced map[int]bool, now time.Time) (left time.Duration) {
+	changing := map[int]time.Time{}
 	for _, s := range v.Shards {
-		if _, led := b.last[s.Number]; !led || s.Primary.Health != cluster.Failed {
+		_, led := b.last[s.Number]
+		if vacant := led && s.Primary.Health == cluster.Failed; !vacant && !fenced[s.Number] {
 			continue
 		}
-		since, known := b.vacant[s.Number]
+		since, known := b.changing[s.Number]
 		if !known {
 			since = now
 		}
-		vacant[s.Number] = since
+		changing[s.Number] = since
 		left = max(left, settleWithin-now.Sub(since))
 	}
-	b.vacant = vacant
+	b.changing = changing
 	return left
 }
 

@@ -6,35 +6,56 @@ import (
 	"time"
 
 	"github.com/redoubtdb/redoubt/etcdfence"
+	"github.com/redoubtdb/redoubt/internal/slot"
+	"github.com/redoubtdb/redoubt/internal/test/sim/fabric"
+	"github.com/redoubtdb/redoubt/internal/test/sim/memetcd"
 	"github.com/redoubtdb/redoubt/node/command/commandtest"
 )
 
-// A client that is redirected asks all nodes for the slots at once.
-func TestNodesAgreeOnSlotsAfterARedirect(t *testing.T) {
+// wantSameSlotsAfterRedirect writes to shard 0's primary until change causes a redirect. It then asks all nodes for
+// the slots at once, as GLIDE does.
+func (c shardedTest) wantSameSlotsAfterRedirect(change func(replica *Node)) {
+	c.t.Helper()
+	time.Sleep(3 * time.Second) // a node that has just started does not campaign at once
+	var all []*commandtest.Talker
+	for _, s := range c.Shards {
+		for _, n := range s.Nodes {
+			all = append(all, c.dial(n))
+		}
+	}
+	primary, replica := c.roles(0)
+	writer := c.dial(primary)
+	change(replica)
+	for reply := ""; !strings.HasPrefix(reply, "-MOVED"); {
+		reply = writer.Get("INCR b")
+	}
+	for _, conn := range all {
+		conn.Send("CLUSTER SLOTS")
+	}
+	first := all[0].Reply()
+	for _, conn := range all[1:] {
+		if got := conn.Reply(); got != first {
+			c.t.Errorf("one node replies\n%s\nand another\n%s", first, got)
+		}
+	}
+}
+
+func TestNodesAgreeOnSlotsAfterAFailover(t *testing.T) {
 	withSharded(t, ShardedOptions{Shards: 2}, func(c shardedTest) {
-		var conns []*commandtest.Talker
-		for _, s := range c.Shards {
-			for _, n := range s.Nodes {
-				conns = append(conns, c.dial(n))
-			}
-		}
 		for range 4 {
-			time.Sleep(3 * time.Second) // a node that has just started does not campaign at once
-			primary, replica := c.roles(0)
-			conn := c.dial(primary)
-			c.ok(c.Shards[0].Fence.RequestHandover(c.t.Context(), etcdfence.Handover{To: replica.ID}))
-			for !strings.HasPrefix(conn.Get("INCR b"), "-MOVED") {
-			}
-			for _, conn := range conns {
-				conn.Send("CLUSTER SLOTS")
-			}
-			first := conns[0].Reply()
-			for _, conn := range conns[1:] {
-				if got := conn.Reply(); got != first {
-					c.t.Errorf("one node replies\n%s\nand another\n%s", first, got)
-				}
-			}
-			c.ok(c.Shards[0].AwaitHealthy(c.t.Context()))
+			c.wantSameSlotsAfterRedirect(func(replica *Node) {
+				c.ok(c.Shards[0].Fence.RequestHandover(c.t.Context(), etcdfence.Handover{To: replica.ID}))
+			})
 		}
+	})
+}
+
+func TestNodesAgreeOnSlotsAfterAMove(t *testing.T) {
+	withSharded(t, ShardedOptions{Shards: 2}, func(c shardedTest) {
+		c.Fabric.Add(fabric.Rule{To: memetcd.Host, Delay: 5 * time.Millisecond})
+		c.wantSameSlotsAfterRedirect(func(*Node) {
+			b := slot.Of([]byte("b"))
+			c.ok(c.Etcd.RequestMove(c.t.Context(), etcdfence.MoveRequest{ID: "m", Slots: slot.SetOf(slot.Range{First: b, Last: b}), Source: 0, Target: 1}))
+		})
 	})
 }

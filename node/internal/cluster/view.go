@@ -30,8 +30,8 @@ type View struct {
 	Slots *slot.Map
 	// Shards are sorted by number.
 	Shards []Shard
-	// Unsettled is set for a short time after a shard has lost its primary. Nodes learn of the next one at
-	// different moments, so their descriptions of the cluster would differ.
+	// Unsettled is set for a short time after a shard has lost its primary or fenced slots. Nodes learn of the
+	// outcome at different moments, so their descriptions of the cluster would differ.
 	Unsettled bool
 }
 
