@@ -111,7 +111,7 @@ func TestCommandsOnAShardedCluster(t *testing.T) {
 		{line("snapshot import --shard 2 dump.rdb"), exitFailed, "the cluster is sharded, and redoubt snapshot import does not"},
 		{line("restore --at-seq 2 --yes"), exitFailed, "the cluster is sharded, and redoubt restore does not"},
 		{line("changes --once"), exitFailed, "the cluster is sharded, and redoubt changes does not"},
-		{line("history bar"), exitFailed, "the cluster is sharded, and redoubt history does not"},
+		{line("history bar"), exitOK, "SET bar"},
 		{line("import --from redis://" + c.listen), exitFailed, "the cluster is sharded, and redoubt import does not"},
 		{append([]string{"failover"}, all...), exitFailed, "choose one of the shards [0 1] with --shard"},
 
