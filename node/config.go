@@ -58,6 +58,7 @@ type Config struct {
 	ClusterAnnouncePort          int    `setting:"cluster-announce-port"`
 	ClusterAnnounceTLSPort       int    `setting:"cluster-announce-tls-port"`
 	ClusterAnnounceHostname      string `setting:"cluster-announce-hostname"`
+	ClusterAnnounceDomain        string `setting:"cluster-announce-domain"`
 	ClusterPreferredEndpointType string `setting:"cluster-preferred-endpoint-type"`
 
 	// Network replaces the operating system's TCP, for tests. It excludes TLS and implies NoEventLoops. Nil: TCP.

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"strings"
 
 	"github.com/redoubtdb/redoubt/node/internal/cluster"
 	"github.com/redoubtdb/redoubt/node/internal/server"
@@ -77,7 +78,8 @@ func (n *Node) clusterEndpoint() cluster.Endpoint {
 		tls = n.announce.tls
 	}
 	set := n.settings.announced.Load()
-	at := cluster.Endpoint{IP: cmp.Or(set.IP, host), Hostname: set.Hostname}
+	at := cluster.Endpoint{IP: cmp.Or(set.IP, host)}
+	at.Hostname = cmp.Or(set.Hostname, nameInDomain(at.IP, n.cfg.ClusterAnnounceDomain))
 	if plain != "" {
 		at.Port = cmp.Or(set.Port, port(plain))
 	}
@@ -85,4 +87,13 @@ func (n *Node) clusterEndpoint() cluster.Endpoint {
 		at.TLSPort = cmp.Or(set.TLSPort, port(tls))
 	}
 	return at
+}
+
+// nameInDomain is the host name of an IP address in the form that Kubernetes gives to pods, such as 10-0-1-17.domain.
+// It is "" without a domain or an IP address.
+func nameInDomain(ip, domain string) string {
+	if domain == "" || net.ParseIP(ip) == nil {
+		return ""
+	}
+	return strings.NewReplacer(".", "-", ":", "-").Replace(ip) + "." + domain
 }

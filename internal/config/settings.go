@@ -63,6 +63,7 @@ var sections = []section{
 		{Name: "cluster-announce-tls-port", Kind: port, Default: "0", Places: Node | Runtime,
 			Help: "TLS port advertised to cluster clients; 0 advertises the cluster TLS port"},
 		{Name: "cluster-announce-hostname", Kind: hostName, Places: Node | DevConf | Runtime, Help: "host name advertised to cluster clients"},
+		{Name: "cluster-announce-domain", Kind: hostName, Places: Node, Help: "derive the host name advertised to cluster clients from the IP address, as in 10-0-1-17.DOMAIN, unless cluster-announce-hostname is set"},
 		{Name: "cluster-preferred-endpoint-type", Kind: oneOf("ip", "hostname", "unknown-endpoint"), Default: "ip", Places: Node | DevConf | Runtime,
 			Help: "how redirects and CLUSTER SLOTS name a node: ip, hostname or unknown-endpoint"},
 		{Name: "cluster-hold-timeout", Kind: Integer(1, 3_600_000), Default: "30000", Places: Runtime,
