@@ -66,10 +66,15 @@ func (c *Cluster) do(ctx context.Context, op string, timeout time.Duration, txn 
 // read gets several keys or ranges at one revision, linearizably, trying
 // until ctx ends.
 func (c *Cluster) read(ctx context.Context, gets ...clientv3.Op) (*clientv3.TxnResponse, error) {
+	return c.readIf(ctx, nil, gets...)
+}
+
+// readIf is read, except that it gets nothing unless all conditions hold.
+func (c *Cluster) readIf(ctx context.Context, conditions []clientv3.Cmp, gets ...clientv3.Op) (*clientv3.TxnResponse, error) {
 	var resp *clientv3.TxnResponse
 	timeout := firstRead
 	err := c.retry(ctx, "read", func() (err error) {
-		resp, err = c.do(ctx, "read", timeout, clientv3.OpTxn(nil, gets, nil))
+		resp, err = c.do(ctx, "read", timeout, clientv3.OpTxn(conditions, gets, nil))
 		timeout = min(2*timeout, requestTimeout)
 		return err
 	})

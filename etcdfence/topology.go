@@ -298,9 +298,17 @@ type topologyView struct {
 }
 
 func (v *topologyView) Sync(ctx context.Context) (int64, error) {
-	resp, err := v.c.read(ctx, clientv3.OpGet(v.c.folders.topology))
+	key := v.c.folders.topology
+	var changed []clientv3.Cmp
+	if v.told > 0 { // the value grows with the number of shards
+		changed = append(changed, clientv3.Compare(clientv3.ModRevision(key), "!=", v.told))
+	}
+	resp, err := v.c.readIf(ctx, changed, clientv3.OpGet(key))
 	if err != nil {
 		return 0, fmt.Errorf("read the topology: %w", err)
+	}
+	if !resp.Succeeded {
+		return resp.Header.Revision, nil
 	}
 	return resp.Header.Revision, v.tell(kvOf(resp, 0))
 }
