@@ -24,6 +24,7 @@ type metrics struct {
 	etcdRequests  *prometheus.HistogramVec
 	etcdErrors    *prometheus.CounterVec
 	headEntries   prometheus.Gauge
+	slots         slotMetrics
 
 	// logged is how many payload bytes of the log have come by, as primary or replica.
 	logged atomic.Uint64
@@ -45,6 +46,7 @@ func newMetrics(n *Node, r prometheus.Registerer) *metrics {
 	read := readings{r}
 	registerUse(n, read)
 	registerShard(n, read)
+	m.slots.register(read)
 	gauge, counter := read.gauge, read.counter
 	gauge("head_bytes", "Bytes of the log head in etcd; 0 on a replica.", func() float64 { return n.ofTerm(func(p *leadership) float64 { return float64(p.term.HeadBytes()) }) })
 	gauge("encryption_data_key", "Generation of the data key that the log is encrypted with, as far as this node knows; 0 if the log is not encrypted.", func() float64 { return float64(n.encryption.floor.Load()) })

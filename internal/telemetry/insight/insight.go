@@ -59,6 +59,9 @@ type SlotUsage struct {
 	Memory   []int64  `json:"memory"`         // bytes
 	Commands []int64  `json:"commands"`       // since the node started
 	Busy     string   `json:"busy,omitempty"` // why no slot can move now
+	Keys     int64    `json:"keys,omitempty"` // in all of the slots
+	// Stalled is the seconds since each move from this primary's shard last advanced, by the ID of its request.
+	Stalled map[string]float64 `json:"stalled,omitempty"`
 }
 
 // Term is a time as primary.

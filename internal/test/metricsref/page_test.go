@@ -20,7 +20,8 @@ const preamble = "# Metrics\n\n" +
 	"along with the usual `go_` and `process_` metrics. A series with a label such as `op` or `reason` appears when\n" +
 	"it is first counted, so failure counters are absent until the first failure.\n\n" +
 	"The [alert rules](../../deploy/monitoring/alerts.yml) also record `redoubt:role` and `redoubt:applied_seq`, which add the\n" +
-	"`shard` label of `redoubt_node_info` to `redoubt_role` and `redoubt_applied_seq`.\n"
+	"`shard` label of `redoubt_node_info` to `redoubt_role` and `redoubt_applied_seq`. `redoubt:slots` and\n" +
+	"`redoubt:dataset_bytes` have one series per shard, with its primary's `redoubt_slots` and `redoubt_dataset_bytes`.\n"
 
 // sections are in page order. A metric belongs to the last one whose prefix it has.
 var sections = []struct{ prefix, title, intro string }{
