@@ -37,6 +37,9 @@ the nodes and their limits, the log's checksum chain, snapshot age, disks, clock
 certificates. Each problem is reported with a suggested fix. The command changes no
 data, continues when a component is down, and works before the first node has started.
 
+In a sharded cluster it also checks slot coverage, the placement of primaries, balance,
+hot slots and moves. Those checks cover all shards, even with --shard.
+
 Run it on a node's machine, with that node's configuration and credentials.
 
 Exit codes: 0 no problems; 1 failure; 2 invalid usage or configuration; 3 a problem was
@@ -54,6 +57,7 @@ found or, with --strict, a warning.`,
 	set.DurationVar(&o.LeaseTTL, "lease-ttl", etcdfence.DefaultLeaseTTL, "the nodes' --lease-ttl")
 	set.StringVar(&o.certFile, "tls-cert-file", "", "a node's certificate file, to check its validity period")
 	set.StringVar(&o.caFile, "tls-ca-cert-file", "", "a node's CA file, to check its validity period")
+	addSample(cmd, &o.Sample)
 	o.access.addFlags(cmd)
 	t := addTarget(cmd)
 	t.sources.flags = append(t.sources.flags, "requirepass", "head-limit", "lease-ttl", "tls-cert-file", "tls-ca-cert-file")

@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -24,8 +23,10 @@ last entry sealed to object storage, the newest snapshot, and the window for
 point-in-time recovery. If part of the sealed log is missing from object storage, the
 output says so and explains how to save the data.
 
-For a sharded cluster, it begins with a table of all shards and their slots, and shows
-the moves of slots that are in progress.
+For a sharded cluster, it begins with a table of all shards with their keys, memory,
+throughput and slots, followed by any unfinished resharding and its moves. Each shard
+also shows its largest and busiest slots. The usage comes from the primaries' client
+ports, and needs no Redis login.
 
 The location line gives the primary's round-trip time to etcd's leader. If a replica is
 nearer, it says why the primary has not moved there.
@@ -39,16 +40,20 @@ Nodes report their applied entry once per second, so it can lag by that much.
 		Args: noArgs,
 	}
 	asJSON := addJSON(cmd)
+	var sample time.Duration
+	addSample(cmd, &sample)
 	t := addTarget(cmd)
 	cmd.RunE = withTarget(t, func(cmd *cobra.Command, s *session, _ []string) error {
 		st, err := s.cluster().Status(cmd.Context(), s.selection())
 		if st == nil {
 			return err
 		}
+		r := &statusReport{Status: st}
+		err = errors.Join(err, r.addSharding(cmd.Context(), s.cluster(), sample))
 		if *asJSON {
-			return errors.Join(printJSON(cmd.OutOrStdout(), st), err)
+			return errors.Join(printJSON(cmd.OutOrStdout(), r), err)
 		}
-		return errors.Join(printStatus(cmd.OutOrStdout(), st, time.Now()), err)
+		return errors.Join(printStatus(cmd.OutOrStdout(), r, time.Now()), err)
 	})
 	return cmd
 }
@@ -61,36 +66,28 @@ func describeSpace(s *admin.SpaceStatus) string {
 	return fmt.Sprintf("%s uses %s of %s; %s", text, humanSize(s.InUse), humanSize(s.Quota), s.Do)
 }
 
-func printStatus(w io.Writer, c *admin.Status, now time.Time) error {
-	sharded := len(c.Shards) > 1 && c.Shards[0].Membership != nil
-	if sharded {
-		if err := printShards(w, c.Shards); err != nil {
+func printStatus(w io.Writer, r *statusReport, now time.Time) error {
+	if len(r.Shards) > 1 && r.sharded() {
+		if err := printShards(w, r.Shards); err != nil {
 			return err
 		}
+		fmt.Fprintln(w)
 	}
-	for i, s := range c.Shards {
-		if i > 0 || sharded {
+	if rows := r.shardingRows(now); len(rows) > 0 {
+		if err := details(w, rows); err != nil {
+			return err
+		}
+		fmt.Fprintln(w)
+	}
+	for i, s := range r.Shards {
+		if i > 0 {
 			fmt.Fprintln(w)
 		}
-		if err := printShard(w, c, &s, now); err != nil {
+		if err := printShard(w, r.Status, &s, now); err != nil {
 			return err
 		}
 	}
 	return nil
-}
-
-// printShards is the overview of a sharded cluster.
-func printShards(w io.Writer, shards []admin.ShardStatus) error {
-	rows := [][]string{{"SHARD", "STATE", "PRIMARY", "NODES", "SLOTS"}}
-	for _, s := range shards {
-		primary := "none"
-		if s.Leader != nil {
-			primary = s.Leader.ID
-		}
-		state := cmp.Or(string(s.Membership.State), "not joined")
-		rows = append(rows, []string{strconv.Itoa(s.Shard), state, primary, strconv.Itoa(len(s.Nodes)), describeSlotSet(s.Membership.Slots)})
-	}
-	return table(w, rows)
 }
 
 // describeSlotSet gives the number of slots and their first ranges.
@@ -126,6 +123,7 @@ func printShard(w io.Writer, c *admin.Status, s *admin.ShardStatus, now time.Tim
 	}
 	if m := s.Membership; m != nil {
 		rows = append(rows, [2]string{"slots", describeSlotSet(m.Slots)})
+		rows = append(rows, usageRows(s)...)
 		for _, move := range m.Moves {
 			rows = append(rows, [2]string{"move", fmt.Sprintf("%s from shard %d to shard %d: %s", describeSlotSet(move.Slots), move.Source, move.Target, move.Phase)})
 		}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/crypto/keyring"
+	"github.com/redoubtdb/redoubt/internal/slot"
 	"github.com/redoubtdb/redoubt/internal/storage/autosnap"
 	"github.com/redoubtdb/redoubt/snapshot"
 )
@@ -18,6 +19,10 @@ import (
 type Status struct {
 	Cluster string        `json:"cluster"`
 	Shards  []ShardStatus `json:"shards"`
+	// Unowned and Migrations concern all shards of a sharded cluster, whichever are selected. Slots that are being
+	// handed over to a shard with a primary do not count as unowned.
+	Unowned    slot.Set    `json:"unowned_slots,omitzero"`
+	Migrations []Migration `json:"migrations,omitempty"`
 	// EtcdSpace is set if etcd is full or nearly full.
 	EtcdSpace *SpaceStatus `json:"etcd_space,omitempty"`
 	// SnapshotsError is set if object storage could not be read.
@@ -44,6 +49,9 @@ type ShardStatus struct {
 	Missing *Loss           `json:"missing,omitempty"`
 	// DataKey is the newest data key; nil if the log is not encrypted.
 	DataKey *DataKeyStatus `json:"data_key,omitempty"`
+	// Usage, or else UsageError, is set by Measure if the shard is part of a sharded cluster and has a primary.
+	Usage      *Usage `json:"usage,omitempty"`
+	UsageError string `json:"usage_error,omitempty"`
 }
 
 // DataKeyStatus describes a data key.
@@ -119,7 +127,7 @@ func (c Cluster) Status(ctx context.Context, shards Selection) (*Status, error) 
 	if err != nil {
 		return nil, err
 	}
-	status := &Status{Cluster: c.Name}
+	status := sharding.status(c.Name, nodes)
 	if sp, err := c.Shard(shards.Shard).Fence().Space(ctx); err == nil && sp.Short() {
 		status.EtcdSpace = &SpaceStatus{InUse: sp.InUse, Quota: sp.Quota, Full: sp.Full, Do: sp.Remedy()}
 	}
@@ -159,7 +167,7 @@ func (s Shard) status(ctx context.Context, nodes []etcdfence.NodeInfo, snapshots
 		return nil, err
 	}
 	r := &ShardStatus{
-		Shard: s.number, Nodes: []NodeStatus{}, Tail: st.Tail,
+		Shard: s.number, Nodes: nodesOf(s.number, nodes), Tail: st.Tail,
 		Sealed: st.Sealed.Seq, SealedAt: st.Sealed.Time, HeadEntries: st.HeadEntries,
 	}
 	if r.HeadBytes, err = s.Fence().HeadBytes(ctx); err != nil {
@@ -173,14 +181,19 @@ func (s Shard) status(ctx context.Context, nodes []etcdfence.NodeInfo, snapshots
 		r.Leader = &LeaderStatus{primaryOf(st.Leader), lease.GrantedTTL, max(lease.TTL, 0)}
 		r.Placement = PlacementOf(st.Leader.NodeID, nodes)
 	}
-	for _, n := range nodes {
-		if n.Shard == s.number {
-			r.Nodes = append(r.Nodes, NodeStatus{n.ID, n.Address, n.TLSAddress, n.AZ, n.Role, n.Applied, n.Version, n.Started, n.Snapshotting, n.SnapshotError, n.Encryption, n.Placement.RTT.Microseconds()})
-		}
-	}
 	r.Snapshot = NewestSnapshot(snapshots, s.number)
 	r.DataKey, err = s.dataKey(ctx)
 	return r, err
+}
+
+func nodesOf(shard int, nodes []etcdfence.NodeInfo) []NodeStatus {
+	all := []NodeStatus{}
+	for _, n := range nodes {
+		if n.Shard == shard {
+			all = append(all, NodeStatus{n.ID, n.Address, n.TLSAddress, n.AZ, n.Role, n.Applied, n.Version, n.Started, n.Snapshotting, n.SnapshotError, n.Encryption, n.Placement.RTT.Microseconds()})
+		}
+	}
+	return all
 }
 
 func (s Shard) dataKey(ctx context.Context) (*DataKeyStatus, error) {

@@ -33,6 +33,7 @@ const (
 	AreaEtcd         Area = "etcd"
 	AreaStore        Area = "store"
 	AreaNodes        Area = "nodes"
+	AreaShards       Area = "shards"
 	AreaLog          Area = "log"
 	AreaSnapshots    Area = "snapshots"
 	AreaLimits       Area = "limits"
@@ -41,7 +42,7 @@ const (
 	AreaCertificates Area = "certificates"
 )
 
-var areas = []Area{AreaEtcd, AreaStore, AreaNodes, AreaLog, AreaSnapshots, AreaLimits, AreaDisks, AreaClocks, AreaCertificates}
+var areas = []Area{AreaEtcd, AreaStore, AreaNodes, AreaShards, AreaLog, AreaSnapshots, AreaLimits, AreaDisks, AreaClocks, AreaCertificates}
 
 // Finding is one result.
 type Finding struct {

@@ -43,6 +43,7 @@ type Options struct {
 	MaxSnapshotAge time.Duration // warn above it
 	HeadLimit      int64         // the nodes' setting, used if no primary reports one
 	LeaseTTL       time.Duration // the nodes' setting
+	Sample         time.Duration // how long to count the commands of a sharded cluster; 0: not at all
 
 	// Directories on this machine whose free space is checked; an empty one is skipped.
 	TempDir string // for snapshot files
@@ -63,7 +64,8 @@ type CertificateFile struct {
 
 // Examine checks a deployment and returns its findings, sorted by area. A component that fails
 // is a finding; the only error is that of ctx. It changes no data: its only writes are etcd leases
-// without keys, and conditional puts that object storage is expected to reject.
+// without keys, conditional puts that object storage is expected to reject, and in a sharded cluster
+// a temporary registration as an observer.
 func Examine(ctx context.Context, t Target, o Options) (Report, error) {
 	e := &examination{Options: o, target: t}
 	e.run(ctx)

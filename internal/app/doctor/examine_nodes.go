@@ -19,7 +19,11 @@ func (e *examination) examineShards(ctx context.Context) (headLimits int64, err 
 	if err != nil {
 		return 0, err
 	}
-	for _, number := range e.Shards.Of(nodes) {
+	selected, err := e.target.Selected(soon, e.Shards, nodes)
+	if err != nil {
+		return 0, err
+	}
+	for _, number := range selected {
 		soon, cancel := briefly(ctx)
 		st, err := e.target.Shard(number).Fence().State(soon)
 		cancel()
@@ -42,7 +46,7 @@ func (e *examination) examineShards(ctx context.Context) (headLimits int64, err 
 		headLimits += cmp.Or(limit, e.HeadLimit)
 		e.examineData(ctx, number, st, nodes)
 	}
-	return headLimits, nil
+	return headLimits, e.examineSharding(ctx, selected)
 }
 
 // lookAtNodes asks all nodes of a shard at once.

@@ -1,0 +1,29 @@
+package doctor
+
+import (
+	"context"
+
+	"github.com/redoubtdb/redoubt/internal/app/reshard"
+)
+
+// examineSharding checks a sharded cluster as a whole, whichever shards are selected. An error is etcd's.
+func (e *examination) examineSharding(ctx context.Context, examined []int) error {
+	soon, cancel := briefly(ctx)
+	status, err := e.target.Layout(soon)
+	cancel()
+	if status == nil {
+		return err
+	}
+	e.step("measuring the shards")
+	ctx, cancel = context.WithTimeout(ctx, e.Sample+3*componentTimeout)
+	defer cancel()
+	if err := e.target.Measure(ctx, status, e.Sample); err != nil {
+		return err
+	}
+	job, err := reshard.Open(reshard.Config{Etcd: e.target.Etcd, Cluster: e.target.Name, Logger: e.target.Logger}).Inspect(ctx)
+	if err != nil {
+		return err
+	}
+	Sharding{Status: status, Resharding: job, Examined: examined, OneMachine: e.DevDir != ""}.Judge(&e.report)
+	return nil
+}

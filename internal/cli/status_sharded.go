@@ -1,0 +1,130 @@
+package cli
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"io"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/redoubtdb/redoubt/etcdfence"
+	"github.com/redoubtdb/redoubt/internal/app/admin"
+	"github.com/redoubtdb/redoubt/internal/app/reshard"
+)
+
+// statusReport is what `redoubt status` prints.
+type statusReport struct {
+	*admin.Status
+	Resharding *reshard.Unfinished `json:"resharding,omitempty"`
+}
+
+// addSample adds the flag that says how long status and doctor count commands.
+func addSample(cmd *cobra.Command, sample *time.Duration) {
+	cmd.Flags().DurationVar(sample, "sample", time.Second, "in a sharded cluster, how long to count commands to find hot slots; 0 disables it")
+}
+
+func (r *statusReport) sharded() bool { return len(r.Shards) > 0 && r.Shards[0].Membership != nil }
+
+// addSharding adds the usage of the shards and an unfinished resharding, if the cluster is sharded.
+func (r *statusReport) addSharding(ctx context.Context, c admin.Cluster, sample time.Duration) (err error) {
+	if !r.sharded() {
+		return nil
+	}
+	if err = c.Measure(ctx, r.Status, sample); err == nil {
+		r.Resharding, err = reshard.Open(reshard.Config{Etcd: c.Etcd, Cluster: c.Name, Logger: c.Logger}).Inspect(ctx)
+	}
+	return err
+}
+
+// printShards is the overview of a sharded cluster.
+func printShards(w io.Writer, shards []admin.ShardStatus) error {
+	rows := [][]string{{"SHARD", "STATE", "PRIMARY", "NODES", "KEYS", "MEMORY", "COMMANDS/S", "SLOTS"}}
+	for _, s := range shards {
+		primary, keys, memory, load := "none", "-", "-", "-"
+		if s.Leader != nil {
+			primary = s.Leader.ID
+		}
+		if u := s.Usage; u != nil {
+			if keys, memory = strconv.FormatInt(u.Keys, 10), humanSize(u.Bytes); u.Load != nil {
+				load = fmt.Sprintf("%.0f", u.Load.CommandsPerSecond)
+			}
+		}
+		state := cmp.Or(string(s.Membership.State), "not joined")
+		rows = append(rows, []string{strconv.Itoa(s.Shard), state, primary, strconv.Itoa(len(s.Nodes)), keys, memory, load, describeSlotSet(s.Membership.Slots)})
+	}
+	return table(w, rows)
+}
+
+// shardingRows describe what concerns more than one shard.
+func (r *statusReport) shardingRows(now time.Time) (rows [][2]string) {
+	if !r.Unowned.Empty() {
+		rows = append(rows, [2]string{"no owner", describeSlotSet(r.Unowned)})
+	}
+	if job := r.Resharding; job != nil {
+		text := fmt.Sprintf("%s, started %s: %d of %d slots moved", describeGoal(job.Goal), age(job.Started, now), job.Slots, job.TotalSlots)
+		switch {
+		case job.Abandoned:
+			text += "; no coordinator is running it, use `redoubt reshard --resume` or `--cancel`"
+		case job.Waiting != "":
+			text += "; waiting for " + job.Waiting
+		}
+		rows = append(rows, [2]string{"resharding", text})
+	}
+	for _, m := range r.Migrations {
+		if m.Phase != etcdfence.MoveDone {
+			rows = append(rows, [2]string{"migration", describeMigration(m)})
+		}
+	}
+	return rows
+}
+
+func describeMigration(m admin.Migration) string {
+	text := fmt.Sprintf("%s from shard %d to shard %d: %s", describeSlotSet(m.Slots), m.Source, m.Target, m.Phase)
+	if m.Phase == etcdfence.MoveCopying && m.TotalKeys > 0 {
+		text += fmt.Sprintf(", %d of %d keys, %s of %s", m.Keys, m.TotalKeys, humanSize(m.Bytes), humanSize(m.TotalBytes))
+	}
+	if m.Attempts > 1 {
+		text += fmt.Sprintf(", attempt %d", m.Attempts)
+	}
+	if stalled := time.Duration(m.StalledSeconds) * time.Second; stalled >= time.Minute && !m.Phase.Finished() {
+		text += ", no progress for " + span(stalled)
+	}
+	if m.Waiting != "" {
+		text += "; waiting: " + m.Waiting
+	}
+	if m.Reason != "" {
+		text += "; " + m.Reason
+	}
+	return text
+}
+
+// usageRows describe the data and load of one shard.
+func usageRows(s *admin.ShardStatus) [][2]string {
+	u := s.Usage
+	if s.UsageError != "" {
+		return [][2]string{{"data", "unknown: " + s.UsageError}}
+	} else if u == nil {
+		return nil
+	}
+	data := plural(u.Keys, "key", "keys") + ", " + humanSize(u.Bytes)
+	if l := u.Largest; l != nil {
+		data += fmt.Sprintf("; the largest slot is %d, with %s", l.Slot, humanSize(l.Bytes))
+	}
+	rows := [][2]string{{"data", data}}
+	if u.Load != nil {
+		var busiest []string
+		for _, b := range u.Load.Busiest {
+			busiest = append(busiest, fmt.Sprintf("%d (%.0f%%)", b.Slot, 100*b.CommandsPerSecond/u.Load.CommandsPerSecond))
+		}
+		load := fmt.Sprintf("%.0f commands/s", u.Load.CommandsPerSecond)
+		if len(busiest) > 0 {
+			load += "; busiest slots: " + strings.Join(busiest, ", ")
+		}
+		rows = append(rows, [2]string{"load", load})
+	}
+	return rows
+}
