@@ -15,13 +15,26 @@ groups:
           or on (job, instance, cluster, node) label_replace(redoubt_role, "shard", "0", "", "")
       - record: redoubt:applied_seq
         expr: redoubt_applied_seq + on (job, instance, cluster, node) group_left (shard) 0 * redoubt:role
+      # These two have one series for each shard with a primary.
+      - record: redoubt:slots
+        expr: |
+          max by (namespace, cluster, shard) (
+            redoubt_slots * on (job, instance, cluster, node) group_left (shard) (redoubt:role == 1)
+          )
+      - record: redoubt:dataset_bytes
+        expr: |
+          max by (namespace, cluster, shard) (
+            redoubt_dataset_bytes * on (job, instance, cluster, node) group_left (shard) (redoubt:role == 1)
+          )
 
+      # If the other shards own all slots, this one was removed or has not joined yet.
       - alert: RedoubtNoPrimary
         expr: |
           group by (namespace, cluster, shard) (
             redoubt:role or (last_over_time(redoubt:role[1d]) and on (job, instance) up == 0)
           )
           unless on (namespace, cluster, shard) redoubt:role == 1
+          unless on (namespace, cluster) sum by (namespace, cluster) (redoubt:slots) == 16384
         for: 30s
         labels: {severity: critical}
         annotations:
@@ -31,11 +44,25 @@ groups:
             quorum, restore its members. If no node is running, start the nodes.
           runbook: docs/operating/monitoring.md#redoubtnoprimary
 
+      # Also sees a shard whose targets have left service discovery. The range counts a moving slot at least once.
+      - alert: RedoubtSlotsUnserved
+        expr: |
+          0 < 16384 - sum by (namespace, cluster) (max_over_time(redoubt:slots[2m])) < 16384
+          unless on (namespace, cluster) (redoubt_role == 1 unless redoubt_slots)
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $value }} slots of {{ $labels.cluster }} have no primary"
+          description: >-
+            Requests for these slots fail. Run `redoubt doctor`, which names the shard, and start its nodes. If
+            doctor finds no problem, make Prometheus scrape every shard.
+          runbook: docs/operating/monitoring.md#redoubtslotsunserved
+
       - alert: RedoubtLogIncomplete
         expr: redoubt_sealed_log_missing_entries > 0
         labels: {severity: critical}
         annotations:
-          summary: "Part of the log of {{ $labels.cluster }} is missing from object storage"
+          summary: "Part of the log of {{ $labels.cluster }} is missing from object storage, as seen by node {{ $labels.node }}"
           description: >-
             Do not restart nodes: they could not load the data again. Stop whatever is deleting objects,
             then run the `redoubt snapshot create --from-node` command that `redoubt status` prints.
@@ -68,7 +95,7 @@ groups:
         for: 2m
         labels: {severity: critical}
         annotations:
-          summary: "The log head of {{ $labels.cluster }} is {{ $value | humanizePercentage }} full"
+          summary: "The log head on node {{ $labels.node }} of {{ $labels.cluster }} is {{ $value | humanizePercentage }} full"
           description: >-
             Writes fail when the log head is full. Restore access to object storage. If it is available but
             too slow, raise `--segment-size` and `--head-limit`, or reduce the write load.
@@ -178,7 +205,7 @@ groups:
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "The p99 commit latency of {{ $labels.cluster }} is {{ $value | humanizeDuration }}"
+          summary: "The p99 commit latency on node {{ $labels.node }} of {{ $labels.cluster }} is {{ $value | humanizeDuration }}"
           description: >-
             Check etcd's disks with `redoubt doctor`, then the network between its members. Writes over 1
             MiB also wait for object storage.
@@ -193,6 +220,50 @@ groups:
           description: >-
             Raise `maxmemory` on all nodes or delete keys before writes start to fail.
           runbook: docs/operating/monitoring.md#redoubtmemoryfilling
+
+      - alert: RedoubtShardsUnbalanced
+        expr: |
+          redoubt:dataset_bytes > on (namespace, cluster) group_left ()
+            1.25 * avg by (namespace, cluster) (redoubt:dataset_bytes and redoubt:slots > 0)
+          and redoubt:dataset_bytes > on (namespace, cluster) group_left ()
+            64 * 2^20 + avg by (namespace, cluster) (redoubt:dataset_bytes and redoubt:slots > 0)
+          and redoubt:slots > 0
+          unless on (namespace, cluster) redoubt_moving_slots > 0
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: "Shard {{ $labels.shard }} of {{ $labels.cluster }} has over 25% more data than the mean"
+          description: >-
+            Run `redoubt reshard --rebalance memory`. If `redoubt doctor` says that one slot holds the data,
+            spread its keys over more hash tags first.
+          runbook: docs/operating/monitoring.md#redoubtshardsunbalanced
+
+      - alert: RedoubtMoveStuck
+        expr: |
+          max by (namespace, cluster, shard) (
+            redoubt_move_stalled_seconds * on (job, instance, cluster, node) group_left (shard) (redoubt:role == 1)
+          ) > 600
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "A move of slots from shard {{ $labels.shard }} of {{ $labels.cluster }} is stuck"
+          description: >-
+            Run `redoubt doctor` to see what the move is waiting for. If no coordinator is running, run `redoubt
+            reshard --resume`.
+          runbook: docs/operating/monitoring.md#redoubtmovestuck
+
+      - alert: RedoubtMovesAborted
+        expr: |
+          sum by (namespace, cluster, shard) (
+            increase(redoubt_move_aborts_total[30m]) + on (job, instance, cluster, node) group_left (shard) 0 * redoubt:role
+          ) > 2.5
+        labels: {severity: warning}
+        annotations:
+          summary: "Moves of slots from shard {{ $labels.shard }} of {{ $labels.cluster }} are being aborted repeatedly"
+          description: >-
+            The log of the shard's primary has the reasons. Look for failovers, flushes and a target without
+            enough memory, then run `redoubt reshard --resume` if the command has exited.
+          runbook: docs/operating/monitoring.md#redoubtmovesaborted
 
       - alert: RedoubtClientsNearLimit
         expr: redoubt_connected_clients / redoubt_max_clients > 0.9
@@ -214,7 +285,7 @@ groups:
         for: 1h
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.cluster }} has had no snapshot for two days"
+          summary: "The shard of node {{ $labels.node }} of {{ $labels.cluster }} has had no snapshot for two days"
           description: >-
             Run `redoubt snapshot create`. `snapshots_by` in `INFO redoubt` shows what should be taking
             snapshots. No data is lost, but the log keeps growing and nodes start more slowly.
@@ -308,6 +379,22 @@ groups:
             Read the control plane's log. Check its access to the bucket, its memory and its temporary disk
             space.
           runbook: docs/operating/monitoring.md#redoubtcontroljobsfailing
+
+      - alert: RedoubtHotSlot
+        expr: |
+          max by (namespace, cluster, shard) (
+            (redoubt_busiest_slot_commands_per_second > 1000 and redoubt_busiest_slot_ratio > 0.5)
+              * on (job, instance, cluster, node) group_left (shard) (redoubt:role == 1)
+          )
+          and redoubt:slots < 16384
+        for: 15m
+        labels: {severity: info}
+        annotations:
+          summary: "One slot gets most of the commands of shard {{ $labels.shard }} of {{ $labels.cluster }}"
+          description: >-
+            `redoubt doctor` names the slot. Resharding cannot split it. Spread its keys over more hash tags, or
+            read them from replicas.
+          runbook: docs/operating/monitoring.md#redoubthotslot
 
       - alert: RedoubtFailover
         expr: |

@@ -423,3 +423,212 @@ tests:
       - expr: group by (cluster) (ALERTS{alertname="RedoubtSnapshotOld",alertstate="firing"})
         eval_time: 60m
         exp_samples: [{labels: '{cluster="bad"}', value: 1}]
+
+  - name: two shards are not two primaries, and each needs its own replica
+    interval: 1m
+    input_series:
+      - {series: 'redoubt_role{job="redoubt",instance="bad-a",cluster="bad",node="a"}', values: 1x90}
+      - {series: 'redoubt_node_info{job="redoubt",instance="bad-a",cluster="bad",node="a",shard="0"}', values: 1x90}
+      - {series: 'redoubt_slots{job="redoubt",instance="bad-a",cluster="bad",node="a"}', values: 8192x90}
+      - {series: 'redoubt_applied_seq{job="redoubt",instance="bad-a",cluster="bad",node="a"}', values: 9000+9x90}
+      - {series: 'redoubt_role{job="redoubt",instance="bad-b",cluster="bad",node="b"}', values: 1x90}
+      - {series: 'redoubt_node_info{job="redoubt",instance="bad-b",cluster="bad",node="b",shard="1"}', values: 1x90}
+      - {series: 'redoubt_slots{job="redoubt",instance="bad-b",cluster="bad",node="b"}', values: 8192x90}
+      - {series: 'redoubt_applied_seq{job="redoubt",instance="bad-b",cluster="bad",node="b"}', values: 5x90}
+      - {series: 'redoubt_role{job="redoubt",instance="bad-c",cluster="bad",node="c"}', values: 0x90}
+      - {series: 'redoubt_node_info{job="redoubt",instance="bad-c",cluster="bad",node="c",shard="0"}', values: 1x90}
+      - {series: 'redoubt_applied_seq{job="redoubt",instance="bad-c",cluster="bad",node="c"}', values: 9000+9x90}
+      - {series: 'redoubt_role{job="redoubt",instance="good-a",cluster="good",node="a"}', values: 1x90}
+      - {series: 'redoubt_node_info{job="redoubt",instance="good-a",cluster="good",node="a",shard="0"}', values: 1x90}
+      - {series: 'redoubt_applied_seq{job="redoubt",instance="good-a",cluster="good",node="a"}', values: 9000x90}
+      - {series: 'redoubt_role{job="redoubt",instance="good-b",cluster="good",node="b"}', values: 1x90}
+      - {series: 'redoubt_node_info{job="redoubt",instance="good-b",cluster="good",node="b",shard="1"}', values: 1x90}
+      - {series: 'redoubt_applied_seq{job="redoubt",instance="good-b",cluster="good",node="b"}', values: 5x90}
+      - {series: 'redoubt_role{job="redoubt",instance="good-c",cluster="good",node="c"}', values: 0x90}
+      - {series: 'redoubt_node_info{job="redoubt",instance="good-c",cluster="good",node="c",shard="0"}', values: 1x90}
+      - {series: 'redoubt_applied_seq{job="redoubt",instance="good-c",cluster="good",node="c"}', values: 9000x90}
+      - {series: 'redoubt_role{job="redoubt",instance="good-d",cluster="good",node="d"}', values: 0x90}
+      - {series: 'redoubt_node_info{job="redoubt",instance="good-d",cluster="good",node="d",shard="1"}', values: 1x90}
+      - {series: 'redoubt_applied_seq{job="redoubt",instance="good-d",cluster="good",node="d"}', values: 5x90}
+    promql_expr_test:
+      - expr: group by (cluster, shard) (ALERTS{alertname=~"Redoubt(Failover|NoPrimary|ReplicaBehind|SlotsUnserved)",alertstate="firing"})
+        eval_time: 10m
+      - expr: group by (cluster, shard) (ALERTS{alertname="RedoubtNoReplica",alertstate="firing"})
+        eval_time: 10m
+        exp_samples: [{labels: '{cluster="bad",shard="1"}', value: 1}]
+
+  - name: a shard that is down has no primary, unless it was removed
+    interval: 1m
+    input_series:
+      - {series: 'redoubt_role{job="redoubt",instance="bad-a",cluster="bad",node="a"}', values: 1x90}
+      - {series: 'redoubt_node_info{job="redoubt",instance="bad-a",cluster="bad",node="a",shard="0"}', values: 1x90}
+      - {series: 'redoubt_slots{job="redoubt",instance="bad-a",cluster="bad",node="a"}', values: 8192x90}
+      - {series: 'redoubt_role{job="redoubt",instance="bad-b",cluster="bad",node="b"}', values: 1x3 stale}
+      - {series: 'redoubt_node_info{job="redoubt",instance="bad-b",cluster="bad",node="b",shard="1"}', values: 1x3 stale}
+      - {series: 'redoubt_slots{job="redoubt",instance="bad-b",cluster="bad",node="b"}', values: 8192x3 stale}
+      - {series: 'up{job="redoubt",instance="bad-b"}', values: 1x3 0x90}
+      - {series: 'redoubt_role{job="redoubt",instance="good-a",cluster="good",node="a"}', values: 1x90}
+      - {series: 'redoubt_node_info{job="redoubt",instance="good-a",cluster="good",node="a",shard="0"}', values: 1x90}
+      - {series: 'redoubt_slots{job="redoubt",instance="good-a",cluster="good",node="a"}', values: 16384x90}
+      - {series: 'redoubt_role{job="redoubt",instance="good-b",cluster="good",node="b"}', values: 1x3 stale}
+      - {series: 'redoubt_node_info{job="redoubt",instance="good-b",cluster="good",node="b",shard="1"}', values: 1x3 stale}
+      - {series: 'redoubt_slots{job="redoubt",instance="good-b",cluster="good",node="b"}', values: 0x3 stale}
+      - {series: 'up{job="redoubt",instance="good-b"}', values: 1x3 0x90}
+    promql_expr_test:
+      - expr: group by (cluster, shard) (ALERTS{alertname="RedoubtNoPrimary",alertstate="firing"})
+        eval_time: 4m
+      - expr: group by (cluster, shard) (ALERTS{alertname="RedoubtNoPrimary",alertstate="firing"})
+        eval_time: 5m
+        exp_samples: [{labels: '{cluster="bad",shard="1"}', value: 1}]
+
+  - name: SlotsUnserved, but not during a move, an upgrade or outside cluster mode
+    interval: 1m
+    input_series:
+      - {series: 'redoubt_role{job="redoubt",instance="bad-a",cluster="bad",node="a"}', values: 1x90}
+      - {series: 'redoubt_node_info{job="redoubt",instance="bad-a",cluster="bad",node="a",shard="0"}', values: 1x90}
+      - {series: 'redoubt_slots{job="redoubt",instance="bad-a",cluster="bad",node="a"}', values: 8192x90}
+      - {series: 'redoubt_role{job="redoubt",instance="bad-b",cluster="bad",node="b"}', values: 1x3 stale}
+      - {series: 'redoubt_node_info{job="redoubt",instance="bad-b",cluster="bad",node="b",shard="1"}', values: 1x3 stale}
+      - {series: 'redoubt_slots{job="redoubt",instance="bad-b",cluster="bad",node="b"}', values: 8192x3 stale}
+      - {series: 'redoubt_role{job="redoubt",instance="moving-a",cluster="moving",node="a"}', values: 1x90}
+      - {series: 'redoubt_node_info{job="redoubt",instance="moving-a",cluster="moving",node="a",shard="0"}', values: 1x90}
+      - {series: 'redoubt_slots{job="redoubt",instance="moving-a",cluster="moving",node="a"}', values: 16000-1000x10}
+      - {series: 'redoubt_role{job="redoubt",instance="moving-b",cluster="moving",node="b"}', values: 1x90}
+      - {series: 'redoubt_node_info{job="redoubt",instance="moving-b",cluster="moving",node="b",shard="1"}', values: 1x90}
+      - {series: 'redoubt_slots{job="redoubt",instance="moving-b",cluster="moving",node="b"}', values: 384 384+1000x10}
+      - {series: 'redoubt_role{job="redoubt",instance="upgrading-a",cluster="upgrading",node="a"}', values: 1x90}
+      - {series: 'redoubt_node_info{job="redoubt",instance="upgrading-a",cluster="upgrading",node="a",shard="0"}', values: 1x90}
+      - {series: 'redoubt_slots{job="redoubt",instance="upgrading-a",cluster="upgrading",node="a"}', values: 8192x90}
+      - {series: 'redoubt_role{job="redoubt",instance="upgrading-b",cluster="upgrading",node="b"}', values: 1x90}
+      - {series: 'redoubt_node_info{job="redoubt",instance="upgrading-b",cluster="upgrading",node="b",shard="1"}', values: 1x90}
+      - {series: 'redoubt_role{job="redoubt",instance="standalone-a",cluster="standalone",node="a"}', values: 1x90}
+      - {series: 'redoubt_node_info{job="redoubt",instance="standalone-a",cluster="standalone",node="a",shard="0"}', values: 1x90}
+      - {series: 'redoubt_slots{job="redoubt",instance="standalone-a",cluster="standalone",node="a"}', values: 0x90}
+    promql_expr_test:
+      - expr: group by (cluster, shard) (ALERTS{alertname="RedoubtSlotsUnserved",alertstate="firing"})
+        eval_time: 5m
+      - expr: group by (cluster, shard) (ALERTS{alertname="RedoubtSlotsUnserved",alertstate="firing"})
+        eval_time: 7m
+        exp_samples: [{labels: '{cluster="bad"}', value: 1}]
+
+  - name: ShardsUnbalanced
+    interval: 1m
+    input_series:
+      - {series: 'redoubt_role{job="redoubt",instance="bad-a",cluster="bad",node="a"}', values: 1x90}
+      - {series: 'redoubt_node_info{job="redoubt",instance="bad-a",cluster="bad",node="a",shard="0"}', values: 1x90}
+      - {series: 'redoubt_slots{job="redoubt",instance="bad-a",cluster="bad",node="a"}', values: 8192x90}
+      - {series: 'redoubt_dataset_bytes{job="redoubt",instance="bad-a",cluster="bad",node="a"}', values: 1073741824x90}
+      - {series: 'redoubt_role{job="redoubt",instance="bad-b",cluster="bad",node="b"}', values: 1x90}
+      - {series: 'redoubt_node_info{job="redoubt",instance="bad-b",cluster="bad",node="b",shard="1"}', values: 1x90}
+      - {series: 'redoubt_slots{job="redoubt",instance="bad-b",cluster="bad",node="b"}', values: 8192x90}
+      - {series: 'redoubt_dataset_bytes{job="redoubt",instance="bad-b",cluster="bad",node="b"}', values: 2147483648x90}
+      - {series: 'redoubt_role{job="redoubt",instance="good-a",cluster="good",node="a"}', values: 1x90}
+      - {series: 'redoubt_node_info{job="redoubt",instance="good-a",cluster="good",node="a",shard="0"}', values: 1x90}
+      - {series: 'redoubt_slots{job="redoubt",instance="good-a",cluster="good",node="a"}', values: 8192x90}
+      - {series: 'redoubt_dataset_bytes{job="redoubt",instance="good-a",cluster="good",node="a"}', values: 1073741824x90}
+      - {series: 'redoubt_role{job="redoubt",instance="good-b",cluster="good",node="b"}', values: 1x90}
+      - {series: 'redoubt_node_info{job="redoubt",instance="good-b",cluster="good",node="b",shard="1"}', values: 1x90}
+      - {series: 'redoubt_slots{job="redoubt",instance="good-b",cluster="good",node="b"}', values: 8192x90}
+      - {series: 'redoubt_dataset_bytes{job="redoubt",instance="good-b",cluster="good",node="b"}', values: 1610612736x90}
+      - {series: 'redoubt_role{job="redoubt",instance="good-spare",cluster="good",node="spare"}', values: 1x90}
+      - {series: 'redoubt_node_info{job="redoubt",instance="good-spare",cluster="good",node="spare",shard="2"}', values: 1x90}
+      - {series: 'redoubt_slots{job="redoubt",instance="good-spare",cluster="good",node="spare"}', values: 0x90}
+      - {series: 'redoubt_dataset_bytes{job="redoubt",instance="good-spare",cluster="good",node="spare"}', values: 0x90}
+      - {series: 'redoubt_role{job="redoubt",instance="good-c",cluster="good",node="c"}', values: -1x90}
+      - {series: 'redoubt_node_info{job="redoubt",instance="good-c",cluster="good",node="c",shard="0"}', values: 1x90}
+      - {series: 'redoubt_slots{job="redoubt",instance="good-c",cluster="good",node="c"}', values: 0x90}
+      - {series: 'redoubt_dataset_bytes{job="redoubt",instance="good-c",cluster="good",node="c"}', values: 0x90}
+      - {series: 'redoubt_role{job="redoubt",instance="small-a",cluster="small",node="a"}', values: 1x90}
+      - {series: 'redoubt_node_info{job="redoubt",instance="small-a",cluster="small",node="a",shard="0"}', values: 1x90}
+      - {series: 'redoubt_slots{job="redoubt",instance="small-a",cluster="small",node="a"}', values: 8192x90}
+      - {series: 'redoubt_dataset_bytes{job="redoubt",instance="small-a",cluster="small",node="a"}', values: 0x90}
+      - {series: 'redoubt_role{job="redoubt",instance="small-b",cluster="small",node="b"}', values: 1x90}
+      - {series: 'redoubt_node_info{job="redoubt",instance="small-b",cluster="small",node="b",shard="1"}', values: 1x90}
+      - {series: 'redoubt_slots{job="redoubt",instance="small-b",cluster="small",node="b"}', values: 8192x90}
+      - {series: 'redoubt_dataset_bytes{job="redoubt",instance="small-b",cluster="small",node="b"}', values: 104857600x90}
+      - {series: 'redoubt_role{job="redoubt",instance="moving-a",cluster="moving",node="a"}', values: 1x90}
+      - {series: 'redoubt_node_info{job="redoubt",instance="moving-a",cluster="moving",node="a",shard="0"}', values: 1x90}
+      - {series: 'redoubt_slots{job="redoubt",instance="moving-a",cluster="moving",node="a"}', values: 8192x90}
+      - {series: 'redoubt_dataset_bytes{job="redoubt",instance="moving-a",cluster="moving",node="a"}', values: 1073741824x90}
+      - {series: 'redoubt_role{job="redoubt",instance="moving-b",cluster="moving",node="b"}', values: 1x90}
+      - {series: 'redoubt_node_info{job="redoubt",instance="moving-b",cluster="moving",node="b",shard="1"}', values: 1x90}
+      - {series: 'redoubt_slots{job="redoubt",instance="moving-b",cluster="moving",node="b"}', values: 8192x90}
+      - {series: 'redoubt_dataset_bytes{job="redoubt",instance="moving-b",cluster="moving",node="b"}', values: 2147483648x90}
+      - {series: 'redoubt_moving_slots{job="redoubt",instance="moving-b",cluster="moving",node="b"}', values: 100x90}
+    promql_expr_test:
+      - expr: group by (cluster, shard) (ALERTS{alertname="RedoubtShardsUnbalanced",alertstate="firing"})
+        eval_time: 59m
+      - expr: group by (cluster, shard) (ALERTS{alertname="RedoubtShardsUnbalanced",alertstate="firing"})
+        eval_time: 60m
+        exp_samples: [{labels: '{cluster="bad",shard="1"}', value: 1}]
+
+  - name: MoveStuck
+    interval: 1m
+    input_series:
+      - {series: 'redoubt_role{job="redoubt",instance="bad-a",cluster="bad",node="a"}', values: 1x90}
+      - {series: 'redoubt_node_info{job="redoubt",instance="bad-a",cluster="bad",node="a",shard="0"}', values: 1x90}
+      - {series: 'redoubt_move_stalled_seconds{job="redoubt",instance="bad-a",cluster="bad",node="a"}', values: 0x90}
+      - {series: 'redoubt_role{job="redoubt",instance="bad-b",cluster="bad",node="b"}', values: 1x90}
+      - {series: 'redoubt_node_info{job="redoubt",instance="bad-b",cluster="bad",node="b",shard="1"}', values: 1x90}
+      - {series: 'redoubt_move_stalled_seconds{job="redoubt",instance="bad-b",cluster="bad",node="b"}', values: 0+60x90}
+      - {series: 'redoubt_role{job="redoubt",instance="good-a",cluster="good",node="a"}', values: 1x90}
+      - {series: 'redoubt_node_info{job="redoubt",instance="good-a",cluster="good",node="a",shard="0"}', values: 1x90}
+      - {series: 'redoubt_move_stalled_seconds{job="redoubt",instance="good-a",cluster="good",node="a"}', values: 590x90}
+    promql_expr_test:
+      - expr: group by (cluster, shard) (ALERTS{alertname="RedoubtMoveStuck",alertstate="firing"})
+        eval_time: 11m
+      - expr: group by (cluster, shard) (ALERTS{alertname="RedoubtMoveStuck",alertstate="firing"})
+        eval_time: 12m
+        exp_samples: [{labels: '{cluster="bad",shard="1"}', value: 1}]
+
+  - name: MovesAborted
+    interval: 1m
+    input_series:
+      - {series: 'redoubt_role{job="redoubt",instance="bad-a",cluster="bad",node="a"}', values: 1x90}
+      - {series: 'redoubt_node_info{job="redoubt",instance="bad-a",cluster="bad",node="a",shard="0"}', values: 1x90}
+      - {series: 'redoubt_move_aborts_total{job="redoubt",instance="bad-a",cluster="bad",node="a"}', values: 0x90}
+      - {series: 'redoubt_role{job="redoubt",instance="bad-b",cluster="bad",node="b"}', values: 1x90}
+      - {series: 'redoubt_node_info{job="redoubt",instance="bad-b",cluster="bad",node="b",shard="1"}', values: 1x90}
+      - {series: 'redoubt_move_aborts_total{job="redoubt",instance="bad-b",cluster="bad",node="b"}', values: 0x30 1 2 3x50}
+      - {series: 'redoubt_role{job="redoubt",instance="good-a",cluster="good",node="a"}', values: 1x90}
+      - {series: 'redoubt_node_info{job="redoubt",instance="good-a",cluster="good",node="a",shard="0"}', values: 1x90}
+      - {series: 'redoubt_move_aborts_total{job="redoubt",instance="good-a",cluster="good",node="a"}', values: 0x30 2x50}
+      - {series: 'redoubt_role{job="redoubt",instance="good-b",cluster="good",node="b"}', values: 1x90}
+      - {series: 'redoubt_node_info{job="redoubt",instance="good-b",cluster="good",node="b",shard="1"}', values: 1x90}
+      - {series: 'redoubt_move_aborts_total{job="redoubt",instance="good-b",cluster="good",node="b"}', values: 0x30 2x50}
+    promql_expr_test:
+      - expr: group by (cluster, shard) (ALERTS{alertname="RedoubtMovesAborted",alertstate="firing"})
+        eval_time: 32m
+      - expr: group by (cluster, shard) (ALERTS{alertname="RedoubtMovesAborted",alertstate="firing"})
+        eval_time: 33m
+        exp_samples: [{labels: '{cluster="bad",shard="1"}', value: 1}]
+
+  - name: HotSlot
+    interval: 1m
+    input_series:
+      - {series: 'redoubt_role{job="redoubt",instance="bad-b",cluster="bad",node="b"}', values: 1x90}
+      - {series: 'redoubt_node_info{job="redoubt",instance="bad-b",cluster="bad",node="b",shard="1"}', values: 1x90}
+      - {series: 'redoubt_slots{job="redoubt",instance="bad-b",cluster="bad",node="b"}', values: 8192x90}
+      - {series: 'redoubt_busiest_slot_commands_per_second{job="redoubt",instance="bad-b",cluster="bad",node="b"}', values: 5000x90}
+      - {series: 'redoubt_busiest_slot_ratio{job="redoubt",instance="bad-b",cluster="bad",node="b"}', values: 0.6x90}
+      - {series: 'redoubt_role{job="redoubt",instance="good-a",cluster="good",node="a"}', values: 1x90}
+      - {series: 'redoubt_node_info{job="redoubt",instance="good-a",cluster="good",node="a",shard="0"}', values: 1x90}
+      - {series: 'redoubt_slots{job="redoubt",instance="good-a",cluster="good",node="a"}', values: 8192x90}
+      - {series: 'redoubt_busiest_slot_commands_per_second{job="redoubt",instance="good-a",cluster="good",node="a"}', values: 900x90}
+      - {series: 'redoubt_busiest_slot_ratio{job="redoubt",instance="good-a",cluster="good",node="a"}', values: 1x90}
+      - {series: 'redoubt_role{job="redoubt",instance="good-b",cluster="good",node="b"}', values: 1x90}
+      - {series: 'redoubt_node_info{job="redoubt",instance="good-b",cluster="good",node="b",shard="1"}', values: 1x90}
+      - {series: 'redoubt_slots{job="redoubt",instance="good-b",cluster="good",node="b"}', values: 8192x90}
+      - {series: 'redoubt_busiest_slot_commands_per_second{job="redoubt",instance="good-b",cluster="good",node="b"}', values: 5000x90}
+      - {series: 'redoubt_busiest_slot_ratio{job="redoubt",instance="good-b",cluster="good",node="b"}', values: 0.4x90}
+      - {series: 'redoubt_role{job="redoubt",instance="single-a",cluster="single",node="a"}', values: 1x90}
+      - {series: 'redoubt_node_info{job="redoubt",instance="single-a",cluster="single",node="a",shard="0"}', values: 1x90}
+      - {series: 'redoubt_slots{job="redoubt",instance="single-a",cluster="single",node="a"}', values: 16384x90}
+      - {series: 'redoubt_busiest_slot_commands_per_second{job="redoubt",instance="single-a",cluster="single",node="a"}', values: 5000x90}
+      - {series: 'redoubt_busiest_slot_ratio{job="redoubt",instance="single-a",cluster="single",node="a"}', values: 1x90}
+    promql_expr_test:
+      - expr: group by (cluster, shard) (ALERTS{alertname="RedoubtHotSlot",alertstate="firing"})
+        eval_time: 14m
+      - expr: group by (cluster, shard) (ALERTS{alertname="RedoubtHotSlot",alertstate="firing"})
+        eval_time: 15m
+        exp_samples: [{labels: '{cluster="bad",shard="1"}', value: 1}]
