@@ -22,6 +22,7 @@ const (
 // registrations of nodes, relays and observers. Its methods may be called concurrently.
 type Cluster struct {
 	cli     *clientv3.Client
+	name    string
 	folders folders
 	o       Options
 	clk     clock
@@ -45,7 +46,7 @@ type tuning struct {
 func OpenCluster(cli *clientv3.Client, name string, o Options) *Cluster {
 	o = o.withDefaults()
 	return &Cluster{
-		cli: cli, folders: newFolders(name), o: o, clk: newClock(o.Now), log: o.Logger.With("cluster", name),
+		cli: cli, name: name, folders: newFolders(name), o: o, clk: newClock(o.Now), log: o.Logger.With("cluster", name),
 		tune: tuning{pageBytes: 4 << 20, spillStall: spillStall, spaceEvery: spaceEvery},
 	}
 }

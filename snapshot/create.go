@@ -56,18 +56,24 @@ const createTries = 3
 // *HistoryError, ErrNewerFormat, *s3segments.MissingError,
 // *s3segments.DamagedError, etcdfence.ErrNotInitialized.
 func (r *Repo) Create(ctx context.Context, o CreateOptions) (*Manifest, error) {
+	m := r.newManifest(o)
+	o.Name = m.Name
+	if err := r.create(ctx, o, m); err != nil {
+		return nil, fmt.Errorf("create snapshot %s: %w", m.Name, err)
+	}
+	return m, nil
+}
+
+// newManifest begins the manifest of a snapshot.
+func (r *Repo) newManifest(o CreateOptions) *Manifest {
 	created := r.now().UTC()
 	if o.Name == "" {
 		o.Name = DefaultName(created)
 	}
-	m := &Manifest{
+	return &Manifest{
 		Format: ManifestFormat, Name: o.Name, Cluster: r.cluster, Engine: level.Engine(level.First),
 		WrittenBy: "redoubt " + r.o.Version, CreatedAt: created, Source: o.Source,
 	}
-	if err := r.create(ctx, o, m); err != nil {
-		return nil, fmt.Errorf("create snapshot %s: %w", o.Name, err)
-	}
-	return m, nil
 }
 
 func (r *Repo) create(ctx context.Context, o CreateOptions, m *Manifest) (err error) {
@@ -83,13 +89,20 @@ func (r *Repo) create(ctx context.Context, o CreateOptions, m *Manifest) (err er
 			o.Stepped(note)
 		}
 	}
-	dir, done, err := tempDir(o.TempDir)
+	return r.storeAll(ctx, m, o.TempDir, len(o.Shards), p, func(i int, dir string) error {
+		return r.createShard(ctx, o.Shards[i], targets[i], dir, m, p)
+	})
+}
+
+// storeAll calls store for each of a snapshot's files, with a directory for it, and then publishes m.
+func (r *Repo) storeAll(ctx context.Context, m *Manifest, temp string, files int, p *meter, store func(i int, dir string) error) (err error) {
+	dir, done, err := tempDir(temp)
 	if err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, done()) }()
-	for i, src := range o.Shards {
-		if err := r.createShard(ctx, src, targets[i], dir, m, p); err != nil {
+	for i := range files {
+		if err := store(i, dir); err != nil {
 			return errors.Join(err, r.takeBack(ctx, m))
 		}
 	}
@@ -101,9 +114,6 @@ func (r *Repo) create(ctx context.Context, o CreateOptions, m *Manifest) (err er
 }
 
 func (r *Repo) checkCreate(ctx context.Context, o CreateOptions) error {
-	if err := CheckName(o.Name); err != nil {
-		return err
-	}
 	if len(o.Shards) == 0 || o.UpTo > 0 && len(o.Shards) > 1 {
 		return fmt.Errorf("%d shards and last entry %d: specify at least one shard, and exactly one if a last entry is set", len(o.Shards), o.UpTo)
 	}
@@ -114,13 +124,21 @@ func (r *Repo) checkCreate(ctx context.Context, o CreateOptions) error {
 		}
 		seen[s.Shard] = true
 	}
+	return r.checkFree(ctx, o.Name)
+}
+
+// checkFree checks that a snapshot may be published under a name.
+func (r *Repo) checkFree(ctx context.Context, name string) error {
+	if err := CheckName(name); err != nil {
+		return err
+	}
 	if err := r.o.MayPublish(ctx); err != nil {
 		return err
 	}
-	_, err := r.store.Head(ctx, manifestKey(o.Name))
+	_, err := r.store.Head(ctx, manifestKey(name))
 	switch {
 	case err == nil:
-		return fmt.Errorf("%w: snapshot %s already exists", ErrNameTaken, o.Name)
+		return fmt.Errorf("%w: snapshot %s already exists", ErrNameTaken, name)
 	case errors.Is(err, s3segments.ErrNotFound):
 		return nil
 	}

@@ -40,6 +40,7 @@
 //	  encrypted        only of a file that is (package internal/crypto/keyring): rdb describes the
 //	                   object then, digest is empty, and this has size, sha256 and digest
 //	                   of the content, under the shard's data key
+//	cut[]              in place of shards, in a snapshot of a whole sharded cluster
 //
 // A reader refuses a larger format or engine (ErrNewerFormat) and ignores fields
 // that it does not know.
@@ -56,6 +57,9 @@
 // A shard of a sharded cluster has snapshots of its own, at positions that have nothing to do with
 // those of other shards. Its file has the aux field redoubt-ownership, and also the keys of slots
 // that are moving in or out. It starts that shard's nodes, and cannot be imported.
+//
+// A cut (CreateCut) is a snapshot of all shards at one moment. Each file has exactly the keys of its slots, and no
+// ownership. It is a backup only: no node, move or later snapshot starts from it, and clean-up keeps no log for it.
 //
 // # Making one
 //
@@ -82,7 +86,7 @@
 // entries are all at or below it are needed by nobody. Whatever is behind the
 // floor must be whole, else nothing is deleted at all.
 //
-// Snapshots are counted for each shard. A move of slots lowers its source's floor to the last
+// Snapshots are counted for each shard, and cuts apart from them. A move of slots lowers its source's floor to the last
 // snapshot from before the move.
 //
 // A Retention lowers the floor to the last snapshot of before its time, and keeps one a day

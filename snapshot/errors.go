@@ -28,6 +28,8 @@ var (
 	// ErrOutOfReach: a moment or an entry is no longer kept, or still to come. The text
 	// names those that can be had.
 	ErrOutOfReach = errors.New("snapshot: that point in time cannot be restored")
+	// ErrInconsistent: the shards' logs do not give every slot exactly one owner at the moment of a cut.
+	ErrInconsistent = errors.New("snapshot: the shards do not agree on their slots")
 	// ErrNoVerified: there is no snapshot that is known to be good, so nothing
 	// may be deleted.
 	ErrNoVerified = errors.New("snapshot: no verified snapshot")

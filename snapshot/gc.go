@@ -126,10 +126,18 @@ func (i *inventory) pins(m *Manifest) bool {
 }
 
 // newest has the good snapshots of each shard so far, newest first. Snapshots are counted by shard,
-// because a sharded cluster has each shard in snapshots of its own.
+// because a sharded cluster has each shard in snapshots of its own. Cuts are counted apart, since no log
+// continues from them.
 type newest map[int][]*Manifest
 
+// allShards is the key of the cuts in newest.
+const allShards = -1
+
 func (n newest) add(m *Manifest) {
+	if m.Cut {
+		n[allShards] = append(n[allShards], m)
+		return
+	}
 	for i := range m.Shards {
 		n[m.Shards[i].Shard] = append(n[m.Shards[i].Shard], m)
 	}
@@ -137,6 +145,9 @@ func (n newest) add(m *Manifest) {
 
 // fewest returns those of the snapshot's shard that has the fewest.
 func (n newest) fewest(m *Manifest) []*Manifest {
+	if m.Cut {
+		return n[allShards]
+	}
 	return n[slices.MinFunc(m.Shards, func(a, b Shard) int { return len(n[a.Shard]) - len(n[b.Shard]) }).Shard]
 }
 

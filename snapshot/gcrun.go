@@ -18,7 +18,7 @@ const DefaultGrace = 24 * time.Hour
 
 // GCOptions say what a clean-up keeps.
 type GCOptions struct {
-	// Keep is how many snapshots of each shard stay, at least 1.
+	// Keep is how many snapshots of each shard stay, and how many cuts; at least 1.
 	Keep int
 	// Retention keeps more: the log, and snapshots along it.
 	Retention Retention
@@ -96,13 +96,17 @@ func (r *Repo) takeInventory(ctx context.Context, o GCOptions) (inventory, error
 	if o.Retention.For <= 0 {
 		retaining = nil
 	}
+	ownCuts := o.coversCuts(all)
 	for _, s := range all {
 		if errors.Is(s.Err, ErrNewerFormat) {
 			return inv, s.Err
 		}
 		c, m := checked{Summary: s, err: s.Err}, s.Manifest
 		c.other = c.err == nil && len(shards) > 0 && (!slices.ContainsFunc(shards, m.has) || o.Automated && !holds(m, o.Heads))
-		if c.err == nil && !c.other && (len(good.fewest(m)) < o.Keep || slices.ContainsFunc(retaining, m.has) || !m.Moment.IsZero()) {
+		if c.err == nil && m.Cut {
+			c.other = !ownCuts
+		}
+		if c.err == nil && !c.other && (len(good.fewest(m)) < o.Keep || !m.Cut && slices.ContainsFunc(retaining, m.has) || !m.Moment.IsZero()) {
 			if c.err, err = r.inspect(ctx, m, o.Quick, p); err != nil {
 				return inv, err
 			}
@@ -125,6 +129,15 @@ func (r *Repo) takeInventory(ctx context.Context, o GCOptions) (inventory, error
 		inv.shards = append(inv.shards, s)
 	}
 	return inv, nil
+}
+
+// coversCuts tells whether a clean-up is in charge of the cuts. That takes all shards of the newest one. A node's never is.
+func (o GCOptions) coversCuts(newestFirst []Summary) bool {
+	i := slices.IndexFunc(newestFirst, func(s Summary) bool { return s.Err == nil && s.Manifest.Cut })
+	if i < 0 || o.Automated {
+		return false
+	}
+	return len(o.Heads) == 0 || !slices.ContainsFunc(newestFirst[i].Manifest.Shards, func(s Shard) bool { return o.Heads[s.Shard] == nil })
 }
 
 // holds tells whether a snapshot has all these shards.

@@ -46,7 +46,7 @@ func (r *Repo) CheckHistory(ctx context.Context, shard int, head Head) error {
 
 // compareHistory is CheckHistory, and returns what it has looked at.
 func (r *Repo) compareHistory(ctx context.Context, shard int, head Head) (c compared, err error) {
-	all, err := r.List(ctx)
+	all, err := r.listFor(ctx, shard)
 	if err != nil {
 		return c, err
 	}

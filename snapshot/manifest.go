@@ -45,6 +45,9 @@ type Manifest struct {
 	Shards     []Shard   `json:"shards"`
 	// Moment is set when the data is of an earlier time than CreatedAt.
 	Moment time.Time `json:"moment,omitzero"`
+	// Cut is set for a snapshot of a whole sharded cluster at one moment. Each file has exactly the keys of its
+	// Slots, and no ownership. A shard's log therefore cannot continue from it: see Find.
+	Cut bool `json:"-"`
 }
 
 // AsOf is the time that the data is of. A snapshot's age counts from there.
@@ -73,7 +76,7 @@ type Shard struct {
 	Digest    string         `json:"digest"` // keyspace.Digest, in hexadecimal; "" when Encrypted
 	// Sharded is set when the shard belongs to a sharded cluster, and Slots comes from its log. Without it,
 	// Slots says nothing about other shards: independent shards under one prefix each have all slots.
-	// The counts and the digest include the keys of slots that are moving in or out.
+	// Except in a Cut, the counts and the digest include the keys of slots that are moving in or out.
 	Sharded bool `json:"sharded,omitempty"`
 	// ExpiringHashes counts the hashes in which a field has an expiry.
 	ExpiringHashes int `json:"hashes_with_field_expiry,omitempty"`
@@ -121,8 +124,12 @@ func (p *Position) UnmarshalJSON(b []byte) error {
 	return nil
 }
 
-// Find returns the part of a shard. Error: ErrNotFound.
+// Find returns the part from which a shard's log continues. A Cut has none, because its files lack the
+// shards' ownership and hidden keys. Error: ErrNotFound.
 func (m *Manifest) Find(shard int) (*Shard, error) {
+	if m.Cut {
+		return nil, fmt.Errorf("%w: snapshot %s is of a whole sharded cluster, and cannot stand for shard %d", ErrNotFound, m.Name, shard)
+	}
 	for i := range m.Shards {
 		if m.Shards[i].Shard == shard {
 			return &m.Shards[i], nil
@@ -237,6 +244,9 @@ func (m *Manifest) check(name string) error {
 		if err := s.check(name); err != nil {
 			return fmt.Errorf("shard %d: %w", s.Shard, err)
 		}
+	}
+	if m.Cut {
+		return m.checkCut()
 	}
 	return nil
 }

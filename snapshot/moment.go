@@ -76,7 +76,7 @@ func (l *shardLog) lastBefore(ctx context.Context, want point, p *meter) (seq ui
 		return cut.Last.Seq, steppedNote(cut, want), asHistoryError(err)
 	}
 	// All of the log is later. The entry before it may be a snapshot's last.
-	all, err := l.repo.List(ctx)
+	all, err := l.repo.listFor(ctx, l.shard)
 	if err != nil {
 		return 0, "", err
 	}
@@ -131,16 +131,20 @@ func (l *shardLog) refuse(ctx context.Context, why error) error {
 	return fmt.Errorf("%w: %w. Choose from %v to %s (entry %d)", ErrOutOfReach, why, reach, moment.Format(l.repo.now()), tail)
 }
 
-// replayTarget is replayTo, and tells a point that was cleaned up from a log that is damaged.
+// replayTarget is replayTo, with the errors of explainGone.
 func (r *Repo) replayTarget(ctx context.Context, src Source, t target, p *meter) (*replay, error) {
 	st, err := r.replayTo(ctx, src, t.upTo, p)
+	return st, r.shardLog(src.Shard, src.Head).explainGone(ctx, t, err)
+}
+
+// explainGone tells a point that was cleaned up from a log that is damaged. Other errors stay.
+func (l *shardLog) explainGone(ctx context.Context, t target, err error) error {
 	if t.past && cleanedUp(err) {
-		l := r.shardLog(src.Shard, src.Head)
 		if reach, _, _ := l.wholeReach(ctx); reach != nil && t.upTo < reach.Seq {
-			return nil, l.refuse(ctx, fmt.Errorf("%w (%w)", tooEarly(t.point), s3segments.ErrMissing))
+			return l.refuse(ctx, fmt.Errorf("%w (%w)", tooEarly(t.point), s3segments.ErrMissing))
 		}
 	}
-	return st, err
+	return err
 }
 
 // date gives a snapshot of an earlier state its Moment. Whatever a primary's clock said, it must not

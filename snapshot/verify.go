@@ -7,6 +7,7 @@ import (
 	"math"
 	"slices"
 
+	"github.com/redoubtdb/redoubt/internal/slot"
 	"github.com/redoubtdb/redoubt/wal"
 )
 
@@ -127,6 +128,10 @@ func (r *Repo) replayAndCompare(ctx context.Context, c candidate, v *Verified, l
 	st.applied = func(*wal.Entry) { p.entry() }
 	if err := l.replayTo(ctx, st, v.Position.Seq); err != nil {
 		return fmt.Errorf("replay from %s: %w", st.from, errors.Join(append([]error{err}, refused...)...))
+	}
+	if c.manifest.Cut {
+		slots, _ := slot.ParseSet(c.shard.Slots) // parseManifest has checked them
+		keepSlots(st.ks, slots)
 	}
 	got := Shard{Shard: v.Shard, Position: Position(st.pos)}
 	got.count(st.ks)

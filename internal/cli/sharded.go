@@ -43,22 +43,29 @@ func (s *session) failoverShard(ctx context.Context, to string) (*session, error
 	return nil, fmt.Errorf("%w: choose one of the shards %v with --shard, or the new primary with --to", etcdfence.ErrSharded, t.Members())
 }
 
-// snapshotShard returns the session for the shard that `snapshot create` is meant for. In a sharded cluster the result is
-// no backup of the cluster, so the command line must ask for one shard. A node's configuration file does not count.
-func (s *session) snapshotShard(ctx context.Context, fromNode string, past bool) (*session, error) {
+// snapshotShard returns the session for the shard that `snapshot create` is meant for. whole is set if it is meant for all
+// shards of a sharded cluster, because the command line names none. A node's configuration file does not count.
+func (s *session) snapshotShard(ctx context.Context, fromNode string, o snapshot.CreateOptions) (on *session, whole bool, err error) {
 	t, err := s.fence().Topology(ctx)
 	switch {
 	case err != nil || t == nil:
-		return s, err
-	case past:
-		return nil, s.fence().RefuseSharded(ctx, "redoubt snapshot create --at")
+		return s, false, err
 	case fromNode != "":
-		return s.onShardOf(ctx, t, fromNode)
-	case s.sources.from["shard"] == fromFlag:
-		return s, nil
+		on, err = s.onShardOf(ctx, t, fromNode)
+		return on, false, err
+	case o.UpTo != 0:
+		return nil, false, fmt.Errorf("%w, and each shard numbers its own entries: use --at in place of --at-seq", etcdfence.ErrSharded)
+	case s.sources.from["shard"] != fromFlag:
+		return s.on(t.Members()[0]), true, nil
+	case !o.At.IsZero():
+		return nil, false, fmt.Errorf("%w, and --at takes a snapshot of all its shards: remove --shard", etcdfence.ErrSharded)
 	}
-	return nil, fmt.Errorf("%w.\nIts nodes snapshot each shard automatically. To snapshot one shard now, add --shard",
-		s.fence().RefuseSharded(ctx, "redoubt snapshot create"))
+	return s, false, nil
+}
+
+// allLogs are the logs of all shards of a sharded cluster.
+func (s *session) allLogs() snapshot.Cluster {
+	return snapshot.Cluster{Cut: s.fence().Cut, Head: func(shard int) snapshot.Head { return s.on(shard).fence() }}
 }
 
 // snapshotSource is the shard as the source of a snapshot, with the slots that it has until its log says otherwise.
@@ -75,14 +82,25 @@ func (s *session) snapshotSource(ctx context.Context) (snapshot.Source, error) {
 	return src, err
 }
 
-// heads are the logs of the session's shard and of all shards of a sharded cluster.
+// heads are the logs of the session's shard and of all shards of a sharded cluster, including removed ones that etcd still has.
 func (s *session) heads(ctx context.Context) (map[int]snapshot.Head, error) {
 	heads := map[int]snapshot.Head{s.shard: s.fence()}
 	t, err := s.fence().Topology(ctx)
-	if t != nil {
-		for _, shard := range t.Members() {
-			heads[shard] = s.on(shard).fence()
-		}
+	if t == nil {
+		return heads, err
 	}
-	return heads, err
+	for _, entry := range t.Shards {
+		head := s.on(entry.Number).fence()
+		if entry.State == etcdfence.Removed {
+			state, err := head.State(ctx)
+			if err != nil {
+				return nil, err
+			}
+			if !state.Initialized {
+				continue
+			}
+		}
+		heads[entry.Number] = head
+	}
+	return heads, nil
 }

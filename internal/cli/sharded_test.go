@@ -106,8 +106,8 @@ func TestCommandsOnAShardedCluster(t *testing.T) {
 		code int
 		want string
 	}{
-		{line("snapshot create"), exitFailed, "the cluster is sharded, and redoubt snapshot create does not"},
-		{line("snapshot create --shard 1 --at-seq 1"), exitFailed, "the cluster is sharded, and redoubt snapshot create --at does not"},
+		{line("snapshot create --shard 1 --at-seq 1"), exitFailed, "use --at in place of --at-seq"},
+		{line("snapshot create --shard 1 --at -1s"), exitFailed, "remove --shard"},
 		{line("snapshot import --shard 2 dump.rdb"), exitFailed, "the cluster is sharded, and redoubt snapshot import does not"},
 		{line("restore --at-seq 2 --yes"), exitFailed, "the cluster is sharded, and redoubt restore does not"},
 		{line("changes --once"), exitFailed, "the cluster is sharded, and redoubt changes does not"},
@@ -117,11 +117,15 @@ func TestCommandsOnAShardedCluster(t *testing.T) {
 
 		{append([]string{"status"}, all...), exitOK, "8192 (8192-16383)"},
 		{line("failover --to " + replica), exitOK, "is the primary of shard 1"},
+		{line("snapshot create --name all"), exitOK, "1, slots 8192-16383"},
+		{line("snapshot show all"), exitOK, "0, slots 0-8191"},
+		{line("snapshot create --at -1ms --name earlier"), exitOK, "all shards at one moment"},
 		{line("snapshot create --shard 1 --name upper"), exitOK, "1, slots 8192-16383"},
 		{line("snapshot create --from-node n1 --name lower"), exitOK, "0, slots 0-8191"},
 		{line("snapshot verify --replay"), exitOK, "upper"},
 		{line("wal verify --shard 1"), exitOK, ""},
 		{append([]string{"snapshot", "gc", "--keep-snapshots", "1", "--log-retention", "0"}, all...), exitOK, "delete  snapshot whole"},
+		{line("snapshot rm earlier"), exitOK, "was removed"},
 		{line("snapshot show upper"), exitOK, "1, 0 of them with an expiry"},
 		{line("snapshot import --cluster copy --from-cluster shop --from-snapshot upper"), exitFailed, "the cluster is sharded, and this is only the data of shard 1"},
 	} {

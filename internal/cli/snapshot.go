@@ -51,8 +51,11 @@ same way. Choose a replica: it pauses replication while its data is read, then c
 up. A primary without replicas blocks writes for that time. The Redis user needs access
 to all keys and to the SNAPSHOT command.
 
-A sharded cluster has no snapshot of all its shards. The command refuses it unless --shard
-or --from-node names one shard, and it refuses --at.
+In a sharded cluster, the snapshot covers all shards at one moment, with one RDB file per
+shard. Every key is in exactly one file, also during resharding. The shards are processed
+one at a time. With --at, the order of writes across shards holds only beyond the clock
+skew between their primaries. --shard or --from-node saves one shard only, from which its
+nodes can start.
 
 ` + exitHelp,
 		Example: `  redoubt snapshot create
@@ -81,7 +84,7 @@ or --from-node names one shard, and it refuses --at.
 		if o.UpTo != 0 && !o.At.IsZero() {
 			return usagef(cmd, "use only one of --at and --up-to")
 		}
-		s, err := s.snapshotShard(cmd.Context(), from.node, o.UpTo != 0 || !o.At.IsZero())
+		s, whole, err := s.snapshotShard(cmd.Context(), from.node, o)
 		if err != nil {
 			return err
 		}
@@ -89,8 +92,8 @@ or --from-node names one shard, and it refuses --at.
 		if err != nil {
 			return err
 		}
-		var stepped string
-		o.Stepped = func(note string) { stepped = note }
+		var stepped []string
+		o.Stepped = func(note string) { stepped = append(stepped, note) }
 		if o.Name != "" {
 			if err := snapshot.CheckName(o.Name); err != nil {
 				return err
@@ -102,16 +105,20 @@ or --from-node names one shard, and it refuses --at.
 		began := time.Now()
 		p := newProgress(cmd.ErrOrStderr(), "creating the snapshot")
 		o.Progress = p.snapshot
-		o.Shards = []snapshot.Source{source}
+		if !whole {
+			o.Shards = []snapshot.Source{source}
+		}
 		var m *snapshot.Manifest
-		if from.node != "" {
+		if whole {
+			m, err = s.repo().CreateCut(cmd.Context(), s.allLogs(), o)
+		} else if from.node != "" {
 			m, err = createFromNode(cmd, s, &from, o)
 		} else if m, err = s.repo().Create(cmd.Context(), o); err != nil && !errors.Is(err, snapshot.ErrOutOfReach) {
 			err = saveHint(cmd.Context(), s, err)
 		}
 		p.done()
-		if stepped != "" {
-			fmt.Fprintf(cmd.ErrOrStderr(), "Note: %s\n", stepped)
+		for _, note := range stepped {
+			fmt.Fprintf(cmd.ErrOrStderr(), "Note: %s\n", note)
 		}
 		if errors.Is(err, snapshot.ErrEtcdLacks) {
 			fmt.Fprintf(cmd.ErrOrStderr(), "%v.\nNow stop all nodes of the shard and run `redoubt recover` to continue from this snapshot.\n", err)
@@ -120,7 +127,7 @@ or --from-node names one shard, and it refuses --at.
 		if err != nil {
 			return err
 		}
-		if m.RefusePartial() != nil {
+		if part := &m.Shards[0]; !whole && part.Sharded && part.Slots != allSlots {
 			fmt.Fprintf(cmd.ErrOrStderr(), "Note: the cluster is sharded, and this snapshot holds only shard %d.\n", s.shard)
 		}
 		if *asJSON {
@@ -158,7 +165,7 @@ The last line shows how far back "redoubt snapshot create --at" can go.
 			return err
 		}
 		if slices.ContainsFunc(all, func(s snapshot.Summary) bool { return s.Err == nil && s.Manifest.Shards[0].Sharded }) {
-			return nil // a sharded cluster cannot be restored
+			return nil // one shard's range is not the cluster's
 		}
 		reach, err := s.repo().Reach(cmd.Context(), s.shard, nil)
 		if reach != nil {
@@ -252,6 +259,9 @@ func printManifest(w io.Writer, s *session, m *snapshot.Manifest) error {
 		{"verified", stamp(m.VerifiedAt)},
 		{"written by", fmt.Sprintf("%s, engine %d, format %d", m.WrittenBy, m.Engine, m.Format)},
 	})
+	if m.Cut {
+		fmt.Fprintln(w, "\nThe snapshot has all shards at one moment. Every key is in exactly one file.")
+	}
 	for i := range m.Shards {
 		part := &m.Shards[i]
 		last := "none, the log was empty"

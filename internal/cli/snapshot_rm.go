@@ -43,7 +43,7 @@ them. Create another snapshot first, or use --force and accept the data loss.
 		}
 		_, err := fmt.Fprintf(cmd.OutOrStdout(), "Snapshot %s was removed.\n", args[0])
 		if t, _ := s.fence().Topology(cmd.Context()); t != nil {
-			return err // a sharded cluster cannot be restored
+			return err // one shard's range is not the cluster's
 		}
 		// It may have been the oldest that the log leads on from. It is gone whether or not that can be told.
 		if reach, _ := s.repo().Reach(cmd.Context(), s.shard, s.fence()); err == nil && reach != nil {
@@ -69,7 +69,7 @@ func checkRemovable(ctx context.Context, s *session, name string) error {
 			doomed = sum.Manifest
 		}
 	}
-	if doomed == nil { // not published, or no use to anybody
+	if doomed == nil || doomed.Cut { // not published, or no shard is loaded from it
 		return nil
 	}
 	for i := range doomed.Shards {
