@@ -8,6 +8,7 @@
 //	luagen       generates Lua programs, to compare scripts with Redis
 //	sim          a whole shard under virtual time, with in-memory etcd, S3 and network
 //	placement    tests that the primary stays near etcd's leader, in that simulation
+//	scale        measures the cost of a shard among many, in that simulation
 //	pages        runs the commands of the README and the getting-started pages
 //	integration  tests of whole clusters, by what their users see
 //	clients      applications with the usual client libraries, through hand-overs and deaths

@@ -58,6 +58,7 @@ var plan = []rule{
 	{pkg: "internal/test/sim", kind: compute},
 	{pkg: "internal/test/placement", kind: compute},
 	{pkg: "internal/test/s3usage", kind: compute},
+	{pkg: "internal/test/scale", kind: compute},
 	{pkg: "internal/app/restore", tests: "TestRestoreEqualsModel", kind: compute},
 	{pkg: "node/command", kind: compute},
 	{pkg: "node/keyspace", kind: compute},
