@@ -35,8 +35,11 @@ func (n *Node) moveSlots(ctx context.Context, p *leadership) {
 	if !n.cfg.clusterMode() {
 		return
 	}
+	track, stop := n.measureSlots(ctx)
+	defer stop()
 	err := migrate.Run(ctx, migrate.Config{
 		Shard: n.cfg.Shard, Engine: n.engine, Cluster: n.shard.Cluster, Term: p.term, Source: n.moveSource, Logger: n.log,
+		Requests: track,
 		Crowded: func() bool {
 			h := p.headUse()
 			return h.committed+h.queued > h.limit/2

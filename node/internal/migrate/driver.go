@@ -33,6 +33,8 @@ type Config struct {
 	Crowded func() bool
 	// Outage reports whether object storage is unavailable.
 	Outage func() bool
+	// Requests is told the requests of all shards, now and after each change.
+	Requests func([]etcdfence.Move)
 }
 
 // driver is one term's part in moves.
@@ -98,6 +100,7 @@ func (d *driver) join(ctx context.Context, g *errgroup.Group, self *etcdfence.Sh
 	g.Go(func() error {
 		return d.Cluster.WatchMoves(ctx, func(moves []etcdfence.Move) {
 			d.update(func() { d.moves, d.movesRead = moves, true })
+			d.Requests(moves)
 		})
 	})
 	g.Go(func() error { return d.publish(ctx) })
