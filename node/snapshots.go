@@ -2,6 +2,7 @@ package node
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"github.com/redoubtdb/redoubt/snapshot"
@@ -35,7 +36,7 @@ func (n *Node) watchSnapshots(ctx context.Context) error {
 	for {
 		if began := time.Now(); n.checkDue(listed) {
 			if all, err := catalog.List(ctx); err == nil {
-				n.snapshot.Store(newest(all))
+				n.snapshot.Store(newest(n.ownSnapshots(all)))
 				listed = began
 			}
 		}
@@ -64,4 +65,18 @@ func newest(all []snapshot.Summary) *seenSnapshot {
 		}
 	}
 	return &seenSnapshot{damaged: len(all) > 0}
+}
+
+// ownSnapshots leaves out the snapshots that hold only other shards, which say nothing about this one's backups.
+func (n *Node) ownSnapshots(all []snapshot.Summary) []snapshot.Summary {
+	if !n.cfg.clusterMode() {
+		return all
+	}
+	return slices.DeleteFunc(slices.Clone(all), func(s snapshot.Summary) bool {
+		if s.Manifest == nil {
+			return false
+		}
+		_, err := s.Manifest.Find(n.cfg.Shard)
+		return err != nil
+	})
 }
