@@ -16,7 +16,7 @@ var monitored = []string{"--set", "metrics.serviceMonitor=true,metrics.labels.re
 
 func TestLint(t *testing.T) {
 	t.Parallel()
-	for _, values := range [][]string{monitored, {"-f", "testdata/all.yaml"}} {
+	for _, values := range [][]string{monitored, {"-f", "testdata/all.yaml"}, {"--set", sharded(3, 1)}} {
 		_, err := helm(t, slices.Concat([]string{"lint", "--strict", chart}, least, values)...)
 		must(t, err)
 	}
@@ -34,6 +34,10 @@ func TestMistakesAreRefused(t *testing.T) {
 		{"shop", "tls.authClients=true", "needs tls.secret"},
 		{"shop", "etcd.endpoints={http://etcd.example:2379},etcd.tlsSecret=certs", "needs https://"},
 		{"shop", "metrics.rules=alerts.yml", "--set-file"},
+		{"shop", "clusterMode.shards=2", "need clusterMode.enabled=true"},
+		{"shop", sharded(2) + ",clusterMode.standalonePorts=true", "standalone clients cannot use"},
+		{"shop", sharded(501), "shards"},
+		{"shop", sharded(1) + ",config.cluster-announce-hostname=db", "set clusterMode.podDomain instead"},
 		{strings.Repeat("s", 39), "nodes=3", "another release name"},
 	} {
 		out, err := helm(t, slices.Concat([]string{"template", c.release, chart}, least, []string{"--set", c.set})...)

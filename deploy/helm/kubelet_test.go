@@ -4,6 +4,7 @@ package helm
 
 import (
 	"context"
+	"encoding/json"
 	"fmt"
 	"strings"
 	"sync/atomic"
@@ -64,6 +65,12 @@ func (k *kubelet) sync(o object) {
 	case deleted && !p.signalled && time.Now().After(p.termAt):
 		p.signalled = true
 		must(k.t, syscall.Kill(p.PID(), syscall.SIGTERM))
+	case p != nil && !p.Running() && o.Spec.RestartPolicy == "Never":
+		k.reportExit(p, "state", map[bool]string{true: "Succeeded", false: "Failed"}[p.Wait(patience) == 0])
+		return
+	case p != nil && !p.Running() && strings.Contains(p.Log(), "the shard was removed"):
+		k.reportExit(p, "lastState", "Running")
+		return
 	case p == nil:
 		for _, kind := range []string{"Secret", "ConfigMap", "Service"} {
 			for _, o := range k.plane.list(kind) {
@@ -85,6 +92,20 @@ func (k *kubelet) sync(o object) {
 		must(k.t, k.plane.call("PATCH", path+"/status", fmt.Sprintf(`{"status": {"phase": "Running", "podIP": %q,
 			"conditions": [{"type": "Ready", "status": %q, "lastTransitionTime": %q}]}}`, p.ip, ready, time.Now().Format(time.RFC3339)), nil))
 	}
+}
+
+// reportExit reports a container that has exited, once. state is "lastState" if a kubelet would restart it.
+func (k *kubelet) reportExit(p *placed, state, phase string) {
+	if p.isReady == "exited" {
+		return
+	}
+	p.isReady = "exited"
+	message, err := json.Marshal(terminationMessage(p.pod))
+	must(k.t, err)
+	must(k.t, k.plane.call("PATCH", inNamespace+"/pods/"+p.Metadata.Name+"/status", fmt.Sprintf(`{"status": {"phase": %q,
+		"conditions": [{"type": "Ready", "status": "False"}],
+		"containerStatuses": [{"name": %q, %q: {"terminated": {"exitCode": %d, "message": %s}}}]}}`,
+		phase, p.Spec.Containers[0].Name, state, p.Wait(patience), message), nil))
 }
 
 func (k *kubelet) route() {

@@ -39,9 +39,10 @@ type object struct {
 		Groups                   []any
 		UpdateStrategy           struct{ RollingUpdate struct{ Partition int } }
 
-		NodeName   string
-		Containers []container
-		Volumes    []volume
+		NodeName, RestartPolicy   string
+		TopologySpreadConstraints []struct{ LabelSelector map[string]any }
+		Containers                []container
+		Volumes                   []volume
 	}
 }
 
@@ -51,6 +52,7 @@ type servicePort struct {
 }
 
 type container struct {
+	Name          string
 	Command, Args []string
 	EnvFrom       []struct{ SecretRef, ConfigMapRef reference }
 	Env           []struct {
@@ -134,8 +136,13 @@ func template(t *testing.T, args ...string) string {
 
 func render(t *testing.T, args ...string) objects {
 	t.Helper()
+	return parse(t, template(t, args...))
+}
+
+func parse(t *testing.T, manifest string) objects {
+	t.Helper()
 	all := objects{}
-	for doc := range strings.SplitSeq(template(t, args...), "\n---\n") {
+	for doc := range strings.SplitSeq(manifest, "\n---\n") {
 		var o object
 		if err := yamljson.Unmarshal([]byte(doc), &o); err != nil {
 			t.Fatalf("%v in\n%s", err, doc)

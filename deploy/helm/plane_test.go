@@ -55,7 +55,7 @@ users: [{name: test, user: {token: %q}}]
 	start("kube-scheduler", client...)
 	// The machines send no heartbeats.
 	start("kube-controller-manager", append(client, "--node-monitor-grace-period=1h", "--flex-volume-plugin-dir", t.TempDir(),
-		"--controllers=deployment,replicaset,statefulset,disruption,endpointslice,serviceaccount,nodelifecycle,persistentvolume-binder,pvc-protection,garbagecollector")...)
+		"--controllers=deployment,replicaset,job,statefulset,disruption,endpointslice,serviceaccount,nodelifecycle,persistentvolume-binder,pvc-protection,garbagecollector")...)
 
 	k.create("/api/v1/namespaces", `{"metadata": {"name": %q, "labels": {"pod-security.kubernetes.io/enforce": "restricted"}}}`, namespace)
 	k.create("/apis/storage.k8s.io/v1/storageclasses", `{"metadata": {"name": "zonal"},

@@ -2,6 +2,7 @@ package helm
 
 import (
 	"fmt"
+	"maps"
 	"net/http"
 	"net/http/httptest"
 	"os"
@@ -17,6 +18,19 @@ import (
 // stubCluster answers the chart's lookups and returns a kubeconfig. members has a letter for each pod of etcd:
 // r is ready, n is not ready, t is terminating and - does not exist.
 func stubCluster(t *testing.T, members string) string {
+	pages := map[string]string{}
+	const pod = `{"apiVersion": "v1", "kind": "Pod", "metadata": {%s}, "status": {"conditions": [{"type": "Initialized", "status": "True"}, {"type": "Ready", "status": %q}]}}`
+	states := map[rune]string{
+		'r': fmt.Sprintf(pod, "", "True"), 'n': fmt.Sprintf(pod, "", "False"), 't': fmt.Sprintf(pod, `"deletionTimestamp": "2026-01-01T00:00:00Z"`, "True"),
+	}
+	for i, state := range members {
+		pages[fmt.Sprintf("/api/v1/namespaces/%s/pods/shop-redoubt-etcd-%d", namespace, i)] = states[state]
+	}
+	return stubAPI(t, pages)
+}
+
+// stubAPI serves discovery and more pages, by path, and returns a kubeconfig.
+func stubAPI(t *testing.T, more map[string]string) string {
 	resources := func(groupVersion string, kinds ...string) string {
 		var list []string
 		for _, kind := range kinds {
@@ -30,21 +44,16 @@ func stubCluster(t *testing.T, members string) string {
 	pages := map[string]string{
 		"/version":                   `{"major": "1", "minor": "30", "gitVersion": "v1.30.0"}`,
 		"/api":                       `{"kind": "APIVersions", "versions": ["v1"]}`,
-		"/apis":                      `{"kind": "APIGroupList", "groups": [` + group("apps") + "," + group("policy") + "," + group("networking.k8s.io") + `]}`,
+		"/apis":                      `{"kind": "APIGroupList", "groups": [` + group("apps") + "," + group("batch") + "," + group("policy") + "," + group("networking.k8s.io") + `]}`,
 		"/api/v1":                    resources("v1", "Pod", "Secret", "ConfigMap", "Service", "ServiceAccount"),
 		"/apis/apps/v1":              resources("apps/v1", "StatefulSet", "Deployment"),
+		"/apis/batch/v1":             resources("batch/v1", "Job"),
 		"/apis/policy/v1":            resources("policy/v1", "PodDisruptionBudget"),
 		"/apis/networking.k8s.io/v1": resources("networking.k8s.io/v1", "NetworkPolicy"),
 
 		"/apis/apps/v1/namespaces/" + namespace + "/statefulsets": `{"apiVersion": "apps/v1", "kind": "StatefulSetList", "items": []}`,
 	}
-	const pod = `{"apiVersion": "v1", "kind": "Pod", "metadata": {%s}, "status": {"conditions": [{"type": "Initialized", "status": "True"}, {"type": "Ready", "status": %q}]}}`
-	states := map[rune]string{
-		'r': fmt.Sprintf(pod, "", "True"), 'n': fmt.Sprintf(pod, "", "False"), 't': fmt.Sprintf(pod, `"deletionTimestamp": "2026-01-01T00:00:00Z"`, "True"),
-	}
-	for i, state := range members {
-		pages[fmt.Sprintf("/api/v1/namespaces/%s/pods/shop-redoubt-etcd-%d", namespace, i)] = states[state]
-	}
+	maps.Copy(pages, more)
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if pages[r.URL.Path] == "" {
 			http.NotFound(w, r)

@@ -15,7 +15,7 @@ import (
 // checkManifests gives what the chart renders to kubeconform, and to the API server as a dry run.
 func checkManifests(t *testing.T, k *kubelet) {
 	dir := t.TempDir()
-	variants := [][]string{nil, {"-f", "testdata/all.yaml"}}
+	variants := [][]string{nil, {"-f", "testdata/all.yaml"}, {"--set", sharded(3, 1)}}
 	if crds := os.Getenv("MONITORING_CRDS"); crds != "" {
 		k.run("kubectl", "create", "-f", crds)
 		k.until("the CRDs' schemas", func() bool {

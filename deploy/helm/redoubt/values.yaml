@@ -10,7 +10,7 @@ image:
 
 # The cluster's name in etcd and in the bucket. Default: the release name.
 cluster: ""
-# Number of nodes, including the primary.
+# Number of nodes of each shard, including the primary.
 nodes: 3
 # Memory request and limit of each node, in Mi or Gi. The dataset may use 60% of it (config.maxmemory);
 # the rest is for client buffers, garbage collection and snapshots.
@@ -21,6 +21,22 @@ cpu: 500m
 followEtcdLeader: true
 # Additional `redoubt node` flags, by name, such as `maxmemory-policy: allkeys-lru`.
 config: {}
+
+# See docs/operating/kubernetes.md#cluster-mode.
+clusterMode:
+  # Serve the Redis Cluster protocol, with the Service RELEASE-redoubt-cluster as the cluster endpoint.
+  enabled: false
+  # Keep the primary and reader Services while applications move to cluster clients. Only with one shard.
+  standalonePorts: false
+  # Number of shards. They get the lowest numbers from 0 that are not in removedShards.
+  shards: 1
+  # Numbers of the shards that `redoubt reshard` has removed. A number is never reused, so keep it here for good.
+  removedShards: []
+  # After an install or upgrade that adds shards, spread the slots evenly with a Job. `helm template` renders none.
+  reshard: true
+  # Advertise host names instead of pod IP addresses, for TLS clients. With NAMESPACE.pod.cluster.local, the pod
+  # 10.0.1.17 is 10-0-1-17.NAMESPACE.pod.cluster.local. The certificate must name *.NAMESPACE.pod.cluster.local.
+  podDomain: ""
 
 store:
   # s3://bucket/prefix
@@ -78,7 +94,7 @@ encryption:
   # A Secret with the log's master key under "key". For AWS KMS set config.encryption-key.
   secret: ""
 
-# Applies to both the primary and the reader Service.
+# Applies to the primary, reader and cluster Services.
 service:
   type: ClusterIP
   port: 6379

@@ -30,10 +30,16 @@
   {{- fail "tls.authClients needs tls.secret" -}}
 {{- end -}}
 {{- $instead := dict "cluster" "cluster" "etcd" "etcd.endpoints" "store" "store.url" "requirepass" "auth.secret" "tls-port" "tls.secret" "follow-etcd-leader" "followEtcdLeader" -}}
+{{- $managed := list "shard" "node-id" "listen" "announce" "announce-tls" "primary-listen" "reader-listen" "metrics-listen" -}}
+{{- if ($v.clusterMode).enabled -}}
+  {{- $_ := set $instead "cluster-announce-domain" "clusterMode.podDomain" -}}
+  {{- $_ := set $instead "cluster-announce-hostname" "clusterMode.podDomain" -}}
+  {{- $managed = concat $managed (list "cluster-enabled" "cluster-listen" "cluster-tls-listen" "cluster-endpoint-listen" "cluster-announce-ip") -}}
+{{- end -}}
 {{- range $key, $value := $v.config -}}
   {{- if hasKey $instead $key -}}
     {{- fail (printf "config.%s is managed by the chart: set %s instead" $key (get $instead $key)) -}}
-  {{- else if has $key (list "shard" "node-id" "listen" "announce" "announce-tls" "primary-listen" "reader-listen" "metrics-listen") -}}
+  {{- else if has $key $managed -}}
     {{- fail (printf "config.%s is managed by the chart: remove it" $key) -}}
   {{- end -}}
   {{- $_ := set $c $key $value -}}
@@ -109,4 +115,27 @@ env:
   {{- range .Values.extraEnv }}
   - {{ toJson . }}
   {{- end }}
+{{- end -}}
+
+{{/* The pod of a Job. Takes (list $ ARGUMENTS). */}}
+{{- define "redoubt.jobTemplate" -}}
+{{- $args := last . -}}
+{{- with first . -}}
+template:
+  metadata:
+    labels:
+      {{- include "redoubt.podLabels" (list . "job") | nindent 6 }}
+    annotations:
+      {{- include "redoubt.nodeAnnotations" . | nindent 6 }}
+  spec:
+    {{- include "redoubt.nodePod" . | nindent 4 }}
+    restartPolicy: Never
+    containers:
+      - name: job
+        {{- include "redoubt.nodeContainer" . | nindent 8 }}
+        args:
+          {{- range $args }}
+          - {{ ternary . (toJson .) (kindIs "string" .) | quote }}
+          {{- end }}
+{{- end -}}
 {{- end -}}

@@ -1,4 +1,7 @@
-{{- range ternary (list "node" "etcd") (list "node") (empty .Values.etcd.endpoints) }}
+{{- $components := list }}
+{{- range (include "redoubt.clusterMode" . | fromJson).numbers }}{{ $components = append $components (include "redoubt.shardComponent" .) }}{{ end }}
+{{- if not .Values.etcd.endpoints }}{{ $components = append $components "etcd" }}{{ end }}
+{{- range $components }}
 ---
 apiVersion: policy/v1
 kind: PodDisruptionBudget

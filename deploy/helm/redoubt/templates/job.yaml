@@ -6,20 +6,5 @@ metadata:
 spec:
   # Whether a recovery is run again is for a person to say.
   backoffLimit: 0
-  template:
-    metadata:
-      labels:
-        {{- include "redoubt.podLabels" (list . "job") | nindent 8 }}
-      annotations:
-        {{- include "redoubt.nodeAnnotations" . | nindent 8 }}
-    spec:
-      {{- include "redoubt.nodePod" . | nindent 6 }}
-      restartPolicy: Never
-      containers:
-        - name: job
-          {{- include "redoubt.nodeContainer" . | nindent 10 }}
-          args:
-            {{- range .Values.job }}
-            - {{ ternary . (toJson .) (kindIs "string" .) | quote }}
-            {{- end }}
+  {{- include "redoubt.jobTemplate" (list . .Values.job) | nindent 2 }}
 {{- end }}

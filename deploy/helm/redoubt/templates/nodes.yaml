@@ -1,32 +1,45 @@
-{{- /* Old and new pods serve side by side in an upgrade, so they must be one database. */ -}}
 {{- $config := include "redoubt.config" . | fromYaml }}
 {{- $data := printf "%s/%s with %s etcd" (trimSuffix "/" $config.store) $config.cluster (ternary "the chart's" "your" (empty .Values.etcd.endpoints)) }}
-{{- with lookup "apps/v1" "Deployment" .Release.Namespace (include "redoubt.name" .) }}
-{{- $was := dig "metadata" "annotations" "redoubt/data" $data . }}
-{{- if and .status.readyReplicas (ne $was $data) }}
-{{- fail (printf "this release serves %s, but %s is a different dataset: install another release, or first upgrade this one with only nodes=0 changed" $was $data) }}
-{{- end }}
-{{- end }}
+{{- $c := include "redoubt.clusterMode" . | fromJson }}
+{{- $stopping := include "redoubt.checkRunning" (list . $data) | fromJsonArray }}
+{{- range $shard := concat $c.numbers $stopping }}
+{{- $component := include "redoubt.shardComponent" $shard }}
+{{- with $ }}
+---
 # Nodes have no disk. Unlike a StatefulSet, a Deployment replaces those of a lost machine,
 # and in an upgrade keeps an old node until the new one has loaded the data.
 apiVersion: apps/v1
 kind: Deployment
 metadata:
-  {{- include "redoubt.metadata" (list . "" "node") | nindent 2 }}
+  {{- include "redoubt.metadata" (list . (include "redoubt.shardSuffix" $shard) $component) | nindent 2 }}
   annotations:
     redoubt/data: {{ quote $data }}
+    {{- if ne $c.mode "standalone" }}
+    redoubt/mode: {{ $c.mode }}
+    redoubt/shard: {{ quote $shard }}
+    {{- end }}
+    {{- if has $shard $stopping }}
+    redoubt/removed: "true"
+    {{- else if $c.sharded }}
+    # Neither a rollback nor Argo CD runs the chart's checks, and this shard may own slots.
+    helm.sh/resource-policy: keep
+    argocd.argoproj.io/sync-options: Prune=false
+    {{- end }}
 spec:
-  replicas: {{ .Values.nodes }}
+  replicas: {{ ternary 0 .Values.nodes (has $shard $stopping) }}
   strategy:
     type: RollingUpdate
     rollingUpdate: {maxSurge: 1, maxUnavailable: 0}
   selector:
     matchLabels:
-      {{- include "redoubt.selector" (list . "node") | nindent 6 }}
+      {{- include "redoubt.selector" (list . $component) | nindent 6 }}
   template:
     metadata:
       labels:
-        {{- include "redoubt.podLabels" (list . "node") | nindent 8 }}
+        {{- include "redoubt.podLabels" (list . $component) | nindent 8 }}
+        {{- if ne $c.mode "standalone" }}
+        redoubt/cluster-mode: "true"
+        {{- end }}
       annotations:
         {{- include "redoubt.nodeAnnotations" . | nindent 8 }}
     spec:
@@ -42,7 +55,7 @@ spec:
           matchLabelKeys: [pod-template-hash]
           labelSelector:
             matchLabels:
-              {{- include "redoubt.selector" (list $ "node") | nindent 14 }}
+              {{- include "redoubt.selector" (list $ $component) | nindent 14 }}
         {{- end }}
       containers:
         - name: node
@@ -57,13 +70,36 @@ spec:
             {{- else }}
             - --listen=[$(POD_IP)]:6379
             {{- end }}
+            {{- if eq $c.mode "cluster" }}
+            - --cluster-enabled
+            - --shard={{ $shard }}
+            {{- else }}
             - --primary-listen=0.0.0.0:6400
             - --reader-listen=0.0.0.0:6401
+            {{- end }}
+            {{- if eq $c.mode "both" }}
+            - --cluster{{ if .Values.tls.secret }}-tls{{ end }}-listen=[$(POD_IP)]:6380
+            {{- end }}
+            {{- if ne $c.mode "standalone" }}
+            - --cluster-endpoint-listen=0.0.0.0:6402
+            {{- end }}
+            {{- with $c.podDomain }}
+            - --cluster-announce-domain={{ . }}
+            - --cluster-preferred-endpoint-type=hostname
+            {{- end }}
             - --metrics-listen=0.0.0.0:9121
           ports:
             - {name: node, containerPort: 6379}
+            {{- if ne $c.mode "cluster" }}
             - {name: primary, containerPort: 6400}
             - {name: reader, containerPort: 6401}
+            {{- end }}
+            {{- if eq $c.mode "both" }}
+            - {name: cluster-node, containerPort: 6380}
+            {{- end }}
+            {{- if ne $c.mode "standalone" }}
+            - {name: cluster, containerPort: 6402}
+            {{- end }}
             - {name: metrics, containerPort: 9121}
           # No liveness probe: when etcd or the bucket is lost, a node's memory is the last copy.
           readinessProbe:
@@ -74,6 +110,8 @@ spec:
           lifecycle:
             preStop:
               sleep: {seconds: {{ .Values.drainSeconds }}}
+{{- end }}
+{{- end }}
 {{- if not .Values.serviceAccount.name }}
 ---
 apiVersion: v1

@@ -1,5 +1,9 @@
 {{- /* Every node's ports lead to the primary and to a replica, so a failover changes no Service. */ -}}
-{{- range $port, $suffix := dict "primary" "" "reader" "-reader" }}
+{{- $c := include "redoubt.clusterMode" . | fromJson }}
+{{- $services := dict "primary" "" "reader" "-reader" "cluster" "-cluster" }}
+{{- if eq $c.mode "standalone" }}{{ $services = omit $services "cluster" }}{{ end }}
+{{- if eq $c.mode "cluster" }}{{ $services = pick $services "cluster" }}{{ end }}
+{{- range $port, $suffix := $services }}
 ---
 apiVersion: v1
 kind: Service
@@ -9,7 +13,7 @@ metadata:
 spec:
   type: {{ $.Values.service.type }}
   selector:
-    {{- include "redoubt.selector" (list $ "node") | nindent 4 }}
+    {{- ternary (include "redoubt.clusterSelector" $) (include "redoubt.selector" (list $ "node")) (eq $port "cluster") | nindent 4 }}
   ports:
     - {name: tcp-redis, port: {{ $.Values.service.port }}, targetPort: {{ $port }}}
 {{- end }}
@@ -22,6 +26,6 @@ spec:
   clusterIP: None
   publishNotReadyAddresses: true
   selector:
-    {{- include "redoubt.selector" (list . "node") | nindent 4 }}
+    {{- ternary (include "redoubt.clusterSelector" .) (include "redoubt.selector" (list . "node")) $c.sharded | nindent 4 }}
   ports:
     - {name: metrics, port: 9121, targetPort: metrics}
