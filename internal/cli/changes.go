@@ -49,6 +49,10 @@ to the first run.
 repeats the whole value of a key at every change, so use it only for small values. Both
 flags, and --snapshot, load the shard's data into the memory of this process.
 
+In a sharded cluster, the command reads all shards and keeps each key's changes in order
+while slots move. --from then takes now, a time or a position, and oldest as long as no
+part of the log has been deleted.
+
 ` + exitHelp,
 		Example: `  redoubt changes --match 'user:*' --deltas
   redoubt changes --from -10m --once --json
@@ -143,8 +147,6 @@ func (s *session) changes(ctx context.Context, cmd *cobra.Command) (changeSource
 	case err != nil:
 		return nil, err
 	case t == nil:
-	case cmd.Name() == "changes": // before a sink is set up
-		return nil, s.fence().RefuseSharded(ctx, "redoubt changes")
 	case s.shard != 0 && s.sources.from["shard"] == fromFlag:
 		return nil, usagef(cmd, "the cluster is sharded, and keys move between its shards: omit --shard to read all of them")
 	default:

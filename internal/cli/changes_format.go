@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"time"
@@ -54,7 +55,10 @@ func (f *changeFormat) append(dst []byte, c *changes.Change) []byte {
 	}
 	for _, e := range c.Effects {
 		dst = f.appendCommand(fmt.Appendf(dst, "%s %s[%d]", head, indent, e.DB), e.Command)
-		dst = fmt.Appendf(dst, "  # by %s\n", madeBy(c, e))
+		if dst = fmt.Appendf(dst, "  # by %s", madeBy(c, e)); e.Slots != nil {
+			dst = fmt.Appendf(dst, ", in slots %s", cmp.Or(e.Slots.String(), "none"))
+		}
+		dst = append(dst, '\n')
 		for i := range e.Deltas {
 			dst = f.appendDelta(fmt.Appendf(dst, "%s %s~ ", head, indent), &e.Deltas[i])
 		}

@@ -4,12 +4,17 @@
 // A Change is one unit of the log: a command, transaction or script. Changes come in the order of the log, each with
 // the Position after it. The same Options from the same Position give the same changes in any process, within a
 // snapshot too. That is what lets a Sink take each exactly once.
+//
+// A sharded cluster has a log for each shard, and a Position has a component for each. The logs are merged as they are
+// read, so two runs may interleave them differently. In every run, a shard's changes are in the order of its log, and
+// those after it has acquired a slot follow the previous owner's changes of that slot. A move is not a change.
 package changes
 
 import (
 	"time"
 
 	"github.com/redoubtdb/redoubt/internal/data/datatype"
+	"github.com/redoubtdb/redoubt/internal/slot"
 )
 
 // CauseSnapshot is the Cause of what existed when a stream began. The others are those of wal.Cause.
@@ -37,6 +42,8 @@ type Effect struct {
 	Command []Bytes `json:"command"`
 	Expired bool    `json:"expired,omitempty"` // the time of the key or fields had come, whoever's command has met it
 	Deltas  []Delta `json:"deltas,omitempty"`  // with Options.Deltas
+	// Slots limits a flush or swap in the stream of a sharded cluster to the slots that its shard owned.
+	Slots *slot.Set `json:"slots,omitempty"`
 }
 
 // AppendJSON appends the change as a line.

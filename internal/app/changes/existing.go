@@ -14,16 +14,32 @@ import (
 // existing delivers what is left of the snapshot: libraries by name, then keys by database and name. A position
 // counts in this order, wanted or not, so the order must stay the same in later versions.
 func (s *Stream) existing(ctx context.Context, out *batcher) error {
-	at, now := Position{Entry: s.base, Snapshot: true}, time.Now().UTC().Truncate(time.Millisecond)
+	if err := s.addExisting(ctx, out, &snapshotCursor{at: Position{Entry: s.base, Snapshot: true}, done: s.start.Done}, true); err != nil {
+		return err
+	}
+	out.To = Position{Entry: s.base}
+	return out.flush()
+}
+
+// snapshotCursor counts the libraries and keys of a snapshot, which may have several shards.
+type snapshotCursor struct {
+	at    Position
+	done  int  // in earlier runs
+	shard *int // for Change.Shard
+}
+
+// addExisting adds the data of the stream's shard.
+func (s *Stream) addExisting(ctx context.Context, out *batcher, cursor *snapshotCursor, libraries bool) error {
+	at, now := &cursor.at, time.Now().UTC().Truncate(time.Millisecond)
 	due := func() bool {
 		at.Done++
-		return at.Done > s.start.Done
+		return at.Done > cursor.done
 	}
 	add := func(effects []Effect, values []Value) error {
-		return out.add(ctx, Change{Position: at, Seq: at.Entry.Seq, Index: at.Done - 1, Time: now, Cause: CauseSnapshot, Effects: effects, Values: values})
+		return out.add(ctx, Change{Position: *at, Shard: cursor.shard, Seq: s.base.Seq, Index: at.Done - 1, Time: now, Cause: CauseSnapshot, Effects: effects, Values: values})
 	}
 	for _, code := range s.data.Libraries().All() {
-		if !due() || !s.filter.wantsLibraries() {
+		if !libraries || !due() || !s.filter.wantsLibraries() {
 			continue
 		}
 		if err := add([]Effect{{Keys: []Bytes{}, Command: []Bytes{Bytes("FUNCTION"), Bytes("LOAD"), Bytes(code)}}}, nil); err != nil {
@@ -62,8 +78,7 @@ func (s *Stream) existing(ctx context.Context, out *batcher) error {
 			}
 		}
 	}
-	out.To = Position{Entry: s.base}
-	return out.flush()
+	return nil
 }
 
 func sorted(db *keyspace.DB) []keyspace.Ref {

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"math"
 
+	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/slot"
 	"github.com/redoubtdb/redoubt/internal/slot/migration"
 	"github.com/redoubtdb/redoubt/internal/storage/logread"
@@ -28,6 +29,24 @@ func ownedBefore(st *migration.State) slot.Set {
 		}
 	}
 	return st.Owned().Union(lost).Minus(gained)
+}
+
+// ownedAt returns the slots that the shard owned after an entry. The next state in its log tells them. If there is
+// none, latest does, which must have been read before the call.
+func (s *Source) ownedAt(ctx context.Context, at wal.Position, latest slot.Set) (slot.Set, error) {
+	err := s.eachOwnership(ctx, at, func(_ Position, st *migration.State) error {
+		latest = ownedBefore(st)
+		return errStop
+	})
+	return latest, err
+}
+
+// publishedSlots returns the slots that a shard has published, or else those that it starts with.
+func publishedSlots(entry *etcdfence.ShardEntry, published etcdfence.Slots) slot.Set {
+	if st := published[entry.Number]; st != nil {
+		return st.Owned()
+	}
+	return entry.Initial
 }
 
 // eachOwnership calls fn for each state that the shard has logged after from, with the position after its unit. It

@@ -174,7 +174,7 @@ func (s *Source) snapshotsFrom(ctx context.Context, seq uint64) ([]*snapshot.Sha
 
 // explainGone adds to an error for entries that are not kept where a stream can begin. Other errors stay.
 func (s *Source) explainGone(ctx context.Context, err error, withData bool) error {
-	if !errors.Is(err, s3segments.ErrMissing) && !errors.Is(err, s3segments.ErrNotFound) {
+	if !isGone(err) {
 		return err
 	}
 	seq, listErr := s.lastGone(ctx, withData)

@@ -1,6 +1,7 @@
 package changes
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -14,7 +15,7 @@ import (
 	"github.com/redoubtdb/redoubt/wal"
 )
 
-// Stream is a shard's changes from a position on, for one goroutine.
+// Stream is the changes of a shard or a sharded cluster from a position on, for one goroutine.
 type Stream struct {
 	source *Source
 	o      Options
@@ -24,17 +25,18 @@ type Stream struct {
 	tail   uint64             // when it was opened
 	data   *keyspace.Keyspace // nil unless the options need it
 	replay *command.Replayer
+	merge  *merge // nil unless the cluster is sharded
 }
 
 // Open finds where a stream begins, and loads the data if the stream needs it.
 //
-// Errors: ErrOptions, ErrGone, ErrOtherLog, logread.ErrBeyond, etcdfence.ErrNotInitialized,
-// etcdfence.ErrSharded, those of storage.
+// Errors: ErrOptions, ErrGone, ErrOtherLog, logread.ErrBeyond, etcdfence.ErrNotInitialized, those of storage.
 func (s *Source) Open(ctx context.Context, o Options) (*Stream, error) {
 	if err := o.Check(); err != nil {
 		return nil, err
 	}
-	if err := s.fence.RefuseSharded(ctx, "redoubt changes"); err != nil {
+	t, err := s.topology(ctx)
+	if err != nil {
 		return nil, err
 	}
 	if o.MaxValue <= 0 {
@@ -44,6 +46,16 @@ func (s *Source) Open(ctx context.Context, o Options) (*Stream, error) {
 		o.Progress = func(string) {}
 	}
 	st := &Stream{source: s, o: o, filter: newFilter(o)}
+	if t != nil {
+		if st.merge, err = s.openMerge(ctx, o); err != nil {
+			return nil, err
+		}
+		st.start = st.merge.start
+		return st, nil
+	}
+	if p := o.From.after; p != nil && p.Shards != "" {
+		return nil, fmt.Errorf("position %.80s is %w: it belongs to a sharded cluster. Start over with a snapshot", p, ErrOtherLog)
+	}
 	if err := st.open(ctx); err != nil {
 		return nil, s.explainGone(ctx, err, o.LoadsData())
 	}
@@ -59,6 +71,12 @@ func (s *Stream) open(ctx context.Context) (err error) {
 	if s.tail = state.Tail; err != nil || !s.o.keepsData() && !s.start.Snapshot {
 		return err
 	}
+	return s.load(ctx)
+}
+
+// load reads the data as of the last entry that is not read.
+func (s *Stream) load(ctx context.Context) error {
+	src := s.source
 	s.o.Progress(fmt.Sprintf("loading the data as of entry %d", s.base.Seq))
 	loaded, err := src.repo.LoadTo(ctx, snapshot.Source{Shard: src.shard, Head: src.log.Head}, s.base.Seq)
 	if err != nil {
@@ -77,6 +95,9 @@ func (s *Stream) Position() Position { return s.start }
 
 // Close gives the data's memory back.
 func (s *Stream) Close() {
+	if s.merge != nil {
+		s.merge.close()
+	}
 	if s.data != nil {
 		s.data.Close()
 		s.data, s.replay = nil, nil
@@ -84,12 +105,14 @@ func (s *Stream) Close() {
 }
 
 // Run delivers the stream, once, until ctx ends or deliver fails. The first batch is empty and comes at once. deliver
-// may take any time and keep what it is given. Errors: ErrGone when clean-up overtakes the reader,
-// etcdfence.ErrSharded when the cluster is resharded, and those of logread.Log.Follow.
+// may take any time and keep what it is given. Errors: ErrGone when clean-up overtakes the reader, and those of logread.Log.Follow.
 func (s *Stream) Run(ctx context.Context, deliver func(Batch) error) (err error) {
 	out := &batcher{Batch: Batch{From: s.start, To: s.start}, deliver: deliver}
 	if err := deliver(out.Batch); err != nil {
 		return err
+	}
+	if s.merge != nil {
+		return s.merge.run(ctx, out)
 	}
 	if s.start.Snapshot {
 		if err := s.existing(ctx, out); err != nil {
@@ -114,26 +137,51 @@ func (s *Stream) Run(ctx context.Context, deliver func(Batch) error) (err error)
 	if ctx.Err() != nil {
 		return context.Cause(ctx)
 	}
+	if errors.Is(err, etcdfence.ErrSharded) && s.source.shard == 0 {
+		return s.continueSharded(ctx, out, err)
+	}
 	return errors.Join(s.source.explainGone(ctx, err, s.o.keepsData()), out.flush())
 }
 
-func (s *Stream) unit(ctx context.Context, u unit, out *batcher) (err error) {
+// continueSharded runs the rest of a stream whose cluster has become sharded. It returns why if etcd has no shards.
+func (s *Stream) continueSharded(ctx context.Context, out *batcher, why error) error {
+	if err := out.flush(); err != nil {
+		return err
+	}
+	if t, err := s.source.topology(ctx); err != nil || t == nil {
+		return cmp.Or(err, why)
+	}
+	s.source.log.Logger.Info("the cluster is now sharded, reading all shards")
+	s.Close()
+	s.merge = newMerge(s.source, s.o, out.To.vector().position())
+	if s.o.Once {
+		if err := s.merge.open(ctx); err != nil {
+			return err
+		}
+	}
+	return s.merge.run(ctx, out)
+}
+
+func (s *Stream) unit(ctx context.Context, u unit, out *batcher) error {
 	if slices.ContainsFunc(u.effects, func(e wal.Effect) bool { return command.LoggedOwnership(e.Args) != nil }) {
-		return fmt.Errorf("%w since entry %d, and redoubt changes does not support sharded clusters", etcdfence.ErrSharded, u.entry.Seq)
+		return fmt.Errorf("%w since entry %d of shard %d, whose changes cannot be read alone", etcdfence.ErrSharded, u.entry.Seq, s.source.shard)
 	}
-	var c Change
-	switch {
-	case s.o.Values:
-		c, err = s.apply(u)
-	case s.o.Deltas:
-		c, err = differ{s.data, s.replay, s.filter}.change(u)
-	default:
-		c, err = s.filter.change(u, nil)
-	}
+	c, err := s.change(u)
 	if err != nil || u.after.Compare(s.start) <= 0 {
 		return err
 	}
 	return out.add(ctx, c)
+}
+
+// change returns what the options want of a unit, and applies it to the data if they keep it.
+func (s *Stream) change(u unit) (Change, error) {
+	switch {
+	case s.o.Values:
+		return s.apply(u)
+	case s.o.Deltas:
+		return differ{s.data, s.replay, s.filter}.change(u)
+	}
+	return s.filter.change(u, nil)
 }
 
 // apply changes the data by a unit, and returns its change with values.

@@ -39,6 +39,27 @@ func (p Position) vector() vector {
 	return vector{0: p}
 }
 
+// covers reports whether v is at or after other in every log.
+func (v vector) covers(other vector) bool {
+	for shard, at := range other {
+		if v[shard].Compare(at) < 0 {
+			return false
+		}
+	}
+	return true
+}
+
+// join returns the later position in each log.
+func (v vector) join(other vector) vector {
+	joined := maps.Clone(v)
+	for shard, at := range other {
+		if joined[shard].Compare(at) < 0 {
+			joined[shard] = at
+		}
+	}
+	return joined
+}
+
 // parseVector returns the valid components of Position.Shards.
 func parseVector(text string) vector {
 	v, within := vector{}, false

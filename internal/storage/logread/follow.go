@@ -62,7 +62,7 @@ func (l *Log) Follow(ctx context.Context, pos wal.Position, fn Func, caughtUp fu
 			return refused
 		case ctx.Err() != nil:
 			return context.Cause(ctx)
-		case lasting(err):
+		case Lasting(err):
 			return err
 		case l.Logger != nil:
 			l.Logger.Warn("cannot read the log, retrying", "after", pos.Seq, "err", err)
@@ -73,8 +73,8 @@ func (l *Log) Follow(ctx context.Context, pos wal.Position, fn Func, caughtUp fu
 	}
 }
 
-// lasting tells errors that no waiting mends.
-func lasting(err error) bool {
+// Lasting reports whether an error of reading a log will not go away by waiting.
+func Lasting(err error) bool {
 	return s3segments.Unreadable(err) || slices.ContainsFunc([]error{
 		s3segments.ErrMissing, etcdfence.ErrDiverged, etcdfence.ErrNotInitialized, etcdfence.ErrTrimmed,
 		wal.ErrCorrupt, wal.ErrChain, wal.ErrGap, wal.ErrEpoch, wal.ErrNewerFormat,

@@ -41,6 +41,9 @@ func rows(all []changes.Change) (rows [][]any) {
 			if len(f.Deltas) > 0 {
 				result = array(f.Deltas)
 			}
+			if f.Slots != nil {
+				result = array([]map[string]string{{"slots": f.Slots.String()}})
+			}
 			row := []any{int64(c.Seq), c.Index, i, c.Time, f.DB, string(f.Command[0]), keys(f.Keys), command(f.Command), result}
 			rows = append(rows, append(row, by...))
 		}

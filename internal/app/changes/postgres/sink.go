@@ -14,7 +14,6 @@ import (
 	"fmt"
 	"log/slog"
 	"regexp"
-	"slices"
 	"strings"
 
 	"github.com/jackc/pgx/v5"
@@ -132,17 +131,17 @@ func (s *Sink) Deliver(ctx context.Context, b changes.Batch) error {
 			return err
 		case stored == nil:
 			return fmt.Errorf("%w: the row in %s_position no longer exists; start again with --from or --snapshot", changes.ErrOptions, s.name)
-		case stored.Compare(b.From) < 0, stored.Snapshot && stored.Entry != b.From.Entry:
-			return changes.ErrMoved
-		case stored.Compare(b.To) >= 0:
-			return nil
 		}
-		if i := slices.IndexFunc(b.Changes, func(c changes.Change) bool { return c.Position.Compare(*stored) > 0 }); i >= 0 {
-			if inserted, err = tx.CopyFrom(ctx, s.table, columns, pgx.CopyFromRows(rows(b.Changes[i:]))); err != nil {
+		rest, err := b.Rest(*stored)
+		if err != nil || rest.To == *stored {
+			return err
+		}
+		if len(rest.Changes) > 0 {
+			if inserted, err = tx.CopyFrom(ctx, s.table, columns, pgx.CopyFromRows(rows(rest.Changes))); err != nil {
 				return err
 			}
 		}
-		_, err = tx.Exec(ctx, `UPDATE `+s.position+` SET position = $1, seq = $2, updated = now()`, b.To.String(), int64(b.To.Entry.Seq))
+		_, err = tx.Exec(ctx, `UPDATE `+s.position+` SET position = $1, seq = $2, updated = now()`, rest.To.String(), int64(rest.To.Entry.Seq))
 		return err
 	})
 	if err == nil {

@@ -3,6 +3,7 @@ package postgres
 import (
 	"bytes"
 	"errors"
+	"fmt"
 	"log/slog"
 	"strings"
 	"testing"
@@ -13,6 +14,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/redoubtdb/redoubt/internal/app/changes"
+	"github.com/redoubtdb/redoubt/internal/slot"
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
 	"github.com/redoubtdb/redoubt/wal"
 )
@@ -26,6 +28,27 @@ func batch(from, to uint64) changes.Batch {
 	for seq := from + 1; seq <= to; seq++ {
 		b.Changes = append(b.Changes, changes.Change{Position: at(seq), Seq: seq, Time: time.Now(), Cause: "client", User: "ann",
 			Effects: []changes.Effect{{Command: []changes.Bytes{[]byte("FLUSHALL")}}}})
+	}
+	return b
+}
+
+// shardedBatch has the next entry of each given shard in turn. A change's client names its shard and entry.
+func shardedBatch(t *testing.T, seqs [2]uint64, shards ...int) changes.Batch {
+	position := func() changes.Position {
+		text := "0:" + at(seqs[0]).String()
+		if seqs[1] > 0 {
+			text += ",1:" + at(seqs[1]).String()
+		}
+		p, err := changes.ParsePosition(text)
+		is(t, err, nil)
+		return p
+	}
+	b := changes.Batch{From: position()}
+	for _, shard := range shards {
+		seqs[shard]++
+		c, slots := batch(seqs[shard]-1, seqs[shard]).Changes[0], slot.SetOf(slot.Range{First: shard, Last: shard})
+		c.Position, c.Shard, c.Client, c.Effects[0].Slots = position(), &shard, fmt.Sprint(shard, ":", c.Seq), &slots
+		b.Changes, b.To = append(b.Changes, c), c.Position
 	}
 	return b
 }
@@ -103,6 +126,18 @@ func testSink(t *testing.T, direct, url string) {
 			}
 		}
 		expect(t, `SELECT string_agg(seq::text, ' ' ORDER BY seq) FROM again`, "1 2 3")
+	})
+	t.Run("two runners interleave shards differently", func(t *testing.T) {
+		s := begun(t, "sharded")
+		is(t, s.Deliver(ctx, batch(0, 2)), nil) // before the cluster was sharded
+		is(t, s.Deliver(ctx, shardedBatch(t, [2]uint64{2, 0}, 1, 1, 0)), nil)
+		is(t, s.Deliver(ctx, shardedBatch(t, [2]uint64{2, 0}, 0, 0, 1)), nil)
+		is(t, s.Deliver(ctx, batch(2, 3)), nil)
+		is(t, s.Deliver(ctx, shardedBatch(t, [2]uint64{3, 3}, 0, 0)), changes.ErrMoved)
+		is(t, s.Deliver(ctx, shardedBatch(t, [2]uint64{3, 2}, 1)), nil)
+		expect(t, `SELECT string_agg(concat(seq, '=', client), ' ' ORDER BY seq) FROM sharded`, "1= 2= 3=1:1 4=1:2 5=0:3 6=0:4 7=1:3")
+		expect(t, `SELECT after::text FROM sharded WHERE seq = 7`, `[{"slots": "1"}]`)
+		expect(t, `SELECT seq || ' ' || position FROM sharded_position`, "7 0:4-0-0000000000000000,1:3-0-0000000000000000")
 	})
 	t.Run("sessions are shared with other clients", func(t *testing.T) {
 		s := begun(t, "shared")

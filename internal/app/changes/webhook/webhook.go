@@ -93,10 +93,11 @@ func (s *Sender) send(ctx context.Context, all []changes.Change) error {
 	if len(all) == 0 {
 		return nil
 	}
-	body := changes.JSON(map[string]any{
-		"type": "redoubt.changes", "timestamp": all[len(all)-1].Time,
-		"data": map[string]any{"cluster": s.c.Cluster, "shard": s.c.Shard, "changes": all},
-	})
+	last, data := &all[len(all)-1], map[string]any{"cluster": s.c.Cluster, "changes": all}
+	if last.Shard == nil { // else each change names its own
+		data["shard"] = s.c.Shard
+	}
+	body := changes.JSON(map[string]any{"type": "redoubt.changes", "timestamp": last.Time, "data": data})
 	// Receivers drop a message whose id they know, so other content must never have the same.
 	id := fmt.Sprintf("msg_%.16x", sha256.Sum256(body))
 	wait := backoff.Backoff{Most: maxWait}
