@@ -16,29 +16,44 @@ func (c *Cluster) watchFolder(ctx context.Context, prefix string, fn func(map[st
 	return c.keepCurrent(ctx, &folderView{c: c, prefix: prefix, fn: fn}, prefix, clientv3.WithPrefix())
 }
 
+// watchShardFolder is watchFolder for a folder with a key per shard.
+func (c *Cluster) watchShardFolder(ctx context.Context, prefix string, fn func(map[string]string)) error {
+	return c.keepCurrent(ctx, &folderView{c: c, prefix: prefix, fn: fn, perShard: true}, prefix, clientv3.WithPrefix())
+}
+
 // folderView is the view behind watchFolder.
 type folderView struct {
-	c      *Cluster
-	prefix string
-	fn     func(map[string]string)
+	c        *Cluster
+	prefix   string
+	fn       func(map[string]string)
+	perShard bool
+
+	known  fingerprint // of values, if they are of several shards
 	values map[string]string
 	told   map[string]string
 }
 
 func (v *folderView) Sync(ctx context.Context) (int64, error) {
-	resp, err := v.c.read(ctx, clientv3.OpGet(v.prefix, clientv3.WithPrefix()))
+	l, changed, err := v.c.listIfChanged(ctx, v.prefix, v.known)
 	if err != nil {
 		return 0, fmt.Errorf("list %s: %w", v.prefix, err)
 	}
-	v.values = make(map[string]string)
-	for _, kv := range resp.Responses[0].GetResponseRange().Kvs {
+	if !changed {
+		return l.rev, nil
+	}
+	v.values, v.known = make(map[string]string), fingerprint{}
+	for _, kv := range l.kvs {
 		v.values[v.name(kv.Key)] = string(kv.Value)
 	}
+	if v.perShard && len(l.kvs) > 1 {
+		v.known = l.fingerprint()
+	}
 	v.tell()
-	return resp.Header.Revision, nil
+	return l.rev, nil
 }
 
 func (v *folderView) Apply(_ context.Context, events []*clientv3.Event, last bool) error {
+	v.known = fingerprint{}
 	for _, ev := range events {
 		if ev.Type == clientv3.EventTypePut {
 			v.values[v.name(ev.Kv.Key)] = string(ev.Kv.Value)

@@ -5,8 +5,8 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
@@ -255,39 +255,73 @@ func (c *Cluster) WatchNodes(ctx context.Context, fn func([]NodeInfo)) error {
 	return c.keepCurrent(ctx, &nodesView{c: c, folder: c.folders.nodes, fn: fn}, c.folders.nodes, clientv3.WithPrefix())
 }
 
-// nodesView is the view behind Nodes, WatchNodes and WatchRelays.
+// progressEvery is the least interval at which WatchPeers reports nothing but the progress of other shards.
+const progressEvery = time.Second
+
+// WatchPeers is WatchNodes for a node of the shard. Every busy node updates its registration each second, so changes
+// in Applied and Placement of other shards' nodes are merged. They may be late by the watch's audit interval.
+func (s *Shard) WatchPeers(ctx context.Context, fn func([]NodeInfo)) error {
+	v := &nodesView{c: s.Cluster, folder: s.folders.nodes, fn: fn, canWait: func(was, is NodeInfo) bool {
+		was.Applied, was.Placement, was.Updated = is.Applied, is.Placement, is.Updated
+		return is.Shard != s.id && was == is
+	}}
+	return s.keepCurrent(ctx, v, v.folder, clientv3.WithPrefix())
+}
+
+// nodesView is the view behind Nodes, WatchNodes, WatchPeers and WatchRelays.
 type nodesView struct {
-	c      *Cluster
-	folder string
-	fn     func([]NodeInfo)
+	c       *Cluster
+	folder  string
+	fn      func([]NodeInfo)
+	canWait func(was, is NodeInfo) bool // nil: no change can
+
 	nodes  map[string]NodeInfo // by key
+	known  fingerprint         // of nodes, if they are of several shards
 	told   []NodeInfo
+	toldAt time.Time
+	urgent bool // a change that cannot wait has not been told
 }
 
 func (v *nodesView) Sync(ctx context.Context) (int64, error) {
-	resp, err := v.c.read(ctx, clientv3.OpGet(v.folder, clientv3.WithPrefix()))
+	l, changed, err := v.c.listIfChanged(ctx, v.folder, v.known)
 	if err != nil {
 		return 0, fmt.Errorf("list nodes: %w", err)
 	}
-	v.nodes = make(map[string]NodeInfo)
-	for _, kv := range resp.Responses[0].GetResponseRange().Kvs {
+	if !changed {
+		return l.rev, nil
+	}
+	v.nodes, v.known = make(map[string]NodeInfo), fingerprint{}
+	for _, kv := range l.kvs {
 		if err := v.set(kv); err != nil {
 			return 0, err
 		}
 	}
+	if v.spansShards() {
+		v.known = l.fingerprint()
+	}
 	v.tell()
-	return resp.Header.Revision, nil
+	return l.rev, nil
+}
+
+func (v *nodesView) spansShards() bool {
+	shards := map[int]bool{}
+	for _, n := range v.nodes {
+		shards[n.Shard] = true
+	}
+	return len(shards) > 1
 }
 
 func (v *nodesView) Apply(_ context.Context, events []*clientv3.Event, last bool) error {
+	v.known = fingerprint{}
 	for _, ev := range events {
 		if ev.Type != clientv3.EventTypePut {
 			delete(v.nodes, string(ev.Kv.Key))
+			v.urgent = true
 		} else if err := v.set(ev.Kv); err != nil {
 			return err
 		}
 	}
-	if last {
+	if last && (v.urgent || time.Since(v.toldAt) >= progressEvery) {
 		v.tell()
 	}
 	return nil
@@ -298,22 +332,24 @@ func (v *nodesView) set(kv *mvccpb.KeyValue) error {
 	if err := json.Unmarshal(kv.Value, &n); err != nil {
 		return fmt.Errorf("%w: etcd key %s: %v", wal.ErrCorrupt, kv.Key, err)
 	}
+	was, existed := v.nodes[string(kv.Key)]
+	v.urgent = v.urgent || !existed || v.canWait == nil || !v.canWait(was, n)
 	v.nodes[string(kv.Key)] = n
 	return nil
 }
 
 func (v *nodesView) list() []NodeInfo {
 	out := make([]NodeInfo, 0, len(v.nodes))
-	for _, n := range v.nodes {
-		out = append(out, n)
+	for _, key := range slices.Sorted(maps.Keys(v.nodes)) { // a key ends with the ID
+		out = append(out, v.nodes[key])
 	}
-	slices.SortFunc(out, func(a, b NodeInfo) int { return strings.Compare(a.ID, b.ID) })
 	return out
 }
 
 // tell calls fn when there is something new.
 func (v *nodesView) tell() {
 	now := v.list()
+	v.urgent, v.toldAt = false, time.Now()
 	if v.fn == nil || v.told != nil && slices.Equal(now, v.told) {
 		return
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"strconv"
 	"strings"
 
@@ -54,12 +55,52 @@ func (c *Cluster) Slots(ctx context.Context) (Slots, error) {
 // It survives etcd outages. fn may keep the map. A value that cannot be read is logged and left out.
 func (c *Cluster) WatchSlots(ctx context.Context, fn func(Slots)) error {
 	var p slotsParser
-	return c.watchFolder(ctx, c.slotsFolder(), func(values map[string]string) {
+	return c.watchShardFolder(ctx, c.slotsFolder(), func(values map[string]string) {
 		slots, err := p.parse(values)
 		if err != nil {
 			c.log.Warn("cannot read a shard's slots", "err", err)
 		}
 		fn(slots)
+	})
+}
+
+// WatchSlotMap is WatchSlots for callers that only need Slots.Map, and the shards that have fenced a move. It keeps
+// each shard's claims instead of its state, which has an entry for every slot.
+func (c *Cluster) WatchSlotMap(ctx context.Context, fn func(merged *slot.Map, fenced map[int]bool)) error {
+	type summary struct {
+		value  string
+		claims []slot.Claim
+		fenced map[int]bool
+	}
+	summarize := func(name, value string) *summary {
+		slots, err := new(slotsParser).parse(map[string]string{name: value})
+		if err != nil {
+			c.log.Warn("cannot read a shard's slots", "err", err)
+		}
+		s := &summary{value: value, claims: slots.Map().Claims()}
+		for shard, st := range slots {
+			if st.Has(migration.Fenced) {
+				s.fenced = map[int]bool{shard: true}
+			}
+		}
+		return s
+	}
+	var known map[string]*summary
+	return c.watchShardFolder(ctx, c.slotsFolder(), func(values map[string]string) {
+		merged, fenced, current := &slot.Map{}, map[int]bool{}, make(map[string]*summary, len(values))
+		for name, value := range values {
+			s := known[name]
+			if s == nil || s.value != value {
+				s = summarize(name, value)
+			}
+			current[name] = s
+			maps.Copy(fenced, s.fenced)
+			for _, claim := range s.claims {
+				merged.Learn(claim)
+			}
+		}
+		known = current
+		fn(merged, fenced)
 	})
 }
 

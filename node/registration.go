@@ -15,7 +15,7 @@ const registerEvery = time.Second
 
 // watchPeers keeps the list of the shard's other nodes until ctx ends.
 func (n *Node) watchPeers(ctx context.Context) error {
-	return n.shard.WatchNodes(ctx, func(all []etcdfence.NodeInfo) {
+	return n.shard.WatchPeers(ctx, func(all []etcdfence.NodeInfo) {
 		peers := n.others(all)
 		n.peers.Store(&peers)
 		n.placement.sharded.Store(slices.ContainsFunc(all, func(i etcdfence.NodeInfo) bool { return i.Shard != n.cfg.Shard }))
@@ -65,11 +65,20 @@ func (n *Node) register(ctx context.Context) error {
 			n.letClientsGo() // other nodes take them from one that is registered
 			return ctx.Err()
 		}
-		if now := n.registration(); n.offLog.Load() || now.Dropped != said.Dropped || now.ObjectStorage != said.ObjectStorage || now.Role != said.Role || now.Applied != said.Applied || now.Snapshotting != said.Snapshotting || now.SnapshotError != said.SnapshotError || now.UnreadUsers != said.UnreadUsers || now.Encryption != said.Encryption || now.LogRetention != said.LogRetention || now.Placement != said.Placement || now.Cluster != said.Cluster {
+		if now := n.registration(); n.offLog.Load() || now.Dropped != said.Dropped || now.ObjectStorage != said.ObjectStorage || now.Role != said.Role || now.Applied != said.Applied || now.Snapshotting != said.Snapshotting || now.SnapshotError != said.SnapshotError || now.UnreadUsers != said.UnreadUsers || now.Encryption != said.Encryption || now.LogRetention != said.LogRetention || n.placementChanged(said.Placement, now.Placement) || now.Cluster != said.Cluster {
 			reg.Update(now)
 			said = now
 		}
 	}
+}
+
+// placementChanged reports whether a change is worth an update. In a sharded cluster, every update goes to all
+// nodes and the round-trip time decides nothing, so it waits for another change.
+func (n *Node) placementChanged(was, is etcdfence.NodePlacement) bool {
+	if n.placement.sharded.Load() {
+		was.RTT = is.RTT
+	}
+	return was != is
 }
 
 // registration adds to describe what needs the engine's lock.
