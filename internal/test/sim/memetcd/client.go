@@ -53,7 +53,9 @@ func call[Req, Resp any](ctx context.Context, c conn, r Req, handle func(Req) (R
 		if c.s.stopped {
 			return answer{err: rpctypes.ErrGRPCNoLeader}
 		}
+		rev := c.s.store.rev
 		a.resp, a.err = handle(r)
+		c.s.usage.countRequest(a.resp, c.s.store.rev != rev)
 		return a
 	})
 	switch {

@@ -31,6 +31,7 @@ type Server struct {
 	raftTerm  uint64
 	stopped   bool
 	watches   map[*watch]struct{}
+	usage     Usage
 }
 
 // New returns an empty, running server. Stop releases its timers.

@@ -37,6 +37,7 @@ type notification struct {
 
 func (s *Server) send(w *watch, resp clientv3.WatchResponse) {
 	resp.Header = s.header()
+	s.usage.countEvents(resp.Events)
 	w.queue = append(w.queue, notification{resp, w.route.Due()})
 	select {
 	case w.queued <- struct{}{}:
