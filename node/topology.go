@@ -12,7 +12,6 @@ import (
 	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/base/backoff"
 	"github.com/redoubtdb/redoubt/internal/slot"
-	"github.com/redoubtdb/redoubt/internal/slot/migration"
 	"github.com/redoubtdb/redoubt/node/internal/cluster"
 	"github.com/redoubtdb/redoubt/node/internal/fanout"
 	"github.com/redoubtdb/redoubt/node/internal/feed"
@@ -104,13 +103,7 @@ func (n *Node) watchPrimaries(ctx context.Context) error {
 }
 
 func (n *Node) watchPublishedSlots(ctx context.Context) error {
-	return n.shard.WatchSlots(ctx, func(all etcdfence.Slots) {
-		merged, fenced := all.Map(), map[int]bool{}
-		for shard, st := range all {
-			if st.Has(migration.Fenced) {
-				fenced[shard] = true
-			}
-		}
+	return n.shard.WatchSlotMap(ctx, func(merged *slot.Map, fenced map[int]bool) {
 		n.learn(func(f *clusterFacts) { f.published, f.fenced = merged, fenced })
 	})
 }
