@@ -6,6 +6,7 @@ import (
 	"encoding/hex"
 	"hash"
 	"math"
+	"sync"
 
 	"github.com/redoubtdb/redoubt/internal/base/large"
 	"github.com/redoubtdb/redoubt/internal/base/shortsha"
@@ -85,8 +86,13 @@ func (db *DB) KeyDigest(key []byte) (Digest, bool) {
 	if !ok {
 		return Digest{}, false
 	}
-	return newDigester().record(db.id, ref.h), true
+	d := keyDigesters.Get().(*digester)
+	defer keyDigesters.Put(d)
+	return d.record(db.id, ref.h), true
 }
+
+// keyDigesters are reused, because allocating a digester takes longer than hashing a small key.
+var keyDigesters = sync.Pool{New: func() any { return newDigester() }}
 
 func (d *digester) record(db int, h *header) [digestSize]byte {
 	if h.typ() == TypeString {

@@ -169,6 +169,17 @@ func (db *DB) ScanSlot(hashSlot int, cursor uint64, count int, fn func(key []byt
 	return next
 }
 
+// ScanSlots is Scan of the keys in a range of hash slots. A cursor is valid only for its range. Small slots share
+// a table, which this reads once, whereas ScanSlot reads it for each of them.
+func (db *DB) ScanSlots(slots slot.Range, cursor uint64, count int, fn func(key []byte, ref Ref)) (next uint64) {
+	if db.ks.divideBySlot(); db.slots == nil {
+		return 0
+	}
+	next = db.slots.scan(hidden, allKeys, slots, cursor, count, func(h *header) { fn(h.keyBytes(), Ref{h}) })
+	runtime.KeepAlive(db)
+	return next
+}
+
 // DeleteFromSlot deletes up to most keys of a hash slot and returns their number, which is less than
 // most only if no key is left. Which keys it deletes differs from one process to another.
 func (db *DB) DeleteFromSlot(hashSlot, most int) (deleted int) {

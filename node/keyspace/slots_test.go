@@ -217,18 +217,22 @@ func (m *slotModel) check() {
 	}
 }
 
-// scanWhileWriting checks that Scan and ScanSlot return all keys that stay, while parts are divided and merged.
+// scanWhileWriting checks that Scan, ScanSlot and ScanSlots return all keys that stay, while parts are divided and merged.
 func (m *slotModel) scanWhileWriting(deletes float64) {
 	db, at := m.ks.DB(0), slot.Of(m.key())
 	missing := m.want(frozen, nil)
 	missingInSlot := m.want(hidden, func(ref Ref) bool { return slot.Of(ref.Key()) == at })
+	around := slot.Range{First: max(0, at-m.rng.IntN(3000)), Last: min(slot.Count-1, at+m.rng.IntN(3000))}
+	inRange := func(key []byte) bool { return around.First <= slot.Of(key) && slot.Of(key) <= around.Last }
+	missingInRange := m.want(hidden, func(ref Ref) bool { return inRange(ref.Key()) })
 	m.ks.Added = func(_ int, key []byte) { // it was absent for a time
+		delete(missingInRange, string(key))
 		delete(missing, string(key))
 		delete(missingInSlot, string(key))
 	}
 	defer func() { m.ks.Added = nil }()
-	var cursor, slotCursor uint64
-	for done, slotDone := false, false; !done || !slotDone; m.write(m.keys/40, deletes) {
+	var cursor, slotCursor, rangeCursor uint64
+	for done, slotDone, rangeDone := false, false, false; !done || !slotDone || !rangeDone; m.write(m.keys/40, deletes) {
 		if !done {
 			cursor = db.Scan(cursor, m.keys/50, func(key []byte, _ Ref) {
 				if delete(missing, string(key)); m.ks.Hidden(key) {
@@ -245,11 +249,20 @@ func (m *slotModel) scanWhileWriting(deletes float64) {
 			})
 			slotDone = slotCursor == 0
 		}
+		if !rangeDone {
+			rangeCursor = db.ScanSlots(around, rangeCursor, m.keys/100, func(key []byte, _ Ref) {
+				if delete(missingInRange, string(key)); !inRange(key) {
+					m.Fatalf("ScanSlots(%v) returns %q", around, key)
+				}
+			})
+			rangeDone = rangeCursor == 0
+		}
 		if cursor >= 1<<53 {
 			m.Fatalf("the cursor %d is no exact number in JavaScript", cursor)
 		}
 	}
 	maps.Copy(missing, missingInSlot)
+	maps.Copy(missing, missingInRange)
 	for key := range missing {
 		if _, stays := db.Lookup([]byte(key)); stays {
 			m.Fatalf("a scan has missed %q", key)
@@ -361,6 +374,36 @@ func TestRandomKeysAreFairAcrossSlots(t *testing.T) {
 		if math.Abs(share-0.9) > 0.03 {
 			t.Errorf("a slot with 0.9 of the keys has %.3f of the draws", share)
 		}
+	}
+}
+
+// A move of slots deletes the keys that it has scanned, which shrinks and merges their tables.
+func TestScanSlotsWhileDeleting(t *testing.T) {
+	for _, slots := range []slot.Range{allSlots, {First: 0, Last: 0}, {First: 4000, Last: 12182}, {First: 12182, Last: 12182}, {First: 16000, Last: slot.Count - 1}} {
+		ks := New(Config{Slots: true})
+		db, want := ks.DB(0), 0
+		for i := range 10_000 {
+			db.SetString(fmt.Appendf(nil, "key%d", i), nil)
+			db.SetString(fmt.Appendf(nil, "{foo}%d", i), nil) // in slot 12182
+		}
+		for at := slots.First; at <= slots.Last; at++ {
+			want += db.SlotLen(at)
+		}
+		seen := 0
+		for cursor, done := uint64(0), false; !done; done = cursor == 0 {
+			var refs []Ref
+			cursor = db.ScanSlots(slots, cursor, 100, func(_ []byte, ref Ref) { refs = append(refs, ref) })
+			for _, ref := range refs {
+				if at := slot.Of(ref.Key()); at < slots.First || at > slots.Last || !db.Delete(ref.Key()) {
+					t.Fatalf("the scan of slots %v returns %q, which is in slot %d or deleted", slots, ref.Key(), at)
+				}
+			}
+			seen += len(refs)
+		}
+		if seen != want {
+			t.Errorf("the scan of slots %v returns %d keys, want %d", slots, seen, want)
+		}
+		checkKeyspace(t, ks)
 	}
 }
 

@@ -30,24 +30,29 @@ func (s *store) each(most class, fn func(*header) bool) {
 const slotBits = 14
 
 // scan is table.scan over the tables of a kind.
-//
-// With tables by slot, a cursor is the first slot that is not finished, the number of further slots
-// that are scanned along with it, and their cursor in a table. That is a point in the hash space, so it
-// holds for these slots in whichever part they are at the next call. If the part has been divided,
-// the slots after the first new part start again.
 func (s *store) scan(most class, k kind, cursor uint64, count int, fn func(*header)) uint64 {
 	if s.slots == nil {
 		return s.plain(k).scan(cursor, count, fn)
 	}
-	if s.size(most, k) == 0 {
+	return s.slots.scan(most, k, allSlots, cursor, count, fn)
+}
+
+// scan is table.scan over the tables of a kind, for the keys in a range of slots.
+//
+// A cursor is the first slot that is not finished, the number of further slots
+// that are scanned along with it, and their cursor in a table. That is a point in the hash space, so it
+// holds for these slots in whichever part they are at the next call. If the part has been divided,
+// the slots after the first new part start again.
+func (st *slotTables) scan(most class, k kind, within slot.Range, cursor uint64, count int, fn func(*header)) uint64 {
+	if st.total.upTo(most, k) == 0 {
 		return 0
 	}
-	first, at := int(cursor%slot.Count), cursor>>(2*slotBits)
+	first, at := max(within.First, int(cursor%slot.Count)), cursor>>(2*slotBits)
 	last := first + int(cursor>>slotBits%slot.Count)
 	for count = max(count, 1); count > 0; {
-		p := s.slots.partOf(first)
-		if at == 0 || last > p.Last {
-			last = p.Last
+		p := st.partOf(first)
+		if end := min(p.Last, within.Last); at == 0 || last > end {
+			last = end
 		}
 		if p.class <= most && p.counts[k] > 0 {
 			var seen int
@@ -56,7 +61,7 @@ func (s *store) scan(most class, k kind, cursor uint64, count int, fn func(*head
 			}
 			count -= seen
 		}
-		if first, at = last+1, 0; first == slot.Count {
+		if first, at = last+1, 0; first > within.Last {
 			return 0
 		}
 	}
