@@ -138,9 +138,10 @@ func (e *Engine) applyMigrated(effects []wal.Effect) error {
 
 // Purge is the place of DeleteHidden in a move's slots. The zero value is the beginning.
 type Purge struct {
-	db, slot int
-	cursor   uint64
-	Done     bool
+	db     int
+	ranges []slot.Range // of the move, from the current one on; empty: the database is not begun
+	cursor uint64
+	Done   bool
 }
 
 // purgeKeys bounds the keys that one unit deletes.
@@ -156,16 +157,14 @@ func (e *Engine) DeleteHidden(ctx context.Context, m *migration.Move, p *Purge, 
 		var effects []wal.Effect
 		next, keys, used := *p, 0, int64(0)
 		for keys < purgeKeys && used < size && next.seek(e.ks, &m.Slots) {
-			del := wal.Effect{DB: next.db, Args: [][]byte{[]byte("DEL")}}
-			next.cursor = e.ks.DB(next.db).ScanSlot(next.slot, next.cursor, purgeKeys/8, func(key []byte, _ keyspace.Ref) {
-				del.Args = append(del.Args, large.Clone(key, len(key)))
+			var found [][]byte
+			next.cursor = e.ks.DB(next.db).ScanSlots(next.ranges[0], next.cursor, purgeKeys/8, func(key []byte, _ keyspace.Ref) {
+				found = append(found, large.Clone(key, len(key)))
 				keys, used = keys+1, used+int64(len(key))
 			})
-			if len(del.Args) > 1 {
-				effects = append(effects, del)
-			}
+			effects = appendDeletions(effects, next.db, found)
 			if next.cursor == 0 {
-				next.slot++
+				next.endRange()
 			}
 		}
 		if keys > 0 {
@@ -178,15 +177,40 @@ func (e *Engine) DeleteHidden(ctx context.Context, m *migration.Move, p *Purge, 
 	})
 }
 
-// seek advances to the next slot that has keys, and reports whether there is one.
+// appendDeletions appends one DEL for each slot of keys, so that no effect spans slots.
+func appendDeletions(effects []wal.Effect, db int, keys [][]byte) []wal.Effect {
+	places := map[int]int{} // in effects, by slot
+	for _, key := range keys {
+		at := slot.Of(key)
+		i, found := places[at]
+		if !found {
+			i, places[at] = len(effects), len(effects)
+			effects = append(effects, wal.Effect{DB: db, Args: [][]byte{[]byte("DEL")}})
+		}
+		effects[i].Args = append(effects[i].Args, key)
+	}
+	return effects
+}
+
+// seek advances to a database that has keys, and reports whether there is one.
 func (p *Purge) seek(ks *keyspace.Keyspace, slots *slot.Set) bool {
-	for ; p.db < ks.NumDBs(); p.db, p.slot, p.cursor = p.db+1, 0, 0 {
-		for db := ks.DB(p.db); p.slot < slot.Count && db.Stored().Len() > 0; p.slot, p.cursor = p.slot+1, 0 {
-			if slots.Has(p.slot) && db.SlotLen(p.slot) > 0 {
-				return true
+	for ; len(p.ranges) == 0; p.db++ {
+		if p.db >= ks.NumDBs() {
+			p.Done = true
+			return false
+		}
+		if ks.DB(p.db).Stored().Len() > 0 {
+			if p.ranges = slots.Ranges(); len(p.ranges) > 0 {
+				break
 			}
 		}
 	}
-	p.Done = true
-	return false
+	return true
+}
+
+// endRange advances past a range whose scan has ended.
+func (p *Purge) endRange() {
+	if p.ranges = p.ranges[1:]; len(p.ranges) == 0 {
+		p.db++
+	}
 }

@@ -5,6 +5,7 @@ import (
 	"math"
 
 	"github.com/redoubtdb/redoubt/etcdfence"
+	"github.com/redoubtdb/redoubt/internal/slot"
 	"github.com/redoubtdb/redoubt/internal/slot/migration"
 	"github.com/redoubtdb/redoubt/node/command"
 	"github.com/redoubtdb/redoubt/node/internal/engine"
@@ -48,9 +49,9 @@ func (j *job) copy(ctx context.Context, source Source) (migration.Position, erro
 	}
 	c := &copier{job: j, ctx: ctx, from: ks}
 	c.copyShared()
-	for n := range j.move.Slots.Slots() {
+	for _, slots := range j.move.Slots.Ranges() {
 		for db := range ks.NumDBs() {
-			c.copySlot(ks.DB(db), n)
+			c.copySlots(ks.DB(db), slots)
 		}
 	}
 	at := migration.Position(loaded)
@@ -74,26 +75,26 @@ func (c *copier) copyShared() {
 	}
 }
 
-// copySlot copies the keys of a slot, and frees their memory.
-func (c *copier) copySlot(db *keyspace.DB, slot int) {
-	if c.err != nil || db.SlotLen(slot) == 0 {
-		return
-	}
+// copySlots copies the keys of a range of slots. It deletes each key that it has copied, which frees its
+// memory and keeps the scan from returning it again.
+func (c *copier) copySlots(db *keyspace.DB, slots slot.Range) {
 	const page = 256
 	var refs []keyspace.Ref
 	for cursor := uint64(0); c.err == nil; {
 		refs = refs[:0]
-		cursor = db.ScanSlot(slot, cursor, page, func(_ []byte, ref keyspace.Ref) { refs = append(refs, ref) })
+		cursor = db.ScanSlots(slots, cursor, page, func(_ []byte, ref keyspace.Ref) { refs = append(refs, ref) })
 		for _, ref := range refs {
 			c.copyKey(db, ref)
+			db.Delete(ref.Key())
+		}
+		if len(refs) > 0 {
+			c.from.Reclaim()
+			c.from.Surplus(math.MaxInt64).Release()
 		}
 		if cursor == 0 {
-			break
+			return
 		}
 	}
-	db.DeleteFromSlot(slot, math.MaxInt)
-	c.from.Reclaim()
-	c.from.Surplus(math.MaxInt64).Release()
 }
 
 // keep returns a copy of an argument that is valid until the batch is sent.
