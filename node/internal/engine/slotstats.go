@@ -21,6 +21,10 @@ type slotCounters struct {
 
 // slotTable has the counters of all slots.
 type slotTable struct {
+	// The first nPending of pending are the slots of the latest requests.
+	// They are counted together, so that the cache misses overlap.
+	nPending int
+	pending  [128]uint16
 	// recent are the low bits of each slot's commands. They are kept apart because every request adds to them,
 	// and the full table does not stay in the CPU's cache.
 	recent [slot.Count]uint8
@@ -28,9 +32,25 @@ type slotTable struct {
 }
 
 func (t *slotTable) count(at int) {
-	if t.recent[at]++; t.recent[at] == 0 {
-		t.totals[at].commands += math.MaxUint8 + 1
+	t.pending[t.nPending] = uint16(at)
+	if t.nPending++; t.nPending == len(t.pending) {
+		t.countPending()
 	}
+}
+
+func (t *slotTable) countPending() {
+	for _, at := range t.pending[:t.nPending] {
+		if t.recent[at]++; t.recent[at] == 0 {
+			t.totals[at].commands += math.MaxUint8 + 1
+		}
+	}
+	t.nPending = 0
+}
+
+// commands is the number of requests for a slot.
+func (t *slotTable) commands(at int) int64 {
+	t.countPending()
+	return t.totals[at].commands + int64(t.recent[at])
 }
 
 // SlotUsage is what one slot takes on a node.
@@ -56,7 +76,7 @@ func (e *Engine) usageOf(slots slot.Set) []SlotUsage {
 		u := SlotUsage{Slot: at, Memory: e.ks.SlotMemory(at)}
 		if e.cluster.usage != nil {
 			n := &e.cluster.usage.totals[at]
-			u.Commands, u.cpuMicros, u.bytesIn, u.bytesOut = n.commands+int64(e.cluster.usage.recent[at]), n.cpu.Microseconds(), n.bytesIn, n.bytesOut
+			u.Commands, u.cpuMicros, u.bytesIn, u.bytesOut = e.cluster.usage.commands(at), n.cpu.Microseconds(), n.bytesIn, n.bytesOut
 		}
 		all = append(all, u)
 	}
