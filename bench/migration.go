@@ -38,6 +38,29 @@ type twoShards struct {
 	filled func(context.Context) error
 	// move starts to move movingSlots. It may return before they have moved, or some time after.
 	move func(context.Context) error
+	// processes are the source, the target and, for Redoubt, etcd and the S3 server.
+	processes []*testenv.Process
+}
+
+// cpu returns the CPU time that each of the processes has used so far.
+func (s twoShards) cpu() ([]time.Duration, error) {
+	used := make([]time.Duration, len(s.processes))
+	for i, p := range s.processes {
+		var err error
+		if used[i], err = p.CPU(); err != nil {
+			return nil, err
+		}
+	}
+	return used, nil
+}
+
+// cpuCells formats the CPU time between two results of cpu, as four cells of a table.
+func cpuCells(before, after []time.Duration) string {
+	cells := make([]string, 4)
+	for i := range after {
+		cells[i] = fmt.Sprintf("%.2f", (after[i] - before[i]).Seconds())
+	}
+	return strings.Join(cells, " | ")
 }
 
 // runMigration moves half of the slots under load, in Redoubt and in Valkey.
@@ -45,10 +68,12 @@ func (b *bencher) runMigration(ctx context.Context, h *testenv.Program, c config
 	fmt.Fprintf(out, "\n## Migration\n\nA shard with %d MiB of random 1 KiB values gives half of its slots to an empty one, without a rate limit. "+
 		"Meanwhile %d clients send %s, half of them to the moving slots, and follow MOVED.\n"+
 		"The time ends when the target has all of these slots. A commit latency is the median SET before the move. "+
-		"A request for a moving slot that was held ends with a redirect, which its time includes.\n\n", 2*c.migrateMB, 2*probeClients, opMix)
+		"A request for a moving slot that was held ends with a redirect, which its time includes. "+
+		"CPU times are those during the move, and include the clients' requests.\n\n", 2*c.migrateMB, 2*probeClients, opMix)
 	fmt.Fprintln(out, "| server | move, s | MiB/s | requests/s during it | commit latency, ms | longest redirected request, ms | in commit latencies | "+
-		"longest for a moving slot, ms | longest for another slot, ms | in commit latencies | longest before the move, ms |")
-	fmt.Fprintln(out, "|---|--:|--:|--:|--:|--:|--:|--:|--:|--:|--:|")
+		"longest for a moving slot, ms | longest for another slot, ms | in commit latencies | longest before the move, ms | "+
+		"source CPU, s | target CPU, s | etcd CPU, s | S3 CPU, s |")
+	fmt.Fprintln(out, "|---|"+strings.Repeat("--:|", 14))
 	starts := []func() twoShards{
 		func() twoShards { return startValkeyShards(ctx, h, inMemoryOnly) },
 		func() twoShards { return startValkeyShards(ctx, h, withFsync, durable...) },
@@ -88,6 +113,11 @@ func (b *bencher) migrate(ctx context.Context, s twoShards, mb int, out io.Write
 	}
 
 	b.say("migration: %s moves slots %s", s.name, movingSlots)
+	cpuBefore, err := s.cpu()
+	if err != nil {
+		return err
+	}
+	var cpuAfter []time.Duration
 	var during slotTimes
 	g, gctx := errgroup.WithContext(ctx)
 	g.Go(func() (err error) {
@@ -95,6 +125,9 @@ func (b *bencher) migrate(ctx context.Context, s twoShards, mb int, out io.Write
 			g.Go(func() error { return s.move(gctx) })
 			return s.awaitMoved(ctx)
 		})
+		if err == nil {
+			cpuAfter, err = s.cpu()
+		}
 		return err
 	})
 	if err = g.Wait(); err == nil {
@@ -106,8 +139,9 @@ func (b *bencher) migrate(ctx context.Context, s twoShards, mb int, out io.Write
 	commit := before.sets.quantile(0.5)
 	commits := func(d time.Duration) string { return fmt.Sprintf("%.1f", float64(d)/float64(commit)) }
 	seconds := during.took.Seconds()
-	fmt.Fprintf(out, "| %s | %.2f | %.1f | %s | %s | %s | %s | %s | %s | %s | %s |\n", s.name, seconds, float64(mb)/seconds, thousands(float64(during.requests)/seconds),
-		millis(commit), millis(during.redirected), commits(during.redirected), millis(during.moving), millis(during.other), commits(during.other), millis(max(before.moving, before.other)))
+	fmt.Fprintf(out, "| %s | %.2f | %.1f | %s | %s | %s | %s | %s | %s | %s | %s | %s |\n", s.name, seconds, float64(mb)/seconds, thousands(float64(during.requests)/seconds),
+		millis(commit), millis(during.redirected), commits(during.redirected), millis(during.moving), millis(during.other), commits(during.other), millis(max(before.moving, before.other)),
+		cpuCells(cpuBefore, cpuAfter))
 	return nil
 }
 
@@ -158,7 +192,7 @@ func startRedoubtShards(tb testenv.TB, c config) twoShards {
 	flags := append([]string{"--cluster-enabled", "--lease-ttl", "30s", "--auto-aof-rewrite-percentage", "0"}, c.nodeFlags...)
 	source := startRedoubtNodeOn(tb, c.redoubt, etcd, store, flags...)
 	command, target, _ := nodeCommand(tb, c.redoubt, etcd, store, slices.Concat(flags, []string{"--shard", "1", "--node-id", "bench-1"})...)
-	testenv.Start(tb, command)
+	processes := []*testenv.Process{source.front, testenv.Start(tb, command), etcd.Process(0), store.Process()}
 	redoubt := func(args ...string) func(context.Context) error {
 		return func(ctx context.Context) error {
 			cmd := exec.CommandContext(ctx, c.redoubt, append(args, clusterFlags(etcd.Endpoints(), store)...)...)
@@ -171,7 +205,7 @@ func startRedoubtShards(tb testenv.TB, c config) twoShards {
 	}
 	testenv.Eventually(tb, ready, "the new shard can join", redoubt("reshard", "--shards", "2", "--dry-run"))
 	return twoShards{
-		name: redoubtOne, source: source.addr, target: target,
+		name: redoubtOne, source: source.addr, target: target, processes: processes,
 		filled: redoubt("snapshot", "create", "--temp-dir", tb.TempDir()), move: redoubt("reshard", "--shards", "2", "--rate", "0", "--yes"),
 	}
 }
@@ -199,7 +233,8 @@ func startValkeyShards(ctx context.Context, tb testenv.TB, how setup, args ...st
 			return err
 		})
 	}
-	return twoShards{name: source.name, source: source.addr, target: target.addr, move: func(ctx context.Context) error {
+	processes := []*testenv.Process{source.front, target.front}
+	return twoShards{name: source.name, source: source.addr, target: target.addr, processes: processes, move: func(ctx context.Context) error {
 		_, err := do(ctx, source.addr, "CLUSTER", "MIGRATESLOTS", "SLOTSRANGE", strconv.Itoa(movingSlots.First), strconv.Itoa(movingSlots.Last), "NODE", id.String())
 		return err
 	}}
