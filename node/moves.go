@@ -49,9 +49,7 @@ func (n *Node) moveSlots(ctx context.Context, p *leadership) {
 			return down
 		},
 	})
-	if ctx.Err() == nil {
-		n.log.Error("this primary can move no slots", "err", err)
-	}
+	n.log.Debug("slot migration has stopped with the term", "err", err)
 }
 
 // moveSource opens another shard's snapshots and log.

@@ -169,13 +169,28 @@ func (s *State) decide(m, theirs *Move, r *Request, v *View) *State {
 		}
 		return s.change(m, Fenced, func(_ *State, m *Move) { m.FencedIn, m.Digest = v.Epoch, v.Keys.Digest(&m.Slots) })
 	case m.FencedIn != v.Epoch:
-		return s.fail(m, Aborted, Failure{fmt.Sprintf("shard %d failed over while it handed over the slots", s.Number), true})
+		return s.failedOver(m)
 	case phase == Ready && theirs.Digest != m.Digest:
 		return s.fail(m, Aborted, Failure{Reason: fmt.Sprintf("the copy on shard %d differs from the keys on shard %d", m.Target, s.Number)})
 	case phase == Ready || broken.Is(broken.ReleaseUnready):
 		return s.change(m, Released, transfer)
 	case v.Overdue(m):
 		return s.fail(m, Aborted, Failure{fmt.Sprintf("shard %d did not take over the slots in time", m.Target), true})
+	}
+	return nil
+}
+
+func (s *State) failedOver(m *Move) *State {
+	return s.fail(m, Aborted, Failure{fmt.Sprintf("shard %d failed over while it handed over the slots", s.Number), true})
+}
+
+// AbortInheritedFence is the step that Next takes for a fenced move in a new term, for a primary that has no view yet.
+// It returns nil if no move is fenced.
+func (s *State) AbortInheritedFence() *State {
+	for i := range s.Records {
+		if m := &s.Records[i]; m.Phase == Fenced {
+			return s.failedOver(m)
+		}
 	}
 	return nil
 }

@@ -2,6 +2,7 @@ package migrate
 
 import (
 	"context"
+	"errors"
 	"log/slog"
 	"maps"
 	"sync"
@@ -10,6 +11,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/redoubtdb/redoubt/etcdfence"
+	"github.com/redoubtdb/redoubt/internal/base/backoff"
 	"github.com/redoubtdb/redoubt/internal/slot/migration"
 	"github.com/redoubtdb/redoubt/node/internal/engine"
 )
@@ -19,6 +21,8 @@ const (
 	holdLimit = 2 * time.Second
 	// tickEvery is how often the driver looks at the clock and the sealed pointer while the shard has moves.
 	tickEvery = 100 * time.Millisecond
+	// retryEvery is the longest pause before the driver repeats what etcd or the engine has refused.
+	retryEvery = 5 * time.Second
 )
 
 // Config is what a term gives to Run.
@@ -71,14 +75,18 @@ func (s signal) send() {
 }
 
 // Run waits until the shard is a member of a sharded cluster, and then moves slots until ctx or the term ends.
+// No error of etcd ends it, since a fence must be aborted in time even if nothing can be read or published.
 func Run(ctx context.Context, cfg Config) error {
 	d := &driver{
 		Config: cfg, wake: make(signal, 1), unpublished: make(signal, 1), reports: make(chan []report, 1),
 		records: map[recordKey]*record{},
 	}
+	if err := d.abortInheritedFences(ctx); err != nil {
+		return err
+	}
 	g, ctx := errgroup.WithContext(ctx)
 	member := false
-	g.Go(func() error {
+	watchTopology := func(ctx context.Context) error {
 		return d.Cluster.WatchTopology(ctx, func(t *etcdfence.Topology) error {
 			d.update(func() { d.topology = t })
 			if !member && t != nil && t.Has(d.Shard) {
@@ -87,23 +95,54 @@ func Run(ctx context.Context, cfg Config) error {
 			}
 			return nil
 		})
-	})
+	}
+	g.Go(func() error { return d.retry(ctx, "watch the topology", watchTopology) })
 	return g.Wait()
+}
+
+// abortInheritedFences aborts the moves that an earlier primary has fenced. That needs nothing but the shard's own log.
+func (d *driver) abortInheritedFences(ctx context.Context) error {
+	for {
+		if st, _, _ := d.Engine.Ownership(); !st.Has(migration.Fenced) {
+			return nil
+		}
+		if err := d.Engine.ChangeOwnership(ctx, &migration.View{}, (*migration.State).AbortInheritedFence); err != nil {
+			return err
+		}
+	}
+}
+
+// retry calls try until it succeeds, or ctx or the term ends. It is for errors that need an operator, such as a missing permission.
+func (d *driver) retry(ctx context.Context, what string, try func(context.Context) error) error {
+	wait := backoff.Backoff{Most: retryEvery}
+	for {
+		err := try(ctx)
+		if err == nil || ctx.Err() != nil || errors.Is(err, engine.ErrLost) {
+			return err
+		}
+		d.Logger.Error("slot migration cannot "+what+", retrying", "err", err)
+		if err := backoff.Sleep(ctx, wait.Next()); err != nil {
+			return err
+		}
+	}
 }
 
 // join makes sure that the shard has ownership, and starts the rest.
 func (d *driver) join(ctx context.Context, g *errgroup.Group, self *etcdfence.ShardEntry) error {
-	if err := d.Engine.AssignSlots(ctx, self.Initial); err != nil {
+	assign := func(ctx context.Context) error { return d.Engine.AssignSlots(ctx, self.Initial) }
+	if err := d.retry(ctx, "join the cluster", assign); err != nil {
 		return err
 	}
-	g.Go(func() error { return d.Cluster.WatchSlots(ctx, d.observe) })
-	g.Go(func() error {
+	watchSlots := func(ctx context.Context) error { return d.Cluster.WatchSlots(ctx, d.observe) }
+	watchMoves := func(ctx context.Context) error {
 		return d.Cluster.WatchMoves(ctx, func(moves []etcdfence.Move) {
 			d.update(func() { d.moves, d.movesRead = moves, true })
 			d.Requests(moves)
 		})
-	})
-	g.Go(func() error { return d.publish(ctx) })
+	}
+	g.Go(func() error { return d.retry(ctx, "watch the shards' slots", watchSlots) })
+	g.Go(func() error { return d.retry(ctx, "watch the requested moves", watchMoves) })
+	g.Go(func() error { return d.retry(ctx, "publish the shard's slots", d.publish) })
 	g.Go(func() error { return d.sendReports(ctx) })
 	return d.drive(ctx)
 }
