@@ -78,7 +78,7 @@ To import files, use "redoubt snapshot import".
 		return o.resolve(cmd, t)
 	}
 	byName := withTarget(t, func(cmd *cobra.Command, s *session, _ []string) error {
-		if err := s.fence().RefuseSharded(cmd.Context(), "redoubt import"); err != nil {
+		if err := s.refuseDistributed(cmd.Context(), "redoubt import"); err != nil {
 			return err
 		}
 		if _, err := s.state(cmd.Context()); err != nil {

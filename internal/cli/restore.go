@@ -54,7 +54,7 @@ maxmemory, continue with --resume or give up with --cancel.
 		}
 		ctx, cancel := s.whileRunning(cmd.Context())
 		defer cancel()
-		b, err := openDirectRestore(ctx, cmd, s, access)
+		b, err := openDirectRestore(ctx, cmd, s, access, o.resume || o.cancel || o.status)
 		if err != nil {
 			return err
 		}

@@ -21,11 +21,16 @@ type directRestore struct {
 	planned  *restore.Plan
 }
 
-func openDirectRestore(ctx context.Context, cmd *cobra.Command, s *session, a nodeAccess) (*directRestore, error) {
+// openDirectRestore opens the backend. begun says that the command is about a restore that has already begun.
+func openDirectRestore(ctx context.Context, cmd *cobra.Command, s *session, a nodeAccess, begun bool) (*directRestore, error) {
 	if _, _, err := net.SplitHostPort(a.node); err != nil && a.node != "" {
 		return nil, usagef(cmd, "--address: %q is not host:port", a.node)
 	}
-	if err := s.fence().RefuseSharded(ctx, "redoubt restore"); err != nil {
+	refuse := s.fence().RefuseSharded
+	if begun {
+		refuse = s.refuseDistributed
+	}
+	if err := refuse(ctx, "redoubt restore"); err != nil {
 		return nil, err
 	}
 	if _, err := s.state(ctx); err != nil {

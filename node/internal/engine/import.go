@@ -140,7 +140,7 @@ func importBegin(x *command.Ctx) error {
 	switch {
 	case err != nil:
 		return err
-	case x.KS.Ownership() != nil:
+	case x.KS.Ownership() != nil && !e.Importing(): // see moveRefusal
 		return errImportSharded
 	case replace:
 		commands, err := readImported(x, dropEverything)

@@ -65,7 +65,7 @@ func (e *Engine) Ownership() (st *migration.State, seq uint64, changed <-chan st
 }
 
 // AssignSlots logs the slots that the shard starts with, unless it has ownership already. It waits for
-// level.Slots and for the commit. Error: ErrLost.
+// level.Slots and for the commit. Errors: ErrLost, and a refusal if the shard has or expects keys of other slots.
 func (e *Engine) AssignSlots(ctx context.Context, slots slot.Set) error {
 	for e.Level() < level.Slots {
 		if err := backoff.Sleep(ctx, movePoll); err != nil {
@@ -77,6 +77,8 @@ func (e *Engine) AssignSlots(ctx context.Context, slots slot.Set) error {
 		case e.ks.Ownership() != nil:
 		case slots != slot.All() && e.ks.Len() > 0:
 			return fmt.Errorf("shard %d has keys that were written outside of cluster mode, and cannot join a sharded cluster", shard)
+		case slots != slot.All() && e.moveRefusal() != "":
+			return errors.New(e.moveRefusal())
 		default:
 			e.setOwnership(migration.Initial(shard, slots).FirstUnder(e.term.moves.base)) // a member would have ownership from BeginMoves
 		}
@@ -104,7 +106,8 @@ func (e *Engine) ChangeOwnership(ctx context.Context, v *migration.View, decide 
 	return err
 }
 
-// moveRefusal returns why the shard takes part in no new move, or "".
+// moveRefusal returns why the shard takes part in no new move, or "". An import or a restore that began before the
+// shard had ownership therefore keeps all slots on it, and can be finished or cancelled.
 func (e *Engine) moveRefusal() string {
 	switch {
 	case e.Importing():

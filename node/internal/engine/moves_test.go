@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/redoubtdb/redoubt/internal/slot"
 	"github.com/redoubtdb/redoubt/internal/slot/migration"
 	"github.com/redoubtdb/redoubt/internal/storage/level"
 	"github.com/redoubtdb/redoubt/node/internal/engine"
@@ -62,6 +63,22 @@ func TestWriteThatPassesTheFenceAbortsTheMove(t *testing.T) {
 	entries := log.Entries()
 	if units := log.Units(entries[len(entries)-1].Seq); len(units) != 1 || !strings.Contains(units[0], "SET") || !strings.Contains(units[0], "aborted") {
 		t.Errorf("the write and the abort are not one unit: %q", units)
+	}
+}
+
+// Their writes are not routed, so the shard would get keys of slots that it does not own.
+func TestShardJoinsOnlyAfterItsImportOrRestore(t *testing.T) {
+	for begin, end := range map[string]string{"IMPORT BEGIN": "IMPORT END", "LIVERESTORE BEGIN r 1 plan": "LIVERESTORE CANCEL r"} {
+		e, _, c := primary()
+		e.HeardLevel(level.Slots)
+		do(t, c, begin)
+		if err := e.AssignSlots(t.Context(), slot.Set{}); err == nil {
+			t.Errorf("the shard has joined after %s", begin)
+		}
+		expect(t, c, end, "+OK")
+		if err := e.AssignSlots(t.Context(), slot.Set{}); err != nil {
+			t.Errorf("after %s: %v", end, err)
+		}
 	}
 }
 

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 
+	"github.com/redoubtdb/redoubt/internal/slot"
 	"github.com/redoubtdb/redoubt/internal/storage/level"
 	"github.com/redoubtdb/redoubt/node/command"
 	"github.com/redoubtdb/redoubt/node/keyspace"
@@ -78,7 +79,7 @@ func restoring(run func(x *command.Ctx) error) func(*command.Ctx) {
 		switch e := Of(x); {
 		case e.term == nil:
 			err = ErrReadOnly
-		case x.KS.Ownership() != nil:
+		case x.KS.Ownership() != nil && x.KS.Ownership().Owned() != slot.All(): // see moveRefusal
 			err = errRestoreSharded
 		case !x.Writes(level.Restores):
 			x.NeedsLevel(level.Restores)
@@ -121,6 +122,8 @@ func restoreBegin(x *command.Ctx) error {
 	case last != nil && last.ID == string(id): // the first reply was lost
 	case last.Unfinished():
 		return errRestoring
+	case x.KS.Ownership() != nil:
+		return errRestoreSharded
 	default:
 		x.BeginRestore(&keyspace.Restore{ID: string(id), User: SessionOf(x).restoreUser(), Plan: bytes.Clone(plan), Steps: int(steps)})
 	}
