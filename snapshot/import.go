@@ -42,6 +42,8 @@ type ImportOptions struct {
 	Files []string
 	// From is another cluster to begin with, in place of files.
 	From *Origin
+	// FromShards are the logs of From if it is sharded and names no snapshot. The data is then as in CreateCut.
+	FromShards *Cluster
 	// Databases are how many the shard's nodes will have: a file with keys in others is refused,
 	// since no node could load it; 0: keyspace.DefaultDatabases.
 	Databases int
@@ -250,6 +252,9 @@ func (i *Imported) note(text string) {
 func (r *Repo) importInputs(ctx context.Context, o ImportOptions, in *Imported, p *meter) ([]input, error) {
 	limits := r.o.Keyspace
 	limits.Databases, limits.Grows = o.Databases, false
+	if o.From != nil && o.FromShards != nil {
+		return o.From.cutInputs(ctx, *o.FromShards, limits, in, p)
+	}
 	if o.From != nil {
 		return o.From.inputs(ctx, o.Shard, limits, in, p)
 	}

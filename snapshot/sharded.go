@@ -22,7 +22,7 @@ func (s *Shard) describeSlots(ks *keyspace.Keyspace, named string) {
 // RefusePartial returns an error that wraps etcdfence.ErrSharded if the snapshot holds only some of
 // its cluster's slots.
 func (m *Manifest) RefusePartial() error {
-	if m.dividesSlots() {
+	if m.hasAllShards() {
 		return nil
 	}
 	for i := range m.Shards {
@@ -33,17 +33,21 @@ func (m *Manifest) RefusePartial() error {
 	return nil
 }
 
-// dividesSlots reports whether the snapshot has several shards, and each slot is in exactly one of them.
-func (m *Manifest) dividesSlots() bool {
-	var seen slot.Set
-	for i := range m.Shards {
-		slots, err := slot.ParseSet(m.Shards[i].Slots)
-		if err != nil || !seen.Intersect(slots).Empty() {
+// hasAllShards reports whether the snapshot is of a whole sharded cluster: a cut, or an import.
+func (m *Manifest) hasAllShards() bool { return m.Cut || m.isShardedImport() }
+
+// isShardedImport reports whether Import has made the snapshot with ImportOptions.Shards.
+func (m *Manifest) isShardedImport() bool {
+	if m.Cut || len(m.Shards) < 2 {
+		return false
+	}
+	for n, slots := range slot.Split(len(m.Shards)) {
+		s := &m.Shards[n]
+		if s.Shard != n || !s.Sharded || s.Slots != slots.String() || s.Position.Seq != 1 || s.Position.Epoch != ImportEpoch {
 			return false
 		}
-		seen = seen.Union(slots)
 	}
-	return len(m.Shards) > 1 && seen == slot.All()
+	return true
 }
 
 func partial(shard int) error {
@@ -57,7 +61,7 @@ func (o *Origin) inputs(ctx context.Context, shard int, limits keyspace.Config, 
 		return one, nil
 	}
 	m, err := o.Repo.Show(ctx, o.Snapshot)
-	if err != nil || !m.dividesSlots() {
+	if err != nil || !m.hasAllShards() {
 		return one, err
 	}
 	inputs := make([]input, len(m.Shards))
@@ -71,13 +75,33 @@ func (o *Origin) inputs(ctx context.Context, shard int, limits keyspace.Config, 
 			if err != nil {
 				return nil, err
 			}
-			if own := st.ks.Ownership(); own != nil && len(own.Moves()) > 0 { // it may have keys of other shards
-				st.close()
-				return nil, partial(part.Shard)
-			}
 			st.ks.SetOwnership(nil)
 			return st, nil
 		}}
+	}
+	return inputs, nil
+}
+
+// cutInputs lists the shards of a sharded origin at one moment, read from their logs.
+func (o *Origin) cutInputs(ctx context.Context, c Cluster, limits keyspace.Config, in *Imported, p *meter) ([]input, error) {
+	if o.UpTo != 0 {
+		return nil, fmt.Errorf("%w, and each shard numbers its own entries: use --at in place of --at-seq", etcdfence.ErrSharded)
+	}
+	repo := *o.Repo
+	repo.o.Keyspace = limits
+	parts, err := repo.planCut(ctx, c, o.At, p)
+	if err != nil {
+		return nil, err
+	}
+	inputs := make([]input, len(parts))
+	for i, part := range parts {
+		if err := repo.CheckKeys(ctx, part.Shard); err != nil { // as in load
+			return nil, err
+		}
+		if part.target.note != "" {
+			in.note(fmt.Sprintf("the timestamps of shard %d go backwards across that time; its log was read up to entry %d so that no write is missing", part.Shard, part.target.upTo))
+		}
+		inputs[i] = input{name: fmt.Sprintf("shard %d", part.Shard), load: func() (*replay, error) { return repo.replayPart(ctx, part, p) }}
 	}
 	return inputs, nil
 }
@@ -86,20 +110,11 @@ func (o *Origin) inputs(ctx context.Context, shard int, limits keyspace.Config, 
 func (r *Repo) ShardedImport(ctx context.Context) (*Imported, error) {
 	all, err := r.List(ctx)
 	for _, s := range all {
-		if s.Err == nil && s.Manifest.dividesSlots() && s.Manifest.isImport() {
+		if s.Err == nil && s.Manifest.isShardedImport() {
 			return &Imported{Manifest: s.Manifest}, nil
 		}
 	}
 	return nil, err
-}
-
-func (m *Manifest) isImport() bool {
-	for n := range m.Shards {
-		if s := &m.Shards[n]; s.Shard != n || !s.Sharded || s.Position.Seq != 1 || s.Position.Epoch != ImportEpoch {
-			return false
-		}
-	}
-	return true
 }
 
 // dropOwnership turns imported data into that of a new cluster, which must have all slots. Error: etcdfence.ErrSharded.

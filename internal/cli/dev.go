@@ -63,7 +63,8 @@ Redis is running on this machine, choose another --port.
 --from-dir initializes a new directory from the first cluster of another one, in its
 current state or at the point in time given by --at. The other dev may be running and
 is not changed. So that both can run, ports that you do not give are chosen at random,
-and there is no control plane without --api-port.
+and there is no control plane without --api-port. A sharded source is copied at one
+moment across all shards. The copy is standalone unless you pass --shards.
 
 --encryption-key encrypts the log, the control plane's private keys, and the logs of new
 clusters that name no other key. Pass it at every start; commands that are given the

@@ -115,9 +115,9 @@ func TestShardedDev(t *testing.T) {
 	if _, err := Start(t.Context(), other); err == nil || !strings.Contains(err.Error(), "is in use") {
 		t.Errorf("a second dev on the same port: %v", err)
 	}
-	copied := Config{Dir: t.TempDir(), From: From{Dir: cfg.Dir}}
-	if _, err := Start(t.Context(), copied); err == nil || !strings.Contains(err.Error(), "--from-dir does not support sharded") {
-		t.Errorf("a copy of one shard: %v", err)
+	copied := start(t, Config{Dir: t.TempDir(), From: From{Dir: cfg.Dir}})
+	if got, err := client(t, copied, 0).MGet(t.Context(), "a", "b").Result(); fmt.Sprint(got) != "[a b]" {
+		t.Errorf("a standalone copy has %v, %v", got, err)
 	}
 
 	// Shard 1 has one slot more than the others, so it is the one that stays.

@@ -10,6 +10,7 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
+	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/app/recovery"
 	"github.com/redoubtdb/redoubt/internal/app/reshard"
 	"github.com/redoubtdb/redoubt/internal/test/keytest"
@@ -75,7 +76,7 @@ func checkSample(t *testing.T, d *Dev, script string, shards int) {
 	})
 }
 
-func TestStandaloneDirectoryCopiedIntoShards(t *testing.T) {
+func TestDirectoryCopiedIntoShards(t *testing.T) {
 	testenv.Extended(t)
 	t.Parallel()
 	old := Config{Dir: t.TempDir(), EncryptionKeys: []string{keytest.File(t)}}
@@ -93,6 +94,9 @@ func TestStandaloneDirectoryCopiedIntoShards(t *testing.T) {
 	}
 	checkSample(t, d, script, 3)
 
+	at := time.Now().Truncate(time.Millisecond).Add(time.Millisecond)
+	time.Sleep(time.Until(at)) // stamps are whole milliseconds
+
 	// The moves read entry 1 from the snapshot, because it is in no segment.
 	_, err := reshard.Run(t.Context(), reshard.Config{Etcd: d.etcd.client, Cluster: Cluster, StartsNodes: true}, reshard.Goal{Shards: 2}, 0, nil)
 	must(t, errors.Join(err, d.Close()))
@@ -100,5 +104,16 @@ func TestStandaloneDirectoryCopiedIntoShards(t *testing.T) {
 		t.Errorf("a second import: %v", err)
 	}
 	cfg.From = From{}
+	d = start(t, cfg)
+	checkSample(t, d, script, 2)
+	db := clusterClient(t, &redis.ClusterOptions{Addrs: []string{d.Endpoints().ClusterEndpoint}})
+	must(t, errors.Join(db.Set(t.Context(), "key:0", "mistake", 0).Err(), d.Close()))
+
+	// The stopped source had three shards at that time, of which one has been removed.
+	cfg.Dir, cfg.Shards, cfg.From = t.TempDir(), 2, From{Dir: cfg.Dir, UpTo: 2}
+	if _, err := Start(t.Context(), cfg); !errors.Is(err, etcdfence.ErrSharded) {
+		t.Errorf("an entry number of a sharded source: %v", err)
+	}
+	cfg.From.UpTo, cfg.From.At = 0, at
 	checkSample(t, start(t, cfg), script, 2)
 }

@@ -58,8 +58,8 @@ func (d *Dev) withImport(ctx context.Context, fn func(context.Context, snapshot.
 	}
 	switch {
 	case d.cfg.From.Dir != "":
-		return d.withOrigin(ctx, func(ctx context.Context, from *snapshot.Origin) error {
-			o.Name, o.From = "restored", from
+		return d.withOrigin(ctx, func(ctx context.Context, from *snapshot.Origin, shards *snapshot.Cluster) error {
+			o.Name, o.From, o.FromShards = "restored", from, shards
 			return fn(ctx, o)
 		})
 	case len(d.cfg.Import) > 0:

@@ -75,8 +75,8 @@ func (s *source) close() (err error) {
 	return err
 }
 
-// withOrigin calls fn while Config.From can be read.
-func (d *Dev) withOrigin(ctx context.Context, fn func(context.Context, *snapshot.Origin) error) (err error) {
+// withOrigin calls fn while Config.From can be read. The logs of its shards are nil unless it is sharded.
+func (d *Dev) withOrigin(ctx context.Context, fn func(context.Context, *snapshot.Origin, *snapshot.Cluster) error) (err error) {
 	from, s := d.cfg.From, &source{}
 	defer func() { err = errors.Join(err, s.close()) }()
 	e, err := ReadEndpoints(from.Dir)
@@ -91,7 +91,9 @@ func (d *Dev) withOrigin(ctx context.Context, fn func(context.Context, *snapshot
 	if err != nil {
 		return fmt.Errorf("read %s: %w", from.Dir, err)
 	}
-	if err := etcdfence.OpenCluster(s.etcd, Cluster, etcdfence.Options{Logger: d.cfg.Logger}).RefuseSharded(ctx, "--from-dir"); err != nil {
+	cluster := etcdfence.OpenCluster(s.etcd, Cluster, etcdfence.Options{Logger: d.cfg.Logger})
+	t, err := cluster.Topology(ctx)
+	if err != nil {
 		return fmt.Errorf("read %s: %w", from.Dir, err)
 	}
 	store, err := s3segments.OpenStore(ctx, s.objects)
@@ -99,11 +101,17 @@ func (d *Dev) withOrigin(ctx context.Context, fn func(context.Context, *snapshot
 		return err
 	}
 	defer store.Close()
+	head := func(shard int) snapshot.Head {
+		return etcdfence.Open(s.etcd, Cluster, shard, etcdfence.Options{Logger: d.cfg.Logger, Spill: s3segments.NewShard(store, shard)})
+	}
+	var shards *snapshot.Cluster
+	if t != nil {
+		shards = &snapshot.Cluster{Cut: cluster.Cut, Head: head}
+	}
 	return fn(ctx, &snapshot.Origin{
 		Repo: snapshot.Open(store, Cluster, snapshot.Options{Logger: d.cfg.Logger, Keys: keyring.New(d.keys.master, store, Cluster)}),
-		Head: etcdfence.Open(s.etcd, Cluster, Shard, etcdfence.Options{Logger: d.cfg.Logger, Spill: s3segments.NewShard(store, Shard)}),
-		At:   from.At, UpTo: from.UpTo,
-	})
+		Head: head(Shard), At: from.At, UpTo: from.UpTo,
+	}, shards)
 }
 
 // connect reads a dev that runs.

@@ -134,6 +134,16 @@ func TestImportKeepsAllDataInAnyNumberOfShards(t *testing.T) {
 				t.Errorf("a copy in %d shards has other data", shards)
 			}
 		}
+		logs := snapshot.Cluster{Cut: last.fences(0).Cut, Head: func(n int) snapshot.Head { return last.fences(n) }}
+		if _, err := last.repo.CreateCut(t.Context(), logs, snapshot.CreateOptions{Name: "cut"}); err != nil {
+			t.Fatal(err)
+		}
+		for _, shards := range []int{1, 3} {
+			c, _ := run(fmt.Sprint("cut", shards), snapshot.ImportOptions{From: &snapshot.Origin{Repo: last.repo, Snapshot: "cut"}, Shards: shards})
+			if c.keysDigest(shards) != want {
+				t.Errorf("a cut in %d shards has other data", shards)
+			}
+		}
 		for _, c := range []newCluster{reference, last} {
 			if _, err := ImportShards(t.Context(), c.repo, c.fences, snapshot.ImportOptions{Files: files, Shards: 5}); !errors.Is(err, ErrKnown) {
 				t.Errorf("an import into an existing cluster: %v", err)
