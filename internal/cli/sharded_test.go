@@ -51,7 +51,7 @@ func TestCommandsOnAShardedCluster(t *testing.T) {
 		t.Errorf("restored %q from %+v", got, before)
 	}
 	wantContains(t, "history", mustCLI(t, line("history bar")...), "new")
-	changes, changesEnded, _ := runInBackground(t, line("changes --from oldest")...)
+	changes, _, stopChanges := runInBackground(t, line("changes --from oldest")...)
 	testenv.Eventually(t, patience, "changes follows the log", func(context.Context) error {
 		if !strings.Contains(changes.String(), "moves") {
 			return errors.New(changes.String())
@@ -96,8 +96,17 @@ func TestCommandsOnAShardedCluster(t *testing.T) {
 		}
 		return nil
 	})
-	<-changesEnded
-	wantContains(t, "a running changes", changes.String(), "the cluster is sharded since entry")
+	c.set(t, "bar", "sharded")
+	testenv.Eventually(t, patience, "changes continues on the sharded cluster", func(context.Context) error {
+		if !strings.Contains(changes.String(), "SET bar sharded") {
+			return errors.New(changes.String())
+		}
+		return nil
+	})
+	stopChanges()
+	if text := changes.String(); strings.Count(text, "foo") != 1 || !strings.Contains(text, "use --from 0:") {
+		t.Errorf("a running changes has printed:\n%s", text)
+	}
 
 	// The configuration file names shard 0, which must not pass for the whole cluster.
 	all := []string{"--cluster", "shop", "--etcd", etcdURL, "--store", "s3://shop-redoubt/prod", "--store-endpoint", c.s3.URL(), "--store-path-style"}
@@ -110,7 +119,9 @@ func TestCommandsOnAShardedCluster(t *testing.T) {
 		{line("snapshot create --shard 1 --at -1s"), exitFailed, "remove --shard"},
 		{line("snapshot import --shard 2 dump.rdb"), exitFailed, "the cluster is sharded, and redoubt snapshot import does not"},
 		{line("restore --at-seq 2 --yes"), exitFailed, "the cluster is sharded, and redoubt restore does not"},
-		{line("changes --once"), exitFailed, "the cluster is sharded, and redoubt changes does not"},
+		{line("changes --once --from oldest --json"), exitOK, `"shard":0,`},
+		{line("changes --once --snapshot --match foo --json"), exitOK, `"shard":1,`},
+		{line("changes --once --shard 1"), exitUsage, "omit --shard"},
 		{line("history bar"), exitOK, "SET bar"},
 		{line("import --from redis://" + c.listen), exitFailed, "the cluster is sharded, and redoubt import does not"},
 		{append([]string{"failover"}, all...), exitFailed, "choose one of the shards [0 1] with --shard"},
