@@ -100,8 +100,8 @@ func keyInEveryThird(library string) string {
 	}
 }
 
-// glideTimeout is GLIDE's error after its default limit of 250 ms. A busy machine exceeds that without any event, and a
-// planned failover sometimes does. It fails the test only when REDOUBT_TEST_LIBRARY has GLIDE tested alone.
+// glideTimeout is GLIDE's error after its default limit of 250 ms. A busy machine exceeds that without any event.
+// It fails the test only when REDOUBT_TEST_LIBRARY has GLIDE tested alone.
 const glideTimeout = "TimeoutError: timed out"
 
 // TestClusterClients takes each library, with its default settings, from one shard to three and to two, with planned
