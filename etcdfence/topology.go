@@ -187,6 +187,21 @@ func (c *Cluster) RefuseSharded(ctx context.Context, what string) error {
 // CreateTopology creates a cluster whose shards, numbered from 0, share the slots evenly. It must be called before
 // any node starts. Errors: ErrSharded, ErrHasData.
 func (c *Cluster) CreateTopology(ctx context.Context, shards int) (*Topology, error) {
+	return c.createTopology(ctx, shards, clientv3.Compare(clientv3.CreateRevision(c.folders.shards), "=", 0).WithPrefix())
+}
+
+// SeedTopology is CreateTopology for a cluster whose shards may have claimed their objects already, as an import
+// does before it stores anything. It requires only that s, which must be shard 0, is not initialized.
+// Errors: ErrSharded, ErrHasData.
+func (s *Shard) SeedTopology(ctx context.Context, shards int) (*Topology, error) {
+	if s.id != 0 {
+		return nil, fmt.Errorf("a topology cannot be created through shard %d", s.id)
+	}
+	return s.createTopology(ctx, shards, clientv3.Compare(clientv3.CreateRevision(s.k.sealed), "=", 0))
+}
+
+// createTopology stores the first topology, if noData holds.
+func (c *Cluster) createTopology(ctx context.Context, shards int, noData clientv3.Cmp) (*Topology, error) {
 	if shards < 1 || shards > MaxShard+1 {
 		return nil, fmt.Errorf("the number of shards must be between 1 and %d, not %d", MaxShard+1, shards)
 	}
@@ -196,10 +211,7 @@ func (c *Cluster) CreateTopology(ctx context.Context, shards int) (*Topology, er
 	}
 	value := mustJSON(t)
 	txn := clientv3.OpTxn(
-		[]clientv3.Cmp{
-			clientv3.Compare(clientv3.CreateRevision(c.folders.topology), "=", 0),
-			clientv3.Compare(clientv3.CreateRevision(c.folders.shards), "=", 0).WithPrefix(),
-		},
+		[]clientv3.Cmp{clientv3.Compare(clientv3.CreateRevision(c.folders.topology), "=", 0), noData},
 		[]clientv3.Op{clientv3.OpPut(c.folders.topology, value)},
 		[]clientv3.Op{clientv3.OpGet(c.folders.topology)})
 	var resp *clientv3.TxnResponse
