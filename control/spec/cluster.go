@@ -18,9 +18,6 @@ const (
 	maxURIs       = 100
 )
 
-// ModeDisabled is the only cluster mode there is yet.
-const ModeDisabled = "disabled"
-
 // NewCluster is a cluster of which only the name is known, with the defaults of those
 // fields whose zero value means something else. What is asked for is put over it.
 func NewCluster(name string) Cluster {
@@ -32,7 +29,7 @@ func NewCluster(name string) Cluster {
 func (c *Cluster) Default() {
 	defaultTo(&c.NumShards, 1)
 	defaultTo(&c.ParameterGroupName, DefaultParameterGroup)
-	defaultTo(&c.ClusterMode, ModeDisabled)
+	defaultTo(&c.ClusterMode, DefaultMode("", c.NumShards))
 	defaultTo(&c.MaintenanceWindow, defaultMaintenance(c.Name, c.SnapshotWindow))
 	defaultTo(&c.SnapshotWindow, defaultSnapshots(c.Name, c.MaintenanceWindow))
 	sortedSet(&c.AvailabilityZones)
@@ -84,15 +81,7 @@ func (c *Cluster) Validate() Problems {
 }
 
 func (c *Cluster) validateSize(p *Problems) {
-	switch {
-	case c.NumShards < 1:
-		p.add("num_shards", "must be 1, not %d", c.NumShards)
-	case c.NumShards > 1:
-		p.add("num_shards", "the control plane does not support cluster mode yet: must be 1, not %d", c.NumShards)
-	}
-	if c.ClusterMode != ModeDisabled {
-		p.add("cluster_mode", "the control plane does not support cluster mode yet: must be %q, not %q", ModeDisabled, c.ClusterMode)
-	}
+	c.validateShards(p)
 	if c.NumReplicasPerShard < 0 || c.NumReplicasPerShard > MaxReplicas {
 		p.add("num_replicas_per_shard", "must be between 0 and %d, not %d", MaxReplicas, c.NumReplicasPerShard)
 	}
@@ -139,15 +128,13 @@ func (c *Cluster) validateSource(p *Problems) {
 
 // Replaces are the fields of a cluster that only a new cluster can have otherwise; all
 // others change in place.
-var Replaces = []string{"name", "num_shards", "cluster_mode", "port", "tls_enabled", "snapshot_name", "snapshot_uris", "restore_from", "restore_at", "restore_at_seq"}
+var Replaces = []string{"name", "port", "tls_enabled", "snapshot_name", "snapshot_uris", "restore_from", "restore_at", "restore_at_seq"}
 
 // CheckChange reports what a cluster cannot become without being replaced.
 func (c *Cluster) CheckChange(next *Cluster) Problems {
 	var p Problems
 	for path, changed := range map[string]bool{
 		"name":           c.Name != next.Name,
-		"num_shards":     c.NumShards != next.NumShards,
-		"cluster_mode":   c.ClusterMode != next.ClusterMode,
 		"port":           c.Port != next.Port,
 		"tls_enabled":    c.TLSEnabled != next.TLSEnabled,
 		"snapshot_name":  c.SnapshotName != next.SnapshotName,
@@ -164,6 +151,7 @@ func (c *Cluster) CheckChange(next *Cluster) Problems {
 	if from := c.EngineVersion; from != "" && next.EngineVersion == "" {
 		p.add("engine_version", "cannot be removed: keep %s or specify a newer version", from)
 	}
+	c.checkModeChange(&p, next)
 	c.checkKeyChange(&p, next)
 	return p
 }

@@ -11,7 +11,7 @@ type Cluster struct {
 	Name                string `json:"name"`
 	Description         string `json:"description"`
 	EngineVersion       string `json:"engine_version"` // "" at creation: the newest that enough hosts have
-	NumShards           int    `json:"num_shards"`     // 1 until there is cluster mode
+	NumShards           int    `json:"num_shards"`     // a change reshards in place
 	NumReplicasPerShard int    `json:"num_replicas_per_shard"`
 	// NodeMemory is what each node may use in all: it is its memory limit, and
 	// maxmemory is a share of it.
@@ -20,7 +20,7 @@ type Cluster struct {
 	ACLName            string        `json:"acl_name"`
 	ParameterGroupName string        `json:"parameter_group_name"`
 	TLSEnabled         bool          `json:"tls_enabled"`
-	ClusterMode        string        `json:"cluster_mode"` // "disabled", until there is another
+	ClusterMode        string        `json:"cluster_mode"` // see DefaultMode; cannot be disabled again
 	// SnapshotRetentionLimit is in days; 0: no snapshots by themselves.
 	SnapshotRetentionLimit int    `json:"snapshot_retention_limit"`
 	SnapshotWindow         string `json:"snapshot_window"`    // "05:00-09:00", UTC

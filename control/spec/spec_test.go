@@ -45,9 +45,12 @@ func TestClusterValidate(t *testing.T) {
 	}{
 		{"defaults", func(*Cluster) {}, "", ""},
 		{"no name", func(c *Cluster) { c.Name = "" }, "name", "is required"},
-		{"shards", func(c *Cluster) { c.NumShards = 2 }, "num_shards", "the control plane does not support cluster mode yet"},
-		{"negative shards", func(c *Cluster) { c.NumShards = -1 }, "num_shards", "must be 1"},
-		{"cluster mode", func(c *Cluster) { c.ClusterMode = "enabled" }, "cluster_mode", "the control plane does not support cluster mode yet"},
+		{"most shards", func(c *Cluster) { c.NumShards, c.ClusterMode = 500, ModeEnabled }, "", ""},
+		{"too many shards", func(c *Cluster) { c.NumShards, c.ClusterMode = 501, ModeEnabled }, "num_shards", "between 1 and 500"},
+		{"negative shards", func(c *Cluster) { c.NumShards = -1 }, "num_shards", "between 1 and 500"},
+		{"shards without cluster mode", func(c *Cluster) { c.NumShards, c.ClusterMode = 2, ModeDisabled }, "cluster_mode", "need a cluster client"},
+		{"cluster mode with one shard", func(c *Cluster) { c.ClusterMode = ModeEnabled }, "", ""},
+		{"unknown cluster mode", func(c *Cluster) { c.ClusterMode = "yes" }, "cluster_mode", `"disabled" or "enabled"`},
 		{"replicas", func(c *Cluster) { c.NumReplicasPerShard = 6 }, "num_replicas_per_shard", "between 0 and 5"},
 		{"most replicas", func(c *Cluster) { c.NumReplicasPerShard = 5 }, "", ""},
 		{"no replicas", func(c *Cluster) { c.NumReplicasPerShard = 0 }, "", ""},
@@ -93,11 +96,12 @@ func TestClusterChange(t *testing.T) {
 			c.SnapshotRetentionLimit, c.SnapshotWindow, c.MaintenanceWindow = 3, "07:00-08:00", "mon:01:00-mon:02:00"
 			c.AvailabilityZones, c.Tags, c.EngineVersion = []string{"a"}, map[string]string{"a": "b"}, "1.10.0"
 		}, ""},
+		{"shards", func(c *Cluster) { c.NumShards, c.ClusterMode = 2, ModeEnabled }, ""},
 		{"all that replaces", func(c *Cluster) {
-			c.Name, c.NumShards, c.ClusterMode, c.Port, c.TLSEnabled = "x", 2, "enabled", 7000, false
+			c.Name, c.Port, c.TLSEnabled = "x", 7000, false
 			c.SnapshotName, c.SnapshotURIs = "y", []string{"z"}
 			c.RestoreFrom, c.RestoreAt, c.RestoreAtSeq = "w", "now", 1
-		}, "cluster_mode name num_shards port restore_at restore_at_seq restore_from snapshot_name snapshot_uris tls_enabled"},
+		}, "name port restore_at restore_at_seq restore_from snapshot_name snapshot_uris tls_enabled"},
 		{"older engine, see CheckEngineFloor", func(c *Cluster) { c.EngineVersion = "1.8.9" }, ""},
 		{"no engine", func(c *Cluster) { c.EngineVersion = "" }, "engine_version"},
 	} {
@@ -118,7 +122,7 @@ func TestClusterChange(t *testing.T) {
 		}
 	}
 	all := slices.Sorted(slices.Values(Replaces))
-	if strings.Join(all, " ") != "cluster_mode name num_shards port restore_at restore_at_seq restore_from snapshot_name snapshot_uris tls_enabled" {
+	if strings.Join(all, " ") != "name port restore_at restore_at_seq restore_from snapshot_name snapshot_uris tls_enabled" {
 		t.Errorf("Replaces are %q", all)
 	}
 }
