@@ -2,6 +2,7 @@ package spec
 
 import (
 	"fmt"
+	"strconv"
 	"time"
 
 	"github.com/redoubtdb/redoubt/internal/base/bytesize"
@@ -39,12 +40,13 @@ type ClusterStatus struct {
 	Reason string `json:"reason,omitempty"`
 	// ObservedVersion is the newest version of the spec that is carried out in full.
 	ObservedVersion int64 `json:"observed_version"`
-	// ClusterEndpoint reaches the primary of the first shard, whichever node that is; zero
+	// ClusterEndpoint reaches the primary, whichever node that is; zero
 	// until there was one. It outlives failovers and changes of the nodes. Only a cluster
-	// whose nodes are too old for that has the primary itself there.
+	// whose nodes are too old for that has the primary itself there. In cluster mode it reaches
+	// a node of any shard, from which clients discover the others.
 	ClusterEndpoint Endpoint `json:"cluster_endpoint"`
 	// ReaderEndpoint reaches a replica, or the primary when there is none; zero where
-	// ClusterEndpoint is the primary itself.
+	// ClusterEndpoint is the primary itself, and in cluster mode.
 	ReaderEndpoint Endpoint `json:"reader_endpoint,omitzero"`
 	// PrimaryPort leads to the primary on every host; 0: no port does.
 	PrimaryPort int `json:"primary_port,omitempty"`
@@ -77,17 +79,46 @@ type ClusterStatus struct {
 	// ago at most. LogRetention is how far back that is at least, once the cluster is as old.
 	RestorableFrom time.Time `json:"restorable_from,omitzero"`
 	LogRetention   string    `json:"log_retention,omitempty"`
+	// Resharding is the resharding in progress; nil: there is none.
+	Resharding *ReshardingStatus `json:"resharding,omitempty"`
+	// NextShard is the number that the next new shard gets. No number is used twice.
+	NextShard int `json:"next_shard,omitempty"`
+}
+
+// ReshardingStatus is the progress of a resharding. The totals are 0 until its moves are planned.
+type ReshardingStatus struct {
+	TargetShards int   `json:"target_shards"`
+	SlotsMoved   int   `json:"slots_moved"`
+	SlotsTotal   int   `json:"slots_total"`
+	BytesMoved   int64 `json:"bytes_moved"`
+	BytesTotal   int64 `json:"bytes_total"`
+	// WaitingFor is what it waits for, other than copying.
+	WaitingFor string `json:"waiting_for,omitempty"`
 }
 
 // ShardStatus is one shard of a ClusterStatus.
 type ShardStatus struct {
-	Name     string       `json:"name"`  // "0001"
-	Slots    string       `json:"slots"` // "0-16383"
+	Name     string       `json:"name"`  // "0001" for shard 0; see Number
+	Slots    string       `json:"slots"` // "0-16383" or "0-99,8192-9000"; "" while it has none
 	NumNodes int          `json:"num_nodes"`
 	Nodes    []NodeStatus `json:"nodes"`
 	// LastNode is the number that the newest node got. No number is given twice: what
 	// is believed dead may come back.
 	LastNode int `json:"last_node"`
+	// Status is creating until the shard has joined the cluster and has its slots, modifying while it gives or
+	// receives slots or its nodes change, deleting while it is being removed, and otherwise available.
+	Status Phase `json:"status,omitempty"`
+	// Etcd names the etcd cluster that holds the shard's log.
+	Etcd string `json:"etcd,omitempty"`
+}
+
+// ShardName is the name of a shard. Names count from 1, as in MemoryDB, and numbers from 0.
+func ShardName(number int) string { return fmt.Sprintf("%04d", number+1) }
+
+// Number is the shard's number, as --shard takes it. After a resharding it is not the shard's index in the list.
+func (s ShardStatus) Number() int {
+	n, _ := strconv.Atoi(s.Name)
+	return max(n-1, 0)
 }
 
 // NodeStatus is one node of a ShardStatus.
