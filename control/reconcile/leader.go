@@ -23,6 +23,7 @@ const restorers = "/redoubt-control/restorers/"
 const (
 	knowsImports      = "imports"
 	knowsLiveRestores = "live-restores"
+	knowsShards       = "shards"
 )
 
 // TooOldToRestore names the control planes that may be elected and do not know restore_from.
@@ -38,6 +39,11 @@ func TooOldToImport(ctx context.Context, cli *clientv3.Client) (ids []string, er
 // TooOldToRestoreLive names the control planes that may be elected and would not run restores into a running cluster.
 func TooOldToRestoreLive(ctx context.Context, cli *clientv3.Client) (ids []string, err error) {
 	return tooOld(ctx, cli, knowsLiveRestores)
+}
+
+// TooOldToShard names the control planes that may be elected and cannot run a cluster in cluster mode.
+func TooOldToShard(ctx context.Context, cli *clientv3.Client) (ids []string, err error) {
+	return tooOld(ctx, cli, knowsShards)
 }
 
 func tooOld(ctx context.Context, cli *clientv3.Client, word string) (ids []string, err error) {
@@ -145,7 +151,7 @@ func leadOnce(ctx context.Context, cli *clientv3.Client, id string, ttl time.Dur
 		case <-term.Done():
 		}
 	}()
-	if _, err := cli.Put(term, fmt.Sprintf("%s%x", restorers, session.Lease()), knowsImports+" "+knowsLiveRestores, clientv3.WithLease(session.Lease())); err != nil {
+	if _, err := cli.Put(term, fmt.Sprintf("%s%x", restorers, session.Lease()), knowsImports+" "+knowsLiveRestores+" "+knowsShards, clientv3.WithLease(session.Lease())); err != nil {
 		return fmt.Errorf("campaign: %w", err)
 	}
 	e := concurrency.NewElection(session, electionKey)

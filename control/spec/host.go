@@ -36,4 +36,6 @@ type Host struct {
 	EtcdUser string `json:"etcd_user,omitempty"`
 	// EncryptionKeys name the keys with which its agent unwraps private keys.
 	EncryptionKeys []string `json:"encryption_keys,omitempty"`
+	// ClusterEngines are the Engines with which it can run a cluster in cluster mode. An older agent reports none.
+	ClusterEngines []string `json:"cluster_engines,omitempty"`
 }

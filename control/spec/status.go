@@ -81,8 +81,8 @@ type ClusterStatus struct {
 	LogRetention   string    `json:"log_retention,omitempty"`
 	// Resharding is the resharding in progress; nil: there is none.
 	Resharding *ReshardingStatus `json:"resharding,omitempty"`
-	// NextShard is the number that the next new shard gets. No number is used twice.
-	NextShard int `json:"next_shard,omitempty"`
+	// SpreadingPrimaries reports that nodes have changed, and that the primaries are still to be spread over hosts and zones.
+	SpreadingPrimaries bool `json:"spreading_primaries,omitempty"`
 }
 
 // ReshardingStatus is the progress of a resharding. The totals are 0 until its moves are planned.
