@@ -29,18 +29,23 @@ func (o *Observer) DialImport(ctx context.Context) (net.Conn, error) { return o.
 // DialAs is DialImport on behalf of an actor, whom the log and CLIENT LIST show as the user. Spaces in the name
 // become colons. An older node shows "import" instead.
 func (o *Observer) DialAs(ctx context.Context, actor string) (net.Conn, error) {
+	return o.DialShard(ctx, o.cluster, actor)
+}
+
+// DialShard is DialAs for the primary of any shard of the observer's cluster.
+func (o *Observer) DialShard(ctx context.Context, shard *etcdfence.Shard, actor string) (net.Conn, error) {
 	ctx, cancel := context.WithTimeout(ctx, primaryWithin)
 	defer cancel()
 	for {
-		nc, err := o.dialImport(ctx, strings.Join(strings.Fields(actor), ":"))
+		nc, err := o.dialImport(ctx, shard, strings.Join(strings.Fields(actor), ":"))
 		if err == nil || errors.Is(err, ErrTooOld) || backoff.Sleep(ctx, heardAfter) != nil {
 			return nc, err
 		}
 	}
 }
 
-func (o *Observer) dialImport(ctx context.Context, actor string) (net.Conn, error) {
-	primary, err := o.primary(ctx)
+func (o *Observer) dialImport(ctx context.Context, shard *etcdfence.Shard, actor string) (net.Conn, error) {
+	primary, err := primaryOf(ctx, shard)
 	if err != nil {
 		return nil, err
 	}
@@ -67,12 +72,12 @@ func (o *Observer) dialImport(ctx context.Context, actor string) (net.Conn, erro
 	return nc, nil
 }
 
-func (o *Observer) primary(ctx context.Context) (*etcdfence.NodeInfo, error) {
-	st, err := o.cluster.State(ctx)
+func primaryOf(ctx context.Context, shard *etcdfence.Shard) (*etcdfence.NodeInfo, error) {
+	st, err := shard.State(ctx)
 	if err != nil {
 		return nil, err
 	}
-	nodes, err := o.cluster.Nodes(ctx)
+	nodes, err := shard.Nodes(ctx)
 	if err != nil {
 		return nil, err
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"net"
+	"slices"
 )
 
 // ErrNoLog is the error for a cluster that has never had a primary.
@@ -12,7 +13,7 @@ var ErrNoLog = errors.New("the cluster has not started yet: wait until it is ava
 // HasLog returns nil if a cluster has had a primary. Errors include ErrNoLog.
 func (v *Viewer) HasLog(ctx context.Context, cluster string) error {
 	shards, err := v.Layout(ctx, cluster)
-	if err == nil && shards[0].Tail == 0 {
+	if err == nil && !slices.ContainsFunc(shards, func(s Shard) bool { return s.Tail > 0 }) {
 		return ErrNoLog
 	}
 	return err
@@ -21,8 +22,14 @@ func (v *Viewer) HasLog(ctx context.Context, cluster string) error {
 // Dial connects to a cluster's primary as a client that needs no login, on behalf of an actor. It waits for a failover
 // to finish. The connection is the caller's to close.
 func (v *Viewer) Dial(ctx context.Context, cluster, actor string) (net.Conn, error) {
+	return v.DialShard(ctx, cluster, 0, actor)
+}
+
+// DialShard is Dial for the primary of any shard.
+func (v *Viewer) DialShard(ctx context.Context, cluster string, shard int, actor string) (net.Conn, error) {
 	if err := v.HasLog(ctx, cluster); err != nil {
 		return nil, err
 	}
-	return v.cluster(cluster).observer.DialAs(ctx, actor)
+	c := v.cluster(cluster)
+	return c.observer.DialShard(ctx, c.shard(shard), actor)
 }
