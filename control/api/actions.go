@@ -98,8 +98,8 @@ func (a *API) failover(r *request) (reply, error) {
 	if err != nil {
 		return reply{}, err
 	}
-	if in.Shard >= cluster.Spec.NumShards {
-		return reply{}, spec.Problems{{Path: "shard", Message: fmt.Sprintf("there is no shard %d: the cluster has %d, numbered from 0", in.Shard, cluster.Spec.NumShards)}}
+	if in.Shard, err = failoverShard(shardsOf(cluster), in); err != nil {
+		return reply{}, err
 	}
 	arguments := map[string]string{wire.ArgShard: strconv.Itoa(in.Shard)}
 	if in.To != "" {

@@ -18,11 +18,15 @@ func (a *API) clusters() *endpoint[spec.Cluster, spec.Cluster, spec.Cluster] {
 	e.keep = func(was, c *spec.Cluster, given fields) {
 		keepKeys(was, c, given)
 		c.KeepRestore(was)
+		c.NumShards, c.ClusterMode = was.NumShards, was.ClusterMode
 		c.SkipUnsupported = was.SkipUnsupported
 	}
 	e.build = func(r *request, was, c *spec.Cluster) (spec.Cluster, error) {
 		if was == nil && slices.Contains(a.reserved, c.Name) {
 			return *c, spec.Problems{{Path: "name", Message: "belongs to a cluster that this control plane does not manage: choose another name"}}
+		}
+		if err := a.settleMode(r.Context(), was, c); err != nil {
+			return *c, err
 		}
 		if was == nil {
 			if err := a.settleSource(r, c); err != nil {
@@ -68,6 +72,7 @@ func keepKeys(was, c *spec.Cluster, given fields) {
 // asksForMore reports whether a cluster needs other hosts than before, when it was nil: any.
 func asksForMore(was, c *spec.Cluster) bool {
 	return was == nil || c.NodeMemory > was.NodeMemory || c.NumReplicasPerShard > was.NumReplicasPerShard ||
+		c.NumShards > was.NumShards || c.ClusterMode != was.ClusterMode ||
 		!slices.Equal(slices.Sorted(slices.Values(c.AvailabilityZones)), slices.Sorted(slices.Values(was.AvailabilityZones)))
 }
 

@@ -87,7 +87,8 @@ info:
       they are based on, as the `version` field or as `If-Match: "3"`. They get 409 with the current version if it is stale,
       and 428 if it is missing. For DELETE the version is optional.
     - **PUT and PATCH.** PUT replaces the whole `spec` and resets omitted fields to their defaults, except the engine version,
-      a cluster's key and `restore_` fields, and a user's passwords. PATCH is a JSON merge patch (RFC 7396). A request that
+      a cluster's `num_shards`, `cluster_mode`, key and `restore_` fields, and a user's passwords.
+      PATCH is a JSON merge patch (RFC 7396). A request that
       changes nothing does not create a version.
     - **Idempotency.** A POST that creates a resource accepts an `Idempotency-Key` header. The CLI and the Terraform provider send one.
     - **References.** Deleting a resource that others reference fails with 409, which names them. The user `default`, the ACL
@@ -103,7 +104,7 @@ info:
       is `done` or `failed`; the CLI's `--wait` does this.
     - Concurrent changes to one cluster are merged and the newest wins. A change is not rejected because another is in
       progress, unless the cluster is being deleted.
-    - A cluster that the registered hosts could never fit is rejected with 422 on `node_memory`, `num_replicas_per_shard` or
+    - A cluster that the registered hosts could never fit is rejected with 422 on `node_memory`, `num_shards`, `num_replicas_per_shard` or
       `availability_zones`. Terraform retries for up to five minutes while there is no host, or while there are too few
       and one has registered within the last minute.
     - An operation that waits for capacity, or for a node that cannot start, fails after ten minutes and gives the reason.
@@ -770,14 +771,14 @@ components:
         name: {$ref: "#/components/schemas/Name"}
         description: {type: string, maxLength: 255}
         engine_version: {type: string, description: "A version installed on a host. Defaults to the newest that is installed on enough hosts for the cluster's nodes. An upgrade can be reverted only until the first node is assigned the new version, because the log may then contain entries that an older engine cannot read"}
-        num_shards: {type: integer, const: 1, default: 1, description: "The control plane does not support cluster mode yet"}
+        num_shards: {type: integer, minimum: 1, maximum: 500, default: 1, description: "A change reshards the cluster online. More than one shard requires cluster mode. Unchanged if omitted"}
         num_replicas_per_shard: {type: integer, minimum: 0, maximum: 5, default: 1}
         node_memory: {$ref: "#/components/schemas/Size", description: "Total memory of each node, from 64MiB to 24TiB"}
         port: {type: integer, minimum: 0, maximum: 65535, default: 0, description: "1024 or higher, or 0 for any port that is free on the hosts"}
         acl_name: {type: string, description: "The cluster's ACL. `open-access` allows all clients without a password"}
         parameter_group_name: {type: string, default: default}
         tls_enabled: {type: boolean, default: true}
-        cluster_mode: {type: string, const: disabled, default: disabled}
+        cluster_mode: {type: string, enum: [disabled, enabled], description: "`enabled` serves cluster clients instead of standalone and Sentinel clients. It can be enabled in place, but not disabled. Unchanged if omitted; a new cluster defaults to `enabled` if it has more than one shard. Enabling it or resharding gets 409 while an older control plane runs"}
         snapshot_retention_limit: {type: integer, minimum: 0, maximum: 35, default: 0, description: "Days to retain automatic snapshots; 0 disables them"}
         snapshot_window: {type: string, description: "Daily window in UTC, such as `05:00-09:00`, of at least 60 minutes. Defaults to one hour at night"}
         maintenance_window: {type: string, description: "Weekly window in UTC, such as `sun:23:00-mon:01:30`, of at least 60 minutes. It is stored, but nothing is scheduled in it. Defaults to one hour at night"}
@@ -788,7 +789,7 @@ components:
         skip_unsupported: {type: boolean, description: "Skip unsupported data in those files. The `DataLeftOut` event lists what was skipped"}
         restore_from: {type: string, description: "Source cluster for point-in-time recovery. Without `kms_key_arn`, the new cluster inherits the source's key and `encrypt_snapshots`. The `restore_` fields are unchanged if omitted"}
         restore_at: {type: string, default: now, description: "The time to restore to, absolute (`2026-12-18T14:31:59Z`; UTC if it has no zone) or relative (`-10m`). Stored as an absolute UTC time when the cluster is created"}
-        restore_at_seq: {type: integer, minimum: 1, description: "Instead of `restore_at`: the sequence number of the last log entry to restore"}
+        restore_at_seq: {type: integer, minimum: 1, description: "Instead of `restore_at`: the sequence number of the last log entry to restore. Rejected for a sharded source, where each shard has its own log"}
         kms_key_arn: {type: string, description: "Master key for encrypting the log: the ARN of an AWS KMS key (not an alias), or `file:PATH` of a key file on every host and control plane. It can be added or changed later, but not removed. Unchanged if omitted; a new cluster defaults to the control plane's `--default-kms-key-arn`"}
         encrypt_snapshots: {type: boolean, default: false, description: "Also encrypt snapshots with that key; they are then no longer plain RDB files. PUT leaves it unchanged only if `kms_key_arn` is omitted too"}
         ca_generation: {type: integer, minimum: 0, default: 0, description: "Increase it to rotate the cluster's certificate authority, as `redoubt cluster rotate-ca` does. It cannot decrease. Unchanged if omitted"}
@@ -798,8 +799,8 @@ components:
         status: {type: string, enum: [creating, available, modifying, snapshotting, deleting, create-failed]}
         reason: {type: string, description: "Why the cluster differs from its spec; absent if it matches or is converging"}
         observed_version: {type: integer, description: "The newest version of the spec that has been fully applied"}
-        cluster_endpoint: {$ref: "#/components/schemas/Endpoint", description: "Routes to the current primary and survives failovers. If the nodes are too old for that, it is the primary's own address"}
-        reader_endpoint: {$ref: "#/components/schemas/Endpoint", description: "Routes to a replica, or to the primary if there is none"}
+        cluster_endpoint: {$ref: "#/components/schemas/Endpoint", description: "Routes to the current primary and survives failovers. If the nodes are too old for that, it is the primary's own address. In cluster mode, it is the address from which clients discover the nodes"}
+        reader_endpoint: {$ref: "#/components/schemas/Endpoint", description: "Routes to a replica, or to the primary if there is none. Absent in cluster mode, like `primary_port` and `sentinel_port`"}
         primary_port: {type: integer, description: "The port that routes to the primary on every host"}
         sentinel_port: {type: integer, description: "The port on which every host serves the Redis Sentinel protocol for this cluster"}
         ca_certificate: {type: string, description: "The CA certificate for verifying the nodes (PEM); absent without TLS"}
@@ -813,11 +814,24 @@ components:
         encryption_keys: {type: array, items: {type: string}, description: "All master keys that the cluster has used, current key first"}
         restorable_from: {$ref: "#/components/schemas/Time", description: "The earliest time that can be restored. It moves forward if you delete the snapshot at which the retained log starts"}
         log_retention: {type: string, description: "The effective `log-retention` parameter"}
+        resharding: {$ref: "#/components/schemas/ReshardingStatus", description: "Absent unless a resharding is in progress"}
+        spreading_primaries: {type: boolean, description: "Nodes have changed, and the primaries are still to be spread over hosts and zones"}
+    ReshardingStatus:
+      type: object
+      properties:
+        target_shards: {type: integer}
+        slots_moved: {type: integer}
+        slots_total: {type: integer, description: "The number of slots to move; 0 until the moves are planned"}
+        bytes_moved: {type: integer}
+        bytes_total: {type: integer}
+        waiting_for: {type: string, description: "What the resharding waits for, other than copying"}
     ShardStatus:
       type: object
       properties:
-        name: {type: string, examples: ["0001"]}
-        slots: {type: string, examples: [0-16383]}
+        name: {type: string, examples: ["0001"], description: "The shard's number plus one. Resharding can leave gaps"}
+        slots: {type: string, examples: [0-16383], description: "Comma-separated ranges; empty while the shard has no slots"}
+        status: {type: string, enum: [creating, available, modifying, deleting]}
+        etcd: {type: string, description: "The etcd cluster that holds the shard's log"}
         num_nodes: {type: integer}
         nodes: {type: array, items: {$ref: "#/components/schemas/NodeStatus"}}
         last_node: {type: integer, description: "The number of the newest node. Numbers are never reused"}
@@ -1116,7 +1130,7 @@ components:
     Failover:
       type: object
       properties:
-        shard: {type: integer, minimum: 0, default: 0}
+        shard: {type: integer, minimum: 0, default: 0, description: "The shard's number: 0 for the shard named `0001`. If it is 0 and `to` is set, that node's shard is used"}
         to: {type: string, description: "The node to promote. Defaults to any replica"}
     Host:
       type: object
@@ -1131,6 +1145,7 @@ components:
         first_endpoint_port: {type: integer, description: "Start of the port range for cluster endpoints; absent if the host serves no endpoints"}
         last_endpoint_port: {type: integer}
         engines: {type: array, items: {type: string}, description: "Installed engine versions, oldest first"}
+        cluster_engines: {type: array, items: {type: string}, description: "The engine versions with which the host can run cluster mode"}
         agent: {type: string, description: Version of the agent}
         started: {$ref: "#/components/schemas/Time"}
         draining: {type: boolean}

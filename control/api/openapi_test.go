@@ -75,7 +75,7 @@ func TestOpenAPIFields(t *testing.T) {
 	d, text := readDocument(t)
 	types := map[string]reflect.Type{
 		"UserStatus": reflect.TypeFor[spec.UserStatus](), "UnreadRules": reflect.TypeFor[spec.UnreadRules](), "SetStatus": reflect.TypeFor[spec.SetStatus](),
-		"ClusterStatus": reflect.TypeFor[spec.ClusterStatus](), "ShardStatus": reflect.TypeFor[spec.ShardStatus](), "NodeStatus": reflect.TypeFor[spec.NodeStatus](),
+		"ReshardingStatus": reflect.TypeFor[spec.ReshardingStatus](), "ClusterStatus": reflect.TypeFor[spec.ClusterStatus](), "ShardStatus": reflect.TypeFor[spec.ShardStatus](), "NodeStatus": reflect.TypeFor[spec.NodeStatus](),
 		"Endpoint": reflect.TypeFor[spec.Endpoint](), "SnapshotStatus": reflect.TypeFor[spec.SnapshotStatus](),
 		"Health": api.Health, "Page": reflect.TypeFor[wire.List[string]](), "Resource": reflect.TypeFor[wire.Resource[string]](),
 		"Source": reflect.TypeFor[wire.Source](), "SourceCheck": reflect.TypeFor[wire.SourceCheck](), "StreamNote": reflect.TypeFor[wire.StreamNote](),

@@ -71,7 +71,7 @@ func TestClusters(t *testing.T) {
 		t.Errorf("patched: %+v, %v", third, err)
 	}
 	bad := third.Spec
-	bad.Port, bad.NumShards = 7000, 3
+	bad.Port, bad.NumShards = 7000, 501
 	var invalid *client.InvalidError
 	if _, err := c.Clusters.Update(ctx, "main", 3, bad); !errors.As(err, &invalid) || len(invalid.Fields) == 0 {
 		t.Errorf("invalid: %v", err)

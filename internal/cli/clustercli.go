@@ -26,7 +26,7 @@ For point-in-time recovery, --restore-from seeds the cluster with another cluste
 as of --at: every write acknowledged before that time, and none sent after it. The
 source cluster is not affected; "redoubt cluster show" shows how far back it can be
 restored. Unless flags override them, the new cluster inherits the source's node memory,
-ACL, parameter group, TLS setting and encryption.`
+number of shards, cluster mode, ACL, parameter group, TLS setting and encryption.`
 
 func clusterResources() *resourceCLI[spec.Cluster, spec.Cluster] {
 	return &resourceCLI[spec.Cluster, spec.Cluster]{
@@ -38,7 +38,6 @@ func clusterResources() *resourceCLI[spec.Cluster, spec.Cluster] {
 		flags: clusterFlags,
 		zero:  map[string]string{"port": "any free port", "snapshot_retention_limit": "no scheduled snapshots"},
 		createFlags: func(f *pflag.FlagSet) {
-			f.Int("num-shards", 1, "number of shards; must be 1, because the control plane does not support cluster mode yet")
 			f.Int("port", 0, "port that the nodes listen on; 0 picks a free port")
 			f.Bool("tls-enabled", true, "serve clients over TLS")
 			f.String("snapshot-name", "", "snapshot to restore into the new cluster")
@@ -46,20 +45,24 @@ func clusterResources() *resourceCLI[spec.Cluster, spec.Cluster] {
 			f.Bool("skip-unsupported", false, "skip unsupported data in those files, such as module values")
 			f.String("restore-from", "", "source cluster for point-in-time recovery")
 			f.String("at", "", "point in time to restore, such as 2026-12-18T14:31:59Z or -10m (default: now)")
-			f.Int("at-seq", 0, "restore up to and including this log entry, instead of --at")
+			f.Int("at-seq", 0, "restore up to and including this log entry, instead of --at; not for a sharded source")
 		},
 		also:    restoreFields,
 		prepare: likeSource,
 		example: "--node-memory 2GiB --acl-name open-access --wait",
 		change:  "--num-replicas-per-shard 2 --wait",
-		heads:   []string{"NAME", "STATUS", "ENDPOINT", "REPLICAS", "MEMORY", "ENGINE", "VERSION"},
+		heads:   []string{"NAME", "STATUS", "ENDPOINT", "REPLICAS", "MEMORY", "ENGINE", "VERSION", "SHARDS"},
 		row: func(r *wire.Resource[spec.Cluster]) []string {
 			s := readClusterStatus(r)
 			return []string{r.Spec.Name, s.word(r.Deleting), cmp.Or(hostPort(s.ClusterEndpoint), "-"), strconv.Itoa(r.Spec.NumReplicasPerShard),
-				r.Spec.NodeMemory.String(), r.Spec.EngineVersion, strconv.FormatInt(r.Version, 10)}
+				r.Spec.NodeMemory.String(), r.Spec.EngineVersion, strconv.FormatInt(r.Version, 10), strconv.Itoa(r.Spec.NumShards)}
 		},
 		show: func(w io.Writer, r *wire.Resource[spec.Cluster]) error {
-			return readClusterStatus(r).print(w, r.Deleting)
+			s := readClusterStatus(r)
+			if err := s.print(w, r.Deleting); err != nil || r.Spec.ClusterMode != spec.ModeEnabled {
+				return err
+			}
+			return s.printShards(w)
 		},
 	}
 }
@@ -105,6 +108,9 @@ func likeSource(cmd *cobra.Command, c *apiclient.Client, in *spec.Cluster) error
 	}
 	s := &source.Spec
 	in.NodeMemory, in.ACLName, in.ParameterGroupName, in.TLSEnabled = s.NodeMemory, s.ACLName, s.ParameterGroupName, s.TLSEnabled
+	if s.ClusterMode == spec.ModeEnabled && cmd.Flag("cluster-mode").Value.String() != spec.ModeDisabled {
+		in.NumShards, in.ClusterMode = s.NumShards, s.ClusterMode
+	}
 	return nil
 }
 
@@ -112,6 +118,7 @@ func clusterFlags(f *pflag.FlagSet) {
 	var memory byteSize
 	f.Var(&memory, "node-memory", "total memory for each node, such as 2GiB")
 	f.String("acl-name", "", "ACL that lists the users who may log in; open-access allows any client without a password")
+	clusterShardFlags(f)
 	f.Int("num-replicas-per-shard", 1, "number of replicas per shard, up to 5")
 	f.String("parameter-group-name", spec.DefaultParameterGroup, "parameter group with the cluster's settings")
 	f.String("engine-version", "", "Redoubt version for the nodes, which a host must have installed (default: the newest that enough hosts have)")
@@ -162,7 +169,7 @@ func (s clusterState) restorable() string {
 func (s clusterState) print(w io.Writer, d *wire.Deletion) error {
 	err := details(w, [][2]string{
 		{"status", s.word(d)}, {"reason", s.Reason}, {"endpoint", cmp.Or(hostPort(s.ClusterEndpoint), "-")}, {"readers", hostPort(s.ReaderEndpoint)}, {"primary", onHosts(s.PrimaryPort)}, {"sentinels", onHosts(s.SentinelPort)},
-		{"restorable", s.restorable()},
+		{"restorable", s.restorable()}, {"resharding", s.resharding()},
 	})
 	rows := [][]string{{"NODE", "ROLE", "ADDRESS", "AZ", "HOST", "ENGINE", "STATE"}}
 	for _, shard := range s.Shards {
@@ -251,7 +258,7 @@ needed: failover is automatic.
 		Example: "  redoubt cluster failover main --wait\n  redoubt cluster failover main --to main-0001-002",
 		Args:    oneArg("name"),
 	}
-	shard := cmd.Flags().Int("shard", 0, "shard number")
+	shard := cmd.Flags().Int("shard", 0, "shard number, as listed by \"redoubt cluster show\"; not needed with --to")
 	to := cmd.Flags().String("to", "", "replica to promote (default: any replica)")
 	w := addWait(cmd)
 	a := addAPI(cmd)
@@ -266,7 +273,7 @@ needed: failover is automatic.
 		if *a.json {
 			return printJSON(cmd.OutOrStdout(), op)
 		}
-		return w.said(cmd.OutOrStdout(), fmt.Sprintf("Shard %d of cluster %s", *shard, args[0]), "is failing over", "has failed over", op.ID)
+		return w.said(cmd.OutOrStdout(), fmt.Sprintf("Shard %s of cluster %s", op.Arguments[wire.ArgShard], args[0]), "is failing over", "has failed over", op.ID)
 	})
 	return cmd
 }
@@ -281,7 +288,7 @@ works directly on object storage, needs no control plane, and can also verify sn
 `+exitHelp)
 	r := &resourceCLI[spec.Snapshot, spec.Snapshot]{
 		group: "cluster snapshot", one: "Snapshot", a: "a snapshot", many: "snapshots", slow: true,
-		about:     "Creates a snapshot of a cluster's current state. The control plane builds it without\nputting load on the nodes, and verifies it before publishing it.",
+		about:     "Creates a snapshot of a cluster's current state. The control plane builds it without\nputting load on the nodes, and verifies it before publishing it. It holds all shards at\none moment, also during resharding, and can be restored into any number of shards.",
 		resources: func(c *apiclient.Client) *apiclient.Resources[spec.Snapshot, spec.Snapshot] { return c.Snapshots },
 		blank:     func(name string) spec.Snapshot { return spec.Snapshot{Name: name} },
 		flags:     func(f *pflag.FlagSet) { f.StringToString("tags", nil, "tags, as key=value pairs") },
