@@ -177,7 +177,8 @@ func (m *clusterModel) spec(config *clusterModel) (spec.Cluster, spec.Problems, 
 	c := spec.NewCluster(name)
 	c.Description = r.text("description", m.Description)
 	c.EngineVersion = engineOf(r.text("engine_version", m.EngineVersion))
-	c.NumShards = r.number("num_shards", m.NumShards, c.NumShards)
+	numShards := r.number("num_shards", m.NumShards, c.NumShards)
+	c.NumShards = numShards
 	c.NumReplicasPerShard = r.number("num_replicas_per_shard", m.NumReplicasPerShard, c.NumReplicasPerShard)
 	var problems spec.Problems
 	if text := r.text("node_memory", m.NodeMemory.StringValue); text != "" {
@@ -208,6 +209,7 @@ func (m *clusterModel) spec(config *clusterModel) (spec.Cluster, spec.Problems, 
 		c.SnapshotURIs = nil
 	}
 	c.Default()
+	c.NumShards = numShards // Default takes 0 for an omitted value
 	problems = append(problems, m.judge(r, &c)...)
 	if final := r.text("final_snapshot_name", m.FinalSnapshotName); !m.FinalSnapshotName.IsNull() && !r.unknown["final_snapshot_name"] {
 		if err := spec.CheckName(final); err != nil {

@@ -41,6 +41,7 @@ func (r *clusterResource) ModifyPlan(ctx context.Context, req resource.ModifyPla
 		resp.Diagnostics.Append(req.Plan.Get(ctx, &plan)...)
 		resp.Diagnostics.Append(req.Config.Get(ctx, &config)...)
 		attributes{}.problems(&resp.Diagnostics, "Invalid cluster", append(config.refused(true), translate(&config, &plan)...))
+		planMode(&state, &plan, &config)
 	}
 	if resp.Diagnostics.HasError() {
 		return
@@ -55,6 +56,7 @@ func (r *clusterResource) ModifyPlan(ctx context.Context, req resource.ModifyPla
 		pending := pendingOperation(ctx, req.Private, &resp.Diagnostics) != ""
 		observed := observedPorts(ctx, req.Private, &resp.Diagnostics)
 		warnOfPort(&state, &config, observed, &resp.Diagnostics)
+		warnOfClusterMode(&state, &plan, &config, &resp.Diagnostics)
 		replaced := planChange(&state, &plan, &config, observed, pending)
 		resp.RequiresReplace = append(resp.RequiresReplace, replaced...)
 		r.planReplace(ctx, &state, &plan, replaced, &resp.Diagnostics)
@@ -191,6 +193,8 @@ func planChange(state, plan, config *clusterModel, observed []int64, pending boo
 	replaced := replacedBy(state, plan, config, asksForPort)
 	moves := pending || len(replaced) > 0
 	for _, v := range [][2]attr.Value{
+		{state.NumShards, plan.NumShards},
+		{state.ClusterMode, plan.ClusterMode},
 		{state.NumReplicasPerShard, plan.NumReplicasPerShard},
 		{state.NodeMemory, plan.NodeMemory},
 		{state.ParameterGroupName, plan.ParameterGroupName},
@@ -215,6 +219,9 @@ func planChange(state, plan, config *clusterModel, observed []int64, pending boo
 		plan.Shards, plan.EnginePatchVersion = state.Shards, state.EnginePatchVersion
 	}
 	planEndpoints(state, plan, config, moves, len(replaced) > 0)
+	if moves {
+		planReaders(plan)
+	}
 	freshWindow(state, plan, config)
 	if same := *plan; !moves {
 		same.Status, same.ClusterEndpoint, same.ReaderEndpoint = state.Status, state.ClusterEndpoint, state.ReaderEndpoint
@@ -260,8 +267,6 @@ func replacedBy(state, plan, config *clusterModel, asksForPort bool) path.Paths 
 	}{
 		{"name", state.Name, plan.Name, config.Name},
 		{"name_prefix", state.NamePrefix, plan.NamePrefix, config.NamePrefix},
-		{"num_shards", state.NumShards, plan.NumShards, config.NumShards},
-		{"cluster_mode", state.ClusterMode, plan.ClusterMode, config.ClusterMode},
 		{"tls_enabled", state.TLSEnabled, plan.TLSEnabled, config.TLSEnabled},
 		{"snapshot_name", state.SnapshotName, plan.SnapshotName, config.SnapshotName},
 		{"snapshot_uris", state.SnapshotURIs, plan.SnapshotURIs, config.SnapshotURIs},
@@ -273,6 +278,9 @@ func replacedBy(state, plan, config *clusterModel, asksForPort bool) path.Paths 
 		if !chosen && !a.is.Equal(a.was) {
 			paths = append(paths, path.Root(a.name))
 		}
+	}
+	if state.inClusterMode() && !plan.inClusterMode() {
+		paths = append(paths, path.Root("cluster_mode"))
 	}
 	if asksForPort && !plan.Port.Equal(state.Port) {
 		paths = append(paths, path.Root("port"))

@@ -105,7 +105,7 @@ func (r *clusterResource) Update(ctx context.Context, req resource.UpdateRequest
 	resp.Diagnostics.Append(req.State.Get(ctx, &state)...)
 	resp.Diagnostics.Append(req.Plan.Get(ctx, &plan)...)
 	resp.Diagnostics.Append(req.Config.Get(ctx, &config)...)
-	timeout, d := plan.Timeouts.Update(ctx, clusterTimeout)
+	timeout, d := plan.Timeouts.Update(ctx, plan.updateTimeout())
 	resp.Diagnostics.Append(d...)
 	if resp.Diagnostics.HasError() || !r.there(&resp.Diagnostics) {
 		return

@@ -36,7 +36,7 @@ func restoreAttributes() map[string]schema.Attribute {
 			MarkdownDescription: "The time to restore to: absolute, such as `2026-12-18T14:31:59Z`, or relative to the cluster's creation, such as `-10m`. " +
 				"Default: the time of creation."},
 		"restore_at_seq": schema.Int64Attribute{Optional: true, Validators: []validator.Int64{int64validator.AtLeast(1)},
-			MarkdownDescription: "Instead of `restore_at`: the sequence number of the last log entry to restore."},
+			MarkdownDescription: "Instead of `restore_at`: the sequence number of the last log entry to restore. Rejected for a sharded source."},
 		"restored_to": schema.StringAttribute{Computed: true, MarkdownDescription: "The UTC time that `restore_at` resolved to."},
 	}
 }

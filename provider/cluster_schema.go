@@ -36,19 +36,19 @@ const clusterTimeout = 2 * time.Hour
 // Schema implements resource.Resource.
 func (r *clusterResource) Schema(ctx context.Context, _ resource.SchemaRequest, resp *resource.SchemaResponse) {
 	attributes := nameAttributes("cluster")
-	for _, more := range []map[string]schema.Attribute{clusterArguments(), clusterKeys(), clusterSource(), restoreAttributes(), memoryDBArguments(), clusterComputed()} {
+	for _, more := range []map[string]schema.Attribute{clusterArguments(), shardArguments(), clusterKeys(), clusterSource(), restoreAttributes(), memoryDBArguments(), clusterComputed()} {
 		for name, a := range more {
 			attributes[name] = a
 		}
 	}
 	resp.Schema = schema.Schema{
-		MarkdownDescription: "A cluster: a primary and its replicas, which the control plane places on hosts in different availability zones and replaces " +
-			"when they fail. All arguments can be changed in place except: " + quoted(spec.Replaces) + ".",
+		MarkdownDescription: "A cluster: one or more shards, each with a primary and its replicas, which the control plane places on hosts in different availability zones and replaces " +
+			"when they fail. All arguments can be changed in place except: " + quoted(spec.Replaces) + ". Disabling `cluster_mode` also replaces the cluster.",
 		Attributes: attributes,
 		Blocks: map[string]schema.Block{"timeouts": timeouts.Block(ctx, timeouts.Opts{
 			Create: true, Update: true, Delete: true,
 			CreateDescription: timeoutText("creation or restore") + " A timeout is reported as a warning, because an error would taint the resource. To fail the apply without tainting, add a postcondition on `status`.",
-			UpdateDescription: timeoutText("an update"),
+			UpdateDescription: timeoutText("an update") + " In cluster mode, the default is `" + shortDuration(reshardTimeout) + "`.",
 			DeleteDescription: "How long to wait for deletion, including any final snapshot. Default `" + shortDuration(clusterTimeout) + "`.",
 		})},
 	}
@@ -70,8 +70,6 @@ func clusterArguments() map[string]schema.Attribute {
 	return map[string]schema.Attribute{
 		"description": schema.StringAttribute{Optional: true, Computed: true, Default: stringdefault.StaticString(defaultDescription),
 			MarkdownDescription: "Description of the cluster."},
-		"num_shards": schema.Int64Attribute{Optional: true, Computed: true, Default: int64default.StaticInt64(1),
-			MarkdownDescription: "Number of shards. Must be 1, because the control plane does not support cluster mode yet."},
 		"num_replicas_per_shard": schema.Int64Attribute{Optional: true, Computed: true, Default: int64default.StaticInt64(1),
 			MarkdownDescription: fmt.Sprintf("Number of replicas per shard, not counting the primary: 0 to %d. Default 1.", spec.MaxReplicas)},
 		"node_memory": schema.StringAttribute{Optional: true, Computed: true, CustomType: sizeType{},
@@ -88,8 +86,6 @@ func clusterArguments() map[string]schema.Attribute {
 				"is created. A MemoryDB version, such as `7.1`, is treated as unset."},
 		"tls_enabled": schema.BoolAttribute{Optional: true, Computed: true, Default: booldefault.StaticBool(true),
 			MarkdownDescription: "Whether clients connect over TLS. Default true. Cannot be changed in place."},
-		"cluster_mode": schema.StringAttribute{Validators: notEmpty, Optional: true, Computed: true, Default: stringdefault.StaticString(spec.ModeDisabled),
-			MarkdownDescription: "Must be `disabled`, because the control plane does not support cluster mode yet."},
 		"snapshot_retention_limit": schema.Int64Attribute{Optional: true, Computed: true, Default: int64default.StaticInt64(0),
 			MarkdownDescription: "Days to retain automatic snapshots, at most 35. The default, 0, disables them."},
 		"snapshot_window": schema.StringAttribute{Validators: notEmpty, Optional: true, Computed: true, PlanModifiers: keep,
@@ -114,7 +110,7 @@ func clusterArguments() map[string]schema.Attribute {
 func clusterSource() map[string]schema.Attribute {
 	return map[string]schema.Attribute{
 		"snapshot_name": schema.StringAttribute{Validators: notEmpty, Optional: true, Computed: true,
-			MarkdownDescription: "Snapshot to restore into the new cluster. Removing it later has no effect; changing it replaces the cluster.",
+			MarkdownDescription: "Snapshot to restore into the new cluster, which may have any number of shards. Removing it later has no effect; changing it replaces the cluster.",
 			PlanModifiers:       []planmodifier.String{stringplanmodifier.UseStateForUnknown()}},
 		"skip_unsupported": schema.BoolAttribute{Optional: true,
 			MarkdownDescription: "Skip unsupported data in `snapshot_uris` or `snapshot_arns`, such as values of module types. An event lists what was " +
@@ -137,8 +133,8 @@ func clusterComputed() map[string]schema.Attribute {
 			NestedObject: schema.NestedAttributeObject{Attributes: endpointAttributes()}},
 		"shards": schema.ListNestedAttribute{Computed: true, MarkdownDescription: "The cluster's shards.",
 			NestedObject: schema.NestedAttributeObject{Attributes: map[string]schema.Attribute{
-				"name":      schema.StringAttribute{Computed: true, MarkdownDescription: "Name, such as `0001`."},
-				"slots":     schema.StringAttribute{Computed: true, MarkdownDescription: "Slots, such as `0-16383`."},
+				"name":      schema.StringAttribute{Computed: true, MarkdownDescription: "Name, such as `0001`. Names are not reused, so resharding can leave gaps."},
+				"slots":     schema.StringAttribute{Computed: true, MarkdownDescription: "Slots, such as `0-16383` or `0-99,8192-9000`."},
 				"num_nodes": schema.Int64Attribute{Computed: true, MarkdownDescription: "Number of nodes in the shard."},
 				"nodes": schema.ListNestedAttribute{Computed: true, MarkdownDescription: "The shard's nodes.",
 					NestedObject: schema.NestedAttributeObject{Attributes: map[string]schema.Attribute{

@@ -55,7 +55,7 @@ func (r *connectionResource) Schema(_ context.Context, _ ephemeral.SchemaRequest
 				MarkdownDescription: "Name of the cluster. If the same configuration creates the cluster, use `redoubt_cluster.….id`, which is unknown until the cluster exists."},
 			"user_name": schema.StringAttribute{Optional: true, MarkdownDescription: "User to log in as. Default: `default`, as in Redis."},
 			"password":  schema.StringAttribute{Optional: true, Sensitive: true, MarkdownDescription: "The user's password."},
-			"address":   schema.StringAttribute{Computed: true, MarkdownDescription: "Host name or IP address that routes to the primary."},
+			"address":   schema.StringAttribute{Computed: true, MarkdownDescription: "Host name or IP address of the cluster's `cluster_endpoint`."},
 			"port":      schema.Int64Attribute{Computed: true, MarkdownDescription: "Port."},
 			"tls_enabled": schema.BoolAttribute{Computed: true,
 				MarkdownDescription: "Whether clients connect over TLS."},

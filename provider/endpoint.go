@@ -8,18 +8,17 @@ import (
 	"github.com/redoubtdb/redoubt/control/spec"
 )
 
-// A cluster that has an endpoint for readers has two that outlive failovers and all
-// changes in place: they are as known in a plan as in the state, and what depends on them
-// has nothing to do. One without has nodes that are too old for that. Its cluster_endpoint
-// is the primary itself, which is another one after a change that moves nodes.
+// Endpoints that relays serve outlive failovers and all changes in place. They are known in a plan,
+// so resources that depend on them do not change. Without relays, cluster_endpoint is a node's own
+// address, which a change that moves nodes may replace.
 
 const (
 	endpointText = "Endpoint that routes to the current primary, as a list with one element (empty until the first primary is elected). It does " +
 		"not change with failovers or in-place updates. It also survives the loss of a host if the control plane has an " +
-		"`--endpoint-address`."
+		"`--endpoint-address`. In cluster mode, it is the address from which cluster clients discover the nodes, as in MemoryDB."
 	readerText = "Endpoint for read-only clients, which routes to a replica, or to the primary if there is none, as a list with one element. " +
 		"It is empty until the first primary is elected, and while the cluster has nodes that are too old to support it; in that case " +
-		"`cluster_endpoint` changes with each failover."
+		"`cluster_endpoint` changes with each failover. It is also empty in cluster mode, where clients find the replicas themselves."
 )
 
 func endpointAttributes() map[string]schema.Attribute {
@@ -47,7 +46,7 @@ func endpoints(e spec.Endpoint) []endpointModel {
 // planEndpoints completes the plan of a change by the endpoints that it leaves alone.
 // moves: the primary may be elsewhere afterwards; replaced: the cluster is another one.
 func planEndpoints(state, plan, config *clusterModel, moves, replaced bool) {
-	if moves && (replaced || none(state.ClusterEndpoint) || none(state.ReaderEndpoint)) {
+	if moves && (replaced || !hasRelays(state)) {
 		unknown := types.ListUnknown(types.ObjectType{AttrTypes: endpointObject})
 		plan.ClusterEndpoint, plan.ReaderEndpoint = unknown, unknown
 		if config.Port.IsNull() {
@@ -64,4 +63,41 @@ func planEndpoints(state, plan, config *clusterModel, moves, replaced bool) {
 	if config.Port.IsNull() && !state.Port.IsNull() {
 		plan.Port = state.Port
 	}
+}
+
+// planReaders plans the reader endpoint of a cluster that is, or may be, in cluster mode after a change.
+// It is planned as empty so that a configuration that still uses it fails before the change is applied.
+func planReaders(plan *clusterModel) {
+	element := types.ObjectType{AttrTypes: endpointObject}
+	switch {
+	case plan.ClusterMode.IsUnknown():
+		plan.ReaderEndpoint = types.ListUnknown(element)
+	case plan.inClusterMode():
+		plan.ReaderEndpoint = types.ListValueMust(element, nil)
+	}
+}
+
+// hasRelays reports whether relays serve the cluster's endpoint.
+func hasRelays(state *clusterModel) bool {
+	if none(state.ClusterEndpoint) {
+		return false
+	}
+	if !state.inClusterMode() {
+		return !none(state.ReaderEndpoint)
+	}
+	for _, shard := range state.Shards.Elements() {
+		for _, node := range listIn(shard, "nodes").Elements() {
+			if listIn(node, "endpoint").Equal(state.ClusterEndpoint) {
+				return false
+			}
+		}
+	}
+	return true
+}
+
+// listIn returns a list attribute of an object.
+func listIn(object attr.Value, name string) types.List {
+	o, _ := object.(types.Object)
+	list, _ := o.Attributes()[name].(types.List)
+	return list
 }

@@ -46,7 +46,7 @@ func whileHostsRegister(ctx context.Context, c *client.Client, send func() (*wir
 // expected. Those would be like the ones that are there, so a node that is too large stays so.
 func hostsMayHelp(problems []spec.Problem, hosts []spec.Host, now time.Time) bool {
 	other := func(p spec.Problem) bool {
-		return !slices.Contains([]string{"engine_version", "availability_zones", "num_replicas_per_shard"}, p.Path)
+		return !slices.Contains([]string{"engine_version", "availability_zones", "num_shards", "num_replicas_per_shard"}, p.Path)
 	}
 	young := func(h spec.Host) bool { return now.Sub(h.Started) < hostsApart }
 	return len(problems) > 0 && !slices.ContainsFunc(problems, other) && (len(hosts) == 0 || slices.ContainsFunc(hosts, young))

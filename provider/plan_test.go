@@ -26,9 +26,9 @@ func TestRefusedWhenPlanned(t *testing.T) {
 	c := startControl(t)
 	var all []resource.TestStep
 	for _, k := range []struct{ config, want string }{
-		{cluster("num_shards = 2"), "num_shards = 2"},
-		{cluster("num_shards = 2"), "The control plane does not support cluster mode yet: must be 1, not 2."},
-		{cluster(`cluster_mode = "enabled"`), `must be "disabled", not "enabled".`},
+		{cluster("num_shards = 501"), "num_shards = 501"},
+		{cluster("num_shards = 0"), "Must be between 1 and 500, not 0."},
+		{cluster("num_shards = 2\ncluster_mode = \"disabled\""), `Must be "enabled" for 2 shards`},
 		{cluster("num_replicas_per_shard = 9"), "Must be between 0 and 5, not 9."},
 		{cluster("port = 80"), "Must be between 1024 and 65535"},
 		{cluster(`snapshot_window = "late"`), "Must be a UTC time range"},

@@ -121,6 +121,7 @@ func (p *redoubt) Resources(context.Context) []func() resource.Resource {
 		func() resource.Resource { return newGroup(connection{}) },
 		func() resource.Resource { return &snapshotResource{} },
 		func() resource.Resource { return &importResource{} },
+		func() resource.Resource { return &etcdResource{} },
 	}
 }
 

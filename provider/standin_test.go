@@ -12,6 +12,7 @@ import (
 	"github.com/redoubtdb/redoubt/control/spec"
 	"github.com/redoubtdb/redoubt/control/store"
 	"github.com/redoubtdb/redoubt/control/wire"
+	"github.com/redoubtdb/redoubt/internal/slot"
 )
 
 // standIn finishes operations as the reconciler does, and writes the statuses that it
@@ -163,26 +164,33 @@ func (r *standIn) statusOf(c *wire.Resource[spec.Cluster]) json.RawMessage {
 	if port == 0 {
 		port = 6379
 	}
-	shard := spec.ShardStatus{Name: "0001", Slots: "0-16383", NumNodes: 1 + c.Spec.NumReplicasPerShard, LastNode: 1 + c.Spec.NumReplicasPerShard}
-	for i := range shard.NumNodes {
-		role := "replica"
-		if i == 0 {
-			role = "primary"
+	var shards []spec.ShardStatus
+	for number, slots := range slot.Split(c.Spec.NumShards) {
+		shard := spec.ShardStatus{Name: spec.ShardName(number), Slots: slots.String(), NumNodes: 1 + c.Spec.NumReplicasPerShard, LastNode: 1 + c.Spec.NumReplicasPerShard}
+		for i := range shard.NumNodes {
+			role := "replica"
+			if i == 0 {
+				role = "primary"
+			}
+			shard.Nodes = append(shard.Nodes, spec.NodeStatus{
+				Name: fmt.Sprintf("%s-%s-%03d", c.Spec.Name, shard.Name, i+1), AvailabilityZone: string(rune('a' + i)), Host: fmt.Sprintf("h%d", i+1),
+				Role: role, Endpoint: spec.Endpoint{Address: fmt.Sprintf("127.0.0.%d", i+1), Port: port + number}, Engine: c.Spec.EngineVersion,
+				State: "running", CreateTime: c.Created,
+			})
 		}
-		shard.Nodes = append(shard.Nodes, spec.NodeStatus{
-			Name: fmt.Sprintf("%s-0001-%03d", c.Spec.Name, i+1), AvailabilityZone: string(rune('a' + i)), Host: fmt.Sprintf("h%d", i+1),
-			Role: role, Endpoint: spec.Endpoint{Address: fmt.Sprintf("127.0.0.%d", i+1), Port: port}, Engine: c.Spec.EngineVersion,
-			State: "running", CreateTime: c.Created,
-		})
+		shards = append(shards, shard)
 	}
 	status := spec.ClusterStatus{
-		Status: spec.Available, ObservedVersion: c.Version, ClusterEndpoint: shard.Nodes[0].Endpoint, Shards: []spec.ShardStatus{shard},
+		Status: spec.Available, ObservedVersion: c.Version, ClusterEndpoint: shards[0].Nodes[0].Endpoint, Shards: shards,
 		EngineVersion: c.Spec.EngineVersion, EnginePatchVersion: c.Spec.EngineVersion, ParameterGroupStatus: spec.InSync,
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if spec.CompareEngines(c.Spec.EngineVersion, r.lasting) >= 0 {
 		status.ClusterEndpoint, status.ReaderEndpoint = spec.Endpoint{Address: "db.test", Port: port}, spec.Endpoint{Address: "db.test", Port: port + 1}
+	}
+	if c.Spec.ClusterMode == spec.ModeEnabled {
+		status.ReaderEndpoint = spec.Endpoint{}
 	}
 	return encode(status)
 }

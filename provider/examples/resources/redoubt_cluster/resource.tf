@@ -22,3 +22,11 @@ resource "redoubt_cluster" "copy" {
   snapshot_name     = redoubt_snapshot.shop.name
   prevent_data_loss = false
 }
+
+# A sharded cluster, for cluster clients. Changing num_shards reshards it online.
+resource "redoubt_cluster" "sessions" {
+  name       = "sessions"
+  node_type  = "db.t4g.medium"
+  num_shards = 3
+  acl_name   = redoubt_acl.shop.name
+}

@@ -1,0 +1,1 @@
+terraform import redoubt_etcd_cluster.second second
