@@ -102,6 +102,7 @@ func (t *Term) BeginLeaving(ctx context.Context, e *wal.Entry, free int64) (fini
 func (t *Term) begin(ctx context.Context, e *wal.Entry, limit int64) (*stagedEntry, error) {
 	t.stageMu.Lock()
 	defer t.stageMu.Unlock()
+	t.pauses.wait(ctx)
 	if !t.Valid() && !broken.Is(broken.PlainAppend) {
 		return nil, t.over("append")
 	}

@@ -1,33 +1,21 @@
 package etcdfence
 
 import (
-	"context"
-	"fmt"
-	"log/slog"
 	"time"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
-)
 
-const (
-	// requestTimeout bounds one request that no lease waits for.
-	requestTimeout = 5 * time.Second
-	// firstRead bounds the first attempt of a read of few keys, every further one
-	// twice as much as the one before: the next one goes to another member, which
-	// answers if the first has stalled.
-	firstRead = 500 * time.Millisecond
+	"github.com/redoubtdb/redoubt/internal/etcd/etcdset"
 )
 
 // Cluster is what the shards of a cluster share in etcd: users, parameters, and the
 // registrations of nodes, relays and observers. Its methods may be called concurrently.
 type Cluster struct {
-	cli     *clientv3.Client
+	*conn
 	name    string
 	folders folders
-	o       Options
-	clk     clock
-	log     *slog.Logger
-	tune    tuning
+	etcds   etcdsInUse
+	skipped []string // see Without
 }
 
 // tuning are bounds that only tests change; 0 is the usual.
@@ -45,39 +33,12 @@ type tuning struct {
 // caller's to close. name must satisfy CheckName.
 func OpenCluster(cli *clientv3.Client, name string, o Options) *Cluster {
 	o = o.withDefaults()
-	return &Cluster{
-		cli: cli, name: name, folders: newFolders(name), o: o, clk: newClock(o.Now), log: o.Logger.With("cluster", name),
+	shared := &common{
+		main: cli, o: o, clk: newClock(o.Now), log: o.Logger.With("cluster", name),
 		tune: tuning{pageBytes: 4 << 20, spillStall: spillStall, spaceEvery: spaceEvery},
 	}
-}
-
-// do sends one transaction, once.
-func (c *Cluster) do(ctx context.Context, op string, timeout time.Duration, txn clientv3.Op) (*clientv3.TxnResponse, error) {
-	ctx, cancel := attempt(ctx, timeout)
-	defer cancel()
-	start := time.Now()
-	resp, err := c.cli.Do(ctx, txn)
-	c.o.Metrics.Request(op, time.Since(start), err)
-	if err != nil {
-		return nil, fmt.Errorf("etcd %s: %w", op, err)
+	return &Cluster{
+		conn: shared.connTo(etcdset.Main), name: name, folders: newFolders(name),
+		etcds: etcdsInUse{turn: make(chan struct{}, 1), changed: make(chan struct{})},
 	}
-	return resp.Txn(), nil
-}
-
-// read gets several keys or ranges at one revision, linearizably, trying
-// until ctx ends.
-func (c *Cluster) read(ctx context.Context, gets ...clientv3.Op) (*clientv3.TxnResponse, error) {
-	return c.readIf(ctx, nil, gets...)
-}
-
-// readIf is read, except that it gets nothing unless all conditions hold.
-func (c *Cluster) readIf(ctx context.Context, conditions []clientv3.Cmp, gets ...clientv3.Op) (*clientv3.TxnResponse, error) {
-	var resp *clientv3.TxnResponse
-	timeout := firstRead
-	err := c.retry(ctx, "read", func() (err error) {
-		resp, err = c.do(ctx, "read", timeout, clientv3.OpTxn(conditions, gets, nil))
-		timeout = min(2*timeout, requestTimeout)
-		return err
-	})
-	return resp, err
 }

@@ -13,6 +13,8 @@
 //	primaries/<nnnn>                 JSON Primary, on the primary's lease; only in cluster mode
 //	slots/<nnnn>                     the slots of a shard, as its primary has published them
 //	moves/                           requests to move slots, and their progress
+//	placement/<nnnn>                 the name of a shard's etcd cluster; absent: main
+//	pauses/<id>                      for how long primaries should start no append, see Cut; on a lease
 //	reshard                          the last resharding job, see package internal/app/reshard
 //	users/<name>                     JSON User; only read here, the control plane writes them
 //	shards/<nnnn>/keys/<generation>  the newest wrapped data key, see package internal/crypto/keyring
@@ -30,6 +32,14 @@
 // exists from the shard's creation on and is never deleted. The leader key is
 // created by a won campaign. It goes away with its lease, or in the transaction that
 // signs the end of its term.
+//
+// # Several etcd clusters
+//
+// The client given to Open is that of the main etcd (package internal/etcd/etcdset). PlaceShard can
+// put any shard but 0 into another one. That etcd then has all keys that the shard's nodes write under a
+// lease or a fence: shards/<nnnn>/, primaries/<nnnn>, slots/<nnnn> and their registrations. So every
+// transaction below stays within one etcd, and a failover needs no other. A Shard finds its etcd at its
+// first request. A Cluster merges nodes/, primaries/ and slots/ from each etcd that its placement names.
 //
 // # Epoch
 //

@@ -4,6 +4,7 @@ import (
 	"errors"
 
 	"github.com/redoubtdb/redoubt/internal/etcd/etcderr"
+	"github.com/redoubtdb/redoubt/internal/etcd/etcdset"
 )
 
 var (
@@ -32,6 +33,8 @@ var (
 	ErrReplaced = errors.New("etcdfence: another process registered as this node")
 )
 
-func permanent(err error) bool { return etcderr.Permanent(err) }
+func permanent(err error) bool {
+	return etcderr.Permanent(err) || errors.Is(err, etcdset.ErrNotFound) || errors.Is(err, etcdset.ErrInvalid)
+}
 
 func leaseGone(err error) bool { return etcderr.LeaseGone(err) }

@@ -6,24 +6,40 @@ import (
 	"maps"
 	"strings"
 
+	"go.etcd.io/etcd/api/v3/mvccpb"
 	clientv3 "go.etcd.io/etcd/client/v3"
 )
 
 // watchFolder calls fn with the values of all keys of a cluster that begin with prefix, by
 // what follows it, now and after each change, until ctx ends. It survives etcd being
-// away. fn must not keep the map.
-func (c *Cluster) watchFolder(ctx context.Context, prefix string, fn func(map[string]string)) error {
+// away. fn may keep the map, but not change it.
+func (c *conn) watchFolder(ctx context.Context, prefix string, fn func(map[string]string)) error {
 	return c.keepCurrent(ctx, &folderView{c: c, prefix: prefix, fn: fn}, prefix, clientv3.WithPrefix())
 }
 
 // watchShardFolder is watchFolder for a folder with a key per shard.
-func (c *Cluster) watchShardFolder(ctx context.Context, prefix string, fn func(map[string]string)) error {
+func (c *conn) watchShardFolder(ctx context.Context, prefix string, fn func(map[string]string)) error {
 	return c.keepCurrent(ctx, &folderView{c: c, prefix: prefix, fn: fn, perShard: true}, prefix, clientv3.WithPrefix())
+}
+
+// readFolder returns the values of all keys that begin with prefix, by what follows it.
+func (c *conn) readFolder(ctx context.Context, prefix string) (map[string]string, error) {
+	v := folderView{c: c, prefix: prefix, fn: func(map[string]string) {}}
+	_, err := v.Sync(ctx)
+	return v.values, err
+}
+
+func folderOf(prefix string, kvs []*mvccpb.KeyValue) map[string]string {
+	values := make(map[string]string, len(kvs))
+	for _, kv := range kvs {
+		values[strings.TrimPrefix(string(kv.Key), prefix)] = string(kv.Value)
+	}
+	return values
 }
 
 // folderView is the view behind watchFolder.
 type folderView struct {
-	c        *Cluster
+	c        *conn
 	prefix   string
 	fn       func(map[string]string)
 	perShard bool
@@ -41,10 +57,7 @@ func (v *folderView) Sync(ctx context.Context) (int64, error) {
 	if !changed {
 		return l.rev, nil
 	}
-	v.values, v.known = make(map[string]string), fingerprint{}
-	for _, kv := range l.kvs {
-		v.values[v.name(kv.Key)] = string(kv.Value)
-	}
+	v.values, v.known = folderOf(v.prefix, l.kvs), fingerprint{}
 	if v.perShard && len(l.kvs) > 1 {
 		v.known = l.fingerprint()
 	}
@@ -75,5 +88,5 @@ func (v *folderView) tell() {
 		return
 	}
 	v.told = maps.Clone(v.values)
-	v.fn(v.values)
+	v.fn(v.told)
 }

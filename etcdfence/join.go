@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"github.com/redoubtdb/redoubt/internal/etcd/etcdset"
 )
 
 // NodeCluster is what a node in cluster mode adds to its registration. It is zero for other nodes.
@@ -19,6 +21,8 @@ type NodeCluster struct {
 	Member    bool  `json:"member,omitempty"`
 	MaxMemory int64 `json:"maxmemory,omitempty"` // bytes; 0: no limit
 	Databases int   `json:"databases,omitempty"`
+	// Etcd names the etcd cluster of the node's shard; "": the node's version knows only main.
+	Etcd string `json:"etcd,omitempty"`
 	// Access is equal on nodes that have the same users and access rules.
 	Access string `json:"access,omitempty"`
 	// Parameters are those that applications depend on, as name=value with spaces between.
@@ -32,14 +36,19 @@ func (c NodeCluster) Enabled() bool { return c.Address != "" }
 // CheckJoin reports why a cluster with topology t (nil: not sharded yet) cannot be sharded or be joined by some
 // shards, judging by the registered nodes. UpdateTopology enforces it.
 func CheckJoin(t *Topology, joining []int, nodes []NodeInfo) error {
+	involved := func(n NodeInfo) bool { return t.Has(n.Shard) || slices.Contains(joining, n.Shard) }
+	remote := slices.IndexFunc(nodes, func(n NodeInfo) bool { return involved(n) && cmp.Or(n.Cluster.Etcd, etcdset.Main) != etcdset.Main })
 	for _, n := range nodes {
 		switch {
-		case !t.Has(n.Shard) && !slices.Contains(joining, n.Shard):
+		case !involved(n):
 		case !n.Cluster.Enabled():
 			return fmt.Errorf("node %s of shard %d is not in cluster mode: restart it with --cluster-enabled", n.ID, n.Shard)
 		case n.Cluster.StandalonePort != "":
 			return fmt.Errorf("node %s of shard %d has a port for standalone clients (%s), which cannot serve a sharded cluster: "+
 				"move its clients to the cluster protocol, and restart it with --cluster-enabled and without that setting", n.ID, n.Shard, n.Cluster.StandalonePort)
+		case remote >= 0 && n.Cluster.Etcd == "":
+			return fmt.Errorf("shard %d is in etcd cluster %s, and node %s runs version %s, which supports only one etcd: upgrade it",
+				nodes[remote].Shard, nodes[remote].Cluster.Etcd, n.ID, n.Version)
 		}
 	}
 	primaries := slices.DeleteFunc(slices.Clone(nodes), func(n NodeInfo) bool { return !t.Has(n.Shard) || n.Role != "primary" })

@@ -139,7 +139,7 @@ func hedgeEvery(ttl time.Duration) time.Duration { return ttl / 40 }
 func (k *keeper) ask(ctx context.Context, request func(context.Context) (answer, error)) (answer, error) {
 	s := k.t.s
 	plan := hedge.Plan[answer]{Final: func(err error) bool { return permanent(err) || endsTerm(err) }}
-	if s.cli.ActiveConnection() != nil { // a client inside etcd's process has no other member to ask
+	if s.lastClient().ActiveConnection() != nil { // a client inside etcd's process has no other member to ask
 		plan.After, plan.Every = hedgeAfter(k.lease.ttl), hedgeEvery(k.lease.ttl)
 	}
 	var members etcdpick.Rotation

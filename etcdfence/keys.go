@@ -17,7 +17,7 @@ const (
 // folders are the prefixes, each with its slash, of the keys that all shards of a cluster share.
 type folders struct {
 	nodes, observers, relays, users, parameters string
-	shards, primaries                           string
+	shards, primaries, placement, pauses        string
 	topology                                    string // a single key
 }
 
@@ -31,6 +31,8 @@ func newFolders(cluster string) folders {
 		parameters: base + "parameters/",
 		shards:     base + "shards/",
 		primaries:  base + "primaries/",
+		placement:  base + "placement/",
+		pauses:     base + "pauses/",
 		topology:   base + "topology",
 	}
 }

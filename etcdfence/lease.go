@@ -38,12 +38,16 @@ func renewTimeout(ttl time.Duration) time.Duration { return ttl / 3 }
 
 // grant asks for a new lease once. An answer that is lost leaves a lease that
 // nothing hangs on and that ends by itself.
-func (c *Cluster) grant(ctx context.Context, ttl time.Duration) (lease, error) {
+func (c *conn) grant(ctx context.Context, ttl time.Duration) (lease, error) {
 	ctx, cancel := attempt(ctx, attemptTimeout(ttl))
 	defer cancel()
+	cli, err := c.client(ctx)
+	if err != nil {
+		return lease{}, fmt.Errorf("grant lease: %w", err)
+	}
 	sent := c.clk.read()
 	start := time.Now()
-	resp, err := c.cli.Grant(ctx, seconds(ttl))
+	resp, err := cli.Grant(ctx, seconds(ttl))
 	c.o.Metrics.Request("grant", time.Since(start), err)
 	if err != nil {
 		return lease{}, fmt.Errorf("grant lease: %w", err)
@@ -53,7 +57,7 @@ func (c *Cluster) grant(ctx context.Context, ttl time.Duration) (lease, error) {
 
 // countFrom is the instant that a granted or renewed lease is counted from: when
 // it was asked for, which etcd's own count never precedes.
-func (c *Cluster) countFrom(asked instant) instant {
+func (c *conn) countFrom(asked instant) instant {
 	if broken.Is(broken.LeaseFromAnswer) {
 		return c.clk.read()
 	}
@@ -62,7 +66,7 @@ func (c *Cluster) countFrom(asked instant) instant {
 
 // renew asks once to keep the lease. An answer with TTL 0 means it is gone.
 // The revision is etcd's at the time of the answer, 0 when unknown.
-func (c *Cluster) renew(ctx context.Context, id clientv3.LeaseID, timeout time.Duration) (ttl time.Duration, rev int64, err error) {
+func (c *conn) renew(ctx context.Context, id clientv3.LeaseID, timeout time.Duration) (ttl time.Duration, rev int64, err error) {
 	ctx, cancel := attempt(ctx, timeout)
 	defer cancel()
 	start := time.Now()
@@ -81,10 +85,11 @@ func (c *Cluster) renew(ctx context.Context, id clientv3.LeaseID, timeout time.D
 // without a pause while no server can be reached, so with a connection at hand
 // the request is made directly. A client inside etcd's own process has none;
 // there a server that is not there answers nothing at all.
-func (c *Cluster) keepAliveOnce(ctx context.Context, id clientv3.LeaseID) (*clientv3.LeaseKeepAliveResponse, error) {
-	conn := c.cli.ActiveConnection()
+func (c *conn) keepAliveOnce(ctx context.Context, id clientv3.LeaseID) (*clientv3.LeaseKeepAliveResponse, error) {
+	cli := c.lastClient()
+	conn := cli.ActiveConnection()
 	if conn == nil {
-		return c.cli.KeepAliveOnce(ctx, id)
+		return cli.KeepAliveOnce(ctx, id)
 	}
 	stream, err := pb.NewLeaseClient(conn).LeaseKeepAlive(ctx)
 	if err != nil {
@@ -104,12 +109,16 @@ func (c *Cluster) keepAliveOnce(ctx context.Context, id clientv3.LeaseID) (*clie
 
 // revoke ends a lease and deletes what hangs on it, trying until ctx ends. A
 // lease that is gone already is no error.
-func (c *Cluster) revoke(ctx context.Context, id clientv3.LeaseID) error {
+func (c *conn) revoke(ctx context.Context, id clientv3.LeaseID) error {
 	err := c.retry(ctx, "revoke lease", func() error {
 		ctx, cancel := attempt(ctx, attemptTimeout(c.o.LeaseTTL))
 		defer cancel()
+		cli, err := c.client(ctx)
+		if err != nil {
+			return err
+		}
 		start := time.Now()
-		_, err := c.cli.Revoke(ctx, id)
+		_, err = cli.Revoke(ctx, id)
 		if leaseGone(err) {
 			err = nil
 		}

@@ -56,7 +56,7 @@ func (s *Shard) putLevel(to int) clientv3.Op {
 }
 
 // RaiseLevel raises the shard's level to one that all its nodes read: may is asked with
-// those of the cluster that are registered, and the level rises only if no node has registered
+// those that are registered in its etcd, and the level rises only if no node has registered
 // since and none of the shard's has changed, this term still owns the shard and nobody else has raised it. It
 // returns the level that the shard is at then; below to when may said no.
 func (t *Term) RaiseLevel(ctx context.Context, to int, may func([]NodeInfo) bool) (int, error) {
@@ -65,7 +65,7 @@ func (t *Term) RaiseLevel(ctx context.Context, to int, may func([]NodeInfo) bool
 	s := t.s
 	var b backoff.Backoff
 	for {
-		nodes := nodesView{c: s.Cluster, folder: s.folders.nodes}
+		nodes := nodesView{c: s.conn, folder: s.folders.nodes}
 		rev, err := nodes.Sync(ctx)
 		if err != nil {
 			return 0, fmt.Errorf("raise level: %w", err)

@@ -72,7 +72,7 @@ func TestRaiseLevelIgnoresUpdatesOfOtherShards(t *testing.T) {
 	term := e.campaign(s, "own", wal.Position{})
 	for i, n := range []NodeInfo{{ID: "own", Shard: s.id}, {ID: "other", Shard: s.id + 1}} {
 		register := func() {
-			_, err := s.cli.Put(e.ctx(), s.folders.nodes+n.ID, mustJSON(n))
+			_, err := s.main.Put(e.ctx(), s.folders.nodes+n.ID, mustJSON(n))
 			e.ok(err)
 		}
 		register()
@@ -139,7 +139,7 @@ func TestWatchLevel(t *testing.T) {
 	if err := <-done; !errors.Is(err, enough) {
 		t.Fatal(err)
 	}
-	if _, err := s.cli.Put(e.ctx(), s.k.level(), `{"level":0}`); err != nil {
+	if _, err := s.main.Put(e.ctx(), s.k.level(), `{"level":0}`); err != nil {
 		t.Fatal(err)
 	}
 	if _, err := s.Level(e.ctx()); !errors.Is(err, wal.ErrCorrupt) {

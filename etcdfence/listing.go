@@ -37,7 +37,7 @@ func (l listing) fingerprint() fingerprint {
 
 // listIfChanged reads the keys under a prefix linearizably, trying until ctx ends. If they still match known, it
 // returns only the revision.
-func (c *Cluster) listIfChanged(ctx context.Context, prefix string, known fingerprint) (l listing, changed bool, err error) {
+func (c *conn) listIfChanged(ctx context.Context, prefix string, known fingerprint) (l listing, changed bool, err error) {
 	if known.newest != nil {
 		key, modified := string(known.newest.Key), known.newest.ModRevision
 		resp, err := c.readIf(ctx, []clientv3.Cmp{

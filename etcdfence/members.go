@@ -24,16 +24,20 @@ type probe struct {
 }
 
 // probeMembers sends one status request for each endpoint, over the client's open connections.
-func (c *Cluster) probeMembers(ctx context.Context) []probe {
+func (c *conn) probeMembers(ctx context.Context) []probe {
 	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
 	defer cancel()
+	cli, err := c.client(ctx)
+	if err != nil {
+		return []probe{{}}
+	}
 	var all sync.WaitGroup
-	probes := make([]probe, max(1, len(c.cli.Endpoints())))
+	probes := make([]probe, max(1, len(cli.Endpoints())))
 	for i := range probes {
 		all.Go(func() {
 			ctx, stream := etcdpick.WithStream(etcdpick.Probe(ctx, i))
 			sent := time.Now()
-			st, err := c.memberStatus(ctx)
+			st, err := cli.memberStatus(ctx)
 			probes[i] = probe{
 				member: stream.Member(), stalled: status.Code(err) == codes.DeadlineExceeded, status: st, rtt: time.Since(sent),
 				leader: err == nil && st.GetLeader() == st.GetHeader().GetMemberId(),
@@ -45,14 +49,14 @@ func (c *Cluster) probeMembers(ctx context.Context) []probe {
 }
 
 // memberStatus avoids the client's own Status, which opens a new connection for each request.
-func (c *Cluster) memberStatus(ctx context.Context) (*pb.StatusResponse, error) {
-	if conn := c.cli.ActiveConnection(); conn != nil {
+func (cli *etcdClient) memberStatus(ctx context.Context) (*pb.StatusResponse, error) {
+	if conn := cli.ActiveConnection(); conn != nil {
 		return pb.NewMaintenanceClient(conn).Status(ctx, &pb.StatusRequest{})
 	}
-	if c.cli.Maintenance == nil {
+	if cli.Maintenance == nil {
 		return nil, errors.New("the client has no maintenance API")
 	}
-	st, err := c.cli.Status(ctx, "") // in etcd's own process
+	st, err := cli.Status(ctx, "") // in etcd's own process
 	return (*pb.StatusResponse)(st), err
 }
 
@@ -67,6 +71,9 @@ type Members struct {
 
 // ProbeMembers asks each of etcd's members for its status, and returns within half a second.
 func (c *Cluster) ProbeMembers(ctx context.Context) Members { return summarize(c.probeMembers(ctx)) }
+
+// ProbeMembers is that of Cluster, for the shard's own etcd.
+func (s *Shard) ProbeMembers(ctx context.Context) Members { return summarize(s.probeMembers(ctx)) }
 
 func summarize(probes []probe) Members {
 	m := Members{RTT: map[uint64]time.Duration{}}

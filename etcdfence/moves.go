@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/redoubtdb/redoubt/internal/etcd/etcdset"
 	"github.com/redoubtdb/redoubt/internal/slot"
 	"github.com/redoubtdb/redoubt/internal/slot/migration"
 	"github.com/redoubtdb/redoubt/wal"
@@ -93,7 +94,7 @@ func (c *Cluster) moveKey(id string) string { return c.folders.sibling("moves") 
 func exists(key string) clientv3.Cmp { return clientv3.Compare(clientv3.CreateRevision(key), ">", 0) }
 
 // guarded runs an operation if all guards hold, trying until ctx ends. Error: ErrGuard.
-func (c *Cluster) guarded(ctx context.Context, what string, guards []clientv3.Cmp, ops ...clientv3.Op) (*clientv3.TxnResponse, error) {
+func (c *conn) guarded(ctx context.Context, what string, guards []clientv3.Cmp, ops ...clientv3.Op) (*clientv3.TxnResponse, error) {
 	var resp *clientv3.TxnResponse
 	err := c.retry(ctx, what, func() (err error) {
 		resp, err = c.do(ctx, "put", requestTimeout, clientv3.OpTxn(guards, ops, nil))
@@ -206,10 +207,17 @@ func (t *Term) ReportProgress(ctx context.Context, id string, p MoveProgress) er
 	return t.report(ctx, id, clientv3.OpPut(t.s.moveKey(id)+moveProgress, mustJSON(p)))
 }
 
+// report writes to main. If the leader key is in another etcd, only the lease is checked, so a deposed primary's
+// request can still arrive. That can at worst abort a move: the shards' logs alone decide who owns a slot.
 func (t *Term) report(ctx context.Context, id string, put clientv3.Op, guards ...clientv3.Cmp) error {
 	ctx, release := t.bind(ctx)
 	defer release()
-	_, err := t.s.guarded(ctx, "report on move "+id, append(guards, t.isLeader(), exists(t.s.moveKey(id))), put)
+	if t.s.Etcd() == etcdset.Main {
+		guards = append(guards, t.isLeader())
+	} else if !t.Valid() {
+		return nil
+	}
+	_, err := t.s.Cluster.guarded(ctx, "report on move "+id, append(guards, exists(t.s.moveKey(id))), put)
 	if errors.Is(err, ErrGuard) {
 		return nil
 	}

@@ -7,6 +7,8 @@ import (
 
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"github.com/redoubtdb/redoubt/internal/etcd/etcdset"
 )
 
 // oldestEtcd is the first version that is fit for use: with an older one, a member that is no longer
@@ -28,12 +30,17 @@ func tooOld(version string) bool {
 }
 
 // ours are the prefixes of all keys that Redoubt has in etcd, in order.
-var ours = []string{"/redoubt-control/", root}
+var ours = []string{"/redoubt-control/", etcdset.Prefix, root}
 
 // Concerns says what about an etcd is not as it should be for Redoubt, for people: its version, and
 // others who use it. An error is that it did not answer.
-func (c *Cluster) Concerns(ctx context.Context) (all []string, err error) {
-	members, err := statuses(ctx, c.cli)
+func (c *Cluster) Concerns(ctx context.Context) (all []string, err error) { return c.concerns(ctx) }
+
+// Concerns is that of Cluster, for the shard's own etcd.
+func (s *Shard) Concerns(ctx context.Context) (all []string, err error) { return s.concerns(ctx) }
+
+func (c *conn) concerns(ctx context.Context) (all []string, err error) {
+	members, err := c.statuses(ctx)
 	if err != nil {
 		return nil, err
 	}

@@ -15,5 +15,5 @@ func (c *Cluster) RegisterObserver(ctx context.Context, info NodeInfo) (*Registr
 
 // WatchObservers is WatchNodes for observers.
 func (c *Cluster) WatchObservers(ctx context.Context, fn func([]NodeInfo)) error {
-	return c.keepCurrent(ctx, &nodesView{c: c, folder: c.folders.observers, fn: fn}, c.folders.observers, clientv3.WithPrefix())
+	return c.keepCurrent(ctx, &nodesView{c: c.conn, folder: c.folders.observers, fn: fn}, c.folders.observers, clientv3.WithPrefix())
 }

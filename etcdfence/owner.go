@@ -52,4 +52,4 @@ func claimOf(resp *clientv3.TxnResponse) Claim {
 
 // Endpoints are the URLs that the shard's etcd is reached at; none when it is of
 // this process.
-func (s *Shard) Endpoints() []string { return s.cli.Endpoints() }
+func (s *Shard) Endpoints() []string { return s.lastClient().Endpoints() }

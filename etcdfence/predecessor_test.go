@@ -80,7 +80,7 @@ func TestPredecessorIsMet(t *testing.T) {
 // TestHeard: a leader counts as there for a lease after each renewal that was heard of.
 func TestHeard(t *testing.T) {
 	now := time.Now()
-	s := &Shard{Cluster: &Cluster{clk: newClock(func() time.Time { return now })}}
+	s := Open(nil, "any", 0, Options{Now: func() time.Time { return now }})
 	l, rev := &Leader{TTL: 2}, int64(0)
 	hears := func(r renewal) {
 		t.Helper()

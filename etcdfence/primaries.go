@@ -48,7 +48,7 @@ func (t *Term) Announce(ctx context.Context) error {
 // WatchPrimaries calls fn with the announced primary of each shard that has one, by shard number, now and after each
 // change, until ctx ends. It survives etcd outages. fn may keep the map.
 func (c *Cluster) WatchPrimaries(ctx context.Context, fn func(map[int]Primary)) error {
-	return c.watchShardFolder(ctx, c.folders.primaries, func(values map[string]string) {
+	return c.watchMergedFolder(ctx, c.folders.primaries, func(values map[string]string) {
 		all := make(map[int]Primary, len(values))
 		for name, value := range values {
 			var p Primary

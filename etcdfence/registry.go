@@ -5,13 +5,12 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 	"sync"
 	"time"
 
 	"github.com/redoubtdb/redoubt/internal/base/backoff"
-	"github.com/redoubtdb/redoubt/wal"
+	"github.com/redoubtdb/redoubt/internal/etcd/etcdset"
 	"go.etcd.io/etcd/api/v3/mvccpb"
 	clientv3 "go.etcd.io/etcd/client/v3"
 )
@@ -20,7 +19,7 @@ import (
 // owns one goroutine, which renews the lease, registers anew when the lease was
 // lost, and writes what Update says.
 type Registration struct {
-	c       *Cluster
+	c       *conn
 	folder  string // the key's, with its slash
 	id      string
 	ctx     context.Context
@@ -44,20 +43,25 @@ func (c *Cluster) Register(ctx context.Context, info NodeInfo) (*Registration, e
 	return c.register(ctx, c.folders.nodes, info)
 }
 
+// Register is that of Cluster, for a node of the shard. The registration is in the shard's own etcd.
+func (s *Shard) Register(ctx context.Context, info NodeInfo) (*Registration, error) {
+	return s.register(ctx, s.folders.nodes, info)
+}
+
 // CheckNodeID returns ErrIDInUse if a running node of another shard has an ID, which Register would take from it.
 // It waits for the registration of a dead process to expire.
 func (c *Cluster) CheckNodeID(ctx context.Context, id string, shard int) error {
 	const every = 250 * time.Millisecond
-	for waited := time.Duration(0); ; waited += every {
-		resp, err := c.read(ctx, clientv3.OpGet(c.folders.nodes+id))
+	for began := time.Now(); ; {
+		found, err := c.findNodes(ctx, needs(etcdset.Main), c.folders.nodes+id)
 		if err != nil {
 			return fmt.Errorf("read the registration of node %s: %w", id, err)
 		}
-		var other NodeInfo
-		if kv := kvOf(resp, 0); kv == nil || json.Unmarshal(kv.Value, &other) != nil || other.Shard == shard {
+		i := slices.IndexFunc(found, func(n NodeInfo) bool { return n.ID == id && n.Shard != shard })
+		if i < 0 {
 			return nil
 		}
-		if waited > c.o.NodeTTL+time.Second {
+		if other := found[i]; time.Since(began) > c.o.NodeTTL+time.Second {
 			return fmt.Errorf("%w: %s is a running node of shard %d, at %s; give every node of the cluster its own --node-id",
 				ErrIDInUse, id, other.Shard, other.Address)
 		}
@@ -67,7 +71,7 @@ func (c *Cluster) CheckNodeID(ctx context.Context, id string, shard int) error {
 	}
 }
 
-func (c *Cluster) register(ctx context.Context, folder string, info NodeInfo) (*Registration, error) {
+func (c *conn) register(ctx context.Context, folder string, info NodeInfo) (*Registration, error) {
 	if err := CheckName(info.ID); err != nil {
 		return nil, fmt.Errorf("register node: %w", err)
 	}
@@ -238,121 +242,4 @@ func (r *Registration) key() string { return r.folder + r.id }
 
 func (r *Registration) put(info NodeInfo) clientv3.Op {
 	return clientv3.OpPut(r.key(), mustJSON(info), clientv3.WithLease(r.lease.id))
-}
-
-// Nodes lists the registered nodes of the whole cluster, by id.
-func (c *Cluster) Nodes(ctx context.Context) ([]NodeInfo, error) {
-	v := nodesView{c: c, folder: c.folders.nodes}
-	if _, err := v.Sync(ctx); err != nil {
-		return nil, err
-	}
-	return v.list(), nil
-}
-
-// WatchNodes calls fn with all registered nodes of the cluster, by id, now and
-// after each change, until ctx ends. It survives etcd being away.
-func (c *Cluster) WatchNodes(ctx context.Context, fn func([]NodeInfo)) error {
-	return c.keepCurrent(ctx, &nodesView{c: c, folder: c.folders.nodes, fn: fn}, c.folders.nodes, clientv3.WithPrefix())
-}
-
-// progressEvery is the least interval at which WatchPeers reports nothing but the progress of other shards.
-const progressEvery = time.Second
-
-// WatchPeers is WatchNodes for a node of the shard. Every busy node updates its registration each second, so changes
-// in Applied and Placement of other shards' nodes are merged. They may be late by the watch's audit interval.
-func (s *Shard) WatchPeers(ctx context.Context, fn func([]NodeInfo)) error {
-	v := &nodesView{c: s.Cluster, folder: s.folders.nodes, fn: fn, canWait: func(was, is NodeInfo) bool {
-		was.Applied, was.Placement, was.Updated = is.Applied, is.Placement, is.Updated
-		return is.Shard != s.id && was == is
-	}}
-	return s.keepCurrent(ctx, v, v.folder, clientv3.WithPrefix())
-}
-
-// nodesView is the view behind Nodes, WatchNodes, WatchPeers and WatchRelays.
-type nodesView struct {
-	c       *Cluster
-	folder  string
-	fn      func([]NodeInfo)
-	canWait func(was, is NodeInfo) bool // nil: no change can
-
-	nodes  map[string]NodeInfo // by key
-	known  fingerprint         // of nodes, if they are of several shards
-	told   []NodeInfo
-	toldAt time.Time
-	urgent bool // a change that cannot wait has not been told
-}
-
-func (v *nodesView) Sync(ctx context.Context) (int64, error) {
-	l, changed, err := v.c.listIfChanged(ctx, v.folder, v.known)
-	if err != nil {
-		return 0, fmt.Errorf("list nodes: %w", err)
-	}
-	if !changed {
-		return l.rev, nil
-	}
-	v.nodes, v.known = make(map[string]NodeInfo), fingerprint{}
-	for _, kv := range l.kvs {
-		if err := v.set(kv); err != nil {
-			return 0, err
-		}
-	}
-	if v.spansShards() {
-		v.known = l.fingerprint()
-	}
-	v.tell()
-	return l.rev, nil
-}
-
-func (v *nodesView) spansShards() bool {
-	shards := map[int]bool{}
-	for _, n := range v.nodes {
-		shards[n.Shard] = true
-	}
-	return len(shards) > 1
-}
-
-func (v *nodesView) Apply(_ context.Context, events []*clientv3.Event, last bool) error {
-	v.known = fingerprint{}
-	for _, ev := range events {
-		if ev.Type != clientv3.EventTypePut {
-			delete(v.nodes, string(ev.Kv.Key))
-			v.urgent = true
-		} else if err := v.set(ev.Kv); err != nil {
-			return err
-		}
-	}
-	if last && (v.urgent || time.Since(v.toldAt) >= progressEvery) {
-		v.tell()
-	}
-	return nil
-}
-
-func (v *nodesView) set(kv *mvccpb.KeyValue) error {
-	var n NodeInfo
-	if err := json.Unmarshal(kv.Value, &n); err != nil {
-		return fmt.Errorf("%w: etcd key %s: %v", wal.ErrCorrupt, kv.Key, err)
-	}
-	was, existed := v.nodes[string(kv.Key)]
-	v.urgent = v.urgent || !existed || v.canWait == nil || !v.canWait(was, n)
-	v.nodes[string(kv.Key)] = n
-	return nil
-}
-
-func (v *nodesView) list() []NodeInfo {
-	out := make([]NodeInfo, 0, len(v.nodes))
-	for _, key := range slices.Sorted(maps.Keys(v.nodes)) { // a key ends with the ID
-		out = append(out, v.nodes[key])
-	}
-	return out
-}
-
-// tell calls fn when there is something new.
-func (v *nodesView) tell() {
-	now := v.list()
-	v.urgent, v.toldAt = false, time.Now()
-	if v.fn == nil || v.told != nil && slices.Equal(now, v.told) {
-		return
-	}
-	v.told = now
-	v.fn(slices.Clone(now))
 }

@@ -115,7 +115,7 @@ func TestRegisterAgain(t *testing.T) {
 
 // leaseForTest is the lease as of the last registration seen by etcd.
 func (r *Registration) leaseForTest() clientv3.LeaseID {
-	resp, err := r.c.cli.Get(context.Background(), r.key())
+	resp, err := r.c.main.Get(context.Background(), r.key())
 	if err != nil || len(resp.Kvs) == 0 {
 		return 0
 	}

@@ -15,14 +15,10 @@ func (c *Cluster) RegisterRelay(ctx context.Context, info NodeInfo) (*Registrati
 
 // Relays is Nodes for relays.
 func (c *Cluster) Relays(ctx context.Context) ([]NodeInfo, error) {
-	v := nodesView{c: c, folder: c.folders.relays}
-	if _, err := v.Sync(ctx); err != nil {
-		return nil, err
-	}
-	return v.list(), nil
+	return c.readNodes(ctx, c.folders.relays)
 }
 
 // WatchRelays is WatchNodes for relays.
 func (c *Cluster) WatchRelays(ctx context.Context, fn func([]NodeInfo)) error {
-	return c.keepCurrent(ctx, &nodesView{c: c, folder: c.folders.relays, fn: fn}, c.folders.relays, clientv3.WithPrefix())
+	return c.keepCurrent(ctx, &nodesView{c: c.conn, folder: c.folders.relays, fn: fn}, c.folders.relays, clientv3.WithPrefix())
 }

@@ -36,7 +36,12 @@ func (c *Cluster) ReshardGuard(revision int64) clientv3.Cmp {
 // PutReshard replaces the job at a revision, and returns the new revision. No other caller may write the same
 // value. Error: ErrReshardChanged.
 func (c *Cluster) PutReshard(ctx context.Context, job []byte, revision int64) (int64, error) {
-	txn := clientv3.OpTxn([]clientv3.Cmp{c.ReshardGuard(revision)},
+	return c.PutReshardIf(ctx, job, revision)
+}
+
+// PutReshardIf is PutReshard with further conditions. Errors: ErrReshardChanged, ErrGuard.
+func (c *Cluster) PutReshardIf(ctx context.Context, job []byte, revision int64, guards ...clientv3.Cmp) (int64, error) {
+	txn := clientv3.OpTxn(append([]clientv3.Cmp{c.ReshardGuard(revision)}, guards...),
 		[]clientv3.Op{clientv3.OpPut(c.reshardKey(), string(job))}, []clientv3.Op{clientv3.OpGet(c.reshardKey())})
 	var resp *clientv3.TxnResponse
 	err := c.retry(ctx, "store the resharding job", func() (err error) {
@@ -50,6 +55,8 @@ func (c *Cluster) PutReshard(ctx context.Context, job []byte, revision int64) (i
 		return resp.Header.Revision, nil
 	case bytes.Equal(kvOf(resp, 0).GetValue(), job): // an earlier attempt has succeeded
 		return kvOf(resp, 0).GetModRevision(), nil
+	case kvOf(resp, 0).GetModRevision() == revision:
+		return 0, ErrGuard
 	}
 	return 0, ErrReshardChanged
 }

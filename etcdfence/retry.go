@@ -33,12 +33,12 @@ func attemptTimeout(ttl time.Duration) time.Duration {
 
 // retry calls attempt until it succeeds, fails for good or ctx ends. Only for
 // attempts that may be repeated whatever became of the one before.
-func (c *Cluster) retry(ctx context.Context, what string, attempt func() error) error {
+func (c *conn) retry(ctx context.Context, what string, attempt func() error) error {
 	return c.retryAfter(ctx, backoff.Backoff{}, what, attempt)
 }
 
 // retryAfter is retry with waits of the caller's.
-func (c *Cluster) retryAfter(ctx context.Context, b backoff.Backoff, what string, attempt func() error) error {
+func (c *conn) retryAfter(ctx context.Context, b backoff.Backoff, what string, attempt func() error) error {
 	for {
 		err := attempt()
 		if err == nil || permanent(err) {

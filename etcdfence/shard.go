@@ -16,8 +16,9 @@ import (
 // concurrently. It owns no goroutine; Term and Registration do.
 type Shard struct {
 	*Cluster
-	id int
-	k  keys
+	*conn // to the shard's own etcd
+	id    int
+	k     keys
 
 	mu       sync.Mutex
 	sizes    headIndex // stored sizes of head entries met so far
@@ -31,7 +32,9 @@ type Shard struct {
 func Open(cli *clientv3.Client, cluster string, shard int, o Options) *Shard {
 	c := OpenCluster(cli, cluster, o)
 	c.log = c.log.With("shard", shard)
-	return &Shard{Cluster: c, id: shard, k: newKeys(cluster, shard)}
+	s := &Shard{Cluster: c, id: shard, k: newKeys(cluster, shard)}
+	s.conn = &conn{common: c.common, locate: s.locateShard}
+	return s
 }
 
 // State is what etcd holds of a shard at one revision.

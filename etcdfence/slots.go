@@ -35,27 +35,37 @@ func (f *folders) sibling(name string) string {
 
 func (c *Cluster) slotsFolder() string { return c.folders.sibling("slots") }
 
-// readFolder returns the values of all keys that begin with prefix, by what follows it.
-func (c *Cluster) readFolder(ctx context.Context, prefix string) (map[string]string, error) {
-	v := folderView{c: c, prefix: prefix, fn: func(map[string]string) {}}
-	_, err := v.Sync(ctx)
-	return v.values, err
-}
+func (c *Cluster) slotsKey(shard int) string { return c.slotsFolder() + fmt.Sprintf("%04d", shard) }
 
-// Slots reads what all shards have published. Error: wal.ErrCorrupt.
+// Slots reads what all shards have published, trying until ctx ends. Error: wal.ErrCorrupt.
 func (c *Cluster) Slots(ctx context.Context) (Slots, error) {
-	values, err := c.readFolder(ctx, c.slotsFolder())
+	p, err := c.Placement(ctx)
 	if err != nil {
 		return nil, err
 	}
-	return new(slotsParser).parse(values)
+	parts, err := gather(ctx, c, c.asked(p), needsAll, func(ctx context.Context, to *conn) (map[string]string, error) {
+		return to.readFolder(ctx, c.slotsFolder())
+	})
+	if err != nil {
+		return nil, err
+	}
+	return new(slotsParser).parse(mergeFolders(byEtcd(parts)))
+}
+
+// OwnSlots is Slots for this shard alone. It needs no other etcd.
+func (s *Shard) OwnSlots(ctx context.Context) (Slots, error) {
+	resp, err := s.read(ctx, clientv3.OpGet(s.slotsKey(s.id)))
+	if err != nil {
+		return nil, fmt.Errorf("read the shard's slots: %w", err)
+	}
+	return new(slotsParser).parse(folderOf(s.slotsFolder(), resp.Responses[0].GetResponseRange().Kvs))
 }
 
 // WatchSlots calls fn with what all shards have published, now and after each change, until ctx ends.
 // It survives etcd outages. fn may keep the map. A value that cannot be read is logged and left out.
 func (c *Cluster) WatchSlots(ctx context.Context, fn func(Slots)) error {
 	var p slotsParser
-	return c.watchShardFolder(ctx, c.slotsFolder(), func(values map[string]string) {
+	return c.watchMergedFolder(ctx, c.slotsFolder(), func(values map[string]string) {
 		slots, err := p.parse(values)
 		if err != nil {
 			c.log.Warn("cannot read a shard's slots", "err", err)
@@ -86,7 +96,7 @@ func (c *Cluster) WatchSlotMap(ctx context.Context, fn func(merged *slot.Map, fe
 		return s
 	}
 	var known map[string]*summary
-	return c.watchShardFolder(ctx, c.slotsFolder(), func(values map[string]string) {
+	return c.watchMergedFolder(ctx, c.slotsFolder(), func(values map[string]string) {
 		merged, fenced, current := &slot.Map{}, map[int]bool{}, make(map[string]*summary, len(values))
 		for name, value := range values {
 			s := known[name]
@@ -144,7 +154,7 @@ func (p *SlotsPublisher) Publish(ctx context.Context, st *migration.State) error
 	t, s := p.t, p.t.s
 	ctx, release := t.bind(ctx)
 	defer release()
-	key, value := s.slotsFolder()+fmt.Sprintf("%04d", s.id), string(st.Encode())
+	key, value := s.slotsKey(s.id), string(st.Encode())
 	var b backoff.Backoff
 	for {
 		resp, err := s.do(ctx, "put", t.attemptTimeout(), clientv3.OpTxn(

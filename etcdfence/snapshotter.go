@@ -29,13 +29,17 @@ type Snapshotter struct {
 // BecomeSnapshotter takes the place for a node, whose id is for people. Error:
 // ErrSnapshotterExists.
 func (s *Shard) BecomeSnapshotter(ctx context.Context, nodeID string) (*Snapshotter, error) {
-	session, err := concurrency.NewSession(s.cli, concurrency.WithTTL(int(snapshotterTTL.Seconds())), concurrency.WithContext(ctx))
+	cli, err := s.Client(ctx)
+	if err != nil {
+		return nil, err
+	}
+	session, err := concurrency.NewSession(cli, concurrency.WithTTL(int(snapshotterTTL.Seconds())), concurrency.WithContext(ctx))
 	if err != nil {
 		return nil, fmt.Errorf("open an etcd session: %w", err)
 	}
 	p := &Snapshotter{s: s, session: session}
 	key := s.k.snapshotter()
-	resp, err := s.cli.Txn(ctx).If(clientv3.Compare(clientv3.CreateRevision(key), "=", 0)).
+	resp, err := cli.Txn(ctx).If(clientv3.Compare(clientv3.CreateRevision(key), "=", 0)).
 		Then(clientv3.OpPut(key, nodeID, clientv3.WithLease(session.Lease()))).Commit()
 	if err == nil && !resp.Succeeded {
 		err = ErrSnapshotterExists
@@ -52,7 +56,7 @@ func (s *Shard) BecomeSnapshotter(ctx context.Context, nodeID string) (*Snapshot
 func (p *Snapshotter) Lost() <-chan struct{} { return p.session.Done() }
 
 // Fence names the key and its CreateRevision, as key@revision: while that key is there, nobody
-// else has the place.
+// else has the place. The key is in the shard's etcd, see Shard.Client.
 func (p *Snapshotter) Fence() string { return fmt.Sprintf("%s@%d", p.s.k.snapshotter(), p.revision) }
 
 // Close gives the place back, as far as etcd can be reached.
@@ -61,5 +65,5 @@ func (p *Snapshotter) Close() {
 	ctx, cancel := context.WithTimeout(context.Background(), snapshotterTTL)
 	defer cancel()
 	// Otherwise the lease ends by itself.
-	_, _ = p.s.cli.Revoke(ctx, p.session.Lease())
+	_, _ = p.session.Client().Revoke(ctx, p.session.Lease())
 }

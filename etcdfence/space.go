@@ -72,7 +72,11 @@ func (s Space) with(r *clientv3.StatusResponse) Space {
 }
 
 // statuses asks all members for their status, which each must answer soon.
-func statuses(ctx context.Context, cli *clientv3.Client) ([]*clientv3.StatusResponse, error) {
+func (c *conn) statuses(ctx context.Context) ([]*clientv3.StatusResponse, error) {
+	cli, err := c.connect(ctx)
+	if err != nil {
+		return nil, err
+	}
 	if cli.Maintenance == nil { // a client that somebody has put together
 		return nil, errors.New("read etcd's status: the client has no maintenance API")
 	}
@@ -102,7 +106,7 @@ func statuses(ctx context.Context, cli *clientv3.Client) ([]*clientv3.StatusResp
 
 // Space asks etcd how full it is.
 func (s *Shard) Space(ctx context.Context) (sp Space, err error) {
-	all, err := statuses(ctx, s.cli)
+	all, err := s.statuses(ctx)
 	for _, r := range all {
 		sp = sp.with(r)
 	}

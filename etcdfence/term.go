@@ -10,13 +10,14 @@ import (
 
 	"github.com/redoubtdb/redoubt/internal/base/backoff"
 	"github.com/redoubtdb/redoubt/internal/base/broken"
+	"github.com/redoubtdb/redoubt/internal/etcd/etcdset"
 	"github.com/redoubtdb/redoubt/wal"
 	clientv3 "go.etcd.io/etcd/client/v3"
 )
 
 // Term is a node's time as a shard's leader, from a won campaign until its
-// lease ends, it is fenced or gives up. It is a wal.Writer and a wal.Pipeline. It owns four
-// goroutines: renewal, the watches over the deadline and over etcd's space, and compaction;
+// lease ends, it is fenced or gives up. It is a wal.Writer and a wal.Pipeline. It owns the
+// goroutines for renewal, compaction, and the watches over the deadline, etcd's space and pauses;
 // Close or Resign ends them.
 type Term struct {
 	s         *Shard
@@ -26,6 +27,7 @@ type Term struct {
 	keeper    keeper
 	renewal   renewal // as it is written down
 	deadline  *deadline
+	pauses    pauseGate
 
 	lost     chan struct{}
 	lostOnce sync.Once
@@ -72,6 +74,9 @@ func newTerm(s *Shard, l lease, r renewal, epoch int64, tail wal.Position, seale
 	t.wg.Go(t.watchDeadline)
 	t.wg.Go(t.compact)
 	t.wg.Go(t.watchSpace)
+	if s.Etcd() != etcdset.Main {
+		t.wg.Go(t.watchPauses)
+	}
 	return t
 }
 

@@ -289,7 +289,7 @@ func (c *Cluster) changedTopology(ctx context.Context, stored *mvccpb.KeyValue, 
 	if was != nil && len(joining) == 0 {
 		return next, nil
 	}
-	nodes, err := c.Nodes(ctx)
+	nodes, err := c.findNodes(ctx, needsAll, c.folders.nodes)
 	if err != nil {
 		return nil, err
 	}

@@ -202,7 +202,7 @@ func (s *Shard) compactTo(ctx context.Context, rev int64) error {
 	ctx, cancel := attempt(ctx, requestTimeout)
 	defer cancel()
 	start := time.Now()
-	_, err := s.cli.Compact(ctx, rev)
+	_, err := s.lastClient().Compact(ctx, rev)
 	if errors.Is(err, rpctypes.ErrPermissionDenied) {
 		return nil // with auth on only etcd's root may: the control plane compacts then, and etcd itself
 	}

@@ -60,6 +60,8 @@ type Config struct {
 	ClusterAnnounceHostname      string `setting:"cluster-announce-hostname"`
 	ClusterAnnounceDomain        string `setting:"cluster-announce-domain"`
 	ClusterPreferredEndpointType string `setting:"cluster-preferred-endpoint-type"`
+	// ShardEtcd names the registered etcd cluster for a new shard's log; "": the least loaded one.
+	ShardEtcd string `setting:"shard-etcd"`
 
 	// Network replaces the operating system's TCP, for tests. It excludes TLS and implies NoEventLoops. Nil: TCP.
 	Network Network

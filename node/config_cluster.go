@@ -28,6 +28,8 @@ func (c *Config) checkCluster() error {
 		return errors.New("cluster-listen and cluster-tls-listen are for a cluster with one shard; start the nodes of other shards with cluster-enabled")
 	case c.ClusterEndpointListen != "" && !c.clusterMode():
 		return errors.New("cluster-endpoint-listen needs cluster-enabled or cluster-listen")
+	case c.ShardEtcd != "" && !c.ClusterEnabled:
+		return errors.New("shard-etcd needs cluster-enabled")
 	case c.ClusterTLSListen != "" && c.TLS.Listen == "":
 		return errors.New("cluster-tls-listen needs tls-port and its certificate")
 	}

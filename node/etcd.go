@@ -6,8 +6,25 @@ import (
 	"strings"
 
 	"github.com/redoubtdb/redoubt/etcdfence"
+	"github.com/redoubtdb/redoubt/internal/etcd/etcdset"
 	"github.com/redoubtdb/redoubt/node/command"
 )
+
+// placeShard decides the shard's etcd cluster, if this is its first node. It must precede every request for the shard.
+func (n *Node) placeShard(ctx context.Context) error {
+	if !n.cfg.clusterMode() {
+		return nil
+	}
+	name, err := n.shard.PlaceShard(ctx, n.cfg.Shard, n.cfg.ShardEtcd)
+	if err != nil {
+		return err
+	}
+	if name != etcdset.Main {
+		n.log.Info("the shard's log is in an additional etcd cluster", "etcd", name)
+	}
+	_, err = n.shard.Client(ctx) // the registration names the etcd
+	return err
+}
 
 // examineEtcd warns of an etcd that is not as it should be, once.
 func (n *Node) examineEtcd(ctx context.Context) error {

@@ -29,7 +29,7 @@ func (n *Node) mayContinueLog(ctx context.Context, applied uint64) error {
 	if !due || broken.Is(broken.OldLogTrusted) {
 		return n.outrun(ctx, n.replicas(), applied)
 	}
-	nodes, err := n.shard.Nodes(ctx) // a watch stays silent if etcd's revision went back
+	nodes, err := n.shard.Peers(ctx) // a watch stays silent if etcd's revision went back
 	if err == nil {
 		err = n.outrun(ctx, nodes, applied)
 	}

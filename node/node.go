@@ -170,6 +170,18 @@ func (n *Node) Role() Role { return n.engine.Role() }
 // and etcd do not belong together, or not any more, or the node may not be part of
 // its sharded cluster (see ErrShardRemoved).
 func (n *Node) Run(ctx context.Context) error {
+	err := n.placeShard(ctx)
+	if err == nil {
+		err = n.runDuties(ctx)
+	}
+	if ctx.Err() != nil && errors.Is(err, context.Canceled) {
+		return nil
+	}
+	return err
+}
+
+// runDuties runs all goroutines of the node, until ctx ends or one fails.
+func (n *Node) runDuties(ctx context.Context) error {
 	g, gctx := errgroup.WithContext(ctx)
 	g.Go(func() error { return n.watchTopology(gctx) })
 	g.Go(func() error { return n.awaitRefusal(gctx) })
@@ -207,9 +219,6 @@ func (n *Node) Run(ctx context.Context) error {
 	})
 	err := g.Wait()
 	n.untold.Wait()
-	if ctx.Err() != nil && errors.Is(err, context.Canceled) {
-		return nil
-	}
 	return err
 }
 

@@ -112,7 +112,7 @@ func (r rotation) due(last rotation, shared bool) bool {
 
 // first makes sure that no other node has data of a shard that etcd does not know.
 func (n *Node) first(ctx context.Context) error {
-	nodes, err := n.shard.Nodes(ctx)
+	nodes, err := n.shard.Peers(ctx)
 	if err != nil {
 		return err
 	}

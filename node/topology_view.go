@@ -222,7 +222,7 @@ func (n *Node) describeCluster() etcdfence.NodeCluster {
 		return etcdfence.NodeCluster{}
 	}
 	c := n.clusterAddresses()
-	c.StandalonePort, c.Member = n.cfg.standalonePort(), n.topology.member.Load()
+	c.StandalonePort, c.Member, c.Etcd = n.cfg.standalonePort(), n.topology.member.Load(), n.shard.Etcd()
 	c.MaxMemory, c.Databases, c.ManagedParameters = n.engine.Limits.Memory.Load(), n.cfg.Databases, n.cfg.ManagedParameters
 	return c
 }

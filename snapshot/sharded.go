@@ -138,7 +138,7 @@ func (r *Repo) listFor(ctx context.Context, shard int) ([]Summary, error) {
 
 // slotsReader is a Head that also knows the shards' moves, as *etcdfence.Shard does.
 type slotsReader interface {
-	Slots(context.Context) (etcdfence.Slots, error)
+	OwnSlots(context.Context) (etcdfence.Slots, error)
 }
 
 var _ slotsReader = (*etcdfence.Shard)(nil)
@@ -153,7 +153,7 @@ func pinned(ctx context.Context, shard int, head Head, good []Summary) (*retaine
 	if !ok {
 		return nil, nil
 	}
-	slots, err := reader.Slots(ctx)
+	slots, err := reader.OwnSlots(ctx)
 	if err != nil || slots[shard] == nil {
 		return nil, err
 	}

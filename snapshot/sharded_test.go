@@ -193,7 +193,7 @@ type publishedLog struct {
 	state *migration.State
 }
 
-func (l publishedLog) Slots(context.Context) (etcdfence.Slots, error) {
+func (l publishedLog) OwnSlots(context.Context) (etcdfence.Slots, error) {
 	return etcdfence.Slots{0: l.state}, nil
 }
 

@@ -24,6 +24,7 @@ import (
 	"github.com/redoubtdb/redoubt/internal/config"
 	"github.com/redoubtdb/redoubt/internal/crypto/tlsfiles"
 	"github.com/redoubtdb/redoubt/internal/etcd/etcdpick"
+	"github.com/redoubtdb/redoubt/internal/etcd/etcdset"
 	"github.com/redoubtdb/redoubt/s3segments"
 )
 
@@ -145,7 +146,7 @@ func (c *connection) dialEtcd(ctx context.Context) (*clientv3.Client, error) {
 		}
 		cfg.DialOptions = append(cfg.DialOptions, grpc.WithTransportCredentials(c.etcdTLS().Credentials()))
 	}
-	cli, err := clientv3.New(cfg)
+	cli, err := etcdset.New(cfg)
 	if err != nil {
 		return nil, fmt.Errorf("connect to etcd: %w", err)
 	}

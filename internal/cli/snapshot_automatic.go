@@ -80,8 +80,12 @@ func makeAutomatic(cmd *cobra.Command, s *session, gc snapshot.GCOptions, fromSt
 	if err != nil {
 		return fmt.Errorf("%s: %w; only nodes run this command, use `redoubt snapshot create` instead", reconcile.FenceEnv, err)
 	}
+	etcd, err := s.fence().Client(ctx)
+	if err != nil {
+		return err
+	}
 	may := func(ctx context.Context) error {
-		err := place.Check(ctx, s.etcd)
+		err := place.Check(ctx, etcd)
 		if errors.Is(err, reconcile.ErrDeposed) {
 			err = errors.New("another node is now responsible for the shard's snapshots")
 		}

@@ -66,6 +66,7 @@ var sections = []section{
 		{Name: "cluster-announce-domain", Kind: hostName, Places: Node, Help: "derive the host name advertised to cluster clients from the IP address, as in 10-0-1-17.DOMAIN, unless cluster-announce-hostname is set"},
 		{Name: "cluster-preferred-endpoint-type", Kind: oneOf("ip", "hostname", "unknown-endpoint"), Default: "ip", Places: Node | DevConf | Runtime,
 			Help: "how redirects and CLUSTER SLOTS name a node: ip, hostname or unknown-endpoint"},
+		{Name: "shard-etcd", Kind: text, Places: Node, Help: "name of the registered etcd cluster for a new shard's log; by default the one with the fewest shards"},
 		{Name: "cluster-hold-timeout", Kind: Integer(1, 3_600_000), Default: "30000", Places: Runtime,
 			Help: "milliseconds for which a cluster client's request is held during a failover or slot migration before its connection is closed"},
 		{Name: "cluster-slot-stats-enabled", Kind: Switch, Default: "no", Places: Runtime,

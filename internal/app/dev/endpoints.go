@@ -15,6 +15,7 @@ import (
 
 	"github.com/redoubtdb/redoubt/internal/base/atomicfile"
 	"github.com/redoubtdb/redoubt/internal/etcd/etcdpick"
+	"github.com/redoubtdb/redoubt/internal/etcd/etcdset"
 )
 
 // ErrNotRunning: no dev runs on the directory.
@@ -59,7 +60,11 @@ func (e Endpoints) Shards() (shards []int) {
 }
 
 func (e Endpoints) dialEtcd() (*clientv3.Client, error) {
-	return clientv3.New(clientv3.Config{Endpoints: e.Etcd, Logger: zap.NewNop(), DialOptions: etcdpick.DialOptions()})
+	return etcdset.New(etcdClientConfig(e.Etcd))
+}
+
+func etcdClientConfig(endpoints []string) clientv3.Config {
+	return clientv3.Config{Endpoints: endpoints, Logger: zap.NewNop(), DialOptions: etcdpick.DialOptions()}
 }
 
 // API is where the control plane is reached.

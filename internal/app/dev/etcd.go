@@ -19,6 +19,8 @@ import (
 	"go.etcd.io/etcd/server/v3/etcdserver/api/v3client"
 	"go.uber.org/zap"
 	"go.uber.org/zap/zapcore"
+
+	"github.com/redoubtdb/redoubt/internal/etcd/etcdset"
 )
 
 // etcd is the embedded member and a client that calls it without a network.
@@ -78,6 +80,7 @@ func startEtcd(ctx context.Context, dir, socket string, log *slog.Logger) (*etcd
 		return nil, errors.Join(fmt.Errorf("dev: start etcd: %w", err), e.close())
 	}
 	e.client = v3client.New(server.Server)
+	etcdset.Enable(e.client, etcdset.Dial(etcdClientConfig(nil)))
 	return e, nil
 }
 

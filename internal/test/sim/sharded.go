@@ -13,6 +13,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/redoubtdb/redoubt/etcdfence"
+	"github.com/redoubtdb/redoubt/internal/test/sim/memetcd"
 	"github.com/redoubtdb/redoubt/internal/test/sim/world"
 	"github.com/redoubtdb/redoubt/node"
 	"github.com/redoubtdb/redoubt/s3segments"
@@ -23,6 +24,7 @@ type ShardedOptions struct {
 	Seed uint64 // of the latencies
 	// Shards is the number of shards that the topology is created with. 0 starts one shard and creates no topology.
 	Shards    int
+	Etcds     []string           // additional etcd clusters, over which the shards are spread
 	Nodes     int                // per shard; default 2
 	Configure func(*node.Config) // called at each start of a node
 	Log       io.Writer          // of all nodes; default: the test's output
@@ -31,9 +33,10 @@ type ShardedOptions struct {
 // Sharded is shards of real nodes in cluster mode, in one simulated world. One goroutine at a time may add shards.
 type Sharded struct {
 	*world.World
-	Shards map[int]*Shard     // by number; their nodes are named s<shard>n<node>
-	Admin  *world.Process     // the host of the test itself
-	Etcd   *etcdfence.Cluster // the cluster in etcd, as Admin sees it
+	Shards map[int]*Shard             // by number; their nodes are named s<shard>n<node>
+	Admin  *world.Process             // the host of the test itself
+	Etcd   *etcdfence.Cluster         // the cluster in etcd, as Admin sees it
+	Etcds  map[string]*memetcd.Server // those of ShardedOptions.Etcds
 
 	t   testing.TB
 	o   ShardedOptions
@@ -44,7 +47,7 @@ type Sharded struct {
 // synctest.Test, and ends with the test.
 func StartSharded(t testing.TB, o ShardedOptions) *Sharded {
 	t.Helper()
-	c := &Sharded{World: world.New(t, o.Seed), Shards: map[int]*Shard{}, t: t, o: o, log: newLogger(cmp.Or(o.Log, t.Output()))}
+	c := &Sharded{World: world.New(t, o.Seed), Shards: map[int]*Shard{}, Etcds: map[string]*memetcd.Server{}, t: t, o: o, log: newLogger(cmp.Or(o.Log, t.Output()))}
 	t.Cleanup(func() { // runs after the processes are killed
 		for _, s := range c.Shards {
 			s.running.Wait()
@@ -52,12 +55,18 @@ func StartSharded(t testing.TB, o ShardedOptions) *Sharded {
 	})
 	c.Admin = c.Process("admin", Cluster)
 	c.Etcd = etcdfence.OpenCluster(c.Admin.Etcd, Cluster, etcdfence.Options{})
+	for _, name := range o.Etcds {
+		c.Etcds[name] = c.AddEtcd(name)
+	}
 	if o.Shards > 0 {
 		if _, err := c.Etcd.CreateTopology(t.Context(), o.Shards); err != nil {
 			t.Fatal(err)
 		}
 	}
 	for number := range max(o.Shards, 1) {
+		if _, err := c.Etcd.PlaceShard(t.Context(), number, ""); err != nil { // in turn: main, then Etcds by name
+			t.Fatal(err)
+		}
 		c.NewShard(number, nil).StartAll()
 	}
 	if err := c.AwaitHealthy(t.Context()); err != nil {

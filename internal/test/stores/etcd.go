@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/redoubtdb/redoubt/internal/base/timerslack"
+	"github.com/redoubtdb/redoubt/internal/etcd/etcdset"
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.uber.org/zap"
@@ -182,7 +183,7 @@ func (e *Etcd) Ping(ctx context.Context, i int) error {
 }
 
 func (e *Etcd) dial(urls ...string) (*clientv3.Client, error) {
-	cli, err := clientv3.New(clientv3.Config{
+	cli, err := etcdset.New(clientv3.Config{
 		Endpoints:   urls,
 		TLS:         e.tls,
 		DialTimeout: 5 * time.Second,

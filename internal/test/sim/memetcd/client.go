@@ -47,7 +47,7 @@ func call[Req, Resp any](ctx context.Context, c conn, r Req, handle func(Req) (R
 		resp Resp
 		err  error
 	}
-	a, err := fabric.Call(ctx, c.host, Host, func() (a answer) {
+	a, err := fabric.Call(ctx, c.host, c.s.host, func() (a answer) {
 		c.s.mu.Lock()
 		defer c.s.mu.Unlock()
 		if c.s.stopped {

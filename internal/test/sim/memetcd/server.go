@@ -24,6 +24,8 @@ const memberID = 1
 
 // Server is an etcd cluster. It is safe for concurrent use and owns no goroutine.
 type Server struct {
+	host string
+
 	mu        sync.Mutex
 	store     *store
 	leases    map[int64]*lease
@@ -35,8 +37,11 @@ type Server struct {
 }
 
 // New returns an empty, running server. Stop releases its timers.
-func New() *Server {
-	return &Server{store: newStore(), leases: map[int64]*lease{}, raftTerm: 1, watches: map[*watch]struct{}{}}
+func New() *Server { return NewAt(Host) }
+
+// NewAt is New with another name than Host.
+func NewAt(host string) *Server {
+	return &Server{host: host, store: newStore(), leases: map[int64]*lease{}, raftTerm: 1, watches: map[*watch]struct{}{}}
 }
 
 // Stop takes the cluster down until Start. Requests fail, leases do not expire, and watches are silent.

@@ -114,7 +114,7 @@ type watcher struct {
 
 // Watch returns when the server has the watch, as etcd's client does.
 func (c *watcher) Watch(ctx context.Context, key string, opts ...clientv3.OpOption) clientv3.WatchChan {
-	op, route := clientv3.OpGet(key, opts...), c.host.To(Host)
+	op, route := clientv3.OpGet(key, opts...), c.host.To(c.s.host)
 	md, _ := metadata.FromOutgoingContext(ctx)
 	w := &watch{
 		client: c, op: op, keys: span{op.KeyBytes(), op.RangeBytes()}, requiresLeader: len(md.Get(rpctypes.MetadataRequireLeaderKey)) > 0,

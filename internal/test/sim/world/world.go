@@ -4,11 +4,14 @@ package world
 
 import (
 	"context"
+	"fmt"
+	"sync"
 	"testing"
 	"time"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
+	"github.com/redoubtdb/redoubt/internal/etcd/etcdset"
 	"github.com/redoubtdb/redoubt/internal/test/sim/fabric"
 	"github.com/redoubtdb/redoubt/internal/test/sim/memetcd"
 	"github.com/redoubtdb/redoubt/internal/test/sim/memnet"
@@ -32,6 +35,8 @@ type World struct {
 	t   testing.TB
 	s3  mems3.Server
 	net memnet.Network
+
+	etcds sync.Map // the additional *memetcd.Server, by endpoint
 }
 
 // New returns an empty world that ends with the test. It must be called inside synctest.Test.
@@ -40,10 +45,23 @@ func New(t testing.TB, seed uint64) *World {
 	w.Fabric.Add(fabric.Rule{To: mems3.Host, Delay: s3Latency})
 	t.Cleanup(func() {
 		w.Etcd.Stop()
+		for _, s := range w.etcds.Range {
+			s.(*memetcd.Server).Stop()
+		}
 		time.Sleep(linger)
 		w.Fabric.Close()
 	})
 	return w
+}
+
+// AddEtcd starts an additional etcd, unless it exists, and registers it. The rules of the fabric know it by its name.
+func (w *World) AddEtcd(name string) *memetcd.Server {
+	endpoint := "http://" + name + ":2379"
+	s, _ := w.etcds.LoadOrStore(endpoint, memetcd.NewAt(name))
+	if err := etcdset.Register(w.t.Context(), w.Process("operator", "any").Etcd, name, []string{endpoint}); err != nil {
+		w.t.Fatalf("register etcd %s: %v", name, err)
+	}
+	return s.(*memetcd.Server)
 }
 
 // Process is a host with its clients.
@@ -62,6 +80,13 @@ func (w *World) Process(name, cluster string) *Process {
 		w.t.Fatalf("open the object store of %s: %v", name, err)
 	}
 	cli := w.Etcd.Client(h)
+	etcdset.Enable(cli, func(endpoints []string) (*clientv3.Client, error) {
+		s, ok := w.etcds.Load(endpoints[0])
+		if !ok {
+			return nil, fmt.Errorf("the simulation has no etcd at %s", endpoints[0])
+		}
+		return s.(*memetcd.Server).Client(h), nil
+	})
 	w.t.Cleanup(func() {
 		h.Kill()
 		_ = cli.Close() // always reports that its context has ended
