@@ -173,7 +173,12 @@ func inVirtualTime(t *testing.T, test func(t *testing.T, e *env)) {
 
 func (e *env) open() *Shard { return e.openWith(e.cli) }
 
-func (e *env) openWith(cli *clientv3.Client) *Shard { return Open(cli, e.cluster, 7, e.opts) }
+// openWith skips the lookup of the shard's etcd, which would use up a fault that is meant for the first read.
+func (e *env) openWith(cli *clientv3.Client) *Shard {
+	s := Open(cli, e.cluster, 7, e.opts)
+	s.conn = s.Cluster.conn
+	return s
+}
 
 func (e *env) ctx() context.Context {
 	ctx, cancel := context.WithTimeout(context.Background(), 30*time.Second)

@@ -150,7 +150,7 @@ func (r *round) checkNewerFormat(ctx context.Context) error {
 	e := tail.Next(wal.KindEffects, tail.Epoch, time.Now().UnixMilli(), nil)
 	value := wal.Encode(nil, e)
 	value[formatByte] = laterFormat
-	if _, err := r.admin.Etcd.Put(ctx, fmt.Sprintf("/redoubt/%s/shards/%04d/log/%020d", Cluster, s.number, e.Seq), string(value)); err != nil {
+	if _, err := s.client.Put(ctx, fmt.Sprintf("/redoubt/%s/shards/%04d/log/%020d", Cluster, s.number, e.Seq), string(value)); err != nil {
 		return err
 	}
 	s.StartAll()

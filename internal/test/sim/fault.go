@@ -10,7 +10,6 @@ import (
 
 	"github.com/redoubtdb/redoubt/internal/test/faults/workload"
 	"github.com/redoubtdb/redoubt/internal/test/sim/fabric"
-	"github.com/redoubtdb/redoubt/internal/test/sim/memetcd"
 	"github.com/redoubtdb/redoubt/internal/test/sim/mems3"
 )
 
@@ -43,10 +42,10 @@ var faults = map[string]struct {
 // noises are lesser faults, which last as long as the fault that they accompany. None prevents a failover.
 var noises = map[string]func(*fault) []fabric.Rule{
 	"slow-etcd": func(f *fault) []fabric.Rule {
-		return []fabric.Rule{{To: memetcd.Host, Delay: f.between(0, 30*time.Millisecond)}, {From: memetcd.Host, Delay: f.between(0, 30*time.Millisecond)}}
+		return []fabric.Rule{{To: f.etcd().Host(), Delay: f.between(0, 30*time.Millisecond)}, {From: f.etcd().Host(), Delay: f.between(0, 30*time.Millisecond)}}
 	},
 	"slow-replica": func(f *fault) []fabric.Rule {
-		return []fabric.Rule{{From: memetcd.Host, To: f.replica().ID, Delay: f.between(100*time.Millisecond, 400*time.Millisecond)}}
+		return []fabric.Rule{{From: f.etcd().Host(), To: f.replica().ID, Delay: f.between(100*time.Millisecond, 400*time.Millisecond)}}
 	},
 	"slow-s3": func(f *fault) []fabric.Rule {
 		return []fabric.Rule{{From: f.primary.ID, To: mems3.Host, Delay: f.between(0, time.Second)}}

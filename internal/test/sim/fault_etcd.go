@@ -9,12 +9,11 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/redoubtdb/redoubt/internal/test/sim/fabric"
-	"github.com/redoubtdb/redoubt/internal/test/sim/memetcd"
 )
 
 // partitionPrimary cuts the primary off from etcd, in one direction or both, while clients still reach it.
 func partitionPrimary(ctx context.Context, f *fault) error {
-	rules := fabric.Between(f.primary.ID, memetcd.Host, f.blocking())
+	rules := fabric.Between(f.primary.ID, f.etcd().Host(), f.blocking())
 	f.add([][]fabric.Rule{rules, rules[:1], rules[1:]}[f.rand.IntN(3)]...)
 	if err := f.takeover(ctx); err != nil {
 		return err
@@ -25,10 +24,10 @@ func partitionPrimary(ctx context.Context, f *fault) error {
 
 // endLeaseEarly revokes the lease of a primary that does not hear of it, as an etcd leader does after a long pause.
 func endLeaseEarly(ctx context.Context, f *fault) error {
-	f.add(fabric.Between(f.primary.ID, memetcd.Host, fabric.Drop)...)
+	f.add(fabric.Between(f.primary.ID, f.etcd().Host(), fabric.Drop)...)
 	st, err := f.Fence.State(ctx)
 	if err == nil && st.Leader != nil && st.Leader.Epoch == f.epoch {
-		_, err = f.Admin.Etcd.Revoke(ctx, clientv3.LeaseID(st.Leader.LeaseID))
+		_, err = f.client.Revoke(ctx, clientv3.LeaseID(st.Leader.LeaseID))
 	}
 	if err != nil {
 		return err
@@ -44,7 +43,7 @@ func endLeaseEarly(ctx context.Context, f *fault) error {
 // became of its appends.
 func lostAnswers(_ context.Context, f *fault) error {
 	for range 3 {
-		remove := f.add(fabric.Rule{From: memetcd.Host, To: f.primary.ID, Effect: fabric.Drop})
+		remove := f.add(fabric.Rule{From: f.etcd().Host(), To: f.primary.ID, Effect: fabric.Drop})
 		f.wait(lease/20, lease/2)
 		remove()
 		f.wait(0, lease/4)
@@ -57,7 +56,7 @@ func lostAnswers(_ context.Context, f *fault) error {
 func lostRequests(ctx context.Context, f *fault) error {
 	f.env.SlowDown(paceHealthy)
 	for range 8 {
-		rule := fabric.Between(f.primary.ID, memetcd.Host, fabric.Drop)[f.rand.IntN(2)]
+		rule := fabric.Between(f.primary.ID, f.etcd().Host(), fabric.Drop)[f.rand.IntN(2)]
 		if f.coin() {
 			rule.Effect, rule.Delay = fabric.Pass, f.between(time.Millisecond, lease/2)
 		}
@@ -74,11 +73,11 @@ func lostRequests(ctx context.Context, f *fault) error {
 // slowAnswers delays the answers to renewals by almost their timeout, and then lets no request through. A primary
 // that counts its lease from the answer believes in it for longer than etcd does.
 func slowAnswers(ctx context.Context, f *fault) error {
-	f.add(fabric.Rule{From: memetcd.Host, To: f.primary.ID, Delay: lease / 3 * 9 / 10})
+	f.add(fabric.Rule{From: f.etcd().Host(), To: f.primary.ID, Delay: lease / 3 * 9 / 10})
 	f.wait(lease, 2*lease)
-	f.add(fabric.Rule{From: f.primary.ID, To: memetcd.Host, Effect: fabric.Drop})
+	f.add(fabric.Rule{From: f.primary.ID, To: f.etcd().Host(), Effect: fabric.Drop})
 	time.Sleep(lease / 3)
-	f.add(fabric.Rule{From: memetcd.Host, To: f.primary.ID, Effect: fabric.Drop})
+	f.add(fabric.Rule{From: f.etcd().Host(), To: f.primary.ID, Effect: fabric.Drop})
 	if err := f.takeover(ctx); err != nil {
 		return err
 	}
@@ -89,11 +88,11 @@ func slowAnswers(ctx context.Context, f *fault) error {
 // lateAppend holds the requests of a primary that then dies. They reach etcd while no node leads, while the
 // next leader has not opened its epoch, or after that. In the first two cases only the fence refuses them.
 func lateAppend(ctx context.Context, f *fault) error {
-	release := f.add(fabric.Rule{From: f.primary.ID, To: memetcd.Host, Effect: fabric.Hold})
+	release := f.add(fabric.Rule{From: f.primary.ID, To: f.etcd().Host(), Effect: fabric.Hold})
 	f.wait(100*time.Millisecond, 300*time.Millisecond)
 	f.crash(f.primary)
 	for _, n := range f.Nodes { // lengthens the first two moments
-		f.add(fabric.Rule{From: n.ID, To: memetcd.Host, Delay: 150 * time.Millisecond})
+		f.add(fabric.Rule{From: n.ID, To: f.etcd().Host(), Delay: 150 * time.Millisecond})
 	}
 	var err error
 	switch moment := f.rand.IntN(3); moment {
@@ -119,13 +118,13 @@ func lateAppend(ctx context.Context, f *fault) error {
 func (f *fault) stopEtcd() (start func()) {
 	reconnect := func() {}
 	if f.coin() {
-		f.Etcd.LoseQuorum()
+		f.etcd().LoseQuorum()
 	} else {
-		f.Etcd.Stop()
-		reconnect = f.add(fabric.Between("", memetcd.Host, fabric.Drop)...)
+		f.etcd().Stop()
+		reconnect = f.add(fabric.Between("", f.etcd().Host(), fabric.Drop)...)
 	}
 	return f.undo(sync.OnceFunc(func() {
-		f.Etcd.Start()
+		f.etcd().Start()
 		reconnect()
 	}))
 }
@@ -156,7 +155,7 @@ func etcdOutage(ctx context.Context, f *fault) error {
 // or on the older log.
 func etcdRestored(ctx context.Context, f *fault) error {
 	n, restart := f.Nodes[f.rand.IntN(len(f.Nodes))], f.rand.IntN(3)
-	backup := f.Etcd.Backup()
+	backup := f.etcd().Backup()
 	if restart == 1 {
 		f.crash(n)
 		n.Start()
@@ -172,14 +171,14 @@ func etcdRestored(ctx context.Context, f *fault) error {
 
 	f.auditor.Suspend()
 	f.env.PutBacks.Add(1)
-	f.Etcd.Stop()
-	newest := f.Etcd.Backup()
+	f.etcd().Stop()
+	newest := f.etcd().Backup()
 	f.log.Info("RESTORE the backup")
-	f.Etcd.Restore(backup)
+	f.etcd().Restore(backup)
 	defer func() {
 		f.log.Info("RESTORE the newest state")
-		f.Etcd.Restore(newest)
-		f.Etcd.Start()
+		f.etcd().Restore(newest)
+		f.etcd().Start()
 		f.env.PutBacks.Add(1)
 		f.auditor.Resume()
 		if restart == 2 { // it may have refused the older log, or be about to
@@ -190,7 +189,7 @@ func etcdRestored(ctx context.Context, f *fault) error {
 	if f.coin() {
 		f.wait(0, 4*lease)
 	}
-	f.Etcd.Start()
+	f.etcd().Start()
 	if restart == 2 {
 		f.crash(n)
 		if err := f.Fence.RevokeLeader(ctx, n.ID); err != nil {

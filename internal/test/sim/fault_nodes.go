@@ -7,7 +7,6 @@ import (
 
 	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/test/sim/fabric"
-	"github.com/redoubtdb/redoubt/internal/test/sim/memetcd"
 )
 
 // crashPrimary kills the primary. As on a host with an agent, its death may be reported, and it may be back at once.
@@ -81,7 +80,7 @@ func crashReplica(_ context.Context, f *fault) error {
 // laggingReplica cuts a replica off until what it has missed is in segments only, and then leaves no other node.
 func laggingReplica(ctx context.Context, f *fault) error {
 	n := f.replica()
-	f.add(fabric.Between(n.ID, memetcd.Host, fabric.Drop)...)
+	f.add(fabric.Between(n.ID, f.etcd().Host(), fabric.Drop)...)
 	if f.coin() {
 		f.undo(n.Pause())
 	}

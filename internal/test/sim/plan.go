@@ -18,9 +18,10 @@ type plan struct {
 	workloads []string
 	steps     []step
 
-	shards  int  // at the start; 0: one standalone shard, and no resharding
-	nodes   int  // of each of those shards
-	allJobs bool // the round lasts until every kind of resharding has run
+	shards  int      // at the start; 0: one standalone shard, and no resharding
+	nodes   int      // of each of those shards
+	etcds   []string // additional ones; a fault of etcd hits that of its shard
+	allJobs bool     // the round lasts until every kind of resharding has run
 }
 
 // step is one fault, possibly with a lesser one on top. Both are names.
@@ -43,7 +44,7 @@ func (s step) String() string {
 func (p plan) String() string {
 	text := fmt.Sprintf("seed %d, encrypted: %v, appends in flight: %d, workloads %v, faults %v", p.seed, p.encrypted, p.inFlight, p.workloads, p.steps)
 	if p.shards > 0 {
-		text += fmt.Sprintf(", %d shards of %d nodes", p.shards, p.nodes)
+		text += fmt.Sprintf(", %d shards of %d nodes on %d etcd clusters", p.shards, p.nodes, 1+len(p.etcds))
 	}
 	return text
 }

@@ -13,7 +13,6 @@ import (
 	"github.com/redoubtdb/redoubt/internal/test/faults/audit"
 	"github.com/redoubtdb/redoubt/internal/test/faults/resharder"
 	"github.com/redoubtdb/redoubt/internal/test/sim/fabric"
-	"github.com/redoubtdb/redoubt/internal/test/sim/memetcd"
 	"github.com/redoubtdb/redoubt/node"
 )
 
@@ -62,7 +61,7 @@ func (r *round) tend(ctx context.Context) error {
 	if next := len(r.all()); r.watch.Joined(next - 1) {
 		s := r.cluster.NewShard(next, nil)
 		s.StartAll()
-		return r.add(s)
+		return r.add(ctx, s)
 	}
 	return nil
 }
@@ -111,7 +110,7 @@ func (f *fault) aim(ctx context.Context, at resharder.Moment) error {
 		var slow []fabric.Rule
 		for _, s := range f.running() {
 			for _, n := range s.Nodes {
-				slow = append(slow, fabric.Rule{From: n.ID, To: memetcd.Host, Delay: aimDelay})
+				slow = append(slow, fabric.Rule{From: n.ID, To: s.etcd().Host(), Delay: aimDelay})
 			}
 		}
 		remove := f.add(slow...)

@@ -77,6 +77,7 @@ type round struct {
 type member struct {
 	*Shard
 	number  int
+	client  *clientv3.Client // of the shard's etcd
 	auditor *audit.Auditor
 	retired bool // it has been removed; guarded by round.mu
 }
@@ -153,7 +154,7 @@ func (r *round) start(t *testing.T) (err error) {
 		r.keys = keyring.New(keytest.Open(t, masterKeys...), r.admin.Store, Cluster)
 	}
 	for _, s := range shards {
-		if err := r.add(s); err != nil {
+		if err := r.add(t.Context(), s); err != nil {
 			return err
 		}
 	}
@@ -175,7 +176,7 @@ func (r *round) startShards(t *testing.T, configure func(*node.Config)) (shards 
 		return []*Shard{s}
 	}
 	r.env.UseCluster()
-	r.cluster = StartSharded(t, ShardedOptions{Seed: r.plan.seed, Shards: r.plan.shards, Nodes: r.plan.nodes, Log: &r.result.log, Configure: configure})
+	r.cluster = StartSharded(t, ShardedOptions{Seed: r.plan.seed, Shards: r.plan.shards, Nodes: r.plan.nodes, Etcds: r.plan.etcds, Log: &r.result.log, Configure: configure})
 	for n := range r.plan.shards {
 		shards = append(shards, r.cluster.Shards[n])
 	}
@@ -190,10 +191,16 @@ func targets(s *Shard) (all []workload.Target) {
 }
 
 // add makes the next shard known to the round and its clients, and starts its auditor.
-func (r *round) add(s *Shard) (err error) {
+func (r *round) add(ctx context.Context, s *Shard) (err error) {
 	m := &member{Shard: s, number: len(r.all())}
+	if _, err := s.Fence.PlaceShard(ctx, m.number, ""); err != nil {
+		return err
+	}
+	if m.client, err = s.Fence.Client(ctx); err != nil {
+		return err
+	}
 	o := audit.Options{
-		Connect: func() (*clientv3.Client, error) { return r.Etcd.Client(r.admin.Host), nil },
+		Connect: func() (*clientv3.Client, error) { return s.etcd().Client(r.admin.Host), nil },
 		Cluster: Cluster, Shard: m.number, Segments: s3segments.NewShard(r.admin.Store, m.number), HeadLimit: headLimit,
 		Clock: r.env.Clock, Violations: r.env.Violations,
 	}

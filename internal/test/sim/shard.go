@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/redoubtdb/redoubt/etcdfence"
+	"github.com/redoubtdb/redoubt/internal/test/sim/memetcd"
 	"github.com/redoubtdb/redoubt/internal/test/sim/world"
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
 	"github.com/redoubtdb/redoubt/node"
@@ -42,6 +43,7 @@ type Shard struct {
 	Fence *etcdfence.Shard // the shard in etcd, as Admin sees it
 
 	t         testing.TB
+	etcds     map[string]*memetcd.Server // besides main
 	configure func(*node.Config)
 	log       *slog.Logger
 	running   sync.WaitGroup // all processes, including killed ones that are winding down
@@ -77,6 +79,9 @@ func newLogger(w io.Writer) *slog.Logger {
 		return a
 	}}))
 }
+
+// etcd is the server that has the log. Fence must have made a request since the shard was placed.
+func (s *Shard) etcd() *memetcd.Server { return cmp.Or(s.etcds[s.Fence.Etcd()], s.Etcd) }
 
 // StartAll starts the nodes that are not running.
 func (s *Shard) StartAll() {

@@ -78,7 +78,7 @@ func StartSharded(t testing.TB, o ShardedOptions) *Sharded {
 // NewShard adds a shard whose nodes are not started yet. It does not change the topology. configure, which may be nil,
 // is called after ShardedOptions.Configure.
 func (c *Sharded) NewShard(number int, configure func(*node.Config)) *Shard {
-	s := &Shard{World: c.World, Admin: c.Admin, t: c.t, log: c.log}
+	s := &Shard{World: c.World, Admin: c.Admin, t: c.t, etcds: c.Etcds, log: c.log}
 	s.Fence = etcdfence.Open(c.Admin.Etcd, Cluster, number, etcdfence.Options{Spill: s3segments.NewShard(c.Admin.Store, number)})
 	s.configure = func(cfg *node.Config) {
 		cfg.Shard, cfg.ClusterEnabled = number, true

@@ -16,7 +16,7 @@ import (
 	"go.etcd.io/etcd/api/v3/version"
 )
 
-// Host is the server's name in the rules of a fabric.
+// Host is the name of a server made by New.
 const Host = "etcd"
 
 // memberID is that of the only member.
@@ -43,6 +43,9 @@ func New() *Server { return NewAt(Host) }
 func NewAt(host string) *Server {
 	return &Server{host: host, store: newStore(), leases: map[int64]*lease{}, raftTerm: 1, watches: map[*watch]struct{}{}}
 }
+
+// Host is the server's name in the rules of a fabric.
+func (s *Server) Host() string { return s.host }
 
 // Stop takes the cluster down until Start. Requests fail, leases do not expire, and watches are silent.
 func (s *Server) Stop() {
