@@ -126,6 +126,7 @@ type Agent struct {
 	keeper   *keeper
 	opener   *keywrap.Opener
 	engines  Engines
+	features features
 	nodes    string // directory of their folders
 	lock     *os.File
 	log      *slog.Logger
@@ -149,7 +150,7 @@ func Open(cfg Config) (*Agent, error) {
 	if err != nil {
 		return nil, err
 	}
-	a := &Agent{cfg: cfg, engines: cfg.Engines, relay: relayState{began: make(chan struct{}, 1)}, lock: lock, log: cfg.Logger.With("host", cfg.HostID)}
+	a := &Agent{cfg: cfg, engines: cfg.Engines, features: features{}, relay: relayState{began: make(chan struct{}, 1)}, lock: lock, log: cfg.Logger.With("host", cfg.HostID)}
 	if err := a.open(dir, instance); err != nil {
 		return nil, errors.Join(err, lock.Close())
 	}
@@ -197,6 +198,7 @@ func (a *Agent) open(dir, instance string) error {
 	if err := a.keeper.find(cfg.EndLeft); err != nil {
 		return err
 	}
+	a.relay.outdated.Store(a.keeper.core.hasOutdatedRelay())
 	a.opener = keywrap.NewOpener(cfg.Keys, a.log)
 	for _, n := range a.keeper.core.nodes {
 		if last := n.last(); last != nil {
@@ -264,6 +266,7 @@ func (a *Agent) Healthy() error {
 // attend registers, and brings assignments, until ctx ends or etcd forbids it.
 // Nothing is reported before: the id may be another's.
 func (a *Agent) attend(ctx context.Context, reporter *fleet.Reporter) error {
+	a.self.ClusterEngines = a.features.sharding(ctx, a.engines, a.self.Engines)
 	reg, err := a.fleet.Register(ctx, a.self)
 	if err != nil {
 		return ignoreEnd(ctx, err)
@@ -282,6 +285,7 @@ func (a *Agent) attend(ctx context.Context, reporter *fleet.Reporter) error {
 		}
 	})
 	wg.Go(func() { a.tendHost(wctx, reg) })
+	wg.Go(func() { a.upgradeRelay(wctx) })
 	wg.Go(func() { a.opener.Run(wctx) })
 	for {
 		err = a.fleet.WatchAssignments(wctx, a.self.ID, func(all []fleet.Assignment) {
@@ -333,9 +337,9 @@ func (a *Agent) tendHost(ctx context.Context, reg *fleet.Registration) {
 			continue
 		}
 		now := said
-		now.Engines = versions
+		now.Engines, now.ClusterEngines = versions, a.features.sharding(ctx, a.engines, versions)
 		now.FirstEndpointPort, now.LastEndpointPort = a.endpointPorts()
-		if slices.Equal(versions, said.Engines) && now.FirstEndpointPort == said.FirstEndpointPort {
+		if slices.Equal(versions, said.Engines) && slices.Equal(now.ClusterEngines, said.ClusterEngines) && now.FirstEndpointPort == said.FirstEndpointPort {
 			continue
 		}
 		if err := reg.Update(ctx, now); err != nil {

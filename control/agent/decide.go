@@ -91,7 +91,7 @@ func needsRestart(a, b fleet.Assignment) bool {
 		return !maps.Equal(a.Parameters, b.Parameters)
 	}
 	return a.Cluster != b.Cluster || a.Shard != b.Shard || a.Engine != b.Engine || a.Memory != b.Memory || a.Port != b.Port || a.Managed != b.Managed ||
-		!maps.Equal(a.Parameters, b.Parameters) || (a.Etcd == nil) != (b.Etcd == nil) ||
+		a.ClusterMode != b.ClusterMode || !maps.Equal(a.Parameters, b.Parameters) || (a.Etcd == nil) != (b.Etcd == nil) ||
 		(a.TLS == nil) != (b.TLS == nil) || a.TLS != nil && a.TLS.MinVersion != b.TLS.MinVersion
 }
 

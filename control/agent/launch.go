@@ -75,6 +75,9 @@ func (s site) own(a fleet.Assignment, dir string) map[string]any {
 	if socket := folder(dir).metrics(); s.Flags["metrics-listen"] == nil && len(socket) <= maxSocket {
 		own["metrics-listen"] = metricsserver.UnixPrefix + socket
 	}
+	if a.ClusterMode {
+		own["cluster-enabled"] = true
+	}
 	if a.Etcd != nil {
 		own["etcd-cert"], own["etcd-key"] = filepath.Join(dir, etcdFile), filepath.Join(dir, etcdFile)
 	}

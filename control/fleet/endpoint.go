@@ -1,6 +1,7 @@
 package fleet
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 
@@ -18,10 +19,18 @@ type Endpoint struct {
 	// SentinelPort is for clients that look for nodes by Redis's Sentinel protocol; 0: none.
 	SentinelPort int  `json:"sentinel_port,omitempty"`
 	TLS          *TLS `json:"tls,omitempty"` // nil: plain
+	// ClusterPort leads cluster clients to a node of any shard. An endpoint that has it has no other port.
+	ClusterPort int `json:"cluster_port,omitempty"`
 }
+
+// Port is the one that clients are told.
+func (e Endpoint) Port() int { return cmp.Or(e.ClusterPort, e.PrimaryPort) }
 
 // Ports are those that it takes on each host.
 func (e Endpoint) Ports() []int {
+	if e.ClusterPort != 0 {
+		return []int{e.ClusterPort}
+	}
 	ports := []int{e.PrimaryPort, e.ReaderPort}
 	if e.SentinelPort > 0 {
 		ports = append(ports, e.SentinelPort)

@@ -33,7 +33,7 @@ const (
 
 // Assignment is one node that a host is to run. Generation grows with every change:
 // the agent restarts a running node when what it was started with (Engine, Memory,
-// Port, Parameters, whether and how it speaks TLS, whether it has Etcd) has changed.
+// Port, Parameters, ClusterMode, whether and how it speaks TLS, whether it has Etcd) has changed.
 // Another certificate reaches it without that.
 type Assignment struct {
 	Cluster    string        `json:"cluster"`
@@ -52,6 +52,8 @@ type Assignment struct {
 	// Managed: who may log in, and settings, are what the control plane writes to the cluster's
 	// users/ and parameters/.
 	Managed bool `json:"managed,omitempty"`
+	// ClusterMode makes the node speak the cluster protocol. Only a host that reports ClusterEngines knows it.
+	ClusterMode bool `json:"cluster_mode,omitempty"`
 	// Relay: it is no node but what holds the host's endpoints. An agent assigns it to itself.
 	Relay bool `json:"relay,omitempty"`
 	// Etcd is the certificate and key that the node shows to etcd; nil: its agent's.

@@ -14,7 +14,7 @@ import (
 // that may pass.
 func Capacity(hosts []Host, c *spec.Cluster) spec.Problems {
 	var largest bytesize.Size
-	there, able := 0, 0
+	there, able, room := 0, 0, 0
 	for _, h := range hosts {
 		if len(c.AvailabilityZones) > 0 && !slices.Contains(c.AvailabilityZones, h.AZ) {
 			continue
@@ -23,6 +23,7 @@ func Capacity(hosts []Host, c *spec.Cluster) spec.Problems {
 		largest = max(largest, h.Memory)
 		if h.Memory >= c.NodeMemory {
 			able++
+			room += h.room(c)
 		}
 	}
 	in, nodes := zones(c.AvailabilityZones), 1+c.NumReplicasPerShard
@@ -34,12 +35,27 @@ func Capacity(hosts []Host, c *spec.Cluster) spec.Problems {
 	case able < nodes:
 		return spec.Problems{{Path: "num_replicas_per_shard", Message: fmt.Sprintf(
 			"a primary and %d replicas need %d hosts, one each: %d in %s can hold a node of %v", nodes-1, nodes, able, in, c.NodeMemory)}}
+	case room < c.NumShards*nodes:
+		return spec.Problems{{Path: "num_shards", Message: fmt.Sprintf(
+			"%d shards need %d nodes of %v: the hosts in %s have memory and ports for %d", c.NumShards, c.NumShards*nodes, c.NodeMemory, in, room)}}
 	}
 	all := make([]spec.Host, len(hosts))
 	for i, h := range hosts {
 		all[i] = h.Host
 	}
+	if why := ClusterModeObstacle(all, c.EngineVersion); why != "" && c.ClusterMode == spec.ModeEnabled {
+		return spec.Problems{{Path: "cluster_mode", Message: why}}
+	}
 	return CheckPort(all, c.Port)
+}
+
+// room is how many nodes of a cluster an empty host can hold. It has at most one of each shard.
+func (h *Host) room(c *spec.Cluster) int {
+	n := min(c.NumShards, int(h.Memory/max(c.NodeMemory, 1)))
+	if h.FirstPort > 0 {
+		n = min(n, h.LastPort-h.FirstPort+1)
+	}
+	return n
 }
 
 // maxRanges is how many port ranges a message lists.

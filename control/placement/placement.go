@@ -5,7 +5,8 @@
 // availability zone is allowed, and it has no other node of the shard. Among those
 // the zone with the fewest nodes of the shard wins, so that primary and replicas are
 // not in one zone while another has room; then the zone and the host with the fewest
-// nodes of the cluster, then the host with the largest share of its memory left. The
+// nodes of the cluster, then the host that shares the fewest shards with this shard's
+// other hosts, then the host with the largest share of its memory left. The
 // same input always gives the same answer.
 package placement
 
@@ -110,6 +111,7 @@ func (f *Fleet) Place(r Request) (Choice, error) {
 	for _, h := range f.hosts {
 		cluster[h.AZ] += h.countCluster(r.Cluster)
 	}
+	shared := f.sharedShards(r)
 	var best *Host
 	var refused []refusal
 	for _, id := range slices.Sorted(maps.Keys(f.hosts)) {
@@ -118,7 +120,7 @@ func (f *Fleet) Place(r Request) (Choice, error) {
 			refused = append(refused, refusal{h.AZ, why})
 			continue
 		}
-		if best == nil || h.better(best, r, cluster) {
+		if best == nil || h.better(best, r, cluster, shared) {
 			best = h
 		}
 	}
@@ -126,6 +128,30 @@ func (f *Fleet) Place(r Request) (Choice, error) {
 		return Choice{}, fmt.Errorf("%w in %s with %s%s", ErrNoRoom, zones(r.AZs), needs(r), summary(refused))
 	}
 	return Choice{Host: best.ID, AZ: best.AZ, Port: best.port(r.Port)}, nil
+}
+
+// sharedShards counts, by host, the other shards that it has in common with the hosts of the requested shard. If the
+// same hosts were always paired, all primaries of a failed host would move to one other.
+func (f *Fleet) sharedShards(r Request) map[string]int {
+	neighbors, shared := map[int]int{}, map[string]int{}
+	for _, h := range f.hosts {
+		if !h.hasShard(r.Cluster, r.Shard) {
+			continue
+		}
+		for _, a := range h.nodes {
+			if a.Cluster == r.Cluster && a.Shard != r.Shard {
+				neighbors[a.Shard]++
+			}
+		}
+	}
+	for id, h := range f.hosts {
+		for _, a := range h.nodes {
+			if a.Cluster == r.Cluster {
+				shared[id] += neighbors[a.Shard]
+			}
+		}
+	}
+	return shared
 }
 
 // Fits reports why a node that is on the host already cannot become what r asks for
@@ -148,11 +174,12 @@ func (f *Fleet) Fits(host, node string, r Request) string {
 }
 
 // better reports whether h is to be preferred to o. Both can take the node.
-func (h *Host) better(o *Host, r Request, cluster map[string]int) bool {
+func (h *Host) better(o *Host, r Request, cluster, shared map[string]int) bool {
 	c := cmp.Or(
 		cmp.Compare(r.Peers[h.AZ], r.Peers[o.AZ]),
 		cmp.Compare(cluster[h.AZ], cluster[o.AZ]),
 		cmp.Compare(h.countCluster(r.Cluster), o.countCluster(r.Cluster)),
+		cmp.Compare(shared[h.ID], shared[o.ID]),
 		cmp.Compare(o.share(r.Memory), h.share(r.Memory)),
 		cmp.Compare(len(h.nodes), len(o.nodes)),
 	)

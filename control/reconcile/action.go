@@ -27,6 +27,8 @@ type Assign struct {
 	Why   string
 	// IssueEtcd asks for a new one to show to etcd.
 	IssueEtcd bool
+	// Seeds are the addresses that a new certificate covers besides the host's.
+	Seeds []string
 }
 
 // Why the assignment of a node changes that is not restarted.
@@ -67,17 +69,26 @@ type StartJob struct {
 	Shard    int
 	Snapshot string
 	URIs     []string
+	// Shards is how many shards a cluster is created with, or resharded to.
+	Shards int
 }
+
+// StopJob interrupts a resharding whose goal is outdated. The moves in progress continue.
+type StopJob struct{ Key string }
+
+func (a StopJob) String() string { return "stop job " + a.Key + ": its goal is outdated" }
+func (a StopJob) reason() string { return "StopJob" }
 
 // JobKind is what a job does.
 type JobKind string
 
 // Kinds of jobs.
 const (
-	InitializeShard JobKind = "initialize" // begin a shard: empty, or with a snapshot
+	InitializeShard JobKind = "initialize" // create a new cluster's shards: empty, or from a snapshot
 	PurgeCluster    JobKind = "purge"      // delete a cluster's data, but for its manual snapshots
 	MakeSnapshot    JobKind = "snapshot"
 	RemoveSnapshot  JobKind = "remove-snapshot"
+	Reshard         JobKind = "reshard"
 )
 
 // CreateSnapshot asks for a snapshot that nobody else asked for.
@@ -126,15 +137,21 @@ func (a Handover) String() string {
 func (a Handover) reason() string { return "Handover" }
 
 func (a StartJob) String() string {
+	shards := fmt.Sprint("shard ", a.Shard)
+	if a.Shards > 1 {
+		shards = countShards(a.Shards)
+	}
 	switch {
+	case a.Kind == Reshard:
+		return "reshard to " + countShards(a.Shards)
 	case a.Kind == PurgeCluster:
 		return "delete the data"
 	case a.Kind == InitializeShard && a.Snapshot != "":
-		return fmt.Sprintf("initialize shard %d from snapshot %s", a.Shard, a.Snapshot)
+		return fmt.Sprintf("initialize %s from snapshot %s", shards, a.Snapshot)
 	case a.Kind == InitializeShard && len(a.URIs) > 0:
-		return fmt.Sprintf("initialize shard %d from %s", a.Shard, strings.Join(a.URIs, ", "))
+		return fmt.Sprintf("initialize %s from %s", shards, strings.Join(a.URIs, ", "))
 	case a.Kind == InitializeShard:
-		return fmt.Sprintf("initialize shard %d", a.Shard)
+		return "initialize " + shards
 	case a.Kind == RemoveSnapshot:
 		return "remove snapshot " + a.Snapshot
 	}
@@ -143,7 +160,7 @@ func (a StartJob) String() string {
 
 func (a StartJob) reason() string {
 	return map[JobKind]string{
-		InitializeShard: "InitializeShard", PurgeCluster: "DeleteData",
+		InitializeShard: "InitializeShard", PurgeCluster: "DeleteData", Reshard: "Reshard",
 		MakeSnapshot: "MakeSnapshot", RemoveSnapshot: "RemoveSnapshot",
 	}[a.Kind]
 }

@@ -2,22 +2,31 @@ package reconcile
 
 import (
 	"fmt"
-	"slices"
 	"strings"
 	"time"
 
 	"github.com/redoubtdb/redoubt/control/fleet"
 	"github.com/redoubtdb/redoubt/control/placement"
 	"github.com/redoubtdb/redoubt/control/spec"
+	"github.com/redoubtdb/redoubt/etcdfence"
 )
 
 // decider is one call of Decide.
 type decider struct {
 	in     Input
 	engine string // that nodes are to run
-	shards int
 	fleet  *placement.Fleet
 	status spec.ClusterStatus
+
+	clusterMode bool               // nodes are to run in it
+	unsupported string             // why cluster mode cannot begin
+	shards      []int              // the topology's members
+	former      []int              // other shards that still have assignments
+	assigned    map[int][]Assigned // the cluster's, by shard
+	hosts       map[string]*Host
+	nodes       map[string]*etcdfence.NodeInfo
+	updated     map[int]bool // shards that have a primary, and no rolling change ahead
+	steady      map[int]bool // shards whose nodes are all as asked
 
 	actions []Action
 	events  []Event
@@ -35,8 +44,8 @@ type decider struct {
 // Decide says what to do next about a cluster.
 func Decide(in Input) Decision {
 	in.Policy = in.Policy.withDefaults()
-	d := &decider{in: in, status: in.Cluster.Status}
-	d.status.Shards = slices.Clone(in.Cluster.Status.Shards)
+	d := &decider{in: in, status: in.Cluster.Status, updated: map[int]bool{}, steady: map[int]bool{}}
+	d.status.Resharding = nil
 	d.takeStock()
 	d.encrypt()
 	if in.Cluster.Deleting != nil {
@@ -52,43 +61,43 @@ func Decide(in Input) Decision {
 // there is.
 func (d *decider) takeStock() {
 	in := &d.in
-	var hosts []placement.Host
-	for _, h := range in.Hosts {
-		hosts = append(hosts, placement.Host{Host: h.Host, Usable: h.Alive})
+	d.index()
+	d.listShards()
+	for _, a := range in.Assigned {
+		if a.Cluster == in.Cluster.Name && newer(a.Engine, d.status.EngineVersion) {
+			d.status.EngineVersion = a.Engine
+		}
 	}
-	d.fleet = placement.NewFleet(hosts)
+	d.chooseMode()
+	d.fleet = placement.NewFleet(d.placementHosts())
 	for _, e := range in.Endpoints {
 		d.fleet.Reserve(e.Ports()...)
 	}
 	for _, a := range in.Assigned {
 		d.fleet.Take(a.Host, a.Assignment)
-		if a.Cluster == in.Cluster.Name && newer(a.Engine, d.status.EngineVersion) {
-			d.status.EngineVersion = a.Engine
-		}
-	}
-	d.chooseEngine(hosts)
-	d.shards = in.Cluster.Spec.NumShards
-	if n := len(in.Cluster.Status.Shards); n > 0 && n != d.shards {
-		d.refused = fmt.Sprintf("num_shards cannot be changed from %d to %d", n, d.shards)
-		d.shards = n
 	}
 	if d.status.ObservedVersion == 0 && d.status.Status == "" {
 		d.status.Status = spec.Creating
 	}
-	for i := len(d.status.Shards); i < d.shards; i++ {
-		d.status.Shards = append(d.status.Shards, spec.ShardStatus{Name: fmt.Sprintf("%04d", i+1), Slots: slotsOf(i, d.shards)})
-	}
 }
 
-// slotsOf is the range of hash slots of a shard of n.
-func slotsOf(shard, n int) string {
-	const slots = 16384
-	return fmt.Sprintf("%d-%d", shard*slots/n, (shard+1)*slots/n-1)
+func (d *decider) placementHosts() (hosts []placement.Host) {
+	for _, h := range d.in.Hosts {
+		h.Engines = d.engines(h)
+		hosts = append(hosts, placement.Host{Host: h.Host, Usable: h.Alive})
+	}
+	return hosts
 }
 
 func (d *decider) run() {
 	if why := d.in.Trust.Problem; why != "" {
 		d.stall("%s", why)
+	}
+	if d.unsupported != "" {
+		d.stall("%s", d.unsupported)
+		if d.pend("enable cluster mode"); d.clusterMode {
+			return // a new cluster
+		}
 	}
 	if d.lacking != "" {
 		d.stall("%s", d.lacking)
@@ -97,45 +106,56 @@ func (d *decider) run() {
 		}
 		d.pend("upgrade to engine %s once a host has it", d.in.Cluster.Spec.EngineVersion)
 	}
-	if !d.initialize() {
+	usable := d.initialize()
+	if len(usable) == 0 || d.endpointFirst() {
 		return
 	}
-	if d.endpointFirst() {
-		return
+	d.total = len(d.shards) * (1 + d.in.Cluster.Spec.NumReplicasPerShard)
+	for _, n := range d.former {
+		d.retire(n)
 	}
-	for i := range d.shards {
-		d.shard(i)
-	}
+	d.inTurn(usable)
 	d.endpoint()
+	d.reshard()
 	d.authority()
-	d.snapshots()
+	if d.in.Layout.Topology != nil && d.in.Slots == nil {
+		d.pend("reading the shards' slots")
+	}
+	d.spreadPrimaries()
+	if len(usable) == len(d.shards) {
+		d.snapshots()
+	}
 }
 
-// initialize begins the shards of a new cluster. It reports whether all are there.
-func (d *decider) initialize() bool {
-	all := true
-	for i := range d.shards {
-		st, known := d.in.Shards[i]
-		if known && st.Initialized {
-			continue
+// initialize creates the shards of a new cluster, and returns those whose nodes can be managed now. A new cluster has
+// none until all of its shards exist.
+func (d *decider) initialize() (usable []int) {
+	created, missing := d.in.Cluster.Status.ObservedVersion > 0, false
+	for _, n := range d.shards {
+		switch st, known := d.state(n); {
+		case !known:
+			d.block("shard %d cannot be read from etcd %s", n, d.in.Layout.etcd(n))
+		case st.Initialized:
+			usable = append(usable, n)
+		case created:
+			d.block("etcd has lost shard %d: see `redoubt recover`", n)
+		default:
+			missing = true
 		}
-		all = false
-		if !known {
-			d.block("shard %d cannot be read", i)
-			continue
-		}
-		if d.in.Cluster.Status.ObservedVersion > 0 {
-			d.block("etcd has lost shard %d: see `redoubt recover`", i)
-			continue
-		}
-		d.pend("initialize shard %d", i)
-		c := &d.in.Cluster.Spec
-		a := StartJob{Key: fmt.Sprintf("initialize/%d", i), Kind: InitializeShard, Shard: i, Snapshot: c.SnapshotName, URIs: c.SnapshotURIs}
+	}
+	c := &d.in.Cluster.Spec
+	a := StartJob{Key: "initialize/0", Kind: InitializeShard, Shards: c.NumShards, Snapshot: c.SnapshotName, URIs: c.SnapshotURIs}
+	switch {
+	case missing, d.clusterMode && d.in.Jobs[a.Key].Running: // the topology may have been read before the job wrote it
+		d.pend("%s", StartJob{Kind: a.Kind, Shards: a.Shards})
 		if j := d.job(a); j.Permanent {
 			d.failed = j.Err
 		}
+		return nil
+	case !created && len(usable) < len(d.shards):
+		return nil
 	}
-	return all
+	return usable
 }
 
 // job starts a job unless it runs, waits for its next try, or cannot succeed.
@@ -200,5 +220,12 @@ func (d *decider) assign(host string, a fleet.Assignment, issue bool, why string
 	}
 	d.fleet.Release(host, a.Node)
 	d.fleet.Take(host, a)
-	d.act(Assign{Host: host, Assignment: a, Issue: issue, IssueEtcd: issueEtcd, Why: why})
+	action := Assign{Host: host, Assignment: a, Issue: issue, IssueEtcd: issueEtcd, Why: why}
+	if issue && a.ClusterMode {
+		action.Seeds = d.seedAddresses()
+	}
+	if len(d.shards) > 1 && !action.renews() {
+		d.status.SpreadingPrimaries = true
+	}
+	d.act(action)
 }

@@ -1,6 +1,8 @@
 package reconcile
 
 import (
+	"slices"
+
 	"github.com/redoubtdb/redoubt/control/fleet"
 	"github.com/redoubtdb/redoubt/control/spec"
 )
@@ -11,7 +13,8 @@ import (
 // that comes back to stop them.
 func (d *decider) delete() {
 	d.status.Status = spec.Deleting
-	if d.status.Stopped = d.stopAll(); !d.status.Stopped {
+	interrupted := d.stopResharding("")
+	if d.status.Stopped = d.stopAll() && interrupted; !d.status.Stopped {
 		return
 	}
 	if d.ownEndpoint() != nil {
@@ -48,7 +51,7 @@ func (d *decider) manualSnapshots() bool {
 // stopAll reports whether all nodes that can be reached have stopped.
 func (d *decider) stopAll() bool {
 	all := true
-	for i := range d.shards {
+	for _, i := range slices.Concat(d.shards, d.former) {
 		s := &shardDecider{decider: d, i: i, st: d.in.Shards[i]}
 		for _, m := range d.members(i) {
 			if d.forgetStopped(m) {
@@ -82,7 +85,7 @@ func (d *decider) finalSnapshot() bool {
 		return true // also when the data is deleted already
 	}
 	begun := true
-	for i := range d.shards {
+	for _, i := range d.shards {
 		st, known := d.in.Shards[i]
 		switch {
 		case !known:

@@ -36,6 +36,14 @@
 // A shard of one node has nobody to hand over to, so its node is never restarted: it is
 // leaving, and its replacement is started with what is new.
 //
+// # Shards
+//
+// The topology in etcd says which shards there are, and the nodes follow it. Their numbers have gaps, and need not
+// include 0. Only a resharding job (internal/app/reshard) changes the topology. It creates each new shard before it
+// lists it, and marks a shard as removed once it has no slots. So no decision here can stop a shard that has data.
+//
+// Repairs run in all shards at once, and planned steps in one shard at a time. A shard that cannot be read is left alone.
+//
 // # The driver
 //
 // Driver reads, decides and acts: one cluster at a time by one worker, several clusters

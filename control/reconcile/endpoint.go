@@ -40,6 +40,9 @@ func (a SetEndpoint) String() string {
 	if a.Endpoint == nil {
 		return "close the endpoint: " + a.Why
 	}
+	if port := a.Endpoint.ClusterPort; port != 0 {
+		return fmt.Sprintf("cluster endpoint at port %d: %s", port, a.Why)
+	}
 	return fmt.Sprintf("endpoint at ports %d and %d: %s", a.Endpoint.PrimaryPort, a.Endpoint.ReaderPort, a.Why)
 }
 
@@ -57,20 +60,27 @@ func (d *decider) ownEndpoint() *fleet.Endpoint {
 // theirs: clients are to connect there. It reports whether the nodes have to wait for it.
 func (d *decider) endpointFirst() bool {
 	port := d.in.Cluster.Spec.Port
-	if !d.in.HoldsEndpoints || port == 0 || d.ownEndpoint() != nil || d.in.Cluster.Status.ObservedVersion > 0 || d.relayingHosts() == 0 ||
-		slices.ContainsFunc(d.in.Assigned, func(a Assigned) bool { return a.Cluster == d.in.Cluster.Name }) {
+	if !d.in.HoldsEndpoints || port == 0 || d.ownEndpoint() != nil || d.in.Cluster.Status.ObservedVersion > 0 || d.hasNodes() {
 		return false
 	}
-	if !d.freeForEndpoint(port, d.endpointPorts()) {
-		return false
+	if d.relayingHosts() > 0 && d.freeForEndpoint(port, d.endpointPorts()) {
+		return d.open(port)
 	}
-	return d.open(port)
+	if d.clusterMode { // its nodes cannot have the port instead
+		d.stall("port %d is not free for the cluster endpoint on every host: choose another port, or omit it to get a free one", port)
+	}
+	return d.clusterMode
+}
+
+// hasNodes reports whether the cluster has a node that is to run.
+func (d *decider) hasNodes() bool {
+	return slices.ContainsFunc(d.in.Assigned, func(a Assigned) bool { return a.Cluster == d.in.Cluster.Name && a.Goal == fleet.Run })
 }
 
 // nodePort is what the nodes are to serve on; 0: any port.
 func (d *decider) nodePort() int {
 	port := d.in.Cluster.Spec.Port
-	if own := d.ownEndpoint(); own != nil && own.PrimaryPort == port {
+	if own := d.ownEndpoint(); d.clusterMode || own != nil && own.PrimaryPort == port {
 		return 0
 	}
 	return port
@@ -79,7 +89,7 @@ func (d *decider) nodePort() int {
 // endpoint sees to it that all hosts lead to the cluster. Until all hosts and nodes are able to, the
 // cluster is reached at its primary, as it was before there were endpoints.
 func (d *decider) endpoint() {
-	if !d.in.HoldsEndpoints {
+	if !d.in.HoldsEndpoints || d.clusterMode && !d.clusterEndpoint() {
 		return
 	}
 	own := d.ownEndpoint()
@@ -87,7 +97,9 @@ func (d *decider) endpoint() {
 	case own == nil && d.relayingHosts() > 0 && d.relayedNodes():
 		d.open(0)
 	case own == nil:
-	case own.PrimaryPort == d.in.Cluster.Spec.Port && len(d.in.Nodes) > 0 && !d.relayedNodes():
+	case d.standaloneRelay() != "":
+		d.pend("relay %s must switch to the cluster protocol", d.standaloneRelay())
+	case !d.clusterMode && own.PrimaryPort == d.in.Cluster.Spec.Port && len(d.in.Nodes) > 0 && !d.relayedNodes():
 		d.act(SetEndpoint{Why: "the engine does not accept clients forwarded from other hosts"})
 	case own.TLS != nil && (expiring(own.TLS, d.in.Now) || !goodFor(own.TLS, d.endpointAddresses())):
 		d.act(SetEndpoint{Endpoint: own, Addresses: d.endpointAddresses(), Why: "its certificate is about to expire, or does not cover all hosts"})
@@ -120,29 +132,16 @@ func (d *decider) reached() bool {
 
 // wasTold reports whether clients know the endpoint.
 func (d *decider) wasTold(own *fleet.Endpoint) bool {
-	return d.in.Cluster.Status.ClusterEndpoint.Port == own.PrimaryPort
+	st := &d.in.Cluster.Status
+	return st.ClusterEndpoint.Port == own.Port() && (own.ClusterPort == 0 || st.ObservedVersion > 0)
 }
 
 // open opens an endpoint, at a port for the primary if one is asked for. It reports whether there are
 // ports for it.
 func (d *decider) open(port int) bool {
-	others := d.endpointPorts()
-	if port != 0 {
-		others = append(others, port)
-	}
-	ports := d.freeEndpointPorts(3, others)
-	if ports == nil { // there may be enough without the sentinels'
-		ports = d.freeEndpointPorts(2, others)
-	}
-	if ports == nil {
+	e := d.newEndpoint(port)
+	if e == nil {
 		return false
-	}
-	e := &fleet.Endpoint{Cluster: d.in.Cluster.Name, PrimaryPort: ports[0], ReaderPort: ports[1]}
-	if len(ports) > 2 {
-		e.SentinelPort = ports[2]
-	}
-	if port != 0 {
-		e.PrimaryPort = port
 	}
 	set := SetEndpoint{Endpoint: e, Why: "it stays the same across failovers and node changes"}
 	if d.in.Cluster.Spec.TLSEnabled {
@@ -151,6 +150,35 @@ func (d *decider) open(port int) bool {
 	d.act(set)
 	d.pend("creating the client endpoint")
 	return true
+}
+
+// newEndpoint chooses the ports for open; nil: there are too few.
+func (d *decider) newEndpoint(port int) *fleet.Endpoint {
+	others := d.endpointPorts()
+	if d.clusterMode {
+		if port = cmp.Or(port, cmp.Or(d.freeEndpointPorts(1, others)...)); port == 0 {
+			return nil
+		}
+		return &fleet.Endpoint{Cluster: d.in.Cluster.Name, ClusterPort: port}
+	}
+	if port != 0 {
+		others = append(others, port)
+	}
+	ports := d.freeEndpointPorts(3, others)
+	if ports == nil { // there may be enough without the sentinels'
+		ports = d.freeEndpointPorts(2, others)
+	}
+	if ports == nil {
+		return nil
+	}
+	e := &fleet.Endpoint{Cluster: d.in.Cluster.Name, PrimaryPort: ports[0], ReaderPort: ports[1]}
+	if len(ports) > 2 {
+		e.SentinelPort = ports[2]
+	}
+	if port != 0 {
+		e.PrimaryPort = port
+	}
+	return e
 }
 
 // relayingHosts counts the hosts that can lead to the cluster; 0 when one of them cannot.
@@ -252,11 +280,15 @@ func goodFor(t *fleet.TLS, addresses []string) bool {
 
 // describeEndpoint fills in where clients connect to.
 func (d *decider) describeEndpoint() {
-	leader := d.in.Shards[0].Leader
+	leader := d.in.Shards[d.shards[0]].Leader
 	own := d.ownEndpoint()
 	d.status.PrimaryPort, d.status.SentinelPort = 0, 0
 	if own != nil {
 		d.status.PrimaryPort, d.status.SentinelPort = own.PrimaryPort, own.SentinelPort
+	}
+	if own != nil && own.ClusterPort != 0 {
+		d.status.ClusterEndpoint, d.status.ReaderEndpoint = spec.Endpoint{Address: d.endpointAddress(own), Port: own.ClusterPort}, spec.Endpoint{}
+		return
 	}
 	// Who was told the port that was asked for, and that the nodes have, goes on with that.
 	if own == nil || d.nodePort() != 0 || !d.wasTold(own) && !d.reached() {
@@ -284,18 +316,20 @@ func (d *decider) endpointAddress(own *fleet.Endpoint) string {
 	}
 	was, runs := d.status.ClusterEndpoint, map[string]bool{}
 	grace := map[string]time.Duration{}
-	for _, m := range d.members(0) {
-		if runs[m.Host] = m.Goal == fleet.Run; m.node != nil { // the host lives, whatever its agent does
-			grace[m.Host] = d.in.Policy.AgentGrace
+	for _, n := range d.shards {
+		for _, m := range d.members(n) {
+			if runs[m.Host] = runs[m.Host] || m.Goal == fleet.Run; m.node != nil { // the host lives, whatever its agent does
+				grace[m.Host] = d.in.Policy.AgentGrace
+			}
 		}
 	}
 	var there []Host
 	for _, h := range d.in.Hosts {
 		gone := !h.Alive && d.in.Now.Sub(h.Since) >= max(grace[h.ID], d.in.Policy.HostGrace)
-		if h.Address == "" || gone || h.Draining || h.Alive && h.FirstEndpointPort == 0 {
+		if h.Address == "" || gone || h.Draining || h.Alive && h.FirstEndpointPort == 0 || own.ClusterPort != 0 && len(h.ClusterEngines) == 0 {
 			continue
 		}
-		if was.Port == own.PrimaryPort && was.Address == h.Address {
+		if was.Port == own.Port() && was.Address == h.Address {
 			return was.Address
 		}
 		there = append(there, h)

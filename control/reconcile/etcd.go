@@ -24,6 +24,10 @@ func (s EtcdShards) open(cluster string, shard int) *etcdfence.Shard {
 	return etcdfence.Open(s.Client, cluster, shard, etcdfence.Options{})
 }
 
+func (s EtcdShards) cluster(name string) *etcdfence.Cluster {
+	return etcdfence.OpenCluster(s.Client, name, etcdfence.Options{})
+}
+
 // State reads a shard.
 func (s EtcdShards) State(ctx context.Context, cluster string, shard int) (etcdfence.State, error) {
 	return s.open(cluster, shard).State(ctx)
@@ -31,12 +35,12 @@ func (s EtcdShards) State(ctx context.Context, cluster string, shard int) (etcdf
 
 // Nodes lists the registered nodes of a cluster.
 func (s EtcdShards) Nodes(ctx context.Context, cluster string) ([]etcdfence.NodeInfo, error) {
-	return etcdfence.OpenCluster(s.Client, cluster, etcdfence.Options{}).Nodes(ctx)
+	return s.cluster(cluster).Nodes(ctx)
 }
 
 // Relays lists the hosts that hold the cluster's endpoint.
 func (s EtcdShards) Relays(ctx context.Context, cluster string) ([]etcdfence.NodeInfo, error) {
-	return etcdfence.OpenCluster(s.Client, cluster, etcdfence.Options{}).Relays(ctx)
+	return s.cluster(cluster).Relays(ctx)
 }
 
 // RequestHandover is fenced by the shard's epoch: a request that comes too late names a
@@ -49,7 +53,7 @@ func (s EtcdShards) RequestHandover(ctx context.Context, cluster string, shard i
 // have come.
 func (s EtcdShards) Watch(ctx context.Context, cluster string, changed func()) error {
 	told := ""
-	return etcdfence.OpenCluster(s.Client, cluster, etcdfence.Options{}).WatchNodes(ctx, func(nodes []etcdfence.NodeInfo) {
+	return s.cluster(cluster).WatchNodes(ctx, func(nodes []etcdfence.NodeInfo) {
 		var b strings.Builder
 		for _, n := range nodes {
 			fmt.Fprintf(&b, "%s %s %d %s\n", n.ID, n.Role, n.Shard, n.Started)

@@ -18,7 +18,7 @@ const failoverTimeout = time.Minute
 // failover decides how an operation that asks for a hand-over goes on.
 func (d *decider) failover(o Operation) Operation {
 	i, err := strconv.Atoi(o.Arguments["shard"])
-	if err != nil && o.Arguments["shard"] != "" || i < 0 || i >= d.shards {
+	if err != nil && o.Arguments["shard"] != "" || !d.in.Layout.Topology.Has(i) {
 		return o.failed("there is no shard %q", o.Arguments["shard"])
 	}
 	st, to := d.in.Shards[i], o.Arguments["to"]

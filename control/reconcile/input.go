@@ -6,6 +6,7 @@ import (
 	"github.com/redoubtdb/redoubt/control/fleet"
 	"github.com/redoubtdb/redoubt/control/spec"
 	"github.com/redoubtdb/redoubt/etcdfence"
+	"github.com/redoubtdb/redoubt/internal/app/reshard"
 )
 
 // DefaultHostGrace is Policy's HostGrace.
@@ -41,6 +42,8 @@ type Policy struct {
 	// EndpointAddress is a name that leads to all hosts, by which clients reach the endpoints of
 	// clusters; "": they are told the address of one host.
 	EndpointAddress string
+	// ReshardRate limits how many bytes per second the resharding of one cluster copies. Negative: no limit.
+	ReshardRate int64
 }
 
 func (p Policy) withDefaults() Policy {
@@ -55,6 +58,9 @@ func (p Policy) withDefaults() Policy {
 	def(&p.HandoverRetry, 15*time.Second)
 	def(&p.SettledHost, 5*time.Minute)
 	def(&p.StallGrace, 10*time.Minute)
+	if p.ReshardRate == 0 {
+		p.ReshardRate = reshard.DefaultRate
+	}
 	if p.Lag == 0 {
 		p.Lag = 10000
 	}
@@ -125,6 +131,8 @@ type Job struct {
 	RetryAt   time.Time
 	Tries     int
 	Done      bool
+	// Resharding is the progress of a job of the kind Reshard.
+	Resharding spec.ReshardingStatus
 }
 
 // Snapshot is a snapshot of the cluster, published or to be made.
@@ -180,7 +188,10 @@ type Input struct {
 	// HoldsEndpoints: the control plane may make some.
 	HoldsEndpoints bool
 	// Nodes are the cluster's registered nodes.
-	Nodes []etcdfence.NodeInfo
+	Nodes  []etcdfence.NodeInfo
+	Layout Layout
+	// Slots are those that the shards of a sharded cluster have published; nil: not known.
+	Slots map[int]string
 	// Shards by number; those that could not be read are absent.
 	Shards     map[int]Shard
 	Jobs       map[string]Job

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/redoubtdb/redoubt/control/fleet"
@@ -74,7 +75,7 @@ func (d *Driver) issueAll(ctx context.Context, in Input, made *Decision) (err er
 			}
 			if err != nil {
 				if a.Generation == 1 { // its number has not been given after all
-					made.Status.Shards[a.Shard].LastNode--
+					shardIn(&made.Status, a.Shard).LastNode--
 				}
 				continue
 			}
@@ -98,7 +99,16 @@ func (d *Driver) issueForNode(ctx context.Context, in Input, a Assign) (_ Assign
 		if d.cfg.Certificates == nil {
 			return a, errNoCA
 		}
-		a.TLS, err = d.issue(ctx, in, on, func() (*fleet.TLS, error) { return d.cfg.Certificates.Issue(ctx, a.Cluster, a.Node, on[0].Address) })
+		a.TLS, err = d.issue(ctx, in, on, func() (*fleet.TLS, error) {
+			if len(a.Seeds) == 0 {
+				return d.cfg.Certificates.Issue(ctx, a.Cluster, a.Node, on[0].Address)
+			}
+			issuer, ok := d.cfg.Certificates.(EndpointCertificates)
+			if !ok {
+				return nil, errNoCA
+			}
+			return issuer.IssueFor(ctx, a.Cluster, a.Node, slices.Compact(slices.Sorted(slices.Values(append(a.Seeds, on[0].Address)))))
+		})
 	}
 	if a.IssueEtcd && err == nil {
 		a.Etcd, err = d.issue(ctx, in, on, func() (*fleet.TLS, error) { return d.cfg.Credentials.IssueEtcd(ctx, &in.Cluster) })

@@ -27,6 +27,7 @@ type jobs struct {
 type job struct {
 	Job
 	result any
+	cancel context.CancelFunc // of a resharding
 }
 
 func newJobs(ctx context.Context, atOnce int, now func() time.Time) *jobs {
@@ -41,14 +42,7 @@ func newJobs(ctx context.Context, atOnce int, now func() time.Time) *jobs {
 func (j *jobs) start(cluster, key string, do func(ctx context.Context, progress func(string)) (any, error), changed func()) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	if j.all[cluster] == nil {
-		j.all[cluster], j.turns[cluster] = map[string]*job{}, make(chan struct{}, 1)
-	}
-	one := j.all[cluster][key]
-	if one == nil {
-		one = &job{}
-		j.all[cluster][key] = one
-	}
+	one := j.find(cluster, key)
 	if one.Running || one.Done {
 		return
 	}
@@ -67,6 +61,17 @@ func (j *jobs) start(cluster, key string, do func(ctx context.Context, progress 
 		})
 		j.end(one, result, err)
 	})
+}
+
+// find returns a job, which is new if there was none. The lock is held.
+func (j *jobs) find(cluster, key string) *job {
+	if j.all[cluster] == nil {
+		j.all[cluster], j.turns[cluster] = map[string]*job{}, make(chan struct{}, 1)
+	}
+	if j.all[cluster][key] == nil {
+		j.all[cluster][key] = &job{}
+	}
+	return j.all[cluster][key]
 }
 
 // inTurn calls do when it is the cluster's turn and a slot is free.
@@ -91,9 +96,13 @@ func (j *jobs) end(one *job, result any, err error) {
 		one.Done, one.Err, one.result = true, "", result
 		return
 	}
+	one.fail(err, j.now(), 5*time.Minute)
+}
+
+func (one *job) fail(err error, now time.Time, maxWait time.Duration) {
 	one.Err = strings.TrimSpace(err.Error())
 	one.Permanent = errors.Is(err, ErrPermanent)
-	one.RetryAt = j.now().Add(min(time.Second<<min(one.Tries, 10), 5*time.Minute))
+	one.RetryAt = now.Add(min(time.Second<<min(one.Tries, 10), maxWait))
 }
 
 // of is what is known of a cluster's jobs.

@@ -11,6 +11,7 @@ import (
 
 	"github.com/redoubtdb/redoubt/control/fleet"
 	"github.com/redoubtdb/redoubt/etcdfence"
+	"github.com/redoubtdb/redoubt/internal/base/bytesize"
 	"github.com/redoubtdb/redoubt/internal/crypto/pki"
 )
 
@@ -100,23 +101,28 @@ func nodeNumber(name string) (int, bool) {
 	return n, err == nil
 }
 
+// index prepares the lookups of members.
+func (d *decider) index() {
+	d.hosts, d.nodes, d.assigned = map[string]*Host{}, map[string]*etcdfence.NodeInfo{}, map[int][]Assigned{}
+	for i := range d.in.Hosts {
+		d.hosts[d.in.Hosts[i].ID] = &d.in.Hosts[i]
+	}
+	for i := range d.in.Nodes {
+		d.nodes[d.in.Nodes[i].ID] = &d.in.Nodes[i]
+	}
+	for _, a := range d.in.Assigned {
+		if a.Cluster == d.in.Cluster.Name {
+			d.assigned[a.Shard] = append(d.assigned[a.Shard], a)
+		}
+	}
+}
+
 // members are the nodes of a shard, by number.
 func (d *decider) members(shard int) []*member {
-	hosts := map[string]*Host{}
-	for i := range d.in.Hosts {
-		hosts[d.in.Hosts[i].ID] = &d.in.Hosts[i]
-	}
-	nodes := map[string]*etcdfence.NodeInfo{}
-	for i := range d.in.Nodes {
-		nodes[d.in.Nodes[i].ID] = &d.in.Nodes[i]
-	}
 	st := d.in.Shards[shard]
 	var out []*member
-	for _, a := range d.in.Assigned {
-		if a.Cluster != d.in.Cluster.Name || a.Shard != shard {
-			continue
-		}
-		m := &member{Assigned: a, host: hosts[a.Host], node: nodes[a.Node]}
+	for _, a := range d.assigned[shard] {
+		m := &member{Assigned: a, host: d.hosts[a.Host], node: d.nodes[a.Node]}
 		m.leader = st.Leader != nil && st.Leader.NodeID == a.Node
 		switch {
 		case m.host != nil && m.host.AZ != "":
@@ -146,13 +152,15 @@ func (d *decider) zoneInStatus(node string) string {
 }
 
 // outdatedBy says what of a node is not as asked; "" if all is.
-func (d *decider) outdatedBy(m *member) string {
+func (d *decider) outdatedBy(m *member, memory bytesize.Size) string {
 	c := &d.in.Cluster.Spec
 	switch {
 	case m.Engine != d.engine:
 		return fmt.Sprintf("engine %s instead of %s", d.engine, m.Engine)
-	case m.Memory != c.NodeMemory:
-		return fmt.Sprintf("%v of memory instead of %v", c.NodeMemory, m.Memory)
+	case m.ClusterMode != d.clusterMode:
+		return "cluster mode"
+	case m.Memory != memory:
+		return fmt.Sprintf("%v of memory instead of %v", memory, m.Memory)
 	case d.nodePort() != 0 && m.Port != d.nodePort():
 		return fmt.Sprintf("port %d instead of %d", c.Port, m.Port)
 	case m.Parameters[keysFlag] != d.in.AtStart[keysFlag], m.Parameters[sealSnapshotsFlag] != d.in.AtStart[sealSnapshotsFlag]:

@@ -91,6 +91,7 @@ func newModel(seed uint64, zones, perZone int) *model {
 				up: true, agent: true, procs: map[string]*process{}, view: map[string]fleet.Assignment{},
 				restarts: map[string]int{}, retry: map[string]time.Time{},
 			}
+			h.ClusterEngines = h.Engines
 			m.hosts = append(m.hosts, h)
 		}
 	}
@@ -383,6 +384,9 @@ func (m *model) registered() []etcdfence.NodeInfo {
 				role = roleReplica
 			}
 			out = append(out, etcdfence.NodeInfo{ID: id, AZ: h.AZ, Shard: p.a.Shard, Role: role, Applied: p.applied, Started: p.started, Version: p.a.Engine, Relayed: true})
+			if p.a.ClusterMode {
+				out[len(out)-1].Cluster.Address = h.Address
+			}
 		}
 	}
 	slices.SortFunc(out, func(a, b etcdfence.NodeInfo) int { return compareText(a.ID, b.ID) })

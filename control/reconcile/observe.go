@@ -21,21 +21,8 @@ type observed struct {
 func (d *Driver) observe(ctx context.Context, c *Cluster) (observed, Access, error) {
 	in := observed{Input: Input{Policy: d.cfg.Policy, Cluster: *c, Shards: map[int]Shard{}, Jobs: d.jobs.of(c.Name)}}
 	var access Access
-	var err error
-	shards := max(c.Spec.NumShards, len(c.Status.Shards))
-	for i := range shards {
-		// One that cannot be read must not keep the others from being looked after.
-		st, err := d.state(ctx, c.Name, i)
-		if err != nil {
-			if ctx.Err() != nil {
-				return in, access, err
-			}
-			d.log.Warn("cannot read shard", "cluster", c.Name, "shard", i, "err", err)
-			continue
-		}
-		in.Shards[i] = Shard{Initialized: st.Initialized, Tail: st.Tail, Leader: st.Leader, Asked: d.memory.asked(c.Name, i)}
-	}
-	if in.Nodes, err = d.cfg.Shards.Nodes(ctx, c.Name); err != nil {
+	err := d.observeShards(ctx, &in.Input) // after the jobs, so that it sees what the finished ones have done
+	if err != nil {
 		return in, access, err
 	}
 	if d.cfg.Endpoints != nil {
@@ -71,7 +58,9 @@ func (d *Driver) observe(ctx context.Context, c *Cluster) (observed, Access, err
 		}
 	}
 	in.Retention = d.retention(in.parameters)
-	in.Log, in.Past = d.logOf(ctx, c, in.Snapshots, in.Retention)
+	if len(in.Shards) == len(in.Layout.Topology.Members()) { // it would wait for an unreachable etcd
+		in.Log, in.Past = d.logOf(ctx, c, in.Snapshots, in.Retention)
+	}
 	return in, access, err
 }
 

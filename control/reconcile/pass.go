@@ -153,7 +153,13 @@ func (d *Driver) carryOut(ctx context.Context, c *Cluster, made Decision) error 
 				err = nil // it has ended by itself
 			}
 		case StartJob:
-			d.startJob(c, a)
+			if a.Kind == Reshard {
+				d.startResharding(c, a)
+			} else {
+				d.startJob(c, a)
+			}
+		case StopJob:
+			d.jobs.stop(c.Name, a.Key)
 		case CreateSnapshot:
 			config := c.Spec
 			d.forgetLog(c.Name) // it may be there before anybody sees that it is made

@@ -22,7 +22,7 @@ func (s *shardDecider) request(azs []string) placement.Request {
 		}
 	}
 	return placement.Request{
-		Cluster: s.in.Cluster.Name, Shard: s.i, Engine: s.engine, Memory: c.NodeMemory,
+		Cluster: s.in.Cluster.Name, Shard: s.i, Engine: s.engine, Memory: s.memory,
 		Port: s.nodePort(), AZs: azs, Peers: peers,
 	}
 }
@@ -66,16 +66,23 @@ func (s *shardDecider) zones() []string {
 	return slices.Sorted(maps.Keys(settled))
 }
 
+// maxActions is the size of a decision beyond which further shards get their nodes in the next one. It keeps a pass short.
+const maxActions = 64
+
 // add assigns nodes that are missing: all that no member stands for, and one more at
 // a time for those that are leaving.
 func (s *shardDecider) add() {
 	stay, leave := s.countClass(staying), s.countClass(leaving)
 	missing, why := s.wanted-stay-leave, "the shard has too few nodes"
 	if missing <= 0 {
-		if leave == 0 || stay >= s.wanted || stay+leave > s.wanted {
+		if s.waits || leave == 0 || stay >= s.wanted || stay+leave > s.wanted {
 			return
 		}
 		missing, why = 1, "to replace another node"
+	}
+	if len(s.actions) >= maxActions {
+		s.pend("shard %d needs more nodes", s.i)
+		return
 	}
 	for range missing {
 		if !s.addOne(why) {
@@ -104,22 +111,17 @@ func (s *shardDecider) addOne(why string) bool {
 		s.stall("shard %d: %v", s.i, err)
 		return false
 	}
-	st := &s.status.Shards[s.i]
+	st := shardIn(&s.status, s.i)
 	st.LastNode = s.lastNumber() + 1
 	a := fleet.Assignment{
 		Cluster: s.in.Cluster.Name, Shard: s.i, Node: nodeName(s.in.Cluster.Name, s.i, st.LastNode),
-		Goal: fleet.Run, Engine: s.engine, Port: at.Port, Memory: s.in.Cluster.Spec.NodeMemory, Parameters: s.in.AtStart,
-		Managed: true,
+		Goal: fleet.Run, Engine: s.engine, Port: at.Port, Memory: s.memory, Parameters: s.in.AtStart,
+		Managed: true, ClusterMode: s.clusterMode,
 	}
 	s.assign(at.Host, a, s.in.Cluster.Spec.TLSEnabled, why)
 	s.pend("starting node %s in az %s", a.Node, at.AZ)
 	// It counts from now on, for the places of the next ones.
-	m := &member{Assigned: Assigned{Host: at.Host, Assignment: a}, az: at.AZ}
-	for i := range s.in.Hosts {
-		if s.in.Hosts[i].ID == at.Host {
-			m.host = &s.in.Hosts[i]
-		}
-	}
+	m := &member{Assigned: Assigned{Host: at.Host, Assignment: a}, az: at.AZ, host: s.hosts[at.Host]}
 	m.Generation = 1
 	s.run = append(s.run, m)
 	return true
@@ -132,16 +134,14 @@ func (s *shardDecider) stays(host string) bool {
 
 // lastNumber is the largest number that a node of the shard was ever known to have.
 func (s *shardDecider) lastNumber() int {
-	last := s.status.Shards[s.i].LastNode
+	last := shardIn(&s.status, s.i).LastNode
 	seen := func(name string) {
 		if n, ok := nodeNumber(name); ok {
 			last = max(last, n)
 		}
 	}
-	for _, a := range s.in.Assigned {
-		if a.Cluster == s.in.Cluster.Name && a.Shard == s.i {
-			seen(a.Node)
-		}
+	for _, a := range s.assigned[s.i] {
+		seen(a.Node)
 	}
 	for _, n := range s.in.Nodes {
 		if n.Shard == s.i {

@@ -38,12 +38,12 @@ func (d *decider) decision() Decision {
 	default:
 		d.status.Status = spec.Modifying
 	}
-	reasons := d.blocked
+	reasons := slices.Clone(d.blocked)
 	if d.refused != "" {
 		reasons = append([]string{d.refused}, reasons...)
 	}
-	d.status.Reason = strings.Join(slices.Compact(reasons), "; ")
-	d.status.PendingChanges = d.pending
+	d.status.Reason = strings.Join(abridge(slices.Compact(reasons), mostReasons), "; ")
+	d.status.PendingChanges = abridge(d.pending, mostPending)
 	d.describe()
 	if r := d.status.Reason; r != "" && r != c.Status.Reason {
 		d.events = append(d.events, Event{Warning: true, Reason: "Blocked", Message: r})
@@ -108,13 +108,23 @@ func (d *decider) stalledFor() time.Duration {
 // progress is what is being done, or why it is not.
 func (d *decider) progress() string {
 	if len(d.blocked) > 0 {
-		return strings.Join(slices.Compact(slices.Clone(d.blocked)), "; ")
+		return strings.Join(abridge(slices.Compact(slices.Clone(d.blocked)), mostReasons), "; ")
 	}
-	const most = 3
-	if len(d.pending) > most {
-		return strings.Join(d.pending[:most], "; ") + fmt.Sprintf("; and %d more", len(d.pending)-most)
+	return strings.Join(abridge(d.pending, mostInProgress), "; ")
+}
+
+// Bounds of lists that would otherwise grow with the number of shards.
+const (
+	mostReasons    = 10
+	mostPending    = 50
+	mostInProgress = 3
+)
+
+func abridge(list []string, most int) []string {
+	if len(list) <= most {
+		return list
 	}
-	return strings.Join(d.pending, "; ")
+	return append(list[:most:most], fmt.Sprintf("and %d more", len(list)-most))
 }
 
 // describe fills in what the status says of shards and nodes.
@@ -124,9 +134,10 @@ func (d *decider) describe() {
 	d.status.CACertificate = ""
 	for i := range d.status.Shards {
 		sh := &d.status.Shards[i]
+		d.describeShard(sh)
 		was := sh.Nodes
 		sh.Nodes, sh.NumNodes = nil, 0
-		for _, m := range d.members(i) {
+		for _, m := range d.members(sh.Number()) {
 			if m.TLS != nil {
 				d.status.CACertificate = m.TLS.CA
 			}

@@ -123,6 +123,7 @@ func (s *shardDecider) update(victims []*member) {
 	m := old[0]
 	switch {
 	case !m.alive() || m.serving() && !m.current(): // it is being restarted already
+	case s.waits && (m.leader || s.ready(m)):
 	case m.leader:
 		if s.othersReady(m, victims) {
 			s.handover(m, s.successors(victims), m.outdated)
@@ -148,8 +149,9 @@ func (s *shardDecider) othersReady(m *member, except []*member) bool {
 func (s *shardDecider) restart(m *member) {
 	c := &s.in.Cluster.Spec
 	a := m.Assignment
+	a.ClusterMode = s.clusterMode
 	issue := c.TLSEnabled && (a.TLS == nil || s.staleTLS(a, *m.host))
-	a.Engine, a.Memory, a.Parameters = s.engine, c.NodeMemory, s.in.AtStart
+	a.Engine, a.Memory, a.Parameters = s.engine, s.memory, s.in.AtStart
 	if port := s.nodePort(); port != 0 {
 		a.Port = port
 	}

@@ -6,6 +6,7 @@ import (
 
 	"github.com/redoubtdb/redoubt/control/fleet"
 	"github.com/redoubtdb/redoubt/etcdfence"
+	"github.com/redoubtdb/redoubt/internal/base/bytesize"
 )
 
 // shardDecider decides about the nodes of one shard.
@@ -14,26 +15,38 @@ type shardDecider struct {
 	i       int
 	st      Shard
 	wanted  int
-	members []*member // all
-	run     []*member // those that are to run
-	started bool      // a planned step was taken: the next one waits
+	members []*member     // all
+	run     []*member     // those that are to run
+	started bool          // a planned step was taken: the next one waits
+	waits   bool          // it is another shard's turn for planned steps
+	memory  bytesize.Size // that its nodes are to have
 }
 
-func (d *decider) shard(i int) {
-	s := &shardDecider{decider: d, i: i, st: d.in.Shards[i], wanted: 1 + d.in.Cluster.Spec.NumReplicasPerShard, members: d.members(i)}
-	s.total += s.wanted
-	s.forget()
+// examine classifies the nodes of a shard. It decides nothing.
+func (d *decider) examine(i int) *shardDecider {
+	s := &shardDecider{decider: d, i: i, st: d.in.Shards[i], wanted: 1 + d.in.Cluster.Spec.NumReplicasPerShard}
+	s.members = slices.DeleteFunc(d.members(i), (*member).stopped)
 	for _, m := range s.members {
 		if m.Goal == fleet.Run {
 			s.run = append(s.run, m)
 		}
 	}
+	s.memory = d.nodeMemory(s.run)
 	s.classify()
+	return s
+}
+
+func (s *shardDecider) decide() {
+	done, pending := s.done, len(s.pending)
+	s.updated[s.i] = s.led() && !slices.ContainsFunc(s.members, func(m *member) bool {
+		return m.node != nil && m.Goal == fleet.Run && (m.outdated != "" || !m.current())
+	})
 	s.dethrone()
 	s.add()
 	victims := s.remove()
 	s.update(victims)
 	s.count(victims)
+	s.steady[s.i] = s.done-done == s.wanted && len(s.pending) == pending
 }
 
 // forgetStopped drops the assignment of a node of which nothing is left.
@@ -46,11 +59,11 @@ func (d *decider) forgetStopped(m *member) bool {
 	return true
 }
 
-func (s *shardDecider) forget() {
-	s.members = slices.DeleteFunc(s.members, s.forgetStopped)
-	for _, m := range s.members {
-		if m.Goal == fleet.Stop && m.alive() {
-			s.pend("stopping node %s", m.Node)
+// forget drops the assignments of a shard's stopped nodes.
+func (d *decider) forget(shard int) {
+	for _, m := range d.members(shard) {
+		if !d.forgetStopped(m) && m.Goal == fleet.Stop && m.alive() {
+			d.pend("stopping node %s", m.Node)
 		}
 	}
 }
@@ -69,7 +82,7 @@ func (s *shardDecider) countClass(c class) (n int) {
 // classify puts each member that is to run in its class.
 func (s *shardDecider) classify() {
 	for _, m := range s.run {
-		m.outdated = s.outdatedBy(m)
+		m.outdated = s.outdatedBy(m, s.memory)
 	}
 	for _, m := range s.run {
 		switch why := s.gone(m); {
@@ -220,4 +233,25 @@ func b2i(b bool) int {
 		return 1
 	}
 	return 0
+}
+
+// inTurn decides about the nodes of these shards. Repairs happen in all of them at once, and planned steps in one: the
+// first that is in the middle of a change, or else the first that can begin one.
+func (d *decider) inTurn(shards []int) {
+	turn := slices.IndexFunc(shards, func(n int) bool { return d.examine(n).changing() })
+	for i, n := range shards {
+		d.forget(n)
+		s := d.examine(n) // with the room that earlier shards have left
+		s.waits = turn >= 0 && turn != i
+		if s.decide(); turn < 0 && (s.started || s.changing()) {
+			turn = i
+		}
+	}
+}
+
+// changing reports whether a node of the shard is starting, stopping, taking over or being replaced.
+func (s *shardDecider) changing() bool {
+	return len(s.run) > s.wanted && s.countClass(leaving) > 0 ||
+		slices.ContainsFunc(s.members, func(m *member) bool { return m.Goal == fleet.Stop && m.alive() }) ||
+		slices.ContainsFunc(s.run, func(m *member) bool { return m.alive() && m.class == staying && (!s.ready(m) || s.st.Leader == nil) })
 }

@@ -18,6 +18,7 @@ import (
 type sim struct {
 	t *testing.T
 	*model
+	simSharding
 	seed    uint64
 	cluster Cluster
 	ops     []Operation
@@ -52,9 +53,10 @@ func newSim(t *testing.T, seed uint64, shards int) *sim {
 		Name: "shop", NumShards: shards, NodeMemory: 1 << 30, EngineVersion: "0.1.0",
 	}}
 	s.ops = []Operation{{ID: "1", Kind: "create", Version: 1, State: OpPending}}
-	for i := range shards {
-		s.shards[i] = &modelShard{}
+	if shards > 1 {
+		s.cluster.Spec.ClusterMode = spec.ModeEnabled
 	}
+	s.shards[0], s.inSecond = &modelShard{}, map[int]bool{}
 	s.forget()
 	return s
 }
@@ -94,6 +96,7 @@ func (s *sim) observe() Input {
 	for i, sh := range s.shards {
 		in.Shards[i] = Shard{Initialized: sh.initialized, Tail: sh.tail, Leader: s.leaderOf(sh), Asked: s.asked[i]}
 	}
+	s.observeSharding(&in)
 	return in
 }
 
@@ -148,18 +151,17 @@ func (s *sim) do(a Action) {
 	case StartJob:
 		switch a.Kind {
 		case InitializeShard:
-			s.shards[a.Shard].begins = s.now.Add(3 * time.Second)
+			s.createShards(a)
+		case Reshard:
 			s.jobs[a.Key] = Job{Running: true}
-			if s.chance(s.maybe(0.3)) {
-				s.shards[a.Shard].begins = time.Time{}
-				s.jobs[a.Key] = Job{Err: "it went wrong", RetryAt: s.now.Add(3 * time.Second)}
-			}
 		case PurgeCluster:
 			s.jobs[a.Key] = Job{Done: true}
 			for _, sh := range s.shards {
 				sh.initialized, sh.begins = false, time.Time{}
 			}
 		}
+	case StopJob:
+		delete(s.jobs, a.Key)
 	case SetEndpoint:
 		if a.Endpoint == nil {
 			delete(s.endpoints, s.cluster.Name)
@@ -201,7 +203,7 @@ func (s *sim) fail(format string, args ...any) {
 func (s *sim) judgeEndpoint(in Input, d Decision) {
 	own, ok := in.Endpoints[s.cluster.Name]
 	was, is := in.Cluster.Status.ClusterEndpoint, d.Status.ClusterEndpoint
-	if !ok || was.Port != own.PrimaryPort || in.Cluster.Deleting != nil {
+	if !ok || was.Port != own.Port() || in.Cluster.Deleting != nil {
 		return
 	}
 	lives := slices.ContainsFunc(in.Hosts, func(h Host) bool { return h.Address == was.Address && h.Alive && !h.Draining })
@@ -218,6 +220,7 @@ func (s *sim) judgeEndpoint(in Input, d Decision) {
 // judge holds a decision against what must never be decided.
 func (s *sim) judge(in Input, d Decision) {
 	s.judgeEndpoint(in, d)
+	s.checkSharding(in, d)
 	was := map[string]Assigned{}
 	for _, a := range in.Assigned {
 		was[a.Node] = a
@@ -262,7 +265,7 @@ func (s *sim) judgeChange(in Input, old Assigned, a Assign, touched map[string]b
 	if spec.CompareEngines(a.Engine, old.Engine) < 0 {
 		s.fail("%v: engine %s after %s", a, a.Engine, old.Engine)
 	}
-	if s.cluster.Deleting != nil {
+	if s.cluster.Deleting != nil || !s.topology.Has(a.Shard) {
 		return
 	}
 	l := in.Shards[a.Shard].Leader
@@ -307,7 +310,7 @@ func (s *sim) judgeNew(in Input, a Assign, d Decision) {
 	if s.names[a.Node] && s.assigned[a.Node] != nil {
 		s.fail("%v: the name was given before", a)
 	}
-	if s.names[a.Node] && d.Status.Shards[a.Shard].LastNode == s.cluster.Status.Shards[a.Shard].LastNode {
+	if was := shardIn(&s.cluster.Status, a.Shard); s.names[a.Node] && was != nil && shardIn(&d.Status, a.Shard).LastNode == was.LastNode {
 		s.fail("%v: the name was given before", a)
 	}
 	s.names[a.Node] = true
@@ -369,12 +372,13 @@ func (s *sim) stays(host string) bool {
 // tick lets a second pass and the control plane act.
 func (s *sim) tick() []Action {
 	s.step()
+	s.stepSharding()
 	// What a failure brought down is seen to be down only when its lease has ended.
 	if s.faults {
 		s.failed = s.now
 	}
 	if s.now.Sub(s.failed) > 2*nodeTTL {
-		for i := range s.shards {
+		for _, i := range s.topology.Members() {
 			n := s.servers(i)
 			if s.served[i] && n == 0 && s.cluster.Deleting == nil {
 				s.fail("nobody serves shard %d any more", i)
@@ -399,7 +403,7 @@ func (s *sim) change() {
 	s.cluster.Version++
 	s.ops = append(s.ops, Operation{ID: fmt.Sprint(s.cluster.Version), Kind: "update", Version: s.cluster.Version, State: OpPending})
 	what := ""
-	switch s.rng.IntN(7) {
+	switch s.rng.IntN(10) {
 	case 0, 1:
 		c.NumReplicasPerShard = s.rng.IntN(4)
 		what = fmt.Sprint("replicas ", c.NumReplicasPerShard)
@@ -423,6 +427,12 @@ func (s *sim) change() {
 		h := s.hosts[s.rng.IntN(len(s.hosts))]
 		h.Draining = !h.Draining
 		what = fmt.Sprint("draining ", h.ID, " ", h.Draining)
+	case 7, 8:
+		c.ClusterMode, c.NumShards = spec.ModeEnabled, 1+s.rng.IntN(4)
+		what = fmt.Sprint("shards ", c.NumShards)
+	case 9:
+		s.draining = !s.draining
+		what = fmt.Sprint("draining the second etcd ", s.draining)
 	}
 	s.trace = append(s.trace, fmt.Sprintf("%s asked for: %s", s.now.Format("15:04:05"), what))
 }
@@ -462,7 +472,13 @@ func (s *sim) judgeSettled() {
 	if len(s.ops) > 0 {
 		s.fail("operations are left: %+v", s.ops)
 	}
-	for i := range s.shards {
+	if len(s.assigned) != c.NumShards*(1+c.NumReplicasPerShard) {
+		s.fail("%d shards have %d nodes", c.NumShards, len(s.assigned))
+	}
+	if s.failed.IsZero() {
+		s.checkSpread()
+	}
+	for _, i := range s.topology.Members() {
 		zones := map[string]int{}
 		n := 0
 		for _, a := range s.assigned {
@@ -496,7 +512,12 @@ func (s *sim) judgeSettled() {
 	}
 }
 
+// destroy deletes the cluster in the middle of a change.
 func (s *sim) destroy() {
+	s.change()
+	for range s.rng.IntN(10) {
+		s.tick()
+	}
 	s.cluster.Deleting = &Deleting{FinalSnapshotName: "last"}
 	s.ops = append(s.ops, Operation{ID: "delete", Kind: "delete", State: OpPending})
 	for range 600 {

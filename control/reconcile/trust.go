@@ -72,7 +72,9 @@ func (d *decider) stale(t *fleet.TLS, signer *x509.Certificate, hosts ...Host) b
 
 // staleTLS and staleEtcd are stale for the two certificates of a node.
 func (d *decider) staleTLS(a fleet.Assignment, h Host) bool {
-	return d.in.Cluster.Spec.TLSEnabled && d.stale(a.TLS, d.in.Trust.signer(), h)
+	seed := d.in.Cluster.Status.ClusterEndpoint.Address // see seedAddresses
+	uncovered := a.ClusterMode && a.TLS != nil && seed != "" && !goodFor(a.TLS, []string{seed})
+	return d.in.Cluster.Spec.TLSEnabled && (uncovered || d.stale(a.TLS, d.in.Trust.signer(), h))
 }
 
 func (d *decider) staleEtcd(a fleet.Assignment, h Host) bool {
@@ -153,7 +155,7 @@ func (d *decider) authority() {
 	if own := d.ownEndpoint(); !a.Retiring || own != nil && !signedBy(own.TLS, a.Signer) {
 		return
 	}
-	for i := range d.shards {
+	for _, i := range d.shards {
 		if slices.ContainsFunc(d.members(i), func(m *member) bool { return !m.lost() && (!signedBy(m.TLS, a.Signer) || !m.current()) }) {
 			return
 		}

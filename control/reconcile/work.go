@@ -40,12 +40,17 @@ func (d *Driver) run(cluster string, a StartJob, do func(context.Context, func(s
 	}
 	d.jobs.start(cluster, a.Key, func(ctx context.Context, progress func(string)) (any, error) {
 		r, err := do(ctx, progress)
-		d.metrics.jobs.WithLabelValues(string(a.Kind), result(err)).Inc()
-		if err != nil && ctx.Err() == nil {
-			d.log.Error("failed", "cluster", cluster, "job", a.String(), "err", err)
-		}
+		d.ended(ctx, cluster, a, err)
 		return r, err
 	}, changed)
+}
+
+// ended counts a job, and logs its failure.
+func (d *Driver) ended(ctx context.Context, cluster string, a StartJob, err error) {
+	d.metrics.jobs.WithLabelValues(string(a.Kind), result(err)).Inc()
+	if err != nil && ctx.Err() == nil {
+		d.log.Error("failed", "cluster", cluster, "job", a.String(), "err", err)
+	}
 }
 
 // beginWith are the files that a shard begins with; none for an empty one. It sets e.Source.

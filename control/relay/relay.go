@@ -84,7 +84,7 @@ func (r *Relay) hold(all []fleet.Endpoint, lookup keywrap.Lookup) {
 }
 
 func cluster(e fleet.Endpoint) endpoint.Cluster {
-	c := endpoint.Cluster{Name: e.Cluster, PrimaryPort: e.PrimaryPort, ReaderPort: e.ReaderPort, SentinelPort: e.SentinelPort}
+	c := endpoint.Cluster{Name: e.Cluster, PrimaryPort: e.PrimaryPort, ReaderPort: e.ReaderPort, SentinelPort: e.SentinelPort, ClusterPort: e.ClusterPort}
 	if e.TLS != nil {
 		c.TLS = &endpoint.TLS{Certificate: e.TLS.Certificate, Key: e.TLS.Key, TLS13: strings.HasSuffix(e.TLS.MinVersion, "1.3")}
 	}

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -20,6 +21,7 @@ import (
 	"github.com/redoubtdb/redoubt/control/backup"
 	"github.com/redoubtdb/redoubt/control/plane"
 	"github.com/redoubtdb/redoubt/control/reconcile"
+	"github.com/redoubtdb/redoubt/internal/app/reshard"
 	"github.com/redoubtdb/redoubt/internal/crypto/tlsfiles"
 	"github.com/redoubtdb/redoubt/internal/telemetry/metricsserver"
 	"github.com/redoubtdb/redoubt/node"
@@ -38,6 +40,7 @@ type controlOptions struct {
 	id, tempDir         string
 	leaderTTL           time.Duration
 	hostGrace           time.Duration
+	reshardRate         byteSize
 	storeAccess         storeAccessOptions
 	endpointAddress     string
 	trust               trustOptions
@@ -105,6 +108,8 @@ func (o *controlOptions) addFlags(set *pflag.FlagSet) {
 	set.DurationVar(&o.leaderTTL, "leader-ttl", plane.DefaultTTL, "how long an unresponsive leader keeps its lease")
 	set.DurationVar(&o.hostGrace, "host-grace", reconcile.DefaultHostGrace, "how long a host must be unavailable before its nodes are replaced")
 	set.StringVar(&o.endpointAddress, "endpoint-address", "", "DNS name or load balancer in front of all hosts, through which clients reach clusters (default: the address of one host)")
+	o.reshardRate = reshard.DefaultRate
+	set.Var(&o.reshardRate, "reshard-rate", "bytes per second that the resharding of one cluster may copy; 0 is no limit")
 	o.storeAccess.addFlags(set)
 	set.StringVar(&o.tempDir, "temp-dir", "", "directory that holds snapshot files until they are uploaded (default: the system's temporary directory)")
 	o.trust.addFlags(set)
@@ -123,6 +128,9 @@ func (o *controlOptions) check(cmd *cobra.Command) error {
 	}
 	if o.hostGrace < time.Second {
 		return usagef(cmd, "--host-grace must be at least 1s, not %v", o.hostGrace)
+	}
+	if err := checkReshardRate(cmd, "--reshard-rate", o.reshardRate); err != nil {
+		return err
 	}
 	if name := o.endpointAddress; strings.ContainsAny(name, "/ ") || strings.Contains(name, ":") && net.ParseIP(name) == nil {
 		return usagef(cmd, "--endpoint-address must be a host name or IP address without a port, such as db.example.com, not %q: each cluster has its own ports", name)
@@ -211,7 +219,7 @@ func (o *controlOptions) open(ctx context.Context, cli *clientv3.Client, log *sl
 	defer cancel()
 	return plane.Open(octx, plane.Config{
 		ID: o.id, Etcd: cli, TTL: o.leaderTTL, Logger: log, Metrics: registry, Access: o.access.Access,
-		Policy: reconcile.Policy{HostGrace: o.hostGrace, EndpointAddress: o.endpointAddress},
+		Policy: reconcile.Policy{HostGrace: o.hostGrace, EndpointAddress: o.endpointAddress, ReshardRate: cmp.Or(int64(o.reshardRate), -1)},
 		Keys:   o.trust.wrap.keys, CAOverlap: o.trust.overlap, EtcdIssuer: o.trust.issuer(), EtcdAuth: o.trust.etcdAuth,
 		Backup: backup.Config{
 			Program: own, Args: o.childFlags(), TempDir: o.tempDir,

@@ -35,6 +35,9 @@ redoubt dev starts and stops the nodes itself. Elsewhere, first start the nodes 
 new shard with "redoubt node --cluster-enabled --shard N". The nodes of a removed shard
 exit by themselves. --rebalance keeps the shards, and evens out their memory or load.
 
+--drain replaces the shards of a draining etcd cluster with new shards, and keeps their
+number unless --shards is given. --shards alone removes those shards first.
+
 The command continues through failovers and retries aborted moves. If it is interrupted,
 moves in progress complete and no others start. Continue with --resume, or end with
 --cancel, which leaves the slots where they are. Both take over from a running command.
@@ -43,12 +46,14 @@ moves in progress complete and no others start. Continue with --resume, or end w
 		Example: `  redoubt reshard --shards 5
   redoubt reshard --rebalance memory --dry-run
   redoubt reshard --config /etc/redoubt/node.yaml --shards 2 --rate 8MiB --yes
+  redoubt reshard --drain
   redoubt reshard --resume`,
 		Args: noArgs,
 	}
 	o, f := &reshardOptions{rate: reshard.DefaultRate}, cmd.Flags()
 	f.IntVar(&o.goal.Shards, "shards", 0, "number of shards that the cluster is to have")
 	f.StringVar((*string)(&o.goal.Rebalance), "rebalance", "", "even out the shards by `memory|load`")
+	f.BoolVar(&o.goal.Drain, "drain", false, "replace the shards that live in a draining etcd cluster with new ones")
 	f.DurationVar(&o.sample, "sample", 5*time.Second, "with --rebalance load: how long to measure the load")
 	f.Var(&o.rate, "rate", "bytes per second that all moves together may copy; 0 is no limit")
 	f.BoolVarP(&o.yes, "yes", "y", false, "do not ask for confirmation")
@@ -96,22 +101,25 @@ moves in progress complete and no others start. Continue with --resume, or end w
 
 func (o *reshardOptions) check(cmd *cobra.Command) error {
 	given, chosen := cmd.Flags().Changed, 0
-	for _, set := range []bool{given("shards"), given("rebalance"), o.resume, o.cancel, o.status} {
+	for _, set := range []bool{given("shards") || o.goal.Drain, given("rebalance"), o.resume, o.cancel, o.status} {
 		if set {
 			chosen++
 		}
+	}
+	if err := checkReshardRate(cmd, "--rate", o.rate); err != nil {
+		return err
 	}
 	switch {
 	case given("shard"):
 		return usagef(cmd, "resharding concerns the whole cluster: remove --shard, or use --shards for their number")
 	case chosen == 0:
 		return usagef(cmd, "specify what to do, such as --shards 3 or --rebalance memory")
+	case chosen > 1 && o.goal.Drain:
+		return usagef(cmd, "--drain cannot be combined with --rebalance, --resume, --cancel or --status")
 	case chosen > 1:
 		return usagef(cmd, "use only one of --shards, --rebalance, --resume, --cancel and --status")
 	case o.sample <= 0:
 		return usagef(cmd, "--sample must be greater than 0")
-	case o.rate != 0 && o.rate < reshard.MinRate:
-		return usagef(cmd, "--rate is in bytes per second, and must be 0 or at least %s; add a unit, as in 8MiB", humanSize(reshard.MinRate))
 	case o.dryRun && (o.resume || o.cancel):
 		return usagef(cmd, "--resume and --cancel have no dry run; --status shows the unfinished resharding")
 	case o.resume || o.cancel || o.status:
@@ -119,6 +127,13 @@ func (o *reshardOptions) check(cmd *cobra.Command) error {
 	}
 	if err := o.goal.Check(); err != nil {
 		return usagef(cmd, "%w", err)
+	}
+	return nil
+}
+
+func checkReshardRate(cmd *cobra.Command, flag string, rate byteSize) error {
+	if rate != 0 && rate < reshard.MinRate {
+		return usagef(cmd, "%s is in bytes per second, and must be 0 or at least %s; add a unit, as in 8MiB", flag, humanSize(reshard.MinRate))
 	}
 	return nil
 }

@@ -16,6 +16,9 @@ func describeGoal(g reshard.Goal) string {
 	if g.Rebalance != "" {
 		return "rebalance by " + string(g.Rebalance)
 	}
+	if g.Drain {
+		return "reshard to " + plural(g.Shards, "shard", "shards") + " outside the draining etcd clusters"
+	}
 	return "reshard to " + plural(g.Shards, "shard", "shards")
 }
 

@@ -7,6 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/redoubtdb/redoubt/control/agent"
 	"github.com/redoubtdb/redoubt/internal/storage/level"
 	"github.com/redoubtdb/redoubt/node"
 )
@@ -18,6 +19,8 @@ type versionReport struct {
 	Level    int    `json:"level"`
 	Go       string `json:"go_version"`
 	Platform string `json:"platform"`
+	// Features are what an agent needs to know of an engine, beyond its level.
+	Features []string `json:"features"`
 }
 
 func newVersion() *cobra.Command {
@@ -32,7 +35,7 @@ newest log format level that it can read. For the versions of running nodes, use
 	}
 	asJSON := addJSON(cmd)
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		v := versionReport{node.Version(), node.RedisVersion, int(level.Newest), runtime.Version(), runtime.GOOS + "/" + runtime.GOARCH}
+		v := versionReport{node.Version(), node.RedisVersion, int(level.Newest), runtime.Version(), runtime.GOOS + "/" + runtime.GOARCH, []string{agent.FeatureSharding}}
 		if *asJSON {
 			return printJSON(cmd.OutOrStdout(), v)
 		}

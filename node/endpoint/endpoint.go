@@ -61,6 +61,11 @@ type Cluster struct {
 	TLS          *TLS // nil: plain
 }
 
+// clusterOnly reports whether no port serves standalone clients.
+func (c Cluster) clusterOnly() bool {
+	return c.ClusterPort != 0 && c.PrimaryPort == 0 && c.ReaderPort == 0 && c.SentinelPort == 0
+}
+
 // TLS is what clients are shown. It may change while the ports are held.
 type TLS struct {
 	Certificate, Key string // PEM
@@ -184,6 +189,10 @@ func (h *Holder) begin(c Cluster) *held {
 	one.setTLS(c.TLS)
 	for what, keep := range map[string]func(context.Context) error{
 		"who leads": func(ctx context.Context) error {
+			if c.clusterOnly() { // c.Shard may have been removed
+				<-ctx.Done()
+				return nil
+			}
 			return one.shard.WatchLeader(ctx, func(l *etcdfence.Leader) {
 				one.who.Led(l)
 				one.tells.Load().Changed()
@@ -269,6 +278,9 @@ func (c *held) setTLS(t *TLS) {
 func (c *held) register(ctx context.Context) error {
 	info := etcdfence.NodeInfo{
 		ID: c.h.cfg.ID, Role: "relay", Key: c.h.identity.Key(), Sentinel: c.sentinelAt(), Version: c.h.cfg.Version, Started: c.h.started, Updated: time.Now().UTC(),
+	}
+	if c.cluster.clusterOnly() { // the control plane waits for this before it shards the cluster
+		info.Cluster.Address = net.JoinHostPort(c.h.cfg.Address, strconv.Itoa(c.cluster.ClusterPort))
 	}
 	r, err := c.shard.RegisterRelay(ctx, info)
 	if err != nil {

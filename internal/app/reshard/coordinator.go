@@ -43,6 +43,10 @@ type Config struct {
 	Dialer  observer.Dialer // reaches the nodes' client ports; nil: TCP
 	// StartsNodes is as in Cluster.
 	StartsNodes bool
+	// Prepare, unless nil, creates a new shard before the topology lists it. It may be called again for the same shard.
+	Prepare func(ctx context.Context, shard int) error
+	// Guards must hold for every write, such as the election of a control plane. A claim fails with etcdfence.ErrGuard.
+	Guards []clientv3.Cmp
 	// Sample is how long a plan for Load counts commands.
 	Sample time.Duration
 	Logger *slog.Logger // nil logs nothing
@@ -99,7 +103,15 @@ func (c *Coordinator) Plan(ctx context.Context, goal Goal) (*Job, error) {
 	if c.job.Unfinished() {
 		return nil, ErrUnfinished
 	}
+	if goal.Drain {
+		if _, err := c.Draining(ctx); err != nil {
+			return nil, err
+		}
+	}
 	cluster, err := c.survey(ctx, goal.Rebalance == Load)
+	if err == nil {
+		err = c.markDraining(ctx, cluster)
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -117,6 +129,7 @@ func (c *Coordinator) Start(ctx context.Context, job *Job, bytesPerSecond int64)
 		return err
 	}
 	c.job = new(*job)
+	c.job.Prepares = c.cfg.Prepare != nil
 	c.job.State, c.job.Started, c.job.BytesPerSecond = Running, time.Now().UTC(), bytesPerSecond
 	if err = c.claim(ctx); errors.Is(err, ErrTakenOver) {
 		return refuse("another resharding has started since this plan was made")
@@ -151,6 +164,12 @@ func (c *Coordinator) takeOver(ctx context.Context, change func(*Job)) error {
 			return err
 		}
 	}
+}
+
+// Last returns the last job, or nil, without claiming it.
+func (c *Coordinator) Last(ctx context.Context) (*Job, error) {
+	err := c.load(ctx)
+	return c.job, err
 }
 
 // Status returns the progress of the last job, without claiming it.
@@ -227,25 +246,32 @@ func (c *Coordinator) noteAborts(requests []etcdfence.Move) (again bool, err err
 
 // act carries out one round. Every write is fenced by the job's revision.
 func (c *Coordinator) act(ctx context.Context, a actions) (err error) {
-	guard := c.cluster.ReshardGuard(c.revision)
+	guards := append(slices.Clip(c.cfg.Guards), c.cluster.ReshardGuard(c.revision))
 	do := func(write func() error) {
 		if err == nil {
 			err = write()
 		}
 	}
+	for _, n := range c.job.Add {
+		if c.cfg.Prepare != nil && a.states[n] == etcdfence.Joining {
+			if err := c.cfg.Prepare(ctx, n); err != nil {
+				return fmt.Errorf("create shard %d: %w", n, err)
+			}
+		}
+	}
 	if len(a.states) > 0 {
-		_, err = c.cluster.UpdateTopology(ctx, func(t *etcdfence.Topology) error { setStates(t, a.states); return nil }, guard)
+		_, err = c.cluster.UpdateTopology(ctx, func(t *etcdfence.Topology) error { setStates(t, a.states); return nil }, guards...)
 	}
 	for _, id := range a.cancel {
-		do(func() error { return c.cluster.CancelMove(ctx, id, guard) })
+		do(func() error { return c.cluster.CancelMove(ctx, id, guards...) })
 	}
 	for _, id := range a.remove {
-		do(func() error { return c.cluster.RemoveMove(ctx, id, guard) })
+		do(func() error { return c.cluster.RemoveMove(ctx, id, guards...) })
 	}
 	for _, r := range a.request {
 		c.requests++
 		r.ID = fmt.Sprintf("%s-%d", c.job.Coordinator, c.requests)
-		do(func() error { return c.cluster.RequestMove(ctx, r, guard) })
+		do(func() error { return c.cluster.RequestMove(ctx, r, guards...) })
 	}
 	if a.finished {
 		c.job.State = map[State]State{Running: Done, Cancelling: Cancelled}[c.job.State]
@@ -304,7 +330,7 @@ func (c *Coordinator) store(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	revision, err := c.cluster.PutReshard(ctx, text, c.revision)
+	revision, err := c.cluster.PutReshardIf(ctx, text, c.revision, c.cfg.Guards...)
 	switch {
 	case errors.Is(err, etcdfence.ErrReshardChanged):
 		return ErrTakenOver

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/redis/go-redis/v9"
+	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/slot"
@@ -343,4 +344,37 @@ func TestCoordinatorGivesUpOnRepeatedAborts(t *testing.T) {
 			t.Fatalf("abort %d: %v, %v", i, again, err)
 		}
 	}
+}
+
+func TestGuardsFenceADeposedControlPlane(t *testing.T) {
+	inCluster(t, func(ctx context.Context, c *testCluster) {
+		c.startNode("n1", 1, nil)
+		c.cfg.Guards = []clientv3.Cmp{clientv3.Compare(clientv3.CreateRevision("successor"), "=", 0)}
+		co := c.start(ctx, Goal{Shards: 2}, 0)
+		_, err := c.cfg.Etcd.Put(ctx, "successor", "elected")
+		c.must(err)
+		if _, err := co.Finish(ctx, nil); !errors.Is(err, ErrTakenOver) {
+			t.Errorf("Finish: %v", err)
+		}
+		if err := co.Cancel(ctx); !errors.Is(err, etcdfence.ErrGuard) {
+			t.Errorf("Cancel: %v", err)
+		}
+		c.check(ctx, 0)
+	})
+}
+
+func TestShardThatCannotBePreparedNeverJoins(t *testing.T) {
+	inCluster(t, func(ctx context.Context, c *testCluster) {
+		outage := errors.New("outage")
+		c.cfg.StartsNodes, c.cfg.Prepare = true, func(context.Context, int) error { return outage }
+		co := c.start(ctx, Goal{Shards: 2}, 0)
+		if _, err := co.Finish(ctx, nil); !errors.Is(err, outage) {
+			t.Fatalf("Finish: %v", err)
+		}
+		c.check(ctx, 0)
+		c.must(co.Cancel(ctx))
+		if at, err := co.Finish(ctx, nil); err != nil || !slices.Equal(at.Removed, []int{1}) {
+			t.Errorf("its number can be used again: %+v, %v", at, err)
+		}
+	})
 }

@@ -160,6 +160,8 @@ func (a *actions) begin(job *Job, t *etcdfence.Topology) {
 func (a *actions) end(job *Job, o *observation) {
 	for _, n := range slices.Concat(job.Add, job.Remove) {
 		switch {
+		case job.Prepares && o.topology.Shard(n) == nil:
+			a.states[n] = etcdfence.Removed
 		case !o.topology.Has(n):
 		case o.moving(n):
 			a.wait(cleanUp)

@@ -32,18 +32,21 @@ const (
 	Load   Measure = "load"
 )
 
-// Goal is the wanted state. Exactly one field is set.
+// Goal is the wanted state. Rebalance excludes the other fields.
 type Goal struct {
 	Shards    int     `json:"shards,omitempty"`
 	Rebalance Measure `json:"rebalance,omitempty"`
+	// Drain replaces the shards that live in a draining etcd cluster. Without Shards, their number stays.
+	Drain bool `json:"drain,omitempty"`
 }
 
 // Check reports an invalid goal.
 func (g Goal) Check() error {
 	switch {
+	case g == Goal{Drain: true}:
 	case g.Rebalance == "" && (g.Shards < 1 || g.Shards > MaxShards):
 		return fmt.Errorf("the number of shards must be between 1 and %d, not %d", MaxShards, g.Shards)
-	case g.Rebalance != "" && g.Shards != 0:
+	case g.Rebalance != "" && (g.Shards != 0 || g.Drain):
 		return errors.New("a resharding either changes the number of shards or rebalances them")
 	case g.Rebalance != "" && g.Rebalance != Memory && g.Rebalance != Load:
 		return fmt.Errorf("shards can be rebalanced by %s or by %s, not by %q", Memory, Load, g.Rebalance)
@@ -74,6 +77,8 @@ type Job struct {
 	Started time.Time `json:"started,omitzero"`
 	// BytesPerSecond limits all moves together. 0 is no limit.
 	BytesPerSecond int64 `json:"bytes_per_second,omitempty"`
+	// Prepares says that the added shards are created for this job. Those that never join are recorded as removed.
+	Prepares bool `json:"prepares,omitempty"`
 	// Coordinator identifies the latest claim.
 	Coordinator string `json:"coordinator,omitempty"`
 }

@@ -46,6 +46,7 @@ type Shard struct {
 	Number    int
 	Slots     slot.Set
 	MaxMemory int64 // the lowest of its nodes; 0 is no limit
+	Draining  bool  // its etcd cluster is being retired
 	// Obstacle is why the shard cannot take part in a resharding, and what to do about it. Empty: it can.
 	Obstacle string
 }
@@ -59,7 +60,14 @@ func Plan(c *Cluster, goal Goal) (*Job, error) {
 	if err := obstacle(c.Shards); err != nil {
 		return nil, err
 	}
-	added, err := c.newShards(goal.Shards - len(c.Shards))
+	kept := len(c.Shards)
+	if goal.Drain {
+		if kept = len(slices.DeleteFunc(slices.Clone(c.Shards), func(s Shard) bool { return s.Draining })); goal.Shards == 0 && kept == len(c.Shards) {
+			return nil, refuse("no shard lives in a draining etcd cluster; see `redoubt etcd drain`")
+		}
+		goal.Shards = cmp.Or(goal.Shards, len(c.Shards))
+	}
+	added, err := c.newShards(goal.Shards - kept)
 	if err != nil {
 		return nil, err
 	}
@@ -159,10 +167,16 @@ func lowerLimit(a, b int64) int64 {
 }
 
 // resize spreads the slots evenly over n of the shards. It keeps the shards that have the most slots, and gives them
-// the larger shares, which moves the fewest slots.
+// the larger shares, which moves the fewest slots. Draining shards are the first to be removed.
 func resize(shards []Shard, n int) (transfers []Move, removed []int) {
 	shards = slices.Clone(shards)
-	slices.SortStableFunc(shards, func(a, b Shard) int { return cmp.Compare(b.Slots.Len(), a.Slots.Len()) })
+	rank := func(s Shard) int {
+		if s.Draining && n < len(shards) {
+			return s.Slots.Len() - slot.Count - 1
+		}
+		return s.Slots.Len()
+	}
+	slices.SortStableFunc(shards, func(a, b Shard) int { return cmp.Compare(rank(b), rank(a)) })
 	surplus := make([]int, len(shards))
 	for i, s := range shards {
 		surplus[i] = s.Slots.Len()

@@ -1,0 +1,65 @@
+package agent
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"io/fs"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"time"
+)
+
+// FeatureSharding is listed by `redoubt version --json` of an engine whose nodes a control plane can run in cluster mode.
+const FeatureSharding = "managed-sharding"
+
+// askTimeout bounds one run of `redoubt version`.
+const askTimeout = 10 * time.Second
+
+// features remembers what the installed engines support, by path. It is for one goroutine at a time.
+type features map[string]engineFeatures
+
+type engineFeatures struct {
+	file     fs.FileInfo
+	Features []string `json:"features"`
+}
+
+// sharding returns the versions that have FeatureSharding. An engine is asked once, and again if its file changes.
+func (f features) sharding(ctx context.Context, e Engines, versions []string) (able []string) {
+	if e.Dir == "" {
+		return versions // this program
+	}
+	for _, version := range versions {
+		path := filepath.Join(e.Dir, version)
+		if known, ok := f[path]; !ok || unchanged(path, known.file) != nil {
+			delete(f, path)
+			if found, answered := askEngine(ctx, path); answered {
+				f[path] = found
+			}
+		}
+		if slices.Contains(f[path].Features, FeatureSharding) {
+			able = append(able, version)
+		}
+	}
+	return able
+}
+
+// askEngine runs an engine's version command. One that rejects the command has answered, and has no features.
+func askEngine(ctx context.Context, path string) (found engineFeatures, answered bool) {
+	ctx, cancel := context.WithTimeout(ctx, askTimeout)
+	defer cancel()
+	var err error
+	if found.file, err = os.Stat(path); err != nil {
+		return found, false
+	}
+	cmd := exec.CommandContext(ctx, path, "version", "--json")
+	cmd.WaitDelay = time.Second
+	out, err := cmd.Output()
+	if exit := new(exec.ExitError); err != nil {
+		return found, errors.As(err, &exit) && exit.Exited()
+	}
+	_ = json.Unmarshal(out, &found) // any other output lists no features
+	return found, true
+}

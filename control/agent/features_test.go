@@ -1,0 +1,39 @@
+package agent
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/redoubtdb/redoubt/internal/test/testenv"
+)
+
+func TestEnginesAreAskedForTheirFeatures(t *testing.T) {
+	e, known := Engines{Dir: t.TempDir()}, features{}
+	install := func(version, script string) {
+		if err := os.WriteFile(filepath.Join(e.Dir, version), []byte("#!/bin/sh\n"+script+"\n"), 0o700); err != nil {
+			t.Fatal(err)
+		}
+	}
+	expect := func(want ...string) {
+		t.Helper()
+		// A file that was just written may be busy, and is then asked again.
+		testenv.Eventually(t, time.Minute, "the engines to answer", func(ctx context.Context) error {
+			if got := known.sharding(ctx, e, []string{"1", "2", "3"}); !slices.Equal(got, want) || len(known) != 3 {
+				return fmt.Errorf("got %v, want %v", got, want)
+			}
+			return nil
+		})
+	}
+	const able = `echo '{"features": ["` + FeatureSharding + `"]}'`
+	install("1", "exit 2")
+	install("2", `echo '{"level": 7}'`)
+	install("3", able)
+	expect("3")
+	install("2", able)
+	expect("2", "3")
+}

@@ -1,0 +1,137 @@
+package reconcile
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/redoubtdb/redoubt/control/fleet"
+	"github.com/redoubtdb/redoubt/control/spec"
+	"github.com/redoubtdb/redoubt/etcdfence"
+)
+
+func upgradedHosts(in *Input) {
+	for i := range in.Hosts {
+		in.Hosts[i].ClusterEngines = in.Hosts[i].Engines
+	}
+}
+
+// inClusterMode makes a scene's one shard run in cluster mode.
+func inClusterMode(in *Input) {
+	upgradedHosts(in)
+	in.Cluster.Spec.ClusterMode = spec.ModeEnabled
+	for i := range in.Assigned {
+		in.Assigned[i].ClusterMode, in.Nodes[i].Cluster.Address = true, "node:1"
+	}
+}
+
+// secondShard adds a shard on the hosts of the first, with its primary on the same one. It lives in another etcd.
+func secondShard(in *Input) {
+	inClusterMode(in)
+	in.Cluster.Spec.NumShards, in.Slots = 2, map[int]string{0: "0-99,200-299", 3: "100-199,300-16383"}
+	in.Layout = Layout{Etcd: map[int]string{3: "east"}, Topology: &etcdfence.Topology{Shards: []etcdfence.ShardEntry{{State: etcdfence.Active}, {Number: 3, State: etcdfence.Active}}}}
+	in.Shards[3] = Shard{Initialized: true, Leader: &etcdfence.Leader{NodeID: nodeName("shop", 3, 1), Epoch: 2}}
+	for i, a := range in.Assigned {
+		n := in.Nodes[i]
+		a.Shard, a.Node, a.Port, a.Status = 3, nodeName("shop", 3, i+1), 6380, new(*a.Status)
+		n.Shard, n.ID = 3, a.Node
+		in.Assigned, in.Nodes = append(in.Assigned, a), append(in.Nodes, n)
+	}
+}
+
+func TestShardingDecisions(t *testing.T) {
+	shards := func(n int) func(*Input) { return ask(func(c *spec.Cluster) { c.NumShards = n }) }
+	enable := ask(func(c *spec.Cluster) { c.ClusterMode = spec.ModeEnabled })
+	upgrade := ask(func(c *spec.Cluster) { c.EngineVersion = "0.2.0" })
+	job := func(key string, j Job) func(*Input) { return func(in *Input) { in.Jobs[key] = j } }
+	last := func(r Resharding) func(*Input) { return func(in *Input) { in.Layout.Resharding = r } }
+	endpoint := func(e fleet.Endpoint) func(*Input) {
+		return func(in *Input) {
+			in.HoldsEndpoints, in.Endpoints, in.Relays = true, map[string]fleet.Endpoint{"shop": e}, []etcdfence.NodeInfo{{ID: "a1", Relayed: true}}
+		}
+	}
+	spreading := func(in *Input) { in.Cluster.Status.SpreadingPrimaries = true }
+	removed := func(in *Input) { in.Layout.Topology.Shards[0].State = etcdfence.Removed }
+	for _, tc := range []struct {
+		name   string
+		in     Input
+		action string // the beginning of the only one; "": none
+		says   string
+	}{
+		{"enable", scene(1, upgradedHosts, enable), "restart node shop-0001-002", "needs cluster mode"},
+		{"an old agent", scene(1, upgradedHosts, enable, host("c2", func(h *Host) { h.ClusterEngines = nil })), "", "host c2 does not support cluster mode"},
+		{"an old engine", scene(1, upgradedHosts, enable, host("a1", func(h *Host) { h.ClusterEngines = []string{"0.2.0"} })), "", "engine 0.1.0 on host a1 does not"},
+		{"an old agent joins later", scene(1, inClusterMode, host("c2", func(h *Host) { h.ClusterEngines = nil })), "", ""},
+		{"the endpoint keeps its port", scene(1, inClusterMode, shards(2), endpoint(fleet.Endpoint{PrimaryPort: 6390, ReaderPort: 6391})), "cluster endpoint at port 6390", "waiting for cluster mode"},
+		{"a relay is still standalone", scene(1, inClusterMode, shards(2), endpoint(fleet.Endpoint{ClusterPort: 6390})), "", "relay a1 must switch"},
+		{"grow", scene(1, inClusterMode, shards(12)), "reshard to 12 shards", ""},
+		{"no capacity", scene(1, inClusterMode, shards(13)), "", "no capacity for 13 shards"},
+		{"a refusal", scene(1, secondShard, shards(1), job("reshard/1", Job{Err: "its maxmemory is 1 MiB", RetryAt: noon.Add(time.Second)})), "", "its maxmemory is 1 MiB"},
+		{"progress", scene(1, secondShard, shards(1), job("reshard/1", Job{Running: true, Resharding: spec.ReshardingStatus{SlotsMoved: 5, SlotsTotal: 9}})), "", "moved 5 of 9 slots"},
+		{"another goal", scene(1, secondShard, shards(3), job("reshard/1", Job{Running: true})), "stop job reshard/1", ""},
+		{"resume", scene(1, secondShard, last(Resharding{Shards: 2, Unfinished: true})), "reshard to 2 shards", ""},
+		{"even out after a cancellation", scene(1, secondShard, last(Resharding{Shards: 1, Cancelled: true})), "reshard to 2 shards", ""},
+		{"an operator rebalances", scene(1, secondShard, last(Resharding{Unfinished: true})), "", ""},
+		{"a draining etcd", scene(1, secondShard, func(in *Input) { in.Layout.Draining = []int{3} }), "reshard to 2 shards", ""},
+		{"more shards before less memory", scene(1, secondShard, shards(4), ask(func(c *spec.Cluster) { c.NodeMemory /= 2 })), "reshard to 4 shards", ""},
+		{"more memory before fewer shards", scene(1, secondShard, shards(1), ask(func(c *spec.Cluster) { c.NodeMemory *= 2 })), "restart node shop-0001-002", "waiting for the nodes of shard 0"},
+		{"another shard is restarting", scene(1, secondShard, upgrade, node(4, restarting)), "", "needs engine"},
+		{"an unreachable etcd", scene(1, secondShard, upgrade, func(in *Input) { delete(in.Shards, 3); in.Nodes = in.Nodes[:2] }), "restart node shop-0001-002", "shard 3 cannot be read from etcd east"},
+		{"its nodes alone are missing", scene(1, secondShard, upgrade, func(in *Input) { in.Nodes = in.Nodes[:2] }), "restart node shop-0001-002", "shard 3 cannot be read"},
+		{"a removed shard", scene(1, secondShard, shards(1), removed, unregistered(2)), "stop node shop-0001-002", "shop-0001-001 of the removed shard 0 is redirecting"},
+		{"a lost topology", scene(1, secondShard, func(in *Input) { in.Layout.Topology = nil }), "", "etcd has lost shard 3"},
+		{"primaries are spread after a change", scene(1, secondShard, spreading), "fail over shard 0", ""},
+		{"and only then", scene(1, secondShard), "", ""},
+	} {
+		t.Run(tc.name, func(t *testing.T) {
+			d := Decide(tc.in)
+			if len(d.Actions) != b2i(tc.action != "") || !strings.HasPrefix(fmt.Sprint(d.Actions), "["+tc.action) {
+				t.Errorf("got the actions %v, want %q", d.Actions, tc.action)
+			}
+			if says := fmt.Sprint(d.Status.Reason, d.Status.PendingChanges); !strings.Contains(says, tc.says) {
+				t.Errorf("the status says %q, want %q", says, tc.says)
+			}
+			if d.Status.ObservedVersion != tc.in.Cluster.Status.ObservedVersion {
+				t.Errorf("version %d counts as applied", d.Status.ObservedVersion)
+			}
+		})
+	}
+}
+
+func TestShardStatusKeepsSlotsThroughAnOutage(t *testing.T) {
+	in := scene(1, secondShard)
+	in.Cluster.Status, in.Slots = Decide(in).Status, nil
+	var got []string
+	for _, s := range Decide(in).Status.Shards {
+		got = append(got, fmt.Sprintf("%s %s %s %s %d", s.Name, s.Status, s.Etcd, s.Slots, s.NumNodes))
+	}
+	if want := []string{"0001 available main 0-99,200-299 2", "0004 available east 100-199,300-16383 2"}; !slices.Equal(got, want) {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
+func TestSnapshotRunsDuringAResharding(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		j := newJobs(t.Context(), 1, time.Now)
+		j.startResharding("shop", "reshard/2", func(ctx context.Context, _ func(spec.ReshardingStatus)) error {
+			<-ctx.Done()
+			return errors.New("interrupted")
+		}, func() {})
+		synctest.Wait()
+		j.start("shop", "snapshot", func(context.Context, func(string)) (any, error) { return nil, nil }, func() {})
+		synctest.Wait()
+		if all := j.of("shop"); !all["snapshot"].Done || !all["reshard/2"].Running {
+			t.Errorf("got %+v", all)
+		}
+		j.stop("shop", "reshard/2")
+		j.running.Wait()
+		if left, ok := j.of("shop")["reshard/2"]; ok {
+			t.Errorf("an interrupted job is remembered: %+v", left)
+		}
+	})
+}
