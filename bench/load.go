@@ -33,8 +33,9 @@ type load struct {
 	fill     bool // take the keys one after the other, not at random
 	random   bool // values do not compress
 
-	others []string // further servers; each has the same share of clients and of requests
-	first  []string // a command that each client begins with
+	others   []string // further servers; each has the same share of clients and of requests
+	prefixes []string // of the keys at addr and at each of others; nil: none
+	first    []string // a command that each client begins with
 }
 
 const (
@@ -82,6 +83,9 @@ func (l load) measure(ctx context.Context) (sample, *histogram, error) {
 	for i, conn := range conns {
 		wg.Go(func() {
 			c := &loadClient{load: l, conn: conn, r: respreply.NewReader(conn), rng: rand.New(rand.NewPCG(1, uint64(i)))}
+			if l.prefixes != nil {
+				c.prefix = l.prefixes[i%len(addrs)]
+			}
 			for ctx.Err() == nil {
 				first := int(taken[i%len(addrs)].Add(int64(l.pipeline))) - l.pipeline
 				if first*len(addrs) >= l.requests {
@@ -129,13 +133,14 @@ const noiseMore = 1 << 20
 
 type loadClient struct {
 	load
-	conn  net.Conn
-	r     *respreply.Reader
-	rng   *rand.Rand
-	out   []byte
-	value []byte
-	noise []byte // what random values are taken from
-	kinds []byte // what each answer of a batch must be: see expect
+	conn   net.Conn
+	r      *respreply.Reader
+	rng    *rand.Rand
+	prefix string
+	out    []byte
+	value  []byte
+	noise  []byte // what random values are taken from
+	kinds  []byte // what each answer of a batch must be: see expect
 }
 
 // batch sends the requests from number first on and reads their answers.
@@ -154,16 +159,20 @@ func (c *loadClient) batch(first int) error {
 		if !c.fill {
 			key = c.rng.IntN(c.keys)
 		}
+		name := keyName(key)
+		if c.prefix != "" {
+			name = append([]byte(c.prefix), name...)
+		}
 		if n%mixParts < c.writes {
 			if c.random {
 				start := c.rng.IntN(noiseMore)
 				c.value = c.noise[start : start+c.size]
 			}
-			c.out = appendCommand(c.out, "SET", keyName(key), c.value)
+			c.out = appendCommand(c.out, "SET", name, c.value)
 			c.kinds = append(c.kinds, '+')
 			wrote = true
 		} else {
-			c.out = appendCommand(c.out, "GET", keyName(key))
+			c.out = appendCommand(c.out, "GET", name)
 			c.kinds = append(c.kinds, '$')
 		}
 	}

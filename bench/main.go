@@ -11,6 +11,7 @@
 //
 // -ops cluster compares cluster mode with a standalone node: GET, SET and memory per key. -ops migration moves slots
 // under load, in Redoubt and in Valkey 9.1. It needs about six times -migrate in memory, and runs only if it is named.
+// So does -ops etcds, which compares the write throughput of two shards on one etcd cluster and on two.
 //
 // Single commands come from redis-benchmark. The mix, and SET against WAIT, come from our own load generator on
 // both sides. Each load runs on all servers in turn, for several rounds, and medians are printed. The
@@ -64,6 +65,7 @@ type config struct {
 	zoneLatency time.Duration // one way
 	zoneRate    int           // writes a second
 	migrateMB   int           // that -ops migration moves
+	etcdCapMB   int           // a second, for -ops etcds
 	nodeFlags   []string
 	redoubt     string
 	dir         string
@@ -103,11 +105,12 @@ func parseFlags(args []string, usage io.Writer) (config, error) {
 	f.IntVar(&c.keys, "keys", 100_000, "different keys")
 	f.IntVar(&c.size, "size", 64, "bytes of a value")
 	f.StringVar(&sets, "sets", sets, "which servers: single (one etcd member), three (three etcd members)")
-	f.StringVar(&ops, "ops", ops, "which loads: zones, mix, get-tls, forwarded, bullmq, cluster, migration, redis-benchmark's (get, lpush, zadd, ...), or commands for all of the latter")
+	f.StringVar(&ops, "ops", ops, "which loads: zones, mix, get-tls, forwarded, bullmq, cluster, migration, etcds, redis-benchmark's (get, lpush, zadd, ...), or commands for all of the latter")
 	f.DurationVar(&c.zoneLatency, "zone-latency", time.Millisecond, "one-way latency between zones, for -ops zones")
 	f.IntVar(&c.zoneRate, "zone-rate", 2000, "writes per second, for -ops zones")
 	f.IntVar(&c.migrateMB, "migrate", 1024, "MiB of values to move, for -ops migration")
-	f.Func("node-flags", "further flags for the nodes of zones, forwarded, cluster, migration and the set three, such as --appends-in-flight=1; may be repeated", func(s string) error {
+	f.IntVar(&c.etcdCapMB, "etcd-cap", 5, "bandwidth of each etcd in MB/s, for the capped row of -ops etcds")
+	f.Func("node-flags", "further flags for the nodes of zones, forwarded, cluster, migration, etcds and the set three, such as --appends-in-flight=1; may be repeated", func(s string) error {
 		c.nodeFlags = append(c.nodeFlags, strings.Fields(s)...)
 		return nil
 	})
@@ -145,8 +148,8 @@ func parseFlags(args []string, usage io.Writer) (config, error) {
 	if c.ops, err = parseOps(ops); err != nil {
 		return config{}, err
 	}
-	if c.rounds < 1 || c.keys < 1 || c.size < 1 || c.migrateMB < 1 || c.seconds <= 0 || c.requests < 0 || min(c.gcKeys, c.gcHashes, c.loadKeys, c.idle, c.vectors) < 0 || c.sustain < 0 {
-		return config{}, errors.New("-rounds, -seconds, -keys, -size and -migrate must be positive")
+	if c.rounds < 1 || c.keys < 1 || c.size < 1 || c.migrateMB < 1 || c.etcdCapMB < 1 || c.seconds <= 0 || c.requests < 0 || min(c.gcKeys, c.gcHashes, c.loadKeys, c.idle, c.vectors) < 0 || c.sustain < 0 {
+		return config{}, errors.New("-rounds, -seconds, -keys, -size, -etcd-cap and -migrate must be positive")
 	}
 	if c.zoneRate < 1 || c.zoneLatency < minZoneLatency || c.zoneLatency > maxZoneLatency {
 		return config{}, fmt.Errorf("-zone-rate must be positive, and -zone-latency between %v and %v", minZoneLatency, maxZoneLatency)
@@ -218,6 +221,11 @@ func run(ctx context.Context, c config, out, progress io.Writer) error {
 		}
 		if slices.Contains(c.ops, opMigration) {
 			if err := b.runMigration(ctx, h, c, out); err != nil {
+				return err
+			}
+		}
+		if slices.Contains(c.ops, opEtcds) && !c.redisOnly {
+			if err := b.runEtcds(ctx, h, c, out); err != nil {
 				return err
 			}
 		}

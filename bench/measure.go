@@ -22,6 +22,7 @@ const (
 	opZones        = "zones" // this and the following have tables of their own
 	opCluster      = "cluster"
 	opMigration    = "migration"
+	opEtcds        = "etcds"
 )
 
 // benchCase is one load, put on several servers in turn.
@@ -58,7 +59,7 @@ type options struct {
 func (o options) cases(extra ...string) []benchCase {
 	var cases []benchCase
 	for _, op := range append(append([]string(nil), o.ops...), extra...) {
-		if op == opZones || op == opCluster || op == opMigration || op == opBullMQ {
+		if op == opZones || op == opCluster || op == opMigration || op == opEtcds || op == opBullMQ {
 			continue
 		}
 		for _, p := range o.pipelines {
