@@ -109,7 +109,7 @@ func New(c Config) *API {
 	a.live = live.New(c.Etcd, c.Objects, a.log)
 	a.imports = imports.Requests{Etcd: c.Etcd, Store: c.Store, Keys: c.Keys}
 	if c.Restores != nil {
-		a.restores = &restores.Service{Etcd: c.Etcd, Store: c.Store, Objects: c.Restores, Dial: a.live.Dial, Memory: a.streams.memory, Logger: a.log}
+		a.restores = &restores.Service{Etcd: c.Etcd, Store: c.Store, Objects: c.Restores, Dial: a.live.DialShard, Memory: a.streams.memory, Logger: a.log}
 	}
 	a.table = a.routes()
 	for _, r := range a.table {

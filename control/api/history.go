@@ -103,6 +103,10 @@ func (a *API) searchHistory(ctx context.Context, c *wire.Resource[spec.Cluster],
 			_ = out.send(ctx, noteLine(wire.StreamNote{Search: &progress})) // a client that is gone ends ctx
 		}
 	}
+	var truncated []byte
+	q.Truncated = func(shard int, oldest uint64) {
+		truncated = append(truncated, noteLine(wire.StreamNote{Shard: &shard, Oldest: oldest})...)
+	}
 	var newest []*changes.Change
 	searched, err := a.history.History(ctx, c.Spec.Name, masterKeys(c), q.HistoryOptions, func(change *changes.Change) error {
 		switch {
@@ -126,7 +130,7 @@ func (a *API) searchHistory(ctx context.Context, c *wire.Resource[spec.Cluster],
 	}
 	begin()
 	last.Oldest = searched.Oldest
-	return last, out.send(ctx, text)
+	return last, out.send(ctx, append(text, truncated...))
 }
 
 // summarize shortens a change of a key as SLOWLOG shortens commands. The result shares no large buffer with c.

@@ -870,17 +870,19 @@ components:
         search: {$ref: "#/components/schemas/SearchProgress"}
         earlier: {type: integer, description: "In the last line of a history with `last`: the number of earlier changes"}
         oldest: {type: integer, description: "In the last line of a history: the oldest retained log entry, if earlier ones have been deleted"}
+        shard: {type: integer, description: "In the history of a sharded cluster, each shard whose log is truncated has a line with `shard` and `oldest`"}
         progress: {$ref: "#/components/schemas/RestoreProgress"}
         plan: {$ref: "#/components/schemas/RestorePlan", description: "In the last line of the response to `plan-restore`"}
         end: {type: boolean, description: "Set on the last line"}
         error: {$ref: "#/components/schemas/Problem"}
     RestoreRequest:
       type: object
-      description: "Set exactly one of `at`, `at_seq`, `before_flush` and `resume`"
+      description: "Set exactly one of `at`, `at_seq`, `at_shards`, `before_flush` and `resume`"
       properties:
         at: {type: string, description: "The time to restore to, absolute (UTC if it has no zone) or relative (`-10m`)"}
         at_seq: {type: integer, minimum: 1, description: "Restore to the state after this log entry"}
         at_units: {type: integer, minimum: 0, description: "With `at_seq`: also include this many commands or transactions of the next entry"}
+        at_shards: {type: array, items: {$ref: "#/components/schemas/RestorePoint"}, description: "In a sharded cluster: restore to these log entries. Shards that are omitted are taken at the same time"}
         before_flush: {type: boolean, description: "Restore to just before the last FLUSHALL or FLUSHDB"}
         resume: {type: boolean, description: "Return the plan of the unfinished restore. Excludes all other fields"}
         match: {type: array, items: {type: string}, description: "Only keys that match one of these patterns"}
@@ -899,6 +901,20 @@ components:
         position: {type: integer, description: "Keys written after this log entry are skipped"}
         planned: {$ref: "#/components/schemas/Time"}
         checksum: {type: string}
+        cut: {type: array, items: {$ref: "#/components/schemas/RestorePoint"}, description: "Replaces `seq` and `units` in a sharded cluster"}
+        shards: {type: array, items: {$ref: "#/components/schemas/RestoreShard"}, description: "Replaces `position` in a sharded cluster"}
+    RestorePoint:
+      type: object
+      properties:
+        shard: {type: integer, minimum: 0}
+        seq: {type: integer, minimum: 0, description: "The state after this entry of the shard's log"}
+        units: {type: integer, minimum: 0, description: "Also include this many commands or transactions of the next entry"}
+    RestoreShard:
+      type: object
+      properties:
+        shard: {type: integer}
+        position: {type: integer, description: "Keys written after this entry of the shard's log are skipped"}
+        steps: {type: integer, description: "The number of keys that the plan changes on the shard"}
     RestorePlan:
       type: object
       properties:
@@ -942,6 +958,7 @@ components:
         skipped: {type: integer, description: "Keys that were written after the plan was made"}
         expired: {type: integer, description: "Keys whose expiry time passed after the plan was made"}
         denied: {type: integer, description: "Keys that ACL rules protected, in a restore that did not use the API"}
+        unrecorded: {type: integer, description: "Keys of shards that have ended their part, and have since been removed or had another restore"}
         skipped_keys: {$ref: "#/components/schemas/RestoreKeys", description: "The skipped keys that the last attempt saw"}
     RestoreProgress:
       type: object

@@ -120,13 +120,13 @@ func restoreError(err error) error {
 		return &refusal{status: status, kind: kind, title: title, detail: err.Error()}
 	}
 	switch {
-	case errors.Is(err, restore.ErrRequest), errors.Is(err, snapshot.ErrOutOfReach):
+	case errors.Is(err, restore.ErrRequest), errors.Is(err, snapshot.ErrOutOfReach), errors.Is(err, snapshot.ErrInconsistent):
 		return refuse(http.StatusUnprocessableEntity, wire.ProblemInvalid, "Invalid restore")
 	case errors.Is(err, restore.ErrNone), errors.Is(err, restore.ErrNoFlush):
 		return refuse(http.StatusNotFound, wire.ProblemNotFound, "Not found")
 	case errors.Is(err, restore.ErrUnfinished):
 		return refuse(http.StatusConflict, wire.ProblemUnfinished, "Another restore is unfinished")
-	case errors.Is(err, restore.ErrTooOld), errors.Is(err, restore.ErrImporting), errors.Is(err, restores.ErrOldControlPlane):
+	case errors.Is(err, restore.ErrTooOld), errors.Is(err, restore.ErrImporting), errors.Is(err, restore.ErrResharded), errors.Is(err, restores.ErrOldControlPlane):
 		return wrongPhase(err.Error())
 	case errors.Is(err, restores.ErrTooLarge):
 		return refuse(http.StatusRequestEntityTooLarge, wire.ProblemTooLarge, "Too large")

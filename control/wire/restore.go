@@ -2,8 +2,8 @@ package wire
 
 import "time"
 
-// RestoreRequest asks for the plan of a restore into the running cluster. Exactly one of At, AtSeq, BeforeFlush and
-// Resume must be set.
+// RestoreRequest asks for the plan of a restore into the running cluster. Exactly one of At, AtSeq, AtShards,
+// BeforeFlush and Resume must be set.
 type RestoreRequest struct {
 	At          string `json:"at,omitempty"`           // absolute (UTC if it has no zone) or relative
 	AtSeq       uint64 `json:"at_seq,omitempty"`       // the state after this log entry
@@ -17,6 +17,23 @@ type RestoreRequest struct {
 	Escaped bool   `json:"escaped,omitempty"`
 	DBs     []int  `json:"dbs,omitempty"`  // none: all
 	Mode    string `json:"mode,omitempty"` // missing (the default), overwrite or exact
+
+	// AtShards is AtSeq and AtUnits for a sharded cluster. Shards that it omits are taken at the same time.
+	AtShards []RestorePoint `json:"at_shards,omitempty"`
+}
+
+// RestorePoint is the place in a shard's log after entry Seq and the first Units units of the next one.
+type RestorePoint struct {
+	Shard int    `json:"shard"`
+	Seq   uint64 `json:"seq"`
+	Units int    `json:"units,omitempty"`
+}
+
+// RestoreShard is one shard's share of a plan.
+type RestoreShard struct {
+	Shard    int    `json:"shard"`
+	Position uint64 `json:"position"`
+	Steps    int    `json:"steps"`
 }
 
 // RestoreBasis is everything that a plan depends on. Any control plane computes the same plan from it.
@@ -31,6 +48,9 @@ type RestoreBasis struct {
 	Position uint64    `json:"position"`
 	Planned  time.Time `json:"planned"`
 	Checksum string    `json:"checksum"`
+	// In a sharded cluster, Cut replaces Seq and Units, and Shards replaces Position.
+	Cut    []RestorePoint `json:"cut,omitempty"`
+	Shards []RestoreShard `json:"shards,omitempty"`
 }
 
 // RestorePlan says what a restore would change.
@@ -86,7 +106,7 @@ type Restore struct {
 	Basis RestoreBasis `json:"basis"`
 	State RestoreState `json:"state"`
 	User  string       `json:"user"` // who started it
-	// Problem is why it has stopped, or why it is being retried.
+	// Problem is why it has stopped or canceled itself, or why it is being retried.
 	Problem string `json:"problem,omitempty"`
 	// OutOfMemory: it has stopped because the next key would exceed the cluster's maxmemory.
 	OutOfMemory bool             `json:"out_of_memory,omitempty"`
@@ -101,6 +121,8 @@ type Restore struct {
 	Denied      int `json:"denied"`  // by ACL rules, in a restore that did not use the API
 	// SkippedKeys are those that the last attempt saw.
 	SkippedKeys RestoreKeys `json:"skipped_keys"`
+	// Unrecorded are the keys of shards that have ended their part, and have since been removed or had another restore.
+	Unrecorded int `json:"unrecorded,omitempty"`
 }
 
 // RestoreProgress is the current phase of planning or applying.

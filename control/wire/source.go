@@ -34,6 +34,8 @@ type StreamNote struct {
 	End bool `json:"end,omitempty"`
 	// Error is why it ends, unless all that was asked for was sent.
 	Error *Problem `json:"error,omitempty"`
+	// Shard, in the history of a sharded cluster, is whose log Oldest counts in. Each truncated log has such a line.
+	Shard *int `json:"shard,omitempty"`
 }
 
 // SearchProgress counts the segments in a search for a key's history.

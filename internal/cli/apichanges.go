@@ -44,6 +44,9 @@ func (a apiChanges) History(ctx context.Context, o changes.HistoryOptions, fn fu
 		if at := l.Note.Search; at != nil && o.Progress != nil {
 			o.Progress(logread.Searched{Segments: at.Segments, Asked: at.Checked, Matching: at.Matching, Read: at.Read})
 		}
+		if l.Note.Shard != nil && o.Truncated != nil {
+			o.Truncated(*l.Note.Shard, l.Note.Oldest)
+		}
 		searched.Oldest = l.Note.Oldest
 		return nil
 	})

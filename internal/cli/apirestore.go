@@ -66,6 +66,8 @@ func (a *apiRestore) apply(ctx context.Context, progress restore.Progress) (resu
 	switch result.Status, err = restorewire.DecodeStatus(*last); {
 	case last.OutOfMemory:
 		return result, restore.ErrMemory
+	case last.State == wire.RestoreCanceled && last.Problem != "":
+		return result, fmt.Errorf("%w: %s", restore.ErrCancelled, printable.Line(last.Problem))
 	case last.State == wire.RestoreCanceled:
 		return result, restore.ErrCancelled
 	case last.State == wire.RestoreStopped:

@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 
 	"github.com/redoubtdb/redoubt/internal/app/restore"
 )
@@ -28,10 +29,14 @@ The keys are ordinary logged writes, so "redoubt history" shows them and another
 can undo them. The command continues through a failover. If it is interrupted, or stops at
 maxmemory, continue with --resume or give up with --cancel.
 
+In a sharded cluster it restores all shards to one moment, wherever the keys were then.
+It is refused while its shards are moving slots.
+
 ` + exitHelp,
 		Example: `  redoubt restore --before-flush
   redoubt restore --at -10m --match 'user:*' --dry-run
   redoubt restore --at 2026-12-18T14:31:59Z --match user:42 --db 0 --overwrite --yes
+  redoubt restore --at-seq 2:8114 --match user:42 --exact
   redoubt restore --resume`,
 		Args: noArgs,
 	}
@@ -91,6 +96,9 @@ type restoreOptions struct {
 func addRestoreFlags(cmd *cobra.Command) *restoreOptions {
 	o, f := &restoreOptions{}, cmd.Flags()
 	addAt(cmd, &o.At, &o.AtSeq)
+	atSeq := f.Lookup("at-seq")
+	atSeq.Value = shardEntries{atSeq.Value, &o.AtShards}
+	atSeq.Usage += "; in a sharded cluster SHARD:ENTRY, or several of those separated by commas"
 	f.IntVar(&o.AtUnits, "at-units", 0, "with --at-seq, also include this many commands or transactions of the next entry")
 	f.BoolVar(&o.BeforeFlush, "before-flush", false, "restore to just before the last FLUSHALL or FLUSHDB, instead of --at")
 	f.StringArrayVar((*[]string)(&o.Match), "match", nil, "restore only keys that match this `pattern`, as for KEYS; can be repeated")
@@ -107,10 +115,24 @@ func addRestoreFlags(cmd *cobra.Command) *restoreOptions {
 	return o
 }
 
+// shardEntries is the value of --at-seq that also takes the entries of shards.
+type shardEntries struct {
+	pflag.Value
+	points *restore.Points
+}
+
+func (v shardEntries) Set(text string) (err error) {
+	if !strings.Contains(text, ":") {
+		return v.Value.Set(text)
+	}
+	*v.points, err = restore.ParsePoints(text)
+	return err
+}
+
 // check validates the flags and completes the request.
 func (o *restoreOptions) check(cmd *cobra.Command) error {
 	chosen := 0
-	for _, set := range []bool{!o.At.IsZero(), o.AtSeq != 0, o.BeforeFlush, o.resume, o.cancel, o.status} {
+	for _, set := range []bool{!o.At.IsZero(), o.AtSeq != 0, len(o.AtShards) > 0, o.BeforeFlush, o.resume, o.cancel, o.status} {
 		if set {
 			chosen++
 		}
@@ -131,6 +153,12 @@ func (o *restoreOptions) check(cmd *cobra.Command) error {
 		o.Mode = restore.Exact
 	case o.overwrite:
 		o.Mode = restore.Overwrite
+	}
+	if at := o.AtShards; len(at) > 0 && o.AtUnits != 0 {
+		if len(at) > 1 || at[0].Units > 0 {
+			return usagef(cmd, "--at-units needs a single SHARD:ENTRY; in a list, write SHARD:ENTRY+UNITS")
+		}
+		at[0].Units, o.AtUnits = o.AtUnits, 0
 	}
 	for i := 0; o.escaped && i < len(o.Match); i++ {
 		var err error

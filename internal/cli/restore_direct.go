@@ -26,14 +26,20 @@ func openDirectRestore(ctx context.Context, cmd *cobra.Command, s *session, a no
 	if _, _, err := net.SplitHostPort(a.node); err != nil && a.node != "" {
 		return nil, usagef(cmd, "--address: %q is not host:port", a.node)
 	}
-	refuse := s.fence().RefuseSharded
-	if begun {
-		refuse = s.refuseDistributed
+	shard := s.shard
+	t, err := s.fence().Topology(ctx)
+	switch {
+	case err != nil:
+	case t == nil:
+		_, err = s.state(ctx)
+	case s.sources.from["shard"] == fromFlag && !begun:
+		err = usagef(cmd, "the cluster is sharded, and a restore covers all shards: omit --shard. Name a log entry as --at-seq SHARD:ENTRY")
+	case a.node != "" && len(t.Members()) > 1 && !begun:
+		err = usagef(cmd, "the cluster is sharded, and a restore connects to the primary of each shard: omit --address")
+	default:
+		shard = 0 // which has any restore from before the cluster was sharded
 	}
-	if err := refuse(ctx, "redoubt restore"); err != nil {
-		return nil, err
-	}
-	if _, err := s.state(ctx); err != nil {
+	if err != nil {
 		return nil, err
 	}
 	if s.devPID != 0 {
@@ -44,10 +50,10 @@ func openDirectRestore(ctx context.Context, cmd *cobra.Command, s *session, a no
 	if _, err := a.files.Config(); err != nil {
 		return nil, usagef(cmd, "%w", err)
 	}
-	primary := restore.Primary{User: a.user, Password: a.password(), Dial: func(ctx context.Context) (net.Conn, error) {
-		return a.dialPrimary(ctx, s)
+	primary := restore.Primary{User: a.user, Password: a.password(), Dial: func(ctx context.Context, shard int) (net.Conn, error) {
+		return a.dialPrimary(ctx, s.on(shard))
 	}}
-	return &directRestore{restorer: restore.Open(s.cluster(), s.shard, primary)}, nil
+	return &directRestore{restorer: restore.Open(s.cluster(), shard, primary)}, nil
 }
 
 // useDev takes the password and the CA of a dev as defaults.

@@ -32,10 +32,29 @@ func describePoint(b restore.Basis) string {
 	if b.Request.BeforeFlush {
 		return "just before the flush at " + moment.Format(b.Time)
 	}
+	if b.Sharded() {
+		return fmt.Sprintf("%s (entries %v)", moment.Format(b.Time), b.Cut)
+	}
 	if b.Units > 0 {
 		return fmt.Sprintf("%s (entry %d and %s of the next)", moment.Format(b.Time), b.Seq, plural(b.Units, "unit", "units"))
 	}
 	return fmt.Sprintf("%s (entry %d)", moment.Format(b.Time), b.Seq)
+}
+
+// planPosition is the value of --at-seq for the state in which a plan was made.
+func planPosition(b restore.Basis) string {
+	if b.Sharded() {
+		return b.Positions().String()
+	}
+	return fmt.Sprint(b.Position)
+}
+
+// unrecorded is a line about the keys whose outcome is no longer known, or "".
+func unrecorded(s *restore.Status) string {
+	if s.Unrecorded == 0 {
+		return ""
+	}
+	return fmt.Sprintf("The counts omit %s on shards that have since been removed or had another restore.\n", plural(s.Unrecorded, "key", "keys"))
 }
 
 func printRestorePlan(w io.Writer, s restore.Summary) error {
@@ -80,7 +99,7 @@ func printRestoreResult(w io.Writer, r restore.Result) error {
 	skipped(r.Skipped, "written after the plan was made", r.SkippedKeys)
 	skipped(r.Expired, "whose TTL ran out after the plan was made", restore.Keys{})
 	skipped(r.Denied, "that the user may not write", r.DeniedKeys)
-	fmt.Fprintf(&text, "The state before this restore is --at-seq %d.\n", r.Basis.Position)
+	fmt.Fprintf(&text, "%sThe state before this restore is --at-seq %s.\n", unrecorded(&r.Status), planPosition(r.Basis))
 	_, err := io.WriteString(w, text.String())
 	return err
 }
@@ -95,15 +114,19 @@ func printRestoreStatus(w io.Writer, s *restore.Status) error {
 	for _, p := range req.Match {
 		patterns = append(patterns, string(appendArg(nil, []byte(p))))
 	}
-	return details(w, [][2]string{
+	err := details(w, [][2]string{
 		{"state", string(s.State)},
 		{"restore to", describePoint(s.Basis)},
 		{"mode", string(req.Mode)},
 		{"keys", cmp.Or(strings.Join(patterns, " "), "all")},
 		{"databases", cmp.Or(strings.Trim(fmt.Sprint(req.DBs), "[]"), "all")},
-		{"planned", fmt.Sprintf("%s (entry %d) by user %s", moment.Format(s.Basis.Planned), s.Basis.Position, s.User)},
+		{"planned", fmt.Sprintf("%s (entry %s) by user %s", moment.Format(s.Basis.Planned), planPosition(s.Basis), s.User)},
 		{"progress", fmt.Sprintf("%d of %s", s.Done(), plural(s.Steps, "key", "keys"))},
 		{"restored", fmt.Sprintf("%d created, %d overwritten, %d deleted", s.Created, s.Overwritten, s.Deleted)},
 		{"skipped", fmt.Sprintf("%d written after the plan, %d expired, %d denied", s.Skipped, s.Expired, s.Denied)},
 	})
+	if err == nil {
+		_, err = io.WriteString(w, unrecorded(s))
+	}
+	return err
 }

@@ -118,7 +118,7 @@ func TestCommandsOnAShardedCluster(t *testing.T) {
 		{line("snapshot create --shard 1 --at-seq 1"), exitFailed, "use --at in place of --at-seq"},
 		{line("snapshot create --shard 1 --at -1s"), exitFailed, "remove --shard"},
 		{line("snapshot import --shard 2 dump.rdb"), exitFailed, "the cluster is sharded, and redoubt snapshot import does not"},
-		{line("restore --at-seq 2 --yes"), exitFailed, "the cluster is sharded, and redoubt restore does not"},
+		{line("restore --at-seq 2 --shard 1"), exitUsage, "omit --shard"},
 		{line("changes --once --from oldest --json"), exitOK, `"shard":0,`},
 		{line("changes --once --snapshot --match foo --json"), exitOK, `"shard":1,`},
 		{line("changes --once --shard 1"), exitUsage, "omit --shard"},

@@ -31,7 +31,7 @@ var errReplaced = errors.New("the restore ended outside the API, and another has
 // permanent lists the errors that another attempt would not fix.
 var permanent = []error{
 	ErrTooLarge, errReplaced, snapshot.ErrOutOfReach,
-	restore.ErrRequest, restore.ErrUnfinished, restore.ErrMemory, restore.ErrTooOld, restore.ErrImporting, restore.ErrDenied,
+	restore.ErrRequest, restore.ErrUnfinished, restore.ErrResharded, restore.ErrMemory, restore.ErrTooOld, restore.ErrImporting, restore.ErrDenied,
 }
 
 // attempt is one try at a job.
@@ -86,7 +86,9 @@ func (j *job) conclude(result restore.Result, err error) {
 	case result.State == restore.Finished:
 		j.State = wire.RestoreFinished
 	case result.State == restore.Cancelled, err == nil:
-		j.State = wire.RestoreCanceled
+		if j.State = wire.RestoreCanceled; errors.Is(err, restore.ErrResharded) || errors.Is(err, restore.ErrUnfinished) {
+			j.Problem = err.Error()
+		}
 	default:
 		j.Problem, j.OutOfMemory = err.Error(), errors.Is(err, restore.ErrMemory)
 		if j.Attempts >= maxAttempts || slices.ContainsFunc(permanent, func(e error) bool { return errors.Is(err, e) }) {
@@ -175,7 +177,7 @@ func (j *job) advance(progress *wire.RestoreProgress, stored *wire.Restore) {
 }
 
 func stepsDone(r *wire.Restore) int {
-	return r.Created + r.Overwritten + r.Deleted + r.Skipped + r.Expired + r.Denied
+	return r.Created + r.Overwritten + r.Deleted + r.Skipped + r.Expired + r.Denied + r.Unrecorded
 }
 
 // announce records the end of a job as an event and in the audit log.

@@ -101,7 +101,7 @@ func latest(j *job, stored *wire.Restore) *wire.Restore {
 	}
 	both := *stored
 	both.User, both.SkippedKeys = j.User, j.SkippedKeys
-	if j.State.Active() || j.State == wire.RestoreStopped && stored.State == wire.RestoreStopped {
+	if j.State.Active() || j.State == stored.State {
 		both.State, both.Problem, both.OutOfMemory, both.Progress = j.State, j.Problem, j.OutOfMemory, j.Progress
 	}
 	return &both

@@ -21,7 +21,7 @@ const askWithin = 5 * time.Second
 
 var (
 	// ErrNoPrimary is the error when the primary does not respond in time.
-	ErrNoPrimary = errors.New("the cluster's primary is not responding")
+	ErrNoPrimary = errors.New("a primary of the cluster is not responding")
 	// ErrOldControlPlane is the error when a control plane that could become the leader would ignore a job.
 	ErrOldControlPlane = errors.New("some control planes are too old for live restores")
 )

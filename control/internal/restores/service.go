@@ -40,8 +40,8 @@ type Service struct {
 	Etcd    *clientv3.Client
 	Store   *store.Store
 	Objects Objects
-	// Dial connects to a cluster's primary. The log records actor as the user.
-	Dial func(ctx context.Context, cluster, actor string) (net.Conn, error)
+	// Dial connects to a shard's primary. The log records actor as the user.
+	Dial func(ctx context.Context, cluster string, shard int, actor string) (net.Conn, error)
 	// Memory bounds by how much the process may grow for a restore.
 	Memory bytesize.Size
 	Logger *slog.Logger
@@ -62,8 +62,8 @@ func (s *Service) withRestorer(ctx context.Context, c Cluster, by string, work f
 		return err
 	}
 	defer objects.Close()
-	primary := restore.Primary{Dial: func(ctx context.Context) (net.Conn, error) {
-		nc, err := s.Dial(ctx, c.Name, by)
+	primary := restore.Primary{Dial: func(ctx context.Context, shard int) (net.Conn, error) {
+		nc, err := s.Dial(ctx, c.Name, shard, by)
 		if errors.Is(err, observer.ErrTooOld) {
 			err = restore.ErrTooOld
 		}

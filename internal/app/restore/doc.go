@@ -1,4 +1,4 @@
-// Package restore brings keys of a running shard back to their state at an earlier moment, by ordinary
+// Package restore brings keys of a running cluster back to their state at an earlier moment, by ordinary
 // logged writes.
 //
 //	r := restore.Open(cluster, 0, primary)
@@ -32,6 +32,16 @@
 //
 // Expiry times are absolute: keys and hash fields whose time has passed are not restored. Function libraries
 // are left as they are.
+//
+// # Sharded clusters
+//
+// The restore point and the position are cuts (snapshot.Repo.LocateCut). A key is read from the shard that owned its
+// slot in the first, and written to its owner in the second. Each shard numbers and stores its own steps.
+//
+// The restore begins on all shards that have steps before any step runs. A shard does not begin during an undecided
+// move, and takes part in no move while its part is unfinished. Its log shows whether a slot has left it since the
+// position. If so, or if a shard refuses, the restore is cancelled on the others. So that log has every later write
+// to the part's keys, and neither a restore nor a resharding ever waits for the other.
 //
 // Nothing here reads flags or the environment, prints, or leaves a goroutine running.
 package restore

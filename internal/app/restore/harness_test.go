@@ -18,6 +18,7 @@ import (
 	"github.com/redoubtdb/redoubt/internal/storage/logread"
 	"github.com/redoubtdb/redoubt/internal/test/keytest"
 	"github.com/redoubtdb/redoubt/internal/test/sim"
+	"github.com/redoubtdb/redoubt/internal/test/sim/world"
 	"github.com/redoubtdb/redoubt/node"
 	"github.com/redoubtdb/redoubt/snapshot"
 	"github.com/redoubtdb/redoubt/wal"
@@ -45,13 +46,18 @@ func (l *nodeLog) Write(p []byte) (int, error) {
 	return l.text.Write(p)
 }
 
-func startShard(t *testing.T, seed uint64, encrypted bool) *shard {
-	s, log := &shard{t: t, encrypted: encrypted}, &nodeLog{}
+func logOnFailure(t *testing.T) *nodeLog {
+	log := &nodeLog{}
 	t.Cleanup(func() {
 		if t.Failed() {
 			t.Logf("the nodes logged:\n%s", &log.text)
 		}
 	})
+	return log
+}
+
+func startShard(t *testing.T, seed uint64, encrypted bool) *shard {
+	s, log := &shard{t: t, encrypted: encrypted}, logOnFailure(t)
 	var keys []string
 	if encrypted {
 		keys = []string{keytest.File(t)}
@@ -74,15 +80,19 @@ func (s *shard) must(err error) {
 	}
 }
 
-func (s *shard) dial(ctx context.Context) (net.Conn, error) {
-	st, err := s.Fence.State(ctx)
+func (s *shard) dial(ctx context.Context, _ int) (net.Conn, error) {
+	return dialPrimary(ctx, s.Admin, s.Fence)
+}
+
+func dialPrimary(ctx context.Context, from *world.Process, shard *etcdfence.Shard) (net.Conn, error) {
+	st, err := shard.State(ctx)
 	if err != nil {
 		return nil, err
 	}
 	if st.Leader == nil {
 		return nil, etcdfence.ErrNoLeader
 	}
-	return s.Admin.Network.DialContext(ctx, "tcp", st.Leader.Address)
+	return from.Network.DialContext(ctx, "tcp", st.Leader.Address)
 }
 
 // client is not connected yet.
@@ -91,16 +101,26 @@ func (s *shard) client() *link { return &link{primary: Primary{Dial: s.dial, Nam
 // do sends commands in one pipeline, and returns the last reply. None may fail.
 func (s *shard) do(commands ...string) respreply.Reply {
 	s.t.Helper()
+	reply, err := send(s.t.Context(), s.client(), commands)
+	s.must(err)
+	return reply
+}
+
+// send sends commands in one pipeline, over a link that it opens and closes.
+func send(ctx context.Context, l *link, commands []string) (last respreply.Reply, _ error) {
 	var all [][]string
 	for _, c := range commands {
 		all = append(all, strings.Fields(c))
 	}
-	l := s.client()
 	defer l.close()
-	s.must(l.connect(s.t.Context()))
+	if err := l.connect(ctx); err != nil {
+		return last, err
+	}
 	replies, err := l.conn.All(all...)
-	s.must(err)
-	return replies[len(replies)-1]
+	if err != nil {
+		return last, err
+	}
+	return replies[len(replies)-1], nil
 }
 
 func (s *shard) expect(command, want string) {
@@ -134,7 +154,7 @@ func (s *shard) snapshot() *snapshot.Manifest {
 }
 
 func (s *shard) entries() (all []*wal.Entry) {
-	_, err := s.log.Read(s.t.Context(), wal.Position{}, math.MaxUint64, func(e *wal.Entry, _ logread.Place) error {
+	_, err := s.log(0).Read(s.t.Context(), wal.Position{}, math.MaxUint64, func(e *wal.Entry, _ logread.Place) error {
 		all = append(all, e)
 		return nil
 	})

@@ -18,6 +18,7 @@ import (
 
 	"github.com/redoubtdb/redoubt/internal/base/backoff"
 	"github.com/redoubtdb/redoubt/internal/test/histories"
+	"github.com/redoubtdb/redoubt/internal/test/sim"
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
 	"github.com/redoubtdb/redoubt/node/command"
 	"github.com/redoubtdb/redoubt/node/keyspace"
@@ -40,6 +41,17 @@ func runModel(t *testing.T, from, to uint64) {
 			synctest.Test(t, func(t *testing.T) { modelRound(t, seed, seen) })
 		})
 	}
+	wantAllSeen(t, seen)
+}
+
+func countOutcomes(seen map[string]int, s Status) {
+	seen["created"] += s.Created
+	seen["overwritten"] += s.Overwritten
+	seen["deleted"] += s.Deleted
+	seen["skipped"] += s.Skipped
+}
+
+func wantAllSeen(t *testing.T, seen map[string]int) {
 	t.Log(seen)
 	for _, what := range []string{"created", "overwritten", "deleted", "skipped", "crash", "failover", "interruption"} {
 		if seen[what] == 0 && !t.Failed() {
@@ -124,15 +136,33 @@ func modelRound(t *testing.T, seed uint64, seen map[string]int) {
 	entries := s.entries()
 	for _, a := range attempts {
 		checkAttempt(t, entries, a)
-		seen["created"] += a.result.Created
-		seen["overwritten"] += a.result.Overwritten
-		seen["deleted"] += a.result.Deleted
-		seen["skipped"] += a.result.Skipped
+		countOutcomes(seen, a.result)
 	}
 	ks := replay(t, entries, func(uint64, int) bool { return true })
 	for _, n := range s.Nodes {
 		if got, err := n.Do(t.Context(), "DEBUG", "DIGEST"); got != fmt.Sprintf("%x", ks.RedisDigest()) {
 			t.Errorf("the data of %s is not that of the log: %v, %v", n.ID, got, err)
+		}
+	}
+}
+
+// injector returns a function that causes a fault after a delay, once.
+func injector(faults *sync.WaitGroup, delay time.Duration, fault string, primary *sim.Node, interrupt func()) func() {
+	return sync.OnceFunc(func() {
+		faults.Go(func() {
+			time.Sleep(delay)
+			map[string]func(){"crash": primary.Kill, "failover": primary.Stop, "interruption": interrupt}[fault]()
+		})
+	})
+}
+
+// injectAt calls inject from a step on, and retried for each retry.
+func injectAt(step int64, inject, retried func()) Progress {
+	return func(doing string, done, _ int64) {
+		if doing == "restoring keys" && done >= step {
+			inject()
+		} else if strings.HasPrefix(doing, "retrying") {
+			retried()
 		}
 	}
 }
@@ -148,19 +178,7 @@ func (s *shard) restoreThrough(req Request, fault string, r *rand.Rand, seen map
 	defer interrupt()
 	var faults sync.WaitGroup
 	primary, delay, step := s.leader(), time.Duration(r.IntN(10_000))*time.Microsecond, r.Int64N(int64(p.Summary.Steps()/2+1))
-	inject := sync.OnceFunc(func() {
-		faults.Go(func() {
-			time.Sleep(delay)
-			map[string]func(){"crash": primary.Kill, "failover": primary.Stop, "interruption": interrupt}[fault]()
-		})
-	})
-	result, err := p.Apply(ctx, func(doing string, done, _ int64) {
-		if doing == "restoring keys" && done >= step {
-			inject()
-		} else if strings.HasPrefix(doing, "retrying") {
-			seen[fault]++
-		}
-	})
+	result, err := p.Apply(ctx, injectAt(step, injector(&faults, delay, fault, primary, interrupt), func() { seen[fault]++ }))
 	faults.Wait()
 	s.StartAll()
 	s.must(s.AwaitHealthy(s.t.Context()))

@@ -7,11 +7,13 @@ import (
 	"crypto/sha256"
 	"encoding/binary"
 	"encoding/hex"
+	"fmt"
 	"slices"
 
 	"github.com/redoubtdb/redoubt/internal/app/restore/past"
+	"github.com/redoubtdb/redoubt/internal/slot"
 	"github.com/redoubtdb/redoubt/node/keyspace"
-	"github.com/redoubtdb/redoubt/wal"
+	"github.com/redoubtdb/redoubt/snapshot"
 )
 
 // Plan is the steps of a restore, with the values that they write. It is for one goroutine.
@@ -19,19 +21,16 @@ type Plan struct {
 	Summary Summary
 
 	restorer *Restorer
-	then     *keyspace.Keyspace // the keys at the restore point
-	steps    []step             // in the order of compareSteps
-
-	// What the log says was written after the plan's position, up to the entry read.
-	read       wal.Position
-	writtenDBs map[int]bool
-	writtenAll bool
+	then     []snapshot.CutShard // the restore point
+	parts    []*part             // of the shards that have steps, in order
 }
 
 // Close releases the plan's memory.
 func (p *Plan) Close() {
-	p.steps = nil
-	p.then.Close()
+	for _, pt := range p.parts {
+		pt.release()
+	}
+	p.parts = nil
 }
 
 // verdict is what a plan makes of a key.
@@ -51,6 +50,7 @@ const (
 type step struct {
 	key     []byte
 	db      int32
+	origin  uint16  // index of the keyspace with its value
 	action  verdict // create, overwrite or remove
 	written bool    // after the plan's position
 }
@@ -91,31 +91,57 @@ func decide(mode Mode, f facts) verdict {
 	return leaveChanged
 }
 
+// maxHeld bounds the memory of the parts that a plan holds while it computes another one. The rest are computed again
+// when they are applied.
+const maxHeld = 256 << 20
+
 // build computes the plan of a basis.
-func (r *Restorer) build(ctx context.Context, b Basis, progress Progress) (_ *Plan, err error) {
-	defer func() { err = r.snapshots.ExplainGap(ctx, r.source(), b.Seq, err) }()
-	changed, position, err := r.changedKeys(ctx, b, progress)
-	if err != nil {
-		return nil, err
+func (r *Restorer) build(ctx context.Context, b Basis, c cuts, progress Progress) (*Plan, error) {
+	b.Shards = slices.Clone(b.Shards)
+	p := &Plan{Summary: Summary{Basis: b}, restorer: r, then: c.then}
+	sum, held := sha256.New(), int64(0)
+	var head []byte
+	for i := range c.now {
+		pt := &part{now: &c.now[i]}
+		if err := p.compute(ctx, pt, &p.Summary, p.about(pt, progress)); err != nil {
+			p.Close()
+			return nil, err
+		}
+		for _, st := range pt.steps {
+			pt.slots.Add(slot.Of(st.key))
+			p.Summary.keys(st.action).add(int(st.db), st.key)
+			head = binary.AppendUvarint(binary.AppendUvarint(append(head[:0], byte(st.action)), uint64(st.db)), uint64(len(st.key)))
+			sum.Write(head)
+			sum.Write(st.key)
+		}
+		if b.Sharded() {
+			b.Shards[i].Steps = pt.count
+		}
+		if pt.count == 0 {
+			pt.release()
+			continue
+		}
+		p.parts = append(p.parts, pt)
+		if held += pt.size(); held > r.maxHeld && len(c.now) > 1 {
+			pt.release()
+		}
 	}
-	// One state at a time is in memory.
-	ks, err := r.history(progress).Load(ctx, past.Point{Seq: b.Position}, changed)
-	if err != nil {
-		return nil, err
-	}
-	now, err := outline(ctx, ks, changed, b.Planned.UnixMilli(), progress)
-	if ks.Close(); err != nil {
-		return nil, err
-	}
-	p := &Plan{Summary: Summary{Basis: b}, restorer: r, read: position, writtenDBs: map[int]bool{}}
-	if p.then, err = r.history(progress).Load(ctx, b.point(), changed); err != nil {
-		return nil, err
-	}
-	if err := p.compare(ctx, changed, now, progress); err != nil {
-		p.Close()
-		return nil, err
-	}
+	p.Summary.Basis.Checksum = hex.EncodeToString(sum.Sum(nil)[:16])
 	return p, nil
+}
+
+// about names a part's shard in the progress, if the cluster is sharded.
+func (p *Plan) about(pt *part, progress Progress) Progress {
+	if !p.Summary.Basis.Sharded() {
+		return progress
+	}
+	prefix := fmt.Sprintf("shard %d: ", pt.now.Shard)
+	return func(doing string, done, total int64) { progress(prefix+doing, done, total) }
+}
+
+// keys returns the count of a verdict other than same.
+func (s *Summary) keys(v verdict) *Keys {
+	return [...]*Keys{create: &s.Create, overwrite: &s.Overwrite, remove: &s.Delete, leaveChanged: &s.Changed, leaveAdded: &s.Added, leaveExpired: &s.Expired}[v]
 }
 
 type keyName struct {
@@ -179,21 +205,20 @@ func outline(ctx context.Context, ks *keyspace.Keyspace, in *past.Set, now int64
 	return keys, err
 }
 
-// compare makes the steps and the summary. It empties present.
-func (p *Plan) compare(ctx context.Context, in *past.Set, present map[keyName]keyOutline, progress Progress) error {
-	s := &p.Summary
+// compare adds the steps for a set of keys, which ks has as of the restore point. The part takes over ks. It empties present.
+func (p *part) compare(ctx context.Context, ks *keyspace.Keyspace, in *past.Set, present map[keyName]keyOutline, s *Summary, progress Progress) error {
+	p.then = append(p.then, ks)
 	mode, then, now := s.Basis.Request.Mode, s.Basis.Time.UnixMilli(), s.Basis.Planned.UnixMilli()
-	counts := map[verdict]*Keys{create: &s.Create, overwrite: &s.Overwrite, remove: &s.Delete, leaveChanged: &s.Changed, leaveAdded: &s.Added, leaveExpired: &s.Expired}
 	note := func(db int, key []byte, v verdict, growth int64) {
 		switch v {
 		case create, overwrite, remove:
-			p.steps = append(p.steps, step{key: key, db: int32(db), action: v})
+			p.steps = append(p.steps, step{key: key, db: int32(db), origin: uint16(len(p.then) - 1), action: v})
 			s.Bytes += growth
 		case leaveChanged, leaveAdded, leaveExpired:
-			counts[v].add(db, key)
+			s.keys(v).add(db, key)
 		}
 	}
-	err := eachKey(ctx, p.then, in, progress, func(db *keyspace.DB, ref keyspace.Ref) {
+	err := eachKey(ctx, ks, in, progress, func(db *keyspace.DB, ref keyspace.Ref) {
 		if expired(ref, then) {
 			return
 		}
@@ -217,16 +242,5 @@ func (p *Plan) compare(ctx context.Context, in *past.Set, present map[keyName]ke
 		note(name.db, []byte(name.name), decide(mode, facts{exists: true}), -is.bytes)
 		delete(present, name)
 	}
-	progress("sorting keys", 0, 0)
-	slices.SortFunc(p.steps, compareSteps)
-	sum := sha256.New()
-	var head []byte
-	for _, st := range p.steps {
-		counts[st.action].add(int(st.db), st.key)
-		head = binary.AppendUvarint(binary.AppendUvarint(append(head[:0], byte(st.action)), uint64(st.db)), uint64(len(st.key)))
-		sum.Write(head)
-		sum.Write(st.key)
-	}
-	s.Basis.Checksum = hex.EncodeToString(sum.Sum(nil)[:16])
 	return nil
 }

@@ -7,20 +7,22 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"strconv"
 	"strings"
 	"time"
 
+	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/app/importer/wire"
 	"github.com/redoubtdb/redoubt/internal/base/backoff"
 	"github.com/redoubtdb/redoubt/internal/base/respreply"
 	"github.com/redoubtdb/redoubt/node/keyspace"
 )
 
-// Primary says how to reach a shard's primary.
+// Primary says how to reach the shards' primaries.
 type Primary struct {
-	// Dial connects to the node that is the primary at that moment. Its errors are retried, unless they wrap
+	// Dial connects to the node that is a shard's primary at that moment. Its errors are retried, unless they wrap
 	// ErrDenied or ErrTooOld.
-	Dial           func(context.Context) (net.Conn, error)
+	Dial           func(ctx context.Context, shard int) (net.Conn, error)
 	User, Password string // both empty: no login
 	Name           string // of the client, as the log records it; default "redoubt-restore"
 }
@@ -32,6 +34,45 @@ const patience = time.Minute
 type link struct {
 	primary Primary
 	conn    *wire.Conn // nil: none is open
+	shard   int
+	sharded bool
+}
+
+var errRemoved = fmt.Errorf("the shard was removed: %w", ErrResharded)
+
+// onPrimary is link.retry on a link of its own. Errors include errRemoved.
+func (r *Restorer) onPrimary(ctx context.Context, shard int, sharded bool, progress Progress, try func(l *link, advanced func()) error) error {
+	l := &link{primary: r.primary, shard: shard, sharded: sharded}
+	defer l.close()
+	l.primary.Dial = func(ctx context.Context, shard int) (net.Conn, error) {
+		nc, err := r.primary.Dial(ctx, shard)
+		if err != nil && r.isRemoved(ctx, shard) {
+			err = final{errRemoved}
+		}
+		return nc, err
+	}
+	return ofShard(sharded, shard, l.retry(ctx, progress, func(advanced func()) error { return try(l, advanced) }))
+}
+
+// isRemoved reports whether a shard is known to have been removed.
+func (r *Restorer) isRemoved(ctx context.Context, shard int) bool {
+	ctx, cancel := context.WithTimeout(ctx, patience/10)
+	defer cancel()
+	t, err := r.etcd.Topology(ctx)
+	return err == nil && t.Shard(shard) != nil && t.Shard(shard).State == etcdfence.Removed
+}
+
+// naming adds the shard to a request, if the cluster is sharded.
+func (l *link) naming(request ...string) []string {
+	if l.sharded {
+		return append(request, "SHARD", strconv.Itoa(l.shard))
+	}
+	return request
+}
+
+// knowsNoShards reports whether an error comes from a version that cannot restore into a sharded cluster.
+func knowsNoShards(err error) bool {
+	return err != nil && wire.Code(err) == "ERR" && (strings.Contains(err.Error(), "wrong number of arguments for 'liverestore|") || strings.Contains(err.Error(), "does not support sharded"))
 }
 
 func (l *link) close() {
@@ -42,7 +83,7 @@ func (l *link) close() {
 }
 
 func (l *link) connect(ctx context.Context) error {
-	nc, err := l.primary.Dial(ctx)
+	nc, err := l.primary.Dial(ctx, l.shard)
 	if err != nil {
 		return err
 	}
@@ -113,6 +154,10 @@ func explain(err error) error {
 		return ErrMemory
 	case code == "RESTORING":
 		return ErrUnfinished
+	case code == "RESHARDED":
+		return ErrResharded
+	case knowsNoShards(err):
+		return fmt.Errorf("%w (the primary's version cannot restore into a sharded cluster)", ErrTooOld)
 	case code == "NORESTORE": // the status says why
 		return nil
 	case code == "ERR" && strings.Contains(text, "unknown command"):
@@ -130,6 +175,7 @@ type shardState struct {
 	tail    tail
 	now     time.Time
 	maxBulk int
+	moving  bool    // a move from or to the shard is undecided
 	last    *Status // nil: there has been no restore
 }
 
@@ -140,13 +186,17 @@ type tail struct {
 }
 
 func (l *link) state() (shardState, error) {
-	reply, err := l.conn.Do("LIVERESTORE", "STATUS")
+	reply, err := l.conn.Do(l.naming("LIVERESTORE", "STATUS")...)
+	if knowsNoShards(err) { // it may still have a restore from before the cluster was sharded
+		reply, err = l.conn.Do("LIVERESTORE", "STATUS")
+	}
 	if err != nil {
 		return shardState{}, err
 	}
 	st := shardState{
 		tail: tail{uint64(reply.Field("seq").Int()), reply.Field("epoch").Int()},
 		now:  time.UnixMilli(reply.Field("time").Int()).UTC(), maxBulk: int(reply.Field("max-bulk").Int()),
+		moving: reply.Field("moving").Int() == 1,
 	}
 	if st.last, err = parseStatus(reply.Field("restore")); err != nil {
 		err = final{fmt.Errorf("the primary's record of the last restore: %w", err)}

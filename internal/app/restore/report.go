@@ -23,6 +23,28 @@ type Basis struct {
 	Planned time.Time `json:"planned"`
 	// Checksum covers the plan's steps.
 	Checksum string `json:"checksum"`
+
+	// In a sharded cluster, Cut replaces Seq and Units, and Shards replaces Position.
+	Cut    Points      `json:"cut,omitempty"`
+	Shards []ShardPlan `json:"shards,omitempty"`
+}
+
+// ShardPlan is one shard's share of a plan.
+type ShardPlan struct {
+	Shard    int    `json:"shard"`
+	Position uint64 `json:"position"`
+	Steps    int    `json:"steps"`
+}
+
+// Sharded reports whether the plan was made for a sharded cluster.
+func (b Basis) Sharded() bool { return len(b.Shards) > 0 }
+
+// Positions is the plan's position in a sharded cluster.
+func (b Basis) Positions() (ps Points) {
+	for _, s := range b.Shards {
+		ps = append(ps, Point{Shard: s.Shard, Seq: s.Position})
+	}
+	return ps
 }
 
 // Summary describes a plan.
@@ -91,7 +113,7 @@ const (
 	Cancelled  State = "cancelled"
 )
 
-// Status is what the shard has stored of a restore. The counts cover all processes that worked on it.
+// Status is what the shards have stored of a restore. The counts cover all processes that worked on it.
 type Status struct {
 	Basis Basis  `json:"basis"`
 	State State  `json:"state"`
@@ -104,11 +126,13 @@ type Status struct {
 	Skipped     int `json:"skipped"` // written after the plan's position
 	Expired     int `json:"expired"` // their expiry time passed after the plan was made
 	Denied      int `json:"denied"`  // the user's ACL rules do not allow the write
+	// Unrecorded are the steps of shards that have ended their part, and have since been removed or had another restore.
+	Unrecorded int `json:"unrecorded,omitempty"`
 }
 
 // Done is the number of finished steps.
 func (s Status) Done() int {
-	return s.Created + s.Overwritten + s.Deleted + s.Skipped + s.Expired + s.Denied
+	return s.Created + s.Overwritten + s.Deleted + s.Skipped + s.Expired + s.Denied + s.Unrecorded
 }
 
 // Result is the outcome of Plan.Apply.

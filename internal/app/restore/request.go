@@ -20,6 +20,8 @@ var (
 	ErrNoFlush = errors.New("the retained log has no FLUSHALL or FLUSHDB")
 	// ErrUnfinished means that another restore must be resumed or cancelled first.
 	ErrUnfinished = errors.New("another restore is unfinished")
+	// ErrResharded means that a shard of the plan is moving slots, or that keys of the plan have moved since it was made.
+	ErrResharded = errors.New("slots are moving, or have moved since the plan was made: wait for the resharding or cancel it, then make a new plan")
 	// ErrNone means that there is no unfinished restore to resume or cancel.
 	ErrNone = errors.New("there is no unfinished restore")
 	// ErrCancelled means that the restore was cancelled while it ran.
@@ -46,15 +48,18 @@ const (
 	Exact Mode = "exact"
 )
 
-// Request says what to restore. Exactly one of At, AtSeq and BeforeFlush must be set.
+// Request says what to restore. Exactly one of At, AtSeq, AtShards and BeforeFlush must be set.
 type Request struct {
 	// At selects the state with every write acknowledged before it and none sent after it.
 	At time.Time `json:"at,omitzero"`
-	// AtSeq selects the state after this log entry.
+	// AtSeq selects the state after this log entry. In a sharded cluster, shard 0 must have owned all slots then.
 	AtSeq uint64 `json:"at_seq,omitempty"`
 	// AtUnits, with AtSeq, also includes this many units of the next entry.
 	AtUnits int `json:"at_units,omitempty"`
-	// BeforeFlush selects the state just before the last FLUSHALL, or the last FLUSHDB of one of DBs.
+	// AtShards selects the state at these points. Other shards are taken at the time of the first entry after them.
+	AtShards Points `json:"at_shards,omitempty"`
+	// BeforeFlush selects the state just before the last FLUSHALL, or the last FLUSHDB of one of DBs. Flushes of
+	// several shards in quick succession count as one.
 	BeforeFlush bool `json:"before_flush,omitempty"`
 
 	Match Patterns `json:"match,omitempty"` // a key must match one; none: all keys
@@ -111,7 +116,7 @@ const (
 // Check returns ErrRequest for a request that is invalid for any shard.
 func (r Request) Check() error {
 	points, size := 0, 0
-	for _, set := range []bool{!r.At.IsZero(), r.AtSeq != 0, r.BeforeFlush} {
+	for _, set := range []bool{!r.At.IsZero(), r.AtSeq != 0, len(r.AtShards) > 0, r.BeforeFlush} {
 		if set {
 			points++
 		}
@@ -125,6 +130,8 @@ func (r Request) Check() error {
 		why = "specify exactly one restore point: a time, a log entry, or the last flush"
 	case r.AtUnits < 0, r.AtUnits > 0 && r.AtSeq == 0:
 		why = "the number of units must be positive, and needs a log entry"
+	case r.AtShards.problem() != "":
+		why = r.AtShards.problem()
 	case len(r.Match) > maxPatterns || size > maxPatternBytes:
 		why = fmt.Sprintf("specify at most %d patterns, of at most %d bytes in total", maxPatterns, maxPatternBytes)
 	case slices.Contains(r.Match, ""):

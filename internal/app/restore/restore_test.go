@@ -273,7 +273,10 @@ func TestClientsHearOfRestoredKeys(t *testing.T) {
 
 func TestRefusalsOfOlderShards(t *testing.T) {
 	row := command.Command{Level: command.AtLevel(level.Restores)}
-	for _, reply := range []string{"ERR unknown command 'LIVERESTORE', with args beginning with: 'STATUS'", row.CheckLevel(nil, level.Scripts).Error()} {
+	for _, reply := range []string{
+		"ERR wrong number of arguments for 'liverestore|begin' command", "ERR the cluster is sharded, and LIVERESTORE does not support sharded clusters",
+		"ERR unknown command 'LIVERESTORE', with args beginning with: 'STATUS'", row.CheckLevel(nil, level.Scripts).Error(),
+	} {
 		wantError(t, explain(respreply.Error(reply)), ErrTooOld)
 	}
 }

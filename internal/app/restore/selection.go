@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/redoubtdb/redoubt/internal/app/restore/past"
+	"github.com/redoubtdb/redoubt/internal/slot"
 	"github.com/redoubtdb/redoubt/internal/storage/logread"
 	"github.com/redoubtdb/redoubt/node/command"
 	"github.com/redoubtdb/redoubt/wal"
@@ -28,6 +29,7 @@ func Literal(key string) string {
 type selection struct {
 	patterns []*command.Pattern // none: all
 	dbs      []int              // none: all
+	slots    *slot.Set          // nil: all
 }
 
 func newSelection(r Request) selection {
@@ -43,28 +45,30 @@ func newSelection(r Request) selection {
 func (s selection) hasDB(db int) bool { return len(s.dbs) == 0 || slices.Contains(s.dbs, db) }
 
 func (s selection) hasName(name []byte) bool {
-	return !bytes.HasPrefix(name, []byte(StagingPrefix)) &&
+	return !bytes.HasPrefix(name, []byte(StagingPrefix)) && (s.slots == nil || s.slots.Has(slot.Of(name))) &&
 		(len(s.patterns) == 0 || slices.ContainsFunc(s.patterns, func(p *command.Pattern) bool { return p.Match(name) }))
 }
 
-// maxNamed bounds the memory for the names of changed keys. Beyond it, all selected keys are compared.
-const maxNamed = 256 << 20
+const (
+	// maxNamed bounds the memory for the names of changed keys. Beyond it, all selected keys are compared.
+	maxNamed = 256 << 20
+	// perName estimates the memory that a name takes beyond its length.
+	perName = 64
+)
 
-// changedKeys returns a set with all selected keys that were written between a basis's restore point and its
-// position, and the position. The other keys need no memory: they differ by expiry at most.
-func (r *Restorer) changedKeys(ctx context.Context, b Basis, progress Progress) (*past.Set, wal.Position, error) {
-	const perName = 64
-	sel := newSelection(b.Request)
-	changed, named := past.NewSet(sel.hasName), 0
-	from, err := r.log.Position(ctx, b.Seq)
+// addChanged adds to a set all selected keys that were written between a restore point and a position. The other
+// keys need no memory: they differ by expiry at most.
+func (l shardLog) addChanged(ctx context.Context, changed *past.Set, sel selection, point past.Point, position uint64, progress Progress) error {
+	from, err := l.Position(ctx, point.Seq)
 	if err != nil {
-		return nil, from, err
+		return l.explainGap(ctx, point.Seq, err)
 	}
 	var c past.Change
-	end, err := r.log.Read(ctx, from, b.Position, func(e *wal.Entry, _ logread.Place) error {
-		progress("finding the changed keys", int64(e.Seq-b.Seq), int64(b.Position-b.Seq))
+	named := 0
+	end, err := l.Read(ctx, from, position, func(e *wal.Entry, _ logread.Place) error {
+		progress("finding the changed keys", int64(e.Seq-point.Seq), int64(position-point.Seq))
 		return past.Effects(e, func(unit int, f wal.Effect) error {
-			if f.Expired || b.point().Includes(e.Seq, unit) {
+			if f.Expired || point.Includes(e.Seq, unit) {
 				return nil
 			}
 			if err := c.Parse(f); err != nil {
@@ -87,8 +91,8 @@ func (r *Restorer) changedKeys(ctx context.Context, b Basis, progress Progress) 
 			return nil
 		})
 	})
-	if err == nil && end.Seq != b.Position {
-		err = &logread.OffLogError{Position: wal.Position{Seq: b.Position}, Tail: end.Seq}
+	if err == nil && end.Seq != position {
+		err = &logread.OffLogError{Position: wal.Position{Seq: position}, Tail: end.Seq}
 	}
-	return changed, end, err
+	return l.explainGap(ctx, point.Seq, err)
 }

@@ -28,7 +28,7 @@ func TestRestoreThatBeganBeforeTheClusterWasShardedResumes(t *testing.T) {
 		l := s.client()
 		defer l.close()
 		s.must(l.connect(t.Context()))
-		_, err := l.conn.Do("LIVERESTORE", "BEGIN", p.Summary.Basis.ID, strconv.Itoa(len(p.steps)), p.Summary.Basis.encode())
+		_, err := l.conn.Do("LIVERESTORE", "BEGIN", p.Summary.Basis.ID, strconv.Itoa(p.Summary.Steps()), p.Summary.Basis.encode())
 		s.must(err)
 
 		_, err = s.Fence.UpdateTopology(t.Context(), func(top *etcdfence.Topology) error {

@@ -11,9 +11,20 @@ import (
 	"github.com/redoubtdb/redoubt/internal/base/moment"
 )
 
+func convert[From, To any](all []From, one func(From) To) (converted []To) {
+	for _, v := range all {
+		converted = append(converted, one(v))
+	}
+	return converted
+}
+
+func encodePoint(p restore.Point) wire.RestorePoint { return wire.RestorePoint(p) }
+func decodePoint(p wire.RestorePoint) restore.Point { return restore.Point(p) }
+
 // EncodeRequest is the inverse of DecodeRequest.
 func EncodeRequest(r restore.Request) wire.RestoreRequest {
 	w := wire.RestoreRequest{AtSeq: r.AtSeq, AtUnits: r.AtUnits, BeforeFlush: r.BeforeFlush, DBs: r.DBs, Mode: string(r.Mode)}
+	w.AtShards = convert(r.AtShards, encodePoint)
 	if w.SetPatterns(r.Match); !r.At.IsZero() {
 		w.At = r.At.UTC().Format(time.RFC3339Nano)
 	}
@@ -23,6 +34,7 @@ func EncodeRequest(r restore.Request) wire.RestoreRequest {
 // DecodeRequest resolves a relative time against now. Error: restore.ErrRequest.
 func DecodeRequest(w wire.RestoreRequest, now time.Time) (r restore.Request, err error) {
 	r = restore.Request{AtSeq: w.AtSeq, AtUnits: w.AtUnits, BeforeFlush: w.BeforeFlush, DBs: w.DBs, Mode: restore.Mode(w.Mode)}
+	r.AtShards = convert(w.AtShards, decodePoint)
 	if r.Match, err = w.Patterns(); err == nil && w.At != "" {
 		r.At, err = moment.Parse(w.At, now)
 	}
@@ -36,13 +48,17 @@ func DecodeRequest(w wire.RestoreRequest, now time.Time) (r restore.Request, err
 func EncodeBasis(b restore.Basis) wire.RestoreBasis {
 	return wire.RestoreBasis{
 		ID: b.ID, Request: EncodeRequest(b.Request), Seq: b.Seq, Units: b.Units, Time: b.Time, Position: b.Position, Planned: b.Planned, Checksum: b.Checksum,
+		Cut: convert(b.Cut, encodePoint), Shards: convert(b.Shards, func(s restore.ShardPlan) wire.RestoreShard { return wire.RestoreShard(s) }),
 	}
 }
 
 // DecodeBasis fails with restore.ErrRequest.
 func DecodeBasis(w wire.RestoreBasis) (restore.Basis, error) {
 	r, err := DecodeRequest(w.Request, w.Planned)
-	return restore.Basis{ID: w.ID, Request: r, Seq: w.Seq, Units: w.Units, Time: w.Time, Position: w.Position, Planned: w.Planned, Checksum: w.Checksum}, err
+	return restore.Basis{
+		ID: w.ID, Request: r, Seq: w.Seq, Units: w.Units, Time: w.Time, Position: w.Position, Planned: w.Planned, Checksum: w.Checksum,
+		Cut: convert(w.Cut, decodePoint), Shards: convert(w.Shards, func(s wire.RestoreShard) restore.ShardPlan { return restore.ShardPlan(s) }),
+	}, err
 }
 
 // EncodeKeys is the inverse of DecodeKeys.
@@ -84,7 +100,7 @@ func DecodePlan(w wire.RestorePlan) (restore.Summary, error) {
 func EncodeStatus(s restore.Status) wire.Restore {
 	w := wire.Restore{
 		Basis: EncodeBasis(s.Basis), State: wire.RestoreStopped, User: s.User, Steps: s.Steps,
-		Created: s.Created, Overwritten: s.Overwritten, Deleted: s.Deleted, Skipped: s.Skipped, Expired: s.Expired, Denied: s.Denied,
+		Created: s.Created, Overwritten: s.Overwritten, Deleted: s.Deleted, Skipped: s.Skipped, Expired: s.Expired, Denied: s.Denied, Unrecorded: s.Unrecorded,
 	}
 	switch s.State {
 	case restore.Finished:
@@ -100,7 +116,7 @@ func DecodeStatus(w wire.Restore) (restore.Status, error) {
 	b, err := DecodeBasis(w.Basis)
 	s := restore.Status{
 		Basis: b, State: restore.Unfinished, User: w.User, Steps: w.Steps,
-		Created: w.Created, Overwritten: w.Overwritten, Deleted: w.Deleted, Skipped: w.Skipped, Expired: w.Expired, Denied: w.Denied,
+		Created: w.Created, Overwritten: w.Overwritten, Deleted: w.Deleted, Skipped: w.Skipped, Expired: w.Expired, Denied: w.Denied, Unrecorded: w.Unrecorded,
 	}
 	switch w.State {
 	case wire.RestoreFinished:

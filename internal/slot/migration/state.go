@@ -117,6 +117,11 @@ func (s *State) Has(p Phase) bool {
 	return false
 }
 
+// Undecided reports whether the shard has a move of which it knows no outcome yet. s may be nil.
+func (s *State) Undecided() bool {
+	return s != nil && slices.ContainsFunc(s.Records, func(m Move) bool { return m.Undecided() })
+}
+
 // LogNeeded returns the entry after which a target may still read this shard's log.
 func (s *State) LogNeeded() (after uint64, needed bool) {
 	for i := range s.Records {

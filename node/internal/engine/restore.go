@@ -17,12 +17,16 @@ import (
 // APPLY, with SKIP for the keys that the log shows were written since the plan. The primary skips those that
 // were written since WATCH. APPLY names its first step, which must be the next one, and logs the progress in
 // the unit of its keys. So no step runs twice, whichever connections and primaries are involved.
+//
+// In a sharded cluster each shard has steps of its own, and the client names the shard in STATUS and BEGIN. A restore
+// and a move exclude each other: restoreBegin and moveRefusal decide that under the same lock.
 
 const (
 	errNoRestore      command.Error = "NORESTORE this restore is not in progress"
 	errRestoring      command.Error = "RESTORING another restore is unfinished; resume or cancel it first"
 	errRestoreSync    command.Error = "TRYAGAIN the restore or its keys have changed; send LIVERESTORE STATUS and WATCH again"
-	errRestoreSharded command.Error = "ERR the cluster is sharded, and LIVERESTORE does not support sharded clusters"
+	errRestoreSharded command.Error = "RESHARDED the cluster is sharded, and this restore is for a single shard; plan it again with a current version"
+	errRestoreMoved   command.Error = "RESHARDED the shard is moving slots, or does not own those of the restore"
 	errRestoreOOM     command.Error = "OOM the restore would exceed 'maxmemory'"
 )
 
@@ -37,8 +41,8 @@ func restoreRows() []*command.Command {
 	const change = admin | command.Write
 	const data = change | command.SkipSlowlog
 	row := &command.Command{Name: "liverestore", Summary: "Commands with which redoubt restore writes keys back", Group: "server", Since: "7.2.0", Arity: -2, Sub: []*command.Command{
-		{Name: "status", Summary: "Returns the primary's position and the last restore", Arity: 2, Flags: admin, Handler: restoring(restoreStatus)},
-		{Name: "begin", Summary: "Begins a restore", Arity: 5, Flags: change, Handler: restoring(restoreBegin), Secret: command.SecretAfter(3)},
+		{Name: "status", Summary: "Returns the primary's position and the last restore", Arity: -2, Flags: admin, Handler: restoring(restoreStatus)},
+		{Name: "begin", Summary: "Begins a restore", Arity: -5, Flags: change, Handler: restoring(restoreBegin), Secret: command.SecretAfter(3)},
 		{Name: "watch", Summary: "Watches the keys of a restore's next steps", Arity: -2, Flags: data, Handler: restoring(restoreWatch), Secret: command.SecretAfter(1)},
 		{Name: "stage", Summary: "Adds to a value that is too large for one request", Arity: -7, Flags: data, Handler: restoring(restoreStage), Secret: command.SecretAfter(2)},
 		{Name: "apply", Summary: "Runs a restore's next steps and stores its progress", Arity: -(stepsFrom + stepWords), Flags: data,
@@ -57,10 +61,10 @@ func restoreRows() []*command.Command {
 }
 
 var restoreHelp = []string{
-	"STATUS",
+	"STATUS [SHARD <number>]",
 	"    Return the primary's last entry, epoch, time and request size limit, and the last restore.",
-	"BEGIN <id> <steps> <plan>",
-	"    Begin a restore, unless another one is unfinished.",
+	"BEGIN <id> <steps> <plan> [SHARD <number>]",
+	"    Begin a restore, unless another one is unfinished or slots are moving. A sharded cluster needs SHARD.",
 	"WATCH [<db> <key> ...]",
 	"    Watch these keys instead of any others, and return the last entry and the epoch.",
 	"STAGE <id> <db> <key> FIRST|NEXT <command> [<argument> ...]",
@@ -79,8 +83,6 @@ func restoring(run func(x *command.Ctx) error) func(*command.Ctx) {
 		switch e := Of(x); {
 		case e.term == nil:
 			err = ErrReadOnly
-		case x.KS.Ownership() != nil && x.KS.Ownership().Owned() != slot.All(): // see moveRefusal
-			err = errRestoreSharded
 		case !x.Writes(level.Restores):
 			x.NeedsLevel(level.Restores)
 		default:
@@ -92,12 +94,38 @@ func restoring(run func(x *command.Ctx) error) func(*command.Ctx) {
 	}
 }
 
-func restoreStatus(x *command.Ctx) error {
-	e := Of(x)
-	if e.Importing() {
-		return errImporting
+// namesShard reports whether a request ends with SHARD and this shard's number, from an argument on.
+func namesShard(x *command.Ctx, from int) (bool, error) {
+	rest := x.Args[from:]
+	if len(rest) == 0 {
+		return false, nil
 	}
-	x.Out.Map(5)
+	n, ok := resp.ParseInt(rest[len(rest)-1])
+	if !ok || len(rest) != 2 || !command.EqualFold(rest[0], "SHARD") {
+		return false, command.ErrSyntax
+	}
+	if own := Of(x).cluster.shard; n != int64(own) {
+		return false, fmt.Errorf("ERR this node belongs to shard %d, not to shard %d", own, n)
+	}
+	return true, nil
+}
+
+func restoreStatus(x *command.Ctx) error {
+	e, st := Of(x), x.KS.Ownership()
+	switch named, err := namesShard(x, 2); {
+	case err != nil:
+		return err
+	case !named && st != nil && st.Owned() != slot.All():
+		return errRestoreSharded
+	case e.Importing():
+		return errImporting
+	case st.Undecided():
+		x.Out.Map(6)
+		x.Out.BulkString("moving")
+		x.Out.Int(1)
+	default:
+		x.Out.Map(5)
+	}
 	for _, field := range []struct {
 		name  string
 		value int64
@@ -114,7 +142,10 @@ func restoreStatus(x *command.Ctx) error {
 func restoreBegin(x *command.Ctx) error {
 	id, plan := x.Args[2], x.Args[4]
 	steps, ok := resp.ParseInt(x.Args[3])
-	switch last := x.KS.Restore(); {
+	named, err := namesShard(x, 5)
+	switch last, st := x.KS.Restore(), x.KS.Ownership(); {
+	case err != nil:
+		return err
 	case !ok || steps < 1:
 		return command.Error("ERR the number of steps must be positive")
 	case !validRestoreID(id) || len(plan) > maxRestorePlan:
@@ -122,8 +153,10 @@ func restoreBegin(x *command.Ctx) error {
 	case last != nil && last.ID == string(id): // the first reply was lost
 	case last.Unfinished():
 		return errRestoring
-	case x.KS.Ownership() != nil:
+	case st != nil && !named:
 		return errRestoreSharded
+	case st != nil && (st.Undecided() || st.Owned().Empty()):
+		return errRestoreMoved
 	default:
 		x.BeginRestore(&keyspace.Restore{ID: string(id), User: SessionOf(x).restoreUser(), Plan: bytes.Clone(plan), Steps: int(steps)})
 	}

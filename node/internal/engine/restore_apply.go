@@ -4,8 +4,11 @@ import (
 	"bytes"
 	"fmt"
 	"slices"
+	"strconv"
 
 	"github.com/redoubtdb/redoubt/internal/base/large"
+	"github.com/redoubtdb/redoubt/internal/slot"
+	"github.com/redoubtdb/redoubt/internal/slot/migration"
 	"github.com/redoubtdb/redoubt/node/acl"
 	"github.com/redoubtdb/redoubt/node/command"
 	"github.com/redoubtdb/redoubt/node/keyspace"
@@ -68,9 +71,25 @@ func readSteps(x *command.Ctx, r *keyspace.Restore) (steps []step, err error) {
 		case st.action != "SKIP" && !s.watchOf(st.db, st.key).exact():
 			return nil, errRestoreSync
 		}
+		if err := checkServed(x, st.key); err != nil && st.action != "SKIP" {
+			return nil, err
+		}
 		steps = append(steps, st)
 	}
 	return steps, nil
+}
+
+// checkServed refuses a key whose slot the shard does not serve. The keys of a restore are not routed.
+func checkServed(x *command.Ctx, key []byte) error {
+	if st := x.KS.Ownership(); st != nil {
+		switch st.Access(slot.Of(key)) {
+		case migration.Hold:
+			return errRestoreSync
+		case migration.Elsewhere:
+			return errRestoreMoved
+		}
+	}
+	return nil
 }
 
 func restoreApply(x *command.Ctx) error {
@@ -135,10 +154,10 @@ func runStep(x *command.Ctx, r *keyspace.Restore, st step) (keyspace.StepOutcome
 		if !s.stagingIntact(st.db, r) {
 			return 0, errRestoreSync
 		}
-		if _, found := x.LookupWrite(stagingKey(r)); !found { // all of its fields have expired
+		if _, found := x.LookupWrite(stagingKey(x.KS, r)); !found { // all of its fields have expired
 			return keyspace.StepExpired, nil
 		}
-		x.StoreStaged(stagingKey(r), st.key, st.expireAt)
+		x.StoreStaged(stagingKey(x.KS, r), st.key, st.expireAt)
 		return outcome, nil
 	}
 	value, err := x.ReadDump(st.key, st.dump)
@@ -174,11 +193,21 @@ func (s *Session) mayRestore(key []byte, stores bool) bool {
 	return err == nil && s.check(cmd, args).Reason == acl.Allowed
 }
 
-func stagingKey(r *keyspace.Restore) []byte { return []byte(command.StagingPrefix + r.ID) }
+// stagingKey has a numbered suffix where that is needed to put it in one of the shard's slots.
+func stagingKey(ks *keyspace.Keyspace, r *keyspace.Restore) []byte {
+	key := []byte(command.StagingPrefix + r.ID)
+	if st := ks.Ownership(); st != nil && !st.Owned().Empty() {
+		owned, base := st.Owned(), len(key)
+		for n := int64(1); !owned.Has(slot.Of(key)); n++ {
+			key = strconv.AppendInt(append(key[:base], ':'), n, 10)
+		}
+	}
+	return key
+}
 
 // dropStaged deletes the staging key, which SWAPDB may have moved to any database.
 func dropStaged(x *command.Ctx, r *keyspace.Restore) {
-	key := stagingKey(r)
+	key := stagingKey(x.KS, r)
 	for db := range x.KS.NumDBs() {
 		x.DeleteIn(db, key)
 	}
@@ -186,7 +215,7 @@ func dropStaged(x *command.Ctx, r *keyspace.Restore) {
 
 // stagingIntact reports whether the staging key holds exactly what this client has put there.
 func (s *Session) stagingIntact(db int, r *keyspace.Restore) bool {
-	w := s.watchOf(db, stagingKey(r))
+	w := s.watchOf(db, stagingKey(s.e.ks, r))
 	return w.exact() && w.staging && w.writes == 0
 }
 
@@ -195,9 +224,12 @@ func restoreStage(x *command.Ctx) error {
 	if err != nil {
 		return err
 	}
-	s, key, first := SessionOf(x), stagingKey(r), command.EqualFold(x.Args[5], "FIRST")
+	s, key, first := SessionOf(x), stagingKey(x.KS, r), command.EqualFold(x.Args[5], "FIRST")
 	db, err := restoreDB(x, x.Args[3])
 	if err != nil {
+		return err
+	}
+	if err := checkServed(x, x.Args[4]); err != nil {
 		return err
 	}
 	args := slices.Concat(x.Args[6:7], [][]byte{key}, x.Args[7:])

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"slices"
 
+	"github.com/redoubtdb/redoubt/internal/slot"
 	"github.com/redoubtdb/redoubt/internal/storage/logread"
 	"github.com/redoubtdb/redoubt/node/command"
 	"github.com/redoubtdb/redoubt/node/keyspace"
@@ -31,11 +32,12 @@ type Source struct {
 	Log       *logread.Log // with Keys
 	Snapshots *snapshot.Repo
 	Shard     int
+	Kept      slot.Set // migration.State.Kept at the point that is loaded
 	// Progress is told what is being done, and how much of it. It is called one call at a time.
 	Progress func(doing string, done, total int64)
 }
 
-// Load returns a keyspace that has the state of the wanted keys at a point, expired or not. Its other keys are
+// Load returns a keyspace that has the state of the wanted keys at a point, expired, hidden or not. Its other keys are
 // meaningless. The caller closes it. A damaged snapshot is passed over for the one before.
 //
 // Errors: those of logread.Log.Read and snapshot.Base.Select, command.ErrBadEffect.
@@ -73,7 +75,7 @@ func (s Source) loadFrom(ctx context.Context, ks *keyspace.Keyspace, base *snaps
 	if base != nil {
 		from = base.Position()
 	}
-	sl, last := &slice{needed: wanted.clone()}, at.last()
+	sl, last := &slice{needed: wanted.clone(), kept: s.Kept}, at.last()
 	var effects []wal.Effect
 	var args [][]byte
 	settled := uint64(0)
@@ -106,6 +108,7 @@ func (s Source) loadFrom(ctx context.Context, ks *keyspace.Keyspace, base *snaps
 		err = base.Select(ctx, ks, sl.needed.Has, func(p snapshot.Progress) {
 			s.Progress("scanning the snapshot", p.Bytes, p.TotalBytes)
 		})
+		ks.SetOwnership(nil) // it would hide the keys of a move
 	}
 	if err != nil {
 		return err

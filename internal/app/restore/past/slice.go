@@ -4,6 +4,7 @@ import (
 	"errors"
 	"slices"
 
+	"github.com/redoubtdb/redoubt/internal/slot"
 	"github.com/redoubtdb/redoubt/node/command"
 	"github.com/redoubtdb/redoubt/node/keyspace"
 	"github.com/redoubtdb/redoubt/wal"
@@ -17,6 +18,9 @@ type slice struct {
 	// marks is a stack with a bit for each write of those effects: whether its key matters afterwards.
 	marks []uint64
 	n     int
+
+	kept   slot.Set    // what a flush spares before those effects
+	spared []*slot.Set // a stack with that for each of their flushes; nil: nothing
 
 	change Change
 	keep   []bool
@@ -55,7 +59,18 @@ func (s *slice) prepend(f wal.Effect) error {
 	if err := c.Parse(f); err != nil {
 		return err
 	}
-	s.needed.removeWhole(c)
+	if st := command.LoggedOwnership(f.Args); st != nil {
+		s.kept = keptBefore(st)
+	}
+	switch {
+	case !c.Flushes(nil):
+		s.needed.removeWhole(c)
+	case s.kept.Empty():
+		s.needed.removeWhole(c)
+		s.spared = append(s.spared, nil)
+	default:
+		s.spared = append(s.spared, new(s.kept))
+	}
 	s.keep = s.keep[:0]
 	for _, w := range c.Writes {
 		s.keep = append(s.keep, s.needed.Has(w.DB, w.Name))
@@ -80,8 +95,15 @@ func (s *slice) apply(ks *keyspace.Keyspace, r *command.Replayer, f wal.Effect) 
 	if err := c.Parse(f); err != nil {
 		return err
 	}
-	if len(c.Writes) > s.n {
+	if len(c.Writes) > s.n || c.Flushes(nil) && len(s.spared) == 0 {
 		return errOtherLog
+	}
+	if last := len(s.spared) - 1; c.Flushes(nil) {
+		kept := s.spared[last]
+		if s.spared = s.spared[:last]; kept != nil {
+			flushExcept(ks, c, kept)
+			return nil
+		}
 	}
 	s.keep = s.keep[:0]
 	for range c.Writes {

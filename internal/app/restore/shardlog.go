@@ -1,0 +1,61 @@
+package restore
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/redoubtdb/redoubt/internal/app/restore/past"
+	"github.com/redoubtdb/redoubt/internal/storage/logread"
+	"github.com/redoubtdb/redoubt/node/keyspace"
+	"github.com/redoubtdb/redoubt/snapshot"
+	"github.com/redoubtdb/redoubt/wal"
+)
+
+// shardLog is the history of one shard.
+type shardLog struct {
+	*logread.Log
+	shard     int
+	snapshots *snapshot.Repo
+}
+
+func (r *Restorer) log(shard int) shardLog {
+	log := r.cluster.Shard(shard).Log()
+	log.Keys = r.cluster.Keys.Shard(shard)
+	return shardLog{log, shard, r.snapshots}
+}
+
+func (l shardLog) source() snapshot.Source { return snapshot.Source{Shard: l.shard, Head: l.Head} }
+
+// explainGap is snapshot.Repo.ExplainGap.
+func (l shardLog) explainGap(ctx context.Context, seq uint64, err error) error {
+	return l.snapshots.ExplainGap(ctx, l.source(), seq, err)
+}
+
+// endOf returns when the state after an entry ended, which is the time of the next one. It is zero for the last entry.
+func (l shardLog) endOf(ctx context.Context, seq, last uint64) (end time.Time, _ error) {
+	if seq >= last {
+		return end, nil
+	}
+	err := l.Backward(ctx, seq+1, seq+1, func(e *wal.Entry, _ logread.Place) error {
+		end = time.UnixMilli(e.Time).UTC()
+		return nil
+	})
+	return end, l.explainGap(ctx, seq, err)
+}
+
+// load rebuilds the wanted keys of a shard in a cut, as past.Source.Load does.
+func (r *Restorer) load(ctx context.Context, at *snapshot.CutShard, wanted *past.Set, progress Progress) (*keyspace.Keyspace, error) {
+	log := r.log(at.Shard)
+	source := past.Source{Log: log.Log, Snapshots: r.snapshots, Shard: at.Shard, Kept: at.Ownership.Kept(), Progress: progress}
+	ks, err := source.Load(ctx, past.Point{Seq: at.Seq, Units: at.Units}, wanted)
+	return ks, log.explainGap(ctx, at.Seq, err)
+}
+
+// ofShard names the shard in an error, if the cluster is sharded.
+func ofShard(sharded bool, shard int, err error) error {
+	if err == nil || !sharded {
+		return err
+	}
+	return fmt.Errorf("shard %d: %w", shard, err)
+}
