@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/redoubtdb/redoubt/control/certs"
 	"github.com/redoubtdb/redoubt/internal/base/backoff"
@@ -31,12 +32,12 @@ func (p *Plane) chores(ctx context.Context, issuer *certs.Issuer) {
 	}
 	if p.cfg.EtcdIssuer != nil {
 		all.Go(func() { p.until(ctx, "etcd's auth is not on yet", p.closeEtcd) })
-		all.Go(func() { p.compact(ctx) })
+		all.Go(func() { p.maintainEtcds(ctx) })
 	}
 }
 
 // until tries something until it succeeds or ctx ends, and logs each new reason why it does not.
-func (p *Plane) until(ctx context.Context, otherwise string, try func(context.Context) error) {
+func (p *Plane) until(ctx context.Context, otherwise string, try func(context.Context) error, attrs ...any) {
 	for said := ""; ; {
 		one, cancel := context.WithTimeout(ctx, choreTimeout)
 		err := try(one)
@@ -46,7 +47,7 @@ func (p *Plane) until(ctx context.Context, otherwise string, try func(context.Co
 		}
 		if err.Error() != said {
 			said = err.Error()
-			p.cfg.Logger.Warn(otherwise, "why", said)
+			p.cfg.Logger.With(attrs...).Warn(otherwise, "why", said)
 		}
 		_ = backoff.Sleep(ctx, choreEvery)
 	}
@@ -54,23 +55,21 @@ func (p *Plane) until(ctx context.Context, otherwise string, try func(context.Co
 
 // compact does for the primaries what etcd lets only its root do once auth is on. It stays a pause
 // behind, so that a watch that keeps up has a revision before it goes.
-func (p *Plane) compact(ctx context.Context) {
+func (p *Plane) compact(ctx context.Context, name string) {
 	var seen, done int64
-	for backoff.Sleep(ctx, choreEvery) == nil {
-		p.until(ctx, "cannot compact etcd", func(ctx context.Context) error {
-			auth, err := p.cfg.Etcd.AuthStatus(ctx)
-			if err != nil {
-				return err
-			}
-			to := seen
-			if seen = auth.Header.Revision; !auth.Enabled || to == done {
-				return nil
-			}
-			if _, err := p.cfg.Etcd.Compact(ctx, to); err != nil && !errors.Is(err, rpctypes.ErrCompacted) {
-				return err
-			}
-			done = to
+	p.repeat(ctx, name, "cannot compact etcd", func(ctx context.Context, etcd *clientv3.Client) error {
+		auth, err := etcd.AuthStatus(ctx)
+		if err != nil {
+			return err
+		}
+		to := seen
+		if seen = auth.Header.Revision; !auth.Enabled || to == done {
 			return nil
-		})
-	}
+		}
+		if _, err := etcd.Compact(ctx, to); err != nil && !errors.Is(err, rpctypes.ErrCompacted) {
+			return err
+		}
+		done = to
+		return nil
+	})
 }

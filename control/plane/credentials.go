@@ -30,7 +30,7 @@ type credentials struct {
 var _ reconcile.Credentials = (*credentials)(nil)
 
 func inEtcd(c *reconcile.Cluster) etcdauth.Cluster {
-	return etcdauth.Cluster{Name: c.Name, Created: c.Created, Shards: c.Spec.NumShards}
+	return etcdauth.Cluster{Name: c.Name, Created: c.Created, Shards: 1} // a relay follows no primary in cluster mode
 }
 
 // Prepare implements reconcile.Credentials.
@@ -57,6 +57,9 @@ func (s *credentials) admit(ctx context.Context, c etcdauth.Cluster) (*pki.Autho
 	if at, ok := s.admitted.Load(c.User()); !ok || time.Since(at.(time.Time)) > admitEvery {
 		if err := etcdauth.AdmitCluster(ctx, s.Etcd, c); err != nil {
 			return nil, err
+		}
+		if !ok {
+			admitElsewhere(ctx, s.Etcd, c)
 		}
 		s.admitted.Store(c.User(), time.Now())
 	}

@@ -12,13 +12,14 @@ import (
 	"github.com/redoubtdb/redoubt/control/fleet"
 	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/etcd/etcdauth"
+	"github.com/redoubtdb/redoubt/internal/etcd/etcdset"
 )
 
 // closeEtcd makes etcd's users, and switches its auth on if that is asked for. While that would lock
 // somebody out, the error says whom.
 func (p *Plane) closeEtcd(ctx context.Context) error {
 	etcd := p.cfg.Etcd
-	if err := etcdauth.Prepare(ctx, etcd); err != nil || !p.cfg.EtcdAuth || p.authFails.Load() {
+	if err := etcdauth.Prepare(ctx, etcd); err != nil || !p.wantsAuth(etcdset.Main) {
 		return err
 	}
 	if auth, err := etcd.AuthStatus(ctx); err != nil || auth.Enabled {
@@ -31,17 +32,26 @@ func (p *Plane) closeEtcd(ctx context.Context) error {
 	if why := c.lockedOut(); len(why) > 0 {
 		return errors.New(strings.Join(why, "; "))
 	}
+	return p.enableAuth(ctx, etcdset.Main, etcd)
+}
+
+func (p *Plane) wantsAuth(name string) bool {
+	_, failed := p.authFails.Load(name)
+	return p.cfg.EtcdAuth && !failed
+}
+
+func (p *Plane) enableAuth(ctx context.Context, name string, etcd *clientv3.Client) error {
 	// If everybody is locked out, the elected time ends too, and that must not end the way back.
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), choreTimeout)
 	defer cancel()
 	switch err := etcdauth.Enable(ctx, etcd); {
 	case errors.Is(err, etcdauth.ErrNamesIgnored):
-		p.authFails.Store(true)
-		p.cfg.Logger.Error("cannot enable etcd authentication; restart this control plane to retry", "why", err)
+		p.authFails.Store(name, true)
+		p.cfg.Logger.Error("cannot enable etcd authentication; restart this control plane to retry", "why", err, "etcd", name)
 	case err != nil:
 		return err
 	default:
-		p.cfg.Logger.Info("etcd's auth is on")
+		p.cfg.Logger.Info("etcd's auth is on", "etcd", name)
 	}
 	return nil
 }

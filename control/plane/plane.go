@@ -12,7 +12,6 @@ import (
 	"fmt"
 	"log/slog"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -66,7 +65,7 @@ type Plane struct {
 	store *store.Store
 	fleet *fleet.Fleet
 
-	authFails atomic.Bool // etcd's auth was on, and locked everybody out
+	authFails sync.Map // the names of the etcds whose auth was on, and locked everybody out
 }
 
 // Open makes a control plane; nothing is done yet.

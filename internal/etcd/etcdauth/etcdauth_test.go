@@ -64,7 +64,7 @@ func TestEachIsHeldToItsOwn(t *testing.T) {
 		t.Error("what was as it should be was changed")
 	}
 	const keys = `/shop/shards/0000/log/1 /shop/shards/0000/pieces/1 /shop/shards/0000/leader /shop/users/u /shop/nodes/n /shop/relays/a /shop2/nodes/n
-		-control/tokens/t -control/ca/shop -control/clusters/shop -control/users/u -control/leader/1 -control/endpoints/shop
+		-etcds/b /shop/placement/0001 /shop/pauses/p -control/tokens/t -control/ca/shop -control/clusters/shop -control/users/u -control/leader/1 -control/endpoints/shop
 		-control/hosts/a -control/hosts/ab -control/assigned/a/n -control/assigned/ab/n -control/status/a/n -control/status/ab/n`
 	may := func(user, reads, writes string) {
 		t.Helper()
@@ -83,9 +83,9 @@ func TestEachIsHeldToItsOwn(t *testing.T) {
 			}
 		}
 	}
-	const relay = "/shop/shards/0000/leader /shop/nodes/n -control/endpoints/shop "
+	const relay = "-etcds/b /shop/placement/0001 /shop/shards/0000/leader /shop/nodes/n -control/endpoints/shop "
 	const host = "/shop/relays/a -control/hosts/a -control/status/a/n "
-	may(shop.User(), "", "/shop/shards/0000/log/1 /shop/shards/0000/pieces/1 /shop/shards/0000/leader /shop/users/u /shop/nodes/n /shop/relays/a")
+	may(shop.User(), "-etcds/b", "/shop/placement/0001 /shop/pauses/p /shop/shards/0000/log/1 /shop/shards/0000/pieces/1 /shop/shards/0000/leader /shop/users/u /shop/nodes/n /shop/relays/a")
 	may(etcdauth.Relay, relay, "/shop/relays/a")
 	may(etcdauth.Host("a"), relay+"-control/assigned/a/n", host)
 	may(etcdauth.AnyHost, relay+"-control/assigned/a/n -control/assigned/ab/n", host+"-control/hosts/ab -control/status/ab/n")
@@ -112,7 +112,7 @@ func TestEachIsHeldToItsOwn(t *testing.T) {
 	})
 
 	must(t, errors.Join(etcdauth.RevokeCluster(ctx, control, shop), etcdauth.RevokeCluster(ctx, control, shop), etcdauth.RevokeHost(ctx, control, "a")))
-	may(etcdauth.Relay, "-control/endpoints/shop", "")
+	may(etcdauth.Relay, "-etcds/b -control/endpoints/shop", "")
 	may(etcdauth.Host("a"), "", "")
 	must(t, etcdauth.AdmitCluster(ctx, control, etcdauth.Cluster{Name: shop.Name, Created: shop.Created.Add(time.Second)}))
 	may(shop.User(), "", "")

@@ -7,6 +7,9 @@
 //	redoubt-host:<host>            as a relay; reads that host's assignments, writes how it fares
 //	redoubt-host                   the same for all hosts
 //
+// All of them read the registry of etcd clusters, which only the first two may write. Mirror gives an
+// additional etcd the same users.
+//
 // Everything may be repeated, and changes only what is not as it should be: each change makes etcd
 // turn away the requests that are under way, which its clients then send again.
 // None of it has any effect before Enable.
@@ -29,6 +32,9 @@ const (
 	AnyHost = "redoubt-host"
 )
 
+// anyNode begins the names of the clusters' users.
+const anyNode = "redoubt-node"
+
 // Host is the user of one host's agent.
 func Host(id string) string { return AnyHost + ":" + id }
 
@@ -45,7 +51,7 @@ type Cluster struct {
 // User is that of the cluster's nodes. Certificates outlive a cluster, and must be of no use in the
 // next one of the same name.
 func (c Cluster) User() string {
-	return "redoubt-node:" + c.Name + ":" + strconv.FormatInt(c.Created.UnixMilli(), 36)
+	return anyNode + ":" + c.Name + ":" + strconv.FormatInt(c.Created.UnixMilli(), 36)
 }
 
 func (c Cluster) prefix() string { return "/redoubt/" + c.Name + "/" }
@@ -79,7 +85,7 @@ func hostRights(id string) []right {
 
 // relayRights are what it takes to lead clients to a cluster: neither its log nor its users.
 func (c Cluster) relayRights() []right {
-	all := []right{reads(c.prefix() + "nodes/"), writes(c.prefix() + "relays/")}
+	all := []right{reads(c.prefix() + "nodes/"), reads(c.prefix() + "placement/"), writes(c.prefix() + "relays/")}
 	for i := range c.Shards {
 		for _, key := range []string{"leader", "renewed", "sealed"} {
 			all = append(all, reads(fmt.Sprintf("%sshards/%04d/%s", c.prefix(), i, key)))

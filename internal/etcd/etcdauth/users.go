@@ -10,13 +10,15 @@ import (
 	"go.etcd.io/etcd/api/v3/authpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"github.com/redoubtdb/redoubt/internal/etcd/etcdset"
 )
 
 // Prepare makes the users that are there whatever hosts and clusters there are.
 func Prepare(ctx context.Context, etcd clientv3.Auth) error {
 	if err := errors.Join(
 		role(ctx, etcd, Root),
-		role(ctx, etcd, Relay, reads(controlPrefix+"endpoints/")),
+		role(ctx, etcd, Relay, reads(controlPrefix+"endpoints/"), reads(etcdset.Prefix)),
 		role(ctx, etcd, AnyHost, hostRights("")...),
 	); err != nil {
 		return err
@@ -42,7 +44,7 @@ func RevokeHost(ctx context.Context, etcd clientv3.Auth, id string) error {
 
 // AdmitCluster makes the user of a cluster's nodes, and lets relays find them.
 func AdmitCluster(ctx context.Context, etcd clientv3.Auth, c Cluster) error {
-	if err := errors.Join(role(ctx, etcd, c.User(), writes(c.prefix())), role(ctx, etcd, Relay, c.relayRights()...)); err != nil {
+	if err := errors.Join(role(ctx, etcd, c.User(), writes(c.prefix()), reads(etcdset.Prefix)), role(ctx, etcd, Relay, c.relayRights()...)); err != nil {
 		return err
 	}
 	return user(ctx, etcd, c.User(), c.User())
@@ -53,20 +55,11 @@ func RevokeCluster(ctx context.Context, etcd clientv3.Auth, c Cluster) error {
 	if err := remove(ctx, etcd, c.User()); err != nil {
 		return err
 	}
-	has, err := etcd.RoleGet(ctx, Relay)
+	rights, err := rightsOf(ctx, etcd, Relay)
 	if err != nil {
-		return about(Relay, err, rpctypes.ErrRoleNotFound)
+		return err
 	}
-	for _, p := range has.Perm {
-		if !strings.HasPrefix(string(p.Key), c.prefix()) {
-			continue
-		}
-		_, err := etcd.RoleRevokePermission(ctx, Relay, string(p.Key), string(p.RangeEnd))
-		if err := about(Relay, err, rpctypes.ErrPermissionNotGranted); err != nil {
-			return err
-		}
-	}
-	return nil
+	return revoke(ctx, etcd, Relay, slices.DeleteFunc(rights, func(r right) bool { return !strings.HasPrefix(r.key, c.prefix()) }))
 }
 
 // role sees to it that there is a role with these rights, beside those that it has.
