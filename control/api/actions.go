@@ -50,11 +50,15 @@ func (a *API) host(r *request) (*fleet.Host, error) {
 	return nil, fmt.Errorf("host %s: %w", r.PathValue("name"), errNoHost)
 }
 
-func (a *API) drain(on bool) handler {
-	reason, message := "DrainRequested", "requested a drain"
-	if !on {
-		reason, message = "UndrainRequested", "canceled the drain"
+func drainEvent(on bool) (reason, message string) {
+	if on {
+		return "DrainRequested", "requested a drain"
 	}
+	return "UndrainRequested", "canceled the drain"
+}
+
+func (a *API) drain(on bool) handler {
+	reason, message := drainEvent(on)
 	return func(r *request) (reply, error) {
 		was, err := a.host(r)
 		if err != nil {

@@ -94,7 +94,9 @@ func (a *API) searchKeys(r *request, c *wire.Resource[spec.Cluster]) (reply, err
 	if t := q.Get("type"); t != "" && !browse.IsType(t) {
 		return reply{}, malformed("type must be string, list, set, zset, hash, stream or ReJSON-RL, not %.40q", t)
 	}
-	return a.browse(r, c, q, func(b *browse.Browser) (any, error) { return b.Search(q.Get("match"), q.Get("type"), q.Get("cursor")) })
+	return a.browse(r, c, q, func(b browse.Cluster) (any, error) {
+		return b.Search(r.Context(), q.Get("match"), q.Get("type"), q.Get("cursor"))
+	})
 }
 
 func (a *API) readValue(r *request, c *wire.Resource[spec.Cluster]) (reply, error) {
@@ -105,25 +107,20 @@ func (a *API) readValue(r *request, c *wire.Resource[spec.Cluster]) (reply, erro
 	if !q.Has("key") {
 		return reply{}, errNoKey
 	}
-	return a.browse(r, c, q, func(b *browse.Browser) (any, error) { return b.Read(q.Get("key"), q.Get("cursor")) })
+	return a.browse(r, c, q, func(b browse.Cluster) (any, error) { return b.Read(r.Context(), q.Get("key"), q.Get("cursor")) })
 }
 
 // browse replies with what read finds in the database that the query names.
-func (a *API) browse(r *request, c *wire.Resource[spec.Cluster], q url.Values, read func(*browse.Browser) (any, error)) (reply, error) {
+func (a *API) browse(r *request, c *wire.Resource[spec.Cluster], q url.Values, read func(browse.Cluster) (any, error)) (reply, error) {
 	dbs, err := parseDatabases(q["db"])
 	if err != nil {
 		return reply{}, err
 	}
-	nc, err := a.live.Dial(r.Context(), c.Spec.Name, r.by())
-	if err != nil {
-		return reply{}, browseError(err)
-	}
-	b, err := browse.Open(r.Context(), nc, append(dbs, 0)[0])
-	if err != nil {
-		return reply{}, browseError(err)
-	}
-	defer b.Close()
-	page, err := read(b)
+	var page any
+	err = a.live.Browse(r.Context(), c.Spec.Name, append(dbs, 0)[0], r.by(), func(b browse.Cluster) (err error) {
+		page, err = read(b)
+		return err
+	})
 	return ok(page), browseError(err)
 }
 

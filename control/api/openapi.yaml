@@ -13,9 +13,9 @@ info:
 
     | role | permissions |
     |---|---|
-    | `read` | Read everything except tokens and the data in clusters |
+    | `read` | Read everything except tokens, etcd clusters and the data in clusters |
     | `read-data` | Also read keys, values, their history and the change stream. Each such request is audited |
-    | `operate` | Read and change everything except tokens |
+    | `operate` | Read and change everything except tokens and etcd clusters |
     | `admin` | Everything |
 
     - etcd stores only the SHA-256 hash of a token's secret. Every control plane rejects a token as soon as it is revoked or expires.
@@ -37,7 +37,7 @@ info:
     | Snapshots | Those of matching clusters, whatever the snapshot's name, also as the source of a restore |
     | Users, ACLs, parameter groups | It can read and reference those with a matching name, those that its clusters and ACLs use, and the built-in ones. It can change only those with a matching name, and only while nothing outside the scope uses them |
     | Operations, events | Those of resources that it can read, and its own operations |
-    | Hosts, tokens | None. An `admin` token cannot have a scope |
+    | Hosts, etcd clusters, tokens | None. An `admin` token cannot have a scope |
 
     A scope is not a quota and does not restrict `kms_key_arn`. It matches by name, so a new cluster that reuses a deleted
     cluster's name brings that cluster's snapshots into scope. A control plane that predates scopes rejects scoped tokens.
@@ -545,8 +545,8 @@ paths:
     get:
       summary: Search a cluster's keys
       description: |
-        Runs `SCAN` on the primary, regardless of the cluster's ACL, and is written to the audit log. A request examines at most about
-        200,000 keys, so a page may be empty although `next` is set. After a failover, the cursor gets 410.
+        Runs `SCAN` on the primary of each shard in turn, regardless of the cluster's ACL, and is written to the audit log. A request examines at most about
+        200,000 keys, so a page may be empty although `next` is set. After a failover or a move of slots, the cursor gets 410.
       parameters:
         - {$ref: "#/components/parameters/db"}
         - {name: match, in: query, description: "A glob-style pattern, as in `SCAN`", schema: {type: string, default: "*"}}
@@ -592,6 +592,47 @@ paths:
       summary: Stop draining a host
       responses:
         "200": {description: The host accepts nodes again, content: {application/json: {schema: {$ref: "#/components/schemas/Host"}}}}
+        default: {$ref: "#/components/responses/Problem"}
+  /v1/etcd-clusters:
+    get:
+      summary: List the etcd clusters with their health and shards
+      responses:
+        "200": {description: "All etcd clusters, `main` first", content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/Page"}], properties: {items: {items: {$ref: "#/components/schemas/EtcdCluster"}}}}}}}
+        default: {$ref: "#/components/responses/Problem"}
+  /v1/etcd-clusters/{name}:
+    parameters: [{$ref: "#/components/parameters/name"}]
+    get:
+      summary: Get an etcd cluster
+      responses:
+        "200": {description: The etcd cluster, content: {application/json: {schema: {$ref: "#/components/schemas/EtcdCluster"}}}}
+        default: {$ref: "#/components/responses/Problem"}
+    put:
+      summary: Register an etcd cluster, or change its endpoints
+      description: |
+        It must be running, and accept the certificates that are used for the main etcd. An etcd that is registered under another name gets 409.
+      requestBody: {required: true, content: {application/json: {schema: {$ref: "#/components/schemas/RegisterEtcd"}}}}
+      responses:
+        "200": {description: Updated, content: {application/json: {schema: {$ref: "#/components/schemas/EtcdCluster"}}}}
+        "201": {description: Registered, content: {application/json: {schema: {$ref: "#/components/schemas/EtcdCluster"}}}}
+        default: {$ref: "#/components/responses/Problem"}
+    delete:
+      summary: Unregister an etcd cluster that has no shards
+      responses:
+        "204": {description: Removed}
+        default: {$ref: "#/components/responses/Problem"}
+  /v1/etcd-clusters/{name}/drain:
+    parameters: [{$ref: "#/components/parameters/name"}]
+    post:
+      summary: Drain an etcd cluster, replacing its shards with new ones elsewhere
+      responses:
+        "200": {description: Accepted, content: {application/json: {schema: {$ref: "#/components/schemas/EtcdCluster"}}}}
+        default: {$ref: "#/components/responses/Problem"}
+  /v1/etcd-clusters/{name}/undrain:
+    parameters: [{$ref: "#/components/parameters/name"}]
+    post:
+      summary: Stop draining an etcd cluster
+      responses:
+        "200": {description: It accepts new shards again, content: {application/json: {schema: {$ref: "#/components/schemas/EtcdCluster"}}}}
         default: {$ref: "#/components/responses/Problem"}
   /v1/live:
     get:
@@ -994,7 +1035,7 @@ components:
       properties:
         items: {type: array, items: {$ref: "#/components/schemas/Key"}}
         next: {type: string, description: "Absent when the search is complete"}
-        databases: {type: array, items: {$ref: "#/components/schemas/Database"}, description: "The databases that have keys"}
+        databases: {type: array, items: {$ref: "#/components/schemas/Database"}, description: "The databases that have keys. With several shards, only the first page has them, summed over the available shards"}
     Database:
       type: object
       properties:
@@ -1198,6 +1239,25 @@ components:
         type: {type: string, enum: [Normal, Warning]}
         reason: {type: string, description: "A machine-readable word"}
         message: {type: string, description: "Human-readable text"}
+    EtcdCluster:
+      type: object
+      properties:
+        name: {type: string, description: "`main` is the control plane's own etcd"}
+        endpoints: {type: array, items: {type: string}}
+        draining: {type: boolean, description: "It gets no new shards, and resharding replaces those that it has"}
+        healthy: {type: boolean, description: "It has just answered a linearizable read, and has no alarm"}
+        error: {type: string, description: "Why it is not healthy"}
+        shards: {type: array, items: {$ref: "#/components/schemas/EtcdShard"}}
+    EtcdShard:
+      type: object
+      properties:
+        cluster: {type: string}
+        shard: {type: integer}
+    RegisterEtcd:
+      type: object
+      required: [endpoints]
+      properties:
+        endpoints: {type: array, minItems: 1, items: {type: string}, description: "The client URLs of all its members"}
     LiveCluster:
       type: object
       properties:
@@ -1208,6 +1268,7 @@ components:
         endpoint: {type: string}
         shards: {type: array, items: {$ref: "#/components/schemas/LiveShard"}}
         error: {type: string, description: "Why `shards` is missing"}
+        resharding: {type: object, description: "As in the cluster's status"}
     LiveShard:
       type: object
       properties:
@@ -1218,6 +1279,11 @@ components:
         sealed: {type: integer, description: "Sequence number of the last log entry in a segment"}
         sealed_at: {$ref: "#/components/schemas/Time"}
         nodes: {type: array, items: {$ref: "#/components/schemas/LiveNode"}}
+        etcd: {type: string, description: "The etcd cluster that holds its log. Absent in a standalone cluster"}
+        error: {type: string, description: "Set if that etcd is unavailable. The shard's slots, nodes and log are then unknown"}
+        membership: {type: object, description: "Its `state` and `slots`, as in `redoubt status --json`. Absent unless the cluster is sharded"}
+        usage: {type: object, description: "Its `keys`, `bytes`, `largest_slot` and `load` with the `busiest_slots`, as in `redoubt status --json`"}
+        migrations: {type: array, items: {type: object}, description: "The unfinished moves of slots from this shard, as in `redoubt status --json`"}
     LiveNode:
       type: object
       properties:
@@ -1284,7 +1350,7 @@ components:
         terms: {type: array, items: {$ref: "#/components/schemas/NodeTerm"}, description: "This process's most recent terms as primary, oldest first"}
         samples: {type: array, items: {$ref: "#/components/schemas/NodeSample"}, description: "Oldest first"}
         keys: {$ref: "#/components/schemas/NodeKeys", description: "Never set here: see /v1/live/{name}/keys"}
-        slots: {type: object, description: "Never set here: the usage of each hash slot, which only `redoubt reshard` requests"}
+        slots: {type: object, description: "Never set here: the usage of each hash slot, which the shard's `usage` summarizes"}
     NodeTerm:
       type: object
       properties:

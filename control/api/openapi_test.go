@@ -86,6 +86,7 @@ func TestOpenAPIFields(t *testing.T) {
 		"Host": reflect.TypeFor[fleet.Host](), "Operation": reflect.TypeFor[wire.Operation](), "Progress": reflect.TypeFor[wire.Progress](),
 		"Event": reflect.TypeFor[wire.Event](), "Token": reflect.TypeFor[wire.Token](), "NewToken": reflect.TypeFor[wire.NewToken](),
 		"LiveCluster": reflect.TypeFor[live.Cluster](), "LiveShard": reflect.TypeFor[live.Shard](), "LiveNode": reflect.TypeFor[live.Node](),
+		"EtcdCluster": reflect.TypeFor[wire.EtcdCluster](), "EtcdShard": reflect.TypeFor[wire.EtcdShard](), "RegisterEtcd": reflect.TypeFor[wire.RegisterEtcd](),
 		"LiveStorage": reflect.TypeFor[live.Storage](), "LiveSnapshot": reflect.TypeFor[live.Snapshot](), "LiveLog": reflect.TypeFor[live.Log](),
 		"LiveSegment": reflect.TypeFor[live.Segment](), "LiveKeys": reflect.TypeFor[live.Keys](), "LiveNodeKeys": reflect.TypeFor[live.NodeKeys](),
 		"NodeReport": reflect.TypeFor[insight.Report](), "NodeTerm": reflect.TypeFor[insight.Term](), "NodeSample": reflect.TypeFor[insight.Sample](),

@@ -49,6 +49,7 @@ func (a *API) routes() []route {
 		{http.MethodGet, "/v1/tokens/self", wire.Read, a.ownToken},
 		{http.MethodDelete, "/v1/tokens/{id}", wire.Admin, unlimited(a.revokeToken)},
 	}
+	all = append(all, a.etcdRoutes()...)
 	all = append(all, a.liveRoutes()...)
 	all = append(all, a.dataRoutes()...)
 	all = append(all, a.restoreRoutes()...)

@@ -100,7 +100,7 @@ func (a *apiFlags) tokenSource(cmd *cobra.Command) (apiclient.TokenSource, error
 // named. That no dev runs is an error only when its directory was given.
 func (a *apiFlags) findDev(cmd *cobra.Command) error {
 	from := a.sources.from
-	switch named := max(from["api"], from["token"], from["token-file"], from["github-oidc-audience"]); {
+	switch named := loginSource(from); {
 	case named == fromDefault || from["dir"] > named:
 	case from["dir"] == named && named == fromFlag:
 		return usagef(cmd, "--dir selects a redoubt dev, while --api and --token select another control plane: use one or the other")

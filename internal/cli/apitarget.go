@@ -14,21 +14,32 @@ running "redoubt dev".`
 // addTargetOrAPI is addTarget for a command that can also reach a managed cluster with a token. Its session then has
 // api instead of etcd and store.
 func addTargetOrAPI(cmd *cobra.Command) *target {
-	var scratch cobra.Command // the target has its own --dir, and the command its own --json
-	a, set := addAPI(&scratch), pflag.NewFlagSet("api", pflag.ContinueOnError)
-	for _, name := range []string{"api", "token", "token-file", "github-oidc-audience", "api-ca"} {
-		set.AddFlag(scratch.Flags().Lookup(name))
-	}
+	a, set := loginFlags()
 	t := addTargetWith(cmd, set)
 	t.apiFlags, a.sources = a, t.sources
 	cmd.Long += "\n\n" + apiTargetHelp
 	return t
 }
 
+// loginFlags are the API's flags for a command that has its own --dir and --json.
+func loginFlags() (*apiFlags, *pflag.FlagSet) {
+	var scratch cobra.Command
+	a, set := addAPI(&scratch), pflag.NewFlagSet("api", pflag.ContinueOnError)
+	for _, name := range []string{"api", "token", "token-file", "github-oidc-audience", "api-ca"} {
+		set.AddFlag(scratch.Flags().Lookup(name))
+	}
+	return a, set
+}
+
+// loginSource is the strongest source that names a control plane or a token.
+func loginSource(from map[string]source) source {
+	return max(from["api"], from["token"], from["token-file"], from["github-oidc-audience"])
+}
+
 // usesAPI decides whether the control plane is meant. Variables and files that were set for other commands do not
 // override a complete direct connection.
 func usesAPI(from map[string]source) bool {
-	login := max(from["api"], from["token"], from["token-file"], from["github-oidc-audience"])
+	login := loginSource(from)
 	switch {
 	case login == fromFlag:
 		return true

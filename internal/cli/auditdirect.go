@@ -18,7 +18,7 @@ import (
 // changesData reports whether a command with a target changes it. No control plane hears of
 // those, so they write audit events themselves.
 func changesData(cmd *cobra.Command) bool {
-	return slices.Contains([]string{"failover", "recover", "reshard", "restore", "create", "import", "rm", "gc"}, cmd.Name())
+	return slices.Contains([]string{"failover", "recover", "reshard", "restore", "create", "import", "rm", "gc", "add", "drain", "undrain"}, cmd.Name())
 }
 
 // addDirectFlags is addFlags for a command with a target. Its stderr is a person's.

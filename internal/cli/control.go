@@ -31,6 +31,7 @@ import (
 // controlOptions are the flags of `redoubt control`.
 type controlOptions struct {
 	conn                connection
+	etcds               etcdClusters
 	access              controlAccess
 	listen              string
 	tlsCert, tlsKey     string
@@ -97,6 +98,7 @@ func newControl() *cobra.Command {
 func (o *controlOptions) addFlags(set *pflag.FlagSet) {
 	set.SortFlags = false
 	o.conn.addPartFlags(set)
+	set.Var(&o.etcds, "etcd-cluster", "additional etcd cluster to register at startup, as NAME=URL,URL; can be repeated")
 	set.StringVar(&o.listen, "listen", ":8443", "address to serve the API on")
 	set.StringVar(&o.tlsCert, "tls-cert-file", "", "certificate file for the API (default: a self-signed certificate created in --dir)")
 	set.StringVar(&o.tlsKey, "tls-key-file", "", "private key file for that certificate")
@@ -176,6 +178,8 @@ func runControl(cmd *cobra.Command, o *controlOptions) (err error) {
 	if err != nil {
 		return ignoreCanceled(ctx, err)
 	}
+	stopRegistering := o.etcds.register(ctx, cli, log)
+	defer stopRegistering()
 	stop, err := o.storeAccess.start(cmd, o.conn.store, cli, log, registry)
 	if err != nil {
 		return err

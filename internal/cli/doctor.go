@@ -38,7 +38,8 @@ certificates. Each problem is reported with a suggested fix. The command changes
 data, continues when a component is down, and works before the first node has started.
 
 In a sharded cluster it also checks slot coverage, the placement of primaries, balance,
-hot slots and moves. Those checks cover all shards, even with --shard.
+hot slots, moves, and every etcd cluster that holds a shard. Those checks cover all
+shards, even with --shard.
 
 Run it on a node's machine, with that node's configuration and credentials.
 
@@ -107,8 +108,9 @@ func (r doctorReport) print(w io.Writer) error {
 func (o *doctorOptions) examine(ctx context.Context, t *target, p *progress) (doctor.Report, error) {
 	s, conn := &session{target: t}, &t.conn
 	target := doctor.Target{
-		EtcdURLs: conn.etcd, EtcdTLS: conn.etcdTLS(), PlainEtcd: plainElsewhere(conn.etcd, ownAddresses()), EtcdHint: conn.plainHint,
-		StoreURL: conn.store, StoreEndpoint: conn.endpoint, DialNode: o.dialNode,
+		EtcdURLs: conn.etcd, EtcdTLS: conn.etcdTLS(), EtcdHint: conn.plainHint,
+		PlainEtcd: func(urls []string) []string { return plainElsewhere(urls, ownAddresses()) },
+		StoreURL:  conn.store, StoreEndpoint: conn.endpoint, DialNode: o.dialNode,
 	}
 	s.etcd, target.EtcdErr = conn.dialEtcd(ctx)
 	if s.store, target.StoreErr = conn.openStore(ctx, t.log, nil); target.StoreErr == nil {

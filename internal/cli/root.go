@@ -93,7 +93,7 @@ or connect to a cluster with --cluster, --etcd and --store.
 		}
 	}
 	add("run", newDev(), newNode(), newAgent(), newRelay(), newControl())
-	add("look", newStatus(), newDoctor(), newFailover(), newReshard(), newSnapshot(), newLiveImport(), newChanges(), newHistory(), newRestore(), newWAL(), newRecover(), newHealth())
+	add("look", newStatus(), newDoctor(), newFailover(), newReshard(), newEtcd(), newSnapshot(), newLiveImport(), newChanges(), newHistory(), newRestore(), newWAL(), newRecover(), newHealth())
 	add("control", newClusters(), newUser(), newACL(), newParameterGroup(), newHost(), newOperation(), newEvent(), newToken())
 	root.AddCommand(newVersion(), newDevChild())
 	return root

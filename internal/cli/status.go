@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -28,6 +29,9 @@ throughput and slots, followed by any unfinished resharding and its moves. Each 
 also shows its largest and busiest slots. The usage comes from the primaries' client
 ports, and needs no Redis login.
 
+If the cluster uses several etcd clusters, the output lists them with their shards. If an
+additional one is unavailable, it shows the other shards, and the command exits with 1.
+
 The location line gives the primary's round-trip time to etcd's leader. If a replica is
 nearer, it says why the primary has not moved there.
 
@@ -43,6 +47,7 @@ Nodes report their applied entry once per second, so it can lag by that much.
 	var sample time.Duration
 	addSample(cmd, &sample)
 	t := addTarget(cmd)
+	t.surveys = true
 	cmd.RunE = withTarget(t, func(cmd *cobra.Command, s *session, _ []string) error {
 		st, err := s.cluster().Status(cmd.Context(), s.selection())
 		if st == nil {
@@ -67,8 +72,8 @@ func describeSpace(s *admin.SpaceStatus) string {
 }
 
 func printStatus(w io.Writer, r *statusReport, now time.Time) error {
-	if len(r.Shards) > 1 && r.sharded() {
-		if err := printShards(w, r.Shards); err != nil {
+	if len(r.Shards) > 1 && r.Sharded() {
+		if err := printShards(w, r.Status); err != nil {
 			return err
 		}
 		fmt.Fprintln(w)
@@ -121,6 +126,9 @@ func printShard(w io.Writer, c *admin.Status, s *admin.ShardStatus, now time.Tim
 		{"cluster", c.Cluster},
 		{"shard", strconv.Itoa(s.Shard)},
 	}
+	if s.EtcdError != "" {
+		return details(w, append(rows, [2]string{"etcd", s.Etcd + " is unavailable: " + s.EtcdError}))
+	}
 	if m := s.Membership; m != nil {
 		rows = append(rows, [2]string{"slots", describeSlotSet(m.Slots)})
 		rows = append(rows, usageRows(s)...)
@@ -134,7 +142,7 @@ func printShard(w io.Writer, c *admin.Status, s *admin.ShardStatus, now time.Tim
 	}
 	rows = append(rows, [][2]string{
 		{"log", fmt.Sprintf("ends at entry %d", s.Tail)},
-		{"head", fmt.Sprintf("%s, %s, in etcd", plural(s.HeadEntries, "entry", "entries"), humanSize(s.HeadBytes))},
+		{"head", fmt.Sprintf("%s, %s, in %s", plural(s.HeadEntries, "entry", "entries"), humanSize(s.HeadBytes), strings.TrimSpace("etcd "+c.Etcds.Of(s.Shard).Name))},
 		{"sealed", sealed},
 		{"snapshot", newest},
 	}...)
@@ -160,7 +168,7 @@ func printShard(w io.Writer, c *admin.Status, s *admin.ShardStatus, now time.Tim
 			rows = append(rows, [2]string{"encryption", fmt.Sprintf("blocked on %s: %s", n.ID, n.Encryption.Waits)})
 		}
 	}
-	if e := c.EtcdSpace; e != nil {
+	if e := c.EtcdSpace; e != nil && c.Etcds == nil {
 		rows = append(rows, [2]string{"etcd", describeSpace(e)})
 	}
 	if s.Missing != nil {

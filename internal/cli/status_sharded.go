@@ -27,23 +27,21 @@ func addSample(cmd *cobra.Command, sample *time.Duration) {
 	cmd.Flags().DurationVar(sample, "sample", time.Second, "in a sharded cluster, how long to count commands to find hot slots; 0 disables it")
 }
 
-func (r *statusReport) sharded() bool { return len(r.Shards) > 0 && r.Shards[0].Membership != nil }
-
 // addSharding adds the usage of the shards and an unfinished resharding, if the cluster is sharded.
 func (r *statusReport) addSharding(ctx context.Context, c admin.Cluster, sample time.Duration) (err error) {
-	if !r.sharded() {
+	if !r.Sharded() {
 		return nil
 	}
-	if err = c.Measure(ctx, r.Status, sample); err == nil {
+	if err = c.Measure(ctx, r.Status, sample); err == nil && r.Etcds.Err() == nil { // Inspect needs all shards
 		r.Resharding, err = reshard.Open(reshard.Config{Etcd: c.Etcd, Cluster: c.Name, Logger: c.Logger}).Inspect(ctx)
 	}
 	return err
 }
 
 // printShards is the overview of a sharded cluster.
-func printShards(w io.Writer, shards []admin.ShardStatus) error {
+func printShards(w io.Writer, c *admin.Status) error {
 	rows := [][]string{{"SHARD", "STATE", "PRIMARY", "NODES", "KEYS", "MEMORY", "COMMANDS/S", "SLOTS"}}
-	for _, s := range shards {
+	for _, s := range c.Shards {
 		primary, keys, memory, load := "none", "-", "-", "-"
 		if s.Leader != nil {
 			primary = s.Leader.ID
@@ -55,12 +53,27 @@ func printShards(w io.Writer, shards []admin.ShardStatus) error {
 		}
 		state := cmp.Or(string(s.Membership.State), "not joined")
 		rows = append(rows, []string{strconv.Itoa(s.Shard), state, primary, strconv.Itoa(len(s.Nodes)), keys, memory, load, describeSlotSet(s.Membership.Slots)})
+		if s.EtcdError != "" {
+			copy(rows[len(rows)-1][2:], []string{"unknown", "-", "-", "-", "-", "unknown"})
+		}
+	}
+	if c.Etcds != nil {
+		rows[0] = append(rows[0], "ETCD")
+		for i, s := range c.Shards {
+			rows[i+1] = append(rows[i+1], s.Etcd)
+		}
 	}
 	return table(w, rows)
 }
 
 // shardingRows describe what concerns more than one shard.
 func (r *statusReport) shardingRows(now time.Time) (rows [][2]string) {
+	for _, e := range r.Etcds {
+		rows = append(rows, [2]string{"etcd " + e.Name, describeEtcd(e)})
+	}
+	if !r.Unreachable.Empty() {
+		rows = append(rows, [2]string{"unreachable", describeSlotSet(r.Unreachable)})
+	}
 	if !r.Unowned.Empty() {
 		rows = append(rows, [2]string{"no owner", describeSlotSet(r.Unowned)})
 	}
@@ -80,6 +93,20 @@ func (r *statusReport) shardingRows(now time.Time) (rows [][2]string) {
 		}
 	}
 	return rows
+}
+
+func describeEtcd(e admin.Etcd) string {
+	text := e.ShardList()
+	if e.Draining {
+		text += "; draining"
+	}
+	if e.Error != "" {
+		text += fmt.Sprintf("; unavailable at %s: %s", strings.Join(e.Endpoints, ", "), e.Error)
+	}
+	if e.Space != nil {
+		text += "; " + describeSpace(e.Space)
+	}
+	return text
 }
 
 func describeMigration(m admin.Migration) string {

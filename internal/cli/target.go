@@ -46,6 +46,7 @@ type target struct {
 	audit   auditOptions
 	noEtcd  bool // the command does without etcd
 	noStore bool // the command does without object storage
+	surveys bool // the command reports an unavailable additional etcd itself
 	devPID  int  // of the dev that is worked on; 0: a real cluster
 	sources *sources
 	log     *slog.Logger
@@ -187,8 +188,13 @@ func (t *target) open(ctx context.Context) (*session, error) {
 	}
 	rctx, cancel := context.WithTimeoutCause(ctx, reachTimeout, fmt.Errorf("no answer within %v", reachTimeout))
 	defer cancel()
-	if _, err := s.fence().State(rctx); err != nil {
+	if _, err := s.on(0).fence().State(rctx); err != nil {
 		return nil, errors.Join(fmt.Errorf("etcd at %s: %w%s", strings.Join(t.conn.etcd, ", "), err, t.conn.plainHint(ctx)), s.close())
+	}
+	if t.shard != 0 && !t.surveys {
+		if _, err := s.fence().State(rctx); err != nil {
+			return nil, errors.Join(fmt.Errorf("the etcd of shard %d, which `redoubt status` names: %w", t.shard, err), s.close())
+		}
 	}
 	return s, nil
 }

@@ -77,7 +77,7 @@ func primaryOf(ctx context.Context, shard *etcdfence.Shard) (*etcdfence.NodeInfo
 	if err != nil {
 		return nil, err
 	}
-	nodes, err := shard.Nodes(ctx)
+	nodes, err := shard.Peers(ctx)
 	if err != nil {
 		return nil, err
 	}

@@ -1,6 +1,6 @@
 // Package browse reads a cluster's keys and values page by page, for the API and the console.
 //
-// It sends ordinary read commands to the primary, so it works with nodes of any version and sees only committed
+// It sends ordinary read commands to the primaries, so it works with nodes of any version and sees only committed
 // data. It does not change a key's idle time or access frequency. A page is bounded in the number of its items and
 // in the size of each, whatever the size of the key. Pages are not a snapshot: as with SCAN, an item that changes
 // meanwhile may be missed or repeated. Authorization and auditing are the caller's job.
@@ -30,7 +30,7 @@ var (
 	// ErrCursor is the error for a cursor that no page has returned.
 	ErrCursor = errors.New("cursor must be the value of next in the previous page")
 	// ErrStale is the error for a cursor that cannot be continued.
-	ErrStale = errors.New("the primary or the key's type has changed since the previous page: start again without a cursor")
+	ErrStale = errors.New("the primary, the owner of a slot or the key's type has changed since the previous page: start again without a cursor")
 	// ErrNoDatabase is the error for a database number that the cluster does not have.
 	ErrNoDatabase = errors.New("the cluster has no database with this number")
 )
@@ -41,6 +41,8 @@ type Bytes struct {
 	Base64  []byte `json:"base64,omitempty"`  // otherwise
 	Omitted int    `json:"omitted,omitempty"` // bytes that were cut off
 }
+
+func (b *Bytes) raw() string { return b.Text + string(b.Base64) }
 
 func bytesOf(r respreply.Reply) Bytes {
 	text := r.Text
@@ -74,6 +76,7 @@ type Browser struct {
 	conn      *wire.Conn
 	process   string // identifies the node's process; its scan cursors mean nothing to another
 	databases []Database
+	scanned   int // roughly how many keys Search has examined
 }
 
 var (

@@ -21,6 +21,10 @@ type server struct {
 
 func start(t *testing.T) server {
 	t.Parallel()
+	return startAnother(t)
+}
+
+func startAnother(t *testing.T) server {
 	s := server{redis.NewClient(&redis.Options{Addr: testenv.Redis8.Start(t).Addr}), t}
 	t.Cleanup(func() { s.Close() })
 	return s
@@ -61,8 +65,6 @@ func (s server) pages(key string) (all []*Value) {
 	}
 	return all
 }
-
-func (b *Bytes) raw() string { return b.Text + string(b.Base64) }
 
 func TestPagesCoverEveryElementOnce(t *testing.T) {
 	s := start(t)

@@ -54,8 +54,11 @@ func (b *Browser) Search(pattern, ofType, cursor string) (*Keys, error) {
 	return &Keys{Items: keys, Next: next, Databases: b.databases}, err
 }
 
+// isName reports whether a pattern matches only itself, and so needs no scan.
+func isName(pattern string) bool { return pattern != "" && !strings.ContainsAny(pattern, `*?[\`) }
+
 func (b *Browser) names(pattern, ofType, cursor string) (names []respreply.Reply, next string, err error) {
-	if !strings.ContainsAny(pattern, `*?[\`) { // a name needs no scan
+	if isName(pattern) {
 		return []respreply.Reply{{Text: []byte(pattern)}}, "", nil
 	}
 	if cursor, err = b.scanCursor(cursor); err != nil {
@@ -72,6 +75,7 @@ func (b *Browser) names(pattern, ofType, cursor string) (names []respreply.Reply
 		}
 		cursor, names, scanned = r.At(0).String(), append(names, r.At(1).List...), scanned+step
 		if cursor == "0" || len(names) >= pageItems/2 || scanned >= maxScanned {
+			b.scanned += scanned
 			return names, b.nextScan(cursor), nil
 		}
 	}

@@ -18,6 +18,8 @@ type Cluster struct {
 	Endpoint string     `json:"endpoint,omitempty"`
 	Shards   []Shard    `json:"shards"`
 	Error    string     `json:"error,omitempty"` // why there are no shards
+
+	Resharding *spec.ReshardingStatus `json:"resharding,omitempty"`
 }
 
 // Expect adds what was asked for and its spec.ClusterStatus. Nodes that this has and that are not
@@ -26,13 +28,14 @@ func (c *Cluster) Expect(asked *spec.Cluster, status json.RawMessage) {
 	st := spec.ClusterStatus{Status: spec.Creating}
 	_ = json.Unmarshal(status, &st) // absent at first
 	c.Status, c.Reason, c.About, c.Endpoint = st.Status, st.Reason, asked.Description, addressOf(st.ClusterEndpoint)
-	c.Shards = slices.Clone(c.Shards)
+	c.Shards, c.Resharding = slices.Clone(c.Shards), st.Resharding
 	for i := range c.Shards {
 		s := &c.Shards[i]
-		if s.Shard >= len(st.Shards) {
+		at := slices.IndexFunc(st.Shards, func(expected spec.ShardStatus) bool { return expected.Number() == s.Shard })
+		if at < 0 || s.Error != "" {
 			continue
 		}
-		for _, n := range st.Shards[s.Shard].Nodes {
+		for _, n := range st.Shards[at].Nodes {
 			if !slices.ContainsFunc(s.Nodes, func(has Node) bool { return has.ID == n.Name }) {
 				s.Nodes = append(slices.Clip(s.Nodes), Node{ID: n.Name, Zone: n.AvailabilityZone, Address: addressOf(n.Endpoint), Role: "absent", Version: n.Engine})
 			}

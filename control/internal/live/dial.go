@@ -13,7 +13,7 @@ var ErrNoLog = errors.New("the cluster has not started yet: wait until it is ava
 // HasLog returns nil if a cluster has had a primary. Errors include ErrNoLog.
 func (v *Viewer) HasLog(ctx context.Context, cluster string) error {
 	shards, err := v.Layout(ctx, cluster)
-	if err == nil && !slices.ContainsFunc(shards, func(s Shard) bool { return s.Tail > 0 }) {
+	if err == nil && !slices.ContainsFunc(shards, func(s Shard) bool { return s.Tail > 0 || s.Error != "" }) {
 		return ErrNoLog
 	}
 	return err

@@ -44,6 +44,7 @@ type viewed struct {
 	looked   time.Time // the Viewer's lock guards it
 	observer *observer.Observer
 	store    *s3segments.Store // only for who reads the storage; nil: not opened
+	slots    slotReports       // only for readFigures
 
 	layout  shared[layout]
 	figures shared[[]Shard]
@@ -62,7 +63,7 @@ func (v *Viewer) cluster(name string) *viewed {
 	if c == nil {
 		c = &viewed{viewer: v, name: name}
 		c.observer = observer.New(c.shard(0))
-		c.layout = shared[layout]{read: c.readLayout, fresh: time.Second / 2, within: 5 * time.Second}
+		c.layout = shared[layout]{read: c.readLayout, fresh: time.Second / 2, within: 8 * time.Second}
 		c.figures = shared[[]Shard]{read: c.readFigures, fresh: time.Second, within: 10 * time.Second}
 		c.keys = shared[Keys]{read: c.readKeys, fresh: time.Second, within: 10 * time.Second}
 		c.storage = shared[Storage]{read: c.readStorage, fresh: 10 * time.Second, within: 12 * time.Second}

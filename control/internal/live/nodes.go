@@ -2,10 +2,12 @@ package live
 
 import (
 	"context"
+	"fmt"
 	"slices"
 	"time"
 
 	"github.com/redoubtdb/redoubt/etcdfence"
+	"github.com/redoubtdb/redoubt/internal/app/admin"
 	"github.com/redoubtdb/redoubt/internal/telemetry/insight"
 )
 
@@ -18,6 +20,13 @@ type Shard struct {
 	Sealed   uint64    `json:"sealed"` // last entry that is in a segment
 	SealedAt time.Time `json:"sealed_at,omitzero"`
 	Nodes    []Node    `json:"nodes"`
+
+	// The rest is for sharded clusters.
+	Etcd       string            `json:"etcd,omitempty"`
+	Error      string            `json:"error,omitempty"` // its etcd is unavailable, so its slots, nodes and log are unknown
+	Membership *admin.Membership `json:"membership,omitempty"`
+	Usage      *admin.Usage      `json:"usage,omitempty"`      // set by Figures, if its primary answers
+	Migrations []admin.Migration `json:"migrations,omitempty"` // unfinished, from this shard
 }
 
 // Node is one node of a Shard.
@@ -41,32 +50,36 @@ type layout struct {
 }
 
 func (c *viewed) readLayout(ctx context.Context) (l layout, err error) {
-	nodes, err := etcdfence.OpenCluster(c.viewer.etcd, c.name, etcdfence.Options{Logger: c.viewer.log}).Nodes(ctx)
+	status, nodes, err := admin.Cluster{Name: c.name, Etcd: c.viewer.etcd, Logger: c.viewer.log}.Layout(ctx)
 	if err != nil {
 		return l, err
 	}
-	numbers := []int{0}
-	for _, n := range nodes {
-		numbers = append(numbers, max(0, n.Shard))
-	}
-	slices.Sort(numbers)
-	for _, number := range slices.Compact(numbers) {
-		st, err := c.shard(number).State(ctx)
-		if err != nil {
-			return l, err
-		}
-		s := Shard{Shard: number, Tail: st.Tail, Sealed: st.Sealed.Seq, SealedAt: st.Sealed.Time, Nodes: []Node{}}
-		if st.Leader != nil {
-			s.Primary, s.Epoch = st.Leader.NodeID, st.Leader.Epoch
-		}
+	for _, st := range status.Shards {
+		s := shardOf(st, status.Migrations)
 		for _, n := range nodes {
-			if n.Shard == number {
+			if n.Shard == s.Shard {
 				l.nodes, s.Nodes = append(l.nodes, n), append(s.Nodes, nodeOf(n, s.Primary))
 			}
 		}
 		l.shards = append(l.shards, s)
 	}
 	return l, nil
+}
+
+func shardOf(st admin.ShardStatus, migrations []admin.Migration) Shard {
+	s := Shard{Shard: st.Shard, Tail: st.Tail, Sealed: st.Sealed, SealedAt: st.SealedAt, Nodes: []Node{}, Etcd: st.Etcd, Membership: st.Membership}
+	if st.Leader != nil {
+		s.Primary, s.Epoch = st.Leader.ID, st.Leader.Epoch
+	}
+	if st.EtcdError != "" {
+		s.Error = fmt.Sprintf("etcd %s is unavailable: %s", st.Etcd, st.EtcdError)
+	}
+	for _, m := range migrations {
+		if m.Source == s.Shard && m.Phase != etcdfence.MoveDone {
+			s.Migrations = append(s.Migrations, m)
+		}
+	}
+	return s
 }
 
 // nodeOf goes by the leader key for who leads: a node that has died still says that it does.
@@ -105,15 +118,42 @@ func (c *viewed) readFigures(ctx context.Context) ([]Shard, error) {
 	if err != nil {
 		return nil, err
 	}
-	answers := c.observer.Ask(ctx, l.nodes, func(etcdfence.NodeInfo) insight.Question { return insight.Question{} })
-	return changeNodes(l.shards, func(n *Node) {
+	sharded, asked := l.shards[0].Membership != nil, time.Now()
+	answers := c.observer.Ask(ctx, l.nodes, func(n etcdfence.NodeInfo) insight.Question {
+		return insight.Question{Slots: sharded && n.Role == "primary"}
+	})
+	shards := changeNodes(l.shards, func(n *Node) {
 		if a := answers[0]; a.Err != nil {
 			n.Error = a.Err.Error()
 		} else {
 			n.Report = &a.Report
 		}
 		answers = answers[1:]
-	}), nil
+	})
+	c.slots = c.slots.summarize(shards, asked)
+	return shards, nil
+}
+
+// slotReports are what the primaries have reported of their slots at one time.
+type slotReports struct {
+	byNode map[string]*insight.SlotUsage
+	at     time.Time
+}
+
+// summarize moves the slots out of the nodes' reports, and sets each shard's Usage, with the load since earlier.
+func (earlier slotReports) summarize(shards []Shard, at time.Time) slotReports {
+	now := slotReports{map[string]*insight.SlotUsage{}, at}
+	for i, s := range shards {
+		for _, n := range s.Nodes {
+			if n.Report == nil {
+				continue
+			}
+			if now.byNode[n.ID], n.Report.Slots = n.Report.Slots, nil; n.ID == s.Primary {
+				shards[i].Usage, _ = admin.UsageOf(earlier.byNode[n.ID], now.byNode[n.ID], at.Sub(earlier.at)) // nil without a report
+			}
+		}
+	}
+	return now
 }
 
 // changeNodes returns a copy of shards in which fn has had each node in turn.

@@ -30,12 +30,21 @@ type Cluster struct {
 	Store  *s3segments.Store // may be nil for tasks that use only etcd, such as Failover
 	Keys   *keyring.Keys     // without a master key, only the checksums of an encrypted log are verified
 	Logger *slog.Logger      // nil logs nothing
+
+	etcds    Etcds // see Survey
+	surveyed bool
 }
 
 func (c Cluster) logger() *slog.Logger { return cmp.Or(c.Logger, slog.New(slog.DiscardHandler)) }
 
 func (c Cluster) fence() *etcdfence.Cluster {
-	return etcdfence.OpenCluster(c.Etcd, c.Name, etcdfence.Options{Logger: c.logger()})
+	var unavailable []string
+	for _, e := range c.etcds {
+		if e.Error != "" {
+			unavailable = append(unavailable, e.Name)
+		}
+	}
+	return etcdfence.OpenCluster(c.Etcd, c.Name, etcdfence.Options{Logger: c.logger()}).Without(unavailable...)
 }
 
 // Nodes lists the registered nodes of all shards.

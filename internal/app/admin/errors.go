@@ -7,6 +7,7 @@ import (
 	"github.com/redoubtdb/redoubt/internal/crypto/cryptfile"
 	"github.com/redoubtdb/redoubt/internal/crypto/keyring"
 	"github.com/redoubtdb/redoubt/internal/crypto/masterkey"
+	"github.com/redoubtdb/redoubt/internal/etcd/etcdset"
 	"github.com/redoubtdb/redoubt/s3segments"
 	"github.com/redoubtdb/redoubt/snapshot"
 	"github.com/redoubtdb/redoubt/wal"
@@ -17,7 +18,7 @@ var ErrNotFound = errors.New("not found")
 
 // IsMisconfigured reports whether err comes from a wrong setting, name or key.
 func IsMisconfigured(err error) bool {
-	return isAny(err, s3segments.ErrConfig, snapshot.ErrBadName, masterkey.ErrConfig, masterkey.ErrMissing, masterkey.ErrRefused)
+	return isAny(err, s3segments.ErrConfig, snapshot.ErrBadName, masterkey.ErrConfig, masterkey.ErrMissing, masterkey.ErrRefused, etcdset.ErrInvalid)
 }
 
 // IsMissingOrDamaged reports whether err means that stored data is absent or corrupt, so that a
@@ -29,7 +30,7 @@ func IsMissingOrDamaged(err error) bool {
 	case errors.Is(err, snapshot.ErrOutOfReach) && !errors.Is(err, snapshot.ErrBeyondLog): // the log may still grow that far
 		return true
 	}
-	return isAny(err, ErrNotFound,
+	return isAny(err, ErrNotFound, etcdset.ErrNotFound,
 		snapshot.ErrNotFound, snapshot.ErrDamaged, snapshot.ErrOtherHistory, snapshot.ErrNotRestorable,
 		s3segments.ErrNotFound, s3segments.ErrMissing,
 		wal.ErrCorrupt, wal.ErrChain, wal.ErrGap, wal.ErrEpoch, keyring.ErrLost, cryptfile.ErrDamaged)

@@ -44,7 +44,7 @@ func (s Shard) Failover(ctx context.Context, to string) (*FailoverResult, error)
 		}
 		return r, nil
 	}
-	nodes, err := fence.Nodes(ctx)
+	nodes, err := fence.Peers(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -118,7 +118,7 @@ func awaitPrimary(ctx context.Context, fence *etcdfence.Shard, after int64) (*et
 }
 
 func reportsPrimary(ctx context.Context, fence *etcdfence.Shard, id string) (bool, error) {
-	nodes, err := fence.Nodes(ctx)
+	nodes, err := fence.Peers(ctx)
 	return slices.ContainsFunc(nodes, func(n etcdfence.NodeInfo) bool {
 		return n.ID == id && n.Role == node.RolePrimary.String()
 	}), err

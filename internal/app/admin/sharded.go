@@ -4,7 +4,10 @@ import (
 	"context"
 	"slices"
 
+	"golang.org/x/sync/errgroup"
+
 	"github.com/redoubtdb/redoubt/etcdfence"
+	"github.com/redoubtdb/redoubt/internal/etcd/etcdset"
 	"github.com/redoubtdb/redoubt/internal/slot"
 )
 
@@ -41,31 +44,43 @@ type Migration struct {
 	StalledSeconds int64 `json:"stalled_seconds,omitempty"`
 }
 
-// Layout returns the status of all shards of a sharded cluster with only their membership, nodes and primary,
-// without its lease. It reads only etcd, and returns nil if the cluster is not sharded.
-func (c Cluster) Layout(ctx context.Context) (*Status, error) {
-	s, err := c.sharding(ctx)
-	if err != nil || s.topology == nil {
-		return nil, err
-	}
-	nodes, err := c.Nodes(ctx)
+// shardsAtOnce is how many shards Layout reads concurrently.
+const shardsAtOnce = 16
+
+// Layout returns the status of the members of a cluster, and of shards that are about to join, with only their
+// membership, nodes, log positions and primary, without its lease. It also returns the nodes' registrations. It reads
+// only etcd, and an unavailable additional etcd is no error.
+func (c Cluster) Layout(ctx context.Context) (*Status, []etcdfence.NodeInfo, error) {
+	s, nodes, err := c.sharding(ctx)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
-	status := s.status(c.Name, nodes)
-	for _, number := range s.topology.Members() {
-		st, err := c.Shard(number).Fence().State(ctx)
-		if err != nil {
-			return nil, err
+	status, numbers := s.status(c.Name, nodes), s.topology.Members()
+	for _, n := range nodes {
+		if n.Shard >= 0 && s.topology.Shard(n.Shard) == nil {
+			numbers = append(numbers, n.Shard)
 		}
-		shard := ShardStatus{Shard: number, Membership: s.membership(number), Nodes: nodesOf(number, nodes)}
-		if st.Leader != nil {
-			shard.Leader = &LeaderStatus{Primary: primaryOf(st.Leader)}
-		}
-		status.Shards = append(status.Shards, shard)
 	}
-	return status, nil
+	slices.Sort(numbers)
+	for _, number := range slices.Compact(numbers) {
+		status.Shards = append(status.Shards, s.shard(number, nodes))
+	}
+	var reads errgroup.Group
+	reads.SetLimit(shardsAtOnce)
+	for i := range status.Shards {
+		if shard := &status.Shards[i]; shard.EtcdError == "" {
+			reads.Go(func() error {
+				st, err := c.Shard(shard.Shard).Fence().State(ctx)
+				shard.setState(st)
+				return err
+			})
+		}
+	}
+	return status, nodes, reads.Wait()
 }
+
+// Sharded reports whether the cluster is sharded.
+func (s *Status) Sharded() bool { return len(s.Shards) > 0 && s.Shards[0].Membership != nil }
 
 // Selected returns the numbers of the selected shards. Unlike Selection.Of, it includes the members of a sharded
 // cluster that have no nodes.
@@ -79,21 +94,29 @@ type sharding struct {
 	topology *etcdfence.Topology
 	slots    etcdfence.Slots
 	requests []etcdfence.Move
+	etcds    Etcds
 }
 
-func (c Cluster) sharding(ctx context.Context) (s sharding, err error) {
+func (c Cluster) sharding(ctx context.Context) (s sharding, nodes []etcdfence.NodeInfo, err error) {
+	if c, err = c.Survey(ctx); err == nil {
+		nodes, err = c.Nodes(ctx)
+	}
+	if err != nil {
+		return s, nil, err
+	}
+	s.etcds = c.etcds
 	if s.topology, err = c.fence().Topology(ctx); s.topology == nil {
-		return s, err
+		return s, nodes, err
 	}
 	if s.slots, err = c.fence().Slots(ctx); err == nil {
 		s.requests, err = c.fence().Moves(ctx)
 	}
-	return s, err
+	return s, nodes, err
 }
 
 // status returns a Status without its shards.
 func (s sharding) status(cluster string, nodes []etcdfence.NodeInfo) *Status {
-	status := &Status{Cluster: cluster}
+	status := &Status{Cluster: cluster, Etcds: s.etcds}
 	if s.topology == nil {
 		return status
 	}
@@ -106,6 +129,9 @@ func (s sharding) status(cluster string, nodes []etcdfence.NodeInfo) *Status {
 				status.Unowned = status.Unowned.Minus(move.Slots)
 			}
 		}
+	}
+	if s.etcds.Err() != nil {
+		status.Unreachable, status.Unowned = status.Unowned, slot.Set{}
 	}
 	for _, r := range s.requests {
 		status.Migrations = append(status.Migrations, Migration{
@@ -128,6 +154,15 @@ func (s sharding) selected(shards Selection, nodes []etcdfence.NodeInfo) []int {
 	return slices.Compact(slices.Sorted(slices.Values(append(numbers, s.topology.Members()...))))
 }
 
+// shard returns what is known of a shard without reading its own keys.
+func (s sharding) shard(number int, nodes []etcdfence.NodeInfo) ShardStatus {
+	etcd := s.etcds.Of(number)
+	if s.etcds == nil && s.topology != nil {
+		etcd.Name = etcdset.Main
+	}
+	return ShardStatus{Shard: number, Membership: s.membership(number), Nodes: nodesOf(number, nodes), Etcd: etcd.Name, EtcdError: etcd.Error}
+}
+
 // membership is nil if the cluster is not sharded.
 func (s sharding) membership(shard int) *Membership {
 	if s.topology == nil {
@@ -135,7 +170,7 @@ func (s sharding) membership(shard int) *Membership {
 	}
 	m := &Membership{}
 	if entry := s.topology.Shard(shard); entry != nil {
-		if m.State = entry.State; entry.State != etcdfence.Removed {
+		if m.State = entry.State; entry.State != etcdfence.Removed && s.etcds.Of(shard).Error == "" {
 			m.Slots = entry.Initial
 		}
 	}

@@ -35,15 +35,15 @@ func TestUsageOf(t *testing.T) {
 	before := &insight.SlotUsage{Slots: slot.SetOf(slot.Range{First: 0, Last: 4}), Memory: make([]int64, 5), Commands: []int64{9, 10, 20, 30, 40}}
 	after := &insight.SlotUsage{Slots: slot.SetOf(slot.Range{First: 1, Last: 5}), Keys: 6, Memory: []int64{1, 2, 30, 4, 5}, Commands: []int64{12, 28, 34, 46, 999}}
 	want := &Usage{Keys: 6, Bytes: 42, Largest: &SlotUsage{3, 30, 2}, Load: &Load{10, []SlotUsage{{2, 2, 4}, {4, 4, 3}, {3, 30, 2}}}}
-	if got, err := usageOf(before, after, 2*time.Second); err != nil || !reflect.DeepEqual(got, want) {
+	if got, err := UsageOf(before, after, 2*time.Second); err != nil || !reflect.DeepEqual(got, want) {
 		t.Errorf("%+v, %v", got, err)
 	}
-	if got, err := usageOf(nil, after, time.Second); err != nil || got.Load != nil || got.Bytes != 42 {
+	if got, err := UsageOf(nil, after, time.Second); err != nil || got.Load != nil || got.Bytes != 42 {
 		t.Errorf("without an earlier report: %+v, %v", got, err)
 	}
 	after.Commands = nil
 	for _, bad := range []*insight.SlotUsage{nil, after} {
-		if _, err := usageOf(before, bad, time.Second); err == nil {
+		if _, err := UsageOf(before, bad, time.Second); err == nil {
 			t.Errorf("%+v is accepted", bad)
 		}
 	}

@@ -4,12 +4,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/crypto/keyring"
+	"github.com/redoubtdb/redoubt/internal/etcd/etcdset"
 	"github.com/redoubtdb/redoubt/internal/slot"
 	"github.com/redoubtdb/redoubt/internal/storage/autosnap"
 	"github.com/redoubtdb/redoubt/snapshot"
@@ -23,7 +25,11 @@ type Status struct {
 	// handed over to a shard with a primary do not count as unowned.
 	Unowned    slot.Set    `json:"unowned_slots,omitzero"`
 	Migrations []Migration `json:"migrations,omitempty"`
-	// EtcdSpace is set if etcd is full or nearly full.
+	// Etcds is set if the cluster uses several. While one is unavailable, the slots of its shards are unknown, and
+	// Unreachable replaces Unowned: it has the slots that no other shard owns.
+	Etcds       Etcds    `json:"etcd_clusters,omitempty"`
+	Unreachable slot.Set `json:"unreachable_slots,omitzero"`
+	// EtcdSpace is set if the main etcd is full or nearly full.
 	EtcdSpace *SpaceStatus `json:"etcd_space,omitempty"`
 	// SnapshotsError is set if object storage could not be read.
 	SnapshotsError string `json:"snapshots_error,omitempty"`
@@ -52,6 +58,9 @@ type ShardStatus struct {
 	// Usage, or else UsageError, is set by Measure if the shard is part of a sharded cluster and has a primary.
 	Usage      *Usage `json:"usage,omitempty"`
 	UsageError string `json:"usage_error,omitempty"`
+	// Etcd names its etcd, unless the cluster is standalone. If that is unavailable, only its state in Membership is known.
+	Etcd      string `json:"etcd,omitempty"`
+	EtcdError string `json:"etcd_error,omitempty"`
 }
 
 // DataKeyStatus describes a data key.
@@ -116,74 +125,92 @@ type SnapshotStatus struct {
 	AsOf      time.Time `json:"as_of"` // the time of its data
 }
 
-// Status reads the state of the selected shards. If only object storage fails, it returns
-// what etcd knows along with the error: an outage is when operators need the status most.
+// Status reads the state of the selected shards. If only object storage or an additional etcd fails, it returns
+// the rest along with the error: an outage is when operators need the status most.
 func (c Cluster) Status(ctx context.Context, shards Selection) (*Status, error) {
-	nodes, err := c.Nodes(ctx)
-	if err != nil {
-		return nil, err
-	}
-	sharding, err := c.sharding(ctx)
+	sharding, nodes, err := c.sharding(ctx)
 	if err != nil {
 		return nil, err
 	}
 	status := sharding.status(c.Name, nodes)
-	if sp, err := c.Shard(shards.Shard).Fence().Space(ctx); err == nil && sp.Short() {
-		status.EtcdSpace = &SpaceStatus{InUse: sp.InUse, Quota: sp.Quota, Full: sp.Full, Do: sp.Remedy()}
-	}
+	c.addSpace(ctx, status)
 	if r, known := RetentionOf(nodes); known {
 		status.Retention = &r
 	}
 	snapshots, storeErr := c.Snapshots().List(ctx)
 	for _, number := range sharding.selected(shards, nodes) {
-		shard := c.Shard(number)
-		st, err := shard.status(ctx, nodes, snapshots)
-		member := sharding.membership(number)
+		shard, st := c.Shard(number), sharding.shard(number, nodes)
+		if st.EtcdError != "" {
+			status.Shards = append(status.Shards, st)
+			continue
+		}
+		err := shard.readStatus(ctx, &st, nodes, snapshots)
+		member := st.Membership
 		if errors.Is(err, ErrNotFound) && member != nil && member.State != "" { // no node of it has run yet
-			status.Shards = append(status.Shards, ShardStatus{Shard: number, Membership: member, Nodes: []NodeStatus{}})
+			status.Shards = append(status.Shards, st)
 			continue
 		}
 		if err != nil {
 			return nil, err
 		}
-		if st.Membership = member; storeErr == nil {
+		if storeErr == nil {
 			st.Missing, storeErr = shard.FindLoss(ctx, st.Sealed, nodes)
 		}
 		if storeErr == nil && st.Missing == nil && member == nil { // a sharded cluster cannot be restored
 			st.Reach, storeErr = c.Snapshots().Reach(ctx, number, shard.Fence())
 		}
-		status.Shards = append(status.Shards, *st)
+		status.Shards = append(status.Shards, st)
 	}
 	if storeErr != nil {
 		status.SnapshotsError = storeErr.Error()
 	}
-	return status, storeErr
+	return status, errors.Join(status.Etcds.Err(), storeErr)
 }
 
-// status reads the part of a ShardStatus that comes from etcd.
-func (s Shard) status(ctx context.Context, nodes []etcdfence.NodeInfo, snapshots []snapshot.Summary) (*ShardStatus, error) {
+// addSpace notes the etcds that are short of space.
+func (c Cluster) addSpace(ctx context.Context, s *Status) {
+	s.EtcdSpace, s.Etcds = c.Shard(0).shortSpace(ctx), slices.Clone(s.Etcds)
+	for i := range s.Etcds {
+		if e := &s.Etcds[i]; e.Name == etcdset.Main {
+			e.Space = s.EtcdSpace
+		} else if e.Error == "" {
+			e.Space = c.Shard(e.AnyShard()).shortSpace(ctx)
+		}
+	}
+}
+
+func (r *ShardStatus) setState(st etcdfence.State) {
+	r.Tail, r.Sealed, r.SealedAt, r.HeadEntries = st.Tail, st.Sealed.Seq, st.Sealed.Time, st.HeadEntries
+	if st.Leader != nil {
+		r.Leader = &LeaderStatus{Primary: primaryOf(st.Leader)}
+	}
+}
+
+// readStatus fills in the part of a ShardStatus that comes from the shard's etcd.
+func (s Shard) readStatus(ctx context.Context, r *ShardStatus, nodes []etcdfence.NodeInfo, snapshots []snapshot.Summary) error {
 	st, err := s.State(ctx)
 	if err != nil {
-		return nil, err
+		return err
 	}
-	r := &ShardStatus{
-		Shard: s.number, Nodes: nodesOf(s.number, nodes), Tail: st.Tail,
-		Sealed: st.Sealed.Seq, SealedAt: st.Sealed.Time, HeadEntries: st.HeadEntries,
-	}
+	r.setState(st)
 	if r.HeadBytes, err = s.Fence().HeadBytes(ctx); err != nil {
-		return nil, err
+		return err
 	}
 	if st.Leader != nil {
-		lease, err := s.cluster.Etcd.TimeToLive(ctx, clientv3.LeaseID(st.Leader.LeaseID))
+		etcd, err := s.Fence().Client(ctx)
 		if err != nil {
-			return nil, fmt.Errorf("read the leader's lease: %w", err)
+			return err
 		}
-		r.Leader = &LeaderStatus{primaryOf(st.Leader), lease.GrantedTTL, max(lease.TTL, 0)}
+		lease, err := etcd.TimeToLive(ctx, clientv3.LeaseID(st.Leader.LeaseID))
+		if err != nil {
+			return fmt.Errorf("read the leader's lease: %w", err)
+		}
+		r.Leader.LeaseTTLSeconds, r.Leader.LeaseLeftSeconds = lease.GrantedTTL, max(lease.TTL, 0)
 		r.Placement = PlacementOf(st.Leader.NodeID, nodes)
 	}
 	r.Snapshot = NewestSnapshot(snapshots, s.number)
 	r.DataKey, err = s.dataKey(ctx)
-	return r, err
+	return err
 }
 
 func nodesOf(shard int, nodes []etcdfence.NodeInfo) []NodeStatus {

@@ -53,6 +53,7 @@ func (c Cluster) Measure(ctx context.Context, s *Status, sample time.Duration) e
 	if len(shards) == 0 {
 		return nil
 	}
+	c.etcds = s.Etcds
 	nodes, err := c.Nodes(ctx)
 	if err != nil {
 		return err
@@ -85,7 +86,7 @@ func (c Cluster) Measure(ctx context.Context, s *Status, sample time.Duration) e
 	}
 	stalled := map[string]float64{}
 	for i, shard := range shards {
-		if shard.Usage, err = usageOf(before[i].Slots, after[i].Slots, ended.Sub(began)); err != nil {
+		if shard.Usage, err = UsageOf(before[i].Slots, after[i].Slots, ended.Sub(began)); err != nil {
 			shard.UsageError = cmp.Or(after[i].Err, err).Error()
 		} else {
 			maps.Copy(stalled, after[i].Slots.Stalled)
@@ -101,8 +102,8 @@ func complete(u *insight.SlotUsage) bool {
 	return u != nil && len(u.Memory) == u.Slots.Len() && len(u.Commands) == len(u.Memory)
 }
 
-// usageOf summarizes a primary's report. It has a Load if there is an earlier report to compare with.
-func usageOf(before, after *insight.SlotUsage, elapsed time.Duration) (*Usage, error) {
+// UsageOf summarizes a primary's report. It has a Load if there is an earlier report to compare with.
+func UsageOf(before, after *insight.SlotUsage, elapsed time.Duration) (*Usage, error) {
 	if !complete(after) {
 		return nil, errors.New("the primary does not report its slots")
 	}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/redoubtdb/redoubt/etcdfence"
+	"github.com/redoubtdb/redoubt/internal/app/admin"
 )
 
 // Etcd is a cluster of etcd.
@@ -23,6 +24,9 @@ type Etcd struct {
 	HeadLimit int64         // summed over the cluster's shards
 	Lease     time.Duration // that nodes ask for
 	Granted   time.Duration // that etcd grants for it; 0: unknown
+
+	// Additional is nil for the main etcd.
+	Additional *admin.Etcd
 }
 
 // Member is one member of etcd.
@@ -41,12 +45,30 @@ const slowSync = 16 * time.Millisecond
 
 // Judge adds the findings on etcd and its disks.
 func (e Etcd) Judge(r *Report) {
+	a := e.Additional
+	if a == nil {
+		e.check(r, "--etcd", "Correct --etcd on all nodes.")
+		return
+	}
+	var own Report
+	e.check(&own, "its registration", "Correct its endpoints with `redoubt etcd add "+a.Name+" URL,URL`.")
+	if a.Draining && len(a.Shards) > 0 {
+		own.Add(Warning, AreaEtcd, "it is draining, and still holds shards",
+			"Keep it running until resharding has replaced them. Without a control plane, start new shards and run `redoubt reshard --drain`.")
+	}
+	for _, f := range own {
+		r.Add(f.Level, f.Area, fmt.Sprintf("%s (%s): %s", a.Name, a.ShardList(), f.Text), f.Do)
+	}
+}
+
+// check is Judge for an etcd whose URLs come from source. correction says how to change them.
+func (e Etcd) check(r *Report, source, correction string) {
 	before := len(*r)
 	if e.Err != nil {
 		r.Add(Problem, AreaEtcd, fmt.Sprintf("etcd is unavailable: %v", e.Err),
-			"Check --etcd and its certificates, and restore a quorum of members. Do not restart nodes that are still running.")
+			"Check "+source+" and its certificates, and restore a quorum of members. Do not restart nodes that are still running.")
 	}
-	up := e.judgeMembers(r)
+	up := e.judgeMembers(r, correction)
 	if e.Err != nil {
 		return
 	}
@@ -55,7 +77,7 @@ func (e Etcd) Judge(r *Report) {
 	case e.Voters < 3:
 		r.Add(Warning, AreaEtcd, fmt.Sprintf("etcd cannot lose a member without losing quorum: it has only %d", e.Voters), "Run three members in three availability zones.")
 	case len(e.Members) < e.Voters:
-		r.Add(Warning, AreaEtcd, fmt.Sprintf("--etcd lists only %d of %d members", len(e.Members), e.Voters), "List all members, so that nodes can switch to another when one fails.")
+		r.Add(Warning, AreaEtcd, fmt.Sprintf("%s lists only %d of %d members", source, len(e.Members), e.Voters), "List all members, so that nodes can switch to another when one fails.")
 	}
 	if len(e.Plain) > 0 {
 		r.Add(Warning, AreaEtcd, "no TLS to "+strings.Join(e.Plain, ", "), "Use https:// URLs with --etcd-ca, --etcd-cert and --etcd-key.")
@@ -83,14 +105,14 @@ func (e Etcd) Judge(r *Report) {
 }
 
 // judgeMembers returns those that answer.
-func (e Etcd) judgeMembers(r *Report) (up []Member) {
+func (e Etcd) judgeMembers(r *Report, correction string) (up []Member) {
 	for _, m := range e.Members {
 		if m.Err != nil {
 			r.Add(Warning, AreaEtcd, fmt.Sprintf("%s is unreachable: %v", m.URL, m.Err), "Start that member, or check the network connection to it.")
 			continue
 		}
 		if up = append(up, m); m.Cluster != up[0].Cluster {
-			r.Add(Problem, AreaEtcd, fmt.Sprintf("%s and %s belong to different etcd clusters", up[0].URL, m.URL), "Correct --etcd on all nodes.")
+			r.Add(Problem, AreaEtcd, fmt.Sprintf("%s and %s belong to different etcd clusters", up[0].URL, m.URL), correction)
 		}
 		for _, alarm := range m.Alarms {
 			if !strings.Contains(alarm, "NOSPACE") { // see judgeSpace

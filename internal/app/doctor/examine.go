@@ -11,6 +11,7 @@ import (
 	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/app/admin"
 	"github.com/redoubtdb/redoubt/internal/crypto/tlsfiles"
+	"github.com/redoubtdb/redoubt/internal/etcd/etcdset"
 )
 
 // componentTimeout is how long Examine waits for one component before it continues without it.
@@ -23,9 +24,10 @@ type Target struct {
 	// They become findings, and the other checks still run.
 	EtcdErr, StoreErr error
 
-	EtcdURLs  []string        // of the members, each of which is checked
-	EtcdTLS   tlsfiles.Client // for reading the members' metrics and command lines
-	PlainEtcd []string        // those of EtcdURLs that cross a network without TLS
+	EtcdURLs []string        // of the members, each of which is checked
+	EtcdTLS  tlsfiles.Client // for reading the members' metrics and command lines
+	// PlainEtcd, if set, returns those of some URLs that cross a network without TLS.
+	PlainEtcd func([]string) []string
 	// EtcdHint, if set, returns text to append to the error when no quorum answers.
 	EtcdHint func(context.Context) string
 
@@ -67,7 +69,7 @@ type CertificateFile struct {
 // without keys, conditional puts that object storage is expected to reject, and in a sharded cluster
 // a temporary registration as an observer.
 func Examine(ctx context.Context, t Target, o Options) (Report, error) {
-	e := &examination{Options: o, target: t}
+	e := &examination{Options: o, target: t, headLimits: map[string]int64{}}
 	e.run(ctx)
 	if err := ctx.Err(); err != nil {
 		return nil, err
@@ -82,11 +84,13 @@ type examination struct {
 	report  Report
 	clocks  Clocks
 	dataset int64 // bytes of the largest node
+	// headLimits are summed over the examined shards, by the name of their etcd.
+	headLimits map[string]int64
 }
 
 func (e *examination) run(ctx context.Context) {
 	e.step("checking etcd")
-	etcd := e.lookAtEtcd(ctx)
+	etcd := e.lookAtMainEtcd(ctx)
 	e.step("checking object storage")
 	store := e.lookAtStore(ctx)
 	if store.Err != nil {
@@ -94,9 +98,11 @@ func (e *examination) run(ctx context.Context) {
 	}
 	store.Judge(&e.report)
 	if etcd.Err == nil {
-		etcd.HeadLimit, etcd.Err = e.examineShards(ctx)
+		etcd.Err = e.examineShards(ctx)
 	}
+	etcd.HeadLimit = e.headLimits[etcdset.Main]
 	etcd.Judge(&e.report)
+	e.examineAdditionalEtcds(ctx)
 	if etcd.Err != nil {
 		e.report.Add(Unchecked, AreaNodes, "nodes, limits, log and snapshots", "Run doctor again when etcd is available.")
 	}
@@ -115,7 +121,7 @@ func (e *examination) step(format string, args ...any) {
 	}
 }
 
-// anyShard is the shard through which etcd and object storage as a whole are probed.
+// anyShard is the shard through which object storage as a whole is probed.
 func (e *examination) anyShard() admin.Shard { return e.target.Shard(e.Shards.Shard) }
 
 func (e *examination) examineDisk(path, purpose string, need int64) {

@@ -15,7 +15,13 @@ import (
 	"time"
 
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"github.com/redoubtdb/redoubt/internal/etcd/etcdset"
 )
+
+// downTimeout is how long the members of an additional etcd without a quorum may take to answer.
+const downTimeout = 2 * time.Second
 
 // maxEtcdPage bounds what is read of a member's metrics, which are some 200 KiB.
 const maxEtcdPage = 8 << 20
@@ -27,34 +33,73 @@ const (
 	syncSampleLimit = 3 * time.Second
 )
 
-func (e *examination) lookAtEtcd(ctx context.Context) Etcd {
+// etcdTarget is one etcd cluster to examine.
+type etcdTarget struct {
+	client *clientv3.Client
+	urls   []string
+	shard  int // any that it holds
+}
+
+func (e *examination) lookAtMainEtcd(ctx context.Context) Etcd {
 	t := &e.target
-	facts := Etcd{Err: t.EtcdErr, Embedded: e.DevDir != "", Plain: t.PlainEtcd, Lease: e.LeaseTTL}
-	e.examineServers(ctx, t.EtcdURLs...)
-	if facts.Err != nil {
-		return facts
-	}
-	members, clocks := make([]Member, len(t.EtcdURLs)), make(Clocks, len(t.EtcdURLs))
-	var all sync.WaitGroup
-	for i, url := range t.EtcdURLs {
-		all.Go(func() { members[i], clocks[i] = e.lookAtMember(ctx, url) })
-	}
-	if facts.Err = e.askQuorum(ctx, &facts); facts.Err != nil && t.EtcdHint != nil {
+	facts := e.lookAtEtcd(ctx, etcdTarget{client: t.Etcd, urls: t.EtcdURLs}, Etcd{Err: t.EtcdErr, Embedded: e.DevDir != ""})
+	if facts.Err != nil && t.EtcdErr == nil && t.EtcdHint != nil {
 		facts.Err = fmt.Errorf("%w%s", facts.Err, t.EtcdHint(ctx))
 	}
+	return facts
+}
+
+// examineAdditionalEtcds checks the other etcd clusters that hold shards of this cluster.
+func (e *examination) examineAdditionalEtcds(ctx context.Context) {
+	for _, etcd := range e.target.Etcds() {
+		if etcd.Name == etcdset.Main {
+			continue
+		}
+		e.step("checking etcd %s", etcd.Name)
+		patience := 3 * componentTimeout
+		if etcd.Error != "" {
+			patience = downTimeout
+		}
+		ctx, cancel := context.WithTimeoutCause(ctx, patience, fmt.Errorf("no answer within %v", patience))
+		client, err := etcdset.Client(ctx, e.target.Etcd, etcd.Name)
+		facts := e.lookAtEtcd(ctx, etcdTarget{client, etcd.Endpoints, etcd.AnyShard()}, Etcd{Err: err, Additional: &etcd, HeadLimit: e.headLimits[etcd.Name]})
+		cancel()
+		if etcd.Error != "" {
+			facts.Err = errors.New(etcd.Error)
+		}
+		facts.Judge(&e.report)
+	}
+}
+
+// lookAtEtcd completes facts. If they have an error already, it checks only the members' certificates.
+func (e *examination) lookAtEtcd(ctx context.Context, t etcdTarget, facts Etcd) Etcd {
+	if facts.Lease = e.LeaseTTL; e.target.PlainEtcd != nil {
+		facts.Plain = e.target.PlainEtcd(t.urls)
+	}
+	if facts.Err != nil {
+		e.examineServers(ctx, t.urls...)
+		return facts
+	}
+	members, clocks := make([]Member, len(t.urls)), make(Clocks, len(t.urls))
+	var all sync.WaitGroup
+	for i, url := range t.urls {
+		all.Go(func() { members[i], clocks[i] = e.lookAtMember(ctx, t.client, url) })
+	}
+	all.Go(func() { facts.Err = e.askQuorum(ctx, t, &facts) })
+	e.examineServers(ctx, t.urls...)
 	all.Wait()
 	if facts.Err == nil {
-		e.measureDisks(ctx, members)
+		e.measureDisks(ctx, t.client, members)
 	}
 	facts.Members, e.clocks = members, append(e.clocks, clocks...)
 	return facts
 }
 
 // askQuorum fills in what holds for etcd as a whole.
-func (e *examination) askQuorum(ctx context.Context, facts *Etcd) error {
+func (e *examination) askQuorum(ctx context.Context, t etcdTarget, facts *Etcd) error {
 	ctx, cancel := briefly(ctx)
 	defer cancel()
-	fence := e.anyShard().Fence()
+	fence := e.target.Shard(t.shard).Fence()
 	if _, err := fence.State(ctx); err != nil {
 		return err
 	}
@@ -62,7 +107,7 @@ func (e *examination) askQuorum(ctx context.Context, facts *Etcd) error {
 	facts.Concerns, concernsErr = fence.Concerns(ctx)
 	facts.Space, spaceErr = fence.Space(ctx)
 	facts.Unseen = cmp.Or(concernsErr, spaceErr)
-	if list, err := e.target.Etcd.MemberList(ctx); err == nil {
+	if list, err := t.client.MemberList(ctx); err == nil {
 		for _, m := range list.Members {
 			if !m.IsLearner {
 				facts.Voters++
@@ -70,17 +115,17 @@ func (e *examination) askQuorum(ctx context.Context, facts *Etcd) error {
 		}
 	}
 	// The election timeout shows only in the shortest lease. This one holds no key and runs out by itself.
-	if lease, err := e.target.Etcd.Grant(ctx, int64(math.Ceil(e.LeaseTTL.Seconds()))); err == nil {
+	if lease, err := t.client.Grant(ctx, int64(math.Ceil(e.LeaseTTL.Seconds()))); err == nil {
 		facts.Granted = time.Duration(lease.TTL) * time.Second
 	}
 	return nil
 }
 
-func (e *examination) lookAtMember(ctx context.Context, url string) (Member, Clock) {
+func (e *examination) lookAtMember(ctx context.Context, etcd *clientv3.Client, url string) (Member, Clock) {
 	ctx, cancel := briefly(ctx)
 	defer cancel()
 	m := Member{URL: url}
-	if st, err := e.target.Etcd.Status(ctx, url); err == nil {
+	if st, err := etcd.Status(ctx, url); err == nil {
 		m.Cluster, m.Version, m.Alarms = st.Header.ClusterId, st.Version, st.Errors
 	} else if !errors.Is(err, rpctypes.ErrPermissionDenied) { // which is an answer
 		m.Err = cmp.Or(context.Cause(ctx), err)
@@ -95,9 +140,9 @@ func (e *examination) lookAtMember(ctx context.Context, url string) (Member, Clo
 }
 
 // measureDisks fills in the current sync latency of the members that answer.
-func (e *examination) measureDisks(ctx context.Context, members []Member) {
+func (e *examination) measureDisks(ctx context.Context, etcd *clientv3.Client, members []Member) {
 	before := e.readMetrics(ctx, members)
-	e.causeSyncs(ctx)
+	causeSyncs(ctx, etcd)
 	for i, after := range e.readMetrics(ctx, members) {
 		members[i].Sync = SyncTime(before[i], after)
 	}
@@ -122,13 +167,13 @@ func (e *examination) readMetrics(ctx context.Context, members []Member) []strin
 
 // causeSyncs gives an idle etcd something to measure. Every member syncs a lease grant; these leases hold no key and
 // expire by themselves.
-func (e *examination) causeSyncs(ctx context.Context) {
+func causeSyncs(ctx context.Context, etcd *clientv3.Client) {
 	ctx, cancel := context.WithTimeout(ctx, syncSampleLimit)
 	defer cancel()
 	tick := time.NewTicker(syncSampleEvery)
 	defer tick.Stop()
 	for range syncSamples {
-		if _, err := e.target.Etcd.Grant(ctx, 1); err != nil {
+		if _, err := etcd.Grant(ctx, 1); err != nil {
 			return // the syncs of other clients still count
 		}
 		<-tick.C

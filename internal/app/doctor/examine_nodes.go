@@ -9,26 +9,35 @@ import (
 	"time"
 
 	"github.com/redoubtdb/redoubt/etcdfence"
+	"github.com/redoubtdb/redoubt/internal/etcd/etcdset"
 )
 
-// examineShards returns the sum of the shards' head limits. An error is etcd's.
-func (e *examination) examineShards(ctx context.Context) (headLimits int64, err error) {
+// examineShards checks the shards whose etcd is available. An error is etcd's.
+func (e *examination) examineShards(ctx context.Context) (err error) {
 	soon, cancel := briefly(ctx)
 	defer cancel()
+	if e.target.Cluster, err = e.target.Survey(soon); err != nil {
+		return err
+	}
 	nodes, err := e.target.Nodes(soon)
 	if err != nil {
-		return 0, err
+		return err
 	}
 	selected, err := e.target.Selected(soon, e.Shards, nodes)
 	if err != nil {
-		return 0, err
+		return err
 	}
 	for _, number := range selected {
+		etcd := e.target.Etcds().Of(number)
+		if etcd.Error != "" {
+			e.report.Add(Unchecked, AreaNodes, fmt.Sprintf("nodes, limits, log and snapshots of shard %d", number), "Run doctor again when etcd "+etcd.Name+" is available.")
+			continue
+		}
 		soon, cancel := briefly(ctx)
 		st, err := e.target.Shard(number).Fence().State(soon)
 		cancel()
 		if err != nil {
-			return 0, err
+			return err
 		}
 		shard := Shard{Number: number, Nodes: e.lookAtNodes(ctx, number, nodes)}
 		if st.Leader != nil {
@@ -43,10 +52,10 @@ func (e *examination) examineShards(ctx context.Context) (headLimits int64, err 
 		for _, n := range shard.Nodes {
 			limit, e.dataset = max(limit, n.Number("head_limit_bytes")), max(e.dataset, n.Number("used_memory_dataset"))
 		}
-		headLimits += cmp.Or(limit, e.HeadLimit)
+		e.headLimits[cmp.Or(etcd.Name, etcdset.Main)] += cmp.Or(limit, e.HeadLimit)
 		e.examineData(ctx, number, st, nodes)
 	}
-	return headLimits, e.examineSharding(ctx, selected)
+	return e.examineSharding(ctx, selected)
 }
 
 // lookAtNodes asks all nodes of a shard at once.

@@ -9,9 +9,9 @@ import (
 // examineSharding checks a sharded cluster as a whole, whichever shards are selected. An error is etcd's.
 func (e *examination) examineSharding(ctx context.Context, examined []int) error {
 	soon, cancel := briefly(ctx)
-	status, err := e.target.Layout(soon)
+	status, _, err := e.target.Layout(soon)
 	cancel()
-	if status == nil {
+	if err != nil || !status.Sharded() {
 		return err
 	}
 	e.step("measuring the shards")
@@ -20,7 +20,10 @@ func (e *examination) examineSharding(ctx context.Context, examined []int) error
 	if err := e.target.Measure(ctx, status, e.Sample); err != nil {
 		return err
 	}
-	job, err := reshard.Open(reshard.Config{Etcd: e.target.Etcd, Cluster: e.target.Name, Logger: e.target.Logger}).Inspect(ctx)
+	var job *reshard.Unfinished
+	if status.Etcds.Err() == nil { // Inspect needs all shards
+		job, err = reshard.Open(reshard.Config{Etcd: e.target.Etcd, Cluster: e.target.Name, Logger: e.target.Logger}).Inspect(ctx)
+	}
 	if err != nil {
 		return err
 	}

@@ -58,6 +58,10 @@ func replicasOf(shard admin.ShardStatus) []admin.NodeStatus {
 
 func (s Sharding) checkSlots(r *Report) {
 	before, owners := len(*r), s.owners()
+	if slots := s.Status.Unreachable; !slots.Empty() {
+		r.Add(Problem, AreaShards, fmt.Sprintf("%d slots have no owner among the shards whose etcd is available: %s", slots.Len(), slots),
+			"Restore the etcd clusters that are reported as unavailable.")
+	}
 	if unowned := s.Status.Unowned; !unowned.Empty() {
 		r.Add(Problem, AreaShards, fmt.Sprintf("%d slots have no owner: %s", unowned.Len(), unowned),
 			"Start the nodes of every shard: the target of a move needs a primary to take over its slots. `redoubt status` shows the moves.")
@@ -123,7 +127,7 @@ func (s Sharding) checkBalance(r *Report) {
 	before, owners := len(*r), s.owners()
 	var bytes int64
 	var load float64
-	measured, sampled := true, true
+	measured, sampled := s.Status.Etcds.Err() == nil, true
 	for _, shard := range owners {
 		u := shard.Usage
 		if shard.UsageError != "" {

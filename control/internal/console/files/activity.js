@@ -35,7 +35,7 @@ export class Activity {
   draw(figures) {
     if (!this.#events) return empty('Loading…');
     const terms = figures.flatMap(f => [...f.terms.values()].map(t => ({
-      time: t.began, resource: 'clusters/' + f.cluster.name, message: `${t.id} became primary, in epoch ${t.epoch}`,
+      time: t.began, resource: 'clusters/' + f.cluster.name, message: `${t.id} became primary${f.sharded ? ' of shard ' + t.shard : ''}, in epoch ${t.epoch}`,
     })));
     const warnings = this.#warnings.filter(e => now() - Date.parse(e.time) < warningsFor);
     const routine = this.#events.filter(e => !warnings.some(w => w.id === e.id));

@@ -4,7 +4,7 @@ import { Activity } from './activity.js';
 import { getAll } from './api.js';
 import { sparkline, timesOf } from './chart.js';
 import { h, redraw } from './dom.js';
-import { Figures, health, isPrimary, nodesOf, sum, troubles } from './figures.js';
+import { Figures, health, isPrimary, isSharded, nodesOf, sum, troubles } from './figures.js';
 import { bytes, count, plural, seconds } from './format.js';
 import { badge, card, empty, facts, notice, roleTone } from './parts.js';
 
@@ -80,5 +80,7 @@ function summary(cluster, figures) {
         ['Commands/s', count(figures.current('commands', sum))], ['Commit p99', seconds(figures.current('commit_p99', Math.max))],
         ['Data', bytes(figures.current('data_bytes', sum, isPrimary))]),
     ],
-    h('div.chips', nodes.map(n => badge(`${n.zone} · ${n.role}`, roleTone[n.role]))));
+    h('div.chips', isSharded(cluster) ? roleCounts(nodes) : nodes.map(n => badge(`${n.zone} · ${n.role}`, roleTone[n.role]))));
 }
+
+const roleCounts = nodes => [...new Set(nodes.map(n => n.role))].sort().map(role => badge(`${nodes.filter(n => n.role === role).length} × ${role}`, roleTone[role]));

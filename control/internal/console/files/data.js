@@ -49,7 +49,7 @@ export class Data {
     this.#search.run(async signal => {
       const page = await get(`${this.#path}/keys?${new URLSearchParams({ ...asked, cursor: earlier?.next ?? '' })}`, signal);
       const items = [...(earlier?.items ?? []), ...page.items];
-      return { ...page, asked, items: items.slice(-mostKeys), found: (earlier?.found ?? 0) + page.items.length };
+      return { ...page, asked, databases: (earlier ?? page).databases, items: items.slice(-mostKeys), found: (earlier?.found ?? 0) + page.items.length };
     });
   }
 

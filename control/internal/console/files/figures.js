@@ -3,6 +3,7 @@
 import { get, now } from './api.js';
 
 export const step = 2000;
+const colours = 6;
 const kept = 15 * 60000;
 
 export class Figures {
@@ -10,6 +11,7 @@ export class Figures {
   nodes = new Map(); // by id: {id, shard, colour, samples by time}
   terms = new Map(); // by shard and epoch
   end; // the time of the newest sample that the nodes have in common: tiles and charts show the same one
+  chosen; // the number of the shard whose details are shown
   #since;
 
   constructor(name, back = kept) {
@@ -17,12 +19,16 @@ export class Figures {
     this.#since = Math.floor(now() - back);
   }
 
+  get sharded() {
+    return isSharded(this.cluster);
+  }
+
   async load() {
     this.cluster = await get(`${this.path}?since=${this.#since}`);
     const ends = [];
     for (const { shard, nodes } of this.cluster.shards) {
       for (const { id, report } of nodes) {
-        if (!this.nodes.has(id)) this.nodes.set(id, { id, shard, colour: 'c' + (this.nodes.size % 6), samples: new Map() });
+        if (!this.nodes.has(id)) this.nodes.set(id, { id, shard, colour: colourOf(this.sharded ? shard : this.nodes.size), samples: new Map() });
         const node = this.nodes.get(id);
         for (const s of report?.samples ?? []) node.samples.set(s.time, (node.last = s));
         for (const t of report?.terms ?? []) this.terms.set(`${shard}/${t.epoch}`, { ...t, shard, id });
@@ -56,8 +62,14 @@ export class Figures {
     return time => combined(nodes.filter(n => n.samples.has(time) && which(n.samples.get(time), n)).map(n => n.samples.get(time)[field]), combine);
   }
 
-  // byNode is a series of a chart for each node.
-  byNode(value) {
+  // byNode is a series of a chart for each node, or in a sharded cluster for each shard. Many shards get one series.
+  byNode(value, combine) {
+    if (this.sharded) {
+      const nodes = [...this.nodes.values()];
+      const at = some => time => combined(some.map(n => n.samples.get(time)).filter(Boolean).map(value), combine);
+      if (this.cluster.shards.length > colours) return [{ name: 'all shards', colour: 'c4', at: at(nodes) }];
+      return this.cluster.shards.map(({ shard }) => ({ name: `shard ${shard}`, colour: colourOf(shard), at: at(nodes.filter(n => n.shard === shard)) }));
+    }
     return [...this.nodes.values()].filter(n => n.samples.size).map(n => ({
       name: n.id, colour: n.colour, at: time => n.samples.get(time) && value(n.samples.get(time)),
     }));
@@ -73,6 +85,8 @@ function combined(values, combine) {
 
 export const sum = (...values) => values.reduce((a, b) => a + b, 0);
 export const nodesOf = cluster => cluster.shards.flatMap(s => s.nodes);
+export const colourOf = number => 'c' + (number % colours);
+export const isSharded = cluster => Boolean(cluster.shards[0]?.membership);
 export const isPrimary = node => node.role === 'primary';
 
 // troubles are what somebody should know first.
@@ -81,7 +95,9 @@ export function troubles(cluster) {
     n.error, n.role === 'absent' && cluster.status !== 'creating' && 'it is not running, or cannot reach etcd',
     n.report?.busy && 'it is busy with a slow command', n.snapshot_error, ...(n.report?.troubles ?? []),
   ].filter(Boolean).map(text => `${n.id}: ${text}`);
-  return [cluster.error, cluster.reason, ...nodesOf(cluster).flatMap(ofNode)].filter(Boolean);
+  const outages = [...new Set(cluster.shards.map(s => s.error).filter(Boolean))]
+    .map(error => `${error}. Affected shards: ${cluster.shards.filter(s => s.error === error).map(s => s.shard).join(', ')}`);
+  return [cluster.error, cluster.reason, ...outages, ...nodesOf(cluster).flatMap(ofNode)].filter(Boolean);
 }
 
 // health is a word and its tone.
@@ -90,7 +106,8 @@ export function health(cluster) {
   if (error) return ['unknown', 'bad'];
   if (status === 'create-failed') return [status, 'bad'];
   if (status === 'creating' || status === 'deleting') return [status, 'info'];
-  if (shards.some(s => !s.primary)) return ['no primary', 'bad'];
+  if (shards.some(s => s.error)) return ['etcd unavailable', 'bad'];
+  if (shards.some(s => !s.primary && (s.membership?.slots ?? s.shard === 0))) return ['no primary', 'bad'];
   if (troubles(cluster).length || nodesOf(cluster).some(n => n.role === 'deposed')) return ['needs attention', 'warn'];
   return [status, status === 'available' ? 'good' : 'info'];
 }

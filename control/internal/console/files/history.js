@@ -3,10 +3,11 @@
 import { lines } from './api.js';
 import { bytesOf, percentEncoded, readable } from './bytes.js';
 import { h, redraw } from './dom.js';
+import { isSharded } from './figures.js';
 import { date, exact, plural } from './format.js';
 import { empty, notice } from './parts.js';
 import { Query } from './query.js';
-import { restoreCommand } from './restore.js';
+import { entryOf, restoreCommand } from './restore.js';
 
 const perPage = 25;
 
@@ -29,7 +30,7 @@ export class History {
   // load reads the changes before the last of some positions. The others lead back.
   #load(positions) {
     const { path, db, key } = this.#at;
-    const before = positions.length ? '&before=' + positions.at(-1) : '';
+    const before = positions.length ? '&before=' + encodeURIComponent(positions.at(-1)) : '';
     this.#progress = '';
     this.#page.run(async signal => {
       const changes = [];
@@ -58,7 +59,7 @@ export class History {
   #changes(cluster, { changes, positions, earlier, oldest }, busy) {
     return [
       changes.length ? h('ol.feed.changes', { class: busy && 'stale' }, changes.map(c => this.#change(cluster, c))) : empty('The retained log has no changes to this key.'),
-      !earlier && oldest && h('p.muted', `The log before entry ${exact(oldest)} is no longer retained.`),
+      !earlier && oldest && h('p.muted', isSharded(cluster) ? 'Older changes are no longer retained.' : `The log before entry ${exact(oldest)} is no longer retained.`),
       (earlier || positions.length > 0) && h('div.row',
         h('span.muted', earlier && plural(earlier, 'older change')),
         h('div.chips',
@@ -75,12 +76,12 @@ export class History {
         this.#chosen = pressed ? null : { position: change.position, after };
         redraw();
       };
-      return h('button', { 'aria-pressed': String(pressed), 'aria-label': `Restore to ${label} entry ${change.seq}`, onclick }, label);
+      return h('button', { 'aria-pressed': String(pressed), 'aria-label': `Restore to ${label} entry ${entryOf(change)}`, onclick }, label);
     };
     return h('li',
       h('div',
         change.effects.map(({ command: [name, ...rest] }) => h('p', h('code', h('b', name), rest.map(a => [' ', h('span.argument.bytes', readable(bytesOf(a)))])))),
-        h('p.muted', h('time', { datetime: change.time }, date(change.time)), ` · entry ${change.seq} · ${author(change)}`)),
+        h('p.muted', h('time', { datetime: change.time }, date(change.time)), ` · entry ${entryOf(change)} · ${author(change)}`)),
       this.#at.key.length > 0 && h('div.chips', h('span.muted', 'Restore to'), choice(false, 'before'), choice(true, 'after')),
       chosen && this.#restore(cluster, change, chosen.after));
   }

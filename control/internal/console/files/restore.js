@@ -9,11 +9,14 @@ const globCharacters = new Set(new TextEncoder().encode('*?[]\\'));
 // Other characters may be invisible, or be changed on their way through a clipboard and a terminal.
 const safeToPaste = /^[ -~\p{L}\p{N}]+$/u;
 
+// entryOf names a log entry as --at-seq takes it. Only a sharded cluster's changes have a shard.
+export const entryOf = ({ shard, seq }) => (shard == null ? seq : `${shard}:${seq}`);
+
 // pointOf is the flags for the place just before or after a change. A position ends with -uN within a log entry.
-function pointOf({ seq, index, position }, after) {
-  if (after && !position.includes('-u')) return ['--at-seq', seq];
+function pointOf({ shard, seq, index, position }, after) {
+  if (after && !position.includes('-u')) return ['--at-seq', entryOf({ shard, seq })];
   const units = after ? index + 1 : index;
-  return ['--at-seq', seq - 1, ...(units ? ['--at-units', units] : [])];
+  return ['--at-seq', entryOf({ shard, seq: seq - 1 }), ...(units ? ['--at-units', units] : [])];
 }
 
 // restoreCommand makes a key what it was before or after a change. No control plane manages the cluster of

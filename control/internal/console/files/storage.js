@@ -7,12 +7,14 @@ import { isPrimary } from './figures.js';
 import { bytes, clock, date, exact, plural } from './format.js';
 import { axis } from './overview.js';
 import { ago, badge, card, empty, notice, since, table, tiles } from './parts.js';
+import { chosenShards, shardButton } from './shards.js';
 
 export function storage({ snapshots = [], logs = [], error }, f) {
   const usable = snapshots.filter(s => !s.error);
   return [
     h('div.stack', error && notice('Object storage cannot be read: ' + error, 'bad')),
-    f.cluster.shards.map(s => shard(f, s, logs.find(l => l.shard === s.shard), usable)),
+    f.sharded && h('div.chips', { role: 'group', 'aria-label': 'Shard' }, h('h2', 'Shard'), f.cluster.shards.map(s => shardButton(f, s))),
+    chosenShards(f).map(s => (s.error ? empty(s.error) : shard(f, s, logs.find(l => l.shard === s.shard), usable))),
     card('Snapshots', 'newest first', table(snapshots, error ? 'Unknown.' : 'No snapshots yet. Create one with "redoubt snapshot create".',
       ['Name', 'grow', s => [h('code', s.name), s.error && h('p', badge('unusable', 'bad'), ' ', s.error)]],
       ['Source', 'wide', s => s.source], ['Taken', '', s => ago(s.time)],
@@ -27,7 +29,7 @@ function shard(f, s, log, snapshots) {
   const none = log ? 'none yet' : 'unknown';
   const head = [{ name: 'in etcd', colour: 'c4', at: f.over('head_bytes', Math.max, (sample, n) => sample.primary && n.shard === s.shard) }];
   return [
-    f.cluster.shards.length > 1 && h('h2', `Shard ${s.shard}`),
+    chosenShards(f).length > 1 && h('h2', `Shard ${s.shard}`),
     tiles(
       ['Recovery window', since(from), from ? 'since ' + date(from) : none],
       ['Newest snapshot', ago(snapshots[0]?.time), snapshots[0]?.name ?? none],
