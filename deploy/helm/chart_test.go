@@ -102,3 +102,19 @@ func TestGivenSecretsRenderTheSame(t *testing.T) {
 		t.Errorf("first\n%s\nthen\n%s", first, second)
 	}
 }
+
+func TestClientReleasesReachOnlyTheClientPort(t *testing.T) {
+	t.Parallel()
+	ports := map[string][]int{}
+	for _, rule := range render(t, "--set=nodes=0,etcd.clientReleases={bank}").get(t, "NetworkPolicy/shop-redoubt-etcd").Spec.Ingress {
+		for _, from := range rule.From {
+			release := from.PodSelector.MatchLabels["app.kubernetes.io/instance"]
+			for _, p := range rule.Ports {
+				ports[release] = append(ports[release], p.Port)
+			}
+		}
+	}
+	if want := map[string][]int{"shop": {2379, 2380}, "bank": {2379}}; !reflect.DeepEqual(ports, want) {
+		t.Errorf("ports by release: %v, want %v", ports, want)
+	}
+}

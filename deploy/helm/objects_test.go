@@ -37,7 +37,13 @@ type object struct {
 		Selector                 map[string]any
 		Ports                    []servicePort
 		Groups                   []any
-		UpdateStrategy           struct{ RollingUpdate struct{ Partition int } }
+		Ingress                  []struct {
+			Ports []servicePort
+			From  []struct {
+				PodSelector struct{ MatchLabels map[string]string }
+			}
+		}
+		UpdateStrategy struct{ RollingUpdate struct{ Partition int } }
 
 		NodeName, RestartPolicy   string
 		TopologySpreadConstraints []struct{ LabelSelector map[string]any }

@@ -126,7 +126,7 @@ module "etcd" {
   ca_arn                        = module.certificates.ca_arn
   template_arn                  = module.certificates.template_arns.etcd
   kms_key_arn                   = module.storage.kms_key_arn
-  client_security_group_ids     = { hosts = module.hosts.security_group_id, control = module.control.security_group_id }
+  client_security_group_ids     = local.etcd_clients
   prometheus_security_group_ids = var.prometheus_security_group_ids
   log_group_name                = aws_cloudwatch_log_group.this.name
   log_group_arn                 = aws_cloudwatch_log_group.this.arn
@@ -214,6 +214,7 @@ module "control" {
   client_security_group_ids = var.client_security_group_ids
   client_cidrs              = var.client_cidrs
   deletion_protection       = var.deletion_protection
+  etcd_clusters             = { for name, etcd in var.additional_etcd_clusters : name => local.additional_etcd_endpoints[name] if etcd.register }
   oidc                      = var.oidc
   snapshot_import           = var.snapshot_import
   import_sources            = var.import_sources
@@ -228,7 +229,7 @@ module "monitoring" {
   metrics_namespace = local.namespace
   topic_arns        = var.alarm_topic_arns
   clusters          = var.alarm_clusters
-  etcd              = { instance_ids = module.etcd.instance_ids }
+  etcd              = { instance_ids = local.etcd_instance_ids }
   autoscaling_groups = merge(
     { control = module.control.autoscaling_group_name },
     { for zone, name in module.hosts.autoscaling_group_names : "hosts-${zone}" => name },

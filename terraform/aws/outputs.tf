@@ -20,6 +20,11 @@ output "etcd_endpoints" {
   value       = module.etcd.endpoints
 }
 
+output "additional_etcd_endpoints" {
+  description = "URLs of the members of the additional etcd clusters, by cluster. Null if there are none."
+  value       = length(var.additional_etcd_clusters) > 0 ? local.additional_etcd_endpoints : null
+}
+
 output "store" {
   description = "S3 location of segments and snapshots."
   value       = module.storage.store
@@ -50,8 +55,8 @@ output "security_group_ids" {
 }
 
 output "etcd_instance_ids" {
-  description = "Instance IDs of the etcd members, by member."
-  value       = module.etcd.instance_ids
+  description = "Instance IDs of the etcd members, by member. Members of an additional cluster have its name as a prefix."
+  value       = local.etcd_instance_ids
 }
 
 output "alarm_names" {

@@ -189,6 +189,25 @@ variable "etcd_settings" {
   }
 }
 
+variable "additional_etcd_clusters" {
+  description = "More etcd clusters for the logs of shards, by name, each with optional members, instance_type and register. They use etcd_storage and etcd_settings. Retire one before you remove it (docs/operating/etcd-clusters.md)."
+  type = map(object({
+    members       = optional(number, 3)
+    instance_type = optional(string)     # default: etcd_instance_type
+    register      = optional(bool, true) # whether the control plane registers it at startup
+  }))
+  default  = {}
+  nullable = false
+  validation {
+    condition     = alltrue([for name in keys(var.additional_etcd_clusters) : can(regex("^[a-z]([a-z0-9-]{0,14}[a-z0-9])?$", name)) && name != "main"])
+    error_message = "A name must have 1 to 16 lowercase letters, digits and hyphens, start with a letter, and not end with a hyphen. The name main is reserved."
+  }
+  validation {
+    condition     = alltrue([for etcd in values(var.additional_etcd_clusters) : contains([3, 5], etcd.members)])
+    error_message = "Number of members: 3 or 5."
+  }
+}
+
 # --- hosts
 
 variable "hosts_per_az" {

@@ -69,6 +69,8 @@ etcd:
   rollout: auto
   # Allow connections only from this release's pods.
   networkPolicy: true
+  # Other releases in this namespace whose pods may connect as clients, to use this etcd as an additional one.
+  clientReleases: []
   # docs/operating/operations.md#configure-etcd explains these values.
   flags:
     snapshot-count: 1000

@@ -67,6 +67,42 @@ run "no_name_for_all_hosts" {
     condition     = !strcontains(module.control.files["/etc/redoubt/machine.env"], "ENDPOINT_ADDRESS")
     error_message = "The control plane's machines are others."
   }
+  assert {
+    condition     = length(module.additional_etcd) + length(aws_vpc_security_group_egress_rule.additional_etcd) == 0 && output.additional_etcd_endpoints == null && !strcontains(module.control.files["/etc/redoubt/machine.env"], "ETCD_CLUSTER")
+    error_message = "A deployment without additional etcd clusters must not change."
+  }
+}
+
+run "additional_etcd_clusters" {
+  variables {
+    additional_etcd_clusters = { a = { register = false }, b = {}, c = { members = 5 } }
+  }
+  assert {
+    condition     = strcontains(module.control.files["/etc/redoubt/machine.env"], "REDOUBT_ETCD_CLUSTER=\"b=https://etcd-0.b.redoubt.internal:2379,https://etcd-1.b.redoubt.internal:2379,https://etcd-2.b.redoubt.internal:2379,c=https://etcd-0.c.")
+    error_message = "The control plane must register b and c, but not a."
+  }
+  assert {
+    condition     = length(output.additional_etcd_endpoints.c) == 5 && length(output.etcd_instance_ids) == 14 && contains(output.alarm_names, "redoubt-c-etcd-4")
+    error_message = "Every member must have an instance and an alarm."
+  }
+  assert {
+    condition = alltrue([for pair in setproduct(["b", "c"], ["hosts", "control"]) :
+      aws_vpc_security_group_egress_rule.additional_etcd[join("/", pair)].security_group_id == output.security_group_ids[pair[1]] &&
+    aws_vpc_security_group_egress_rule.additional_etcd[join("/", pair)].referenced_security_group_id == module.additional_etcd[pair[0]].security_group_id])
+    error_message = "Hosts and the control plane must reach each of them."
+  }
+  assert {
+    condition     = !strcontains(module.hosts.files["/etc/redoubt/machine.env"], "b.redoubt.internal")
+    error_message = "Adding one must not change the hosts."
+  }
+}
+
+run "additional_etcd_named_main" {
+  command = plan
+  variables {
+    additional_etcd_clusters = { main = {} }
+  }
+  expect_failures = [var.additional_etcd_clusters]
 }
 
 run "a_name_for_all_hosts" {

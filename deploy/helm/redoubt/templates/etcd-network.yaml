@@ -44,6 +44,14 @@ spec:
             matchLabels:
               app.kubernetes.io/name: redoubt
               app.kubernetes.io/instance: {{ quote .Release.Name }}
+    {{- range .Values.etcd.clientReleases }}
+    - ports: [{port: 2379}]
+      from:
+        - podSelector:
+            matchLabels:
+              app.kubernetes.io/name: redoubt
+              app.kubernetes.io/instance: {{ quote . }}
+    {{- end }}
     - ports: [{port: 2381}]
 {{- end }}
 {{- end }}

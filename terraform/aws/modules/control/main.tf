@@ -25,6 +25,8 @@ module "launch" {
     REDOUBT_ENDPOINT_ADDRESS = var.endpoint_address # --endpoint-address
     }, var.oidc == null ? {} : {
     REDOUBT_OIDC_FILE = local.oidc_file
+    }, length(var.etcd_clusters) == 0 ? {} : {
+    REDOUBT_ETCD_CLUSTER = join(",", [for name, urls in var.etcd_clusters : "${name}=${join(",", urls)}"]) # --etcd-cluster
   })
   files = merge({
     "/usr/local/bin/redoubt-first-token"          = { content = file("${path.module}/files/first-token.sh"), mode = "0755" }

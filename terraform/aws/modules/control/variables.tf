@@ -147,3 +147,9 @@ variable "import_sources" {
     error_message = "Each entry of import_sources needs an IPv4 network such as 10.1.0.0/24, and a port from 1 to 65535."
   }
 }
+
+variable "etcd_clusters" {
+  description = "Additional etcd clusters to register: the URLs of their members, by name."
+  type        = map(list(string))
+  default     = {}
+}

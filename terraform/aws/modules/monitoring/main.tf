@@ -1,4 +1,9 @@
 locals {
+  # Each member reports five samples per period. With several etcd clusters, a margin of one sample per member would
+  # hide a silent member.
+  etcd_members = var.etcd == null ? 0 : length(var.etcd.instance_ids)
+  etcd_samples = local.etcd_members > 5 ? 5 * local.etcd_members - 4 : 4 * local.etcd_members
+
   # What the machines report without dimensions: the worst of them counts.
   shared = merge(
     {
@@ -53,7 +58,7 @@ locals {
       }
       # Each member reports each minute; one that is silent is dead or cut off.
       etcd-members = {
-        metric    = "EtcdHasLeader", threshold = 4 * length(var.etcd.instance_ids), periods = 1, missing = "breaching", period = 300
+        metric    = "EtcdHasLeader", threshold = local.etcd_samples, periods = 1, missing = "breaching", period = 300
         statistic = "SampleCount", comparison = "LessThanThreshold"
         text      = "A member of etcd does not answer. With one more gone nothing is written."
       }
