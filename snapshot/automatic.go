@@ -26,6 +26,8 @@ type Distance struct {
 	Data     int64     // bytes of its file
 	Log      int64     // bytes of the segments behind it
 	Segments int       // their number
+	// FirstSealed is when the first of them was stored.
+	FirstSealed time.Time
 }
 
 // Distance looks at listings and manifests only.
@@ -34,6 +36,20 @@ func (r *Repo) Distance(ctx context.Context, shard int) (d Distance, err error) 
 	if err != nil {
 		return d, err
 	}
+	return r.distance(ctx, shard, all)
+}
+
+// Distances is Distance of several shards. It reads each manifest once.
+func (r *Repo) Distances(ctx context.Context, shards []int) (map[int]Distance, error) {
+	all, err := r.List(ctx)
+	distances := map[int]Distance{}
+	for i := 0; err == nil && i < len(shards); i++ {
+		distances[shards[i]], err = r.distance(ctx, shards[i], all)
+	}
+	return distances, err
+}
+
+func (r *Repo) distance(ctx context.Context, shard int, all []Summary) (d Distance, err error) {
 	upTo := uint64(0)
 	for _, s := range all {
 		if s.Err != nil {
@@ -44,7 +60,9 @@ func (r *Repo) Distance(ctx context.Context, shard int) (d Distance, err error) 
 		}
 	}
 	infos, err := s3segments.NewShard(r.store, shard).ListFrom(ctx, upTo+1)
-	d.Segments = len(infos)
+	if d.Segments = len(infos); d.Segments > 0 {
+		d.FirstSealed = infos[0].LastModified
+	}
 	for _, s := range infos {
 		d.Log += s.Size
 	}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/redoubtdb/redoubt/etcdfence"
+	"github.com/redoubtdb/redoubt/internal/base/moment"
 	"github.com/redoubtdb/redoubt/internal/slot"
 	"github.com/redoubtdb/redoubt/internal/slot/migration"
 	"github.com/redoubtdb/redoubt/node/keyspace"
@@ -91,12 +92,15 @@ func (r *Repo) planCut(ctx context.Context, c Cluster, at time.Time, p *meter) (
 	// A shard that has no log at the time matters only if it turns out to own a slot.
 	parts, absent := map[int]*cutPart{}, map[int]error{}
 	for _, entry := range now.Topology.Shards {
-		if at.IsZero() && entry.State == etcdfence.Removed {
+		locate, removed := r.locatePart, entry.State == etcdfence.Removed
+		if removed && at.IsZero() {
 			continue
+		} else if removed {
+			locate = r.locateRemoved
 		}
-		part, err := r.locatePart(ctx, Source{Shard: entry.Number, Head: c.Head(entry.Number)}, entry.Initial, now, at, p)
+		part, err := locate(ctx, Source{Shard: entry.Number, Head: c.Head(entry.Number)}, entry.Initial, now, at, p)
 		switch {
-		case errors.Is(err, ErrOutOfReach) || errors.Is(err, etcdfence.ErrNotInitialized):
+		case err != nil && removed || errors.Is(err, ErrOutOfReach) || errors.Is(err, etcdfence.ErrNotInitialized):
 			absent[entry.Number] = fmt.Errorf("shard %d: %w", entry.Number, err)
 		case err != nil:
 			return nil, fmt.Errorf("shard %d: %w", entry.Number, err)
@@ -115,6 +119,21 @@ func (r *Repo) planCut(ctx context.Context, c Cluster, at time.Time, p *meter) (
 		plan = append(plan, part)
 	}
 	return plan, nil
+}
+
+// locateRemoved is locatePart of a removed shard, whose log or etcd may be gone.
+func (r *Repo) locateRemoved(ctx context.Context, src Source, initial slot.Set, now *etcdfence.Cut, at time.Time, p *meter) (*cutPart, error) {
+	t, err := r.Tombstone(ctx, src.Shard)
+	if t != nil {
+		return nil, fmt.Errorf("%w: the shard was removed and its log was cleaned up. Choose a time after %s", ErrOutOfReach, moment.Format(t.Time))
+	}
+	if err == nil {
+		src.Head, err = r.headOrStored(ctx, src.Shard, src.Head)
+	}
+	if err != nil {
+		return nil, err
+	}
+	return r.locatePart(ctx, src, initial, now, at, p)
 }
 
 // locatePart finds a shard's last entry in the present cut or before a time, and its ownership there.

@@ -10,8 +10,9 @@
 //	snapshots/<name>/<nnnn>.rdb      shard nnnn's data
 //	snapshots/<name>/manifest.json   published last; without it there is no snapshot
 //	gc/<time>.json                   what a clean-up was going to delete, and why
+//	removed/<nnnn>.json              the Tombstone of a removed shard whose log was deleted
 //
-// Both are written once, with If-None-Match: *, and never changed. A snapshot plus
+// All are written once, with If-None-Match: *, and never changed. A snapshot plus
 // the later entries of the log is the live state, and any snapshot will do: which
 // one a node begins with is a matter of speed.
 //

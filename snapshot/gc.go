@@ -38,6 +38,8 @@ type Plan struct {
 	Damaged []string `json:"damaged,omitempty"`
 	// Shards tells up to where the log of each shard is not needed any more.
 	Shards []PlanShard `json:"shards"`
+	// Tombstones are stored first, for the removed shards whose logs the plan deletes.
+	Tombstones []Tombstone `json:"tombstones,omitempty"`
 	// Remove are snapshots to delete, with their files; then Delete, in order.
 	Remove []PlanSnapshot `json:"remove"`
 	Delete []PlanObject   `json:"delete"`
@@ -179,7 +181,7 @@ func decide(inv inventory, keep int, grace time.Duration) (*Plan, error) {
 		spilled = inv.now.Add(-min(grace, spillAge))
 	}
 	for _, s := range inv.shards {
-		if err := p.shardLog(s, kept, before, spilled, inv.minLog); err != nil {
+		if err := p.shardLog(s, keptFor(s.shard, kept, keep), before, spilled, inv.minLog); err != nil {
 			return nil, err
 		}
 	}
@@ -188,10 +190,26 @@ func decide(inv inventory, keep int, grace time.Duration) (*Plan, error) {
 			p.Delete = append(p.Delete, PlanObject{o.Key, o.Size, "record of an old clean-up"})
 		}
 	}
+	p.limit()
+	return p, nil
+}
+
+// limit leaves what exceeds maxPlan to the next plan.
+func (p *Plan) limit() {
 	if len(p.Delete) > maxPlan {
 		p.Delete, p.More = p.Delete[:maxPlan], true
 	}
-	return p, nil
+}
+
+// keptFor returns the kept snapshots that a shard's log must reach back to. An import into several shards may be
+// kept for another shard's sake, and must not hold this one's log for ever.
+func keptFor(shard int, kept []*Manifest, keep int) (own []*Manifest) {
+	for _, m := range kept {
+		if !m.Cut && m.has(shard) && (len(own) < keep || !m.isShardedImport()) {
+			own = append(own, m)
+		}
+	}
+	return own
 }
 
 // sortSnapshots fills in which snapshots stay and which go, and returns those

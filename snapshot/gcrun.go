@@ -27,6 +27,9 @@ type GCOptions struct {
 	// Heads are the logs of the cluster's shards. A shard that is not given keeps all
 	// of its log, and the snapshots that have none of the given shards stay.
 	Heads map[int]Head
+	// Removed are the logs of shards that resharding has removed. Once such a log ends before the Retention, and an
+	// hour or Grace ago, it is deleted together with the shard's automatic snapshots.
+	Removed map[int]Head
 	// Grace is how long something must not have changed that looks left behind.
 	Grace time.Duration
 	// Automated removes only snapshots of that Source, and counts only those that hold all
@@ -68,7 +71,7 @@ func (r *Repo) PlanGC(ctx context.Context, o GCOptions) (*Plan, error) {
 	if err != nil {
 		return nil, fmt.Errorf("plan a clean-up: %w", err)
 	}
-	return plan, nil
+	return plan, r.planRemoved(ctx, plan, o)
 }
 
 func (r *Repo) takeInventory(ctx context.Context, o GCOptions) (inventory, error) {
@@ -137,7 +140,7 @@ func (o GCOptions) coversCuts(newestFirst []Summary) bool {
 	if i < 0 || o.Automated {
 		return false
 	}
-	return len(o.Heads) == 0 || !slices.ContainsFunc(newestFirst[i].Manifest.Shards, func(s Shard) bool { return o.Heads[s.Shard] == nil })
+	return len(o.Heads) == 0 || !slices.ContainsFunc(newestFirst[i].Manifest.Shards, func(s Shard) bool { return o.Heads[s.Shard] == nil && o.Removed[s.Shard] == nil })
 }
 
 // holds tells whether a snapshot has all these shards.
@@ -215,7 +218,7 @@ func (r *Repo) shardInventory(ctx context.Context, shard int, o GCOptions, inv i
 			return s, err
 		}
 		if s.retained = &kept; o.Quick {
-			from = lowestLogFrom(new(Plan).sortSnapshots(inv, o.Keep), shard)
+			from = lowestLogFrom(keptFor(shard, new(Plan).sortSnapshots(inv, o.Keep), o.Keep), shard)
 		}
 	}
 	found, err := l.listChecked(ctx, from, s.sealed, claims)
@@ -273,7 +276,7 @@ func (r *Repo) runPlan(ctx context.Context, p *Plan, m *meter) (string, error) {
 	if err := p.check(r.cluster); err != nil {
 		return "", err
 	}
-	if len(p.Keep) == 0 {
+	if len(p.Keep) == 0 && (len(p.Tombstones) == 0 || len(p.Shards) > 0) {
 		return "", fmt.Errorf("%w: it keeps no snapshot", ErrNoVerified)
 	}
 	for _, k := range p.Keep {
@@ -312,6 +315,11 @@ func (r *Repo) carryOut(ctx context.Context, p *Plan, m *meter) (string, error) 
 	}})
 	if err != nil {
 		return "", fmt.Errorf("store the plan: %w", err)
+	}
+	for _, t := range p.Tombstones {
+		if err := r.putTombstone(ctx, t); err != nil {
+			return key, fmt.Errorf("record the removal of shard %d: %w", t.Shard, err)
+		}
 	}
 	m.phase(Progress{Phase: PhaseDelete, TotalBytes: p.Bytes(), TotalEntries: uint64(p.Objects())})
 	for _, s := range p.Remove {

@@ -73,6 +73,10 @@ type Imported struct {
 	Requests uint64 `json:"requests,omitempty"`
 	// Notes say what of the files was not taken, and why.
 	Notes []string `json:"notes,omitempty"`
+
+	// snapshot is aof.Info.Snapshot of the last file. mixed is set once the files are not all of one snapshot.
+	snapshot string
+	mixed    bool
 }
 
 // Sealed is the pointer to initialise the shard with (etcdfence.Shard.Initialize):
@@ -143,7 +147,7 @@ func (r *Repo) importFiles(ctx context.Context, o ImportOptions, in *Imported) (
 
 	dataOf := func(int) (*replay, error) { return inputs[0].read(in) }
 	if len(inputs) > 1 || len(targets) > 1 {
-		s := r.newSplitter(dir, len(targets), o.From == nil, in, p)
+		s := r.newSplitter(dir, len(targets), in, p)
 		defer s.common.Close()
 		for _, input := range inputs {
 			if err := s.add(ctx, input); err != nil {
@@ -325,6 +329,8 @@ func (r *Repo) importSource(ctx context.Context, s aof.Source, ks *keyspace.Keys
 		if err != nil {
 			return fmt.Errorf("%s: %w", path, err)
 		}
+		in.mixed = in.mixed || info.Snapshot == "" || in.snapshot != "" && in.snapshot != info.Snapshot
+		in.snapshot = info.Snapshot
 		in.Empty += info.EmptyKeys
 		in.Requests += info.Requests
 		if info.Scripts > 0 {

@@ -22,7 +22,6 @@ type splitter struct {
 	dir    string
 	limits keyspace.Config
 	ranges []slot.Range // of each shard
-	strict bool         // two versions of a function library are an error
 	in     *Imported
 	p      *meter
 
@@ -38,11 +37,11 @@ type splitFile struct {
 	input string
 }
 
-func (r *Repo) newSplitter(dir string, shards int, strict bool, in *Imported, p *meter) *splitter {
+func (r *Repo) newSplitter(dir string, shards int, in *Imported, p *meter) *splitter {
 	limits := r.o.Keyspace
 	limits.Databases, limits.Grows = 0, true // the inputs check their databases
 	return &splitter{
-		dir: dir, limits: limits, ranges: slot.Split(shards), strict: strict, in: in, p: p,
+		dir: dir, limits: limits, ranges: slot.Split(shards), in: in, p: p,
 		common: keyspace.New(limits), files: make([][]splitFile, shards),
 	}
 }
@@ -57,7 +56,7 @@ func (s *splitter) add(ctx context.Context, from input) error {
 	s.level = max(s.level, st.level)
 	libraries, indexes := copyDefinitions(s.common, st.ks)
 	for _, name := range libraries {
-		if s.strict {
+		if s.in.mixed { // the shards of one cluster differ while a new version is being loaded
 			return fmt.Errorf("%s: %w: the function library %s already exists with different code", from.name, rdb.ErrDuplicate, name)
 		}
 		s.in.note(fmt.Sprintf("%s has a different version of the function library %s, which was skipped", from.name, name))

@@ -67,16 +67,21 @@ func (l *shardLog) reach(ctx context.Context, begin uint64) (*Reach, error) {
 		return l.reachOfStart(ctx)
 	}
 	all, err := l.repo.List(ctx)
+	return l.reachOfSnapshots(all, begin), err
+}
+
+// reachOfSnapshots is reach of a log whose start is gone.
+func (l *shardLog) reachOfSnapshots(all []Summary, begin uint64) *Reach {
 	parts := partsOf(all, l.shard)
 	if begin == 0 { // whether anything leads on from older ones is not known
 		parts = parts[max(len(parts)-1, 0):]
 	}
 	for _, c := range parts {
 		if c.leadsInto(begin) && c.shard.Position.Seq > 0 {
-			return reachOf(c.shard.Position.Seq, c.shard.EntryTime, c.manifest.Name), nil
+			return reachOf(c.shard.Position.Seq, c.shard.EntryTime, c.manifest.Name)
 		}
 	}
-	return nil, err
+	return nil
 }
 
 func (l *shardLog) reachOfStart(ctx context.Context) (reach *Reach, err error) {

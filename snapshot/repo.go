@@ -111,13 +111,13 @@ const listParallel = 8
 // List reads the manifests of all published snapshots, the newest data first; those
 // that cannot be read come last. It does not look at the data.
 func (r *Repo) List(ctx context.Context) ([]Summary, error) {
-	return r.list(ctx, func(string) bool { return true })
+	return r.listIn(ctx, prefix, func(string) bool { return true })
 }
 
-// list is List of the snapshots whose names are wanted.
-func (r *Repo) list(ctx context.Context, wanted func(name string) bool) ([]Summary, error) {
+// listIn is List of the snapshots whose keys have a prefix and whose names are wanted.
+func (r *Repo) listIn(ctx context.Context, keys string, wanted func(name string) bool) ([]Summary, error) {
 	var names []string
-	err := r.store.List(ctx, prefix, func(o s3segments.ObjectInfo) error {
+	err := r.store.List(ctx, keys, func(o s3segments.ObjectInfo) error {
 		if name, file, ok := nameOf(o.Key); ok && "/"+file == manifestFile && wanted(name) {
 			names = append(names, name)
 		}

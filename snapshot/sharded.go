@@ -131,7 +131,7 @@ var automaticForm = regexp.MustCompile(`^` + automaticPrefix + `\d{4}-\d{8}T\d{6
 // listFor is List without the automatic snapshots of other shards. They are most of a sharded cluster's,
 // and one that is damaged or of a newer version is no concern of this shard.
 func (r *Repo) listFor(ctx context.Context, shard int) ([]Summary, error) {
-	return r.list(ctx, func(name string) bool {
+	return r.listIn(ctx, prefix, func(name string) bool {
 		return strings.HasPrefix(name, automaticOf(shard)) || !automaticForm.MatchString(name)
 	})
 }

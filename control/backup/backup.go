@@ -9,6 +9,11 @@
 // A cluster begins with the past of another by way of a snapshot of that moment, which is made
 // among the source's objects and under its keys, fetched, removed and imported.
 //
+// # Sharded clusters
+//
+// A snapshot resource is a cut with one file per shard, from which no node can start. So Maintain takes
+// snapshots of single shards as well, which are not resources.
+//
 // # Snapshots of deleted clusters
 //
 // A new cluster of the same name must find nothing of the old one, so the snapshots that
@@ -29,7 +34,6 @@ import (
 	"log/slog"
 	"os"
 	"os/exec"
-	"strconv"
 	"strings"
 	"time"
 
@@ -72,7 +76,8 @@ type Config struct {
 type Worker struct {
 	cfg     Config
 	log     *slog.Logger
-	elected time.Time // or later
+	elected time.Time     // or later
+	grace   time.Duration // snapshot.GCOptions.Grace; only tests set it
 
 	encryption reconcile.Encryption
 	skipped    func(notes []string) // nil: nothing is left out
@@ -118,107 +123,7 @@ func (w *Worker) shard(cluster string, shard int) *etcdfence.Shard {
 	return etcdfence.Open(w.cfg.Etcd, cluster, shard, etcdfence.Options{})
 }
 
-// Initialize begins a shard. With files, they are fetched and imported; RDB that cannot
-// be read is reconcile.ErrPermanent.
-func (w *Worker) Initialize(ctx context.Context, cluster string, shard int, files []string, progress func(string)) error {
-	var fetchers []func(*os.File) error
-	for _, uri := range files {
-		fetchers = append(fetchers, func(f *os.File) error {
-			progress("downloading " + uri)
-			return w.fetch(ctx, uri, f)
-		})
-	}
-	return w.initialize(ctx, cluster, shard, fetchers, progress)
-}
-
-// initialize is Initialize with what writes each of the files.
-func (w *Worker) initialize(ctx context.Context, cluster string, shard int, files []func(*os.File) error, progress func(string)) error {
-	fence := w.shard(cluster, shard)
-	st, err := fence.State(ctx)
-	if err != nil || st.Initialized {
-		return err
-	}
-	store, repo, err := w.on(ctx, cluster, false)
-	if err != nil {
-		return err
-	}
-	defer store.Close()
-	if len(files) > 0 {
-		return w.restore(ctx, store, repo, cluster, shard, files, progress)
-	}
-	if err := w.begin(ctx, store, repo, cluster, shard); err != nil {
-		return err
-	}
-	err = fence.Initialize(ctx, etcdfence.Sealed{})
-	if errors.Is(err, etcdfence.ErrInitialized) {
-		return nil
-	}
-	return err
-}
-
-func (w *Worker) restore(ctx context.Context, store *s3segments.Store, repo *snapshot.Repo, cluster string, shard int, files []func(*os.File) error, progress func(string)) (err error) {
-	if e := w.encryption; len(e.Source) > 0 && len(e.Keys) == 0 {
-		return fmt.Errorf("%w: the snapshot is encrypted: give the new cluster a kms_key_arn, which need not be the same key", reconcile.ErrPermanent)
-	}
-	if err := w.settled(ctx, notes(cluster, snapshotNote(restored))); err != nil {
-		return fmt.Errorf("initialize %s from a snapshot: %w", cluster, err)
-	}
-	if err := w.removeRestored(ctx, store, repo, cluster); err != nil {
-		return err
-	}
-	if err := w.begin(ctx, store, repo, cluster, shard); err != nil {
-		return err
-	}
-	args := w.withKeys("snapshot", "import")
-	var open []*os.File
-	for i, fetch := range files {
-		f, err := w.scratch()
-		if err != nil {
-			return err
-		}
-		defer f.Close()
-		if err := fetch(f); err != nil {
-			return err
-		}
-		open, args = append(open, f), append(args, "/dev/fd/"+strconv.Itoa(firstExtraFile+i))
-	}
-	progress("imports")
-	args = append(args, "--name", restored, "--shard", strconv.Itoa(shard))
-	databases, err := w.cluster(cluster).Parameter(ctx, "databases")
-	if err = errors.Join(err, databases.Err); err != nil {
-		return err
-	}
-	if databases.Value != "" {
-		args = append(args, "--databases", databases.Value)
-	}
-	if w.skipped != nil {
-		args = append(args, "--skip-unsupported")
-	}
-	out, err := w.childWith(ctx, cluster, open, args)
-	if notes := notesOf(out); w.skipped != nil && len(notes) > 0 {
-		w.skipped(notes)
-	}
-	return err
-}
-
-// removeRestored removes what a try before has left, which got as far as its snapshot and
-// not to telling etcd.
-func (w *Worker) removeRestored(ctx context.Context, store *s3segments.Store, repo *snapshot.Repo, cluster string) error {
-	left := 0
-	err := store.List(ctx, snapshotPrefix(restored), func(s3segments.ObjectInfo) error { left++; return nil })
-	if err != nil || left == 0 {
-		return err
-	}
-	if err := w.note(ctx, cluster, snapshotNote(restored)); err != nil {
-		return err
-	}
-	if err := repo.Remove(ctx, restored); err != nil && !errors.Is(err, snapshot.ErrNotFound) {
-		return err
-	}
-	return w.finish(ctx, cluster, snapshotNote(restored))
-}
-
-// Create makes a snapshot, unless it is there.
+// Create makes a snapshot, unless it is there. That of a sharded cluster has all shards at one cut.
 func (w *Worker) Create(ctx context.Context, cluster, name string, progress func(string)) (st spec.SnapshotStatus, err error) {
 	store, repo, err := w.on(ctx, cluster, false)
 	if err != nil {
@@ -227,19 +132,13 @@ func (w *Worker) Create(ctx context.Context, cluster, name string, progress func
 	defer store.Close()
 	m, err := repo.Show(ctx, name)
 	if errors.Is(err, snapshot.ErrNotFound) {
-		if err := w.settled(ctx, notes(cluster, snapshotNote(name))); err != nil {
+		if err := w.beginAttempt(ctx, store, cluster, name); err != nil {
 			return st, fmt.Errorf("create snapshot %s: %w", name, err)
 		}
 		progress("in progress")
-		out, err := w.child(ctx, cluster, w.withKeys("snapshot", "create", "--name", name, "--json")...)
-		if err != nil {
-			return st, err
-		}
-		m = &snapshot.Manifest{}
-		if err := json.Unmarshal(out, m); err != nil {
-			return st, fmt.Errorf("redoubt snapshot create printed no manifest: %w", err)
-		}
-	} else if err != nil {
+		m, err = w.create(ctx, cluster, name)
+	}
+	if err != nil {
 		return st, err
 	}
 	st = spec.SnapshotStatus{ClusterName: cluster, CreatedAt: m.CreatedAt}
@@ -248,7 +147,23 @@ func (w *Worker) Create(ctx context.Context, cluster, name string, progress func
 		st.Size += bytesize.Size(sh.RDB.Size)
 		st.Keys += sh.Keys
 	}
-	return st, nil
+	return st, w.endAttempts(ctx, cluster, name)
+}
+
+// create has a child make a snapshot.
+func (w *Worker) create(ctx context.Context, cluster, name string, args ...string) (*snapshot.Manifest, error) {
+	if err := w.checkEtcds(ctx, cluster); err != nil {
+		return nil, err
+	}
+	out, err := w.child(ctx, cluster, append(w.withKeys("snapshot", "create", "--name", name, "--json"), args...)...)
+	if err != nil {
+		return nil, err
+	}
+	m := &snapshot.Manifest{}
+	if err := json.Unmarshal(out, m); err != nil {
+		return nil, fmt.Errorf("redoubt snapshot create printed no manifest: %w", err)
+	}
+	return m, nil
 }
 
 // Remove deletes a snapshot, and then the segments of the log that neither another one nor the
@@ -262,9 +177,12 @@ func (w *Worker) Remove(ctx context.Context, cluster, name string) error {
 	if err := w.note(ctx, cluster, snapshotNote(name)); err != nil {
 		return err
 	}
-	_, err = repo.Show(ctx, name)
+	m, err := repo.Show(ctx, name)
 	switch {
 	case err == nil:
+		if err := w.replaceBase(ctx, repo, m); err != nil {
+			return err
+		}
 		if _, err := w.child(ctx, cluster, "snapshot", "rm", name); err != nil {
 			return err
 		}
@@ -282,7 +200,7 @@ func (w *Worker) Remove(ctx context.Context, cluster, name string) error {
 	if err := deleteAll(ctx, old, snapshotPrefix(name)); err != nil {
 		return err
 	}
-	return w.finish(ctx, cluster, snapshotNote(name))
+	return errors.Join(w.endAttempts(ctx, cluster, name), w.finish(ctx, cluster, snapshotNote(name)))
 }
 
 // child runs this program for a cluster and returns what it prints. It ends with ctx.
@@ -303,8 +221,12 @@ func (w *Worker) childWith(ctx context.Context, cluster string, files []*os.File
 	cmd := child.Command(ctx, program, args, append(environment(), w.cfg.Env...), w.cfg.Fence.String())
 	var out bytes.Buffer
 	cmd.Stdout, cmd.ExtraFiles = &out, files
-	err := cmd.Run()
-	if err == nil {
+	held, err := cmd.StdinPipe() // `snapshot automatic` exits when it is closed
+	if err != nil {
+		return nil, err
+	}
+	defer held.Close()
+	if err = cmd.Run(); err == nil {
 		return out.Bytes(), nil
 	}
 	if ctx.Err() != nil {
@@ -333,6 +255,7 @@ func neverWorks(text string, code int) bool {
 		rdb.ErrCorrupt, rdb.ErrNewerVersion, rdb.ErrUnsupported, rdb.ErrTooLarge, rdb.ErrDuplicate,
 		command.ErrBadEffect, wal.ErrNewerFormat, snapshot.ErrNewerFormat, snapshot.ErrNameTaken,
 		snapshot.ErrEtcdBehind, snapshot.ErrForked, snapshot.ErrDataLeft, s3segments.ErrNotOwner, snapshot.ErrOutOfReach,
+		etcdfence.ErrSharded,
 	} {
 		if strings.Contains(text, e.Error()) {
 			return true

@@ -9,3 +9,6 @@ var ErrStray = errStray
 const StrayLife = strayLife
 
 func (w *Worker) Elapse(d time.Duration) { w.elected = w.elected.Add(-d) }
+
+// SetGrace shortens the time for which the log of a removed shard is always kept.
+func (w *Worker) SetGrace(d time.Duration) { w.grace = d }

@@ -17,7 +17,7 @@ func (r *Reader) History(ctx context.Context, cluster string, keys []string, o c
 		return logread.Searched{}, err
 	}
 	defer store.Close()
-	return changes.NewSource(r.w.cfg.Etcd, store, ring, cluster, onlyShard, r.w.log).History(ctx, o, fn)
+	return changes.NewSource(r.w.cfg.Etcd, store, ring, cluster, firstShard, r.w.log).History(ctx, o, fn)
 }
 
 // Open returns a cluster's objects and the data keys that its master keys unwrap. The caller closes the store.

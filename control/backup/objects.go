@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"os"
 	"path"
-	"strconv"
 	"strings"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
@@ -50,6 +49,9 @@ func copyTo(ctx context.Context, store *s3segments.Store, key string, f *os.File
 // etcd. A term that somebody still has ends first. When it returns, a cluster of the same
 // name may be made: no deletion of this control plane or an earlier one is under way.
 func (w *Worker) Purge(ctx context.Context, cluster string, keep []string, progress func(string)) (map[string][]string, error) {
+	if err := w.checkEtcds(ctx, cluster); err != nil {
+		return nil, err
+	}
 	if err := w.note(ctx, cluster, everything); err != nil {
 		return nil, err
 	}
@@ -182,21 +184,11 @@ func (w *Worker) purgeKeys(ctx context.Context, cluster string) error {
 	if err := w.settled(ctx, noted); err != nil {
 		return fmt.Errorf("purge %s: %w", cluster, err)
 	}
+	if err := w.cluster(cluster).DeleteRemote(ctx, w.cfg.Fence.Holds()); err != nil {
+		return fmt.Errorf("purge %s: %w", cluster, err)
+	}
 	if _, err := w.fenced(ctx, clientv3.OpDelete(base, clientv3.WithPrefix()), clientv3.OpDelete(noted, clientv3.WithPrefix())); err != nil {
 		return fmt.Errorf("purge %s: %w", cluster, err)
 	}
 	return nil
-}
-
-// shardsIn are the shards that a cluster has objects of.
-func shardsIn(ctx context.Context, store *s3segments.Store) (map[int]bool, error) {
-	shards := map[int]bool{}
-	err := store.List(ctx, "shards/", func(o s3segments.ObjectInfo) error {
-		number, _, _ := strings.Cut(strings.TrimPrefix(o.Key, "shards/"), "/")
-		if n, err := strconv.Atoi(number); err == nil {
-			shards[n] = true
-		}
-		return nil
-	})
-	return shards, err
 }

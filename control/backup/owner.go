@@ -15,10 +15,14 @@ func (w *Worker) ownership(store *s3segments.Store, cluster string, shard int) o
 	return ownership.Shard{Etcd: w.shard(cluster, shard), Objects: s3segments.NewShard(store, shard), By: "redoubt control"}
 }
 
-// begin makes the folder of a shard that is about to begin this etcd's. Another owner is
+// begin places shards that are about to begin, and claims their folders. Another owner is
 // no left-over of a deleted cluster: its objects went with it.
-func (w *Worker) begin(ctx context.Context, store *s3segments.Store, repo *snapshot.Repo, cluster string, shard int) error {
-	_, err := w.ownership(store, cluster, shard).Begin(ctx, repo, w.cfg.Alone)
+func (w *Worker) begin(ctx context.Context, store *s3segments.Store, repo *snapshot.Repo, cluster string, shards []int) (err error) {
+	for i := 0; err == nil && i < len(shards); i++ {
+		if _, err = w.cluster(cluster).PlaceShard(ctx, shards[i], ""); err == nil {
+			_, err = w.ownership(store, cluster, shards[i]).Begin(ctx, repo, w.cfg.Alone)
+		}
+	}
 	if errors.Is(err, snapshot.ErrDataLeft) || errors.Is(err, s3segments.ErrNotOwner) {
 		return fmt.Errorf("%w: %w. Another cluster %s may be using this --store with a different etcd: check that first, and if so give this "+
 			"cluster another name. If that cluster no longer exists, see `redoubt recover`, or delete its objects and create the cluster "+
@@ -30,11 +34,11 @@ func (w *Worker) begin(ctx context.Context, store *s3segments.Store, repo *snaps
 // othersFolder says whose a cluster's objects are, if they are another etcd's by now;
 // nil: nobody else's.
 func (w *Worker) othersFolder(ctx context.Context, store *s3segments.Store, cluster string) (*s3segments.NotOwnerError, error) {
-	shards, err := shardsIn(ctx, store)
+	shards, err := store.Shards(ctx)
 	if err != nil {
 		return nil, err
 	}
-	for n := range shards {
+	for _, n := range shards {
 		var other *s3segments.NotOwnerError
 		if err := w.ownership(store, cluster, n).Check(ctx); errors.As(err, &other) {
 			return other, nil

@@ -1,6 +1,7 @@
 package backup
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -22,9 +23,6 @@ func NewReader(cfg Config) *Reader { return &Reader{New(cfg)} }
 
 // CheckMoment refuses with spec.Problems when the past that c asks for cannot be had.
 func (r *Reader) CheckMoment(ctx context.Context, c *spec.Cluster) error {
-	refuse := func(field, format string, args ...any) error {
-		return spec.Problems{{Path: field, Message: fmt.Sprintf(format, args...)}}
-	}
 	if older, err := reconcile.TooOldToRestore(ctx, r.w.cfg.Etcd); err != nil {
 		return err
 	} else if len(older) > 0 {
@@ -35,21 +33,29 @@ func (r *Reader) CheckMoment(ctx context.Context, c *spec.Cluster) error {
 		return err
 	}
 	defer store.Close()
-	head := r.w.shard(c.RestoreFrom, onlyShard)
+	switch t, err := r.w.cluster(c.RestoreFrom).Topology(ctx); {
+	case err != nil:
+		return err
+	case t != nil && c.RestoreAtSeq != 0:
+		return refuse("restore_at_seq", "cluster %s is sharded, and each shard numbers its own entries: use restore_at", c.RestoreFrom)
+	case t != nil:
+		earliest, err := repo.ClusterReach(ctx, t, r.w.heads(c.RestoreFrom))
+		return cmp.Or(err, checkTime(c, earliest))
+	}
+	head := r.w.shard(c.RestoreFrom, firstShard)
 	st, err := head.State(ctx)
 	if err != nil {
 		return err
 	}
-	nothing := refuse("restore_from", "cluster %s has no log to restore from: wait until it is available", c.RestoreFrom)
 	if !st.Initialized {
-		return nothing
+		return refuseNoLog(c)
 	}
-	reach, err := repo.Reach(ctx, onlyShard, head)
+	reach, err := repo.Reach(ctx, firstShard, head)
 	if err != nil {
 		return err
 	}
 	if reach == nil {
-		return nothing
+		return refuseNoLog(c)
 	}
 	if seq := uint64(c.RestoreAtSeq); seq != 0 {
 		if seq < reach.Seq || seq > st.Tail {
@@ -57,11 +63,27 @@ func (r *Reader) CheckMoment(ctx context.Context, c *spec.Cluster) error {
 		}
 		return nil
 	}
+	return checkTime(c, reach.Time)
+}
+
+func refuse(field, format string, args ...any) error {
+	return spec.Problems{{Path: field, Message: fmt.Sprintf(format, args...)}}
+}
+
+func refuseNoLog(c *spec.Cluster) error {
+	return refuse("restore_from", "cluster %s has no log to restore from: wait until it is available", c.RestoreFrom)
+}
+
+// checkTime requires that c asks for a moment between earliest and now. If earliest is zero, there is none.
+func checkTime(c *spec.Cluster, earliest time.Time) error {
+	if earliest.IsZero() {
+		return refuseNoLog(c)
+	}
 	now := time.Now()
 	at, err := c.RestoreTime(now)
-	if err == nil && (at.Before(reach.Time) || at.After(now)) {
+	if err == nil && (at.Before(earliest) || at.After(now)) {
 		return refuse("restore_at", "cluster %s can be restored to any moment from %s until now (%s), not to %s",
-			c.RestoreFrom, moment.Format(reach.Time), moment.Format(now), moment.Format(at))
+			c.RestoreFrom, moment.Format(earliest), moment.Format(now), moment.Format(at))
 	}
 	return err
 }
@@ -93,7 +115,7 @@ func (r *Reader) Changes(ctx context.Context, cluster string, keys []string, o c
 		return err
 	}
 	defer store.Close()
-	stream, err := changes.NewSource(r.w.cfg.Etcd, store, ring, cluster, onlyShard, r.w.log).Open(ctx, o)
+	stream, err := changes.NewSource(r.w.cfg.Etcd, store, ring, cluster, firstShard, r.w.log).Open(ctx, o)
 	if err != nil {
 		return err
 	}

@@ -3,16 +3,12 @@ package backup
 import (
 	"context"
 	"crypto/rand"
-	"encoding/json"
 	"errors"
-	"fmt"
-	"os"
 	"strconv"
 	"time"
 
 	"github.com/redoubtdb/redoubt/control/reconcile"
 	"github.com/redoubtdb/redoubt/internal/base/backoff"
-	"github.com/redoubtdb/redoubt/snapshot"
 )
 
 var _ reconcile.Restorer = (*Worker)(nil)
@@ -23,47 +19,61 @@ func carrier(cluster string) string { return "restore." + cluster + "." }
 
 // InitializeFrom implements reconcile.Restorer.
 func (w *Worker) InitializeFrom(ctx context.Context, cluster string, shard int, from reconcile.Origin, progress func(string)) error {
+	return w.reading(from).initialize(ctx, cluster, []int{shard}, w.seedAt(ctx, cluster, shard, from, progress), progress)
+}
+
+// InitializeClusterFrom implements reconcile.ShardedSnapshotter.
+func (w *Worker) InitializeClusterFrom(ctx context.Context, cluster string, shards int, from reconcile.Origin, progress func(string)) error {
+	return w.reading(from).initializeCluster(ctx, cluster, shards, w.seedAt(ctx, cluster, firstShard, from, progress), progress)
+}
+
+// reading is the worker that can import the snapshots of an origin.
+func (w *Worker) reading(from reconcile.Origin) *Worker {
 	one := *w
 	if from.Encryption.Snapshots {
 		one.encryption.Source = from.Encryption.Keys
 	}
-	return one.initialize(ctx, cluster, shard, []func(*os.File) error{func(f *os.File) error {
-		progress("replaying the log of " + from.Cluster)
-		err := w.encrypted(from.Encryption).fetchMoment(ctx, cluster, shard, from, f)
-		return errors.Join(err, w.Abandon(ctx, cluster, from.Cluster))
-	}}, progress)
+	return &one
 }
 
-// fetchMoment writes the source's data at a moment to a file. w has the source's keys.
-func (w *Worker) fetchMoment(ctx context.Context, cluster string, shard int, from reconcile.Origin, f *os.File) error {
-	args := w.withKeys("snapshot", "create", "--json", "--name", carrier(cluster)+rand.Text(), "--shard", strconv.Itoa(shard))
-	if from.Seq != 0 {
-		args = append(args, "--at-seq", strconv.FormatInt(from.Seq, 10))
-	} else {
-		args = append(args, "--at", from.At.Format(time.RFC3339Nano))
+// seedAt is the data of an origin's shard. The first shard stands for all those of a sharded origin.
+func (w *Worker) seedAt(ctx context.Context, cluster string, shard int, from reconcile.Origin, progress func(string)) seed {
+	return func(download func(string) error) error {
+		progress("replaying the log of " + from.Cluster)
+		uris, err := w.encrypted(from.Encryption).saveMoment(ctx, cluster, shard, from)
+		if err == nil {
+			err = seedOf(uris)(download)
+		}
+		return errors.Join(err, w.Abandon(ctx, cluster, from.Cluster))
+	}
+}
+
+// saveMoment makes a snapshot of the source at a moment, and returns its files. w has the source's keys.
+func (w *Worker) saveMoment(ctx context.Context, cluster string, shard int, from reconcile.Origin) (uris []string, err error) {
+	args := []string{"--at-seq", strconv.FormatInt(from.Seq, 10)}
+	if from.Seq == 0 {
+		args = []string{"--at", from.At.Format(time.RFC3339Nano)}
 		// The control plane that was asked may have a clock that is ahead of this one's.
 		if err := backoff.Sleep(ctx, time.Until(from.At)); err != nil {
-			return err
+			return nil, err
 		}
 	}
-	out, err := w.child(ctx, from.Cluster, args...)
-	if err != nil {
-		return err
+	if shard != firstShard {
+		args = append(args, "--shard", strconv.Itoa(shard))
 	}
-	var m snapshot.Manifest
-	if err := json.Unmarshal(out, &m); err != nil {
-		return fmt.Errorf("redoubt snapshot create printed no manifest: %w", err)
-	}
-	part, err := m.Find(shard)
+	m, err := w.create(ctx, from.Cluster, carrier(cluster)+rand.Text(), args...)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	store, _, err := w.on(ctx, from.Cluster, false)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	defer store.Close()
-	return w.fetch(ctx, store.URL(part.RDB.Key), f)
+	for i := range m.Shards {
+		uris = append(uris, store.URL(m.Shards[i].RDB.Key))
+	}
+	return uris, nil
 }
 
 // Abandon implements reconcile.Restorer.

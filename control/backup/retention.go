@@ -10,21 +10,32 @@ import (
 
 	"github.com/redoubtdb/redoubt/control/reconcile"
 	"github.com/redoubtdb/redoubt/control/spec"
+	"github.com/redoubtdb/redoubt/internal/storage/autosnap"
 	"github.com/redoubtdb/redoubt/snapshot"
 )
 
-// onlyShard is a cluster's, until there is cluster mode.
-const onlyShard = 0
+// firstShard is the only shard of a cluster that is not sharded. Its keys are always in the main etcd.
+const firstShard = 0
 
-// Log measures the segments after the newest snapshot.
+// Log measures the segments after the newest snapshot. The logs of a sharded cluster are left to Maintain.
 func (w *Worker) Log(ctx context.Context, cluster string) (reconcile.Log, error) {
+	if t, err := w.cluster(cluster).Topology(ctx); t != nil || err != nil {
+		return reconcile.Log{Sharded: t != nil}, err
+	}
 	store, repo, err := w.on(ctx, cluster, false)
 	if err != nil {
 		return reconcile.Log{}, err
 	}
 	defer store.Close()
-	d, err := repo.Distance(ctx, onlyShard)
-	return reconcile.Log{Known: err == nil, Bytes: d.Log, Segments: d.Segments, SnapshotSize: d.Data}, err
+	d, err := repo.Distance(ctx, firstShard)
+	if err != nil {
+		return reconcile.Log{}, err
+	}
+	return logOf(d), nil
+}
+
+func logOf(d snapshot.Distance) reconcile.Log {
+	return reconcile.Log{Known: true, Bytes: d.Log, Segments: d.Segments, SnapshotSize: d.Data}
 }
 
 // Past implements reconcile.Restorer.
@@ -38,7 +49,11 @@ func (w *Worker) Past(ctx context.Context, cluster string, retention time.Durati
 	if err != nil {
 		return p, err
 	}
-	needed, err := repo.Retained(ctx, onlyShard, snapshot.Retention{For: retention, MaxBytes: w.cfg.RetainedBytes})
+	t, err := w.cluster(cluster).Topology(ctx)
+	if err != nil {
+		return p, err
+	}
+	needed, err := w.needed(ctx, repo, t != nil, retention)
 	if err != nil {
 		return p, err
 	}
@@ -47,20 +62,46 @@ func (w *Worker) Past(ctx context.Context, cluster string, retention time.Durati
 			p.Spare = append(p.Spare, s.Name)
 		}
 	}
-	reach, err := repo.Reach(ctx, onlyShard, w.shard(cluster, onlyShard))
+	if t != nil {
+		p.From, err = repo.ClusterReach(ctx, t, w.heads(cluster))
+		p.From = p.From.UTC()
+		return p, err
+	}
+	reach, err := repo.Reach(ctx, firstShard, w.shard(cluster, firstShard))
 	if reach != nil {
 		p.From = reach.Time.UTC()
 	}
 	return p, err
 }
 
+// needed names the snapshots that the first shard needs. No other shard starts from a snapshot resource.
+func (w *Worker) needed(ctx context.Context, repo *snapshot.Repo, sharded bool, retention time.Duration) ([]string, error) {
+	names, err := repo.Retained(ctx, firstShard, snapshot.Retention{For: retention, MaxBytes: w.cfg.RetainedBytes})
+	if err != nil || !sharded {
+		return names, err
+	}
+	if removed, err := repo.Tombstone(ctx, firstShard); err != nil || removed != nil {
+		return nil, err
+	}
+	d, err := repo.Distance(ctx, firstShard)
+	if d.Newest != nil {
+		names = append(names, d.Newest.Name)
+	}
+	return names, err
+}
+
 // Collect implements reconcile.Restorer.
 func (w *Worker) Collect(ctx context.Context, cluster string) error {
+	return w.deletingLog(ctx, cluster, func() error { return w.collect(ctx, cluster) })
+}
+
+// deletingLog records a deletion of a cluster's log while do runs.
+func (w *Worker) deletingLog(ctx context.Context, cluster string, do func() error) error {
 	const logNote = "log"
 	if err := w.note(ctx, cluster, logNote); err != nil {
 		return err
 	}
-	return errors.Join(w.collect(ctx, cluster), w.finish(ctx, cluster, logNote))
+	return errors.Join(do(), w.finish(ctx, cluster, logNote))
 }
 
 // collect deletes the segments that neither the newest snapshots nor the retention need. It deletes
@@ -74,12 +115,28 @@ func (w *Worker) collect(ctx context.Context, cluster string) error {
 	if all, err := repo.List(ctx); err != nil || len(all) == 0 {
 		return err
 	}
-	// Left out, it would be what the nodes say, which may be too old to know the parameter.
-	retention, err := w.cluster(cluster).Parameter(ctx, spec.LogRetention)
-	if err = errors.Join(err, retention.Err); err != nil {
+	keep, err := w.retention(ctx, cluster)
+	if err != nil {
 		return err
 	}
-	_, err = w.child(ctx, cluster, "snapshot", "gc", "--quick", "--log-only", "--keep-snapshots", "2",
-		"--log-retention", cmp.Or(retention.Value, snapshot.DefaultRetention.String()), "--log-retention-size", strconv.FormatInt(w.cfg.RetainedBytes, 10))
+	if err := w.checkEtcds(ctx, cluster); err != nil {
+		return err
+	}
+	_, err = w.child(ctx, cluster, append([]string{"snapshot", "gc", "--quick", "--log-only"}, keepArgs(keep)...)...)
 	return err
+}
+
+// retention reads a cluster's parameter. Its nodes may be too old to report it.
+func (w *Worker) retention(ctx context.Context, cluster string) (snapshot.Retention, error) {
+	keep := snapshot.Retention{MaxBytes: w.cfg.RetainedBytes}
+	p, err := w.cluster(cluster).Parameter(ctx, spec.LogRetention)
+	if err = errors.Join(err, p.Err); err == nil {
+		keep.For, err = autosnap.ParseRetention(cmp.Or(p.Value, snapshot.DefaultRetention.String()))
+	}
+	return keep, err
+}
+
+// keepArgs tell a child what its clean-up keeps.
+func keepArgs(keep snapshot.Retention) []string {
+	return []string{"--keep-snapshots", "2", "--log-retention", keep.For.String(), "--log-retention-size", strconv.FormatInt(keep.MaxBytes, 10)}
 }

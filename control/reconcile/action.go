@@ -144,6 +144,8 @@ func (a StartJob) String() string {
 	switch {
 	case a.Kind == Reshard:
 		return "reshard to " + countShards(a.Shards)
+	case a.Kind == maintainShards:
+		return "snapshot and clean up the shards"
 	case a.Kind == PurgeCluster:
 		return "delete the data"
 	case a.Kind == InitializeShard && a.Snapshot != "":

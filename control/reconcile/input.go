@@ -148,6 +148,8 @@ type Log struct {
 	Bytes        int64 // in segments behind the newest snapshot
 	Segments     int   // their number
 	SnapshotSize int64
+	// Sharded is set instead of the rest if each shard has a log of its own: see ShardedSnapshotter.Maintain.
+	Sharded bool
 }
 
 // Operation is a change that somebody waits for.

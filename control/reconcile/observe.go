@@ -106,6 +106,9 @@ func (d *Driver) logOf(ctx context.Context, c *Cluster, snapshots []Snapshot, re
 	if err != nil {
 		d.log.Warn("cannot determine the log length", "cluster", c.Name, "err", err)
 	}
+	if l.Sharded {
+		d.maintain(c, retention)
+	}
 	var past Past
 	if r, ok := d.cfg.Snapshotter.(Restorer); ok && err == nil {
 		if past, err = r.Past(ctx, c.Name, retention); err != nil {

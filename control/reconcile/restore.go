@@ -36,7 +36,7 @@ type Past struct {
 	Spare []string
 }
 
-// restore begins a shard of c with the past of the cluster that it names.
+// restore begins c with the past of the cluster that it names.
 func (d *Driver) restore(ctx context.Context, c *Cluster, shard int, progress func(string)) error {
 	source, err := d.cfg.Store.Cluster(ctx, c.Spec.RestoreFrom)
 	if err != nil {
@@ -52,6 +52,11 @@ func (d *Driver) restore(ctx context.Context, c *Cluster, shard int, progress fu
 	r, ok := d.snapshotter(c.encryption()).(Restorer)
 	if !ok {
 		return fmt.Errorf("%w: this control plane can only restore snapshots", ErrPermanent)
+	}
+	if sharded, ok := r.(ShardedSnapshotter); ok {
+		return sharded.InitializeClusterFrom(ctx, c.Name, c.Spec.NumShards, from, progress)
+	} else if c.Spec.NumShards > 1 {
+		return errOneShard
 	}
 	return r.InitializeFrom(ctx, c.Name, shard, from, progress)
 }

@@ -47,13 +47,16 @@ func (d *decider) due(now time.Time) string {
 			d.wake(begin.Add(day).Sub(now))
 		}
 	}
-	l := d.in.Log
-	growth := autosnap.Growth{Share: d.in.Policy.LogPerData, Least: d.in.Policy.MinLog}
-	long := growth.Exceeded(l.Bytes, l.SnapshotSize) || autosnap.SegmentLimit(autosnap.DefaultSegments).Reached(l.Segments, l.SnapshotSize)
-	if l.Known && (long || d.dayIsOver(now)) && !d.failedLately(now) {
+	if l := d.in.Log; l.Known && (d.in.Policy.tooLong(l) || d.dayIsOver(now)) && !d.failedLately(now) {
 		return spec.System
 	}
 	return ""
+}
+
+// tooLong reports whether a node would take too long to replay a log.
+func (p Policy) tooLong(l Log) bool {
+	growth := autosnap.Growth{Share: p.LogPerData, Least: p.MinLog}
+	return growth.Exceeded(l.Bytes, l.SnapshotSize) || autosnap.SegmentLimit(autosnap.DefaultSegments).Reached(l.Segments, l.SnapshotSize)
 }
 
 // dayIsOver reports whether a log that is retained has grown for a day without a snapshot of the
@@ -102,8 +105,8 @@ func (d *decider) expire(now time.Time) {
 	for i, s := range newest {
 		age := now.Sub(s.Status.CreatedAt)
 		switch {
-		case i < 2:
-		case d.in.Retention > 0 && !slices.Contains(d.in.Past.Spare, s.Name):
+		case i < 2 && !(d.in.Log.Sharded && s.Status.Source == spec.System): // the shards have their own
+		case (d.in.Retention > 0 || d.in.Log.Sharded) && !slices.Contains(d.in.Past.Spare, s.Name):
 		case s.Status.Source == spec.System:
 			d.act(DeleteSnapshot{Name: s.Name, Why: "newer snapshots exist"})
 		case s.Status.Source == spec.Automated && age > retention:

@@ -14,15 +14,7 @@ func (d *Driver) startJob(c *Cluster, a StartJob) {
 	d.run(name, a, func(ctx context.Context, progress func(string)) (any, error) {
 		switch a.Kind {
 		case InitializeShard:
-			if c.Spec.RestoreFrom != "" {
-				return nil, d.restore(ctx, c, a.Shard, progress)
-			}
-			e := c.encryption()
-			files, err := d.beginWith(ctx, a, &e)
-			if err != nil {
-				return nil, err
-			}
-			return nil, d.skipping(ctx, c, d.snapshotter(e)).Initialize(ctx, name, a.Shard, files, progress)
+			return nil, d.createShards(ctx, c, a, progress)
 		case PurgeCluster:
 			if err := errors.Join(d.unneeded(ctx, name), d.abandon(ctx, c)); err != nil {
 				return nil, err
@@ -53,7 +45,26 @@ func (d *Driver) ended(ctx context.Context, cluster string, a StartJob, err erro
 	}
 }
 
-// beginWith are the files that a shard begins with; none for an empty one. It sets e.Source.
+// createShards begins all shards of a new cluster.
+func (d *Driver) createShards(ctx context.Context, c *Cluster, a StartJob, progress func(string)) error {
+	if c.Spec.RestoreFrom != "" {
+		return d.restore(ctx, c, a.Shard, progress)
+	}
+	e := c.encryption()
+	files, err := d.beginWith(ctx, a, &e)
+	if err != nil {
+		return err
+	}
+	s := d.skipping(ctx, c, d.snapshotter(e))
+	if sharded, ok := s.(ShardedSnapshotter); ok {
+		return sharded.InitializeCluster(ctx, c.Name, c.Spec.NumShards, files, progress)
+	} else if c.Spec.NumShards > 1 {
+		return errOneShard
+	}
+	return s.Initialize(ctx, c.Name, a.Shard, files, progress)
+}
+
+// beginWith are the files that a cluster begins with; none for an empty one. It sets e.Source.
 func (d *Driver) beginWith(ctx context.Context, a StartJob, e *Encryption) ([]string, error) {
 	if a.Snapshot == "" {
 		return a.URIs, nil
@@ -71,13 +82,13 @@ func (d *Driver) beginWith(ctx context.Context, a StartJob, e *Encryption) ([]st
 			return nil, fmt.Errorf("%w: snapshot %s is %s", ErrPermanent, a.Snapshot, st.Status)
 		case st.Status != spec.Available:
 			return nil, fmt.Errorf("snapshot %s is %s", a.Snapshot, st.Status)
-		case a.Shard >= len(st.URIs):
-			return nil, fmt.Errorf("%w: snapshot %s has %d shards", ErrPermanent, a.Snapshot, len(st.URIs))
+		case len(st.URIs) == 0:
+			return nil, fmt.Errorf("%w: snapshot %s has no files", ErrPermanent, a.Snapshot)
 		default:
 			if was := st.ClusterConfiguration; was != nil && was.EncryptSnapshots {
 				e.Source = st.EncryptionKeys
 			}
-			return st.URIs[a.Shard : a.Shard+1], nil
+			return st.URIs, nil
 		}
 	}
 	return nil, fmt.Errorf("%w: there is no snapshot %s", ErrPermanent, a.Snapshot)

@@ -80,14 +80,10 @@ func makeAutomatic(cmd *cobra.Command, s *session, gc snapshot.GCOptions, fromSt
 	if err != nil {
 		return fmt.Errorf("%s: %w; only nodes run this command, use `redoubt snapshot create` instead", reconcile.FenceEnv, err)
 	}
-	etcd, err := s.fence().Client(ctx)
-	if err != nil {
-		return err
-	}
 	may := func(ctx context.Context) error {
-		err := place.Check(ctx, etcd)
+		err := s.checkFence(ctx, place)
 		if errors.Is(err, reconcile.ErrDeposed) {
-			err = errors.New("another node is now responsible for the shard's snapshots")
+			err = errors.New("another node or control plane is now responsible for the shard's snapshots")
 		}
 		return errors.Join(s.notOthers(ctx), err)
 	}
@@ -111,12 +107,25 @@ func makeAutomatic(cmd *cobra.Command, s *session, gc snapshot.GCOptions, fromSt
 		return saveHint(ctx, s, err)
 	}
 	gc.Heads = map[int]snapshot.Head{s.shard: s.fence()}
-	plan, err := repo.PlanGC(ctx, gc)
-	if err == nil && plan.Objects() > 0 {
-		_, err = repo.RunGC(ctx, plan, nil)
+	run := func(plan *snapshot.Plan, err error) error {
+		if err == nil && plan.Objects() > 0 {
+			_, err = repo.RunGC(ctx, plan, nil)
+		}
+		return err
+	}
+	if err := run(repo.PlanGC(ctx, gc)); err != nil {
+		return fmt.Errorf("the snapshot was created, but older ones were not removed: %w", err)
+	}
+	// Removed shards have no nodes that could clean up after them.
+	t, err := s.fence().Topology(ctx)
+	if err == nil && t.Members()[0] == s.shard {
+		planning, cancel := context.WithTimeout(ctx, time.Minute) // their etcd may be unavailable
+		defer cancel()
+		gc.Removed = snapshot.RemovedShards(t, s.allLogs().Head)
+		err = run(repo.PlanRemoved(planning, gc))
 	}
 	if err != nil {
-		return fmt.Errorf("the snapshot was created, but older ones were not removed: %w", err)
+		return fmt.Errorf("the snapshot was created, but removed shards were not cleaned up: %w", err)
 	}
 	return nil
 }

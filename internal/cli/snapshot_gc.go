@@ -1,11 +1,13 @@
 package cli
 
 import (
+	"context"
 	"fmt"
 	"io"
 
 	"github.com/spf13/cobra"
 
+	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/snapshot"
 )
 
@@ -30,7 +32,8 @@ deleted.
 For point-in-time recovery, the log and one snapshot per day are also kept for the
 nodes' --log-retention (24h if no node reports one). This command's --log-retention
 overrides that setting; with 0, everything that the newest snapshots do not need is
-deleted.
+deleted. The log and the automatic snapshots of a shard that resharding has removed are
+deleted once the retention no longer covers that shard.
 
 Before it deletes anything, the command stores its plan, with a reason for each object,
 under gc/ in object storage. --dry-run prints the plan and deletes nothing.
@@ -80,9 +83,8 @@ func collectGarbage(cmd *cobra.Command, s *session, o snapshot.GCOptions, p *pro
 		return err
 	}
 	r.retention = o.Retention
-	o.Heads = map[int]snapshot.Head{}
-	for _, shard := range s.selection().Of(nodes) {
-		o.Heads[shard] = s.on(shard).fence()
+	if err := s.selectForGC(ctx, nodes, &o); err != nil {
+		return err
 	}
 	o.Progress = p.snapshot
 	if r.Plan, err = s.repo().PlanGC(ctx, o); err != nil || r.DryRun || r.Plan.Objects() == 0 {
@@ -91,6 +93,33 @@ func collectGarbage(cmd *cobra.Command, s *session, o snapshot.GCOptions, p *pro
 	key, err := s.repo().RunGC(ctx, r.Plan, p.snapshot)
 	r.Stored = s.store.URL(key)
 	return err
+}
+
+// selectForGC chooses the shards to clean up. Unless one is named, those of a sharded cluster count even without nodes.
+func (s *session) selectForGC(ctx context.Context, nodes []etcdfence.NodeInfo, o *snapshot.GCOptions) error {
+	t, err := s.fence().Topology(ctx)
+	if err != nil {
+		return err
+	}
+	shards := s.selection().Of(nodes)
+	if t != nil && !s.selection().Only {
+		shards, o.Removed = nil, snapshot.RemovedShards(t, s.allLogs().Head)
+		for _, shard := range t.Members() {
+			if st, err := s.on(shard).fence().State(ctx); err != nil {
+				return err
+			} else if st.Initialized {
+				shards = append(shards, shard)
+			}
+		}
+		if len(shards) == 0 { // no heads would mean all snapshots
+			return etcdfence.ErrNotInitialized
+		}
+	}
+	o.Heads = map[int]snapshot.Head{}
+	for _, shard := range shards {
+		o.Heads[shard] = s.on(shard).fence()
+	}
+	return nil
 }
 
 func (r *gcResult) print(w io.Writer) error {

@@ -74,6 +74,11 @@ func checkRemovable(ctx context.Context, s *session, name string) error {
 	}
 	for i := range doomed.Shards {
 		on := s.on(doomed.Shards[i].Shard)
+		if removed, err := s.repo().Tombstone(ctx, on.shard); err != nil {
+			return err
+		} else if removed != nil {
+			continue
+		}
 		st, err := on.fence().State(ctx)
 		if err != nil {
 			return err

@@ -217,9 +217,20 @@ func (s *session) fenceDeletions(text string) error {
 		if err := s.notOthers(ctx); err != nil {
 			return err
 		}
-		return f.Check(ctx, s.etcd)
+		return s.checkFence(ctx, f)
 	}
 	return nil
+}
+
+// checkFence checks the key that the parent process holds. A node's is in its shard's etcd, and a control plane's in main.
+func (s *session) checkFence(ctx context.Context, f reconcile.Fence) (err error) {
+	etcd := s.etcd
+	if strings.HasPrefix(f.Key, "/redoubt/"+s.conn.cluster+"/shards/") {
+		if etcd, err = s.fence().Client(ctx); err != nil {
+			return err
+		}
+	}
+	return f.Check(ctx, etcd)
 }
 
 // cluster returns the session's clients for package admin.
@@ -253,8 +264,9 @@ func (s *session) on(shard int) *session {
 	return &session{target: &t, etcd: s.etcd, store: s.store, keys: s.keys}
 }
 
-// repo is the cluster's snapshots.
-func (s *session) repo() *snapshot.Repo { return s.repoIf(s.notOthers) }
+// repo is the cluster's snapshots. Publishing is fenced like deleting, since the next control plane removes the files
+// of a deposed one's child.
+func (s *session) repo() *snapshot.Repo { return s.repoIf(s.conn.beforeDelete) }
 
 // repoIf is repo with another guard of what is published.
 func (s *session) repoIf(may func(context.Context) error) *snapshot.Repo {

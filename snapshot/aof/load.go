@@ -43,6 +43,8 @@ type Info struct {
 	Blank bool
 	// Base: it is the RDB file that increments belong to.
 	Base bool
+	// Snapshot is the creation time of the Redoubt snapshot that the file belongs to, or "".
+	Snapshot string
 	// Cut is how many bytes at the end were left out.
 	Cut int64
 }
@@ -109,6 +111,9 @@ func begin(r io.Reader, ks *keyspace.Keyspace, o LoadOptions, info *Info) (*requ
 		return nil, err
 	}
 	info.EmptyKeys, info.Scripts, info.Base = first.EmptyKeys, first.Scripts, first.Aux["aof-base"] == "1"
+	if first.Aux["redoubt-position"] != "" {
+		info.Snapshot = first.Aux["ctime"]
+	}
 	q := newRequests(rest, offset)
 	switch behind, err := q.r.Peek(headSize); {
 	case err != nil && !errors.Is(err, io.EOF):

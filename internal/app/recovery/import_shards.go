@@ -40,6 +40,9 @@ func ImportShards(ctx context.Context, repo *snapshot.Repo, fences Fences, o sna
 		return nil, err
 	}
 	for n := range o.Shards { // before anything is stored: the folders may be another cluster's
+		if _, err := fences(0).PlaceShard(ctx, n, ""); err != nil {
+			return nil, fmt.Errorf("import into shard %d: %w", n, err)
+		}
 		if _, err := owner(repo, fences(n), n, "redoubt snapshot import").Begin(ctx, repo, o.Alone); err != nil {
 			return nil, fmt.Errorf("import into shard %d: %w", n, err)
 		}

@@ -1,0 +1,174 @@
+package backup
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"strconv"
+
+	"github.com/redoubtdb/redoubt/control/reconcile"
+	"github.com/redoubtdb/redoubt/etcdfence"
+	"github.com/redoubtdb/redoubt/internal/app/recovery"
+	"github.com/redoubtdb/redoubt/s3segments"
+	"github.com/redoubtdb/redoubt/snapshot"
+)
+
+// seed is the data of new shards. It calls download with the URI of each of its RDB files. The nil seed is empty.
+type seed func(download func(uri string) error) error
+
+func seedOf(uris []string) seed {
+	if len(uris) == 0 {
+		return nil
+	}
+	return func(download func(string) error) error {
+		for _, uri := range uris {
+			if err := download(uri); err != nil {
+				return err
+			}
+		}
+		return nil
+	}
+}
+
+// Initialize begins a shard. With files, they are fetched and imported; RDB that cannot
+// be read is reconcile.ErrPermanent.
+func (w *Worker) Initialize(ctx context.Context, cluster string, shard int, files []string, progress func(string)) error {
+	return w.initialize(ctx, cluster, []int{shard}, seedOf(files), progress)
+}
+
+// InitializeCluster implements reconcile.ShardedSnapshotter.
+func (w *Worker) InitializeCluster(ctx context.Context, cluster string, shards int, files []string, progress func(string)) error {
+	return w.initializeCluster(ctx, cluster, shards, seedOf(files), progress)
+}
+
+func (w *Worker) initializeCluster(ctx context.Context, cluster string, count int, data seed, progress func(string)) error {
+	store, repo, err := w.on(ctx, cluster, false)
+	if err != nil {
+		return err
+	}
+	defer store.Close()
+	if in, err := recovery.FinishImport(ctx, repo, func(n int) *etcdfence.Shard { return w.shard(cluster, n) }); err != nil || in != nil {
+		return err
+	}
+	t, err := w.cluster(cluster).Topology(ctx)
+	if err != nil {
+		return err
+	}
+	if t != nil { // begin refuses a shard that should have had imported data
+		return w.initializeEach(ctx, cluster, t.Members(), progress)
+	}
+	shards := make([]int, max(count, 1))
+	for n := range shards {
+		shards[n] = n
+	}
+	return w.initialize(ctx, cluster, shards, data, progress)
+}
+
+// initializeEach begins those of some shards that do not exist yet, without data.
+func (w *Worker) initializeEach(ctx context.Context, cluster string, shards []int, progress func(string)) error {
+	for i, n := range shards {
+		progress(fmt.Sprintf("creating shard %d of %d", i+1, len(shards)))
+		if err := w.Initialize(ctx, cluster, n, nil, progress); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// initialize begins one shard, or all shards of a new sharded cluster. It does nothing if the first of them exists.
+func (w *Worker) initialize(ctx context.Context, cluster string, shards []int, data seed, progress func(string)) error {
+	st, err := w.shard(cluster, shards[0]).State(ctx)
+	if err != nil || st.Initialized {
+		return err
+	}
+	store, repo, err := w.on(ctx, cluster, false)
+	if err != nil {
+		return err
+	}
+	defer store.Close()
+	if data != nil {
+		return w.restore(ctx, store, repo, cluster, shards, data, progress)
+	}
+	if err := w.begin(ctx, store, repo, cluster, shards); err != nil {
+		return err
+	}
+	first := w.shard(cluster, shards[0])
+	if len(shards) > 1 {
+		if _, err := first.SeedTopology(ctx, len(shards)); err != nil {
+			return err
+		}
+		return w.initializeEach(ctx, cluster, shards, progress)
+	}
+	if err := first.Initialize(ctx, etcdfence.Sealed{}); !errors.Is(err, etcdfence.ErrInitialized) {
+		return err
+	}
+	return nil
+}
+
+// restore downloads the data of new shards, and has a child import it.
+func (w *Worker) restore(ctx context.Context, store *s3segments.Store, repo *snapshot.Repo, cluster string, shards []int, data seed, progress func(string)) error {
+	if e := w.encryption; len(e.Source) > 0 && len(e.Keys) == 0 {
+		return fmt.Errorf("%w: the snapshot is encrypted: give the new cluster a kms_key_arn, which need not be the same key", reconcile.ErrPermanent)
+	}
+	if err := w.cluster(cluster).RefuseSharded(ctx, "importing into one shard"); err != nil {
+		return err
+	}
+	// Only this etcd's own attempts may be removed. begin explains why another owner is refused.
+	err := w.ownership(store, cluster, shards[0]).Check(ctx)
+	if err == nil || w.cfg.Alone && errors.Is(err, s3segments.ErrNotOwner) {
+		err = w.removeAttempt(ctx, store, cluster, restored)
+	}
+	if err != nil && !errors.Is(err, s3segments.ErrNotOwner) {
+		return fmt.Errorf("initialize %s from a snapshot: %w", cluster, err)
+	}
+	if err := w.begin(ctx, store, repo, cluster, shards); err != nil {
+		return err
+	}
+	args, err := w.importArgs(ctx, cluster, shards)
+	if err != nil {
+		return err
+	}
+	var open []*os.File
+	defer func() {
+		for _, f := range open {
+			_ = f.Close() // it has no name
+		}
+	}()
+	err = data(func(uri string) error {
+		progress("downloading " + uri)
+		f, err := w.scratch()
+		if err != nil {
+			return err
+		}
+		args = append(args, "/dev/fd/"+strconv.Itoa(firstExtraFile+len(open)))
+		open = append(open, f)
+		return w.fetch(ctx, uri, f)
+	})
+	if err != nil {
+		return err
+	}
+	progress("importing")
+	out, err := w.childWith(ctx, cluster, open, args)
+	if notes := notesOf(out); w.skipped != nil && len(notes) > 0 {
+		w.skipped(notes)
+	}
+	return err
+}
+
+// importArgs are the arguments of the child that imports, except for the files.
+func (w *Worker) importArgs(ctx context.Context, cluster string, shards []int) ([]string, error) {
+	into := "--shard=" + strconv.Itoa(shards[0])
+	if len(shards) > 1 {
+		into = "--shards=" + strconv.Itoa(len(shards))
+	}
+	args := w.withKeys("snapshot", "import", "--name", restored, into)
+	databases, err := w.cluster(cluster).Parameter(ctx, "databases")
+	if databases.Value != "" {
+		args = append(args, "--databases", databases.Value)
+	}
+	if w.skipped != nil {
+		args = append(args, "--skip-unsupported")
+	}
+	return args, errors.Join(err, databases.Err)
+}
