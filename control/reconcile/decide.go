@@ -119,7 +119,7 @@ func (d *decider) run() {
 	d.reshard()
 	d.authority()
 	if d.in.Layout.Topology != nil && d.in.Slots == nil {
-		d.pend("reading the shards' slots")
+		d.pend("reading the shards' slots, which needs every etcd cluster that has had one of its shards")
 	}
 	d.spreadPrimaries()
 	if len(usable) == len(d.shards) {

@@ -135,3 +135,43 @@ func TestSnapshotRunsDuringAResharding(t *testing.T) {
 		}
 	})
 }
+
+// partlyDown has many shards in an etcd that never answers, and the last one in the main etcd.
+type partlyDown struct{ EtcdShards }
+
+const reachableShard = 4 * readsPerEtcd
+
+func (partlyDown) Layout(context.Context, string) (Layout, error) {
+	l := Layout{Topology: new(etcdfence.Topology), Etcd: map[int]string{}}
+	for n := 1; n <= reachableShard; n++ {
+		l.Topology.Shards, l.Etcd[n] = append(l.Topology.Shards, etcdfence.ShardEntry{Number: n, State: etcdfence.Active}), "east"
+	}
+	delete(l.Etcd, reachableShard)
+	return l, nil
+}
+
+func (partlyDown) State(ctx context.Context, _ string, shard int) (etcdfence.State, error) {
+	if shard != reachableShard {
+		<-ctx.Done()
+	}
+	return etcdfence.State{Initialized: true}, ctx.Err()
+}
+
+func (partlyDown) Slots(ctx context.Context, _ string) (map[int]string, error) {
+	<-ctx.Done()
+	return nil, ctx.Err()
+}
+
+func (partlyDown) Nodes(context.Context, string) ([]etcdfence.NodeInfo, error) { return nil, nil }
+
+func TestUnreachableEtcdHidesOnlyItsShards(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		d, in := New(Config{Shards: partlyDown{}}), scene(0, inClusterMode)
+		clear(in.Shards)
+		ctx, cancel := context.WithTimeout(t.Context(), d.cfg.Pass)
+		defer cancel()
+		if err := d.observeShards(ctx, &in); err != nil || len(in.Shards) != 1 || !in.Shards[reachableShard].Initialized {
+			t.Errorf("got %v, %v", in.Shards, err)
+		}
+	})
+}
