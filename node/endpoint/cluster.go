@@ -22,7 +22,7 @@ func (c *held) knownMembers() []etcdfence.NodeInfo {
 func (c *held) member(ctx context.Context) (relay.Target, error) {
 	var candidates []etcdfence.NodeInfo
 	err := c.who.Until(ctx, func() bool {
-		candidates = preferLoaded(c.knownMembers())
+		candidates = preferred(c.knownMembers())
 		return len(candidates) > 0
 	})
 	if err != nil {
@@ -36,10 +36,19 @@ func (c *held) member(ctx context.Context) (relay.Target, error) {
 	}}, nil
 }
 
-// preferLoaded leaves out the nodes that are loading, unless all are.
-func preferLoaded(nodes []etcdfence.NodeInfo) []etcdfence.NodeInfo {
-	if loaded := slices.DeleteFunc(slices.Clone(nodes), func(n etcdfence.NodeInfo) bool { return n.Role == "loading" }); len(loaded) > 0 {
-		return loaded
+// preferred leaves out the nodes that are loading, unless all are. With one shard it is the primary, if there is one:
+// that node redirects no key, so a standalone client still works after cluster mode is enabled.
+func preferred(nodes []etcdfence.NodeInfo) []etcdfence.NodeInfo {
+	if !slices.ContainsFunc(nodes, func(n etcdfence.NodeInfo) bool { return n.Shard != nodes[0].Shard }) {
+		nodes = avoiding(nodes, func(n etcdfence.NodeInfo) bool { return n.Role != "primary" })
+	}
+	return avoiding(nodes, func(n etcdfence.NodeInfo) bool { return n.Role == "loading" })
+}
+
+// avoiding leaves out some nodes, unless none would be left.
+func avoiding(nodes []etcdfence.NodeInfo, avoid func(etcdfence.NodeInfo) bool) []etcdfence.NodeInfo {
+	if rest := slices.DeleteFunc(slices.Clone(nodes), avoid); len(rest) > 0 {
+		return rest
 	}
 	return nodes
 }
