@@ -41,7 +41,7 @@ func (d *decider) listShards() {
 			continue
 		}
 		d.former = append(d.former, n)
-		if slices.ContainsFunc(d.members(n), func(m *member) bool { return !m.stopped() && !m.lost() }) {
+		if slices.ContainsFunc(d.members(n), func(m *member) bool { return m.Goal == fleet.Run || m.alive() && !m.stopped() }) {
 			listed = append(listed, n)
 		}
 	}
