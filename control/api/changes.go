@@ -77,7 +77,10 @@ func changeOptions(query string, now time.Time) (o changes.Options, err error) {
 func (a *API) streamChanges(ctx context.Context, r *request, c *wire.Resource[spec.Cluster], o changes.Options) error {
 	var held bytesize.Size
 	// One that is resumed in the middle of its snapshot loads the data unasked.
-	if from, _ := changes.ParsePosition(strings.TrimSpace(r.URL.Query().Get("from"))); o.LoadsData() || from.Snapshot {
+	switch from, _ := changes.ParsePosition(strings.TrimSpace(r.URL.Query().Get("from"))); {
+	case o.Values, o.Deltas:
+		held = c.Spec.NodeMemory * bytesize.Size(max(c.Spec.NumShards, len(reportedStatus(c).Shards), 1))
+	case o.Snapshot, from.Snapshot: // which holds one shard at a time
 		held = c.Spec.NodeMemory
 	}
 	out, err := a.streamLines(ctx, r, a.changesRoute(), c, held, func(ctx context.Context, out *lines, begin func()) error {
@@ -101,10 +104,14 @@ func (a *API) streamChanges(ctx context.Context, r *request, c *wire.Resource[sp
 	return nil
 }
 
+func reportedStatus(c *wire.Resource[spec.Cluster]) (status spec.ClusterStatus) {
+	_ = json.Unmarshal(c.Status, &status) // there is none until the reconciler has looked
+	return status
+}
+
 // masterKeys are all that a cluster's log may be encrypted under.
 func masterKeys(c *wire.Resource[spec.Cluster]) []string {
-	var status spec.ClusterStatus
-	_ = json.Unmarshal(c.Status, &status) // there is none until the reconciler has looked
+	status := reportedStatus(c)
 	if key := c.Spec.EncryptionKey(); key != "" && !slices.Contains(status.EncryptionKeys, key) {
 		return append(status.EncryptionKeys, key)
 	}

@@ -108,6 +108,19 @@ func TestStreamsAreBounded(t *testing.T) {
 	shop.do(200, "GET clusters/shop")
 }
 
+func TestStreamOfManyShards(t *testing.T) {
+	admin, _ := twoTeams(t)
+	admin.do(201, `POST clusters {"name":"wide","node_memory":"1GiB","acl_name":"open-access","num_shards":2}`)
+	const once = "GET clusters/wide/changes?once=true"
+	admin.do(413, once+"&values=true")
+	admin.do(200, once+"&snapshot=true")
+	var position []string
+	for shard := range 500 {
+		position = append(position, fmt.Sprintf("%d%%3A1234567890-1234567890-0123456789abcdef", shard))
+	}
+	admin.do(200, once+"&from="+strings.Join(position, "%2C"))
+}
+
 func FuzzChangeOptions(f *testing.F) {
 	f.Add("from=-10m&match=a*&db=3&values=true")
 	f.Fuzz(func(t *testing.T, query string) {

@@ -95,7 +95,7 @@ func TestOpenAPIFields(t *testing.T) {
 		"Bytes": reflect.TypeFor[browse.Bytes](), "Key": reflect.TypeFor[browse.Key](), "KeyPage": reflect.TypeFor[browse.Keys](), "Database": reflect.TypeFor[browse.Database](),
 		"ValuePage": reflect.TypeFor[browse.Value](), "ValueItem": reflect.TypeFor[browse.Item](),
 		"ConsumerGroup": reflect.TypeFor[browse.Group](), "Consumer": reflect.TypeFor[browse.Consumer](), "SearchProgress": reflect.TypeFor[wire.SearchProgress](),
-		"RestoreRequest": reflect.TypeFor[wire.RestoreRequest](), "RestoreBasis": reflect.TypeFor[wire.RestoreBasis](), "RestorePlan": reflect.TypeFor[wire.RestorePlan](),
+		"RestoreRequest": reflect.TypeFor[wire.RestoreRequest](), "RestoreBasis": reflect.TypeFor[wire.RestoreBasis](), "RestorePoint": reflect.TypeFor[wire.RestorePoint](), "RestoreShard": reflect.TypeFor[wire.RestoreShard](), "RestorePlan": reflect.TypeFor[wire.RestorePlan](),
 		"RestoreKeys": reflect.TypeFor[wire.RestoreKeys](), "RestoreKey": reflect.TypeFor[wire.RestoreKey](), "StartRestore": reflect.TypeFor[wire.StartRestore](),
 		"Restore": reflect.TypeFor[wire.Restore](), "RestoreProgress": reflect.TypeFor[wire.RestoreProgress](),
 		"CreatedToken": reflect.TypeFor[wire.CreatedToken](), "Problem": reflect.TypeFor[wire.Problem](), "FieldProblem": reflect.TypeFor[spec.Problem](),

@@ -19,7 +19,7 @@ const (
 	readTimeout   = 30 * time.Second
 	writeTimeout  = 30 * time.Second
 	idleTimeout   = 2 * time.Minute
-	maxHeader     = 16 << 10
+	maxHeader     = 64 << 10 // a position in the URL takes about 45 bytes per shard
 	maxConns      = 1024
 	// closeTimeout is what requests have to end in.
 	closeTimeout = 5 * time.Second

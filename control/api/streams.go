@@ -47,7 +47,7 @@ func (s *streams) take(token string, data bytesize.Size) (done func(), err error
 	switch {
 	case data > s.memory:
 		return nil, &refusal{status: http.StatusRequestEntityTooLarge, kind: wire.ProblemTooLarge, title: "Too large", detail: fmt.Sprintf(
-			"values, deltas and snapshot need the cluster's node_memory, %s, but the control plane's --changes-memory is %s: raise it, or %s", data, s.memory, elsewhere)}
+			"values, deltas and snapshot need the node_memory of each shard that they hold, %s in total, but the control plane's --changes-memory is %s: raise it, or %s", data, s.memory, elsewhere)}
 	case s.open >= maxStreams || s.of[token] >= maxStreamsOfToken:
 		return nil, busy("a control plane serves at most %d streams, and %d per token: close one, or %s", maxStreams, maxStreamsOfToken, elsewhere)
 	case s.taken+data > s.memory:

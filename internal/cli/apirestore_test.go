@@ -181,22 +181,27 @@ func TestRestoreWithAToken(t *testing.T) {
 	changesMatchDirectAccess(t, l, reader, key)
 }
 
-// changesMatchDirectAccess also switches one position file from the control plane to etcd and S3, and back.
-func changesMatchDirectAccess(t *testing.T, l *laptop, reader tenant, key string) {
-	e := l.ready()
+// directAccess returns a function that runs the program on the cluster shop with etcd and S3, and returns its output.
+func (l *laptop) directAccess(flags ...string) func(args ...string) string {
+	t, e := l.t, l.ready()
 	store := e.StoreConfig()
-	direct := func(args ...string) string {
+	return func(args ...string) string {
 		t.Helper()
 		out, code, err := testenv.Run(t.Context(), testenv.Command{
 			Name: "direct", Path: testenv.Redoubt(t), Env: []string{"AWS_ACCESS_KEY_ID=" + store.AccessKey, "AWS_SECRET_ACCESS_KEY=" + store.SecretKey},
-			Args: append(args, "--cluster", "shop", "--etcd", e.Etcd[0], "--store", store.URL, "--store-endpoint", store.Endpoint,
-				"--store-path-style", "--region", store.Region, "--encryption-key", "file:"+key, "--log-level", "error"),
+			Args: append(append(args, flags...), "--cluster", "shop", "--etcd", e.Etcd[0], "--store", store.URL, "--store-endpoint", store.Endpoint,
+				"--store-path-style", "--region", store.Region),
 		})
 		if err != nil || code != 0 {
 			t.Fatalf("%q: %d, %v\n%s", args, code, err, out)
 		}
 		return out
 	}
+}
+
+// changesMatchDirectAccess also switches one position file from the control plane to etcd and S3, and back.
+func changesMatchDirectAccess(t *testing.T, l *laptop, reader tenant, key string) {
+	direct := l.directAccess("--encryption-key", "file:"+key, "--log-level", "error")
 	for _, form := range []string{"--values", "--deltas"} {
 		args := []string{"changes", "--from", "oldest", "--once", "--json", form}
 		if got, want := reader.run(exitOK, "FLUSHALL", args...), direct(args...); got != want {

@@ -41,10 +41,13 @@ func (s *Source) ownedAt(ctx context.Context, at wal.Position, latest slot.Set) 
 	return latest, err
 }
 
-// publishedSlots returns the slots that a shard has published, or else those that it starts with.
+// publishedSlots returns the slots that a shard has published, or else those that it starts with. A removed shard has none.
 func publishedSlots(entry *etcdfence.ShardEntry, published etcdfence.Slots) slot.Set {
 	if st := published[entry.Number]; st != nil {
 		return st.Owned()
+	}
+	if entry.State == etcdfence.Removed {
+		return slot.Set{}
 	}
 	return entry.Initial
 }

@@ -44,6 +44,8 @@ type Config struct {
 	Cluster string
 	Shard   int
 	Logger  *slog.Logger
+	// Transport sends the requests; nil: http.DefaultTransport.
+	Transport http.RoundTripper
 }
 
 // Sender posts to one URL.
@@ -64,7 +66,7 @@ func New(c Config) (*Sender, error) {
 		return nil, fmt.Errorf("%w: http:// sends the data to %s unencrypted: use https://, or allow it with --webhook-plain", changes.ErrOptions, u.Host)
 	}
 	s := &Sender{c: c, host: u.Host, client: &http.Client{
-		Timeout: tryTimeout,
+		Timeout: tryTimeout, Transport: c.Transport,
 		// A redirect would take the data elsewhere, or become a GET whose success says nothing.
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 	}}
