@@ -43,6 +43,9 @@ type etcdClient struct {
 	name string
 }
 
+// removed reports whether the etcd has left the registry. The keys of its former shards are in main by then.
+func (cli *etcdClient) removed() bool { return cli.name != etcdset.Main && cli.Ctx().Err() != nil }
+
 // connTo returns a conn to a registered etcd. It does no I/O.
 func (c *common) connTo(name string) *conn {
 	return &conn{common: c, locate: func(context.Context) (string, bool, error) { return name, true, nil }}
@@ -50,8 +53,9 @@ func (c *common) connTo(name string) *conn {
 
 // client makes one attempt to find the etcd's client.
 func (c *conn) client(ctx context.Context) (*etcdClient, error) {
-	if bound := c.bound.Load(); bound != nil {
-		return bound, nil
+	was := c.bound.Load()
+	if was != nil && !was.removed() {
+		return was, nil
 	}
 	name, final, err := c.locate(ctx)
 	if err != nil {
@@ -64,7 +68,7 @@ func (c *conn) client(ctx context.Context) (*etcdClient, error) {
 	if !final {
 		return &etcdClient{cli, name}, nil
 	}
-	c.bound.CompareAndSwap(nil, &etcdClient{cli, name})
+	c.bound.CompareAndSwap(was, &etcdClient{cli, name})
 	return c.bound.Load(), nil
 }
 

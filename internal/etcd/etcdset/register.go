@@ -28,7 +28,7 @@ var nameForm = regexp.MustCompile(`^[a-z0-9][a-z0-9-]{0,39}$`)
 // under another name. A name can be given to a different etcd only while the previous one does not answer.
 // Repeating a registration contacts only main. Errors: ErrInvalid, ErrConflict.
 func Register(ctx context.Context, main *clientv3.Client, name string, endpoints []string) error {
-	if err := check(name, endpoints, main.Endpoints()); err != nil {
+	if err := Check(name, endpoints, main.Endpoints()); err != nil {
 		return fmt.Errorf("%w: %w", ErrInvalid, err)
 	}
 	for {
@@ -53,8 +53,8 @@ func Register(ctx context.Context, main *clientv3.Client, name string, endpoints
 	}
 }
 
-// check validates a registration by itself.
-func check(name string, endpoints, mainEndpoints []string) error {
+// Check validates a registration without contacting any etcd.
+func Check(name string, endpoints, mainEndpoints []string) error {
 	switch {
 	case name == Main:
 		return fmt.Errorf("the name %q is reserved for the etcd given by --etcd", Main)

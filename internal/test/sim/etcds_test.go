@@ -102,7 +102,6 @@ func TestSnapshotsAcrossEtcdsOutliveARetiredOne(t *testing.T) {
 			c.t.Error(err)
 		}
 
-		c.NewShard(1, nil) // for a handle that has not seen the retired etcd
 		layouts := map[string]bool{}
 		for at, cut := range cuts {
 			layouts[c.checkCut(chain, cut, at)] = true
