@@ -32,6 +32,8 @@ type Owner struct {
 	Etcd       []string  `json:"etcd,omitempty"` // where the one who wrote this reached it
 	By         string    `json:"by"`             // the one who wrote this, for people
 	Time       time.Time `json:"time"`
+	// EtcdName is the name under which an additional etcd was registered. It is empty for the main one.
+	EtcdName string `json:"etcd_name,omitempty"`
 }
 
 // Number is the shard's.

@@ -44,6 +44,9 @@ func (r *Repo) createCut(ctx context.Context, c Cluster, o CreateOptions, m *Man
 	if err := r.checkFree(ctx, m.Name); err != nil {
 		return err
 	}
+	if err := r.refuseUnfinished(ctx, m.Name); err != nil {
+		return err
+	}
 	p := newMeter(o.Progress)
 	parts, err := r.planCut(ctx, c, o.At, p)
 	if err != nil {

@@ -27,6 +27,24 @@ type ownershipReader struct {
 // errEnough stops reading a file or a log.
 var errEnough = errors.New("enough was read")
 
+// Ownership reads a shard's slots and moves at the end of its log, without its keys. It is nil if the log has none.
+// Without a head, the log ends in object storage. With an error, it returns the last ownership that was read.
+func (r *Repo) Ownership(ctx context.Context, shard int, head Head) (*migration.State, error) {
+	head, err := r.headOrStored(ctx, shard, head)
+	if err != nil {
+		return nil, err
+	}
+	state, err := head.State(ctx)
+	if err != nil {
+		return nil, err
+	}
+	o, err := r.shardLog(shard, head).ownershipAt(ctx, slot.Set{}, state.Tail)
+	if !o.logged {
+		return nil, err
+	}
+	return o.state, err
+}
+
 // ownershipAt returns a reader that stands at an entry. initial are the slots that the shard has until its log says otherwise.
 func (l *shardLog) ownershipAt(ctx context.Context, initial slot.Set, upTo uint64) (*ownershipReader, error) {
 	for try := 1; ; try++ {

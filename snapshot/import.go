@@ -196,6 +196,9 @@ func (r *Repo) importTargets(ctx context.Context, o ImportOptions) ([]Source, er
 	if o.Alone { // no manifest has these shards
 		return targets, r.store.Delete(ctx, files...)
 	}
+	if len(targets) > 1 {
+		return targets, r.refuseUnfinished(ctx, o.Name)
+	}
 	return targets, nil
 }
 

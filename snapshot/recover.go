@@ -9,8 +9,12 @@ import (
 	"time"
 
 	"github.com/redoubtdb/redoubt/etcdfence"
+	"github.com/redoubtdb/redoubt/internal/slot/migration"
 	"github.com/redoubtdb/redoubt/s3segments"
 )
+
+// ErrNoData reports a shard of which nothing was sealed. It is an ErrNotFound.
+var ErrNoData = fmt.Errorf("%w: object storage holds neither segments nor snapshots of the shard", ErrNotFound)
 
 // RecoverOptions say how far to recover.
 type RecoverOptions struct {
@@ -38,6 +42,8 @@ type Recovered struct {
 	Level     int       `json:"level"` // that nodes must read, see etcdfence.Shard.Level
 	// Sharded says that the shard belongs to a sharded cluster.
 	Sharded bool `json:"sharded,omitempty"`
+	// Ownership is its slots and moves at Position.
+	Ownership *migration.State `json:"ownership,omitempty"`
 	// Refused says what was wrong with damaged snapshots that were passed over.
 	Refused []string `json:"refused,omitempty"`
 	// Beyond are snapshots and segments past Position, or of the other history. They
@@ -72,7 +78,7 @@ func (r *Recovered) Sealed(now time.Time) etcdfence.Sealed {
 // later ones. It loads the newest good snapshot and applies all segments behind it,
 // so that what it answers has been proved to load. It changes nothing.
 //
-// Errors: ErrNotFound when there is nothing of the shard; *s3segments.MissingError and
+// Errors: ErrNoData when there is nothing of the shard; *s3segments.MissingError and
 // *s3segments.DamagedError, saying up to where the log is whole; ErrBeyondLog and
 // ErrPlan for an UpTo that cannot be; ErrNewerFormat.
 func (r *Repo) Recover(ctx context.Context, shard int, o RecoverOptions) (*Recovered, error) {
@@ -107,7 +113,7 @@ func (r *Repo) recover(ctx context.Context, shard int, o RecoverOptions) (*Recov
 	}
 	infos, all = rec.leaveOut(o.Parting, infos, all)
 	if len(infos) == 0 && len(all) == 0 {
-		return nil, fmt.Errorf("%w: object storage holds neither segments nor snapshots of the shard (%s)", ErrNotFound, r.store.URL(""))
+		return nil, fmt.Errorf("%w (%s)", ErrNoData, r.store.URL(""))
 	}
 	rec.look(infos, all, limit)
 	p := newMeter(o.Progress)
@@ -130,7 +136,7 @@ func (r *Repo) recover(ctx context.Context, shard int, o RecoverOptions) (*Recov
 		return nil, errors.Join(append([]error{err}, refused...)...)
 	}
 	p.end()
-	rec.Sharded = st.ks.Ownership() != nil
+	rec.Ownership, rec.Sharded = st.ks.Ownership(), st.ks.Ownership() != nil
 	rec.Position, rec.EntryTime, rec.Level = Position(st.pos), entryTime(st.entryTime), st.level
 	counts := Shard{}
 	counts.count(st.ks)

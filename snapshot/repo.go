@@ -195,7 +195,14 @@ const unfinishedAge = time.Hour
 // without its data. What a snapshotter left behind that did not get to the
 // manifest is deleted once it is an hour old; before that Remove answers
 // ErrNameTaken. Error: ErrNotFound when there is nothing.
-func (r *Repo) Remove(ctx context.Context, name string) error {
+func (r *Repo) Remove(ctx context.Context, name string) error { return r.remove(ctx, name, false) }
+
+// RemoveAbandoned is Remove for a caller who knows that no process is creating the snapshot. It does not wait an hour.
+func (r *Repo) RemoveAbandoned(ctx context.Context, name string) error {
+	return r.remove(ctx, name, true)
+}
+
+func (r *Repo) remove(ctx context.Context, name string, abandoned bool) error {
 	if err := CheckName(name); err != nil {
 		return err
 	}
@@ -218,8 +225,8 @@ func (r *Repo) Remove(ctx context.Context, name string) error {
 		return fmt.Errorf("remove snapshot %s: %w", name, err)
 	case !published && len(data) == 0:
 		return fmt.Errorf("%w: %s", ErrNotFound, name)
-	case !published && r.now().Sub(newest) < unfinishedAge:
-		return fmt.Errorf("%w: %s is being created, or was abandoned less than %v ago", ErrNameTaken, name, unfinishedAge)
+	case !published && !abandoned && r.now().Sub(newest) < unfinishedAge:
+		return fmt.Errorf("%w: %s is being created, or was abandoned less than %v ago; if no process is creating it, add --force", ErrNameTaken, name, unfinishedAge)
 	case published:
 		if err := r.store.Delete(ctx, manifestKey(name)); err != nil {
 			return fmt.Errorf("remove snapshot %s: %w", name, err)

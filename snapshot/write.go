@@ -144,10 +144,20 @@ func (r *Repo) upload(ctx context.Context, file *scratch, name string, s *Shard)
 	}
 	err = r.store.PutFile(ctx, s.RDB.Key, file.object(f), s.RDB.Size, s3segments.PutOptions{IfNoneMatch: true, Metadata: about})
 	if errors.Is(err, s3segments.ErrExists) {
-		return fmt.Errorf("%w: %s is being created by another process, "+
-			"or was abandoned; remove it first or use another name: %w", ErrNameTaken, name, err)
+		return fmt.Errorf("%w: %w", unfinished(name), err)
 	}
 	return err
+}
+
+// unfinished is the ErrNameTaken for a name that has files and no manifest.
+func unfinished(name string) error {
+	return fmt.Errorf("%w: %[2]s is being created by another process, or was abandoned. "+
+		"Use another name or, if that process has exited, run `redoubt snapshot rm --force %[2]s`", ErrNameTaken, name)
+}
+
+// refuseUnfinished fails before a snapshot of several shards is built in vain. The files in its way may be of any shard.
+func (r *Repo) refuseUnfinished(ctx context.Context, name string) error {
+	return r.store.List(ctx, prefix+name+"/", func(s3segments.ObjectInfo) error { return unfinished(name) })
 }
 
 // readBack reads a stored file again and compares it with what was sent.

@@ -173,3 +173,17 @@ func TestSnapshotIsRepeatedOverTheFilesOfAKilledChild(t *testing.T) {
 	}
 	b.wantSnapshot("shop", "s", 2, 0)
 }
+
+func TestSnapshotFromBeforeShardingIsReplacedWhenRemoved(t *testing.T) {
+	t.Parallel()
+	b, ctx := newBench(t), t.Context()
+	must(t, b.initialize("shop"))
+	b.wantSnapshot("shop", "base", 1, 0)
+	_, err := etcdfence.OpenCluster(b.cli, "shop", etcdfence.Options{}).UpdateTopology(ctx, func(*etcdfence.Topology) error { return nil })
+	must(t, err)
+	if past, err := b.Past(ctx, "shop", 0); err != nil || len(past.Spare) > 0 {
+		t.Errorf("%+v, %v", past, err)
+	}
+	must(t, b.Remove(ctx, "shop", "base"))
+	b.wantObjects("snapshots/automatic-0000-", true)
+}

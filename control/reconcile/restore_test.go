@@ -2,6 +2,7 @@ package reconcile
 
 import (
 	"context"
+	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -22,17 +23,22 @@ func TestDecideRetention(t *testing.T) {
 			}
 		})
 	}
+	sharded := func(in Input) Input {
+		in.Log = Log{Sharded: true}
+		return in
+	}
 	for name, c := range map[string]struct {
 		in   Input
 		want []string
 	}{
-		"the first":                       {with(day, 1, ""), []string{"system snapshot"}},
-		"one a day":                       {with(day, 1, "", 24), []string{"system snapshot"}},
-		"no more":                         {with(day, 1, "", 23), nil},
-		"none of an idle cluster":         {with(day, 0, "", 99), nil},
-		"none without a retention":        {with(0, 1, "", 99), nil},
-		"only spare ones go":              {with(day, 1, "b c d", 30, 3, 2, 1), []string{"delete snapshot b"}},
-		"none goes while that is unknown": {with(day, 1, "", 30, 3, 2, 1), nil},
+		"the first":                             {with(day, 1, ""), []string{"system snapshot"}},
+		"one a day":                             {with(day, 1, "", 24), []string{"system snapshot"}},
+		"no more":                               {with(day, 1, "", 23), nil},
+		"none of an idle cluster":               {with(day, 0, "", 99), nil},
+		"none without a retention":              {with(0, 1, "", 99), nil},
+		"only spare ones go":                    {with(day, 1, "b c d", 30, 3, 2, 1), []string{"delete snapshot b"}},
+		"a sharded cluster keeps only its base": {sharded(with(0, 1, "b", 99, 2, 1)), []string{"delete snapshot b"}},
+		"none goes while that is unknown":       {with(day, 1, "", 30, 3, 2, 1), nil},
 	} {
 		t.Run(name, func(t *testing.T) { compare(t, Decide(c.in), c.want, "-") })
 	}
@@ -67,6 +73,44 @@ func TestSourceOutlivesItsRestore(t *testing.T) {
 				t.Errorf("restored: %t; purged %q, removed %q, %v", restored, w.purged, w.removed, err)
 			}
 			restored = true
+		}
+	})
+}
+
+// maintained is a sharded cluster that records whether a short log is due at the ages of an hour and a day.
+type maintained struct {
+	worldSnapshotter
+	due *[]bool
+}
+
+func (maintained) Log(context.Context, string) (Log, error) { return Log{Sharded: true}, nil }
+
+func (maintained) InitializeCluster(context.Context, string, int, []string, func(string)) error {
+	return errOneShard
+}
+
+func (maintained) InitializeClusterFrom(context.Context, string, int, Origin, func(string)) error {
+	return errOneShard
+}
+
+func (m maintained) Maintain(_ context.Context, _ string, due func(Log, time.Duration) bool, _ func(string)) error {
+	*m.due = append(*m.due, due(Log{Bytes: 1}, time.Hour), due(Log{Bytes: 1}, day))
+	return nil
+}
+
+func TestShardsAreMaintainedRegularly(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		var due []bool
+		w := newWorld(t)
+		d := New(Config{Store: w, Fleet: worldFleet{w}, Shards: worldShards{w}, Snapshotter: maintained{worldSnapshotter{w}, &due}})
+		d.jobs = newJobs(t.Context(), 2, time.Now)
+		for range 3 {
+			d.logOf(t.Context(), &Cluster{Name: "shop", Status: spec.ClusterStatus{ObservedVersion: 1}}, nil, day)
+			time.Sleep(logEvery / 2)
+		}
+		if d.jobs.running.Wait(); !slices.Equal(due, []bool{false, true, false, true}) {
+			t.Errorf("due: %v", due)
 		}
 	})
 }

@@ -227,7 +227,7 @@ func runDev(cmd *cobra.Command, c dev.Config, follow *devFollow) error {
 		return startError(ctx, err, c.Dir)
 	}
 	if r := d.Recovered(); r != nil {
-		fmt.Fprintln(out, describeRecovery(r))
+		fmt.Fprintln(out, describeRecoveries(r))
 	}
 	if in := d.Imported(); in != nil {
 		describeImport(out, in, time.Since(began))

@@ -76,7 +76,7 @@ func TestEtcdFolderPutBack(t *testing.T) {
 	}
 	cfg.Recover = true
 	d = startDev(t, cfg)
-	if got := countKeys(t, d, "after"); got != 200 || d.Recovered().Aside != nil {
+	if got := countKeys(t, d, "after"); got != 200 || d.Recovered().Shards[0].Aside != nil {
 		t.Errorf("%d of 200 keys, recovered %+v", got, d.Recovered())
 	}
 	writeKeys(t, d, dir, "then", 5, true)

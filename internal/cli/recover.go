@@ -14,7 +14,7 @@ import (
 
 func newRecover() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "recover", Short: "Rebuild a shard after etcd is lost or restored from a backup",
+		Use: "recover", Short: "Rebuild a cluster after etcd is lost or restored from a backup",
 		Long: `Disaster recovery: rebuilds a shard in a new, empty etcd from object storage alone,
 after the old etcd is permanently lost. The command loads the newest valid snapshot and
 all later segments, reports the last entry that it recovered, and initializes the new
@@ -39,6 +39,14 @@ run this command against its etcd with --keep-etcd.
 If a segment is damaged or missing, the command names it and reports the last entry
 before it. Use --up-to to recover up to that entry; later entries are set aside.
 
+In a sharded cluster, the command recovers every shard that needs it, and rebuilds the
+list of shards if that is lost or outdated. Shards whose etcd has survived keep their log
+heads, and their nodes may keep running. Register the additional etcd clusters first: a
+surviving one as it was, and an empty one under the name of a lost one. --shard on the
+command line limits the recovery to one shard, as long as etcd lists all shards.
+
+If the command is interrupted, run it again.
+
 To recover a "redoubt dev", use "redoubt dev --recover".
 
 ` + exitHelp,
@@ -50,6 +58,7 @@ To recover a "redoubt dev", use "redoubt dev --recover".
 	cmd.Flags().BoolVar(&o.DryRun, "dry-run", false, "report what would be recovered without changing anything")
 	cmd.Flags().BoolVar(&o.KeepEtcd, "keep-etcd", false, "if the logs in etcd and object storage have diverged, keep the one in etcd")
 	cmd.Flags().Uint64Var(&o.UpTo, "up-to", 0, "last entry to recover, which must be the end of a segment or snapshot (default: all entries)")
+	cmd.Flags().StringSliceVar(&o.LostEtcds, "lost-etcd", nil, "`name` of an additional etcd that was lost together with the main one; its shards are recovered into the registered ones")
 	asJSON := addJSON(cmd)
 	t := addTarget(cmd)
 	resolve := cmd.PreRunE
@@ -66,7 +75,8 @@ To recover a "redoubt dev", use "redoubt dev --recover".
 		}
 		p := newProgress(cmd.ErrOrStderr(), "reading object storage")
 		o.Progress = p.snapshot
-		r, err := recovery.Shard(cmd.Context(), s.repo(), s.fence(), s.shard, o)
+		cluster := recovery.Cluster{Name: s.conn.cluster, Etcd: s.etcd, Repo: s.repo()}
+		r, err := cluster.Recover(cmd.Context(), s.shard, s.sources.from["shard"] == fromFlag, o)
 		p.done()
 		if errors.Is(err, recovery.ErrKnown) {
 			return fmt.Errorf("%w.\nThere is nothing to recover: start the shard's nodes and they will load their data", err)
@@ -77,22 +87,50 @@ To recover a "redoubt dev", use "redoubt dev --recover".
 		if err != nil {
 			return err
 		}
-		if *asJSON {
+		if *asJSON && r.Members == nil {
+			return printJSON(cmd.OutOrStdout(), r.Shards[0])
+		} else if *asJSON {
 			return printJSON(cmd.OutOrStdout(), r)
 		}
-		fmt.Fprintln(cmd.OutOrStdout(), describeRecovery(r))
+		fmt.Fprintln(cmd.OutOrStdout(), describeRecoveries(r))
 		if o.DryRun {
 			_, err = fmt.Fprintln(cmd.OutOrStdout(), "\nNothing was changed (--dry-run).")
+		} else if r.Members != nil {
+			_, err = fmt.Fprintf(cmd.OutOrStdout(), "\nStart the nodes of shards %v. A recovered shard serves once all of them have a primary.\n", r.Members)
 		} else {
-			_, err = fmt.Fprintf(cmd.OutOrStdout(), "\nShard %d is rebuilt in etcd. Start its nodes.\n", r.Shard)
+			_, err = fmt.Fprintf(cmd.OutOrStdout(), "\nShard %d is rebuilt in etcd. Start its nodes.\n", s.shard)
 		}
 		return err
 	})
 	return cmd
 }
 
+// describeRecoveries describes each recovered shard, and then a sharded cluster as a whole.
+func describeRecoveries(r *recovery.Result) string {
+	var parts []string
+	for _, shard := range r.Shards {
+		parts = append(parts, describeRecovery(shard))
+	}
+	if r.TopologyRebuilt {
+		parts = append(parts, fmt.Sprintf("The list of shards is rebuilt from their logs: %v. If a resharding was in progress, start it again.", r.Members))
+	}
+	if len(r.Intact) > 0 {
+		parts = append(parts, fmt.Sprintf("Shards %v need no recovery and keep their log heads.", r.Intact))
+	}
+	if len(r.Removed) > 0 {
+		parts = append(parts, fmt.Sprintf("Shards %v were removed by resharding. Do not start their nodes.", r.Removed))
+	}
+	for _, note := range r.Notes {
+		parts = append(parts, "Note: "+note+".")
+	}
+	return strings.Join(parts, "\n\n")
+}
+
 // describeRecovery says exactly what a recovery gives back and what not.
 func describeRecovery(r *snapshot.Recovered) string {
+	if r.Digest == "" && !r.KeptEtcd {
+		return fmt.Sprintf("Shard %d has no log in object storage, and starts empty. Any writes to it are lost.", r.Shard)
+	}
 	var b strings.Builder
 	from := "the start of the log"
 	if r.Snapshot != "" {

@@ -154,7 +154,19 @@ func TestCommandsOnAShardedCluster(t *testing.T) {
 		stop()
 	}
 	c.newEtcd(t)
-	if _, stderr, code := cli(t, line("recover")...); code != exitFailed || !strings.Contains(stderr, "the cluster is sharded, and redoubt recover does not") {
-		t.Errorf("recover without the topology: exit code %d, %s", code, stderr)
+	wantContains(t, "a dry run", mustCLI(t, line("recover --dry-run")...), "Recovered shard 1")
+	wantContains(t, "recover", mustCLI(t, line("recover")...), "The list of shards is rebuilt from their logs: [0 1]")
+	if _, stderr, code := cli(t, line("recover")...); code != exitFailed || !strings.Contains(stderr, "nothing to recover") {
+		t.Errorf("a second recover: exit code %d, %s", code, stderr)
 	}
+	second := testenv.FreeAddr(t)
+	runInBackground(t, line("node")...)
+	runInBackground(t, line(fmt.Sprintf("node --shard 1 --node-id n2 --listen %s --metrics-listen %s", second, testenv.FreeAddr(t)))...)
+	other := client(t, second)
+	testenv.Eventually(t, patience, "the recovered shards serve", func(ctx context.Context) error {
+		if bar, foo := conn.Get(ctx, "bar"), other.Get(ctx, "foo"); bar.Val() != "sharded" || foo.Val() != "moves" {
+			return fmt.Errorf("%v, %v", bar, foo)
+		}
+		return nil
+	})
 }

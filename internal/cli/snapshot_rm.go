@@ -22,20 +22,25 @@ The command refuses if the shard's data could not be loaded without this snapsho
 is the case when the segments before it have been deleted and no other snapshot covers
 them. Create another snapshot first, or use --force and accept the data loss.
 
+The files of an unfinished snapshot are removed only once they are an hour old, because
+another process may be creating it. If that process has exited, use --force.
+
 ` + exitHelp,
 		Example: "  redoubt snapshot rm first",
 		Args:    oneArg("snapshot name"),
 	}
-	force := cmd.Flags().Bool("force", false, "remove the snapshot even if the data cannot be loaded without it")
+	force := cmd.Flags().Bool("force", false, "remove the snapshot even if the data cannot be loaded without it, or if it is unfinished")
 	asJSON := addJSON(cmd)
 	t := addTarget(cmd)
 	cmd.RunE = withTarget(t, func(cmd *cobra.Command, s *session, args []string) error {
+		remove := s.repo().RemoveAbandoned
 		if !*force {
+			remove = s.repo().Remove
 			if err := checkRemovable(cmd.Context(), s, args[0]); err != nil {
 				return err
 			}
 		}
-		if err := s.repo().Remove(cmd.Context(), args[0]); err != nil {
+		if err := remove(cmd.Context(), args[0]); err != nil {
 			return err
 		}
 		if *asJSON {

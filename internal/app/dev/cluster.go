@@ -35,8 +35,6 @@ func (c *Config) checkCluster() error {
 	switch {
 	case c.Shards < 0 || c.Shards > MaxShards:
 		return fmt.Errorf("--shards must be between 1 and %d, not %d", MaxShards, c.Shards)
-	case c.Shards > 1 && c.Recover:
-		return errors.New("--recover does not support sharded clusters")
 	case c.Shards > 0:
 		return c.enableCluster("--shards")
 	case c.Settings.ClusterEnabled:
@@ -79,14 +77,16 @@ func (d *Dev) findShards(ctx context.Context) error {
 		if err := d.cfg.enableCluster("the sharded cluster in " + d.cfg.Dir); err != nil {
 			return fmt.Errorf("%w: %w", ErrConfig, err)
 		}
-		if d.cfg.Recover {
-			return d.cluster().RefuseSharded(ctx, "--recover")
-		}
 	}
+	return d.endLastRun(ctx, d.shards)
+}
+
+// endLastRun waits until the nodes of the last run have exited, and ends their terms.
+func (d *Dev) endLastRun(ctx context.Context, shards []int) error {
 	if err := d.lockChildren(ctx, d.cfg.Settings.ClusterEnabled); err != nil {
 		return err
 	}
-	for _, shard := range d.shards {
+	for _, shard := range shards {
 		if err := d.revokeDead(ctx, shard); err != nil {
 			return err
 		}

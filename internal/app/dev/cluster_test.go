@@ -9,6 +9,7 @@ import (
 	"io"
 	"net/http"
 	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -35,7 +36,6 @@ func TestClusterFlagsThatDoNotCombine(t *testing.T) {
 		"--shards cannot be combined with --primary-port":          {Shards: 3, PrimaryPort: 7000},
 		"--shards cannot be combined with --sentinel-port":         {Shards: 1, Sentinel: 7000},
 		"--cluster-enabled cannot be combined with --cluster-port": {Settings: enabled, ClusterPort: 7000},
-		"--recover does not support":                               {Shards: 2, Recover: true},
 		"and for --cluster-port":                                   {Port: 7000, Replicas: 1, ClusterPort: 7001},
 	} {
 		cfg.Dir, cfg.Program = "dir", "redoubt"
@@ -136,9 +136,13 @@ func TestShardedDev(t *testing.T) {
 	_, err = Start(t.Context(), plain)
 	wantConfigError(t, err, "cannot be combined with --reader-port")
 	plain.ReaderPort = 0
-	e = start(t, plain).Endpoints()
-	db = clusterClient(t, &redis.ClusterOptions{Addrs: []string{e.ClusterEndpoint}})
-	if got := db.Get(t.Context(), "a").Val() + db.Get(t.Context(), "b").Val(); got != "ab" || !slices.Equal(e.Shards(), []int{1}) {
-		t.Errorf("a restart without flags has the shards %v and the values %q", e.Shards(), got)
+	for _, plain.Recover = range []bool{false, true} {
+		d = start(t, plain)
+		e = d.Endpoints()
+		db = clusterClient(t, &redis.ClusterOptions{Addrs: []string{e.ClusterEndpoint}})
+		if got := db.Get(t.Context(), "a").Val() + db.Get(t.Context(), "b").Val(); got != "ab" || !slices.Equal(e.Shards(), []int{1}) {
+			t.Errorf("a restart with --recover=%t has the shards %v and the values %q", plain.Recover, e.Shards(), got)
+		}
+		must(t, errors.Join(d.Close(), os.RemoveAll(filepath.Join(cfg.Dir, "etcd"))))
 	}
 }

@@ -17,6 +17,7 @@ import (
 
 	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/app/objectserver"
+	"github.com/redoubtdb/redoubt/internal/app/recovery"
 	"github.com/redoubtdb/redoubt/internal/telemetry/audit"
 	"github.com/redoubtdb/redoubt/internal/telemetry/metricsserver"
 	"github.com/redoubtdb/redoubt/node"
@@ -49,7 +50,7 @@ type Dev struct {
 	issuer    *issuer   // nil without TLS
 	control   *control  // nil without a control plane
 	endpoints Endpoints // without Nodes
-	recovered *snapshot.Recovered
+	recovered *recovery.Result
 	imported  *snapshot.Imported
 
 	shards    []int      // that have nodes; after Start, only followTopology uses it
@@ -105,7 +106,7 @@ func (d *Dev) start(ctx context.Context) error {
 	d.endpoints = Endpoints{PID: os.Getpid(), Started: time.Now().UTC(), Version: node.Version(), Cluster: Cluster}
 	d.endpoints.EncryptionKey, d.endpoints.EncryptSnapshots = d.keys.specs, d.cfg.EncryptSnapshots
 	for _, step := range []func(context.Context) error{
-		d.startPrivate, d.startAudit, d.startS3, d.startEtcd, d.findShards, d.recover, d.begin, d.importFiles, d.startTLS, d.chooseEndpoint, d.makeNodes, d.startMetrics, d.runNodes, d.startControl,
+		d.startPrivate, d.startAudit, d.startS3, d.startEtcd, d.recover, d.findShards, d.begin, d.importFiles, d.startTLS, d.chooseEndpoint, d.makeNodes, d.startMetrics, d.runNodes, d.startControl,
 	} {
 		if err := step(ctx); err != nil {
 			return err

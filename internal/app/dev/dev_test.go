@@ -277,7 +277,7 @@ func TestRecover(t *testing.T) {
 	}
 	cfg.Recover = true
 	again := start(t, cfg)
-	r := again.Recovered()
+	r := again.Recovered().Shards[0]
 	if r == nil || r.Position.Seq != 2 || r.Keys != 1 || r.EntryTime.IsZero() {
 		t.Errorf("recovered %+v", r)
 	}

@@ -10,13 +10,19 @@ import (
 	"github.com/redoubtdb/redoubt/snapshot"
 )
 
-// recover rebuilds the shard from object storage if the Config asks for it.
+// recover rebuilds the first cluster from object storage if the Config asks for it.
 func (d *Dev) recover(ctx context.Context) error {
 	if !d.cfg.Recover {
 		return nil
 	}
-	var err error
-	d.recovered, err = recovery.Shard(ctx, d.repo(), d.shard(Shard), Shard, recovery.Options{})
+	t, err := d.cluster().Topology(ctx)
+	if err != nil {
+		return err
+	}
+	if err := d.endLastRun(ctx, t.Members()); err != nil {
+		return err
+	}
+	d.recovered, err = recovery.Cluster{Name: Cluster, Etcd: d.etcd.client, Repo: d.repo()}.Recover(ctx, Shard, false, recovery.Options{})
 	if err != nil {
 		return fmt.Errorf("dev: %w", err)
 	}
@@ -79,4 +85,4 @@ func (d *Dev) Imported() *snapshot.Imported { return d.imported }
 
 // Recovered is what was rebuilt from object storage, nil without
 // Config.Recover.
-func (d *Dev) Recovered() *snapshot.Recovered { return d.recovered }
+func (d *Dev) Recovered() *recovery.Result { return d.recovered }

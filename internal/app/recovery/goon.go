@@ -22,27 +22,28 @@ const (
 	vacantPoll  = 250 * time.Millisecond
 )
 
-// goOn recovers a shard whose etcd was put back to an earlier state, or has lost the
+// checkOutdated returns nil if a shard that etcd knows needs a recovery. Errors: ErrKnown, ErrInUse.
+func checkOutdated(ctx context.Context, repo *snapshot.Repo, fence *etcdfence.Shard, shard int) error {
+	owned, err := owner(repo, fence, shard, "").Check(ctx), repo.CheckHistory(ctx, shard, fence)
+	switch {
+	case owned != nil && !errors.Is(owned, s3segments.ErrNotOwner):
+		return owned
+	case err != nil && !errors.Is(err, snapshot.ErrOtherHistory):
+		return err
+	case owned == nil && err == nil:
+		return complete(ctx, fence, shard)
+	}
+	return nil
+}
+
+// prepareOutdated prepares a shard whose etcd was put back to an earlier state, or has lost the
 // shard's objects to another etcd. Whoever else may work with them stops first. What is
 // given up is copied; then etcd changes, in one transaction that compares what was read;
 // then the originals go, so that one history is left. When it is interrupted it can be
 // run again.
-func goOn(ctx context.Context, repo *snapshot.Repo, fence *etcdfence.Shard, shard int, o Options) (*snapshot.Recovered, error) {
-	own := owner(repo, fence, shard, "redoubt recover")
-	owned, err := own.Check(ctx), repo.CheckHistory(ctx, shard, fence)
-	switch {
-	case owned != nil && !errors.Is(owned, s3segments.ErrNotOwner):
-		return nil, owned
-	case err != nil && !errors.Is(err, snapshot.ErrOtherHistory):
-		return nil, err
-	case owned == nil && err == nil:
-		return nil, complete(ctx, fence, shard)
-	}
-	if err := vacant(ctx, fence, shard, o); err != nil {
-		return nil, err
-	}
+func prepareOutdated(ctx context.Context, repo *snapshot.Repo, fence *etcdfence.Shard, shard int, o Options) (*prepared, error) {
 	if !o.DryRun {
-		if _, err := own.Renew(ctx); err != nil {
+		if _, err := owner(repo, fence, shard, byRecovery).Renew(ctx); err != nil {
 			return nil, err
 		}
 	}
@@ -54,19 +55,19 @@ func goOn(ctx context.Context, repo *snapshot.Repo, fence *etcdfence.Shard, shar
 	if err != nil {
 		return nil, err
 	}
-	if rec == nil {
-		if rec, err = choose(ctx, repo, fence, p, o); err != nil || o.DryRun {
-			return rec, err
-		}
+	if rec != nil {
+		return &prepared{rec, func(ctx context.Context) error { return repo.Discard(ctx, rec) }}, nil
+	}
+	if rec, err = choose(ctx, repo, fence, p, o); err != nil {
+		return nil, err
+	}
+	return &prepared{rec, func(ctx context.Context) error {
 		rec.EpochBase += spare
 		if err := change(ctx, repo, fence, p, rec); err != nil {
-			return nil, err
+			return err
 		}
-	}
-	if o.DryRun {
-		return rec, nil
-	}
-	return rec, repo.Discard(ctx, rec)
+		return repo.Discard(ctx, rec)
+	}}, nil
 }
 
 // complete says why there is nothing to recover, or who has what etcd lacks all the same.

@@ -82,7 +82,7 @@ func interruptedImport(ctx context.Context, repo *snapshot.Repo, fences Fences) 
 	}
 	for _, n := range missing {
 		// With no claim, or with later data, it is a cluster whose etcd was lost.
-		if claim, err := fences(n).Claim(ctx); err != nil || claim.Value == "" {
+		if began, err := claimedForImport(ctx, fences(n)); err != nil || !began {
 			return nil, err
 		}
 		if left, err := repo.DataLeft(ctx, n); err != nil || left != "snapshot "+in.Manifest.Name {

@@ -29,10 +29,11 @@ func (e *BehindError) Error() string {
 // Every slot must have exactly one owner, so acquire must imply release, and release must imply ready. Otherwise the error
 // is a *BehindError if a later state of one shard could resolve it.
 func Owners(initial *slot.Map, cut map[int]*State) (map[int]slot.Set, error) {
-	newest, shards := *initial, slices.Sorted(maps.Keys(cut))
+	newest, shards := slot.Map{}, slices.Sorted(maps.Keys(cut))
 	for _, shard := range shards {
 		newest.Merge(cut[shard].Claims)
 	}
+	newest.Merge(initial) // last: in a topology that a recovery has rebuilt, it may be wrong about slots that have moved since
 	owners, assigned := map[int]slot.Set{}, slot.Set{}
 	for _, shard := range shards {
 		slots, err := cut[shard].share(&newest, cut)

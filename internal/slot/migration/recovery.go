@@ -32,6 +32,13 @@ func (s *State) Under(base int64) *State {
 	return next.finish()
 }
 
+// Retired returns the state of a removed shard that has lost the end of its log, in which it forgot its moves.
+func (s *State) Retired() *State {
+	next := s.edit()
+	next.Records, next.Comparing = nil, false
+	return next.finish()
+}
+
 // acknowledge takes note of a recovered shard. The moves from it have had their steps already, by the same
 // state. Those to it end here, and the slots that it has lost come back.
 func (s *State) acknowledge(peer *State) *State {

@@ -16,6 +16,7 @@ import (
 	"os"
 
 	"github.com/redoubtdb/redoubt/etcdfence"
+	"github.com/redoubtdb/redoubt/internal/etcd/etcdset"
 	"github.com/redoubtdb/redoubt/s3segments"
 )
 
@@ -100,6 +101,9 @@ func (s Shard) next(mine *s3segments.Owner, generation uint64) s3segments.Owner 
 	}
 	o := s.Objects.NewOwner(id, generation)
 	o.Etcd, o.By = s.Etcd.Endpoints(), s.By
+	if name := s.Etcd.Etcd(); name != etcdset.Main {
+		o.EtcdName = name
+	}
 	if host, err := os.Hostname(); err == nil {
 		o.By += " on " + host
 	}

@@ -1,0 +1,314 @@
+package recovery
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"github.com/redoubtdb/redoubt/etcdfence"
+	"github.com/redoubtdb/redoubt/internal/etcd/etcdset"
+	"github.com/redoubtdb/redoubt/internal/slot"
+	"github.com/redoubtdb/redoubt/internal/slot/migration"
+	"github.com/redoubtdb/redoubt/snapshot"
+)
+
+// Cluster is a cluster in its main etcd and in object storage.
+type Cluster struct {
+	Name string
+	Etcd *clientv3.Client
+	Repo *snapshot.Repo
+}
+
+func (c Cluster) open(cli *clientv3.Client, shard int) *etcdfence.Shard {
+	return etcdfence.Open(cli, c.Name, shard, etcdfence.Options{Spill: c.Repo.ShardObjects(shard)})
+}
+
+// Result is what Cluster.Recover has done, or would do.
+type Result struct {
+	// Shards are the recovered shards, except for removed ones.
+	Shards []*snapshot.Recovered `json:"shards"`
+	// Members are the shards whose nodes must run. It is nil if only one shard was examined.
+	Members []int `json:"members"`
+	// Intact are the members that have kept their log heads, and whose nodes may be running.
+	Intact  []int `json:"intact,omitempty"`
+	Removed []int `json:"removed,omitempty"`
+	// TopologyRebuilt means that etcd's list of shards was missing or outdated. Any resharding job was dropped.
+	TopologyRebuilt bool     `json:"topology_rebuilt"`
+	Notes           []string `json:"notes,omitempty"`
+}
+
+// Recover recovers all shards of a sharded cluster that need it, and its topology. Of any other cluster it recovers
+// one shard, as Shard does. With only, it does that in a sharded cluster too, unless the topology must be rebuilt.
+// Options.UpTo applies to that shard. If Recover is interrupted, it can be called again.
+//
+// Errors: those of Shard, ErrUnknownEtcd and ErrSlotsLost.
+func (c Cluster) Recover(ctx context.Context, shard int, only bool, o Options) (*Result, error) {
+	fence := c.open(c.Etcd, shard)
+	t, err := fence.Topology(ctx)
+	if err != nil {
+		return nil, err
+	}
+	if t == nil || only && t.Has(shard) {
+		one, err := Shard(ctx, c.Repo, fence, shard, o)
+		if err == nil {
+			return &Result{Shards: []*snapshot.Recovered{one}}, nil
+		} else if !errors.Is(err, errLostTopology) {
+			return nil, err
+		}
+	}
+	if o.UpTo != 0 && !only {
+		return nil, fmt.Errorf("%w, and each shard numbers its own entries: use --up-to together with --shard", etcdfence.ErrSharded)
+	}
+	r := &run{Cluster: c, o: o, named: shard, stored: t, clients: map[string]*clientv3.Client{}, published: map[string]etcdfence.Slots{}}
+	return r.recover(ctx)
+}
+
+// run is one recovery of a sharded cluster.
+type run struct {
+	Cluster
+	o     Options
+	named int // the shard that o.UpTo applies to
+
+	stored    *etcdfence.Topology
+	placement etcdfence.Placement
+	clients   map[string]*clientv3.Client // by the etcd's name
+	published map[string]etcdfence.Slots  // likewise
+	shards    []*surveyed
+	result    Result
+}
+
+// recover loads every shard that needs it before it creates any, because the topology follows from all of them.
+func (r *run) recover(ctx context.Context) (*Result, error) {
+	numbers, err := r.Repo.StoredShards(ctx)
+	if err != nil {
+		return nil, err
+	}
+	if r.placement, err = r.open(r.Etcd, 0).Placement(ctx); err != nil {
+		return nil, err
+	}
+	if err := r.readEtcds(ctx); err != nil {
+		return nil, err
+	}
+	if err := r.add(ctx, numbers); err != nil {
+		return nil, err
+	}
+	t, err := r.decideTopology()
+	if err != nil {
+		return nil, err
+	}
+	if err := r.add(ctx, t.Members()); err != nil { // those without any object
+		return nil, err
+	}
+	if err := r.prepareMembers(ctx, t); err != nil {
+		return nil, err
+	}
+	if !r.result.TopologyRebuilt && !slices.ContainsFunc(r.shards, func(s *surveyed) bool { return s.prepared != nil }) {
+		return nil, fmt.Errorf("%w, and the logs of shards %v are up to date with object storage", ErrKnown, t.Members())
+	}
+	r.raiseBases()
+	if !r.o.DryRun {
+		if err := r.commit(ctx, t); err != nil {
+			return nil, fmt.Errorf("the recovery is incomplete; run it again before you start nodes: %w", err)
+		}
+	}
+	return r.report(t), nil
+}
+
+// each calls do for some shards, until it fails.
+func each(ctx context.Context, shards []*surveyed, do func(context.Context, *surveyed) error) error {
+	for _, s := range shards {
+		if err := do(ctx, s); err != nil {
+			return fmt.Errorf("shard %d: %w", s.number, err)
+		}
+	}
+	return nil
+}
+
+// add surveys more shards, and prepares those that need it. None is taken over until all have passed the checks.
+func (r *run) add(ctx context.Context, numbers []int) error {
+	var added []*surveyed
+	for _, n := range numbers {
+		if slices.ContainsFunc(r.shards, func(s *surveyed) bool { return s.number == n }) {
+			continue
+		}
+		s, err := r.survey(ctx, n)
+		if err != nil {
+			return fmt.Errorf("shard %d: %w", n, err)
+		}
+		if n == r.named { // first, so that UpTo takes effect even if another shard is damaged too
+			added = slices.Insert(added, 0, s)
+		} else {
+			added = append(added, s)
+		}
+	}
+	r.shards = append(r.shards, added...)
+	for _, step := range []func(context.Context, *surveyed) error{r.check, r.place, r.prepare} {
+		if err := each(ctx, added, step); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// removed reports whether a shard is known to be removed without a look at its log.
+func (r *run) removed(s *surveyed) bool {
+	return s.tombstone != nil || r.stored.Shard(s.number) != nil && !r.stored.Has(s.number)
+}
+
+// check requires that a shard which needs a recovery has no nodes, and that its log can be decrypted.
+func (r *run) check(ctx context.Context, s *surveyed) error {
+	if s.condition == intact || s.condition == unused {
+		return nil
+	}
+	if err := r.Repo.CheckKeys(ctx, s.number); err != nil && !r.removed(s) {
+		return err
+	}
+	return vacant(ctx, s.fence, s.number, r.o)
+}
+
+// prepare takes over and loads a shard that needs a recovery.
+func (r *run) prepare(ctx context.Context, s *surveyed) (err error) {
+	o := r.o
+	if s.number != r.named {
+		o.UpTo = 0
+	}
+	switch {
+	case s.condition == intact || s.condition == unused:
+	case s.tombstone != nil:
+		s.prepared, err = prepareAt(ctx, r.Repo, s.fence, s.number, s.tombstone.Position, o)
+	case s.condition != lost:
+		s.prepared, err = prepareOutdated(ctx, r.Repo, s.fence, s.number, o)
+	default:
+		if s.prepared, err = prepareLost(ctx, r.Repo, s.fence, s.number, o); errors.Is(err, snapshot.ErrNoData) {
+			s.prepared, err = prepareAt(ctx, r.Repo, s.fence, s.number, snapshot.Position{}, o)
+		}
+	}
+	if err != nil && ctx.Err() == nil && s.tombstone == nil && r.removed(s) {
+		r.result.Notes = append(r.result.Notes, fmt.Sprintf("the log of removed shard %d was not recovered: %v", s.number, err))
+		return nil
+	}
+	return err
+}
+
+// rolledBack reports whether a shard shows that an etcd was restored from a backup.
+func (r *run) rolledBack(etcd string) bool {
+	return slices.ContainsFunc(r.shards, func(s *surveyed) bool { return s.etcd == etcd && s.condition == outdated })
+}
+
+// decideTopology keeps the stored topology unless there is a sign that main has lost a change of it.
+func (r *run) decideTopology() (*etcdfence.Topology, error) {
+	all, stale := map[int]evidence{}, r.stored == nil || r.rolledBack(etcdset.Main)
+	for _, s := range r.shards {
+		all[s.number], stale = r.evidence(s), stale || s.tombstone != nil && r.stored.Has(s.number)
+	}
+	t, err := rebuildTopology(r.stored, all)
+	if err != nil || t == nil {
+		return nil, err
+	}
+	if r.stored != nil && (slices.Equal(t.Shards, r.stored.Shards) || !stale && len(t.Shards) == len(r.stored.Shards)) {
+		return r.stored, nil
+	}
+	for _, n := range t.Members() {
+		t.Shard(n).State = etcdfence.Active // no job is left that could end its joining or leaving
+	}
+	r.result.TopologyRebuilt = true
+	return t, nil
+}
+
+// prepareMembers prepares the members that turn out to need a new epoch base, which makes them compare their slots
+// with all others before they serve.
+func (r *run) prepareMembers(ctx context.Context, t *etcdfence.Topology) error {
+	return each(ctx, r.shards, func(ctx context.Context, s *surveyed) error {
+		switch {
+		case !t.Has(s.number):
+			return nil
+		case s.condition == unused:
+			s.condition = lost
+		case s.condition == intact && (r.rolledBack(s.etcd) || s.etcd == etcdset.Main && r.result.TopologyRebuilt):
+			s.condition = suspect
+		default:
+			return nil
+		}
+		if err := errors.Join(r.check(ctx, s), r.place(ctx, s)); err != nil {
+			return err
+		}
+		return r.prepare(ctx, s)
+	})
+}
+
+// raiseBases puts each new epoch base above all that other shards have acknowledged. Object storage does not show the
+// base of an earlier recovery after which the shard has sealed nothing.
+func (r *run) raiseBases() {
+	seen := map[int]int64{}
+	for _, s := range r.shards {
+		if st := r.evidence(s).state; st != nil {
+			for n, base := range st.Seen {
+				seen[n] = max(seen[n], base)
+			}
+		}
+	}
+	for _, s := range r.shards {
+		if s.prepared != nil {
+			s.prepared.EpochBase = max(s.prepared.EpochBase, seen[s.number])
+		}
+	}
+}
+
+// commit changes etcd. Suspect shards come first, because the other steps remove the reason to suspect them. The
+// topology precedes the rest, so that no node finds its shard without it.
+func (r *run) commit(ctx context.Context, t *etcdfence.Topology) error {
+	commitIf := func(isSuspect bool) error {
+		return each(ctx, r.shards, func(ctx context.Context, s *surveyed) error {
+			if s.prepared == nil || isSuspect != (s.condition == suspect) {
+				return nil
+			}
+			if t.Shard(s.number) != nil && !t.Has(s.number) {
+				if err := s.fence.PublishRemoved(ctx, finalState(s.number, r.evidence(s).state)); err != nil {
+					return err
+				}
+			}
+			return s.prepared.commit(ctx)
+		})
+	}
+	if err := commitIf(true); err != nil {
+		return err
+	}
+	if r.result.TopologyRebuilt {
+		if err := r.open(r.Etcd, 0).RestoreTopology(ctx, r.stored, t.Shards); err != nil {
+			return err
+		}
+	}
+	return commitIf(false)
+}
+
+// finalState is what a removed shard had published last: where its slots went, and no move. A target needs it to
+// forget its last move from there. sealed may be nil.
+func finalState(shard int, sealed *migration.State) *migration.State {
+	if sealed == nil || !sealed.Owned().Empty() {
+		return migration.Initial(shard, slot.Set{})
+	}
+	return sealed.Retired()
+}
+
+func (r *run) report(t *etcdfence.Topology) *Result {
+	out := &r.result
+	out.Members = t.Members()
+	slices.SortFunc(r.shards, func(a, b *surveyed) int { return a.number - b.number })
+	for _, s := range r.shards {
+		switch {
+		case t.Shard(s.number) != nil && !t.Has(s.number):
+			out.Removed = append(out.Removed, s.number)
+		case s.prepared != nil:
+			out.Shards = append(out.Shards, s.prepared.Recovered)
+		case t.Has(s.number):
+			out.Intact = append(out.Intact, s.number)
+		}
+		if t.Shard(s.number) == nil && s.condition != unused {
+			out.Notes = append(out.Notes, fmt.Sprintf("shard %d has no slots and is not part of the cluster", s.number))
+		}
+	}
+	return out
+}
