@@ -122,6 +122,9 @@ func (r *Repo) checkFile(ctx context.Context, file *scratch, s *Shard, p *meter)
 	if err != nil && isDamage(err) {
 		return fmt.Errorf("%w: shard %d: %w", ErrNotRestorable, s.Shard, err)
 	}
+	if o := ks.Ownership(); err == nil && o != nil && o.Shard() != s.Shard { // a node's address was given with another shard
+		return fmt.Errorf("%w: the data is of shard %[2]d, not of shard %[3]d: use --shard %[2]d", ErrNotRestorable, o.Shard(), s.Shard)
+	}
 	return err
 }
 

@@ -150,10 +150,15 @@ func TestCommandsOnAShardedCluster(t *testing.T) {
 		}
 	}
 
+	c.set(t, "bar", "saved")
+	c.newEtcd(t)
+	mustCLI(t, line("snapshot create --shard 0 --from-node "+c.listen)...)
+	if _, stderr, _ := cli(t, line("snapshot create --shard 1 --from-node "+c.listen)...); !strings.Contains(stderr, "use --shard 0") {
+		t.Errorf("saving a node of shard 0 as shard 1: %s", stderr)
+	}
 	for _, stop := range stops {
 		stop()
 	}
-	c.newEtcd(t)
 	wantContains(t, "a dry run", mustCLI(t, line("recover --dry-run")...), "Recovered shard 1")
 	wantContains(t, "recover", mustCLI(t, line("recover")...), "The list of shards is rebuilt from their logs: [0 1]")
 	if _, stderr, code := cli(t, line("recover")...); code != exitFailed || !strings.Contains(stderr, "nothing to recover") {
@@ -164,7 +169,7 @@ func TestCommandsOnAShardedCluster(t *testing.T) {
 	runInBackground(t, line(fmt.Sprintf("node --shard 1 --node-id n2 --listen %s --metrics-listen %s", second, testenv.FreeAddr(t)))...)
 	other := client(t, second)
 	testenv.Eventually(t, patience, "the recovered shards serve", func(ctx context.Context) error {
-		if bar, foo := conn.Get(ctx, "bar"), other.Get(ctx, "foo"); bar.Val() != "sharded" || foo.Val() != "moves" {
+		if bar, foo := conn.Get(ctx, "bar"), other.Get(ctx, "foo"); bar.Val() != "saved" || foo.Val() != "moves" {
 			return fmt.Errorf("%v, %v", bar, foo)
 		}
 		return nil

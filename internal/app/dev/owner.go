@@ -24,6 +24,9 @@ func (d *Dev) begin(ctx context.Context) error {
 func (d *Dev) beginShard(ctx context.Context, shard int) error {
 	st, err := d.shard(shard).State(ctx)
 	if err == nil && !st.Initialized {
+		_, err = d.cluster().PlaceShard(ctx, shard, "")
+	}
+	if err == nil && !st.Initialized {
 		own := ownership.Shard{Etcd: d.shard(shard), Objects: s3segments.NewShard(d.store, shard), By: "redoubt dev"}
 		_, err = own.Begin(ctx, d.repo(), true)
 	}
