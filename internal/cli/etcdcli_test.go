@@ -78,7 +78,7 @@ func TestStatusAndDoctorWithAnEtcdDown(t *testing.T) {
 	runInBackground(t, strings.Fields("node"+config)...)
 	runInBackground(t, strings.Fields(fmt.Sprintf("node --shard 1 --node-id n2 --listen %s --metrics-listen %s%s", testenv.FreeAddr(t), testenv.FreeAddr(t), config))...)
 	status, doctor := "status --sample 0"+config, "doctor --quick --strict --sample 0"+config
-	exitsWith(t, exitOK, status, "0 +active +n1 .* main$", "1 +active +n2 +1 +0 .* b$", "primary +n2 .*lease of [1-9]", "head .* in etcd b$")
+	exitsWith(t, exitOK, status, "0 +active +n1 .* main$", "1 +active +n2 +1 +0 .* b$", "primary +n2 .*lease of [1-9]", "head .* in etcd b$", "restore +any moment since")
 	exitsWith(t, exitOK, "etcd drain b"+config, "etcd b is draining. It holds shard 1 of shop")
 	exitsWith(t, exitNot, doctor, `ok +etcd +b \(shard 1\): .* of a quota`, `warning +etcd +b \(shard 1\): it is draining`, "ok +shards +every slot")
 

@@ -14,6 +14,7 @@ import (
 	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/app/admin"
 	"github.com/redoubtdb/redoubt/internal/app/reshard"
+	"github.com/redoubtdb/redoubt/internal/base/moment"
 )
 
 // statusReport is what `redoubt status` prints.
@@ -76,6 +77,9 @@ func (r *statusReport) shardingRows(now time.Time) (rows [][2]string) {
 	}
 	if !r.Unowned.Empty() {
 		rows = append(rows, [2]string{"no owner", describeSlotSet(r.Unowned)})
+	}
+	if from := r.RestorableFrom; !from.IsZero() {
+		rows = append(rows, [2]string{"restore", fmt.Sprintf("any moment since %s, %s", moment.Format(from), age(from, now))})
 	}
 	if job := r.Resharding; job != nil {
 		text := fmt.Sprintf("%s, started %s: %d of %d slots moved", describeGoal(job.Goal), age(job.Started, now), job.Slots, job.TotalSlots)

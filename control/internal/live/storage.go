@@ -7,12 +7,18 @@ import (
 	"slices"
 	"time"
 
+	"golang.org/x/sync/errgroup"
+
+	"github.com/redoubtdb/redoubt/internal/app/admin"
 	"github.com/redoubtdb/redoubt/s3segments"
 	"github.com/redoubtdb/redoubt/snapshot"
 )
 
 // maxSegments is how many of a shard's segments are named.
 const maxSegments = 60
+
+// logsAtOnce is how many shards are listed concurrently.
+const logsAtOnce = 16
 
 // Storage is what a cluster has in object storage.
 type Storage struct {
@@ -81,23 +87,33 @@ func (c *viewed) list(ctx context.Context, shards []Shard, into *Storage) (err e
 	}
 	var covered map[int]uint64
 	into.Snapshots, covered = snapshotsOf(summaries)
-	for _, s := range shards {
-		log, err := c.listSegments(ctx, s, covered[s.Shard])
-		if err != nil {
+	var from time.Time // a sharded cluster is restored as a whole
+	available := slices.DeleteFunc(slices.Clone(shards), func(s Shard) bool { return s.Error != "" })
+	if len(available) == len(shards) {
+		if from, err = (admin.Cluster{Name: c.name, Etcd: c.viewer.etcd, Store: c.store, Logger: c.viewer.log}).RestorableFrom(ctx); err != nil {
 			return err
 		}
-		if s.Tail > 0 {
-			reach, err := repo.Reach(ctx, s.Shard, c.shard(s.Shard))
-			if err != nil {
+	}
+	logs := make([]Log, len(available))
+	var reads errgroup.Group
+	reads.SetLimit(logsAtOnce)
+	for i, s := range available {
+		reads.Go(func() (err error) {
+			logs[i], err = c.listSegments(ctx, s, covered[s.Shard])
+			if logs[i].RestorableFrom = from; err != nil || s.Membership != nil || s.Tail == 0 {
 				return err
 			}
+			reach, err := repo.Reach(ctx, s.Shard, c.shard(s.Shard))
 			if reach != nil {
-				log.RestorableFrom = reach.Time
+				logs[i].RestorableFrom = reach.Time
 			}
-		}
-		into.Logs = append(into.Logs, log)
+			return err
+		})
 	}
-	return nil
+	if err = reads.Wait(); err == nil {
+		into.Logs = logs
+	}
+	return err
 }
 
 // snapshotsOf also returns up to which entry they cover each shard's log.

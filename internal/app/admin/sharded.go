@@ -3,12 +3,14 @@ package admin
 import (
 	"context"
 	"slices"
+	"time"
 
 	"golang.org/x/sync/errgroup"
 
 	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/etcd/etcdset"
 	"github.com/redoubtdb/redoubt/internal/slot"
+	"github.com/redoubtdb/redoubt/snapshot"
 )
 
 // Membership is a shard's place in a sharded cluster.
@@ -77,6 +79,16 @@ func (c Cluster) Layout(ctx context.Context) (*Status, []etcdfence.NodeInfo, err
 		}
 	}
 	return status, nodes, reads.Wait()
+}
+
+// RestorableFrom returns the earliest moment to which a sharded cluster can be restored, or zero. It may need every
+// etcd of the cluster.
+func (c Cluster) RestorableFrom(ctx context.Context) (time.Time, error) {
+	topology, err := c.fence().Topology(ctx)
+	if topology == nil {
+		return time.Time{}, err
+	}
+	return c.Snapshots().ClusterReach(ctx, topology, func(shard int) snapshot.Head { return c.Shard(shard).Fence() })
 }
 
 // Sharded reports whether the cluster is sharded.

@@ -25,6 +25,8 @@ type Status struct {
 	// handed over to a shard with a primary do not count as unowned.
 	Unowned    slot.Set    `json:"unowned_slots,omitzero"`
 	Migrations []Migration `json:"migrations,omitempty"`
+	// RestorableFrom is the earliest moment to which a sharded cluster can be restored; zero if there is none or it is unknown.
+	RestorableFrom time.Time `json:"restorable_from,omitzero"`
 	// Etcds is set if the cluster uses several. While one is unavailable, the slots of its shards are unknown, and
 	// Unreachable replaces Unowned: it has the slots that no other shard owns.
 	Etcds       Etcds    `json:"etcd_clusters,omitempty"`
@@ -156,10 +158,14 @@ func (c Cluster) Status(ctx context.Context, shards Selection) (*Status, error) 
 		if storeErr == nil {
 			st.Missing, storeErr = shard.FindLoss(ctx, st.Sealed, nodes)
 		}
-		if storeErr == nil && st.Missing == nil && member == nil { // a sharded cluster cannot be restored
+		if storeErr == nil && st.Missing == nil && member == nil { // see RestorableFrom
 			st.Reach, storeErr = c.Snapshots().Reach(ctx, number, shard.Fence())
 		}
 		status.Shards = append(status.Shards, st)
+	}
+	lost := slices.ContainsFunc(status.Shards, func(s ShardStatus) bool { return s.Missing != nil })
+	if storeErr == nil && !lost && status.Sharded() && status.Etcds.Err() == nil {
+		status.RestorableFrom, storeErr = c.RestorableFrom(ctx)
 	}
 	if storeErr != nil {
 		status.SnapshotsError = storeErr.Error()

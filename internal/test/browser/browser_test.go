@@ -11,16 +11,25 @@ import (
 	"testing"
 	"time"
 
+	"github.com/redoubtdb/redoubt/internal/test/stores"
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
 )
 
-func TestConsoleThroughFailovers(t *testing.T) {
+func TestConsoleThroughFailovers(t *testing.T) { play(t, "console.js", chromiumEnv(t)) }
+
+func TestConsoleThroughResharding(t *testing.T) {
+	testenv.Extended(t)
+	etcd := stores.StartEtcd(t, 1, stores.EtcdOptions{})
+	play(t, "shards.js", chromiumEnv(t), "ETCD_URL="+etcd.Endpoints()[0], fmt.Sprint("ETCD_PID=", etcd.Process(0).PID()))
+}
+
+func chromiumEnv(t *testing.T) string {
 	testenv.NeedsPrograms(t)
 	chromium, err := exec.LookPath("chromium")
 	if err != nil {
 		t.Fatalf("chromium is missing, run scripts/bootstrap: %v", err)
 	}
-	play(t, "console.js", "CHROMIUM="+chromium)
+	return "CHROMIUM=" + chromium
 }
 
 func TestKeysFollowTheRole(t *testing.T) { play(t, "roles.js") }

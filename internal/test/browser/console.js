@@ -1,59 +1,12 @@
 // A visit to the console. The steps run in order, on one page.
+/* global document, getComputedStyle */
 const assert = require('node:assert/strict');
 const fs = require('node:fs');
-const { chromium } = require('playwright-core');
 const { awkward, fill, markup } = require('./data');
-const { api, cli, connect, dir, endpoints, eventually, load, patience, plant, run, shell, sleep } = require('./dev');
+const { api, cli, connect, dir, endpoints, eventually, load, plant, run } = require('./dev');
+const { button, complaints, linger, look, named, openKey, press, primary, runCopiedCommand, search, see, typeToken, visit } = require('./page');
 
-const shots = process.env.CONSOLE_SHOTS;
-const [wide, narrow] = [{ width: 1360, height: 860 }, { width: 360, height: 740 }];
-const complaints = [];
 let page, redis, shop;
-
-const see = (selector, hasText) => page.locator(selector, { hasText }).first().waitFor();
-const named = name => `[aria-label="${name}"]`;
-const press = key => page.keyboard.press(key);
-const primary = () => page.locator('.node.leads').getAttribute('aria-label');
-const linger = seconds => shots && sleep(1000 * seconds);
-
-// look checks that a view fits a narrow screen and shows no accident of a script.
-async function look(name) {
-  if (shots) fs.mkdirSync(shots, { recursive: true });
-  const shoot = async (colorScheme, suffix = colorScheme) => {
-    if (!shots) return;
-    await page.emulateMedia({ colorScheme });
-    await page.screenshot({ path: `${shots}/${name}-${suffix}.png`, fullPage: true, caret: 'initial' });
-  };
-  await shoot('dark');
-  await shoot('light');
-  await page.setViewportSize(narrow);
-  await shoot('light', 'narrow');
-  assert.equal(await page.evaluate(() => document.documentElement.scrollWidth), narrow.width, name + ' is too wide');
-  await page.setViewportSize(wide);
-  assert.doesNotMatch(await page.innerText('body'), /undefined|NaN|\bnull\b|\[object/);
-}
-
-async function search(pattern) {
-  await page.getByLabel('Pattern or key name').fill(pattern);
-  await press('Enter');
-}
-
-const openKey = name => page.getByRole('link', { name, exact: true }).click();
-const button = name => page.getByRole('button', { name }).first().click();
-
-// runCopiedCommand runs the restore command that the page offers in a shell, and returns it.
-async function runCopiedCommand() {
-  await button('Copy');
-  await see('button', 'Copied');
-  const command = await page.evaluate(() => navigator.clipboard.readText());
-  await shell(command + ' --yes');
-  return command;
-}
-
-async function typeToken(text) {
-  await page.getByLabel('Token').fill(text);
-  await press('Enter');
-}
 
 const steps = {
   async 'signing in'() {
@@ -193,7 +146,9 @@ const steps = {
     } finally {
       try {
         process.kill(pid, 'SIGKILL');
-      } catch {} // its agent may have done so
+      } catch {
+        // its agent may have done so
+      }
     }
     await see(`.node.leads:not(${named(before)})`, /Commands\/s[1-9]/);
     await linger(20);
@@ -273,35 +228,11 @@ async function startShop() {
   });
 }
 
-async function visit(browser) {
-  page = await browser.newPage({ ignoreHTTPSErrors: true, viewport: wide, permissions: ['clipboard-read', 'clipboard-write'] });
-  page.setDefaultTimeout(patience);
-  page.on('pageerror', error => complaints.push(error.stack));
-  page.on('console', m => m.type() === 'error' && !m.text().startsWith('Failed to load resource') && complaints.push(m.text()));
-  page.on('request', r => (r.method() !== 'GET' || !r.url().startsWith(endpoints.api.url + '/')) && complaints.push(`${r.method()} ${r.url()}`));
-  for (const [name, step] of Object.entries(steps)) {
-    console.log(`${process.uptime().toFixed(1)} s: ${name}`);
-    await step();
-  }
-}
-
 run(async () => {
   redis = connect(endpoints.primary, { connectionName: 'loader' });
   await fill(redis);
   await plant(redis, markup + '\u202e' + 'long'.repeat(50));
   load(redis, '<b>visits</b>');
   await api('GET', `live/${endpoints.cluster}/keys`); // so that nodes count while the browser starts
-  const browser = await chromium.launch({
-    executablePath: process.env.CHROMIUM,
-    args: ['--disable-gpu', '--disable-quic', '--disable-background-networking', '--disable-component-update', '--disable-sync',
-      '--no-proxy-server', '--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1'],
-  });
-  try {
-    await Promise.all([startShop(), visit(browser)]);
-  } catch (error) {
-    console.error(complaints, await page?.innerText('body'));
-    throw error;
-  } finally {
-    await browser.close();
-  }
+  await visit(steps, opened => (page = opened), startShop);
 });

@@ -1,4 +1,5 @@
 // Package browser tests the console in Chromium, against `redoubt dev` under load and through two
-// failovers. What the browser does is in console.js. With CONSOLE_SHOTS set to a folder it takes its
+// failovers (console.js), and through a resharding (shards.js).
+// With CONSOLE_SHOTS set to a folder it takes its
 // time, so that charts fill, and leaves screenshots there: light, dark and narrow.
 package browser

@@ -68,7 +68,7 @@ export class Figures {
       const nodes = [...this.nodes.values()];
       const at = some => time => combined(some.map(n => n.samples.get(time)).filter(Boolean).map(value), combine);
       if (this.cluster.shards.length > colours) return [{ name: 'all shards', colour: 'c4', at: at(nodes) }];
-      return this.cluster.shards.map(({ shard }) => ({ name: `shard ${shard}`, colour: colourOf(shard), at: at(nodes.filter(n => n.shard === shard)) }));
+      return this.cluster.shards.map(({ shard }) => ({ name: `shard ${shard}:`, colour: colourOf(shard), at: at(nodes.filter(n => n.shard === shard)) }));
     }
     return [...this.nodes.values()].filter(n => n.samples.size).map(n => ({
       name: n.id, colour: n.colour, at: time => n.samples.get(time) && value(n.samples.get(time)),

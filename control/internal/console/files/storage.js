@@ -26,7 +26,7 @@ function shard(f, s, log, snapshots) {
   const primary = s.nodes.find(isPrimary);
   // Rounded up, so that the second which is shown can be restored.
   const from = log?.restorable_from && new Date(Math.ceil(Date.parse(log.restorable_from) / 1000) * 1000).toISOString();
-  const none = log ? 'none yet' : 'unknown';
+  const none = log && !f.cluster.shards.some(other => other.error) ? 'none yet' : 'unknown';
   const head = [{ name: 'in etcd', colour: 'c4', at: f.over('head_bytes', Math.max, (sample, n) => sample.primary && n.shard === s.shard) }];
   return [
     chosenShards(f).length > 1 && h('h2', `Shard ${s.shard}`),
