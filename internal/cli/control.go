@@ -146,7 +146,7 @@ func (o *controlOptions) check(cmd *cobra.Command) error {
 	if err := o.conn.check(cmd); err != nil {
 		return err
 	}
-	if err := o.trust.check(&o.conn); err != nil {
+	if err := errors.Join(o.trust.check(&o.conn), o.etcds.check(o.conn.etcd)); err != nil {
 		return usagef(cmd, "%w", err)
 	}
 	return o.access.check(cmd)

@@ -53,6 +53,16 @@ func (c *etcdClusters) Set(text string) error {
 	return nil
 }
 
+// check validates names and URLs. main has the URLs of the main etcd.
+func (c *etcdClusters) check(main []string) error {
+	for _, e := range *c {
+		if err := etcdset.Check(e.Name, e.Endpoints, main); err != nil {
+			return fmt.Errorf("--etcd-cluster %s: %w", e.Name, err)
+		}
+	}
+	return nil
+}
+
 // splitList splits text at commas and white space.
 func splitList(text string) []string {
 	return strings.FieldsFunc(text, func(r rune) bool { return r == ',' || unicode.IsSpace(r) })

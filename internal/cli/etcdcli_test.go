@@ -24,10 +24,13 @@ func TestEtcdClusterFlag(t *testing.T) {
 		t.Error(got)
 	}
 	for text, want := range map[string]string{
-		"http://d:1": "has no name", "a=http://d:1": "given twice",
+		"http://d:1": "has no name", "a=http://d:1": "given twice", "d=": "endpoints", "main=http://d:1": "reserved", "d=https://d:1": "must begin with http",
 	} {
 		more := append(etcdClusters{}, c...)
 		err := more.Set(text)
+		if err == nil {
+			err = more.check([]string{"http://main:1"})
+		}
 		wantContains(t, text, fmt.Sprint(err), want)
 	}
 }

@@ -19,13 +19,8 @@ func (v *Viewer) HasLog(ctx context.Context, cluster string) error {
 	return err
 }
 
-// Dial connects to a cluster's primary as a client that needs no login, on behalf of an actor. It waits for a failover
+// DialShard connects to a shard's primary as a client that needs no login, on behalf of an actor. It waits for a failover
 // to finish. The connection is the caller's to close.
-func (v *Viewer) Dial(ctx context.Context, cluster, actor string) (net.Conn, error) {
-	return v.DialShard(ctx, cluster, 0, actor)
-}
-
-// DialShard is Dial for the primary of any shard.
 func (v *Viewer) DialShard(ctx context.Context, cluster string, shard int, actor string) (net.Conn, error) {
 	if err := v.HasLog(ctx, cluster); err != nil {
 		return nil, err

@@ -23,6 +23,8 @@ func (e *examination) examineSharding(ctx context.Context, examined []int) error
 	var job *reshard.Unfinished
 	if status.Etcds.Err() == nil { // Inspect needs all shards
 		job, err = reshard.Open(reshard.Config{Etcd: e.target.Etcd, Cluster: e.target.Name, Logger: e.target.Logger}).Inspect(ctx)
+	} else {
+		e.report.Add(Unchecked, AreaShards, "balance, and any unfinished resharding", "Run doctor again when every etcd cluster is available.")
 	}
 	if err != nil {
 		return err

@@ -80,7 +80,7 @@ const steps = {
     process.kill(Number(process.env.ETCD_PID), 'SIGSTOP');
     try {
       await see('.notice', /etcd second is unavailable.*shards: 1, 2/);
-      await shardRow(/^2unavailableunknown/);
+      await shardRow(/^2unavailable–second/);
       await look('etcd-down');
     } finally {
       process.kill(Number(process.env.ETCD_PID), 'SIGCONT');

@@ -50,7 +50,7 @@ function state({ error, primary, membership }) {
 }
 
 function slots({ error, membership }) {
-  if (error) return 'unknown';
+  if (error) return '–';
   const ranges = membership.slots.split(',');
   return [exact(sizeOf(membership.slots)), ' ', h('span.muted.wide', { title: membership.slots }, ranges.slice(0, 4).join(', '), ranges.length > 4 && ', …')];
 }
@@ -64,7 +64,7 @@ function slotMap(shards) {
 export function hotSlots({ shards }) {
   const all = shards.flatMap(({ shard, usage }) => (usage?.load?.busiest_slots ?? []).map(s => ({ ...s, shard, share: s.commands_per_second / usage.load.commands_per_second })));
   const hot = all.sort((a, b) => b.commands_per_second - a.commands_per_second).slice(0, mostHotSlots);
-  return card('Hot slots', 'the busiest of each primary', table(hot, 'No commands on keys at the moment.',
+  return card('Hot slots', 'the busiest of each primary', table(hot, shards.some(s => s.usage?.load) ? 'No commands on keys at the moment.' : 'No primary has reported its load.',
     ['Slot', 'grow', s => [s.slot, bar(s.commands_per_second / hot[0].commands_per_second)]], ['Shard', 'number', s => s.shard],
     ['Data', 'number wide', s => bytes(s.bytes)], ['Commands/s', 'number', s => count(s.commands_per_second)], ['Of shard', 'number', s => percent(s.share)]));
 }
