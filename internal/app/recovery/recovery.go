@@ -94,6 +94,16 @@ func Shard(ctx context.Context, repo *snapshot.Repo, fence *etcdfence.Shard, sha
 		return nil, errLostTopology
 	case o.DryRun:
 		return p.Recovered, nil
+	case t != nil: // as in raiseBases
+		asking, cancel := context.WithTimeout(ctx, etcdTimeout)
+		defer cancel()
+		peers, err := fence.Slots(asking)
+		if err != nil {
+			return nil, fmt.Errorf("recover shard %d: %w", shard, err)
+		}
+		for _, peer := range peers {
+			p.EpochBase = max(p.EpochBase, peer.Seen[shard])
+		}
 	}
 	return p.Recovered, p.commit(ctx)
 }

@@ -21,6 +21,7 @@ import (
 	"github.com/redoubtdb/redoubt/internal/test/sim/memetcd"
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
 	"github.com/redoubtdb/redoubt/node"
+	"github.com/redoubtdb/redoubt/s3segments"
 	"github.com/redoubtdb/redoubt/snapshot"
 )
 
@@ -62,8 +63,12 @@ func (c *moveTest) saveShard(n int) {
 	c.ok(err)
 }
 
+func (c *moveTest) recovery() recovery.Cluster {
+	return recovery.Cluster{Name: Cluster, Etcd: c.Admin.Etcd, Repo: c.repo()}
+}
+
 func (c *moveTest) tryRecovery(ctx context.Context, o recovery.Options) (*recovery.Result, error) {
-	return recovery.Cluster{Name: Cluster, Etcd: c.Admin.Etcd, Repo: c.repo()}.Recover(ctx, 0, false, o)
+	return c.recovery().Recover(ctx, 0, false, o)
 }
 
 // recoverCluster recovers what needs it and restarts the members.
@@ -373,6 +378,12 @@ func TestSurvivingEtcdKeepsItsLogHeads(t *testing.T) {
 
 // Object storage shows nothing of the first recovery, which shard 0 has acknowledged.
 func TestAdditionalEtcdIsLostTwice(t *testing.T) {
+	for _, only := range []bool{false, true} {
+		t.Run(fmt.Sprint("only=", only), func(t *testing.T) { loseAdditionalEtcdTwice(t, only) })
+	}
+}
+
+func loseAdditionalEtcdTwice(t *testing.T, only bool) {
 	withMoves(t, ShardedOptions{Shards: 2, Nodes: 1, Etcds: []string{"second"}}, func(c *moveTest) {
 		c.run(0, 0, "SET {b}k v")
 		c.awaitSealed(0, 1)
@@ -385,11 +396,44 @@ func TestAdditionalEtcdIsLostTwice(t *testing.T) {
 		c.killShards(1)
 		wipe(c.Etcds["second"])
 		c.NewShard(1, nil)
-		c.recoverCluster()
+		_, err := c.recovery().Recover(c.ctx, 1, only, recovery.Options{})
+		c.ok(err)
+		c.restartMembers()
 		c.ownerOf("{b}k", "v")
 		if a.check(0); len(a.failed) > 0 {
 			c.t.Errorf("writes to shard 0 have failed: %v", a.failed)
 		}
+	})
+}
+
+func TestRecoveryAcceptsTheLossOfSegmentsShardByShard(t *testing.T) {
+	withMoves(t, ShardedOptions{Shards: 2, Nodes: 1}, func(c *moveTest) {
+		for _, value := range []string{"kept", "deleted", "later"} {
+			c.run(0, 0, "SET {b}k "+value)
+			c.run(1, 0, "SET {a}k "+value)
+			c.awaitSealed(0, 1)
+		}
+		c.killShards(0, 1)
+		wipe(c.World.Etcd)
+		var whole [2]uint64
+		for n := range whole {
+			segments, err := c.repo().ShardObjects(n).List(c.ctx)
+			c.ok(err)
+			gone := segments[len(segments)-2]
+			c.ok(c.Admin.Store.Delete(c.ctx, gone.Key))
+			whole[n] = gone.First - 1
+		}
+		_, err := c.tryRecovery(c.ctx, recovery.Options{})
+		for n, upTo := range whole {
+			if !errors.Is(err, s3segments.ErrMissing) || !strings.Contains(err.Error(), fmt.Sprint("shard ", n)) {
+				c.t.Fatalf("before the loss in shard %d is accepted: %v", n, err)
+			}
+			_, err = c.recovery().Recover(c.ctx, n, true, recovery.Options{UpTo: upTo})
+		}
+		c.ok(err)
+		c.restartMembers()
+		c.ownerOf("{a}k", "kept")
+		c.ownerOf("{b}k", "kept")
 	})
 }
 
