@@ -9,6 +9,7 @@ import (
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
+	"github.com/redoubtdb/redoubt/control/spec"
 	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/test/stores"
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
@@ -21,6 +22,23 @@ func TestEtcd(t *testing.T) {
 	t.Run("OneLeads", func(t *testing.T) { oneLeads(t, cli) })
 	t.Run("Project", func(t *testing.T) { projects(t, cli) })
 	t.Run("Watch", func(t *testing.T) { watches(t, cli) })
+	t.Run("DeposedCannotReshard", func(t *testing.T) { deposedCannotReshard(t, cli) })
+}
+
+// deposedCannotReshard: a control plane with an outdated goal cannot cancel its successor's resharding.
+func deposedCannotReshard(t *testing.T, cli *clientv3.Client) {
+	deposed := EtcdShards{Client: cli, Fence: Fence{Key: electionKey + "/gone", CreateRevision: 1}}
+	c := deposed.cluster("resharded")
+	was, err := c.PutReshard(t.Context(), []byte(`{"goal": {"shards": 3}, "state": "running"}`), 0)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := deposed.Reshard(t.Context(), ReshardRequest{Cluster: "resharded", Shards: 2, Progress: func(spec.ReshardingStatus) {}}); !errors.Is(err, ErrDeposed) {
+		t.Errorf("Reshard: %v", err)
+	}
+	if job, is, err := c.Reshard(t.Context()); err != nil || is != was {
+		t.Errorf("the job has changed: %s, %v", job, err)
+	}
 }
 
 // oneLeads: of two, one leads at a time; the other takes over when it ends, and what

@@ -89,6 +89,9 @@ func (d *decider) operations(settled bool) []Operation {
 			o.State, o.Text = OpFailed, d.stalled+"; the change is applied once that is resolved"
 		default:
 			o.State, o.Text, o.Done, o.Total = OpRunning, d.progress(), d.done, d.total
+			if r := d.status.Resharding; r != nil {
+				o.Done, o.Total = r.SlotsMoved, r.SlotsTotal
+			}
 		}
 		if !o.same(before) {
 			out = append(out, o)

@@ -16,6 +16,7 @@ import (
 	"github.com/redoubtdb/redoubt/control/client"
 	"github.com/redoubtdb/redoubt/control/spec"
 	"github.com/redoubtdb/redoubt/control/wire"
+	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/etcd/etcdset"
 	"github.com/redoubtdb/redoubt/internal/test/stores"
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
@@ -26,6 +27,7 @@ type reshardedCluster struct {
 	t    *testing.T
 	api  *client.Client
 	name string
+	etcd *etcdfence.Cluster
 }
 
 const (
@@ -58,10 +60,14 @@ func (r reshardedCluster) checkKeys() {
 }
 
 func (r reshardedCluster) setShards(n int) (operation string) {
+	return r.update(func(c *spec.Cluster) { c.ClusterMode, c.NumShards = spec.ModeEnabled, n })
+}
+
+func (r reshardedCluster) update(change func(*spec.Cluster)) (operation string) {
 	r.t.Helper()
 	now, err := r.api.Clusters.Get(r.t.Context(), r.name)
 	must(r.t, err)
-	now.Spec.ClusterMode, now.Spec.NumShards = spec.ModeEnabled, n
+	change(&now.Spec)
 	changed, err := r.api.Clusters.Update(r.t.Context(), r.name, now.Version, now.Spec)
 	must(r.t, err)
 	return changed.Operation
@@ -79,17 +85,21 @@ func (r reshardedCluster) awaitStatus(what string, ok func(spec.ClusterStatus) b
 
 func (r reshardedCluster) awaitCopy() {
 	r.t.Helper()
-	r.awaitStatus("keys to be copied", func(st spec.ClusterStatus) bool { return st.Resharding != nil && st.Resharding.BytesMoved > 0 })
+	r.awaitStatus("a copy to begin", func(st spec.ClusterStatus) bool {
+		moves, err := r.etcd.Moves(r.t.Context())
+		return err == nil && len(moves) > 0 && moves[0].Progress.TotalKeys > 0 && st.Resharding != nil && st.Resharding.SlotsTotal > 0
+	})
 }
 
 // A standalone cluster becomes sharded, changes its goal and its control plane midway, loses shard 0 to the retirement
-// of its etcd, and is deleted during another resharding.
+// of its etcd, and is deleted during another resharding. Its restored copy is then changed while one etcd is down.
 func TestControlPlaneReshards(t *testing.T) {
 	testenv.Extended(t)
 	t.Parallel()
 	ctx := t.Context()
 	h := startHostsOn(t, stores.StartEtcd(t, 1, stores.EtcdOptions{}), nil, 2, map[string]string{"segment-age": "500ms"})
-	r := reshardedCluster{t: t, name: "shop"}
+	etcd := h.etcd.Client(t)
+	r := reshardedCluster{t: t, name: "shop", etcd: etcdfence.OpenCluster(etcd, "shop", etcdfence.Options{})}
 	var plane *controlPlane
 	replacePlane := func(id, rate string) {
 		if plane != nil {
@@ -117,8 +127,8 @@ func TestControlPlaneReshards(t *testing.T) {
 	r.setShards(2)
 	r.awaitCopy()
 	r.checkKeys()
-	etcd := h.etcd.Client(t)
-	must(t, etcdset.Register(ctx, etcd, "east", stores.StartEtcd(t, 1, stores.EtcdOptions{}).Endpoints()))
+	east := stores.StartEtcd(t, 1, stores.EtcdOptions{})
+	must(t, etcdset.Register(ctx, etcd, "east", east.Endpoints()))
 	must(t, etcdset.SetDraining(ctx, etcd, etcdset.Main, true))
 	operation := r.setShards(1)
 	r.awaitStatus("a replacement for shard 0", func(st spec.ClusterStatus) bool { return st.Shards[len(st.Shards)-1].Etcd == "east" })
@@ -141,5 +151,13 @@ func TestControlPlaneReshards(t *testing.T) {
 	made, err = r.api.Clusters.Create(ctx, want)
 	must(t, err)
 	await(t, r.api, made.Operation, nil)
+
+	east.Kill(0)
+	operation = r.update(func(c *spec.Cluster) { c.NumReplicasPerShard = 0 })
+	r.awaitStatus("the reachable shard alone to change", func(st spec.ClusterStatus) bool {
+		return st.Shards[0].NumNodes == 1 && st.Shards[1].NumNodes == 2 && st.Reason == "shard 1 cannot be read from etcd east"
+	})
+	east.Restart(0)
+	await(t, r.api, operation, nil)
 	r.checkKeys()
 }
