@@ -19,7 +19,7 @@ func (l *life) leavesAHost() {
 	was := primaryOf(t, l.status())
 	end := l.watchShard()
 	start := time.Now()
-	if out := l.redoubt("host", "drain", was.Host); !strings.Contains(out, was.Host+" is draining") {
+	if out := l.tf.redoubt("host", "drain", was.Host); !strings.Contains(out, was.Host+" is draining") {
 		t.Errorf("host drain: %s", out)
 	}
 	testenv.Eventually(t, 2*time.Minute, was.Host+" to be empty", func(ctx context.Context) error {
@@ -51,7 +51,7 @@ func (l *life) leavesAHost() {
 		t.Errorf("%v; want a hand-over by %s, that it is followed, and its end", happened, led)
 	}
 
-	if out := l.redoubt("host", "undrain", was.Host); !strings.Contains(out, was.Host+" is ready") {
+	if out := l.tf.redoubt("host", "undrain", was.Host); !strings.Contains(out, was.Host+" is ready") {
 		t.Errorf("host undrain: %s", out)
 	}
 	l.settled()
@@ -61,16 +61,16 @@ func (l *life) leavesAHost() {
 }
 
 // redoubt runs a command over the API that Terraform uses.
-func (l *life) redoubt(args ...string) string {
-	l.t.Helper()
-	ctx, cancel := context.WithTimeout(l.t.Context(), time.Minute)
+func (tf *terraform) redoubt(args ...string) string {
+	tf.t.Helper()
+	ctx, cancel := context.WithTimeout(tf.t.Context(), time.Minute)
 	defer cancel()
-	out, code, err := testenv.Run(ctx, testenv.Command{Name: "redoubt", Path: testenv.Redoubt(l.t), Args: args, Env: l.tf.env, Forbid: testenv.RedoubtForbid})
+	out, code, err := testenv.Run(ctx, testenv.Command{Name: "redoubt", Path: testenv.Redoubt(tf.t), Args: args, Env: tf.env, Forbid: testenv.RedoubtForbid})
 	if code != 0 {
 		err = errors.Join(err, fmt.Errorf("exit code %d", code))
 	}
 	if err != nil {
-		l.t.Fatalf("redoubt %s: %v\n%s", strings.Join(args, " "), err, out)
+		tf.t.Fatalf("redoubt %s: %v\n%s", strings.Join(args, " "), err, out)
 	}
 	return out
 }

@@ -19,6 +19,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/redoubtdb/redoubt/control/client"
+	"github.com/redoubtdb/redoubt/internal/test/stores"
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
 	"github.com/redoubtdb/redoubt/provider"
 )
@@ -132,7 +133,7 @@ func (tf *terraform) importAnew(address, id string, onlyConfigured ...string) {
 
 // runsEveryResource makes, looks up, imports and removes one of each kind that the
 // provider has, on a control plane with real hosts.
-func runsEveryResource(t *testing.T, platform *terraform) {
+func runsEveryResource(t *testing.T, platform *terraform, adminToken string) {
 	const password = "of the orders alone"
 	config, err := os.ReadFile(filepath.Join("testdata", "everything.tf"))
 	must(t, err)
@@ -140,6 +141,8 @@ func runsEveryResource(t *testing.T, platform *terraform) {
 	defer old.Close()
 	must(t, old.Set(t.Context(), "orders:old", "v", 0).Err())
 	tf := platform.beside(t, string(config), "TF_VAR_app_password="+password, "TF_VAR_old_redis=redis://"+old.Options().Addr)
+	tf.set("admin_token", adminToken)
+	tf.set("second_etcd", stores.StartEtcd(t, 1, stores.EtcdOptions{}).Endpoints()[0])
 	tf.run([]int{0}, "apply", "-auto-approve", "-no-color")
 	tf.empty()
 	tf.hasEveryType()
@@ -154,6 +157,7 @@ func runsEveryResource(t *testing.T, platform *terraform) {
 		address, id string
 		but         []string
 	}{
+		{"redoubt_etcd_cluster.second", "second", nil},
 		{"redoubt_user.guest", "guest", nil},
 		{"redoubt_acl.main", "orders", nil},
 		{"redoubt_parameter_group.main", "orders", nil},

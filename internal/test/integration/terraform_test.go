@@ -96,7 +96,9 @@ func TestTerraformRunsClusters(t *testing.T) {
 	h := startHosts(t, 3, nil)
 	example, err := os.ReadFile(filepath.Join(testenv.Root(t), "terraform", "examples", "laptop", "main.tf"))
 	must(t, err)
-	tf := startTerraform(h, h.control("control"), string(example), "TF_VAR_password="+password)
+	plane := h.control("control")
+	_, admin := h.client(plane, wire.Admin)
+	tf := startTerraform(h, plane, string(example), "TF_VAR_password="+password)
 	tf.run([]int{0}, "apply", "-auto-approve", "-no-color")
 	tf.empty()
 	rdb := redis.NewClient(&redis.Options{Addr: tf.output("endpoint"), Username: "app", Password: password})
@@ -133,7 +135,7 @@ func TestTerraformRunsClusters(t *testing.T) {
 	if out := stores.AWS(t, h.s3.S3Access, "s3", "ls", status.URIs[0]); !strings.Contains(out, path.Base(status.URIs[0])) {
 		t.Errorf("%s is not in S3:\n%s", status.URIs[0], out)
 	}
-	t.Run("every resource and data source", func(t *testing.T) { runsEveryResource(t, tf) })
+	t.Run("every resource and data source", func(t *testing.T) { runsEveryResource(t, tf, string(admin)) })
 	t.Run("failovers", func(t *testing.T) { survivesFailovers(t, tf) })
 	t.Run("acceptance", func(t *testing.T) { passesAcceptance(t, tf) })
 	t.Run("a dump of a redis-server", func(t *testing.T) { importsADump(t, tf, h.s3) })

@@ -129,3 +129,23 @@ data "redoubt_snapshot" "main" {
   name       = "orders-first"
   depends_on = [redoubt_snapshot.main]
 }
+
+variable "admin_token" {
+  type      = string
+  ephemeral = true
+}
+
+variable "second_etcd" {
+  type = string
+}
+
+provider "redoubt" {
+  alias = "admin"
+  token = var.admin_token
+}
+
+resource "redoubt_etcd_cluster" "second" {
+  provider  = redoubt.admin
+  name      = "second"
+  endpoints = [var.second_etcd]
+}
