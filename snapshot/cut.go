@@ -128,7 +128,7 @@ func (r *Repo) planCut(ctx context.Context, c Cluster, at time.Time, p *meter) (
 func (r *Repo) locateRemoved(ctx context.Context, src Source, initial slot.Set, now *etcdfence.Cut, at time.Time, p *meter) (*cutPart, error) {
 	t, err := r.Tombstone(ctx, src.Shard)
 	if t != nil {
-		return nil, fmt.Errorf("%w: the shard was removed and its log was cleaned up. Choose a time after %s", ErrOutOfReach, moment.Format(t.Time))
+		return nil, t.outOfReach()
 	}
 	if err == nil {
 		src.Head, err = r.headOrStored(ctx, src.Shard, src.Head)
@@ -137,6 +137,10 @@ func (r *Repo) locateRemoved(ctx context.Context, src Source, initial slot.Set, 
 		return nil, err
 	}
 	return r.locatePart(ctx, src, initial, now, at, p)
+}
+
+func (t *Tombstone) outOfReach() error {
+	return fmt.Errorf("%w: the shard was removed and its log was cleaned up. Choose a time after %s", ErrOutOfReach, moment.Format(t.Time))
 }
 
 // locatePart finds a shard's last entry in the present cut or before a time, and its ownership there.

@@ -79,17 +79,20 @@ func (r *Repo) locateCut(ctx context.Context, c Cluster, q CutQuery, p *meter) (
 	exactOnly := len(q.Exact) > 0 && q.At.IsZero()
 	parts, absent := map[int]*cutPart{}, map[int]error{}
 	for _, entry := range now.Topology.Shards {
-		n := entry.Number
+		n, removed, locate := entry.Number, entry.State == etcdfence.Removed, r.locatePart
+		if removed {
+			locate = r.locateRemoved
+		}
 		src := Source{Shard: n, Head: c.Head(n)}
 		var part *cutPart
 		at, exact := fixed[n]
 		switch {
 		case exact:
 			part, err = r.partAt(ctx, src, entry.Initial, at)
-		case exactOnly, q.At.IsZero() && entry.State == etcdfence.Removed:
+		case exactOnly, q.At.IsZero() && removed:
 			continue
 		default:
-			part, err = r.locatePart(ctx, src, entry.Initial, now, q.At, p)
+			part, err = locate(ctx, src, entry.Initial, now, q.At, p)
 			if limit, has := q.Limits[n]; has && err == nil && part.target.upTo > limit.Seq {
 				fixed[n] = limit
 				part, err = r.partAt(ctx, src, entry.Initial, limit)
@@ -100,7 +103,7 @@ func (r *Repo) locateCut(ctx context.Context, c Cluster, q CutQuery, p *meter) (
 			continue
 		}
 		absent[n] = fmt.Errorf("shard %d: %w", n, err)
-		if exact || !errors.Is(err, ErrOutOfReach) && !errors.Is(err, etcdfence.ErrNotInitialized) {
+		if exact || !removed && !errors.Is(err, ErrOutOfReach) && !errors.Is(err, etcdfence.ErrNotInitialized) {
 			return nil, absent[n]
 		}
 	}
@@ -129,8 +132,26 @@ func cutShards(parts map[int]*cutPart, owners map[int]slot.Set, fixed, limits ma
 	return cut, nil
 }
 
+// PastHead returns head if etcd has the shard. A removed shard's etcd may be lost, and its log then ends where
+// object storage says, even after a clean-up.
+func (r *Repo) PastHead(ctx context.Context, shard int, head Head) (Head, error) {
+	head, err := r.headOrStored(ctx, shard, head)
+	if _, stored := head.(*storedHead); err != nil || !stored {
+		return head, err
+	}
+	t, err := r.Tombstone(ctx, shard)
+	if t != nil {
+		end := Recovered{Position: t.Position}
+		head = &storedHead{Initialized: true, Sealed: end.Sealed(t.Time), Tail: t.Position.Seq}
+	}
+	return head, err
+}
+
 // partAt finds a shard's ownership at a point.
-func (r *Repo) partAt(ctx context.Context, src Source, initial slot.Set, at CutPoint) (*cutPart, error) {
+func (r *Repo) partAt(ctx context.Context, src Source, initial slot.Set, at CutPoint) (_ *cutPart, err error) {
+	if src.Head, err = r.PastHead(ctx, src.Shard, src.Head); err != nil {
+		return nil, err
+	}
 	l := r.shardLog(src.Shard, src.Head)
 	state, err := l.entries().State(ctx)
 	if err != nil {
@@ -139,11 +160,11 @@ func (r *Repo) partAt(ctx context.Context, src Source, initial slot.Set, at CutP
 	if at.Seq > state.Tail || at.Seq == state.Tail && at.Units > 0 {
 		return nil, l.refuse(ctx, fmt.Errorf("%w: it ends at entry %d", ErrBeyondLog, state.Tail))
 	}
-	part := &cutPart{Source: src, target: target{point: point{seq: at.Seq}, upTo: at.Seq, past: true}}
+	part := &cutPart{Source: src}
 	if part.ownership, err = l.ownershipAt(ctx, initial, at.Seq); err == nil && at.Units > 0 {
 		err = part.ownership.peek(ctx, at.Units)
 	}
-	return part, l.explainGone(ctx, part.target, err)
+	return part, r.ExplainGap(ctx, src, at.Seq, err)
 }
 
 // peek takes in the first units of the next entry, and leaves the position as it is.

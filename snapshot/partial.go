@@ -29,6 +29,9 @@ func (r *Repo) ExplainGap(ctx context.Context, src Source, seq uint64, err error
 	if !cleanedUp(err) {
 		return err
 	}
+	if t, _ := r.Tombstone(ctx, src.Shard); t != nil { // if it cannot be read, err says enough
+		return t.outOfReach()
+	}
 	l := r.shardLog(src.Shard, src.Head)
 	if reach, _, _ := l.wholeReach(ctx); reach != nil && seq < reach.Seq {
 		return l.refuse(ctx, tooEarly(point{seq: seq}))

@@ -48,12 +48,9 @@ func (s *Source) owners(ctx context.Context, n int) (owners, error) {
 }
 
 // stored returns a shard whose log is read from object storage alone if etcd does not have it.
-func (s *Source) stored(ctx context.Context, shard int) (*Source, error) {
-	on := s.on(shard)
-	_, err := on.log.State(ctx)
-	if errors.Is(err, etcdfence.ErrNotInitialized) {
-		on.log.Head, err = nil, nil
-	}
+func (s *Source) stored(ctx context.Context, shard int) (on *Source, err error) {
+	on = s.on(shard)
+	on.log.Head, err = s.repo.PastHead(ctx, shard, on.log.Head)
 	return on, err
 }
 

@@ -33,16 +33,24 @@ func (m *merge) newReader(entry etcdfence.ShardEntry) *shardReader {
 }
 
 // open checks the shard's start, and loads its data if the stream keeps it.
-func (r *shardReader) open(ctx context.Context) (err error) {
-	s := r.stream
-	if s.base, err = s.source.verify(ctx, s.start); err != nil {
-		return err
-	}
-	state, err := s.source.log.State(ctx)
+func (r *shardReader) open(ctx context.Context) error {
+	s, removed := r.stream, r.entry.State == etcdfence.Removed
+	source, err := r.m.source.of(ctx, &r.entry)
 	if err != nil {
 		return err
 	}
-	s.tail, r.finished = state.Tail, r.entry.State == etcdfence.Removed && s.base.Seq == state.Tail
+	s.source = source
+	state, err := source.log.State(ctx)
+	if err != nil {
+		return err
+	}
+	// A removed shard's last entries may have been lost with an etcd. They changed no key: its last release was sealed.
+	if s.base = s.start.Entry; !removed || s.base.Seq <= state.Tail {
+		if s.base, err = source.verify(ctx, s.start); err != nil {
+			return err
+		}
+	}
+	s.tail, r.finished = state.Tail, removed && s.base.Seq >= state.Tail
 	if s.o.keepsData() && !r.finished {
 		if err := s.load(ctx); err != nil {
 			return err
@@ -108,9 +116,15 @@ func (r *shardReader) read(ctx context.Context) (err error) {
 	}
 	s := r.stream
 	entry := func(e *wal.Entry, _ logread.Place) error { return r.take(ctx, e) }
-	if s.o.Once {
-		_, err = s.source.log.Read(ctx, s.base, s.tail, entry)
-		return err
+	if _, watched := s.source.log.Head.(logread.Watched); s.o.Once || !watched {
+		err = r.retry(ctx, func(ctx context.Context) error {
+			_, err := s.source.log.Read(ctx, s.base, s.tail, entry)
+			return err
+		})
+		if err != nil || s.o.Once {
+			return err
+		}
+		return r.send(ctx, step{idle: true})
 	}
 	return s.source.log.Follow(ctx, s.base, entry, func() error { return r.send(ctx, step{idle: true}) })
 }

@@ -52,6 +52,14 @@ func NewSource(etcd *clientv3.Client, store *s3segments.Store, keys *keyring.Key
 	}
 }
 
+// of returns a shard of the topology. A removed one's etcd may be lost.
+func (s *Source) of(ctx context.Context, entry *etcdfence.ShardEntry) (*Source, error) {
+	if entry.State == etcdfence.Removed {
+		return s.stored(ctx, entry.Number)
+	}
+	return s.on(entry.Number), nil
+}
+
 // topology returns nil if the cluster is not sharded. Error: ErrOptions for a shard that does not stand for the cluster.
 func (s *Source) topology(ctx context.Context) (*etcdfence.Topology, error) {
 	t, err := s.fence.Topology(ctx)

@@ -64,8 +64,11 @@ func (s *Source) startOfShards(ctx context.Context, o Options) (vector, error) {
 	}
 	v := vector{}
 	for _, entry := range t.Shards {
-		on := s.on(entry.Number)
-		at, err := on.startOfShard(ctx, o, entry.State == etcdfence.Removed)
+		var at wal.Position
+		on, err := s.of(ctx, &entry)
+		if err == nil {
+			at, err = on.startOfShard(ctx, o, entry.State == etcdfence.Removed)
+		}
 		if errors.Is(err, etcdfence.ErrNotInitialized) {
 			continue
 		}
@@ -110,7 +113,11 @@ func (s *Source) checkOwners(ctx context.Context, t *etcdfence.Topology, v vecto
 		}
 		owned := publishedSlots(&entry, published)
 		if at, started := v[entry.Number]; started {
-			if owned, err = s.on(entry.Number).ownedAt(ctx, at.Entry, owned); err != nil {
+			on, err := s.of(ctx, &entry)
+			if err == nil {
+				owned, err = on.ownedAt(ctx, at.Entry, owned)
+			}
+			if err != nil {
 				return fmt.Errorf("shard %d: %w", entry.Number, err)
 			}
 		}

@@ -96,8 +96,7 @@ func TestRestoreToEachChangeOfAHistory(t *testing.T) {
 		wantError(t, err, ErrResharded)
 
 		var after Points
-		source := changes.NewSource(c.Admin.Etcd, c.Admin.Store, nil, sim.Cluster, 0, nil)
-		_, err = source.History(c.ctx, changes.HistoryOptions{Key: []byte("a")}, func(ch *changes.Change) error {
+		_, err = c.changes().History(c.ctx, changes.HistoryOptions{Key: []byte("a")}, func(ch *changes.Change) error {
 			after = append(after, Point{Shard: *ch.Shard, Seq: ch.Seq - 1, Units: ch.Index + 1})
 			return nil
 		})

@@ -86,19 +86,23 @@ func (c cuts) notes() (notes []string) {
 func through(stamp time.Time) time.Time { return earlier(stamp.Add(time.Millisecond), time.Now()) }
 
 // tails returns the end of every shard's log, including removed shards. It is the limit for those that have one.
-func (r *Restorer) tails(ctx context.Context, limits map[int]Point) (tails Points, _ error) {
+func (r *Restorer) tails(ctx context.Context, limits map[int]Point) (tails []logEnd, _ error) {
 	t, err := r.etcd.Topology(ctx)
 	if t == nil {
 		return nil, cmp.Or(err, etcdfence.ErrNotInitialized)
 	}
 	for _, entry := range t.Shards {
+		var st etcdfence.State
+		log, err := r.pastLog(ctx, entry.Number)
 		if at, has := limits[entry.Number]; has {
-			tails = append(tails, at)
-		} else if st, err := r.log(entry.Number).State(ctx); err == nil {
-			tails = append(tails, Point{Shard: entry.Number, Seq: st.Tail})
-		} else if !errors.Is(err, etcdfence.ErrNotInitialized) {
+			st.Tail = at.Seq
+		} else if err == nil {
+			st, err = log.State(ctx)
+		}
+		if err != nil {
 			return nil, ofShard(true, entry.Number, err)
 		}
+		tails = append(tails, logEnd{log, st.Tail})
 	}
 	return tails, nil
 }
@@ -115,14 +119,14 @@ func (r *Restorer) cutAtEntries(ctx context.Context, b *Basis, q snapshot.CutQue
 	}
 	b.Time = b.Planned
 	for _, at := range q.Exact {
-		i := slices.IndexFunc(tails, func(tail Point) bool { return tail.Shard == at.Shard })
+		i := slices.IndexFunc(tails, func(tail logEnd) bool { return tail.shard == at.Shard })
 		if i < 0 {
 			return nil, fmt.Errorf("%w: the cluster has no log of shard %d", ErrRequest, at.Shard)
 		}
-		if last := tails[i].Seq; at.Seq > last || at.Seq == last && at.Units > 0 {
+		if last := tails[i].last; at.Seq > last || at.Seq == last && at.Units > 0 {
 			return nil, fmt.Errorf("%w: the log of shard %d ends at entry %d", snapshot.ErrOutOfReach, at.Shard, last)
 		}
-		end, err := r.log(at.Shard).endOf(ctx, at.Seq, tails[i].Seq)
+		end, err := tails[i].endOf(ctx, at.Seq, tails[i].last)
 		if err != nil {
 			return nil, ofShard(true, at.Shard, err)
 		}
@@ -148,7 +152,7 @@ func (r *Restorer) cutBeforeFlush(ctx context.Context, b *Basis, q snapshot.CutQ
 	if err != nil {
 		return nil, nil, err
 	}
-	flushes, err := r.lastFlushes(ctx, tails, b, progress)
+	flushes, err := lastFlushes(ctx, tails, b, progress)
 	if err != nil {
 		return nil, nil, err
 	}

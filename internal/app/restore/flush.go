@@ -39,16 +39,15 @@ type flushSearch struct {
 
 // lastFlushes returns the lastRun of the shards' last flushes. It searches all logs back to the same time, so that it
 // does not read the whole log of a shard that was never flushed. Error: ErrNoFlush.
-func (r *Restorer) lastFlushes(ctx context.Context, tails Points, b *Basis, progress Progress) ([]flush, error) {
+func lastFlushes(ctx context.Context, logs []logEnd, b *Basis, progress Progress) ([]flush, error) {
 	var open []*flushSearch
 	var done, total int64
-	for _, tail := range tails {
-		log := r.log(tail.Shard)
+	for _, log := range logs {
 		kept, err := log.Kept(ctx)
 		if err != nil {
-			return nil, ofShard(b.Sharded(), tail.Shard, err)
+			return nil, ofShard(b.Sharded(), log.shard, err)
 		}
-		open, total = append(open, &flushSearch{log: log, first: kept.First, next: tail.Seq}), total+int64(tail.Seq+1-kept.First)
+		open, total = append(open, &flushSearch{log: log.shardLog, first: kept.First, next: log.last}), total+int64(log.last+1-kept.First)
 	}
 	searched := func() { done++; progress("searching for the last flush", done, total) }
 	var found []flush

@@ -13,7 +13,7 @@ import (
 func (r *Restorer) locate(ctx context.Context, b *Basis, progress Progress) (notes []string, err error) {
 	log, req := r.log(r.shard), &b.Request
 	if req.BeforeFlush {
-		flushes, err := r.lastFlushes(ctx, Points{{Shard: r.shard, Seq: b.Position}}, b, progress)
+		flushes, err := lastFlushes(ctx, []logEnd{{log, b.Position}}, b, progress)
 		if err == nil {
 			b.Seq, b.Units, b.Time = flushes[0].before.Seq, flushes[0].before.Units, flushes[0].time
 		}

@@ -25,6 +25,19 @@ func (r *Restorer) log(shard int) shardLog {
 	return shardLog{log, shard, r.snapshots}
 }
 
+// pastLog is log for a shard that may have been removed.
+func (r *Restorer) pastLog(ctx context.Context, shard int) (l shardLog, err error) {
+	l = r.log(shard)
+	l.Head, err = r.snapshots.PastHead(ctx, shard, l.Head)
+	return l, err
+}
+
+// logEnd is a log with the last entry that counts.
+type logEnd struct {
+	shardLog
+	last uint64
+}
+
 func (l shardLog) source() snapshot.Source { return snapshot.Source{Shard: l.shard, Head: l.Head} }
 
 // explainGap is snapshot.Repo.ExplainGap.
@@ -46,7 +59,10 @@ func (l shardLog) endOf(ctx context.Context, seq, last uint64) (end time.Time, _
 
 // load rebuilds the wanted keys of a shard in a cut, as past.Source.Load does.
 func (r *Restorer) load(ctx context.Context, at *snapshot.CutShard, wanted *past.Set, progress Progress) (*keyspace.Keyspace, error) {
-	log := r.log(at.Shard)
+	log, err := r.pastLog(ctx, at.Shard)
+	if err != nil {
+		return nil, err
+	}
 	source := past.Source{Log: log.Log, Snapshots: r.snapshots, Shard: at.Shard, Kept: at.Ownership.Kept(), Progress: progress}
 	ks, err := source.Load(ctx, past.Point{Seq: at.Seq, Units: at.Units}, wanted)
 	return ks, log.explainGap(ctx, at.Seq, err)
