@@ -43,7 +43,7 @@ func (r *importResource) Schema(ctx context.Context, _ resource.SchemaRequest, r
 			"cluster_name": schema.StringAttribute{Required: true, Validators: notEmpty, MarkdownDescription: "Name of the cluster to import into.",
 				PlanModifiers: []planmodifier.String{stringplanmodifier.RequiresReplace()}},
 			"sources": schema.SetAttribute{Required: true, ElementType: types.StringType,
-				MarkdownDescription: "`redis://[user@]host[:port]`, or `rediss://` for TLS: one server, or the primary of each shard. The control plane must be " +
+				MarkdownDescription: "`redis://[user@]host[:port]`, or `rediss://` for TLS: one server, any node of a Redis Cluster, or the primary of each shard. The control plane must be " +
 					"able to reach them. Changing the sources restarts the copy."},
 			"password_wo": schema.StringAttribute{Optional: true, WriteOnly: true, Sensitive: true, MarkdownDescription: "Password for the sources."},
 			"password_wo_version": schema.Int64Attribute{Optional: true,

@@ -10,7 +10,7 @@ import (
 
 // NewImport asks for an empty cluster to follow running servers of Redis or Valkey.
 type NewImport struct {
-	// Sources are redis://[user@]host[:port], or rediss:// for TLS: one server, or the primary of each shard.
+	// Sources are redis://[user@]host[:port], or rediss:// for TLS: one server, any node of a Redis Cluster, or the primary of each shard.
 	Sources  []string `json:"sources"`
 	Password Secret   `json:"password,omitempty"`
 	// CACertificate is what the sources' certificates are checked against, PEM; "": the system's authorities.

@@ -42,7 +42,7 @@ password, given in the URL, in --from-password-file or in REDOUBT_FROM_PASSWORD.
 	}
 	var in wire.NewImport
 	f := cmd.Flags()
-	f.StringArrayVar(&in.Sources, "from", nil, "source server, as redis://[user@]host[:port], or rediss:// for TLS; repeat for each shard")
+	f.StringArrayVar(&in.Sources, "from", nil, "source server, as redis://[user@]host[:port], or rediss:// for TLS; for a Redis Cluster, any of its nodes")
 	f.String("from-password-file", "", "file with the sources' password")
 	f.String("from-ca", "", "CA file for verifying the sources' certificates (default: the system CAs of the control plane)")
 	f.String("from-cert", "", "client certificate file for the sources")

@@ -154,9 +154,6 @@ func newDev() *cobra.Command {
 		if c.Shards == 0 && f.Changed("shards") {
 			return usagef(cmd, "--shards must be at least 1")
 		}
-		if c.Shards > 1 && len(follow.urls) > 0 {
-			return usagef(cmd, "--from fills one shard: start with --cluster-enabled instead of --shards, and run `redoubt reshard` after the switch")
-		}
 		if c.Settings.Databases < 1 {
 			return usagef(cmd, "--%s must be at least 1", databasesFlag)
 		}

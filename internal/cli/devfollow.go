@@ -22,7 +22,7 @@ type devFollow struct {
 
 func addDevFollow(cmd *cobra.Command) *devFollow {
 	o := &devFollow{}
-	cmd.Flags().StringArrayVar(&o.urls, "from", nil, "running server to copy and replicate from, as redis://[user:password@]host:port; repeat for each shard")
+	cmd.Flags().StringArrayVar(&o.urls, "from", nil, "running server to copy and replicate from, as redis://[user:password@]host:port; for a Redis Cluster, any of its nodes")
 	cmd.Flags().BoolVar(&o.Switch, "switch", false, "once the copy is complete, pause writes on the --from server and accept writes here")
 	cmd.Flags().BoolVar(&o.WritersStopped, "writers-stopped", false, "with --switch: confirm that all writers are stopped, so the source is not paused")
 	o.login = addServerFlags(cmd.Flags(), "from", "the source")

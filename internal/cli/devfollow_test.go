@@ -34,15 +34,7 @@ func TestDevFollowsARedisWithItsConf(t *testing.T) {
 	args := []string{"dev", "--dir", t.TempDir(), "--config", conf, "--port", port, "--replicas", "0", "--s3-port", "0", "--api-port", "0", "--from", "redis://" + server.Addr}
 	do(server.Addr, "1 <nil>", "INCR", "n")
 	p := testenv.Start(t, testenv.Command{Name: "dev", Path: testenv.Redoubt(t), Forbid: testenv.RedoubtForbid, Args: args})
-	says := func(text string) {
-		t.Helper()
-		testenv.Eventually(t, time.Minute, "dev to say "+text, func(context.Context) error {
-			if log := p.Log(); !strings.Contains(log, text) {
-				return fmt.Errorf("it says %s", log)
-			}
-			return nil
-		})
-	}
+	says := func(text string) { t.Helper(); awaitOutput(t, p, text) }
 	says("start again with --switch")
 	do(addr, "IMPORTING", "INCR", "n")
 	do(addr, "maxmemory:104857600 timeout:300", "CONFIG", "GET", "maxmemory", "timeout")
@@ -61,6 +53,44 @@ func TestDevFollowsARedisWithItsConf(t *testing.T) {
 	p.Restart()
 	says("--from is not followed")
 	do(addr, "1 <nil>", "INCR", "n")
+}
+
+func awaitOutput(t *testing.T, p *testenv.Process, text string) {
+	t.Helper()
+	testenv.Eventually(t, time.Minute, "dev to say "+text, func(context.Context) error {
+		if log := p.Log(); !strings.Contains(log, text) {
+			return fmt.Errorf("it says %s", log)
+		}
+		return nil
+	})
+}
+
+func TestDevFollowsIntoShards(t *testing.T) {
+	testenv.Extended(t)
+	t.Parallel()
+	server, addr := testenv.StartRedis(t, "--repl-diskless-sync-delay", "0"), testenv.FreeAddr(t)
+	increment := func(db redis.Cmdable, want int64) {
+		t.Helper()
+		for _, key := range []string{"a", "b"} { // one on each shard
+			if got := db.Incr(t.Context(), key); got.Val() != want {
+				t.Fatalf("%v, want %d", got, want)
+			}
+		}
+	}
+	_, port, _ := strings.Cut(addr, ":")
+	args := []string{"dev", "--dir", t.TempDir(), "--shards", "2", "--port", port, "--replicas", "0", "--s3-port", "0", "--api-port", "0", "--from", server.Addr}
+	increment(client(t, server.Addr), 1)
+	p := testenv.Start(t, testenv.Command{Name: "dev", Path: testenv.Redoubt(t), Forbid: testenv.RedoubtForbid, Args: args})
+	awaitOutput(t, p, "start again with --switch")
+	p.Interrupt(time.Minute)
+	increment(client(t, server.Addr), 2)
+	p.RestartWith(append(args, "--switch"))
+	awaitOutput(t, p, "Point your applications")
+	wantContains(t, "the source's stats", client(t, server.Addr).Info(t.Context(), "stats").Val(), "sync_full:1\r")
+	db := redis.NewClusterClient(&redis.ClusterOptions{Addrs: []string{addr}, ReadTimeout: time.Minute})
+	defer db.Close()
+	increment(db, 3)
+	p.Interrupt(time.Minute)
 }
 
 func TestDevExplainsItsConf(t *testing.T) {

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"net"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -31,6 +32,8 @@ writes, as a replica would. During the import, the cluster serves reads and reje
 writes. The source's data is not modified. You can stop or kill the command at any time:
 when you run it again, it resumes or starts a new copy.
 
+The source may be a Redis Cluster, and the target may have any number of shards.
+
 With --switch, the command also performs the cutover. It waits until it has caught up,
 pauses writes on the source, applies the last of them, compares the two sides, enables
 writes on the cluster, and tells you when to point your applications at it.
@@ -43,7 +46,7 @@ To import files, use "redoubt snapshot import".
 ` + exitHelp,
 		Example: `  redoubt import --from redis://old.example.com:6379 --switch
   redoubt import --from rediss://mover@old.example.com --from-password-file ./password --to shop --etcd http://10.0.1.5:2379
-  redoubt import --from redis://shard-1:6379 --from redis://shard-2:6379 --to redis://shop.example.com:6379
+  redoubt import --from redis://any-cluster-node:6379 --to redis://shop.example.com:6379
   redoubt import --abort --config node.yaml`,
 		Args: func(cmd *cobra.Command, args []string) error {
 			if len(args) > 0 { // not repeated: it may be a URL with a password
@@ -53,8 +56,8 @@ To import files, use "redoubt snapshot import".
 		},
 	}
 	o, f := new(liveImport), cmd.Flags()
-	f.StringArrayVar(&o.from, "from", nil, "source server, as redis[s]://[user:password@]host:port; repeat for each shard of a Redis Cluster")
-	f.StringVar(&o.to, "to", "", "target cluster: its name, or a redis[s]:// URL of its primary (default: from --cluster or --dir)")
+	f.StringArrayVar(&o.from, "from", nil, "source server, as redis[s]://[user:password@]host:port; for a Redis Cluster, any of its nodes, or repeat the flag for each shard")
+	f.StringVar(&o.to, "to", "", "target cluster: its name, or a redis[s]:// URL of its primary or cluster endpoint (default: from --cluster or --dir)")
 	f.BoolVar(&o.turn, "switch", false, "once caught up, pause writes on the source, compare, and enable writes on the cluster")
 	f.DurationVar(&o.config.Pause, "pause", importer.DefaultPause, "how long writes on the source stay paused after the switch")
 	f.BoolVar(&o.config.WritersStopped, "writers-stopped", false, "with --switch: confirm that all writers are stopped, so the source is not paused")
@@ -78,15 +81,11 @@ To import files, use "redoubt snapshot import".
 		return o.resolve(cmd, t)
 	}
 	byName := withTarget(t, func(cmd *cobra.Command, s *session, _ []string) error {
-		if err := s.refuseDistributed(cmd.Context(), "redoubt import"); err != nil {
-			return err
-		}
-		if _, err := s.state(cmd.Context()); err != nil {
-			return err
-		}
 		nodes := observer.New(s.fence())
 		defer nodes.Close() // a registration that stays ends with its lease
-		o.config.Target = importer.Server{Address: s.conn.cluster, Dial: nodes.DialImport}
+		if err := o.findTarget(cmd, s, nodes); err != nil {
+			return err
+		}
 		ctx, cancel := s.whileRunning(cmd.Context())
 		defer cancel()
 		return o.run(ctx, cmd)
@@ -101,6 +100,34 @@ To import files, use "redoubt snapshot import".
 		return t.audit.direct(cmd, &t.conn, func() error { return o.run(cmd.Context(), cmd) })
 	}
 	return cmd
+}
+
+// findTarget makes the session's cluster the target, with all of its shards.
+func (o *liveImport) findTarget(cmd *cobra.Command, s *session, nodes *observer.Observer) error {
+	ctx, fence := cmd.Context(), s.fence().Cluster
+	o.config.Target.Cluster = &importer.Cluster{Fence: fence, Standalone: s.shard, Dial: func(ctx context.Context, shard int) (net.Conn, error) {
+		return nodes.DialShard(ctx, s.on(shard).fence(), "")
+	}}
+	topology, err := fence.Topology(ctx)
+	if err != nil {
+		return err
+	}
+	if topology == nil {
+		_, err = s.state(ctx)
+		return err
+	}
+	if (o.end || o.abort) && topology.Has(s.shard) {
+		// A shard with an import of its own cannot join until that has ended.
+		slots, err := fence.Slots(ctx)
+		if err != nil || slots[s.shard] == nil {
+			o.config.Target = importer.Server{Address: s.conn.cluster, Dial: nodes.DialImport}
+			return err
+		}
+	}
+	if s.sources.from["shard"] == fromFlag && len(topology.Members()) > 1 {
+		return usagef(cmd, "an import covers all shards of a sharded cluster: omit --shard")
+	}
+	return nil
 }
 
 func (o *liveImport) toURL() bool { return strings.ContainsAny(o.to, ":@") }

@@ -10,17 +10,16 @@ import (
 
 func TestClusterModeUsage(t *testing.T) {
 	for line, want := range map[string]string{
-		"reshard":                                   "specify what to do",
-		"reshard --shard 3":                         "use --shards for their number",
-		"reshard --shards 0":                        "between 1 and 500, not 0",
-		"reshard --shards 501":                      "between 1 and 500, not 501",
-		"reshard --shards 2 --rebalance load":       "use only one of",
-		"reshard --rebalance cpu":                   `not by "cpu"`,
-		"reshard --shards 2 --rate 50":              "add a unit",
-		"reshard --cancel --dry-run":                "no dry run",
-		"dev --shards 0":                            "--shards must be at least 1",
-		"dev --shards 3 --port 0 --primary-port 1":  "--shards cannot be combined with --primary-port",
-		"dev --shards 3 --from redis://127.0.0.1:1": "--from fills one shard",
+		"reshard":                                  "specify what to do",
+		"reshard --shard 3":                        "use --shards for their number",
+		"reshard --shards 0":                       "between 1 and 500, not 0",
+		"reshard --shards 501":                     "between 1 and 500, not 501",
+		"reshard --shards 2 --rebalance load":      "use only one of",
+		"reshard --rebalance cpu":                  `not by "cpu"`,
+		"reshard --shards 2 --rate 50":             "add a unit",
+		"reshard --cancel --dry-run":               "no dry run",
+		"dev --shards 0":                           "--shards must be at least 1",
+		"dev --shards 3 --port 0 --primary-port 1": "--shards cannot be combined with --primary-port",
 	} {
 		var out strings.Builder
 		code := Run(t.Context(), append(strings.Fields(line), "--dir", t.TempDir()), &out, &out)

@@ -123,7 +123,7 @@ func TestCommandsOnAShardedCluster(t *testing.T) {
 		{line("changes --once --snapshot --match foo --json"), exitOK, `"shard":1,`},
 		{line("changes --once --shard 1"), exitUsage, "omit --shard"},
 		{line("history bar"), exitOK, "SET bar"},
-		{line("import --from redis://" + c.listen), exitFailed, "the cluster is sharded, and redoubt import does not"},
+		{line("import --from redis://" + c.listen), exitFailed, "the cluster has data"},
 		{append([]string{"failover"}, all...), exitFailed, "choose one of the shards [0 1] with --shard"},
 
 		{append([]string{"status"}, all...), exitOK, "8192 (8192-16383)"},

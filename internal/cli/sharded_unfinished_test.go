@@ -61,8 +61,8 @@ func TestUnfinishedImportOrRestoreCanEndInAShardedCluster(t *testing.T) {
 			if begin[0] == "LIVERESTORE" {
 				wantContains(t, "the status", mustCLI(t, line("restore --status")...), "cancelled")
 				begin[2] = "another"
+				wantContains(t, "the next one", fmt.Sprint(conn.Do(t.Context(), begin...).Err()), "the cluster is sharded")
 			}
-			wantContains(t, "the next one", fmt.Sprint(conn.Do(t.Context(), begin...).Err()), "the cluster is sharded")
 		})
 	}
 }

@@ -13,7 +13,7 @@ type ClusterSession interface {
 
 func (c *Ctx) speaksCluster() bool {
 	s, ok := c.Session.(ClusterSession)
-	return ok && s.SpeaksCluster()
+	return ok && !c.Foreign && s.SpeaksCluster()
 }
 
 // patternInSlot reports whether all keys that a pattern of SORT can form are in the slot of key. As in Redis, no

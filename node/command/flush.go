@@ -47,8 +47,8 @@ func cmdFlushAll(c *Ctx) {
 }
 
 func cmdSwapDB(c *Ctx) {
-	// It could not be atomic across shards, and would swap keys that are being moved.
-	if c.Mode != Replay && (c.speaksCluster() || c.KS.Ownership() != nil) {
+	// It could not be atomic across shards, and would swap keys that are being moved. During an import no keys move.
+	if !c.timeless() && (c.speaksCluster() || c.KS.Ownership() != nil) {
 		c.Error("ERR SWAPDB is not allowed in cluster mode")
 		return
 	}

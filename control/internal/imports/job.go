@@ -10,7 +10,6 @@ import (
 	"github.com/redoubtdb/redoubt/control/spec"
 	"github.com/redoubtdb/redoubt/control/store"
 	"github.com/redoubtdb/redoubt/control/wire"
-	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/app/importer"
 	"github.com/redoubtdb/redoubt/internal/base/backoff"
 	"github.com/redoubtdb/redoubt/node/observer"
@@ -41,7 +40,7 @@ type attempt struct {
 
 // work carries out a cluster's import until that, the cluster or ctx ends.
 func (r *Runner) work(ctx context.Context, cluster string, revision int64) {
-	nodes := observer.New(etcdfence.Open(r.Etcd, cluster, 0, etcdfence.Options{Logger: r.Logger}))
+	nodes := observer.New(r.shard(cluster, 0))
 	defer nodes.Close()
 	for ctx.Err() == nil {
 		i, err := r.change(ctx, cluster, func(*store.Import) (*wire.Event, error) { return nil, nil })
@@ -167,7 +166,7 @@ func (a *attempt) open(ctx context.Context, discard bool, done outcome) (outcome
 	switch err := importer.End(ctx, a.target(), discard); {
 	case err == nil, errors.Is(err, importer.ErrNoImport):
 		return done, nil
-	case ctx.Err() != nil || !importer.Permanent(err):
+	case ctx.Err() != nil || !importer.Permanent(err) || errors.Is(err, importer.ErrResharding):
 		return nil, err
 	case discard && !a.asked.Begun: // the cluster refuses imports, so it has none to drop
 		return done, nil
@@ -194,7 +193,7 @@ func (a *attempt) follow(ctx context.Context) (outcome, error) {
 	switch {
 	case err == nil:
 		return func(i *store.Import) *wire.Event { return completed(i, r) }, nil
-	case ctx.Err() != nil:
+	case ctx.Err() != nil, errors.Is(err, importer.ErrResharding), errors.Is(err, importer.ErrInterrupted):
 		return nil, err
 	case errors.Is(err, importer.ErrSwitch):
 		return func(i *store.Import) *wire.Event { return notSwitched(i, err.Error()) }, nil

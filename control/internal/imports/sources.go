@@ -102,7 +102,7 @@ func servers(urls []string, l store.ImportLogin) ([]importer.Server, spec.Proble
 			dial = (&tls.Dialer{NetDialer: tcp, Config: secure}).DialContext
 		}
 		s.Password = string(l.Password)
-		s.Dial = func(ctx context.Context) (net.Conn, error) { return dial(ctx, "tcp", s.Address) }
+		s.DialAddress = dial // also for the addresses that a source cluster announces
 		all = append(all, s)
 	}
 	return all, problems

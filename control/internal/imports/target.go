@@ -9,18 +9,23 @@ import (
 
 	"github.com/redoubtdb/redoubt/control/reconcile"
 	"github.com/redoubtdb/redoubt/control/spec"
+	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/app/importer"
 )
 
 var errNotCreated = errors.New("the cluster could not be created")
 
 func (a *attempt) target() importer.Server {
-	return importer.Server{Address: "cluster " + a.asked.Cluster, Dial: a.dial}
+	return importer.Server{Cluster: &importer.Cluster{Fence: a.shard(a.asked.Cluster, 0).Cluster, Dial: a.dial}}
 }
 
-// dial connects to the primary. A control plane that was deposed does not get to fence its successor.
-func (a *attempt) dial(ctx context.Context) (net.Conn, error) {
-	nc, err := a.nodes.DialImport(ctx)
+func (r *Runner) shard(cluster string, number int) *etcdfence.Shard {
+	return etcdfence.Open(r.Etcd, cluster, number, etcdfence.Options{Logger: r.Logger})
+}
+
+// dial connects to a shard's primary. A control plane that was deposed does not get to fence its successor.
+func (a *attempt) dial(ctx context.Context, shard int) (net.Conn, error) {
+	nc, err := a.nodes.DialShard(ctx, a.shard(a.asked.Cluster, shard), "")
 	if err != nil {
 		return nil, err
 	}
@@ -44,9 +49,5 @@ func (a *attempt) reach(ctx context.Context) error {
 	case spec.Creating:
 		return errors.New("the cluster is still being created")
 	}
-	nc, err := a.dial(ctx)
-	if err == nil {
-		_ = nc.Close() // nothing was said
-	}
-	return err
+	return a.target().Cluster.Reach(ctx)
 }

@@ -6,12 +6,12 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"net"
 	"os"
 	"path/filepath"
 	"sync"
 	"time"
 
-	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/app/importer"
 	"github.com/redoubtdb/redoubt/internal/base/backoff"
 	"github.com/redoubtdb/redoubt/node/observer"
@@ -33,12 +33,6 @@ type Following struct {
 // that has ended. It replaces no data: importer.ErrNotEmpty. It must have returned before Close.
 func (d *Dev) Follow(ctx context.Context, f Following, tell func(importer.Progress)) (importer.Result, error) {
 	marker, asked := filepath.Join(d.cfg.Dir, followedName), make(chan struct{})
-	if err := d.cluster().RefuseSharded(ctx, "an import"); err != nil {
-		if _, missing := os.Stat(marker); missing == nil && errors.Is(err, etcdfence.ErrSharded) {
-			err = importer.ErrNoImport // it has ended before the resharding
-		}
-		return importer.Result{}, err
-	}
 	nodes := observer.New(d.shard(Shard))
 	defer nodes.Close()
 	ctx, cancel := context.WithCancelCause(ctx)
@@ -50,8 +44,11 @@ func (d *Dev) Follow(ctx context.Context, f Following, tell func(importer.Progre
 			close(asked)
 		}
 	})
+	target := &importer.Cluster{Fence: d.cluster(), Dial: func(ctx context.Context, shard int) (net.Conn, error) {
+		return nodes.DialShard(ctx, d.shard(shard), "")
+	}}
 	cfg := importer.Config{
-		Sources: f.Sources, WritersStopped: f.WritersStopped, Target: importer.Server{Address: "cluster " + Cluster, Dial: nodes.DialImport}, Switch: asked,
+		Sources: f.Sources, WritersStopped: f.WritersStopped, Target: importer.Server{Cluster: target}, Switch: asked,
 		SkipUnsupported: d.cfg.SkipUnsupported, TempDir: d.cfg.Dir, Logger: d.cfg.Logger,
 		Progress: func(p importer.Progress) { begun(); tell(p) },
 	}
@@ -62,6 +59,7 @@ func (d *Dev) Follow(ctx context.Context, f Following, tell func(importer.Progre
 		switch {
 		case err != nil && ctx.Err() != nil:
 			return r, context.Cause(ctx)
+		case cfg.Resume && errors.Is(err, importer.ErrResharding): // the shards answer once the move is decided
 		case err == nil || !cfg.Resume || importer.Permanent(err):
 			return r, err
 		}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"sync/atomic"
 
@@ -14,15 +15,15 @@ import (
 	"github.com/redoubtdb/redoubt/internal/app/importer/spool"
 	"github.com/redoubtdb/redoubt/internal/app/importer/wire"
 	"github.com/redoubtdb/redoubt/internal/base/bytesize"
-	"github.com/redoubtdb/redoubt/internal/storage/leftout"
 )
 
 // attempt is the import from one look at the committed positions until something breaks for good.
 type attempt struct {
 	*importer
-	sources []*source
-	out     *sink.Session
-	from    map[string]position // nil: the copy begins anew
+	sources  []*source
+	out      []*sink.Session // one for each shard
+	from     stored          // nil: the copy begins anew
+	underWay bool            // when the attempt began
 	// switching is set during a try at the switch.
 	switching atomic.Bool
 }
@@ -37,16 +38,15 @@ func (im *importer) attempt(ctx context.Context) (Result, error) {
 	}
 	im.Replace, im.anew = false, false
 	im.meter.start(a.sources)
-	g.Go(func() error {
-		err := a.out.Run(ctx, func(err error) { a.meter.problem("target", atTarget(err)) })
-		if len(a.sources) > 1 && wire.Code(err) == "DIVERGED" && strings.Contains(err.Error(), "BUSYKEY") {
-			return refusef("a key exists in two sources; delete it from the shard that does not own its slot: %w", err)
-		}
-		return atTarget(err)
-	})
+	for i := range a.out {
+		g.Go(func() error { return a.deliver(ctx, i) })
+	}
 	work := a.scan
 	if !a.Scan {
 		work = a.switchOver
+		if a.discovered != nil {
+			g.Go(func() error { return a.watchPrimaries(ctx) })
+		}
 		for _, s := range a.sources {
 			problem := func(err error) { a.meter.problem(s.name, atSource(s.Server, err)) }
 			g.Go(func() error { return atSource(s.Server, s.link.Run(ctx, s.connect, problem)) })
@@ -61,10 +61,23 @@ func (im *importer) attempt(ctx context.Context) (Result, error) {
 	if _, refused := errors.AsType[refusal](err); err != nil && cut && !refused && first != nil {
 		err = first
 	}
+	if errors.Is(err, ErrNoImport) && a.target.sharded() {
+		err = errAgain // the next attempt opens the other shards
+	}
 	for _, s := range a.sources {
 		result.Notes = append(result.Notes, s.leftOut()...)
 	}
 	return result, err
+}
+
+// deliver runs the session of a shard.
+func (a *attempt) deliver(ctx context.Context, shard int) error {
+	part := fmt.Sprint("target ", shard)
+	err := a.out[shard].Run(ctx, func(err error) { a.meter.problem(part, a.target.at(shard, err)) })
+	if len(a.sources) > 1 && wire.Code(err) == "DIVERGED" && strings.Contains(err.Error(), "BUSYKEY") {
+		return refusef("a key exists in two sources; delete it from the shard that does not own its slot: %w", err)
+	}
+	return a.target.at(shard, err)
 }
 
 // open connects to all, and decides between going on and beginning anew. Nothing is dropped before
@@ -78,32 +91,40 @@ func (a *attempt) open(ctx context.Context) error {
 		if err := a.openLinks(ctx); err != nil {
 			return err
 		}
-		a.out, _, err = a.sink.Open(ctx, true)
-		return atTarget(err)
 	}
-	var stored map[string]string
-	if a.out, stored, err = a.sink.Open(ctx, false); err != nil {
-		return atTarget(err)
+	positions, err := a.begin(ctx)
+	if err != nil {
+		return err
 	}
 	a.meter.begun.Store(true)
-	positions := readPositions(stored)
-	if !a.Scan && !a.anew && mayGoOn(a.sources, positions) {
+	switch {
+	case a.Replace && a.target.sharded():
+		return a.wipe()
+	case a.Replace:
+		return nil
+	case !a.Scan && !a.anew && positions.all(a.sources, mayGoOn):
 		a.from = positions
 		a.Logger.Info("resuming the import from its last position")
 		return a.openLinks(ctx)
 	}
-	if err := mayDrop(a.sources, positions, copied); err != nil {
-		return err
+	for _, of := range positions {
+		if err := mayDrop(a.sources, of, copied); err != nil {
+			return err
+		}
 	}
-	if a.Scan && scannedBefore(a.sources, positions) {
+	if a.Scan && positions.all(a.sources, scannedBefore) {
 		a.from = positions
 		return nil
 	}
-	if err := a.openLinks(ctx); err != nil || len(stored) == 0 {
+	if err := a.openLinks(ctx); err != nil {
 		return err
 	}
-	a.Logger.Warn(fmt.Sprintf("the import cannot resume from its last position: dropping %d keys and copying again", copied))
-	return atTarget(a.out.Wipe())
+	if slices.ContainsFunc(positions, func(of map[string]position) bool { return len(of) > 0 }) {
+		a.Logger.Warn(fmt.Sprintf("the import cannot resume from its last position: dropping %d keys and copying again", copied))
+	} else if !a.underWay || !a.target.sharded() { // otherwise data may be left that was to be replaced
+		return nil
+	}
+	return a.wipe()
 }
 
 func (a *attempt) openLinks(ctx context.Context) error {
@@ -113,7 +134,7 @@ func (a *attempt) openLinks(ctx context.Context) error {
 	var g errgroup.Group // a source may wait for other replicas before it answers
 	for _, s := range a.sources {
 		g.Go(func() (err error) {
-			s.link, err = replica.Open(ctx, s.conn, a.from[s.name].Point, a.TempDir)
+			s.link, err = replica.Open(ctx, s.conn, a.from.earliest(s.name).Point, a.TempDir)
 			return atSource(s.Server, err)
 		})
 	}
@@ -122,61 +143,89 @@ func (a *attempt) openLinks(ctx context.Context) error {
 
 // check opens the sources and refuses what is bound to fail later. It returns how many keys the cluster has.
 func (a *attempt) check(ctx context.Context) (copied int64, err error) {
-	target, in, err := a.Target.inspect(ctx)
+	brief, cancel := context.WithCancel(ctx)
+	defer cancel()
+	v, err := a.checkTarget(brief)
 	if err != nil {
-		return 0, atTarget(err)
-	}
-	defer target.Close()
-	if in["redoubt_version"] == "" {
-		return 0, refusef("the target %v is not a Redoubt cluster: are --from and --to swapped?", a.Target)
-	}
-	if _, err := target.Do("IMPORT", "STATUS"); wire.Refused(err) {
-		return 0, refusef("target: %w; an import needs nodes that support the IMPORT command, and a user that may run all commands", err)
-	}
-	var size int64
-	highest := 0
-	for _, server := range a.Sources {
-		s, err := openSource(ctx, server)
-		if err == nil && a.switchAsked() {
-			_, err = a.chooseBrake(s.conn, s.info)
-		}
-		if err != nil {
-			return 0, atSource(server, err)
-		}
-		if a.SkipUnsupported {
-			s.left = new(leftout.List)
-		}
-		a.sources = append(a.sources, s)
-		size += s.info.Int("used_memory_dataset")
-		for db := range s.info.Databases() {
-			highest = max(highest, db)
-		}
-	}
-	if err := checkShards(a.sources); err != nil {
 		return 0, err
 	}
-	if err := target.Select(highest); wire.Code(err) == "ERR" {
-		return 0, refusef("the source has keys in database %d: start the cluster's nodes with --databases %d or more", highest, highest+1)
+	if err := a.openSources(ctx); err != nil {
+		return 0, err
 	}
-	if limit := in.Int("maxmemory"); limit > 0 && size > limit {
-		text := fmt.Sprintf("the source's data uses %s, and the cluster's maxmemory is %s", bytesize.Size(size).Human(), bytesize.Size(limit).Human())
-		// The same data may take much less room here.
-		if size > 2*limit && !a.SkipUnsupported {
-			return 0, refusef("%s: raise maxmemory", text)
+	for _, s := range a.sources {
+		if a.switchAsked() {
+			if _, err := a.chooseBrake(s.conn, s.info); err != nil {
+				return 0, atSource(s.Server, err)
+			}
 		}
-		a.Logger.Warn(text + ": the data may not fit")
+	}
+	if err := a.checkRoom(v); err != nil {
+		return 0, err
 	}
 	if !a.Scan {
 		trial := spool.New(a.TempDir)
 		defer trial.Close()
 		_, err = trial.Write([]byte{0})
 	}
-	return in.Keys(), err
+	return v.keys(), err
 }
 
-// send hands a source's batch to the cluster, with the position that it leads to.
-func (a *attempt) send(ctx context.Context, s *source, b *sink.Batch, p position, committed func()) error {
+// checkTarget surveys the cluster. Once the import has begun, its shards cannot change.
+func (a *attempt) checkTarget(ctx context.Context) (v *survey, err error) {
+	if a.sinks == nil {
+		if a.target, err = locate(ctx, a.Target); err != nil {
+			return nil, atTarget(err)
+		}
+	}
+	if v, err = a.target.survey(ctx); err != nil {
+		return nil, err
+	}
+	switch a.underWay = v.underWay; {
+	case v.underWay:
+	case v.openedCopy() && !a.Replace:
+		err = errOpenedRest
+	case a.Resume || a.sinks != nil:
+		if v.sharded() { // the status of a single shard may be a replica's
+			err = ErrNoImport
+		}
+	case v.sharded() && v.keys() > 0 && !a.Replace: // an empty shard would reject writes for a moment
+		err = ErrNotEmpty
+	default:
+		err = a.Target.Cluster.checkNoResharding(ctx)
+	}
+	return v, atTarget(err)
+}
+
+// checkRoom compares the sources' databases and memory with those of all shards.
+func (a *attempt) checkRoom(v *survey) error {
+	var size, limit int64
+	highest, limited := 0, true
+	for _, s := range a.sources {
+		size += s.info.Int("used_memory_dataset")
+		for db := range s.info.Databases() {
+			highest = max(highest, db)
+		}
+	}
+	for _, s := range v.states {
+		if err := s.conn.Select(highest); wire.Code(err) == "ERR" {
+			return refusef("the source has keys in database %d: start the cluster's nodes with --databases %d or more", highest, highest+1)
+		}
+		limit, limited = limit+s.info.Int("maxmemory"), limited && s.info.Int("maxmemory") > 0
+	}
+	if limited && size > limit {
+		text := fmt.Sprintf("the source's data uses %s, and the cluster's maxmemory is %s", bytesize.Size(size).Human(), bytesize.Size(limit).Human())
+		// The same data may take much less room here.
+		if size > 2*limit && !a.SkipUnsupported {
+			return refusef("%s: raise maxmemory", text)
+		}
+		a.Logger.Warn(text + ": the data may not fit")
+	}
+	return nil
+}
+
+// send hands a source's batch to a shard, with the position that it leads to.
+func (a *attempt) send(ctx context.Context, s *source, shard int, b *sink.Batch, p position, committed func()) error {
 	p.Address, p.Keys, p.Slots, p.Sources, p.Skipped = s.Address, s.keys.Load(), s.slots, len(a.sources), s.left.Count() > 0
 	a.meter.bytes.Add(int64(b.Size()))
-	return a.out.Send(ctx, s.name, p.String(), b, committed)
+	return a.out[shard].Send(ctx, s.name, p.String(), b, committed)
 }

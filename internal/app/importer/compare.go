@@ -85,31 +85,33 @@ func differs(what error) error {
 
 // compare holds the cluster against the stopped sources: counts, libraries, and samples until the
 // deadline, but some in any case.
-func compare(all []*stopped, target *wire.Conn, deadline time.Time) (keys int64, compared int, err error) {
-	in, err := target.Info()
+func (t *target) compare(all []*stopped, conns []*wire.Conn, deadline time.Time) (keys int64, compared int, err error) {
+	infos, loaded := make([]wire.Info, len(conns)), make([]map[string]string, len(conns))
+	err = t.each(func(i int, _ *targetShard) (err error) {
+		if infos[i], err = conns[i].Info(); err != nil {
+			return err
+		}
+		if infos[i]["role"] != "master" {
+			return errors.New("it is failing over")
+		}
+		loaded[i], err = libraries(conns[i])
+		return err
+	})
 	if err != nil {
-		return 0, 0, atTarget(err)
+		return 0, 0, err
 	}
-	if in["role"] != "master" {
-		return 0, 0, atTarget(errors.New("it is failing over"))
+	counts := map[int]wire.Count{}
+	for _, in := range infos {
+		keys += in.Keys()
+		addCounts(counts, in)
 	}
-	if err := compareCounts(all, in); err != nil {
+	if err := compareCounts(all, counts); err != nil {
 		return 0, 0, differs(err)
-	}
-	have, err := libraries(target)
-	if err != nil {
-		return 0, 0, atTarget(err)
 	}
 	rounds := 0
 	for _, s := range all {
-		want, err := libraries(s.control)
-		if err != nil && !wire.Refused(err) {
-			return 0, 0, atSource(s.Server, err)
-		}
-		for name, code := range want {
-			if got, ok := have[name]; got != code && (ok || s.left.Count() == 0) {
-				return 0, 0, differs(fmt.Errorf("the function library %q of %v differs", name, s.Server))
-			}
+		if err := s.compareLibraries(loaded); err != nil {
+			return 0, 0, err
 		}
 		s.samples = slices.Insert(s.samples, min(1, len(s.samples)), s.recent.groups()...)
 		rounds = max(rounds, len(s.samples))
@@ -117,14 +119,39 @@ func compare(all []*stopped, target *wire.Conn, deadline time.Time) (keys int64,
 	done := map[keyOf]bool{}
 	for i := 0; i < rounds && (i < 2 || time.Now().Before(deadline)); i++ {
 		for _, s := range all {
-			if i < len(s.samples) {
-				if err := s.compareGroup(target, s.samples[i], done); err != nil {
+			if i >= len(s.samples) {
+				continue
+			}
+			for shard, group := range t.group(s.samples[i].keys) {
+				if err := s.compareGroup(conns[shard], sampled{s.samples[i].db, group}, done); err != nil {
 					return 0, 0, err
 				}
 			}
 		}
 	}
-	return in.Keys(), int(min(int64(len(done)), in.Keys())), nil
+	return keys, int(min(int64(len(done)), keys)), nil
+}
+
+// compareLibraries requires the source's libraries on every shard.
+func (s *stopped) compareLibraries(shards []map[string]string) error {
+	want, err := libraries(s.control)
+	if err != nil && !wire.Refused(err) {
+		return atSource(s.Server, err)
+	}
+	for _, have := range shards {
+		for name, code := range want {
+			if got, ok := have[name]; got != code && (ok || s.left.Count() == 0) {
+				return differs(fmt.Errorf("the function library %q of %v differs", name, s.Server))
+			}
+		}
+	}
+	return nil
+}
+
+func addCounts(sum map[int]wire.Count, in wire.Info) {
+	for db, c := range in.Databases() {
+		sum[db] = wire.Count{Keys: sum[db].Keys + c.Keys, Expiring: sum[db].Expiring + c.Expiring}
+	}
 }
 
 type keyOf struct {
@@ -150,16 +177,16 @@ func (s *stopped) compareGroup(target *wire.Conn, g sampled, done map[keyOf]bool
 
 // compareCounts holds each database's numbers of keys against the sources'. Those that expire
 // count only if expiry has stopped.
-func compareCounts(all []*stopped, target wire.Info) error {
-	got, want, skipped := target.Databases(), map[int]wire.Count{}, map[int]int64{}
+func compareCounts(all []*stopped, got map[int]wire.Count) error {
+	want, skipped := map[int]wire.Count{}, map[int]int64{}
 	for db := range got {
 		want[db] = wire.Count{}
 	}
 	frozen := true
 	for _, s := range all {
 		frozen = frozen && s.brake.kind == byPause
-		for db, c := range s.final.Databases() {
-			want[db] = wire.Count{Keys: want[db].Keys + c.Keys, Expiring: want[db].Expiring + c.Expiring}
+		addCounts(want, s.final)
+		for db := range s.final.Databases() {
 			skipped[db] += int64(s.left.Keys(db))
 		}
 	}

@@ -12,6 +12,10 @@ var (
 	ErrNotEmpty = sink.ErrNotEmpty
 	// ErrNoImport says that there is no import to go on with, or to end.
 	ErrNoImport = sink.ErrNoImport
+	// ErrResharding says that no import can begin until a resharding has ended.
+	ErrResharding = sink.ErrResharding
+	// ErrInterrupted says that an import may have begun or ended on some shards only. Run, End and TakeOver all repair that.
+	ErrInterrupted = errors.New("some shards may still reject writes")
 	// ErrSwitch says that the switch was refused or failed. The sources take writes, and an import
 	// that was under way still is.
 	ErrSwitch = errors.New("not switched")

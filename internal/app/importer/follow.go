@@ -7,10 +7,10 @@ import (
 	"io"
 	"strconv"
 	"strings"
-	"sync"
 
 	"github.com/redoubtdb/redoubt/internal/app/importer/replica"
 	"github.com/redoubtdb/redoubt/internal/app/importer/sink"
+	"github.com/redoubtdb/redoubt/internal/app/importer/split"
 	"github.com/redoubtdb/redoubt/internal/app/importer/spool"
 	"github.com/redoubtdb/redoubt/internal/base/respreply"
 	"github.com/redoubtdb/redoubt/internal/data/datatype"
@@ -20,23 +20,28 @@ import (
 
 // follower turns what a source sends its replica into batches.
 type follower struct {
-	a     *attempt
-	s     *source
-	batch sink.Batch
-	// The batch leads to offset, where db is selected.
-	offset int64
-	db     int
-	sent   int64 // the offset of the batch before
+	a        *attempt
+	s        *source
+	splitter split.Splitter
+	lanes    []lane // one for each shard
+	flushes  flushQueue
+	// The batches lead to offset, where db is selected.
+	offset   int64
+	db       int
+	previous int64 // where the command that ends at offset begins
+	sent     int64 // the offset of the last flush
+	full     bool  // it is time to send a batch
 	// partial is set within the snapshot and within a transaction: the source was never like this.
 	partial bool
-	keys    []command.KeyPos
 }
-
-var dataCommands = sync.OnceValue(func() *command.Table { return command.NewTable(command.Data()) })
 
 // follow applies a source's snapshot, if it sends one, and then its stream until ctx ends.
 func (a *attempt) follow(ctx context.Context, s *source) error {
-	f := &follower{a: a, s: s, offset: s.link.Start.Offset, db: a.from[s.name].DB, partial: s.link.Snapshot != nil}
+	f := &follower{a: a, s: s, offset: s.link.Start.Offset, db: a.from.earliest(s.name).DB, partial: s.link.Snapshot != nil}
+	f.splitter, f.lanes = split.Splitter{Shards: len(a.out), Owner: a.target.owner}, make([]lane, len(a.out))
+	for i, positions := range a.from {
+		f.lanes[i] = lane{applied: positions[s.name].Offset, last: positions[s.name]}
+	}
 	// An earlier importer learns by this that it has a successor.
 	if err := f.flush(ctx); err != nil {
 		return err
@@ -71,8 +76,8 @@ func (a *attempt) follow(ctx context.Context, s *source) error {
 		for _, word := range request.List {
 			args = append(args, word.Text)
 		}
-		f.offset = s.link.Start.Offset + r.Taken
-		if err = f.take(ctx, args); err == nil && !f.partial && f.batch.Full() {
+		f.previous, f.offset = f.offset, s.link.Start.Offset+r.Taken
+		if err = f.take(ctx, args); err == nil && !f.partial && f.full {
 			err = f.flush(ctx)
 		}
 		if err != nil {
@@ -85,35 +90,28 @@ type readerFunc func([]byte) (int, error)
 
 func (r readerFunc) Read(p []byte) (int, error) { return r(p) }
 
-func (f *follower) flush(ctx context.Context) error {
-	s := f.s
-	p := position{Point: replica.Point{History: s.link.History(), Offset: f.offset}, DB: f.db, Whole: !f.partial}
-	f.sent = f.offset
-	return f.a.send(ctx, s, &f.batch, p, func() {
-		if p.Whole {
-			s.link.Commit(p.Offset)
-			s.committed.Store(p.Offset)
-			s.whole.Store(true)
-		}
-	})
-}
-
 // load applies the snapshot.
 func (f *follower) load(ctx context.Context) error {
-	db := 0
+	db, shard := 0, 0
 	w := datatype.Writer{Exclusive: len(f.a.sources) > 1, Emit: func(args ...[]byte) error {
-		if f.batch.Add(db, args...); f.batch.Full() {
-			return f.flush(ctx)
+		b := &f.lanes[shard].batch
+		if b.Add(db, args...); b.Full() {
+			return f.send(ctx, shard, f.position(f.offset, false), func() {})
 		}
 		return nil
 	}}
 	o := rdb.ScanOptions{
 		Key: func(k rdb.Key) error {
-			db = k.DB
+			db, shard = k.DB, f.a.target.owner(k.Name)
 			f.s.copied.Add(1)
 			return w.Write(k.Name, k.Value, k.ExpireAt)
 		},
-		Library: func(_, code string) error { return w.Emit(loadLibrary([]byte(code))...) },
+		Library: func(_, code string) (err error) {
+			for shard = 0; shard < len(f.lanes) && err == nil; shard++ {
+				err = w.Emit(loadLibrary([]byte(code))...)
+			}
+			return err
+		},
 		Aux: func(name, value string) (err error) {
 			// A replica passes on its primary's stream, in which no SELECT is due.
 			if name == "repl-stream-db" {
@@ -189,25 +187,62 @@ func (f *follower) take(ctx context.Context, args [][]byte) error {
 	return err
 }
 
-// add puts a command into the batch. Only a transaction that no node would take whole is cut.
+// add passes a command to the shards that it concerns.
 func (f *follower) add(ctx context.Context, args [][]byte) (err error) {
 	if command.EqualFold(args[0], "SELECT") {
 		f.db, err = strconv.Atoi(string(args[len(args)-1]))
 		return err
 	}
-	if !f.batch.Fits(args) {
-		if !f.partial || !new(sink.Batch).Fits(args) {
+	plan, err := f.splitter.Split(f.db, args)
+	if err != nil {
+		return refusef("%.40q of key %.100q: %w; give its keys a common hash tag and copy again with --replace, or import into one shard and then reshard", args[0], plan.Key, err)
+	}
+	if plan.Key != nil {
+		f.s.recent.note(f.db, plan.Key)
+	}
+	if plan.Spans {
+		f.a.warnOfSpan(strings.ToUpper(string(args[0])), plan)
+	}
+	if plan.Transfer != nil {
+		if err := f.transfer(ctx, plan.Transfer); err != nil {
+			return fmt.Errorf("%.40q across shards: %w", args[0], err)
+		}
+	}
+	for i := 0; i < len(plan.Parts) && err == nil; i++ {
+		err = f.addTo(ctx, plan.Parts[i].Shard, f.db, plan.Parts[i].Args)
+	}
+	return err
+}
+
+// warnOfSpan says once for each command that the application uses it across shards.
+func (im *importer) warnOfSpan(name string, plan split.Plan) {
+	if _, known := im.warned.LoadOrStore(name, true); known {
+		return
+	}
+	how := "it is imported"
+	if plan.Transfer != nil {
+		how = "each call delays the import by up to two commits"
+	}
+	im.Logger.Warn(fmt.Sprintf("the source ran %s on keys of several shards, such as %.100q: %s, and after the switch the cluster rejects it with CROSSSLOT "+
+		"unless its keys have a common hash tag", name, plan.Key, how))
+}
+
+// addTo puts a command into a shard's batch, unless the shard has it. A transaction or a split command is cut only
+// if no node would take it whole.
+func (f *follower) addTo(ctx context.Context, shard, db int, args [][]byte) error {
+	l := &f.lanes[shard]
+	if f.offset <= l.applied {
+		return nil
+	}
+	if !l.batch.Fits(args) {
+		if !f.partial && len(f.lanes) == 1 || !new(sink.Batch).Fits(args) {
 			return fmt.Errorf("%w: %.40q with %d arguments exceeds a node's request limit", errAnew, args[0], len(args))
 		}
-		if err := f.flush(ctx); err != nil {
+		if err := f.send(ctx, shard, f.position(f.offset, false), func() {}); err != nil {
 			return err
 		}
 	}
-	f.batch.Add(f.db, args...)
-	if cmd, err := dataCommands().Lookup(args); err == nil {
-		if f.keys, _ = cmd.AppendKeys(f.keys[:0], args); len(f.keys) > 0 {
-			f.s.recent.note(f.db, args[f.keys[0].Index])
-		}
-	}
+	l.batch.Add(db, args...)
+	f.full = f.full || l.batch.Full()
 	return nil
 }

@@ -9,6 +9,9 @@
 // they cannot mend ends the attempt, and the next begins as a new process would. Several sources are
 // the shards of one Redis Cluster; when one has to begin anew all do, as the copy does not know whose key is whose.
 //
+// Each shard of the cluster has its own positions, and gets its part of each stream (lanes.go, package split). A stream
+// resumes at the earliest position, and each shard skips what it has. lifecycle.go begins and ends the import on all shards.
+//
 // Only the switch (switch.go) changes anything at a source, apart from aborting a FAILOVER that the importer
 // would otherwise block (bystander.go).
 package importer
@@ -41,7 +44,7 @@ const maxDiverged = 2
 
 // Config says what to import, where to, and how.
 type Config struct {
-	Sources []Server // one, or one for each shard of a Redis Cluster
+	Sources []Server // a server, any node of a Redis Cluster, or one node of each of its shards
 	Target  Server
 
 	Replace         bool // drop what the cluster has
@@ -65,9 +68,12 @@ type Config struct {
 // importer is what lasts from one attempt to the next.
 type importer struct {
 	Config
-	sink  *sink.Sink
-	meter meter
-	anew  bool // the committed positions lead nowhere
+	target     *target
+	sinks      []*sink.Sink // one for each shard; nil until the import begins
+	discovered *directory   // of the source cluster; nil: Sources are all sources
+	warned     sync.Map     // names of commands that have spanned shards
+	meter      meter
+	anew       bool // the committed positions lead nowhere
 }
 
 // Run imports until the switch is done or ctx ends. Without a Switch, a copy by SCAN also ends after its
@@ -78,7 +84,7 @@ func Run(ctx context.Context, c Config) (Result, error) {
 	if len(c.Sources) == 0 || c.Pause < MinPause {
 		return Result{}, refusef("an import needs a source, and a pause of at least %v", MinPause)
 	}
-	im := &importer{Config: c, sink: sink.New(c.Target.connect, c.Resume)}
+	im := &importer{Config: c}
 	var reporting sync.WaitGroup
 	defer reporting.Wait()
 	ctx, cancel := context.WithCancel(ctx)
@@ -148,21 +154,4 @@ func (im *importer) switchAsked() bool {
 	default:
 		return false
 	}
-}
-
-// End ends an import without its source and opens the cluster for writes: with what has arrived, which
-// must have been a whole copy at some time, or with discard empty.
-func End(ctx context.Context, target Server, discard bool) error {
-	conn, err := target.connect(ctx)
-	if err != nil {
-		return atTarget(err)
-	}
-	defer conn.Close()
-	err = sink.EndNow(conn, discard, func(positions map[string]string) error {
-		if !whole(readPositions(positions)) {
-			return refusef("the initial copy is not complete: resume the import, or drop it with --abort (IMPORT END FORCE opens the cluster with the partial data)")
-		}
-		return nil
-	})
-	return atTarget(err)
 }

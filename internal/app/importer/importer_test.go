@@ -368,7 +368,6 @@ func shards(t *testing.T, to *peer) {
 	low.do(fmt.Sprintf("CLUSTER MEET %s %d", highAt, bus))
 	low.await("SET {b}old 1", "OK")
 	high.await("SET {a} 1", "OK")
-	begin(t, config(to, low)).ask().refused("add a source for each of " + high.Address)
 	begin(t, config(to, low, high, low)).refused("the same shard")
 
 	r := begin(t, config(to, low, high)).reach(PhaseFollowing)

@@ -2,11 +2,12 @@ package importer
 
 import (
 	"encoding/json"
+	"slices"
 
 	"github.com/redoubtdb/redoubt/internal/app/importer/replica"
 )
 
-// position is how far the cluster has a source. It is stored, so a field keeps its name and meaning.
+// position is how far a shard has a source. It is stored, so a field keeps its name and meaning.
 type position struct {
 	replica.Point
 	DB      int    `json:"db"` // that the stream has selected
@@ -40,7 +41,25 @@ func readPositions(stored map[string]string) map[string]position {
 	return all
 }
 
-// whole tells whether the cluster has a complete copy of every source.
+// stored is the positions of each shard, by source.
+type stored []map[string]position
+
+// all reports whether every shard's positions pass a test.
+func (st stored) all(sources []*source, test func([]*source, map[string]position) bool) bool {
+	return !slices.ContainsFunc(st, func(positions map[string]position) bool { return !test(sources, positions) })
+}
+
+// earliest returns the position of the shard that is furthest behind a source.
+func (st stored) earliest(source string) (p position) {
+	for i, positions := range st {
+		if i == 0 || positions[source].Offset < p.Offset {
+			p = positions[source]
+		}
+	}
+	return p
+}
+
+// whole tells whether a shard has a complete copy of every source.
 func whole(positions map[string]position) bool {
 	for _, p := range positions {
 		if !p.Whole || p.Sources != len(positions) {
@@ -70,7 +89,7 @@ func mayDrop(sources []*source, positions map[string]position, copied int64) err
 	for _, s := range sources {
 		switch p := positions[s.name]; {
 		case copied == 0 || p.PassedBy(s.info):
-		case p.Address != "" && p.Address != s.Address:
+		case p.Address != "" && p.Address != s.Address && p.History != s.info["master_replid2"]: // a promoted replica may have been behind the copy
 			return refusef("the cluster has a copy of %q, but %v has different data; %s", p.Address, s.Server, choices)
 		case 2*total < copied || 2*s.info.Keys() < p.Keys:
 			return refusef("source %v came back with %d keys, less than half of what it had; %s", s.Server, s.info.Keys(), choices)

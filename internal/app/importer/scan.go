@@ -23,6 +23,7 @@ import (
 
 const (
 	scanCount = 500
+	pingEvery = 500 * time.Millisecond
 	// Keys are fetched in groups of about fetchBytes; one that is larger goes piecewise. unknownBytes
 	// is taken for a key whose size the source does not tell.
 	fetchBytes   = 16 << 20
@@ -75,10 +76,12 @@ func (a *attempt) scan(ctx context.Context) (Result, error) {
 
 // pass makes the cluster like the sources, key by key.
 type pass struct {
-	a      *attempt
-	target values.Fetcher
-	batch  sink.Batch
-	db     int
+	a        *attempt
+	conns    []*wire.Conn // these three have an element for each shard
+	fetchers []values.Fetcher
+	batches  []sink.Batch
+	db       int
+	pinged   time.Time
 
 	keys    int64 // that the cluster has afterwards
 	changed int
@@ -87,18 +90,24 @@ type pass struct {
 
 func (a *attempt) pass(ctx context.Context, phase Phase) (*pass, error) {
 	a.meter.setPhase(phase)
-	target, err := a.Target.connect(ctx)
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	conns, err := a.target.connect(ctx)
 	if err != nil {
-		return nil, atTarget(err)
+		return nil, err
 	}
-	defer target.Close()
-	p := &pass{a: a, target: values.Fetcher{Conn: target}}
+	p := &pass{a: a, conns: conns, batches: make([]sink.Batch, len(conns))}
+	for _, conn := range conns {
+		p.fetchers = append(p.fetchers, values.Fetcher{Conn: conn})
+	}
 	for _, s := range a.sources {
 		s.copied.Store(0)
 	}
 	// What is gone goes first, to make room.
-	if err := p.dropDeleted(ctx); err != nil {
-		return nil, err
+	for shard := range conns {
+		if err := p.dropDeleted(ctx, shard); err != nil {
+			return nil, err
+		}
 	}
 	for _, s := range a.sources {
 		if err := p.copySource(ctx, s); err != nil {
@@ -112,28 +121,54 @@ func (a *attempt) pass(ctx context.Context, phase Phase) (*pass, error) {
 		if err := s.checkSlots(s.conn); err != nil {
 			return nil, atSource(s.Server, err)
 		}
-		if err := p.flush(ctx, s, true); err != nil {
+		if err := p.commit(ctx, s, true); err != nil {
 			return nil, err
 		}
 	}
-	if err := a.out.Drain(ctx); err != nil {
-		return nil, err
+	for shard, conn := range conns {
+		in, err := conn.Info()
+		if err != nil {
+			return nil, a.target.at(shard, err)
+		}
+		p.keys += in.Keys()
 	}
-	in, err := target.Info()
-	p.keys = in.Keys()
-	return p, atTarget(err)
+	return p, nil
 }
 
-func (p *pass) flush(ctx context.Context, s *source, whole bool) error {
+func (p *pass) flush(ctx context.Context, s *source, shard int, whole bool) error {
 	at := position{Point: replica.Point{History: s.info["master_replid"]}, Scanned: true, Whole: whole}
-	return p.a.send(ctx, s, &p.batch, at, func() {})
+	return p.a.send(ctx, s, shard, &p.batches[shard], at, func() {})
 }
 
-func (p *pass) emit(ctx context.Context, s *source, args ...[]byte) error {
-	if p.batch.Add(p.db, args...); p.batch.Full() {
-		return p.flush(ctx, s, false)
+// commit flushes all batches and waits for them.
+func (p *pass) commit(ctx context.Context, s *source, whole bool) error {
+	return p.a.target.each(func(shard int, _ *targetShard) error {
+		return cmp.Or(p.flush(ctx, s, shard, whole), p.a.out[shard].Drain(ctx))
+	})
+}
+
+func (p *pass) emit(ctx context.Context, s *source, shard int, args ...[]byte) error {
+	if p.batches[shard].Add(p.db, args...); p.batches[shard].Full() {
+		return p.flush(ctx, s, shard, false)
 	}
 	return nil
+}
+
+// keepAlive pings all servers. One with a timeout would close a connection that waits for its turn.
+func (p *pass) keepAlive() error {
+	if time.Since(p.pinged) < pingEvery {
+		return nil
+	}
+	p.pinged = time.Now()
+	for _, s := range p.a.sources {
+		if _, err := s.conn.Pipe([]string{"PING"}); err != nil {
+			return atSource(s.Server, err)
+		}
+	}
+	return p.a.target.each(func(shard int, _ *targetShard) error {
+		_, err := p.conns[shard].Pipe([]string{"PING"})
+		return err
+	})
 }
 
 func (p *pass) note(format string, args ...any) {
@@ -187,6 +222,9 @@ func (p *pass) walk(conn *wire.Conn, others []*wire.Conn, do func(keys []string)
 			if cursor, keys, err = conn.Scan(cmp.Or(cursor, "0"), scanCount); err != nil {
 				return err
 			}
+			if err := p.keepAlive(); err != nil {
+				return err
+			}
 			slices.Sort(keys)
 			if err := do(slices.Compact(keys)); err != nil {
 				return err
@@ -196,8 +234,8 @@ func (p *pass) walk(conn *wire.Conn, others []*wire.Conn, do func(keys []string)
 	return nil
 }
 
-// dropDeleted deletes the keys that no source has.
-func (p *pass) dropDeleted(ctx context.Context) error {
+// dropDeleted deletes the keys of a shard that no source has.
+func (p *pass) dropDeleted(ctx context.Context, shard int) error {
 	var conns []*wire.Conn
 	for _, s := range p.a.sources {
 		conns = append(conns, s.conn)
@@ -207,7 +245,7 @@ func (p *pass) dropDeleted(ctx context.Context) error {
 			}
 		}
 	}
-	return p.walk(p.target.Conn, conns, func(keys []string) error {
+	return p.walk(p.conns[shard], conns, func(keys []string) error {
 		for _, s := range p.a.sources {
 			replies, err := s.conn.Pipe(wire.ForKeys(keys, "EXISTS")...)
 			var absent []string
@@ -223,12 +261,12 @@ func (p *pass) dropDeleted(ctx context.Context) error {
 				return atSource(s.Server, err)
 			}
 		}
-		ttls, err := p.target.Conn.All(wire.ForKeys(keys, "PTTL")...)
+		ttls, err := p.conns[shard].All(wire.ForKeys(keys, "PTTL")...)
 		for i := 0; i < len(keys) && err == nil; i++ {
 			if ttl := ttls[i].Int(); ttl == keyspace.NoExpire || ttl > values.ExpirySlack {
 				p.note("%.200q in database %d (deleted)", keys[i], p.db)
 			}
-			err = p.emit(ctx, p.a.sources[0], []byte("DEL"), []byte(keys[i]))
+			err = p.emit(ctx, p.a.sources[0], shard, []byte("DEL"), []byte(keys[i]))
 		}
 		return atTarget(err)
 	})
@@ -236,19 +274,11 @@ func (p *pass) dropDeleted(ctx context.Context) error {
 
 func (p *pass) copySource(ctx context.Context, s *source) error {
 	// What is read from the cluster must have the deletions.
-	if err := cmp.Or(p.flush(ctx, s, false), p.a.out.Drain(ctx)); err != nil {
+	if err := p.commit(ctx, s, false); err != nil {
 		return err
 	}
 	from := &values.Fetcher{Conn: s.conn}
-	return p.walk(s.conn, []*wire.Conn{p.target.Conn}, func(keys []string) error {
-		// A source with a timeout would close the connection of a shard that waits for its turn.
-		for _, other := range p.a.sources {
-			if other != s && s.copied.Load()/scanCount%32 == 0 {
-				if _, err := other.conn.Pipe([]string{"PING"}); err != nil {
-					return atSource(other.Server, err)
-				}
-			}
-		}
+	return p.walk(s.conn, p.conns, func(keys []string) error {
 		sizes, err := s.conn.Pipe(wire.ForKeys(keys, "MEMORY", "USAGE")...)
 		var group []string
 		var total int64
@@ -281,11 +311,22 @@ func (p *pass) copyKeys(ctx context.Context, s *source, from *values.Fetcher, ke
 			return err
 		}
 	}
-	got, err := p.target.Fetch(ks, keys, piecewise)
-	if err != nil {
-		return atTarget(err)
+	for shard, group := range p.a.target.group(keys) {
+		got, err := p.fetchers[shard].Fetch(ks, group, piecewise)
+		if err != nil {
+			return p.a.target.at(shard, err)
+		}
+		w := &datatype.Writer{Emit: func(args ...[]byte) error { return p.emit(ctx, s, shard, args...) }}
+		if err := p.rewrite(w, ks, group, want, got); err != nil {
+			return err
+		}
 	}
-	w := datatype.Writer{Emit: func(args ...[]byte) error { return p.emit(ctx, s, args...) }}
+	s.copied.Add(int64(len(keys)))
+	return nil
+}
+
+// rewrite writes the keys that differ.
+func (p *pass) rewrite(w *datatype.Writer, ks *keyspace.Keyspace, keys []string, want, got values.Fetched) error {
 	for _, key := range keys {
 		name := []byte(key)
 		if values.Same(ks, want, got, name, time.Now().UnixMilli()) {
@@ -300,7 +341,6 @@ func (p *pass) copyKeys(ctx context.Context, s *source, from *values.Fetcher, ke
 			return err
 		}
 	}
-	s.copied.Add(int64(len(keys)))
 	return nil
 }
 
@@ -321,16 +361,26 @@ func (p *pass) copyLibraries() error {
 			want[name] = code
 		}
 	}
-	got, err := libraries(p.target.Conn)
-	if err == nil && !maps.Equal(want, got) {
-		p.note("the function libraries")
-		p.batch.Add(0, []byte("FUNCTION"), []byte("FLUSH"))
-		for _, code := range want {
-			p.batch.Add(0, loadLibrary([]byte(code))...)
+	changed := false
+	for shard, conn := range p.conns {
+		got, err := libraries(conn)
+		if err != nil {
+			return p.a.target.at(shard, err)
+		}
+		if !maps.Equal(want, got) {
+			changed = true
+			p.batches[shard].Add(0, []byte("FUNCTION"), []byte("FLUSH"))
+			for _, code := range want {
+				p.batches[shard].Add(0, loadLibrary([]byte(code))...)
+			}
 		}
 	}
-	return atTarget(err)
+	if changed {
+		p.note("the function libraries")
+	}
+	return nil
 }
 
-// errAgain ends an attempt that has waited for the switch, or has aborted a failover: its connections and its copy are stale by now.
+// errAgain ends an attempt that has waited for the switch, has aborted a failover or has found a shard open:
+// its connections and its copy are stale by now.
 var errAgain = errors.New("the switch was requested")

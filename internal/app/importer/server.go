@@ -24,6 +24,10 @@ type Server struct {
 	TLS            *tls.Config // nil: in clear
 	// Dial, if set, takes the place of Address and TLS. The target's leads to the primary of the moment.
 	Dial func(ctx context.Context) (net.Conn, error)
+	// DialAddress, if set, connects to Address and to the other nodes of its cluster, with TLS if that is wanted.
+	DialAddress func(ctx context.Context, network, address string) (net.Conn, error)
+	// Cluster, if set, takes the place of all of the above for a target.
+	Cluster *Cluster
 }
 
 // String names the server without its login.
@@ -38,6 +42,8 @@ func (s Server) connect(ctx context.Context) (*wire.Conn, error) {
 	switch {
 	case s.Dial != nil:
 		nc, err = s.Dial(greeting)
+	case s.DialAddress != nil:
+		nc, err = s.DialAddress(greeting, "tcp", s.Address)
 	case s.TLS != nil:
 		nc, err = (&tls.Dialer{Config: s.TLS}).DialContext(greeting, "tcp", s.Address)
 	default:

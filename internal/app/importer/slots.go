@@ -3,6 +3,7 @@ package importer
 import (
 	"errors"
 	"fmt"
+	"net"
 	"slices"
 	"strings"
 
@@ -16,42 +17,51 @@ var errSlotsMove = errors.New("slots are migrating between the shards; an import
 
 // layout is a Redis Cluster as one of its nodes sees it.
 type layout struct {
-	mine   string           // ID of the primary of the node's own shard
-	shards map[string]shard // those with slots, by the primary's ID
+	mine   string                 // ID of the primary of the node's own shard
+	shards map[string]clusterNode // primaries with slots, by ID
+	nodes  []clusterNode          // all, the answering one first
+	moving bool                   // the answering node is migrating or importing a slot
 }
 
-type shard struct{ address, slots string }
+type clusterNode struct{ id, host, port, hostname, slots string }
+
+func (l layout) hasOtherShards() bool {
+	return len(l.shards) > 1 || len(l.shards) == 1 && l.shards[l.mine].slots == ""
+}
 
 func askLayout(conn *wire.Conn) (layout, error) {
 	r, err := conn.Do("CLUSTER", "NODES")
 	if err != nil {
 		return layout{}, fmt.Errorf("CLUSTER NODES: %w", err)
 	}
-	return parseLayout(r.String())
+	return parseLayout(r.String()), nil
 }
 
-func parseLayout(nodes string) (layout, error) {
+func parseLayout(nodes string) layout {
 	const id, address, flags, primary, slots = 0, 1, 2, 3, 8
-	l := layout{shards: map[string]shard{}}
+	l := layout{shards: map[string]clusterNode{}}
 	for line := range strings.Lines(nodes) {
 		f := strings.Fields(line)
 		if len(f) < slots {
 			continue
 		}
+		// The address is ip:port[@bus][,hostname[,name=value]...], and an IPv6 address has no brackets.
+		parts := strings.Split(f[address]+",", ",")
+		at, _, _ := strings.Cut(parts[0], "@")
+		colon := strings.LastIndexByte(at, ':')
+		ranges, _, moving := strings.Cut(strings.Join(f[slots:], " "), "[")
+		n := clusterNode{id: f[id], host: strings.Trim(at[:max(colon, 0)], "[]"), port: at[colon+1:], hostname: parts[1], slots: strings.TrimSpace(ranges)}
+		place := len(l.nodes)
 		if slices.Contains(strings.Split(f[flags], ","), "myself") {
-			if l.mine = f[primary]; l.mine == "-" {
-				l.mine = f[id]
+			if place, l.mine = 0, f[primary]; l.mine == "-" {
+				l.mine = n.id
 			}
 		}
-		ranges := strings.Join(f[slots:], " ")
-		if strings.Contains(ranges, "[") {
-			return layout{}, errSlotsMove
-		}
-		if at, _, _ := strings.Cut(f[address], "@"); ranges != "" {
-			l.shards[f[id]] = shard{at, ranges}
+		if l.nodes, l.moving = slices.Insert(l.nodes, place, n), l.moving || moving; n.slots != "" {
+			l.shards[n.id] = n
 		}
 	}
-	return l, nil
+	return l
 }
 
 // digest stands for the slots of the node's own shard.
@@ -82,11 +92,11 @@ func checkShards(sources []*source) error {
 	var missing []string
 	for id, sh := range all {
 		if given[id] == nil {
-			missing = append(missing, printable.Line(sh.address))
+			missing = append(missing, printable.Line(net.JoinHostPort(sh.host, sh.port)))
 		}
 	}
 	if slices.Sort(missing); len(missing) > 0 {
-		return refusef("the Redis Cluster has more shards: add a source for each of %s", strings.Join(missing, ", "))
+		return refusef("the Redis Cluster has more shards: add a source for each of %s, or give a single address", strings.Join(missing, ", "))
 	}
 	return nil
 }
@@ -97,7 +107,7 @@ func (s *source) checkSlots(conn *wire.Conn) error {
 		return nil
 	}
 	l, err := askLayout(conn)
-	if errors.Is(err, errSlotsMove) || err == nil && l.digest() != s.slots {
+	if l.moving || err == nil && l.digest() != s.slots {
 		return fmt.Errorf("%w: %w", errAnew, errSlotsMove)
 	}
 	return err

@@ -66,7 +66,9 @@ func openSource(ctx context.Context, server Server) (*source, error) {
 	s := &source{Server: server, name: "source", conn: conn, info: in}
 	s.keys.Store(in.Keys())
 	if in["cluster_enabled"] == "1" {
-		s.layout, err = askLayout(conn)
+		if s.layout, err = askLayout(conn); s.layout.moving {
+			err = errSlotsMove
+		}
 		s.slots = s.layout.digest()
 		s.name = "shard-" + s.slots
 	}

@@ -95,9 +95,9 @@ func (a *attempt) trySwitch(ctx context.Context, budget time.Duration) (r Result
 	if err := closeIn(ctx, all, budget/8); err != nil {
 		return r, false, err
 	}
-	target, err := a.Target.connect(ctx)
+	conns, err := a.target.connect(ctx)
 	if err != nil {
-		return r, false, atTarget(err)
+		return r, false, err
 	}
 
 	a.meter.setPhase(PhaseSwitching)
@@ -105,7 +105,7 @@ func (a *attempt) trySwitch(ctx context.Context, budget time.Duration) (r Result
 	timer := time.AfterFunc(budget, func() { cancel(late) })
 	err = each(all, func(s *stopped) error { return s.stop(ctx, budget+pauseMargin) })
 	if err == nil {
-		r.Keys, r.Compared, err = compare(all, target, time.Now().Add(budget/8))
+		r.Keys, r.Compared, err = a.target.compare(all, conns, time.Now().Add(budget/8))
 	}
 	until := time.Now().Add(a.Pause)
 	if err == nil {
@@ -237,16 +237,4 @@ func (a *attempt) release(ctx context.Context, all []*stopped) {
 		})
 	}
 	wg.Wait()
-}
-
-// end opens the cluster.
-func (a *attempt) end(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, endTimeout)
-	defer cancel()
-	if err := a.out.End(ctx); err != nil {
-		// Not wrapped: whatever the cause, this is what has to be said.
-		return refusef("the cluster has all data but did not confirm the end of the import (%v), and the source's writes stay stopped: "+
-			"if IMPORT STATUS on the cluster returns nil, point your applications at the cluster; otherwise switch again or send CLIENT UNPAUSE to the source", err.Error())
-	}
-	return nil
 }

@@ -21,7 +21,7 @@ var (
 	// polled change nothing for others, and monitoring asks for them all day; or they carry data as a
 	// write does. Only their denial is audited.
 	polled = strings.Fields(`config|get client|list client|no-evict slowlog|get slowlog|len module|list snapshot|read
-		latency|latest latency|history latency|histogram latency|graph latency|doctor import|status import|apply
+		latency|latest latency|history latency|histogram latency|graph latency|doctor import|status import|apply import|read
 		liverestore|status liverestore|watch liverestore|stage liverestore|apply`)
 )
 

@@ -17,10 +17,9 @@ import (
 // it would leave a gap.
 
 const (
-	errImporting     command.Error = "IMPORTING this cluster is importing from another server and accepts no writes until the switchover (redoubt import --switch)"
-	errNotEmpty      command.Error = "NOTEMPTY the cluster has data; import into an empty cluster, or let the import replace the data"
-	errImportSharded command.Error = "ERR the cluster is sharded, and IMPORT does not support sharded clusters"
-	errFenced        command.Error = "FENCED this connection is not the current importer; send IMPORT RESUME and continue from its reply"
+	errImporting command.Error = "IMPORTING this cluster is importing from another server and accepts no writes until the switchover (redoubt import --switch)"
+	errNotEmpty  command.Error = "NOTEMPTY the cluster has data; import into an empty cluster, or let the import replace the data"
+	errFenced    command.Error = "FENCED this connection is not the current importer; send IMPORT RESUME and continue from its reply"
 )
 
 var wordIMPORT = []byte("IMPORT")
@@ -33,7 +32,8 @@ func importRows() []*command.Command {
 		{Name: "resume", Arity: -2, Flags: change, Keyspace: true, Handler: importing(importResume)},
 		{Name: "apply", Arity: -4, Flags: change | command.DenyOOM | command.SkipSlowlog, Keyspace: true, Handler: importing(importApply), Secret: importedData},
 		{Name: "end", Arity: -2, Flags: change, Keyspace: true, Handler: importing(importEnd)},
-		{Name: "status", Arity: 2, Flags: admin, Keyspace: true, Handler: importStatus},
+		{Name: "read", Arity: -5, Flags: change | command.SkipSlowlog, Keyspace: true, Handler: importing(importRead), Secret: importedData},
+		{Name: "status", Arity: -2, Flags: admin, Keyspace: true, Handler: importStatus},
 		{Name: "help", Arity: 2, Flags: command.Loading | command.Stale, Handler: func(x *command.Ctx) { x.Help(importHelp...) }},
 	}}
 	for _, sub := range row.Sub {
@@ -43,16 +43,19 @@ func importRows() []*command.Command {
 }
 
 var importHelp = []string{
-	"BEGIN [REPLACE]",
+	"BEGIN [REPLACE|KEEP] [SLOTS <ranges>]",
 	"    Become the importer of an empty cluster, or of the import under way, and return each",
 	"    source's position. REPLACE drops all keys, libraries and positions first.",
-	"RESUME [REPLACE]",
+	"    KEEP accepts existing data. In a sharded cluster, SLOTS must be those of this shard.",
+	"RESUME [REPLACE|KEEP] [SLOTS <ranges>]",
 	"    The same, but only if an import is under way.",
 	"APPLY <source> <position> [<count> <argument> ...] ...",
 	"    Run the source's commands and note its position, as one step.",
+	"READ <db> <command> <key> [<argument> ...]",
+	"    Run DUMP, PEXPIRETIME, LINDEX or SORT_RO without hiding expired keys.",
 	"END [FORCE]",
 	"    Open the cluster for writes. With FORCE from any connection, whatever has arrived so far.",
-	"STATUS",
+	"STATUS [SLOTS <ranges>]",
 	"    Return each source's position, or nil if no import is under way.",
 }
 
@@ -136,12 +139,18 @@ var dropEverything = [][]byte{[]byte("1"), []byte("FLUSHALL"), []byte("2"), []by
 
 func importBegin(x *command.Ctx) error {
 	e := Of(x)
-	replace, err := onlyOption(x, "REPLACE")
-	switch {
+	o, err := parseImportOptions(x, "REPLACE", "KEEP")
+	if err == nil {
+		err = e.checkImportSlots(o)
+	}
+	replace := o.mode == "REPLACE"
+	switch st := x.KS.Ownership(); {
 	case err != nil:
 		return err
-	case x.KS.Ownership() != nil && !e.Importing(): // see moveRefusal
-		return errImportSharded
+	case st != nil && st.Comparing:
+		return errImportUnready
+	case st != nil && len(st.Moves()) > 0 && !e.Importing():
+		return errImportMoving
 	case replace:
 		commands, err := readImported(x, dropEverything)
 		if err == nil {
@@ -150,14 +159,14 @@ func importBegin(x *command.Ctx) error {
 		if err != nil {
 			return err
 		}
-	case !e.Importing() && x.KS.Len()+x.KS.Libraries().Len() > 0:
+	case o.mode == "" && !e.Importing() && x.KS.Len()+x.KS.Libraries().Len() > 0:
 		return errNotEmpty
 	}
 	if replace || !e.Importing() {
 		setImport(x, keyspace.Import{}, "BEGIN")
 	}
 	e.term.importer = SessionOf(x)
-	importStatus(x)
+	answerPositions(x)
 	return nil
 }
 
@@ -185,6 +194,18 @@ func importEnd(x *command.Ctx) error {
 }
 
 func importStatus(x *command.Ctx) {
+	o, err := parseImportOptions(x)
+	if err == nil && o.given {
+		err = Of(x).checkImportSlots(o)
+	}
+	if err != nil {
+		x.Out.Error(err.Error())
+		return
+	}
+	answerPositions(x)
+}
+
+func answerPositions(x *command.Ctx) {
 	im := x.KS.Import()
 	if im == nil {
 		x.Out.Null()

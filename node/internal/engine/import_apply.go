@@ -71,6 +71,9 @@ func readImported(x *command.Ctx, words [][]byte) (commands []imported, err erro
 		if err := cmd.CheckLevel(args, x.Level); err != nil {
 			return nil, err
 		}
+		if err := s.e.checkImportedKeys(cmd, args); err != nil {
+			return nil, err
+		}
 		if cmd.Name != "select" {
 			commands = append(commands, imported{db, cmd, args})
 			continue
@@ -88,16 +91,20 @@ func importable(cmd *command.Command) bool {
 	return cmd.Flags&command.Write != 0 && !isAbout(cmd, "import") && !isAbout(cmd, "liverestore") || cmd.Name == "pfcount" || cmd.Name == "select"
 }
 
-// runImported runs commands inside the unit under way, up to the first that fails.
-func runImported(x *command.Ctx, commands []imported) error {
+// run runs the command inside the unit under way.
+func (c imported) run(x *command.Ctx, out *resp.Writer) {
 	s := SessionOf(x)
 	own := s.db
-	x.Foreign = true
+	s.db, x.Foreign = c.db, true
 	defer func() { s.db, x.Foreign = own, false }()
+	s.e.Call(s, out, c.cmd, c.args)
+}
+
+// runImported runs commands inside the unit under way, up to the first that fails.
+func runImported(x *command.Ctx, commands []imported) error {
 	out := resp.Writer{Later: true} // and never filled: nobody reads the replies
 	for _, c := range commands {
-		s.db = c.db
-		s.e.Call(s, &out, c.cmd, c.args)
+		c.run(x, &out)
 		if len(out.B) > 0 && out.B[0] == '-' {
 			return fmt.Errorf("DIVERGED %.100q in database %d gets %s", c.args[:min(2, len(c.args))], c.db, bytes.TrimSpace(out.B[1:]))
 		}

@@ -91,6 +91,7 @@ var summaries = map[string]string{
 	"import|begin":         "Begins an import, or takes over the one under way",
 	"import|end":           "Ends the import and opens the cluster for writes",
 	"import|help":          "Lists the subcommands",
+	"import|read":          "Reads a key during an import, even if it has expired",
 	"import|resume":        "Takes over the import under way",
 	"import|status":        "Tells the position of each source",
 	"function":             "Commands about libraries of Lua functions",

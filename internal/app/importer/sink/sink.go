@@ -1,4 +1,4 @@
-// Package sink applies batches of commands to a cluster by IMPORT: in order, each exactly once, through
+// Package sink applies batches of commands to a shard by IMPORT: in order, each exactly once, through
 // broken connections and failovers.
 //
 // Batches are pipelined and kept until they are committed. The position that goes with each has a stamp
@@ -22,6 +22,7 @@ import (
 
 	"github.com/redoubtdb/redoubt/internal/app/importer/wire"
 	"github.com/redoubtdb/redoubt/internal/base/backoff"
+	"github.com/redoubtdb/redoubt/internal/slot"
 )
 
 // So much may be sent and not committed; a larger batch goes alone.
@@ -32,24 +33,26 @@ const (
 
 // What ends a Session, beside refusals of the cluster.
 var (
-	ErrNotEmpty  = errors.New("the cluster has data: import into an empty cluster, or add --replace to delete its data")
-	ErrNoImport  = errors.New("no import is in progress in the cluster: it was switched or ended, or never started")
-	ErrTakenOver = errors.New("another importer has taken over this import")
-	errLost      = errors.New("the cluster's import position has changed unexpectedly")
+	ErrNotEmpty   = errors.New("the cluster has data: import into an empty cluster, or add --replace to delete its data")
+	ErrNoImport   = errors.New("no import is in progress in the cluster: it was switched or ended, or never started")
+	ErrTakenOver  = errors.New("another importer has taken over this import")
+	ErrResharding = errors.New("the cluster is being resharded: wait for the resharding to end, or cancel it, and then import")
+	errLost       = errors.New("the cluster's import position has changed unexpectedly")
 )
 
-// Sink is one importer's way into a cluster. It has one Session at a time.
+// Sink is one importer's way into a shard. It has one Session at a time.
 type Sink struct {
 	dial   wire.Dialer
+	slots  slot.Set
 	name   string
 	serial int64
 	begun  bool
 	have   map[string]string // stamped positions as committed; nil before the first Open
 }
 
-// New returns a Sink. With resume it only goes on with an import that is under way.
-func New(dial wire.Dialer, resume bool) *Sink {
-	return &Sink{dial: dial, name: rand.Text()[:12], begun: resume}
+// New returns a Sink for the shard that owns slots. With resume it only goes on with an import that is under way.
+func New(dial wire.Dialer, slots slot.Set, resume bool) *Sink {
+	return &Sink{dial: dial, slots: slots, name: rand.Text()[:12], begun: resume}
 }
 
 // Session is a run of batches without a gap.
@@ -75,11 +78,11 @@ func (r *request) weight() int64 {
 	return int64(min(max(len(r.bytes), windowBytes/windowBatches), windowBytes))
 }
 
-// Open becomes the cluster's importer until ctx ends, and returns the committed position of each source.
-// With replace all data is dropped first. Only the first Open begins an import, so a cluster
+// Open becomes the shard's importer until ctx ends, and returns the committed position of each source.
+// Only the first Open begins an import, so a cluster
 // that has gone live since is never touched.
-func (s *Sink) Open(ctx context.Context, replace bool) (*Session, map[string]string, error) {
-	conn, have, err := s.connect(ctx, replace)
+func (s *Sink) Open(ctx context.Context, mode Mode) (*Session, map[string]string, error) {
+	conn, have, err := s.connect(ctx, mode)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -88,44 +91,24 @@ func (s *Sink) Open(ctx context.Context, replace bool) (*Session, map[string]str
 }
 
 func unstamped(have map[string]string) map[string]string {
-	positions := map[string]string{}
+	positions := maps.Clone(have)
 	for source, stamped := range have {
 		_, positions[source], _ = strings.Cut(stamped, " ")
 	}
 	return positions
 }
 
-// EndNow ends the import under way, whoever its importer is: with discard after dropping all
-// data, or else if check has nothing against the positions.
-func EndNow(conn *wire.Conn, discard bool, check func(positions map[string]string) error) error {
-	args := []string{"IMPORT", "RESUME"}
-	if discard {
-		args = append(args, "REPLACE")
-	}
-	have, err := new(Sink).ask(conn, args...)
-	if err == nil && !discard {
-		err = check(unstamped(have))
-	}
-	if err == nil {
-		_, err = conn.Do("IMPORT", "END")
-	}
-	return explain(err)
-}
-
-func (s *Sink) connect(ctx context.Context, replace bool) (conn *wire.Conn, have map[string]string, err error) {
+func (s *Sink) connect(ctx context.Context, mode Mode) (conn *wire.Conn, have map[string]string, err error) {
 	if conn, err = s.dial(ctx); err != nil {
 		return nil, nil, err
 	}
-	args := []string{"IMPORT", "BEGIN"}
+	verb := "BEGIN"
 	if s.begun {
-		args[1] = "RESUME"
-	}
-	if replace {
-		args = append(args, "REPLACE")
+		verb = "RESUME"
 	}
 	// To look first leaves a successor undisturbed.
-	if _, err = s.ask(conn, "IMPORT", "STATUS"); err == nil {
-		have, err = s.ask(conn, args...)
+	if _, err = s.ask(conn, "STATUS", IfEmpty); err == nil {
+		have, err = s.ask(conn, verb, mode)
 	}
 	if err != nil {
 		conn.Close()
@@ -135,10 +118,21 @@ func (s *Sink) connect(ctx context.Context, replace bool) (conn *wire.Conn, have
 	return conn, have, nil
 }
 
-// ask runs a command that answers with positions.
-func (s *Sink) ask(conn *wire.Conn, args ...string) (map[string]string, error) {
+// ask runs a subcommand that answers with positions, or with nil.
+func (s *Sink) ask(conn *wire.Conn, verb string, mode Mode) (map[string]string, error) {
+	args := []string{"IMPORT", verb}
+	if mode != IfEmpty {
+		args = append(args, string(mode))
+	}
+	sharded := s.slots != slot.All() // otherwise older nodes will do
+	if sharded {
+		args = append(args, "SLOTS", s.slots.String())
+	}
 	r, err := conn.Do(args...)
-	if err != nil {
+	if sharded && wire.Code(err) == "ERR" && strings.Contains(err.Error(), "wrong number of arguments") {
+		return nil, fmt.Errorf("its primary is too old to import into a sharded cluster (%w)", err)
+	}
+	if err != nil || r.Null {
 		return nil, explain(err)
 	}
 	have := map[string]string{}
@@ -159,6 +153,8 @@ func explain(err error) error {
 		return ErrNotEmpty
 	case "NOIMPORT":
 		return ErrNoImport
+	case "RESHARDING":
+		return ErrResharding
 	case "OOM":
 		return fmt.Errorf("%w; raise the cluster's maxmemory and run the import again", err)
 	case "READONLY":
@@ -169,12 +165,12 @@ func explain(err error) error {
 
 // Final tells whether an error of this package stays, however often one tries.
 func Final(err error) bool {
-	return wire.Refused(err) || errors.Is(err, ErrNotEmpty) || errors.Is(err, ErrNoImport) || errors.Is(err, ErrTakenOver)
+	return wire.Refused(err) || errors.Is(err, ErrNotEmpty) || errors.Is(err, ErrNoImport) || errors.Is(err, ErrTakenOver) || errors.Is(err, ErrResharding)
 }
 
 // Wipe drops all data and positions. It comes before Run.
 func (s *Session) Wipe() error {
-	have, err := s.sink.ask(s.conn, "IMPORT", "RESUME", "REPLACE")
+	have, err := s.sink.ask(s.conn, "RESUME", Replace)
 	if err == nil {
 		s.sink.have = have
 	}
@@ -216,7 +212,7 @@ func (s *Session) Drain(ctx context.Context) error {
 	return nil
 }
 
-// End opens the cluster for writes, after all that was sent. After an error it may be open or not.
+// End opens the shard for writes, after all that was sent. After an error it may be open or not.
 func (s *Session) End(ctx context.Context) error {
 	s.mu.Lock()
 	err := s.enqueue(ctx, &request{end: true, bytes: []byte("*2\r\n$6\r\nIMPORT\r\n$3\r\nEND\r\n"), done: func() {}})
@@ -258,7 +254,7 @@ func (s *Session) Run(ctx context.Context, problem func(error)) error {
 
 // resume connects again and settles what has arrived.
 func (s *Session) resume(ctx context.Context) error {
-	conn, have, err := s.sink.connect(ctx, false)
+	conn, have, err := s.sink.connect(ctx, IfEmpty)
 	if err != nil {
 		return err
 	}
