@@ -129,6 +129,23 @@ func TestPlacementAvoidsDrainingAndUnavailableEtcds(t *testing.T) {
 	})
 }
 
+// The values are as commit cc99e2a stores them.
+func TestStoredPlacement(t *testing.T) {
+	withThreeEtcds(t, func(e *threeEtcds) {
+		for key, value := range map[string]string{
+			"/redoubt-etcds/old":           `{"endpoints":["http://c:2379"],"draining":true}`,
+			"/redoubt/shop/placement/0012": "old",
+		} {
+			_, err := e.main.Put(e.ctx, key, value)
+			e.ok(err)
+		}
+		e.wantPlace(13, "old", "old is draining")
+		if e.ok(e.shard(12).Initialize(e.ctx, etcdfence.Sealed{})); e.keys("c", "shards/0012/") != 1 {
+			t.Error("the shard is not in the etcd that its placement names")
+		}
+	})
+}
+
 func TestShardStaysWithItsLog(t *testing.T) {
 	withThreeEtcds(t, func(e *threeEtcds) {
 		e.ok(e.shard(1).Initialize(e.ctx, etcdfence.Sealed{})) // as an earlier version does
