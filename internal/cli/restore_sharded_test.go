@@ -2,7 +2,12 @@ package cli
 
 import (
 	"context"
+	"crypto/tls"
+	"crypto/x509"
+	"encoding/json"
 	"fmt"
+	"net/http"
+	"os"
 	"regexp"
 	"strings"
 	"testing"
@@ -75,6 +80,9 @@ func TestRestoreHistoryAndChangesOnShards(t *testing.T) {
 	if got, want := reader.run(exitOK, "", "history", "a", "--json"), direct("history", "a", "--json"); got != want || strings.Count(got, "\n") != 7 {
 		t.Errorf("the history with a token:\n%swithout:\n%s", got, want)
 	}
+	if got := l.countHistoryPages("a"); got != 7 {
+		t.Errorf("the history has %d pages of one change", got)
+	}
 	stream := []string{"changes", "--from", "oldest", "--once", "--values", "--json", "--position-file", t.TempDir() + "/position"}
 	if got := reader.run(exitOK, `"shard":1`, stream...); strings.Count(got, `"SET"`) != 3 {
 		t.Errorf("the changes:\n%s", got)
@@ -83,4 +91,31 @@ func TestRestoreHistoryAndChangesOnShards(t *testing.T) {
 	if got := reader.run(exitOK, "last", stream...); strings.Count(got, "\n") != 1 {
 		t.Errorf("after the stored position:\n%s", got)
 	}
+}
+
+// countHistoryPages pages back through a key's history as the console does, one change at a time.
+func (l *laptop) countHistoryPages(key string) (pages int) {
+	api, roots := l.ready().API, x509.NewCertPool()
+	if ca, err := os.ReadFile(api.CAFile); !roots.AppendCertsFromPEM(ca) {
+		l.t.Fatalf("no CA: %v", err)
+	}
+	browser := &http.Client{Transport: &http.Transport{TLSClientConfig: &tls.Config{RootCAs: roots}, DisableKeepAlives: true}}
+	token := strings.TrimSpace(l.cli("token", "create", "--role", "read-data"))
+	for before := ""; pages < 100; pages++ {
+		req, _ := http.NewRequestWithContext(l.t.Context(), http.MethodGet, api.URL+"/v1/clusters/shop/history?last=1&key="+key+before, nil)
+		req.Header.Set("Authorization", "Bearer "+token)
+		resp, err := browser.Do(req)
+		if err != nil {
+			l.t.Fatal(err)
+		}
+		var line struct{ Position string }
+		for lines := json.NewDecoder(resp.Body); err == nil; { // only the change has a position
+			err = lines.Decode(&line)
+		}
+		if resp.Body.Close(); line.Position == "" {
+			break
+		}
+		before = "&before=" + line.Position
+	}
+	return pages
 }

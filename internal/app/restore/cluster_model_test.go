@@ -30,7 +30,7 @@ func runClusterModel(t *testing.T, from, to uint64) {
 	seen := map[string]int{}
 	for seed := from; seed < to; seed++ {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
-			inCluster(t, sim.ShardedOptions{Seed: seed}, func(_ *testing.T, c *cluster) {
+			inCluster(t, sim.ShardedOptions{Seed: seed, Etcds: []string{"second"}[:seed%2]}, func(_ *testing.T, c *cluster) {
 				(&clusterModel{cluster: c, rand: rand.New(rand.NewPCG(seed, 0)), now: sets{}, seen: seen}).run()
 			})
 		})
