@@ -57,7 +57,7 @@ func (r *etcdResource) Schema(ctx context.Context, _ resource.SchemaRequest, res
 				Validators:          []validator.String{stringvalidator.LengthAtLeast(1), stringvalidator.NoneOf(mainEtcd)},
 				PlanModifiers:       []planmodifier.String{stringplanmodifier.RequiresReplace()}},
 			"endpoints": schema.SetAttribute{Required: true, ElementType: types.StringType,
-				MarkdownDescription: "Client URLs of its members. Hosts and control planes connect with the same TLS files and login as for the main etcd cluster.",
+				MarkdownDescription: "Client URLs of its members, which must be running. Hosts and control planes connect with the same TLS files and login as for the main etcd cluster.",
 				Validators:          []validator.Set{setvalidator.SizeAtLeast(1), setvalidator.NoNullValues()}},
 			"draining": schema.BoolAttribute{Optional: true, Computed: true, Default: booldefault.StaticBool(false),
 				MarkdownDescription: "Place no new shards on it, and move its data to other etcd clusters in the background. Default false."},

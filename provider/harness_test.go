@@ -25,6 +25,7 @@ import (
 	"github.com/redoubtdb/redoubt/control/store"
 	"github.com/redoubtdb/redoubt/control/token"
 	"github.com/redoubtdb/redoubt/control/wire"
+	"github.com/redoubtdb/redoubt/internal/etcd/etcdset"
 	"github.com/redoubtdb/redoubt/internal/test/stores"
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
 )
@@ -89,6 +90,7 @@ func startControlWith(t *testing.T, registered api.Hosts, access api.Access) *co
 	cli := etcd.Client(t)
 	prefix := fmt.Sprintf("/test-%d", tests.Add(1))
 	cli.KV, cli.Watcher, cli.Lease = namespace.NewKV(cli.KV, prefix), namespace.NewWatcher(cli.Watcher, prefix), namespace.NewLease(cli.Lease, prefix)
+	etcdset.Enable(cli, etcdset.Dial(clientv3.Config{}))
 	s, err := store.Open(t.Context(), cli, store.Options{})
 	if err != nil {
 		t.Fatal(err)

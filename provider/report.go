@@ -75,7 +75,7 @@ func (a attributes) errored(diags *diag.Diagnostics, summary string, err error) 
 	)
 	switch {
 	case err == nil:
-	case errors.As(err, &invalid):
+	case errors.As(err, &invalid) && len(invalid.Fields) > 0:
 		a.problems(diags, summary, invalid.Fields)
 	case errors.As(err, &clash):
 		for _, f := range clash.fields {
