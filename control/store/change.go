@@ -52,7 +52,7 @@ func (c *Collection[S]) CreateOnce(ctx context.Context, by, key string, s S) (*w
 		}
 		op := c.operation(kind, name, by, 1)
 		op.Key = key
-		ok, err := c.commit(ctx, append(cmps, absent(c.key(name))), op, put(c.key(name), made))
+		ok, err := c.commit(ctx, append(cmps, absent(c.key(name))), op, c.put(name, made))
 		made.Operation = op.ID
 		return ok, err
 	})
@@ -127,7 +127,7 @@ func (c *Collection[S]) Update(ctx context.Context, by, name string, version int
 		next.Spec, next.Updated = s, c.s.time()
 		next.Version++
 		op := c.operation(wire.OpUpdate, name, by, next.Version)
-		ok, err := c.commit(ctx, append(cmps, unchanged(c.key(name), t.mod)), op, put(c.key(name), next))
+		ok, err := c.commit(ctx, append(cmps, unchanged(c.key(name), t.mod)), op, c.put(name, next))
 		next.Operation = op.ID
 		return ok, err
 	})
@@ -247,7 +247,7 @@ func (c *Collection[S]) Delete(ctx context.Context, by, name string, o DeleteOpt
 		ops := []clientv3.Op{clientv3.OpDelete(c.key(name))}
 		if c.kind.reconciled {
 			gone.Deleting = &wire.Deletion{Requested: c.s.time(), FinalSnapshotName: o.FinalSnapshotName, Operation: op.ID}
-			ops = []clientv3.Op{put(c.key(name), gone)}
+			ops = []clientv3.Op{c.put(name, gone)}
 		}
 		if c.kind.name == wire.Clusters {
 			ops = append(ops, clientv3.OpDelete(importsPrefix+name))

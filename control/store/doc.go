@@ -29,5 +29,6 @@
 //
 // Status is written by the reconciler alone, and means nothing here. Each of its
 // writes carries a Fence, the key by which it was elected: one that was deposed
-// changes nothing more.
+// changes nothing more. The status of a cluster in cluster mode is stored in a wrapper
+// that keeps older control planes from reconciling it (guard.go).
 package store

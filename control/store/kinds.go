@@ -27,6 +27,8 @@ type kind[S any] struct {
 	// reconciled: changes are carried out by the reconciler.
 	reconciled bool
 	creates    func(*S) wire.OpKind
+	// guarded reports whether older control planes must not reconcile it; nil: they may.
+	guarded func(*S) bool
 }
 
 // reference is a field that names another resource.
@@ -58,6 +60,7 @@ func clusterKind() kind[spec.Cluster] {
 		validate: (*spec.Cluster).Validate,
 		change:   (*spec.Cluster).CheckChange,
 		begun:    engineBegun,
+		guarded:  func(c *spec.Cluster) bool { return c.ClusterMode == spec.ModeEnabled },
 		refers: func(was, c *spec.Cluster) []reference {
 			all := []reference{
 				{"acl_name", wire.ACLs, c.ACLName},

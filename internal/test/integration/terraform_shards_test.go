@@ -202,6 +202,10 @@ func TestTerraformEnablesClusterMode(t *testing.T) {
 	s.tf.applies("0 added, 1 changed, 0 destroyed")
 	s.tf.hasShards(1)
 	s.refusesRestoreBySeq()
+	for range 4 { // with one shard, every connection to the endpoint reaches the primary
+		db := redis.NewClient(created.options().Simple())
+		must(t, errors.Join(db.Incr(t.Context(), "standalone").Err(), db.Close()))
+	}
 	s.logf("one shard, %d writes", chain.advance(t))
 	if data := s.hasWholeChain(chain, created); data["a"] != "in one slot" || data["b"] != "in another" {
 		t.Errorf("the standalone cluster's keys are %q and %q", data["a"], data["b"])
