@@ -29,10 +29,10 @@ import (
 
 const (
 	shopPassword = "only for the sharded shop"
-	// At slowReshard, one of four shards takes over a minute to hand over its share of the ballast.
+	// At slowReshard, a move of a twelfth of the ballast logs its first keys after 8 s, and then copies for two more minutes.
 	ballastKeys = 6000
 	ballastSize = 8 << 10
-	slowReshard = "160KiB"
+	slowReshard = "32KiB"
 )
 
 // shop is the cluster of testdata/sharded.tf on three hosts.
