@@ -107,7 +107,7 @@ func (d *decider) describeShard(sh *spec.ShardStatus) {
 	entry := t.Shard(n)
 	if slots, published := d.in.Slots[n]; published {
 		sh.Slots = slots
-	} else if t == nil || d.in.Slots != nil {
+	} else if t == nil || d.in.Slots != nil && (sh.Slots == "" || d.status.ObservedVersion == 0) { // a lost shard keeps its last known slots
 		sh.Slots = entry.Initial.String()
 	}
 	switch {

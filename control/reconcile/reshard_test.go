@@ -175,3 +175,14 @@ func TestUnreachableEtcdHidesOnlyItsShards(t *testing.T) {
 		}
 	})
 }
+
+func TestLostShardKeepsItsSlotsInTheStatus(t *testing.T) {
+	in := scene(1, secondShard)
+	want := in.Slots[3]
+	in.Cluster.Status = Decide(in).Status
+	delete(in.Slots, 3)
+	in.Shards[3] = Shard{}
+	if got := Decide(in).Status.Shards[1].Slots; got != want {
+		t.Errorf("slots %q, want %q", got, want)
+	}
+}
