@@ -127,6 +127,8 @@ type Agent struct {
 	opener   *keywrap.Opener
 	engines  Engines
 	features features
+	dir      folder
+	holds    holds  // for the keeper's goroutine
 	nodes    string // directory of their folders
 	lock     *os.File
 	log      *slog.Logger
@@ -183,7 +185,10 @@ func (a *Agent) open(dir, instance string) error {
 			groups = nil
 		}
 	}
-	a.nodes = filepath.Join(dir, "nodes")
+	a.dir, a.nodes = folder(dir), filepath.Join(dir, "nodes")
+	if err := readJSON(a.dir.path(holdsFile), &a.holds); err != nil {
+		a.log.Warn("cannot read the last revision of the assignments", "err", err)
+	}
 	m := &host{
 		dir: a.nodes, site: site, engines: cfg.Engines,
 		logs: logs{size: cfg.LogSize, keep: cfg.LogFiles}, groups: groups, log: a.log,
@@ -288,11 +293,12 @@ func (a *Agent) attend(ctx context.Context, reporter *fleet.Reporter) error {
 	wg.Go(func() { a.upgradeRelay(wctx) })
 	wg.Go(func() { a.opener.Run(wctx) })
 	for {
-		err = a.fleet.WatchAssignments(wctx, a.self.ID, func(all []fleet.Assignment) {
+		err = a.fleet.WatchAssignmentRevisions(wctx, a.self.ID, func(all []fleet.Assignment, revision int64) {
 			a.informed.Store(true)
 			a.opener.Use(func(lookup keywrap.Lookup) {
 				open, locked := unwrapped(all, lookup)
 				a.keeper.post(wctx, func(now time.Time) {
+					a.updateHolds(all, revision)
 					a.keeper.core.assign(append(a.keeper.core.usable(open, locked), a.relays()...), now)
 					a.keeper.report = func(all []fleet.Status) { reporter.Set(a.relay.note(all)) }
 				})

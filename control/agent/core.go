@@ -148,7 +148,7 @@ func (c *core) exited(name string, exit fleet.Exit, now time.Time) {
 	} else {
 		n.backOff(c, now.Sub(n.began), now)
 	}
-	n.stopping, n.killed, n.unwanted, n.pid = time.Time{}, false, false, 0
+	n.stopping, n.killed, n.unwanted, n.held, n.pid = time.Time{}, false, false, false, 0
 }
 
 // asked tells whether it is as it should be that the process ends.
@@ -278,6 +278,9 @@ func (n *node) status(name string) fleet.Status {
 			s.Generation = n.launched.Generation
 		}
 		s.PID, s.Started, s.Engine = n.pid, n.began, n.launched.Engine
+		if n.held {
+			s.Generation, s.Message = 0, heldMessage // it has carried out no assignment of this etcd
+		}
 		if !n.stopping.IsZero() {
 			s.Message = "it was asked to step down and stop"
 		}

@@ -37,13 +37,14 @@ type facts struct {
 	folder              bool      // something of it is on the disk
 	retryAt             time.Time // it is not started before
 	keyless             bool      // assigned lacks its private keys
+	held                bool      // etcd has lost its assignment (hold.go)
 }
 
 // decide is what to do about a node now, and when to look again at the latest (zero:
 // when something happens).
 func decide(f facts, now time.Time, grace time.Duration) (verb, time.Time) {
 	wanted := f.assigned != nil && f.assigned.Goal != fleet.Stop
-	unsure := f.assigned == nil && !f.known || f.keyless
+	unsure := f.assigned == nil && !f.known || f.keyless || f.held
 	switch {
 	case f.launched != nil && f.unwanted && !f.killed:
 		return kill, time.Time{}

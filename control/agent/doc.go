@@ -20,6 +20,7 @@
 //     and is started again, with what it had.
 //   - A node that is to stop is asked to (SIGTERM: it hands over), killed after a
 //     grace time, and its folder removed. One that nobody assigns any more, too.
+//   - A running node is not stopped or restarted because etcd has lost its assignment (hold.go).
 //
 // # How it is made
 //

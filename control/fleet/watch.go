@@ -36,8 +36,13 @@ func (f *Fleet) Assignments(ctx context.Context, host string) ([]Assignment, err
 // each change, until ctx ends. It survives etcd being away. A value that it cannot
 // read ends it: what is not understood must not be taken for gone.
 func (f *Fleet) WatchAssignments(ctx context.Context, host string, fn func([]Assignment)) error {
+	return f.WatchAssignmentRevisions(ctx, host, func(all []Assignment, _ int64) { fn(all) })
+}
+
+// WatchAssignmentRevisions is WatchAssignments with the etcd revision of each list. That decreases only if etcd has lost data.
+func (f *Fleet) WatchAssignmentRevisions(ctx context.Context, host string, fn func(all []Assignment, revision int64)) error {
 	t := newTable[Assignment](f, assignedTo(host), nil)
-	t.tell = func() { fn(t.list()) }
+	t.tell = func() { fn(t.list(), t.revision) }
 	return t.keep(ctx)
 }
 
@@ -137,6 +142,8 @@ type table[T any] struct {
 	mu     sync.Locker
 	values map[string]T
 	read   bool
+
+	revision int64 // of values
 }
 
 // newTable makes a table that mu guards, nil for one that nobody else looks at.
@@ -166,7 +173,7 @@ func (t *table[T]) Sync(ctx context.Context) (int64, error) {
 	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.values, t.read = values, true
+	t.values, t.read, t.revision = values, true, resp.Header.Revision
 	t.changed()
 	return resp.Header.Revision, nil
 }
@@ -176,6 +183,7 @@ func (t *table[T]) Apply(_ context.Context, events []*clientv3.Event, last bool)
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	for _, ev := range events {
+		t.revision = ev.Kv.ModRevision
 		if ev.Type != clientv3.EventTypePut {
 			delete(t.values, strings.TrimPrefix(string(ev.Kv.Key), t.prefix))
 		} else if err := t.set(t.values, ev.Kv); err != nil {
