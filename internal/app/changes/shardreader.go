@@ -114,6 +114,26 @@ func (r *shardReader) read(ctx context.Context) (err error) {
 			}
 		}
 	}
+	for {
+		if err := r.readLog(ctx); !errors.Is(err, etcdfence.ErrNotInitialized) || !r.relocate(ctx) {
+			return err
+		}
+	}
+}
+
+// relocate looks up the shard's etcd again, and reports whether the log is there. Retiring an etcd moves the logs of
+// its removed shards.
+func (r *shardReader) relocate(ctx context.Context) bool {
+	now := r.m.source.on(r.entry.Number)
+	if st, err := now.fence.State(ctx); err != nil || !st.Initialized {
+		return false
+	}
+	r.stream.source = now
+	return true
+}
+
+// readLog sends the entries after the stream's base.
+func (r *shardReader) readLog(ctx context.Context) (err error) {
 	s := r.stream
 	entry := func(e *wal.Entry, _ logread.Place) error { return r.take(ctx, e) }
 	if _, watched := s.source.log.Head.(logread.Watched); s.o.Once || !watched {
@@ -207,7 +227,7 @@ func (r *shardReader) limitFlushes(ctx context.Context, effects []Effect) error 
 
 func (r *shardReader) findOwned(ctx context.Context) error {
 	source := r.stream.source
-	published, err := source.fence.Slots(ctx)
+	published, err := source.fence.OwnSlots(ctx)
 	if err != nil {
 		return err
 	}

@@ -99,18 +99,31 @@ func (s *Source) startOfShard(ctx context.Context, o Options, removed bool) (wal
 	return s.log.Position(ctx, seq)
 }
 
+// mayLackRelease reports whether a source may have logged a release that published does not show. The target learns of
+// it from the source's log, and their etcd clusters are not read at one instant, so both may claim the slots.
+func mayLackRelease(t *etcdfence.Topology, published etcdfence.Slots) bool {
+	var all slot.Set
+	for _, entry := range t.Shards {
+		owned := publishedSlots(&entry, published)
+		if published[entry.Number].Has(migration.Ready) || !all.Intersect(owned).Empty() {
+			return true
+		}
+		all = all.Union(owned)
+	}
+	return false
+}
+
 // checkOwners returns errHandover unless each slot has exactly one owner at v.
 func (s *Source) checkOwners(ctx context.Context, t *etcdfence.Topology, v vector, snapshot bool) error {
 	published, err := s.fence.Slots(ctx)
 	if err != nil {
 		return err
 	}
+	if snapshot && mayLackRelease(t, published) { // the snapshot would lack the released keys
+		return errHandover
+	}
 	var all slot.Set
 	for _, entry := range t.Shards {
-		// The source may have logged its release without having published it. A snapshot would then lack the keys.
-		if snapshot && published[entry.Number].Has(migration.Ready) {
-			return errHandover
-		}
 		owned := publishedSlots(&entry, published)
 		if at, started := v[entry.Number]; started {
 			on, err := s.of(ctx, &entry)
