@@ -39,6 +39,6 @@ func OpenCluster(cli *clientv3.Client, name string, o Options) *Cluster {
 	}
 	return &Cluster{
 		conn: shared.connTo(etcdset.Main), name: name, folders: newFolders(name),
-		etcds: etcdsInUse{turn: make(chan struct{}, 1), changed: make(chan struct{})},
+		etcds: etcdsInUse{turn: make(chan struct{}, 1), placed: Placement{}, changed: make(chan struct{})},
 	}
 }

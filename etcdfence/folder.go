@@ -22,6 +22,20 @@ func (c *conn) watchShardFolder(ctx context.Context, prefix string, fn func(map[
 	return c.keepCurrent(ctx, &folderView{c: c, prefix: prefix, fn: fn, perShard: true}, prefix, clientv3.WithPrefix())
 }
 
+// watchSettings is watchFolder for users or parameters. If etcd loses the whole folder, as opposed to a client deleting
+// it, fn is not called until it has a key again. Shards in other etcd clusters still serve with those settings.
+func (c *conn) watchSettings(ctx context.Context, prefix string, fn func(map[string]string)) error {
+	v := &folderView{c: c, prefix: prefix}
+	v.fn = func(values map[string]string) {
+		if len(values) == 0 && v.wentBack {
+			c.log.Warn("etcd has lost these settings; keeping the last known ones until any is stored again", "prefix", prefix)
+			return
+		}
+		fn(values)
+	}
+	return c.keepCurrent(ctx, v, prefix, clientv3.WithPrefix())
+}
+
 // readFolder returns the values of all keys that begin with prefix, by what follows it.
 func (c *conn) readFolder(ctx context.Context, prefix string) (map[string]string, error) {
 	v := folderView{c: c, prefix: prefix, fn: func(map[string]string) {}}
@@ -47,6 +61,9 @@ type folderView struct {
 	known  fingerprint // of values, if they are of several shards
 	values map[string]string
 	told   map[string]string
+
+	rev      int64 // of values
+	wentBack bool  // rev is below that of the previous values: etcd was replaced or restored
 }
 
 func (v *folderView) Sync(ctx context.Context) (int64, error) {
@@ -54,6 +71,7 @@ func (v *folderView) Sync(ctx context.Context) (int64, error) {
 	if err != nil {
 		return 0, fmt.Errorf("list %s: %w", v.prefix, err)
 	}
+	v.rev, v.wentBack = l.rev, l.rev < v.rev
 	if !changed {
 		return l.rev, nil
 	}
@@ -68,6 +86,7 @@ func (v *folderView) Sync(ctx context.Context) (int64, error) {
 func (v *folderView) Apply(_ context.Context, events []*clientv3.Event, last bool) error {
 	v.known = fingerprint{}
 	for _, ev := range events {
+		v.rev, v.wentBack = ev.Kv.ModRevision, false
 		if ev.Type == clientv3.EventTypePut {
 			v.values[v.name(ev.Kv.Key)] = string(ev.Kv.Value)
 		} else {

@@ -61,6 +61,7 @@ type etcdsInUse struct {
 	turn chan struct{} // capacity 1; held by the merged watch that runs the watch
 
 	mu      sync.Mutex
+	placed  Placement
 	names   []string      // nil: not read yet
 	changed chan struct{} // closed and replaced with names
 }
@@ -71,10 +72,12 @@ func (e *etcdsInUse) get() ([]string, <-chan struct{}) {
 	return e.names, e.changed
 }
 
-func (e *etcdsInUse) set(names []string) {
+// learn keeps the shards that p lacks. Main has lost their placement, and they still run where they were.
+func (e *etcdsInUse) learn(p Placement) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	if !slices.Equal(names, e.names) {
+	maps.Copy(e.placed, p)
+	if names := e.placed.Etcds(); !slices.Equal(names, e.names) {
 		close(e.changed)
 		e.names, e.changed = names, make(chan struct{})
 	}
@@ -89,11 +92,11 @@ func (c *Cluster) followPlacement(ctx context.Context) error {
 		return context.Cause(ctx)
 	}
 	for {
-		err := c.watchShardFolder(ctx, c.folders.placement, func(values map[string]string) { c.etcds.set(parsePlacement(values).Etcds()) })
+		err := c.watchShardFolder(ctx, c.folders.placement, func(values map[string]string) { c.etcds.learn(parsePlacement(values)) })
 		if !denied(err) {
 			return err
 		}
-		c.etcds.set([]string{etcdset.Main}) // a relay's role, until an upgraded control plane has extended it
+		c.etcds.learn(nil) // a relay's role, until an upgraded control plane has extended it
 		if err := backoff.Sleep(ctx, etcdwatch.DefaultAudit); err != nil {
 			return err
 		}

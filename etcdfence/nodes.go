@@ -22,6 +22,11 @@ func (c *Cluster) Nodes(ctx context.Context) ([]NodeInfo, error) {
 	return c.findNodes(ctx, needs(etcdset.Main), c.folders.nodes)
 }
 
+// AllNodes is Nodes for a decision that must not overlook a node. It waits for every etcd of the cluster.
+func (c *Cluster) AllNodes(ctx context.Context) ([]NodeInfo, error) {
+	return c.findNodes(ctx, needsAll, c.folders.nodes)
+}
+
 // Nodes is that of Cluster, except that it never leaves out the shard's own nodes.
 func (s *Shard) Nodes(ctx context.Context) ([]NodeInfo, error) {
 	home, err := s.connect(ctx)

@@ -18,7 +18,7 @@ type Parameter struct {
 // WatchParameters calls fn with all parameters of the cluster, by name, now and after each
 // change, until ctx ends. It survives etcd being away.
 func (c *Cluster) WatchParameters(ctx context.Context, fn func(map[string]Parameter)) error {
-	return c.watchFolder(ctx, c.folders.parameters, func(values map[string]string) {
+	return c.watchSettings(ctx, c.folders.parameters, func(values map[string]string) {
 		all := make(map[string]Parameter, len(values))
 		for name, value := range values {
 			all[name] = parseParameter(name, []byte(value))

@@ -214,6 +214,11 @@ func TestNodesOfAnUnavailableEtcdAreLeftOutExceptForTheirOwnShard(t *testing.T) 
 		if nodes, err := e.shard(1).Nodes(soon); !strings.Contains(fmt.Sprint(err), "etcd cluster b") {
 			t.Errorf("the shard's nodes are %v, %v", nodes, err)
 		}
+		later, cancel := context.WithTimeout(e.ctx, 10*time.Second)
+		defer cancel()
+		if nodes, err := e.AllNodes(later); err == nil {
+			t.Errorf("all nodes are %v", nodes)
+		}
 		during := fmt.Sprint(seen[0].Load(), seen[1].Load())
 		e.b.Start()
 		time.Sleep(10 * time.Second)

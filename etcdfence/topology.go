@@ -289,7 +289,7 @@ func (c *Cluster) changedTopology(ctx context.Context, stored *mvccpb.KeyValue, 
 	if was != nil && len(joining) == 0 {
 		return next, nil
 	}
-	nodes, err := c.findNodes(ctx, needsAll, c.folders.nodes)
+	nodes, err := c.AllNodes(ctx)
 	if err != nil {
 		return nil, err
 	}

@@ -20,7 +20,7 @@ type User struct {
 // WatchUsers calls fn with all users of the cluster, by name, now and after each change,
 // until ctx ends. It survives etcd being away.
 func (c *Cluster) WatchUsers(ctx context.Context, fn func([]User)) error {
-	return c.watchFolder(ctx, c.folders.users, func(values map[string]string) {
+	return c.watchSettings(ctx, c.folders.users, func(values map[string]string) {
 		users := make([]User, 0, len(values))
 		for _, name := range slices.Sorted(maps.Keys(values)) {
 			var u User

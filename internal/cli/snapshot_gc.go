@@ -75,7 +75,11 @@ under gc/ in object storage. --dry-run prints the plan and deletes nothing.
 
 func collectGarbage(cmd *cobra.Command, s *session, o snapshot.GCOptions, p *progress, r *gcResult) error {
 	ctx := cmd.Context()
-	nodes, err := s.fence().Nodes(ctx)
+	list := s.fence().AllNodes // any of them may have the longest retention
+	if s.selection().Only {
+		list = s.fence().Nodes
+	}
+	nodes, err := list(ctx)
 	if err != nil {
 		return err
 	}
