@@ -3,6 +3,7 @@ package node
 import (
 	"context"
 	"errors"
+	"fmt"
 	"time"
 
 	"github.com/redoubtdb/redoubt/internal/crypto/keyring"
@@ -44,7 +45,7 @@ func final(err error) bool {
 	for _, target := range []error{
 		snapshot.ErrDataLeft, s3segments.ErrNotOwner, wal.ErrNewerFormat, wal.ErrCorrupt, wal.ErrChain, wal.ErrGap, wal.ErrEpoch, command.ErrBadEffect,
 		snapshot.ErrNewerFormat, snapshot.ErrOtherHistory, s3segments.ErrMissing, s3segments.ErrNoConditions,
-		masterkey.ErrMissing, masterkey.ErrRefused, keyring.ErrLost,
+		masterkey.ErrMissing, masterkey.ErrRefused, keyring.ErrLost, ErrShardRemoved,
 	} {
 		if errors.Is(err, target) {
 			return true
@@ -57,6 +58,10 @@ func (n *Node) loadOnce(ctx context.Context) error {
 	if err := n.hasDropped(ctx); err != nil {
 		return err
 	}
+	repo := snapshot.Open(n.store, n.cfg.Cluster, snapshot.Options{Version: Version(), Logger: n.log, Keys: n.encryption.keys})
+	if err := n.checkNotRemoved(ctx, repo); err != nil {
+		return err
+	}
 	if err := n.createShard(ctx); err != nil {
 		return err
 	}
@@ -66,7 +71,6 @@ func (n *Node) loadOnce(ctx context.Context) error {
 	n.engine.Lock()
 	limits := *n.engine.Keyspace().Config()
 	n.engine.Unlock()
-	repo := snapshot.Open(n.store, n.cfg.Cluster, snapshot.Options{Version: Version(), Logger: n.log, Keys: n.encryption.keys})
 	start := time.Now()
 	l, err := repo.Load(ctx, n.cfg.Shard, snapshot.LoadOptions{Head: n.shard, Keyspace: limits, Progress: n.loading})
 	if err != nil {
@@ -85,6 +89,17 @@ func (n *Node) loadOnce(ctx context.Context) error {
 	n.load.keys.Store(int64(l.Keyspace.Len()))
 	n.log.Info("loaded", "seq", l.Position.Seq, "keys", l.Keyspace.Len(), "took", time.Since(start).Round(time.Millisecond))
 	return nil
+}
+
+// checkNotRemoved refuses a shard that only object storage knows to be removed. Its log is deleted, so nothing else
+// would reveal that etcd is out of date, and the shard would serve its former slots.
+func (n *Node) checkNotRemoved(ctx context.Context, repo *snapshot.Repo) error {
+	t, err := repo.Tombstone(ctx, n.cfg.Shard)
+	if t == nil {
+		return err
+	}
+	return fmt.Errorf("%w: object storage records that for shard %d, and etcd does not. If etcd was lost or restored from a backup, run `redoubt recover --dry-run`",
+		ErrShardRemoved, t.Shard)
 }
 
 // loading takes the progress of loading, for INFO.

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -84,6 +85,7 @@ func (n *Node) clusterDuties() []func(context.Context) error {
 // watchTopology follows the topology until ctx ends, or until the node may not serve under it.
 func (n *Node) watchTopology(ctx context.Context) error {
 	return n.shard.WatchTopology(ctx, func(t *etcdfence.Topology) error {
+		t = keepLostShards(n.topology.current().topology, t)
 		n.learn(func(f *clusterFacts) { f.topology, f.topologyRead = t, true })
 		serving := n.ready.Load()
 		err := n.checkMembership(t, serving)
@@ -94,6 +96,18 @@ func (n *Node) watchTopology(ctx context.Context) error {
 		}
 		return err
 	})
+}
+
+// keepLostShards returns the stored topology, with the known shards that it lacks. No shard is ever unlisted, so main
+// has lost data then, and the shards in other etcd clusters still serve. A rebuilt topology has a new ID.
+func keepLostShards(known, stored *etcdfence.Topology) *etcdfence.Topology {
+	if known == nil || stored == nil || known.ID != stored.ID {
+		return cmp.Or(stored, known)
+	}
+	all := slices.Concat(stored.Shards, known.Shards)
+	slices.SortStableFunc(all, func(a, b etcdfence.ShardEntry) int { return a.Number - b.Number })
+	all = slices.CompactFunc(all, func(a, b etcdfence.ShardEntry) bool { return a.Number == b.Number })
+	return &etcdfence.Topology{ID: stored.ID, Shards: all}
 }
 
 func (n *Node) watchPrimaries(ctx context.Context) error {

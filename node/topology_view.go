@@ -95,6 +95,7 @@ type viewBuilder struct {
 
 	topology         *etcdfence.Topology
 	published, slots *slot.Map
+	owners           []int // the shards in slots
 }
 
 type lastPrimary struct {
@@ -111,11 +112,10 @@ func (b *viewBuilder) build(f clusterFacts, self etcdfence.NodeInfo, own *etcdfe
 			nodes[i.Shard] = append(nodes[i.Shard], i)
 		}
 	}
-	numbers := f.topology.Members()
-	if at, listed := slices.BinarySearch(numbers, self.Shard); !listed {
-		numbers = slices.Insert(numbers, at, self.Shard)
-	}
-	for _, number := range numbers {
+	// A removed shard seems to own slots if the later claims are in an etcd that this node has not reached yet.
+	numbers := slices.Concat(f.topology.Members(), b.owners, []int{self.Shard})
+	slices.Sort(numbers)
+	for _, number := range slices.Compact(numbers) {
 		primary := f.primaries[number]
 		if number == self.Shard {
 			if primary = (etcdfence.Primary{}); own != nil {
@@ -164,7 +164,12 @@ func (b *viewBuilder) slotMap(f clusterFacts) *slot.Map {
 		m.Merge(f.published)
 	}
 	if b.topology, b.published = f.topology, f.published; b.slots == nil || *m != *b.slots {
-		b.slots = m
+		b.slots, b.owners = m, nil
+		for _, a := range cluster.Assignments(m) {
+			if at, listed := slices.BinarySearch(b.owners, a.Shard); !listed {
+				b.owners = slices.Insert(b.owners, at, a.Shard)
+			}
+		}
 	}
 	return b.slots
 }
