@@ -99,7 +99,7 @@ func (p *Plane) etcdClients(ctx context.Context) (c etcdClients, err error) {
 }
 
 func (c *etcdClients) add(ctx context.Context, cluster string, registry *etcdfence.Cluster) error {
-	nodes, err := registry.Nodes(ctx)
+	nodes, err := registry.AllNodes(ctx)
 	if err != nil {
 		return err
 	}

@@ -83,4 +83,11 @@ func TestAdditionalEtcdIsSecuredAndCompacted(t *testing.T) {
 	fails("it is compacted", root, rpctypes.ErrCompacted, "key", clientv3.WithRev(2))
 	_, err = root.RoleGet(ctx, "backup") // an operator's role is left alone
 	must(err)
+
+	second.Kill(0)
+	brief, stop := context.WithTimeout(ctx, 4*time.Second) // longer than Cluster.Nodes waits
+	defer stop()
+	if new(etcdClients).add(brief, "shop", etcdfence.OpenCluster(control, "shop", etcdfence.Options{})) == nil {
+		t.Error("the check for locked-out clients overlooks an unavailable etcd")
+	}
 }
