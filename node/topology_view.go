@@ -113,7 +113,8 @@ func (b *viewBuilder) build(f clusterFacts, self etcdfence.NodeInfo, own *etcdfe
 		}
 	}
 	// A removed shard seems to own slots if the later claims are in an etcd that this node has not reached yet.
-	numbers := slices.Concat(f.topology.Members(), b.owners, []int{self.Shard})
+	members := f.topology.Members()
+	numbers := slices.Concat(members, b.owners, []int{self.Shard})
 	slices.Sort(numbers)
 	for _, number := range slices.Compact(numbers) {
 		primary := f.primaries[number]
@@ -121,6 +122,8 @@ func (b *viewBuilder) build(f clusterFacts, self etcdfence.NodeInfo, own *etcdfe
 			if primary = (etcdfence.Primary{}); own != nil {
 				primary = *own
 			}
+		} else if _, member := slices.BinarySearch(members, number); !member {
+			delete(nodes, number) // their registrations outlive them during that etcd's outage
 		}
 		s := b.shard(number, primary, nodes[number])
 		if s.Primary == nil && len(s.Replicas) == 0 {
