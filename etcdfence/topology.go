@@ -175,7 +175,7 @@ func (c *Cluster) Topology(ctx context.Context) (*Topology, error) {
 }
 
 // RefuseSharded returns an error that wraps ErrSharded if the cluster is sharded. what names an operation that
-// handles only one shard, such as "redoubt restore".
+// handles only one shard, such as "importing into one shard".
 func (c *Cluster) RefuseSharded(ctx context.Context, what string) error {
 	t, err := c.Topology(ctx)
 	if err != nil || t == nil {
