@@ -51,7 +51,7 @@ type HandoverHandler interface {
 //
 // Each entry was checked with wal.Position.Check against the one before.
 func (s *Shard) Follow(ctx context.Context, applied wal.Position, h Handler) error {
-	f := &follower{s: s, h: h, pos: applied, pages: pager{target: s.tune.pageBytes}}
+	f := &follower{s: s, h: h, pos: applied, pages: s.newPager()}
 	f.sealedHandler, _ = h.(SealedHandler)
 	f.handoverHandler, _ = h.(HandoverHandler)
 	return s.keepCurrent(ctx, f, s.k.shard, clientv3.WithPrefix())

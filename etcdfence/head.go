@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"time"
 
 	"github.com/redoubtdb/redoubt/wal"
 	"go.etcd.io/etcd/api/v3/mvccpb"
@@ -20,46 +21,13 @@ type headPage struct {
 	rev     int64
 }
 
-// pager chooses how many entries a page asks for, so that pages come out near
-// a target in bytes whatever the size of the entries.
-type pager struct {
-	target int64
-	limit  int64
-}
-
-const (
-	pageFirst = 16
-	pageMost  = 1024
-)
-
-func (p *pager) next() int64 {
-	if p.limit == 0 {
-		p.limit = pageFirst
-	}
-	return p.limit
-}
-
-// got adapts to a page that had n entries of so many bytes. It grows slowly,
-// because the entries ahead may be larger than those seen.
-func (p *pager) got(n int, bytes int64) {
-	if n == 0 {
-		return
-	}
-	fits := p.target / max(1, bytes/int64(n))
-	p.limit = max(1, min(fits, p.limit*4, pageMost))
-}
-
-// failed makes the next page smaller: the last one may have been too large to
-// arrive in time.
-func (p *pager) failed() { p.limit = max(1, p.limit/4) }
-
 // page reads log keys from..to, as many as p allows, trying until ctx ends.
 // Nothing pins the revision over pages: entries never change, and trimming
 // takes them away from the front only, which shows.
 func (s *Shard) page(ctx context.Context, from, to uint64, p *pager) (headPage, error) {
 	var hp headPage
 	var resp *clientv3.TxnResponse
-	timeout := firstRead
+	timeout, began := firstRead, time.Now()
 	err := s.retry(ctx, "read head", func() (err error) {
 		resp, err = s.do(ctx, "read", timeout, clientv3.OpTxn(nil, []clientv3.Op{
 			clientv3.OpGet(s.k.sealed), clientv3.OpGet(s.k.leader),
@@ -91,7 +59,9 @@ func (s *Shard) page(ctx context.Context, from, to uint64, p *pager) (headPage, 
 	for _, kv := range r.Kvs {
 		bytes += int64(len(kv.Value))
 	}
+	p.timed(bytes, time.Since(began))
 	p.got(len(r.Kvs), bytes)
+	s.lastPager.Store(new(*p))
 	return hp, s.contiguous(hp, from)
 }
 
@@ -120,7 +90,7 @@ func (s *Shard) ReadHead(ctx context.Context, from, to uint64, fn func(e *wal.En
 	if from == 0 {
 		return errors.New("etcdfence: read head: entries start at 1")
 	}
-	p := pager{target: s.tune.pageBytes}
+	p := s.newPager()
 	var last *wal.Entry
 	for from <= to {
 		hp, err := s.page(ctx, from, to, &p)
@@ -193,7 +163,7 @@ func (s *Shard) headSizes(ctx context.Context, sealed, tail uint64) (headIndex, 
 	head := s.sizes.cut(sealed+1, tail)
 	known := s.sizes.first
 	s.mu.Unlock()
-	p := pager{target: s.tune.pageBytes}
+	p := s.newPager()
 	if known > head.next() && known <= tail {
 		if err := s.measure(ctx, &head, known-1, &p); err != nil {
 			return head, err

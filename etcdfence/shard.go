@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"sync"
+	"sync/atomic"
 
 	"github.com/redoubtdb/redoubt/wal"
 	"go.etcd.io/etcd/api/v3/etcdserverpb"
@@ -19,6 +20,8 @@ type Shard struct {
 	*conn // to the shard's own etcd
 	id    int
 	k     keys
+
+	lastPager atomic.Pointer[pager]
 
 	mu       sync.Mutex
 	sizes    headIndex // stored sizes of head entries met so far
