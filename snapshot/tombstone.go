@@ -22,10 +22,11 @@ func tombstoneKey(shard int) string { return fmt.Sprintf("removed/%04d.json", sh
 
 // Tombstone returns a shard's tombstone, or nil if it has none. Error: ErrDamaged.
 func (r *Repo) Tombstone(ctx context.Context, shard int) (*Tombstone, error) {
-	b, err := r.store.Get(ctx, tombstoneKey(shard))
-	if errors.Is(err, s3segments.ErrNotFound) {
-		return nil, nil
+	// Depending on the right to list, S3 answers the GET of a missing object with 403, which would keep nodes from starting.
+	if found, err := r.objects(ctx, tombstoneKey(shard)); len(found) == 0 {
+		return nil, err
 	}
+	b, err := r.store.Get(ctx, tombstoneKey(shard))
 	if err != nil {
 		return nil, err
 	}
