@@ -122,6 +122,7 @@ func TestNodeThatStartsWithoutAnEtcdListsAllSlots(t *testing.T) {
 		c.primary(0).Stop()
 		c.Shards[0].StartAll()
 		c.want(0, "INCR b", "1")
+		//lint:ignore SA1019 most cluster clients read CLUSTER SLOTS
 		ranges, err := c.client(c.primary(0).Addr, 0).ClusterSlots(c.ctx).Result()
 		c.ok(err)
 		listed := 0
