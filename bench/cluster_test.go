@@ -18,7 +18,7 @@ func TestClusterAndMigration(t *testing.T) {
 	if err := run(testContext(t), c, &out, t.Output()); err != nil {
 		t.Fatal(err)
 	}
-	for _, row := range []string{`GET \| 2 \| 1`, `SET \| 2 \| 1`, "string of 64 bytes", "Valkey 9.1", "Valkey 9.1, appendfsync always", redoubtOne, "capped at 5 MB/s", "uncapped"} {
+	for _, row := range []string{`GET \| 2 \| 1`, `SET \| 2 \| 1`, "string of 64 bytes", "Valkey 9.1", "Valkey 9.1, appendfsync always", redoubtOne, "4 shards, capped both ways", "2 shards, uncapped"} {
 		if !regexp.MustCompile(`\n\| ` + row + ` \| [0-9.,]+ \| [0-9.,]*[1-9]`).MatchString(out.String()) {
 			t.Errorf("no row of %s, or nothing measured, in\n%s", row, out.String())
 		}

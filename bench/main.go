@@ -11,7 +11,7 @@
 //
 // -ops cluster compares cluster mode with a standalone node: GET, SET and memory per key. -ops migration moves slots
 // under load, in Redoubt and in Valkey 9.1. It needs about six times -migrate in memory, and runs only if it is named.
-// So does -ops etcds, which compares the write throughput of two shards on one etcd cluster and on two.
+// So does -ops etcds, which compares the write throughput of the same shards on one etcd cluster and on two.
 //
 // Single commands come from redis-benchmark. The mix, and SET against WAIT, come from our own load generator on
 // both sides. Each load runs on all servers in turn, for several rounds, and medians are printed. The
@@ -109,7 +109,7 @@ func parseFlags(args []string, usage io.Writer) (config, error) {
 	f.DurationVar(&c.zoneLatency, "zone-latency", time.Millisecond, "one-way latency between zones, for -ops zones")
 	f.IntVar(&c.zoneRate, "zone-rate", 2000, "writes per second, for -ops zones")
 	f.IntVar(&c.migrateMB, "migrate", 1024, "MiB of values to move, for -ops migration")
-	f.IntVar(&c.etcdCapMB, "etcd-cap", 5, "bandwidth of each etcd in MB/s, for the capped row of -ops etcds")
+	f.IntVar(&c.etcdCapMB, "etcd-cap", 5, "bandwidth of each etcd in MB/s, for the capped rows of -ops etcds")
 	f.Func("node-flags", "further flags for the nodes of zones, forwarded, cluster, migration, etcds and the set three, such as --appends-in-flight=1; may be repeated", func(s string) error {
 		c.nodeFlags = append(c.nodeFlags, strings.Fields(s)...)
 		return nil
