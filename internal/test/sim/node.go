@@ -55,7 +55,7 @@ func (n *Node) Start() {
 	s.running.Go(func() {
 		defer close(p.ended)
 		err := p.node.Run(ctx)
-		if ctx.Err() == nil {
+		if ctx.Err() == nil && p.Context().Err() == nil { // a kill fails requests before it has cancelled ctx
 			p.err = fmt.Errorf("%s has exited: %w", n.ID, err)
 			s.log.Error("exited", "node", n.ID, "err", err)
 		}
