@@ -25,6 +25,7 @@ type etcdsRow struct {
 }
 
 var etcdsRows = []etcdsRow{
+	{"capped inbound", []testenv.Direction{testenv.Up}, 4},
 	{"capped inbound", []testenv.Direction{testenv.Up}, 2},
 	{"capped both ways", []testenv.Direction{testenv.Up, testenv.Down}, 4},
 	{"capped both ways", []testenv.Direction{testenv.Up, testenv.Down}, 2},
