@@ -203,7 +203,7 @@ func (p *Proxy) deliver(l *link, dir Direction, c chunk, clock *alarm) error {
 		if err := p.passable(l, dir); err != nil {
 			return err
 		}
-		share, err := p.takeTurn(l, dir, len(c.b))
+		share, err := p.takeTurn(l, dir, c)
 		if err != nil {
 			return err
 		}

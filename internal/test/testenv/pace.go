@@ -1,6 +1,9 @@
 package testenv
 
-import "time"
+import (
+	"slices"
+	"time"
+)
 
 // paceSteps is how many portions a second of a throttled flow comes in.
 const paceSteps = 50
@@ -20,24 +23,23 @@ func (p *pace) set(rate int64) {
 	*p = pace{rate: max(0, rate), changed: make(chan struct{})}
 }
 
-// admit says how many of n bytes may go next, and when they have passed the line.
-func (p *pace) admit(now time.Time, n int) (share int, at time.Time) {
+// admit says how many of n bytes may go next, and when they have passed the line. They follow the previous bytes
+// without a gap if they had arrived by then, so late timers do not lower the rate. At most one portion is made up for.
+func (p *pace) admit(arrived, now time.Time, n int) (share int, at time.Time) {
 	if p.rate == 0 {
 		return n, now
 	}
 	share = min(n, int(max(1, p.rate/paceSteps)))
-	if p.busy.Before(now) {
-		p.busy = now
-	}
-	p.busy = p.busy.Add(time.Duration(share) * time.Second / time.Duration(p.rate))
+	start := slices.MaxFunc([]time.Time{p.busy, arrived, now.Add(-time.Second / paceSteps)}, time.Time.Compare)
+	p.busy = start.Add(time.Duration(share) * time.Second / time.Duration(p.rate))
 	return share, p.busy
 }
 
-// takeTurn waits for the line and returns how many of n bytes of a flow may be written now.
-func (p *Proxy) takeTurn(l *link, dir Direction, n int) (share int, err error) {
+// takeTurn waits for the line and returns how many bytes of c may be written now.
+func (p *Proxy) takeTurn(l *link, dir Direction, c chunk) (share int, err error) {
 	p.mu.Lock()
 	pace := &p.flows[dir].pace
-	share, at := pace.admit(time.Now(), n)
+	share, at := pace.admit(c.due, time.Now(), len(c.b))
 	changed := pace.changed
 	p.mu.Unlock()
 	wait := time.Until(at)

@@ -64,13 +64,29 @@ func TestPaceAdmit(t *testing.T) {
 		{0, 1000, 20, 25 * time.Millisecond},                     // in portions, behind what was admitted
 		{time.Second, 10, 10, time.Second + 10*time.Millisecond}, // unused time is lost
 	} {
-		share, at := limited.admit(start.Add(c.now), c.n)
+		share, at := limited.admit(start.Add(c.now), start.Add(c.now), c.n)
 		if share != c.share || !at.Equal(start.Add(c.at)) {
 			t.Errorf("step %d: %d bytes at %v, want %d at %v", i, share, at.Sub(start), c.share, c.at)
 		}
 	}
 	limited.set(0)
-	if share, at := limited.admit(start, 1<<20); share != 1<<20 || !at.Equal(start) {
+	if share, at := limited.admit(start, start, 1<<20); share != 1<<20 || !at.Equal(start) {
 		t.Errorf("without a limit: %d bytes at %v", share, at.Sub(start))
+	}
+}
+
+func TestPaceMakesUpForLateTimers(t *testing.T) {
+	start := time.Unix(1000, 0)
+	p, at := newPace(), start
+	p.set(1000)
+	for range 100 {
+		_, at = p.admit(start, at.Add(time.Millisecond), 10)
+	}
+	if took := at.Sub(start); took != time.Second {
+		t.Errorf("1000 bytes take %v", took)
+	}
+	resumed := start.Add(time.Hour)
+	if _, at := p.admit(start, resumed, 1000); at.Before(resumed) {
+		t.Errorf("a stalled flow may burst for %v", resumed.Sub(at))
 	}
 }
