@@ -263,6 +263,12 @@ redoubt_head_limit_bytes{cluster="carts",node="n2"} 4000
 	if value, ok := got["Primaries Cluster=carts"]; ok {
 		t.Errorf("a replica counts as %v primaries", value)
 	}
+	body.Store(`redoubt_slots{cluster="shop",node="n1"} 5461
+redoubt_slots{cluster="shop",node="n2"} 5462
+redoubt_slots{cluster="shop",node="replica"} 0
+redoubt_slots{cluster="standalone",node="n3"} 0
+`)
+	expect("two primaries on one host", publish(), map[string]float64{"SlotsServed": 10923, "SlotsServed Cluster=shop": 10923})
 	body.Store(`redoubt_control_cluster_status{cluster="carts",status="modifying"} 1
 redoubt_control_cluster_status{cluster="shop",status="available"} 1
 redoubt_control_queue_depth 0

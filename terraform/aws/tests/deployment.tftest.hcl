@@ -170,6 +170,10 @@ run "five_members_on_local_disks" {
     error_message = "A named cluster without a primary is an alarm."
   }
   assert {
+    condition     = contains(output.alarm_names, "redoubt-slots-unserved-shop")
+    error_message = "A shard without a primary is an alarm."
+  }
+  assert {
     condition     = strcontains(module.hosts.files["/usr/local/lib/redoubt/boot"], "fetch '/usr/local/lib/redoubt/engines/1.0.0' 'https://example.com/redoubt-1.0.0'")
     error_message = "Hosts fetch the engines."
   }

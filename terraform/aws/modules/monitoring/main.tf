@@ -105,6 +105,24 @@ resource "aws_cloudwatch_metric_alarm" "no_primary" {
   ok_actions          = var.topic_arns
 }
 
+# Only primaries in cluster mode report slots. Hosts report at slightly different times, so one period can miss a moving slot.
+resource "aws_cloudwatch_metric_alarm" "slots_unserved" {
+  for_each            = toset(var.clusters)
+  alarm_name          = "${var.name}-slots-unserved-${each.key}"
+  alarm_description   = "Some slots of cluster ${each.key} have no primary. `redoubt doctor` names the shard."
+  namespace           = var.metrics_namespace
+  metric_name         = "SlotsServed"
+  dimensions          = { Cluster = each.key }
+  statistic           = "Sum"
+  comparison_operator = "LessThanThreshold"
+  threshold           = 16384
+  period              = 60
+  evaluation_periods  = 3
+  treat_missing_data  = "notBreaching"
+  alarm_actions       = var.topic_arns
+  ok_actions          = var.topic_arns
+}
+
 resource "aws_cloudwatch_metric_alarm" "etcd_instance" {
   for_each            = var.etcd == null ? {} : var.etcd.instance_ids
   alarm_name          = "${var.name}-${each.key}"

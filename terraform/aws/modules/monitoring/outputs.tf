@@ -7,5 +7,6 @@ output "alarm_names" {
     [for alarm in aws_cloudwatch_metric_alarm.missing_machines : alarm.alarm_name],
     [aws_cloudwatch_metric_alarm.control.alarm_name],
     [for alarm in aws_cloudwatch_metric_alarm.endpoint : alarm.alarm_name],
+    [for alarm in aws_cloudwatch_metric_alarm.slots_unserved : alarm.alarm_name],
   )
 }

@@ -49,6 +49,7 @@ series == "etcd_server_quota_backend_bytes" { quota = value }
 series == "certificate_left" { print "CertificateLeft", "Percent", value, "" }
 series == "redoubt_snapshot_age_seconds" && value >= 0 { print "SnapshotAge", "Seconds", value, label($0, "cluster") }
 series == "redoubt_role" && value == 1 { primaries[label($0, "cluster")]++ }
+series == "redoubt_slots" && value > 0 { slots[label($0, "cluster")] += value }
 series == "redoubt_control_cluster_status" && value == 1 { print "ClusterAvailable", "Count", label($0, "status") == "available" ? 1 : 0, label($0, "cluster") }
 series == "redoubt_control_access_policy_current" { print "AccessPolicyCurrent", "Count", value, "" }
 series == "redoubt_control_access_policy_fill_ratio" { print "AccessPolicyFill", "Percent", 100 * value, "" }
@@ -59,6 +60,7 @@ END {
 	if (known && fsyncs > 0) print "EtcdWALSyncP99", "Milliseconds", 1000 * p99(fsyncs), ""
 	if (quota > 0) print "EtcdQuotaUsed", "Percent", 100 * size / quota, ""
 	for (name in primaries) print "Primaries", "Count", primaries[name], name
+	for (name in slots) print "SlotsServed", "Count", slots[name], name
 	for (node in bytes) if (limit[node] > 0) {
 		fill = 100 * bytes[node] / limit[node]
 		if (!(cluster[node] in fullest) || fill > fullest[cluster[node]]) fullest[cluster[node]] = fill
