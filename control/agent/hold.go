@@ -1,6 +1,7 @@
 package agent
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 
@@ -28,7 +29,7 @@ func (c *core) hold(was holds, all []fleet.Assignment, revision int64) holds {
 	now := holds{Revision: revision, PIDs: map[string]int{}}
 	for name, n := range c.nodes {
 		pid, held := was.PIDs[name]
-		suspect := revision < was.Revision || held && pid == n.pid
+		suspect := revision < was.Revision || held && pid == n.pid || rolledBack(cmp.Or(n.assigned, n.launched), all)
 		n.held = suspect && name != relayName && n.launched != nil && !n.asked() && !slices.ContainsFunc(all, func(a fleet.Assignment) bool {
 			return a.Node == name && (a.Goal == fleet.Stop || !needsRestart(*n.launched, a))
 		})
@@ -37,6 +38,14 @@ func (c *core) hold(was holds, all []fleet.Assignment, revision int64) holds {
 		}
 	}
 	return now
+}
+
+// rolledBack reports whether a node's last assignment has vanished or been replaced by an earlier one. This reveals the
+// losses that do not lower the revision: deleted keys, and a restore with --bump-revision.
+func rolledBack(last *fleet.Assignment, all []fleet.Assignment) bool {
+	return last != nil && last.ExplicitStop && last.Goal != fleet.Stop && !slices.ContainsFunc(all, func(a fleet.Assignment) bool {
+		return a.Node == last.Node && a.Generation >= last.Generation
+	})
 }
 
 // updateHolds runs in the keeper's goroutine, before that acts on the assignments.

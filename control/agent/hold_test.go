@@ -49,3 +49,33 @@ func TestHold(t *testing.T) {
 		}
 	}
 }
+
+func TestHoldWhileTheRevisionRises(t *testing.T) {
+	explicit := func(a *fleet.Assignment) []fleet.Assignment {
+		a.ExplicitStop = true
+		return []fleet.Assignment{*a}
+	}
+	launched := explicit(run(5, "v2"))
+	for name, tc := range map[string]struct {
+		readings [][]fleet.Assignment
+		held     bool
+	}{
+		"deleted":                             {[][]fleet.Assignment{launched, nil, nil}, true},
+		"deleted while the agent was down":    {[][]fleet.Assignment{nil}, true},
+		"restored":                            {[][]fleet.Assignment{launched, explicit(run(1, "v1")), explicit(run(1, "v1"))}, true},
+		"upgraded":                            {[][]fleet.Assignment{launched, explicit(run(6, "v3"))}, false},
+		"upgraded after a harmless restore":   {[][]fleet.Assignment{explicit(run(1, "v2")), explicit(run(2, "v3"))}, false},
+		"stopped, then removed":               {[][]fleet.Assignment{launched, explicit(stopped()), nil}, false},
+		"removed by a writer with no promise": {[][]fleet.Assignment{{*run(6, "v2")}, nil}, false},
+	} {
+		c, h, now := newCore(pacing{}, time.Minute, func() float64 { return 0 }), holds{}, time.Now()
+		c.started(step{node: "n", assignment: launched[0]}, 7, now)
+		for _, all := range tc.readings {
+			h = c.hold(h, all, h.Revision+1)
+			c.assign(all, now)
+		}
+		if steps, _ := c.next(now); (len(steps) == 0) != tc.held {
+			t.Errorf("%s: steps %v", name, steps)
+		}
+	}
+}

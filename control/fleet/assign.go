@@ -16,7 +16,7 @@ type Change struct {
 	Host string
 	Node string
 	// Assign is what the node is to be from now on; nil takes it off the host: an
-	// agent that lives stops the node and removes what is left of it.
+	// agent that lives stops the node and removes what is left of it (but see Assignment.ExplicitStop).
 	Assign *Assignment
 	// Forget, with Assign nil, removes the node's status as well: for a host whose
 	// agent will not come back to do it.

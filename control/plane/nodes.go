@@ -54,6 +54,7 @@ func sortedHosts(o fleet.Overview) []fleet.Host {
 
 // Assign implements reconcile.Fleet.
 func (n nodes) Assign(ctx context.Context, host string, a fleet.Assignment) error {
+	a.ExplicitStop = true // the reconciler unassigns only nodes that are reported as stopped
 	return n.fleet.Apply(ctx, n.fence, fleet.Change{Host: host, Node: a.Node, Assign: &a})
 }
 

@@ -1,34 +1,45 @@
 package integration
 
 import (
-	"slices"
+	"context"
+	"fmt"
 	"strings"
 	"testing"
+	"time"
+
+	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/redoubtdb/redoubt/control/fleet"
-	"github.com/redoubtdb/redoubt/internal/test/stores"
+	"github.com/redoubtdb/redoubt/control/spec"
+	"github.com/redoubtdb/redoubt/control/wire"
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
 )
 
-// A node's memory may be the last copy of its data, so an agent that is moved to an empty etcd must not stop it.
-func TestAgentKeepsNodesThatEtcdHasLost(t *testing.T) {
+// Deleting keys raises etcd's revision, so only the assignment itself tells the agent that this is no regular removal.
+func TestAgentKeepsANodeWhoseAssignmentWasDeleted(t *testing.T) {
 	testenv.Extended(t)
 	t.Parallel()
-	h := startHostsOn(t, stores.StartEtcd(t, 1, stores.EtcdOptions{}), nil, 1, nil)
-	a := h.list[0]
-	for range 50 { // more revisions than the empty etcd reaches
-		h.assign(a, 1, nil)
-	}
-	h.assign(a, 2, nil)
-	pid := h.awaitRunning(a, 2).PID
+	h := startHosts(t, 1, nil)
+	plane := h.control("control")
+	c, _ := h.client(plane, wire.Admin)
+	want := spec.NewCluster("main")
+	want.NodeMemory, want.ACLName, want.TLSEnabled, want.NumReplicasPerShard = 256<<20, spec.OpenAccess, false, 0
+	made, err := c.Clusters.Create(t.Context(), want)
+	must(t, err)
+	await(t, c, made.Operation, nil)
+	write(t, c, "main", "k")
+	rdb := connectTo(t, c, "main")
 
-	empty := stores.StartEtcd(t, 1, stores.EtcdOptions{})
-	h.fleet = fleet.Open(empty.Client(t), fleet.Options{})
-	a.args[slices.Index(a.args, "--etcd")+1] = empty.Endpoints()[0]
-	restart(a.proc, a.args)
-	h.await(a, "held", func(s fleet.Status) bool {
-		return s.PID == pid && s.State == fleet.Running && strings.Contains(s.Message, "etcd has lost")
+	plane.proc.Kill()
+	_, err = h.etcd.Client(t).Delete(t.Context(), "/redoubt-control/assigned/", clientv3.WithPrefix())
+	must(t, err)
+	testenv.Eventually(t, time.Minute, "the node is held, and serves", func(ctx context.Context) error {
+		o, err := h.fleet.Overview(ctx)
+		for _, s := range o.Statuses[h.list[0].id] {
+			if s.State == fleet.Running && strings.Contains(s.Message, "etcd has lost this node's assignment") {
+				return rdb.Get(ctx, "k").Err()
+			}
+		}
+		return fmt.Errorf("%+v, %v", o.Statuses, err)
 	})
-	h.assign(a, 1, func(stop *fleet.Assignment) { stop.Goal = fleet.Stop })
-	h.await(a, "stopped", func(s fleet.Status) bool { return s.State == fleet.Stopped })
 }
