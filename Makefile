@@ -43,9 +43,9 @@ soak: tools ## the kill and fault tests, N rounds of what they repeat (N=200)
 migration: tools ## import from a redis-server under writes, with kills on both sides, and switch (KEYS=5000000 ROUNDS=2 SEED=)
 	REDOUBT_TEST_ROUNDS=$(or $(ROUNDS),2) REDOUBT_TEST_SEED=$(SEED) go test -count=1 -v -timeout 0 -run TestProof ./internal/app/importer -keys $(KEYS)
 
-faults: tools ## break a cluster in every way and judge what clients saw (DURATION=30m SEED=1 ROUNDS= LAPS= SCALE= THINK= ZONES=1ms SHARDS=3 ONLY= BROKEN=all)
+faults: tools ## break a cluster in every way and judge what clients saw (DURATION=30m SEED=1 ROUNDS= LAPS= SCALE= THINK= ZONES=1ms SHARDS=3 ETCDS=2 ONLY= BROKEN=all)
 	@go run ./internal/test/faults $(call flag,duration,DURATION) $(call flag,seed,SEED) $(call flag,rounds,ROUNDS) $(call flag,laps,LAPS) \
-		$(call flag,scale,SCALE) $(call flag,think,THINK) $(call flag,zones,ZONES) $(call flag,shards,SHARDS) $(call flag,only,ONLY) $(call flag,broken,BROKEN) $(ARGS)
+		$(call flag,scale,SCALE) $(call flag,think,THINK) $(call flag,zones,ZONES) $(call flag,shards,SHARDS) $(call flag,etcds,ETCDS) $(call flag,only,ONLY) $(call flag,broken,BROKEN) $(ARGS)
 
 hostile: tools ## attack a node with what no client should send (DURATION=5m SEED=1)
 	@go run ./internal/test/faults/hostile $(call flag,duration,DURATION) $(call flag,seed,SEED) $(ARGS)

@@ -56,6 +56,9 @@ func (r *round) replay() string {
 	if r.shards > 0 {
 		s += fmt.Sprintf(" SHARDS=%d", r.shards)
 	}
+	if r.etcds > 1 {
+		s += fmt.Sprintf(" ETCDS=%d", r.etcds)
+	}
 	if r.variant != "" {
 		s += fmt.Sprintf(" BROKEN=%s", r.variant)
 	}

@@ -12,12 +12,12 @@ import (
 
 // TestCampaign is one round: every fault once, every workload, every check.
 func TestCampaign(t *testing.T) {
-	runRound(t, &config{think: workload.Think})
+	runRound(t, &config{think: workload.Think, etcds: 1})
 }
 
 // TestShardedCampaign is a short round with three shards: every kind of resharding, and a few faults aimed at moves.
 func TestShardedCampaign(t *testing.T) {
-	runRound(t, &config{think: 10 * workload.Think, shards: 3, only: []string{"kill-primary-known", "stop-primary-long", "kill-all-nodes", "hand-overs"}})
+	runRound(t, &config{think: 10 * workload.Think, shards: 3, etcds: 1, only: []string{"kill-primary-known", "stop-primary-long", "kill-all-nodes", "hand-overs"}})
 }
 
 // runRound uses another seed each time; REDOUBT_FAULTS_SEED repeats one.

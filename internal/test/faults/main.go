@@ -30,6 +30,7 @@ type config struct {
 	think    time.Duration // mean pause of a client between two requests
 	zones    time.Duration // one-way latency between zones; 0: there are none
 	shards   int           // at the start of a round that reshards; 0: one standalone shard
+	etcds    int           // etcd clusters that the shards are spread over
 	only     []string
 	at       resharder.Moment // of every fault that can be aimed; the zero value: the seed decides
 	broken   string           // a variant, "all", or "" for Redoubt as it is
@@ -90,6 +91,7 @@ func parse(args []string) (*config, error) {
 	fs.DurationVar(&c.think, "think", workload.Think, "mean pause of a client between two requests: the longer, the less load")
 	fs.DurationVar(&c.zones, "zones", 0, "spread the cluster over three zones with this one-way latency, such as 1ms, and set follow-etcd-leader")
 	fs.IntVar(&c.shards, "shards", 0, "run a cluster of about this many shards, and reshard it all the time")
+	fs.IntVar(&c.etcds, "etcds", 1, "spread the shards over this many etcd clusters; more than one omits the faults between nodes and etcd")
 	fs.StringVar(&only, "only", "", "comma-separated faults, in place of all")
 	fs.StringVar(&c.broken, "broken", "", "run deliberately broken variants, which must be found out: a name or \"all\"")
 	fs.StringVar(&c.out, "out", "", "folder for what is left of a round that found something (default bin/faults)")
@@ -116,6 +118,9 @@ func (c *config) check(rest []string) error {
 	}
 	if c.shards != 0 && (c.shards < 2 || c.shards > maxShards) {
 		return fmt.Errorf("-shards must be between 2 and %d", maxShards)
+	}
+	if c.etcds < 1 || c.etcds > max(1, c.shards) {
+		return errors.New("-etcds must be between 1 and -shards")
 	}
 	known := map[string]bool{}
 	for _, n := range c.nemeses() {
@@ -149,7 +154,9 @@ func (c *config) nemeses() []nemesis.Nemesis {
 	if c.zones > 0 {
 		all = append(all, nemesis.AcrossZones()...)
 	}
-	return slices.DeleteFunc(all, func(n nemesis.Nemesis) bool { return c.shards > 0 && slices.Contains(standaloneOnly, n.Name) })
+	return slices.DeleteFunc(all, func(n nemesis.Nemesis) bool {
+		return c.shards > 0 && slices.Contains(standaloneOnly, n.Name) || c.etcds > 1 && n.NeedsOwnEtcdLinks()
+	})
 }
 
 // names are the faults that a round has.

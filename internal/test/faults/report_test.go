@@ -44,6 +44,7 @@ func TestReplayRepeatsTheRound(t *testing.T) {
 		{[]string{"-seed", "7", "-laps", "2", "-scale", "1.5", "-think", "100ms", "-only", "kill-s3,stop-s3"}, "make faults SEED=7 LAPS=2 SCALE=1.5 THINK=100ms ONLY=kill-s3,stop-s3"},
 		{[]string{"-seed", "7", "-broken", "early-reply"}, "make faults SEED=7 BROKEN=early-reply"},
 		{[]string{"-seed", "7", "-shards", "3"}, "make faults SEED=7 SHARDS=3"},
+		{[]string{"-seed", "7", "-shards", "3", "-etcds", "2"}, "make faults SEED=7 SHARDS=3 ETCDS=2"},
 	} {
 		c, err := parse(tt.args)
 		if err != nil {
@@ -67,6 +68,7 @@ func TestParseRefuses(t *testing.T) {
 	for _, tt := range []struct{ args, want string }{
 		{"-rounds 0", "must be positive"},
 		{"-scale -1", "must be positive"},
+		{"-etcds 2", "-etcds must be between"},
 		{"-shards 1", "-shards must be between"},
 		{"-broken target-timeout", "add -shards 3"},
 		{"-only no-such", "-only no-such: there is no such fault"},

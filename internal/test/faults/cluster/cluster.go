@@ -33,6 +33,7 @@ type Options struct {
 	NoEventLoops func(node int) bool
 
 	Nodes       int           // 0: 3
+	Etcds       int           // etcd clusters, to which the shards go in turn; 0: 1
 	LeaseTTL    time.Duration // 0: the node's default
 	HeadLimit   string        // "": 4MiB
 	SegmentSize string        // "": 64KiB
@@ -63,9 +64,10 @@ func (o Options) withDefaults() Options {
 	return o
 }
 
-// Cluster is a running shard, with the etcd and S3 of its cluster.
+// Cluster is a running shard, with its etcd and the S3 of its cluster.
 type Cluster struct {
 	*common
+	*etcdCluster
 	Number int // of the shard
 	Nodes  []*Node
 
@@ -77,8 +79,7 @@ type Cluster struct {
 
 // common is what the shards of a cluster share.
 type common struct {
-	Etcd *stores.Etcd
-	S3   *stores.S3
+	S3 *stores.S3
 
 	options Options
 	sharded bool
@@ -86,8 +87,7 @@ type common struct {
 	master  []string // as --encryption-key takes it
 	keys    *keyring.Keys
 	tmp     string // for temporary files of redoubt processes
-	client  *clientv3.Client
-	clients []*clientv3.Client // of one etcd member each
+	etcds   []*etcdCluster
 	store   *s3segments.Store
 }
 
@@ -109,10 +109,9 @@ func startCommon(t testenv.TB, o Options) *common {
 	t.Helper()
 	c := &common{
 		options: o.withDefaults(), tmp: t.TempDir(),
-		Etcd: stores.StartEtcd(t, etcdMembers, stores.EtcdOptions{PeerLinks: true}),
-		S3:   stores.StartVersityGW(t),
+		etcds: startEtcds(t, o),
+		S3:    stores.StartVersityGW(t),
 	}
-	c.Etcd.SpreadOverZones(o.ZoneLatency)
 	if o.Broken != "" {
 		c.bin = testenv.RedoubtWithTags(t, "broken")
 	} else {
@@ -121,12 +120,13 @@ func startCommon(t testenv.TB, o Options) *common {
 	if !o.Plain {
 		c.master = []string{keytest.File(t)}
 	}
-	c.connect(t)
+	c.openStore(t)
 	return c
 }
 
 func (c *Cluster) startNodes(t testenv.TB) {
 	t.Helper()
+	c.etcdCluster = c.etcds[c.Number%len(c.etcds)]
 	c.shard = c.open(c.client)
 	for _, cli := range c.clients {
 		c.members = append(c.members, c.open(cli))
@@ -136,8 +136,8 @@ func (c *Cluster) startNodes(t testenv.TB) {
 	}
 }
 
-// connect makes the clients that go around the proxies.
-func (c *common) connect(t testenv.TB) {
+// openStore makes the S3 client that bypasses the proxies.
+func (c *common) openStore(t testenv.TB) {
 	t.Helper()
 	store, err := s3segments.OpenStore(context.Background(), s3segments.Config{
 		URL: c.S3.URL(Name), Cluster: Name, Endpoint: c.S3.Endpoint, Region: c.S3.Region, PathStyle: true,
@@ -148,10 +148,6 @@ func (c *common) connect(t testenv.TB) {
 	}
 	t.Cleanup(store.Close)
 	c.store, c.keys = store, keyring.New(keytest.Open(t, c.master...), store, Name)
-	c.client = c.Etcd.Client(t)
-	for _, url := range c.Etcd.Endpoints() {
-		c.clients = append(c.clients, c.Etcd.Client(t, url))
-	}
 }
 
 func (c *Cluster) open(cli *clientv3.Client) *etcdfence.Shard {
@@ -198,7 +194,7 @@ func (c *Cluster) Ports() []workload.Target {
 // what it printed and its exit code, -1 when it did not come to its end.
 func (c *Cluster) Redoubt(ctx context.Context, args ...string) (out string, code int) {
 	args = append(args, "--cluster", Name)
-	args = append(args, c.partFlags(c.Etcd.Endpoints(), c.S3.Endpoint)...)
+	args = append(args, c.partFlags(c.mainEtcd().Etcd.Endpoints(), c.S3.Endpoint)...)
 	out, code, err := testenv.Run(ctx, testenv.Command{
 		Name: "redoubt " + args[0], Path: c.bin, Args: args, Env: c.env(), Dir: c.tmp, Forbid: testenv.RedoubtForbid,
 	})

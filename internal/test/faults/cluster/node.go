@@ -11,7 +11,7 @@ import (
 type Node struct {
 	ID     string
 	Proc   *testenv.Process
-	Etcd   []*testenv.Proxy // to each etcd member, by its index
+	Etcd   []*testenv.Proxy // to each member of main, by its index; then the shared ones to the shard's additional etcd
 	S3     *testenv.Proxy
 	Client *testenv.Proxy // from clients to the node
 	Addr   string         // the client proxy's, which the node announces
@@ -27,7 +27,7 @@ func (c *Cluster) startNode(t testenv.TB, i int) *Node {
 		n.ID, n.Port = fmt.Sprintf("s%d-%s", c.Number, n.ID), ""
 	}
 	var etcd []string
-	for member, url := range c.Etcd.Endpoints() {
+	for member, url := range c.mainEtcd().Etcd.Endpoints() {
 		p := testenv.NewProxy(t, strings.TrimPrefix(url, "http://"))
 		if member != i {
 			p.SetLatency(c.options.ZoneLatency)
@@ -35,6 +35,7 @@ func (c *Cluster) startNode(t testenv.TB, i int) *Node {
 		n.Etcd = append(n.Etcd, p)
 		etcd = append(etcd, "http://"+p.Addr())
 	}
+	n.Etcd = append(n.Etcd, c.registered...)
 	n.S3 = testenv.NewProxy(t, strings.TrimPrefix(c.S3.Endpoint, "http://"))
 	n.Client = testenv.NewProxy(t, n.Direct)
 	n.Client.SetLatency(c.options.ZoneLatency) // other nodes connect through it too
@@ -56,6 +57,9 @@ func (c *Cluster) nodeArgs(i int, n *Node, etcd []string) []string {
 		args = append(args, "--cluster-enabled", "--cluster-announce-port", n.Addr[strings.LastIndex(n.Addr, ":")+1:])
 	} else {
 		args = append(args, "--primary-listen", n.Port)
+	}
+	if o.Etcds > 1 {
+		args = append(args, "--shard-etcd", c.name)
 	}
 	if o.NoEventLoops != nil && o.NoEventLoops(i) {
 		args = append(args, "--no-event-loops")

@@ -9,7 +9,7 @@ import (
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
 )
 
-// StartSharded starts a sharded cluster, and returns its shards once all of them serve. They share etcd and S3.
+// StartSharded starts a sharded cluster, and returns its shards once all of them serve.
 func StartSharded(t testenv.TB, o Options, shards int) []*Cluster {
 	t.Helper()
 	first := &Cluster{common: startCommon(t, o)}
@@ -41,7 +41,7 @@ func (c *Cluster) StartShard(t testenv.TB, number int) *Cluster {
 
 // Shared is what the shards have in common in etcd.
 func (c *Cluster) Shared() *etcdfence.Cluster {
-	return etcdfence.OpenCluster(c.client, Name, etcdfence.Options{})
+	return etcdfence.OpenCluster(c.mainEtcd().client, Name, etcdfence.Options{})
 }
 
 // ClusterSlots is a node's reply to CLUSTER SLOTS.

@@ -47,6 +47,9 @@ type Nemesis struct {
 	touches parts
 }
 
+// NeedsOwnEtcdLinks reports whether it needs each node to have its own proxies to the shard's etcd.
+func (n Nemesis) NeedsOwnEtcdLinks() bool { return n.touches&etcdLinks != 0 }
+
 // parts are what a nemesis breaks, for telling which of them may run at once.
 type parts uint
 
@@ -73,7 +76,7 @@ func All() []Nemesis {
 		{"stop-primary-short", "SIGSTOP the primary for less than the lease", stopPrimaryShort, nodes},
 		{"stop-primary-long", "SIGSTOP the primary until another has taken a write, then SIGCONT", stopPrimaryLong, nodes},
 		{"stop-replica", "SIGSTOP a replica", stopReplica, nodes},
-		{"replica-lag", "stop a replica until the log it misses is trimmed, then kill all others: it has to take over", replicaLag, whole},
+		{"replica-lag", "stop a replica until the log it misses is trimmed, then kill all others: it has to take over", replicaLag, whole | etcdLinks},
 		{"hand-overs", "planned hand-overs, back to back", handOvers, 0},
 		{"slow-transaction", "planned failovers while a transaction that has written runs a slow script", slowTransaction, 0},
 		{"pressure", "busy processes, short SIGSTOPs of the primary, values so large that they go to the log by way of S3", pressure, nodes},
