@@ -726,11 +726,12 @@ func TestConversationsEqualRedis(t *testing.T) {
 			command getkeys migrate host 1 "" 0 5 copy keys a b
 			script debug no
 			script debug x`,
+		// Only SET reliably leaves an expired key behind. In Redis 7.0, PEXPIRE reads the clock
+		// twice and deletes the key if the TTL has passed in between.
 		"expired keys": `
 			debug set-active-expire 0
 			set a 1 px 1
-			rpush b 1
-			pexpire b 1
+			set b 1 px 1
 			set c 1 px 1
 			set d 1 px 1
 			set e 1
@@ -739,7 +740,7 @@ func TestConversationsEqualRedis(t *testing.T) {
 			dbsize
 			scan 0 match a
 			dbsize
-			scan 0 type string match [ab]
+			scan 0 type list match [ab]
 			dbsize
 			randomkey
 			scan 0
