@@ -182,8 +182,11 @@ func (s sharding) membership(shard int) *Membership {
 	}
 	m := &Membership{}
 	if entry := s.topology.Shard(shard); entry != nil {
-		if m.State = entry.State; entry.State != etcdfence.Removed && s.etcds.Of(shard).Error == "" {
-			m.Slots = entry.Initial
+		if m.State = entry.State; s.slots[shard] == nil && entry.State != etcdfence.Removed && s.etcds.Of(shard).Error == "" {
+			// The shard is new, or its etcd has lost data. The others know of the slots that it has given or received.
+			owners := s.topology.InitialMap()
+			owners.Merge(s.slots.Map())
+			m.Slots = owners.Owned(shard)
 		}
 	}
 	if published := s.slots[shard]; published != nil {

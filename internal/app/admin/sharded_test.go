@@ -30,6 +30,19 @@ func TestUnownedSlots(t *testing.T) {
 	}
 }
 
+func TestSlotsOfAShardThatEtcdHasLost(t *testing.T) {
+	lower, upper := slot.SetOf(slot.Split(2)[0]), slot.SetOf(slot.Split(2)[1])
+	topology := &etcdfence.Topology{Shards: []etcdfence.ShardEntry{{State: etcdfence.Active, Initial: slot.All()}, {Number: 1, State: etcdfence.Active}}}
+	for lost, want := range []slot.Set{lower, upper} {
+		other := migration.Initial(1-lost, topology.Shard(1-lost).Initial)
+		other.Map().Learn(slot.Claim{Slots: upper, Shard: 1, Generation: 2})
+		s := sharding{topology: topology, slots: etcdfence.Slots{1 - lost: other}}
+		if got := s.membership(lost).Slots; got != want {
+			t.Errorf("shard %d has slots %q, want %s", lost, got, want)
+		}
+	}
+}
+
 func TestUsageOf(t *testing.T) {
 	// Between the reports, slot 0 leaves and slot 5 arrives.
 	before := &insight.SlotUsage{Slots: slot.SetOf(slot.Range{First: 0, Last: 4}), Memory: make([]int64, 5), Commands: []int64{9, 10, 20, 30, 40}}
