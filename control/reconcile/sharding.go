@@ -112,7 +112,11 @@ func (s EtcdShards) Reshard(ctx context.Context, r ReshardRequest) error {
 
 func describeProgress(p reshard.Progress) spec.ReshardingStatus {
 	if p.Job.State == reshard.Cancelling {
-		return spec.ReshardingStatus{WaitingFor: "the previous resharding to be cancelled"}
+		what := "the previous resharding to be cancelled"
+		if p.Waiting != "" {
+			what += ", which waits for " + p.Waiting
+		}
+		return spec.ReshardingStatus{WaitingFor: what}
 	}
 	return spec.ReshardingStatus{SlotsMoved: p.Slots, SlotsTotal: p.TotalSlots, BytesMoved: p.Bytes, BytesTotal: p.TotalBytes, WaitingFor: p.Waiting}
 }

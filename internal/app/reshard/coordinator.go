@@ -196,6 +196,12 @@ func (c *Coordinator) Finish(ctx context.Context, report func(Progress)) (at Pro
 			return at, err
 		}
 		a, pause := decide(c.job, o), roundPause+time.Duration(len(o.slots))*pausePerShard
+		if a.removesShard() {
+			if err := c.confirmOwners(ctx, o); err != nil {
+				a.states, pause = nil, retryPause
+				a.wait("the primaries to confirm their slots: " + err.Error())
+			}
+		}
 		again, failure := c.noteAborts(o.requests)
 		at = a.progress
 		if at.Retries, at.LastAbort = c.retries, c.lastAbort; report != nil {

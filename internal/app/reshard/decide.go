@@ -60,9 +60,13 @@ func (o *observation) moving(shard int) bool {
 	return false
 }
 
+func (o *observation) hasPrimary(shard int) bool {
+	return slices.ContainsFunc(o.nodes, func(n etcdfence.NodeInfo) bool { return n.Shard == shard && n.Role == "primary" })
+}
+
 // unready returns what keeps a shard from beginning a move, or "".
 func (o *observation) unready(shard int) string {
-	if !slices.ContainsFunc(o.nodes, func(n etcdfence.NodeInfo) bool { return n.Shard == shard && n.Role == "primary" }) {
+	if !o.hasPrimary(shard) {
 		return fmt.Sprintf("a primary of shard %d", shard)
 	}
 	if entry := o.topology.Shard(shard); entry == nil || entry.State != etcdfence.Joining {
@@ -158,15 +162,16 @@ func (a *actions) begin(job *Job, t *etcdfence.Topology) {
 
 // end settles the shards that were to join or leave, once no move is left. Those with slots stay.
 func (a *actions) end(job *Job, o *observation) {
+	unserved := o.unserved()
 	for _, n := range slices.Concat(job.Add, job.Remove) {
 		switch {
 		case job.Prepares && o.topology.Shard(n) == nil:
-			a.states[n] = etcdfence.Removed
+			a.removeShard(n, unserved)
 		case !o.topology.Has(n):
 		case o.moving(n):
 			a.wait(cleanUp)
 		case o.owned(n).Empty():
-			a.states[n] = etcdfence.Removed
+			a.removeShard(n, unserved)
 		case o.topology.Shard(n).State != etcdfence.Active:
 			a.states[n] = etcdfence.Active
 		}

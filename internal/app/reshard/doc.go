@@ -8,6 +8,9 @@
 // published, and the pure function decide returns the next actions. So resuming, retrying an aborted move and
 // running for the first time are the same thing.
 //
+// Removing a shard cannot be undone, and a shard whose etcd has lost data can appear to have no slots. So a shard is
+// removed only after the primaries of the others have confirmed that together they serve all slots.
+//
 // A coordinator claims the job by rewriting its key, and each of its writes compares that key's revision. The latest
 // claim wins, and an earlier coordinator can change nothing more.
 package reshard

@@ -100,11 +100,11 @@ func (c *Coordinator) weigh(ctx context.Context, cluster *Cluster, nodes []etcdf
 		if err != nil {
 			return err
 		}
-		i := slices.IndexFunc(nodes, func(n etcdfence.NodeInfo) bool { return state.Leader != nil && n.ID == state.Leader.NodeID })
-		if i < 0 {
-			return fmt.Errorf("shard %d has no primary", s.Number)
+		primary, err := primaryOf(s.Number, state, nodes)
+		if err != nil {
+			return err
 		}
-		primaries = append(primaries, nodes[i])
+		primaries = append(primaries, primary)
 	}
 	before, err := askUsage(ctx, o, cluster.Shards, primaries)
 	after := before
@@ -123,6 +123,15 @@ func (c *Coordinator) weigh(ctx context.Context, cluster *Cluster, nodes []etcdf
 		}
 	}
 	return nil
+}
+
+// primaryOf returns the registration of the node that holds a shard's lease.
+func primaryOf(shard int, state etcdfence.State, nodes []etcdfence.NodeInfo) (etcdfence.NodeInfo, error) {
+	i := slices.IndexFunc(nodes, func(n etcdfence.NodeInfo) bool { return state.Leader != nil && n.ID == state.Leader.NodeID })
+	if i < 0 {
+		return etcdfence.NodeInfo{}, fmt.Errorf("shard %d has no primary", shard)
+	}
+	return nodes[i], nil
 }
 
 // askUsage returns the usage of exactly the slots of each shard.
