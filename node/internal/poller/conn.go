@@ -120,11 +120,11 @@ func (c *Conn) noted(in, out, hungUp bool) bool {
 	c.readable = c.readable || in || hungUp
 	c.writable = c.writable || out || hungUp
 	c.hungUp = c.hungUp || hungUp
+	c.changed.Broadcast() // a parked connection has no reader, but it may have a writer
 	if c.parked && c.readable {
 		c.parked = false
 		return true
 	}
-	c.changed.Broadcast()
 	return false
 }
 

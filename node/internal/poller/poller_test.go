@@ -8,6 +8,7 @@ import (
 	"sync"
 	"syscall"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"golang.org/x/net/nettest"
@@ -281,5 +282,52 @@ func TestWake(t *testing.T) {
 	}
 	if err := p.Release(); err != nil {
 		t.Fatal(err)
+	}
+}
+
+// One event can report input for the loop and room for a writer. The kernel does not repeat either.
+func TestEventWakesTheWriterOfAParkedConnection(t *testing.T) {
+	for name, event := range map[string]struct{ in, out, hungUp bool }{
+		"room":           {out: true},
+		"room and input": {in: true, out: true},
+		"hang-up":        {hungUp: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			p, err := New() // without a loop: the test delivers the event
+			if err != nil {
+				t.Fatal(err)
+			}
+			defer p.Release()
+			c, client, err := connect(p)
+			if err != nil {
+				t.Fatal(err)
+			}
+			defer client.Close()
+			synctest.Test(t, func(t *testing.T) {
+				defer c.Close()
+				if _, err := c.ReadNow(make([]byte, 1)); err != ErrNothing {
+					t.Fatal(err)
+				}
+				c.Park()
+				returned := make(chan error, 1)
+				go func() {
+					var err error
+					for b := make([]byte, 1<<20); err == nil; {
+						_, err = c.Write(b)
+					}
+					returned <- err
+				}()
+				synctest.Wait()
+				if err := c.CloseWrite(); err != nil { // the writer's next attempt fails
+					t.Fatal(err)
+				}
+				if ready := c.noted(event.in, event.out, event.hungUp); ready != (event.in || event.hungUp) {
+					t.Errorf("reported to the loop: %v", ready)
+				}
+				if synctest.Wait(); len(returned) == 0 {
+					t.Error("the writer still sleeps")
+				}
+			})
+		})
 	}
 }
