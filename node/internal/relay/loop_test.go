@@ -212,3 +212,29 @@ func TestCloseWithAStuckClient(t *testing.T) {
 		wait()
 	})
 }
+
+// Otherwise the node would keep the session, and serve a blocked pop to a client that is gone.
+func TestNodeLearnsOfAClientReset(t *testing.T) {
+	eachWay(t, func(t *testing.T, f *forwarded) {
+		socket := f.client
+		if secure, ok := socket.(*tls.Conn); ok {
+			socket = secure.NetConn()
+		}
+		must(t, socket.(*net.TCPConn).SetLinger(0), socket.Close(), f.node.SetDeadline(time.Now().Add(20*time.Second)))
+		if got, err := io.ReadAll(f.node); len(got) > 0 || err != nil {
+			t.Errorf("the node got %q, %v", got, err)
+		}
+	})
+}
+
+// Each socket has a blocked writer while the loop reads from it.
+func TestForwardingBothWaysAtOnce(t *testing.T) {
+	eachWay(t, func(t *testing.T, f *forwarded) {
+		defer fill(t, f.client, flood())()
+		defer fill(t, f.node, flood())()
+		var wg sync.WaitGroup
+		wg.Go(func() { receive(t, f.node, string(flood())) })
+		receive(t, f.client, string(flood()))
+		wg.Wait()
+	})
+}

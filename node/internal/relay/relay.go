@@ -16,6 +16,7 @@ import (
 	"io"
 	"log/slog"
 	"net"
+	"os"
 	"sync"
 	"time"
 
@@ -396,10 +397,10 @@ func (r *Relay) say(c *Client, v *conversation, up *tlsconn.Conn, l *link) error
 			v.says()
 			_, err = up.Write(b)
 		}
-		if readErr != nil && !errors.Is(readErr, io.EOF) {
+		if errors.Is(readErr, os.ErrDeadlineExceeded) { // see takeBack
 			return err
 		}
-		c.done = readErr != nil
+		c.done = readErr != nil // also after a reset, or the node would keep the session
 	}
 	if err == nil {
 		_ = up.CloseWrite() // it may still be answered
