@@ -31,6 +31,9 @@ const (
 	quitGrace = 5 * time.Second
 	// lingerTime is how long such a client has to leave.
 	lingerTime = time.Second
+	// halfCloseGrace is how long a connection waits for commits after its input has ended. The client may be gone,
+	// and such connections must not pile up while the log stalls.
+	halfCloseGrace = 30 * time.Second
 	// busyAfter is how long a client waits for a slow command of somebody else before what it
 	// asks for is answered aside, if that is possible.
 	busyAfter = 50 * time.Millisecond

@@ -473,9 +473,19 @@ func (o *output) waitCommits(limit int64) error {
 	return o.waitFor(func() bool { return o.heldSize-o.unread <= limit })
 }
 
-// waitClient blocks until the client has been sent all that waits for nothing else.
-func (o *output) waitClient() error {
-	return o.waitFor(func() bool { return o.unread == 0 })
+// finish sends the remaining replies to a client whose input has ended, and nothing that is pushed from now on. It
+// gives up if one of them is still uncommitted after commitWithin.
+func (o *output) finish(commitWithin time.Duration) {
+	o.owe()
+	timer := time.AfterFunc(commitWithin, func() {
+		o.mu.Lock()
+		defer o.mu.Unlock()
+		if o.ready < len(o.held) {
+			o.fail(os.ErrDeadlineExceeded)
+		}
+	})
+	defer timer.Stop()
+	o.waitFor(func() bool { return len(o.held) == 0 && !o.writing })
 }
 
 func (o *output) waitFor(done func() bool) error {

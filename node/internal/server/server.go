@@ -221,14 +221,17 @@ func (c *conn) finish(err error) {
 	if err == errParked {
 		return
 	}
-	if errors.Is(err, io.EOF) {
-		_ = c.out.waitClient() // it may have closed only its sending side
+	if endOfInput(err) {
+		c.out.finish(halfCloseGrace)
 	}
 	if c.onward == nil {
 		c.farewell()
 	}
 	c.end(err)
 }
+
+// endOfInput reports whether the client has closed its sending side. It may still be reading.
+func endOfInput(err error) bool { return errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) }
 
 // end ends a connection.
 func (c *conn) end(err error) {

@@ -390,9 +390,9 @@ func (r *replyFrames) Read(b []byte) (int, error) {
 	return r.Buffer.Read(b)
 }
 
-// A client that another node forwards is served by a loop too, and its frames survive short writes.
-func TestForwardedClientOnALoop(t *testing.T) {
-	s := serve(t)
+// talkForwarded returns a client that another node forwards.
+func talkForwarded(t *testing.T, s *served) *commandtest.Talker {
+	t.Helper()
 	id, err := channel.NewIdentity()
 	if err != nil {
 		t.Fatal(err)
@@ -409,6 +409,13 @@ func TestForwardedClientOnALoop(t *testing.T) {
 	}
 	c := talkOver(t, s, nc, &replyFrames{frames: channel.NewFrames(nc)})
 	c.ID = strings.TrimPrefix(c.Ask("CLIENT ID"), ":")
+	return c
+}
+
+// A client that another node forwards is served by a loop too, and its frames survive short writes.
+func TestForwardedClientOnALoop(t *testing.T) {
+	s := serve(t)
+	c := talkForwarded(t, s)
 	s.parks(c)
 	value := numbered(1<<20 + 7)
 	c.Expect([2]string{request("SET", "k", value), "+OK"})

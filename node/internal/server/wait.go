@@ -74,6 +74,9 @@ func (c *conn) awaitServed(next int, unreadable bool) (retry [][]byte, _ error) 
 		if a, over := c.session.Awake(why); over {
 			if a != nil {
 				retry = a.Retry
+				if retry == nil && !a.Moves && endOfInput(err) {
+					err = nil // the command has run, so it is answered; the next read ends the same way
+				}
 			}
 			return retry, c.answer(a, err)
 		}
