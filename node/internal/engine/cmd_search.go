@@ -6,11 +6,11 @@ import (
 	"strings"
 	"time"
 
+	"github.com/redoubtdb/redoubt/internal/data/search/schema"
 	"github.com/redoubtdb/redoubt/internal/storage/level"
 	"github.com/redoubtdb/redoubt/node/command"
 	"github.com/redoubtdb/redoubt/node/internal/search"
 	"github.com/redoubtdb/redoubt/node/internal/search/aggregate"
-	"github.com/redoubtdb/redoubt/node/internal/search/schema"
 )
 
 // Errors in Redis's words. Libraries compare them, including their case.

@@ -5,12 +5,12 @@ import (
 	"strings"
 	"time"
 
+	"github.com/redoubtdb/redoubt/internal/data/search/schema"
 	"github.com/redoubtdb/redoubt/internal/slot"
 	"github.com/redoubtdb/redoubt/node/command"
 	"github.com/redoubtdb/redoubt/node/internal/fanout"
 	"github.com/redoubtdb/redoubt/node/internal/search"
 	"github.com/redoubtdb/redoubt/node/internal/search/aggregate"
-	"github.com/redoubtdb/redoubt/node/internal/search/schema"
 )
 
 // On a cluster with several shards, this node coordinates the FT commands of its clients (package fanout). The client

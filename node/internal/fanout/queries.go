@@ -4,9 +4,9 @@ import (
 	"context"
 	"time"
 
+	"github.com/redoubtdb/redoubt/internal/data/search/schema"
 	"github.com/redoubtdb/redoubt/node/internal/search"
 	"github.com/redoubtdb/redoubt/node/internal/search/aggregate"
-	"github.com/redoubtdb/redoubt/node/internal/search/schema"
 	"github.com/redoubtdb/redoubt/node/keyspace"
 )
 

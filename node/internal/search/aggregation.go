@@ -4,9 +4,9 @@ import (
 	"iter"
 	"slices"
 
+	"github.com/redoubtdb/redoubt/internal/data/search/schema"
 	"github.com/redoubtdb/redoubt/node/internal/search/aggregate"
 	"github.com/redoubtdb/redoubt/node/internal/search/index"
-	"github.com/redoubtdb/redoubt/node/internal/search/schema"
 )
 
 // The properties that every document has in an aggregation.

@@ -3,11 +3,11 @@ package search
 import (
 	"cmp"
 
+	"github.com/redoubtdb/redoubt/internal/data/search/schema"
+	"github.com/redoubtdb/redoubt/internal/data/search/text"
+	"github.com/redoubtdb/redoubt/internal/data/search/vector"
 	"github.com/redoubtdb/redoubt/node/internal/search/aggregate"
 	"github.com/redoubtdb/redoubt/node/internal/search/index"
-	"github.com/redoubtdb/redoubt/node/internal/search/schema"
-	"github.com/redoubtdb/redoubt/node/internal/search/text"
-	"github.com/redoubtdb/redoubt/node/internal/search/vector"
 	"github.com/redoubtdb/redoubt/node/resp"
 )
 

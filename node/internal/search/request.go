@@ -3,9 +3,9 @@ package search
 import (
 	"time"
 
+	"github.com/redoubtdb/redoubt/internal/data/search/query"
+	"github.com/redoubtdb/redoubt/internal/data/search/schema"
 	"github.com/redoubtdb/redoubt/node/internal/search/index"
-	"github.com/redoubtdb/redoubt/node/internal/search/query"
-	"github.com/redoubtdb/redoubt/node/internal/search/schema"
 )
 
 // Limits of a request.

@@ -6,10 +6,10 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/redoubtdb/redoubt/internal/data/search/query"
+	"github.com/redoubtdb/redoubt/internal/data/search/schema"
 	"github.com/redoubtdb/redoubt/node/internal/search/aggregate"
 	"github.com/redoubtdb/redoubt/node/internal/search/index"
-	"github.com/redoubtdb/redoubt/node/internal/search/query"
-	"github.com/redoubtdb/redoubt/node/internal/search/schema"
 )
 
 // Search is a parsed FT.SEARCH.

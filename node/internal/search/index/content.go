@@ -8,7 +8,7 @@ import (
 	"github.com/redoubtdb/redoubt/internal/base/large"
 	"github.com/redoubtdb/redoubt/internal/data/jsondoc"
 	"github.com/redoubtdb/redoubt/internal/data/jsonpath"
-	"github.com/redoubtdb/redoubt/node/internal/search/schema"
+	"github.com/redoubtdb/redoubt/internal/data/search/schema"
 	"github.com/redoubtdb/redoubt/node/keyspace"
 )
 

@@ -6,7 +6,7 @@ import (
 
 	"github.com/google/btree"
 
-	"github.com/redoubtdb/redoubt/node/internal/search/text"
+	"github.com/redoubtdb/redoubt/internal/data/search/text"
 )
 
 // posting is a term and the documents that have it.

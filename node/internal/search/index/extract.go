@@ -7,10 +7,10 @@ import (
 	"strings"
 
 	"github.com/redoubtdb/redoubt/internal/data/jsondoc"
+	"github.com/redoubtdb/redoubt/internal/data/search/query"
+	"github.com/redoubtdb/redoubt/internal/data/search/schema"
+	"github.com/redoubtdb/redoubt/internal/data/search/vector"
 	"github.com/redoubtdb/redoubt/node/geo"
-	"github.com/redoubtdb/redoubt/node/internal/search/query"
-	"github.com/redoubtdb/redoubt/node/internal/search/schema"
-	"github.com/redoubtdb/redoubt/node/internal/search/vector"
 	"github.com/redoubtdb/redoubt/node/keyspace"
 )
 

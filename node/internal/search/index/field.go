@@ -5,9 +5,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/redoubtdb/redoubt/node/internal/search/schema"
-	"github.com/redoubtdb/redoubt/node/internal/search/text"
-	"github.com/redoubtdb/redoubt/node/internal/search/vector"
+	"github.com/redoubtdb/redoubt/internal/data/search/schema"
+	"github.com/redoubtdb/redoubt/internal/data/search/text"
+	"github.com/redoubtdb/redoubt/internal/data/search/vector"
 )
 
 // value is what a Doc keeps of one field.

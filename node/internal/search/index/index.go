@@ -3,8 +3,8 @@ package index
 import (
 	"github.com/RoaringBitmap/roaring/v2"
 
-	"github.com/redoubtdb/redoubt/node/internal/search/schema"
-	"github.com/redoubtdb/redoubt/node/internal/search/vector"
+	"github.com/redoubtdb/redoubt/internal/data/search/schema"
+	"github.com/redoubtdb/redoubt/internal/data/search/vector"
 	"github.com/redoubtdb/redoubt/node/keyspace"
 )
 

@@ -7,10 +7,10 @@ import (
 
 	"github.com/RoaringBitmap/roaring/v2"
 
+	"github.com/redoubtdb/redoubt/internal/data/search/query"
+	"github.com/redoubtdb/redoubt/internal/data/search/schema"
+	"github.com/redoubtdb/redoubt/internal/data/search/text"
 	"github.com/redoubtdb/redoubt/node/geo"
-	"github.com/redoubtdb/redoubt/node/internal/search/query"
-	"github.com/redoubtdb/redoubt/node/internal/search/schema"
-	"github.com/redoubtdb/redoubt/node/internal/search/text"
 )
 
 // Criteria select documents.

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/redoubtdb/redoubt/node/internal/search/schema"
+	"github.com/redoubtdb/redoubt/internal/data/search/schema"
 )
 
 // SortKey is the value by which a document is ordered. The zero value is a missing one, which comes last.

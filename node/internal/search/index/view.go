@@ -3,8 +3,8 @@ package index
 import (
 	"math"
 
-	"github.com/redoubtdb/redoubt/node/internal/search/schema"
-	"github.com/redoubtdb/redoubt/node/internal/search/vector"
+	"github.com/redoubtdb/redoubt/internal/data/search/schema"
+	"github.com/redoubtdb/redoubt/internal/data/search/vector"
 )
 
 // A View is an index, and the values of its keys, at one moment.

@@ -7,8 +7,8 @@ import (
 
 	"github.com/RoaringBitmap/roaring/v2"
 
-	"github.com/redoubtdb/redoubt/node/internal/search/query"
-	"github.com/redoubtdb/redoubt/node/internal/search/schema"
+	"github.com/redoubtdb/redoubt/internal/data/search/query"
+	"github.com/redoubtdb/redoubt/internal/data/search/schema"
 )
 
 // MaxExpansions bounds the terms that the patterns of one query may match. Beyond it the query fails.

@@ -17,7 +17,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/redoubtdb/redoubt/node/internal/search/vector"
+	"github.com/redoubtdb/redoubt/internal/data/search/vector"
 )
 
 const (

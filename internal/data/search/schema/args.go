@@ -5,8 +5,8 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/redoubtdb/redoubt/node/internal/search/query"
-	"github.com/redoubtdb/redoubt/node/internal/search/text"
+	"github.com/redoubtdb/redoubt/internal/data/search/query"
+	"github.com/redoubtdb/redoubt/internal/data/search/text"
 )
 
 // Reply is an error whose text is sent to the client as it is. Many follow Redis, and so have no error code.

@@ -9,7 +9,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/redoubtdb/redoubt/node/internal/search/text"
+	"github.com/redoubtdb/redoubt/internal/data/search/text"
 )
 
 // Limits of a definition.

@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"github.com/redoubtdb/redoubt/internal/data/jsonpath"
-	"github.com/redoubtdb/redoubt/node/internal/search/vector"
+	"github.com/redoubtdb/redoubt/internal/data/search/vector"
 )
 
 // Type is the type of a field, by its name in FT.CREATE.

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/redoubtdb/redoubt/node/internal/search/text"
+	"github.com/redoubtdb/redoubt/internal/data/search/text"
 )
 
 // Parse reads a query in one of Redis's dialects. params is nil if the request has no PARAMS.

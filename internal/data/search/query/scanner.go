@@ -8,7 +8,7 @@ import (
 	"unicode"
 	"unicode/utf8"
 
-	"github.com/redoubtdb/redoubt/node/internal/search/text"
+	"github.com/redoubtdb/redoubt/internal/data/search/text"
 )
 
 // scanner reads the tokens of a query. After the first error it is at the end of the text.

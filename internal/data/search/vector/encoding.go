@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"math"
 
-	"github.com/redoubtdb/redoubt/node/internal/search/distance"
+	"github.com/redoubtdb/redoubt/internal/data/search/distance"
 )
 
 // A Vector is a validated vector for indexes of one Config. Its components are finite, and for the cosine metric
