@@ -38,6 +38,7 @@ type CreateOptions struct {
 	TempDir string
 	// Progress is told how far it has come, a few times a second. May be nil.
 	Progress func(Progress)
+	Resource string // see Manifest
 }
 
 // createTries bounds how often Create begins again when the snapshot or the
@@ -72,7 +73,7 @@ func (r *Repo) newManifest(o CreateOptions) *Manifest {
 	}
 	return &Manifest{
 		Format: ManifestFormat, Name: o.Name, Cluster: r.cluster, Engine: level.Engine(level.First),
-		WrittenBy: "redoubt " + r.o.Version, CreatedAt: created, Source: o.Source,
+		WrittenBy: "redoubt " + r.o.Version, CreatedAt: created, Source: o.Source, Resource: o.Resource,
 	}
 }
 

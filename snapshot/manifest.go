@@ -48,6 +48,8 @@ type Manifest struct {
 	// Cut is set for a snapshot of a whole sharded cluster at one moment. Each file has exactly the keys of its
 	// Slots, and no ownership. A shard's log therefore cannot continue from it: see Find.
 	Cut bool `json:"-"`
+	// Resource identifies the control plane's resource for which the snapshot was created, if any.
+	Resource string `json:"resource,omitempty"`
 }
 
 // AsOf is the time that the data is of. A snapshot's age counts from there.

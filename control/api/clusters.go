@@ -29,6 +29,9 @@ func (a *API) clusters() *endpoint[spec.Cluster, spec.Cluster, spec.Cluster] {
 			return *c, err
 		}
 		if was == nil {
+			if err := a.checkClusterName(r, c.Name); err != nil {
+				return *c, err
+			}
 			if err := a.settleSource(r, c); err != nil {
 				return *c, err
 			}

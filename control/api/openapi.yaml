@@ -857,6 +857,7 @@ components:
         log_retention: {type: string, description: "The effective `log-retention` parameter"}
         resharding: {$ref: "#/components/schemas/ReshardingStatus", description: "Absent unless a resharding is in progress"}
         spreading_primaries: {type: boolean, description: "Nodes have changed, and the primaries are still to be spread over hosts and zones"}
+        data_origin: {type: string, enum: [created, found, adopted], description: "`found`: the data existed before the cluster, and deleting the cluster keeps it. It becomes `adopted` if the creation succeeds. Absent for clusters of earlier versions"}
     ReshardingStatus:
       type: object
       properties:

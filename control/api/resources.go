@@ -287,6 +287,11 @@ func (e *endpoint[S, In, Out]) delete(r *request) (reply, error) {
 	if err := x.mayDelete(e.kind, name); err != nil {
 		return reply{}, err
 	}
+	if o.FinalSnapshotName != "" {
+		if err := e.api.checkSnapshotName(r, "final_snapshot_name", name, o.FinalSnapshotName); err != nil {
+			return reply{}, err
+		}
+	}
 	gone, err := e.store.Delete(r.Context(), r.by(), name, o)
 	if err != nil {
 		return reply{}, err

@@ -4,7 +4,6 @@ import (
 	"context"
 	"net/http"
 
-	"github.com/redoubtdb/redoubt/control/spec"
 	"github.com/redoubtdb/redoubt/control/wire"
 )
 
@@ -58,6 +57,6 @@ func (a *API) routes() []route {
 	all = append(all, a.users().routes()...)
 	all = append(all, a.acls().routes()...)
 	all = append(all, a.parameterGroups().routes()...)
-	all = append(all, plain(a, wire.Snapshots, a.store.Snapshots, func(s *spec.Snapshot) *string { return &s.Name }).routes()...)
+	all = append(all, a.snapshots().routes()...)
 	return all
 }

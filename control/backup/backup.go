@@ -22,7 +22,8 @@
 //	s3://<bucket>/<prefix>/<cluster>/snapshots/<name>/
 //
 // to _deleted/<cluster>/snapshots/<name>/ below the same prefix, where no cluster's data
-// can be. Only the files that say so in their names and manifests are moved.
+// can be. That includes snapshots without a resource, unless they are known to be automatic.
+// A resource adopts or removes a snapshot only if the manifest proves that it is its own.
 package backup
 
 import (
@@ -80,7 +81,8 @@ type Worker struct {
 	grace   time.Duration // snapshot.GCOptions.Grace; only tests set it
 
 	encryption reconcile.Encryption
-	skipped    func(notes []string) // nil: nothing is left out
+	skipped    func(notes []string)          // nil: nothing is left out
+	resources  map[string]reconcile.Snapshot // see For
 }
 
 var _ reconcile.Snapshotter = (*Worker)(nil)
@@ -94,20 +96,14 @@ func New(cfg Config) *Worker {
 	return &Worker{cfg: cfg, log: cfg.Logger, elected: time.Now()}
 }
 
-// deleted is the folder for snapshots of clusters that are no more. It is no name of a
-// cluster.
-const deleted = "_deleted"
-
 // restored is the snapshot that a cluster begins with that was made from another one's.
 const restored = "restored"
 
-// on opens a cluster's objects, those that it left behind if gone.
-func (w *Worker) on(ctx context.Context, cluster string, gone bool) (*s3segments.Store, *snapshot.Repo, error) {
+// on opens a cluster's objects in a folder: live, or one of archives.
+func (w *Worker) on(ctx context.Context, cluster, folder string) (*s3segments.Store, *snapshot.Repo, error) {
 	cfg := w.cfg.Store
 	cfg.Cluster, cfg.BeforeDelete = cluster, w.holds
-	if gone {
-		cfg.URL = strings.TrimRight(cfg.URL, "/") + "/" + deleted
-	}
+	cfg.URL = strings.TrimRight(cfg.URL, "/") + folder
 	store, err := s3segments.OpenStore(ctx, cfg)
 	if err != nil {
 		return nil, nil, err
@@ -123,20 +119,25 @@ func (w *Worker) shard(cluster string, shard int) *etcdfence.Shard {
 	return etcdfence.Open(w.cfg.Etcd, cluster, shard, etcdfence.Options{})
 }
 
-// Create makes a snapshot, unless it is there. That of a sharded cluster has all shards at one cut.
+// Create makes a snapshot, unless an earlier attempt for the same resource has.
+// That of a sharded cluster has all shards at one cut.
 func (w *Worker) Create(ctx context.Context, cluster, name string, progress func(string)) (st spec.SnapshotStatus, err error) {
-	store, repo, err := w.on(ctx, cluster, false)
+	store, repo, err := w.on(ctx, cluster, live)
 	if err != nil {
 		return st, err
 	}
 	defer store.Close()
+	resource := w.resource(cluster, name)
 	m, err := repo.Show(ctx, name)
+	if errors.Is(err, snapshot.ErrDamaged) || err == nil && !owns(resource, m) {
+		return st, fmt.Errorf("%w: %s", reconcile.ErrPermanent, nameTaken(store, name))
+	}
 	if errors.Is(err, snapshot.ErrNotFound) {
 		if err := w.beginAttempt(ctx, store, cluster, name); err != nil {
 			return st, fmt.Errorf("create snapshot %s: %w", name, err)
 		}
 		progress("in progress")
-		m, err = w.create(ctx, cluster, name)
+		m, err = w.create(ctx, cluster, name, "--resource", resourceID(resource))
 	}
 	if err != nil {
 		return st, err
@@ -167,9 +168,9 @@ func (w *Worker) create(ctx context.Context, cluster, name string, args ...strin
 }
 
 // Remove deletes a snapshot, and then the segments of the log that neither another one nor the
-// retention needs.
+// retention needs. Another snapshot with the same name stays.
 func (w *Worker) Remove(ctx context.Context, cluster, name string) error {
-	store, repo, err := w.on(ctx, cluster, false)
+	store, repo, err := w.on(ctx, cluster, live)
 	if err != nil {
 		return err
 	}
@@ -177,8 +178,11 @@ func (w *Worker) Remove(ctx context.Context, cluster, name string) error {
 	if err := w.note(ctx, cluster, snapshotNote(name)); err != nil {
 		return err
 	}
+	resource := w.resource(cluster, name)
 	m, err := repo.Show(ctx, name)
 	switch {
+	case errors.Is(err, snapshot.ErrDamaged), err == nil && !owns(resource, m):
+		w.log.Warn("keeping a snapshot whose manifest does not match the deleted resource", "cluster", cluster, "snapshot", name)
 	case err == nil:
 		if err := w.replaceBase(ctx, repo, m); err != nil {
 			return err
@@ -192,13 +196,10 @@ func (w *Worker) Remove(ctx context.Context, cluster, name string) error {
 	case !errors.Is(err, snapshot.ErrNotFound):
 		return err
 	}
-	old, _, err := w.on(ctx, cluster, true)
-	if err != nil {
-		return err
-	}
-	defer old.Close()
-	if err := deleteAll(ctx, old, snapshotPrefix(name)); err != nil {
-		return err
+	for _, folder := range archives(resource.Status.CreatedAt) {
+		if err := w.removeArchived(ctx, folder, resource); err != nil {
+			return err
+		}
 	}
 	return errors.Join(w.endAttempts(ctx, cluster, name), w.finish(ctx, cluster, snapshotNote(name)))
 }

@@ -96,11 +96,16 @@ func TestDeletionsAreFenced(t *testing.T) {
 	b, ctx := newBench(t), t.Context()
 	quiet := func(string) {}
 	must(t, b.initialize("shop"))
-	shop := b.objects("shop", "shards/0000/segments/a", "snapshots/s/manifest.json")
+	shop := b.objects("shop", "shards/0000/segments/a", "snapshots/s/0000.rdb")
 	kept := b.objects("_deleted/shop", "snapshots/kept/0000.rdb")
+	if err := b.initialize("new", "s3://redoubt/absent.rdb"); err == nil { // it claims the folder
+		t.Fatal("created a cluster from a missing file")
+	}
 	begun := b.objects("new", "snapshots/restored/manifest.json")
 	purge := func(w *backup.Worker) error { _, err := w.Purge(ctx, "shop", nil, quiet); return err }
-	remove := func(w *backup.Worker) error { return w.Remove(ctx, "shop", "kept") }
+	resource := reconcile.Snapshot{Name: "kept"}
+	resource.Status.URIs = []string{b.s3.URL("redoubt/_deleted/shop/snapshots/kept/0000.rdb")}
+	remove := func(w *backup.Worker) error { return w.For(resource).Remove(ctx, "shop", "kept") }
 	begin := func(w *backup.Worker) error {
 		return w.Initialize(ctx, "new", 0, []string{"s3://redoubt/x.rdb"}, quiet)
 	}
@@ -110,7 +115,7 @@ func TestDeletionsAreFenced(t *testing.T) {
 		lists int // after so many lists of objects it is deposed
 	}{
 		{"purge", purge, 0}, {"purge", purge, 1}, {"remove", remove, 0}, {"remove", remove, 1},
-		{"begin", begin, 0}, {"begin", begin, 1}, {"begin", begin, 2},
+		{"begin", begin, 0}, {"begin", begin, 1}, {"begin", begin, 2}, {"begin", begin, 5},
 	} {
 		left := c.lists
 		w := b.elect(hooked{

@@ -26,7 +26,7 @@ func (r *Reader) Open(ctx context.Context, cluster string, keys []string) (*s3se
 	if err != nil {
 		return nil, nil, err
 	}
-	store, _, err := r.w.on(ctx, cluster, false)
+	store, _, err := r.w.on(ctx, cluster, live)
 	if err != nil {
 		return nil, nil, err
 	}

@@ -43,7 +43,7 @@ func (w *Worker) InitializeCluster(ctx context.Context, cluster string, shards i
 }
 
 func (w *Worker) initializeCluster(ctx context.Context, cluster string, count int, data seed, progress func(string)) error {
-	store, repo, err := w.on(ctx, cluster, false)
+	store, repo, err := w.on(ctx, cluster, live)
 	if err != nil {
 		return err
 	}
@@ -82,7 +82,7 @@ func (w *Worker) initialize(ctx context.Context, cluster string, shards []int, d
 	if err != nil || st.Initialized {
 		return err
 	}
-	store, repo, err := w.on(ctx, cluster, false)
+	store, repo, err := w.on(ctx, cluster, live)
 	if err != nil {
 		return err
 	}
@@ -114,16 +114,21 @@ func (w *Worker) restore(ctx context.Context, store *s3segments.Store, repo *sna
 	if err := w.cluster(cluster).RefuseSharded(ctx, "importing into one shard"); err != nil {
 		return err
 	}
-	// Only this etcd's own attempts may be removed. begin explains why another owner is refused.
-	err := w.ownership(store, cluster, shards[0]).Check(ctx)
-	if err == nil || w.cfg.Alone && errors.Is(err, s3segments.ErrNotOwner) {
-		err = w.removeAttempt(ctx, store, cluster, restored)
+	// The snapshot under that name may be all that is left of a cluster whose etcd was lost.
+	own, err := w.interruptedCreation(ctx, store, cluster, shards[0])
+	if err == nil && !own {
+		err = w.begin(ctx, store, repo, cluster, shards) // refuses a published snapshot
 	}
-	if err != nil && !errors.Is(err, s3segments.ErrNotOwner) {
+	if err != nil {
+		return err
+	}
+	if err := w.removeAttempt(ctx, store, cluster, restored); err != nil {
 		return fmt.Errorf("initialize %s from a snapshot: %w", cluster, err)
 	}
-	if err := w.begin(ctx, store, repo, cluster, shards); err != nil {
-		return err
+	if own {
+		if err := w.begin(ctx, store, repo, cluster, shards); err != nil {
+			return err
+		}
 	}
 	args, err := w.importArgs(ctx, cluster, shards)
 	if err != nil {

@@ -28,7 +28,7 @@ func (w *Worker) Maintain(ctx context.Context, cluster string, due func(reconcil
 	if t == nil {
 		return err
 	}
-	store, repo, err := w.on(ctx, cluster, false)
+	store, repo, err := w.on(ctx, cluster, live)
 	if err != nil {
 		return err
 	}
@@ -83,7 +83,7 @@ func (w *Worker) collectRemoved(ctx context.Context, cluster string, t *etcdfenc
 	if err != nil {
 		return err
 	}
-	store, repo, err := w.on(ctx, cluster, false)
+	store, repo, err := w.on(ctx, cluster, live)
 	if err != nil {
 		return err
 	}

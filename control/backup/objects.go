@@ -4,14 +4,16 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"path"
+	"regexp"
+	"slices"
 	"strings"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/redoubtdb/redoubt/s3segments"
-	"github.com/redoubtdb/redoubt/snapshot"
 )
 
 // part is how much of an object is in memory at a time.
@@ -28,7 +30,7 @@ func (w *Worker) fetch(ctx context.Context, uri string, f *os.File) error {
 	return err
 }
 
-func copyTo(ctx context.Context, store *s3segments.Store, key string, f *os.File) error {
+func copyTo(ctx context.Context, store *s3segments.Store, key string, f io.Writer) error {
 	info, err := store.Head(ctx, key)
 	if err != nil {
 		return err
@@ -45,6 +47,10 @@ func copyTo(ctx context.Context, store *s3segments.Store, key string, f *os.File
 	return nil
 }
 
+// clusterObject matches the objects of a cluster other than snapshots. Anything else under its prefix is an
+// operator's, or belongs to a deployment whose --store is that prefix.
+var clusterObject = regexp.MustCompile(`^((aside/[^/]+/)?shards/\d{4}/.+|(gc|removed|aside/[^/]+)/[^/]+\.json)$`)
+
 // Purge moves the snapshots to keep, deletes the cluster's objects, then its keys in
 // etcd. A term that somebody still has ends first. When it returns, a cluster of the same
 // name may be made: no deletion of this control plane or an earlier one is under way.
@@ -55,32 +61,19 @@ func (w *Worker) Purge(ctx context.Context, cluster string, keep []string, progr
 	if err := w.note(ctx, cluster, everything); err != nil {
 		return nil, err
 	}
-	from, repo, err := w.on(ctx, cluster, false)
+	from, _, err := w.on(ctx, cluster, live)
 	if err != nil {
 		return nil, err
 	}
 	defer from.Close()
-	to, old, err := w.on(ctx, cluster, true)
+	// One listing serves both steps, so a snapshot that is published meanwhile is not deleted unseen.
+	objects, err := list(ctx, from, "")
 	if err != nil {
 		return nil, err
 	}
-	defer to.Close()
-	moved := map[string][]string{}
-	for _, name := range keep {
-		progress("retaining snapshot " + name)
-		m, err := repo.Show(ctx, name)
-		switch {
-		case err == nil:
-			err = w.move(ctx, from, to, snapshotPrefix(name))
-		case errors.Is(err, snapshot.ErrNotFound): // moved by an earlier try
-			m, err = old.Show(ctx, name)
-		}
-		if err != nil {
-			return nil, fmt.Errorf("retain snapshot %s: %w", name, err)
-		}
-		for _, sh := range m.Shards {
-			moved[name] = append(moved[name], to.URL(sh.RDB.Key))
-		}
+	moved, err := w.retain(ctx, from, cluster, objects, keep, progress)
+	if err != nil {
+		return nil, err
 	}
 	// The folder may have been taken over, with all that this cluster had in it.
 	other, err := w.othersFolder(ctx, from, cluster)
@@ -93,70 +86,59 @@ func (w *Worker) Purge(ctx context.Context, cluster string, keep []string, progr
 		return moved, w.purgeKeys(ctx, cluster)
 	}
 	progress("deleting objects")
-	if err := deleteAll(ctx, from, ""); err != nil {
+	objects = slices.DeleteFunc(objects, func(o s3segments.ObjectInfo) bool {
+		return !clusterObject.MatchString(o.Key) && !snapshotObject.MatchString(o.Key)
+	})
+	if err := deleteObjects(ctx, from, objects); err != nil {
 		return nil, err
 	}
 	return moved, w.purgeKeys(ctx, cluster)
 }
 
-// move copies the objects below a prefix, the manifest last: without it there is no
-// snapshot. The originals go with all else of the cluster.
-func (w *Worker) move(ctx context.Context, from, to *s3segments.Store, prefix string) (err error) {
-	var keys []string
-	manifest := prefix + "manifest.json"
-	err = from.List(ctx, prefix, func(o s3segments.ObjectInfo) error {
-		if o.Key != manifest {
-			keys = append(keys, o.Key)
-		}
-		return nil
-	})
-	if err != nil {
-		return err
-	}
+// copyObject copies an object with its metadata.
+func (w *Worker) copyObject(ctx context.Context, from *s3segments.Store, key string, to *s3segments.Store, newKey string) (err error) {
 	f, err := w.scratch()
 	if err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, f.Close()) }()
-	for _, key := range append(keys, manifest) {
-		info, err := from.Head(ctx, key)
-		if err != nil {
-			return err
-		}
-		if err := f.Truncate(0); err != nil {
-			return err
-		}
-		if _, err := f.Seek(0, 0); err != nil {
-			return err
-		}
-		if err := copyTo(ctx, from, key, f); err != nil {
-			return err
-		}
-		// What was read is the cluster's that is meant, if this holds now.
-		if err := w.holds(ctx); err != nil {
-			return err
-		}
-		if err := to.PutFile(ctx, key, f, info.Size, s3segments.PutOptions{Metadata: info.Metadata}); err != nil {
-			return err
-		}
+	info, err := from.Head(ctx, key)
+	if err != nil {
+		return err
 	}
-	return nil
+	if err := copyTo(ctx, from, key, f); err != nil {
+		return err
+	}
+	// If this control plane is still elected, the object was not that of a later cluster.
+	if err := w.holds(ctx); err != nil {
+		return err
+	}
+	return to.PutFile(ctx, newKey, f, info.Size, s3segments.PutOptions{Metadata: info.Metadata})
 }
 
-// deleteAll deletes the objects below a prefix that are there now; manifests first, so
-// that nobody meets a snapshot without its data.
+func list(ctx context.Context, store *s3segments.Store, prefix string) (objects []s3segments.ObjectInfo, err error) {
+	err = store.List(ctx, prefix, func(o s3segments.ObjectInfo) error { objects = append(objects, o); return nil })
+	return objects, err
+}
+
+// deleteAll deletes the objects below a prefix that are there now.
 func deleteAll(ctx context.Context, store *s3segments.Store, prefix string) error {
+	objects, err := list(ctx, store, prefix)
+	if err != nil {
+		return err
+	}
+	return deleteObjects(ctx, store, objects)
+}
+
+// deleteObjects deletes manifests first, so that no reader finds a snapshot without its data.
+func deleteObjects(ctx context.Context, store *s3segments.Store, objects []s3segments.ObjectInfo) error {
 	var manifests, others []string
-	err := store.List(ctx, prefix, func(o s3segments.ObjectInfo) error {
-		if path.Base(o.Key) == "manifest.json" {
+	for _, o := range objects {
+		if path.Base(o.Key) == manifestFile {
 			manifests = append(manifests, o.Key)
 		} else {
 			others = append(others, o.Key)
 		}
-		return nil
-	})
-	if err != nil {
-		return err
 	}
 	if err := store.Delete(ctx, manifests...); err != nil {
 		return err

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 
 	"github.com/redoubtdb/redoubt/control/reconcile"
 	"github.com/redoubtdb/redoubt/internal/storage/ownership"
@@ -11,8 +12,10 @@ import (
 	"github.com/redoubtdb/redoubt/snapshot"
 )
 
+const byControl = "redoubt control"
+
 func (w *Worker) ownership(store *s3segments.Store, cluster string, shard int) ownership.Shard {
-	return ownership.Shard{Etcd: w.shard(cluster, shard), Objects: s3segments.NewShard(store, shard), By: "redoubt control"}
+	return ownership.Shard{Etcd: w.shard(cluster, shard), Objects: s3segments.NewShard(store, shard), By: byControl}
 }
 
 // begin places shards that are about to begin, and claims their folders. Another owner is
@@ -29,6 +32,23 @@ func (w *Worker) begin(ctx context.Context, store *s3segments.Store, repo *snaps
 			"again", reconcile.ErrPermanent, err, cluster)
 	}
 	return err
+}
+
+// interruptedCreation reports whether begin has claimed a shard's folder for this etcd, which it does only while the
+// folder has no data, and no node has stored a segment there since.
+func (w *Worker) interruptedCreation(ctx context.Context, store *s3segments.Store, cluster string, shard int) (bool, error) {
+	folder := w.ownership(store, cluster, shard)
+	owner, err := folder.Objects.Owner(ctx)
+	if err != nil || owner == nil || !strings.HasPrefix(owner.By, byControl) {
+		return false, err
+	}
+	if err := folder.Check(ctx); errors.Is(err, s3segments.ErrNotOwner) {
+		return false, nil
+	} else if err != nil {
+		return false, err
+	}
+	segments, err := folder.Objects.List(ctx)
+	return err == nil && len(segments) == 0, err
 }
 
 // othersFolder says whose a cluster's objects are, if they are another etcd's by now;

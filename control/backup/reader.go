@@ -28,7 +28,7 @@ func (r *Reader) CheckMoment(ctx context.Context, c *spec.Cluster) error {
 	} else if len(older) > 0 {
 		return refuse("restore_from", "control plane %q is too old to support this and would create an empty cluster: upgrade all control planes first", older[0])
 	}
-	store, repo, err := r.w.on(ctx, c.RestoreFrom, false)
+	store, repo, err := r.w.on(ctx, c.RestoreFrom, live)
 	if err != nil {
 		return err
 	}
@@ -86,6 +86,31 @@ func checkTime(c *spec.Cluster, earliest time.Time) error {
 			c.RestoreFrom, moment.Format(earliest), moment.Format(now), moment.Format(at))
 	}
 	return err
+}
+
+// ClusterConflict explains why a new cluster cannot have a name; "": it can.
+func (r *Reader) ClusterConflict(ctx context.Context, name string) (string, error) {
+	_, unknown, err := r.w.survey(ctx, name)
+	if unknown == "" {
+		return "", err
+	}
+	return fmt.Sprintf("object storage holds a cluster with this name that etcd does not know (%s). If its etcd was lost, run `redoubt recover` "+
+		"first. If it still runs with another etcd, choose another name. If its data is no longer needed, delete its objects", unknown), nil
+}
+
+// SnapshotConflict explains why a new snapshot of a cluster cannot have a name; "": it can.
+func (r *Reader) SnapshotConflict(ctx context.Context, cluster, name string) (string, error) {
+	store, _, err := r.w.on(ctx, cluster, live)
+	if err != nil {
+		return "", err
+	}
+	defer store.Close()
+	if _, err := store.Head(ctx, snapshotPrefix(name)+manifestFile); errors.Is(err, s3segments.ErrNotFound) {
+		return "", nil
+	} else if err != nil {
+		return "", err
+	}
+	return nameTaken(store, name), nil
 }
 
 // CheckFiles tells which of a cluster's snapshot_uris may not be read, and which are not there.

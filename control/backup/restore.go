@@ -4,11 +4,15 @@ import (
 	"context"
 	"crypto/rand"
 	"errors"
+	"path"
+	"regexp"
+	"slices"
 	"strconv"
 	"time"
 
 	"github.com/redoubtdb/redoubt/control/reconcile"
 	"github.com/redoubtdb/redoubt/internal/base/backoff"
+	"github.com/redoubtdb/redoubt/s3segments"
 )
 
 var _ reconcile.Restorer = (*Worker)(nil)
@@ -16,6 +20,9 @@ var _ reconcile.Restorer = (*Worker)(nil)
 // carrier begins the names of the source's snapshots that carry a moment over to a new cluster. No
 // resource can have such a name, and none is used twice, so a late deletion meets nothing else.
 func carrier(cluster string) string { return "restore." + cluster + "." }
+
+// carrierName matches the whole name, which ends with rand.Text. An operator's snapshot may have the same prefix.
+var carrierName = regexp.MustCompile(`^restore\.[a-z0-9-]+\.[A-Z2-7]{26,}$`)
 
 // InitializeFrom implements reconcile.Restorer.
 func (w *Worker) InitializeFrom(ctx context.Context, cluster string, shard int, from reconcile.Origin, progress func(string)) error {
@@ -65,7 +72,7 @@ func (w *Worker) saveMoment(ctx context.Context, cluster string, shard int, from
 	if err != nil {
 		return nil, err
 	}
-	store, _, err := w.on(ctx, from.Cluster, false)
+	store, _, err := w.on(ctx, from.Cluster, live)
 	if err != nil {
 		return nil, err
 	}
@@ -78,10 +85,16 @@ func (w *Worker) saveMoment(ctx context.Context, cluster string, shard int, from
 
 // Abandon implements reconcile.Restorer.
 func (w *Worker) Abandon(ctx context.Context, cluster, source string) error {
-	store, _, err := w.on(ctx, source, false)
+	store, _, err := w.on(ctx, source, live)
 	if err != nil {
 		return err
 	}
 	defer store.Close()
-	return deleteAll(ctx, store, "snapshots/"+carrier(cluster))
+	objects, err := list(ctx, store, "snapshots/"+carrier(cluster))
+	if err != nil {
+		return err
+	}
+	return deleteObjects(ctx, store, slices.DeleteFunc(objects, func(o s3segments.ObjectInfo) bool {
+		return !carrierName.MatchString(path.Base(path.Dir(o.Key)))
+	}))
 }

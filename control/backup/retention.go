@@ -22,7 +22,7 @@ func (w *Worker) Log(ctx context.Context, cluster string) (reconcile.Log, error)
 	if t, err := w.cluster(cluster).Topology(ctx); t != nil || err != nil {
 		return reconcile.Log{Sharded: t != nil}, err
 	}
-	store, repo, err := w.on(ctx, cluster, false)
+	store, repo, err := w.on(ctx, cluster, live)
 	if err != nil {
 		return reconcile.Log{}, err
 	}
@@ -40,7 +40,7 @@ func logOf(d snapshot.Distance) reconcile.Log {
 
 // Past implements reconcile.Restorer.
 func (w *Worker) Past(ctx context.Context, cluster string, retention time.Duration) (p reconcile.Past, err error) {
-	store, repo, err := w.on(ctx, cluster, false)
+	store, repo, err := w.on(ctx, cluster, live)
 	if err != nil {
 		return p, err
 	}
@@ -107,7 +107,7 @@ func (w *Worker) deletingLog(ctx context.Context, cluster string, do func() erro
 // collect deletes the segments that neither the newest snapshots nor the retention need. It deletes
 // no snapshot: which of them go is decided elsewhere.
 func (w *Worker) collect(ctx context.Context, cluster string) error {
-	store, repo, err := w.on(ctx, cluster, false)
+	store, repo, err := w.on(ctx, cluster, live)
 	if err != nil {
 		return err
 	}

@@ -93,6 +93,8 @@ func (p *Plane) API() *api.API {
 	})
 }
 
+var _ api.Names = (*backup.Reader)(nil)
+
 func (p *Plane) reader() *backup.Reader {
 	data := p.cfg.Backup
 	data.Etcd, data.Logger = p.cfg.Etcd, p.cfg.Logger

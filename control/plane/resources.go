@@ -135,7 +135,7 @@ func (r resources) Snapshots(ctx context.Context) ([]reconcile.Snapshot, error) 
 			s = spec.SnapshotStatus{Status: spec.Creating, Source: spec.Manual}
 		}
 		s.ClusterName = found.Spec.ClusterName
-		out[i] = reconcile.Snapshot{Name: found.Spec.Name, Status: s, Deleting: found.Deleting != nil}
+		out[i] = reconcile.Snapshot{Name: found.Spec.Name, Status: s, Deleting: found.Deleting != nil, Created: found.Created}
 	}
 	return out, nil
 }

@@ -48,9 +48,11 @@ func Decide(in Input) Decision {
 	d.status.Resharding = nil
 	d.takeStock()
 	d.encrypt()
-	if in.Cluster.Deleting != nil {
+	switch {
+	case !d.recordOrigin():
+	case in.Cluster.Deleting != nil:
 		d.delete()
-	} else {
+	default:
 		d.status.Applied = in.Applied
 		d.run()
 	}

@@ -23,6 +23,10 @@ func (d *decider) delete() {
 	if !d.finalSnapshot() || d.manualSnapshots() {
 		return
 	}
+	if d.status.DataOrigin == spec.DataFound {
+		d.release()
+		return
+	}
 	purge := StartJob{Key: "purge", Kind: PurgeCluster}
 	if j := d.job(purge); !j.Done {
 		d.pend("deleting the data")

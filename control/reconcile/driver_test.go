@@ -375,9 +375,11 @@ func (w worldSnapshotter) Log(context.Context, string) (Log, error) {
 }
 
 // drive runs a driver in the world until stop is called.
-func (w *world) drive() (d *Driver, stop func() error) {
+func (w *world) drive() (d *Driver, stop func() error) { return w.driveWith(worldSnapshotter{w}) }
+
+func (w *world) driveWith(s Snapshotter) (d *Driver, stop func() error) {
 	d = New(Config{
-		Store: w, Fleet: worldFleet{w}, Shards: worldShards{w}, Snapshotter: worldSnapshotter{w},
+		Store: w, Fleet: worldFleet{w}, Shards: worldShards{w}, Snapshotter: s,
 		AtStart: func(name string) bool { return name == "databases" }, Fenced: func(err error) bool { return errors.Is(err, errDeposedInTest) },
 		Policy: simPolicy, Metrics: w.registry, Resync: w.resync,
 	})

@@ -140,6 +140,7 @@ type Snapshot struct {
 	Name     string
 	Status   spec.SnapshotStatus
 	Deleting bool
+	Created  time.Time // of the resource
 }
 
 // Log is how far the log has come since the newest snapshot.
@@ -206,4 +207,5 @@ type Input struct {
 	// Retention is how far back the cluster is to stay restorable, and Past what there is for that.
 	Retention time.Duration
 	Past      Past
+	Prior     PriorData
 }

@@ -57,6 +57,7 @@ func (d *Driver) observe(ctx context.Context, c *Cluster) (observed, Access, err
 			in.Snapshots = append(in.Snapshots, s)
 		}
 	}
+	in.Prior = d.priorData(ctx, c)
 	in.Retention = d.retention(in.parameters)
 	if len(in.Shards) == len(in.Layout.Topology.Members()) { // it would wait for an unreachable etcd
 		in.Log, in.Past = d.logOf(ctx, c, in.Snapshots, in.Retention)

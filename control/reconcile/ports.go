@@ -97,12 +97,15 @@ type Snapshotter interface {
 	Create(ctx context.Context, cluster, name string, progress func(string)) (spec.SnapshotStatus, error)
 	// Remove deletes a snapshot, also one of a cluster that is deleted.
 	Remove(ctx context.Context, cluster, name string) error
-	// Purge deletes all of a cluster but the snapshots to keep, which move; it returns
-	// where their files are now.
+	// Purge deletes all of a cluster but the snapshots to keep and the manual ones that have no resource.
+	// Those move. It returns where their files are now, by name or under Unmanaged.
 	Purge(ctx context.Context, cluster string, keep []string, progress func(string)) (map[string][]string, error)
 	// Log is how far the log has come since the newest snapshot.
 	Log(ctx context.Context, cluster string) (Log, error)
 }
+
+// Unmanaged is the key under which Snapshotter.Purge lists the folders of snapshots that have no resource.
+const Unmanaged = ""
 
 // Certificates issues what nodes serve TLS with.
 type Certificates interface {

@@ -52,6 +52,7 @@ func (d *decider) decision() Decision {
 		d.events = append(d.events, Event{Reason: "Status", Message: fmt.Sprintf("cluster %s is %s", c.Name, s)})
 	}
 	ops := d.operations(settled) // may add actions
+	d.adoptData(ops)
 	return Decision{Status: d.status, Actions: d.actions, Operations: ops, Events: d.events, Again: d.again, Stalled: d.stalled != ""}
 }
 

@@ -38,17 +38,8 @@ func (d *Driver) snapshot(ctx context.Context, name string) (time.Duration, erro
 
 func (d *Driver) carryOutSnapshot(ctx context.Context, in SnapshotInput, made SnapshotDecision) (time.Duration, error) {
 	name, cluster := in.Snapshot.Name, in.Snapshot.Status.ClusterName
-	if !sameJSON(made.Status, in.Snapshot.Status) {
-		if err := d.cfg.Store.SetSnapshotStatus(ctx, name, made.Status); err != nil {
-			return 0, err
-		}
-		if was, is := in.Snapshot.Status.Status, made.Status.Status; was != is {
-			e := Event{Warning: is == spec.Failed, Reason: "Snapshot", Message: fmt.Sprintf("snapshot %s is %s %s", name, is, made.Status.Reason)}
-			if err := d.cfg.Store.AddEvent(ctx, keySnapshots+name, e); err != nil {
-				return 0, err
-			}
-		}
-		d.queue.add(keyCluster + cluster)
+	if err := d.setSnapshotStatus(ctx, in.Snapshot, made.Status); err != nil {
+		return 0, err
 	}
 	for _, o := range made.Operations {
 		if err := d.cfg.Store.SetOperation(ctx, o); err != nil {
@@ -71,9 +62,9 @@ func (d *Driver) carryOutSnapshot(ctx context.Context, in SnapshotInput, made Sn
 				if err := d.unneeded(ctx, cluster); err != nil {
 					return nil, err
 				}
-				return nil, d.snapshotter(e).Remove(ctx, cluster, name)
+				return nil, d.snapshotterFor(e, in.Snapshot).Remove(ctx, cluster, name)
 			}
-			st, err := d.snapshotter(e).Create(ctx, cluster, name, progress)
+			st, err := d.snapshotterFor(e, in.Snapshot).Create(ctx, cluster, name, progress)
 			st.EncryptionKeys = e.Keys
 			if err == nil && made.Status.Source != spec.Manual {
 				d.collect(ctx, in.Cluster)
@@ -86,4 +77,20 @@ func (d *Driver) carryOutSnapshot(ctx context.Context, in SnapshotInput, made Sn
 		return hurry, nil
 	}
 	return made.Again, nil
+}
+
+// setSnapshotStatus stores a status if it has changed, and reports a new phase as an event.
+func (d *Driver) setSnapshotStatus(ctx context.Context, s Snapshot, next spec.SnapshotStatus) error {
+	if sameJSON(next, s.Status) {
+		return nil
+	}
+	if err := d.cfg.Store.SetSnapshotStatus(ctx, s.Name, next); err != nil {
+		return err
+	}
+	d.queue.add(keyCluster + s.Status.ClusterName)
+	if next.Status == s.Status.Status {
+		return nil
+	}
+	e := Event{Warning: next.Status == spec.Failed, Reason: "Snapshot", Message: fmt.Sprintf("snapshot %s is %s %s", s.Name, next.Status, next.Reason)}
+	return d.cfg.Store.AddEvent(ctx, keySnapshots+s.Name, e)
 }

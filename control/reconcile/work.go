@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
+	"strings"
 
 	"github.com/redoubtdb/redoubt/control/spec"
 )
@@ -19,7 +21,7 @@ func (d *Driver) startJob(c *Cluster, a StartJob) {
 			if err := errors.Join(d.unneeded(ctx, name), d.abandon(ctx, c)); err != nil {
 				return nil, err
 			}
-			return nil, d.purge(ctx, name, c.encryption(), progress)
+			return nil, d.purge(ctx, c, progress)
 		}
 		return nil, fmt.Errorf("%w: no such job: %s", ErrPermanent, a.Kind)
 	})
@@ -77,6 +79,9 @@ func (d *Driver) beginWith(ctx context.Context, a StartJob, e *Encryption) ([]st
 		if s.Name != a.Snapshot {
 			continue
 		}
+		if err := d.checkSnapshot(ctx, &s); err != nil {
+			return nil, err
+		}
 		switch st := s.Status; {
 		case s.Deleting || st.Status == spec.Failed:
 			return nil, fmt.Errorf("%w: snapshot %s is %s", ErrPermanent, a.Snapshot, st.Status)
@@ -94,30 +99,43 @@ func (d *Driver) beginWith(ctx context.Context, a StartJob, e *Encryption) ([]st
 	return nil, fmt.Errorf("%w: there is no snapshot %s", ErrPermanent, a.Snapshot)
 }
 
-// purge deletes a cluster's data. Snapshots that somebody asked for move.
-func (d *Driver) purge(ctx context.Context, cluster string, e Encryption, progress func(string)) error {
+// purge deletes a cluster's data. Manual snapshots move. One that is lost stops the deletion only if it is the final one.
+func (d *Driver) purge(ctx context.Context, c *Cluster, progress func(string)) error {
 	all, err := d.cfg.Store.Snapshots(ctx)
 	if err != nil {
 		return err
 	}
-	kept := map[string]spec.SnapshotStatus{}
-	var names []string
-	for _, s := range all {
-		if s.Status.ClusterName == cluster && s.Status.Source == spec.Manual && s.Status.Status == spec.Available && !s.Deleting {
-			kept[s.Name] = s.Status
-			names = append(names, s.Name)
+	all = slices.DeleteFunc(all, func(s Snapshot) bool { return s.Status.ClusterName != c.Name })
+	var keep []string
+	for i := range all {
+		s := &all[i]
+		if s.Status.Source != spec.Manual || s.Deleting {
+			continue
+		}
+		if err := d.checkSnapshot(ctx, s); err != nil {
+			return err
+		}
+		if s.Name == c.Deleting.FinalSnapshotName && s.Status.Status != spec.Available {
+			return fmt.Errorf("final snapshot %s is %s: %s", s.Name, s.Status.Status, s.Status.Reason)
+		}
+		if len(s.Status.URIs) > 0 {
+			keep = append(keep, s.Name)
 		}
 	}
-	moved, err := d.snapshotter(e).Purge(ctx, cluster, names, progress)
+	moved, err := d.snapshotterFor(c.encryption(), all...).Purge(ctx, c.Name, keep, progress)
 	if err != nil {
 		return err
 	}
-	for name, uris := range moved {
-		st := kept[name]
-		st.URIs = uris
-		if err := d.cfg.Store.SetSnapshotStatus(ctx, name, st); err != nil {
-			return err
+	for _, s := range all {
+		if s.Status.URIs = moved[s.Name]; len(s.Status.URIs) > 0 {
+			if err := d.cfg.Store.SetSnapshotStatus(ctx, s.Name, s.Status); err != nil {
+				return err
+			}
 		}
+	}
+	if others := moved[Unmanaged]; len(others) > 0 {
+		text := "snapshots without a resource were moved to " + strings.Join(abridge(others, mostReasons), ", ")
+		return d.cfg.Store.AddEvent(ctx, keyCluster+c.Name, Event{Reason: "SnapshotsKept", Message: text})
 	}
 	return nil
 }

@@ -83,7 +83,16 @@ type ClusterStatus struct {
 	Resharding *ReshardingStatus `json:"resharding,omitempty"`
 	// SpreadingPrimaries reports that nodes have changed, and that the primaries are still to be spread over hosts and zones.
 	SpreadingPrimaries bool `json:"spreading_primaries,omitempty"`
+	// DataOrigin says whether the data existed before this resource. It is "" for clusters of earlier versions.
+	DataOrigin string `json:"data_origin,omitempty"`
 }
+
+// Values of DataOrigin.
+const (
+	DataCreated = "created" // no data existed under the cluster's name
+	DataFound   = "found"   // data existed, and the creation has not succeeded: deleting the cluster keeps the data
+	DataAdopted = "adopted" // data existed, and the creation has succeeded
+)
 
 // ReshardingStatus is the progress of a resharding. The totals are 0 until its moves are planned.
 type ReshardingStatus struct {

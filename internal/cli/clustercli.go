@@ -198,9 +198,11 @@ in place, runs planned failovers, takes snapshots and deletes them.
 func newClusterDelete(r *resourceCLI[spec.Cluster, spec.Cluster]) *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "delete NAME", Aliases: []string{"rm"}, Short: "Delete a cluster and its data",
-		Long: `Deletes a cluster and all its data. Its snapshots are kept. --final-snapshot-name takes
-one more snapshot first; if that snapshot fails, nothing is deleted. The command does
-not ask for confirmation.
+		Long: `Deletes a cluster and all its data. Its manual snapshots are kept. --final-snapshot-name
+takes one more snapshot first; if that snapshot fails, nothing is deleted. The command
+does not ask for confirmation.
+
+If the cluster's creation did not succeed, data that existed before it is kept.
 
 ` + exitHelp,
 		Example: "  redoubt cluster delete main --final-snapshot-name main-last --wait",

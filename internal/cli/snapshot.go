@@ -71,6 +71,8 @@ nodes can start.
 	cmd.Flags().Uint64Var(&o.UpTo, "up-to", 0, "alias for --at-seq")
 	addAt(cmd, &o.At, &o.UpTo)
 	cmd.Flags().StringVar(&o.TempDir, "temp-dir", "", "directory that holds the RDB file until it is uploaded (default: the system's temporary directory)")
+	cmd.Flags().StringVar(&o.Resource, "resource", "", "ID of the control plane's resource, for the manifest")
+	cmd.Flags().Lookup("resource").Hidden = true
 	var from nodeAccess
 	cmd.Flags().StringVar(&from.node, "from-node", "", "ID or address of a node whose in-memory data to save, instead of reading object storage")
 	from.addFlags(cmd)

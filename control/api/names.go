@@ -1,0 +1,74 @@
+package api
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+
+	"github.com/redoubtdb/redoubt/control/spec"
+	"github.com/redoubtdb/redoubt/control/store"
+	"github.com/redoubtdb/redoubt/control/wire"
+)
+
+// Names is a Data that knows which names are in use in object storage, with or without a resource.
+type Names interface {
+	// ClusterConflict explains why a new cluster cannot have a name; "": it can.
+	ClusterConflict(ctx context.Context, name string) (string, error)
+	// SnapshotConflict is the same for a new snapshot of a cluster.
+	SnapshotConflict(ctx context.Context, cluster, name string) (string, error)
+}
+
+// checkClusterName refuses a new cluster over data that has not been recovered, before a resource exists.
+func (a *API) checkClusterName(r *request, name string) error {
+	if spec.CheckName(name) != nil {
+		return nil // the store reports it, and also a resource that exists
+	}
+	if _, err := a.store.Clusters.Get(r.Context(), name); !errors.Is(err, store.ErrNotFound) {
+		return err
+	}
+	return a.refuseConflict(r, "name", func(ctx context.Context, n Names) (string, error) { return n.ClusterConflict(ctx, name) })
+}
+
+// checkSnapshotName refuses the name of a snapshot that has no resource, or a failed one. For a final snapshot, that
+// happens before the cluster's nodes are stopped.
+func (a *API) checkSnapshotName(r *request, field, cluster, name string) error {
+	if spec.CheckName(cluster) != nil || spec.CheckName(name) != nil {
+		return nil
+	}
+	if old, err := a.store.Snapshots.Get(r.Context(), name); !errors.Is(err, store.ErrNotFound) {
+		var status spec.SnapshotStatus
+		if err != nil || json.Unmarshal(old.Status, &status) != nil || status.Status != spec.Failed {
+			return err
+		}
+	}
+	return a.refuseConflict(r, field, func(ctx context.Context, n Names) (string, error) { return n.SnapshotConflict(ctx, cluster, name) })
+}
+
+// refuseConflict accepts a request while object storage is unavailable, because the reconciler checks again.
+func (a *API) refuseConflict(r *request, field string, find func(context.Context, Names) (string, error)) error {
+	names, ok := a.data.(Names)
+	if !ok {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(r.Context(), requestTimeout/4)
+	defer cancel()
+	conflict, err := find(ctx, names)
+	if err != nil {
+		a.log.Warn("cannot check a name against object storage", "request", r.id, "err", err)
+	}
+	if conflict == "" {
+		return nil
+	}
+	return spec.Problems{{Path: field, Message: conflict}}
+}
+
+func (a *API) snapshots() *endpoint[spec.Snapshot, spec.Snapshot, spec.Snapshot] {
+	e := plain(a, wire.Snapshots, a.store.Snapshots, func(s *spec.Snapshot) *string { return &s.Name })
+	e.build = func(r *request, was, s *spec.Snapshot) (spec.Snapshot, error) {
+		if was != nil {
+			return *s, nil
+		}
+		return *s, a.checkSnapshotName(r, "name", s.ClusterName, s.Name)
+	}
+	return e
+}
