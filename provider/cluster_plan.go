@@ -52,6 +52,7 @@ func (r *clusterResource) ModifyPlan(ctx context.Context, req resource.ModifyPla
 		return
 	case !exists:
 		planNew(&plan, &config)
+		r.checkTainted(ctx, &plan, resp.Private, &resp.Diagnostics)
 	default:
 		pending := pendingOperation(ctx, req.Private, &resp.Diagnostics) != ""
 		observed := observedPorts(ctx, req.Private, &resp.Diagnostics)
@@ -60,6 +61,9 @@ func (r *clusterResource) ModifyPlan(ctx context.Context, req resource.ModifyPla
 		replaced := planChange(&state, &plan, &config, observed, pending)
 		resp.RequiresReplace = append(resp.RequiresReplace, replaced...)
 		r.planReplace(ctx, &state, &plan, replaced, &resp.Diagnostics)
+		if len(replaced) > 0 && hasData(&state) {
+			resp.Diagnostics.Append(resp.Private.SetKey(ctx, replacingKey, []byte("true"))...)
+		}
 	}
 	if asked, problems, at := plan.spec(&config); len(problems) > 0 {
 		at.problems(&resp.Diagnostics, "Invalid cluster", problems)

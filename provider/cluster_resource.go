@@ -72,6 +72,7 @@ func (r *clusterResource) Create(ctx context.Context, req resource.CreateRequest
 	// From here on it is in the state, whatever happens.
 	plan.keep(ctx, made, &resp.State, &resp.Diagnostics)
 	if now := remote.finish(ctx, asked.Name, made.Operation, resp.Private, &resp.Diagnostics, creation); now != nil {
+		warnOfAdoption(now, &resp.Diagnostics)
 		plan.keep(ctx, now, &resp.State, &resp.Diagnostics)
 	}
 }

@@ -318,6 +318,32 @@ func TestFailures(t *testing.T) {
 	w.empty()
 }
 
+// The stand-in reports no data_origin, like the control planes of earlier versions.
+func TestTaintedClusterThatBecameAvailableIsNotReplaced(t *testing.T) {
+	t.Parallel()
+	c := startControl(t)
+	w := c.newWorkspace(t, cluster(`final_snapshot_name = "last"`))
+	c.failing("clusters/main", "no host has a gigabyte left")
+	w.start("apply", "-auto-approve", "-no-color").end()
+	c.failing("clusters/main", "")
+	now, err := c.store.Clusters.Get(t.Context(), "main")
+	if err == nil {
+		err = c.store.Clusters.SetStatus(t.Context(), c.fence, "main", c.statusOf(now))
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	if out, code := w.start("apply", "-auto-approve", "-no-color").end(); code != 1 || !strings.Contains(out, "terraform untaint") {
+		t.Fatalf("exit code %d\n%s", code, out)
+	}
+	w.must("untaint", "redoubt_cluster.main")
+	w.empty()
+	w.configure(cluster("final_snapshot_name = \"last\"\nport = 7001"))
+	if out := w.apply(); !strings.Contains(out, "1 destroyed") {
+		t.Errorf("a deliberate replacement with a final snapshot:\n%s", out)
+	}
+}
+
 func TestSecretsAreNowhere(t *testing.T) {
 	t.Parallel()
 	c := startControl(t)

@@ -296,7 +296,10 @@ func (r *remote[In, Out]) finish(ctx context.Context, name, operation string, p 
 	switch {
 	case err == nil:
 		return now
-	case early == nil: // else that says enough, and an error would taint it
+	case early != nil: // reported above
+	case why == creation: // an error would taint a resource that may have adopted data
+		diags.AddWarning(fmt.Sprintf("%s %s could not be read", r.what, name), sentence(err.Error()))
+	default:
 		attributes{}.errored(diags, fmt.Sprintf("%s %s could not be read", r.what, name), err)
 	}
 	return nil
