@@ -32,6 +32,7 @@ type encryption struct {
 	keys   *keyring.Keys
 	ring   *keyring.Ring
 	reader *keyring.Reader // of runRoles
+	roster *keyring.Roster
 	// floor is keyring.State.Floor. An encrypted entry is either applied by this node, or was there when it loaded, and
 	// its key with it: so no primary goes back to plain text, and none has to ask anybody to know.
 	floor  atomic.Uint32
@@ -63,7 +64,20 @@ func newEncryption(cfg *Config) (*encryption, error) {
 	}
 	keys := keyring.New(master, cfg.Store, cfg.Cluster)
 	ring := keys.Shard(cfg.Shard)
-	return &encryption{keys: keys, ring: ring, reader: ring.Reader()}, nil
+	return &encryption{keys: keys, ring: ring, reader: ring.Reader(), roster: keyring.NewRoster(cfg.NodeID, level.Memory)}, nil
+}
+
+// updatePeers takes the shard's other registered nodes, and reports whether the list of offline ones has changed.
+func (c *encryption) updatePeers(now time.Time, nodes []etcdfence.NodeInfo) (changed bool) {
+	peers, reports := make([]keyring.Peer, len(nodes)), make([]string, len(nodes))
+	for i, n := range nodes {
+		e := n.Encryption
+		failing := e.Waits != "" && n.Role != RolePrimary.String() // a primary also waits for other nodes
+		peers[i], reports[i] = keyring.Peer{ID: n.ID, MasterKey: e.MasterKey, Holds: e.Holds, Failing: failing}, n.OfflinePeers
+	}
+	before := c.roster.Report(now)
+	c.roster.Update(now, peers, reports)
+	return c.roster.Report(now) != before
 }
 
 // used raises the floor. The roles call it, one at a time.
@@ -164,12 +178,10 @@ func (n *Node) chooseKey(p *leadership) keyring.Decision {
 		return keyring.Decision{}
 	}
 	d := keyring.Decision{Write: c.floor.Load()}
-	if peers := n.peers.Load(); peers != nil {
-		s := keyring.State{MasterKey: c.keys.MasterKey(), Held: c.ring.Held(), Floor: d.Write, Readable: n.engine.Level() >= level.Encryption}
-		for _, i := range *peers {
-			s.Peers = append(s.Peers, keyring.Peer{ID: i.ID, MasterKey: i.Encryption.MasterKey, Holds: i.Encryption.Holds})
-		}
-		d = keyring.Decide(s)
+	if peers, known := c.roster.Peers(time.Now()); known {
+		d = keyring.Decide(keyring.State{
+			MasterKey: c.keys.MasterKey(), Held: c.ring.Held(), Floor: d.Write, Readable: n.engine.Level() >= level.Encryption, Peers: peers,
+		})
 	}
 	if d.Write > p.generation() {
 		c.used(d.Write)

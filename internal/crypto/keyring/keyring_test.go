@@ -6,6 +6,7 @@ import (
 	"errors"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/redoubtdb/redoubt/internal/crypto/masterkey"
 	"github.com/redoubtdb/redoubt/internal/test/keytest"
@@ -120,6 +121,7 @@ func TestALostKeyIsNamedAndStoredAgain(t *testing.T) {
 }
 
 func TestDecide(t *testing.T) {
+	later := time.Now()
 	under := func(generation uint32, key string) Record {
 		return Record{Generation: generation, Wrapped: masterkey.Wrapped{Key: key}}
 	}
@@ -142,6 +144,12 @@ func TestDecide(t *testing.T) {
 		"one is starting":            {held: under(2, "K"), floor: 1, write: 2},
 		"one has the old master key": {held: under(1, "J"), floor: 1, peer: Peer{MasterKey: "J", Holds: 1}, write: 1, waits: true},
 		"all have the new one":       {held: under(1, "J"), floor: 1, peer: Peer{MasterKey: "K", Holds: 1}, write: 1, advance: true},
+
+		"offline without a key":        {peer: Peer{OfflineUntil: later}, waits: true},
+		"offline before the first key": {held: under(1, "K"), peer: Peer{MasterKey: "K", OfflineUntil: later}, waits: true},
+		"offline with the old key":     {held: under(1, "J"), floor: 1, peer: Peer{MasterKey: "J", Holds: 1, OfflineUntil: later}, write: 1, waits: true},
+		"offline and can unwrap":       {held: under(2, "K"), floor: 1, peer: Peer{MasterKey: "K", Holds: 1, OfflineUntil: later}, write: 2},
+		"offline and cannot":           {held: under(2, "K"), floor: 1, peer: Peer{MasterKey: "K", Holds: 1, Failing: true, OfflineUntil: later}, write: 1, waits: true},
 	} {
 		d := Decide(State{MasterKey: "K", Held: c.held, Floor: c.floor, Readable: !c.older, Peers: []Peer{c.peer}})
 		if d.Write != c.write || d.Advance != c.advance || (d.Waits != "") != c.waits {
