@@ -18,6 +18,9 @@ import (
 // be committed; the lease bounds it too.
 const drainFor = 5 * time.Second
 
+// settleFor bounds how long it then waits for replicas, if clients use WAIT.
+const settleFor = 100 * time.Millisecond
+
 // errHandover ends a term because somebody asked for it.
 var errHandover = errors.New("node: planned failover")
 
@@ -149,6 +152,9 @@ func (n *Node) drain(p *leadership) {
 	if err := p.appender.Drain(ctx); err != nil {
 		n.log.Warn("planned failover: some executed writes could not be committed", "err", err)
 	}
+	ctx, stop := context.WithTimeout(ctx, settleFor)
+	defer stop()
+	n.engine.Acks.Settle(ctx, p.appender.Committed())
 }
 
 // stopWriting refuses further writes. A command that takes its time and can stop is told to.

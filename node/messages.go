@@ -2,6 +2,7 @@ package node
 
 import (
 	"context"
+	"encoding/binary"
 	"errors"
 	"time"
 
@@ -84,7 +85,7 @@ func (n *Node) hearFrom(ctx context.Context, t relay.Target) error {
 	defer ended()
 	defer n.hearingStream(t.Key)()
 	err = channel.Pass(nc, channel.Passed{
-		Epoch: channel.NoTerm, Messages: t.Epoch, Markers: req.Markers, After: req.After,
+		Epoch: channel.NoTerm, Messages: t.Epoch, Markers: req.Markers, After: req.After, Acks: true,
 		Client: nc.LocalAddr().String(), Local: nc.RemoteAddr().String(),
 	})
 	if err != nil {
@@ -95,7 +96,7 @@ func (n *Node) hearFrom(ctx context.Context, t relay.Target) error {
 	}
 	go func() {
 		if t.Over(ctx) == nil {
-			_ = nc.SetReadDeadline(time.Now().Add(lastMessages))
+			_ = nc.SetDeadline(time.Now().Add(lastMessages))
 		}
 	}()
 	rd := resp.NewReader(resp.Limits{})
@@ -108,7 +109,10 @@ func (n *Node) hearFrom(ctx context.Context, t relay.Target) error {
 		case !ok:
 			err = rd.Fill(nc)
 		default:
-			err = n.engine.HearMessage(ctx, told)
+			if err = n.engine.HearMessage(ctx, told); err == nil && engine.WantsAck(told) {
+				// After an error, the last messages of the term may still be there to read.
+				_, _ = nc.Write(binary.BigEndian.AppendUint64(nil, n.engine.AppliedSeq()))
+			}
 		}
 		if err != nil {
 			return err

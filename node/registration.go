@@ -8,6 +8,7 @@ import (
 
 	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/storage/level"
+	"github.com/redoubtdb/redoubt/node/internal/acks"
 )
 
 // registerEvery is how often a node says how far it has come, if it has.
@@ -17,6 +18,7 @@ const registerEvery = time.Second
 func (n *Node) watchPeers(ctx context.Context) error {
 	return n.shard.WatchPeers(ctx, func(all []etcdfence.NodeInfo) {
 		peers := n.others(all)
+		n.engine.Acks.SetReplicas(registeredPositions(peers))
 		n.peers.Store(&peers)
 		n.placement.sharded.Store(slices.ContainsFunc(all, func(i etcdfence.NodeInfo) bool { return i.Shard != n.cfg.Shard }))
 		n.rollCall.saw(peers) // after that: outrun goes by peers
@@ -29,6 +31,17 @@ func (n *Node) watchPeers(ctx context.Context) error {
 		n.leader.Wake() // its key may be known now
 		n.considerHandover()
 	})
+}
+
+// registeredPositions leaves out the position of a node that is loading, which may yet discard its data.
+func registeredPositions(peers []etcdfence.NodeInfo) []acks.Replica {
+	replicas := make([]acks.Replica, len(peers))
+	for i, p := range peers {
+		if replicas[i].Key = p.Key; p.Role == RoleReplica.String() {
+			replicas[i].Applied = p.Applied
+		}
+	}
+	return replicas
 }
 
 // others are the shard's other nodes, by id.

@@ -276,3 +276,19 @@ func TestPassedClientsAreJudged(t *testing.T) {
 		t.Error("a stranger may bring clients")
 	}
 }
+
+func TestHalfCloseAtEveryPort(t *testing.T) {
+	t.Parallel()
+	first, second := relayed(t, nil)
+	for _, addr := range []string{first.Addr(), primaryPort(first), primaryPort(second)} {
+		c := commandtest.Whisper(t, addr)
+		c.Send("SET k v")
+		if err := c.Conn.(interface{ CloseWrite() error }).CloseWrite(); err != nil {
+			t.Fatal(err)
+		}
+		if got := c.Reply(); got != "+OK" {
+			t.Errorf("%s: %q", addr, got)
+		}
+		c.Gone()
+	}
+}

@@ -38,6 +38,6 @@ var summaries = map[string]string{
 	"snapshot|read":       "Returns the next piece of the data as an RDB file",
 	"sync":                "Fails: there is no replication stream",
 	"time":                "Returns the server's time",
-	"wait":                "Waits until the writes before it are committed",
-	"waitaof":             "Waits until the writes before it are committed",
+	"wait":                "Waits until replicas have applied the writes before it",
+	"waitaof":             "Waits until replicas have applied the writes before it",
 }

@@ -68,61 +68,46 @@ func (a *Admin) linkState(r Replication) string {
 	return "connected"
 }
 
-// wait answers WAIT. Every acknowledged write is on the quorum's disks already;
-// what is left to wait for is the commit of what this node has executed. The
-// answer is the number of replica nodes that are there to take over.
+// wait answers WAIT with the number of replicas that have applied the client's writes.
 func wait(x *command.Ctx) {
-	if _, ok := x.Int(1); !ok {
+	want, ok := x.Int(1)
+	if !ok {
 		return
 	}
-	if !waitTimeout(x, 2) {
+	until, ok := x.TimeoutMillis(2)
+	if !ok {
 		return
 	}
-	a := of(x)
-	if a.engine.Role() != engine.Primary {
+	if of(x).engine.Role() != engine.Primary {
 		x.Out.Error("ERR WAIT cannot be used with replica instances. Please also note that since Redis 4.0 if a replica is configured to be writable (which is not the default) writes to replicas are just local and are not propagated.")
 		return
 	}
-	a.engine.WaitForAll()
-	x.Out.Int(int64(len(a.node.Replication().Replicas)))
+	engine.AwaitReplicas(x, want, until, (*resp.Writer).Int)
 }
 
-// waitAOF answers WAITAOF of Redis 7.2. The log is what an append-only file is there: this
-// node's is durable once what it has executed is committed, and then so is that of every
-// replica, which is the same one.
+// waitAOF answers WAITAOF of Redis 7.2. The log takes the place of the append-only file. The reply waits for the
+// commit, and replicas apply only committed entries.
 func waitAOF(x *command.Ctx) {
 	if _, ok := x.IntRange(1, 0, 1, "ERR value is out of range, value must between 0 and 1"); !ok {
 		return
 	}
-	if _, ok := x.IntRange(2, 0, math.MaxInt64, command.ErrNotPositive); !ok {
+	want, ok := x.IntRange(2, 0, math.MaxInt64, command.ErrNotPositive)
+	if !ok {
 		return
 	}
-	if !waitTimeout(x, 3) {
+	until, ok := x.TimeoutMillis(3)
+	if !ok {
 		return
 	}
-	a := of(x)
-	if a.engine.Role() != engine.Primary {
+	if of(x).engine.Role() != engine.Primary {
 		x.Out.Error("ERR WAITAOF cannot be used with replica instances. Please also note that writes to replicas are just local and are not propagated.")
 		return
 	}
-	a.engine.WaitForAll()
-	x.Out.Array(2)
-	x.Out.Int(1)
-	x.Out.Int(int64(len(a.node.Replication().Replicas)))
-}
-
-// waitTimeout judges argument i, a timeout, which is never met: a commit that does not
-// come ends the connection. Otherwise the error has been answered.
-func waitTimeout(x *command.Ctx, i int) (ok bool) {
-	timeout, ok := resp.ParseInt(x.Args[i])
-	switch {
-	case !ok:
-		x.Out.Error("ERR timeout is not an integer or out of range")
-	case timeout < 0:
-		x.Out.Error("ERR timeout is negative")
-		ok = false
-	}
-	return ok
+	engine.AwaitReplicas(x, want, until, func(out *resp.Writer, replicas int64) {
+		out.Array(2)
+		out.Int(1)
+		out.Int(replicas)
+	})
 }
 
 func infoReplication(w *infoWriter, a *Admin, v *engine.View) {

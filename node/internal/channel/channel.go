@@ -153,9 +153,10 @@ type Passed struct {
 	State json.RawMessage `json:"state,omitempty"`
 	// Messages is no client, but asks for the messages that are published during a term. Epoch is then NoTerm.
 	Messages int64 `json:"messages,omitempty"`
-	// Markers and After come with Messages; see engine.MessageRequest.
+	// Markers, After and Acks come with Messages; see engine.MessageRequest.
 	Markers bool  `json:"markers,omitempty"`
 	After   int64 `json:"after,omitempty"`
+	Acks    bool  `json:"acks,omitempty"`
 	// Feed is no client either, but asks for messages by channel (package feed). Epoch is then NoTerm.
 	Feed      bool `json:"feed,omitempty"`
 	SameShard bool `json:"same_shard,omitempty"` // comes with Feed

@@ -40,7 +40,8 @@ type blockedClient struct {
 	postponed bool         // by CLIENT PAUSE, after a key has woken it
 	term      *term        // in which the wait began; nil: in none
 	retry     *time.Timer  // see retryAt; may be nil
-	cancel    func()       // ends the search that it waits for, see search.go; nil: it waits for keys
+	cancel    func()       // ends the search that it waits for, see search.go; nil: there is none
+	replicas  *replicaWait // nil, unless the command is WAIT or WAITAOF
 
 	mu     sync.Mutex
 	over   bool    // nobody may serve it any more
@@ -205,6 +206,9 @@ func (e *Engine) runAgain(b *blockedClient) error {
 func (e *Engine) resolve(b *blockedClient, a *Answer) {
 	e.unblock(b)
 	a.Batch = e.answering(time.Time{})
+	if b.cmd.Flags&command.Write != 0 {
+		b.s.wrote = e.Executed()
+	}
 	if !a.Moves {
 		b.s.silence(a.out, 0)
 	}
@@ -228,6 +232,9 @@ func (e *Engine) unblock(b *blockedClient) {
 	if b.cancel != nil {
 		b.cancel()
 	}
+	if b.replicas != nil {
+		b.replicas.Stop()
+	}
 	if b.s.blocked == b {
 		b.s.blocked = nil
 	}
@@ -247,7 +254,13 @@ func (e *Engine) end(b *blockedClient, how ending) {
 	if b.term != nil && b.term != e.term {
 		how = byRole // it cannot be told that nothing came: it may have, elsewhere
 	}
-	if how == byRole && b.s.peer.Cluster || how != byClient && b.cancel != nil {
+	if b.replicas != nil {
+		if a := b.replicas.answer(b, how); a != nil {
+			e.stats.Count(b.cmd, a.out.B)
+			e.resolve(b, a)
+			return
+		}
+	} else if how == byRole && b.s.peer.Cluster || how != byClient && b.cancel != nil {
 		e.retryWait(b)
 		return
 	}

@@ -24,6 +24,8 @@ const (
 	markStart = "S"
 	// markEnd follows the last message of a term. Its channel is the term's epoch.
 	markEnd = "E"
+	// markAck asks the replica to acknowledge the record's entry, see package acks.
+	markAck = "A"
 )
 
 // ErrLastMessage ends a stream that has delivered every message of its term.
@@ -46,19 +48,20 @@ type messageFlow struct {
 
 // MessageRequest is what a replica says when it asks for the stream.
 type MessageRequest struct {
-	Markers bool  // it understands them
-	After   int64 // the epoch whose messages it has delivered completely; 0: none
+	Markers bool   // it understands them
+	After   int64  // the epoch whose messages it has delivered completely; 0: none
+	AckKey  string // its key, if it understands markAck
 }
 
 // TellMessages streams every message that is published here to c, until stop or the end of the
-// term, which ends c. The lock is not held.
-func (e *Engine) TellMessages(c Client, r MessageRequest) (stop func()) {
+// term, which ends c. ack takes the replica's acknowledgements. The lock is not held.
+func (e *Engine) TellMessages(c Client, r MessageRequest) (ack func(seq uint64), stop func()) {
 	s := e.NewSession(0, Peer{}, c)
 	e.Lock()
 	defer e.lock.Unlock()
 	if e.term == nil {
 		c.End(ErrLost)
-		return func() {}
+		return func(uint64) {}, func() {}
 	}
 	if e.messages.replicas == nil {
 		e.messages.replicas = map[*Session]MessageRequest{}
@@ -67,12 +70,21 @@ func (e *Engine) TellMessages(c Client, r MessageRequest) (stop func()) {
 	if r.Markers {
 		e.startStream(s, r.After)
 	}
-	return func() {
+	remove := func() {
 		e.Lock()
 		defer e.lock.Unlock()
 		delete(e.messages.replicas, s)
 	}
+	if r.AckKey == "" {
+		return func(uint64) {}, remove
+	}
+	request, generation := streamRecord(markAck, nil, nil), e.term.generation
+	stream := e.Acks.Open(r.AckKey, e.term.executed, func(seq uint64) { c.Push(request, seq, generation) })
+	return stream.Ack, func() { stream.Close(); remove() }
 }
+
+// WantsAck reports whether a replica must send its position once HearMessage has handled a record.
+func WantsAck(record [][]byte) bool { return string(record[1]) == markAck }
 
 // startStream sends markStart and, if the stream continues the epoch after, the backlog.
 func (e *Engine) startStream(s *Session, after int64) {
@@ -186,10 +198,10 @@ func (e *Engine) HearMessage(ctx context.Context, told [][]byte) error {
 	}
 	mark, kind := string(told[1]), pubsub.Kind(told[1][0]-'0')
 	seq, err := strconv.ParseUint(string(told[0]), 10, 64)
-	if err != nil || kind != pubsub.Channel && kind != pubsub.Shard && mark != markStart && mark != markEnd {
+	if err != nil || kind != pubsub.Channel && kind != pubsub.Shard && mark != markStart && mark != markEnd && mark != markAck {
 		return fmt.Errorf("a message of kind %q after entry %q", told[1], told[0])
 	}
-	if err := e.awaitApplied(ctx, seq); err != nil {
+	if err := e.awaitApplied(ctx, seq); err != nil || mark == markAck {
 		return err
 	}
 	e.Lock()

@@ -130,8 +130,12 @@ func (e *Engine) Run(s *Session, out *resp.Writer, args [][]byte) (Ran, error) {
 	if t := s.tracking; t != nil && s.tx == nil && !isAbout(cmd, "client") {
 		t.caching = false // it was for this one
 	}
+	wrote := e.admission.granted() || !e.unit.Empty() // a write without effect relies on earlier ones
 	if ran.Seq, err = e.endUnit(); err != nil {
 		return ran, fmt.Errorf("%w: %w", ErrLost, err)
+	}
+	if wrote {
+		s.wrote = e.Executed()
 	}
 	switch {
 	case e.aborted != nil && cmd.Flags&command.RunQueue != 0:

@@ -73,6 +73,7 @@ type Session struct {
 	state
 	lastCommand *command.Command // nil: none yet
 	lastActive  time.Duration    // as created
+	wrote       uint64           // the entry of its last write, for WAIT
 	over        atomic.Bool      // the conversation ends with the last reply
 	noEvict     atomic.Bool      // CLIENT NO-EVICT ON
 
@@ -81,7 +82,6 @@ type Session struct {
 	blocked, waited  *blockedClient
 	detached         *Subscriptions  // that must continue on the next primary
 	interrupted      *blockedClient  // a wait that must continue on another node
-	requeued         int             // commands that were answered QUEUED on another node and are yet to be queued here
 	waitMemory       atomic.Int64    // what waiting takes
 	listenMemory     int64           // what listening takes
 	tracking         *tracked        // nil: CLIENT TRACKING is off
@@ -90,6 +90,7 @@ type Session struct {
 	ticket           *fresh.Ticket   // for what it has sent so far; nil: it has none
 	heldUntil        time.Duration   // as created: when the command that is next stops being held; 0: it is not held
 	shardWrite       shardWrite      // nil, unless the session runs one FT command for its coordinator
+	requeued         int32           // commands that were answered QUEUED on another node and are yet to be queued here
 	subscribed       atomic.Bool     // it listens to channels
 	monitors         bool            // MONITOR was sent
 	loud             bool            // the reply leaves whatever CLIENT REPLY says

@@ -163,7 +163,7 @@ func credentialsOf(u *acl.User) string {
 
 // takeProgress moves the client's transaction and watches out of rest.
 func (s *Session) takeProgress(rest *state) (_ *Progress, commands [][][]byte) {
-	p := Progress{Queued: s.requeued}
+	p := Progress{Queued: int(s.requeued)}
 	watching, broken := take(&rest.watching), take(&rest.watchBroken)
 	p.Watching, rest.watchMemory = len(watching) > 0 || broken, 0
 	if rest.reply == replySkip {
@@ -294,7 +294,7 @@ func (s *Session) continueProgress(p *Progress) {
 	if p == nil {
 		return
 	}
-	s.watchBroken, s.requeued = p.Watching, p.Queued
+	s.watchBroken, s.requeued = p.Watching, int32(p.Queued)
 	if p.Multi {
 		s.tx = &transaction{spoiled: p.Spoiled}
 	}

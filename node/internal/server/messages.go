@@ -2,6 +2,7 @@ package server
 
 import (
 	"context"
+	"encoding/binary"
 	"errors"
 	"io"
 	"net"
@@ -15,7 +16,7 @@ import (
 // A replica asks the primary for the messages that are published there, over the channel between nodes. It gets
 // them as requests are sent: the entry of the log that was the last when the message was published, its kind,
 // channel and text (engine.HearMessage). One that does not keep up is cut by the limit for the output of replicas,
-// and asks again.
+// and asks again. In the other direction it sends only acknowledgements: the last entry applied, in 8 big-endian bytes.
 
 // lastWords is how long what is left to be told may take when the term is over.
 const lastWords = time.Second
@@ -32,7 +33,11 @@ func (c *conn) beTold(t *tlsConn, p channel.Passed) error {
 	if refused != "" {
 		return io.EOF
 	}
-	c.onward = func() { c.srv.tellMessages(t, engine.MessageRequest{Markers: p.Markers, After: p.After}) }
+	req := engine.MessageRequest{Markers: p.Markers, After: p.After}
+	if p.Acks {
+		req.AckKey = channel.PeerKey(t.ConnectionState())
+	}
+	c.onward = func() { c.srv.tellMessages(t, req) }
 	return errMoved
 }
 
@@ -42,15 +47,31 @@ func (s *Server) tellMessages(nc net.Conn, req engine.MessageRequest) {
 	r.out = newOutput(nc, r)
 	defer r.out.close()
 	defer context.AfterFunc(s.ctx, func() { r.out.end(net.ErrClosed) })()
-	defer s.engine.TellMessages(r, req)()
-	_, err := io.Copy(io.Discard, nc)
+	if req.AckKey != "" {
+		r.hungUp = make(chan struct{})
+		defer close(r.hungUp)
+	}
+	ack, stop := s.engine.TellMessages(r, req)
+	defer stop()
+	err := readAcks(nc, ack)
 	s.log.Debug("a node is not told of messages any more", "addr", nc.RemoteAddr(), "err", errors.Join(r.out.over(), err))
+}
+
+func readAcks(r io.Reader, ack func(seq uint64)) error {
+	for b := make([]byte, 8); ; ack(binary.BigEndian.Uint64(b)) {
+		if _, err := io.ReadFull(r, b); err != nil {
+			return err
+		}
+	}
 }
 
 // told is another node as the engine knows it.
 type told struct {
 	srv *Server
 	out *output
+	// hungUp is closed when a replica that acknowledges entries has left; nil for others. End waits for it, because a
+	// late acknowledgement would reset a closed connection and discard the last messages.
+	hungUp chan struct{}
 }
 
 // Push implements engine.Client.
@@ -64,6 +85,12 @@ func (r *told) Push(b []byte, seq, generation uint64) {
 func (r *told) End(err error) bool {
 	r.srv.wg.Go(func() {
 		r.out.drain(lastWords)
+		if r.hungUp != nil {
+			select {
+			case <-r.hungUp:
+			case <-time.After(lastWords):
+			}
+		}
 		r.out.end(err)
 	})
 	return true
