@@ -16,11 +16,20 @@ func flushMode(c *Ctx) (ok bool) {
 	return false
 }
 
+// flushes decides whether a flush is executed and logged, given the numbers of keys without and with hidden ones.
+func (c *Ctx) flushes(visible, stored int, dropsIndexes bool) bool {
+	if c.Mode == Replay {
+		return true // a replay of selected keys may lack those that the primary saw
+	}
+	// Older replicas ignore a flush that finds only hidden keys, so such a flush must leave them.
+	return visible > 0 || stored == 0 && dropsIndexes && !c.timeless() && c.KS.Indexes().Len() > 0
+}
+
 func cmdFlushDB(c *Ctx) {
 	if !flushMode(c) {
 		return
 	}
-	if db := c.db(); db.Len() > 0 {
+	if db := c.db(); c.flushes(db.Len(), db.Stored().Len(), c.DB == 0) {
 		db.Flush()
 		c.Effect(wordFLUSHDB)
 	}
@@ -35,7 +44,11 @@ func cmdFlushAll(c *Ctx) {
 	if !flushMode(c) {
 		return
 	}
-	if c.KS.Len() > 0 {
+	stored := 0
+	for db := range c.KS.NumDBs() {
+		stored += c.KS.DB(db).Stored().Len()
+	}
+	if c.flushes(c.KS.Len(), stored, true) {
 		c.KS.FlushAll()
 		c.Effect(wordFLUSHALL)
 	}
