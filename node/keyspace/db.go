@@ -20,7 +20,9 @@ type store struct {
 	// bySlot says that keys and expires stay empty, and slots has the tables, from the first key on.
 	bySlot bool
 	slots  *slotTables
-	keys   table
+	// readers are those of the running checksums. Every change of a key begins with find, which tells them.
+	readers []*keyReader
+	keys    table
 	// pins keep all other records alive if there is an arena.
 	pins pins
 	// expires holds the very records of keys that have an expiry.
@@ -118,6 +120,9 @@ func (db *DB) Overhead() (keys, expires int64) {
 func (s *store) find(key []byte) (hash uint64, slot **header) {
 	if s.bySlot {
 		hash = slottedHash(key)
+		if len(s.readers) > 0 {
+			s.readEarly(hash, key)
+		}
 		return hash, s.keysOf(hash).find(hash, key)
 	}
 	hash = hashOf(key)

@@ -142,5 +142,6 @@
 // absolute expiry of keys and fields; name and source of libraries) in 32 bytes, independent of order,
 // encodings and process: the lane-wise sum modulo 2^64 of a SHA-256 a key. It guards against mistakes, not
 // against adversaries. Keyspace.RedisDigest and DB.KeyRedisDigest are
-// redis-server's DEBUG DIGEST and DEBUG DIGEST-VALUE.
+// redis-server's DEBUG DIGEST and DEBUG DIGEST-VALUE. All three need data that does not change. A Checksum does not,
+// and therefore every method that changes a value announces the change first (checksum_values.go).
 package keyspace

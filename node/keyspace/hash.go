@@ -91,6 +91,7 @@ func (h *Hash) Set(field, value []byte) (added bool) { return h.SetWithExpiry(fi
 
 // SetWithExpiry is Set and SetExpire in one.
 func (h *Hash) SetWithExpiry(field, value []byte, atMs int64) (added bool) {
+	h.memberWillChange(field)
 	cfg, at := h.home.cfg, fieldExpiry(atMs)
 	timed := at != NoExpire || h.times != nil
 	if h.fields == nil && !packs(max(len(field), len(value)), cfg.HashMaxListpackValue) {
@@ -134,6 +135,7 @@ func (h *Hash) SetWithExpiry(field, value []byte, atMs int64) (added bool) {
 
 // Del removes field and reports whether it was there.
 func (h *Hash) Del(field []byte) bool {
+	h.memberWillChange(field)
 	if h.fields != nil {
 		r := h.fields.take(field)
 		if r != nil {

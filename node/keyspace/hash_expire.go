@@ -99,6 +99,7 @@ func fieldExpiry(at int64) int64 {
 // SetExpire gives field an expiry, in the past or not, which is brought into the range from 1 to
 // MaxFieldExpire; NoExpire removes it. It reports whether field is there.
 func (h *Hash) SetExpire(field []byte, atMs int64) bool {
+	h.memberWillChange(field)
 	at := fieldExpiry(atMs)
 	if h.fields == nil {
 		e, found := packedFind(h.packed, field)
@@ -228,8 +229,11 @@ func (db *DB) ExpiringHashes() int { return db.size(frozen, expiringHashes) }
 func (db *DB) DueHash(nowMs int64) (Ref, bool) {
 	for {
 		first, _, ok := db.hashes.first()
-		if due := ok && first.at < nowMs; !due || !db.exempt(first.r) {
-			return Ref{first.r}, due
+		if !ok || first.at >= nowMs {
+			return Ref{first.r}, false
+		}
+		if !db.exempt(first.r) {
+			return db.Lookup(first.r.keyBytes()) // see store.readers
 		}
 		db.hashes.del(first)
 		db.parked.add(first.at, first.r)

@@ -53,6 +53,7 @@ func (j *JSON) Root() jsondoc.Value { return j.root }
 
 // Edit lets fn change the document, and accounts for its memory.
 func (j *JSON) Edit(fn func(root *jsondoc.Value)) {
+	j.willChange()
 	fn(&j.root)
 	j.reckon()
 }

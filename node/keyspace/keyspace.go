@@ -113,7 +113,7 @@ const maxGrown = 1 << 20
 
 // Keyspace is the data of one node. See the package comment for its rules.
 type Keyspace struct {
-	cfg Config
+	cfg Config // first, see box.keyspace
 	dbs []*DB
 	// detached accounts for objects that are in no database.
 	detached  account
@@ -130,6 +130,8 @@ type Keyspace struct {
 
 	indexes     Indexes
 	indexMemory int64
+
+	readers map[*box]valueReader // of the values that checksums are reading
 
 	// Added, if set, hears of every key that comes to a numbered database. key is valid during the call.
 	Added func(db int, key []byte)

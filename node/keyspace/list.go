@@ -93,6 +93,7 @@ func (l *List) splice(nd *listNode, from, to int, entry []byte, more int) {
 
 // Push adds elements at the front or the back, one after the other.
 func (l *List) Push(front bool, elements ...[]byte) {
+	l.endWillChange(front, 0)
 	l.growing(elements...)
 	for _, e := range elements {
 		l.push(front, e)
@@ -142,6 +143,7 @@ func (l *List) newNode(i int) *listNode { return l.quick.insert(i) }
 
 // Drop removes the n elements at the front or the back; there are so many.
 func (l *List) Drop(front bool, n int) {
+	l.endWillChange(front, n)
 	for n > 0 {
 		i := 0
 		if !front {
@@ -185,6 +187,7 @@ func (l *List) Trim(start, n int) {
 // Rotate moves an element from one end to the other, or back to where it was, as LMOVE
 // does within one list, and returns it.
 func (l *List) Rotate(fromFront, toFront bool) []byte {
+	l.endWillChange(fromFront, 1)
 	it := l.Iterate(fromFront)
 	e, _ := it.Next()
 	if len(e) < large.From {
@@ -205,6 +208,7 @@ func (l *List) Rotate(fromFront, toFront bool) []byte {
 	default:
 		l.splice(nd, nd.offset(nd.n-1), len(nd.b), nil, -1)
 	}
+	l.endWillChange(toFront, 0)
 	l.growing(e)
 	l.push(toFront, e)
 	l.shrunk()
@@ -214,6 +218,7 @@ func (l *List) Rotate(fromFront, toFront bool) []byte {
 
 // Set replaces element i, which is there.
 func (l *List) Set(i int, element []byte) {
+	l.elementWillChange(i)
 	l.growing(element)
 	p := l.locate(i)
 	nd := l.node(p.node)
@@ -235,6 +240,7 @@ func (l *List) Set(i int, element []byte) {
 // Insert puts element before or behind the first one that equals pivot; false when there
 // is none.
 func (l *List) Insert(before bool, pivot, element []byte) bool {
+	l.matchesWillChange(1, pivot)
 	p, found := l.find(pivot)
 	if !found {
 		return false
@@ -255,6 +261,7 @@ func (l *List) Insert(before bool, pivot, element []byte) bool {
 // Remove removes elements that equal element: the first count, the last -count, or all
 // when count is 0. It returns how many.
 func (l *List) Remove(count int, element []byte) int {
+	l.matchesWillChange(count, element)
 	entry := seek(element)
 	skip, left := 0, count
 	switch {

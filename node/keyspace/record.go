@@ -38,6 +38,8 @@ const (
 	flagArena  = 1 << 4 // the record is in its database's arena
 	flagUsage  = 1 << 5 // an inline record that has its key's usage: that of a database's key
 	flagTwin   = 1 << 6 // a large string whose bytes another key may have, too
+
+	flagReading = 1 << 7 // an Object that a Checksum is reading
 )
 
 // usageSize is the number of bytes that the usage of a key takes in an inline record.
@@ -69,6 +71,12 @@ func (b *box) store() *store {
 	}
 	return (*store)(unsafe.Pointer(b.home))
 }
+
+// keyspace is the owner of an object that is, or has been, in a numbered database. A Keyspace begins with its Config.
+func (b *box) keyspace() *Keyspace { return (*Keyspace)(unsafe.Pointer(b.home.cfg)) }
+
+// stringBytes returns the bytes of s, which must not be changed.
+func stringBytes(s string) []byte { return unsafe.Slice(unsafe.StringData(s), len(s)) }
 
 // bigString is a string too long for an inline record.
 type bigString struct {

@@ -112,6 +112,7 @@ func (s *Set) Scan(cursor uint64, count int, fn func(member []byte)) (next uint6
 
 // Remove takes member out and reports whether it was there.
 func (s *Set) Remove(member []byte) bool {
+	s.memberWillChange(member)
 	if s.members != nil {
 		found := s.members.del(member)
 		s.reckon()

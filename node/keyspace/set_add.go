@@ -4,6 +4,7 @@ import "slices"
 
 // Add puts member into the set and reports whether it is new.
 func (s *Set) Add(member []byte) (added bool) {
+	s.memberWillChange(member)
 	cfg := s.home.cfg
 	if s.members == nil && s.width > 0 {
 		if v, ok := parseInt(member); ok {

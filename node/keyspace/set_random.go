@@ -113,6 +113,7 @@ func (s *Set) PopRandom(rng *rand.Rand, n int) [][]byte {
 		return popped
 	}
 	for _, m := range popped {
+		s.memberWillChange(m)
 		s.members.del(m)
 	}
 	s.reckon()
@@ -124,6 +125,7 @@ func (s *Set) popSparse(rng *rand.Rand, n int) [][]byte {
 	popped := make([][]byte, 0, n)
 	for range n {
 		r := s.members.random(rng)
+		s.memberWillChange(r.keyBytes())
 		popped = append(popped, r.keyBytes())
 		s.members.remove(hashOf(r.keyBytes()), r)
 		s.members.drop(r)

@@ -191,7 +191,7 @@ func (db *DB) DeleteFromSlot(hashSlot, most int) (deleted int) {
 		}
 		db.slots.deleteCursor = next
 		for _, h := range found {
-			db.take(slottedHash(h.keyBytes()), h)
+			db.Delete(h.keyBytes())
 		}
 		deleted += len(found)
 	}

@@ -106,6 +106,7 @@ func (s *Stream) AddPacked(id StreamID, args [][]byte, packed *PackedEntry) erro
 	if size > maxStreamBlock {
 		return ErrStreamSize
 	}
+	s.willAdd(id)
 	master, block, ok := s.blocks.last()
 	if ok && s.full(*block, size) {
 		s.replaceBlock(block, block.shrunk())

@@ -79,6 +79,7 @@ func (s *Stream) DestroyGroup(name []byte) bool {
 	if g == nil {
 		return false
 	}
+	g.willBeDestroyed()
 	s.groups.del(name)
 	g.EachConsumer(func(c *StreamConsumer) bool {
 		c.pending.release()
@@ -143,6 +144,7 @@ func (g *StreamGroup) Assign(id StreamID, c *StreamConsumer, time, count int64) 
 
 // put stores a pending entry, in place of any of that ID.
 func (g *StreamGroup) put(id StreamID, p StreamPending) {
+	g.pendingWillChange(id)
 	old := g.pending.get(id)
 	if old == nil || old.consumer != p.consumer {
 		if old != nil {
@@ -179,6 +181,7 @@ func (g *StreamGroup) disown(id StreamID, consumer uint32) {
 
 // remove deletes a pending entry everywhere but at its consumer.
 func (g *StreamGroup) remove(id StreamID) {
+	g.pendingWillChange(id)
 	if g.byTime != nil {
 		g.byTime.del(delivery{g.pending.get(id).Time, id})
 	}

@@ -19,6 +19,7 @@ func (s *Stream) Delete(id StreamID) bool {
 			return true
 		}
 		if e.ID == id {
+			s.willRemove(e)
 			start = e.start
 		}
 		return e.ID.Less(id)
@@ -85,6 +86,7 @@ func (s *Stream) Trim(t StreamTrim) (removed int64) {
 			}
 			break
 		}
+		s.willRemoveBlock(master, *block)
 		s.removeBlock(master)
 		s.length -= uint64(live)
 		removed += live
@@ -122,6 +124,7 @@ func (s *Stream) trimBlock(t StreamTrim, master StreamID, block *streamBlock, go
 			return false
 		}
 		if !e.deleted && (goes == nil || goes(e.ID)) {
+			s.willRemove(e)
 			block.markDeleted(e.start)
 			s.length--
 			removed++

@@ -107,6 +107,7 @@ func (z *ZSet) At(rank int) (member []byte, score float64) {
 // Set gives a member a score, which must not be NaN, and reports whether the member
 // is new.
 func (z *ZSet) Set(member []byte, score float64) (added bool) {
+	z.memberWillChange(member)
 	if score == 0 {
 		score = 0 // not negative
 	}
@@ -138,6 +139,7 @@ func (z *ZSet) Set(member []byte, score float64) (added bool) {
 
 // Del removes a member and reports whether it was there.
 func (z *ZSet) Del(member []byte) bool {
+	z.memberWillChange(member)
 	if z.large != nil {
 		slot := z.large.find(hashOf(member), member)
 		if slot == nil {
@@ -172,6 +174,7 @@ func (z *ZSet) DelRange(rank, count int) {
 		return true
 	})
 	for _, r := range records {
+		z.memberWillChange(r.keyBytes())
 		z.large.del(r)
 	}
 	z.reckon()

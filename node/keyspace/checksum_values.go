@@ -1,0 +1,313 @@
+package keyspace
+
+import (
+	"math"
+
+	"github.com/redoubtdb/redoubt/internal/data/jsondoc"
+)
+
+// A valueReader adds the elements of one value to a Checksum. While a value has one, its methods tell the reader of each
+// element that they are about to change. A value that is deleted or renamed stays intact, and its reader continues.
+type valueReader interface {
+	// read adds elements until the checksum's work reaches limit.
+	read(limit int) (more bool)
+	checksum() *Checksum
+}
+
+// valueSum is what all readers have.
+type valueSum struct {
+	c   *Checksum
+	key uint64 // the hash that those of the elements extend
+}
+
+func (v valueSum) checksum() *Checksum { return v.c }
+
+// reader is nil unless a Checksum is reading the value.
+func (b *box) reader() valueReader {
+	if b.flags&flagReading == 0 {
+		return nil
+	}
+	return b.keyspace().readers[b]
+}
+
+func (c *Checksum) reads(b *box) bool { return b.reader() != nil && b.reader().checksum() == c }
+
+// attach gives a value a reader.
+func (c *Checksum) attach(b *box, r valueReader) {
+	if other := b.reader(); other != nil { // of another Checksum
+		other.read(math.MaxInt)
+	}
+	if c.ks.readers == nil {
+		c.ks.readers = map[*box]valueReader{}
+	}
+	c.ks.readers[b], c.values = r, append(c.values, b)
+	b.flags |= flagReading
+}
+
+// release removes the checksum's reader from a value.
+func (c *Checksum) release(b *box) {
+	if c.reads(b) {
+		b.flags &^= flagReading
+		delete(c.ks.readers, b)
+	}
+}
+
+// addKey adds a key. It adds a compact value at once, and attaches a reader to any other.
+func (c *Checksum) addKey(db int, h *header) {
+	v := valueSum{c, c.extend(mix(uint64(db), uint64(h.typ()), uint64(h.expireAt())), h.keyBytes())}
+	c.sum += v.key
+	switch o := (Ref{h}).Object().(type) {
+	case nil:
+		v.addMember(h.str())
+	case *Hash:
+		if o.fields == nil {
+			o.EachWithExpiry(v.addField)
+		} else {
+			c.attach(&o.box, &tableReader{valueSum: v, typ: TypeHash, table: &o.fields.table})
+		}
+	case *Set:
+		if o.members == nil {
+			o.Each(v.addMember)
+		} else {
+			c.attach(&o.box, &tableReader{valueSum: v, typ: TypeSet, table: &o.members.table})
+		}
+	case *ZSet:
+		if o.large == nil {
+			o.Each(v.addScored)
+		} else {
+			c.attach(&o.box, &tableReader{valueSum: v, typ: TypeZSet, table: &o.large.table})
+		}
+	case *List:
+		c.attach(&o.box, &listReader{valueSum: v, list: o, unread: o.Len()})
+	case *Stream:
+		c.attach(&o.box, newStreamReader(v, o))
+	case *JSON:
+		c.attach(&o.box, &jsonReader{valueSum: v, unread: []jsonPart{{path: v.key, value: o.root}}})
+	default:
+		panic("keyspace: no checksum for a " + h.typ().String())
+	}
+}
+
+// The next three return true so that they can be passed to iterators.
+
+func (v valueSum) addMember(member []byte) bool {
+	v.c.sum += v.c.extend(v.key, member)
+	return true
+}
+
+func (v valueSum) addScored(member []byte, score float64) bool {
+	v.c.sum += v.c.extend(mix(v.key, math.Float64bits(score)), member)
+	return true
+}
+
+func (v valueSum) addField(field, value []byte, expireAt int64) bool {
+	v.c.sum += v.c.extend(v.c.extend(mix(v.key, uint64(expireAt)), field), value)
+	return true
+}
+
+// tableReader reads a hash, set or sorted set in its table form.
+type tableReader struct {
+	valueSum
+	typ    Type
+	table  *table
+	cursor uint64
+	early  map[string]struct{} // members after the cursor that were added, or found absent, out of turn
+}
+
+func (r *tableReader) add(h *header) {
+	switch r.typ {
+	case TypeHash:
+		r.addField(h.keyBytes(), h.str(), h.expireAt())
+	case TypeZSet:
+		r.addScored(h.keyBytes(), scoreOf(h))
+	default:
+		r.addMember(h.keyBytes())
+	}
+}
+
+func (r *tableReader) read(limit int) bool {
+	visit := func(h *header) {
+		// A table that has shrunk returns members again.
+		if _, early := r.early[string(h.keyBytes())]; !early && !passed(r.cursor, hashOf(h.keyBytes())) {
+			r.add(h)
+		}
+	}
+	for ; r.c.work < limit; r.c.work += elementWork {
+		if r.cursor = r.table.scan(r.cursor, 1, visit); r.cursor == 0 {
+			return false
+		}
+	}
+	return true
+}
+
+// memberWillChange precedes adding, changing or removing a member of a hash, set or sorted set.
+func (b *box) memberWillChange(member []byte) {
+	if b.flags&flagReading != 0 {
+		b.readMemberEarly(member)
+	}
+}
+
+func (b *box) readMemberEarly(member []byte) {
+	r := b.reader().(*tableReader)
+	hash := hashOf(member)
+	if _, early := r.early[string(member)]; early || passed(r.cursor, hash) {
+		return
+	}
+	if r.early == nil {
+		r.early = map[string]struct{}{}
+	}
+	r.early[string(member)] = struct{}{}
+	if found := r.table.find(hash, member); found != nil {
+		r.add(*found)
+	}
+}
+
+// listReader reads a list. The unread elements are consecutive. Their place is kept as a distance from the end that
+// the last change did not touch.
+type listReader struct {
+	valueSum
+	list     *List
+	first    int // the index that the first unread element had at the start
+	unread   int
+	distance int
+	fromBack bool
+	early    map[int]struct{} // replaced elements, by their index at the start
+}
+
+// start is the present index of the first unread element.
+func (r *listReader) start() int {
+	if r.fromBack {
+		return r.list.Len() - r.distance - r.unread
+	}
+	return r.distance
+}
+
+// add adds up to n unread elements after the first skip ones, and returns how many.
+func (r *listReader) add(skip, n, limit int) (added int) {
+	if n <= 0 {
+		return 0
+	}
+	for it := r.list.From(r.start() + skip); added < n && r.c.work < limit; added++ {
+		element, _ := it.Next()
+		index := r.first + skip + added
+		if _, early := r.early[index]; !early {
+			r.c.sum += r.c.extend(mix(r.key, uint64(index)), element)
+		}
+	}
+	return added
+}
+
+// readFront reads up to n unread elements from their front.
+func (r *listReader) readFront(n, limit int) {
+	after := r.list.Len() - r.start() - r.unread
+	n = r.add(0, min(n, r.unread), limit)
+	r.first, r.unread, r.distance, r.fromBack = r.first+n, r.unread-n, after, true
+}
+
+func (r *listReader) read(limit int) bool {
+	r.readFront(r.unread, limit)
+	return r.unread > 0
+}
+
+// endWillChange precedes a change that leaves all but the n elements at one end as they are.
+func (l *List) endWillChange(front bool, n int) {
+	if l.flags&flagReading != 0 {
+		l.readEndEarly(front, n)
+	}
+}
+
+func (l *List) readEndEarly(front bool, n int) {
+	r := l.reader().(*listReader)
+	start := r.start()
+	if front {
+		r.readFront(n-start, math.MaxInt)
+		return
+	}
+	stay := min(r.unread, max(0, l.Len()-n-start))
+	r.add(stay, r.unread-stay, math.MaxInt)
+	r.unread, r.distance, r.fromBack = stay, start, false
+}
+
+// matchesWillChange precedes a change at or next to the elements that Remove would remove.
+func (l *List) matchesWillChange(count int, element []byte) {
+	if l.flags&flagReading == 0 {
+		return
+	}
+	front, reach, found := count >= 0, 0, 0
+	l.Search(element, front, l.Len(), func(i int) bool {
+		if reach, found = i+1, found+1; !front {
+			reach = l.Len() - i
+		}
+		return found != count && found != -count
+	})
+	l.readEndEarly(front, reach)
+}
+
+// elementWillChange precedes the replacement of element i.
+func (l *List) elementWillChange(i int) {
+	r, reading := l.reader().(*listReader)
+	if !reading || i < r.start() || i >= r.start()+r.unread {
+		return
+	}
+	if r.early == nil {
+		r.early = map[int]struct{}{}
+	}
+	r.add(i-r.start(), 1, math.MaxInt)
+	r.early[r.first+i-r.start()] = struct{}{}
+}
+
+// jsonReader reads a document.
+type jsonReader struct {
+	valueSum
+	unread []jsonPart // a stack
+	cloned bool       // unread shares nothing with the document that could change
+	text   []byte
+}
+
+// jsonPart is a value in a document.
+type jsonPart struct {
+	path  uint64 // a hash of its location
+	value jsondoc.Value
+	next  int // the first unread element of a large array
+}
+
+// jsonPiece is the size up to which a part of a document is hashed as its text.
+const jsonPiece = 64 << 10
+
+func (r *jsonReader) read(limit int) bool {
+	for len(r.unread) > 0 && r.c.work < limit {
+		p := r.unread[len(r.unread)-1]
+		r.unread = r.unread[:len(r.unread)-1]
+		switch {
+		case p.value.Size() <= jsonPiece:
+			r.text = p.value.Append(r.text[:0]) // never large, so it can be reused
+			r.c.sum += r.c.extend(p.path, r.text)
+			r.c.work += 16 * len(r.text) // formatting is much slower than hashing
+		case p.value.Kind() == jsondoc.String:
+			r.c.sum += r.c.extend(mix(p.path, uint64(jsondoc.String)), stringBytes(p.value.Str()))
+		case p.value.Kind() == jsondoc.Object:
+			for name, child := range p.value.Members() {
+				p.path = r.c.extend(p.path, stringBytes(name)) // so the order of members counts
+				r.unread = append(r.unread, jsonPart{path: mix(p.path, uint64(jsondoc.Object)), value: child})
+			}
+		default:
+			if child, ok := p.value.Index(p.next); ok {
+				p.next++
+				r.unread = append(r.unread, p, jsonPart{path: mix(p.path, uint64(jsondoc.Array), uint64(p.next)), value: child})
+			}
+		}
+	}
+	return len(r.unread) > 0
+}
+
+// willChange precedes an edit. The reader continues on a clone, which shares the document's packed parts.
+func (j *JSON) willChange() {
+	if r, reading := j.reader().(*jsonReader); reading && !r.cloned {
+		for i := range r.unread {
+			if v := r.unread[i].value; v.IsContainer() {
+				r.unread[i].value = v.Clone()
+			}
+		}
+		r.cloned = true
+	}
+}
