@@ -3,6 +3,7 @@ package node
 import (
 	"context"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/redoubtdb/redoubt/etcdfence"
@@ -20,6 +21,8 @@ type slotMetrics struct {
 	sample slotSample
 	moves  map[string]trackedMove // by request; nil until the term has read them
 	aborts uint64
+
+	mismatches atomic.Uint64
 }
 
 // slotSample describes the shard's slots during one interval.
@@ -78,6 +81,7 @@ func (m *slotMetrics) register(r readings) {
 		defer m.mu.Unlock()
 		return m.aborts
 	})
+	r.counter("move_mismatches_total", "Moves from this primary's shard that were aborted because the copy differed from its data.", m.mismatches.Load)
 }
 
 // stalled returns the seconds since each move last advanced, by request.

@@ -40,6 +40,7 @@ func (n *Node) moveSlots(ctx context.Context, p *leadership) {
 	err := migrate.Run(ctx, migrate.Config{
 		Shard: n.cfg.Shard, Engine: n.engine, Cluster: n.shard.Cluster, Term: p.term, Source: n.moveSource, Logger: n.log,
 		Requests: track,
+		Mismatch: func() { n.metrics.slots.mismatches.Add(1) },
 		Crowded: func() bool {
 			h := p.headUse()
 			return h.committed+h.queued > h.limit/2

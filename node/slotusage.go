@@ -15,7 +15,7 @@ func (n *Node) reportSlots() *insight.SlotUsage {
 	for _, u := range n.engine.SlotUsage() {
 		r.Slots.Add(u.Slot)
 		r.Keys += u.Keys
-		r.Memory, r.Commands = append(r.Memory, u.Memory), append(r.Commands, u.Commands)
+		r.Memory, r.Commands = append(r.Memory, u.Memory+u.Indexes), append(r.Commands, u.Commands)
 	}
 	return r
 }

@@ -94,6 +94,32 @@ func (u *Unit) Reset() {
 	}
 }
 
+// Effects decodes the unit without copying its arguments, which are valid until the unit changes.
+func (u *Unit) Effects() []Effect {
+	var d decoder
+	parts := u.parts
+	next := func() *decoder { // no number or argument spans two parts
+		if len(d.rest) == 0 {
+			if d.rest = u.buf; len(parts) > 0 {
+				d.rest, parts = parts[0], parts[1:]
+			}
+		}
+		return &d
+	}
+	effects := make([]Effect, u.n)
+	for i := range effects {
+		db := next().uvarint()
+		args := make([][]byte, next().uvarint())
+		for j := range args {
+			n := next().uvarint()
+			rest := next().rest
+			args[j], d.rest = rest[:n:n], rest[n:]
+		}
+		effects[i] = Effect{DB: int(db &^ expiredBit), Args: args, Expired: db&expiredBit != 0}
+	}
+	return effects
+}
+
 // AppendTo appends the unit to an entry's payload.
 func (u *Unit) AppendTo(payload []byte) []byte { return u.appendAfter(payload, &Origin{}) }
 

@@ -252,6 +252,19 @@ groups:
             reshard --resume`.
           runbook: docs/operating/monitoring.md#redoubtmovestuck
 
+      - alert: RedoubtMoveMismatch
+        expr: |
+          sum by (namespace, cluster, shard) (
+            increase(redoubt_move_mismatches_total[1h]) + on (job, instance, cluster, node) group_left (shard) 0 * redoubt:role
+          ) > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "A copy of slots from shard {{ $labels.shard }} of {{ $labels.cluster }} differed from its primary's data"
+          description: >-
+            The move was aborted, and the shard still serves the slots. Do not restart its nodes before you have
+            compared them with each other and with the log.
+          runbook: docs/operating/monitoring.md#redoubtmovemismatch
+
       - alert: RedoubtMovesAborted
         expr: |
           sum by (namespace, cluster, shard) (

@@ -73,6 +73,17 @@ func ChangesDatabases(args [][]byte) bool {
 	return slices.ContainsFunc([]string{"FLUSHALL", "FLUSHDB", "SWAPDB"}, func(name string) bool { return EqualFold(args[0], name) })
 }
 
+// SeparableBy returns the number of arguments per key of an effect whose keys do not depend on each other, and otherwise 0.
+func SeparableBy(args [][]byte) int {
+	switch {
+	case EqualFold(args[0], "DEL"):
+		return 1
+	case EqualFold(args[0], "MSET"):
+		return 2
+	}
+	return 0
+}
+
 // EffectSlots yields the slot of each key that an effect reads or writes.
 func (t *Table) EffectSlots(args [][]byte) iter.Seq[int] {
 	return func(yield func(int) bool) {

@@ -581,6 +581,22 @@ tests:
         eval_time: 12m
         exp_samples: [{labels: '{cluster="bad",shard="1"}', value: 1}]
 
+  - name: MoveMismatch
+    interval: 1m
+    input_series:
+      - {series: 'redoubt_role{job="redoubt",instance="bad-b",cluster="bad",node="b"}', values: 1x90}
+      - {series: 'redoubt_node_info{job="redoubt",instance="bad-b",cluster="bad",node="b",shard="1"}', values: 1x90}
+      - {series: 'redoubt_move_mismatches_total{job="redoubt",instance="bad-b",cluster="bad",node="b"}', values: 0x30 1x50}
+      - {series: 'redoubt_role{job="redoubt",instance="good-a",cluster="good",node="a"}', values: 1x90}
+      - {series: 'redoubt_node_info{job="redoubt",instance="good-a",cluster="good",node="a",shard="0"}', values: 1x90}
+      - {series: 'redoubt_move_mismatches_total{job="redoubt",instance="good-a",cluster="good",node="a"}', values: 0x90}
+    promql_expr_test:
+      - expr: group by (cluster, shard) (ALERTS{alertname="RedoubtMoveMismatch",alertstate="firing"})
+        eval_time: 30m
+      - expr: group by (cluster, shard) (ALERTS{alertname="RedoubtMoveMismatch",alertstate="firing"})
+        eval_time: 31m
+        exp_samples: [{labels: '{cluster="bad",shard="1"}', value: 1}]
+
   - name: MovesAborted
     interval: 1m
     input_series:

@@ -7,7 +7,7 @@
 //	source                                 target
 //	Copying    serves the slots            Copying    copies the keys as of one source position
 //	                                       Following  applies the source's log from there
-//	                                       CaughtUp   has reached its end once
+//	                                       CaughtUp   has reached its end once; both compare their values (Comparison)
 //	Fenced     holds requests              Ready      has applied the fence; holds requests
 //	Released   redirects, keeps the keys   Acquired   serves the slots
 //	                                       Settled    Acquired is in object storage

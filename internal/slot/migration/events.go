@@ -1,8 +1,6 @@
 package migration
 
 import (
-	"fmt"
-
 	"github.com/redoubtdb/redoubt/internal/base/broken"
 	"github.com/redoubtdb/redoubt/internal/slot"
 )
@@ -39,9 +37,12 @@ func (s *State) Advance(m *Move, from, to Position) *State {
 func (s *State) Reached(m *Move, source Phase, keys Keys) *State {
 	switch {
 	case source == Fenced:
-		return s.change(m, Ready, func(_ *State, m *Move) { m.Digest = keys.Digest(&m.Slots) })
+		return s.change(m, Ready, func(_ *State, m *Move) {
+			m.Digest = keys.Digest(&m.Slots)
+			m.Comparison, _ = keys.Comparison(m)
+		})
 	case s.Find(m).Phase == Following:
-		return s.change(m, CaughtUp, nil)
+		return s.change(m, CaughtUp, func(next *State, m *Move) { m.Comparison.Round = next.Steps })
 	}
 	return s
 }
@@ -52,13 +53,13 @@ func (s *State) Drop(m *Move, f Failure) *State { return s.fail(m, Dropped, f) }
 // Flushed gives up the moves that a flush has interrupted. It returns s if there are none. A move that
 // is Ready continues: the flush has left its keys (Kept).
 func (s *State) Flushed() *State {
-	f := Failure{fmt.Sprintf("shard %d was flushed", s.Number), true}
+	f := retry("shard %d was flushed", s.Number)
 	return s.giveUp(f, func(m *Move) bool { return m.Phase != Ready })
 }
 
 // Written aborts the moves whose fence a write to some slots has passed. It returns s if there are none.
 func (s *State) Written(slots *slot.Set) *State {
-	f := Failure{"a command wrote to a key that it had not declared while its slot was being handed over", true}
+	f := retry("a command wrote to a key that it had not declared while its slot was being handed over")
 	return s.giveUp(f, func(m *Move) bool { return m.Phase == Fenced && !m.Slots.Intersect(*slots).Empty() })
 }
 

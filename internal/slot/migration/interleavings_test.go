@@ -18,6 +18,8 @@ var (
 var scenarios = []scenario{
 	failovers,
 	timeouts,
+	{name: "a failover to an older version", shards: 2, requests: oneMove, budget: budget{crashes: 1}, mixed: true},
+	{name: "a failover from an older version", shards: 2, requests: oneMove, budget: budget{crashes: 1}, older: true, mixed: true},
 	{name: "a cancellation", shards: 2, requests: oneMove, budget: budget{writes: 1, cancels: 1, timeouts: 1}},
 	{name: "a stale coordinator", shards: 2, requests: oneMove, budget: budget{writes: 1, replays: 2}},
 	{name: "flushes", shards: 2, requests: oneMove, budget: budget{writes: 1, flushes: 1}},
@@ -49,5 +51,17 @@ func TestInterleavings(t *testing.T) {
 				t.Error("no move was completed")
 			}
 		})
+	}
+}
+
+func TestNoInterleavingReleasesACopyThatDiffers(t *testing.T) {
+	for _, checksum := range []string{"values", "effects"} {
+		m := &model{scenario: scenario{shards: 2, requests: oneMove, budget: budget{crashes: 1}, corrupt: checksum}}
+		if _, violation := m.search(); violation != "" {
+			t.Fatal(violation)
+		}
+		if m.phases[Released] || m.phases[Fenced] != (checksum == "effects") {
+			t.Errorf("with different %s, the shards have reached %v", checksum, m.phases)
+		}
 	}
 }

@@ -40,8 +40,13 @@ type modelShard struct {
 	epoch, base                 uint8
 	written                     [modelSlots]bool // by a unit that is not committed
 	// read is the position that the job of an incoming move has in memory; 0: it has none.
-	read [modelSlots]uint8
+	read   [modelSlots]uint8
+	rounds [modelSlots]modelRound
+	older  bool // the primary's version compares no values
 }
+
+// modelRound is what a primary has in memory of a comparison.
+type modelRound struct{ round, peer uint8 }
 
 type modelRequest struct {
 	present, cancelled bool
@@ -77,6 +82,10 @@ type scenario struct {
 	// prompt: shards read publications and report without delay, which keeps a large scenario small enough.
 	prompt   bool
 	extended bool
+	// older: the first primaries compare no values. mixed: each failover changes that.
+	older, mixed bool
+	// corrupt names the checksum that differs between the shards, so that no move may complete.
+	corrupt string
 }
 
 func request(id string, slot1, source, target int) Request {
@@ -124,7 +133,7 @@ func slotOfMove(m *Move) int {
 	return 1
 }
 
-// presence implements Keys. As in the engine, the digest tells only which keys exist.
+// presence is a part of Keys. As in the engine, the digest tells only which keys exist.
 type presence [modelSlots]bool
 
 func (i *image) presence() (p presence) {
@@ -137,12 +146,67 @@ func (i *image) presence() (p presence) {
 func (p presence) Digest(s *slot.Set) string { return fmt.Sprint(p.Empty(s)) }
 func (p presence) Empty(s *slot.Set) bool    { return !(s.Has(0) && p[0] || s.Has(1) && p[1]) }
 
+// modelKeys implements Keys.
+type modelKeys struct {
+	presence
+	rounds  [modelSlots]modelRound
+	older   bool
+	corrupt string
+}
+
+func (m *model) keys(w *world, i int) modelKeys {
+	s := &w.shards[i]
+	return modelKeys{s.executed.presence(), s.rounds, s.older, strings.Repeat(m.corrupt, i)}
+}
+
+func (k modelKeys) Comparison(m *Move) (Comparison, bool) {
+	r := k.rounds[slotOfMove(m)]
+	c := Comparison{Round: uint64(r.round), Peer: uint64(r.peer)}
+	if r.peer != 0 {
+		c.Values, c.Effects = fmt.Sprint(k.corrupt == "values"), fmt.Sprint(k.corrupt == "effects")
+	}
+	return c, r.round != 0 || k.older
+}
+
+// asRead returns a state as a shard's primary has it: an older one drops the comparisons.
+func (m *model) asRead(s *modelShard, state uint16) uint16 {
+	if !s.older {
+		return state
+	}
+	return m.event(eventKey{state: state, what: "older"}, func(st *State) *State {
+		next := st.edit()
+		next.Steps--
+		for i := range next.Records {
+			next.Records[i].Comparison = Comparison{}
+		}
+		return next
+	})
+}
+
+// execute changes a shard's state, and opens and closes rounds as the engine does.
+func (m *model) execute(s *modelShard, state uint16) {
+	if state == s.executed.state {
+		return
+	}
+	before, rounds := m.states[s.executed.state], s.rounds
+	s.executed.state, s.rounds = m.asRead(s, state), [modelSlots]modelRound{}
+	st := m.states[s.executed.state]
+	for i := range st.Records {
+		switch move := &st.Records[i]; {
+		case st.Steps != before.Steps && st.Opens(move):
+			s.rounds[slotOfMove(move)] = modelRound{uint8(move.Comparison.Round), uint8(move.Comparison.Peer)}
+		case before.Find(move) != nil && before.Find(move).Phase == move.Phase:
+			s.rounds[slotOfMove(move)] = rounds[slotOfMove(move)]
+		}
+	}
+}
+
 // stepKey is all that a shard's decisions depend on.
 type stepKey struct {
 	state, sealed uint16
 	view          [modelShards]uint16
 	requests      [2]modelRequest
-	keys          presence
+	keys          modelKeys
 	epoch         uint8
 	overdue       bool
 	report        int8 // the request to report on, plus 1; 0: take a step
@@ -150,7 +214,7 @@ type stepKey struct {
 
 func (m *model) decide(w *world, i int, overdue bool, report int) uint16 {
 	s := &w.shards[i]
-	k := stepKey{s.executed.state, s.sealed.state, s.view, w.requests, s.executed.presence(), s.epoch, overdue, int8(report)}
+	k := stepKey{s.executed.state, s.sealed.state, s.view, w.requests, m.keys(w, i), s.epoch, overdue, int8(report)}
 	if result, known := m.steps[k]; known {
 		return result
 	}
@@ -161,7 +225,7 @@ func (m *model) decide(w *world, i int, overdue bool, report int) uint16 {
 	}
 	for j := range m.shards {
 		if v.Shards = append(v.Shards, j); j != i {
-			v.Peers[j] = m.states[k.view[j]]
+			v.Peers[j] = m.states[m.asRead(s, k.view[j])]
 		}
 	}
 	result := k.state
@@ -210,7 +274,7 @@ func (m *model) progress(w world, do func(action, world)) {
 				do(action{what, i}, next)
 			}
 		}
-		try("steps", func(w *world, s *modelShard) { s.executed.state = m.decide(w, i, false, 0) })
+		try("steps", func(w *world, s *modelShard) { m.execute(s, m.decide(w, i, false, 0)) })
 		try("commits", func(w *world, _ *modelShard) { w.commit(i) })
 		try("seals", func(w *world, _ *modelShard) { w.seal(i) })
 		try("publishes", func(_ *world, s *modelShard) { s.published = s.committed.state })
@@ -232,7 +296,7 @@ func (m *model) progress(w world, do func(action, world)) {
 }
 
 func (m *model) observe(s *modelShard, peer int, state uint16) {
-	if m.states[state].After(m.states[s.view[peer]]) {
+	if m.states[state].Supersedes(m.states[s.view[peer]]) {
 		s.view[peer] = state
 	}
 }
@@ -245,7 +309,7 @@ func (m *model) work(w *world, i, n int, reached bool) {
 	key, history := &s.executed.keys[at], source.keys[at].String()
 	end := len(history) + 1 // a position counts the key's writes
 	change := func(what string, a int, fn func(*State) *State) {
-		s.executed.state = m.event(eventKey{s.executed.state, what, n, a}, fn)
+		m.execute(s, m.event(eventKey{s.executed.state, what, n, a}, fn))
 	}
 	position := func(n int) Position { return Position{Seq: uint64(n)} }
 	switch {
@@ -269,19 +333,22 @@ func (m *model) work(w *world, i, n int, reached bool) {
 	}
 	from := int(s.read[at])
 	if from > end {
-		change("diverged", 0, func(st *State) *State { return st.Drop(move, Failure{"diverged", true}) })
+		change("diverged", 0, func(st *State) *State { return st.Drop(move, retry("diverged")) })
 		return
 	}
 	if from < end {
 		*key, s.read[at] = textOf(key.String()+history[from-1:]), uint8(end)
 		change("advance", from*16+end, func(st *State) *State { return st.Advance(move, position(from), position(end)) })
 	}
-	if keys := s.executed.presence(); reached {
+	if r := &s.rounds[at]; r.round != 0 && theirs.Comparison.Peer == uint64(r.round) {
+		r.peer = uint8(theirs.Comparison.Round) // it has passed the mark
+	}
+	if keys := m.keys(w, i); reached {
 		what := string(theirs.Phase)
-		if keys[at] {
+		if keys.presence[at] {
 			what += "+"
 		}
-		change(what, 0, func(st *State) *State { return st.Reached(move, theirs.Phase, keys) })
+		change(what, int(s.rounds[at].round)<<8|int(s.rounds[at].peer), func(st *State) *State { return st.Reached(move, theirs.Phase, keys) })
 	}
 }
 
@@ -319,6 +386,8 @@ func (m *model) failOver(w *world, i int) {
 	s := &w.shards[i]
 	s.executed, s.written, s.read = s.committed, [modelSlots]bool{}, [modelSlots]uint8{}
 	s.epoch++
+	s.rounds, s.older = [modelSlots]modelRound{}, s.older != m.mixed
+	s.executed.state = m.asRead(s, s.executed.state)
 	for j := range m.shards {
 		if j != i {
 			s.view[j] = w.shards[j].published
@@ -360,7 +429,7 @@ func (m *model) disturb(w world, do func(action, world)) {
 		})
 		try("times out", func(b *budget) *uint8 { return &b.timeouts }, func(w *world, s *modelShard) bool {
 			anyway := m.decide(w, i, false, 0)
-			s.executed.state = m.decide(w, i, true, 0)
+			m.execute(s, m.decide(w, i, true, 0))
 			return s.executed.state != anyway
 		})
 		try("is flushed", func(b *budget) *uint8 { return &b.flushes }, func(_ *world, s *modelShard) bool {
@@ -370,7 +439,7 @@ func (m *model) disturb(w world, do func(action, world)) {
 					s.executed.keys[n], s.written[n] = text{}, owned.Has(n)
 				}
 			}
-			s.executed.state = m.event(eventKey{state: s.executed.state, what: "flushed"}, (*State).Flushed)
+			m.execute(s, m.event(eventKey{state: s.executed.state, what: "flushed"}, (*State).Flushed))
 			return true
 		})
 		for n, r := range m.requests {
@@ -487,7 +556,7 @@ func (m *model) start() (w world) {
 				first.keys[n], w.acked[n] = textOf("a"), textOf("a")
 			}
 		}
-		first.state = m.intern(Initial(i, owned))
+		first.state, w.shards[i].older = m.intern(Initial(i, owned)), m.older
 		w.shards[i].executed, w.shards[i].committed, w.shards[i].sealed, w.shards[i].published = first, first, first, first.state
 		for j := range m.shards {
 			w.shards[j].view[i] = first.state

@@ -1,6 +1,10 @@
 package migration
 
-import "github.com/redoubtdb/redoubt/internal/slot"
+import (
+	"fmt"
+
+	"github.com/redoubtdb/redoubt/internal/slot"
+)
 
 // Phase is how far one shard has come in a move. The package comment gives their order. The values are stored.
 type Phase string
@@ -55,8 +59,9 @@ type Move struct {
 	Position Position `json:"position,omitzero"`
 	// FencedIn is the source's epoch in which it logged the fence.
 	FencedIn int64 `json:"fenced_in,omitempty"`
-	// Digest describes the shard's keys of the slots at the fence.
-	Digest string `json:"digest,omitempty"`
+	// Digest describes the numbers of keys in the slots at the fence.
+	Digest     string     `json:"digest,omitempty"`
+	Comparison Comparison `json:"comparison,omitzero"`
 
 	Failure
 	// Reclaimed: the source had released the slots, and has taken them back.
@@ -65,8 +70,14 @@ type Move struct {
 
 // Failure is why a move was Aborted or Dropped.
 type Failure struct {
-	Reason string `json:"reason,omitempty"`
-	Retry  bool   `json:"retry,omitempty"` // another attempt may succeed
+	Reason   string `json:"reason,omitempty"`
+	Retry    bool   `json:"retry,omitempty"`    // another attempt may succeed
+	Mismatch bool   `json:"mismatch,omitempty"` // the copy differed from the source
+}
+
+// retry returns a failure after which another attempt may succeed.
+func retry(format string, args ...any) Failure {
+	return Failure{Reason: fmt.Sprintf(format, args...), Retry: true}
 }
 
 // Is reports whether two records are of the same attempt.

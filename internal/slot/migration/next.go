@@ -1,7 +1,6 @@
 package migration
 
 import (
-	"fmt"
 	"maps"
 	"slices"
 
@@ -23,6 +22,8 @@ type View struct {
 	Refusal string
 	// Full: the log has room only to end what was begun.
 	Full bool
+	// NoRoom says by how much the shard exceeds its memory limit; "": it does not.
+	NoRoom string
 
 	Keys Keys
 	// Overdue reports whether a move has held requests for too long.
@@ -35,6 +36,8 @@ type Keys interface {
 	Digest(*slot.Set) string
 	// Empty reports whether the slots have no keys.
 	Empty(*slot.Set) bool
+	// Comparison returns the checksums so far, if this primary has opened the move's round.
+	Comparison(*Move) (_ Comparison, open bool)
 }
 
 func (v *View) request(m *Move) *Request {
@@ -167,21 +170,21 @@ func (s *State) decide(m, theirs *Move, r *Request, v *View) *State {
 		if phase != CaughtUp || v.Full || v.Peers[m.Target].Base != s.Seen[m.Target] {
 			return nil
 		}
-		return s.change(m, Fenced, func(_ *State, m *Move) { m.FencedIn, m.Digest = v.Epoch, v.Keys.Digest(&m.Slots) })
+		return s.compareAndFence(m, theirs.Comparison, v)
 	case m.FencedIn != v.Epoch:
 		return s.failedOver(m)
-	case phase == Ready && theirs.Digest != m.Digest:
-		return s.fail(m, Aborted, Failure{Reason: fmt.Sprintf("the copy on shard %d differs from the keys on shard %d", m.Target, s.Number)})
-	case phase == Ready || broken.Is(broken.ReleaseUnready):
+	case phase == Ready:
+		return s.compareAndRelease(m, theirs)
+	case broken.Is(broken.ReleaseUnready):
 		return s.change(m, Released, transfer)
 	case v.Overdue(m):
-		return s.fail(m, Aborted, Failure{fmt.Sprintf("shard %d did not take over the slots in time", m.Target), true})
+		return s.fail(m, Aborted, retry("shard %d did not take over the slots in time", m.Target))
 	}
 	return nil
 }
 
 func (s *State) failedOver(m *Move) *State {
-	return s.fail(m, Aborted, Failure{fmt.Sprintf("shard %d failed over while it handed over the slots", s.Number), true})
+	return s.fail(m, Aborted, retry("shard %d failed over while it handed over the slots", s.Number))
 }
 
 // AbortInheritedFence is the step that Next takes for a fenced move in a new term, for a primary that has no view yet.
@@ -208,6 +211,7 @@ func (s *State) accept(source *State, v *View) *State {
 		next := s.edit()
 		next.Records = append(next.Records, *m)
 		ours := next.Find(m)
+		ours.Comparison = Comparison{}
 		if next.enter(ours, Copying); v.Refusal != "" {
 			ours.Phase, ours.Reason = Dropped, v.Refusal
 		}
@@ -223,6 +227,9 @@ func (s *State) asTarget(m *Move, v *View) *State {
 	if m.Phase == Ready && broken.Is(broken.TargetTimeout) && v.Overdue(m) {
 		return s.change(m, Acquired, transfer)
 	}
+	if v.NoRoom != "" && s.Receiving(m) != nil && !v.Keys.Empty(&m.Slots) {
+		return s.Drop(m, Failure{Reason: v.NoRoom})
+	}
 	source := v.Peers[m.Source]
 	if source == nil || source.Base < m.Attempt.Base || source.Base == m.Attempt.Base && source.Steps < m.Attempt.Version {
 		return nil // this view is older than the move
@@ -230,10 +237,13 @@ func (s *State) asTarget(m *Move, v *View) *State {
 	theirs := source.Find(m)
 	switch {
 	case theirs != nil && theirs.Undecided():
+		if m.Phase == CaughtUp {
+			return s.compareAsTarget(m, v)
+		}
 	case m.Phase == Ready && theirs != nil && theirs.Phase == Released:
 		return s.change(m, Acquired, transfer)
 	case m.Undecided():
-		return s.fail(m, Dropped, Failure{"the source aborted the move", true})
+		return s.fail(m, Dropped, retry("the source aborted the move"))
 	case m.Phase == Dropped && v.Keys.Empty(&m.Slots):
 		return s.forget(m)
 	case m.Phase == Settled && (theirs == nil || theirs.Phase == Deleting || theirs.Phase == Deleted) && source.knows(m):

@@ -9,7 +9,7 @@ import (
 )
 
 func recovered(shard int) Failure {
-	return Failure{fmt.Sprintf("shard %d was recovered from object storage", shard), true}
+	return retry("shard %d was recovered from object storage", shard)
 }
 
 // FirstUnder returns an Initial state for a shard with an epoch base that it had before it joined a sharded
@@ -57,7 +57,7 @@ func (s *State) reconcile(peer *State) {
 	for i := range s.Records {
 		if m := &s.Records[i]; m.Phase == Released && m.Target == peer.Number && !peer.knows(m) {
 			s.enter(m, Aborted)
-			m.Failure, m.Reclaimed = Failure{fmt.Sprintf("shard %d has lost the slots in a recovery", peer.Number), true}, true
+			m.Failure, m.Reclaimed = retry("shard %d has lost the slots in a recovery", peer.Number), true
 			s.learn(slot.Claim{Slots: m.Slots, Shard: s.Number, Generation: m.Generation + 1})
 		}
 	}

@@ -86,6 +86,16 @@ func (s *State) SameAccess(other *State) bool { return other != nil && s.derived
 // Hidden returns the slots whose keys no client sees: incoming ones, and those that are yet to be deleted.
 func (s *State) Hidden() slot.Set { return s.hidden }
 
+// Incoming returns the hidden slots that the shard is receiving, or has given up on.
+func (s *State) Incoming() (slots slot.Set) {
+	for i := range s.Records {
+		if m := &s.Records[i]; m.Target == s.Number && !m.acquired() {
+			slots = slots.Union(m.Slots)
+		}
+	}
+	return slots
+}
+
 // Frozen returns the slots whose keys are visible and must not change, by expiry and eviction either.
 func (s *State) Frozen() slot.Set { return s.frozen }
 

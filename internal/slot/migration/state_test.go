@@ -8,7 +8,9 @@ import (
 	"github.com/redoubtdb/redoubt/internal/slot"
 )
 
-// fence takes a move of slot 0 from shard 0 to shard 1 up to the fence.
+func (presence) Comparison(*Move) (Comparison, bool) { return Comparison{}, true }
+
+// fence takes a move of slot 0 from shard 0 to shard 1, which runs an older version, up to the fence.
 func fence(keys presence) (source, target *State, v *View) {
 	source, target = Initial(0, slot.All()), Initial(1, slot.Set{})
 	v = &View{Requests: []Request{request("m", 0, 0, 1)}, Keys: keys, Overdue: func(*Move) bool { return false }}
@@ -16,6 +18,7 @@ func fence(keys presence) (source, target *State, v *View) {
 	target = target.Next(&View{Peers: map[int]*State{0: source}})
 	m := &target.Records[0]
 	target = target.Copied(m, Position{Seq: 1}).Reached(m, Copying, keys)
+	target.Records[0].Comparison = Comparison{}
 	v.Peers = map[int]*State{1: target}
 	return source.Next(v), target, v
 }

@@ -56,7 +56,7 @@ type Report struct {
 // SlotUsage is what each slot of a node's shard takes. The lists are in the order of the slots.
 type SlotUsage struct {
 	Slots    slot.Set `json:"slots"`
-	Memory   []int64  `json:"memory"`         // bytes
+	Memory   []int64  `json:"memory"`         // bytes, with a share of the search indexes
 	Commands []int64  `json:"commands"`       // since the node started
 	Busy     string   `json:"busy,omitempty"` // why no slot can move now
 	Keys     int64    `json:"keys,omitempty"` // in all of the slots

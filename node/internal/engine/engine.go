@@ -197,6 +197,9 @@ func (e *Engine) Adopt(ks *keyspace.Keyspace, p wal.Position) {
 
 func (e *Engine) adopt(ks *keyspace.Keyspace, p wal.Position) {
 	e.thaw()
+	if e.term != nil {
+		e.term.moves.rounds.Close()
+	}
 	e.retire(ks)
 	e.ks = ks
 	e.scripts.clears = ks.Scripts().Clears()

@@ -13,6 +13,7 @@ import (
 	"github.com/redoubtdb/redoubt/internal/slot/migration"
 	"github.com/redoubtdb/redoubt/internal/storage/level"
 	"github.com/redoubtdb/redoubt/node/command"
+	"github.com/redoubtdb/redoubt/node/internal/movecheck"
 	"github.com/redoubtdb/redoubt/node/keyspace"
 	"github.com/redoubtdb/redoubt/wal"
 )
@@ -30,6 +31,9 @@ type termMoves struct {
 
 	pending bool             // the unit under way changes the ownership
 	before  *migration.State // from this
+
+	rounds   movecheck.Rounds
+	incoming incomingMemory
 }
 
 // movePoll is how often a step of a move checks again whether it may run.
@@ -96,14 +100,25 @@ func (e *Engine) AssignSlots(ctx context.Context, slots slot.Set) error {
 func (e *Engine) ChangeOwnership(ctx context.Context, v *migration.View, decide func(*migration.State) *migration.State) error {
 	_, err := e.runMoveUnit(ctx, func() error {
 		t := e.term
-		v.Epoch, v.Seq, v.Keys, v.Refusal = t.epoch, t.executed, slotKeys{e.ks}, e.moveRefusal()
+		v.Epoch, v.Seq, v.Keys, v.Refusal = t.epoch, t.executed, slotKeys{e.ks, &t.moves.rounds}, e.moveRefusal()
 		v.Full = t.Full() || t.Admit(0) != nil
+		v.NoRoom = noRoom(e.ks, e.cluster.shard, e.Limits.Memory.Load(), 0)
 		if next := decide(e.ks.Ownership()); next != nil {
 			e.setOwnership(next)
 		}
 		return nil
 	})
 	return err
+}
+
+// StepComparison takes the lock and runs movecheck.Rounds.Step.
+func (e *Engine) StepComparison() (worked, completed bool) {
+	e.Lock()
+	defer e.lock.Unlock()
+	if e.term == nil {
+		return false, false
+	}
+	return e.term.moves.rounds.Step()
 }
 
 // moveRefusal returns why the shard takes part in no new move, or "". An import or a restore that began before the
@@ -173,6 +188,7 @@ func (e *Engine) moveUnit(fn func() error) (uint64, error) {
 	e.beginUnit()
 	e.madeBy(wal.ByMigration)
 	failed := fn()
+	e.term.moves.incoming = incomingMemory{}
 	seq, err := e.endUnit()
 	if err != nil {
 		return 0, fmt.Errorf("%w: %w", ErrLost, err)
@@ -191,6 +207,10 @@ func (e *Engine) setOwnership(next *migration.State) {
 		e.unit.Add(0, command.AllIndexesEffect(e.ks.Indexes())...) // for the target, whose copy may be stale
 	}
 	e.ks.SetOwnership(next)
+	if next.After(before) {
+		m.incoming = incomingMemory{}
+		m.rounds.Follow(next, e.ks, e.table)
+	}
 	if !next.SameAccess(before) && !m.pending {
 		m.pending, m.before = true, before
 	}
@@ -217,15 +237,15 @@ func (e *Engine) guardMoves() {
 	}
 	var written slot.Set
 	flushed := false
-	_ = wal.EachUnit(e.unit.AppendTo(nil), func(effects []wal.Effect) error { // it was just encoded
-		for _, f := range effects {
-			flushed = flushed || command.ChangesDatabases(f.Args)
-			for n := range e.table.EffectSlots(f.Args) {
-				written.Add(n)
-			}
+	for _, f := range e.unit.Effects() {
+		flushed = flushed || command.ChangesDatabases(f.Args)
+		if command.IsIndexEffect(f.Args) {
+			written.Add(command.IndexSlot)
 		}
-		return nil
-	})
+		for n := range e.table.EffectSlots(f.Args) {
+			written.Add(n)
+		}
+	}
 	switch frozen := st.Frozen(); {
 	case flushed:
 		e.setOwnership(st.Flushed())
@@ -235,7 +255,14 @@ func (e *Engine) guardMoves() {
 }
 
 // slotKeys implements migration.Keys.
-type slotKeys struct{ ks *keyspace.Keyspace }
+type slotKeys struct {
+	ks     *keyspace.Keyspace
+	rounds *movecheck.Rounds
+}
+
+func (k slotKeys) Comparison(m *migration.Move) (migration.Comparison, bool) {
+	return k.rounds.Of(m).Result()
+}
 
 // each calls fn with the number of keys of each database and slot that has some, until it returns false.
 func (k slotKeys) each(slots *slot.Set, fn func(db, slot, keys int) bool) {
@@ -253,7 +280,6 @@ func (k slotKeys) each(slots *slot.Set, fn func(db, slot, keys int) bool) {
 }
 
 // Digest covers the number of keys in each database and slot, so that its cost does not depend on their size.
-// The values were compared as they were copied (Incoming.Check), and have changed only by the source's own effects since.
 func (k slotKeys) Digest(slots *slot.Set) string {
 	h, total := fnv.New64a(), 0
 	var b []byte

@@ -23,6 +23,8 @@ type NoRoomError struct{ error }
 // Incoming is one unit of the keys that a move brings. They stay hidden: nothing expires, is evicted, notifies or wakes.
 type Incoming struct {
 	Effects []wal.Effect
+	// Units divides Effects, if they come from the source's log.
+	Units []SourceUnit
 	// Shared are effects on what all shards have in common. They are applied only while the shard has no slots:
 	// afterwards, clients send it these changes themselves.
 	Shared []wal.Effect
@@ -33,6 +35,15 @@ type Incoming struct {
 	// Then returns the ownership to log in the same unit. It may be nil.
 	Then func(*migration.State, migration.Keys) *migration.State
 }
+
+// SourceUnit is the part of a unit in the source's log that concerns a move.
+type SourceUnit struct {
+	Effects int
+	Mark    uint64 // the round that the unit opens, or 0; see migration.Comparison
+}
+
+// mismatchError says how a copy differs from the source.
+type mismatchError struct{ error }
 
 // KeyCheck is what a key must be once an Incoming is applied.
 type KeyCheck struct {
@@ -81,22 +92,26 @@ func (e *Engine) Receive(ctx context.Context, m *migration.Move, in *Incoming) (
 				return NoRoomError{err}
 			}
 		}
-		if err := e.receive(st, in); err != nil {
-			e.setOwnership(st.Drop(m, migration.Failure{Reason: err.Error()}))
+		if err := e.receive(st, m, in); err != nil {
+			failure := migration.Failure{Reason: err.Error()}
+			if errors.As(err, new(mismatchError)) {
+				failure = migration.Mismatch(m, err.Error())
+			}
+			e.setOwnership(st.Drop(m, failure))
 			return ErrMoveOver
 		}
 		if in.Then != nil {
-			e.setOwnership(in.Then(st, slotKeys{e.ks}))
+			e.setOwnership(in.Then(st, slotKeys{e.ks, &e.term.moves.rounds}))
 		}
 		return nil
 	})
 }
 
 // receive applies the effects of in, or returns why the move must be dropped.
-func (e *Engine) receive(st *migration.State, in *Incoming) error {
-	limit, used := e.Limits.Memory.Load(), withoutData+e.ks.MemoryUsed()
-	if limit != 0 && in.Memory > 0 && used+in.Memory > limit {
-		return fmt.Errorf("shard %d has no room: it uses %d bytes and needs %d more, and its maxmemory is %d", st.Shard(), used, in.Memory, limit)
+func (e *Engine) receive(st *migration.State, m *migration.Move, in *Incoming) error {
+	limit := e.Limits.Memory.Load()
+	if why := noRoom(e.ks, st.Shard(), limit, in.Memory); why != "" && in.Memory > 0 {
+		return errors.New(why)
 	}
 	for _, f := range in.Effects {
 		if !e.ks.Has(f.DB) {
@@ -113,13 +128,27 @@ func (e *Engine) receive(st *migration.State, in *Incoming) error {
 			return err
 		}
 	}
-	if err := e.applyMigrated(in.Effects); err != nil {
+	round, rest := e.term.moves.rounds.Of(m), in.Effects
+	for _, u := range in.Units {
+		if err := e.applyMigrated(rest[:u.Effects]); err != nil {
+			return mismatchError{err} // the source could apply them
+		}
+		if round.Applied(rest[:u.Effects]); u.Mark != 0 {
+			round.Mark(u.Mark)
+		}
+		rest = rest[u.Effects:]
+	}
+	if err := e.applyMigrated(rest); err != nil {
 		return err
 	}
 	for i := range in.Check {
 		if c := &in.Check[i]; !c.holds(e.ks) {
-			return fmt.Errorf("the copy of a key in slot %d of database %d differs from the original", slot.Of(c.Key), c.DB)
+			return mismatchError{fmt.Errorf("a key in slot %d of database %d", slot.Of(c.Key), c.DB)}
 		}
+	}
+	e.indexes.Update() // in.Memory does not include them
+	if why := noRoom(e.ks, st.Shard(), limit, 0); why != "" && !(slotKeys{ks: e.ks}).Empty(&m.Slots) {
+		return errors.New(why)
 	}
 	return nil
 }

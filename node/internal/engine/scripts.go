@@ -117,9 +117,14 @@ func (e *Engine) admitScript(s *Session, f script.Flags, readOnly bool) error {
 // the first write, as in Redis.
 const withoutData = 1 << 10
 
+// beyondMemory reports whether the data exceeds maxmemory even without the keys of incoming moves.
 func (e *Engine) beyondMemory() bool {
 	limit := e.Limits.Memory.Load()
-	return limit != 0 && withoutData+e.ks.MemoryUsed() > limit
+	if limit == 0 {
+		return false
+	}
+	excess := withoutData + e.ks.MemoryUsed() - limit
+	return excess > 0 && (e.term == nil || excess > e.term.moves.incoming.get(e.ks, &e.indexes))
 }
 
 // scriptFlags are the flags by which a command that runs a script is judged before it does: those that

@@ -57,7 +57,8 @@ func (t *slotTable) commands(at int) int64 {
 type SlotUsage struct {
 	Slot     int
 	Keys     int64 // in all databases
-	Memory   int64 // bytes
+	Memory   int64 // bytes of the keys and values
+	Indexes  int64 // its estimated share of the search indexes, in bytes
 	Commands int64 // of cluster clients, since the node started
 
 	cpuMicros, bytesIn, bytesOut int64
@@ -67,7 +68,11 @@ type SlotUsage struct {
 func (e *Engine) SlotUsage() []SlotUsage {
 	e.Lock()
 	defer e.lock.Unlock()
-	return e.usageOf(e.cluster.owned)
+	all, shares := e.usageOf(e.cluster.owned), e.indexes.SlotMemory()
+	for i := range all {
+		all[i].Indexes = shares[all[i].Slot]
+	}
+	return all
 }
 
 func (e *Engine) usageOf(slots slot.Set) []SlotUsage {

@@ -87,6 +87,7 @@ func (e *Engine) Uncommitted(tail wal.Position) bool {
 func (e *Engine) StepDown(tail wal.Position, left time.Duration) (clean bool) {
 	t := e.term
 	executed := t.executed
+	t.moves.rounds.Close()
 	clean = !e.Uncommitted(tail) || broken.Is(broken.KeptDirty)
 	e.term = nil
 	e.becomeReplica()

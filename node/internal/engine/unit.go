@@ -54,6 +54,7 @@ func (e *Engine) endUnit() (uint64, error) {
 	if e.everything || e.term.moves.fenced {
 		e.guardMoves()
 	}
+	e.term.moves.rounds.Executed(&e.unit)
 	seq, err := e.term.Add(&e.unit)
 	if err != nil {
 		e.dropPushes()

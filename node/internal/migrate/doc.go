@@ -9,5 +9,6 @@
 // The target never contacts the source's nodes. It rebuilds the moving slots from the source's snapshot and log
 // in a keyspace of its own (load.go), logs their keys in batches (copy.go), and then applies the source's
 // later effects on them (follow.go). A copy that a failover interrupts starts again. Afterwards each unit
-// carries its source position, so no effect is lost or applied twice.
+// carries its source position, so no effect is lost or applied twice. Before the fence, both primaries
+// compute a checksum of the slots in their memory (compare.go).
 package migrate

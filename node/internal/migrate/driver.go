@@ -39,12 +39,15 @@ type Config struct {
 	Outage func() bool
 	// Requests is told the requests of all shards, now and after each change.
 	Requests func([]etcdfence.Move)
+	// Mismatch is called for each move from this shard whose copy has differed.
+	Mismatch func()
 }
 
 // driver is one term's part in moves.
 type driver struct {
 	Config
 	wake, unpublished signal
+	marked            signal        // a checksum of values may have begun
 	reports           chan []report // the latest ones
 
 	mu        sync.Mutex
@@ -79,7 +82,7 @@ func (s signal) send() {
 func Run(ctx context.Context, cfg Config) error {
 	d := &driver{
 		Config: cfg, wake: make(signal, 1), unpublished: make(signal, 1), reports: make(chan []report, 1),
-		records: map[recordKey]*record{},
+		marked: make(signal, 1), records: map[recordKey]*record{},
 	}
 	if err := d.abortInheritedFences(ctx); err != nil {
 		return err
@@ -144,6 +147,7 @@ func (d *driver) join(ctx context.Context, g *errgroup.Group, self *etcdfence.Sh
 	g.Go(func() error { return d.retry(ctx, "watch the requested moves", watchMoves) })
 	g.Go(func() error { return d.retry(ctx, "publish the shard's slots", d.publish) })
 	g.Go(func() error { return d.sendReports(ctx) })
+	g.Go(func() error { return d.compare(ctx) })
 	return d.drive(ctx)
 }
 
@@ -161,7 +165,7 @@ func (d *driver) observe(states etcdfence.Slots) {
 		peers := map[int]*migration.State{}
 		maps.Copy(peers, d.peers)
 		for shard, st := range states {
-			if shard != d.Shard && st.After(peers[shard]) {
+			if shard != d.Shard && st.Supersedes(peers[shard]) {
 				peers[shard] = st
 			}
 		}
@@ -234,6 +238,7 @@ func (d *driver) step(ctx context.Context) error {
 	}
 	if next != nil {
 		d.unpublished.send()
+		d.marked.send()
 	} else if committed == st.Version()+1 {
 		d.report(st, v, moves)
 	}

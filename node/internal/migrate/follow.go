@@ -22,6 +22,7 @@ type follower struct {
 	applied, read migration.Position
 	source        migration.Phase // of the move as of read
 	phase         migration.Phase // here
+	marked        bool            // the batch has the mark of a comparison
 }
 
 // follow applies the source's log after a position up to the fence. It then reads on, because
@@ -34,12 +35,18 @@ func (j *job) follow(ctx context.Context, source Source, from migration.Position
 func (f *follower) entry(e *wal.Entry, _ logread.Place) error {
 	var failed error
 	err := eachUnit(e, func(effects []wal.Effect) error {
+		before, mark := len(f.in.Effects), uint64(0)
 		for _, effect := range effects {
 			if st := command.LoggedOwnership(effect.Args); st != nil {
-				f.sawSource(st)
+				if f.sawSource(st); st.Opens(f.move) {
+					mark = st.Version()
+				}
 			} else if failed == nil && f.phase != migration.Ready {
 				failed = f.take(effect, e.Level)
 			}
+		}
+		if n := len(f.in.Effects) - before; n > 0 || mark != 0 {
+			f.in.Units, f.marked = append(f.in.Units, engine.SourceUnit{Effects: n, Mark: mark}), f.marked || mark != 0
 		}
 		return nil
 	})
@@ -55,7 +62,7 @@ func (f *follower) entry(e *wal.Entry, _ logread.Place) error {
 		return nil
 	case f.source == migration.Fenced:
 		return f.flush(true)
-	case f.in.Size >= f.batchSize:
+	case f.in.Size >= f.batchSize || f.marked:
 		return f.flush(false)
 	}
 	return nil
@@ -119,6 +126,9 @@ func (f *follower) flush(reached bool) error {
 	if err := f.send(f.ctx, &f.in); err != nil {
 		return err
 	}
-	f.in, f.applied = engine.Incoming{}, f.read
+	if f.marked {
+		f.d.marked.send()
+	}
+	f.in, f.applied, f.marked = engine.Incoming{}, f.read, false
 	return nil
 }

@@ -83,6 +83,10 @@ func (d *driver) logPhase(m *migration.Move) {
 		args = append(args, "reason", m.Reason)
 	}
 	d.Logger.Info("moving slots", args...)
+	if m.Mismatch && m.Source == d.Shard {
+		d.Logger.Error("a move was aborted because its copy differs; this shard keeps the slots", "move", m.ID, "reason", m.Reason)
+		d.Mismatch()
+	}
 }
 
 func (d *driver) start(ctx context.Context, m *migration.Move, t task) context.CancelFunc {

@@ -113,10 +113,8 @@ func (s Source) loadInto(ctx context.Context, ks *keyspace.Keyspace, bases []sna
 
 // narrow returns the part of an effect that concerns some slots, if its keys do not depend on each other.
 func narrow(f wal.Effect, slots *slot.Set) (_ wal.Effect, separable bool) {
-	step := 1
-	if command.EqualFold(f.Args[0], "MSET") {
-		step = 2
-	} else if !command.EqualFold(f.Args[0], "DEL") {
+	step := command.SeparableBy(f.Args)
+	if step == 0 {
 		return f, false
 	}
 	args := [][]byte{f.Args[0]}

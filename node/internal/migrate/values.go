@@ -6,6 +6,7 @@ import (
 	"strconv"
 
 	"github.com/redoubtdb/redoubt/internal/slot"
+	"github.com/redoubtdb/redoubt/internal/slot/migration"
 	"github.com/redoubtdb/redoubt/node/command"
 	"github.com/redoubtdb/redoubt/node/internal/engine"
 	"github.com/redoubtdb/redoubt/node/keyspace"
@@ -67,7 +68,7 @@ func (c *copier) copyAndCompare(db int, ref keyspace.Ref, want keyspace.Digest) 
 		return
 	}
 	if got, _ := second.DB(db).KeyDigest(ref.Key()); got != want {
-		c.err = refusal{Reason: fmt.Sprintf("the copy of a large %v in slot %d of database %d differs from the original", ref.Type(), slot.Of(ref.Key()), db)}
+		c.err = refusal(migration.Mismatch(c.move, fmt.Sprintf("a large %v in slot %d of database %d", ref.Type(), slot.Of(ref.Key()), db)))
 	}
 }
 

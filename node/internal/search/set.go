@@ -6,6 +6,7 @@ import (
 	"sync"
 
 	"github.com/redoubtdb/redoubt/internal/data/search/schema"
+	"github.com/redoubtdb/redoubt/internal/slot"
 	"github.com/redoubtdb/redoubt/node/internal/search/aggregate"
 	"github.com/redoubtdb/redoubt/node/internal/search/index"
 	"github.com/redoubtdb/redoubt/node/keyspace"
@@ -116,6 +117,17 @@ func (s *Set) account(d *derived) {
 	stats := d.index.Stats()
 	s.ks.SetIndexMemory(s.ks.IndexMemory() + stats.Memory() - d.memory)
 	d.memory = stats.Memory()
+}
+
+// SlotMemory estimates each hash slot's share of the indexes' memory.
+func (s *Set) SlotMemory() *[slot.Count]int64 {
+	shares := new([slot.Count]int64)
+	for _, d := range s.indexes {
+		if d.index != nil {
+			d.index.AddSlotMemory(shares)
+		}
+	}
+	return shares
 }
 
 // follow makes the indexes those of the keyspace's definitions.

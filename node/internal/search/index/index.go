@@ -5,6 +5,7 @@ import (
 
 	"github.com/redoubtdb/redoubt/internal/data/search/schema"
 	"github.com/redoubtdb/redoubt/internal/data/search/vector"
+	"github.com/redoubtdb/redoubt/internal/slot"
 	"github.com/redoubtdb/redoubt/node/keyspace"
 )
 
@@ -45,6 +46,7 @@ type Index struct {
 	deadlines numbers // of the documents that expire
 	length    int64   // of all documents
 	docBytes  int64
+	slotBytes map[uint16]int64 // docBytes by hash slot
 
 	failures Failures
 }
@@ -58,7 +60,7 @@ type Failures struct {
 
 // New returns an empty index.
 func New(s *schema.Schema) (*Index, error) {
-	x := &Index{schema: s, byKey: map[string]*Doc{}, unused: roaring.New()}
+	x := &Index{schema: s, byKey: map[string]*Doc{}, slotBytes: map[uint16]int64{}, unused: roaring.New()}
 	for _, def := range s.Fields {
 		f, err := newField(s, def)
 		if err != nil {
@@ -117,12 +119,13 @@ func (x *Index) Update(key string, ref keyspace.Ref) int {
 		return read.bytes
 	}
 	d := &Doc{Key: key, object: ref.Object(), expires: max(ref.LivesUntil(), 0), born: x.generations.current, score: float32(read.score)}
+	var replaced int64
 	if old == nil {
 		old = x.blank(x.newID())
 		x.live.add(&x.generations, old.id)
 	} else {
 		d.Key = old.Key
-		x.docBytes -= old.memory()
+		replaced = old.memory()
 	}
 	d.id, d.values = old.id, make([]value, len(x.fields))
 	for i, f := range x.fields {
@@ -136,7 +139,7 @@ func (x *Index) Update(key string, ref keyspace.Ref) int {
 	x.docs.set(&x.generations, d.id, d)
 	x.byKey[d.Key] = d
 	x.length += int64(d.length) - int64(old.length)
-	x.docBytes += d.memory()
+	x.account(key, d.memory()-replaced)
 	return read.bytes
 }
 
@@ -173,7 +176,28 @@ func (x *Index) remove(d *Doc) {
 	x.unused.Add(d.id)
 	delete(x.byKey, d.Key)
 	x.length -= int64(d.length)
-	x.docBytes -= d.memory()
+	x.account(d.Key, -d.memory())
+}
+
+// account adds to the bytes that a key's document takes.
+func (x *Index) account(key string, bytes int64) {
+	if bytes == 0 {
+		return
+	}
+	x.docBytes += bytes
+	at := uint16(slot.Of([]byte(key)))
+	if x.slotBytes[at] += bytes; x.slotBytes[at] == 0 {
+		delete(x.slotBytes, at)
+	}
+}
+
+// AddSlotMemory divides the index's memory among the hash slots, by the size of their documents.
+func (x *Index) AddSlotMemory(shares *[slot.Count]int64) {
+	stats := x.Stats()
+	scale := float64(stats.Memory()) / float64(max(x.docBytes, 1))
+	for at, bytes := range x.slotBytes {
+		shares[at] += int64(scale * float64(bytes))
+	}
 }
 
 // Viewed reports whether a view is open.
