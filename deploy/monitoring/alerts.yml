@@ -261,8 +261,8 @@ groups:
         annotations:
           summary: "A copy of slots from shard {{ $labels.shard }} of {{ $labels.cluster }} differed from its primary's data"
           description: >-
-            The move was aborted, and the shard still serves the slots. Do not restart its nodes before you have
-            compared them with each other and with the log.
+            The move was aborted, and the shard still serves the slots. Save its primary's memory with
+            `redoubt snapshot create --from-node` before you restart a node.
           runbook: docs/operating/monitoring.md#redoubtmovemismatch
 
       - alert: RedoubtMovesAborted
