@@ -174,7 +174,7 @@ func TestNewerSnapshotsAreRefused(t *testing.T) {
 			})
 		},
 		"RDB version": func(w *world) {
-			w.change("snapshots/s/0000.rdb", replace("REDIS0010", "REDIS0015"))
+			w.change("snapshots/s/0000.rdb", replace("REDIS0010", "REDIS0016"))
 		},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -36,11 +36,16 @@ type restored struct {
 	*keyspace.DB
 	cfg keyspace.Config // which has decided its form
 	err error
+	// portable is the dump for the log.
+	portable []byte
 }
 
 func restore(ks *keyspace.Keyspace, args [][]byte) restored {
 	r := restored{DB: ks.NewDB(), cfg: *ks.Config()}
 	r.err = rdb.Restore(args[3], ks, r.DB, args[1], keyspace.NoExpire)
+	if ref, ok := r.Lookup(args[1]); ok {
+		r.portable, r.err = rdb.PortableDump(args[3], ref)
+	}
 	return r
 }
 
@@ -140,7 +145,7 @@ func (ro *restoreOptions) setUsage(c *Ctx, key []byte) {
 }
 
 func cmdRestore(c *Ctx) {
-	key, dump := c.Args[1], c.Args[3]
+	key := c.Args[1]
 	var ro restoreOptions
 	if !ro.parse(c) {
 		return
@@ -186,6 +191,7 @@ func cmdRestore(c *Ctx) {
 		c.NeedsLevel(level.StreamDelivery)
 		return
 	}
+	dump := aside.portable
 	if !c.Writes(level.Imports) {
 		if dump, ok = aside.forOlderNodes(key, dump); !ok {
 			c.NeedsLevel(level.Imports)

@@ -1,6 +1,6 @@
 // Package rdb reads and writes Redis's RDB files: the content of a keyspace in
 // one stream. It writes version 10, which a stock redis-server 7.0 loads, and
-// reads versions 1 to 14 (Redis up to 8.8, Valkey up to 8.x) and Valkey's own 80 (up to 9.1). A
+// reads versions 1 to 15 (Redis up to 8.10, Valkey up to 8.x) and Valkey's own 80 (up to 9.1). A
 // file of a newer version is refused before anything of it is read, with ErrNewerVersion.
 //
 // Files are untrusted. Every length is checked against what is left of the file
@@ -73,6 +73,7 @@
 //	27  stream               see below                     (from 8.8; written in dumps alone)
 //	22 to 25  hash with fields that expire, see value_hash_expiry.go. It is written as 24, which
 //	                          makes its file or dump one of version 12, for Redis from 7.4
+//	29 to 32  hash with a template, see value_hash_template.go     (from 8.10; not written)
 //
 // A stream keeps its entries in listpacks (package keyspace, stream_block.go):
 //

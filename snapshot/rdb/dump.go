@@ -119,6 +119,23 @@ func restore(dump []byte, ks *keyspace.Keyspace, db *keyspace.DB, key []byte, ex
 	return nil
 }
 
+// PortableDump is a dump that Restore has read as ref, in a version that earlier releases read.
+func PortableDump(dump []byte, ref keyspace.Ref) ([]byte, error) {
+	switch {
+	case binary.LittleEndian.Uint16(dump[len(dump)-dumpFooter:]) != templateVersion:
+		return dump, nil
+	case ref.Type() == keyspace.TypeHash:
+		return AppendDump(nil, ref, 0)
+	}
+	return withVersion(dump, releasedVersion), nil
+}
+
+// withVersion is a copy of a dump with another footer.
+func withVersion(dump []byte, version uint16) []byte {
+	b := binary.LittleEndian.AppendUint16(large.Clone(dump[:len(dump)-dumpFooter], len(dump)), version)
+	return binary.LittleEndian.AppendUint64(b, updateCRC(0, b))
+}
+
 // bufferInput reads b, which nothing follows, without copying it.
 func bufferInput(b []byte) *input {
 	return &input{r: bytes.NewReader(nil), buf: b, end: len(b), size: int64(len(b))}
@@ -130,11 +147,13 @@ func dumpBody(dump []byte) ([]byte, error) {
 	if n < 0 {
 		return nil, fmt.Errorf("%w: it has %d bytes", ErrBadDump, len(dump))
 	}
-	if v := binary.LittleEndian.Uint16(dump[n:]); v > MaxVersion && v != valkeyVersion {
+	v := binary.LittleEndian.Uint16(dump[n:])
+	if v > MaxVersion && v != valkeyVersion {
 		return nil, fmt.Errorf("%w: it has version %d, this redoubt reads up to %d", ErrBadDump, v, MaxVersion)
 	}
 	want := updateCRC(0, dump[:n+2])
-	if got := binary.LittleEndian.Uint64(dump[n+2:]); got != want {
+	// Redis 8.10 replicates HIMPORT as RESTORE without a checksum.
+	if got := binary.LittleEndian.Uint64(dump[n+2:]); got != want && (got != 0 || v != templateVersion) {
 		return nil, fmt.Errorf("%w: checksum mismatch: computed CRC %016x, stored %016x", ErrBadDump, want, got)
 	}
 	return dump[:n:n], nil

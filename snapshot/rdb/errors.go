@@ -1,6 +1,9 @@
 package rdb
 
-import "errors"
+import (
+	"errors"
+	"fmt"
+)
 
 var (
 	// ErrCorrupt: the bytes are not a whole, undamaged RDB file.
@@ -15,6 +18,8 @@ var (
 	ErrTooLarge = errors.New("rdb: string is too large")
 	// ErrDuplicate: a key of a file that is merged into others is in one of them.
 	ErrDuplicate = errors.New("rdb: duplicate key")
+	// ErrSlotMigration is the ErrUnsupported of a file with keys that still belong to another shard.
+	ErrSlotMigration = fmt.Errorf("%w: the file was saved during a Valkey slot migration; save again when the migration has finished", ErrUnsupported)
 	// ErrBadDump: the version of a dump is newer than MaxVersion, or its
 	// checksum is wrong.
 	ErrBadDump = errors.New("rdb: DUMP payload version or checksum are wrong")

@@ -361,7 +361,7 @@ func TestRefused(t *testing.T) {
 		err  error
 		says string
 	}{
-		"newer version":         {file(15, str), ErrNewerVersion, "version 15, this redoubt reads up to 14"},
+		"newer version":         {file(16, str), ErrNewerVersion, "version 16, this redoubt reads up to 15"},
 		"much newer version":    {file(80, str), ErrNewerVersion, "version 80"},
 		"newer Valkey":          {valkeyFile(81, str), ErrNewerVersion, "the file has Valkey RDB version 81"},
 		"Valkey's slots":        {valkeyFile(80, "\xf3"), ErrUnsupported, "Valkey slot migration"},

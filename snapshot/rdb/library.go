@@ -96,7 +96,4 @@ func RestoreLibraries(dump []byte, fn func(name, code string) error) error {
 
 // PortableLibraries is a dump that RestoreLibraries has taken, with the version that every node reads.
 // Libraries are the same in all versions.
-func PortableLibraries(dump []byte) []byte {
-	b := binary.LittleEndian.AppendUint16(bytes.Clone(dump[:len(dump)-dumpFooter]), Version)
-	return binary.LittleEndian.AppendUint64(b, updateCRC(0, b))
-}
+func PortableLibraries(dump []byte) []byte { return withVersion(dump, Version) }

@@ -99,12 +99,22 @@ func (d *decoder) moduleValue(typ byte) error {
 // write it even if they were never used, to say that they have nothing.
 func (d *decoder) moduleAux() error {
 	p := &passer{in: d.in}
-	name := moduleName(typeName(p.length()))
+	id := p.length()
+	name := moduleName(typeName(id))
 	if kind := p.length(); kind != moduleUnsigned {
 		p.unknown("beginning of the data of the module "+name+":", kind)
 	}
 	p.length() // whether it is before the keys or behind them
-	if used := p.module(); !used || p.err != nil {
+	const versionBits = 1<<10 - 1
+	m := &ModuleData{Type: typeName(id), Version: int(id & versionBits), p: p, maxString: d.maxString, next: p.length()}
+	taken := false
+	if d.module != nil {
+		var err error
+		if taken, err = d.module(m); err != nil && p.err == nil {
+			return err
+		}
+	}
+	if used := m.skipRest(); taken || !used || p.err != nil {
 		return p.err
 	}
 	return d.leave(Skipped{What: "indexes or other data of the module " + name})

@@ -17,7 +17,7 @@ const (
 	// Version is the one Save writes.
 	Version = 10
 	// MaxVersion is the newest one Load reads.
-	MaxVersion = 14
+	MaxVersion = 15
 	// metadataVersion is the first in which modules attach data to keys.
 	metadataVersion = 13
 	// activeVersion is the first that says when consumers of streams were active.
@@ -85,6 +85,9 @@ type LoadOptions struct {
 	// Skip is told of what Redoubt has no equivalent for, which is left out then; an error of
 	// it ends the reading. If it is nil, the first such thing is an *UnsupportedError.
 	Skip func(Skipped) error
+	// Module is offered the data that modules keep outside keys. Data that it does not take, and then must
+	// not read, is left to Skip. May be nil.
+	Module func(*ModuleData) (taken bool, _ error)
 }
 
 // Info tells what a file was.
@@ -148,6 +151,7 @@ func newDecoder(r io.Reader, ks *keyspace.Keyspace, o LoadOptions) *decoder {
 		alone:     o.Each != nil,
 		each:      o.Each,
 		skip:      o.Skip,
+		module:    o.Module,
 		info:      Info{Aux: map[string]string{}},
 	}
 }
@@ -259,6 +263,8 @@ type decoder struct {
 	parts         []string            // what is left out of the key that is being read
 	told          bool                // that the last key's members expire
 	interruptions int
+	templates     map[uint64]hashTemplate
+	module        func(*ModuleData) (bool, error) // LoadOptions.Module
 }
 
 func (d *decoder) header() error {
@@ -288,7 +294,7 @@ func (d *decoder) header() error {
 	case valkey:
 		return nil
 	case v > MaxVersion:
-		return fmt.Errorf("%w: the file has version %d, this redoubt reads up to %d (Redis 8.8)", ErrNewerVersion, v, MaxVersion)
+		return fmt.Errorf("%w: the file has version %d, this redoubt reads up to %d (Redis 8.10)", ErrNewerVersion, v, MaxVersion)
 	}
 	return nil
 }
@@ -325,6 +331,10 @@ func (d *decoder) record(op byte) error {
 		return err
 	case opFunction, opFunctionOld:
 		return d.library(op)
+	case opHashTemplate:
+		if d.hasTemplates() {
+			return d.templateRecord()
+		}
 	case opModuleAux:
 		return d.moduleAux()
 	case opDragonflyFlags:
@@ -339,7 +349,7 @@ func (d *decoder) record(op byte) error {
 		if d.isKeyMetadata(op) {
 			return d.keyMetadata()
 		}
-		return fmt.Errorf("%w: the file was saved during a Valkey slot migration; save again when the migration has finished", ErrUnsupported)
+		return ErrSlotMigration
 	}
 	return d.keyAndValue(op)
 }
@@ -491,6 +501,8 @@ func (d *decoder) value(typ byte) (err error) {
 		err = fmt.Errorf("%w: unknown Valkey value type %d", ErrCorrupt, typ)
 	case ok:
 		err = read(d, typ)
+	case d.hasTemplates() && typ >= typeTemplateInlinePacked && typ <= typeTemplate:
+		err = d.templateHash(typ)
 	case d.mayBeFork():
 		err = d.forkValue(typ)
 	default:

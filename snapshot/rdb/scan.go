@@ -22,8 +22,9 @@ type ScanOptions struct {
 	Library   func(name, code string) error
 	// Aux is given the aux fields of up to 1 KiB.
 	Aux func(name, value string) error
-	// Skip is as in LoadOptions.
-	Skip func(Skipped) error
+	// Skip and Module are as in LoadOptions.
+	Skip   func(Skipped) error
+	Module func(*ModuleData) (taken bool, _ error)
 }
 
 // Scan hands over a file of unknown size part by part, in the file's order and on the caller's
@@ -33,7 +34,7 @@ type ScanOptions struct {
 //
 // Errors: those of Load, and of the functions.
 func Scan(r io.Reader, o ScanOptions) (info *Info, rest io.Reader, err error) {
-	d := newDecoder(r, keyspace.New(keyspace.Config{Databases: 1}), LoadOptions{Size: -1, MaxString: o.MaxString, Skip: o.Skip})
+	d := newDecoder(r, keyspace.New(keyspace.Config{Databases: 1}), LoadOptions{Size: -1, MaxString: o.MaxString, Skip: o.Skip, Module: o.Module})
 	d.scan, d.alone = &o, true
 	if err := d.load(); err != nil {
 		return nil, nil, err

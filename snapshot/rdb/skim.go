@@ -47,7 +47,7 @@ func (s *skim) key() bool {
 				continue
 			}
 		}
-		if op >= opSlotImport { // nothing that a key has: more may not be asked for
+		if op >= opHashTemplate { // nothing that a key has: more may not be asked for
 			s.odd = true
 		}
 		if !s.stopped() {

@@ -28,7 +28,7 @@ func TestExportsStay(t *testing.T) {
 			if strings.HasPrefix(c.Message, "./snapshot.Engine: value changed") {
 				continue // it grows with each level
 			}
-			if c.Message == "./snapshot/rdb.MaxVersion: value changed from 12 to 14" {
+			if strings.HasPrefix(c.Message, "./snapshot/rdb.MaxVersion: value changed") && strings.HasSuffix(c.Message, " to 15") {
 				continue // more files are read than were
 			}
 			if c.Message == `./node.RedisVersion: value changed from "7.2.0" to "7.4.0"` {
