@@ -29,6 +29,9 @@ func jsonArrInsert(c *Ctx) error {
 		return err
 	}
 	return c.insertJSON(c.Args[4:], func(n int) int64 {
+		if index < 0 && n == 0 && c.likeValkey() {
+			return 0
+		}
 		if index < 0 {
 			return index + int64(n)
 		}

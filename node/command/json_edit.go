@@ -1,6 +1,7 @@
 package command
 
 import (
+	"bytes"
 	"cmp"
 	"slices"
 
@@ -40,6 +41,8 @@ func (c *Ctx) editJSON(key, path []byte) (e *jsonEdit, err error) {
 	case isPointer && c.Mode == Replay:
 	case c.Mode == Replay:
 		err = Error("ERR the path of an effect must be a single location")
+	case c.likeValkey():
+		e.path, err = jsonpath.ParseValkey(bytes.TrimPrefix(path, valkeyMark))
 	default:
 		e.path, err = jsonpath.Parse(path)
 	}
@@ -206,7 +209,7 @@ func (u *jsonUpdate) run(c *Ctx, path []byte, single bool) ([]jsonResult, error)
 
 // answer runs the update, and replies with an array of results, or for a legacy path with the last.
 func (u *jsonUpdate) answer(c *Ctx, path []byte, reply func(*Ctx, jsondoc.Value)) error {
-	legacy := jsonpath.IsLegacy(path)
+	legacy := jsonpath.IsLegacy(path) && !c.likeValkey()
 	results, err := u.run(c, path, legacy)
 	if err == nil {
 		c.replyJSONResults(results, legacy, reply)

@@ -48,7 +48,10 @@ func jsonStrAppend(c *Ctx) error {
 	const longerLength = 4 // the encoding of the length may grow too
 	u := jsonUpdate{accepts: isKind(jsondoc.String), noMatch: errJSONNoPath + " or not a string",
 		growth: len(suffix.Str()) + longerLength, argBytes: len(text),
-		check: func(jsondoc.Value) error {
+		check: func(v jsondoc.Value) error {
+			if c.likeValkey() && (strings.ContainsRune(v.Str(), 0) || strings.ContainsRune(suffix.Str(), 0)) {
+				return errValkeyResult
+			}
 			if suffix.Kind() != jsondoc.String {
 				return errJSONExpected(jsondoc.String)
 			}
@@ -122,20 +125,26 @@ func (op jsonArithmetic) run(c *Ctx) error {
 	if err != nil {
 		return err
 	}
+	calculate := func(v jsondoc.Value) (jsondoc.Value, error) {
+		if c.likeValkey() {
+			return op.calculateLikeValkey(v, operand, c.Cmd.Name == "json.numincrby")
+		}
+		return op.calculate(v, operand)
+	}
 	const numberSize = 11 // the most that a number takes
 	u := jsonUpdate{accepts: jsondoc.Value.IsNumber, noMatch: errJSONNoPath + " or does not contains a number",
 		growth: numberSize, argBytes: numberSize,
 		check: func(v jsondoc.Value) error {
-			_, err := op.calculate(v, operand)
+			_, err := calculate(v)
 			return err
 		},
 		apply: func(e *jsonEdit, root *jsondoc.Value, at jsondoc.Pointer, v jsondoc.Value) jsonResult {
-			v, _ = op.calculate(v, operand) // check has passed
+			v, _ = calculate(v) // check has passed
 			root.Set(at, v)
 			e.effect(wordJSONSET, at, v.Append(nil))
 			return jsonResult{v, true}
 		}}
-	single := jsonpath.IsLegacy(c.Args[2]) && c.Out.Proto < 3
+	single := jsonpath.IsLegacy(c.Args[2]) && c.Out.Proto < 3 && !c.likeValkey()
 	results, err := u.run(c, c.Args[2], single)
 	switch {
 	case err != nil:

@@ -62,6 +62,8 @@ func (a *jsonAssignment) plan(when jsonCondition) (err error) {
 	case a.doc == nil:
 		a.targets, a.adds = []jsonpath.Match{{}}, true
 		return nil
+	case a.c.likeValkey():
+		return a.planValkey()
 	case when == jsonIfAbsent && a.path != nil && !a.path.Static():
 		return errJSONNotStatic
 	}
@@ -320,6 +322,9 @@ func jsonDel(c *Ctx) error {
 			return err
 		}
 	}
+	if c.likeValkey() && !e.isRoot() { // a filter can match the root there, which then stays
+		targets = slices.DeleteFunc(targets, func(m jsonpath.Match) bool { return len(m.At) == 0 })
+	}
 	if targets = outermost(targets); len(targets) > 0 {
 		if !e.isRoot() {
 			e.delete(targets, keepRoot)
@@ -371,6 +376,9 @@ func (e *jsonEdit) delete(targets []jsonpath.Match, keepRoot bool) {
 }
 
 func jsonClear(c *Ctx) error {
+	if c.likeValkey() {
+		return valkeyClear(c)
+	}
 	e, err := c.editOptionalPath(c.Args)
 	if err != nil {
 		return err

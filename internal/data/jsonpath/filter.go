@@ -66,10 +66,12 @@ func (s *selection) holds(c *condition, current jsondoc.Value) bool {
 	s.push(&c.right, current)
 	left, right := s.operands[start:middle], s.operands[middle:]
 	s.operands = s.operands[:start]
-	switch c.op {
-	case opExists:
+	switch {
+	case c.op == opExists:
 		return len(left) > 0
-	case opNotEqual:
+	case s.valkey && !valkeyComparable(c.op, left, right):
+		return false
+	case c.op == opNotEqual:
 		return !s.anyPair(opEqual, left, right)
 	}
 	return s.anyPair(c.op, left, right)

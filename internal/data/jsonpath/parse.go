@@ -31,6 +31,7 @@ type parser struct {
 	text    string
 	pos     int
 	nesting int
+	valkey  bool
 	err     error // the first; pos is at the end then
 }
 
@@ -82,6 +83,9 @@ func (p *parser) segments() (all []segment) {
 		recursive := p.accept("..")
 		if !recursive {
 			p.accept(".")
+		}
+		if p.valkey && strings.HasPrefix(p.text[p.pos:], "[*][?") {
+			p.accept("[*]")
 		}
 		s := p.selector()
 		s.recursive = recursive
@@ -165,6 +169,9 @@ func (p *parser) quoted() string {
 	quote := p.peek()
 	if quote != '"' && quote != '\'' {
 		p.fail("a quoted name")
+	}
+	if p.valkey {
+		return p.valkeyQuoted(quote)
 	}
 	var s strings.Builder
 	for i := p.pos + 1; i < len(p.text); i++ {

@@ -44,6 +44,7 @@ var (
 type Path struct {
 	segments []segment
 	legacy   bool
+	valkey   bool // see ParseValkey
 }
 
 // segment selects children of a value.
@@ -71,9 +72,9 @@ const (
 // Parse reads a path in either syntax. The result does not refer to text.
 //
 // Errors: ErrTooLong, jsondoc.ErrNotUTF8, or a *SyntaxError.
-func Parse[Text string | []byte](text Text) (*Path, error) { return parse([]byte(text)) }
+func Parse[Text string | []byte](text Text) (*Path, error) { return parse([]byte(text), false) }
 
-func parse(text []byte) (*Path, error) {
+func parse(text []byte, valkey bool) (*Path, error) {
 	if !utf8.Valid(text) {
 		return nil, jsondoc.ErrNotUTF8
 	}
@@ -83,8 +84,8 @@ func parse(text []byte) (*Path, error) {
 	if len(text) > MaxLength {
 		return nil, ErrTooLong
 	}
-	p := parser{text: string(text)}
-	path := &Path{legacy: IsLegacy(text)}
+	p := parser{text: string(text), valkey: valkey}
+	path := &Path{legacy: IsLegacy(text), valkey: valkey}
 	switch {
 	case !path.legacy:
 	case p.text == ".":
@@ -138,13 +139,13 @@ func (p *Path) Static() bool {
 	return true
 }
 
-// SplitName splits a Static path that ends in a name. It reports false if it does not end in one.
+// SplitName splits a path that ends in a single name. It reports false if it does not end in one.
 func (p *Path) SplitName() (parent *Path, name string, ok bool) {
 	last := len(p.segments) - 1
-	if last < 0 || p.segments[last].kind != byName {
+	if last < 0 || len(p.segments[last].names) != 1 {
 		return nil, "", false
 	}
-	return &Path{p.segments[:last], p.legacy}, p.segments[last].names[0], true
+	return &Path{p.segments[:last], p.legacy, p.valkey}, p.segments[last].names[0], true
 }
 
 // Lookup finds the match of a path of plain names, such as $.a.b or a.b, without allocating. It reports

@@ -53,7 +53,7 @@ func (p *Path) Select(dst []jsondoc.Value, root jsondoc.Value) ([]jsondoc.Value,
 
 // SelectWithin is Select with a budget that several selections share.
 func (p *Path) SelectWithin(dst []jsondoc.Value, root jsondoc.Value, b *Budget) ([]jsondoc.Value, error) {
-	s := selection{root: root, budget: *b}
+	s := selection{root: root, budget: *b, valkey: p.valkey}
 	dst = s.collect(dst, p.segments, root)
 	*b = s.budget
 	return dst, s.err
@@ -61,7 +61,7 @@ func (p *Path) SelectWithin(dst []jsondoc.Value, root jsondoc.Value, b *Budget) 
 
 // Locate is SelectWithin for edits: it also returns where the matches are.
 func (p *Path) Locate(root jsondoc.Value, b *Budget) (matches []Match, err error) {
-	s := selection{root: root, budget: *b, locate: true}
+	s := selection{root: root, budget: *b, locate: true, valkey: p.valkey}
 	results := 0
 	s.walk(p.segments, root, func(v jsondoc.Value) {
 		if results += 1 + len(s.at); results > maxResults {
@@ -81,6 +81,7 @@ type selection struct {
 	root     jsondoc.Value
 	budget   Budget
 	locate   bool
+	valkey   bool
 	at       jsondoc.Pointer // of the value being visited, if locate is set
 	operands []jsondoc.Value // matches of the comparisons being evaluated
 	patterns map[string]*pattern
@@ -109,7 +110,7 @@ func (s *selection) walk(path []segment, v jsondoc.Value, found func(jsondoc.Val
 	case !s.spend(1):
 	case len(path) == 0:
 		found(v)
-	case v.IsContainer():
+	case v.IsContainer() || s.filtersItself(&path[0], v):
 		s.selectChildren(path, v, found)
 		if path[0].recursive {
 			for step, child := range v.Children() {
@@ -134,6 +135,12 @@ func (s *selection) enter(step jsondoc.Step, path []segment, child jsondoc.Value
 
 // selectChildren applies the first segment of path to a container, and the others to what that selects.
 func (s *selection) selectChildren(path []segment, v jsondoc.Value, found func(jsondoc.Value)) {
+	if s.filtersItself(&path[0], v) {
+		if s.holds(path[0].filter, v) {
+			s.walk(path[1:], v, found)
+		}
+		return
+	}
 	try := func(step jsondoc.Step) bool {
 		if child, ok := v.Child(step); ok {
 			s.enter(step, path[1:], child, found)
@@ -145,7 +152,13 @@ func (s *selection) selectChildren(path []segment, v jsondoc.Value, found func(j
 		for i := 0; i < len(seg.names) && try(jsondoc.Name(seg.names[i])); i++ {
 		}
 	case byIndex:
-		for i := 0; i < len(seg.indexes) && try(jsondoc.Step{Index: clamp(seg.indexes[i], n)}); i++ {
+		for _, i := range seg.indexes {
+			if s.valkey && i < -n {
+				i = n // no element
+			}
+			if !try(jsondoc.Step{Index: clamp(i, n)}) {
+				break
+			}
 		}
 	case bySlice:
 		for i, end := clamp(seg.start, n), clamp(seg.end, n); i < end && try(jsondoc.Step{Index: i}); i += seg.step {
