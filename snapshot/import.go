@@ -50,6 +50,8 @@ type ImportOptions struct {
 	// SkipUnsupported leaves out what Redoubt has no equivalent for, such as modules' values, and
 	// lists it in Imported.Notes. Without it, that is an *rdb.UnsupportedError.
 	SkipUnsupported bool
+	// SkipUnsupportedIndexes is SkipUnsupported for search indexes only. It leaves out no key.
+	SkipUnsupportedIndexes bool
 	// SkipOption is what that error calls SkipUnsupported; "" is "--skip-unsupported".
 	SkipOption string
 	// TempDir is where the data is written before it is uploaded; "" is the system's.
@@ -274,13 +276,21 @@ func (r *Repo) importInputs(ctx context.Context, o ImportOptions, in *Imported, 
 	for i, s := range sources {
 		inputs[i] = input{name: s.Files[0], load: func() (*replay, error) {
 			// Without a manifest, a file's commands may be meant for the keys of another file. Merge refuses them.
-			load := aof.LoadOptions{Merge: i > 0 && !s.Set, Table: table()}
+			load := aof.LoadOptions{Merge: i > 0 && !s.Set, Table: table(), Server: new(aof.Server)}
 			if o.SkipUnsupported {
 				load.LeftOut = new(leftout.List)
 			}
 			st := newReplay(limits)
 			if err := r.importSource(ctx, s, st.ks, load, in, p); err != nil {
 				return nil, o.advise(err)
+			}
+			indexes := &load.Server.Indexes
+			if err := indexes.Check(); err != nil && !o.SkipUnsupported && !o.SkipUnsupportedIndexes {
+				st.close()
+				return nil, fmt.Errorf("%w. Use --skip-unsupported-indexes to import all keys and the other indexes", err)
+			}
+			for _, line := range append(indexes.Unsupported(), indexes.AddTo(st.ks.Indexes())...) {
+				in.note("left out " + line)
 			}
 			for _, line := range load.LeftOut.Lines() {
 				in.Notes = append(in.Notes, "left out "+line)

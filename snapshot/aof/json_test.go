@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"github.com/redoubtdb/redoubt/internal/storage/leftout"
+	"github.com/redoubtdb/redoubt/internal/test/searchdata"
 )
 
 func TestJSONCommands(t *testing.T) {
@@ -21,5 +22,19 @@ func TestCommandsOnASkippedDocument(t *testing.T) {
 	ks, _, err := loadText(t, version9+text("JSON.SET k $.a 1", "JSON.MSET k $.a 2 j $ 3", "JSON.DEL k", "JSON.SET k $ 4"), LoadOptions{LeftOut: &left})
 	if err != nil || ks.Len() != 2 || left.Keys(0) != 0 {
 		t.Errorf("%d keys, and %d left out: %v", ks.Len(), left.Keys(0), err)
+	}
+}
+
+func TestJSONCommandsOfValkey(t *testing.T) {
+	t.Parallel()
+	for aux, want := range map[string]string{"": `[[1],"s"]`, "\xfa\x0avalkey-ver\x059.1.0": `[[],""]`} {
+		o := LoadOptions{Server: new(Server)}
+		if _, _, err := loadText(t, searchdata.File(aux), o); err != nil {
+			t.Fatal(err)
+		}
+		ks, _, err := loadText(t, text(`JSON.SET k $ [[1],"s"]`, "JSON.ARRTRIM k $[0] 0 -1", "JSON.CLEAR k $[1]"), o)
+		if ref, _ := ks.DB(0).Lookup([]byte("k")); err != nil || ref.JSON().Root().String() != want {
+			t.Errorf("%q: %v, want %s", aux, err, want)
+		}
 	}
 }

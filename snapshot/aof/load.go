@@ -32,6 +32,8 @@ type LoadOptions struct {
 	// LeftOut is told of what Redoubt has no equivalent for, which is left out then. The files
 	// of a Source share one. If it is nil, the first such thing is an *rdb.UnsupportedError.
 	LeftOut *leftout.List
+	// Server is shared by the files of a Source too. If it is nil, search indexes are left to LeftOut.
+	Server *Server
 }
 
 // Info tells what a file was.
@@ -106,11 +108,14 @@ func begin(r io.Reader, ks *keyspace.Keyspace, o LoadOptions, info *Info) (*requ
 	if info.Blank = len(head) == 0; !rdb.HasMagic(head) {
 		return newRequests(in, 0), nil
 	}
-	first, rest, offset, err := rdb.LoadPreamble(in, ks, rdb.LoadOptions{Size: o.Size, Merge: o.Merge, Skip: o.LeftOut.Add})
+	first, rest, offset, err := rdb.LoadPreamble(in, ks, rdb.LoadOptions{Size: o.Size, Merge: o.Merge, Skip: o.LeftOut.Add, Module: o.Server.readModule})
 	if err != nil {
 		return nil, err
 	}
 	info.EmptyKeys, info.Scripts, info.Base = first.EmptyKeys, first.Scripts, first.Aux["aof-base"] == "1"
+	if o.Server != nil {
+		o.Server.valkey = first.Aux["valkey-ver"] != ""
+	}
 	if first.Aux["redoubt-position"] != "" {
 		info.Snapshot = first.Aux["ctime"]
 	}
@@ -128,20 +133,21 @@ func begin(r io.Reader, ks *keyspace.Keyspace, o LoadOptions, info *Info) (*requ
 
 // player runs the requests of one file.
 type player struct {
-	table *command.Table
-	ctx   command.Ctx
-	out   resp.Writer
-	unit  wal.Unit // effects, which nobody needs
-	now   int64
-	left  *leftout.List
-	info  *Info
+	table  *command.Table
+	ctx    command.Ctx
+	out    resp.Writer
+	unit   wal.Unit // effects, which nobody needs
+	now    int64
+	left   *leftout.List
+	server *Server
+	info   *Info
 
 	queueing bool       // between MULTI and EXEC
 	queue    [][][]byte // what is run at EXEC
 }
 
 func newPlayer(ks *keyspace.Keyspace, o LoadOptions, info *Info) *player {
-	p := &player{table: o.Table, left: o.LeftOut, info: info, now: time.Now().UnixMilli()}
+	p := &player{table: o.Table, left: o.LeftOut, server: o.Server, info: info, now: time.Now().UnixMilli()}
 	p.ctx = command.Ctx{KS: ks, Out: &p.out, Unit: &p.unit}
 	return p
 }
@@ -192,6 +198,10 @@ func (p *player) execute(args [][]byte) error {
 		}
 		return nil
 	}
+	if p.server != nil && p.server.Indexes.Apply(p.ctx.DB, args) {
+		p.info.Requests++
+		return nil
+	}
 	run, err := p.left.Filter(p.ctx.DB, args)
 	if errors.Is(err, rdb.ErrUnsupported) {
 		return fmt.Errorf("%w: %.64q: %w", ErrUnsupported, args[0], err)
@@ -199,8 +209,10 @@ func (p *player) execute(args [][]byte) error {
 		return fmt.Errorf("%w: %w", ErrCorrupt, err)
 	}
 	for _, args := range run {
-		if err := p.call(args); err != nil {
-			return err
+		for _, args := range p.server.translate(args) {
+			if err := p.call(args); err != nil {
+				return err
+			}
 		}
 	}
 	return nil

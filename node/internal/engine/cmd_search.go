@@ -95,8 +95,8 @@ func checkNewName(name string, existing int) error {
 	switch {
 	case len(name) > maxIndexName:
 		return fmt.Errorf("ERR the name of an index or alias may have %d bytes", maxIndexName)
-	case existing >= search.MaxIndexes:
-		return fmt.Errorf("ERR there may be %d indexes, and as many aliases", search.MaxIndexes)
+	case existing >= schema.MaxIndexes:
+		return fmt.Errorf("ERR there may be %d indexes, and as many aliases", schema.MaxIndexes)
 	}
 	return nil
 }

@@ -45,18 +45,19 @@ func importRows() []*command.Command {
 var importHelp = []string{
 	"BEGIN [REPLACE|KEEP] [SLOTS <ranges>]",
 	"    Become the importer of an empty cluster, or of the import under way, and return each",
-	"    source's position. REPLACE drops all keys, libraries and positions first.",
+	"    source's position. REPLACE drops all keys, libraries, imported indexes and positions first.",
 	"    KEEP accepts existing data. In a sharded cluster, SLOTS must be those of this shard.",
 	"RESUME [REPLACE|KEEP] [SLOTS <ranges>]",
 	"    The same, but only if an import is under way.",
 	"APPLY <source> <position> [<count> <argument> ...] ...",
 	"    Run the source's commands and note its position, as one step.",
+	"    The command INDEXES <catalog> replaces the source's search indexes.",
 	"READ <db> <command> <key> [<argument> ...]",
 	"    Run DUMP, PEXPIRETIME, LINDEX or SORT_RO without hiding expired keys.",
 	"END [FORCE]",
 	"    Open the cluster for writes. With FORCE from any connection, whatever has arrived so far.",
-	"STATUS [SLOTS <ranges>]",
-	"    Return each source's position, or nil if no import is under way.",
+	"STATUS [INDEXES] [SLOTS <ranges>]",
+	"    Return each source's position or catalog of indexes, or nil if no import is under way.",
 }
 
 // importing makes the handler of a subcommand that writes. That answers unless it returns an error.
@@ -152,7 +153,10 @@ func importBegin(x *command.Ctx) error {
 	case st != nil && len(st.Moves()) > 0 && !e.Importing():
 		return errImportMoving
 	case replace:
-		commands, err := readImported(x, dropEverything)
+		commands, _, err := readImported(x, dropEverything)
+		if err == nil {
+			err = dropImportedIndexes(x)
+		}
 		if err == nil {
 			err = runImported(x, commands)
 		}
@@ -166,7 +170,7 @@ func importBegin(x *command.Ctx) error {
 		setImport(x, keyspace.Import{}, "BEGIN")
 	}
 	e.term.importer = SessionOf(x)
-	answerPositions(x)
+	answerImportState(x, false)
 	return nil
 }
 
@@ -194,7 +198,7 @@ func importEnd(x *command.Ctx) error {
 }
 
 func importStatus(x *command.Ctx) {
-	o, err := parseImportOptions(x)
+	o, err := parseImportOptions(x, "INDEXES")
 	if err == nil && o.given {
 		err = Of(x).checkImportSlots(o)
 	}
@@ -202,14 +206,22 @@ func importStatus(x *command.Ctx) {
 		x.Out.Error(err.Error())
 		return
 	}
-	answerPositions(x)
+	if o.mode == "INDEXES" && !x.Writes(level.Indexes) {
+		x.NeedsLevel(level.Indexes)
+		return
+	}
+	answerImportState(x, o.mode == "INDEXES")
 }
 
-func answerPositions(x *command.Ctx) {
-	im := x.KS.Import()
-	if im == nil {
+// answerImportState replies with the positions, or with the catalogs.
+func answerImportState(x *command.Ctx, catalogs bool) {
+	if x.KS.Import() == nil {
 		x.Out.Null()
 		return
+	}
+	im, _ := importState(x.KS.Import())
+	if catalogs {
+		im = importCatalogs(x.KS)
 	}
 	x.Out.Map(len(im))
 	for _, source := range slices.Sorted(maps.Keys(im)) {

@@ -31,10 +31,21 @@ func importApply(x *command.Ctx) error {
 	if im == nil || Of(x).term.importer != SessionOf(x) {
 		return errFenced
 	}
-	if _, known := im[string(source)]; max(len(source), len(position)) > maxImportWord || !known && len(im) >= maxImportSources {
+	sources := 0 // counted only for a new one
+	if _, known := im[string(source)]; !known {
+		positions, _ := importState(im)
+		sources = len(positions)
+	}
+	if bytes.HasPrefix(source, []byte(catalogPrefix)) {
+		return command.ErrSyntax
+	}
+	if max(len(source), len(position)) > maxImportWord || sources >= maxImportSources {
 		return fmt.Errorf("ERR an import has up to %d sources, whose names and positions have up to %d bytes", maxImportSources, maxImportWord)
 	}
-	commands, err := readImported(x, x.Args[importedFrom:])
+	commands, catalogs, err := readImported(x, x.Args[importedFrom:])
+	if err == nil && catalogs != nil { // no imported command depends on indexes, so only the last counts
+		err = importCatalog(x, string(source), catalogs[len(catalogs)-1])
+	}
 	if err != nil {
 		return err
 	}
@@ -43,47 +54,55 @@ func importApply(x *command.Ctx) error {
 	} else {
 		x.Out.OK()
 	}
-	im[string(source)] = string(position)
-	x.Effect(wordIMPORT, []byte("APPLY"), source, position)
+	setImportEntry(x, source, position)
 	return err
 }
 
+func setImportEntry(x *command.Ctx, name, value []byte) {
+	x.KS.Import()[string(name)] = string(value)
+	x.Effect(wordIMPORT, []byte("APPLY"), name, value)
+}
+
 // readImported judges commands, each of which follows the number of its words, before any of them runs.
-func readImported(x *command.Ctx, words [][]byte) (commands []imported, err error) {
+func readImported(x *command.Ctx, words [][]byte) (commands []imported, catalogs [][]byte, err error) {
 	s, db := SessionOf(x), 0
 	for len(words) > 0 {
 		n, ok := resp.ParseInt(words[0])
 		if !ok || n < 1 || n >= int64(len(words)) {
-			return nil, command.ErrSyntax
+			return nil, nil, command.ErrSyntax
 		}
 		args := command.FromServer(words[1 : 1+n : 1+n])
 		words = words[1+n:]
+		if isCatalog(args) {
+			catalogs = append(catalogs, args[1])
+			continue
+		}
 		if why := command.Lacks(args); why != "" {
-			return nil, fmt.Errorf("UNSUPPORTED %.100q: %s", args[:min(2, len(args))], why)
+			return nil, nil, fmt.Errorf("UNSUPPORTED %.100q: %s", args[:min(2, len(args))], why)
 		}
 		cmd, err := s.e.table.Lookup(args)
 		if err != nil || !importable(cmd) {
-			return nil, fmt.Errorf("UNSUPPORTED %.64q with %d arguments is not a write command that this version supports", args[0], len(args)-1)
+			return nil, nil, fmt.Errorf("UNSUPPORTED %.64q with %d arguments is not a write command that this version supports", args[0], len(args)-1)
 		}
 		if err := s.permit(cmd, args); err != nil {
-			return nil, err
+			return nil, nil, err
 		}
 		if err := cmd.CheckLevel(args, x.Level); err != nil {
-			return nil, err
+			return nil, nil, err
 		}
 		if err := s.e.checkImportedKeys(cmd, args); err != nil {
-			return nil, err
+			return nil, nil, err
 		}
 		if cmd.Name != "select" {
 			commands = append(commands, imported{db, cmd, args})
 			continue
 		}
 		if n, ok = resp.ParseInt(args[1]); !ok || n < 0 || n >= int64(x.KS.NumDBs()) {
-			return nil, fmt.Errorf("UNSUPPORTED the source uses database %.20q, this cluster has 0 to %d; give its nodes more with --databases", args[1], x.KS.NumDBs()-1)
+			return nil, nil, fmt.Errorf("UNSUPPORTED the source uses database %.20q, this cluster has 0 to %d; give its nodes more with --databases", args[1], x.KS.NumDBs()-1)
 		}
 		db = int(n)
 	}
-	return commands, nil
+	return commands, catalogs, nil
 }
 
 // importable tells whether servers send a command to their replicas to change data. PFCOUNT keeps its result in the key.

@@ -12,9 +12,6 @@ import (
 	"github.com/redoubtdb/redoubt/node/keyspace"
 )
 
-// MaxIndexes bounds the indexes of a shard, and separately their aliases.
-const MaxIndexes = 1000
-
 // Set is the indexes of one node. The engine's lock guards it, except for Cursors, Background and Run.
 type Set struct {
 	Cursors aggregate.Cursors

@@ -12,6 +12,9 @@ import (
 	"github.com/redoubtdb/redoubt/internal/data/search/text"
 )
 
+// MaxIndexes bounds the indexes of a shard, and separately their aliases.
+const MaxIndexes = 1000
+
 // Limits of a definition.
 const (
 	MaxFields   = 1024
