@@ -24,6 +24,9 @@ type attempt struct {
 	out      []*sink.Session // one for each shard
 	from     stored          // nil: the copy begins anew
 	underWay bool            // when the attempt began
+	// olderNodes: a primary takes neither catalogs of indexes nor the dialect of valkey-json.
+	olderNodes bool
+	ownIndexes string // the cluster's catalog from before the import
 	// switching is set during a try at the switch.
 	switching atomic.Bool
 }
@@ -34,9 +37,15 @@ func (im *importer) attempt(ctx context.Context) (Result, error) {
 	g, ctx := errgroup.WithContext(ctx)
 	a := &attempt{importer: im}
 	if err := a.open(ctx); err != nil {
+		if a.underWay && errors.Is(err, errSlotsMove) { // a restarted importer waits too
+			im.meter.begun.Store(true)
+		}
 		return Result{}, err
 	}
 	im.Replace, im.anew = false, false
+	if err := a.readCatalogs(); err != nil {
+		return Result{}, err
+	}
 	im.meter.start(a.sources)
 	for i := range a.out {
 		g.Go(func() error { return a.deliver(ctx, i) })
@@ -67,6 +76,7 @@ func (im *importer) attempt(ctx context.Context) (Result, error) {
 	for _, s := range a.sources {
 		result.Notes = append(result.Notes, s.leftOut()...)
 	}
+	result.Notes = append(result.Notes, a.indexNotes()...)
 	return result, err
 }
 
@@ -137,6 +147,12 @@ func (a *attempt) openLinks(ctx context.Context) error {
 			s.link, err = replica.Open(ctx, s.conn, a.from.earliest(s.name).Point, a.TempDir)
 			return atSource(s.Server, err)
 		})
+	}
+	if err := g.Wait(); err != nil {
+		return err
+	}
+	for _, s := range a.sources { // a snapshot from during a migration must not replace the copy
+		g.Go(func() error { return atSource(s.Server, s.recheckSlots(ctx)) })
 	}
 	return g.Wait()
 }
@@ -225,7 +241,7 @@ func (a *attempt) checkRoom(v *survey) error {
 
 // send hands a source's batch to a shard, with the position that it leads to.
 func (a *attempt) send(ctx context.Context, s *source, shard int, b *sink.Batch, p position, committed func()) error {
-	p.Address, p.Keys, p.Slots, p.Sources, p.Skipped = s.Address, s.keys.Load(), s.slots, len(a.sources), s.left.Count() > 0
+	p.Address, p.Keys, p.Slots, p.Sources, p.Skipped = s.Address, s.keys.Load(), s.slots, len(a.sources), s.left.Count() > 0 || s.catalogUnsent.Load()
 	a.meter.bytes.Add(int64(b.Size()))
 	return a.out[shard].Send(ctx, s.name, p.String(), b, committed)
 }

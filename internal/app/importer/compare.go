@@ -1,6 +1,7 @@
 package importer
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"math/rand/v2"
@@ -110,7 +111,7 @@ func (t *target) compare(all []*stopped, conns []*wire.Conn, deadline time.Time)
 	}
 	rounds := 0
 	for _, s := range all {
-		if err := s.compareLibraries(loaded); err != nil {
+		if err := cmp.Or(s.compareLibraries(loaded), s.compareIndexes()); err != nil {
 			return 0, 0, err
 		}
 		s.samples = slices.Insert(s.samples, min(1, len(s.samples)), s.recent.groups()...)

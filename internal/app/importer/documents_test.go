@@ -11,10 +11,11 @@ import (
 	"testing"
 
 	"github.com/redoubtdb/redoubt/internal/base/respreply"
+	"github.com/redoubtdb/redoubt/internal/test/searchdata"
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
 )
 
-// jsonSource stands for a Valkey with its JSON module, of which there is no package. A node holds its data and
+// jsonSource stands for a Valkey with JSON and search modules, of which there are no packages. A node holds its data and
 // answers its commands. jsonSource adds INFO and replication.
 type jsonSource struct {
 	*peer // the node
@@ -23,6 +24,7 @@ type jsonSource struct {
 	mu      sync.Mutex
 	barred  []string // commands
 	offset  int
+	backlog string // ends at offset
 	replica net.Conn
 }
 
@@ -80,6 +82,10 @@ func (s *jsonSource) serve(c net.Conn) {
 			args = []string{"ECHO", s.describe()}
 		case args[0] == "PSYNC":
 			s.replica, args = c, nil
+			if missed := s.offset + 1 - int(request.At(2).Int()); request.At(1).String() == jsonSourceID && missed <= len(s.backlog) {
+				fmt.Fprintf(c, "+CONTINUE %s\r\n%s", jsonSourceID, s.backlog[len(s.backlog)-missed:])
+				break
+			}
 			file := s.snapshot()
 			fmt.Fprintf(c, "+FULLRESYNC %s %d\r\n$%d\r\n%s", jsonSourceID, s.offset, len(file), file)
 		case s.replica == c: // an acknowledgement
@@ -95,20 +101,29 @@ func (s *jsonSource) serve(c net.Conn) {
 
 func (s *jsonSource) describe() string {
 	keyspace, _ := s.try([]string{"INFO", "keyspace"}) // the importer notices if it is missing
-	return fmt.Sprintf("redis_version:7.2.4\r\nrole:master\r\nmaster_replid:%s\r\nmaster_repl_offset:%d\r\n%s", jsonSourceID, s.offset, keyspace)
+	return fmt.Sprintf("redis_version:7.2.4\r\nmodule:name=json,ver=10002\r\nmodule:name=search,ver=21005\r\nrole:master\r\nmaster_replid:%s\r\nmaster_repl_offset:%d\r\n"+
+		"repl_backlog_active:1\r\nrepl_backlog_first_byte_offset:%d\r\n%s", jsonSourceID, s.offset, s.offset+1-len(s.backlog), keyspace)
 }
 
 // snapshot is an RDB file of database 0, without a checksum. Its keys are shorter than 64 bytes.
 func (s *jsonSource) snapshot() string {
 	const dumpTrailer = 10
-	file := "REDIS0011\xfe\x00"
+	indexes, _ := s.try([]string{"FT._LIST"})
+	libraries, _ := s.try([]string{"FUNCTION", "DUMP"})
+	file := searchdata.RediSearch(strings.Fields(indexes)...) + libraries[:max(0, len(libraries)-dumpTrailer)] + "\xfe\x00"
 	keys, _ := s.try([]string{"KEYS", "*"}) // the importer notices if they are missing
 	for key := range strings.FieldsSeq(keys) {
 		if dump, err := s.try([]string{"DUMP", key}); err == nil {
 			file += dump[:1] + string(rune(len(key))) + key + dump[1:len(dump)-dumpTrailer]
 		}
 	}
-	return file + "\xff\x00\x00\x00\x00\x00\x00\x00\x00"
+	return searchdata.File(file)
+}
+
+func (s *jsonSource) dropBacklog() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.backlog = ""
 }
 
 // write runs a script, and replicates another.
@@ -117,10 +132,9 @@ func (s *jsonSource) write(script, replicated string) {
 	defer s.mu.Unlock()
 	s.do(script)
 	for _, args := range words(replicated) {
-		n, err := io.WriteString(s.replica, encode(args...))
-		if s.offset += n; err != nil {
-			s.t.Fatal(err)
-		}
+		text := encode(args...)
+		s.offset, s.backlog = s.offset+len(text), s.backlog+text
+		io.WriteString(s.replica, text) // an importer that has left gets it from the backlog
 	}
 }
 
@@ -148,13 +162,16 @@ func TestDocuments(t *testing.T) {
 		`JSON.MERGE doc:small . {"o":null}; JSON.ARRPOP doc:small list`
 	from.write(edits, edits)
 	from.write("JSON.SET emptied $ {}", "JSON.DEL emptied $.a") // Valkey keeps the key
-	from.write("PING", "FT.CREATE other SCHEMA t TEXT")
+	from.write(`JSON.SET doc:new $.v [[],[1,2],"",false]`, `JSON.SET doc:new $.v [[1,2],[1,2,3],"s",true]; `+
+		"JSON.ARRTRIM doc:new $.v[0] 0 -1; JSON.ARRTRIM doc:new $.v[1] -1 1; JSON.CLEAR doc:new $.v[2:]")
+	to.await("JSON.GET doc:new v", `[[],[1,2],"",false]`)
+	from.write("PING", "FT.CREATE other SCHEMA s GEOSHAPE")
 	r.refused("--skip-unsupported")
 	same()
 
 	c.Replace, c.SkipUnsupported, c.WritersStopped = true, true, true
 	r = begin(t, c).reach(PhaseFollowing)
-	from.write("JSON.NUMINCRBY doc:new n 1", "FT.CREATE other SCHEMA t TEXT; JSON.NUMINCRBY doc:new n 1")
+	from.write("FT.CREATE other SCHEMA t TEXT; JSON.NUMINCRBY doc:new n 1", "FT.CREATE other SCHEMA s GEOSHAPE; JSON.NUMINCRBY doc:new n 1")
 	if got := r.switched(); got.Keys != 4 || got.Compared == 0 || !regexp.MustCompile(`(?i)skipped.*(search|FT)`).MatchString(got.String()) {
 		t.Errorf("result: %v", got)
 	}

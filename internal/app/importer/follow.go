@@ -14,6 +14,7 @@ import (
 	"github.com/redoubtdb/redoubt/internal/app/importer/spool"
 	"github.com/redoubtdb/redoubt/internal/base/respreply"
 	"github.com/redoubtdb/redoubt/internal/data/datatype"
+	"github.com/redoubtdb/redoubt/internal/storage/sourceindex"
 	"github.com/redoubtdb/redoubt/node/command"
 	"github.com/redoubtdb/redoubt/snapshot/rdb"
 )
@@ -33,6 +34,8 @@ type follower struct {
 	full     bool  // it is time to send a batch
 	// partial is set within the snapshot and within a transaction: the source was never like this.
 	partial bool
+	// valkeyJSON: the source's JSON commands are those of valkey-json.
+	valkeyJSON bool
 }
 
 // follow applies a source's snapshot, if it sends one, and then its stream until ctx ends.
@@ -41,6 +44,10 @@ func (a *attempt) follow(ctx context.Context, s *source) error {
 	f.splitter, f.lanes = split.Splitter{Shards: len(a.out), Owner: a.target.owner}, make([]lane, len(a.out))
 	for i, positions := range a.from {
 		f.lanes[i] = lane{applied: positions[s.name].Offset, last: positions[s.name]}
+	}
+	f.valkeyJSON = s.info.HasModule("json") || s.info["valkey_version"] != "" && !s.info.HasModule("ReJSON")
+	if _, err := f.changeIndexes(func(*sourceindex.Catalog) {}); err != nil { // an earlier importer may have skipped some
+		return err
 	}
 	// An earlier importer learns by this that it has a successor.
 	if err := f.flush(ctx); err != nil {
@@ -112,6 +119,7 @@ func (f *follower) load(ctx context.Context) error {
 			}
 			return err
 		},
+		Module: f.loadIndexes,
 		Aux: func(name, value string) (err error) {
 			// A replica passes on its primary's stream, in which no SELECT is due.
 			if name == "repl-stream-db" {
@@ -126,6 +134,9 @@ func (f *follower) load(ctx context.Context) error {
 	_, rest, err := rdb.Scan(f.s.link.Snapshot, o)
 	if err == nil {
 		_, err = io.Copy(io.Discard, rest)
+	}
+	if errors.Is(err, rdb.ErrSlotMigration) {
+		return fmt.Errorf("%w: %w", errAnew, errSlotsMove)
 	}
 	if err != nil && ctx.Err() == nil && !errors.Is(err, rdb.ErrUnsupported) && !errors.Is(err, spool.ErrDisk) {
 		return refusef("its RDB snapshot cannot be read: %w; use --scan to copy without it", err)
@@ -174,12 +185,35 @@ func (f *follower) take(ctx context.Context, args [][]byte) error {
 	if name != "DEL" && name != "UNLINK" && name != "HDEL" {
 		f.s.written.Store(f.offset)
 	}
+	if done, err := f.followIndexes(ctx, args); done || err != nil {
+		return err
+	}
 	if f.s.info.Before(8, 0) { // as every Valkey says of itself
 		args = command.BeforeRedis8(args)
 	}
 	commands, err := f.s.left.Filter(f.db, replica.Absolute(name, args, ranAt))
 	if err != nil && !errors.Is(err, rdb.ErrUnsupported) {
 		return refusef("%w; copy again with --replace", err)
+	}
+	for i := 0; i < len(commands) && err == nil; i++ {
+		err = f.translate(ctx, commands[i])
+	}
+	return err
+}
+
+// translate adds the commands that have the result which a command had at the source.
+func (f *follower) translate(ctx context.Context, args [][]byte) (err error) {
+	if !f.valkeyJSON {
+		return f.add(ctx, args)
+	}
+	commands, ok := command.FromValkeyJSON(args, f.a.olderNodes)
+	if !ok {
+		return refusef("%.40q of key %.100q may have another result in valkey-json: upgrade the cluster's nodes, and run the import again", args[0], args[1])
+	}
+	if len(commands) > 1 {
+		if plan, err := f.splitter.Split(f.db, args); err == nil && plan.Spans {
+			f.a.warnOfSpan(strings.ToUpper(string(args[0])), plan)
+		}
 	}
 	for i := 0; i < len(commands) && err == nil; i++ {
 		err = f.add(ctx, commands[i])

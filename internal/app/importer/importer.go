@@ -30,6 +30,7 @@ import (
 	"github.com/redoubtdb/redoubt/internal/app/importer/spool"
 	"github.com/redoubtdb/redoubt/internal/app/importer/wire"
 	"github.com/redoubtdb/redoubt/internal/base/backoff"
+	"github.com/redoubtdb/redoubt/internal/storage/sourceindex"
 	"github.com/redoubtdb/redoubt/snapshot/rdb"
 )
 
@@ -51,6 +52,8 @@ type Config struct {
 	Resume          bool // only go on with an import that is under way
 	SkipUnsupported bool // leave out what has no equivalent, and list it
 	Scan            bool // do not try PSYNC
+	// SkipUnsupportedIndexes is SkipUnsupported for search indexes only. It leaves out no key.
+	SkipUnsupportedIndexes bool
 
 	// Switch is closed to ask for the switch. If it is nil, sources are followed until the context ends.
 	Switch <-chan struct{}
@@ -136,6 +139,8 @@ func (im *importer) advise(err error) error {
 	switch {
 	case errors.Is(err, spool.ErrDisk):
 		return refusef("%w; set --temp-dir to a directory with enough space for the source's RDB file", err)
+	case errors.As(err, new(sourceindex.UnsupportedError)):
+		return refusef("%w; use --skip-unsupported-indexes to import all keys and the other indexes", err)
 	case unsupported && !im.SkipUnsupported:
 		return refusef("%w; use --skip-unsupported to skip it", err)
 	case wire.Code(err) == "UNSUPPORTED":

@@ -27,9 +27,10 @@ func TestImport(t *testing.T) {
 		"unsupported": unsupported, "scan changes": scanChanges, "command line": commandLine,
 		"failover to a replica": failoverToReplica, "failover without a replica": failoverWithoutReplica,
 		"write quorum": writeQuorumExcludesImporter, "sentinel": sentinelIgnoresImporter, "source shuts down": sourceShutsDown,
+		"valkey migration": valkeyMigration, "redis migration": redisMigration,
 	}
 	// These need other servers than Debian's, and are skipped before a cluster is started for them.
-	extended := map[string]bool{"slow target": true, "shards": true, "unsupported": true}
+	extended := map[string]bool{"slow target": true, "shards": true, "unsupported": true, "valkey migration": true, "redis migration": true}
 	for i, build := range []testenv.RedisBuild{testenv.Redis62, testenv.RedisDebian, testenv.Redis74, testenv.Redis8, testenv.Valkey9} {
 		extended[string(build)] = build != testenv.RedisDebian
 		cases[string(build)] = func(t *testing.T, to *peer) {

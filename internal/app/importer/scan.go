@@ -118,7 +118,7 @@ func (a *attempt) pass(ctx context.Context, phase Phase) (*pass, error) {
 		return nil, err
 	}
 	for _, s := range a.sources {
-		if err := s.checkSlots(s.conn); err != nil {
+		if err := cmp.Or(s.checkSlots(s.conn), a.nameIndexes(s)); err != nil {
 			return nil, atSource(s.Server, err)
 		}
 		if err := p.commit(ctx, s, true); err != nil {

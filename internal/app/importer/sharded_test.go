@@ -201,22 +201,8 @@ func interruptedOnSomeShards(t *testing.T, to *sharded) {
 
 // sourceCluster gives one address. That node crashes, and then a slot moves to a new shard.
 func sourceCluster(t *testing.T, to *sharded) {
-	var nodes []*peer
-	for i, slots := range []string{"0 8191", "8192 16383", "", ""} {
-		bus := testenv.FreePort(t)
-		p := startSource(t, testenv.Valkey9, "--cluster-enabled", "yes", "--cluster-port", fmt.Sprint(bus), "--cluster-node-timeout", "300000")
-		if p.do(fmt.Sprint("CLUSTER SET-CONFIG-EPOCH ", i+1)); slots != "" {
-			p.do("CLUSTER ADDSLOTSRANGE " + slots)
-		}
-		for _, other := range nodes {
-			other.do(fmt.Sprintf("CLUSTER MEET %s %d", p.hostPort(), bus))
-		}
-		nodes = append(nodes, p)
-	}
+	nodes := startSourceCluster(t, testenv.Valkey9, "0 8191", "8192 16383", "", "")
 	low, high, heir, added := nodes[0], nodes[1], nodes[2], nodes[3]
-	for _, p := range nodes {
-		eventually(t, "the cluster to form", func() bool { return strings.Contains(p.do("CLUSTER INFO"), "cluster_state:ok") })
-	}
 	heir.await("CLUSTER REPLICATE "+low.do("CLUSTER MYID"), "OK")
 	low.await("INCR b; WAIT 1 1000", "1")
 	rng := seeded(t)

@@ -29,6 +29,9 @@ type source struct {
 	left   *leftout.List // nil: nothing may be left out
 	recent recentKeys
 
+	indexes       sourceIndexes
+	catalogUnsent atomic.Bool // so the next importer cannot resume
+
 	keys   atomic.Int64 // that it has
 	copied atomic.Int64 // keys that have been sent
 	whole  atomic.Bool  // all of them are committed
@@ -68,6 +71,8 @@ func openSource(ctx context.Context, server Server) (*source, error) {
 	if in["cluster_enabled"] == "1" {
 		if s.layout, err = askLayout(conn); s.layout.moving {
 			err = errSlotsMove
+		} else if err == nil {
+			err = checkNoMigration(conn, in)
 		}
 		s.slots = s.layout.digest()
 		s.name = "shard-" + s.slots
@@ -78,9 +83,27 @@ func openSource(ctx context.Context, server Server) (*source, error) {
 // leftOut says what was left out, for people.
 func (s *source) leftOut() (lines []string) {
 	for _, line := range s.left.Lines() {
-		lines = append(lines, fmt.Sprintf("Skipped from %v: %s", s.Server, line))
+		lines = append(lines, s.skippedLine(line))
 	}
 	return lines
+}
+
+func (s *source) skippedLine(what string) string {
+	return fmt.Sprintf("Skipped from %v: %s", s.Server, what)
+}
+
+// recheckSlots returns errSlotsMove if a migration has begun since the source was opened.
+func (s *source) recheckSlots(ctx context.Context) error {
+	if s.slots == "" {
+		return nil
+	}
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	now, err := openSource(ctx, s.Server)
+	if err == nil && now.slots != s.slots {
+		err = errSlotsMove
+	}
+	return err
 }
 
 // watch keeps head and keys current until ctx ends or slots move. That the source is away is the link's to report.
@@ -132,6 +155,9 @@ func (s *source) note(conn *wire.Conn, in wire.Info) error {
 	s.link.Times.Reached(in.Offset(), time.Now().UnixMilli())
 	s.head.Store(in.Offset())
 	s.keys.Store(in.Keys())
+	if hasMigrationLink(in) { // before the stream deletes the keys that move
+		return fmt.Errorf("%w: %w", errAnew, errSlotsMove)
+	}
 	return s.checkSlots(conn)
 }
 

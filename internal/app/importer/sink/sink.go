@@ -177,6 +177,19 @@ func (s *Session) Wipe() error {
 	return err
 }
 
+// Catalogs returns the stored search indexes by source, or nil if the nodes are too old to import any. It comes before Run.
+func (s *Session) Catalogs() (map[string]string, error) {
+	r, err := s.conn.Do("IMPORT", "STATUS", "INDEXES")
+	if wire.Code(err) == "ERR" {
+		return nil, nil
+	}
+	catalogs := map[string]string{}
+	for i := 0; i < len(r.List); i += 2 {
+		catalogs[r.At(i).String()] = r.At(i + 1).String()
+	}
+	return catalogs, err
+}
+
 // Send queues a batch and empties it; it waits while too much is not committed. Run calls committed,
 // which must not wait. What is sent after End is dropped.
 func (s *Session) Send(ctx context.Context, source, position string, b *Batch, committed func()) error {

@@ -15,8 +15,16 @@ func (c *Conn) Info() (Info, error) {
 	if err != nil {
 		return nil, fmt.Errorf("INFO: %w", err)
 	}
-	return pairs(r.String(), "\n", ":"), nil
+	in := pairs(r.String(), "\n", ":")
+	for _, rest := range strings.Split(r.String(), "\nmodule:name=")[1:] {
+		name, _, _ := strings.Cut(rest, ",")
+		in["module:"+name] = "loaded"
+	}
+	return in, nil
 }
+
+// HasModule reports whether the server lists a module.
+func (in Info) HasModule(name string) bool { return in["module:"+name] != "" }
 
 func pairs(text, between, within string) Info {
 	in := Info{}
