@@ -58,6 +58,7 @@ type clusterModel struct {
 	SnapshotName      types.String   `tfsdk:"snapshot_name"`
 	SnapshotURIs      types.List     `tfsdk:"snapshot_uris"`
 	SkipUnsupported   types.Bool     `tfsdk:"skip_unsupported"`
+	SkipIndexes       types.Bool     `tfsdk:"skip_unsupported_indexes"`
 	FinalSnapshotName types.String   `tfsdk:"final_snapshot_name"`
 	PreventDataLoss   types.Bool     `tfsdk:"prevent_data_loss"`
 	Timeouts          timeouts.Value `tfsdk:"timeouts"`
@@ -205,6 +206,7 @@ func (m *clusterModel) spec(config *clusterModel) (spec.Cluster, spec.Problems, 
 	c.SnapshotName = r.text("snapshot_name", m.SnapshotName)
 	c.SnapshotURIs = r.texts("snapshot_uris", m.SnapshotURIs)
 	c.SkipUnsupported = m.SkipUnsupported.ValueBool()
+	c.SkipUnsupportedIndexes = m.SkipIndexes.ValueBool()
 	if len(c.SnapshotURIs) == 0 {
 		c.SnapshotURIs = nil
 	}

@@ -122,6 +122,7 @@ func (r *clusterResource) Update(ctx context.Context, req resource.UpdateRequest
 	base.Name, mine.Name = name, name
 	mine.Port = base.Port
 	mine.SnapshotName, mine.SnapshotURIs, mine.SkipUnsupported = base.SnapshotName, base.SnapshotURIs, base.SkipUnsupported
+	mine.SkipUnsupportedIndexes = base.SkipUnsupportedIndexes
 	mine.KeepRestore(&base)
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()

@@ -116,6 +116,8 @@ func clusterSource() map[string]schema.Attribute {
 		"skip_unsupported": schema.BoolAttribute{Optional: true,
 			MarkdownDescription: "Skip unsupported data in `snapshot_uris` or `snapshot_arns`, such as values of module types. An event lists what was " +
 				"skipped. Changing it later has no effect."},
+		"skip_unsupported_indexes": schema.BoolAttribute{Optional: true,
+			MarkdownDescription: "Like `skip_unsupported`, for search indexes only: no key is skipped."},
 		"snapshot_uris": schema.ListAttribute{Optional: true, Computed: true, ElementType: types.StringType,
 			MarkdownDescription: "RDB files to load into the new cluster, such as `s3://bucket/dump.rdb`, in a bucket that the control plane can read. Conflicts with `snapshot_name`.",
 			PlanModifiers:       []planmodifier.List{listplanmodifier.UseStateForUnknown()}},

@@ -184,6 +184,9 @@ func (r *importResource) Read(ctx context.Context, req resource.ReadRequest, res
 	}
 	state.ClusterName, state.Phase = state.ID, types.StringValue(string(now.Phase))
 	state.Sources = setValue(ctx, now.Sources, state.Sources, &resp.Diagnostics)
+	if state.SkipIndexes.ValueBool() != now.SkipUnsupportedIndexes {
+		state.SkipIndexes = types.BoolValue(now.SkipUnsupportedIndexes)
+	}
 	if state.SkipUnsupported.ValueBool() != now.SkipUnsupported {
 		state.SkipUnsupported = types.BoolValue(now.SkipUnsupported)
 	}

@@ -25,6 +25,7 @@ type importModel struct {
 	ClientCertificate types.String   `tfsdk:"client_certificate"`
 	ClientKeyWO       types.String   `tfsdk:"client_key_wo"`
 	SkipUnsupported   types.Bool     `tfsdk:"skip_unsupported"`
+	SkipIndexes       types.Bool     `tfsdk:"skip_unsupported_indexes"`
 	Switch            types.Bool     `tfsdk:"switch"`
 	WritersStopped    types.Bool     `tfsdk:"writers_stopped"`
 	Phase             types.String   `tfsdk:"phase"`
@@ -53,6 +54,8 @@ func (r *importResource) Schema(ctx context.Context, _ resource.SchemaRequest, r
 			"client_certificate": schema.StringAttribute{Optional: true, MarkdownDescription: "Client certificate (PEM) to present to the sources."},
 			"client_key_wo":      schema.StringAttribute{Optional: true, WriteOnly: true, Sensitive: true, MarkdownDescription: "Private key (PEM) of the client certificate."},
 			"skip_unsupported":   schema.BoolAttribute{Optional: true, MarkdownDescription: "Skip unsupported data, such as values of module types."},
+			"skip_unsupported_indexes": schema.BoolAttribute{Optional: true,
+				MarkdownDescription: "Skip search indexes that cannot be imported, but no keys."},
 			"switch": schema.BoolAttribute{Optional: true,
 				MarkdownDescription: "Switch over: pause writes on the sources, apply the remaining ones, compare the data, and open the cluster for writes. " +
 					"Dependent resources are applied afterwards. It cannot be undone."},
@@ -76,6 +79,7 @@ func (m *importModel) input() (wire.NewImport, spec.Problems, attributes) {
 	in := wire.NewImport{
 		Sources: r.texts("sources", m.Sources), Password: wire.Secret(m.PasswordWO.ValueString()), SkipUnsupported: m.SkipUnsupported.ValueBool(),
 		CACertificate: m.CACertificate.ValueString(), ClientCertificate: m.ClientCertificate.ValueString(), ClientKey: wire.Secret(m.ClientKeyWO.ValueString()),
+		SkipUnsupportedIndexes: m.SkipIndexes.ValueBool(),
 	}
 	return in, r.judge(spec.CheckImportSources(in.Sources)), attributes{
 		renamed: map[string]path.Path{"password": path.Root("password_wo"), "client_key": path.Root("client_key_wo")},
@@ -86,5 +90,6 @@ func (m *importModel) input() (wire.NewImport, spec.Problems, attributes) {
 // followsLike reports whether a running import needs no new start to be as m says.
 func (m *importModel) followsLike(was *importModel) bool {
 	return m.PasswordWOVersion.Equal(was.PasswordWOVersion) && m.CACertificate.Equal(was.CACertificate) &&
-		m.ClientCertificate.Equal(was.ClientCertificate) && m.SkipUnsupported.ValueBool() == was.SkipUnsupported.ValueBool()
+		m.ClientCertificate.Equal(was.ClientCertificate) && m.SkipUnsupported.ValueBool() == was.SkipUnsupported.ValueBool() &&
+		m.SkipIndexes.ValueBool() == was.SkipIndexes.ValueBool()
 }

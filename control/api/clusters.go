@@ -19,7 +19,7 @@ func (a *API) clusters() *endpoint[spec.Cluster, spec.Cluster, spec.Cluster] {
 		keepKeys(was, c, given)
 		c.KeepRestore(was)
 		c.NumShards, c.ClusterMode = was.NumShards, was.ClusterMode
-		c.SkipUnsupported = was.SkipUnsupported
+		c.SkipUnsupported, c.SkipUnsupportedIndexes = was.SkipUnsupported, was.SkipUnsupportedIndexes
 	}
 	e.build = func(r *request, was, c *spec.Cluster) (spec.Cluster, error) {
 		if was == nil && slices.Contains(a.reserved, c.Name) {

@@ -63,7 +63,7 @@ func (a *API) startImport(r *request, cluster string, body fields) (*wire.Import
 		return nil, errPlain
 	}
 	// Sources that are refused, as for a password in them, are not recorded.
-	r.changes(nil, map[string]any{"sources": in.Sources, "skip_unsupported": in.SkipUnsupported})
+	r.changes(nil, map[string]any{"sources": in.Sources, "skip_unsupported": in.SkipUnsupported, "skip_unsupported_indexes": in.SkipUnsupportedIndexes})
 	made, err := a.imports.Start(r.Context(), r.by(), cluster, in)
 	if errors.Is(err, imports.ErrWrap) {
 		a.log.Warn("cannot start an import", "request", r.id, "err", err)

@@ -13,7 +13,7 @@ import (
 // No control plane is elected here, so nothing is dialed.
 func TestImportRequests(t *testing.T) {
 	admin, shop := twoTeams(t)
-	const body = `{"sources":["redis://old.invalid"],"password":"hunter2"}`
+	const body = `{"sources":["redis://old.invalid"],"password":"hunter2","skip_unsupported_indexes":true}`
 	const start = "POST clusters/shop/start-import "
 	admin.do(404, "GET clusters/shop/import")
 	admin.do(404, "POST clusters/none/start-import "+body)
@@ -28,7 +28,7 @@ func TestImportRequests(t *testing.T) {
 		admin.do(409, start+`{"sources":["redis://other.invalid"]}`) +
 		shop.do(409, "POST clusters/shop/switch-import") + shop.do(409, `POST clusters/shop/switch-import {"force":true}`) +
 		shop.do(200, "GET clusters/shop/import") + shop.do(202, "POST clusters/shop/cancel-import") + shop.do(200, "GET events")
-	if strings.Contains(said+admin.a.Log.String(), "hunter2") || !strings.Contains(said, "ImportCancelRequested") {
+	if strings.Contains(said+admin.a.Log.String(), "hunter2") || !strings.Contains(said, "ImportCancelRequested") || !strings.Contains(said, "skip_unsupported_indexes") {
 		t.Errorf("answers: %s\nlog: %s", said, admin.a.Log)
 	}
 

@@ -828,6 +828,7 @@ components:
         snapshot_name: {type: string, description: "Snapshot to restore into the new cluster"}
         snapshot_uris: {type: array, items: {type: string}, description: "RDB files (`.rdb` or `.rdb.gz`) to load into the new cluster, such as `s3://bucket/dump.rdb`"}
         skip_unsupported: {type: boolean, description: "Skip unsupported data in those files. The `DataLeftOut` event lists what was skipped"}
+        skip_unsupported_indexes: {type: boolean, description: "The same for search indexes only: no key is skipped"}
         restore_from: {type: string, description: "Source cluster for point-in-time recovery. Without `kms_key_arn`, the new cluster inherits the source's key and `encrypt_snapshots`. The `restore_` fields are unchanged if omitted"}
         restore_at: {type: string, default: now, description: "The time to restore to, absolute (`2026-12-18T14:31:59Z`; UTC if it has no zone) or relative (`-10m`). Stored as an absolute UTC time when the cluster is created"}
         restore_at_seq: {type: integer, minimum: 1, description: "Instead of `restore_at`: the sequence number of the last log entry to restore. Rejected for a sharded source, where each shard has its own log"}
@@ -1162,6 +1163,7 @@ components:
         client_certificate: {type: string, maxLength: 16384, description: PEM}
         client_key: {type: string, writeOnly: true, maxLength: 4096, description: PEM}
         skip_unsupported: {type: boolean, description: "Skip unsupported data, such as values of module types"}
+        skip_unsupported_indexes: {type: boolean, description: "Skip search indexes that cannot be imported, but no keys"}
     SwitchImport:
       type: object
       properties:
@@ -1173,6 +1175,7 @@ components:
         cluster: {type: string}
         sources: {type: array, items: {type: string}}
         skip_unsupported: {type: boolean}
+        skip_unsupported_indexes: {type: boolean}
         phase: {type: string, enum: [connecting, copying, following, copied, switching, opening, canceling, switched, canceled, failed]}
         problem: {type: string, description: "Why the import failed or is stalled"}
         switch_error: {type: string, description: "Why the last switch was abandoned"}

@@ -83,6 +83,7 @@ type Worker struct {
 	encryption reconcile.Encryption
 	skipped    func(notes []string)          // nil: nothing is left out
 	resources  map[string]reconcile.Snapshot // see For
+	skipFlag   string                        // of the import, if skipped is set
 }
 
 var _ reconcile.Snapshotter = (*Worker)(nil)
@@ -233,7 +234,7 @@ func (w *Worker) childWith(ctx context.Context, cluster string, files []*os.File
 	if ctx.Err() != nil {
 		return nil, context.Cause(ctx)
 	}
-	text := strings.ReplaceAll(cmd.Message(), "--skip-unsupported", "the cluster's skip_unsupported")
+	text := skipArguments.Replace(cmd.Message())
 	if text == "" {
 		text = err.Error()
 	}

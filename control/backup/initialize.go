@@ -173,7 +173,7 @@ func (w *Worker) importArgs(ctx context.Context, cluster string, shards []int) (
 		args = append(args, "--databases", databases.Value)
 	}
 	if w.skipped != nil {
-		args = append(args, "--skip-unsupported")
+		args = append(args, w.skipFlag)
 	}
 	return args, errors.Join(err, databases.Err)
 }

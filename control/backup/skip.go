@@ -6,12 +6,25 @@ import (
 	"github.com/redoubtdb/redoubt/control/reconcile"
 )
 
-var _ reconcile.SkippingSnapshotter = (*Worker)(nil)
+var (
+	_ reconcile.SkippingSnapshotter      = (*Worker)(nil)
+	_ reconcile.IndexSkippingSnapshotter = (*Worker)(nil)
+)
+
+// skipArguments turns the flags in an import's advice into the API's names.
+var skipArguments = strings.NewReplacer("--skip-unsupported-indexes", "the cluster's skip_unsupported_indexes", "--skip-unsupported", "the cluster's skip_unsupported")
 
 // Skipping is the worker whose Initialize leaves out what has no equivalent, and tells what that was.
 func (w *Worker) Skipping(tell func(notes []string)) reconcile.Snapshotter {
 	one := *w
-	one.skipped = tell
+	one.skipped, one.skipFlag = tell, "--skip-unsupported"
+	return &one
+}
+
+// SkippingIndexes is Skipping for search indexes only.
+func (w *Worker) SkippingIndexes(tell func(notes []string)) reconcile.Snapshotter {
+	one := *w
+	one.skipped, one.skipFlag = tell, "--skip-unsupported-indexes"
 	return &one
 }
 

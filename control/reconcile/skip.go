@@ -11,16 +11,24 @@ type SkippingSnapshotter interface {
 	Skipping(tell func(notes []string)) Snapshotter
 }
 
-// skipping is s as a cluster's skip_unsupported asks. What is left out becomes an event.
+// IndexSkippingSnapshotter is a SkippingSnapshotter for search indexes only.
+type IndexSkippingSnapshotter interface {
+	SkippingIndexes(tell func(notes []string)) Snapshotter
+}
+
+// skipping is s as a cluster's skip_unsupported or skip_unsupported_indexes asks. What is left out becomes an event.
 func (d *Driver) skipping(ctx context.Context, c *Cluster, s Snapshotter) Snapshotter {
-	able, ok := s.(SkippingSnapshotter)
-	if !ok || !c.Spec.SkipUnsupported {
-		return s
-	}
-	return able.Skipping(func(notes []string) {
+	tell := func(notes []string) {
 		e := Event{Warning: true, Reason: "DataLeftOut", Message: strings.Join(notes, " ")}
 		if err := d.cfg.Store.AddEvent(ctx, keyCluster+c.Name, e); err != nil {
 			d.log.Warn("data was skipped, but the event could not be recorded", "cluster", c.Name, "notes", e.Message, "err", err)
 		}
-	})
+	}
+	if able, ok := s.(SkippingSnapshotter); ok && c.Spec.SkipUnsupported {
+		return able.Skipping(tell)
+	}
+	if able, ok := s.(IndexSkippingSnapshotter); ok && c.Spec.SkipUnsupportedIndexes {
+		return able.SkippingIndexes(tell)
+	}
+	return s
 }

@@ -34,6 +34,8 @@ type Cluster struct {
 	SnapshotURIs []string `json:"snapshot_uris,omitempty"`
 	// SkipUnsupported leaves out of those files what has no equivalent, such as modules' values.
 	SkipUnsupported bool `json:"skip_unsupported,omitempty"`
+	// SkipUnsupportedIndexes is SkipUnsupported for search indexes only.
+	SkipUnsupportedIndexes bool `json:"skip_unsupported_indexes,omitempty"`
 	// RestoreFrom, in place of those, is a cluster whose data a new one begins with, as it was at
 	// RestoreAt or after the entry RestoreAtSeq. What is stored is a time in UTC: see FixRestore.
 	RestoreFrom  string `json:"restore_from,omitempty"`

@@ -19,6 +19,8 @@ type NewImport struct {
 	ClientCertificate string `json:"client_certificate,omitempty"`
 	ClientKey         Secret `json:"client_key,omitempty"`
 	SkipUnsupported   bool   `json:"skip_unsupported,omitempty"`
+	// SkipUnsupportedIndexes is SkipUnsupported for search indexes only.
+	SkipUnsupportedIndexes bool `json:"skip_unsupported_indexes,omitempty"`
 }
 
 // SwitchImport is the body of a switch; it may be left out.
@@ -61,6 +63,8 @@ type Import struct {
 	Sources         []string    `json:"sources"`
 	SkipUnsupported bool        `json:"skip_unsupported"`
 	Phase           ImportPhase `json:"phase"`
+	// SkipUnsupportedIndexes is SkipUnsupported for search indexes only.
+	SkipUnsupportedIndexes bool `json:"skip_unsupported_indexes,omitempty"`
 	// Problem is why it has failed, or what holds it up.
 	Problem string `json:"problem,omitempty"`
 	// SwitchError is why the last switch was given up. The import goes on.

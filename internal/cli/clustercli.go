@@ -43,6 +43,7 @@ func clusterResources() *resourceCLI[spec.Cluster, spec.Cluster] {
 			f.String("snapshot-name", "", "snapshot to restore into the new cluster")
 			f.StringSlice("snapshot-uris", nil, "RDB files to import into the new cluster, such as s3://bucket/dump.rdb")
 			f.Bool("skip-unsupported", false, "skip unsupported data in those files, such as module values")
+			f.Bool("skip-unsupported-indexes", false, "skip unsupported search indexes in those files, but no keys")
 			f.String("restore-from", "", "source cluster for point-in-time recovery")
 			f.String("at", "", "point in time to restore, such as 2026-12-18T14:31:59Z or -10m (default: now)")
 			f.Int("at-seq", 0, "restore up to and including this log entry, instead of --at; not for a sharded source")

@@ -48,6 +48,7 @@ password, given in the URL, in --from-password-file or in REDOUBT_FROM_PASSWORD.
 	f.String("from-cert", "", "client certificate file for the sources")
 	f.String("from-key", "", "private key file for that certificate")
 	f.BoolVar(&in.SkipUnsupported, "skip-unsupported", false, "skip unsupported data, such as module values")
+	f.BoolVar(&in.SkipUnsupportedIndexes, "skip-unsupported-indexes", false, "skip and list search indexes that cannot be imported, but no keys")
 	w, a := addWait(cmd), addAPI(cmd)
 	cmd.RunE = withAPI(a, func(cmd *cobra.Command, c *apiclient.Client, args []string) error {
 		if err := readImportLogin(cmd, &in); err != nil {

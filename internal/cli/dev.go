@@ -135,6 +135,7 @@ func newDev() *cobra.Command {
 	f.StringSliceVar(&c.Import, "import", nil, "initialize a new directory from RDB or append-only files")
 	follow := addDevFollow(cmd)
 	f.BoolVar(&c.SkipUnsupported, "skip-unsupported", false, "with --import or --from: skip unsupported data, such as module values")
+	f.BoolVar(&c.SkipUnsupportedIndexes, "skip-unsupported-indexes", false, "with --import or --from: skip and list search indexes that cannot be imported, but no keys")
 	f.DurationVar(&c.ManagedLeaseTTL, "managed-lease-ttl", 0, "--lease-ttl for the clusters that the control plane creates")
 	f.Lookup("managed-lease-ttl").Hidden = true // for tests
 	confFile := f.String(configFlag, "", "redis.conf with the settings and users of the first cluster")

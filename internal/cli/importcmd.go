@@ -63,6 +63,7 @@ To import files, use "redoubt snapshot import".
 	f.BoolVar(&o.config.WritersStopped, "writers-stopped", false, "with --switch: confirm that all writers are stopped, so the source is not paused")
 	f.BoolVar(&o.config.Replace, "replace", false, "delete all data in the cluster and start over")
 	f.BoolVar(&o.config.SkipUnsupported, "skip-unsupported", false, "skip and list unsupported data, such as module values")
+	f.BoolVar(&o.config.SkipUnsupportedIndexes, "skip-unsupported-indexes", false, "skip and list search indexes that cannot be imported, but no keys")
 	f.BoolVar(&o.config.Scan, "scan", false, "copy with SCAN without trying PSYNC")
 	f.StringVar(&o.config.TempDir, "temp-dir", "", "directory that buffers received data until it is applied (default: the system's temporary directory)")
 	f.BoolVar(&o.end, "end", false, "finish an import whose source is lost: keep the data received so far and enable writes")

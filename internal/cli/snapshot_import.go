@@ -73,6 +73,7 @@ To seed a "redoubt dev" from a file, use "redoubt dev --import FILE.rdb".
 	cmd.Flags().StringVar(&o.TempDir, "temp-dir", "", "directory that holds the RDB file until it is uploaded (default: the system's temporary directory)")
 	cmd.Flags().IntVar(&o.Databases, databasesFlag, keyspace.DefaultDatabases, "number of databases the nodes will have; a file with keys in any other database is rejected")
 	cmd.Flags().BoolVar(&o.SkipUnsupported, "skip-unsupported", false, "skip and list unsupported data, such as module values")
+	cmd.Flags().BoolVar(&o.SkipUnsupportedIndexes, "skip-unsupported-indexes", false, "skip and list search indexes that cannot be imported, but no keys")
 	cmd.Flags().StringVar(&from.cluster, "from-cluster", "", "cluster whose snapshot to restore, instead of reading files")
 	cmd.Flags().StringVar(&from.snapshot, "from-snapshot", "", "name of the snapshot to restore")
 	cmd.Flags().StringVar(&from.store, "from-store", "", "--store of the source cluster, on the same S3 service (default: this cluster's)")

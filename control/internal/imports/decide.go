@@ -44,7 +44,7 @@ func start(i *store.Import, in wire.NewImport, login store.ImportLogin, now time
 	case !slices.Equal(addresses(sources), addresses(i.Sources)):
 		return Refusal("the cluster has an import from " + named(i.Sources) + ": cancel it first")
 	}
-	i.Sources, i.SkipUnsupported, i.Login = sources, in.SkipUnsupported, login
+	i.Sources, i.SkipUnsupported, i.SkipUnsupportedIndexes, i.Login = sources, in.SkipUnsupported, in.SkipUnsupportedIndexes, login
 	order(i, wire.ImportConnecting)
 	return nil
 }
@@ -208,6 +208,7 @@ func named(sources []string) string {
 
 // inOurWords turns the importer's advice, which is for `redoubt import`, into what the API has.
 var inOurWords = strings.NewReplacer(
+	"--skip-unsupported-indexes", "skip_unsupported_indexes (--skip-unsupported-indexes)",
 	"--skip-unsupported", "skip_unsupported (--skip-unsupported)", "--writers-stopped", "writers_stopped (--writers-stopped)",
 	"--from-ca, --to-ca", "ca_certificate, --from-ca", "--temp-dir", "the control plane's --temp-dir",
 	": wait for the resharding to end, or cancel it, and then import", "", ": run the import again", "",

@@ -187,7 +187,8 @@ func (a *attempt) follow(ctx context.Context) (outcome, error) {
 		return failure(problems), nil
 	}
 	r, err := importer.Run(ctx, importer.Config{
-		Sources: sources, Target: a.target(), SkipUnsupported: a.asked.SkipUnsupported, Resume: a.asked.Begun, Switch: a.doSwitch, WritersStopped: a.asked.WritersStopped,
+		Sources: sources, Target: a.target(), SkipUnsupported: a.asked.SkipUnsupported, SkipUnsupportedIndexes: a.asked.SkipUnsupportedIndexes,
+		Resume: a.asked.Begun, Switch: a.doSwitch, WritersStopped: a.asked.WritersStopped,
 		TempDir: a.TempDir, Logger: a.Logger.With("cluster", a.asked.Cluster), Progress: func(p importer.Progress) { a.progress.Store(&p) },
 	})
 	switch {

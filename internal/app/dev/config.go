@@ -71,6 +71,8 @@ type Config struct {
 	From From
 	// SkipUnsupported has Import and Dev.Follow leave out what has no equivalent.
 	SkipUnsupported bool
+	// SkipUnsupportedIndexes is SkipUnsupported for search indexes only.
+	SkipUnsupportedIndexes bool
 	// Progress is told how far Import or From has come. May be nil.
 	Progress func(snapshot.Progress)
 

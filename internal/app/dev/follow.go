@@ -49,7 +49,7 @@ func (d *Dev) Follow(ctx context.Context, f Following, tell func(importer.Progre
 	}}
 	cfg := importer.Config{
 		Sources: f.Sources, WritersStopped: f.WritersStopped, Target: importer.Server{Cluster: target}, Switch: asked,
-		SkipUnsupported: d.cfg.SkipUnsupported, TempDir: d.cfg.Dir, Logger: d.cfg.Logger,
+		SkipUnsupported: d.cfg.SkipUnsupported, SkipUnsupportedIndexes: d.cfg.SkipUnsupportedIndexes, TempDir: d.cfg.Dir, Logger: d.cfg.Logger,
 		Progress: func(p importer.Progress) { begun(); tell(p) },
 	}
 	for {

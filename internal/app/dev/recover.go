@@ -60,7 +60,7 @@ func (d *Dev) importFiles(ctx context.Context) error {
 func (d *Dev) withImport(ctx context.Context, fn func(context.Context, snapshot.ImportOptions) error) error {
 	o := snapshot.ImportOptions{
 		Name: "import", Shard: Shard, Slots: "0-16383", Shards: d.cfg.Shards, Files: d.cfg.Import, Progress: d.cfg.Progress,
-		Databases: d.cfg.Settings.Databases, SkipUnsupported: d.cfg.SkipUnsupported, Alone: true,
+		Databases: d.cfg.Settings.Databases, SkipUnsupported: d.cfg.SkipUnsupported, SkipUnsupportedIndexes: d.cfg.SkipUnsupportedIndexes, Alone: true,
 	}
 	switch {
 	case d.cfg.From.Dir != "":

@@ -2,6 +2,7 @@ package integration
 
 import (
 	"context"
+	"os"
 	"os/exec"
 	"path/filepath"
 	"reflect"
@@ -11,6 +12,7 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
+	"github.com/redoubtdb/redoubt/internal/test/searchdata"
 	"github.com/redoubtdb/redoubt/internal/test/stores"
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
 )
@@ -37,6 +39,12 @@ func importsADump(t *testing.T, platform *terraform, s3 *stores.S3) {
 	if out, err := exec.CommandContext(ctx, testenv.Tool(t, "redis-cli"), "-h", host, "-p", port, "--rdb", file).CombinedOutput(); err != nil {
 		t.Fatalf("redis-cli --rdb: %v\n%s", err, out)
 	}
+	// The file gets an index, and spelling dictionaries, which cannot be imported.
+	const end = 9 // the last record and the checksum
+	dump, err := os.ReadFile(file)
+	must(t, err)
+	records := string(dump[len("REDIS0010") : len(dump)-end])
+	must(t, os.WriteFile(file, []byte(searchdata.File(searchdata.RediSearch("index"), searchdata.Record("scdtype00", 1, 1), records)), 0o600))
 	uri := "s3://" + s3.Bucket + "/" + at
 	stores.AWS(t, s3.S3Access, "s3", "cp", file, uri)
 
@@ -57,12 +65,15 @@ resource "redoubt_cluster" "moved" {
   tls_enabled            = false
   snapshot_uris          = ["`+uri+`"]
   final_snapshot_name    = "moved-last"
+
+  skip_unsupported_indexes = true
 }
 `)
 	tf.run([]int{0}, "apply", "-auto-approve", "-no-color")
 	tf.empty()
 	to := redis.NewClient(&redis.Options{Addr: addrOf(clusterStatus(t, tf.api, "moved").ClusterEndpoint)})
 	defer to.Close()
+	must(t, to.Do(ctx, "FT.INFO", "index").Err())
 	for _, ask := range [][]any{
 		{"DBSIZE"}, {"GET", "string"}, {"GET", "for an hour"}, {"HGETALL", "hash"}, {"LRANGE", "list", 0, -1}, {"SMISMEMBER", "set", 1, 2, "three"}, {"SCARD", "set"},
 		{"ZRANGE", "zset", 0, -1, "WITHSCORES"}, {"XRANGE", "stream", "-", "+"}, {"XINFO", "GROUPS", "stream"}, {"EXPIRETIME", "for an hour"},
