@@ -115,7 +115,7 @@ func (w *Worker) survey(ctx context.Context, cluster string) (known bool, unknow
 		return false, "", err
 	}
 	if len(shards) == 0 || shards[0] != firstShard {
-		shards = append(shards, firstShard) // it may have only snapshots, or only a log head
+		shards = append([]int{firstShard}, shards...) // it may have only snapshots, or only a log head
 	}
 	t, err := w.cluster(cluster).Topology(ctx)
 	if err != nil {
@@ -128,6 +128,9 @@ func (w *Worker) survey(ctx context.Context, cluster string) (known bool, unknow
 		st, err := w.shard(cluster, n).State(ctx)
 		if err != nil {
 			return false, "", err
+		}
+		if st.Initialized && t == nil && n == firstShard {
+			return true, "", nil // it is not sharded, so other shards are no part of it
 		}
 		if st.Initialized {
 			known = true

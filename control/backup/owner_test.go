@@ -5,7 +5,9 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/redoubtdb/redoubt/control/backup"
 	"github.com/redoubtdb/redoubt/control/reconcile"
+	"github.com/redoubtdb/redoubt/internal/test/testenv"
 	"github.com/redoubtdb/redoubt/s3segments"
 )
 
@@ -52,4 +54,43 @@ func TestFolderOfAnother(t *testing.T) {
 	if o, oerr := objects.Owner(ctx); err != nil || oerr != nil || o != nil {
 		t.Errorf("purge: %v; the owner is %+v, %v", err, o, oerr)
 	}
+}
+
+// If etcd is lost before the first resharding has moved a slot, only the first shard is recovered.
+func TestShardThatNeverJoinedIsNoConflict(t *testing.T) {
+	t.Parallel()
+	b, ctx := newBench(t), t.Context()
+	stray := s3segments.NewShard(b.storeOf("shop"), 1)
+	must(t, stray.PutOwner(ctx, stray.NewOwner("lost", 1)))
+	for _, recovered := range []bool{false, true} {
+		if why, err := backup.NewReader(b.config).ClusterConflict(ctx, "shop"); err != nil || (why == "") != recovered {
+			t.Errorf("recovered: %v; conflict: %q, %v", recovered, why, err)
+		}
+		must(t, b.initialize("shop"))
+	}
+}
+
+func TestCleanUpChecksTheOwnerOfEachShard(t *testing.T) {
+	t.Parallel()
+	b, ctx := newBench(t), t.Context()
+	run := func(args ...string) string {
+		out, _, err := testenv.Run(ctx, testenv.Command{
+			Name: "redoubt", Path: testenv.Redoubt(t), Env: b.s3.Env(), Args: append(append(args, "--cluster", "shop"), b.args...),
+		})
+		must(t, err)
+		return out
+	}
+	must(t, b.InitializeCluster(ctx, "shop", 2, nil, noProgress))
+	for _, name := range []string{"a", "b", "c"} {
+		run("snapshot", "create", "--shard", "1", "--name", name)
+	}
+	taken := s3segments.NewShard(b.storeOf("shop"), 1)
+	must(t, taken.PutOwner(ctx, taken.NewOwner("another", 2)))
+	for _, args := range [][]string{{"snapshot", "rm", "a"}, {"snapshot", "gc", "--keep-snapshots", "1", "--log-retention", "0"}} {
+		if out := run(args...); !strings.Contains(out, "belong to another etcd") {
+			t.Errorf("%v: %s", args, out)
+		}
+	}
+	b.wantObjects("snapshots/a/", true)
+	b.wantObjects("snapshots/b/", true)
 }

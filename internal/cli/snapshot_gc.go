@@ -94,6 +94,11 @@ func collectGarbage(cmd *cobra.Command, s *session, o snapshot.GCOptions, p *pro
 	if r.Plan, err = s.repo().PlanGC(ctx, o); err != nil || r.DryRun || r.Plan.Objects() == 0 {
 		return err
 	}
+	for shard := range o.Heads { // each deletion checks only the session's shard
+		if err := s.on(shard).notOthers(ctx); err != nil {
+			return err
+		}
+	}
 	key, err := s.repo().RunGC(ctx, r.Plan, p.snapshot)
 	r.Stored = s.store.URL(key)
 	return err

@@ -84,6 +84,9 @@ func checkRemovable(ctx context.Context, s *session, name string) error {
 		} else if removed != nil {
 			continue
 		}
+		if err := on.notOthers(ctx); err != nil {
+			return err
+		}
 		st, err := on.fence().State(ctx)
 		if err != nil {
 			return err
