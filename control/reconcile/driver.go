@@ -120,7 +120,9 @@ func (d *Driver) Run(ctx context.Context) error {
 	g.Go(func() error { return d.cfg.Store.Watch(ctx, d.changed) })
 	g.Go(func() error { return d.cfg.Fleet.Watch(ctx, d.all) })
 	g.Go(func() error { return d.resync(ctx) })
-	g.Go(func() error { return d.checkSnapshots(ctx) })
+	if _, ok := d.cfg.Snapshotter.(Inventory); ok {
+		g.Go(func() error { return d.checkSnapshots(ctx) })
+	}
 	for range d.cfg.Workers {
 		g.Go(func() error { return d.work(ctx) })
 	}
