@@ -92,7 +92,7 @@ func (b *Batch) SetField(h *Hash, field, value []byte) (added bool) {
 func roughHash(b []byte) uint64 {
 	n := len(b)
 	if n < 4 || n > 16 {
-		return hashOf(b)
+		return processSeed.hash(b)
 	}
 	ends := uint64(binary.LittleEndian.Uint32(b))<<32 | uint64(binary.LittleEndian.Uint32(b[n-4:]))
 	return (ends + uint64(b[n/2])<<28) * 0x9e3779b97f4a7c15 >> 54

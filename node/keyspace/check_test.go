@@ -66,7 +66,7 @@ func checkBucket(t failer, tb *table, i uint64, b *bucket) {
 		case h == nil:
 			t.Fatalf("bucket %d: slot %d is empty", i, j)
 		default:
-			hash := hashOf(h.keyBytes())
+			hash := processSeed.hash(h.keyBytes())
 			if tb.bucketOf(hash) != tb.at(i) || b.tag(j) != tagOf(hash) {
 				t.Fatalf("bucket %d: slot %d has a record of another bucket or tag", i, j)
 			}
@@ -92,7 +92,7 @@ func checkKeyspace(t failer, ks *Keyspace) {
 		db.each(hidden, func(h *header) bool {
 			if h.hasExpire() {
 				expiring++
-				if slot := db.expiresOf(db.hash(h.keyBytes())).find(hashOf(h.keyBytes()), h.keyBytes()); slot == nil || *slot != h {
+				if slot := db.expiresOf(db.hash(h.keyBytes())).find(db.hashOf(h.keyBytes()), h.keyBytes()); slot == nil || *slot != h {
 					t.Fatalf("db %d: %q is not in the index of expiries", db.id, h.keyBytes())
 				}
 			}

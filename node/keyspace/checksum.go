@@ -165,7 +165,7 @@ func (r *keyReader) read() (more bool) {
 	r.c.work += elementWork
 	r.unread[0].cursor = p.tables[allKeys].scan(first.cursor, 1, func(h *header) {
 		key := h.keyBytes()
-		hash := slottedHash(key)
+		hash := r.store.hash(key)
 		if at := slotOf(hash); at < first.First || at > first.Last || passed(first.cursor, hash) {
 			r.c.work += elementWork
 		} else if _, early := r.early[string(key)]; !early {

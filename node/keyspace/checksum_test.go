@@ -17,7 +17,7 @@ func wholeChecksum(ks *Keyspace, slots slot.Set) uint64 {
 }
 
 func TestChecksumWhileTablesGrowAndShrink(t *testing.T) {
-	rng, ks := rand.New(rand.NewPCG(1, 0)), New(Config{Slots: true})
+	rng, ks := rand.New(rand.NewPCG(1, 0)), New(Config{Slots: true, HashSeed: RandomHashSeed()})
 	db, some := ks.DB(0), slot.SetOf(slot.Range{First: 100, Last: 4000}, slot.Range{First: 9000, Last: 9500})
 	sets := []slot.Set{some, slot.All().Minus(some)}
 	n := 0
@@ -59,7 +59,7 @@ func TestChecksumWhileTablesGrowAndShrink(t *testing.T) {
 
 func TestChecksumStepsAndWritesDoBoundedWork(t *testing.T) {
 	const elements, step = 20_000, 64 << 10
-	ks, sharing := New(Config{Slots: true}), large.Sharing()
+	ks, sharing := New(Config{Slots: true, HashSeed: RandomHashSeed()}), large.Sharing()
 	db := ks.DB(0)
 	db.SetString([]byte("string"), make([]byte, 4*large.From))
 	write := func(i int) {

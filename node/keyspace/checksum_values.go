@@ -63,19 +63,19 @@ func (c *Checksum) addKey(db int, h *header) {
 		if o.fields == nil {
 			o.EachWithExpiry(v.addField)
 		} else {
-			c.attach(&o.box, &tableReader{valueSum: v, typ: TypeHash, table: &o.fields.table})
+			c.attach(&o.box, &tableReader{valueSum: v, typ: TypeHash, table: &o.fields.table, seed: o.fields.cfg.HashSeed})
 		}
 	case *Set:
 		if o.members == nil {
 			o.Each(v.addMember)
 		} else {
-			c.attach(&o.box, &tableReader{valueSum: v, typ: TypeSet, table: &o.members.table})
+			c.attach(&o.box, &tableReader{valueSum: v, typ: TypeSet, table: &o.members.table, seed: o.members.cfg.HashSeed})
 		}
 	case *ZSet:
 		if o.large == nil {
 			o.Each(v.addScored)
 		} else {
-			c.attach(&o.box, &tableReader{valueSum: v, typ: TypeZSet, table: &o.large.table})
+			c.attach(&o.box, &tableReader{valueSum: v, typ: TypeZSet, table: &o.large.table, seed: o.large.cfg.HashSeed})
 		}
 	case *List:
 		c.attach(&o.box, &listReader{valueSum: v, list: o, unread: o.Len()})
@@ -110,6 +110,7 @@ type tableReader struct {
 	valueSum
 	typ    Type
 	table  *table
+	seed   *HashSeed
 	cursor uint64
 	early  map[string]struct{} // members after the cursor that were added, or found absent, out of turn
 }
@@ -128,7 +129,7 @@ func (r *tableReader) add(h *header) {
 func (r *tableReader) read(limit int) bool {
 	visit := func(h *header) {
 		// A table that has shrunk returns members again.
-		if _, early := r.early[string(h.keyBytes())]; !early && !passed(r.cursor, hashOf(h.keyBytes())) {
+		if _, early := r.early[string(h.keyBytes())]; !early && !passed(r.cursor, r.seed.hash(h.keyBytes())) {
 			r.add(h)
 		}
 	}
@@ -149,7 +150,7 @@ func (b *box) memberWillChange(member []byte) {
 
 func (b *box) readMemberEarly(member []byte) {
 	r := b.reader().(*tableReader)
-	hash := hashOf(member)
+	hash := r.seed.hash(member)
 	if _, early := r.early[string(member)]; early || passed(r.cursor, hash) {
 		return
 	}

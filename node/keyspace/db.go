@@ -119,13 +119,13 @@ func (db *DB) Overhead() (keys, expires int64) {
 // find returns the hash of key, and the place of its record or nil.
 func (s *store) find(key []byte) (hash uint64, slot **header) {
 	if s.bySlot {
-		hash = slottedHash(key)
+		hash = s.cfg.HashSeed.slottedHash(key)
 		if len(s.readers) > 0 {
 			s.readEarly(hash, key)
 		}
 		return hash, s.keysOf(hash).find(hash, key)
 	}
-	hash = hashOf(key)
+	hash = s.hashOf(key)
 	return hash, s.keys.find(hash, key)
 }
 

@@ -84,8 +84,9 @@
 // linear hashing over buckets of one cache line (7 slots and their one-byte
 // tags; a full bucket chains to overflow buckets). The table grows and shrinks by
 // one bucket at a time, so that no operation ever pays for a whole rehash and
-// memory never doubles. The hash is seeded a process (hash/maphash), so no client
-// can construct collisions, and orders and cursors mean nothing across processes.
+// memory never doubles. The hash has a secret seed (HashSeed), so no client can construct
+// collisions. A cursor is valid in every Keyspace with the same seed, whatever the size of its
+// tables. CursorFormat recognizes the cursors of other seeds.
 //
 // The tables of a database, a slot a key, are as little to the garbage collector as its
 // short records: it does not read their slots. So it does not see the boxes that they

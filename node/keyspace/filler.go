@@ -18,7 +18,7 @@ func (e *Elements) Len() int { return len(e.records) }
 // AddField adds a field of a hash, or with no value a member of a set.
 func (e *Elements) AddField(field, value []byte) {
 	e.records = append(e.records, newField(&e.account, field, value))
-	e.hashes = append(e.hashes, hashOf(field))
+	e.hashes = append(e.hashes, e.hashOf(field))
 }
 
 // AddScored adds a member of a sorted set. The score must not be NaN.
@@ -27,7 +27,7 @@ func (e *Elements) AddScored(member []byte, score float64) {
 		score = 0 // not negative, see ZSet.Set
 	}
 	e.records = append(e.records, newMember(&e.account, member, score))
-	e.hashes = append(e.hashes, hashOf(member))
+	e.hashes = append(e.hashes, e.hashOf(member))
 	e.scores = append(e.scores, score)
 }
 
@@ -94,7 +94,7 @@ func (f *Filler) Take(e *Elements) (name []byte, found bool) {
 				r.box().moveTo(f.owner)
 			}
 			f.owner.mem += inlineWeight(r)
-			f.table.insert(e.hashes[i], r)
+			f.table.insert(f.owner.cfg.HashSeed, e.hashes[i], r)
 			if f.sorted != nil {
 				f.sorted.add(e.scores[i], r)
 			}

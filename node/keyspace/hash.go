@@ -67,7 +67,7 @@ func (h *Hash) Get(field []byte) ([]byte, bool) {
 		}
 		return h.packed[e.value:e.end:e.end], true
 	}
-	slot := h.fields.find(hashOf(field), field)
+	slot := h.fields.find(h.fields.hashOf(field), field)
 	if slot == nil {
 		return nil, false
 	}
@@ -120,7 +120,7 @@ func (h *Hash) SetWithExpiry(field, value []byte, atMs int64) (added bool) {
 		}
 		h.convert()
 	}
-	hash := hashOf(field)
+	hash := h.fields.hashOf(field)
 	slot := h.fields.find(hash, field)
 	if slot == nil {
 		h.schedule(h.fields.add(hash, field, value, at))
@@ -186,7 +186,7 @@ func (h *Hash) Scan(cursor uint64, count int, fn func(field, value []byte)) (nex
 func (h *Hash) convert() {
 	f := &fields{account: account{cfg: h.home.cfg}}
 	h.EachWithExpiry(func(field, value []byte, at int64) bool {
-		h.schedule(f.add(hashOf(field), field, value, at))
+		h.schedule(f.add(f.hashOf(field), field, value, at))
 		return true
 	})
 	h.fields, h.packed, h.pairs = f, nil, 0
@@ -225,14 +225,14 @@ func (f *fields) clone(cfg *Config) *fields {
 	f.each(func(r *header) bool {
 		field := copyField(&c.account, r)
 		c.mem += inlineWeight(field)
-		c.insert(hashOf(r.keyBytes()), field)
+		c.insert(cfg.HashSeed, c.hashOf(r.keyBytes()), field)
 		return true
 	})
 	return c
 }
 
 func (f *fields) set(field, value []byte) (added bool) {
-	hash := hashOf(field)
+	hash := f.hashOf(field)
 	slot := f.find(hash, field)
 	if slot == nil {
 		f.add(hash, field, value, NoExpire)
@@ -246,7 +246,7 @@ func (f *fields) set(field, value []byte) (added bool) {
 func (f *fields) add(hash uint64, field, value []byte, at int64) *header {
 	r := newExpiringField(&f.account, field, value, at)
 	f.mem += inlineWeight(r)
-	f.insert(hash, r)
+	f.insert(f.cfg.HashSeed, hash, r)
 	return r
 }
 
@@ -266,7 +266,7 @@ func (f *fields) del(field []byte) bool { return f.take(field) != nil }
 
 // take removes a field and returns its record, nil when there is none.
 func (f *fields) take(field []byte) *header {
-	hash := hashOf(field)
+	hash := f.hashOf(field)
 	slot := f.find(hash, field)
 	if slot == nil {
 		return nil

@@ -79,7 +79,7 @@ func (h *Hash) ExpireAt(field []byte) int64 {
 		return NoExpire
 	}
 	if h.fields != nil {
-		if slot := h.fields.find(hashOf(field), field); slot != nil {
+		if slot := h.fields.find(h.fields.hashOf(field), field); slot != nil {
 			return (*slot).expireAt()
 		}
 	} else if e, found := packedFind(h.packed, field); found {
@@ -108,7 +108,7 @@ func (h *Hash) SetExpire(field []byte, atMs int64) bool {
 		}
 		return found
 	}
-	slot := h.fields.find(hashOf(field), field)
+	slot := h.fields.find(h.fields.hashOf(field), field)
 	if slot == nil {
 		return false
 	}

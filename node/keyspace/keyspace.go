@@ -105,6 +105,8 @@ type Config struct {
 	Grows bool
 	// Slots keeps the keys by hash slot, for cluster mode. It is fixed once the Keyspace is made.
 	Slots bool
+	// HashSeed decides the order of scans. It is fixed once the Keyspace has data.
+	HashSeed *HashSeed
 }
 
 // maxGrown bounds the databases of a Keyspace that grows: a damaged number must not take

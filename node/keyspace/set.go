@@ -55,7 +55,7 @@ func (s *Set) Encoding() string {
 // Contains reports whether member is in the set.
 func (s *Set) Contains(member []byte) bool {
 	if s.members != nil {
-		return s.members.find(hashOf(member), member) != nil
+		return s.members.find(s.members.hashOf(member), member) != nil
 	}
 	if s.width == 0 {
 		_, found := memberFind(s.packed, member)

@@ -127,7 +127,7 @@ func (s *Set) popSparse(rng *rand.Rand, n int) [][]byte {
 		r := s.members.random(rng)
 		s.memberWillChange(r.keyBytes())
 		popped = append(popped, r.keyBytes())
-		s.members.remove(hashOf(r.keyBytes()), r)
+		s.members.remove(s.members.hashOf(r.keyBytes()), r)
 		s.members.drop(r)
 	}
 	s.reckon()

@@ -83,7 +83,7 @@ func (ks *Keyspace) divideBySlot() {
 		db.bySlot, db.keys, db.expires, db.expireCursor = true, table{}, table{}, 0
 		db.Expect(keys.count, expires.count)
 		keys.eachTouched(0, keys.n, func(h *header) {
-			hash := slottedHash(h.keyBytes())
+			hash := db.hash(h.keyBytes())
 			db.slots.enter(hash, h)
 			db.slots.own(hash, h)
 			db.slots.grown(hash, nil)
@@ -117,7 +117,7 @@ func (db *DB) keep(old *store) {
 			continue
 		}
 		p.tables[allKeys].each(func(h *header) bool {
-			hash := slottedHash(h.keyBytes())
+			hash := db.hash(h.keyBytes())
 			if !db.ks.exempt.kept.Has(slotOf(hash)) {
 				return true
 			}
@@ -169,8 +169,9 @@ func (db *DB) ScanSlot(hashSlot int, cursor uint64, count int, fn func(key []byt
 	return next
 }
 
-// ScanSlots is Scan of the keys in a range of hash slots. A cursor is valid only for its range. Small slots share
-// a table, which this reads once, whereas ScanSlot reads it for each of them.
+// ScanSlots is Scan of the keys in a range of hash slots. A cursor is valid for any range that has its first
+// unfinished slot (SplitSlotCursor). Small slots share a table, which this reads once, whereas ScanSlot reads it
+// for each of them.
 func (db *DB) ScanSlots(slots slot.Range, cursor uint64, count int, fn func(key []byte, ref Ref)) (next uint64) {
 	if db.ks.divideBySlot(); db.slots == nil {
 		return 0

@@ -12,9 +12,9 @@ import (
 // slotShift is where a key's hash carries its hash slot: below the tag, above the number of any bucket.
 const slotShift = 43
 
-// slottedHash is hashOf with the key's hash slot in it.
-func slottedHash(key []byte) uint64 {
-	return hashOf(key)&^((slot.Count-1)<<slotShift) | uint64(slot.Of(key))<<slotShift
+// slottedHash is hash with the key's hash slot in it.
+func (s *HashSeed) slottedHash(key []byte) uint64 {
+	return s.hash(key)&^((slot.Count-1)<<slotShift) | uint64(slot.Of(key))<<slotShift
 }
 
 func slotOf(hash uint64) int { return int(hash>>slotShift) & (slot.Count - 1) }
@@ -65,6 +65,7 @@ type slotTables struct {
 	index  [slot.Count]uint16 // the part of each slot
 	parts  []*part            // in no order
 	chains *arena.Arena
+	seed   *HashSeed
 	total  tally
 	groups []tally // of partGroup parts each, to find the part of the nth key
 	usage  [slot.Count / usagePage]*[usagePage]int64
@@ -108,7 +109,7 @@ func (st *slotTables) insert(k kind, hash uint64, h *header) {
 	p := st.partOf(slotOf(hash))
 	t := &p.tables[k]
 	buckets, overflows := t.n, t.overflows
-	t.insert(hash, h)
+	t.insert(st.seed, hash, h)
 	st.count(p, k, 1)
 	if t.n != buckets || t.overflows != overflows {
 		st.settle(p, k)
@@ -156,9 +157,9 @@ func (st *slotTables) used(hashSlot int) (keys int, bytes int64) {
 // hash is the hash of a key, as the store's tables take it.
 func (s *store) hash(key []byte) uint64 {
 	if s.bySlot {
-		return slottedHash(key)
+		return s.cfg.HashSeed.slottedHash(key)
 	}
-	return hashOf(key)
+	return s.hashOf(key)
 }
 
 // keysOf is the table in which a key is if it exists.
@@ -181,7 +182,7 @@ func (db *DB) insertKey(hash uint64, h *header) {
 	if db.bySlot {
 		db.slotTables().insert(allKeys, hash, h)
 	} else {
-		db.keys.insert(hash, h)
+		db.keys.insert(db.cfg.HashSeed, hash, h)
 	}
 }
 
@@ -189,7 +190,7 @@ func (s *store) insertExpiring(hash uint64, h *header) {
 	if s.bySlot {
 		s.slots.insert(expiringKeys, hash, h)
 	} else {
-		s.expires.insert(hash, h)
+		s.expires.insert(s.cfg.HashSeed, hash, h)
 	}
 }
 

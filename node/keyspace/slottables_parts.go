@@ -17,7 +17,7 @@ var allSlots = slot.Range{Last: slot.Count - 1}
 // slotTables returns the tables by slot, which a database has from its first key on.
 func (db *DB) slotTables() *slotTables {
 	if db.slots == nil {
-		db.slots = &slotTables{chains: db.chains}
+		db.slots = &slotTables{chains: db.chains, seed: db.cfg.HashSeed}
 		db.slots.bytes[allKeys] = slotTablesSize
 		for _, r := range db.ks.exempt.runs(allSlots) {
 			db.slots.attach(db.slots.newPart(r, db.ks.exempt.class(r.First)))
@@ -93,7 +93,7 @@ func (st *slotTables) recut(old []*part, ranges []slot.Range, exempt *exemptSlot
 	}
 	for _, p := range old {
 		keys := &p.tables[allKeys]
-		keys.eachTouched(0, keys.n, func(h *header) { st.enter(slottedHash(h.keyBytes()), h) })
+		keys.eachTouched(0, keys.n, func(h *header) { st.enter(st.seed.slottedHash(h.keyBytes()), h) })
 		keys.drop()
 		p.tables[expiringKeys].drop()
 	}

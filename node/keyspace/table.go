@@ -1,15 +1,10 @@
 package keyspace
 
 import (
-	"hash/maphash"
 	"math/bits"
 
 	"github.com/redoubtdb/redoubt/internal/base/arena"
 )
-
-var seed = maphash.MakeSeed()
-
-func hashOf(key []byte) uint64 { return maphash.Bytes(seed, key) }
 
 const (
 	slotsPerBucket = 7
@@ -108,8 +103,8 @@ func (t *table) find(hash uint64, key []byte) **header {
 	return nil
 }
 
-// insert adds a record whose key is not in the table.
-func (t *table) insert(hash uint64, h *header) {
+// insert adds a record whose key is not in the table. All hashes of a table must be of one seed.
+func (t *table) insert(seed *HashSeed, hash uint64, h *header) {
 	if t.n == 0 {
 		t.segments = [][]bucket{t.newBuckets(1)}
 		t.n, t.mask = 1, 1
@@ -117,7 +112,7 @@ func (t *table) insert(hash uint64, h *header) {
 	t.push(t.bucketOf(hash), tagOf(hash), h)
 	t.count++
 	if 2*t.count > growLoad*int(t.n) && (!t.tight || t.n < t.capacity() || 2*t.count > tightLoad*int(t.n)) {
-		t.split()
+		t.split(seed)
 	}
 }
 
@@ -176,7 +171,7 @@ func (t *table) remove(hash uint64, h *header) {
 }
 
 // split adds one bucket and moves to it what now belongs there.
-func (t *table) split() {
+func (t *table) split(seed *HashSeed) {
 	high := (t.mask + 1) / 2
 	from, to := t.n-high, t.n
 	t.reserve(to)
@@ -193,7 +188,7 @@ func (t *table) split() {
 		}
 		for i := range b.used() {
 			dst := low
-			if hashOf(b.slots[i].keyBytes())&high != 0 {
+			if seed.hash(b.slots[i].keyBytes())&high != 0 {
 				dst = t.at(to)
 			}
 			t.push(dst, b.tag(i), b.slots[i])

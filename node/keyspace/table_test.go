@@ -13,12 +13,12 @@ import (
 
 func insertKey(tb *table, key string) *header {
 	h := newInline(0, []byte(key), 0, NoExpire)
-	tb.insert(hashOf([]byte(key)), h)
+	tb.insert(nil, processSeed.hash([]byte(key)), h)
 	return h
 }
 
 func removeKey(tb *table, key string) {
-	hash := hashOf([]byte(key))
+	hash := processSeed.hash([]byte(key))
 	tb.remove(hash, *tb.find(hash, []byte(key)))
 }
 
@@ -110,7 +110,7 @@ func TestScanGuarantee(t *testing.T) {
 			cursor = tb.scan(cursor, rapid.SampledFrom([]int{1, 10, 100}).Draw(t, "count"), func(h *header) {
 				key := string(h.keyBytes())
 				delete(missing, key)
-				if slot := tb.find(hashOf([]byte(key)), []byte(key)); slot == nil || *slot != h {
+				if slot := tb.find(processSeed.hash([]byte(key)), []byte(key)); slot == nil || *slot != h {
 					t.Fatalf("scan returned %q, which is not there", key)
 				}
 			})
@@ -241,7 +241,7 @@ func TestRandomAfterDeletes(t *testing.T) {
 	}
 	// The way out when chance does not find it: a far emptier table than joins leave.
 	for range 5000 {
-		tb.split()
+		tb.split(nil)
 	}
 	for range 100 {
 		if h := tb.randomFrom(rng.Uint64N(tb.n), rng); string(h.keyBytes()) != "0" {

@@ -22,7 +22,7 @@ func (db *DB) Warm(keys [][]byte) {
 		return
 	default:
 		for i, key := range keys {
-			hash := hashOf(key)
+			hash := db.hashOf(key)
 			buckets[i], found[i] = t.bucketOf(hash), tagOf(hash)
 		}
 	}
@@ -46,7 +46,7 @@ func (db *DB) warmBySlot(keys [][]byte, buckets *[WarmAtOnce]*bucket, tags *[War
 	var hashes [WarmAtOnce]uint64
 	var tables [WarmAtOnce]*table
 	for i, key := range keys {
-		hashes[i] = slottedHash(key)
+		hashes[i] = db.cfg.HashSeed.slottedHash(key)
 	}
 	for i := range keys {
 		tables[i] = db.keysOf(hashes[i])

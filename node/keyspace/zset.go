@@ -65,7 +65,7 @@ func (z *ZSet) Score(member []byte) (score float64, found bool) {
 		e, _, found := zpackedFind(z.packed, member)
 		return e.score, found
 	}
-	slot := z.large.find(hashOf(member), member)
+	slot := z.large.find(z.large.hashOf(member), member)
 	if slot == nil {
 		return 0, false
 	}
@@ -141,7 +141,7 @@ func (z *ZSet) Set(member []byte, score float64) (added bool) {
 func (z *ZSet) Del(member []byte) bool {
 	z.memberWillChange(member)
 	if z.large != nil {
-		slot := z.large.find(hashOf(member), member)
+		slot := z.large.find(z.large.hashOf(member), member)
 		if slot == nil {
 			return false
 		}
@@ -258,7 +258,7 @@ func (z *ZSet) clone(home *account) Object {
 		inOrder := zRun{}
 		z.Each(func(member []byte, score float64) bool {
 			large.Share(member)
-			inOrder.add(score, c.large.add(hashOf(member), member, score))
+			inOrder.add(score, c.large.add(c.large.hashOf(member), member, score))
 			large.Unshare(member)
 			return true
 		})
@@ -288,7 +288,7 @@ func setScore(r *zrecord, score float64) {
 }
 
 func (l *largeZSet) set(member []byte, score float64) (added bool) {
-	hash := hashOf(member)
+	hash := l.hashOf(member)
 	slot := l.find(hash, member)
 	if slot == nil {
 		l.tree.insert(score, l.add(hash, member, score))
@@ -307,12 +307,12 @@ func (l *largeZSet) set(member []byte, score float64) (added bool) {
 func (l *largeZSet) add(hash uint64, member []byte, score float64) *zrecord {
 	r := newMember(&l.account, member, score)
 	l.mem += inlineWeight(r)
-	l.table.insert(hash, r)
+	l.table.insert(l.cfg.HashSeed, hash, r)
 	return r
 }
 
 func (l *largeZSet) del(r *zrecord) {
 	l.tree.remove(scoreOf(r), r)
-	l.table.remove(hashOf(r.keyBytes()), r)
+	l.table.remove(l.hashOf(r.keyBytes()), r)
 	l.mem -= r.weight()
 }
