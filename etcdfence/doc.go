@@ -17,6 +17,8 @@
 //	pauses/<id>                      for how long primaries should start no append, see Cut; on a lease
 //	reshard                          the last resharding job, see package internal/app/reshard
 //	users/<name>                     JSON User; only read here, the control plane writes them
+//	hash-seed                        a random secret, see HashSeed
+//	shards/<nnnn>/hash-seed          the shard's copy of it
 //	shards/<nnnn>/keys/<generation>  the newest wrapped data key, see package internal/crypto/keyring
 //	shards/<nnnn>/leader             JSON Leader, on the primary's lease
 //	shards/<nnnn>/renewed            JSON renewal: the primary's last one, or that its term is over

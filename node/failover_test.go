@@ -230,8 +230,7 @@ func TestScriptsAndIDMove(t *testing.T) {
 	})
 }
 
-// A scan that spans a failover restarts, and so returns every element. The nodes of a test share
-// their hash seed: only the repeated elements show that the old cursor was not used.
+// A scan that spans a failover continues where it was.
 func TestScansMove(t *testing.T) {
 	eachPair(t, nil, func(t *testing.T, p *pair) {
 		const elements = 1000
@@ -249,7 +248,7 @@ func TestScansMove(t *testing.T) {
 					seen[w] = true
 				}
 			}
-			if len(seen) != elements || returned <= elements {
+			if len(seen) != elements || returned > elements+50 {
 				t.Errorf("%s returns %d elements, %d of %d distinct ones", scan, returned, len(seen), elements)
 			}
 		}

@@ -6,9 +6,11 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/crypto/keyring"
 	"github.com/redoubtdb/redoubt/internal/crypto/masterkey"
 	"github.com/redoubtdb/redoubt/node/command"
+	"github.com/redoubtdb/redoubt/node/keyspace"
 	"github.com/redoubtdb/redoubt/s3segments"
 	"github.com/redoubtdb/redoubt/snapshot"
 	"github.com/redoubtdb/redoubt/wal"
@@ -68,9 +70,14 @@ func (n *Node) loadOnce(ctx context.Context) error {
 	if err := n.loadKeys(ctx); err != nil {
 		return err
 	}
+	secret, err := etcdfence.HashSeed(ctx, n.shard)
+	if err != nil {
+		return err
+	}
 	n.engine.Lock()
 	limits := *n.engine.Keyspace().Config()
 	n.engine.Unlock()
+	limits.HashSeed = keyspace.NewHashSeed(secret)
 	start := time.Now()
 	l, err := repo.Load(ctx, n.cfg.Shard, snapshot.LoadOptions{Head: n.shard, Keyspace: limits, Progress: n.loading})
 	if err != nil {

@@ -23,7 +23,7 @@ func cmdHScan(c *Ctx) {
 		return
 	}
 	s, live := c.beginScan(), c.live(h)
-	next := h.Scan(so.cursor, so.count, func(name, value []byte) {
+	visit := func(name, value []byte) {
 		if !so.match(name) || live.IsDue(name) {
 			return
 		}
@@ -33,8 +33,8 @@ func cmdHScan(c *Ctx) {
 			s.n++
 			c.Out.Element(value)
 		}
-	})
-	s.endScan(next)
+	}
+	s.endScan(so.step(c.KS.ElementCursors(), h.Len(), func(point uint64, count int) uint64 { return h.Scan(point, count, visit) }))
 }
 
 func cmdHRandField(c *Ctx) {

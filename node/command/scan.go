@@ -53,8 +53,8 @@ func cmdRandomKey(c *Ctx) {
 
 func cmdDBSize(c *Ctx) { c.Out.Int(int64(c.db().Len())) }
 
-// CursorKeeper is a Session that follows its client's iterations, because a cursor is valid only in
-// the process that has issued it.
+// CursorKeeper is a Session that follows its client's iterations, because an older node cannot
+// recognize the cursors of another process.
 type CursorKeeper interface {
 	// IssueCursor is told each non-zero cursor that the client is given.
 	IssueCursor(cursor uint64)
@@ -133,6 +133,27 @@ func (c *Ctx) parseCursor(i int) (cursor uint64, ok bool) {
 	return cursor, true
 }
 
+// finishAtOnce is the largest number of elements for which a foreign cursor gets all of them in one reply.
+const finishAtOnce = 10_000
+
+// step runs one step of a scan over size elements, and returns the client's next cursor.
+//
+// A cursor from a node with another hash seed restarts the scan, which repeats elements and misses none. A client that
+// alternates between two such nodes, as during an upgrade, would keep restarting. So a small scan is finished at once.
+func (so *scanOptions) step(format keyspace.CursorFormat, size int, scan func(point uint64, count int) uint64) uint64 {
+	point, own := format.Decode(so.cursor)
+	count := so.count
+	if !own && size <= finishAtOnce {
+		count = math.MaxInt32
+	}
+	for ; ; count = 1 {
+		point = scan(point, count)
+		if cursor, ok := format.Encode(point); ok {
+			return cursor
+		}
+	}
+}
+
 func cmdScan(c *Ctx) {
 	cursor, ok := c.parseCursor(1)
 	if !ok {
@@ -142,24 +163,37 @@ func cmdScan(c *Ctx) {
 	if !so.parse(c, 2, true) {
 		return
 	}
+	page := keyPage{array: c.beginScan(), options: &so}
+	page.endScan(so.step(c.KS.KeyCursors(), c.db().Len(), func(point uint64, count int) uint64 {
+		return c.db().Scan(point, count, page.visit)
+	}))
+	page.deleteExpired()
+}
+
+// keyPage is the reply to one step of a scan over keys.
+type keyPage struct {
+	*array
+	options *scanOptions
+	expired [][]byte
+}
+
+func (p *keyPage) visit(key []byte, ref keyspace.Ref) {
 	const mostExpired = 4096
-	var expired [][]byte
-	s := c.beginScan()
-	next := c.db().Scan(so.cursor, so.count, func(key []byte, ref keyspace.Ref) {
-		switch {
-		case !so.match(key):
-		case c.expired(ref):
-			if c.Mode == Primary && len(expired) < mostExpired {
-				expired = append(expired, key)
-			}
-		case so.typ == nil || EqualFold(so.typ, ref.Type().String()):
-			s.n++
-			c.Out.Bulk(key)
+	switch c, so := p.c, p.options; {
+	case !so.match(key):
+	case c.expired(ref):
+		if c.Mode == Primary && len(p.expired) < mostExpired {
+			p.expired = append(p.expired, key)
 		}
-	})
-	s.endScan(next)
-	for _, key := range expired {
-		c.DeleteExpired(c.DB, key)
+	case so.typ == nil || EqualFold(so.typ, ref.Type().String()):
+		p.n++
+		c.Out.Bulk(key)
+	}
+}
+
+func (p *keyPage) deleteExpired() {
+	for _, key := range p.expired {
+		p.c.DeleteExpired(p.c.DB, key)
 	}
 }
 

@@ -197,11 +197,11 @@ func cmdSScan(c *Ctx) {
 		return
 	}
 	a := c.beginScan()
-	next := s.Scan(so.cursor, so.count, func(m []byte) {
+	visit := func(m []byte) {
 		if so.match(m) {
 			a.n++
 			c.Out.Element(m)
 		}
-	})
-	a.endScan(next)
+	}
+	a.endScan(so.step(c.KS.ElementCursors(), s.Len(), func(point uint64, count int) uint64 { return s.Scan(point, count, visit) }))
 }

@@ -26,14 +26,14 @@ func cmdZScan(c *Ctx) {
 	}
 	var text [32]byte
 	s := c.beginScan()
-	next := z.Scan(so.cursor, so.count, func(member []byte, score float64) {
+	visit := func(member []byte, score float64) {
 		if so.match(member) {
 			s.n += 2
 			c.Out.Element(member)
 			c.Out.Bulk(appendScore(text[:0], score))
 		}
-	})
-	s.endScan(next)
+	}
+	s.endScan(so.step(c.KS.ElementCursors(), z.Len(), func(point uint64, count int) uint64 { return z.Scan(point, count, visit) }))
 }
 
 func cmdZRandMember(c *Ctx) {

@@ -2,28 +2,21 @@ package engine
 
 import "slices"
 
-// A SCAN cursor means nothing to another process, which would silently skip elements. So a
-// connection remembers its open cursors, and after a move such a cursor restarts its iteration.
-// That repeats elements, which SCAN allows, and misses none.
+// Older versions take any SCAN cursor for their own, and would silently skip elements. So a connection
+// remembers its open cursors. If it moves to such a node, that node restarts their iterations.
 
 // maxOpenCursors is how many unfinished iterations a connection remembers.
 const maxOpenCursors = 8
 
 // openCursors are cursors that a client was given and has not used yet, oldest first.
-type openCursors struct {
-	local   []uint64 // from this node
-	foreign []uint64 // from the nodes that served it before
-}
+type openCursors struct{ list []uint64 }
 
-// all are the newest of both kinds.
 func (c *openCursors) all() []uint64 {
 	if c == nil {
 		return nil
 	}
-	return newest(slices.Concat(c.foreign, c.local))
+	return slices.Clone(c.list)
 }
-
-func newest(cursors []uint64) []uint64 { return cursors[max(0, len(cursors)-maxOpenCursors):] }
 
 // caller is the client on whose behalf s runs commands: itself, unless it runs those of a script.
 func (s *Session) caller() *Session {
@@ -41,20 +34,16 @@ func (s *Session) IssueCursor(cursor uint64) {
 	if s.cursors == nil {
 		s.cursors = &openCursors{}
 	}
-	s.cursors.local = newest(append(s.cursors.local, cursor))
+	list := append(s.cursors.list, cursor)
+	s.cursors.list = list[max(0, len(list)-maxOpenCursors):]
 }
 
-// ResumeCursor implements command.CursorKeeper.
+// ResumeCursor implements command.CursorKeeper. The command itself recognizes a foreign cursor.
 func (s *Session) ResumeCursor(cursor uint64) uint64 {
-	c := s.caller().cursors
-	if c == nil {
-		return cursor
-	}
-	if i := slices.Index(c.local, cursor); i >= 0 {
-		c.local = slices.Delete(c.local, i, i+1)
-	} else if i := slices.Index(c.foreign, cursor); i >= 0 {
-		c.foreign = slices.Delete(c.foreign, i, i+1)
-		return 0
+	if c := s.caller().cursors; c != nil {
+		if i := slices.Index(c.list, cursor); i >= 0 {
+			c.list = slices.Delete(c.list, i, i+1)
+		}
 	}
 	return cursor
 }

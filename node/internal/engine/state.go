@@ -264,7 +264,7 @@ func (s *Session) Continue(st State) error {
 		s.reply = replyOff
 	}
 	if len(st.Cursors) > 0 {
-		s.cursors = &openCursors{foreign: st.Cursors}
+		s.cursors = &openCursors{list: st.Cursors}
 	}
 	s.continueProgress(st.Progress)
 	if err := s.continueScripts(st); err != nil {
