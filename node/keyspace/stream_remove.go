@@ -93,8 +93,8 @@ func (s *Stream) Trim(t StreamTrim) (removed int64) {
 	}
 	if removed > 0 {
 		s.findFirst()
-		s.reckon()
 	}
+	s.reckon() // a removed block may have had only deleted entries
 	return removed
 }
 

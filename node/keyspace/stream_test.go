@@ -62,6 +62,14 @@ func TestStreamBlocksEndAtLimits(t *testing.T) {
 	}
 }
 
+func TestTrimAccountsForABlockWithoutEntries(t *testing.T) {
+	s := testStream(t, New(Config{}), 2)
+	s.Delete(s.lastID)
+	s.Trim(StreamTrim{ByID: true, MinID: s.lastID})
+	s.Trim(StreamTrim{ByID: true, MinID: MaxStreamID})
+	checkStream(t, s)
+}
+
 func TestStreamEntryTooLarge(t *testing.T) {
 	s := New(Config{}).NewStream()
 	const part = 1 << 20
