@@ -17,8 +17,7 @@ const (
 var absent = map[string]string{
 	"there is no array type": "arcount ardel ardelrange arget argetrange argrep arinfo arinsert arlastitems arlen armget armset " +
 		"arnext arop arring arscan arseek arset",
-	"there are no vector sets":                                 "vadd vcard vdim vemb vgetattr vinfo vismember vlinks vrandmember vrange vrem vsetattr vsim",
-	"CLUSTERSCAN is not implemented; use SCAN on each primary": "clusterscan",
+	"there are no vector sets": "vadd vcard vdim vemb vgetattr vinfo vismember vlinks vrandmember vrange vrem vsetattr vsim",
 	"slots are moved by `redoubt reshard`": "cluster|cancelslotmigrations cluster|flushslot cluster|getslotmigrations cluster|migrateslots " +
 		"cluster|migration cluster|syncslots trimslots",
 	"time and traffic are not counted by key":    "hotkeys hotkeys|get hotkeys|help hotkeys|reset hotkeys|start hotkeys|stop",

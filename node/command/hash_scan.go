@@ -19,7 +19,7 @@ func cmdHScan(c *Ctx) {
 		return
 	}
 	so := scanOptions{cursor: cursor, hash: true}
-	if !so.parse(c, 3, false) {
+	if !so.parse(c, 3, nil) {
 		return
 	}
 	s, live := c.beginScan(), c.live(h)

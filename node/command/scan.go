@@ -64,10 +64,11 @@ type CursorKeeper interface {
 
 // scanOptions are the options of the SCAN family.
 type scanOptions struct {
-	cursor  uint64
-	count   int
-	pattern *Pattern // nil for any
-	typ     []byte   // SCAN only; nil for any
+	cursor      uint64
+	count       int
+	pattern     *Pattern // nil for any
+	patternText []byte
+	typ         []byte // of keys; nil for any
 
 	hash, noValues bool // it is HSCAN, and its option
 }
@@ -77,8 +78,8 @@ func (so *scanOptions) match(b []byte) bool {
 }
 
 // parse reads the options from argument from on; when ok is false an error has
-// been answered.
-func (so *scanOptions) parse(c *Ctx, from int, types bool) (ok bool) {
+// been answered. other, if not nil, reads any option that the commands do not share.
+func (so *scanOptions) parse(c *Ctx, from int, other func(*Ctx, *Options) bool) (ok bool) {
 	so.count = 10
 	for o := c.Options(from); o.Next(); {
 		switch {
@@ -89,22 +90,32 @@ func (so *scanOptions) parse(c *Ctx, from int, types bool) (ok bool) {
 			}
 			so.count = int(min(n, math.MaxInt32))
 		case o.Is("MATCH") && o.Value():
-			so.pattern = nil
+			so.pattern, so.patternText = nil, c.Args[o.Pos]
 			if string(c.Args[o.Pos]) != "*" {
 				so.pattern = CompilePattern(c.Args[o.Pos], false)
 			}
-		case types && o.Is("TYPE") && o.Value():
-			so.typ = c.Args[o.Pos]
 		case o.Is("NOVALUES"):
 			if so.noValues = true; !so.hash {
 				c.Error("ERR NOVALUES option can only be used in HSCAN")
 				return false
 			}
-		default:
+		case other == nil:
 			c.SyntaxError()
+			return false
+		case !other(c, &o):
 			return false
 		}
 	}
+	return true
+}
+
+// parseType reads the option that only SCAN has.
+func (so *scanOptions) parseType(c *Ctx, o *Options) (ok bool) {
+	if !o.Is("TYPE") || !o.Value() {
+		c.SyntaxError()
+		return false
+	}
+	so.typ = c.Args[o.Pos]
 	return true
 }
 
@@ -160,7 +171,7 @@ func cmdScan(c *Ctx) {
 		return
 	}
 	so := scanOptions{cursor: cursor}
-	if !so.parse(c, 2, true) {
+	if !so.parse(c, 2, so.parseType) {
 		return
 	}
 	page := keyPage{array: c.beginScan(), options: &so}
@@ -226,9 +237,13 @@ func (a *array) endScan(next uint64) {
 	if k, ok := a.c.Session.(CursorKeeper); ok && next != 0 {
 		k.IssueCursor(next)
 	}
+	a.endWithCursor(strconv.FormatUint(next, 10))
+}
+
+func (a *array) endWithCursor(next string) {
 	a.prepend(func() {
 		a.c.Out.Array(2)
-		a.c.Out.BulkString(strconv.FormatUint(next, 10))
+		a.c.Out.BulkString(next)
 		a.c.Out.Array(a.n)
 	})
 }

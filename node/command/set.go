@@ -193,7 +193,7 @@ func cmdSScan(c *Ctx) {
 		return
 	}
 	so := scanOptions{cursor: cursor}
-	if !so.parse(c, 3, false) {
+	if !so.parse(c, 3, nil) {
 		return
 	}
 	a := c.beginScan()

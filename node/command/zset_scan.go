@@ -16,7 +16,7 @@ func cmdZScan(c *Ctx) {
 		return
 	}
 	so := scanOptions{cursor: cursor}
-	if !so.parse(c, 3, false) {
+	if !so.parse(c, 3, nil) {
 		return
 	}
 	// What Redis keeps in compact form it shows as it is kept.

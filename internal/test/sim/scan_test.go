@@ -9,6 +9,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/redoubtdb/redoubt/etcdfence"
+	"github.com/redoubtdb/redoubt/internal/slot"
 )
 
 // scanElements is too many to be returned in one reply after a restart.
@@ -100,6 +101,46 @@ func TestScansContinueOnEveryNode(t *testing.T) {
 		c.finish(c.request(0, 1, 0), etcdfence.MoveDone)
 		c.ok(c.AwaitHealthy(c.ctx))
 		finishScans(scans, c.Shards[1].Nodes, 100)
+	})
+}
+
+// A cluster client's scan is inside a slot when that moves to a shard, and again when it moves back.
+func TestClusterScanFollowsSlots(t *testing.T) {
+	withMoves(t, ShardedOptions{Shards: 2}, func(c *moveTest) {
+		client, missing := c.Client(), map[any]bool{}
+		defer client.Close()
+		fill := client.Pipeline()
+		for i := range 1500 {
+			for _, key := range []string{fmt.Sprint("{b}", i), fmt.Sprint("spread", i)} {
+				missing[key] = true
+				fill.Set(c.ctx, key, 1, 0)
+			}
+		}
+		_, err := fill.Exec(c.ctx)
+		c.ok(err)
+		cursor, inSlot, returned := "0", 0, 0
+		for step := 0; step == 0 || cursor != "0" && step < 100; step++ {
+			reply, err := client.Do(c.ctx, "CLUSTERSCAN", cursor, "COUNT", 100).Slice()
+			c.ok(err)
+			for _, key := range reply[1].([]any) {
+				delete(missing, key)
+				returned++
+			}
+			if cursor = reply[0].(string); slot.Of([]byte(cursor)) != movingSlot {
+				continue
+			}
+			switch inSlot++; inSlot {
+			case 3:
+				c.finish(c.request(0, 1, 0), etcdfence.MoveDone)
+			case 6:
+				c.ok(c.Shards[1].Fence.RequestHandover(c.ctx, etcdfence.Handover{}))
+			case 9:
+				c.finish(c.request(1, 0, 0), etcdfence.MoveDone)
+			}
+		}
+		if cursor != "0" || len(missing) > 0 || returned > 3100 || inSlot < 9 {
+			c.t.Errorf("cursor %s after %d steps in the moving slot: %d keys returned, %d missed", cursor, inSlot, returned, len(missing))
+		}
 	})
 }
 

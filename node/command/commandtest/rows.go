@@ -14,7 +14,7 @@ import (
 // what came later, Valkey for what Redis lacks.
 func Oracle(row *command.Command) testenv.RedisBuild {
 	switch {
-	case row.Name == "delifeq":
+	case row.Name == "delifeq", row.Name == "clusterscan":
 		return testenv.Valkey9
 	case ChangedIn74(row.Name):
 		return testenv.Redis74

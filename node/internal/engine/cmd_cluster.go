@@ -93,7 +93,22 @@ func clusterRows() []*command.Command {
 		{Name: "asking", Group: "cluster", Since: "3.0.0", Arity: 1, Flags: command.Fast, Categories: command.CatConnection,
 			Summary: "Has no effect: clients are never redirected with ASK", Handler: onClusterPort(func(x *command.Ctx) { x.Out.OK() })},
 		{Name: "cluster", Group: "cluster", Since: "3.0.0", Arity: -2, Summary: "Commands about slots, shards and nodes in cluster mode", Sub: subs},
+		{Name: "clusterscan", Group: "cluster", Since: "9.1.0", Arity: -2, Flags: command.ReadOnly, Categories: command.CatKeyspace, // Valkey's
+			KeySpecs: []command.KeySpec{command.Key(1, command.KeyNot)}, Keyspace: true,
+			Tips:    []string{command.TipNondeterministic, command.TipSpecial, command.TipSpecialReply},
+			Summary: "Iterates over the keys of all shards", Handler: onClusterPort(clusterScan)},
 	}
+}
+
+// clusterScan stops before a fenced slot too, so the next request is held until that slot has an owner.
+func clusterScan(x *command.Ctx) {
+	serves := &Of(x).cluster.serves
+	command.ClusterScan(x, func(last int) int {
+		for last+1 < slot.Count && serves.Has(last+1) {
+			last++
+		}
+		return last
+	})
 }
 
 var clusterHelp = []string{

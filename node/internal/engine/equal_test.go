@@ -25,5 +25,7 @@ func TestRowsEqualRedis(t *testing.T) {
 	commandtest.CompareSubcommands(t, redis.Addr, clientRows()[0], "setinfo", "no-touch", "fresh", "capa")
 	capa := clientRows()[0]
 	capa.Sub = slices.DeleteFunc(capa.Sub, func(c *command.Command) bool { return c.Name != "capa" })
-	commandtest.CompareSubcommands(t, testenv.Valkey9.Start(t).Addr, capa)
+	valkey := testenv.Valkey9.Start(t)
+	commandtest.CompareSubcommands(t, valkey.Addr, capa)
+	commandtest.CompareRows(t, valkey.Addr, slices.DeleteFunc(clusterRows(), func(c *command.Command) bool { return c.Name != "clusterscan" }))
 }
