@@ -261,7 +261,7 @@ groups:
         annotations:
           summary: "A copy of slots from shard {{ $labels.shard }} of {{ $labels.cluster }} differed from its primary's data"
           description: >-
-            The move was aborted, and the shard still serves the slots. Save its primary's memory with
+            The move was aborted, and the shard still serves the slots. Save a replica's memory with
             `redoubt snapshot create --from-node` before you restart a node.
           runbook: docs/operating/monitoring.md#redoubtmovemismatch
 

@@ -229,20 +229,24 @@ func (w *writers) await(t *testing.T, n int) {
 	})
 }
 
-// killPrimary does what dev tells its user to.
-func (d *shardedDev) killPrimary(shard int) {
+func (d *shardedDev) primaryPID(shard int) (int, error) {
+	text, err := os.ReadFile(dev.PrimaryPIDFile(d.dir, shard))
+	if err != nil {
+		return 0, err
+	}
+	return strconv.Atoi(strings.TrimSpace(string(text)))
+}
+
+// signalPrimary finds the primary as dev tells its user to.
+func (d *shardedDev) signalPrimary(shard int, signal syscall.Signal) (pid int) {
 	d.t.Helper()
-	testenv.Eventually(d.t, time.Minute, "a primary to kill", func(context.Context) error {
-		text, err := os.ReadFile(dev.PrimaryPIDFile(d.dir, shard))
-		if err != nil {
+	testenv.Eventually(d.t, time.Minute, "a primary to signal", func(context.Context) (err error) {
+		if pid, err = d.primaryPID(shard); err != nil {
 			return err
 		}
-		pid, err := strconv.Atoi(strings.TrimSpace(string(text)))
-		if err != nil {
-			return err
-		}
-		return syscall.Kill(pid, syscall.SIGKILL)
+		return syscall.Kill(pid, signal)
 	})
+	return pid
 }
 
 // TestReshardWhilePrimariesAreKilled goes from three shards to five. In mid-migration the command is interrupted,
@@ -271,7 +275,7 @@ func TestReshardWhilePrimariesAreKilled(t *testing.T) {
 	reshard = testenv.Start(t, d.command("reshard", "--resume", "--rate", "400KiB"))
 	kills := 0
 	for ; kills < 5 || reshard.Running() && kills < 8; kills++ {
-		d.killPrimary([]int{3, 0, 4, 1, 2}[kills%5])
+		d.signalPrimary([]int{3, 0, 4, 1, 2}[kills%5], syscall.SIGKILL)
 		w.await(t, 100)
 	}
 	if code := reshard.Wait(2 * time.Minute); code != 0 || !strings.Contains(reshard.Log(), "The cluster has 5 shards") {
