@@ -52,19 +52,21 @@ func TestFlushDuringAMoveIsNotUndoneByTheNextMove(t *testing.T) {
 		t.Run(flush, func(t *testing.T) {
 			withMoves(t, ShardedOptions{Shards: 2, Nodes: 1}, func(c *moveTest) {
 				each := func(shard int, call string) string {
-					return c.on(shard, 0, "EVAL", "local n = 0 for i = 1, 600 do n = n + redis.call("+call+") end return n", 1, "{b}")
+					return c.on(shard, 0, "EVAL", "local n = 0 for i = 1, 3000 do n = n + redis.call("+call+") end return n", 1, "{b}")
 				}
-				each(0, "'HSET', '{b}' .. i, 'flushed', string.rep('x', 1000)")
+				each(0, "'HSET', '{b}' .. i, 'flushed', 1")
 				c.run(1, 0, "SET {a}k v")
-				id := c.request(0, 1, 200_000)
+				id := c.request(0, 1, 100_000)
 				c.awaitMove(id, "has copied keys", func(m *etcdfence.Move) bool { return m.Progress.Keys > 0 })
 				c.run(1, 0, flush)
 				c.run(0, 0, flush)
-				c.finish(id, etcdfence.MoveDone)
+				if c.finish(id, etcdfence.MoveDone).Attempts == 1 {
+					c.t.Fatal("the flush has not interrupted the copy")
+				}
 				each(1, "'HSET', '{b}' .. i, 'new', 1")
 				c.finish(c.request(1, 0, 0), etcdfence.MoveDone)
-				if fields := each(0, "'HLEN', '{b}' .. i"); fields != "600" {
-					c.t.Errorf("600 hashes have %s fields", fields)
+				if fields := each(0, "'HLEN', '{b}' .. i"); fields != "3000" {
+					c.t.Errorf("3000 hashes have %s fields", fields)
 				}
 			})
 		})
