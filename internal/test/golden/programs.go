@@ -11,6 +11,7 @@ import (
 	"path/filepath"
 	"strings"
 
+	"github.com/redoubtdb/redoubt/internal/test/stores"
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
 )
 
@@ -55,7 +56,15 @@ func (r *Release) Install(source, redoubt string) (Tools, error) {
 }
 
 // run runs a script of the release beside a dev and an empty redis-server, and returns what it prints.
+// A script that mentions SPARE_ETCD also gets an empty etcd. One named empty-* gets a new dev, which has enough
+// ports for the endpoint of a cluster in cluster mode.
 func (r *Release) run(l *Laptop, tools Tools, script string) ([]byte, error) {
+	if strings.HasPrefix(script, "empty-") {
+		const ports = 30
+		first := testenv.FreePorts(l.t, ports)
+		l = StartLaptop(l.t, l.Program, l.t.TempDir(), first, "--replicas", "0", "--node-ports", fmt.Sprintf("%d-%d", first, first+ports-1))
+		defer l.Stop()
+	}
 	dir := r.t.TempDir()
 	token, err := os.ReadFile(l.Endpoints.API.TokenFile)
 	if err != nil {
@@ -70,6 +79,10 @@ func (r *Release) run(l *Laptop, tools Tools, script string) ([]byte, error) {
 	}
 	source := testenv.StartRedis(r.t, "--repl-diskless-sync-delay", "0")
 	defer source.Kill()
+	spareEtcd := ""
+	if strings.Contains(r.Read(filepath.Join(programs, script)), "SPARE_ETCD") {
+		spareEtcd = stores.StartEtcd(l.t, 1, stores.EtcdOptions{}).Endpoints()[0]
+	}
 	ctx, cancel := context.WithTimeout(context.Background(), patience)
 	defer cancel()
 	out, code, err := testenv.Run(ctx, testenv.Command{
@@ -78,7 +91,7 @@ func (r *Release) run(l *Laptop, tools Tools, script string) ([]byte, error) {
 			"PATH=" + tools.bin + ":" + os.Getenv("PATH"), "REDOUBT_DIR=" + l.Dir,
 			"REDOUBT_API=" + l.Endpoints.API.URL, "REDOUBT_API_CA=" + l.Endpoints.API.CAFile, "REDOUBT_TOKEN=" + strings.TrimSpace(string(token)),
 			"ETCD=" + l.Etcd[0], "S3=" + l.S3.Endpoint, "AWS_ACCESS_KEY_ID=" + l.S3.AccessKey, "AWS_SECRET_ACCESS_KEY=" + l.S3.SecretKey,
-			"METRICS=" + l.Metrics, "REDIS=redis://" + source.Addr,
+			"METRICS=" + l.Metrics, "REDIS=redis://" + source.Addr, "SPARE_ETCD=" + spareEtcd,
 			"TF_CLI_CONFIG_FILE=" + filepath.Join(dir, "terraform.rc"), "CHECKPOINT_DISABLE=1",
 		}, environment...),
 	})
