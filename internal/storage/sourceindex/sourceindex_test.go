@@ -170,3 +170,26 @@ func TestReplicatedCommands(t *testing.T) {
 		want(t, c, tt.want)
 	}
 }
+
+// The shards of a source cluster each replicate the same changes, at different times.
+func TestMergeOfShards(t *testing.T) {
+	var a, b Catalog
+	for _, step := range []struct {
+		shard        *Catalog
+		script, want string
+		conflicts    int
+	}{
+		{&b, "FT._CREATEIFNX i SCHEMA t TEXT", "i SCHEMA t TEXT", 0},
+		{&a, "FT._CREATEIFNX i SCHEMA t TEXT; FT._ALTERIFNX i SCHEMA ADD g TAG", "i SCHEMA t TEXT g TAG", 1},
+		{&b, "FT._ALTERIFNX i SCHEMA ADD g TAG", "i SCHEMA t TEXT g TAG", 0},
+		{&a, "FT.DROPINDEX i", "i SCHEMA t TEXT g TAG", 0},
+		{&b, "FT.DROPINDEX i", "", 0},
+	} {
+		apply(step.shard, 0, step.script)
+		all, conflicts, err := Merge(map[string]string{"a": a.String(), "b": b.String()})
+		if err != nil || len(conflicts["b"]) != step.conflicts {
+			t.Fatalf("%s: %v, %v", step.script, conflicts, err)
+		}
+		want(t, Of(all), step.want)
+	}
+}
