@@ -47,17 +47,7 @@ type Sharded struct {
 // synctest.Test, and ends with the test.
 func StartSharded(t testing.TB, o ShardedOptions) *Sharded {
 	t.Helper()
-	c := &Sharded{World: world.New(t, o.Seed), Shards: map[int]*Shard{}, Etcds: map[string]*memetcd.Server{}, t: t, o: o, log: newLogger(cmp.Or(o.Log, t.Output()))}
-	t.Cleanup(func() { // runs after the processes are killed
-		for _, s := range c.Shards {
-			s.running.Wait()
-		}
-	})
-	c.Admin = c.Process("admin", Cluster)
-	c.Etcd = etcdfence.OpenCluster(c.Admin.Etcd, Cluster, etcdfence.Options{})
-	for _, name := range o.Etcds {
-		c.Etcds[name] = c.AddEtcd(name)
-	}
+	c := newSharded(t, o)
 	if o.Shards > 0 {
 		if _, err := c.Etcd.CreateTopology(t.Context(), o.Shards); err != nil {
 			t.Fatal(err)
@@ -71,6 +61,22 @@ func StartSharded(t testing.TB, o ShardedOptions) *Sharded {
 	}
 	if err := c.AwaitHealthy(t.Context()); err != nil {
 		t.Fatalf("start the cluster: %v", err)
+	}
+	return c
+}
+
+// newSharded returns a world without a topology or shards.
+func newSharded(t testing.TB, o ShardedOptions) *Sharded {
+	c := &Sharded{World: world.New(t, o.Seed), Shards: map[int]*Shard{}, Etcds: map[string]*memetcd.Server{}, t: t, o: o, log: newLogger(cmp.Or(o.Log, t.Output()))}
+	t.Cleanup(func() { // runs after the processes are killed
+		for _, s := range c.Shards {
+			s.running.Wait()
+		}
+	})
+	c.Admin = c.Process("admin", Cluster)
+	c.Etcd = etcdfence.OpenCluster(c.Admin.Etcd, Cluster, etcdfence.Options{})
+	for _, name := range o.Etcds {
+		c.Etcds[name] = c.AddEtcd(name)
 	}
 	return c
 }

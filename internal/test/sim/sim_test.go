@@ -34,9 +34,26 @@ func cpuTime(t *testing.T) time.Duration {
 	return time.Duration(u.Utime.Nano() + u.Stime.Nano())
 }
 
+// forSeeds runs a test with consecutive seeds in parallel, and prints how to repeat one that fails.
+func forSeeds(t *testing.T, rounds int, test func(t *testing.T, seed uint64)) {
+	name, first := t.Name(), testenv.Seed(t, 1)
+	for i := range testenv.Rounds(t, rounds) {
+		seed := first + uint64(i)
+		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
+			t.Parallel()
+			t.Cleanup(func() {
+				if t.Failed() {
+					t.Logf("repeat: REDOUBT_TEST_SEED=%d REDOUBT_TEST_ROUNDS=1 go test -count=20 -run '^%s$' ./internal/test/sim", seed, name)
+				}
+			})
+			test(t, seed)
+		})
+	}
+}
+
 // simulateRounds runs rounds in parallel, and passes each one without violations to check.
 func simulateRounds(t *testing.T, rounds int, newPlan func(seed uint64) plan, check func(*testing.T, *result)) {
-	name, first, began := t.Name(), testenv.Seed(t, 1), cpuTime(t)
+	began := cpuTime(t)
 	var mu sync.Mutex
 	total := result{jobs: resharder.Tally{}}
 	t.Cleanup(func() {
@@ -47,30 +64,26 @@ func simulateRounds(t *testing.T, rounds int, newPlan func(seed uint64) plan, ch
 			t.Logf("%d moves, %d aborted attempts, %d operations checked, jobs: %v", total.moves, total.aborts, total.operations, total.jobs)
 		}
 	})
-	for i := range testenv.Rounds(t, rounds) {
-		seed := first + uint64(i)
-		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
-			t.Parallel()
-			r := simulate(t, newPlan(seed))
-			if r.failed() {
-				t.Errorf("%srepeat: REDOUBT_TEST_SEED=%d REDOUBT_TEST_ROUNDS=1 go test -count=20 -run %s ./internal/test/sim", r.report(), seed, name)
-			} else {
-				check(t, r)
-			}
-			mu.Lock()
-			defer mu.Unlock()
-			total.failovers += r.failovers
-			total.writes += r.writes
-			total.snapshots += r.snapshots
-			total.elapsed += r.elapsed
-			total.moves += r.moves
-			total.aborts += r.aborts
-			total.operations += r.operations
-			for kind, n := range r.jobs {
-				total.jobs[kind] += n
-			}
-		})
-	}
+	forSeeds(t, rounds, func(t *testing.T, seed uint64) {
+		r := simulate(t, newPlan(seed))
+		if r.failed() {
+			t.Error(r.report())
+		} else {
+			check(t, r)
+		}
+		mu.Lock()
+		defer mu.Unlock()
+		total.failovers += r.failovers
+		total.writes += r.writes
+		total.snapshots += r.snapshots
+		total.elapsed += r.elapsed
+		total.moves += r.moves
+		total.aborts += r.aborts
+		total.operations += r.operations
+		for kind, n := range r.jobs {
+			total.jobs[kind] += n
+		}
+	})
 }
 
 func TestSimulation(t *testing.T) {
