@@ -92,6 +92,15 @@ func (s *Set) Sources() iter.Seq[string] {
 	}
 }
 
+// All is Sources with the name of each.
+func (s *Set) All() iter.Seq2[string, string] {
+	return func(yield func(sha, source string) bool) {
+		for el := s.order.Back(); el != nil && yield(el.Value.(entry).sha, el.Value.(entry).source); {
+			el = el.Prev()
+		}
+	}
+}
+
 // Trim removes the least recently used scripts until the sources take at most limit bytes, and
 // returns their names. It keeps the most recently used script and the pinned ones, even if that
 // exceeds the limit.

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 
 	"github.com/redoubtdb/redoubt/internal/base/large"
 	"github.com/redoubtdb/redoubt/internal/slot"
@@ -25,9 +24,9 @@ type Incoming struct {
 	Effects []wal.Effect
 	// Units divides Effects, if they come from the source's log.
 	Units []SourceUnit
-	// Shared are effects on what all shards have in common. They are applied only while the shard has no slots:
-	// afterwards, clients send it these changes themselves.
-	Shared []wal.Effect
+	// Shared, unless nil, returns effects on the shard's state outside keys, or why the move must be dropped. It runs
+	// under the lock. checkLibrary returns why the shard cannot add a function library.
+	Shared func(ks *keyspace.Keyspace, checkLibrary func(code string) error) ([]wal.Effect, error)
 	Size   int64 // bytes of the effects
 	Memory int64 // bytes that must be free below maxmemory
 
@@ -92,7 +91,9 @@ func (e *Engine) Receive(ctx context.Context, m *migration.Move, in *Incoming) (
 				return NoRoomError{err}
 			}
 		}
-		if err := e.receive(st, m, in); err != nil {
+		if err := e.receive(st, m, in); errors.As(err, new(NoRoomError)) {
+			return err
+		} else if err != nil {
 			failure := migration.Failure{Reason: err.Error()}
 			if errors.As(err, new(mismatchError)) {
 				failure = migration.Mismatch(m, err.Error())
@@ -118,13 +119,8 @@ func (e *Engine) receive(st *migration.State, m *migration.Move, in *Incoming) e
 			return fmt.Errorf("the keys are in database %d, and shard %d has %d databases; start its nodes with more --databases", f.DB, st.Shard(), e.ks.NumDBs())
 		}
 	}
-	if len(in.Shared) > 0 && st.Owned().Empty() {
-		defer e.inheritNotify()
-		shared := in.Shared
-		if st.Access(command.IndexSlot) == migration.Hold { // another move has brought the definitions themselves
-			shared = slices.DeleteFunc(slices.Clone(shared), func(f wal.Effect) bool { return command.IsIndexEffect(f.Args) })
-		}
-		if err := e.applyMigrated(shared); err != nil {
+	if in.Shared != nil {
+		if err := in.applyShared(e); err != nil {
 			return err
 		}
 	}
@@ -151,6 +147,26 @@ func (e *Engine) receive(st *migration.State, m *migration.Move, in *Incoming) e
 		return errors.New(why)
 	}
 	return nil
+}
+
+// applyShared applies the effects of Shared. After a NoRoomError nothing has changed.
+func (in *Incoming) applyShared(e *Engine) error {
+	effects, err := in.Shared(e.ks, func(code string) error { return e.libraries().CheckAdd(code) })
+	if err != nil || len(effects) == 0 {
+		return err
+	}
+	var size int64
+	for _, f := range effects {
+		size += ArgsMemory(f.Args)
+	}
+	if err := e.term.Admit(size); err != nil {
+		return NoRoomError{err}
+	}
+	if e.ks.Ownership().Owned().Empty() {
+		defer e.inheritNotify()
+	}
+	e.slots = append(e.slots, e.last.slot(librariesKey))
+	return e.applyMigrated(effects)
 }
 
 // applyMigrated applies effects as a replica will, and adds those that succeed to the unit under way.

@@ -47,8 +47,11 @@ func (j *job) copy(ctx context.Context, source Source) (migration.Position, erro
 	if err := j.send(ctx, &engine.Incoming{Memory: total.TotalBytes}); err != nil { // refuse before anything is copied
 		return migration.Position{}, err
 	}
+	j.shared = keepShared(ks, loaded.Seq)
+	if err := j.share(ctx, migration.Copying); err != nil {
+		return migration.Position{}, err
+	}
 	c := &copier{job: j, ctx: ctx, from: ks}
-	c.copyShared()
 	for _, slots := range j.move.Slots.Ranges() {
 		for db := range ks.NumDBs() {
 			c.copySlots(ks.DB(db), slots)
@@ -60,19 +63,6 @@ func (j *job) copy(ctx context.Context, source Source) (migration.Position, erro
 		j.progressed(func(p *etcdfence.MoveProgress) { p.Keys, p.Bytes = p.TotalKeys, p.TotalBytes })
 	}
 	return at, c.err
-}
-
-func (c *copier) copyShared() {
-	for _, kind := range shared {
-		for _, effect := range kind.copy(c.from) {
-			f := wal.Effect{}
-			for _, word := range effect {
-				f.Args, c.in.Size = append(f.Args, []byte(word)), c.in.Size+int64(len(word))
-			}
-			c.in.Shared = append(c.in.Shared, f)
-			c.flushIfFull()
-		}
-	}
 }
 
 // copySlots copies the keys of a range of slots. It deletes each key that it has copied, which frees its

@@ -1,6 +1,7 @@
 package migrate
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -42,7 +43,7 @@ func (f *follower) entry(e *wal.Entry, _ logread.Place) error {
 					mark = st.Version()
 				}
 			} else if failed == nil && f.phase != migration.Ready {
-				failed = f.take(effect, e.Level)
+				failed = cmp.Or(f.shared.follow(effect, e.Seq), f.take(effect, e.Level))
 			}
 		}
 		if n := len(f.in.Effects) - before; n > 0 || mark != 0 {
@@ -73,12 +74,14 @@ func (f *follower) sawSource(st *migration.State) {
 	if m := st.Find(f.move); m != nil {
 		f.source = m.Phase
 	}
+	if f.shared != nil {
+		f.shared.owned = st.Owned()
+	}
 	f.d.observe(etcdfence.Slots{st.Shard(): st})
 }
 
 // take adds an effect of an entry of some format level to the batch, as far as it concerns the move.
 func (f *follower) take(effect wal.Effect, level int) error {
-	into := &f.in.Effects
 	switch r := reachOf(effect, &f.move.Slots); {
 	case r == across:
 		var separable bool
@@ -88,15 +91,13 @@ func (f *follower) take(effect wal.Effect, level int) error {
 	case r == inside, command.IsAllIndexesEffect(effect.Args) && f.move.Slots.Has(command.IndexSlot):
 	case command.ChangesDatabases(effect.Args):
 		return refusal{Reason: fmt.Sprintf("shard %d was flushed", f.move.Source), Retry: true}
-	case r == keyless && changesShared(effect.Args):
-		into = &f.in.Shared
 	default:
 		return nil
 	}
 	if own := f.d.Engine.Level(); level > own {
 		return refusal{Reason: fmt.Sprintf("shard %d is at format level %d and shard %d at level %d; upgrade its nodes", f.move.Source, level, f.move.Target, own)}
 	}
-	*into = append(*into, wal.Effect{DB: effect.DB, Args: slices.Clone(effect.Args)})
+	f.in.Effects = append(f.in.Effects, wal.Effect{DB: effect.DB, Args: slices.Clone(effect.Args)})
 	for _, a := range effect.Args {
 		f.in.Size += int64(len(a)) + 2
 	}
@@ -104,7 +105,7 @@ func (f *follower) take(effect wal.Effect, level int) error {
 }
 
 func (f *follower) caughtUp() error {
-	if f.phase == migration.Ready || f.phase == migration.CaughtUp && f.in.Size == 0 {
+	if f.phase == migration.Ready || f.phase == migration.CaughtUp && f.in.Size == 0 && !f.shared.changed {
 		return nil
 	}
 	return f.flush(true)
@@ -112,6 +113,15 @@ func (f *follower) caughtUp() error {
 
 // flush sends the batch with its position. reached: nothing more of the source's log is known, or matters.
 func (f *follower) flush(reached bool) error {
+	var err error
+	if f.source == migration.Fenced {
+		err = f.share(f.ctx, migration.Fenced)
+	} else if f.shared.changed {
+		err = f.share(f.ctx, migration.Following)
+	}
+	if err != nil {
+		return err
+	}
 	f.in.Memory = f.in.Size
 	f.in.Then = func(st *migration.State, keys migration.Keys) *migration.State {
 		if f.read != f.applied {

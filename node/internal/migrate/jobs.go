@@ -156,12 +156,17 @@ func (j *job) receive(ctx context.Context) error {
 	}
 	j.move = m
 	source, at := j.d.Source(m.Source), m.Position
+	defer j.closeShared()
 	if m.Phase == migration.Copying {
 		err := j.deleteKeys(ctx) // of a copy that was interrupted
 		if err == nil {
 			at, err = j.copy(ctx, source)
 		}
 		if err != nil {
+			return err
+		}
+	} else if m.Phase != migration.Ready {
+		if err := j.loadShared(ctx, source); err != nil {
 			return err
 		}
 	}

@@ -27,11 +27,10 @@ var table = sync.OnceValue(func() *command.Table {
 	return command.NewTable(command.Data(), command.LibraryEffects(), command.ImportEffects())
 })
 
-// reach is where the keys of an effect are, relative to some slots.
+// reach is where the keys of an effect are, relative to some slots. It is 0 for an effect without keys.
 type reach uint8
 
 const (
-	keyless reach = 0
 	inside  reach = 1
 	outside reach = 2
 	across        = inside | outside // only outside of cluster mode, before the cluster was sharded

@@ -28,6 +28,7 @@ type job struct {
 	d         *driver
 	move      *migration.Move
 	batchSize int64
+	shared    *sharedState // while it receives keys
 
 	inFlight      []flight
 	inFlightBytes int64

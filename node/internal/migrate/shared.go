@@ -1,56 +1,192 @@
 package migrate
 
 import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/redoubtdb/redoubt/internal/slot"
+	"github.com/redoubtdb/redoubt/internal/slot/migration"
 	"github.com/redoubtdb/redoubt/node/command"
+	"github.com/redoubtdb/redoubt/node/internal/engine"
 	"github.com/redoubtdb/redoubt/node/keyspace"
+	"github.com/redoubtdb/redoubt/wal"
 )
 
-// Clients send some commands to every primary that has slots. A new shard has missed them, so it takes
-// their results from the source of its first moves. A new kind of such state needs a row in shared.
+// State outside keys moves with the slots, because commands on their keys depend on it.
+//
+// Clients do not know a target without slots, so it mirrors the source. That also removes what an earlier attempt has
+// left. A target with slots gets its changes from clients, so it only adds what it lacks, at the fence.
 
-// shared lists the kinds of state that all shards have in common.
-var shared = []struct {
-	// copy returns the effects that add what a keyspace has.
-	copy func(*keyspace.Keyspace) [][]string
-	// changes reports whether an effect in the source's log is a later change.
-	changes func(args [][]byte) bool
-}{
-	{copyLibraries, named("FUNCTION")},
-	{copyScripts, named(command.EffectAddScript)},
-	{copyNotify, named(command.EffectNotify)},
-	{func(ks *keyspace.Keyspace) [][]string { return command.IndexEffects(ks.Indexes()) }, command.IsIndexEffect},
+// sharedState is the source's state outside keys.
+type sharedState struct {
+	ks       *keyspace.Keyspace
+	replayer *command.Replayer
+	owned    slot.Set // by the source
+	loaded   uint64   // the last entry that ks was loaded with
+	changed  bool     // since it was last shared
 }
 
-func named(name string) func([][]byte) bool {
-	return func(args [][]byte) bool { return command.EqualFold(args[0], name) }
+// keepShared takes over the state outside keys of a keyspace that was loaded up to an entry.
+func keepShared(from *keyspace.Keyspace, loaded uint64) *sharedState {
+	ks := keyspace.New(keyspace.Config{})
+	s := &sharedState{ks: ks, replayer: command.NewReplayer(table(), ks, nil), loaded: loaded}
+	for name, code := range from.Libraries().All() {
+		ks.Libraries().Put(name, code)
+	}
+	for sha, source := range from.Scripts().All() {
+		ks.Scripts().Put(sha, source)
+	}
+	if o := from.NotifyOverride(); o != nil {
+		ks.SetNotifyOverride(*o)
+	}
+	*ks.Indexes() = *from.Indexes()
+	s.owned = slot.All()
+	if st := from.Ownership(); st != nil {
+		s.owned = st.Owned()
+	}
+	return s
+}
+
+func (j *job) closeShared() {
+	if j.shared != nil {
+		j.shared.ks.Close()
+		j.shared = nil
+	}
+}
+
+// loadShared reads the source's state again, for a move that continues after its copy.
+func (j *job) loadShared(ctx context.Context, source Source) error {
+	ks, loaded, err := source.load(ctx, j.move.Source, slot.Set{})
+	if err != nil {
+		return err
+	}
+	defer ks.Close()
+	j.shared = keepShared(ks, loaded.Seq)
+	return nil
+}
+
+// follow applies an effect of the source's log, if it changes the state.
+func (s *sharedState) follow(effect wal.Effect, seq uint64) error {
+	if seq <= s.loaded || !changesShared(effect.Args) {
+		return nil
+	}
+	s.changed, effect.DB = true, 0
+	return s.replayer.Apply([]wal.Effect{effect})
 }
 
 func changesShared(args [][]byte) bool {
-	for _, kind := range shared {
-		if kind.changes(args) {
-			return true
+	switch string(args[0]) {
+	case command.EffectAddScript, command.EffectEvictScript, command.EffectFlushScripts, command.EffectNotify:
+		return true
+	}
+	return command.EqualFold(args[0], "FUNCTION") || command.IsIndexEffect(args)
+}
+
+// share logs what the target needs of the source's state, in batches. phase is Copying, Following or Fenced.
+func (j *job) share(ctx context.Context, phase migration.Phase) error {
+	var b sharedBatch
+	in := &engine.Incoming{Shared: func(target *keyspace.Keyspace, checkLibrary func(code string) error) (_ []wal.Effect, err error) {
+		b = sharedBatch{source: j.shared.ks, target: target, room: j.batchSize}
+		if st := target.Ownership(); st.Owned().Empty() && !st.Has(migration.Ready) {
+			b.mirror()
+			return b.effects, nil
+		}
+		if phase != migration.Following {
+			err = b.addMissing(checkLibrary)
+		}
+		if phase != migration.Fenced { // it only finds a conflict before any key is copied
+			b = sharedBatch{}
+		}
+		if err != nil && j.shared.owned.Minus(j.move.Slots).Empty() {
+			return nil, fmt.Errorf("shard %d cannot give its last slots to shard %d: %w; load the same version on both, or delete one", j.move.Source, j.move.Target, err)
+		}
+		return b.effects, nil
+	}}
+	for j.shared.changed = false; ; {
+		if err := j.send(ctx, in); err != nil || !b.incomplete {
+			return err
+		}
+		in.Size = j.batchSize // so that the next batches wait for commits
+	}
+}
+
+// sharedBatch computes the next effects for the target. It does no I/O.
+type sharedBatch struct {
+	source, target *keyspace.Keyspace
+	room           int64 // bytes
+	effects        []wal.Effect
+	incomplete     bool
+}
+
+func (b *sharedBatch) add(words ...string) {
+	if b.incomplete = b.room <= 0; b.incomplete {
+		return
+	}
+	var f wal.Effect
+	for _, word := range words {
+		f.Args, b.room = append(f.Args, []byte(word)), b.room-int64(len(word))
+	}
+	b.effects = append(b.effects, f)
+}
+
+// mirror makes the target's state equal to the source's.
+func (b *sharedBatch) mirror() {
+	if all := command.AllIndexesEffect(b.source.Indexes()); !slices.EqualFunc(all, command.AllIndexesEffect(b.target.Indexes()), bytes.Equal) {
+		b.effects = append(b.effects, wal.Effect{Args: all})
+	}
+	if o, own := b.source.NotifyOverride(), b.target.NotifyOverride(); o != nil && (own == nil || *own != *o) {
+		b.add(command.EffectNotify, o.Value, o.Replaces)
+	}
+	for name := range b.target.Libraries().All() {
+		if _, found := b.source.Libraries().Get(name); !found {
+			b.add("FUNCTION", "DELETE", name)
 		}
 	}
-	return false
+	for name, code := range b.source.Libraries().All() {
+		if own, _ := b.target.Libraries().Get(name); own != code {
+			b.add("FUNCTION", "LOAD", "REPLACE", code)
+		}
+	}
+	for sha := range b.target.Scripts().All() {
+		if !b.source.Scripts().Has(sha) {
+			b.add(command.EffectEvictScript, sha)
+		}
+	}
+	b.addScripts(b.source.Scripts().Bytes())
 }
 
-func copyLibraries(ks *keyspace.Keyspace) (effects [][]string) {
-	for _, code := range ks.Libraries().All() {
-		effects = append(effects, []string{"FUNCTION", "LOAD", "REPLACE", code})
+// addMissing adds the libraries and scripts that the target lacks. It skips libraries that conflict with the
+// target's, and returns an error for the first of them.
+func (b *sharedBatch) addMissing(checkLibrary func(code string) error) (conflict error) {
+	for name, code := range b.source.Libraries().All() {
+		own, found := b.target.Libraries().Get(name)
+		if own == code || b.incomplete {
+			continue
+		}
+		err := errors.New("the target has different code")
+		if !found {
+			err = checkLibrary(code)
+		}
+		if err == nil {
+			b.add("FUNCTION", "LOAD", "REPLACE", code)
+		} else if conflict == nil {
+			conflict = fmt.Errorf("its function library %.100q would be lost (%.200v)", name, err)
+		}
 	}
-	return effects
+	b.addScripts(maxBatch) // a whole cache would prolong the fence, and displace the target's own scripts
+	return conflict
 }
 
-func copyScripts(ks *keyspace.Keyspace) (effects [][]string) {
-	for source := range ks.Scripts().Sources() {
-		effects = append(effects, []string{command.EffectAddScript, source})
+// addScripts adds those that the target lacks among so many bytes of the source's newest scripts.
+func (b *sharedBatch) addScripts(newest int64) {
+	left := b.source.Scripts().Bytes()
+	for sha, source := range b.source.Scripts().All() {
+		if left <= newest && !b.target.Scripts().Has(sha) {
+			b.add(command.EffectAddScript, source)
+		}
+		left -= int64(len(source))
 	}
-	return effects
-}
-
-func copyNotify(ks *keyspace.Keyspace) [][]string {
-	if o := ks.NotifyOverride(); o != nil {
-		return [][]string{{command.EffectNotify, o.Value, o.Replaces}}
-	}
-	return nil
 }

@@ -127,6 +127,15 @@ func (f *Libraries) Apply(all *library.Set, c Change) error {
 	return nil
 }
 
+// CheckAdd fails if a library that another shard has stored registers a function that exists here.
+func (f *Libraries) CheckAdd(code string) error {
+	lib, err := f.Restore(code)
+	if err != nil {
+		return err
+	}
+	return f.checkNames(Change{Add: []*Library{lib}})
+}
+
 // checkNames fails if a function that a change adds has the name of one that would remain.
 func (f *Libraries) checkNames(c Change) error {
 	replaced, added := map[string]bool{c.Remove: true}, map[string]bool{}
