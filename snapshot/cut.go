@@ -58,6 +58,8 @@ func (r *Repo) createCut(ctx context.Context, c Cluster, o CreateOptions, m *Man
 				part.Shard, part.target.point, part.target.upTo))
 		}
 	}
+	indexOwnerFirst(parts)
+	var indexes keyspace.Indexes
 	return r.storeAll(ctx, m, o.TempDir, len(parts), p, func(i int, dir string) error {
 		file, err := r.newScratch(ctx, dir, parts[i].Shard)
 		if err != nil {
@@ -67,10 +69,15 @@ func (r *Repo) createCut(ctx context.Context, c Cluster, o CreateOptions, m *Man
 		if err != nil {
 			return err
 		}
+		if i == 0 {
+			indexes = *st.ks.Indexes()
+		}
+		*st.ks.Indexes() = indexes
 		if err := r.storeShard(ctx, st, parts[i].Source, file, m, p); err != nil {
 			return err
 		}
 		m.Shards[i].Sharded = true
+		slices.SortFunc(m.Shards, func(a, b Shard) int { return a.Shard - b.Shard })
 		return nil
 	})
 }

@@ -76,6 +76,7 @@ func (o *Origin) inputs(ctx context.Context, shard int, limits keyspace.Config, 
 				return nil, err
 			}
 			st.ks.SetOwnership(nil)
+			dropIndexCopies(st.ks, part.Slots) // earlier versions stored them
 			return st, nil
 		}}
 	}
@@ -101,7 +102,13 @@ func (o *Origin) cutInputs(ctx context.Context, c Cluster, limits keyspace.Confi
 		if part.target.note != "" {
 			in.note(fmt.Sprintf("the timestamps of shard %d go backwards across that time; its log was read up to entry %d so that no write is missing", part.Shard, part.target.upTo))
 		}
-		inputs[i] = input{name: fmt.Sprintf("shard %d", part.Shard), load: func() (*replay, error) { return repo.replayPart(ctx, part, p) }}
+		inputs[i] = input{name: fmt.Sprintf("shard %d", part.Shard), load: func() (*replay, error) {
+			st, err := repo.replayPart(ctx, part, p)
+			if err == nil {
+				dropIndexCopies(st.ks, part.Slots)
+			}
+			return st, err
+		}}
 	}
 	return inputs, nil
 }
