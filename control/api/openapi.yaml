@@ -965,6 +965,7 @@ components:
         create: {$ref: "#/components/schemas/RestoreKeys", description: "Keys to create"}
         overwrite: {$ref: "#/components/schemas/RestoreKeys", description: "Keys to overwrite"}
         delete: {$ref: "#/components/schemas/RestoreKeys", description: "Keys to delete"}
+        indexes: {type: array, items: {type: string}, description: "Search indexes and aliases to create"}
         changed: {$ref: "#/components/schemas/RestoreKeys", description: "Changed keys that this mode leaves"}
         added: {$ref: "#/components/schemas/RestoreKeys", description: "New keys that this mode leaves"}
         expired: {$ref: "#/components/schemas/RestoreKeys", description: "Keys that are not restored because their expiry time has passed"}

@@ -59,6 +59,8 @@ type RestorePlan struct {
 	Create    RestoreKeys  `json:"create"`
 	Overwrite RestoreKeys  `json:"overwrite"`
 	Delete    RestoreKeys  `json:"delete"`
+	// Indexes are the search indexes and aliases that the plan creates.
+	Indexes []string `json:"indexes,omitempty"`
 	// The plan leaves these keys as they are.
 	Changed RestoreKeys `json:"changed"` // need the mode overwrite
 	Added   RestoreKeys `json:"added"`   // need the mode exact

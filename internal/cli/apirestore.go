@@ -19,7 +19,7 @@ type apiRestore struct {
 	cluster  string
 	notes    io.Writer // for what a restore.Status cannot say
 	planned  wire.RestoreBasis
-	steps    int
+	empty    bool
 }
 
 func newAPIRestore(s *session, notes io.Writer) *apiRestore {
@@ -40,13 +40,13 @@ func (a *apiRestore) request(ctx context.Context, r wire.RestoreRequest, progres
 		return restore.Summary{}, classRestoreProblem(err)
 	}
 	summary, err := restorewire.DecodePlan(*plan)
-	a.planned, a.steps = plan.Basis, summary.Steps()
+	a.planned, a.empty = plan.Basis, summary.Empty()
 	return summary, err
 }
 
 func (a *apiRestore) apply(ctx context.Context, progress restore.Progress) (result restore.Result, err error) {
 	last := &wire.Restore{Basis: a.planned, State: wire.RestoreFinished}
-	if a.steps > 0 {
+	if !a.empty {
 		if last, err = a.clusters.StartRestore(ctx, a.cluster, a.planned); err != nil {
 			return result, classRestoreProblem(err)
 		}
@@ -70,6 +70,8 @@ func (a *apiRestore) apply(ctx context.Context, progress restore.Progress) (resu
 		return result, fmt.Errorf("%w: %s", restore.ErrCancelled, printable.Line(last.Problem))
 	case last.State == wire.RestoreCanceled:
 		return result, restore.ErrCancelled
+	case last.State == wire.RestoreFinished && last.Problem != "":
+		return result, errors.New(printable.Line(last.Problem))
 	case last.State == wire.RestoreStopped:
 		return result, fmt.Errorf("the restore has stopped: %s", printable.Line(last.Problem))
 	}

@@ -225,8 +225,8 @@ func (o *restoreOptions) planAndApply(ctx context.Context, cmd *cobra.Command, b
 	} else if asks {
 		err = printRestorePlan(cmd.ErrOrStderr(), report.Plan)
 	}
-	if err == nil && asks && report.Plan.Steps() > 0 {
-		err = confirm(ctx, cmd, "Change "+plural(report.Plan.Steps(), "key", "keys")+"?")
+	if err == nil && asks && !report.Plan.Empty() {
+		err = confirm(ctx, cmd, restoreQuestion(report.Plan))
 	}
 	if err != nil {
 		return err

@@ -8,6 +8,7 @@ import (
 
 	"github.com/redoubtdb/redoubt/internal/app/restore"
 	"github.com/redoubtdb/redoubt/internal/base/moment"
+	"github.com/redoubtdb/redoubt/internal/base/printable"
 )
 
 // keysShown is how many keys a line names.
@@ -57,6 +58,19 @@ func unrecorded(s *restore.Status) string {
 	return fmt.Sprintf("The counts omit %s on shards that have since been removed or had another restore.\n", plural(s.Unrecorded, "key", "keys"))
 }
 
+func countIndexes(s restore.Summary) string {
+	return plural(len(s.Indexes), "search index or alias", "search indexes or aliases")
+}
+
+// restoreQuestion asks whether to apply a plan.
+func restoreQuestion(s restore.Summary) string {
+	question := "Change " + plural(s.Steps(), "key", "keys")
+	if len(s.Indexes) > 0 {
+		question += " and create " + countIndexes(s)
+	}
+	return question + "?"
+}
+
 func printRestorePlan(w io.Writer, s restore.Summary) error {
 	var text strings.Builder
 	fmt.Fprintf(&text, "Plan to restore to %s:\n", describePoint(s.Basis))
@@ -66,12 +80,15 @@ func printRestorePlan(w io.Writer, s restore.Summary) error {
 		}
 	}
 	line("create", s.Create, "")
+	if len(s.Indexes) > 0 {
+		fmt.Fprintf(&text, "  %-9s  %s: %s\n", "create", countIndexes(s), printable.Line(strings.Join(s.Indexes, ", ")))
+	}
 	line("overwrite", s.Overwrite, "")
 	line("delete", s.Delete, "")
 	line("leave", s.Changed, " changed since (--overwrite resets them)")
 	line("leave", s.Added, " added since (--exact deletes them)")
 	line("leave", s.Expired, " whose TTL of that time has run out")
-	if s.Steps() == 0 {
+	if s.Empty() {
 		text.WriteString("There is nothing to restore.\n")
 	} else if s.Bytes >= 1<<20 {
 		fmt.Fprintf(&text, "The data grows by about %s.\n", humanSize(s.Bytes))

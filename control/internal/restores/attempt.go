@@ -84,7 +84,9 @@ func (j *job) conclude(result restore.Result, err error) {
 	j.Progress, j.Problem = nil, ""
 	switch {
 	case result.State == restore.Finished:
-		j.State = wire.RestoreFinished
+		if j.State = wire.RestoreFinished; errors.Is(err, restore.ErrIndexRefused) {
+			j.Problem = err.Error()
+		}
 	case result.State == restore.Cancelled, err == nil:
 		if j.State = wire.RestoreCanceled; errors.Is(err, restore.ErrResharded) || errors.Is(err, restore.ErrUnfinished) {
 			j.Problem = err.Error()

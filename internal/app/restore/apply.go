@@ -1,25 +1,33 @@
 package restore
 
 import (
+	"cmp"
 	"context"
 	"errors"
 )
 
 var errReplaced = errors.New("the restore has ended in another process, and another restore has begun since")
 
-// Apply begins the restore, or continues it if it has begun. It retries through failovers. A plan without steps
+// Apply begins the restore, or continues it if it has begun. It retries through failovers. An empty plan
 // changes nothing. The result is valid with an error, too, but may lack the last batch; if its state is
 // Unfinished, Restorer.Resume continues.
 //
-// Errors: ErrUnfinished, ErrResharded, ErrCancelled, ErrMemory, ErrTooOld, ErrImporting, ErrDenied.
+// Errors: ErrUnfinished, ErrResharded, ErrCancelled, ErrMemory, ErrTooOld, ErrImporting, ErrDenied, ErrIndexRefused.
 func (p *Plan) Apply(ctx context.Context, progress Progress) (Result, error) {
 	a := &applying{Plan: p, sharded: p.Summary.Basis.Sharded(), progress: progress.orNone(), records: records{}}
 	a.result.Status = Status{Basis: p.Summary.Basis, Steps: p.Summary.Steps()}
 	if len(p.parts) == 0 {
-		a.result.State = Finished
-		return a.result, nil
+		refused, err := a.createIndexes(ctx)
+		if err == nil {
+			a.result.State = Finished
+		}
+		return a.result, cmp.Or(err, refused)
 	}
+	var refused error
 	left, err := a.begin(ctx)
+	if err == nil {
+		refused, err = a.createIndexes(ctx)
+	}
 	for i := 0; err == nil && i < len(left); i++ {
 		err = a.run(ctx, left[i])
 	}
@@ -30,7 +38,7 @@ func (p *Plan) Apply(ctx context.Context, progress Progress) (Result, error) {
 	if sum := a.records.sum(); sum != nil {
 		a.result.Status = *sum
 	}
-	return a.result, err
+	return a.result, cmp.Or(err, refused)
 }
 
 // applying is one call of Apply.

@@ -26,6 +26,8 @@ type loaded struct {
 	steps []step               // in the order of compareSteps
 	then  []*keyspace.Keyspace // the keys at the restore point, by origin
 
+	redefined []*origin // whose index definitions or libraries may differ from the shard's
+
 	// What the log says was written after the plan's position, up to the entry read.
 	read       wal.Position
 	writtenDBs map[int]bool
@@ -102,11 +104,16 @@ func (r *Restorer) compareOrigin(ctx context.Context, pt *part, o *origin, s *Su
 		sel.slots = &o.slots
 	}
 	keys := past.NewSet(sel.hasName)
+	var err error
+	redefined := true
 	if !o.stayed {
 		// The logs of the owners in between may be gone. Keys that have only moved compare as equal.
 		keys.AddMatching(sel.dbs...)
-	} else if err := r.log(pt.now.Shard).addChanged(ctx, keys, sel, past.Point{Seq: o.then.Seq, Units: o.then.Units}, pt.now.Seq, progress); err != nil {
+	} else if redefined, err = r.log(pt.now.Shard).addChanged(ctx, keys, sel, past.Point{Seq: o.then.Seq, Units: o.then.Units}, pt.now.Seq, progress); err != nil {
 		return ofShard(sharded, pt.now.Shard, err)
+	}
+	if redefined {
+		pt.redefined = append(pt.redefined, o)
 	}
 	// One state at a time is in memory.
 	ks, err := r.load(ctx, pt.now, keys, progress)

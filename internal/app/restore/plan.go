@@ -23,6 +23,8 @@ type Plan struct {
 	restorer *Restorer
 	then     []snapshot.CutShard // the restore point
 	parts    []*part             // of the shards that have steps, in order
+
+	definitions definitionChanges
 }
 
 // Close releases the plan's memory.
@@ -107,6 +109,11 @@ func (r *Restorer) build(ctx context.Context, b Basis, c cuts, progress Progress
 			p.Close()
 			return nil, err
 		}
+		if err := p.compareDefinitions(ctx, pt, p.about(pt, progress)); err != nil {
+			pt.release()
+			p.Close()
+			return nil, err
+		}
 		for _, st := range pt.steps {
 			pt.slots.Add(slot.Of(st.key))
 			p.Summary.keys(st.action).add(int(st.db), st.key)
@@ -126,6 +133,7 @@ func (r *Restorer) build(ctx context.Context, b Basis, c cuts, progress Progress
 			pt.release()
 		}
 	}
+	p.definitions.summarize(&p.Summary)
 	p.Summary.Basis.Checksum = hex.EncodeToString(sum.Sum(nil)[:16])
 	return p, nil
 }

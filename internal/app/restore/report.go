@@ -53,6 +53,8 @@ type Summary struct {
 	Create    Keys  `json:"create"`
 	Overwrite Keys  `json:"overwrite"`
 	Delete    Keys  `json:"delete"`
+	// Indexes are the search indexes and aliases that the plan creates.
+	Indexes []string `json:"indexes,omitempty"`
 
 	// The plan leaves these keys as they are.
 	Changed Keys `json:"changed"` // differ from then; need the mode Overwrite
@@ -67,6 +69,9 @@ type Summary struct {
 
 // Steps is the number of keys that the plan changes.
 func (s Summary) Steps() int { return s.Create.Count + s.Overwrite.Count + s.Delete.Count }
+
+// Empty reports whether the plan changes nothing.
+func (s Summary) Empty() bool { return s.Steps() == 0 && len(s.Indexes) == 0 }
 
 // Keys counts keys and names the first few.
 type Keys struct {

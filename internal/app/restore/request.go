@@ -32,6 +32,8 @@ var (
 	ErrTooOld = errors.New("not all nodes of the shard support restores: upgrade them first")
 	// ErrImporting means that the cluster accepts no writes until its import ends.
 	ErrImporting = errors.New("the cluster is importing from another server: finish or abort the import first")
+	// ErrIndexRefused means that the keys were restored, but the primary has refused to create an index or alias.
+	ErrIndexRefused = errors.New("a search index or alias was not restored")
 	// ErrDenied means that the primary rejected the login, or that the user may not run restores.
 	ErrDenied = errors.New("access denied")
 )

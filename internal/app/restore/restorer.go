@@ -74,7 +74,7 @@ func (r *Restorer) Plan(ctx context.Context, req Request, progress Progress) (*P
 	}
 	p, err := r.build(ctx, b, c, progress)
 	if err == nil {
-		p.Summary.Notes = notes
+		p.Summary.Notes = append(notes, p.Summary.Notes...)
 	}
 	return p, err
 }

@@ -57,11 +57,11 @@ const (
 )
 
 // addChanged adds to a set all selected keys that were written between a restore point and a position. The other
-// keys need no memory: they differ by expiry at most.
-func (l shardLog) addChanged(ctx context.Context, changed *past.Set, sel selection, point past.Point, position uint64, progress Progress) error {
+// keys need no memory: they differ by expiry at most. It reports whether index definitions or libraries were written.
+func (l shardLog) addChanged(ctx context.Context, changed *past.Set, sel selection, point past.Point, position uint64, progress Progress) (redefined bool, _ error) {
 	from, err := l.Position(ctx, point.Seq)
 	if err != nil {
-		return l.explainGap(ctx, point.Seq, err)
+		return false, l.explainGap(ctx, point.Seq, err)
 	}
 	var c past.Change
 	named := 0
@@ -71,6 +71,7 @@ func (l shardLog) addChanged(ctx context.Context, changed *past.Set, sel selecti
 			if f.Expired || point.Includes(e.Seq, unit) {
 				return nil
 			}
+			redefined = redefined || past.ChangesDefinitions(f)
 			if err := c.Parse(f); err != nil {
 				return err
 			}
@@ -94,5 +95,5 @@ func (l shardLog) addChanged(ctx context.Context, changed *past.Set, sel selecti
 	if err == nil && end.Seq != position {
 		err = &logread.OffLogError{Position: wal.Position{Seq: position}, Tail: end.Seq}
 	}
-	return l.explainGap(ctx, point.Seq, err)
+	return redefined, l.explainGap(ctx, point.Seq, err)
 }

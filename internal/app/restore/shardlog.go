@@ -59,12 +59,16 @@ func (l shardLog) endOf(ctx context.Context, seq, last uint64) (end time.Time, _
 
 // load rebuilds the wanted keys of a shard in a cut, as past.Source.Load does.
 func (r *Restorer) load(ctx context.Context, at *snapshot.CutShard, wanted *past.Set, progress Progress) (*keyspace.Keyspace, error) {
+	return r.loadWith(ctx, at, progress, func(s past.Source, at past.Point) (*keyspace.Keyspace, error) { return s.Load(ctx, at, wanted) })
+}
+
+func (r *Restorer) loadWith(ctx context.Context, at *snapshot.CutShard, progress Progress, load func(past.Source, past.Point) (*keyspace.Keyspace, error)) (*keyspace.Keyspace, error) {
 	log, err := r.pastLog(ctx, at.Shard)
 	if err != nil {
 		return nil, err
 	}
 	source := past.Source{Log: log.Log, Snapshots: r.snapshots, Shard: at.Shard, Kept: at.Ownership.Kept(), Progress: progress}
-	ks, err := source.Load(ctx, past.Point{Seq: at.Seq, Units: at.Units}, wanted)
+	ks, err := load(source, past.Point{Seq: at.Seq, Units: at.Units})
 	return ks, log.explainGap(ctx, at.Seq, err)
 }
 

@@ -82,7 +82,7 @@ func DecodeKeys(w wire.RestoreKeys) restore.Keys {
 // EncodePlan is the inverse of DecodePlan.
 func EncodePlan(s restore.Summary) wire.RestorePlan {
 	return wire.RestorePlan{
-		Basis: EncodeBasis(s.Basis), Create: EncodeKeys(s.Create), Overwrite: EncodeKeys(s.Overwrite), Delete: EncodeKeys(s.Delete),
+		Basis: EncodeBasis(s.Basis), Create: EncodeKeys(s.Create), Overwrite: EncodeKeys(s.Overwrite), Delete: EncodeKeys(s.Delete), Indexes: s.Indexes,
 		Changed: EncodeKeys(s.Changed), Added: EncodeKeys(s.Added), Expired: EncodeKeys(s.Expired), Bytes: s.Bytes, Notes: s.Notes,
 	}
 }
@@ -91,7 +91,7 @@ func EncodePlan(s restore.Summary) wire.RestorePlan {
 func DecodePlan(w wire.RestorePlan) (restore.Summary, error) {
 	b, err := DecodeBasis(w.Basis)
 	return restore.Summary{
-		Basis: b, Create: DecodeKeys(w.Create), Overwrite: DecodeKeys(w.Overwrite), Delete: DecodeKeys(w.Delete),
+		Basis: b, Create: DecodeKeys(w.Create), Overwrite: DecodeKeys(w.Overwrite), Delete: DecodeKeys(w.Delete), Indexes: w.Indexes,
 		Changed: DecodeKeys(w.Changed), Added: DecodeKeys(w.Added), Expired: DecodeKeys(w.Expired), Bytes: w.Bytes, Notes: w.Notes,
 	}, err
 }

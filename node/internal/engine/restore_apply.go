@@ -171,6 +171,7 @@ func runStep(x *command.Ctx, r *keyspace.Restore, st step) (keyspace.StepOutcome
 		return 0, errRestoreOOM
 	}
 	x.StoreDump(value, st.expireAt)
+	s.e.indexes.Update() // so that the next step counts their memory
 	return outcome, nil
 }
 

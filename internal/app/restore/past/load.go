@@ -42,6 +42,11 @@ type Source struct {
 //
 // Errors: those of logread.Log.Read and snapshot.Base.Select, command.ErrBadEffect.
 func (s Source) Load(ctx context.Context, at Point, wanted *Set) (*keyspace.Keyspace, error) {
+	return s.fromIntactBase(ctx, at, func(ks *keyspace.Keyspace, base *snapshot.Base) error { return s.loadFrom(ctx, ks, base, at, wanted) })
+}
+
+// fromIntactBase fills a new keyspace from the newest snapshot before a point that is not damaged.
+func (s Source) fromIntactBase(ctx context.Context, at Point, fill func(*keyspace.Keyspace, *snapshot.Base) error) (*keyspace.Keyspace, error) {
 	bases, err := s.Snapshots.Bases(ctx, s.Shard, at.Seq)
 	if err != nil {
 		return nil, err
@@ -53,7 +58,7 @@ func (s Source) Load(ctx context.Context, at Point, wanted *Set) (*keyspace.Keys
 			base = &bases[i]
 		}
 		ks := keyspace.New(keyspace.Config{Grows: true})
-		err := s.loadFrom(ctx, ks, base, at, wanted)
+		err := fill(ks, base)
 		if err == nil {
 			return ks, nil
 		}
