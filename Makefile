@@ -37,8 +37,9 @@ test-all: ## make test, then every other test: Terraform, other servers, clients
 quick: ## the tests that start no other program, in little more than a minute
 	@scripts/test quick
 
-soak: tools ## the kill and fault tests, N rounds of what they repeat (N=200)
-	REDOUBT_TEST_ROUNDS=$(N) go test -count=1 -p 1 -v -timeout 0 ./internal/test/integration/...
+soak: tools ## the simulations with new seeds, then N rounds of the kill and fault tests (N=200 SEED=); DURATION=30m runs only the simulations
+	@scripts/soak $(or $(DURATION),10m) $(SEED)
+	$(if $(DURATION),,REDOUBT_TEST_ROUNDS=$(N) go test -count=1 -p 1 -v -timeout 0 ./internal/test/integration/...)
 
 migration: tools ## import from a redis-server under writes, with kills on both sides, and switch (KEYS=5000000 ROUNDS=2 SEED=)
 	REDOUBT_TEST_ROUNDS=$(or $(ROUNDS),2) REDOUBT_TEST_SEED=$(SEED) go test -count=1 -v -timeout 0 -run TestProof ./internal/app/importer -keys $(KEYS)

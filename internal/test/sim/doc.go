@@ -33,6 +33,12 @@
 // follow MOVED. The logs of all shards are compared after each fault, and at the end the resharding must finish
 // with every slot and key on one shard. TestBrokenMigrationsAreFound covers the variants of the migration.
 //
+// # The model test
+//
+// TestOperationsEqualModel mixes a client's commands with reshardings, snapshots, restores, recoveries and failovers.
+// After each operation, all values and all state outside keys must equal those of a standalone node that has run only
+// the commands. It has one client, and no command is in flight during a crash: the rounds above cover that.
+//
 // # What it does not cover
 //
 // The campaign with real processes (internal/test/faults) remains the check for these:
@@ -42,7 +48,7 @@
 //   - pauses between two instructions, and clock drift: a paused node's timers still fire, and all
 //     hosts share one clock
 //   - anything that depends on how long a computation takes, such as slow scripts
-//   - `redoubt recover`: after a restore, the newest state of etcd always comes back
+//   - `redoubt recover` under load: after a restore, the newest state of etcd always comes back
 //
 // A goroutine that waits for a sync.Mutex keeps virtual time from advancing. If code holds a mutex while it
 // waits for a timer or a message, a test here hangs, and the stacks at its timeout show where. Nor does time

@@ -52,8 +52,8 @@ func (m *model) runCoordinator(co *reshard.Coordinator) {
 func (m *model) reshardTo(shards int, rate int64) {
 	m.note("  to %d shards at %d bytes/s", shards, rate)
 	t, spare := m.client.topology(), 0
-	for n := range m.Shards {
-		if n > 0 && t.Shard(n) == nil {
+	for n, s := range m.Shards {
+		if n > 0 && t.Shard(n) == nil && s.Nodes[0].Running() {
 			spare++
 		}
 	}

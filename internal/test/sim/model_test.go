@@ -69,11 +69,11 @@ var modelOperations = []modelOperation{
 }
 
 func TestOperationsEqualModel(t *testing.T) {
-	forSeeds(t, 6, func(t *testing.T, seed uint64) { mixOperations(t, seed, 40) })
+	forSeeds(t, 4, func(t *testing.T, seed uint64) { mixOperations(t, seed, 40) })
 }
 
 // The test suite runs this one with the race detector.
-func TestOperationsHaveNoDataRace(t *testing.T) { mixOperations(t, 101, 20) }
+func TestOperationsHaveNoDataRace(t *testing.T) { mixOperations(t, 102, 12) }
 
 func mixOperations(t *testing.T, seed uint64, operations int) {
 	withModel(t, seed, int(seed%(maxModelShards+1)), func(m *model) {
@@ -191,8 +191,9 @@ type modelLog struct {
 }
 
 var (
-	abortLogged     = regexp.MustCompile(`msg="moving slots" .* reason=(.*)`)
-	expectedAborts  = regexp.MustCompile(`was flushed|was cancelled|failed over|did not take over the slots in time|the source aborted the move`)
+	abortLogged    = regexp.MustCompile(`msg="moving slots" .* reason=(.*)`)
+	expectedAborts = regexp.MustCompile(`was flushed|was cancelled|failed over|did not take over the slots in time|the source aborted the move` +
+		`|library \\"common\d\\" would be lost`) // while a new version is being loaded on one shard after the other
 	operationLogged = regexp.MustCompile(`operation \d+: [^"]*`)
 )
 

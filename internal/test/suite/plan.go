@@ -39,6 +39,7 @@ var plan = []rule{
 	{pkg: "etcdfence"},
 	{pkg: "s3segments"},
 	{pkg: "snapshot"},
+	{pkg: "internal/test/sim", tests: "TestOperationsHaveNoDataRace"},
 
 	// The tests that reach the goroutines of otherwise single-threaded packages.
 	{pkg: "node/keyspace", tests: "Test.*Digest.*"},
