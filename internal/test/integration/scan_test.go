@@ -1,0 +1,53 @@
+package integration
+
+import (
+	"context"
+	"testing"
+
+	"github.com/redis/go-redis/v9"
+
+	"github.com/redoubtdb/redoubt/internal/test/testenv"
+)
+
+func TestScansAlternateBetweenProcessesAndVersions(t *testing.T) {
+	t.Parallel()
+	const elements = 5000
+	c := startCluster(t, clusterOptions{nodes: 1, program: testenv.Released(t), args: quickly})
+	old := c.nodes[0]
+	c.asPrimary(old, "the set to be filled", func(ctx context.Context, db *redis.Client) error {
+		members := make([]any, elements)
+		for i := range members {
+			members[i] = i
+		}
+		return db.SAdd(ctx, "s", members...).Err()
+	})
+	first, second := c.addNode(1, clusterOptions{args: quickly}), c.addNode(2, clusterOptions{args: quickly})
+	c.waitServing(first)
+	c.waitServing(second)
+	c.sameEverywhere()
+	for name, test := range map[string]struct {
+		nodes       [2]*member
+		maxRepeated int
+	}{
+		"replicas":   {[2]*member{first, second}, 50},
+		"old to new": {[2]*member{old, first}, 600},
+		"new to old": {[2]*member{first, old}, 1200},
+	} {
+		cursor, returned, seen := uint64(0), 0, map[string]bool{}
+		for step := 0; step == 0 || cursor != 0 && step < 50; step++ {
+			db := dial(test.nodes[step%2].addr)
+			db.ReadOnly(t.Context())
+			page, next, err := db.SScan(t.Context(), "s", cursor, "", 500).Result()
+			if db.Close(); err != nil {
+				t.Fatal(err)
+			}
+			for _, member := range page {
+				seen[member] = true
+			}
+			cursor, returned = next, returned+len(page)
+		}
+		if cursor != 0 || len(seen) != elements || returned > elements+test.maxRepeated {
+			t.Errorf("%s: cursor %d after %d elements, %d of them distinct", name, cursor, returned, len(seen))
+		}
+	}
+}
