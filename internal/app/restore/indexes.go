@@ -34,7 +34,7 @@ func (a *applying) createIndexes(ctx context.Context) (refused, err error) {
 		for _, create := range left {
 			switch _, err := l.conn.Do(create...); {
 			case err == nil, err.Error() == "Index already exists", err.Error() == "Alias already exists":
-			case wire.Refused(err) && !slices.Contains([]string{"OOM", "MOVED", "CLUSTERDOWN"}, wire.Code(err)):
+			case wire.Refused(err) && wire.Code(err) != "OOM":
 				refused = errors.Join(refused, fmt.Errorf("%w: %q: %w", ErrIndexRefused, create[1], err))
 			default:
 				return err

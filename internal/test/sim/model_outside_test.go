@@ -16,6 +16,7 @@ import (
 	"github.com/redoubtdb/redoubt/internal/slot/migration"
 	"github.com/redoubtdb/redoubt/internal/test/sim/fabric"
 	"github.com/redoubtdb/redoubt/internal/test/sim/memetcd"
+	"github.com/redoubtdb/redoubt/node"
 	"github.com/redoubtdb/redoubt/node/keyspace"
 	"github.com/redoubtdb/redoubt/snapshot"
 	"github.com/redoubtdb/redoubt/snapshot/rdb"
@@ -194,5 +195,39 @@ func TestEveryFileOfACutHasTheOwnersIndexes(t *testing.T) {
 				ks.Close()
 			}
 		}
+	})
+}
+
+// Clients send nothing to a shard without slots, so it must not keep what a cancelled move has brought.
+func TestCancelledMoveRevivesNothingOnANewShard(t *testing.T) {
+	withMoves(t, ShardedOptions{Shards: 1, Nodes: 1}, func(c *moveTest) {
+		c.joinShard(1)
+		c.fill(0, 100)
+		c.on(0, 0, "FUNCTION", "LOAD", libraryCode("lib", 1))
+		sha, id := c.on(0, 0, "SCRIPT", "LOAD", commonScript), c.request(0, 1, slowRate)
+		c.awaitLoaded(id)
+		c.want(1, "FCALL lib 0 PING", "[1")
+		c.ok(c.Etcd.CancelMove(c.ctx, id))
+		c.finish(id, etcdfence.MoveAborted)
+		c.run(0, 0, "FUNCTION DELETE lib\nSCRIPT FLUSH")
+		c.finish(c.request(0, 1, 0), etcdfence.MoveDone)
+		c.want(1, "FUNCTION LIST", "[]")
+		c.want(1, "SCRIPT EXISTS "+sha, "[0]")
+	})
+}
+
+// The source has only the hidden keys of an earlier move, so its flush logs nothing but the dropped indexes.
+func TestFlushDuringAFenceDropsIndexesForGood(t *testing.T) {
+	sealLate := func(cfg *node.Config) { cfg.SegmentAge = 10 * time.Second }
+	withMoves(t, ShardedOptions{Shards: 2, Nodes: 1, Configure: sealLate}, func(c *moveTest) {
+		c.run(0, 0, "FT.CREATE idx SCHEMA f TAG\nSET {b}k v")
+		c.awaitMove(c.request(0, 1, 0), "is released", func(m *etcdfence.Move) bool { return m.Phase == etcdfence.MoveMoved })
+		c.Fabric.Add(fabric.Rule{From: c.primary(1).ID, To: memetcd.Host, Delay: 50 * time.Millisecond})
+		fenced := c.when(0, migration.Fenced)
+		c.ok(c.Etcd.RequestMove(c.ctx, etcdfence.MoveRequest{ID: "first", Slots: slot.SetOf(slot.Range{}), Target: 1}))
+		c.wait(fenced)
+		c.run(0, 0, "FLUSHALL")
+		c.finish("first", etcdfence.MoveDone)
+		c.want(1, "FT._LIST", "[]")
 	})
 }
