@@ -34,14 +34,15 @@ type blockedClient struct {
 	waiter
 	s         *Session
 	cmd       *command.Command
-	wait      command.Wait // with its own copy of Args, and without Keys
-	more      bool         // run again, the command found nothing again
-	timed     bool         // it waits for a time only
-	postponed bool         // by CLIENT PAUSE, after a key has woken it
-	term      *term        // in which the wait began; nil: in none
-	retry     *time.Timer  // see retryAt; may be nil
-	cancel    func()       // ends the search that it waits for, see search.go; nil: there is none
-	replicas  *replicaWait // nil, unless the command is WAIT or WAITAOF
+	wait      command.Wait    // with its own copy of Args, and without Keys
+	more      bool            // run again, the command found nothing again
+	timed     bool            // it waits for a time only
+	postponed bool            // by CLIENT PAUSE, after a key has woken it
+	term      *term           // in which the wait began; nil: in none
+	retry     *time.Timer     // see retryAt; may be nil
+	cancel    func()          // ends the search that it waits for, see search.go; nil: there is none
+	searched  <-chan struct{} // closed by cancel
+	replicas  *replicaWait    // nil, unless the command is WAIT or WAITAOF
 
 	mu     sync.Mutex
 	over   bool    // nobody may serve it any more

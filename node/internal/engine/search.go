@@ -63,7 +63,8 @@ func (e *Engine) runSearch(x *command.Ctx, timeout time.Duration, task searchTas
 	ctx, cancel := searchContext(timeout)
 	s.Block(command.Wait{Args: x.Args})
 	b := s.blocked
-	b.cancel = cancel
+	waiting, stop := context.WithCancel(context.Background()) // ctx also ends at the timeout, before there is a reply
+	b.cancel, b.searched = func() { cancel(); stop() }, waiting.Done()
 	out := &resp.Writer{Proto: x.Out.Proto, Limit: e.Limits.reply()}
 	j = &searchJob{Runner: e.indexes.Background(ctx, e), out: out, s: s, cmd: x.Cmd, args: b.wait.Args, seq: e.dependsOn(x.Cmd, x.Args)}
 	go func() {

@@ -3,6 +3,7 @@ package server
 import (
 	"slices"
 	"sync"
+	"time"
 
 	"github.com/redoubtdb/redoubt/internal/base/large"
 	"github.com/redoubtdb/redoubt/node/command"
@@ -35,6 +36,8 @@ type batch struct {
 	resumeAt    int   // the command that a suspended batch goes on with
 	rest        int64 // bytes of commands that were copied, as they wait for the one before them
 
+	finishBy time.Time // zero unless the input has ended during a wait, see halfclose.go
+
 	shared [][]byte // large arguments, which the engine may keep
 	copied int64    // bytes of them that were copied for that
 }
@@ -50,7 +53,7 @@ func (b *batch) release() {
 	}
 	clear(b.args[:cap(b.args)])
 	b.w.B, b.args, b.ends, b.marks = b.w.B[:0], b.args[:0], b.ends[:0], b.marks[:0]
-	b.w.Over = false
+	b.w.Over, b.finishBy = false, time.Time{}
 	batches.Put(b)
 }
 

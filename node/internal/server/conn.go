@@ -31,8 +31,8 @@ const (
 	quitGrace = 5 * time.Second
 	// lingerTime is how long such a client has to leave.
 	lingerTime = time.Second
-	// halfCloseGrace is how long a connection waits for commits after its input has ended. The client may be gone,
-	// and such connections must not pile up while the log stalls.
+	// halfCloseGrace is how long a connection waits for commits, searches and holds after its input has ended.
+	// The client may be gone, and such connections must not pile up while the log stalls.
 	halfCloseGrace = 30 * time.Second
 	// busyAfter is how long a client waits for a slow command of somebody else before what it
 	// asks for is answered aside, if that is possible.
@@ -97,6 +97,10 @@ func (c *conn) converse(err error) error {
 			return c.suspend()
 		}
 		c.received.Store(int64(c.rd.Buffered()))
+		if c.halfClosed() && (err == nil || endOfInput(err)) {
+			c.out.finish(time.Until(c.finishBy))
+			err = io.EOF
+		}
 		c.batch.release()
 		c.batch = nil
 		if err != nil {
@@ -223,6 +227,9 @@ func (c *conn) runBuffered() error {
 // runBatch runs the batch from command number next on.
 func (c *conn) runBatch(next int) error {
 	for next < len(c.ends) && !c.session.Over() {
+		if c.halfClosed() && c.session.IsBlockingPop(c.command(next)) {
+			return io.EOF
+		}
 		if c.mustMove() {
 			return c.move(next)
 		}
@@ -339,7 +346,7 @@ func (c *conn) executeLocked(next int, long bool) (int, engine.Outcome, error) {
 		case ran.Outcome == engine.Answered, len(c.w.B) > replied: // otherwise the reply is still to come
 			c.mark(ran.Seq)
 		}
-		more = err == nil && !c.session.Over() && ran.Outcome == engine.Answered && len(c.w.B) < maxBatchReply && c.w.Complete() && b.More(ran.Slow) && !c.mustMove()
+		more = err == nil && !c.session.Over() && ran.Outcome == engine.Answered && len(c.w.B) < maxBatchReply && c.w.Complete() && b.More(ran.Slow) && !c.mustMove() && !c.halfClosed()
 	}
 	if c.session.ListensToPrimary() {
 		c.forPrimary.Store(true)

@@ -64,6 +64,9 @@ func (c *conn) awaitServed(next int, unreadable bool) (retry [][]byte, _ error) 
 	defer func() { c.rest = 0 }()
 	for {
 		err := c.readAhead(unreadable)
+		if done := c.session.SearchDone(); done != nil && endOfInput(err) {
+			err = c.awaitHalfClosed(done, nil)
+		}
 		why := engine.Woken
 		switch {
 		case errors.Is(err, os.ErrDeadlineExceeded):
@@ -95,6 +98,9 @@ func (c *conn) awaitUnpaused(next int, unreadable bool) error {
 			break
 		}
 		err = c.readAhead(unreadable)
+	}
+	if endOfInput(err) && c.session.Delayed() {
+		err = c.awaitHalfClosed(nil, time.After(dozeFor))
 	}
 	if !errors.Is(err, os.ErrDeadlineExceeded) {
 		return err

@@ -1,0 +1,33 @@
+package server
+
+import (
+	"context"
+	"io"
+	"os"
+	"time"
+)
+
+// A client's input may end while its command waits for a search or a hold. Reads then return at once, so the engine
+// cannot wake the connection with a read deadline. The remaining commands are all buffered, and the current batch runs
+// them within halfCloseGrace. It stops at a blocking pop, which could take an element pushed after the client has left.
+
+func (b *batch) halfClosed() bool { return !b.finishBy.IsZero() }
+
+// awaitHalfClosed waits for either channel, and then returns os.ErrDeadlineExceeded like a read that was woken. It
+// returns io.EOF once the grace period or the connection has ended.
+func (c *conn) awaitHalfClosed(done <-chan struct{}, retry <-chan time.Time) error {
+	if !c.halfClosed() {
+		c.finishBy = time.Now().Add(halfCloseGrace)
+	}
+	return c.out.during(func(ctx context.Context) error {
+		ctx, cancel := context.WithDeadline(ctx, c.finishBy)
+		defer cancel()
+		select {
+		case <-done:
+		case <-retry:
+		case <-ctx.Done():
+			return io.EOF
+		}
+		return os.ErrDeadlineExceeded
+	})
+}
