@@ -20,6 +20,7 @@
 //	hash-seed                        a random secret, see HashSeed
 //	shards/<nnnn>/hash-seed          the shard's copy of it
 //	shards/<nnnn>/keys/<generation>  the newest wrapped data key, see package internal/crypto/keyring
+//	shards/<nnnn>/roster             the nodes seen recently and the keys that they hold, see Roster
 //	shards/<nnnn>/leader             JSON Leader, on the primary's lease
 //	shards/<nnnn>/renewed            JSON renewal: the primary's last one, or that its term is over
 //	shards/<nnnn>/sealed             JSON Sealed: up to where the log is in segments

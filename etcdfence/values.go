@@ -98,8 +98,6 @@ type NodeInfo struct {
 	Encryption  NodeEncryption `json:"encryption,omitzero"`
 	Placement   NodePlacement  `json:"placement,omitzero"`
 	Cluster     NodeCluster    `json:"cluster,omitzero"`
-	// OfflinePeers are the shard's nodes whose registration has ended recently, with their keys (keyring.Roster.Report).
-	OfflinePeers string `json:"offline_peers,omitempty"`
 	// LogRetention and LogRetentionSize are its settings of those names; "": of a version without them.
 	LogRetention     string `json:"log_retention,omitempty"`
 	LogRetentionSize int64  `json:"log_retention_size,omitempty"`

@@ -32,7 +32,7 @@ type encryption struct {
 	keys   *keyring.Keys
 	ring   *keyring.Ring
 	reader *keyring.Reader // of runRoles
-	roster *keyring.Roster
+	roster *roster
 	// floor is keyring.State.Floor. An encrypted entry is either applied by this node, or was there when it loaded, and
 	// its key with it: so no primary goes back to plain text, and none has to ask anybody to know.
 	floor  atomic.Uint32
@@ -64,20 +64,7 @@ func newEncryption(cfg *Config) (*encryption, error) {
 	}
 	keys := keyring.New(master, cfg.Store, cfg.Cluster)
 	ring := keys.Shard(cfg.Shard)
-	return &encryption{keys: keys, ring: ring, reader: ring.Reader(), roster: keyring.NewRoster(cfg.NodeID, level.Memory)}, nil
-}
-
-// updatePeers takes the shard's other registered nodes, and reports whether the list of offline ones has changed.
-func (c *encryption) updatePeers(now time.Time, nodes []etcdfence.NodeInfo) (changed bool) {
-	peers, reports := make([]keyring.Peer, len(nodes)), make([]string, len(nodes))
-	for i, n := range nodes {
-		e := n.Encryption
-		failing := e.Waits != "" && n.Role != RolePrimary.String() // a primary also waits for other nodes
-		peers[i], reports[i] = keyring.Peer{ID: n.ID, MasterKey: e.MasterKey, Holds: e.Holds, Failing: failing}, n.OfflinePeers
-	}
-	before := c.roster.Report(now)
-	c.roster.Update(now, peers, reports)
-	return c.roster.Report(now) != before
+	return &encryption{keys: keys, ring: ring, reader: ring.Reader(), roster: newRoster(cfg)}, nil
 }
 
 // used raises the floor. The roles call it, one at a time.

@@ -23,7 +23,7 @@ func (s keyedShard) restart(keys []string, ids ...string) {
 			stop()
 		}
 		cfg := s.config(id)
-		cfg.EncryptionKeys = keys
+		cfg.EncryptionKeys, cfg.LeaseTTL = keys, 5*time.Second
 		s.nodes[id], s.stops[id] = beginNode(s.t, cfg)
 		time.Sleep(5 * time.Second)
 	}
@@ -75,6 +75,58 @@ func TestNewMasterKeyWaitsForAStalledNode(t *testing.T) {
 					time.Sleep(level.Memory)
 				}
 				s.expect(c.generation+1, "")
+			})
+		})
+	}
+}
+
+// No running node has seen the stalled one.
+func TestNewMasterKeyWaitsForTheOtherOfTwoNodes(t *testing.T) {
+	old, next := keytest.File(t), keytest.File(t)
+	for name, c := range map[string]struct {
+		before             []string
+		stalled, restarted string
+	}{
+		"replica stalls": {nil, "n2", "n1"},
+		"primary stalls": {nil, "n1", "n2"},
+		"rotation":       {[]string{old}, "n2", "n1"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			simulate(t, func(t *testing.T, sim simulated) {
+				s, after := keyedShard{sim, map[string]*Node{}, map[string]func(){}}, append([]string{next}, c.before...)
+				generation := uint32(len(c.before))
+				s.restart(c.before, "n1", "n2")
+				s.stops[c.restarted]()
+				resume := s.world.Fabric.Add(fabric.Rule{From: c.stalled, Effect: fabric.Hold}, fabric.Rule{To: c.stalled, Effect: fabric.Hold})
+				defer resume()
+				time.Sleep(15 * time.Second)
+				for range 2 { // the second process depends on what the first has stored
+					s.restart(after, c.restarted)
+					time.Sleep(time.Minute)
+				}
+				s.expect(generation, c.stalled)
+				resume()
+				time.Sleep(15 * time.Second)
+				expectPipeline(t, talk(t, s.nodes[c.stalled]), "READONLY; GET k", "+OK; v")
+				s.restart(after, c.stalled)
+				s.expect(generation+1, "")
+			})
+		})
+	}
+}
+
+func TestNewMasterKeyIsUsedAtOnceIfAllNodesHaveIt(t *testing.T) {
+	keys := []string{keytest.File(t)}
+	for _, ids := range [][]string{{"n1"}, {"n1", "n2"}} {
+		t.Run(strings.Join(ids, ","), func(t *testing.T) {
+			simulate(t, func(t *testing.T, sim simulated) {
+				s := keyedShard{sim, map[string]*Node{}, map[string]func(){}}
+				s.restart(nil, ids...)
+				for _, id := range ids {
+					s.stops[id]()
+				}
+				s.restart(keys, ids...)
+				s.expect(1, "")
 			})
 		})
 	}

@@ -62,6 +62,7 @@ func (n *Node) lead(ctx context.Context, term *etcdfence.Term) error {
 	duty(func(ctx context.Context) { n.checkLog(ctx, p) })
 	duty(func(ctx context.Context) { n.raiseLevel(ctx, p) })
 	duty(func(ctx context.Context) { n.manageKeys(ctx, p) })
+	duty(func(ctx context.Context) { n.encryption.roster.store(ctx, term, n.log) })
 	duty(func(ctx context.Context) { n.moveSlots(ctx, p) })
 	duty(func(ctx context.Context) { n.followEtcdLeader(ctx, term.Epoch(), previous) })
 	if n.cfg.clusterMode() {

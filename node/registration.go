@@ -16,6 +16,9 @@ const registerEvery = time.Second
 
 // watchPeers keeps the list of the shard's other nodes until ctx ends.
 func (n *Node) watchPeers(ctx context.Context) error {
+	if err := n.encryption.roster.load(ctx, n.shard, n.log); err != nil {
+		return err
+	}
 	return n.shard.WatchPeers(ctx, func(all []etcdfence.NodeInfo) {
 		peers := n.others(all)
 		n.engine.Acks.SetReplicas(registeredPositions(peers))
@@ -24,9 +27,7 @@ func (n *Node) watchPeers(ctx context.Context) error {
 		n.rollCall.saw(peers) // after that: outrun goes by peers
 		n.sentinel.Changed()
 		n.readers.saw(time.Now(), peers)
-		if n.encryption.updatePeers(time.Now(), peers) {
-			n.reregister()
-		}
+		n.encryption.roster.observe(time.Now(), all)
 		n.learn(func(f *clusterFacts) { f.nodes = all })
 		n.leader.Wake() // its key may be known now
 		n.considerHandover()
@@ -81,7 +82,7 @@ func (n *Node) register(ctx context.Context) error {
 			n.letClientsGo() // other nodes take them from one that is registered
 			return ctx.Err()
 		}
-		if now := n.registration(); n.offLog.Load() || now.Dropped != said.Dropped || now.ObjectStorage != said.ObjectStorage || now.Role != said.Role || now.Applied != said.Applied || now.Snapshotting != said.Snapshotting || now.SnapshotError != said.SnapshotError || now.UnreadUsers != said.UnreadUsers || now.Encryption != said.Encryption || now.OfflinePeers != said.OfflinePeers || now.LogRetention != said.LogRetention || n.placementChanged(said.Placement, now.Placement) || now.Cluster != said.Cluster {
+		if now := n.registration(); n.offLog.Load() || now.Dropped != said.Dropped || now.ObjectStorage != said.ObjectStorage || now.Role != said.Role || now.Applied != said.Applied || now.Snapshotting != said.Snapshotting || now.SnapshotError != said.SnapshotError || now.UnreadUsers != said.UnreadUsers || now.Encryption != said.Encryption || now.LogRetention != said.LogRetention || n.placementChanged(said.Placement, now.Placement) || now.Cluster != said.Cluster {
 			reg.Update(now)
 			said = now
 		}
@@ -97,10 +98,9 @@ func (n *Node) placementChanged(was, is etcdfence.NodePlacement) bool {
 	return was != is
 }
 
-// registration adds to describe what needs the engine's lock, or matters only to other nodes.
+// registration adds to describe what needs the engine's lock.
 func (n *Node) registration() etcdfence.NodeInfo {
 	info := n.describe()
-	info.OfflinePeers = n.encryption.roster.Report(time.Now())
 	if n.cfg.clusterMode() {
 		info.Cluster.Access, info.Cluster.Parameters = n.describeJoinTerms()
 	}

@@ -13,7 +13,7 @@ type Peer struct {
 	Holds     uint32 `json:"holds,omitempty"`      // the newest generation
 	Failing   bool   `json:"failing,omitempty"`    // it cannot unwrap a newer one
 	// OfflineUntil is how long it counts without a registration, see Roster. Zero: it is registered.
-	OfflineUntil time.Time `json:"until"`
+	OfflineUntil time.Time `json:"until,omitzero"`
 }
 
 func (p Peer) offline() bool { return !p.OfflineUntil.IsZero() }

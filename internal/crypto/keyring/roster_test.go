@@ -15,28 +15,26 @@ func TestRoster(t *testing.T) {
 		}
 	}
 	a, b := NewRoster("a", time.Minute), NewRoster("b", time.Minute)
-	if _, known := a.Peers(at(0)); known {
+	a.Update(at(0), []Peer{{ID: "a"}, {ID: "b"}, {ID: "c", MasterKey: "J", Holds: 1}})
+	a.Update(at(10), []Peer{{ID: "a"}})
+	stalled := Peer{ID: "c", MasterKey: "J", Holds: 1, OfflineUntil: at(70)}
+
+	// b restarts after a has gone too. That does not extend the time for c.
+	if b.Restore("?") == nil || b.Restore("") != nil || b.Restore(a.Encode()) != nil {
+		t.Fatal("Restore must refuse only the malformed roster")
+	}
+	if _, known := b.Peers(at(20)); known || b.Encode() != "" {
 		t.Error("the peers are known before they were listed")
 	}
-	a.Update(at(0), []Peer{{ID: "b"}, {ID: "c", MasterKey: "J", Holds: 1}}, nil)
-	a.Update(at(10), nil, nil)
-	report, stalled := a.Report(at(10)), Peer{ID: "c", MasterKey: "J", Holds: 1, OfflineUntil: at(70)}
+	b.Update(at(20), nil)
+	expect(b, 69, Peer{ID: "a", OfflineUntil: at(80)}, stalled)
+	expect(b, 70, Peer{ID: "a", OfflineUntil: at(80)})
 
-	// b restarts and learns of c. Passing the report back does not extend it.
-	b.Update(at(20), []Peer{{ID: "a"}}, []string{report, "", "?"})
-	expect(b, 20, Peer{ID: "a"}, stalled)
-	a.Update(at(30), []Peer{{ID: "b"}}, []string{b.Report(at(30))})
-	expect(a, 69, Peer{ID: "b"}, stalled)
-	expect(a, 70, Peer{ID: "b"})
-	if got := a.Report(at(70)); got != "" {
-		t.Errorf("an expired node is reported: %s", got)
-	}
-
-	// What c registers later replaces the report, also once c is offline again.
-	back := Peer{ID: "c", MasterKey: "K"}
-	b.Update(at(40), []Peer{{ID: "a"}, back}, []string{report})
-	expect(b, 40, Peer{ID: "a"}, back)
-	b.Update(at(50), []Peer{{ID: "a"}}, []string{report})
-	back.OfflineUntil = at(110)
-	expect(b, 50, Peer{ID: "a"}, back)
+	// What a registers later replaces the stored entry, also once it is offline again.
+	back := Peer{ID: "a", MasterKey: "K"}
+	b.Update(at(70), []Peer{back})
+	expect(b, 70, back)
+	b.Update(at(75), nil)
+	back.OfflineUntil = at(135)
+	expect(b, 75, back)
 }
