@@ -23,8 +23,8 @@ func TestOlderVersionsReadWhatTheyKnow(t *testing.T) {
 		ks       *keyspace.Keyspace
 		at, want int
 	}{
-		{bare, level.First, level.First}, {bare, level.Functions, level.First}, {bare, level.Slots + 1, level.Slots + 1},
-		{full, level.Functions, level.Functions}, {full, level.First, level.Functions}, {full, level.Slots + 1, level.Slots + 1},
+		{bare, level.First, level.First}, {bare, level.Functions, level.First}, {bare, level.IndexFailures + 1, level.IndexFailures + 1},
+		{full, level.Functions, level.Functions}, {full, level.First, level.Functions}, {full, level.IndexFailures + 1, level.IndexFailures + 1},
 		{bare, level.Restores, level.First}, {idempotent, level.StreamDelivery, level.StreamDelivery},
 		{bare, level.Scripts, level.First}, {timed, level.Scripts, level.Imports},
 		{bare, level.Encryption, level.First}, {full, level.Encryption, level.Functions},

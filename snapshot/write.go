@@ -42,12 +42,12 @@ func (w watched) Read(b []byte) (int, error) {
 	return n, err
 }
 
-// engineOf is the engine version that data needs which was made from a log of a level. Up to level.Slots, that
-// depends on what the data holds now. Earlier versions skip shard state, which they never had, but they must
+// engineOf is the engine version that data needs which was made from a log of a level. Up to level.IndexFailures,
+// that depends on what the data holds now. Earlier versions skip shard state, which they never had, but they must
 // not ignore a shard's ownership.
 func engineOf(ks *keyspace.Keyspace, at int) int {
 	switch {
-	case at > level.Slots:
+	case at > level.IndexFailures:
 	case ks.Ownership() != nil:
 		at = level.Slots
 	case ks.Indexes().Len() > 0:

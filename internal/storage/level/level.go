@@ -47,9 +47,14 @@ const (
 	JSON = Slots
 	// Indexes brought the definitions of search indexes. It shares its level with Slots.
 	Indexes = Slots
+	// IndexFailures brought the outcome of a new search index's first build, which fails at maxmemory.
+	IndexFailures = 8
+	// LoginProofs brought expiring proofs for the logins of connections that move between nodes. It shares its level
+	// with IndexFailures.
+	LoginProofs = IndexFailures
 
 	// newest is the last row of table.
-	newest = Slots
+	newest = IndexFailures
 )
 
 var table = []Level{
@@ -60,6 +65,7 @@ var table = []Level{
 	{Pieces, "large entries stored in etcd in pieces, the script cache"},
 	{Restores, "the progress of a live restore, idempotent stream producers, released stream messages"},
 	{Slots, "the ownership and migration of hash slots, JSON documents, search indexes"},
+	{IndexFailures, "the outcome of a search index's first build, proofs for the logins of moved connections"},
 }
 
 // Level is a step in what is written.
