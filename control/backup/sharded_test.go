@@ -88,9 +88,11 @@ func TestLifeOfAShardedCluster(t *testing.T) {
 	}
 	n0, db0 := b.shardNode(0, "bar", key)
 	n1, db1 := b.shardNode(1, "foo", key)
-	for version, db := range []*redis.Client{db0, db1} {
+	loadLibrary := func(db *redis.Client, version int) {
 		must(t, db.FunctionLoadReplace(ctx, fmt.Sprintf("#!lua name=l\nredis.register_function('f', function() return %d end)", version)).Err())
 	}
+	loadLibrary(db0, 0)
+	loadLibrary(db1, 1)
 	made, early := b.wantSnapshot("shop", "first", 2, 2), time.Now()
 
 	must(t, b.storeOf("copy3").Put(ctx, "snapshots/restored/0001.rdb", []byte("of a killed import"), s3segments.PutOptions{}))
@@ -102,6 +104,7 @@ func TestLifeOfAShardedCluster(t *testing.T) {
 	}
 
 	must(t, db1.Set(ctx, "{foo}later", "v", 0).Err())
+	loadLibrary(db0, 1) // a shard keeps its last slots while its version of a library would be lost
 	must(t, shop.RequestMove(ctx, etcdfence.MoveRequest{ID: "m", Slots: slot.SetOf(slot.Split(2)[0]), Source: 0, Target: 1}))
 	b.wantSnapshotKeysDuringMove(shop)
 	always := func(reconcile.Log, time.Duration) bool { return true }
