@@ -10,6 +10,8 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+
+	"github.com/redoubtdb/redoubt/internal/test/testenv"
 )
 
 // listed is what go list says about a package.
@@ -98,7 +100,7 @@ func (s *suite) compile(jobs []job) {
 			imports = append(imports, s.programImports...)
 			slices.Sort(imports)
 			cmd := exec.Command("go", slices.Concat([]string{"build"}, flags, slices.Compact(imports))...)
-			cmd.Dir, cmd.Env = s.dir, env
+			cmd.Dir, cmd.Env = s.dir, append([]string{testenv.CompilerGC}, env...)
 			_ = cmd.Run()
 		}
 	}

@@ -56,11 +56,14 @@ func RedoubtOfVersion(t TB, dir, version string) string {
 	return path
 }
 
+// CompilerGC, in the environment of a build, trades memory for about a tenth of the compiler's CPU time.
+const CompilerGC = "GOGC=400"
+
 // BuildAsReleased is go build with the settings of a release. Tests of whole clusters and the static checks have
 // the same, so etcd and the AWS SDK are compiled once for all of them.
 func BuildAsReleased(args ...string) *exec.Cmd {
 	cmd := exec.Command("go", append([]string{"build", "-trimpath", "-buildvcs=false"}, args...)...)
-	cmd.Env = append(os.Environ(), "CGO_ENABLED=0")
+	cmd.Env = append(os.Environ(), "CGO_ENABLED=0", CompilerGC)
 	return cmd
 }
 
@@ -95,7 +98,7 @@ func buildRedoubt(t TB, kind string, tags []string) string {
 	}
 	path := filepath.Join(dir, "redoubt")
 	cmd := exec.Command("go", append(args, "-o", path, "./cmd/redoubt")...)
-	cmd.Dir = root
+	cmd.Dir, cmd.Env = root, append(os.Environ(), CompilerGC)
 	if out, err := cmd.CombinedOutput(); err != nil {
 		t.Fatalf("build redoubt: %v\n%s", err, out)
 	}
