@@ -27,6 +27,7 @@ type store struct {
 	pins pins
 	// expires holds the very records of keys that have an expiry.
 	expires      table
+	bounds       expiryBounds // of expires
 	expireCursor uint64
 	avgTTL       int64
 	// hashes are those with fields that expire, by the earliest. Frozen and hidden ones move to
@@ -368,6 +369,7 @@ func (db *DB) putAt(hash uint64, slot **header, h *header) {
 func (db *DB) admit(hash uint64, h *header) {
 	if h.hasExpire() {
 		db.insertExpiring(hash, h)
+		db.noteExpiry(hash, h.expireAt())
 	}
 	db.own(hash, h)
 	if db.bySlot {

@@ -108,7 +108,7 @@
 // no parts. Keys and bytes are counted for each slot.
 //
 // The shard's ownership (Keyspace.SetOwnership) makes slots frozen or hidden. Keys of both kinds are left
-// out of what serves expiry and eviction: ExpireSample, DueHash, Sample, RandomEvictable and RandomExpiring.
+// out of what serves expiry and eviction: TakeDue, ExpireSample, DueHash, Sample, RandomEvictable and RandomExpiring.
 // Hidden keys are also left out of counts, Each, Scan, RandomKey and RedisDigest. Look-ups,
 // writes, Digest, MemoryUsed, DB.Stored and the functions of one slot see them. A part never mixes these
 // classes, so leaving out a slot costs nothing per key.

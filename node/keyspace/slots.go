@@ -81,6 +81,7 @@ func (ks *Keyspace) divideBySlot() {
 	for _, db := range ks.dbs {
 		keys, expires := db.keys, db.expires
 		db.bySlot, db.keys, db.expires, db.expireCursor = true, table{}, table{}, 0
+		db.bounds = expiryBounds{}
 		db.Expect(keys.count, expires.count)
 		keys.eachTouched(0, keys.n, func(h *header) {
 			hash := db.hash(h.keyBytes())

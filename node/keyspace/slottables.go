@@ -48,6 +48,7 @@ type part struct {
 	class  class
 	counts [kinds]int
 	bytes  [expiringKeys + 1]int64 // the size of each table, as it is accounted
+	bounds expiryBounds            // of its expiring keys
 }
 
 func (p *part) shared() bool { return p.First < p.Last }
@@ -68,6 +69,7 @@ type slotTables struct {
 	seed   *HashSeed
 	total  tally
 	groups []tally // of partGroup parts each, to find the part of the nth key
+	bounds minTree // the earliest expiry bound of each active part, by id
 	usage  [slot.Count / usagePage]*[usagePage]int64
 	bytes  [expiringKeys + 1]int64 // of all tables, and with the keys all that finds them
 	// deleteCursor is where DeleteFromSlot continues, so that it does not visit emptied buckets again.

@@ -65,8 +65,9 @@ func (st *slotTables) place(p *part, id int) {
 	st.tally(p, 1)
 }
 
-// tally adds the counts of a part to the sums, or with a sign of -1 subtracts them.
+// tally adds the counts and the expiry bound of a part to those of all parts, or with a sign of -1 removes them.
 func (st *slotTables) tally(p *part, sign int) {
+	st.listBound(p, sign > 0)
 	for k, n := range p.counts {
 		st.total[p.class][k] += sign * n
 		st.groups[p.id/partGroup][p.class][k] += sign * n
@@ -104,6 +105,7 @@ func (st *slotTables) enter(hash uint64, h *header) {
 	st.insert(allKeys, hash, h)
 	if h.hasExpire() {
 		st.insert(expiringKeys, hash, h)
+		st.noteExpiry(hash, h.expireAt())
 	}
 	if h.expiringHash() != nil {
 		st.count(st.partOf(slotOf(hash)), expiringHashes, 1)

@@ -151,6 +151,9 @@ func (db *DB) indexExpire(hash uint64, h *header, at int64) {
 	case !had && at != NoExpire:
 		db.insertExpiring(hash, h)
 	}
+	if at != NoExpire {
+		db.noteExpiry(hash, at)
+	}
 }
 
 // AppendString adds tail to the string at key, or stores it as a new one, and

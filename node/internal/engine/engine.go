@@ -83,20 +83,20 @@ type Engine struct {
 	level         atomic.Int64 // of the shard, as last heard; 0: the first
 	written       int64        // when the last unit was executed or applied, Unix milliseconds
 
-	noActiveExpire bool
-	monitors       map[*Session]struct{}
-	listeners      pubsub.Table[*Session]
-	notify         notifying
-	notifyFrom     notifySource
-	caches         invalidation
-	acting         *Session // whose command runs; nil: nobody's
-	pushes         []pushed // of the unit under way
-	speaking       speaking
-	messages       messageFlow
-	awaited        *awaited      // nil: nobody waits for an entry
-	frozenTime     time.Time     // when the last script or transaction began
-	inExec         bool          // the commands of a transaction run
-	uses           *insight.Uses // nil: nobody asks which keys are hot
+	expiry     expiry
+	monitors   map[*Session]struct{}
+	listeners  pubsub.Table[*Session]
+	notify     notifying
+	notifyFrom notifySource
+	caches     invalidation
+	acting     *Session // whose command runs; nil: nobody's
+	pushes     []pushed // of the unit under way
+	speaking   speaking
+	messages   messageFlow
+	awaited    *awaited      // nil: nobody waits for an entry
+	frozenTime time.Time     // when the last script or transaction began
+	inExec     bool          // the commands of a transaction run
+	uses       *insight.Uses // nil: nobody asks which keys are hot
 
 	newReplicaUntil time.Duration // since the start; see isNewReplica
 	freshByDefault  bool

@@ -73,12 +73,12 @@ func roundTime(tenacity int64) time.Duration {
 	return math.MaxInt64
 }
 
-// makeRoom evicts before a command, and tells whether one that may need memory may run. When a lot
-// has to go, EvictLoop goes on with it and the command need not wait. Nothing of the unit under way has
-// happened yet.
+// makeRoom deletes expired keys and then evicts before a command, and reports whether one that may need memory
+// may run. When a lot has to go, the background loops continue and the command need not wait. Nothing of the
+// unit under way has happened yet.
 func (e *Engine) makeRoom() bool {
 	switch {
-	case !e.beyondMemory():
+	case !e.beyondMemory() || e.expiry.makeRoom(e):
 		return true
 	case !e.evicting.policy.Evicts() || e.Importing():
 		return false
@@ -115,7 +115,9 @@ func (e *Engine) evictAside(now time.Time) {
 	if e.beginBatch(now); e.ctx.Mode != command.Primary {
 		return
 	}
-	e.evictRound()
+	if !e.expiry.makeRoom(e) {
+		e.evictRound()
+	}
 	_, _ = e.serveBlocked() // its only error is the term's end, which the node is told, too
 }
 

@@ -56,16 +56,20 @@ type handler func(*Stats, *command.Ctx)
 // Expiry is what INFO tells of the search for expired keys.
 type Expiry struct {
 	Stale  float64       // the share of expired keys among those with an expiry, as it was estimated of late
-	Capped uint64        // how often a cycle ended with more to do
+	Capped uint64        // how often a round ended with more to do
 	Took   time.Duration // all of them
 }
 
-// Add records a round that found due keys among those it sampled.
-func (v *Expiry) Add(took time.Duration, sampled, due int, capped bool) {
+// AddRound records a round of deletions.
+func (v *Expiry) AddRound(took time.Duration, capped bool) {
 	v.Took += took
 	if capped {
 		v.Capped++
 	}
+}
+
+// AddSample records a sample of keys with an expiry.
+func (v *Expiry) AddSample(sampled, due int) {
 	if sampled > 0 {
 		v.Stale = 0.95*v.Stale + 0.05*float64(due)/float64(sampled)
 	}
