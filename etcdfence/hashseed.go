@@ -11,7 +11,8 @@ import (
 const hashSeedKey = "hash-seed"
 
 // HashSeed returns the secret from which the nodes of a shard seed their hash tables, and creates it if
-// necessary. It tries until ctx ends. The secret must not be logged or shown to clients.
+// necessary. It tries until ctx ends. The secret must not be logged or shown to clients or relays: nodes also derive
+// the key of their login proofs from it.
 //
 // A shard keeps a copy of the cluster's secret. So its nodes reload without the main etcd, and still
 // agree with each other after main has lost its data.
@@ -33,6 +34,18 @@ func HashSeed(ctx context.Context, s *Shard) (string, error) {
 		return "", err
 	}
 	return s.proposeHashSeed(ctx, own, secret, exists(s.k.sealed))
+}
+
+// ExistingHashSeed is HashSeed without any write. It returns "" if the shard has no secret yet.
+func ExistingHashSeed(ctx context.Context, s *Shard) (string, error) {
+	resp, err := s.read(ctx, clientv3.OpGet(s.k.shard+hashSeedKey))
+	if err != nil {
+		return "", fmt.Errorf("read the hash seed: %w", err)
+	}
+	if kv := kvOf(resp, 0); kv != nil {
+		return string(kv.Value), nil
+	}
+	return "", nil
 }
 
 // proposeHashSeed writes a key unless it exists, and returns its value.

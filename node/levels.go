@@ -10,6 +10,7 @@ import (
 	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/slot"
 	"github.com/redoubtdb/redoubt/internal/storage/level"
+	"github.com/redoubtdb/redoubt/node/internal/engine"
 	"github.com/redoubtdb/redoubt/wal"
 )
 
@@ -60,13 +61,16 @@ func (r *readers) heldBy() string {
 // watchLevel hears which level the shard is at, until ctx ends. It fails when this build
 // does not read that: the node was away for long while the others were upgraded.
 func (n *Node) watchLevel(ctx context.Context) error {
-	return n.shard.WatchLevel(ctx, func(at int) error {
-		if err := level.Check(at); err != nil {
-			return fmt.Errorf("%w: %w", wal.ErrNewerFormat, err)
-		}
-		n.engine.HeardLevel(at)
-		return nil
-	})
+	return n.shard.WatchLevel(ctx, func(at int) error { return adoptLevel(n.engine, at) })
+}
+
+// adoptLevel tells the engine the shard's level, unless this build does not read it.
+func adoptLevel(e *engine.Engine, at int) error {
+	if err := level.Check(at); err != nil {
+		return fmt.Errorf("%w: %w", wal.ErrNewerFormat, err)
+	}
+	e.HeardLevel(at)
+	return nil
 }
 
 // raiseLevel raises the shard's level when all its nodes read a higher one, until it is at

@@ -60,6 +60,9 @@ func (n *Node) loadOnce(ctx context.Context) error {
 	if err := n.hasDropped(ctx); err != nil {
 		return err
 	}
+	if err := prepareLogins(ctx, &n.cfg, n.shard, n.engine); err != nil {
+		return err
+	}
 	repo := snapshot.Open(n.store, n.cfg.Cluster, snapshot.Options{Version: Version(), Logger: n.log, Keys: n.encryption.keys})
 	if err := n.checkNotRemoved(ctx, repo); err != nil {
 		return err
@@ -74,6 +77,7 @@ func (n *Node) loadOnce(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	n.engine.LoginKey.Derive(secret, n.cfg.Cluster, n.cfg.Shard) // the secret may be new
 	n.engine.Lock()
 	limits := *n.engine.Keyspace().Config()
 	n.engine.Unlock()

@@ -18,10 +18,13 @@ import (
 
 // takesClients lets other nodes, and relays, pass clients on to this one, on the ports of clients.
 func (n *Node) takesClients(files *tlsfiles.Keeper) server.Nodes {
+	has := func(all []etcdfence.NodeInfo, key string) bool {
+		return slices.ContainsFunc(all, func(i etcdfence.NodeInfo) bool { return i.Key == key })
+	}
+	isNode := func(key string) bool { return has(n.replicas(), key) || has(n.clusterPeers(), key) }
 	accepting := n.identity.Accepting(func(key string) bool {
-		has := func(i etcdfence.NodeInfo) bool { return i.Key == key }
 		relays := n.bringers.Load()
-		return slices.ContainsFunc(n.replicas(), has) || slices.ContainsFunc(n.clusterPeers(), has) || relays != nil && slices.ContainsFunc(*relays, has) || n.insights.observes(key)
+		return isNode(key) || relays != nil && has(*relays, key) || n.insights.observes(key)
 	})
 	if files != nil {
 		files.Divert(func(h *tls.ClientHelloInfo) *tls.Config {
@@ -31,7 +34,10 @@ func (n *Node) takesClients(files *tlsfiles.Keeper) server.Nodes {
 			return nil
 		})
 	}
-	return server.Nodes{Accepting: accepting, Leads: n.leads, Elected: n.elected.Load, Begin: n.awaitTerm, Report: n.report, Observes: n.insights.observes, RefusesCluster: n.refusesClusterClient, Fanout: n.fanoutFor}
+	return server.Nodes{
+		Accepting: accepting, Key: n.identity.Key(), IsNode: isNode, Leads: n.leads, Elected: n.elected.Load, Begin: n.awaitTerm,
+		Report: n.report, Observes: n.insights.observes, RefusesCluster: n.refusesClusterClient, Fanout: n.fanoutFor,
+	}
 }
 
 // leads tells whether this node leads a term; 0: any.

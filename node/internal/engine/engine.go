@@ -48,6 +48,8 @@ type Engine struct {
 	Users   *users.Registry
 	Fresh   *fresh.Gate // of reads that must not be stale; somebody has to Run it
 
+	LoginKey *LoginKey
+
 	table   *command.Table
 	offered *command.Table // to clients: table without the commands that are disabled
 	clients iter.Seq[*Session]
@@ -146,6 +148,8 @@ func New(cfg Config) *Engine {
 		cfg.Logger = slog.New(slog.DiscardHandler)
 	}
 	e := &Engine{
+		LoginKey: newLoginKey(),
+
 		table: cfg.Table, ks: cfg.Keyspace, clients: cfg.Clients, log: cfg.Logger, host: cfg.Host, zone: cfg.Zone,
 		last: newLastWrite(), watched: watchTable{}, waits: newWaitTable(),
 		caches: invalidation{maxKeys: 1_000_000}, stats: stats.New(cfg.Table),

@@ -1,17 +1,12 @@
 package engine
 
 import (
-	"crypto/sha256"
-	"encoding/hex"
 	"errors"
 	"fmt"
 	"reflect"
-	"slices"
-	"strings"
 	"time"
 
 	"github.com/redoubtdb/redoubt/internal/storage/level"
-	"github.com/redoubtdb/redoubt/node/acl"
 	"github.com/redoubtdb/redoubt/node/internal/pubsub"
 )
 
@@ -20,7 +15,7 @@ import (
 // session whose state it has not carried, and TestSessionStateIsClassified fails for a field that
 // is not accounted for.
 
-// stateVersion is that of State. Nodes that read level.Scripts know all of its fields but Redirects.
+// stateVersion is that of State. Nodes that read level.Scripts know all of its fields but Redirects and Proof.
 const stateVersion = 1
 
 // State is what a client has set, for another node to continue with.
@@ -28,7 +23,7 @@ type State struct {
 	Version     int       `json:"version,omitempty"` // 0: from a node that carries no scripts
 	ID          int64     `json:"id,omitempty"`
 	User        string    `json:"user,omitempty"`        // "": not logged in
-	Credentials string    `json:"credentials,omitempty"` // see credentialsOf
+	Credentials string    `json:"credentials,omitempty"` // see credentialsOf; only below level.LoginProofs
 	DB          int       `json:"db,omitempty"`
 	Proto       int       `json:"proto"`
 	Name        string    `json:"name,omitempty"`
@@ -43,6 +38,7 @@ type State struct {
 	// forwarded instead of redirected.
 	Redirects bool `json:"redirects,omitempty"`
 
+	Proof         *LoginProof    `json:"proof,omitempty"`
 	Cursors       []uint64       `json:"cursors,omitempty"` // of unfinished scans
 	Progress      *Progress      `json:"progress,omitempty"`
 	Scripts       *PinnedScripts `json:"scripts,omitempty"`
@@ -86,8 +82,9 @@ type Departure struct {
 }
 
 // Leave returns what the client needs to continue on another node. An error says why the
-// connection must be closed instead. The lock is not held.
-func (s *Session) Leave() (Departure, error) {
+// connection must be closed instead. carrier is the channel key of the process that holds the connection.
+// The lock is not held.
+func (s *Session) Leave(carrier string) (Departure, error) {
 	e := s.e
 	e.lock.Lock()
 	defer e.lock.Unlock()
@@ -108,6 +105,9 @@ func (s *Session) Leave() (Departure, error) {
 	d.State.Subscriptions = take(&s.detached)
 	if st := d.State; e.Level() < level.Scripts && (st.Progress != nil || st.Scripts != nil || st.Subscriptions != nil || len(st.Cursors) > 0) {
 		return d, errors.New("an older node would lose its transaction, scripts, messages or cursors")
+	}
+	if d.State.User != "" {
+		e.LoginKey.attest(carriedLogin{state: &d.State, user: s.account.User(), peer: s.peer, carrier: carrier}, e.Level(), time.Now())
 	}
 	return d, nil
 }
@@ -150,15 +150,9 @@ func (s *Session) takeSettings(rest *state) State {
 		st.Silent, rest.reply = true, replyOn
 	}
 	if user := take(&rest.account).User(); take(&rest.authenticated) {
-		st.User, st.Credentials = user.Name(), credentialsOf(user)
+		st.User = user.Name()
 	}
 	return st
-}
-
-// credentialsOf is a digest of what logs a client in as a user.
-func credentialsOf(u *acl.User) string {
-	sum := sha256.Sum256([]byte(strings.Join(slices.Sorted(slices.Values(u.Passwords())), " ")))
-	return hex.EncodeToString(sum[:])
 }
 
 // takeProgress moves the client's transaction and watches out of rest.
@@ -243,15 +237,15 @@ func (e *Engine) closeDetached() {
 }
 
 // Continue makes the session of a client that is new here what it was on another node. After an
-// error the connection must be closed. The lock is not held.
-func (s *Session) Continue(st State) error {
+// error the connection must be closed. carrier is as for Leave. The lock is not held.
+func (s *Session) Continue(st State, carrier string) error {
 	e := s.e
 	e.Lock()
 	defer e.lock.Unlock()
-	if st.Version > stateVersion || st.DB < 0 || st.DB >= e.ks.NumDBs() || st.Proto != 2 && st.Proto != 3 || st.Fresh > freshOff {
+	if st.Version < 0 || st.Version > stateVersion || st.DB < 0 || st.DB >= e.ks.NumDBs() || st.Proto != 2 && st.Proto != 3 || st.Fresh > freshOff {
 		return errors.New("the client's session has state that this node does not support")
 	}
-	if err := s.continueAs(st); err != nil {
+	if err := s.continueAs(st, carrier); err != nil {
 		return err
 	}
 	if st.ID != 0 {
@@ -274,17 +268,13 @@ func (s *Session) Continue(st State) error {
 }
 
 // continueAs logs the client in, if what logged it in before would do so here.
-func (s *Session) continueAs(st State) error {
+func (s *Session) continueAs(st State, carrier string) error {
 	if st.User == "" {
 		return nil
 	}
-	switch user := s.e.Users.Get(st.User); {
-	case user == nil:
-		return errors.New("the client's user is not known here")
-	case !user.Enabled():
-		return errors.New("the client's user is disabled here")
-	case st.Version > 0 && !user.NoPass() && (!user.HasPasswords() || credentialsOf(user) != st.Credentials):
-		return errors.New("the client's user has other passwords here")
+	l := carriedLogin{state: &st, user: s.e.Users.Get(st.User), peer: s.peer, carrier: carrier}
+	if err := s.e.LoginKey.verify(l, s.e.Level(), time.Now()); err != nil {
+		return fmt.Errorf("%w: %w", ErrLoginRefused, err)
 	}
 	s.account, s.authenticated = s.e.Users.Account(st.User), true
 	return nil
@@ -325,6 +315,8 @@ func (s *Session) continueSubscriptions(subs *Subscriptions) error {
 	switch {
 	case subs == nil:
 		return nil
+	case !s.authenticated:
+		return errors.New("the client has subscriptions without a login")
 	case len(subs.Names) > len(kinds):
 		return errors.New("the client has a subscription that this node does not support")
 	case !e.messages.backlog.continues(subs.Through):

@@ -59,7 +59,7 @@ func TestOlderNodesCloseWhatTheyWouldLose(t *testing.T) {
 			e.HeardLevel(at)
 			s := e.NewSession(1, Peer{}, nil)
 			set(s)
-			if _, err := s.Leave(); (err == nil) != moves {
+			if _, err := s.Leave(""); (err == nil) != moves {
 				t.Errorf("%s at level %d: %v", name, at, err)
 			}
 		}
@@ -69,11 +69,11 @@ func TestOlderNodesCloseWhatTheyWouldLose(t *testing.T) {
 // State that Leave does not carry closes the connection.
 func TestUncarriedStateCloses(t *testing.T) {
 	s := New(Config{}).NewSession(1, Peer{}, nil)
-	if _, err := s.Leave(); err != nil {
+	if _, err := s.Leave(""); err != nil {
 		t.Fatal(err)
 	}
 	s.reply = replySkipNext // never set between two commands
-	if _, err := s.Leave(); err == nil {
+	if _, err := s.Leave(""); err == nil {
 		t.Error("the session moves")
 	}
 }

@@ -27,6 +27,8 @@ import (
 // Nodes are the other nodes of the shard, as far as they pass clients on.
 type Nodes struct {
 	Accepting *tls.Config            // of the channel
+	Key       string                 // this node's key of the channel
+	IsNode    func(key string) bool  // whether a key is that of a node, rather than a relay or an observer
 	Leads     func(epoch int64) bool // whether this node leads the term; 0: any
 	Elected   func() bool            // whether it has won a term that is not over, begun or not
 	Begin     func(epoch int64)      // waits a moment for a term that this node has won, to begin
@@ -84,11 +86,14 @@ func (c *conn) arrive(a Arrival) error {
 		c.session.SetAffinity(engine.ThePrimary)
 	}
 	if len(a.State) > 0 {
+		if a.Reader { // unlike a primary, this node may not know the shard's level yet
+			return errors.New("a client of the reader port never moves")
+		}
 		var st engine.State
 		if err := json.Unmarshal(a.State, &st); err != nil {
 			return fmt.Errorf("restore the client's session: %w", err)
 		}
-		if err := c.session.Continue(st); err != nil {
+		if err := c.session.Continue(st, c.carrier()); err != nil {
 			return err
 		}
 	}
@@ -139,6 +144,9 @@ func (c *conn) receivePassed(t *tlsConn) error {
 	p, err := channel.Receive(t)
 	if err != nil {
 		return err
+	}
+	if (p.Feed || p.Messages != 0) && !c.srv.nodes.IsNode(channel.PeerKey(t.ConnectionState())) {
+		return errors.Join(channel.Answer(t, "only nodes may receive messages without a login"), io.EOF)
 	}
 	if p.Observe || p.Feed || p.Search || p.Messages != 0 { // none of them sends commands
 		if _, err := c.quit(); err != nil {

@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/redoubtdb/redoubt/internal/base/large"
+	"github.com/redoubtdb/redoubt/node/internal/channel"
+	"github.com/redoubtdb/redoubt/node/internal/engine"
 )
 
 const (
@@ -15,6 +17,8 @@ const (
 	moveWithin = 2 * time.Second
 	// moveMost is how many bytes of a client that were not executed go with it.
 	moveMost = 64 << 20
+	// loginKeyWithin is how long a client that has to move waits for a starting node to reach etcd.
+	loginKeyWithin = 10 * time.Second
 )
 
 // MoveOn begins a planned failover. The engine stops writing. Clients that follow the primary stop
@@ -80,7 +84,8 @@ func (c *conn) mustMove() bool { return c.forPrimary.Load() && c.srv.moving.Load
 // next of the batch on, if there is one. A client that cannot is closed once it has its replies.
 func (c *conn) move(next int) error {
 	c.alone()
-	d, refusal := c.session.Leave()
+	c.srv.awaitLoginKey()
+	d, refusal := c.session.Leave(c.carrier())
 	if err := c.out.wait(); err != nil {
 		return err
 	}
@@ -105,6 +110,26 @@ func (c *conn) move(next int) error {
 	moved := c.moved
 	c.onward = func() { moved(nc, state, rest) }
 	return errMoved
+}
+
+// carrier returns the channel key of the process that holds the client's connection.
+func (c *conn) carrier() string {
+	if c.framed == nil {
+		return c.srv.nodes.Key
+	}
+	return channel.PeerKey(c.tls().ConnectionState())
+}
+
+// awaitLoginKey waits until a node that has just started can prove its clients' logins.
+func (s *Server) awaitLoginKey() {
+	if s.engine.Role() != engine.Loading {
+		return
+	}
+	select {
+	case <-s.engine.LoginKey.Known():
+	case <-time.After(loginKeyWithin):
+	case <-s.ctx.Done():
+	}
 }
 
 // unexecuted is first, followed by what the client has sent and was not run.

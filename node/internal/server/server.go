@@ -41,6 +41,8 @@ type Server struct {
 	terms  atomic.Uint64 // how often the node has become the primary
 	warned atomic.Int64  // Unix seconds of the last warnCrossProtocol
 
+	warnedLogin atomic.Int64 // Unix seconds of the last refused login that was logged
+
 	handshakes chan struct{} // slots of those that compute
 	warnedTLS  atomic.Int64  // Unix seconds of the last handshakeFailed that was logged
 
@@ -241,6 +243,8 @@ func (c *conn) end(err error) {
 	switch {
 	case errors.Is(err, errHandshake):
 		s.handshakeFailed(c, err)
+	case errors.Is(err, engine.ErrLoginRefused) && mayWarn(&s.warnedLogin):
+		s.log.Warn("closed a connection that moved here; further cases are logged once a minute", "addr", c.session.Peer().Addr, "via", c.nc.RemoteAddr(), "err", err)
 	case errors.Is(err, errOutputLimit):
 		s.Stats.OutputLimitCuts.Add(1)
 	case errors.Is(err, resp.ErrQueryBufferLimit):
@@ -271,10 +275,15 @@ func (c *conn) end(err error) {
 // written.
 const warnEvery = 60
 
+// mayWarn reports whether such a line is due, and if so sets warned to the current time.
+func mayWarn(warned *atomic.Int64) bool {
+	now, last := time.Now().Unix(), warned.Load()
+	return now-last >= warnEvery && warned.CompareAndSwap(last, now)
+}
+
 // warnCrossProtocol logs that c sent HTTP; at most once a minute, as Redis does.
 func (s *Server) warnCrossProtocol(c *conn) {
-	now, last := time.Now().Unix(), s.warned.Load()
-	if now-last >= warnEvery && s.warned.CompareAndSwap(last, now) {
+	if mayWarn(&s.warned) {
 		s.log.Warn("possible cross-protocol attack, closing the connection", "addr", c.nc.RemoteAddr())
 	}
 }

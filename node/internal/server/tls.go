@@ -79,8 +79,7 @@ func (s *Server) handshakeFailed(c *conn, err error) {
 		return
 	}
 	s.Stats.TLSFailures.Add(1)
-	now, last := time.Now().Unix(), s.warnedTLS.Load()
-	if now-last >= warnEvery && s.warnedTLS.CompareAndSwap(last, now) {
+	if mayWarn(&s.warnedTLS) {
 		s.log.Warn("a client could not be served over TLS; further failures are logged once a minute", "addr", c.nc.RemoteAddr(), "err", err)
 	}
 }
