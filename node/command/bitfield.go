@@ -121,7 +121,7 @@ func cmdBitField(c *Ctx) {
 		return
 	}
 	grows := f.size > int64(len(s))
-	s, err := c.db().StringForWrite(key, int(f.size))
+	p, err := c.db().PatchString(key, int(f.size))
 	if err != nil {
 		c.WrongType()
 		return
@@ -129,7 +129,10 @@ func cmdBitField(c *Ctx) {
 	c.Out.Array(len(f.ops))
 	wrote := false
 	for _, op := range f.ops {
-		n, changed, ok := op.apply(s)
+		if op.kind != fieldGet {
+			p.WillWrite(int(op.offset/8), int((op.offset+int64(op.typ.width)+7)/8))
+		}
+		n, changed, ok := op.apply(p.Bytes)
 		if ok {
 			c.Out.Int(n)
 		} else {

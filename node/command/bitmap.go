@@ -79,13 +79,14 @@ func cmdSetBit(c *Ctx) {
 	}
 	size := int(offset>>3) + 1
 	old, grows := bitAt(s, offset), size > len(s)
-	s, err := c.db().StringForWrite(key, size)
+	p, err := c.db().PatchString(key, size)
 	if err != nil {
 		c.WrongType()
 		return
 	}
 	if grows || old != byte(on) {
-		s[size-1] ^= (old ^ byte(on)) << (7 - offset&7)
+		p.WillWrite(size-1, size)
+		p.Bytes[size-1] ^= (old ^ byte(on)) << (7 - offset&7)
 		c.EffectSelf()
 		c.Changed(EventString, "setbit", key)
 	}

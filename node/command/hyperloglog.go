@@ -157,12 +157,15 @@ func cmdPFCount(c *Ctx) {
 		return
 	}
 	if c.Mode == Primary {
-		b, err := c.db().StringForWrite(key, 0)
+		p, err := c.db().PatchString(key, 0)
 		if err != nil {
 			c.WrongType()
 			return
 		}
-		s = b
+		s = p.Bytes
+		if _, cached := s.CachedCount(); !cached {
+			p.WillWrite(hyperloglog.CountAt, hyperloglog.CountAt+hyperloglog.CountSize)
+		}
 	}
 	n, cached := s.CachedCount()
 	if !cached {

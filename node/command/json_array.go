@@ -55,7 +55,7 @@ func (c *Ctx) insertJSON(texts [][]byte, position func(n int) int64) (err error)
 		}
 		return nil
 	}
-	u.apply = func(e *jsonEdit, root *jsondoc.Value, at jsondoc.Pointer, array jsondoc.Value) jsonResult {
+	u.apply = func(e *jsonEdit, root jsondoc.Editor, at jsondoc.Pointer, array jsondoc.Value) jsonResult {
 		n, copies := array.Len(), make([]jsondoc.Value, len(values))
 		for i, v := range values {
 			copies[i] = v.Clone()
@@ -92,7 +92,7 @@ func jsonArrPop(c *Ctx) (err error) {
 		return err
 	}
 	u := jsonUpdate{accepts: isKind(jsondoc.Array), noMatch: errJSONNoArray,
-		apply: func(e *jsonEdit, root *jsondoc.Value, at jsondoc.Pointer, array jsondoc.Value) jsonResult {
+		apply: func(e *jsonEdit, root jsondoc.Editor, at jsondoc.Pointer, array jsondoc.Value) jsonResult {
 			i := nearestElement(index, array.Len())
 			element, ok := array.Index(i)
 			if ok {
@@ -110,7 +110,7 @@ func jsonArrTrim(c *Ctx) error {
 		return err
 	}
 	u := jsonUpdate{accepts: isKind(jsondoc.Array), noMatch: errJSONNoArray,
-		apply: func(e *jsonEdit, root *jsondoc.Value, at jsondoc.Pointer, array jsondoc.Value) jsonResult {
+		apply: func(e *jsonEdit, root jsondoc.Editor, at jsondoc.Pointer, array jsondoc.Value) jsonResult {
 			n := array.Len()
 			first, last := nearestElement(start, n), nearestElement(stop, n)
 			if n == 0 || start >= int64(n) || first > last {

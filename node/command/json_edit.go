@@ -149,7 +149,7 @@ type jsonUpdate struct {
 	// check, if not nil, may refuse the command for a target.
 	check func(jsondoc.Value) error
 	// apply changes the target, whose value is v, and returns the reply for it.
-	apply func(e *jsonEdit, root *jsondoc.Value, at jsondoc.Pointer, v jsondoc.Value) jsonResult
+	apply func(e *jsonEdit, root jsondoc.Editor, at jsondoc.Pointer, v jsondoc.Value) jsonResult
 }
 
 // jsonResult is the outcome for one match. The zero jsonResult is that of a match that was not changed.
@@ -191,7 +191,7 @@ func (u *jsonUpdate) run(c *Ctx, path []byte, single bool) ([]jsonResult, error)
 	}
 	e.planEffects(targets, u.argBytes)
 	applied := make([]jsonResult, len(targets))
-	e.doc.Edit(func(root *jsondoc.Value) {
+	e.doc.Edit(func(root jsondoc.Editor) {
 		for i, m := range slices.Backward(targets) { // inner ones first, while their locations are still right
 			v, _ := root.At(m.At)
 			applied[i] = u.apply(e, root, m.At, v)

@@ -15,7 +15,7 @@ var (
 
 func jsonToggle(c *Ctx) error {
 	u := jsonUpdate{accepts: isKind(jsondoc.Bool), noMatch: errJSONNoPath + " or not a bool",
-		apply: func(e *jsonEdit, root *jsondoc.Value, at jsondoc.Pointer, v jsondoc.Value) jsonResult {
+		apply: func(e *jsonEdit, root jsondoc.Editor, at jsondoc.Pointer, v jsondoc.Value) jsonResult {
 			v = jsondoc.NewBool(!v.Bool())
 			root.Set(at, v)
 			e.effect(wordJSONTOGGLE, at)
@@ -57,7 +57,7 @@ func jsonStrAppend(c *Ctx) error {
 			}
 			return nil
 		},
-		apply: func(e *jsonEdit, root *jsondoc.Value, at jsondoc.Pointer, v jsondoc.Value) jsonResult {
+		apply: func(e *jsonEdit, root jsondoc.Editor, at jsondoc.Pointer, v jsondoc.Value) jsonResult {
 			joined := strings.Join([]string{v.Str(), suffix.Str()}, "") // always a new allocation, unlike +
 			root.Set(at, jsondoc.NewString(joined))
 			e.effect(wordJSONSTRAPPEND, at, text)
@@ -138,7 +138,7 @@ func (op jsonArithmetic) run(c *Ctx) error {
 			_, err := calculate(v)
 			return err
 		},
-		apply: func(e *jsonEdit, root *jsondoc.Value, at jsondoc.Pointer, v jsondoc.Value) jsonResult {
+		apply: func(e *jsonEdit, root jsondoc.Editor, at jsondoc.Pointer, v jsondoc.Value) jsonResult {
 			v, _ = calculate(v) // check has passed
 			root.Set(at, v)
 			e.effect(wordJSONSET, at, v.Append(nil))

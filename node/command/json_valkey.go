@@ -93,7 +93,7 @@ func (a *jsonAssignment) planValkey() (err error) {
 // valkeyClear also empties strings and resets booleans, and a float stays a float.
 func valkeyClear(c *Ctx) error {
 	u := jsonUpdate{accepts: func(v jsondoc.Value) bool { return v.Len() > 0 || v.Float() != 0 || v.Bool() || v.Str() != "" },
-		apply: func(e *jsonEdit, root *jsondoc.Value, at jsondoc.Pointer, v jsondoc.Value) jsonResult {
+		apply: func(e *jsonEdit, root jsondoc.Editor, at jsondoc.Pointer, v jsondoc.Value) jsonResult {
 			switch {
 			case v.IsContainer():
 				v = jsondoc.Empty(v.Kind())

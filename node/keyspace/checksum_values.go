@@ -34,9 +34,7 @@ func (c *Checksum) reads(b *box) bool { return b.reader() != nil && b.reader().c
 
 // attach gives a value a reader.
 func (c *Checksum) attach(b *box, r valueReader) {
-	if other := b.reader(); other != nil { // of another Checksum
-		other.read(math.MaxInt)
-	}
+	b.finishReading() // by another Checksum
 	if c.ks.readers == nil {
 		c.ks.readers = map[*box]valueReader{}
 	}
@@ -49,6 +47,14 @@ func (c *Checksum) release(b *box) {
 	if c.reads(b) {
 		b.flags &^= flagReading
 		delete(c.ks.readers, b)
+	}
+}
+
+// finishReading lets a Checksum read the rest of the value, before changes that are not announced.
+func (b *box) finishReading() {
+	if r := b.reader(); r != nil {
+		r.read(math.MaxInt)
+		r.checksum().release(b)
 	}
 }
 
@@ -301,8 +307,8 @@ func (r *jsonReader) read(limit int) bool {
 	return len(r.unread) > 0
 }
 
-// willChange precedes an edit. The reader continues on a clone, which shares the document's packed parts.
-func (j *JSON) willChange() {
+// detachReader precedes an edit. The reader continues on a clone, which shares the document's packed parts.
+func (j *JSON) detachReader() {
 	if r, reading := j.reader().(*jsonReader); reading && !r.cloned {
 		for i := range r.unread {
 			if v := r.unread[i].value; v.IsContainer() {

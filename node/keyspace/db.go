@@ -56,7 +56,10 @@ func (s *store) own(hash uint64, h *header) {
 		return
 	}
 	h.box().moveTo(&s.account)
-	h.box().stored = true
+	h.box().state |= stored
+	if u := s.undo(); u != nil {
+		u.entered(h.box())
+	}
 	if x := h.expiringHash(); x != nil {
 		s.schedule(x.times.first, h)
 	}
@@ -79,7 +82,9 @@ func (s *store) disown(hash uint64, h *header, to *account) {
 		return
 	}
 	h.box().moveTo(to)
-	h.box().stored = false
+	if h.box().state &^= stored; h.box().state&created != 0 {
+		s.keyspace().undo.garbage += h.box().size
+	}
 	if s.arena != nil {
 		s.pins.remove(h.box())
 	}
@@ -167,13 +172,22 @@ func (db *DB) Flush() {
 		db.store = db.ks.newHeapStore()
 		return
 	}
-	old := db.store
-	db.store = db.ks.newStore()
+	u, old, next := db.undo(), db.store, db.ks.newStore()
+	if u != nil {
+		u.saveStore(db, next)
+	}
+	db.store = next
 	if old.slots != nil {
 		db.keep(old)
 	}
-	old.arena.Drop()
-	old.chains.Drop()
+	if u == nil {
+		old.dropArenas()
+	}
+}
+
+func (s *store) dropArenas() {
+	s.arena.Drop()
+	s.chains.Drop()
 }
 
 // SetObject stores obj under key in the place of any value and removes the
@@ -352,12 +366,16 @@ func (db *DB) put(h *header) {
 // putAt is put with the slot of the key at hand, nil when it is absent.
 func (db *DB) putAt(hash uint64, slot **header, h *header) {
 	if slot == nil {
+		if u := db.undo(); u != nil {
+			u.saveAbsent(db, hash, h.keyBytes())
+		}
 		db.insertKey(hash, h)
 		if db.ks.Added != nil && db.id >= 0 {
 			db.ks.Added(db.id, h.keyBytes())
 		}
 	} else {
 		old := *slot
+		db.keyWillChange(hash, old)
 		db.ks.replaces(h, old)
 		*slot = h
 		db.forget(hash, old)
@@ -380,6 +398,7 @@ func (db *DB) admit(hash uint64, h *header) {
 // take removes a record from the database. An object of it lives on, owned by nobody; an
 // inline record can be read until the next Reclaim.
 func (db *DB) take(hash uint64, h *header) {
+	db.keyWillChange(hash, h)
 	if db.bySlot {
 		db.slots.remove(allKeys, hash, h)
 		db.forget(hash, h)
@@ -402,6 +421,7 @@ func (db *DB) forget(hash uint64, h *header) {
 // swapRecord puts h in the place of the inline record in slot in the tables, same key,
 // same expiry or none of both, and settles the account.
 func (db *DB) swapRecord(hash uint64, slot **header, h *header) {
+	db.keyWillChange(hash, *slot)
 	old := *slot
 	*slot = h
 	if old.hasExpire() {

@@ -53,6 +53,18 @@
 // Under the race detector Reclaim overwrites what it frees, so that the tests that run
 // with it fail on a reference that was kept.
 //
+// # Undo
+//
+// While the undo log (Undo) is open, every change first records a step that reverts it. A rollback runs the steps
+// backwards. It restores encodings, the layout of nodes and blocks, and capacities, so MemoryUsed is exactly as before,
+// and objects keep their identity. It does not restore the usage of keys, or the order within a table's buckets.
+//
+//   - A key's step has its former record. A flush keeps the former tables.
+//   - A compact hash, set or sorted set is copied at its first change. A value that is newer than the log needs no steps.
+//   - Any other value records its own fields once (its image), and then a step for each element or range of bytes.
+//
+// So a method that changes a value must call its willChange first.
+//
 // # Records
 //
 // A key with a value of at most 4096 bytes is one allocation without pointers:

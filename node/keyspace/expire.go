@@ -10,9 +10,11 @@ func (db *DB) SetExpire(key []byte, atMs int64) bool {
 	h := *slot
 	switch {
 	case h.boxed():
+		db.keyWillChange(hash, h)
 		db.indexExpire(hash, h, atMs)
 		h.box().setExpire(atMs)
 	case h.fitsInPlace(len(h.str()), atMs):
+		db.recordWillChange(hash, h)
 		db.indexExpire(hash, h, atMs)
 		h.resize(h.flags&^flagExpire, len(h.str()), atMs)
 	default:

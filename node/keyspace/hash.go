@@ -92,6 +92,7 @@ func (h *Hash) Set(field, value []byte) (added bool) { return h.SetWithExpiry(fi
 // SetWithExpiry is Set and SetExpire in one.
 func (h *Hash) SetWithExpiry(field, value []byte, atMs int64) (added bool) {
 	h.memberWillChange(field)
+	u := h.willChange()
 	cfg, at := h.home.cfg, fieldExpiry(atMs)
 	timed := at != NoExpire || h.times != nil
 	if h.fields == nil && !packs(max(len(field), len(value)), cfg.HashMaxListpackValue) {
@@ -123,10 +124,10 @@ func (h *Hash) SetWithExpiry(field, value []byte, atMs int64) (added bool) {
 	hash := h.fields.hashOf(field)
 	slot := h.fields.find(hash, field)
 	if slot == nil {
-		h.schedule(h.fields.add(hash, field, value, at))
+		h.schedule(h.fields.add(u, hash, field, value, at))
 	} else {
 		h.unschedule(*slot)
-		*slot = h.fields.rewrite(*slot, field, value, at)
+		*slot = h.fields.rewrite(u, *slot, field, value, at)
 		h.schedule(*slot)
 	}
 	h.retime()
@@ -136,8 +137,9 @@ func (h *Hash) SetWithExpiry(field, value []byte, atMs int64) (added bool) {
 // Del removes field and reports whether it was there.
 func (h *Hash) Del(field []byte) bool {
 	h.memberWillChange(field)
+	u := h.willChange()
 	if h.fields != nil {
-		r := h.fields.take(field)
+		r := h.fields.take(u, field)
 		if r != nil {
 			h.unschedule(r)
 			h.retime()
@@ -186,7 +188,7 @@ func (h *Hash) Scan(cursor uint64, count int, fn func(field, value []byte)) (nex
 func (h *Hash) convert() {
 	f := &fields{account: account{cfg: h.home.cfg}}
 	h.EachWithExpiry(func(field, value []byte, at int64) bool {
-		h.schedule(f.add(f.hashOf(field), field, value, at))
+		h.schedule(f.add(nil, f.hashOf(field), field, value, at))
 		return true
 	})
 	h.fields, h.packed, h.pairs = f, nil, 0
@@ -231,41 +233,50 @@ func (f *fields) clone(cfg *Config) *fields {
 	return c
 }
 
-func (f *fields) set(field, value []byte) (added bool) {
-	hash := f.hashOf(field)
-	slot := f.find(hash, field)
-	if slot == nil {
-		f.add(hash, field, value, NoExpire)
-	} else {
-		*slot = f.rewrite(*slot, field, value, NoExpire)
+// The methods below record their steps in u, which may be nil.
+
+// addMember adds a member of a set unless it is there.
+func (f *fields) addMember(u *Undo, member []byte) (added bool) {
+	hash := f.hashOf(member)
+	if added = f.find(hash, member) == nil; added {
+		f.add(u, hash, member, nil, NoExpire)
 	}
-	return slot == nil
+	return added
 }
 
 // add makes the record of a field that is not there.
-func (f *fields) add(hash uint64, field, value []byte, at int64) *header {
+func (f *fields) add(u *Undo, hash uint64, field, value []byte, at int64) *header {
 	r := newExpiringField(&f.account, field, value, at)
 	f.mem += inlineWeight(r)
 	f.insert(f.cfg.HashSeed, hash, r)
+	u.saveMember(f, nil, r)
 	return r
 }
 
 // rewrite changes the record of a field, and returns it or the one that is to take its place.
-func (f *fields) rewrite(old *header, field, value []byte, at int64) *header {
+func (f *fields) rewrite(u *Undo, old *header, field, value []byte, at int64) *header {
 	if !old.boxed() && len(value) <= inlineMax && old.fitsInPlace(len(value), at) {
+		if u != nil && u.needsCopy(old) {
+			b := old.slice(0, old.inlineLen())
+			u.patches.push(u, patchStep{b, u.copyOf(b)})
+		}
 		copy(old.setTail(0, old.keyEnd(), len(value), at), value)
 		return old
 	}
 	r := newExpiringField(&f.account, field, value, at)
 	f.mem += inlineWeight(r)
 	f.drop(old)
+	if u != nil {
+		u.saveMember(f, old, r)
+		u.bytes += inlineWeight(old)
+	}
 	return r
 }
 
-func (f *fields) del(field []byte) bool { return f.take(field) != nil }
+func (f *fields) del(u *Undo, field []byte) bool { return f.take(u, field) != nil }
 
 // take removes a field and returns its record, nil when there is none.
-func (f *fields) take(field []byte) *header {
+func (f *fields) take(u *Undo, field []byte) *header {
 	hash := f.hashOf(field)
 	slot := f.find(hash, field)
 	if slot == nil {
@@ -273,6 +284,7 @@ func (f *fields) take(field []byte) *header {
 	}
 	r := *slot
 	f.remove(hash, r)
+	u.saveMember(f, r, nil)
 	f.drop(r)
 	return r
 }

@@ -33,11 +33,11 @@ func compareDeadlines(a, b deadline) int {
 	return cmp.Or(cmp.Compare(a.at, b.at), cmp.Compare(Ref{a.r}.Address(), Ref{b.r}.Address()))
 }
 
-func (s *schedule) add(at int64, r *header) {
+func (s *schedule) add(u *Undo, at int64, r *header) {
 	if s.cmp == nil {
 		s.ordered = newOrdered[deadline, struct{}](compareDeadlines, &s.bytes)
 	}
-	s.set(deadline{at, r}, struct{}{})
+	s.put(u, deadline{at, r}, struct{}{})
 }
 
 // before counts the records whose time is earlier than at.
@@ -100,6 +100,7 @@ func fieldExpiry(at int64) int64 {
 // MaxFieldExpire; NoExpire removes it. It reports whether field is there.
 func (h *Hash) SetExpire(field []byte, atMs int64) bool {
 	h.memberWillChange(field)
+	u := h.willChange()
 	at := fieldExpiry(atMs)
 	if h.fields == nil {
 		e, found := packedFind(h.packed, field)
@@ -113,19 +114,22 @@ func (h *Hash) SetExpire(field []byte, atMs int64) bool {
 		return false
 	}
 	h.unschedule(*slot)
-	*slot = h.fields.withExpiry(*slot, at)
+	*slot = h.fields.withExpiry(u, *slot, at)
 	h.schedule(*slot)
 	h.retime()
 	return true
 }
 
 // withExpiry changes the expiry of a record, and returns it or the one that is to take its place.
-func (f *fields) withExpiry(r *header, at int64) *header {
+func (f *fields) withExpiry(u *Undo, r *header, at int64) *header {
 	if r.boxed() {
+		if was := r.expireAt(); u != nil {
+			u.add(func() { r.box().setExpire(was) }, 0)
+		}
 		r.box().setExpire(at)
 		return r
 	}
-	return f.rewrite(r, r.keyBytes(), r.str(), at)
+	return f.rewrite(u, r, r.keyBytes(), r.str(), at)
 }
 
 // EachWithExpiry is Each, with the expiry of every field or NoExpire.
@@ -168,13 +172,13 @@ func (h *Hash) schedule(r *header) {
 	if h.times.order == nil {
 		h.times.order = &schedule{}
 	}
-	h.times.order.add(r.expireAt(), r)
+	h.times.order.add(h.undo(), r.expireAt(), r)
 }
 
 // unschedule is the opposite.
 func (h *Hash) unschedule(r *header) {
 	if r.hasExpire() {
-		h.times.order.del(deadline{r.expireAt(), r})
+		h.times.order.remove(h.undo(), deadline{r.expireAt(), r})
 	}
 }
 
@@ -235,8 +239,8 @@ func (db *DB) DueHash(nowMs int64) (Ref, bool) {
 		if !db.exempt(first.r) {
 			return db.Lookup(first.r.keyBytes()) // see store.readers
 		}
-		db.hashes.del(first)
-		db.parked.add(first.at, first.r)
+		db.hashes.remove(db.undo(), first)
+		db.parked.add(db.undo(), first.at, first.r)
 	}
 }
 
@@ -255,24 +259,33 @@ func (db *DB) unpark() {
 		return true
 	})
 	for _, d := range back {
-		db.parked.del(d)
-		db.hashes.add(d.at, d.r)
+		db.parked.remove(db.undo(), d)
+		db.hashes.add(db.undo(), d.at, d.r)
 	}
 }
 
-// schedule notes a hash of the store with the earliest expiry of its fields.
+// schedule notes a hash of the store with the earliest expiry of its fields. During a rollback it only
+// counts the hash, because the schedule has steps of its own.
 func (s *store) schedule(at int64, h *header) {
-	s.hashes.add(at, h)
-	if s.bySlot {
-		s.slots.count(s.slots.partOf(int(h.box().hashSlot-1)), expiringHashes, 1)
+	if !s.reverting() {
+		s.hashes.add(s.undo(), at, h)
 	}
+	if b := h.box(); b.state&created != 0 {
+		b.state |= scheduled
+	}
+	s.countExpiringHash(h, 1)
 }
 
 // unschedule is the opposite, if the hash is noted.
 func (s *store) unschedule(at int64, h *header) {
-	d := deadline{at, h}
-	if noted := s.hashes.del(d) || s.parked.del(d); noted && s.bySlot {
-		s.slots.count(s.slots.partOf(int(h.box().hashSlot-1)), expiringHashes, -1)
+	if d := (deadline{at, h}); s.reverting() || s.hashes.remove(s.undo(), d) || s.parked.remove(s.undo(), d) {
+		s.countExpiringHash(h, -1)
+	}
+}
+
+func (s *store) countExpiringHash(h *header, n int) {
+	if s.bySlot {
+		s.slots.count(s.slots.partOf(int(h.box().hashSlot-1)), expiringHashes, n)
 	}
 }
 

@@ -19,6 +19,7 @@ type Indexes struct {
 	definitions map[string]*IndexDefinition
 	aliases     map[string]string
 	version     uint64
+	onUndo      func(revert func(), bytes int) // see willChange
 }
 
 // Indexes returns the definitions of search indexes.
@@ -48,6 +49,7 @@ func (x *Indexes) All() []*IndexDefinition {
 
 // Put adds or replaces a definition.
 func (x *Indexes) Put(d *IndexDefinition) {
+	x.willChange()
 	if x.definitions == nil {
 		x.definitions = map[string]*IndexDefinition{}
 	}
@@ -57,6 +59,7 @@ func (x *Indexes) Put(d *IndexDefinition) {
 
 // Delete removes a definition and its aliases.
 func (x *Indexes) Delete(name string) {
+	x.willChange()
 	delete(x.definitions, name)
 	maps.DeleteFunc(x.aliases, func(_, target string) bool { return target == name })
 	x.version++
@@ -73,6 +76,7 @@ func (x *Indexes) Aliases() []string { return slices.Sorted(maps.Keys(x.aliases)
 
 // SetAlias adds or redirects an alias.
 func (x *Indexes) SetAlias(alias, name string) {
+	x.willChange()
 	if x.aliases == nil {
 		x.aliases = map[string]string{}
 	}
@@ -80,7 +84,10 @@ func (x *Indexes) SetAlias(alias, name string) {
 }
 
 // DeleteAlias removes an alias.
-func (x *Indexes) DeleteAlias(alias string) { delete(x.aliases, alias) }
+func (x *Indexes) DeleteAlias(alias string) {
+	x.willChange()
+	delete(x.aliases, alias)
+}
 
 // SetIndexMemory sets the bytes that the derived indexes take. They count in MemoryUsed.
 func (ks *Keyspace) SetIndexMemory(bytes int64) { ks.indexMemory = bytes }

@@ -52,9 +52,15 @@ func (ks *Keyspace) HasJSON() (has bool) {
 func (j *JSON) Root() jsondoc.Value { return j.root }
 
 // Edit lets fn change the document, and accounts for its memory.
-func (j *JSON) Edit(fn func(root *jsondoc.Value)) {
-	j.willChange()
-	fn(&j.root)
+func (j *JSON) Edit(fn func(root jsondoc.Editor)) {
+	j.detachReader()
+	editor, before := jsondoc.Editor{Value: &j.root}, j.root
+	if u := j.willChange(); u != nil {
+		editor.Log = jsonLog{u}
+	}
+	if fn(editor); j.root != before {
+		j.cover()
+	}
 	j.reckon()
 }
 

@@ -115,8 +115,10 @@ const maxGrown = 1 << 20
 
 // Keyspace is the data of one node. See the package comment for its rules.
 type Keyspace struct {
-	cfg Config // first, see box.keyspace
-	dbs []*DB
+	cfg Config // first, see Config.keyspace
+	// recording is undo while that is open, else nil.
+	recording, undo *Undo
+	dbs             []*DB
 	// detached accounts for objects that are in no database.
 	detached  account
 	libraries library.Set
@@ -219,6 +221,9 @@ func (ks *Keyspace) NewDB() *DB { return &DB{id: -1, ks: ks, store: ks.newHeapSt
 
 // Swap exchanges the contents of databases i and j in constant time (SWAPDB).
 func (ks *Keyspace) Swap(i, j int) {
+	if u := ks.recording; u != nil {
+		u.add(func() { ks.Swap(i, j) }, 0)
+	}
 	a, b := ks.dbs[i], ks.dbs[j]
 	a.store, b.store = b.store, a.store
 }
@@ -244,7 +249,11 @@ func (ks *Keyspace) Len() int {
 
 // Reclaim makes the memory of records that were deleted or replaced before usable
 // again. Nobody may hold a slice of one any more: see the package comment.
-func (ks *Keyspace) Reclaim() { ks.pool.Reclaim() }
+func (ks *Keyspace) Reclaim() {
+	if ks.recording == nil {
+		ks.pool.Reclaim()
+	}
+}
 
 // Surplus takes up to most bytes of memory that is not used any more out of the
 // Keyspace, to be given back to the system without the lock.
@@ -259,6 +268,9 @@ func (ks *Keyspace) ArenaStats() arena.Stats { return ks.pool.Stats() }
 // Nobody may hold a slice of a record any more. It is idempotent, and the
 // Keyspace can be filled again.
 func (ks *Keyspace) Close() {
+	if u := ks.recording; u != nil {
+		u.Commit()
+	}
 	ks.setExempt(nil)
 	ks.FlushAll()
 	ks.libraries.Clear()

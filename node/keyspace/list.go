@@ -85,9 +85,16 @@ func (l *List) set(nd *listNode, b []byte, n int) {
 	nd.b, nd.n, nd.plain = b, n, nd.plain && n > 0
 }
 
+// replace is set with a step in the undo log. The former bytes must stay intact.
+func (l *List) replace(nd *listNode, b []byte, n int) {
+	l.nodeWillChange(nd, nodeReplaced)
+	l.set(nd, b, n)
+}
+
 // splice replaces what node nd has at [from:to] by an entry, which may be empty, and
 // changes its number of elements by more.
 func (l *List) splice(nd *listNode, from, to int, entry []byte, more int) {
+	l.willSplice(nd, from, to, len(entry))
 	l.set(nd, splice(nd.b, from, to, entry), nd.n+more)
 }
 
@@ -116,7 +123,10 @@ func (l *List) push(front bool, element []byte) {
 			if !front {
 				last = l.node(i - 1)
 			}
-			l.set(last, exactly(last.b), last.n)
+			if !last.plain {
+				l.willSplice(last, 0, 0, 0)
+				l.set(last, exactly(last.b), last.n)
+			}
 		}
 	}
 	nd := l.node(i)
@@ -130,7 +140,7 @@ func (l *List) push(front bool, element []byte) {
 // insertInto puts element into nd at offset at. For a large one nd is empty.
 func (l *List) insertInto(nd *listNode, at int, element []byte) {
 	if len(element) >= large.From {
-		l.set(nd, large.Keep(element, allocSize(len(element))), 1)
+		l.replace(nd, large.Keep(element, allocSize(len(element))), 1)
 		nd.plain = true
 		return
 	}
@@ -139,7 +149,12 @@ func (l *List) insertInto(nd *listNode, at int, element []byte) {
 }
 
 // newNode makes an empty node i of a quicklist.
-func (l *List) newNode(i int) *listNode { return l.quick.insert(i) }
+func (l *List) newNode(i int) *listNode {
+	if u := l.willChange(); u != nil {
+		u.nodeSteps.push(u, nodeStep{l: l, node: uint32(i), change: nodeInserted})
+	}
+	return l.quick.insert(i)
+}
 
 // Drop removes the n elements at the front or the back; there are so many.
 func (l *List) Drop(front bool, n int) {
@@ -172,10 +187,13 @@ func (l *List) Drop(front bool, n int) {
 // removeNode removes node i with its elements.
 func (l *List) removeNode(i int) {
 	nd := l.node(i)
-	l.set(nd, nil, 0)
-	if l.quick != nil {
-		l.quick.remove(i)
+	if l.quick == nil {
+		l.replace(nd, nil, 0)
+		return
 	}
+	l.nodeWillChange(nd, nodeRemoved)
+	l.set(nd, nil, 0)
+	l.quick.remove(i)
 }
 
 // Trim keeps n elements from start on.
@@ -224,7 +242,7 @@ func (l *List) Set(i int, element []byte) {
 	nd := l.node(p.node)
 	switch {
 	case nd.n == 1:
-		l.set(nd, nil, 0)
+		l.replace(nd, nil, 0)
 		l.insertInto(nd, 0, element)
 	case len(element) >= large.From:
 		l.splice(nd, p.at, nd.next(p.at), nil, -1)
@@ -285,7 +303,7 @@ func (l *List) Remove(count int, element []byte) int {
 		removed += n
 		left -= n
 		if nd.n == 0 && l.quick != nil {
-			l.quick.remove(i)
+			l.removeNode(i)
 			continue
 		}
 		i++
@@ -305,6 +323,9 @@ func (l *List) removeFrom(nd *listNode, entry sought, skip *int, most int) (n in
 			if *skip > 0 {
 				*skip--
 			} else {
+				if n == 0 {
+					l.willRemoveFrom(nd, entry, at)
+				}
 				kept += copy(nd.b[kept:], nd.b[from:at])
 				from = next
 				n++

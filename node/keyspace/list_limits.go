@@ -59,14 +59,19 @@ func (l *List) growing(elements ...[]byte) {
 	if !l.beyondLimit(size, l.one.n+len(elements)) {
 		return
 	}
-	one := l.one
-	l.one = listNode{}
-	l.quick = &quicklist{count: one.n}
-	if one.n > 0 {
-		*l.newNode(0) = one
-		return
+	l.willChange()
+	if l.asQuicklist().count == 0 {
+		l.removeNode(0)
 	}
-	l.blobs -= int64(allocSize(cap(one.b)))
+}
+
+// asQuicklist makes a listpack a quicklist of one node, even if that is empty.
+func (l *List) asQuicklist() *quicklist {
+	if l.quick == nil {
+		l.quick = &quicklist{count: l.one.n}
+		*l.quick.insert(0), l.one = l.one, listNode{}
+	}
+	return l.quick
 }
 
 // shrunk makes a quicklist of one node a listpack again once that is half as large as
@@ -87,6 +92,7 @@ func (l *List) settleForm(part int) {
 	}
 	size, count := listLimits(l.home.cfg.ListMaxListpackSize)
 	if nd := *l.node(0); nd.size() <= size/part && nd.n <= count/part {
+		l.willChange()
 		l.quick, l.one = nil, nd
 	}
 }
@@ -129,6 +135,7 @@ func (l *List) cut(p listPos) {
 	}
 	headNode := listNode{b: append(make([]byte, 0, allocSize(len(head))), head...), n: n}
 	tailNode := listNode{b: append(make([]byte, 0, allocSize(len(tail))), tail...), n: nd.n - n}
+	l.willSplice(nd, p.at, len(nd.b), 0)
 	l.set(nd, headNode.b, headNode.n)
 	added := l.newNode(p.node + 1)
 	l.set(added, tailNode.b, tailNode.n)
@@ -171,7 +178,7 @@ func (l *List) join(i int) bool {
 	if l.beyondLimit(a.size()+len(b.b), a.n+b.n) {
 		return false
 	}
-	l.set(a, splice(a.b, len(a.b), len(a.b), b.b), a.n+b.n)
+	l.splice(a, len(a.b), len(a.b), b.b, b.n)
 	l.removeNode(i + 1)
 	return true
 }

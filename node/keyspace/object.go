@@ -94,6 +94,7 @@ func (s *bigString) grow(n int) {
 	b := large.Make(n, allocSize(n+min(n, growStep)))
 	large.Copy(b, s.b)
 	s.b, s.flags = b, s.flags&^flagTwin
+	s.cover()
 	s.settle(s.weigh())
 }
 
@@ -102,5 +103,6 @@ func (s *bigString) grow(n int) {
 func (s *bigString) own() {
 	if s.flags&flagTwin != 0 || large.Shared(s.b) {
 		s.b, s.flags = large.Clone(s.b, cap(s.b)), s.flags&^flagTwin
+		s.cover()
 	}
 }

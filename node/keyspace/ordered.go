@@ -149,15 +149,6 @@ func (o *ordered[K, V]) split(c int) {
 	o.insertChunk(c+1, upper)
 }
 
-// del removes key and reports whether it was there.
-func (o *ordered[K, V]) del(key K) bool {
-	c, i, found := o.place(key)
-	if found {
-		o.delAt(c, i)
-	}
-	return found
-}
-
 func (o *ordered[K, V]) delAt(c, i int) {
 	o.n--
 	chunk := o.chunks[c]
@@ -255,5 +246,5 @@ func (o *ordered[K, V]) clone(total *int64, copyVal func(V) V) ordered[K, V] {
 	return c
 }
 
-// release takes the map off its owner's sum; it is not to be used any more.
-func (o *ordered[K, V]) release() { o.account(-int(o.mem)) }
+// release takes the map off its owner's sum; it is not to be used any more, but stays intact for a rollback.
+func (o *ordered[K, V]) release() { *o.total -= o.mem }

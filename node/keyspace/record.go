@@ -58,7 +58,7 @@ type box struct {
 	home   *account
 	size   int64 // bytes this object added to home
 	typ    Type
-	stored bool // home is the account of a store
+	state  boxState
 	// hashSlot is the key's hash slot plus one while its store has tables by slot, else 0.
 	hashSlot uint16
 	pairs    int32 // fields of a packed Hash, which stays in its allocation class by using this padding
@@ -66,14 +66,17 @@ type box struct {
 
 // store is the database's content that the object is in, or nil. A store begins with its account.
 func (b *box) store() *store {
-	if !b.stored {
+	if b.state&stored == 0 {
 		return nil
 	}
 	return (*store)(unsafe.Pointer(b.home))
 }
 
-// keyspace is the owner of an object that is, or has been, in a numbered database. A Keyspace begins with its Config.
-func (b *box) keyspace() *Keyspace { return (*Keyspace)(unsafe.Pointer(b.home.cfg)) }
+// keyspace is the owner of an object that is, or has been, in a numbered database.
+func (b *box) keyspace() *Keyspace { return b.home.cfg.keyspace() }
+
+// keyspace is the Keyspace that begins with this Config, which must not be a copy.
+func (c *Config) keyspace() *Keyspace { return (*Keyspace)(unsafe.Pointer(c)) }
 
 // stringBytes returns the bytes of s, which must not be changed.
 func stringBytes(s string) []byte { return unsafe.Slice(unsafe.StringData(s), len(s)) }

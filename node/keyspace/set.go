@@ -113,8 +113,9 @@ func (s *Set) Scan(cursor uint64, count int, fn func(member []byte)) (next uint6
 // Remove takes member out and reports whether it was there.
 func (s *Set) Remove(member []byte) bool {
 	s.memberWillChange(member)
+	u := s.willChange()
 	if s.members != nil {
-		found := s.members.del(member)
+		found := s.members.del(u, member)
 		s.reckon()
 		return found
 	}

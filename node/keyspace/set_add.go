@@ -5,6 +5,7 @@ import "slices"
 // Add puts member into the set and reports whether it is new.
 func (s *Set) Add(member []byte) (added bool) {
 	s.memberWillChange(member)
+	u := s.willChange()
 	cfg := s.home.cfg
 	if s.members == nil && s.width > 0 {
 		if v, ok := parseInt(member); ok {
@@ -24,7 +25,7 @@ func (s *Set) Add(member []byte) (added bool) {
 		}
 		s.toTable()
 	}
-	added = s.members.set(member, nil)
+	added = s.members.addMember(u, member)
 	s.reckon()
 	return added
 }
@@ -32,6 +33,7 @@ func (s *Set) Add(member []byte) (added bool) {
 // AddAll puts members, at least one, into the set and returns how many are new. As in
 // Redis 7.2 their number alone may decide the form, however many are there already.
 func (s *Set) AddAll(members [][]byte) (added int) {
+	s.willChange()
 	s.expect(members[0], len(members))
 	for _, m := range members {
 		if s.Add(m) {
@@ -103,7 +105,7 @@ func (s *Set) fewerThan(most int) bool { return int(s.n) < most }
 func (s *Set) toTable() {
 	m := &fields{account: account{cfg: s.home.cfg}}
 	s.Each(func(member []byte) bool {
-		m.set(member, nil)
+		m.addMember(nil, member)
 		return true
 	})
 	s.members, s.packed, s.n, s.width = m, nil, 0, 0
@@ -129,6 +131,7 @@ func (s *Set) toIntset() {
 
 // become takes over the content of c, which is in no database and of no use any more.
 func (s *Set) become(c *Set) {
+	s.cover()
 	s.packed, s.n, s.width, s.members = c.packed, c.n, c.width, c.members
 	s.reckon()
 }

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"math/rand/v2"
 	"strconv"
+	"unsafe"
 )
 
 // Random picks a member, each with the same probability; false when there is none. It is
@@ -91,7 +92,8 @@ const fewLeft = 5
 // PopRandom takes n members out, more than none and fewer than there are, every choice
 // equally likely, and returns them. The caller may keep them.
 func (s *Set) PopRandom(rng *rand.Rand, n int) [][]byte {
-	size := s.Len()
+	u, size := s.willChange(), s.Len()
+	u.reserve(n * int(unsafe.Sizeof(memberStep{})))
 	switch {
 	case s.members == nil:
 		return s.popCompact(newSelection(rng, n, size))
@@ -114,7 +116,7 @@ func (s *Set) PopRandom(rng *rand.Rand, n int) [][]byte {
 	}
 	for _, m := range popped {
 		s.memberWillChange(m)
-		s.members.del(m)
+		s.members.del(u, m)
 	}
 	s.reckon()
 	return popped
@@ -129,6 +131,7 @@ func (s *Set) popSparse(rng *rand.Rand, n int) [][]byte {
 		popped = append(popped, r.keyBytes())
 		s.members.remove(s.members.hashOf(r.keyBytes()), r)
 		s.members.drop(r)
+		s.undo().saveMember(s.members, r, nil)
 	}
 	s.reckon()
 	return popped

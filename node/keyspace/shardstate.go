@@ -41,6 +41,7 @@ func (ks *Keyspace) Ownership() *migration.State { return ks.shard.ownership }
 // SetOwnership replaces the ownership, and with it the slots that are hidden and frozen. A Keyspace
 // without Config.Slots keeps its keys by slot from then on.
 func (ks *Keyspace) SetOwnership(s *migration.State) {
+	ks.cannotUndo()
 	before := ks.shard.ownership
 	ks.shard.ownership = s
 	switch {

@@ -77,6 +77,10 @@ func (ks *Keyspace) divideBySlot() {
 	if ks.bySlot {
 		return
 	}
+	if u := ks.recording; u != nil && len(u.order) > 0 {
+		ks.cannotUndo()
+	}
+	defer ks.pauseUndo()()
 	ks.bySlot = true
 	for _, db := range ks.dbs {
 		keys, expires := db.keys, db.expires
@@ -113,6 +117,8 @@ func (st *slotTables) disown(hash uint64, h *header) {
 
 // keep takes the keys that a flush must leave from the store that it has replaced.
 func (db *DB) keep(old *store) {
+	u := db.undo()
+	defer db.ks.pauseUndo()() // a rollback drops the new store
 	for _, p := range old.slots.parts {
 		if p.class != hidden || db.ks.exempt.kept.Empty() {
 			continue
@@ -124,6 +130,8 @@ func (db *DB) keep(old *store) {
 			}
 			if !h.boxed() { // it is in the old arena
 				h = copyInline(db.arena, h.slice(0, h.inlineLen()))
+			} else if u != nil {
+				u.saveKept(old, h.box())
 			}
 			db.insertKey(hash, h)
 			db.admit(hash, h)

@@ -65,6 +65,7 @@ const (
 type slotTables struct {
 	index  [slot.Count]uint16 // the part of each slot
 	parts  []*part            // in no order
+	store  *store
 	chains *arena.Arena
 	seed   *HashSeed
 	total  tally

@@ -17,7 +17,7 @@ var allSlots = slot.Range{Last: slot.Count - 1}
 // slotTables returns the tables by slot, which a database has from its first key on.
 func (db *DB) slotTables() *slotTables {
 	if db.slots == nil {
-		db.slots = &slotTables{chains: db.chains, seed: db.cfg.HashSeed}
+		db.slots = &slotTables{store: db.store, chains: db.chains, seed: db.cfg.HashSeed}
 		db.slots.bytes[allKeys] = slotTablesSize
 		for _, r := range db.ks.exempt.runs(allSlots) {
 			db.slots.attach(db.slots.newPart(r, db.ks.exempt.class(r.First)))
@@ -76,6 +76,9 @@ func (st *slotTables) tally(p *part, sign int) {
 
 // recut replaces consecutive parts by parts with other ranges, and moves their keys there.
 func (st *slotTables) recut(old []*part, ranges []slot.Range, exempt *exemptSlots) {
+	if u := st.store.undo(); u != nil {
+		u.saveParts(st, old, ranges)
+	}
 	parts := make([]*part, len(ranges))
 	for i, r := range ranges {
 		keys := 0
@@ -114,7 +117,7 @@ func (st *slotTables) enter(hash uint64, h *header) {
 
 // grown divides the part of a new key if that has become too large.
 func (st *slotTables) grown(hash uint64, exempt *exemptSlots) {
-	if p := st.partOf(slotOf(hash)); p.counts[allKeys] > partMost && p.shared() {
+	if p := st.partOf(slotOf(hash)); p.counts[allKeys] > partMost && p.shared() && !st.store.reverting() {
 		st.recut([]*part{p}, st.halves(p), exempt)
 	}
 }
@@ -142,7 +145,7 @@ func (st *slotTables) halves(p *part) []slot.Range {
 // shrunk merges the part of a deleted key with its neighbors if they have become small.
 func (st *slotTables) shrunk(hash uint64, exempt *exemptSlots) {
 	p := st.partOf(slotOf(hash))
-	if p.counts[allKeys] > partMerged/2 {
+	if p.counts[allKeys] > partMerged/2 || st.store.reverting() {
 		return
 	}
 	if p.First > 0 {

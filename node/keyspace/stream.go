@@ -69,6 +69,7 @@ func (s *Stream) EntriesAdded() uint64 { return s.added }
 // SetLastID, SetMaxDeletedID and SetEntriesAdded set what the stream remembers beside
 // its entries (XSETID). The caller has compared them with those.
 func (s *Stream) SetLastID(id StreamID) {
+	s.willChange()
 	if id.Less(s.lastID) { // IDs of removed entries, which the indexes omit, may be added again
 		s.EachGroup(func(g *StreamGroup) bool {
 			g.dropClaimIndex()
@@ -80,10 +81,16 @@ func (s *Stream) SetLastID(id StreamID) {
 }
 
 // SetMaxDeletedID sets MaxDeletedID; see SetLastID.
-func (s *Stream) SetMaxDeletedID(id StreamID) { s.maxDeleted = id }
+func (s *Stream) SetMaxDeletedID(id StreamID) {
+	s.willChange()
+	s.maxDeleted = id
+}
 
 // SetEntriesAdded sets EntriesAdded; see SetLastID.
-func (s *Stream) SetEntriesAdded(n uint64) { s.added = n }
+func (s *Stream) SetEntriesAdded(n uint64) {
+	s.willChange()
+	s.added = n
+}
 
 // Blocks is the number of blocks, which is Redis's number of keys in the radix tree
 // of a stream.
@@ -107,7 +114,11 @@ func (s *Stream) AddPacked(id StreamID, args [][]byte, packed *PackedEntry) erro
 		return ErrStreamSize
 	}
 	s.willAdd(id)
+	u := s.willChange()
 	master, block, ok := s.blocks.last()
+	if ok {
+		s.blockWillChange(master, *block)
+	}
 	if ok && s.full(*block, size) {
 		s.replaceBlock(block, block.shrunk())
 		ok = false
@@ -120,7 +131,7 @@ func (s *Stream) AddPacked(id StreamID, args [][]byte, packed *PackedEntry) erro
 			packed = PackEntry(args)
 		}
 		s.parts += int64(allocSize(cap(packed.block)))
-		s.blocks.set(id, packed.block)
+		s.blocks.put(u, id, packed.block)
 	}
 	s.length++
 	s.added++
@@ -154,9 +165,10 @@ func (s *Stream) replaceBlock(block *streamBlock, b streamBlock) {
 }
 
 func (s *Stream) removeBlock(master StreamID) {
+	u := s.willChange()
 	if block := s.blocks.get(master); block != nil {
 		s.parts -= int64(allocSize(cap(*block)))
-		s.blocks.del(master)
+		s.blocks.remove(u, master)
 	}
 }
 

@@ -38,6 +38,7 @@ func (g *StreamGroup) visible(p *StreamPending) (StreamPending, *StreamConsumer)
 
 // Release makes an entry pending for no consumer, after all entries that were released before.
 func (g *StreamGroup) Release(id StreamID, count int64) {
+	g.willChange()
 	g.releases++
 	g.put(id, StreamPending{math.MinInt64 + g.releases, count, noConsumer})
 }
@@ -73,13 +74,16 @@ func (g *StreamGroup) deliveries(wanted func(*StreamPending) bool) (all []delive
 // false: first the released ones, then the others by the time of their delivery and by ID. fn must
 // not change the group. The first call takes time and memory for an index of all pending entries.
 func (g *StreamGroup) EachClaimable(fn func(id StreamID, p StreamPending) bool) {
-	s := g.stream
+	s, u := g.stream, g.willChange()
 	if g.byTime == nil {
 		index := newOrdered[delivery, struct{}](compareDeliveries, &s.parts)
 		for _, d := range g.deliveries(func(*StreamPending) bool { return true }) {
 			index.set(d, struct{}{})
 		}
 		g.byTime = &index
+		if u != nil {
+			u.inserted += int(index.mem)
+		}
 		s.parts += claimIndexSize()
 	}
 	var deleted []delivery
@@ -94,7 +98,7 @@ func (g *StreamGroup) EachClaimable(fn func(id StreamID, p StreamPending) bool) 
 		return true
 	})
 	for _, d := range deleted {
-		g.byTime.del(d) // so that each is skipped only once
+		g.byTime.remove(u, d) // so that each is skipped only once
 	}
 	s.reckon()
 }
@@ -103,6 +107,9 @@ func claimIndexSize() int64 { return int64(allocSize(int(unsafe.Sizeof(claimInde
 
 func (g *StreamGroup) dropClaimIndex() {
 	if g.byTime != nil {
+		if u := g.willChange(); u != nil {
+			u.retain(int(g.byTime.mem))
+		}
 		g.byTime.release()
 		g.byTime = nil
 		g.stream.parts -= claimIndexSize()

@@ -41,14 +41,19 @@ func (g *StreamGroup) EachConsumer(fn func(c *StreamConsumer) bool) {
 }
 
 // CreateConsumer makes a consumer that was seen at nowMs. It returns false when there
-// is one of that name.
+// is one of that name. A caller that changes the times of a consumer gets it from here, so that they can be undone.
 func (g *StreamGroup) CreateConsumer(name []byte, nowMs int64) (*StreamConsumer, bool) {
+	u := g.stream.willChange()
 	if c := g.Consumer(name); c != nil {
+		if u != nil {
+			u.consumers.push(u, consumerImage{c, c.SeenTime, c.ActiveTime})
+		}
 		return c, false
 	}
 	s := g.stream
 	c := &StreamConsumer{SeenTime: nowMs, ActiveTime: NeverActive, name: bytes.Clone(name)}
 	c.pending = newOrdered[StreamID, struct{}](StreamID.Compare, &s.parts)
+	u.saveNumbers(g, c, false)
 	s.parts -= g.own()
 	if last := len(g.free) - 1; last >= 0 {
 		c.number = g.free[last]
@@ -59,7 +64,7 @@ func (g *StreamGroup) CreateConsumer(name []byte, nowMs int64) (*StreamConsumer,
 		g.numbers = append(g.numbers, c)
 	}
 	s.parts += g.own() + c.own()
-	g.consumers.set(c.name, c)
+	g.consumers.put(u, c.name, c)
 	s.reckon()
 	return c, true
 }
@@ -78,11 +83,14 @@ func (g *StreamGroup) DeleteConsumer(name []byte) (pending int, found bool) {
 	}
 	s := g.stream
 	pending = c.pending.n
+	u := s.willChange()
+	u.reserve(pending * int(unsafe.Sizeof(orderedStep[StreamID, StreamPending]{})))
+	u.saveNumbers(g, c, true)
 	c.EachPending(StreamID{}, func(id StreamID) bool {
 		g.remove(id)
 		return true
 	})
-	g.consumers.del(name)
+	g.consumers.remove(u, name)
 	c.pending.release()
 	s.parts -= g.own() + c.own()
 	g.numbers[c.number] = nil

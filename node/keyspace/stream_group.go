@@ -57,11 +57,12 @@ func (s *Stream) CreateGroup(name []byte, last StreamID, read int64) (*StreamGro
 	if g := s.Group(name); g != nil {
 		return g, false
 	}
+	u := s.willChange()
 	g := &StreamGroup{stream: s, name: bytes.Clone(name), lastID: last, read: read}
 	g.pending = newOrdered[StreamID, StreamPending](StreamID.Compare, &s.parts)
 	g.consumers = newOrdered[[]byte, *StreamConsumer](bytes.Compare, &s.parts)
 	s.parts += g.own()
-	s.groups.set(g.name, g)
+	s.groups.put(u, g.name, g)
 	s.reckon()
 	return g, true
 }
@@ -80,7 +81,8 @@ func (s *Stream) DestroyGroup(name []byte) bool {
 		return false
 	}
 	g.willBeDestroyed()
-	s.groups.del(name)
+	u := s.willChange()
+	s.groups.remove(u, name)
 	g.EachConsumer(func(c *StreamConsumer) bool {
 		c.pending.release()
 		s.parts -= c.own()
@@ -105,7 +107,10 @@ func (g *StreamGroup) LastID() StreamID { return g.lastID }
 func (g *StreamGroup) EntriesRead() int64 { return g.read }
 
 // SetLastID sets LastID and EntriesRead (XGROUP SETID).
-func (g *StreamGroup) SetLastID(id StreamID, read int64) { g.lastID, g.read = id, read }
+func (g *StreamGroup) SetLastID(id StreamID, read int64) {
+	g.willChange()
+	g.lastID, g.read = id, read
+}
 
 // PendingLen is the number of pending entries.
 func (g *StreamGroup) PendingLen() int { return g.pending.n }
@@ -144,7 +149,9 @@ func (g *StreamGroup) Assign(id StreamID, c *StreamConsumer, time, count int64) 
 
 // put stores a pending entry, in place of any of that ID.
 func (g *StreamGroup) put(id StreamID, p StreamPending) {
+	g.stream.undo().reserve(0)
 	g.pendingWillChange(id)
+	u := g.willChange()
 	old := g.pending.get(id)
 	if old == nil || old.consumer != p.consumer {
 		if old != nil {
@@ -153,43 +160,46 @@ func (g *StreamGroup) put(id StreamID, p StreamPending) {
 		if p.consumer == noConsumer {
 			g.released++
 		} else {
-			g.numbers[p.consumer].pending.set(id, struct{}{})
+			g.numbers[p.consumer].pending.put(u, id, struct{}{})
 		}
 	}
 	if g.byTime != nil {
 		if old != nil {
-			g.byTime.del(delivery{old.Time, id})
+			g.byTime.remove(u, delivery{old.Time, id})
 		}
-		g.byTime.set(delivery{p.Time, id}, struct{}{})
+		g.byTime.put(u, delivery{p.Time, id}, struct{}{})
 	}
-	if old != nil {
+	if old != nil && u == nil {
 		*old = p
 	} else {
-		g.pending.set(id, p)
+		g.pending.put(u, id, p)
 	}
 	g.stream.reckon()
 }
 
 // disown takes a pending entry from its consumer, or from the released ones.
 func (g *StreamGroup) disown(id StreamID, consumer uint32) {
+	u := g.willChange()
 	if consumer == noConsumer {
 		g.released--
 	} else {
-		g.numbers[consumer].pending.del(id)
+		g.numbers[consumer].pending.remove(u, id)
 	}
 }
 
 // remove deletes a pending entry everywhere but at its consumer.
 func (g *StreamGroup) remove(id StreamID) {
 	g.pendingWillChange(id)
+	u := g.willChange()
 	if g.byTime != nil {
-		g.byTime.del(delivery{g.pending.get(id).Time, id})
+		g.byTime.remove(u, delivery{g.pending.get(id).Time, id})
 	}
-	g.pending.del(id)
+	g.pending.remove(u, id)
 }
 
 // Ack makes an entry pending no longer and reports whether it was.
 func (g *StreamGroup) Ack(id StreamID) bool {
+	g.stream.undo().reserve(0)
 	p := g.pending.get(id)
 	if p == nil {
 		return false

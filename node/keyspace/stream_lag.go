@@ -6,6 +6,7 @@ func (g *StreamGroup) Delivered(id StreamID) {
 	if !g.lastID.Less(id) {
 		return
 	}
+	g.willChange()
 	s := g.stream
 	switch {
 	case g.read != UnknownEntriesRead && !g.lastID.Less(s.first) && !s.deletedFrom(g.lastID):

@@ -70,6 +70,7 @@ func (ps *streamProducers) expired(r *producerRecord, nowMs uint64) bool {
 }
 
 func (s *Stream) producersForWrite() *streamProducers {
+	s.willChange()
 	if s.producers == nil {
 		s.producers = &streamProducers{
 			limits: DefaultProducerLimits(),
@@ -137,6 +138,7 @@ func (s *Stream) SetProducerLimits(l ProducerLimits) (changed bool) {
 // ForgetProducers removes all records.
 func (s *Stream) ForgetProducers() {
 	for ps := s.producers; ps != nil && ps.byAge.n > 0; {
+		s.undo().reserve(0)
 		r, _, _ := ps.byAge.last()
 		s.forget(r)
 	}
@@ -183,6 +185,7 @@ func (s *Stream) Recorded(pid, iid []byte, nowMs uint64) (StreamID, bool) {
 // Record remembers that a producer has added an entry under an idempotent ID, in place of any earlier
 // record of that. Beyond ProducerLimits.Records, the producer's record with the lowest ID is removed.
 func (s *Stream) Record(pid, iid []byte, id StreamID) {
+	u := s.willChange()
 	if old := s.record(pid, iid); old != nil {
 		s.forget(old)
 	}
@@ -196,14 +199,14 @@ func (s *Stream) Record(pid, iid []byte, id StreamID) {
 			byIID: newOrdered[[]byte, *producerRecord](bytes.Compare, &s.parts),
 			byAge: newOrdered[*producerRecord, struct{}](compareRecords, &s.parts),
 		}
-		ps.byName.set(p.name, p)
+		ps.byName.put(u, p.name, p)
 		s.parts += p.own()
 	}
 	r := &producerRecord{id: id, iid: bytes.Clone(iid), of: p}
 	s.parts += r.own()
-	ps.byAge.set(r, struct{}{})
-	p.byAge.set(r, struct{}{})
-	p.byIID.set(r.iid, r)
+	ps.byAge.put(u, r, struct{}{})
+	p.byAge.put(u, r, struct{}{})
+	p.byIID.put(u, r.iid, r)
 	ps.stats.Added++
 	if int64(p.byAge.n) > ps.limits.Records {
 		oldest, _, _ := p.byAge.first()
@@ -213,13 +216,14 @@ func (s *Stream) Record(pid, iid []byte, id StreamID) {
 }
 
 func (s *Stream) forget(r *producerRecord) {
+	u := s.willChange()
 	ps, p := s.producers, r.of
-	ps.byAge.del(r)
-	p.byAge.del(r)
-	p.byIID.del(r.iid)
+	ps.byAge.remove(u, r)
+	p.byAge.remove(u, r)
+	p.byIID.remove(u, r.iid)
 	s.parts -= r.own()
 	if p.byAge.n == 0 { // its maps hold no memory now
-		ps.byName.del(p.name)
+		ps.byName.remove(u, p.name)
 		s.parts -= p.own()
 	}
 }

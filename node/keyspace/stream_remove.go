@@ -30,8 +30,9 @@ func (s *Stream) Delete(id StreamID) bool {
 	if live, deleted := block.counts(); live == 1 {
 		s.removeBlock(master)
 	} else {
+		s.blockWillChange(master, *block)
 		block.own()
-		block.markDeleted(start)
+		s.markDeleted(master, *block, start)
 		s.replaceBlock(block, block.setCounts(live-1, deleted+1))
 	}
 	s.length--
@@ -114,6 +115,8 @@ func (s *Stream) wholeBlockGoes(t StreamTrim, master StreamID, b streamBlock, li
 // trimBlock marks the entries at the beginning of a block that have to go, and of which goes
 // says so unless it is nil.
 func (s *Stream) trimBlock(t StreamTrim, master StreamID, block *streamBlock, goes func(StreamID) bool) (removed int64) {
+	s.undo().reserve(0)
+	s.blockWillChange(master, *block)
 	block.own()
 	r := block.reader(master)
 	r.each(func(e *StreamEntry) bool {
@@ -125,7 +128,7 @@ func (s *Stream) trimBlock(t StreamTrim, master StreamID, block *streamBlock, go
 		}
 		if !e.deleted && (goes == nil || goes(e.ID)) {
 			s.willRemove(e)
-			block.markDeleted(e.start)
+			s.markDeleted(master, *block, e.start)
 			s.length--
 			removed++
 		}

@@ -65,6 +65,7 @@ func (db *DB) AdoptString(key, val []byte, form StringForm) {
 func (db *DB) setString(hash uint64, slot **header, key, val []byte, at int64, flags uint8) {
 	if slot != nil && len(val) <= inlineMax {
 		if h := *slot; !h.boxed() && h.fitsInPlace(len(val), at) {
+			db.recordWillChange(hash, h)
 			db.indexExpire(hash, h, at)
 			copy(h.setTail(flags, h.keyEnd(), len(val), at), val)
 			if !db.ks.cfg.LFU {
@@ -188,12 +189,13 @@ func (db *DB) SetRange(key []byte, off int, val []byte) (int, error) {
 		}
 		return len(ref.Str()), nil
 	}
-	v, err := db.StringForWrite(key, off+len(val))
+	p, err := db.PatchString(key, off+len(val))
 	if err != nil {
 		return 0, err
 	}
-	large.Copy(v[off:], val)
-	return len(v), nil
+	p.WillWrite(off, off+len(val))
+	large.Copy(p.Bytes[off:], val)
+	return len(p.Bytes), nil
 }
 
 // StringForWrite returns the string at key to be changed in place, made when absent
@@ -201,18 +203,44 @@ func (db *DB) SetRange(key []byte, off int, val []byte) (int, error) {
 // mutation. The string is raw from now on, its expiry stays. ErrWrongType as
 // AppendString.
 func (db *DB) StringForWrite(key []byte, size int) ([]byte, error) {
+	p, err := db.PatchString(key, size)
+	if p.long != nil {
+		p.WillWrite(0, len(p.Bytes))
+		p.long.cover()
+	}
+	return p.Bytes, err
+}
+
+// StringPatch is a string of which parts are changed in place.
+type StringPatch struct {
+	Bytes []byte
+	long  *bigString // nil for a string that was inline, which an undo log copies whole
+}
+
+// WillWrite must precede a change of Bytes[from:to].
+func (p StringPatch) WillWrite(from, to int) {
+	if p.long != nil && p.long.undo() != nil {
+		p.long.undo().saveBytes(p.Bytes[from:to])
+	}
+}
+
+// PatchString is StringForWrite for a caller that announces which bytes it changes, so that an undo log copies only those.
+func (db *DB) PatchString(key []byte, size int) (p StringPatch, err error) {
 	hash, slot := db.find(key)
 	if slot == nil {
 		db.setString(hash, nil, key, nil, NoExpire, flagRaw)
 		_, slot = db.find(key)
 	}
 	if (*slot).typ() != TypeString {
-		return nil, ErrWrongType
+		return p, ErrWrongType
 	}
 	if h := *slot; h.boxed() {
-		h.bigString().own()
+		p.long = h.bigString()
+		p.long.willChange()
+		p.long.own()
 	}
-	return db.growString(hash, slot, max(size, len((*slot).str()))), nil
+	p.Bytes = db.growString(hash, slot, max(size, len((*slot).str())))
+	return p, nil
 }
 
 // growString sets the length of the string in slot to n, which is not shorter, and
@@ -222,11 +250,13 @@ func (db *DB) growString(hash uint64, slot **header, n int) []byte {
 	at := h.expireAt()
 	if h.boxed() {
 		s := h.bigString()
+		s.willChange()
 		s.flags = s.flags&^flagText | flagRaw
 		s.grow(n)
 		return s.b
 	}
 	if n <= inlineMax && h.fitsInPlace(n, at) {
+		db.recordWillChange(hash, h)
 		return h.resize(flagRaw, n, at)
 	}
 	if inlineFits(db.arena, h.keyBytes(), n, at) {

@@ -106,14 +106,19 @@ func (t *table) find(hash uint64, key []byte) **header {
 // insert adds a record whose key is not in the table. All hashes of a table must be of one seed.
 func (t *table) insert(seed *HashSeed, hash uint64, h *header) {
 	if t.n == 0 {
-		t.segments = [][]bucket{t.newBuckets(1)}
-		t.n, t.mask = 1, 1
+		t.start()
 	}
 	t.push(t.bucketOf(hash), tagOf(hash), h)
 	t.count++
 	if 2*t.count > growLoad*int(t.n) && (!t.tight || t.n < t.capacity() || 2*t.count > tightLoad*int(t.n)) {
 		t.split(seed)
 	}
+}
+
+// start gives a table its first bucket.
+func (t *table) start() {
+	t.segments = [][]bucket{t.newBuckets(1)}
+	t.n, t.mask = 1, 1
 }
 
 // push appends a record to the chain that begins with b.
@@ -225,8 +230,12 @@ func (t *table) capacity() uint64 {
 
 // resizeLast gives the last segment of a tight table room for at least n buckets, or its full size.
 func (t *table) resizeLast(n uint64) {
-	last := &t.segments[len(t.segments)-1]
-	if size := min(allocSize(int(n)*bucketSize)/bucketSize, segmentBuckets); size != len(*last) {
+	t.setLast(min(allocSize(int(n)*bucketSize)/bucketSize, segmentBuckets))
+}
+
+// setLast gives the last segment room for exactly size buckets.
+func (t *table) setLast(size int) {
+	if last := &t.segments[len(t.segments)-1]; size != len(*last) {
 		old := *last
 		*last = t.newBuckets(size)
 		copy(*last, old)

@@ -108,6 +108,7 @@ func (z *ZSet) At(rank int) (member []byte, score float64) {
 // is new.
 func (z *ZSet) Set(member []byte, score float64) (added bool) {
 	z.memberWillChange(member)
+	u := z.willChange()
 	if score == 0 {
 		score = 0 // not negative
 	}
@@ -132,7 +133,7 @@ func (z *ZSet) Set(member []byte, score float64) (added bool) {
 		}
 		z.convert()
 	}
-	added = z.large.set(member, score)
+	added = z.large.set(u, member, score)
 	z.reckon()
 	return added
 }
@@ -140,12 +141,13 @@ func (z *ZSet) Set(member []byte, score float64) (added bool) {
 // Del removes a member and reports whether it was there.
 func (z *ZSet) Del(member []byte) bool {
 	z.memberWillChange(member)
+	u := z.willChange()
 	if z.large != nil {
 		slot := z.large.find(z.large.hashOf(member), member)
 		if slot == nil {
 			return false
 		}
-		z.large.del(*slot)
+		z.large.del(u, *slot)
 		z.reckon()
 		return true
 	}
@@ -160,6 +162,7 @@ func (z *ZSet) Del(member []byte) bool {
 
 // DelRange removes count members from a rank on; there must be as many.
 func (z *ZSet) DelRange(rank, count int) {
+	u := z.willChange()
 	if z.large == nil {
 		from := zpackedSkip(z.packed, rank)
 		to := from + zpackedSkip(z.packed[from:], count)
@@ -168,6 +171,7 @@ func (z *ZSet) DelRange(rank, count int) {
 		z.reckon()
 		return
 	}
+	u.reserve(count * int(unsafe.Sizeof(zMemberStep{})))
 	records := make([]*zrecord, 0, count)
 	z.large.tree.each(rank, count, false, func(_ float64, r *zrecord) bool {
 		records = append(records, r)
@@ -175,7 +179,7 @@ func (z *ZSet) DelRange(rank, count int) {
 	})
 	for _, r := range records {
 		z.memberWillChange(r.keyBytes())
-		z.large.del(r)
+		z.large.del(u, r)
 	}
 	z.reckon()
 }
@@ -232,6 +236,7 @@ func (z *ZSet) Scan(cursor uint64, count int, fn func(member []byte, score float
 // Unpack makes the form skiplist, whatever the limits of Config.
 func (z *ZSet) Unpack() {
 	if z.large == nil {
+		z.willChange()
 		z.convert()
 	}
 }
@@ -240,7 +245,7 @@ func (z *ZSet) Unpack() {
 func (z *ZSet) convert() {
 	l := &largeZSet{account: account{cfg: z.home.cfg}}
 	z.Each(func(member []byte, score float64) bool {
-		l.set(member, score)
+		l.set(nil, member, score)
 		return true
 	})
 	z.large, z.packed, z.n = l, nil, 0
@@ -287,18 +292,22 @@ func setScore(r *zrecord, score float64) {
 	binary.LittleEndian.PutUint64(r.str(), math.Float64bits(score))
 }
 
-func (l *largeZSet) set(member []byte, score float64) (added bool) {
+func (l *largeZSet) set(u *Undo, member []byte, score float64) (added bool) {
 	hash := l.hashOf(member)
 	slot := l.find(hash, member)
 	if slot == nil {
-		l.tree.insert(score, l.add(hash, member, score))
+		r := l.add(hash, member, score)
+		u.saveZMember(l, zMemberStep{record: r, inserted: true, inTable: true})
+		l.tree.insert(u, score, r)
 		return true
 	}
 	r := *slot
 	if old := scoreOf(r); old != score {
-		l.tree.remove(old, r)
+		u.saveZMember(l, zMemberStep{record: r})
+		l.tree.remove(u, old, r)
 		setScore(r, score)
-		l.tree.insert(score, r)
+		u.saveZMember(l, zMemberStep{record: r, inserted: true})
+		l.tree.insert(u, score, r)
 	}
 	return false
 }
@@ -311,8 +320,9 @@ func (l *largeZSet) add(hash uint64, member []byte, score float64) *zrecord {
 	return r
 }
 
-func (l *largeZSet) del(r *zrecord) {
-	l.tree.remove(scoreOf(r), r)
+func (l *largeZSet) del(u *Undo, r *zrecord) {
+	u.saveZMember(l, zMemberStep{record: r, inTable: true})
+	l.tree.remove(u, scoreOf(r), r)
 	l.table.remove(l.hashOf(r.keyBytes()), r)
 	l.mem -= r.weight()
 }

@@ -71,7 +71,7 @@ func (r *zRun) build(t *zTree) {
 		t.root = level[0]
 	}
 	for _, m := range r.others {
-		t.insert(scoreOf(m), m)
+		t.insert(nil, scoreOf(m), m)
 	}
 	*r = zRun{}
 }

@@ -173,13 +173,13 @@ func (t *zTree) forget(n *zNode) {
 	}
 }
 
-// insert adds a member that is not in the tree.
-func (t *zTree) insert(score float64, r *zrecord) {
+// insert adds a member that is not in the tree. Like remove, it follows u.saveZMember.
+func (t *zTree) insert(u *Undo, score float64, r *zrecord) {
 	if t.root == nil {
 		t.root = t.newNode(false)
 	}
 	b := zBeforeEntry(score, r.keyBytes())
-	right := t.insertInto(t.root, &b, r)
+	right := t.insertInto(u, t.root, &b, r)
 	if right == nil {
 		return
 	}
@@ -199,23 +199,30 @@ func (n *zNode) adopt(i int, child *zNode) {
 
 // insertInto inserts below n, and returns the node that has to follow n when n had
 // to be split for it.
-func (t *zTree) insertInto(n *zNode, b *ZBound, r *zrecord) (right *zNode) {
+func (t *zTree) insertInto(u *Undo, n *zNode, b *ZBound, r *zrecord) (right *zNode) {
 	if n.kids == nil {
-		into, i, right := t.makeRoom(n, n.before(b))
+		at := n.before(b)
+		u.saveTreeIndex(at)
+		into, i, right := t.makeRoom(u, n, at)
+		if right != nil {
+			u.saveTree(treeStep{change: entryOpened, node: into, i: uint8(i)})
+		}
 		into.open(i)
 		into.set(i, b.score, r)
 		return right
 	}
 	i := n.childOf(b)
 	child := n.kids[i].node
-	split := t.insertInto(child, b, r)
+	split := t.insertInto(u, child, b, r)
+	u.saveTreeIndex(i)
 	if split == nil {
 		n.kids[i].size++
 		n.set(i, child.scores[0], child.records[0])
 		return nil
 	}
 	n.adopt(i, child)
-	into, at, right := t.makeRoom(n, i+1)
+	into, at, right := t.makeRoom(u, n, i+1)
+	u.saveTree(treeStep{change: entryOpened, node: into, i: uint8(at)})
 	into.open(at)
 	into.adopt(at, split)
 	return right
@@ -224,7 +231,7 @@ func (t *zTree) insertInto(n *zNode, b *ZBound, r *zrecord) (right *zNode) {
 // makeRoom splits a full node before something is inserted at i, and returns
 // where that place is then. What grows at one end, as time stamps do, leaves full
 // nodes behind and not half empty ones.
-func (t *zTree) makeRoom(n *zNode, i int) (into *zNode, at int, right *zNode) {
+func (t *zTree) makeRoom(u *Undo, n *zNode, i int) (into *zNode, at int, right *zNode) {
 	if n.n < zFan {
 		return n, i, nil
 	}
@@ -233,6 +240,7 @@ func (t *zTree) makeRoom(n *zNode, i int) (into *zNode, at int, right *zNode) {
 		cut = i
 	}
 	right = t.newNode(n.kids != nil)
+	u.saveTree(treeStep{change: nodeSplit, node: n, other: right})
 	n.pour(cut, right)
 	if i > cut || i == zFan {
 		return right, i - cut, right
@@ -241,9 +249,9 @@ func (t *zTree) makeRoom(n *zNode, i int) (into *zNode, at int, right *zNode) {
 }
 
 // remove takes out a member that is in the tree.
-func (t *zTree) remove(score float64, r *zrecord) {
+func (t *zTree) remove(u *Undo, score float64, r *zrecord) {
 	b := zBeforeEntry(score, r.keyBytes())
-	t.removeFrom(t.root, &b, r)
+	t.removeFrom(u, t.root, &b, r)
 	for t.root.kids != nil && t.root.n == 1 {
 		t.forget(t.root)
 		t.root = t.root.kids[0].node
@@ -254,9 +262,10 @@ func (t *zTree) remove(score float64, r *zrecord) {
 }
 
 // removeFrom takes r out, which is below n and the first behind b.
-func (t *zTree) removeFrom(n *zNode, b *ZBound, r *zrecord) {
+func (t *zTree) removeFrom(u *Undo, n *zNode, b *ZBound, r *zrecord) {
 	i := n.before(b)
 	if n.kids == nil {
+		u.saveTreeIndex(i)
 		n.drop(i)
 		return
 	}
@@ -264,8 +273,10 @@ func (t *zTree) removeFrom(n *zNode, b *ZBound, r *zrecord) {
 		i-- // r is not the first of its child
 	}
 	child := n.kids[i].node
-	t.removeFrom(child, b, r)
+	t.removeFrom(u, child, b, r)
+	u.saveTreeIndex(i)
 	if child.n == 0 {
+		u.saveTree(treeStep{change: childRemoved, node: n, other: child, i: uint8(i)})
 		t.forget(child)
 		n.drop(i)
 		return
@@ -273,12 +284,12 @@ func (t *zTree) removeFrom(n *zNode, b *ZBound, r *zrecord) {
 	n.kids[i].size--
 	n.set(i, child.scores[0], child.records[0])
 	if child.n < zSparse {
-		t.join(n, i)
+		t.join(u, n, i)
 	}
 }
 
 // join unites child i with a neighbour if both are sparse.
-func (t *zTree) join(n *zNode, i int) {
+func (t *zTree) join(u *Undo, n *zNode, i int) {
 	for _, left := range [2]int{i - 1, i} {
 		if left < 0 || left+1 >= n.n {
 			continue
@@ -287,6 +298,7 @@ func (t *zTree) join(n *zNode, i int) {
 		if a.n+b.n > zJoined {
 			continue
 		}
+		u.saveTree(treeStep{change: childRemoved, node: n, other: b, i: uint8(left + 1), moved: uint8(b.n)})
 		b.pour(0, a)
 		n.kids[left].size += n.kids[left+1].size
 		n.drop(left + 1)

@@ -21,6 +21,10 @@ const loadedBytes = 1 << 10
 
 // Set is the libraries of a node. The zero value is empty and ready. It takes no lock.
 type Set struct {
+	// OnUndo, if set, is given a function that reverts each change, and the bytes that this keeps alive.
+	// It must be nil when those functions are called, the last one first.
+	OnUndo func(revert func(), bytes int)
+
 	code    map[string]string
 	bytes   int64
 	changes uint64
@@ -59,6 +63,9 @@ func (s *Set) Put(name, code string) {
 		s.code = map[string]string{}
 	}
 	s.code[name] = code
+	if s.OnUndo != nil {
+		s.OnUndo(func() { s.Delete(name) }, 0)
+	}
 	s.bytes += int64(len(name) + len(code))
 	s.changes++
 }
@@ -67,6 +74,9 @@ func (s *Set) Put(name, code string) {
 func (s *Set) Delete(name string) bool {
 	code, ok := s.code[name]
 	if ok {
+		if s.OnUndo != nil {
+			s.OnUndo(func() { s.Put(name, code) }, len(code))
+		}
 		delete(s.code, name)
 		s.bytes -= int64(len(name) + len(code))
 		s.changes++
@@ -76,6 +86,9 @@ func (s *Set) Delete(name string) bool {
 
 // Clear removes all libraries.
 func (s *Set) Clear() {
+	if code, bytes := s.code, s.bytes; s.OnUndo != nil {
+		s.OnUndo(func() { s.code, s.bytes, s.changes = code, bytes, s.changes+1 }, 0)
+	}
 	s.code, s.bytes = nil, 0
 	s.changes++
 }

@@ -127,9 +127,9 @@ func TestObjectKeepsOrderThroughEdits(t *testing.T) {
 	for i := range 6000 {
 		name := strconv.Itoa(rng.IntN(300))
 		if shrinking := i/1500%2 == 1; rng.IntN(10) == 0 != shrinking {
-			root.Delete(at, Name(name))
+			(Editor{Value: &root}).Delete(at, Name(name))
 			names = slices.DeleteFunc(names, func(n string) bool { return n == name })
-		} else if root.Set(append(at, Name(name)), NewString(name)); !slices.Contains(names, name) {
+		} else if (Editor{Value: &root}).Set(append(at, Name(name)), NewString(name)); !slices.Contains(names, name) {
 			names = append(names, name)
 		}
 		if i%50 != 0 {
@@ -170,7 +170,7 @@ func TestMemoryIsWhatTheHeapHolds(t *testing.T) {
 		for i := range docs {
 			docs[i] = mustParse(t, text)
 			if docs[i].Kind() == Object {
-				docs[i].Set(Pointer{Name("a name that is added")}, NewInt(1))
+				Editor{Value: &docs[i]}.Set(Pointer{Name("a name that is added")}, NewInt(1))
 			}
 			counted += docs[i].Memory()
 		}

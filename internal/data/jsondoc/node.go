@@ -33,7 +33,7 @@ func newNode(k Kind, children []member) Value {
 	o := &objectNode{members: make([]member, 0, len(children))}
 	o.reindex(len(children))
 	for _, m := range children {
-		o.set(m.name, m.value.detach())
+		o.set(nil, m.name, m.value.detach())
 	}
 	return tagged(tagObjectNode, unsafe.Pointer(o))
 }
@@ -47,7 +47,11 @@ func (a *arrayNode) heapBytes() int {
 	return a.memory + sizeclass.Traced(int(unsafe.Sizeof(*a))) + sizeclass.Traced(cap(a.elements)*int(unsafe.Sizeof(Value{})))
 }
 
-func (a *arrayNode) splice(i, j int, insert []Value) {
+func (a *arrayNode) splice(log Log, i, j int, insert []Value) {
+	if log != nil {
+		a.saveElements(log, i, j, len(insert))
+		log.Replaced(memoryOf(a.elements[i:j]), memoryOf(insert))
+	}
 	for _, v := range a.elements[i:j] {
 		a.remove(totalsOf(v))
 	}
@@ -59,7 +63,14 @@ func (a *arrayNode) splice(i, j int, insert []Value) {
 }
 
 // deleteAll removes the elements at ascending positions, in one pass.
-func (a *arrayNode) deleteAll(positions []int) {
+func (a *arrayNode) deleteAll(log Log, positions []int) {
+	if log != nil {
+		i, j := positions[0], positions[len(positions)-1]+1
+		a.saveElements(log, i, j, j-i-len(positions))
+		for _, at := range positions {
+			log.Replaced(a.elements[at].Memory(), 0)
+		}
+	}
 	kept := a.elements[:positions[0]]
 	for n, i := range positions {
 		a.remove(totalsOf(a.elements[i]))
@@ -123,10 +134,14 @@ func (o *objectNode) find(name string) int {
 
 // enter adds a position to the index. It reuses a slot of a removed member, so that removing and adding
 // one name again and again does not lengthen its probe sequence.
-func (o *objectNode) enter(i int) {
+func (o *objectNode) enter(log Log, i int) {
 	mask, h := uint64(len(o.index)-1), maphash.String(seed, o.members[i].name)
 	for o.index[h&mask] != 0 && o.members[o.index[h&mask]-1].value.tag() != tagDeleted {
 		h++
+	}
+	if log != nil {
+		slot, was := &o.index[h&mask], o.index[h&mask]
+		log.Add(func() { *slot = was }, 0)
 	}
 	o.index[h&mask] = uint32(i + 1)
 }
@@ -139,32 +154,39 @@ func (o *objectNode) reindex(n int) {
 	o.index = make([]uint32, 1<<bits.Len(uint(n+n/2)))
 	for i := range o.members {
 		if o.members[i].value.tag() != tagDeleted {
-			o.enter(i)
+			o.enter(nil, i)
 		}
 	}
 }
 
-func (o *objectNode) set(name string, v Value) {
-	o.add(totalsOf(v))
+func (o *objectNode) set(log Log, name string, v Value) {
 	if i := o.find(name); i >= 0 {
+		o.saveMember(log, i, v)
+		o.add(totalsOf(v))
 		o.remove(totalsOf(o.members[i].value))
 		o.members[i].value = v
 		return
 	}
+	o.saveMember(log, len(o.members), v)
+	o.add(totalsOf(v))
 	o.add(totalsOfName(name))
 	o.members = append(o.members, member{strings.Clone(name), v})
 	if n := len(o.members); n+n/2 >= len(o.index) {
 		o.reindex(n)
 	} else {
-		o.enter(n - 1)
+		o.enter(log, n-1)
 	}
 }
 
-func (o *objectNode) delete(i int) {
+func (o *objectNode) delete(log Log, i int) {
+	o.saveMember(log, i, Value{})
 	o.remove(totalsOf(o.members[i].value))
 	o.remove(totalsOfName(o.members[i].name))
 	o.members[i] = member{value: tagged(tagDeleted, nil)}
 	if o.deleted++; o.deleted > len(o.members)/2 {
+		if log != nil {
+			o.members = slices.Clone(o.members) // the log refers to the former ones
+		}
 		live := slices.DeleteFunc(o.members, func(m member) bool { return m.value.tag() == tagDeleted })
 		o.members, o.deleted = append([]member(nil), live...), 0
 		o.reindex(len(live))

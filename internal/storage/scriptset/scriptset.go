@@ -22,6 +22,10 @@ func Sum(source []byte) string {
 
 // Set is a set of scripts. The zero value is empty and ready. It takes no lock.
 type Set struct {
+	// OnUndo, if set, is given a function that reverts each change, and the bytes that this keeps alive.
+	// It must be nil when those functions are called, the last one first.
+	OnUndo func(revert func(), bytes int)
+
 	bySHA  map[string]*list.Element // of entry
 	order  list.List                // most recently used first
 	bytes  int64
@@ -70,6 +74,9 @@ func (s *Set) Put(sha, source string) {
 	}
 	s.bySHA[sha] = s.order.PushFront(entry{sha, source})
 	s.bytes += int64(len(source))
+	if s.OnUndo != nil {
+		s.OnUndo(func() { s.Delete(sha) }, 0)
+	}
 }
 
 // Delete removes a script if the set has it.
@@ -77,11 +84,25 @@ func (s *Set) Delete(sha string) {
 	if el := s.bySHA[sha]; el != nil {
 		s.bytes -= int64(len(s.order.Remove(el).(entry).source))
 		delete(s.bySHA, sha)
+		if s.OnUndo != nil {
+			s.OnUndo(func() {
+				was := el.Value.(entry)
+				s.Put(was.sha, was.source)
+				s.order.MoveToBack(s.bySHA[was.sha]) // where Trim took it from
+			}, 0)
+		}
 	}
 }
 
 // Clear removes all scripts.
-func (s *Set) Clear() { *s = Set{clears: s.clears + 1} }
+func (s *Set) Clear() {
+	if s.OnUndo != nil {
+		was := *s
+		was.OnUndo = nil
+		s.OnUndo(func() { *s = was }, 0)
+	}
+	*s = Set{OnUndo: s.OnUndo, clears: s.clears + 1}
+}
 
 // Sources yields all sources, least recently used first.
 func (s *Set) Sources() iter.Seq[string] {
