@@ -8,12 +8,13 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/redoubtdb/redoubt/node/internal/server"
 	"github.com/redoubtdb/redoubt/s3segments"
 )
 
 // reservedFiles is how many open files are kept from clients: a node that has
 // none left for etcd loses its lease. It includes s3segments.MinConnections.
-const reservedFiles = 128
+const reservedFiles = 128 + server.ExtraFiles
 
 // mostClients is how many clients the limit on open files leaves room for.
 func mostClients() int64 {

@@ -12,9 +12,9 @@ func TestClientsWithin(t *testing.T) {
 		files uint64
 		want  int64
 	}{
-		{0, 1}, {reservedFiles, 1}, {reservedFiles + 1, 1}, {reservedFiles + 2, 2}, {10240, 10240 - reservedFiles},
-		{20000, 20000 - 320},         // more connections to object storage
-		{1<<64 - 1, 1<<31 - 1 - 320}, // no limit
+		{0, 1}, {reservedFiles, 1}, {reservedFiles + 1, 1}, {reservedFiles + 2, 2}, {10240, 10000},
+		{20000, 20000 - 432},         // more connections to object storage
+		{1<<64 - 1, 1<<31 - 1 - 432}, // no limit
 	} {
 		if got := clientsWithin(c.files); got != c.want {
 			t.Errorf("%d files: %d clients, want %d", c.files, got, c.want)
@@ -71,7 +71,7 @@ func TestMaxMemoryClients(t *testing.T) {
 
 func TestMaxClientsWithinOpenFiles(t *testing.T) {
 	n := startNode(t, func(c *Config) { c.MaxClients = 1 << 30 })
-	most := n.settings.mostClients
+	most := n.settings.ClientFiles
 	if got := n.settings.MaxClients.Load(); got != most {
 		t.Errorf("maxclients is %d, want the %d that open files allow", got, most)
 	}

@@ -136,9 +136,9 @@ func TestRelayCannotForgeLogins(t *testing.T) {
 	if got := other.whoami(second, channel.Passed{State: []byte(issued)}); got != "" {
 		t.Errorf("another relay: the session continues: %q", got)
 	}
-	for _, p := range []channel.Passed{{Feed: true}, {Messages: second.leading.Load().term.Epoch()}} {
+	for _, p := range []channel.Passed{{Tool: true}, {Feed: true}, {Messages: second.leading.Load().term.Epoch()}} {
 		if _, err := r.open(second, p); !errors.Is(err, channel.ErrRefused) {
-			t.Errorf("a relay that requests all messages with %+v: %v", p, err)
+			t.Errorf("a relay that requests %+v: %v", p, err)
 		}
 	}
 }

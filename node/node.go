@@ -124,7 +124,7 @@ func New(cfg Config) (*Node, error) {
 	n.settings = newSettings(&cfg, ln, n.engine, n.log)
 	n.settings.primary = n.primaryAddress
 	n.settings.endpointChanged = n.reregister
-	if most := n.settings.mostClients; int64(cfg.MaxClients) > most {
+	if most := n.settings.ClientFiles; int64(cfg.MaxClients) > most {
 		n.log.Warn("maxclients was lowered to fit the open file limit", "maxclients", cfg.MaxClients, "now", most)
 	}
 	n.shard = etcdfence.Open(cfg.Etcd, cfg.Cluster, cfg.Shard, etcdfence.Options{

@@ -41,7 +41,7 @@ func TestParameterGroupsKnowSettings(t *testing.T) {
 		}
 		for _, v := range values {
 			s := testSettings(Config{})
-			s.mostClients = math.MaxInt64 // each node has a limit of its own, which a group cannot know
+			s.ClientFiles = math.MaxInt64 // each node has a limit of its own, which a group cannot know
 			takes := s.set(name, v) == nil
 			if err := spec.CheckParameter(name, v); (err == nil) != takes {
 				t.Errorf("%s %q: groups say %v, nodes take it: %v", name, v, err, takes)

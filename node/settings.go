@@ -46,8 +46,6 @@ type settings struct {
 	log       *slog.Logger
 	logLevel  *slog.LevelVar
 
-	mostClients int64 // the largest maxclients that the limit on open files has room for
-
 	tlsFiles    *tlsfiles.Keeper // nil: TLS is not served
 	tlsStaged   *tlsfiles.Server // changes of the CONFIG SET in progress
 	tlsStagedBy string           // the first parameter that staged one
@@ -59,15 +57,15 @@ func newSettings(c *Config, ln server.Listeners, e *engine.Engine, log *slog.Log
 		engine: e, stored: map[string]string{}, databases: c.Databases, debug: c.EnableDebugCommand,
 		port: port(ln.Addr()), tlsPort: port(ln.TLSAddr()), bind: bind(ln), tlsFiles: ln.Files,
 		log: log, logLevel: cmp.Or(c.LogLevel, &slog.LevelVar{}),
-		mostClients: mostClients() - c.sentinelClients(),
 	}
 	s.Init()
+	s.ClientFiles = mostClients() - c.sentinelClients()
 	s.clusterEnabled = c.ClusterEnabled
 	s.announced.Store(&cluster.Endpoint{})
 	s.Memory, s.Engine = AvailableMemory(), &e.Limits
 	e.Limits.Reply = s.ReplyLimit
 	e.Limits.Script.Store(min(engine.MaxScriptMemory, s.Memory/8))
-	s.MaxClients.Store(min(int64(c.MaxClients), s.mostClients))
+	s.MaxClients.Store(min(int64(c.MaxClients), s.ClientFiles))
 	s.ClientShare.Store(s.Memory / 10)
 	s.snapshotPercentage.Store(c.Snapshots.LogPercentage)
 	s.snapshotMinLog.Store(c.Snapshots.MinLog)

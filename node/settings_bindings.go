@@ -269,8 +269,8 @@ func getMaxClients(_ *engine.Engine, s *settings) string {
 
 // setMaxClients refuses a number that the limit on open files has no room for.
 func setMaxClients(_ *engine.Engine, s *settings, v config.Value) error {
-	if v.Int > s.mostClients {
-		return badValue(fmt.Sprintf("The operating system is not able to handle the specified number of clients, try with %d", s.mostClients))
+	if v.Int > s.ClientFiles {
+		return badValue(fmt.Sprintf("The operating system is not able to handle the specified number of clients, try with %d", s.ClientFiles))
 	}
 	s.MaxClients.Store(v.Int)
 	return nil

@@ -15,6 +15,7 @@ import (
 
 	"github.com/redoubtdb/redoubt/control/fleet"
 	"github.com/redoubtdb/redoubt/internal/base/respreply"
+	"github.com/redoubtdb/redoubt/internal/crypto/tlsfiles"
 )
 
 // probeTimeout is how long a node has to answer.
@@ -114,7 +115,7 @@ func (c checker) dial(ctx context.Context, a fleet.Assignment) (net.Conn, error)
 	if a.TLS == nil {
 		return (&net.Dialer{}).DialContext(ctx, "tcp", c.site.listen(a))
 	}
-	config := &tls.Config{MinVersion: tls.VersionTLS12, ServerName: c.site.Address}
+	config := &tls.Config{MinVersion: tls.VersionTLS12, ServerName: c.site.Address, NextProtos: []string{tlsfiles.ProbeProtocol}}
 	if a.TLS.CA != "" {
 		config.RootCAs = x509.NewCertPool()
 		if !config.RootCAs.AppendCertsFromPEM([]byte(a.TLS.CA)) {

@@ -110,7 +110,8 @@ func (o *doctorOptions) examine(ctx context.Context, t *target, p *progress) (do
 	target := doctor.Target{
 		EtcdURLs: conn.etcd, EtcdTLS: conn.etcdTLS(), EtcdHint: conn.plainHint,
 		PlainEtcd: func(urls []string) []string { return plainElsewhere(urls, ownAddresses()) },
-		StoreURL:  conn.store, StoreEndpoint: conn.endpoint, DialNode: o.dialNode,
+		StoreURL:  conn.store, StoreEndpoint: conn.endpoint,
+		DialNode: func(n etcdfence.NodeInfo) (*redis.Client, error) { return o.dialNode(s, n) },
 	}
 	s.etcd, target.EtcdErr = conn.dialEtcd(ctx)
 	if s.store, target.StoreErr = conn.openStore(ctx, t.log, nil); target.StoreErr == nil {
@@ -134,12 +135,12 @@ func (o *doctorOptions) examine(ctx context.Context, t *target, p *progress) (do
 	return report, errors.Join(err, s.close())
 }
 
-func (o *doctorOptions) dialNode(n etcdfence.NodeInfo) (*redis.Client, error) {
+func (o *doctorOptions) dialNode(s *session, n etcdfence.NodeInfo) (*redis.Client, error) {
 	access := o.access
 	access.node = n.ID
 	addr, overTLS, err := access.among([]etcdfence.NodeInfo{n})
 	if err != nil {
 		return nil, err
 	}
-	return access.connect(addr, overTLS), nil
+	return access.connect(s, addr, overTLS), nil
 }

@@ -12,6 +12,7 @@ import (
 	"os"
 	"slices"
 	"strings"
+	"syscall"
 	"time"
 
 	"github.com/redis/go-redis/v9"
@@ -89,15 +90,31 @@ func (a *nodeAccess) among(nodes []etcdfence.NodeInfo) (addr string, overTLS boo
 }
 
 // connect opens one connection to the node.
-func (a *nodeAccess) connect(addr string, overTLS bool) *redis.Client {
+func (a *nodeAccess) connect(s *session, addr string, overTLS bool) *redis.Client {
 	return redis.NewClient(&redis.Options{
 		Addr: addr, Username: a.user, Password: a.password(), Protocol: 2, DisableIdentity: true,
 		MaxRetries: -1, DialerRetries: 1, PoolSize: 1, ReadTimeout: nodeAnswers, WriteTimeout: nodeAnswers,
-		Dialer: func(ctx context.Context, _, addr string) (net.Conn, error) { return a.dial(ctx, addr, overTLS) },
+		Dialer: func(ctx context.Context, _, addr string) (net.Conn, error) { return a.dial(ctx, s, addr, overTLS) },
 	})
 }
 
-func (a *nodeAccess) dial(ctx context.Context, addr string, overTLS bool) (net.Conn, error) {
+// dial connects as a client, or through the reserve of a node that has reached maxclients.
+func (a *nodeAccess) dial(ctx context.Context, s *session, addr string, overTLS bool) (net.Conn, error) {
+	nc, err := a.dialClient(ctx, addr, overTLS)
+	if errors.Is(err, io.EOF) || errors.Is(err, syscall.ECONNRESET) { // a full node completes few TLS handshakes at a time
+		if nc, err := dialReserve(ctx, s, addr); err == nil {
+			return nc, nil
+		}
+		err = fmt.Errorf("the node closed the connection and may have reached maxclients: %w", err)
+	}
+	if err != nil {
+		return nil, err
+	}
+	// The context of a dial may end before the first reply.
+	return withFallback(nc, func() (net.Conn, error) { return dialReserve(context.WithoutCancel(ctx), s, addr) }), nil
+}
+
+func (a *nodeAccess) dialClient(ctx context.Context, addr string, overTLS bool) (net.Conn, error) {
 	d := net.Dialer{Timeout: reachTimeout}
 	if !overTLS {
 		return d.DialContext(ctx, "tcp", addr)
@@ -112,9 +129,10 @@ func (a *nodeAccess) dial(ctx context.Context, addr string, overTLS bool) (net.C
 
 // nodeReader reads the data of a node.
 type nodeReader struct {
-	access *nodeAccess
-	addr   string
-	tls    bool
+	access  *nodeAccess
+	session *session
+	addr    string
+	tls     bool
 	// stands is told when the node's data stands still, and whether it is a primary, which
 	// holds writes back; moves, for how long it did.
 	stands func(primary bool)
@@ -125,7 +143,7 @@ type nodeReader struct {
 
 // read is snapshot.NodeOptions.Read.
 func (r *nodeReader) read(ctx context.Context, w io.Writer) (found snapshot.Shard, err error) {
-	cli := r.access.connect(r.addr, r.tls)
+	cli := r.access.connect(r.session, r.addr, r.tls)
 	conn := cli.Conn()
 	defer func() { err = errors.Join(err, conn.Close(), cli.Close()) }()
 	role, err := conn.Do(ctx, "SNAPSHOT", "BEGIN").Text()

@@ -86,7 +86,7 @@ func (a *nodeAccess) dialPrimary(ctx context.Context, s *session) (net.Conn, err
 			addr = l.Address
 		}
 	}
-	nc, err := a.dial(ctx, addr, overTLS)
+	nc, err := a.dial(ctx, s, addr, overTLS)
 	if err != nil && overTLS && a.files.Refused(err) {
 		return nil, fmt.Errorf("%w: %w", restore.ErrDenied, err)
 	}

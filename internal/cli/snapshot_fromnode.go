@@ -21,7 +21,7 @@ func createFromNode(cmd *cobra.Command, s *session, a *nodeAccess, o snapshot.Cr
 	if err != nil {
 		return nil, err
 	}
-	r := &nodeReader{access: a, addr: addr, tls: overTLS}
+	r := &nodeReader{access: a, session: s, addr: addr, tls: overTLS}
 	said := io.Discard
 	r.stands = func(primary bool) {
 		if primary {

@@ -49,27 +49,7 @@ func (o *Observer) dialImport(ctx context.Context, shard *etcdfence.Shard, actor
 	if err != nil {
 		return nil, err
 	}
-	o.mu.Lock()
-	err = o.register(ctx)
-	as := o.identity
-	o.mu.Unlock()
-	if err != nil {
-		return nil, err
-	}
-	nc, err := as.Dial(ctx, primary.Address, primary.Key)
-	if err != nil {
-		return nil, err
-	}
-	stop := context.AfterFunc(ctx, func() { _ = nc.Close() })
-	err = channel.Pass(nc, channel.Passed{Epoch: channel.NoTerm, Import: true, Actor: actor, Client: nc.LocalAddr().String(), Local: nc.RemoteAddr().String()})
-	if !stop() {
-		err = context.Cause(ctx)
-	}
-	if err != nil {
-		_ = nc.Close() // err says more
-		return nil, fmt.Errorf("node %s: %w", primary.ID, err)
-	}
-	return nc, nil
+	return o.dialClient(ctx, *primary, channel.Passed{Import: true, Actor: actor})
 }
 
 func primaryOf(ctx context.Context, shard *etcdfence.Shard) (*etcdfence.NodeInfo, error) {

@@ -127,3 +127,7 @@ func (c Client) hint(err error) string {
 	}
 	return ""
 }
+
+// ProbeProtocol is the ALPN name that a health probe offers. A node that has reached maxclients completes such a
+// handshake however many clients it is refusing. The name is never selected and grants nothing else.
+const ProbeProtocol = "redoubt-probe/1"

@@ -160,6 +160,7 @@ func infoClients(w *infoWriter, a *Admin, v *engine.View) {
 	w.field("maxclients", w.status.MaxClients)
 	w.field("tracking_clients", v.Caching.Clients)
 	w.field("blocked_clients", v.Blocked)
+	w.field("reserved_connections", a.server.Reserved())
 	w.field("waiting_for_commit", a.engine.Commits.Waiting())
 	infoWaiting(w, a, v)
 }

@@ -25,6 +25,7 @@ import (
 	"math/big"
 	"net"
 	"strings"
+	"syscall"
 	"time"
 
 	"github.com/redoubtdb/redoubt/node/internal/tlsconn"
@@ -122,7 +123,42 @@ func (i *Identity) DialForLoop(ctx context.Context, addr, key string) (*tlsconn.
 	return dial(ctx, i, addr, key, tlsconn.Connect)
 }
 
-func dial[C any](ctx context.Context, i *Identity, addr, key string, handshake func(context.Context, net.Conn, *tls.Config) (*C, error)) (*C, error) {
+// ErrFull reports a node that has reached maxclients.
+var ErrFull = errors.New("max number of clients reached")
+
+// dialAttempts allows for a full node that takes a link for a silent client, because its first bytes were late.
+const dialAttempts = 3
+
+// explainHandshake replaces the error of a handshake that a node has answered with an error reply, of which
+// crypto/tls keeps five bytes. A node sends only these two replies before it has read a command.
+func explainHandshake(err error) error {
+	if record, ok := errors.AsType[tls.RecordHeaderError](err); ok {
+		switch string(record.RecordHeader[:]) {
+		case "-ERR ":
+			return ErrFull
+		case "-DENI":
+			return errors.New("the node is in protected mode and accepts only local connections")
+		}
+	}
+	if errors.Is(err, io.EOF) || errors.Is(err, syscall.ECONNRESET) {
+		return fmt.Errorf("%w: %w", errDropped, err)
+	}
+	return err
+}
+
+// errDropped is how a TLS port refuses a connection before the handshake.
+var errDropped = errors.New("the node closed the connection; it may be stopping, at maxclients or in protected mode")
+
+func dial[C any](ctx context.Context, i *Identity, addr, key string, handshake func(context.Context, net.Conn, *tls.Config) (*C, error)) (conn *C, err error) {
+	for range dialAttempts {
+		if conn, err = dialOnce(ctx, i, addr, key, handshake); !errors.Is(err, ErrFull) && !errors.Is(err, errDropped) {
+			break
+		}
+	}
+	return conn, err
+}
+
+func dialOnce[C any](ctx context.Context, i *Identity, addr, key string, handshake func(context.Context, net.Conn, *tls.Config) (*C, error)) (*C, error) {
 	if key == "" {
 		return nil, errStranger
 	}
@@ -135,7 +171,7 @@ func dial[C any](ctx context.Context, i *Identity, addr, key string, handshake f
 	conn, err := handshake(ctx, nc, cfg)
 	if err != nil {
 		nc.Close()
-		return nil, fmt.Errorf("channel to %s: %w", addr, err)
+		return nil, fmt.Errorf("channel to %s: %w", addr, explainHandshake(err))
 	}
 	return conn, nil
 }
@@ -168,6 +204,8 @@ type Passed struct {
 	Import bool `json:"import,omitempty"`
 	// Actor, with Import, is on whose behalf the observer connects. The log records it as the user.
 	Actor string `json:"actor,omitempty"`
+	// Tool is an observer that continues as a client of this node, with a login and without frames. Epoch is then NoTerm.
+	Tool bool `json:"tool,omitempty"`
 }
 
 // NoTerm is an epoch that nobody leads: a node that does not know what is asked for refuses it.
@@ -190,6 +228,8 @@ func Pass(nc net.Conn, p Passed) error {
 	switch {
 	case err != nil:
 		return err
+	case answer == ErrFull.Error():
+		return fmt.Errorf("%w: %w", ErrRefused, ErrFull)
 	case answer != "ok":
 		return fmt.Errorf("%w: %s", ErrRefused, answer)
 	}

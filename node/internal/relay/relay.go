@@ -33,6 +33,8 @@ const (
 	tryAtLeastEvery = time.Second
 	// dialFor bounds one try to reach a node: it may have died a moment ago.
 	dialFor = time.Second
+	// maxFullNodes is how many full nodes are tried for a new client that any node could serve. A full primary is tried once.
+	maxFullNodes = 8
 	// sayBuffer is how much of what a client says is sent at once without a loop.
 	sayBuffer = 4 << 10
 )
@@ -143,7 +145,7 @@ func (r *Relay) run(nc net.Conn, moved bool, do func() error) {
 		return
 	}
 	if full {
-		turnAway(nc, "max number of clients reached")
+		turnAway(nc, channel.ErrFull.Error())
 		return
 	}
 	r.conns[nc] = struct{}{}
@@ -159,7 +161,7 @@ func (r *Relay) run(nc net.Conn, moved bool, do func() error) {
 	})
 }
 
-// turnAway tells a new client why it is not served. To one that speaks TLS it is no answer, and
+// turnAway tells a new client why it is not served. Before a TLS handshake it is no answer, and
 // ends the conversation all the same.
 func turnAway(nc net.Conn, why string) {
 	// The socket buffer of a new connection takes this without blocking.
@@ -226,7 +228,11 @@ func (r *Relay) converse(c *Client) (err error) {
 	for {
 		up, to, err := r.reach(c)
 		if err != nil {
-			if !c.TLS && c.State == nil {
+			switch {
+			case c.State != nil: // it would take an error for a reply
+			case errors.Is(err, channel.ErrFull):
+				turnAway(c.Conn, channel.ErrFull.Error())
+			case !c.TLS:
 				turnAway(c.Conn, "there is no node to reach at the moment; try again")
 			}
 			return err
@@ -250,6 +256,7 @@ func (r *Relay) reach(c *Client) (*tlsconn.Conn, *upstream, error) {
 	defer cancel()
 	var refusing Target
 	var since time.Time
+	full := 0
 	for {
 		t, err := r.cfg.Find(ctx)
 		if err != nil || t.Here {
@@ -268,6 +275,11 @@ func (r *Relay) reach(c *Client) (*tlsconn.Conn, *upstream, error) {
 			return up, to, nil
 		}
 		r.leave(to)
+		if errors.Is(err, channel.ErrFull) && c.State == nil {
+			if full++; t.Epoch > 0 || full == maxFullNodes {
+				return nil, nil, err
+			}
+		}
 		r.cfg.Logger.Debug("the node that was found does not take a client, trying again", "node", t.Addr, "err", err)
 		if t.Key != refusing.Key || t.Epoch != refusing.Epoch {
 			refusing, since = t, time.Now()

@@ -52,6 +52,10 @@ type Arrival struct {
 	Early []byte
 	// Moved takes the client back, with the same, when it has to go on elsewhere.
 	Moved func(nc net.Conn, state json.RawMessage, early []byte)
+
+	// Of a connection of the channel that was screened: its request, and the part of the reserve that it may use.
+	request *channel.Passed
+	class   linkClass
 }
 
 // errMoved ends conversations with the primary when it is elsewhere, so that the client connects
@@ -65,17 +69,19 @@ const errNotPrimary = "this node does not lead the epoch"
 // from Handshake.
 func (s *Server) Serve(nc net.Conn, a Arrival) {
 	s.keepAlive(nc)
-	s.receive(nc, a)
-}
-
-// receive lets a client in, or tells it why not.
-func (s *Server) receive(nc net.Conn, a Arrival) {
-	switch {
-	case s.protects(nc.RemoteAddr()):
-		s.turnAway(nc, a, errProtected)
-	case !s.welcome(nc, a):
+	if !s.receive(nc, a) {
 		s.turnAway(nc, a, errMaxClients)
 	}
+}
+
+// receive lets a client in, or refuses it in protected mode. If the node is full, it returns false and
+// leaves the connection to the caller.
+func (s *Server) receive(nc net.Conn, a Arrival) bool {
+	if s.protects(nc.RemoteAddr()) {
+		s.turnAway(nc, a, errProtected)
+		return true
+	}
+	return s.welcome(nc, a)
 }
 
 // arrive notes what the client has come for.
@@ -145,6 +151,14 @@ func (c *conn) receivePassed(t *tlsConn) error {
 	if err != nil {
 		return err
 	}
+	return c.servePassed(t, p)
+}
+
+// servePassed answers the request with which a connection of the channel begins.
+func (c *conn) servePassed(t *tlsConn, p channel.Passed) error {
+	if err := t.SetDeadline(time.Now().Add(c.srv.handshake)); err != nil {
+		return err
+	}
 	if (p.Feed || p.Messages != 0) && !c.srv.nodes.IsNode(channel.PeerKey(t.ConnectionState())) {
 		return errors.Join(channel.Answer(t, "only nodes may receive messages without a login"), io.EOF)
 	}
@@ -158,6 +172,8 @@ func (c *conn) receivePassed(t *tlsConn) error {
 		return c.beObserved(t)
 	case p.Import:
 		return c.serveImporter(t, p.Actor)
+	case p.Tool:
+		return c.serveTool(t)
 	case p.Feed:
 		return c.beFed(t, p)
 	case p.Search:

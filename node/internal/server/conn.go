@@ -65,6 +65,7 @@ type conn struct {
 	parked     atomic.Bool  // it is left to the loop
 	silence    atomic.Int32 // for how many seconds, see lookAfter
 	known      bool         // it has said something, see meet
+	class      linkClass    // what it counts toward
 
 	early  []byte                                  // what the client has said before it came here
 	moved  func(net.Conn, json.RawMessage, []byte) // see Arrival

@@ -4,6 +4,7 @@
 // # Parts
 //
 //	server, listen, tls   who is let in, and how
+//	screen, reserve       links from nodes and tools beyond maxclients
 //	conn, batch           one client: read, run, reply
 //	loop                  many clients in one goroutine
 //	output                replies in order, those held back that wait for a commit
@@ -31,7 +32,7 @@
 //     most are closed, as in Redis 7. There it is off by default. Here it is a
 //     tenth of the memory: a node that is killed for want of memory costs a
 //     failover, and its successor meets the same clients
-//   - connections by maxclients, and by the open files there are
+//   - connections by maxclients and the reserve, and by the open files there are
 //
 // Nothing is reserved for what a client merely announces. One hold of the
 // engine's lock ends soon after a command that took its time, so that a pipeline

@@ -36,6 +36,8 @@ type Server struct {
 	cancel         context.CancelFunc
 	wg             sync.WaitGroup
 
+	screener *screener
+
 	memory clientMemory
 	moving atomic.Bool   // see MoveOn
 	terms  atomic.Uint64 // how often the node has become the primary
@@ -50,10 +52,11 @@ type Server struct {
 	watcher watcher
 	driving sync.WaitGroup
 
-	mu     sync.Mutex
-	conns  map[*conn]struct{}
-	local  string // the address that the last client has reached
-	closed bool
+	mu       sync.Mutex
+	conns    map[*conn]struct{}
+	admitted [linkClasses]int // connections, by what they count toward
+	local    string           // the address that the last client has reached
+	closed   bool
 }
 
 // Config is what a server needs. Listeners become its own to close.
@@ -72,11 +75,13 @@ type Config struct {
 // New makes a server of an engine's clients.
 func New(e *engine.Engine, cfg Config) *Server {
 	ctx, cancel := context.WithCancel(context.Background())
-	return &Server{
+	s := &Server{
 		engine: e, cfg: cfg.Settings, log: cfg.Logger, ln: cfg.Listeners, nodes: cfg.Nodes, single: cfg.Single, moved: cfg.Moved, handshake: cfg.Handshake,
 		ctx: ctx, cancel: cancel, conns: map[*conn]struct{}{},
 		handshakes: handshakeSlots(),
 	}
+	s.screener = newScreener(s)
+	return s
 }
 
 // Start accepts connections until Close.
@@ -124,7 +129,9 @@ func (s *Server) accept(ln net.Listener, wrap func(net.Conn) net.Conn, a Arrival
 		}
 		pause = 5 * time.Millisecond
 		s.keepAlive(nc)
-		s.receive(wrap(nc), a)
+		if nc = wrap(nc); !s.receive(nc, a) {
+			s.screener.start(nc, a)
+		}
 	}
 }
 
@@ -138,18 +145,20 @@ func (s *Server) keepAlive(nc net.Conn) {
 
 const errMaxClients = "ERR max number of clients reached"
 
-// turnAway tells a client why it is not let in. Over TLS it is just closed: there is
-// no handshake yet that could carry it. So is a client that has moved, which would take the error for a reply.
+// turnAway tells a client why it is not let in. Before its TLS handshake it is only closed.
+// So is a client that has moved, which would take the error for a reply.
 func (s *Server) turnAway(nc net.Conn, a Arrival, why string) {
 	s.Stats.Rejected.Add(1)
-	if _, ok := nc.(*tlsConn); ok || a.State != nil {
-		nc.Close()
-		return
+	if t, overTLS := nc.(*tlsConn); a.State == nil && (!overTLS || t.ConnectionState().HandshakeComplete) {
+		writeRefusal(nc, why)
 	}
-	// The socket buffer of a new connection takes this without blocking.
+	nc.Close()
+}
+
+// writeRefusal sends an error reply. The socket buffer of a new connection takes it without blocking.
+func writeRefusal(nc net.Conn, why string) {
 	nc.SetWriteDeadline(time.Now().Add(time.Second))
 	nc.Write([]byte("-" + why + "\r\n"))
-	nc.Close()
 }
 
 // welcome starts a connection; false when there are as many as there may be.
@@ -160,11 +169,12 @@ func (s *Server) welcome(nc net.Conn, a Arrival) bool {
 		nc.Close()
 		return true
 	}
-	if len(s.conns) >= int(s.cfg.MaxClients.Load()) {
+	class, ok := s.admit(a.class)
+	if !ok {
 		return false
 	}
 	s.Stats.Connections.Add(1)
-	c := &conn{srv: s, rd: resp.NewReader(s.cfg.limits())}
+	c := &conn{srv: s, class: class, rd: resp.NewReader(s.cfg.limits())}
 	nc = s.adopt(c, nc)
 	c.nc = nc
 	_, overTLS := nc.(*tlsConn)
@@ -206,7 +216,9 @@ func (s *Server) run(c *conn, a Arrival) {
 	case a.Moved != nil:
 		c.session.SetAffinity(engine.SentinelReplica)
 	}
-	if t := c.tls(); err == nil && t != nil && !t.ConnectionState().HandshakeComplete {
+	if t := c.tls(); a.request != nil {
+		err = c.servePassed(t, *a.request)
+	} else if err == nil && t != nil && !t.ConnectionState().HandshakeComplete {
 		if err = c.handshake(t, s.handshake); err == nil && t.ConnectionState().NegotiatedProtocol == channel.Protocol {
 			err = c.receivePassed(t)
 		}
@@ -262,6 +274,11 @@ func (c *conn) end(err error) {
 	s.mu.Lock()
 	delete(s.conns, c)
 	s.mu.Unlock()
+	if c.class == notReserved {
+		s.release(c.class)
+	} else {
+		defer s.release(c.class) // a link keeps its place during onward
+	}
 	c.session.End()
 	c.mem.end()
 	if c.onward != nil {
@@ -311,11 +328,11 @@ func (s *Server) Sessions(yield func(*engine.Session) bool) {
 // LimitsChanged makes connections read by the present limits of the protocol.
 func (s *Server) LimitsChanged() { s.each(func(c *conn) { c.newLimits.Store(true) }) }
 
-// Clients is the number of connections.
+// Clients is the number of connections that count toward maxclients.
 func (s *Server) Clients() int {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return len(s.conns)
+	return s.admitted[notReserved]
 }
 
 // Close stops accepting, ends every connection and waits.

@@ -16,8 +16,9 @@ type Settings struct {
 	Protected    atomic.Bool  // protected-mode
 	Output       atomic.Pointer[OutputLimits]
 
-	Memory int64          // bytes that the process may use
-	Engine *engine.Limits // those of commands
+	Memory      int64          // bytes that the process may use
+	ClientFiles int64          // the largest maxclients that the limit on open files has room for
+	Engine      *engine.Limits // those of commands
 }
 
 // Init sets what Redis begins with.
