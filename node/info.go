@@ -44,6 +44,7 @@ func (h host) Details(field infoField, v *engine.View) {
 	infoLevel(field, n)
 	infoEncryption(field, n)
 	field("snapshot_age_seconds", int64(n.snapshotAge().Seconds()))
+	field("replay_estimate_ms", n.snapshotter.replayTime().Milliseconds())
 	field("snapshots_by", n.snapshotsBy())
 	if trouble := n.snapshotter.trouble.Load(); trouble != nil {
 		field("snapshot_error", *trouble)

@@ -76,6 +76,7 @@ func newMetrics(n *Node, r prometheus.Registerer) *metrics {
 	gauge("applied_seq", "Sequence number of the last committed entry that this node has applied.", func() float64 { return float64(n.describe().Applied) })
 	gauge("replication_lag_entries", "Entries that a replica knows of and has not applied yet.", func() float64 { entries, _ := n.lag(); return float64(entries) })
 	gauge("replication_lag_seconds", "Age of the last entry that a replica has applied, while newer entries exist.", func() float64 { _, ms := n.lag(); return float64(ms) / 1000 })
+	gauge("replay_estimate_seconds", "Estimated time to replay the log since the newest snapshot.", func() float64 { return n.snapshotter.replayTime().Seconds() })
 	gauge("snapshot_age_seconds", "Age of the newest snapshot; -1 when there is none.", func() float64 { return n.snapshotAge().Seconds() })
 	read.flag("snapshot_in_progress", "1 while this node is creating a snapshot.", func() bool { return n.snapshotter.since.Load() != 0 })
 	counter("snapshots_total", "Automatic snapshots that this node has completed.", n.snapshotter.made.Load)

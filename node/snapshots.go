@@ -16,6 +16,7 @@ const snapshotLookEvery = 30 * time.Second
 type seenSnapshot struct {
 	manifest *snapshot.Manifest // nil: there is none
 	damaged  bool               // there is a newer one, which cannot be read
+	base     snapshot.Shard     // the one that reaches furthest into the shard's log; zero: there is none
 }
 
 // snapshotAge is that of the newest snapshot; -1 s when there is none.
@@ -36,7 +37,9 @@ func (n *Node) watchSnapshots(ctx context.Context) error {
 	for {
 		if began := time.Now(); n.checkDue(listed) {
 			if all, err := catalog.List(ctx); err == nil {
-				n.snapshot.Store(newest(n.ownSnapshots(all)))
+				seen := newest(n.ownSnapshots(all))
+				seen.base = furthest(all, n.cfg.Shard)
+				n.snapshot.Store(seen)
 				listed = began
 			}
 		}
@@ -65,6 +68,19 @@ func newest(all []snapshot.Summary) *seenSnapshot {
 		}
 	}
 	return &seenSnapshot{damaged: len(all) > 0}
+}
+
+// furthest returns the part of a snapshot that a node of the shard would start from.
+func furthest(all []snapshot.Summary, shard int) (base snapshot.Shard) {
+	for _, s := range all {
+		if s.Err != nil {
+			continue
+		}
+		if part, err := s.Manifest.Find(shard); err == nil && part.Position.Seq >= base.Position.Seq {
+			base = *part
+		}
+	}
+	return base
 }
 
 // ownSnapshots leaves out the snapshots that hold only other shards, which say nothing about this one's backups.

@@ -28,6 +28,7 @@ type SnapshotConfig struct {
 	MinLog        int64         // bytes of log below which none is made for that
 	Age           time.Duration // of the newest one, at which there is another if anything was written; 0: at none
 	Segments      int           // sealed since the newest one, per 64 MiB of its size, at which there is another; 0 disables this
+	ReplayTime    time.Duration // of the log since the newest one, per 256 MiB of its size, at which there is another; 0 disables this
 	Keep          int           // how many stay of those that were made by themselves
 
 	Retention snapshot.Retention // what stays beside them, so that earlier moments can be restored
@@ -40,6 +41,7 @@ const (
 	DefaultSnapshotAge      = 24 * time.Hour
 	DefaultKeepSnapshots    = 2
 	DefaultSnapshotSegments = autosnap.DefaultSegments
+	DefaultReplayTime       = autosnap.DefaultReplayTime
 )
 
 // check is Config.Check for snapshots.
@@ -56,6 +58,8 @@ func (c *SnapshotConfig) check() error {
 		return fmt.Errorf("snapshot-age must not be negative, as %v is", c.Age)
 	case c.Segments < 0:
 		return fmt.Errorf("snapshot-segments must not be negative, as %d is", c.Segments)
+	case c.ReplayTime < 0:
+		return fmt.Errorf("snapshot-replay-time must not be negative, as %v is", c.ReplayTime)
 	case c.Retention.For < 0 || c.Retention.For > autosnap.MaxRetention:
 		return fmt.Errorf("log-retention must be between 0 and %s, not %v", autosnap.FormatRetention(autosnap.MaxRetention), c.Retention.For)
 	case c.Retention.MaxBytes < 0:
@@ -177,13 +181,36 @@ func (s *snapshotter) due() autosnap.Why {
 	n := s.n
 	l := autosnap.Log{
 		Bytes: s.seen.Log + int64(n.metrics.logged.Load()-s.logged), Segments: s.seen.Segments, Data: s.seen.Data,
-		Age: time.Since(n.engine.Started()), Others: s.hasReplica(),
+		Replay: s.replayAfter(s.seen.Seq), Age: time.Since(n.engine.Started()), Others: s.hasReplica(),
 	}
 	if m := s.seen.Newest; m != nil {
 		l.Age = time.Since(m.AsOf())
 	}
 	growth := autosnap.Growth{Share: float64(n.settings.snapshotPercentage.Load()) / 100, Least: n.settings.snapshotMinLog.Load()}
-	return autosnap.Policy{Growth: growth, Segments: autosnap.SegmentLimit(n.cfg.Snapshots.Segments), Age: n.cfg.Snapshots.Age}.Due(l)
+	c := &n.cfg.Snapshots
+	return autosnap.Policy{Growth: growth, Segments: autosnap.SegmentLimit(c.Segments), Replay: autosnap.ReplayLimit(c.ReplayTime), Age: c.Age}.Due(l)
+}
+
+// replayAfter estimates the time to replay the committed entries after seq.
+func (s *snapshotter) replayAfter(seq uint64) time.Duration {
+	return s.n.engine.Replay.Between(seq, s.n.committedSeq())
+}
+
+// replayTime is replayAfter the snapshot that a node would start from. Any goroutine may call it.
+func (s *snapshotter) replayTime() time.Duration {
+	if seen := s.n.snapshot.Load(); seen != nil {
+		return s.replayAfter(seen.base.Position.Seq)
+	}
+	return s.replayAfter(0)
+}
+
+// slowReplayFrom is etcdfence.NodeInfo.SlowReplayFrom. Any goroutine may call it.
+func (s *snapshotter) slowReplayFrom() uint64 {
+	seen, limit := s.n.snapshot.Load(), autosnap.ReplayLimit(s.n.cfg.Snapshots.ReplayTime)
+	if seen == nil || !limit.Reached(s.replayAfter(seen.base.Position.Seq), seen.base.RDB.Size) {
+		return 0
+	}
+	return seen.base.Position.Seq + 1
 }
 
 // look asks object storage how far the log has come.
@@ -220,7 +247,7 @@ func (s *snapshotter) take(ctx context.Context) {
 	began := time.Now()
 	s.since.Store(began.UnixNano())
 	defer s.since.Store(0)
-	n.log.Info("making a snapshot", "because", why, "log", s.seen.Log, "segments", s.seen.Segments, "data", s.seen.Data)
+	n.log.Info("making a snapshot", "because", why, "log", s.seen.Log, "segments", s.seen.Segments, "replay", s.replayAfter(s.seen.Seq), "data", s.seen.Data)
 	err = s.make(ctx, place)
 	switch {
 	case ctx.Err() != nil:

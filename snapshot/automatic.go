@@ -23,6 +23,7 @@ func automaticOf(shard int) string { return fmt.Sprintf("%s%04d-", automaticPref
 // Distance is how far a shard's log has come since its newest snapshot.
 type Distance struct {
 	Newest   *Manifest // that reaches furthest into the log; nil: there is none
+	Seq      uint64    // its last entry
 	Data     int64     // bytes of its file
 	Log      int64     // bytes of the segments behind it
 	Segments int       // their number
@@ -50,16 +51,15 @@ func (r *Repo) Distances(ctx context.Context, shards []int) (map[int]Distance, e
 }
 
 func (r *Repo) distance(ctx context.Context, shard int, all []Summary) (d Distance, err error) {
-	upTo := uint64(0)
 	for _, s := range all {
 		if s.Err != nil {
 			continue
 		}
-		if part, err := s.Manifest.Find(shard); err == nil && (d.Newest == nil || part.Position.Seq > upTo) {
-			d.Newest, d.Data, upTo = s.Manifest, part.RDB.Size, part.Position.Seq
+		if part, err := s.Manifest.Find(shard); err == nil && (d.Newest == nil || part.Position.Seq > d.Seq) {
+			d.Newest, d.Data, d.Seq = s.Manifest, part.RDB.Size, part.Position.Seq
 		}
 	}
-	infos, err := s3segments.NewShard(r.store, shard).ListFrom(ctx, upTo+1)
+	infos, err := s3segments.NewShard(r.store, shard).ListFrom(ctx, d.Seq+1)
 	if d.Segments = len(infos); d.Segments > 0 {
 		d.FirstSealed = infos[0].LastModified
 	}

@@ -36,6 +36,8 @@ type Loaded struct {
 	Snapshot *Manifest
 	// EntryTime is when the entry at Position was written; zero without one.
 	EntryTime time.Time
+	// ReplayTime is how long the entries after Snapshot took to execute, without the time to fetch them.
+	ReplayTime time.Duration
 	// Refused are the snapshots that were passed over, as damaged, before Snapshot.
 	Refused []error
 }
@@ -88,7 +90,7 @@ func (r *Repo) load(ctx context.Context, shard int, o LoadOptions) (*Loaded, err
 		return nil, fmt.Errorf("load shard %d from %s: %w", shard, st.from, errors.Join(append([]error{err}, refused...)...))
 	}
 	p.end()
-	l := &Loaded{Keyspace: st.ks, Position: st.pos, Level: st.level, EntryTime: entryTime(st.entryTime), Refused: refused}
+	l := &Loaded{Keyspace: st.ks, Position: st.pos, Level: st.level, EntryTime: entryTime(st.entryTime), ReplayTime: st.took, Refused: refused}
 	if from != nil {
 		l.Snapshot = from.manifest
 	}

@@ -26,6 +26,7 @@ type replay struct {
 	from      string
 	reader    *keyring.Reader    // of the entries so far
 	applied   func(e *wal.Entry) // told of every entry
+	took      time.Duration      // to execute them
 
 	short     bool   // broken.ShortSnapshot: the last effects are left out
 	unapplied []byte // these
@@ -58,9 +59,11 @@ func (r *replay) entry(e *wal.Entry) error {
 		if r.short {
 			payload, r.unapplied = r.unapplied, payload
 		}
+		began := time.Now()
 		if err := wal.EachUnit(payload, r.apply.Apply); err != nil {
 			return fmt.Errorf("apply entry %d: %w", e.Seq, err)
 		}
+		r.took += time.Since(began)
 	case wal.KindEpochOpened:
 	default:
 		return newer("entry %d is of kind %v, which this redoubt does not support", e.Seq, e.Kind)

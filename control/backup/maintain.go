@@ -57,7 +57,7 @@ func dueShards(shards []int, distances map[int]snapshot.Distance, now time.Time,
 		}
 		return distances[n].FirstSealed
 	}
-	shards = slices.DeleteFunc(shards, func(n int) bool { return !due(logOf(distances[n]), now.Sub(since(n))) })
+	shards = slices.DeleteFunc(shards, func(n int) bool { return !due(logOf(n, distances[n]), now.Sub(since(n))) })
 	slices.SortStableFunc(shards, func(a, b int) int { return since(a).Compare(since(b)) })
 	return shards
 }

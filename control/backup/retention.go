@@ -31,11 +31,11 @@ func (w *Worker) Log(ctx context.Context, cluster string) (reconcile.Log, error)
 	if err != nil {
 		return reconcile.Log{}, err
 	}
-	return logOf(d), nil
+	return logOf(firstShard, d), nil
 }
 
-func logOf(d snapshot.Distance) reconcile.Log {
-	return reconcile.Log{Known: true, Bytes: d.Log, Segments: d.Segments, SnapshotSize: d.Data}
+func logOf(shard int, d snapshot.Distance) reconcile.Log {
+	return reconcile.Log{Known: true, Bytes: d.Log, Segments: d.Segments, SnapshotSize: d.Data, SnapshotSeq: d.Seq, Shard: shard}
 }
 
 // Past implements reconcile.Restorer.

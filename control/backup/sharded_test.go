@@ -110,6 +110,11 @@ func TestLifeOfAShardedCluster(t *testing.T) {
 	always := func(reconcile.Log, time.Duration) bool { return true }
 	must(t, b.Maintain(ctx, "shop", always, noProgress))
 	b.wantObjects("snapshots/automatic-0000-", true)
+	covered := map[int]uint64{}
+	must(t, b.Maintain(ctx, "shop", func(l reconcile.Log, _ time.Duration) bool { covered[l.Shard] = l.SnapshotSeq; return false }, noProgress))
+	if covered[0] == 0 || covered[1] == 0 {
+		t.Errorf("the shards' snapshots end at %v", covered)
+	}
 	_, err := shop.UpdateTopology(ctx, func(t *etcdfence.Topology) error { t.Shard(0).State = etcdfence.Removed; return nil })
 	must(t, err)
 	n0.Kill()

@@ -149,6 +149,8 @@ type Log struct {
 	Bytes        int64 // in segments behind the newest snapshot
 	Segments     int   // their number
 	SnapshotSize int64
+	SnapshotSeq  uint64 // the snapshot's last entry
+	Shard        int
 	// Sharded is set instead of the rest if each shard has a log of its own: see ShardedSnapshotter.Maintain.
 	Sharded bool
 }

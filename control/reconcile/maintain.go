@@ -24,14 +24,14 @@ var errOneShard = fmt.Errorf("%w: this control plane can only create clusters wi
 const maintainShards JobKind = "maintain"
 
 // maintain runs ShardedSnapshotter.Maintain in the background, unless it is running. The next call retries a failure.
-func (d *Driver) maintain(c *Cluster, retention time.Duration) {
+func (d *Driver) maintain(c *Cluster, retention time.Duration, slow slowReplays) {
 	s, ok := d.snapshotter(c.encryption()).(ShardedSnapshotter)
 	if !ok {
 		return
 	}
 	name, policy, a := c.Name, d.cfg.Policy.withDefaults(), StartJob{Key: string(maintainShards), Kind: maintainShards}
 	due := func(l Log, age time.Duration) bool {
-		return policy.tooLong(l) || retention > 0 && l.Bytes > 0 && age >= day
+		return policy.tooLong(l, slow) || retention > 0 && l.Bytes > 0 && age >= day
 	}
 	d.jobs.forget(name, a.Key)
 	d.run(name, a, func(ctx context.Context, progress func(string)) (any, error) {

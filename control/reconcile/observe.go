@@ -60,7 +60,7 @@ func (d *Driver) observe(ctx context.Context, c *Cluster) (observed, Access, err
 	in.Prior = d.priorData(ctx, c)
 	in.Retention = d.retention(in.parameters)
 	if len(in.Shards) == len(in.Layout.Topology.Members()) { // it would wait for an unreachable etcd
-		in.Log, in.Past = d.logOf(ctx, c, in.Snapshots, in.Retention)
+		in.Log, in.Past = d.logOf(ctx, c, in.Snapshots, in.Retention, slowReplaysOf(in.Nodes))
 	}
 	return in, access, err
 }
@@ -79,13 +79,13 @@ type seenLog struct {
 	Log
 	at   time.Time
 	past Past
-	of   string // the retention and the snapshots that it was seen with
+	of   string // the retention, the slow replays and the snapshots that it was seen with
 }
 
 // logOf is how far a cluster's log has come, as of some minutes ago at most. While a
 // snapshot is made it is not looked up, and what was seen before counts no more then:
 // another snapshot would be due as soon as that one is there.
-func (d *Driver) logOf(ctx context.Context, c *Cluster, snapshots []Snapshot, retention time.Duration) (Log, Past) {
+func (d *Driver) logOf(ctx context.Context, c *Cluster, snapshots []Snapshot, retention time.Duration, slow slowReplays) (Log, Past) {
 	if c.Deleting != nil || c.Status.ObservedVersion == 0 {
 		return Log{}, Past{}
 	}
@@ -93,7 +93,7 @@ func (d *Driver) logOf(ctx context.Context, c *Cluster, snapshots []Snapshot, re
 		d.forgetLog(c.Name)
 		return Log{}, Past{}
 	}
-	of := fmt.Sprint(c.Created, retention)
+	of := fmt.Sprint(c.Created, retention, slow)
 	for _, s := range snapshots {
 		of += " " + s.Name
 	}
@@ -108,7 +108,7 @@ func (d *Driver) logOf(ctx context.Context, c *Cluster, snapshots []Snapshot, re
 		d.log.Warn("cannot determine the log length", "cluster", c.Name, "err", err)
 	}
 	if l.Sharded {
-		d.maintain(c, retention)
+		d.maintain(c, retention, slow)
 	}
 	var past Past
 	if r, ok := d.cfg.Snapshotter.(Restorer); ok && err == nil {

@@ -106,7 +106,7 @@ func TestShardsAreMaintainedRegularly(t *testing.T) {
 		d := New(Config{Store: w, Fleet: worldFleet{w}, Shards: worldShards{w}, Snapshotter: maintained{worldSnapshotter{w}, &due}})
 		d.jobs = newJobs(t.Context(), 2, time.Now)
 		for range 3 {
-			d.logOf(t.Context(), &Cluster{Name: "shop", Status: spec.ClusterStatus{ObservedVersion: 1}}, nil, day)
+			d.logOf(t.Context(), &Cluster{Name: "shop", Status: spec.ClusterStatus{ObservedVersion: 1}}, nil, day, nil)
 			time.Sleep(logEvery / 2)
 		}
 		if d.jobs.running.Wait(); !slices.Equal(due, []bool{false, true, false, true}) {

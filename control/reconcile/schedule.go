@@ -47,16 +47,16 @@ func (d *decider) due(now time.Time) string {
 			d.wake(begin.Add(day).Sub(now))
 		}
 	}
-	if l := d.in.Log; l.Known && (d.in.Policy.tooLong(l) || d.dayIsOver(now)) && !d.failedLately(now) {
+	if l := d.in.Log; l.Known && (d.in.Policy.tooLong(l, slowReplaysOf(d.in.Nodes)) || d.dayIsOver(now)) && !d.failedLately(now) {
 		return spec.System
 	}
 	return ""
 }
 
 // tooLong reports whether a node would take too long to replay a log.
-func (p Policy) tooLong(l Log) bool {
+func (p Policy) tooLong(l Log, slow slowReplays) bool {
 	growth := autosnap.Growth{Share: p.LogPerData, Least: p.MinLog}
-	return growth.Exceeded(l.Bytes, l.SnapshotSize) || autosnap.SegmentLimit(autosnap.DefaultSegments).Reached(l.Segments, l.SnapshotSize)
+	return slow.include(l) || growth.Exceeded(l.Bytes, l.SnapshotSize) || autosnap.SegmentLimit(autosnap.DefaultSegments).Reached(l.Segments, l.SnapshotSize)
 }
 
 // dayIsOver reports whether a log that is retained has grown for a day without a snapshot of the

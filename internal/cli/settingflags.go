@@ -84,7 +84,7 @@ func (o *tlsOptions) fields() config.Fields {
 func (o *snapshotOptions) fields() config.Fields {
 	return config.Fields{
 		"auto-aof-rewrite-percentage": &o.percentage, "auto-aof-rewrite-min-size": &o.minLog, "snapshot-age": &o.age,
-		"snapshot-segments": &o.segments, "keep-snapshots": &o.keep, retentionFlag: &o.retention.For, retentionSizeFlag: &o.retention.MaxBytes,
+		"snapshot-segments": &o.segments, "snapshot-replay-time": &o.replayTime, "keep-snapshots": &o.keep, retentionFlag: &o.retention.For, retentionSizeFlag: &o.retention.MaxBytes,
 	}
 }
 

@@ -91,7 +91,7 @@ func TestDeclaredDefaultsEqualConstants(t *testing.T) {
 	}
 	want := snapshotOptions{
 		percentage: node.DefaultLogPercentage, minLog: node.DefaultMinLog, age: node.DefaultSnapshotAge, keep: node.DefaultKeepSnapshots,
-		segments: node.DefaultSnapshotSegments, retention: snapshot.Retention{For: snapshot.DefaultRetention, MaxBytes: dev.RetainedBytes},
+		segments: node.DefaultSnapshotSegments, replayTime: node.DefaultReplayTime, retention: snapshot.Retention{For: snapshot.DefaultRetention, MaxBytes: dev.RetainedBytes},
 	}
 	if diff := differ(want, o.snapshots); diff != "" || o.cfg.Dir != defaultDir {
 		t.Errorf("directory %s; %s", o.cfg.Dir, diff)

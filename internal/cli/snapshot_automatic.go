@@ -153,6 +153,7 @@ type snapshotOptions struct {
 	minLog     byteSize
 	age        time.Duration
 	segments   int
+	replayTime time.Duration
 	keep       int
 	retention  snapshot.Retention
 }
@@ -167,7 +168,7 @@ func (o *snapshotOptions) config() (node.SnapshotConfig, error) {
 	if _, err := os.Stat(self); err == nil {
 		program = self
 	}
-	return node.SnapshotConfig{Program: program, LogPercentage: o.percentage, MinLog: int64(o.minLog), Age: o.age, Segments: o.segments, Keep: o.keep, Retention: o.retention}, nil
+	return node.SnapshotConfig{Program: program, LogPercentage: o.percentage, MinLog: int64(o.minLog), Age: o.age, Segments: o.segments, ReplayTime: o.replayTime, Keep: o.keep, Retention: o.retention}, nil
 }
 
 // args are the flags with which another process of this program reaches the same cluster.

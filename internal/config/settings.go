@@ -142,6 +142,8 @@ var sections = []section{
 			Help: "also take a snapshot when the latest one is this old and there have been writes since; 0 disables this"},
 		{Name: "snapshot-segments", Kind: count, Default: "1000", Places: Node | DevFlag,
 			Help: "also take a snapshot when this many segments have been sealed since the latest one, or this many per 64 MiB of a larger one; 0 disables this"},
+		{Name: "snapshot-replay-time", Kind: duration, Default: "3s", Places: Node | DevFlag,
+			Help: "also take a snapshot when the log since the latest one would take this long to replay, or this long per 256 MiB of a larger one; 0 disables this"},
 		{Name: "keep-snapshots", Kind: Integer(1, maxLong), Default: "2", Places: Node | DevFlag, Help: "number of automatic snapshots to keep"},
 		{Name: "log-retention", Kind: retention, Default: "24h", Places: Node | DevFlag | Runtime | Group,
 			Help: "point-in-time recovery window, such as 90m, 24h or 7d; 0 keeps no log for it"},

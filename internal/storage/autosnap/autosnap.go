@@ -37,6 +37,7 @@ func (l SegmentLimit) Reached(segments int, data int64) bool {
 type Policy struct {
 	Growth
 	Segments SegmentLimit
+	Replay   ReplayLimit
 	Age      time.Duration // of the newest one, at which there is another if anything was written; 0: at none
 }
 
@@ -44,6 +45,7 @@ type Policy struct {
 type Log struct {
 	Bytes    int64         // of the segments behind it
 	Segments int           // their number
+	Replay   time.Duration // to execute it, including the entries that are not sealed yet
 	Data     int64         // bytes of the snapshot; 0: there is none
 	Age      time.Duration // of the snapshot; without one, for how long the node has been running
 	// Others: this node is the primary, and has replicas that should do it. It does so all the same
@@ -60,6 +62,7 @@ const (
 	NotDue  Why = ""
 	TooLong Why = "the log since the newest snapshot is too long"
 	TooMany Why = "too many segments were sealed since the newest snapshot"
+	TooSlow Why = "the log since the newest snapshot takes too long to replay"
 	TooOld  Why = "the newest snapshot is too old"
 )
 
@@ -74,6 +77,8 @@ func (p Policy) Due(l Log) Why {
 		return TooLong
 	case p.Segments.Reached(l.Segments/int(patience), l.Data):
 		return TooMany
+	case p.Replay.Reached(l.Replay/time.Duration(patience), l.Data):
+		return TooSlow
 	case p.Age > 0 && l.Bytes > 0 && l.Age > p.Age*time.Duration(patience):
 		return TooOld
 	}

@@ -70,6 +70,7 @@ func (e *Engine) invoke(x *command.Ctx, s *Session, out *resp.Writer, cmd *comma
 	before, start := len(out.B), e.stats.BeginCommand(timed, e.ctx.Now)
 	x.StringLimit = int(e.Limits.Bulk.Load())
 	again := s.blocked != nil // it has waited
+	changes := len(e.slots)
 	cmd.Handler(x)
 	x.Args, x.Cmd, x.Out = nil, nil, nil
 	if e.audit.runs[cmd.Number()] {
@@ -89,6 +90,9 @@ func (e *Engine) invoke(x *command.Ctx, s *Session, out *resp.Writer, cmd *comma
 		st := e.stats.Count(cmd, reply)
 		if timed {
 			e.stats.Took(st, cmd, args, e.stats.Clock()-start, e.ctx.Now, s.peer.Addr, s.name)
+			if len(e.slots) > changes && cmd.Flags&command.Write != 0 { // replay repeats neither reads nor Lua
+				e.Replay.Add(e.stats.Clock() - start)
+			}
 		} else {
 			e.stats.Share(st)
 		}

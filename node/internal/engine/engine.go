@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/redoubtdb/redoubt/internal/base/large"
+	"github.com/redoubtdb/redoubt/internal/storage/autosnap"
 	"github.com/redoubtdb/redoubt/internal/storage/level"
 	"github.com/redoubtdb/redoubt/internal/telemetry/audit"
 	"github.com/redoubtdb/redoubt/internal/telemetry/insight"
@@ -45,6 +46,7 @@ type Engine struct {
 	Limits  Limits
 	Commits Commits
 	Acks    acks.Tracker
+	Replay  autosnap.ReplayMeter // of the writes that were executed or applied
 	Users   *users.Registry
 	Fresh   *fresh.Gate // of reads that must not be stale; somebody has to Run it
 
@@ -282,10 +284,12 @@ func (e *Engine) Apply(entry *wal.Entry) error {
 	e.ks.SetTime(entry.Time)
 	if entry.Kind == wal.KindEffects {
 		e.slots = e.slots[:0]
-		ownership := e.ks.Ownership()
+		ownership, began := e.ks.Ownership(), time.Now()
 		if err := units.each(entry.Payload, e.replayer.Apply); err != nil {
 			return err
 		}
+		e.Replay.Add(time.Since(began))
+		e.Replay.Logged(entry.Seq)
 		e.followScriptFlush()
 		e.indexes.Update()
 		e.slotsChanged(ownership)

@@ -62,6 +62,7 @@ func (e *Engine) endUnit() (uint64, error) {
 		return 0, err
 	}
 	e.term.executed = seq
+	e.Replay.Logged(seq)
 	e.written = e.ctx.Now
 	if e.everything {
 		e.last.floor = seq
