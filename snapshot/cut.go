@@ -72,7 +72,7 @@ func (r *Repo) createCut(ctx context.Context, c Cluster, o CreateOptions, m *Man
 		if i == 0 {
 			indexes = *st.ks.Indexes()
 		}
-		*st.ks.Indexes() = indexes
+		refreshIndexCopies(st.ks.Indexes(), &indexes)
 		if err := r.storeShard(ctx, st, parts[i].Source, file, m, p); err != nil {
 			return err
 		}

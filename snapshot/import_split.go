@@ -22,8 +22,10 @@ type splitter struct {
 	dir    string
 	limits keyspace.Config
 	ranges []slot.Range // of each shard
-	in     *Imported
-	p      *meter
+
+	unaccepted []*keyspace.IndexDefinition // of all inputs; see mergeIndexBuilds
+	in         *Imported
+	p          *meter
 
 	common *keyspace.Keyspace // what every shard gets; it has no keys
 	level  int                // the highest of the inputs
@@ -55,6 +57,8 @@ func (s *splitter) add(ctx context.Context, from input) error {
 	defer st.close()
 	s.level = max(s.level, st.level)
 	libraries, indexes := copyDefinitions(s.common, st.ks)
+	s.unaccepted = append(s.unaccepted, st.unaccepted...)
+	mergeIndexBuilds(s.common.Indexes(), s.unaccepted)
 	for _, name := range libraries {
 		if s.in.mixed { // the shards of one cluster differ while a new version is being loaded
 			return fmt.Errorf("%s: %w: the function library %s already exists with different code", from.name, rdb.ErrDuplicate, name)

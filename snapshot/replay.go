@@ -30,6 +30,8 @@ type replay struct {
 
 	short     bool   // broken.ShortSnapshot: the last effects are left out
 	unapplied []byte // these
+
+	unaccepted []*keyspace.IndexDefinition // among those that dropIndexCopies has removed
 }
 
 func newReplay(c keyspace.Config) *replay {

@@ -76,7 +76,7 @@ func (o *Origin) inputs(ctx context.Context, shard int, limits keyspace.Config, 
 				return nil, err
 			}
 			st.ks.SetOwnership(nil)
-			dropIndexCopies(st.ks, part.Slots) // earlier versions stored them
+			dropIndexCopies(st, part.Slots) // earlier versions stored them
 			return st, nil
 		}}
 	}
@@ -105,7 +105,7 @@ func (o *Origin) cutInputs(ctx context.Context, c Cluster, limits keyspace.Confi
 		inputs[i] = input{name: fmt.Sprintf("shard %d", part.Shard), load: func() (*replay, error) {
 			st, err := repo.replayPart(ctx, part, p)
 			if err == nil {
-				dropIndexCopies(st.ks, part.Slots)
+				dropIndexCopies(st, part.Slots)
 			}
 			return st, err
 		}}

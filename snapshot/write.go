@@ -48,6 +48,8 @@ func (w watched) Read(b []byte) (int, error) {
 func engineOf(ks *keyspace.Keyspace, at int) int {
 	switch {
 	case at > level.IndexFailures:
+	case len(unacceptedIndexes(ks)) > 0:
+		at = level.IndexFailures
 	case ks.Ownership() != nil:
 		at = level.Slots
 	case ks.Indexes().Len() > 0:

@@ -10,6 +10,8 @@ const (
 	effectDropAlias = statePrefix + "DROPALIAS" // the alias
 	// effectAllIndexes replaces all definitions and aliases. It has their IndexEffects, each after the number of its words.
 	effectAllIndexes = statePrefix + "INDEXES"
+	// effectIndexBuild has the Words of a keyspace.IndexBuild, from level.IndexFailures on.
+	effectIndexBuild = statePrefix + "INDEXBUILD"
 )
 
 // SetIndex stores and logs the definition of a search index.
@@ -26,11 +28,29 @@ func (c *Ctx) SetIndexAlias(alias, name string) { c.changeIndexes(effectSetAlias
 // DropIndexAlias removes an alias, and logs that.
 func (c *Ctx) DropIndexAlias(alias string) { c.changeIndexes(effectDropAlias, alias) }
 
-func (c *Ctx) changeIndexes(effect ...string) {
-	args := make([][]byte, len(effect))
-	for i, word := range effect {
+// SetIndexBuild stores and logs the state of an existing index's first build.
+func (c *Ctx) SetIndexBuild(name string, b keyspace.IndexBuild) {
+	c.changeIndexes(append([]string{effectIndexBuild}, b.Words(name)...)...)
+}
+
+// IndexBuildEffect returns the effect of SetIndexBuild.
+func IndexBuildEffect(name string, b keyspace.IndexBuild) [][]byte {
+	return effectOfWords(append([]string{effectIndexBuild}, b.Words(name)...))
+}
+
+// IsIndexBuildEffect reports whether an effect is one of SetIndexBuild. It changes no definition; see IsIndexEffect.
+func IsIndexBuildEffect(args [][]byte) bool { return string(args[0]) == effectIndexBuild }
+
+func effectOfWords(words []string) [][]byte {
+	args := make([][]byte, len(words))
+	for i, word := range words {
 		args[i] = []byte(word)
 	}
+	return args
+}
+
+func (c *Ctx) changeIndexes(effect ...string) {
+	args := effectOfWords(effect)
 	applyIndexEffect(c.KS, args)
 	c.EffectIn(0, args...)
 }
@@ -61,6 +81,8 @@ func applyIndexEffect(ks *keyspace.Keyspace, args [][]byte) bool {
 		ks.Indexes().SetAlias(string(args[1]), string(args[2]))
 	case name == effectDropAlias && n == 1:
 		ks.Indexes().DeleteAlias(string(args[1]))
+	case name == effectIndexBuild && n == 3:
+		return ks.Indexes().LoadBuild([]string{string(args[1]), string(args[2]), string(args[3])})
 	case name == effectAllIndexes:
 		return replaceIndexes(ks, args[1:])
 	default:

@@ -11,6 +11,8 @@ type IndexDefinition struct {
 	Name string
 	// Args are the arguments of FT.CREATE after the name, followed by the fields that FT.ALTER has added.
 	Args []string
+	// Build is this shard's own. It is not copied to other shards with the definition.
+	Build IndexBuild
 }
 
 // Indexes are the definitions and aliases of search indexes. They are shard state: the indexes

@@ -12,11 +12,15 @@ import (
 const (
 	auxIndex      = "redoubt-index"       // the name and the arguments
 	auxIndexAlias = "redoubt-index-alias" // the alias and the index's name
+	auxIndexBuild = "redoubt-index-build" // the Words of a keyspace.IndexBuild that is not zero, after its definition
 )
 
 func (e *encoder) indexes(all *keyspace.Indexes) {
 	for _, d := range all.All() {
 		e.aux(auxIndex, quoteWords(append([]string{d.Name}, d.Args...)...))
+		if d.Build.State != keyspace.IndexAccepted {
+			e.aux(auxIndexBuild, quoteWords(d.Build.Words(d.Name)...))
+		}
 	}
 	for _, alias := range all.Aliases() {
 		name, _ := all.Alias(alias)
@@ -24,9 +28,9 @@ func (e *encoder) indexes(all *keyspace.Indexes) {
 	}
 }
 
-// indexes loads an aux field that holds a definition or an alias, and reports whether it is one.
+// indexes loads an aux field that holds a definition, its build or an alias, and reports whether it is one.
 func (d *decoder) indexes(name string, value []byte) bool {
-	if name != auxIndex && name != auxIndexAlias {
+	if name != auxIndex && name != auxIndexAlias && name != auxIndexBuild {
 		return false
 	}
 	switch words := unquoteWords(string(value)); {
@@ -34,6 +38,8 @@ func (d *decoder) indexes(name string, value []byte) bool {
 		return false
 	case name == auxIndex:
 		d.ks.Indexes().Put(&keyspace.IndexDefinition{Name: words[0], Args: words[1:]})
+	case name == auxIndexBuild:
+		return d.ks.Indexes().LoadBuild(words)
 	default:
 		d.ks.Indexes().SetAlias(words[0], words[1])
 	}

@@ -20,6 +20,33 @@ type definitionChanges struct {
 	missing   [][]string         // the commands that create indexes, and then aliases
 	redefined []string           // indexes and aliases
 	libraries []string           // changed or deleted
+
+	failed []*keyspace.IndexDefinition // at maxmemory, on any shard at the restore point
+}
+
+func (d *definitionChanges) collectFailed(then *keyspace.Indexes) {
+	for _, was := range then.All() {
+		if was.Build.State == keyspace.IndexFailed {
+			d.failed = append(d.failed, was)
+		}
+	}
+}
+
+// skipFailed keeps indexes and fields that did not fit from being created, because they would take the memory that
+// the keys need. It returns the names of such indexes.
+func (d *definitionChanges) skipFailed() (skipped []string) {
+	for _, was := range d.failed {
+		create := []string{"FT.CREATE", was.Name}
+		switch at := slices.IndexFunc(d.missing, func(c []string) bool { return slices.Equal(c, slices.Concat(create, was.Args)) }); {
+		case at < 0:
+		case was.Build.MustRevert():
+			d.missing[at] = slices.Concat(create, was.AcceptedArgs())
+		default:
+			skipped = append(skipped, was.Name)
+			d.missing = slices.DeleteFunc(d.missing, func(c []string) bool { return c[1] == was.Name || c[0] == "FT.ALIASADD" && c[2] == was.Name })
+		}
+	}
+	return skipped
 }
 
 func (d *definitionChanges) compareIndexes(then, now *keyspace.Indexes) {
@@ -56,6 +83,7 @@ func (d *definitionChanges) summarize(s *Summary) {
 			s.Notes = append(s.Notes, fmt.Sprintf(format, names))
 		}
 	}
+	failed := d.skipFailed()
 	var missing []string
 	for _, create := range d.missing {
 		missing = append(missing, create[1])
@@ -68,6 +96,7 @@ func (d *definitionChanges) summarize(s *Summary) {
 		note(missing, "the search indexes or aliases %q are missing. Only a restore without --match creates them.")
 	default:
 		s.Indexes = missing
+		note(failed, "the search indexes %q had failed at maxmemory, and are not created.")
 	}
 	note(d.redefined, "the search indexes or aliases %q have been redefined since, and stay as they are.")
 	note(d.libraries, "the function libraries %q have been changed or deleted since, and are not restored.")
@@ -96,6 +125,7 @@ func (p *Plan) compareDefinitions(ctx context.Context, pt *part, progress Progre
 			p.definitions.owner = pt.now
 			p.definitions.compareIndexes(then.Indexes(), now.Indexes())
 		}
+		p.definitions.collectFailed(then.Indexes())
 		p.definitions.compareLibraries(then, now)
 		then.Close()
 	}

@@ -84,3 +84,18 @@ func TestRestoreCountsIndexMemory(t *testing.T) {
 		}
 	})
 }
+
+func TestRestoreSkipsAFailedIndex(t *testing.T) {
+	inShard(t, func(t *testing.T, s *shard) {
+		var text strings.Builder
+		for word := range 20_000 {
+			fmt.Fprint(&text, "w", word, ",")
+		}
+		s.do("CONFIG SET maxmemory 2mb", "HSET k f "+text.String(), "FT.CREATE idx SCHEMA f TEXT", "FT.ALIASADD alias idx", "FLUSHALL")
+		p := s.plan(Request{BeforeFlush: true})
+		result, err := p.Apply(t.Context(), nil)
+		if s.must(err); result.Created != 1 || len(p.Summary.Indexes) > 0 || !strings.Contains(fmt.Sprint(p.Summary.Notes), `["idx"] had failed`) {
+			t.Errorf("restored %d keys and the indexes %q, with the notes %q", result.Created, p.Summary.Indexes, p.Summary.Notes)
+		}
+	})
+}

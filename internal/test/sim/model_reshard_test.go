@@ -86,7 +86,7 @@ func (m *model) configureNodes(events string) {
 	for number, s := range m.Shards {
 		for _, n := range s.Nodes {
 			if n.Running() && (t.Shard(number) == nil || t.Has(number)) {
-				_, err := n.Do(m.ctx, "CONFIG", "SET", "notify-keyspace-events", events)
+				_, err := n.Do(m.ctx, "CONFIG", "SET", "notify-keyspace-events", events, "maxmemory", "1gb") // with a limit, primaries decide about new indexes
 				m.ok(err)
 			}
 		}

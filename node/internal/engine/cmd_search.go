@@ -117,8 +117,11 @@ func ftCreate(x *command.Ctx, args []string) error {
 }
 
 func defineIndex(x *command.Ctx, name string, args []string) {
+	builds, before := indexBuilds{Of(x)}, x.KS.Indexes().Get(name)
 	x.SetIndex(name, args)
+	builds.begin(x, before, x.KS.Indexes().Get(name))
 	Of(x).indexes.Begin(name)
+	builds.decide(x)
 	x.Out.OK()
 }
 

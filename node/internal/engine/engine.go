@@ -165,6 +165,7 @@ func New(cfg Config) *Engine {
 	e.frozen.over.L = &e.lock
 	e.ctx.Listener = e
 	e.ctx.Stats = &e.stats.Keyspace
+	e.indexes.Host = indexBuilds{e}
 	e.initScripts()
 	e.initCluster(cfg)
 	e.adopt(cfg.Keyspace, wal.Position{})

@@ -4,10 +4,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/redoubtdb/redoubt/internal/base/large"
 	"github.com/redoubtdb/redoubt/internal/slot"
 	"github.com/redoubtdb/redoubt/internal/slot/migration"
+	"github.com/redoubtdb/redoubt/internal/storage/level"
 	"github.com/redoubtdb/redoubt/node/command"
 	"github.com/redoubtdb/redoubt/node/keyspace"
 	"github.com/redoubtdb/redoubt/wal"
@@ -111,7 +113,7 @@ func (e *Engine) Receive(ctx context.Context, m *migration.Move, in *Incoming) (
 // receive applies the effects of in, or returns why the move must be dropped.
 func (e *Engine) receive(st *migration.State, m *migration.Move, in *Incoming) error {
 	limit := e.Limits.Memory.Load()
-	if why := noRoom(e.ks, st.Shard(), limit, in.Memory); why != "" && in.Memory > 0 {
+	if why := noRoom(e.ks, st.Shard(), limit, in.Memory-e.indexes.PendingMemory()); why != "" && in.Memory > 0 {
 		return errors.New(why)
 	}
 	for _, f := range in.Effects {
@@ -124,6 +126,7 @@ func (e *Engine) receive(st *migration.State, m *migration.Move, in *Incoming) e
 			return err
 		}
 	}
+	definitions := e.ks.Indexes().All() // they arrive with command.IndexSlot
 	round, rest := e.term.moves.rounds.Of(m), in.Effects
 	for _, u := range in.Units {
 		if err := e.applyMigrated(rest[:u.Effects]); err != nil {
@@ -142,6 +145,7 @@ func (e *Engine) receive(st *migration.State, m *migration.Move, in *Incoming) e
 			return mismatchError{fmt.Errorf("a key in slot %d of database %d", slot.Of(c.Key), c.DB)}
 		}
 	}
+	indexBuilds{e}.beginCopies(definitions)
 	e.indexes.Update() // in.Memory does not include them
 	if why := noRoom(e.ks, st.Shard(), limit, 0); why != "" && !(slotKeys{ks: e.ks}).Empty(&m.Slots) {
 		return errors.New(why)
@@ -152,6 +156,9 @@ func (e *Engine) receive(st *migration.State, m *migration.Move, in *Incoming) e
 // applyShared applies the effects of Shared. After a NoRoomError nothing has changed.
 func (in *Incoming) applyShared(e *Engine) error {
 	effects, err := in.Shared(e.ks, func(code string) error { return e.libraries().CheckAdd(code) })
+	if e.Level() < level.IndexFailures {
+		effects = slices.DeleteFunc(effects, func(f wal.Effect) bool { return command.IsIndexBuildEffect(f.Args) })
+	}
 	if err != nil || len(effects) == 0 {
 		return err
 	}

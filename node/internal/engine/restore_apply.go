@@ -178,7 +178,7 @@ func runStep(x *command.Ctx, r *keyspace.Restore, st step) (keyspace.StepOutcome
 // hasRoom reports whether the data may grow by so many bytes without causing an eviction.
 func (e *Engine) hasRoom(bytes int64) bool {
 	limit := e.Limits.Memory.Load()
-	return limit == 0 || bytes <= 0 || e.ks.MemoryUsed()+bytes+restoreHeadroom <= limit
+	return limit == 0 || bytes <= 0 || e.ks.MemoryUsed()-e.indexes.PendingMemory()+bytes+restoreHeadroom <= limit
 }
 
 // mayRestore applies the user's rules for RESTORE, or for DEL, to a key.

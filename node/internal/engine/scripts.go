@@ -117,13 +117,13 @@ func (e *Engine) admitScript(s *Session, f script.Flags, readOnly bool) error {
 // the first write, as in Redis.
 const withoutData = 1 << 10
 
-// beyondMemory reports whether the data exceeds maxmemory even without the keys of incoming moves.
+// beyondMemory reports whether the data exceeds maxmemory even without pending indexes and the keys of incoming moves.
 func (e *Engine) beyondMemory() bool {
 	limit := e.Limits.Memory.Load()
 	if limit == 0 {
 		return false
 	}
-	excess := withoutData + e.ks.MemoryUsed() - limit
+	excess := withoutData + e.ks.MemoryUsed() - e.indexes.PendingMemory() - limit
 	return excess > 0 && (e.term == nil || excess > e.term.moves.incoming.get(e.ks, &e.indexes))
 }
 

@@ -135,7 +135,9 @@ func (j *searchJob) open(name string) (v *search.View, allow func(key string) bo
 		var err error
 		j.seq = e.dependsOn(j.cmd, j.args)
 		if v, err = e.indexes.Open(name, j.now()); v == nil {
-			j.Fail(err)
+			if j.Fail(err); e.indexes.AwaitsOutcome(name) {
+				j.awaitOutcome()
+			}
 			return index.WorkSlice + 1
 		}
 		if j.views = append(j.views, v); j.keepAll {
@@ -151,6 +153,16 @@ func (j *searchJob) open(name string) (v *search.View, allow func(key string) bo
 		}
 	}
 	return v, allow, j.Err()
+}
+
+// awaitOutcome lets the primary decide about an index. A transaction or script cannot wait, so it logs the
+// decision itself if it has written, as after FT.CREATE.
+func (j *searchJob) awaitOutcome() {
+	if e := j.s.e; j.inPlace == nil {
+		j.Idle()
+	} else if e.depth > 0 && !e.Unwritten() && e.admission.granted() {
+		indexBuilds{e}.decide(j.inPlace)
+	}
 }
 
 // now is the time by which keys have expired. The lock is held.

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/redoubtdb/redoubt/internal/slot/migration"
+	"github.com/redoubtdb/redoubt/internal/storage/level"
 	"github.com/redoubtdb/redoubt/node/command"
 	"github.com/redoubtdb/redoubt/node/internal/fanout"
 	"github.com/redoubtdb/redoubt/node/keyspace"
@@ -123,7 +124,8 @@ func (e *Engine) CopiesIndexes() bool {
 }
 
 // CopyIndexes implements fanout.Shard. A search waits for the commit.
-func (e *Engine) CopyIndexes(ctx context.Context, all [][]byte) error {
+func (e *Engine) CopyIndexes(ctx context.Context, owner *fanout.Header) error {
+	all := owner.All
 	_, err := e.runMoveUnit(ctx, func() error {
 		if e.ownsIndexes() || slices.EqualFunc(command.AllIndexesEffect(e.ks.Indexes()), all, bytes.Equal) {
 			return nil
@@ -131,8 +133,12 @@ func (e *Engine) CopyIndexes(ctx context.Context, all [][]byte) error {
 		if err := e.MayWrite(ArgsMemory(all)); err != nil {
 			return fanout.Unavailable(err.Error())
 		}
+		before := e.ks.Indexes().All()
 		if !e.ctx.ReplaceIndexes(all) {
 			return errUnknownRequest
+		}
+		if owner.Level >= level.IndexFailures { // an older owner could not undo an FT.ALTER
+			indexBuilds{e}.beginCopies(before)
 		}
 		return nil
 	})

@@ -59,6 +59,8 @@ func (e *Engine) ServeShard(ctx context.Context, req *fanout.Request, send func(
 		err = r.cursor()
 	case fanout.Define:
 		err = e.define(ctx, req)
+	case fanout.Revert:
+		err = indexBuilds{e}.revertFor(ctx, req.Definition)
 	case fanout.DeleteDocuments:
 		err = e.deleteShardDocuments(ctx, req, send)
 	}
@@ -166,6 +168,9 @@ func (r *shardRead) open(h *fanout.Header) (done bool, err error) {
 		return true, nil
 	}
 	if r.view, err = r.e.indexes.Open(r.req.Index, time.Now().UnixMilli()); r.view == nil {
+		if r.e.indexes.AwaitsOutcome(r.req.Index) {
+			r.Idle()
+		}
 		return false, err
 	}
 	if r.req.Repeated {
@@ -252,7 +257,7 @@ func (r *shardRead) definitions() error {
 		if !h.Slots.Has(command.IndexSlot) {
 			r.Fail(errNotOwner)
 		}
-		h.All = command.AllIndexesEffect(r.e.ks.Indexes())
+		h.All, h.Level = command.AllIndexesEffect(r.e.ks.Indexes()), r.e.Level()
 		for _, d := range r.e.ks.Indexes().All() {
 			h.Names = append(h.Names, d.Name)
 		}

@@ -23,7 +23,7 @@ type Shard interface {
 	// CopiesIndexes reports whether this is the primary of a shard that has copies of definitions.
 	CopiesIndexes() bool
 	// CopyIndexes replaces the definitions with Header.All, unless the shard owns them.
-	CopyIndexes(ctx context.Context, all [][]byte) error
+	CopyIndexes(ctx context.Context, owner *Header) error
 }
 
 // Config connects a Coordinator with its node.
@@ -163,6 +163,11 @@ func (c *Command) gather(ctx context.Context, op Op, unknown error, merge func(*
 				stale[i] = shards[at]
 			}
 			return c.refreshStale(ctx, stale)
+		}
+		for _, h := range headers {
+			if h.Definition.Build.MustRevert() && op != DeleteDocuments {
+				return c.revert(ctx, h.Definition)
+			}
 		}
 		return merge(current, streams)
 	})

@@ -53,7 +53,7 @@ func (s *fakeShard) ServeShard(ctx context.Context, req *Request, send func(*Par
 	return s.serve(ctx, req, send)
 }
 
-func (s *fakeShard) CopyIndexes(context.Context, [][]byte) error {
+func (s *fakeShard) CopyIndexes(context.Context, *Header) error {
 	s.copies.Add(1)
 	return nil
 }

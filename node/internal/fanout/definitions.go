@@ -35,7 +35,7 @@ func (c *Coordinator) refresh(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	return c.cfg.Shard.CopyIndexes(ctx, p.Header.All)
+	return c.cfg.Shard.CopyIndexes(ctx, p.Header)
 }
 
 // refreshShards has shards refresh their copies, and returns the first error.
@@ -51,6 +51,14 @@ func (c *Coordinator) refreshShards(ctx context.Context, shards []int) (first er
 		}
 	}
 	return first
+}
+
+// revert undoes an FT.ALTER that has failed on a shard, and returns why the command must be repeated.
+func (c *Coordinator) revert(ctx context.Context, failed *keyspace.IndexDefinition) error {
+	if _, err := c.askOwner(ctx, &Request{Op: Revert, Definition: failed}); err != nil {
+		return err
+	}
+	return c.refreshStale(ctx, c.shards())
 }
 
 // Definitions returns the current definitions.

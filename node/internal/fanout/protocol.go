@@ -21,7 +21,7 @@ const (
 	Aggregate
 	// Info responds with a Header, then with Info.
 	Info
-	// Definitions responds with a Header that has Names and All. It is for the owner of the definitions.
+	// Definitions responds with a Header that has Names, All and Level. It is for the owner of the definitions.
 	Definitions
 	// Define runs a command that changes the definitions. It is for their owner too.
 	Define
@@ -31,6 +31,8 @@ const (
 	DeleteDocuments
 	// Cursor runs FT.CURSOR on any node, and responds with a Reply if the cursor is there.
 	Cursor
+	// Revert has the owner of the definitions undo an FT.ALTER. The request's Definition is that of a shard where it has failed.
+	Revert
 )
 
 // Request is one client's command as a shard receives it.
@@ -56,6 +58,7 @@ type Header struct {
 	Definition *keyspace.IndexDefinition // of Request.Index; nil: there is none
 	Names      []string                  // of all indexes
 	All        [][]byte                  // see command.AllIndexesEffect
+	Level      int                       // the shard's format level; 0 from earlier versions
 }
 
 // Slots is a set of slots that can be sent.

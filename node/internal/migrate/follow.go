@@ -8,6 +8,7 @@ import (
 
 	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/slot/migration"
+	"github.com/redoubtdb/redoubt/internal/storage/level"
 	"github.com/redoubtdb/redoubt/internal/storage/logread"
 	"github.com/redoubtdb/redoubt/node/command"
 	"github.com/redoubtdb/redoubt/node/internal/engine"
@@ -81,7 +82,7 @@ func (f *follower) sawSource(st *migration.State) {
 }
 
 // take adds an effect of an entry of some format level to the batch, as far as it concerns the move.
-func (f *follower) take(effect wal.Effect, level int) error {
+func (f *follower) take(effect wal.Effect, at int) error {
 	switch r := reachOf(effect, &f.move.Slots); {
 	case r == across:
 		var separable bool
@@ -94,14 +95,23 @@ func (f *follower) take(effect wal.Effect, level int) error {
 	default:
 		return nil
 	}
-	if own := f.d.Engine.Level(); level > own {
-		return refusal{Reason: fmt.Sprintf("shard %d is at format level %d and shard %d at level %d; upgrade its nodes", f.move.Source, level, f.move.Target, own)}
+	if own := f.d.Engine.Level(); levelOfKeys(at) > own {
+		return refusal{Reason: fmt.Sprintf("shard %d is at format level %d and shard %d at level %d; upgrade its nodes", f.move.Source, at, f.move.Target, own)}
 	}
 	f.in.Effects = append(f.in.Effects, wal.Effect{DB: effect.DB, Args: slices.Clone(effect.Args)})
 	for _, a := range effect.Args {
 		f.in.Size += int64(len(a)) + 2
 	}
 	return nil
+}
+
+// levelOfKeys is the level that a target needs for the effects that it takes from an entry of some level. A move
+// continues while its shards rise one after the other to a level that has no new effects on keys.
+func levelOfKeys(at int) int {
+	if at == level.IndexFailures {
+		return level.Slots
+	}
+	return at
 }
 
 func (f *follower) caughtUp() error {

@@ -82,7 +82,7 @@ func changesShared(args [][]byte) bool {
 	case command.EffectAddScript, command.EffectEvictScript, command.EffectFlushScripts, command.EffectNotify:
 		return true
 	}
-	return command.EqualFold(args[0], "FUNCTION") || command.IsIndexEffect(args)
+	return command.EqualFold(args[0], "FUNCTION") || command.IsIndexEffect(args) || command.IsIndexBuildEffect(args)
 }
 
 // share logs what the target needs of the source's state, in batches. phase is Copying, Following or Fenced.
@@ -137,6 +137,7 @@ func (b *sharedBatch) mirror() {
 	if all := command.AllIndexesEffect(b.source.Indexes()); !slices.EqualFunc(all, command.AllIndexesEffect(b.target.Indexes()), bytes.Equal) {
 		b.effects = append(b.effects, wal.Effect{Args: all})
 	}
+	b.mirrorFailures()
 	if o, own := b.source.NotifyOverride(), b.target.NotifyOverride(); o != nil && (own == nil || *own != *o) {
 		b.add(command.EffectNotify, o.Value, o.Replaces)
 	}
@@ -156,6 +157,22 @@ func (b *sharedBatch) mirror() {
 		}
 	}
 	b.addScripts(b.source.Scripts().Bytes())
+}
+
+// mirrorFailures keeps the target from building the indexes that have failed on the source.
+func (b *sharedBatch) mirrorFailures() {
+	for _, d := range b.source.Indexes().All() {
+		var want, have keyspace.IndexBuild
+		if d.Build.State == keyspace.IndexFailed {
+			want = d.Build
+		}
+		if own := b.target.Indexes().Get(d.Name); own != nil && slices.Equal(own.Args, d.Args) {
+			have = own.Build
+		}
+		if want != have {
+			b.effects = append(b.effects, wal.Effect{Args: command.IndexBuildEffect(d.Name, want)})
+		}
+	}
 }
 
 // addMissing adds the libraries and scripts that the target lacks. It skips libraries that conflict with the

@@ -54,14 +54,20 @@ func (s *Set) build(d *derived) {
 		}
 	}
 	s.account(d)
+	s.enforceLimit()
 }
 
 // progress is the part of the existing keys that are indexed, from 0 to 1.
 func (s *Set) progress(d *derived) float64 {
-	if d.scan == nil {
-		return 1
-	}
 	const almost = 0.99
+	switch {
+	case !d.active():
+		return 0
+	case d.scan == nil && d.definition.Build.Accepted():
+		return 1
+	case d.scan == nil:
+		return almost
+	}
 	return min(almost, float64(d.scan.seen)/float64(max(s.ks.DB(0).Stored().Len(), 1)))
 }
 
@@ -93,7 +99,7 @@ func (q queuedLock) Unlock() {
 }
 
 // Run builds indexes and their graphs, and expires cursors, until ctx ends. lock is the engine's.
-// Without Run searches stay correct: they do the remaining work themselves.
+// Searches do the remaining work of a scan themselves, but only Run ends their wait for a pending index.
 func (s *Set) Run(ctx context.Context, lock sync.Locker) {
 	var graphs sync.WaitGroup
 	defer graphs.Wait()
@@ -104,6 +110,10 @@ func (s *Set) Run(ctx context.Context, lock sync.Locker) {
 	defer tick.Stop()
 	for more := false; r.Locked(func() int {
 		more = s.step(ctx, &graphs)
+		if s.decide() && !more {
+			more = true
+			r.Idle()
+		}
 		return index.WorkSlice + 1
 	}); {
 		for idle := !more; idle; {
@@ -124,7 +134,7 @@ func (s *Set) Run(ctx context.Context, lock sync.Locker) {
 func (s *Set) step(ctx context.Context, graphs *sync.WaitGroup) (more bool) {
 	s.Update()
 	for _, d := range s.indexes {
-		if d.index != nil && d.stop == nil {
+		if d.active() && d.stop == nil {
 			var own context.Context
 			own, d.stop = context.WithCancel(ctx)
 			for _, graph := range d.index.Graphs() {

@@ -8,6 +8,7 @@ import (
 	"github.com/redoubtdb/redoubt/internal/data/search/vector"
 	"github.com/redoubtdb/redoubt/node/internal/search/aggregate"
 	"github.com/redoubtdb/redoubt/node/internal/search/index"
+	"github.com/redoubtdb/redoubt/node/keyspace"
 	"github.com/redoubtdb/redoubt/node/resp"
 )
 
@@ -47,6 +48,7 @@ type Info struct {
 	Progress            float64 // see Set.progress
 	Uses                int64
 	Cursors, AllCursors int
+	Failed, Reverted    bool // see keyspace.IndexState
 }
 
 // Info returns the state of an index and its definition.
@@ -56,6 +58,7 @@ func (s *Set) Info(name string) (*Info, *schema.Schema, error) {
 		return nil, nil, err
 	}
 	info := &Info{Name: d.definition.Name, Stats: d.index.Stats(), Progress: s.progress(d), Uses: d.uses}
+	info.Failed, info.Reverted = !needsIndex(d.definition), d.definition.Build.State == keyspace.IndexReverted
 	info.Cursors, info.AllCursors = s.Cursors.Count(info.Name)
 	return info, d.index.Schema(), nil
 }
@@ -80,7 +83,7 @@ func (i *Info) Write(w *resp.Writer, definition *schema.Schema) {
 	megabytes := func(bytes int64) float64 { return float64(bytes) / (1 << 20) }
 	per := func(n int64, of int) float64 { return float64(n) / float64(max(of, 1)) }
 	indexing := 0
-	if i.Progress < 1 {
+	if i.Progress < 1 && !i.Failed {
 		indexing = 1
 	}
 	info := pairs{
@@ -101,9 +104,22 @@ func (i *Info) Write(w *resp.Writer, definition *schema.Schema) {
 	}
 	write(w, append(info,
 		"total_index_memory_sz_mb", megabytes(stats.Memory()), "number_of_uses", i.Uses, "pending_vectors", stats.PendingVectors,
-		"Index Errors", pairs{"indexing failures", stats.Failures.Count,
-			"last indexing error", cmp.Or(stats.Failures.LastError, "N/A"), "last indexing error key", cmp.Or(stats.Failures.LastKey, "N/A")},
+		"Index Errors", i.describeErrors(),
 	))
+}
+
+func (i *Info) describeErrors() pairs {
+	failures, status := i.Stats.Failures, "OOM failure"
+	switch {
+	case i.Failed:
+		failures.LastError, failures.LastKey = ErrNoMemory.Error(), ""
+	case i.Reverted:
+		failures.LastError = cmp.Or(failures.LastError, "FT.ALTER was undone because the index would exceed 'maxmemory'.")
+	default:
+		status = "OK"
+	}
+	return pairs{"indexing failures", failures.Count, "last indexing error", cmp.Or(failures.LastError, "N/A"),
+		"last indexing error key", cmp.Or(failures.LastKey, "N/A"), "background indexing status", status}
 }
 
 func describe(s *schema.Schema) pairs {

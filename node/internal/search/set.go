@@ -14,6 +14,7 @@ import (
 
 // Set is the indexes of one node. The engine's lock guards it, except for Cursors, Background and Run.
 type Set struct {
+	Host    Host
 	Cursors aggregate.Cursors
 	line    sync.Mutex // see Background
 
@@ -21,7 +22,8 @@ type Set struct {
 	version  uint64 // of the definitions that indexes are derived from
 	indexes  map[string]*derived
 	byPrefix map[string][]*derived
-	lengths  []int // of the prefixes, ascending
+	lengths  []int      // of the prefixes, ascending
+	pending  []*derived // see limit.go
 
 	changed   []string // keys that are yet to be indexed, in order
 	isChanged map[string]struct{}
@@ -37,6 +39,7 @@ type derived struct {
 	err        error // why this version cannot read the definition; index is nil then
 	scan       *scan // nil once all existing keys are indexed
 	memory     int64 // as the keyspace has it
+	abandoned  abandonment
 	uses       int64
 	stop       context.CancelFunc // ends the construction of its graphs; nil until Run has started that
 }
@@ -80,7 +83,7 @@ func (s *Set) TouchedDB(db int) {
 
 // Update brings the indexes up to date with the definitions and the keys that have changed.
 func (s *Set) Update() {
-	if len(s.changed) > 0 || s.version != s.ks.Indexes().Version() {
+	if len(s.changed) > 0 || len(s.pending) > 0 || s.version != s.ks.Indexes().Version() {
 		s.update()
 	}
 }
@@ -107,6 +110,7 @@ func (s *Set) update() {
 		s.changed, s.isChanged = nil, map[string]struct{}{}
 	}
 	s.changed = s.changed[:0]
+	s.enforceLimit()
 }
 
 // account tells the keyspace what an index takes now.
@@ -131,7 +135,10 @@ func (s *Set) SlotMemory() *[slot.Count]int64 {
 func (s *Set) follow() {
 	definitions := s.ks.Indexes()
 	for name, d := range s.indexes {
-		if definitions.Get(name) != d.definition {
+		if next := definitions.Get(name); d.continuesAs(next) {
+			d.definition = next
+			s.notify()
+		} else if next != d.definition {
 			s.discard(d)
 			delete(s.indexes, name)
 		}
@@ -140,6 +147,7 @@ func (s *Set) follow() {
 		s.indexes = map[string]*derived{}
 	}
 	s.version, s.byPrefix, s.lengths = definitions.Version(), map[string][]*derived{}, nil
+	s.pending = nil
 	for _, definition := range definitions.All() {
 		d := s.indexes[definition.Name]
 		if d == nil {
@@ -147,7 +155,10 @@ func (s *Set) follow() {
 			s.indexes[definition.Name] = d
 			s.notify()
 		}
-		if d.index == nil {
+		if d.index != nil && d.pending() {
+			s.pending = append(s.pending, d)
+		}
+		if !d.active() {
 			continue
 		}
 		for _, prefix := range d.index.Schema().Prefixes {
@@ -160,7 +171,7 @@ func (s *Set) follow() {
 
 func derive(definition *keyspace.IndexDefinition) *derived {
 	d := &derived{definition: definition}
-	parsed, err := schema.Parse(definition.Args)
+	parsed, err := schema.Parse(indexedArgs(definition))
 	if err == nil {
 		d.index, err = index.New(parsed)
 	}
@@ -168,7 +179,9 @@ func derive(definition *keyspace.IndexDefinition) *derived {
 		d.err = schema.Replyf("ERR this node cannot read the definition of the index: %v", err)
 		return d
 	}
-	d.scan = &scan{}
+	if d.active() {
+		d.scan = &scan{}
+	}
 	return d
 }
 
@@ -218,13 +231,16 @@ type View struct {
 }
 
 // Open returns a view of an index at a time, which the caller must Close. If the index is still
-// being built, Open does one step of that, and returns nil unless it was the last.
+// being built, Open does one step of that, and returns nil unless it was the last and the index is accepted.
 func (s *Set) Open(name string, now int64) (*View, error) {
 	d, err := s.find(name)
 	if err != nil {
 		return nil, err
 	}
-	if s.build(d); d.scan != nil {
+	if !d.definition.Build.Accepted() && !s.undecided(d) {
+		return nil, ErrNoMemory
+	}
+	if s.build(d); d.scan != nil || s.undecided(d) {
 		return nil, nil
 	}
 	d.uses++
@@ -261,7 +277,7 @@ func (s *Set) Keys(name string) (keys []string, err error) {
 		return nil, err
 	}
 	s.ks.DB(0).Each(func(key []byte, ref keyspace.Ref) bool {
-		if d.index.Has(key) || d.scan != nil && index.Accepts(d.index.Schema(), ref) {
+		if d.index.Has(key) || (d.scan != nil || !d.active()) && index.Accepts(d.index.Schema(), ref) {
 			keys = append(keys, string(key))
 		}
 		return true

@@ -58,6 +58,7 @@ func (i *Info) Add(other *Info) {
 	if s.Failures.Count += o.Failures.Count; s.Failures.LastError == "" {
 		s.Failures.LastError, s.Failures.LastKey = o.Failures.LastError, o.Failures.LastKey
 	}
+	i.Failed, i.Reverted = i.Failed || other.Failed, i.Reverted || other.Reverted
 	i.Cursors += other.Cursors
 	i.AllCursors += other.AllCursors
 	i.Progress, i.Uses = min(i.Progress, other.Progress), max(i.Uses, other.Uses)

@@ -12,7 +12,7 @@ import (
 
 // ChangesDefinitions reports whether an effect changes search indexes, their aliases or function libraries.
 func ChangesDefinitions(f wal.Effect) bool {
-	return command.IsIndexEffect(f.Args) || command.EqualFold(f.Args[0], "FUNCTION")
+	return command.IsIndexEffect(f.Args) || command.IsIndexBuildEffect(f.Args) || command.EqualFold(f.Args[0], "FUNCTION")
 }
 
 // LoadDefinitions is Load for the index definitions and function libraries, without keys.

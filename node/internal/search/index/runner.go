@@ -5,6 +5,7 @@ import (
 	"errors"
 	"runtime"
 	"sync"
+	"time"
 )
 
 // Work is counted in units of about 20 ns.
@@ -25,6 +26,7 @@ type Runner struct {
 	lock     sync.Locker // nil: the engine's lock is held throughout
 	brief    bool
 	admitted bool // it has a place in processors
+	idle     bool // see Idle
 	work     int
 	err      error
 }
@@ -67,6 +69,11 @@ func (r *Runner) Spend(work int) bool {
 	return r.err == nil
 }
 
+const idleTime = 5 * time.Millisecond
+
+// Idle makes the next pause of a background runner longer, because it is polling.
+func (r *Runner) Idle() { r.idle = true }
+
 func (r *Runner) pause() {
 	r.work = 0
 	if r.Fail(context.Cause(r.ctx)); r.brief {
@@ -76,7 +83,10 @@ func (r *Runner) pause() {
 		return
 	}
 	r.Close()
-	runtime.Gosched()
+	if runtime.Gosched(); r.idle {
+		r.idle = false
+		time.Sleep(idleTime)
+	}
 	select {
 	case processors <- struct{}{}:
 		r.admitted = true
