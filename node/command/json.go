@@ -54,6 +54,9 @@ func jsonRows() []*Command {
 	mget.KeySpecs = []KeySpec{Keys(1, -2, 1, KeyRO|KeyAccess)}
 	memory := row("memory", "1.0.0", -3, ReadOnly, jsonDebugMemory, "Returns the memory that JSON values use")
 	memory.KeySpecs = []KeySpec{Key(2, KeyRO)}
+	for _, cmd := range []*Command{set, merge, mset, memory} {
+		readsWithFilter(cmd)
+	}
 	return []*Command{
 		set, merge, mset, mget,
 		row("json.get", "1.0.0", -2, ReadOnly, jsonGet, "Returns JSON values as text"),

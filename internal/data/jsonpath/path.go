@@ -19,6 +19,7 @@ package jsonpath
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"unicode/utf8"
 
 	"github.com/redoubtdb/redoubt/internal/data/jsondoc"
@@ -137,6 +138,11 @@ func (p *Path) Static() bool {
 		}
 	}
 	return true
+}
+
+// HasFilter reports whether the matches depend on a document's values, and not only on its structure.
+func (p *Path) HasFilter() bool {
+	return slices.ContainsFunc(p.segments, func(s segment) bool { return s.kind == byFilter })
 }
 
 // SplitName splits a path that ends in a single name. It reports false if it does not end in one.

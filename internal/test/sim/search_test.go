@@ -161,7 +161,8 @@ func TestSearchOnShardsEqualsModel(t *testing.T) {
 			{"ACL SETUSER few on >secret +@all ~item:1? (+ft.search ~item:20)", "OK"}, {"AUTH few secret", "OK"},
 			{"FT.SEARCH items * NOCONTENT SORTBY n LIMIT 9 5", "[11 item:19 item:20]"},
 			{"FT.AGGREGATE items * GROUPBY 0 REDUCE COUNT 0 AS n", "[1 [n 10]]"},
-			{"FT.INFO items", "NOPERM"}, {"FT.DROPINDEX items DD", "NOPERM"},
+			{"FT.INFO items", "NOPERM"}, {"FT.DROPINDEX items DD", "NOPERM"}, {"FT.DROPINDEX items", "NOPERM"},
+			{"FT.ALTER items SCHEMA ADD padding NUMERIC", "NOPERM"}, {"FT.ALIASDEL all", "NOPERM"}, {"FT.CREATE more SCHEMA n TAG", "NOPERM"},
 		} {
 			reply, err := conn.Do(c.ctx, anyWords(step[0])...).Result()
 			if got := fmt.Sprint(cmp.Or(reply, any(err))); !strings.HasPrefix(got, step[1]) {
@@ -361,5 +362,33 @@ func TestIndexDefinitionsAgreeOnAllShards(t *testing.T) {
 		c.wantEverywhere("[items]", "FT._LIST")
 		c.wantEverywhere("[30]", "FT.SEARCH", "fast", "*", "LIMIT", 0, 0)
 		c.wantEverywhere("error race: no such index", "FT.SEARCH", "race", "*")
+	})
+}
+
+func TestCursorOnAnotherNodeEndsWithItsUsersRules(t *testing.T) {
+	withMoves(t, ShardedOptions{Shards: 2, Nodes: 1}, func(c *moveTest) {
+		const create = "ACL SETUSER u on >secret +@all ~item:*"
+		c.addItems(c.Client(), 10)
+		c.run(0, 0, createItems)
+		as := func(shard int, command ...any) ([]any, error) {
+			conn := c.client(c.primary(shard).Addr, 0).Conn()
+			defer conn.Close()
+			c.ok(conn.AuthACL(c.ctx, "u", "secret").Err())
+			defer conn.AuthACL(c.ctx, "default", "any")
+			return conn.Do(c.ctx, command...).Slice()
+		}
+		for _, change := range []string{"ACL SETUSER u resetkeys", "ACL DELUSER u\n" + create} {
+			c.wantEverywhere("OK", anyWords(create)...)
+			first, err := as(0, anyWords("FT.AGGREGATE items * LOAD 1 n WITHCURSOR COUNT 1")...)
+			c.ok(err)
+			_, err = as(1, "FT.CURSOR", "READ", "items", first[1])
+			c.ok(err)
+			for shard := range 2 {
+				c.run(shard, 0, change)
+				if rows, err := as(shard, "FT.CURSOR", "READ", "items", first[1]); !redis.HasErrorPrefix(err, "Cursor not found") {
+					t.Errorf("after %q, shard %d returns %v, %v", change, shard, rows, err)
+				}
+			}
+		}
 	})
 }

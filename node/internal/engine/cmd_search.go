@@ -2,7 +2,6 @@ package engine
 
 import (
 	"fmt"
-	"slices"
 	"strings"
 	"time"
 
@@ -25,7 +24,6 @@ const (
 	errCreateOtherDB  command.Error = "Cannot create index on db != 0"
 
 	errSearchOtherDB command.Error = "ERR search indexes exist only in database 0"
-	errIndexNoPerm   command.Error = "NOPERM User does not have the required permissions for all keys of the index"
 )
 
 const (
@@ -109,7 +107,11 @@ func ftCreate(x *command.Ctx, args []string) error {
 	if err := checkNewName(name, definitions.Len()); err != nil {
 		return err
 	}
-	if _, err := schema.Parse(args[1:]); err != nil {
+	parsed, err := schema.Parse(args[1:])
+	if err != nil {
+		return err
+	}
+	if err := permitPrefixes(x, parsed.Prefixes, command.KeyAccess, command.KeyUpdate); err != nil {
 		return err
 	}
 	defineIndex(x, name, args[1:])
@@ -129,6 +131,9 @@ func ftAlter(x *command.Ctx, args []string) error {
 	d := x.KS.Indexes().Resolve(args[0])
 	if d == nil {
 		return errUnknownIndex
+	}
+	if err := permitIndexChange(x, d); err != nil {
+		return err
 	}
 	a := schema.NewArgs(args[1:])
 	if a.Take("SKIPINITIALSCAN") {
@@ -153,32 +158,22 @@ func ftDropIndex(x *command.Ctx, args []string) error {
 		return errUnknownToDrop
 	case len(args) > 2 || len(args) == 2 && !strings.EqualFold(args[1], "DD"):
 		return schema.Replyf("Unknown argument `%.100s`", args[len(args)-1])
-	case len(args) == 2:
-		if err := deleteDocuments(x, d.Name); err != nil {
+	}
+	if err := permitIndexChange(x, d); err != nil {
+		return err
+	}
+	if len(args) == 2 {
+		keys, err := Of(x).indexes.Keys(d.Name)
+		if err != nil {
 			return err
+		}
+		for _, key := range keys {
+			x.DeleteIn(0, []byte(key))
 		}
 	}
 	x.DropIndex(d.Name)
 	Of(x).indexes.Update()
 	x.Out.OK()
-	return nil
-}
-
-// deleteDocuments deletes all keys of an index, or none if the user may not delete one of them.
-func deleteDocuments(x *command.Ctx, name string) error {
-	s := SessionOf(x)
-	definition, err := s.e.indexes.Schema(name)
-	if err != nil {
-		return err
-	}
-	keys, _ := s.e.indexes.Keys(name) // the index exists
-	allow := s.keyFilter(x.Cmd, x.Args, command.KeyDelete, definition.Prefixes)
-	if allow != nil && slices.ContainsFunc(keys, func(key string) bool { return !allow(key) }) {
-		return errIndexNoPerm
-	}
-	for _, key := range keys {
-		x.DeleteIn(0, []byte(key))
-	}
 	return nil
 }
 
@@ -201,6 +196,9 @@ func ftAliasUpdate(x *command.Ctx, args []string) error {
 			return err
 		}
 	}
+	if err := permitIndexChange(x, definitions.Get(name), definitions.Resolve(alias)); err != nil {
+		return err
+	}
 	x.SetIndexAlias(alias, name)
 	x.Out.OK()
 	return nil
@@ -209,6 +207,9 @@ func ftAliasUpdate(x *command.Ctx, args []string) error {
 func ftAliasDel(x *command.Ctx, args []string) error {
 	if _, exists := x.KS.Indexes().Alias(args[0]); !exists {
 		return errNoAlias
+	}
+	if err := permitIndexChange(x, x.KS.Indexes().Resolve(args[0])); err != nil {
+		return err
 	}
 	x.DropIndexAlias(args[0])
 	x.Out.OK()
@@ -233,8 +234,8 @@ func ftInfo(x *command.Ctx, args []string) error {
 	if err != nil {
 		return err
 	}
-	if s.keyFilter(x.Cmd, x.Args, command.KeyAccess, definition.Prefixes) != nil {
-		return errIndexNoPerm
+	if err := permitPrefixes(x, definition.Prefixes, command.KeyAccess); err != nil {
+		return err
 	}
 	return s.e.indexes.WriteInfo(x.Out, args[0])
 }
@@ -263,8 +264,8 @@ func ftAggregate(x *command.Ctx, args []string) error {
 	if err != nil {
 		return err
 	}
-	e, user := Of(x), SessionOf(x).UserName()
-	e.runSearch(x, request.Timeout, func(j *searchJob) error {
+	owner := cursorOwner(x)
+	Of(x).runSearch(x, request.Timeout, func(j *searchJob) error {
 		v, allow, err := j.open(request.Index)
 		if err != nil {
 			return err
@@ -273,7 +274,8 @@ func ftAggregate(x *command.Ctx, args []string) error {
 		if err != nil {
 			return err
 		}
-		return j.writeAggregation(request, aggregate.Owner{Index: v.Name, User: user}, result)
+		owner.Index = v.Name
+		return j.writeAggregation(request, owner, result)
 	})
 	return nil
 }
@@ -321,7 +323,9 @@ func cursorOf(x *command.Ctx, args []string) (r cursorRequest, _ aggregate.Owner
 	if d == nil {
 		return r, aggregate.Owner{}, search.NoSuchIndex(r.index)
 	}
-	return r, aggregate.Owner{Index: d.Name, User: SessionOf(x).UserName()}, nil
+	owner := cursorOwner(x)
+	owner.Index = d.Name
+	return r, owner, nil
 }
 
 func ftCursorRead(x *command.Ctx, args []string) error {

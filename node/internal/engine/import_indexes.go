@@ -44,7 +44,7 @@ func importCatalogs(ks *keyspace.Keyspace) map[string]string {
 // isCatalog reports whether a command of IMPORT APPLY is INDEXES <catalog>.
 func isCatalog(args [][]byte) bool { return len(args) == 2 && command.EqualFold(args[0], "INDEXES") }
 
-// importCatalog replaces the catalog of a source, or changes nothing. It requires what FT.CREATE does.
+// importCatalog replaces the catalog of a source, or changes nothing. The user must be allowed to run FT.CREATE.
 func importCatalog(x *command.Ctx, source string, catalog []byte) error {
 	args := [][]byte{[]byte("FT.CREATE"), nil}
 	create := Of(x).table.Find(args[0])

@@ -80,20 +80,18 @@ func inEffect(definitions *keyspace.Indexes, name string, args []string) bool {
 	return false
 }
 
-// deleteShardDocuments deletes an index's keys in the slots that the shard serves. The user must be allowed to delete
-// every key with the index's prefixes, because the other shards could not undo their part after a refusal.
+// deleteShardDocuments deletes an index's keys in the slots that the shard serves.
 func (e *Engine) deleteShardDocuments(ctx context.Context, req *fanout.Request, send func(*fanout.Part) error) error {
 	var h *fanout.Header
 	err := e.writeFor(ctx, req, func(x *command.Ctx, _ []string, _ searchHandler) error {
 		if h = e.header(req); fanout.SameDefinition(h.Definition, req.Definition) {
-			definition, err := e.indexes.Schema(req.Index)
+			if err := permitIndexChange(x, h.Definition); err != nil {
+				return err
+			}
+			keys, err := e.indexes.Keys(req.Index)
 			if err != nil {
 				return err
 			}
-			if SessionOf(x).keyFilter(x.Cmd, x.Args, command.KeyDelete, definition.Prefixes) != nil {
-				return errIndexNoPerm
-			}
-			keys, _ := e.indexes.Keys(req.Index) // the index exists
 			served := e.servedKeys()
 			for _, key := range keys {
 				if served == nil || served(key) {

@@ -1,7 +1,6 @@
 package engine
 
 import (
-	"slices"
 	"strings"
 	"time"
 
@@ -59,12 +58,8 @@ func ftFanOut(x *command.Ctx, args []string) error {
 	}
 	c := &fanout.Command{Coordinator: e.fanout, Patience: time.Duration(e.cluster.HoldTimeout) * time.Millisecond, Request: fanout.Request{
 		Args: append([]string{string(x.Args[0])}, args...), Proto: x.Out.Proto,
-		User: s.UserName(), ClientName: s.name, ClientAddr: s.peer.Addr,
+		User: s.UserName(), Rules: rulesOf(s.user()), ClientName: s.name, ClientAddr: s.peer.Addr,
 	}}
-	if u := s.user(); !u.Unrestricted() {
-		isPassword := func(rule string) bool { return rule[0] == '#' }
-		c.Request.Rules = strings.Join(slices.DeleteFunc(strings.Fields(u.Describe()), isPassword), " ")
-	}
 	if len(args) > 0 {
 		c.Request.Index = args[0]
 	}
@@ -98,7 +93,7 @@ func planFanout(x *command.Ctx, args []string) (_ fanoutTask, timeout time.Durat
 		if err != nil {
 			return nil, 0, err
 		}
-		return aggregateShards(request), request.Timeout, nil
+		return aggregateShards(request, cursorOwner(x)), request.Timeout, nil
 	case "ft.cursor|read", "ft.cursor|del":
 		request, err := parseCursor(args)
 		return request.findOnAnyNode, 0, err
@@ -124,13 +119,14 @@ func searchShards(request *search.Search) fanoutTask {
 	}
 }
 
-func aggregateShards(request *search.Aggregation) fanoutTask {
+func aggregateShards(request *search.Aggregation, owner aggregate.Owner) fanoutTask {
 	return func(j *searchJob, c *fanout.Command) error {
 		result, name, err := c.Aggregate(j.Context(), request)
 		if err != nil {
 			return err
 		}
-		return j.writeAggregation(request, aggregate.Owner{Index: name, User: c.Request.User}, result)
+		owner.Index = name
+		return j.writeAggregation(request, owner, result)
 	}
 }
 

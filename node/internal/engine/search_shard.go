@@ -272,8 +272,9 @@ func (r *shardRead) cursor() error {
 	if err != nil {
 		return err
 	}
-	owner, cursors := aggregate.Owner{Index: request.index, User: r.req.User}, &r.e.indexes.Cursors
+	owner, cursors := aggregate.Owner{Index: request.index, Rules: r.req.Rules}, &r.e.indexes.Cursors
 	r.Locked(func() int {
+		owner.Account = r.e.Users.Account(r.req.User)
 		if d := r.e.ks.Indexes().Resolve(request.index); d != nil {
 			owner.Index = d.Name
 		}

@@ -241,10 +241,10 @@ func TestRowReply(t *testing.T) {
 
 func TestCursorPagesThroughAResult(t *testing.T) {
 	var cursors Cursors
-	owner, now := Owner{"index", "user"}, time.Unix(0, 0)
+	owner, now := Owner{"index", "user", "~*"}, time.Unix(0, 0)
 	page, err := cursors.Open(owner, Result{5, slices.Clone(products)}, CursorOptions{Count: 1, MaxIdle: time.Second}, now)
 	id, rows, pages := page.Cursor, page.Rows, 1
-	for _, stranger := range []Owner{{"index", "other"}, {"other", "user"}} {
+	for _, stranger := range []Owner{{"index", "other", "~*"}, {"other", "user", "~*"}, {"index", "user", "~a"}} {
 		if _, err := cursors.Read(stranger, id, 0, now); err == nil || cursors.Delete(stranger, id, now) == nil {
 			t.Errorf("%v reached the cursor", stranger)
 		}

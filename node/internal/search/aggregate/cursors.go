@@ -23,8 +23,12 @@ type CursorOptions struct {
 	MaxIdle time.Duration
 }
 
-// An Owner may read a cursor. The rows were selected under the key patterns of one user.
-type Owner struct{ Index, User string }
+// An Owner may read a cursor. The rows were selected under one user's rules, so these must not have changed.
+type Owner struct {
+	Index   string
+	Account any // comparable; a new user of the same name has another
+	Rules   string
+}
 
 // A Page is the reply to one read. Cursor is 0 on the last page.
 type Page struct {
