@@ -98,6 +98,7 @@ type NodeInfo struct {
 	Encryption  NodeEncryption `json:"encryption,omitzero"`
 	Placement   NodePlacement  `json:"placement,omitzero"`
 	Cluster     NodeCluster    `json:"cluster,omitzero"`
+	SlowScript  NodeScript     `json:"slow_script,omitzero"`
 	// LogRetention and LogRetentionSize are its settings of those names; "": of a version without them.
 	LogRetention     string `json:"log_retention,omitempty"`
 	LogRetentionSize int64  `json:"log_retention_size,omitempty"`
@@ -112,6 +113,30 @@ type NodeInfo struct {
 	SnapshotError string    `json:"snapshot_error,omitempty"`
 	Started       time.Time `json:"started"`
 	Updated       time.Time `json:"updated"` // when this was said
+}
+
+// NodeScript is a script or function that has blocked a node for a long time; zero: there is none.
+type NodeScript struct {
+	Name     string    `json:"name"` // of the function, or the SHA-1 of the script
+	Function bool      `json:"function,omitempty"`
+	Client   string    `json:"client"` // the caller's address
+	Since    time.Time `json:"since"`
+}
+
+// String names the script and its caller.
+func (s NodeScript) String() string {
+	if s.Function {
+		return "function " + s.Name + " of client " + s.Client
+	}
+	return "script " + s.Name + " of client " + s.Client
+}
+
+// KillCommand is the Redis command that stops the script.
+func (s NodeScript) KillCommand() string {
+	if s.Function {
+		return "FUNCTION KILL"
+	}
+	return "SCRIPT KILL"
 }
 
 // NodeEncryption is what a node has to encrypt with; zero: nothing.

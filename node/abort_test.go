@@ -11,7 +11,7 @@ import (
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
 )
 
-// A primary whose data has changes that cannot be committed steps down, reloads and serves again.
+// A primary whose data has changes that can be neither committed nor undone steps down, reloads and serves again.
 func TestTaintedPrimaryStepsDown(t *testing.T) {
 	n := startNode(t, nil)
 	c, other := talk(t, n), talk(t, n)
@@ -23,6 +23,9 @@ func TestTaintedPrimaryStepsDown(t *testing.T) {
 		}
 		return nil
 	})
+	n.engine.LockFor(false)
+	n.engine.Keyspace().Undo().Commit() // so that the rollback fails
+	n.engine.UnlockFor(false)
 	n.engine.Interrupt() // and no failover follows
 	n.engine.Unlock()
 	if b, _ := io.ReadAll(c.R); len(b) > 0 {
@@ -37,4 +40,27 @@ func TestTaintedPrimaryStepsDown(t *testing.T) {
 	if got := talk(t, n).Get("GET k"); got != "committed" {
 		t.Errorf("k is %q", got)
 	}
+}
+
+// A script that takes a lock and then reads too long a queue costs one error, and needs no S3.
+func TestAbortedScriptWithS3Down(t *testing.T) {
+	withOutageShard(t, func(*Config) {}, func(t *testing.T, s *outageShard) {
+		s.first.engine.Limits.Script.Store(256 << 10)
+		c := talk(t, s.first)
+		for range 10 {
+			c.Ask("RPUSH q " + strings.Repeat("x", 30_000))
+		}
+		defer s.takeS3Down()()
+		const script = `EVAL "redis.call('SET','lock',1) return #redis.call('LRANGE','q',0,-1)" 0`
+		const why = "not enough memory: the script exceeded its memory limit"
+		for range 3 {
+			c.Expect([2]string{script, "-ERR " + why + "; its writes were rolled back"},
+				[2]string{"EXISTS lock", ":0"}, [2]string{"LLEN q", ":10"}, [2]string{"SET other 1", "+OK"})
+		}
+		c.Expect([2]string{"MULTI", "+OK"}, [2]string{"DEBUG RELOAD", "+QUEUED"}, [2]string{script, "+QUEUED"},
+			[2]string{"EXEC", "-EXECABORT Transaction rolled back because of: " + why}, [2]string{"EXISTS lock", ":0"})
+		if terms, aborted := s.first.termsWon.Load(), s.first.engine.Health.Aborted.Load(); terms != 1 || aborted != 4 {
+			t.Errorf("%d terms and %d rollbacks", terms, aborted)
+		}
+	})
 }

@@ -1,6 +1,8 @@
 package node
 
 import (
+	"time"
+
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/redoubtdb/redoubt/node/internal/engine"
@@ -27,12 +29,33 @@ func registerUse(n *Node, r readings) {
 	r.counter("keyspace_misses_total", "Reads that did not find their key.", func() uint64 { return view().Misses })
 	r.counter("expired_keys_total", "Keys deleted because they expired.", func() uint64 { return view().Expired })
 	r.counter("evicted_keys_total", "Keys deleted to stay below maxmemory.", func() uint64 { return view().Evicted })
+	r.counter("rollbacks_total", "Scripts, transactions and commands that were aborted and rolled back.", n.engine.Health.Aborted.Load)
+	r.MustRegister(slowScriptMetric{&n.engine.Health, prometheus.NewDesc(namespace+"_slow_script_seconds",
+		"How long the current script has run, once that exceeds busy-reply-threshold or 5 s; otherwise 0. The label is its SHA-1 or function name.", []string{"script"}, nil)})
 	r.MustRegister(commandMetrics{
 		view:    view,
 		calls:   prometheus.NewDesc(namespace+"_commands_total", "Commands executed.", []string{"command"}, nil),
 		seconds: prometheus.NewDesc(namespace+"_command_seconds_total", "Execution time of commands, excluding the wait for the commit.", []string{"command"}, nil),
 		errors:  prometheus.NewDesc(namespace+"_error_replies_total", "Error replies, by their first word.", []string{"error"}, nil),
 	})
+}
+
+// slowScriptMetric exports the script that blocks the node.
+type slowScriptMetric struct {
+	health *engine.Health
+	desc   *prometheus.Desc
+}
+
+// Describe implements prometheus.Collector.
+func (m slowScriptMetric) Describe(to chan<- *prometheus.Desc) { to <- m.desc }
+
+// Collect implements prometheus.Collector.
+func (m slowScriptMetric) Collect(to chan<- prometheus.Metric) {
+	name, seconds := "", 0.0
+	if s := m.health.SlowScript.Load(); s != nil {
+		name, seconds = s.Name, time.Since(s.Since).Seconds()
+	}
+	to <- prometheus.MustNewConstMetric(m.desc, prometheus.GaugeValue, seconds, name)
 }
 
 // commandMetrics exports the counters by command and by error.

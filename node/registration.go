@@ -82,7 +82,7 @@ func (n *Node) register(ctx context.Context) error {
 			n.letClientsGo() // other nodes take them from one that is registered
 			return ctx.Err()
 		}
-		if now := n.registration(); n.offLog.Load() || now.Dropped != said.Dropped || now.ObjectStorage != said.ObjectStorage || now.Role != said.Role || now.Applied != said.Applied || now.Snapshotting != said.Snapshotting || now.SnapshotError != said.SnapshotError || now.SlowReplayFrom != said.SlowReplayFrom || now.UnreadUsers != said.UnreadUsers || now.Encryption != said.Encryption || now.LogRetention != said.LogRetention || n.placementChanged(said.Placement, now.Placement) || now.Cluster != said.Cluster {
+		if now := n.registration(); n.offLog.Load() || now.Dropped != said.Dropped || now.ObjectStorage != said.ObjectStorage || now.Role != said.Role || now.Applied != said.Applied || now.Snapshotting != said.Snapshotting || now.SnapshotError != said.SnapshotError || now.SlowReplayFrom != said.SlowReplayFrom || now.UnreadUsers != said.UnreadUsers || now.Encryption != said.Encryption || now.LogRetention != said.LogRetention || n.placementChanged(said.Placement, now.Placement) || now.Cluster != said.Cluster || now.SlowScript != said.SlowScript {
 			reg.Update(now)
 			said = now
 		}
@@ -101,6 +101,9 @@ func (n *Node) placementChanged(was, is etcdfence.NodePlacement) bool {
 // registration adds to describe what needs the engine's lock.
 func (n *Node) registration() etcdfence.NodeInfo {
 	info := n.describe()
+	if s := n.engine.Health.SlowScript.Load(); s != nil {
+		info.SlowScript = etcdfence.NodeScript{Name: s.Name, Function: s.Function, Client: s.Client, Since: s.Since.UTC()}
+	}
 	if n.cfg.clusterMode() {
 		info.Cluster.Access, info.Cluster.Parameters = n.describeJoinTerms()
 	}

@@ -64,6 +64,7 @@ func newSettings(c *Config, ln server.Listeners, e *engine.Engine, log *slog.Log
 	s.announced.Store(&cluster.Endpoint{})
 	s.Memory, s.Engine = AvailableMemory(), &e.Limits
 	e.Limits.Reply = s.ReplyLimit
+	e.Limits.Process.Store(s.Memory)
 	e.Limits.Script.Store(min(engine.MaxScriptMemory, s.Memory/8))
 	s.MaxClients.Store(min(int64(c.MaxClients), s.ClientFiles))
 	s.ClientShare.Store(s.Memory / 10)

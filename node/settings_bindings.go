@@ -104,6 +104,8 @@ var bindings = map[string]binding{
 	"tracking-table-max-keys":    accessors((*engine.Engine).TrackingMaxKeys, (*engine.Engine).SetTrackingMaxKeys),
 	notifyParameter:              {get: getNotify, set: setNotify},
 	"busy-reply-threshold":       engineInt((*engine.Engine).ScriptBusyAfter),
+	"script-time-limit":          atomicInt(func(s *settings) *atomic.Int64 { return &s.Engine.ScriptTime }),
+	"max-effects-size":           atomicInt(func(s *settings) *atomic.Int64 { return &s.Engine.Effects }),
 
 	"hash-max-listpack-entries": keyspaceInt(func(c *keyspace.Config) *int { return &c.HashMaxListpackEntries }),
 	"hash-max-listpack-value":   keyspaceInt(func(c *keyspace.Config) *int { return &c.HashMaxListpackValue }),

@@ -278,6 +278,15 @@ groups:
             enough memory, then run `redoubt reshard --resume` if the command has exited.
           runbook: docs/operating/monitoring.md#redoubtmovesaborted
 
+      - alert: RedoubtScriptBlocksNode
+        expr: redoubt_slow_script_seconds > 15
+        labels: {severity: critical}
+        annotations:
+          summary: "Script {{ $labels.script }} has blocked node {{ $labels.node }} of {{ $labels.cluster }} for {{ $value | humanizeDuration }}"
+          description: >-
+            Send `SCRIPT KILL` or `FUNCTION KILL` to the node, which rolls back the script's writes. `redoubt status` names its client.
+          runbook: docs/operating/monitoring.md#redoubtscriptblocksnode
+
       - alert: RedoubtClientsNearLimit
         expr: redoubt_connected_clients / redoubt_max_clients > 0.9
         for: 5m

@@ -3,6 +3,7 @@ package monitoring
 import (
 	"encoding/json"
 	"fmt"
+	"io"
 	"net/http"
 	"net/http/httptest"
 	"net/http/httputil"
@@ -10,6 +11,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/redis/go-redis/v9"
 
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
 )
@@ -88,4 +91,33 @@ func TestLastErrorIsJSON(t *testing.T) {
 		must(t, err)
 		wantJSONLines(t, out, `"exit_code":2`)
 	}
+}
+
+// status, doctor and the metrics name a script that writes and loops, until it is killed.
+func TestLoopingScriptIsNamed(t *testing.T) {
+	testenv.NeedsPrograms(t)
+	t.Parallel()
+	s, metrics := newSite(t), testenv.FreeAddr(t)
+	_, db := s.startNode("a", metrics)
+	write(t, db, 1)
+	must(t, db.ConfigSet(t.Context(), "busy-reply-threshold", "1").Err())
+	script, done := redis.NewScript(`redis.call("SET", "lock", 1) while true do end`), make(chan error, 1)
+	go func() { done <- script.Eval(t.Context(), db, nil).Err() }()
+
+	status := []string{"status", "--config", s.config}
+	s.says(0, status, "busy.* a has been running script "+script.Hash()+" of client 127.0.0.1:.*SCRIPT KILL")
+	s.says(3, s.doctor(), "problem +nodes +a is blocked by script "+script.Hash())
+	response, err := http.Get("http://" + metrics + "/metrics")
+	must(t, err)
+	defer response.Body.Close()
+	page, err := io.ReadAll(response.Body)
+	if err != nil || len(matches(`redoubt_slow_script_seconds\{.*script="`+script.Hash(), string(page))) != 1 {
+		t.Errorf("the metrics do not name the script: %v", err)
+	}
+
+	must(t, db.ScriptKill(t.Context()).Err())
+	if err := <-done; err == nil || !strings.Contains(err.Error(), "rolled back") || db.Get(t.Context(), "lock").Err() != redis.Nil {
+		t.Errorf("the script was not rolled back: %v", err)
+	}
+	s.says(0, status, "primary.*\n(location|log)")
 }

@@ -137,6 +137,11 @@ func printShard(w io.Writer, c *admin.Status, s *admin.ShardStatus, now time.Tim
 		}
 	}
 	rows = append(rows, [2]string{"primary", leader})
+	for _, n := range s.Nodes {
+		if slow := n.SlowScript; slow.Name != "" {
+			rows = append(rows, [2]string{"busy", fmt.Sprintf("%s has been running %s for %s; %s stops it and rolls back its writes", n.ID, slow, span(now.Sub(slow.Since)), slow.KillCommand())})
+		}
+	}
 	if s.Placement != nil {
 		rows = append(rows, [2]string{"location", s.Placement.Text})
 	}

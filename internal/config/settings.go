@@ -195,6 +195,10 @@ var sections = []section{
 			Help: "classes of keyspace notifications to publish; later primaries inherit a value from CONFIG SET"},
 		{Name: "busy-reply-threshold", Aliases: []string{"lua-time-limit"}, Kind: longCount, Default: "5000", Places: Runtime | Group,
 			Help: "milliseconds that a script may run before other clients get BUSY"},
+		{Name: "script-time-limit", Kind: longCount, Default: "0", Places: Runtime | Group,
+			Help: "milliseconds after which a script or function is aborted and rolled back; 0 means no limit"},
+		{Name: "max-effects-size", Kind: Size(0, 1<<30), Default: "0", Places: Runtime | Group,
+			Help: "most that one script or transaction may write to the log before it is rolled back; 0 means a third of the memory that the data leaves free, from 16 MiB to 1 GiB"},
 	}},
 
 	{"Encodings", []*Setting{

@@ -619,6 +619,18 @@ tests:
         eval_time: 33m
         exp_samples: [{labels: '{cluster="bad",shard="1"}', value: 1}]
 
+  - name: ScriptBlocksNode
+    interval: 1m
+    input_series:
+      - {series: 'redoubt_slow_script_seconds{job="redoubt",instance="bad-a",cluster="bad",node="a",script="drain"}', values: 10+60x5}
+      - {series: 'redoubt_slow_script_seconds{job="redoubt",instance="good-a",cluster="good",node="a",script="report"}', values: 6x5}
+    promql_expr_test:
+      - expr: group by (cluster, script) (ALERTS{alertname="RedoubtScriptBlocksNode",alertstate="firing"})
+        eval_time: 0m
+      - expr: group by (cluster, script) (ALERTS{alertname="RedoubtScriptBlocksNode",alertstate="firing"})
+        eval_time: 1m
+        exp_samples: [{labels: '{cluster="bad",script="drain"}', value: 1}]
+
   - name: HotSlot
     interval: 1m
     input_series:

@@ -117,6 +117,8 @@ type NodeStatus struct {
 	Encryption etcdfence.NodeEncryption `json:"encryption,omitzero"`
 	// EtcdLeaderRTTMicros is its round-trip time to etcd's leader; 0 if unknown.
 	EtcdLeaderRTTMicros int64 `json:"etcd_leader_rtt_us,omitempty"`
+
+	SlowScript etcdfence.NodeScript `json:"slow_script,omitzero"`
 }
 
 // SnapshotStatus describes one shard's part of a snapshot.
@@ -223,7 +225,7 @@ func nodesOf(shard int, nodes []etcdfence.NodeInfo) []NodeStatus {
 	all := []NodeStatus{}
 	for _, n := range nodes {
 		if n.Shard == shard {
-			all = append(all, NodeStatus{n.ID, n.Address, n.TLSAddress, n.AZ, n.Role, n.Applied, n.Version, n.Started, n.Snapshotting, n.SnapshotError, n.Encryption, n.Placement.RTT.Microseconds()})
+			all = append(all, NodeStatus{n.ID, n.Address, n.TLSAddress, n.AZ, n.Role, n.Applied, n.Version, n.Started, n.Snapshotting, n.SnapshotError, n.Encryption, n.Placement.RTT.Microseconds(), n.SlowScript})
 		}
 	}
 	return all

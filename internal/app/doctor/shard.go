@@ -53,6 +53,10 @@ func (s Shard) Judge(r *Report) {
 }
 
 func (n Node) judge(r *Report) {
+	if slow := n.SlowScript; slow.Name != "" {
+		r.Add(Problem, AreaNodes, fmt.Sprintf("%s is blocked by %s, which started at %s", n.ID, slow, slow.Since.Format(time.RFC3339)),
+			"Send "+slow.KillCommand()+" to "+n.Address+", which rolls back its writes. Set script-time-limit to stop such scripts automatically.")
+	}
 	if n.SnapshotError != "" {
 		r.Add(Warning, AreaSnapshots, n.ID+" failed to create a snapshot: "+n.SnapshotError, "Fix the error, or run `redoubt snapshot create` on another machine.")
 	}

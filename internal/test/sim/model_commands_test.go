@@ -148,7 +148,7 @@ func (m *model) randomWrite(tag string) []string {
 
 func (m *model) write() { m.writeEvery(0) }
 
-// writeEvery sends random writes: plain, and in transactions, scripts and functions.
+// writeEvery sends random writes: plain, and in transactions, scripts and functions, some of which are aborted.
 func (m *model) writeEvery(pause time.Duration) {
 	for range 30 {
 		time.Sleep(pause)
@@ -164,9 +164,25 @@ func (m *model) writeEvery(pause time.Duration) {
 			m.both(tag, db, call("FCALL", oneOf(m, "common1", "common2", localLibrary(tag))))
 		case 3, 4, 5:
 			m.both(tag, db, write, m.randomWrite(tag), m.randomWrite(tag), m.randomWrite(tag))
+		case 6:
+			m.abort(tag, db, write)
 		default:
 			m.both(tag, db, write)
 		}
+	}
+}
+
+// abort sends a unit that exceeds the memory limit of scripts after some writes. The oracle never sees it.
+func (m *model) abort(tag string, db int, write []string) {
+	const script = "redis.call('SET', KEYS[1], 1) redis.pcall(unpack(ARGV)) string.rep('x', 1e9)"
+	commands := [][]string{append([]string{"EVAL", script, "1", tag}, write...)}
+	if m.rand.IntN(3) > 0 {
+		global := oneOf(m, "FLUSHALL", "FLUSHDB", "FUNCTION FLUSH", "SCRIPT FLUSH", "CONFIG SET notify-keyspace-events Kg", "FT.DROPINDEX hashes DD")
+		commands = [][]string{m.randomWrite(tag), m.randomWrite(tag), strings.Fields(global), commands[0]}
+	}
+	m.note("  db %d, aborted: %.60q", db, commands)
+	if got := replyText(m.client.do(tag, db, commands...)); !strings.Contains(got, "rolled back") {
+		m.t.Fatalf("%q in database %d: got %.300q", commands, db, got)
 	}
 }
 

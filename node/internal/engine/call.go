@@ -71,7 +71,14 @@ func (e *Engine) invoke(x *command.Ctx, s *Session, out *resp.Writer, cmd *comma
 	x.StringLimit = int(e.Limits.Bulk.Load())
 	again := s.blocked != nil // it has waited
 	changes := len(e.slots)
-	cmd.Handler(x)
+	switch {
+	case e.undo.open:
+		e.undo.call(e, x)
+	case e.growths[cmd.Number()] != byArguments && e.depth == 0 && e.growths.needSavepoint(s, cmd, args):
+		e.undo.run(s, x)
+	default:
+		cmd.Handler(x)
+	}
 	x.Args, x.Cmd, x.Out = nil, nil, nil
 	if e.audit.runs[cmd.Number()] {
 		s.auditRun(cmd, args, out.B[before:])
@@ -109,6 +116,9 @@ func (e *Engine) Touched(db int, key []byte) {
 	e.indexes.Touched(db, key)
 	e.invalidate(key, e.acting)
 	if len(e.watched) > 0 {
+		if e.undo.recording {
+			e.undo.watches.save(e.watched[watchKey{db, string(key)}])
+		}
 		e.watched.touch(db, key, func(key []byte) keyState { return e.keyState(db, key, e.ctx.Now) })
 	}
 }
@@ -118,6 +128,11 @@ func (e *Engine) TouchedDB(db int) {
 	e.everything = true
 	e.indexes.TouchedDB(db)
 	e.invalidateAll()
+	if e.undo.recording {
+		for _, watchers := range e.watched {
+			e.undo.watches.save(watchers)
+		}
+	}
 	e.watched.touchDB(db, func(key []byte) keyState { return e.keyState(db, key, e.ctx.Now) })
 	for _, k := range e.waits.keysOf(db) {
 		e.wake(db, []byte(k.key))

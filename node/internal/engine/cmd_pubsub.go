@@ -119,6 +119,7 @@ func publishes(cmd *command.Command) bool {
 
 func publish(k pubsub.Kind) func(*command.Ctx) {
 	return func(x *command.Ctx) {
+		Of(x).undo.published = true
 		Of(x).relay(k, x.Args[1], x.Args[2])
 		if k == pubsub.Channel {
 			Of(x).feedMessage(SessionOf(x), x.Args[1], x.Args[2])

@@ -125,15 +125,12 @@ func scriptLoad(x *command.Ctx) {
 	x.Out.BulkString(sc.SHA)
 }
 
-// killScript ends a slow script, or function, that has not written. It is called while one is under way,
+// killScript ends a slow script or function. It is called while one is under way,
 // or finds none.
 func killScript(x *command.Ctx, function bool) {
 	switch r := Of(x).scripts.slow; {
 	case r == nil:
 		x.Out.Error("NOTBUSY No scripts in execution right now.")
-	case r.wrote:
-		x.Out.Error("UNKILLABLE Sorry the script already executed write commands against the dataset. You can either wait the " +
-			"script termination, or hand the shard over or restart this node: then nothing of the script remains.")
 	case r.function != function:
 		x.Error(r.busy())
 	default:

@@ -44,6 +44,7 @@ type Config struct {
 // units of the log and says which entry each reply has to wait for.
 type Engine struct {
 	Limits  Limits
+	Health  Health
 	Commits Commits
 	Acks    acks.Tracker
 	Replay  autosnap.ReplayMeter // of the writes that were executed or applied
@@ -115,6 +116,8 @@ type Engine struct {
 	wait       uint64
 	admission  admission
 	aborted    error // why the unit cannot finish; nil: it can
+	undo       savepoint
+	growths    growths
 }
 
 // published is how an engine stands, for those who do not wait for its lock: a command may
@@ -158,6 +161,7 @@ func New(cfg Config) *Engine {
 	}
 	e.offered = cfg.Table
 	e.audit = newAuditing(cfg.Audit, cfg.Table)
+	e.growths = newGrowths(cfg.Table)
 	e.Limits.init()
 	e.Fresh = fresh.NewGate()
 	e.evicting.init()
@@ -228,6 +232,10 @@ func (e *Engine) adopt(ks *keyspace.Keyspace, p wal.Position) {
 // ReplaceData is Adopt for a command that has built the same data anew. Its unit must have changed
 // nothing, see Unwritten.
 func (e *Engine) ReplaceData(x *command.Ctx, ks *keyspace.Keyspace) {
+	if e.undo.open {
+		e.undo.commitData(e)
+		defer e.undo.beginData(e)
+	}
 	e.adopt(ks, e.applied)
 	x.KS = ks
 }

@@ -138,10 +138,7 @@ func (e *Engine) Run(s *Session, out *resp.Writer, args [][]byte) (Ran, error) {
 		s.wrote = e.Executed()
 	}
 	switch {
-	case e.aborted != nil && cmd.Flags&command.RunQueue != 0:
-		e.sendPushes()
-		return ran, fmt.Errorf("%w: %w", ErrLost, e.aborted) // its reply is incomplete
-	case e.aborted != nil && s.forwards():
+	case e.aborted == errForward && cmd.Flags&command.RunQueue == 0:
 		out.Truncate(before)
 		ran.Outcome = Forward
 	case s.waited == nil:

@@ -181,6 +181,7 @@ type scriptRun struct {
 	out      resp.Writer
 
 	began     time.Time
+	reported  bool            // in Health
 	stop      error           // why it must end; nil: it need not
 	interrupt context.Context // ends when somebody must have the engine; nil until it is asked for
 	release   func()
@@ -208,8 +209,8 @@ func (e *Engine) beginScript(x *command.Ctx, name string, f script.Flags, readOn
 // ended takes how the script went, and reports whether it was stopped.
 func (r *scriptRun) ended(result script.Result) (stopped bool) {
 	r.e.stats.ErrorCounted = result.Counted
-	// SCRIPT KILL is Redis's own error, and the rest of a transaction runs. An interruption is ours.
-	if result.Stopped != nil && r.e.term != nil && (r.wrote || errors.Is(result.Stopped, ErrInterrupted)) {
+	// SCRIPT KILL before the script's first write is Redis's own error, and the rest of a transaction runs.
+	if result.Stopped != nil && r.e.term != nil && (r.wrote || !errors.Is(result.Stopped, errScriptKilled)) {
 		r.e.abortUnit(result.Stopped)
 	}
 	return result.Stopped != nil
@@ -222,6 +223,9 @@ func (e *Engine) endScript(r *scriptRun) {
 	e.scripts.run = nil
 	if r.release != nil {
 		r.release()
+	}
+	if r.reported {
+		e.Health.SlowScript.Store(nil)
 	}
 	if e.scripts.slow == r {
 		e.scripts.slow = nil
@@ -252,17 +256,20 @@ func (r *scriptRun) Call(proto int, args [][]byte) []byte {
 		r.OverLimit()
 		*out = resp.Writer{}
 		out.Error("ERR the reply exceeds the memory limit for scripts")
+	} else if e.aborted != nil { // the command may have been cut short
+		out.Truncate(0)
+		out.Error("ERR " + e.aborted.Error())
 	}
 	return out.B
 }
 
 // errScriptTooLarge is why a unit is aborted whose script has exceeded its memory limit.
-var errScriptTooLarge = errors.New("a script exceeded its memory limit after a write")
+var errScriptTooLarge = errors.New("not enough memory: the script exceeded its memory limit")
 
 // OverLimit implements script.Host. Redis has no such limit, so its error must not separate the
-// writes before it from those after it. A unit without changes only gets the error.
+// writes before it from those after it. A script on its own that has had no effect only gets the error.
 func (r *scriptRun) OverLimit() {
-	if e := r.e; e.admission.granted() && !e.unit.Empty() {
+	if e := r.e; e.undo.recording && e.inExec || e.admission.granted() && (!e.unit.Empty() || e.undo.published) {
 		e.abortUnit(errScriptTooLarge)
 	}
 }

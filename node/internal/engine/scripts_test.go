@@ -333,8 +333,7 @@ func TestSlowScriptEnds(t *testing.T) {
 		redis.call("SET", "b", redis.call("GET", "a"))
 		return "done"`)
 	untilBusy(t, e, done)
-	expect(t, c, "SET a 2", busy, "SCRIPT KILL", "-UNKILLABLE Sorry the script already executed write commands against the dataset. You can either wait the "+
-		"script termination, or hand the shard over or restart this node: then nothing of the script remains.")
+	expect(t, c, "SET a 2", busy)
 	e.Lock() // as whoever changes the role or the data does
 	if keys := e.Keyspace().DB(0).Len(); keys != 2 {
 		t.Errorf("the engine was locked in the middle of a script: %d keys", keys)
@@ -349,30 +348,27 @@ func TestSlowScriptEnds(t *testing.T) {
 	}
 }
 
-// A change of the node's role does not wait for a script. One that has written leaves data that the log
-// does not have: nobody sees it, and it is dropped.
+// A change of the node's role does not wait for a script, and the node keeps its data. A script that has written
+// is not repeated on the next primary.
 func TestRoleChangesDuringScript(t *testing.T) {
-	for _, c := range []struct {
-		source string
-		clean  bool
-	}{{`while true do end`, true}, {`redis.call("SET", "k", "dirty") while true do end`, false}} {
+	for source, affinity := range map[string]engine.Affinity{
+		`while true do end`: engine.ThisNode,
+		`redis.call("SET", "k", "dirty") while true do end`: engine.ThePrimary,
+	} {
 		e, log, s := primary()
 		*e.ScriptBusyAfter() = 1
+		s.SetAffinity(affinity)
 		ask(t, s, "SET", "k", "v")
-		done := begin(t, client(e), c.source)
+		done := begin(t, s, source)
 		untilBusy(t, e, done)
 		e.Interrupt()
 		e.Unlock()
-		got := <-done
-		_, err := s.Do(t.Context(), "GET", "k")
-		if c.clean != (err == nil) || c.clean != strings.Contains(got, engine.ErrInterrupted.Error()) || !c.clean && !errors.Is(err, engine.ErrLost) {
-			t.Errorf("%s: %q, then %v", c.source, got, err)
+		if got := <-done; !strings.Contains(got, engine.ErrInterrupted.Error()) {
+			t.Errorf("%s: %q", source, got)
 		}
-		if clean := log.StepDown(); clean != c.clean {
-			t.Errorf("%s: stepped down clean: %v", c.source, clean)
-		}
-		if units := log.Units(0); len(units) != 1 {
-			t.Errorf("%s: the log has %q", c.source, units)
+		expect(t, s, "GET k", "$1 v")
+		if clean, units := log.StepDown(), log.Units(0); !clean || len(units) != 1 {
+			t.Errorf("%s: data kept: %v; the log has %q", source, clean, units)
 		}
 	}
 }

@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"fmt"
 	"runtime"
 	"time"
 
@@ -47,13 +48,20 @@ func (r *scriptRun) Pause() error {
 			return ErrInterrupted
 		}
 	}
-	after := time.Duration(e.scripts.busyAfter) * time.Millisecond
-	if after == 0 || now.Sub(r.began) < after {
+	took, after := now.Sub(r.began), e.scripts.busyAfter
+	if limit := e.Limits.ScriptTime.Load(); limit > 0 && took.Milliseconds() >= limit {
+		return fmt.Errorf("the script exceeded script-time-limit (%d ms)", limit)
+	}
+	busy := after > 0 && took.Milliseconds() >= after
+	if !r.reported && (busy || took >= reportAfter) {
+		r.report()
+	}
+	if !busy {
 		return nil
 	}
 	if e.scripts.slow == nil {
 		e.scripts.slow = r
-		e.log.Warn("slow script detected; other clients get BUSY until it ends or is stopped with SCRIPT KILL or FUNCTION KILL", "script", r.name, "after", after)
+		e.log.Warn("slow script detected; other clients get BUSY until it ends or is stopped with SCRIPT KILL or FUNCTION KILL", "script", r.name, "after", time.Duration(after)*time.Millisecond)
 	}
 	long := e.lock.heldLong
 	e.lock.release(long)

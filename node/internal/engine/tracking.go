@@ -83,6 +83,9 @@ func (e *Engine) invalidate(key []byte, by *Session) {
 
 // tellReaders tells who has read a key, but for whoever changes it and does not want to hear of that.
 func (e *Engine) tellReaders(key string, readers []int64, by *Session) {
+	if u := &e.undo; u.open && len(readers) > 0 {
+		u.readers = append(u.readers, trackedKey{key, slices.Clone(readers)})
+	}
 	for _, id := range readers {
 		s := e.caches.trackers[id]
 		if s == nil || s.tracking.bcast || s.tracking.noLoop && s == by {

@@ -11,8 +11,9 @@ import (
 // commands: a log that fills up, or a failover that begins, never turns a later command into an
 // error. The log accepts an admitted unit that has outgrown its estimate.
 //
-// A unit that cannot finish, or that the log cannot hold, is aborted. Its changes cannot be undone
-// in memory, so if it has any the term is tainted: the node steps down and reloads its data.
+// A unit that cannot finish, or whose effects are too large, is aborted: its savepoint undoes it, and
+// the client gets an error. As a last guard, changes that can be neither undone nor logged taint the
+// term: the node steps down and reloads its data.
 
 // admission is the decision whether the unit under way may write.
 type admission struct {
@@ -38,11 +39,9 @@ func (e *Engine) beginUnit() {
 // is over and the reply must not leave.
 func (e *Engine) endUnit() (uint64, error) {
 	e.indexes.Update()
-	if e.aborted != nil && e.admission.granted() {
+	if e.aborted != nil && !e.unit.Empty() { // it had no savepoint
 		e.messages.backlog = nil // it has the messages that are dropped here
-		if e.dropPushes(); !e.unit.Empty() {
-			e.taint(e.aborted)
-		}
+		e.taint(e.aborted)
 	}
 	if e.term != nil && e.term.tainted {
 		e.dropPushes()
@@ -83,9 +82,13 @@ func (e *Engine) abortUnit(why error) {
 	}
 }
 
-// abortIfTooLarge aborts a unit that no entry of the log can hold, before it takes more memory.
+// abortIfTooLarge aborts a unit that has exceeded a limit on its size, before it takes more memory.
 func (e *Engine) abortIfTooLarge() {
-	if e.unit.Size() > wal.MaxPayload {
+	if e.undo.recording {
+		if err := e.undo.budget.check(e); err != nil {
+			e.abortUnit(err)
+		}
+	} else if e.unit.Size() > wal.MaxPayload {
 		e.abortUnit(wal.ErrTooLarge)
 	}
 }

@@ -96,26 +96,23 @@ func TestManySmallFunctionCalls(t *testing.T) {
 }
 
 // A transaction whose script is interrupted by a failover commits nothing, wherever its writes
-// are. If it has changed data, the term is aborted.
+// are, and the node keeps its data.
 func TestInterruptedTransactionCommitsNothing(t *testing.T) {
 	debit, slow := []string{"DECRBY", "a", "5"}, evalOf(`while true do end`)
-	for name, c := range map[string]struct {
-		commands [][]string
-		tainted  bool
-	}{
-		"write first":          {[][]string{debit, slow}, true},
-		"write last":           {[][]string{slow, debit}, false},
-		"earlier script wrote": {[][]string{evalOf(`redis.call("DECR", "a")`), slow}, true},
+	for name, commands := range map[string][][]string{
+		"write first":          {debit, slow},
+		"write last":           {slow, debit},
+		"earlier script wrote": {evalOf(`redis.call("DECR", "a")`), slow},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			e, log, s := primary()
 			*e.ScriptBusyAfter() = 1
-			queue(t, s, c.commands...)
+			queue(t, s, commands...)
 			done := make(chan string, 1)
 			go func() {
 				b, err := s.Do(t.Context(), "EXEC")
-				if !errors.Is(err, engine.ErrLost) {
+				if string(b) != execRolledBack+engine.ErrInterrupted.Error()+"\r\n" {
 					t.Errorf("EXEC: %q, %v", b, err)
 				}
 				done <- string(b)
@@ -124,10 +121,11 @@ func TestInterruptedTransactionCommitsNothing(t *testing.T) {
 			e.Interrupt()
 			e.Unlock()
 			<-done
+			expect(t, s, "DBSIZE", ":0")
 			if units := log.Units(0); len(units) != 0 {
 				t.Errorf("the log has %q", units)
 			}
-			if aborted, clean := log.Aborted(), log.StepDown(); (aborted != nil) != c.tainted || clean == c.tainted {
+			if aborted, clean := log.Aborted(), log.StepDown(); aborted != nil || !clean {
 				t.Errorf("the term was aborted with %v; data kept: %v", aborted, clean)
 			}
 		})
@@ -161,21 +159,22 @@ func TestScriptBeyondItsMemoryCommitsNothing(t *testing.T) {
 			commands [][]string
 			aborted  bool
 		}{
-			"script":       {[][]string{evalOf(debit + grow + credit)}, true},
-			"transaction":  {[][]string{{"MULTI"}, {"DECR", "a"}, evalOf(grow), {"INCR", "b"}, {"EXEC"}}, true},
-			"before write": {[][]string{evalOf(grow + credit)}, false},
-			"no change":    {[][]string{evalOf(`redis.call("DEL", "none") ` + grow)}, false},
+			"script":        {[][]string{evalOf(debit + grow + credit)}, true},
+			"transaction":   {[][]string{{"MULTI"}, {"DECR", "a"}, evalOf(grow), {"INCR", "b"}, {"EXEC"}}, true},
+			"write follows": {[][]string{{"MULTI"}, evalOf(grow), {"INCR", "b"}, {"EXEC"}}, true},
+			"before write":  {[][]string{evalOf(grow + credit)}, false},
+			"no change":     {[][]string{evalOf(`redis.call("DEL", "none") ` + grow)}, false},
 		} {
 			t.Run(name+"/"+how, func(t *testing.T) {
 				e, log, s := primary()
 				e.Limits.Script.Store(1 << 20)
 				ask(t, s, "SET", "large", strings.Repeat("x", 2e6))
-				var err error
+				var reply string
 				for _, args := range c.commands {
-					_, err = s.Do(t.Context(), args...)
+					reply = ask(t, s, args...)
 				}
-				if errors.Is(err, engine.ErrLost) != c.aborted || (log.Aborted() != nil) != c.aborted || c.aborted && len(log.Units(0)) != 1 {
-					t.Errorf("%v; the term was aborted with %v; %d units", err, log.Aborted(), len(log.Units(0)))
+				if strings.Contains(reply, "rolled back") != c.aborted || log.Aborted() != nil || c.aborted && (len(log.Entries()) != 1 || do(t, s, "DBSIZE") != ":1") {
+					t.Errorf("%q; the term was aborted with %v; %d units", reply, log.Aborted(), len(log.Entries()))
 				}
 			})
 		}

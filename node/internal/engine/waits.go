@@ -109,6 +109,17 @@ func (t *waitTable) touched(k watchKey, c content) {
 	}
 }
 
+// unready takes back touched for all keys but the first n.
+func (t *waitTable) unready(n int) {
+	for _, k := range t.ready[n:] {
+		q := t.queues[k]
+		if q.ready = false; q.Len() == 0 {
+			delete(t.queues, k)
+		}
+	}
+	t.ready = t.ready[:n]
+}
+
 // keysOf are the keys of a database that somebody waits for, those first whose
 // waiters have come first.
 func (t *waitTable) keysOf(db int) []watchKey {

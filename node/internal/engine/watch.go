@@ -27,6 +27,13 @@ type watched struct {
 // exact reports whether the key is watched and writes is its true count. w may be nil.
 func (w *watched) exact() bool { return w != nil && !w.inDoubt }
 
+// observe notes the key's present state.
+func (w *watched) observe(e *Engine, now int64) {
+	db, key := w.key.db, []byte(w.key.key)
+	is := e.keyState(db, key, now)
+	w.existed, w.expired, w.due = is.exists, is.expired, e.dueFields(db, key, now)
+}
+
 // watchOf is nil if the client does not watch the key.
 func (s *Session) watchOf(db int, key []byte) *watched {
 	return s.e.watched[watchKey{db, string(key)}][s]
@@ -93,9 +100,12 @@ func (s *Session) watch(db int, key []byte, now int64) {
 		t[k] = map[*Session]*watched{}
 	}
 	if t[k][s] == nil {
-		is := s.e.keyState(db, key, now)
-		t[k][s] = &watched{key: k, existed: is.exists, expired: is.expired, due: s.e.dueFields(db, key, now)}
-		s.watching = append(s.watching, t[k][s])
+		w := &watched{key: k}
+		w.observe(s.e, now)
+		t[k][s], s.watching = w, append(s.watching, w)
+		if u := &s.e.undo; u.recording {
+			u.watches.added = append(u.watches.added, w)
+		}
 		s.watchMemory += watchedMemory + int64(len(key))
 	}
 }

@@ -22,15 +22,41 @@ const maxBytes = 16 << 20
 type Cache struct {
 	Evicted uint64 // scripts that neither the cache nor the logged set has any more
 
-	order    scriptset.Set
+	order    *scriptset.Set
 	compiled map[string]*script.Script // has the keys of order
 	pins     *pinTable
 	grown    bool // since the last Trim
+
+	undoable bool     // between Begin and its end
+	added    []string // since Begin, and before a Clear
+	cleared  *Cache   // as it was before the first Clear since Begin
+}
+
+// Begin starts a unit that ends with Commit or Rollback. Trim must not be called in between.
+func (c *Cache) Begin() { c.undoable = true }
+
+// Commit keeps the changes since Begin.
+func (c *Cache) Commit() { c.undoable, c.added, c.cleared = false, nil, nil }
+
+// Rollback undoes Compile and Clear since Begin.
+func (c *Cache) Rollback() {
+	if c.cleared != nil {
+		*c = *c.cleared
+	}
+	for _, sha := range c.added {
+		c.order.Delete(sha)
+		delete(c.compiled, sha)
+	}
+	c.Commit()
 }
 
 // Clear empties the cache and releases all pins.
 func (c *Cache) Clear() {
-	c.order.Clear()
+	if c.undoable && c.cleared == nil {
+		before := *c
+		c.cleared = &before
+	}
+	c.order = &scriptset.Set{}
 	c.compiled, c.pins = map[string]*script.Script{}, &pinTable{counts: map[string]int{}}
 }
 
@@ -64,6 +90,9 @@ func (c *Cache) Compile(source string) (*script.Script, error) {
 	sc, err := script.Compile(source)
 	if err != nil {
 		return nil, command.Error("ERR " + err.Error())
+	}
+	if c.undoable && c.cleared == nil {
+		c.added = append(c.added, sc.SHA)
 	}
 	c.order.Put(sc.SHA, sc.Source)
 	c.compiled[sc.SHA], c.grown = sc, true

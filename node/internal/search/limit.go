@@ -106,9 +106,8 @@ func (s *Set) enforceLimit() {
 
 // reset empties a pending index, and starts its build again unless that is abandoned.
 func (s *Set) reset(d *derived, abandoned abandonment) {
-	if d.stop != nil {
-		d.stop()
-	}
+	s.save()
+	d.stopGraphs()
 	s.ks.SetIndexMemory(s.ks.IndexMemory() - d.memory)
 	*d = *derive(d.definition)
 	if d.abandoned = abandoned; abandoned != notAbandoned {

@@ -30,6 +30,7 @@ type Set struct {
 
 	viewed map[*index.Index]struct{} // with an open view; they may have been dropped
 	wake   chan struct{}             // tells Run that there may be work
+	undo   undo
 }
 
 // derived is the index of one definition.
@@ -89,6 +90,7 @@ func (s *Set) Update() {
 }
 
 func (s *Set) update() {
+	s.saveChanged()
 	if s.version != s.ks.Indexes().Version() {
 		s.follow()
 	}
@@ -185,14 +187,6 @@ func derive(definition *keyspace.IndexDefinition) *derived {
 	return d
 }
 
-func (s *Set) discard(d *derived) {
-	if d.stop != nil {
-		d.stop()
-	}
-	s.ks.SetIndexMemory(s.ks.IndexMemory() - d.memory)
-	s.Cursors.DropIndex(d.definition.Name)
-}
-
 func (s *Set) notify() {
 	select {
 	case s.wake <- struct{}{}:
@@ -264,6 +258,7 @@ func (s *Set) Close(v *View) {
 func (s *Set) preserve(key []byte, o keyspace.Object) {
 	for x := range s.viewed {
 		if x.Preserve(s.ks, key, o) {
+			s.save(string(key))
 			s.Touched(0, key)
 		}
 	}

@@ -98,14 +98,15 @@ func (s *transferScript) transaction(steps []transferStep, padding string) (comm
 
 // checkTransaction decides the outcome of a transfer from the replies to MULTI, its commands and EXEC.
 // Either every command succeeds, and the value is the two new balances, or the full log refuses the
-// transaction as a whole. Anything else is Done with an error: a violation.
+// transaction as a whole, or a failover rolls it back. Anything else is Done with an error: a violation.
 func checkTransaction(replies []any) (Outcome, any, error) {
 	queued, exec := replies[:len(replies)-1], replies[len(replies)-1]
 	if i := slices.IndexFunc(queued, func(r any) bool { return isError(r) && !isLogFull(r) }); i >= 0 {
 		return Done, nil, fmt.Errorf("command %d was answered with %v", i, queued[i])
 	}
 	refusal, _ := exec.(errorReply)
-	if isLogFull(exec) || strings.HasPrefix(string(refusal), "EXECABORT") && slices.ContainsFunc(queued, isLogFull) {
+	interrupted := strings.HasPrefix(string(refusal), "EXECABORT Transaction rolled back because of: the command was interrupted")
+	if interrupted || isLogFull(exec) || strings.HasPrefix(string(refusal), "EXECABORT") && slices.ContainsFunc(queued, isLogFull) {
 		return Refused, nil, refusal
 	}
 	results, _ := exec.([]any)

@@ -27,6 +27,7 @@ func TestCheckTransaction(t *testing.T) {
 		violation string
 	}{
 		{"whole", exec([]any{one, two}), Done, ""},
+		{"interrupted", exec(errorReply("EXECABORT Transaction rolled back because of: the command was interrupted")), Refused, ""},
 		{"refused at EXEC", exec("EXECABORT Transaction discarded because of: " + full), Refused, ""},
 		{"refused when queued", []any{"OK", full, "QUEUED", aborted}, Refused, ""},
 		{"every script refused", exec([]any{full, full}), Refused, ""},

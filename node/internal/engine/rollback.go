@@ -1,0 +1,221 @@
+package engine
+
+import (
+	"errors"
+	"fmt"
+
+	"github.com/redoubtdb/redoubt/node/command"
+	"github.com/redoubtdb/redoubt/node/internal/scripting"
+	"github.com/redoubtdb/redoubt/node/resp"
+)
+
+// savepoint is the state before a unit that may be aborted. The keyspace, the indexes and the script
+// cache each record their own changes; the savepoint starts and ends that, and records the rest.
+//
+// Administrative commands in a transaction, such as CONFIG SET and ACL SETUSER, are not undone.
+type savepoint struct {
+	open      bool
+	recording bool // the node is the primary, so the unit may change data
+	published bool // the unit has run PUBLISH or SPUBLISH
+	budget    effectsBudget
+	limit     int64             // bytes that the keyspace's undo log may take
+	keys      [4]command.KeyPos // scratch space for valuesMemory
+
+	reply     int // length of the client's replies
+	replyOver bool
+	ready     int // keys that blocked clients are yet to be served for
+	flushed   bool
+	messages  messagesMark
+	watches   watchJournal
+	readers   []trackedKey // entries that the tracking table has lost
+	pins      *scripting.Pins
+
+	// Only a transaction changes these.
+	session    state
+	notify     notifying
+	notifyFrom notifySource
+}
+
+// trackedKey is a key and the clients that have cached it.
+type trackedKey struct {
+	key     string
+	readers []int64
+}
+
+// run runs a unit's outermost command. If the unit is aborted, run undoes it and replaces its reply
+// with an error.
+func (p *savepoint) run(s *Session, x *command.Ctx) {
+	e, tx, out := s.e, s.tx, x.Out
+	p.begin(s, out)
+	p.call(e, x)
+	e.abortIfTooLarge()
+	if p.open = false; e.aborted == nil {
+		p.commit(e)
+		return
+	}
+	out.Truncate(p.reply)
+	out.Over = p.replyOver
+	// A client that follows the primary repeats the script there, unless it has written. A failover
+	// must be able to end a script that writes and loops.
+	if tx == nil && s.forwards() && e.unit.Empty() && errors.Is(e.aborted, ErrInterrupted) {
+		e.aborted = errForward
+	}
+	p.rollBack(s)
+	if tx != nil {
+		p.restoreSession(s, tx)
+	}
+	if tx != nil && tx.sources || sendsScript(x.Cmd) && e.aborted != errForward {
+		s.mayLackScripts()
+	}
+	if e.aborted != errForward {
+		e.Health.Aborted.Add(1)
+	}
+	e.WaitForAll() // the error depends on what the unit has read
+	e.stats.ErrorCounted = false
+	out.Error(abortReply(x.Cmd, e.aborted))
+}
+
+var errUndoTooLarge = errors.New("not enough memory to keep the changed values for a rollback")
+
+// call runs one command of the unit. If that aborts the unit, the command's reply may be incomplete.
+func (p *savepoint) call(e *Engine, x *command.Ctx) {
+	switch log := e.ks.Undo(); {
+	case e.aborted != nil:
+	case !p.recording || x.Cmd.Flags&command.Write == 0:
+		x.Cmd.Handler(x)
+	case log.Try(p.limit, func() { x.Cmd.Handler(x) }) != nil, log.Bytes() > p.limit:
+		e.abortUnit(errUndoTooLarge)
+	}
+}
+
+// undoLimit is the memory limit of a script, or the default limit on effects if that is higher.
+func undoLimit(e *Engine) int64 {
+	limit := e.Limits.Script.Load()
+	if v := e.shown.view.Load(); v != nil { // it is recent enough, and cheaper than adding up the databases
+		limit = max(limit, defaultEffects(e.Limits.Process.Load(), v.Dataset))
+	}
+	return limit
+}
+
+// abortReply is the error for a unit that was rolled back.
+func abortReply(cmd *command.Command, why error) string {
+	if cmd.Flags&command.RunQueue != 0 {
+		return fmt.Sprintf("EXECABORT Transaction rolled back because of: %v", why)
+	}
+	return fmt.Sprintf("ERR %v; its writes were rolled back", why)
+}
+
+func (p *savepoint) begin(s *Session, out *resp.Writer) {
+	e := s.e
+	p.open, p.published, p.budget = true, false, effectsBudget{}
+	p.reply, p.replyOver, p.pins = len(out.B), out.Over, s.pins
+	p.messages = e.messages.mark()
+	if s.tx != nil {
+		p.session, p.notify, p.notifyFrom = s.state, e.notify, e.notifyFrom
+	}
+	e.scripts.cache.Begin()
+	p.beginData(e)
+}
+
+// beginData starts to record changes of the data.
+func (p *savepoint) beginData(e *Engine) {
+	p.ready, p.flushed = len(e.waits.ready), e.caches.flushed
+	if p.recording = e.term != nil; p.recording {
+		e.ks.Undo().Begin()
+		e.indexes.BeginUndo()
+		p.limit = undoLimit(e)
+	}
+}
+
+// commitData keeps the changes since beginData.
+func (p *savepoint) commitData(e *Engine) {
+	if p.recording {
+		e.ks.Undo().Commit()
+		e.indexes.Commit()
+	}
+	p.recording, p.watches, p.readers = false, watchJournal{}, nil
+}
+
+func (p *savepoint) commit(e *Engine) {
+	p.commitData(e)
+	e.scripts.cache.Commit()
+	p.messages, p.session.tx = messagesMark{}, nil
+}
+
+func (p *savepoint) rollBack(s *Session) {
+	e := s.e
+	if p.recording {
+		if !e.ks.Undo().Rollback() {
+			e.taint(e.aborted)
+		}
+		e.indexes.Rollback()
+	}
+	e.unit.Reset()
+	e.slots, e.everything = e.slots[:0], false
+
+	e.scripts.cache.Rollback()
+	e.scripts.clears, e.scripts.logged = e.ks.Scripts().Clears(), false
+	if e.scripts.cache.Holds(p.pins) {
+		s.pins = p.pins // SCRIPT FLUSH has replaced them
+	}
+
+	e.dropPushes()
+	e.messages.rewind(p.messages)
+	e.waits.unready(p.ready)
+	p.watches.rollBack(e)
+
+	e.caches.flushed = p.flushed
+	e.caches.table.Take()
+	for _, k := range p.readers {
+		for _, id := range k.readers {
+			e.caches.table.Read(id, []byte(k.key))
+		}
+	}
+	p.recording, p.watches, p.readers, p.messages = false, watchJournal{}, nil, messagesMark{}
+	e.limitTracking()
+}
+
+// restoreSession undoes SELECT, HELLO, AUTH and the like, whose replies the client never gets. If the
+// transaction may have changed what is pushed to the client, its connection ends after the error.
+func (p *savepoint) restoreSession(s *Session, tx *transaction) {
+	was := &p.session
+	was.tx, was.watching, was.watchMemory, was.watchBroken = nil, nil, 0, false // EXEC has ended them
+	s.state = *was
+	s.e.notify, s.e.notifyFrom = p.notify, p.notifyFrom
+	s.e.hearOfNewKeys()
+	for _, q := range tx.commands {
+		const subscription = command.PubSub | command.Listening
+		if q.cmd.Flags&subscription == subscription || q.cmd.FullName() == "client|tracking" {
+			s.over.Store(true)
+		}
+	}
+}
+
+// messagesMark is the state of the two backlogs. A unit only appends to them, or drops them.
+type messagesMark struct {
+	backlog         *backlog
+	kept, keptBytes int
+
+	fed      []fedMessage
+	fedBytes int
+	fedCount uint64
+}
+
+func (f *messageFlow) mark() messagesMark {
+	m := messagesMark{backlog: f.backlog, fed: f.feeds.backlog, fedBytes: f.feeds.backlogBytes, fedCount: f.feeds.count}
+	if b := f.backlog; b != nil {
+		m.kept, m.keptBytes = len(b.messages), b.bytes
+	}
+	return m
+}
+
+// rewind forgets the messages since a mark.
+func (f *messageFlow) rewind(m messagesMark) {
+	if f.backlog = m.backlog; m.backlog != nil {
+		f.backlog.messages, f.backlog.bytes = f.backlog.messages[:m.kept], m.keptBytes
+	}
+	f.feeds.backlog, f.feeds.backlogBytes, f.feeds.count = m.fed, m.fedBytes, m.fedCount
+	for feed := range f.feeds.open {
+		feed.last = min(feed.last, m.fedCount)
+	}
+}
