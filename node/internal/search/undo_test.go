@@ -3,6 +3,8 @@ package search_test
 import (
 	"fmt"
 	"testing"
+
+	"github.com/redoubtdb/redoubt/internal/storage/level"
 )
 
 // abort runs requests in a transaction that is then rolled back. The engine's lock is held.
@@ -61,7 +63,7 @@ func TestRollbackKeepsIndexes(t *testing.T) {
 
 // An open view sees neither an aborted unit nor later writes to the values that it restored.
 func TestViewOutlastsRollback(t *testing.T) {
-	for _, change := range []string{"DEL k", "HSET k other dirty", "RENAME k l", "FLUSHALL"} {
+	for _, change := range []string{"DEL k", "SET k x", "MSET k x", "HSET k other dirty", "RENAME k l", "FLUSHALL"} {
 		s := newShard(t, words("SCHEMA t TAG"))
 		s.apply("HSET", "k", "t", "x", "other", "old")
 		v := s.open(1)
@@ -75,4 +77,18 @@ func TestViewOutlastsRollback(t *testing.T) {
 			t.Errorf("%s: got %s", change, got)
 		}
 	}
+}
+
+// An index does not fail because of memory that an aborted unit took while it was being built.
+func TestRollbackResumesAPendingIndex(t *testing.T) {
+	withLimit(t, level.IndexFailures, func(t *testing.T, c *limited) {
+		c.e.Limits.Memory.Store(c.limit + 10<<20)
+		c.expect(createLarge, "OK")
+		c.e.Lock()
+		c.abort("SETRANGE filler 20000000 x", "FT.INFO large")
+		c.e.Unlock()
+		c.runIndexes()
+		c.follow()
+		c.expect(countLarge, allTexts)
+	})
 }
