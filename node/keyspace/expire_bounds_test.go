@@ -42,6 +42,9 @@ func TestTakeDueMissesNoKey(t *testing.T) {
 				}
 				ks.setExempt(&exempt)
 			}
+			if now%5 == 0 {
+				ks.Undo().Begin()
+			}
 			for i := 0; i < 1000 && now%80 < 35; i++ { // then the tables shrink
 				db, at := ks.DB(rng.IntN(2)), now+rng.Int64N(40)
 				switch rng.IntN(10) {
@@ -59,6 +62,12 @@ func TestTakeDueMissesNoKey(t *testing.T) {
 					db.SetStringExpireAt(key(), long, at, FormAuto)
 				default:
 					db.SetStringExpireAt(key(), long[:rng.IntN(20)], at, FormAuto)
+				}
+			}
+			if now%5 == 0 {
+				deleteDue(t, ks.DB(0), now+10) // raises the bounds
+				if ks.DB(1).Flush(); !ks.Undo().Rollback() {
+					t.Fatal("cannot roll back")
 				}
 			}
 			for _, db := range ks.dbs[:2] {
