@@ -17,7 +17,7 @@ func mostClients() int {
 }
 
 // otherFiles is how many files are kept for what is no connection of an attacker:
-// the node keeps 128 for itself.
+// the node keeps up to 432 for itself.
 const otherFiles = 512
 
 // clientsFor is the node's maxclients when a process may open so many files.

@@ -23,7 +23,7 @@ type campaign struct {
 
 // runCampaign attacks for about total and fails t when the node does what it
 // must not. Behind a failure the rest would say nothing, so it ends there.
-func runCampaign(ctx context.Context, t testenv.TB, total time.Duration, seed uint64) {
+func runCampaign(ctx context.Context, t testenv.TB, program string, total time.Duration, seed uint64) {
 	files, err := openFiles()
 	if err != nil {
 		t.Fatalf("%v", err)
@@ -32,7 +32,7 @@ func runCampaign(ctx context.Context, t testenv.TB, total time.Duration, seed ui
 	if err != nil {
 		t.Fatalf("%v", err)
 	}
-	c := &campaign{t: t, n: startNode(ctx, t, clients), total: total, seed: seed}
+	c := &campaign{t: t, n: startNode(ctx, t, program, clients), total: total, seed: seed}
 	c.sum.atStart = c.n.resident()
 	t.Logf("seed %d, %v, maxclients %d", seed, total, clients)
 	c.crowd(ctx)
@@ -75,7 +75,7 @@ func (c *campaign) crowd(ctx context.Context) {
 			return err
 		})
 		for i := 0; i < 100 && err == nil; i++ {
-			err = h.TurnedAway(ctx)
+			err = h.TurnedAway(ctx, i == 0)
 		}
 		if err != nil && ctx.Err() == nil {
 			c.t.Errorf("%v", err)

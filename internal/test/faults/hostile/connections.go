@@ -85,13 +85,16 @@ func (crowd Crowd) Close() {
 const full = "-ERR max number of clients reached"
 
 // TurnedAway connects to a server that has as many clients as it takes, and
-// returns an error unless it is told so and closed.
-func (h *Hand) TurnedAway(ctx context.Context) error {
+// returns an error unless it is told so and closed. A silent client has to wait for that.
+func (h *Hand) TurnedAway(ctx context.Context, silent bool) error {
 	c, ok := h.Dial(ctx)
 	if !ok {
 		return fmt.Errorf("could not even connect: %w", errCut)
 	}
 	defer c.Close()
+	if !silent {
+		c.Request("PING")
+	}
 	line, err := c.Line()
 	if line != full {
 		return fmt.Errorf("past maxclients a client was told %q (%v), want %q", line, err, full)

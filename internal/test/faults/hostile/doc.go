@@ -2,7 +2,7 @@
 // memory stays bounded and its answers to good clients stay right.
 //
 //	go run ./internal/test/faults/hostile -duration 5m
-//	go run ./internal/test/faults/hostile -h            # all attackers
+//	go run ./internal/test/faults/hostile -h            # all attackers and scenarios
 //
 // An Attacker is one way to misbehave; All lists them by family. Run lets many
 // of them loose on one node from many connections at once, until its context
@@ -23,4 +23,8 @@
 // fits into a few dozen MiB, as the data of a node without maxmemory is bounded
 // by nothing else; and they leave alone what an administrator may do to others
 // (CONFIG SET requirepass, CLIENT KILL TYPE normal, CLIENT NO-EVICT).
+//
+// Scenarios follow the attacks. Each is a valid workload that could take a shard down, such as a script that
+// writes and loops. They run one at a time on a cluster of two shards, alongside good clients. A failover, a
+// reload, or any error for a good client other than BUSY fails the campaign.
 package main

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"reflect"
 	"slices"
 	"strings"
 	"sync"
@@ -26,6 +27,7 @@ const goodTimeout = 3 * time.Minute
 // Good is the clients that nothing may happen to. Each has one connection for
 // as long as it lives.
 type Good struct {
+	GoodOptions
 	clients []*goodClient
 	work    func() (time.Duration, error) // processor time that the node has used
 
@@ -33,6 +35,13 @@ type Good struct {
 	problems []error
 	served   Served
 	took     []time.Duration
+}
+
+// GoodOptions configure good clients.
+type GoodOptions struct {
+	Clients   int
+	Tag       string // begins their keys
+	RetryBusy bool   // repeat a request that gets BUSY, which is otherwise a failure
 }
 
 // Served is what good clients were given.
@@ -57,11 +66,11 @@ type goodClient struct {
 	written map[string]string
 }
 
-// NewGood connects n clients, every other one with RESP3, and stores what they
+// NewGood connects the clients, every other one with RESP3, and stores what they
 // know. work tells the processor time that the node has used.
-func NewGood(ctx context.Context, target Target, n int, work func() (time.Duration, error)) (*Good, error) {
-	g := &Good{work: work}
-	for i := range n {
+func NewGood(ctx context.Context, target Target, o GoodOptions, work func() (time.Duration, error)) (*Good, error) {
+	g := &Good{GoodOptions: o, work: work}
+	for i := range o.Clients {
 		db := redis.NewClient(&redis.Options{
 			Addr: target.Addr, Password: target.Password, MaxRetries: -1, PoolSize: 1, Protocol: 2 + i%2,
 			DialTimeout: goodTimeout, ReadTimeout: goodTimeout, WriteTimeout: goodTimeout, DisableIdentity: true,
@@ -82,11 +91,11 @@ func known(key string, size int) string {
 	return strings.Repeat(hex.EncodeToString(sum[:]), size/64+1)[:size]
 }
 
-func (c *goodClient) key(kind string) string { return fmt.Sprintf("good:%d:%s", c.n, kind) }
+func (c *goodClient) key(kind string) string { return fmt.Sprintf("%sgood:%d:%s", c.g.Tag, c.n, kind) }
 
 func (c *goodClient) begin(ctx context.Context) error {
 	if c.n == 0 {
-		if err := c.conn.Set(ctx, KnownLarge, known(KnownLarge, 64<<10), 0).Err(); err != nil {
+		if err := c.conn.Set(ctx, c.g.Tag+KnownLarge, known(KnownLarge, 64<<10), 0).Err(); err != nil {
 			return err
 		}
 	}
@@ -142,7 +151,10 @@ func (c *goodClient) timed(request func() error) error {
 		return err
 	}
 	start := time.Now()
-	if err = request(); err != nil && !errors.Is(err, redis.Nil) {
+	for err = request(); c.g.RetryBusy && isBusy(err) && time.Since(start) < goodTimeout; err = request() {
+		time.Sleep(5 * time.Millisecond)
+	}
+	if err != nil && !errors.Is(err, redis.Nil) {
 		return err
 	}
 	took := time.Since(start)
@@ -158,6 +170,11 @@ func (c *goodClient) timed(request func() error) error {
 	return err
 }
 
+// isBusy reports whether a slow script has kept a command or an EXEC from running.
+func isBusy(err error) bool {
+	return redis.HasErrorPrefix(err, "BUSY ") || redis.HasErrorPrefix(err, "EXECABORT Transaction discarded because of: BUSY ")
+}
+
 func (c *goodClient) step(ctx context.Context) error {
 	switch c.rand.IntN(6) {
 	case 0:
@@ -167,7 +184,7 @@ func (c *goodClient) step(ctx context.Context) error {
 	case 1:
 		return c.checkWritten(ctx, c.key(fmt.Sprint("k", c.rand.IntN(20))))
 	case 2:
-		return c.checkString(ctx, KnownLarge, known(KnownLarge, 64<<10))
+		return c.checkString(ctx, c.g.Tag+KnownLarge, known(KnownLarge, 64<<10))
 	case 3:
 		return c.checkHash(ctx)
 	case 4:
@@ -225,18 +242,21 @@ func (c *goodClient) increment(ctx context.Context) error {
 // transaction moves a value around in MULTI, between commands of a pipeline.
 func (c *goodClient) transaction(ctx context.Context) error {
 	a, b, value := c.key("a"), c.key("b"), fmt.Sprint(c.rand.Uint64())
-	var got *redis.SliceCmd
+	var got *redis.Cmd
 	err := c.timed(func() error {
-		_, err := c.conn.TxPipelined(ctx, func(p redis.Pipeliner) error {
-			p.Set(ctx, a, value, 0)
-			p.Rename(ctx, a, b)
-			got = p.MGet(ctx, a, b)
+		// Unlike TxPipelined, this returns the error of the first command that was refused.
+		_, err := c.conn.Pipelined(ctx, func(p redis.Pipeliner) error {
+			p.Do(ctx, "MULTI")
+			p.Do(ctx, "SET", a, value)
+			p.Do(ctx, "RENAME", a, b)
+			p.Do(ctx, "MGET", a, b)
+			got = p.Do(ctx, "EXEC")
 			return nil
 		})
 		return err
 	})
-	if err != nil || !slices.Equal(got.Val(), []any{nil, value}) {
-		return fmt.Errorf("MULTI SET RENAME MGET: %v (%v), want [nil %s]", got.Val(), err, value)
+	if want := []any{"OK", "OK", []any{nil, value}}; err != nil || !reflect.DeepEqual(got.Val(), want) {
+		return fmt.Errorf("MULTI SET RENAME MGET: %v (%v), want %v", got, err, want)
 	}
 	c.written[b] = value
 	return nil

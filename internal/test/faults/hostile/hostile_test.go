@@ -6,6 +6,8 @@ import (
 	"strconv"
 	"testing"
 	"time"
+
+	"github.com/redoubtdb/redoubt/internal/test/testenv"
 )
 
 // seedVar fixes the seed.
@@ -13,6 +15,15 @@ const seedVar = "REDOUBT_HOSTILE_SEED"
 
 // TestHostile is a short campaign; `make hostile` is a long one.
 func TestHostile(t *testing.T) {
+	runCampaign(t.Context(), t, testenv.Redoubt(t), 15*time.Second, testSeed(t))
+}
+
+// TestScenarios plays each scenario once.
+func TestScenarios(t *testing.T) {
+	startCluster(t.Context(), t, testenv.Redoubt(t)).runScenarios(t.Context(), scenarios(), 0, testSeed(t))
+}
+
+func testSeed(t *testing.T) uint64 {
 	seed := rand.Uint64()
 	if s := os.Getenv(seedVar); s != "" {
 		var err error
@@ -20,7 +31,7 @@ func TestHostile(t *testing.T) {
 			t.Fatalf("%s: %v", seedVar, err)
 		}
 	}
-	runCampaign(t.Context(), t, 15*time.Second, seed)
+	return seed
 }
 
 // Attackers together spend no more than their budget.

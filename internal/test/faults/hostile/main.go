@@ -9,6 +9,7 @@ import (
 	"os"
 	"os/signal"
 	"path/filepath"
+	"slices"
 	"syscall"
 	"time"
 
@@ -26,9 +27,23 @@ func main() {
 		for _, a := range All() {
 			fmt.Fprintf(fs.Output(), "  %-12s %-23s %s\n", a.Family, a.Name, a.About)
 		}
+		fmt.Fprint(fs.Output(), "\nScenarios:\n")
+		for _, s := range scenarios() {
+			fmt.Fprintf(fs.Output(), "  %-16s %s\n", s.name, s.about)
+		}
 	}
 	duration := fs.Duration("duration", time.Minute, "how long to attack in all")
 	seed := fs.Uint64("seed", 0, "seed of what attackers draw; 0 draws one")
+	program := fs.String("program", "", "the redoubt `binary` to test (default: built from this tree)")
+	var only []scenario
+	fs.Func("scenario", "play only the scenario with this `name`, and no attacks; may be repeated", func(name string) error {
+		i := slices.IndexFunc(scenarios(), func(s scenario) bool { return s.name == name })
+		if i < 0 {
+			return errors.New("unknown scenario")
+		}
+		only = append(only, scenarios()[i])
+		return nil
+	})
 	switch err := fs.Parse(os.Args[1:]); {
 	case errors.Is(err, flag.ErrHelp):
 		return
@@ -39,14 +54,14 @@ func main() {
 	if *seed == 0 {
 		*seed = rand.Uint64()
 	}
-	if err := run(ctx, *duration, *seed); err != nil {
+	if err := run(ctx, *program, only, *duration, *seed); err != nil {
 		fmt.Fprintln(os.Stderr, "hostile:", err)
 		os.Exit(1)
 	}
 }
 
-// run attacks a node, and leaves its folder only when something was found.
-func run(ctx context.Context, duration time.Duration, seed uint64) error {
+// run attacks a node and then plays the scenarios, or plays only some. It leaves its folder only when something was found.
+func run(ctx context.Context, program string, only []scenario, duration time.Duration, seed uint64) error {
 	root, err := testenv.FindRoot()
 	if err != nil {
 		return err
@@ -59,7 +74,20 @@ func run(ctx context.Context, duration time.Duration, seed uint64) error {
 		return fmt.Errorf("folder of the run: %w", err)
 	}
 	p := testenv.NewProgram("hostile", dir)
-	err = p.Catch(func() error { runCampaign(ctx, p, duration, seed); return ctx.Err() })
+	err = p.Catch(func() error {
+		if program == "" {
+			program = testenv.Redoubt(p)
+		}
+		playFor := duration
+		if only == nil {
+			only, playFor = scenarios(), duration/4
+			runCampaign(ctx, p, program, duration-playFor, seed)
+		}
+		if ctx.Err() == nil && !p.Failed() {
+			startCluster(ctx, p, program).runScenarios(ctx, only, playFor, seed)
+		}
+		return ctx.Err()
+	})
 	p.Close()
 	switch {
 	case err != nil && ctx.Err() == nil, p.Failed() && err == nil:

@@ -37,14 +37,14 @@ type node struct {
 	db      *redis.Client
 }
 
-func startNode(ctx context.Context, t testenv.TB, clients int) *node {
+func startNode(ctx context.Context, t testenv.TB, program string, clients int) *node {
 	t.Helper()
 	etcd, s3 := stores.StartEtcd(t, 1, stores.EtcdOptions{}), stores.StartVersityGW(t)
 	n := &node{Target: Target{Addr: testenv.FreeAddr(t), TLSAddr: testenv.FreeAddr(t), Password: password}, t: t, clients: clients}
 	_, tlsPort, _ := strings.Cut(n.TLSAddr, ":")
 	files := testenv.NewTLS(t)
 	n.proc = testenv.Start(t, testenv.Command{
-		Name: "node", Path: testenv.Redoubt(t), Env: s3.Env(), Forbid: testenv.RedoubtForbid,
+		Name: "node", Path: program, Env: s3.Env(), Forbid: testenv.RedoubtForbid,
 		Args: []string{
 			"node", "--cluster", "hostile", "--node-id", "node-0", "--listen", n.Addr,
 			"--tls-port", tlsPort, "--tls-cert-file", files.CertFile, "--tls-key-file", files.KeyFile, "--tls-auth-clients", "no",
@@ -54,18 +54,23 @@ func startNode(ctx context.Context, t testenv.TB, clients int) *node {
 			"--enable-debug-command", "local", "--lease-ttl", leaseTTL.String(), "--log-level", "info",
 		},
 	})
-	n.db = redis.NewClient(&redis.Options{
-		Addr: n.Addr, Password: password, MaxRetries: -1, PoolSize: 1, DisableIdentity: true,
-		DialTimeout: goodTimeout, ReadTimeout: goodTimeout, WriteTimeout: goodTimeout,
-	})
+	n.db = n.client()
 	t.Cleanup(func() { n.db.Close() })
 	n.waitPrimary()
 	var err error
-	if n.good, err = NewGood(ctx, n.Target, goodClients, n.proc.CPU); err != nil {
+	if n.good, err = NewGood(ctx, n.Target, GoodOptions{Clients: goodClients}, n.proc.CPU); err != nil {
 		t.Fatalf("%v", err)
 	}
 	t.Cleanup(func() { n.good.Close() })
 	return n
+}
+
+// client returns a client with one connection that never retries.
+func (t Target) client() *redis.Client {
+	return redis.NewClient(&redis.Options{
+		Addr: t.Addr, Password: t.Password, MaxRetries: -1, PoolSize: 1, DisableIdentity: true,
+		DialTimeout: goodTimeout, ReadTimeout: goodTimeout, WriteTimeout: goodTimeout,
+	})
 }
 
 func (n *node) waitPrimary() {
