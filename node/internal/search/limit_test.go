@@ -211,3 +211,22 @@ func TestAlterThatDoesNotFitIsUndone(t *testing.T) {
 		c.wantStatus("small", "0", "OK")
 	})
 }
+
+func TestRollbackUndoesTheFailureOfAnIndex(t *testing.T) {
+	withLimit(t, level.IndexFailures, func(t *testing.T, c *limited) {
+		c.expect(createSmall, "OK")
+		c.e.Lock()
+		c.abort("SETRANGE filler 600000 x", countSmall)
+		c.e.Unlock()
+		c.runIndexes()
+		c.expect(countSmall, allTexts)
+		used := c.used()
+		c.e.Lock()
+		c.abort("FT.ALTER small SCHEMA ADD text TEXT", countSmall, createLarge, countLarge)
+		c.e.Unlock()
+		c.expect("FT._LIST", "[small]", countSmall, allTexts)
+		if c.wantStatus("small", "0", "OK"); c.used() != used {
+			t.Errorf("%d bytes are used, want %d", c.used(), used)
+		}
+	})
+}
