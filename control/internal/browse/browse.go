@@ -4,6 +4,8 @@
 // data. It does not change a key's idle time or access frequency. A page is bounded in the number of its items and
 // in the size of each, whatever the size of the key. Pages are not a snapshot: as with SCAN, an item that changes
 // meanwhile may be missed or repeated. Authorization and auditing are the caller's job.
+//
+// The commands go over the inter-node channel and are routed by slot. A cursor expires when a slot moves.
 package browse
 
 import (

@@ -4,6 +4,9 @@
 // the cluster does not grow with their number. Nothing is stored, since the nodes keep their own recent
 // past, so any control plane gives the same answers. Who may see what is the caller's to judge.
 // Results are shared and must not be changed.
+//
+// While a console is open, the control plane registers under observers/ and asks the nodes, over the
+// inter-node channel, for the metrics that each keeps for the last 15 minutes.
 package live
 
 import (

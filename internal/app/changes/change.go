@@ -8,6 +8,16 @@
 // A sharded cluster has a log for each shard, and a Position has a component for each. The logs are merged as they are
 // read, so two runs may interleave them differently. In every run, a shard's changes are in the order of its log, and
 // those after it has acquired a slot follow the previous owner's changes of that slot. A move is not a change.
+//
+// An entry that acquires slots waits until the source's reader has passed the fence, so each key's changes
+// stay in order. Units of a move are applied to the reader's data, and not reported.
+//
+// A delta is what one effect did to one key. The reader applies each effect to its own copy of the data, and
+// looks up only the elements that the effect names, before and after. If the lengths do not add up, or the
+// effect is unknown, it sends the whole value.
+//
+// A key's history reads only the segments whose filter may contain the key. In a sharded cluster, it orders
+// the shards' parts by the slot's generation.
 package changes
 
 import (

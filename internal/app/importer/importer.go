@@ -14,6 +14,10 @@
 //
 // Only the switch (switch.go) changes anything at a source, apart from aborting a FAILOVER that the importer
 // would otherwise block (bystander.go).
+//
+// A write that computes a key from keys of other shards (importer/split) reads them from the cluster with
+// IMPORT READ. No shard gets a later write until the result is committed, so a replay finds the same inputs.
+// A shard with a move refuses to begin, and the importer then releases the others.
 package importer
 
 import (

@@ -5,6 +5,24 @@
 // seeds a new one from RDB files.
 //
 // Cluster.Recover does this for all shards of a sharded cluster, and derives a lost topology from their logs.
+//
+// The topology decides only which shards take part: they then settle their slots themselves (package
+// migration). The recovery loads all shards, writes the topology, and only then creates the shards. Owner
+// records name each shard's etcd, so a log head in an unregistered etcd is not dropped unnoticed. If one
+// shard shows that its etcd was restored from a backup, all members in that etcd get a new epoch base.
+//
+// The new epoch base is far above the highest epoch in any segment or snapshot, orphans included. So no epoch
+// is used twice, even if the old cluster kept running for a while.
+//
+// # After etcd was restored from a backup
+//
+// The recovery waits until no node is registered. It gives the shard a new owner ID, because the etcd that
+// the backup came from may still be running, and assigns the objects to histories by their running checksums
+// (snapshot.Repo.Part). Whatever the shard does not continue from is copied under aside/, including entries
+// that only etcd has, with a record of the recovery last. Then one transaction, which compares everything
+// that was read, moves the sealed pointer and epoch_base (etcdfence.Shard.Rebuild). Only then are the
+// originals deleted. If the command is run again after that transaction, it finds its record and resumes the
+// deletions.
 package recovery
 
 import (

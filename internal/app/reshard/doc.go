@@ -13,4 +13,9 @@
 //
 // A coordinator claims the job by rewriting its key, and each of its writes compares that key's revision. The latest
 // claim wins, and an earlier coordinator can change nothing more.
+//
+// The coordinator holds no lease. `redoubt status` and `redoubt doctor` run its decision function, and call a
+// job abandoned if the same step stays due for 4 s.
+//
+// In a plan, no shard both gives and receives, so checking maxmemory against the final state is enough.
 package reshard

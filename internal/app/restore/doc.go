@@ -38,7 +38,8 @@
 // # Sharded clusters
 //
 // The restore point and the position are cuts (snapshot.Repo.LocateCut). A key is read from the shard that owned its
-// slot in the first, and written to its owner in the second. Each shard numbers and stores its own steps.
+// slot in the first, and written to its owner in the second. Each shard numbers and stores its own steps. For a
+// slot that has moved in between, all selected keys are compared, so the logs of intermediate owners are not needed.
 //
 // The restore begins on all shards that have steps before any step runs. A shard does not begin during an undecided
 // move, and takes part in no move while its part is unfinished. Its log shows whether a slot has left it since the

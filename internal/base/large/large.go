@@ -7,6 +7,9 @@
 // copy take seconds for a few hundred megabytes. So all of that is done in pieces here.
 //
 // What need not be copied is shared instead, see Share.
+//
+// A string of 1 MiB or more is not copied under the engine's lock: the request, the keyspace, the log and
+// replies share one buffer, with copy on write.
 package large
 
 import (

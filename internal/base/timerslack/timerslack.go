@@ -4,6 +4,8 @@
 // them. A commit is made of such calls, and on a virtual machine that thread takes a sixth of a write's
 // processor time. Go has no setting for it; the kernel has. What is woken by a socket, a disk or
 // another thread is not delayed, and leases are judged by clocks, not by timers.
+//
+// The slack is half a millisecond. Setting it requires a statically linked program, built without cgo.
 package timerslack
 
 import "time"

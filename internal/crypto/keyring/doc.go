@@ -35,4 +35,11 @@
 //	8   4   n
 //	12  n   JSON: the generation's record without earlier keys, and the salt
 //	12+n    the content, see package cryptfile
+//
+// # Offline nodes
+//
+// The primary waits five minutes for an offline node before it uses a new key, unless that node can unwrap
+// the key later. The primary stores the list of nodes in etcd, so it survives a restart of all of them
+// (Roster). A failover cannot fall back to plaintext: any node that may lead has applied the encrypted
+// entries, or found their key when it loaded (node/encryption.go).
 package keyring

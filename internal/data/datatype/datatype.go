@@ -2,6 +2,20 @@
 //
 // One table describes the types. Imports, live restores, the change stream and the key browser go by it, so a new
 // type needs a row here instead of a case in each of them.
+//
+// # Adding a type
+//
+// A new type needs changes in:
+//
+//   - node/keyspace: the value, its encoding name, memory accounting, both digests and the checksum;
+//   - node/command: rows and handlers;
+//   - snapshot/rdb: the reader, the writer and DUMP;
+//   - this package: a row;
+//   - internal/app/changes: deltas;
+//   - internal/app/importer/values: reading it without DUMP;
+//   - internal/storage/level: a format level, with golden data.
+//
+// The dispatcher, the log and replication do not change.
 package datatype
 
 import (

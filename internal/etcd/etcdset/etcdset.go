@@ -5,6 +5,8 @@
 // code passes one client around, however many etcd clusters there are.
 //
 // All etcd clusters are reached with the same credentials. Requests are sent once, with the client's own retries.
+//
+// The key /redoubt-etcds/<name> holds the endpoints of an additional etcd cluster, as JSON.
 package etcdset
 
 import (

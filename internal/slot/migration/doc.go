@@ -24,4 +24,6 @@
 // base in its own log. After the acknowledgement, nothing that the lost entries said can take effect.
 // A source that has lost Released then finds the target's higher generation and releases again. A
 // source whose target has lost Acquired still has the keys, and takes the slots back.
+//
+// Shard 0 without a State owns all slots, so cluster mode stores nothing until the first resharding.
 package migration

@@ -10,7 +10,12 @@
 // so that an older one refuses it by name and misreads nothing: the format version of
 // an entry and of a segment is the level, the engine of a snapshot is Engine.
 //
-// # To bring something new
+// The primary raises the level in a fenced transaction once every node that is registered, or was within the
+// last five minutes, reads a higher one. A member of a sharded cluster rises to level 7 without waiting for
+// offline nodes. In a transaction, a command that needs a higher level is refused when it is queued
+// (command.Command.Level).
+//
+// # Adding a level
 //
 // Add a row to table, raise newest, and say it in docs/ARCHITECTURE.md. A handler that
 // logs a new effect looks at command.Ctx.Level first; below its own it logs what older

@@ -3,6 +3,12 @@
 //
 // The one cursor is a wal.Position. Every entry is checked to continue the one before, the first to continue the
 // position given, so a reader gets each entry of one history once and in order, or an error.
+//
+// A reader fetches up to 256 segments at once, within 64 MiB. Readers do not hold back log clean-up.
+//
+// A point in time ends at the last entry stamped before it. An entry is stamped after its commands have
+// arrived and before any is answered, so no acknowledged write is missing, even if a clock has stepped back.
+// Segments carry their timestamps in their metadata.
 package logread
 
 import (

@@ -6,6 +6,10 @@
 // folder's owners (see package s3segments). The highest generation owns the
 // folder. A node compares before it loads, a primary while it leads and before it
 // trims, a command before it publishes or deletes.
+//
+// Nodes also compare every 30 s, which reveals an S3 outage too. The nodes of an idle shard take turns at
+// that, and one that is out of contact with etcd takes every turn. A failover does not wait for the
+// comparison.
 package ownership
 
 import (

@@ -3,6 +3,12 @@
 //
 // The package does no I/O and keeps no state. A View is a routing hint that may be behind. Whether a
 // shard serves a slot is decided by its own log.
+//
+// A view can only take a slot away, by a higher generation. A node builds it from the same watches, whatever
+// the number of shards: topology and placement/, and slots/, primaries/ and nodes/ in each etcd.
+//
+// Nodes learn of a new primary or a release at different moments, and GLIDE stalls if their replies differ.
+// So CLUSTER SLOTS is held during an election or a fence, for at most 200 ms.
 package cluster
 
 import (

@@ -45,4 +45,63 @@
 // stood after the commands ran. That is enough for all of them. At that moment no other
 // primary existed, so what was read was the newest state; and a reply that waits for a commit
 // leaves on the word of the log.
+//
+// # Aborted units
+//
+// A unit is aborted if its effects exceed max-effects-size, or if its script exceeds its memory or time, is
+// killed after a write, or is interrupted by a failover. Only units that can be aborted (effects.go) run
+// under a savepoint (rollback.go). It rolls back the keyspace's undo log, the indexes, the script cache,
+// watches, tracked keys and pending messages, and answers one error.
+//
+// # Reads and waits
+//
+// A fresh read evaluates expiry at the time of the last entry. A client in Sentinel mode may take a new
+// replica for the primary, so its reads are fresh for the replica's first 5 s.
+//
+// Blocked clients are served in Redis 7.2's order. When the node's role changes, a client that can be
+// forwarded continues its wait on the next primary. Other clients get -UNBLOCKED.
+//
+// WAIT blocks until enough replicas have applied the session's last write and the term's opening entry
+// (wait.go). The primary requests their acknowledgements on the message stream, only when a client waits.
+// Other replicas count by their registered position (node/internal/acks). If clients use WAIT, a planned
+// failover gives the replicas up to 100 ms to acknowledge the last entry.
+//
+// # Messages
+//
+// A message never overtakes the reply to an earlier command (Client.Owe). A replica that falls behind the
+// primary's message stream is disconnected by its output limit and reconnects. A replica or a moving
+// subscriber that has received the whole previous term gets the start of the next one replayed. Any other
+// node closes its subscribers' connections.
+//
+// Every node generates its own keyspace notifications and invalidations, from the call with which a handler
+// reports each change. A read is recorded in node/internal/tracking before the lock is released, so no change
+// can slip in between.
+//
+// # Shard state
+//
+// Shard state is logged as STATE.* effects, which no client can send, and stored in snapshots as aux fields.
+// It is not part of the digest or the change stream. Function libraries are data, and are part of the digest.
+//
+// # Expiry and eviction
+//
+// A primary hides expired keys as a replica does while it cannot log their deletion, because its head is full
+// or its clients are paused. The expiry cycle does not sample, and works off a backlog for 1 ms in every 4.
+// Above maxmemory, expired keys and fields are deleted before any key is evicted. Each round of eviction is
+// bounded in time, and the rest is done between batches.
+//
+// # Cluster mode
+//
+// A session's port decides its protocol. A held request is admitted again when the role, the ownership or the
+// view changes. A batch also checks the lease before it runs, so that a request is held rather than cut off
+// once the lease has expired. A blocked client whose slot or primary leaves runs its command again with the
+// remaining timeout. A reply that depends on a change of ownership waits until that entry is committed.
+//
+// As a second guard after routing, the engine reads the effects of every unit while a fence stands, and adds
+// the abort to a unit that passes it (moves.go). A flush aborts a move in the same way, and waits at a target
+// that is ready. Units of a move begin with STATE.MIGRATE. They cause no notifications and wake no client.
+//
+// # Imports
+//
+// The log holds an import's effects as usual, not the source's commands. For held replies, the start and the
+// end of an import count as writes to every key.
 package engine

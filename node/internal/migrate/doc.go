@@ -11,4 +11,11 @@
 // later effects on them (follow.go). A copy that a failover interrupts starts again. Afterwards each unit
 // carries its source position, so no effect is lost or applied twice. Before the fence, both primaries
 // compute a checksum of the slots in their memory (compare.go).
+//
+// Large values go in pieces. Each key's digest is compared with that of its copy. The checksum takes bounded
+// steps while writes continue, so the pause does not depend on a value's size. After a failover the
+// comparison starts again, without a new copy.
+//
+// An etcd error that needs an operator, such as a missing permission, does not stop the driver. It retries,
+// and still aborts a fence in time. A shard with an unfinished import or live restore takes part in no move.
 package migrate

@@ -7,6 +7,10 @@
 // command that was not executed on. When the node that a client talks to is lost, with or without
 // a word, the conversation ends, and the next one lands right. A node that a client is passed on to serves it
 // and never passes it on again.
+//
+// A forwarded connection starts with the client's real address and the intended epoch. The engine decides
+// whether to forward a command, and that decision is never inferred from a reply. An open transaction or a
+// blocked command is carried to the next primary as commands to run again.
 package relay
 
 import (

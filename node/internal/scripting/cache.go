@@ -4,6 +4,9 @@
 // Both have a counterpart in the keyspace, which is logged and which the callers pass in: the
 // sources of the scripts that every primary must know, and those of the libraries. The package
 // knows nothing of sessions or the log, and takes no lock: the engine's lock guards it.
+//
+// After a change, each node runs a library on first use to find its functions. Libraries share one
+// interpreter with read-only globals. Each library's memory is measured separately.
 package scripting
 
 import (

@@ -17,4 +17,8 @@
 //	query       the query language
 //	text        words and stems
 //	vector      FLAT and HNSW indexes, with the kernels of package distance
+//
+// Indexes cover database 0. With maxmemory, a new index is pending until the primary logs whether it fits
+// (limit.go). Each shard has its own outcome, and a shard without slots mirrors its source's failures. The
+// owner of the definitions undoes a failed FT.ALTER.
 package search

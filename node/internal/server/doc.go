@@ -24,8 +24,8 @@
 //   - a command by client-query-buffer-limit, 10 short arguments before AUTH; a
 //     transaction by the same limit, what its queue takes counted in full, and
 //     by what fits an entry of the log
-//   - replies of one connection by 256 KiB and one reply, after which it executes
-//     nothing more until they are sent; those that wait for a commit by 1 MiB;
+//   - replies of one batch by 256 KiB and one reply; those of one connection
+//     that wait for a commit by 1 MiB;
 //     one reply by half of maxmemory-clients, and by client-output-buffer-limit
 //   - what waits to be committed by 64 MiB and one command
 //   - all that connections hold by maxmemory-clients: beyond it those that hold
@@ -40,4 +40,11 @@
 // that are new and do not begin with a few fast commands, queue among themselves
 // first: however many those are, a client that asks for little waits for one or
 // two of their batches. A single slow command (KEYS, LCS) is run to its end.
+//
+// A client may send its whole pipeline before it reads. Only client-output-buffer-limit and maxmemory-clients
+// bound its unread replies. After a half-close, commits, FT commands and held cluster requests get 30 s to
+// finish. A blocking pop, WAIT, a paused command or a throttled login that still waits is dropped.
+//
+// Forwarded clients get no place in the reserve. A connection that stalls during screening loses its place to
+// the next one, so a flood delays links but holds no place.
 package server

@@ -8,6 +8,12 @@
 // A View is a version: it sees exactly the vectors of that moment. Vectors that Run has not yet added to the graph
 // are compared with the query one by one. A deleted vector stays in the graph while a view can see it, and its
 // memory is reused once no view can reach it, so views should be short-lived.
+//
+// One goroutine per HNSW index inserts into the graph. Deleted nodes stay in the graph until they are a
+// sixteenth of it, and one pass then replaces the links to them. A filtered KNN query uses brute force when
+// that is estimated to be cheaper, or when the graph yields fewer than k documents. Searches and insertion
+// run in slices of 250 µs on all processors but one, because Go polls the network only every 10 ms while
+// every processor is busy.
 package vector
 
 import (
