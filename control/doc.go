@@ -1,46 +1,45 @@
-// Package control is the overview of what runs clusters: nothing but this text is
-// in it.
+// Package control documents the control plane, which creates and manages clusters. The code is in its
+// subpackages:
 //
-//	spec       what people ask for: clusters, users, ACLs, parameter groups, snapshots;
-//	           defaults and validation. Pure.
-//	fleet      what there is to run it on, and what runs: hosts, the nodes assigned to
-//	           them and how those fare, in etcd. The agent and the control plane meet
-//	           here and nowhere else.
-//	placement  which host a node belongs on. Pure.
-//	reconcile  from spec and observed state to the next actions (pure), and the driver
-//	           that carries them out.
-//	backup     begins shards, makes and removes snapshots, deletes data: the long work,
-//	           away from the nodes. It also reads clusters' data for the API.
-//	certs      certificates of nodes, from an authority for each cluster.
-//	store      resources, operations and events in etcd, with versions.
-//	token      bearer tokens in etcd.
-//	agent      the process on each host that runs the nodes assigned to it.
-//	api        HTTP/JSON with bearer tokens, over the store.
-//	wire       what the API says in JSON.
-//	client     the API from Go: for the CLI and the Terraform provider.
-//	plane      one control plane: the API, and the reconciler while it is elected.
+//	spec       desired state of clusters, users, ACLs, parameter groups and snapshots,
+//	           with defaults and validation; no I/O
+//	fleet      hosts, node assignments and node status in etcd: the only interface
+//	           between agents and the control plane
+//	placement  chooses a host for a node; no I/O
+//	reconcile  computes the next actions from desired and observed state, and executes them
+//	backup     long jobs outside the nodes: initializing shards, snapshots, deleting data;
+//	           also reads clusters' data for the API
+//	certs      node certificates, from one certificate authority per cluster
+//	store      versioned resources, operations and events in etcd
+//	token      bearer tokens in etcd
+//	agent      the process on each host that runs its assigned nodes
+//	relay      the process on each host that serves the clusters' endpoints
+//	api        the HTTP/JSON API over the store, with bearer tokens
+//	wire       the API's JSON types
+//	client     the Go client, used by the CLI and the Terraform provider
+//	plane      one control plane process: the API, and the reconciler while it is elected
 //
-// # Where it is in etcd
+// # Keys in etcd
 //
-// All of it is below /redoubt-control/, beside the clusters' own /redoubt/<cluster>/
-// (package etcdfence), whose layout this package only reads, but for the users, ACLs
-// and parameters that nodes of managed clusters take from there:
+// Each cluster has its own keys under /redoubt/<cluster>/ (package etcdfence). The control plane reads those,
+// and writes the users, ACLs and parameters there that managed nodes watch. Its own keys are under
+// /redoubt-control/:
 //
 //	hosts/<host>                 fleet.Host, under the agent's lease
-//	draining/<host>              there when everything is to leave the host
+//	draining/<host>              present while the host is drained
 //	assigned/<host>/<node>       fleet.Assignment, written by the control plane
 //	status/<host>/<node>         fleet.Status, written by the agent
-//	endpoints/<cluster>          fleet.Endpoint: the ports by which all hosts lead to it
-//	leader/<lease>               control planes that would reconcile; the oldest does
-//	restorers/<lease>            those of them that know a cluster's restore_from; the value says what else
-//	clusters/<name>              a resource each: spec, version, status
+//	endpoints/<cluster>          fleet.Endpoint: the cluster's ports on every host
+//	leader/<lease>               candidates for reconciler; the oldest is elected
+//	restorers/<lease>            candidates that support restore_from; the value lists other features
+//	clusters/<name>              one resource per key: spec, version, status
 //	users/, acls/, parameter-groups/, snapshots/<name>
-//	imports/<cluster>            its import from running servers, and their login
+//	imports/<cluster>            its live import, with the source's credentials
 //	restores/<cluster>           its latest live restore
 //	operations/<id>, events/<id>, tokens/<id>
 //	unannounced-tokens/<id>      a --bootstrap token, until it is in the audit log
 //	deletions/<cluster>/...      objects that are being deleted (package backup)
-//	ca/<cluster>                 the authority of a cluster with TLS
+//	ca/<cluster>                 the certificate authority of a cluster with TLS
 //
-// Who may read and write which of these is in package internal/etcd/etcdauth.
+// Package internal/etcd/etcdauth defines the permissions on these keys.
 package control

@@ -1,4 +1,5 @@
-// Package docs holds the pages; its test keeps the order of packages true.
+// Package docs holds the manual. Its tests check the links, the tests that pages name, and the map of
+// packages.
 package docs
 
 import (

@@ -1,40 +1,45 @@
-// Package etcdfence keeps a shard's log head, its election and the cluster's
-// topology in etcd, and makes the one promise everything else rests on: an
-// entry gets into the log only under the epoch that owns the shard at that
-// very moment.
+// Package etcdfence stores a shard's log head, its election and the cluster's topology in etcd. It provides
+// the guarantee on which all others rest: an entry is appended only under the epoch that owns the shard at
+// that moment.
 //
 // # Keys
 //
-// Everything of a cluster is under /redoubt/<cluster>/. This package owns:
+// A cluster's keys are under /redoubt/<cluster>/:
 //
-//	nodes/<id>                       JSON NodeInfo, on the node's own lease
-//	relays/<id>                      the same of who passes clients on and is no node
+//	nodes/<id>                       JSON NodeInfo, on the node's own lease (5 s)
+//	relays/<id>                      the same for a relay, with the key that identifies it to nodes
+//	observers/<id>                   the key of a control plane that may read, import and restore; on a lease
 //	topology                         JSON Topology; absent unless the cluster is sharded
 //	primaries/<nnnn>                 JSON Primary, on the primary's lease; only in cluster mode
 //	slots/<nnnn>                     the slots of a shard, as its primary has published them
-//	moves/                           requests to move slots, and their progress
+//	moves/<id>                       a request to move slots, with cancelled, status and progress below it
 //	placement/<nnnn>                 the name of a shard's etcd cluster; absent: main
 //	pauses/<id>                      for how long primaries should start no append, see Cut; on a lease
 //	reshard                          the last resharding job, see package internal/app/reshard
 //	users/<name>                     JSON User; only read here, the control plane writes them
-//	hash-seed                        a random secret, see HashSeed
+//	parameters/<name>                JSON: a value as CONFIG SET takes it, for --managed-parameters
+//	creating/<snapshot>              marks unpublished files that the control plane's next attempt may delete
+//	hash-seed                        the secret that seeds hash tables and login proofs; written once
 //	shards/<nnnn>/hash-seed          the shard's copy of it
 //	shards/<nnnn>/keys/<generation>  the newest wrapped data key, see package internal/crypto/keyring
 //	shards/<nnnn>/roster             the nodes seen recently and the keys that they hold, see Roster
 //	shards/<nnnn>/leader             JSON Leader, on the primary's lease
 //	shards/<nnnn>/renewed            JSON renewal: the primary's last one, or that its term is over
-//	shards/<nnnn>/sealed             JSON Sealed: up to where the log is in segments
-//	shards/<nnnn>/owner              by which id this etcd owns the shard's objects; see Claim
-//	shards/<nnnn>/snapshotter        id of the node that makes a snapshot, on a lease of its own
+//	shards/<nnnn>/sealed             JSON Sealed: the last entry that is in segments
+//	shards/<nnnn>/level              JSON: the format level being written; absent: 1
+//	shards/<nnnn>/owner              the ID under which this etcd owns the objects, see Claim; never deleted
+//	shards/<nnnn>/snapshotter        ID of the node that is creating a snapshot, on its own lease
 //	shards/<nnnn>/log/<seq>          one wal entry; seq as 20 decimal digits
-//	shards/<nnnn>/pieces/<seq>-<i>   a piece of a large entry, see Pieces; i as 10 digits
-//	shards/<nnnn>/handover           JSON Handover, on a lease of a few seconds
+//	shards/<nnnn>/pieces/<seq>-<i>   512 KiB of a large entry, see Pieces; i as 10 digits
+//	shards/<nnnn>/handover           JSON Handover, on the primary's lease
 //
-// The head is the run of log keys. It starts right after sealed.seq and has no
-// holes, so the log's tail is sealed.seq plus the number of log keys. sealed
-// exists from the shard's creation on and is never deleted. The leader key is
-// created by a won campaign. It goes away with its lease, or in the transaction that
+// The log keys form the head. It starts right after sealed.seq and has no holes, so the log's tail is
+// sealed.seq plus the number of log keys. The sealed key is created with the shard and never deleted. A
+// successful campaign creates the leader key, which is deleted with its lease, or in the transaction that
 // signs the end of its term.
+//
+// A shard joins a cluster only if its nodes register the same digest of their access rules as the other
+// primaries (CheckJoin).
 //
 // # Several etcd clusters
 //
@@ -44,13 +49,23 @@
 // transaction below stays within one etcd, and a failover needs no other. A Shard finds its etcd at its
 // first request. A Cluster merges nodes/, primaries/ and slots/ from each etcd that its placement names.
 //
+// Shard 0 stays in main, where earlier versions expect a standalone cluster. A move's status goes to main
+// without the fence. A late one can abort a move, but only the logs decide ownership. Cluster.Nodes omits an
+// etcd that does not answer, and AllNodes waits for it. Slots is not one instant across etcd clusters.
+//
+// Cluster.Cut reads the tails in main at one revision, and those elsewhere before and after it. Logs only
+// grow, so equal results held at that revision too. If they differ, the reader asks the primaries outside
+// main to start no append, and reads again (pause.go). The comparison alone makes the cut consistent, so a
+// pause may expire and a primary may change.
+//
+// RemoveEtcd copies the removed shards' keys to main, because point-in-time recovery still reads their logs.
+// It raises their epoch base, or main would look like an etcd that was restored from a backup.
+//
 // # Epoch
 //
-// A term is one node's time as primary, from a won campaign to the end of its
-// lease. Its epoch is sealed.epoch_base plus the CreateRevision of the leader
-// key. Revisions only grow while etcd lives. When a shard is rebuilt in a new
-// etcd, whose revisions start again, epoch_base is set past every epoch seen
-// before.
+// A term is one node's time as primary, from a successful campaign to the end of its lease. Its epoch is
+// sealed.epoch_base plus the CreateRevision of the leader key. Revisions only grow within one etcd. When a
+// shard is rebuilt in a new etcd, whose revisions start again, epoch_base is set above every earlier epoch.
 //
 // # Append
 //
@@ -63,11 +78,9 @@
 //	Then Put(log/<seq>, entry)
 //	Else Get(leader), Get(log/<seq>), Get(sealed)
 //
-// When an answer is lost, the same transaction is sent again: the second
-// comparison makes that safe, and its Else part says what became of the first
-// try. The third comparison is for tries that are delayed for so long that the
-// entry was appended, sealed and trimmed meanwhile: without it such a try
-// would find its seq free and bring a trimmed entry back.
+// If the response is lost, the same transaction is sent again. The second comparison makes that safe, and the
+// Else branch shows the outcome of the first attempt. The third comparison stops an attempt that is delayed
+// until the entry has been appended, sealed and trimmed: it would find its seq free and resurrect the entry.
 //
 // The predecessor is compared by its header, which has its epoch, seq and running checksum.
 // For a term's first entry it only has to exist: the campaign has proved the tail.
@@ -118,38 +131,50 @@
 //
 // # Lease
 //
-// A term answers for the shard only before its local deadline: the time the
-// last successful grant or renewal was *sent*, plus the TTL etcd granted, less
-// a margin for clocks that run at different speed. Both the monotonic and the
-// wall clock are watched and the one further on counts: a machine's monotonic
-// clock stands still while the machine is suspended, etcd's does not. Once the
-// deadline was seen to have passed, the term is lost for good; a renewal that
-// comes back later does not revive it.
+// A primary answers for the shard only before its local deadline: the time at which the last successful grant
+// or renewal was sent, plus the granted TTL, less a margin for clock drift. It reads both the monotonic and
+// the wall clock and uses the one that has advanced more, because the monotonic clock stops while a machine
+// is suspended. Once the deadline has been seen to pass, the term is lost, and a late renewal does not revive
+// it.
 //
-// That etcd has ended a lease does not say that the deadline has passed. etcd's leader
-// counts leases by itself. One that stood still for longer than a lease and goes on ends
-// leases that were renewed at its successor meanwhile, before it learns that there is one.
-// So each renewal is also written down, under renewed, a key on no lease; the deadline
-// counts from before both requests:
+// A lease that etcd has revoked does not prove that the deadline has passed, because etcd's leader tracks
+// leases alone. If it stalls for longer than a lease and then resumes, it revokes leases that were renewed at
+// its successor, before it learns that it was replaced. So each renewal is also recorded in renewed, a key
+// without a lease, and the deadline counts from before both requests:
 //
 //	If   CreateRevision(leader) == ours
 //	Then Put(renewed)
 //
-// Who campaigns waits until the last renewal has been known to it for the TTL that it
-// names, by the monotonic clock, and compares that it is still the last one. Whoever has
-// followed the log has waited by the time that etcd ends the lease of a dead primary.
-// Nobody waits for a term whose end was signed there, by the primary or by somebody who
-// knows that its process is dead.
+// Renewals have a key of their own. In the leader key, the last renewal would disappear with the lease, a
+// node that reads the shard afterwards could not tell its age, and each renewal would wake everything that
+// watches for leaders.
+//
+// A candidate waits until it has known the last renewal for that renewal's TTL, by the monotonic clock, and
+// its campaign checks that there is no later one. A replica that has followed the log has finished waiting
+// when etcd expires a dead primary's lease. No candidate waits if the end of the term is signed in renewed,
+// by the primary or by a process that knows that the primary is dead. A primary that lost its lease during an
+// etcd outage signs when etcd returns, so candidates do not wait for the lease that etcd has restarted.
 //
 // A request that goes unanswered for a tenth of the lease is repeated at one member after the
 // other, and the deadline counts from when the successful attempt was sent. After an election in
 // etcd, the primary moves the leader key to a new lease, which a former etcd leader cannot consider
-// expired. The key keeps its CreateRevision.
+// expired. The key keeps its CreateRevision. Only a fenced write proves that a lease is gone.
 //
-// An etcd without space takes no renewals. A primary then deletes the key and lives by its
-// lease alone, and who campaigns waits for a whole lease from when the leader key was gone.
-// A leader key that names no TTL is of a version that writes no renewals: nobody waits for
-// its primary.
+// An etcd that is out of space refuses to record renewals. The primary then deletes renewed and relies on its
+// lease alone, and a candidate waits a full lease after the leader key disappears. A leader key without a TTL
+// comes from a version that records no renewals, and no candidate waits for that primary.
+//
+// Replicas see renewals on the watch that brings them the log. If a watch delivers none for three quarters of
+// a lease, its etcd member is considered silent. The replica excludes that member and reads the shard again
+// from another (internal/etcd/etcdwatch, internal/etcd/etcdpick). So a replica that loses its member together
+// with the primary campaigns no later than the others.
+//
+// # Planned failover
+//
+// While the primary waits for its last commits, the named replica, or every replica, obtains the lease for
+// its campaign. It campaigns with the sealed pointer from its watch, which the transaction compares. The
+// failover request is a key on the leader's lease, in the range that replicas watch, so a replica that is not
+// named sees the request before it sees the leader key disappear.
 //
 // # Trim
 //
@@ -157,16 +182,15 @@
 //	     CreateRevision(log/<sealed.seq>) > 0
 //	Then Put(sealed), Delete(log/ and pieces/ up to sealed.seq)
 //
-// The term compacts etcd behind its trims, one second later, so that followers
-// that keep up never meet the compaction; those that do read again.
+// The term compacts etcd one second after each trim, so replicas that keep up are not affected. The others
+// read the shard again. With etcd authentication enabled only root may compact, so the control plane and etcd
+// itself do it.
 //
-// # What callers must know
+// # Retries
 //
-// Requests to etcd are repeated, with backoff and jitter, until they succeed,
-// fail for good (permission, malformed request) or the caller's context ends.
-// Each one asks for a member that knows of a leader: one that is cut from the others
-// refuses it at once, and the next attempt goes to another member. A client made with
-// internal/etcd/etcdpick's options asks one that does not answer only now and then.
-// A *clientv3.Client made by v3client, inside an embedded etcd's process, works
-// as one over the network does.
+// Requests to etcd are retried with backoff and jitter until they succeed, fail permanently (a missing
+// permission, a malformed request) or the caller's context ends. Each request requires a member that has a
+// leader, so a partitioned member refuses it at once and the next attempt goes to another. A client with the
+// options of internal/etcd/etcdpick only occasionally tries an unresponsive member. An embedded etcd's
+// in-process client (v3client) works like a network client.
 package etcdfence

@@ -1,38 +1,35 @@
-// Package provider is the Terraform provider: clusters, users, ACLs, parameter groups
-// and snapshots of a control plane as resources and data sources, over package
-// control/client. Names and shapes are those of the AWS provider's aws_memorydb_*.
+// Package provider implements the Terraform provider. It exposes a control plane's clusters, users, ACLs,
+// parameter groups and snapshots as resources and data sources, using package control/client. Names and
+// schemas follow the AWS provider's aws_memorydb_*.
 //
-// # A change
+// # Updates
 //
-// What is right and what changes in place is package control/spec's to say; it is asked
-// while Terraform plans, with what is known by then, and its problems are reported at
-// the attribute that they are about.
+// Package control/spec decides what is valid and what can change in place. The provider calls it at plan time
+// with the values known by then, and reports each problem at its attribute.
 //
-// A change is what differs between state and plan, put over what the control plane has
-// now (merge.go). Changes that others make meanwhile stay; one of the same field is an
-// error. It is sent at whatever state the cluster is in, queues behind earlier ones,
-// and is waited for.
+// An update applies the difference between state and plan to the control plane's current resource (merge.go).
+// Concurrent changes to other fields are kept, and one to the same field is an error. The provider sends the
+// update in any state of the cluster, where it queues after earlier ones, and waits for it.
 //
-// # What is asked for, and what is there
+// # Desired and observed values
 //
-// An argument that may be left out holds in the state what the control plane keeps of
-// it: what was asked for, or what was chosen once and stays. Attributes that are only
-// computed hold what is there, which moves by itself; no plan compares them. port alone
-// is both: configurations read in it where clients connect, so port.go tells a port that
-// is asked for from one that was observed.
+// The state of an optional argument is the value that the control plane stores: the requested one, or one
+// that was chosen once. Computed-only attributes hold observed values, which can change by themselves and
+// which no plan compares. Only port is both, because configurations read from it where clients connect. So
+// port.go distinguishes a requested port from an observed one.
 //
-// # An apply that breaks off
+// # Interrupted applies
 //
-// A resource is in the state as soon as the control plane has it. When waiting for it
-// ends early, by a signal or because the time that timeouts gives is over, the operation
-// is noted beside the state, and the next plan has an update in it that waits for the
-// rest: nothing is tainted, so nothing is destroyed and made again. A provider that was
-// killed before it could say anything leaves a resource that the next apply finds in its
-// place: it takes it over if it is exactly what it was going to make, never changed, and
-// made by the same token within a day.
+// A resource enters the state as soon as the control plane has it. If a signal or a timeout ends the wait for
+// it, the operation is recorded alongside the state, and the next plan has an update that resumes the wait.
+// The resource is not tainted, so it is not replaced.
+//
+// If the provider is killed before it responds, the next apply finds that the resource exists. It adopts the
+// resource if it is exactly the planned one, has never been changed, and was created with the same token
+// within a day.
 //
 // # Secrets
 //
-// Passwords are write-only arguments: Terraform keeps them neither in plans nor in the
-// state. The token is in no log, and in no state.
+// Passwords are write-only arguments, which Terraform stores neither in plans nor in the state. The token
+// never appears in logs or in the state.
 package provider

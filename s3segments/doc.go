@@ -1,29 +1,27 @@
-// Package s3segments keeps the sealed part of a shard's log in S3: the object
-// store with its retries, the segment format, sealing, reading back, and the
-// decisions of garbage collection.
+// Package s3segments stores the sealed part of a shard's log in S3. It provides an object store client with
+// retries, the segment format, sealing, reading, and the decisions of garbage collection.
 //
 // # Objects
 //
 // Keys are relative to s3://<bucket>/<prefix>/<cluster>/.
 //
 //	shards/<nnnn>/segments/<first>-<last>-<epoch>.seg   entries first..last
-//	shards/<nnnn>/segments/late-<segment>.note          it came after later ones, see ListRecent
+//	shards/<nnnn>/segments/late-<segment>.note          marks a segment sealed out of order, see ListRecent
 //	shards/<nnnn>/spills/<seq>-<epoch>.entry            one entry too large for etcd
-//	shards/<nnnn>/owners/<generation>.json              whose the shard's folder is
+//	shards/<nnnn>/owners/<generation>.json              the owner of the shard's objects
 //	shards/<nnnn>/keys/                                 see package internal/crypto/keyring
 //
-// nnnn is the shard in 4 decimal digits, first, last, seq and generation have 20, epoch is
-// that of the primary that wrote the object. A segment is written once, with
-// If-None-Match: *, and never changed. What the objects are is also in their
-// user metadata, for `aws s3api head-object`.
+// The shard number nnnn has 4 decimal digits, and first, last, seq and generation have 20. The epoch is that
+// of the primary that wrote the object. A segment is written once, with If-None-Match: *, and never changed.
+// Each object's user metadata describes it, for `aws s3api head-object`.
 //
-// Which segments hold a range of the log is found by listing; no index object
-// has to be kept right. A primary that was deposed between uploading a segment
-// and trimming the head leaves an orphan that overlaps its successor's. Both
-// hold the same committed entries, and Chain prefers the higher epoch.
+// Segments are found by listing, so there is no index object to keep consistent. A primary that is deposed
+// between uploading a segment and trimming the head leaves an orphan that overlaps its successor's segment.
+// Both hold the same committed entries. Chain prefers the higher epoch, and garbage collection removes the
+// other.
 //
-// A spilled entry is in the head by reference. Sealing writes it out in the
-// segment, which is thereby self-contained; the spill is garbage from then on.
+// The head holds a reference to a spilled entry, and only the reference counts toward the head's limit.
+// Sealing writes the full entry, so a segment is self-contained and the spill becomes garbage.
 //
 // # Segment format
 //
@@ -51,9 +49,8 @@
 //	80     n    the cluster's name, UTF-8
 //	h-4    4    CRC of the header before it
 //
-// The magic, the version, the header's size and the place of its CRC stay as
-// they are in every version to come, so that a newer format is told apart from
-// damage: it is refused with wal.ErrNewerFormat.
+// The magic, the version, the header's size and the place of its CRC keep their layout in all future
+// versions. So a reader can tell a newer format from corruption, and refuses it with wal.ErrNewerFormat.
 //
 // Block, 24+s+4 bytes. A block is closed when its body reaches 128 KiB; an
 // entry is never split, so one large entry makes one large block.
@@ -71,7 +68,7 @@
 // package wal's layout. Snappy is used where it saves something: neighbouring
 // entries' headers have much in common.
 //
-// Index, 24 bytes a block:
+// Index, 24 bytes per block:
 //
 //	0      8    offset of the block in the segment
 //	8      8    seq of its first entry
@@ -81,7 +78,7 @@
 // Filter, from format 3 on: all that is between index and trailer, see package
 // internal/storage/keyfilter, with its CRC in the last 4 bytes.
 //
-// Trailer, 32 bytes, the object's last:
+// Trailer, the object's last 32 bytes:
 //
 //	0      8    offset of the index
 //	8      4    number of blocks
@@ -92,39 +89,35 @@
 //
 // # Sealing
 //
-// The primary's Sealer reads committed entries from the head, checks that they
-// chain, uploads them as a segment, and only when S3 has acknowledged it moves
-// the sealed pointer and trims the head, in one fenced transaction: an entry
-// leaves etcd only when a segment that holds it is durable and pointed to.
-// When it is behind, it builds the next segment during an upload.
-// While S3 is away it tries on with backoff, and the head grows to its limit.
+// The primary's Sealer reads committed entries from the head, verifies their chain, and uploads them as a
+// segment. Only after S3 has acknowledged it does one fenced transaction move the sealed pointer and trim the
+// head. So an entry leaves etcd only when it is in a durable segment that the pointer covers. A Sealer that
+// is behind builds the next segment during an upload, and uploads stay in order. While S3 is unavailable it
+// retries with backoff, and the head grows to its limit.
 //
 // # Owners
 //
-// etcd fences the primaries of one cluster, and knows nothing of a second cluster
-// of the same name in another etcd. So a folder has owners: JSON objects, numbered
-// by generation without a gap, written once with If-None-Match: *. The highest one
-// owns the folder; its id is also in that owner's etcd (internal/storage/ownership). A
-// cluster that is rebuilt in a new etcd takes the folder over with the next
-// generation, and one that still works with it must lose nothing by that:
+// etcd fences the primaries of one cluster, and knows nothing of a cluster with the same name in another
+// etcd. So a shard's prefix has owner records: JSON objects with consecutive generations, each written once
+// with If-None-Match: *. The highest generation owns the prefix, and its ID is also in the owner's etcd
+// (internal/storage/ownership). A cluster that is rebuilt in a new etcd takes over by writing the next
+// generation. If the old cluster is still running, it must lose no entries:
 //
-//	who has the folder               who takes it over
+//	old owner                        new owner
 //	1. uploads a segment             1. puts the next generation
 //	2. sees no next generation       2. lists the segments
 //	3. trims the head
 //
-// If 2 on the left came before 1 on the right, the segment was there before the
-// listing, which finds it. Otherwise the head is not trimmed: its entries stay in
-// etcd, and the primary ends its term with ErrNotOwner. It looks before the upload
-// as well, or its segment would be in the way of the new owner's log.
+// If the old owner's step 2 precedes the new owner's step 1, the listing finds the segment. Otherwise the
+// head is not trimmed: its entries stay in etcd, and the primary ends its term with ErrNotOwner. The primary
+// also checks before the upload, so that its segment does not conflict with the new owner's log.
 //
-// Only sealing waits for this. A primary takes over from another and acknowledges
-// writes while S3 is away, as long as the head has room.
+// Only sealing waits for this check. Failovers and writes continue while S3 is unavailable, as long as the
+// head has room.
 //
-// # Outcomes that are not known
+// # Unknown outcomes
 //
-// When the answer to a conditional PUT is lost, its retry is refused with 412
-// although the first try went through. The object is then read back: the same
-// bytes are a success, others are ErrExists. 409 ConditionalRequestConflict,
-// which S3 gives while another conditional write is under way, is retried.
+// If the response to a successful conditional PUT is lost, the retry fails with 412. The object is then read
+// back: identical bytes mean success, and different ones ErrExists. S3 returns 409 ConditionalRequestConflict
+// during a concurrent conditional write, and that is retried.
 package s3segments

@@ -1,24 +1,24 @@
-// Package snapshot makes, verifies, loads and cleans up snapshots of a cluster, away
-// from the nodes that serve it, and rebuilds shards from object storage.
+// Package snapshot creates, verifies, loads and cleans up a cluster's snapshots, and rebuilds shards from
+// object storage. Snapshots are created outside the processes that serve clients.
 //
-// # What a snapshot is
+// # Objects
 //
-// A shard's data as it was after one entry of its log, as an RDB file that a stock
-// redis-server 7.0 loads (package rdb), and a manifest that describes the files of
-// all shards. Objects, relative to the cluster's prefix:
+// A snapshot has an RDB file with each shard's data after one entry of its log, and a manifest that describes
+// those files. Package rdb says which Redis servers can load them. Keys are relative to the cluster's prefix:
 //
 //	snapshots/<name>/<nnnn>.rdb      shard nnnn's data
 //	snapshots/<name>/manifest.json   published last; without it there is no snapshot
-//	gc/<time>.json                   what a clean-up was going to delete, and why
+//	gc/<time>.json                   what a clean-up planned to delete, and why
 //	removed/<nnnn>.json              the Tombstone of a removed shard whose log was deleted
+//	aside/<name>/                    objects that a recovery set aside, and recovery-<nnnn>.json
+//	snapshots/restore.<cluster>.*/   a point-in-time snapshot, while that new cluster is created from it
 //
-// All are written once, with If-None-Match: *, and never changed. A snapshot plus
-// the later entries of the log is the live state, and any snapshot will do: which
-// one a node begins with is a matter of speed.
+// Objects are written once, with If-None-Match: *, and never changed. Any snapshot of a shard plus the later
+// log is the live state, so the choice of snapshot affects only how fast a node starts.
 //
 // # Manifest, format version 1
 //
-// JSON for people: `aws s3 cp s3://.../manifest.json -`.
+// The manifest is readable JSON: `aws s3 cp s3://.../manifest.json -`.
 //
 //	format             1
 //	name, cluster
@@ -26,8 +26,8 @@
 //	written_by         version of the program
 //	created_at         when the snapshot was begun
 //	verified_at        when every file had been loaded back and compared
-//	source             "automated" when a node has had it made by itself, see GCOptions
-//	moment             only if the data is of an earlier time than created_at: that time
+//	source             "automated" for a node's automatic snapshot, see GCOptions
+//	moment             the time of the data, only if it is before created_at
 //	shards[]
 //	  shard, slots     number, and the hash slots it owned
 //	  sharded          only in a sharded cluster, where slots comes from the shard's log
@@ -37,63 +37,88 @@
 //	  rdb              key, size in bytes, sha256
 //	  keys, keys_per_database, keys_with_expiry
 //	  digest           keyspace.Digest of the data
-//	  log_from         from which segment on a start lists the log, see Shard.LogFrom
-//	  encrypted        only of a file that is (package internal/crypto/keyring): rdb describes the
-//	                   object then, digest is empty, and this has size, sha256 and digest
+//	  log_from         the first segment that a starting node lists, see Shard.LogFrom
+//	  encrypted        only for an encrypted file (package internal/crypto/keyring): rdb describes the
+//	                   stored object, digest is empty, and this has size, sha256 and digest
 //	                   of the content, under the shard's data key
 //	cut[]              in place of shards, in a snapshot of a whole sharded cluster
 //
 // A reader refuses a larger format or engine (ErrNewerFormat) and ignores fields
 // that it does not know.
 //
-// The RDB file repeats in aux fields what it must not be mistaken in:
+// The RDB file identifies itself in aux fields:
 //
 //	redoubt-engine     the engine's version
 //	redoubt-position   "seq 7 epoch 3 chain 00000000000000ff"
 //
-// and both objects in their user metadata, for `aws s3api head-object`: kind, engine,
-// engine-version, format, cluster, snapshot; the file also shard, position, keys,
-// checksum and digest.
+// Both objects have user metadata, for `aws s3api head-object`: kind, engine, engine-version, format, cluster
+// and snapshot. The RDB file also has shard, position, keys, checksum and digest.
 //
-// A shard of a sharded cluster has snapshots of its own, at positions that have nothing to do with
+// # Sharded clusters
+//
+// Only ownership in a log or a manifest, or the topology in etcd, makes a cluster sharded. Several shards
+// under one prefix do not.
+//
+// A shard of a sharded cluster has snapshots of its own, at positions that are independent of
 // those of other shards. Its file has the aux field redoubt-ownership, and also the keys of slots
 // that are moving in or out. It starts that shard's nodes, and cannot be imported.
 //
 // A cut (CreateCut) is a snapshot of all shards at one moment. Each file has exactly the keys of its slots, and no
 // ownership. It is a backup only: no node, move or later snapshot starts from it, and clean-up keeps no log for it.
 //
-// # Making one
+// A first pass reads only the shards' ownership, and migration.Owners gives each slot to the shard that has
+// its highest generation. For a released slot that is the target. If a slot has no owner or two, a cut by
+// time reads on in the log of the shard that is behind. The second pass replays one shard at a time, and
+// drops the keys of all other slots. A cut by time ends each log by its own timestamps.
 //
-// Create begins with the newest good snapshot, or with nothing, and applies the log
-// up to an entry that is committed: segments as far as the log is sealed, then the
-// head. Each entry is checked to follow the one before. When the head is trimmed
-// under it, the entries are in segments by then. It writes the file to disk, loads it
-// back from there, compares SHA-256, position, counts and digest, uploads, downloads
-// again and compares the SHA-256, and then publishes the manifest. So a manifest's
-// existence says that its data was restored once.
+// A cut's manifest has no shards field, so earlier versions skip it as damaged. A new manifest format would
+// have kept their nodes from starting.
 //
-// # Trusting one
+// # Creating a snapshot
 //
-// Loading checks size, SHA-256, the RDB's CRC, the position, the counts and the
-// digest of the data. A snapshot that fails is logged with what is wrong and the one
-// before is used, down to the start of the log. Entries that no segment holds are
-// an error that names them: nothing is ever skipped.
+// Create starts from the newest valid snapshot, if there is one, and applies the log up to a committed entry:
+// first the segments, then the head. It checks that each entry continues the previous one, and reads entries
+// that are trimmed meanwhile from segments. It writes the file to disk, loads it back, and compares the
+// SHA-256, position, counts and digest. It then uploads the file, downloads it, compares the SHA-256 again,
+// and publishes the manifest. So a manifest proves that its data has been restored once.
 //
-// # Cleaning up
+// # Importing files
 //
-// A clean-up is a plan (PlanGC), decided by a pure function from what is there, and
-// its execution (RunGC), which stores the plan before it deletes. The floor of a
-// shard is the oldest position among the snapshots that are kept; segments whose
-// entries are all at or below it are needed by nobody. Whatever is behind the
-// floor must be whole, else nothing is deleted at all.
+// An import builds a new shard's first snapshot from RDB and append-only files. That data stands for entry 1,
+// which is in no segment. If the snapshot is corrupt, nodes therefore miss that entry and stop, instead of
+// starting empty.
 //
-// Snapshots are counted for each shard, and cuts apart from them. A move of slots lowers its source's floor to the last
-// snapshot from before the move.
+// An import into several shards publishes all shards in one manifest before it creates them in etcd. No node
+// begins an empty log for a shard that has data in S3, so an interrupted import leaves no empty shard, and a
+// second run finishes it.
 //
-// A Retention lowers the floor to the last snapshot of before its time, and keeps one a day
-// from there on. Every entry and moment since can then be restored (CreateOptions.At, Reach).
+// # Verification
 //
-// Nodes clean up after their automatic snapshots in the same way, and remove no others
-// (GCOptions.Automated). What people made stays then, as data of its own: the log need not lead on
-// from it any more.
+// Loading checks the size, SHA-256, RDB checksum, position, counts and digest. An invalid snapshot is logged
+// with the reason, and the previous one is used, back to the start of the log. Missing entries are never
+// skipped: they cause an error that names them.
+//
+// Repo.CheckHistory detects an etcd that was restored from a backup: S3 then has an entry past etcd's tail,
+// an epoch that etcd cannot have issued yet, or a different entry at the same seq. It lists S3 first and asks
+// etcd afterwards, so a healthy shard never looks like this.
+//
+// Segments never change, so they are checked against each other only once. A snapshot records how far that
+// check has got (log_from), and starting nodes list only from there. A primary that seals a segment among
+// older ones leaves a note, and everything is listed for as long as that segment exists.
+//
+// # Garbage collection
+//
+// PlanGC computes a plan with a pure function, and RunGC stores the plan before it deletes anything. A
+// shard's floor is the oldest position among its retained snapshots. Segments that end at or before the floor
+// are garbage. If the log after the floor has a gap, nothing is deleted.
+//
+// Snapshots are counted per shard, and cuts are counted separately. An undecided move of slots lowers its
+// source's floor to the last snapshot before the move. A removed shard's log is deleted after the retention,
+// once a tombstone records where it ended.
+//
+// A Retention lowers the floor to the last snapshot before the retention period, and keeps one per day within
+// it. Any entry or time since then can be restored (CreateOptions.At, Reach).
+//
+// Nodes clean up in the same way, but remove only automatic snapshots (GCOptions.Automated). Manual snapshots
+// then remain as standalone backups: the log after them may be deleted.
 package snapshot

@@ -1,6 +1,6 @@
-// Package terraform_test runs terraform over the modules and examples, against a
-// provider that has the schema of hashicorp/aws and nothing else (internal/test/awsstub),
-// and the scripts that the machines run, against real etcd and a stand-in for aws.
+// Package terraform_test runs terraform on the modules and examples, with a stub provider that has only the
+// schema of hashicorp/aws (internal/test/awsstub). It also runs the machines' scripts against a real etcd and
+// a stub of the aws command.
 package terraform_test
 
 import (

@@ -41,8 +41,9 @@
 // The running checksum is xxHash64 over prev, kind (as 8 bytes), epoch, seq,
 // time and the uncompressed payload, in this order, so it does not depend on
 // how the entry happens to be stored. It detects damage, loss, reordering and
-// entries of another history; it is no defence against forgery. Of an encrypted
-// entry it covers the cipher text: it is checked without a key, and confirms no guess.
+// entries of another history; it is no defence against forgery. For an encrypted
+// entry it covers the ciphertext, so it can be checked without a key and cannot
+// confirm a guess at the plaintext.
 //
 // A reference stands in for a payload too large for one etcd request. The
 // object it names holds the whole entry in this same layout:
@@ -70,10 +71,10 @@
 //	effect = uvarint database, uvarint number of arguments, argument...
 //	argument = uvarint length, bytes
 //
-// An effect is a command in Redis's own words with a deterministic outcome;
+// An effect is a Redis command with a deterministic outcome;
 // argument 0 is the command's name.
 //
-// From format 3 on a unit may have an origin, which holds for those behind it in the
+// From format 3 on a unit may have an origin, which applies to later units of the
 // entry as well, and 1<<21 is added to the database of an effect that is Expired.
 //
 // # Encrypted payloads
@@ -82,11 +83,26 @@
 //	2      1    1: the plain text is in snappy's block format; or 0
 //	3      4    generation of the data key
 //	7      16   salt of the term's key (package internal/crypto/keyring)
-//	23          pieces of 256 KiB, the last one of up to that, each under AES-256-GCM
+//	23          pieces of 256 KiB, of which the last may be shorter, each under AES-256-GCM
 //	            and followed by its tag
 //
 // A piece's nonce is the seq (8 bytes) and its number (4 bytes, the highest bit set
 // for the last). Its additional data are prev, kind, epoch, seq and time as in the
 // running checksum, the format version, and the 23 bytes above. Headers and
 // "epoch opened" entries are not encrypted.
+//
+// # Group commit
+//
+// With one append in flight, a write waits on average half an append before its own starts. More appends
+// shorten that wait, but each costs CPU time on every etcd member and replica. So their number, the depth,
+// grows by one for each 1.5 ms of etcd's lowest recent latency for a small entry, up to four, and falls when
+// appends take more than twice that latency. A member on the same machine keeps depth 1. Appends are spaced
+// evenly, because otherwise they would leave together. --appends-in-flight fixes the depth.
+//
+// The appender may also wait briefly before an append. With one append in flight, clients that wait for each
+// reply fall into two groups that alternate, so each append carries half of what it could. Waiting for up to
+// half an append's latency, only while units are queued, adds a quarter to the throughput of 50 clients on
+// three etcd members. On one member it saves up to a tenth of the CPU time. The appender is woken once per
+// wait, not per write. Go's timers can be a millisecond late, so when appends take less than 0.6 ms, the
+// appender waits less and less often for clients that do not return (gather.go).
 package wal

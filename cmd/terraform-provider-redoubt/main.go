@@ -1,5 +1,4 @@
-// Command terraform-provider-redoubt is the Terraform provider of package provider, as
-// Terraform starts it.
+// Command terraform-provider-redoubt is the plugin that Terraform runs. Package provider implements it.
 package main
 
 import (

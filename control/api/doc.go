@@ -2,16 +2,13 @@
 // TLS only. The document openapi.yaml describes it, and is served at
 // /v1/openapi.json; a test compares it with the routes and types here.
 //
-// A request goes through these, in this order: an id and a line in the log, a bound on
-// how many are worked on at once, the token and its role, the handler, which minds the
-// token's scope (scope.go), and the audit log (audit.go). /healthz is the
-// only thing that needs no token, and the only thing that anybody learns without one.
+// Each request passes through these stages in order: a request ID and a log line, a concurrency limit, the
+// check of the token and its role, the handler, which enforces the token's scope (scope.go), and the audit
+// log (audit.go). Only /healthz and the console's static files are served without a token.
 //
-// A handler reads strictly (decode.go), and answers with what package wire has. Errors
-// are RFC 9457's, by one function (problemOf). What it stores it hands to package
-// store; the reconciler takes it from there, in this process or another: any number of
-// processes serve the same API.
+// Handlers decode strictly (decode.go), and respond with the types of package wire. Errors follow RFC 9457,
+// and all come from problemOf. Handlers write changes to package store, where the reconciler picks them up,
+// possibly in another process: any number of processes can serve the same API.
 //
-// Passwords of users are hashed as soon as they have been read, and are in no log, no
-// answer and not in etcd.
+// Users' passwords are hashed as soon as they are read. They never appear in logs, responses or etcd.
 package api

@@ -1,13 +1,22 @@
-// Package backup does the long work on clusters' data, away from the nodes that serve
-// it: it begins shards, makes and removes snapshots, and deletes what a cluster leaves
-// behind.
+// Package backup runs the control plane's long jobs on cluster data, outside the nodes: it initializes
+// shards, creates and removes snapshots, and deletes the data of deleted clusters.
 //
-// What needs memory for data runs as a child process of the same program (`redoubt
-// snapshot ...`), at a lower priority; it ends with its context. Everything may be
-// repeated: what an earlier try has finished is found and counts.
+// A job that loads data into memory runs as a child process of the same program (`redoubt snapshot ...`) at a
+// lower priority, and ends with its context. Every job can be retried, and reuses what an earlier attempt has
+// finished.
 //
-// A cluster begins with the past of another by way of a snapshot of that moment, which is made
-// among the source's objects and under its keys, fetched, removed and imported.
+// For a point-in-time recovery, a snapshot of that time is created among the source cluster's objects, with
+// the source's encryption keys. It is then downloaded, removed, and imported into the new cluster.
+//
+// # Fenced deletions
+//
+// Object storage cannot compare the election key, so deletions are fenced in three steps (deletions.go).
+// First the deletion is recorded in etcd and the objects are listed. Then each delete request is signed, and
+// etcd is asked which control plane is elected. Only then is the request sent. If it is delayed after that,
+// S3 rejects it once its signature is 15 minutes old. So a cluster or snapshot name can be reused only when
+// no earlier control plane's record is left, or 31 minutes after the present one was elected. This wait is
+// rare: it needs a control plane that was replaced during that very deletion, and the status shows when it
+// ends. The only unrecorded deletion is that of a snapshot by the process that failed to create it.
 //
 // # Sharded clusters
 //

@@ -1,18 +1,18 @@
-// Package certs issues the certificates that nodes of clusters with TLS serve with.
-// Each cluster has an authority (CA) of its own, made when its first certificate is
-// issued and kept in etcd, with its private key:
+// Package certs issues the server certificates of nodes in clusters with TLS. Each cluster has its own
+// certificate authority (CA), which is created with the first certificate and stored in etcd with its private
+// key:
 //
 //	/redoubt-control/ca/<cluster>    {"certificate": PEM, "key": PEM}
 //
-// With Issuer.Keys the key is wrapped. An authority outlives its cluster: another one of the
-// same name has the same, and clients that trust it need not be changed.
+// If Issuer.Keys is set, the key is wrapped. A CA outlives its cluster: a new cluster of the same name reuses
+// it, so clients that trust it need no change.
 //
 // # Rotation
 //
-// When the cluster's generation rises, or a year before the authority expires, a second one is
-// made, which clients are told to trust and which signs nothing yet. It takes over after
-// Issuer.Overlap; if nobody asked for it, 90 days before the first one expires. The first one's key
-// is dropped then, and its certificate is trusted until Retire.
+// A second CA is created when the cluster's generation rises, or a year before the current CA expires.
+// Clients are told to trust it, but it signs nothing yet. It takes over after Issuer.Overlap or, if the
+// rotation was not requested, 90 days before the old CA expires. The old key is then deleted, and the old
+// certificate stays trusted until Retire.
 package certs
 
 import (

@@ -1,13 +1,11 @@
-// Package client is the API of the control plane from Go.
+// Package client is the Go client of the control plane's API.
 //
-// A request that nothing was done for is tried again, with growing pauses, for as long
-// as its context lasts or some tries: when the server says that it is busy, when it
-// cannot be reached. Whether one that broke off was carried out is not known; of those
-// only what can be asked twice is tried again: reading, deleting, and creating, which
-// has a key by which the server knows it again.
+// A request that had no effect, because the server was busy or unreachable, is retried with backoff until its
+// context ends or its attempts run out. An interrupted request has an unknown outcome, and is retried only if
+// it is idempotent: a read, a delete, or a create, which carries an idempotency key.
 //
-// Errors that the server answers with are *Error, and NotFoundError, ConflictError or
-// InvalidError around it where that says more.
+// An error response is returned as *Error, wrapped in NotFoundError, ConflictError or InvalidError where one
+// applies.
 package client
 
 import (

@@ -1,15 +1,12 @@
-// Package fleet is where the control plane and the host agents meet, in etcd: which
-// hosts there are, which nodes each is to run, and how those fare.
+// Package fleet is the interface between the control plane and the host agents. It stores the hosts, their
+// node assignments and the nodes' status in etcd.
 //
-// A host is known for as long as its agent renews its lease. What is assigned to it
-// outlives the agent, and the nodes outlive it too: an agent that comes back takes
-// over those that run. The control plane writes assignments and which hosts are
-// drained, and nothing else here; an agent its host, and the status of the nodes
-// assigned to it.
+// A host is registered for as long as its agent renews its lease. Assignments and nodes outlive the agent,
+// and a restarted agent adopts the running nodes. The control plane writes the assignments and marks hosts as
+// draining. An agent writes only its own host and the status of its nodes.
 //
-// Names of nodes are unique in the fleet, and stay with a host: a node that is to run
-// elsewhere gets another one. An agent that finds a node of its host dead ends the
-// leader's lease that this node may have.
+// A node's name is unique in the fleet and tied to one host, so a replacement on another host gets a new
+// name. An agent that finds one of its nodes dead ends any leader lease that the node held.
 package fleet
 
 import (

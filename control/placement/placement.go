@@ -1,13 +1,13 @@
-// Package placement decides which host a node belongs on. It is pure: hosts and what
-// is assigned to them go in, a host and a port, or why there is none, come out.
+// Package placement chooses a host for a node. It is pure and deterministic: from the hosts and their
+// assignments, it returns a host and a port, or the reason why no host fits.
 //
-// What must hold: the host is usable and has the engine, the memory and the port, its
-// availability zone is allowed, and it has no other node of the shard. Among those
-// the zone with the fewest nodes of the shard wins, so that primary and replicas are
-// not in one zone while another has room; then the zone and the host with the fewest
-// nodes of the cluster, then the host that shares the fewest shards with this shard's
-// other hosts, then the host with the largest share of its memory left. The
-// same input always gives the same answer.
+// A host is eligible if it is usable, has the engine version, the memory and the port, is in an allowed
+// availability zone, and has no other node of the shard. Among eligible hosts, the order of preference is:
+//
+//   - the zone with the fewest nodes of the shard, so that they do not share a zone while another has room;
+//   - the zone, and then the host, with the fewest nodes of the cluster;
+//   - the host that shares the fewest shards with this shard's other hosts;
+//   - the host with the largest share of free memory.
 package placement
 
 import (

@@ -1,8 +1,9 @@
-// Package plane is one control plane: the API that it serves, and, while it is the
-// elected one, the reconciler. Any number may run on one etcd.
+// Package plane assembles one control plane process. It serves the API, and runs the reconciler while it is
+// elected. Any number of control planes may share one etcd.
 //
-// What the reconciler asks of its surroundings (package reconcile's interfaces) is
-// answered here by package store and package fleet.
+// It implements the interfaces of package reconcile with packages store and fleet. With etcd's roles, the
+// elected control plane compacts every etcd, and copies its users and roles from main to the others
+// (etcds.go).
 package plane
 
 import (

@@ -1,6 +1,5 @@
-// Package relay makes a host hold the endpoints of clusters, as the control plane has written them
-// (fleet.Endpoint), for as long as it runs. It is the process `redoubt relay`, and a part of
-// `redoubt dev`.
+// Package relay serves the clusters' endpoints on one host, as the control plane has defined them
+// (fleet.Endpoint). It implements `redoubt relay`, and is part of `redoubt dev`.
 package relay
 
 import (

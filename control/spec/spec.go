@@ -1,6 +1,6 @@
-// Package spec has what people ask for: clusters, users, ACLs, parameter groups and
-// snapshots, after Amazon MemoryDB's, with their defaults and what is allowed. It is
-// pure: no network, no clock.
+// Package spec defines the desired state of clusters, users, ACLs, parameter groups and snapshots, with
+// defaults and validation. The resources are modeled on Amazon MemoryDB's. The package uses no network and no
+// clock.
 package spec
 
 import "github.com/redoubtdb/redoubt/internal/base/bytesize"

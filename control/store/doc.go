@@ -7,28 +7,26 @@
 //	events/<id>                                                     wire.Event as JSON
 //	imports/<cluster>                                               Import as JSON
 //
-// Ids of operations and events are UUIDs of version 7, which sort by time.
+// The IDs of operations and events are version 7 UUIDs, which sort by time.
 //
 // # Changes
 //
-// A change is one transaction: the resource is as it was read, what it refers to is
-// still there, nobody refers to what is deleted; then the resource, its operation and
-// its event are written together. When the comparison fails, all is read and judged
-// again. The version that a caller names is compared with the one read, so a change
-// that was made from an older one is never applied.
+// A change is one transaction. It checks that the resource is unchanged since it was read, that the resources
+// it refers to still exist, and that nothing refers to a resource being deleted. It then writes the resource,
+// its operation and its event. If the check fails, everything is read and validated again. A version given by
+// the caller is compared with the one read, so a change based on an older version is never applied.
 //
-// Users, ACLs and parameter groups are changed by that alone: their operations are
-// done at once, and nodes follow. Changes of clusters and snapshots are pending
-// operations, which the reconciler carries out and finishes; deleted ones are marked
-// and stay until it has removed what belongs to them.
+// For users, ACLs and parameter groups, that transaction completes the operation, and nodes pick up the
+// change afterwards. A change to a cluster or snapshot is a pending operation, which the reconciler
+// completes. A deleted cluster or snapshot is marked, and stays until the reconciler has removed what belongs
+// to it.
 //
-// The default user, the ACL "open-access" and the parameter group "default" are
-// there always. Nobody can change or delete them.
+// The default user, the ACL "open-access" and the parameter group "default" always exist, and cannot be
+// changed or deleted.
 //
 // # The reconciler
 //
-// Status is written by the reconciler alone, and means nothing here. Each of its
-// writes carries a Fence, the key by which it was elected: one that was deposed
-// changes nothing more. The status of a cluster in cluster mode is stored in a wrapper
-// that keeps older control planes from reconciling it (guard.go).
+// Only the reconciler writes a status, and this package does not interpret it. Each of its writes carries a
+// Fence, its election key, so a deposed reconciler can change nothing. The status of a cluster in cluster
+// mode is stored in a wrapper that keeps older control planes from reconciling it (guard.go).
 package store

@@ -1,8 +1,8 @@
-// Package token knows the API's bearer tokens: its own, which a Store keeps in etcd, and
-// the ID tokens of issuers that Identities trusts.
+// Package token verifies the API's bearer tokens: Redoubt's own, which a Store keeps in etcd, and ID tokens
+// from the issuers that Identities trusts.
 //
-// A token is rdt_<id>_<secret>. The id is public: lists and logs have it. Of the
-// secret, 260 random bits, only SHA-256 is kept, at /redoubt-control/tokens/<id>.
+// Redoubt's tokens have the form rdt_<id>_<secret>. The ID is public, and appears in lists and logs. The
+// secret has 260 random bits, and only its SHA-256 is stored, at /redoubt-control/tokens/<id>.
 package token
 
 import (

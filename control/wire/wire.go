@@ -1,5 +1,5 @@
-// Package wire is what the API says in JSON, for the server and its clients. What is
-// kept in etcd (package store) has the same form.
+// Package wire defines the API's JSON types, for the server and its clients. Package store keeps them in etcd
+// in the same form.
 package wire
 
 import (

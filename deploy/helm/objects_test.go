@@ -1,5 +1,9 @@
-// Package helm holds the Helm chart and its tests. They run the containers that it renders as
-// processes of this machine; with the build tag kube, under a real Kubernetes control plane.
+// Package helm holds the Helm chart and its tests. The tests run the rendered containers as local processes,
+// and use a real Kubernetes control plane with the build tag kube.
+//
+// Each shard is a Deployment, and a hook runs `redoubt reshard` when shards are added. The chart cannot read
+// etcd. It accepts the removal of a shard only if one of its pods has exited with the message of
+// node.ErrShardRemoved.
 package helm
 
 import (

@@ -1,5 +1,5 @@
-// Package monitoring holds the alert rules and the dashboard. Its tests run them in a real
-// Prometheus, beside `redoubt doctor` and the JSON logs, while a cluster is made to fail.
+// Package monitoring holds the alert rules and the dashboard. Its tests inject faults into a cluster, and
+// check them in a real Prometheus, along with `redoubt doctor` and the JSON logs.
 package monitoring
 
 import (

@@ -1,14 +1,10 @@
-// Package acl is access control as Redis 7.4 has it: users, the rules that make them,
-// and the decision whether a user may run a command. It knows the command table and
-// neither a network nor a clock.
+// Package acl implements Redis 7.4's access control lists: users, their rules, and the check whether a user
+// may run a command. It depends on the command table, and uses no network and no clock.
 //
-// A User never changes. Grammar.Apply returns a changed copy, so that a user can be
-// handed to many connections and replaced by storing one pointer. Passwords are kept
-// as SHA-256 only.
+// A User is immutable. Grammar.Apply returns a modified copy, so many connections can share a user, and
+// storing one pointer replaces it. Only the SHA-256 of a password is kept.
 //
-// Commands and categories of a rule are resolved when it is applied, as in Redis: a
-// user with +@read has the commands of that category that this program's table has.
-// What is described (Describe, Selector) are the rules as they were given, less those
-// that a later one has made void, so that a newer program that reads them gives the
-// user what its own table says.
+// As in Redis, a rule's commands and categories are resolved when it is applied: +@read grants the commands
+// of that category in this program's table. Describe and Selector return the rules as given, without those
+// that a later rule overrides, so a newer program resolves them against its own table.
 package acl

@@ -1,52 +1,57 @@
-// Package command is the command table and the commands on data.
+// Package command defines the command table and implements the Redis commands on data.
 //
 // # The table
 //
-// A Command is a row: name, arity, flags, key positions, ACL categories, tips
-// and the handler beside them. A Table finds the row of a request and checks
-// its arity; COMMAND is rendered from it. Package node adds the rows of its own
-// commands (connections, transactions, CONFIG, INFO), which use the same frame:
+// A Command is a row of the table: name, arity, flags, key positions, ACL categories, tips and handler. A
+// Table finds the row for a request and checks its arity, and COMMAND is rendered from it. Package node adds
+// rows for its own commands (connections, transactions, CONFIG, INFO), which are called in the same way:
 //
 //	table = command.NewTable(command.Data(), command.Introspection(...), nodeRows)
 //	cmd, err := table.Lookup(args)        // err is the reply
 //	keys, err := cmd.AppendKeys(keys[:0], args)
 //	cmd.Handler(&ctx)
 //
-// Nothing outside of this table repeats what a row says.
+// The table is the only source of this metadata.
 //
 // # Execution
 //
-// A handler runs alone, with everything it may use in a Ctx, and answers
-// exactly one reply into Ctx.Out. The arguments alias the connection's buffer
-// and are valid during the call; package keyspace copies what it keeps.
+// Handlers run one at a time. A handler gets everything that it may use in a Ctx, and writes exactly one
+// reply to Ctx.Out. The arguments alias the connection's buffer and are valid only during the call. Package
+// keyspace copies what it keeps.
 //
 // # Effects
 //
-// What a command changes it records in Ctx.Unit as effects: commands of this
-// same table with an outcome that does not depend on time, chance or anything
-// but the data. Applying the effects with a Replayer gives the same data as
-// executing the command did. A command that changed nothing records nothing;
-// what counts as a change is Redis's idea of it, by which SET of the same value is
-// one. The rules:
+// A command records its changes in Ctx.Unit as effects: commands of the same table whose outcome depends only
+// on the data, not on time or randomness. Applying them with a Replayer gives the same data as executing the
+// command did. A command that changes nothing records nothing. Redis defines what counts as a change, so a
+// SET of the same value is one. The rules are:
 //
-//   - times are absolute: SET k v EX 10 becomes SET k v PXAT <ms>, EXPIRE
-//     becomes PEXPIREAT, or DEL when the time has passed;
-//   - what is left to chance or computed in floating point is recorded by its
-//     result: INCRBYFLOAT becomes SET k <result> KEEPTTL, HINCRBYFLOAT HSET;
-//   - what hangs on a setting is recorded by its result: a HyperLogLog that becomes
-//     too long for hll-sparse-max-bytes as SET k <result> KEEPTTL;
-//   - conditions that were met (NX, XX, GT) and options that only shape the reply
-//     (GET) are left out;
-//   - keys go by DEL, whether by DEL, UNLINK, GETDEL or expiry.
+//   - Times are absolute. SET k v EX 10 becomes SET k v PXAT <ms>. EXPIRE becomes PEXPIREAT, or DEL if the
+//     time has passed.
+//   - Random choices and floating-point arithmetic are recorded by their result. INCRBYFLOAT becomes SET k
+//     <result> KEEPTTL, and HINCRBYFLOAT becomes HSET.
+//   - So is anything that depends on a setting. A HyperLogLog that outgrows hll-sparse-max-bytes is recorded
+//     as SET k <result> KEEPTTL.
+//   - Conditions that were met (NX, XX, GT) and options that only affect the reply (GET) are omitted.
+//   - DEL, UNLINK, GETDEL and expiry are all recorded as DEL.
 //
-// A key past its time is deleted by the primary when a command meets it, with
-// the effect DEL before the command's own; see Mode for the others. Handlers
-// look keys up through Ctx.Read and Ctx.Write, which take care of it, and before they
-// record an effect that relies on what a key held before.
+// When a command finds an expired key, the primary deletes it and records a DEL before the command's own
+// effects. Ctx.Read and Ctx.Write do this (see Mode for other nodes), so a handler must look a key up through
+// them, and do so before it records an effect that relies on the key's previous value. A value that is
+// changed in place must be looked up for writing, so that a running search gets a copy first
+// (keyspace.Keyspace.WillChange).
+//
+// XADD IDMP logs XADD and XIDMPRECORD in one unit, so an entry and its idempotent ID commit together. A
+// duplicate logs nothing, and its reply waits for the key's last write.
+//
+// A JSON write first resolves its path to locations (internal/data/jsonpath, with a budget of work) and
+// checks every limit. It then logs one effect per location, such as JSON.SET k $["a"][0] 1. Replay accepts
+// only such locations and never evaluates a path. If the effects would be larger than the document, the
+// document is logged instead.
 //
 // # Changes
 //
-// A handler reports every key it changed through Ctx.Changed, under the name of
-// Redis's keyspace notification. WATCH, the reply gate, blocked clients,
-// client-side caching and notifications all hang on this one call.
+// A handler reports every key that it changes through Ctx.Changed, with the name of Redis's keyspace
+// notification. WATCH, held replies, blocked clients, client-side caching and notifications all depend on
+// this call.
 package command

@@ -1,10 +1,10 @@
-// Package endpoint holds ports on a host by which clients reach clusters, wherever their nodes are:
-// one for the primary of each cluster, one for readers, and one for clients of the cluster protocol.
+// Package endpoint serves the ports through which clients reach clusters, wherever their nodes run. A cluster
+// has one port for its primary, one for readers, and one for cluster clients.
 //
-// It is no node and holds no data. What arrives is passed on over the channel between nodes, with the
-// client's own address, and goes on with the next primary in a planned hand-over. So nodes come
-// and go while clients stay connected: a process of its own (`redoubt relay`) keeps the ports while
-// nodes are restarted, moved and upgraded. Several processes of a host may hold the same ports.
+// An endpoint holds no data. It forwards each connection over the inter-node channel, with the client's own
+// address, and continues with the next primary after a planned failover. It runs in a separate process
+// (`redoubt relay`), so clients stay connected while nodes are restarted, moved and upgraded. Several
+// processes on a host may listen on the same ports.
 package endpoint
 
 import (

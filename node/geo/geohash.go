@@ -1,7 +1,6 @@
-// Package geo has the arithmetic of Redis's geographic commands: positions as
-// numbers of 52 bits (geohashes), distances on the globe, and which ranges of those
-// numbers cover a circle or a box. It calculates as redis-server does, step by step,
-// so that positions, order and distances come out the same.
+// Package geo implements the arithmetic of Redis's geospatial commands: 52-bit geohashes, distances on the
+// globe, and the geohash ranges that cover a circle or a box. It follows redis-server's calculations step by
+// step, so that positions, order and distances are identical.
 //
 // Products are converted to float64 before something is added to them: Go may
 // otherwise fuse the two operations on some processors and round once instead of

@@ -1,57 +1,51 @@
 // Package keyspace holds the data of one node in memory: numbered databases of
 // keys, each with a typed value and an optional expiry.
 //
-// It knows no network and no clock, and takes no lock. One engine lock above it
-// serialises every call, reads included; only a Batch is filled beside others. It starts no
-// goroutine but those that share a Digest out, which have ended when that returns. Time enters as an
-// argument (unix milliseconds) and is never judged by a look-up: a key that is
-// past its expiry stays until the caller deletes it, because only the primary
-// may expire and its deletion is logged. Nor is a look-up a use of the key: the caller says
-// what is one (Keyspace.Use) and what time it is (Keyspace.SetTime).
+// The package uses no network, clock or lock. The engine's lock serializes every call, including reads, and
+// only a Batch may be filled concurrently. Only Digest starts goroutines, and they end before it returns.
 //
-// # What callers may keep
+// Time is passed as an argument, in Unix milliseconds. A lookup does not check expiry: an expired key stays
+// until the caller deletes it, because only the primary may expire a key and must log the deletion. A lookup
+// does not count as an access either. The caller reports accesses (Keyspace.Use) and the time
+// (Keyspace.SetTime).
+//
+// # Lifetime of returned values
 //
 // Values returned by Ref.Str, Hash.Get, ZSet.At and the iterators alias memory of this
 // package and are valid until the next mutation. Hash fields and members of large
 // sets are never overwritten in place: they stay readable for as long as the caller holds
-// them. So do keys, also of what was deleted, until the next Reclaim. None of them may
+// them. Keys, even deleted ones, stay readable until the next Reclaim. None of these may
 // be written to. Arguments are copied and may be reused at once; a value argument
 // must not alias the value it replaces. Callbacks of iterators must not change what
 // they iterate.
 //
-// An element of a list, hash, set, sorted set or stream that is large (package large) never changes, so it
-// can be read while the keyspace does. A large argument that is shared is kept rather than copied,
-// but by streams.
+// A large element (package large) of a list, hash, set, sorted set or stream is immutable, so it can be read
+// while the keyspace changes. A large shared argument is kept rather than copied, except by streams.
 //
 // # Reclaim
 //
-// Short records are in memory that the garbage collector does not look after (package
-// arena). One that is deleted or replaced stays as it is until the engine calls
-// Keyspace.Reclaim, which may hand its place to the next record. The engine calls it
-// where nobody can hold a reference to what was deleted before:
+// Short records are stored outside the garbage-collected heap (package arena). A deleted or replaced record
+// stays intact until Keyspace.Reclaim, after which its memory may be reused. Reclaim is called only where no
+// reference to deleted data can exist:
 //
-//   - the engine of a node when a unit begins, which is one command, a whole MULTI/EXEC,
-//     the command of a client that had waited, or a round of expiry. All runs under one
-//     lock, and what the unit before has to tell was copied by then: replies by
-//     resp.Writer, which appends every byte to its own buffer, effects by wal.Unit.Add, both
-//     but for large strings, which are never in an arena (package large),
-//     keys that somebody waits for or watches and arguments in the slow log as
-//     Go strings. Inside a unit nothing is reclaimed;
-//   - command.Replayer at the end of each unit of the log, on replicas and wherever else a
-//     log is read: its effects alias the entry, its replies are thrown away;
-//   - rdb.Load after each run of keys, which nobody else knows of yet;
-//   - a node's release loop, with the lock, so that no unit is half done.
+//   - The engine calls it when a unit begins, never within one. A unit is a command, a whole MULTI/EXEC, the
+//     command of an unblocked client, or a round of expiry. The previous unit's output has been copied by
+//     then: replies by resp.Writer, effects by wal.Unit.Add, and awaited keys, watched keys and slow log
+//     arguments as Go strings. Large strings are not copied, but are never in an arena.
+//   - command.Replayer calls it after each unit of the log. Its effects alias the entry, and its replies are
+//     discarded.
+//   - rdb.Load calls it after each run of keys, which no other code can see yet.
+//   - A node's release loop calls it under the engine's lock, between units.
 //
-// Whoever writes a command need not care as long as he keeps nothing beyond it. Who
-// never calls Reclaim is safe, but what he deletes takes memory until the Keyspace is
-// closed or unreachable.
+// A command handler is safe if it keeps no reference after it returns. Never calling Reclaim is safe too, but
+// deleted data then takes memory until the Keyspace is closed or unreachable. A node includes arena memory in
+// INFO's allocator_allocated, and subtracts it from GOMEMLIMIT.
 //
-// A slice of a record does not keep the Keyspace alive: who reads one after his last use
-// of the Keyspace, its databases, objects and iterators ends with runtime.KeepAlive.
-// DB.Each and DB.Scan keep it alive as long as they run.
+// A slice of a record does not keep the Keyspace alive. A caller that reads one after its last use of the
+// Keyspace, its databases, objects and iterators must call runtime.KeepAlive afterwards. DB.Each and DB.Scan
+// keep it alive while they run.
 //
-// Under the race detector Reclaim overwrites what it frees, so that the tests that run
-// with it fail on a reference that was kept.
+// Under the race detector, Reclaim overwrites what it frees, so that tests fail on a stale reference.
 //
 // # Undo
 //
@@ -77,22 +71,21 @@
 //	value
 //	expiry       8 bytes   little endian unix ms, only with the expire flag
 //
-// The key comes first at an offset that never changes, so a value can be
-// rewritten, grown or given an expiry in place whenever the new size rounds to
-// the same allocation class. It is in the arena of its database, so that millions of
-// them are nothing to the garbage collector; a database that is emptied drops its
-// arena. Fields and members of large aggregates have the same layout without usage, but are in Go's
-// heap: a large aggregate is deleted in constant time, and with an arena somebody would
-// have to visit all of them. Longer strings, those whose keys are so long that the arena
-// has no class for them, and all other types are boxes: Go structs that begin with the
-// same flags byte and usage (box), followed by key, expiry and type. A table slot points to
-// either; the flags byte tells which. All pointer casts are in record.go and
+// The key comes first, at a fixed offset. So a value can be rewritten, grown or given an expiry in place if
+// the new size has the same allocation class. Records are in their database's arena, where they cost the
+// garbage collector nothing, and a flush drops the whole arena. Fields and members of large collections have
+// the same layout without usage, but are on Go's heap: deleting a collection must take constant time, and an
+// arena would have to free each element.
+//
+// Longer strings, strings whose keys are too long for the arena's classes, and all other types are boxes: Go
+// structs that begin with the same flags byte and usage, followed by key, expiry and type. A table slot
+// points to a record or a box, and the flags byte tells which. All pointer casts are in record.go and
 // table_memory.go, with their rules.
 //
 // # Tables
 //
 // Keys, the index of keys with an expiry, large hashes, large sets and large sorted sets
-// (which add a tree of the same records, in their order) share one table:
+// (which add a tree of the same records, in their order) use one kind of table:
 // linear hashing over buckets of one cache line (7 slots and their one-byte
 // tags; a full bucket chains to overflow buckets). The table grows and shrinks by
 // one bucket at a time, so that no operation ever pays for a whole rehash and
@@ -100,9 +93,11 @@
 // collisions. A cursor is valid in every Keyspace with the same seed, whatever the size of its
 // tables. CursorFormat recognizes the cursors of other seeds.
 //
-// The tables of a database, a slot a key, are as little to the garbage collector as its
-// short records: it does not read their slots. So it does not see the boxes that they
-// point to either, and a database keeps these alive by a list of its own (pins).
+// All nodes use the same seed, from etcd, and a cursor of another seed restarts the scan. The hash function
+// is our own, because hash/maphash accepts no such seed.
+//
+// The garbage collector does not scan the slots of a database's tables. So it does not see the boxes that
+// they point to, and the database keeps those alive in a separate list (pins).
 //
 // A SCAN cursor is a point in the bit-reversed hash space, as in Redis: a bucket
 // covers a dyadic interval of it, growing halves an interval, shrinking joins
@@ -113,7 +108,7 @@
 // # Hash slots
 //
 // With Config.Slots, a database keeps its keys by hash slot, so that those of one slot can be counted,
-// listed and deleted without a look at all others. It still has one arena. A slot with many keys has
+// listed and deleted without scanning the others. It still has one arena. A slot with many keys has
 // tables of its own. Consecutive slots with few keys share them, because 16,384 tables of a few keys each
 // would take a multiple of the memory of one. Such a range of slots is a part. It is divided when it
 // exceeds 1,024 keys, and merged with its neighbors when they are nearly empty. A database without keys has
@@ -127,33 +122,30 @@
 //
 // # Fields that expire
 //
-// A packed hash keeps the expiries of its fields in a list beside them, a large one in their
-// records, which an ordered map has by time. Each database has such hashes by their earliest
-// expiry, so what is due is found without sampling. A hash without expiries has none of this.
+// A packed hash keeps its fields' expiry times in a separate list. A large hash keeps them in the fields'
+// records, and indexes those by time. Each database orders such hashes by their earliest expiry, so expired
+// fields are found without sampling. A hash without expiring fields has none of these structures.
 //
 // # Loading
 //
-// Keys that come from a file are made in a Batch, in their final form, without a look at the
-// database, which then takes them in one after the other. So all but that last step can be
-// done on all processors. Looking a key up costs little but the wait for memory: Take looks
-// for several at a time, so that the processor waits for all of them at once. DB.Expect makes
-// tables at once as large as they will be, and a Filler builds a large sorted set from
-// members in order without a search for any.
+// Keys from a file are built in their final form in a Batch, without access to the database, so that work can
+// run on all CPUs. The database then inserts them serially. Memory latency dominates a lookup, so Take
+// overlaps the lookups of several keys. DB.Expect allocates tables at their final size, and a Filler builds a
+// large sorted set from ordered members without searching.
 //
 // # Streams
 //
-// A stream's entries are packed into blocks, listpacks in Redis's own layout
-// (stream_block.go), so that blocks end where Redis's do and go into an RDB file
-// as they are. Blocks by ID, pending entries of a group and of a consumer, groups
-// and consumers by name are in ordered maps (ordered.go): runs of up to 128
-// elements in a list, where a look-up searches twice by halves. The elements of
-// pending entries have no pointers.
+// A stream's entries are packed into blocks, which are listpacks in Redis's layout (stream_block.go). So
+// blocks end where Redis's do, and are written to an RDB file unchanged. Ordered maps (ordered.go) hold the
+// blocks by ID, the pending entries of each group and consumer, and the groups and consumers by name. Such a
+// map is a list of runs of up to 128 elements, and a lookup is two binary searches. Pending entries contain
+// no pointers.
 //
 // # Digests
 //
 // Keyspace.Digest is the exact logical state (database, key, type, value,
 // absolute expiry of keys and fields; name and source of libraries) in 32 bytes, independent of order,
-// encodings and process: the lane-wise sum modulo 2^64 of a SHA-256 a key. It guards against mistakes, not
+// encodings and process: the lane-wise sum modulo 2^64 of one SHA-256 per key. It guards against mistakes, not
 // against adversaries. Keyspace.RedisDigest and DB.KeyRedisDigest are
 // redis-server's DEBUG DIGEST and DEBUG DIGEST-VALUE. All three need data that does not change. A Checksum does not,
 // and therefore every method that changes a value announces the change first (checksum_values.go).

@@ -1,5 +1,5 @@
-// Package library has function libraries as data: the source that FUNCTION LOAD takes, by the name
-// that its first line gives. It knows no Lua; what functions a library has, package script finds out.
+// Package library stores function libraries as data: the source that FUNCTION LOAD takes, under the name in
+// its first line. It does not run Lua. Package script finds the functions of a library.
 //
 //	#!lua name=mylib
 //	redis.register_function("f", function(keys, args) return 1 end)

@@ -1,7 +1,7 @@
-// Package observer asks the nodes of a cluster for their reports (package insight), over the channel
-// between nodes. It needs no user and no certificate of the cluster, but the right to write the cluster's
-// observers/ in etcd, and a way to the ports where the nodes serve clients. With the same right
-// it connects an import to the primary.
+// Package observer fetches reports (package insight) from a cluster's nodes over the inter-node channel. It
+// needs permission to write the cluster's observers/ keys in etcd and network access to the nodes' client
+// ports, but no user or certificate of the cluster. With the same permission, it connects an import to the
+// primary.
 package observer
 
 import (

@@ -1,6 +1,5 @@
-// Package storetest checks that an S3 service keeps the promises that package
-// s3segments relies on. The suite runs against the embedded endpoint, and
-// against whatever S3 a test has at hand.
+// Package storetest checks that an S3 service provides the guarantees that package s3segments relies on. The
+// suite runs against the embedded endpoint, or any other that a test supplies.
 package storetest
 
 import (

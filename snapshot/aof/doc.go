@@ -1,18 +1,18 @@
-// Package aof reads what a redis-server persists: RDB files and append-only files, alone or
-// as the set that the manifest of an appendonlydir names. Find says which files hold the data
-// that a path stands for, Load brings one of them into a keyspace, as redis-server 7 does when
-// it starts. Any of them may be gzipped. A file of another kind is named for what it is (kinds.go).
+// Package aof reads redis-server's persistence files: RDB files and append-only files, either singly or as
+// the set that an appendonlydir's manifest lists. Find resolves a path to its data files, and Load reads one
+// into a keyspace, as redis-server 7 does at startup. Any file may be gzipped. For a file of another kind,
+// the error names that kind (kinds.go).
 //
-// An append-only file is a stream of requests in Redis's protocol, each of which changed the
-// data, and SELECT, MULTI and EXEC between them. It may begin with an RDB file, and have lines
-// that begin with # (the times of aof-timestamp-enabled). Nothing expires while it is read:
-// the deletion of an expired key is in it like any other.
+// An append-only file is a stream of write commands in the Redis protocol, with SELECT, MULTI and EXEC
+// between them. It may begin with an RDB file, and may have lines that begin with # (from
+// aof-timestamp-enabled). No key expires during loading, because the file records expiry as an ordinary
+// deletion.
 //
 //	manifest = line...
 //	line     = "file" name "seq" number "type" ("b" | "i" | "h")
 //
-// b is the base, which is loaded first, i an increment, in the order of their numbers, h a file
-// that is of no more use. Names with spaces are in quotes.
+// Type b is the base file, which is loaded first. Type i is an incremental file, loaded in the order of seq,
+// and type h is obsolete. Names with spaces are quoted.
 package aof
 
 import "errors"

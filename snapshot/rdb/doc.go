@@ -1,17 +1,19 @@
-// Package rdb reads and writes Redis's RDB files: the content of a keyspace in
-// one stream. It writes version 10, which a stock redis-server 7.0 loads, and
-// reads versions 1 to 15 (Redis up to 8.10, Valkey up to 8.x) and Valkey's own 80 (up to 9.1). A
-// file of a newer version is refused before anything of it is read, with ErrNewerVersion.
+// Package rdb reads and writes Redis's RDB files, which hold a whole keyspace in one stream. It reads
+// versions 1 to 15 (Redis up to 8.10, Valkey up to 8.x) and Valkey's own version 80 (up to 9.1). A newer file
+// is refused with ErrNewerVersion before any data is read.
 //
-// Files are untrusted. Every length is checked against what is left of the file
-// before memory is set aside for it, and where the file's size is not known,
-// memory grows only as bytes arrive. A value is held once, as the file has it or
-// unpacked, next to the keyspace it goes into; hashes and sets in their plain form
-// stream element by element. The file's CRC is checked before Load reports success.
+// It writes version 10, which an unmodified redis-server 7.0 loads, with two exceptions. A file with expiring
+// hash fields has version 12 and needs Redis 7.4 or later. A file with a JSON document needs a server that
+// has the module type ReJSON-RL (RedisJSON or valkey-json).
 //
-// Load decodes keys on all processors, in runs of about 256 KiB (runs.go). A large hash, set
-// or sorted set is no part of a run: its elements are taken in while the next are read
-// (fill.go). The result is that of reading from front to back, and so is the error.
+// Files are untrusted. Every length is checked against the rest of the file before memory is allocated for
+// it. If the file's size is unknown, memory grows only as bytes arrive. Besides the keyspace, the loader
+// holds one copy of a value, as stored or decompressed. Hashes and sets in their plain form are streamed
+// element by element. Load checks the file's CRC before it reports success.
+//
+// Load decodes keys on all CPUs, in runs of about 256 KiB (runs.go). A large hash, set or sorted set is not
+// part of a run: its elements are inserted while the next ones are read (fill.go). The result, or the error,
+// is the same as that of a sequential read.
 //
 // # Layout
 //
@@ -88,7 +90,7 @@
 //	ID       = length length                 milliseconds, sequence number
 //	raw ID   = the same in 16 bytes, big-endian
 //
-// What is in braces is missing in type 15, what is in brackets is there from type 21 on.
+// Type 15 lacks the fields in braces. The field in brackets exists from type 21 on.
 // Types 26 and 27 end with idempotent producers, and groups of type 27 with released entries:
 //
 //	producers = length (seconds) length (records of each) length producer...
@@ -97,23 +99,21 @@
 //	record    = string (idempotent ID) ID
 //	released  = length raw ID...             in the order of their release
 //
-// What has no equivalent (module.go, value_array.go, makers.go) is refused by name with
-// ErrUnsupported, or left out and told to LoadOptions.Skip.
-// A data type has one file here with its reader and writer, and a
-// row in valueReaders.
+// Data that Redoubt does not support (module.go, value_array.go, makers.go) either fails with an
+// ErrUnsupported that names it, or is skipped and reported to LoadOptions.Skip. Each data type has one file
+// with its reader and writer, and a row in valueReaders.
 //
 // # Dumps
 //
-// AppendDump and Restore are the codec of the commands DUMP and RESTORE, one value
-// alone:
+// AppendDump and Restore encode and decode a single value, for the commands DUMP and RESTORE:
 //
 //	dump = type value u16 u64    version of the format, CRC-64 (Jones) of what precedes
 //
-// Their version is that of files, but for streams whose consumers were not all active when they were last
+// A dump has the same version as a file, except for streams whose consumers were not all active when they were last
 // seen: those have type 21 and version 11, of Redis 7.2. Streams with idempotent producers or released entries
 // have type 27 and version 14, of Redis 8.8.
 //
-// The libraries of FUNCTION DUMP and FUNCTION RESTORE are records of a file with the same end.
+// FUNCTION DUMP and FUNCTION RESTORE use a file's library records, followed by a dump's version and CRC.
 //
 // # Aux fields
 //

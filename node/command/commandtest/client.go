@@ -1,5 +1,5 @@
-// Package commandtest compares commands with the real redis-server: rows of the
-// command table with what it says of itself, replies with its replies.
+// Package commandtest compares Redoubt's commands with a real redis-server: both the metadata in the command
+// table and the replies.
 package commandtest
 
 import (
