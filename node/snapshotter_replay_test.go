@@ -50,7 +50,8 @@ func TestSnapshotByReplayTime(t *testing.T) {
 		fmt.Fprint(&members, " ", i, " m", i)
 	}
 	c.Expect([2]string{"ZADD z" + members.String(), ":2000"})
-	for range 20 {
+	// With the race detector, all 20 would take a node too long to load.
+	for i := 0; i < 20 && first.snapshotter.replayTime() < 100*limit; i++ {
 		c.Expect([2]string{"ZUNIONSTORE u 50" + strings.Repeat(" z", 50), ":2000"})
 	}
 	registers(first, 1)
