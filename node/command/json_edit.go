@@ -191,7 +191,7 @@ func (u *jsonUpdate) run(c *Ctx, path []byte, single bool) ([]jsonResult, error)
 	}
 	e.planEffects(targets, u.argBytes)
 	applied := make([]jsonResult, len(targets))
-	e.doc.Edit(func(root jsondoc.Editor) {
+	e.doc.Change(func(root jsondoc.Editor) {
 		for i, m := range slices.Backward(targets) { // inner ones first, while their locations are still right
 			v, _ := root.At(m.At)
 			applied[i] = u.apply(e, root, m.At, v)

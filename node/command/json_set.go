@@ -147,7 +147,7 @@ func (a *jsonAssignment) assign() (all bool) {
 	}
 	a.planEffects(a.targets, len(a.text))
 	all = true
-	a.doc.Edit(func(root jsondoc.Editor) {
+	a.doc.Change(func(root jsondoc.Editor) {
 		for i, m := range a.targets {
 			switch {
 			case !hasPlace(*root.Value, m.At):
@@ -271,7 +271,7 @@ func jsonMerge(c *Ctx) error {
 		return err
 	}
 	a.planEffects(a.targets, len(a.text))
-	a.doc.Edit(func(root jsondoc.Editor) {
+	a.doc.Change(func(root jsondoc.Editor) {
 		for _, m := range a.targets {
 			if _, ok := root.At(m.At); ok { // the merge of an outer target may have removed it
 				root.Merge(m.At, a.value)
@@ -355,7 +355,7 @@ func (e *jsonEdit) delete(targets []jsonpath.Match, keepRoot bool) {
 	slices.Reverse(targets)
 	e.planEffects(targets, 0)
 	moves := 0
-	e.doc.Edit(func(root jsondoc.Editor) {
+	e.doc.Change(func(root jsondoc.Editor) {
 		for rest := targets; len(rest) > 0; {
 			at := parentOf(rest[0])
 			parent, _ := root.At(at)
@@ -389,7 +389,7 @@ func jsonClear(c *Ctx) error {
 	}
 	targets = outermost(slices.DeleteFunc(targets, func(m jsonpath.Match) bool { return m.Value.Len() == 0 && m.Value.Float() == 0 }))
 	e.planEffects(targets, 0)
-	e.doc.Edit(func(root jsondoc.Editor) {
+	e.doc.Change(func(root jsondoc.Editor) {
 		for _, m := range targets {
 			if m.Value.IsNumber() {
 				root.Set(m.At, jsondoc.NewInt(0))

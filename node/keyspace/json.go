@@ -51,8 +51,18 @@ func (ks *Keyspace) HasJSON() (has bool) {
 // Root is the document's value, for reading. See package jsondoc for how long its parts are valid.
 func (j *JSON) Root() jsondoc.Value { return j.root }
 
-// Edit lets fn change the document, and accounts for its memory.
-func (j *JSON) Edit(fn func(root jsondoc.Editor)) {
+// Edit is Change with direct access to the root. While the undo log is open, it copies the document first.
+func (j *JSON) Edit(fn func(root *jsondoc.Value)) {
+	j.Change(func(root jsondoc.Editor) {
+		if root.Log != nil {
+			root.Set(nil, root.Clone())
+		}
+		fn(root.Value)
+	})
+}
+
+// Change lets fn change the document, and accounts for its memory.
+func (j *JSON) Change(fn func(root jsondoc.Editor)) {
 	j.detachReader()
 	editor, before := jsondoc.Editor{Value: &j.root}, j.root
 	if u := j.willChange(); u != nil {
