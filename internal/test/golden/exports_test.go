@@ -5,6 +5,7 @@ import (
 	"maps"
 	"os"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -15,6 +16,14 @@ import (
 )
 
 const module = "github.com/redoubtdb/redoubt"
+
+// notComparable has, by release, the structs that had lost == in the next release already.
+var notComparable = map[string][]string{
+	"76ae56a": {
+		"./control/api.Server", "./control/wire.CreatedToken", "./control/wire.NewToken", "./control/wire.Token", "./node.Config", "./node.Node",
+		"./s3segments.Sealer", "./s3segments.SealerConfig", "./snapshot.Imported", "./snapshot.Options", "./snapshot/rdb.LoadOptions",
+	},
+}
 
 // What the Go packages of a release export is there, with types that its users' programs
 // compile with.
@@ -34,9 +43,10 @@ func TestExportsStay(t *testing.T) {
 			if c.Message == `./node.RedisVersion: value changed from "7.2.0" to "7.4.0"` {
 				continue // it says which commands there are
 			}
-			// A struct loses == with a new field such as a function. Where users do compare,
-			// the release's programs do.
-			if !c.Compatible && !strings.HasSuffix(c.Message, "old is comparable, new is not") && !onlyMoved(c.Message, moved) {
+			if name, lost := strings.CutSuffix(c.Message, ": old is comparable, new is not"); lost && slices.Contains(notComparable[r.Name], name) {
+				continue
+			}
+			if !c.Compatible && !onlyMoved(c.Message, moved) {
 				gone = append(gone, c.Message)
 			}
 		}

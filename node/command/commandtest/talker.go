@@ -24,7 +24,7 @@ type Talker struct {
 	ID   string // CLIENT ID; "" for one of Whisper
 
 	t      testenv.TB
-	dialer Dialer
+	dialer *Dialer // a pointer keeps Talker comparable
 	addr   string
 	other  *Talker // looks at CLIENT LIST
 }
@@ -69,7 +69,7 @@ func (d Dialer) Whisper(t testenv.TB, addr string) *Talker {
 	}
 	t.Cleanup(func() { nc.Close() })
 	nc.SetDeadline(time.Now().Add(cmp.Or(d.Lifetime, time.Minute)))
-	return &Talker{t: t, dialer: d, addr: addr, Conn: nc, R: bufio.NewReader(nc)}
+	return &Talker{t: t, dialer: &d, addr: addr, Conn: nc, R: bufio.NewReader(nc)}
 }
 
 // Send sends one request, or several with line ends between them.
