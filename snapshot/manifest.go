@@ -87,6 +87,9 @@ type Shard struct {
 	// LogFrom is the first entry of a segment. Those that begin before it hold nothing behind
 	// Position and were found to be of this history. 0: that is known of none.
 	LogFrom uint64 `json:"log_from,omitempty"`
+	// HasJSON is set when the shard has JSON documents, which Redis loads only with a JSON module.
+	// Manifests of earlier versions never have it.
+	HasJSON bool `json:"has_json,omitempty"`
 }
 
 // File is an object of a snapshot.

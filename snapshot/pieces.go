@@ -11,7 +11,7 @@ import (
 const pieceSize = 32 << 20
 
 // loadPieces is loadFile that holds size bytes of the data at a time, or a single larger key. A key
-// that is there twice is found all the same: both count.
+// that is there twice is found all the same: both count. It also sets want.HasJSON.
 func loadPieces(body io.Reader, want *Shard, ks *keyspace.Keyspace, size int64) error {
 	all := Shard{Databases: map[string]int{}}
 	var digest keyspace.Digest
@@ -21,6 +21,7 @@ func loadPieces(body io.Reader, want *Shard, ks *keyspace.Keyspace, size int64) 
 		piece.countKeys(ks)
 		all.Keys += piece.Keys
 		all.Expires += piece.Expires
+		want.noteJSON(ks)
 		ks.Close() // it can be filled again
 	}
 	each := func() {

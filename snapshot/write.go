@@ -106,8 +106,13 @@ func (r *Repo) storeFile(ctx context.Context, s Shard, file *scratch, m *Manifes
 	return os.Remove(file.path)
 }
 
+// noteJSON sets HasJSON if ks, which is all or part of the shard's file, has a document.
+func (s *Shard) noteJSON(ks *keyspace.Keyspace) {
+	s.HasJSON = s.HasJSON || s.Engine >= level.Engine(level.JSON) && ks.HasJSON()
+}
+
 // checkFile loads a written file back from disk and compares it with the data that
-// it was written from. Error: ErrNotRestorable.
+// it was written from. It sets s.HasJSON. Error: ErrNotRestorable.
 func (r *Repo) checkFile(ctx context.Context, file *scratch, s *Shard, p *meter) error {
 	f, err := os.Open(file.path)
 	if err != nil {
@@ -120,6 +125,7 @@ func (r *Repo) checkFile(ctx context.Context, file *scratch, s *Shard, p *meter)
 		err = loadPieces(watched{ctx: ctx, r: file.content(f), p: p}, s, ks, pieceSize)
 	} else {
 		err = loadFile(watched{ctx: ctx, r: file.content(f), p: p}, s, ks)
+		s.noteJSON(ks)
 	}
 	if err != nil && isDamage(err) {
 		return fmt.Errorf("%w: shard %d: %w", ErrNotRestorable, s.Shard, err)

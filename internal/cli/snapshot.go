@@ -16,10 +16,13 @@ import (
 
 func newSnapshot() *cobra.Command {
 	cmd := group("snapshot", "Create, list, verify, import and remove snapshots",
-		`A snapshot is a backup in object storage: one RDB file per shard, which an unmodified
-redis-server 7.0 can load, and a JSON manifest. This command builds it in its own memory
-from the previous snapshot and the log, so it puts no load on the serving nodes. A
-snapshot is published only after its file has been loaded back and verified.
+		`A snapshot is a backup in object storage: one RDB file per shard, and a JSON manifest.
+This command builds it in its own memory from the previous snapshot and the log, so it
+puts no load on the serving nodes. A snapshot is published only after its file has been
+loaded back and verified.
+
+Redis 7.0 can load the files, with two exceptions: hash fields with an expiry need
+Redis 7.4, and JSON documents need a JSON module.
 
 `+exitHelp)
 	cmd.AddCommand(newSnapshotCreate(), newSnapshotDecrypt(), newSnapshotList(), newSnapshotShow(), newSnapshotVerify(), newSnapshotRemove(), newSnapshotGC(), newSnapshotImport(), newSnapshotAutomatic())
@@ -263,6 +266,9 @@ func printManifest(w io.Writer, s *session, m *snapshot.Manifest) error {
 	})
 	if m.Cut {
 		fmt.Fprintln(w, "\nThe snapshot has all shards at one moment. Every key is in exactly one file.")
+	}
+	if slices.ContainsFunc(m.Shards, func(part snapshot.Shard) bool { return part.HasJSON }) {
+		fmt.Fprintln(w, "\nThe snapshot has JSON documents. Redis cannot load it without a JSON module.")
 	}
 	for i := range m.Shards {
 		part := &m.Shards[i]

@@ -15,8 +15,8 @@ import (
 func newSnapshotDecrypt() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "decrypt FILE", Short: "Decrypt an encrypted snapshot into an RDB file",
-		Long: `Decrypts a snapshot file that was created with --encrypt-snapshots, so that redis-server
-can load it. The command needs the master key that the shard used at the time, but no
+		Long: `Decrypts a snapshot file that was created with --encrypt-snapshots, and writes a plain
+RDB file. The command needs the master key that the shard used at the time, but no
 access to the cluster. "redoubt snapshot import" reads encrypted files directly.
 
 ` + exitHelp,
