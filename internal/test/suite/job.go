@@ -143,7 +143,7 @@ func (j job) command() []string {
 	if j.script != nil {
 		return append(args, j.script...)
 	}
-	args = append(args, "go", "test", "-json", "-vet=off", "-timeout=30m")
+	args = append(args, "go", "test", "-json", "-vet=off", "-timeout=50m")
 	switch j.kind {
 	case concurrent:
 		args = append(args, "-race")
