@@ -11,7 +11,7 @@ import (
 	"syscall"
 
 	"github.com/redoubtdb/redoubt/internal/base/timerslack"
-	"github.com/redoubtdb/redoubt/internal/cli"
+	"github.com/redoubtdb/redoubt/cmd/internal/cli"
 )
 
 func main() {

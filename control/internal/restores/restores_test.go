@@ -15,7 +15,7 @@ import (
 	"github.com/redoubtdb/redoubt/internal/app/restore"
 )
 
-// Restores of running clusters are tested in internal/cli.
+// Restores of running clusters are tested in cmd/internal/cli.
 func TestMain(m *testing.M) { os.Exit(etcdtest.Main(m)) }
 
 func restoreOf(id string, planned int64, state wire.RestoreState) *wire.Restore {

@@ -34,7 +34,7 @@ var plan = []rule{
 	{pkg: "node", tests: "TestLargeValues", kind: servers, extended: true},        // TestLargeElements runs the same code with the race detector
 	{pkg: "node", tests: "TestUsageEqualRedis|TestACLEqualsRedis", kind: servers}, // one client, many requests
 	{pkg: "node"},
-	{pkg: "internal/cli"},
+	{pkg: "cmd/internal/cli"},
 	{pkg: "node/internal/server"},
 	{pkg: "etcdfence"},
 	{pkg: "s3segments"},

@@ -13,7 +13,7 @@ import (
 	"github.com/spf13/pflag"
 )
 
-const referencePage = "../../docs/reference/cli.md"
+const referencePage = "../../../docs/reference/cli.md"
 
 var updateReference = flag.Bool("update", false, "rewrite "+referencePage)
 
@@ -26,13 +26,13 @@ func TestReferencePage(t *testing.T) {
 		}
 	}
 	if got, err := os.ReadFile(referencePage); err != nil || string(got) != want {
-		t.Errorf("%s is stale (%v): run go test ./internal/cli -run TestReferencePage -update", referencePage, err)
+		t.Errorf("%s is stale (%v): run go test ./cmd/internal/cli -run TestReferencePage -update", referencePage, err)
 	}
 }
 
 const referenceIntro = `# Command line
 
-<!-- Generated from the commands' help: go test ./internal/cli -run TestReferencePage -update -->
+<!-- Generated from the commands' help: go test ./cmd/internal/cli -run TestReferencePage -update -->
 
 %s
 
