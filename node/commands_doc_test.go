@@ -13,7 +13,7 @@ import (
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
 	"github.com/redoubtdb/redoubt/node/command"
 	"github.com/redoubtdb/redoubt/node/internal/admin"
-	"github.com/redoubtdb/redoubt/node/internal/engine"
+	"github.com/redoubtdb/redoubt/node/internal/routing"
 )
 
 var updateCommands = flag.Bool("update", false, "regenerate docs/reference/commands.md")
@@ -37,8 +37,8 @@ IMPORT carries the writes of a [migration](../operating/migrating.md), LIVERESTO
 // refusal is why a command of the table is never carried out; empty for all others.
 func refusal(name string) string {
 	switch {
-	case engine.ClusterInstead(name) != "":
-		return engine.ClusterInstead(name)
+	case routing.Alternative(name) != "":
+		return routing.Alternative(name)
 	case name == "module|load", name == "module|loadex", name == "module|unload":
 		return "there are no modules"
 	case name == "script|debug":

@@ -8,7 +8,7 @@ import (
 
 	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/base/backoff"
-	"github.com/redoubtdb/redoubt/node/internal/engine"
+	"github.com/redoubtdb/redoubt/node/internal/routing"
 )
 
 // slotSampleEvery is how often a primary in cluster mode reads the counters of its slots.
@@ -125,7 +125,7 @@ func abortedAttempts(m *etcdfence.Move) int {
 }
 
 // sampleDuring samples the slots until ctx ends.
-func (m *slotMetrics) sampleDuring(ctx context.Context, read func() []engine.SlotUsage) {
+func (m *slotMetrics) sampleDuring(ctx context.Context, read func() []routing.SlotUsage) {
 	var before map[int]int64
 	for last := time.Now(); ; {
 		usage, now := read(), time.Now()
@@ -144,7 +144,7 @@ func (m *slotMetrics) sampleDuring(ctx context.Context, read func() []engine.Slo
 }
 
 // sampleSlots compares the slots' counters with earlier ones. A slot without an earlier one counts as idle.
-func sampleSlots(before map[int]int64, usage []engine.SlotUsage, elapsed time.Duration) slotSample {
+func sampleSlots(before map[int]int64, usage []routing.SlotUsage, elapsed time.Duration) slotSample {
 	s := slotSample{owned: len(usage)}
 	var most, total int64
 	for _, u := range usage {
@@ -168,7 +168,7 @@ func (n *Node) measureSlots(ctx context.Context) (track func([]etcdfence.Move), 
 	ctx, cancel := context.WithCancel(ctx)
 	go func() {
 		defer close(done)
-		m.sampleDuring(ctx, n.engine.SlotUsage)
+		m.sampleDuring(ctx, n.engine.Router.Usage)
 	}()
 	track = func(requests []etcdfence.Move) { m.trackMoves(n.cfg.Shard, requests, time.Now()) }
 	return track, func() {

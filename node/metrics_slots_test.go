@@ -6,11 +6,11 @@ import (
 	"time"
 
 	"github.com/redoubtdb/redoubt/etcdfence"
-	"github.com/redoubtdb/redoubt/node/internal/engine"
+	"github.com/redoubtdb/redoubt/node/internal/routing"
 )
 
 func TestSampleSlots(t *testing.T) {
-	usage := []engine.SlotUsage{{Slot: 1, Commands: 1010}, {Slot: 2, Commands: 35}, {Slot: 3, Commands: 9000}}
+	usage := []routing.SlotUsage{{Slot: 1, Commands: 1010}, {Slot: 2, Commands: 35}, {Slot: 3, Commands: 9000}}
 	if got := sampleSlots(nil, usage, 0); got != (slotSample{owned: 3}) {
 		t.Errorf("the first sample is %+v", got)
 	}

@@ -55,8 +55,8 @@ var bindings = map[string]binding{
 	"cluster-announce-port":           announcedPort(func(e *cluster.Endpoint) *int { return &e.Port }),
 	"cluster-announce-tls-port":       announcedPort(func(e *cluster.Endpoint) *int { return &e.TLSPort }),
 	"cluster-preferred-endpoint-type": {get: getEndpointType, set: setEndpointType},
-	"cluster-hold-timeout":            engineInt(func(e *engine.Engine) *int64 { return &e.ClusterSettings().HoldTimeout }),
-	"cluster-slot-stats-enabled":      engineSwitch(func(e *engine.Engine) *bool { return &e.ClusterSettings().SlotStats }),
+	"cluster-hold-timeout":            engineInt(func(e *engine.Engine) *int64 { return &e.Router.Settings.HoldTimeout }),
+	"cluster-slot-stats-enabled":      engineSwitch(func(e *engine.Engine) *bool { return &e.Router.Settings.SlotStats }),
 
 	"tls-auth-clients": tlsBinding("tls-auth-clients", func(t *tlsfiles.Server) *string { return &t.AuthClients }),
 	"tls-ca-cert-file": tlsBinding("tls-ca-cert-file", func(t *tlsfiles.Server) *string { return &t.CACertFile }),

@@ -45,10 +45,10 @@ func getClusterEnabled(e *engine.Engine, s *settings) string {
 }
 
 func getEndpointType(e *engine.Engine, _ *settings) string {
-	return string(e.ClusterSettings().EndpointType)
+	return string(e.Router.Settings.EndpointType)
 }
 
 func setEndpointType(e *engine.Engine, _ *settings, v config.Value) error {
-	e.ClusterSettings().EndpointType = cluster.EndpointType(v.Text)
+	e.Router.Settings.EndpointType = cluster.EndpointType(v.Text)
 	return nil
 }

@@ -12,7 +12,7 @@ func (n *Node) reportSlots() *insight.SlotUsage {
 		return nil
 	}
 	r := &insight.SlotUsage{Busy: n.engine.BulkWrite(), Stalled: n.metrics.slots.stalled(time.Now())}
-	for _, u := range n.engine.SlotUsage() {
+	for _, u := range n.engine.Router.Usage() {
 		r.Slots.Add(u.Slot)
 		r.Keys += u.Keys
 		r.Memory, r.Commands = append(r.Memory, u.Memory+u.Indexes), append(r.Commands, u.Commands)

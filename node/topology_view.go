@@ -38,7 +38,7 @@ func (n *Node) keepView(ctx context.Context) error {
 		}
 		if !sameView(v, n.topology.view.Load()) {
 			n.topology.view.Store(v)
-			n.engine.ViewChanged()
+			n.engine.Router.ViewChanged()
 		}
 		return false
 	})

@@ -18,8 +18,8 @@ type Batch struct {
 // Begin begins a batch. The lock is held, until after End.
 func (e *Engine) Begin(now time.Time) Batch {
 	b := e.answering(now)
-	if c := &e.cluster; c.source != nil {
-		c.leaseOver = e.term != nil && !e.term.Valid()
+	if e.Router.Enabled() {
+		e.Router.BeginBatch(e.term != nil && !e.term.Valid())
 	}
 	if e.scripts.slow == nil { // otherwise what a batch has belongs to it
 		e.beginBatch(now)

@@ -6,6 +6,7 @@ import (
 
 	"github.com/redoubtdb/redoubt/internal/base/large"
 	"github.com/redoubtdb/redoubt/node/command"
+	"github.com/redoubtdb/redoubt/node/internal/routing"
 	"github.com/redoubtdb/redoubt/node/resp"
 )
 
@@ -183,7 +184,7 @@ func (e *Engine) runAgain(b *blockedClient) error {
 	case errForward:
 		e.moveWait(b)
 		return nil
-	case errHeld:
+	case routing.ErrHeld:
 		e.retryWait(b)
 		return nil
 	default:
@@ -224,6 +225,15 @@ func (e *Engine) resolve(b *blockedClient, a *Answer) {
 func (e *Engine) moveWait(b *blockedClient) {
 	b.s.interrupted = b
 	e.resolve(b, &Answer{out: &resp.Writer{}, Moves: true})
+}
+
+// retryWait ends the wait of b, whose mu is held, without a reply. The client runs the command again with the rest
+// of its timeout, and is then redirected, held or blocked again.
+func (e *Engine) retryWait(b *blockedClient) {
+	e.unblock(b)
+	b.over = true
+	b.answer = &Answer{Batch: e.answering(time.Time{}), Retry: b.wait.Remaining(time.Now().UnixMilli())}
+	b.s.client.Wake()
 }
 
 // unblock takes b out of the table.

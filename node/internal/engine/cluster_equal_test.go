@@ -34,7 +34,7 @@ func clusterOracle(t *testing.T) (ours, theirs *commandtest.Client) {
 	n.view.Store(&cluster.View{Self: id("MYID"), Slots: n.slots, Shards: []cluster.Shard{{
 		ID: id("MYSHARDID"), Primary: &cluster.Node{ID: id("MYID"), Endpoint: cluster.Endpoint{IP: "10.0.0.1", Port: 7001, Hostname: "a.example"}},
 	}}})
-	n.e.ViewChanged()
+	n.e.Router.ViewChanged()
 	return ours, theirs
 }
 

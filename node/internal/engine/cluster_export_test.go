@@ -22,5 +22,5 @@ func (e *Engine) ForceOwnership(s *migration.State) error {
 func (e *Engine) HeldRequests() int {
 	e.Lock()
 	defer e.Unlock()
-	return len(e.cluster.held)
+	return e.Router.Held()
 }

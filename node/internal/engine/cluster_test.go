@@ -1,6 +1,7 @@
 package engine_test
 
 import (
+	"bytes"
 	"context"
 	"fmt"
 	"log/slog"
@@ -87,7 +88,7 @@ func (n *clusterNode) see(primary string, own, far cluster.Health) {
 		{Number: 0, Primary: &first, Replicas: []cluster.Node{second}},
 		{Number: 1, Primary: &cluster.Node{ID: "far", Endpoint: cluster.Endpoint{IP: "10.0.0.3", Port: 7003}, Health: far}},
 	}})
-	n.e.ViewChanged()
+	n.e.Router.ViewChanged()
 }
 
 // move puts the move of a's slot to shard 1 into a phase.
@@ -177,7 +178,7 @@ func TestEachPortKeepsItsMode(t *testing.T) {
 	for range 300 {
 		c.Get("EXISTS a")
 	}
-	if u := n.e.SlotUsage()[15495]; u.Keys != 2 || u.Commands != 303 || u.Memory == 0 {
+	if u := n.e.Router.Usage()[15495]; u.Keys != 2 || u.Commands != 303 || u.Memory == 0 {
 		t.Errorf("usage: %+v", u)
 	}
 }
@@ -261,7 +262,7 @@ func TestRequestsWaitForAnotherShardsPrimary(t *testing.T) {
 	replies(t, c, "-MOVED 15495"+toFar)
 
 	n.e.Lock()
-	n.e.ClusterSettings().HoldTimeout = 1
+	n.e.Router.Settings.HoldTimeout = 1
 	n.e.Unlock()
 	n.see("self", cluster.Online, cluster.Failed)
 	c.Send("GET b\r\nGET a")
@@ -348,12 +349,56 @@ func TestClusterReplica(t *testing.T) {
 	replies(t, write, "+OK")
 }
 
-// BenchmarkRouting is a GET on a standalone port and on a cluster port of the same node.
-func BenchmarkRouting(b *testing.B) {
+// run executes a request of a session without a connection, and returns the entry that the reply waits for.
+func (n *clusterNode) run(s *engine.Session, out *resp.Writer, args [][]byte) uint64 {
+	n.e.Lock()
+	defer n.e.Unlock()
+	defer n.e.Begin(time.Now()).Answered()
+	out.Truncate(0)
+	ran, err := n.e.Run(s, out, args)
+	if err != nil {
+		n.t.Fatal(err)
+	}
+	return ran.Seq
+}
+
+func TestRedirectsDoNotWaitForAnEndedTerm(t *testing.T) {
+	n := clusterPrimary(t)
+	s, out, get := n.e.NewSession(1, engine.Peer{Cluster: true}, nil), &resp.Writer{}, bytes.Fields([]byte("GET a"))
+	n.log.Hold()
+	n.move(migration.Released)
+	if n.run(s, out, get) == 0 {
+		t.Fatalf("%q does not wait for the release", out.B)
+	}
+	n.log.StepDown()
+	n.see("peer", cluster.Online, cluster.Online)
+	if seq := n.run(s, out, get); seq != 0 || !bytes.HasPrefix(out.B, []byte("-MOVED")) {
+		t.Errorf("%q waits for entry %d, want a redirect at once", out.B, seq)
+	}
+}
+
+func primaryWithoutServer() *clusterNode {
 	n := &clusterNode{slots: cluster.Unsharded()}
 	n.e = engine.New(engine.Config{Keyspace: keyspace.New(keyspace.Config{Slots: true}), Cluster: n})
 	enginetest.Lead(n.e)
 	n.see("self", cluster.Online, cluster.Online)
+	return n
+}
+
+func TestRoutingDoesNotAllocate(t *testing.T) {
+	n := primaryWithoutServer()
+	n.t = t
+	for _, peer := range []engine.Peer{{}, {Cluster: true}} {
+		s, out, get := n.e.NewSession(1, peer, nil), &resp.Writer{}, bytes.Fields([]byte("GET a"))
+		if allocs := testing.AllocsPerRun(1000, func() { n.run(s, out, get) }); allocs > 0 || out.B[0] != '$' {
+			t.Errorf("%s: %v allocations for %q", peer.Mode(), allocs, out.B)
+		}
+	}
+}
+
+// BenchmarkRouting is a GET on a standalone port and on a cluster port of the same node.
+func BenchmarkRouting(b *testing.B) {
+	n := primaryWithoutServer()
 	requests := make([][][]byte, 10_000)
 	for i := range requests {
 		requests[i] = [][]byte{[]byte("GET"), fmt.Appendf(nil, "key:%012d", i)}

@@ -17,6 +17,7 @@ import (
 	"github.com/redoubtdb/redoubt/node/internal/fanout"
 	"github.com/redoubtdb/redoubt/node/internal/fresh"
 	"github.com/redoubtdb/redoubt/node/internal/pubsub"
+	"github.com/redoubtdb/redoubt/node/internal/routing"
 	"github.com/redoubtdb/redoubt/node/internal/search"
 	"github.com/redoubtdb/redoubt/node/internal/stats"
 	"github.com/redoubtdb/redoubt/node/internal/users"
@@ -33,7 +34,7 @@ type Config struct {
 	Logger   *slog.Logger       // default: nothing is logged
 	Audit    *audit.Log         // default: nothing is recorded
 	Zone     string             // the availability zone that HELLO reports; default: none
-	// Cluster is the source of the view in cluster mode, see ViewChanged; nil: the node is standalone.
+	// Cluster is the source of the view in cluster mode, see Router.ViewChanged; nil: the node is standalone.
 	Cluster cluster.Source
 	Shard   int // the number of the node's shard
 	// Host is what the engine is part of, for handlers of commands that are not of this package.
@@ -52,6 +53,8 @@ type Engine struct {
 	Fresh   *fresh.Gate // of reads that must not be stale; somebody has to Run it
 
 	LoginKey *LoginKey
+
+	Router routing.Router // which slots are served here
 
 	table   *command.Table
 	offered *command.Table // to clients: table without the commands that are disabled
@@ -76,7 +79,6 @@ type Engine struct {
 	waits         *waitTable
 	pause         pausing
 	frozen        frozen
-	cluster       clusterState
 	evicting      evicting
 	scripts       scripts
 	indexes       search.Set
@@ -135,7 +137,7 @@ func (e *Engine) publish() {
 	e.shown.applied.Store(e.applied.Seq)
 	e.shown.term.Store(e.term)
 	e.Fresh.Applied(e.applied.Seq)
-	e.releaseHeld() // the role may have changed
+	e.Router.ReleaseHeld() // the role may have changed
 }
 
 // New makes an engine, whose data is being loaded: see Adopt and Ready.
@@ -171,7 +173,7 @@ func New(cfg Config) *Engine {
 	e.ctx.Stats = &e.stats.Keyspace
 	e.indexes.Host = indexBuilds{e}
 	e.initScripts()
-	e.initCluster(cfg)
+	e.Router = newRouter(e, cfg)
 	e.adopt(cfg.Keyspace, wal.Position{})
 	return e
 }
@@ -226,7 +228,7 @@ func (e *Engine) adopt(ks *keyspace.Keyspace, p wal.Position) {
 	e.watched.touchAll()
 	e.invalidateAll()
 	e.unblockAll()
-	e.deriveSlots()
+	e.Router.DeriveSlots()
 }
 
 // ReplaceData is Adopt for a command that has built the same data anew. Its unit must have changed

@@ -68,7 +68,7 @@ func (e *Engine) checkImportedKeys(cmd *command.Command, args [][]byte) error {
 	if st.Comparing {
 		return errImportUnready
 	}
-	for _, k := range e.keysOf(cmd, args) {
+	for _, k := range e.Router.KeysOf(cmd, args) {
 		if owner, known := st.Map().Owner(slot.Of(args[k.Index])); !known || owner != st.Shard() {
 			return fmt.Errorf("ERR key %.100q does not belong to shard %d", args[k.Index], st.Shard())
 		}

@@ -77,7 +77,7 @@ func (e *Engine) AssignSlots(ctx context.Context, slots slot.Set) error {
 		}
 	}
 	_, err := e.runMoveUnit(ctx, func() error {
-		switch shard := e.cluster.shard; {
+		switch shard := e.Router.Shard(); {
 		case e.ks.Ownership() != nil:
 		case slots != slot.All() && e.ks.Len() > 0:
 			return fmt.Errorf("shard %d has keys that were written outside of cluster mode, and cannot join a sharded cluster", shard)
@@ -102,7 +102,7 @@ func (e *Engine) ChangeOwnership(ctx context.Context, v *migration.View, decide 
 		t := e.term
 		v.Epoch, v.Seq, v.Keys, v.Refusal = t.epoch, t.executed, slotKeys{e.ks, &t.moves.rounds}, e.moveRefusal()
 		v.Full = t.Full() || t.Admit(0) != nil
-		v.NoRoom = noRoom(e.ks, e.cluster.shard, e.Limits.Memory.Load(), 0)
+		v.NoRoom = noRoom(e.ks, e.Router.Shard(), e.Limits.Memory.Load(), 0)
 		if next := decide(e.ks.Ownership()); next != nil {
 			e.setOwnership(next)
 		}
@@ -126,9 +126,9 @@ func (e *Engine) StepComparison() (worked, completed bool) {
 func (e *Engine) moveRefusal() string {
 	switch {
 	case e.Importing():
-		return fmt.Sprintf("an import into shard %d is in progress", e.cluster.shard)
+		return fmt.Sprintf("an import into shard %d is in progress", e.Router.Shard())
 	case e.ks.Restore().Unfinished():
-		return fmt.Sprintf("a live restore of shard %d is unfinished; finish or cancel it", e.cluster.shard)
+		return fmt.Sprintf("a live restore of shard %d is unfinished; finish or cancel it", e.Router.Shard())
 	}
 	return ""
 }

@@ -2,20 +2,21 @@ package engine
 
 import (
 	"github.com/redoubtdb/redoubt/node/command"
+	"github.com/redoubtdb/redoubt/node/internal/routing"
 )
 
 // transaction is what a client has queued since MULTI.
 type transaction struct {
 	commands  []queued
-	flags     command.Flags // of all queued commands, or-ed
-	size      int64         // bytes of arguments
-	slot      keySlot       // of their keys, for a cluster client
-	scripts   bool          // one of the commands runs a script that may write
-	sources   bool          // one of the commands carries a script
-	publishes bool          // one of the commands publishes a message
-	memory    int64         // what the commands take, for short arguments much more
-	needsData bool          // one of the commands is refused while the node loads
-	spoiled   bool          // a command was refused: EXEC aborts
+	flags     command.Flags   // of all queued commands, or-ed
+	size      int64           // bytes of arguments
+	slot      routing.KeySlot // of their keys, for a cluster client
+	scripts   bool            // one of the commands runs a script that may write
+	sources   bool            // one of the commands carries a script
+	publishes bool            // one of the commands publishes a message
+	memory    int64           // what the commands take, for short arguments much more
+	needsData bool            // one of the commands is refused while the node loads
+	spoiled   bool            // a command was refused: EXEC aborts
 }
 
 type queued struct {

@@ -162,7 +162,7 @@ func (s *Session) forgetPostponed() {
 		s.e.lock.Lock()
 		defer s.e.lock.Unlock()
 		delete(s.e.pause.postponed, s)
-		delete(s.e.cluster.held, s)
+		s.e.Router.Forget(s.client)
 	}
 }
 

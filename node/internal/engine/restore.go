@@ -104,7 +104,7 @@ func namesShard(x *command.Ctx, from int) (bool, error) {
 	if !ok || len(rest) != 2 || !command.EqualFold(rest[0], "SHARD") {
 		return false, command.ErrSyntax
 	}
-	if own := Of(x).cluster.shard; n != int64(own) {
+	if own := Of(x).Router.Shard(); n != int64(own) {
 		return false, fmt.Errorf("ERR this node belongs to shard %d, not to shard %d", own, n)
 	}
 	return true, nil

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/redoubtdb/redoubt/node/command"
+	"github.com/redoubtdb/redoubt/node/internal/routing"
 	"github.com/redoubtdb/redoubt/node/internal/users"
 	"github.com/redoubtdb/redoubt/node/resp"
 )
@@ -66,7 +67,7 @@ type Ran struct {
 	Outcome Outcome
 	Seq     uint64 // the entry that the reply waits for
 	Slow    bool   // it may have taken its time
-	Held    bool   // it has not run, see hold.go
+	Held    bool   // it has not run, see routing.ErrHeld
 }
 
 // Run runs one command of a batch for s, whose reply goes to out. The lock is held. An error
@@ -87,8 +88,8 @@ func (e *Engine) Run(s *Session, out *resp.Writer, args [][]byte) (Ran, error) {
 	ran := Ran{Slow: !Fast(cmd, len(args))}
 	if err == nil {
 		s.lastCommand = cmd
-		if err = e.admit(s, cmd, args); err != nil && err == errHeld && s.client != nil {
-			return Ran{Outcome: e.hold(s), Held: true}, nil
+		if err = e.admit(s, cmd, args); err != nil && err == routing.ErrHeld && s.client != nil {
+			return Ran{Outcome: s.hold(), Held: true}, nil
 		}
 		s.heldUntil = 0
 		if s.readsFresh() {
@@ -118,11 +119,11 @@ func (e *Engine) Run(s *Session, out *resp.Writer, args [][]byte) (Ran, error) {
 		return ran, nil
 	case s.queues(cmd):
 		if s.peer.Cluster && !s.tx.spoiled && !s.watchBroken { // Redis routes EXEC without commands that can never run
-			s.tx.slot = s.tx.slot.join(e.cluster.current)
+			s.tx.slot = s.tx.slot.Join(e.Router.Current())
 		}
 		s.tx.queue(cmd, s.flagsOf(cmd, args), args, e.Limits.Query.Load())
 		out.SimpleString("QUEUED")
-	case s.peer.Cluster && e.cluster.current > 0:
+	case s.peer.Cluster && e.Router.Current() > 0:
 		e.invokeInSlot(s, out, cmd, args)
 	default:
 		e.invokeAlone(s, out, cmd, args)
@@ -222,11 +223,11 @@ func (e *Engine) admit(s *Session, cmd *command.Command, args [][]byte) error {
 		return err
 	}
 	if s.peer.Cluster {
-		if err := e.route(s, cmd, args, flags); err != nil {
+		if err := s.route(cmd, args, flags); err != nil {
 			return err
 		}
-	} else if e.cluster.partial {
-		if err := e.checkStandaloneRequest(s, cmd, args); err != nil {
+	} else if e.Router.Partial() {
+		if err := s.checkStandalone(cmd, args); err != nil {
 			return err
 		}
 	}
@@ -237,7 +238,7 @@ func (e *Engine) admit(s *Session, cmd *command.Command, args [][]byte) error {
 	case e.mustForward(s, cmd, flags):
 		return errForward
 	case e.loads(cmd, flags):
-		return e.whileLoading(s, cmd)
+		return s.whileLoading(cmd)
 	case e.role == Primary && e.outOfMemory(s, cmd, flags):
 		return errOOM
 	case !data:
@@ -256,7 +257,7 @@ func (e *Engine) admit(s *Session, cmd *command.Command, args [][]byte) error {
 		}
 		e.admission = admission{decided: true, refusal: e.checkWrite(size)}
 		if s.peer.Cluster && e.admission.refusal == errLeaseOver {
-			return errHeld
+			return routing.ErrHeld
 		}
 		return e.admission.refusal
 	case flags&command.Write != 0:
@@ -297,7 +298,7 @@ func (e *Engine) refuse(s *Session, out *resp.Writer, cmd *command.Command, err 
 	before := len(out.B)
 	defer func() { e.stats.Reject(cmd, out.B[before:]) }()
 	err, redirected := s.redirect(err)
-	redirected = redirected || s.peer.Cluster && isRouting(err)
+	redirected = redirected || s.peer.Cluster && routing.IsRoutingError(err)
 	if cmd != nil && cmd.Flags&command.RunQueue != 0 {
 		// Redis discards the transaction whatever the reason.
 		if s.reject(); redirected {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/redoubtdb/redoubt/node/acl"
 	"github.com/redoubtdb/redoubt/node/command"
+	"github.com/redoubtdb/redoubt/node/internal/routing"
 	"github.com/redoubtdb/redoubt/node/internal/script"
 	"github.com/redoubtdb/redoubt/node/internal/scripting"
 	"github.com/redoubtdb/redoubt/node/internal/users"
@@ -175,9 +176,8 @@ type scriptRun struct {
 	function bool
 	readOnly bool
 	allowOOM bool
-	wrote    bool    // it has called a command that writes
-	confined bool    // to one slot
-	slot     keySlot // of its keys so far
+	wrote    bool // it has called a command that writes
+	keys     routing.Script
 	out      resp.Writer
 
 	began     time.Time
@@ -201,7 +201,7 @@ func (e *Engine) beginScript(x *command.Ctx, name string, f script.Flags, readOn
 		readOnly: readOnly || f&script.NoWrites != 0, allowOOM: f&script.AllowOOM != 0, out: r.out,
 	}
 	c.peer.Cluster, c.peer.TLS, c.peer.Local = s.peer.Cluster, s.peer.TLS, s.peer.Local
-	r.slot, r.confined = e.scriptSlot(f)
+	r.keys = e.Router.BeginScript(f)
 	e.scripts.run = r
 	return r
 }

@@ -50,7 +50,7 @@ func (e *Engine) writeFor(ctx context.Context, req *fanout.Request, write shardW
 func (e *Engine) define(ctx context.Context, req *fanout.Request) error {
 	return e.writeFor(ctx, req, func(x *command.Ctx, args []string, alone searchHandler) error {
 		switch {
-		case !e.cluster.serves.Has(command.IndexSlot):
+		case !e.Router.Serves(command.IndexSlot):
 			return errNotOwner
 		case req.Repeated && inEffect(x.KS.Indexes(), x.Cmd.Name, args):
 			x.Out.OK()

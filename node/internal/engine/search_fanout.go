@@ -25,9 +25,9 @@ func (s *Session) spansShards() bool {
 	case e.fanout == nil:
 		return false
 	case st == nil:
-		return s.peer.Cluster && e.cluster.serves != slot.All()
+		return s.peer.Cluster && e.Router.Served() != slot.All()
 	default:
-		return e.cluster.serves != slot.All() || len(st.Moves()) > 0
+		return e.Router.Served() != slot.All() || len(st.Moves()) > 0
 	}
 }
 
@@ -56,7 +56,7 @@ func ftFanOut(x *command.Ctx, args []string) error {
 		name := strings.ToUpper(strings.ReplaceAll(x.Cmd.FullName(), "|", " "))
 		return schema.Replyf("ERR %s cannot run in a transaction or script on a cluster with several shards", name)
 	}
-	c := &fanout.Command{Coordinator: e.fanout, Patience: time.Duration(e.cluster.HoldTimeout) * time.Millisecond, Request: fanout.Request{
+	c := &fanout.Command{Coordinator: e.fanout, Patience: e.Router.HoldTimeout(), Request: fanout.Request{
 		Args: append([]string{string(x.Args[0])}, args...), Proto: x.Out.Proto,
 		User: s.UserName(), Rules: rulesOf(s.user()), ClientName: s.name, ClientAddr: s.peer.Addr,
 	}}

@@ -83,7 +83,7 @@ func (r *shardRead) close() {
 
 // header describes the shard for a request. The lock is held.
 func (e *Engine) header(req *fanout.Request) *fanout.Header {
-	return &fanout.Header{Slots: fanout.Slots{Set: e.cluster.serves}, Definition: e.ks.Indexes().Resolve(req.Index)}
+	return &fanout.Header{Slots: fanout.Slots{Set: e.Router.Served()}, Definition: e.ks.Indexes().Resolve(req.Index)}
 }
 
 // begin calls step under the lock until it is done, and sends the header once that is certain. A step's error that
@@ -155,7 +155,7 @@ func (r *shardRead) userKeys() (func(key string) bool, error) {
 
 // servedKeys returns a filter for the keys of the slots that the shard serves, or nil if it has no others.
 func (e *Engine) servedKeys() func(key string) bool {
-	serves := e.cluster.serves
+	serves := e.Router.Served()
 	if st := e.ks.Ownership(); st != nil && len(st.Moves()) == 0 && st.Owned() == serves {
 		return nil
 	}

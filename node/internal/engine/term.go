@@ -90,6 +90,7 @@ func (e *Engine) StepDown(tail wal.Position, left time.Duration) (clean bool) {
 	t.moves.rounds.Close()
 	clean = !e.Uncommitted(tail) || broken.Is(broken.KeptDirty)
 	e.term = nil
+	e.Router.EndTerm()
 	e.becomeReplica()
 	e.applied, e.logTime = tail, e.written
 	e.publish()

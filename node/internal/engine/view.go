@@ -74,7 +74,7 @@ func (e *Engine) View() *View {
 		Stats: e.stats.Keyspace, Commands: e.stats.Commands, EntriesApplied: e.stats.EntriesApplied,
 		ErrorReplies: e.stats.ErrorReplies, Errors: e.stats.Errors(), ByCommand: e.stats.ByCommand(), Denied: map[acl.Reason]uint64{},
 		Role: e.role, Applied: e.applied, Executed: e.Executed(), Leaving: e.Leaving(), Frozen: e.Frozen() != nil,
-		Blocked: len(e.waits.waiting) + len(e.pause.postponed) + len(e.cluster.held),
+		Blocked: len(e.waits.waiting) + len(e.pause.postponed) + e.Router.Held(),
 		Waits:   e.waits.view(), Importing: e.Importing(), Expiry: e.stats.Expiry,
 		MaxMemoryPolicy: e.evicting.policy.String(), Dataset: e.ks.MemoryUsed(), Arena: e.ks.ArenaStats(),
 	}

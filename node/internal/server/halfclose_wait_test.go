@@ -102,7 +102,7 @@ func TestHalfCloseDuringAClusterHold(t *testing.T) {
 				Keyspace: keyspace.New(keyspace.Config{Slots: true}), Cluster: onlyNode{},
 				Clients: func(yield func(*engine.Session) bool) { s.Sessions(yield) },
 			})
-			e.ClusterSettings().HoldTimeout = time.Hour.Milliseconds()
+			e.Router.Settings.HoldTimeout = time.Hour.Milliseconds()
 			s.settings.Init()
 			s.settings.MaxClients.Store(10)
 			s.settings.Engine, e.Limits.Reply = &e.Limits, s.settings.ReplyLimit
@@ -112,7 +112,7 @@ func TestHalfCloseDuringAClusterHold(t *testing.T) {
 			time.Sleep(c.hold)
 			e.HeardLevel(level.Newest)
 			enginetest.Lead(e)
-			e.ViewChanged()
+			e.Router.ViewChanged()
 			if got := replies(); got != c.want {
 				t.Errorf("%+v: got %q", c, got)
 			}

@@ -1,4 +1,4 @@
-package engine
+package routing
 
 import (
 	"cmp"
@@ -8,12 +8,11 @@ import (
 
 	"github.com/redoubtdb/redoubt/internal/slot"
 	"github.com/redoubtdb/redoubt/node/command"
-	"github.com/redoubtdb/redoubt/node/resp"
 )
 
-// slotCounters count the requests of cluster clients for one slot. All but commands count only with
+// SlotCounters count the requests of cluster clients for one slot. All but commands count only with
 // cluster-slot-stats-enabled.
-type slotCounters struct {
+type SlotCounters struct {
 	commands          int64
 	cpu               time.Duration
 	bytesIn, bytesOut int64
@@ -28,7 +27,7 @@ type slotTable struct {
 	// recent are the low bits of each slot's commands. They are kept apart because every request adds to them,
 	// and the full table does not stay in the CPU's cache.
 	recent [slot.Count]uint8
-	totals [slot.Count]slotCounters
+	totals [slot.Count]SlotCounters
 }
 
 func (t *slotTable) count(at int) {
@@ -64,29 +63,29 @@ type SlotUsage struct {
 	cpuMicros, bytesIn, bytesOut int64
 }
 
-// SlotUsage returns the usage of each slot that the shard owns, in order. The lock is not held.
-func (e *Engine) SlotUsage() []SlotUsage {
-	e.Lock()
-	defer e.lock.Unlock()
-	all, shares := e.usageOf(e.cluster.owned), e.indexes.SlotMemory()
+// Usage takes the lock and returns the usage of each slot that the shard owns, in order.
+func (r *Router) Usage() []SlotUsage {
+	r.env.Lock.Lock()
+	defer r.env.Lock.Unlock()
+	all, shares := r.usageOf(r.owned), r.env.IndexMemory()
 	for i := range all {
 		all[i].Indexes = shares[all[i].Slot]
 	}
 	return all
 }
 
-func (e *Engine) usageOf(slots slot.Set) []SlotUsage {
-	all := make([]SlotUsage, 0, slots.Len())
+func (r *Router) usageOf(slots slot.Set) []SlotUsage {
+	ks, all := r.env.Keyspace(), make([]SlotUsage, 0, slots.Len())
 	for at := range slots.Slots() {
-		u := SlotUsage{Slot: at, Memory: e.ks.SlotMemory(at)}
-		if e.cluster.usage != nil {
-			n := &e.cluster.usage.totals[at]
-			u.Commands, u.cpuMicros, u.bytesIn, u.bytesOut = e.cluster.usage.commands(at), n.cpu.Microseconds(), n.bytesIn, n.bytesOut
+		u := SlotUsage{Slot: at, Memory: ks.SlotMemory(at)}
+		if r.usage != nil {
+			n := &r.usage.totals[at]
+			u.Commands, u.cpuMicros, u.bytesIn, u.bytesOut = r.usage.commands(at), n.cpu.Microseconds(), n.bytesIn, n.bytesOut
 		}
 		all = append(all, u)
 	}
-	for i := range e.ks.NumDBs() {
-		if db := e.ks.DB(i); db.Len() > 0 {
+	for i := range ks.NumDBs() {
+		if db := ks.DB(i); db.Len() > 0 {
 			for j := range all {
 				all[j].Keys += int64(db.SlotLen(all[j].Slot))
 			}
@@ -95,25 +94,24 @@ func (e *Engine) usageOf(slots slot.Set) []SlotUsage {
 	return all
 }
 
-// invokeInSlot is invokeAlone for a cluster client's request with keys, which it counts.
-func (e *Engine) invokeInSlot(s *Session, out *resp.Writer, cmd *command.Command, args [][]byte) {
-	at := e.cluster.current.number()
-	e.cluster.usage.count(at)
-	if !e.cluster.SlotStats {
-		e.invokeAlone(s, out, cmd, args)
-		return
+// Count counts the current request, which must have a slot. With cluster-slot-stats-enabled it returns the
+// counters to which the caller adds the request's cost, and otherwise nil.
+func (r *Router) Count() *SlotCounters {
+	at := r.current.number()
+	r.usage.count(at)
+	if !r.Settings.SlotStats {
+		return nil
 	}
-	n := &e.cluster.usage.totals[at]
-	n.bytesIn += requestSize(args)
-	if s.tx != nil && cmd.Flags&command.RunQueue != 0 {
-		for _, q := range s.tx.commands {
-			n.bytesIn += requestSize(q.args)
-		}
-	}
-	replied, began := out.Len(), time.Now()
-	e.invokeAlone(s, out, cmd, args)
-	n.cpu += time.Since(began)
-	n.bytesOut += int64(out.Len() - replied)
+	return &r.usage.totals[at]
+}
+
+// AddRequest adds the size of a request.
+func (n *SlotCounters) AddRequest(args [][]byte) { n.bytesIn += requestSize(args) }
+
+// AddReply adds the size of a reply, and the time that its command took.
+func (n *SlotCounters) AddReply(size int, took time.Duration) {
+	n.bytesOut += int64(size)
+	n.cpu += took
 }
 
 // requestSize is the length of a request as an array of bulk strings.
@@ -147,18 +145,18 @@ var slotMetrics = []slotMetric{
 	{"network-bytes-out", func(u *SlotUsage) int64 { return u.bytesOut }},
 }
 
-func clusterSlotStats(x *command.Ctx) {
-	e, metrics := Of(x), slotMetrics
-	if !e.cluster.SlotStats {
+func (r *Router) slotStats(x *command.Ctx, _ Client) {
+	metrics := slotMetrics
+	if !r.Settings.SlotStats {
 		metrics = metrics[:1]
 	}
 	var usage []SlotUsage
 	var ok bool
 	switch {
 	case len(x.Args) == 5 && command.EqualFold(x.Args[2], "SLOTSRANGE"):
-		usage, ok = e.usageInRange(x)
+		usage, ok = r.usageInRange(x)
 	case command.EqualFold(x.Args[2], "ORDERBY"):
-		usage, ok = e.usageInOrder(x, metrics)
+		usage, ok = r.usageInOrder(x, metrics)
 	default:
 		x.Out.Error("ERR unknown subcommand or wrong number of arguments for '" + string(x.Args[1]) + "'. Try CLUSTER HELP.")
 	}
@@ -177,7 +175,7 @@ func clusterSlotStats(x *command.Ctx) {
 	}
 }
 
-func (e *Engine) usageInRange(x *command.Ctx) ([]SlotUsage, bool) {
+func (r *Router) usageInRange(x *command.Ctx) ([]SlotUsage, bool) {
 	const invalid = "ERR Invalid or out of range slot"
 	first, ok := x.IntWithin(3, 0, slot.Count-1, invalid)
 	if !ok {
@@ -191,10 +189,10 @@ func (e *Engine) usageInRange(x *command.Ctx) ([]SlotUsage, bool) {
 		x.Out.Errorf("ERR Start slot number %d is greater than end slot number %d", first, last)
 		return nil, false
 	}
-	return e.usageOf(e.cluster.owned.Intersect(slot.SetOf(slot.Range{First: int(first), Last: int(last)}))), true
+	return r.usageOf(r.owned.Intersect(slot.SetOf(slot.Range{First: int(first), Last: int(last)}))), true
 }
 
-func (e *Engine) usageInOrder(x *command.Ctx, metrics []slotMetric) ([]SlotUsage, bool) {
+func (r *Router) usageInOrder(x *command.Ctx, metrics []slotMetric) ([]SlotUsage, bool) {
 	by := slices.IndexFunc(metrics, func(m slotMetric) bool { return command.EqualFold(x.Args[3], m.name) })
 	if by < 0 {
 		x.Out.Error("ERR Unrecognized sort metric for ORDERBY.")
@@ -223,7 +221,7 @@ func (e *Engine) usageInOrder(x *command.Ctx, metrics []slotMetric) ([]SlotUsage
 			return nil, false
 		}
 	}
-	usage, of := e.usageOf(e.cluster.owned), metrics[by].of
+	usage, of := r.usageOf(r.owned), metrics[by].of
 	order := make([]*SlotUsage, len(usage))
 	for i := range usage {
 		order[i] = &usage[i]
