@@ -4,8 +4,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/redoubtdb/redoubt/internal/base/large"
 	"github.com/redoubtdb/redoubt/node/command"
+	"github.com/redoubtdb/redoubt/node/internal/argv"
 	"github.com/redoubtdb/redoubt/node/internal/routing"
 	"github.com/redoubtdb/redoubt/node/resp"
 )
@@ -73,9 +73,9 @@ func (s *Session) Block(w command.Wait) {
 		return
 	}
 	b := &blockedClient{s: s, cmd: e.ctx.Cmd, wait: w, term: e.term}
-	b.wait.Args, b.wait.Keys = CopyArgs(w.Args), nil
+	b.wait.Args, b.wait.Keys = argv.Copy(w.Args), nil
 	b.waiter = waiter{typ: w.Type, anyChange: w.AnyChange, claims: w.Claims, client: b}
-	memory := queuedMemory + ArgsMemory(b.wait.Args)
+	memory := queuedMemory + argv.Memory(b.wait.Args)
 	for _, k := range w.Keys {
 		b.keys = append(b.keys, watchKey{s.db, string(k)})
 		memory += watchedMemory + int64(len(k))
@@ -89,37 +89,6 @@ func (s *Session) Block(w command.Wait) {
 		until, b.timed = at, true
 	}
 	s.client.Sleep(until)
-}
-
-// CopyArgs returns arguments that alias a client's buffer as a copy of one
-// allocation, but for large ones that may be kept (package large).
-func CopyArgs(args [][]byte) [][]byte {
-	total := 0
-	for _, a := range args {
-		if !large.Shared(a) {
-			total += len(a)
-		}
-	}
-	block := make([]byte, 0, total)
-	kept := make([][]byte, len(args))
-	for i, a := range args {
-		if large.Shared(a) {
-			kept[i] = a
-			continue
-		}
-		block = append(block, a...)
-		kept[i] = block[len(block)-len(a) : len(block) : len(block)]
-	}
-	return kept
-}
-
-// ArgsMemory is what copied arguments take.
-func ArgsMemory(args [][]byte) int64 {
-	memory := ArgMemory * int64(len(args))
-	for _, a := range args {
-		memory += int64(len(a))
-	}
-	return memory
 }
 
 // wake hears that a key has changed.

@@ -8,6 +8,7 @@ import (
 	"github.com/redoubtdb/redoubt/internal/data/search/schema"
 	"github.com/redoubtdb/redoubt/internal/storage/level"
 	"github.com/redoubtdb/redoubt/node/command"
+	"github.com/redoubtdb/redoubt/node/internal/argv"
 	"github.com/redoubtdb/redoubt/node/internal/search"
 	"github.com/redoubtdb/redoubt/node/internal/search/aggregate"
 )
@@ -75,7 +76,7 @@ func (h searchHandler) handle(x *command.Ctx) {
 		x.Error(errSearchOtherDB)
 	case x.Cmd.Flags&command.Write != 0 && !x.Writes(level.Indexes):
 		x.NeedsLevel(level.Indexes)
-	case len(x.Args) > search.MaxArguments || ArgsMemory(x.Args) > maxSearchBytes:
+	case len(x.Args) > search.MaxArguments || argv.Memory(x.Args) > maxSearchBytes:
 		x.Out.Errorf("ERR a search command may have %d arguments and %d bytes", search.MaxArguments, maxSearchBytes)
 	default:
 		args := make([]string, len(x.Args)-1)

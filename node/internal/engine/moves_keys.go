@@ -11,6 +11,7 @@ import (
 	"github.com/redoubtdb/redoubt/internal/slot/migration"
 	"github.com/redoubtdb/redoubt/internal/storage/level"
 	"github.com/redoubtdb/redoubt/node/command"
+	"github.com/redoubtdb/redoubt/node/internal/argv"
 	"github.com/redoubtdb/redoubt/node/keyspace"
 	"github.com/redoubtdb/redoubt/wal"
 )
@@ -164,7 +165,7 @@ func (in *Incoming) applyShared(e *Engine) error {
 	}
 	var size int64
 	for _, f := range effects {
-		size += ArgsMemory(f.Args)
+		size += argv.Memory(f.Args)
 	}
 	if err := e.term.Admit(size); err != nil {
 		return NoRoomError{err}

@@ -2,6 +2,7 @@ package engine
 
 import (
 	"github.com/redoubtdb/redoubt/node/command"
+	"github.com/redoubtdb/redoubt/node/internal/argv"
 	"github.com/redoubtdb/redoubt/node/internal/routing"
 )
 
@@ -37,13 +38,13 @@ func (tx *transaction) queue(cmd *command.Command, flags command.Flags, args [][
 	for _, a := range args {
 		total += len(a)
 	}
-	tx.commands = append(tx.commands, queued{cmd, CopyArgs(args), preparedToQueue(args, total)})
+	tx.commands = append(tx.commands, queued{cmd, argv.Copy(args), preparedToQueue(args, total)})
 	tx.flags |= flags & (command.Write | command.ReadOnly | command.DenyOOM | command.MayReplicate)
 	tx.needsData = tx.needsData || flags&(command.Loading|command.Alive) == 0
 	tx.size += int64(total)
 	tx.scripts = tx.scripts || mayWriteByScript(flags)
 	tx.publishes = tx.publishes || publishes(cmd)
-	tx.memory += queuedMemory + ArgMemory*int64(len(args)) + int64(total)
+	tx.memory += queuedMemory + argv.Overhead*int64(len(args)) + int64(total)
 	if tx.size > MaxCommandSize || tx.memory > memory {
 		tx.commands, tx.spoiled, tx.memory = nil, true, 0
 	}

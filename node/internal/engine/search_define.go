@@ -10,6 +10,7 @@ import (
 	"github.com/redoubtdb/redoubt/internal/slot/migration"
 	"github.com/redoubtdb/redoubt/internal/storage/level"
 	"github.com/redoubtdb/redoubt/node/command"
+	"github.com/redoubtdb/redoubt/node/internal/argv"
 	"github.com/redoubtdb/redoubt/node/internal/fanout"
 	"github.com/redoubtdb/redoubt/node/keyspace"
 )
@@ -128,7 +129,7 @@ func (e *Engine) CopyIndexes(ctx context.Context, owner *fanout.Header) error {
 		if e.ownsIndexes() || slices.EqualFunc(command.AllIndexesEffect(e.ks.Indexes()), all, bytes.Equal) {
 			return nil
 		}
-		if err := e.MayWrite(ArgsMemory(all)); err != nil {
+		if err := e.MayWrite(argv.Memory(all)); err != nil {
 			return fanout.Unavailable(err.Error())
 		}
 		before := e.ks.Indexes().All()

@@ -206,8 +206,6 @@ func (s *Session) Memory() int64 {
 
 // What is kept for a client takes beside its bytes.
 const (
-	// ArgMemory is an argument.
-	ArgMemory = 24
 	// queuedMemory is a command queued by MULTI beside its arguments.
 	queuedMemory = 64
 	// watchedMemory is a watched key beside its name.

@@ -7,6 +7,7 @@ import (
 
 	"github.com/redoubtdb/redoubt/internal/base/large"
 	"github.com/redoubtdb/redoubt/node/command"
+	"github.com/redoubtdb/redoubt/node/internal/argv"
 	"github.com/redoubtdb/redoubt/node/internal/engine"
 	"github.com/redoubtdb/redoubt/node/resp"
 )
@@ -48,7 +49,7 @@ func (b *batch) release() {
 	b.unshare()
 	// One huge reply or pipeline must not stay in the pool. Room for many
 	// arguments would make whoever gets it next look like somebody who sent them.
-	if cap(b.w.B) > 2*maxBatchReply || engine.ArgMemory*cap(b.args) > patient/2 {
+	if cap(b.w.B) > 2*maxBatchReply || argv.Overhead*cap(b.args) > patient/2 {
 		return
 	}
 	clear(b.args[:cap(b.args)])
@@ -146,7 +147,7 @@ func (b *batch) mark(seq uint64) {
 
 // memory is what the batch takes.
 func (b *batch) memory() int64 {
-	return b.copied + b.rest + int64(max(cap(b.w.B), b.w.Len())+engine.ArgMemory*cap(b.args)+8*cap(b.ends)+16*cap(b.marks))
+	return b.copied + b.rest + int64(max(cap(b.w.B), b.w.Len())+argv.Overhead*cap(b.args)+8*cap(b.ends)+16*cap(b.marks))
 }
 
 // fast reports whether all commands of the batch are fast for each of their

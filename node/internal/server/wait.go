@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/redoubtdb/redoubt/internal/base/large"
+	"github.com/redoubtdb/redoubt/node/internal/argv"
 	"github.com/redoubtdb/redoubt/node/internal/engine"
 )
 
@@ -129,9 +130,9 @@ func doze(ctx context.Context) error {
 // on may move what they are made of.
 func (c *conn) keepRest(next int) {
 	start := c.start(next)
-	rest := engine.CopyArgs(c.args[start:])
+	rest := argv.Copy(c.args[start:])
 	copy(c.args[start:], rest)
-	c.rest = engine.ArgsMemory(rest)
+	c.rest = argv.Memory(rest)
 }
 
 // readAhead reads once. Behind bytes that are no commands nothing is of interest but
