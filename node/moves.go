@@ -18,7 +18,7 @@ func (n *Node) slotsBeforeRecovery(ctx context.Context, term *etcdfence.Term) (*
 	if !n.cfg.clusterMode() || term.Sealed().EpochBase == 0 {
 		return nil, nil
 	}
-	if st, _, _ := n.engine.Ownership(); st != nil {
+	if st, _, _ := n.engine.Moves.Ownership(); st != nil {
 		return nil, nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, term.LeaseLeft())

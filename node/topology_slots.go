@@ -41,5 +41,5 @@ func (n *Node) assignSlots(ctx context.Context) error {
 	if n.cfg.Shard == 0 && slots.Len() == slot.Count {
 		return nil
 	}
-	return n.engine.AssignSlots(ctx, slots)
+	return n.engine.Moves.AssignSlots(ctx, slots)
 }

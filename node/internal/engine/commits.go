@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"context"
 	"errors"
 	"slices"
 	"sort"
@@ -165,4 +166,19 @@ func (c *Commits) Waiting() int {
 		n += len(at.held)
 	}
 	return n
+}
+
+// await waits until an entry of a term, which may be over, is committed. Error: ErrLost.
+func (c *Commits) await(ctx context.Context, generation, seq uint64) error {
+	w := &waitingReply{done: make(chan struct{})}
+	c.Hold(generation, seq, w)
+	select {
+	case <-w.done:
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+	if w.lost.Load() {
+		return ErrLost
+	}
+	return nil
 }

@@ -16,6 +16,7 @@ import (
 	"github.com/redoubtdb/redoubt/node/internal/cluster"
 	"github.com/redoubtdb/redoubt/node/internal/fanout"
 	"github.com/redoubtdb/redoubt/node/internal/fresh"
+	"github.com/redoubtdb/redoubt/node/internal/moves"
 	"github.com/redoubtdb/redoubt/node/internal/pubsub"
 	"github.com/redoubtdb/redoubt/node/internal/routing"
 	"github.com/redoubtdb/redoubt/node/internal/search"
@@ -55,6 +56,7 @@ type Engine struct {
 	LoginKey *LoginKey
 
 	Router routing.Router // which slots are served here
+	Moves  moves.Executor // of slots to and from this shard
 
 	table   *command.Table
 	offered *command.Table // to clients: table without the commands that are disabled
@@ -174,6 +176,7 @@ func New(cfg Config) *Engine {
 	e.indexes.Host = indexBuilds{e}
 	e.initScripts()
 	e.Router = newRouter(e, cfg)
+	e.Moves = newMoves(e, cfg.Shard)
 	e.adopt(cfg.Keyspace, wal.Position{})
 	return e
 }
@@ -210,9 +213,7 @@ func (e *Engine) Adopt(ks *keyspace.Keyspace, p wal.Position) {
 
 func (e *Engine) adopt(ks *keyspace.Keyspace, p wal.Position) {
 	e.thaw()
-	if e.term != nil {
-		e.term.moves.rounds.Close()
-	}
+	e.Moves.CloseComparisons()
 	e.retire(ks)
 	e.ks = ks
 	e.scripts.clears = ks.Scripts().Clears()

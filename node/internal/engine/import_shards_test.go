@@ -13,7 +13,7 @@ func TestImportTakesOnlyTheShardsOwnKeys(t *testing.T) {
 	e, log, c := primary()
 	e.HeardLevel(level.Slots)
 	refusedWith(t, c, "TRYAGAIN", "IMPORT BEGIN SLOTS 0-8191")
-	if err := e.AssignSlots(t.Context(), slot.SetOf(slot.Range{Last: 8191})); err != nil { // has b, not a
+	if err := e.Moves.AssignSlots(t.Context(), slot.SetOf(slot.Range{Last: 8191})); err != nil { // has b, not a
 		t.Fatal(err)
 	}
 	expect(t, c, "SET b 1", "+OK")

@@ -11,6 +11,7 @@ import (
 	"github.com/redoubtdb/redoubt/internal/storage/level"
 	"github.com/redoubtdb/redoubt/node/internal/engine"
 	"github.com/redoubtdb/redoubt/node/internal/enginetest"
+	"github.com/redoubtdb/redoubt/node/internal/moves"
 	"github.com/redoubtdb/redoubt/node/keyspace"
 	"github.com/redoubtdb/redoubt/wal"
 )
@@ -26,7 +27,7 @@ func inMove(t *testing.T, e *engine.Engine, incoming bool, phase migration.Phase
 	st, err := migration.Parse(fmt.Appendf(nil,
 		`{"shard":0,"claims":[{"slots":%q,"shard":0,"generation":1}],"moves":[{"id":"m","slots":"15495",%s,"generation":2,"phase":%q}]}`, owned, ends, phase))
 	if err == nil {
-		err = e.ChangeOwnership(t.Context(), &migration.View{}, func(*migration.State) *migration.State { return st })
+		err = e.Moves.ChangeOwnership(t.Context(), &migration.View{}, func(*migration.State) *migration.State { return st })
 	}
 	if err != nil {
 		t.Fatal(err)
@@ -42,7 +43,7 @@ func wantPhase(t *testing.T, e *engine.Engine, log *enginetest.Log, phase migrat
 		t.Fatal(err)
 	}
 	for _, e := range []*engine.Engine{e, replica} {
-		if st, _, _ := e.Ownership(); st.Moves()[0].Phase != phase || !strings.Contains(st.Moves()[0].Reason, reason) {
+		if st, _, _ := e.Moves.Ownership(); st.Moves()[0].Phase != phase || !strings.Contains(st.Moves()[0].Reason, reason) {
 			t.Errorf("got %s, want %s because of %q", st.Encode(), phase, reason)
 		}
 	}
@@ -53,11 +54,11 @@ func TestWriteThatPassesTheFenceAbortsTheMove(t *testing.T) {
 	e, log, c := importer(t)
 	inMove(t, e, false, migration.Fenced)
 	expect(t, c, applying(1, "SET b 1"), "+OK")
-	if st, _, _ := e.Ownership(); !st.Has(migration.Fenced) {
+	if st, _, _ := e.Moves.Ownership(); !st.Has(migration.Fenced) {
 		t.Errorf("a write to another slot has ended the move: %s", st.Encode())
 	}
 	expect(t, c, applying(2, "SET a 1"), "+OK")
-	if st, _, _ := e.Ownership(); !st.Has(migration.Aborted) {
+	if st, _, _ := e.Moves.Ownership(); !st.Has(migration.Aborted) {
 		t.Errorf("the move continues: %s", st.Encode())
 	}
 	entries := log.Entries()
@@ -72,11 +73,11 @@ func TestShardJoinsOnlyAfterItsImportOrRestore(t *testing.T) {
 		e, _, c := primary()
 		e.HeardLevel(level.Slots)
 		do(t, c, begin)
-		if err := e.AssignSlots(t.Context(), slot.Set{}); err == nil {
+		if err := e.Moves.AssignSlots(t.Context(), slot.Set{}); err == nil {
 			t.Errorf("the shard has joined after %s", begin)
 		}
 		expect(t, c, end, "+OK")
-		if err := e.AssignSlots(t.Context(), slot.Set{}); err != nil {
+		if err := e.Moves.AssignSlots(t.Context(), slot.Set{}); err != nil {
 			t.Errorf("after %s: %v", end, err)
 		}
 	}
@@ -90,14 +91,14 @@ func TestTargetDropsAMoveThatItCannotTake(t *testing.T) {
 		}
 		return []wal.Effect{f}
 	}
-	for reason, in := range map[string]*engine.Incoming{
-		"differs":     {Effects: effect(0, "SET a 1"), Check: []engine.KeyCheck{{Key: []byte("a"), Digest: keyspace.Digest{1}}}},
+	for reason, in := range map[string]*moves.Incoming{
+		"differs":     {Effects: effect(0, "SET a 1"), Check: []moves.KeyCheck{{Key: []byte("a"), Digest: keyspace.Digest{1}}}},
 		"--databases": {Effects: effect(16, "SET a 1")},
 		"no such key": {Effects: append(effect(0, "SET a 1"), effect(0, "LSET {a}list 0 x")...)},
 	} {
 		e, log, _ := primary()
 		m := inMove(t, e, true, migration.Copying)
-		if _, err := e.Receive(t.Context(), m, in); !errors.Is(err, engine.ErrMoveOver) {
+		if _, err := e.Moves.Receive(t.Context(), m, in); !errors.Is(err, moves.ErrMoveOver) {
 			t.Errorf("%s: got %v", reason, err)
 		}
 		wantPhase(t, e, log, migration.Dropped, reason)
@@ -108,13 +109,13 @@ func TestFullLogRefusesKeysAndTakesDecisions(t *testing.T) {
 	e, log, _ := primary()
 	m := inMove(t, e, true, migration.CaughtUp)
 	log.Refuse(errors.New("LOGFULL"))
-	if _, err := e.Receive(t.Context(), m, &engine.Incoming{Size: 1}); !errors.As(err, new(engine.NoRoomError)) {
+	if _, err := e.Moves.Receive(t.Context(), m, &moves.Incoming{Size: 1}); !errors.As(err, new(moves.NoRoomError)) {
 		t.Errorf("got %v", err)
 	}
 	ready := func(st *migration.State, keys migration.Keys) *migration.State {
 		return st.Reached(m, migration.Fenced, keys)
 	}
-	if _, err := e.Receive(t.Context(), m, &engine.Incoming{Then: ready}); err != nil {
+	if _, err := e.Moves.Receive(t.Context(), m, &moves.Incoming{Then: ready}); err != nil {
 		t.Fatal(err)
 	}
 	wantPhase(t, e, log, migration.Ready, "")

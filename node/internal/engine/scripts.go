@@ -125,7 +125,7 @@ func (e *Engine) beyondMemory() bool {
 		return false
 	}
 	excess := withoutData + e.ks.MemoryUsed() - e.indexes.PendingMemory() - limit
-	return excess > 0 && (e.term == nil || excess > e.term.moves.incoming.get(e.ks, &e.indexes))
+	return excess > 0 && (e.term == nil || excess > e.Moves.IncomingMemory(e.ks))
 }
 
 // scriptFlags are the flags by which a command that runs a script is judged before it does: those that

@@ -32,8 +32,7 @@ func (b indexBuilds) LogOutcomes() {
 	if !b.mayLog() || e.frozen.by.Load() != nil {
 		return
 	}
-	_, _ = e.moveUnit(func() error { // its only error is the term's end, and then the next primary decides
-		e.madeBy(wal.ByUnknown)
+	_, _ = e.internalUnit(wal.ByUnknown, func() error { // its only error is the term's end, and then the next primary decides
 		b.decide(&e.ctx)
 		return nil
 	})
@@ -107,11 +106,11 @@ func revertIndex(x *command.Ctx, failed *keyspace.IndexDefinition) {
 // revertFor serves fanout.Revert.
 func (b indexBuilds) revertFor(ctx context.Context, failed *keyspace.IndexDefinition) error {
 	e := b.e
-	_, err := e.runMoveUnit(ctx, func() error {
+	_, err := e.runInternalUnit(ctx, wal.ByUnknown, func() error {
 		if !b.MayRevert() {
 			return errNotOwner
 		}
-		if e.madeBy(wal.ByUnknown); fanout.SameDefinition(e.ks.Indexes().Get(failed.Name), failed) {
+		if fanout.SameDefinition(e.ks.Indexes().Get(failed.Name), failed) {
 			revertIndex(&e.ctx, failed)
 		}
 		return nil

@@ -13,6 +13,7 @@ import (
 	"github.com/redoubtdb/redoubt/node/internal/argv"
 	"github.com/redoubtdb/redoubt/node/internal/fanout"
 	"github.com/redoubtdb/redoubt/node/keyspace"
+	"github.com/redoubtdb/redoubt/wal"
 )
 
 // What a primary writes for the coordinator of an FT command (package fanout). A client's command is admitted, logged
@@ -125,7 +126,7 @@ func (e *Engine) CopiesIndexes() bool {
 // CopyIndexes implements fanout.Shard. A search waits for the commit.
 func (e *Engine) CopyIndexes(ctx context.Context, owner *fanout.Header) error {
 	all := owner.All
-	_, err := e.runMoveUnit(ctx, func() error {
+	_, err := e.runInternalUnit(ctx, wal.ByMigration, func() error {
 		if e.ownsIndexes() || slices.EqualFunc(command.AllIndexesEffect(e.ks.Indexes()), all, bytes.Equal) {
 			return nil
 		}

@@ -115,7 +115,7 @@ func (r *shardRead) begin(step func(*fanout.Header) (done bool, _ error)) (h *fa
 
 // confirm waits until an entry of a term is committed, and checks that no other primary can exist yet.
 func (e *Engine) confirm(ctx context.Context, t *term, seq uint64) error {
-	if err := e.awaitCommitIn(ctx, t, seq); err != nil {
+	if err := e.Commits.await(ctx, t.generation, seq); err != nil {
 		return err
 	}
 	if !t.Valid() {

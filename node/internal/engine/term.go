@@ -38,7 +38,6 @@ type term struct {
 	leaving    bool     // a planned hand-over stopped writes
 	tainted    bool     // something was executed that the log did not take
 	importer   *Session // see import.go; nil: nobody
-	moves      termMoves
 }
 
 // Lead makes the engine execute writes for a term that begins at the position of its data. The
@@ -87,7 +86,7 @@ func (e *Engine) Uncommitted(tail wal.Position) bool {
 func (e *Engine) StepDown(tail wal.Position, left time.Duration) (clean bool) {
 	t := e.term
 	executed := t.executed
-	t.moves.rounds.Close()
+	e.Moves.EndTerm()
 	clean = !e.Uncommitted(tail) || broken.Is(broken.KeptDirty)
 	e.term = nil
 	e.Router.EndTerm()
@@ -149,6 +148,15 @@ func (e *Engine) WaitForAll() {
 	if e.term != nil {
 		e.wait = max(e.wait, e.term.executed)
 	}
+}
+
+// AwaitCommit waits until an entry of the current term is committed. Error: ErrLost.
+func (e *Engine) AwaitCommit(ctx context.Context, seq uint64) error {
+	t := e.shown.term.Load()
+	if t == nil {
+		return ErrLost
+	}
+	return e.Commits.await(ctx, t.generation, seq)
 }
 
 // Skip is broken.UnreadTail: everything up to p counts as applied.

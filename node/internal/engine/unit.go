@@ -50,10 +50,7 @@ func (e *Engine) endUnit() (uint64, error) {
 	if e.unit.Empty() {
 		return e.wait, nil
 	}
-	if e.everything || e.term.moves.fenced {
-		e.guardMoves()
-	}
-	e.term.moves.rounds.Executed(&e.unit)
+	e.Moves.BeforeLog(e.everything)
 	seq, err := e.term.Add(&e.unit)
 	if err != nil {
 		e.dropPushes()
@@ -69,9 +66,7 @@ func (e *Engine) endUnit() (uint64, error) {
 	for _, s := range e.slots {
 		e.last.slots[s] = seq
 	}
-	if e.term.moves.pending {
-		e.ownershipLogged(seq)
-	}
+	e.Moves.AfterLog(seq)
 	return seq, nil
 }
 

@@ -8,7 +8,7 @@ import (
 	"github.com/redoubtdb/redoubt/internal/slot"
 	"github.com/redoubtdb/redoubt/internal/slot/migration"
 	"github.com/redoubtdb/redoubt/node/command"
-	"github.com/redoubtdb/redoubt/node/internal/engine"
+	"github.com/redoubtdb/redoubt/node/internal/moves"
 	"github.com/redoubtdb/redoubt/node/keyspace"
 	"github.com/redoubtdb/redoubt/wal"
 )
@@ -18,7 +18,7 @@ type copier struct {
 	*job
 	ctx  context.Context
 	from *keyspace.Keyspace
-	in   engine.Incoming
+	in   moves.Incoming
 	keys int64 // that are complete with this batch
 	err  error // of the first batch that has failed
 
@@ -44,7 +44,7 @@ func (j *job) copy(ctx context.Context, source Source) (migration.Position, erro
 		}
 	}
 	j.progressed(func(p *etcdfence.MoveProgress) { *p = total })
-	if err := j.send(ctx, &engine.Incoming{Memory: total.TotalBytes}); err != nil { // refuse before anything is copied
+	if err := j.send(ctx, &moves.Incoming{Memory: total.TotalBytes}); err != nil { // refuse before anything is copied
 		return migration.Position{}, err
 	}
 	j.shared = keepShared(ks, loaded.Seq)
@@ -134,6 +134,6 @@ func (c *copier) flush() {
 	if c.err == nil {
 		c.progressed(func(p *etcdfence.MoveProgress) { p.Keys, p.Bytes = p.Keys+c.keys, min(p.Bytes+bytes, p.TotalBytes) })
 	}
-	c.in = engine.Incoming{Effects: c.in.Effects[:0], Check: c.in.Check[:0]}
+	c.in = moves.Incoming{Effects: c.in.Effects[:0], Check: c.in.Check[:0]}
 	c.text, c.words, c.keys = c.text[:0], c.words[:0], 0
 }

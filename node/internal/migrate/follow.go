@@ -11,7 +11,7 @@ import (
 	"github.com/redoubtdb/redoubt/internal/storage/level"
 	"github.com/redoubtdb/redoubt/internal/storage/logread"
 	"github.com/redoubtdb/redoubt/node/command"
-	"github.com/redoubtdb/redoubt/node/internal/engine"
+	"github.com/redoubtdb/redoubt/node/internal/moves"
 	"github.com/redoubtdb/redoubt/wal"
 )
 
@@ -19,7 +19,7 @@ import (
 type follower struct {
 	*job
 	ctx context.Context
-	in  engine.Incoming
+	in  moves.Incoming
 	// The batch has the effects of the entries after applied, up to and including read.
 	applied, read migration.Position
 	source        migration.Phase // of the move as of read
@@ -48,7 +48,7 @@ func (f *follower) entry(e *wal.Entry, _ logread.Place) error {
 			}
 		}
 		if n := len(f.in.Effects) - before; n > 0 || mark != 0 {
-			f.in.Units, f.marked = append(f.in.Units, engine.SourceUnit{Effects: n, Mark: mark}), f.marked || mark != 0
+			f.in.Units, f.marked = append(f.in.Units, moves.SourceUnit{Effects: n, Mark: mark}), f.marked || mark != 0
 		}
 		return nil
 	})
@@ -57,7 +57,7 @@ func (f *follower) entry(e *wal.Entry, _ logread.Place) error {
 	case err != nil:
 		return err
 	case f.source != migration.Copying && f.source != migration.Fenced:
-		return engine.ErrMoveOver // the driver has seen the decision, too
+		return moves.ErrMoveOver // the driver has seen the decision, too
 	case failed != nil:
 		return failed
 	case f.phase == migration.Ready:
@@ -149,6 +149,6 @@ func (f *follower) flush(reached bool) error {
 	if f.marked {
 		f.d.marked.send()
 	}
-	f.in, f.applied, f.marked = engine.Incoming{}, f.read, false
+	f.in, f.applied, f.marked = moves.Incoming{}, f.read, false
 	return nil
 }

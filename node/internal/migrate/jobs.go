@@ -8,6 +8,7 @@ import (
 	"github.com/redoubtdb/redoubt/internal/base/backoff"
 	"github.com/redoubtdb/redoubt/internal/slot/migration"
 	"github.com/redoubtdb/redoubt/node/internal/engine"
+	"github.com/redoubtdb/redoubt/node/internal/moves"
 )
 
 // task is the work on keys that a move needs in its phase.
@@ -119,7 +120,7 @@ func (j *job) run(ctx context.Context, t task) {
 	wait := backoff.Backoff{Most: 2 * time.Second}
 	for failures := 0; ; {
 		err := work(ctx)
-		if err == nil || ctx.Err() != nil || errors.Is(err, engine.ErrMoveOver) || errors.Is(err, engine.ErrLost) {
+		if err == nil || ctx.Err() != nil || errors.Is(err, moves.ErrMoveOver) || errors.Is(err, engine.ErrLost) {
 			return
 		}
 		if !j.d.Outage() {
@@ -141,7 +142,7 @@ func (j *job) run(ctx context.Context, t task) {
 
 // drop gives up the move, and reports whether the target still could.
 func (j *job) drop(ctx context.Context, f migration.Failure) bool {
-	_, err := j.d.Engine.Receive(ctx, j.move, &engine.Incoming{
+	_, err := j.d.Engine.Moves.Receive(ctx, j.move, &moves.Incoming{
 		Then: func(st *migration.State, _ migration.Keys) *migration.State { return st.Drop(j.move, f) },
 	})
 	return err == nil
@@ -149,7 +150,7 @@ func (j *job) drop(ctx context.Context, f migration.Failure) bool {
 
 // receive continues a move at its target from the phase that it is in.
 func (j *job) receive(ctx context.Context) error {
-	st, _, _ := j.d.Engine.Ownership()
+	st, _, _ := j.d.Engine.Moves.Ownership()
 	m := st.Find(j.move)
 	if m == nil || !m.Undecided() {
 		return nil
@@ -175,8 +176,8 @@ func (j *job) receive(ctx context.Context) error {
 
 // deleteKeys deletes the shard's keys of the move's slots, in bounded steps.
 func (j *job) deleteKeys(ctx context.Context) error {
-	for p := (engine.Purge{}); !p.Done; {
-		err := j.write(ctx, j.batchSize, func() (uint64, error) { return j.d.Engine.DeleteHidden(ctx, j.move, &p, j.batchSize) })
+	for p := (moves.Purge{}); !p.Done; {
+		err := j.write(ctx, j.batchSize, func() (uint64, error) { return j.d.Engine.Moves.DeleteHidden(ctx, j.move, &p, j.batchSize) })
 		if err == nil && !p.Done {
 			err = j.yieldHead(ctx)
 		}

@@ -10,6 +10,7 @@ import (
 	"github.com/redoubtdb/redoubt/internal/base/backoff"
 	"github.com/redoubtdb/redoubt/internal/slot/migration"
 	"github.com/redoubtdb/redoubt/node/internal/engine"
+	"github.com/redoubtdb/redoubt/node/internal/moves"
 )
 
 const (
@@ -47,7 +48,7 @@ type flight struct {
 // write logs a unit of size bytes as soon as the log has room, and then waits until the window has room for another.
 func (j *job) write(ctx context.Context, size int64, unit func() (seq uint64, err error)) error {
 	seq, err := unit()
-	for ; errors.As(err, new(engine.NoRoomError)); seq, err = unit() {
+	for ; errors.As(err, new(moves.NoRoomError)); seq, err = unit() {
 		j.waitsFor(err.Error())
 		if err := backoff.Sleep(ctx, roomPoll); err != nil {
 			return err
@@ -78,8 +79,8 @@ func (j *job) write(ctx context.Context, size int64, unit func() (seq uint64, er
 }
 
 // send applies a unit at the target.
-func (j *job) send(ctx context.Context, in *engine.Incoming) error {
-	return j.write(ctx, in.Size, func() (uint64, error) { return j.d.Engine.Receive(ctx, j.move, in) })
+func (j *job) send(ctx context.Context, in *moves.Incoming) error {
+	return j.write(ctx, in.Size, func() (uint64, error) { return j.d.Engine.Moves.Receive(ctx, j.move, in) })
 }
 
 // yieldHead waits while clients need the rest of the log head, as during an outage of object storage.

@@ -10,7 +10,7 @@ import (
 	"github.com/redoubtdb/redoubt/internal/slot"
 	"github.com/redoubtdb/redoubt/internal/slot/migration"
 	"github.com/redoubtdb/redoubt/node/command"
-	"github.com/redoubtdb/redoubt/node/internal/engine"
+	"github.com/redoubtdb/redoubt/node/internal/moves"
 	"github.com/redoubtdb/redoubt/node/keyspace"
 	"github.com/redoubtdb/redoubt/wal"
 )
@@ -88,7 +88,7 @@ func changesShared(args [][]byte) bool {
 // share logs what the target needs of the source's state, in batches. phase is Copying, Following or Fenced.
 func (j *job) share(ctx context.Context, phase migration.Phase) error {
 	var b sharedBatch
-	in := &engine.Incoming{Shared: func(target *keyspace.Keyspace, checkLibrary func(code string) error) (_ []wal.Effect, err error) {
+	in := &moves.Incoming{Shared: func(target *keyspace.Keyspace, checkLibrary func(code string) error) (_ []wal.Effect, err error) {
 		b = sharedBatch{source: j.shared.ks, target: target, room: j.batchSize}
 		if st := target.Ownership(); st.Owned().Empty() && !st.Has(migration.Ready) {
 			b.mirror()

@@ -9,6 +9,7 @@ import (
 	"github.com/redoubtdb/redoubt/internal/slot/migration"
 	"github.com/redoubtdb/redoubt/node/command"
 	"github.com/redoubtdb/redoubt/node/internal/engine"
+	"github.com/redoubtdb/redoubt/node/internal/moves"
 	"github.com/redoubtdb/redoubt/node/keyspace"
 	"github.com/redoubtdb/redoubt/node/resp"
 	"github.com/redoubtdb/redoubt/snapshot/rdb"
@@ -26,13 +27,13 @@ func (c *copier) copyKey(db *keyspace.DB, ref keyspace.Ref) {
 	if c.err != nil {
 		return
 	}
-	check := engine.KeyCheck{DB: db.Index()}
+	check := moves.KeyCheck{DB: db.Index()}
 	check.Digest, _ = db.KeyDigest(ref.Key())
 	if memory := ref.MemoryUsed(); memory <= c.batchSize {
 		c.in.Memory += memory
 		c.copyWhole(db.Index(), ref)
 	} else {
-		check.Length = engine.ValueLength(ref)
+		check.Length = moves.ValueLength(ref)
 		c.copyAndCompare(db.Index(), ref, check.Digest)
 	}
 	check.Key = c.keep(ref.Key())

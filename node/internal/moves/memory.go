@@ -1,4 +1,4 @@
-package engine
+package moves
 
 import (
 	"fmt"
@@ -12,9 +12,10 @@ import (
 // many units, and a move that is ready cannot be given up. So until those keys are deleted or acquired,
 // they cause no eviction and no OOM error.
 
-// noRoom returns why a shard with a limit cannot take more bytes, or "".
-func noRoom(ks *keyspace.Keyspace, shard int, limit, more int64) string {
-	if need := withoutData + ks.MemoryUsed() + more; limit != 0 && need > limit {
+// noRoom returns why the shard cannot take more bytes, or "".
+func (ex *Executor) noRoom(shard int, more int64) string {
+	ks, limit := ex.keyspace(), ex.env.MaxMemory.Load()
+	if need := ex.env.BaseMemory + ks.MemoryUsed() + more; limit != 0 && need > limit {
 		return fmt.Sprintf("shard %d has no room: it needs at least %d bytes, %d of them for search indexes, and its maxmemory is %d", shard, need, ks.IndexMemory(), limit)
 	}
 	return ""
@@ -26,12 +27,17 @@ type incomingMemory struct {
 	bytes int64
 }
 
-func (m *incomingMemory) get(ks *keyspace.Keyspace, indexes *search.Set) int64 {
+// IncomingMemory returns the bytes that the keys of incoming moves take in a primary's keyspace. The result is cached.
+func (ex *Executor) IncomingMemory(ks *keyspace.Keyspace) int64 {
+	m := &ex.term.incoming
 	if st := ks.Ownership(); !m.known && st != nil {
-		m.known, m.bytes = true, measureIncoming(st, ks, indexes)
+		m.known, m.bytes = true, measureIncoming(st, ks, ex.env.Indexes)
 	}
 	return m.bytes
 }
+
+// ResetIncomingMemory drops the cached result of IncomingMemory, after a unit that may have changed it.
+func (ex *Executor) ResetIncomingMemory() { ex.term.incoming = incomingMemory{} }
 
 func measureIncoming(st *migration.State, ks *keyspace.Keyspace, indexes *search.Set) int64 {
 	incoming := st.Incoming()
