@@ -1,15 +1,95 @@
 package engine
 
-// BulkWrite describes an unfinished import or live restore, during which slots cannot move. It returns "" if there
-// is none. The lock is not held.
+import (
+	"github.com/redoubtdb/redoubt/node/acl"
+	"github.com/redoubtdb/redoubt/node/command"
+	"github.com/redoubtdb/redoubt/node/internal/bulk"
+	"github.com/redoubtdb/redoubt/node/resp"
+)
+
+// The engine's side of package bulk.
+
+func newImporter(e *Engine) bulk.Importer {
+	return bulk.NewImporter(bulk.ImportEnv{
+		Table: e.table, KeysOf: e.Router.KeysOf, Importing: e.Importing, Mode: e.mode, RequirePrimary: e.requirePrimary,
+		TouchAllKeys: func() { e.everything = true },
+	})
+}
+
+func newRestorer(e *Engine, shard int) bulk.Restorer {
+	return bulk.NewRestorer(bulk.RestoreEnv{
+		Shard: shard, Table: e.table, Indexes: &e.indexes, MaxMemory: &e.Limits.Memory, MaxBulk: &e.Limits.Bulk,
+		Importing: e.Importing, RequirePrimary: e.requirePrimary,
+		Tail: func() (int64, uint64) { return e.term.epoch, e.term.executed },
+	})
+}
+
+func bulkRows() []*command.Command {
+	return []*command.Command{
+		bulk.ImportRow(func(x *command.Ctx) (*bulk.Importer, bulk.Client) {
+			return &Of(x).importer, bulkClient{SessionOf(x)}
+		}),
+		bulk.RestoreRow(func(x *command.Ctx) (*bulk.Restorer, bulk.Watcher) {
+			return &Of(x).restorer, bulkClient{SessionOf(x)}
+		}),
+	}
+}
+
+func (e *Engine) requirePrimary() error {
+	if e.term == nil {
+		return ErrReadOnly
+	}
+	return nil
+}
+
+// Importing tells whether an import is under way. If so, the reply to the current command waits until the
+// start of the import is committed. The lock is held.
+func (e *Engine) Importing() bool {
+	if e.ks.Import() == nil {
+		return false
+	}
+	if t := e.term; t != nil && e.last.floor > t.Committed() {
+		e.wait = max(e.wait, e.last.floor)
+	}
+	return true
+}
+
+// BulkWrite takes the lock and returns bulk.Unfinished.
 func (e *Engine) BulkWrite() string {
 	e.Lock()
 	defer e.lock.Unlock()
-	switch {
-	case e.ks.Import() != nil:
-		return "an import is running; complete or end it first"
-	case e.ks.Restore().Unfinished():
-		return "a live restore is unfinished; complete it with `redoubt restore --resume`, or end it with --cancel"
+	return bulk.Unfinished(e.ks)
+}
+
+// bulkClient implements bulk.Watcher.
+type bulkClient struct{ s *Session }
+
+func (c bulkClient) UserName() string   { return c.s.UserName() }
+func (c bulkClient) Unrestricted() bool { return c.s.user().Unrestricted() }
+
+func (c bulkClient) MayUseAllKeys(x *command.Ctx, access command.KeyFlags) bool {
+	return c.s.mayUseAllKeys(x, access)
+}
+
+func (c bulkClient) Permit(cmd *command.Command, args [][]byte) error { return c.s.permit(cmd, args) }
+
+func (c bulkClient) LogDeniedKeys(pattern string, args [][]byte) {
+	c.s.logDenial(acl.DeniedKey, pattern, c.s.UserName(), args)
+}
+
+func (c bulkClient) Call(db int, out *resp.Writer, cmd *command.Command, args [][]byte) {
+	s, own := c.s, c.s.db
+	s.db = db
+	defer func() { s.db = own }()
+	s.e.Call(s, out, cmd, args)
+}
+
+func (c bulkClient) Watch(db int, key []byte, now int64) { c.s.watch(db, key, now) }
+func (c bulkClient) Unwatch()                            { c.s.unwatch() }
+
+func (c bulkClient) Watched(db int, key []byte) *bulk.Watch {
+	if w := c.s.e.watched[watchKey{db, string(key)}][c.s]; w != nil {
+		return &w.Watch
 	}
-	return ""
+	return nil
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/redoubtdb/redoubt/internal/telemetry/insight"
 	"github.com/redoubtdb/redoubt/node/command"
 	"github.com/redoubtdb/redoubt/node/internal/acks"
+	"github.com/redoubtdb/redoubt/node/internal/bulk"
 	"github.com/redoubtdb/redoubt/node/internal/cluster"
 	"github.com/redoubtdb/redoubt/node/internal/fanout"
 	"github.com/redoubtdb/redoubt/node/internal/fresh"
@@ -83,6 +84,8 @@ type Engine struct {
 	frozen        frozen
 	evicting      evicting
 	scripts       scripts
+	importer      bulk.Importer
+	restorer      bulk.Restorer
 	indexes       search.Set
 	fanout        *fanout.Coordinator // nil: the node is not in cluster mode
 	ctx           command.Ctx
@@ -177,6 +180,7 @@ func New(cfg Config) *Engine {
 	e.initScripts()
 	e.Router = newRouter(e, cfg)
 	e.Moves = newMoves(e, cfg.Shard)
+	e.importer, e.restorer = newImporter(e), newRestorer(e, cfg.Shard)
 	e.adopt(cfg.Keyspace, wal.Position{})
 	return e
 }

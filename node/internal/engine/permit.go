@@ -63,13 +63,12 @@ func (s *Session) permitQueued(q queued) error {
 }
 
 // MayReadAnyKey implements command.KeyGuard.
-func (s *Session) MayReadAnyKey(x *command.Ctx) bool {
+func (s *Session) MayReadAnyKey(x *command.Ctx) bool { return s.mayUseAllKeys(x, command.KeyAccess) }
+
+// mayUseAllKeys reports whether the user has some kinds of access to every key in the running command.
+func (s *Session) mayUseAllKeys(x *command.Ctx, access command.KeyFlags) bool {
 	u := s.user()
-	if u.Unrestricted() {
-		return true
-	}
-	r := s.e.Users.Request(x.Cmd, x.Args)
-	return u.CheckAnyKey(r, command.KeyAccess)
+	return u.Unrestricted() || u.CheckAnyKey(s.e.Users.Request(x.Cmd, x.Args), access)
 }
 
 // logDenial keeps a denial of the command that args are.

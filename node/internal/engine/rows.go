@@ -13,7 +13,7 @@ func Rows() []*command.Command {
 	var all []*command.Command
 	for _, rows := range [][]*command.Command{
 		connectionRows(), transactionRows(), clientRows(), users.Rows(), stats.Rows(func(x *command.Ctx) *stats.Stats { return &Of(x).stats }),
-		moduleRows(), monitorRows(), pubSubRows(), scriptRows(), functionRows(), importRows(), restoreRows(),
+		moduleRows(), monitorRows(), pubSubRows(), scriptRows(), functionRows(), bulkRows(),
 	} {
 		all = append(all, rows...)
 	}

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/redoubtdb/redoubt/node/command"
+	"github.com/redoubtdb/redoubt/node/internal/bulk"
 	"github.com/redoubtdb/redoubt/node/internal/routing"
 	"github.com/redoubtdb/redoubt/node/internal/users"
 	"github.com/redoubtdb/redoubt/node/resp"
@@ -248,7 +249,7 @@ func (e *Engine) admit(s *Session, cmd *command.Command, args [][]byte) error {
 			return nil
 		}
 		if e.Importing() && !isAbout(cmd, "import") {
-			return errImporting
+			return bulk.ErrImporting
 		}
 		if s.queues(cmd) { // in EXEC, the rest of the transaction would be committed without it
 			if err := cmd.CheckLevel(args, e.Level()); err != nil {
@@ -294,7 +295,7 @@ func (e *Engine) outOfMemory(s *Session, cmd *command.Command, flags command.Fla
 
 // refuse answers an error and, inside MULTI, spoils the transaction.
 func (e *Engine) refuse(s *Session, out *resp.Writer, cmd *command.Command, err error) {
-	s.fenceImport()
+	e.importer.Fence(bulkClient{s})
 	before := len(out.B)
 	defer func() { e.stats.Reject(cmd, out.B[before:]) }()
 	err, redirected := s.redirect(err)

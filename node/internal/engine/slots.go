@@ -32,7 +32,7 @@ func (e *Engine) slotsLost(lost *slot.Set) {
 			continue
 		}
 		for s, w := range sessions {
-			s.watchBroken, w.inDoubt = true, true
+			s.watchBroken, w.InDoubt = true, true
 		}
 	}
 	for _, channel := range e.listeners.Matching(pubsub.Shard, nil) {

@@ -33,11 +33,10 @@ type Term interface {
 type term struct {
 	Term
 	epoch      int64
-	generation uint64   // of Commits
-	executed   uint64   // seq of the last unit
-	leaving    bool     // a planned hand-over stopped writes
-	tainted    bool     // something was executed that the log did not take
-	importer   *Session // see import.go; nil: nobody
+	generation uint64 // of Commits
+	executed   uint64 // seq of the last unit
+	leaving    bool   // a planned hand-over stopped writes
+	tainted    bool   // something was executed that the log did not take
 }
 
 // Lead makes the engine execute writes for a term that begins at the position of its data. The
@@ -90,6 +89,7 @@ func (e *Engine) StepDown(tail wal.Position, left time.Duration) (clean bool) {
 	clean = !e.Uncommitted(tail) || broken.Is(broken.KeptDirty)
 	e.term = nil
 	e.Router.EndTerm()
+	e.importer.EndTerm()
 	e.becomeReplica()
 	e.applied, e.logTime = tail, e.written
 	e.publish()

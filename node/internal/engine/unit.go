@@ -2,6 +2,7 @@ package engine
 
 import (
 	"github.com/redoubtdb/redoubt/node/command"
+	"github.com/redoubtdb/redoubt/node/internal/bulk"
 	"github.com/redoubtdb/redoubt/wal"
 )
 
@@ -115,7 +116,7 @@ func (e *Engine) checkUndeclaredWrite(size int64) error {
 	case e.frozen.by.Load() != nil:
 		return errFrozen
 	case e.Importing():
-		return errImporting
+		return bulk.ErrImporting
 	}
 	return e.checkWrite(size)
 }

@@ -2,6 +2,7 @@ package engine
 
 import (
 	"github.com/redoubtdb/redoubt/node/command"
+	"github.com/redoubtdb/redoubt/node/internal/bulk"
 	"github.com/redoubtdb/redoubt/node/keyspace"
 )
 
@@ -18,25 +19,14 @@ type watched struct {
 	expired bool // it was past its expiry already: for a client there was none
 	due     int  // so were as many of its fields
 
-	// For live restores, which decide key by key.
-	writes  int  // changes since then, other than by expiry
-	inDoubt bool // its whole database may have changed
-	staging bool // it holds the first pieces of a value
+	bulk.Watch // for live restores
 }
-
-// exact reports whether the key is watched and writes is its true count. w may be nil.
-func (w *watched) exact() bool { return w != nil && !w.inDoubt }
 
 // observe notes the key's present state.
 func (w *watched) observe(e *Engine, now int64) {
 	db, key := w.key.db, []byte(w.key.key)
 	is := e.keyState(db, key, now)
 	w.existed, w.expired, w.due = is.exists, is.expired, e.dueFields(db, key, now)
-}
-
-// watchOf is nil if the client does not watch the key.
-func (s *Session) watchOf(db int, key []byte) *watched {
-	return s.e.watched[watchKey{db, string(key)}][s]
 }
 
 // watchTable knows who watches a key.
@@ -50,7 +40,7 @@ type keyState struct{ exists, expired bool }
 // what now tells.
 func (t watchTable) touch(db int, key []byte, now func(key []byte) keyState) {
 	for s, w := range t[watchKey{db, string(key)}] {
-		w.writes++
+		w.Writes++
 		if w.expired && !now(key).exists {
 			w.expired, w.existed = false, false
 			continue
@@ -62,7 +52,7 @@ func (t watchTable) touch(db int, key []byte, now func(key []byte) keyState) {
 // expired says that the last touch of the key was the expiry of it or of some fields.
 func (t watchTable) expired(db int, key []byte) {
 	for _, w := range t[watchKey{db, string(key)}] {
-		w.writes--
+		w.Writes--
 	}
 }
 
@@ -74,7 +64,7 @@ func (t watchTable) touchDB(db int, now func(key []byte) keyState) {
 			continue
 		}
 		for s, w := range sessions {
-			w.inDoubt = true
+			w.InDoubt = true
 			next := now([]byte(k.key))
 			if w.existed && !w.expired || next.exists && !next.expired {
 				s.watchBroken = true
@@ -88,7 +78,7 @@ func (t watchTable) touchDB(db int, now func(key []byte) keyState) {
 func (t watchTable) touchAll() {
 	for _, sessions := range t {
 		for s, w := range sessions {
-			s.watchBroken, w.inDoubt = true, true
+			s.watchBroken, w.InDoubt = true, true
 		}
 	}
 }

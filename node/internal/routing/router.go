@@ -65,9 +65,6 @@ func New(env Env) Router {
 	return r
 }
 
-// Shard returns the number of the node's shard.
-func (r *Router) Shard() int { return r.env.Shard }
-
 // Enabled reports whether the node is in cluster mode.
 func (r *Router) Enabled() bool { return r.env.Source != nil }
 

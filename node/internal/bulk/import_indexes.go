@@ -1,4 +1,4 @@
-package engine
+package bulk
 
 import (
 	"bytes"
@@ -44,11 +44,11 @@ func importCatalogs(ks *keyspace.Keyspace) map[string]string {
 // isCatalog reports whether a command of IMPORT APPLY is INDEXES <catalog>.
 func isCatalog(args [][]byte) bool { return len(args) == 2 && command.EqualFold(args[0], "INDEXES") }
 
-// importCatalog replaces the catalog of a source, or changes nothing. The user must be allowed to run FT.CREATE.
-func importCatalog(x *command.Ctx, source string, catalog []byte) error {
+// replaceCatalog replaces the catalog of a source, or changes nothing. The user must be allowed to run FT.CREATE.
+func (im *Importer) replaceCatalog(x *command.Ctx, c Client, source string, catalog []byte) error {
 	args := [][]byte{[]byte("FT.CREATE"), nil}
-	create := Of(x).table.Find(args[0])
-	if err := SessionOf(x).permit(create, args); err != nil {
+	create := im.env.Table.Find(args[0])
+	if err := c.Permit(create, args); err != nil {
 		return err
 	}
 	if err := create.CheckLevel(args, x.Level); err != nil {

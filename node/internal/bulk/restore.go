@@ -1,25 +1,48 @@
-package engine
+package bulk
 
 import (
 	"bytes"
 	"encoding/json"
 	"fmt"
+	"sync/atomic"
 
 	"github.com/redoubtdb/redoubt/internal/slot"
 	"github.com/redoubtdb/redoubt/internal/storage/level"
 	"github.com/redoubtdb/redoubt/node/command"
+	"github.com/redoubtdb/redoubt/node/internal/search"
 	"github.com/redoubtdb/redoubt/node/keyspace"
 	"github.com/redoubtdb/redoubt/node/resp"
 )
 
-// Live restores. A client (internal/app/restore) has a plan of numbered steps, one per key, and other clients
-// keep writing. For each batch of steps it sends WATCH, reads the log up to the entry in the reply, and sends
+// A Restorer serves LIVERESTORE. A client (internal/app/restore) has a plan of numbered steps, one per key,
+// and other clients keep writing.
+//
+// For each batch of steps it sends WATCH, reads the log up to the entry in the reply, and sends
 // APPLY, with SKIP for the keys that the log shows were written since the plan. The primary skips those that
 // were written since WATCH. APPLY names its first step, which must be the next one, and logs the progress in
 // the unit of its keys. So no step runs twice, whichever connections and primaries are involved.
 //
 // In a sharded cluster each shard has steps of its own, and the client names the shard in STATUS and BEGIN. A restore
-// and a move exclude each other: restoreBegin and moveRefusal decide that under the same lock.
+// and a move exclude each other: BEGIN and package moves decide that under the same lock.
+type Restorer struct{ env RestoreEnv }
+
+// RestoreEnv is what a Restorer needs from the engine.
+type RestoreEnv struct {
+	Shard     int // the number of the node's shard
+	Table     *command.Table
+	Indexes   *search.Set
+	MaxMemory *atomic.Int64 // maxmemory; 0: no limit
+	MaxBulk   *atomic.Int64 // proto-max-bulk-len
+
+	// RequirePrimary and Importing are as in ImportEnv.
+	RequirePrimary func() error
+	Importing      func() bool
+	// Tail returns a primary's epoch and its last executed entry.
+	Tail func() (epoch int64, seq uint64)
+}
+
+// NewRestorer returns the restorer of a shard.
+func NewRestorer(env RestoreEnv) Restorer { return Restorer{env} }
 
 const (
 	errNoRestore      command.Error = "NORESTORE this restore is not in progress"
@@ -35,19 +58,30 @@ const (
 	maxRestorePlan = 1 << 20
 )
 
-func restoreRows() []*command.Command {
+type restoreHandler func(*Restorer, *command.Ctx, Watcher) error
+
+// RestoreRow returns the command LIVERESTORE. bind returns the restorer and the client of a running command.
+func RestoreRow(bind func(*command.Ctx) (*Restorer, Watcher)) *command.Command {
+	handler := func(run restoreHandler) func(*command.Ctx) {
+		return func(x *command.Ctx) {
+			rs, c := bind(x)
+			if err := rs.serve(x, c, run); err != nil {
+				x.Out.Error(err.Error())
+			}
+		}
+	}
 	const admin = command.NoScript | command.NoMulti | command.Admin
 	// Not DenyOOM: that evicts to make room.
 	const change = admin | command.Write
 	const data = change | command.SkipSlowlog
 	row := &command.Command{Name: "liverestore", Summary: "Commands with which redoubt restore writes keys back", Group: "server", Since: "7.2.0", Arity: -2, Sub: []*command.Command{
-		{Name: "status", Summary: "Returns the primary's position and the last restore", Arity: -2, Flags: admin, Handler: restoring(restoreStatus)},
-		{Name: "begin", Summary: "Begins a restore", Arity: -5, Flags: change, Handler: restoring(restoreBegin), Secret: command.SecretAfter(3)},
-		{Name: "watch", Summary: "Watches the keys of a restore's next steps", Arity: -2, Flags: data, Handler: restoring(restoreWatch), Secret: command.SecretAfter(1)},
-		{Name: "stage", Summary: "Adds to a value that is too large for one request", Arity: -7, Flags: data, Handler: restoring(restoreStage), Secret: command.SecretAfter(2)},
+		{Name: "status", Summary: "Returns the primary's position and the last restore", Arity: -2, Flags: admin, Handler: handler((*Restorer).status)},
+		{Name: "begin", Summary: "Begins a restore", Arity: -5, Flags: change, Handler: handler((*Restorer).begin), Secret: command.SecretAfter(3)},
+		{Name: "watch", Summary: "Watches the keys of a restore's next steps", Arity: -2, Flags: data, Handler: handler((*Restorer).watch), Secret: command.SecretAfter(1)},
+		{Name: "stage", Summary: "Adds to a value that is too large for one request", Arity: -7, Flags: data, Handler: handler((*Restorer).stage), Secret: command.SecretAfter(2)},
 		{Name: "apply", Summary: "Runs a restore's next steps and stores its progress", Arity: -(stepsFrom + stepWords), Flags: data,
-			Handler: restoring(restoreApply), Prepare: prepareSteps, Secret: command.SecretAfter(3)},
-		{Name: "cancel", Summary: "Ends an unfinished restore", Arity: 3, Flags: change, Handler: restoring(restoreCancel)},
+			Handler: handler((*Restorer).apply), Prepare: prepareSteps, Secret: command.SecretAfter(3)},
+		{Name: "cancel", Summary: "Ends an unfinished restore", Arity: 3, Flags: change, Handler: handler((*Restorer).cancel)},
 	}}
 	for _, sub := range row.Sub {
 		sub.Keyspace = true
@@ -57,7 +91,7 @@ func restoreRows() []*command.Command {
 	for _, sub := range row.Sub {
 		sub.Since = row.Since
 	}
-	return []*command.Command{row}
+	return row
 }
 
 var restoreHelp = []string{
@@ -76,26 +110,20 @@ var restoreHelp = []string{
 	"    End the restore. The keys that it has written stay.",
 }
 
-// restoring makes the handler of a subcommand, which replies unless it returns an error.
-func restoring(run func(x *command.Ctx) error) func(*command.Ctx) {
-	return func(x *command.Ctx) {
-		var err error
-		switch e := Of(x); {
-		case e.term == nil:
-			err = ErrReadOnly
-		case !x.Writes(level.Restores):
-			x.NeedsLevel(level.Restores)
-		default:
-			err = run(x)
-		}
-		if err != nil {
-			x.Out.Error(err.Error())
-		}
+// serve runs a subcommand, which replies unless it returns an error.
+func (rs *Restorer) serve(x *command.Ctx, c Watcher, run restoreHandler) error {
+	if err := rs.env.RequirePrimary(); err != nil {
+		return err
 	}
+	if !x.Writes(level.Restores) {
+		x.NeedsLevel(level.Restores)
+		return nil
+	}
+	return run(rs, x, c)
 }
 
 // namesShard reports whether a request ends with SHARD and this shard's number, from an argument on.
-func namesShard(x *command.Ctx, from int) (bool, error) {
+func (rs *Restorer) namesShard(x *command.Ctx, from int) (bool, error) {
 	rest := x.Args[from:]
 	if len(rest) == 0 {
 		return false, nil
@@ -104,21 +132,21 @@ func namesShard(x *command.Ctx, from int) (bool, error) {
 	if !ok || len(rest) != 2 || !command.EqualFold(rest[0], "SHARD") {
 		return false, command.ErrSyntax
 	}
-	if own := Of(x).Router.Shard(); n != int64(own) {
+	if own := rs.env.Shard; n != int64(own) {
 		return false, fmt.Errorf("ERR this node belongs to shard %d, not to shard %d", own, n)
 	}
 	return true, nil
 }
 
-func restoreStatus(x *command.Ctx) error {
-	e, st := Of(x), x.KS.Ownership()
-	switch named, err := namesShard(x, 2); {
+func (rs *Restorer) status(x *command.Ctx, _ Watcher) error {
+	st := x.KS.Ownership()
+	switch named, err := rs.namesShard(x, 2); {
 	case err != nil:
 		return err
 	case !named && st != nil && st.Owned() != slot.All():
 		return errRestoreSharded
-	case e.Importing():
-		return errImporting
+	case rs.env.Importing():
+		return ErrImporting
 	case st.Undecided():
 		x.Out.Map(6)
 		x.Out.BulkString("moving")
@@ -126,10 +154,11 @@ func restoreStatus(x *command.Ctx) error {
 	default:
 		x.Out.Map(5)
 	}
+	epoch, seq := rs.env.Tail()
 	for _, field := range []struct {
 		name  string
 		value int64
-	}{{"seq", int64(e.term.executed)}, {"epoch", e.term.epoch}, {"time", x.Now}, {"max-bulk", e.Limits.Bulk.Load()}} {
+	}{{"seq", int64(seq)}, {"epoch", epoch}, {"time", x.Now}, {"max-bulk", rs.env.MaxBulk.Load()}} {
 		x.Out.BulkString(field.name)
 		x.Out.Int(field.value)
 	}
@@ -139,10 +168,10 @@ func restoreStatus(x *command.Ctx) error {
 	return nil
 }
 
-func restoreBegin(x *command.Ctx) error {
+func (rs *Restorer) begin(x *command.Ctx, c Watcher) error {
 	id, plan := x.Args[2], x.Args[4]
 	steps, ok := resp.ParseInt(x.Args[3])
-	named, err := namesShard(x, 5)
+	named, err := rs.namesShard(x, 5)
 	switch last, st := x.KS.Restore(), x.KS.Ownership(); {
 	case err != nil:
 		return err
@@ -158,7 +187,7 @@ func restoreBegin(x *command.Ctx) error {
 	case st != nil && (st.Undecided() || st.Owned().Empty()):
 		return errRestoreMoved
 	default:
-		x.BeginRestore(&keyspace.Restore{ID: string(id), User: SessionOf(x).restoreUser(), Plan: bytes.Clone(plan), Steps: int(steps)})
+		x.BeginRestore(&keyspace.Restore{ID: string(id), User: restoreUser(c), Plan: bytes.Clone(plan), Steps: int(steps)})
 	}
 	x.Out.OK()
 	return nil
@@ -170,37 +199,37 @@ func validRestoreID(id []byte) bool {
 }
 
 // restoreUser is the client's user name as JSON preserves it.
-func (s *Session) restoreUser() string { return string([]rune(s.UserName())) }
+func restoreUser(c Client) string { return string([]rune(c.UserName())) }
 
 // ownRestore returns the unfinished restore that the request names, if the client may work on it: its user
 // began it, or may write all keys.
-func ownRestore(x *command.Ctx) (*keyspace.Restore, error) {
-	r, s := x.KS.Restore(), SessionOf(x)
+func ownRestore(x *command.Ctx, c Client) (*keyspace.Restore, error) {
+	r := x.KS.Restore()
 	if !r.Unfinished() || r.ID != string(x.Args[2]) {
 		return nil, errNoRestore
 	}
-	if u := s.user(); r.User != s.restoreUser() && !u.Unrestricted() && !u.CheckAnyKey(s.e.Users.Request(x.Cmd, x.Args), command.KeyUpdate) {
-		return nil, command.Error("NOPERM User " + u.Name() + " needs write access to all keys (~*) to work on the restore of another user")
+	if r.User != restoreUser(c) && !c.MayUseAllKeys(x, command.KeyUpdate) {
+		return nil, command.Error("NOPERM User " + c.UserName() + " needs write access to all keys (~*) to work on the restore of another user")
 	}
 	return r, nil
 }
 
-func restoreWatch(x *command.Ctx) error {
-	s := SessionOf(x)
+func (rs *Restorer) watch(x *command.Ctx, c Watcher) error {
 	if len(x.Args)%2 != 0 {
 		return command.ErrSyntax
 	}
-	s.unwatch()
+	c.Unwatch()
 	for i := 2; i < len(x.Args); i += 2 {
 		db, err := restoreDB(x, x.Args[i])
 		if err != nil {
 			return err
 		}
-		s.watch(db, x.Args[i+1], x.Now)
+		c.Watch(db, x.Args[i+1], x.Now)
 	}
+	epoch, seq := rs.env.Tail()
 	x.Out.Array(2)
-	x.Out.Int(int64(s.e.term.executed))
-	x.Out.Int(s.e.term.epoch)
+	x.Out.Int(int64(seq))
+	x.Out.Int(epoch)
 	return nil
 }
 
@@ -212,8 +241,8 @@ func restoreDB(x *command.Ctx, word []byte) (int, error) {
 	return int(n), nil
 }
 
-func restoreCancel(x *command.Ctx) error {
-	r, err := ownRestore(x)
+func (rs *Restorer) cancel(x *command.Ctx, c Watcher) error {
+	r, err := ownRestore(x, c)
 	if err != nil {
 		return err
 	}

@@ -1,4 +1,4 @@
-package engine
+package bulk
 
 import (
 	"fmt"
@@ -10,7 +10,7 @@ import (
 )
 
 // In a sharded cluster the importer routes the keys, and names the slots that it expects each shard to own. An import
-// begins only on a shard that has no move, and an importing shard begins no move (moveRefusal). Both are decided under
+// begins only on a shard that has no move, and an importing shard begins no move (package moves). Both are decided under
 // the engine's lock, so the shard's slots are fixed until the import ends.
 
 const (
@@ -44,11 +44,12 @@ func parseImportOptions(x *command.Ctx, modes ...string) (o importOptions, err e
 	return o, nil
 }
 
-// checkImportSlots requires that this is the primary of the shard that owns exactly the expected slots.
-func (e *Engine) checkImportSlots(o importOptions) error {
-	switch st := e.ks.Ownership(); {
-	case e.term == nil:
-		return ErrReadOnly
+// checkSlots requires that this is the primary of the shard that owns exactly the expected slots.
+func (im *Importer) checkSlots(x *command.Ctx, o importOptions) error {
+	if err := im.env.RequirePrimary(); err != nil {
+		return err
+	}
+	switch st := x.KS.Ownership(); {
 	case st == nil && o.slots != slot.All():
 		return errImportUnready
 	case st == nil || st.Owned() == o.slots:
@@ -59,16 +60,16 @@ func (e *Engine) checkImportSlots(o importOptions) error {
 	return errImportMoving
 }
 
-// checkImportedKeys refuses keys of other shards, which no client could reach here.
-func (e *Engine) checkImportedKeys(cmd *command.Command, args [][]byte) error {
-	st := e.ks.Ownership()
+// checkKeys refuses keys of other shards, which no client could reach here.
+func (im *Importer) checkKeys(x *command.Ctx, cmd *command.Command, args [][]byte) error {
+	st := x.KS.Ownership()
 	if st == nil {
 		return nil
 	}
 	if st.Comparing {
 		return errImportUnready
 	}
-	for _, k := range e.Router.KeysOf(cmd, args) {
+	for _, k := range im.env.KeysOf(cmd, args) {
 		if owner, known := st.Map().Owner(slot.Of(args[k.Index])); !known || owner != st.Shard() {
 			return fmt.Errorf("ERR key %.100q does not belong to shard %d", args[k.Index], st.Shard())
 		}
@@ -79,26 +80,26 @@ func (e *Engine) checkImportedKeys(cmd *command.Command, args [][]byte) error {
 // importReads are the commands of IMPORT READ.
 var importReads = []string{"dump", "pexpiretime", "lindex", "sort_ro"}
 
-// importRead reads a key as the source's next command would see it: an expired key exists until the source deletes it.
+// read reads a key as the source's next command would see it: an expired key exists until the source deletes it.
 // It is flagged as a write so that only a primary with a valid lease answers.
-func importRead(x *command.Ctx) error {
-	e, s, args := Of(x), SessionOf(x), x.Args[3:]
+func (im *Importer) read(x *command.Ctx, c Client) error {
+	args := x.Args[3:]
 	db, ok := resp.ParseInt(x.Args[2])
-	cmd, err := e.table.Lookup(args)
+	cmd, err := im.env.Table.Lookup(args)
 	switch {
-	case !e.Importing():
+	case !im.env.Importing():
 		return command.ErrNoImport
 	case !ok || db < 0 || db >= int64(x.KS.NumDBs()):
 		return command.ErrDBRange
 	case err != nil || !slices.Contains(importReads, cmd.FullName()):
 		return command.Error("ERR IMPORT READ takes DUMP, PEXPIRETIME, LINDEX or SORT_RO, with their arguments")
 	}
-	if err := s.permit(cmd, args); err != nil {
+	if err := c.Permit(cmd, args); err != nil {
 		return err
 	}
-	if err := e.checkImportedKeys(cmd, args); err != nil {
+	if err := im.checkKeys(x, cmd, args); err != nil {
 		return err
 	}
-	imported{int(db), cmd, args}.run(x, x.Out)
+	imported{int(db), cmd, args}.run(x, c, x.Out)
 	return nil
 }

@@ -1,4 +1,4 @@
-package engine
+package bulk
 
 import (
 	"bytes"
@@ -9,7 +9,6 @@ import (
 	"github.com/redoubtdb/redoubt/internal/base/large"
 	"github.com/redoubtdb/redoubt/internal/slot"
 	"github.com/redoubtdb/redoubt/internal/slot/migration"
-	"github.com/redoubtdb/redoubt/node/acl"
 	"github.com/redoubtdb/redoubt/node/command"
 	"github.com/redoubtdb/redoubt/node/keyspace"
 	"github.com/redoubtdb/redoubt/node/resp"
@@ -46,8 +45,8 @@ func prepareSteps(args [][]byte, cfg keyspace.Config) command.Prepared {
 }
 
 // readSteps validates all steps before any runs.
-func readSteps(x *command.Ctx, r *keyspace.Restore) (steps []step, err error) {
-	s, words := SessionOf(x), x.Args[stepsFrom:]
+func readSteps(x *command.Ctx, c Watcher, r *keyspace.Restore) (steps []step, err error) {
+	words := x.Args[stepsFrom:]
 	if first, ok := resp.ParseInt(x.Args[3]); !ok || len(words)%stepWords != 0 || len(words)/stepWords > r.Steps-int(first) {
 		return nil, command.ErrSyntax
 	} else if int(first) != r.Done() {
@@ -68,7 +67,7 @@ func readSteps(x *command.Ctx, r *keyspace.Restore) (steps []step, err error) {
 		switch {
 		case st.staged() && len(words) > stepWords:
 			return nil, command.Error("ERR a staged value needs a request of its own")
-		case st.action != "SKIP" && !s.watchOf(st.db, st.key).exact():
+		case st.action != "SKIP" && !c.Watched(st.db, st.key).exact():
 			return nil, errRestoreSync
 		}
 		if err := checkServed(x, st.key); err != nil && st.action != "SKIP" {
@@ -92,12 +91,12 @@ func checkServed(x *command.Ctx, key []byte) error {
 	return nil
 }
 
-func restoreApply(x *command.Ctx) error {
-	r, err := ownRestore(x)
+func (rs *Restorer) apply(x *command.Ctx, c Watcher) error {
+	r, err := ownRestore(x, c)
 	if err != nil {
 		return err
 	}
-	steps, err := readSteps(x, r)
+	steps, err := readSteps(x, c, r)
 	if err != nil {
 		return err
 	}
@@ -106,13 +105,13 @@ func restoreApply(x *command.Ctx) error {
 	for _, st := range steps {
 		var outcome keyspace.StepOutcome
 		x.DB = st.db
-		if outcome, err = runStep(x, r, st); err != nil {
+		if outcome, err = rs.runStep(x, c, r, st); err != nil {
 			break
 		}
 		outcomes = append(outcomes, outcome)
 		progress.Counts[outcome]++
 	}
-	SessionOf(x).unwatch()
+	c.Unwatch()
 	dropStaged(x, r)
 	if len(outcomes) == 0 {
 		return err
@@ -126,14 +125,13 @@ func restoreApply(x *command.Ctx) error {
 }
 
 // runStep decides about one key and writes it. After an error the key is unchanged.
-func runStep(x *command.Ctx, r *keyspace.Restore, st step) (keyspace.StepOutcome, error) {
-	s := SessionOf(x)
+func (rs *Restorer) runStep(x *command.Ctx, c Watcher, r *keyspace.Restore, st step) (keyspace.StepOutcome, error) {
 	switch {
 	case st.action == "SKIP":
 		return keyspace.StepSkipped, nil
-	case !s.mayRestore(st.key, st.stores()):
+	case !rs.mayRestore(c, st.key, st.stores()):
 		return keyspace.StepDenied, nil
-	case s.watchOf(st.db, st.key).writes > 0:
+	case c.Watched(st.db, st.key).Writes > 0:
 		return keyspace.StepSkipped, nil
 	}
 	old, exists := x.LookupWrite(st.key)
@@ -151,7 +149,7 @@ func runStep(x *command.Ctx, r *keyspace.Restore, st step) (keyspace.StepOutcome
 		outcome, freed = keyspace.StepOverwritten, old.MemoryUsed()
 	}
 	if st.staged() {
-		if !s.stagingIntact(st.db, r) {
+		if !stagingIntact(x.KS, c, st.db, r) {
 			return 0, errRestoreSync
 		}
 		if _, found := x.LookupWrite(stagingKey(x.KS, r)); !found { // all of its fields have expired
@@ -167,31 +165,31 @@ func runStep(x *command.Ctx, r *keyspace.Restore, st step) (keyspace.StepOutcome
 	if until := value.Ref().LivesUntil(); until != keyspace.NoExpire && until < x.Now {
 		return keyspace.StepExpired, nil
 	}
-	if !s.e.hasRoom(value.Ref().MemoryUsed() - freed) {
+	if !rs.hasRoom(x.KS, value.Ref().MemoryUsed()-freed) {
 		return 0, errRestoreOOM
 	}
 	x.StoreDump(value, st.expireAt)
-	s.e.indexes.Update() // so that the next step counts their memory
+	rs.env.Indexes.Update() // so that the next step counts their memory
 	return outcome, nil
 }
 
 // hasRoom reports whether the data may grow by so many bytes without causing an eviction.
-func (e *Engine) hasRoom(bytes int64) bool {
-	limit := e.Limits.Memory.Load()
-	return limit == 0 || bytes <= 0 || e.ks.MemoryUsed()-e.indexes.PendingMemory()+bytes+restoreHeadroom <= limit
+func (rs *Restorer) hasRoom(ks *keyspace.Keyspace, bytes int64) bool {
+	limit := rs.env.MaxMemory.Load()
+	return limit == 0 || bytes <= 0 || ks.MemoryUsed()-rs.env.Indexes.PendingMemory()+bytes+restoreHeadroom <= limit
 }
 
 // mayRestore applies the user's rules for RESTORE, or for DEL, to a key.
-func (s *Session) mayRestore(key []byte, stores bool) bool {
-	if s.user().Unrestricted() {
+func (rs *Restorer) mayRestore(c Client, key []byte, stores bool) bool {
+	if c.Unrestricted() {
 		return true
 	}
 	args := [][]byte{[]byte("DEL"), key}
 	if stores {
 		args = [][]byte{[]byte("RESTORE"), key, []byte("0"), nil}
 	}
-	cmd, err := s.e.table.Lookup(args)
-	return err == nil && s.check(cmd, args).Reason == acl.Allowed
+	cmd, err := rs.env.Table.Lookup(args)
+	return err == nil && c.Permit(cmd, args) == nil
 }
 
 // stagingKey has a numbered suffix where that is needed to put it in one of the shard's slots.
@@ -215,17 +213,17 @@ func dropStaged(x *command.Ctx, r *keyspace.Restore) {
 }
 
 // stagingIntact reports whether the staging key holds exactly what this client has put there.
-func (s *Session) stagingIntact(db int, r *keyspace.Restore) bool {
-	w := s.watchOf(db, stagingKey(s.e.ks, r))
-	return w.exact() && w.staging && w.writes == 0
+func stagingIntact(ks *keyspace.Keyspace, c Watcher, db int, r *keyspace.Restore) bool {
+	w := c.Watched(db, stagingKey(ks, r))
+	return w.exact() && w.staging && w.Writes == 0
 }
 
-func restoreStage(x *command.Ctx) error {
-	r, err := ownRestore(x)
+func (rs *Restorer) stage(x *command.Ctx, c Watcher) error {
+	r, err := ownRestore(x, c)
 	if err != nil {
 		return err
 	}
-	s, key, first := SessionOf(x), stagingKey(x.KS, r), command.EqualFold(x.Args[5], "FIRST")
+	key, first := stagingKey(x.KS, r), command.EqualFold(x.Args[5], "FIRST")
 	db, err := restoreDB(x, x.Args[3])
 	if err != nil {
 		return err
@@ -234,7 +232,7 @@ func restoreStage(x *command.Ctx) error {
 		return err
 	}
 	args := slices.Concat(x.Args[6:7], [][]byte{key}, x.Args[7:])
-	cmd, err := s.e.table.Lookup(args)
+	cmd, err := rs.env.Table.Lookup(args)
 	switch {
 	case err != nil:
 		return err
@@ -242,28 +240,26 @@ func restoreStage(x *command.Ctx) error {
 		return command.ErrSyntax
 	case !buildsOneKey(cmd):
 		return fmt.Errorf("ERR '%s' cannot build a staged value", cmd.FullName())
-	case !s.mayRestore(x.Args[4], true):
+	case !rs.mayRestore(c, x.Args[4], true):
 		return command.Error("DENIEDKEY this user may not restore the key")
-	case !first && !s.stagingIntact(db, r):
+	case !first && !stagingIntact(x.KS, c, db, r):
 		return errRestoreSync
 	case first:
 		dropStaged(x, r)
-		s.watch(db, key, x.Now)
+		c.Watch(db, key, x.Now)
 	}
-	w := s.watchOf(db, key)
+	w := c.Watched(db, key)
 	w.staging = false // until this piece is in
-	if !s.e.hasRoom(stagedGrowth(x, db, args)) {
+	if !rs.hasRoom(x.KS, stagedGrowth(x, db, args)) {
 		dropStaged(x, r)
 		return errRestoreOOM
 	}
-	own, out := s.db, resp.Writer{Later: true}
-	s.db = db
-	s.e.Call(s, &out, cmd, args)
-	s.db = own
+	out := resp.Writer{Later: true}
+	c.Call(db, &out, cmd, args)
 	if len(out.B) > 0 && out.B[0] == '-' {
 		return command.Error(bytes.TrimSpace(out.B[1:]))
 	}
-	w.staging, w.writes = true, 0
+	w.staging, w.Writes = true, 0
 	x.Out.OK()
 	return nil
 }

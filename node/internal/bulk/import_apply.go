@@ -1,8 +1,9 @@
-package engine
+package bulk
 
 import (
 	"bytes"
 	"fmt"
+	"strings"
 
 	"github.com/redoubtdb/redoubt/node/command"
 	"github.com/redoubtdb/redoubt/node/resp"
@@ -26,14 +27,14 @@ func importedData([][]byte) func(i int) bool {
 	return func(i int) bool { return i >= importedFrom }
 }
 
-func importApply(x *command.Ctx) error {
-	im, source, position := x.KS.Import(), x.Args[2], x.Args[3]
-	if im == nil || Of(x).term.importer != SessionOf(x) {
+func (im *Importer) apply(x *command.Ctx, c Client) error {
+	state, source, position := x.KS.Import(), x.Args[2], x.Args[3]
+	if state == nil || im.writer != c {
 		return errFenced
 	}
 	sources := 0 // counted only for a new one
-	if _, known := im[string(source)]; !known {
-		positions, _ := importState(im)
+	if _, known := state[string(source)]; !known {
+		positions, _ := importState(state)
 		sources = len(positions)
 	}
 	if bytes.HasPrefix(source, []byte(catalogPrefix)) {
@@ -42,14 +43,14 @@ func importApply(x *command.Ctx) error {
 	if max(len(source), len(position)) > maxImportWord || sources >= maxImportSources {
 		return fmt.Errorf("ERR an import has up to %d sources, whose names and positions have up to %d bytes", maxImportSources, maxImportWord)
 	}
-	commands, catalogs, err := readImported(x, x.Args[importedFrom:])
+	commands, catalogs, err := im.parse(x, c, x.Args[importedFrom:])
 	if err == nil && catalogs != nil { // no imported command depends on indexes, so only the last counts
-		err = importCatalog(x, string(source), catalogs[len(catalogs)-1])
+		err = im.replaceCatalog(x, c, string(source), catalogs[len(catalogs)-1])
 	}
 	if err != nil {
 		return err
 	}
-	if err = runImported(x, commands); err != nil {
+	if err = runImported(x, c, commands); err != nil {
 		position = nil // what ran cannot be taken back, and the source was never like this
 	} else {
 		x.Out.OK()
@@ -63,9 +64,9 @@ func setImportEntry(x *command.Ctx, name, value []byte) {
 	x.Effect(wordIMPORT, []byte("APPLY"), name, value)
 }
 
-// readImported judges commands, each of which follows the number of its words, before any of them runs.
-func readImported(x *command.Ctx, words [][]byte) (commands []imported, catalogs [][]byte, err error) {
-	s, db := SessionOf(x), 0
+// parse validates commands, each of which follows the number of its words, before any of them runs.
+func (im *Importer) parse(x *command.Ctx, c Client, words [][]byte) (commands []imported, catalogs [][]byte, err error) {
+	db := 0
 	for len(words) > 0 {
 		n, ok := resp.ParseInt(words[0])
 		if !ok || n < 1 || n >= int64(len(words)) {
@@ -80,17 +81,17 @@ func readImported(x *command.Ctx, words [][]byte) (commands []imported, catalogs
 		if why := command.Lacks(args); why != "" {
 			return nil, nil, fmt.Errorf("UNSUPPORTED %.100q: %s", args[:min(2, len(args))], why)
 		}
-		cmd, err := s.e.table.Lookup(args)
+		cmd, err := im.env.Table.Lookup(args)
 		if err != nil || !importable(cmd) {
 			return nil, nil, fmt.Errorf("UNSUPPORTED %.64q with %d arguments is not a write command that this version supports", args[0], len(args)-1)
 		}
-		if err := s.permit(cmd, args); err != nil {
+		if err := c.Permit(cmd, args); err != nil {
 			return nil, nil, err
 		}
 		if err := cmd.CheckLevel(args, x.Level); err != nil {
 			return nil, nil, err
 		}
-		if err := s.e.checkImportedKeys(cmd, args); err != nil {
+		if err := im.checkKeys(x, cmd, args); err != nil {
 			return nil, nil, err
 		}
 		if cmd.Name != "select" {
@@ -107,25 +108,24 @@ func readImported(x *command.Ctx, words [][]byte) (commands []imported, catalogs
 
 // importable tells whether servers send a command to their replicas to change data. PFCOUNT keeps its result in the key.
 func importable(cmd *command.Command) bool {
-	return cmd.Flags&command.Write != 0 && !isAbout(cmd, "import") && !isAbout(cmd, "liverestore") || cmd.Name == "pfcount" || cmd.Name == "select"
+	container, _, _ := strings.Cut(cmd.FullName(), "|")
+	return cmd.Flags&command.Write != 0 && container != "import" && container != "liverestore" || cmd.Name == "pfcount" || cmd.Name == "select"
 }
 
 // run runs the command inside the unit under way.
-func (c imported) run(x *command.Ctx, out *resp.Writer) {
-	s := SessionOf(x)
-	own := s.db
-	s.db, x.Foreign = c.db, true
-	defer func() { s.db, x.Foreign = own, false }()
-	s.e.Call(s, out, c.cmd, c.args)
+func (i imported) run(x *command.Ctx, c Client, out *resp.Writer) {
+	x.Foreign = true
+	defer func() { x.Foreign = false }()
+	c.Call(i.db, out, i.cmd, i.args)
 }
 
 // runImported runs commands inside the unit under way, up to the first that fails.
-func runImported(x *command.Ctx, commands []imported) error {
+func runImported(x *command.Ctx, c Client, commands []imported) error {
 	out := resp.Writer{Later: true} // and never filled: nobody reads the replies
-	for _, c := range commands {
-		c.run(x, &out)
+	for _, next := range commands {
+		next.run(x, c, &out)
 		if len(out.B) > 0 && out.B[0] == '-' {
-			return fmt.Errorf("DIVERGED %.100q in database %d gets %s", c.args[:min(2, len(c.args))], c.db, bytes.TrimSpace(out.B[1:]))
+			return fmt.Errorf("DIVERGED %.100q in database %d gets %s", next.args[:min(2, len(next.args))], next.db, bytes.TrimSpace(out.B[1:]))
 		}
 		out.Truncate(0)
 	}
