@@ -16,9 +16,9 @@ func (n *Node) startFanout() {
 		return
 	}
 	n.topology.fanout = fanout.New(fanout.Config{
-		Shard: n.engine, Cluster: &n.topology, Primary: n.primaryOf, Peers: n.fanoutPeers, Dial: n.dialFanout,
+		Shard: n.engine.SearchShard, Cluster: &n.topology, Primary: n.primaryOf, Peers: n.fanoutPeers, Dial: n.dialFanout,
 	})
-	n.engine.UseFanout(n.topology.fanout)
+	n.engine.Search.UseFanout(n.topology.fanout)
 }
 
 func (n *Node) fanoutPeers() (peers []fanout.Peer) {

@@ -10,27 +10,33 @@
 //	affinity, state, cursors   which node a client wants; moving it there
 //	lock, batch            who executes next; what runs under one hold of the lock
 //	run, permit, route     what may run, and what comes of it
-//	slots, hold, slotstats cluster mode: which slots are served, requests that wait, usage
+//	slots                  what clients lose when a slot leaves the shard
 //	call                   a command, perhaps inside of another
 //	prepare                what is done about large arguments before the lock is taken
-//	unit                   what is committed whole or not at all
+//	unit, internalunit     what is committed whole or not at all
 //	term, commits          the log, and replies that are held until their commit
 //	lastwrite              which commit a read waits for
 //	scripts, functions     Lua, inside the unit of its command
 //	scriptcache, scriptpins, shardstate   what every later primary must know
 //	multi, watch           transactions
-//	import, restore        live imports; restores into the running shard
 //	push, publish, relay   messages, and what else is sent unasked
 //	backlog                the first messages of a term, for subscribers that arrive late
 //	notify, tracking       keyspace notifications; client-side caching
 //	blocked, waits         clients that wait for a key, and who is served next
-//	indexes, search        search indexes, and searches that run without the lock
+//	indexes                when search indexes are brought up to date
 //	pause, freeze          what waits until data may change again
 //	login, secrets, audit  who gets in and how fast; what is recorded of clients, and what not
 //	expire, evict, monitor, view ...   by their names
 //
 // Users, statistics, and compiled scripts and libraries are kept by the packages users, stats and
 // scripting, under the engine's lock.
+//
+// These packages own their state and cannot import the engine. One file of the engine provides the env of each:
+//
+//	routing     route.go       served slots, redirects, held requests, CLUSTER
+//	moves       moves.go       changes of ownership, and the keys of moving slots
+//	bulk        bulkwrite.go   IMPORT and LIVERESTORE
+//	searchcmd   search.go      the FT commands
 //
 // # A command
 //
@@ -94,14 +100,5 @@
 // A session's port decides its protocol. A held request is admitted again when the role, the ownership or the
 // view changes. A batch also checks the lease before it runs, so that a request is held rather than cut off
 // once the lease has expired. A blocked client whose slot or primary leaves runs its command again with the
-// remaining timeout. A reply that depends on a change of ownership waits until that entry is committed.
-//
-// As a second guard after routing, the engine reads the effects of every unit while a fence stands, and adds
-// the abort to a unit that passes it (moves.go). A flush aborts a move in the same way, and waits at a target
-// that is ready. Units of a move begin with STATE.MIGRATE. They cause no notifications and wake no client.
-//
-// # Imports
-//
-// The log holds an import's effects as usual, not the source's commands. For held replies, the start and the
-// end of an import count as writes to every key.
+// remaining timeout.
 package engine

@@ -15,12 +15,12 @@ import (
 	"github.com/redoubtdb/redoubt/node/internal/acks"
 	"github.com/redoubtdb/redoubt/node/internal/bulk"
 	"github.com/redoubtdb/redoubt/node/internal/cluster"
-	"github.com/redoubtdb/redoubt/node/internal/fanout"
 	"github.com/redoubtdb/redoubt/node/internal/fresh"
 	"github.com/redoubtdb/redoubt/node/internal/moves"
 	"github.com/redoubtdb/redoubt/node/internal/pubsub"
 	"github.com/redoubtdb/redoubt/node/internal/routing"
 	"github.com/redoubtdb/redoubt/node/internal/search"
+	"github.com/redoubtdb/redoubt/node/internal/searchcmd"
 	"github.com/redoubtdb/redoubt/node/internal/stats"
 	"github.com/redoubtdb/redoubt/node/internal/users"
 	"github.com/redoubtdb/redoubt/node/keyspace"
@@ -56,8 +56,10 @@ type Engine struct {
 
 	LoginKey *LoginKey
 
-	Router routing.Router // which slots are served here
-	Moves  moves.Executor // of slots to and from this shard
+	Router      routing.Router      // which slots are served here
+	Moves       moves.Executor      // of slots to and from this shard
+	Search      *searchcmd.Commands // the FT commands of this node's clients
+	SearchShard *searchcmd.Shard    // this shard's part in the FT commands of any node
 
 	table   *command.Table
 	offered *command.Table // to clients: table without the commands that are disabled
@@ -87,7 +89,7 @@ type Engine struct {
 	importer      bulk.Importer
 	restorer      bulk.Restorer
 	indexes       search.Set
-	fanout        *fanout.Coordinator // nil: the node is not in cluster mode
+	builds        *searchcmd.Builds
 	ctx           command.Ctx
 	nested        []*command.Ctx // for commands inside of others, see Call
 	depth         int
@@ -176,11 +178,11 @@ func New(cfg Config) *Engine {
 	e.frozen.over.L = &e.lock
 	e.ctx.Listener = e
 	e.ctx.Stats = &e.stats.Keyspace
-	e.indexes.Host = indexBuilds{e}
 	e.initScripts()
 	e.Router = newRouter(e, cfg)
 	e.Moves = newMoves(e, cfg.Shard)
 	e.importer, e.restorer = newImporter(e), newRestorer(e, cfg.Shard)
+	e.initSearch()
 	e.adopt(cfg.Keyspace, wal.Position{})
 	return e
 }

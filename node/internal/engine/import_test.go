@@ -121,6 +121,13 @@ func TestImporterIsFenced(t *testing.T) {
 	expect(t, client(e), "IMPORT END FORCE", "+OK", "SET k v", "+OK")
 }
 
+func TestImporterIsFencedWhenItsNodeLeadsAgain(t *testing.T) {
+	e, log, c := importer(t)
+	log.StepDown()
+	enginetest.Lead(e)
+	expect(t, c, "IMPORT END", "-FENCED this connection is not the current importer; send IMPORT RESUME and continue from its reply")
+}
+
 // An importer lags: the source may have prolonged a key that has expired by this clock.
 func TestOnlyTheSourceChangesAnImport(t *testing.T) {
 	e, _, c := importer(t)

@@ -23,8 +23,8 @@ var errDataFrozen = errors.New("a snapshot is being read from memory")
 func (e *Engine) runInternalUnit(ctx context.Context, cause wal.Cause, fn func() error) (seq uint64, err error) {
 	for {
 		e.Lock()
-		switch t := e.term; {
-		case t == nil || t.leaving || t.tainted:
+		switch {
+		case !e.term.active():
 			err = ErrLost
 		case e.frozen.by.Load() != nil:
 			err = errDataFrozen

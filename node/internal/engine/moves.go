@@ -76,5 +76,5 @@ func (s moveStore) SharedApplied(joining bool) {
 }
 
 func (s moveStore) IndexesCopied(before []*keyspace.IndexDefinition) {
-	indexBuilds{s.e}.beginCopies(before)
+	s.e.builds.BeginCopies(&s.e.ctx, before)
 }

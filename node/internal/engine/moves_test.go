@@ -120,3 +120,19 @@ func TestFullLogRefusesKeysAndTakesDecisions(t *testing.T) {
 	}
 	wantPhase(t, e, log, migration.Ready, "")
 }
+
+// The driver of moves stops when Ownership returns no channel.
+func TestOwnershipReportsTheEndOfTheTerm(t *testing.T) {
+	e := engine.New(engine.Config{})
+	log := enginetest.Lead(e)
+	e.Lock()
+	e.BeginMoves(0, nil)
+	e.Unlock()
+	if _, _, changed := e.Moves.Ownership(); changed == nil {
+		t.Fatal("a primary has no channel")
+	}
+	log.StepDown()
+	if _, _, changed := e.Moves.Ownership(); changed != nil {
+		t.Error("a replica has a channel")
+	}
+}

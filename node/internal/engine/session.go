@@ -8,6 +8,7 @@ import (
 	"github.com/redoubtdb/redoubt/node/command"
 	"github.com/redoubtdb/redoubt/node/internal/fresh"
 	"github.com/redoubtdb/redoubt/node/internal/scripting"
+	"github.com/redoubtdb/redoubt/node/internal/searchcmd"
 	"github.com/redoubtdb/redoubt/node/internal/users"
 	"github.com/redoubtdb/redoubt/node/resp"
 )
@@ -79,24 +80,27 @@ type Session struct {
 
 	// blocked is set while the client waits for a key; waited until its own goroutine, which
 	// alone uses it, has seen to the end of that.
-	blocked, waited  *blockedClient
-	detached         *Subscriptions  // that must continue on the next primary
-	interrupted      *blockedClient  // a wait that must continue on another node
-	waitMemory       atomic.Int64    // what waiting takes
-	listenMemory     int64           // what listening takes
-	tracking         *tracked        // nil: CLIENT TRACKING is off
-	pins             *scripting.Pins // nil: it has used no script
-	cursors          *openCursors    // nil: it has none
-	ticket           *fresh.Ticket   // for what it has sent so far; nil: it has none
-	heldUntil        time.Duration   // as created: when the command that is next stops being held; 0: it is not held
-	shardWrite       shardWrite      // nil, unless the session runs one FT command for its coordinator
-	requeued         int32           // commands that were answered QUEUED on another node and are yet to be queued here
-	subscribed       atomic.Bool     // it listens to channels
-	monitors         bool            // MONITOR was sent
-	loud             bool            // the reply leaves whatever CLIENT REPLY says
-	postponed        bool            // the command that is next waits for the end of CLIENT PAUSE
-	slowed           bool            // the command that is next is a login that has waited
-	redirectTarget   bool            // another client has named it in CLIENT TRACKING REDIRECT
+	blocked, waited *blockedClient
+	detached        *Subscriptions  // that must continue on the next primary
+	interrupted     *blockedClient  // a wait that must continue on another node
+	waitMemory      atomic.Int64    // what waiting takes
+	listenMemory    int64           // what listening takes
+	tracking        *tracked        // nil: CLIENT TRACKING is off
+	pins            *scripting.Pins // nil: it has used no script
+	cursors         *openCursors    // nil: it has none
+	ticket          *fresh.Ticket   // for what it has sent so far; nil: it has none
+	heldUntil       time.Duration   // as created: when the command that is next stops being held; 0: it is not held
+
+	// shardWrite is nil, unless the session runs one FT command for its coordinator.
+	shardWrite searchcmd.Interceptor
+
+	requeued         int32       // commands that were answered QUEUED on another node and are yet to be queued here
+	subscribed       atomic.Bool // it listens to channels
+	monitors         bool        // MONITOR was sent
+	loud             bool        // the reply leaves whatever CLIENT REPLY says
+	postponed        bool        // the command that is next waits for the end of CLIENT PAUSE
+	slowed           bool        // the command that is next is a login that has waited
+	redirectTarget   bool        // another client has named it in CLIENT TRACKING REDIRECT
 	affinity         Affinity
 	followsRedirects bool // CLIENT CAPA redirect, which RESET keeps
 	aside            bool // its command runs without the lock, see Engine.Aside

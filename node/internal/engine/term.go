@@ -39,6 +39,9 @@ type term struct {
 	tainted    bool   // something was executed that the log did not take
 }
 
+// active reports whether the term accepts further units. t may be nil.
+func (t *term) active() bool { return t != nil && !t.leaving && !t.tainted }
+
 // Lead makes the engine execute writes for a term that begins at the position of its data. The
 // lock is held.
 func (e *Engine) Lead(t Term) {

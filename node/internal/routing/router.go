@@ -74,9 +74,6 @@ func (r *Router) Partial() bool { return r.partial }
 // Served returns the slots that the shard owns and has not fenced.
 func (r *Router) Served() slot.Set { return r.serves }
 
-// Serves reports whether a slot is one of Served.
-func (r *Router) Serves(at int) bool { return r.serves.Has(at) }
-
 // ViewChanged takes the lock and reads the current view from Env.Source.
 func (r *Router) ViewChanged() {
 	r.env.Lock.Lock()

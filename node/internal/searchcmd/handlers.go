@@ -1,4 +1,4 @@
-package engine
+package searchcmd
 
 import (
 	"fmt"
@@ -33,14 +33,19 @@ const (
 	maxIndexName   = 1024
 )
 
-// A searchHandler gets the arguments after the command's name. It writes its reply, or returns an error.
-type searchHandler func(x *command.Ctx, args []string) error
+// A handler gets the arguments after the command's name. It writes its reply, or returns an error.
+type handler func(ft *Commands, x *command.Ctx, c Client, args []string) error
 
-func searchRows() []*command.Command {
-	row := func(name string, arity int, flags command.Flags, h searchHandler, summary string) *command.Command {
+// Rows returns the FT commands. bind returns the node's Commands and the client of a running command.
+func Rows(bind func(*command.Ctx) (*Commands, Client)) []*command.Command {
+	row := func(name string, arity int, flags command.Flags, h handler, summary string) *command.Command {
 		c := &command.Command{
 			Name: name, Summary: summary, Group: "search", Since: "8.0.0", Arity: arity, Flags: flags,
-			Categories: command.CatSearch, Keyspace: true, Handler: h.handle,
+			Categories: command.CatSearch, Keyspace: true,
+			Handler: func(x *command.Ctx) {
+				ft, client := bind(x)
+				ft.serve(x, client, h)
+			},
 		}
 		if flags&command.Write != 0 {
 			c.Level = command.AtLevel(level.Indexes)
@@ -48,27 +53,28 @@ func searchRows() []*command.Command {
 		return c
 	}
 	const reads, writes, adds = command.ReadOnly, command.Write, command.Write | command.DenyOOM
-	drop := row("ft.dropindex", -2, writes, ftDropIndex, "Deletes a search index, and optionally its documents")
+	drop := row("ft.dropindex", -2, writes, (*Commands).dropIndex, "Deletes a search index, and optionally its documents")
 	drop.Categories |= command.CatDangerous
 	return []*command.Command{
-		row("ft.create", -2, adds, ftCreate, "Creates a search index"),
-		row("ft.alter", -5, adds, ftAlter, "Adds fields to a search index"),
+		row("ft.create", -2, adds, (*Commands).create, "Creates a search index"),
+		row("ft.alter", -5, adds, (*Commands).alter, "Adds fields to a search index"),
 		drop,
-		row("ft.aliasadd", 3, adds, ftAliasAdd, "Adds an alias to a search index"),
-		row("ft.aliasupdate", 3, adds, ftAliasUpdate, "Adds an alias to a search index, or moves it there"),
-		row("ft.aliasdel", 2, writes, ftAliasDel, "Removes an alias of a search index"),
-		row("ft._list", 1, reads, ftList, "Lists the search indexes"),
-		row("ft.info", 2, reads, ftInfo, "Describes a search index"),
-		row("ft.search", -3, reads, ftSearch, "Returns the documents that match a query"),
-		row("ft.aggregate", -3, reads, ftAggregate, "Groups, transforms and sorts the documents that match a query"),
+		row("ft.aliasadd", 3, adds, (*Commands).aliasAdd, "Adds an alias to a search index"),
+		row("ft.aliasupdate", 3, adds, (*Commands).aliasUpdate, "Adds an alias to a search index, or moves it there"),
+		row("ft.aliasdel", 2, writes, (*Commands).aliasDel, "Removes an alias of a search index"),
+		row("ft._list", 1, reads, (*Commands).list, "Lists the search indexes"),
+		row("ft.info", 2, reads, (*Commands).info, "Describes a search index"),
+		row("ft.search", -3, reads, (*Commands).search, "Returns the documents that match a query"),
+		row("ft.aggregate", -3, reads, (*Commands).aggregate, "Groups, transforms and sorts the documents that match a query"),
 		{Name: "ft.cursor", Summary: "Commands about the cursors of FT.AGGREGATE", Group: "search", Since: "8.0.0", Arity: -2, Categories: command.CatSearch, Sub: []*command.Command{
-			row("read", -4, reads, ftCursorRead, "Returns the next rows of a cursor"),
-			row("del", 4, reads, ftCursorDel, "Closes a cursor"),
+			row("read", -4, reads, (*Commands).cursorRead, "Returns the next rows of a cursor"),
+			row("del", 4, reads, (*Commands).cursorDel, "Closes a cursor"),
 		}},
 	}
 }
 
-func (h searchHandler) handle(x *command.Ctx) {
+// serve applies the checks that all FT commands share, and runs one.
+func (ft *Commands) serve(x *command.Ctx, c Client, h handler) {
 	switch {
 	case x.DB != 0 && x.Cmd.Name == "ft.create":
 		x.Error(errCreateOtherDB)
@@ -83,10 +89,21 @@ func (h searchHandler) handle(x *command.Ctx) {
 		for i, a := range x.Args[1:] {
 			args[i] = string(a)
 		}
-		if err := SessionOf(x).searchHandler(h)(x, args); err != nil {
+		if err := ft.dispatch(x, c, args, h); err != nil {
 			x.Out.Error(err.Error())
 		}
 	}
+}
+
+// dispatch decides where a command runs. local is its handler for a single shard.
+func (ft *Commands) dispatch(x *command.Ctx, c Client, args []string, local handler) error {
+	if intercept := c.Interceptor(); intercept != nil {
+		return intercept(x, c, args, func() error { return local(ft, x, c, args) })
+	}
+	if ft.SpansShards(c.Identity().Cluster) {
+		return ft.fanOut(x, c, args)
+	}
+	return local(ft, x, c, args)
 }
 
 // checkNewName validates the name of a new index or alias, of which there are so many already.
@@ -100,7 +117,7 @@ func checkNewName(name string, existing int) error {
 	return nil
 }
 
-func ftCreate(x *command.Ctx, args []string) error {
+func (ft *Commands) create(x *command.Ctx, c Client, args []string) error {
 	name, definitions := args[0], x.KS.Indexes()
 	if definitions.Resolve(name) != nil {
 		return errIndexExists
@@ -112,28 +129,28 @@ func ftCreate(x *command.Ctx, args []string) error {
 	if err != nil {
 		return err
 	}
-	if err := permitPrefixes(x, parsed.Prefixes, command.KeyAccess, command.KeyUpdate); err != nil {
+	if err := permitPrefixes(x, c, parsed.Prefixes, command.KeyAccess, command.KeyUpdate); err != nil {
 		return err
 	}
-	defineIndex(x, name, args[1:])
+	ft.define(x, name, args[1:])
 	return nil
 }
 
-func defineIndex(x *command.Ctx, name string, args []string) {
-	builds, before := indexBuilds{Of(x)}, x.KS.Indexes().Get(name)
+func (ft *Commands) define(x *command.Ctx, name string, args []string) {
+	builds, before := ft.env.Builds, x.KS.Indexes().Get(name)
 	x.SetIndex(name, args)
 	builds.begin(x, before, x.KS.Indexes().Get(name))
-	Of(x).indexes.Begin(name)
+	ft.env.Indexes.Begin(name)
 	builds.decide(x)
 	x.Out.OK()
 }
 
-func ftAlter(x *command.Ctx, args []string) error {
+func (ft *Commands) alter(x *command.Ctx, c Client, args []string) error {
 	d := x.KS.Indexes().Resolve(args[0])
 	if d == nil {
 		return errUnknownIndex
 	}
-	if err := permitIndexChange(x, d); err != nil {
+	if err := permitIndexChange(x, c, d); err != nil {
 		return err
 	}
 	a := schema.NewArgs(args[1:])
@@ -147,12 +164,12 @@ func ftAlter(x *command.Ctx, args []string) error {
 	}
 	extended, err := schema.Extend(d.Args, a.Rest())
 	if err == nil {
-		defineIndex(x, d.Name, extended)
+		ft.define(x, d.Name, extended)
 	}
 	return err
 }
 
-func ftDropIndex(x *command.Ctx, args []string) error {
+func (ft *Commands) dropIndex(x *command.Ctx, c Client, args []string) error {
 	d := x.KS.Indexes().Resolve(args[0])
 	switch {
 	case d == nil:
@@ -160,11 +177,11 @@ func ftDropIndex(x *command.Ctx, args []string) error {
 	case len(args) > 2 || len(args) == 2 && !strings.EqualFold(args[1], "DD"):
 		return schema.Replyf("Unknown argument `%.100s`", args[len(args)-1])
 	}
-	if err := permitIndexChange(x, d); err != nil {
+	if err := permitIndexChange(x, c, d); err != nil {
 		return err
 	}
 	if len(args) == 2 {
-		keys, err := Of(x).indexes.Keys(d.Name)
+		keys, err := ft.env.Indexes.Keys(d.Name)
 		if err != nil {
 			return err
 		}
@@ -173,19 +190,19 @@ func ftDropIndex(x *command.Ctx, args []string) error {
 		}
 	}
 	x.DropIndex(d.Name)
-	Of(x).indexes.Update()
+	ft.env.Indexes.Update()
 	x.Out.OK()
 	return nil
 }
 
-func ftAliasAdd(x *command.Ctx, args []string) error {
+func (ft *Commands) aliasAdd(x *command.Ctx, c Client, args []string) error {
 	if _, exists := x.KS.Indexes().Alias(args[0]); exists {
 		return errAliasExists
 	}
-	return ftAliasUpdate(x, args)
+	return ft.aliasUpdate(x, c, args)
 }
 
-func ftAliasUpdate(x *command.Ctx, args []string) error {
+func (ft *Commands) aliasUpdate(x *command.Ctx, c Client, args []string) error {
 	alias, name, definitions := args[0], args[1], x.KS.Indexes()
 	switch _, exists := definitions.Alias(alias); {
 	case definitions.Get(name) == nil:
@@ -197,7 +214,7 @@ func ftAliasUpdate(x *command.Ctx, args []string) error {
 			return err
 		}
 	}
-	if err := permitIndexChange(x, definitions.Get(name), definitions.Resolve(alias)); err != nil {
+	if err := permitIndexChange(x, c, definitions.Get(name), definitions.Resolve(alias)); err != nil {
 		return err
 	}
 	x.SetIndexAlias(alias, name)
@@ -205,11 +222,11 @@ func ftAliasUpdate(x *command.Ctx, args []string) error {
 	return nil
 }
 
-func ftAliasDel(x *command.Ctx, args []string) error {
+func (ft *Commands) aliasDel(x *command.Ctx, c Client, args []string) error {
 	if _, exists := x.KS.Indexes().Alias(args[0]); !exists {
 		return errNoAlias
 	}
-	if err := permitIndexChange(x, x.KS.Indexes().Resolve(args[0])); err != nil {
+	if err := permitIndexChange(x, c, x.KS.Indexes().Resolve(args[0])); err != nil {
 		return err
 	}
 	x.DropIndexAlias(args[0])
@@ -217,7 +234,7 @@ func ftAliasDel(x *command.Ctx, args []string) error {
 	return nil
 }
 
-func ftList(x *command.Ctx, _ []string) error {
+func (ft *Commands) list(x *command.Ctx, _ Client, _ []string) error {
 	x.Out.Set(x.KS.Indexes().Len())
 	for _, d := range x.KS.Indexes().All() {
 		x.Out.BulkString(d.Name)
@@ -225,28 +242,27 @@ func ftList(x *command.Ctx, _ []string) error {
 	return nil
 }
 
-// ftInfo is only for users who may read every key of the index, since its counts are of all of them.
-func ftInfo(x *command.Ctx, args []string) error {
-	s := SessionOf(x)
+// info is only for users who may read every key of the index, since its counts are of all of them.
+func (ft *Commands) info(x *command.Ctx, c Client, args []string) error {
 	if x.KS.Indexes().Resolve(args[0]) == nil {
 		return errUnknownIndex
 	}
-	definition, err := s.e.indexes.Schema(args[0])
+	definition, err := ft.env.Indexes.Schema(args[0])
 	if err != nil {
 		return err
 	}
-	if err := permitPrefixes(x, definition.Prefixes, command.KeyAccess); err != nil {
+	if err := permitPrefixes(x, c, definition.Prefixes, command.KeyAccess); err != nil {
 		return err
 	}
-	return s.e.indexes.WriteInfo(x.Out, args[0])
+	return ft.env.Indexes.WriteInfo(x.Out, args[0])
 }
 
-func ftSearch(x *command.Ctx, args []string) error {
+func (ft *Commands) search(x *command.Ctx, c Client, args []string) error {
 	request, err := search.ParseSearch(args)
 	if err != nil {
 		return err
 	}
-	Of(x).runSearch(x, request.Timeout, func(j *searchJob) error {
+	ft.run(x, c, request.Timeout, func(j *job) error {
 		v, allow, err := j.open(request.Index)
 		if err != nil {
 			return err
@@ -260,13 +276,13 @@ func ftSearch(x *command.Ctx, args []string) error {
 	return nil
 }
 
-func ftAggregate(x *command.Ctx, args []string) error {
+func (ft *Commands) aggregate(x *command.Ctx, c Client, args []string) error {
 	request, err := search.ParseAggregation(args)
 	if err != nil {
 		return err
 	}
-	owner := cursorOwner(x)
-	Of(x).runSearch(x, request.Timeout, func(j *searchJob) error {
+	owner := cursorOwner(c)
+	ft.run(x, c, request.Timeout, func(j *job) error {
 		v, allow, err := j.open(request.Index)
 		if err != nil {
 			return err
@@ -282,12 +298,12 @@ func ftAggregate(x *command.Ctx, args []string) error {
 }
 
 // writeAggregation writes a result, or its first page if the request asks for a cursor.
-func (j *searchJob) writeAggregation(request *search.Aggregation, owner aggregate.Owner, result aggregate.Result) error {
+func (j *job) writeAggregation(request *search.Aggregation, owner aggregate.Owner, result aggregate.Result) error {
 	if request.Pipeline.Cursor == nil {
 		search.WriteAggregate(j.Runner, j.out, result)
 		return nil
 	}
-	page, err := j.s.e.indexes.Cursors.Open(owner, result, *request.Pipeline.Cursor, time.Now())
+	page, err := j.env.Indexes.Cursors.Open(owner, result, *request.Pipeline.Cursor, time.Now())
 	if err == nil {
 		search.WritePage(j.Runner, j.out, page)
 	}
@@ -316,7 +332,7 @@ func parseCursor(args []string) (cursorRequest, error) {
 }
 
 // cursorOf parses FT.CURSOR, and returns who asks for the cursor.
-func cursorOf(x *command.Ctx, args []string) (r cursorRequest, _ aggregate.Owner, err error) {
+func cursorOf(x *command.Ctx, c Client, args []string) (r cursorRequest, _ aggregate.Owner, err error) {
 	if r, err = parseCursor(args); err != nil {
 		return r, aggregate.Owner{}, err
 	}
@@ -324,34 +340,38 @@ func cursorOf(x *command.Ctx, args []string) (r cursorRequest, _ aggregate.Owner
 	if d == nil {
 		return r, aggregate.Owner{}, search.NoSuchIndex(r.index)
 	}
-	owner := cursorOwner(x)
+	owner := cursorOwner(c)
 	owner.Index = d.Name
 	return r, owner, nil
 }
 
-func ftCursorRead(x *command.Ctx, args []string) error {
-	r, owner, err := cursorOf(x, args)
+func (ft *Commands) cursorRead(x *command.Ctx, c Client, args []string) error {
+	r, owner, err := cursorOf(x, c, args)
 	if err != nil {
 		return err
 	}
-	page, err := Of(x).indexes.Cursors.Read(owner, r.id, r.count, time.Now())
+	page, err := ft.env.Indexes.Cursors.Read(owner, r.id, r.count, time.Now())
 	if err != nil {
 		return err
 	}
-	Of(x).runSearch(x, 0, func(j *searchJob) error {
+	w := ft.run(x, c, 0, func(j *job) error {
 		search.WritePage(j.Runner, j.out, page)
 		return nil
 	})
-	if b := SessionOf(x).blocked; b != nil { // the cursor has moved on, so a repeated request must not get the next page
-		b.wait.Args[3] = []byte("0")
+	if w != nil {
+		w.invalidateCursor()
 	}
 	return nil
 }
 
-func ftCursorDel(x *command.Ctx, args []string) error {
-	r, owner, err := cursorOf(x, args)
+// invalidateCursor changes the ID in a waiting FT.CURSOR READ. The cursor has advanced, so a repeated request must not
+// get the next page.
+func (w *Wait) invalidateCursor() { w.Args[3] = []byte("0") }
+
+func (ft *Commands) cursorDel(x *command.Ctx, c Client, args []string) error {
+	r, owner, err := cursorOf(x, c, args)
 	if err == nil {
-		err = Of(x).indexes.Cursors.Delete(owner, r.id, time.Now())
+		err = ft.env.Indexes.Cursors.Delete(owner, r.id, time.Now())
 	}
 	if err == nil {
 		x.Out.OK()

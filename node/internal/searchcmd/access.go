@@ -1,4 +1,4 @@
-package engine
+package searchcmd
 
 import (
 	"slices"
@@ -16,20 +16,19 @@ import (
 const errIndexNoPerm command.Error = "NOPERM User does not have the required permissions for all keys of the index"
 
 // permitPrefixes requires one of some kinds of access to every key with the prefixes, and keeps a denial for ACL LOG.
-func permitPrefixes(x *command.Ctx, prefixes []string, anyOf ...command.KeyFlags) error {
-	s := SessionOf(x)
+func permitPrefixes(x *command.Ctx, c Client, prefixes []string, anyOf ...command.KeyFlags) error {
 	for _, prefix := range prefixes {
-		if slices.ContainsFunc(anyOf, func(f command.KeyFlags) bool { return s.keyFilter(x.Cmd, x.Args, f, []string{prefix}) == nil }) {
+		if slices.ContainsFunc(anyOf, func(f command.KeyFlags) bool { return c.KeyFilter(x.Cmd, x.Args, f, []string{prefix}) == nil }) {
 			continue
 		}
-		s.logDenial(acl.DeniedKey, prefix+"*", s.UserName(), x.Args)
+		c.LogDeniedKeys(prefix+"*", x.Args)
 		return errIndexNoPerm
 	}
 	return nil
 }
 
 // permitIndexChange requires write access to every key that the indexes may hold. It skips those that are nil.
-func permitIndexChange(x *command.Ctx, indexes ...*keyspace.IndexDefinition) error {
+func permitIndexChange(x *command.Ctx, c Client, indexes ...*keyspace.IndexDefinition) error {
 	var prefixes []string
 	for _, d := range indexes {
 		if d == nil {
@@ -41,7 +40,7 @@ func permitIndexChange(x *command.Ctx, indexes ...*keyspace.IndexDefinition) err
 			prefixes = append(prefixes, "")
 		}
 	}
-	return permitPrefixes(x, prefixes, command.KeyUpdate)
+	return permitPrefixes(x, c, prefixes, command.KeyUpdate)
 }
 
 // rulesOf returns a user's rules without passwords, or "" if the user is unrestricted.
@@ -54,7 +53,7 @@ func rulesOf(u *acl.User) string {
 }
 
 // cursorOwner identifies the client's user and its present rules. The caller adds the index.
-func cursorOwner(x *command.Ctx) aggregate.Owner {
-	s := SessionOf(x)
-	return aggregate.Owner{Account: s.account, Rules: rulesOf(s.user())}
+func cursorOwner(c Client) aggregate.Owner {
+	account := c.Identity().Account
+	return aggregate.Owner{Account: account, Rules: rulesOf(account.User())}
 }

@@ -1,4 +1,4 @@
-package engine
+package searchcmd
 
 import (
 	"bytes"
@@ -19,22 +19,18 @@ import (
 // What a primary writes for the coordinator of an FT command (package fanout). A client's command is admitted, logged
 // and attributed as if that client had sent it here.
 
-// A shardWrite runs in place of alone, the handler of an FT command.
-type shardWrite func(x *command.Ctx, args []string, alone searchHandler) error
-
 // writeFor runs a request's command, and returns its error once its outcome is committed.
-func (e *Engine) writeFor(ctx context.Context, req *fanout.Request, write shardWrite) (failed error) {
-	e.Lock()
-	s, err := e.sessionFor(req)
-	e.lock.Unlock()
+func (s *Shard) writeFor(ctx context.Context, req *fanout.Request, write Interceptor) (failed error) {
+	s.env.Lock.Lock()
+	proxy, err := s.proxyFor(req)
+	s.env.Lock.Unlock()
 	if err != nil {
 		return err
 	}
-	s.shardWrite = func(x *command.Ctx, args []string, alone searchHandler) error {
-		failed = write(x, args, alone)
+	reply, err := proxy.Do(ctx, req.Args, func(x *command.Ctx, c Client, args []string, local func() error) error {
+		failed = write(x, c, args, local)
 		return failed
-	}
-	reply, err := s.Do(ctx, req.Args...)
+	})
 	switch {
 	case err != nil:
 		return err
@@ -49,16 +45,16 @@ func (e *Engine) writeFor(ctx context.Context, req *fanout.Request, write shardW
 }
 
 // define changes the definitions, if this shard owns them.
-func (e *Engine) define(ctx context.Context, req *fanout.Request) error {
-	return e.writeFor(ctx, req, func(x *command.Ctx, args []string, alone searchHandler) error {
-		switch {
-		case !e.Router.Serves(command.IndexSlot):
+func (s *Shard) define(ctx context.Context, req *fanout.Request) error {
+	return s.writeFor(ctx, req, func(x *command.Ctx, _ Client, args []string, local func() error) error {
+		switch served := s.env.Served(); {
+		case !served.Has(command.IndexSlot):
 			return errNotOwner
 		case req.Repeated && inEffect(x.KS.Indexes(), x.Cmd.Name, args):
 			x.Out.OK()
 			return nil
 		}
-		return alone(x, args)
+		return local()
 	})
 }
 
@@ -82,19 +78,19 @@ func inEffect(definitions *keyspace.Indexes, name string, args []string) bool {
 	return false
 }
 
-// deleteShardDocuments deletes an index's keys in the slots that the shard serves.
-func (e *Engine) deleteShardDocuments(ctx context.Context, req *fanout.Request, send func(*fanout.Part) error) error {
+// deleteDocuments deletes an index's keys in the slots that the shard serves.
+func (s *Shard) deleteDocuments(ctx context.Context, req *fanout.Request, send func(*fanout.Part) error) error {
 	var h *fanout.Header
-	err := e.writeFor(ctx, req, func(x *command.Ctx, _ []string, _ searchHandler) error {
-		if h = e.header(req); fanout.SameDefinition(h.Definition, req.Definition) {
-			if err := permitIndexChange(x, h.Definition); err != nil {
+	err := s.writeFor(ctx, req, func(x *command.Ctx, c Client, _ []string, _ func() error) error {
+		if h = s.header(req); fanout.SameDefinition(h.Definition, req.Definition) {
+			if err := permitIndexChange(x, c, h.Definition); err != nil {
 				return err
 			}
-			keys, err := e.indexes.Keys(req.Index)
+			keys, err := s.env.Indexes.Keys(req.Index)
 			if err != nil {
 				return err
 			}
-			served := e.servedKeys()
+			served := s.servedKeys()
 			for _, key := range keys {
 				if served == nil || served(key) {
 					x.DeleteIn(0, []byte(key))
@@ -110,39 +106,52 @@ func (e *Engine) deleteShardDocuments(ctx context.Context, req *fanout.Request, 
 	return send(&fanout.Part{Header: h})
 }
 
+// revert undoes an FT.ALTER that has failed on another shard.
+func (s *Shard) revert(ctx context.Context, failed *keyspace.IndexDefinition) error {
+	return s.env.Primary.RunUnit(ctx, wal.ByUnknown, func(x *command.Ctx) error {
+		if !s.env.Builds.MayRevert() {
+			return errNotOwner
+		}
+		if fanout.SameDefinition(x.KS.Indexes().Get(failed.Name), failed) {
+			revertIndex(x, failed)
+		}
+		return nil
+	})
+}
+
 // ownsIndexes reports whether the definitions are this shard's, or may become that without another copy. The lock is held.
-func (e *Engine) ownsIndexes() bool {
-	st := e.ks.Ownership()
+func (s *Shard) ownsIndexes() bool {
+	st := s.env.Keyspace().Ownership()
 	return st == nil || st.Access(command.IndexSlot) != migration.Elsewhere
 }
 
 // CopiesIndexes implements fanout.Shard.
-func (e *Engine) CopiesIndexes() bool {
-	e.Lock()
-	defer e.lock.Unlock()
-	return e.serving() && !e.ownsIndexes() && e.ks.Indexes().Len() > 0
+func (s *Shard) CopiesIndexes() bool {
+	s.env.Lock.Lock()
+	defer s.env.Lock.Unlock()
+	return s.env.Primary.Serving() && !s.ownsIndexes() && s.env.Keyspace().Indexes().Len() > 0
 }
 
 // CopyIndexes implements fanout.Shard. A search waits for the commit.
-func (e *Engine) CopyIndexes(ctx context.Context, owner *fanout.Header) error {
+func (s *Shard) CopyIndexes(ctx context.Context, owner *fanout.Header) error {
 	all := owner.All
-	_, err := e.runInternalUnit(ctx, wal.ByMigration, func() error {
-		if e.ownsIndexes() || slices.EqualFunc(command.AllIndexesEffect(e.ks.Indexes()), all, bytes.Equal) {
+	err := s.env.Primary.RunUnit(ctx, wal.ByMigration, func(x *command.Ctx) error {
+		if s.ownsIndexes() || slices.EqualFunc(command.AllIndexesEffect(x.KS.Indexes()), all, bytes.Equal) {
 			return nil
 		}
-		if err := e.MayWrite(argv.Memory(all)); err != nil {
+		if err := s.env.Primary.MayWrite(argv.Memory(all)); err != nil {
 			return fanout.Unavailable(err.Error())
 		}
-		before := e.ks.Indexes().All()
-		if !e.ctx.ReplaceIndexes(all) {
+		before := x.KS.Indexes().All()
+		if !x.ReplaceIndexes(all) {
 			return errUnknownRequest
 		}
 		if owner.Level >= level.IndexFailures { // an older owner could not undo an FT.ALTER
-			indexBuilds{e}.beginCopies(before)
+			s.env.Builds.BeginCopies(x, before)
 		}
 		return nil
 	})
-	if errors.Is(err, ErrLost) {
+	if errors.Is(err, s.env.ErrTermEnded) {
 		return errNotPrimary
 	}
 	return err

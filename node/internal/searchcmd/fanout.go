@@ -1,4 +1,4 @@
-package engine
+package searchcmd
 
 import (
 	"strings"
@@ -13,75 +13,60 @@ import (
 )
 
 // On a cluster with several shards, this node coordinates the FT commands of its clients (package fanout). The client
-// waits as it does for any long search, and the coordinator runs without the lock. search_shard.go has the other side.
+// waits as it does for any long search, and the coordinator runs without the lock. Shard is the other side.
 
 // UseFanout lets FT commands reach the other shards. It is called before any client is served.
-func (e *Engine) UseFanout(c *fanout.Coordinator) { e.fanout = c }
+func (ft *Commands) UseFanout(c *fanout.Coordinator) { ft.fanout = c }
 
-// spansShards reports whether another shard has slots, or is about to.
-func (s *Session) spansShards() bool {
-	e := s.e
-	switch st := e.ks.Ownership(); {
-	case e.fanout == nil:
+// SpansShards reports whether FT commands read the primaries of all shards instead of this node's data: another shard
+// has slots, or is about to. The caller holds the lock.
+func (ft *Commands) SpansShards(clusterPort bool) bool {
+	switch st := ft.env.Keyspace().Ownership(); {
+	case ft.fanout == nil:
 		return false
 	case st == nil:
-		return s.peer.Cluster && e.Router.Served() != slot.All()
+		return clusterPort && ft.env.Served() != slot.All()
 	default:
-		return e.Router.Served() != slot.All() || len(st.Moves()) > 0
+		return ft.env.Served() != slot.All() || len(st.Moves()) > 0
 	}
-}
-
-// fansOut reports whether a command reads the primaries of all shards instead of this node's data.
-func (s *Session) fansOut(cmd *command.Command) bool {
-	return cmd.Categories&command.CatSearch != 0 && s.spansShards()
-}
-
-// searchHandler returns what runs an FT command for this session, given its handler for a single shard.
-func (s *Session) searchHandler(alone searchHandler) searchHandler {
-	switch {
-	case s.shardWrite != nil:
-		return func(x *command.Ctx, args []string) error { return s.shardWrite(x, args, alone) }
-	case s.spansShards():
-		return ftFanOut
-	}
-	return alone
 }
 
 // A fanoutTask is the part of an FT command that waits for other shards.
-type fanoutTask func(j *searchJob, c *fanout.Command) error
+type fanoutTask func(j *job, c *fanout.Command) error
 
-func ftFanOut(x *command.Ctx, args []string) error {
-	s, e := SessionOf(x), Of(x)
-	if e.depth > 0 || s.client == nil {
+func (ft *Commands) fanOut(x *command.Ctx, c Client, args []string) error {
+	if !c.CanWait() {
 		name := strings.ToUpper(strings.ReplaceAll(x.Cmd.FullName(), "|", " "))
 		return schema.Replyf("ERR %s cannot run in a transaction or script on a cluster with several shards", name)
 	}
-	c := &fanout.Command{Coordinator: e.fanout, Patience: e.Router.HoldTimeout(), Request: fanout.Request{
+	id := c.Identity()
+	user := id.Account.User()
+	cmd := &fanout.Command{Coordinator: ft.fanout, Patience: ft.env.HoldTimeout(), Request: fanout.Request{
 		Args: append([]string{string(x.Args[0])}, args...), Proto: x.Out.Proto,
-		User: s.UserName(), Rules: rulesOf(s.user()), ClientName: s.name, ClientAddr: s.peer.Addr,
+		User: user.Name(), Rules: rulesOf(user), ClientName: id.Name, ClientAddr: id.Addr,
 	}}
 	if len(args) > 0 {
-		c.Request.Index = args[0]
+		cmd.Request.Index = args[0]
 	}
-	task, timeout, err := planFanout(x, args)
+	task, timeout, err := planFanout(x.Cmd.FullName(), c, args)
 	if err != nil {
 		return err
 	}
-	e.runSearch(x, timeout, func(j *searchJob) error {
+	w := ft.run(x, c, timeout, func(j *job) error {
 		if !j.Long() {
 			return j.Err()
 		}
-		return task(j, c)
+		return task(j, cmd)
 	})
-	if x.Cmd.FullName() == "ft.cursor|read" { // as in ftCursorRead
-		s.blocked.wait.Args[3] = []byte("0")
+	if x.Cmd.FullName() == "ft.cursor|read" {
+		w.invalidateCursor()
 	}
 	return nil
 }
 
 // planFanout parses a command, so that a malformed one is refused before any shard is asked.
-func planFanout(x *command.Ctx, args []string) (_ fanoutTask, timeout time.Duration, _ error) {
-	switch name := x.Cmd.FullName(); name {
+func planFanout(name string, c Client, args []string) (_ fanoutTask, timeout time.Duration, _ error) {
+	switch name {
 	case "ft.search":
 		request, err := search.ParseSearch(args)
 		if err != nil {
@@ -93,7 +78,7 @@ func planFanout(x *command.Ctx, args []string) (_ fanoutTask, timeout time.Durat
 		if err != nil {
 			return nil, 0, err
 		}
-		return aggregateShards(request, cursorOwner(x)), request.Timeout, nil
+		return aggregateShards(request, cursorOwner(c)), request.Timeout, nil
 	case "ft.cursor|read", "ft.cursor|del":
 		request, err := parseCursor(args)
 		return request.findOnAnyNode, 0, err
@@ -110,7 +95,7 @@ func planFanout(x *command.Ctx, args []string) (_ fanoutTask, timeout time.Durat
 }
 
 func searchShards(request *search.Search) fanoutTask {
-	return func(j *searchJob, c *fanout.Command) error {
+	return func(j *job, c *fanout.Command) error {
 		result, err := c.Search(j.Context(), request)
 		if err == nil {
 			request.Write(j.Runner, j.out, result)
@@ -120,7 +105,7 @@ func searchShards(request *search.Search) fanoutTask {
 }
 
 func aggregateShards(request *search.Aggregation, owner aggregate.Owner) fanoutTask {
-	return func(j *searchJob, c *fanout.Command) error {
+	return func(j *job, c *fanout.Command) error {
 		result, name, err := c.Aggregate(j.Context(), request)
 		if err != nil {
 			return err
@@ -130,7 +115,7 @@ func aggregateShards(request *search.Aggregation, owner aggregate.Owner) fanoutT
 	}
 }
 
-func describeShards(j *searchJob, c *fanout.Command) error {
+func describeShards(j *job, c *fanout.Command) error {
 	info, definition, err := c.Info(j.Context(), errUnknownIndex)
 	if err == nil {
 		info.Write(j.out, definition)
@@ -138,7 +123,7 @@ func describeShards(j *searchJob, c *fanout.Command) error {
 	return err
 }
 
-func listIndexes(j *searchJob, c *fanout.Command) error {
+func listIndexes(j *job, c *fanout.Command) error {
 	h, err := c.Definitions(j.Context())
 	if err != nil {
 		return err
@@ -150,7 +135,7 @@ func listIndexes(j *searchJob, c *fanout.Command) error {
 	return nil
 }
 
-func defineOnShards(j *searchJob, c *fanout.Command) error {
+func defineOnShards(j *job, c *fanout.Command) error {
 	err := c.Define(j.Context())
 	if err == nil {
 		j.out.OK()
@@ -159,7 +144,7 @@ func defineOnShards(j *searchJob, c *fanout.Command) error {
 }
 
 // dropWithDocuments deletes the documents first, so that the command can be repeated if it fails halfway.
-func dropWithDocuments(j *searchJob, c *fanout.Command) error {
+func dropWithDocuments(j *job, c *fanout.Command) error {
 	h, err := c.Definitions(j.Context())
 	switch {
 	case err != nil:
@@ -174,7 +159,7 @@ func dropWithDocuments(j *searchJob, c *fanout.Command) error {
 	return defineOnShards(j, c)
 }
 
-func (r cursorRequest) findOnAnyNode(j *searchJob, c *fanout.Command) error {
+func (r cursorRequest) findOnAnyNode(j *job, c *fanout.Command) error {
 	reply, err := c.Cursor(j.Context())
 	switch {
 	case err != nil:
