@@ -12,6 +12,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"golang.org/x/sync/errgroup"
 
+	"github.com/redoubtdb/redoubt/control/internal/jobs"
 	"github.com/redoubtdb/redoubt/control/spec"
 )
 
@@ -82,7 +83,7 @@ var ErrDeposed = errors.New("reconcile: another control plane was elected")
 type Driver struct {
 	cfg     Config
 	queue   *queue
-	jobs    *jobs
+	jobs    *jobs.Runner
 	memory  *memory
 	metrics *metrics
 	log     *slog.Logger
@@ -113,8 +114,8 @@ func (d *Driver) Run(ctx context.Context) error {
 	defer d.queue.close()
 	d.metrics.begin()
 	defer d.metrics.end()
-	d.jobs = newJobs(ctx, d.cfg.Jobs, time.Now)
-	defer d.jobs.running.Wait()
+	d.jobs = jobs.NewRunner(ctx, d.cfg.Jobs)
+	defer d.jobs.Wait()
 	defer cancel(nil)
 	g, ctx := errgroup.WithContext(ctx)
 	g.Go(func() error { return d.cfg.Store.Watch(ctx, d.changed) })
@@ -238,9 +239,7 @@ func (d *Driver) watch(cluster string) {
 	if d.watching[cluster] != nil {
 		return
 	}
-	ctx, cancel := context.WithCancel(d.jobs.ctx)
-	d.watching[cluster] = cancel
-	d.jobs.running.Go(func() {
+	d.watching[cluster] = d.jobs.Go(func(ctx context.Context) {
 		for {
 			err := d.cfg.Shards.Watch(ctx, cluster, func() { d.queue.add(keyCluster + cluster) })
 			if ctx.Err() != nil {

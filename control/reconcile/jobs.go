@@ -3,137 +3,69 @@ package reconcile
 import (
 	"context"
 	"errors"
-	"maps"
 	"strings"
-	"sync"
 	"time"
+
+	"github.com/redoubtdb/redoubt/control/internal/jobs"
+	"github.com/redoubtdb/redoubt/control/spec"
 )
 
-// ErrPermanent marks errors of jobs that will be the same the next time.
+// ErrPermanent marks a job's error that a retry cannot fix.
 var ErrPermanent = errors.New("reconcile: permanent failure")
 
-// jobs runs long work: a few at a time, and one at a time for each cluster.
-type jobs struct {
-	ctx   context.Context
-	slots chan struct{}
-	now   func() time.Time
+// maxJobRetry bounds the wait after a queued job has failed.
+const maxJobRetry = 5 * time.Minute
 
-	mu      sync.Mutex
-	all     map[string]map[string]*job // by cluster and key
-	turns   map[string]chan struct{}   // by cluster, capacity 1
-	running sync.WaitGroup
-}
-
-type job struct {
-	Job
-	result any
-	cancel context.CancelFunc // of a resharding
-}
-
-func newJobs(ctx context.Context, atOnce int, now func() time.Time) *jobs {
-	return &jobs{
-		ctx: ctx, slots: make(chan struct{}, atOnce), now: now,
-		all: map[string]map[string]*job{}, turns: map[string]chan struct{}{},
-	}
-}
-
-// start begins a job unless it runs or is done. Then, and whenever its progress
-// changes, changed is called.
-func (j *jobs) start(cluster, key string, do func(ctx context.Context, progress func(string)) (any, error), changed func()) {
-	j.mu.Lock()
-	defer j.mu.Unlock()
-	one := j.find(cluster, key)
-	if one.Running || one.Done {
-		return
-	}
-	one.Running, one.Progress = true, "queued"
-	turn := j.turns[cluster]
-	j.running.Go(func() {
-		defer changed()
-		var result any
-		err := j.inTurn(turn, func() (err error) {
-			result, err = do(j.ctx, func(text string) {
-				j.mu.Lock()
-				one.Progress = text
-				j.mu.Unlock()
-			})
-			return err
-		})
-		j.end(one, result, err)
+// run queues a job unless it is running or done. When it ends, its resources are reconciled again.
+func (d *Driver) run(cluster string, a StartJob, do func(ctx context.Context, progress func(string)) (any, error)) {
+	d.jobs.Start(jobs.Job{
+		Cluster: cluster, Name: a.Key, Queued: true, MaxBackoff: maxJobRetry,
+		Run: func(ctx context.Context, report func(any)) (any, error) {
+			result, err := do(ctx, func(text string) { report(text) })
+			d.ended(ctx, cluster, a, err)
+			return result, err
+		},
+		Ended: func() {
+			if a.Snapshot != "" && a.Kind != InitializeShard {
+				d.queue.add(keySnapshots + a.Snapshot)
+			}
+			d.queue.add(keyCluster + cluster)
+		},
 	})
 }
 
-// find returns a job, which is new if there was none. The lock is held.
-func (j *jobs) find(cluster, key string) *job {
-	if j.all[cluster] == nil {
-		j.all[cluster], j.turns[cluster] = map[string]*job{}, make(chan struct{}, 1)
+// ended counts a job, and logs its failure.
+func (d *Driver) ended(ctx context.Context, cluster string, a StartJob, err error) {
+	d.metrics.jobs.WithLabelValues(string(a.Kind), result(err)).Inc()
+	if err != nil && ctx.Err() == nil {
+		d.log.Error("failed", "cluster", cluster, "job", a.String(), "err", err)
 	}
-	if j.all[cluster][key] == nil {
-		j.all[cluster][key] = &job{}
-	}
-	return j.all[cluster][key]
 }
 
-// inTurn calls do when it is the cluster's turn and a slot is free.
-func (j *jobs) inTurn(turn chan struct{}, do func() error) error {
-	for _, c := range []chan struct{}{turn, j.slots} {
-		select {
-		case c <- struct{}{}:
-			defer func() { <-c }()
-		case <-j.ctx.Done():
-			return context.Cause(j.ctx)
+// observeJobs returns a cluster's jobs by key.
+func (d *Driver) observeJobs(cluster string) map[string]Job {
+	all := map[string]Job{}
+	for key, s := range d.jobs.Statuses(cluster) {
+		all[key] = jobOf(s)
+	}
+	return all
+}
+
+// jobOf converts a job's status into the input of a decision.
+func jobOf(s jobs.Status) Job {
+	j := Job{Running: s.Running, Done: s.Done, Tries: s.Attempts, RetryAt: s.RetryAt}
+	if s.Err != nil {
+		j.Err, j.Permanent = strings.TrimSpace(s.Err.Error()), errors.Is(s.Err, ErrPermanent)
+	}
+	switch p := s.Progress.(type) {
+	case string:
+		j.Progress = p
+	case spec.ReshardingStatus:
+		j.Resharding = p
+	case nil:
+		if s.Running {
+			j.Progress = "queued"
 		}
 	}
-	return do()
-}
-
-func (j *jobs) end(one *job, result any, err error) {
-	j.mu.Lock()
-	defer j.mu.Unlock()
-	one.Running, one.Progress = false, ""
-	one.Tries++
-	if err == nil {
-		one.Done, one.Err, one.result = true, "", result
-		return
-	}
-	one.fail(err, j.now(), 5*time.Minute)
-}
-
-func (one *job) fail(err error, now time.Time, maxWait time.Duration) {
-	one.Err = strings.TrimSpace(err.Error())
-	one.Permanent = errors.Is(err, ErrPermanent)
-	one.RetryAt = now.Add(min(time.Second<<min(one.Tries, 10), maxWait))
-}
-
-// of is what is known of a cluster's jobs.
-func (j *jobs) of(cluster string) map[string]Job {
-	j.mu.Lock()
-	defer j.mu.Unlock()
-	out := map[string]Job{}
-	for key, one := range j.all[cluster] {
-		out[key] = one.Job
-	}
-	return out
-}
-
-// result is what a job that is done has made.
-func (j *jobs) result(cluster, key string) any {
-	j.mu.Lock()
-	defer j.mu.Unlock()
-	if one := j.all[cluster][key]; one != nil {
-		return one.result
-	}
-	return nil
-}
-
-// forget drops what is known of a job that does not run, of all of a cluster if key
-// is "".
-func (j *jobs) forget(cluster, key string) {
-	j.mu.Lock()
-	defer j.mu.Unlock()
-	maps.DeleteFunc(j.all[cluster], func(k string, one *job) bool { return !one.Running && (key == "" || k == key) })
-	if len(j.all[cluster]) == 0 {
-		delete(j.all, cluster)
-		delete(j.turns, cluster)
-	}
+	return j
 }

@@ -33,7 +33,7 @@ func (d *Driver) maintain(c *Cluster, retention time.Duration, slow slowReplays)
 	due := func(l Log, age time.Duration) bool {
 		return policy.tooLong(l, slow) || retention > 0 && l.Bytes > 0 && age >= day
 	}
-	d.jobs.forget(name, a.Key)
+	d.jobs.Forget(name, a.Key)
 	d.run(name, a, func(ctx context.Context, progress func(string)) (any, error) {
 		if err := d.unneeded(ctx, name); err != nil {
 			d.log.Info("postponing the shards' snapshots and clean-up", "cluster", name, "why", err)

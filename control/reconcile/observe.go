@@ -19,7 +19,7 @@ type observed struct {
 }
 
 func (d *Driver) observe(ctx context.Context, c *Cluster) (observed, Access, error) {
-	in := observed{Input: Input{Policy: d.cfg.Policy, Cluster: *c, Shards: map[int]Shard{}, Jobs: d.jobs.of(c.Name)}}
+	in := observed{Input: Input{Policy: d.cfg.Policy, Cluster: *c, Shards: map[int]Shard{}, Jobs: d.observeJobs(c.Name)}}
 	var access Access
 	err := d.observeShards(ctx, &in.Input) // after the jobs, so that it sees what the finished ones have done
 	if err != nil {

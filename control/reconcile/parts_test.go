@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/redoubtdb/redoubt/control/fleet"
+	"github.com/redoubtdb/redoubt/control/internal/jobs"
 	"github.com/redoubtdb/redoubt/etcdfence"
 )
 
@@ -62,7 +63,8 @@ func TestQueue(t *testing.T) {
 func TestJobsTakeTurns(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		j := newJobs(t.Context(), 2, time.Now)
+		d := New(Config{})
+		d.jobs = jobs.NewRunner(t.Context(), 2)
 		var running, most, mine atomic.Int32
 		work := func(cluster string) func(context.Context, func(string)) (any, error) {
 			return func(context.Context, func(string)) (any, error) {
@@ -79,27 +81,27 @@ func TestJobsTakeTurns(t *testing.T) {
 			}
 		}
 		for _, k := range []string{"1", "2", "3"} {
-			j.start("x", k, work("x"), func() {})
-			j.start("x", k, work("x"), func() {}) // it runs
+			d.run("x", StartJob{Key: k}, work("x"))
+			d.run("x", StartJob{Key: k}, work("x")) // it runs
 		}
-		j.running.Wait()
+		d.jobs.Wait()
 		for _, k := range []string{"1", "2", "3"} {
-			j.start("y"+k, k, work("y"), func() {})
+			d.run("y"+k, StartJob{Key: k}, work("y"))
 		}
-		j.running.Wait()
+		d.jobs.Wait()
 		if most.Load() != 2 {
 			t.Errorf("%d at a time", most.Load())
 		}
-		if one := j.of("x")["1"]; !one.Done || one.Tries != 1 || j.result("x", "1") != "x" {
+		if one := d.observeJobs("x")["1"]; !one.Done || one.Tries != 1 || d.jobs.Statuses("x")["1"].Result != "x" {
 			t.Errorf("%+v", one)
 		}
-		j.start("x", "bad", func(context.Context, func(string)) (any, error) { return nil, ErrPermanent }, func() {})
-		j.running.Wait()
-		if one := j.of("x")["bad"]; one.Done || !one.Permanent || one.Err == "" || !one.RetryAt.After(time.Now()) {
+		d.run("x", StartJob{Key: "bad"}, func(context.Context, func(string)) (any, error) { return nil, ErrPermanent })
+		d.jobs.Wait()
+		if one := d.observeJobs("x")["bad"]; one.Done || !one.Permanent || one.Err == "" || !one.RetryAt.After(time.Now()) {
 			t.Errorf("%+v", one)
 		}
-		j.forget("x", "bad")
-		if _, known := j.of("x")["bad"]; known {
+		d.jobs.Forget("x", "bad")
+		if _, known := d.observeJobs("x")["bad"]; known {
 			t.Error("not forgotten")
 		}
 	})

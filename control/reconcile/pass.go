@@ -25,7 +25,7 @@ func (d *Driver) cluster(ctx context.Context, name string) (time.Duration, error
 	if c == nil {
 		d.unwatch(name)
 		d.memory.forget(name)
-		d.jobs.forget(name, "")
+		d.jobs.ForgetCluster(name)
 		d.metrics.status(name, "")
 		return 0, nil
 	}
@@ -127,7 +127,7 @@ func (d *Driver) remove(ctx context.Context, c *Cluster) error {
 	if err := d.cfg.Store.RemoveCluster(ctx, c.Name); err != nil {
 		return err
 	}
-	d.jobs.forget(c.Name, "")
+	d.jobs.ForgetCluster(c.Name)
 	return nil
 }
 
@@ -159,7 +159,7 @@ func (d *Driver) carryOut(ctx context.Context, c *Cluster, made Decision) error 
 				d.startJob(c, a)
 			}
 		case StopJob:
-			d.jobs.stop(c.Name, a.Key)
+			d.jobs.Stop(c.Name, a.Key)
 		case CreateSnapshot:
 			config := c.Spec
 			d.forgetLog(c.Name) // it may be there before anybody sees that it is made

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/redoubtdb/redoubt/control/fleet"
+	"github.com/redoubtdb/redoubt/control/internal/jobs"
 	"github.com/redoubtdb/redoubt/control/spec"
 	"github.com/redoubtdb/redoubt/etcdfence"
 )
@@ -115,22 +116,29 @@ func TestShardStatusKeepsSlotsThroughAnOutage(t *testing.T) {
 	}
 }
 
+// endlessResharding moves one slot, and then runs until it is interrupted.
+type endlessResharding struct{ EtcdShards }
+
+func (endlessResharding) Reshard(ctx context.Context, r ReshardRequest) error {
+	r.Progress(spec.ReshardingStatus{SlotsMoved: 1})
+	<-ctx.Done()
+	return errors.New("interrupted")
+}
+
 func TestSnapshotRunsDuringAResharding(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		j := newJobs(t.Context(), 1, time.Now)
-		j.startResharding("shop", "reshard/2", func(ctx context.Context, _ func(spec.ReshardingStatus)) error {
-			<-ctx.Done()
-			return errors.New("interrupted")
-		}, func() {})
+		d := New(Config{Shards: endlessResharding{}})
+		d.jobs = jobs.NewRunner(t.Context(), 1)
+		d.startResharding(&Cluster{Name: "shop"}, StartJob{Key: "reshard/2", Kind: Reshard, Shards: 2})
 		synctest.Wait()
-		j.start("shop", "snapshot", func(context.Context, func(string)) (any, error) { return nil, nil }, func() {})
+		d.run("shop", StartJob{Key: "snapshot"}, func(context.Context, func(string)) (any, error) { return nil, nil })
 		synctest.Wait()
-		if all := j.of("shop"); !all["snapshot"].Done || !all["reshard/2"].Running {
+		if all := d.observeJobs("shop"); !all["snapshot"].Done || !all["reshard/2"].Running || all["reshard/2"].Resharding.SlotsMoved != 1 {
 			t.Errorf("got %+v", all)
 		}
-		j.stop("shop", "reshard/2")
-		j.running.Wait()
-		if left, ok := j.of("shop")["reshard/2"]; ok {
+		d.jobs.Stop("shop", "reshard/2")
+		d.jobs.Wait()
+		if left, ok := d.observeJobs("shop")["reshard/2"]; ok {
 			t.Errorf("an interrupted job is remembered: %+v", left)
 		}
 	})

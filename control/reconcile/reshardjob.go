@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/redoubtdb/redoubt/control/internal/jobs"
 	"github.com/redoubtdb/redoubt/control/spec"
 )
 
@@ -18,7 +19,8 @@ const (
 
 var errNoSharding = errors.New("this control plane does not support cluster mode")
 
-// startResharding carries out a StartJob of the kind Reshard.
+// startResharding carries out a StartJob of the kind Reshard. The nodes do the work, so it is not queued, and snapshots
+// run alongside it.
 func (d *Driver) startResharding(c *Cluster, a StartJob) {
 	r := ReshardRequest{Cluster: c.Name, Shards: a.Shards, BytesPerSecond: max(0, d.cfg.Policy.ReshardRate)}
 	r.Prepare = func(ctx context.Context, shard int) error {
@@ -26,54 +28,21 @@ func (d *Driver) startResharding(c *Cluster, a StartJob) {
 		defer cancel()
 		return d.snapshotter(c.encryption()).Initialize(ctx, c.Name, shard, nil, func(string) {})
 	}
-	d.jobs.startResharding(c.Name, a.Key, func(ctx context.Context, progress func(spec.ReshardingStatus)) error {
-		r.Progress = progress
-		err := d.cfg.Shards.(Sharding).Reshard(ctx, r) // observeShards has checked the type
-		d.ended(ctx, c.Name, a, err)
-		return err
-	}, func() { d.queue.add(keyCluster + c.Name) })
-}
-
-// startResharding is start for a resharding. The nodes do its work, so it takes neither a slot nor the cluster's turn,
-// and snapshots run alongside it. Its outcome is in etcd, so it is remembered only while it runs or has failed.
-func (j *jobs) startResharding(cluster, key string, do func(context.Context, func(spec.ReshardingStatus)) error, changed func()) {
-	j.mu.Lock()
-	defer j.mu.Unlock()
-	one := j.find(cluster, key)
-	if one.Running {
-		return
-	}
-	ctx, cancel := context.WithCancel(j.ctx)
-	one.Running, one.cancel = true, cancel
-	j.running.Go(func() {
-		defer changed()
-		defer cancel()
-		err := do(ctx, func(at spec.ReshardingStatus) {
-			j.mu.Lock()
-			defer j.mu.Unlock()
-			if at.SlotsTotal != one.Resharding.SlotsTotal || at.SlotsMoved > one.Resharding.SlotsMoved || at.BytesMoved > one.Resharding.BytesMoved {
-				one.Err = "" // it has got past the last failure
-			}
-			one.Resharding = at
-		})
-		j.mu.Lock()
-		defer j.mu.Unlock()
-		if err == nil || ctx.Err() != nil {
-			delete(j.all[cluster], key)
-			return
-		}
-		one.Running, one.Tries = false, one.Tries+1
-		one.fail(err, j.now(), maxReshardRetry)
+	d.jobs.Start(jobs.Job{
+		Cluster: c.Name, Name: a.Key, Resumable: true, MaxBackoff: maxReshardRetry, Advanced: reshardingAdvanced,
+		Run: func(ctx context.Context, report func(any)) (any, error) {
+			r.Progress = func(at spec.ReshardingStatus) { report(at) }
+			err := d.cfg.Shards.(Sharding).Reshard(ctx, r) // observeShards has checked the type
+			d.ended(ctx, c.Name, a, err)
+			return nil, err
+		},
+		Ended: func() { d.queue.add(keyCluster + c.Name) },
 	})
 }
 
-// stop interrupts a resharding job, or forgets one that has failed.
-func (j *jobs) stop(cluster, key string) {
-	j.mu.Lock()
-	defer j.mu.Unlock()
-	if one := j.all[cluster][key]; one != nil && one.Running {
-		one.cancel()
-	} else {
-		delete(j.all[cluster], key)
-	}
+// reshardingAdvanced reports whether a resharding has a new plan or has moved more data.
+func reshardingAdvanced(before, after any) bool {
+	was, _ := before.(spec.ReshardingStatus)
+	now, _ := after.(spec.ReshardingStatus)
+	return now.SlotsTotal != was.SlotsTotal || now.SlotsMoved > was.SlotsMoved || now.BytesMoved > was.BytesMoved
 }

@@ -8,6 +8,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/redoubtdb/redoubt/control/internal/jobs"
 	"github.com/redoubtdb/redoubt/control/spec"
 	"github.com/redoubtdb/redoubt/etcdfence"
 )
@@ -59,7 +60,7 @@ func TestSourceOutlivesItsRestore(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w, restored := newWorld(t), false
 		d := New(Config{Store: w, Fleet: worldFleet{w}, Shards: begun{worldShards{w}, &restored}, Snapshotter: worldSnapshotter{w}})
-		d.jobs = newJobs(t.Context(), 2, time.Now)
+		d.jobs = jobs.NewRunner(t.Context(), 2)
 		second := shop()
 		second.Name, second.RestoreFrom = "second", "shop"
 		w.ask(shop(), "create")
@@ -68,7 +69,7 @@ func TestSourceOutlivesItsRestore(t *testing.T) {
 		for want := range 2 {
 			d.startJob(w.clusters["shop"], StartJob{Key: "purge", Kind: PurgeCluster})
 			_, err := d.carryOutSnapshot(t.Context(), SnapshotInput{Snapshot: old}, SnapshotDecision{Status: old.Status, Start: &StartJob{Key: "remove", Kind: RemoveSnapshot}})
-			d.jobs.running.Wait()
+			d.jobs.Wait()
 			if err != nil || len(w.purged) != want || len(w.removed) != want {
 				t.Errorf("restored: %t; purged %q, removed %q, %v", restored, w.purged, w.removed, err)
 			}
@@ -104,12 +105,12 @@ func TestShardsAreMaintainedRegularly(t *testing.T) {
 		var due []bool
 		w := newWorld(t)
 		d := New(Config{Store: w, Fleet: worldFleet{w}, Shards: worldShards{w}, Snapshotter: maintained{worldSnapshotter{w}, &due}})
-		d.jobs = newJobs(t.Context(), 2, time.Now)
+		d.jobs = jobs.NewRunner(t.Context(), 2)
 		for range 3 {
 			d.logOf(t.Context(), &Cluster{Name: "shop", Status: spec.ClusterStatus{ObservedVersion: 1}}, nil, day, nil)
 			time.Sleep(logEvery / 2)
 		}
-		if d.jobs.running.Wait(); !slices.Equal(due, []bool{false, true, false, true}) {
+		if d.jobs.Wait(); !slices.Equal(due, []bool{false, true, false, true}) {
 			t.Errorf("due: %v", due)
 		}
 	})

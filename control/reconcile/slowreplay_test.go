@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/redoubtdb/redoubt/control/internal/jobs"
 	"github.com/redoubtdb/redoubt/control/spec"
 	"github.com/redoubtdb/redoubt/etcdfence"
 )
@@ -25,11 +26,11 @@ func TestSlowReplayOfAShardIsMaintainedAtOnce(t *testing.T) {
 	var due []bool
 	w := newWorld(t)
 	d := New(Config{Store: w, Fleet: worldFleet{w}, Shards: worldShards{w}, Snapshotter: threeShards{maintained{worldSnapshotter{w}, &due}}})
-	d.jobs = newJobs(t.Context(), 2, time.Now)
+	d.jobs = jobs.NewRunner(t.Context(), 2)
 	reports := []etcdfence.NodeInfo{{Shard: 0}, {Shard: 1, SlowReplayFrom: 11}, {Shard: 1, SlowReplayFrom: 1}, {Shard: 2, SlowReplayFrom: 10}}
 	for _, nodes := range [][]etcdfence.NodeInfo{nil, reports, reports} {
 		d.logOf(t.Context(), &Cluster{Name: "shop", Status: spec.ClusterStatus{ObservedVersion: 1}}, nil, day, slowReplaysOf(nodes))
-		d.jobs.running.Wait()
+		d.jobs.Wait()
 	}
 	if !slices.Equal(due, []bool{false, false, false, false, true, false}) {
 		t.Errorf("due: %v", due)

@@ -30,9 +30,9 @@ func (d *Driver) snapshot(ctx context.Context, name string) (time.Duration, erro
 	if in.Operations, err = d.cfg.Store.Operations(ctx, keySnapshots+name); err != nil {
 		return 0, err
 	}
-	jobs := d.jobs.of(cluster)
-	in.Making, in.Removing = jobs[makeKey(name)], jobs[removeKey(name)]
-	in.Made, _ = d.jobs.result(cluster, makeKey(name)).(spec.SnapshotStatus)
+	jobs := d.jobs.Statuses(cluster)
+	in.Making, in.Removing = jobOf(jobs[makeKey(name)]), jobOf(jobs[removeKey(name)])
+	in.Made, _ = jobs[makeKey(name)].Result.(spec.SnapshotStatus)
 	return d.carryOutSnapshot(ctx, in, DecideSnapshot(in))
 }
 
@@ -52,8 +52,8 @@ func (d *Driver) carryOutSnapshot(ctx context.Context, in SnapshotInput, made Sn
 		}
 	}
 	if st := made.Status.Status; made.Remove || st == spec.Available || st == spec.Failed {
-		d.jobs.forget(cluster, makeKey(name))
-		d.jobs.forget(cluster, removeKey(name))
+		d.jobs.Forget(cluster, makeKey(name))
+		d.jobs.Forget(cluster, removeKey(name))
 	}
 	if a := made.Start; a != nil {
 		d.run(cluster, *a, func(ctx context.Context, progress func(string)) (any, error) {

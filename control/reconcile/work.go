@@ -27,26 +27,6 @@ func (d *Driver) startJob(c *Cluster, a StartJob) {
 	})
 }
 
-func (d *Driver) run(cluster string, a StartJob, do func(context.Context, func(string)) (any, error)) {
-	changed := func() { d.queue.add(keyCluster + cluster) }
-	if a.Snapshot != "" && a.Kind != InitializeShard {
-		changed = func() { d.queue.add(keySnapshots + a.Snapshot); d.queue.add(keyCluster + cluster) }
-	}
-	d.jobs.start(cluster, a.Key, func(ctx context.Context, progress func(string)) (any, error) {
-		r, err := do(ctx, progress)
-		d.ended(ctx, cluster, a, err)
-		return r, err
-	}, changed)
-}
-
-// ended counts a job, and logs its failure.
-func (d *Driver) ended(ctx context.Context, cluster string, a StartJob, err error) {
-	d.metrics.jobs.WithLabelValues(string(a.Kind), result(err)).Inc()
-	if err != nil && ctx.Err() == nil {
-		d.log.Error("failed", "cluster", cluster, "job", a.String(), "err", err)
-	}
-}
-
 // createShards begins all shards of a new cluster.
 func (d *Driver) createShards(ctx context.Context, c *Cluster, a StartJob, progress func(string)) error {
 	if c.Spec.RestoreFrom != "" {

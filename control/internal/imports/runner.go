@@ -3,13 +3,12 @@ package imports
 import (
 	"context"
 	"log/slog"
-	"sync"
 	"time"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
+	"github.com/redoubtdb/redoubt/control/internal/jobs"
 	"github.com/redoubtdb/redoubt/control/store"
-	"github.com/redoubtdb/redoubt/internal/base/backoff"
 	"github.com/redoubtdb/redoubt/internal/crypto/keywrap"
 )
 
@@ -32,28 +31,26 @@ type Runner struct {
 
 // Run works until ctx ends, and returns when all that it began has ended.
 func (r *Runner) Run(ctx context.Context) {
-	var jobs sync.WaitGroup
-	defer jobs.Wait()
-	var busy sync.Map          // by cluster
-	seen := map[string]int64{} // the revision that each cluster's last job began with
-	for ; ctx.Err() == nil; _ = backoff.Sleep(ctx, listEvery) {
-		short, cancel := context.WithTimeout(ctx, etcdWithin)
-		all, err := r.Store.ImportRevisions(short)
-		cancel()
+	var started map[string]int64 // the revision that each cluster's last job began with
+	jobs.Poll(ctx, listEvery, func(runner *jobs.Runner) {
+		ctx, cancel := context.WithTimeout(ctx, etcdWithin)
+		defer cancel()
+		revisions, err := r.Store.ImportRevisions(ctx)
 		if err != nil {
-			continue // the reconciler tells of an etcd that is away
+			return // the reconciler reports that etcd is unavailable
 		}
-		for cluster, revision := range all {
-			if _, is := busy.Load(cluster); is || seen[cluster] == revision {
-				all[cluster] = seen[cluster]
-				continue
+		for cluster, revision := range revisions {
+			if revision != started[cluster] && !runner.Start(r.job(cluster, revision)) {
+				revisions[cluster] = started[cluster] // still due when the running job ends
 			}
-			busy.Store(cluster, true)
-			jobs.Go(func() {
-				defer busy.Delete(cluster)
-				r.work(ctx, cluster, revision)
-			})
 		}
-		seen = all
-	}
+		started = revisions
+	})
+}
+
+func (r *Runner) job(cluster string, revision int64) jobs.Job {
+	return jobs.Job{Cluster: cluster, Name: "import", Resumable: true, Run: func(ctx context.Context, _ func(any)) (any, error) {
+		r.work(ctx, cluster, revision)
+		return nil, nil // the outcome is in the stored import
+	}}
 }

@@ -4,13 +4,12 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
-	"sync"
 	"time"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
+	"github.com/redoubtdb/redoubt/control/internal/jobs"
 	"github.com/redoubtdb/redoubt/control/store"
-	"github.com/redoubtdb/redoubt/internal/base/backoff"
 	"github.com/redoubtdb/redoubt/internal/telemetry/audit"
 )
 
@@ -37,19 +36,14 @@ type Runner struct {
 
 // Run works until ctx ends, and returns when all that it began has ended.
 func (r *Runner) Run(ctx context.Context) {
-	var attempts sync.WaitGroup
-	defer attempts.Wait()
-	var busy sync.Map // by cluster
-	for ; ctx.Err() == nil; _ = backoff.Sleep(ctx, pollEvery) {
+	jobs.Poll(ctx, pollEvery, func(runner *jobs.Runner) {
 		for _, j := range r.activeJobs(ctx) {
-			if _, is := busy.LoadOrStore(j.Cluster.Name, true); !is {
-				attempts.Go(func() {
-					defer busy.Delete(j.Cluster.Name)
-					(&attempt{Runner: r, job: j}).run(ctx)
-				})
-			}
+			runner.Start(jobs.Job{Cluster: j.Cluster.Name, Name: "restore", Resumable: true, Run: func(ctx context.Context, _ func(any)) (any, error) {
+				(&attempt{Runner: r, job: j}).run(ctx)
+				return nil, nil // the outcome is in the stored job
+			}})
 		}
-	}
+	})
 }
 
 // activeJobs lists the jobs that need work, and deletes those that have ended long ago or whose cluster is gone. It
