@@ -1,7 +1,7 @@
 // Package datatype converts values of every type into commands and into JSON.
 //
-// One table describes the types. Imports, live restores, the change stream and the key browser go by it, so a new
-// type needs a row here instead of a case in each of them.
+// One table describes the types. Imports, live restores, slot migration, the change stream and the key browser use it,
+// so a new type needs a row here instead of a case in each of them.
 //
 // # Adding a type
 //

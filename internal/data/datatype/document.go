@@ -19,8 +19,8 @@ func documentCommand(ref keyspace.Ref) (string, []Bytes, error) {
 const longestPath = 1 << 10
 
 // outline is the text with which a value begins: all of it, or an empty container if its children follow in pieces.
-func outline(v jsondoc.Value, at jsondoc.Pointer) (text []byte, whole bool) {
-	if !v.IsContainer() || v.Size() <= pieceBytes || len(at.Append(nil)) > longestPath {
+func (w *Writer) outline(v jsondoc.Value, at jsondoc.Pointer) (text []byte, whole bool) {
+	if !v.IsContainer() || v.Size() <= w.limit().Bytes || len(at.Append(nil)) > longestPath {
 		return v.Append(nil), true
 	}
 	return jsondoc.Empty(v.Kind()).Append(nil), false
@@ -29,7 +29,7 @@ func outline(v jsondoc.Value, at jsondoc.Pointer) (text []byte, whole bool) {
 func (w *Writer) document(ref keyspace.Ref) { w.setJSON(nil, ref.JSON().Root()) }
 
 func (w *Writer) setJSON(at jsondoc.Pointer, v jsondoc.Value) {
-	text, whole := outline(v, at)
+	text, whole := w.outline(v, at)
 	if w.emit("JSON.SET", at.Append(nil), text) && !whole {
 		w.fillJSON(at, v)
 	}
@@ -37,7 +37,6 @@ func (w *Writer) setJSON(at jsondoc.Pointer, v jsondoc.Value) {
 
 // fillJSON adds the children of a container that exists and is empty.
 func (w *Writer) fillJSON(at jsondoc.Pointer, v jsondoc.Value) {
-	const overhead = 16
 	args, size := [][]byte{at.Append(nil)}, 0
 	for step, child := range v.Children() {
 		if w.err != nil {
@@ -48,8 +47,8 @@ func (w *Writer) fillJSON(at jsondoc.Pointer, v jsondoc.Value) {
 			w.setJSON(inner, child)
 			continue
 		}
-		text, whole := outline(child, inner)
-		if args, size = append(args, text), size+len(text)+overhead; !whole || size >= pieceBytes || step.Index == v.Len()-1 {
+		text, whole := w.outline(child, inner)
+		if args, size = append(args, text), size+len(text)+w.limit().ArgOverhead; !whole || w.limit().reached(len(args), size) || step.Index == v.Len()-1 {
 			w.emit("JSON.ARRAPPEND", args...)
 			args, size = args[:1], 0
 		}

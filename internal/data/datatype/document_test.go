@@ -22,7 +22,7 @@ func TestLargeDocumentGoesInPieces(t *testing.T) {
 	from.DB(0).SetExpire(key, 5000)
 	replayer := command.NewReplayer(command.NewTable(command.Data()), to, nil)
 	w := Writer{Exclusive: true, Emit: func(args ...[]byte) error {
-		if size := len(slices.Concat(args...)); size > pieceBytes+2000 {
+		if size := len(slices.Concat(args...)); size > defaultLimit.Bytes+2000 {
 			t.Errorf("%s has %d bytes", args[0], size)
 		}
 		return replayer.Apply([]wal.Effect{{Args: args}})

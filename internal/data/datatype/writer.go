@@ -2,6 +2,7 @@ package datatype
 
 import (
 	"bytes"
+	"cmp"
 	"slices"
 	"strconv"
 
@@ -9,22 +10,46 @@ import (
 	"github.com/redoubtdb/redoubt/snapshot/rdb"
 )
 
-// pieceBytes is the size beyond which a value goes in pieces, and about that of a piece.
-const pieceBytes = 256 << 10
+// StableBytes is the length from which an emitted argument stays valid as long as the value, so that the receiver need
+// not copy it.
+const StableBytes = 256 << 10
+
+// PieceLimit says when a command that adds a piece of a value is full. The element that reaches the limit is its last.
+type PieceLimit struct {
+	Bytes       int // of the elements; must be positive
+	ArgOverhead int // bytes that each of their arguments counts besides its length
+	Args        int // including the command's name and key; 0: no limit
+}
+
+var defaultLimit = PieceLimit{Bytes: 256 << 10, ArgOverhead: 16}
+
+// reached reports whether a command is full, given the number and size of the arguments after its key.
+func (l PieceLimit) reached(args, size int) bool {
+	return size >= l.Bytes || l.Args > 0 && 2+args >= l.Args
+}
 
 var (
 	wordSET     = []byte("SET")
 	wordPXAT    = []byte("PXAT")
 	wordRESTORE = []byte("RESTORE")
 	wordABSTTL  = []byte("ABSTTL")
+	wordREPLACE = []byte("REPLACE")
 )
 
 // Writer turns values into commands, none of them large unless one element is. It does not copy or change the value.
 type Writer struct {
-	// Emit gets each command, which is valid during the call.
+	// Emit gets each command, which is valid during the call (but see StableBytes). An error ends the write.
 	Emit func(args ...[]byte) error
 	// Exclusive makes sure that a command fails with BUSYKEY if the key is there already.
 	Exclusive bool
+	// Replace overwrites an existing key. Without it or Exclusive, the key must not exist. Set at most one of them.
+	Replace bool
+	// Preallocate writes the last piece of a string first, so that the receiver allocates the string once.
+	Preallocate bool
+	// Limit bounds a piece. The default is about 256 KiB.
+	Limit PieceLimit
+	// MaxDump bounds the payload of a RESTORE, beyond which the write fails with rdb.ErrTooLarge; 0: no limit.
+	MaxDump int
 
 	key, dump []byte
 	piece     [][]byte
@@ -34,36 +59,79 @@ type Writer struct {
 
 func number(n int64) []byte { return strconv.AppendInt(nil, n, 10) }
 
-// Write emits what makes a key that is not there yet; expireAt may be keyspace.NoExpire.
+func (w *Writer) limit() PieceLimit { return cmp.Or(w.Limit, defaultLimit) }
+
+// Write emits the commands that create a key, in pieces if the value exceeds the limit. expireAt may be keyspace.NoExpire.
 func (w *Writer) Write(key []byte, v keyspace.Ref, expireAt int64) error {
-	at := max(expireAt, 1)
-	if expireAt == keyspace.NoExpire {
-		at = 0
+	if v.MemoryUsed() > int64(w.limit().Bytes) {
+		return w.WritePieces(key, v, expireAt)
 	}
+	return w.WriteWhole(key, v, expireAt)
+}
+
+// WriteWhole is Write with a single SET or RESTORE, whatever the value's size.
+func (w *Writer) WriteWhole(key []byte, v keyspace.Ref, expireAt int64) error {
 	w.key, w.err = key, nil
-	switch {
-	case v.MemoryUsed() > pieceBytes:
-		w.pieces(v)
-		if at > 0 {
-			w.emit("PEXPIREAT", number(at))
-		}
+	switch at := expiryArg(expireAt); {
 	case v.Type() != keyspace.TypeString || w.Exclusive:
 		w.restore(v, at)
+		return w.err
 	case at > 0:
 		return w.Emit(wordSET, key, v.Str(), wordPXAT, number(at))
-	default:
-		return w.Emit(wordSET, key, v.Str())
+	}
+	return w.Emit(wordSET, key, v.Str())
+}
+
+// WritePieces is Write with commands that each add a part of the value, whatever its size. The expiry comes last.
+func (w *Writer) WritePieces(key []byte, v keyspace.Ref, expireAt int64) error {
+	w.key, w.err = key, nil
+	if w.Exclusive {
+		w.restoreGroups(nil) // fails if the key exists
+	}
+	if w.Exclusive || w.Replace {
+		w.emit("DEL")
+	}
+	if d := types[v.Type()]; d.pieces != nil {
+		d.pieces(w, v)
+	} else {
+		w.elements(d, v)
+	}
+	if at := expiryArg(expireAt); at > 0 {
+		w.emit("PEXPIREAT", number(at))
 	}
 	return w.err
 }
 
+// expiryArg converts an expiry to RESTORE's form, in which 0 means none.
+func expiryArg(expireAt int64) int64 {
+	if expireAt == keyspace.NoExpire {
+		return 0
+	}
+	return max(expireAt, 1)
+}
+
 func (w *Writer) restore(v keyspace.Ref, at int64) {
 	if w.err == nil {
-		w.dump, w.err = rdb.AppendDump(w.dump[:0], v, 0)
+		w.dump, w.err = rdb.AppendDump(w.dump[:0], v, w.MaxDump)
 	}
-	if w.err == nil {
+	switch {
+	case w.err != nil:
+	case w.Replace:
+		w.err = w.Emit(wordRESTORE, w.key, number(at), w.dump, wordABSTTL, wordREPLACE)
+	default:
 		w.err = w.Emit(wordRESTORE, w.key, number(at), w.dump, wordABSTTL)
 	}
+	if len(w.dump) >= StableBytes {
+		w.dump = nil // the receiver may keep it
+	}
+}
+
+// retain returns an element that stays valid while its iterator advances. Iterators reuse memory only for short ones.
+func retain(element []byte) []byte {
+	if len(element) < StableBytes {
+		return bytes.Clone(element)
+	}
+	return element
 }
 
 func (w *Writer) emit(name string, args ...[]byte) (ok bool) {
@@ -75,11 +143,11 @@ func (w *Writer) emit(name string, args ...[]byte) (ok bool) {
 
 // add gathers an element for a command that takes many.
 func (w *Writer) add(name string, element ...[]byte) (ok bool) {
-	const overhead = 16
+	limit := w.limit()
 	for _, e := range element {
-		w.piece, w.size = append(w.piece, bytes.Clone(e)), w.size+len(e)+overhead
+		w.piece, w.size = append(w.piece, retain(e)), w.size+len(e)+limit.ArgOverhead
 	}
-	if w.size >= pieceBytes {
+	if limit.reached(len(w.piece), w.size) {
 		w.flush(name)
 	}
 	return w.err == nil
@@ -89,26 +157,15 @@ func (w *Writer) flush(name string) {
 	if len(w.piece) > 0 {
 		w.emit(name, w.piece...)
 	}
-	w.piece, w.size = nil, 0
-}
-
-func (w *Writer) pieces(v keyspace.Ref) {
-	if w.Exclusive {
-		w.restoreGroups(nil)
-		w.emit("DEL")
-	}
-	if d := types[v.Type()]; d.pieces != nil {
-		d.pieces(w, v)
-	} else {
-		w.elements(d, v)
-	}
+	clear(w.piece)
+	w.piece, w.size = w.piece[:0], 0
 }
 
 // elements emits a collection by the command that adds its elements.
 func (w *Writer) elements(d *description, v keyspace.Ref) {
 	d.each(v, func(element ...[]byte) bool { return w.add(d.adder, element...) })
 	w.flush(d.adder)
-	if h := v.Hash(); h != nil {
+	if h := v.Hash(); h != nil && h.Expiring() > 0 {
 		h.EachWithExpiry(func(field, _ []byte, at int64) bool {
 			return at == keyspace.NoExpire || w.emit("HPEXPIREAT", number(at), []byte("FIELDS"), []byte("1"), field)
 		})
@@ -116,8 +173,16 @@ func (w *Writer) elements(d *description, v keyspace.Ref) {
 }
 
 func (w *Writer) string(v keyspace.Ref) {
+	s, size := v.Str(), w.limit().Bytes
+	if w.Preallocate && len(s) > 0 {
+		for end := len(s); end > 0; end -= size {
+			start := max(0, end-size)
+			w.emit("SETRANGE", number(int64(start)), s[start:end])
+		}
+		return
+	}
 	w.emit("SET", nil)
-	for piece := range slices.Chunk(v.Str(), pieceBytes) {
+	for piece := range slices.Chunk(s, size) {
 		w.emit("APPEND", piece)
 	}
 }
@@ -127,7 +192,7 @@ func (w *Writer) stream(v keyspace.Ref) {
 	w.restoreGroups(s)
 	s.Range(keyspace.StreamID{}, keyspace.MaxStreamID, func(e *keyspace.StreamEntry) bool {
 		args := [][]byte{e.ID.Append(nil)}
-		e.Each(func(field, value []byte) { args = append(args, bytes.Clone(field), bytes.Clone(value)) })
+		e.Each(func(field, value []byte) { args = append(args, retain(field), retain(value)) })
 		return w.emit("XADD", args...)
 	})
 	w.emit("XSETID", s.LastID().Append(nil), []byte("ENTRIESADDED"), strconv.AppendUint(nil, s.EntriesAdded(), 10),

@@ -5,6 +5,7 @@ import (
 	"math"
 
 	"github.com/redoubtdb/redoubt/etcdfence"
+	"github.com/redoubtdb/redoubt/internal/data/datatype"
 	"github.com/redoubtdb/redoubt/internal/slot"
 	"github.com/redoubtdb/redoubt/internal/slot/migration"
 	"github.com/redoubtdb/redoubt/node/command"
@@ -22,6 +23,7 @@ type copier struct {
 	keys int64 // that are complete with this batch
 	err  error // of the first batch that has failed
 
+	writer datatype.Writer
 	mirror *command.Replayer // also gets the effects, unless it is nil
 
 	text  []byte   // of the batch's arguments, which must outlive the values that they come from
@@ -51,7 +53,7 @@ func (j *job) copy(ctx context.Context, source Source) (migration.Position, erro
 	if err := j.share(ctx, migration.Copying); err != nil {
 		return migration.Position{}, err
 	}
-	c := &copier{job: j, ctx: ctx, from: ks}
+	c := &copier{job: j, ctx: ctx, from: ks, writer: newWriter(j.batchSize)}
 	for _, slots := range j.move.Slots.Ranges() {
 		for db := range ks.NumDBs() {
 			c.copySlots(ks.DB(db), slots)
@@ -97,7 +99,7 @@ func (c *copier) keep(word []byte) []byte {
 func (c *copier) add(db int, args ...[]byte) {
 	first := len(c.words)
 	for _, a := range args {
-		if c.in.Size += int64(len(a)) + 2; len(a) < maxBatch {
+		if c.in.Size += int64(len(a)) + 2; len(a) < datatype.StableBytes {
 			a = c.keep(a)
 		}
 		c.words = append(c.words, a)
@@ -111,13 +113,8 @@ func (c *copier) add(db int, args ...[]byte) {
 // batchEffects bounds the effects of a batch, since each costs time under the lock however small it is.
 const batchEffects = 1024
 
-// flushIfFull reports whether the copy continues.
-func (c *copier) flushIfFull() bool {
-	if c.in.Size >= c.batchSize || len(c.in.Effects) >= batchEffects {
-		c.flush()
-	}
-	return c.err == nil
-}
+// full reports whether the batch is due to be sent.
+func (c *copier) full() bool { return c.in.Size >= c.batchSize || len(c.in.Effects) >= batchEffects }
 
 // flush sends the batch.
 func (c *copier) flush() {
