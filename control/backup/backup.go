@@ -52,13 +52,11 @@ import (
 	"github.com/redoubtdb/redoubt/control/reconcile"
 	"github.com/redoubtdb/redoubt/control/spec"
 	"github.com/redoubtdb/redoubt/etcdfence"
+	"github.com/redoubtdb/redoubt/internal/app/childexit"
 	"github.com/redoubtdb/redoubt/internal/base/bytesize"
 	"github.com/redoubtdb/redoubt/internal/base/child"
-	"github.com/redoubtdb/redoubt/node/command"
 	"github.com/redoubtdb/redoubt/s3segments"
 	"github.com/redoubtdb/redoubt/snapshot"
-	"github.com/redoubtdb/redoubt/snapshot/rdb"
-	"github.com/redoubtdb/redoubt/wal"
 )
 
 // Config is what a Worker works with.
@@ -230,6 +228,7 @@ func (w *Worker) childWith(ctx context.Context, cluster string, files []*os.File
 		program, args = nice, append([]string{"-n", "10", program}, args...)
 	}
 	cmd := child.Command(ctx, program, args, append(environment(), w.cfg.Env...), w.cfg.Fence.String())
+	cmd.Env = append(cmd.Env, childexit.Env)
 	var out bytes.Buffer
 	cmd.Stdout, cmd.ExtraFiles = &out, files
 	held, err := cmd.StdinPipe() // `snapshot automatic` exits when it is closed
@@ -247,30 +246,8 @@ func (w *Worker) childWith(ctx context.Context, cluster string, files []*os.File
 	if text == "" {
 		text = err.Error()
 	}
-	if neverWorks(text, cmd.ProcessState.ExitCode()) {
+	if childexit.IsPermanent(cmd.ProcessState.ExitCode(), text) {
 		return nil, fmt.Errorf("%w: %s", reconcile.ErrPermanent, text)
 	}
 	return nil, errors.New(text)
-}
-
-// neverWorks reports whether a child will fail the same way again until somebody does
-// something about it: it was called wrongly, a part of the data is missing or damaged, or what
-// it reads is not what it can work with. It is told by exit codes and texts, since it was
-// another process.
-func neverWorks(text string, code int) bool {
-	const usage, notThereOrDamaged = 2, 3
-	if code == usage || code == notThereOrDamaged {
-		return true
-	}
-	for _, e := range []error{
-		rdb.ErrCorrupt, rdb.ErrNewerVersion, rdb.ErrUnsupported, rdb.ErrTooLarge, rdb.ErrDuplicate,
-		command.ErrBadEffect, wal.ErrNewerFormat, snapshot.ErrNewerFormat, snapshot.ErrNameTaken,
-		snapshot.ErrEtcdBehind, snapshot.ErrForked, snapshot.ErrDataLeft, s3segments.ErrNotOwner, snapshot.ErrOutOfReach,
-		etcdfence.ErrSharded,
-	} {
-		if strings.Contains(text, e.Error()) {
-			return true
-		}
-	}
-	return false
 }
