@@ -10,7 +10,6 @@ import (
 	"net"
 	"net/http"
 	"path/filepath"
-	"strings"
 	"time"
 
 	"github.com/redoubtdb/redoubt/control/fleet"
@@ -73,7 +72,7 @@ func checkReply(from io.Reader) error {
 	switch {
 	case err != nil:
 		return err
-	case reply.Err != nil && strings.HasPrefix(reply.Err.Error(), "LOADING"):
+	case respreply.Code(reply.Err) == "LOADING":
 		return errors.New("it is loading its data")
 	case reply.Err == nil && reply.String() != "OK" && reply.String() != "PONG":
 		return fmt.Errorf("unexpected reply %.100q", reply.String())

@@ -110,7 +110,7 @@ func (b *Browser) begin(db int) error {
 		b.databases = append(b.databases, Database{number, keys})
 	}
 	b.conn.MaxString = maxItem
-	if err = b.conn.Select(db); err != nil && strings.Contains(err.Error(), "out of range") {
+	if err = b.conn.Select(db); respreply.NoSuchDatabase.In(err) {
 		return ErrNoDatabase
 	}
 	return err

@@ -14,6 +14,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/redoubtdb/redoubt/internal/base/respreply"
 	"github.com/redoubtdb/redoubt/internal/slot"
 )
 
@@ -203,7 +204,7 @@ func (c Cluster) on(ctx context.Context, s Shard, read func(*Browser) error) err
 	}
 	defer b.Close()
 	err = read(b)
-	if err != nil && (strings.HasPrefix(err.Error(), "MOVED ") || strings.Contains(err.Error(), "slot is not served by this shard")) {
+	if respreply.Code(err) == "MOVED" || respreply.SlotNotServed.In(err) {
 		return ErrMoved
 	}
 	return err

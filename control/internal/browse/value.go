@@ -72,7 +72,7 @@ func (b *Browser) Read(key, cursor string) (*Value, error) {
 	case "stream":
 		err = b.readStream(v, key, cursor, count)
 	}
-	if err != nil && strings.HasPrefix(err.Error(), "WRONGTYPE") {
+	if respreply.Code(err) == "WRONGTYPE" {
 		return nil, ErrStale
 	}
 	if v.Next != "" {

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"sync/atomic"
 
 	"golang.org/x/sync/errgroup"
@@ -13,8 +12,8 @@ import (
 	"github.com/redoubtdb/redoubt/internal/app/importer/replica"
 	"github.com/redoubtdb/redoubt/internal/app/importer/sink"
 	"github.com/redoubtdb/redoubt/internal/app/importer/spool"
-	"github.com/redoubtdb/redoubt/internal/app/importer/wire"
 	"github.com/redoubtdb/redoubt/internal/base/bytesize"
+	"github.com/redoubtdb/redoubt/internal/base/respreply"
 )
 
 // attempt is the import from one look at the committed positions until something breaks for good.
@@ -84,7 +83,7 @@ func (im *importer) attempt(ctx context.Context) (Result, error) {
 func (a *attempt) deliver(ctx context.Context, shard int) error {
 	part := fmt.Sprint("target ", shard)
 	err := a.out[shard].Run(ctx, func(err error) { a.meter.problem(part, a.target.at(shard, err)) })
-	if len(a.sources) > 1 && wire.Code(err) == "DIVERGED" && strings.Contains(err.Error(), "BUSYKEY") {
+	if len(a.sources) > 1 && respreply.Code(err) == "DIVERGED" && respreply.DivergedOnBusy.In(err) {
 		return refusef("a key exists in two sources; delete it from the shard that does not own its slot: %w", err)
 	}
 	return a.target.at(shard, err)
@@ -223,7 +222,7 @@ func (a *attempt) checkRoom(v *survey) error {
 		}
 	}
 	for _, s := range v.states {
-		if err := s.conn.Select(highest); wire.Code(err) == "ERR" {
+		if err := s.conn.Select(highest); respreply.Code(err) == "ERR" {
 			return refusef("the source has keys in database %d: start the cluster's nodes with --databases %d or more", highest, highest+1)
 		}
 		limit, limited = limit+s.info.Int("maxmemory"), limited && s.info.Int("maxmemory") > 0

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/redoubtdb/redoubt/internal/app/importer/wire"
+	"github.com/redoubtdb/redoubt/internal/base/respreply"
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
 )
 
@@ -93,7 +94,10 @@ func writeQuorumExcludesImporter(t *testing.T, to *peer) {
 	other := from.addReplica()
 	refusesWrites := func() {
 		t.Helper()
-		eventually(t, "NOREPLICAS", func() bool { _, err := from.try([]string{"DEL", "nothing"}); return wire.Code(err) == "NOREPLICAS" })
+		eventually(t, "NOREPLICAS", func() bool {
+			_, err := from.try([]string{"DEL", "nothing"})
+			return respreply.Code(err) == "NOREPLICAS"
+		})
 	}
 	r := begin(t, config(to, from)).reach(PhaseFollowing)
 	from.do("INCR n; WAIT 2 0; CONFIG SET min-replicas-to-write 2")

@@ -159,7 +159,7 @@ func (p *peer) restart() {
 // wantImporting makes sure that the cluster has not been opened.
 func (p *peer) wantImporting() {
 	p.t.Helper()
-	if _, err := p.try([]string{"DEL", "nothing"}); wire.Code(err) != "IMPORTING" {
+	if _, err := p.try([]string{"DEL", "nothing"}); respreply.Code(err) != "IMPORTING" {
 		p.t.Fatalf("a write gets %v", err)
 	}
 }

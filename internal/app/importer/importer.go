@@ -32,8 +32,8 @@ import (
 	"github.com/redoubtdb/redoubt/internal/app/importer/replica"
 	"github.com/redoubtdb/redoubt/internal/app/importer/sink"
 	"github.com/redoubtdb/redoubt/internal/app/importer/spool"
-	"github.com/redoubtdb/redoubt/internal/app/importer/wire"
 	"github.com/redoubtdb/redoubt/internal/base/backoff"
+	"github.com/redoubtdb/redoubt/internal/base/respreply"
 	"github.com/redoubtdb/redoubt/internal/storage/sourceindex"
 	"github.com/redoubtdb/redoubt/snapshot/rdb"
 )
@@ -119,7 +119,7 @@ func Run(ctx context.Context, c Config) (Result, error) {
 		case errors.Is(err, errAnew):
 			im.anew = true
 			c.Logger.Warn(err.Error())
-		case wire.Code(err) == "DIVERGED" && diverged < maxDiverged:
+		case respreply.Code(err) == "DIVERGED" && diverged < maxDiverged:
 			diverged++
 			c.Logger.Warn(err.Error())
 		default:
@@ -147,7 +147,7 @@ func (im *importer) advise(err error) error {
 		return refusef("%w; use --skip-unsupported-indexes to import all keys and the other indexes", err)
 	case unsupported && !im.SkipUnsupported:
 		return refusef("%w; use --skip-unsupported to skip it", err)
-	case wire.Code(err) == "UNSUPPORTED":
+	case respreply.Code(err) == "UNSUPPORTED":
 		return refusef("%w; if the application does not need it, copy again with --replace", err)
 	case errors.Is(err, rdb.ErrUnsupported):
 		return refusal{err}

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/redoubtdb/redoubt/internal/app/importer/wire"
+	"github.com/redoubtdb/redoubt/internal/base/respreply"
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
 )
 
@@ -491,7 +492,7 @@ func TestBrakeOfOldVersions(t *testing.T) {
 	if err = errors.Join(err, b.apply(conn, time.Hour)); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := conn.Do("INCR", "n"); wire.Code(err) != "NOREPLICAS" {
+	if _, err := conn.Do("INCR", "n"); respreply.Code(err) != "NOREPLICAS" {
 		t.Errorf("a write gets %v", err)
 	}
 	if err := b.undo(t.Context(), from.Server); err != nil {

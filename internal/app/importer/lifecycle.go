@@ -10,6 +10,7 @@ import (
 	"github.com/redoubtdb/redoubt/internal/app/importer/sink"
 	"github.com/redoubtdb/redoubt/internal/app/importer/wire"
 	"github.com/redoubtdb/redoubt/internal/base/backoff"
+	"github.com/redoubtdb/redoubt/internal/base/respreply"
 )
 
 // An import is in progress only while all shards are importing. No data changes before it has begun on all of them,
@@ -58,7 +59,7 @@ func (st *shardState) read(ctx context.Context, s *targetShard) (err error) {
 	wait := backoff.Backoff{Most: time.Second}
 	for began := time.Now(); ; {
 		st.positions, err = sink.Status(st.conn, s.slots)
-		if wire.Code(err) != "TRYAGAIN" || time.Since(began) > dialTimeout || backoff.Sleep(ctx, wait.Next()) != nil {
+		if respreply.Code(err) != "TRYAGAIN" || time.Since(began) > dialTimeout || backoff.Sleep(ctx, wait.Next()) != nil {
 			break
 		}
 	}

@@ -14,6 +14,7 @@ import (
 	"github.com/redoubtdb/redoubt/internal/app/importer/sink"
 	"github.com/redoubtdb/redoubt/internal/app/importer/values"
 	"github.com/redoubtdb/redoubt/internal/app/importer/wire"
+	"github.com/redoubtdb/redoubt/internal/base/respreply"
 	"github.com/redoubtdb/redoubt/internal/data/datatype"
 	"github.com/redoubtdb/redoubt/node/keyspace"
 )
@@ -250,7 +251,7 @@ func (p *pass) dropDeleted(ctx context.Context, shard int) error {
 			replies, err := s.conn.Pipe(wire.ForKeys(keys, "EXISTS")...)
 			var absent []string
 			for i, r := range replies {
-				if wire.Code(r.Err) != "MOVED" {
+				if respreply.Code(r.Err) != "MOVED" {
 					err = cmp.Or(err, r.Err)
 				}
 				if r.Int() == 0 {

@@ -13,6 +13,7 @@ import (
 
 	"github.com/redoubtdb/redoubt/internal/app/importer/wire"
 	"github.com/redoubtdb/redoubt/internal/base/printable"
+	"github.com/redoubtdb/redoubt/internal/base/respreply"
 )
 
 const dialTimeout = 15 * time.Second
@@ -73,7 +74,7 @@ func (s Server) logIn(conn *wire.Conn) error {
 		args = []string{"AUTH", s.Password}
 	}
 	_, err := conn.Do(args...)
-	switch code := wire.Code(err); {
+	switch code := respreply.Code(err); {
 	case code == "NOPERM":
 		return nil
 	case code == "NOAUTH":

@@ -12,6 +12,7 @@ import (
 
 	"github.com/redoubtdb/redoubt/internal/app/importer/wire"
 	"github.com/redoubtdb/redoubt/internal/base/backoff"
+	"github.com/redoubtdb/redoubt/internal/base/respreply"
 )
 
 const (
@@ -182,7 +183,7 @@ func closeIn(ctx context.Context, all []*stopped, short time.Duration) error {
 // stop ends the source's writes and waits until the last one is committed.
 func (s *stopped) stop(ctx context.Context, d time.Duration) error {
 	err := s.brake.apply(s.control, d)
-	if s.applied = wire.Code(err) == ""; err != nil {
+	if s.applied = respreply.Code(err) == ""; err != nil {
 		return err
 	}
 	if s.final, err = s.look(s.control); err != nil {

@@ -10,7 +10,6 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/redoubtdb/redoubt/internal/app/importer/split"
-	"github.com/redoubtdb/redoubt/internal/app/importer/wire"
 	"github.com/redoubtdb/redoubt/internal/base/backoff"
 	"github.com/redoubtdb/redoubt/internal/base/respreply"
 )
@@ -28,7 +27,7 @@ func (f *follower) transfer(ctx context.Context, t *split.Transfer) error {
 	err := t.Run(
 		func(commands ...[]string) ([]respreply.Reply, error) { return f.read(ctx, commands) },
 		func(args ...[]byte) error { return f.addTo(ctx, to, t.DB, args) })
-	if errors.Is(err, split.ErrDiverged) || wire.Code(err) == "WRONGTYPE" {
+	if errors.Is(err, split.ErrDiverged) || respreply.Code(err) == "WRONGTYPE" {
 		return fmt.Errorf("%w: %w", errAnew, err)
 	}
 	if err != nil {
@@ -95,14 +94,14 @@ func (f *follower) readShard(ctx context.Context, shard int, requests [][]string
 				return replies, nil
 			}
 			l.reader.Close()
-			if l.reader = nil; wire.Code(err) == "" {
+			if l.reader = nil; respreply.Code(err) == "" {
 				broken++
 			}
 		}
 		if broken == maxBrokenReads {
 			return nil, fmt.Errorf("%w: a value cannot be read, and may exceed client-output-buffer-limit: %w", errAnew, err)
 		}
-		if wire.Code(err) == "NOIMPORT" {
+		if respreply.Code(err) == "NOIMPORT" {
 			err = ErrNoImport
 		}
 		if Permanent(err) {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/redoubtdb/redoubt/internal/app/importer/wire"
 	"github.com/redoubtdb/redoubt/internal/app/restore/past"
+	"github.com/redoubtdb/redoubt/internal/base/respreply"
 	"github.com/redoubtdb/redoubt/internal/slot"
 	"github.com/redoubtdb/redoubt/internal/storage/logread"
 	"github.com/redoubtdb/redoubt/node/command"
@@ -33,8 +34,8 @@ func (a *applying) createIndexes(ctx context.Context) (refused, err error) {
 		refused = nil
 		for _, create := range left {
 			switch _, err := l.conn.Do(create...); {
-			case err == nil, err.Error() == "Index already exists", err.Error() == "Alias already exists":
-			case wire.Refused(err) && wire.Code(err) != "OOM":
+			case err == nil, respreply.IndexExists.In(err), respreply.AliasExists.In(err):
+			case wire.Refused(err) && respreply.Code(err) != "OOM":
 				refused = errors.Join(refused, fmt.Errorf("%w: %q: %w", ErrIndexRefused, create[1], err))
 			default:
 				return err

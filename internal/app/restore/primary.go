@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"net"
 	"strconv"
-	"strings"
 	"time"
 
 	"github.com/redoubtdb/redoubt/etcdfence"
@@ -72,7 +71,7 @@ func (l *link) naming(request ...string) []string {
 
 // knowsNoShards reports whether an error comes from a version that cannot restore into a sharded cluster.
 func knowsNoShards(err error) bool {
-	return err != nil && wire.Code(err) == "ERR" && (strings.Contains(err.Error(), "wrong number of arguments for 'liverestore|") || strings.Contains(err.Error(), "does not support sharded"))
+	return respreply.Code(err) == "ERR" && (respreply.LegacyRestoreArity.In(err) || respreply.LegacyNoSharding.In(err))
 }
 
 func (l *link) close() {
@@ -143,7 +142,7 @@ func explain(err error) error {
 	if f, ok := errors.AsType[final](err); ok {
 		return f.error
 	}
-	switch code, text := wire.Code(err), err.Error(); {
+	switch code := respreply.Code(err); {
 	case errors.Is(err, ErrDenied), errors.Is(err, ErrTooOld):
 		return err
 	case code == "NOAUTH", code == "WRONGPASS", code == "NOPERM", code == "DENIED":
@@ -160,9 +159,9 @@ func explain(err error) error {
 		return fmt.Errorf("%w (the primary's version cannot restore into a sharded cluster)", ErrTooOld)
 	case code == "NORESTORE": // the status says why
 		return nil
-	case code == "ERR" && strings.Contains(text, "unknown command"):
+	case respreply.UnknownCommand.In(err):
 		return ErrTooOld
-	case code == "ERR" && strings.Contains(text, "to read level"):
+	case code == "ERR" && respreply.LegacyFormatLevel.In(err):
 		return fmt.Errorf("%w (%w)", ErrTooOld, err)
 	case wire.Refused(err):
 		return fmt.Errorf("the primary refused the restore: %w", err)

@@ -9,7 +9,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"github.com/redoubtdb/redoubt/internal/app/importer/wire"
+	"github.com/redoubtdb/redoubt/internal/base/respreply"
 )
 
 // askedAtOnce bounds the primaries that are asked for their state at a time.
@@ -194,7 +194,7 @@ func (r *Restorer) cancel(ctx context.Context, rs records, sharded bool, progres
 		}
 		id := rs[shard].Basis.ID
 		err := r.onPrimary(ctx, shard, sharded, progress, func(l *link, _ func()) error {
-			if _, err := l.conn.Do("LIVERESTORE", "CANCEL", id); err != nil && wire.Code(err) != "NORESTORE" {
+			if _, err := l.conn.Do("LIVERESTORE", "CANCEL", id); err != nil && respreply.Code(err) != "NORESTORE" {
 				return err
 			}
 			st, err := l.state()

@@ -11,6 +11,7 @@ import (
 
 	"github.com/redoubtdb/redoubt/internal/app/importer/wire"
 	"github.com/redoubtdb/redoubt/internal/app/restore/past"
+	"github.com/redoubtdb/redoubt/internal/base/respreply"
 	"github.com/redoubtdb/redoubt/internal/data/datatype"
 	"github.com/redoubtdb/redoubt/internal/storage/logread"
 	"github.com/redoubtdb/redoubt/node/keyspace"
@@ -174,7 +175,7 @@ func (w *writer) stage(st step, value keyspace.Ref) error {
 	if err == nil {
 		err = flush()
 	}
-	if wire.Code(err) == "DENIEDKEY" { // which the step will report
+	if respreply.Code(err) == "DENIEDKEY" { // which the step will report
 		return nil
 	}
 	return err

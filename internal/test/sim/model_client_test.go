@@ -120,7 +120,7 @@ func (c *modelClient) send(addr string, db int, commands ...[]string) (respreply
 		if err != nil {
 			c.t.Fatalf("%.200s at %s: %v", fmt.Sprint(commands), addr, err)
 		}
-		moved := slices.IndexFunc(replies, func(r respreply.Reply) bool { return wire.Code(r.Err) == "MOVED" })
+		moved := slices.IndexFunc(replies, func(r respreply.Reply) bool { return respreply.Code(r.Err) == "MOVED" })
 		if moved < 0 || time.Since(began) > recoverWithin {
 			return replies[len(replies)-1], addr
 		}

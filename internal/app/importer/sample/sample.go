@@ -60,7 +60,7 @@ func Compare(source, target *wire.Conn, keys []string, o Options) error {
 		return err
 	}
 	for _, r := range got {
-		if code := wire.Code(r.Err); code != "" && code != "WRONGTYPE" && code != "ERR" {
+		if code := respreply.Code(r.Err); code != "" && code != "WRONGTYPE" && code != "ERR" {
 			return r.Err
 		}
 	}

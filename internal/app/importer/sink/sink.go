@@ -22,6 +22,7 @@ import (
 
 	"github.com/redoubtdb/redoubt/internal/app/importer/wire"
 	"github.com/redoubtdb/redoubt/internal/base/backoff"
+	"github.com/redoubtdb/redoubt/internal/base/respreply"
 	"github.com/redoubtdb/redoubt/internal/slot"
 )
 
@@ -129,7 +130,7 @@ func (s *Sink) ask(conn *wire.Conn, verb string, mode Mode) (map[string]string, 
 		args = append(args, "SLOTS", s.slots.String())
 	}
 	r, err := conn.Do(args...)
-	if sharded && wire.Code(err) == "ERR" && strings.Contains(err.Error(), "wrong number of arguments") {
+	if sharded && respreply.WrongArity.In(err) {
 		return nil, fmt.Errorf("its primary is too old to import into a sharded cluster (%w)", err)
 	}
 	if err != nil || r.Null {
@@ -148,7 +149,7 @@ func (s *Sink) ask(conn *wire.Conn, verb string, mode Mode) (map[string]string, 
 
 // explain says what to do about an error of IMPORT.
 func explain(err error) error {
-	switch wire.Code(err) {
+	switch respreply.Code(err) {
 	case "NOTEMPTY":
 		return ErrNotEmpty
 	case "NOIMPORT":
@@ -180,7 +181,7 @@ func (s *Session) Wipe() error {
 // Catalogs returns the stored search indexes by source, or nil if the nodes are too old to import any. It comes before Run.
 func (s *Session) Catalogs() (map[string]string, error) {
 	r, err := s.conn.Do("IMPORT", "STATUS", "INDEXES")
-	if wire.Code(err) == "ERR" {
+	if respreply.Code(err) == "ERR" {
 		return nil, nil
 	}
 	catalogs := map[string]string{}
@@ -243,7 +244,7 @@ func (s *Session) Run(ctx context.Context, problem func(error)) error {
 	mayHaveEnded := false
 	for {
 		err := s.serve(ctx, func() { wait.Reset(); problem(nil) })
-		if n := len(s.sent); wire.Code(err) == "" && n > 0 && s.sent[n-1].end {
+		if n := len(s.sent); respreply.Code(err) == "" && n > 0 && s.sent[n-1].end {
 			mayHaveEnded = true
 		}
 		for err = explain(err); err != nil; err = s.resume(ctx) {

@@ -91,7 +91,7 @@ func read(conn *wire.Conn, ks *keyspace.Keyspace, db *keyspace.DB, key string) e
 	default:
 		return &rdb.UnsupportedError{Skipped: rdb.Skipped{What: fmt.Sprintf("values of the type %.40q", kind), Key: name}}
 	}
-	if code := wire.Code(r.err); code == "WRONGTYPE" || code == "NOGROUP" || r.err == respreply.Error("ERR no such key") {
+	if code := respreply.Code(r.err); code == "WRONGTYPE" || code == "NOGROUP" || r.err == respreply.Error("ERR no such key") {
 		db.Delete(name)
 		return nil
 	}
@@ -117,7 +117,7 @@ func (r *reader) fields(h *keyspace.Hash, found respreply.Reply) {
 		ask = append(ask, found.At(i).String())
 	}
 	times := r.do(ask...)
-	if wire.Code(r.err) == "ERR" { // a server whose fields do not expire
+	if respreply.Code(r.err) == "ERR" { // a server whose fields do not expire
 		r.err = nil
 	}
 	for i := 0; i < len(found.List); i += 2 {

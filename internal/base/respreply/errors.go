@@ -1,0 +1,47 @@
+package respreply
+
+import (
+	"errors"
+	"strings"
+)
+
+// Code returns the first word of the error reply in err, such as "MOVED", or "" if err holds no reply.
+func Code(err error) string {
+	reply, _ := errors.AsType[Error](err)
+	code, _, _ := strings.Cut(string(reply), " ")
+	return code
+}
+
+// Phrase identifies an error reply that has no code of its own, and cannot get one because Redis or a released version
+// of Redoubt sends it. Give any new reply that a program acts on a code instead.
+type Phrase string
+
+// Replies whose wording Redis defines.
+const (
+	UnknownCommand Phrase = "ERR unknown command"
+	WrongArity     Phrase = "ERR wrong number of arguments"
+	NoSuchDatabase Phrase = "out of range" // in reply to SELECT
+	TooManyClients Phrase = "max number of clients"
+	SaveFailed     Phrase = "BGSAVE failed"
+	IndexExists    Phrase = "Index already exists"
+	AliasExists    Phrase = "Alias already exists"
+)
+
+// Replies of older versions of Redoubt, or of a shard that still has such a node.
+const (
+	LegacyRestoreArity Phrase = WrongArity + " for 'liverestore|"
+	LegacyNoSharding   Phrase = "does not support sharded"
+	LegacyFormatLevel  Phrase = "to read level"
+)
+
+// Replies of Redoubt that released tools recognize by their wording, which nodes must therefore keep.
+const (
+	SlotNotServed  Phrase = "slot is not served by this shard"
+	DivergedOnBusy Phrase = " gets BUSYKEY" // within a DIVERGED reply
+)
+
+// In reports whether err holds an error reply with the phrase. Text that callers have wrapped around it does not count.
+func (p Phrase) In(err error) bool {
+	reply, _ := errors.AsType[Error](err)
+	return strings.Contains(string(reply), string(p))
+}
