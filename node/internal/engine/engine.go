@@ -56,8 +56,6 @@ type Engine struct {
 
 	LoginKey *LoginKey
 
-	Router      routing.Router      // which slots are served here
-	Moves       moves.Executor      // of slots to and from this shard
 	Search      *searchcmd.Commands // the FT commands of this node's clients
 	SearchShard *searchcmd.Shard    // this shard's part in the FT commands of any node
 
@@ -84,6 +82,8 @@ type Engine struct {
 	waits         *waitTable
 	pause         pausing
 	frozen        frozen
+	Router        routing.Router // which slots are served here
+	Moves         moves.Executor // of slots to and from this shard
 	evicting      evicting
 	scripts       scripts
 	importer      bulk.Importer

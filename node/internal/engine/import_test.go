@@ -125,7 +125,7 @@ func TestImporterIsFencedWhenItsNodeLeadsAgain(t *testing.T) {
 	e, log, c := importer(t)
 	log.StepDown()
 	enginetest.Lead(e)
-	expect(t, c, "IMPORT END", "-FENCED this connection is not the current importer; send IMPORT RESUME and continue from its reply")
+	refusedWith(t, c, "FENCED", applying(1), "IMPORT END")
 }
 
 // An importer lags: the source may have prolonged a key that has expired by this clock.

@@ -51,17 +51,23 @@ func (s *Session) executes(cmd *command.Command) []queued {
 
 // route returns nil if a cluster client's request, whose effective flags are given, may run or be queued here.
 func (s *Session) route(cmd *command.Command, args [][]byte, flags command.Flags) error {
-	router := &s.e.Router
-	req := &routing.Request{
-		Client: s.routingClient(), Cmd: cmd,
-		Writes: flags&command.Write != 0 || mayWriteByScript(flags), Publishes: publishes(cmd),
-	}
-	if tx := s.tx; tx != nil && cmd.Flags&command.RunQueue != 0 {
-		req.Slot, req.Writes, req.Publishes = tx.slot, req.Writes || tx.scripts, tx.publishes
+	router, role := &s.e.Router, s.e.routingRole()
+	exec := cmd.Flags&command.RunQueue != 0 && s.tx != nil
+	var at routing.KeySlot
+	if exec {
+		at = s.tx.slot
 	} else {
-		req.Slot = router.SlotOf(cmd, args)
+		at = router.SlotOf(cmd, args)
 	}
-	return router.Route(req, s.e.routingRole())
+	if router.Accept(at, role) {
+		return nil
+	}
+	return router.Route(&routing.Request{
+		Client:    s.routingClient(),
+		Cmd:       cmd,
+		Writes:    flags&command.Write != 0 || mayWriteByScript(flags) || exec && s.tx.scripts,
+		Publishes: publishes(cmd) || exec && s.tx.publishes,
+	}, role)
 }
 
 // checkStandalone refuses a standalone client's request if it has keys that the shard does not serve.
@@ -109,11 +115,12 @@ func (s *Session) whileLoading(cmd *command.Command) error {
 
 // invokeInSlot is invokeAlone for a cluster client's request with keys, which it counts.
 func (e *Engine) invokeInSlot(s *Session, out *resp.Writer, cmd *command.Command, args [][]byte) {
-	cost := e.Router.Count()
-	if cost == nil {
+	e.Router.Count()
+	if !e.Router.Settings.SlotStats {
 		e.invokeAlone(s, out, cmd, args)
 		return
 	}
+	cost := e.Router.Counters()
 	cost.AddRequest(args)
 	for _, q := range s.executes(cmd) {
 		cost.AddRequest(q.args)

@@ -46,7 +46,6 @@ type Client struct {
 type Request struct {
 	Client Client
 	Cmd    *command.Command
-	Slot   KeySlot
 	// Writes includes scripts that may write: a refusal in the middle of one could not be a redirect.
 	Writes    bool
 	Publishes bool
@@ -58,27 +57,34 @@ func (r *Router) BeginBatch(leaseOver bool) { r.leaseOver = leaseOver }
 // Current returns the slot of the request that was routed last.
 func (r *Router) Current() KeySlot { return r.current }
 
-// Route returns nil if a request may run or be queued here. Otherwise it returns ErrHeld, or the error to reply with.
+// Accept starts routing a request. It returns true in the common case, a slot that this primary serves, and then
+// the request may run. Otherwise the caller describes the request to Route.
+func (r *Router) Accept(at KeySlot, role Role) bool {
+	r.current = at
+	if role != Primary || r.leaseOver || at <= 0 || !r.serves.Has(at.number()) {
+		return false
+	}
+	r.awaitOwnership(at.number())
+	return true
+}
+
+// Route decides about the request that Accept has just declined. It returns nil if the request may run or be queued
+// here, and otherwise ErrHeld or the error to reply with.
 func (r *Router) Route(req *Request, role Role) error {
-	r.current = req.Slot
 	switch {
 	case r.leaseOver && role.leads(): // no reply could leave; the node is about to step down
 		return ErrHeld
-	case req.Slot == severalSlots:
+	case r.current == severalSlots:
 		return errCrossSlot
-	case req.Slot == 0:
+	case r.current == 0:
 		return r.routeKeyless(req, role)
 	}
-	at := req.Slot.number()
-	r.awaitOwnership(at)
-	if role == Primary && r.serves.Has(at) {
-		return nil
-	}
-	return r.routeSlot(req, role, at)
+	return r.routeSlot(req, role, r.current.number())
 }
 
 // routeSlot routes a request that is not simply for a slot of this primary.
 func (r *Router) routeSlot(req *Request, role Role, at int) error {
+	r.awaitOwnership(at)
 	listens, reads := req.Cmd.Flags&command.Listening != 0, !req.Writes && !req.Publishes
 	switch {
 	case r.view == nil:

@@ -37,11 +37,12 @@ type Settings struct {
 
 // Router routes the requests of one node.
 type Router struct {
+	env Env
+
 	partial   bool    // the log has ownership, and not every slot may be served
 	leaseOver bool    // the primary's lease had expired when the batch began
 	current   KeySlot // of the request that was routed last
 	Settings  Settings
-	env       Env
 	view      *cluster.View // nil: there is none yet
 
 	slots    *slot.Map // the view's, merged with the shard's own

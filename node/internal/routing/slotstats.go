@@ -94,16 +94,11 @@ func (r *Router) usageOf(slots slot.Set) []SlotUsage {
 	return all
 }
 
-// Count counts the current request, which must have a slot. With cluster-slot-stats-enabled it returns the
-// counters to which the caller adds the request's cost, and otherwise nil.
-func (r *Router) Count() *SlotCounters {
-	at := r.current.number()
-	r.usage.count(at)
-	if !r.Settings.SlotStats {
-		return nil
-	}
-	return &r.usage.totals[at]
-}
+// Count counts the current request, which must have a slot.
+func (r *Router) Count() { r.usage.count(r.current.number()) }
+
+// Counters returns the counters of that slot. With Settings.SlotStats, the caller adds the request's cost to them.
+func (r *Router) Counters() *SlotCounters { return &r.usage.totals[r.current.number()] }
 
 // AddRequest adds the size of a request.
 func (n *SlotCounters) AddRequest(args [][]byte) { n.bytesIn += requestSize(args) }
