@@ -15,6 +15,7 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
+	"github.com/redoubtdb/redoubt/cmd/internal/cli/exit"
 	"github.com/redoubtdb/redoubt/internal/app/restore"
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
 )
@@ -42,7 +43,7 @@ func (u tenant) run(code int, text string, args ...string) string {
 
 func (u tenant) status() (s restore.Status) {
 	u.t.Helper()
-	if err := json.Unmarshal([]byte(u.run(exitOK, "", "restore", "--status", "--json")), &s); err != nil {
+	if err := json.Unmarshal([]byte(u.run(exit.OK, "", "restore", "--status", "--json")), &s); err != nil {
 		u.t.Fatal(err)
 	}
 	return s
@@ -78,28 +79,28 @@ func TestRestoreWithAToken(t *testing.T) {
 	}
 	do("SET", "\x00\xff", "binary")
 	operator, reader := l.tenant("operate", "shop"), l.tenant("read-data", "shop")
-	operator.run(exitNot, "no FLUSHALL", "restore", "--before-flush", "--yes")
-	operator.run(exitUsage, "", "restore", "--at-seq", "1000000", "--yes")
+	operator.run(exit.NotFound, "no FLUSHALL", "restore", "--before-flush", "--yes")
+	operator.run(exit.Usage, "", "restore", "--at-seq", "1000000", "--yes")
 	do("FLUSHALL")
 
-	reader.run(exitFailed, "needs operate", "restore", "--before-flush", "--yes")
-	l.tenant("operate", "bank").run(exitFailed, "scope", "restore", "--before-flush", "--yes")
-	l.tenant("read", "shop").run(exitFailed, "needs read-data", "history", job(0))
-	operator.run(exitOK, job(0), "restore", "--before-flush", "--dry-run")
-	operator.run(exitOK, "", "restore", "--before-flush", "--escaped", "--match", `\x00\xff`, "--yes")
+	reader.run(exit.Failed, "needs operate", "restore", "--before-flush", "--yes")
+	l.tenant("operate", "bank").run(exit.Failed, "scope", "restore", "--before-flush", "--yes")
+	l.tenant("read", "shop").run(exit.Failed, "needs read-data", "history", job(0))
+	operator.run(exit.OK, job(0), "restore", "--before-flush", "--dry-run")
+	operator.run(exit.OK, "", "restore", "--before-flush", "--escaped", "--match", `\x00\xff`, "--yes")
 	if got := do("DBSIZE"); got != int64(1) || do("GET", "\x00\xff") != "binary" {
 		t.Fatalf("%d keys after a dry run and the restore of one", got)
 	}
-	reader.run(exitOK, "by user (token:", "history", "--escaped", `\x00\xff`)
+	reader.run(exit.OK, "by user (token:", "history", "--escaped", `\x00\xff`)
 
 	// maxmemory stops a restore at a known place. It is canceled once, and then started again.
 	do("CONFIG", "SET", "maxmemory", "1mb")
-	operator.run(exitFailed, "Raise maxmemory", "restore", "--before-flush", "--yes")
-	operator.run(exitFailed, "--resume", "restore", "--before-flush", "--yes")
-	operator.run(exitOK, "", "restore", "--cancel")
-	operator.run(exitNot, "no unfinished restore", "restore", "--resume")
+	operator.run(exit.Failed, "Raise maxmemory", "restore", "--before-flush", "--yes")
+	operator.run(exit.Failed, "--resume", "restore", "--before-flush", "--yes")
+	operator.run(exit.OK, "", "restore", "--cancel")
+	operator.run(exit.NotFound, "no unfinished restore", "restore", "--resume")
 	do("CONFIG", "SET", "maxmemory", "2mb")
-	operator.run(exitFailed, "Raise maxmemory", "restore", "--before-flush", "--yes")
+	operator.run(exit.Failed, "Raise maxmemory", "restore", "--before-flush", "--yes")
 	stopped := operator.status()
 	if stopped.State != restore.Unfinished || stopped.Created == 0 {
 		t.Fatalf("at maxmemory: %+v", stopped)
@@ -204,13 +205,13 @@ func changesMatchDirectAccess(t *testing.T, l *laptop, reader tenant, key string
 	direct := l.directAccess("--encryption-key", "file:"+key, "--log-level", "error")
 	for _, form := range []string{"--values", "--deltas"} {
 		args := []string{"changes", "--from", "oldest", "--once", "--json", form}
-		if got, want := reader.run(exitOK, "FLUSHALL", args...), direct(args...); got != want {
+		if got, want := reader.run(exit.OK, "FLUSHALL", args...), direct(args...); got != want {
 			t.Errorf("%s: %d bytes with a token, %d without", form, len(got), len(want))
 		}
 	}
 	shop, args := l.primary("shop"), []string{"changes", "--once", "--match", "n", "--position-file", filepath.Join(t.TempDir(), "position")}
-	reader.run(exitOK, "", args...)
-	for i, read := range []func(...string) string{direct, func(args ...string) string { return reader.run(exitOK, "", args...) }} {
+	reader.run(exit.OK, "", args...)
+	for i, read := range []func(...string) string{direct, func(args ...string) string { return reader.run(exit.OK, "", args...) }} {
 		shop.Set(t.Context(), "n", i, 0)
 		if got := read(args...); strings.Count(got, "\n") != 1 || !strings.Contains(got, "SET n "+strconv.Itoa(i)) {
 			t.Errorf("run %d: %s", i, got)

@@ -15,6 +15,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 	"github.com/aws/aws-sdk-go-v2/service/s3/types"
 
+	"github.com/redoubtdb/redoubt/cmd/internal/cli/exit"
 	"github.com/redoubtdb/redoubt/control/token"
 	"github.com/redoubtdb/redoubt/internal/base/printable"
 	"github.com/redoubtdb/redoubt/internal/test/oidcstub"
@@ -41,7 +42,7 @@ func TestWhoUsesTheControlPlane(t *testing.T) {
 	t.Setenv("REDOUBT_TOKEN", admin)
 	fails := func(want string, args ...string) {
 		t.Helper()
-		if _, stderr, code := cli(t, args...); code == exitOK || !strings.Contains(stderr, want) {
+		if _, stderr, code := cli(t, args...); code == exit.OK || !strings.Contains(stderr, want) {
 			t.Errorf("%q: %d %s", args, code, stderr)
 		}
 	}

@@ -10,6 +10,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/redoubtdb/redoubt/cmd/internal/cli/clitest"
+	"github.com/redoubtdb/redoubt/cmd/internal/cli/exit"
+	"github.com/redoubtdb/redoubt/cmd/internal/cli/walcmd"
 	"github.com/redoubtdb/redoubt/internal/app/admin"
 	"github.com/redoubtdb/redoubt/internal/app/objectserver"
 	"github.com/redoubtdb/redoubt/internal/test/stores"
@@ -108,21 +111,21 @@ func TestNodeAndRecover(t *testing.T) {
 		t.Errorf("status: %+v", st)
 	}
 	testenv.Eventually(t, 20*time.Second, "everything is sealed", func(context.Context) error {
-		if l := readJSON[walList](t, with("wal", "ls")...); l.Head.Entries > 0 {
+		if l := readJSON[walcmd.Listing](t, with("wal", "ls")...); l.Head.Entries > 0 {
 			return fmt.Errorf("%+v", l.Head)
 		}
 		return nil
 	})
-	if _, stderr, code := cli(t, with("recover")...); code != exitFailed || !strings.Contains(stderr, "etcd knows the shard") || !strings.Contains(stderr, "nothing to recover") {
+	if _, stderr, code := cli(t, with("recover")...); code != exit.Failed || !strings.Contains(stderr, "etcd knows the shard") || !strings.Contains(stderr, "nothing to recover") {
 		t.Errorf("recover of what is not lost: exit code %d, %s", code, stderr)
 	}
-	if code := stop(); code != exitOK || output.String() != "" {
+	if code := stop(); code != exit.OK || output.String() != "" {
 		t.Errorf("stopped with exit code %d and output %s", code, output)
 	}
 
 	c.newEtcd(t)
 	output, done, _ := c.run(t)
-	if code := <-done; code != exitFailed || !strings.Contains(output.String(), "redoubt recover --help") {
+	if code := <-done; code != exit.Failed || !strings.Contains(output.String(), "redoubt recover --help") {
 		t.Errorf("a node in an etcd that has lost its data: exit code %d, %s", code, output)
 	}
 	if got := mustCLI(t, with("recover", "--dry-run")...); !strings.Contains(got, "Nothing was changed") || !strings.Contains(got, "last entry    2, written 2") {
@@ -132,7 +135,7 @@ func TestNodeAndRecover(t *testing.T) {
 	if r.Shard != 2 || r.Position.Seq != 2 || r.Keys != 1 || r.EntryTime.IsZero() || len(r.Segments) == 0 || r.EpochBase < r.Position.Epoch {
 		t.Errorf("recovered %+v", r)
 	}
-	if _, stderr, code := cli(t, with("recover")...); code != exitFailed || !strings.Contains(stderr, "etcd knows the shard") {
+	if _, stderr, code := cli(t, with("recover")...); code != exit.Failed || !strings.Contains(stderr, "etcd knows the shard") {
 		t.Errorf("recover twice: exit code %d, %s", code, stderr)
 	}
 
@@ -145,7 +148,7 @@ func TestNodeAndRecover(t *testing.T) {
 	if !wr.OK || wr.First != 1 || wr.Last != 4 {
 		t.Errorf("the log goes on behind what was recovered: %+v", wr)
 	}
-	if code := stop(); code != exitOK {
+	if code := stop(); code != exit.OK {
 		t.Errorf("exit code %d", code)
 	}
 }
@@ -161,32 +164,20 @@ func TestStatusWithoutObjectStorage(t *testing.T) {
 		t.Fatal(err)
 	}
 	out, stderr, code := cli(t, "status", "--config", c.config)
-	if code != exitFailed || !strings.Contains(stderr, "list snapshots") {
+	if code != exit.Failed || !strings.Contains(stderr, "list snapshots") {
 		t.Errorf("exit code %d, %s", code, stderr)
 	}
-	wantContains(t, "status", out, "primary   n1 at ", "snapshot  unknown, object storage is unavailable")
-}
-
-// A node that stands still is listed as what it last said; it is not shown as a
-// second primary.
-func TestStatusOfDeposedPrimary(t *testing.T) {
-	s := admin.ShardStatus{Nodes: []admin.NodeStatus{{ID: "n1", Role: "primary"}, {ID: "n2", Role: "primary"}}, Leader: &admin.LeaderStatus{}}
-	s.Leader.ID = "n2"
-	var out strings.Builder
-	if err := printShard(&out, &admin.Status{Cluster: "shop"}, &s, time.Now()); err != nil {
-		t.Fatal(err)
-	}
-	wantContains(t, "status", out.String(), "n1    deposed", "n2    primary")
+	clitest.WantContains(t, "status", out, "primary   n1 at ", "snapshot  unknown, object storage is unavailable")
 }
 
 func TestRecoverNothing(t *testing.T) {
 	c := newClusterWithoutEtcd(t)
 	t.Setenv("REDOUBT_ETCD", stores.StartEtcd(t, 1, stores.EtcdOptions{}).Endpoints()[0]) // completes the file
 	_, stderr, code := cli(t, "recover", "--config", c.config)
-	if code != exitNot || !strings.Contains(stderr, "neither segments nor snapshots") {
+	if code != exit.NotFound || !strings.Contains(stderr, "neither segments nor snapshots") {
 		t.Errorf("exit code %d, %s", code, stderr)
 	}
-	if _, stderr, code := cli(t, "status", "--config", c.config); code != exitNot || !strings.Contains(stderr, "cluster shop has no shard 2") {
+	if _, stderr, code := cli(t, "status", "--config", c.config); code != exit.NotFound || !strings.Contains(stderr, "cluster shop has no shard 2") {
 		t.Errorf("status of a shard that was never made: exit code %d, %s", code, stderr)
 	}
 }
@@ -200,7 +191,7 @@ func TestNodeConfigFile(t *testing.T) {
 	}
 	for _, args := range [][]string{{"node", "--config", path}, {"status", "--config", path}} {
 		_, stderr, code := cli(t, args...)
-		if code != exitUsage || !strings.Contains(stderr, path) || !strings.Contains(stderr, `unknown key "head_limit"`) {
+		if code != exit.Usage || !strings.Contains(stderr, path) || !strings.Contains(stderr, `unknown key "head_limit"`) {
 			t.Errorf("%q: exit code %d, %s", args, code, stderr)
 		}
 	}

@@ -14,7 +14,9 @@ import (
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
+	"github.com/redoubtdb/redoubt/cmd/internal/cli/exit"
 	"github.com/redoubtdb/redoubt/control/wire"
+	"github.com/redoubtdb/redoubt/internal/app/admin"
 	"github.com/redoubtdb/redoubt/internal/test/stores"
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
 )
@@ -34,7 +36,7 @@ func startControl(t *testing.T, etcd *stores.Etcd) (log *syncBuffer) {
 	}()
 	t.Cleanup(func() {
 		cancel()
-		if code := <-done; code != exitOK {
+		if code := <-done; code != exit.OK {
 			t.Errorf("redoubt control: exit code %d\n%s", code, log)
 		}
 	})
@@ -42,7 +44,7 @@ func startControl(t *testing.T, etcd *stores.Etcd) (log *syncBuffer) {
 		_, rest, ok := strings.Cut(out.String(), "serves ")
 		url, _, whole := strings.Cut(rest, "\n")
 		if !ok || !whole {
-			return errNotFound
+			return admin.ErrNotFound
 		}
 		t.Setenv("REDOUBT_API", url)
 		return nil
@@ -55,7 +57,7 @@ func TestControl(t *testing.T) {
 	etcd := stores.StartEtcd(t, 1, stores.EtcdOptions{})
 	log := startControl(t, etcd)
 	t.Setenv("REDOUBT_TOKEN", "")
-	if _, stderr, code := cli(t, "cluster", "ls"); code != exitUsage || !strings.Contains(stderr, "--bootstrap") {
+	if _, stderr, code := cli(t, "cluster", "ls"); code != exit.Usage || !strings.Contains(stderr, "--bootstrap") {
 		t.Errorf("without a token: %d %s", code, stderr)
 	}
 	secret := strings.TrimSpace(mustCLI(t, "token", "create", "--bootstrap", "--etcd", etcd.Endpoints()[0]))
@@ -65,7 +67,7 @@ func TestControl(t *testing.T) {
 		t.Errorf("tokens:\n%s", out)
 	}
 	t.Setenv("REDOUBT_TOKEN", operator)
-	if _, stderr, code := cli(t, "token", "ls"); code != exitFailed || !strings.Contains(stderr, "needs admin") {
+	if _, stderr, code := cli(t, "token", "ls"); code != exit.Failed || !strings.Contains(stderr, "needs admin") {
 		t.Errorf("tokens for an operator: %d %s", code, stderr)
 	}
 	t.Run("access", controlsAccess)
@@ -97,12 +99,12 @@ func controlsAccess(t *testing.T) {
 			t.Errorf("user show lacks %q:\n%s", want, out)
 		}
 	}
-	if _, stderr, code := cli(t, "user", "create", "Bob", "--access-string", "on >secret"); code != exitUsage ||
+	if _, stderr, code := cli(t, "user", "create", "Bob", "--access-string", "on >secret"); code != exit.Usage ||
 		!strings.Contains(stderr, "name: must begin") || !strings.Contains(stderr, "access_string: must not have passwords") {
 		t.Errorf("an invalid user: %d %s", code, stderr)
 	}
 	mustCLI(t, "acl", "create", "app", "--user-names", "alice")
-	if _, stderr, code := cli(t, "user", "delete", "alice"); code != exitFailed || !strings.Contains(stderr, "in use by acls/app") {
+	if _, stderr, code := cli(t, "user", "delete", "alice"); code != exit.Failed || !strings.Contains(stderr, "in use by acls/app") {
 		t.Errorf("a user in use: %d %s", code, stderr)
 	}
 	if out := mustCLI(t, "acl", "ls"); !strings.Contains(out, "open-access  default") || strings.Count(out, "active") != 2 {
@@ -118,17 +120,17 @@ func controlsAccess(t *testing.T) {
     }`) {
 		t.Errorf("parameter group:\n%s", out)
 	}
-	if _, _, code := cli(t, "parameter-group", "update", "mine"); code != exitUsage {
+	if _, _, code := cli(t, "parameter-group", "update", "mine"); code != exit.Usage {
 		t.Errorf("an update of nothing: %d", code)
 	}
-	if _, _, code := cli(t, "acl", "show", "none"); code != exitNot {
+	if _, _, code := cli(t, "acl", "show", "none"); code != exit.NotFound {
 		t.Errorf("what is not there: %d", code)
 	}
 }
 
 func controlsClusters(t *testing.T, etcd *clientv3.Client) {
 	_, stderr, code := cli(t, "cluster", "create", "main", "--node-memory", "1GiB", "--acl-name", "open-access")
-	if code != exitUsage || !strings.Contains(stderr, "engine_version") {
+	if code != exit.Usage || !strings.Contains(stderr, "engine_version") {
 		t.Errorf("without a host: %d %s", code, stderr)
 	}
 	for id, az := range map[string]string{"h1": "a", "h2": "b"} {
@@ -166,7 +168,7 @@ func controlsClusters(t *testing.T, etcd *clientv3.Client) {
 	if out, stderr, code := cli(t, "cluster", "show", "main"); !regexp.MustCompile(`(?m)^status +deleting$`).MatchString(out) && !gone(stderr, code) {
 		t.Errorf("cluster: %d %s\n%s", code, stderr, out)
 	}
-	if _, stderr, code := cli(t, "cluster", "update", "main", "--num-replicas-per-shard", "1"); code != exitFailed || !strings.Contains(stderr, "being deleted") && !gone(stderr, code) {
+	if _, stderr, code := cli(t, "cluster", "update", "main", "--num-replicas-per-shard", "1"); code != exit.Failed || !strings.Contains(stderr, "being deleted") && !gone(stderr, code) {
 		t.Errorf("a cluster that is being deleted: %d %s", code, stderr)
 	}
 	if out := mustCLI(t, "operation", "ls", "--resource", "clusters/main"); strings.Count(out, "\n") != 5 {
@@ -199,7 +201,7 @@ func controlsHosts(t *testing.T, etcd *clientv3.Client) {
 	if out := mustCLI(t, "host", "show", "h1"); !strings.Contains(out, "state    ready") {
 		t.Errorf("host:\n%s", out)
 	}
-	if _, _, code := cli(t, "host", "drain", "none"); code != exitNot {
+	if _, _, code := cli(t, "host", "drain", "none"); code != exit.NotFound {
 		t.Errorf("a host that is not there: %d", code)
 	}
 	if resp, err := etcd.Get(t.Context(), "/redoubt-control/draining/", clientv3.WithPrefix(), clientv3.WithCountOnly()); err != nil || resp.Count != 0 {
@@ -224,7 +226,7 @@ func TestControlServesTLSOnly(t *testing.T) {
 		{"control", "--etcd", "http://127.0.0.1:1", "--store", "s3://x", "--endpoint-address", "db.example.com:6379"},
 		{"token", "create", "--bootstrap"}, {"token", "create"},
 	} {
-		if _, stderr, code := cli(t, args...); code != exitUsage {
+		if _, stderr, code := cli(t, args...); code != exit.Usage {
 			t.Errorf("%q: exit code %d, %s", args, code, stderr)
 		}
 	}
@@ -232,5 +234,5 @@ func TestControlServesTLSOnly(t *testing.T) {
 
 // gone reports whether a command failed because what it names is not there any more.
 func gone(stderr string, code int) bool {
-	return code == exitFailed && strings.Contains(stderr, "not found")
+	return code == exit.Failed && strings.Contains(stderr, "not found")
 }

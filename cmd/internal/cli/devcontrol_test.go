@@ -19,6 +19,7 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
+	"github.com/redoubtdb/redoubt/cmd/internal/cli/exit"
 	"github.com/redoubtdb/redoubt/internal/app/dev"
 	"github.com/redoubtdb/redoubt/internal/base/backoff"
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
@@ -257,7 +258,7 @@ func TestDevRunsClusters(t *testing.T) {
 	if strings.Contains(l.proc.Log(), strings.TrimSpace(first)) {
 		t.Error("the token is in what dev prints")
 	}
-	if _, stderr, code := cli(t, "cluster", "create", "dev", "--node-memory", "64MiB", "--acl-name", "open-access", "--dir", l.dir); code == exitOK || !strings.Contains(stderr, "choose another") {
+	if _, stderr, code := cli(t, "cluster", "create", "dev", "--node-memory", "64MiB", "--acl-name", "open-access", "--dir", l.dir); code == exit.OK || !strings.Contains(stderr, "choose another") {
 		t.Errorf("a cluster called like the one of dev: %d %s", code, stderr)
 	}
 	l.cli("cluster", "create", "shop", "--node-memory", "64MiB", "--acl-name", "open-access", "--tls-enabled=false", "--wait")
@@ -340,9 +341,9 @@ func TestFindDevsControlPlane(t *testing.T) {
 	}{
 		"by the variable":                 {env: map[string]string{"REDOUBT_DIR": dir}, want: "laptop-a"},
 		"a flag goes before a variable":   {env: map[string]string{"REDOUBT_TOKEN": "rdt_x"}, args: []string{"--dir", dir}, want: "laptop-a"},
-		"both":                            {args: []string{"--dir", dir, "--token", "rdt_x"}, code: exitUsage, want: "one or the other"},
-		"no dev there":                    {args: []string{"--dir", t.TempDir()}, code: exitNot, want: "not running"},
-		"no dev where none was asked for": {code: exitUsage, want: "--bootstrap"},
+		"both":                            {args: []string{"--dir", dir, "--token", "rdt_x"}, code: exit.Usage, want: "one or the other"},
+		"no dev there":                    {args: []string{"--dir", t.TempDir()}, code: exit.NotFound, want: "not running"},
+		"no dev where none was asked for": {code: exit.Usage, want: "--bootstrap"},
 	} {
 		t.Run(what, func(t *testing.T) {
 			for name, value := range c.env {
@@ -356,7 +357,7 @@ func TestFindDevsControlPlane(t *testing.T) {
 	}
 	without := t.TempDir()
 	startDev(t, dev.Config{Dir: without})
-	if _, stderr, code := cli(t, "host", "ls", "--dir", without); code != exitFailed || !strings.Contains(stderr, "--api-port 0") {
+	if _, stderr, code := cli(t, "host", "ls", "--dir", without); code != exit.Failed || !strings.Contains(stderr, "--api-port 0") {
 		t.Errorf("a dev without: %d %s", code, stderr)
 	}
 }

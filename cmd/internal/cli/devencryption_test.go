@@ -14,6 +14,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/redoubtdb/redoubt/cmd/internal/cli/clitest"
+	"github.com/redoubtdb/redoubt/cmd/internal/cli/exit"
 	"github.com/redoubtdb/redoubt/internal/app/dev"
 	"github.com/redoubtdb/redoubt/internal/test/keytest"
 	"github.com/redoubtdb/redoubt/internal/test/kmsstub"
@@ -51,7 +53,7 @@ func TestDevEncryptsWithAKeyFile(t *testing.T) {
 	t.Chdir(dir) // commands find the key from anywhere
 	fillDev(t, d)
 	awaitSealed(t, dir)
-	wantContains(t, "wal cat", mustCLI(t, "wal", "cat", "--dir", dir), "hello world")
+	clitest.WantContains(t, "wal cat", mustCLI(t, "wal", "cat", "--dir", dir), "hello world")
 	mustCLI(t, "snapshot", "create", "--dir", dir)
 	if err := d.Close(); err != nil {
 		t.Fatal(err)
@@ -63,7 +65,7 @@ func TestDevEncryptsWithAKeyFile(t *testing.T) {
 	for flag, want := range map[string]string{
 		"--replicas=1": "--encryption-key", "--encrypt-snapshots": "needs --encryption-key", "--encryption-key=file:none": "no such file",
 	} {
-		if _, stderr, code := cli(t, "dev", "--dir", dir, "--port", "0", "--s3-port", "0", "--api-port", "0", flag); code == exitOK || !strings.Contains(stderr, want) {
+		if _, stderr, code := cli(t, "dev", "--dir", dir, "--port", "0", "--s3-port", "0", "--api-port", "0", flag); code == exit.OK || !strings.Contains(stderr, want) {
 			t.Errorf("with only %s: exit code %d, %s", flag, code, stderr)
 		}
 	}
@@ -121,7 +123,7 @@ func TestRunningNodesAreSavedWhenTheKeyIsGone(t *testing.T) {
 	const without = "--encryption-key= --encrypt-snapshots=false"
 	save := []string{"snapshot", "create", "--dir", dir, "--name", "saved", "--from-node", "dev-1"}
 	_, stderr, _ := cli(t, save...)
-	wantContains(t, "without the key", stderr, without)
+	clitest.WantContains(t, "without the key", stderr, without)
 	mustCLI(t, append(save, strings.Fields(without)...)...)
 	if b, err := os.ReadFile(filepath.Join(dir, "s3/redoubt/dev/snapshots/saved/0000.rdb")); !bytes.Contains(b, []byte("hello world")) {
 		t.Errorf("the data is not in the snapshot: %v", err)

@@ -12,6 +12,8 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
+	"github.com/redoubtdb/redoubt/cmd/internal/cli/clitest"
+	"github.com/redoubtdb/redoubt/cmd/internal/cli/exit"
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
 )
 
@@ -28,7 +30,7 @@ func TestDevFollowsARedisWithItsConf(t *testing.T) {
 		t.Helper()
 		c := redis.NewClient(&redis.Options{Addr: addr, Username: "app", Password: "its-own", DB: 20, ReadTimeout: time.Minute})
 		defer c.Close()
-		wantContains(t, fmt.Sprintf("%v", command), fmt.Sprint(c.Do(ctx, command...).Result()), want)
+		clitest.WantContains(t, fmt.Sprintf("%v", command), fmt.Sprint(c.Do(ctx, command...).Result()), want)
 	}
 	_, port, _ := strings.Cut(addr, ":")
 	args := []string{"dev", "--dir", t.TempDir(), "--config", conf, "--port", port, "--replicas", "0", "--s3-port", "0", "--api-port", "0", "--from", "redis://" + server.Addr}
@@ -86,7 +88,7 @@ func TestDevFollowsIntoShards(t *testing.T) {
 	increment(client(t, server.Addr), 2)
 	p.RestartWith(append(args, "--switch"))
 	awaitOutput(t, p, "Point your applications")
-	wantContains(t, "the source's stats", client(t, server.Addr).Info(t.Context(), "stats").Val(), "sync_full:1\r")
+	clitest.WantContains(t, "the source's stats", client(t, server.Addr).Info(t.Context(), "stats").Val(), "sync_full:1\r")
 	db := redis.NewClusterClient(&redis.ClusterOptions{Addrs: []string{addr}, ReadTimeout: time.Minute})
 	defer db.Close()
 	increment(db, 3)
@@ -100,7 +102,7 @@ func TestDevExplainsItsConf(t *testing.T) {
 		t.Fatal(err)
 	}
 	out, _, code := cli(t, "dev", "--config", conf, "--port", "7002", "--explain-config")
-	if wantContains(t, "the explanation", out, "--port is given", "refused"); code != exitUsage {
+	if clitest.WantContains(t, "the explanation", out, "--port is given", "refused"); code != exit.Usage {
 		t.Errorf("exit code %d", code)
 	}
 }
@@ -108,8 +110,8 @@ func TestDevExplainsItsConf(t *testing.T) {
 func TestDevNamesAnEmptyConf(t *testing.T) {
 	t.Parallel()
 	for _, text := range []string{"", "# port 7001\n"} {
-		_, stderr, code := cli(t, "dev", "--config", confFile(t, text), "--explain-config")
-		if wantContains(t, "the refusal", stderr, "has no settings"); code != exitUsage {
+		_, stderr, code := cli(t, "dev", "--config", clitest.ConfFile(t, text), "--explain-config")
+		if clitest.WantContains(t, "the refusal", stderr, "has no settings"); code != exit.Usage {
 			t.Errorf("%q: exit code %d", text, code)
 		}
 	}
@@ -128,7 +130,7 @@ func TestDevImportsIntoMoreDatabases(t *testing.T) {
 	_, port, _ := strings.Cut(addr, ":")
 	testenv.Start(t, testenv.Command{Name: "dev", Path: testenv.Redoubt(t), Forbid: testenv.RedoubtForbid, Args: []string{
 		"dev", "--dir", t.TempDir(), "--port", port, "--replicas", "0", "--s3-port", "0", "--api-port", "0",
-		"--import", filepath.Join(dir, "dump.rdb"), "--config", confFile(t, "databases 4\n"), "--databases", "21",
+		"--import", filepath.Join(dir, "dump.rdb"), "--config", clitest.ConfFile(t, "databases 4\n"), "--databases", "21",
 	}})
 	c := redis.NewClient(&redis.Options{Addr: addr, DB: 20})
 	defer c.Close()

@@ -12,6 +12,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/redoubtdb/redoubt/cmd/internal/cli/clitest"
+	"github.com/redoubtdb/redoubt/cmd/internal/cli/exit"
 	"github.com/redoubtdb/redoubt/internal/test/keytest"
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
 	"github.com/redoubtdb/redoubt/s3segments"
@@ -94,10 +96,10 @@ func TestPastOfAManagedCluster(t *testing.T) {
 	p.before = l.pasted("with these in the environment:\n", "/token')\n")
 	p.write("main.tf", memoryDBShop)
 	p.write("shop.tf", laptopCluster("shop", fmt.Sprintf("kms_key_arn = %q\nencrypt_snapshots = true", key)))
-	wantContains(t, "apply", p.run("terraform init && exec terraform apply -auto-approve -no-color"), "2 added", "Parameters without effect")
+	clitest.WantContains(t, "apply", p.run("terraform init && exec terraform apply -auto-approve -no-color"), "2 added", "Parameters without effect")
 
 	shop := l.primary("shop")
-	wantContains(t, "settings", fmt.Sprint(shop.ConfigGet(ctx, "*").Val()), "8388608 77", "log-retention:7d", "replica-fresh-reads:yes")
+	clitest.WantContains(t, "settings", fmt.Sprint(shop.ConfigGet(ctx, "*").Val()), "8388608 77", "log-retention:7d", "replica-fresh-reads:yes")
 	await := p.apiLines("/v1/clusters/shop/changes?match=order&values=true")
 	if err := shop.Set(ctx, "order", "paid", 0).Err(); err != nil {
 		t.Fatal(err)
@@ -117,7 +119,7 @@ func TestPastOfAManagedCluster(t *testing.T) {
 		p.write("copy.tf", laptopCluster("copy", fmt.Sprintf("restore_from = \"shop\"\nrestore_at = %q", at)))
 	}
 	restore("-2d")
-	wantContains(t, "plan", p.run("! terraform plan -no-color"), "can be restored to any moment from")
+	clitest.WantContains(t, "plan", p.run("! terraform plan -no-color"), "can be restored to any moment from")
 	restore(before.In(time.FixedZone("", 3600)).Format(time.RFC3339Nano))
 	p.applies("1 added, 0 changed", "")
 	paid := func(cluster string) {
@@ -127,8 +129,8 @@ func TestPastOfAManagedCluster(t *testing.T) {
 		}
 	}
 	paid("copy")
-	wantContains(t, "the copy", l.cli("cluster", "show", "copy"), key, "team=web", before.UTC().Format(time.RFC3339Nano))
-	wantContains(t, "the source", l.cli("cluster", "show", "shop"), "until now (log-retention 7d)")
+	clitest.WantContains(t, "the copy", l.cli("cluster", "show", "copy"), key, "team=web", before.UTC().Format(time.RFC3339Nano))
+	clitest.WantContains(t, "the source", l.cli("cluster", "show", "shop"), "until now (log-retention 7d)")
 	source := l.ready().StoreConfig()
 	source.Cluster = "shop"
 	objects, err := s3segments.OpenStore(ctx, source)
@@ -144,7 +146,7 @@ func TestPastOfAManagedCluster(t *testing.T) {
 
 	create := []string{"cluster", "create", "second", "--restore-from", "shop", "--num-replicas-per-shard", "0", "--wait"}
 	for flag, want := range map[string]string{"--at=2999-01-01": "until now", "--at=-1h": "until now", "--at-seq=9999": "entries 1 to", "--at=": "cannot be"} {
-		if _, stderr, code := cli(t, append(create, flag, "--dir", l.dir)...); code == exitOK || !strings.Contains(stderr, want) {
+		if _, stderr, code := cli(t, append(create, flag, "--dir", l.dir)...); code == exit.OK || !strings.Contains(stderr, want) {
 			t.Errorf("%s: exit code %d, %s", flag, code, stderr)
 		}
 	}

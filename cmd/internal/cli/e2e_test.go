@@ -19,6 +19,11 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
+	"github.com/redoubtdb/redoubt/cmd/internal/cli/clitest"
+	"github.com/redoubtdb/redoubt/cmd/internal/cli/exit"
+	"github.com/redoubtdb/redoubt/cmd/internal/cli/output"
+	"github.com/redoubtdb/redoubt/cmd/internal/cli/snapshotcmd"
+	"github.com/redoubtdb/redoubt/cmd/internal/cli/walcmd"
 	"github.com/redoubtdb/redoubt/internal/app/admin"
 	"github.com/redoubtdb/redoubt/internal/app/dev"
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
@@ -76,7 +81,7 @@ func fillDev(t *testing.T, d *dev.Dev) {
 func awaitSealed(t *testing.T, dir string) {
 	t.Helper()
 	testenv.Eventually(t, 20*time.Second, "everything is sealed", func(context.Context) error {
-		if l := readJSON[walList](t, "wal", "ls", "--dir", dir); l.Head.Entries > 0 {
+		if l := readJSON[walcmd.Listing](t, "wal", "ls", "--dir", dir); l.Head.Entries > 0 {
 			return fmt.Errorf("%d entries in the head", l.Head.Entries)
 		}
 		return nil
@@ -93,15 +98,6 @@ func readJSON[T any](t *testing.T, args ...string) (v T) {
 	return v
 }
 
-func wantContains(t *testing.T, what, got string, wants ...string) {
-	t.Helper()
-	for _, want := range wants {
-		if !strings.Contains(got, want) {
-			t.Errorf("%s: no %q in\n%s", what, want, got)
-		}
-	}
-}
-
 func TestWAL(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
@@ -109,7 +105,7 @@ func TestWAL(t *testing.T) {
 	fillDev(t, d)
 
 	out := mustCLI(t, "wal", "cat", "--dir", dir)
-	wantContains(t, "wal cat", out, "# seq 1 epoch ", "epoch opened by node dev-1",
+	clitest.WantContains(t, "wal cat", out, "# seq 1 epoch ", "epoch opened by node dev-1",
 		"\n[0] set greeting \"hello world\"\n", "\n[0] hset h f \"\\x00\\xff\"\n",
 		"\nMULTI\n  [0] set a 1\n  [3] incr b\nEXEC\n")
 	if got := len(regexp.MustCompile(`(?m)^# seq `).FindAllString(out, -1)); got != 4 {
@@ -121,12 +117,12 @@ func TestWAL(t *testing.T) {
 	if got := mustCLI(t, "wal", "cat", "--dir", dir, "--last", "1"); !strings.HasPrefix(got, "# seq 4 ") {
 		t.Errorf("--last 1:\n%s", got)
 	}
-	if _, stderr, code := cli(t, "wal", "cat", "--dir", dir, "--from", "9"); code != exitNot || !strings.Contains(stderr, "the log ends at entry 4") {
+	if _, stderr, code := cli(t, "wal", "cat", "--dir", dir, "--from", "9"); code != exit.NotFound || !strings.Contains(stderr, "the log ends at entry 4") {
 		t.Errorf("--from beyond the end: exit code %d, %s", code, stderr)
 	}
 
 	lines := strings.Split(strings.TrimSpace(mustCLI(t, "wal", "cat", "--dir", dir, "--json")), "\n")
-	var opened, tx entryJSON
+	var opened, tx walcmd.EntryJSON
 	if err := errors.Join(json.Unmarshal([]byte(lines[0]), &opened), jsonIgnoringArgs(lines[3], &tx)); err != nil || len(lines) != 4 {
 		t.Fatalf("wal cat --json: %v in %q", err, lines)
 	}
@@ -136,13 +132,13 @@ func TestWAL(t *testing.T) {
 	if tx.Seq != 4 || len(tx.Units) != 1 || len(tx.Units[0]) != 2 || tx.Units[0][1].DB != 3 || tx.Prev == tx.Chain {
 		t.Errorf("transaction: %+v", tx)
 	}
-	wantContains(t, "wal cat --json", lines[2], `"args":["hset","h","f",{"base64":"AP8="}]`)
+	clitest.WantContains(t, "wal cat --json", lines[2], `"args":["hset","h","f",{"base64":"AP8="}]`)
 
-	l := readJSON[walList](t, "wal", "ls", "--dir", dir)
+	l := readJSON[walcmd.Listing](t, "wal", "ls", "--dir", dir)
 	if l.Head.First != 1 || l.Head.Last != 4 || l.Head.Entries != 4 || l.Head.Bytes < 200 || len(l.Segments) != 0 {
 		t.Errorf("wal ls: %+v", l)
 	}
-	wantContains(t, "wal verify", mustCLI(t, "wal", "verify", "--dir", dir), "The log is whole: entries 1 to 4 of shard 0")
+	clitest.WantContains(t, "wal verify", mustCLI(t, "wal", "verify", "--dir", dir), "The log is whole: entries 1 to 4 of shard 0")
 	r := readJSON[admin.LogReport](t, "wal", "verify", "--dir", dir)
 	if !r.OK || r.Entries != 4 || r.InHead != 4 || r.Epochs != 1 {
 		t.Errorf("wal verify: %+v", r)
@@ -150,7 +146,7 @@ func TestWAL(t *testing.T) {
 }
 
 // jsonIgnoringArgs reads an entry whose arguments this test does not look at.
-func jsonIgnoringArgs(line string, e *entryJSON) error {
+func jsonIgnoringArgs(line string, e *walcmd.EntryJSON) error {
 	return json.Unmarshal(regexp.MustCompile(`"args":\[[^]]*\]`).ReplaceAll([]byte(line), []byte(`"args":null`)), e)
 }
 
@@ -185,7 +181,7 @@ func TestWALFollow(t *testing.T) {
 		t.Errorf("an entry is printed %d times", n)
 	}
 	cancel()
-	if code := <-done; code != exitOK {
+	if code := <-done; code != exit.OK {
 		t.Errorf("ended with exit code %d: %s", code, out.String())
 	}
 
@@ -202,7 +198,7 @@ func TestWALFollow(t *testing.T) {
 	if err := d.Close(); err != nil {
 		t.Fatal(err)
 	}
-	if code := <-done; code != exitFailed || !strings.Contains(out2.String(), "redoubt dev has stopped") {
+	if code := <-done; code != exit.Failed || !strings.Contains(out2.String(), "redoubt dev has stopped") {
 		t.Errorf("when the dev is gone: exit code %d: %s", code, out2.String())
 	}
 }
@@ -237,23 +233,23 @@ func TestSnapshots(t *testing.T) {
 		t.Errorf("ls without snapshots: %s", got)
 	}
 	out := mustCLI(t, with("snapshot", "create", "--name", "first")...)
-	wantContains(t, "create", out, "Snapshot first is verified and published", "4 of epoch", "s3://redoubt/dev/snapshots/first/0000.rdb")
+	clitest.WantContains(t, "create", out, "Snapshot first is verified and published", "4 of epoch", "s3://redoubt/dev/snapshots/first/0000.rdb")
 	m := readJSON[snapshot.Manifest](t, with("snapshot", "show", "first")...)
 	if m.Name != "first" || len(m.Shards) != 1 || m.Shards[0].Keys != 4 || m.Shards[0].Position.Seq != 4 {
 		t.Errorf("show: %+v", m)
 	}
-	wantContains(t, "verify", mustCLI(t, with("snapshot", "verify", "first", "--replay")...), "first: ok", "4 keys", "the start of the log")
+	clitest.WantContains(t, "verify", mustCLI(t, with("snapshot", "verify", "first", "--replay")...), "first: ok", "4 keys", "the start of the log")
 	c := client(t, d.Endpoints().Nodes[0].Address)
 	if err := c.Set(t.Context(), "more", "1", 0).Err(); err != nil {
 		t.Fatal(err)
 	}
 	second := readJSON[snapshot.Manifest](t, with("snapshot", "create")...)
-	list := readJSON[[]summary](t, with("snapshot", "ls")...)
+	list := readJSON[[]snapshotcmd.Summary](t, with("snapshot", "ls")...)
 	if len(list) != 2 || list[0].Name != second.Name || list[1].Name != "first" {
 		t.Errorf("ls: %+v", list)
 	}
-	wantContains(t, "ls", mustCLI(t, with("snapshot", "ls")...), "NAME", "first", second.Name)
-	if got := readJSON[[]verifyResult](t, with("snapshot", "verify", "--replay")...); len(got) != 2 || !got[0].OK || got[0].Shards[0].ReplayedFrom != "snapshot first" {
+	clitest.WantContains(t, "ls", mustCLI(t, with("snapshot", "ls")...), "NAME", "first", second.Name)
+	if got := readJSON[[]snapshotcmd.VerifyResult](t, with("snapshot", "verify", "--replay")...); len(got) != 2 || !got[0].OK || got[0].Shards[0].ReplayedFrom != "snapshot first" {
 		t.Errorf("verify all: %+v", got)
 	}
 
@@ -262,13 +258,13 @@ func TestSnapshots(t *testing.T) {
 		code int
 		want string
 	}{
-		{[]string{"snapshot", "show", "other"}, exitNot, "not found"},
-		{[]string{"snapshot", "verify", "other"}, exitNot, "not found"},
-		{[]string{"snapshot", "rm", "other"}, exitNot, "not found"},
-		{[]string{"snapshot", "create", "--name", "first"}, exitFailed, "name is taken"},
-		{[]string{"snapshot", "create", "--name", "a/b"}, exitUsage, "bad name"},
-		{[]string{"snapshot", "create", "--name", "x", "--up-to", "999"}, exitFailed, "beyond the end"},
-		{[]string{"snapshot", "gc", "--keep-snapshots", "0"}, exitUsage, "at least 1"},
+		{[]string{"snapshot", "show", "other"}, exit.NotFound, "not found"},
+		{[]string{"snapshot", "verify", "other"}, exit.NotFound, "not found"},
+		{[]string{"snapshot", "rm", "other"}, exit.NotFound, "not found"},
+		{[]string{"snapshot", "create", "--name", "first"}, exit.Failed, "name is taken"},
+		{[]string{"snapshot", "create", "--name", "a/b"}, exit.Usage, "bad name"},
+		{[]string{"snapshot", "create", "--name", "x", "--up-to", "999"}, exit.Failed, "beyond the end"},
+		{[]string{"snapshot", "gc", "--keep-snapshots", "0"}, exit.Usage, "at least 1"},
 	} {
 		if _, stderr, code := cli(t, with(c.args...)...); code != c.code || !strings.Contains(stderr, c.want) {
 			t.Errorf("%q: exit code %d, %s; want %d and %q", c.args, code, stderr, c.code, c.want)
@@ -276,20 +272,20 @@ func TestSnapshots(t *testing.T) {
 	}
 
 	awaitSealed(t, dir)
-	dry := readJSON[gcResult](t, with("snapshot", "gc", "--log-retention", "0", "--keep-snapshots", "1", "--dry-run")...)
-	if dry.Plan.Objects() < 3 || dry.Stored != "" || len(readJSON[[]summary](t, with("snapshot", "ls")...)) != 2 {
+	dry := readJSON[snapshotcmd.GCResult](t, with("snapshot", "gc", "--log-retention", "0", "--keep-snapshots", "1", "--dry-run")...)
+	if dry.Plan.Objects() < 3 || dry.Stored != "" || len(readJSON[[]snapshotcmd.Summary](t, with("snapshot", "ls")...)) != 2 {
 		t.Errorf("gc --dry-run: %+v", dry)
 	}
-	wantContains(t, "gc", mustCLI(t, with("snapshot", "gc", "--log-retention", "0", "--keep-snapshots", "1")...),
+	clitest.WantContains(t, "gc", mustCLI(t, with("snapshot", "gc", "--log-retention", "0", "--keep-snapshots", "1")...),
 		"keep    snapshot "+second.Name, "delete  snapshot first", "delete  shards/0000/segments/", "The plan is in s3://redoubt/dev/gc/")
-	wantContains(t, "gc again", mustCLI(t, with("snapshot", "gc", "--log-retention", "0", "--keep-snapshots", "1")...), "There is nothing to delete.")
-	if _, stderr, code := cli(t, with("snapshot", "rm", second.Name)...); code != exitFailed || !strings.Contains(stderr, "is needed") {
+	clitest.WantContains(t, "gc again", mustCLI(t, with("snapshot", "gc", "--log-retention", "0", "--keep-snapshots", "1")...), "There is nothing to delete.")
+	if _, stderr, code := cli(t, with("snapshot", "rm", second.Name)...); code != exit.Failed || !strings.Contains(stderr, "is needed") {
 		t.Errorf("rm of the only base: exit code %d, %s", code, stderr)
 	}
 	mustCLI(t, with("wal", "verify")...)
 	third := readJSON[snapshot.Manifest](t, with("snapshot", "create")...)
 	mustCLI(t, with("snapshot", "rm", second.Name)...)
-	if list := readJSON[[]summary](t, with("snapshot", "ls")...); len(list) != 1 || list[0].Name != third.Name {
+	if list := readJSON[[]snapshotcmd.Summary](t, with("snapshot", "ls")...); len(list) != 1 || list[0].Name != third.Name {
 		t.Errorf("ls after rm: %+v", list)
 	}
 
@@ -319,8 +315,8 @@ func TestStatus(t *testing.T) {
 		}
 		return nil
 	})
-	wantContains(t, "status", mustCLI(t, "status", "--dir", dir), "primary   dev-1 at ", "dev-2  replica", "ends at entry 4", "snapshot  none")
-	if _, stderr, code := cli(t, "status", "--dir", dir, "--shard", "7"); code != exitNot || !strings.Contains(stderr, "has no shard 7") {
+	clitest.WantContains(t, "status", mustCLI(t, "status", "--dir", dir), "primary   dev-1 at ", "dev-2  replica", "ends at entry 4", "snapshot  none")
+	if _, stderr, code := cli(t, "status", "--dir", dir, "--shard", "7"); code != exit.NotFound || !strings.Contains(stderr, "has no shard 7") {
 		t.Errorf("another shard: exit code %d, %s", code, stderr)
 	}
 }
@@ -359,9 +355,9 @@ func TestFailover(t *testing.T) {
 	}
 	expect(readJSON[admin.FailoverResult](t, "failover", "--dir", dir), 0, 1)
 	expect(readJSON[admin.FailoverResult](t, "failover", "--dir", dir, "--to", nodes[0].ID), 1, 0)
-	wantContains(t, "failover", mustCLI(t, "failover", "--dir", dir, "--to", nodes[1].ID), "dev-2 at "+nodes[1].Address+" is the primary of shard 0", "the previous primary was dev-1")
-	wantContains(t, "failover to the primary", mustCLI(t, "failover", "--dir", dir, "--to", nodes[1].ID), "dev-2 is already the primary of shard 0")
-	if _, stderr, code := cli(t, "failover", "--dir", dir, "--to", "dev-9"); code != exitNot || !strings.Contains(stderr, `no replica "dev-9" (its replicas: dev-1)`) {
+	clitest.WantContains(t, "failover", mustCLI(t, "failover", "--dir", dir, "--to", nodes[1].ID), "dev-2 at "+nodes[1].Address+" is the primary of shard 0", "the previous primary was dev-1")
+	clitest.WantContains(t, "failover to the primary", mustCLI(t, "failover", "--dir", dir, "--to", nodes[1].ID), "dev-2 is already the primary of shard 0")
+	if _, stderr, code := cli(t, "failover", "--dir", dir, "--to", "dev-9"); code != exit.NotFound || !strings.Contains(stderr, `no replica "dev-9" (its replicas: dev-1)`) {
 		t.Errorf("to a node that is not there: exit code %d, %s", code, stderr)
 	}
 	testenv.Eventually(t, 20*time.Second, "writes to go on", func(context.Context) error {
@@ -408,7 +404,7 @@ func TestFailoverWithoutReplica(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	startDev(t, dev.Config{Dir: dir})
-	if _, stderr, code := cli(t, "failover", "--dir", dir); code != exitFailed || !strings.Contains(stderr, "has no replica") {
+	if _, stderr, code := cli(t, "failover", "--dir", dir); code != exit.Failed || !strings.Contains(stderr, "has no replica") {
 		t.Errorf("exit code %d, %s", code, stderr)
 	}
 }
@@ -450,7 +446,7 @@ func TestWALVerifyDamage(t *testing.T) {
 	if err := json.Unmarshal([]byte(stdout), &r); err != nil {
 		t.Fatal(err)
 	}
-	if code != exitNot || r.OK || !strings.Contains(stderr, "damage was found in the log of shard 0") {
+	if code != exit.NotFound || r.OK || !strings.Contains(stderr, "damage was found in the log of shard 0") {
 		t.Errorf("exit code %d, %s", code, stderr)
 	}
 	var objects []string
@@ -464,7 +460,7 @@ func TestWALVerifyDamage(t *testing.T) {
 	if _, err := fmt.Sscanf(filepath.Base(files[3]), "%d-%d-", &first, &last); err != nil {
 		t.Fatal(err)
 	}
-	wantContains(t, "findings", all, name(1), fmt.Sprintf("%d to %d are missing", first, last))
+	clitest.WantContains(t, "findings", all, name(1), fmt.Sprintf("%d to %d are missing", first, last))
 	if len(r.Findings) != 2 || strings.Contains(all, name(0)) {
 		t.Errorf("findings:\n%s", all)
 	}
@@ -474,7 +470,7 @@ func TestWALVerifyDamage(t *testing.T) {
 	if got := mustCLI(t, "wal", "ls", "--dir", dir); !strings.Contains(got, "MISSING") {
 		t.Errorf("wal ls shows no hole:\n%s", got)
 	}
-	if _, stderr, code := cli(t, "wal", "cat", "--dir", dir, "--to", "3"); code != exitNot || !strings.Contains(stderr, filepath.Base(files[1])) {
+	if _, stderr, code := cli(t, "wal", "cat", "--dir", dir, "--to", "3"); code != exit.NotFound || !strings.Contains(stderr, filepath.Base(files[1])) {
 		t.Errorf("wal cat: exit code %d, %s", code, stderr)
 	}
 }
@@ -495,10 +491,10 @@ func TestSnapshotVerifyDamage(t *testing.T) {
 		t.Fatal(err)
 	}
 	stdout, stderr, code := cli(t, "snapshot", "verify", "--dir", dir)
-	if code != exitNot || !strings.Contains(stderr, "snapshots/bad/0000.rdb") {
+	if code != exit.NotFound || !strings.Contains(stderr, "snapshots/bad/0000.rdb") {
 		t.Errorf("exit code %d, %s", code, stderr)
 	}
-	wantContains(t, "verify", stdout, "bad: FAILED", "good: ok")
+	clitest.WantContains(t, "verify", stdout, "bad: FAILED", "good: ok")
 }
 
 // The lines that dev prints can be copied as they are.
@@ -542,26 +538,26 @@ func TestDevCommand(t *testing.T) {
 	aws := regexp.MustCompile(`(?s)AWS_SHARED_CREDENTIALS_FILE=.*?--recursive \S+`).FindString(out)
 	aws = strings.Replace(aws, "\n    aws ", "\n    "+awsCLI+" ", 1)
 	awaitSealed(t, dir)
-	wantContains(t, "aws s3 ls", sh(aws), "dev/shards/0000/segments/")
+	clitest.WantContains(t, "aws s3 ls", sh(aws), "dev/shards/0000/segments/")
 	for _, want := range []string{"status", "snapshot create", "failover"} {
 		line := regexp.MustCompile(`(?m)^  (redoubt|go run ./cmd/redoubt) ` + want + ` .*$`).FindString(out)
-		quoted := "--dir " + shellQuote(dir)
+		quoted := "--dir " + output.ShellQuote(dir)
 		if !strings.Contains(line, quoted) {
 			t.Errorf("%q does not name the directory as %s", line, quoted)
 		}
 	}
-	if _, errs, code := cli(t, "dev", "--dir", dir); code != exitFailed || !strings.Contains(errs, fmt.Sprintf("in use by redoubt dev with pid %d", os.Getpid())) {
+	if _, errs, code := cli(t, "dev", "--dir", dir); code != exit.Failed || !strings.Contains(errs, fmt.Sprintf("in use by redoubt dev with pid %d", os.Getpid())) {
 		t.Errorf("a second dev: exit code %d, %s", code, errs)
 	}
 	cancel()
-	if code := <-done; code != exitOK {
+	if code := <-done; code != exit.OK {
 		t.Errorf("exit code %d after Ctrl-C: %s", code, stderr.String())
 	}
 	said := strings.TrimPrefix(stderr.String(), "redoubt: still starting: reading the data of "+dir+"\n") // on a busy machine
 	if !slices.Equal(strings.Fields(said), []string{"redoubt:", "stopping"}) {
 		t.Errorf("it is not quiet: %s", stderr.String())
 	}
-	if _, errs, code := cli(t, "dev", "--dir", dir, "--replicas", "9"); code != exitUsage || !strings.Contains(errs, "--replicas") {
+	if _, errs, code := cli(t, "dev", "--dir", dir, "--replicas", "9"); code != exit.Usage || !strings.Contains(errs, "--replicas") {
 		t.Errorf("nine replicas: exit code %d, %s", code, errs)
 	}
 }

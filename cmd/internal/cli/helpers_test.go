@@ -5,6 +5,8 @@ import (
 	"testing"
 
 	"github.com/spf13/cobra"
+
+	"github.com/redoubtdb/redoubt/cmd/internal/cli/exit"
 )
 
 // cli runs a command line as the program would.
@@ -19,7 +21,7 @@ func cli(t *testing.T, args ...string) (stdout, stderr string, code int) {
 func mustCLI(t *testing.T, args ...string) string {
 	t.Helper()
 	stdout, stderr, code := cli(t, args...)
-	if code != exitOK {
+	if code != exit.OK {
 		t.Fatalf("redoubt %q: exit code %d\n%s%s", args, code, stdout, stderr)
 	}
 	return stdout

@@ -3,6 +3,9 @@ package cli
 import (
 	"strings"
 	"testing"
+
+	"github.com/redoubtdb/redoubt/cmd/internal/cli/clitest"
+	"github.com/redoubtdb/redoubt/cmd/internal/cli/exit"
 )
 
 func TestImportIntoShards(t *testing.T) {
@@ -11,12 +14,12 @@ func TestImportIntoShards(t *testing.T) {
 	line := func(text string) []string { return append(strings.Fields(text), "--config", c.config) }
 	importing := "snapshot import " + redisDump(t) + " --name seed --shards "
 	for _, bad := range []string{"0", "2 --shard 1"} {
-		if _, stderr, code := cli(t, line(importing+bad)...); code != exitUsage {
+		if _, stderr, code := cli(t, line(importing+bad)...); code != exit.Usage {
 			t.Errorf("--shards %s: exit code %d, %s", bad, code, stderr)
 		}
 	}
-	wantContains(t, "snapshot import", mustCLI(t, line(importing+"3")...), "Imported 2 keys into 3 shards as snapshot seed", "Shards 0 to 2 will start", "2, slots 10923-16383")
-	if _, stderr, code := cli(t, line(importing+"3")...); code != exitFailed || !strings.Contains(stderr, "name a new cluster") {
+	clitest.WantContains(t, "snapshot import", mustCLI(t, line(importing+"3")...), "Imported 2 keys into 3 shards as snapshot seed", "Shards 0 to 2 will start", "2, slots 10923-16383")
+	if _, stderr, code := cli(t, line(importing+"3")...); code != exit.Failed || !strings.Contains(stderr, "name a new cluster") {
 		t.Errorf("import twice: exit code %d, %s", code, stderr)
 	}
 	mustCLI(t, line("snapshot verify")...)

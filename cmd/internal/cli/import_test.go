@@ -8,6 +8,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/redoubtdb/redoubt/cmd/internal/cli/clitest"
+	"github.com/redoubtdb/redoubt/cmd/internal/cli/exit"
+	"github.com/redoubtdb/redoubt/cmd/internal/cli/walcmd"
 	"github.com/redoubtdb/redoubt/internal/app/admin"
 	"github.com/redoubtdb/redoubt/internal/app/dev"
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
@@ -34,8 +37,8 @@ func TestImportIntoNewCluster(t *testing.T) {
 	file := redisDump(t)
 	with := func(args ...string) []string { return append(args, "--config", c.config) }
 	out := mustCLI(t, with("snapshot", "import", file, "--name", "seed")...)
-	wantContains(t, "snapshot import", out, "Imported 2 keys as snapshot seed (took ", "Shard 2 will start from this snapshot: start its nodes.", "2, 0 of them with an expiry")
-	if _, stderr, code := cli(t, with("snapshot", "import", file)...); code != exitFailed || !strings.Contains(stderr, "etcd knows the shard") || !strings.Contains(stderr, "name a new cluster") {
+	clitest.WantContains(t, "snapshot import", out, "Imported 2 keys as snapshot seed (took ", "Shard 2 will start from this snapshot: start its nodes.", "2, 0 of them with an expiry")
+	if _, stderr, code := cli(t, with("snapshot", "import", file)...); code != exit.Failed || !strings.Contains(stderr, "etcd knows the shard") || !strings.Contains(stderr, "name a new cluster") {
 		t.Errorf("import twice: exit code %d, %s", code, stderr)
 	}
 
@@ -45,7 +48,7 @@ func TestImportIntoNewCluster(t *testing.T) {
 		t.Errorf("imported hash: %q, %v", got, err)
 	}
 	testenv.Eventually(t, 20*time.Second, "everything is sealed", func(context.Context) error {
-		if l := readJSON[walList](t, with("wal", "ls")...); l.Head.Entries > 0 {
+		if l := readJSON[walcmd.Listing](t, with("wal", "ls")...); l.Head.Entries > 0 {
 			return fmt.Errorf("%+v", l.Head)
 		}
 		return nil
@@ -55,16 +58,16 @@ func TestImportIntoNewCluster(t *testing.T) {
 	}
 	mustCLI(t, with("snapshot", "create", "--name", "next")...)
 	mustCLI(t, with("snapshot", "verify")...)
-	if _, stderr, code := cli(t, with("snapshot", "rm", "seed")...); code != exitOK {
+	if _, stderr, code := cli(t, with("snapshot", "rm", "seed")...); code != exit.OK {
 		t.Errorf("rm of the import once there is another: exit code %d, %s", code, stderr)
 	}
-	if code := stop(); code != exitOK {
+	if code := stop(); code != exit.OK {
 		t.Errorf("exit code %d", code)
 	}
 
 	// etcd forgets the shard: the objects are no reason to begin with a file.
 	c.newEtcd(t)
-	if _, stderr, code := cli(t, with("snapshot", "import", file)...); code != exitFailed || !strings.Contains(stderr, "holds data of a shard that etcd does not know") || !strings.Contains(stderr, "redoubt recover") {
+	if _, stderr, code := cli(t, with("snapshot", "import", file)...); code != exit.Failed || !strings.Contains(stderr, "holds data of a shard that etcd does not know") || !strings.Contains(stderr, "redoubt recover") {
 		t.Errorf("import over data: exit code %d, %s", code, stderr)
 	}
 	if r := readJSON[snapshot.Recovered](t, with("recover")...); r.Keys != 3 || r.Snapshot != "next" {
@@ -74,10 +77,10 @@ func TestImportIntoNewCluster(t *testing.T) {
 
 func TestImportUsage(t *testing.T) {
 	t.Parallel()
-	if _, stderr, code := cli(t, "snapshot", "import"); code != exitUsage || !strings.Contains(stderr, "needs at least one RDB or append-only file") {
+	if _, stderr, code := cli(t, "snapshot", "import"); code != exit.Usage || !strings.Contains(stderr, "needs at least one RDB or append-only file") {
 		t.Errorf("exit code %d, %s", code, stderr)
 	}
-	if _, stderr, code := cli(t, "dev", "--dir", t.TempDir(), "--recover", "--import", "x.rdb"); code == exitOK || !strings.Contains(stderr, "data comes from one or the other") {
+	if _, stderr, code := cli(t, "dev", "--dir", t.TempDir(), "--recover", "--import", "x.rdb"); code == exit.OK || !strings.Contains(stderr, "data comes from one or the other") {
 		t.Errorf("exit code %d, %s", code, stderr)
 	}
 }
@@ -98,7 +101,7 @@ func TestDevImport(t *testing.T) {
 	if err := d.Close(); err != nil {
 		t.Fatal(err)
 	}
-	if _, stderr, code := cli(t, "dev", "--dir", dir, "--port", "0", "--s3-port", "0", "--api-port", "0", "--import", file); code != exitFailed || !strings.Contains(stderr, "has data: start without --import") {
+	if _, stderr, code := cli(t, "dev", "--dir", dir, "--port", "0", "--s3-port", "0", "--api-port", "0", "--import", file); code != exit.Failed || !strings.Contains(stderr, "has data: start without --import") {
 		t.Errorf("over data: exit code %d, %s", code, stderr)
 	}
 }

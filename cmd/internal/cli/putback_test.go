@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/redoubtdb/redoubt/cmd/internal/cli/devcmd"
 	"github.com/redoubtdb/redoubt/internal/app/dev"
 	"github.com/redoubtdb/redoubt/internal/app/recovery"
 	"github.com/redoubtdb/redoubt/snapshot"
@@ -71,7 +72,7 @@ func TestEtcdFolderPutBack(t *testing.T) {
 	if d != nil {
 		d.Close()
 	}
-	if !errors.Is(err, snapshot.ErrEtcdBehind) || !strings.Contains(startError(t.Context(), err, dir).Error(), "--recover") {
+	if !errors.Is(err, snapshot.ErrEtcdBehind) || !strings.Contains(devcmd.ExplainStartError(t.Context(), err, dir).Error(), "--recover") {
 		t.Fatalf("started on an old etcd: %v", err)
 	}
 	cfg.Recover = true

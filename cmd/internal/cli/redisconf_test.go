@@ -3,7 +3,6 @@ package cli
 import (
 	"context"
 	"fmt"
-	"os"
 	"path/filepath"
 	"regexp"
 	"strings"
@@ -12,22 +11,15 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
+	"github.com/redoubtdb/redoubt/cmd/internal/cli/clitest"
+	"github.com/redoubtdb/redoubt/cmd/internal/cli/exit"
 	"github.com/redoubtdb/redoubt/internal/test/stores"
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
 )
 
-func confFile(t *testing.T, text string) string {
-	t.Helper()
-	path := filepath.Join(t.TempDir(), "redis.conf")
-	if err := os.WriteFile(path, []byte(strings.ReplaceAll(text, "SELF", path)), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	return path
-}
-
 func TestRedisConfVerdicts(t *testing.T) {
 	for code, cases := range map[int]map[string]string{
-		exitOK: {
+		exit.OK: {
 			"TIMEOUT\t300": "timeout +applied", "save 900 1": "ignored .*snapshot import", "appendonly no": "ignored +every write",
 			"hz 100": "ignored +a node paces", "tcp-backlog 511": "ignored .*somaxconn", "masterauth sesame": "ignored +replicas",
 			"cluster-enabled YES": "applied", "cluster-announce-hostname a.example": "applied", "cluster-node-timeout 5000": "ignored .*no cluster bus",
@@ -38,7 +30,7 @@ func TestRedisConfVerdicts(t *testing.T) {
 			"search-timeout 500":       "ignored +the FT",
 			"databases 1\ndatabases 2": ":1 +databases +ignored", "maxclients 5": "ignored +--maxclients is set", "port 1\nlisten :2": "port +ignored",
 		},
-		exitUsage: {
+		exit.Usage: {
 			"rename-command CONFIG sesame": "refused .*deny", "slaveof a 1": "refused", "loadmodule a.so": "refused", "loadmodule redisbloom.so": "refused",
 			`rename-command FLUSHAL ""`: `did you mean "FLUSHALL"`, `rename-command config|set ""`: "refused .*whole commands", "rename-command FLUSHALL": "refused",
 			"unixsocket /a": "refused", "replica-read-only no": "refused", "tls-key-file-pass sesame": "refused", "port 0": "refused", "port 70000": "refused",
@@ -52,7 +44,7 @@ func TestRedisConfVerdicts(t *testing.T) {
 		},
 	} {
 		for text, want := range cases {
-			stdout, stderr, got := cli(t, "node", "--explain-config", "--maxclients=9", "--config", confFile(t, text))
+			stdout, stderr, got := cli(t, "node", "--explain-config", "--maxclients=9", "--config", clitest.ConfFile(t, text))
 			if out := stdout + stderr; got != code || !regexp.MustCompile(want).MatchString(out) || strings.Contains(out, "sesame") {
 				t.Errorf("%q: exit code %d, want %d and %q:\n%s", text, got, code, want, out)
 			}
@@ -70,7 +62,7 @@ func TestRedisConfKnowsEveryDirective(t *testing.T) {
 		for name, value := range all {
 			fmt.Fprintf(&text, "%s %q\n", name, value)
 		}
-		if _, stderr, code := cli(t, "node", "--explain-config", "--config", confFile(t, text.String())); code != exitOK {
+		if _, stderr, code := cli(t, "node", "--explain-config", "--config", clitest.ConfFile(t, text.String())); code != exit.OK {
 			t.Errorf("%s: exit code %d, %s", build, code, stderr)
 		}
 	}
@@ -88,7 +80,7 @@ hash-max-ziplist-entries 7
 client-output-buffer-limit normal 1mb 0 0
 client-output-buffer-limit pubsub 2mb 1mb 5
 `
-	shared := confFile(t, settings+"save 900 1\nrename-command KEYS \"\"\nrequirepass \"01 \\x41#\"\nuser app on '>two words' ~app:* +@all -flushall\n")
+	shared := clitest.ConfFile(t, settings+"save 900 1\nrename-command KEYS \"\"\nrequirepass \"01 \\x41#\"\nuser app on '>two words' ~app:* +@all -flushall\n")
 	ctx, theirs := t.Context(), testenv.StartRedis(t, "--include", shared)
 	etcd, s3 := stores.StartEtcd(t, 1, stores.EtcdOptions{}), stores.StartVersityGW(t)
 	for _, pair := range append(s3.Env(), "AWS_EC2_METADATA_DISABLED=true") {
@@ -97,7 +89,7 @@ client-output-buffer-limit pubsub 2mb 1mb 5
 	}
 	start := func(id, text string) (addr, path string, log *syncBuffer) {
 		port, log := testenv.FreePort(t), &syncBuffer{}
-		path = confFile(t, fmt.Sprintf("\ufeff# ours\r\nport %d\r\nbind 127.0.0.1 -::1\ncluster shop\netcd %s\nstore %s\nstore-endpoint %s\nstore-path-style yes\n%s",
+		path = clitest.ConfFile(t, fmt.Sprintf("\ufeff# ours\r\nport %d\r\nbind 127.0.0.1 -::1\ncluster shop\netcd %s\nstore %s\nstore-endpoint %s\nstore-path-style yes\n%s",
 			port, etcd.Endpoints()[0], s3.URL("conf"), s3.Endpoint, text))
 		ended := make(chan int)
 		go func() { ended <- Run(ctx, []string{"node", "--node-id", id, "--config", path}, log, log) }()
@@ -120,13 +112,13 @@ client-output-buffer-limit pubsub 2mb 1mb 5
 			t.Errorf("%v, Redis: %v", got, want)
 		}
 	}
-	wantContains(t, "a denied command", app.FlushAll(ctx).String(), "NOPERM")
-	wantContains(t, "a disabled command", ours.Keys(ctx, "*").String(), "ERR unknown command 'keys'")
-	wantContains(t, "no password", login(addr, "", "").Get(ctx, "k").String(), "NOAUTH")
-	wantContains(t, "the log", log.String(), "configuration ignored", "directives=save")
-	wantContains(t, "status", mustCLI(t, "status", "--config", path), addr)
+	clitest.WantContains(t, "a denied command", app.FlushAll(ctx).String(), "NOPERM")
+	clitest.WantContains(t, "a disabled command", ours.Keys(ctx, "*").String(), "ERR unknown command 'keys'")
+	clitest.WantContains(t, "no password", login(addr, "", "").Get(ctx, "k").String(), "NOAUTH")
+	clitest.WantContains(t, "the log", log.String(), "configuration ignored", "directives=save")
+	clitest.WantContains(t, "status", mustCLI(t, "status", "--config", path), addr)
 
-	users := confFile(t, "\ufeff# who may\r\nuser default off\r\nuser reader on >pw +acl\r\n")
+	users := clitest.ConfFile(t, "\ufeff# who may\r\nuser default off\r\nuser reader on >pw +acl\r\n")
 	addr, _, _ = start("b", fmt.Sprintf("aclfile %s\ndir %q\n", filepath.Base(users), filepath.Dir(users)))
-	wantContains(t, "a user of the ACL file", login(addr, "reader", "pw").Do(ctx, "ACL", "WHOAMI").String(), "reader")
+	clitest.WantContains(t, "a user of the ACL file", login(addr, "reader", "pw").Do(ctx, "ACL", "WHOAMI").String(), "reader")
 }

@@ -11,6 +11,10 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
+
+	"github.com/redoubtdb/redoubt/cmd/internal/cli/controlapi"
+	"github.com/redoubtdb/redoubt/cmd/internal/cli/exit"
+	"github.com/redoubtdb/redoubt/cmd/internal/cli/target"
 )
 
 const referencePage = "../../../docs/reference/cli.md"
@@ -57,14 +61,14 @@ type sharedFlags struct {
 
 var referenceGroups = []sharedFlags{
 	{"Output flags", "", "status", "json"},
-	{"Cluster flags", targetHelp, "status", "dir cluster shard config encryption-key encrypt-snapshots"},
+	{"Cluster flags", target.Help, "status", "dir cluster shard config encryption-key encrypt-snapshots"},
 	{"etcd flags", "", "status", "etcd etcd-ca etcd-cert etcd-key"},
 	{"Object storage flags", "", "status", "store store-endpoint store-path-style store-ca store-encryption store-kms-key region"},
 	{"Node login flags", "They apply when a command connects to a node as a Redis client.", "doctor", "user pass tls cacert cert key"},
 	{"Audit flags", `For "redoubt agent" and "redoubt control", --audit-log defaults to stderr.`, "failover", "audit-log audit-store audit-lock-days"},
 	{"Metrics flags", "They control access to --metrics-listen.", "relay", "metrics-token-file metrics-open"},
 	{"Logging flags", "", "relay", "log-level log-format"},
-	{"Control plane flags", apiHelp, "cluster ls", "api token token-file github-oidc-audience api-ca dir"},
+	{"Control plane flags", controlapi.Help, "cluster ls", "api token token-file github-oidc-audience api-ca dir"},
 	{"Wait flags", "Without --wait, a command returns as soon as the control plane has accepted the change.", "cluster create", "wait timeout"},
 }
 
@@ -86,7 +90,7 @@ func (g sharedFlags) flags(t *testing.T, root *cobra.Command) (flags []*pflag.Fl
 
 func renderReference(t *testing.T, root *cobra.Command) string {
 	var b strings.Builder
-	fmt.Fprintf(&b, referenceIntro, description(root), exitOK, exitFailed, exitUsage, exitNot)
+	fmt.Fprintf(&b, referenceIntro, description(root), exit.OK, exit.Failed, exit.Usage, exit.NotFound)
 	var top []*cobra.Command
 	for _, group := range append(root.Groups(), &cobra.Group{Title: "Other:"}) {
 		fmt.Fprintf(&b, "\n| %s | |\n|---|---|\n", strings.TrimSuffix(group.Title, ":"))
@@ -162,7 +166,7 @@ func anchor(heading string) string { return strings.ToLower(strings.ReplaceAll(h
 
 // description is a command's help without the paragraphs that the page has only once.
 func description(c *cobra.Command) string {
-	return markdown(strings.TrimSpace(strings.NewReplacer(exitHelp, "", targetHelp, "", apiHelp, "").Replace(c.Long)))
+	return markdown(strings.TrimSpace(strings.NewReplacer(exit.Help, "", target.Help, "", controlapi.Help, "").Replace(c.Long)))
 }
 
 func visibleFlags(c *cobra.Command) (flags []*pflag.Flag) {

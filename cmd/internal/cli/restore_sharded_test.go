@@ -14,6 +14,7 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
+	"github.com/redoubtdb/redoubt/cmd/internal/cli/exit"
 	"github.com/redoubtdb/redoubt/internal/app/restore"
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
 )
@@ -50,45 +51,45 @@ func TestRestoreHistoryAndChangesOnShards(t *testing.T) {
 	}
 	must(shop.ForEachMaster(ctx, func(ctx context.Context, c *redis.Client) error { return c.FlushAll(ctx).Err() }))
 	operator, reader, direct := l.tenant("operate", "shop"), l.tenant("read-data", "shop"), l.directAccess()
-	operator.run(exitOK, "2 keys: b, a", "restore", "--before-flush", "--dry-run")
+	operator.run(exit.OK, "2 keys: b, a", "restore", "--before-flush", "--dry-run")
 	expect(",")
 
 	// The control plane begins a restore and stops at the second shard. The command finishes it directly.
 	second, err := shop.MasterForKey(ctx, "a")
 	must(err)
 	must(second.ConfigSet(ctx, "maxmemory", "1").Err())
-	operator.run(exitFailed, "Raise maxmemory", "restore", "--before-flush", "--yes")
+	operator.run(exit.Failed, "Raise maxmemory", "restore", "--before-flush", "--yes")
 	if s := operator.status(); s.State != restore.Unfinished || s.Created != 1 || s.Steps != 2 {
 		t.Fatalf("at maxmemory: %+v", s)
 	}
 	must(second.ConfigSet(ctx, "maxmemory", "64mb").Err())
 	undo := find(`before this restore is --at-seq (0:\d+,1:\d+)\.`, direct("restore", "--resume"))
 	expect("v2,v1")
-	operator.run(exitOK, "2 deleted", "restore", "--at-seq", undo, "--exact", "--yes")
+	operator.run(exit.OK, "2 deleted", "restore", "--at-seq", undo, "--exact", "--yes")
 	expect(",")
 
 	l.cli("cluster", "update", "shop", "--num-shards", "1", "--wait")
 	shop = redis.NewClusterClient(shop.Options())
 	defer shop.Close()
-	first := find(`\s(1:\d+)\s.*SET a v0`, reader.run(exitOK, "RESTORE a", "history", "a"))
-	operator.run(exitOK, "1 created", "restore", "--at-seq", first, "--match", "a", "--yes")
+	first := find(`\s(1:\d+)\s.*SET a v0`, reader.run(exit.OK, "RESTORE a", "history", "a"))
+	operator.run(exit.OK, "1 created", "restore", "--at-seq", first, "--match", "a", "--yes")
 	expect("v0,")
 	direct("restore", "--before-flush", "--overwrite", "--yes")
 	expect("v2,v1")
-	operator.run(exitUsage, "SHARD:ENTRY", "restore", "--at-seq", "2", "--yes")
+	operator.run(exit.Usage, "SHARD:ENTRY", "restore", "--at-seq", "2", "--yes")
 
-	if got, want := reader.run(exitOK, "", "history", "a", "--json"), direct("history", "a", "--json"); got != want || strings.Count(got, "\n") != 7 {
+	if got, want := reader.run(exit.OK, "", "history", "a", "--json"), direct("history", "a", "--json"); got != want || strings.Count(got, "\n") != 7 {
 		t.Errorf("the history with a token:\n%swithout:\n%s", got, want)
 	}
 	if got := l.countHistoryPages("a"); got != 7 {
 		t.Errorf("the history has %d pages of one change", got)
 	}
 	stream := []string{"changes", "--from", "oldest", "--once", "--values", "--json", "--position-file", t.TempDir() + "/position"}
-	if got := reader.run(exitOK, `"shard":1`, stream...); strings.Count(got, `"SET"`) != 3 {
+	if got := reader.run(exit.OK, `"shard":1`, stream...); strings.Count(got, `"SET"`) != 3 {
 		t.Errorf("the changes:\n%s", got)
 	}
 	must(shop.Set(ctx, "a", "last", 0).Err())
-	if got := reader.run(exitOK, "last", stream...); strings.Count(got, "\n") != 1 {
+	if got := reader.run(exit.OK, "last", stream...); strings.Count(got, "\n") != 1 {
 		t.Errorf("after the stored position:\n%s", got)
 	}
 }

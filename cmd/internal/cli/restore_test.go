@@ -6,6 +6,9 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
+	"github.com/redoubtdb/redoubt/cmd/internal/cli/clitest"
+	"github.com/redoubtdb/redoubt/cmd/internal/cli/exit"
+	"github.com/redoubtdb/redoubt/cmd/internal/cli/restorecmd"
 	"github.com/redoubtdb/redoubt/internal/app/dev"
 	"github.com/redoubtdb/redoubt/internal/app/restore"
 )
@@ -35,36 +38,36 @@ func TestRestoreCommand(t *testing.T) {
 		err := root.ExecuteContext(ctx)
 		return out.String(), err
 	}
-	fails(exitUsage, "specify the moment")
-	fails(exitUsage, "only one of", "--at", "-1m", "--resume")
-	fails(exitUsage, "remove --match", "--resume", "--exact")
-	fails(exitUsage, "pattern is empty", "--before-flush", "--match", "")
-	fails(exitUsage, "must be SHARD:ENTRY", "--at-seq", "1:x")
-	fails(exitUsage, "named twice", "--at-seq", "1:2,1:3")
-	fails(exitUsage, "needs a single", "--at-seq", "0:2,1:3", "--at-units", "1")
-	fails(exitNot, "no FLUSHALL", "--before-flush")
-	fails(exitNot, "no unfinished restore", "--resume")
-	fails(exitNot, "does not go back", "--at", "-1h")
-	fails(exitFailed, "REDISCLI_AUTH", "--status", "--pass", "wrong")
+	fails(exit.Usage, "specify the moment")
+	fails(exit.Usage, "only one of", "--at", "-1m", "--resume")
+	fails(exit.Usage, "remove --match", "--resume", "--exact")
+	fails(exit.Usage, "pattern is empty", "--before-flush", "--match", "")
+	fails(exit.Usage, "must be SHARD:ENTRY", "--at-seq", "1:x")
+	fails(exit.Usage, "named twice", "--at-seq", "1:2,1:3")
+	fails(exit.Usage, "needs a single", "--at-seq", "0:2,1:3", "--at-units", "1")
+	fails(exit.NotFound, "no FLUSHALL", "--before-flush")
+	fails(exit.NotFound, "no unfinished restore", "--resume")
+	fails(exit.NotFound, "does not go back", "--at", "-1h")
+	fails(exit.Failed, "REDISCLI_AUTH", "--status", "--pass", "wrong")
 
 	for _, command := range [][]any{{"MSET", "a,b", 1, "b\x1b", 1, "c", 1}, {"FLUSHALL"}, {"MSET", "c", 2, "d", 2}} {
 		if err := c.Do(ctx, command...).Err(); err != nil {
 			t.Fatal(err)
 		}
 	}
-	wantContains(t, "a dry run", mustCLI(t, with("--before-flush", "--exact", "--dry-run")...),
+	clitest.WantContains(t, "a dry run", mustCLI(t, with("--before-flush", "--exact", "--dry-run")...),
 		`create     2 keys: a,b, "b\x1b"`, "overwrite  1 key: c", "delete     1 key: d")
 	for _, no := range []string{"", "\n", "no\n"} {
 		if out, err := answer(no); err == nil || !strings.Contains(out, "Change 2 keys? [y/N]") || c.DBSize(ctx).Val() != 2 {
 			t.Errorf("after the answer %q: %v\n%s", no, err, out)
 		}
 	}
-	if r := readJSON[restoreReport](t, with("--before-flush", "--escaped", "--match", `\x61,b`, "--yes")...); r.Result.Created != 1 || r.Result.State != restore.Finished {
+	if r := readJSON[restorecmd.Report](t, with("--before-flush", "--escaped", "--match", `\x61,b`, "--yes")...); r.Result.Created != 1 || r.Result.State != restore.Finished {
 		t.Errorf("got %+v", r.Result)
 	}
 	if out, err := answer("Y\r\n"); err != nil || !strings.Contains(out, "Restored 1 of 1 key") || c.DBSize(ctx).Val() != 4 {
 		t.Errorf("after a confirmation: %v\n%s", err, out)
 	}
-	wantContains(t, "the status", mustCLI(t, with("--status")...), "finished", "1 of 1 key")
-	wantContains(t, "the history", mustCLI(t, "history", "a,b", "--dir", dir), "RESTORE a,b", "redoubt-restore")
+	clitest.WantContains(t, "the status", mustCLI(t, with("--status")...), "finished", "1 of 1 key")
+	clitest.WantContains(t, "the history", mustCLI(t, "history", "a,b", "--dir", dir), "RESTORE a,b", "redoubt-restore")
 }

@@ -8,6 +8,9 @@ import (
 	"io"
 	"log/slog"
 
+	"github.com/redoubtdb/redoubt/cmd/internal/cli/exit"
+	"github.com/redoubtdb/redoubt/cmd/internal/cli/flags"
+	"github.com/redoubtdb/redoubt/cmd/internal/cli/usage"
 	"github.com/redoubtdb/redoubt/internal/base/printable"
 )
 
@@ -16,20 +19,20 @@ func Run(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 	// Escape control characters, so that keys and other untrusted text cannot control the terminal.
 	stdout, stderr = printable.NewWriter(stdout), printable.NewWriter(stderr)
 	root := newRoot()
-	root.SetArgs(typedArgs(root, args))
+	root.SetArgs(flags.NormalizeArgs(root, args))
 	root.SetOut(stdout)
 	root.SetErr(stderr)
 	cmd, err := root.ExecuteContextC(ctx)
 	switch {
 	case err == nil:
-		return exitOK
+		return exit.OK
 	case ctx.Err() != nil && errors.Is(err, context.Canceled):
 		err = errors.New("interrupted")
 	}
 	if logsJSON(cmd) {
-		slog.New(slog.NewJSONHandler(stderr, nil)).Error("redoubt: "+err.Error(), "exit_code", exitCode(err))
+		slog.New(slog.NewJSONHandler(stderr, nil)).Error("redoubt: "+err.Error(), "exit_code", exit.Code(err))
 	} else {
-		report(stderr, err)
+		usage.Report(stderr, err)
 	}
-	return exitCode(err)
+	return exit.Code(err)
 }

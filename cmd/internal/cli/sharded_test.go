@@ -10,6 +10,9 @@ import (
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
+	"github.com/redoubtdb/redoubt/cmd/internal/cli/clitest"
+	"github.com/redoubtdb/redoubt/cmd/internal/cli/exit"
+	"github.com/redoubtdb/redoubt/cmd/internal/cli/target"
 	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/app/admin"
 	"github.com/redoubtdb/redoubt/internal/slot"
@@ -47,10 +50,10 @@ func TestCommandsOnAShardedCluster(t *testing.T) {
 	c.set(t, "bar", "new")
 	c.set(t, "foo", "moves") // slot 12182
 	mustCLI(t, line(fmt.Sprintf("restore --at-seq %d --match bar --overwrite --yes", before.Position.Seq))...)
-	if got := conn.Get(t.Context(), "bar").Val(); got != "old" || before.Sharded || before.Slots != allSlots {
+	if got := conn.Get(t.Context(), "bar").Val(); got != "old" || before.Sharded || before.Slots != target.AllSlots {
 		t.Errorf("restored %q from %+v", got, before)
 	}
-	wantContains(t, "history", mustCLI(t, line("history bar")...), "new")
+	clitest.WantContains(t, "history", mustCLI(t, line("history bar")...), "new")
 	changes, _, stopChanges := runInBackground(t, line("changes --from oldest")...)
 	testenv.Eventually(t, patience, "changes follows the log", func(context.Context) error {
 		if !strings.Contains(changes.String(), "moves") {
@@ -115,30 +118,30 @@ func TestCommandsOnAShardedCluster(t *testing.T) {
 		code int
 		want string
 	}{
-		{line("snapshot create --shard 1 --at-seq 1"), exitFailed, "use --at in place of --at-seq"},
-		{line("snapshot create --shard 1 --at -1s"), exitFailed, "remove --shard"},
-		{line("snapshot import --shard 2 dump.rdb"), exitFailed, "the cluster is sharded, and redoubt snapshot import does not"},
-		{line("restore --at-seq 2 --shard 1"), exitUsage, "omit --shard"},
-		{line("changes --once --from oldest --json"), exitOK, `"shard":0,`},
-		{line("changes --once --snapshot --match foo --json"), exitOK, `"shard":1,`},
-		{line("changes --once --shard 1"), exitUsage, "omit --shard"},
-		{line("history bar"), exitOK, "SET bar"},
-		{line("import --from redis://" + c.listen), exitFailed, "the cluster has data"},
-		{append([]string{"failover"}, all...), exitFailed, "choose one of the shards [0 1] with --shard"},
+		{line("snapshot create --shard 1 --at-seq 1"), exit.Failed, "use --at in place of --at-seq"},
+		{line("snapshot create --shard 1 --at -1s"), exit.Failed, "remove --shard"},
+		{line("snapshot import --shard 2 dump.rdb"), exit.Failed, "the cluster is sharded, and redoubt snapshot import does not"},
+		{line("restore --at-seq 2 --shard 1"), exit.Usage, "omit --shard"},
+		{line("changes --once --from oldest --json"), exit.OK, `"shard":0,`},
+		{line("changes --once --snapshot --match foo --json"), exit.OK, `"shard":1,`},
+		{line("changes --once --shard 1"), exit.Usage, "omit --shard"},
+		{line("history bar"), exit.OK, "SET bar"},
+		{line("import --from redis://" + c.listen), exit.Failed, "the cluster has data"},
+		{append([]string{"failover"}, all...), exit.Failed, "choose one of the shards [0 1] with --shard"},
 
-		{append([]string{"status"}, all...), exitOK, "8192 (8192-16383)"},
-		{line("failover --to " + replica), exitOK, "is the primary of shard 1"},
-		{line("snapshot create --name all"), exitOK, "1, slots 8192-16383"},
-		{line("snapshot show all"), exitOK, "0, slots 0-8191"},
-		{line("snapshot create --at -1ms --name earlier"), exitOK, "all shards at one moment"},
-		{line("snapshot create --shard 1 --name upper"), exitOK, "1, slots 8192-16383"},
-		{line("snapshot create --from-node n1 --name lower"), exitOK, "0, slots 0-8191"},
-		{line("snapshot verify --replay"), exitOK, "upper"},
-		{line("wal verify --shard 1"), exitOK, ""},
-		{append([]string{"snapshot", "gc", "--keep-snapshots", "1", "--log-retention", "0"}, all...), exitOK, "delete  snapshot whole"},
-		{line("snapshot rm earlier"), exitOK, "was removed"},
-		{line("snapshot show upper"), exitOK, "1, 0 of them with an expiry"},
-		{line("snapshot import --cluster copy --from-cluster shop --from-snapshot upper"), exitFailed, "the cluster is sharded, and this is only the data of shard 1"},
+		{append([]string{"status"}, all...), exit.OK, "8192 (8192-16383)"},
+		{line("failover --to " + replica), exit.OK, "is the primary of shard 1"},
+		{line("snapshot create --name all"), exit.OK, "1, slots 8192-16383"},
+		{line("snapshot show all"), exit.OK, "0, slots 0-8191"},
+		{line("snapshot create --at -1ms --name earlier"), exit.OK, "all shards at one moment"},
+		{line("snapshot create --shard 1 --name upper"), exit.OK, "1, slots 8192-16383"},
+		{line("snapshot create --from-node n1 --name lower"), exit.OK, "0, slots 0-8191"},
+		{line("snapshot verify --replay"), exit.OK, "upper"},
+		{line("wal verify --shard 1"), exit.OK, ""},
+		{append([]string{"snapshot", "gc", "--keep-snapshots", "1", "--log-retention", "0"}, all...), exit.OK, "delete  snapshot whole"},
+		{line("snapshot rm earlier"), exit.OK, "was removed"},
+		{line("snapshot show upper"), exit.OK, "1, 0 of them with an expiry"},
+		{line("snapshot import --cluster copy --from-cluster shop --from-snapshot upper"), exit.Failed, "the cluster is sharded, and this is only the data of shard 1"},
 	} {
 		if stdout, stderr, code := cli(t, step.args...); code != step.code || !strings.Contains(stdout+stderr, step.want) {
 			t.Errorf("redoubt %v: exit code %d, want %d and %q in\n%s%s", step.args, code, step.code, step.want, stdout, stderr)
@@ -159,9 +162,9 @@ func TestCommandsOnAShardedCluster(t *testing.T) {
 	for _, stop := range stops {
 		stop()
 	}
-	wantContains(t, "a dry run", mustCLI(t, line("recover --dry-run")...), "Recovered shard 1")
-	wantContains(t, "recover", mustCLI(t, line("recover")...), "The list of shards is rebuilt from their logs: [0 1]")
-	if _, stderr, code := cli(t, line("recover")...); code != exitFailed || !strings.Contains(stderr, "nothing to recover") {
+	clitest.WantContains(t, "a dry run", mustCLI(t, line("recover --dry-run")...), "Recovered shard 1")
+	clitest.WantContains(t, "recover", mustCLI(t, line("recover")...), "The list of shards is rebuilt from their logs: [0 1]")
+	if _, stderr, code := cli(t, line("recover")...); code != exit.Failed || !strings.Contains(stderr, "nothing to recover") {
 		t.Errorf("a second recover: exit code %d, %s", code, stderr)
 	}
 	second := testenv.FreeAddr(t)

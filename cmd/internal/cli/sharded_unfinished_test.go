@@ -10,6 +10,7 @@ import (
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
+	"github.com/redoubtdb/redoubt/cmd/internal/cli/clitest"
 	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/test/stores"
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
@@ -59,9 +60,9 @@ func TestUnfinishedImportOrRestoreCanEndInAShardedCluster(t *testing.T) {
 				t.Error(err)
 			}
 			if begin[0] == "LIVERESTORE" {
-				wantContains(t, "the status", mustCLI(t, line("restore --status")...), "cancelled")
+				clitest.WantContains(t, "the status", mustCLI(t, line("restore --status")...), "cancelled")
 				begin[2] = "another"
-				wantContains(t, "the next one", fmt.Sprint(conn.Do(t.Context(), begin...).Err()), "the cluster is sharded")
+				clitest.WantContains(t, "the next one", fmt.Sprint(conn.Do(t.Context(), begin...).Err()), "the cluster is sharded")
 			}
 		})
 	}

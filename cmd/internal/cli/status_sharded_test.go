@@ -12,21 +12,10 @@ import (
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
-	"github.com/redoubtdb/redoubt/etcdfence"
-	"github.com/redoubtdb/redoubt/internal/app/admin"
 	"github.com/redoubtdb/redoubt/internal/app/reshard"
-	"github.com/redoubtdb/redoubt/internal/slot"
 	"github.com/redoubtdb/redoubt/internal/test/stores"
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
 )
-
-func TestDescribeMigration(t *testing.T) {
-	got := describeMigration(admin.Migration{
-		Slots: slot.SetOf(slot.Split(4)[0]), Target: 2, Phase: etcdfence.MoveCopying, Attempts: 2, StalledSeconds: 90,
-		MoveProgress: etcdfence.MoveProgress{Keys: 1, TotalKeys: 5, Bytes: 10, TotalBytes: 50, Waiting: "no bucket"},
-	})
-	wantContains(t, "the migration", got, "4096 (0-4095) from shard 0 to shard 2: copying, 1 of 5 keys, 10 B of 50 B, attempt 2, no progress for ", "; waiting: no bucket")
-}
 
 func TestStatusAndDoctorFollowAResharding(t *testing.T) {
 	t.Parallel()

@@ -1,0 +1,327 @@
+package apicmd
+
+import (
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"io"
+	"net"
+	"strconv"
+	"time"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"github.com/redoubtdb/redoubt/cmd/internal/cli/controlapi"
+	"github.com/redoubtdb/redoubt/cmd/internal/cli/exit"
+	"github.com/redoubtdb/redoubt/cmd/internal/cli/flags"
+	"github.com/redoubtdb/redoubt/cmd/internal/cli/output"
+	"github.com/redoubtdb/redoubt/cmd/internal/cli/usage"
+	apiclient "github.com/redoubtdb/redoubt/control/client"
+	"github.com/redoubtdb/redoubt/control/spec"
+	"github.com/redoubtdb/redoubt/control/wire"
+	"github.com/redoubtdb/redoubt/internal/base/bytesize"
+	"github.com/redoubtdb/redoubt/internal/base/moment"
+)
+
+const clusterAbout = `Creates a cluster. The control plane places its nodes on hosts in different availability
+zones, starts them and publishes the endpoint; --wait waits for that. The flags are
+named after the arguments of Terraform's aws_memorydb_cluster.
+
+For point-in-time recovery, --restore-from seeds the cluster with another cluster's data
+as of --at: every write acknowledged before that time, and none sent after it. The
+source cluster is not affected; "redoubt cluster show" shows how far back it can be
+restored. Unless flags override them, the new cluster inherits the source's node memory,
+number of shards, cluster mode, ACL, parameter group, TLS setting and encryption.`
+
+func clusterResources() *resourceCLI[spec.Cluster, spec.Cluster] {
+	return &resourceCLI[spec.Cluster, spec.Cluster]{
+		group: "cluster", one: "Cluster", a: "a cluster", many: "clusters", about: clusterAbout, slow: true,
+		resources: func(c *apiclient.Client) *apiclient.Resources[spec.Cluster, spec.Cluster] {
+			return &c.Clusters.Resources
+		},
+		blank: spec.NewCluster,
+		flags: clusterFlags,
+		zero:  map[string]string{"port": "any free port", "snapshot_retention_limit": "no scheduled snapshots"},
+		createFlags: func(f *pflag.FlagSet) {
+			f.Int("port", 0, "port that the nodes listen on; 0 picks a free port")
+			f.Bool("tls-enabled", true, "serve clients over TLS")
+			f.String("snapshot-name", "", "snapshot to restore into the new cluster")
+			f.StringSlice("snapshot-uris", nil, "RDB files to import into the new cluster, such as s3://bucket/dump.rdb")
+			f.Bool("skip-unsupported", false, "skip unsupported data in those files, such as module values")
+			f.Bool("skip-unsupported-indexes", false, "skip unsupported search indexes in those files, but no keys")
+			f.String("restore-from", "", "source cluster for point-in-time recovery")
+			f.String("at", "", "point in time to restore, such as 2026-12-18T14:31:59Z or -10m (default: now)")
+			f.Int("at-seq", 0, "restore up to and including this log entry, instead of --at; not for a sharded source")
+		},
+		also:    restoreFields,
+		prepare: likeSource,
+		example: "--node-memory 2GiB --acl-name open-access --wait",
+		change:  "--num-replicas-per-shard 2 --wait",
+		heads:   []string{"NAME", "STATUS", "ENDPOINT", "REPLICAS", "MEMORY", "ENGINE", "VERSION", "SHARDS"},
+		row: func(r *wire.Resource[spec.Cluster]) []string {
+			s := readClusterStatus(r)
+			return []string{r.Spec.Name, s.word(r.Deleting), cmp.Or(hostPort(s.ClusterEndpoint), "-"), strconv.Itoa(r.Spec.NumReplicasPerShard),
+				r.Spec.NodeMemory.String(), r.Spec.EngineVersion, strconv.FormatInt(r.Version, 10), strconv.Itoa(r.Spec.NumShards)}
+		},
+		show: func(w io.Writer, r *wire.Resource[spec.Cluster]) error {
+			s := readClusterStatus(r)
+			if err := s.print(w, r.Deleting); err != nil || r.Spec.ClusterMode != spec.ModeEnabled {
+				return err
+			}
+			return s.printShards(w)
+		},
+	}
+}
+
+// restoreFields gives --at and --at-seq their names in the API. A time without a zone is in this
+// machine's; a relative one is left to the control plane's clock.
+func restoreFields(cmd *cobra.Command, fields map[string]any) error {
+	// An empty variable of a script must not mean an empty cluster, or the present.
+	for _, name := range []string{"restore-from", "at", "at-seq"} {
+		if f := cmd.Flags().Lookup(name); f != nil && f.Changed && f.Value.String() == f.DefValue {
+			return usage.Errorf(cmd, "--%s cannot be %q: set a value or omit the flag", name, f.DefValue)
+		}
+	}
+	if seq, ok := fields["at_seq"]; ok {
+		fields["restore_at_seq"] = seq
+	}
+	if text, ok := fields["at"].(string); ok {
+		at, err := moment.Parse(text, time.Now())
+		if err != nil {
+			return usage.Errorf(cmd, "--at: %w", err)
+		}
+		flags.EchoMoment(cmd, "--at", text, at)
+		// The control plane counts "-10m" from its own clock. It cannot read the rest, which depends on the local zone.
+		if !moment.IsAgo(text) {
+			text = at.Format(time.RFC3339Nano)
+		}
+		fields["restore_at"] = text
+	}
+	delete(fields, "at")
+	delete(fields, "at_seq")
+	return nil
+}
+
+// likeSource gives a cluster that is restored what its data and its clients need of the source.
+func likeSource(cmd *cobra.Command, c *apiclient.Client, in *spec.Cluster) error {
+	from, err := cmd.Flags().GetString("restore-from")
+	if err != nil || from == "" {
+		return err
+	}
+	source, err := c.Clusters.Get(cmd.Context(), from)
+	if err != nil {
+		return fmt.Errorf("--restore-from: %w", err)
+	}
+	s := &source.Spec
+	in.NodeMemory, in.ACLName, in.ParameterGroupName, in.TLSEnabled = s.NodeMemory, s.ACLName, s.ParameterGroupName, s.TLSEnabled
+	if s.ClusterMode == spec.ModeEnabled && cmd.Flag("cluster-mode").Value.String() != spec.ModeDisabled {
+		in.NumShards, in.ClusterMode = s.NumShards, s.ClusterMode
+	}
+	return nil
+}
+
+func clusterFlags(f *pflag.FlagSet) {
+	var memory bytesize.Size
+	f.Var(&memory, "node-memory", "total memory for each node, such as 2GiB")
+	f.String("acl-name", "", "ACL that lists the users who may log in; open-access allows any client without a password")
+	clusterShardFlags(f)
+	f.Int("num-replicas-per-shard", 1, "number of replicas per shard, up to 5")
+	f.String("parameter-group-name", spec.DefaultParameterGroup, "parameter group with the cluster's settings")
+	f.String("engine-version", "", "Redoubt version for the nodes, which a host must have installed (default: the newest that enough hosts have)")
+	f.StringSlice("availability-zones", nil, "availability zones for the nodes (default: all zones that have hosts)")
+	f.Int("snapshot-retention-limit", 0, "days to keep scheduled snapshots; 0 disables them")
+	f.String("snapshot-window", "", "daily window for scheduled snapshots in UTC, such as 05:00-09:00 (default: one hour during the night)")
+	f.String("maintenance-window", "", "weekly window in UTC, such as sun:23:00-mon:01:30; accepted for compatibility with aws_memorydb_cluster and delays nothing, but must not overlap --snapshot-window (default: one hour during the night)")
+	f.String("kms-key-arn", "", "key that encrypts the log: an AWS KMS key ARN, or file:PATH present on every host; it can be changed but not removed")
+	f.Bool("encrypt-snapshots", false, "also encrypt snapshots with that key, so they are no longer plain RDB files")
+	f.String("description", "", "free-form description")
+	f.StringToString("tags", nil, "tags, as key=value pairs")
+}
+
+// clusterState is what a cluster's status says to people.
+type clusterState struct{ spec.ClusterStatus }
+
+func readClusterStatus(r *wire.Resource[spec.Cluster]) (s clusterState) {
+	_ = json.Unmarshal(r.Status, &s.ClusterStatus) // what a newer control plane says otherwise is left out
+	return s
+}
+
+func (s clusterState) word(d *wire.Deletion) string {
+	switch {
+	case d != nil:
+		return "deleting" // also before the reconciler has seen it
+	case s.Status != "":
+		return string(s.Status)
+	}
+	return "requested"
+}
+
+// hostPort is an endpoint as people write it, "" while there is none.
+func hostPort(e spec.Endpoint) string {
+	if e.Address == "" {
+		return ""
+	}
+	return net.JoinHostPort(e.Address, strconv.Itoa(e.Port))
+}
+
+// restorable is how far back the cluster can be restored; "" while that is not known.
+func (s clusterState) restorable() string {
+	if s.RestorableFrom.IsZero() {
+		return ""
+	}
+	return fmt.Sprintf("from %s until now (log-retention %s)", moment.Format(s.RestorableFrom), s.LogRetention)
+}
+
+func (s clusterState) print(w io.Writer, d *wire.Deletion) error {
+	err := output.Details(w, [][2]string{
+		{"status", s.word(d)}, {"reason", s.Reason}, {"endpoint", cmp.Or(hostPort(s.ClusterEndpoint), "-")}, {"readers", hostPort(s.ReaderEndpoint)}, {"primary", onHosts(s.PrimaryPort)}, {"sentinels", onHosts(s.SentinelPort)},
+		{"restorable", s.restorable()}, {"resharding", s.resharding()},
+	})
+	rows := [][]string{{"NODE", "ROLE", "ADDRESS", "AZ", "HOST", "ENGINE", "STATE"}}
+	for _, shard := range s.Shards {
+		for _, n := range shard.Nodes {
+			rows = append(rows, []string{n.Name, n.Role, net.JoinHostPort(n.Endpoint.Address, strconv.Itoa(n.Endpoint.Port)), n.AvailabilityZone, n.Host, n.Engine, n.State})
+		}
+	}
+	if err != nil || len(rows) == 1 {
+		return err
+	}
+	fmt.Fprintln(w)
+	return output.Table(w, rows)
+}
+
+func NewCluster() *cobra.Command {
+	cmd := usage.Group("cluster", "Create, update and delete clusters through the control plane",
+		`Manages the clusters of a control plane ("redoubt control"): creates them, updates them
+in place, runs planned failovers, takes snapshots and deletes them.
+
+`+exit.Help)
+	r := clusterResources()
+	cmd.AddCommand(r.list(), r.get(), r.create(), r.update(), newClusterDelete(r), newClusterFailover(), newClusterRotateCA(r), newClusterSnapshot(), newClusterImport())
+	return cmd
+}
+
+func newClusterDelete(r *resourceCLI[spec.Cluster, spec.Cluster]) *cobra.Command {
+	cmd := &cobra.Command{
+		Use: "delete NAME", Aliases: []string{"rm"}, Short: "Delete a cluster and its data",
+		Long: `Deletes a cluster and all its data. Its manual snapshots are kept. --final-snapshot-name
+takes one more snapshot first; if that snapshot fails, nothing is deleted. The command
+does not ask for confirmation.
+
+If the cluster's creation did not succeed, data that existed before it is kept.
+
+` + exit.Help,
+		Example: "  redoubt cluster delete main --final-snapshot-name main-last --wait",
+		Args:    usage.OneArg("name"),
+	}
+	final := cmd.Flags().String("final-snapshot-name", "", "name of a snapshot to take before the deletion (default: none)")
+	w := controlapi.AddWait(cmd)
+	a := controlapi.AddFlags(cmd)
+	cmd.RunE = controlapi.Run(a, func(cmd *cobra.Command, c *apiclient.Client, args []string) error {
+		gone, err := c.Clusters.DeleteWith(cmd.Context(), args[0], wire.DeleteCluster{FinalSnapshotName: *final})
+		if err != nil {
+			return err
+		}
+		return r.changed(cmd, c, a, w, args[0], gone, "is being deleted", "was deleted")
+	})
+	return cmd
+}
+
+func newClusterRotateCA(r *resourceCLI[spec.Cluster, spec.Cluster]) *cobra.Command {
+	cmd := &cobra.Command{
+		Use: "rotate-ca NAME", Short: "Rotate a cluster's certificate authority",
+		Long: `Creates a new certificate authority (CA) for a cluster by incrementing its
+ca_generation. When the operation finishes, ca_certificate contains both the old and the
+new CA: distribute it to all clients. After the control plane's --ca-overlap, nodes
+present certificates from the new CA and the old CA is removed.
+
+` + exit.Help,
+		Example: "  redoubt cluster rotate-ca main --wait\n  redoubt cluster show main --json | jq -r .status.ca_certificate > ca.pem",
+		Args:    usage.OneArg("name"),
+	}
+	w := controlapi.AddWait(cmd)
+	a := controlapi.AddFlags(cmd)
+	cmd.RunE = controlapi.Run(a, func(cmd *cobra.Command, c *apiclient.Client, args []string) error {
+		now, err := c.Clusters.Get(cmd.Context(), args[0])
+		if err != nil {
+			return err
+		}
+		next, err := c.Clusters.Patch(cmd.Context(), args[0], now.Version, map[string]any{"ca_generation": now.Spec.CAGeneration + 1})
+		if err != nil {
+			return err
+		}
+		return r.changed(cmd, c, a, w, args[0], next, "is getting a new CA", "has a new CA: distribute its ca_certificate to all clients")
+	})
+	return cmd
+}
+
+func newClusterFailover() *cobra.Command {
+	cmd := &cobra.Command{
+		Use: "failover NAME", Short: "Run a planned failover from a shard's primary to a replica",
+		Long: `Runs a planned failover of a shard through the control plane; "redoubt failover" does
+the same without one. No acknowledged write is lost. If a primary fails, no action is
+needed: failover is automatic.
+
+` + exit.Help,
+		Example: "  redoubt cluster failover main --wait\n  redoubt cluster failover main --to main-0001-002",
+		Args:    usage.OneArg("name"),
+	}
+	shard := cmd.Flags().Int("shard", 0, "shard number, as listed by \"redoubt cluster show\"; not needed with --to")
+	to := cmd.Flags().String("to", "", "replica to promote (default: any replica)")
+	w := controlapi.AddWait(cmd)
+	a := controlapi.AddFlags(cmd)
+	cmd.RunE = controlapi.Run(a, func(cmd *cobra.Command, c *apiclient.Client, args []string) error {
+		op, err := c.Clusters.Failover(cmd.Context(), args[0], wire.Failover{Shard: *shard, To: *to})
+		if err != nil {
+			return err
+		}
+		if err := w.Follow(cmd, c, op.ID); err != nil {
+			return err
+		}
+		if *a.JSON {
+			return output.JSON(cmd.OutOrStdout(), op)
+		}
+		return w.Report(cmd.OutOrStdout(), fmt.Sprintf("Shard %s of cluster %s", op.Arguments[wire.ArgShard], args[0]), "is failing over", "has failed over", op.ID)
+	})
+	return cmd
+}
+
+// newClusterSnapshot is the snapshots that the control plane knows of. `redoubt
+// snapshot` works on the object storage itself.
+func newClusterSnapshot() *cobra.Command {
+	cmd := usage.Group("snapshot", "Create, list and delete snapshots through the control plane",
+		`Manages the snapshots of a control plane's clusters. By contrast, "redoubt snapshot"
+works directly on object storage, needs no control plane, and can also verify snapshots.
+
+`+exit.Help)
+	r := &resourceCLI[spec.Snapshot, spec.Snapshot]{
+		group: "cluster snapshot", one: "Snapshot", a: "a snapshot", many: "snapshots", slow: true,
+		about:     "Creates a snapshot of a cluster's current state. The control plane builds it without\nputting load on the nodes, and verifies it before publishing it. It holds all shards at\none moment, also during resharding, and can be restored into any number of shards.",
+		resources: func(c *apiclient.Client) *apiclient.Resources[spec.Snapshot, spec.Snapshot] { return c.Snapshots },
+		blank:     func(name string) spec.Snapshot { return spec.Snapshot{Name: name} },
+		flags:     func(f *pflag.FlagSet) { f.StringToString("tags", nil, "tags, as key=value pairs") },
+		createFlags: func(f *pflag.FlagSet) {
+			f.String("cluster-name", "", "cluster to take the snapshot of")
+		},
+		example: "--cluster-name shop --wait", change: "--tags keep=yes",
+		heads: []string{"NAME", "CLUSTER", "STATUS", "MADE", "SIZE", "KEYS"},
+		row:   snapshotRow,
+	}
+	cmd.AddCommand(r.commands()...)
+	return cmd
+}
+
+func snapshotRow(r *wire.Resource[spec.Snapshot]) []string {
+	s := spec.SnapshotStatus{Status: "requested"}
+	_ = json.Unmarshal(r.Status, &s) // what a newer control plane says otherwise is left out
+	return []string{r.Spec.Name, r.Spec.ClusterName, string(s.Status), output.Time(r.Created), s.Size.Human(), strconv.Itoa(s.Keys)}
+}
+
+// onHosts is a port that leads to the cluster on every host; "": there is none.
+func onHosts(port int) string {
+	if port == 0 {
+		return ""
+	}
+	return fmt.Sprintf("port %d of every host", port)
+}

@@ -1,0 +1,81 @@
+package auditlog
+
+import (
+	"errors"
+	"os"
+	"os/user"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"github.com/redoubtdb/redoubt/cmd/internal/cli/connect"
+	"github.com/redoubtdb/redoubt/internal/telemetry/audit"
+)
+
+// ChangesData reports whether a command with a target changes it. No control plane hears of
+// those, so they write audit events themselves.
+func ChangesData(cmd *cobra.Command) bool {
+	return slices.Contains([]string{"failover", "recover", "reshard", "restore", "create", "import", "rm", "gc", "add", "drain", "undrain"}, cmd.Name())
+}
+
+// AddDirectFlags is AddFlags for a command with a target. Its stderr is a person's.
+func (o *Options) AddDirectFlags(cmd *cobra.Command, set *pflag.FlagSet) {
+	if ChangesData(cmd) {
+		o.AddFlags(set)
+		o.File, set.Lookup("audit-log").DefValue = Off, Off
+	}
+}
+
+// RunDirect does the work of a command with a target, and records what came of it.
+func (o *Options) RunDirect(cmd *cobra.Command, conn *connect.Options, work func() error) error {
+	l, err := o.Open(cmd, conn, "cli", nil, nil)
+	if err != nil {
+		return err
+	}
+	e := audit.Event{Action: "cli", Actor: LocalActor(), Command: commandLine(cmd)}
+	if err = work(); err != nil {
+		e.Outcome, e.Reason = audit.Failed, withoutLogins(err.Error())
+	}
+	l.Record(e)
+	return errors.Join(err, l.Close())
+}
+
+var (
+	loginInURL = regexp.MustCompile(`://\S*@`)
+	secretFlag = regexp.MustCompile(`pass|secret|token`)
+)
+
+func withoutLogins(text string) string { return loginInURL.ReplaceAllString(text, "://(secret)@") }
+
+// commandLine is a command with what it was given from any source, but for secrets.
+func commandLine(cmd *cobra.Command) []string {
+	words := append(strings.Fields(cmd.CommandPath()), cmd.Flags().Args()...)
+	cmd.Flags().Visit(func(f *pflag.Flag) {
+		value := f.Value.String()
+		if secretFlag.MatchString(f.Name) {
+			value = "(secret)"
+		}
+		words = append(words, "--"+f.Name+"="+value)
+	})
+	for i := range words {
+		words[i] = withoutLogins(words[i])
+	}
+	return words
+}
+
+// LocalActor is who runs this process, as this machine says.
+func LocalActor() string {
+	name := "uid " + strconv.Itoa(os.Getuid())
+	if u, err := user.Current(); err == nil {
+		name = u.Username
+	}
+	host, _ := os.Hostname()
+	if by := os.Getenv("SUDO_USER"); by != "" {
+		name = by + " as " + name
+	}
+	return name + "@" + host
+}

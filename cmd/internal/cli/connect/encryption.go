@@ -1,0 +1,46 @@
+package connect
+
+import (
+	"strings"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"github.com/redoubtdb/redoubt/cmd/internal/cli/flags"
+	"github.com/redoubtdb/redoubt/cmd/internal/cli/usage"
+	"github.com/redoubtdb/redoubt/internal/config"
+	"github.com/redoubtdb/redoubt/internal/crypto/masterkey"
+)
+
+// Encryption are the flags for a cluster's master key.
+type Encryption struct {
+	Specs     []string
+	Snapshots bool
+}
+
+func (o *Encryption) AddFlags(set *pflag.FlagSet) {
+	flags.AddSettings(set, o.Fields(), "encryption-key", "encrypt-snapshots")
+}
+
+// Open reads the keys; nil: none is given.
+func (o *Encryption) Open(cmd *cobra.Command) (*masterkey.Keys, error) {
+	if o.Snapshots && len(o.Specs) == 0 {
+		return nil, usage.Errorf(cmd, "--encrypt-snapshots needs --encryption-key")
+	}
+	keys, err := masterkey.Open(o.Specs)
+	if err != nil {
+		return nil, usage.Errorf(cmd, "--encryption-key: %w", err)
+	}
+	return keys, nil
+}
+
+// ShareKey has the bucket encrypt with the master key, where it is asked to use KMS and no other key is named.
+func (c *Options) ShareKey(master *masterkey.Keys) {
+	if c.KMSKey == "" && strings.HasPrefix(c.Encryption, "aws:kms") {
+		c.KMSKey = master.ARN()
+	}
+}
+
+func (o *Encryption) Fields() config.Fields {
+	return config.Fields{"encryption-key": &o.Specs, "encrypt-snapshots": &o.Snapshots}
+}

@@ -1,0 +1,165 @@
+package controlapi
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"strings"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"github.com/redoubtdb/redoubt/cmd/internal/cli/flags"
+	"github.com/redoubtdb/redoubt/cmd/internal/cli/output"
+	"github.com/redoubtdb/redoubt/cmd/internal/cli/usage"
+	apiclient "github.com/redoubtdb/redoubt/control/client"
+	"github.com/redoubtdb/redoubt/control/wire"
+	"github.com/redoubtdb/redoubt/internal/app/dev"
+	"github.com/redoubtdb/redoubt/internal/base/textfile"
+	"github.com/redoubtdb/redoubt/node"
+)
+
+const defaultAPI = "https://127.0.0.1:8443"
+
+// Help ends the help of every command over the API.
+const Help = `The command connects to the control plane at --api and authenticates with a token. You
+can also set the URL, token and CA in the environment: REDOUBT_API, REDOUBT_TOKEN and
+REDOUBT_API_CA. Prefer REDOUBT_TOKEN, because other users of this machine can see
+command lines. Without a token and a URL, the command uses the control plane of a
+running "redoubt dev", found by its directory (--dir).`
+
+// Options say how the control plane is reached.
+type Options struct {
+	api, Token, ca            string
+	TokenFile, GitHubAudience string
+	Dir                       string // of a dev
+	JSON                      *bool
+	Sources                   *flags.Sources
+}
+
+// AddFlags gives a command the flags for the API.
+func AddFlags(cmd *cobra.Command) *Options {
+	a := &Options{JSON: output.AddJSONFlag(cmd)}
+	set := pflag.NewFlagSet("api", pflag.ContinueOnError)
+	set.StringVar(&a.api, "api", defaultAPI, "URL of the control plane")
+	set.StringVar(&a.Token, "token", "", "API token (rdt_...) or OIDC ID token")
+	set.StringVar(&a.TokenFile, "token-file", "", "file with the token, reread for each request")
+	set.StringVar(&a.GitHubAudience, "github-oidc-audience", "", "authenticate with this GitHub Actions job's ID tokens, issued for this audience")
+	set.StringVar(&a.ca, "api-ca", "", "CA file for verifying the control plane's certificate (default: the system's CAs)")
+	set.StringVar(&a.Dir, "dir", flags.DefaultDir, "data directory of a running redoubt dev")
+	a.Sources = flags.NewSources(set)
+	usage.SeparateFlags(cmd, set, "Control plane connection flags:")
+	cmd.Flags().AddFlagSet(set)
+	cmd.Long = strings.TrimSpace(cmd.Long) + "\n\n" + Help
+	cmd.PreRunE = func(cmd *cobra.Command, _ []string) error { return a.Sources.Fill(cmd) }
+	return a
+}
+
+// Open makes a client; nothing is asked yet.
+func (a *Options) Open(cmd *cobra.Command) (*apiclient.Client, error) {
+	if err := a.FindDev(cmd); err != nil {
+		return nil, err
+	}
+	source, err := a.tokenSource(cmd)
+	if err != nil {
+		return nil, err
+	}
+	if a.Token == "" && source == nil {
+		return nil, usage.Errorf(cmd, "a token is required: set REDOUBT_TOKEN or --token; `redoubt token create --bootstrap` creates the first one")
+	}
+	var ca []byte
+	if a.ca != "" {
+		if ca, err = textfile.ReadPEM(a.ca); err != nil {
+			return nil, usage.Errorf(cmd, "--api-ca: %w", err)
+		}
+	}
+	c, err := apiclient.New(apiclient.Config{URL: a.api, Token: wire.Secret(a.Token), TokenSource: source, CA: ca, UserAgent: "redoubt/" + node.Version()})
+	if err != nil {
+		return nil, usage.Errorf(cmd, "--api: %w", err)
+	}
+	return c, nil
+}
+
+// tokenSource is where tokens come from; nil: --token has it. A flag wins over a variable.
+func (a *Options) tokenSource(cmd *cobra.Command) (apiclient.TokenSource, error) {
+	from := a.Sources.From
+	token, file, gitHub := from["token"], from["token-file"], from["github-oidc-audience"]
+	switch {
+	case a.TokenFile+a.GitHubAudience == "" || token > max(file, gitHub):
+		return nil, nil
+	case file > max(token, gitHub):
+		return apiclient.TokenFile(a.TokenFile), nil
+	case gitHub > max(token, file):
+		return apiclient.GitHubActions(a.GitHubAudience), nil
+	}
+	return nil, usage.Errorf(cmd, "use only one of --token, --token-file and --github-oidc-audience, or of their environment variables")
+}
+
+// FindDev fills in how the control plane of a dev is reached, unless another one is
+// named. That no dev runs is an error only when its directory was given.
+func (a *Options) FindDev(cmd *cobra.Command) error {
+	from := a.Sources.From
+	switch named := LoginSource(from); {
+	case named == flags.FromDefault || from["dir"] > named:
+	case from["dir"] == named && named == flags.FromFlag:
+		return usage.Errorf(cmd, "--dir selects a redoubt dev, while --api and --token select another control plane: use one or the other")
+	default:
+		return nil
+	}
+	e, err := dev.ReadEndpoints(a.Dir)
+	switch {
+	case errors.Is(err, dev.ErrNotRunning) && from["dir"] == flags.FromDefault:
+		return nil
+	case err != nil:
+		return err
+	case e.API == nil:
+		return fmt.Errorf("the redoubt dev on %s has no control plane: it was started with --api-port 0", a.Dir)
+	}
+	b, err := os.ReadFile(e.API.TokenFile)
+	if err != nil {
+		return fmt.Errorf("token of redoubt dev: %w", err)
+	}
+	a.api, a.ca, a.Token = e.API.URL, e.API.CAFile, strings.TrimSpace(string(b))
+	a.TokenFile, a.GitHubAudience = "", ""
+	return nil
+}
+
+// Run is the RunE of a command over the API.
+func Run(a *Options, run func(*cobra.Command, *apiclient.Client, []string) error) func(*cobra.Command, []string) error {
+	return func(cmd *cobra.Command, args []string) error {
+		c, err := a.Open(cmd)
+		if err != nil {
+			return err
+		}
+		defer c.Close()
+		return Explain(run(cmd, c, args))
+	}
+}
+
+// Explain adds what to do about it.
+func Explain(err error) error {
+	var conflict *apiclient.ConflictError
+	var answered *apiclient.Error
+	switch {
+	case errors.As(err, &conflict):
+		return fmt.Errorf("%w.\nAnother client changed the resource at the same time: check its current state and try again", err)
+	case errors.As(err, &answered) && answered.Type == wire.ProblemInternal:
+		return fmt.Errorf("%w (%s)", err, answered.Instance)
+	}
+	return err
+}
+
+// LoginFlags are the API's flags for a command that has its own --dir and --json.
+func LoginFlags() (*Options, *pflag.FlagSet) {
+	var scratch cobra.Command
+	a, set := AddFlags(&scratch), pflag.NewFlagSet("api", pflag.ContinueOnError)
+	for _, name := range []string{"api", "token", "token-file", "github-oidc-audience", "api-ca"} {
+		set.AddFlag(scratch.Flags().Lookup(name))
+	}
+	return a, set
+}
+
+// LoginSource is the strongest source that names a control plane or a token.
+func LoginSource(from map[string]flags.Source) flags.Source {
+	return max(from["api"], from["token"], from["token-file"], from["github-oidc-audience"])
+}

@@ -1,0 +1,72 @@
+package controlapi
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/redoubtdb/redoubt/cmd/internal/cli/output"
+	apiclient "github.com/redoubtdb/redoubt/control/client"
+	"github.com/redoubtdb/redoubt/control/wire"
+	"github.com/redoubtdb/redoubt/internal/base/printable"
+)
+
+// Waiter is the flags of commands whose work goes on after they have been answered.
+type Waiter struct {
+	Wait    bool
+	Timeout time.Duration
+}
+
+func AddWait(cmd *cobra.Command) *Waiter {
+	w := AlwaysWait(cmd)
+	cmd.Flags().BoolVar(&w.Wait, "wait", false, "wait for the operation to finish")
+	return w
+}
+
+// AlwaysWait is AddWait for a command that is of no use without its outcome.
+func AlwaysWait(cmd *cobra.Command) *Waiter {
+	w := &Waiter{Wait: true}
+	cmd.Flags().DurationVar(&w.Timeout, "timeout", time.Hour, "maximum time to wait")
+	return w
+}
+
+// Follow waits for an operation, if that was asked for, and tells how far it is.
+func (w *Waiter) Follow(cmd *cobra.Command, c *apiclient.Client, operation string) error {
+	if !w.Wait || operation == "" {
+		return nil
+	}
+	ctx, cancel := context.WithTimeoutCause(cmd.Context(), w.Timeout, fmt.Errorf("timed out after %v", w.Timeout))
+	defer cancel()
+	p := output.NewProgress(cmd.ErrOrStderr(), "waiting")
+	defer p.Done()
+	return c.Wait(ctx, operation, func(o wire.Operation) { p.Set("%s", OperationText(o)) })
+}
+
+// OperationText is how far an operation is, in a line.
+func OperationText(o wire.Operation) string {
+	text := fmt.Sprintf("%s of %s is %s", o.Kind, o.Resource, o.State)
+	if o.Progress.Total > 0 {
+		text += fmt.Sprintf(", step %d of %d", o.Progress.Done, o.Progress.Total)
+	}
+	if o.Progress.Text != "" {
+		text += ": " + o.Progress.Text
+	}
+	return printable.Line(text)
+}
+
+// Report tells a person what has been asked for or done.
+func (w *Waiter) Report(out io.Writer, what, asked, done, operation string) error {
+	var err error
+	switch {
+	case operation == "":
+		_, err = fmt.Fprintf(out, "%s is unchanged.\n", what)
+	case w.Wait:
+		_, err = fmt.Fprintf(out, "%s %s.\n", what, done)
+	default:
+		_, err = fmt.Fprintf(out, "%s %s: `redoubt operation wait %s`\n", what, asked, operation)
+	}
+	return err
+}

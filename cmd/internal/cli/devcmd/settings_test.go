@@ -1,0 +1,46 @@
+package devcmd
+
+import (
+	"maps"
+	"slices"
+	"testing"
+
+	"github.com/redoubtdb/redoubt/cmd/internal/cli/clitest"
+	"github.com/redoubtdb/redoubt/cmd/internal/cli/flags"
+	"github.com/redoubtdb/redoubt/cmd/internal/cli/servercmd"
+	"github.com/redoubtdb/redoubt/internal/app/dev"
+	"github.com/redoubtdb/redoubt/internal/config"
+	"github.com/redoubtdb/redoubt/node"
+	"github.com/redoubtdb/redoubt/snapshot"
+)
+
+func TestDeclaredDevFlagsAndFieldsMatch(t *testing.T) {
+	fields := new(devOptions).fields()
+	for _, s := range config.DevFlags() {
+		if fields[s.Name] == nil {
+			t.Errorf("--%s of redoubt dev is declared and has no field", s.Name)
+		}
+		delete(fields, s.Name)
+	}
+	for name := range config.FieldsOf(&node.Config{}) {
+		delete(fields, name) // dev has a field for each, and a flag for some
+	}
+	if len(fields) > 0 {
+		t.Errorf("used by redoubt dev and not declared in internal/config: %v", slices.Sorted(maps.Keys(fields)))
+	}
+}
+
+// Other commands and Go programs get these defaults from constants.
+func TestDeclaredDefaultsEqualConstants(t *testing.T) {
+	var o devOptions
+	for _, s := range config.DevFlags() {
+		o.fields().SetDefault(s)
+	}
+	want := servercmd.SnapshotOptions{
+		Percentage: node.DefaultLogPercentage, MinLog: node.DefaultMinLog, Age: node.DefaultSnapshotAge, Keep: node.DefaultKeepSnapshots,
+		Segments: node.DefaultSnapshotSegments, ReplayTime: node.DefaultReplayTime, Retention: snapshot.Retention{For: snapshot.DefaultRetention, MaxBytes: dev.RetainedBytes},
+	}
+	if diff := clitest.Diff(want, o.snapshots); diff != "" || o.cfg.Dir != flags.DefaultDir {
+		t.Errorf("directory %s; %s", o.cfg.Dir, diff)
+	}
+}

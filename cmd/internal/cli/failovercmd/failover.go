@@ -1,0 +1,76 @@
+package failovercmd
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/redoubtdb/redoubt/cmd/internal/cli/describe"
+	"github.com/redoubtdb/redoubt/cmd/internal/cli/exit"
+	"github.com/redoubtdb/redoubt/cmd/internal/cli/output"
+	"github.com/redoubtdb/redoubt/cmd/internal/cli/target"
+	"github.com/redoubtdb/redoubt/cmd/internal/cli/usage"
+)
+
+func New() *cobra.Command {
+	cmd := &cobra.Command{
+		Use: "failover", Short: "Run a planned failover from a shard's primary to a replica",
+		Long: `Asks a shard's primary to step down and waits until another node is the primary. The
+primary stops accepting writes, commits the writes it has executed and releases the
+shard. A replica that has applied the whole log then takes over. No acknowledged write
+is lost.
+
+Connections to the primary port pause and then continue on the new primary. Clients
+connected to the node's own port get -READONLY and reconnect, as with Redis.
+
+With follow-etcd-leader, the node that --to names stays the primary until the next
+failover, even if it was the primary already. Without --to, the primary does not move
+back to its previous node until that node has restarted.
+
+In a sharded cluster, name the shard with --shard, or one of its replicas with --to.
+
+Use this command for planned maintenance. If a primary fails, no action is needed: a
+replica takes over automatically when the primary's lease expires.
+
+` + exit.Help,
+		Example: `  redoubt failover
+  redoubt failover --dir /tmp/try --to dev-2
+  redoubt failover --cluster shop --etcd http://10.0.1.5:2379 --shard 3 --timeout 1m`,
+		Args: usage.NoArgs,
+	}
+	to := cmd.Flags().String("to", "", "ID of the replica to promote (default: a replica that is ready, preferably near etcd's leader)")
+	timeout := cmd.Flags().Duration("timeout", 15*time.Second, "maximum time to wait for the new primary")
+	asJSON := output.AddJSONFlag(cmd)
+	t := target.AddFlags(cmd)
+	t.NoStore = true
+	cmd.RunE = target.Run(t, func(cmd *cobra.Command, s *target.Session, _ []string) error {
+		if *timeout <= 0 {
+			return usage.Errorf(cmd, "--timeout must be greater than 0")
+		}
+		ctx, cancel := context.WithTimeoutCause(cmd.Context(), *timeout, fmt.Errorf("timed out after %v", *timeout))
+		defer cancel()
+		s, err := s.FailoverShard(ctx, *to)
+		if err != nil {
+			return err
+		}
+		p := output.NewProgress(cmd.ErrOrStderr(), "waiting for the new primary")
+		r, err := s.AdminShard().Failover(ctx, *to)
+		p.Done()
+		if err != nil {
+			return err
+		}
+		if *asJSON {
+			return output.JSON(cmd.OutOrStdout(), r)
+		}
+		if !r.Changed {
+			_, err = fmt.Fprintf(cmd.OutOrStdout(), "%s is already the primary of shard %d\n", r.To.ID, r.Shard)
+			return err
+		}
+		_, err = fmt.Fprintf(cmd.OutOrStdout(), "%s at %s is the primary of shard %d, epoch %d, after %d ms; the previous primary was %s\n",
+			r.To.ID, describe.Address(r.To.Address, r.To.TLSAddress), r.Shard, r.To.Epoch, r.TookMs, r.From.ID)
+		return err
+	})
+	return cmd
+}

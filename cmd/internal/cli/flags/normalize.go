@@ -1,0 +1,139 @@
+package flags
+
+import (
+	"errors"
+	"fmt"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"github.com/redoubtdb/redoubt/cmd/internal/cli/usage"
+	"github.com/redoubtdb/redoubt/internal/base/bytesize"
+	"github.com/redoubtdb/redoubt/internal/base/suggest"
+	"github.com/redoubtdb/redoubt/internal/config"
+)
+
+var (
+	comma = regexp.MustCompile(`\s*,\s*`)
+	// A capital M alone may mean months, and is not guessed at.
+	timePart = regexp.MustCompile(`([\d.]+) ?((?i:ms|min|sec|[dhs])|m) ?`)
+)
+
+func isList(f *pflag.Flag) bool { return f.Value.Type() == "stringSlice" }
+
+// normalizeValue is a value as people type it, in the form that its flag parses. Free text, and
+// what is not understood, stays as it is. f is nil for a flag of newer versions.
+func normalizeValue(f *pflag.Flag, text string) string {
+	switch text = switchText(f, text); {
+	case f == nil:
+	case isList(f) && !strings.Contains(text, `"`) && strings.Trim(text, ", \t\r\n") != "": // an empty list may mean all, or no key
+		return strings.TrimRight(comma.ReplaceAllString(strings.TrimSpace(text), ","), ",")
+	case f.Value.Type() == "duration":
+		return durationText(text)
+	case isTextOf(f, config.TypeWord):
+		return strings.ToLower(text)
+	case isTextOf(f, config.TypeSize) && strings.ContainsAny(text, "iItT "): // beyond Redis's units
+		if n, err := bytesize.Parse(text); err == nil {
+			return strconv.FormatInt(int64(n), 10)
+		}
+	}
+	return text
+}
+
+// durationText understands "2 S", "1h 30min" and "7d".
+func durationText(text string) string {
+	if _, err := time.ParseDuration(text); err == nil || timePart.ReplaceAllString(text, "") != "" {
+		return text
+	}
+	var out strings.Builder
+	for _, part := range timePart.FindAllStringSubmatch(text, -1) {
+		number, unit := part[1], strings.ToLower(part[2])
+		if days, err := strconv.ParseFloat(number, 64); err == nil && unit == "d" {
+			number, unit = strconv.FormatFloat(24*days, 'f', -1, 64), "h"
+		} else if unit != "ms" {
+			unit = unit[:1]
+		}
+		out.WriteString(number + unit)
+	}
+	return out.String()
+}
+
+// NormalizeArgs is a command line with normalizeValue for the values of its flags.
+func NormalizeArgs(root *cobra.Command, args []string) []string {
+	cmd, _, err := root.Find(args)
+	if err != nil {
+		return args
+	}
+	args = slices.Clone(args)
+	for i := 0; i < len(args) && args[i] != "--"; i++ {
+		name, value, joined := strings.Cut(args[i], "=")
+		f := cmd.Flags().Lookup(strings.TrimPrefix(name, "--"))
+		if f == nil || !strings.HasPrefix(name, "--") || !joined && (f.NoOptDefVal != "" || i+1 == len(args)) {
+			continue
+		}
+		before := name + "="
+		if !joined {
+			i++
+			before, value = "", args[i]
+		}
+		// The shell has split "a, b".
+		for isList(f) && strings.HasSuffix(value, ",") && i+1 < len(args) && !strings.HasPrefix(args[i+1], "-") {
+			value += args[i+1]
+			args = slices.Delete(args, i+1, i+2)
+		}
+		args[i] = before + normalizeValue(f, value)
+	}
+	return args
+}
+
+// expected says what the flags of Go's own types take, whose parsers speak of Go.
+var expected = map[string]string{
+	"bool": "yes or no", "duration": "a duration with its unit, such as 500ms, 10s, 5m, 2h or 7d", "float64": "a number",
+	"int": "a whole number", "int32": "a whole number", "int64": "a whole number",
+	"uint": "a non-negative whole number", "uint32": "a non-negative whole number", "uint64": "a non-negative whole number",
+	"stringSlice": "a list such as a,b", "stringToString": "a list such as a=1,b=2",
+}
+
+// valueError says in plain words why a flag did not take a value, without the flag's name.
+func valueError(err error) error {
+	var bad *pflag.InvalidValueError
+	switch {
+	case !errors.As(err, &bad):
+		return err
+	case errors.Is(err, strconv.ErrRange):
+		return fmt.Errorf("%q is too large", bad.GetValue())
+	case expected[bad.GetFlag().Value.Type()] != "":
+		return fmt.Errorf("%q is not %s", bad.GetValue(), expected[bad.GetFlag().Value.Type()])
+	}
+	return bad.Unwrap()
+}
+
+// ExplainError explains a command line that cannot be parsed.
+func ExplainError(cmd *cobra.Command, err error) error {
+	var bad *pflag.InvalidValueError
+	var unknown *pflag.NotExistError
+	switch {
+	case errors.As(err, &bad):
+		err = fmt.Errorf("--%s: %w", bad.GetFlag().Name, valueError(err))
+	case errors.As(err, &unknown):
+		var names []string
+		cmd.Flags().VisitAll(func(f *pflag.Flag) {
+			if !f.Hidden {
+				names = append(names, f.Name)
+			}
+		})
+		typed, _, _ := strings.Cut(unknown.GetSpecifiedShortnames(), "=") // one dash for two
+		if typed == "" {
+			typed = unknown.GetSpecifiedName()
+		}
+		if like := suggest.Nearest(typed, names); like != "" {
+			return usage.Errorf(cmd, "%w, did you mean --%s?", err, like)
+		}
+	}
+	return &usage.Error{Err: err, Cmd: cmd}
+}

@@ -1,0 +1,136 @@
+package flags
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"slices"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"github.com/redoubtdb/redoubt/cmd/internal/cli/usage"
+	"github.com/redoubtdb/redoubt/internal/base/suggest"
+	"github.com/redoubtdb/redoubt/internal/config"
+)
+
+// Config names the file that flags are read from.
+const Config = "config"
+
+// Source is where a flag's value came from, the later the stronger.
+type Source int
+
+const (
+	FromDefault Source = iota
+	FromFile
+	FromEnv
+	FromFlag
+)
+
+// EnvName is the variable that a flag is read from.
+func EnvName(flag string) string { return config.EnvName(flag) }
+
+// Sources fills in flags that the command line did not give, from REDOUBT_*
+// variables and then from a YAML file whose keys are names of flags.
+type Sources struct {
+	Names   []string // flags that may come from elsewhere
+	foreign []string // keys that a file may have for other commands
+	Getenv  func(string) (string, bool)
+	From    map[string]Source
+	Redis   RedisConf
+}
+
+// NewSources is for the flags of a set; foreign are keys to be passed over.
+func NewSources(set *pflag.FlagSet, foreign ...string) *Sources {
+	var flags []string
+	set.VisitAll(func(f *pflag.Flag) {
+		if f.Name != Config {
+			flags = append(flags, f.Name)
+		}
+	})
+	s := SourcesOf(flags...)
+	s.foreign = foreign
+	return s
+}
+
+// SourcesOf is for some flags.
+func SourcesOf(flags ...string) *Sources {
+	return &Sources{Names: flags, Getenv: os.LookupEnv, From: map[string]Source{}}
+}
+
+// FillFromEnv is fill without a file.
+func (s *Sources) FillFromEnv(cmd *cobra.Command) error {
+	set := cmd.Flags()
+	for _, name := range s.Names {
+		if set.Changed(name) {
+			s.From[name] = FromFlag
+		} else if v, ok := s.Getenv(EnvName(name)); ok && v != "" {
+			if err := set.Set(name, normalizeValue(set.Lookup(name), v)); err != nil {
+				return usage.Errorf(cmd, "%s: %w", EnvName(name), valueError(err))
+			}
+			s.From[name] = FromEnv
+		}
+	}
+	return nil
+}
+
+// Fill reads the other sources. It is for PreRunE.
+func (s *Sources) Fill(cmd *cobra.Command) error {
+	if err := s.FillFromEnv(cmd); err != nil {
+		return err
+	}
+	set := cmd.Flags()
+	path, what := "", "--"+Config
+	if f := set.Lookup(Config); f != nil {
+		path = f.Value.String()
+		if v, ok := s.Getenv(EnvName(Config)); ok && path == "" {
+			path, what = v, EnvName(Config)
+		}
+	}
+	if path == "" {
+		return nil
+	}
+	settings, err := ReadConfig(path)
+	if file, ok := errors.AsType[*RedisConfError](err); ok {
+		return s.FromRedisConf(cmd, file)
+	}
+	if err != nil {
+		return usage.Errorf(cmd, "%s: %w", what, err)
+	}
+	for _, v := range settings {
+		if err := s.fromFile(cmd, v); err != nil {
+			return usage.Errorf(cmd, "%s: line %d: %w", path, v.Line, err)
+		}
+	}
+	return nil
+}
+
+func (s *Sources) fromFile(cmd *cobra.Command, v FileEntry) error {
+	key := v.Key
+	if !slices.Contains(s.Names, key) {
+		if slices.Contains(s.foreign, key) {
+			return nil
+		}
+		return UnknownKey(key, s.Names)
+	}
+	if s.From[key] > FromFile {
+		return nil
+	}
+	text, err := FileValue(cmd.Flags().Lookup(key), v)
+	if err == nil {
+		err = cmd.Flags().Set(key, text)
+	}
+	if err != nil {
+		return fmt.Errorf("%s: %w", key, valueError(err))
+	}
+	s.From[key] = FromFile
+	return nil
+}
+
+// UnknownKey names the key, and the one that was probably meant.
+func UnknownKey(key string, known []string) error {
+	if like := suggest.Nearest(key, known); like != "" {
+		return fmt.Errorf("unknown key %q, did you mean %q?", key, like)
+	}
+	return fmt.Errorf("unknown key %q; keys are flag names without the leading dashes", key)
+}

@@ -1,0 +1,45 @@
+package flags
+
+import (
+	"errors"
+	"fmt"
+	"strconv"
+	"strings"
+	"unicode"
+
+	"github.com/spf13/cobra"
+
+	"github.com/redoubtdb/redoubt/cmd/internal/cli/output"
+	"github.com/redoubtdb/redoubt/cmd/internal/cli/usage"
+	"github.com/redoubtdb/redoubt/internal/app/reshard"
+	"github.com/redoubtdb/redoubt/internal/base/bytesize"
+)
+
+// PortRange reads "6379-6479" or "6379".
+func PortRange(s string) (first, last int, err error) {
+	from, to, isRange := strings.Cut(s, "-")
+	if !isRange {
+		to = from
+	}
+	first, err1 := strconv.Atoi(from)
+	last, err2 := strconv.Atoi(to)
+	if errors.Join(err1, err2) != nil || first < 1 || last > 65535 || first > last {
+		return 0, 0, fmt.Errorf("%q is not a range of ports such as 6379-6479", s)
+	}
+	return first, last, nil
+}
+
+// SplitList splits text at commas and white space.
+func SplitList(text string) []string {
+	return strings.FieldsFunc(text, func(r rune) bool { return r == ',' || unicode.IsSpace(r) })
+}
+
+func CheckReshardRate(cmd *cobra.Command, flag string, rate bytesize.Size) error {
+	if rate != 0 && rate < reshard.MinRate {
+		return usage.Errorf(cmd, "%s is in bytes per second, and must be 0 or at least %s; add a unit, as in 8MiB", flag, output.Size(reshard.MinRate))
+	}
+	return nil
+}
+
+// Databases is the same one as a node's: it is read from a node's file.
+const Databases = "databases"

@@ -1,0 +1,58 @@
+package importcmd
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"log/slog"
+	"sync"
+	"time"
+
+	"github.com/redoubtdb/redoubt/cmd/internal/cli/output"
+	"github.com/redoubtdb/redoubt/internal/app/importer"
+	"github.com/redoubtdb/redoubt/internal/base/printable"
+)
+
+// importLineEvery is how often progress gets a line where there is no terminal.
+const importLineEvery = 10 * time.Second
+
+// importDisplay shows an import's progress, and as a slog.Handler its messages. An import runs for
+// hours, often into a file, so unlike progress it is not silent there.
+type importDisplay struct {
+	w io.Writer
+
+	mu    sync.Mutex
+	last  importer.Progress
+	shown time.Time // of the last line of progress; zero before the import has begun
+}
+
+func (d *importDisplay) progress(p importer.Progress) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.wipe()
+	line, terminal := printable.Line(p.String()), output.IsTerminal(d.w)
+	if p.Phase != d.last.Phase || p.Problem != d.last.Problem || !terminal && time.Since(d.shown) >= importLineEvery {
+		fmt.Fprintln(d.w, line)
+		d.last, d.shown = p, time.Now()
+	} else if terminal {
+		fmt.Fprintf(d.w, "%.79s", line) // a line that wraps cannot be wiped
+	}
+}
+
+func (d *importDisplay) wipe() {
+	if output.IsTerminal(d.w) {
+		fmt.Fprint(printable.Raw(d.w), "\r\x1b[K")
+	}
+}
+
+func (d *importDisplay) Handle(_ context.Context, r slog.Record) error {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.wipe()
+	_, err := fmt.Fprintln(d.w, r.Message)
+	return err
+}
+
+func (d *importDisplay) Enabled(context.Context, slog.Level) bool { return true }
+func (d *importDisplay) WithAttrs([]slog.Attr) slog.Handler       { return d }
+func (d *importDisplay) WithGroup(string) slog.Handler            { return d }

@@ -1,0 +1,115 @@
+package output
+
+import (
+	"cmp"
+	"fmt"
+	"io"
+	"sync"
+	"time"
+
+	"github.com/redoubtdb/redoubt/internal/base/printable"
+	"github.com/redoubtdb/redoubt/snapshot"
+)
+
+const (
+	// progressAfter is for how long work is not worth talking about.
+	progressAfter = 300 * time.Millisecond
+	progressEvery = 200 * time.Millisecond
+)
+
+// Progress is one line on a terminal that says how far long work has come. On
+// anything else it says nothing. It owns one goroutine; done ends it.
+type Progress struct {
+	w    io.Writer
+	stop chan struct{}
+	over chan struct{}
+
+	mu   sync.Mutex
+	text string
+}
+
+func NewProgress(w io.Writer, text string) *Progress {
+	p := &Progress{w: printable.Raw(w), text: text, stop: make(chan struct{}), over: make(chan struct{})}
+	if !IsTerminal(w) {
+		close(p.over)
+		return p
+	}
+	go p.draw()
+	return p
+}
+
+// Set says what is being done now.
+func (p *Progress) Set(format string, args ...any) {
+	p.mu.Lock()
+	p.text = fmt.Sprintf(format, args...)
+	p.mu.Unlock()
+}
+
+// Done wipes the line. It must be called once.
+func (p *Progress) Done() {
+	close(p.stop)
+	<-p.over
+}
+
+func (p *Progress) draw() {
+	defer close(p.over)
+	const wipe = "\r\x1b[K"
+	wait := time.NewTimer(progressAfter)
+	defer wait.Stop()
+	drawn := false
+	for {
+		select {
+		case <-wait.C:
+		case <-p.stop:
+			if drawn {
+				fmt.Fprint(p.w, wipe)
+			}
+			return
+		}
+		p.mu.Lock()
+		text := p.text
+		p.mu.Unlock()
+		fmt.Fprint(p.w, wipe+printable.Line(text))
+		drawn = true
+		wait.Reset(progressEvery)
+	}
+}
+
+// phaseText says what a snapshot's phase does.
+var phaseText = map[snapshot.Phase]string{
+	snapshot.PhaseSearch:   "searching for the point in time",
+	snapshot.PhaseBase:     "loading the base snapshot",
+	snapshot.PhaseImport:   "reading an RDB file",
+	snapshot.PhaseFetch:    "reading the node's data",
+	snapshot.PhaseReplay:   "replaying the log",
+	snapshot.PhaseWrite:    "writing the file",
+	snapshot.PhaseCheck:    "verifying the file",
+	snapshot.PhaseUpload:   "uploading",
+	snapshot.PhaseReadBack: "verifying the upload",
+	snapshot.PhaseDelete:   "deleting",
+}
+
+// Snapshot shows the progress of work on snapshots.
+func (p *Progress) Snapshot(at snapshot.Progress) {
+	text := fmt.Sprintf("shard %d: %s", at.Shard, cmp.Or(phaseText[at.Phase], string(at.Phase)))
+	switch {
+	case at.Phase == snapshot.PhaseSearch:
+		text += fmt.Sprintf(", segment %d of %d", at.Entries, at.TotalEntries)
+	case at.TotalEntries > 0:
+		text += fmt.Sprintf(", entry %d of %d", at.Entries, at.TotalEntries)
+	case at.TotalBytes > 0:
+		text += fmt.Sprintf(", %s of %s", Size(at.Bytes), Size(at.TotalBytes))
+	case at.Bytes > 0:
+		text += ", " + Size(at.Bytes)
+	}
+	p.Set("%s", text)
+}
+
+// Count shows an activity and, if total is known, how much of it is done.
+func (p *Progress) Count(doing string, done, total int64) {
+	if total > 0 {
+		p.Set("%s, %d%% (%d of %d)", doing, 100*done/total, done, total)
+	} else {
+		p.Set("%s", doing)
+	}
+}

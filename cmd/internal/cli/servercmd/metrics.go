@@ -1,0 +1,57 @@
+package servercmd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+
+	"github.com/prometheus/client_golang/prometheus"
+	"github.com/spf13/pflag"
+
+	"github.com/redoubtdb/redoubt/cmd/internal/cli/flags"
+	"github.com/redoubtdb/redoubt/internal/base/textfile"
+	"github.com/redoubtdb/redoubt/internal/config"
+	"github.com/redoubtdb/redoubt/internal/telemetry/metricsserver"
+)
+
+// metricsOptions are the flags for /metrics and /healthz.
+type metricsOptions struct {
+	listen    string
+	tokenFile string
+	open      bool
+}
+
+// minMetricsToken is how long a token must be, in bytes.
+const minMetricsToken = 16
+
+func (o *metricsOptions) addFlags(set *pflag.FlagSet, listen string) {
+	set.StringVar(&o.listen, "metrics-listen", "", listen+" (default: none)")
+	flags.AddSettings(set, o.fields(), "metrics-token-file", "metrics-open")
+}
+
+// start serves what the flags ask for; nil when they ask for nothing.
+func (o *metricsOptions) start(ctx context.Context, metrics prometheus.Gatherer, healthy func() error, routes ...metricsserver.Route) (*metricsserver.Server, error) {
+	if o.listen == "" {
+		return nil, nil
+	}
+	if o.open && o.tokenFile != "" {
+		return nil, errors.New("--metrics-open and --metrics-token-file cannot be combined")
+	}
+	c := metricsserver.Config{Addr: o.listen, Metrics: metrics, Healthy: healthy, Routes: routes, Open: o.open}
+	if o.tokenFile != "" {
+		b, err := textfile.Read(o.tokenFile)
+		if err != nil {
+			return nil, fmt.Errorf("--metrics-token-file: %w", err)
+		}
+		c.Token = strings.TrimSpace(string(b))
+		if len(c.Token) < minMetricsToken || strings.ContainsAny(c.Token, " \r\n\t") {
+			return nil, fmt.Errorf("--metrics-token-file: %s must contain one token of at least %d characters, without spaces", o.tokenFile, minMetricsToken)
+		}
+	}
+	return metricsserver.Start(ctx, c)
+}
+
+func (o *metricsOptions) fields() config.Fields {
+	return config.Fields{"metrics-listen": &o.listen, "metrics-token-file": &o.tokenFile, "metrics-open": &o.open}
+}

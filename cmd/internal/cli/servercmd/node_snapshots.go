@@ -1,0 +1,44 @@
+package servercmd
+
+import (
+	"fmt"
+	"os"
+	"time"
+
+	"github.com/redoubtdb/redoubt/cmd/internal/cli/flags"
+	"github.com/redoubtdb/redoubt/internal/base/bytesize"
+	"github.com/redoubtdb/redoubt/internal/config"
+	"github.com/redoubtdb/redoubt/node"
+	"github.com/redoubtdb/redoubt/snapshot"
+)
+
+func (o *SnapshotOptions) Fields() config.Fields {
+	return config.Fields{
+		"auto-aof-rewrite-percentage": &o.Percentage, "auto-aof-rewrite-min-size": &o.MinLog, "snapshot-age": &o.Age,
+		"snapshot-segments": &o.Segments, "snapshot-replay-time": &o.ReplayTime, "keep-snapshots": &o.Keep, flags.Retention: &o.Retention.For, flags.RetentionSize: &o.Retention.MaxBytes,
+	}
+}
+
+// SnapshotOptions are the flags of nodes for the snapshots that they make by themselves.
+type SnapshotOptions struct {
+	Percentage int64
+	MinLog     bytesize.Size
+	Age        time.Duration
+	Segments   int
+	ReplayTime time.Duration
+	Keep       int
+	Retention  snapshot.Retention
+}
+
+// Config is what nodes are told, but for how the program reaches the cluster.
+func (o *SnapshotOptions) Config() (node.SnapshotConfig, error) {
+	program, err := os.Executable()
+	if err != nil {
+		return node.SnapshotConfig{}, fmt.Errorf("find this program: %w", err)
+	}
+	const self = "/proc/self/exe" // also when another version has taken the file's place
+	if _, err := os.Stat(self); err == nil {
+		program = self
+	}
+	return node.SnapshotConfig{Program: program, LogPercentage: o.Percentage, MinLog: int64(o.MinLog), Age: o.Age, Segments: o.Segments, ReplayTime: o.ReplayTime, Keep: o.Keep, Retention: o.Retention}, nil
+}

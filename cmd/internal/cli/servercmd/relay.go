@@ -1,0 +1,138 @@
+package servercmd
+
+import (
+	"context"
+	"errors"
+	"os"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"github.com/redoubtdb/redoubt/cmd/internal/cli/connect"
+	"github.com/redoubtdb/redoubt/cmd/internal/cli/exit"
+	"github.com/redoubtdb/redoubt/cmd/internal/cli/flags"
+	"github.com/redoubtdb/redoubt/cmd/internal/cli/output"
+	"github.com/redoubtdb/redoubt/cmd/internal/cli/usage"
+	"github.com/redoubtdb/redoubt/control/relay"
+	"github.com/redoubtdb/redoubt/etcdfence"
+	"github.com/redoubtdb/redoubt/internal/telemetry/metricsserver"
+	"github.com/redoubtdb/redoubt/node"
+	"github.com/redoubtdb/redoubt/node/endpoint"
+)
+
+// relayOptions are the flags of `redoubt relay`.
+type relayOptions struct {
+	conn                connect.Options
+	hostID              string
+	address, bind       string
+	maxClients          int
+	only                clusterEndpointOptions
+	wrap                wrapOptions
+	metrics             metricsOptions
+	logLevel, logFormat string
+}
+
+const relayLong = `Serves, on one host, the endpoints of all clusters that the control plane manages. For
+each cluster it has one port that forwards to the primary and one for readers, wherever
+the nodes run.
+
+The agent starts a relay on each host and leaves it running when the agent exits, so
+clients stay connected while nodes, agents and their binaries are replaced. You do not
+need to start one yourself.
+
+With --cluster-endpoint, the relay needs no control plane. It then serves one port from
+which cluster clients discover a cluster in cluster mode, also during failovers
+and resharding.
+
+To upgrade a relay, stop it: the agent starts a new one, and clients reconnect.
+
+` + exit.Help
+
+const relayExample = `  redoubt relay --host-id host-a1 --bind 10.0.1.17 --etcd http://10.0.1.5:2379
+  redoubt relay --cluster-endpoint shop:6379 --etcd http://10.0.1.5:2379`
+
+func NewRelay() *cobra.Command {
+	var o relayOptions
+	cmd := &cobra.Command{
+		Use: "relay", Short: "Proxy the endpoints of all clusters on one host",
+		Long: relayLong, Example: relayExample, Args: usage.NoArgs,
+	}
+	o.addFlags(cmd.Flags())
+	src := flags.NewSources(cmd.Flags())
+	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
+		if err := src.Fill(cmd); err != nil {
+			return err
+		}
+		if len(o.conn.Etcd) == 0 {
+			return usage.Errorf(cmd, "--etcd must be given as a flag, as an environment variable or in the --config file")
+		}
+		if err := etcdfence.CheckName(o.hostID); err != nil {
+			return usage.Errorf(cmd, "--host-id: %w", err)
+		}
+		if err := o.conn.Check(cmd); err != nil {
+			return err
+		}
+		if _, err := o.only.cluster(); err != nil && o.only != (clusterEndpointOptions{}) {
+			return usage.Errorf(cmd, "%w", err)
+		}
+		if err := o.wrap.open(); err != nil {
+			return usage.Errorf(cmd, "%w", err)
+		}
+		return runRelay(cmd, &o)
+	}
+	return cmd
+}
+
+func (o *relayOptions) addFlags(set *pflag.FlagSet) {
+	hostname, _ := os.Hostname()
+	set.SortFlags = false
+	o.conn.AddEtcdFlags(set)
+	set.StringVar(&o.hostID, "host-id", hostname, "unique name of this host")
+	set.StringVar(&o.address, "address", "", "address at which clients reach this host (default: --bind)")
+	set.StringVar(&o.bind, "bind", "", "address to listen on (default: all interfaces)")
+	set.IntVar(&o.maxClients, "maxclients", endpoint.DefaultMaxClients, "maximum number of client connections per port")
+	o.only.addFlags(set)
+	o.wrap.addFlags(set)
+	o.metrics.addFlags(set, "address for /metrics and /healthz")
+	set.StringVar(&o.logLevel, "log-level", "info", "log level: debug, info, warn or error")
+	set.StringVar(&o.logFormat, "log-format", "text", "log format: text or json")
+	set.String(flags.Config, "", "YAML configuration file whose keys are flag names")
+}
+
+func runRelay(cmd *cobra.Command, o *relayOptions) (err error) {
+	ctx := cmd.Context()
+	log, err := output.NewLogger(cmd.ErrOrStderr(), o.logLevel, o.logFormat)
+	if err != nil {
+		return usage.Errorf(cmd, "%w", err)
+	}
+	o.conn.WarnPlaintextEtcd(log)
+	cli, err := o.conn.DialEtcd(ctx)
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, connect.CloseEtcd(cli)) }()
+	cfg := endpoint.Config{ID: o.hostID, Bind: o.bind, Address: o.address, Version: node.Version(), MaxClients: o.maxClients, Etcd: cli, Logger: log}
+	if o.only.endpoint != "" {
+		h, err := endpoint.Open(cfg)
+		if err != nil {
+			return err
+		}
+		return errors.Join(o.serve(ctx, func() error { return serving(h) }, func() { o.only.hold(ctx, h, log) }), h.Close())
+	}
+	r, err := relay.Open(cfg)
+	if err != nil {
+		return err
+	}
+	r.Keys = o.wrap.keys
+	return errors.Join(o.serve(ctx, r.Healthy, func() { r.Run(ctx) }), r.Close())
+}
+
+// serve offers metrics and the health check while run runs.
+func (o *relayOptions) serve(ctx context.Context, healthy func() error, run func()) error {
+	m, err := o.metrics.start(ctx, metricsserver.NewRegistry(), healthy)
+	if err != nil {
+		return err
+	}
+	run()
+	return m.Close()
+}

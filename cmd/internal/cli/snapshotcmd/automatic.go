@@ -1,0 +1,152 @@
+package snapshotcmd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"runtime/debug"
+	"strconv"
+	"syscall"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/redoubtdb/redoubt/cmd/internal/cli/exit"
+	"github.com/redoubtdb/redoubt/cmd/internal/cli/flags"
+	"github.com/redoubtdb/redoubt/cmd/internal/cli/target"
+	"github.com/redoubtdb/redoubt/cmd/internal/cli/usage"
+	"github.com/redoubtdb/redoubt/control/reconcile"
+	"github.com/redoubtdb/redoubt/internal/base/bytesize"
+	"github.com/redoubtdb/redoubt/node"
+	"github.com/redoubtdb/redoubt/snapshot"
+)
+
+// An automatic snapshot shares a node's memory, so it reads ahead less and collects garbage sooner than other
+// commands. That keeps its overhead within autosnap.Reserve.
+const (
+	automaticParallel  = 2
+	automaticPrefetch  = 16 << 20
+	automaticGCPercent = 25
+)
+
+// newSnapshotAutomatic is what a node runs as a process of its own when a snapshot is due.
+func newSnapshotAutomatic() *cobra.Command {
+	cmd := &cobra.Command{
+		Use: "automatic", Short: "Create an automatic snapshot for a node and remove older ones", Hidden: true,
+		Long: `Nodes run this command when a snapshot is due; operators use "redoubt snapshot create".
+It cleans up after an interrupted run, creates the snapshot, and removes older automatic
+snapshots and the log before them. It runs only while its standard input is open and the
+key named by REDOUBT_LEADER (as key@revision) exists in etcd.
+
+` + exit.Help,
+		Example: "  redoubt snapshot automatic --keep-snapshots 2",
+		Args:    usage.NoArgs,
+	}
+	keep := cmd.Flags().Int("keep-snapshots", node.DefaultKeepSnapshots, "number of automatic snapshots to keep")
+	minLog := bytesize.Size(node.DefaultMinLog)
+	cmd.Flags().Var(&minLog, "min-log", "minimum size of obsolete log before any is removed")
+	retention := snapshot.Retention{For: snapshot.DefaultRetention}
+	flags.AddRetention(cmd.Flags(), &retention)
+	fromStdin := cmd.Flags().Bool("from-stdin", false, "read the node's data from standard input and minimize memory use")
+	t := target.AddFlags(cmd)
+	work := target.Run(t, func(cmd *cobra.Command, s *target.Session, _ []string) error {
+		return makeAutomatic(cmd, s, snapshot.GCOptions{Keep: *keep, Retention: retention, MinLog: int64(minLog), Automated: true, Quick: true}, *fromStdin)
+	})
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		lowerPriority()
+		debug.SetGCPercent(automaticGCPercent)
+		if *fromStdin {
+			return work(cmd, args)
+		}
+		defer untilClosed(cmd)()
+		return work(cmd, args)
+	}
+	return cmd
+}
+
+// untilClosed ends the command's context once its standard input ends.
+func untilClosed(cmd *cobra.Command) context.CancelFunc {
+	ctx, cancel := context.WithCancel(cmd.Context())
+	cmd.SetContext(ctx)
+	go func() {
+		_, _ = io.Copy(io.Discard, cmd.InOrStdin())
+		cancel()
+	}()
+	return cancel
+}
+
+func makeAutomatic(cmd *cobra.Command, s *target.Session, gc snapshot.GCOptions, fromStdin bool) error {
+	ctx := cmd.Context()
+	place, err := reconcile.ParseFence(os.Getenv(reconcile.FenceEnv))
+	if err != nil {
+		return fmt.Errorf("%s: %w; only nodes run this command, use `redoubt snapshot create` instead", reconcile.FenceEnv, err)
+	}
+	may := func(ctx context.Context) error {
+		err := s.CheckFence(ctx, place)
+		if errors.Is(err, reconcile.ErrDeposed) {
+			err = errors.New("another node or control plane is now responsible for the shard's snapshots")
+		}
+		return errors.Join(s.CheckOwner(ctx), err)
+	}
+	o := s.RepoOptions(may)
+	o.Sparing, o.Parallel, o.Prefetch = fromStdin, automaticParallel, automaticPrefetch
+	repo := snapshot.Open(s.Store, s.Conn.Cluster, o)
+	if _, err := repo.RemoveUnfinished(ctx, s.Shard); err != nil {
+		return err
+	}
+	shard, err := s.SnapshotSource(ctx)
+	if err != nil {
+		return err
+	}
+	name := snapshot.AutomaticName(s.Shard, time.Now())
+	if fromStdin {
+		_, err = repo.CreateFromNode(ctx, snapshot.NodeOptions{Name: name, Source: snapshot.Automated, Shard: shard, Read: snapshot.ReceiveMemory(cmd.InOrStdin())})
+	} else {
+		_, err = repo.Create(ctx, snapshot.CreateOptions{Name: name, Source: snapshot.Automated, Shards: []snapshot.Source{shard}})
+	}
+	if err != nil {
+		return saveHint(ctx, s, err)
+	}
+	gc.Heads = map[int]snapshot.Head{s.Shard: s.Fence()}
+	run := func(plan *snapshot.Plan, err error) error {
+		if err == nil && plan.Objects() > 0 {
+			_, err = repo.RunGC(ctx, plan, nil)
+		}
+		return err
+	}
+	if err := run(repo.PlanGC(ctx, gc)); err != nil {
+		return fmt.Errorf("the snapshot was created, but older ones were not removed: %w", err)
+	}
+	// Removed shards have no nodes that could clean up after them.
+	t, err := s.Fence().Topology(ctx)
+	if err == nil && t.Members()[0] == s.Shard {
+		planning, cancel := context.WithTimeout(ctx, time.Minute) // their etcd may be unavailable
+		defer cancel()
+		gc.Removed = snapshot.RemovedShards(t, s.AllLogs().Head)
+		err = run(repo.PlanRemoved(planning, gc))
+	}
+	if err != nil {
+		return fmt.Errorf("the snapshot was created, but removed shards were not cleaned up: %w", err)
+	}
+	return nil
+}
+
+// lowerPriority makes this process the last to get a processor and the first to be ended when memory is
+// short. What the system does not let it do is left.
+func lowerPriority() {
+	const least, first = 19, "1000"
+	_ = os.WriteFile("/proc/self/oom_score_adj", []byte(first), 0)
+	_ = os.WriteFile("/proc/self/comm", []byte("redoubt"), 0) // started as /proc/self/exe it is called "exe"
+	for range 2 {                                             // a thread has its own priority, and gives it to those that it starts
+		threads, _ := filepath.Glob("/proc/self/task/*")
+		for _, t := range threads {
+			if id, err := strconv.Atoi(filepath.Base(t)); err == nil {
+				_ = syscall.Setpriority(syscall.PRIO_PROCESS, id, least)
+			}
+		}
+	}
+	_ = syscall.Setpriority(syscall.PRIO_PROCESS, 0, least)
+}

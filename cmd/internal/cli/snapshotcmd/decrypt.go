@@ -1,0 +1,80 @@
+package snapshotcmd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+
+	"github.com/spf13/cobra"
+
+	"github.com/redoubtdb/redoubt/cmd/internal/cli/connect"
+	"github.com/redoubtdb/redoubt/cmd/internal/cli/exit"
+	"github.com/redoubtdb/redoubt/cmd/internal/cli/flags"
+	"github.com/redoubtdb/redoubt/cmd/internal/cli/output"
+	"github.com/redoubtdb/redoubt/cmd/internal/cli/usage"
+	"github.com/redoubtdb/redoubt/internal/crypto/keyring"
+)
+
+func newSnapshotDecrypt() *cobra.Command {
+	cmd := &cobra.Command{
+		Use: "decrypt FILE", Short: "Decrypt an encrypted snapshot into an RDB file",
+		Long: `Decrypts a snapshot file that was created with --encrypt-snapshots, and writes a plain
+RDB file. The command needs the master key that the shard used at the time, but no
+access to the cluster. "redoubt snapshot import" reads encrypted files directly.
+
+` + exit.Help,
+		Example: `  aws s3 cp s3://shop-redoubt/prod/shop/snapshots/first/0000.rdb first.enc
+  redoubt snapshot decrypt first.enc --out dump.rdb --encryption-key file:/etc/redoubt/key`,
+		Args: usage.OneArg("file"),
+	}
+	var o connect.Encryption
+	flags.AddSettings(cmd.Flags(), o.Fields(), "encryption-key")
+	out := cmd.Flags().String("out", "dump.rdb", "output file, which must not exist yet")
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		master, err := o.Open(cmd)
+		if err != nil {
+			return err
+		}
+		p := output.NewProgress(cmd.ErrOrStderr(), "decrypting")
+		defer p.Done()
+		if err := decryptFile(cmd.Context(), keyring.New(master, nil, ""), args[0], *out, p); err != nil {
+			return fmt.Errorf("decrypt %s: %w", args[0], err)
+		}
+		return nil
+	}
+	return cmd
+}
+
+// decryptFile leaves a whole file or none.
+func decryptFile(ctx context.Context, keys *keyring.Keys, from, to string, p *output.Progress) (err error) {
+	in, err := os.Open(from)
+	if err != nil {
+		return err
+	}
+	defer in.Close() // only read from
+	content, err := keys.OpenFile(ctx, in)
+	if err != nil {
+		return err
+	}
+	out, err := os.OpenFile(to, os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o600)
+	if err != nil {
+		return err
+	}
+	defer func() {
+		if err = errors.Join(err, out.Close()); err != nil {
+			err = errors.Join(err, os.Remove(to))
+		}
+	}()
+	const step = 64 << 20
+	for done := int64(0); ctx.Err() == nil; done += step {
+		p.Set("decrypting, %s done", output.Size(done))
+		if _, err := io.CopyN(out, content, step); errors.Is(err, io.EOF) {
+			return out.Sync()
+		} else if err != nil {
+			return err
+		}
+	}
+	return context.Cause(ctx)
+}

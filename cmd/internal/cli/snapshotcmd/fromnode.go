@@ -1,0 +1,61 @@
+package snapshotcmd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/redoubtdb/redoubt/cmd/internal/cli/nodeconn"
+	"github.com/redoubtdb/redoubt/cmd/internal/cli/output"
+	"github.com/redoubtdb/redoubt/cmd/internal/cli/target"
+	"github.com/redoubtdb/redoubt/internal/app/admin"
+	"github.com/redoubtdb/redoubt/s3segments"
+	"github.com/redoubtdb/redoubt/snapshot"
+	"github.com/redoubtdb/redoubt/wal"
+)
+
+// createFromNode makes a snapshot of what a node has in memory.
+func createFromNode(cmd *cobra.Command, s *target.Session, a *nodeconn.Access, o snapshot.CreateOptions) (*snapshot.Manifest, error) {
+	addr, overTLS, err := a.Find(cmd.Context(), s)
+	if err != nil {
+		return nil, err
+	}
+	r := &nodeReader{access: a, session: s, addr: addr, tls: overTLS}
+	said := io.Discard
+	r.onPause = func(primary bool) {
+		if primary {
+			said = cmd.ErrOrStderr()
+			fmt.Fprintf(said, "The node at %s is the primary and has no replica: writes wait until its data has been read.\n", addr)
+		}
+	}
+	r.onResume = func(d time.Duration) { fmt.Fprintf(said, "Writes resumed after %s.\n", output.Duration(d)) }
+	repo := s.RepoIf(r.checkOwner)
+	return repo.CreateFromNode(cmd.Context(), snapshot.NodeOptions{
+		Name: o.Name, Shard: o.Shards[0], TempDir: o.TempDir, Progress: o.Progress, Read: r.read,
+	})
+}
+
+// saveHint adds to the error of a snapshot that object storage cannot give any more how to
+// save the data that nodes hold.
+func saveHint(ctx context.Context, s *target.Session, err error) error {
+	lost := false
+	for _, is := range []error{s3segments.ErrMissing, s3segments.ErrNotFound, snapshot.ErrDamaged, wal.ErrCorrupt, wal.ErrChain, wal.ErrGap} {
+		lost = lost || errors.Is(err, is)
+	}
+	if !lost {
+		return err
+	}
+	nodes, nerr := s.Fence().Nodes(ctx)
+	if nerr != nil {
+		return err
+	}
+	best := admin.BestHolder(nodes, s.Shard)
+	if best == nil {
+		return err
+	}
+	return fmt.Errorf("%w\nNode %s has the data in memory. Do not restart nodes until you have saved it with:\n  %s", err, best.ID, admin.SaveCommand(best))
+}

@@ -1,0 +1,180 @@
+package snapshotcmd
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/redoubtdb/redoubt/cmd/internal/cli/describe"
+	"github.com/redoubtdb/redoubt/cmd/internal/cli/exit"
+	"github.com/redoubtdb/redoubt/cmd/internal/cli/flags"
+	"github.com/redoubtdb/redoubt/cmd/internal/cli/output"
+	"github.com/redoubtdb/redoubt/cmd/internal/cli/target"
+	"github.com/redoubtdb/redoubt/cmd/internal/cli/usage"
+	"github.com/redoubtdb/redoubt/etcdfence"
+	"github.com/redoubtdb/redoubt/internal/app/recovery"
+	"github.com/redoubtdb/redoubt/internal/crypto/keyring"
+	"github.com/redoubtdb/redoubt/node/keyspace"
+	"github.com/redoubtdb/redoubt/snapshot"
+)
+
+func newSnapshotImport() *cobra.Command {
+	var from importOrigin
+	cmd := &cobra.Command{
+		Use: "import FILE...", Short: "Seed a new cluster from RDB or AOF files, or from a snapshot",
+		Long: `Reads Redis persistence files (dump.rdb, appendonly.aof or a whole appendonlydir, from
+Redis 5 to 8.8 or Valkey up to 9.1) or a snapshot's files, which may be gzipped. The
+command merges them into one snapshot, verifies it like any other, and records in etcd
+that the shard starts from it. Start the nodes afterwards; they load that snapshot.
+
+You can also pass redis-server's working directory (CONFIG GET dir). The command then
+reads its append-only files if there are any, and its RDB file otherwise.
+
+The cluster must be new: no node has run yet, and it has no data in object storage. A
+key may appear in only one of the files. Expired keys are skipped, as in Redis.
+Unsupported data, such as module values, fails the import with an error that names it;
+--skip-unsupported imports the rest and lists what was skipped.
+
+To restore another cluster's snapshot instead of files, use --from-cluster and
+--from-snapshot. The snapshot is read from object storage and verified against its
+manifest, without affecting that cluster. If that cluster's log is encrypted, include
+its key in --encryption-key.
+
+With --shards the new cluster is sharded. The keys are divided by hash slot, whatever
+number of shards they come from, and every shard gets all functions, scripts and index
+definitions. If the command is interrupted, run it again.
+
+The command needs enough space in --temp-dir for all the data, and enough memory for
+it. With --shards it needs memory only for the largest file (or appendonlydir) plus
+one shard.
+
+To seed a "redoubt dev" from a file, use "redoubt dev --import FILE.rdb".
+
+` + exit.Help,
+		Example: `  redis-cli --rdb dump.rdb
+  redoubt snapshot import dump.rdb --cluster shop --etcd http://10.0.1.5:2379 --store s3://shop-redoubt/prod
+  redoubt snapshot import a.rdb b.rdb c.rdb --shards 4 --config node.yaml
+  redoubt snapshot import --config drill.yaml --from-cluster shop --from-snapshot before-deploy`,
+		Args: func(cmd *cobra.Command, args []string) error {
+			if from != (importOrigin{}) {
+				return from.check(cmd, args)
+			}
+			if len(args) == 0 {
+				return usage.Errorf(cmd, "%s needs at least one RDB or append-only file", cmd.CommandPath())
+			}
+			return nil
+		},
+	}
+	o := snapshot.ImportOptions{Slots: target.AllSlots}
+	cmd.Flags().StringVar(&o.Name, "name", "", "snapshot name (default: the current time, such as 20260102T150405.000Z)")
+	cmd.Flags().IntVar(&o.Shards, "shards", 0, "create a sharded cluster with this number of shards (default: one shard)")
+	cmd.Flags().StringVar(&o.TempDir, "temp-dir", "", "directory that holds the RDB file until it is uploaded (default: the system's temporary directory)")
+	cmd.Flags().IntVar(&o.Databases, flags.Databases, keyspace.DefaultDatabases, "number of databases the nodes will have; a file with keys in any other database is rejected")
+	cmd.Flags().BoolVar(&o.SkipUnsupported, "skip-unsupported", false, "skip and list unsupported data, such as module values")
+	cmd.Flags().BoolVar(&o.SkipUnsupportedIndexes, "skip-unsupported-indexes", false, "skip and list search indexes that cannot be imported, but no keys")
+	cmd.Flags().StringVar(&from.cluster, "from-cluster", "", "cluster whose snapshot to restore, instead of reading files")
+	cmd.Flags().StringVar(&from.snapshot, "from-snapshot", "", "name of the snapshot to restore")
+	cmd.Flags().StringVar(&from.store, "from-store", "", "--store of the source cluster, on the same S3 service (default: this cluster's)")
+	asJSON := output.AddJSONFlag(cmd)
+	t := target.AddFlags(cmd)
+	t.Sources.Names = append(t.Sources.Names, flags.Databases)
+	cmd.RunE = target.Run(t, func(cmd *cobra.Command, s *target.Session, args []string) error {
+		switch {
+		case !cmd.Flags().Changed("shards"):
+		case o.Shards < 1 || o.Shards > etcdfence.MaxShard+1:
+			return usage.Errorf(cmd, "--shards must be between 1 and %d", etcdfence.MaxShard+1)
+		case s.Sources.From["shard"] == flags.FromFlag:
+			return usage.Errorf(cmd, "--shards fills all shards of a new cluster, and cannot be combined with --shard")
+		default:
+			s = s.On(0) // a node's configuration file may name any shard
+		}
+		if from.cluster != "" {
+			var err error
+			if o.From, err = from.open(cmd.Context(), s); err != nil {
+				return err
+			}
+		}
+		began := time.Now()
+		p := output.NewProgress(cmd.ErrOrStderr(), "importing")
+		o.Progress, o.Shard, o.Files = p.Snapshot, s.Shard, args
+		in, err := importData(cmd.Context(), s, o)
+		p.Done()
+		if err != nil {
+			return importError(err)
+		}
+		if *asJSON {
+			return output.JSON(cmd.OutOrStdout(), in)
+		}
+		describe.Import(cmd.OutOrStdout(), in, time.Since(began))
+		with := ""
+		if o.Databases > keyspace.DefaultDatabases {
+			with = fmt.Sprintf(", with --%s %d", flags.Databases, o.Databases)
+		}
+		if o.Shards > 1 {
+			fmt.Fprintf(cmd.OutOrStdout(), "Shards 0 to %d will start from this snapshot: start their nodes in cluster mode (--cluster-enabled)%s.\n\n", o.Shards-1, with)
+		} else {
+			fmt.Fprintf(cmd.OutOrStdout(), "Shard %d will start from this snapshot: start its nodes%s.\n\n", s.Shard, with)
+		}
+		return printManifest(cmd.OutOrStdout(), s, in.Manifest)
+	})
+	return cmd
+}
+
+// importData fills the session's shard, or all shards of a new sharded cluster.
+func importData(ctx context.Context, s *target.Session, o snapshot.ImportOptions) (*snapshot.Imported, error) {
+	if o.Shards <= 1 {
+		return recovery.Import(ctx, s.Repo(), s.Fence(), o)
+	}
+	return recovery.ImportShards(ctx, s.Repo(), func(n int) *etcdfence.Shard { return s.On(n).Fence() }, o)
+}
+
+// importOrigin is the flags that name another cluster's snapshot.
+type importOrigin struct{ cluster, snapshot, store string }
+
+func (o *importOrigin) check(cmd *cobra.Command, files []string) error {
+	if o.cluster == "" || o.snapshot == "" || len(files) > 0 {
+		return usage.Errorf(cmd, "pass either files, or both --from-cluster and --from-snapshot")
+	}
+	if err := etcdfence.CheckName(o.cluster); err != nil {
+		return usage.Errorf(cmd, "--from-cluster: %w", err)
+	}
+	return snapshot.CheckName(o.snapshot)
+}
+
+// open finds the snapshot before anything of the new cluster is stored. The copy of an encrypted one is
+// encrypted, unless the command line says otherwise.
+func (o *importOrigin) open(ctx context.Context, s *target.Session) (*snapshot.Origin, error) {
+	conn := s.Conn
+	conn.Cluster, conn.Store = o.cluster, cmp.Or(o.store, conn.Store)
+	store, err := conn.OpenStore(ctx, s.Log, nil)
+	if err != nil {
+		return nil, err
+	}
+	repo := snapshot.Open(store, o.cluster, snapshot.Options{Logger: s.Log, Keys: keyring.New(s.Master, store, o.cluster)})
+	m, err := repo.Show(ctx, o.snapshot)
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", store.URL(""), err)
+	}
+	if err := m.RefusePartial(); err != nil {
+		return nil, err
+	}
+	if m.Shards[0].Encrypted != nil && s.Sources.From["encrypt-snapshots"] != flags.FromFlag {
+		s.Encryption.Snapshots = true
+	}
+	return &snapshot.Origin{Repo: repo, Snapshot: o.snapshot}, nil
+}
+
+// importError adds what to do about it.
+func importError(err error) error {
+	switch {
+	case errors.Is(err, recovery.ErrKnown):
+		return fmt.Errorf("%w.\nFiles can be imported only into a new cluster: name a new cluster, or stop this one and remove its data", err)
+	case errors.Is(err, snapshot.ErrDataLeft):
+		return fmt.Errorf("%w.\nTo rebuild the shard from that data, run `redoubt recover`. To import the file, name a new cluster or remove the objects", err)
+	}
+	return describe.OwnerError(err)
+}

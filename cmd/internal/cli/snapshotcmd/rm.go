@@ -1,0 +1,135 @@
+package snapshotcmd
+
+import (
+	"context"
+	"fmt"
+	"math"
+	"slices"
+
+	"github.com/spf13/cobra"
+
+	"github.com/redoubtdb/redoubt/cmd/internal/cli/exit"
+	"github.com/redoubtdb/redoubt/cmd/internal/cli/output"
+	"github.com/redoubtdb/redoubt/cmd/internal/cli/target"
+	"github.com/redoubtdb/redoubt/cmd/internal/cli/usage"
+	"github.com/redoubtdb/redoubt/internal/app/admin"
+	"github.com/redoubtdb/redoubt/s3segments"
+	"github.com/redoubtdb/redoubt/snapshot"
+)
+
+func newSnapshotRemove() *cobra.Command {
+	cmd := &cobra.Command{
+		Use: "rm NAME", Aliases: []string{"remove"}, Short: "Remove a snapshot",
+		Long: `Removes a snapshot: first its manifest, then its files. The log is not changed.
+
+The command refuses if the shard's data could not be loaded without this snapshot, which
+is the case when the segments before it have been deleted and no other snapshot covers
+them. Create another snapshot first, or use --force and accept the data loss.
+
+The files of an unfinished snapshot are removed only once they are an hour old, because
+another process may be creating it. If that process has exited, use --force.
+
+` + exit.Help,
+		Example: "  redoubt snapshot rm first",
+		Args:    usage.OneArg("snapshot name"),
+	}
+	force := cmd.Flags().Bool("force", false, "remove the snapshot even if the data cannot be loaded without it, or if it is unfinished")
+	asJSON := output.AddJSONFlag(cmd)
+	t := target.AddFlags(cmd)
+	cmd.RunE = target.Run(t, func(cmd *cobra.Command, s *target.Session, args []string) error {
+		remove := s.Repo().RemoveAbandoned
+		if !*force {
+			remove = s.Repo().Remove
+			if err := checkRemovable(cmd.Context(), s, args[0]); err != nil {
+				return err
+			}
+		}
+		if err := remove(cmd.Context(), args[0]); err != nil {
+			return err
+		}
+		if *asJSON {
+			return output.JSON(cmd.OutOrStdout(), map[string]string{"removed": args[0]})
+		}
+		_, err := fmt.Fprintf(cmd.OutOrStdout(), "Snapshot %s was removed.\n", args[0])
+		if t, _ := s.Fence().Topology(cmd.Context()); t != nil {
+			return err // one shard's range is not the cluster's
+		}
+		// It may have been the oldest that the log leads on from. It is gone whether or not that can be told.
+		if reach, _ := s.Repo().Reach(cmd.Context(), s.Shard, s.Fence()); err == nil && reach != nil {
+			err = printReach(cmd.OutOrStdout(), s.Shard, reach)
+		}
+		return err
+	})
+	return cmd
+}
+
+// checkRemovable refuses to remove what the data cannot be loaded without.
+func checkRemovable(ctx context.Context, s *target.Session, name string) error {
+	if err := snapshot.CheckName(name); err != nil {
+		return err
+	}
+	all, err := s.Repo().List(ctx)
+	if err != nil {
+		return err
+	}
+	var doomed *snapshot.Manifest
+	for _, sum := range all {
+		if sum.Name == name {
+			doomed = sum.Manifest
+		}
+	}
+	if doomed == nil || doomed.Cut { // not published, or no shard is loaded from it
+		return nil
+	}
+	for i := range doomed.Shards {
+		on := s.On(doomed.Shards[i].Shard)
+		if removed, err := s.Repo().Tombstone(ctx, on.Shard); err != nil {
+			return err
+		} else if removed != nil {
+			continue
+		}
+		if err := on.CheckOwner(ctx); err != nil {
+			return err
+		}
+		st, err := on.Fence().State(ctx)
+		if err != nil {
+			return err
+		}
+		first := uint64(1) // if the log leads on from any other snapshot, it does from the furthest
+		others := slices.DeleteFunc(slices.Clone(all), func(s snapshot.Summary) bool { return s.Name == name })
+		if furthest := admin.NewestSnapshot(others, on.Shard); furthest != nil {
+			first = furthest.Seq + 1
+		}
+		infos, err := on.Segments().ListRange(ctx, first, math.MaxUint64)
+		if err != nil {
+			return err
+		}
+		sealed := st.Sealed.Seq
+		if !st.Initialized {
+			sealed = doomed.Shards[i].Position.Seq // etcd is lost: this may be what it is recovered from
+		}
+		if !loadableWithout(all, name, on.Shard, infos, sealed) {
+			return fmt.Errorf("snapshot %s is needed: without it, the data of shard %d cannot be loaded, because its segments do not reach back to another snapshot or to the start of the log", name, on.Shard)
+		}
+	}
+	return nil
+}
+
+// loadableWithout reports whether the log up to sealed can still be built when
+// the named snapshot is gone: from the start of the log or from another snapshot,
+// with segments from there on.
+func loadableWithout(all []snapshot.Summary, name string, shard int, infos []s3segments.SegmentInfo, sealed uint64) bool {
+	reaches := func(base uint64) bool { return s3segments.Extent(infos, base+1) >= sealed }
+	if reaches(0) {
+		return true
+	}
+	for _, sum := range all {
+		if sum.Name == name || sum.Err != nil {
+			continue
+		}
+		if part, err := sum.Manifest.Find(shard); err == nil && reaches(part.Position.Seq) {
+			return true
+		}
+	}
+	return false
+}

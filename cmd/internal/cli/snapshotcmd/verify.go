@@ -1,0 +1,127 @@
+package snapshotcmd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+
+	"github.com/spf13/cobra"
+
+	"github.com/redoubtdb/redoubt/cmd/internal/cli/exit"
+	"github.com/redoubtdb/redoubt/cmd/internal/cli/output"
+	"github.com/redoubtdb/redoubt/cmd/internal/cli/target"
+	"github.com/redoubtdb/redoubt/cmd/internal/cli/usage"
+	"github.com/redoubtdb/redoubt/snapshot"
+)
+
+// VerifyResult is a snapshot that was verified, for --json.
+type VerifyResult struct {
+	Name   string              `json:"name"`
+	OK     bool                `json:"ok"`
+	Error  string              `json:"error,omitempty"`
+	Shards []snapshot.Verified `json:"shards"`
+	err    error
+}
+
+func newSnapshotVerify() *cobra.Command {
+	cmd := &cobra.Command{
+		Use: "verify [NAME]", Short: "Verify snapshots against their manifests",
+		Long: `Downloads the named snapshot, or all snapshots if no name is given, loads it into memory
+and compares it with its manifest: size, SHA-256, log position, number of keys, and the
+digest of all keys and values.
+
+--replay also rebuilds the same data from the previous snapshot and the log between the
+two, and compares the digests. If that part of the log has been cleaned up, as it usually
+has for the oldest snapshot, the command says so and skips the replay.
+
+` + exit.Help,
+		Example: "  redoubt snapshot verify first\n  redoubt snapshot verify --replay --json",
+		Args: func(cmd *cobra.Command, args []string) error {
+			if len(args) > 1 {
+				return usage.Errorf(cmd, "%s takes one snapshot name, or none for all", cmd.CommandPath())
+			}
+			return nil
+		},
+	}
+	replay := cmd.Flags().Bool("replay", false, "also rebuild the data from the log and compare the digests")
+	asJSON := output.AddJSONFlag(cmd)
+	t := target.AddFlags(cmd)
+	cmd.RunE = target.Run(t, func(cmd *cobra.Command, s *target.Session, args []string) error {
+		names := args
+		if len(names) == 0 {
+			all, err := s.Repo().List(cmd.Context())
+			if err != nil {
+				return err
+			}
+			for _, sum := range all {
+				names = append(names, sum.Name)
+			}
+		}
+		p := output.NewProgress(cmd.ErrOrStderr(), "verifying")
+		results, err := verifySnapshots(cmd.Context(), s, names, *replay, p)
+		p.Done()
+		if err != nil {
+			return err
+		}
+		if len(args) == 0 { // a clean-up may have removed some since they were listed
+			results = slices.DeleteFunc(results, func(r VerifyResult) bool { return errors.Is(r.err, snapshot.ErrNotFound) })
+		}
+		if *asJSON {
+			err = output.JSON(cmd.OutOrStdout(), results)
+		} else {
+			err = printVerified(cmd.OutOrStdout(), results)
+		}
+		for _, r := range results {
+			err = errors.Join(err, r.err)
+		}
+		return err
+	})
+	return cmd
+}
+
+// verifySnapshots verifies one after the other; what is found wrong with one is
+// in its result, the error is for what keeps it from being looked at.
+func verifySnapshots(ctx context.Context, s *target.Session, names []string, replay bool, p *output.Progress) ([]VerifyResult, error) {
+	results := make([]VerifyResult, 0, len(names))
+	heads, err := s.Heads(ctx)
+	if err != nil {
+		return nil, err
+	}
+	for _, name := range names {
+		done, err := s.Repo().Verify(ctx, name, snapshot.VerifyOptions{Replay: replay, Heads: heads, Progress: p.Snapshot})
+		if err != nil && exit.Code(err) != exit.NotFound && !errors.Is(err, snapshot.ErrNewerFormat) {
+			return nil, err
+		}
+		r := VerifyResult{Name: name, OK: err == nil, Shards: done, err: err}
+		if err != nil {
+			r.Error = err.Error()
+		}
+		results = append(results, r)
+	}
+	return results, nil
+}
+
+func printVerified(w io.Writer, results []VerifyResult) error {
+	if len(results) == 0 {
+		_, err := fmt.Fprintln(w, "There are no snapshots to verify.")
+		return err
+	}
+	for _, r := range results {
+		if !r.OK {
+			fmt.Fprintf(w, "%s: FAILED\n", r.Name)
+			continue
+		}
+		for _, v := range r.Shards {
+			fmt.Fprintf(w, "%s: ok, shard %d, %s up to entry %d, digest %s\n", r.Name, v.Shard, output.Plural(v.Keys, "key", "keys"), v.Position.Seq, v.Digest)
+			if v.ReplayedFrom != "" {
+				fmt.Fprintf(w, "  the same from %s and %s after it\n", v.ReplayedFrom, output.Plural(v.ReplayedEntries, "entry", "entries"))
+			}
+			if v.ReplaySkipped != "" {
+				fmt.Fprintf(w, "  not replayed: %s\n", v.ReplaySkipped)
+			}
+		}
+	}
+	return nil
+}

@@ -1,0 +1,150 @@
+package statuscmd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"time"
+
+	"github.com/redis/go-redis/v9"
+	"github.com/spf13/cobra"
+
+	"github.com/redoubtdb/redoubt/cmd/internal/cli/connect"
+	"github.com/redoubtdb/redoubt/cmd/internal/cli/exit"
+	"github.com/redoubtdb/redoubt/cmd/internal/cli/nodeconn"
+	"github.com/redoubtdb/redoubt/cmd/internal/cli/output"
+	"github.com/redoubtdb/redoubt/cmd/internal/cli/target"
+	"github.com/redoubtdb/redoubt/cmd/internal/cli/usage"
+	"github.com/redoubtdb/redoubt/etcdfence"
+	"github.com/redoubtdb/redoubt/internal/app/doctor"
+	"github.com/redoubtdb/redoubt/internal/base/bytesize"
+	"github.com/redoubtdb/redoubt/internal/base/printable"
+	"github.com/redoubtdb/redoubt/internal/crypto/keyring"
+)
+
+// doctorOptions are the flags of `redoubt doctor`.
+type doctorOptions struct {
+	doctor.Options
+	strict           bool
+	access           nodeconn.Access
+	headLimit        bytesize.Size
+	certFile, caFile string // of a node
+}
+
+func NewDoctor() *cobra.Command {
+	cmd := &cobra.Command{
+		Use: "doctor", Short: "Diagnose etcd, object storage, nodes and the log, and suggest fixes",
+		Long: `Checks etcd (members, version, settings, quota, use by other programs), object storage,
+the nodes and their limits, the log's checksum chain, snapshot age, disks, clocks and
+certificates. Each problem is reported with a suggested fix. The command changes no
+data, continues when a component is down, and works before the first node has started.
+
+In a sharded cluster it also checks slot coverage, the placement of primaries, balance,
+hot slots, moves, and every etcd cluster that holds a shard. Those checks cover all
+shards, even with --shard.
+
+Run it on a node's machine, with that node's configuration and credentials.
+
+Exit codes: 0 no problems; 1 failure; 2 invalid usage or configuration; 3 a problem was
+found or, with --strict, a warning.`,
+		Example: "  redoubt doctor\n  redoubt doctor --config /etc/redoubt/node.yaml --quick --json",
+		Args:    usage.NoArgs,
+	}
+	o := doctorOptions{headLimit: etcdfence.DefaultHeadLimit}
+	asJSON, set := output.AddJSONFlag(cmd), cmd.Flags()
+	set.BoolVar(&o.Quick, "quick", false, "only check that no log segment is missing, without reading them")
+	set.BoolVar(&o.strict, "strict", false, "also exit with 3 on warnings")
+	set.DurationVar(&o.MaxSnapshotAge, "max-snapshot-age", 48*time.Hour, "warn if the newest snapshot is older than this")
+	set.StringVar(&o.EtcdDir, "etcd-data-dir", "", "data directory of a local etcd member, to check its free space")
+	set.Var(&o.headLimit, "head-limit", "the nodes' --head-limit, used if no primary reports it")
+	set.DurationVar(&o.LeaseTTL, "lease-ttl", etcdfence.DefaultLeaseTTL, "the nodes' --lease-ttl")
+	set.StringVar(&o.certFile, "tls-cert-file", "", "a node's certificate file, to check its validity period")
+	set.StringVar(&o.caFile, "tls-ca-cert-file", "", "a node's CA file, to check its validity period")
+	addSample(cmd, &o.Sample)
+	o.access.AddFlags(cmd)
+	t := target.AddFlags(cmd)
+	t.Sources.Names = append(t.Sources.Names, "requirepass", "head-limit", "lease-ttl", "tls-cert-file", "tls-ca-cert-file")
+	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
+		p := output.NewProgress(cmd.ErrOrStderr(), "connecting")
+		findings, err := o.examine(cmd.Context(), t, p)
+		p.Done()
+		if err != nil {
+			return err
+		}
+		r := doctorReport{Cluster: t.Conn.Cluster, Findings: findings}
+		r.OK = r.Findings.Count(doctor.Problem) == 0 && (!o.strict || r.Findings.Count(doctor.Warning) == 0)
+		if *asJSON {
+			err = output.JSON(cmd.OutOrStdout(), r)
+		} else {
+			err = r.print(cmd.OutOrStdout())
+		}
+		if err == nil && !r.OK {
+			return exit.ErrUnhealthy
+		}
+		return err
+	}
+	return cmd
+}
+
+// doctorReport is what `redoubt doctor` prints.
+type doctorReport struct {
+	Cluster  string        `json:"cluster"`
+	OK       bool          `json:"ok"`
+	Findings doctor.Report `json:"findings"`
+}
+
+func (r doctorReport) print(w io.Writer) error {
+	for _, f := range r.Findings {
+		fmt.Fprintf(w, "%-9s  %-12s  %s\n", f.Level, f.Area, printable.Line(f.Text))
+		if f.Do != "" {
+			fmt.Fprintf(w, "%24s %s\n", "->", printable.Line(f.Do))
+		}
+	}
+	count := r.Findings.Count
+	_, err := fmt.Fprintf(w, "\nCluster %s: %s, %s, %d unchecked.\n", r.Cluster,
+		output.Plural(count(doctor.Problem), "problem", "problems"), output.Plural(count(doctor.Warning), "warning", "warnings"), count(doctor.Unchecked))
+	return err
+}
+
+// examine opens the target's clients and runs the checks. A client that cannot be opened is a finding.
+func (o *doctorOptions) examine(ctx context.Context, t *target.Target, p *output.Progress) (doctor.Report, error) {
+	s, conn := &target.Session{Target: t}, &t.Conn
+	target := doctor.Target{
+		EtcdURLs: conn.Etcd, EtcdTLS: conn.EtcdTLS(), EtcdHint: conn.PlaintextHint,
+		PlainEtcd: func(urls []string) []string { return connect.RemotePlaintext(urls, connect.LocalAddresses()) },
+		StoreURL:  conn.Store, StoreEndpoint: conn.Endpoint,
+		DialNode: func(n etcdfence.NodeInfo) (*redis.Client, error) { return o.dialNode(s, n) },
+	}
+	s.Etcd, target.EtcdErr = conn.DialEtcd(ctx)
+	if s.Store, target.StoreErr = conn.OpenStore(ctx, t.Log, nil); target.StoreErr == nil {
+		s.Keys = keyring.New(t.Master, s.Store, conn.Cluster)
+	}
+	target.Cluster = s.Cluster()
+
+	o.Shards, o.HeadLimit, o.TempDir = t.Selection(), int64(o.headLimit), os.TempDir()
+	if t.DevPID != 0 {
+		o.DevDir = t.Dir
+	}
+	o.CertificateFiles = []doctor.CertificateFile{
+		{Setting: "--etcd-ca", Path: conn.EtcdCA, Authorities: true},
+		{Setting: "--etcd-cert", Path: conn.EtcdCert},
+		{Setting: "--store-ca", Path: conn.StoreCA, Authorities: true},
+		{Setting: "--tls-ca-cert-file", Path: o.caFile, Authorities: true},
+		{Setting: "--tls-cert-file", Path: o.certFile},
+	}
+	o.Progress = func(step string) { p.Set("%s", step) }
+	report, err := doctor.Examine(ctx, target, o.Options)
+	return report, errors.Join(err, s.Close())
+}
+
+func (o *doctorOptions) dialNode(s *target.Session, n etcdfence.NodeInfo) (*redis.Client, error) {
+	access := o.access
+	access.Node = n.ID
+	addr, overTLS, err := access.Choose([]etcdfence.NodeInfo{n})
+	if err != nil {
+		return nil, err
+	}
+	return access.Connect(s, addr, overTLS), nil
+}

@@ -1,0 +1,187 @@
+package statuscmd
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/redoubtdb/redoubt/cmd/internal/cli/describe"
+	"github.com/redoubtdb/redoubt/cmd/internal/cli/exit"
+	"github.com/redoubtdb/redoubt/cmd/internal/cli/output"
+	"github.com/redoubtdb/redoubt/cmd/internal/cli/target"
+	"github.com/redoubtdb/redoubt/cmd/internal/cli/usage"
+	"github.com/redoubtdb/redoubt/internal/app/admin"
+	"github.com/redoubtdb/redoubt/node"
+)
+
+func NewStatus() *cobra.Command {
+	cmd := &cobra.Command{
+		Use: "status", Short: "Show the status of shards, nodes, the log and snapshots",
+		Long: `Shows each shard that has nodes: its primary and the time left on the primary's lease,
+its nodes and the last entry each has applied, the size of the log head in etcd, the
+last entry sealed to object storage, the newest snapshot, and the window for
+point-in-time recovery. If part of the sealed log is missing from object storage, the
+output says so and explains how to save the data.
+
+For a sharded cluster, it begins with a table of all shards with their keys, memory,
+throughput and slots, followed by any unfinished resharding and its moves. Each shard
+also shows its largest and busiest slots. The usage comes from the primaries' client
+ports, and needs no Redis login.
+
+If the cluster uses several etcd clusters, the output lists them with their shards. If an
+additional one is unavailable, it shows the other shards, and the command exits with 1.
+
+The location line gives the primary's round-trip time to etcd's leader. If a replica is
+nearer, it says why the primary has not moved there.
+
+Nodes report their applied entry once per second, so it can lag by that much.
+
+` + exit.Help,
+		Example: `  redoubt status
+  redoubt status --dir /tmp/try --json
+  redoubt status --config /etc/redoubt/node.yaml`,
+		Args: usage.NoArgs,
+	}
+	asJSON := output.AddJSONFlag(cmd)
+	var sample time.Duration
+	addSample(cmd, &sample)
+	t := target.AddFlags(cmd)
+	t.ReportsEtcdOutage = true
+	cmd.RunE = target.Run(t, func(cmd *cobra.Command, s *target.Session, _ []string) error {
+		st, err := s.Cluster().Status(cmd.Context(), s.Selection())
+		if st == nil {
+			return err
+		}
+		r := &statusReport{Status: st}
+		err = errors.Join(err, r.addSharding(cmd.Context(), s.Cluster(), sample))
+		if *asJSON {
+			return errors.Join(output.JSON(cmd.OutOrStdout(), r), err)
+		}
+		return errors.Join(printStatus(cmd.OutOrStdout(), r, time.Now()), err)
+	})
+	return cmd
+}
+
+func describeSpace(s *admin.SpaceStatus) string {
+	text := "the database"
+	if s.Full {
+		text = "rejects writes because its database has reached its quota: it"
+	}
+	return fmt.Sprintf("%s uses %s of %s; %s", text, output.Size(s.InUse), output.Size(s.Quota), s.Do)
+}
+
+func printStatus(w io.Writer, r *statusReport, now time.Time) error {
+	if len(r.Shards) > 1 && r.Sharded() {
+		if err := describe.PrintShards(w, r.Status); err != nil {
+			return err
+		}
+		fmt.Fprintln(w)
+	}
+	if rows := r.shardingRows(now); len(rows) > 0 {
+		if err := output.Details(w, rows); err != nil {
+			return err
+		}
+		fmt.Fprintln(w)
+	}
+	for i, s := range r.Shards {
+		if i > 0 {
+			fmt.Fprintln(w)
+		}
+		if err := printShard(w, r.Status, &s, now); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func printShard(w io.Writer, c *admin.Status, s *admin.ShardStatus, now time.Time) error {
+	leader := "none"
+	if l := s.Leader; l != nil {
+		leader = fmt.Sprintf("%s at %s, epoch %d, lease of %d s with %d s left", l.ID, describe.Address(l.Address, l.TLSAddress), l.Epoch, l.LeaseTTLSeconds, l.LeaseLeftSeconds)
+	}
+	sealed := "nothing yet"
+	if s.Sealed > 0 {
+		sealed = fmt.Sprintf("up to entry %d, %s", s.Sealed, output.Age(s.SealedAt, now))
+	}
+	newest := "none"
+	if c.SnapshotsError != "" {
+		newest = "unknown, object storage is unavailable"
+	} else if sn := s.Snapshot; sn != nil {
+		newest = fmt.Sprintf("%s, up to entry %d, %s", sn.Name, sn.Seq, output.Age(sn.AsOf, now))
+	}
+	rows := [][2]string{
+		{"cluster", c.Cluster},
+		{"shard", strconv.Itoa(s.Shard)},
+	}
+	if s.EtcdError != "" {
+		return output.Details(w, append(rows, [2]string{"etcd", s.Etcd + " is unavailable: " + s.EtcdError}))
+	}
+	if m := s.Membership; m != nil {
+		rows = append(rows, [2]string{"slots", describe.Slots(m.Slots)})
+		rows = append(rows, usageRows(s)...)
+		for _, move := range m.Moves {
+			rows = append(rows, [2]string{"move", fmt.Sprintf("%s from shard %d to shard %d: %s", describe.Slots(move.Slots), move.Source, move.Target, move.Phase)})
+		}
+	}
+	rows = append(rows, [2]string{"primary", leader})
+	for _, n := range s.Nodes {
+		if slow := n.SlowScript; slow.Name != "" {
+			rows = append(rows, [2]string{"busy", fmt.Sprintf("%s has been running %s for %s; %s stops it and rolls back its writes", n.ID, slow, output.Duration(now.Sub(slow.Since)), slow.KillCommand())})
+		}
+	}
+	if s.Placement != nil {
+		rows = append(rows, [2]string{"location", s.Placement.Text})
+	}
+	rows = append(rows, [][2]string{
+		{"log", fmt.Sprintf("ends at entry %d", s.Tail)},
+		{"head", fmt.Sprintf("%s, %s, in %s", output.Plural(s.HeadEntries, "entry", "entries"), output.Size(s.HeadBytes), strings.TrimSpace("etcd "+c.Etcds.Of(s.Shard).Name))},
+		{"sealed", sealed},
+		{"snapshot", newest},
+	}...)
+	for _, n := range s.Nodes {
+		if !n.Snapshotting.IsZero() {
+			rows = append(rows, [2]string{"", fmt.Sprintf("%s has been creating a new one for %s", n.ID, output.Duration(now.Sub(n.Snapshotting)))})
+		} else if n.SnapshotError != "" {
+			rows = append(rows, [2]string{"", fmt.Sprintf("%s failed to create one: %s", n.ID, n.SnapshotError)})
+		}
+	}
+	if s.Reach != nil {
+		window := describe.Reach(s.Reach, now)
+		if c.Retention != nil {
+			window += "; " + describe.Retention(*c.Retention)
+		}
+		rows = append(rows, [2]string{"restore", window})
+	}
+	if k := s.DataKey; k != nil {
+		rows = append(rows, [2]string{"data key", fmt.Sprintf("%d, wrapped by %s, created %s", k.Generation, k.MasterKey, output.Age(k.Created, now))})
+	}
+	for _, n := range s.Nodes {
+		if n.Encryption.Waits != "" {
+			rows = append(rows, [2]string{"encryption", fmt.Sprintf("blocked on %s: %s", n.ID, n.Encryption.Waits)})
+		}
+	}
+	if e := c.EtcdSpace; e != nil && c.Etcds == nil {
+		rows = append(rows, [2]string{"etcd", describeSpace(e)})
+	}
+	if s.Missing != nil {
+		rows = append(rows, [2]string{"missing", s.Missing.String()})
+	}
+	err := output.Details(w, rows)
+	if err != nil || len(s.Nodes) == 0 {
+		return err
+	}
+	lines := [][]string{{"NODE", "ROLE", "ADDRESS", "AZ", "APPLIED", "UP FOR", "VERSION"}}
+	for _, n := range s.Nodes {
+		if n.Role == node.RolePrimary.String() && (s.Leader == nil || s.Leader.ID != n.ID) {
+			n.Role = "deposed" // and has not been able to say so
+		}
+		lines = append(lines, []string{n.ID, n.Role, describe.Address(n.Address, n.TLSAddress), n.AZ, strconv.FormatUint(n.Applied, 10), output.Duration(now.Sub(n.Started)), n.Version})
+	}
+	fmt.Fprintln(w)
+	return output.Table(w, lines)
+}

@@ -1,0 +1,52 @@
+package target
+
+import (
+	"context"
+	"fmt"
+	"strings"
+
+	"github.com/redoubtdb/redoubt/control/reconcile"
+)
+
+// CheckOwner makes sure that the shard's objects are not those of a cluster in another
+// etcd. It is asked before anything is published among them or deleted.
+func (s *Session) CheckOwner(ctx context.Context) error {
+	if s.Etcd == nil || s.Store == nil {
+		return nil // such a command only reads
+	}
+	return s.AdminShard().CheckOwner(ctx)
+}
+
+// fenceDeletions lets objects be deleted only as long as they are this cluster's, and
+// the control plane is elected that this is a child of. "": it is none.
+func (s *Session) fenceDeletions(text string) error {
+	if text == "" {
+		s.Conn.BeforeDelete = s.CheckOwner
+		return nil
+	}
+	f, err := reconcile.ParseFence(text)
+	if err != nil {
+		return fmt.Errorf("%s: %w", reconcile.FenceEnv, err)
+	}
+	s.Conn.BeforeDelete = func(ctx context.Context) error {
+		if s.Etcd == nil {
+			return fmt.Errorf("%w: this command does not connect to etcd", f.Lost())
+		}
+		if err := s.CheckOwner(ctx); err != nil {
+			return err
+		}
+		return s.CheckFence(ctx, f)
+	}
+	return nil
+}
+
+// CheckFence checks the key that the parent process holds. A node's is in its shard's etcd, and a control plane's in main.
+func (s *Session) CheckFence(ctx context.Context, f reconcile.Fence) (err error) {
+	etcd := s.Etcd
+	if strings.HasPrefix(f.Key, "/redoubt/"+s.Conn.Cluster+"/shards/") {
+		if etcd, err = s.Fence().Client(ctx); err != nil {
+			return err
+		}
+	}
+	return f.Check(ctx, etcd)
+}

@@ -1,0 +1,149 @@
+package target
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"github.com/redoubtdb/redoubt/cmd/internal/cli/connect"
+	"github.com/redoubtdb/redoubt/cmd/internal/cli/controlapi"
+	"github.com/redoubtdb/redoubt/cmd/internal/cli/flags"
+	"github.com/redoubtdb/redoubt/control/reconcile"
+	"github.com/redoubtdb/redoubt/etcdfence"
+	"github.com/redoubtdb/redoubt/internal/app/admin"
+	"github.com/redoubtdb/redoubt/internal/app/dev"
+	"github.com/redoubtdb/redoubt/internal/crypto/keyring"
+	"github.com/redoubtdb/redoubt/node"
+	"github.com/redoubtdb/redoubt/s3segments"
+	"github.com/redoubtdb/redoubt/snapshot"
+)
+
+// AdoptNodeEncryption makes the session's snapshots encrypted if those of the shard's nodes are: a forgotten flag must
+// not put the data into a bucket that is not trusted.
+func (s *Session) AdoptNodeEncryption(ctx context.Context) error {
+	if s.Sources.From["encrypt-snapshots"] == flags.FromFlag {
+		return nil
+	}
+	nodes, err := s.Fence().Nodes(ctx)
+	if slices.ContainsFunc(nodes, func(n etcdfence.NodeInfo) bool { return n.Shard == s.Shard && n.Encryption.Snapshots }) {
+		s.Encryption.Snapshots = true
+	}
+	return err
+}
+
+// Session is an open target.
+type Session struct {
+	*Target
+	Etcd  *clientv3.Client  // nil when the command does without
+	Store *s3segments.Store // nil when the command does without
+	Keys  *keyring.Keys     // nil without store
+}
+
+// open connects and makes sure that etcd answers.
+func (t *Target) open(ctx context.Context) (*Session, error) {
+	s := &Session{Target: t}
+	var err error
+	if err := s.fenceDeletions(os.Getenv(reconcile.FenceEnv)); err != nil {
+		return nil, err
+	}
+	if !t.NoStore {
+		if s.Store, err = t.Conn.OpenStore(ctx, t.Log, nil); err != nil {
+			return nil, err
+		}
+		s.Keys = keyring.New(t.Master, s.Store, t.Conn.Cluster)
+	}
+	if t.NoEtcd {
+		return s, nil
+	}
+	if s.Etcd, err = t.Conn.DialEtcd(ctx); err != nil {
+		return nil, err
+	}
+	rctx, cancel := context.WithTimeoutCause(ctx, connect.ReachTimeout, fmt.Errorf("no answer within %v", connect.ReachTimeout))
+	defer cancel()
+	if _, err := s.On(0).Fence().State(rctx); err != nil {
+		return nil, errors.Join(fmt.Errorf("etcd at %s: %w%s", strings.Join(t.Conn.Etcd, ", "), err, t.Conn.PlaintextHint(ctx)), s.Close())
+	}
+	if t.Shard != 0 && !t.ReportsEtcdOutage {
+		if _, err := s.Fence().State(rctx); err != nil {
+			return nil, errors.Join(fmt.Errorf("the etcd of shard %d, which `redoubt status` names: %w", t.Shard, err), s.Close())
+		}
+	}
+	return s, nil
+}
+
+// Cluster returns the session's clients for package admin.
+func (s *Session) Cluster() admin.Cluster {
+	return admin.Cluster{Name: s.Conn.Cluster, Etcd: s.Etcd, Store: s.Store, Keys: s.Keys, Logger: s.Log}
+}
+
+// AdminShard is the shard that the command works on.
+func (s *Session) AdminShard() admin.Shard { return s.Cluster().Shard(s.Shard) }
+
+// Fence is the shard in etcd.
+func (s *Session) Fence() *etcdfence.Shard { return s.AdminShard().Fence() }
+
+// Segments is the shard in object storage.
+func (s *Session) Segments() *s3segments.Shard { return s.AdminShard().Segments() }
+
+// State reads the shard from etcd, and fails if it does not exist.
+func (s *Session) State(ctx context.Context) (etcdfence.State, error) {
+	return s.AdminShard().State(ctx)
+}
+
+// On is the session for another shard.
+func (s *Session) On(shard int) *Session {
+	t := *s.Target
+	t.Shard = shard
+	return &Session{Target: &t, Etcd: s.Etcd, Store: s.Store, Keys: s.Keys}
+}
+
+// Repo is the cluster's snapshots. Publishing is fenced like deleting, since the next control plane removes the files
+// of a deposed one's child.
+func (s *Session) Repo() *snapshot.Repo { return s.RepoIf(s.Conn.BeforeDelete) }
+
+// RepoIf is repo with another guard of what is published.
+func (s *Session) RepoIf(may func(context.Context) error) *snapshot.Repo {
+	return snapshot.Open(s.Store, s.Conn.Cluster, s.RepoOptions(may))
+}
+
+func (s *Session) RepoOptions(may func(context.Context) error) snapshot.Options {
+	return snapshot.Options{Version: node.Version(), MayPublish: may, Logger: s.Log, Keys: s.Keys, Encrypt: s.Encryption.Snapshots}
+}
+
+// WhileRunning ends with ctx, and when the dev that is worked on has stopped: its
+// etcd will not come back at the same address.
+func (s *Session) WhileRunning(ctx context.Context) (context.Context, context.CancelFunc) {
+	if s.DevPID == 0 {
+		return context.WithCancel(ctx)
+	}
+	return dev.WhileRunning(ctx, s.Dir, s.DevPID)
+}
+
+func (s *Session) Close() error {
+	if s.Etcd == nil {
+		return nil
+	}
+	return connect.CloseEtcd(s.Etcd)
+}
+
+// Run is the RunE of a command that works on an open target.
+func Run(t *Target, run func(*cobra.Command, *Session, []string) error) func(*cobra.Command, []string) error {
+	return func(cmd *cobra.Command, args []string) (err error) {
+		if t.API != nil { // the control plane audits the requests
+			defer t.API.Close()
+			return controlapi.Explain(run(cmd, &Session{Target: t}, args))
+		}
+		s, err := t.open(cmd.Context())
+		if err != nil {
+			return err
+		}
+		defer func() { err = errors.Join(err, s.Close()) }()
+		return t.Audit.RunDirect(cmd, &t.Conn, func() error { return run(cmd, s, args) })
+	}
+}

@@ -1,0 +1,83 @@
+package usage
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"strings"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+)
+
+// Error is a mistake in how the program was called.
+type Error struct {
+	Err error
+	Cmd *cobra.Command // whose help to point to; nil: no hint
+}
+
+func (e *Error) Error() string { return e.Err.Error() }
+func (e *Error) Unwrap() error { return e.Err }
+
+// Errorf makes a usage error of a command.
+func Errorf(cmd *cobra.Command, format string, args ...any) error {
+	return &Error{Err: fmt.Errorf(format, args...), Cmd: cmd}
+}
+
+// Report prints an error for a person.
+func Report(w io.Writer, err error) {
+	fmt.Fprintf(w, "redoubt: %v\n", err)
+	var usage *Error
+	if errors.As(err, &usage) && usage.Cmd != nil {
+		fmt.Fprintf(w, "Run `%s --help` for usage.\n", usage.Cmd.CommandPath())
+	}
+}
+
+// Group is a command that only holds others.
+func Group(use, short, long string) *cobra.Command {
+	return &cobra.Command{
+		Use: use, Short: short, Long: long,
+		Args: func(cmd *cobra.Command, args []string) error {
+			if len(args) == 0 {
+				return nil
+			}
+			hint := ""
+			cmd.SuggestionsMinimumDistance = 2
+			if similar := cmd.SuggestionsFor(args[0]); len(similar) > 0 {
+				hint = fmt.Sprintf(", did you mean %s?", strings.Join(similar, " or "))
+			}
+			return Errorf(cmd, "%s has no command %q%s", cmd.CommandPath(), args[0], hint)
+		},
+		RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
+	}
+}
+
+// NoArgs and OneArg judge a command's positional arguments.
+func NoArgs(cmd *cobra.Command, args []string) error {
+	if len(args) > 0 {
+		return Errorf(cmd, "%s takes no arguments, got %q", cmd.CommandPath(), args[0])
+	}
+	return nil
+}
+
+func OneArg(name string) cobra.PositionalArgs {
+	return func(cmd *cobra.Command, args []string) error {
+		switch len(args) {
+		case 0:
+			return Errorf(cmd, "%s needs a %s", cmd.CommandPath(), name)
+		case 1:
+			return nil
+		}
+		return Errorf(cmd, "%s takes one %s, got %d", cmd.CommandPath(), name, len(args))
+	}
+}
+
+// SeparateFlags shows a command's own flags, which it must have by now, and those of
+// a set apart from each other, the latter below a heading.
+func SeparateFlags(cmd *cobra.Command, set *pflag.FlagSet, heading string) {
+	cmd.InitDefaultHelpFlag()
+	set.SortFlags = false
+	const all = "{{.LocalFlags.FlagUsages | trimTrailingWhitespaces}}"
+	cmd.SetUsageTemplate(strings.Replace(cmd.UsageTemplate(), all,
+		strings.TrimRight(cmd.Flags().FlagUsages(), "\n")+"\n\n"+heading+"\n"+strings.TrimRight(set.FlagUsages(), "\n"), 1))
+}
