@@ -33,34 +33,13 @@ func (h host) Status() admin.Status {
 	c := h.settings
 	s := admin.Status{
 		Bind: c.bind, Port: c.port, TLSPort: c.tlsPort, MaxClients: c.MaxClients.Load(), SystemMemory: c.Memory,
-		Load: h.load.status(time.Now()), Snapshots: h.snapshotStatus(),
+		Load: h.load.status(time.Now()), Snapshots: h.snapshotter.Status(),
 	}
 	if p := h.leading.Load(); p != nil {
 		s.HeadBytes, s.QueuedBytes = p.term.HeadBytes(), p.appender.QueuedBytes()
 	}
 	if o := h.owner.Load(); o != nil {
 		s.Owner = o.ID
-	}
-	return s
-}
-
-func (n *Node) snapshotStatus() admin.Snapshots {
-	s := admin.Snapshots{Took: -1, Failed: n.snapshotter.trouble.Load() != nil, Made: uint64(n.snapshotter.made.Load())}
-	if since := n.snapshotter.since.Load(); since != 0 {
-		s.Running = time.Unix(0, since)
-	}
-	seen := n.snapshot.Load()
-	if seen == nil {
-		return s
-	}
-	s.Failed = s.Failed || seen.damaged
-	if m := seen.manifest; m != nil {
-		s.Time, s.Took = m.AsOf().Unix(), int64(m.VerifiedAt.Sub(m.CreatedAt).Seconds())
-		for _, part := range m.Shards {
-			if part.Shard == n.cfg.Shard {
-				s.Seq = part.Position.Seq
-			}
-		}
 	}
 	return s
 }

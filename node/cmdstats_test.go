@@ -1,6 +1,7 @@
 package node
 
 import (
+	"errors"
 	"fmt"
 	"strings"
 	"testing"
@@ -182,7 +183,7 @@ func TestInfoOfSnapshotsAndWaits(t *testing.T) {
 	made := &snapshot.Manifest{CreatedAt: at, VerifiedAt: at.Add(3 * time.Second), Shards: []snapshot.Shard{{Position: snapshot.Position{Seq: n.leading.Load().appender.Executed()}}}}
 	c.Ask("SET a 2")
 	c.Ask("SET a 3")
-	n.snapshot.Store(newest([]snapshot.Summary{{}, {Manifest: made}}))
+	n.snapshotter.Observe([]snapshot.Summary{{Err: errors.New("damaged")}, {Manifest: made}})
 	if p := told("persistence"); p["rdb_last_save_time"] != "1700000000" || p["rdb_last_bgsave_status"] != "err" || p["rdb_last_bgsave_time_sec"] != "3" {
 		t.Errorf("with a snapshot, and a damaged one: %v", p)
 	} else if p["rdb_changes_since_last_save"] != "2" {

@@ -27,7 +27,7 @@ type activity struct {
 // idleFor is for how long the node has seen no write, seal, snapshot or outage of object storage.
 // It samples these, so it errs toward a shorter time.
 func (n *Node) idleFor() time.Duration {
-	logged, sealed := n.metrics.logged.Load(), n.sealedUpTo()
+	logged, sealed := n.logged.Load(), n.sealedUpTo()
 	busy := n.segments.Unavailable() || slices.ContainsFunc(n.replicas(), func(i etcdfence.NodeInfo) bool { return !i.Snapshotting.IsZero() })
 	a := &n.activity
 	a.mu.Lock()

@@ -43,11 +43,11 @@ func (h host) Details(field infoField, v *engine.View) {
 	}
 	infoLevel(field, n)
 	infoEncryption(field, n)
-	field("snapshot_age_seconds", int64(n.snapshotAge().Seconds()))
-	field("replay_estimate_ms", n.snapshotter.replayTime().Milliseconds())
-	field("snapshots_by", n.snapshotsBy())
-	if trouble := n.snapshotter.trouble.Load(); trouble != nil {
-		field("snapshot_error", *trouble)
+	field("snapshot_age_seconds", int64(n.snapshotter.Age().Seconds()))
+	field("replay_estimate_ms", n.snapshotter.ReplayTime().Milliseconds())
+	field("snapshots_by", n.snapshotter.TakenBy())
+	if why := n.snapshotter.LastError(); why != "" {
+		field("snapshot_error", why)
 	}
 	if o, away := n.store.Outage(); away {
 		field("object_storage", "away")

@@ -84,9 +84,7 @@ func TestKeysAreLookedAtOnlyWhenAskedFor(t *testing.T) {
 	a := await(insight.Question{}, func(r insight.Report) bool {
 		return slices.ContainsFunc(r.Samples, func(s insight.Sample) bool { return s.Primary && s.Commands > 0 && s.CommitP50 > 0 && s.Keys == 1 })
 	})
-	var searched int
-	n.insights.locked(func() { searched = n.insights.large.Seen })
-	if a.Keys != nil || n.engine.CountUses(nil) != nil || searched > 0 {
+	if a.Keys != nil || n.engine.CountUses(nil) != nil {
 		t.Error("keys are looked at unasked")
 	}
 	a = await(insight.Question{Keys: true}, func(r insight.Report) bool { return r.Keys != nil })

@@ -46,7 +46,7 @@ func (n *Node) lead(ctx context.Context, term *etcdfence.Term) error {
 	}
 	n.engine.AwaitLastMessages(lastMessagesBeforeTerm)
 	lctx, cancel := context.WithCancelCause(ctx)
-	n.insights.led(term.Epoch())
+	n.insights.TermBegan(term.Epoch())
 	p := n.promote(term, cancel, first, slots)
 	n.log.Info("primary", "epoch", term.Epoch(), "seq", n.engine.Position().Seq)
 	n.considerHandover()

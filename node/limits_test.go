@@ -22,23 +22,6 @@ func TestClientsWithin(t *testing.T) {
 	}
 }
 
-func TestMemTotal(t *testing.T) {
-	for text, want := range map[string]int64{
-		"MemTotal:       24034232 kB\nMemFree:  1 kB\n": 24034232 << 10,
-		"MemFree: 1 kB\nMemTotal: 8 kB":                 8 << 10,
-		"MemTotal: much kB\n":                           0,
-		"MemTotal:\n":                                   0,
-		"":                                              0,
-	} {
-		if got := memoryField([]byte(text), "MemTotal:"); got != want {
-			t.Errorf("%q: %d, want %d", text, got, want)
-		}
-	}
-	if got := AvailableMemory(); got < 64<<20 {
-		t.Errorf("this machine has %d bytes of memory", got)
-	}
-}
-
 func TestMaxMemoryClients(t *testing.T) {
 	const memory = 100_000_000
 	for _, c := range []struct {

@@ -35,12 +35,12 @@ func (n *Node) moveSlots(ctx context.Context, p *leadership) {
 	if !n.cfg.clusterMode() {
 		return
 	}
-	track, stop := n.measureSlots(ctx)
+	track, stop := n.metrics.Slots.Measure(ctx, n.cfg.Shard, n.engine.Router.Usage)
 	defer stop()
 	err := migrate.Run(ctx, migrate.Config{
 		Shard: n.cfg.Shard, Engine: n.engine, Cluster: n.shard.Cluster, Term: p.term, Source: n.moveSource, Logger: n.log,
 		Requests: track,
-		Mismatch: func() { n.metrics.slots.mismatches.Add(1) },
+		Mismatch: n.metrics.Slots.CountMismatch,
 		Crowded: func() bool {
 			h := p.headUse()
 			return h.committed+h.queued > h.limit/2

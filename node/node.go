@@ -16,9 +16,12 @@ import (
 	"github.com/redoubtdb/redoubt/node/internal/channel"
 	"github.com/redoubtdb/redoubt/node/internal/cluster"
 	"github.com/redoubtdb/redoubt/node/internal/engine"
+	"github.com/redoubtdb/redoubt/node/internal/insights"
+	"github.com/redoubtdb/redoubt/node/internal/metrics"
 	"github.com/redoubtdb/redoubt/node/internal/relay"
 	"github.com/redoubtdb/redoubt/node/internal/sentinel"
 	"github.com/redoubtdb/redoubt/node/internal/server"
+	"github.com/redoubtdb/redoubt/node/internal/snapshotter"
 	"github.com/redoubtdb/redoubt/node/keyspace"
 	"github.com/redoubtdb/redoubt/s3segments"
 	"github.com/redoubtdb/redoubt/wal"
@@ -30,24 +33,25 @@ var errReload = errors.New("node: the data must be loaded again")
 // Node is one process's part in a shard. New listens, Run serves until its
 // context ends, Close waits for the rest.
 type Node struct {
-	cfg        Config
-	log        *slog.Logger
-	shard      *etcdfence.Shard
-	store      *s3segments.Store
-	segments   *s3segments.Shard
-	engine     *engine.Engine
-	settings   *settings
-	encryption *encryption
-	server     *server.Server
-	admin      *admin.Admin
-	sentinel   *sentinel.Server // nil: it is not served
-	sentinelAt string           // where others are told that it is
-	metrics    *metrics
-	announce   addresses
-	listening  server.Listeners
+	cfg         Config
+	log         *slog.Logger
+	shard       *etcdfence.Shard
+	store       *s3segments.Store
+	segments    *s3segments.Shard
+	engine      *engine.Engine
+	settings    *settings
+	encryption  *encryption
+	server      *server.Server
+	admin       *admin.Admin
+	sentinel    *sentinel.Server // nil: it is not served
+	sentinelAt  string           // where others are told that it is
+	metrics     *metrics.Metrics
+	insights    *insights.Collector
+	snapshotter *snapshotter.Snapshotter
+	announce    addresses
+	listening   server.Listeners
 
 	load           loadProgress
-	insights       insights
 	leading        atomic.Pointer[leadership] // the present term as primary; nil: there is none
 	elected        atomic.Bool                // a term is won and not over, begun or not
 	termsWon       atomic.Uint64
@@ -70,9 +74,7 @@ type Node struct {
 	tail           atomic.Uint64                         // newest seq heard of
 	opened         atomic.Int64                          // newest epoch of which the log was followed
 	behindSince    atomic.Int64                          // Unix ms of the newest entry applied while behind
-	snapshot       atomic.Pointer[seenSnapshot]
-	newSnapshot    chan struct{} // there is one to look at
-	snapshotter    *snapshotter
+	logged         atomic.Uint64                         // payload bytes appended or applied
 	activity       activity
 	leaderless     atomic.Int64                    // since when no primary is known, Unix seconds; 0: there is one, or never was
 	standBackUntil atomic.Int64                    // Unix ns
@@ -102,7 +104,7 @@ func New(cfg Config) (*Node, error) {
 	n := &Node{
 		cfg: cfg, store: cfg.Store, segments: s3segments.NewShard(cfg.Store, cfg.Shard),
 		log:       cfg.Logger.With("node", cfg.NodeID, "shard", cfg.Shard),
-		listening: ln, announce: cfg.announced(ln.Addr(), ln.TLSAddr()), changed: make(chan struct{}, 1), disowned: make(chan error, 1), newSnapshot: make(chan struct{}, 1),
+		listening: ln, announce: cfg.announced(ln.Addr(), ln.TLSAddr()), changed: make(chan struct{}, 1), disowned: make(chan error, 1),
 		readers: newReaders(time.Now()), encryption: encryption,
 	}
 	n.topology.refused = make(chan error, 1)
@@ -119,8 +121,8 @@ func New(cfg Config) (*Node, error) {
 	})
 	n.startFeeds()
 	n.startFanout()
-	n.snapshotter = newSnapshotter(n)
-	n.metrics = newMetrics(n, cfg.Metrics)
+	n.snapshotter = n.newSnapshotter()
+	n.metrics = n.newMetrics()
 	n.settings = newSettings(&cfg, ln, n.engine, n.log)
 	n.settings.primary = n.primaryAddress
 	n.settings.endpointChanged = n.reregister
@@ -130,6 +132,7 @@ func New(cfg Config) (*Node, error) {
 	n.shard = etcdfence.Open(cfg.Etcd, cfg.Cluster, cfg.Shard, etcdfence.Options{
 		HeadLimit: cfg.HeadLimit, LeaseTTL: cfg.LeaseTTL, Spill: n.segments, Logger: n.log, Metrics: n.metrics,
 	})
+	n.insights = n.newInsights()
 	if err := n.configure(); err != nil {
 		return nil, errors.Join(fmt.Errorf("node: %w", err), ln.Close())
 	}
@@ -197,12 +200,12 @@ func (n *Node) runDuties(ctx context.Context) error {
 	g.Go(func() error { return n.watchOwner(gctx) })
 	g.Go(func() error { return n.watchLevel(gctx) })
 	g.Go(func() error { return n.watchKeys(gctx) })
-	g.Go(func() error { return n.watchSnapshots(gctx) })
+	g.Go(func() error { return n.snapshotter.Watch(gctx) })
 	g.Go(func() error { return n.examineEtcd(gctx) })
 	g.Go(func() error { return n.measureEtcd(gctx) })
-	g.Go(func() error { return n.snapshotter.run(gctx) })
+	g.Go(func() error { return n.snapshotter.Run(gctx) })
 	g.Go(func() error { return n.admin.Run(gctx) })
-	g.Go(func() error { return n.keepInsights(gctx) })
+	g.Go(func() error { return n.insights.Run(gctx) })
 	g.Go(func() error { return n.releaseMemory(gctx) })
 	g.Go(func() error { return n.engine.RunIndexes(gctx) })
 	if n.cfg.ManagedParameters {
@@ -279,10 +282,17 @@ func (n *Node) reregister() {
 	}
 }
 
+// appended records a commit of this primary.
+func (n *Node) appended(s wal.AppendStats) {
+	n.metrics.Committed(s)
+	n.logged.Add(uint64(s.Bytes))
+	n.insights.Committed(s.Latency)
+}
+
 // appliedAt notes how far behind the newest applied entry is.
 func (n *Node) appliedAt(e *wal.Entry) {
 	n.behindSince.Store(e.Time)
-	n.metrics.logged.Add(uint64(len(e.Payload)))
+	n.logged.Add(uint64(len(e.Payload)))
 	if n.tail.Load() < e.Seq {
 		n.tail.Store(e.Seq)
 	}

@@ -124,9 +124,9 @@ func (n *Node) describe() etcdfence.NodeInfo {
 	if at := n.dropped.Load(); at != nil {
 		dropped = at.Seq
 	}
-	making, trouble := n.snapshotter.state()
 	return etcdfence.NodeInfo{
-		Snapshotting: making, SnapshotError: trouble, SlowReplayFrom: n.snapshotter.slowReplayFrom(), UnreadUsers: n.unreadUsers.Load(), Encryption: n.describeEncryption(), Placement: n.describePlacement(),
+		Snapshotting: n.snapshotter.RunningSince(), SnapshotError: n.snapshotter.LastError(), SlowReplayFrom: n.snapshotter.SlowReplayFrom(),
+		UnreadUsers: n.unreadUsers.Load(), Encryption: n.describeEncryption(), Placement: n.describePlacement(),
 		LogRetention: n.settings.retention(), LogRetentionSize: n.cfg.Snapshots.Retention.MaxBytes, ObjectStorage: n.objectStorageState(), Cluster: n.describeCluster(),
 		ID: n.cfg.NodeID, Address: n.announce.any, TLSAddress: n.announce.tls, Sentinel: n.sentinelAt, AZ: n.cfg.AZ, Shard: n.cfg.Shard,
 		Role: n.Role().String(), Applied: n.committedSeq(), Dropped: dropped, Version: Version(), Reads: level.Newest, Key: n.identity.Key(), Relayed: true, Observed: true, Started: n.engine.Started(), Updated: time.Now().UTC(),

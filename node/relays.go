@@ -24,7 +24,7 @@ func (n *Node) takesClients(files *tlsfiles.Keeper) server.Nodes {
 	isNode := func(key string) bool { return has(n.replicas(), key) || has(n.clusterPeers(), key) }
 	accepting := n.identity.Accepting(func(key string) bool {
 		relays := n.bringers.Load()
-		return isNode(key) || relays != nil && has(*relays, key) || n.insights.observes(key)
+		return isNode(key) || relays != nil && has(*relays, key) || n.insights.IsObserver(key)
 	})
 	if files != nil {
 		files.Divert(func(h *tls.ClientHelloInfo) *tls.Config {
@@ -36,7 +36,7 @@ func (n *Node) takesClients(files *tlsfiles.Keeper) server.Nodes {
 	}
 	return server.Nodes{
 		Accepting: accepting, Key: n.identity.Key(), IsNode: isNode, Leads: n.leads, Elected: n.elected.Load, Begin: n.awaitTerm,
-		Report: n.report, Observes: n.insights.observes, RefusesCluster: n.refusesClusterClient, Fanout: n.fanoutFor,
+		Report: n.insights.Report, Observes: n.insights.IsObserver, RefusesCluster: n.refusesClusterClient, Fanout: n.fanoutFor,
 	}
 }
 

@@ -3,6 +3,8 @@ package node
 import (
 	"context"
 	"time"
+
+	"github.com/redoubtdb/redoubt/node/internal/memlimit"
 )
 
 // releaseEvery is how often a node looks for memory to give back.
@@ -20,6 +22,6 @@ func (n *Node) releaseMemory(ctx context.Context) error {
 		}
 		for n.engine.Release() && ctx.Err() == nil {
 		}
-		adjustHeapLimit()
+		memlimit.AdjustHeap()
 	}
 }

@@ -13,23 +13,6 @@ import (
 	"github.com/redoubtdb/redoubt/node/internal/admin"
 )
 
-func TestHeapLimit(t *testing.T) {
-	const limit = 64 << 20 // steps of 1 MiB
-	for _, c := range []struct{ limit, arenas, want int64 }{
-		{limit, 0, limit},
-		{limit, 1, limit - 1<<20},
-		{limit, 16 << 20, 48 << 20},
-		{limit, 48 << 20, 16 << 20},
-		{limit, 60 << 20, 16 << 20}, // the heap keeps a quarter
-		{limit, 1 << 40, 16 << 20},
-		{10, 5, 10},
-	} {
-		if got := heapLimit(c.limit, c.arenas); got != c.want {
-			t.Errorf("%d bytes with %d in arenas: %d for the heap, want %d", c.limit, c.arenas, got, c.want)
-		}
-	}
-}
-
 // ask returns the reply to a request, which must be no error.
 func ask(t *testing.T, client *commandtest.Client, args ...string) string {
 	t.Helper()

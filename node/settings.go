@@ -16,6 +16,7 @@ import (
 	"github.com/redoubtdb/redoubt/node/internal/cluster"
 	"github.com/redoubtdb/redoubt/node/internal/engine"
 	"github.com/redoubtdb/redoubt/node/internal/server"
+	"github.com/redoubtdb/redoubt/node/internal/snapshotter"
 )
 
 // settings holds the values that CONFIG GET shows and CONFIG SET changes, except those that the engine keeps.
@@ -87,6 +88,12 @@ func newSettings(c *Config, ln server.Listeners, e *engine.Engine, log *slog.Log
 
 func (s *settings) retention() string {
 	return autosnap.FormatRetention(time.Duration(s.logRetention.Load()))
+}
+
+func (s *settings) snapshots() snapshotter.Settings {
+	return snapshotter.Settings{
+		LogPercentage: s.snapshotPercentage.Load(), MinLog: s.snapshotMinLog.Load(), Retention: time.Duration(s.logRetention.Load()),
+	}
 }
 
 // Errors of set.

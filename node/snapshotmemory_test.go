@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/redoubtdb/redoubt/internal/storage/autosnap"
+	"github.com/redoubtdb/redoubt/node/internal/snapshotter"
 )
 
 // The data is small now, but a replay outgrows the free memory, as when much was written and then deleted. The
@@ -29,28 +30,16 @@ exec dd if=/dev/zero of=/dev/null bs=300M count=200`)
 	}
 	defer place.Close()
 	try := func(n *Node) (dumped int, err error) {
-		s := newSnapshotter(n)
-		s.free = func() int64 { return autosnap.Reserve + 1<<20 }
-		err = s.make(t.Context(), place)
+		s := n.newSnapshotter()
+		s.FreeMemory = func() int64 { return autosnap.Reserve + 1<<20 }
+		err = s.Create(t.Context(), place)
 		data, _ := os.ReadFile(filepath.Join(dir, "data"))
 		return len(data), err
 	}
-	if dumped, err := try(primary); !errors.Is(err, errChildMemory) || !strings.Contains(err.Error(), memoryAdvice) || dumped > 0 {
+	if dumped, err := try(primary); !errors.Is(err, snapshotter.ErrChildMemory) || !strings.Contains(err.Error(), "run `redoubt snapshot create` on another machine") || dumped > 0 {
 		t.Errorf("primary: %v, and %d bytes of its data", err, dumped)
 	}
 	if dumped, err := try(replica); err != nil || dumped == 0 {
 		t.Errorf("replica: %v, and %d bytes of its data", err, dumped)
-	}
-}
-
-func TestExceedsFree(t *testing.T) {
-	const free = memoryMargin + 100
-	for _, c := range []struct {
-		child, growth int64
-		want          bool
-	}{{100, 0, false}, {101, 0, true}, {60, 41, true}, {110, -10, false}, {0, 200, false}} {
-		if got := exceedsFree(c.child, c.growth, free); got != c.want {
-			t.Errorf("%+v: %v", c, got)
-		}
 	}
 }

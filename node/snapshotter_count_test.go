@@ -2,12 +2,12 @@ package node
 
 import (
 	"context"
-	"io"
 	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/redoubtdb/redoubt/etcdfence"
+	"github.com/redoubtdb/redoubt/node/internal/snapshotter"
 	"github.com/redoubtdb/redoubt/snapshot"
 )
 
@@ -22,10 +22,15 @@ func TestSnapshotBySegmentCount(t *testing.T) {
 		}
 		var earliest atomic.Int64
 		earliest.Store(limit)
-		n.snapshotter.free = func() int64 { return 1 << 30 }
-		n.snapshotter.child = func(ctx context.Context, _ Config, _ *settings, _ *etcdfence.Snapshotter, _ int64, _ func(io.Writer) (snapshot.Shard, error)) error {
-			earliest.Store(min(earliest.Load(), int64(n.snapshotter.seen.Segments)))
-			_, err := n.snapshotter.repo.Create(ctx, snapshot.CreateOptions{
+		repo := snapshot.Open(n.store, cfg.Cluster, snapshot.Options{Logger: n.log})
+		n.snapshotter.FreeMemory = func() int64 { return 1 << 30 }
+		n.snapshotter.RunChild = func(ctx context.Context, _ *etcdfence.Snapshotter, _ int64, _ snapshotter.Dump) error {
+			d, err := repo.Distance(ctx, 0)
+			if err != nil {
+				return err
+			}
+			earliest.Store(min(earliest.Load(), int64(d.Segments)))
+			_, err = repo.Create(ctx, snapshot.CreateOptions{
 				Name: snapshot.AutomaticName(0, time.Now()), TempDir: t.TempDir(), Shards: []snapshot.Source{{Slots: "0-16383", Head: n.shard}},
 			})
 			return err
@@ -39,19 +44,19 @@ func TestSnapshotBySegmentCount(t *testing.T) {
 				c.Get("INCR k")
 				time.Sleep(n.cfg.SegmentAge + time.Second)
 			}
-			d, err := n.snapshotter.repo.Distance(t.Context(), 0)
+			d, err := repo.Distance(t.Context(), 0)
 			if err != nil {
 				t.Fatal(err)
 			}
 			return d.Segments
 		}
-		late := int(lookAgain/n.cfg.SegmentAge) + 1
+		late := int(snapshotter.RecheckAfter/n.cfg.SegmentAge) + 1
 		for range 3 * limit {
 			if got := write(1); got > limit+late {
 				t.Fatalf("%d segments after the newest snapshot", got)
 			}
 		}
-		made := n.snapshotter.made.Load()
+		made := n.snapshotter.Completed()
 		if made < 2 || earliest.Load() < limit {
 			t.Errorf("%d snapshots, one of them after %d segments", made, earliest.Load())
 		}

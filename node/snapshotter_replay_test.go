@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"slices"
 	"strings"
 	"testing"
@@ -12,6 +11,7 @@ import (
 
 	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
+	"github.com/redoubtdb/redoubt/node/internal/snapshotter"
 	"github.com/redoubtdb/redoubt/snapshot"
 )
 
@@ -51,7 +51,7 @@ func TestSnapshotByReplayTime(t *testing.T) {
 	}
 	c.Expect([2]string{"ZADD z" + members.String(), ":2000"})
 	// With the race detector, all 20 would take a node too long to load.
-	for i := 0; i < 20 && first.snapshotter.replayTime() < 100*limit; i++ {
+	for i := 0; i < 20 && first.snapshotter.ReplayTime() < 100*limit; i++ {
 		c.Expect([2]string{"ZUNIONSTORE u 50" + strings.Repeat(" z", 50), ":2000"})
 	}
 	registers(first, 1)
@@ -68,9 +68,10 @@ func TestSnapshotByReplayTime(t *testing.T) {
 		t.Fatal(err)
 	}
 	dir := t.TempDir()
-	n.snapshotter.free = func() int64 { return 1 << 30 }
-	n.snapshotter.child = func(ctx context.Context, _ Config, _ *settings, _ *etcdfence.Snapshotter, _ int64, _ func(io.Writer) (snapshot.Shard, error)) error {
-		_, err := n.snapshotter.repo.Create(ctx, snapshot.CreateOptions{
+	repo := snapshot.Open(n.store, cfg.Cluster, snapshot.Options{Logger: n.log})
+	n.snapshotter.FreeMemory = func() int64 { return 1 << 30 }
+	n.snapshotter.RunChild = func(ctx context.Context, _ *etcdfence.Snapshotter, _ int64, _ snapshotter.Dump) error {
+		_, err := repo.Create(ctx, snapshot.CreateOptions{
 			Name: snapshot.AutomaticName(0, time.Now()), TempDir: dir, Shards: []snapshot.Source{{Slots: "0-16383", Head: n.shard}},
 		})
 		return err
@@ -84,7 +85,7 @@ func TestSnapshotByReplayTime(t *testing.T) {
 		t.Errorf("after the snapshot:\n%s", info)
 	}
 	stop()
-	if why, err := n.snapshotter.look(t.Context()); why != "" || err != nil {
+	if why, err := n.snapshotter.Check(t.Context()); why != "" || err != nil {
 		t.Errorf("another snapshot is due: %q, %v", why, err)
 	}
 }

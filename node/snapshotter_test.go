@@ -92,7 +92,7 @@ func TestOneSnapshotAtATime(t *testing.T) {
 	if want := "snapshot automatic --shard 0 --keep-snapshots 3 --min-log 100000 --more"; !strings.Contains(ran, want) || !strings.HasPrefix(ran, "/redoubt/"+first.cfg.Cluster+"/shards/0000/snapshotter@") {
 		t.Errorf("%q, want %q", ran, want)
 	}
-	if first.snapshotter.made.Load() != 0 {
+	if first.snapshotter.Completed() != 0 {
 		t.Error("the primary makes snapshots though it has replicas")
 	}
 	info := infoOf(t, more[1]) + infoOf(t, more[2])
@@ -126,7 +126,7 @@ func TestWhoMakesSnapshots(t *testing.T) {
 	if _, err := os.Stat(filepath.Join(dir, "ran")); err == nil {
 		t.Error("a node under a control plane makes snapshots")
 	}
-	if got := managed.snapshotsBy(); got != "control plane" {
+	if got := managed.snapshotter.TakenBy(); got != "control plane" {
 		t.Errorf("by %q", got)
 	}
 	testenv.Eventually(t, 10*time.Second, "the failure is told", func(context.Context) error {
@@ -141,8 +141,8 @@ func TestWhoMakesSnapshots(t *testing.T) {
 	})
 	db := redis.NewClient(&redis.Options{Addr: failing.Addr(), DisableIdentity: true})
 	defer db.Close()
-	if err := db.ConfigSet(t.Context(), "auto-aof-rewrite-percentage", "0").Err(); err != nil || failing.snapshotsBy() != "nobody" {
-		t.Errorf("%v, by %q", err, failing.snapshotsBy())
+	if err := db.ConfigSet(t.Context(), "auto-aof-rewrite-percentage", "0").Err(); err != nil || failing.snapshotter.TakenBy() != "nobody" {
+		t.Errorf("%v, by %q", err, failing.snapshotter.TakenBy())
 	}
 }
 
@@ -154,12 +154,12 @@ func TestSnapshotWithoutMemory(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	n.snapshotter.free = func() int64 { return 1 << 20 }
+	n.snapshotter.FreeMemory = func() int64 { return 1 << 20 }
 	runUntilStop(t, n)
 	waitRole(t, n, RolePrimary)
 	writeNoise(t, n)
 	testenv.Eventually(t, 20*time.Second, "it is said", func(context.Context) error {
-		if _, trouble := n.snapshotter.state(); !strings.Contains(trouble, "redoubt snapshot create") {
+		if trouble := n.snapshotter.LastError(); !strings.Contains(trouble, "redoubt snapshot create") {
 			return fmt.Errorf("%q", trouble)
 		}
 		return nil
@@ -179,7 +179,7 @@ func TestSnapshotOfOwnData(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	n.snapshotter.free = func() int64 { return autosnap.Reserve }
+	n.snapshotter.FreeMemory = func() int64 { return autosnap.Reserve }
 	runUntilStop(t, n)
 	waitRole(t, n, RoleReplica)
 	writeNoise(t, primary)

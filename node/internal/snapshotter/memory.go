@@ -1,4 +1,4 @@
-package node
+package snapshotter
 
 import (
 	"context"
@@ -8,10 +8,11 @@ import (
 	"time"
 
 	"github.com/redoubtdb/redoubt/node/internal/admin"
+	"github.com/redoubtdb/redoubt/node/internal/memlimit"
 )
 
-// errChildMemory: the snapshot child was killed before it could exhaust the memory.
-var errChildMemory = errors.New("the snapshot needs more memory than is free")
+// ErrChildMemory means that the snapshot child was killed before it could exhaust the memory.
+var ErrChildMemory = errors.New("the snapshot needs more memory than is free")
 
 const (
 	// memoryCheckEvery is how often a node measures its snapshot child.
@@ -21,33 +22,27 @@ const (
 )
 
 // limitChild kills a child once it, and what this process has grown by meanwhile, would take the memory that was
-// free. It returns errChildMemory then, or nil when ctx ends.
+// free. It returns ErrChildMemory then, or nil when ctx ends.
 //
 // No estimate can replace this: a replay passes through every size that the data has had since the last snapshot.
 // Nor can the OOM killer, which under Kubernetes kills the whole container.
 func limitChild(ctx context.Context, child *os.Process, free int64) error {
 	tick := time.NewTicker(memoryCheckEvery)
 	defer tick.Stop()
-	own := privateMemory(os.Getpid())
+	own := memlimit.Private(os.Getpid())
 	for {
 		select {
 		case <-tick.C:
 		case <-ctx.Done():
 			return nil
 		}
-		used := privateMemory(child.Pid)
-		if exceedsFree(used, privateMemory(os.Getpid())-own, free) && child.Kill() == nil {
-			return fmt.Errorf("%w: it was stopped at %s, and %s were free", errChildMemory, admin.Human(uint64(used)), admin.Human(uint64(free)))
+		used := memlimit.Private(child.Pid)
+		if exceedsFree(used, memlimit.Private(os.Getpid())-own, free) && child.Kill() == nil {
+			return fmt.Errorf("%w: it was stopped at %s, and %s were free", ErrChildMemory, admin.Human(uint64(used)), admin.Human(uint64(free)))
 		}
 	}
 }
 
 func exceedsFree(child, nodeGrowth, free int64) bool {
 	return child > 0 && child+nodeGrowth+memoryMargin > free
-}
-
-// privateMemory is the resident memory of a process that the kernel cannot reclaim; 0 if that is unknown.
-func privateMemory(pid int) int64 {
-	status, _ := os.ReadFile(fmt.Sprintf("/proc/%d/status", pid))
-	return memoryField(status, "RssAnon:")
 }

@@ -1,4 +1,4 @@
-package node
+package metrics
 
 import (
 	"time"
@@ -16,9 +16,9 @@ type storeMetrics struct {
 	sealedBytes prometheus.Counter
 }
 
-// NewStoreMetrics registers the metrics of an object store; its result goes into
+// NewStore registers the metrics of an object store; its result goes into
 // s3segments.Config.
-func NewStoreMetrics(r prometheus.Registerer) s3segments.Observer {
+func NewStore(r prometheus.Registerer) s3segments.Observer {
 	buckets := prometheus.ExponentialBuckets(1e-3, 2, 16) // 1 ms to 33 s
 	m := &storeMetrics{
 		requests:    prometheus.NewHistogramVec(prometheus.HistogramOpts{Namespace: namespace, Name: "s3_request_seconds", Help: "Latency of each attempt at a request to object storage.", Buckets: buckets}, []string{"op"}),

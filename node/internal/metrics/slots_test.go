@@ -1,4 +1,4 @@
-package node
+package metrics
 
 import (
 	"maps"
@@ -21,7 +21,7 @@ func TestSampleSlots(t *testing.T) {
 }
 
 func TestTrackMoves(t *testing.T) {
-	var m slotMetrics
+	var m Slots
 	now := time.Unix(0, 0)
 	own := etcdfence.Move{MoveRequest: etcdfence.MoveRequest{ID: "own", Source: 1}, Phase: etcdfence.MoveCopying, Attempts: 3}
 	other := etcdfence.Move{MoveRequest: etcdfence.MoveRequest{ID: "other", Source: 2, Target: 1}, Attempts: 5}
@@ -43,11 +43,11 @@ func TestTrackMoves(t *testing.T) {
 		step.change()
 		now = now.Add(time.Second)
 		m.trackMoves(1, []etcdfence.Move{other, own}, now)
-		if got := m.stalled(now); !maps.Equal(got, map[string]float64{"own": step.stalled}) || m.aborts != step.aborts {
+		if got := m.Stalled(now); !maps.Equal(got, map[string]float64{"own": step.stalled}) || m.aborts != step.aborts {
 			t.Errorf("%s: stalled %v, %d aborts", step.name, got, m.aborts)
 		}
 	}
-	if m.trackMoves(1, nil, now); len(m.stalled(now)) > 0 {
+	if m.trackMoves(1, nil, now); len(m.Stalled(now)) > 0 {
 		t.Error("a removed request is still tracked")
 	}
 }

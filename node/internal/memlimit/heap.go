@@ -1,4 +1,4 @@
-package node
+package memlimit
 
 import (
 	"runtime/debug"
@@ -29,8 +29,8 @@ func heapLimit(limit, arenas int64) int64 {
 	return max(limit-arenas, limit/heapShare)
 }
 
-// adjustHeapLimit keeps the process as a whole within GOMEMLIMIT, as far as it can.
-func adjustHeapLimit() {
+// AdjustHeap keeps the process as a whole within GOMEMLIMIT, as far as it can.
+func AdjustHeap() {
 	limit := softLimit()
 	if limit >= noSoftLimit {
 		return

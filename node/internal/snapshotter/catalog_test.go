@@ -1,4 +1,4 @@
-package node
+package snapshotter
 
 import (
 	"testing"
@@ -7,10 +7,9 @@ import (
 )
 
 func TestAnotherShardsSnapshotDoesNotCount(t *testing.T) {
-	n := &Node{cfg: Config{Shard: 1}}
-	n.cfg.ClusterEnabled = true
+	c := Config{Shard: 1, ClusterMode: true}
 	other, own := &snapshot.Manifest{Shards: []snapshot.Shard{{Shard: 2}}}, &snapshot.Manifest{Shards: []snapshot.Shard{{Shard: 1}}}
-	if seen := newest(n.ownSnapshots([]snapshot.Summary{{Manifest: other}, {Manifest: own}})); seen.manifest != own || seen.damaged {
+	if seen := newest(c.ownSnapshots([]snapshot.Summary{{Manifest: other}, {Manifest: own}})); seen.manifest != own || seen.damaged {
 		t.Errorf("%+v", seen)
 	}
 }

@@ -1,4 +1,4 @@
-package node
+package metrics
 
 import (
 	"time"
@@ -12,9 +12,9 @@ import (
 // of others. All are exported from the start, so that the first one shows as an increase.
 var countedErrors = []string{"BUSY", "LOADING", "LOGFULL", "NOAUTH", "NOPERM", "OOM", "READONLY", "WRONGPASS"}
 
-// registerUse exports what clients do with a node. The engine's figures are up to a second old.
-func registerUse(n *Node, r readings) {
-	view := n.engine.Published
+// registerUsage exports what clients do with a node. The engine's values are up to a second old.
+func registerUsage(env Env, r readings) {
+	view := env.View
 	r.gauge("keys", "Keys in all databases.", func() (keys float64) {
 		for _, db := range view().DBs {
 			keys += float64(db.Keys)
@@ -22,15 +22,15 @@ func registerUse(n *Node, r readings) {
 		return keys
 	})
 	r.gauge("dataset_bytes", "Memory used by keys and values.", func() float64 { return float64(view().Dataset) })
-	r.gauge("maxmemory_bytes", "The maxmemory setting; 0 means no limit.", func() float64 { return float64(n.engine.Limits.Memory.Load()) })
+	r.gauge("maxmemory_bytes", "The maxmemory setting; 0 means no limit.", func() float64 { return float64(env.MaxMemory()) })
 	r.flag("maxmemory_evicts", "1 unless maxmemory-policy is noeviction.", func() bool { return view().MaxMemoryPolicy != "noeviction" })
-	r.gauge("max_clients", "Maximum number of client connections.", func() float64 { return float64(n.settings.MaxClients.Load()) })
+	r.gauge("max_clients", "Maximum number of client connections.", func() float64 { return float64(env.MaxClients()) })
 	r.counter("keyspace_hits_total", "Reads that found their key.", func() uint64 { return view().Hits })
 	r.counter("keyspace_misses_total", "Reads that did not find their key.", func() uint64 { return view().Misses })
 	r.counter("expired_keys_total", "Keys deleted because they expired.", func() uint64 { return view().Expired })
 	r.counter("evicted_keys_total", "Keys deleted to stay below maxmemory.", func() uint64 { return view().Evicted })
-	r.counter("rollbacks_total", "Scripts, transactions and commands that were aborted and rolled back.", n.engine.Health.Aborted.Load)
-	r.MustRegister(slowScriptMetric{&n.engine.Health, prometheus.NewDesc(namespace+"_slow_script_seconds",
+	r.counter("rollbacks_total", "Scripts, transactions and commands that were aborted and rolled back.", env.Health.Aborted.Load)
+	r.MustRegister(slowScriptMetric{env.Health, prometheus.NewDesc(namespace+"_slow_script_seconds",
 		"How long the current script has run, once that exceeds busy-reply-threshold or 5 s; otherwise 0. The label is its SHA-1 or function name.", []string{"script"}, nil)})
 	r.MustRegister(commandMetrics{
 		view:    view,

@@ -1,4 +1,4 @@
-package node
+package snapshotter
 
 import (
 	"context"
@@ -13,33 +13,36 @@ import (
 
 	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/base/child"
+	"github.com/redoubtdb/redoubt/internal/storage/autosnap"
 	"github.com/redoubtdb/redoubt/snapshot"
 )
 
-// runSnapshotChild runs `redoubt snapshot automatic` for the node's shard. The child makes itself the
-// first that the kernel ends when memory is short. It ends with ctx, with the node's process, and when
-// the place is lost. Without dump it reads the data from object storage, else dump writes it. It is killed
-// with errChildMemory before it takes more memory than is free.
-func runSnapshotChild(ctx context.Context, cfg Config, s *settings, place *etcdfence.Snapshotter, free int64, dump func(io.Writer) (snapshot.Shard, error)) error {
+// Dump writes the data in the node's memory, and describes what it wrote.
+type Dump = func(io.Writer) (snapshot.Shard, error)
+
+// runChild runs `redoubt snapshot automatic` for the node's shard. The child makes itself the OOM killer's first
+// choice. It exits when ctx ends, when the node's process exits, and when the lock is lost. It reads the data from
+// dump, or from object storage if dump is nil. It is killed with ErrChildMemory before it takes more memory than is free.
+func (s *Snapshotter) runChild(ctx context.Context, lock *etcdfence.Snapshotter, free int64, dump Dump) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	go func() {
 		select {
-		case <-place.Lost():
+		case <-lock.Lost():
 			cancel()
 		case <-ctx.Done():
 		}
 	}()
-	c := cfg.Snapshots
-	args := append([]string{"snapshot", "automatic", "--shard", strconv.Itoa(cfg.Shard), "--keep-snapshots", strconv.Itoa(c.Keep), "--min-log", strconv.FormatInt(s.snapshotMinLog.Load(), 10)}, c.Args...)
-	args = append(args, "--log-retention", s.retention(), "--log-retention-size", strconv.FormatInt(c.Retention.MaxBytes, 10))
-	if len(cfg.EncryptionKeys) > 0 {
-		args = append(args, "--encryption-key="+strings.Join(cfg.EncryptionKeys, ","), "--encrypt-snapshots="+strconv.FormatBool(cfg.EncryptSnapshots))
+	c, settings := &s.cfg, s.env.Settings()
+	args := append([]string{"snapshot", "automatic", "--shard", strconv.Itoa(c.Shard), "--keep-snapshots", strconv.Itoa(c.Keep), "--min-log", strconv.FormatInt(settings.MinLog, 10)}, c.Args...)
+	args = append(args, "--log-retention", autosnap.FormatRetention(settings.Retention), "--log-retention-size", strconv.FormatInt(c.RetentionBytes, 10))
+	if len(c.EncryptionKeys) > 0 {
+		args = append(args, "--encryption-key="+strings.Join(c.EncryptionKeys, ","), "--encrypt-snapshots="+strconv.FormatBool(c.EncryptSnapshots))
 	}
 	if dump != nil {
 		args = append(args, "--from-stdin")
 	}
-	cmd := child.Command(ctx, c.Program, args, childEnviron(os.Environ(), c.Env), place.Fence())
+	cmd := child.Command(ctx, c.Program, args, childEnviron(os.Environ(), c.Environ), lock.Fence())
 	held, err := cmd.StdinPipe() // that it ends tells the child of this process's end
 	if err != nil {
 		return err

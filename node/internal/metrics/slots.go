@@ -1,4 +1,4 @@
-package node
+package metrics
 
 import (
 	"context"
@@ -14,9 +14,9 @@ import (
 // slotSampleEvery is how often a primary in cluster mode reads the counters of its slots.
 const slotSampleEvery = 10 * time.Second
 
-// slotMetrics is what a primary in cluster mode knows of its slots, and of the moves that it is the source of.
+// Slots is what a primary in cluster mode knows of its slots, and of the moves that it is the source of.
 // Reading it never waits for the engine.
-type slotMetrics struct {
+type Slots struct {
 	mu     sync.Mutex
 	sample slotSample
 	moves  map[string]trackedMove // by request; nil until the term has read them
@@ -39,7 +39,7 @@ type trackedMove struct {
 	advanced time.Time
 }
 
-func (m *slotMetrics) register(r readings) {
+func (m *Slots) register(r readings) {
 	gauge := func(name, help string, read func() float64) {
 		r.gauge(name, help, func() float64 {
 			m.mu.Lock()
@@ -71,7 +71,7 @@ func (m *slotMetrics) register(r readings) {
 		return sumUnfinished(func(move *trackedMove) int64 { return move.Progress.TotalBytes - move.Progress.Bytes })
 	})
 	r.gauge("move_stalled_seconds", "Longest time that a move from this primary's shard has made no progress, or has waited for the coordinator after its end.", func() (longest float64) {
-		for _, seconds := range m.stalled(time.Now()) {
+		for _, seconds := range m.Stalled(time.Now()) {
 			longest = max(longest, seconds)
 		}
 		return longest
@@ -84,8 +84,8 @@ func (m *slotMetrics) register(r readings) {
 	r.counter("move_mismatches_total", "Moves from this primary's shard that were aborted because the copy differed from its data.", m.mismatches.Load)
 }
 
-// stalled returns the seconds since each move last advanced, by request.
-func (m *slotMetrics) stalled(now time.Time) map[string]float64 {
+// Stalled returns the seconds since each move last advanced, by request.
+func (m *Slots) Stalled(now time.Time) map[string]float64 {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	seconds := make(map[string]float64, len(m.moves))
@@ -96,7 +96,7 @@ func (m *slotMetrics) stalled(now time.Time) map[string]float64 {
 }
 
 // trackMoves takes all requests of the cluster, and keeps those with the given source.
-func (m *slotMetrics) trackMoves(source int, requests []etcdfence.Move, now time.Time) {
+func (m *Slots) trackMoves(source int, requests []etcdfence.Move, now time.Time) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	moves := map[string]trackedMove{}
@@ -125,7 +125,7 @@ func abortedAttempts(m *etcdfence.Move) int {
 }
 
 // sampleDuring samples the slots until ctx ends.
-func (m *slotMetrics) sampleDuring(ctx context.Context, read func() []routing.SlotUsage) {
+func (m *Slots) sampleDuring(ctx context.Context, read func() []routing.SlotUsage) {
 	var before map[int]int64
 	for last := time.Now(); ; {
 		usage, now := read(), time.Now()
@@ -161,16 +161,16 @@ func sampleSlots(before map[int]int64, usage []routing.SlotUsage, elapsed time.D
 	return s
 }
 
-// measureSlots keeps the slot metrics up to date during a term. The caller passes the requests for moves to track,
+// Measure keeps the slot metrics up to date during a term. The caller passes the requests for moves to track,
 // and calls stop after the last call of track.
-func (n *Node) measureSlots(ctx context.Context) (track func([]etcdfence.Move), stop func()) {
-	m, done := &n.metrics.slots, make(chan struct{})
+func (m *Slots) Measure(ctx context.Context, shard int, usage func() []routing.SlotUsage) (track func([]etcdfence.Move), stop func()) {
+	done := make(chan struct{})
 	ctx, cancel := context.WithCancel(ctx)
 	go func() {
 		defer close(done)
-		m.sampleDuring(ctx, n.engine.Router.Usage)
+		m.sampleDuring(ctx, usage)
 	}()
-	track = func(requests []etcdfence.Move) { m.trackMoves(n.cfg.Shard, requests, time.Now()) }
+	track = func(requests []etcdfence.Move) { m.trackMoves(shard, requests, time.Now()) }
 	return track, func() {
 		cancel()
 		<-done
@@ -179,3 +179,6 @@ func (n *Node) measureSlots(ctx context.Context) (track func([]etcdfence.Move), 
 		m.sample, m.moves = slotSample{}, nil
 	}
 }
+
+// CountMismatch counts a move that was aborted because the copy differed from its source.
+func (m *Slots) CountMismatch() { m.mismatches.Add(1) }
