@@ -1,5 +1,3 @@
-// Package cli is the command line of redoubt: its commands, flags and output.
-// What a command does belongs in a package that other callers can use too.
 package cli
 
 import (

@@ -21,10 +21,11 @@ import (
 	"github.com/redoubtdb/redoubt/internal/base/textfile"
 )
 
-const userAbout = `Creates a user, who can log in to any cluster whose ACL includes that user. The access
+const userHelp = `Creates a user, who can log in to any cluster whose ACL includes that user. The access
 string uses Redis ACL rules, such as "on ~app:* +@read". One or two passwords are read
 from a file, one per line; only their SHA-256 hashes are stored.`
 
+// NewUser returns `redoubt user`.
 func NewUser() *cobra.Command {
 	cmd := usage.Group("user", "Create, update and delete database users",
 		`Manages the users who can log in to clusters. ACLs determine which users each cluster
@@ -32,22 +33,22 @@ accepts; see "redoubt acl". The user "default" always exists: on a cluster with 
 open-access ACL, it applies to every client that has not logged in.
 
 `+exit.Help)
-	r := &resourceCLI[wire.UserInput, wire.User]{
-		group: "user", one: "User", a: "a user", many: "users", about: userAbout,
+	r := &resourceCommands[wire.UserInput, wire.User]{
+		group: "user", one: "User", a: "a user", many: "users", about: userHelp,
 		resources: func(c *apiclient.Client) *apiclient.Resources[wire.UserInput, wire.User] { return c.Users },
 		blank:     func(name string) wire.UserInput { return wire.UserInput{Name: name} },
 		flags: func(f *pflag.FlagSet) {
 			f.String("access-string", "", "the user's permissions, as Redis ACL rules without passwords")
 			f.String("authentication", spec.ByPassword, "authentication mode: password or no-password-required")
 			f.String("password-file", "", "file with one or two passwords, one per line; - reads standard input")
-			notFields(f, "password-file")
+			markNonFields(f, "password-file")
 			f.StringToString("tags", nil, "tags, as key=value pairs")
 		},
-		also:    readPasswords,
-		facts:   factsOfUse,
-		example: `--access-string 'on ~app:* +@read' --password-file ./password`,
-		change:  `--access-string 'on ~app:* +@all'`,
-		heads:   []string{"NAME", "ACCESS STRING", "AUTHENTICATION", "PASSWORDS", "VERSION", "STATUS"},
+		extraFields: readPasswords,
+		facts:       referenceDetails,
+		example:     `--access-string 'on ~app:* +@read' --password-file ./password`,
+		change:      `--access-string 'on ~app:* +@all'`,
+		heads:       []string{"NAME", "ACCESS STRING", "AUTHENTICATION", "PASSWORDS", "VERSION", "STATUS"},
 		row: func(r *wire.Resource[wire.User]) []string {
 			return []string{r.Spec.Name, r.Spec.AccessString, r.Spec.Authentication, strconv.Itoa(r.Spec.PasswordCount), strconv.FormatInt(r.Version, 10), phaseOf(r.Status)}
 		},
@@ -56,24 +57,24 @@ open-access ACL, it applies to every client that has not logged in.
 	return cmd
 }
 
-// inUse is the status of what other resources name.
-type inUse struct {
+// referenceStatus is the status of a resource that other resources refer to.
+type referenceStatus struct {
 	Status   spec.Phase         `json:"status"`
 	Clusters []string           `json:"clusters"`
 	ACLNames []string           `json:"acl_names"`
 	Unread   []spec.UnreadRules `json:"unread"`
 }
 
-func readUse(status json.RawMessage) (s inUse) {
-	_ = json.Unmarshal(status, &s) // what a newer control plane says otherwise is left out
+func readReferenceStatus(status json.RawMessage) (s referenceStatus) {
+	_ = json.Unmarshal(status, &s) // skip fields that a newer control plane encodes differently
 	return s
 }
 
-func phaseOf(status json.RawMessage) string { return string(readUse(status).Status) }
+func phaseOf(status json.RawMessage) string { return string(readReferenceStatus(status).Status) }
 
-// factsOfUse are what has become of a resource, and what has it.
-func factsOfUse(status json.RawMessage) [][2]string {
-	s := readUse(status)
+// referenceDetails returns a resource's phase and the resources that use it.
+func referenceDetails(status json.RawMessage) [][2]string {
+	s := readReferenceStatus(status)
 	facts := [][2]string{
 		{"status", string(s.Status)}, {"in acls", strings.Join(s.ACLNames, ", ")}, {"of clusters", strings.Join(s.Clusters, ", ")},
 	}
@@ -83,8 +84,8 @@ func factsOfUse(status json.RawMessage) [][2]string {
 	return facts
 }
 
-// notFields says that flags are not fields.
-func notFields(f *pflag.FlagSet, names ...string) {
+// markNonFields marks flags that do not map to a field of the resource.
+func markNonFields(f *pflag.FlagSet, names ...string) {
 	for _, name := range names {
 		_ = f.SetAnnotation(name, notAField, []string{}) // it exists
 	}
@@ -115,13 +116,14 @@ func readPasswords(cmd *cobra.Command, fields map[string]any) error {
 	return nil
 }
 
+// NewACL returns `redoubt acl`.
 func NewACL() *cobra.Command {
 	cmd := usage.Group("acl", "Create, update and delete ACLs (sets of users)",
 		`Manages ACLs. An ACL is a set of users, and each cluster has one ACL. The built-in ACL
 "open-access" gives every client full access without a password.
 
 `+exit.Help)
-	r := &resourceCLI[spec.ACL, spec.ACL]{
+	r := &resourceCommands[spec.ACL, spec.ACL]{
 		group: "acl", one: "ACL", a: "an ACL", many: "ACLs",
 		about:     "Creates an ACL from existing users. A cluster with this ACL accepts only those users.",
 		resources: func(c *apiclient.Client) *apiclient.Resources[spec.ACL, spec.ACL] { return c.ACLs },
@@ -130,7 +132,7 @@ func NewACL() *cobra.Command {
 			f.StringSlice("user-names", nil, "complete list of the ACL's users")
 			f.StringToString("tags", nil, "tags, as key=value pairs")
 		},
-		facts:   factsOfUse,
+		facts:   referenceDetails,
 		example: "--user-names alice,bob", change: "--user-names alice,bob,carol",
 		heads: []string{"NAME", "USERS", "VERSION", "STATUS"},
 		row: func(r *wire.Resource[spec.ACL]) []string {
@@ -141,6 +143,7 @@ func NewACL() *cobra.Command {
 	return cmd
 }
 
+// NewParameterGroup returns `redoubt parameter-group`.
 func NewParameterGroup() *cobra.Command {
 	cmd := usage.Group("parameter-group", "Create, update and delete parameter groups (cluster settings)",
 		`Manages parameter groups. A parameter group is a set of settings, named as in
@@ -148,7 +151,7 @@ redis.conf, that any number of clusters can share. The built-in group "default" 
 empty.
 
 `+exit.Help)
-	r := &resourceCLI[spec.ParameterGroup, spec.ParameterGroup]{
+	r := &resourceCommands[spec.ParameterGroup, spec.ParameterGroup]{
 		group: "parameter-group", one: "Parameter group", a: "a parameter group", many: "parameter groups",
 		about: "Creates a parameter group. Most settings apply to running nodes; the others trigger a\nrolling restart. The available settings are:\n" +
 			wrap(strings.Join(spec.ParameterNames(), " "), 88),
@@ -159,13 +162,13 @@ empty.
 		flags: func(f *pflag.FlagSet) {
 			f.StringToString("parameters", nil, "settings, as name=value; an update leaves other settings unchanged")
 			f.StringSlice("reset", nil, "settings to remove from the group in an update")
-			notFields(f, "reset")
+			markNonFields(f, "reset")
 			f.String("description", "", "free-form description")
 			f.StringToString("tags", nil, "tags, as key=value pairs")
 		},
-		also:    resetParameters,
-		facts:   factsOfUse,
-		example: "--parameters maxclients=5000,timeout=300", change: "--parameters timeout=0 --reset maxclients",
+		extraFields: resetParameters,
+		facts:       referenceDetails,
+		example:     "--parameters maxclients=5000,timeout=300", change: "--parameters timeout=0 --reset maxclients",
 		heads: []string{"NAME", "PARAMETERS", "VERSION", "STATUS"},
 		row: func(r *wire.Resource[spec.ParameterGroup]) []string {
 			var all []string

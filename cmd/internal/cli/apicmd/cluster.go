@@ -24,7 +24,7 @@ import (
 	"github.com/redoubtdb/redoubt/internal/base/moment"
 )
 
-const clusterAbout = `Creates a cluster. The control plane places its nodes on hosts in different availability
+const clusterHelp = `Creates a cluster. The control plane places its nodes on hosts in different availability
 zones, starts them and publishes the endpoint; --wait waits for that. The flags are
 named after the arguments of Terraform's aws_memorydb_cluster.
 
@@ -34,9 +34,9 @@ source cluster is not affected; "redoubt cluster show" shows how far back it can
 restored. Unless flags override them, the new cluster inherits the source's node memory,
 number of shards, cluster mode, ACL, parameter group, TLS setting and encryption.`
 
-func clusterResources() *resourceCLI[spec.Cluster, spec.Cluster] {
-	return &resourceCLI[spec.Cluster, spec.Cluster]{
-		group: "cluster", one: "Cluster", a: "a cluster", many: "clusters", about: clusterAbout, slow: true,
+func clusterResources() *resourceCommands[spec.Cluster, spec.Cluster] {
+	return &resourceCommands[spec.Cluster, spec.Cluster]{
+		group: "cluster", one: "Cluster", a: "a cluster", many: "clusters", about: clusterHelp, async: true,
 		resources: func(c *apiclient.Client) *apiclient.Resources[spec.Cluster, spec.Cluster] {
 			return &c.Clusters.Resources
 		},
@@ -54,14 +54,14 @@ func clusterResources() *resourceCLI[spec.Cluster, spec.Cluster] {
 			f.String("at", "", "point in time to restore, such as 2026-12-18T14:31:59Z or -10m (default: now)")
 			f.Int("at-seq", 0, "restore up to and including this log entry, instead of --at; not for a sharded source")
 		},
-		also:    restoreFields,
-		prepare: likeSource,
-		example: "--node-memory 2GiB --acl-name open-access --wait",
-		change:  "--num-replicas-per-shard 2 --wait",
-		heads:   []string{"NAME", "STATUS", "ENDPOINT", "REPLICAS", "MEMORY", "ENGINE", "VERSION", "SHARDS"},
+		extraFields: restoreFields,
+		prepare:     inheritFromSource,
+		example:     "--node-memory 2GiB --acl-name open-access --wait",
+		change:      "--num-replicas-per-shard 2 --wait",
+		heads:       []string{"NAME", "STATUS", "ENDPOINT", "REPLICAS", "MEMORY", "ENGINE", "VERSION", "SHARDS"},
 		row: func(r *wire.Resource[spec.Cluster]) []string {
 			s := readClusterStatus(r)
-			return []string{r.Spec.Name, s.word(r.Deleting), cmp.Or(hostPort(s.ClusterEndpoint), "-"), strconv.Itoa(r.Spec.NumReplicasPerShard),
+			return []string{r.Spec.Name, s.phase(r.Deleting), cmp.Or(hostPort(s.ClusterEndpoint), "-"), strconv.Itoa(r.Spec.NumReplicasPerShard),
 				r.Spec.NodeMemory.String(), r.Spec.EngineVersion, strconv.FormatInt(r.Version, 10), strconv.Itoa(r.Spec.NumShards)}
 		},
 		show: func(w io.Writer, r *wire.Resource[spec.Cluster]) error {
@@ -103,8 +103,8 @@ func restoreFields(cmd *cobra.Command, fields map[string]any) error {
 	return nil
 }
 
-// likeSource gives a cluster that is restored what its data and its clients need of the source.
-func likeSource(cmd *cobra.Command, c *apiclient.Client, in *spec.Cluster) error {
+// inheritFromSource copies the settings that a restored cluster's data and clients depend on from its source.
+func inheritFromSource(cmd *cobra.Command, c *apiclient.Client, in *spec.Cluster) error {
 	from, err := cmd.Flags().GetString("restore-from")
 	if err != nil || from == "" {
 		return err
@@ -139,15 +139,15 @@ func clusterFlags(f *pflag.FlagSet) {
 	f.StringToString("tags", nil, "tags, as key=value pairs")
 }
 
-// clusterState is what a cluster's status says to people.
+// clusterState formats a cluster's status.
 type clusterState struct{ spec.ClusterStatus }
 
 func readClusterStatus(r *wire.Resource[spec.Cluster]) (s clusterState) {
-	_ = json.Unmarshal(r.Status, &s.ClusterStatus) // what a newer control plane says otherwise is left out
+	_ = json.Unmarshal(r.Status, &s.ClusterStatus) // skip fields that a newer control plane encodes differently
 	return s
 }
 
-func (s clusterState) word(d *wire.Deletion) string {
+func (s clusterState) phase(d *wire.Deletion) string {
 	switch {
 	case d != nil:
 		return "deleting" // also before the reconciler has seen it
@@ -175,7 +175,7 @@ func (s clusterState) restorable() string {
 
 func (s clusterState) print(w io.Writer, d *wire.Deletion) error {
 	err := output.Details(w, [][2]string{
-		{"status", s.word(d)}, {"reason", s.Reason}, {"endpoint", cmp.Or(hostPort(s.ClusterEndpoint), "-")}, {"readers", hostPort(s.ReaderEndpoint)}, {"primary", onHosts(s.PrimaryPort)}, {"sentinels", onHosts(s.SentinelPort)},
+		{"status", s.phase(d)}, {"reason", s.Reason}, {"endpoint", cmp.Or(hostPort(s.ClusterEndpoint), "-")}, {"readers", hostPort(s.ReaderEndpoint)}, {"primary", describeHostPort(s.PrimaryPort)}, {"sentinels", describeHostPort(s.SentinelPort)},
 		{"restorable", s.restorable()}, {"resharding", s.resharding()},
 	})
 	rows := [][]string{{"NODE", "ROLE", "ADDRESS", "AZ", "HOST", "ENGINE", "STATE"}}
@@ -191,6 +191,7 @@ func (s clusterState) print(w io.Writer, d *wire.Deletion) error {
 	return output.Table(w, rows)
 }
 
+// NewCluster returns `redoubt cluster`.
 func NewCluster() *cobra.Command {
 	cmd := usage.Group("cluster", "Create, update and delete clusters through the control plane",
 		`Manages the clusters of a control plane ("redoubt control"): creates them, updates them
@@ -202,7 +203,7 @@ in place, runs planned failovers, takes snapshots and deletes them.
 	return cmd
 }
 
-func newClusterDelete(r *resourceCLI[spec.Cluster, spec.Cluster]) *cobra.Command {
+func newClusterDelete(r *resourceCommands[spec.Cluster, spec.Cluster]) *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "delete NAME", Aliases: []string{"rm"}, Short: "Delete a cluster and its data",
 		Long: `Deletes a cluster and all its data. Its manual snapshots are kept. --final-snapshot-name
@@ -228,7 +229,7 @@ If the cluster's creation did not succeed, data that existed before it is kept.
 	return cmd
 }
 
-func newClusterRotateCA(r *resourceCLI[spec.Cluster, spec.Cluster]) *cobra.Command {
+func newClusterRotateCA(r *resourceCommands[spec.Cluster, spec.Cluster]) *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "rotate-ca NAME", Short: "Rotate a cluster's certificate authority",
 		Long: `Creates a new certificate authority (CA) for a cluster by incrementing its
@@ -295,8 +296,8 @@ func newClusterSnapshot() *cobra.Command {
 works directly on object storage, needs no control plane, and can also verify snapshots.
 
 `+exit.Help)
-	r := &resourceCLI[spec.Snapshot, spec.Snapshot]{
-		group: "cluster snapshot", one: "Snapshot", a: "a snapshot", many: "snapshots", slow: true,
+	r := &resourceCommands[spec.Snapshot, spec.Snapshot]{
+		group: "cluster snapshot", one: "Snapshot", a: "a snapshot", many: "snapshots", async: true,
 		about:     "Creates a snapshot of a cluster's current state. The control plane builds it without\nputting load on the nodes, and verifies it before publishing it. It holds all shards at\none moment, also during resharding, and can be restored into any number of shards.",
 		resources: func(c *apiclient.Client) *apiclient.Resources[spec.Snapshot, spec.Snapshot] { return c.Snapshots },
 		blank:     func(name string) spec.Snapshot { return spec.Snapshot{Name: name} },
@@ -314,12 +315,12 @@ works directly on object storage, needs no control plane, and can also verify sn
 
 func snapshotRow(r *wire.Resource[spec.Snapshot]) []string {
 	s := spec.SnapshotStatus{Status: "requested"}
-	_ = json.Unmarshal(r.Status, &s) // what a newer control plane says otherwise is left out
+	_ = json.Unmarshal(r.Status, &s) // skip fields that a newer control plane encodes differently
 	return []string{r.Spec.Name, r.Spec.ClusterName, string(s.Status), output.Time(r.Created), s.Size.Human(), strconv.Itoa(s.Keys)}
 }
 
-// onHosts is a port that leads to the cluster on every host; "": there is none.
-func onHosts(port int) string {
+// describeHostPort is a port that leads to the cluster on every host; "": there is none.
+func describeHostPort(port int) string {
 	if port == 0 {
 		return ""
 	}

@@ -18,6 +18,7 @@ import (
 	"github.com/redoubtdb/redoubt/control/wire"
 )
 
+// NewHost returns `redoubt host`.
 func NewHost() *cobra.Command {
 	cmd := usage.Group("host", "List and drain hosts",
 		`Manages the hosts that nodes run on. A host is registered as long as its agent ("redoubt
@@ -126,6 +127,7 @@ were moved away do not move back automatically.
 	return cmd
 }
 
+// NewOperation returns `redoubt operation`.
 func NewOperation() *cobra.Command {
 	cmd := usage.Group("operation", "List and wait for control plane operations",
 		`The control plane carries out each requested change as an operation, whose state is
@@ -136,8 +138,8 @@ pending, running, done or failed.
 	return cmd
 }
 
-// addAbout gives a command the flags that choose what a list is about.
-func addAbout(cmd *cobra.Command) (resource *string, most *int) {
+// addListFilters adds the flags that filter and limit a list.
+func addListFilters(cmd *cobra.Command) (resource *string, most *int) {
 	resource = cmd.Flags().String("resource", "", "list only those for one resource, such as clusters/main")
 	most = cmd.Flags().Int("limit", 50, "maximum number to list, counting from the newest; 0 lists all")
 	return resource, most
@@ -152,7 +154,7 @@ error. The newest 1,000 finished operations are kept.
 ` + exit.Help,
 		Example: "  redoubt operation ls\n  redoubt operation ls --resource clusters/main", Args: usage.NoArgs,
 	}
-	resource, most := addAbout(cmd)
+	resource, most := addListFilters(cmd)
 	a := controlapi.AddFlags(cmd)
 	cmd.RunE = controlapi.Run(a, func(cmd *cobra.Command, c *apiclient.Client, _ []string) error {
 		all, err := c.Operations(cmd.Context(), *resource, *most)
@@ -204,6 +206,7 @@ and fails too. The response to each change includes the ID of its operation.
 	return cmd
 }
 
+// NewEvent returns `redoubt event`.
 func NewEvent() *cobra.Command {
 	cmd := usage.Group("event", "List control plane events",
 		`Events record who requested each change, what the control plane did, and which problems
@@ -218,7 +221,7 @@ the newest comes first. The newest 10,000 events are kept.
 ` + exit.Help,
 		Example: "  redoubt event ls\n  redoubt event ls --resource clusters/main --limit 10", Args: usage.NoArgs,
 	}
-	resource, most := addAbout(ls)
+	resource, most := addListFilters(ls)
 	a := controlapi.AddFlags(ls)
 	ls.RunE = controlapi.Run(a, func(cmd *cobra.Command, c *apiclient.Client, _ []string) error {
 		all, err := c.Events(cmd.Context(), *resource, *most)

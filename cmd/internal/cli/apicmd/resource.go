@@ -21,9 +21,8 @@ import (
 	"github.com/redoubtdb/redoubt/control/wire"
 )
 
-// resourceCLI is the commands of one kind of resource. Its flags are named as its
-// fields in JSON, with hyphens.
-type resourceCLI[In, Out any] struct {
+// resourceCommands builds the commands for one kind of resource. Flags are named after its JSON fields, with hyphens.
+type resourceCommands[In, Out any] struct {
 	group, one, many string
 	a                string // the kind with its article: "an ACL"
 	about            string // what such a resource is
@@ -31,14 +30,14 @@ type resourceCLI[In, Out any] struct {
 	blank            func(name string) In
 	flags            func(*pflag.FlagSet) // for create and update
 	createFlags      func(*pflag.FlagSet) // for create only; nil: none
-	// also adds what no flag has as it is; nil: nothing.
-	also func(cmd *cobra.Command, fields map[string]any) error
+	// extraFields adds the fields that do not map directly to a flag. It may be nil.
+	extraFields func(cmd *cobra.Command, fields map[string]any) error
 	// prepare changes the defaults of a new one, before the flags are put over them; nil: none.
 	prepare func(*cobra.Command, *apiclient.Client, *In) error
 	example string // of create's flags
 	change  string // of update's flags
-	// slow: the control plane goes on working after it has answered.
-	slow bool
+	// async is set if changes complete after the API has responded.
+	async bool
 	// zero tells people what 0 means, by field.
 	zero  map[string]string
 	heads []string
@@ -47,18 +46,18 @@ type resourceCLI[In, Out any] struct {
 	show  func(io.Writer, *wire.Resource[Out]) error
 }
 
-func (r *resourceCLI[In, Out]) commands() []*cobra.Command {
+func (r *resourceCommands[In, Out]) commands() []*cobra.Command {
 	return []*cobra.Command{r.list(), r.get(), r.create(), r.update(), r.delete()}
 }
 
-func (r *resourceCLI[In, Out]) path() string { return "redoubt " + r.group }
+func (r *resourceCommands[In, Out]) path() string { return "redoubt " + r.group }
 
 // resourceHelp returns the description of a command for a kind of resource.
 func resourceHelp(format, kind string) string {
 	return wrap(fmt.Sprintf(format, kind), 88) + "\n\n" + exit.Help
 }
 
-func (r *resourceCLI[In, Out]) list() *cobra.Command {
+func (r *resourceCommands[In, Out]) list() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "ls", Aliases: []string{"list"}, Short: "List " + r.many,
 		Long:    resourceHelp("Lists all %s, sorted by name. --json prints the API's representation: one list of resources, each with its version, spec and status.", r.many),
@@ -83,7 +82,7 @@ func (r *resourceCLI[In, Out]) list() *cobra.Command {
 	return cmd
 }
 
-func (r *resourceCLI[In, Out]) get() *cobra.Command {
+func (r *resourceCommands[In, Out]) get() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "show NAME", Short: "Show " + r.a,
 		Long:    resourceHelp("Shows the details of %s: its spec, its current status and its version. --json prints the API's representation.", r.a),
@@ -104,7 +103,7 @@ func (r *resourceCLI[In, Out]) get() *cobra.Command {
 	return cmd
 }
 
-func (r *resourceCLI[In, Out]) create() *cobra.Command {
+func (r *resourceCommands[In, Out]) create() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "create NAME", Short: "Create " + r.a,
 		Long:    strings.TrimSpace(r.about) + "\n\nOmitted flags take their default values, which the response shows.\n\n" + exit.Help,
@@ -147,7 +146,7 @@ func (r *resourceCLI[In, Out]) create() *cobra.Command {
 	return cmd
 }
 
-func (r *resourceCLI[In, Out]) update() *cobra.Command {
+func (r *resourceCommands[In, Out]) update() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "update NAME", Short: "Update " + r.a + " in place",
 		Long:    resourceHelp("Updates %s. Only the fields given as flags change. If another client updates it at the same time, one of the two updates is rejected, so neither is silently overwritten.", r.a),
@@ -181,7 +180,7 @@ func (r *resourceCLI[In, Out]) update() *cobra.Command {
 	return cmd
 }
 
-func (r *resourceCLI[In, Out]) delete() *cobra.Command {
+func (r *resourceCommands[In, Out]) delete() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "delete NAME", Aliases: []string{"rm"}, Short: "Delete " + r.a,
 		Long:    resourceHelp("Deletes %s. If other resources still refer to it, the command fails and lists them. The command does not ask for confirmation.", r.a),
@@ -200,16 +199,16 @@ func (r *resourceCLI[In, Out]) delete() *cobra.Command {
 	return cmd
 }
 
-// addWait gives --wait to kinds that are slow; others are done when they answer.
-func (r *resourceCLI[In, Out]) addWait(cmd *cobra.Command) *controlapi.Waiter {
-	if !r.slow {
+// addWait gives --wait to asynchronous kinds only.
+func (r *resourceCommands[In, Out]) addWait(cmd *cobra.Command) *controlapi.Waiter {
+	if !r.async {
 		return &controlapi.Waiter{Wait: true, Timeout: time.Minute}
 	}
 	return controlapi.AddWait(cmd)
 }
 
-// changed waits for a change, if that was asked for, and prints what has become.
-func (r *resourceCLI[In, Out]) changed(cmd *cobra.Command, c *apiclient.Client, a *controlapi.Options, w *controlapi.Waiter, name string, now *wire.Resource[Out], asked, done string) error {
+// changed waits for a change if requested, and prints the result.
+func (r *resourceCommands[In, Out]) changed(cmd *cobra.Command, c *apiclient.Client, a *controlapi.Options, w *controlapi.Waiter, name string, now *wire.Resource[Out], asked, done string) error {
 	if err := w.Follow(cmd, c, now.Operation); err != nil {
 		return err
 	}
@@ -220,7 +219,7 @@ func (r *resourceCLI[In, Out]) changed(cmd *cobra.Command, c *apiclient.Client, 
 }
 
 // fields are what the flags that were given say, by the fields' names in JSON.
-func (r *resourceCLI[In, Out]) fields(cmd *cobra.Command, own *pflag.FlagSet) (map[string]any, error) {
+func (r *resourceCommands[In, Out]) fields(cmd *cobra.Command, own *pflag.FlagSet) (map[string]any, error) {
 	fields := map[string]any{}
 	var wrong error
 	own.VisitAll(func(f *pflag.Flag) {
@@ -233,13 +232,13 @@ func (r *resourceCLI[In, Out]) fields(cmd *cobra.Command, own *pflag.FlagSet) (m
 		}
 		fields[strings.ReplaceAll(f.Name, "-", "_")] = v
 	})
-	if wrong == nil && r.also != nil {
-		wrong = r.also(cmd, fields)
+	if wrong == nil && r.extraFields != nil {
+		wrong = r.extraFields(cmd, fields)
 	}
 	return fields, wrong
 }
 
-// notAField marks flags that also looks at.
+// notAField is the annotation of flags that extraFields handles.
 const notAField = "not a field"
 
 // flagValue is a flag's value as it is in JSON.
@@ -258,7 +257,7 @@ func flagValue(set *pflag.FlagSet, f *pflag.Flag) (any, error) {
 }
 
 // print shows a resource to a person.
-func (r *resourceCLI[In, Out]) print(w io.Writer, found *wire.Resource[Out]) error {
+func (r *resourceCommands[In, Out]) print(w io.Writer, found *wire.Resource[Out]) error {
 	b, err := json.Marshal(found.Spec)
 	if err != nil {
 		return err
@@ -292,7 +291,7 @@ func (r *resourceCLI[In, Out]) print(w io.Writer, found *wire.Resource[Out]) err
 	return r.show(w, found)
 }
 
-// plainValue is a value of JSON without its marks.
+// plainValue formats a JSON value without quotes and brackets.
 func plainValue(v any) string {
 	switch v := v.(type) {
 	case float64:

@@ -23,6 +23,7 @@ import (
 	"github.com/redoubtdb/redoubt/control/wire"
 )
 
+// NewToken returns `redoubt token`.
 func NewToken() *cobra.Command {
 	cmd := usage.Group("token", "Create, list and revoke control plane API tokens",
 		`Manages the API tokens of the control plane. Each token has a role: read can view

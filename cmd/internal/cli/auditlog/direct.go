@@ -16,13 +16,13 @@ import (
 	"github.com/redoubtdb/redoubt/internal/telemetry/audit"
 )
 
-// ChangesData reports whether a command with a target changes it. No control plane hears of
-// those, so they write audit events themselves.
+// ChangesData reports whether a command modifies its target. With a direct connection, such a command writes its own
+// audit events.
 func ChangesData(cmd *cobra.Command) bool {
 	return slices.Contains([]string{"failover", "recover", "reshard", "restore", "create", "import", "rm", "gc", "add", "drain", "undrain"}, cmd.Name())
 }
 
-// AddDirectFlags is AddFlags for a command with a target. Its stderr is a person's.
+// AddDirectFlags is AddFlags for an operator command, whose stderr is not a log.
 func (o *Options) AddDirectFlags(cmd *cobra.Command, set *pflag.FlagSet) {
 	if ChangesData(cmd) {
 		o.AddFlags(set)
@@ -30,7 +30,7 @@ func (o *Options) AddDirectFlags(cmd *cobra.Command, set *pflag.FlagSet) {
 	}
 }
 
-// RunDirect does the work of a command with a target, and records what came of it.
+// RunDirect runs work, and records its outcome in the audit log.
 func (o *Options) RunDirect(cmd *cobra.Command, conn *connect.Options, work func() error) error {
 	l, err := o.Open(cmd, conn, "cli", nil, nil)
 	if err != nil {
@@ -38,20 +38,22 @@ func (o *Options) RunDirect(cmd *cobra.Command, conn *connect.Options, work func
 	}
 	e := audit.Event{Action: "cli", Actor: LocalActor(), Command: commandLine(cmd)}
 	if err = work(); err != nil {
-		e.Outcome, e.Reason = audit.Failed, withoutLogins(err.Error())
+		e.Outcome, e.Reason = audit.Failed, redactCredentials(err.Error())
 	}
 	l.Record(e)
 	return errors.Join(err, l.Close())
 }
 
 var (
-	loginInURL = regexp.MustCompile(`://\S*@`)
-	secretFlag = regexp.MustCompile(`pass|secret|token`)
+	credentialsInURL = regexp.MustCompile(`://\S*@`)
+	secretFlag       = regexp.MustCompile(`pass|secret|token`)
 )
 
-func withoutLogins(text string) string { return loginInURL.ReplaceAllString(text, "://(secret)@") }
+func redactCredentials(text string) string {
+	return credentialsInURL.ReplaceAllString(text, "://(secret)@")
+}
 
-// commandLine is a command with what it was given from any source, but for secrets.
+// commandLine returns the command and its arguments from all sources, without secrets.
 func commandLine(cmd *cobra.Command) []string {
 	words := append(strings.Fields(cmd.CommandPath()), cmd.Flags().Args()...)
 	cmd.Flags().Visit(func(f *pflag.Flag) {
@@ -62,12 +64,12 @@ func commandLine(cmd *cobra.Command) []string {
 		words = append(words, "--"+f.Name+"="+value)
 	})
 	for i := range words {
-		words[i] = withoutLogins(words[i])
+		words[i] = redactCredentials(words[i])
 	}
 	return words
 }
 
-// LocalActor is who runs this process, as this machine says.
+// LocalActor identifies the local user who runs this process.
 func LocalActor() string {
 	name := "uid " + strconv.Itoa(os.Getuid())
 	if u, err := user.Current(); err == nil {

@@ -30,18 +30,24 @@ const (
 // maxLockDays is the longest that S3 locks an object.
 const maxLockDays = 36500
 
-// Options are the flags that say where audit events go.
+// Options holds the flags that select where audit events are written.
 type Options struct {
 	File     string
 	Store    string
 	LockDays int
 }
 
+// Fields maps setting names to the fields that store them.
+func (o *Options) Fields() config.Fields {
+	return config.Fields{"audit-log": &o.File, "audit-store": &o.Store, "audit-lock-days": &o.LockDays}
+}
+
+// AddFlags adds the audit flags of a server.
 func (o *Options) AddFlags(set *pflag.FlagSet) {
 	flags.AddSettings(set, o.Fields(), "audit-log", "audit-store", "audit-lock-days")
 }
 
-// Check reports what is wrong without opening anything.
+// Check validates the flags without opening anything.
 func (o *Options) Check(cmd *cobra.Command) error {
 	switch {
 	case o.Store != "" && !strings.HasPrefix(o.Store, "s3://"):
@@ -54,8 +60,8 @@ func (o *Options) Check(cmd *cobra.Command) error {
 	return nil
 }
 
-// ChildFlags have a child process write to the same places. They are none unless some were
-// given, since an older program does not know them.
+// ChildFlags returns the flags that make a child process write to the same destinations. It omits unset flags, which
+// an older program does not know.
 func (o *Options) ChildFlags() []string {
 	var flags []string
 	if o.File != Stderr && o.File != "" {
@@ -105,7 +111,7 @@ func (o *Options) Open(cmd *cobra.Command, conn *connect.Options, source string,
 	return l, nil
 }
 
-// bucket writes below the folder of conn's cluster, or below one that no cluster can have.
+// bucket returns a destination under the prefix of conn's cluster, or else under a prefix that no cluster can have.
 func (o *Options) bucket(ctx context.Context, conn connect.Options, source string) (audit.Destination, error) {
 	// As that bucket encrypts: the record must outlive the key of a cluster.
 	conn.Store, conn.Encryption, conn.KMSKey = o.Store, "", ""
@@ -124,8 +130,4 @@ func (o *Options) bucket(ctx context.Context, conn connect.Options, source strin
 		}
 		return nil
 	}), nil
-}
-
-func (o *Options) Fields() config.Fields {
-	return config.Fields{"audit-log": &o.File, "audit-store": &o.Store, "audit-lock-days": &o.LockDays}
 }

@@ -1,3 +1,4 @@
+// Package clitest has the helpers that the tests of several command packages share.
 package clitest
 
 import (
@@ -9,6 +10,7 @@ import (
 	"testing"
 )
 
+// WantContains reports an error for each of wants that got does not contain. what names got in the message.
 func WantContains(t *testing.T, what, got string, wants ...string) {
 	t.Helper()
 	for _, want := range wants {
@@ -18,6 +20,7 @@ func WantContains(t *testing.T, what, got string, wants ...string) {
 	}
 }
 
+// ConfFile writes a temporary redis.conf, replacing SELF in text with its path, and returns that path.
 func ConfFile(t *testing.T, text string) string {
 	t.Helper()
 	path := filepath.Join(t.TempDir(), "redis.conf")
@@ -27,7 +30,7 @@ func ConfFile(t *testing.T, text string) string {
 	return path
 }
 
-// Diff says how two values of a comparable kind differ, "" when they do not.
+// Diff describes two values that are not deeply equal, or returns "".
 func Diff(want, got any) string {
 	if reflect.DeepEqual(want, got) {
 		return ""

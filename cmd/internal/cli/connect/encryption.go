@@ -12,17 +12,23 @@ import (
 	"github.com/redoubtdb/redoubt/internal/crypto/masterkey"
 )
 
-// Encryption are the flags for a cluster's master key.
+// Encryption holds the flags for a cluster's master keys.
 type Encryption struct {
 	Specs     []string
 	Snapshots bool
 }
 
+// Fields maps setting names to the fields that store them.
+func (o *Encryption) Fields() config.Fields {
+	return config.Fields{"encryption-key": &o.Specs, "encrypt-snapshots": &o.Snapshots}
+}
+
+// AddFlags adds the encryption flags.
 func (o *Encryption) AddFlags(set *pflag.FlagSet) {
 	flags.AddSettings(set, o.Fields(), "encryption-key", "encrypt-snapshots")
 }
 
-// Open reads the keys; nil: none is given.
+// Open loads the master keys. It returns nil if none is configured.
 func (o *Encryption) Open(cmd *cobra.Command) (*masterkey.Keys, error) {
 	if o.Snapshots && len(o.Specs) == 0 {
 		return nil, usage.Errorf(cmd, "--encrypt-snapshots needs --encryption-key")
@@ -34,13 +40,9 @@ func (o *Encryption) Open(cmd *cobra.Command) (*masterkey.Keys, error) {
 	return keys, nil
 }
 
-// ShareKey has the bucket encrypt with the master key, where it is asked to use KMS and no other key is named.
+// ShareKey uses the master key for server-side encryption, if that uses KMS and has no key of its own.
 func (c *Options) ShareKey(master *masterkey.Keys) {
 	if c.KMSKey == "" && strings.HasPrefix(c.Encryption, "aws:kms") {
 		c.KMSKey = master.ARN()
 	}
-}
-
-func (o *Encryption) Fields() config.Fields {
-	return config.Fields{"encryption-key": &o.Specs, "encrypt-snapshots": &o.Snapshots}
 }

@@ -41,7 +41,10 @@ const (
 	etcdPingTimeout = 3 * time.Second
 )
 
-// Options is how a cluster's etcd and object storage are reached.
+// ReachTimeout is how long a command waits for etcd's first answer.
+const ReachTimeout = 5 * time.Second
+
+// Options specifies how to reach a cluster's etcd and object storage.
 type Options struct {
 	Cluster   string
 	Etcd      []string
@@ -54,30 +57,40 @@ type Options struct {
 	StoreCA   string
 	Region    string
 
-	Encryption, KMSKey string // of objects
+	Encryption, KMSKey string // server-side encryption of objects
 
 	AccessKey, SecretKey string // of a dev; else the SDK's default chain
 
 	BeforeDelete func(context.Context) error // see s3segments.Config; may be nil
 }
 
+// Fields maps setting names to the fields that store them.
+func (c *Options) Fields() config.Fields {
+	return config.Fields{
+		"cluster": &c.Cluster, "etcd": &c.Etcd, "etcd-ca": &c.EtcdCA, "etcd-cert": &c.EtcdCert, "etcd-key": &c.EtcdKey,
+		"store": &c.Store, "store-endpoint": &c.Endpoint, "store-path-style": &c.PathStyle, "store-ca": &c.StoreCA,
+		"store-encryption": &c.Encryption, "store-kms-key": &c.KMSKey, "region": &c.Region,
+	}
+}
+
+// AddFlags adds --cluster and the flags of AddBackendFlags.
 func (c *Options) AddFlags(set *pflag.FlagSet) {
 	flags.AddSettings(set, c.Fields(), "cluster")
 	c.AddBackendFlags(set)
 }
 
-// AddBackendFlags are those that are the same for all clusters.
+// AddBackendFlags adds the flags for etcd and object storage.
 func (c *Options) AddBackendFlags(set *pflag.FlagSet) {
 	c.AddEtcdFlags(set)
 	flags.AddSettings(set, c.Fields(), "store", "store-endpoint", "store-path-style", "store-ca", "store-encryption", "store-kms-key", "region")
 }
 
+// AddEtcdFlags adds the flags for etcd.
 func (c *Options) AddEtcdFlags(set *pflag.FlagSet) {
 	flags.AddSettings(set, c.Fields(), "etcd", "etcd-ca", "etcd-cert", "etcd-key")
 }
 
-// Check reports what is wrong in terms of flags. missing are those that have
-// to be given and are not.
+// Check validates the flags that are set. Missing reports those that are not.
 func (c *Options) Check(cmd *cobra.Command) error {
 	if (c.EtcdCert == "") != (c.EtcdKey == "") {
 		return usage.Errorf(cmd, "--etcd-cert and --etcd-key go together")
@@ -112,7 +125,7 @@ func (c *Options) Check(cmd *cobra.Command) error {
 	return nil
 }
 
-// Missing names those of the flags that have no value.
+// Missing returns the required flags that have no value.
 func (c *Options) Missing(needEtcd, needStore bool) []string {
 	var names []string
 	if c.Cluster == "" {
@@ -127,9 +140,8 @@ func (c *Options) Missing(needEtcd, needStore bool) []string {
 	return names
 }
 
-// DialEtcd makes a client; it does not wait for a connection. Over TLS it finds out
-// first whether etcd and this program come to terms: the client itself would only
-// try again and again.
+// DialEtcd returns a client without waiting for a connection. With TLS, it first checks that the certificates are
+// accepted, because the client would retry a failed handshake forever.
 func (c *Options) DialEtcd(ctx context.Context) (*clientv3.Client, error) {
 	cfg := clientv3.Config{
 		Endpoints: c.Etcd, DialTimeout: etcdDialTimeout, DialKeepAliveTime: etcdPing, DialKeepAliveTimeout: etcdPingTimeout,
@@ -148,11 +160,12 @@ func (c *Options) DialEtcd(ctx context.Context) (*clientv3.Client, error) {
 	return cli, nil
 }
 
-// EtcdTLS and StoreTLS are the files that connections are made with, each anew.
+// EtcdTLS returns the TLS files for etcd, which are read again for each connection.
 func (c *Options) EtcdTLS() tlsfiles.Client {
 	return tlsfiles.Client{CAFile: c.EtcdCA, CertFile: c.EtcdCert, KeyFile: c.EtcdKey, CAFlag: "--etcd-ca", CertFlag: "--etcd-cert"}
 }
 
+// StoreTLS returns the TLS files for object storage.
 func (c *Options) StoreTLS() tlsfiles.Client {
 	ca := c.StoreCA
 	if ca == "" {
@@ -161,14 +174,12 @@ func (c *Options) StoreTLS() tlsfiles.Client {
 	return tlsfiles.Client{CAFile: ca, CAFlag: "--store-ca"}
 }
 
-// etcdOverTLS tells whether etcd's URLs ask for TLS; check has made sure that they
-// agree.
+// etcdOverTLS reports whether etcd's URLs use TLS. Check ensures that they agree.
 func (c *Options) etcdOverTLS() bool {
 	return len(c.Etcd) > 0 && strings.HasPrefix(c.Etcd[0], "https:")
 }
 
-// probeEtcd returns why no member can be talked to when all that are there refuse
-// this program's certificate, or show one that it does not trust.
+// probeEtcd returns an error if every reachable member rejects the client certificate or presents an untrusted one.
 func (c *Options) probeEtcd(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, etcdProbe)
 	defer cancel()
@@ -177,7 +188,7 @@ func (c *Options) probeEtcd(ctx context.Context) error {
 	var wg sync.WaitGroup
 	for i, e := range c.Etcd {
 		u, err := url.Parse(e)
-		if err != nil { // check has looked
+		if err != nil { // Check has validated it
 			return err
 		}
 		wg.Go(func() { errs[i] = files.Probe(ctx, u.Host) })
@@ -197,7 +208,7 @@ func (c *Options) probeEtcd(ctx context.Context) error {
 	return refused
 }
 
-// PlaintextHint is a word on members that were asked without TLS and speak it.
+// PlaintextHint returns advice to append to an error if a member with a plaintext URL serves TLS, or else "".
 func (c *Options) PlaintextHint(ctx context.Context) string {
 	if c.etcdOverTLS() {
 		return ""
@@ -218,6 +229,7 @@ func (c *Options) PlaintextHint(ctx context.Context) string {
 	return ""
 }
 
+// OpenStore returns a client of the object storage. m may be nil.
 func (c *Options) OpenStore(ctx context.Context, log *slog.Logger, m s3segments.Observer) (*s3segments.Store, error) {
 	access, secret := c.AccessKey, c.SecretKey
 	if access == "" {
@@ -233,7 +245,7 @@ func (c *Options) OpenStore(ctx context.Context, log *slog.Logger, m s3segments.
 	})
 }
 
-// CloseEtcd closes a client; that its context ended with it is no error.
+// CloseEtcd closes a client, and ignores the cancellation that closing causes.
 func CloseEtcd(cli *clientv3.Client) error {
 	if err := cli.Close(); err != nil && !errors.Is(err, context.Canceled) {
 		return fmt.Errorf("close etcd client: %w", err)
@@ -241,15 +253,7 @@ func CloseEtcd(cli *clientv3.Client) error {
 	return nil
 }
 
-func (c *Options) Fields() config.Fields {
-	return config.Fields{
-		"cluster": &c.Cluster, "etcd": &c.Etcd, "etcd-ca": &c.EtcdCA, "etcd-cert": &c.EtcdCert, "etcd-key": &c.EtcdKey,
-		"store": &c.Store, "store-endpoint": &c.Endpoint, "store-path-style": &c.PathStyle, "store-ca": &c.StoreCA,
-		"store-encryption": &c.Encryption, "store-kms-key": &c.KMSKey, "region": &c.Region,
-	}
-}
-
-// Args are the flags with which another process of this program reaches the same cluster.
+// Args returns the flags with which a child process reaches the same cluster.
 func (c *Options) Args() []string {
 	args := []string{"--cluster=" + c.Cluster, "--etcd=" + strings.Join(c.Etcd, ","), "--store=" + c.Store}
 	for _, f := range [][2]string{
@@ -266,6 +270,3 @@ func (c *Options) Args() []string {
 	}
 	return args
 }
-
-// ReachTimeout is how long a command waits for etcd's first answer.
-const ReachTimeout = 5 * time.Second

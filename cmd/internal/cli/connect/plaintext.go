@@ -9,7 +9,7 @@ import (
 	"strings"
 )
 
-// WarnPlaintextEtcd says so when what is written to etcd crosses a network as it is.
+// WarnPlaintextEtcd logs a warning if traffic to etcd leaves this machine unencrypted.
 func (c *Options) WarnPlaintextEtcd(log *slog.Logger) {
 	if members := RemotePlaintext(c.Etcd, LocalAddresses()); len(members) > 0 {
 		log.Warn("the connection to a remote etcd does not use TLS, so anyone on that network can read and modify its data: "+
@@ -17,8 +17,8 @@ func (c *Options) WarnPlaintextEtcd(log *slog.Logger) {
 	}
 }
 
-// RemotePlaintext are those of etcd's URLs without TLS whose host is neither loopback nor one of
-// own. Names are not looked up: a start must not wait for DNS, and a name may come to mean another machine.
+// RemotePlaintext returns the URLs without TLS whose host is neither loopback nor in own. It resolves no names:
+// startup must not wait for DNS, and a name may later point to another machine.
 func RemotePlaintext(members, own []string) []string {
 	return slices.DeleteFunc(slices.Clone(members), func(member string) bool {
 		u, err := url.Parse(member)
@@ -33,7 +33,7 @@ func RemotePlaintext(members, own []string) []string {
 	})
 }
 
-// LocalAddresses are this machine's name and IP addresses, as far as it tells them.
+// LocalAddresses returns this machine's host name and IP addresses, where available.
 func LocalAddresses() []string {
 	var own []string
 	if name, err := os.Hostname(); err == nil {

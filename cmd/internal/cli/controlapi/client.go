@@ -21,14 +21,14 @@ import (
 
 const defaultAPI = "https://127.0.0.1:8443"
 
-// Help ends the help of every command over the API.
+// Help ends the help of every command that uses the API.
 const Help = `The command connects to the control plane at --api and authenticates with a token. You
 can also set the URL, token and CA in the environment: REDOUBT_API, REDOUBT_TOKEN and
 REDOUBT_API_CA. Prefer REDOUBT_TOKEN, because other users of this machine can see
 command lines. Without a token and a URL, the command uses the control plane of a
 running "redoubt dev", found by its directory (--dir).`
 
-// Options say how the control plane is reached.
+// Options specifies how to reach the control plane and authenticate.
 type Options struct {
 	api, Token, ca            string
 	TokenFile, GitHubAudience string
@@ -55,7 +55,7 @@ func AddFlags(cmd *cobra.Command) *Options {
 	return a
 }
 
-// Open makes a client; nothing is asked yet.
+// Open returns a client without sending a request. The caller closes it.
 func (a *Options) Open(cmd *cobra.Command) (*apiclient.Client, error) {
 	if err := a.FindDev(cmd); err != nil {
 		return nil, err
@@ -80,7 +80,7 @@ func (a *Options) Open(cmd *cobra.Command) (*apiclient.Client, error) {
 	return c, nil
 }
 
-// tokenSource is where tokens come from; nil: --token has it. A flag wins over a variable.
+// tokenSource returns the source of tokens, or nil if --token applies. A flag overrides a variable.
 func (a *Options) tokenSource(cmd *cobra.Command) (apiclient.TokenSource, error) {
 	from := a.Sources.From
 	token, file, gitHub := from["token"], from["token-file"], from["github-oidc-audience"]
@@ -95,8 +95,8 @@ func (a *Options) tokenSource(cmd *cobra.Command) (apiclient.TokenSource, error)
 	return nil, usage.Errorf(cmd, "use only one of --token, --token-file and --github-oidc-audience, or of their environment variables")
 }
 
-// FindDev fills in how the control plane of a dev is reached, unless another one is
-// named. That no dev runs is an error only when its directory was given.
+// FindDev selects the control plane of a running `redoubt dev`, unless another one is specified. A missing dev is an
+// error only if its directory was given.
 func (a *Options) FindDev(cmd *cobra.Command) error {
 	from := a.Sources.From
 	switch named := LoginSource(from); {
@@ -124,7 +124,7 @@ func (a *Options) FindDev(cmd *cobra.Command) error {
 	return nil
 }
 
-// Run is the RunE of a command over the API.
+// Run returns a RunE function that calls run with an open client.
 func Run(a *Options, run func(*cobra.Command, *apiclient.Client, []string) error) func(*cobra.Command, []string) error {
 	return func(cmd *cobra.Command, args []string) error {
 		c, err := a.Open(cmd)
@@ -136,7 +136,7 @@ func Run(a *Options, run func(*cobra.Command, *apiclient.Client, []string) error
 	}
 }
 
-// Explain adds what to do about it.
+// Explain adds advice to an API error.
 func Explain(err error) error {
 	var conflict *apiclient.ConflictError
 	var answered *apiclient.Error
@@ -149,7 +149,7 @@ func Explain(err error) error {
 	return err
 }
 
-// LoginFlags are the API's flags for a command that has its own --dir and --json.
+// LoginFlags returns the API's flags for a command that has its own --dir and --json.
 func LoginFlags() (*Options, *pflag.FlagSet) {
 	var scratch cobra.Command
 	a, set := AddFlags(&scratch), pflag.NewFlagSet("api", pflag.ContinueOnError)
@@ -159,7 +159,7 @@ func LoginFlags() (*Options, *pflag.FlagSet) {
 	return a, set
 }
 
-// LoginSource is the strongest source that names a control plane or a token.
+// LoginSource returns the source of highest precedence that specifies a control plane or a token.
 func LoginSource(from map[string]flags.Source) flags.Source {
 	return max(from["api"], from["token"], from["token-file"], from["github-oidc-audience"])
 }

@@ -14,26 +14,27 @@ import (
 	"github.com/redoubtdb/redoubt/internal/base/printable"
 )
 
-// Waiter is the flags of commands whose work goes on after they have been answered.
+// Waiter holds the flags of a command that starts an asynchronous operation.
 type Waiter struct {
 	Wait    bool
 	Timeout time.Duration
 }
 
+// AddWait adds --wait and its timeout.
 func AddWait(cmd *cobra.Command) *Waiter {
 	w := AlwaysWait(cmd)
 	cmd.Flags().BoolVar(&w.Wait, "wait", false, "wait for the operation to finish")
 	return w
 }
 
-// AlwaysWait is AddWait for a command that is of no use without its outcome.
+// AlwaysWait is like AddWait, for a command that always waits.
 func AlwaysWait(cmd *cobra.Command) *Waiter {
 	w := &Waiter{Wait: true}
 	cmd.Flags().DurationVar(&w.Timeout, "timeout", time.Hour, "maximum time to wait")
 	return w
 }
 
-// Follow waits for an operation, if that was asked for, and tells how far it is.
+// Follow waits for an operation and shows its progress, if waiting was requested.
 func (w *Waiter) Follow(cmd *cobra.Command, c *apiclient.Client, operation string) error {
 	if !w.Wait || operation == "" {
 		return nil
@@ -45,7 +46,7 @@ func (w *Waiter) Follow(cmd *cobra.Command, c *apiclient.Client, operation strin
 	return c.Wait(ctx, operation, func(o wire.Operation) { p.Set("%s", OperationText(o)) })
 }
 
-// OperationText is how far an operation is, in a line.
+// OperationText describes the progress of an operation in one line.
 func OperationText(o wire.Operation) string {
 	text := fmt.Sprintf("%s of %s is %s", o.Kind, o.Resource, o.State)
 	if o.Progress.Total > 0 {
@@ -57,7 +58,7 @@ func OperationText(o wire.Operation) string {
 	return printable.Line(text)
 }
 
-// Report tells a person what has been asked for or done.
+// Report prints that a change was requested or, after waiting, completed.
 func (w *Waiter) Report(out io.Writer, what, asked, done, operation string) error {
 	var err error
 	switch {

@@ -99,11 +99,11 @@ const devExample = `  redoubt dev
   redoubt dev --replicas 2 --primary-port 7000 --reader-port 7001
   redoubt dev --segment-age 1s --log-level info`
 
-// slowStart is when a start that takes long is worth a word.
+// slowStart is how long startup may take before a message is printed.
 const slowStart = 3 * time.Second
 
-// devOptions are the values of the flags of `redoubt dev` that are settings.
-type devOptions struct {
+// options are the values of the flags of `redoubt dev` that are settings.
+type options struct {
 	cfg                 dev.Config
 	snapshots           servercmd.SnapshotOptions
 	nodePorts           string
@@ -111,13 +111,14 @@ type devOptions struct {
 }
 
 // fields says where the value of each of those flags is stored.
-func (o *devOptions) fields() config.Fields {
+func (o *options) fields() config.Fields {
 	return config.Join(o.cfg.Fields(), o.snapshots.Fields(),
 		config.Fields{"node-ports": &o.nodePorts, "log-level": &o.logLevel, "log-format": &o.logFormat})
 }
 
+// New returns `redoubt dev`.
 func New() *cobra.Command {
-	var o devOptions
+	var o options
 	c := &o.cfg
 	cmd := &cobra.Command{
 		Use: "dev", Short: "Run all of Redoubt in one process on this machine",
@@ -136,7 +137,7 @@ func New() *cobra.Command {
 	f.StringVar(&c.From.Dir, "from-dir", "", "initialize a new directory from the directory of another dev")
 	flags.AddAt(cmd, &c.From.At, &c.From.UpTo)
 	f.StringSliceVar(&c.Import, "import", nil, "initialize a new directory from RDB or append-only files")
-	follow := addDevFollow(cmd)
+	follow := addFollowFlags(cmd)
 	f.BoolVar(&c.SkipUnsupported, "skip-unsupported", false, "with --import or --from: skip unsupported data, such as module values")
 	f.BoolVar(&c.SkipUnsupportedIndexes, "skip-unsupported-indexes", false, "with --import or --from: skip and list search indexes that cannot be imported, but no keys")
 	f.DurationVar(&c.ManagedLeaseTTL, "managed-lease-ttl", 0, "--lease-ttl for the clusters that the control plane creates")
@@ -195,8 +196,8 @@ func New() *cobra.Command {
 	return cmd
 }
 
-// defaultPort is what a flag says, or else a port if nobody has it: another dev may, and would share
-// it without a word.
+// defaultPort returns the flag's value if it was given, or else port if that is free. Another dev could otherwise
+// share the port silently.
 func defaultPort(set *pflag.FlagSet, name string, given int, bind string, port int) int {
 	if set.Changed(name) {
 		return given
@@ -208,7 +209,7 @@ func defaultPort(set *pflag.FlagSet, name string, given int, bind string, port i
 	return port
 }
 
-func runDev(cmd *cobra.Command, c dev.Config, follow *devFollow) error {
+func runDev(cmd *cobra.Command, c dev.Config, follow *followOptions) error {
 	ctx, out := cmd.Context(), cmd.OutOrStdout()
 	began := time.Now()
 	done := func() {}
@@ -250,7 +251,7 @@ func runDev(cmd *cobra.Command, c dev.Config, follow *devFollow) error {
 	return errors.Join(err, d.Close())
 }
 
-// ExplainStartError adds what to do about it.
+// ExplainStartError adds advice to an error of dev.Start for the data directory dir.
 func ExplainStartError(ctx context.Context, err error, dir string) error {
 	if errors.Is(err, snapshot.ErrDataLeft) {
 		return fmt.Errorf("%w.\nThe log head in %s is gone. To rebuild the data from the objects in %s, up to the\nlast sealed segment, start with --recover. To start empty, remove the directory",

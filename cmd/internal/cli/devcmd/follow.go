@@ -16,15 +16,15 @@ import (
 	"github.com/redoubtdb/redoubt/internal/base/printable"
 )
 
-// devFollow is `redoubt dev --from`.
-type devFollow struct {
+// followOptions is `redoubt dev --from`.
+type followOptions struct {
 	urls  []string
 	login *importcmd.ServerOptions
 	dev.Following
 }
 
-func addDevFollow(cmd *cobra.Command) *devFollow {
-	o := &devFollow{}
+func addFollowFlags(cmd *cobra.Command) *followOptions {
+	o := &followOptions{}
 	cmd.Flags().StringArrayVar(&o.urls, "from", nil, "running server to copy and replicate from, as redis://[user:password@]host:port; for a Redis Cluster, any of its nodes")
 	cmd.Flags().BoolVar(&o.Switch, "switch", false, "once the copy is complete, pause writes on the --from server and accept writes here")
 	cmd.Flags().BoolVar(&o.WritersStopped, "writers-stopped", false, "with --switch: confirm that all writers are stopped, so the source is not paused")
@@ -33,7 +33,7 @@ func addDevFollow(cmd *cobra.Command) *devFollow {
 }
 
 // check reads the flags. password is that of the source's redis.conf, for when no other is given.
-func (o *devFollow) check(cmd *cobra.Command, c *dev.Config, password string) error {
+func (o *followOptions) check(cmd *cobra.Command, c *dev.Config, password string) error {
 	switch follows := len(o.urls) > 0; {
 	case follows && (c.From.Dir != "" || len(c.Import) > 0):
 		return usage.Errorf(cmd, "--from needs an empty cluster: remove --import and --from-dir")
@@ -55,13 +55,13 @@ func (o *devFollow) check(cmd *cobra.Command, c *dev.Config, password string) er
 	return nil
 }
 
-var howToSwitch = map[importer.Phase]string{
+var switchoverAdvice = map[importer.Phase]string{
 	importer.PhaseFollowing: "press Ctrl-C and start again with --switch.",
 	importer.PhaseCopied:    "stop the writers, press Ctrl-C and start again with --switch --writers-stopped.",
 }
 
-// run follows until the switch, or until ctx ends. With an error dev is not what was asked for, and stops.
-func (o *devFollow) run(ctx context.Context, cmd *cobra.Command, d *dev.Dev) error {
+// run replicates until the switchover, or until ctx is canceled. An error stops dev.
+func (o *followOptions) run(ctx context.Context, cmd *cobra.Command, d *dev.Dev) error {
 	if len(o.Sources) == 0 {
 		return nil
 	}
@@ -73,7 +73,7 @@ func (o *devFollow) run(ctx context.Context, cmd *cobra.Command, d *dev.Dev) err
 		if p.Phase != last.Phase || p.Problem != last.Problem {
 			line.Done()
 			fmt.Fprintln(out, "Import:", printable.Line(p.String()))
-			if how, ready := howToSwitch[p.Phase]; ready && p.Phase != last.Phase && !o.Switch {
+			if how, ready := switchoverAdvice[p.Phase]; ready && p.Phase != last.Phase && !o.Switch {
 				fmt.Fprintln(out, "Reads are served and writes are rejected. To cut over,", how)
 			}
 			line = output.NewProgress(cmd.ErrOrStderr(), "")

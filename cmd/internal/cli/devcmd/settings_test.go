@@ -15,7 +15,7 @@ import (
 )
 
 func TestDeclaredDevFlagsAndFieldsMatch(t *testing.T) {
-	fields := new(devOptions).fields()
+	fields := new(options).fields()
 	for _, s := range config.DevFlags() {
 		if fields[s.Name] == nil {
 			t.Errorf("--%s of redoubt dev is declared and has no field", s.Name)
@@ -32,7 +32,7 @@ func TestDeclaredDevFlagsAndFieldsMatch(t *testing.T) {
 
 // Other commands and Go programs get these defaults from constants.
 func TestDeclaredDefaultsEqualConstants(t *testing.T) {
-	var o devOptions
+	var o options
 	for _, s := range config.DevFlags() {
 		o.fields().SetDefault(s)
 	}

@@ -15,8 +15,8 @@ import (
 	"github.com/redoubtdb/redoubt/node"
 )
 
-// printWelcome says where everything is, in lines to copy. What is kept in files is named
-// by them: a terminal is scrolled back in, and copied from.
+// printWelcome prints the endpoints and commands to copy. It refers to secrets by file name, to keep them out of the
+// scrollback.
 func printWelcome(w io.Writer, d *dev.Dev, c dev.Config, took time.Duration) {
 	e := d.Endpoints()
 	fmt.Fprintf(w, "Redoubt %s is ready after %s. Data is in %s\n\n", e.Version, output.Duration(took), c.Dir)
@@ -99,7 +99,7 @@ func connectAdvice(primary, passwordFile string) string {
 		primary, cliCommand(primary, "", passwordFile, node.RolePrimary))
 }
 
-// printAPI says how another cluster is made.
+// printAPI explains how to create another cluster.
 func printAPI(w io.Writer, a *dev.API, dir string) {
 	fmt.Fprintf(w, `
 Make another cluster:

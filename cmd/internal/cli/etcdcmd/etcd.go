@@ -18,6 +18,7 @@ import (
 	"github.com/redoubtdb/redoubt/internal/app/admin"
 )
 
+// New returns `redoubt etcd`.
 func New() *cobra.Command {
 	cmd := usage.Group("etcd", "Register, list and retire etcd clusters",
 		`Manages the etcd clusters that hold the logs of shards. Each one adds write capacity for
@@ -25,11 +26,11 @@ sharded clusters. The etcd that nodes get with --etcd is named "main", and holds
 of the others.
 
 `+exit.Help)
-	cmd.AddCommand(newEtcdList(), newEtcdAdd(), newEtcdDrain(true), newEtcdDrain(false), newEtcdRemove())
+	cmd.AddCommand(newList(), newAdd(), newDrain(true), newDrain(false), newRemove())
 	return cmd
 }
 
-func newEtcdList() *cobra.Command {
+func newList() *cobra.Command {
 	return etcdCommand(&cobra.Command{
 		Use: "ls", Aliases: []string{"list"}, Short: "List etcd clusters with their health and shards",
 		Long: `Lists the etcd clusters and the shards that each holds. An etcd cluster is healthy if it
@@ -49,13 +50,13 @@ answers a linearizable read and has no alarm.`,
 			if !e.Healthy {
 				health = "unhealthy: " + e.Error
 			}
-			rows = append(rows, []string{e.Name, state, health, strings.Join(e.Endpoints, ","), describeEtcdShards(e.Shards)})
+			rows = append(rows, []string{e.Name, state, health, strings.Join(e.Endpoints, ","), describeShards(e.Shards)})
 		}
 		return all, output.Table(text, rows)
 	})
 }
 
-func describeEtcdShards(shards []wire.EtcdShard) string {
+func describeShards(shards []wire.EtcdShard) string {
 	if len(shards) == 0 {
 		return "no shards"
 	}
@@ -70,7 +71,7 @@ func describeEtcdShards(shards []wire.EtcdShard) string {
 	return strings.Join(parts, "; ")
 }
 
-func newEtcdAdd() *cobra.Command {
+func newAdd() *cobra.Command {
 	return etcdCommand(&cobra.Command{
 		Use: "add NAME URL...", Aliases: []string{"register"}, Short: "Register an etcd cluster, or change its endpoints",
 		Long: `Registers a running etcd cluster, so that new shards can be placed on it. Existing shards
@@ -93,7 +94,7 @@ etcd. Run the command again after its members have changed.`,
 	})
 }
 
-func newEtcdDrain(drain bool) *cobra.Command {
+func newDrain(drain bool) *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "drain NAME", Short: "Start to retire an etcd cluster",
 		Long: `Stops placing new shards on an etcd cluster. Resharding then replaces its shards with new
@@ -112,13 +113,13 @@ Shards that have been replaced do not move back.`
 	return etcdCommand(cmd, func(ctx context.Context, r etcdRegistry, args []string, text io.Writer) (any, error) {
 		e, err := r.DrainEtcd(ctx, args[0], drain)
 		if err == nil {
-			_, err = fmt.Fprintf(text, "etcd %s %s. It holds %s.\n", e.Name, state, describeEtcdShards(e.Shards))
+			_, err = fmt.Fprintf(text, "etcd %s %s. It holds %s.\n", e.Name, state, describeShards(e.Shards))
 		}
 		return e, err
 	})
 }
 
-func newEtcdRemove() *cobra.Command {
+func newRemove() *cobra.Command {
 	return etcdCommand(&cobra.Command{
 		Use: "rm NAME", Aliases: []string{"remove"}, Short: "Unregister an etcd cluster that has no shards",
 		Long: `Unregisters an etcd cluster, after which you can shut it down. One that still holds shards

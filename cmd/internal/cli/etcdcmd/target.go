@@ -32,8 +32,8 @@ goes through the control plane at --api, with an admin token. You can also set t
 in the environment or in the --config file, which can be a node's or the control plane's.
 Without any of them, it uses a running "redoubt dev", found by its directory (--dir).`
 
-// etcdCommandTimeout bounds a command that works directly on etcd.
-const etcdCommandTimeout = 30 * time.Second
+// directTimeout bounds a command that works directly on etcd.
+const directTimeout = 30 * time.Second
 
 // etcdRegistry is the API's client, or an etcdregistry.Registry.
 type etcdRegistry interface {
@@ -117,7 +117,7 @@ func (t *etcdTarget) direct(cmd *cobra.Command, work func(context.Context, etcdR
 	if err := t.conn.Check(cmd); err != nil {
 		return err
 	}
-	ctx, cancel := context.WithTimeout(cmd.Context(), etcdCommandTimeout)
+	ctx, cancel := context.WithTimeout(cmd.Context(), directTimeout)
 	defer cancel()
 	main, err := t.conn.DialEtcd(ctx)
 	if err != nil {

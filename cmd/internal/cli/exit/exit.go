@@ -1,3 +1,4 @@
+// Package exit defines the program's exit codes and maps errors to them. Scripts rely on these codes.
 package exit
 
 import (
@@ -10,27 +11,23 @@ import (
 	"github.com/redoubtdb/redoubt/internal/app/dev"
 )
 
-// ErrUnhealthy: `redoubt doctor` found something that has to be done.
-var ErrUnhealthy = errors.New("the cluster needs attention")
-
-// IgnoreCanceled drops an error that only says that ctx ended.
-func IgnoreCanceled(ctx context.Context, err error) error {
-	if ctx.Err() != nil && errors.Is(err, context.Canceled) {
-		return nil
-	}
-	return err
-}
-
-// Exit codes, part of what scripts rely on.
+// Exit codes.
 const (
 	OK       = 0
-	Failed   = 1 // it was tried and did not work; trying again may help
+	Failed   = 1 // the operation failed; a retry may succeed
 	Usage    = 2 // the command line, environment or configuration is wrong
-	NotFound = 3 // what was named is not there, or what is there is damaged
+	NotFound = 3 // something does not exist, or a check found damage
 )
 
+// Help explains the exit codes in each command's help.
 const Help = `Exit codes: 0 success; 1 failure; 2 invalid usage or configuration; 3 not found, or a
 check found damage.`
+
+// ErrDamage means that a check found corrupt or missing data.
+var ErrDamage = errors.New("damage was found")
+
+// ErrUnhealthy means that `redoubt doctor` found a problem that requires action.
+var ErrUnhealthy = errors.New("the cluster needs attention")
 
 // Code returns the exit code for an error.
 func Code(err error) int {
@@ -48,5 +45,10 @@ func Code(err error) int {
 	return Failed
 }
 
-// ErrDamage: a check found that what is stored is not what was written.
-var ErrDamage = errors.New("damage was found")
+// IgnoreCanceled returns nil if err only reports that ctx was canceled.
+func IgnoreCanceled(ctx context.Context, err error) error {
+	if ctx.Err() != nil && errors.Is(err, context.Canceled) {
+		return nil
+	}
+	return err
+}

@@ -17,15 +17,15 @@ import (
 	"github.com/redoubtdb/redoubt/internal/config/redisconf"
 )
 
-// FileEntry is a line of a configuration file: a flag's name, and what was written for it.
+// FileEntry is a key of a configuration file and its value.
 type FileEntry struct {
 	Key   string // in lower case
 	Line  int
 	value *yaml.Node // a scalar, or a list of scalars
 }
 
-// text is the value letter by letter, as it would be given on the command line. What YAML
-// makes of it, an octal number of 0123 or true of yes, is of no interest: a password is text.
+// text returns the value exactly as written. YAML's types are ignored, because a password such as 0123 or yes is
+// text.
 func (s FileEntry) text() string {
 	if s.value.Kind != yaml.SequenceNode {
 		return s.value.Value
@@ -37,7 +37,7 @@ func (s FileEntry) text() string {
 	return strings.Join(parts, ",")
 }
 
-// ReadConfig reads a YAML file of one level, in the order of its keys.
+// ReadConfig returns the entries of a flat YAML file in order. For a redis.conf, it returns a *RedisConfError.
 func ReadConfig(path string) ([]FileEntry, error) {
 	b, err := os.ReadFile(path)
 	if err != nil {
@@ -77,7 +77,7 @@ func parseConfig(b []byte) ([]FileEntry, error) {
 	if root.Kind != yaml.MappingNode {
 		return nil, fmt.Errorf("line %d: must be a list of \"flag: value\" lines, with a space after the colon", root.Line)
 	}
-	anchors := referred(root)
+	anchors := referencedAnchors(root)
 	settings := make([]FileEntry, 0, len(root.Content)/2)
 	lines := map[string]int{}
 	for i := 0; i < len(root.Content); i += 2 {
@@ -87,7 +87,7 @@ func parseConfig(b []byte) ([]FileEntry, error) {
 			return nil, fmt.Errorf("line %d: %s is already set in line %d: remove one of them", s.Line, s.Key, first)
 		}
 		lines[s.Key] = s.Line
-		if s.value, err = plain(s.value, anchors); err != nil {
+		if s.value, err = resolveAliases(s.value, anchors); err != nil {
 			return nil, fmt.Errorf("line %d: %s %w", s.Line, s.Key, err)
 		}
 		settings = append(settings, s)
@@ -96,8 +96,8 @@ func parseConfig(b []byte) ([]FileEntry, error) {
 	return settings, nil
 }
 
-// plain is a value with its aliases replaced, if it is a scalar or a list of scalars.
-func plain(n *yaml.Node, anchors map[string]bool) (*yaml.Node, error) {
+// resolveAliases returns a value with its aliases replaced, if it is a scalar or a list of scalars.
+func resolveAliases(n *yaml.Node, anchors map[string]bool) (*yaml.Node, error) {
 	if n.Kind == yaml.AliasNode {
 		n = n.Alias
 	}
@@ -119,7 +119,7 @@ func plain(n *yaml.Node, anchors map[string]bool) (*yaml.Node, error) {
 	list := *n
 	list.Content = slices.Clone(n.Content)
 	for i, e := range n.Content {
-		e, err := plain(e, anchors)
+		e, err := resolveAliases(e, anchors)
 		if err == nil && e.Kind == yaml.SequenceNode {
 			err = errors.New("must be a plain value")
 		}
@@ -141,8 +141,8 @@ func quoteHint(n *yaml.Node) string {
 	return fmt.Sprintf("; if you mean the string %s, write it in quotes", n.Value)
 }
 
-// referred are the anchors that aliases refer to.
-func referred(n *yaml.Node) map[string]bool {
+// referencedAnchors returns the anchors that aliases refer to.
+func referencedAnchors(n *yaml.Node) map[string]bool {
 	names := map[string]bool{}
 	var walk func(*yaml.Node)
 	walk = func(n *yaml.Node) {
@@ -160,7 +160,7 @@ func referred(n *yaml.Node) map[string]bool {
 
 var yamlLine = regexp.MustCompile(`line (\d+)`)
 
-// explainYAML says what to do about the parser's errors that people meet most.
+// explainYAML adds advice to the most common parser errors.
 func explainYAML(b []byte, err error) error {
 	m := yamlLine.FindStringSubmatch(err.Error())
 	if m == nil {

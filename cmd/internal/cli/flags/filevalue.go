@@ -11,9 +11,9 @@ import (
 	"github.com/redoubtdb/redoubt/internal/config"
 )
 
-// switchText is what a flag is set to by a variable or a file: a switch takes yes and no, on
-// and off, true and false in any case, as in redis.conf. f is nil for a flag of newer versions.
-func switchText(f *pflag.Flag, text string) string {
+// normalizeBool normalizes the value of a boolean flag, which accepts yes, no, on, off, true and false in any case. f is
+// nil for a flag that only newer versions have.
+func normalizeBool(f *pflag.Flag, text string) string {
 	var on bool
 	switch strings.ToLower(text) {
 	case "yes", "on", "true":
@@ -35,9 +35,9 @@ func switchText(f *pflag.Flag, text string) string {
 	return "no"
 }
 
-// FileValue is a setting as its flag takes it. Text stays as it was written. So do numbers,
-// unless only YAML knows the notation (1e4, 1_000): they may be written in any of its ways,
-// but for a zero before them, which makes them octal to some and means nothing to others.
+// FileValue converts an entry to the text that its flag parses. Strings are unchanged. Numbers may use any YAML
+// notation (1e4, 1_000), except a leading zero, which is ambiguous. f is nil for a flag that only newer versions
+// have.
 func FileValue(f *pflag.Flag, s FileEntry) (string, error) {
 	text := normalizeValue(f, s.text())
 	if f == nil || s.value.Kind != yaml.ScalarNode || !isNumber(f) || s.value.Style&(yaml.SingleQuotedStyle|yaml.DoubleQuotedStyle) != 0 {

@@ -18,8 +18,8 @@ func EchoMoment(cmd *cobra.Command, flag, text string, t time.Time) {
 	}
 }
 
-// AddAt gives a command the flags that name an earlier state. Neither takes a value that would mean
-// the present one by accident, as an empty variable does.
+// AddAt adds --at and --at-seq, which select an earlier state. Both reject values that would select the present by
+// accident, such as an empty shell variable.
 func AddAt(cmd *cobra.Command, at *time.Time, seq *uint64) {
 	both := errors.New("use only one of --at and --at-seq")
 	cmd.Flags().Func("at", "restore to this `moment`, such as 2026-12-18T14:31:59Z or -10m: includes writes acknowledged before it and none sent after it", func(text string) (err error) {

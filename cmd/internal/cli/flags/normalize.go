@@ -26,15 +26,15 @@ var (
 
 func isList(f *pflag.Flag) bool { return f.Value.Type() == "stringSlice" }
 
-// normalizeValue is a value as people type it, in the form that its flag parses. Free text, and
-// what is not understood, stays as it is. f is nil for a flag of newer versions.
+// normalizeValue converts a value as users type it to the form that its flag parses. Free text and unrecognized
+// values are unchanged. f is nil for a flag that only newer versions have.
 func normalizeValue(f *pflag.Flag, text string) string {
-	switch text = switchText(f, text); {
+	switch text = normalizeBool(f, text); {
 	case f == nil:
 	case isList(f) && !strings.Contains(text, `"`) && strings.Trim(text, ", \t\r\n") != "": // an empty list may mean all, or no key
 		return strings.TrimRight(comma.ReplaceAllString(strings.TrimSpace(text), ","), ",")
 	case f.Value.Type() == "duration":
-		return durationText(text)
+		return normalizeDuration(text)
 	case isTextOf(f, config.TypeWord):
 		return strings.ToLower(text)
 	case isTextOf(f, config.TypeSize) && strings.ContainsAny(text, "iItT "): // beyond Redis's units
@@ -45,8 +45,8 @@ func normalizeValue(f *pflag.Flag, text string) string {
 	return text
 }
 
-// durationText understands "2 S", "1h 30min" and "7d".
-func durationText(text string) string {
+// normalizeDuration understands "2 S", "1h 30min" and "7d".
+func normalizeDuration(text string) string {
 	if _, err := time.ParseDuration(text); err == nil || timePart.ReplaceAllString(text, "") != "" {
 		return text
 	}
@@ -63,7 +63,7 @@ func durationText(text string) string {
 	return out.String()
 }
 
-// NormalizeArgs is a command line with normalizeValue for the values of its flags.
+// NormalizeArgs returns args with flag values such as "2 S", "7d" and "a, b" in the form that their flags parse.
 func NormalizeArgs(root *cobra.Command, args []string) []string {
 	cmd, _, err := root.Find(args)
 	if err != nil {
@@ -91,7 +91,7 @@ func NormalizeArgs(root *cobra.Command, args []string) []string {
 	return args
 }
 
-// expected says what the flags of Go's own types take, whose parsers speak of Go.
+// expected describes the values of pflag's built-in types, whose own errors name Go functions.
 var expected = map[string]string{
 	"bool": "yes or no", "duration": "a duration with its unit, such as 500ms, 10s, 5m, 2h or 7d", "float64": "a number",
 	"int": "a whole number", "int32": "a whole number", "int64": "a whole number",

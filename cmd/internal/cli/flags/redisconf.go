@@ -21,8 +21,8 @@ import (
 	"github.com/redoubtdb/redoubt/node"
 )
 
-// RedisConfError is what ReadConfig says of a redis.conf. It carries the file for whoever can
-// use one, since a pipe cannot be read twice.
+// RedisConfError is ReadConfig's error for a redis.conf. It carries the contents for Sources.FromRedisConf, because a
+// pipe cannot be read twice.
 type RedisConfError struct {
 	path    string
 	content []byte
@@ -32,14 +32,14 @@ func (e *RedisConfError) Error() string {
 	return e.path + ` looks like a redis.conf, which is for redoubt node; write "flag: value" lines here, and put Redis's settings in a parameter group`
 }
 
-// RedisConf is what a redis.conf gave beside flags.
+// RedisConf holds the outcome of each line of a redis.conf, and the directives that have no flag.
 type RedisConf struct {
 	Verdicts   []redisconf.Verdict
 	Directives *node.Directives // nil: there was no such file
 }
 
-// FromRedisConf fills in flags from a redis.conf. A command that looks after data takes its own
-// flags from it; what else is wrong with it is the node's to say.
+// FromRedisConf sets flags from a redis.conf. Only a node validates the whole file; other commands read just the
+// directives that they use.
 func (s *Sources) FromRedisConf(cmd *cobra.Command, file *RedisConfError) error {
 	if !slices.Contains(s.Names, "cluster") {
 		return usage.Errorf(cmd, "%w", file)
@@ -97,7 +97,7 @@ func checkDirective(f *pflag.Flag) error {
 	return nil
 }
 
-// Log says what is not as in Redis, once for each reason.
+// Log warns about directives that are handled differently than in Redis, once per reason.
 func (c RedisConf) Log(log *slog.Logger) {
 	names := map[string][]string{}
 	for _, v := range c.Verdicts {
@@ -110,17 +110,17 @@ func (c RedisConf) Log(log *slog.Logger) {
 	}
 }
 
-// Explain is --explain-config. unread is what came of reading the configuration.
-func (c RedisConf) Explain(w io.Writer, unread error) error {
+// Explain implements --explain-config. readErr is the error from reading the configuration, if any.
+func (c RedisConf) Explain(w io.Writer, readErr error) error {
 	if c.Directives == nil {
-		if unread == nil {
-			unread = &usage.Error{Err: errors.New("--explain-config needs a redis.conf as --config; every line of a YAML file is applied")}
+		if readErr == nil {
+			readErr = &usage.Error{Err: errors.New("--explain-config needs a redis.conf as --config; every line of a YAML file is applied")}
 		}
-		return unread
+		return readErr
 	}
 	rows := [][]string{{"LINE", "DIRECTIVE", "OUTCOME", "NOTE"}}
 	for _, v := range c.Verdicts {
 		rows = append(rows, []string{fmt.Sprintf("%s:%d", v.File, v.Line), v.Name, string(v.Outcome), v.Why})
 	}
-	return errors.Join(output.Table(w, rows), unread)
+	return errors.Join(output.Table(w, rows), readErr)
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/redoubtdb/redoubt/snapshot"
 )
 
+// Names of the retention flags.
 const (
 	Retention     = "log-retention"
 	RetentionSize = "log-retention-size"
@@ -30,7 +31,7 @@ func (v *retentionValue) Set(text string) error {
 	return err
 }
 
-// AddRetention adds the flags for a retention, with what it is as their defaults.
+// AddRetention adds the retention flags, with the current values of r as defaults.
 func AddRetention(set *pflag.FlagSet, r *snapshot.Retention) {
 	set.Var((*retentionValue)(&r.For), Retention, "window for point-in-time recovery, such as 90m, 24h or 7d; 0 keeps no log for it")
 	set.Var((*bytesize.Size)(&r.MaxBytes), RetentionSize, "size limit for the retained log and snapshots, which shortens that window when reached; 0 means no limit")

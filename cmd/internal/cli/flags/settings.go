@@ -67,7 +67,7 @@ func AddSettings(set *pflag.FlagSet, fields config.Fields, names ...string) {
 	}
 }
 
-// NodeNames are the keys that a node's configuration file may have.
+// NodeNames returns the keys that a node's configuration file may have.
 func NodeNames() []string {
 	var names []string
 	for s := range config.In(config.Node) {

@@ -14,12 +14,13 @@ import (
 	"github.com/redoubtdb/redoubt/internal/config"
 )
 
-// Config names the file that flags are read from.
+// Config is the name of the flag for the configuration file.
 const Config = "config"
 
-// Source is where a flag's value came from, the later the stronger.
+// Source is the origin of a flag's value. A greater Source takes precedence.
 type Source int
 
+// The sources, in ascending precedence.
 const (
 	FromDefault Source = iota
 	FromFile
@@ -27,7 +28,7 @@ const (
 	FromFlag
 )
 
-// EnvName is the variable that a flag is read from.
+// EnvName returns the environment variable for a flag.
 func EnvName(flag string) string { return config.EnvName(flag) }
 
 // Sources fills in flags that the command line did not give, from REDOUBT_*
@@ -40,7 +41,7 @@ type Sources struct {
 	Redis   RedisConf
 }
 
-// NewSources is for the flags of a set; foreign are keys to be passed over.
+// NewSources returns the Sources for all flags of set. The foreign keys are ignored in a file.
 func NewSources(set *pflag.FlagSet, foreign ...string) *Sources {
 	var flags []string
 	set.VisitAll(func(f *pflag.Flag) {
@@ -53,12 +54,12 @@ func NewSources(set *pflag.FlagSet, foreign ...string) *Sources {
 	return s
 }
 
-// SourcesOf is for some flags.
+// SourcesOf returns the Sources for the named flags.
 func SourcesOf(flags ...string) *Sources {
 	return &Sources{Names: flags, Getenv: os.LookupEnv, From: map[string]Source{}}
 }
 
-// FillFromEnv is fill without a file.
+// FillFromEnv is like Fill, but reads no file.
 func (s *Sources) FillFromEnv(cmd *cobra.Command) error {
 	set := cmd.Flags()
 	for _, name := range s.Names {
@@ -74,7 +75,8 @@ func (s *Sources) FillFromEnv(cmd *cobra.Command) error {
 	return nil
 }
 
-// Fill reads the other sources. It is for PreRunE.
+// Fill sets the flags that the command line omits from the environment and the configuration file. Call it after the
+// command line has been parsed.
 func (s *Sources) Fill(cmd *cobra.Command) error {
 	if err := s.FillFromEnv(cmd); err != nil {
 		return err
@@ -127,7 +129,7 @@ func (s *Sources) fromFile(cmd *cobra.Command, v FileEntry) error {
 	return nil
 }
 
-// UnknownKey names the key, and the one that was probably meant.
+// UnknownKey returns the error for an unknown key, and suggests a similar known one.
 func UnknownKey(key string, known []string) error {
 	if like := suggest.Nearest(key, known); like != "" {
 		return fmt.Errorf("unknown key %q, did you mean %q?", key, like)

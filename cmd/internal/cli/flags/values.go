@@ -15,7 +15,11 @@ import (
 	"github.com/redoubtdb/redoubt/internal/base/bytesize"
 )
 
-// PortRange reads "6379-6479" or "6379".
+// Databases is the name of the flag for the number of databases. Commands share it with nodes, so that they can read
+// it from a node's file.
+const Databases = "databases"
+
+// PortRange parses "6379-6479" or "6379".
 func PortRange(s string) (first, last int, err error) {
 	from, to, isRange := strings.Cut(s, "-")
 	if !isRange {
@@ -34,12 +38,10 @@ func SplitList(text string) []string {
 	return strings.FieldsFunc(text, func(r rune) bool { return r == ',' || unicode.IsSpace(r) })
 }
 
+// CheckReshardRate validates the value of a flag that limits resharding throughput.
 func CheckReshardRate(cmd *cobra.Command, flag string, rate bytesize.Size) error {
 	if rate != 0 && rate < reshard.MinRate {
 		return usage.Errorf(cmd, "%s is in bytes per second, and must be 0 or at least %s; add a unit, as in 8MiB", flag, output.Size(reshard.MinRate))
 	}
 	return nil
 }
-
-// Databases is the same one as a node's: it is read from a node's file.
-const Databases = "databases"

@@ -19,8 +19,8 @@ import (
 	"github.com/redoubtdb/redoubt/node/observer"
 )
 
-// liveImport is the command line of `redoubt import`.
-type liveImport struct {
+// options holds the flags of `redoubt import`.
+type options struct {
 	config           importer.Config
 	from             []string
 	to               string
@@ -28,6 +28,7 @@ type liveImport struct {
 	turn, end, abort bool
 }
 
+// New returns `redoubt import`.
 func New() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "import", Short: "Migrate from a running Redis or Valkey server",
@@ -59,7 +60,7 @@ To import files, use "redoubt snapshot import".
 			return nil
 		},
 	}
-	o, f := new(liveImport), cmd.Flags()
+	o, f := new(options), cmd.Flags()
 	f.StringArrayVar(&o.from, "from", nil, "source server, as redis[s]://[user:password@]host:port; for a Redis Cluster, any of its nodes, or repeat the flag for each shard")
 	f.StringVar(&o.to, "to", "", "target cluster: its name, or a redis[s]:// URL of its primary or cluster endpoint (default: from --cluster or --dir)")
 	f.BoolVar(&o.turn, "switch", false, "once caught up, pause writes on the source, compare, and enable writes on the cluster")
@@ -108,7 +109,7 @@ To import files, use "redoubt snapshot import".
 }
 
 // findTarget makes the session's cluster the target, with all of its shards.
-func (o *liveImport) findTarget(cmd *cobra.Command, s *target.Session, nodes *observer.Observer) error {
+func (o *options) findTarget(cmd *cobra.Command, s *target.Session, nodes *observer.Observer) error {
 	ctx, fence := cmd.Context(), s.Fence().Cluster
 	o.config.Target.Cluster = &importer.Cluster{Fence: fence, Standalone: s.Shard, Dial: func(ctx context.Context, shard int) (net.Conn, error) {
 		return nodes.DialShard(ctx, s.On(shard).Fence(), "")
@@ -135,10 +136,10 @@ func (o *liveImport) findTarget(cmd *cobra.Command, s *target.Session, nodes *ob
 	return nil
 }
 
-func (o *liveImport) toURL() bool { return strings.ContainsAny(o.to, ":@") }
+func (o *options) toURL() bool { return strings.ContainsAny(o.to, ":@") }
 
-// check judges the flags and reads the sources.
-func (o *liveImport) check(cmd *cobra.Command) error {
+// check validates the flags and parses the sources.
+func (o *options) check(cmd *cobra.Command) error {
 	ending := o.end || o.abort
 	switch {
 	case o.end && o.abort || ending && (o.turn || o.config.Replace):
@@ -166,7 +167,7 @@ func (o *liveImport) check(cmd *cobra.Command) error {
 }
 
 // resolve finds etcd as other commands do, and in it the cluster that --to names.
-func (o *liveImport) resolve(cmd *cobra.Command, t *target.Target) error {
+func (o *options) resolve(cmd *cobra.Command, t *target.Target) error {
 	if o.to == "" {
 		return t.Resolve(cmd)
 	}
@@ -182,7 +183,7 @@ func (o *liveImport) resolve(cmd *cobra.Command, t *target.Target) error {
 	return err
 }
 
-func (o *liveImport) run(ctx context.Context, cmd *cobra.Command) error {
+func (o *options) run(ctx context.Context, cmd *cobra.Command) error {
 	if o.end || o.abort {
 		if err := importer.End(ctx, o.config.Target, o.abort); err != nil {
 			return err
@@ -199,10 +200,10 @@ func (o *liveImport) run(ctx context.Context, cmd *cobra.Command) error {
 		close(now)
 		o.config.Switch = now
 	}
-	d := &importDisplay{w: cmd.ErrOrStderr()}
+	d := &progressDisplay{w: cmd.ErrOrStderr()}
 	o.config.Progress, o.config.Logger = d.progress, slog.New(d)
 	result, err := importer.Run(ctx, o.config)
-	d.wipe()
+	d.clearLine()
 	if err == nil {
 		_, err = fmt.Fprintln(cmd.OutOrStdout(), result)
 	} else if !d.shown.IsZero() && !errors.Is(err, importer.ErrNoImport) {

@@ -13,12 +13,12 @@ import (
 	"github.com/redoubtdb/redoubt/internal/base/printable"
 )
 
-// importLineEvery is how often progress gets a line where there is no terminal.
-const importLineEvery = 10 * time.Second
+// progressInterval is how often progress gets a line where there is no terminal.
+const progressInterval = 10 * time.Second
 
-// importDisplay shows an import's progress, and as a slog.Handler its messages. An import runs for
-// hours, often into a file, so unlike progress it is not silent there.
-type importDisplay struct {
+// progressDisplay shows an import's progress and, as a slog.Handler, its messages. Unlike output.Progress it also
+// writes to files, because an import can run unattended for hours.
+type progressDisplay struct {
 	w io.Writer
 
 	mu    sync.Mutex
@@ -26,12 +26,12 @@ type importDisplay struct {
 	shown time.Time // of the last line of progress; zero before the import has begun
 }
 
-func (d *importDisplay) progress(p importer.Progress) {
+func (d *progressDisplay) progress(p importer.Progress) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	d.wipe()
+	d.clearLine()
 	line, terminal := printable.Line(p.String()), output.IsTerminal(d.w)
-	if p.Phase != d.last.Phase || p.Problem != d.last.Problem || !terminal && time.Since(d.shown) >= importLineEvery {
+	if p.Phase != d.last.Phase || p.Problem != d.last.Problem || !terminal && time.Since(d.shown) >= progressInterval {
 		fmt.Fprintln(d.w, line)
 		d.last, d.shown = p, time.Now()
 	} else if terminal {
@@ -39,20 +39,20 @@ func (d *importDisplay) progress(p importer.Progress) {
 	}
 }
 
-func (d *importDisplay) wipe() {
+func (d *progressDisplay) clearLine() {
 	if output.IsTerminal(d.w) {
 		fmt.Fprint(printable.Raw(d.w), "\r\x1b[K")
 	}
 }
 
-func (d *importDisplay) Handle(_ context.Context, r slog.Record) error {
+func (d *progressDisplay) Handle(_ context.Context, r slog.Record) error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	d.wipe()
+	d.clearLine()
 	_, err := fmt.Fprintln(d.w, r.Message)
 	return err
 }
 
-func (d *importDisplay) Enabled(context.Context, slog.Level) bool { return true }
-func (d *importDisplay) WithAttrs([]slog.Attr) slog.Handler       { return d }
-func (d *importDisplay) WithGroup(string) slog.Handler            { return d }
+func (d *progressDisplay) Enabled(context.Context, slog.Level) bool { return true }
+func (d *progressDisplay) WithAttrs([]slog.Attr) slog.Handler       { return d }
+func (d *progressDisplay) WithGroup(string) slog.Handler            { return d }

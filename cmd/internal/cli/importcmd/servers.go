@@ -14,13 +14,14 @@ import (
 	"github.com/redoubtdb/redoubt/internal/crypto/tlsfiles"
 )
 
-// ServerOptions are the login and the certificates for one side of an import.
+// ServerOptions holds the credentials and certificates for one side of an import.
 type ServerOptions struct {
 	side               string // "from" or "to", with which the flags' names begin
 	user, passwordFile string
 	tls                tlsfiles.Client
 }
 
+// AddServerFlags adds the flags whose names start with side. whom names the server in their help.
 func AddServerFlags(set *pflag.FlagSet, side, whom string) *ServerOptions {
 	o := &ServerOptions{side: side, tls: tlsfiles.Client{CAFlag: "--" + side + "-ca", CertFlag: "--" + side + "-cert"}}
 	set.StringVar(&o.user, side+"-user", "", "username for "+whom)
@@ -31,7 +32,7 @@ func AddServerFlags(set *pflag.FlagSet, side, whom string) *ServerOptions {
 	return o
 }
 
-// Server is the one at a URL, whose own user and password go first.
+// Server returns the server at a URL. Credentials in the URL override the flags.
 func (o *ServerOptions) Server(cmd *cobra.Command, url string) (importer.Server, error) {
 	s, err := importer.ParseURL(url)
 	if err != nil {

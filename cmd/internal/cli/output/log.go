@@ -6,13 +6,13 @@ import (
 	"log/slog"
 )
 
-// NewLogger writes what the program has to say about itself.
+// NewLogger returns a logger for the values of --log-level and --log-format.
 func NewLogger(w io.Writer, level, format string) (*slog.Logger, error) {
 	log, _, err := NewLoggerWithLevel(w, level, format)
 	return log, err
 }
 
-// NewLoggerWithLevel is NewLogger whose level can be changed.
+// NewLoggerWithLevel is like NewLogger, and also returns the variable that changes the level.
 func NewLoggerWithLevel(w io.Writer, level, format string) (*slog.Logger, *slog.LevelVar, error) {
 	l := &slog.LevelVar{}
 	if err := l.UnmarshalText([]byte(level)); err != nil {

@@ -21,7 +21,7 @@ func AddJSONFlag(cmd *cobra.Command) *bool {
 	return cmd.Flags().Bool("json", false, "print JSON")
 }
 
-// JSON writes v for scripts, indented so that people can read it too.
+// JSON writes v as indented JSON.
 func JSON(w io.Writer, v any) error {
 	e := json.NewEncoder(w)
 	e.SetIndent("", "  ")
@@ -29,7 +29,7 @@ func JSON(w io.Writer, v any) error {
 	return e.Encode(v)
 }
 
-// Table writes rows of cells in columns, the first row being the heads.
+// Table writes rows in aligned columns. The first row is the header.
 func Table(w io.Writer, rows [][]string) error {
 	t := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
 	for _, r := range rows {
@@ -42,8 +42,7 @@ func Table(w io.Writer, rows [][]string) error {
 	return t.Flush()
 }
 
-// Details writes names and values below each other; rows without a value are
-// left out.
+// Details writes one name and value per line, and omits rows without a value.
 func Details(w io.Writer, rows [][2]string) error {
 	width := 0
 	for _, r := range rows {
@@ -62,7 +61,7 @@ func Details(w io.Writer, rows [][2]string) error {
 	return nil
 }
 
-// Time is a time for people, in UTC like the names of snapshots.
+// Time formats t in UTC, like the names of snapshots, or returns "-" for the zero time.
 func Time(t time.Time) string {
 	if t.IsZero() {
 		return "-"
@@ -70,7 +69,7 @@ func Time(t time.Time) string {
 	return t.UTC().Format("2006-01-02 15:04:05.000Z")
 }
 
-// Age is how long ago something was.
+// Age formats how long before now t was, or returns "-" for the zero time.
 func Age(t, now time.Time) string {
 	if t.IsZero() {
 		return "-"
@@ -78,7 +77,7 @@ func Age(t, now time.Time) string {
 	return Duration(now.Sub(t)) + " ago"
 }
 
-// Duration is a duration to two units.
+// Duration formats d with a precision that suits its length.
 func Duration(d time.Duration) string {
 	switch {
 	case d < time.Second:
@@ -97,7 +96,7 @@ func Duration(d time.Duration) string {
 	return fmt.Sprintf("%dd", int(d.Hours()/24))
 }
 
-// Plural is "1 entry" or "2 entries".
+// Plural returns a count with its noun, such as "1 entry" or "2 entries".
 func Plural[N int | int64 | uint64](n N, one, many string) string {
 	if n == 1 {
 		return "1 " + one
@@ -105,7 +104,7 @@ func Plural[N int | int64 | uint64](n N, one, many string) string {
 	return fmt.Sprintf("%d %s", n, many)
 }
 
-// IsTerminal reports whether somebody watches.
+// IsTerminal reports whether w is a terminal that supports cursor control.
 func IsTerminal(w io.Writer) bool {
 	f, ok := printable.Raw(w).(*os.File)
 	if !ok {
@@ -115,7 +114,8 @@ func IsTerminal(w io.Writer) bool {
 	return err == nil && st.Mode()&os.ModeCharDevice != 0 && os.Getenv("TERM") != "dumb"
 }
 
+// ListOrNone joins s with commas, or returns "none".
 func ListOrNone(s []string) string { return cmp.Or(strings.Join(s, ", "), "none") }
 
-// Size is n to three digits, for people.
+// Size formats a number of bytes to three digits.
 func Size(n int64) string { return bytesize.Size(n).Human() }

@@ -12,13 +12,13 @@ import (
 )
 
 const (
-	// progressAfter is for how long work is not worth talking about.
+	// progressAfter is the delay before the line first appears.
 	progressAfter = 300 * time.Millisecond
 	progressEvery = 200 * time.Millisecond
 )
 
-// Progress is one line on a terminal that says how far long work has come. On
-// anything else it says nothing. It owns one goroutine; done ends it.
+// Progress is a status line for a long operation. It prints only on a terminal, and owns one goroutine, which Done
+// stops.
 type Progress struct {
 	w    io.Writer
 	stop chan struct{}
@@ -28,6 +28,7 @@ type Progress struct {
 	text string
 }
 
+// NewProgress starts a status line with the given text. The caller must call Done.
 func NewProgress(w io.Writer, text string) *Progress {
 	p := &Progress{w: printable.Raw(w), text: text, stop: make(chan struct{}), over: make(chan struct{})}
 	if !IsTerminal(w) {
@@ -38,14 +39,14 @@ func NewProgress(w io.Writer, text string) *Progress {
 	return p
 }
 
-// Set says what is being done now.
+// Set replaces the text.
 func (p *Progress) Set(format string, args ...any) {
 	p.mu.Lock()
 	p.text = fmt.Sprintf(format, args...)
 	p.mu.Unlock()
 }
 
-// Done wipes the line. It must be called once.
+// Done clears the line. It must be called exactly once.
 func (p *Progress) Done() {
 	close(p.stop)
 	<-p.over

@@ -49,7 +49,7 @@ func isPlain(arg []byte) bool {
 	return len(arg) > 0
 }
 
-// FormatCommand is a command on one line.
+// FormatCommand formats a Redis command on one line, quoting arguments like AppendArg.
 func FormatCommand(args [][]byte) string {
 	var b []byte
 	for i, a := range args {

@@ -5,8 +5,7 @@ import (
 	"strings"
 )
 
-// ProgramName is how to run this program once more: `go run` leaves nothing on
-// the search path.
+// ProgramName returns how to invoke this program in a suggested command. After `go run`, it is not on the PATH.
 func ProgramName() string {
 	if exe, err := os.Executable(); err == nil && strings.Contains(exe, "go-build") {
 		return "go run ./cmd/redoubt"

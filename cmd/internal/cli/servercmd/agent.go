@@ -45,7 +45,7 @@ type agentOptions struct {
 	logSize             bytesize.Size
 	logFiles            int
 	stopNodes           bool
-	wrap                wrapOptions
+	wrap                keyWrapOptions
 	relayCert, relayKey string
 	audit               auditlog.Options // of nodes
 	metrics             metricsOptions
@@ -88,6 +88,7 @@ const agentExample = `  redoubt agent --host-id host-a1 --az eu-central-1a --add
 
   redoubt agent --config /etc/redoubt/agent.yaml --engines /opt/redoubt/engines`
 
+// NewAgent returns `redoubt agent`.
 func NewAgent() *cobra.Command {
 	var o agentOptions
 	cmd := &cobra.Command{
@@ -139,7 +140,7 @@ func (o *agentOptions) addFlags(set *pflag.FlagSet) {
 	set.String(flags.Config, "", "YAML configuration file whose keys are flag names")
 }
 
-// config judges the flags. Etcd, Logger and Metrics are left to runAgent.
+// config validates the flags and builds the configuration. runAgent sets Etcd, Logger and Metrics.
 func (o *agentOptions) config(cmd *cobra.Command) (agent.Config, error) {
 	var none agent.Config
 	if missing := o.missing(); len(missing) > 0 {
@@ -199,7 +200,7 @@ func (o *agentOptions) dialAsNode(ctx context.Context, file string) (*clientv3.C
 	return conn.DialEtcd(ctx)
 }
 
-// relayFlags are what the relay is given and nodes are not.
+// relayFlags returns the flags that only the relay gets.
 func (o *agentOptions) relayFlags() (map[string]string, error) {
 	flags := map[string]string{}
 	if len(o.wrap.specs) > 0 {
@@ -240,7 +241,7 @@ func (o *agentOptions) missing() []string {
 	return names
 }
 
-// nodeFlags are what all nodes of the host are given.
+// nodeFlags returns the flags that all nodes of the host get.
 func (o *agentOptions) nodeFlags() (map[string]any, error) {
 	values := map[string]any{}
 	if o.nodeConfig != "" {

@@ -38,7 +38,7 @@ import (
 type controlOptions struct {
 	conn                connect.Options
 	etcds               etcdClusters
-	access              controlAccess
+	access              accessOptions
 	listen              string
 	tlsCert, tlsKey     string
 	dir                 string
@@ -80,6 +80,7 @@ const controlExample = `  redoubt control --etcd http://10.0.1.5:2379,http://10.
 
   redoubt control --config /etc/redoubt/control.yaml`
 
+// NewControl returns `redoubt control`.
 func NewControl() *cobra.Command {
 	var o controlOptions
 	cmd := &cobra.Command{
@@ -239,7 +240,7 @@ func (o *controlOptions) open(ctx context.Context, cli *clientv3.Client, log *sl
 	})
 }
 
-// childFlags are those by which a child process reaches what this one does.
+// childFlags returns the connection flags for child processes.
 func (o *controlOptions) childFlags() []string {
 	flags := []string{"--etcd", strings.Join(o.conn.Etcd, ","), "--store", o.conn.Store}
 	for _, f := range [][2]string{
@@ -257,7 +258,7 @@ func (o *controlOptions) childFlags() []string {
 	return flags
 }
 
-// certificate is what the API shows. It is the caller's to close.
+// certificate returns the API's certificate. The caller closes it.
 func (o *controlOptions) certificate(log *slog.Logger) (*tlsfiles.Keeper, error) {
 	cert, key := o.tlsCert, o.tlsKey
 	if cert == "" {
@@ -271,8 +272,8 @@ func (o *controlOptions) certificate(log *slog.Logger) (*tlsfiles.Keeper, error)
 	return tlsfiles.Keep(tlsfiles.Server{CertFile: cert, KeyFile: key, AuthClients: "no"}, 0, log)
 }
 
-// hostNames are what a self-signed certificate is for: those that must be in it, and this
-// host's own, which may be another each time in a container.
+// hostNames returns the names that a self-signed certificate requires, and separately the host name, which may change
+// whenever a container starts.
 func (o *controlOptions) hostNames() (names, hostname []string) {
 	names = append([]string{"localhost", "127.0.0.1", "::1"}, o.names...)
 	if host, _, err := net.SplitHostPort(o.listen); err == nil && host != "" && !slices.Contains(names, host) {

@@ -17,8 +17,8 @@ import (
 	"github.com/redoubtdb/redoubt/control/token"
 )
 
-// controlAccess are the flags of `redoubt control` that make an api.Access.
-type controlAccess struct {
+// accessOptions are the flags of `redoubt control` that make an api.Access.
+type accessOptions struct {
 	api.Access // whole after check and open
 
 	audit    auditlog.Options
@@ -26,7 +26,7 @@ type controlAccess struct {
 	oidcFile string
 }
 
-func (o *controlAccess) addFlags(set *pflag.FlagSet) {
+func (o *accessOptions) addFlags(set *pflag.FlagSet) {
 	set.StringVar(&o.DefaultKMSKeyARN, "default-kms-key-arn", "", "kms_key_arn for new clusters that do not set one (default: their logs are not encrypted)")
 	set.StringVar(&o.oidcFile, "oidc-file", "", "YAML file with the OpenID Connect identities that may use the API")
 	set.StringSliceVar(&o.proxies, "trusted-proxies", nil, "addresses or networks of HTTP proxies whose X-Forwarded-For header is trusted, such as 10.0.0.0/24")
@@ -35,7 +35,7 @@ func (o *controlAccess) addFlags(set *pflag.FlagSet) {
 	o.audit.AddFlags(set)
 }
 
-func (o *controlAccess) check(cmd *cobra.Command) (err error) {
+func (o *accessOptions) check(cmd *cobra.Command) (err error) {
 	if o.ChangesMemory == 0 {
 		return usage.Errorf(cmd, "--changes-memory cannot be 0: use 1 to reject all streams that include values or a snapshot")
 	}
@@ -62,7 +62,7 @@ func (o *controlAccess) check(cmd *cobra.Command) (err error) {
 }
 
 // open starts the audit log, which the caller closes.
-func (o *controlAccess) open(cmd *cobra.Command, conn *connect.Options, id string, log *slog.Logger, registry prometheus.Registerer) (err error) {
+func (o *accessOptions) open(cmd *cobra.Command, conn *connect.Options, id string, log *slog.Logger, registry prometheus.Registerer) (err error) {
 	o.Audit, err = o.audit.Open(cmd, conn, "control "+id, log, registry)
 	return err
 }

@@ -29,7 +29,7 @@ const admitExample = `  redoubt control admit host-a1 host-b1 --config /etc/redo
 // admitTimeout bounds what is done for one host.
 const admitTimeout = 30 * time.Second
 
-// newAdmit takes the file of a control plane, which has controlFlags in it.
+// newAdmit returns `redoubt control admit`, which ignores controlFlags in a configuration file.
 func newAdmit(controlFlags []string) *cobra.Command {
 	var conn connect.Options
 	var revoke bool

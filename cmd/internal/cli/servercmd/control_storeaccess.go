@@ -17,7 +17,7 @@ import (
 	"github.com/redoubtdb/redoubt/internal/app/storeaccess"
 )
 
-// storeAccessOptions are the flags by which a control plane keeps hosts to their clusters' objects.
+// storeAccessOptions are the flags that restrict each host to the objects of its clusters.
 type storeAccessOptions struct{ point, role string }
 
 func (o *storeAccessOptions) addFlags(set *pflag.FlagSet) {

@@ -18,18 +18,18 @@ import (
 	"github.com/redoubtdb/redoubt/internal/etcd/etcdauth"
 )
 
-// wrapOptions is --encryption-key of control plane, agent and relay.
-type wrapOptions struct {
+// keyWrapOptions is --encryption-key of control plane, agent and relay.
+type keyWrapOptions struct {
 	specs []string
 	keys  *keywrap.Keys // after open
 }
 
-func (o *wrapOptions) addFlags(set *pflag.FlagSet) {
+func (o *keyWrapOptions) addFlags(set *pflag.FlagSet) {
 	set.StringSliceVar(&o.specs, "encryption-key", nil, "key that wraps the private keys stored in etcd, as awskms:ARN or file:PATH, followed by any previous keys, comma-separated; must be the same on control planes and hosts")
 }
 
-// open reads the keys, and makes their paths good in any directory.
-func (o *wrapOptions) open() (err error) {
+// open loads the keys and makes their paths absolute.
+func (o *keyWrapOptions) open() (err error) {
 	if o.keys, err = keywrap.Open(o.specs); err != nil {
 		return fmt.Errorf("--encryption-key: %w", err)
 	}
@@ -46,7 +46,7 @@ func (o *wrapOptions) open() (err error) {
 
 // trustOptions are the control plane's flags for certificates and their keys.
 type trustOptions struct {
-	wrap                  wrapOptions
+	wrap                  keyWrapOptions
 	issuerCert, issuerKey string
 	etcdAuth              bool
 	overlap               time.Duration
@@ -110,7 +110,7 @@ func (o *trustOptions) readIssuer() (ca *pki.Authority, err error) {
 	return ca, nil
 }
 
-// etcdUser is who etcd takes a client with this certificate for; "" without one.
+// etcdUser returns the etcd user that a certificate authenticates, or "" without a certificate.
 func etcdUser(certFile, keyFile string) (string, error) {
 	if certFile == "" {
 		return "", nil

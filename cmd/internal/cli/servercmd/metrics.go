@@ -30,7 +30,7 @@ func (o *metricsOptions) addFlags(set *pflag.FlagSet, listen string) {
 	flags.AddSettings(set, o.fields(), "metrics-token-file", "metrics-open")
 }
 
-// start serves what the flags ask for; nil when they ask for nothing.
+// start starts the metrics server. It returns nil if that is disabled.
 func (o *metricsOptions) start(ctx context.Context, metrics prometheus.Gatherer, healthy func() error, routes ...metricsserver.Route) (*metricsserver.Server, error) {
 	if o.listen == "" {
 		return nil, nil

@@ -76,6 +76,7 @@ const nodeExample = `  redoubt node --cluster shop --node-id n1 --az eu-central-
 
   redoubt node --config /etc/redoubt/node.yaml --node-id n2`
 
+// NewNode returns `redoubt node`.
 func NewNode() *cobra.Command {
 	var o nodeOptions
 	cmd := &cobra.Command{
@@ -208,7 +209,7 @@ func runNode(cmd *cobra.Command, o *nodeOptions) (err error) {
 	return exit.IgnoreCanceled(ctx, describe.OwnerError(err))
 }
 
-// nodeHealth: a node that answers clients, as primary or replica, is healthy.
+// nodeHealth returns nil if the node serves clients as a primary or replica.
 func nodeHealth(n *node.Node) error {
 	if r := n.Role(); r == node.RoleLoading {
 		return errors.New(r.String())

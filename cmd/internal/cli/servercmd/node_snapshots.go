@@ -12,14 +12,7 @@ import (
 	"github.com/redoubtdb/redoubt/snapshot"
 )
 
-func (o *SnapshotOptions) Fields() config.Fields {
-	return config.Fields{
-		"auto-aof-rewrite-percentage": &o.Percentage, "auto-aof-rewrite-min-size": &o.MinLog, "snapshot-age": &o.Age,
-		"snapshot-segments": &o.Segments, "snapshot-replay-time": &o.ReplayTime, "keep-snapshots": &o.Keep, flags.Retention: &o.Retention.For, flags.RetentionSize: &o.Retention.MaxBytes,
-	}
-}
-
-// SnapshotOptions are the flags of nodes for the snapshots that they make by themselves.
+// SnapshotOptions holds the flags for automatic snapshots.
 type SnapshotOptions struct {
 	Percentage int64
 	MinLog     bytesize.Size
@@ -30,7 +23,15 @@ type SnapshotOptions struct {
 	Retention  snapshot.Retention
 }
 
-// Config is what nodes are told, but for how the program reaches the cluster.
+// Fields maps setting names to the fields that store them.
+func (o *SnapshotOptions) Fields() config.Fields {
+	return config.Fields{
+		"auto-aof-rewrite-percentage": &o.Percentage, "auto-aof-rewrite-min-size": &o.MinLog, "snapshot-age": &o.Age,
+		"snapshot-segments": &o.Segments, "snapshot-replay-time": &o.ReplayTime, "keep-snapshots": &o.Keep, flags.Retention: &o.Retention.For, flags.RetentionSize: &o.Retention.MaxBytes,
+	}
+}
+
+// Config returns a node's snapshot configuration, without the connection flags of the child process.
 func (o *SnapshotOptions) Config() (node.SnapshotConfig, error) {
 	program, err := os.Executable()
 	if err != nil {

@@ -27,7 +27,7 @@ type relayOptions struct {
 	address, bind       string
 	maxClients          int
 	only                clusterEndpointOptions
-	wrap                wrapOptions
+	wrap                keyWrapOptions
 	metrics             metricsOptions
 	logLevel, logFormat string
 }
@@ -51,6 +51,7 @@ To upgrade a relay, stop it: the agent starts a new one, and clients reconnect.
 const relayExample = `  redoubt relay --host-id host-a1 --bind 10.0.1.17 --etcd http://10.0.1.5:2379
   redoubt relay --cluster-endpoint shop:6379 --etcd http://10.0.1.5:2379`
 
+// NewRelay returns `redoubt relay`.
 func NewRelay() *cobra.Command {
 	var o relayOptions
 	cmd := &cobra.Command{

@@ -1,3 +1,5 @@
+// Package usage reports mistakes on a command line and lays out help texts. A command that returns an [Error] exits
+// with code 2.
 package usage
 
 import (
@@ -10,7 +12,7 @@ import (
 	"github.com/spf13/pflag"
 )
 
-// Error is a mistake in how the program was called.
+// Error is a mistake in the command line, environment or configuration.
 type Error struct {
 	Err error
 	Cmd *cobra.Command // whose help to point to; nil: no hint
@@ -19,12 +21,12 @@ type Error struct {
 func (e *Error) Error() string { return e.Err.Error() }
 func (e *Error) Unwrap() error { return e.Err }
 
-// Errorf makes a usage error of a command.
+// Errorf returns a usage error that points to the help of cmd, which may be nil.
 func Errorf(cmd *cobra.Command, format string, args ...any) error {
 	return &Error{Err: fmt.Errorf(format, args...), Cmd: cmd}
 }
 
-// Report prints an error for a person.
+// Report prints an error, and for a usage error how to get help.
 func Report(w io.Writer, err error) {
 	fmt.Fprintf(w, "redoubt: %v\n", err)
 	var usage *Error
@@ -33,7 +35,7 @@ func Report(w io.Writer, err error) {
 	}
 }
 
-// Group is a command that only holds others.
+// Group returns a command that only has subcommands. It suggests similar names for an unknown one.
 func Group(use, short, long string) *cobra.Command {
 	return &cobra.Command{
 		Use: use, Short: short, Long: long,
@@ -52,7 +54,7 @@ func Group(use, short, long string) *cobra.Command {
 	}
 }
 
-// NoArgs and OneArg judge a command's positional arguments.
+// NoArgs rejects positional arguments.
 func NoArgs(cmd *cobra.Command, args []string) error {
 	if len(args) > 0 {
 		return Errorf(cmd, "%s takes no arguments, got %q", cmd.CommandPath(), args[0])
@@ -60,6 +62,7 @@ func NoArgs(cmd *cobra.Command, args []string) error {
 	return nil
 }
 
+// OneArg requires exactly one positional argument, which its errors call name.
 func OneArg(name string) cobra.PositionalArgs {
 	return func(cmd *cobra.Command, args []string) error {
 		switch len(args) {
@@ -72,8 +75,8 @@ func OneArg(name string) cobra.PositionalArgs {
 	}
 }
 
-// SeparateFlags shows a command's own flags, which it must have by now, and those of
-// a set apart from each other, the latter below a heading.
+// SeparateFlags makes the help list the flags of set under their own heading. Call it after adding the command's
+// other flags.
 func SeparateFlags(cmd *cobra.Command, set *pflag.FlagSet, heading string) {
 	cmd.InitDefaultHelpFlag()
 	set.SortFlags = false

@@ -1,0 +1,2 @@
+// Package failovercmd implements `redoubt failover`, the planned failover of one shard.
+package failovercmd

@@ -1,0 +1,3 @@
+// Package recovercmd implements `redoubt recover`, which rebuilds a cluster's state in etcd from object storage.
+// Package internal/app/recovery does the work.
+package recovercmd
