@@ -28,13 +28,13 @@ check: tools ## format, go vet, staticcheck, shellcheck, eslint, govulncheck
 	@scripts/check
 	@scripts/vulncheck
 
-test: ## static checks and the core tests; needs Go, git and make, and installs the rest
+test: ## every package's quick tests, the simulation and a failover; needs Go, git and make, and installs the rest
 	@scripts/test core
 
-test-all: ## make test, then every other test: Terraform, other servers, clients, browser, Helm, packages, fault campaigns
+test-all: test ## make test, then linters and all tests in full: race detector, Terraform, other servers, clients, browser, Helm, packages, fault campaigns
 	@scripts/test all
 
-quick: ## the tests that start no other program, in little more than a minute
+quick: ## the tests that start no other program
 	@scripts/test quick
 
 soak: tools ## the simulations with new seeds, then N rounds of the kill and fault tests (N=200 SEED=); DURATION=30m runs only the simulations

@@ -3,7 +3,7 @@
 //
 //	testenv      starts real servers and brings the tools that tests need
 //	stores       etcd clusters and the S3 server, with their clients
-//	suite        runs `make test` and `make test-all`
+//	suite        runs the checks and tests of `make test-all`
 //	logtest      a log on real storage that a test writes entry by entry
 //	luagen       generates Lua programs, to compare scripts with Redis
 //	sim          a whole shard under virtual time, with in-memory etcd, S3 and network

@@ -13,7 +13,6 @@ import (
 // An outcome is what one run of go test -json reported.
 type outcome struct {
 	seconds map[string]float64 // of each test and subtest that ended, in whatever way
-	skipped []string
 	cached  bool
 	output  string // of the build, the package, and the tests that failed or never ended
 }
@@ -41,9 +40,6 @@ func readEvents(r io.Reader) outcome {
 			if e.Action == "fail" {
 				kept.WriteString(strings.Join(running[e.Test], ""))
 			}
-			if e.Action == "skip" && !slices.Contains(o.skipped, e.Test) {
-				o.skipped = append(o.skipped, e.Test)
-			}
 			o.seconds[e.Test] += e.Elapsed
 			delete(running, e.Test)
 		}
@@ -60,11 +56,6 @@ func readEvents(r io.Reader) outcome {
 
 // checkSelection fails if the job selected tests by name and they did not run. go test passes in that case.
 func (o outcome) checkSelection(j job) error {
-	for _, test := range j.deferred {
-		if _, ran := o.seconds[test]; !ran {
-			return fmt.Errorf("%s was skipped in the core pass and cannot be run by its name", test)
-		}
-	}
 	if j.tests != "" && len(o.seconds) == 0 {
 		return fmt.Errorf("no test matches %s: update internal/test/suite/plan.go", j.run)
 	}

@@ -2,7 +2,6 @@ package main
 
 import (
 	"cmp"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -27,12 +26,11 @@ const (
 )
 
 // A rule places some tests of one package. The first rule that matches a test applies, and a
-// test that matches none is core and concurrent.
+// test that matches none is concurrent.
 type rule struct {
-	pkg      string // relative to the module
-	tests    string // a regular expression for the names of top-level tests; empty matches all
-	kind     kind
-	extended bool
+	pkg   string // relative to the module
+	tests string // a regular expression for the names of top-level tests; empty matches all
+	kind  kind
 }
 
 // A job is one run of go test on one package, or one static check.
@@ -41,7 +39,6 @@ type job struct {
 	script    []string // the static check's command
 	run, skip string   // go test's flags of these names
 	broken    bool     // built with the deliberately broken variants
-	deferred  []string // the skipped tests that this job repeats
 }
 
 // A pkg is a package that has tests.
@@ -86,29 +83,12 @@ func jobsFor(plan []rule, pkgs []pkg) []job {
 	return jobs
 }
 
-// repeat returns the job that runs exactly these tests and subtests of j.
-func (j job) repeat(tests []string) job {
-	var patterns []string
-	for _, test := range tests {
-		levels := strings.Split(test, "/")
-		for i, level := range levels {
-			levels[i] = "^" + regexp.QuoteMeta(level) + "$"
-		}
-		patterns = append(patterns, strings.Join(levels, "/"))
-	}
-	j.extended, j.deferred, j.run, j.skip = true, tests, strings.Join(patterns, "|"), ""
-	return j
-}
-
 // slotsPerCPU is the capacity of a queue for each CPU.
 const slotsPerCPU = 3
 
 // slots returns how much of its queue the job occupies.
 func (j job) slots() int {
-	switch {
-	case j.kind == compute && j.extended: // leaves room for the clusters of the extended pass
-		return 2 * slotsPerCPU
-	case j.kind == compute || j.kind == cluster:
+	if j.kind == compute || j.kind == cluster {
 		return slotsPerCPU
 	}
 	return slotsPerCPU - 1
@@ -125,9 +105,6 @@ func (j job) name() string {
 	if j.broken {
 		notes = append(notes, "broken variants")
 	}
-	if j.extended {
-		notes = append(notes, "extended")
-	}
 	if notes == nil {
 		return j.pkg
 	}
@@ -138,7 +115,7 @@ func (j job) name() string {
 func (j job) command() []string {
 	var args []string
 	if j.kind == compute {
-		args = []string{"nice", "-n", "5"}
+		args = []string{"nice", "-n", "7"}
 	}
 	if j.script != nil {
 		return append(args, j.script...)

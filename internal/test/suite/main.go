@@ -1,11 +1,8 @@
-// Command suite runs the checks and tests of `make test` (argument "core") and `make test-all`
-// (argument "all"). scripts/test installs the tools and starts it.
+// Command suite runs what `make test-all` adds to `make test`: the static checks, and every test at its
+// full length, with the race detector unless the plan says otherwise. It does not depend on what
+// `make test` selects, so no test can be left out of both. scripts/test installs the tools and starts it.
 //
-// The core pass runs every package that the plan does not call extended, with testenv.CoreTier in the
-// environment. The extended pass is its complement: the rest of the plan, and by name every test that
-// was skipped in the core pass. No list has to be kept for that, and a new package or test is core.
-//
-// Further arguments are package patterns, "./..." by default. With patterns, the static checks are left out.
+// The arguments are package patterns, "./..." by default. With patterns, the static checks are left out.
 package main
 
 import (
@@ -16,17 +13,13 @@ import (
 )
 
 func main() {
-	if len(os.Args) < 2 || os.Args[1] != "core" && os.Args[1] != "all" {
-		fmt.Fprintln(os.Stderr, "usage: suite core|all [packages]")
-		os.Exit(2)
-	}
 	s := &suite{dir: ".", plan: plan, cpus: runtime.GOMAXPROCS(0), out: os.Stdout}
-	patterns := os.Args[2:]
+	patterns := os.Args[1:]
 	if len(patterns) == 0 {
 		patterns, s.checks = []string{"./..."}, checks
 	}
 	start := time.Now()
-	err := s.run(os.Args[1] == "all", patterns)
+	err := s.run(patterns)
 	if err != nil {
 		fmt.Printf("FAILED after %.0fs: %v\n", time.Since(start).Seconds(), err)
 		os.Exit(1)

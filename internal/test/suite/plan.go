@@ -1,41 +1,41 @@
 package main
 
 // checks are the static checks.
-var checks = []job{
-	{rule: rule{kind: compute}, script: []string{"scripts/check", "core"}},
-	{rule: rule{kind: compute, extended: true}, script: []string{"scripts/check", "extended"}},
-}
+var checks = []job{{rule: rule{kind: compute}, script: []string{"scripts/check"}}}
 
-// plan has the exceptions to the default, which is `make test` with the race detector. Each
-// queue starts its jobs in this order, so the slowest come first. To move a single test to
-// `make test-all`, call testenv.Extended in it.
+// plan has the exceptions to the default, which is to run a package's tests with the race detector.
+// Each queue starts its jobs in this order, so the slowest come first.
 var plan = []rule{
 	// Whole clusters of real processes.
 	{pkg: "internal/test/integration", tests: "TestKillPrimary", kind: alone},
-	{pkg: "internal/test/integration", kind: cluster, extended: true},
-	{pkg: "internal/test/clients", kind: cluster, extended: true},
-	{pkg: "internal/test/golden", kind: cluster, extended: true},
-	{pkg: "internal/test/release", kind: cluster, extended: true},
-	{pkg: "internal/test/faults/nemesis", kind: cluster, extended: true},
-	{pkg: "deploy/monitoring", kind: cluster, extended: true},
-	{pkg: "internal/test/browser", kind: cluster, extended: true},
-	{pkg: "internal/test/faults/cluster", kind: cluster, extended: true},
-	{pkg: "deploy/helm", kind: cluster, extended: true},
+	{pkg: "internal/test/integration", kind: cluster},
+	{pkg: "internal/test/clients", kind: cluster},
+	{pkg: "internal/test/golden", kind: cluster},
+	{pkg: "internal/test/release", kind: cluster},
+	{pkg: "internal/test/faults/nemesis", kind: cluster},
+	{pkg: "deploy/monitoring", kind: cluster},
+	{pkg: "internal/test/browser", kind: cluster},
+	{pkg: "internal/test/faults/cluster", kind: cluster},
+	{pkg: "deploy/helm", kind: cluster},
 	{pkg: "internal/test/pages", kind: cluster},
 
 	// Slow tests of the migration tool, the benchmark and the fault campaign's own parts.
-	{pkg: "bench", extended: true},
-	{pkg: "internal/app/importer", extended: true},
+	{pkg: "bench"},
+	{pkg: "internal/app/importer"},
 	{pkg: "internal/test/faults/workload", tests: "TestModels.*", kind: compute},
-	{pkg: "internal/test/faults/workload", extended: true},
-	{pkg: "internal/test/faults/audit", tests: "TestAuditorOfRealNodes", extended: true},
+	{pkg: "internal/test/faults/workload"},
 
 	// The slowest of the default.
-	{pkg: "node", tests: "TestLargeValues", kind: servers, extended: true},        // TestLargeElements runs the same code with the race detector
-	{pkg: "node", tests: "TestUsageEqualRedis|TestACLEqualsRedis", kind: servers}, // one client, many requests
+	// TestLargeElements runs the code of TestLargeValues with the race detector. The other two have one client.
+	{pkg: "node", tests: "TestLargeValues|TestUsageEqualRedis|TestACLEqualsRedis", kind: servers},
 	{pkg: "node"},
 	{pkg: "cmd/internal/cli"},
+	{pkg: "internal/app/restore", tests: "TestRestoreEqualsModel", kind: compute},
+	{pkg: "internal/app/restore"},
+	{pkg: "provider"},
+	{pkg: "control/backup"},
 	{pkg: "node/internal/server"},
+	{pkg: "node/internal/engine"},
 	{pkg: "etcdfence"},
 	{pkg: "s3segments"},
 	{pkg: "snapshot"},
@@ -52,7 +52,7 @@ var plan = []rule{
 	{pkg: "docs", kind: servers},
 	{pkg: "internal/base/broken", kind: servers},
 	{pkg: "internal/test/testenv", tests: "TestRedoubtWithTags", kind: servers},
-	{pkg: "terraform", kind: compute, extended: true},
+	{pkg: "terraform", kind: compute},
 
 	// The race detector makes these five to ten times slower. They are single-threaded, except for the
 	// simulations, whose nodes run with the race detector in the tests of package node.
@@ -60,7 +60,6 @@ var plan = []rule{
 	{pkg: "internal/test/placement", kind: compute},
 	{pkg: "internal/test/s3usage", kind: compute},
 	{pkg: "internal/test/scale", kind: compute},
-	{pkg: "internal/app/restore", tests: "TestRestoreEqualsModel", kind: compute},
 	{pkg: "node/command", kind: compute},
 	{pkg: "node/keyspace", kind: compute},
 	{pkg: "internal/slot/migration", kind: compute},
@@ -82,6 +81,6 @@ var plan = []rule{
 	{pkg: "internal/base/timerslack", kind: compute}, // works only without cgo
 
 	// The fault campaigns.
-	{pkg: "internal/test/faults", kind: alone, extended: true},
-	{pkg: "internal/test/faults/hostile", kind: alone, extended: true},
+	{pkg: "internal/test/faults", kind: alone},
+	{pkg: "internal/test/faults/hostile", kind: alone},
 }

@@ -13,6 +13,9 @@ import (
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
 )
 
+// marker is in the environment of every job, for tests of how the suite builds them.
+const marker = "REDOUBT_TEST_SUITE=1"
+
 // A suite runs jobs and collects their results.
 type suite struct {
 	dir    string // the module's root
@@ -37,8 +40,9 @@ type result struct {
 	err       error
 }
 
-// run runs the core pass and, with all, the extended pass. A failure does not stop later jobs.
-func (s *suite) run(all bool, patterns []string) error {
+// run runs the jobs in two queues, one for compute jobs and one for those that mostly wait,
+// and then those that run alone. A failure does not stop later jobs.
+func (s *suite) run(patterns []string) error {
 	if err := s.setEnvironments(); err != nil {
 		return err
 	}
@@ -46,25 +50,19 @@ func (s *suite) run(all bool, patterns []string) error {
 	if err != nil {
 		return err
 	}
-	var core, extended []job
-	for _, j := range slices.Concat(s.checks, jobsFor(s.plan, pkgs)) {
-		if j.extended {
-			extended = append(extended, j)
-		} else {
-			core = append(core, j)
-		}
-	}
-	s.pass("make test", core)
+	jobs := slices.Concat(s.checks, jobsFor(s.plan, pkgs))
+	fmt.Fprintln(s.out, "== compiling for the race detector, as a release, and with the broken variants")
+	s.compile(jobs)
 
-	mostSkipped := func(a, b result) int { return len(b.skipped) - len(a.skipped) }
-	for _, r := range slices.SortedStableFunc(slices.Values(s.results), mostSkipped) {
-		if len(r.skipped) > 0 {
-			extended = append(extended, r.repeat(r.skipped))
-		}
+	fmt.Fprintf(s.out, "== running %d jobs\n", len(jobs))
+	of := func(kinds ...kind) []job {
+		return slices.DeleteFunc(slices.Clone(jobs), func(j job) bool { return !slices.Contains(kinds, j.kind) })
 	}
-	if all {
-		s.pass("make test-all", extended)
-	}
+	var wg sync.WaitGroup
+	wg.Go(func() { s.queue(of(compute), s.cpus*slotsPerCPU) })
+	s.queue(of(concurrent, servers, cluster), s.cpus*slotsPerCPU)
+	wg.Wait()
+	s.queue(of(alone), 1)
 	return report(s.out, s.results)
 }
 
@@ -74,30 +72,14 @@ func (s *suite) setEnvironments() error {
 	if err != nil {
 		return fmt.Errorf("go env: %w", err)
 	}
-	env := slices.DeleteFunc(os.Environ(), func(entry string) bool { return entry == testenv.CoreTier })
+	env := slices.DeleteFunc(os.Environ(), func(entry string) bool { return strings.HasPrefix(entry, testenv.TierVar+"=") })
+	env = append(env, marker)
 	// An AWS client without credentials must not ask the machine for its own.
 	env = append(env, "AWS_EC2_METADATA_DISABLED=true")
 	// Each program that is built with the race detector would otherwise sleep for a second before it exits.
 	s.raceEnv = slices.Concat(env, []string{"CGO_ENABLED=1", "GORACE=atexit_sleep_ms=0 " + os.Getenv("GORACE")})
 	s.plainEnv = slices.Concat(env, []string{"CGO_ENABLED=0", "GOFLAGS=" + strings.TrimSpace(string(flags)) + " -trimpath"})
 	return nil
-}
-
-// pass runs the jobs in two queues, one for compute jobs and one for those that mostly wait,
-// and then those that run alone.
-func (s *suite) pass(name string, jobs []job) {
-	fmt.Fprintf(s.out, "== %s\n", name)
-	start := time.Now()
-	s.compile(jobs)
-	of := func(kinds ...kind) []job {
-		return slices.DeleteFunc(slices.Clone(jobs), func(j job) bool { return !slices.Contains(kinds, j.kind) })
-	}
-	var wg sync.WaitGroup
-	wg.Go(func() { s.queue(of(compute), s.cpus*slotsPerCPU) })
-	s.queue(of(concurrent, servers, cluster), s.cpus*slotsPerCPU)
-	wg.Wait()
-	s.queue(of(alone), 1)
-	fmt.Fprintf(s.out, "== %s took %.0fs\n", name, time.Since(start).Seconds())
 }
 
 // queue starts the jobs in order, each as soon as its slots are free, and returns when all have ended.
@@ -129,9 +111,6 @@ func (s *suite) execute(j job) result {
 	cmd.Dir, cmd.Env = s.dir, s.plainEnv
 	if j.kind == concurrent {
 		cmd.Env = s.raceEnv
-	}
-	if !j.extended {
-		cmd.Env = slices.Concat(cmd.Env, []string{testenv.CoreTier})
 	}
 	r := result{job: j}
 	events, err := cmd.StdoutPipe()

@@ -12,7 +12,7 @@ import (
 )
 
 // prelude begins every test file of a sample module. A test calls ran to record that it has
-// run, and in which pass, or extended to skip in the core pass.
+// run, and in which tier.
 const prelude = `package p
 
 import ("os"; "testing")
@@ -22,17 +22,10 @@ func ran(t *testing.T) {
 	defer f.Close()
 	f.WriteString(t.Name() + ":" + os.Getenv("REDOUBT_TEST_TIER") + "\n")
 }
-
-func extended(t *testing.T) {
-	if os.Getenv("REDOUBT_TEST_TIER") == "core" {
-		t.Skip()
-	}
-	ran(t)
-}
 `
 
 // runSample runs the suite on a module of these files and returns the tests that ran.
-func runSample(t *testing.T, all bool, plan []rule, files map[string]string) (ran []string, output string, err error) {
+func runSample(t *testing.T, plan []rule, files map[string]string) (ran []string, output string, err error) {
 	t.Helper()
 	testenv.NeedsPrograms(t)
 	dir := t.TempDir()
@@ -48,7 +41,7 @@ func runSample(t *testing.T, all bool, plan []rule, files map[string]string) (ra
 	}
 	t.Setenv("GOFLAGS", "-count=1")
 	var out strings.Builder
-	err = (&suite{dir: dir, plan: plan, cpus: 1, out: &out}).run(all, []string{"./..."})
+	err = (&suite{dir: dir, plan: plan, cpus: 1, out: &out}).run([]string{"./..."})
 	record, readErr := os.ReadFile(filepath.Join(dir, "ran"))
 	if readErr != nil {
 		t.Fatal(readErr)
@@ -59,54 +52,42 @@ func runSample(t *testing.T, all bool, plan []rule, files map[string]string) (ra
 func TestEveryTestRunsExactlyOnce(t *testing.T) {
 	plan := []rule{
 		{pkg: "split", tests: "TestFailover", kind: cluster},
-		{pkg: "split", kind: cluster, extended: true},
+		{pkg: "split", kind: cluster},
 	}
 	files := map[string]string{
 		"unplanned/a_test.go": prelude + `
-func TestCore(t *testing.T) { ran(t) }
-func TestSlow(t *testing.T) { extended(t) }
-func TestSlower(t *testing.T) { ran(t) }
-func TestMixed(t *testing.T) {
-	t.Run("redis 8.8 (a|b)", extended)
-	t.Run("debian", ran)
-	t.Run("deep", func(t *testing.T) { t.Run("same", ran); t.Run("same", extended) })
-}`,
+func TestPlain(t *testing.T) { ran(t) }`,
 		"unplanned/broken_test.go": "//go:build broken\n\npackage p\nimport \"testing\"\nfunc TestBrokenFence(t *testing.T) { ran(t) }",
 		"split/a_test.go": prelude + `
 func TestFailover(t *testing.T) { ran(t) }
 func TestFailoverTwice(t *testing.T) { ran(t) }`,
 	}
-	core := []string{"TestBrokenFence:core", "TestCore:core", "TestFailover:core", "TestMixed/debian:core", "TestMixed/deep/same:core", "TestSlower:core"}
-	rest := []string{"TestFailoverTwice:", "TestMixed/deep/same#01:", "TestMixed/redis_8.8_(a|b):", "TestSlow:"}
-	for all, want := range map[bool][]string{false: core, true: slices.Concat(core, rest)} {
-		slices.Sort(want)
-		ran, output, err := runSample(t, all, plan, files)
-		if err != nil || !slices.Equal(ran, want) {
-			t.Errorf("all=%v: ran %v, want %v (%v)\n%s", all, ran, want, err, output)
-		}
+	t.Setenv("REDOUBT_TEST_TIER", "core") // would make extended tests skip if it reached them
+	want := []string{"TestBrokenFence:", "TestFailover:", "TestFailoverTwice:", "TestPlain:"}
+	if ran, output, err := runSample(t, plan, files); err != nil || !slices.Equal(ran, want) {
+		t.Errorf("ran %v, want %v (%v)\n%s", ran, want, err, output)
 	}
 }
 
 func TestFailuresAreReportedAndStopNothing(t *testing.T) {
 	plan := []rule{{pkg: "fine", tests: "TestRenamed", kind: compute}}
 	files := map[string]string{
-		"fails/a_test.go":    prelude + `func TestA(t *testing.T) { t.Error("the reason") }; func TestB(t *testing.T) { t.Log("noise") }`,
-		"exits/a_test.go":    prelude + `func TestA(t *testing.T) { t.Log("last words"); os.Exit(3) }`,
-		"typo/a_test.go":     prelude + `func TestA(t *testing.T) { misspelled() }`,
-		"unstable/a_test.go": prelude + `func TestA(t *testing.T) { t.Run("in "+os.Getenv("REDOUBT_TEST_TIER"), extended) }`,
-		"fine/a_test.go":     prelude + `func TestFine(t *testing.T) { extended(t) }`,
+		"fails/a_test.go": prelude + `func TestA(t *testing.T) { t.Error("the reason") }; func TestB(t *testing.T) { t.Log("noise") }`,
+		"exits/a_test.go": prelude + `func TestA(t *testing.T) { t.Log("last words"); os.Exit(3) }`,
+		"typo/a_test.go":  prelude + `func TestA(t *testing.T) { misspelled() }`,
+		"fine/a_test.go":  prelude + `func TestFine(t *testing.T) { ran(t) }`,
 	}
-	for _, name := range []string{"fails", "exits", "typo", "unstable", "fine"} {
+	for _, name := range []string{"fails", "exits", "typo", "fine"} {
 		plan = append(plan, rule{pkg: name, kind: compute})
 	}
-	ran, output, err := runSample(t, true, plan, files)
+	ran, output, err := runSample(t, plan, files)
 	if err == nil {
 		t.Fatalf("the suite passed:\n%s", output)
 	}
-	if failed, want := slices.Sorted(strings.SplitSeq(err.Error(), "; ")), []string{"exits", "fails", "fine", "typo", "unstable (extended)"}; !slices.Equal(failed, want) {
+	if failed, want := slices.Sorted(strings.SplitSeq(err.Error(), "; ")), []string{"exits", "fails", "fine", "typo"}; !slices.Equal(failed, want) {
 		t.Errorf("failed: %q, want %q", failed, want)
 	}
-	for _, want := range []string{"the reason", "last words", "undefined: misspelled", "TestA/in_core was skipped", "no test matches ^(TestRenamed)$", "Slowest packages"} {
+	for _, want := range []string{"the reason", "last words", "undefined: misspelled", "no test matches ^(TestRenamed)$", "Slowest packages"} {
 		if !strings.Contains(output, want) {
 			t.Errorf("%q is not in the output:\n%s", want, output)
 		}
@@ -126,7 +107,7 @@ func TestPlanNamesPackagesThatExist(t *testing.T) {
 
 // The linker ignores -X for a variable that does not exist. This package is itself a compute job.
 func TestFreedMemoryIsPoisonedWithoutTheRaceDetector(t *testing.T) {
-	if slices.Contains(os.Environ(), testenv.CoreTier) && !testenv.Quick() && !arena.Poisoning() {
+	if slices.Contains(os.Environ(), marker) && !arena.Poisoning() {
 		t.Errorf("this test was not linked with %s, or the flag has no effect", arena.PoisonFlag)
 	}
 }

@@ -12,8 +12,8 @@
 // A tool that is not there fails the test and says how to get it. No test is
 // ever skipped for a missing tool. With go test -short (`make quick`) every test that
 // starts a program by this package is left out, whether the tool is there or not; one that
-// starts a program otherwise says NeedsPrograms. `make test` leaves the tests that are
-// Extended to `make test-all`; plain go test runs them all.
+// starts a program otherwise says NeedsPrograms. `make test` starts programs despite -short,
+// and leaves out the tests that are Extended. Plain go test runs them all.
 //
 // Functions that can fail the test must be called from the test's own
 // goroutine, as testing.TB's FailNow demands. A program that is no test passes a

@@ -2,23 +2,27 @@ package testenv
 
 import (
 	"flag"
+	"os"
 	"testing"
 )
 
-// Quick reports whether these are the tests of `make quick`, which is go test -short:
-// those that start no programs, with fewer rounds where there are many.
-func Quick() bool {
+// short is testing.Short for code that also runs in TestMain and outside of tests.
+func short() bool {
 	if !testing.Testing() {
 		return false
 	}
-	if !flag.Parsed() { // TestMain asks
+	if !flag.Parsed() {
 		flag.Parse()
 	}
 	return testing.Short()
 }
 
-// NeedsPrograms says that a test starts programs, which leaves it out of `make quick`.
-// Whoever starts them by this package need not say it.
+// Quick reports whether tests must start no programs. That is the meaning of go test -short,
+// except in the core tier, where the flag only reduces the rounds.
+func Quick() bool { return short() && os.Getenv(TierVar) != coreTier }
+
+// NeedsPrograms skips a test that starts programs if Quick is true.
+// The functions of this package that start a program call it.
 func NeedsPrograms(t TB) {
 	t.Helper()
 	if test, ok := t.(interface{ Skip(...any) }); ok && Quick() {

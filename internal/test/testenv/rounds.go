@@ -13,12 +13,12 @@ const (
 )
 
 // Rounds returns how often a test repeats what it proves by repetition: usual, a fifth
-// of it in `make quick`, or what `make soak N=` or `make compat N=` asks for.
+// of it with -short, or what `make soak N=` or `make compat N=` asks for.
 func Rounds(t TB, usual int) int {
 	t.Helper()
 	s := os.Getenv(roundsVar)
 	switch {
-	case s == "" && Quick():
+	case s == "" && short():
 		return max(usual/5, 1) // as package rapid does
 	case s == "":
 		return usual

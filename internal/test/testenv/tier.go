@@ -5,12 +5,13 @@ import (
 	"slices"
 )
 
-// CoreTier is the environment entry with which `make test` runs the tests. Without it, every test runs.
-const CoreTier = tierVar + "=" + coreTier
+// TierVar is the environment variable with which `make test` and `make quick` select tests.
+// Without it, every test runs.
+const TierVar = "REDOUBT_TEST_TIER"
 
 const (
-	tierVar  = "REDOUBT_TEST_TIER"
-	coreTier = "core"
+	coreTier  = "core"
+	quickTier = "quick"
 )
 
 // coreTools are the programs that `scripts/bootstrap core` installs or that every Debian system has.
@@ -19,15 +20,14 @@ var coreTools = []string{
 	"openssl", "curl", "jq", "git", "go", "make", "bash", "sh",
 }
 
-// Extended moves a test from `make test` to `make test-all`, which runs whatever `make test` has skipped.
+// Extended leaves a test out of `make test` and `make quick`. `make test-all` runs every test.
 // Tool, Released and StartPostgres call it for the programs that only `make test-all` installs, so a test
 // calls it only if it is slow or finds such a program in another way.
 //
-// Call it first, in a top-level test or in a subtest that can run without its siblings. It has no effect
-// on a TB that cannot skip.
+// Call it first in a test or subtest. It has no effect on a TB that cannot skip.
 func Extended(t TB) {
 	t.Helper()
-	if test, ok := t.(interface{ Skip(...any) }); ok && os.Getenv(tierVar) == coreTier {
+	if test, ok := t.(interface{ Skip(...any) }); ok && slices.Contains([]string{coreTier, quickTier}, os.Getenv(TierVar)) {
 		test.Skip("runs in make test-all")
 	}
 }

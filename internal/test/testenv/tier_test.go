@@ -16,7 +16,7 @@ func (s *skippingTB) Skip(...any) {
 	runtime.Goexit()
 }
 
-func TestOnlyTheCoreTierSkipsAndOnlyForOtherTools(t *testing.T) {
+func TestOnlyTheShortTiersSkipAndOnlyForOtherTools(t *testing.T) {
 	NeedsPrograms(t)
 	for _, c := range []struct {
 		tier, tool      string
@@ -26,9 +26,10 @@ func TestOnlyTheCoreTierSkipsAndOnlyForOtherTools(t *testing.T) {
 		{coreTier, "terraform", true, false},
 		{coreTier, string(Redis8), true, false},
 		{coreTier, "no-such-program", true, false},
+		{quickTier, "terraform", true, false},
 		{"", "no-such-program", false, true},
 	} {
-		t.Setenv(tierVar, c.tier)
+		t.Setenv(TierVar, c.tier)
 		var tb skippingTB
 		tb.run(func() { Tool(&tb, c.tool) })
 		if tb.skipped != c.skipped || tb.Failed() != c.failed {
