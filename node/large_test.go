@@ -68,6 +68,7 @@ func getNoise(t *testing.T, c *commandtest.Talker, key string, size int) {
 
 // While a write fills the queue for the log, others read, and write once there is room.
 func TestReadsPassAFullQueue(t *testing.T) {
+	testenv.Extended(t)
 	n, kv := heldNode(t, nil)
 	other := talk(t, n)
 	other.Ask("SET small x")
@@ -100,6 +101,7 @@ func TestReadsPassAFullQueue(t *testing.T) {
 // Values of hundreds of megabytes, also such as the head of the log could not hold, are written
 // and read while others read and the lease goes on.
 func TestLargeValues(t *testing.T) {
+	testenv.Extended(t)
 	var cfg Config
 	n := startNode(t, func(c *Config) {
 		c.LeaseTTL = 5 * time.Second

@@ -210,6 +210,7 @@ const notified = `
 // TestNotificationsEqualRedis compares the events of many commands, in order, with those of a
 // real redis-server.
 func TestNotificationsEqualRedis(t *testing.T) {
+	testenv.Extended(t)
 	t.Parallel()
 	redis, n := testenv.StartRedis(t), startNode(t, nil)
 	told := func(addr, classes string) []string {

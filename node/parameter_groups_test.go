@@ -5,10 +5,12 @@ import (
 	"testing"
 
 	"github.com/redoubtdb/redoubt/control/spec"
+	"github.com/redoubtdb/redoubt/internal/test/testenv"
 )
 
 // Parameter groups accept exactly the values that nodes accept, and offer or explain every parameter.
 func TestParameterGroupsKnowSettings(t *testing.T) {
+	testenv.Extended(t)
 	known := map[string]parameter{}
 	for _, p := range parameters {
 		known[p.name] = p

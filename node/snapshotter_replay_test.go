@@ -17,6 +17,7 @@ import (
 
 // A primary, a replica that takes over and a restarted node each know that a short log is slow to replay.
 func TestSnapshotByReplayTime(t *testing.T) {
+	testenv.Extended(t)
 	const limit = 10 * time.Millisecond
 	cfg := Config{
 		Cluster: fmt.Sprintf("c%d", clusters.Add(1)), NodeID: "n1", AZ: "a", Listen: "127.0.0.1:0", Etcd: etcd, Store: testStore(t),

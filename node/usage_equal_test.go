@@ -12,6 +12,7 @@ import (
 
 // TestUsageEqualRedis compares what counts as a use of which keys with a real redis-server.
 func TestUsageEqualRedis(t *testing.T) {
+	testenv.Extended(t)
 	// Without a limit and a policy it shares small integers, and their use, between keys.
 	redis, n := testenv.StartRedis(t, "--maxmemory", "1gb", "--maxmemory-policy", "allkeys-lru"), startNode(t, nil)
 	idle := func(addr string) []string {

@@ -10,9 +10,12 @@ import (
 	"net/url"
 	"sync/atomic"
 	"testing"
+
+	"github.com/redoubtdb/redoubt/internal/test/testenv"
 )
 
 func TestOldSegmentsAreNotListed(t *testing.T) {
+	testenv.Extended(t)
 	t.Parallel()
 	objects := startObjects(t)
 	to, err := url.Parse(objects.Endpoint)

@@ -13,6 +13,7 @@ import (
 	"github.com/redoubtdb/redoubt/control/backup"
 	"github.com/redoubtdb/redoubt/control/reconcile"
 	"github.com/redoubtdb/redoubt/control/spec"
+	"github.com/redoubtdb/redoubt/internal/test/testenv"
 	"github.com/redoubtdb/redoubt/s3segments"
 )
 
@@ -62,6 +63,7 @@ func withOneAndTwoShards(t *testing.T, test func(t *testing.T, b *bench, shards 
 }
 
 func TestResourceAdoptsAndRemovesOnlyItsOwnSnapshot(t *testing.T) {
+	testenv.Extended(t)
 	withOneAndTwoShards(t, func(t *testing.T, b *bench, _ int) {
 		ctx := t.Context()
 		current, legacy := b.resource("current"), b.legacyResource("legacy")
@@ -85,6 +87,7 @@ func TestResourceAdoptsAndRemovesOnlyItsOwnSnapshot(t *testing.T) {
 }
 
 func TestPurgeKeepsWhatItCannotProveDisposable(t *testing.T) {
+	testenv.Extended(t)
 	withOneAndTwoShards(t, func(t *testing.T, b *bench, shards int) {
 		ctx := t.Context()
 		legacy, forgotten, operators := b.legacyResource("legacy"), b.resource("forgotten"), b.legacyResource("restore.copy.mine")
@@ -142,6 +145,7 @@ func TestPurgeStopsAtALossThatIsNotRecorded(t *testing.T) {
 }
 
 func TestCreationKeepsTheImportOfALostCluster(t *testing.T) {
+	testenv.Extended(t)
 	withOneAndTwoShards(t, func(t *testing.T, b *bench, shards int) {
 		ctx, files := t.Context(), b.resource("s").Status.URIs
 		b.config.Alone = true

@@ -26,6 +26,7 @@ func (c closedBucket) RoundTrip(r *http.Request) (*http.Response, error) {
 }
 
 func TestFilesOfOtherBuckets(t *testing.T) {
+	testenv.Extended(t)
 	t.Parallel()
 	b, ctx := newBench(t), t.Context()
 	c := b.config
@@ -47,6 +48,7 @@ func TestFilesOfOtherBuckets(t *testing.T) {
 }
 
 func TestCleanUpKeepsTheRetention(t *testing.T) {
+	testenv.Extended(t)
 	t.Parallel()
 	b, ctx := newBench(t), t.Context()
 	must(t, b.initialize("shop"))

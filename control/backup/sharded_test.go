@@ -183,6 +183,7 @@ func TestSnapshotIsRepeatedOverTheFilesOfAKilledChild(t *testing.T) {
 }
 
 func TestSnapshotFromBeforeShardingIsReplacedWhenRemoved(t *testing.T) {
+	testenv.Extended(t)
 	t.Parallel()
 	b, ctx := newBench(t), t.Context()
 	must(t, b.initialize("shop"))

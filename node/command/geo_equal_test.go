@@ -12,6 +12,7 @@ import (
 // TestDistancesEqualRedis compares what STOREDIST stores, to the last digit. In C's library one sine
 // in a thousand is rounded to the wrong side.
 func TestDistancesEqualRedis(t *testing.T) {
+	testenv.Extended(t)
 	redis := commandtest.Dial(t, testenv.StartRedis(t).Addr)
 	ours := newSubject(t, 1, 0, 2)
 	rng := rand.New(rand.NewPCG(1, 6))

@@ -153,6 +153,7 @@ func abortUnits(t *testing.T, seed uint64, units int, source func(*rand.Rand) fu
 }
 
 func TestRollbackRestoresEverything(t *testing.T) {
+	testenv.Extended(t)
 	undone, first := map[string]int{}, testenv.Seed(t, 0)
 	for seed := first; seed < first+2*uint64(testenv.Rounds(t, 1)); seed++ {
 		for _, requests := range [][]request{

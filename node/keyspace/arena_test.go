@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/redoubtdb/redoubt/internal/base/arena"
+	"github.com/redoubtdb/redoubt/internal/test/testenv"
 )
 
 // idleRegion is what an empty keyspace keeps mapped at most.
@@ -26,6 +27,7 @@ func releaseAll(ks *Keyspace) {
 }
 
 func TestMemoryGoesBackToTheSystem(t *testing.T) {
+	testenv.Extended(t)
 	const n = 100_000
 	empty := map[string]func(ks *Keyspace){
 		"delete": func(ks *Keyspace) {

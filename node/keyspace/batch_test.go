@@ -7,6 +7,8 @@ import (
 	"testing"
 
 	"pgregory.net/rapid"
+
+	"github.com/redoubtdb/redoubt/internal/test/testenv"
 )
 
 // TestBatch: keys that come in batches are what they are when they are written one by one.
@@ -96,6 +98,7 @@ func TestTakeFindsWhatIsThere(t *testing.T) {
 
 // TestFiller fills sorted sets in every order.
 func TestFiller(t *testing.T) {
+	testenv.Extended(t)
 	for _, n := range []int{129, 200, 31 * 31, 31*31 + 1, 31*31*31 + 5, 50_000} {
 		order := make([]int, n)
 		for _, o := range []struct {

@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/redoubtdb/redoubt/internal/test/testenv"
 )
 
 func fieldsOf(h *Hash) string {
@@ -103,6 +105,7 @@ func TestHashScan(t *testing.T) {
 }
 
 func TestHashRandom(t *testing.T) {
+	testenv.Extended(t)
 	rng := rand.New(rand.NewPCG(3, 4))
 	for _, n := range []int{1, 5, 128, 1000} {
 		h := New(Config{}).NewHash()

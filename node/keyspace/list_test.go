@@ -11,6 +11,8 @@ import (
 	"unsafe"
 
 	"pgregory.net/rapid"
+
+	"github.com/redoubtdb/redoubt/internal/test/testenv"
 )
 
 // checkList verifies what the list's code relies on.
@@ -336,6 +338,7 @@ func fillList(l *List, n int) {
 // Nodes are spread like redis-server's. Version 7.0 makes a quicklist of every list, so
 // here the list is made one, too.
 func TestListNodesEqualRedis(t *testing.T) {
+	testenv.Extended(t)
 	p := &pair{t: t, conn: redisServer(t), ks: New(Config{})}
 	for seed, size := range []int{-2, -1, -1, 1, 2, 3, 5, 10, 100} {
 		p.ks = New(Config{ListMaxListpackSize: size})

@@ -12,10 +12,13 @@ import (
 	"unsafe"
 
 	"pgregory.net/rapid"
+
+	"github.com/redoubtdb/redoubt/internal/test/testenv"
 )
 
 // TestMemoryUsedIsTheHeap compares the account with what the Go heap and the arenas say.
 func TestMemoryUsedIsTheHeap(t *testing.T) {
+	testenv.Extended(t)
 	fills := map[string]func(db *DB, rng *rand.Rand, key []byte, i int){
 		"strings": func(db *DB, rng *rand.Rand, key []byte, i int) {
 			db.SetString(key, make([]byte, rng.IntN(300)))
@@ -165,6 +168,7 @@ func TestMemoryUsedIsTheHeap(t *testing.T) {
 }
 
 func TestAllocSize(t *testing.T) {
+	testenv.Extended(t)
 	for n := range 70_000 {
 		if n > 40_000 && n%100 != 0 {
 			continue

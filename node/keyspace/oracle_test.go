@@ -272,6 +272,7 @@ func randomValue(rng *rand.Rand) []byte {
 }
 
 func TestAgainstRedisServer(t *testing.T) {
+	testenv.Extended(t)
 	conn := redisServer(t)
 	for seed := range uint64(4) {
 		p := &pair{t: t, conn: conn, ks: New(Config{})}

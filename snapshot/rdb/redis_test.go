@@ -302,6 +302,7 @@ func TestRedisLoadsWhatSaveWrote(t *testing.T) {
 // What redis-server saved is read by Load: the same in every form that its
 // settings can give a value.
 func TestLoadReadsWhatRedisSaved(t *testing.T) {
+	testenv.Extended(t)
 	t.Parallel()
 	for name, args := range map[string][]string{
 		"defaults":     nil,
@@ -396,6 +397,7 @@ func store(t *testing.T, c *redis.Client, ks *keyspace.Keyspace) {
 
 // redis-server reads the same as we do in files made by hand.
 func TestRedisAgreesOnOldFiles(t *testing.T) {
+	testenv.Extended(t)
 	t.Parallel()
 	for _, f := range oldFiles {
 		t.Run(f.name, func(t *testing.T) {

@@ -245,6 +245,7 @@ func (l *laptop) cluster(name string) (c shownCluster) {
 // Everything that a cluster goes through works on a laptop, and neither Ctrl-C nor
 // kill -9 of the dev loses a write of such a cluster.
 func TestDevRunsClusters(t *testing.T) {
+	testenv.Extended(t)
 	t.Parallel()
 	l := startLaptop(t)
 	token := func() string {

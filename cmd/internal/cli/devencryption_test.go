@@ -19,6 +19,7 @@ import (
 	"github.com/redoubtdb/redoubt/internal/app/dev"
 	"github.com/redoubtdb/redoubt/internal/test/keytest"
 	"github.com/redoubtdb/redoubt/internal/test/kmsstub"
+	"github.com/redoubtdb/redoubt/internal/test/testenv"
 )
 
 // storedInDev are those of the texts that a file of a stopped dev's etcd or S3 has.
@@ -81,6 +82,7 @@ func TestDevEncryptsWithAKeyFile(t *testing.T) {
 
 // Further clusters get the key too. Their processes go to KMS as the user, and to S3 as the dev.
 func TestDevEncryptsClustersWithKMS(t *testing.T) {
+	testenv.Extended(t)
 	t.Parallel()
 	kms := kmsstub.Start(t)
 	to, err := url.Parse(kms.URL)

@@ -23,6 +23,7 @@ import (
 //
 // It does not run in parallel: a node closes the connections that it could not move within two seconds.
 func TestEndpointOutlivesNodes(t *testing.T) {
+	testenv.Extended(t)
 	l := startLaptopWith(t, nil, "--managed-lease-ttl", "1m") // which a stalled machine does not let expire
 	port := strconv.Itoa(l.port + 2)                          // the first host's
 	l.cli("cluster", "create", "shop", "--port", port, "--node-memory", "64MiB", "--num-replicas-per-shard", "1", "--acl-name", "open-access", "--wait")

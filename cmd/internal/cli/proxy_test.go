@@ -18,6 +18,7 @@ import (
 // HTTPS_PROXY is for S3. Through it, all of etcd's members would be one. It is
 // read once in a process, and not for loopback addresses; 0.0.0.0 leads to this machine too.
 func TestOnlyS3GoesThroughAProxy(t *testing.T) {
+	testenv.Extended(t)
 	t.Parallel()
 	var mu sync.Mutex
 	var asked []string

@@ -20,6 +20,7 @@ import (
 
 // TestImport gives each case a new cluster.
 func TestImport(t *testing.T) {
+	testenv.Extended(t)
 	t.Parallel()
 	cases := map[string]func(*testing.T, *peer){
 		"goes on": goesOn, "lost replies": lostReplies, "acknowledges commits": acknowledgesCommits, "slow target": slowTarget,
@@ -30,10 +31,7 @@ func TestImport(t *testing.T) {
 		"write quorum": writeQuorumExcludesImporter, "sentinel": sentinelIgnoresImporter, "source shuts down": sourceShutsDown,
 		"valkey migration": valkeyMigration, "redis migration": redisMigration,
 	}
-	// These need other servers than Debian's, and are skipped before a cluster is started for them.
-	extended := map[string]bool{"slow target": true, "shards": true, "unsupported": true, "valkey migration": true, "redis migration": true}
 	for i, build := range []testenv.RedisBuild{testenv.Redis62, testenv.RedisDebian, testenv.Redis74, testenv.Redis8, testenv.Valkey9} {
-		extended[string(build)] = build != testenv.RedisDebian
 		cases[string(build)] = func(t *testing.T, to *peer) {
 			everyWay(t, to, startSource(t, build, "--repl-diskless-sync", []string{"no", "yes"}[i%2]))
 		}
@@ -47,9 +45,6 @@ func TestImport(t *testing.T) {
 		wg.Go(func() {
 			defer func() { <-slots }()
 			t.Run(name, func(t *testing.T) {
-				if extended[name] {
-					testenv.Extended(t)
-				}
 				run(t, s.cluster(t))
 			})
 		})

@@ -12,6 +12,7 @@ import (
 	"github.com/redoubtdb/redoubt/internal/test/sim/fabric"
 	"github.com/redoubtdb/redoubt/internal/test/sim/mems3"
 	"github.com/redoubtdb/redoubt/internal/test/sim/world"
+	"github.com/redoubtdb/redoubt/internal/test/testenv"
 	"github.com/redoubtdb/redoubt/snapshot"
 )
 
@@ -85,6 +86,7 @@ func importOfTwoShards(t *testing.T) func(context.Context, newCluster, func(snap
 }
 
 func TestImportIntoShardsIsRepeatedAfterAFault(t *testing.T) {
+	testenv.Extended(t)
 	t.Parallel()
 	strikeEverywhere(t, func(newCluster) {}, importOfTwoShards(t), func(c newCluster) {
 		if c.keysDigest(2); c.load(0).Len() != 1 || c.load(1).Len() != 1 {
@@ -94,6 +96,7 @@ func TestImportIntoShardsIsRepeatedAfterAFault(t *testing.T) {
 }
 
 func TestSnapshotOfAllShardsIsRepeatedAfterAFault(t *testing.T) {
+	testenv.Extended(t)
 	t.Parallel()
 	fill := importOfTwoShards(t)
 	strikeEverywhere(t, func(c newCluster) {

@@ -13,6 +13,7 @@ import (
 	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/slot"
 	"github.com/redoubtdb/redoubt/internal/test/sim/world"
+	"github.com/redoubtdb/redoubt/internal/test/testenv"
 	"github.com/redoubtdb/redoubt/node/keyspace"
 	"github.com/redoubtdb/redoubt/snapshot"
 	"github.com/redoubtdb/redoubt/snapshot/rdb"
@@ -174,6 +175,7 @@ func TestConflictingFilesLeaveTheClusterNew(t *testing.T) {
 
 // The import is interrupted before each of its steps in etcd in turn.
 func TestInterruptedImportLeavesNoEmptyShard(t *testing.T) {
+	testenv.Extended(t)
 	t.Parallel()
 	o := snapshot.ImportOptions{Name: "seed", Shards: 3, Files: []string{appendOnlyDir(t, loadLibrary, "SET a 1", "SET b 1", "SET c 1")}}
 	synctest.Test(t, func(t *testing.T) {

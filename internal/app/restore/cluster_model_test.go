@@ -19,7 +19,10 @@ import (
 
 // A client writes at random while the cluster is sharded, grows, and loses shard 0. After each change, restores to
 // random earlier moments run in all modes and through faults. The model knows only what the client has written.
-func TestShardedRestoreEqualsModel(t *testing.T) { runClusterModel(t, 0, 1) }
+func TestShardedRestoreEqualsModel(t *testing.T) {
+	testenv.Extended(t)
+	runClusterModel(t, 0, 1)
+}
 
 func TestShardedRestoreEqualsModelAtLength(t *testing.T) {
 	testenv.Extended(t)

@@ -14,6 +14,7 @@ import (
 	"github.com/redoubtdb/redoubt/internal/app/changes"
 	"github.com/redoubtdb/redoubt/internal/slot/migration"
 	"github.com/redoubtdb/redoubt/internal/test/sim"
+	"github.com/redoubtdb/redoubt/internal/test/testenv"
 	"github.com/redoubtdb/redoubt/snapshot"
 )
 
@@ -30,6 +31,7 @@ func inTwoShards(t *testing.T, test func(t *testing.T, c *cluster)) {
 }
 
 func TestEveryMomentOfAMoveHasEveryKeyOnce(t *testing.T) {
+	testenv.Extended(t)
 	inTwoShards(t, func(t *testing.T, c *cluster) {
 		first := []uint64{c.tail(0), c.tail(1)}
 		c.move(slotsOf("b"), 0, 1)

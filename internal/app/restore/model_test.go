@@ -27,7 +27,10 @@ import (
 
 // Clients write at random all the time, while restores of random keys to random moments run in all modes, through
 // crashes, planned failovers and interruptions. The model replays the whole log on the whole data set.
-func TestRestoreEqualsModel(t *testing.T) { runModel(t, 0, 3) }
+func TestRestoreEqualsModel(t *testing.T) {
+	testenv.Extended(t)
+	runModel(t, 0, 3)
+}
 
 func TestRestoreEqualsModelAtLength(t *testing.T) {
 	testenv.Extended(t)

@@ -11,6 +11,7 @@ import (
 
 	"github.com/redoubtdb/redoubt/internal/app/changes"
 	"github.com/redoubtdb/redoubt/internal/test/sim"
+	"github.com/redoubtdb/redoubt/internal/test/testenv"
 	"github.com/redoubtdb/redoubt/snapshot"
 )
 
@@ -51,6 +52,7 @@ func (c *cluster) position(from string) changes.Position {
 
 // Restores, streams and histories need a removed shard's log only for the time in which it had slots, and never its etcd.
 func TestRemovedShardLosesItsEtcdOrItsLog(t *testing.T) {
+	testenv.Extended(t)
 	for _, lost := range [][]string{{"etcd"}, {"log"}, {"etcd", "log"}} {
 		t.Run(fmt.Sprint(lost), func(t *testing.T) {
 			inTwoShards(t, func(t *testing.T, c *cluster) {

@@ -8,13 +8,12 @@ import (
 	"testing"
 
 	"github.com/redoubtdb/redoubt/internal/base/flock"
+	"github.com/redoubtdb/redoubt/internal/test/testenv"
 )
 
 // A child that has inherited the file keeps the lock, until it ends.
 func TestChildKeepsTheLock(t *testing.T) {
-	if testing.Short() {
-		t.Skip("starts programs")
-	}
+	testenv.NeedsPrograms(t)
 	path := filepath.Join(t.TempDir(), "lock")
 	lock, err := flock.Try(path)
 	if err != nil {

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/redoubtdb/redoubt/internal/test/testenv"
 	"github.com/redoubtdb/redoubt/node/resp"
 )
 
@@ -55,6 +56,7 @@ func run(t *testing.T, in *Interpreter, h Host, source string) string {
 // stack, or for ever. They end with an error after bounded work, counted in allocated bytes, and the heap has
 // not grown by much more than the limit.
 func TestBounds(t *testing.T) {
+	testenv.Extended(t)
 	const memory, stack = "not enough memory", "stack overflow"
 	for name, c := range map[string]struct{ source, want string }{
 		"rep":                {`return #("x"):rep(1e10)`, memory},
