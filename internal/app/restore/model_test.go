@@ -331,6 +331,8 @@ func checkAttempt(t *testing.T, entries []*wal.Entry, a attempt) {
 	position := a.summary.Basis.Position
 	ks := replay(t, entries, func(s uint64, _ int) bool { return s <= position })
 	written, now := touches{map[keyName]bool{}, map[int]bool{}}, &touches{}
+	// An SMOVE to a set that has the member is a write in the log, but not for a primary that watches the set.
+	movedTo, maybeSkipped := map[keyName]bool{}, 0
 	replayer, done, skipped := command.NewReplayer(modelTable(), ks, now), 0, 0
 	eachUnit(t, entries[position:], func(u unit) {
 		if done == len(order) {
@@ -345,6 +347,8 @@ func checkAttempt(t *testing.T, entries []*wal.Entry, a attempt) {
 				*now = own
 			case bytes.Equal(f.Args[0], []byte("XCLAIM")): // its replay may only note that a consumer was seen
 				now.Touched(f.DB, f.Args[1])
+			case command.EqualFold(f.Args[0], "SMOVE"):
+				movedTo[keyName{f.DB, string(f.Args[2])}] = true
 			}
 			if err := replayer.Apply([]wal.Effect{f}); err != nil {
 				t.Fatal(err)
@@ -359,6 +363,8 @@ func checkAttempt(t *testing.T, entries []*wal.Entry, a attempt) {
 			case written.keys[k] || written.dbs[k.db]:
 				skipped++
 				continue
+			case movedTo[k] && !own.keys[k]:
+				maybeSkipped++
 			case got == want[k]:
 				delete(own.keys, k)
 			case until == keyspace.NoExpire || until > u.entry.Time:
@@ -369,7 +375,23 @@ func checkAttempt(t *testing.T, entries []*wal.Entry, a attempt) {
 			t.Errorf("%+v: entry %d must not change %v", a.request, u.entry.Seq, own)
 		}
 	})
-	if done != len(order) || skipped != a.result.Skipped {
+	if done != len(order) || a.result.Skipped < skipped || a.result.Skipped > skipped+maybeSkipped {
 		t.Errorf("%+v: the log has %d steps of which %d were to be skipped; the result is %+v", a.request, done, skipped, a.result)
 	}
+}
+
+// The log does not say whether the destination of SMOVE had the member, so the restore leaves that set alone.
+func TestUnchangedDestinationOfAMoveIsSkipped(t *testing.T) {
+	inShard(t, func(t *testing.T, s *shard) {
+		s.do("SET first 1")
+		req := Request{AtSeq: s.tail(), Mode: Exact}
+		time.Sleep(time.Second)
+		s.do("SADD from a b", "SADD to a")
+		p := s.plan(req)
+		s.do("SMOVE from to a")
+		result, err := p.Apply(t.Context(), nil)
+		s.must(err)
+		s.expect("SISMEMBER to a", "1")
+		checkAttempt(t, s.entries(), attempt{req, p.Summary, result.Status})
+	})
 }
