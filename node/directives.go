@@ -125,6 +125,6 @@ func (n *Node) configure() error {
 			return fmt.Errorf("%s: %w", d.name, err)
 		}
 	}
-	n.engine.NotifyConfigured()
+	n.engine.Notifier.MarkConfigured()
 	return nil
 }

@@ -44,7 +44,7 @@ func (n *Node) lead(ctx context.Context, term *etcdfence.Term) error {
 	if first {
 		n.tryLevel(ctx, term, true) // so that its first clients find all commands
 	}
-	n.engine.AwaitLastMessages(lastMessagesBeforeTerm)
+	n.engine.Broker.Stream.AwaitEnd(lastMessagesBeforeTerm)
 	lctx, cancel := context.WithCancelCause(ctx)
 	n.insights.TermBegan(term.Epoch())
 	p := n.promote(term, cancel, first, slots)

@@ -68,7 +68,7 @@ func (m *managedParameters) update(all map[string]etcdfence.Parameter) (changed 
 		changed = append(changed, name)
 	}
 	if slices.Contains(changed, notifyParameter) {
-		m.e.NotifyConfigured()
+		m.e.Notifier.MarkConfigured()
 	}
 	m.set = maps.Clone(all)
 	return changed, problems
@@ -90,7 +90,7 @@ func (m *managedParameters) apply(name string, to etcdfence.Parameter) error {
 	}
 	before := p.get(m.e, m.s)
 	if name == notifyParameter {
-		before = m.e.ConfiguredNotify() // not what a client has set since
+		before = m.e.Notifier.Configured() // not what a client has set since
 	}
 	if err := p.set(m.e, m.s, to.Value); err != nil {
 		return err

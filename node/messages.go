@@ -6,8 +6,8 @@ import (
 	"errors"
 	"time"
 
+	"github.com/redoubtdb/redoubt/node/internal/broker"
 	"github.com/redoubtdb/redoubt/node/internal/channel"
-	"github.com/redoubtdb/redoubt/node/internal/engine"
 	"github.com/redoubtdb/redoubt/node/internal/relay"
 	"github.com/redoubtdb/redoubt/node/resp"
 )
@@ -53,7 +53,7 @@ func (n *Node) hearMessages(ctx context.Context) error {
 // awaitRetry waits until the stream of messages, which has ended with why, may be requested again:
 // after a pause, or as soon as the primary's term is over.
 func awaitRetry(ctx context.Context, t relay.Target, why error) error {
-	if errors.Is(why, engine.ErrLastMessage) {
+	if errors.Is(why, broker.ErrLastMessage) {
 		return t.Over(ctx)
 	}
 	again := askAgain
@@ -81,7 +81,7 @@ func (n *Node) hearFrom(ctx context.Context, t relay.Target) error {
 	if err := nc.SetDeadline(time.Now().Add(askWithin)); err != nil {
 		return err
 	}
-	req, ended := n.engine.BeginHearing()
+	req, ended := n.engine.Broker.Stream.BeginReceiving()
 	defer ended()
 	defer n.hearingStream(t.Key)()
 	err = channel.Pass(nc, channel.Passed{
@@ -109,7 +109,7 @@ func (n *Node) hearFrom(ctx context.Context, t relay.Target) error {
 		case !ok:
 			err = rd.Fill(nc)
 		default:
-			if err = n.engine.HearMessage(ctx, told); err == nil && engine.WantsAck(told) {
+			if err = n.engine.Broker.Stream.Receive(ctx, told); err == nil && broker.WantsAck(told) {
 				// After an error, the last messages of the term may still be there to read.
 				_, _ = nc.Write(binary.BigEndian.AppendUint64(nil, n.engine.AppliedSeq()))
 			}

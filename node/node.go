@@ -256,7 +256,7 @@ func (n *Node) runRoles(ctx context.Context) error {
 // its context have ended.
 func (n *Node) Close() error {
 	n.closeOnce.Do(func() {
-		n.engine.EndFeeds(lastMessages)
+		n.engine.Broker.Feeds.End(lastMessages)
 		errs := []error{n.sentinel.Close(), n.onward.Close()}
 		for _, r := range n.relays {
 			errs = append(errs, r.Close())

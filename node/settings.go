@@ -146,7 +146,7 @@ func (s *settings) setAll(changes []change) (failed string, err error) {
 		return name, err
 	}
 	if slices.ContainsFunc(changes, func(c change) bool { return c.name == notifyParameter }) {
-		e.NotifySetByClient()
+		e.Notifier.MarkSetByClient()
 	}
 	return "", nil
 }

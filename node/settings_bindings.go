@@ -101,7 +101,7 @@ var bindings = map[string]binding{
 	"proto-max-bulk-len":         atomicInt(func(s *settings) *atomic.Int64 { return &s.Engine.Bulk }),
 	"timeout":                    atomicInt(func(s *settings) *atomic.Int64 { return &s.Timeout }),
 	"tcp-keepalive":              atomicInt(func(s *settings) *atomic.Int64 { return &s.TCPKeepAlive }),
-	"tracking-table-max-keys":    accessors((*engine.Engine).TrackingMaxKeys, (*engine.Engine).SetTrackingMaxKeys),
+	"tracking-table-max-keys":    accessors(trackingMaxKeys, setTrackingMaxKeys),
 	notifyParameter:              {get: getNotify, set: setNotify},
 	"busy-reply-threshold":       engineInt((*engine.Engine).ScriptBusyAfter),
 	"script-time-limit":          atomicInt(func(s *settings) *atomic.Int64 { return &s.Engine.ScriptTime }),
@@ -302,10 +302,13 @@ func setOutputLimits(_ *engine.Engine, s *settings, v config.Value) error {
 	return nil
 }
 
-func getNotify(e *engine.Engine, _ *settings) string { return e.Notify() }
+func trackingMaxKeys(e *engine.Engine) int64       { return e.Tracker.MaxKeys() }
+func setTrackingMaxKeys(e *engine.Engine, n int64) { e.Tracker.SetMaxKeys(n) }
+
+func getNotify(e *engine.Engine, _ *settings) string { return e.Notifier.Events() }
 
 func setNotify(e *engine.Engine, _ *settings, v config.Value) error {
-	if !e.SetNotify(v.Text) {
+	if !e.Notifier.SetEvents(v.Text) {
 		return badValue("Invalid event class character.")
 	}
 	return nil

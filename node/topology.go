@@ -91,7 +91,7 @@ func (n *Node) watchTopology(ctx context.Context) error {
 		err := n.checkMembership(t, serving)
 		if serving && errors.Is(err, ErrShardRemoved) {
 			n.log.Info("the shard was removed from the cluster; redirecting clients, then exiting", "in", removedLinger)
-			n.engine.EndFeeds(lastMessages) // the other nodes no longer ask for its messages
+			n.engine.Broker.Feeds.End(lastMessages) // the other nodes no longer ask for its messages
 			return cmp.Or(backoff.Sleep(ctx, removedLinger), err)
 		}
 		return err

@@ -18,9 +18,9 @@ func (n *Node) startFeeds() {
 		return
 	}
 	n.topology.feeds = feed.NewHub(feed.Config{
-		Dial: n.dialFeed, Deliver: n.hearFeed, Missed: n.engine.MissedFeed, Progress: n.engine.FeedsProgressed, Logger: n.log,
+		Dial: n.dialFeed, Deliver: n.hearFeed, Missed: n.engine.Broker.Feeds.Missed, Progress: n.engine.Broker.Feeds.Progressed, Logger: n.log,
 	})
-	n.engine.UseFeeds(n.topology.feeds)
+	n.engine.Broker.Feeds.Enable(n.topology.feeds)
 }
 
 // dialFeed opens the feed of another node, by the deadline of ctx.
@@ -76,5 +76,5 @@ func (n *Node) hearFeed(from feed.Peer, channel, text []byte) {
 			n.topology.stream.CompareAndSwap(s, nil)
 		}
 	}
-	n.engine.HearFeed(channel, text)
+	n.engine.Broker.Feeds.Receive(channel, text)
 }

@@ -189,7 +189,7 @@ type Passed struct {
 	State json.RawMessage `json:"state,omitempty"`
 	// Messages is no client, but asks for the messages that are published during a term. Epoch is then NoTerm.
 	Messages int64 `json:"messages,omitempty"`
-	// Markers, After and Acks come with Messages; see engine.MessageRequest.
+	// Markers, After and Acks come with Messages; see broker.StreamRequest.
 	Markers bool  `json:"markers,omitempty"`
 	After   int64 `json:"after,omitempty"`
 	Acks    bool  `json:"acks,omitempty"`

@@ -83,7 +83,9 @@ func (e *Engine) invoke(x *command.Ctx, s *Session, out *resp.Writer, cmd *comma
 	if e.audit.runs[cmd.Number()] {
 		s.auditRun(cmd, args, out.B[before:])
 	}
-	e.remember(s, cmd, args)
+	if e.Tracker.Active() {
+		e.Tracker.RecordRead(s.reader().tracking, cmd, args)
+	}
 	if e.uses != nil && !e.uses.Skip() {
 		e.noteUse(s.db, cmd, args)
 	}
@@ -114,7 +116,7 @@ func (e *Engine) invoke(x *command.Ctx, s *Session, out *resp.Writer, cmd *comma
 func (e *Engine) Touched(db int, key []byte) {
 	e.slots = append(e.slots, e.last.slot(key))
 	e.indexes.Touched(db, key)
-	e.invalidate(key, e.acting)
+	e.Tracker.Changed(key)
 	if len(e.watched) > 0 {
 		if e.undo.recording {
 			e.undo.watches.save(e.watched[watchKey{db, string(key)}])
@@ -127,7 +129,7 @@ func (e *Engine) Touched(db int, key []byte) {
 func (e *Engine) TouchedDB(db int) {
 	e.everything = true
 	e.indexes.TouchedDB(db)
-	e.invalidateAll()
+	e.Tracker.InvalidateAll()
 	if e.undo.recording {
 		for _, watchers := range e.watched {
 			e.undo.watches.save(watchers)
@@ -141,9 +143,9 @@ func (e *Engine) TouchedDB(db int) {
 
 // Event implements command.Listener: it tells who listens, and wakes who waits for the key.
 func (e *Engine) Event(class command.EventClass, event string, db int, key []byte) {
-	e.notifyOf(class, event, db, key)
+	e.Notifier.Event(class, event, db, key)
 	if class == command.EventExpired || event == command.FieldsExpired {
-		e.invalidate(key, nil) // it is nobody's doing, though somebody's command has met it
+		e.Tracker.Expired(key)
 		e.watched.expired(db, key)
 	}
 	if class == command.EventEvicted {

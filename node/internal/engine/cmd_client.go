@@ -23,7 +23,7 @@ func clientRows() []*command.Command {
 			row("setname", "2.6.9", 3, Anywhere, clientSetName, "request_policy:all_nodes", "response_policy:all_succeeded"),
 			row("setinfo", "7.2.0", 4, Anywhere, clientSetInfo, "request_policy:all_nodes", "response_policy:all_succeeded"),
 			row("capa", "8.0.0", -3, Anywhere|command.AllowBusy, clientCapa),
-			row("getredir", "6.0.0", 2, Anywhere, func(x *command.Ctx) { x.Out.Int(SessionOf(x).redirection()) }),
+			row("getredir", "6.0.0", 2, Anywhere, func(x *command.Ctx) { x.Out.Int(SessionOf(x).tracking.Redirect()) }),
 			row("tracking", "6.0.0", -3, Anywhere, clientTracking),
 			row("caching", "6.0.0", 3, Anywhere, clientCaching),
 			row("trackinginfo", "6.2.0", 2, Anywhere, clientTrackingInfo),
@@ -188,15 +188,7 @@ func (s *Session) flags() string {
 	if s.subscribed.Load() {
 		flags += "P"
 	}
-	if t := s.tracking; t != nil {
-		flags += "t"
-		if t.broken {
-			flags += "R"
-		}
-		if t.bcast {
-			flags += "B"
-		}
-	}
+	flags += s.tracking.Flags()
 	if s.tx != nil {
 		flags += "x"
 	}
@@ -251,8 +243,8 @@ func (s *Session) describe(now time.Time, running [][]byte) string {
 	return fmt.Sprintf("id=%d addr=%s laddr=%s fd=%d name=%s age=%d idle=%d flags=%s db=%d sub=%d psub=%d ssub=%d multi=%d watch=%d qbuf=%d qbuf-free=%d argv-mem=%d multi-mem=%d rbs=%d rbp=%d obl=0 oll=%d omem=%d tot-mem=%d events=r cmd=%s user=%s redir=%d resp=%d lib-name=%s lib-ver=%s",
 		s.id, s.peer.Addr, s.peer.Local, -1, s.name,
 		int((clock - s.created).Seconds()), int((clock - s.lastActive).Seconds()), s.flags(), s.db,
-		s.e.listeners.Count(s, pubsub.Channel), s.e.listeners.Count(s, pubsub.Pattern), s.e.listeners.Count(s, pubsub.Shard),
-		queued, len(s.watching), b.Received, b.Free, args, queuedBytes, b.Making, b.Making, b.Replies, b.Held, b.Total, cmd, s.user().Name(), s.redirection(), s.proto, s.libName, s.libVer)
+		s.subscriptions(pubsub.Channel), s.subscriptions(pubsub.Pattern), s.subscriptions(pubsub.Shard),
+		queued, len(s.watching), b.Received, b.Free, args, queuedBytes, b.Making, b.Making, b.Replies, b.Held, b.Total, cmd, s.user().Name(), s.tracking.Redirect(), s.proto, s.libName, s.libVer)
 }
 
 func clientNoEvict(x *command.Ctx) {

@@ -162,8 +162,8 @@ func reset(x *command.Ctx) {
 	s := SessionOf(x)
 	s.unwatch()
 	s.endMonitor()
-	s.unsubscribeAll()
-	s.stopTracking()
+	s.e.Broker.Subscribers.UnsubscribeAll(s.subscriber())
+	s.e.Tracker.Stop(s.tracking)
 	library, version := s.libName, s.libVer // which stay what they are
 	s.state = s.e.newState()
 	s.libName, s.libVer, s.readonly = library, version, s.affinity == AnyReplica

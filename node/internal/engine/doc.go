@@ -19,9 +19,7 @@
 //	scripts, functions     Lua, inside the unit of its command
 //	scriptcache, scriptpins, shardstate   what every later primary must know
 //	multi, watch           transactions
-//	push, publish, relay   messages, and what else is sent unasked
-//	backlog                the first messages of a term, for subscribers that arrive late
-//	notify, tracking       keyspace notifications; client-side caching
+//	push                   when messages and invalidations leave
 //	blocked, waits         clients that wait for a key, and who is served next
 //	indexes                when search indexes are brought up to date
 //	pause, freeze          what waits until data may change again
@@ -37,6 +35,8 @@
 //	moves       moves.go       changes of ownership, and the keys of moving slots
 //	bulk        bulkwrite.go   IMPORT and LIVERESTORE
 //	searchcmd   search.go      the FT commands
+//	broker      pubsub.go      pub/sub and keyspace notifications
+//	tracking    tracking.go    client-side caching
 //
 // # A command
 //
@@ -75,13 +75,10 @@
 // # Messages
 //
 // A message never overtakes the reply to an earlier command (Client.Owe). A replica that falls behind the
-// primary's message stream is disconnected by its output limit and reconnects. A replica or a moving
-// subscriber that has received the whole previous term gets the start of the next one replayed. Any other
-// node closes its subscribers' connections.
+// primary's message stream is disconnected by its output limit and reconnects.
 //
 // Every node generates its own keyspace notifications and invalidations, from the call with which a handler
-// reports each change. A read is recorded in node/internal/tracking before the lock is released, so no change
-// can slip in between.
+// reports each change.
 //
 // # Shard state
 //

@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/redoubtdb/redoubt/node/command"
+	"github.com/redoubtdb/redoubt/node/internal/push"
 	"github.com/redoubtdb/redoubt/wal"
 )
 
@@ -56,11 +57,11 @@ type effectsBudget struct {
 
 // check fails if the unit's effects, or the messages that wait for its end, are too large.
 func (b *effectsBudget) check(e *Engine) error {
-	const pushMemory = 64 // in a slice that doubles
-	for ; b.pushes < len(e.pushes); b.pushes++ {
+	const pushMemory = 64 // about, in a slice that grows
+	for queued := e.pushes.Items(); b.pushes < len(queued); b.pushes++ {
 		b.pushBytes += pushMemory
-		if !sharesBytes(e.pushes[max(b.pushes-sharedWithin, 0):b.pushes], e.pushes[b.pushes].b) {
-			b.pushBytes += int64(len(e.pushes[b.pushes].b))
+		if !sharesBytes(queued[max(b.pushes-sharedWithin, 0):b.pushes], queued[b.pushes].Data) {
+			b.pushBytes += int64(len(queued[b.pushes].Data))
 		}
 	}
 	size := int64(e.unit.Size())
@@ -83,9 +84,9 @@ func (b *effectsBudget) check(e *Engine) error {
 const sharedWithin = 8
 
 // sharesBytes reports whether one of the pushes is the message b, which its subscribers share.
-func sharesBytes(pushes []pushed, b []byte) bool {
+func sharesBytes(pushes []push.Item, b []byte) bool {
 	for _, p := range pushes {
-		if &p.b[0] == &b[0] {
+		if &p.Data[0] == &b[0] {
 			return true
 		}
 	}

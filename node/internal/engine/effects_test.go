@@ -27,24 +27,3 @@ func TestOrdinaryUnitsHaveNoSavepoint(t *testing.T) {
 		s.tx.queue(cmd, cmd.Flags, args, 1<<20)
 	}
 }
-
-// A subscriber or node that arrives later is replayed the messages around an aborted unit, but not its own.
-func TestRewindMessages(t *testing.T) {
-	e, feed := New(Config{}), &Feed{}
-	f := &e.messages
-	f.backlog, f.feeds.open = &backlog{}, map[*Feed]struct{}{feed: {}}
-	publish := func(size int) {
-		text := make([]byte, size)
-		e.keepMessage(keptMessage{text: text})
-		f.feeds.keep(fedMessage{text: text})
-		feed.last = f.feeds.count
-	}
-	publish(1)
-	mark := f.mark()
-	publish(2)
-	publish(backlogBytes)
-	f.rewind(mark)
-	if len(f.backlog.messages) != 1 || len(f.feeds.backlog) != 1 || f.feeds.count != 1 || feed.last != 1 {
-		t.Errorf("the backlogs are %+v and %+v, and the feed is at %d", f.backlog, f.feeds, feed.last)
-	}
-}

@@ -13,15 +13,17 @@ import (
 	"github.com/redoubtdb/redoubt/internal/telemetry/insight"
 	"github.com/redoubtdb/redoubt/node/command"
 	"github.com/redoubtdb/redoubt/node/internal/acks"
+	"github.com/redoubtdb/redoubt/node/internal/broker"
 	"github.com/redoubtdb/redoubt/node/internal/bulk"
 	"github.com/redoubtdb/redoubt/node/internal/cluster"
 	"github.com/redoubtdb/redoubt/node/internal/fresh"
 	"github.com/redoubtdb/redoubt/node/internal/moves"
-	"github.com/redoubtdb/redoubt/node/internal/pubsub"
+	"github.com/redoubtdb/redoubt/node/internal/push"
 	"github.com/redoubtdb/redoubt/node/internal/routing"
 	"github.com/redoubtdb/redoubt/node/internal/search"
 	"github.com/redoubtdb/redoubt/node/internal/searchcmd"
 	"github.com/redoubtdb/redoubt/node/internal/stats"
+	"github.com/redoubtdb/redoubt/node/internal/tracking"
 	"github.com/redoubtdb/redoubt/node/internal/users"
 	"github.com/redoubtdb/redoubt/node/keyspace"
 	"github.com/redoubtdb/redoubt/wal"
@@ -58,6 +60,9 @@ type Engine struct {
 
 	Search      *searchcmd.Commands // the FT commands of this node's clients
 	SearchShard *searchcmd.Shard    // this shard's part in the FT commands of any node
+	Broker      *broker.Broker      // pub/sub
+	Notifier    broker.Notifier     // keyspace notifications
+	Tracker     tracking.Tracker    // client-side caching
 
 	table   *command.Table
 	offered *command.Table // to clients: table without the commands that are disabled
@@ -99,15 +104,9 @@ type Engine struct {
 
 	expiry     expiry
 	monitors   map[*Session]struct{}
-	listeners  pubsub.Table[*Session]
-	notify     notifying
-	notifyFrom notifySource
-	caches     invalidation
-	acting     *Session // whose command runs; nil: nobody's
-	pushes     []pushed // of the unit under way
+	acting     *Session   // whose command runs; nil: nobody's
+	pushes     push.Queue // of the unit under way
 	speaking   speaking
-	messages   messageFlow
-	awaited    *awaited      // nil: nobody waits for an entry
 	frozenTime time.Time     // when the last script or transaction began
 	inExec     bool          // the commands of a transaction run
 	uses       *insight.Uses // nil: nobody asks which keys are hot
@@ -166,7 +165,7 @@ func New(cfg Config) *Engine {
 
 		table: cfg.Table, ks: cfg.Keyspace, clients: cfg.Clients, log: cfg.Logger, host: cfg.Host, zone: cfg.Zone,
 		last: newLastWrite(), watched: watchTable{}, waits: newWaitTable(),
-		caches: invalidation{maxKeys: 1_000_000}, stats: stats.New(cfg.Table),
+		stats: stats.New(cfg.Table),
 	}
 	e.offered = cfg.Table
 	e.audit = newAuditing(cfg.Audit, cfg.Table)
@@ -183,6 +182,8 @@ func New(cfg Config) *Engine {
 	e.Moves = newMoves(e, cfg.Shard)
 	e.importer, e.restorer = newImporter(e), newRestorer(e, cfg.Shard)
 	e.initSearch()
+	e.Broker, e.Notifier = newBroker(e)
+	e.Tracker = newTracker(e)
 	e.adopt(cfg.Keyspace, wal.Position{})
 	return e
 }
@@ -211,7 +212,7 @@ func (e *Engine) Keyspace() *keyspace.Keyspace { return e.ks }
 // Adopt replaces the data with ks, the state after position p. The lock is held.
 func (e *Engine) Adopt(ks *keyspace.Keyspace, p wal.Position) {
 	if e.applied.Seq != 0 {
-		e.closeSubscribers() // the entries in between cause no keyspace notifications
+		e.Broker.Subscribers.CloseAll() // the entries in between cause no keyspace notifications
 	}
 	e.adopt(ks, p)
 	e.sendPushes()
@@ -225,15 +226,15 @@ func (e *Engine) adopt(ks *keyspace.Keyspace, p wal.Position) {
 	e.scripts.clears = ks.Scripts().Clears()
 	ks.Config().LFU = e.evicting.policy.LFU()
 	e.evicting.picker.Forget()
-	e.hearOfNewKeys()
+	e.Notifier.HookKeyspace()
 	e.applied = p
 	e.publish()
-	e.noteApplied()
+	e.Broker.Stream.Applied(e.applied.Seq)
 	e.indexes.Attach(ks)
 	e.replayer = command.NewReplayer(e.table, ks, e)
 	e.replayer.Migrated = indexListener{&e.indexes}
 	e.watched.touchAll()
-	e.invalidateAll()
+	e.Tracker.InvalidateAll()
 	e.unblockAll()
 	e.Router.DeriveSlots()
 }
@@ -321,7 +322,7 @@ func (e *Engine) Apply(entry *wal.Entry) error {
 	e.Fresh.Applied(entry.Seq)
 	e.stats.EntriesApplied++
 	e.sendPushes()
-	e.noteApplied()
+	e.Broker.Stream.Applied(e.applied.Seq)
 	if len(e.waits.ready) == 0 {
 		return nil
 	}

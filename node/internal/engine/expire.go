@@ -91,7 +91,7 @@ func (x *expiry) inBackground(e *Engine, previous time.Time) (more bool) {
 	e.Lock()
 	defer e.lock.Unlock()
 	now := time.Now()
-	e.expireBacklog(now)
+	e.Broker.ExpireBacklog(now)
 	pace := x.background
 	x.background = expiryPace{}
 	if x.disabled || e.term == nil {
@@ -104,7 +104,7 @@ func (x *expiry) inBackground(e *Engine, previous time.Time) (more bool) {
 		sampleExpiries(e)
 	}
 	beginExpiryUnit(e)
-	e.logNotify() // the log may have had no room when it was set
+	e.Notifier.LogPending() // the log may have had no room when it was set
 	x.background = x.run(e, pace, expiryRound{catchUp: expireCatchUp * now.Sub(previous), slice: expireSlice})
 	if !x.background.unfinished && x.forCommands.unfinished {
 		x.forCommands = expiryPace{}

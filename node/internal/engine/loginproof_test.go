@@ -9,6 +9,7 @@ import (
 
 	"github.com/redoubtdb/redoubt/internal/storage/level"
 	"github.com/redoubtdb/redoubt/node/acl"
+	"github.com/redoubtdb/redoubt/node/internal/broker"
 	"github.com/redoubtdb/redoubt/node/resp"
 )
 
@@ -37,7 +38,7 @@ type transit struct {
 
 func attested(t *testing.T, at int) *transit {
 	x := &transit{key: newLoginKey(), now: time.Unix(1_800_000_000, 0), carriedLogin: carriedLogin{
-		state: &State{Version: stateVersion, ID: 7, User: "app", Subscriptions: &Subscriptions{Names: [][][]byte{{[]byte("c")}, nil}}},
+		state: &State{Version: stateVersion, ID: 7, User: "app", Subscriptions: &broker.Subscriptions{Names: [][][]byte{{[]byte("c")}, nil}}},
 		user:  userWith(t, "on >a >b"), peer: Peer{Addr: "127.0.0.1:1", Local: "127.0.0.1:2"}, carrier: "relay",
 	}}
 	x.key.Derive("secret", "shop", 0)

@@ -9,7 +9,7 @@ import (
 	"github.com/redoubtdb/redoubt/node/internal/redact"
 )
 
-// MONITOR: clients that are sent every command that is executed, see push.go. What a replica
+// MONITOR: clients that are sent every command that is executed, see package push. What a replica
 // applies from the log is no command of a client and not shown.
 
 func monitorRows() []*command.Command {
@@ -44,7 +44,7 @@ func (e *Engine) feedMonitors(s *Session, cmd *command.Command, args [][]byte) {
 	line := formatMonitorLine(time.Now(), s.db, s.peer.Addr, args, redact.Secrets(cmd, args))
 	for m := range e.monitors {
 		if m.reply == replyOn {
-			e.push(m, line)
+			e.pushes.Add(m.client, line)
 		}
 	}
 }

@@ -71,7 +71,7 @@ func (s moveStore) SharedApplied(joining bool) {
 	e := s.e
 	e.slots = append(e.slots, e.last.slot(librariesKey))
 	if joining {
-		e.inheritNotify()
+		e.Notifier.Inherit()
 	}
 }
 

@@ -3,6 +3,7 @@ package engine
 import (
 	"github.com/redoubtdb/redoubt/node/command"
 	"github.com/redoubtdb/redoubt/node/internal/argv"
+	"github.com/redoubtdb/redoubt/node/internal/broker"
 	"github.com/redoubtdb/redoubt/node/internal/routing"
 )
 
@@ -43,7 +44,7 @@ func (tx *transaction) queue(cmd *command.Command, flags command.Flags, args [][
 	tx.needsData = tx.needsData || flags&(command.Loading|command.Alive) == 0
 	tx.size += int64(total)
 	tx.scripts = tx.scripts || mayWriteByScript(flags)
-	tx.publishes = tx.publishes || publishes(cmd)
+	tx.publishes = tx.publishes || broker.Publishes(cmd)
 	tx.memory += queuedMemory + argv.Overhead*int64(len(args)) + int64(total)
 	if tx.size > MaxCommandSize || tx.memory > memory {
 		tx.commands, tx.spoiled, tx.memory = nil, true, 0

@@ -65,17 +65,17 @@ func TestMessagesComeBehindTheirEntry(t *testing.T) {
 	message := [][]byte{[]byte("1"), []byte("0"), []byte("a"), []byte("x")}
 	over, cancel := context.WithCancel(t.Context())
 	cancel()
-	if err := replica.HearMessage(over, message); err == nil || len(l.told) > 0 {
+	if err := replica.Broker.Stream.Receive(over, message); err == nil || len(l.told) > 0 {
 		t.Errorf("before the entry: %v, told %q", err, l.told)
 	}
 	if err := log.Follow(replica); err != nil {
 		t.Fatal(err)
 	}
-	if err := replica.HearMessage(over, message); err != nil || len(l.told) != 1 {
+	if err := replica.Broker.Stream.Receive(over, message); err != nil || len(l.told) != 1 {
 		t.Errorf("behind the entry: %v, told %q", err, l.told)
 	}
 	for _, bad := range [][][]byte{nil, {[]byte("x"), []byte("0"), nil, nil}, {[]byte("1"), []byte("7"), nil, nil}, {[]byte("1"), nil, nil, nil}} {
-		if err := replica.HearMessage(over, bad); err == nil {
+		if err := replica.Broker.Stream.Receive(over, bad); err == nil {
 			t.Errorf("%q is no message", bad)
 		}
 	}
@@ -88,7 +88,7 @@ func TestReplicasNotify(t *testing.T) {
 	replica.Ready()
 	batch(t, replica, replica.NewSession(2, engine.Peer{}, l), "PSUBSCRIBE __keyevent*")
 	replica.Lock()
-	replica.SetNotify("EAn")
+	replica.Notifier.SetEvents("EAn")
 	replica.Adopt(keyspace.New(keyspace.Config{}), replica.Applied())
 	replica.Unlock()
 	l.told = nil

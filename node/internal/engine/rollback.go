@@ -5,12 +5,13 @@ import (
 	"fmt"
 
 	"github.com/redoubtdb/redoubt/node/command"
+	"github.com/redoubtdb/redoubt/node/internal/broker"
 	"github.com/redoubtdb/redoubt/node/internal/scripting"
 	"github.com/redoubtdb/redoubt/node/resp"
 )
 
-// savepoint is the state before a unit that may be aborted. The keyspace, the indexes and the script
-// cache each record their own changes; the savepoint starts and ends that, and records the rest.
+// savepoint is the state before a unit that may be aborted. The keyspace, the indexes, the tracker and the
+// script cache each record their own changes; the savepoint starts and ends that, and records the rest.
 //
 // Administrative commands in a transaction, such as CONFIG SET and ACL SETUSER, are not undone.
 type savepoint struct {
@@ -24,22 +25,13 @@ type savepoint struct {
 	reply     int // length of the client's replies
 	replyOver bool
 	ready     int // keys that blocked clients are yet to be served for
-	flushed   bool
-	messages  messagesMark
+	messages  broker.Mark
 	watches   watchJournal
-	readers   []trackedKey // entries that the tracking table has lost
 	pins      *scripting.Pins
 
 	// Only a transaction changes these.
-	session    state
-	notify     notifying
-	notifyFrom notifySource
-}
-
-// trackedKey is a key and the clients that have cached it.
-type trackedKey struct {
-	key     string
-	readers []int64
+	session state
+	notify  broker.NotifySetting
 }
 
 // run runs a unit's outermost command. If the unit is aborted, run undoes it and replaces its reply
@@ -109,9 +101,9 @@ func (p *savepoint) begin(s *Session, out *resp.Writer) {
 	e := s.e
 	p.open, p.published, p.budget = true, false, effectsBudget{}
 	p.reply, p.replyOver, p.pins = len(out.B), out.Over, s.pins
-	p.messages = e.messages.mark()
+	p.messages = e.Broker.Mark()
 	if s.tx != nil {
-		p.session, p.notify, p.notifyFrom = s.state, e.notify, e.notifyFrom
+		p.session, p.notify = s.state, e.Notifier.Save()
 	}
 	e.scripts.cache.Begin()
 	p.beginData(e)
@@ -119,7 +111,8 @@ func (p *savepoint) begin(s *Session, out *resp.Writer) {
 
 // beginData starts to record changes of the data.
 func (p *savepoint) beginData(e *Engine) {
-	p.ready, p.flushed = len(e.waits.ready), e.caches.flushed
+	p.ready = len(e.waits.ready)
+	e.Tracker.Begin()
 	if p.recording = e.term != nil; p.recording {
 		e.ks.Undo().Begin()
 		e.indexes.BeginUndo()
@@ -133,13 +126,14 @@ func (p *savepoint) commitData(e *Engine) {
 		e.ks.Undo().Commit()
 		e.indexes.Commit()
 	}
-	p.recording, p.watches, p.readers = false, watchJournal{}, nil
+	e.Tracker.Commit()
+	p.recording, p.watches = false, watchJournal{}
 }
 
 func (p *savepoint) commit(e *Engine) {
 	p.commitData(e)
 	e.scripts.cache.Commit()
-	p.messages, p.session.tx = messagesMark{}, nil
+	p.messages, p.session.tx = broker.Mark{}, nil
 }
 
 func (p *savepoint) rollBack(s *Session) {
@@ -159,20 +153,12 @@ func (p *savepoint) rollBack(s *Session) {
 		s.pins = p.pins // SCRIPT FLUSH has replaced them
 	}
 
-	e.dropPushes()
-	e.messages.rewind(p.messages)
+	e.pushes.Reset()
+	e.Broker.Rewind(p.messages)
 	e.waits.unready(p.ready)
 	p.watches.rollBack(e)
-
-	e.caches.flushed = p.flushed
-	e.caches.table.Take()
-	for _, k := range p.readers {
-		for _, id := range k.readers {
-			e.caches.table.Read(id, []byte(k.key))
-		}
-	}
-	p.recording, p.watches, p.readers, p.messages = false, watchJournal{}, nil, messagesMark{}
-	e.limitTracking()
+	e.Tracker.Rollback()
+	p.recording, p.watches, p.messages = false, watchJournal{}, broker.Mark{}
 }
 
 // restoreSession undoes SELECT, HELLO, AUTH and the like, whose replies the client never gets. If the
@@ -181,41 +167,11 @@ func (p *savepoint) restoreSession(s *Session, tx *transaction) {
 	was := &p.session
 	was.tx, was.watching, was.watchMemory, was.watchBroken = nil, nil, 0, false // EXEC has ended them
 	s.state = *was
-	s.e.notify, s.e.notifyFrom = p.notify, p.notifyFrom
-	s.e.hearOfNewKeys()
+	s.e.Notifier.Restore(p.notify)
 	for _, q := range tx.commands {
 		const subscription = command.PubSub | command.Listening
 		if q.cmd.Flags&subscription == subscription || q.cmd.FullName() == "client|tracking" {
 			s.over.Store(true)
 		}
-	}
-}
-
-// messagesMark is the state of the two backlogs. A unit only appends to them, or drops them.
-type messagesMark struct {
-	backlog         *backlog
-	kept, keptBytes int
-
-	fed      []fedMessage
-	fedBytes int
-	fedCount uint64
-}
-
-func (f *messageFlow) mark() messagesMark {
-	m := messagesMark{backlog: f.backlog, fed: f.feeds.backlog, fedBytes: f.feeds.backlogBytes, fedCount: f.feeds.count}
-	if b := f.backlog; b != nil {
-		m.kept, m.keptBytes = len(b.messages), b.bytes
-	}
-	return m
-}
-
-// rewind forgets the messages since a mark.
-func (f *messageFlow) rewind(m messagesMark) {
-	if f.backlog = m.backlog; m.backlog != nil {
-		f.backlog.messages, f.backlog.bytes = f.backlog.messages[:m.kept], m.keptBytes
-	}
-	f.feeds.backlog, f.feeds.backlogBytes, f.feeds.count = m.fed, m.fedBytes, m.fedCount
-	for feed := range f.feeds.open {
-		feed.last = min(feed.last, m.fedCount)
 	}
 }

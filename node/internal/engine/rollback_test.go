@@ -31,7 +31,7 @@ func abortAfter(t *testing.T, s *engine.Session, requests ...string) {
 func TestRollbackIsInvisibleToOthers(t *testing.T) {
 	for _, last := range []string{"PING", "FLUSHALL"} {
 		e, _, s := primary()
-		e.SetNotify("KEA")
+		e.Notifier.SetEvents("KEA")
 		expect(t, s, "SET k v", "+OK")
 		var listeners []*listener
 		for i, requests := range [][]string{

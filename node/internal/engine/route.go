@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/redoubtdb/redoubt/node/command"
+	"github.com/redoubtdb/redoubt/node/internal/broker"
 	"github.com/redoubtdb/redoubt/node/internal/routing"
 	"github.com/redoubtdb/redoubt/node/resp"
 )
@@ -66,7 +67,7 @@ func (s *Session) route(cmd *command.Command, args [][]byte, flags command.Flags
 		Client:    s.routingClient(),
 		Cmd:       cmd,
 		Writes:    flags&command.Write != 0 || mayWriteByScript(flags) || exec && s.tx.scripts,
-		Publishes: publishes(cmd) || exec && s.tx.publishes,
+		Publishes: broker.Publishes(cmd) || exec && s.tx.publishes,
 	}, role)
 }
 

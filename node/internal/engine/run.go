@@ -115,7 +115,7 @@ func (e *Engine) Run(s *Session, out *resp.Writer, args [][]byte) (Ran, error) {
 	case cmd.Flags&command.NoAuth != 0 && s.slowsLogin(cmd, args):
 		ran.Outcome = Postponed
 		return ran, nil
-	case cmd.Flags&command.Listening != 0 && e.awaitsFeeds(s, cmd, args):
+	case cmd.Flags&command.Listening != 0 && s.postponesSubscribe(cmd, args):
 		ran.Outcome = Postponed
 		return ran, nil
 	case s.queues(cmd):
@@ -130,7 +130,7 @@ func (e *Engine) Run(s *Session, out *resp.Writer, args [][]byte) (Ran, error) {
 		e.invokeAlone(s, out, cmd, args)
 	}
 	if t := s.tracking; t != nil && s.tx == nil && !isAbout(cmd, "client") {
-		t.caching = false // it was for this one
+		t.ResetCaching() // it was for this one
 	}
 	wrote := e.admission.granted() || !e.unit.Empty() // a write without effect relies on earlier ones
 	if ran.Seq, err = e.endUnit(); err != nil {

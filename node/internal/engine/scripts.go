@@ -8,6 +8,7 @@ import (
 
 	"github.com/redoubtdb/redoubt/node/acl"
 	"github.com/redoubtdb/redoubt/node/command"
+	"github.com/redoubtdb/redoubt/node/internal/broker"
 	"github.com/redoubtdb/redoubt/node/internal/routing"
 	"github.com/redoubtdb/redoubt/node/internal/script"
 	"github.com/redoubtdb/redoubt/node/internal/scripting"
@@ -302,7 +303,7 @@ func (r *scriptRun) admit(args [][]byte) (*command.Command, error) {
 	}
 	writes := cmd.Flags&command.Write != 0
 	// A message is an effect too: it must not be sent if the log then refuses the script's writes.
-	if !writes && (!publishes(cmd) || e.Importing() || e.term == nil && !r.by.forwards()) {
+	if !writes && (!broker.Publishes(cmd) || e.Importing() || e.term == nil && !r.by.forwards()) {
 		return cmd, nil
 	}
 	size := int64(scriptRoom)

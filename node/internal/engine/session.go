@@ -6,9 +6,11 @@ import (
 	"time"
 
 	"github.com/redoubtdb/redoubt/node/command"
+	"github.com/redoubtdb/redoubt/node/internal/broker"
 	"github.com/redoubtdb/redoubt/node/internal/fresh"
 	"github.com/redoubtdb/redoubt/node/internal/scripting"
 	"github.com/redoubtdb/redoubt/node/internal/searchcmd"
+	"github.com/redoubtdb/redoubt/node/internal/tracking"
 	"github.com/redoubtdb/redoubt/node/internal/users"
 	"github.com/redoubtdb/redoubt/node/resp"
 )
@@ -32,7 +34,7 @@ func (p Peer) Mode() string {
 }
 
 // Client is what is behind a session that can wait and be told things: a connection. The engine
-// calls it with its lock held; no method may wait.
+// calls it with its lock held; no method may wait. Each session has its own, and == tells them apart.
 type Client interface {
 	// Sleep says that the client waits for the end of what its command waits for, at most until
 	// then; zero: for as long as it takes. Wake ends that, before or after the client's goroutine
@@ -81,15 +83,15 @@ type Session struct {
 	// blocked is set while the client waits for a key; waited until its own goroutine, which
 	// alone uses it, has seen to the end of that.
 	blocked, waited *blockedClient
-	detached        *Subscriptions  // that must continue on the next primary
-	interrupted     *blockedClient  // a wait that must continue on another node
-	waitMemory      atomic.Int64    // what waiting takes
-	listenMemory    int64           // what listening takes
-	tracking        *tracked        // nil: CLIENT TRACKING is off
-	pins            *scripting.Pins // nil: it has used no script
-	cursors         *openCursors    // nil: it has none
-	ticket          *fresh.Ticket   // for what it has sent so far; nil: it has none
-	heldUntil       time.Duration   // as created: when the command that is next stops being held; 0: it is not held
+	detached        *broker.Subscriptions // that must continue on the next primary
+	interrupted     *blockedClient        // a wait that must continue on another node
+	waitMemory      atomic.Int64          // what waiting takes
+	listenMemory    int64                 // what listening takes
+	tracking        *tracking.State       // nil: CLIENT TRACKING is off
+	pins            *scripting.Pins       // nil: it has used no script
+	cursors         *openCursors          // nil: it has none
+	ticket          *fresh.Ticket         // for what it has sent so far; nil: it has none
+	heldUntil       time.Duration         // as created: when the command that is next stops being held; 0: it is not held
 
 	// shardWrite is nil, unless the session runs one FT command for its coordinator.
 	shardWrite searchcmd.Interceptor
@@ -185,7 +187,7 @@ func (s *Session) end(err error) bool {
 	if s.client == nil || !s.client.End(err) {
 		return false
 	}
-	s.e.listeners.Forget(s, forgetAtOnce) // what is left goes when it has really ended
+	s.e.Broker.Subscribers.ForgetSome(s.subscriber()) // what is left goes when it has really ended
 	return true
 }
 
@@ -203,7 +205,7 @@ func (s *Session) Memory() int64 {
 		n += s.pins.Memory()
 	}
 	if s.tracking != nil {
-		n += s.tracking.prefixSize
+		n += s.tracking.Memory()
 	}
 	return n
 }
@@ -241,7 +243,7 @@ func (s *Session) silence(w *resp.Writer, before int) {
 // End forgets a client that is gone. The lock is not held.
 func (s *Session) End() {
 	s.forgetWatched()
-	s.forgetSubscriptions()
+	s.e.Broker.Subscribers.Forget(s.subscriber())
 	s.unpinAll()
 	if !s.monitors && s.tracking == nil && s.e.frozen.by.Load() != s {
 		return
@@ -249,7 +251,7 @@ func (s *Session) End() {
 	s.e.Lock()
 	defer s.e.lock.Unlock()
 	s.endMonitor()
-	s.stopTracking()
+	s.e.Tracker.Stop(s.tracking)
 	if s.e.frozen.by.Load() == s {
 		s.e.abandon()
 	}

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/redoubtdb/redoubt/internal/storage/level"
-	"github.com/redoubtdb/redoubt/node/internal/pubsub"
+	"github.com/redoubtdb/redoubt/node/internal/broker"
 )
 
 // Moving a session to another node. A connection that survives a move keeps everything that it can
@@ -38,11 +38,11 @@ type State struct {
 	// forwarded instead of redirected.
 	Redirects bool `json:"redirects,omitempty"`
 
-	Proof         *LoginProof    `json:"proof,omitempty"`
-	Cursors       []uint64       `json:"cursors,omitempty"` // of unfinished scans
-	Progress      *Progress      `json:"progress,omitempty"`
-	Scripts       *PinnedScripts `json:"scripts,omitempty"`
-	Subscriptions *Subscriptions `json:"subscriptions,omitempty"`
+	Proof         *LoginProof           `json:"proof,omitempty"`
+	Cursors       []uint64              `json:"cursors,omitempty"` // of unfinished scans
+	Progress      *Progress             `json:"progress,omitempty"`
+	Scripts       *PinnedScripts        `json:"scripts,omitempty"`
+	Subscriptions *broker.Subscriptions `json:"subscriptions,omitempty"`
 }
 
 // Progress is what a client has begun and not finished.
@@ -61,17 +61,6 @@ type PinnedScripts struct {
 	SHAs       []string `json:"shas,omitempty"`
 	Incomplete bool     `json:"incomplete,omitempty"`
 }
-
-// Subscriptions are what a client listens to.
-type Subscriptions struct {
-	Names [][][]byte `json:"names"` // by pubsub.Kind
-	// Through is the epoch up to whose end the client has been sent every message.
-	Through int64  `json:"through"`
-	Notify  string `json:"notify,omitempty"` // notify-keyspace-events
-}
-
-// kinds are all that a client listens to.
-var kinds = []pubsub.Kind{pubsub.Channel, pubsub.Pattern, pubsub.Shard}
 
 // Departure is a session on its way to another node.
 type Departure struct {
@@ -201,7 +190,7 @@ func (s *Session) pinnedScripts() (*PinnedScripts, error) {
 // had its last message. The next primary replays its own from the start, so whatever this node
 // delivered from now on would be a duplicate.
 func (e *Engine) detachSubscribers() {
-	if e.listeners.Len() == 0 {
+	if e.Broker.Subscribers.Empty() {
 		return
 	}
 	for s := range e.clients {
@@ -215,23 +204,14 @@ func (e *Engine) detachSubscribers() {
 func (s *Session) detach() {
 	e := s.e
 	s.affinity = ThePrimary // none of its commands may run here any more
-	s.detached = &Subscriptions{Through: e.term.epoch, Notify: e.Notify()}
-	for _, k := range kinds {
-		var names [][]byte
-		for _, name := range e.listeners.Of(s, k) {
-			names = append(names, []byte(name))
-		}
-		s.detached.Names = append(s.detached.Names, names)
-	}
-	for !e.listeners.Forget(s, forgetAtOnce) {
-	}
+	s.detached = e.Broker.Subscribers.Detach(s.subscriber(), e.term.epoch, e.Notifier.Events())
 }
 
 // closeDetached closes the subscribers that have not left by the time this node leads again.
 func (e *Engine) closeDetached() {
 	for s := range e.clients {
 		if s.detached != nil {
-			s.end(errMissedMessages)
+			s.end(broker.ErrMissedMessages)
 		}
 	}
 }
@@ -310,33 +290,16 @@ func (s *Session) continueScripts(st State) error {
 	return nil
 }
 
-func (s *Session) continueSubscriptions(subs *Subscriptions) error {
+func (s *Session) continueSubscriptions(subs *broker.Subscriptions) error {
 	e := s.e
 	switch {
 	case subs == nil:
 		return nil
 	case !s.authenticated:
 		return errors.New("the client has subscriptions without a login")
-	case len(subs.Names) > len(kinds):
-		return errors.New("the client has a subscription that this node does not support")
-	case !e.messages.backlog.continues(subs.Through):
-		return errors.New("the messages that the client has missed are not kept")
-	case subs.Notify != e.Notify():
-		return errors.New("notify-keyspace-events differs here")
 	}
-	var own pubsub.Table[*Session]
-	for k, names := range subs.Names {
-		for _, name := range names {
-			own.Subscribe(s, pubsub.Kind(k), string(name))
-			e.listeners.Subscribe(s, pubsub.Kind(k), string(name))
-		}
-	}
-	if s.subscriptionsChanged(); !s.mayHearAll() {
-		s.unsubscribeAll()
-		return errChannelTaken
-	}
-	for _, m := range e.messages.backlog.messages {
-		e.deliver(&own, m.kind, m.channel, m.text)
+	if err := e.Broker.Subscribers.Resume(s.subscriber(), s.user(), subs, e.Notifier.Events()); err != nil {
+		return err
 	}
 	if e.sendPushes(); !e.serving() {
 		s.detach()

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/redoubtdb/redoubt/internal/storage/level"
+	"github.com/redoubtdb/redoubt/node/internal/broker"
 )
 
 // What becomes of a field of a session when its connection moves to another node.
@@ -52,7 +53,7 @@ func TestOlderNodesCloseWhatTheyWouldLose(t *testing.T) {
 		"MULTI":      func(s *Session) { s.tx = &transaction{} },
 		"WATCH":      func(s *Session) { s.watch(0, []byte("k"), 0) },
 		"script":     func(s *Session) { s.ensurePins() },
-		"subscriber": func(s *Session) { s.detached = &Subscriptions{} },
+		"subscriber": func(s *Session) { s.detached = &broker.Subscriptions{} },
 	} {
 		for at, moves := range map[int]bool{level.Imports: false, level.Scripts: true} {
 			e := New(Config{})

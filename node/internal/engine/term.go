@@ -42,6 +42,14 @@ type term struct {
 // active reports whether the term accepts further units. t may be nil.
 func (t *term) active() bool { return t != nil && !t.leaving && !t.tainted }
 
+// tail returns the commit that a push has to wait for. If t is nil, there is none.
+func (t *term) tail() (seq, generation uint64) {
+	if t == nil {
+		return 0, 0
+	}
+	return t.executed, t.generation
+}
+
 // Lead makes the engine execute writes for a term that begins at the position of its data. The
 // lock is held.
 func (e *Engine) Lead(t Term) {
@@ -49,8 +57,9 @@ func (e *Engine) Lead(t Term) {
 	e.role = Primary
 	e.MetPrimary()
 	e.last.reset()
-	e.inheritNotify()
-	e.beginMessages()
+	e.Notifier.Inherit()
+	e.Broker.BeginTerm(e.previousEpoch)
+	e.closeDetached()
 	e.publish()
 	e.Fresh.Dismiss()
 }
@@ -97,12 +106,12 @@ func (e *Engine) StepDown(tail wal.Position, left time.Duration) (clean bool) {
 	e.applied, e.logTime = tail, e.written
 	e.publish()
 	e.unblockAll()
-	e.endMessages(t)
-	e.invalidateAll()
+	e.Broker.EndTerm(t.epoch, t.executed, t.generation)
+	e.Tracker.InvalidateAll()
 	if !clean {
 		e.log.Warn("discarding uncommitted writes", "executed", executed, "committed", tail.Seq)
 		e.role = Loading
-		e.closeSubscribers()
+		e.Broker.Subscribers.CloseAll()
 		e.adopt(keyspace.New(*e.ks.Config()), wal.Position{})
 	}
 	// Everything is committed and nobody else leads yet. They do not need the lock.

@@ -32,7 +32,7 @@ func (e *Engine) beginUnit() {
 	e.everything = false
 	e.wait = 0
 	e.admission, e.aborted = admission{}, nil
-	e.dropPushes()
+	e.pushes.Reset()
 }
 
 // endUnit gives the unit's effects their place in the log, and returns the seq
@@ -41,11 +41,11 @@ func (e *Engine) beginUnit() {
 func (e *Engine) endUnit() (uint64, error) {
 	e.indexes.Update()
 	if e.aborted != nil && !e.unit.Empty() { // it had no savepoint
-		e.messages.backlog = nil // it has the messages that are dropped here
+		e.Broker.DropBacklog() // it has the messages that are dropped here
 		e.taint(e.aborted)
 	}
 	if e.term != nil && e.term.tainted {
-		e.dropPushes()
+		e.pushes.Reset()
 		return 0, ErrLost // what is read from here on may depend on what the log does not have
 	}
 	if e.unit.Empty() {
@@ -54,7 +54,7 @@ func (e *Engine) endUnit() (uint64, error) {
 	e.Moves.BeforeLog(e.everything)
 	seq, err := e.term.Add(&e.unit)
 	if err != nil {
-		e.dropPushes()
+		e.pushes.Reset()
 		e.taint(err)
 		return 0, err
 	}

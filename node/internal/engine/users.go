@@ -4,14 +4,12 @@ import (
 	"errors"
 
 	"github.com/redoubtdb/redoubt/node/acl"
+	"github.com/redoubtdb/redoubt/node/internal/broker"
 	"github.com/redoubtdb/redoubt/node/internal/users"
 )
 
 // errUserRemoved: the user that the client was logged in as is gone.
 var errUserRemoved = errors.New("node: the connection's user was removed")
-
-// errChannelTaken: the client listens to a channel that its user may not use any more.
-var errChannelTaken = errors.New("node: the connection's user may not use its channels any more")
 
 // ReplaceUsers is users.Registry.Replace. Clients continue as the user of the same name, or are
 // disconnected. The lock is held.
@@ -38,5 +36,13 @@ func (e *Engine) usersChanged(removed users.Removed, asking *Session) {
 			}
 		}
 	}
-	e.cutStrayListeners(asking)
+	for s := range e.clients {
+		switch {
+		case !s.Subscribed() || s.user().Unrestricted() || e.Broker.Subscribers.Permitted(s.subscriber(), s.user()):
+		case s == asking:
+			s.over.Store(true)
+		default:
+			s.end(broker.ErrChannelDenied)
+		}
+	}
 }

@@ -4,9 +4,10 @@ import (
 	"github.com/redoubtdb/redoubt/internal/base/arena"
 	"github.com/redoubtdb/redoubt/node/acl"
 	"github.com/redoubtdb/redoubt/node/command"
-	"github.com/redoubtdb/redoubt/node/internal/pubsub"
+	"github.com/redoubtdb/redoubt/node/internal/broker"
 	"github.com/redoubtdb/redoubt/node/internal/scripting"
 	"github.com/redoubtdb/redoubt/node/internal/stats"
+	"github.com/redoubtdb/redoubt/node/internal/tracking"
 	"github.com/redoubtdb/redoubt/wal"
 )
 
@@ -33,8 +34,8 @@ type View struct {
 
 	Scripts   scripting.CacheView
 	Functions scripting.LibrariesView
-	PubSub    PubSubView
-	Caching   TrackingView
+	PubSub    broker.Stats
+	Caching   tracking.Stats
 
 	MaxMemoryPolicy string
 
@@ -62,12 +63,6 @@ type DBView struct {
 	KeysMemory, ExpiresMemory int64 // of the tables that find them
 }
 
-// PubSubView is how many names clients listen to, and how many clients do.
-type PubSubView struct{ Channels, Patterns, Shard, Clients int }
-
-// TrackingView is what INFO tells of client-side caching.
-type TrackingView struct{ Clients, Keys, Items, Prefixes int }
-
 // View looks at the engine, whose lock is held.
 func (e *Engine) View() *View {
 	v := &View{
@@ -79,9 +74,7 @@ func (e *Engine) View() *View {
 		MaxMemoryPolicy: e.evicting.policy.String(), Dataset: e.ks.MemoryUsed(), Arena: e.ks.ArenaStats(),
 	}
 	v.Scripts = e.scripts.cache.View(e.ks.Scripts())
-	v.Caching.Clients = len(e.caches.trackers)
-	v.Caching.Keys, v.Caching.Items, v.Caching.Prefixes = e.caches.table.Size()
-	v.PubSub = PubSubView{e.listeners.Names(pubsub.Channel), e.listeners.Names(pubsub.Pattern), e.listeners.Names(pubsub.Shard), e.listeners.Len()}
+	v.Caching, v.PubSub = e.Tracker.Stats(), e.Broker.Subscribers.Stats()
 	v.Watches.Keys = len(e.watched)
 	if v.Watches.Keys > 0 {
 		for s := range e.clients {

@@ -30,7 +30,7 @@ func (s *Server) feed(nc net.Conn, sameShard bool) error {
 	r.out = newOutput(nc, r)
 	defer r.out.close()
 	defer context.AfterFunc(s.ctx, func() { r.out.end(net.ErrClosed) })()
-	f := s.engine.OpenFeed(r, sameShard)
+	f := s.engine.Broker.Feeds.Open(r, sameShard)
 	if f == nil {
 		return io.EOF
 	}

@@ -9,13 +9,13 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/redoubtdb/redoubt/node/internal/broker"
 	"github.com/redoubtdb/redoubt/node/internal/channel"
-	"github.com/redoubtdb/redoubt/node/internal/engine"
 )
 
 // A replica asks the primary for the messages that are published there, over the channel between nodes. It gets
 // them as requests are sent: the entry of the log that was the last when the message was published, its kind,
-// channel and text (engine.HearMessage). One that does not keep up is cut by the limit for the output of replicas,
+// channel and text (broker.Stream). One that does not keep up is cut by the limit for the output of replicas,
 // and asks again. In the other direction it sends only acknowledgements: the last entry applied, in 8 big-endian bytes.
 
 // lastWords is how long what is left to be told may take when the term is over.
@@ -33,7 +33,7 @@ func (c *conn) beTold(t *tlsConn, p channel.Passed) error {
 	if refused != "" {
 		return io.EOF
 	}
-	req := engine.MessageRequest{Markers: p.Markers, After: p.After}
+	req := broker.StreamRequest{Markers: p.Markers, After: p.After}
 	if p.Acks {
 		req.AckKey = channel.PeerKey(t.ConnectionState())
 	}
@@ -42,7 +42,7 @@ func (c *conn) beTold(t *tlsConn, p channel.Passed) error {
 }
 
 // tellMessages tells another node of messages until one of the two ends it.
-func (s *Server) tellMessages(nc net.Conn, req engine.MessageRequest) {
+func (s *Server) tellMessages(nc net.Conn, req broker.StreamRequest) {
 	r := &told{srv: s}
 	r.out = newOutput(nc, r)
 	defer r.out.close()
@@ -51,7 +51,7 @@ func (s *Server) tellMessages(nc net.Conn, req engine.MessageRequest) {
 		r.hungUp = make(chan struct{})
 		defer close(r.hungUp)
 	}
-	ack, stop := s.engine.TellMessages(r, req)
+	ack, stop := s.engine.Broker.Stream.Serve(r, req)
 	defer stop()
 	err := readAcks(nc, ack)
 	s.log.Debug("a node is not told of messages any more", "addr", nc.RemoteAddr(), "err", errors.Join(r.out.over(), err))
@@ -65,7 +65,7 @@ func readAcks(r io.Reader, ack func(seq uint64)) error {
 	}
 }
 
-// told is another node as the engine knows it.
+// told is another node as the broker knows it.
 type told struct {
 	srv *Server
 	out *output
@@ -74,14 +74,14 @@ type told struct {
 	hungUp chan struct{}
 }
 
-// Push implements engine.Client.
+// Push implements push.Conn.
 func (r *told) Push(b []byte, seq, generation uint64) {
 	digits := strconv.FormatUint(seq, 10)
 	head := "*4\r\n$" + strconv.Itoa(len(digits)) + "\r\n" + digits + "\r\n"
 	r.out.push(append([]byte(head), b...), seq, &r.srv.engine.Commits, generation)
 }
 
-// End implements engine.Client: what was pushed before is sent still, if it is committed.
+// End implements broker.ReplicaConn: what was pushed before is sent still, if it is committed.
 func (r *told) End(err error) bool {
 	r.srv.wg.Go(func() {
 		r.out.drain(lastWords)
@@ -102,11 +102,3 @@ func (r *told) outputLimit() OutputLimit { return r.srv.cfg.outputLimit(ClassRep
 func (r *told) holds(int64)              {}
 func (r *told) sent(int)                 {}
 func (r *told) alone()                   {}
-
-// The rest of engine.Client is for those who send commands.
-
-func (r *told) Sleep(time.Time)         {}
-func (r *told) Wake()                   {}
-func (r *told) Owe()                    {}
-func (r *told) Gone() bool              { return false }
-func (r *told) Buffers() engine.Buffers { return engine.Buffers{} }

@@ -5,7 +5,7 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"github.com/redoubtdb/redoubt/node/internal/engine"
+	"github.com/redoubtdb/redoubt/node/internal/broker"
 	"github.com/redoubtdb/redoubt/node/resp"
 )
 
@@ -16,7 +16,7 @@ func TestAcknowledgementsAreRequestedOnDemand(t *testing.T) {
 			s := servePipes(t)
 			near, replica := net.Pipe()
 			defer replica.Close()
-			go s.tellMessages(near, engine.MessageRequest{Markers: true, AckKey: key})
+			go s.tellMessages(near, broker.StreamRequest{Markers: true, AckKey: key})
 			synctest.Wait()
 			c := s.pipe()
 			for _, request := range []string{"SET a 1", "SET b 2", "PUBLISH c m"} {

@@ -8,7 +8,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/redoubtdb/redoubt/node/internal/engine"
+	"github.com/redoubtdb/redoubt/node/internal/broker"
 )
 
 // stuckClients leave a client of each class with more than 1,000 bytes of output and no further traffic. The first
@@ -36,7 +36,7 @@ var stuckClients = map[string]struct {
 	"replica": {ClassReplica, func(t *testing.T, s *served) func() bool {
 		near, _ := net.Pipe()
 		done := make(chan struct{}, 1)
-		go func() { s.tellMessages(near, engine.MessageRequest{}); done <- struct{}{} }()
+		go func() { s.tellMessages(near, broker.StreamRequest{}); done <- struct{}{} }()
 		synctest.Wait()
 		publishSmallThenLarge(t, s)
 		return func() bool { return len(done) == 1 }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
 	"github.com/redoubtdb/redoubt/node/command/commandtest"
+	"github.com/redoubtdb/redoubt/node/internal/broker"
 	"github.com/redoubtdb/redoubt/node/internal/engine"
 )
 
@@ -126,7 +127,7 @@ func TestSlowNodeIsCut(t *testing.T) {
 	n.settings.Output.Store(&OutputLimits{ClassReplica: {Hard: 1 << 20}})
 	near, far := pair(t)
 	told := make(chan struct{})
-	go func() { defer close(told); n.tellMessages(near, engine.MessageRequest{}) }()
+	go func() { defer close(told); n.tellMessages(near, broker.StreamRequest{}) }()
 	c := commandtest.Dial(t, n.addr)
 	value := strings.Repeat("x", 64<<10)
 	for cut := false; !cut; {

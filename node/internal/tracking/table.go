@@ -1,8 +1,3 @@
-// Package tracking knows which clients are to hear that a key has changed, for client-side caching.
-//
-// A client is a number; whoever it was may be gone. There are two ways to hear. Of a key that a client
-// has read it hears once: what it has cached is no good then, and it reads again. Of keys with a prefix it
-// hears always; those changes gather until Take. Keys of all databases are one, as in Redis.
 package tracking
 
 import (
@@ -14,7 +9,8 @@ import (
 // Nobody is whoever changes a key when no client does.
 const Nobody = 0
 
-// Table is what clients are to hear of. The zero value is empty. It is for one goroutine at a time.
+// Table records which clients must be told that a key has changed. It knows clients by ID, and may name some that
+// have disconnected. The zero value is empty. It is not safe for concurrent use.
 type Table struct {
 	keys     map[string]*readers
 	items    int

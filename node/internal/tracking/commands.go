@@ -1,4 +1,4 @@
-package engine
+package tracking
 
 import (
 	"bytes"
@@ -9,14 +9,15 @@ import (
 	"github.com/redoubtdb/redoubt/node/command"
 )
 
-func clientTracking(x *command.Ctx) {
-	s, t, prefixes := SessionOf(x), &tracked{}, [][]byte(nil)
+// ClientTracking runs CLIENT TRACKING for c.
+func (t *Tracker) ClientTracking(x *command.Ctx, c Client) {
+	s, prefixes := &State{client: c}, [][]byte(nil)
 	for i := 3; i < len(x.Args); i++ {
 		more := i+1 < len(x.Args)
 		switch opt := x.Args[i]; {
 		case command.EqualFold(opt, "REDIRECT") && more:
 			i++
-			if t.redirect != nil {
+			if s.redirect != nil {
 				x.Out.Error("ERR A client can only redirect to a single other client")
 				return
 			}
@@ -24,18 +25,18 @@ func clientTracking(x *command.Ctx) {
 			if !ok {
 				return
 			}
-			if t.redirect = s.e.clientByID(id); t.redirect == nil {
+			if s.redirect = t.env.Find(id); s.redirect == nil {
 				x.Out.Error("ERR The client ID you want redirect to does not exist")
 				return
 			}
 		case command.EqualFold(opt, "BCAST"):
-			t.bcast = true
+			s.bcast = true
 		case command.EqualFold(opt, "OPTIN"):
-			t.optIn = true
+			s.optIn = true
 		case command.EqualFold(opt, "OPTOUT"):
-			t.optOut = true
+			s.optOut = true
 		case command.EqualFold(opt, "NOLOOP"):
-			t.noLoop = true
+			s.noLoop = true
 		case command.EqualFold(opt, "PREFIX") && more:
 			i++
 			prefixes = append(prefixes, x.Args[i])
@@ -46,13 +47,13 @@ func clientTracking(x *command.Ctx) {
 	}
 	switch on := x.Args[2]; {
 	case command.EqualFold(on, "ON"):
-		if err := s.mayTrack(t, prefixes); err != nil {
+		if err := s.validate(prefixes); err != nil {
 			x.Out.Error("ERR " + err.Error())
 			return
 		}
-		s.track(t, prefixes)
+		t.start(s, prefixes)
 	case command.EqualFold(on, "OFF"):
-		s.stopTracking()
+		t.Stop(c.State())
 	default:
 		x.SyntaxError()
 		return
@@ -60,24 +61,24 @@ func clientTracking(x *command.Ctx) {
 	x.Out.OK()
 }
 
-// mayTrack says what speaks against t as the next state of a client.
-func (s *Session) mayTrack(t *tracked, prefixes [][]byte) error {
-	old := s.tracking
+// validate checks whether s, with additional prefixes, may replace its client's state.
+func (s *State) validate(prefixes [][]byte) error {
+	old := s.client.State()
 	if old == nil {
-		old = &tracked{bcast: t.bcast}
+		old = &State{bcast: s.bcast}
 	}
 	switch {
-	case s.client == nil:
+	case s.client.Conn() == nil:
 		return badTracking("CLIENT TRACKING isn't allowed for a DENY BLOCKING client")
-	case !t.bcast && len(prefixes) > 0:
+	case !s.bcast && len(prefixes) > 0:
 		return badTracking("PREFIX option requires BCAST mode to be enabled")
-	case old.bcast != t.bcast:
+	case old.bcast != s.bcast:
 		return badTracking("You can't switch BCAST mode on/off before disabling tracking for this client, and then re-enabling it with a different mode.")
-	case t.bcast && (t.optIn || t.optOut):
+	case s.bcast && (s.optIn || s.optOut):
 		return badTracking("OPTIN and OPTOUT are not compatible with BCAST")
-	case t.optIn && t.optOut:
+	case s.optIn && s.optOut:
 		return badTracking("You can't specify both OPTIN mode and OPTOUT mode")
-	case t.optIn && old.optOut, t.optOut && old.optIn:
+	case s.optIn && old.optOut, s.optOut && old.optIn:
 		return badTracking("You can't switch OPTIN/OPTOUT mode before disabling tracking for this client, and then re-enabling it with a different mode.")
 	}
 	for i, p := range prefixes {
@@ -102,60 +103,38 @@ func (b badTracking) Error() string { return string(b) }
 
 func overlap(a, b []byte) bool { return bytes.HasPrefix(a, b) || bytes.HasPrefix(b, a) }
 
-// clientByID is a client that is connected; nil: there is none of the number.
-func (e *Engine) clientByID(id int64) *Session {
-	for s := range e.clients {
-		if s.id == id && !s.leaves() {
-			return s
-		}
-	}
-	return nil
-}
-
-func clientCaching(x *command.Ctx) {
-	t := SessionOf(x).tracking
+// ClientCaching runs CLIENT CACHING for the client that has state s.
+func ClientCaching(x *command.Ctx, s *State) {
 	switch {
-	case t == nil:
+	case s == nil:
 		x.Out.Error("ERR CLIENT CACHING can be called only when the client is in tracking mode with OPTIN or OPTOUT mode enabled")
-	case command.EqualFold(x.Args[2], "YES") && !t.optIn:
+	case command.EqualFold(x.Args[2], "YES") && !s.optIn:
 		x.Out.Error("ERR CLIENT CACHING YES is only valid when tracking is enabled in OPTIN mode.")
-	case command.EqualFold(x.Args[2], "NO") && !t.optOut:
+	case command.EqualFold(x.Args[2], "NO") && !s.optOut:
 		x.Out.Error("ERR CLIENT CACHING NO is only valid when tracking is enabled in OPTOUT mode.")
 	case command.EqualFold(x.Args[2], "YES"), command.EqualFold(x.Args[2], "NO"):
-		t.caching = true
+		s.caching = true
 		x.Out.OK()
 	default:
 		x.SyntaxError()
 	}
 }
 
-// redirection is whom the client is told by, 0: by itself, -1: it tracks nothing.
-func (s *Session) redirection() int64 {
-	switch t := s.tracking; {
-	case t == nil:
-		return -1
-	case t.redirect == nil:
-		return 0
-	default:
-		return t.redirect.id
-	}
-}
-
-func clientTrackingInfo(x *command.Ctx) {
-	s := SessionOf(x)
+// ClientTrackingInfo runs CLIENT TRACKINGINFO for the client that has state s.
+func ClientTrackingInfo(x *command.Ctx, s *State) {
 	flags, prefixes := []string{"off"}, []string(nil)
-	if t := s.tracking; t != nil {
+	if s != nil {
 		flags[0] = "on"
 		for _, f := range []struct {
 			set  bool
 			name string
-		}{{t.bcast, "bcast"}, {t.optIn, "optin"}, {t.optIn && t.caching, "caching-yes"}, {t.optOut, "optout"}, {t.optOut && t.caching, "caching-no"},
-			{t.noLoop, "noloop"}, {t.broken, "broken_redirect"}} {
+		}{{s.bcast, "bcast"}, {s.optIn, "optin"}, {s.optIn && s.caching, "caching-yes"}, {s.optOut, "optout"}, {s.optOut && s.caching, "caching-no"},
+			{s.noLoop, "noloop"}, {s.broken, "broken_redirect"}} {
 			if f.set {
 				flags = append(flags, f.name)
 			}
 		}
-		prefixes = slices.Sorted(maps.Keys(t.prefixes))
+		prefixes = slices.Sorted(maps.Keys(s.prefixes))
 	}
 	x.Out.Map(3)
 	x.Out.BulkString("flags")
@@ -164,7 +143,7 @@ func clientTrackingInfo(x *command.Ctx) {
 		x.Out.BulkString(f)
 	}
 	x.Out.BulkString("redirect")
-	x.Out.Int(s.redirection())
+	x.Out.Int(s.Redirect())
 	x.Out.BulkString("prefixes")
 	x.Out.BulkStrings(prefixes)
 }
