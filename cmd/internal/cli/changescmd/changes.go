@@ -39,6 +39,7 @@ type changesOptions struct {
 	plain                    bool
 }
 
+// NewChanges returns `redoubt changes`.
 func NewChanges() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "changes", Short: "Stream changes (change data capture) to stdout, PostgreSQL or a webhook",

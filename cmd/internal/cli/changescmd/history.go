@@ -28,6 +28,7 @@ type historyOptions struct {
 	escaped bool
 }
 
+// NewHistory returns `redoubt history`.
 func NewHistory() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "history KEY", Short: "Show when, how and by which client a key was changed",

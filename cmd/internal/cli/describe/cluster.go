@@ -13,7 +13,7 @@ import (
 	"github.com/redoubtdb/redoubt/internal/slot"
 )
 
-// Address names where a node is reached, and how, for people.
+// Address formats a node's plaintext and TLS addresses.
 func Address(any, tls string) string {
 	switch tls {
 	case "":
@@ -24,6 +24,7 @@ func Address(any, tls string) string {
 	return any + ", " + tls + " (TLS)"
 }
 
+// ReshardGoal describes the goal of a resharding.
 func ReshardGoal(g reshard.Goal) string {
 	if g.Rebalance != "" {
 		return "rebalance by " + string(g.Rebalance)

@@ -17,7 +17,7 @@ import (
 	"github.com/redoubtdb/redoubt/wal"
 )
 
-// OwnerError adds what to do when the folder is another cluster's.
+// OwnerError adds advice to the error for a prefix that belongs to another cluster. Other errors are unchanged.
 func OwnerError(err error) error {
 	if !errors.Is(err, s3segments.ErrNotOwner) {
 		return err
@@ -106,6 +106,7 @@ func describeAside(a *snapshot.Aside) string {
 	return text + fmt.Sprintf("They were set aside in %s. To read them:\n  %s wal cat --aside %s", a.URL, output.ProgramName(), a.Name)
 }
 
+// Import prints the summary of a file import.
 func Import(w io.Writer, in *snapshot.Imported, took time.Duration) {
 	keys, into := 0, ""
 	for i := range in.Manifest.Shards {
@@ -126,11 +127,12 @@ func Import(w io.Writer, in *snapshot.Imported, took time.Duration) {
 	}
 }
 
-// Reach says how far back one can go.
+// Reach describes the oldest restorable time.
 func Reach(r *snapshot.Reach, now time.Time) string {
 	return fmt.Sprintf("any moment since %v, %s", r, output.Age(r.Time, now))
 }
 
+// Retention formats a retention as its flag, followed by any size limit.
 func Retention(r snapshot.Retention) string {
 	text := "--" + flags.Retention + " " + autosnap.FormatRetention(r.For)
 	if r.For > 0 && r.MaxBytes > 0 {
@@ -139,6 +141,7 @@ func Retention(r snapshot.Retention) string {
 	return text
 }
 
+// Origin describes the client or process that made a change.
 func Origin(by wal.Origin) string {
 	if by.Cause != wal.ByClient {
 		return by.Cause.String()

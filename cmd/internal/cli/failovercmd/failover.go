@@ -14,6 +14,7 @@ import (
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/usage"
 )
 
+// New returns `redoubt failover`.
 func New() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "failover", Short: "Run a planned failover from a shard's primary to a replica",

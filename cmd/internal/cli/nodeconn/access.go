@@ -41,6 +41,7 @@ type Access struct {
 	Files       tlsfiles.Client
 }
 
+// AddFlags adds the flags for authentication and TLS.
 func (a *Access) AddFlags(cmd *cobra.Command) {
 	set := cmd.Flags()
 	set.StringVar(&a.User, "user", "", "user to authenticate as on the node (default: the default user)")
@@ -54,7 +55,7 @@ func (a *Access) AddFlags(cmd *cobra.Command) {
 	set.Lookup("requirepass").Hidden = true // so that the file is understood
 }
 
-// Password is the one that is given closest to the command line.
+// Password returns --pass, or else REDISCLI_AUTH, or else requirepass for the default user.
 func (a *Access) Password() string {
 	if a.User != "" && a.User != "default" {
 		return cmp.Or(a.pass, os.Getenv("REDISCLI_AUTH"))
@@ -72,8 +73,8 @@ func (a *Access) Find(ctx context.Context, s *target.Session) (addr string, over
 	return a.Choose(nodes)
 }
 
-// Choose is find for the shard's nodes. An address that none of them has told is taken as it
-// is: it may be one that only leads there.
+// Choose is like Find for a given list of nodes. An address that no node announces is used as given, because it may
+// be forwarded to one.
 func (a *Access) Choose(nodes []etcdfence.NodeInfo) (addr string, overTLS bool, err error) {
 	var known []string
 	for _, n := range nodes {

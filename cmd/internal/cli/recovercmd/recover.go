@@ -17,6 +17,7 @@ import (
 	"github.com/redoubtdb/redoubt/snapshot"
 )
 
+// New returns `redoubt recover`.
 func New() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "recover", Short: "Rebuild a cluster after etcd is lost or restored from a backup",

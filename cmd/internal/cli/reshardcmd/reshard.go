@@ -30,6 +30,7 @@ type reshardOptions struct {
 	json                   *bool
 }
 
+// New returns `redoubt reshard`.
 func New() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "reshard", Short: "Change the number of shards, or rebalance their slots",

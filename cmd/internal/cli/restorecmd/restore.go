@@ -21,6 +21,7 @@ import (
 	"github.com/redoubtdb/redoubt/internal/app/restore"
 )
 
+// New returns `redoubt restore`.
 func New() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "restore", Short: "Bring keys of the running cluster back to an earlier state",

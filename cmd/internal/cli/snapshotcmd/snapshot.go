@@ -21,6 +21,7 @@ import (
 	"github.com/redoubtdb/redoubt/snapshot"
 )
 
+// New returns `redoubt snapshot`.
 func New() *cobra.Command {
 	cmd := usage.Group("snapshot", "Create, list, verify, import and remove snapshots",
 		`A snapshot is a backup in object storage: one RDB file per shard, and a JSON manifest.

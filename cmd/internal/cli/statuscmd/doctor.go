@@ -33,6 +33,7 @@ type doctorOptions struct {
 	certFile, caFile string // of a node
 }
 
+// NewDoctor returns `redoubt doctor`.
 func NewDoctor() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "doctor", Short: "Diagnose etcd, object storage, nodes and the log, and suggest fixes",

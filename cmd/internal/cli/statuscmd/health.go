@@ -12,6 +12,7 @@ import (
 	"github.com/redoubtdb/redoubt/internal/telemetry/metricsserver"
 )
 
+// NewHealth returns `redoubt health`.
 func NewHealth() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "health", Short: "Check the health of a node, agent or control plane", Args: usage.NoArgs,

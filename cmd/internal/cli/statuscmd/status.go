@@ -19,6 +19,7 @@ import (
 	"github.com/redoubtdb/redoubt/node"
 )
 
+// NewStatus returns `redoubt status`.
 func NewStatus() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "status", Short: "Show the status of shards, nodes, the log and snapshots",

@@ -17,6 +17,7 @@ import (
 	"github.com/redoubtdb/redoubt/s3segments"
 )
 
+// New returns `redoubt wal`.
 func New() *cobra.Command {
 	cmd := usage.Group("wal", "Inspect and verify the write-ahead log",
 		`The write-ahead log records every change to a shard, in order. Its newest entries, the
