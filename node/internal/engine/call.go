@@ -22,7 +22,7 @@ func (e *Engine) invokeAlone(s *Session, out *resp.Writer, cmd *command.Command,
 	if s.affinity == SentinelReplica && e.admission.granted() {
 		s.affinity = SentinelPrimary
 	}
-	e.trimScripts()
+	e.scripts.cache.Trim()
 	e.madeByClient(s, as)
 	e.acting = nil
 }

@@ -82,7 +82,7 @@ func scriptExists(x *command.Ctx) {
 	x.Out.Array(len(x.Args) - 2)
 	for _, arg := range x.Args[2:] {
 		sha := scripting.Name(arg)
-		if source, ok := e.scriptSource(sha); ok {
+		if source, ok := e.scripts.cache.Source(sha); ok {
 			e.retainScript(SessionOf(x), sha, source) // the client will send only the SHA-1
 			x.Out.Int(1)
 		} else {
@@ -96,7 +96,7 @@ func scriptExists(x *command.Ctx) {
 func scriptShow(x *command.Ctx) {
 	e, sha := Of(x), scripting.Name(x.Args[2])
 	e.readScript(sha)
-	if source, ok := e.scriptSource(sha); ok {
+	if source, ok := e.scripts.cache.Source(sha); ok {
 		x.Out.BulkString(source)
 	} else {
 		x.Out.Error("NOSCRIPT No matching script.")
@@ -116,7 +116,7 @@ func scriptFlush(x *command.Ctx) {
 }
 
 func scriptLoad(x *command.Ctx) {
-	sc, err := Of(x).scripts.cache.BySource(x.Args[2])
+	sc, err := Of(x).scripts.cache.Local.BySource(x.Args[2])
 	if err != nil {
 		x.Out.Error(err.Error())
 		return

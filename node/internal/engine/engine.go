@@ -223,7 +223,7 @@ func (e *Engine) adopt(ks *keyspace.Keyspace, p wal.Position) {
 	e.Moves.CloseComparisons()
 	e.retire(ks)
 	e.ks = ks
-	e.scripts.clears = ks.Scripts().Clears()
+	e.scripts.cache.Attach(ks)
 	ks.Config().LFU = e.evicting.policy.LFU()
 	e.evicting.picker.Forget()
 	e.Notifier.HookKeyspace()
@@ -309,7 +309,7 @@ func (e *Engine) Apply(entry *wal.Entry) error {
 		}
 		e.Replay.Add(time.Since(began))
 		e.Replay.Logged(entry.Seq)
-		e.followScriptFlush()
+		e.scripts.cache.FollowFlush()
 		e.indexes.Update()
 		e.slotsChanged(ownership)
 	}

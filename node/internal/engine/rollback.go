@@ -148,8 +148,7 @@ func (p *savepoint) rollBack(s *Session) {
 	e.slots, e.everything = e.slots[:0], false
 
 	e.scripts.cache.Rollback()
-	e.scripts.clears, e.scripts.logged = e.ks.Scripts().Clears(), false
-	if e.scripts.cache.Holds(p.pins) {
+	if e.scripts.cache.Local.Holds(p.pins) {
 		s.pins = p.pins // SCRIPT FLUSH has replaced them
 	}
 

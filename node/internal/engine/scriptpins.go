@@ -15,7 +15,7 @@ import (
 
 // currentPins are the session's pins; nil if it has used no script since the last SCRIPT FLUSH.
 func (s *Session) currentPins() *scripting.Pins {
-	if !s.e.scripts.cache.Holds(s.pins) {
+	if !s.e.scripts.cache.Local.Holds(s.pins) {
 		return nil
 	}
 	return s.pins
@@ -23,7 +23,7 @@ func (s *Session) currentPins() *scripting.Pins {
 
 func (s *Session) ensurePins() *scripting.Pins {
 	if s.currentPins() == nil {
-		s.pins = s.e.scripts.cache.NewPins()
+		s.pins = s.e.scripts.cache.Local.NewPins()
 	}
 	return s.pins
 }
@@ -69,7 +69,7 @@ func (s *Session) lacksScript(tx *transaction) bool {
 			sent[scriptset.Sum(q.args[2])] = true
 		case "evalsha", "evalsha_ro":
 			sha := scripting.Name(q.args[1])
-			if _, cached := s.e.scriptSource(sha); !cached && !sent[sha] {
+			if _, cached := s.e.scripts.cache.Source(sha); !cached && !sent[sha] {
 				return true
 			}
 		}

@@ -22,9 +22,7 @@ import (
 
 // scripts is what the engine keeps of them. The lock guards it.
 type scripts struct {
-	cache     scripting.Cache
-	clears    uint64 // of the logged scripts, when they were last looked at
-	logged    bool   // a script was logged in the unit under way
+	cache     scripting.Store
 	libraries *scripting.Libraries
 	lua       *script.Interpreter // nil: none was needed yet
 	client    *Session            // whose commands are those of scripts
@@ -41,7 +39,7 @@ func (e *Engine) initScripts() {
 	e.scripts.busyAfter = 5000
 	e.scripts.over.L = &e.lock
 	e.scripts.client = e.NewSession(0, Peer{Addr: "lua"}, nil)
-	e.scripts.cache.Clear()
+	e.scripts.cache = newScriptStore(e)
 	e.scripts.libraries = scripting.NewLibraries(e.log, e.Limits.Script.Load)
 }
 
@@ -63,14 +61,16 @@ func eval(x *command.Ctx, readOnly, bySum bool) {
 	if !ok || !keysFit(x, keys) {
 		return
 	}
-	find := e.scripts.cache.BySource
+	find := e.scripts.cache.Local.BySource
 	if bySum {
-		find = e.scriptBySHA
+		find = e.scripts.cache.BySHA
 	}
 	sc, err := find(x.Args[1])
 	if err == nil {
 		defer e.retainScript(s, sc.SHA, sc.Source)
 		err = e.admitScript(s, sc.Flags, readOnly)
+	} else if errors.Is(err, scripting.ErrNoScript) {
+		e.readScript(scripting.Name(x.Args[1]))
 	}
 	if err != nil {
 		x.Out.Error(err.Error())
@@ -159,7 +159,7 @@ func (e *Engine) declared(cmd *command.Command, what []byte) script.Flags {
 		return 0
 	}
 	sha := scripting.Name(what)
-	if sc := e.scripts.cache.Get(sha); sc != nil {
+	if sc := e.scripts.cache.Local.Get(sha); sc != nil {
 		return sc.Flags
 	}
 	if source, ok := e.ks.Scripts().Get(sha); ok {

@@ -281,7 +281,7 @@ func (s *Session) continueScripts(st State) error {
 		return nil
 	}
 	for _, sha := range st.Scripts.SHAs {
-		source, ok := s.e.scriptSource(sha)
+		source, ok := s.e.scripts.cache.Source(sha)
 		if !ok {
 			return fmt.Errorf("the client's script %s is not cached here", sha)
 		}

@@ -11,7 +11,7 @@ func (e *Engine) Stats() *stats.Stats { return &e.stats }
 // ResetStats zeroes what CONFIG RESETSTAT zeroes. The lock is held.
 func (e *Engine) ResetStats() {
 	e.stats.Reset()
-	e.scripts.cache.Evicted = 0
+	e.scripts.cache.Local.Evicted = 0
 }
 
 // timesAlone reports whether a command gets a measurement of its own. Fast ones share one, unless

@@ -73,7 +73,7 @@ func (e *Engine) View() *View {
 		Waits:   e.waits.view(), Importing: e.Importing(), Expiry: e.stats.Expiry,
 		MaxMemoryPolicy: e.evicting.policy.String(), Dataset: e.ks.MemoryUsed(), Arena: e.ks.ArenaStats(),
 	}
-	v.Scripts = e.scripts.cache.View(e.ks.Scripts())
+	v.Scripts = e.scripts.cache.Local.View(e.ks.Scripts())
 	v.Caching, v.PubSub = e.Tracker.Stats(), e.Broker.Subscribers.Stats()
 	v.Watches.Keys = len(e.watched)
 	if v.Watches.Keys > 0 {

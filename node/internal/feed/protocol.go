@@ -6,7 +6,7 @@
 // affect it. Messages are never forwarded a second time.
 //
 // Hub is the receiving side. It guarantees that a message published after Want has returned true is either
-// delivered or reported as missed. The sending side is in package engine.
+// delivered or reported as missed. The sending side is in package broker.
 //
 // # Protocol
 //

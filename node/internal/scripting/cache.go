@@ -1,9 +1,9 @@
 // Package scripting keeps what a node knows of scripts between their runs: the cache of compiled
 // scripts, the pins that connections hold on them, and the loaded function libraries.
 //
-// Both have a counterpart in the keyspace, which is logged and which the callers pass in: the
+// Both have a counterpart in the keyspace, which is logged: the
 // sources of the scripts that every primary must know, and those of the libraries. The package
-// knows nothing of sessions or the log, and takes no lock: the engine's lock guards it.
+// knows nothing of sessions, and logs only through a StoreEnv. The engine's lock guards it.
 //
 // After a change, each node runs a library on first use to find its functions. Libraries share one
 // interpreter with read-only globals. Each library's memory is measured separately.
