@@ -21,6 +21,7 @@ const (
 	UnknownCommand Phrase = "ERR unknown command"
 	WrongArity     Phrase = "ERR wrong number of arguments"
 	NoSuchDatabase Phrase = "out of range" // in reply to SELECT
+	NoSuchKey      Phrase = "ERR no such key"
 	TooManyClients Phrase = "max number of clients"
 	SaveFailed     Phrase = "BGSAVE failed"
 	IndexExists    Phrase = "Index already exists"

@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/redoubtdb/redoubt/internal/base/respreply"
 	"github.com/redoubtdb/redoubt/internal/slot"
 	"github.com/redoubtdb/redoubt/internal/slot/migration"
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
@@ -206,12 +207,12 @@ func TestFencedSlotIsHeldThenRedirected(t *testing.T) {
 	if got := c.Get("CLUSTER NODES"); !strings.Contains(got, "connected 0-15494 15496-16383") || !strings.HasSuffix(got, "connected 15495") {
 		t.Errorf("the release is missing from CLUSTER NODES:\n%s", got)
 	}
-	for client, want := range map[*commandtest.Talker]string{c: "non local key", commandtest.Talk(t, n.ln.Addr()): "not served by this shard"} {
+	for client, want := range map[*commandtest.Talker]string{c: "non local key", commandtest.Talk(t, n.ln.Addr()): string(respreply.SlotNotServed)} {
 		if got := client.Get(`EVAL "return redis.call('set','a',1)" 0`); !strings.Contains(got, want) {
 			t.Errorf("an undeclared key of another shard: %s", got)
 		}
 	}
-	if got := commandtest.Talk(t, n.ln.Addr()).Get("MSET b 1 a 1"); !strings.Contains(got, "not served by this shard") {
+	if got := commandtest.Talk(t, n.ln.Addr()).Get("MSET b 1 a 1"); !strings.Contains(got, string(respreply.SlotNotServed)) {
 		t.Errorf("a standalone client wrote to a slot that has left: %s", got)
 	}
 }

@@ -91,7 +91,7 @@ func read(conn *wire.Conn, ks *keyspace.Keyspace, db *keyspace.DB, key string) e
 	default:
 		return &rdb.UnsupportedError{Skipped: rdb.Skipped{What: fmt.Sprintf("values of the type %.40q", kind), Key: name}}
 	}
-	if code := respreply.Code(r.err); code == "WRONGTYPE" || code == "NOGROUP" || r.err == respreply.Error("ERR no such key") {
+	if code := respreply.Code(r.err); code == "WRONGTYPE" || code == "NOGROUP" || respreply.NoSuchKey.In(r.err) {
 		db.Delete(name)
 		return nil
 	}
