@@ -9,6 +9,7 @@ import (
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/exit"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/flags"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/usage"
+	"github.com/redoubtdb/redoubt/internal/app/childexit"
 	"github.com/redoubtdb/redoubt/internal/base/printable"
 )
 
@@ -27,10 +28,11 @@ func Run(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 	case ctx.Err() != nil && errors.Is(err, context.Canceled):
 		err = errors.New("interrupted")
 	}
+	code := childexit.Refine(exit.Code(err), err)
 	if logsJSON(cmd) {
-		slog.New(slog.NewJSONHandler(stderr, nil)).Error("redoubt: "+err.Error(), "exit_code", exit.Code(err))
+		slog.New(slog.NewJSONHandler(stderr, nil)).Error("redoubt: "+err.Error(), "exit_code", code)
 	} else {
 		usage.Report(stderr, err)
 	}
-	return exit.Code(err)
+	return code
 }
