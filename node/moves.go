@@ -5,11 +5,8 @@ import (
 
 	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/slot/migration"
-	"github.com/redoubtdb/redoubt/internal/storage/logread"
+	"github.com/redoubtdb/redoubt/internal/storage/clusterlog"
 	"github.com/redoubtdb/redoubt/node/internal/migrate"
-	"github.com/redoubtdb/redoubt/node/keyspace"
-	"github.com/redoubtdb/redoubt/s3segments"
-	"github.com/redoubtdb/redoubt/snapshot"
 )
 
 // slotsBeforeRecovery returns the slots that a recovered shard of a sharded cluster has started with, if it has
@@ -58,12 +55,6 @@ func (n *Node) moveSource(shard int) migrate.Source {
 	n.engine.Lock()
 	limits := *n.engine.Keyspace().Config()
 	n.engine.Unlock()
-	limits.Databases, limits.Grows = 0, true
-	segments := s3segments.NewShard(n.store, shard)
-	head := etcdfence.Open(n.cfg.Etcd, n.cfg.Cluster, shard, etcdfence.Options{Spill: segments, Logger: n.log})
-	return migrate.Source{
-		Log:       &logread.Log{Segments: segments, Head: head, Keys: n.encryption.keys.Shard(shard), Logger: n.log},
-		Snapshots: snapshot.Open(n.store, n.cfg.Cluster, snapshot.Options{Version: Version(), Logger: n.log, Keys: n.encryption.keys}),
-		Keyspace:  func() *keyspace.Keyspace { return keyspace.New(limits) },
-	}
+	cluster := clusterlog.Open(n.cfg.Etcd, n.store, n.encryption.keys, n.cfg.Cluster, n.log)
+	return migrate.Source{Shard: cluster.Shard(shard), Limits: limits}
 }

@@ -41,10 +41,6 @@ type CreateOptions struct {
 	Resource string // see Manifest
 }
 
-// createTries bounds how often Create begins again when the snapshot or the
-// segments that it was reading are cleaned up under it.
-const createTries = 3
-
 // Create makes a snapshot away from the serving nodes: it loads the newest good
 // snapshot, applies segments and head up to a chosen entry, each checked to follow
 // the one before, writes an RDB file, loads that file back from disk and compares
@@ -181,29 +177,20 @@ func (r *Repo) storeShard(ctx context.Context, st *replay, src Source, file *scr
 // replayTo builds a shard's data as it was after entry upTo.
 func (r *Repo) replayTo(ctx context.Context, src Source, upTo uint64, p *meter) (*replay, error) {
 	l := r.shardLog(src.Shard, src.Head)
-	for try := 1; ; try++ {
+	return retryAfterCleanUp(r.log, src.Shard, func() (*replay, error) {
 		st, _, refused, err := r.base(ctx, src.Shard, upTo, r.o.Keyspace, p)
-		if err == nil {
-			p.phase(Progress{Phase: PhaseReplay, Shard: src.Shard, TotalEntries: seqRange(st.pos, upTo)})
-			st.applied = func(*wal.Entry) { p.entry() }
-			st.short = broken.Is(broken.ShortSnapshot)
-			err = l.advance(ctx, st, upTo)
-			if err == nil {
-				return st, nil
-			}
-			st.close()
-			err = fmt.Errorf("from %s: %w", st.from, errors.Join(append([]error{err}, refused...)...))
-		}
-		if try == createTries || !cleanedUp(err) {
+		if err != nil {
 			return nil, err
 		}
-		r.log.Info("an object was deleted while it was being read, retrying", "shard", src.Shard, "err", err)
-	}
-}
-
-// cleanedUp tells errors that a clean-up at the same time may have caused.
-func cleanedUp(err error) bool {
-	return errors.Is(err, s3segments.ErrMissing) || errors.Is(err, s3segments.ErrNotFound)
+		p.phase(Progress{Phase: PhaseReplay, Shard: src.Shard, TotalEntries: seqRange(st.pos, upTo)})
+		st.applied = func(*wal.Entry) { p.entry() }
+		st.short = broken.Is(broken.ShortSnapshot)
+		if err := l.advance(ctx, st, upTo); err != nil {
+			st.close()
+			return nil, fmt.Errorf("from %s: %w", st.from, errors.Join(append([]error{err}, refused...)...))
+		}
+		return st, nil
+	})
 }
 
 // takeBackTime bounds the clean-up after a failure; what it does not reach is an

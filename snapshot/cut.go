@@ -9,9 +9,7 @@ import (
 	"time"
 
 	"github.com/redoubtdb/redoubt/etcdfence"
-	"github.com/redoubtdb/redoubt/internal/base/moment"
 	"github.com/redoubtdb/redoubt/internal/slot"
-	"github.com/redoubtdb/redoubt/internal/slot/migration"
 	"github.com/redoubtdb/redoubt/node/keyspace"
 )
 
@@ -99,107 +97,17 @@ func (r *Repo) planCut(ctx context.Context, c Cluster, at time.Time, p *meter) (
 	if now.Topology == nil {
 		return nil, errors.New("the cluster is not sharded")
 	}
-	// A shard that has no log at the time matters only if it turns out to own a slot.
-	parts, absent := map[int]*cutPart{}, map[int]error{}
-	for _, entry := range now.Topology.Shards {
-		locate, removed := r.locatePart, entry.State == etcdfence.Removed
-		if removed && at.IsZero() {
-			continue
-		} else if removed {
-			locate = r.locateRemoved
-		}
-		part, err := locate(ctx, Source{Shard: entry.Number, Head: c.Head(entry.Number)}, entry.Initial, now, at, p)
-		switch {
-		case err != nil && removed || errors.Is(err, ErrOutOfReach) || errors.Is(err, etcdfence.ErrNotInitialized):
-			absent[entry.Number] = fmt.Errorf("shard %d: %w", entry.Number, err)
-		case err != nil:
-			return nil, fmt.Errorf("shard %d: %w", entry.Number, err)
-		default:
-			parts[entry.Number] = part
-		}
-	}
-	owners, err := settleOwners(ctx, now.Topology.InitialMap(), parts, absent, !at.IsZero())
+	cut, err := cutLocator{repo: r, head: c.Head, now: now, meter: p}.locate(ctx, CutQuery{At: at}, !at.IsZero())
 	if err != nil {
 		return nil, err
 	}
 	var plan []*cutPart
-	for _, shard := range slices.Sorted(maps.Keys(owners)) {
-		part := parts[shard]
-		part.slots, part.Slots, part.target.upTo = owners[shard], owners[shard].String(), part.ownership.pos.Seq
+	for _, shard := range slices.Sorted(maps.Keys(cut.owners)) {
+		part, slots := cut.parts[shard], cut.owners[shard]
+		part.slots, part.Slots, part.target.upTo = slots, slots.String(), part.ownership.pos.Seq
 		plan = append(plan, part)
 	}
 	return plan, nil
-}
-
-// locateRemoved is locatePart of a removed shard, whose log or etcd may be gone.
-func (r *Repo) locateRemoved(ctx context.Context, src Source, initial slot.Set, now *etcdfence.Cut, at time.Time, p *meter) (*cutPart, error) {
-	t, err := r.Tombstone(ctx, src.Shard)
-	if t != nil {
-		return nil, t.outOfReach()
-	}
-	if err == nil {
-		src.Head, err = r.headOrStored(ctx, src.Shard, src.Head)
-	}
-	if err != nil {
-		return nil, err
-	}
-	return r.locatePart(ctx, src, initial, now, at, p)
-}
-
-func (t *Tombstone) outOfReach() error {
-	return fmt.Errorf("%w: the shard was removed and its log was cleaned up. Choose a time after %s", ErrOutOfReach, moment.Format(t.Time))
-}
-
-// locatePart finds a shard's last entry in the present cut or before a time, and its ownership there.
-func (r *Repo) locatePart(ctx context.Context, src Source, initial slot.Set, now *etcdfence.Cut, at time.Time, p *meter) (*cutPart, error) {
-	tail, initialized := now.Tails[src.Shard]
-	if at.IsZero() && !initialized {
-		return nil, etcdfence.ErrNotInitialized
-	}
-	l := r.shardLog(src.Shard, src.Head)
-	t, err := r.locate(ctx, src, point{at: at}, p)
-	if at.IsZero() {
-		t.seq, t.upTo, t.past = tail, tail, true // the log has moved on since the cut
-	} else if errors.Is(err, ErrOutOfReach) && initial.Empty() {
-		// A shard that was added after the time is empty then, and a move may still extend the cut into its log.
-		if begin, beginErr := l.begin(ctx); beginErr != nil || begin == 1 {
-			t.upTo, err = 0, beginErr
-		}
-	}
-	if err != nil {
-		return nil, err
-	}
-	ownership, err := l.ownershipAt(ctx, initial, t.upTo)
-	return &cutPart{Source: src, target: t, ownership: ownership}, l.explainGone(ctx, t, err)
-}
-
-// settleOwners decides the owner of every slot. With extend, a shard whose log lacks a step of a move that another one
-// implies is read on to that step. That is so where a cut goes by clocks that differ.
-func settleOwners(ctx context.Context, initial *slot.Map, parts map[int]*cutPart, absent map[int]error, extend bool) (map[int]slot.Set, error) {
-	for {
-		states := map[int]*migration.State{}
-		for shard, part := range parts {
-			states[shard] = part.ownership.state
-		}
-		owners, why := migration.Owners(initial, states)
-		if why == nil {
-			return owners, nil
-		}
-		var behind *migration.BehindError
-		if errors.As(why, &behind) && absent[behind.Shard] != nil {
-			return nil, absent[behind.Shard]
-		}
-		if extend && behind != nil && parts[behind.Shard] != nil {
-			changed, err := parts[behind.Shard].ownership.next(ctx)
-			if err != nil {
-				return nil, fmt.Errorf("shard %d: %w", behind.Shard, err)
-			}
-			if changed {
-				continue
-			}
-		}
-		return nil, fmt.Errorf("%w: %w. If a shard was recovered, wait until it serves again and take a later moment", ErrInconsistent, why)
-	}
 }
 
 // replayPart builds a shard's part of a cut: the keys of its slots, without ownership.

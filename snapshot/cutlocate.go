@@ -9,11 +9,9 @@ import (
 	"time"
 
 	"github.com/redoubtdb/redoubt/etcdfence"
+	"github.com/redoubtdb/redoubt/internal/base/moment"
 	"github.com/redoubtdb/redoubt/internal/slot"
 	"github.com/redoubtdb/redoubt/internal/slot/migration"
-	"github.com/redoubtdb/redoubt/internal/storage/logread"
-	"github.com/redoubtdb/redoubt/node/command"
-	"github.com/redoubtdb/redoubt/wal"
 )
 
 // CutPoint is the place in a shard's log after entry Seq and the first Units units of the next one. Its JSON form is stored.
@@ -70,32 +68,58 @@ func (r *Repo) locateCut(ctx context.Context, c Cluster, q CutQuery, p *meter) (
 	if now.Topology == nil {
 		return nil, fmt.Errorf("%w: the cluster is not sharded", ErrOutOfReach)
 	}
-	fixed := map[int]CutPoint{}
+	cut, err := cutLocator{repo: r, head: c.Head, now: now, meter: p}.locate(ctx, q, !q.exactOnly())
+	if err != nil {
+		return nil, err
+	}
+	return cut.shards(q.Limits)
+}
+
+func (q CutQuery) exactOnly() bool { return len(q.Exact) > 0 && q.At.IsZero() }
+
+// cutLocator finds one moment in the logs of all shards, for snapshots, copies and restores.
+type cutLocator struct {
+	repo  *Repo
+	head  func(shard int) Head
+	now   *etcdfence.Cut
+	meter *meter
+}
+
+// locatedCut is a cut in which every slot has one owner. Its maps are by shard.
+type locatedCut struct {
+	parts  map[int]*cutPart
+	owners map[int]slot.Set
+	fixed  map[int]CutPoint // the exact points, and the limits that were reached
+}
+
+// locate loads no keys. See settleOwners for extend.
+func (c cutLocator) locate(ctx context.Context, q CutQuery, extend bool) (_ *locatedCut, err error) {
+	topology, fixed := c.now.Topology, map[int]CutPoint{}
 	for _, at := range q.Exact {
-		if fixed[at.Shard] = at; now.Topology.Shard(at.Shard) == nil {
+		if fixed[at.Shard] = at; topology.Shard(at.Shard) == nil {
 			return nil, fmt.Errorf("%w: the cluster has never had shard %d", ErrOutOfReach, at.Shard)
 		}
 	}
-	exactOnly := len(q.Exact) > 0 && q.At.IsZero()
+	// A shard that has no log at the time matters only if it turns out to own a slot.
 	parts, absent := map[int]*cutPart{}, map[int]error{}
-	for _, entry := range now.Topology.Shards {
-		n, removed, locate := entry.Number, entry.State == etcdfence.Removed, r.locatePart
+	for _, entry := range topology.Shards {
+		n, removed, locate := entry.Number, entry.State == etcdfence.Removed, c.locatePart
 		if removed {
-			locate = r.locateRemoved
+			locate = c.locateRemoved
 		}
-		src := Source{Shard: n, Head: c.Head(n)}
+		src := Source{Shard: n, Head: c.head(n)}
 		var part *cutPart
 		at, exact := fixed[n]
 		switch {
 		case exact:
-			part, err = r.partAt(ctx, src, entry.Initial, at)
-		case exactOnly, q.At.IsZero() && removed:
+			part, err = c.partAt(ctx, src, entry.Initial, at)
+		case q.exactOnly(), q.At.IsZero() && removed:
 			continue
 		default:
-			part, err = locate(ctx, src, entry.Initial, now, q.At, p)
+			part, err = locate(ctx, src, entry.Initial, q.At)
 			if limit, has := q.Limits[n]; has && err == nil && part.target.upTo > limit.Seq {
 				fixed[n] = limit
-				part, err = r.partAt(ctx, src, entry.Initial, limit)
+				part, err = c.partAt(ctx, src, entry.Initial, limit)
 			}
 		}
 		if err == nil {
@@ -107,52 +131,19 @@ func (r *Repo) locateCut(ctx context.Context, c Cluster, q CutQuery, p *meter) (
 			return nil, absent[n]
 		}
 	}
-	owners, err := settleOwners(ctx, now.Topology.InitialMap(), parts, absent, !exactOnly)
+	owners, err := settleOwners(ctx, topology.InitialMap(), parts, absent, extend)
 	if err != nil {
 		return nil, err
 	}
-	return cutShards(parts, owners, fixed, q.Limits)
-}
-
-// cutShards describes settled parts. Error: errPastLimit.
-func cutShards(parts map[int]*cutPart, owners map[int]slot.Set, fixed, limits map[int]CutPoint) (cut []CutShard, _ error) {
-	for _, n := range slices.Sorted(maps.Keys(parts)) {
-		o := parts[n].ownership
-		limit, has := fixed[n]
-		if !has {
-			limit, has = limits[n]
-		}
-		if has && o.pos.Seq > limit.Seq {
-			return nil, fmt.Errorf("%w: shard %d at entry %d: %w", ErrInconsistent, n, limit.Seq, errPastLimit)
-		}
-		if slots, owns := owners[n]; owns || o.state.Has(migration.Released) {
-			cut = append(cut, CutShard{CutPoint{n, o.pos.Seq, fixed[n].Units}, slots, o.state, parts[n].target.note != ""})
-		}
-	}
-	return cut, nil
-}
-
-// PastHead returns head if etcd has the shard. A removed shard's etcd may be lost, and its log then ends where
-// object storage says, even after a clean-up.
-func (r *Repo) PastHead(ctx context.Context, shard int, head Head) (Head, error) {
-	head, err := r.headOrStored(ctx, shard, head)
-	if _, stored := head.(*storedHead); err != nil || !stored {
-		return head, err
-	}
-	t, err := r.Tombstone(ctx, shard)
-	if t != nil {
-		end := Recovered{Position: t.Position}
-		head = &storedHead{Initialized: true, Sealed: end.Sealed(t.Time), Tail: t.Position.Seq}
-	}
-	return head, err
+	return &locatedCut{parts, owners, fixed}, nil
 }
 
 // partAt finds a shard's ownership at a point.
-func (r *Repo) partAt(ctx context.Context, src Source, initial slot.Set, at CutPoint) (_ *cutPart, err error) {
-	if src.Head, err = r.PastHead(ctx, src.Shard, src.Head); err != nil {
+func (c cutLocator) partAt(ctx context.Context, src Source, initial slot.Set, at CutPoint) (_ *cutPart, err error) {
+	if src.Head, err = c.repo.PastHead(ctx, src.Shard, src.Head); err != nil {
 		return nil, err
 	}
-	l := r.shardLog(src.Shard, src.Head)
+	l := c.repo.shardLog(src.Shard, src.Head)
 	state, err := l.entries().State(ctx)
 	if err != nil {
 		return nil, err
@@ -164,24 +155,94 @@ func (r *Repo) partAt(ctx context.Context, src Source, initial slot.Set, at CutP
 	if part.ownership, err = l.ownershipAt(ctx, initial, at.Seq); err == nil && at.Units > 0 {
 		err = part.ownership.peek(ctx, at.Units)
 	}
-	return part, r.ExplainGap(ctx, src, at.Seq, err)
+	return part, c.repo.ExplainGap(ctx, src, at.Seq, err)
 }
 
-// peek takes in the first units of the next entry, and leaves the position as it is.
-func (o *ownershipReader) peek(ctx context.Context, units int) error {
-	_, err := o.log.Read(ctx, o.pos, o.pos.Seq+1, func(e *wal.Entry, _ logread.Place) error {
-		if e.Kind != wal.KindEffects {
-			return nil
+// locatePart finds a shard's last entry in the present cut or before a time, and its ownership there.
+func (c cutLocator) locatePart(ctx context.Context, src Source, initial slot.Set, at time.Time) (*cutPart, error) {
+	tail, initialized := c.now.Tails[src.Shard]
+	if at.IsZero() && !initialized {
+		return nil, etcdfence.ErrNotInitialized
+	}
+	l := c.repo.shardLog(src.Shard, src.Head)
+	t, err := c.repo.locate(ctx, src, point{at: at}, c.meter)
+	if at.IsZero() {
+		t.seq, t.upTo, t.past = tail, tail, true // the log has moved on since the cut
+	} else if errors.Is(err, ErrOutOfReach) && initial.Empty() {
+		// A shard that was added after the time is empty then, and a move may still extend the cut into its log.
+		if begin, beginErr := l.begin(ctx); beginErr != nil || begin == 1 {
+			t.upTo, err = 0, beginErr
 		}
-		return wal.EachUnit(e.Payload, func(effects []wal.Effect) error {
-			for i := 0; units > 0 && i < len(effects); i++ {
-				if state := command.LoggedOwnership(effects[i].Args); state != nil {
-					o.state = state
-				}
+	}
+	if err != nil {
+		return nil, err
+	}
+	ownership, err := l.ownershipAt(ctx, initial, t.upTo)
+	return &cutPart{Source: src, target: t, ownership: ownership}, l.explainGone(ctx, t, err)
+}
+
+// locateRemoved is locatePart of a removed shard, whose log or etcd may be gone.
+func (c cutLocator) locateRemoved(ctx context.Context, src Source, initial slot.Set, at time.Time) (*cutPart, error) {
+	t, err := c.repo.Tombstone(ctx, src.Shard)
+	if t != nil {
+		return nil, t.outOfReach()
+	}
+	if err == nil {
+		src.Head, err = c.repo.headOrStored(ctx, src.Shard, src.Head)
+	}
+	if err != nil {
+		return nil, err
+	}
+	return c.locatePart(ctx, src, initial, at)
+}
+
+func (t *Tombstone) outOfReach() error {
+	return fmt.Errorf("%w: the shard was removed and its log was cleaned up. Choose a time after %s", ErrOutOfReach, moment.Format(t.Time))
+}
+
+// settleOwners decides the owner of every slot. With extend, a shard whose log lacks a step of a move that another one
+// implies is read on to that step. That is so where a cut goes by clocks that differ.
+func settleOwners(ctx context.Context, initial *slot.Map, parts map[int]*cutPart, absent map[int]error, extend bool) (map[int]slot.Set, error) {
+	for {
+		states := map[int]*migration.State{}
+		for shard, part := range parts {
+			states[shard] = part.ownership.state
+		}
+		owners, why := migration.Owners(initial, states)
+		if why == nil {
+			return owners, nil
+		}
+		var behind *migration.BehindError
+		if errors.As(why, &behind) && absent[behind.Shard] != nil {
+			return nil, absent[behind.Shard]
+		}
+		if extend && behind != nil && parts[behind.Shard] != nil {
+			changed, err := parts[behind.Shard].ownership.next(ctx)
+			if err != nil {
+				return nil, fmt.Errorf("shard %d: %w", behind.Shard, err)
 			}
-			units--
-			return nil
-		})
-	})
-	return err
+			if changed {
+				continue
+			}
+		}
+		return nil, fmt.Errorf("%w: %w. If a shard was recovered, wait until it serves again and take a later moment", ErrInconsistent, why)
+	}
+}
+
+// shards describes the cut. Error: errPastLimit.
+func (c *locatedCut) shards(limits map[int]CutPoint) (cut []CutShard, _ error) {
+	for _, n := range slices.Sorted(maps.Keys(c.parts)) {
+		o := c.parts[n].ownership
+		limit, has := c.fixed[n]
+		if !has {
+			limit, has = limits[n]
+		}
+		if has && o.pos.Seq > limit.Seq {
+			return nil, fmt.Errorf("%w: shard %d at entry %d: %w", ErrInconsistent, n, limit.Seq, errPastLimit)
+		}
+		if slots, owns := c.owners[n]; owns || o.state.Has(migration.Released) {
+			cut = append(cut, CutShard{CutPoint{n, o.pos.Seq, c.fixed[n].Units}, slots, o.state, c.parts[n].target.note != ""})
+		}
+	}
+	return cut, nil
 }

@@ -47,7 +47,7 @@ func (r *Repo) Ownership(ctx context.Context, shard int, head Head) (*migration.
 
 // ownershipAt returns a reader that stands at an entry. initial are the slots that the shard has until its log says otherwise.
 func (l *shardLog) ownershipAt(ctx context.Context, initial slot.Set, upTo uint64) (*ownershipReader, error) {
-	for try := 1; ; try++ {
+	return retryAfterCleanUp(quiet, l.shard, func() (*ownershipReader, error) {
 		o := &ownershipReader{log: l.entries(), state: migration.Initial(l.shard, initial)}
 		o.log.Keys = l.repo.o.Keys.Shard(l.shard)
 		err := o.start(ctx, l, upTo)
@@ -57,10 +57,8 @@ func (l *shardLog) ownershipAt(ctx context.Context, initial slot.Set, upTo uint6
 		if err == nil && o.pos.Seq < upTo {
 			err = fmt.Errorf("%w: it ends at entry %d, but entry %d was requested", ErrBeyondLog, o.pos.Seq, upTo)
 		}
-		if try == createTries || !cleanedUp(err) {
-			return o, asHistoryError(err)
-		}
-	}
+		return o, asHistoryError(err)
+	})
 }
 
 // start moves a new reader to the furthest readable snapshot up to an entry, if there is one.
@@ -69,10 +67,13 @@ func (o *ownershipReader) start(ctx context.Context, l *shardLog, upTo uint64) e
 	if err != nil {
 		return err
 	}
-	for _, c := range found {
+	_, err = firstIntact(quiet, found, func(c *candidate) error {
+		if c == nil {
+			return nil
+		}
 		state, err := l.repo.storedOwnership(ctx, c.shard)
 		if isDamage(err) {
-			continue // the replay of the data logs it
+			return ErrDamaged
 		}
 		if err != nil {
 			return fmt.Errorf("snapshot %s: %w", c.manifest.Name, err)
@@ -80,9 +81,9 @@ func (o *ownershipReader) start(ctx context.Context, l *shardLog, upTo uint64) e
 		if o.pos = wal.Position(c.shard.Position); state != nil {
 			o.state, o.logged = state, true
 		}
-		break
-	}
-	return nil
+		return nil
+	})
+	return err
 }
 
 // storedOwnership reads the ownership in a shard's file, or nil. It stops at the first key, so the file's checksum
@@ -150,4 +151,23 @@ func (o *ownershipReader) agrees(st *replay) bool {
 		return st.pos == o.pos && !o.logged
 	}
 	return o.logged && got.Version() == o.state.Version() && *got.Map() == *o.state.Map() && got.Kept() == o.state.Kept()
+}
+
+// peek takes in the first units of the next entry, and leaves the position as it is.
+func (o *ownershipReader) peek(ctx context.Context, units int) error {
+	_, err := o.log.Read(ctx, o.pos, o.pos.Seq+1, func(e *wal.Entry, _ logread.Place) error {
+		if e.Kind != wal.KindEffects {
+			return nil
+		}
+		return wal.EachUnit(e.Payload, func(effects []wal.Effect) error {
+			for i := 0; units > 0 && i < len(effects); i++ {
+				if state := command.LoggedOwnership(effects[i].Args); state != nil {
+					o.state = state
+				}
+			}
+			units--
+			return nil
+		})
+	})
+	return err
 }

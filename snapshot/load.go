@@ -42,10 +42,6 @@ type Loaded struct {
 	Refused []error
 }
 
-// loadTries bounds how often Load begins again when what it was reading is
-// cleaned up under it.
-const loadTries = 3
-
 // Load builds a shard's data from object storage: of the furthest snapshot that
 // checks out (size, SHA-256, CRC, digest), then of the segments behind it, up to the
 // sealed pointer. A damaged snapshot is logged with what is wrong and the one
@@ -55,13 +51,7 @@ const loadTries = 3
 // entries that are in no segment, *s3segments.DamagedError,
 // etcdfence.ErrNotInitialized.
 func (r *Repo) Load(ctx context.Context, shard int, o LoadOptions) (*Loaded, error) {
-	for try := 1; ; try++ {
-		l, err := r.load(ctx, shard, o)
-		if err == nil || try == loadTries || !cleanedUp(err) {
-			return l, err
-		}
-		r.log.Info("an object was deleted while it was being read, retrying", "shard", shard, "err", err)
-	}
+	return retryAfterCleanUp(r.log, shard, func() (*Loaded, error) { return r.load(ctx, shard, o) })
 }
 
 func (r *Repo) load(ctx context.Context, shard int, o LoadOptions) (*Loaded, error) {

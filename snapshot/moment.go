@@ -69,23 +69,49 @@ func (l *shardLog) lastBefore(ctx context.Context, want point, p *meter) (seq ui
 		return 0, "", l.refuse(ctx, fmt.Errorf("%v is in the future", want))
 	}
 	p.phase(Progress{Phase: PhaseSearch, Shard: l.shard})
-	cut, err := l.entries().Before(ctx, want.at, func(done, total int) {
+	found, err := l.findMoment(ctx, want.at, lastOccurrence, func(done, total int) {
 		p.change(false, func(at *Progress) { at.Entries, at.TotalEntries = uint64(done), uint64(total) })
 	})
-	if err != nil || !cut.Last.Time.IsZero() {
-		return cut.Last.Seq, steppedNote(cut, want), asHistoryError(err)
+	switch {
+	case err != nil:
+		return 0, "", asHistoryError(err)
+	case found.gone || found.seq == 0:
+		return 0, "", l.refuse(ctx, tooEarly(want))
 	}
-	// All of the log is later. The entry before it may be a snapshot's last.
+	return found.seq, steppedNote(found.cut, want), nil
+}
+
+// occurrence chooses among the places of a moment in a log whose clock has stepped back across it.
+type occurrence int
+
+const (
+	lastOccurrence  occurrence = iota // the log up to it lacks no earlier write
+	firstOccurrence                   // the log after it lacks no later write
+)
+
+// foundMoment is the place of a moment in a log.
+type foundMoment struct {
+	seq  uint64 // the entry before it; 0: the log begins later
+	gone bool   // entries after the moment may have been cleaned up
+	cut  logread.Cut
+}
+
+// findMoment is the search behind every point in time, of snapshots, restores and change streams.
+func (l *shardLog) findMoment(ctx context.Context, t time.Time, which occurrence, progress func(done, total int)) (foundMoment, error) {
+	cut, err := l.entries().Before(ctx, t, progress)
+	found := foundMoment{seq: cut.Last.Seq, cut: cut}
+	if which == firstOccurrence && cut.Stepped() {
+		found.seq = cut.Next.Seq - 1
+	}
+	if err != nil || found.seq == 0 || slices.ContainsFunc(cut.Choices, func(s logread.Stamp) bool { return s.Seq == found.seq }) {
+		return found, err
+	}
+	// The entry is not kept, but a snapshot that ends with it knows its time.
 	all, err := l.repo.listFor(ctx, l.shard)
-	if err != nil {
-		return 0, "", err
-	}
-	if cut.Last.Seq > 0 && slices.ContainsFunc(partsOf(all, l.shard), func(c candidate) bool {
-		return c.shard.Position.Seq == cut.Last.Seq && c.shard.EntryTime.Before(want.at)
-	}) {
-		return cut.Last.Seq, "", nil
-	}
-	return 0, "", l.refuse(ctx, tooEarly(want))
+	found.gone = !slices.ContainsFunc(partsOf(all, l.shard), func(c candidate) bool {
+		return c.shard.Position.Seq == found.seq && c.shard.EntryTime.Before(t)
+	})
+	return found, err
 }
 
 func tooEarly(want point) error { return fmt.Errorf("the log does not go back to %v", want) }
@@ -117,7 +143,7 @@ func steppedNote(cut logread.Cut, want point) string {
 func (l *shardLog) wholeReach(ctx context.Context) (reach *Reach, tail uint64, err error) {
 	kept, err := l.entries().Kept(ctx)
 	if err == nil {
-		reach, err = l.reach(ctx, kept.First)
+		reach, err = l.reachSearch(ctx).from(ctx, kept.First)
 	}
 	return reach, kept.Tail, err
 }

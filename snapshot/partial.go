@@ -7,7 +7,9 @@ import (
 	"io"
 	"time"
 
+	"github.com/redoubtdb/redoubt/internal/base/moment"
 	"github.com/redoubtdb/redoubt/node/keyspace"
+	"github.com/redoubtdb/redoubt/s3segments"
 	"github.com/redoubtdb/redoubt/snapshot/rdb"
 	"github.com/redoubtdb/redoubt/wal"
 )
@@ -37,6 +39,46 @@ func (r *Repo) ExplainGap(ctx context.Context, src Source, seq uint64, err error
 		return l.refuse(ctx, tooEarly(point{seq: seq}))
 	}
 	return err
+}
+
+// Reader finds where to start for a caller that reads a shard's log itself.
+type Reader struct {
+	Repo   *Repo
+	Source Source
+}
+
+// Since returns the entry after which the log has every entry with a timestamp of t or later. If a clock has stepped
+// back across t, that is its first occurrence, whereas Repo.Locate takes the last. progress counts segments, and may be nil.
+//
+// Error: s3segments.ErrMissing if such entries may have been cleaned up.
+func (r Reader) Since(ctx context.Context, t time.Time, progress func(done, total int)) (uint64, error) {
+	found, err := r.Repo.shardLog(r.Source.Shard, r.Source.Head).findMoment(ctx, t, firstOccurrence, progress)
+	if err == nil && found.gone {
+		err = fmt.Errorf("%w: entries from %s onwards", s3segments.ErrMissing, moment.Format(t))
+	}
+	return found.seq, err
+}
+
+// FromBase calls build with the furthest snapshot up to an entry, or with nil for the start of the log. Like Repo.Load,
+// it falls back to the previous snapshot after ErrDamaged, and starts again if a clean-up has deleted what build was
+// reading. An error includes those of the damaged snapshots.
+func (r Reader) FromBase(ctx context.Context, upTo uint64, build func(*Base) error) error {
+	refused, err := retryAfterCleanUp(r.Repo.log, r.Source.Shard, func() ([]error, error) {
+		found, err := r.Repo.candidates(ctx, r.Source.Shard, upTo)
+		if err != nil {
+			return nil, err
+		}
+		return firstIntact(r.Repo.log, found, func(c *candidate) error {
+			if c == nil {
+				return build(nil)
+			}
+			return build(&Base{r.Repo, *c})
+		})
+	})
+	if err != nil {
+		return errors.Join(append(refused, err)...)
+	}
+	return nil
 }
 
 // Base is a shard's part of a snapshot.

@@ -3,8 +3,13 @@ package snapshot
 import (
 	"context"
 	"fmt"
+	"slices"
+	"sync"
 	"time"
 
+	"golang.org/x/sync/errgroup"
+
+	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/base/moment"
 	"github.com/redoubtdb/redoubt/internal/storage/logread"
 	"github.com/redoubtdb/redoubt/s3segments"
@@ -28,21 +33,90 @@ func reachOf(seq uint64, stamp time.Time, snapshot string) *Reach {
 // Reach tells how far back a shard can be restored; nil: not at all, as yet. It goes by the manifests
 // and the oldest segment, so it takes few requests and no key, and knows nothing of damage in
 // between. Without a head, what only etcd has does not count.
-func (r *Repo) Reach(ctx context.Context, shard int, head Head) (reach *Reach, err error) {
-	l := r.shardLog(shard, head)
-	for range createTries {
-		var begin uint64
-		if begin, err = l.begin(ctx); err == nil {
-			reach, err = l.reach(ctx, begin)
+func (r *Repo) Reach(ctx context.Context, shard int, head Head) (*Reach, error) {
+	return r.shardLog(shard, head).reachSearch(ctx).run(ctx)
+}
+
+// ClusterReach is Reach for a sharded cluster: the earliest moment from which on CreateCut accepts every moment.
+// It is zero if there is none yet. etcd is asked only about shards that have no segment.
+func (r *Repo) ClusterReach(ctx context.Context, t *etcdfence.Topology, head func(shard int) Head) (time.Time, error) {
+	g, ctx := errgroup.WithContext(ctx)
+	g.SetLimit(listParallel)
+	snapshots := sync.OnceValues(func() ([]Summary, error) { return r.List(ctx) })
+	reaches := make([]*Reach, len(t.Shards))
+	for i, entry := range t.Shards {
+		search := reachSearch{
+			log: r.shardLog(entry.Number, nil), snapshots: snapshots,
+			findHead: func() (Head, error) { return r.headOrStored(ctx, entry.Number, head(entry.Number)) },
+			added:    entry.Initial.Empty(), removed: entry.State == etcdfence.Removed,
 		}
-		if !cleanedUp(err) {
-			break
+		g.Go(func() (err error) {
+			reaches[i], err = search.run(ctx)
+			return err
+		})
+	}
+	if err := g.Wait(); err != nil || slices.Contains(reaches, nil) {
+		return time.Time{}, err
+	}
+	return slices.MaxFunc(reaches, func(a, b *Reach) int { return a.Time.Compare(b.Time) }).Time, nil
+}
+
+// reachSearch finds how far back one shard lets its cluster be restored. The zero Reach sets no limit.
+type reachSearch struct {
+	log       *shardLog
+	snapshots func() ([]Summary, error)
+	findHead  func() (Head, error) // for a log with neither a head nor a segment; may be nil
+	added     bool                 // the shard had no slots before its log began
+	removed   bool
+}
+
+// reachSearch returns the search for a shard that stands alone.
+func (l *shardLog) reachSearch(ctx context.Context) reachSearch {
+	return reachSearch{log: l, snapshots: func() ([]Summary, error) { return l.repo.List(ctx) }}
+}
+
+func (s reachSearch) run(ctx context.Context) (*Reach, error) {
+	reach, err := retryAfterCleanUp(quiet, s.log.shard, func() (*Reach, error) { return s.try(ctx) })
+	if err != nil {
+		return nil, fmt.Errorf("find the earliest restore point of shard %d: %w", s.log.shard, err)
+	}
+	return reach, nil
+}
+
+func (s reachSearch) try(ctx context.Context) (*Reach, error) {
+	l := s.log
+	if s.removed {
+		if t, err := l.repo.Tombstone(ctx, l.shard); err != nil {
+			return nil, err
+		} else if t != nil {
+			return &Reach{Time: t.Time}, nil
+		}
+	}
+	begin, err := l.begin(ctx)
+	if err == nil && begin == 0 && s.findHead != nil {
+		if l.head, err = s.findHead(); err == nil {
+			begin, err = l.begin(ctx)
 		}
 	}
 	if err != nil {
-		return nil, fmt.Errorf("find the earliest restore point of shard %d: %w", shard, err)
+		return nil, err
 	}
-	return reach, nil
+	return s.from(ctx, begin)
+}
+
+// from returns the reach of a log that is complete from entry begin on.
+func (s reachSearch) from(ctx context.Context, begin uint64) (*Reach, error) {
+	if begin == 1 {
+		if s.added {
+			return &Reach{}, nil
+		}
+		if reach, err := s.log.reachOfStart(ctx); !s3segments.Unreadable(err) {
+			return reach, err
+		}
+		begin++ // the first entry is damaged
+	}
+	all, err := s.snapshots()
+	return s.log.reachOfSnapshots(all, begin), err
 }
 
 // begin is the oldest entry that is kept; 0 when there are no segments and etcd is not asked.
@@ -59,15 +133,6 @@ func (l *shardLog) begin(ctx context.Context) (first uint64, err error) {
 		first = oldest.First
 	}
 	return first, err
-}
-
-// reach is Reach of a log that is whole from entry begin on.
-func (l *shardLog) reach(ctx context.Context, begin uint64) (*Reach, error) {
-	if begin == 1 {
-		return l.reachOfStart(ctx)
-	}
-	all, err := l.repo.List(ctx)
-	return l.reachOfSnapshots(all, begin), err
 }
 
 // reachOfSnapshots is reach of a log whose start is gone.
@@ -93,9 +158,6 @@ func (l *shardLog) reachOfStart(ctx context.Context) (reach *Reach, err error) {
 		_, err = l.segments.Read(ctx, wal.Position{}, 1, note)
 	} else {
 		_, err = l.entries().Read(ctx, wal.Position{}, 1, func(e *wal.Entry, _ logread.Place) error { return note(e) })
-	}
-	if s3segments.Unreadable(err) {
-		return l.reach(ctx, 2)
 	}
 	return reach, err
 }

@@ -89,20 +89,16 @@ func (r *Repo) base(ctx context.Context, shard int, maxSeq uint64, cfg keyspace.
 // the log when there is none. A damaged one is logged and the next is taken;
 // refused says what was wrong with them.
 func (r *Repo) firstGood(ctx context.Context, found []candidate, cfg keyspace.Config, p *meter) (st *replay, from *candidate, refused []error, err error) {
-	for i := range found {
-		st, err := r.restore(ctx, found[i], cfg, p)
-		if err == nil {
-			return st, &found[i], refused, nil
+	refused, err = firstIntact(r.log, found, func(c *candidate) (err error) {
+		if from = c; c != nil {
+			st, err = r.restore(ctx, *c, cfg, p)
+			return err
 		}
-		if !errors.Is(err, ErrDamaged) {
-			return nil, nil, refused, err
-		}
-		r.log.Error("unusable snapshot, trying the previous one", "snapshot", found[i].manifest.Name, "shard", found[i].shard.Shard, "err", err)
-		refused = append(refused, err)
-	}
-	st = newReplay(cfg)
-	st.from = "the start of the log"
-	return st, nil, refused, nil
+		st = newReplay(cfg)
+		st.from = "the start of the log"
+		return nil
+	})
+	return st, from, refused, err
 }
 
 // restore downloads and loads a shard's part of a snapshot and checks that it is

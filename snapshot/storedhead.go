@@ -56,3 +56,18 @@ func (r *Repo) headOrStored(ctx context.Context, shard int, head Head) (Head, er
 	end.EpochBase = max(end.EpochBase, end.Position.Epoch)
 	return &storedHead{Initialized: true, Sealed: end.Sealed(end.EntryTime), Tail: end.Position.Seq}, nil
 }
+
+// PastHead returns head if etcd has the shard. A removed shard's etcd may be lost, and its log then ends where
+// object storage says, even after a clean-up.
+func (r *Repo) PastHead(ctx context.Context, shard int, head Head) (Head, error) {
+	head, err := r.headOrStored(ctx, shard, head)
+	if _, stored := head.(*storedHead); err != nil || !stored {
+		return head, err
+	}
+	t, err := r.Tombstone(ctx, shard)
+	if t != nil {
+		end := Recovered{Position: t.Position}
+		head = &storedHead{Initialized: true, Sealed: end.Sealed(t.Time), Tail: t.Position.Seq}
+	}
+	return head, err
+}

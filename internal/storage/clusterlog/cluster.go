@@ -3,6 +3,12 @@
 // A standalone cluster is a cluster of one shard that owns all slots, so callers need one code path for both kinds.
 // A removed shard stays part of the history, even when its etcd is gone.
 //
+//   - [Cluster.Layout] lists the shards.
+//   - [Cluster.Locate] finds a moment in their logs, and [Cluster.Reach] the oldest moment that can be restored.
+//   - [Shard.Load] and [Shard.LoadPart] rebuild a shard's data at an entry.
+//
+// The searches and the fallback between snapshots are implemented in package snapshot, whose public API needs them too.
+//
 // The caller supplies open clients and keeps ownership of them. Nothing here asks a node, changes a log or a
 // snapshot, or leaves a goroutine running. Readers do not hold back log clean-up.
 package clusterlog
@@ -11,6 +17,7 @@ import (
 	"cmp"
 	"context"
 	"log/slog"
+	"time"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
@@ -46,7 +53,29 @@ func Open(etcd *clientv3.Client, store *s3segments.Store, keys *keyring.Keys, na
 
 // Logs returns the logs of all shards in the form that package snapshot takes.
 func (c *Cluster) Logs() snapshot.Cluster {
-	return snapshot.Cluster{Cut: c.Fence.Cut, Head: func(shard int) snapshot.Head { return c.Shard(shard).Fence }}
+	return snapshot.Cluster{Cut: c.Fence.Cut, Head: c.Heads(0)}
+}
+
+// Heads opens the shards in etcd. Unless timeout is 0, it bounds each read of a shard's state, so that one
+// unavailable etcd does not stall a periodic task.
+func (c *Cluster) Heads(timeout time.Duration) func(shard int) snapshot.Head {
+	return func(shard int) snapshot.Head {
+		if timeout == 0 {
+			return c.Shard(shard).Fence
+		}
+		return boundedHead{c.Shard(shard).Fence, timeout}
+	}
+}
+
+type boundedHead struct {
+	*etcdfence.Shard
+	timeout time.Duration
+}
+
+func (h boundedHead) State(ctx context.Context) (etcdfence.State, error) {
+	ctx, cancel := context.WithTimeout(ctx, h.timeout)
+	defer cancel()
+	return h.Shard.State(ctx)
 }
 
 // Shard is the history of one shard. It is safe for concurrent use.
@@ -91,3 +120,7 @@ func (s Shard) StoredLog() *logread.Log {
 
 // Source returns the shard in the form that package snapshot takes.
 func (s Shard) Source() snapshot.Source { return snapshot.Source{Shard: s.Number, Head: s.Log.Head} }
+
+func (s Shard) reader() snapshot.Reader {
+	return snapshot.Reader{Repo: s.Snapshots, Source: s.Source()}
+}

@@ -33,7 +33,7 @@ type copier struct {
 // copy copies the move's slots as of one source position, which it returns.
 func (j *job) copy(ctx context.Context, source Source) (migration.Position, error) {
 	j.progressed(func(p *etcdfence.MoveProgress) { *p = etcdfence.MoveProgress{Waiting: p.Waiting} })
-	ks, loaded, err := source.load(ctx, j.move.Source, j.move.Slots)
+	ks, loaded, err := source.load(ctx, j.move.Slots)
 	if err != nil {
 		return migration.Position{}, err
 	}

@@ -7,6 +7,7 @@ import (
 	"sync"
 
 	"github.com/redoubtdb/redoubt/internal/slot"
+	"github.com/redoubtdb/redoubt/internal/storage/clusterlog"
 	"github.com/redoubtdb/redoubt/internal/storage/logread"
 	"github.com/redoubtdb/redoubt/node/command"
 	"github.com/redoubtdb/redoubt/node/keyspace"
@@ -16,10 +17,8 @@ import (
 
 // Source is what storage has of the shard that slots come from.
 type Source struct {
-	Log       *logread.Log // with Keys
-	Snapshots *snapshot.Repo
-	// Keyspace returns an empty one that grows, with the target's limits of encodings.
-	Keyspace func() *keyspace.Keyspace
+	clusterlog.Shard
+	Limits keyspace.Config // the target's limits of encodings
 }
 
 // table is what the source's effects are read with.
@@ -53,38 +52,32 @@ var errAcross = errors.New("an entry of the source's log combines keys of the mo
 // load returns a keyspace with the source's keys of some slots, and its shard state, as of the end of its log. The
 // keyspace holds no other keys, unless an entry since the snapshot has computed some of these from them.
 // The caller closes it.
-func (s Source) load(ctx context.Context, shard int, slots slot.Set) (*keyspace.Keyspace, wal.Position, error) {
+func (s Source) load(ctx context.Context, slots slot.Set) (*keyspace.Keyspace, wal.Position, error) {
 	state, err := s.Log.State(ctx)
 	if err != nil {
 		return nil, wal.Position{}, err
 	}
-	bases, err := s.Snapshots.Bases(ctx, shard, state.Tail)
+	var at wal.Position
+	filter := func(ks *keyspace.Keyspace, base *snapshot.Base) (err error) {
+		at, err = s.loadInto(ctx, ks, base, state.Tail, &slots)
+		return err
+	}
+	ks, err := s.LoadPart(ctx, state.Tail, s.Limits, filter)
+	if errors.Is(err, errAcross) {
+		slots = slot.All()
+		ks, err = s.LoadPart(ctx, state.Tail, s.Limits, filter)
+	}
 	if err != nil {
-		return nil, wal.Position{}, err
+		return nil, at, fmt.Errorf("read the data of shard %d: %w", s.Number, err)
 	}
-	for {
-		ks := s.Keyspace()
-		at, err := s.loadInto(ctx, ks, bases, state.Tail, &slots)
-		if err == nil {
-			return ks, at, nil
-		}
-		ks.Close()
-		switch {
-		case errors.Is(err, errAcross):
-			slots = slot.All()
-		case errors.Is(err, snapshot.ErrDamaged) && len(bases) > 0:
-			bases = bases[1:]
-		default:
-			return nil, at, fmt.Errorf("read the data of shard %d: %w", shard, err)
-		}
-	}
+	return ks, at, nil
 }
 
-// loadInto starts from the first of bases, or from the beginning of the log if there is none.
-func (s Source) loadInto(ctx context.Context, ks *keyspace.Keyspace, bases []snapshot.Base, upTo uint64, slots *slot.Set) (from wal.Position, _ error) {
-	if len(bases) > 0 {
-		from = bases[0].Position()
-		if err := bases[0].Select(ctx, ks, func(_ int, key []byte) bool { return slots.Has(slot.Of(key)) }, nil); err != nil {
+// loadInto starts from base, or from the beginning of the log if that is nil.
+func (s Source) loadInto(ctx context.Context, ks *keyspace.Keyspace, base *snapshot.Base, upTo uint64, slots *slot.Set) (from wal.Position, _ error) {
+	if base != nil {
+		from = base.Position()
+		if err := base.Select(ctx, ks, func(_ int, key []byte) bool { return slots.Has(slot.Of(key)) }, nil); err != nil {
 			return from, err
 		}
 	}

@@ -59,7 +59,7 @@ func (j *job) closeShared() {
 
 // loadShared reads the source's state again, for a move that continues after its copy.
 func (j *job) loadShared(ctx context.Context, source Source) error {
-	ks, loaded, err := source.load(ctx, j.move.Source, slot.Set{})
+	ks, loaded, err := source.load(ctx, slot.Set{})
 	if err != nil {
 		return err
 	}
