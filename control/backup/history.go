@@ -6,6 +6,7 @@ import (
 	"github.com/redoubtdb/redoubt/internal/app/changes"
 	"github.com/redoubtdb/redoubt/internal/crypto/keyring"
 	"github.com/redoubtdb/redoubt/internal/crypto/masterkey"
+	"github.com/redoubtdb/redoubt/internal/storage/clusterlog"
 	"github.com/redoubtdb/redoubt/internal/storage/logread"
 	"github.com/redoubtdb/redoubt/s3segments"
 )
@@ -17,7 +18,7 @@ func (r *Reader) History(ctx context.Context, cluster string, keys []string, o c
 		return logread.Searched{}, err
 	}
 	defer store.Close()
-	return changes.NewSource(r.w.cfg.Etcd, store, ring, cluster, firstShard, r.w.log).History(ctx, o, fn)
+	return changes.NewSource(r.w.history(cluster, store, ring), firstShard).History(ctx, o, fn)
 }
 
 // Open returns a cluster's objects and the data keys that its master keys unwrap. The caller closes the store.
@@ -31,4 +32,9 @@ func (r *Reader) Open(ctx context.Context, cluster string, keys []string) (*s3se
 		return nil, nil, err
 	}
 	return store, keyring.New(master, store, cluster), nil
+}
+
+// history opens the log and the snapshots of a cluster. keys may be nil.
+func (w *Worker) history(cluster string, store *s3segments.Store, keys *keyring.Keys) *clusterlog.Cluster {
+	return clusterlog.Open(w.cfg.Etcd, store, keys, cluster, w.log)
 }

@@ -88,7 +88,8 @@ func (w *Worker) collectRemoved(ctx context.Context, cluster string, t *etcdfenc
 		return err
 	}
 	defer store.Close()
-	plan, err := repo.PlanRemoved(ctx, snapshot.GCOptions{Retention: keep, Grace: w.grace, Removed: snapshot.RemovedShards(t, w.heads(cluster))})
+	heads := w.history(cluster, store, nil).Heads(shardTimeout)
+	plan, err := repo.PlanRemoved(ctx, snapshot.GCOptions{Retention: keep, Grace: w.grace, Removed: snapshot.RemovedShards(t, heads)})
 	if err != nil || plan.Objects() == 0 {
 		return err
 	}
@@ -125,18 +126,4 @@ func (w *Worker) checkEtcds(ctx context.Context, cluster string) error {
 		return err
 	}
 	return nil
-}
-
-// heads opens the logs of a cluster's shards.
-func (w *Worker) heads(cluster string) func(int) snapshot.Head {
-	return func(n int) snapshot.Head { return boundedHead{w.shard(cluster, n)} }
-}
-
-// boundedHead is a shard whose State waits no longer than shardTimeout.
-type boundedHead struct{ *etcdfence.Shard }
-
-func (h boundedHead) State(ctx context.Context) (etcdfence.State, error) {
-	ctx, cancel := context.WithTimeout(ctx, shardTimeout)
-	defer cancel()
-	return h.Shard.State(ctx)
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/redoubtdb/redoubt/control/reconcile"
 	"github.com/redoubtdb/redoubt/control/spec"
+	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/app/changes"
 	"github.com/redoubtdb/redoubt/internal/base/moment"
 	"github.com/redoubtdb/redoubt/s3segments"
@@ -28,29 +29,25 @@ func (r *Reader) CheckMoment(ctx context.Context, c *spec.Cluster) error {
 	} else if len(older) > 0 {
 		return refuse("restore_from", "control plane %q is too old to support this and would create an empty cluster: upgrade all control planes first", older[0])
 	}
-	store, repo, err := r.w.on(ctx, c.RestoreFrom, live)
+	store, _, err := r.w.on(ctx, c.RestoreFrom, live)
 	if err != nil {
 		return err
 	}
 	defer store.Close()
-	switch t, err := r.w.cluster(c.RestoreFrom).Topology(ctx); {
+	origin := r.w.history(c.RestoreFrom, store, nil)
+	layout, err := origin.Layout(ctx)
+	var st etcdfence.State
+	switch {
 	case err != nil:
 		return err
-	case t != nil && c.RestoreAtSeq != 0:
+	case !layout.Sharded():
+		if st, err = origin.Shard(firstShard).Fence.State(ctx); err != nil || !st.Initialized {
+			return cmp.Or(err, refuseNoLog(c))
+		}
+	case c.RestoreAtSeq != 0:
 		return refuse("restore_at_seq", "cluster %s is sharded, and each shard numbers its own entries: use restore_at", c.RestoreFrom)
-	case t != nil:
-		earliest, err := repo.ClusterReach(ctx, t, r.w.heads(c.RestoreFrom))
-		return cmp.Or(err, checkTime(c, earliest))
 	}
-	head := r.w.shard(c.RestoreFrom, firstShard)
-	st, err := head.State(ctx)
-	if err != nil {
-		return err
-	}
-	if !st.Initialized {
-		return refuseNoLog(c)
-	}
-	reach, err := repo.Reach(ctx, firstShard, head)
+	reach, err := origin.Reach(ctx, layout, shardTimeout)
 	if err != nil {
 		return err
 	}
@@ -74,11 +71,8 @@ func refuseNoLog(c *spec.Cluster) error {
 	return refuse("restore_from", "cluster %s has no log to restore from: wait until it is available", c.RestoreFrom)
 }
 
-// checkTime requires that c asks for a moment between earliest and now. If earliest is zero, there is none.
+// checkTime requires that c asks for a moment between earliest and now.
 func checkTime(c *spec.Cluster, earliest time.Time) error {
-	if earliest.IsZero() {
-		return refuseNoLog(c)
-	}
 	now := time.Now()
 	at, err := c.RestoreTime(now)
 	if err == nil && (at.Before(earliest) || at.After(now)) {
@@ -140,7 +134,7 @@ func (r *Reader) Changes(ctx context.Context, cluster string, keys []string, o c
 		return err
 	}
 	defer store.Close()
-	stream, err := changes.NewSource(r.w.cfg.Etcd, store, ring, cluster, firstShard, r.w.log).Open(ctx, o)
+	stream, err := changes.NewSource(r.w.history(cluster, store, ring), firstShard).Open(ctx, o)
 	if err != nil {
 		return err
 	}

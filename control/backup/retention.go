@@ -49,11 +49,12 @@ func (w *Worker) Past(ctx context.Context, cluster string, retention time.Durati
 	if err != nil {
 		return p, err
 	}
-	t, err := w.cluster(cluster).Topology(ctx)
+	history := w.history(cluster, store, nil)
+	layout, err := history.Layout(ctx)
 	if err != nil {
 		return p, err
 	}
-	needed, err := w.needed(ctx, repo, t != nil, retention)
+	needed, err := w.needed(ctx, repo, layout.Sharded(), retention)
 	if err != nil {
 		return p, err
 	}
@@ -62,15 +63,7 @@ func (w *Worker) Past(ctx context.Context, cluster string, retention time.Durati
 			p.Spare = append(p.Spare, s.Name)
 		}
 	}
-	if t != nil {
-		p.From, err = repo.ClusterReach(ctx, t, w.heads(cluster))
-		p.From = p.From.UTC()
-		return p, err
-	}
-	reach, err := repo.Reach(ctx, firstShard, w.shard(cluster, firstShard))
-	if reach != nil {
-		p.From = reach.Time.UTC()
-	}
+	p.From, err = history.RestorableFrom(ctx, layout, shardTimeout)
 	return p, err
 }
 

@@ -8,6 +8,7 @@ import (
 
 	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/app/admin"
+	"github.com/redoubtdb/redoubt/internal/storage/clusterlog"
 	"github.com/redoubtdb/redoubt/internal/telemetry/insight"
 )
 
@@ -50,7 +51,7 @@ type layout struct {
 }
 
 func (c *viewed) readLayout(ctx context.Context) (l layout, err error) {
-	status, nodes, err := admin.Cluster{Name: c.name, Etcd: c.viewer.etcd, Logger: c.viewer.log}.Layout(ctx)
+	status, nodes, err := admin.Open(clusterlog.Open(c.viewer.etcd, nil, nil, c.name, c.viewer.log)).Overview(ctx)
 	if err != nil {
 		return l, err
 	}

@@ -9,7 +9,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"github.com/redoubtdb/redoubt/internal/app/admin"
+	"github.com/redoubtdb/redoubt/internal/storage/clusterlog"
 	"github.com/redoubtdb/redoubt/s3segments"
 	"github.com/redoubtdb/redoubt/snapshot"
 )
@@ -80,8 +80,8 @@ func (c *viewed) list(ctx context.Context, shards []Shard, into *Storage) (err e
 			return err
 		}
 	}
-	repo := snapshot.Open(c.store, c.name, snapshot.Options{Logger: c.viewer.log})
-	summaries, err := repo.List(ctx)
+	history := clusterlog.Open(c.viewer.etcd, c.store, nil, c.name, c.viewer.log)
+	summaries, err := history.Snapshots.List(ctx)
 	if err != nil {
 		return err
 	}
@@ -90,7 +90,11 @@ func (c *viewed) list(ctx context.Context, shards []Shard, into *Storage) (err e
 	var from time.Time // a sharded cluster is restored as a whole
 	available := slices.DeleteFunc(slices.Clone(shards), func(s Shard) bool { return s.Error != "" })
 	if len(available) == len(shards) {
-		if from, err = (admin.Cluster{Name: c.name, Etcd: c.viewer.etcd, Store: c.store, Logger: c.viewer.log}).RestorableFrom(ctx); err != nil {
+		layout, err := history.Layout(ctx)
+		if layout.Sharded() {
+			from, err = history.RestorableFrom(ctx, layout, 0)
+		}
+		if err != nil {
 			return err
 		}
 	}
@@ -103,10 +107,7 @@ func (c *viewed) list(ctx context.Context, shards []Shard, into *Storage) (err e
 			if logs[i].RestorableFrom = from; err != nil || s.Membership != nil || s.Tail == 0 {
 				return err
 			}
-			reach, err := repo.Reach(ctx, s.Shard, c.shard(s.Shard))
-			if reach != nil {
-				logs[i].RestorableFrom = reach.Time
-			}
+			logs[i].RestorableFrom, err = history.RestorableFrom(ctx, clusterlog.Standalone(s.Shard), 0)
 			return err
 		})
 	}

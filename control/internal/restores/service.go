@@ -21,10 +21,10 @@ import (
 
 	"github.com/redoubtdb/redoubt/control/store"
 	"github.com/redoubtdb/redoubt/control/wire"
-	"github.com/redoubtdb/redoubt/internal/app/admin"
 	"github.com/redoubtdb/redoubt/internal/app/restore"
 	"github.com/redoubtdb/redoubt/internal/base/bytesize"
 	"github.com/redoubtdb/redoubt/internal/crypto/keyring"
+	"github.com/redoubtdb/redoubt/internal/storage/clusterlog"
 	"github.com/redoubtdb/redoubt/node/observer"
 	"github.com/redoubtdb/redoubt/s3segments"
 )
@@ -69,7 +69,7 @@ func (s *Service) withRestorer(ctx context.Context, c Cluster, by string, work f
 		}
 		return nc, err
 	}}
-	return work(restore.Open(admin.Cluster{Name: c.Name, Etcd: s.Etcd, Store: objects, Keys: keys, Logger: s.Logger}, 0, primary))
+	return work(restore.Open(clusterlog.Open(s.Etcd, objects, keys, c.Name, s.Logger), 0, primary))
 }
 
 // note records an event, which tokens of every role can read, so it must not name keys.

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"strings"
 	"testing"
 
@@ -36,23 +35,6 @@ func TestCheckSuccessor(t *testing.T) {
 		err := checkSuccessor(c.nodes, 0, "a", c.to)
 		if (err == nil) != (c.want == "") || errors.Is(err, ErrNotFound) != c.notFound || err != nil && !strings.Contains(err.Error(), c.want) {
 			t.Errorf("to %q of %v: %v", c.to, c.nodes, err)
-		}
-	}
-}
-
-func TestSelection(t *testing.T) {
-	nodes := []etcdfence.NodeInfo{{Shard: 3}, {Shard: 1}, {Shard: 3}}
-	for _, c := range []struct {
-		selection Selection
-		nodes     []etcdfence.NodeInfo
-		want      []int
-	}{
-		{Selection{}, nodes, []int{1, 3}},
-		{Selection{Shard: 2}, nil, []int{2}},
-		{Selection{Shard: 2, Only: true}, nodes, []int{2}},
-	} {
-		if got := c.selection.Of(c.nodes); !slices.Equal(got, c.want) {
-			t.Errorf("%+v of %v: %v, want %v", c.selection, c.nodes, got, c.want)
 		}
 	}
 }

@@ -14,7 +14,6 @@ import (
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
-	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/etcd/etcdset"
 )
 
@@ -123,15 +122,15 @@ func (c Cluster) Survey(ctx context.Context) (Cluster, error) {
 func (c Cluster) Etcds() Etcds { return c.etcds }
 
 func (c Cluster) readEtcds(ctx context.Context) (Etcds, error) {
-	placement, err := c.fence().Placement(ctx)
+	placement, err := c.available().Placement(ctx)
 	if err != nil {
 		return nil, err
 	}
-	topology, err := c.fence().Topology(ctx)
+	layout, err := c.Layout(ctx)
 	if err != nil {
 		return nil, err
 	}
-	numbers := slices.AppendSeq(topology.Members(), maps.Keys(placement))
+	numbers := slices.AppendSeq(layout.Members(), maps.Keys(placement))
 	slices.Sort(numbers)
 	etcds := Etcds{{Name: etcdset.Main, Shards: []int{}}}
 	find := func(name string) int { return slices.IndexFunc(etcds, func(e Etcd) bool { return e.Name == name }) }
@@ -140,7 +139,7 @@ func (c Cluster) readEtcds(ctx context.Context) (Etcds, error) {
 		if find(name) < 0 {
 			etcds = append(etcds, Etcd{Name: name, Shards: []int{}})
 		}
-		if e, entry := &etcds[find(name)], topology.Shard(number); entry != nil && entry.State == etcdfence.Removed {
+		if e := &etcds[find(name)]; layout.Removed(number) {
 			e.Removed = append(e.Removed, number)
 		} else {
 			e.Shards = append(e.Shards, number)
@@ -160,7 +159,7 @@ func (c Cluster) readEtcds(ctx context.Context) (Etcds, error) {
 
 // shortSpace describes the shard's etcd if that is full or nearly full.
 func (s Shard) shortSpace(ctx context.Context) *SpaceStatus {
-	sp, err := s.Fence().Space(ctx)
+	sp, err := s.Fence.Space(ctx)
 	if err != nil || !sp.Short() {
 		return nil
 	}

@@ -29,15 +29,15 @@ type FailoverResult struct {
 // if to is empty. It waits until the new primary serves or ctx ends. A named node keeps the role until
 // the next failover, whatever follow-etcd-leader says, even if it was the primary already.
 func (s Shard) Failover(ctx context.Context, to string) (*FailoverResult, error) {
-	fence := s.Fence()
+	fence := s.Fence
 	st, err := s.State(ctx)
 	if err != nil {
 		return nil, err
 	}
 	if st.Leader == nil {
-		return nil, fmt.Errorf("shard %d has no primary to fail over from: %w", s.number, etcdfence.ErrNoLeader)
+		return nil, fmt.Errorf("shard %d has no primary to fail over from: %w", s.Number, etcdfence.ErrNoLeader)
 	}
-	r := &FailoverResult{Shard: s.number, From: primaryOf(st.Leader), To: primaryOf(st.Leader)}
+	r := &FailoverResult{Shard: s.Number, From: primaryOf(st.Leader), To: primaryOf(st.Leader)}
 	if st.Leader.NodeID == to {
 		if err := fence.RequestHandover(ctx, etcdfence.Handover{To: to, Epoch: st.Leader.Epoch, Cause: etcdfence.CausePin}); err != nil {
 			return nil, err
@@ -48,7 +48,7 @@ func (s Shard) Failover(ctx context.Context, to string) (*FailoverResult, error)
 	if err != nil {
 		return nil, err
 	}
-	if err := checkSuccessor(nodes, s.number, st.Leader.NodeID, to); err != nil {
+	if err := checkSuccessor(nodes, s.Number, st.Leader.NodeID, to); err != nil {
 		return nil, err
 	}
 	began := time.Now()
@@ -57,11 +57,11 @@ func (s Shard) Failover(ctx context.Context, to string) (*FailoverResult, error)
 	}
 	next, err := awaitPrimary(ctx, fence, st.Leader.Epoch)
 	if err != nil {
-		return nil, fmt.Errorf("%s was asked to step down as primary of shard %d: %w; the request expires automatically", st.Leader.NodeID, s.number, err)
+		return nil, fmt.Errorf("%s was asked to step down as primary of shard %d: %w; the request expires automatically", st.Leader.NodeID, s.Number, err)
 	}
 	r.To, r.Changed, r.TookMs = primaryOf(next), true, time.Since(began).Milliseconds()
 	if to != "" && next.NodeID != to {
-		return nil, fmt.Errorf("%s became the primary of shard %d instead of %s, which may have lagged too far behind", next.NodeID, s.number, to)
+		return nil, fmt.Errorf("%s became the primary of shard %d instead of %s, which may have lagged too far behind", next.NodeID, s.Number, to)
 	}
 	return r, nil
 }

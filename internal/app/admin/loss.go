@@ -27,12 +27,12 @@ func (l *Loss) String() string {
 
 // FindLoss checks that object storage has the log up to entry sealed. It returns nil if so.
 func (s Shard) FindLoss(ctx context.Context, sealed uint64, nodes []etcdfence.NodeInfo) (*Loss, error) {
-	found, err := s.cluster.Snapshots().Checker(s.number).Look(ctx, sealed)
+	found, err := s.Snapshots.Checker(s.Number).Look(ctx, sealed)
 	if found == nil || err != nil {
 		return nil, err
 	}
 	l := &Loss{After: found.From, Entries: found.Ranges(), Damaged: found.Damaged}
-	if from := BestHolder(nodes, s.number); from != nil {
+	if from := BestHolder(nodes, s.Number); from != nil {
 		l.Save = SaveCommand(from)
 	}
 	return l, nil

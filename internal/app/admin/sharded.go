@@ -3,14 +3,13 @@ package admin
 import (
 	"context"
 	"slices"
-	"time"
 
 	"golang.org/x/sync/errgroup"
 
 	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/etcd/etcdset"
 	"github.com/redoubtdb/redoubt/internal/slot"
-	"github.com/redoubtdb/redoubt/snapshot"
+	"github.com/redoubtdb/redoubt/internal/storage/clusterlog"
 )
 
 // Membership is a shard's place in a sharded cluster.
@@ -46,20 +45,20 @@ type Migration struct {
 	StalledSeconds int64 `json:"stalled_seconds,omitempty"`
 }
 
-// shardsAtOnce is how many shards Layout reads concurrently.
+// shardsAtOnce is how many shards Overview reads concurrently.
 const shardsAtOnce = 16
 
-// Layout returns the status of the members of a cluster, and of shards that are about to join, with only their
+// Overview returns the status of the members of a cluster, and of shards that are about to join, with only their
 // membership, nodes, log positions and primary, without its lease. It also returns the nodes' registrations. It reads
 // only etcd, and an unavailable additional etcd is no error.
-func (c Cluster) Layout(ctx context.Context) (*Status, []etcdfence.NodeInfo, error) {
+func (c Cluster) Overview(ctx context.Context) (*Status, []etcdfence.NodeInfo, error) {
 	s, nodes, err := c.sharding(ctx)
 	if err != nil {
 		return nil, nil, err
 	}
-	status, numbers := s.status(c.Name, nodes), s.topology.Members()
+	status, numbers := s.status(c.Name, nodes), s.layout.Members()
 	for _, n := range nodes {
-		if n.Shard >= 0 && s.topology.Shard(n.Shard) == nil {
+		if n.Shard >= 0 && s.layout.Shard(n.Shard) == nil {
 			numbers = append(numbers, n.Shard)
 		}
 	}
@@ -72,7 +71,7 @@ func (c Cluster) Layout(ctx context.Context) (*Status, []etcdfence.NodeInfo, err
 	for i := range status.Shards {
 		if shard := &status.Shards[i]; shard.EtcdError == "" {
 			reads.Go(func() error {
-				st, err := c.Shard(shard.Shard).Fence().State(ctx)
+				st, err := c.Shard(shard.Shard).Fence.State(ctx)
 				shard.setState(st)
 				return err
 			})
@@ -81,29 +80,12 @@ func (c Cluster) Layout(ctx context.Context) (*Status, []etcdfence.NodeInfo, err
 	return status, nodes, reads.Wait()
 }
 
-// RestorableFrom returns the earliest moment to which a sharded cluster can be restored, or zero. It may need every
-// etcd of the cluster.
-func (c Cluster) RestorableFrom(ctx context.Context) (time.Time, error) {
-	topology, err := c.fence().Topology(ctx)
-	if topology == nil {
-		return time.Time{}, err
-	}
-	return c.Snapshots().ClusterReach(ctx, topology, func(shard int) snapshot.Head { return c.Shard(shard).Fence() })
-}
-
 // Sharded reports whether the cluster is sharded.
 func (s *Status) Sharded() bool { return len(s.Shards) > 0 && s.Shards[0].Membership != nil }
 
-// Selected returns the numbers of the selected shards. Unlike Selection.Of, it includes the members of a sharded
-// cluster that have no nodes.
-func (c Cluster) Selected(ctx context.Context, shards Selection, nodes []etcdfence.NodeInfo) ([]int, error) {
-	topology, err := c.fence().Topology(ctx)
-	return sharding{topology: topology}.selected(shards, nodes), err
-}
-
-// sharding is what etcd knows of the shards. Its topology is nil if the cluster is not sharded.
+// sharding is what etcd knows of the shards.
 type sharding struct {
-	topology *etcdfence.Topology
+	layout   clusterlog.Layout
 	slots    etcdfence.Slots
 	requests []etcdfence.Move
 	etcds    Etcds
@@ -117,11 +99,11 @@ func (c Cluster) sharding(ctx context.Context) (s sharding, nodes []etcdfence.No
 		return s, nil, err
 	}
 	s.etcds = c.etcds
-	if s.topology, err = c.fence().Topology(ctx); s.topology == nil {
+	if s.layout, err = c.Layout(ctx); !s.layout.Sharded() {
 		return s, nodes, err
 	}
-	if s.slots, err = c.fence().Slots(ctx); err == nil {
-		s.requests, err = c.fence().Moves(ctx)
+	if s.slots, err = c.available().Slots(ctx); err == nil {
+		s.requests, err = c.available().Moves(ctx)
 	}
 	return s, nodes, err
 }
@@ -129,11 +111,11 @@ func (c Cluster) sharding(ctx context.Context) (s sharding, nodes []etcdfence.No
 // status returns a Status without its shards.
 func (s sharding) status(cluster string, nodes []etcdfence.NodeInfo) *Status {
 	status := &Status{Cluster: cluster, Etcds: s.etcds}
-	if s.topology == nil {
+	if !s.layout.Sharded() {
 		return status
 	}
 	status.Unowned = slot.All()
-	for _, number := range s.topology.Members() {
+	for _, number := range s.layout.Members() {
 		m := s.membership(number)
 		status.Unowned = status.Unowned.Minus(m.Slots)
 		for _, move := range m.Moves {
@@ -154,22 +136,10 @@ func (s sharding) status(cluster string, nodes []etcdfence.NodeInfo) *Status {
 	return status
 }
 
-// selected is Selection.Of, with the members of a sharded cluster that have no nodes.
-func (s sharding) selected(shards Selection, nodes []etcdfence.NodeInfo) []int {
-	numbers := shards.Of(nodes)
-	if s.topology == nil || shards.Only {
-		return numbers
-	}
-	if len(nodes) == 0 {
-		numbers = nil
-	}
-	return slices.Compact(slices.Sorted(slices.Values(append(numbers, s.topology.Members()...))))
-}
-
 // shard returns what is known of a shard without reading its own keys.
 func (s sharding) shard(number int, nodes []etcdfence.NodeInfo) ShardStatus {
 	etcd := s.etcds.Of(number)
-	if s.etcds == nil && s.topology != nil {
+	if s.etcds == nil && s.layout.Sharded() {
 		etcd.Name = etcdset.Main
 	}
 	return ShardStatus{Shard: number, Membership: s.membership(number), Nodes: nodesOf(number, nodes), Etcd: etcd.Name, EtcdError: etcd.Error}
@@ -177,16 +147,14 @@ func (s sharding) shard(number int, nodes []etcdfence.NodeInfo) ShardStatus {
 
 // membership is nil if the cluster is not sharded.
 func (s sharding) membership(shard int) *Membership {
-	if s.topology == nil {
+	if !s.layout.Sharded() {
 		return nil
 	}
 	m := &Membership{}
-	if entry := s.topology.Shard(shard); entry != nil {
+	if entry := s.layout.Shard(shard); entry != nil {
 		if m.State = entry.State; s.slots[shard] == nil && entry.State != etcdfence.Removed && s.etcds.Of(shard).Error == "" {
 			// The shard is new, or its etcd has lost data. The others know of the slots that it has given or received.
-			owners := s.topology.InitialMap()
-			owners.Merge(s.slots.Map())
-			m.Slots = owners.Owned(shard)
+			m.Slots = s.layout.Owners(s.slots).Owned(shard)
 		}
 	}
 	if published := s.slots[shard]; published != nil {

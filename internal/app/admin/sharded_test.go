@@ -8,6 +8,7 @@ import (
 	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/slot"
 	"github.com/redoubtdb/redoubt/internal/slot/migration"
+	"github.com/redoubtdb/redoubt/internal/storage/clusterlog"
 	"github.com/redoubtdb/redoubt/internal/telemetry/insight"
 )
 
@@ -16,8 +17,8 @@ func TestUnownedSlots(t *testing.T) {
 	source := migration.Initial(0, lower)
 	source.Records = []migration.Move{{Slots: upper, Target: 1, Phase: migration.Released}}
 	s := sharding{
-		topology: &etcdfence.Topology{Shards: []etcdfence.ShardEntry{{State: etcdfence.Active, Initial: slot.All()}, {Number: 1, State: etcdfence.Joining}}},
-		slots:    etcdfence.Slots{0: source},
+		layout: clusterlog.LayoutOf(&etcdfence.Topology{Shards: []etcdfence.ShardEntry{{State: etcdfence.Active, Initial: slot.All()}, {Number: 1, State: etcdfence.Joining}}}),
+		slots:  etcdfence.Slots{0: source},
 	}
 	if got := s.status("", []etcdfence.NodeInfo{{Role: "primary"}, {Shard: 1, Role: "loading"}}).Unowned; got != upper {
 		t.Errorf("released to a shard without a primary: %s are unowned", got)
@@ -36,7 +37,7 @@ func TestSlotsOfAShardThatEtcdHasLost(t *testing.T) {
 	for lost, want := range []slot.Set{lower, upper} {
 		other := migration.Initial(1-lost, topology.Shard(1-lost).Initial)
 		other.Map().Learn(slot.Claim{Slots: upper, Shard: 1, Generation: 2})
-		s := sharding{topology: topology, slots: etcdfence.Slots{1 - lost: other}}
+		s := sharding{layout: clusterlog.LayoutOf(topology), slots: etcdfence.Slots{1 - lost: other}}
 		if got := s.membership(lost).Slots; got != want {
 			t.Errorf("shard %d has slots %q, want %s", lost, got, want)
 		}

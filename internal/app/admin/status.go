@@ -14,6 +14,7 @@ import (
 	"github.com/redoubtdb/redoubt/internal/etcd/etcdset"
 	"github.com/redoubtdb/redoubt/internal/slot"
 	"github.com/redoubtdb/redoubt/internal/storage/autosnap"
+	"github.com/redoubtdb/redoubt/internal/storage/clusterlog"
 	"github.com/redoubtdb/redoubt/snapshot"
 )
 
@@ -131,7 +132,7 @@ type SnapshotStatus struct {
 
 // Status reads the state of the selected shards. If only object storage or an additional etcd fails, it returns
 // the rest along with the error: an outage is when operators need the status most.
-func (c Cluster) Status(ctx context.Context, shards Selection) (*Status, error) {
+func (c Cluster) Status(ctx context.Context, shards clusterlog.Selection) (*Status, error) {
 	sharding, nodes, err := c.sharding(ctx)
 	if err != nil {
 		return nil, err
@@ -141,8 +142,8 @@ func (c Cluster) Status(ctx context.Context, shards Selection) (*Status, error) 
 	if r, known := RetentionOf(nodes); known {
 		status.Retention = &r
 	}
-	snapshots, storeErr := c.Snapshots().List(ctx)
-	for _, number := range sharding.selected(shards, nodes) {
+	snapshots, storeErr := c.Snapshots.List(ctx)
+	for _, number := range sharding.layout.Select(shards, nodes) {
 		shard, st := c.Shard(number), sharding.shard(number, nodes)
 		if st.EtcdError != "" {
 			status.Shards = append(status.Shards, st)
@@ -161,13 +162,13 @@ func (c Cluster) Status(ctx context.Context, shards Selection) (*Status, error) 
 			st.Missing, storeErr = shard.FindLoss(ctx, st.Sealed, nodes)
 		}
 		if storeErr == nil && st.Missing == nil && member == nil { // see RestorableFrom
-			st.Reach, storeErr = c.Snapshots().Reach(ctx, number, shard.Fence())
+			st.Reach, storeErr = c.Reach(ctx, clusterlog.Standalone(number), 0)
 		}
 		status.Shards = append(status.Shards, st)
 	}
 	lost := slices.ContainsFunc(status.Shards, func(s ShardStatus) bool { return s.Missing != nil })
 	if storeErr == nil && !lost && status.Sharded() && status.Etcds.Err() == nil {
-		status.RestorableFrom, storeErr = c.RestorableFrom(ctx)
+		status.RestorableFrom, storeErr = c.RestorableFrom(ctx, sharding.layout, 0)
 	}
 	if storeErr != nil {
 		status.SnapshotsError = storeErr.Error()
@@ -201,11 +202,11 @@ func (s Shard) readStatus(ctx context.Context, r *ShardStatus, nodes []etcdfence
 		return err
 	}
 	r.setState(st)
-	if r.HeadBytes, err = s.Fence().HeadBytes(ctx); err != nil {
+	if r.HeadBytes, err = s.Fence.HeadBytes(ctx); err != nil {
 		return err
 	}
 	if st.Leader != nil {
-		etcd, err := s.Fence().Client(ctx)
+		etcd, err := s.Fence.Client(ctx)
 		if err != nil {
 			return err
 		}
@@ -216,7 +217,7 @@ func (s Shard) readStatus(ctx context.Context, r *ShardStatus, nodes []etcdfence
 		r.Leader.LeaseTTLSeconds, r.Leader.LeaseLeftSeconds = lease.GrantedTTL, max(lease.TTL, 0)
 		r.Placement = PlacementOf(st.Leader.NodeID, nodes)
 	}
-	r.Snapshot = NewestSnapshot(snapshots, s.number)
+	r.Snapshot = NewestSnapshot(snapshots, s.Number)
 	r.DataKey, err = s.dataKey(ctx)
 	return err
 }
@@ -232,7 +233,7 @@ func nodesOf(shard int, nodes []etcdfence.NodeInfo) []NodeStatus {
 }
 
 func (s Shard) dataKey(ctx context.Context) (*DataKeyStatus, error) {
-	b, err := s.Fence().DataKey(ctx)
+	b, err := s.Fence.DataKey(ctx)
 	if b == nil {
 		return nil, err
 	}

@@ -68,7 +68,7 @@ func (c Cluster) Measure(ctx context.Context, s *Status, sample time.Duration) e
 		}
 		return i < 0
 	})
-	o := observer.New(c.Shard(0).Fence())
+	o := observer.New(c.Shard(0).Fence)
 	defer o.Close()
 	ask := func() ([]observer.Answer, time.Time) {
 		asked := time.Now()

@@ -42,11 +42,11 @@ type LogReport struct {
 // progress, which may be nil, is called periodically with the current and the last entry.
 func (s Shard) VerifyLog(ctx context.Context, progress func(entry, last uint64)) (LogReport, error) {
 	v := &verifier{
-		shard: s, store: s.cluster.Store, log: s.Log(), progress: progress,
-		report: LogReport{Shard: s.number, Findings: []LogProblem{}}, marks: map[uint64][]mark{},
+		shard: s, store: s.cluster.Store, log: s.StoredLog(), progress: progress,
+		report: LogReport{Shard: s.Number, Findings: []LogProblem{}}, marks: map[uint64][]mark{},
 	}
-	if keys := s.cluster.Keys; keys != nil && keys.MasterKey() != "" {
-		v.keys = keys.Shard(s.number).Reader()
+	if keys := s.cluster.Keys; keys.MasterKey() != "" {
+		v.keys = keys.Shard(s.Number).Reader()
 	}
 	err := v.verify(ctx)
 	return v.report, err
@@ -85,12 +85,12 @@ func (v *verifier) verify(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	snapshots, err := v.shard.cluster.Snapshots().List(ctx)
+	snapshots, err := v.shard.Snapshots.List(ctx)
 	if err != nil {
 		return err
 	}
 	// What lies past the log's end, or beside it, is not met on the walk.
-	if err := v.shard.cluster.Snapshots().CheckHistory(ctx, v.shard.number, v.shard.Fence()); errors.Is(err, snapshot.ErrOtherHistory) {
+	if err := v.shard.Snapshots.CheckHistory(ctx, v.shard.Number, v.shard.Fence); errors.Is(err, snapshot.ErrOtherHistory) {
 		v.find("etcd", "%v", err)
 	} else if err != nil {
 		return err
@@ -123,14 +123,14 @@ func (v *verifier) markSnapshots(ctx context.Context, all []snapshot.Summary, ta
 			v.find(object, "%v", sum.Err)
 			continue
 		}
-		part, err := sum.Manifest.Find(v.shard.number)
+		part, err := sum.Manifest.Find(v.shard.Number)
 		if err != nil {
 			continue // of other shards
 		}
 		pos := wal.Position(part.Position)
 		if pos.Seq > tail {
 			// Of a log that had gone further; or made since the tail was read.
-			if st, err := v.shard.Fence().State(ctx); err == nil && pos.Seq > st.Tail {
+			if st, err := v.shard.Fence.State(ctx); err == nil && pos.Seq > st.Tail {
 				v.find(object, "refers to %v, but the log ends at entry %d", pos, st.Tail)
 			}
 			continue
@@ -150,7 +150,7 @@ func (v *verifier) checkStart(all []snapshot.Summary) {
 		if sum.Err != nil {
 			continue
 		}
-		if part, err := sum.Manifest.Find(v.shard.number); err == nil && part.Position.Seq+1 >= v.report.First {
+		if part, err := sum.Manifest.Find(v.shard.Number); err == nil && part.Position.Seq+1 >= v.report.First {
 			return
 		}
 	}
@@ -283,7 +283,7 @@ func (v *verifier) path(infos []s3segments.SegmentInfo, sealed uint64) ([]s3segm
 		case !errors.As(err, &hole):
 			return nil, err
 		}
-		v.find(v.store.URL(fmt.Sprintf("shards/%04d/segments/", v.shard.number)), "%v", hole)
+		v.find(v.store.URL(fmt.Sprintf("shards/%04d/segments/", v.shard.Number)), "%v", hole)
 		if hole.From > next {
 			if chain, err = s3segments.Chain(infos, next, hole.From-1); err != nil {
 				return nil, err

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/redoubtdb/redoubt/etcdfence"
+	"github.com/redoubtdb/redoubt/internal/storage/clusterlog"
 	"github.com/redoubtdb/redoubt/internal/test/sim/world"
 	"github.com/redoubtdb/redoubt/s3segments"
 	"github.com/redoubtdb/redoubt/wal"
@@ -39,8 +40,8 @@ func TestVerifyLogOfManySegments(t *testing.T) {
 			}
 			must(p.Store.Put(t.Context(), key, body, s3segments.PutOptions{}))
 		}
-		shard := Cluster{Name: "c", Etcd: p.Etcd, Store: p.Store}.Shard(0)
-		must(shard.Fence().Initialize(t.Context(), etcdfence.Sealed{Seq: pos.Seq, Epoch: 1, Chain: pos.Chain, EpochBase: 1}))
+		shard := Open(clusterlog.Open(p.Etcd, p.Store, nil, "c", nil)).Shard(0)
+		must(shard.Fence.Initialize(t.Context(), etcdfence.Sealed{Seq: pos.Seq, Epoch: 1, Chain: pos.Chain, EpochBase: 1}))
 
 		began := time.Now()
 		must(p.Store.Check(t.Context()))

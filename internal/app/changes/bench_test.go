@@ -15,6 +15,7 @@ import (
 
 	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/crypto/keyring"
+	"github.com/redoubtdb/redoubt/internal/storage/clusterlog"
 	"github.com/redoubtdb/redoubt/internal/storage/keyfilter"
 	"github.com/redoubtdb/redoubt/internal/storage/level"
 	"github.com/redoubtdb/redoubt/internal/test/logtest"
@@ -44,7 +45,7 @@ func BenchmarkHistory(b *testing.B) {
 		end, stored = h.End, stored+len(body)
 	}
 	must(b, etcdfence.Open(etcd, "c", 0, etcdfence.Options{}).Initialize(b.Context(), etcdfence.Sealed{Seq: end.Seq, Epoch: 1, Chain: end.Chain, EpochBase: 1}))
-	source := NewSource(etcd, store, nil, "c", 0, nil)
+	source := NewSource(clusterlog.Open(etcd, store, nil, "c", nil), 0)
 	for _, hours := range []int{1, 48} {
 		b.Run(fmt.Sprint(hours, "h"), func(b *testing.B) {
 			for b.Loop() {

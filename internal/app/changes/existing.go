@@ -3,6 +3,7 @@ package changes
 import (
 	"bytes"
 	"context"
+	"maps"
 	"slices"
 	"time"
 
@@ -11,13 +12,34 @@ import (
 	"github.com/redoubtdb/redoubt/node/keyspace"
 )
 
-// existing delivers what is left of the snapshot: libraries by name, then keys by database and name. A position
-// counts in this order, wanted or not, so the order must stay the same in later versions.
+// existing delivers what is left of the snapshot, shard by shard: libraries by name, then keys by database and name.
+// A position counts in this order, wanted or not, so the order must stay the same in later versions. Every shard has the
+// libraries, so they are taken from the first that owns slots.
 func (s *Stream) existing(ctx context.Context, out *batcher) error {
-	if err := s.addExisting(ctx, out, &snapshotCursor{at: Position{Entry: s.base, Snapshot: true}, done: s.start.Done}, true); err != nil {
-		return err
+	cursor, libraries := &snapshotCursor{at: s.start, done: s.start.Done}, true
+	cursor.at.Done = 0
+	for _, shard := range slices.Sorted(maps.Keys(s.from)) {
+		r := s.readers[shard]
+		if r.start.Entry.Seq == 0 || r.finished {
+			continue
+		}
+		if err := r.load(ctx); err != nil {
+			return s.explain(ctx, r, err, true)
+		}
+		if s.layout.Sharded() {
+			cursor.shard = &shard
+		}
+		if st := r.data.Ownership(); st == nil || !st.Owned().Empty() {
+			if err := r.addExisting(ctx, out, cursor, libraries); err != nil {
+				return err
+			}
+			libraries = false
+		}
+		if !s.o.keepsData() {
+			r.release()
+		}
 	}
-	out.To = Position{Entry: s.base}
+	out.To = Position{Entry: s.start.Entry, Shards: s.start.Shards}
 	return out.flush()
 }
 
@@ -28,18 +50,18 @@ type snapshotCursor struct {
 	shard *int // for Change.Shard
 }
 
-// addExisting adds the data of the stream's shard.
-func (s *Stream) addExisting(ctx context.Context, out *batcher, cursor *snapshotCursor, libraries bool) error {
+// addExisting adds the data of the reader's shard.
+func (r *shardReader) addExisting(ctx context.Context, out *batcher, cursor *snapshotCursor, libraries bool) error {
 	at, now := &cursor.at, time.Now().UTC().Truncate(time.Millisecond)
 	due := func() bool {
 		at.Done++
 		return at.Done > cursor.done
 	}
 	add := func(effects []Effect, values []Value) error {
-		return out.add(ctx, Change{Position: *at, Shard: cursor.shard, Seq: s.base.Seq, Index: at.Done - 1, Time: now, Cause: CauseSnapshot, Effects: effects, Values: values})
+		return out.add(ctx, Change{Position: *at, Shard: cursor.shard, Seq: r.base.Seq, Index: at.Done - 1, Time: now, Cause: CauseSnapshot, Effects: effects, Values: values})
 	}
-	for _, code := range s.data.Libraries().All() {
-		if !libraries || !due() || !s.filter.wantsLibraries() {
+	for _, code := range r.data.Libraries().All() {
+		if !libraries || !due() || !r.filter.wantsLibraries() {
 			continue
 		}
 		if err := add([]Effect{{Keys: []Bytes{}, Command: []Bytes{Bytes("FUNCTION"), Bytes("LOAD"), Bytes(code)}}}, nil); err != nil {
@@ -47,31 +69,31 @@ func (s *Stream) addExisting(ctx context.Context, out *batcher, cursor *snapshot
 		}
 	}
 	var scratch differ
-	if s.o.Deltas {
-		scratch.data = keyspace.New(keyspace.Config{Databases: s.data.NumDBs()})
+	if r.o.Deltas {
+		scratch.data = keyspace.New(keyspace.Config{Databases: r.data.NumDBs()})
 		defer scratch.data.Close()
 		scratch.replay = command.NewReplayer(table(), scratch.data, nil)
 	}
-	for n := range s.data.NumDBs() {
-		if !s.filter.wantsDB(n) {
-			at.Done += s.data.DB(n).Len()
+	for n := range r.data.NumDBs() {
+		if !r.filter.wantsDB(n) {
+			at.Done += r.data.DB(n).Len()
 			continue
 		}
-		for _, ref := range sorted(s.data.DB(n)) {
-			if !due() || !s.filter.wantsKey(ref.Key()) {
+		for _, ref := range sorted(r.data.DB(n)) {
+			if !due() || !r.filter.wantsKey(ref.Key()) {
 				continue
 			}
 			effects, err := recreate(n, ref)
-			if err == nil && s.o.Deltas {
+			if err == nil && r.o.Deltas {
 				err = scratch.rebuild(effects)
 			}
 			if err != nil {
 				return err
 			}
 			var values []Value
-			if s.o.Values {
+			if r.o.Values {
 				values = []Value{{DB: n, Key: effects[0].Keys[0], Effect: len(effects) - 1}}
-				values[0].fill(s.data, s.o.MaxValue)
+				values[0].fill(r.data, r.o.MaxValue)
 			}
 			if err := add(effects, values); err != nil {
 				return err

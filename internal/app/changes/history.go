@@ -26,19 +26,19 @@ func (s *Source) History(ctx context.Context, o HistoryOptions, fn func(*Change)
 	if err := (Options{DBs: o.DBs}).Check(); err != nil {
 		return logread.Searched{}, err
 	}
-	switch t, err := s.topology(ctx); {
+	switch l, err := s.layout(ctx); {
 	case err != nil:
 		return logread.Searched{}, err
-	case t != nil:
+	case l.Sharded():
 		return s.shardedHistory(ctx, o, fn)
 	}
-	return s.search(ctx, o, fn)
+	return shardLog{s.cluster.Shard(s.shard)}.search(ctx, o, fn)
 }
 
 // search is History in the log of one shard.
-func (s *Source) search(ctx context.Context, o HistoryOptions, fn func(*Change) error) (logread.Searched, error) {
+func (s shardLog) search(ctx context.Context, o HistoryOptions, fn func(*Change) error) (logread.Searched, error) {
 	f := filter{dbs: o.DBs, match: func(key []byte) bool { return bytes.Equal(key, o.Key) }}
-	return s.log.Search(ctx, o.Key, o.Since, o.Progress, func(e *wal.Entry, _ logread.Place) error {
+	return s.Log.Search(ctx, o.Key, o.Since, o.Progress, func(e *wal.Entry, _ logread.Place) error {
 		return eachUnit(e, func(u unit) error {
 			c, err := f.change(u, nil)
 			if err != nil || len(c.Effects) == 0 {

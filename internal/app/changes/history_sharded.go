@@ -11,6 +11,7 @@ import (
 	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/slot"
 	"github.com/redoubtdb/redoubt/internal/slot/migration"
+	"github.com/redoubtdb/redoubt/internal/storage/clusterlog"
 	"github.com/redoubtdb/redoubt/internal/storage/logread"
 )
 
@@ -21,12 +22,11 @@ type owners struct {
 	generation uint32
 }
 
-func ownersOf(n int, t *etcdfence.Topology, published etcdfence.Slots) owners {
-	claims := t.InitialMap()
-	claims.Merge(published.Map())
+func ownersOf(n int, l clusterlog.Layout, published etcdfence.Slots) owners {
+	claims := l.Owners(published)
 	o := owners{generation: claims.Generation(n)}
 	o.current, _ = claims.Owner(n)
-	for _, entry := range t.Shards {
+	for _, entry := range l.Shards() {
 		// A shard keeps a claim on each slot that it has released.
 		if st := published[entry.Number]; st == nil || st.Map().Generation(n) > 0 || entry.Number == o.current {
 			o.shards = append(o.shards, entry.Number)
@@ -36,34 +36,27 @@ func ownersOf(n int, t *etcdfence.Topology, published etcdfence.Slots) owners {
 }
 
 func (s *Source) owners(ctx context.Context, n int) (owners, error) {
-	published, err := s.fence.Slots(ctx)
+	published, err := s.cluster.Fence.Slots(ctx)
 	if err != nil {
 		return owners{}, err
 	}
-	t, err := s.fence.Topology(ctx) // second, so that it has every shard that is published
-	if err != nil || t == nil {
+	l, err := s.cluster.Layout(ctx) // second, so that it has every shard that is published
+	if err != nil || !l.Sharded() {
 		return owners{}, cmp.Or(err, etcdfence.ErrNotInitialized)
 	}
-	return ownersOf(n, t, published), nil
-}
-
-// stored returns a shard whose log is read from object storage alone if etcd does not have it.
-func (s *Source) stored(ctx context.Context, shard int) (on *Source, err error) {
-	on = s.on(shard)
-	on.log.Head, err = s.repo.PastHead(ctx, shard, on.log.Head)
-	return on, err
+	return ownersOf(n, l, published), nil
 }
 
 // span is a part of a shard's log.
 type span struct {
-	source       *Source
+	source       shardLog
 	after, until Position // the first is not included
 	generation   uint32   // in which the shard owned the slot
 }
 
 // finding is what a search has found of a key on one shard.
 type finding struct {
-	source      *Source
+	source      shardLog
 	searched    logread.Searched
 	first, last Position // of its changes; zero: there are none
 	flushed     bool
@@ -83,11 +76,12 @@ func (s *Source) shardedHistory(ctx context.Context, o HistoryOptions, fn func(*
 		return fn(c)
 	}
 	if len(had.shards) == 1 {
-		only, err := s.stored(ctx, had.current)
+		shard, err := s.cluster.PastShard(ctx, had.current)
 		if err != nil {
 			return logread.Searched{}, err
 		}
-		searched, err := only.search(ctx, o, func(c *Change) error { return emit(only.shard, c) })
+		only := shardLog{shard}
+		searched, err := only.search(ctx, o, func(c *Change) error { return emit(only.Number, c) })
 		return total(o, []finding{{source: only, searched: searched}}), err
 	}
 	found, had, err := s.findAll(ctx, o, had)
@@ -106,10 +100,10 @@ func (s *Source) shardedHistory(ctx context.Context, o HistoryOptions, fn func(*
 			case c.Position.Compare(sp.after) <= 0:
 				return nil
 			}
-			return emit(sp.source.shard, c)
+			return emit(sp.source.Number, c)
 		})
 		if err != nil && !errors.Is(err, errStop) {
-			return logread.Searched{}, fmt.Errorf("shard %d: %w", sp.source.shard, err)
+			return logread.Searched{}, fmt.Errorf("shard %d: %w", sp.source.Number, err)
 		}
 	}
 	return total(o, found), nil
@@ -134,7 +128,7 @@ func (s *Source) findAll(ctx context.Context, o HistoryOptions, had owners) ([]f
 }
 
 func (s *Source) find(ctx context.Context, o HistoryOptions, shard int) (f finding, err error) {
-	if f.source, err = s.stored(ctx, shard); err != nil {
+	if f.source.Shard, err = s.cluster.PastShard(ctx, shard); err != nil {
 		return f, err
 	}
 	f.searched, err = f.source.search(ctx, o, func(c *Change) error {
@@ -151,7 +145,7 @@ func total(o HistoryOptions, found []finding) (sum logread.Searched) {
 		s := f.searched
 		sum = logread.Searched{Segments: sum.Segments + s.Segments, Asked: sum.Asked + s.Asked, Matching: sum.Matching + s.Matching, Read: sum.Read + s.Read, Oldest: cmp.Or(sum.Oldest, s.Oldest)}
 		if s.Oldest > 0 && o.Truncated != nil {
-			o.Truncated(f.source.shard, s.Oldest)
+			o.Truncated(f.source.Number, s.Oldest)
 		}
 	}
 	return sum
@@ -167,7 +161,7 @@ func spansOf(ctx context.Context, found []finding, n, current int) ([]span, erro
 	for _, f := range found {
 		spans, err := f.spans(ctx, n, current)
 		if err != nil {
-			return nil, fmt.Errorf("shard %d: %w", f.source.shard, err)
+			return nil, fmt.Errorf("shard %d: %w", f.source.Number, err)
 		}
 		all = append(all, spans...)
 	}
@@ -178,7 +172,7 @@ func spansOf(ctx context.Context, found []finding, n, current int) ([]span, erro
 // spans divides the log between the first and the last change at the shard's changes of ownership. Key filters do not
 // cover those, so it reads every entry. Each state tells who owned the slot up to it.
 func (f finding) spans(ctx context.Context, n, current int) (spans []span, err error) {
-	from, err := f.source.log.Position(ctx, f.first.Entry.Seq-1)
+	from, err := f.source.Log.Position(ctx, f.first.Entry.Seq-1)
 	if err != nil {
 		return nil, err
 	}
@@ -206,7 +200,7 @@ func (f finding) spans(ctx context.Context, n, current int) (spans []span, err e
 		return nil
 	})
 	if after != f.last {
-		add(f.last, f.source.shard == current, math.MaxUint32)
+		add(f.last, f.source.Number == current, math.MaxUint32)
 	}
 	return spans, err
 }

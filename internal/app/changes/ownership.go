@@ -33,7 +33,7 @@ func ownedBefore(st *migration.State) slot.Set {
 
 // ownedAt returns the slots that the shard owned after an entry. The next state in its log tells them. If there is
 // none, latest does, which must have been read before the call.
-func (s *Source) ownedAt(ctx context.Context, at wal.Position, latest slot.Set) (slot.Set, error) {
+func (s shardLog) ownedAt(ctx context.Context, at wal.Position, latest slot.Set) (slot.Set, error) {
 	err := s.eachOwnership(ctx, at, func(_ Position, st *migration.State) error {
 		latest = ownedBefore(st)
 		return errStop
@@ -54,8 +54,8 @@ func publishedSlots(entry *etcdfence.ShardEntry, published etcdfence.Slots) slot
 
 // eachOwnership calls fn for each state that the shard has logged after from, with the position after its unit. It
 // reads to the end of the log, or until fn returns errStop.
-func (s *Source) eachOwnership(ctx context.Context, from wal.Position, fn func(Position, *migration.State) error) error {
-	_, err := s.log.Read(ctx, from, math.MaxUint64, func(e *wal.Entry, _ logread.Place) error {
+func (s shardLog) eachOwnership(ctx context.Context, from wal.Position, fn func(Position, *migration.State) error) error {
+	_, err := s.Log.Read(ctx, from, math.MaxUint64, func(e *wal.Entry, _ logread.Place) error {
 		return eachUnit(e, func(u unit) error {
 			for _, f := range u.effects {
 				if st := command.LoggedOwnership(f.Args); st != nil {

@@ -53,8 +53,3 @@ func (p *Position) UnmarshalText(text []byte) (err error) {
 	*p, err = ParsePosition(string(text))
 	return err
 }
-
-// Describe is Source.Describe for a shard that is read elsewhere.
-func (o Options) Describe(cluster string, shard int) string {
-	return (&Source{cluster: cluster, shard: shard}).Describe(o)
-}

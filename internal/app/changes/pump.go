@@ -31,7 +31,7 @@ func (s *Source) Pump(ctx context.Context, o Options, to Sink) error {
 		if err := s.pump(ctx, o, to); !errors.Is(err, ErrMoved) {
 			return err
 		}
-		s.log.Logger.Warn("the stored position was changed externally, resuming from it")
+		s.cluster.Logger.Warn("the stored position was changed externally, resuming from it")
 	}
 }
 
@@ -53,7 +53,7 @@ func (s *Source) pump(ctx context.Context, o Options, to Sink) error {
 			return err
 		}
 	}
-	s.log.Logger.Info("delivering changes", "after", stream.Position(), "resumed", stored != nil)
+	s.cluster.Logger.Info("delivering changes", "after", stream.Position(), "resumed", stored != nil)
 	return stream.Run(ctx, func(b Batch) error {
 		if err := to.Deliver(ctx, b); err != nil || len(b.Changes) > 0 || b.From == b.To || o.Once {
 			return err

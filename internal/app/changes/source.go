@@ -1,20 +1,13 @@
 package changes
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"log/slog"
 	"slices"
 
-	clientv3 "go.etcd.io/etcd/client/v3"
-
 	"github.com/redoubtdb/redoubt/etcdfence"
-	"github.com/redoubtdb/redoubt/internal/crypto/keyring"
-	"github.com/redoubtdb/redoubt/internal/storage/logread"
-	"github.com/redoubtdb/redoubt/s3segments"
-	"github.com/redoubtdb/redoubt/snapshot"
+	"github.com/redoubtdb/redoubt/internal/storage/clusterlog"
 )
 
 var (
@@ -26,47 +19,30 @@ var (
 	ErrOtherLog = errors.New("not in this log")
 )
 
-// Source is a shard that changes are read from. Shard 0 of a sharded cluster stands for all its shards. It is safe for concurrent use.
+// Source is a cluster that changes are read from. It is safe for concurrent use.
 type Source struct {
-	log     *logread.Log
-	fence   *etcdfence.Shard
-	repo    *snapshot.Repo
-	cluster string
+	cluster *clusterlog.Cluster
 	shard   int
-	on      func(shard int) *Source // another shard of the cluster
 }
 
-// NewSource makes no request. Without keys an encrypted log is refused; log may be nil.
-func NewSource(etcd *clientv3.Client, store *s3segments.Store, keys *keyring.Keys, cluster string, shard int, log *slog.Logger) *Source {
-	segments := s3segments.NewShard(store, shard)
-	head := etcdfence.Open(etcd, cluster, shard, etcdfence.Options{Logger: log, Spill: segments})
-	if keys == nil {
-		keys = keyring.New(nil, store, cluster)
+// NewSource makes no request. shard is that of a standalone cluster, and must be 0 for a sharded one.
+func NewSource(c *clusterlog.Cluster, shard int) *Source { return &Source{c, shard} }
+
+// layout reads the cluster's shards. Error: ErrOptions if the source names one shard of several.
+func (s *Source) layout(ctx context.Context) (clusterlog.Layout, error) {
+	l, err := s.cluster.Layout(ctx)
+	if l.Sharded() && s.shard != 0 {
+		err = fmt.Errorf("%w: the cluster is sharded, and keys move between its shards: omit --shard to read all of them", ErrOptions)
 	}
-	log = cmp.Or(log, slog.New(slog.DiscardHandler))
-	return &Source{
-		log:   &logread.Log{Segments: segments, Head: head, Keys: keys.Shard(shard), Logger: log},
-		repo:  snapshot.Open(store, cluster, snapshot.Options{Keys: keys, Logger: log}),
-		fence: head, cluster: cluster, shard: shard,
-		on: func(shard int) *Source { return NewSource(etcd, store, keys, cluster, shard, log) },
-	}
+	return l.OrStandalone(s.shard), err
 }
 
-// of returns a shard of the topology. A removed one's etcd may be lost.
-func (s *Source) of(ctx context.Context, entry *etcdfence.ShardEntry) (*Source, error) {
-	if entry.State == etcdfence.Removed {
-		return s.stored(ctx, entry.Number)
-	}
-	return s.on(entry.Number), nil
-}
+// shardLog is the history of one shard, with the searches of this package.
+type shardLog struct{ clusterlog.Shard }
 
-// topology returns nil if the cluster is not sharded. Error: ErrOptions for a shard that does not stand for the cluster.
-func (s *Source) topology(ctx context.Context) (*etcdfence.Topology, error) {
-	t, err := s.fence.Topology(ctx)
-	if t != nil && s.shard != 0 {
-		return nil, fmt.Errorf("%w: the cluster is sharded, and keys move between its shards: omit --shard to read all of them", ErrOptions)
-	}
-	return t, err
+func (s *Source) logOf(ctx context.Context, entry *etcdfence.ShardEntry) (shardLog, error) {
+	shard, err := s.cluster.ShardOf(ctx, entry)
+	return shardLog{shard}, err
 }
 
 // Limits of Options.
@@ -121,8 +97,8 @@ func (o Options) Check() error {
 
 // Describe names the stream that options make, wherever it begins. Sinks store the text with their position, and
 // refuse another stream: it must stay the same in later versions.
-func (s *Source) Describe(o Options) string {
-	text := fmt.Sprintf("--cluster %s --shard %d", s.cluster, s.shard)
+func (o Options) Describe(cluster string, shard int) string {
+	text := fmt.Sprintf("--cluster %s --shard %d", cluster, shard)
 	for _, p := range slices.Compact(slices.Sorted(slices.Values(o.Match))) {
 		text += fmt.Sprintf(" --match %+q", p)
 	}
@@ -137,3 +113,6 @@ func (s *Source) Describe(o Options) string {
 	}
 	return text
 }
+
+// Describe is Options.Describe for the source's cluster.
+func (s *Source) Describe(o Options) string { return o.Describe(s.cluster.Name, s.shard) }

@@ -4,15 +4,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"strconv"
 	"strings"
 	"time"
 
 	"github.com/redoubtdb/redoubt/internal/base/moment"
+	"github.com/redoubtdb/redoubt/internal/storage/clusterlog"
 	"github.com/redoubtdb/redoubt/internal/storage/logread"
 	"github.com/redoubtdb/redoubt/s3segments"
-	"github.com/redoubtdb/redoubt/snapshot"
 	"github.com/redoubtdb/redoubt/wal"
 )
 
@@ -73,41 +72,43 @@ func (s Start) String() string {
 	return "now"
 }
 
-// resolve finds the position that a stream begins at, and the one in the log that it reads on from.
-func (s *Source) resolve(ctx context.Context, o Options) (Position, wal.Position, error) {
-	if p := o.From.after; p != nil {
-		base, err := s.verify(ctx, *p)
-		return *p, base, err
+// resolve finds the position that a stream begins at. One that the options name is not checked against the logs yet.
+func (s *Source) resolve(ctx context.Context, l clusterlog.Layout, o Options) (Position, error) {
+	switch {
+	case o.From.after != nil:
+		return o.From.after.in(l)
+	case l.Sharded():
+		return s.startOutsideHandover(ctx, o)
 	}
-	seq, err := s.lastLeftOut(ctx, o)
-	if err != nil {
-		return Position{}, wal.Position{}, err
+	log, start := shardLog{s.cluster.Shard(s.shard)}, Position{Snapshot: o.Snapshot}
+	seq, err := log.lastLeftOut(ctx, o)
+	if err == nil {
+		start.Entry, err = log.Log.Position(ctx, seq)
 	}
-	base, err := s.log.Position(ctx, seq)
-	return Position{Entry: base, Snapshot: o.Snapshot}, base, err
+	return start, log.explainGone(ctx, err, o.LoadsData())
 }
 
 // verify makes sure that a position is of this log, and returns that of the last entry that is wholly behind it.
-func (s *Source) verify(ctx context.Context, p Position) (wal.Position, error) {
-	has, err := s.log.Position(ctx, p.Entry.Seq)
+func (s shardLog) verify(ctx context.Context, p Position) (wal.Position, error) {
+	has, err := s.Log.Position(ctx, p.Entry.Seq)
 	switch {
 	case errors.Is(err, logread.ErrBeyond), err == nil && has != p.Entry:
 		return has, fmt.Errorf("position %s is %w: it belongs to another cluster, or to entries that a recovery discarded. Start over with a snapshot", p, ErrOtherLog)
 	case err == nil && p.Done > 0 && !p.Snapshot:
-		return s.log.Position(ctx, p.Entry.Seq-1)
+		return s.Log.Position(ctx, p.Entry.Seq-1)
 	}
 	return has, err
 }
 
 // lastLeftOut is the entry before a stream's first.
-func (s *Source) lastLeftOut(ctx context.Context, o Options) (uint64, error) {
+func (s shardLog) lastLeftOut(ctx context.Context, o Options) (uint64, error) {
 	switch from := o.From; {
 	case from.time != nil && from.seq == 0:
 		return s.lastBefore(ctx, *from.time, o.Progress)
 	case from.oldest:
 		return s.lastGone(ctx, o.LoadsData())
 	}
-	st, err := s.log.State(ctx)
+	st, err := s.Log.State(ctx)
 	switch {
 	case err != nil || o.From.seq == 0:
 		return st.Tail, err
@@ -120,60 +121,34 @@ func (s *Source) lastLeftOut(ctx context.Context, o Options) (uint64, error) {
 }
 
 // lastBefore leaves out no entry that is stamped at t or later, though clocks stepped.
-func (s *Source) lastBefore(ctx context.Context, t time.Time, progress func(string)) (uint64, error) {
-	s.log.Logger.Info("starting at " + moment.Format(t))
-	cut, err := s.log.Before(ctx, t, func(done, total int) {
+func (s shardLog) lastBefore(ctx context.Context, t time.Time, progress func(string)) (uint64, error) {
+	s.Log.Logger.Info("starting at " + moment.Format(t))
+	return s.Since(ctx, t, func(done, total int) {
 		progress(fmt.Sprintf("searching for %s, segment %d of %d", moment.Format(t), done, total))
 	})
-	if err != nil {
-		return 0, err
-	}
-	seq := cut.Last.Seq
-	if cut.Stepped() {
-		seq = cut.Next.Seq - 1
-	}
-	if seq == 0 || len(cut.Choices) > 0 && cut.Choices[0].Seq == seq {
-		return seq, nil
-	}
-	// The entry is not kept; a snapshot may know its time.
-	parts, err := s.snapshotsFrom(ctx, seq)
-	if err == nil && !slices.ContainsFunc(parts, func(p *snapshot.Shard) bool { return p.Position.Seq == seq && p.EntryTime.Before(t) }) {
-		err = fmt.Errorf("%w: entries from %s onwards", s3segments.ErrMissing, moment.Format(t))
-	}
-	return seq, err
 }
 
 // lastGone is the earliest entry that a stream can begin after. One with data needs a snapshot there.
-func (s *Source) lastGone(ctx context.Context, withData bool) (uint64, error) {
-	k, err := s.log.Kept(ctx)
+func (s shardLog) lastGone(ctx context.Context, withData bool) (uint64, error) {
+	k, err := s.Log.Kept(ctx)
 	if err != nil || k.First == 1 || !withData {
 		return k.First - 1, err
 	}
-	parts, err := s.snapshotsFrom(ctx, k.First-1)
+	all, err := s.Snapshots.List(ctx)
 	seq := k.Tail
-	for _, p := range parts {
-		seq = min(seq, p.Position.Seq)
-	}
-	return seq, err
-}
-
-// snapshotsFrom lists the shard's snapshots of entry seq and later ones.
-func (s *Source) snapshotsFrom(ctx context.Context, seq uint64) ([]*snapshot.Shard, error) {
-	all, err := s.repo.List(ctx)
-	var parts []*snapshot.Shard
 	for _, one := range all {
 		if one.Err != nil {
 			continue
 		}
-		if p, err := one.Manifest.Find(s.shard); err == nil && p.Position.Seq >= seq {
-			parts = append(parts, p)
+		if p, err := one.Manifest.Find(s.Number); err == nil && p.Position.Seq >= k.First-1 {
+			seq = min(seq, p.Position.Seq)
 		}
 	}
-	return parts, err
+	return seq, err
 }
 
 // explainGone adds to an error for entries that are not kept where a stream can begin. Other errors stay.
-func (s *Source) explainGone(ctx context.Context, err error, withData bool) error {
+func (s shardLog) explainGone(ctx context.Context, err error, withData bool) error {
 	if !isGone(err) {
 		return err
 	}
@@ -182,4 +157,8 @@ func (s *Source) explainGone(ctx context.Context, err error, withData bool) erro
 		return errors.Join(err, listErr)
 	}
 	return fmt.Errorf("%w: start at entry %d (\"oldest\") or later, or start over with a snapshot; raise --log-retention on the nodes to keep more (%w)", ErrGone, seq+1, err)
+}
+
+func isGone(err error) bool {
+	return errors.Is(err, s3segments.ErrMissing) || errors.Is(err, s3segments.ErrNotFound)
 }

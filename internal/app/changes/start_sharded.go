@@ -10,6 +10,7 @@ import (
 	"github.com/redoubtdb/redoubt/internal/base/backoff"
 	"github.com/redoubtdb/redoubt/internal/slot"
 	"github.com/redoubtdb/redoubt/internal/slot/migration"
+	"github.com/redoubtdb/redoubt/internal/storage/clusterlog"
 	"github.com/redoubtdb/redoubt/s3segments"
 	"github.com/redoubtdb/redoubt/wal"
 )
@@ -24,15 +25,9 @@ const (
 // have its changes out of order.
 var errHandover = errors.New("slots were changing owners")
 
-// resolveSharded finds the position that the stream of a sharded cluster begins at.
-func (s *Source) resolveSharded(ctx context.Context, o Options) (Position, error) {
+// startOutsideHandover finds a start in a sharded cluster at which every slot has one owner.
+func (s *Source) startOutsideHandover(ctx context.Context, o Options) (Position, error) {
 	switch from := &o.From; {
-	case from.after != nil:
-		p := from.after.vector().position()
-		if from.after.Snapshot {
-			p.Snapshot, p.Done = true, from.after.Done
-		}
-		return p, nil
 	case from.time != nil:
 		from.seq = 0
 	case from.seq > 0:
@@ -58,14 +53,14 @@ func (s *Source) resolveSharded(ctx context.Context, o Options) (Position, error
 
 // startOfShards returns where each shard's log is at the start. Error: errHandover.
 func (s *Source) startOfShards(ctx context.Context, o Options) (vector, error) {
-	t, err := s.fence.Topology(ctx)
+	l, err := s.cluster.Layout(ctx)
 	if err != nil {
 		return nil, err
 	}
 	v := vector{}
-	for _, entry := range t.Shards {
+	for _, entry := range l.Shards() {
 		var at wal.Position
-		on, err := s.of(ctx, &entry)
+		on, err := s.logOf(ctx, &entry)
 		if err == nil {
 			at, err = on.startOfShard(ctx, o, entry.State == etcdfence.Removed)
 		}
@@ -80,10 +75,10 @@ func (s *Source) startOfShards(ctx context.Context, o Options) (vector, error) {
 	if o.From.oldest {
 		return v, nil
 	}
-	return v, s.checkOwners(ctx, t, v, o.Snapshot)
+	return v, s.checkOwners(ctx, l, v, o.Snapshot)
 }
 
-func (s *Source) startOfShard(ctx context.Context, o Options, removed bool) (wal.Position, error) {
+func (s shardLog) startOfShard(ctx context.Context, o Options, removed bool) (wal.Position, error) {
 	seq, err := s.lastLeftOut(ctx, o)
 	if removed && errors.Is(err, s3segments.ErrMissing) { // checkOwners tells whether it still had slots
 		seq, err = s.lastGone(ctx, o.LoadsData())
@@ -96,14 +91,14 @@ func (s *Source) startOfShard(ctx context.Context, o Options, removed bool) (wal
 	case o.From.oldest && seq > 0:
 		return wal.Position{}, fmt.Errorf("%w: a sharded cluster can be read from \"oldest\" only while its logs are complete: start at a time instead", ErrOptions)
 	}
-	return s.log.Position(ctx, seq)
+	return s.Log.Position(ctx, seq)
 }
 
 // mayLackRelease reports whether a source may have logged a release that published does not show. The target learns of
 // it from the source's log, and their etcd clusters are not read at one instant, so both may claim the slots.
-func mayLackRelease(t *etcdfence.Topology, published etcdfence.Slots) bool {
+func mayLackRelease(l clusterlog.Layout, published etcdfence.Slots) bool {
 	var all slot.Set
-	for _, entry := range t.Shards {
+	for _, entry := range l.Shards() {
 		owned := publishedSlots(&entry, published)
 		if published[entry.Number].Has(migration.Ready) || !all.Intersect(owned).Empty() {
 			return true
@@ -114,19 +109,19 @@ func mayLackRelease(t *etcdfence.Topology, published etcdfence.Slots) bool {
 }
 
 // checkOwners returns errHandover unless each slot has exactly one owner at v.
-func (s *Source) checkOwners(ctx context.Context, t *etcdfence.Topology, v vector, snapshot bool) error {
-	published, err := s.fence.Slots(ctx)
+func (s *Source) checkOwners(ctx context.Context, l clusterlog.Layout, v vector, snapshot bool) error {
+	published, err := s.cluster.Fence.Slots(ctx)
 	if err != nil {
 		return err
 	}
-	if snapshot && mayLackRelease(t, published) { // the snapshot would lack the released keys
+	if snapshot && mayLackRelease(l, published) { // the snapshot would lack the released keys
 		return errHandover
 	}
 	var all slot.Set
-	for _, entry := range t.Shards {
+	for _, entry := range l.Shards() {
 		owned := publishedSlots(&entry, published)
 		if at, started := v[entry.Number]; started {
-			on, err := s.of(ctx, &entry)
+			on, err := s.logOf(ctx, &entry)
 			if err == nil {
 				owned, err = on.ownedAt(ctx, at.Entry, owned)
 			}

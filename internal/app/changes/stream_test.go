@@ -11,7 +11,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/crypto/masterkey"
+	"github.com/redoubtdb/redoubt/internal/storage/clusterlog"
 	"github.com/redoubtdb/redoubt/internal/storage/level"
 	"github.com/redoubtdb/redoubt/internal/storage/logread"
 	"github.com/redoubtdb/redoubt/internal/test/logtest"
@@ -24,7 +26,7 @@ var must = logtest.Must
 func start(t *testing.T) (*logtest.Log, *Source) {
 	t.Parallel()
 	w := logtest.New(t)
-	return w, NewSource(w.Etcd, w.Store, w.Keys, logtest.Cluster, 0, nil)
+	return w, NewSource(clusterlog.Open(w.Etcd, w.Store, w.Keys, logtest.Cluster, nil), 0)
 }
 
 // read is a stream up to the log's end.
@@ -159,7 +161,7 @@ func TestResumeAfterEveryChange(t *testing.T) {
 	if all, err := read(t, s, "5", Options{}); err != nil || len(all) != 2*batchChanges+1 {
 		t.Errorf("%d changes of a large entry, %v", len(all), err)
 	}
-	if _, err := read(t, NewSource(w.Etcd, w.Store, nil, logtest.Cluster, 0, nil), "1", Options{}); !errors.Is(err, masterkey.ErrMissing) {
+	if _, err := read(t, NewSource(clusterlog.Open(w.Etcd, w.Store, nil, logtest.Cluster, nil), 0), "1", Options{}); !errors.Is(err, masterkey.ErrMissing) {
 		t.Errorf("without the key: %v", err)
 	}
 }
@@ -183,7 +185,7 @@ func TestStart(t *testing.T) {
 	if _, err := ParseStart("01/02/2020", time.Now()); err == nil || !strings.Contains(err.Error(), "ambiguous") {
 		t.Errorf("an ambiguous date: %v", err)
 	}
-	_, err := s.repo.Create(t.Context(), snapshot.CreateOptions{Name: "s", UpTo: 2, TempDir: t.TempDir(), Shards: []snapshot.Source{{Slots: "0-16383", Head: w.Head}}})
+	_, err := s.cluster.Snapshots.Create(t.Context(), snapshot.CreateOptions{Name: "s", UpTo: 2, TempDir: t.TempDir(), Shards: []snapshot.Source{{Slots: "0-16383", Head: w.Head}}})
 	must(t, errors.Join(err, w.Store.Delete(t.Context(), segments[0])))
 	expect(t, s, "oldest", Options{Snapshot: true}, "0 SET k 2 | "+fromThird)
 	must(t, w.Store.Delete(t.Context(), segments[1]))
@@ -198,6 +200,40 @@ func TestStart(t *testing.T) {
 		if _, err := read(t, s, from, Options{}); !errors.Is(err, want) || want == ErrGone && !strings.Contains(err.Error(), "start at entry 3") {
 			t.Errorf("from %s: %v, want %v", from, err, want)
 		}
+	}
+}
+
+func TestStandaloneShardOfAnyNumber(t *testing.T) {
+	w, s := start(t)
+	w.Write("0 SET other 1")
+	s = NewSource(s.cluster, 3)
+	if _, err := read(t, s, Position{}.String(), Options{}); !errors.Is(err, etcdfence.ErrNotInitialized) {
+		t.Errorf("before it has a log: %v", err)
+	}
+	head := etcdfence.Open(w.Etcd, logtest.Cluster, 3, etcdfence.Options{LeaseTTL: 10 * time.Minute})
+	must(t, head.Initialize(t.Context(), etcdfence.Sealed{}))
+	term, err := head.Campaign(t.Context(), etcdfence.Candidate{NodeID: "three", Address: "127.0.0.1:1"}, wal.Position{})
+	must(t, err)
+	defer term.Close()
+	var u wal.Unit
+	u.Add(0, []byte("INCR"), []byte("k"))
+	for range 2 {
+		e := term.Tail().Next(wal.KindEffects, term.Epoch(), w.Now.UnixMilli(), u.AppendTo(nil))
+		e.Level = w.Level
+		must(t, term.Append(t.Context(), e))
+	}
+	all, err := read(t, s, "2", Options{Snapshot: true})
+	if err != nil || brief(all) != "0 SET k 1 | 0 INCR k" {
+		t.Fatal(brief(all), err)
+	}
+	for i, c := range all {
+		if c.Shard != nil || c.Position.Shards != "" {
+			t.Errorf("change %d names a shard: %s", i, c.AppendJSON(nil))
+		}
+		expect(t, s, c.Position.String(), Options{}, brief(all[i+1:]))
+	}
+	if _, err := read(t, s, "0:"+all[1].Position.String(), Options{}); !errors.Is(err, ErrOtherLog) {
+		t.Errorf("from the position of a sharded cluster: %v", err)
 	}
 }
 

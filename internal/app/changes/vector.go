@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/redoubtdb/redoubt/etcdfence"
+	"github.com/redoubtdb/redoubt/internal/storage/clusterlog"
 )
 
 // vector is a position in each shard's log, by shard. A shard that is missing is at the start of its log. At most one
@@ -37,6 +38,21 @@ func (p Position) vector() vector {
 		p = Position{Entry: p.Entry}
 	}
 	return vector{0: p}
+}
+
+// in returns the position as a cluster of a layout writes it. Error: ErrOtherLog.
+func (p Position) in(l clusterlog.Layout) (Position, error) {
+	if !l.Sharded() {
+		if p.Shards != "" {
+			return p, fmt.Errorf("position %.80s is %w: it belongs to a sharded cluster. Start over with a snapshot", p, ErrOtherLog)
+		}
+		return p, nil
+	}
+	sharded := p.vector().position()
+	if p.Snapshot {
+		sharded.Snapshot, sharded.Done = true, p.Done
+	}
+	return sharded, nil
 }
 
 // covers reports whether v is at or after other in every log.

@@ -15,9 +15,9 @@ import (
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
-	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/app/objectserver"
 	"github.com/redoubtdb/redoubt/internal/crypto/keyring"
+	"github.com/redoubtdb/redoubt/internal/storage/clusterlog"
 	"github.com/redoubtdb/redoubt/s3segments"
 	"github.com/redoubtdb/redoubt/snapshot"
 )
@@ -91,27 +91,21 @@ func (d *Dev) withOrigin(ctx context.Context, fn func(context.Context, *snapshot
 	if err != nil {
 		return fmt.Errorf("read %s: %w", from.Dir, err)
 	}
-	cluster := etcdfence.OpenCluster(s.etcd, Cluster, etcdfence.Options{Logger: d.cfg.Logger})
-	t, err := cluster.Topology(ctx)
-	if err != nil {
-		return fmt.Errorf("read %s: %w", from.Dir, err)
-	}
 	store, err := s3segments.OpenStore(ctx, s.objects)
 	if err != nil {
 		return err
 	}
 	defer store.Close()
-	head := func(shard int) snapshot.Head {
-		return etcdfence.Open(s.etcd, Cluster, shard, etcdfence.Options{Logger: d.cfg.Logger, Spill: s3segments.NewShard(store, shard)})
+	cluster := clusterlog.Open(s.etcd, store, keyring.New(d.keys.master, store, Cluster), Cluster, d.cfg.Logger)
+	layout, err := cluster.Layout(ctx)
+	if err != nil {
+		return fmt.Errorf("read %s: %w", from.Dir, err)
 	}
 	var shards *snapshot.Cluster
-	if t != nil {
-		shards = &snapshot.Cluster{Cut: cluster.Cut, Head: head}
+	if layout.Sharded() {
+		shards = new(cluster.Logs())
 	}
-	return fn(ctx, &snapshot.Origin{
-		Repo: snapshot.Open(store, Cluster, snapshot.Options{Logger: d.cfg.Logger, Keys: keyring.New(d.keys.master, store, Cluster)}),
-		Head: head(Shard), At: from.At, UpTo: from.UpTo,
-	}, shards)
+	return fn(ctx, &snapshot.Origin{Repo: cluster.Snapshots, Head: cluster.Shard(Shard).Fence, At: from.At, UpTo: from.UpTo}, shards)
 }
 
 // connect reads a dev that runs.

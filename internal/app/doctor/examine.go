@@ -12,6 +12,7 @@ import (
 	"github.com/redoubtdb/redoubt/internal/app/admin"
 	"github.com/redoubtdb/redoubt/internal/crypto/tlsfiles"
 	"github.com/redoubtdb/redoubt/internal/etcd/etcdset"
+	"github.com/redoubtdb/redoubt/internal/storage/clusterlog"
 )
 
 // componentTimeout is how long Examine waits for one component before it continues without it.
@@ -40,7 +41,7 @@ type Target struct {
 
 // Options say what to examine and what to expect.
 type Options struct {
-	Shards         admin.Selection
+	Shards         clusterlog.Selection
 	Quick          bool          // check that no segment is missing, but do not read the log
 	MaxSnapshotAge time.Duration // warn above it
 	HeadLimit      int64         // the nodes' setting, used if no primary reports one
@@ -80,7 +81,7 @@ func Examine(ctx context.Context, t Target, o Options) (Report, error) {
 // examination is the state of one Examine.
 type examination struct {
 	Options
-	target  Target // its Store is set to nil if that is unavailable
+	target  Target // its StoreErr is also set if the store is unavailable
 	report  Report
 	clocks  Clocks
 	dataset int64 // bytes of the largest node
@@ -93,9 +94,7 @@ func (e *examination) run(ctx context.Context) {
 	etcd := e.lookAtMainEtcd(ctx)
 	e.step("checking object storage")
 	store := e.lookAtStore(ctx)
-	if store.Err != nil {
-		e.target.Store = nil
-	}
+	e.target.StoreErr = store.Err
 	store.Judge(&e.report)
 	if etcd.Err == nil {
 		etcd.Err = e.examineShards(ctx)

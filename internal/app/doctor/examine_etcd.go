@@ -99,7 +99,7 @@ func (e *examination) lookAtEtcd(ctx context.Context, t etcdTarget, facts Etcd) 
 func (e *examination) askQuorum(ctx context.Context, t etcdTarget, facts *Etcd) error {
 	ctx, cancel := briefly(ctx)
 	defer cancel()
-	fence := e.target.Shard(t.shard).Fence()
+	fence := e.target.Shard(t.shard).Fence
 	if _, err := fence.State(ctx); err != nil {
 		return err
 	}

@@ -23,10 +23,11 @@ func (e *examination) examineShards(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
-	selected, err := e.target.Selected(soon, e.Shards, nodes)
+	layout, err := e.target.Layout(soon)
 	if err != nil {
 		return err
 	}
+	selected := layout.Select(e.Shards, nodes)
 	for _, number := range selected {
 		etcd := e.target.Etcds().Of(number)
 		if etcd.Error != "" {
@@ -34,7 +35,7 @@ func (e *examination) examineShards(ctx context.Context) (err error) {
 			continue
 		}
 		soon, cancel := briefly(ctx)
-		st, err := e.target.Shard(number).Fence().State(soon)
+		st, err := e.target.Shard(number).Fence.State(soon)
 		cancel()
 		if err != nil {
 			return err

@@ -9,7 +9,7 @@ import (
 // examineSharding checks a sharded cluster as a whole, whichever shards are selected. An error is etcd's.
 func (e *examination) examineSharding(ctx context.Context, examined []int) error {
 	soon, cancel := briefly(ctx)
-	status, _, err := e.target.Layout(soon)
+	status, _, err := e.target.Overview(soon)
 	cancel()
 	if err != nil || !status.Sharded() {
 		return err

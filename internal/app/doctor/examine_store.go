@@ -33,7 +33,7 @@ func (e *examination) lookAtStore(ctx context.Context) Store {
 		facts.Err = cmp.Or(context.Cause(ctx), facts.Err)
 		return facts
 	}
-	segments := e.anyShard().Segments()
+	segments := e.anyShard().Log.Segments
 	if owner, err := segments.Owner(ctx); owner == nil {
 		facts.Conditions = cmp.Or(err, ErrNoOwner)
 	} else {
@@ -45,7 +45,7 @@ func (e *examination) lookAtStore(ctx context.Context) Store {
 
 // examineData looks at what is stored of a shard.
 func (e *examination) examineData(ctx context.Context, shard int, st etcdfence.State, nodes []etcdfence.NodeInfo) {
-	if e.target.Store == nil {
+	if e.target.StoreErr != nil {
 		e.report.Add(Unchecked, AreaLog, fmt.Sprintf("log and snapshots of shard %d", shard), "Run doctor again when object storage is available.")
 		return
 	}
@@ -70,7 +70,7 @@ func (e *examination) examineData(ctx context.Context, shard int, st etcdfence.S
 // lookAtLog makes the checks of a node that starts, of a primary and of `wal verify`.
 func (e *examination) lookAtLog(ctx context.Context, shard int, sealed uint64, nodes []etcdfence.NodeInfo, log *Log) error {
 	s := e.target.Shard(shard)
-	if err := e.target.Snapshots().CheckHistory(ctx, shard, s.Fence()); err != nil {
+	if err := e.target.Snapshots.CheckHistory(ctx, shard, s.Fence); err != nil {
 		return err
 	}
 	missing, err := s.FindLoss(ctx, sealed, nodes)
@@ -90,10 +90,10 @@ func (e *examination) lookAtLog(ctx context.Context, shard int, sealed uint64, n
 
 func (e *examination) examineSnapshots(ctx context.Context, shard int, tail uint64) {
 	facts := Snapshot{Shard: shard, Behind: tail, MaxAge: e.MaxSnapshotAge}
-	all, err := e.target.Snapshots().List(ctx)
+	all, err := e.target.Snapshots.List(ctx)
 	if newest := admin.NewestSnapshot(all, shard); newest != nil {
 		facts.Name, facts.Age, facts.Behind = newest.Name, time.Since(newest.AsOf), tail-min(tail, newest.Seq)
-	} else if owner, ownerErr := e.target.Shard(shard).Segments().Owner(ctx); owner != nil {
+	} else if owner, ownerErr := e.target.Shard(shard).Log.Segments.Owner(ctx); owner != nil {
 		facts.Age = time.Since(owner.Time)
 	} else {
 		err = cmp.Or(err, ownerErr, ErrNoOwner)

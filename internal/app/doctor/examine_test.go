@@ -15,6 +15,7 @@ import (
 	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/app/admin"
 	"github.com/redoubtdb/redoubt/internal/app/dev"
+	"github.com/redoubtdb/redoubt/internal/storage/clusterlog"
 	"github.com/redoubtdb/redoubt/s3segments"
 )
 
@@ -39,15 +40,15 @@ func TestExamine(t *testing.T) {
 	}
 	t.Cleanup(func() { store.Close() })
 	healthy := Target{
-		Cluster: admin.Cluster{Name: at.Cluster, Etcd: etcd, Store: store}, EtcdURLs: at.Etcd,
+		Cluster: admin.Open(clusterlog.Open(etcd, store, nil, at.Cluster, nil)), EtcdURLs: at.Etcd,
 		DialNode: func(n etcdfence.NodeInfo) (*redis.Client, error) {
 			return redis.NewClient(&redis.Options{Addr: n.Address}), nil
 		},
 	}
 	options := Options{DevDir: dir, MaxSnapshotAge: time.Hour, LeaseTTL: etcdfence.DefaultLeaseTTL}
 	noEtcd, noStore := healthy, healthy
-	noEtcd.Etcd, noEtcd.EtcdErr = nil, errors.New("bad certificate")
-	noStore.Store, noStore.StoreErr = nil, errors.New("bad URL")
+	noEtcd.Cluster, noEtcd.EtcdErr = admin.Open(clusterlog.Open(nil, store, nil, at.Cluster, nil)), errors.New("bad certificate")
+	noStore.Cluster, noStore.StoreErr = admin.Open(clusterlog.Open(etcd, nil, nil, at.Cluster, nil)), errors.New("bad URL")
 
 	for name, c := range map[string]struct {
 		target Target

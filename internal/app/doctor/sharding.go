@@ -27,7 +27,7 @@ const (
 
 // Sharding is a sharded cluster as a whole.
 type Sharding struct {
-	Status     *admin.Status       // of all shards, see admin.Cluster.Layout
+	Status     *admin.Status       // of all shards, see admin.Cluster.Overview
 	Resharding *reshard.Unfinished // nil: none
 	Examined   []int               // the shards whose nodes have findings of their own
 	OneMachine bool                // it is meant to run on one machine

@@ -135,7 +135,7 @@ func (a *applying) join(l *link, pt *part) (shardState, error) {
 // checkSlots reads a shard's log on, and fails if one of the part's slots has left it. Even if the slot has come
 // back, another shard may have taken writes to it.
 func (a *applying) checkSlots(ctx context.Context, pt *part, from wal.Position, to tail) (wal.Position, error) {
-	return a.restorer.log(pt.now.Shard).Read(ctx, from, to.seq, func(e *wal.Entry, _ logread.Place) error {
+	return a.restorer.log(pt.now.Shard).Log.Read(ctx, from, to.seq, func(e *wal.Entry, _ logread.Place) error {
 		a.progress("checking that no slots have moved", int64(e.Seq-from.Seq), int64(to.seq-from.Seq))
 		return past.Effects(e, func(_ int, f wal.Effect) error {
 			if st := command.LoggedOwnership(f.Args); st != nil && !holds(st, pt.slots) {

@@ -12,11 +12,11 @@ import (
 	"time"
 
 	"github.com/redoubtdb/redoubt/etcdfence"
-	"github.com/redoubtdb/redoubt/internal/app/admin"
 	"github.com/redoubtdb/redoubt/internal/app/reshard"
 	"github.com/redoubtdb/redoubt/internal/base/backoff"
 	"github.com/redoubtdb/redoubt/internal/base/respreply"
 	"github.com/redoubtdb/redoubt/internal/slot"
+	"github.com/redoubtdb/redoubt/internal/storage/clusterlog"
 	"github.com/redoubtdb/redoubt/internal/test/sim"
 	"github.com/redoubtdb/redoubt/node"
 	"github.com/redoubtdb/redoubt/snapshot"
@@ -38,7 +38,7 @@ func inCluster(t *testing.T, o sim.ShardedOptions, test func(t *testing.T, c *cl
 		ctx, cancel := context.WithTimeout(t.Context(), 10*time.Minute)
 		defer cancel()
 		c := &cluster{Sharded: sim.StartSharded(t, o), t: t, ctx: ctx}
-		c.Restorer = Open(admin.Cluster{Name: sim.Cluster, Etcd: c.Admin.Etcd, Store: c.Admin.Store}, 0, Primary{Dial: c.dial})
+		c.Restorer = Open(clusterlog.Open(c.Admin.Etcd, c.Admin.Store, nil, sim.Cluster, nil), 0, Primary{Dial: c.dial})
 		test(t, c)
 	})
 }
@@ -51,7 +51,7 @@ func (c *cluster) must(err error) {
 }
 
 func (c *cluster) dial(ctx context.Context, shard int) (net.Conn, error) {
-	return dialPrimary(ctx, c.Admin, c.cluster.Shard(shard).Fence())
+	return dialPrimary(ctx, c.Admin, c.cluster.Shard(shard).Fence)
 }
 
 // send sends commands in one pipeline to a shard's primary, and returns the last reply.
@@ -187,7 +187,7 @@ func (c *cluster) snapshot(shard int, upTo uint64) {
 	c.made++
 	source := c.log(shard).source()
 	source.Slots = slot.All().String()
-	_, err := c.snapshots.Create(c.ctx, snapshot.CreateOptions{Name: fmt.Sprint("s", c.made), Shards: []snapshot.Source{source}, UpTo: upTo})
+	_, err := c.cluster.Snapshots.Create(c.ctx, snapshot.CreateOptions{Name: fmt.Sprint("s", c.made), Shards: []snapshot.Source{source}, UpTo: upTo})
 	c.must(err)
 }
 

@@ -43,9 +43,9 @@ func lastFlushes(ctx context.Context, logs []logEnd, b *Basis, progress Progress
 	var open []*flushSearch
 	var done, total int64
 	for _, log := range logs {
-		kept, err := log.Kept(ctx)
+		kept, err := log.Log.Kept(ctx)
 		if err != nil {
-			return nil, ofShard(b.Sharded(), log.shard, err)
+			return nil, ofShard(b.Sharded(), log.Number, err)
 		}
 		open, total = append(open, &flushSearch{log: log.shardLog, first: kept.First, next: log.last}), total+int64(log.last+1-kept.First)
 	}
@@ -55,7 +55,7 @@ func lastFlushes(ctx context.Context, logs []logEnd, b *Basis, progress Progress
 		for _, s := range open {
 			f, err := s.backTo(ctx, horizon, b.Request.DBs, searched)
 			if err != nil {
-				return nil, ofShard(b.Sharded(), s.log.shard, err)
+				return nil, ofShard(b.Sharded(), s.log.Number, err)
 			}
 			if f != nil {
 				found = append(found, *f)
@@ -85,13 +85,13 @@ func (s *flushSearch) backTo(ctx context.Context, horizon time.Time, dbs []int, 
 		return nil, nil
 	}
 	var c past.Change
-	err := s.log.Backward(ctx, s.first, s.next, func(e *wal.Entry, _ logread.Place) error {
+	err := s.log.Log.Backward(ctx, s.first, s.next, func(e *wal.Entry, _ logread.Place) error {
 		searched()
 		s.next, s.reached = e.Seq-1, time.UnixMilli(e.Time).UTC()
 		err := past.Effects(e, func(unit int, f wal.Effect) error {
 			err := c.Parse(f)
 			if c.Flushes(dbs) {
-				found, s.next = &flush{Point{Shard: s.log.shard, Seq: e.Seq - 1, Units: unit}, s.reached}, 0
+				found, s.next = &flush{Point{Shard: s.log.Number, Seq: e.Seq - 1, Units: unit}, s.reached}, 0
 			}
 			return err
 		})

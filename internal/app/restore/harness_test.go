@@ -12,9 +12,9 @@ import (
 	"time"
 
 	"github.com/redoubtdb/redoubt/etcdfence"
-	"github.com/redoubtdb/redoubt/internal/app/admin"
 	"github.com/redoubtdb/redoubt/internal/base/respreply"
 	"github.com/redoubtdb/redoubt/internal/crypto/keyring"
+	"github.com/redoubtdb/redoubt/internal/storage/clusterlog"
 	"github.com/redoubtdb/redoubt/internal/storage/logread"
 	"github.com/redoubtdb/redoubt/internal/test/keytest"
 	"github.com/redoubtdb/redoubt/internal/test/sim"
@@ -29,7 +29,7 @@ type shard struct {
 	*sim.Shard
 	*Restorer
 	t         *testing.T
-	cluster   admin.Cluster
+	cluster   *clusterlog.Cluster
 	encrypted bool
 	made      int // snapshots
 }
@@ -65,10 +65,11 @@ func startShard(t *testing.T, seed uint64, encrypted bool) *shard {
 	s.Shard = sim.Start(t, sim.Options{Seed: seed, Nodes: 2, Log: log, Configure: func(c *node.Config) {
 		c.SegmentAge, c.EncryptionKeys = 200*time.Millisecond, keys
 	}})
-	s.cluster = admin.Cluster{Name: sim.Cluster, Etcd: s.Admin.Etcd, Store: s.Admin.Store}
+	var dataKeys *keyring.Keys
 	if encrypted {
-		s.cluster.Keys = keyring.New(keytest.Open(t, keys...), s.Admin.Store, sim.Cluster)
+		dataKeys = keyring.New(keytest.Open(t, keys...), s.Admin.Store, sim.Cluster)
 	}
+	s.cluster = clusterlog.Open(s.Admin.Etcd, s.Admin.Store, dataKeys, sim.Cluster, nil)
 	s.Restorer = Open(s.cluster, 0, Primary{Dial: s.dial})
 	return s
 }

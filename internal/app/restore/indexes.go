@@ -54,12 +54,12 @@ func (a *applying) createIndexes(ctx context.Context) (refused, err error) {
 func (a *applying) indexesLeft(ctx context.Context, to tail) ([][]string, error) {
 	owner, left := a.definitions.owner, slices.Clone(a.definitions.missing)
 	log, indexSlot := a.restorer.log(owner.Shard), slot.SetOf(slot.Range{First: command.IndexSlot, Last: command.IndexSlot})
-	from, err := log.Position(ctx, owner.Seq)
+	from, err := log.Log.Position(ctx, owner.Seq)
 	if err != nil {
 		return nil, err
 	}
 	var c past.Change
-	_, err = log.Read(ctx, from, to.seq, func(e *wal.Entry, _ logread.Place) error {
+	_, err = log.Log.Read(ctx, from, to.seq, func(e *wal.Entry, _ logread.Place) error {
 		return past.Effects(e, func(_ int, f wal.Effect) error {
 			if st := command.LoggedOwnership(f.Args); st != nil && !holds(st, indexSlot) {
 				return final{ErrResharded}

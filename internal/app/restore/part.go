@@ -88,7 +88,7 @@ func (p *Plan) compute(ctx context.Context, pt *part, s *Summary, progress Progr
 			return err
 		}
 	}
-	if pt.position, err = p.restorer.log(pt.now.Shard).Position(ctx, pt.now.Seq); err != nil {
+	if pt.position, err = p.restorer.log(pt.now.Shard).Log.Position(ctx, pt.now.Seq); err != nil {
 		pt.release()
 		return ofShard(s.Basis.Sharded(), pt.now.Shard, err)
 	}

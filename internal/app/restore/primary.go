@@ -10,7 +10,6 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/app/importer/wire"
 	"github.com/redoubtdb/redoubt/internal/base/backoff"
 	"github.com/redoubtdb/redoubt/internal/base/respreply"
@@ -57,8 +56,8 @@ func (r *Restorer) onPrimary(ctx context.Context, shard int, sharded bool, progr
 func (r *Restorer) isRemoved(ctx context.Context, shard int) bool {
 	ctx, cancel := context.WithTimeout(ctx, patience/10)
 	defer cancel()
-	t, err := r.etcd.Topology(ctx)
-	return err == nil && t.Shard(shard) != nil && t.Shard(shard).State == etcdfence.Removed
+	l, err := r.cluster.Layout(ctx)
+	return err == nil && l.Removed(shard)
 }
 
 // naming adds the shard to a request, if the cluster is sharded.

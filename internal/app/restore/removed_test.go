@@ -10,6 +10,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/redoubtdb/redoubt/internal/app/changes"
+	"github.com/redoubtdb/redoubt/internal/storage/clusterlog"
 	"github.com/redoubtdb/redoubt/internal/test/sim"
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
 	"github.com/redoubtdb/redoubt/snapshot"
@@ -37,7 +38,7 @@ func (c *cluster) changesUntil(from changes.Position, member string) (n int, _ e
 }
 
 func (c *cluster) changes() *changes.Source {
-	return changes.NewSource(c.Admin.Etcd, c.Admin.Store, nil, sim.Cluster, 0, nil)
+	return changes.NewSource(clusterlog.Open(c.Admin.Etcd, c.Admin.Store, nil, sim.Cluster, nil), 0)
 }
 
 func (c *cluster) position(from string) changes.Position {

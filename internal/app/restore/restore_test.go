@@ -13,6 +13,7 @@ import (
 
 	"github.com/redoubtdb/redoubt/internal/base/respreply"
 	"github.com/redoubtdb/redoubt/internal/crypto/masterkey"
+	"github.com/redoubtdb/redoubt/internal/storage/clusterlog"
 	"github.com/redoubtdb/redoubt/internal/storage/level"
 	"github.com/redoubtdb/redoubt/internal/test/sim/fabric"
 	"github.com/redoubtdb/redoubt/internal/test/sim/mems3"
@@ -240,7 +241,7 @@ func TestEncryptedLogNeedsItsKey(t *testing.T) {
 		s := startShard(t, 1, true)
 		time.Sleep(5 * time.Second) // the primary encrypts once all nodes have the key
 		s.do("SET a 1", "FLUSHALL")
-		s.cluster.Keys = nil
+		s.cluster = clusterlog.Open(s.Admin.Etcd, s.Admin.Store, nil, s.cluster.Name, nil)
 		_, err := Open(s.cluster, 0, s.primary).Plan(t.Context(), Request{BeforeFlush: true}, nil)
 		wantError(t, err, masterkey.ErrMissing)
 	})

@@ -9,17 +9,13 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/redoubtdb/redoubt/etcdfence"
-	"github.com/redoubtdb/redoubt/internal/app/admin"
-	"github.com/redoubtdb/redoubt/internal/crypto/keyring"
+	"github.com/redoubtdb/redoubt/internal/storage/clusterlog"
 	"github.com/redoubtdb/redoubt/snapshot"
 )
 
 // Restorer restores keys of a cluster. It is safe for concurrent use.
 type Restorer struct {
-	cluster   admin.Cluster
-	etcd      *etcdfence.Cluster
-	snapshots *snapshot.Repo
+	cluster   *clusterlog.Cluster
 	shard     int
 	primary   Primary
 	batchKeys int
@@ -28,12 +24,8 @@ type Restorer struct {
 
 // Open does no I/O. The cluster needs Etcd and Store, and Keys if its log is encrypted. shard counts only while
 // the cluster is not sharded.
-func Open(c admin.Cluster, shard int, p Primary) *Restorer {
-	c.Keys = cmp.Or(c.Keys, keyring.New(nil, c.Store, c.Name))
-	return &Restorer{
-		cluster: c, etcd: etcdfence.OpenCluster(c.Etcd, c.Name, etcdfence.Options{Logger: c.Logger}), snapshots: c.Snapshots(),
-		shard: shard, primary: p, batchKeys: batchKeys, maxHeld: maxHeld,
-	}
+func Open(c *clusterlog.Cluster, shard int, p Primary) *Restorer {
+	return &Restorer{cluster: c, shard: shard, primary: p, batchKeys: batchKeys, maxHeld: maxHeld}
 }
 
 // Plan makes the plan for a request. It changes nothing. The caller closes the plan.
@@ -46,7 +38,7 @@ func (r *Restorer) Plan(ctx context.Context, req Request, progress Progress) (*P
 	}
 	progress = progress.orNone()
 	req.Mode = cmp.Or(req.Mode, Missing)
-	states, sharded, err := r.askOwners(ctx, progress)
+	states, layout, err := r.askOwners(ctx, progress)
 	if err != nil {
 		return nil, err
 	}
@@ -59,16 +51,7 @@ func (r *Restorer) Plan(ctx context.Context, req Request, progress Progress) (*P
 			b.Planned = st.now
 		}
 	}
-	var c cuts
-	var notes []string
-	if sharded {
-		c, notes, err = r.locateCuts(ctx, &b, progress)
-	} else {
-		b.Position = states[r.shard].tail.seq
-		if notes, err = r.locate(ctx, &b, progress); err == nil {
-			c, err = r.cutsOf(ctx, b, progress)
-		}
-	}
+	c, notes, err := locator{r.cluster, layout, progress}.locate(ctx, &b, states)
 	if err != nil {
 		return nil, err
 	}

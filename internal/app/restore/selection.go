@@ -59,13 +59,13 @@ const (
 // addChanged adds to a set all selected keys that were written between a restore point and a position. The other
 // keys need no memory: they differ by expiry at most. It reports whether index definitions or libraries were written.
 func (l shardLog) addChanged(ctx context.Context, changed *past.Set, sel selection, point past.Point, position uint64, progress Progress) (redefined bool, _ error) {
-	from, err := l.Position(ctx, point.Seq)
+	from, err := l.Log.Position(ctx, point.Seq)
 	if err != nil {
-		return false, l.explainGap(ctx, point.Seq, err)
+		return false, l.ExplainGap(ctx, point.Seq, err)
 	}
 	var c past.Change
 	named := 0
-	end, err := l.Read(ctx, from, position, func(e *wal.Entry, _ logread.Place) error {
+	end, err := l.Log.Read(ctx, from, position, func(e *wal.Entry, _ logread.Place) error {
 		progress("finding the changed keys", int64(e.Seq-point.Seq), int64(position-point.Seq))
 		return past.Effects(e, func(unit int, f wal.Effect) error {
 			if f.Expired || point.Includes(e.Seq, unit) {
@@ -95,5 +95,5 @@ func (l shardLog) addChanged(ctx context.Context, changed *past.Set, sel selecti
 	if err == nil && end.Seq != position {
 		err = &logread.OffLogError{Position: wal.Position{Seq: position}, Tail: end.Seq}
 	}
-	return redefined, l.explainGap(ctx, point.Seq, err)
+	return redefined, l.ExplainGap(ctx, point.Seq, err)
 }

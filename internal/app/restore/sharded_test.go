@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/redoubtdb/redoubt/etcdfence"
-	"github.com/redoubtdb/redoubt/internal/app/admin"
 	"github.com/redoubtdb/redoubt/internal/slot"
+	"github.com/redoubtdb/redoubt/internal/storage/clusterlog"
 	"github.com/redoubtdb/redoubt/internal/test/sim"
 	"github.com/redoubtdb/redoubt/node"
 )
@@ -21,7 +21,7 @@ func TestRestoreThatBeganBeforeTheClusterWasShardedResumes(t *testing.T) {
 		s := &shard{t: t, Shard: sim.Start(t, sim.Options{Nodes: 1, Log: t.Output(), Configure: func(c *node.Config) {
 			c.ClusterEnabled, c.PrimaryListen, c.ReaderListen, c.SentinelListen = true, "", "", ""
 		}})}
-		s.Restorer = Open(admin.Cluster{Name: sim.Cluster, Etcd: s.Admin.Etcd, Store: s.Admin.Store}, 0, Primary{Dial: s.dial})
+		s.Restorer = Open(clusterlog.Open(s.Admin.Etcd, s.Admin.Store, nil, sim.Cluster, nil), 0, Primary{Dial: s.dial})
 		s.must(s.AwaitHealthy(t.Context()))
 		s.do("SET a 1", "SET b 2", "FLUSHALL")
 		p := s.plan(Request{BeforeFlush: true})

@@ -6,31 +6,17 @@ import (
 	"time"
 
 	"github.com/redoubtdb/redoubt/internal/app/restore/past"
+	"github.com/redoubtdb/redoubt/internal/storage/clusterlog"
 	"github.com/redoubtdb/redoubt/internal/storage/logread"
 	"github.com/redoubtdb/redoubt/node/keyspace"
 	"github.com/redoubtdb/redoubt/snapshot"
 	"github.com/redoubtdb/redoubt/wal"
 )
 
-// shardLog is the history of one shard.
-type shardLog struct {
-	*logread.Log
-	shard     int
-	snapshots *snapshot.Repo
-}
+// shardLog is the history of one shard, with the searches of this package.
+type shardLog struct{ clusterlog.Shard }
 
-func (r *Restorer) log(shard int) shardLog {
-	log := r.cluster.Shard(shard).Log()
-	log.Keys = r.cluster.Keys.Shard(shard)
-	return shardLog{log, shard, r.snapshots}
-}
-
-// pastLog is log for a shard that may have been removed.
-func (r *Restorer) pastLog(ctx context.Context, shard int) (l shardLog, err error) {
-	l = r.log(shard)
-	l.Head, err = r.snapshots.PastHead(ctx, shard, l.Head)
-	return l, err
-}
+func (r *Restorer) log(shard int) shardLog { return shardLog{r.cluster.Shard(shard)} }
 
 // logEnd is a log with the last entry that counts.
 type logEnd struct {
@@ -38,23 +24,16 @@ type logEnd struct {
 	last uint64
 }
 
-func (l shardLog) source() snapshot.Source { return snapshot.Source{Shard: l.shard, Head: l.Head} }
-
-// explainGap is snapshot.Repo.ExplainGap.
-func (l shardLog) explainGap(ctx context.Context, seq uint64, err error) error {
-	return l.snapshots.ExplainGap(ctx, l.source(), seq, err)
-}
-
 // endOf returns when the state after an entry ended, which is the time of the next one. It is zero for the last entry.
 func (l shardLog) endOf(ctx context.Context, seq, last uint64) (end time.Time, _ error) {
 	if seq >= last {
 		return end, nil
 	}
-	err := l.Backward(ctx, seq+1, seq+1, func(e *wal.Entry, _ logread.Place) error {
+	err := l.Log.Backward(ctx, seq+1, seq+1, func(e *wal.Entry, _ logread.Place) error {
 		end = time.UnixMilli(e.Time).UTC()
 		return nil
 	})
-	return end, l.explainGap(ctx, seq, err)
+	return end, l.ExplainGap(ctx, seq, err)
 }
 
 // load rebuilds the wanted keys of a shard in a cut, as past.Source.Load does.
@@ -63,13 +42,13 @@ func (r *Restorer) load(ctx context.Context, at *snapshot.CutShard, wanted *past
 }
 
 func (r *Restorer) loadWith(ctx context.Context, at *snapshot.CutShard, progress Progress, load func(past.Source, past.Point) (*keyspace.Keyspace, error)) (*keyspace.Keyspace, error) {
-	log, err := r.pastLog(ctx, at.Shard)
+	log, err := r.cluster.PastShard(ctx, at.Shard)
 	if err != nil {
 		return nil, err
 	}
-	source := past.Source{Log: log.Log, Snapshots: r.snapshots, Shard: at.Shard, Kept: at.Ownership.Kept(), Progress: progress}
+	source := past.Source{Shard: log, Kept: at.Ownership.Kept(), Progress: progress}
 	ks, err := load(source, past.Point{Seq: at.Seq, Units: at.Units})
-	return ks, log.explainGap(ctx, at.Seq, err)
+	return ks, log.ExplainGap(ctx, at.Seq, err)
 }
 
 // ofShard names the shard in an error, if the cluster is sharded.

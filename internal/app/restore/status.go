@@ -9,7 +9,9 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/base/respreply"
+	"github.com/redoubtdb/redoubt/internal/storage/clusterlog"
 )
 
 // askedAtOnce bounds the primaries that are asked for their state at a time.
@@ -50,23 +52,19 @@ func (r *Restorer) ask(ctx context.Context, shards []int, sharded bool, progress
 }
 
 // askOwners surveys the shards that own slots. No other shard can have an unfinished restore.
-func (r *Restorer) askOwners(ctx context.Context, progress Progress) (_ survey, sharded bool, _ error) {
-	t, err := r.etcd.Topology(ctx)
+func (r *Restorer) askOwners(ctx context.Context, progress Progress) (survey, clusterlog.Layout, error) {
+	l, err := r.cluster.Layout(ctx)
+	var published etcdfence.Slots
+	if l = l.OrStandalone(r.shard); l.Sharded() {
+		published, err = r.cluster.Fence.Slots(ctx)
+	}
 	if err != nil {
-		return nil, false, err
+		return nil, l, err
 	}
-	shards := []int{r.shard}
-	if sharded = t != nil; sharded {
-		published, err := r.etcd.Slots(ctx)
-		if err != nil {
-			return nil, sharded, err
-		}
-		owners := t.InitialMap()
-		owners.Merge(published.Map())
-		shards = slices.DeleteFunc(t.Members(), func(n int) bool { return owners.Owned(n).Empty() && !published[n].Undecided() })
-	}
-	all, err := r.ask(ctx, shards, sharded, progress)
-	return all, sharded, err
+	owners := l.Owners(published)
+	shards := slices.DeleteFunc(l.Members(), func(n int) bool { return owners.Owned(n).Empty() && !published[n].Undecided() })
+	all, err := r.ask(ctx, shards, l.Sharded(), progress)
+	return all, l, err
 }
 
 // records are what the shards have stored of one restore, by shard.
@@ -172,7 +170,7 @@ func (r *Restorer) status(ctx context.Context, progress Progress) (last *Status,
 // Error: ErrNone.
 func (r *Restorer) Cancel(ctx context.Context) (*Status, error) {
 	progress := Progress(nil).orNone()
-	all, sharded, err := r.askOwners(ctx, progress)
+	all, layout, err := r.askOwners(ctx, progress)
 	if err != nil {
 		return nil, err
 	}
@@ -180,7 +178,7 @@ func (r *Restorer) Cancel(ctx context.Context) (*Status, error) {
 	if !last.any(Unfinished) {
 		return last.sum(), ErrNone
 	}
-	if err = r.cancel(ctx, last, sharded, progress); err == nil && !last.any(Cancelled) {
+	if err = r.cancel(ctx, last, layout.Sharded(), progress); err == nil && !last.any(Cancelled) {
 		err = ErrNone
 	}
 	return last.sum(), err

@@ -185,7 +185,7 @@ func (w *writer) stage(st step, value keyspace.Ref) error {
 func (w *writer) readWrites(ctx context.Context, to tail) (err error) {
 	var c past.Change
 	from := w.read.Seq
-	w.read, err = w.log.Read(ctx, w.read, to.seq, func(e *wal.Entry, in logread.Place) error {
+	w.read, err = w.log.Log.Read(ctx, w.read, to.seq, func(e *wal.Entry, in logread.Place) error {
 		if in == logread.InSegment {
 			w.progress("reading the writes since the plan", int64(e.Seq-from), int64(to.seq-from))
 		}

@@ -9,6 +9,7 @@ import (
 	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/app/admin"
 	"github.com/redoubtdb/redoubt/internal/etcd/locality"
+	"github.com/redoubtdb/redoubt/internal/storage/clusterlog"
 	"github.com/redoubtdb/redoubt/internal/test/sim"
 	"github.com/redoubtdb/redoubt/internal/test/sim/fabric"
 	"github.com/redoubtdb/redoubt/internal/test/sim/memetcd"
@@ -69,7 +70,7 @@ func (z *zones) follow() {
 
 func (z *zones) failover(to string) {
 	z.t.Helper()
-	_, err := admin.Cluster{Name: sim.Cluster, Etcd: z.Admin.Etcd}.Shard(0).Failover(z.t.Context(), to)
+	_, err := admin.Open(clusterlog.Open(z.Admin.Etcd, nil, nil, sim.Cluster, nil)).Shard(0).Failover(z.t.Context(), to)
 	z.ok(err)
 }
 

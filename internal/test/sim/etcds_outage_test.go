@@ -10,11 +10,11 @@ import (
 	"time"
 
 	"github.com/redoubtdb/redoubt/etcdfence"
-	"github.com/redoubtdb/redoubt/internal/app/admin"
 	"github.com/redoubtdb/redoubt/internal/app/changes"
 	"github.com/redoubtdb/redoubt/internal/app/restore"
 	"github.com/redoubtdb/redoubt/internal/etcd/etcdset"
 	"github.com/redoubtdb/redoubt/internal/slot"
+	"github.com/redoubtdb/redoubt/internal/storage/clusterlog"
 	"github.com/redoubtdb/redoubt/internal/test/sim/fabric"
 	"github.com/redoubtdb/redoubt/internal/test/sim/memetcd"
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
@@ -252,7 +252,7 @@ func TestLiveRestoreSpansEtcdsAndWaitsOutAnOutage(t *testing.T) {
 				c.run(1, 0, "FLUSHALL")
 				c.run(2, 0, "FLUSHALL")
 				a := c.startAppending("a", 100*time.Millisecond)
-				r := restore.Open(admin.Cluster{Name: Cluster, Etcd: c.Admin.Etcd, Store: c.Admin.Store}, 0, restore.Primary{
+				r := restore.Open(clusterlog.Open(c.Admin.Etcd, c.Admin.Store, nil, Cluster, nil), 0, restore.Primary{
 					Dial: func(ctx context.Context, shard int) (net.Conn, error) {
 						return c.Admin.Network.DialContext(ctx, "tcp", c.Shards[shard].Nodes[0].Addr)
 					},

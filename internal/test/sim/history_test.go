@@ -11,10 +11,11 @@ import (
 	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/app/changes"
 	"github.com/redoubtdb/redoubt/internal/app/reshard"
+	"github.com/redoubtdb/redoubt/internal/storage/clusterlog"
 )
 
 func (c *moveTest) changeSource() *changes.Source {
-	return changes.NewSource(c.Admin.Etcd, c.Admin.Store, nil, Cluster, 0, nil)
+	return changes.NewSource(clusterlog.Open(c.Admin.Etcd, c.Admin.Store, nil, Cluster, nil), 0)
 }
 
 func (c *moveTest) reshardTo(shards int) {

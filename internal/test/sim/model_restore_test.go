@@ -11,10 +11,10 @@ import (
 	"time"
 
 	"github.com/redoubtdb/redoubt/etcdfence"
-	"github.com/redoubtdb/redoubt/internal/app/admin"
 	"github.com/redoubtdb/redoubt/internal/app/recovery"
 	"github.com/redoubtdb/redoubt/internal/app/restore"
 	"github.com/redoubtdb/redoubt/internal/slot"
+	"github.com/redoubtdb/redoubt/internal/storage/clusterlog"
 	"github.com/redoubtdb/redoubt/snapshot"
 )
 
@@ -87,7 +87,7 @@ func (m *model) restoreOracle(mode restore.Mode) {
 func (m *model) restoreLive(req restore.Request, interrupted bool) {
 	m.note("  %+v, interrupted: %v", req, interrupted)
 	m.finishResharding() // the two exclude each other
-	r := restore.Open(admin.Cluster{Name: Cluster, Etcd: m.Admin.Etcd, Store: m.Admin.Store}, 0, restore.Primary{Dial: m.client.dialPrimary})
+	r := restore.Open(clusterlog.Open(m.Admin.Etcd, m.Admin.Store, nil, Cluster, nil), 0, restore.Primary{Dial: m.client.dialPrimary})
 	plan, err := r.Plan(m.ctx, req, nil)
 	m.ok(err)
 	defer plan.Close()

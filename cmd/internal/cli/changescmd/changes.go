@@ -157,10 +157,10 @@ func openSource(ctx context.Context, cmd *cobra.Command, s *target.Session) (cha
 	case s.Shard != 0 && s.Sources.From["shard"] == flags.FromFlag:
 		return nil, usage.Errorf(cmd, "the cluster is sharded, and keys move between its shards: omit --shard to read all of them")
 	default:
-		return changes.NewSource(s.Etcd, s.Store, s.Keys, s.Conn.Cluster, 0, s.Log), nil
+		return changes.NewSource(s.History(), 0), nil
 	}
 	_, err := s.State(ctx)
-	return changes.NewSource(s.Etcd, s.Store, s.Keys, s.Conn.Cluster, s.Shard, s.Log), err
+	return changes.NewSource(s.History(), s.Shard), err
 }
 
 func (o *changesOptions) run(cmd *cobra.Command, s *target.Session, _ []string) error {

@@ -51,7 +51,7 @@ func openDirectRestore(ctx context.Context, cmd *cobra.Command, s *target.Sessio
 	primary := restore.Primary{User: a.User, Password: a.Password(), Dial: func(ctx context.Context, shard int) (net.Conn, error) {
 		return a.DialPrimary(ctx, s.On(shard))
 	}}
-	return &directRestore{restorer: restore.Open(s.Cluster(), shard, primary)}, nil
+	return &directRestore{restorer: restore.Open(s.History(), shard, primary)}, nil
 }
 
 func (d *directRestore) keep(p *restore.Plan, err error) (restore.Summary, error) {

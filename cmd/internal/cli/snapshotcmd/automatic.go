@@ -125,7 +125,7 @@ func makeAutomatic(cmd *cobra.Command, s *target.Session, gc snapshot.GCOptions,
 	if err == nil && t.Members()[0] == s.Shard {
 		planning, cancel := context.WithTimeout(ctx, time.Minute) // their etcd may be unavailable
 		defer cancel()
-		gc.Removed = snapshot.RemovedShards(t, s.AllLogs().Head)
+		gc.Removed = snapshot.RemovedShards(t, s.History().Logs().Head)
 		err = run(repo.PlanRemoved(planning, gc))
 	}
 	if err != nil {

@@ -17,6 +17,7 @@ import (
 	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/app/admin"
 	"github.com/redoubtdb/redoubt/internal/storage/autosnap"
+	"github.com/redoubtdb/redoubt/internal/storage/clusterlog"
 	"github.com/redoubtdb/redoubt/snapshot"
 )
 
@@ -119,9 +120,9 @@ func selectForGC(ctx context.Context, s *target.Session, nodes []etcdfence.NodeI
 	if err != nil {
 		return err
 	}
-	shards := s.Selection().Of(nodes)
+	shards := clusterlog.LayoutOf(t).Select(s.Selection(), nodes)
 	if t != nil && !s.Selection().Only {
-		shards, o.Removed = nil, snapshot.RemovedShards(t, s.AllLogs().Head)
+		shards, o.Removed = nil, snapshot.RemovedShards(t, s.History().Logs().Head)
 		for _, shard := range t.Members() {
 			if st, err := s.On(shard).Fence().State(ctx); err != nil {
 				return err

@@ -120,7 +120,7 @@ nodes can start.
 		}
 		var m *snapshot.Manifest
 		if whole {
-			m, err = s.Repo().CreateCut(cmd.Context(), s.AllLogs(), o)
+			m, err = s.Repo().CreateCut(cmd.Context(), s.History().Logs(), o)
 		} else if from.Node != "" {
 			m, err = createFromNode(cmd, s, &from, o)
 		} else if m, err = s.Repo().Create(cmd.Context(), o); err != nil && !errors.Is(err, snapshot.ErrOutOfReach) {

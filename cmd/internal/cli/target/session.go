@@ -19,6 +19,7 @@ import (
 	"github.com/redoubtdb/redoubt/internal/app/admin"
 	"github.com/redoubtdb/redoubt/internal/app/dev"
 	"github.com/redoubtdb/redoubt/internal/crypto/keyring"
+	"github.com/redoubtdb/redoubt/internal/storage/clusterlog"
 	"github.com/redoubtdb/redoubt/node"
 	"github.com/redoubtdb/redoubt/s3segments"
 	"github.com/redoubtdb/redoubt/snapshot"
@@ -77,19 +78,22 @@ func (t *Target) open(ctx context.Context) (*Session, error) {
 	return s, nil
 }
 
-// Cluster returns the session's clients for package admin.
-func (s *Session) Cluster() admin.Cluster {
-	return admin.Cluster{Name: s.Conn.Cluster, Etcd: s.Etcd, Store: s.Store, Keys: s.Keys, Logger: s.Log}
+// History opens the cluster's logs and snapshots for reading.
+func (s *Session) History() *clusterlog.Cluster {
+	return clusterlog.Open(s.Etcd, s.Store, s.Keys, s.Conn.Cluster, s.Log)
 }
+
+// Cluster opens the cluster for operator tasks.
+func (s *Session) Cluster() admin.Cluster { return admin.Open(s.History()) }
 
 // AdminShard is the shard that the command works on.
 func (s *Session) AdminShard() admin.Shard { return s.Cluster().Shard(s.Shard) }
 
 // Fence is the shard in etcd.
-func (s *Session) Fence() *etcdfence.Shard { return s.AdminShard().Fence() }
+func (s *Session) Fence() *etcdfence.Shard { return s.AdminShard().Fence }
 
 // Segments is the shard in object storage.
-func (s *Session) Segments() *s3segments.Shard { return s.AdminShard().Segments() }
+func (s *Session) Segments() *s3segments.Shard { return s.AdminShard().Log.Segments }
 
 // State reads the shard from etcd, and fails if it does not exist.
 func (s *Session) State(ctx context.Context) (etcdfence.State, error) {

@@ -65,11 +65,6 @@ func (s *Session) SnapshotShard(ctx context.Context, fromNode string, o snapshot
 	return s, false, nil
 }
 
-// AllLogs are the logs of all shards of a sharded cluster.
-func (s *Session) AllLogs() snapshot.Cluster {
-	return snapshot.Cluster{Cut: s.Fence().Cut, Head: func(shard int) snapshot.Head { return s.On(shard).Fence() }}
-}
-
 // SnapshotSource is the shard as the source of a snapshot, with the slots that it has until its log says otherwise.
 func (s *Session) SnapshotSource(ctx context.Context) (snapshot.Source, error) {
 	src := snapshot.Source{Shard: s.Shard, Slots: AllSlots, Head: s.Fence()}

@@ -16,9 +16,9 @@ import (
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/flags"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/usage"
 	apiclient "github.com/redoubtdb/redoubt/control/client"
-	"github.com/redoubtdb/redoubt/internal/app/admin"
 	"github.com/redoubtdb/redoubt/internal/app/dev"
 	"github.com/redoubtdb/redoubt/internal/crypto/masterkey"
+	"github.com/redoubtdb/redoubt/internal/storage/clusterlog"
 )
 
 // Help ends the help of every command that has a target.
@@ -139,6 +139,6 @@ func chooseTarget(from map[string]flags.Source) (useDir bool, err error) {
 }
 
 // Selection is the shard that --shard names, or else all shards that have nodes.
-func (t *Target) Selection() admin.Selection {
-	return admin.Selection{Shard: t.Shard, Only: t.Sources.From["shard"] != flags.FromDefault}
+func (t *Target) Selection() clusterlog.Selection {
+	return clusterlog.Selection{Shard: t.Shard, Only: t.Sources.From["shard"] != flags.FromDefault}
 }

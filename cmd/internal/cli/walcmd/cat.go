@@ -120,7 +120,7 @@ func catWAL(ctx context.Context, s *target.Session, o catOptions, out *bufio.Wri
 	if err != nil {
 		return err
 	}
-	l := s.AdminShard().Log()
+	l := s.AdminShard().StoredLog()
 	infos, err := l.Segments.List(ctx)
 	if err != nil {
 		return err

@@ -17,7 +17,7 @@ func ChangesDefinitions(f wal.Effect) bool {
 
 // LoadDefinitions is Load for the index definitions and function libraries, without keys.
 func (s Source) LoadDefinitions(ctx context.Context, at Point) (*keyspace.Keyspace, error) {
-	return s.fromIntactBase(ctx, at, func(ks *keyspace.Keyspace, base *snapshot.Base) error {
+	return s.LoadPart(ctx, at.Seq, keyspace.Config{}, func(ks *keyspace.Keyspace, base *snapshot.Base) error {
 		var from wal.Position
 		if base != nil {
 			from = base.Position()

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/redoubtdb/redoubt/internal/slot"
+	"github.com/redoubtdb/redoubt/internal/storage/clusterlog"
 	"github.com/redoubtdb/redoubt/internal/storage/logread"
 	"github.com/redoubtdb/redoubt/node/command"
 	"github.com/redoubtdb/redoubt/node/keyspace"
@@ -29,10 +30,8 @@ func (p Point) last() uint64 { return p.Seq + uint64(min(p.Units, 1)) }
 
 // Source is where a shard's history is read from.
 type Source struct {
-	Log       *logread.Log // with Keys
-	Snapshots *snapshot.Repo
-	Shard     int
-	Kept      slot.Set // migration.State.Kept at the point that is loaded
+	clusterlog.Shard
+	Kept slot.Set // migration.State.Kept at the point that is loaded
 	// Progress is told what is being done, and how much of it. It is called one call at a time.
 	Progress func(doing string, done, total int64)
 }
@@ -42,31 +41,7 @@ type Source struct {
 //
 // Errors: those of logread.Log.Read and snapshot.Base.Select, command.ErrBadEffect.
 func (s Source) Load(ctx context.Context, at Point, wanted *Set) (*keyspace.Keyspace, error) {
-	return s.fromIntactBase(ctx, at, func(ks *keyspace.Keyspace, base *snapshot.Base) error { return s.loadFrom(ctx, ks, base, at, wanted) })
-}
-
-// fromIntactBase fills a new keyspace from the newest snapshot before a point that is not damaged.
-func (s Source) fromIntactBase(ctx context.Context, at Point, fill func(*keyspace.Keyspace, *snapshot.Base) error) (*keyspace.Keyspace, error) {
-	bases, err := s.Snapshots.Bases(ctx, s.Shard, at.Seq)
-	if err != nil {
-		return nil, err
-	}
-	var damage []error
-	for i := 0; ; i++ {
-		var base *snapshot.Base // nil: the start of the log
-		if i < len(bases) {
-			base = &bases[i]
-		}
-		ks := keyspace.New(keyspace.Config{Grows: true})
-		err := fill(ks, base)
-		if err == nil {
-			return ks, nil
-		}
-		ks.Close()
-		if damage = append(damage, err); base == nil || !errors.Is(err, snapshot.ErrDamaged) {
-			return nil, errors.Join(damage...)
-		}
-	}
+	return s.LoadPart(ctx, at.Seq, keyspace.Config{}, func(ks *keyspace.Keyspace, base *snapshot.Base) error { return s.loadFrom(ctx, ks, base, at, wanted) })
 }
 
 // errSettled ends the walk backward: nothing earlier matters.
