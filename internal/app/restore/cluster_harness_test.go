@@ -177,7 +177,7 @@ func (c *cluster) remove(shard, heir int) {
 }
 
 func (c *cluster) tail(shard int) uint64 {
-	st, err := c.log(shard).State(c.ctx)
+	st, err := c.log(shard).Log.State(c.ctx)
 	c.must(err)
 	return st.Tail
 }
@@ -185,7 +185,7 @@ func (c *cluster) tail(shard int) uint64 {
 // snapshot saves a shard up to an entry, or as it is now.
 func (c *cluster) snapshot(shard int, upTo uint64) {
 	c.made++
-	source := c.log(shard).source()
+	source := c.log(shard).Source()
 	source.Slots = slot.All().String()
 	_, err := c.cluster.Snapshots.Create(c.ctx, snapshot.CreateOptions{Name: fmt.Sprint("s", c.made), Shards: []snapshot.Source{source}, UpTo: upTo})
 	c.must(err)

@@ -72,7 +72,7 @@ func TestCutMovesBackRatherThanPassAnExactPoint(t *testing.T) {
 		time.Sleep(time.Minute)
 		before := Point{Seq: c.tail(0)}
 		c.move(slotsOf("b"), 0, 1)
-		cut, err := c.cut(c.ctx, snapshot.CutQuery{Exact: Points{before}, At: time.Now()}, Progress(nil).orNone())
+		cut, err := c.cluster.Snapshots.LocateCut(c.ctx, c.cluster.Logs(), snapshot.CutQuery{Exact: Points{before}, At: time.Now()}, nil)
 		if c.must(err); cut[0].CutPoint != before || cut[0].Slots.Len() != cut[1].Slots.Len() {
 			t.Errorf("the cut is %v", pointsOf(cut))
 		}

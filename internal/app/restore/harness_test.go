@@ -155,7 +155,7 @@ func (s *shard) snapshot() *snapshot.Manifest {
 }
 
 func (s *shard) entries() (all []*wal.Entry) {
-	_, err := s.log(0).Read(s.t.Context(), wal.Position{}, math.MaxUint64, func(e *wal.Entry, _ logread.Place) error {
+	_, err := s.log(0).Log.Read(s.t.Context(), wal.Position{}, math.MaxUint64, func(e *wal.Entry, _ logread.Place) error {
 		all = append(all, e)
 		return nil
 	})

@@ -70,9 +70,9 @@ func TestRemovedShardLosesItsEtcdOrItsLog(t *testing.T) {
 				var outOfReach, gone error
 				if slices.Contains(lost, "log") {
 					time.Sleep(5 * time.Second)
-					gc, err := c.snapshots.PlanRemoved(c.ctx, snapshot.GCOptions{Grace: time.Second, Removed: map[int]snapshot.Head{1: c.Shards[1].Fence}})
+					gc, err := c.cluster.Snapshots.PlanRemoved(c.ctx, snapshot.GCOptions{Grace: time.Second, Removed: map[int]snapshot.Head{1: c.Shards[1].Fence}})
 					c.must(err)
-					_, err = c.snapshots.RunGC(c.ctx, gc, nil)
+					_, err = c.cluster.Snapshots.RunGC(c.ctx, gc, nil)
 					c.must(err)
 					outOfReach, gone = snapshot.ErrOutOfReach, changes.ErrGone
 				}
