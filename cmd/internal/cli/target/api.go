@@ -15,7 +15,7 @@ REDOUBT_API_CA, or the flags of those names. Without them, it uses the control p
 running "redoubt dev".`
 
 // AddFlagsWithAPI is AddFlags for a command that can also reach a managed cluster with a token. Its session then has
-// api instead of etcd and store.
+// API instead of Etcd and Store.
 func AddFlagsWithAPI(cmd *cobra.Command) *Target {
 	a, set := controlapi.LoginFlags()
 	t := addFlags(cmd, set)

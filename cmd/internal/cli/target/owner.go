@@ -8,8 +8,8 @@ import (
 	"github.com/redoubtdb/redoubt/control/reconcile"
 )
 
-// CheckOwner makes sure that the shard's objects are not those of a cluster in another
-// etcd. It is asked before anything is published among them or deleted.
+// CheckOwner verifies that the shard's objects do not belong to a cluster in another etcd. Call it before publishing
+// or deleting any.
 func (s *Session) CheckOwner(ctx context.Context) error {
 	if s.Etcd == nil || s.Store == nil {
 		return nil // such a command only reads
@@ -17,8 +17,8 @@ func (s *Session) CheckOwner(ctx context.Context) error {
 	return s.AdminShard().CheckOwner(ctx)
 }
 
-// fenceDeletions lets objects be deleted only as long as they are this cluster's, and
-// the control plane is elected that this is a child of. "": it is none.
+// fenceDeletions allows deletions only while the cluster owns its prefix and the parent process holds the fence in
+// text. An empty text means that there is no such parent.
 func (s *Session) fenceDeletions(text string) error {
 	if text == "" {
 		s.Conn.BeforeDelete = s.CheckOwner

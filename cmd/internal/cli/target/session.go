@@ -25,19 +25,6 @@ import (
 	"github.com/redoubtdb/redoubt/snapshot"
 )
 
-// AdoptNodeEncryption makes the session's snapshots encrypted if those of the shard's nodes are: a forgotten flag must
-// not put the data into a bucket that is not trusted.
-func (s *Session) AdoptNodeEncryption(ctx context.Context) error {
-	if s.Sources.From["encrypt-snapshots"] == flags.FromFlag {
-		return nil
-	}
-	nodes, err := s.Fence().Nodes(ctx)
-	if slices.ContainsFunc(nodes, func(n etcdfence.NodeInfo) bool { return n.Shard == s.Shard && n.Encryption.Snapshots }) {
-		s.Encryption.Snapshots = true
-	}
-	return err
-}
-
 // Session is an open target.
 type Session struct {
 	*Target
@@ -111,13 +98,27 @@ func (s *Session) On(shard int) *Session {
 // of a deposed one's child.
 func (s *Session) Repo() *snapshot.Repo { return s.RepoIf(s.Conn.BeforeDelete) }
 
-// RepoIf is repo with another guard of what is published.
+// RepoIf is like Repo, but calls may to decide whether a snapshot can be published.
 func (s *Session) RepoIf(may func(context.Context) error) *snapshot.Repo {
 	return snapshot.Open(s.Store, s.Conn.Cluster, s.RepoOptions(may))
 }
 
+// RepoOptions returns the options with which RepoIf opens the repository.
 func (s *Session) RepoOptions(may func(context.Context) error) snapshot.Options {
 	return snapshot.Options{Version: node.Version(), MayPublish: may, Logger: s.Log, Keys: s.Keys, Encrypt: s.Encryption.Snapshots}
+}
+
+// AdoptNodeEncryption makes the session's snapshots encrypted if those of the shard's nodes are: a forgotten flag must
+// not put the data into a bucket that is not trusted.
+func (s *Session) AdoptNodeEncryption(ctx context.Context) error {
+	if s.Sources.From["encrypt-snapshots"] == flags.FromFlag {
+		return nil
+	}
+	nodes, err := s.Fence().Nodes(ctx)
+	if slices.ContainsFunc(nodes, func(n etcdfence.NodeInfo) bool { return n.Shard == s.Shard && n.Encryption.Snapshots }) {
+		s.Encryption.Snapshots = true
+	}
+	return err
 }
 
 // WhileRunning ends with ctx, and when the dev that is worked on has stopped: its
@@ -129,6 +130,7 @@ func (s *Session) WhileRunning(ctx context.Context) (context.Context, context.Ca
 	return dev.WhileRunning(ctx, s.Dir, s.DevPID)
 }
 
+// Close closes the etcd client, if there is one.
 func (s *Session) Close() error {
 	if s.Etcd == nil {
 		return nil
