@@ -17,7 +17,7 @@ func (n *Node) redirectClusterClients(ctx context.Context) {
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	var viewing sync.WaitGroup
-	viewing.Go(func() { _ = n.keepView(ctx) }) // that of Run has ended
+	viewing.Go(func() { _ = n.member.KeepView(ctx) }) // that of Run has ended
 	defer viewing.Wait()
 	defer cancel()
 	err := n.leader.Until(ctx, func() bool {

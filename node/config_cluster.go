@@ -99,3 +99,20 @@ func nameInDomain(ip, domain string) string {
 	}
 	return strings.NewReplacer(".", "-", ":", "-").Replace(ip) + "." + domain
 }
+
+// standalonePort names a setting that lets a node in cluster mode serve standalone clients, or returns "".
+func (c *Config) standalonePort() string {
+	switch {
+	case c.ClusterListen != "":
+		return "cluster-listen"
+	case c.ClusterTLSListen != "":
+		return "cluster-tls-listen"
+	case c.PrimaryListen != "":
+		return "primary-listen"
+	case c.ReaderListen != "":
+		return "reader-listen"
+	case c.SentinelListen != "":
+		return "sentinel-listen"
+	}
+	return ""
+}

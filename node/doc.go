@@ -8,10 +8,17 @@
 //	stranded, owner, levels    checks of divergence, object ownership and format levels
 //	registration, addresses    what the node publishes to other nodes
 //	cmd_*, settings, managed_* server commands, CONFIG, and configuration from etcd
-//	dump                       lets a client read the data in pieces
+//	cluster*                   what cluster mode adds to the ports, the registration and a term
 //
 // Package internal/server handles connections, and package internal/engine executes their commands. Package
 // keyspace holds the data, package command implements the commands on it, and package resp the protocol.
+//
+// These packages own their state. New gives them the few functions that they need of the node:
+//
+//	internal/membership    the topology, the view of the cluster, and connections to other shards
+//	internal/snapshotter   automatic snapshots
+//	internal/metrics       Prometheus metrics
+//	internal/insights      samples, hot keys and large keys for observers
 //
 // # Roles
 //

@@ -186,7 +186,7 @@ func (f *follower) Leader(l *etcdfence.Leader) {
 
 // CaughtUp hears that everything known was delivered.
 func (f *follower) CaughtUp(tail uint64) {
-	if !f.n.ready.Load() && !f.n.admitData() {
+	if !f.n.ready.Load() && !f.n.member.AdmitData() {
 		return
 	}
 	f.n.caughtUp(tail)

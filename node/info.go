@@ -38,8 +38,8 @@ func (h host) Details(field infoField, v *engine.View) {
 		importing = 1
 	}
 	field("importing", importing)
-	if hub := n.topology.feeds; hub != nil {
-		field("message_feeds", hub.Feeds())
+	if n.mesh != nil {
+		field("message_feeds", n.mesh.Feeds.Feeds())
 	}
 	infoLevel(field, n)
 	infoEncryption(field, n)

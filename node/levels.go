@@ -86,7 +86,7 @@ func (n *Node) raiseLevel(ctx context.Context, p *leadership) {
 // awaitsSlotsLevel reports whether the shard was created for a sharded cluster, and its first primary has failed
 // before it raised the level. Such a shard has no data yet, so an older node that is offline has nothing to return to.
 func (n *Node) awaitsSlotsLevel() bool {
-	entry := n.topology.current().topology.Shard(n.cfg.Shard)
+	entry := n.directory.Topology().Shard(n.cfg.Shard)
 	return entry != nil && entry.Initial != slot.All() && n.engine.Level() < level.Slots
 }
 
@@ -95,7 +95,7 @@ func (n *Node) tryLevel(ctx context.Context, term *etcdfence.Term, newShard bool
 	was := n.engine.Level()
 	to := n.readers.next(time.Now(), was, newShard, n.log)
 	// A member of a sharded cluster cannot work below this level, so it does not wait for older nodes that are offline.
-	if t := n.topology.current().topology; t != nil && t.Has(n.cfg.Shard) {
+	if t := n.directory.Topology(); t != nil && t.Has(n.cfg.Shard) {
 		to = max(to, level.Slots)
 	}
 	if to <= was {

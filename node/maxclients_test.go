@@ -33,7 +33,7 @@ func TestFullNodeServesOtherShards(t *testing.T) {
 	for _, n := range []*Node{full, other} {
 		waitRole(t, n, RolePrimary)
 		awaitTrue(t, "the other shard's primary", func() bool {
-			v := n.topology.View()
+			v := n.directory.View()
 			return v != nil && v.RedirectTarget(1-n.cfg.Shard) != nil
 		})
 	}

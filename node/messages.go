@@ -83,7 +83,7 @@ func (n *Node) hearFrom(ctx context.Context, t relay.Target) error {
 	}
 	req, ended := n.engine.Broker.Stream.BeginReceiving()
 	defer ended()
-	defer n.hearingStream(t.Key)()
+	defer n.mesh.BeginStream(t.Key)()
 	err = channel.Pass(nc, channel.Passed{
 		Epoch: channel.NoTerm, Messages: t.Epoch, Markers: req.Markers, After: req.After, Acks: true,
 		Client: nc.LocalAddr().String(), Local: nc.RemoteAddr().String(),

@@ -17,6 +17,7 @@ import (
 	"github.com/redoubtdb/redoubt/node/internal/cluster"
 	"github.com/redoubtdb/redoubt/node/internal/engine"
 	"github.com/redoubtdb/redoubt/node/internal/insights"
+	"github.com/redoubtdb/redoubt/node/internal/membership"
 	"github.com/redoubtdb/redoubt/node/internal/metrics"
 	"github.com/redoubtdb/redoubt/node/internal/relay"
 	"github.com/redoubtdb/redoubt/node/internal/sentinel"
@@ -48,6 +49,8 @@ type Node struct {
 	metrics     *metrics.Metrics
 	insights    *insights.Collector
 	snapshotter *snapshotter.Snapshotter
+	member      *membership.Member
+	mesh        *membership.Mesh // nil: the node is not in cluster mode
 	announce    addresses
 	listening   server.Listeners
 
@@ -68,7 +71,8 @@ type Node struct {
 	readers        *readers
 	rollCall       rollCall
 	placement      placement
-	topology       topology
+	directory      membership.Directory
+	joinTerms      joinTerms
 	unreadUsers    atomic.Pointer[etcdfence.UnreadUsers] // nil: none
 	sealed         atomic.Uint64                         // newest sealed seq heard of
 	tail           atomic.Uint64                         // newest seq heard of
@@ -107,10 +111,9 @@ func New(cfg Config) (*Node, error) {
 		listening: ln, announce: cfg.announced(ln.Addr(), ln.TLSAddr()), changed: make(chan struct{}, 1), disowned: make(chan error, 1),
 		readers: newReaders(time.Now()), encryption: encryption,
 	}
-	n.topology.refused = make(chan error, 1)
 	var view cluster.Source
 	if cfg.clusterMode() {
-		view = &n.topology
+		view = &n.directory
 	}
 	n.engine = engine.New(engine.Config{
 		Table: Table(), Keyspace: keyspace.New(keyspace.Config{
@@ -119,8 +122,7 @@ func New(cfg Config) (*Node, error) {
 		}), Logger: n.log, Audit: cfg.Audit, Host: host{n}, Zone: cfg.AZ, Cluster: view, Shard: cfg.Shard,
 		Clients: func(yield func(*engine.Session) bool) { n.server.Sessions(yield) },
 	})
-	n.startFeeds()
-	n.startFanout()
+	n.startMesh()
 	n.snapshotter = n.newSnapshotter()
 	n.metrics = n.newMetrics()
 	n.settings = newSettings(&cfg, ln, n.engine, n.log)
@@ -132,6 +134,8 @@ func New(cfg Config) (*Node, error) {
 	n.shard = etcdfence.Open(cfg.Etcd, cfg.Cluster, cfg.Shard, etcdfence.Options{
 		HeadLimit: cfg.HeadLimit, LeaseTTL: cfg.LeaseTTL, Spill: n.segments, Logger: n.log, Metrics: n.metrics,
 	})
+	n.member = n.newMember()
+	n.joinTerms = joinTerms{cfg: &n.cfg, engine: n.engine, settings: n.settings}
 	n.insights = n.newInsights()
 	if err := n.configure(); err != nil {
 		return nil, errors.Join(fmt.Errorf("node: %w", err), ln.Close())
@@ -187,9 +191,7 @@ func (n *Node) Run(ctx context.Context) error {
 // runDuties runs all goroutines of the node, until ctx ends or one fails.
 func (n *Node) runDuties(ctx context.Context) error {
 	g, gctx := errgroup.WithContext(ctx)
-	g.Go(func() error { return n.watchTopology(gctx) })
-	g.Go(func() error { return n.awaitRefusal(gctx) })
-	for _, run := range n.clusterDuties() {
+	for _, run := range n.member.Tasks() {
 		g.Go(func() error { return run(gctx) })
 	}
 	g.Go(func() error { return n.watchPeers(gctx) })
@@ -215,7 +217,7 @@ func (n *Node) runDuties(ctx context.Context) error {
 		g.Go(func() error { return n.watchUsers(gctx) })
 	}
 	g.Go(func() error {
-		if err := n.awaitMembership(gctx); err != nil {
+		if err := n.member.AdmitNode(gctx); err != nil {
 			return err
 		}
 		g.Go(func() error { return n.register(gctx) })

@@ -28,7 +28,7 @@ func (n *Node) watchPeers(ctx context.Context) error {
 		n.sentinel.Changed()
 		n.readers.saw(time.Now(), peers)
 		n.encryption.roster.observe(time.Now(), all)
-		n.learn(func(f *clusterFacts) { f.nodes = all })
+		n.member.SetNodes(all)
 		n.leader.Wake() // its key may be known now
 		n.considerHandover()
 	})
@@ -105,7 +105,7 @@ func (n *Node) registration() etcdfence.NodeInfo {
 		info.SlowScript = etcdfence.NodeScript{Name: s.Name, Function: s.Function, Client: s.Client, Since: s.Since.UTC()}
 	}
 	if n.cfg.clusterMode() {
-		info.Cluster.Access, info.Cluster.Parameters = n.describeJoinTerms()
+		info.Cluster.Access, info.Cluster.Parameters = n.joinTerms.describe()
 	}
 	return info
 }

@@ -21,7 +21,7 @@ func (n *Node) takesClients(files *tlsfiles.Keeper) server.Nodes {
 	has := func(all []etcdfence.NodeInfo, key string) bool {
 		return slices.ContainsFunc(all, func(i etcdfence.NodeInfo) bool { return i.Key == key })
 	}
-	isNode := func(key string) bool { return has(n.replicas(), key) || has(n.clusterPeers(), key) }
+	isNode := func(key string) bool { return has(n.replicas(), key) || has(n.directory.Peers(), key) }
 	accepting := n.identity.Accepting(func(key string) bool {
 		relays := n.bringers.Load()
 		return isNode(key) || relays != nil && has(*relays, key) || n.insights.IsObserver(key)
@@ -36,7 +36,7 @@ func (n *Node) takesClients(files *tlsfiles.Keeper) server.Nodes {
 	}
 	return server.Nodes{
 		Accepting: accepting, Key: n.identity.Key(), IsNode: isNode, Leads: n.leads, Elected: n.elected.Load, Begin: n.awaitTerm,
-		Report: n.insights.Report, Observes: n.insights.IsObserver, RefusesCluster: n.refusesClusterClient, Fanout: n.fanoutFor,
+		Report: n.insights.Report, Observes: n.insights.IsObserver, RefusesCluster: n.refusesClusterClient, Fanout: n.mesh.SearchHandler,
 	}
 }
 

@@ -1,6 +1,8 @@
 package node
 
 import (
+	"crypto/tls"
+
 	"github.com/redoubtdb/redoubt/internal/config"
 	"github.com/redoubtdb/redoubt/internal/crypto/tlsfiles"
 	"github.com/redoubtdb/redoubt/node/internal/engine"
@@ -59,4 +61,12 @@ func (s *settings) applyStaged() (name string, err error) {
 		return s.tlsStagedBy, errTLSUpdate
 	}
 	return "", nil
+}
+
+// requiresCertificates reports whether TLS clients must present a certificate.
+func (s *settings) requiresCertificates() bool {
+	if s.tlsFiles == nil {
+		return false
+	}
+	return s.tlsFiles.Config().ClientAuth == tls.RequireAndVerifyClientCert
 }

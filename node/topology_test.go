@@ -48,7 +48,7 @@ func TestClusterEndpointsOutliveShardZero(t *testing.T) {
 	for _, n := range []*Node{first, second} {
 		waitRole(t, n, RolePrimary)
 		awaitTrue(t, "the other shard's primary", func() bool {
-			v := n.topology.View()
+			v := n.directory.View()
 			return v != nil && v.RedirectTarget(1-n.cfg.Shard) != nil
 		})
 	}

@@ -38,7 +38,7 @@ func (n *Node) refusesClusterClient(overTLS bool) string {
 		return "this node serves cluster clients only over TLS"
 	case overTLS && n.ClusterTLSAddr() == "":
 		return "this node does not serve cluster clients over TLS"
-	case overTLS && n.requiresCertificates():
+	case overTLS && n.settings.requiresCertificates():
 		return "this node requires client certificates, which a relay does not verify"
 	}
 	return ""

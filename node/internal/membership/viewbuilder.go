@@ -1,9 +1,7 @@
-package node
+package membership
 
 import (
-	"context"
 	"net"
-	"reflect"
 	"slices"
 	"strconv"
 	"strings"
@@ -12,80 +10,8 @@ import (
 	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/slot"
 	"github.com/redoubtdb/redoubt/node/internal/cluster"
-	"github.com/redoubtdb/redoubt/node/internal/feed"
+	"github.com/redoubtdb/redoubt/node/internal/engine"
 )
-
-// settleWithin bounds how long a view is unsettled by one election or one fence. Both usually take less.
-const settleWithin = 200 * time.Millisecond
-
-// keepView rebuilds the view after each change, until ctx ends. The node has no view, and so holds the requests of
-// cluster clients, until each watch has reported once.
-func (n *Node) keepView(ctx context.Context) error {
-	b := viewBuilder{cluster: n.cfg.Cluster, last: map[int]lastPrimary{}}
-	settled := time.AfterFunc(settleWithin, n.leader.Wake)
-	defer settled.Stop()
-	return n.leader.Until(ctx, func() (done bool) {
-		f := n.topology.current()
-		if !f.complete() {
-			return false
-		}
-		n.meetMembers(f)
-		self := etcdfence.NodeInfo{ID: n.cfg.NodeID, Shard: n.cfg.Shard, Role: n.Role().String(), Applied: n.committedSeq(), Cluster: n.clusterAddresses()}
-		v := b.build(f, self, n.ownPrimary())
-		if left := b.unsettledFor(v, f.fenced, time.Now()); left > 0 {
-			v.Unsettled = true
-			settled.Reset(left)
-		}
-		if !sameView(v, n.topology.view.Load()) {
-			n.topology.view.Store(v)
-			n.engine.Router.ViewChanged()
-		}
-		return false
-	})
-}
-
-func sameView(a, b *cluster.View) bool {
-	return b != nil && a.Slots == b.Slots && a.Unsettled == b.Unsettled && reflect.DeepEqual(a.Shards, b.Shards)
-}
-
-// ownPrimary is the primary of the node's shard, or nil. The leader key is more direct than the announcement, which
-// a primary that is not in cluster mode does not make.
-func (n *Node) ownPrimary() *etcdfence.Primary {
-	l := n.leader.Leader()
-	if l == nil || l.NodeID == n.cfg.NodeID && n.leading.Load() == nil {
-		return nil
-	}
-	return &etcdfence.Primary{NodeID: l.NodeID, Epoch: l.Epoch}
-}
-
-// meetMembers decides which other nodes this one exchanges messages with. A shard that has not joined has not been
-// checked for its access rules, so its nodes only know each other.
-func (n *Node) meetMembers(f clusterFacts) {
-	member := f.topology.Has(n.cfg.Shard)
-	if n.topology.member.Swap(member) != member {
-		n.reregister()
-	}
-	members := f.topology.Members()
-	var nodes []etcdfence.NodeInfo
-	var peers []feed.Peer
-	for _, i := range f.nodes {
-		_, joined := slices.BinarySearch(members, i.Shard)
-		if same := i.Shard == n.cfg.Shard; i.ID != n.cfg.NodeID && i.Cluster.Enabled() && (same || member && joined) {
-			nodes = append(nodes, i)
-			peers = append(peers, feed.Peer{ID: i.ID, Addr: i.Address, Key: i.Key, SameShard: same})
-		}
-	}
-	n.topology.nodes.Store(&nodes)
-	n.topology.feeds.SetPeers(peers)
-}
-
-// clusterPeers are the other nodes of the cluster that this one accepts on the channel; none unless in cluster mode.
-func (n *Node) clusterPeers() []etcdfence.NodeInfo {
-	if all := n.topology.nodes.Load(); all != nil {
-		return *all
-	}
-	return nil
-}
 
 // viewBuilder makes views from facts. It remembers each shard's last primary, and the slot map.
 type viewBuilder struct {
@@ -187,9 +113,9 @@ func (b *viewBuilder) shard(number int, primary etcdfence.Primary, nodes []etcdf
 		switch {
 		case i.ID == primary.NodeID:
 			last, known = lastPrimary{n, primary.Epoch}, true
-		case i.Role == RolePrimary.String():
+		case i.Role == engine.Primary.String():
 			n.Health = cluster.Failed
-		case i.Role == RoleLoading.String():
+		case i.Role == engine.Loading.String():
 			n.Health = cluster.Loading
 		}
 		s.Replicas = append(s.Replicas, n)
@@ -202,35 +128,23 @@ func (b *viewBuilder) shard(number int, primary etcdfence.Primary, nodes []etcdf
 	return s
 }
 
-// endpointOf is the inverse of clusterAddresses.
+// endpointOf returns where cluster clients reach a registered node.
 func endpointOf(c etcdfence.NodeCluster) cluster.Endpoint {
-	host, _ := splitAddress(c.Address)
-	at := cluster.Endpoint{IP: host, TLSPort: port(c.TLSAddress), Hostname: c.Hostname}
+	host, port := splitAddress(c.Address)
+	_, tlsPort := splitAddress(c.TLSAddress)
+	at := cluster.Endpoint{IP: host, TLSPort: tlsPort, Hostname: c.Hostname}
 	if c.Address != c.TLSAddress {
-		at.Port = port(c.Address)
+		at.Port = port
 	}
 	return at
 }
 
-// clusterAddresses is the part of the registration that says where cluster clients reach the node.
-func (n *Node) clusterAddresses() etcdfence.NodeCluster {
-	at := n.clusterEndpoint()
-	address := func(port int) string {
-		if port == 0 {
-			return ""
-		}
-		return net.JoinHostPort(at.IP, strconv.Itoa(port))
+// splitAddress returns port 0 for an address that has none.
+func splitAddress(address string) (host string, port int) {
+	host, text, err := net.SplitHostPort(address)
+	if err != nil {
+		return address, 0
 	}
-	return etcdfence.NodeCluster{Address: firstOf(address(at.Port), address(at.TLSPort)), TLSAddress: address(at.TLSPort), Hostname: at.Hostname}
-}
-
-// describeCluster is the part of the registration about cluster mode.
-func (n *Node) describeCluster() etcdfence.NodeCluster {
-	if !n.cfg.clusterMode() {
-		return etcdfence.NodeCluster{}
-	}
-	c := n.clusterAddresses()
-	c.StandalonePort, c.Member, c.Etcd = n.cfg.standalonePort(), n.topology.member.Load(), n.shard.Etcd()
-	c.MaxMemory, c.Databases, c.ManagedParameters = n.engine.Limits.Memory.Load(), n.cfg.Databases, n.cfg.ManagedParameters
-	return c
+	port, _ = strconv.Atoi(text)
+	return host, port
 }
