@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"log/slog"
 	"sync/atomic"
 	"time"
 
@@ -75,7 +76,7 @@ func (c *encryption) used(generation uint32) { c.floor.Store(max(c.floor.Load(),
 func (n *Node) loadKeys(ctx context.Context) error {
 	c := n.encryption
 	if c.ring.Held().Generation == 0 { // who holds one loads again without KMS
-		if err := n.firstKeys(ctx); err != nil {
+		if err := c.firstKeys(ctx, n.shard); err != nil {
 			return err
 		}
 	}
@@ -87,13 +88,12 @@ func (n *Node) loadKeys(ctx context.Context) error {
 	return nil
 }
 
-func (n *Node) firstKeys(ctx context.Context) error {
-	c := n.encryption
-	st, err := n.shard.State(ctx)
+func (c *encryption) firstKeys(ctx context.Context, shard *etcdfence.Shard) error {
+	st, err := shard.State(ctx)
 	if err != nil {
 		return err
 	}
-	record, err := n.shard.DataKey(ctx)
+	record, err := shard.DataKey(ctx)
 	if err != nil {
 		return err
 	}
@@ -126,12 +126,12 @@ func (n *Node) apply(ctx context.Context, stored *wal.Entry) error {
 	}
 }
 
-// watchKeys unwraps each new data key ahead of its use, until ctx ends.
-func (n *Node) watchKeys(ctx context.Context) error {
+// watchKeys unwraps each new data key ahead of its use, until ctx ends. It calls changed after each attempt.
+func (c *encryption) watchKeys(ctx context.Context, shard *etcdfence.Shard, log *slog.Logger, changed func()) error {
 	g, ctx := errgroup.WithContext(ctx)
 	records := make(chan []byte)
 	g.Go(func() error {
-		return n.shard.WatchDataKey(ctx, func(record []byte) {
+		return shard.WatchDataKey(ctx, func(record []byte) {
 			select {
 			case records <- record:
 			case <-ctx.Done():
@@ -147,14 +147,14 @@ func (n *Node) watchKeys(ctx context.Context) error {
 		case <-ctx.Done():
 			return g.Wait()
 		}
-		err := n.encryption.ring.Learn(ctx, record)
-		if n.encryption.failed.set(errorText(err)) {
-			n.log.Warn("cannot unwrap the shard's data key, retrying", "err", err)
+		err := c.ring.Learn(ctx, record)
+		if c.failed.set(errorText(err)) {
+			log.Warn("cannot unwrap the shard's data key, retrying", "err", err)
 		}
 		if err != nil {
 			again = time.After(keysRetry)
 		}
-		n.roleChanged()
+		changed()
 	}
 }
 

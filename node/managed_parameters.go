@@ -13,29 +13,29 @@ import (
 // sets them as CONFIG SET does, so that those take effect which can while a node runs. One
 // that is not there any more is again what the node was started with.
 
-// watchParameters keeps the node's settings those of the cluster until ctx ends.
-func (n *Node) watchParameters(ctx context.Context) error {
-	m := managedParameters{e: n.engine, s: n.settings}
-	return n.shard.WatchParameters(ctx, func(all map[string]etcdfence.Parameter) {
-		n.engine.Lock()
-		changed, problems := m.update(all)
-		n.engine.Unlock()
-		for _, name := range slices.Sorted(maps.Keys(problems)) {
-			n.log.Error("cannot apply a parameter of the cluster", "parameter", name, "err", problems[name])
-		}
-		if len(changed) > 0 {
-			n.log.Info("parameters are up to date", "changed", changed)
-			n.server.LimitsChanged()
-		}
-	})
-}
-
 // managedParameters sets a node's parameters to those of the cluster.
 type managedParameters struct {
 	e       *engine.Engine
 	s       *settings
 	started map[string]string // values from before, of those that were set
 	set     map[string]etcdfence.Parameter
+}
+
+// watch keeps the node's settings those of the cluster until ctx ends. It calls applied after each change,
+// without the engine's lock.
+func (m *managedParameters) watch(ctx context.Context, etcd *etcdfence.Cluster, applied func()) error {
+	return etcd.WatchParameters(ctx, func(all map[string]etcdfence.Parameter) {
+		m.e.Lock()
+		changed, problems := m.update(all)
+		m.e.Unlock()
+		for _, name := range slices.Sorted(maps.Keys(problems)) {
+			m.s.log.Error("cannot apply a parameter of the cluster", "parameter", name, "err", problems[name])
+		}
+		if len(changed) > 0 {
+			m.s.log.Info("parameters are up to date", "changed", changed)
+			applied()
+		}
+	})
 }
 
 // update sets what is new or changed, and returns which parameters were set and what is

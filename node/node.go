@@ -201,7 +201,7 @@ func (n *Node) runDuties(ctx context.Context) error {
 	g.Go(func() error { return n.watchHandover(gctx) })
 	g.Go(func() error { return n.watchOwner(gctx) })
 	g.Go(func() error { return n.watchLevel(gctx) })
-	g.Go(func() error { return n.watchKeys(gctx) })
+	g.Go(func() error { return n.encryption.watchKeys(gctx, n.shard, n.log, n.roleChanged) })
 	g.Go(func() error { return n.snapshotter.Watch(gctx) })
 	g.Go(func() error { return n.examineEtcd(gctx) })
 	g.Go(func() error { return n.measureEtcd(gctx) })
@@ -211,7 +211,8 @@ func (n *Node) runDuties(ctx context.Context) error {
 	g.Go(func() error { return n.releaseMemory(gctx) })
 	g.Go(func() error { return n.engine.RunIndexes(gctx) })
 	if n.cfg.ManagedParameters {
-		g.Go(func() error { return n.watchParameters(gctx) })
+		managed := managedParameters{e: n.engine, s: n.settings}
+		g.Go(func() error { return managed.watch(gctx, n.shard.Cluster, n.server.LimitsChanged) })
 	}
 	if n.cfg.ManagedUsers {
 		g.Go(func() error { return n.watchUsers(gctx) })
