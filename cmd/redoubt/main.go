@@ -10,8 +10,8 @@ import (
 	"os/signal"
 	"syscall"
 
-	"github.com/redoubtdb/redoubt/internal/base/timerslack"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli"
+	"github.com/redoubtdb/redoubt/internal/base/timerslack"
 )
 
 func main() {

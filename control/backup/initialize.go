@@ -10,6 +10,7 @@ import (
 	"github.com/redoubtdb/redoubt/control/reconcile"
 	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/app/recovery"
+	"github.com/redoubtdb/redoubt/internal/storage/clusterlog"
 	"github.com/redoubtdb/redoubt/s3segments"
 	"github.com/redoubtdb/redoubt/snapshot"
 )
@@ -48,7 +49,8 @@ func (w *Worker) initializeCluster(ctx context.Context, cluster string, count in
 		return err
 	}
 	defer store.Close()
-	if in, err := recovery.FinishImport(ctx, repo, func(n int) *etcdfence.Shard { return w.shard(cluster, n) }); err != nil || in != nil {
+	c := recovery.Cluster{Cluster: clusterlog.Open(w.cfg.Etcd, store, nil, cluster, nil), Repo: repo}
+	if in, err := c.FinishImport(ctx); err != nil || in != nil {
 		return err
 	}
 	t, err := w.cluster(cluster).Topology(ctx)

@@ -63,9 +63,6 @@ func (d *Dev) cluster() *etcdfence.Cluster {
 // findShards reads the directory's shards, or creates those of a new one. A sharded directory keeps its own number
 // of shards and is in cluster mode, whatever the Config says.
 func (d *Dev) findShards(ctx context.Context) error {
-	if err := d.importShards(ctx); err != nil {
-		return fmt.Errorf("dev: %w", err)
-	}
 	t, err := d.cluster().Topology(ctx)
 	if err == nil && t == nil && d.cfg.Shards > 1 {
 		t, err = d.createShards(ctx)

@@ -106,7 +106,7 @@ func (d *Dev) start(ctx context.Context) error {
 	d.endpoints = Endpoints{PID: os.Getpid(), Started: time.Now().UTC(), Version: node.Version(), Cluster: Cluster}
 	d.endpoints.EncryptionKey, d.endpoints.EncryptSnapshots = d.keys.specs, d.cfg.EncryptSnapshots
 	for _, step := range []func(context.Context) error{
-		d.startPrivate, d.startAudit, d.startS3, d.startEtcd, d.recover, d.findShards, d.begin, d.importFiles, d.startTLS, d.chooseEndpoint, d.makeNodes, d.startMetrics, d.runNodes, d.startControl,
+		d.startPrivate, d.startAudit, d.startS3, d.startEtcd, d.recover, d.importData, d.findShards, d.begin, d.startTLS, d.chooseEndpoint, d.makeNodes, d.startMetrics, d.runNodes, d.startControl,
 	} {
 		if err := step(ctx); err != nil {
 			return err

@@ -6,6 +6,7 @@ import (
 
 	"github.com/redoubtdb/redoubt/internal/app/recovery"
 	"github.com/redoubtdb/redoubt/internal/crypto/keyring"
+	"github.com/redoubtdb/redoubt/internal/storage/clusterlog"
 	"github.com/redoubtdb/redoubt/node"
 	"github.com/redoubtdb/redoubt/snapshot"
 )
@@ -22,34 +23,23 @@ func (d *Dev) recover(ctx context.Context) error {
 	if err := d.endLastRun(ctx, t.Members()); err != nil {
 		return err
 	}
-	d.recovered, err = recovery.Cluster{Name: Cluster, Etcd: d.etcd.client, Repo: d.repo()}.Recover(ctx, Shard, false, recovery.Options{})
+	d.recovered, err = d.recovery().Recover(ctx, clusterlog.Selection{Shard: Shard}, recovery.Options{})
 	if err != nil {
 		return fmt.Errorf("dev: %w", err)
 	}
 	return nil
 }
 
-// importShards runs before the topology is read. It finishes an interrupted import into several shards, whatever
-// the Config says, or else does one if the Config asks for it.
-func (d *Dev) importShards(ctx context.Context) (err error) {
-	if d.imported, err = recovery.FinishImport(ctx, d.repo(), d.shard); err != nil || d.imported != nil || d.cfg.Shards <= 1 {
-		return err
+// importData finishes an interrupted import into several shards, whatever the Config says. Otherwise it imports
+// the files or the other dev's data that the Config names.
+func (d *Dev) importData(ctx context.Context) (err error) {
+	c := d.recovery()
+	if d.imported, err = c.FinishImport(ctx); err == nil && d.imported == nil {
+		err = d.withImport(ctx, func(ctx context.Context, o snapshot.ImportOptions) (err error) {
+			d.imported, err = c.Import(ctx, o)
+			return err
+		})
 	}
-	return d.withImport(ctx, func(ctx context.Context, o snapshot.ImportOptions) (err error) {
-		d.imported, err = recovery.ImportShards(ctx, d.repo(), d.shard, o)
-		return err
-	})
-}
-
-// importFiles begins a single shard with RDB files or another dev's data, if the Config says so.
-func (d *Dev) importFiles(ctx context.Context) error {
-	if d.imported != nil {
-		return nil
-	}
-	err := d.withImport(ctx, func(ctx context.Context, o snapshot.ImportOptions) (err error) {
-		d.imported, err = recovery.Import(ctx, d.repo(), d.shard(Shard), o)
-		return err
-	})
 	if err != nil {
 		return fmt.Errorf("dev: %w", err)
 	}
@@ -59,7 +49,7 @@ func (d *Dev) importFiles(ctx context.Context) error {
 // withImport calls fn if the Config names data to begin with, while that can be read.
 func (d *Dev) withImport(ctx context.Context, fn func(context.Context, snapshot.ImportOptions) error) error {
 	o := snapshot.ImportOptions{
-		Name: "import", Shard: Shard, Slots: "0-16383", Shards: d.cfg.Shards, Files: d.cfg.Import, Progress: d.cfg.Progress,
+		Name: "import", Shard: Shard, Shards: d.cfg.Shards, Files: d.cfg.Import, Progress: d.cfg.Progress,
 		Databases: d.cfg.Settings.Databases, SkipUnsupported: d.cfg.SkipUnsupported, SkipUnsupportedIndexes: d.cfg.SkipUnsupportedIndexes, Alone: true,
 	}
 	switch {
@@ -72,6 +62,10 @@ func (d *Dev) withImport(ctx context.Context, fn func(context.Context, snapshot.
 		return fn(ctx, o)
 	}
 	return nil
+}
+
+func (d *Dev) recovery() recovery.Cluster {
+	return recovery.Cluster{Cluster: clusterlog.Open(d.etcd.client, d.store, nil, Cluster, d.cfg.Logger), Repo: d.repo()}
 }
 
 func (d *Dev) repo() *snapshot.Repo {

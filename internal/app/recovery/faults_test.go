@@ -60,7 +60,7 @@ func strikeEverywhere(t *testing.T, setUp func(newCluster), command func(context
 						time.Sleep(time.Second) // requests that were abandoned arrive
 						again := command(t.Context(), c, nil)
 						if advice := removeAdvice.FindStringSubmatch(fmt.Sprint(again)); advice != nil {
-							again = errors.Join(c.repo.RemoveAbandoned(t.Context(), advice[1]), command(t.Context(), c, nil))
+							again = errors.Join(c.Repo.RemoveAbandoned(t.Context(), advice[1]), command(t.Context(), c, nil))
 						}
 						if again != nil && !errors.Is(again, ErrKnown) {
 							t.Errorf("step %d: after %q: %v", step, err, again)
@@ -80,7 +80,7 @@ func strikeEverywhere(t *testing.T, setUp func(newCluster), command func(context
 func importOfTwoShards(t *testing.T) func(context.Context, newCluster, func(snapshot.Progress)) error {
 	files := []string{appendOnlyDir(t, loadLibrary, "SET bar 1", "SET foo 1")}
 	return func(ctx context.Context, c newCluster, progress func(snapshot.Progress)) error {
-		_, err := ImportShards(ctx, c.repo, c.fences, snapshot.ImportOptions{Name: "seed", Shards: 2, Files: files, Progress: progress})
+		_, err := c.Import(ctx, snapshot.ImportOptions{Name: "seed", Shards: 2, Files: files, Progress: progress})
 		return err
 	}
 }
@@ -104,14 +104,14 @@ func TestSnapshotOfAllShardsIsRepeatedAfterAFault(t *testing.T) {
 			c.t.Fatal(err)
 		}
 	}, func(ctx context.Context, c newCluster, progress func(snapshot.Progress)) error {
-		if _, err := c.repo.Show(ctx, "cut"); err == nil {
+		if _, err := c.Repo.Show(ctx, "cut"); err == nil {
 			return nil // only the response was lost
 		}
-		logs := snapshot.Cluster{Cut: c.fences(0).Cut, Head: func(n int) snapshot.Head { return c.fences(n) }}
-		_, err := c.repo.CreateCut(ctx, logs, snapshot.CreateOptions{Name: "cut", Progress: progress})
+		logs := c.Logs()
+		_, err := c.Repo.CreateCut(ctx, logs, snapshot.CreateOptions{Name: "cut", Progress: progress})
 		return err
 	}, func(c newCluster) {
-		if shards, err := c.repo.Verify(c.t.Context(), "cut", snapshot.VerifyOptions{}); err != nil || len(shards) != 2 || shards[0].Keys+shards[1].Keys != 2 {
+		if shards, err := c.Repo.Verify(c.t.Context(), "cut", snapshot.VerifyOptions{}); err != nil || len(shards) != 2 || shards[0].Keys+shards[1].Keys != 2 {
 			c.t.Errorf("%+v, %v", shards, err)
 		}
 	})

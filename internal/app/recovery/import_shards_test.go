@@ -7,16 +7,23 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"sync"
 	"testing"
 	"testing/synctest"
+	"time"
+
+	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/slot"
+	"github.com/redoubtdb/redoubt/internal/storage/clusterlog"
 	"github.com/redoubtdb/redoubt/internal/test/sim/world"
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
 	"github.com/redoubtdb/redoubt/node/keyspace"
+	"github.com/redoubtdb/redoubt/s3segments"
 	"github.com/redoubtdb/redoubt/snapshot"
 	"github.com/redoubtdb/redoubt/snapshot/rdb"
+	"github.com/redoubtdb/redoubt/wal"
 )
 
 // appendOnlyDir writes commands as an appendonlydir. In a command, _ stands for a space.
@@ -41,19 +48,22 @@ func appendOnlyDir(t *testing.T, commands ...string) string {
 
 // newCluster is a cluster in memory that has never run.
 type newCluster struct {
-	t      *testing.T
-	repo   *snapshot.Repo
-	fences Fences
+	Cluster
+	t *testing.T
+}
+
+func clusterOf(etcd *clientv3.Client, store *s3segments.Store, name string) Cluster {
+	return Cluster{clusterlog.Open(etcd, store, nil, name, nil), snapshot.Open(store, name, snapshot.Options{})}
 }
 
 func openCluster(t *testing.T, w *world.World, name string) newCluster {
 	p := w.Process(name, name)
-	return newCluster{t, snapshot.Open(p.Store, name, snapshot.Options{}), func(n int) *etcdfence.Shard { return etcdfence.Open(p.Etcd, name, n, etcdfence.Options{}) }}
+	return newCluster{clusterOf(p.Etcd, p.Store, name), t}
 }
 
 func (c newCluster) load(shard int) *keyspace.Keyspace {
 	c.t.Helper()
-	l, err := c.repo.Load(c.t.Context(), shard, snapshot.LoadOptions{Head: c.fences(shard)})
+	l, err := c.Repo.Load(c.t.Context(), shard, snapshot.LoadOptions{Head: c.Shard(shard).Fence})
 	if err != nil {
 		c.t.Fatal(err)
 	}
@@ -63,7 +73,7 @@ func (c newCluster) load(shard int) *keyspace.Keyspace {
 // keysDigest checks that each shard has the library and only keys of its slots, and returns the digest of all keys.
 func (c newCluster) keysDigest(shards int) (sum keyspace.Digest) {
 	c.t.Helper()
-	top, err := c.fences(0).Topology(c.t.Context())
+	top, err := c.Shard(0).Fence.Topology(c.t.Context())
 	if err != nil || len(top.Members()) != shards {
 		c.t.Fatalf("topology %+v, %v", top, err)
 	}
@@ -107,13 +117,8 @@ func TestImportKeepsAllDataInAnyNumberOfShards(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := world.New(t, 1)
 		run := func(name string, o snapshot.ImportOptions) (c newCluster, in *snapshot.Imported) {
-			c, o.Name, o.Slots = openCluster(t, w, name), "seed", "0-16383"
-			var err error
-			if o.Shards > 1 {
-				in, err = ImportShards(t.Context(), c.repo, c.fences, o)
-			} else {
-				in, err = Import(t.Context(), c.repo, c.fences(0), o)
-			}
+			c, o.Name = openCluster(t, w, name), "seed"
+			in, err := c.Import(t.Context(), o)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -130,23 +135,23 @@ func TestImportKeepsAllDataInAnyNumberOfShards(t *testing.T) {
 			last = c
 		}
 		for _, shards := range []int{1, 2} {
-			c, _ := run(fmt.Sprint("copy", shards), snapshot.ImportOptions{From: &snapshot.Origin{Repo: last.repo, Snapshot: "seed"}, Shards: shards})
+			c, _ := run(fmt.Sprint("copy", shards), snapshot.ImportOptions{From: &snapshot.Origin{Repo: last.Repo, Snapshot: "seed"}, Shards: shards})
 			if c.keysDigest(shards) != want {
 				t.Errorf("a copy in %d shards has other data", shards)
 			}
 		}
-		logs := snapshot.Cluster{Cut: last.fences(0).Cut, Head: func(n int) snapshot.Head { return last.fences(n) }}
-		if _, err := last.repo.CreateCut(t.Context(), logs, snapshot.CreateOptions{Name: "cut"}); err != nil {
+		logs := last.Logs()
+		if _, err := last.Repo.CreateCut(t.Context(), logs, snapshot.CreateOptions{Name: "cut"}); err != nil {
 			t.Fatal(err)
 		}
 		for _, shards := range []int{1, 3} {
-			c, _ := run(fmt.Sprint("cut", shards), snapshot.ImportOptions{From: &snapshot.Origin{Repo: last.repo, Snapshot: "cut"}, Shards: shards})
+			c, _ := run(fmt.Sprint("cut", shards), snapshot.ImportOptions{From: &snapshot.Origin{Repo: last.Repo, Snapshot: "cut"}, Shards: shards})
 			if c.keysDigest(shards) != want {
 				t.Errorf("a cut in %d shards has other data", shards)
 			}
 		}
 		for _, c := range []newCluster{reference, last} {
-			if _, err := ImportShards(t.Context(), c.repo, c.fences, snapshot.ImportOptions{Files: files, Shards: 5}); !errors.Is(err, ErrKnown) {
+			if _, err := c.Import(t.Context(), snapshot.ImportOptions{Files: files, Shards: 5}); !errors.Is(err, ErrKnown) {
 				t.Errorf("an import into an existing cluster: %v", err)
 			}
 		}
@@ -161,46 +166,63 @@ func TestConflictingFilesLeaveTheClusterNew(t *testing.T) {
 		o := snapshot.ImportOptions{Name: "seed", Shards: 2}
 		for _, conflict := range []string{"SET foo 2", loadLibrary + "--other"} { // foo is in the last shard
 			o.Files = []string{first, appendOnlyDir(t, conflict)}
-			if _, err := ImportShards(t.Context(), c.repo, c.fences, o); !errors.Is(err, rdb.ErrDuplicate) {
+			if _, err := c.Import(t.Context(), o); !errors.Is(err, rdb.ErrDuplicate) {
 				t.Errorf("%q: %v", conflict, err)
 			}
 		}
 		o.Files = o.Files[:1]
-		if _, err := ImportShards(t.Context(), c.repo, c.fences, o); err != nil {
+		if _, err := c.Import(t.Context(), o); err != nil {
 			t.Fatal(err)
 		}
 		c.keysDigest(2)
 	})
 }
 
-// The import is interrupted before each of its steps in etcd in turn.
+// hookedKV calls before ahead of each request.
+type hookedKV struct {
+	clientv3.KV
+	before func()
+}
+
+func (h hookedKV) Do(ctx context.Context, op clientv3.Op) (clientv3.OpResponse, error) {
+	h.before()
+	return h.KV.Do(ctx, op)
+}
+
+// The import is interrupted before each of its requests to etcd in turn.
 func TestInterruptedImportLeavesNoEmptyShard(t *testing.T) {
 	testenv.Extended(t)
 	t.Parallel()
-	o := snapshot.ImportOptions{Name: "seed", Shards: 3, Files: []string{appendOnlyDir(t, loadLibrary, "SET a 1", "SET b 1", "SET c 1")}}
+	for _, shards := range []int{1, 3} {
+		t.Run(fmt.Sprint(shards), func(t *testing.T) { interruptImport(t, shards) })
+	}
+}
+
+func interruptImport(t *testing.T, shards int) {
+	o := snapshot.ImportOptions{Name: "seed", Shards: shards, Files: []string{appendOnlyDir(t, loadLibrary, "SET a 1", "SET b 1", "SET c 1")}}
 	synctest.Test(t, func(t *testing.T) {
 		w, resumed := world.New(t, 1), 0
 		for step := 1; ; step++ {
 			c := openCluster(t, w, fmt.Sprint("c", step))
 			ctx, cancel := context.WithCancel(t.Context())
 			calls := 0
-			_, err := ImportShards(ctx, c.repo, func(n int) *etcdfence.Shard {
+			c.Etcd.KV = hookedKV{c.Etcd.KV, func() {
 				if calls++; calls == step {
 					cancel()
 				}
-				return c.fences(n)
-			}, o)
+			}}
+			_, err := c.Import(ctx, o)
 			cancel()
 			if err == nil {
 				break
 			}
-			top, err := c.fences(0).Topology(t.Context())
+			top, err := c.Shard(0).Fence.Topology(t.Context())
 			if err != nil {
 				t.Fatal(err)
 			}
 			stored := 0
 			for n := range o.Shards {
-				if left, _ := c.repo.DataLeft(t.Context(), n); left != "" { // which stops a node from beginning an empty log
+				if left, _ := c.Repo.DataLeft(t.Context(), n); left != "" { // which stops a node from beginning an empty log
 					stored++
 				}
 			}
@@ -211,21 +233,21 @@ func TestInterruptedImportLeavesNoEmptyShard(t *testing.T) {
 				resumed++
 				other := o
 				other.Shards = 2
-				if _, err := ImportShards(t.Context(), c.repo, c.fences, other); err == nil || !strings.Contains(err.Error(), "finish it with --shards 3") {
+				if _, err := c.Import(t.Context(), other); err == nil || !strings.Contains(err.Error(), fmt.Sprint("finish it with --shards ", shards)) {
 					t.Errorf("step %d, another number of shards: %v", step, err)
 				}
 			}
-			if stored > 0 && top == nil {
-				if _, err := Shard(t.Context(), c.repo, c.fences(0), 0, Options{}); err == nil || !strings.Contains(err.Error(), "again to finish it") {
+			if stored > 1 && top == nil {
+				if _, err := c.Recover(t.Context(), clusterlog.Selection{}, Options{}); err == nil || !strings.Contains(err.Error(), "again to finish it") {
 					t.Errorf("step %d, recover: %v", step, err)
 				}
 			}
-			if _, err := ImportShards(t.Context(), c.repo, c.fences, o); err != nil {
+			if _, err := c.Import(t.Context(), o); err != nil {
 				t.Fatalf("step %d: %v", step, err)
 			}
 			c.keysDigest(o.Shards)
 			for n := range o.Shards {
-				if keys := c.load(n).Len(); keys != 1 {
+				if keys := c.load(n).Len(); keys != 3/shards {
 					t.Errorf("step %d: shard %d has %d keys", step, n, keys)
 				}
 			}
@@ -234,4 +256,44 @@ func TestInterruptedImportLeavesNoEmptyShard(t *testing.T) {
 			t.Errorf("only %d interruptions came after the snapshot", resumed)
 		}
 	})
+}
+
+// A second import finishes while the first is reading its files. Its shards may even have sealed a segment.
+func TestOvertakenImportRemovesItsSnapshot(t *testing.T) {
+	t.Parallel()
+	slow, fast := []string{appendOnlyDir(t, "SET bar slow")}, []string{appendOnlyDir(t, "SET bar fast")}
+	synctest.Test(t, func(t *testing.T) {
+		w := world.New(t, 1)
+		for _, shards := range []int{1, 2} {
+			for _, sealed := range []bool{false, true} {
+				c := openCluster(t, w, fmt.Sprint("c", shards, "-", sealed))
+				overtake := sync.OnceFunc(func() {
+					in, err := c.Import(t.Context(), snapshot.ImportOptions{Name: "fast", Shards: shards, Files: fast})
+					for n := 0; sealed && n < shards && err == nil; n++ {
+						err = c.sealEntryAfter(n, in.Manifest.Shards[n].Position)
+					}
+					if err != nil {
+						t.Fatal(err)
+					}
+				})
+				_, err := c.Import(t.Context(), snapshot.ImportOptions{Name: "slow", Shards: shards, Files: slow, Progress: func(snapshot.Progress) { overtake() }})
+				if !errors.Is(err, ErrKnown) {
+					t.Errorf("%s: %v", c.Name, err)
+				}
+				if all, err := c.Repo.List(t.Context()); err != nil || len(all) != 1 || all[0].Name != "fast" {
+					t.Errorf("%s has the snapshots %v, %v", c.Name, all, err)
+				}
+			}
+		}
+	})
+}
+
+// sealEntryAfter extends a shard's log by one sealed entry.
+func (c newCluster) sealEntryAfter(n int, last snapshot.Position) error {
+	ctx, fence, base := c.t.Context(), c.Shard(n).Fence, wal.Position(last)
+	e := base.Next(wal.KindEpochOpened, last.Epoch+1, time.Now().UnixMilli(), []byte("n"))
+	st, err := fence.State(ctx)
+	return errors.Join(err,
+		c.Repo.ShardObjects(n).Keep(ctx, base, func(fn func(*wal.Entry) error) error { return fn(e) }),
+		fence.Rebuild(ctx, st, etcdfence.Sealed{Seq: e.Seq, Epoch: e.Epoch, Chain: e.Chain, EpochBase: e.Epoch}))
 }

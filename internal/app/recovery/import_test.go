@@ -35,7 +35,7 @@ func TestImportBeginsAtItsLevel(t *testing.T) {
 		}
 		defer store.Close()
 		fence := etcdfence.Open(cli, name, 0, etcdfence.Options{})
-		if _, err := Import(ctx, snapshot.Open(store, name, snapshot.Options{}), fence, snapshot.ImportOptions{Files: []string{file}}); err != nil {
+		if _, err := clusterOf(cli, store, name).Import(ctx, snapshot.ImportOptions{Files: []string{file}}); err != nil {
 			t.Fatalf("%s libraries: %v", name, err)
 		}
 		if at, err := fence.Level(ctx); err != nil || at != c.want {

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/redoubtdb/redoubt/etcdfence"
+	"github.com/redoubtdb/redoubt/internal/storage/clusterlog"
 	"github.com/redoubtdb/redoubt/internal/test/stores"
 	"github.com/redoubtdb/redoubt/s3segments"
 	"github.com/redoubtdb/redoubt/snapshot"
@@ -27,11 +28,12 @@ func TestFolderWithoutData(t *testing.T) {
 	if _, err := owner(repo, first, 0, "node n1").Begin(ctx, repo, false); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := Import(ctx, repo, second, snapshot.ImportOptions{}); !errors.Is(err, s3segments.ErrNotOwner) {
+	c := Cluster{clusterlog.Open(cli, store, nil, "second", nil), repo}
+	if _, err := c.Import(ctx, snapshot.ImportOptions{}); !errors.Is(err, s3segments.ErrNotOwner) {
 		t.Errorf("import: %v", err)
 	}
 	for _, dry := range []bool{true, false} {
-		if _, err := Shard(ctx, repo, second, 0, Options{DryRun: dry}); !errors.Is(err, snapshot.ErrNotFound) {
+		if _, err := c.Recover(ctx, clusterlog.Selection{}, Options{DryRun: dry}); !errors.Is(err, snapshot.ErrNotFound) {
 			t.Errorf("recover: %v", err)
 		}
 		if err := owner(repo, second, 0, "").Check(ctx); errors.Is(err, s3segments.ErrNotOwner) != dry {

@@ -8,10 +8,12 @@ import (
 	"time"
 
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/etcd/etcdset"
 	"github.com/redoubtdb/redoubt/internal/slot/migration"
+	"github.com/redoubtdb/redoubt/internal/storage/clusterlog"
 	"github.com/redoubtdb/redoubt/s3segments"
 	"github.com/redoubtdb/redoubt/snapshot"
 )
@@ -36,14 +38,33 @@ const (
 
 // surveyed is a shard of the cluster that is being recovered.
 type surveyed struct {
-	number    int
-	etcd      string // "": any
-	fence     *etcdfence.Shard
-	condition condition
-	tombstone *snapshot.Tombstone
+	number     int
+	etcd       string // "": any
+	fence      *etcdfence.Shard
+	condition  condition
+	standalone bool // no topology says that the shard exists, so it is not created without data
+	tombstone  *snapshot.Tombstone
 	// known is the ownership of a shard that continues from its log in etcd, or nil.
 	known    *migration.State
 	prepared *prepared // nil: its keys in etcd stay as they are
+}
+
+// shardIn opens a shard in one of the registered etcd clusters.
+func (r *run) shardIn(etcd *clientv3.Client, shard int) *etcdfence.Shard {
+	return clusterlog.Open(etcd, r.Store, r.Keys, r.Name, r.Logger).Shard(shard).Fence
+}
+
+// readPeers reads what the shards of a sharded cluster have published, when only s is examined.
+func (r *run) readPeers(ctx context.Context, s *surveyed) (err error) {
+	if s.standalone {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, etcdTimeout)
+	defer cancel()
+	if r.peers, err = s.fence.Slots(ctx); err != nil {
+		return fmt.Errorf("recover shard %d: %w", s.number, err)
+	}
+	return nil
 }
 
 // readEtcds reads what the shards have published in each registered etcd. All of them must answer.
@@ -58,7 +79,7 @@ func (r *run) readEtcds(ctx context.Context) error {
 	for _, e := range slices.Backward(all) { // main last, because it asks the others too
 		asking, cancel := context.WithTimeout(ctx, etcdTimeout)
 		if r.clients[e.Name], err = etcdset.Client(asking, r.Etcd, e.Name); err == nil {
-			r.published[e.Name], err = r.open(r.clients[e.Name], 0).Slots(asking)
+			r.published[e.Name], err = r.shardIn(r.clients[e.Name], 0).Slots(asking)
 		}
 		if cancel(); err != nil {
 			return fmt.Errorf("read etcd cluster %s (if it is lost, register an empty one under its name): %w", e.Name, err)
@@ -67,9 +88,31 @@ func (r *run) readEtcds(ctx context.Context) error {
 	return nil
 }
 
+// surveySingle finds the condition of the only shard to recover. It trusts the stored placement, and changes nothing.
+// Errors: ErrKnown if the shard is intact, ErrInUse, errLostTopology.
+func (r *run) surveySingle(ctx context.Context, n int) (*surveyed, error) {
+	s := &surveyed{number: n, fence: r.Shard(n).Fence, condition: lost, standalone: r.stored == nil}
+	if err := r.Repo.CheckKeys(ctx, n); err != nil {
+		return nil, fmt.Errorf("recover shard %d: %w", n, err)
+	}
+	if s.standalone {
+		if err := refuseLostTopology(ctx, r.Repo, s.fence); err != nil {
+			return nil, err
+		}
+	}
+	st, err := s.fence.State(ctx)
+	if err != nil {
+		return nil, fmt.Errorf("recover shard %d: %w", n, err)
+	}
+	if st.Initialized {
+		s.condition, err = outdated, checkOutdated(ctx, r.Repo, s.fence, n)
+	}
+	return s, err
+}
+
 // survey finds a shard's etcd and its condition. It changes nothing.
 func (r *run) survey(ctx context.Context, n int) (s *surveyed, err error) {
-	s = &surveyed{number: n, etcd: r.placement.Etcd(n), fence: r.open(r.Etcd, n)}
+	s = &surveyed{number: n, etcd: r.placement.Etcd(n), fence: r.Shard(n).Fence}
 	if s.tombstone, err = r.Repo.Tombstone(ctx, n); err != nil {
 		return nil, err
 	}
@@ -115,7 +158,7 @@ func (r *run) survey(ctx context.Context, n int) (s *surveyed, err error) {
 // owner record names. Error: ErrUnknownEtcd.
 func (r *run) locate(ctx context.Context, s *surveyed) (none etcdfence.State, _ error) {
 	for name, cli := range r.clients {
-		fence := r.open(cli, s.number)
+		fence := r.shardIn(cli, s.number)
 		if st, err := fence.State(ctx); err != nil || st.Initialized {
 			s.etcd, s.fence = name, fence
 			return st, err
@@ -140,7 +183,7 @@ func (r *run) place(ctx context.Context, s *surveyed) error {
 	if r.o.DryRun || s.condition == unused || r.placement[s.number] != "" {
 		return nil
 	}
-	s.fence = r.open(r.Etcd, s.number)
+	s.fence = r.Shard(s.number).Fence
 	_, err := s.fence.PlaceShard(ctx, s.number, s.etcd)
 	if errors.Is(err, etcdfence.ErrNotPlaced) && s.condition == lost { // that etcd is draining
 		_, err = s.fence.PlaceShard(ctx, s.number, "")

@@ -10,7 +10,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/app/recovery"
 	"github.com/redoubtdb/redoubt/internal/app/restore"
 	"github.com/redoubtdb/redoubt/internal/slot"
@@ -180,16 +179,11 @@ func (m *model) compareNewCluster(o snapshot.ImportOptions, want clusterState) {
 	c := newSharded(m.t, ShardedOptions{Nodes: 1, Log: io.Discard})
 	client, repo := newModelClient(m.t, c), snapshot.Open(c.Admin.Store, Cluster, snapshot.Options{})
 	defer client.shutDown()
-	o.Shards, o.Slots = 1+m.rand.IntN(2), slot.All().String()
+	o.Shards = 1 + m.rand.IntN(2)
 	for n := range o.Shards {
 		c.NewShard(n, nil)
 	}
-	var err error
-	if o.Shards == 1 {
-		_, err = recovery.Import(m.ctx, repo, c.Shards[0].Fence, o)
-	} else {
-		_, err = recovery.ImportShards(m.ctx, repo, func(n int) *etcdfence.Shard { return c.Shards[n].Fence }, o)
-	}
+	_, err := recoveryOf(c.Admin, repo).Import(m.ctx, o)
 	m.ok(err)
 	for _, s := range c.Shards {
 		s.StartAll()

@@ -14,6 +14,7 @@ import (
 	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/app/recovery"
 	"github.com/redoubtdb/redoubt/internal/slot/migration"
+	"github.com/redoubtdb/redoubt/internal/storage/clusterlog"
 	"github.com/redoubtdb/redoubt/internal/storage/logread"
 	"github.com/redoubtdb/redoubt/internal/test/keytest"
 	"github.com/redoubtdb/redoubt/internal/test/sim/fabric"
@@ -459,7 +460,7 @@ func (c *moveTest) loseHead(shard int) {
 	time.Sleep(2 * etcdfence.DefaultNodeTTL)
 	_, err := c.Admin.Etcd.Delete(c.ctx, fmt.Sprintf("/redoubt/%s/shards/%04d/", Cluster, shard), clientv3.WithPrefix())
 	c.ok(err)
-	_, err = recovery.Shard(c.ctx, c.repo(), s.Fence, shard, recovery.Options{})
+	_, err = c.recovery().Recover(c.ctx, clusterlog.Selection{Shard: shard, Only: true}, recovery.Options{})
 	c.ok(err)
 }
 

@@ -17,8 +17,10 @@ import (
 	"github.com/redoubtdb/redoubt/internal/app/recovery"
 	"github.com/redoubtdb/redoubt/internal/slot"
 	"github.com/redoubtdb/redoubt/internal/slot/migration"
+	"github.com/redoubtdb/redoubt/internal/storage/clusterlog"
 	"github.com/redoubtdb/redoubt/internal/test/sim/fabric"
 	"github.com/redoubtdb/redoubt/internal/test/sim/memetcd"
+	"github.com/redoubtdb/redoubt/internal/test/sim/world"
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
 	"github.com/redoubtdb/redoubt/node"
 	"github.com/redoubtdb/redoubt/s3segments"
@@ -63,12 +65,14 @@ func (c *moveTest) saveShard(n int) {
 	c.ok(err)
 }
 
-func (c *moveTest) recovery() recovery.Cluster {
-	return recovery.Cluster{Name: Cluster, Etcd: c.Admin.Etcd, Repo: c.repo()}
+func recoveryOf(admin *world.Process, repo *snapshot.Repo) recovery.Cluster {
+	return recovery.Cluster{Cluster: clusterlog.Open(admin.Etcd, admin.Store, nil, Cluster, nil), Repo: repo}
 }
 
+func (c *moveTest) recovery() recovery.Cluster { return recoveryOf(c.Admin, c.repo()) }
+
 func (c *moveTest) tryRecovery(ctx context.Context, o recovery.Options) (*recovery.Result, error) {
-	return c.recovery().Recover(ctx, 0, false, o)
+	return c.recovery().Recover(ctx, clusterlog.Selection{}, o)
 }
 
 // recoverCluster recovers what needs it and restarts the members.
@@ -396,8 +400,13 @@ func loseAdditionalEtcdTwice(t *testing.T, only bool) {
 		c.killShards(1)
 		wipe(c.Etcds["second"])
 		c.NewShard(1, nil)
-		_, err := c.recovery().Recover(c.ctx, 1, only, recovery.Options{})
+		selected := clusterlog.Selection{Shard: 1, Only: only}
+		preview, err := c.recovery().Recover(c.ctx, selected, recovery.Options{DryRun: true})
 		c.ok(err)
+		done, err := c.recovery().Recover(c.ctx, selected, recovery.Options{})
+		if c.ok(err); preview.Shards[0].EpochBase != done.Shards[0].EpochBase {
+			c.t.Errorf("the epoch base is %d, and %d in a dry run", done.Shards[0].EpochBase, preview.Shards[0].EpochBase)
+		}
 		c.restartMembers()
 		c.ownerOf("{b}k", "v")
 		if a.check(0); len(a.failed) > 0 {
@@ -428,7 +437,7 @@ func TestRecoveryAcceptsTheLossOfSegmentsShardByShard(t *testing.T) {
 			if !errors.Is(err, s3segments.ErrMissing) || !strings.Contains(err.Error(), fmt.Sprint("shard ", n)) {
 				c.t.Fatalf("before the loss in shard %d is accepted: %v", n, err)
 			}
-			_, err = c.recovery().Recover(c.ctx, n, true, recovery.Options{UpTo: upTo})
+			_, err = c.recovery().Recover(c.ctx, clusterlog.Selection{Shard: n, Only: true}, recovery.Options{UpTo: upTo})
 		}
 		c.ok(err)
 		c.restartMembers()

@@ -6,8 +6,6 @@ import (
 	"testing"
 
 	"github.com/redoubtdb/redoubt/etcdfence"
-	"github.com/redoubtdb/redoubt/internal/app/recovery"
-	"github.com/redoubtdb/redoubt/internal/slot"
 	"github.com/redoubtdb/redoubt/internal/storage/level"
 	"github.com/redoubtdb/redoubt/node/keyspace"
 	"github.com/redoubtdb/redoubt/snapshot"
@@ -51,8 +49,8 @@ func TestIndexThatFailsOnOneShardFailsEverywhere(t *testing.T) {
 		merged := newSharded(c.t, ShardedOptions{Nodes: 1, Log: io.Discard})
 		defer newModelClient(c.t, merged).shutDown()
 		merged.NewShard(0, nil)
-		_, err = recovery.Import(c.ctx, snapshot.Open(merged.Admin.Store, Cluster, snapshot.Options{}), merged.Shards[0].Fence,
-			snapshot.ImportOptions{From: &snapshot.Origin{Repo: c.repo(), Snapshot: "cut"}, Shards: 1, Slots: slot.All().String()})
+		_, err = recoveryOf(merged.Admin, snapshot.Open(merged.Admin.Store, Cluster, snapshot.Options{})).Import(c.ctx,
+			snapshot.ImportOptions{From: &snapshot.Origin{Repo: c.repo(), Snapshot: "cut"}, Shards: 1})
 		c.ok(err)
 		merged.Shards[0].StartAll()
 		c.ok(merged.AwaitHealthy(c.ctx))

@@ -29,6 +29,7 @@ var plan = []rule{
 	// TestLargeElements runs the code of TestLargeValues with the race detector. The other two have one client.
 	{pkg: "node", tests: "TestLargeValues|TestUsageEqualRedis|TestACLEqualsRedis", kind: servers},
 	{pkg: "node"},
+	{pkg: "cmd/internal/cli", tests: "TestToolsOnEveryLayout", kind: servers}, // one command at a time
 	{pkg: "cmd/internal/cli"},
 	{pkg: "internal/app/restore", tests: "TestRestoreEqualsModel", kind: compute},
 	{pkg: "internal/app/restore"},

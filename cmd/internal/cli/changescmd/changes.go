@@ -12,7 +12,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/exit"
-	"github.com/redoubtdb/redoubt/cmd/internal/cli/flags"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/output"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/target"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/usage"
@@ -154,7 +153,7 @@ func openSource(ctx context.Context, cmd *cobra.Command, s *target.Session) (cha
 	case err != nil:
 		return nil, err
 	case t == nil:
-	case s.Shard != 0 && s.Sources.From["shard"] == flags.FromFlag:
+	case s.Select(target.AllUnlessNonzeroFlag).Only:
 		return nil, usage.Errorf(cmd, "the cluster is sharded, and keys move between its shards: omit --shard to read all of them")
 	default:
 		return changes.NewSource(s.History(), 0), nil

@@ -130,7 +130,7 @@ func (o *options) findTarget(cmd *cobra.Command, s *target.Session, nodes *obser
 			return err
 		}
 	}
-	if s.Sources.From["shard"] == flags.FromFlag && len(topology.Members()) > 1 {
+	if s.Select(target.AllUnlessFlag).Only && len(topology.Members()) > 1 {
 		return usage.Errorf(cmd, "an import covers all shards of a sharded cluster: omit --shard")
 	}
 	return nil

@@ -81,8 +81,7 @@ To recover a "redoubt dev", use "redoubt dev --recover".
 		}
 		p := output.NewProgress(cmd.ErrOrStderr(), "reading object storage")
 		o.Progress = p.Snapshot
-		cluster := recovery.Cluster{Name: s.Conn.Cluster, Etcd: s.Etcd, Repo: s.Repo()}
-		r, err := cluster.Recover(cmd.Context(), s.Shard, s.Sources.From["shard"] == flags.FromFlag, o)
+		r, err := s.Recovery().Recover(cmd.Context(), s.Select(target.AllUnlessFlag), o)
 		p.Done()
 		if errors.Is(err, recovery.ErrKnown) {
 			return fmt.Errorf("%w.\nThere is nothing to recover: start the shard's nodes and they will load their data", err)
@@ -97,6 +96,9 @@ To recover a "redoubt dev", use "redoubt dev --recover".
 			return output.JSON(cmd.OutOrStdout(), r.Shards[0])
 		} else if *asJSON {
 			return output.JSON(cmd.OutOrStdout(), r)
+		}
+		if r.Members == nil {
+			s.NoteScope(cmd, target.AllUnlessFlag)
 		}
 		fmt.Fprintln(cmd.OutOrStdout(), describe.Recoveries(r))
 		if o.DryRun {

@@ -6,7 +6,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/redoubtdb/redoubt/cmd/internal/cli/flags"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/nodeconn"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/target"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/usage"
@@ -30,7 +29,7 @@ func openDirectRestore(ctx context.Context, cmd *cobra.Command, s *target.Sessio
 	case err != nil:
 	case t == nil:
 		_, err = s.State(ctx)
-	case s.Sources.From["shard"] == flags.FromFlag && !begun:
+	case s.Select(target.AllUnlessFlag).Only && !begun:
 		err = usage.Errorf(cmd, "the cluster is sharded, and a restore covers all shards: omit --shard. Name a log entry as --at-seq SHARD:ENTRY")
 	case a.Node != "" && len(t.Members()) > 1 && !begun:
 		err = usage.Errorf(cmd, "the cluster is sharded, and a restore connects to the primary of each shard: omit --address")

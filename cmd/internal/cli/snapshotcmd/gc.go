@@ -68,6 +68,7 @@ under gc/ in object storage. --dry-run prints the plan and deletes nothing.
 		if o.Keep < 1 {
 			return usage.Errorf(cmd, "--keep-snapshots must be at least 1")
 		}
+		s.NoteScope(cmd, target.AllUnlessSet)
 		p := output.NewProgress(cmd.ErrOrStderr(), "listing snapshots and segments")
 		r := GCResult{DryRun: *dryRun}
 		err := collectGarbage(cmd, s, o, p, &r)
@@ -86,7 +87,7 @@ under gc/ in object storage. --dry-run prints the plan and deletes nothing.
 func collectGarbage(cmd *cobra.Command, s *target.Session, o snapshot.GCOptions, p *output.Progress, r *GCResult) error {
 	ctx := cmd.Context()
 	list := s.Fence().AllNodes // any of them may have the longest retention
-	if s.Selection().Only {
+	if s.Select(target.AllUnlessSet).Only {
 		list = s.Fence().Nodes
 	}
 	nodes, err := list(ctx)
@@ -120,8 +121,8 @@ func selectForGC(ctx context.Context, s *target.Session, nodes []etcdfence.NodeI
 	if err != nil {
 		return err
 	}
-	shards := clusterlog.LayoutOf(t).Select(s.Selection(), nodes)
-	if t != nil && !s.Selection().Only {
+	shards := clusterlog.LayoutOf(t).Select(s.Select(target.AllUnlessSet), nodes)
+	if t != nil && !s.Select(target.AllUnlessSet).Only {
 		shards, o.Removed = nil, snapshot.RemovedShards(t, s.History().Logs().Head)
 		for _, shard := range t.Members() {
 			if st, err := s.On(shard).Fence().State(ctx); err != nil {

@@ -69,7 +69,7 @@ To seed a "redoubt dev" from a file, use "redoubt dev --import FILE.rdb".
 			return nil
 		},
 	}
-	o := snapshot.ImportOptions{Slots: target.AllSlots}
+	var o snapshot.ImportOptions
 	cmd.Flags().StringVar(&o.Name, "name", "", "snapshot name (default: the current time, such as 20260102T150405.000Z)")
 	cmd.Flags().IntVar(&o.Shards, "shards", 0, "create a sharded cluster with this number of shards (default: one shard)")
 	cmd.Flags().StringVar(&o.TempDir, "temp-dir", "", "directory that holds the RDB file until it is uploaded (default: the system's temporary directory)")
@@ -87,7 +87,7 @@ To seed a "redoubt dev" from a file, use "redoubt dev --import FILE.rdb".
 		case !cmd.Flags().Changed("shards"):
 		case o.Shards < 1 || o.Shards > etcdfence.MaxShard+1:
 			return usage.Errorf(cmd, "--shards must be between 1 and %d", etcdfence.MaxShard+1)
-		case s.Sources.From["shard"] == flags.FromFlag:
+		case s.Select(target.AllUnlessFlag).Only:
 			return usage.Errorf(cmd, "--shards fills all shards of a new cluster, and cannot be combined with --shard")
 		default:
 			s = s.On(0) // a node's configuration file may name any shard
@@ -101,7 +101,7 @@ To seed a "redoubt dev" from a file, use "redoubt dev --import FILE.rdb".
 		began := time.Now()
 		p := output.NewProgress(cmd.ErrOrStderr(), "importing")
 		o.Progress, o.Shard, o.Files = p.Snapshot, s.Shard, args
-		in, err := importData(cmd.Context(), s, o)
+		in, err := s.Recovery().Import(cmd.Context(), o)
 		p.Done()
 		if err != nil {
 			return importError(err)
@@ -122,14 +122,6 @@ To seed a "redoubt dev" from a file, use "redoubt dev --import FILE.rdb".
 		return printManifest(cmd.OutOrStdout(), s, in.Manifest)
 	})
 	return cmd
-}
-
-// importData fills the session's shard, or all shards of a new sharded cluster.
-func importData(ctx context.Context, s *target.Session, o snapshot.ImportOptions) (*snapshot.Imported, error) {
-	if o.Shards <= 1 {
-		return recovery.Import(ctx, s.Repo(), s.Fence(), o)
-	}
-	return recovery.ImportShards(ctx, s.Repo(), func(n int) *etcdfence.Shard { return s.On(n).Fence() }, o)
 }
 
 // importOrigin is the flags that name another cluster's snapshot.

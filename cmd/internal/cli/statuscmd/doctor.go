@@ -1,7 +1,6 @@
 package statuscmd
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -68,9 +67,7 @@ found or, with --strict, a warning.`,
 	t := target.AddFlags(cmd)
 	t.Sources.Names = append(t.Sources.Names, "requirepass", "head-limit", "lease-ttl", "tls-cert-file", "tls-ca-cert-file")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		p := output.NewProgress(cmd.ErrOrStderr(), "connecting")
-		findings, err := o.examine(cmd.Context(), t, p)
-		p.Done()
+		findings, err := o.examine(cmd, t)
 		if err != nil {
 			return err
 		}
@@ -110,21 +107,22 @@ func (r doctorReport) print(w io.Writer) error {
 }
 
 // examine opens the target's clients and runs the checks. A client that cannot be opened is a finding.
-func (o *doctorOptions) examine(ctx context.Context, t *target.Target, p *output.Progress) (doctor.Report, error) {
+func (o *doctorOptions) examine(cmd *cobra.Command, t *target.Target) (doctor.Report, error) {
+	ctx, p := cmd.Context(), output.NewProgress(cmd.ErrOrStderr(), "connecting")
 	s, conn := &target.Session{Target: t}, &t.Conn
-	target := doctor.Target{
+	subject := doctor.Target{
 		EtcdURLs: conn.Etcd, EtcdTLS: conn.EtcdTLS(), EtcdHint: conn.PlaintextHint,
 		PlainEtcd: func(urls []string) []string { return connect.RemotePlaintext(urls, connect.LocalAddresses()) },
 		StoreURL:  conn.Store, StoreEndpoint: conn.Endpoint,
 		DialNode: func(n etcdfence.NodeInfo) (*redis.Client, error) { return o.dialNode(s, n) },
 	}
-	s.Etcd, target.EtcdErr = conn.DialEtcd(ctx)
-	if s.Store, target.StoreErr = conn.OpenStore(ctx, t.Log, nil); target.StoreErr == nil {
+	s.Etcd, subject.EtcdErr = conn.DialEtcd(ctx)
+	if s.Store, subject.StoreErr = conn.OpenStore(ctx, t.Log, nil); subject.StoreErr == nil {
 		s.Keys = keyring.New(t.Master, s.Store, conn.Cluster)
 	}
-	target.Cluster = s.Cluster()
+	subject.Cluster = s.Cluster()
 
-	o.Shards, o.HeadLimit, o.TempDir = t.Selection(), int64(o.headLimit), os.TempDir()
+	o.Shards, o.HeadLimit, o.TempDir = t.Select(target.AllUnlessSet), int64(o.headLimit), os.TempDir()
 	if t.DevPID != 0 {
 		o.DevDir = t.Dir
 	}
@@ -136,7 +134,9 @@ func (o *doctorOptions) examine(ctx context.Context, t *target.Target, p *output
 		{Setting: "--tls-cert-file", Path: o.certFile},
 	}
 	o.Progress = func(step string) { p.Set("%s", step) }
-	report, err := doctor.Examine(ctx, target, o.Options)
+	report, err := doctor.Examine(ctx, subject, o.Options)
+	p.Done()
+	s.NoteScope(cmd, target.AllUnlessSet)
 	return report, errors.Join(err, s.Close())
 }
 

@@ -54,7 +54,8 @@ Nodes report their applied entry once per second, so it can lag by that much.
 	t := target.AddFlags(cmd)
 	t.ReportsEtcdOutage = true
 	cmd.RunE = target.Run(t, func(cmd *cobra.Command, s *target.Session, _ []string) error {
-		st, err := s.Cluster().Status(cmd.Context(), s.Selection())
+		s.NoteScope(cmd, target.AllUnlessSet)
+		st, err := s.Cluster().Status(cmd.Context(), s.Select(target.AllUnlessSet))
 		if st == nil {
 			return err
 		}

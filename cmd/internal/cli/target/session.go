@@ -18,6 +18,7 @@ import (
 	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/app/admin"
 	"github.com/redoubtdb/redoubt/internal/app/dev"
+	"github.com/redoubtdb/redoubt/internal/app/recovery"
 	"github.com/redoubtdb/redoubt/internal/crypto/keyring"
 	"github.com/redoubtdb/redoubt/internal/storage/clusterlog"
 	"github.com/redoubtdb/redoubt/node"
@@ -119,6 +120,11 @@ func (s *Session) AdoptNodeEncryption(ctx context.Context) error {
 		s.Encryption.Snapshots = true
 	}
 	return err
+}
+
+// Recovery returns the cluster for an import or a recovery.
+func (s *Session) Recovery() recovery.Cluster {
+	return recovery.Cluster{Cluster: s.History(), Repo: s.Repo()}
 }
 
 // WhileRunning ends with ctx, and when the dev that is worked on has stopped: its

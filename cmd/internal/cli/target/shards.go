@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/redoubtdb/redoubt/cmd/internal/cli/flags"
 	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/app/admin"
 	"github.com/redoubtdb/redoubt/internal/slot"
@@ -15,7 +14,7 @@ import (
 // onShardOf returns the session for the shard of a node, given by its ID or address, if the cluster is
 // sharded and --shard is not on the command line. Otherwise it returns s.
 func (s *Session) onShardOf(ctx context.Context, t *etcdfence.Topology, node string) (*Session, error) {
-	if t == nil || s.Sources.From["shard"] == flags.FromFlag {
+	if t == nil || s.Select(AllUnlessFlag).Only {
 		return s, nil
 	}
 	nodes, err := s.Fence().Nodes(ctx)
@@ -37,7 +36,7 @@ func (s *Session) FailoverShard(ctx context.Context, to string) (*Session, error
 		return nil, err
 	case to != "":
 		return s.onShardOf(ctx, t, to)
-	case t == nil || s.Selection().Only:
+	case t == nil || s.Select(AllUnlessSet).Only:
 		return s, nil
 	case len(t.Members()) == 1:
 		return s.On(t.Members()[0]), nil
@@ -57,7 +56,7 @@ func (s *Session) SnapshotShard(ctx context.Context, fromNode string, o snapshot
 		return on, false, err
 	case o.UpTo != 0:
 		return nil, false, fmt.Errorf("%w, and each shard numbers its own entries: use --at in place of --at-seq", etcdfence.ErrSharded)
-	case s.Sources.From["shard"] != flags.FromFlag:
+	case !s.Select(AllUnlessFlag).Only:
 		return s.On(t.Members()[0]), true, nil
 	case !o.At.IsZero():
 		return nil, false, fmt.Errorf("%w, and --at takes a snapshot of all its shards: remove --shard", etcdfence.ErrSharded)

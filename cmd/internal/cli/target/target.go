@@ -18,7 +18,6 @@ import (
 	apiclient "github.com/redoubtdb/redoubt/control/client"
 	"github.com/redoubtdb/redoubt/internal/app/dev"
 	"github.com/redoubtdb/redoubt/internal/crypto/masterkey"
-	"github.com/redoubtdb/redoubt/internal/storage/clusterlog"
 )
 
 // Help ends the help of every command that has a target.
@@ -136,9 +135,4 @@ func chooseTarget(from map[string]flags.Source) (useDir bool, err error) {
 		return false, errors.New("--dir selects a redoubt dev, while --cluster, --etcd and --store select a cluster: use one or the other")
 	}
 	return false, nil
-}
-
-// Selection is the shard that --shard names, or else all shards that have nodes.
-func (t *Target) Selection() clusterlog.Selection {
-	return clusterlog.Selection{Shard: t.Shard, Only: t.Sources.From["shard"] != flags.FromDefault}
 }

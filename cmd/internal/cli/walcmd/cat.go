@@ -80,6 +80,7 @@ for redis-cli. Commands that ran atomically appear between MULTI and EXEC.
 		if o.aside != "" && (o.last > 0 || o.follow) {
 			return usage.Errorf(cmd, "--aside cannot be combined with --last or --follow")
 		}
+		s.NoteScope(cmd, target.OneShard)
 		out := bufio.NewWriterSize(cmd.OutOrStdout(), 64<<10)
 		err := catWAL(cmd.Context(), s, o, out)
 		if o.follow {

@@ -34,6 +34,7 @@ The primary then automatically creates a data key wrapped by NEW.
 	}
 	timeout := cmd.Flags().Duration("timeout", time.Minute, "maximum time to wait for the nodes")
 	cmd.RunE = target.Run(target.AddFlags(cmd), func(cmd *cobra.Command, s *target.Session, _ []string) error {
+		s.NoteScope(cmd, target.OneShard)
 		made, err := rotateKey(cmd.Context(), s)
 		if err != nil {
 			return err

@@ -36,6 +36,7 @@ snapshots, use "redoubt snapshot verify".
 	asJSON := output.AddJSONFlag(cmd)
 	t := target.AddFlags(cmd)
 	cmd.RunE = target.Run(t, func(cmd *cobra.Command, s *target.Session, _ []string) error {
+		s.NoteScope(cmd, target.OneShard)
 		p := output.NewProgress(cmd.ErrOrStderr(), "reading the log")
 		r, err := s.AdminShard().VerifyLog(cmd.Context(), func(entry, last uint64) { p.Set("reading the log, entry %d of %d", entry, last) })
 		p.Done()

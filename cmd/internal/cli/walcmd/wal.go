@@ -70,6 +70,7 @@ primary is deposed during an upload. "redoubt snapshot gc" deletes such segments
 	asJSON := output.AddJSONFlag(cmd)
 	t := target.AddFlags(cmd)
 	cmd.RunE = target.Run(t, func(cmd *cobra.Command, s *target.Session, _ []string) error {
+		s.NoteScope(cmd, target.OneShard)
 		l, err := listWAL(cmd.Context(), s)
 		if err != nil {
 			return err

@@ -10,6 +10,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/redoubtdb/redoubt/etcdfence"
+	"github.com/redoubtdb/redoubt/internal/storage/clusterlog"
 	"github.com/redoubtdb/redoubt/internal/test/stores"
 	"github.com/redoubtdb/redoubt/s3segments"
 	"github.com/redoubtdb/redoubt/snapshot"
@@ -20,6 +21,7 @@ import (
 // 10, and etcd, which was put back, to entry 8.
 type twice struct {
 	t            *testing.T
+	cluster      Cluster
 	fence        *etcdfence.Shard
 	repo         *snapshot.Repo
 	stored, etcd []*wal.Entry
@@ -36,7 +38,8 @@ func startTwice(t *testing.T, cli *clientv3.Client, s3 *stores.S3, cluster strin
 	w.must(err)
 	t.Cleanup(store.Close)
 	w.segments = s3segments.NewShard(store, 0)
-	w.repo = snapshot.Open(store, cluster, snapshot.Options{})
+	w.cluster = clusterOf(cli, store, cluster)
+	w.repo = w.cluster.Repo
 	w.must(w.fence.Initialize(t.Context(), etcdfence.Sealed{}))
 	w.stored = w.lead(nil, 10)
 	w.must(w.segments.Keep(t.Context(), wal.Position{}, func(fn func(*wal.Entry) error) error {
@@ -81,7 +84,11 @@ func (w *twice) lead(log []*wal.Entry, last int) []*wal.Entry {
 }
 
 func (w *twice) recover(o Options) (*snapshot.Recovered, error) {
-	return Shard(w.t.Context(), w.repo, w.fence, 0, o)
+	r, err := w.cluster.Recover(w.t.Context(), clusterlog.Selection{}, o)
+	if err != nil {
+		return nil, err
+	}
+	return r.Shards[0], nil
 }
 
 // wants checks that the shard goes on with one history, and that the entries of the other

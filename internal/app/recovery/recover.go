@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
@@ -12,18 +13,24 @@ import (
 	"github.com/redoubtdb/redoubt/internal/etcd/etcdset"
 	"github.com/redoubtdb/redoubt/internal/slot"
 	"github.com/redoubtdb/redoubt/internal/slot/migration"
+	"github.com/redoubtdb/redoubt/internal/storage/clusterlog"
 	"github.com/redoubtdb/redoubt/snapshot"
 )
 
-// Cluster is a cluster in its main etcd and in object storage.
-type Cluster struct {
-	Name string
-	Etcd *clientv3.Client
-	Repo *snapshot.Repo
-}
-
-func (c Cluster) open(cli *clientv3.Client, shard int) *etcdfence.Shard {
-	return etcdfence.Open(cli, c.Name, shard, etcdfence.Options{Spill: c.Repo.ShardObjects(shard)})
+// Options say how to recover.
+type Options struct {
+	// UpTo is the last entry to recover, 0 for all there is; see
+	// snapshot.RecoverOptions.
+	UpTo uint64
+	// KeepEtcd goes on with the log that etcd has, where object storage has another one.
+	// Otherwise that of object storage counts, which was there first.
+	KeepEtcd bool
+	// LostEtcds names additional etcd clusters that are not registered, and whose log heads are given up.
+	LostEtcds []string
+	// DryRun finds out what there is and changes nothing.
+	DryRun bool
+	// Progress is told how far it has come. May be nil.
+	Progress func(snapshot.Progress)
 }
 
 // Result is what Cluster.Recover has done, or would do.
@@ -40,53 +47,85 @@ type Result struct {
 	Notes           []string `json:"notes,omitempty"`
 }
 
-// Recover recovers all shards of a sharded cluster that need it, and its topology. Of any other cluster it recovers
-// one shard, as Shard does. With only, it does that in a sharded cluster too, unless the topology must be rebuilt.
-// Options.UpTo applies to that shard. If Recover is interrupted, it can be called again.
+// Recover recovers the shards that need it, and a sharded cluster's topology. It examines only the selected shard
+// if the cluster is standalone, or if that member is selected alone and the topology needs no rebuilding.
+// Options.UpTo applies to the selected shard.
 //
-// Errors: those of Shard, ErrUnknownEtcd and ErrSlotsLost.
-func (c Cluster) Recover(ctx context.Context, shard int, only bool, o Options) (*Result, error) {
-	fence := c.open(c.Etcd, shard)
-	t, err := fence.Topology(ctx)
+// Errors: ErrKnown, ErrInUse, ErrUnknownEtcd, ErrSlotsLost, etcdfence.ErrSharded, and those of snapshot.Repo.Recover.
+func (c Cluster) Recover(ctx context.Context, selected clusterlog.Selection, o Options) (*Result, error) {
+	stored, err := c.Fence.Topology(ctx)
 	if err != nil {
 		return nil, err
 	}
-	if t == nil || only && t.Has(shard) {
-		one, err := Shard(ctx, c.Repo, fence, shard, o)
-		if err == nil {
-			return &Result{Shards: []*snapshot.Recovered{one}}, nil
-		} else if !errors.Is(err, errLostTopology) {
-			return nil, err
+	r := &run{Cluster: c, o: o, selected: selected, stored: stored, clients: map[string]*clientv3.Client{}, published: map[string]etcdfence.Slots{}}
+	t, err := r.plan(ctx)
+	if err != nil {
+		return nil, err
+	}
+	r.raiseBases()
+	if !o.DryRun {
+		if err := r.commit(ctx, t); err != nil {
+			return nil, fmt.Errorf("the recovery is incomplete; run it again before you start nodes: %w", err)
 		}
 	}
-	if o.UpTo != 0 && !only {
-		return nil, fmt.Errorf("%w, and each shard numbers its own entries: use --up-to together with --shard", etcdfence.ErrSharded)
-	}
-	r := &run{Cluster: c, o: o, named: shard, stored: t, clients: map[string]*clientv3.Client{}, published: map[string]etcdfence.Slots{}}
-	return r.recover(ctx)
+	return r.report(t), nil
 }
 
-// run is one recovery of a sharded cluster.
+// run is one recovery.
 type run struct {
 	Cluster
-	o     Options
-	named int // the shard that o.UpTo applies to
+	o        Options
+	selected clusterlog.Selection
+	single   bool // only the selected shard was examined
 
 	stored    *etcdfence.Topology
 	placement etcdfence.Placement
 	clients   map[string]*clientv3.Client // by the etcd's name
 	published map[string]etcdfence.Slots  // likewise
 	shards    []*surveyed
+	peers     etcdfence.Slots // what the other shards have published, if single
 	result    Result
 }
 
-// recover loads every shard that needs it before it creates any, because the topology follows from all of them.
-func (r *run) recover(ctx context.Context) (*Result, error) {
+// plan prepares the shards that need a recovery, and returns the topology that the cluster will have.
+func (r *run) plan(ctx context.Context) (*etcdfence.Topology, error) {
+	if n := r.selected.Shard; r.stored == nil || r.selected.Only && r.stored.Has(n) {
+		if err := r.planShard(ctx, n); !errors.Is(err, errLostTopology) {
+			return r.stored, err
+		}
+	}
+	if r.o.UpTo != 0 && !r.selected.Only {
+		return nil, fmt.Errorf("%w, and each shard numbers its own entries: use --up-to together with --shard", etcdfence.ErrSharded)
+	}
+	return r.planCluster(ctx)
+}
+
+// planShard prepares one shard under the stored topology. It returns errLostTopology if that is not enough.
+func (r *run) planShard(ctx context.Context, n int) error {
+	s, err := r.surveySingle(ctx, n)
+	if err != nil {
+		return err
+	}
+	if err := vacant(ctx, s.fence, n, r.o); err != nil {
+		return err
+	}
+	if err := r.prepare(ctx, s); err != nil {
+		return err
+	}
+	if !lists(r.stored, s.prepared.Ownership) {
+		return errLostTopology
+	}
+	r.single, r.shards = true, []*surveyed{s}
+	return r.readPeers(ctx, s)
+}
+
+// planCluster loads every shard that needs it before any is created, because the topology follows from all of them.
+func (r *run) planCluster(ctx context.Context) (*etcdfence.Topology, error) {
 	numbers, err := r.Repo.StoredShards(ctx)
 	if err != nil {
 		return nil, err
 	}
-	if r.placement, err = r.open(r.Etcd, 0).Placement(ctx); err != nil {
+	if r.placement, err = r.Shard(0).Fence.Placement(ctx); err != nil {
 		return nil, err
 	}
 	if err := r.readEtcds(ctx); err != nil {
@@ -108,13 +147,7 @@ func (r *run) recover(ctx context.Context) (*Result, error) {
 	if !r.result.TopologyRebuilt && !slices.ContainsFunc(r.shards, func(s *surveyed) bool { return s.prepared != nil }) {
 		return nil, fmt.Errorf("%w, and the logs of shards %v are up to date with object storage", ErrKnown, t.Members())
 	}
-	r.raiseBases()
-	if !r.o.DryRun {
-		if err := r.commit(ctx, t); err != nil {
-			return nil, fmt.Errorf("the recovery is incomplete; run it again before you start nodes: %w", err)
-		}
-	}
-	return r.report(t), nil
+	return t, nil
 }
 
 // each calls do for some shards, until it fails.
@@ -138,7 +171,7 @@ func (r *run) add(ctx context.Context, numbers []int) error {
 		if err != nil {
 			return fmt.Errorf("shard %d: %w", n, err)
 		}
-		if n == r.named { // first, so that UpTo takes effect even if another shard is damaged too
+		if n == r.selected.Shard { // first, so that UpTo takes effect even if another shard is damaged too
 			added = slices.Insert(added, 0, s)
 		} else {
 			added = append(added, s)
@@ -172,7 +205,7 @@ func (r *run) check(ctx context.Context, s *surveyed) error {
 // prepare takes over and loads a shard that needs a recovery.
 func (r *run) prepare(ctx context.Context, s *surveyed) (err error) {
 	o := r.o
-	if s.number != r.named {
+	if s.number != r.selected.Shard {
 		o.UpTo = 0
 	}
 	switch {
@@ -182,7 +215,7 @@ func (r *run) prepare(ctx context.Context, s *surveyed) (err error) {
 	case s.condition != lost:
 		s.prepared, err = prepareOutdated(ctx, r.Repo, s.fence, s.number, o)
 	default:
-		if s.prepared, err = prepareLost(ctx, r.Repo, s.fence, s.number, o); errors.Is(err, snapshot.ErrNoData) {
+		if s.prepared, err = prepareLost(ctx, r.Repo, s.fence, s.number, o); errors.Is(err, snapshot.ErrNoData) && !s.standalone {
 			s.prepared, err = prepareAt(ctx, r.Repo, s.fence, s.number, snapshot.Position{}, o)
 		}
 	}
@@ -242,12 +275,16 @@ func (r *run) prepareMembers(ctx context.Context, t *etcdfence.Topology) error {
 // raiseBases puts each new epoch base above all that other shards have acknowledged. Object storage does not show the
 // base of an earlier recovery after which the shard has sealed nothing.
 func (r *run) raiseBases() {
-	seen := map[int]int64{}
+	states := slices.Collect(maps.Values(r.peers))
 	for _, s := range r.shards {
 		if st := r.evidence(s).state; st != nil {
-			for n, base := range st.Seen {
-				seen[n] = max(seen[n], base)
-			}
+			states = append(states, st)
+		}
+	}
+	seen := map[int]int64{}
+	for _, st := range states {
+		for n, base := range st.Seen {
+			seen[n] = max(seen[n], base)
 		}
 	}
 	for _, s := range r.shards {
@@ -277,7 +314,7 @@ func (r *run) commit(ctx context.Context, t *etcdfence.Topology) error {
 		return err
 	}
 	if r.result.TopologyRebuilt {
-		if err := r.open(r.Etcd, 0).RestoreTopology(ctx, r.stored, t.Shards); err != nil {
+		if err := r.Shard(0).Fence.RestoreTopology(ctx, r.stored, t.Shards); err != nil {
 			return err
 		}
 	}
@@ -294,6 +331,9 @@ func finalState(shard int, sealed *migration.State) *migration.State {
 }
 
 func (r *run) report(t *etcdfence.Topology) *Result {
+	if r.single {
+		return &Result{Shards: []*snapshot.Recovered{r.shards[0].prepared.Recovered}}
+	}
 	out := &r.result
 	out.Members = t.Members()
 	slices.SortFunc(r.shards, func(a, b *surveyed) int { return a.number - b.number })
