@@ -52,7 +52,7 @@ const (
 type Tracker struct {
 	env     Env
 	table   Table
-	clients map[int64]*State // by ID
+	clients map[int64]*State // by ID; nil until the first one, which saves Active a load
 	flushed bool             // any key may have changed in the current unit
 	maxKeys int64            // 0: no limit
 	undo    undoLog
@@ -60,7 +60,7 @@ type Tracker struct {
 
 // New returns a tracker without clients.
 func New(env Env) Tracker {
-	return Tracker{env: env, clients: map[int64]*State{}, maxKeys: defaultMaxKeys}
+	return Tracker{env: env, maxKeys: defaultMaxKeys}
 }
 
 // Active reports whether any client tracks keys.
@@ -89,6 +89,9 @@ func (t *Tracker) start(s *State, prefixes [][]byte) {
 	c := s.client
 	if old := c.State(); old != nil {
 		s.prefixes, s.memory = old.prefixes, old.memory
+	}
+	if t.clients == nil {
+		t.clients = map[int64]*State{}
 	}
 	t.clients[c.ID()] = s
 	c.SetState(s)
