@@ -34,6 +34,7 @@ import (
 	"os"
 	"os/signal"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -53,8 +54,9 @@ type config struct {
 	fresh       bool
 	scripts     bool
 	json        bool
-	vectors     int // in the vector indexes; 0: they are not measured
-	gcKeys      int // strings; 0, and no gcHashes: no look at garbage collection
+	sweep       *regexp.Regexp // selects the rows of the sweep; nil: no sweep
+	vectors     int            // in the vector indexes; 0: they are not measured
+	gcKeys      int            // strings; 0, and no gcHashes: no look at garbage collection
 	gcHashes    int
 	loadKeys    int           // of the files that are loaded; 0: none
 	search      []int         // numbers of documents in a search index
@@ -120,6 +122,10 @@ func parseFlags(args []string, usage io.Writer) (config, error) {
 	f.BoolVar(&c.encrypted, "encryption", false, "measure what --encryption-key costs a SET, in place of comparing with Redis")
 	f.BoolVar(&c.fresh, "fresh", false, "measure fresh reads of three nodes against reads of the primary, in place of comparing with Redis")
 	f.BoolVar(&c.scripts, "scripts", false, "measure the CPU time of Lua scripts against Redis 8.8, in place of the other commands")
+	f.Func("sweep", "measure the CPU time of the commands or families that match this `regexp` (. for all), in place of throughput", func(s string) (err error) {
+		c.sweep, err = regexp.Compile("(?i)" + s)
+		return err
+	})
 	f.BoolVar(&c.json, "json", false, "compare JSON.GET with HGET, and the memory of documents with that of hashes, in place of the other commands")
 	f.IntVar(&c.vectors, "vectors", 0, "compare vector search over so many vectors (100000) with hnswlib and faiss, in place of speed")
 	f.IntVar(&c.gcKeys, "gc", 0, "measure what garbage collection does to GET with so many keys (30000000 of 64 bytes are about 4 GiB), in place of speed")
@@ -191,7 +197,7 @@ func run(ctx context.Context, c config, out, progress io.Writer) error {
 		b.referee.left = c.repeat
 		writeHeader(ctx, out, b)
 		defer b.referee.write(out)
-		if c.memory || c.encrypted || c.fresh || c.scripts || c.json || c.gcKeys+c.gcHashes+c.loadKeys+c.idle+c.vectors+len(c.starts)+len(c.search) > 0 || c.sustain > 0 {
+		if c.memory || c.encrypted || c.fresh || c.scripts || c.sweep != nil || c.json || c.gcKeys+c.gcHashes+c.loadKeys+c.idle+c.vectors+len(c.starts)+len(c.search) > 0 || c.sustain > 0 {
 			return b.runData(ctx, h, c, out)
 		}
 		if slices.Contains(c.ops, opZones) && !c.redisOnly {
@@ -271,6 +277,11 @@ func (b *bencher) runData(ctx context.Context, h *testenv.Program, c config, out
 	}
 	if c.scripts {
 		if err := b.runScripts(ctx, h, c, out); err != nil {
+			return err
+		}
+	}
+	if c.sweep != nil {
+		if err := b.runSweep(ctx, h, c, out); err != nil {
 			return err
 		}
 	}

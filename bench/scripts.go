@@ -13,18 +13,18 @@ import (
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
 )
 
-// scriptServer is a server with a client for it.
-type scriptServer struct {
+// timedServer is a server whose CPU time is compared, with a client if the workload needs one.
+type timedServer struct {
 	*server
 	client *redis.Client
 }
 
-// scriptWorkload is a row of the table of scripts.
-type scriptWorkload struct {
+// timedWorkload is a row of a table of CPU times.
+type timedWorkload struct {
 	name string
 	// run measures once. The sample's ServerCPU is the time per call or job. The result
 	// must be the same on every server and in every round.
-	run func(context.Context, scriptServer) (s sample, result string, err error)
+	run func(context.Context, timedServer) (s sample, result string, err error)
 }
 
 // runScripts measures the CPU time of Lua scripts on a node and on Redis 8.8.
@@ -41,13 +41,13 @@ func (b *bencher) runScripts(ctx context.Context, h *testenv.Program, c config, 
 			node.name = redoubtOne
 			started = append(started, node)
 		}
-		var servers []scriptServer
+		var servers []timedServer
 		for _, s := range started {
 			client := redis.NewClient(&redis.Options{Addr: s.addr, Protocol: 2, MaxRetries: -1, ReadTimeout: ready})
 			defer client.Close()
-			servers = append(servers, scriptServer{s, client})
+			servers = append(servers, timedServer{s, client})
 		}
-		var workloads []scriptWorkload
+		var workloads []timedWorkload
 		for _, l := range luaLoads {
 			workloads = append(workloads, b.luaWorkload(l))
 		}
@@ -64,7 +64,7 @@ func (b *bencher) runScripts(ctx context.Context, h *testenv.Program, c config, 
 }
 
 // alternate runs a workload on the servers in turn, and returns each server's time in each round.
-func (b *bencher) alternate(ctx context.Context, w scriptWorkload, servers []scriptServer) ([][]time.Duration, error) {
+func (b *bencher) alternate(ctx context.Context, w timedWorkload, servers []timedServer) ([][]time.Duration, error) {
 	times := make([][]time.Duration, len(servers))
 	var want string
 	for round := range b.rounds {

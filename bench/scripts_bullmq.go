@@ -13,9 +13,9 @@ import (
 // jobs is the number of BullMQ jobs in one measurement.
 func (b *bencher) jobs() int { return cmp.Or(b.requests, max(int(3000*b.seconds), 1)) }
 
-func (b *bencher) bullMQWorkload(tb testenv.TB) scriptWorkload {
+func (b *bencher) bullMQWorkload(tb testenv.TB) timedWorkload {
 	program := findBullMQ(tb)
-	return scriptWorkload{"EVALSHA of BullMQ's scripts, per job", func(ctx context.Context, s scriptServer) (sample, string, error) {
+	return timedWorkload{"EVALSHA of BullMQ's scripts, per job", func(ctx context.Context, s timedServer) (sample, string, error) {
 		if err := errors.Join(s.client.FlushAll(ctx).Err(), s.client.ConfigResetStat(ctx).Err()); err != nil {
 			return sample{}, "", err
 		}

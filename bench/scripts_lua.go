@@ -73,8 +73,8 @@ return size .. ' ' .. value`},
 // scriptPipeline is large enough that system calls are a small part of a script's time.
 const scriptPipeline = 16
 
-func (b *bencher) luaWorkload(l luaLoad) scriptWorkload {
-	return scriptWorkload{l.name, func(ctx context.Context, s scriptServer) (sample, string, error) {
+func (b *bencher) luaWorkload(l luaLoad) timedWorkload {
+	return timedWorkload{l.name, func(ctx context.Context, s timedServer) (sample, string, error) {
 		keys := make([]string, l.keys)
 		for i := range keys {
 			keys[i] = fmt.Sprintf("key:%012d", i)

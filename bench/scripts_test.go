@@ -32,9 +32,9 @@ func TestScripts(t *testing.T) {
 
 func TestScriptsAlternateAndCompareResults(t *testing.T) {
 	b := &bencher{options: options{rounds: 3}}
-	servers := []scriptServer{{server: &server{name: "a"}}, {server: &server{name: "b"}}}
+	servers := []timedServer{{server: &server{name: "a"}}, {server: &server{name: "b"}}}
 	order := ""
-	times, err := b.alternate(t.Context(), scriptWorkload{"w", func(_ context.Context, s scriptServer) (sample, string, error) {
+	times, err := b.alternate(t.Context(), timedWorkload{"w", func(_ context.Context, s timedServer) (sample, string, error) {
 		order += s.name
 		return sample{ServerCPU: time.Duration(len(order)) * time.Microsecond}, "same", nil
 	}}, servers)
@@ -44,7 +44,7 @@ func TestScriptsAlternateAndCompareResults(t *testing.T) {
 	if got, want := scriptRow("w", times), "| w | 4.0 | 3.0 | 1.20 | 0.75 to 2.00 |"; got != want {
 		t.Errorf("%s, want %s", got, want)
 	}
-	_, err = b.alternate(t.Context(), scriptWorkload{"w", func(_ context.Context, s scriptServer) (sample, string, error) {
+	_, err = b.alternate(t.Context(), timedWorkload{"w", func(_ context.Context, s timedServer) (sample, string, error) {
 		return sample{}, s.name, nil
 	}}, servers)
 	if want := `w: b returned "b", but a returned "a"`; err == nil || err.Error() != want {
