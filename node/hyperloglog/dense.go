@@ -1,5 +1,7 @@
 package hyperloglog
 
+import "encoding/binary"
+
 // Four dense registers take three bytes.
 const (
 	groupSize      = 3
@@ -21,12 +23,28 @@ func (s Sketch) setDense(register int, value uint8) bool {
 
 func joinGroup(b []byte) uint32 { return uint32(b[0]) | uint32(b[1])<<8 | uint32(b[2])<<16 }
 
-// eachDense calls fn for every group of four dense registers, the first of which is
-// register at and in the lowest bits of word.
-func (s Sketch) eachDense(fn func(at int, word uint32)) {
-	at := 0
-	for b := s[headerSize:]; len(b) >= groupSize; b = b[groupSize:] {
-		fn(at, joinGroup(b))
-		at += groupRegisters
+// denseRegisters is a dense sketch without its header.
+type denseRegisters [denseSize - headerSize]byte
+
+func (s Sketch) denseRegisters() *denseRegisters { return (*denseRegisters)(s[headerSize:]) }
+
+// addDensePortable raises each register of r to that of d.
+func addDensePortable(r *Registers, d *denseRegisters) {
+	const signs = 0x80808080
+	for g := range registers / groupRegisters {
+		word, to := joinGroup(d[g*groupSize:]), r[g*groupRegisters:]
+		theirs := word&0x3f | word<<2&0x3f00 | word<<4&0x3f0000 | word<<6&0x3f000000
+		ours := binary.LittleEndian.Uint32(to)
+		keep := (((ours | signs) - theirs) & signs >> 7) * 0xff // the bytes in which ours >= theirs
+		binary.LittleEndian.PutUint32(to, ours&keep|theirs&^keep)
+	}
+}
+
+// packDensePortable overwrites d with r.
+func packDensePortable(d *denseRegisters, r *Registers) {
+	for g := range registers / groupRegisters {
+		four, to := binary.LittleEndian.Uint32(r[g*groupRegisters:]), d[g*groupSize:][:groupSize]
+		word := four&0x3f | four&0x3f00>>2 | four&0x3f0000>>4 | four&0x3f000000>>6
+		to[0], to[1], to[2] = byte(word), byte(word>>8), byte(word>>16)
 	}
 }

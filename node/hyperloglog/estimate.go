@@ -6,15 +6,6 @@ import "math"
 // only from strings that a client made up.
 type histogram [registerMax + 1]int
 
-func (h *histogram) addDense(s Sketch) {
-	s.eachDense(func(_ int, word uint32) {
-		for range groupRegisters {
-			h[word&registerMax]++
-			word >>= registerBits
-		}
-	})
-}
-
 // estimate is Ertl's improved raw estimator. The conversions to float64 keep the
 // compiler from fusing a multiplication with an addition, which on some processors
 // would round otherwise than Redis does.

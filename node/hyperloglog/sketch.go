@@ -103,10 +103,13 @@ func (s Sketch) set(register int, value uint8, maxSparse int) (Sketch, bool, err
 
 // Count estimates the number of different elements. Error: ErrCorrupt.
 func (s Sketch) Count() (uint64, error) {
-	var h histogram
 	if s.Dense() {
-		h.addDense(s)
-	} else if err := s.eachRun(func(r run, _ int) { h[r.value] += r.length }); err != nil {
+		var r Registers
+		addDense(&r, s.denseRegisters())
+		return r.Count(), nil
+	}
+	var h histogram
+	if err := s.eachRun(func(r run, _ int) { h[r.value] += r.length }); err != nil {
 		return 0, err
 	}
 	return h.estimate(), nil
