@@ -1,8 +1,9 @@
 package command
 
 import (
-	"encoding/binary"
 	"math/bits"
+
+	"github.com/redoubtdb/redoubt/internal/base/bitmap"
 )
 
 func cmdBitCount(c *Ctx) {
@@ -118,15 +119,7 @@ func countBits(s []byte, from, to int64) int64 {
 	// The bits of the outer bytes that are out of the range.
 	n -= int64(bits.OnesCount8(s[first] &^ (0xff >> (from & 7))))
 	n -= int64(bits.OnesCount8(s[last] &^ (0xff << (7 - (to-1)&7))))
-	s = s[first : last+1]
-	for len(s) >= 8 {
-		n += int64(bits.OnesCount64(binary.LittleEndian.Uint64(s)))
-		s = s[8:]
-	}
-	for _, b := range s {
-		n += int64(bits.OnesCount8(b))
-	}
-	return n
+	return n + bitmap.Count(s[first:last+1])
 }
 
 // findBit returns the place of the first bit of s that is set, or clear, from from up
@@ -135,26 +128,19 @@ func findBit(s []byte, set bool, from, to int64) int64 {
 	if from >= to {
 		return -1
 	}
-	flip := uint64(0)
+	var flip byte
 	if !set {
-		flip = ^flip
+		flip = 0xff
 	}
 	i, end := from>>3, (to+7)>>3
-	// The first byte, without what is before the range.
-	at := int64(-1)
-	if b := (s[i] ^ byte(flip)) & (0xff >> (from & 7)); b != 0 {
-		at = i*8 + int64(bits.LeadingZeros8(b))
-	}
-	for i++; at < 0 && i+8 <= end; i += 8 {
-		if w := binary.BigEndian.Uint64(s[i:]) ^ flip; w != 0 {
-			at = i*8 + int64(bits.LeadingZeros64(w))
+	b := (s[i] ^ flip) & (0xff >> (from & 7)) // without the bits before the range
+	if b == 0 {
+		if i += 1 + int64(bitmap.Run(s[i+1:end], flip)); i == end {
+			return -1
 		}
+		b = s[i] ^ flip
 	}
-	for ; at < 0 && i < end; i++ {
-		if b := s[i] ^ byte(flip); b != 0 {
-			at = i*8 + int64(bits.LeadingZeros8(b))
-		}
-	}
+	at := i*8 + int64(bits.LeadingZeros8(b))
 	if at >= to {
 		return -1
 	}

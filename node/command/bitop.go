@@ -1,9 +1,9 @@
 package command
 
 import (
-	"encoding/binary"
 	"slices"
 
+	"github.com/redoubtdb/redoubt/internal/base/bitmap"
 	"github.com/redoubtdb/redoubt/internal/storage/level"
 	"github.com/redoubtdb/redoubt/node/keyspace"
 )
@@ -19,10 +19,10 @@ type bitOperator struct {
 }
 
 var bitOperators = []bitOperator{
-	{name: "AND", apply: eachSource(andBytes)},
-	{name: "OR", apply: eachSource(orBytes)},
-	{name: "XOR", apply: eachSource(xorBytes)},
-	{name: "NOT", alone: true, apply: func(result []byte, _ [][]byte) { notBytes(result) }},
+	{name: "AND", apply: eachSource(bitmap.And)},
+	{name: "OR", apply: eachSource(bitmap.Or)},
+	{name: "XOR", apply: eachSource(bitmap.Xor)},
+	{name: "NOT", alone: true, apply: func(result []byte, _ [][]byte) { bitmap.Not(result) }},
 	{name: "DIFF", several: true, level: level.Imports, apply: onlyInFirst},
 	{name: "DIFF1", several: true, level: level.Imports, apply: onlyInOthers},
 	{name: "ANDOR", several: true, level: level.Imports, apply: inFirstAndOthers},
@@ -68,8 +68,9 @@ func cmdBitOp(c *Ctx) {
 			values[i] = ref.Str()
 		}
 	}
+	first := values[0] // with a plain variable, the compiler does not clear the part that is copied
 	result := make([]byte, longest)
-	copy(result, values[0])
+	copy(result, first)
 	op.apply(result, values[1:])
 	if c.Writes(op.level) {
 		c.EffectSelf()
@@ -92,20 +93,20 @@ func eachSource(combine func(dst, src []byte)) func([]byte, [][]byte) {
 
 func onlyInFirst(result []byte, others [][]byte) {
 	for _, s := range others {
-		orBytes(result, s)
-		xorBytes(result, s)
+		bitmap.Or(result, s)
+		bitmap.Xor(result, s)
 	}
 }
 
 func onlyInOthers(result []byte, others [][]byte) {
-	notBytes(result)
+	bitmap.Not(result)
 	inFirstAndOthers(result, others)
 }
 
 func inFirstAndOthers(result []byte, others [][]byte) {
 	union := make([]byte, len(result))
-	eachSource(orBytes)(union, others)
-	andBytes(result, union)
+	eachSource(bitmap.Or)(union, others)
+	bitmap.And(result, union)
 }
 
 func inExactlyOne(result []byte, others [][]byte) {
@@ -114,54 +115,7 @@ func inExactlyOne(result []byte, others [][]byte) {
 		for i, b := range s {
 			twice[i] |= result[i] & b
 		}
-		orBytes(result, s)
+		bitmap.Or(result, s)
 	}
-	xorBytes(result, twice)
-}
-
-// The operations below change dst, in words of eight bytes as far as they go. What
-// src, which is not longer, lacks at its end counts as zero.
-
-func andBytes(dst, src []byte) {
-	clear(dst[len(src):])
-	dst = dst[:len(src)]
-	for len(dst) >= 8 {
-		binary.LittleEndian.PutUint64(dst, binary.LittleEndian.Uint64(dst)&binary.LittleEndian.Uint64(src))
-		dst, src = dst[8:], src[8:]
-	}
-	for i := range dst {
-		dst[i] &= src[i]
-	}
-}
-
-func orBytes(dst, src []byte) {
-	dst = dst[:len(src)]
-	for len(dst) >= 8 {
-		binary.LittleEndian.PutUint64(dst, binary.LittleEndian.Uint64(dst)|binary.LittleEndian.Uint64(src))
-		dst, src = dst[8:], src[8:]
-	}
-	for i := range dst {
-		dst[i] |= src[i]
-	}
-}
-
-func xorBytes(dst, src []byte) {
-	dst = dst[:len(src)]
-	for len(dst) >= 8 {
-		binary.LittleEndian.PutUint64(dst, binary.LittleEndian.Uint64(dst)^binary.LittleEndian.Uint64(src))
-		dst, src = dst[8:], src[8:]
-	}
-	for i := range dst {
-		dst[i] ^= src[i]
-	}
-}
-
-func notBytes(dst []byte) {
-	for len(dst) >= 8 {
-		binary.LittleEndian.PutUint64(dst, ^binary.LittleEndian.Uint64(dst))
-		dst = dst[8:]
-	}
-	for i := range dst {
-		dst[i] = ^dst[i]
-	}
+	bitmap.Xor(result, twice)
 }
