@@ -17,8 +17,10 @@ const (
 	// maxBatch is how many pipelined commands run under one hold of the
 	// engine's lock.
 	maxBatch = 128
-	// maxBatchReply is how many bytes of replies a batch produces before it
-	// lets go of the lock, give or take one reply.
+	// enoughReplies is how many bytes of replies a batch produces before it releases the lock,
+	// give or take one reply. It leaves room for that reply in a buffer that is reused.
+	enoughReplies = maxBatchReply / 2
+	// maxBatchReply is the most bytes of replies whose buffer is reused, or that are joined in one write.
 	maxBatchReply = 256 << 10
 	// maxBatchArgs is how many arguments the commands of a batch have before it
 	// takes no more, give or take one command.

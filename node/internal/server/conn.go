@@ -347,7 +347,7 @@ func (c *conn) executeLocked(next int, long bool) (int, engine.Outcome, error) {
 		case ran.Outcome == engine.Answered, len(c.w.B) > replied: // otherwise the reply is still to come
 			c.mark(ran.Seq)
 		}
-		more = err == nil && !c.session.Over() && ran.Outcome == engine.Answered && len(c.w.B) < maxBatchReply && c.w.Complete() && b.More(ran.Slow) && !c.mustMove() && !c.halfClosed()
+		more = err == nil && !c.session.Over() && ran.Outcome == engine.Answered && len(c.w.B) < enoughReplies && c.w.Complete() && b.More(ran.Slow) && !c.mustMove() && !c.halfClosed()
 	}
 	if c.session.ListensToPrimary() {
 		c.forPrimary.Store(true)
