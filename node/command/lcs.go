@@ -87,14 +87,14 @@ type lcsTable struct {
 func newLCSTable(a, b []byte) *lcsTable {
 	t := &lcsTable{a: a, b: b, len: make([]uint32, (len(a)+1)*(len(b)+1))}
 	width := len(b) + 1
-	for i := range a {
-		above, row := t.len[i*width:(i+1)*width], t.len[(i+1)*width:(i+2)*width]
-		for j := range b {
-			if a[i] == b[j] {
-				row[j+1] = above[j] + 1
-			} else {
-				row[j+1] = max(above[j+1], row[j])
+	for i, x := range a {
+		above, row := t.len[i*width+1:][:len(b)], t.len[(i+1)*width+1:][:len(b)]
+		var left, diagonal uint32
+		for j, y := range b {
+			if left = max(above[j], left); x == y {
+				left = diagonal + 1
 			}
+			row[j], diagonal = left, above[j]
 		}
 	}
 	return t
