@@ -7,7 +7,9 @@ import (
 	"runtime"
 	"runtime/debug"
 	"slices"
+	"strconv"
 	"strings"
+	"sync"
 	"time"
 
 	"golang.org/x/sys/unix"
@@ -77,7 +79,24 @@ type infoWriter struct {
 	status Status
 }
 
-func (w *infoWriter) field(name string, value any) { fmt.Fprintf(w, "%s:%v\r\n", name, value) }
+func (w *infoWriter) field(name string, value any) {
+	w.WriteString(name)
+	w.WriteByte(':')
+	var digits [20]byte
+	switch v := value.(type) { // INFO has hundreds of fields, and fmt is slow
+	case string:
+		w.WriteString(v)
+	case int:
+		w.Write(strconv.AppendInt(digits[:0], int64(v), 10))
+	case int64:
+		w.Write(strconv.AppendInt(digits[:0], v, 10))
+	case uint64:
+		w.Write(strconv.AppendUint(digits[:0], v, 10))
+	default:
+		fmt.Fprint(w, v)
+	}
+	w.WriteString("\r\n")
+}
 
 // info answers the sections asked for. What it tells of the data is
 // statistics, not data: it is not held back until a commit, nor by a command that takes its
@@ -93,6 +112,9 @@ func info(x *command.Ctx) {
 	}
 	a, v := of(x), engine.ViewOf(x)
 	w := &infoWriter{peer: engine.SessionOf(x).Peer(), status: a.node.Status()}
+	if usual || all {
+		w.Grow(8 << 10)
+	}
 	for _, s := range infoSections {
 		if !all && (!usual || s.extra) && !slices.Contains(asked, s.name) {
 			continue
@@ -106,10 +128,12 @@ func info(x *command.Ctx) {
 	x.Out.Verbatim("txt", w.String())
 }
 
+var buildInfo = sync.OnceValues(debug.ReadBuildInfo)
+
 func infoServer(w *infoWriter, a *Admin, _ *engine.View) {
 	up := time.Since(a.engine.Started())
 	w.field("redis_version", engine.RedisVersion)
-	build, _ := debug.ReadBuildInfo()
+	build, _ := buildInfo()
 	sha1, dirty := gitRevision(build)
 	w.field("redis_git_sha1", sha1)
 	w.field("redis_git_dirty", dirty)

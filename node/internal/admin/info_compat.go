@@ -6,6 +6,7 @@ import (
 	"os"
 	"runtime/debug"
 	"strings"
+	"sync"
 	"time"
 
 	"golang.org/x/sys/unix"
@@ -23,6 +24,8 @@ func (w *infoWriter) always(value any, names string) {
 	}
 }
 
+var executable = sync.OnceValues(os.Executable)
+
 func infoBuild(w *infoWriter, a *Admin) {
 	id := fnv.New64a()
 	fmt.Fprint(id, a.cfg.Version)
@@ -35,7 +38,7 @@ func infoBuild(w *infoWriter, a *Admin) {
 	w.field("hz", int64(time.Second/lookEvery))
 	w.field("configured_hz", a.node.Setting("hz"))
 	w.field("lru_clock", time.Now().Unix()&(1<<24-1))
-	program, _ := os.Executable()
+	program, _ := executable()
 	w.field("executable", program)
 	w.field("config_file", "")
 	w.always(0, "io_threads_active")

@@ -88,7 +88,12 @@ func (s *Stats) called(fn func(*command.Command, *Command)) {
 	}
 	for _, cmd := range s.table.All() {
 		visit(cmd)
-		subs := slices.Clone(cmd.Sub)
+		var subs []*command.Command
+		for _, sub := range cmd.Sub {
+			if s.known(sub) != nil {
+				subs = append(subs, sub)
+			}
+		}
 		slices.SortFunc(subs, func(a, b *command.Command) int { return strings.Compare(a.Name, b.Name) })
 		for _, sub := range subs {
 			visit(sub)
