@@ -18,8 +18,11 @@ func TestUsedMemoryIsWhatMaxmemoryBounds(t *testing.T) {
 	do("SET", "large", strings.Repeat("x", 1<<20))
 	full := infoMemoryOf(t, do)
 	used := full["used_memory"]
-	if rest := full["mem_not_counted_for_evict"]; used < 1<<20 || used+rest != full["allocator_allocated"] {
-		t.Errorf("used_memory %d and mem_not_counted_for_evict %d, of %d allocated", used, rest, full["allocator_allocated"])
+	if exempt := full["mem_not_counted_for_evict"]; used < 1<<20 || exempt != 0 {
+		t.Errorf("used_memory is %d, of which mem_not_counted_for_evict is %d", used, exempt)
+	}
+	if got, want := full["mem_fragmentation_bytes"], full["used_memory_rss"]-used; got != want {
+		t.Errorf("mem_fragmentation_bytes is %d, but used_memory_rss exceeds used_memory by %d", got, want)
 	}
 	do("CONFIG", "SET", "maxmemory", fmt.Sprint(used-1))
 	if got := string(client.Do("SET", "k", "v")); !strings.HasPrefix(got, "-OOM") {

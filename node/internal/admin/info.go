@@ -214,7 +214,7 @@ func infoMemory(w *infoWriter, a *Admin, v *engine.View) {
 	over("allocator_frag", r.active, r.heap)
 	over("allocator_rss", r.resident, r.active)
 	over("rss_overhead", r.rss, r.resident)
-	over("mem_fragmentation", r.rss, r.heap)
+	over("mem_fragmentation", r.rss, r.used)
 	w.field("mem_clients_normal", r.clients)
 	infoScripts(w, v)
 	w.field("maxmemory", a.engine.Limits.Memory.Load())

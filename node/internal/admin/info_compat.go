@@ -60,7 +60,7 @@ func infoWaiting(w *infoWriter, a *Admin, v *engine.View) {
 func infoBuffers(w *infoWriter, r *memoryReport) {
 	w.field("mem_replication_backlog", r.queue)
 	w.field("mem_total_replication_buffers", r.queue)
-	w.field("mem_not_counted_for_evict", max(0, int64(r.heap)-int64(r.used)))
+	w.field("mem_not_counted_for_evict", 0) // maxmemory bounds all of used_memory
 	w.always(0, "mem_clients_slaves mem_cluster_links mem_aof_buffer active_defrag_running lazyfree_pending_objects lazyfreed_objects")
 	w.always(0, "allocator_muzzy mem_overhead_db_hashtable_rehashing") // tables grow in place
 }

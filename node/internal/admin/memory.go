@@ -135,8 +135,8 @@ func memoryStats(x *command.Ctx) {
 	number("allocator-rss.bytes", int64(r.resident-r.active))
 	double("rss-overhead.ratio", ratio(r.rss, r.resident))
 	number("rss-overhead.bytes", int64(r.rss)-int64(r.resident))
-	double("fragmentation", ratio(r.rss, r.heap))
-	number("fragmentation.bytes", int64(r.rss)-int64(r.heap))
+	double("fragmentation", ratio(r.rss, r.used))
+	number("fragmentation.bytes", int64(r.rss)-int64(r.used))
 }
 
 // memoryMallocStats lists every number that the runtime has about memory and
