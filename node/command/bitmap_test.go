@@ -6,8 +6,10 @@ import (
 	"math/big"
 	"testing"
 
-	"github.com/redoubtdb/redoubt/node/resp"
 	"pgregory.net/rapid"
+
+	"github.com/redoubtdb/redoubt/internal/base/bitmap"
+	"github.com/redoubtdb/redoubt/node/resp"
 )
 
 // naiveBits are the bits of a string, one byte each.
@@ -68,10 +70,10 @@ func TestBitOpsAgainstModel(t *testing.T) {
 		fast  func(dst, src []byte)
 		naive func(a, b byte) byte
 	}{
-		"and": {andBytes, func(a, b byte) byte { return a & b }},
-		"or":  {orBytes, func(a, b byte) byte { return a | b }},
-		"xor": {xorBytes, func(a, b byte) byte { return a ^ b }},
-		"not": {func(dst, _ []byte) { notBytes(dst) }, func(a, _ byte) byte { return ^a }},
+		"and": {bitmap.And, func(a, b byte) byte { return a & b }},
+		"or":  {bitmap.Or, func(a, b byte) byte { return a | b }},
+		"xor": {bitmap.Xor, func(a, b byte) byte { return a ^ b }},
+		"not": {func(dst, _ []byte) { bitmap.Not(dst) }, func(a, _ byte) byte { return ^a }},
 	}
 	rapid.Check(t, func(t *rapid.T) {
 		a := rapid.SliceOfN(rapid.Byte(), 0, 40).Draw(t, "a")
