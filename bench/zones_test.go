@@ -6,13 +6,14 @@ import (
 	"regexp"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
+
+	"github.com/redoubtdb/redoubt/internal/test/bubble"
 )
 
 func TestPacedKeepsItsRate(t *testing.T) {
 	for _, latency := range []time.Duration{time.Millisecond, 20 * time.Millisecond} {
-		synctest.Test(t, func(t *testing.T) {
+		bubble.Test(t, func(t *testing.T) {
 			p := paced{interval: 32 * time.Millisecond, length: 5 * time.Second}
 			for range 64 {
 				p.clients = append(p.clients, func(context.Context) error { time.Sleep(latency); return nil })

@@ -10,9 +10,9 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
 	"time"
 
+	"github.com/redoubtdb/redoubt/internal/test/bubble"
 	"github.com/redoubtdb/redoubt/internal/test/sim/fabric"
 	"github.com/redoubtdb/redoubt/internal/test/sim/memetcd"
 	"github.com/redoubtdb/redoubt/wal"
@@ -159,7 +159,7 @@ func newEnvWith(t testing.TB, cli *clientv3.Client) *env {
 // inVirtualTime runs a test against an in-memory etcd under testing/synctest. Leases and back-off take no
 // real time there, and a busy machine cannot make a lease expire.
 func inVirtualTime(t *testing.T, test func(t *testing.T, e *env)) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		network, server := fabric.New(1), memetcd.New()
 		cli := server.Client(network.Host("node"))
 		t.Cleanup(func() {

@@ -8,13 +8,13 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/etcd/etcdset"
+	"github.com/redoubtdb/redoubt/internal/test/bubble"
 	"github.com/redoubtdb/redoubt/internal/test/sim/fabric"
 	"github.com/redoubtdb/redoubt/internal/test/sim/memetcd"
 	"github.com/redoubtdb/redoubt/internal/test/sim/world"
@@ -32,7 +32,7 @@ type threeEtcds struct {
 }
 
 func withThreeEtcds(t *testing.T, test func(e *threeEtcds)) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
 		defer cancel()
 		e := &threeEtcds{World: world.New(t, 1), t: t, ctx: ctx}

@@ -7,10 +7,10 @@ import (
 	"io"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/redoubtdb/redoubt/etcdfence"
+	"github.com/redoubtdb/redoubt/internal/test/bubble"
 	"github.com/redoubtdb/redoubt/internal/test/sim/world"
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
 	"github.com/redoubtdb/redoubt/node/internal/engine"
@@ -24,7 +24,7 @@ type simulated struct {
 
 func simulate(t *testing.T, test func(*testing.T, simulated)) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) { test(t, simulated{t, world.New(t, 1)}) })
+	bubble.Test(t, func(t *testing.T) { test(t, simulated{t, world.New(t, 1)}) })
 }
 
 // config is that of a new process.

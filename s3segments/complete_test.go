@@ -7,11 +7,12 @@ import (
 	"net/http"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 	"github.com/aws/aws-sdk-go-v2/service/s3/types"
+
+	"github.com/redoubtdb/redoubt/internal/test/bubble"
 )
 
 // acceptsUploads answers the requests of a multipart upload with success, and stores nothing.
@@ -101,7 +102,7 @@ func (b *blanks) Read(p []byte) (int, error) {
 // AWS names minutes for large objects. Whoever gave up after Config.AttemptTimeout
 // would never store them.
 func TestCompletionMayTakeLong(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		cfg := noServer()
 		cfg.AttemptTimeout, cfg.Attempts = time.Second, 2
 		slow := &slowToComplete{RoundTripper: acceptsUploads{}, silent: 2 * cfg.AttemptTimeout}
@@ -115,7 +116,7 @@ func TestCompletionMayTakeLong(t *testing.T) {
 
 // However long it takes, blanks are a sign that it goes on.
 func TestCompletionGoesOnWithItsSigns(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		cfg := noServer()
 		cfg.AttemptTimeout, cfg.Attempts = time.Second, 1
 		cfg.Transport = &slowToComplete{RoundTripper: acceptsUploads{}, blanks: cfg.AttemptTimeout}

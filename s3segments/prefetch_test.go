@@ -11,6 +11,7 @@ import (
 	"testing"
 	"testing/synctest"
 
+	"github.com/redoubtdb/redoubt/internal/test/bubble"
 	"github.com/redoubtdb/redoubt/wal"
 )
 
@@ -51,7 +52,7 @@ func TestParallelReadsDependOnSegmentSize(t *testing.T) {
 		{8 << 20, 16 << 20, 2},
 	} {
 		t.Run(fmt.Sprint(c.size, " of ", c.prefetch), func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
+			bubble.Test(t, func(t *testing.T) {
 				cfg, s3 := noServer(), &unanswered{}
 				cfg.Transport = s3
 				shard := NewShard(openStore(t, cfg), 0).WithPrefetch(c.prefetch)

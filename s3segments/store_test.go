@@ -8,9 +8,9 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
-	"testing/synctest"
 	"time"
 
+	"github.com/redoubtdb/redoubt/internal/test/bubble"
 	"github.com/redoubtdb/redoubt/wal"
 )
 
@@ -262,7 +262,7 @@ func TestPartSize(t *testing.T) {
 }
 
 func TestAttemptTimeout(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		cfg := noServer()
 		cfg.AttemptTimeout = 200 * time.Millisecond
 		cfg.Attempts = 3

@@ -7,6 +7,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/redoubtdb/redoubt/internal/test/bubble"
 )
 
 const ms = time.Millisecond
@@ -87,7 +89,7 @@ func (p *timedPipeline) Begin(ctx context.Context, e *Entry) (func() error, erro
 // With a write every 0.1 ms and appends of 6 ms, the mean wait is the append plus half of the interval between two.
 func TestAppendsInFlightShortenTheWait(t *testing.T) {
 	for inFlight, want := range map[int]time.Duration{1: 9400 * time.Microsecond, 0: 6750 * time.Microsecond} {
-		synctest.Test(t, func(t *testing.T) {
+		bubble.Test(t, func(t *testing.T) {
 			w := &timedPipeline{finish: func(context.Context, uint64) error { time.Sleep(6 * ms); return nil }}
 			a := NewAppender(w, 1, Position{}, AppenderConfig{InFlight: inFlight})
 			defer a.Close()
@@ -115,7 +117,7 @@ func TestAppendsInFlightShortenTheWait(t *testing.T) {
 }
 
 func TestEntriesInFlightCommitInOrder(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		answers := map[uint64]chan error{1: make(chan error), 2: make(chan error), 3: make(chan error), 4: make(chan error)}
 		w := &timedPipeline{finish: func(ctx context.Context, seq uint64) error {
 			select {

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/redoubtdb/redoubt/control/fleet"
+	"github.com/redoubtdb/redoubt/internal/test/bubble"
 )
 
 // stage is a machine, and all else that a keeper works with, of which a test decides
@@ -121,7 +122,7 @@ func (noMetrics) nodes([]fleet.Status) {}
 
 // play runs a keeper in a bubble whose time is the test's.
 func play(t *testing.T, prepare func(*stage), test func(t *testing.T, s *stage, k *keeper, end func())) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		s := &stage{procs: map[string]*stageProc{}, etcd: true, serves: true}
 		if prepare != nil {
 			prepare(s)

@@ -5,9 +5,9 @@ import (
 	"errors"
 	"strings"
 	"testing"
-	"testing/synctest"
 
 	"github.com/redoubtdb/redoubt/control/spec"
+	"github.com/redoubtdb/redoubt/internal/test/bubble"
 )
 
 // TestDriverDeletesInTheMiddle: a deletion that is asked for while something else is done
@@ -36,7 +36,7 @@ func TestDriverDeletesInTheMiddle(t *testing.T) {
 		{"the primary is moved", true, func(w *world) bool { return w.shards[0].asked != nil || w.shards[0].epoch > 1 }},
 	} {
 		for _, final := range []string{"", "last"} {
-			synctest.Test(t, func(t *testing.T) {
+			bubble.Test(t, func(t *testing.T) {
 				w := newWorld(t)
 				_, stop := w.drive()
 				w.ask(shop(), "create")

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/redoubtdb/redoubt/control/spec"
+	"github.com/redoubtdb/redoubt/internal/test/bubble"
 )
 
 // until lets the time of the bubble go by, up to so long after midnight of a day, the
@@ -36,7 +37,7 @@ func (w *world) sources() (out []string, ok bool) {
 // window, and those go that newer ones have taken the place of.
 func TestDriverMakesSnapshotsByItself(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		w := newWorld(t)
 		w.resync = 10 * time.Minute // days are long
 		_, stop := w.drive()

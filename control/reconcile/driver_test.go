@@ -17,6 +17,7 @@ import (
 	"github.com/redoubtdb/redoubt/control/fleet"
 	"github.com/redoubtdb/redoubt/control/spec"
 	"github.com/redoubtdb/redoubt/etcdfence"
+	"github.com/redoubtdb/redoubt/internal/test/bubble"
 )
 
 // world is everything that a Driver works with, over the model, in the time of a
@@ -428,7 +429,7 @@ func shop() spec.Cluster {
 // TestDriverCarriesOut: from creation to deletion, with every third write failing.
 func TestDriverCarriesOut(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		w := newWorld(t)
 		w.flaky = true
 		w.users["alice"] = spec.User{Name: "alice", AccessString: "on ~* +@all", PasswordHashes: []string{"ab"}}
@@ -499,7 +500,7 @@ func TestDriverCarriesOut(t *testing.T) {
 // TestDriverHandsOverWhenAsked: an operation failover moves the primary once.
 func TestDriverHandsOverWhenAsked(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		w := newWorld(t)
 		_, stop := w.drive()
 		w.ask(shop(), "create")
@@ -523,7 +524,7 @@ func TestDriverHandsOverWhenAsked(t *testing.T) {
 // TestDriverSlowClusterHoldsUpNobody: one whose shards do not answer.
 func TestDriverSlowClusterHoldsUpNobody(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		w := newWorld(t)
 		w.slow = "slow"
 		_, stop := w.drive()
@@ -541,7 +542,7 @@ func TestDriverSlowClusterHoldsUpNobody(t *testing.T) {
 func TestDriverEndsWhenDeposed(t *testing.T) {
 	t.Parallel()
 	for _, deposed := range []error{errDeposedInTest, fmt.Errorf("write: %w", ErrDeposed)} {
-		synctest.Test(t, func(t *testing.T) {
+		bubble.Test(t, func(t *testing.T) {
 			w := newWorld(t)
 			w.deposed = deposed
 			_, stop := w.drive()
@@ -558,7 +559,7 @@ func TestDriverEndsWhenDeposed(t *testing.T) {
 // serves metrics while it is the elected one.
 func TestDriverIsElectedAgain(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		w := newWorld(t)
 		served := func(want bool) {
 			t.Helper()
@@ -582,7 +583,7 @@ func TestDriverIsElectedAgain(t *testing.T) {
 // TestDriverSaysWhyItCannotCreate: a file that no try will read.
 func TestDriverSaysWhyItCannotCreate(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		w := newWorld(t)
 		_, stop := w.drive()
 		c := shop()

@@ -8,6 +8,7 @@ import (
 	"testing/synctest"
 
 	"github.com/redoubtdb/redoubt/control/spec"
+	"github.com/redoubtdb/redoubt/internal/test/bubble"
 )
 
 // bucket is an Inventory. The world's lock guards its fields.
@@ -56,7 +57,7 @@ func TestFailedCreationNeverDeletesPriorData(t *testing.T) {
 		"failed in an earlier version": {prior: true, fails: true, legacy: true},
 		"running in an earlier one":    {prior: true, legacy: true, purged: true},
 	} {
-		synctest.Test(t, func(t *testing.T) {
+		bubble.Test(t, func(t *testing.T) {
 			b, asked := driveWithBucket(t), shop()
 			b.change(func() { b.prior, b.outage = c.prior, errors.New("S3 is down") })
 			if c.fails {
@@ -86,7 +87,7 @@ func TestFailedCreationNeverDeletesPriorData(t *testing.T) {
 
 func TestLostFinalSnapshotKeepsTheDataUntilItsFilesReturn(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		b := driveWithBucket(t)
 		is := func(phase spec.Phase) func() bool {
 			return func() bool { return b.snapshots["last"] != nil && b.snapshots["last"].Status.Status == phase }

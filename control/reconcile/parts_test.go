@@ -5,17 +5,17 @@ import (
 	"errors"
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/redoubtdb/redoubt/control/fleet"
 	"github.com/redoubtdb/redoubt/control/internal/jobs"
 	"github.com/redoubtdb/redoubt/etcdfence"
+	"github.com/redoubtdb/redoubt/internal/test/bubble"
 )
 
 func TestQueue(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		q, ctx := newQueue(), t.Context()
 		began := time.Now()
 		next := func() string { k, _ := q.next(ctx); return k }
@@ -62,7 +62,7 @@ func TestQueue(t *testing.T) {
 
 func TestJobsTakeTurns(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		d := New(Config{})
 		d.jobs = jobs.NewRunner(t.Context(), 2)
 		var running, most, mine atomic.Int32

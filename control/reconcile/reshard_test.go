@@ -14,6 +14,7 @@ import (
 	"github.com/redoubtdb/redoubt/control/internal/jobs"
 	"github.com/redoubtdb/redoubt/control/spec"
 	"github.com/redoubtdb/redoubt/etcdfence"
+	"github.com/redoubtdb/redoubt/internal/test/bubble"
 )
 
 func upgradedHosts(in *Input) {
@@ -126,7 +127,7 @@ func (endlessResharding) Reshard(ctx context.Context, r ReshardRequest) error {
 }
 
 func TestSnapshotRunsDuringAResharding(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		d := New(Config{Shards: endlessResharding{}})
 		d.jobs = jobs.NewRunner(t.Context(), 1)
 		d.startResharding(&Cluster{Name: "shop"}, StartJob{Key: "reshard/2", Kind: Reshard, Shards: 2})
@@ -173,7 +174,7 @@ func (partlyDown) Slots(ctx context.Context, _ string) (map[int]string, error) {
 func (partlyDown) Nodes(context.Context, string) ([]etcdfence.NodeInfo, error) { return nil, nil }
 
 func TestUnreachableEtcdHidesOnlyItsShards(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		d, in := New(Config{Shards: partlyDown{}}), scene(0, inClusterMode)
 		clear(in.Shards)
 		ctx, cancel := context.WithTimeout(t.Context(), d.cfg.Pass)

@@ -5,12 +5,12 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/redoubtdb/redoubt/control/internal/jobs"
 	"github.com/redoubtdb/redoubt/control/spec"
 	"github.com/redoubtdb/redoubt/etcdfence"
+	"github.com/redoubtdb/redoubt/internal/test/bubble"
 )
 
 func TestDecideRetention(t *testing.T) {
@@ -57,7 +57,7 @@ func (b begun) State(context.Context, string, int) (etcdfence.State, error) {
 
 func TestSourceOutlivesItsRestore(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		w, restored := newWorld(t), false
 		d := New(Config{Store: w, Fleet: worldFleet{w}, Shards: begun{worldShards{w}, &restored}, Snapshotter: worldSnapshotter{w}})
 		d.jobs = jobs.NewRunner(t.Context(), 2)
@@ -101,7 +101,7 @@ func (m maintained) Maintain(_ context.Context, _ string, due func(Log, time.Dur
 
 func TestShardsAreMaintainedRegularly(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		var due []bool
 		w := newWorld(t)
 		d := New(Config{Store: w, Fleet: worldFleet{w}, Shards: worldShards{w}, Snapshotter: maintained{worldSnapshotter{w}, &due}})

@@ -7,6 +7,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/redoubtdb/redoubt/internal/test/bubble"
 )
 
 var errFailed = errors.New("failed")
@@ -57,7 +59,7 @@ func wantStatus(t *testing.T, got, want Status) {
 }
 
 func TestJobRunsOnceUntilForgotten(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		r := NewRunner(t.Context(), 1)
 		p := startProbe(r, Job{Cluster: "a", Name: "x"})
 		for _, forget := range []func(){func() { r.Forget("a", "x") }, func() { r.ForgetCluster("a") }} {
@@ -79,7 +81,7 @@ func TestJobRunsOnceUntilForgotten(t *testing.T) {
 }
 
 func TestFailuresBackOff(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		p := startProbe(NewRunner(t.Context(), 1), Job{MaxBackoff: time.Minute})
 		wait := time.Second
 		for i := range 70 { // enough to overflow a shift
@@ -96,7 +98,7 @@ func TestFailuresBackOff(t *testing.T) {
 }
 
 func TestQueuedJobsWaitForTheirClusterAndASlot(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		r := NewRunner(t.Context(), 2)
 		probes := map[string]*probe{}
 		for _, name := range []string{"a1", "a2", "b1", "c1", "d1", "a3"} {
@@ -123,7 +125,7 @@ func TestQueuedJobsWaitForTheirClusterAndASlot(t *testing.T) {
 }
 
 func TestResumableJobKeepsItsErrorUntilItAdvances(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		p := startProbe(NewRunner(t.Context(), 1), Job{Resumable: true, Advanced: func(before, after any) bool { return before != after }})
 		p.report(1)
 		p.end(errFailed)
@@ -136,7 +138,7 @@ func TestResumableJobKeepsItsErrorUntilItAdvances(t *testing.T) {
 }
 
 func TestResumableJobIsForgotten(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		r := NewRunner(t.Context(), 1)
 		for when, end := range map[string]func(*probe){
 			"a success":            func(p *probe) { p.end(nil) },
@@ -152,7 +154,7 @@ func TestResumableJobIsForgotten(t *testing.T) {
 }
 
 func TestPollWaitsForItsJobs(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), 2500*time.Millisecond)
 		defer cancel()
 		var polls, ended int

@@ -6,13 +6,14 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
 	"time"
+
+	"github.com/redoubtdb/redoubt/internal/test/bubble"
 )
 
 // Half of the viewers give up before each answer, and every answer is a failure.
 func TestCostDoesNotGrowWithViewers(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		var reads atomic.Int64
 		s := shared[int]{fresh: time.Second, within: time.Second, read: func(ctx context.Context) (int, error) {
 			reads.Add(1)

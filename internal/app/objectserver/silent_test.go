@@ -5,13 +5,14 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/redoubtdb/redoubt/internal/test/bubble"
 	"github.com/redoubtdb/redoubt/internal/test/sim/fabric"
 	"github.com/redoubtdb/redoubt/internal/test/sim/memnet"
 )
 
 // TestCloseWaitsForRequestsOnly: a connection that was opened and not used is none.
 func TestCloseWaitsForRequestsOnly(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		network := fabric.New(1)
 		defer network.Close()
 		stack := new(memnet.Network).Stack(network.Host("test"))

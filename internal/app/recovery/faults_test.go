@@ -6,9 +6,9 @@ import (
 	"fmt"
 	"regexp"
 	"testing"
-	"testing/synctest"
 	"time"
 
+	"github.com/redoubtdb/redoubt/internal/test/bubble"
 	"github.com/redoubtdb/redoubt/internal/test/sim/fabric"
 	"github.com/redoubtdb/redoubt/internal/test/sim/mems3"
 	"github.com/redoubtdb/redoubt/internal/test/sim/world"
@@ -38,7 +38,7 @@ func strikeEverywhere(t *testing.T, setUp func(newCluster), command func(context
 	for name, hit := range faults {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			synctest.Test(t, func(t *testing.T) {
+			bubble.Test(t, func(t *testing.T) {
 				w, failures := world.New(t, 1), 0
 				for step, struck := 0, true; struck; step++ {
 					host := fmt.Sprint("c", step)

@@ -9,7 +9,6 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
@@ -17,6 +16,7 @@ import (
 	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/slot"
 	"github.com/redoubtdb/redoubt/internal/storage/clusterlog"
+	"github.com/redoubtdb/redoubt/internal/test/bubble"
 	"github.com/redoubtdb/redoubt/internal/test/sim/world"
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
 	"github.com/redoubtdb/redoubt/node/keyspace"
@@ -114,7 +114,7 @@ func TestImportKeepsAllDataInAnyNumberOfShards(t *testing.T) {
 	}
 	whole := appendOnlyDir(t, append(first, second...)...)
 	files := []string{appendOnlyDir(t, first...), appendOnlyDir(t, append(second, loadLibrary)...)}
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		w := world.New(t, 1)
 		run := func(name string, o snapshot.ImportOptions) (c newCluster, in *snapshot.Imported) {
 			c, o.Name = openCluster(t, w, name), "seed"
@@ -161,7 +161,7 @@ func TestImportKeepsAllDataInAnyNumberOfShards(t *testing.T) {
 func TestConflictingFilesLeaveTheClusterNew(t *testing.T) {
 	t.Parallel()
 	first := appendOnlyDir(t, loadLibrary, "SET bar 1", "SET foo 1")
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		c := openCluster(t, world.New(t, 1), "c")
 		o := snapshot.ImportOptions{Name: "seed", Shards: 2}
 		for _, conflict := range []string{"SET foo 2", loadLibrary + "--other"} { // foo is in the last shard
@@ -200,7 +200,7 @@ func TestInterruptedImportLeavesNoEmptyShard(t *testing.T) {
 
 func interruptImport(t *testing.T, shards int) {
 	o := snapshot.ImportOptions{Name: "seed", Shards: shards, Files: []string{appendOnlyDir(t, loadLibrary, "SET a 1", "SET b 1", "SET c 1")}}
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		w, resumed := world.New(t, 1), 0
 		for step := 1; ; step++ {
 			c := openCluster(t, w, fmt.Sprint("c", step))
@@ -262,7 +262,7 @@ func interruptImport(t *testing.T, shards int) {
 func TestOvertakenImportRemovesItsSnapshot(t *testing.T) {
 	t.Parallel()
 	slow, fast := []string{appendOnlyDir(t, "SET bar slow")}, []string{appendOnlyDir(t, "SET bar fast")}
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		w := world.New(t, 1)
 		for _, shards := range []int{1, 2} {
 			for _, sealed := range []bool{false, true} {

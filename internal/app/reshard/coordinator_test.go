@@ -7,7 +7,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/redis/go-redis/v9"
@@ -15,6 +14,7 @@ import (
 
 	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/slot"
+	"github.com/redoubtdb/redoubt/internal/test/bubble"
 	"github.com/redoubtdb/redoubt/internal/test/sim/fabric"
 	"github.com/redoubtdb/redoubt/internal/test/sim/mems3"
 	"github.com/redoubtdb/redoubt/internal/test/sim/world"
@@ -40,7 +40,7 @@ type testCluster struct {
 // inCluster runs a test on a cluster of one shard that has testKeys keys.
 func inCluster(t *testing.T, test func(context.Context, *testCluster)) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		c := &testCluster{t: t, world: world.New(t, 1)}
 		c.admin = c.world.Process("admin", clusterName)
 		c.cfg = Config{Etcd: c.admin.Etcd, Cluster: clusterName, Dialer: c.admin.Network, Sample: time.Second}

@@ -8,7 +8,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/redoubtdb/redoubt/etcdfence"
@@ -17,6 +16,7 @@ import (
 	"github.com/redoubtdb/redoubt/internal/base/respreply"
 	"github.com/redoubtdb/redoubt/internal/slot"
 	"github.com/redoubtdb/redoubt/internal/storage/clusterlog"
+	"github.com/redoubtdb/redoubt/internal/test/bubble"
 	"github.com/redoubtdb/redoubt/internal/test/sim"
 	"github.com/redoubtdb/redoubt/node"
 	"github.com/redoubtdb/redoubt/snapshot"
@@ -33,7 +33,7 @@ type cluster struct {
 }
 
 func inCluster(t *testing.T, o sim.ShardedOptions, test func(t *testing.T, c *cluster)) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		o.Log, o.Configure = logOnFailure(t), func(c *node.Config) { c.SegmentAge = 200 * time.Millisecond }
 		ctx, cancel := context.WithTimeout(t.Context(), 10*time.Minute)
 		defer cancel()

@@ -13,10 +13,10 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/redoubtdb/redoubt/internal/base/backoff"
+	"github.com/redoubtdb/redoubt/internal/test/bubble"
 	"github.com/redoubtdb/redoubt/internal/test/histories"
 	"github.com/redoubtdb/redoubt/internal/test/sim"
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
@@ -41,7 +41,7 @@ func runModel(t *testing.T, from, to uint64) {
 	seen := map[string]int{}
 	for seed := from; seed < to; seed++ {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) { modelRound(t, seed, seen) })
+			bubble.Test(t, func(t *testing.T) { modelRound(t, seed, seen) })
 		})
 	}
 	wantAllSeen(t, seen)

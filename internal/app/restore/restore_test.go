@@ -15,6 +15,7 @@ import (
 	"github.com/redoubtdb/redoubt/internal/crypto/masterkey"
 	"github.com/redoubtdb/redoubt/internal/storage/clusterlog"
 	"github.com/redoubtdb/redoubt/internal/storage/level"
+	"github.com/redoubtdb/redoubt/internal/test/bubble"
 	"github.com/redoubtdb/redoubt/internal/test/sim/fabric"
 	"github.com/redoubtdb/redoubt/internal/test/sim/mems3"
 	"github.com/redoubtdb/redoubt/node/command"
@@ -23,7 +24,7 @@ import (
 )
 
 func inShard(t *testing.T, test func(t *testing.T, s *shard)) {
-	synctest.Test(t, func(t *testing.T) { test(t, startShard(t, 1, false)) })
+	bubble.Test(t, func(t *testing.T) { test(t, startShard(t, 1, false)) })
 }
 
 func wantError(t *testing.T, err, want error) {
@@ -237,7 +238,7 @@ func TestDamagedSnapshotAndCollectedLog(t *testing.T) {
 }
 
 func TestEncryptedLogNeedsItsKey(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		s := startShard(t, 1, true)
 		time.Sleep(5 * time.Second) // the primary encrypts once all nodes have the key
 		s.do("SET a 1", "FLUSHALL")

@@ -4,12 +4,12 @@ import (
 	"context"
 	"strconv"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/slot"
 	"github.com/redoubtdb/redoubt/internal/storage/clusterlog"
+	"github.com/redoubtdb/redoubt/internal/test/bubble"
 	"github.com/redoubtdb/redoubt/internal/test/sim"
 	"github.com/redoubtdb/redoubt/node"
 )
@@ -17,7 +17,7 @@ import (
 // A resharding checks for restores before it writes the topology, so one can begin in between.
 func TestRestoreThatBeganBeforeTheClusterWasShardedResumes(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		s := &shard{t: t, Shard: sim.Start(t, sim.Options{Nodes: 1, Log: t.Output(), Configure: func(c *node.Config) {
 			c.ClusterEnabled, c.PrimaryListen, c.ReaderListen, c.SentinelListen = true, "", "", ""
 		}})}

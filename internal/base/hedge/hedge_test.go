@@ -5,8 +5,9 @@ import (
 	"errors"
 	"slices"
 	"testing"
-	"testing/synctest"
 	"time"
+
+	"github.com/redoubtdb/redoubt/internal/test/bubble"
 )
 
 func TestFirst(t *testing.T) {
@@ -29,7 +30,7 @@ func TestFirst(t *testing.T) {
 		"a final error":                    {[]outcome{stalls, {1, final}}, 1, final, 101},
 		"the context ends":                 {nil, 0, context.DeadlineExceeded, 1005},
 	} {
-		synctest.Test(t, func(t *testing.T) {
+		bubble.Test(t, func(t *testing.T) {
 			ctx, cancel := context.WithTimeout(t.Context(), 1005)
 			defer cancel()
 			plan := Plan[int]{After: 100, Every: 10, Final: func(err error) bool { return err == final }}

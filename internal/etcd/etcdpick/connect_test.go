@@ -6,11 +6,12 @@ import (
 	"net"
 	"sync"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/credentials/insecure"
+
+	"github.com/redoubtdb/redoubt/internal/test/bubble"
 )
 
 // However long a member has been down, it is dialed again promptly.
@@ -22,7 +23,7 @@ func TestReconnectIsBounded(t *testing.T) {
 		"connections are refused": {func(context.Context) error { return errors.New("refused") }, 300 * time.Millisecond},
 		"packets are dropped":     {func(ctx context.Context) error { <-ctx.Done(); return ctx.Err() }, 1300 * time.Millisecond},
 	} {
-		synctest.Test(t, func(t *testing.T) {
+		bubble.Test(t, func(t *testing.T) {
 			var mu sync.Mutex
 			last, longest := time.Now(), time.Duration(0)
 			note := func() time.Duration {

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/redoubtdb/redoubt/internal/base/printable"
+	"github.com/redoubtdb/redoubt/internal/test/bubble"
 )
 
 func decode(t *testing.T, lines []byte) (all []Event) {
@@ -28,7 +29,7 @@ func decode(t *testing.T, lines []byte) (all []Event) {
 }
 
 func TestAnEventIsOneBoundedLine(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		var out bytes.Buffer
 		l := New(Options{Source: "node a", Cluster: "shop"}, Stream("out", &out))
 		const actor = "eve\n{}\x1b\u009b\u202e"
@@ -46,7 +47,7 @@ func TestAnEventIsOneBoundedLine(t *testing.T) {
 // A destination that stands still holds up neither the caller nor another destination, and a
 // flood of refusals does not cost the record of a change.
 func TestDropsAreCountedAndSaid(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		var slow, quick bytes.Buffer
 		goOn := make(chan struct{})
 		l := New(Options{Queue: 4096}, Destination{Write: func(_ context.Context, lines []byte) error {
@@ -77,7 +78,7 @@ func TestDropsAreCountedAndSaid(t *testing.T) {
 }
 
 func TestDestinationThatFails(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		var out bytes.Buffer
 		back := time.Now().Add(time.Minute)
 		l := New(Options{},

@@ -3,13 +3,13 @@ package placement
 import (
 	"slices"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/app/admin"
 	"github.com/redoubtdb/redoubt/internal/etcd/locality"
 	"github.com/redoubtdb/redoubt/internal/storage/clusterlog"
+	"github.com/redoubtdb/redoubt/internal/test/bubble"
 	"github.com/redoubtdb/redoubt/internal/test/sim"
 	"github.com/redoubtdb/redoubt/internal/test/sim/fabric"
 	"github.com/redoubtdb/redoubt/internal/test/sim/memetcd"
@@ -33,7 +33,7 @@ type zones struct {
 
 func inZones(t *testing.T, test func(z *zones)) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		z := &zones{t: t, Shard: sim.Start(t, sim.Options{})}
 		z.first, _ = z.primary()
 		replicas := slices.DeleteFunc(slices.Clone(z.Nodes), func(n *sim.Node) bool { return n == z.first })

@@ -9,13 +9,13 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/redis/go-redis/v9"
 
 	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/base/backoff"
+	"github.com/redoubtdb/redoubt/internal/test/bubble"
 	"github.com/redoubtdb/redoubt/internal/test/sim/mems3"
 	"github.com/redoubtdb/redoubt/internal/test/sim/world"
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
@@ -47,7 +47,7 @@ type requests struct{ list, get int }
 
 func simulate(t *testing.T, test func(*testing.T, *shard)) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		s := &shard{World: world.New(t, 1), t: t}
 		s.admin = s.Process("admin", cluster)
 		s.store = s.open(s.s3.Config(s.admin.Host, cluster))

@@ -36,7 +36,7 @@ type cluster struct {
 	connections atomic.Int64 // that nodes have dialed and not closed
 }
 
-// start must be called inside synctest.Test.
+// start must be called inside bubble.Test.
 func start(t *testing.T, shards int) *cluster {
 	c := &cluster{t: t, keys: keyPerShard(shards)}
 	var s3 mems3.Server

@@ -7,9 +7,9 @@ import (
 	"runtime"
 	"slices"
 	"testing"
-	"testing/synctest"
 	"time"
 
+	"github.com/redoubtdb/redoubt/internal/test/bubble"
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
 	"github.com/redoubtdb/redoubt/s3segments"
 )
@@ -33,7 +33,7 @@ type costs struct {
 // Goroutines and heap are those of the process, so no other test may run in parallel.
 func run(t *testing.T, shards int) (result costs) {
 	before := liveHeap()
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		c := start(t, shards)
 		c.writeToEveryShard()
 		result.busy = c.measure(func() {

@@ -9,10 +9,10 @@ import (
 	"os"
 	"sync"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/redoubtdb/redoubt/internal/base/broken"
+	"github.com/redoubtdb/redoubt/internal/test/bubble"
 	"github.com/redoubtdb/redoubt/internal/test/sim/fabric"
 	"github.com/redoubtdb/redoubt/internal/test/sim/memetcd"
 	"github.com/redoubtdb/redoubt/internal/test/sim/mems3"
@@ -49,7 +49,7 @@ type scene struct {
 }
 
 func stage(t *testing.T, scenario func(*scene) error) (damage error) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		s := &scene{t: t, ctx: t.Context(), Shard: Start(t, Options{Nodes: 1, Log: io.Discard, Configure: func(c *node.Config) {
 			c.AppendsInFlight, c.HeadLimit, c.SegmentSize, c.SegmentAge = 4, headLimit, segmentSize, 20*time.Millisecond
 		}})}

@@ -5,7 +5,7 @@
 //
 // # Scenario tests
 //
-// Call [Start] inside synctest.Test. Kill, stop or pause its [Node]s, add rules to its Fabric, stop or
+// Call [Start] inside bubble.Test. Kill, stop or pause its [Node]s, add rules to its Fabric, stop or
 // restore its Etcd, and use time.Sleep to let time pass. Tests inside package node use package world.
 //
 // # The simulation

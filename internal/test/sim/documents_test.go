@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"strings"
 	"testing"
-	"testing/synctest"
 
+	"github.com/redoubtdb/redoubt/internal/test/bubble"
 	"github.com/redoubtdb/redoubt/internal/test/sim/fabric"
 	"github.com/redoubtdb/redoubt/internal/test/sim/mems3"
 	"github.com/redoubtdb/redoubt/snapshot"
@@ -13,7 +13,7 @@ import (
 
 // Documents and indexes survive the crash of a primary during an S3 outage, and then that of all nodes.
 func TestDocumentsSurviveCrashesAndAnS3Outage(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		s := Start(t, Options{})
 		leader, epoch := primary(t, s, 0)
 		run := func(n *Node, script string) (last string) {

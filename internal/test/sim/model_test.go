@@ -13,10 +13,10 @@ import (
 	"slices"
 	"sync"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/redoubtdb/redoubt/internal/storage/level"
+	"github.com/redoubtdb/redoubt/internal/test/bubble"
 	"github.com/redoubtdb/redoubt/node"
 )
 
@@ -103,7 +103,7 @@ func (m *model) nextOperation() modelOperation {
 
 // withModel runs a test on a cluster that has keys of all types and all state outside keys. shards is as in ShardedOptions.
 func withModel(t *testing.T, seed uint64, shards int, test func(*model)) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		m := &model{moveTest: &moveTest{t: t, ctx: t.Context()}, rand: rand.New(rand.NewPCG(seed, 0)), log: new(modelLog)}
 		defer m.log.reportFailure(t)
 		standalone := newSharded(t, ShardedOptions{Nodes: 1, Log: io.Discard})

@@ -12,7 +12,6 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/redis/go-redis/v9"
@@ -20,6 +19,7 @@ import (
 	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/slot"
 	"github.com/redoubtdb/redoubt/internal/slot/migration"
+	"github.com/redoubtdb/redoubt/internal/test/bubble"
 	"github.com/redoubtdb/redoubt/node"
 )
 
@@ -40,7 +40,7 @@ type moveTest struct {
 
 func withMoves(t *testing.T, o ShardedOptions, test func(c *moveTest)) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		c, configure := &moveTest{t: t, ctx: t.Context(), clients: map[string]*redis.Client{}}, o.Configure
 		o.Log = io.MultiWriter(t.Output(), c)
 		o.Configure = func(cfg *node.Config) {

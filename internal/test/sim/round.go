@@ -82,7 +82,7 @@ type member struct {
 	retired bool // it has been removed; guarded by round.mu
 }
 
-// run executes a plan and checks what happened. It must be called inside synctest.Test. The result is
+// run executes a plan and checks what happened. It must be called inside bubble.Test. The result is
 // complete when the test has ended.
 func run(t *testing.T, p plan) *result {
 	r := &round{plan: p, result: &result{plan: p}}

@@ -6,10 +6,10 @@ import (
 	"net"
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/redoubtdb/redoubt/etcdfence"
+	"github.com/redoubtdb/redoubt/internal/test/bubble"
 	"github.com/redoubtdb/redoubt/node"
 )
 
@@ -24,7 +24,7 @@ func primary(t *testing.T, s *Shard, after int64) (*Node, int64) {
 
 // After a crash, the next primary has the data and serves as soon as the lease has expired.
 func TestFailoverTakesOneLease(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		s := Start(t, Options{})
 		old, epoch := primary(t, s, 0)
 		if _, err := old.Do(t.Context(), "SET", "k", "v"); err != nil {
@@ -56,7 +56,7 @@ func (n countingNetwork) DialContext(ctx context.Context, network, address strin
 // While etcd is unavailable, replicas keep the deposed primary as their target. A client that waits at a
 // primary port must not keep both nodes busy with TLS handshakes.
 func TestRelayBacksOffFromDeposedPrimary(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		var dials atomic.Int64
 		s := Start(t, Options{Nodes: 2, Configure: func(c *node.Config) { c.Network = countingNetwork{c.Network, &dials} }})
 		replica := s.Nodes[0]

@@ -49,7 +49,7 @@ type Shard struct {
 	running   sync.WaitGroup // all processes, including killed ones that are winding down
 }
 
-// Start returns a shard with a primary and caught-up replicas. It must be called inside synctest.Test, and
+// Start returns a shard with a primary and caught-up replicas. It must be called inside bubble.Test, and
 // ends with the test.
 func Start(t testing.TB, o Options) *Shard {
 	t.Helper()

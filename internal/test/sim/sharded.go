@@ -44,7 +44,7 @@ type Sharded struct {
 }
 
 // StartSharded returns a cluster in which every node can redirect to every shard. It must be called inside
-// synctest.Test, and ends with the test.
+// bubble.Test, and ends with the test.
 func StartSharded(t testing.TB, o ShardedOptions) *Sharded {
 	t.Helper()
 	c := newSharded(t, o)

@@ -10,10 +10,10 @@ import (
 	"strconv"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/redoubtdb/redoubt/etcdfence"
+	"github.com/redoubtdb/redoubt/internal/test/bubble"
 	"github.com/redoubtdb/redoubt/internal/test/sim/fabric"
 	"github.com/redoubtdb/redoubt/internal/test/sim/memetcd"
 	"github.com/redoubtdb/redoubt/internal/test/sim/mems3"
@@ -31,7 +31,7 @@ type shardedTest struct {
 
 func withSharded(t *testing.T, o ShardedOptions, test func(c shardedTest)) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) { test(shardedTest{StartSharded(t, o), t}) })
+	bubble.Test(t, func(t *testing.T) { test(shardedTest{StartSharded(t, o), t}) })
 }
 
 func (c shardedTest) ok(err error) {
@@ -180,7 +180,7 @@ func TestOtherShardsHoldRequestsUntilAShardHasAPrimary(t *testing.T) {
 func TestIdleWritesPerShardDoNotGrowWithShards(t *testing.T) {
 	t.Parallel()
 	perShard := func(shards int) (writes int64) {
-		synctest.Test(t, func(t *testing.T) {
+		bubble.Test(t, func(t *testing.T) {
 			c := shardedTest{StartSharded(t, ShardedOptions{Shards: shards}), t}
 			revision := func(after time.Duration) int64 {
 				time.Sleep(after)

@@ -9,9 +9,9 @@ import (
 	"sync"
 	"syscall"
 	"testing"
-	"testing/synctest"
 	"time"
 
+	"github.com/redoubtdb/redoubt/internal/test/bubble"
 	"github.com/redoubtdb/redoubt/internal/test/faults/resharder"
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
 )
@@ -22,7 +22,7 @@ func TestMain(m *testing.M) {
 }
 
 func simulate(t *testing.T, p plan) (r *result) {
-	synctest.Test(t, func(t *testing.T) { r = run(t, p) })
+	bubble.Test(t, func(t *testing.T) { r = run(t, p) })
 	return r
 }
 

@@ -5,6 +5,8 @@ import (
 	"slices"
 	"testing"
 	"testing/synctest"
+
+	"github.com/redoubtdb/redoubt/internal/test/bubble"
 )
 
 func TestEachRegisteredReplicaCountsOnce(t *testing.T) {
@@ -60,7 +62,7 @@ func TestWaiterIsWokenOnce(t *testing.T) {
 }
 
 func TestSettleWaitsOnlyIfClientsHaveAsked(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		var tr Tracker
 		tr.SetReplicas([]Replica{{"a", 1}, {"older", 1}})
 		s := tr.Open("a", 1, func(uint64) {})

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/redoubtdb/redoubt/internal/storage/level"
+	"github.com/redoubtdb/redoubt/internal/test/bubble"
 	"github.com/redoubtdb/redoubt/node/internal/engine"
 	"github.com/redoubtdb/redoubt/node/internal/eviction"
 	"github.com/redoubtdb/redoubt/node/keyspace"
@@ -24,7 +25,7 @@ func storeKeys(e *engine.Engine, prefix string, n int, at time.Time) {
 }
 
 func TestExpiryHasNoRateLimit(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		const perTick = 10_000
 		e, _, _ := primary()
 		go e.ExpireLoop(t.Context())
@@ -57,7 +58,7 @@ func TestExpiredDataGoesBeforeOOMOrEviction(t *testing.T) {
 	for _, policy := range eviction.Policies() {
 		for kind, store := range map[string]string{"key": "SET brief " + large + " PX 10", "field": "HSETEX h PX 10 FIELDS 1 brief " + large} {
 			t.Run(policy+"/"+kind, func(t *testing.T) {
-				synctest.Test(t, func(t *testing.T) {
+				bubble.Test(t, func(t *testing.T) {
 					e, log, c := primary()
 					replica := engine.New(engine.Config{})
 					e.HeardLevel(level.Newest)
@@ -123,7 +124,7 @@ func TestSmallWritesLeaveABacklogToTheBackground(t *testing.T) {
 }
 
 func TestLoweringMaxmemoryEvictsAfterExpiry(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		e, _, _ := primary()
 		storeKeys(e, "live", 1000, time.Now().Add(time.Hour))
 		storeKeys(e, "dead", 1000, time.Unix(1, 0))

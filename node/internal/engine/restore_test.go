@@ -6,10 +6,10 @@ import (
 	"fmt"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/redoubtdb/redoubt/internal/storage/level"
+	"github.com/redoubtdb/redoubt/internal/test/bubble"
 	"github.com/redoubtdb/redoubt/node/internal/engine"
 	"github.com/redoubtdb/redoubt/node/internal/enginetest"
 	"github.com/redoubtdb/redoubt/node/keyspace"
@@ -91,7 +91,7 @@ func TestRestoreSkipsKeysWrittenSinceWatch(t *testing.T) {
 }
 
 func TestRestoreAndExpiry(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		e, _, c := restorer(t)
 		other, old, soon := client(e), dumpOf(t, "SET k old"), time.Now().Add(time.Second).UnixMilli()
 		lapsing := dumpOf(t, "HSET k f v", "HPEXPIRE k 1000 FIELDS 1 f")

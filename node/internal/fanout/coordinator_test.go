@@ -9,10 +9,10 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/redoubtdb/redoubt/internal/slot"
+	"github.com/redoubtdb/redoubt/internal/test/bubble"
 	"github.com/redoubtdb/redoubt/node/internal/cluster"
 	"github.com/redoubtdb/redoubt/node/keyspace"
 )
@@ -60,7 +60,7 @@ func (s *fakeShard) CopyIndexes(context.Context, *Header) error {
 
 // withRemoteShard runs a test whose coordinator reaches a shard over connections, which it counts.
 func withRemoteShard(t *testing.T, serve Handler, test func(c *Command, s *fakeShard, dials *atomic.Int32)) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		var running sync.WaitGroup
 		var dials atomic.Int32
 		ctx, cancel := context.WithCancel(t.Context())

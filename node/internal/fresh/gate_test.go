@@ -6,6 +6,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/redoubtdb/redoubt/internal/test/bubble"
 )
 
 // rig is a gate whose requests the test answers.
@@ -17,7 +19,7 @@ type rig struct {
 }
 
 func withGate(t *testing.T, test func(*rig)) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		ctx, cancel := context.WithCancel(t.Context())
 		defer cancel()
 		r := &rig{NewGate(), t, make(chan any), cancel}

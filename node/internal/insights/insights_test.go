@@ -3,11 +3,11 @@ package insights
 import (
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/telemetry/insight"
+	"github.com/redoubtdb/redoubt/internal/test/bubble"
 	"github.com/redoubtdb/redoubt/node/internal/engine"
 )
 
@@ -25,7 +25,7 @@ func (e *stepCounter) Advance(*engine.Search) time.Duration {
 func (e *stepCounter) SlowCommands(time.Duration) *insight.Keys { return &insight.Keys{} }
 
 func TestLargeKeysAreSearchedOnlyOnRequest(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		e := &stepCounter{}
 		c := New(Env{Engine: e, Status: func(insight.Question) insight.Report { return insight.Report{} }})
 		c.observers = []etcdfence.NodeInfo{{Key: "observer"}}

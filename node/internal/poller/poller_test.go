@@ -12,6 +12,8 @@ import (
 	"time"
 
 	"golang.org/x/net/nettest"
+
+	"github.com/redoubtdb/redoubt/internal/test/bubble"
 )
 
 // start makes a Poller whose Wait is called until the test ends; told gets what it tells of.
@@ -303,7 +305,7 @@ func TestEventWakesTheWriterOfAParkedConnection(t *testing.T) {
 				t.Fatal(err)
 			}
 			defer client.Close()
-			synctest.Test(t, func(t *testing.T) {
+			bubble.Test(t, func(t *testing.T) {
 				defer c.Close()
 				if _, err := c.ReadNow(make([]byte, 1)); err != ErrNothing {
 					t.Fatal(err)

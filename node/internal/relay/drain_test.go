@@ -6,14 +6,14 @@ import (
 	"io"
 	"net"
 	"testing"
-	"testing/synctest"
 	"time"
 
+	"github.com/redoubtdb/redoubt/internal/test/bubble"
 	"github.com/redoubtdb/redoubt/node/internal/channel"
 )
 
 // Who waits for an answer when a relay ends has it, and then the end.
-func TestDrainWaitsForAnswers(t *testing.T) { synctest.Test(t, drainWaitsForAnswers) }
+func TestDrainWaitsForAnswers(t *testing.T) { bubble.Test(t, drainWaitsForAnswers) }
 
 func drainWaitsForAnswers(t *testing.T) {
 	id, err := channel.NewIdentity()

@@ -8,9 +8,9 @@ import (
 	"net"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
+	"github.com/redoubtdb/redoubt/internal/test/bubble"
 	"github.com/redoubtdb/redoubt/node/internal/channel"
 )
 
@@ -107,7 +107,7 @@ func goesOn(ctx context.Context) error { <-ctx.Done(); return ctx.Err() }
 // A host that is lost takes connections no more, or takes them and says nothing. Clients do not wait
 // for it once it is known that another node is the one.
 func TestASilentNodeIsGivenUp(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		asked := 0
 		client, _ := overPipes(t, func(net.Conn) {}, func(context.Context) (Target, error) {
 			asked++

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/redoubtdb/redoubt/internal/storage/level"
+	"github.com/redoubtdb/redoubt/internal/test/bubble"
 	"github.com/redoubtdb/redoubt/node/internal/enginetest"
 	"github.com/redoubtdb/redoubt/node/internal/eviction"
 )
@@ -33,7 +34,7 @@ type limited struct {
 
 // withLimit runs a test in virtual time. Such tests are not parallel, because all searches of a process share a semaphore.
 func withLimit(t *testing.T, at int, test func(*testing.T, *limited)) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		c := &limited{replica: newReplica(t)}
 		c.client, c.log = newPrimary(t)
 		for i := range 600 {

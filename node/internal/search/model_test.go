@@ -9,9 +9,9 @@ import (
 	"strconv"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
+	"github.com/redoubtdb/redoubt/internal/test/bubble"
 	"github.com/redoubtdb/redoubt/node/command/commandtest"
 )
 
@@ -284,7 +284,7 @@ func TestNodesEqualModel(t *testing.T) {
 		json := seed%2 == 1
 		t.Run(fmt.Sprintf("seed %d, %d keys, JSON %v", seed, keys, json), func(t *testing.T) {
 			t.Parallel()
-			synctest.Test(t, func(t *testing.T) { compareWithModel(t, newModel(uint64(seed), json, keys)) })
+			bubble.Test(t, func(t *testing.T) { compareWithModel(t, newModel(uint64(seed), json, keys)) })
 		})
 	}
 }

@@ -12,10 +12,10 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/redoubtdb/redoubt/internal/storage/level"
+	"github.com/redoubtdb/redoubt/internal/test/bubble"
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
 	"github.com/redoubtdb/redoubt/node/command/commandtest"
 	"github.com/redoubtdb/redoubt/node/internal/engine"
@@ -207,7 +207,7 @@ func TestFreshReadsExpireByTheLog(t *testing.T) {
 // A Sentinel has named the node, which steps down or restarts before the client connects.
 func TestNewReplicaServesSentinelClientsFreshReads(t *testing.T) {
 	for _, wasPrimary := range []bool{true, false} {
-		synctest.Test(t, func(t *testing.T) {
+		bubble.Test(t, func(t *testing.T) {
 			var s *served
 			e := engine.New(engine.Config{Clients: func(yield func(*engine.Session) bool) { s.Sessions(yield) }})
 			s = &served{t: t, settings: &Settings{}}

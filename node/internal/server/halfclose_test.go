@@ -7,9 +7,9 @@ import (
 	"net"
 	"os"
 	"testing"
-	"testing/synctest"
 	"time"
 
+	"github.com/redoubtdb/redoubt/internal/test/bubble"
 	"github.com/redoubtdb/redoubt/node/command/commandtest"
 )
 
@@ -118,7 +118,7 @@ func TestHalfCloseGetsAnElementThatWasPopped(t *testing.T) {
 
 // A client that has given up looks like one that has half-closed. It must not count toward maxclients for a whole outage.
 func TestClosedClientDoesNotOutlastAStalledLog(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		s := servePipes(t)
 		s.log.Hold()
 		nc := s.pipe()

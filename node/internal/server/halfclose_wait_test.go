@@ -8,10 +8,10 @@ import (
 	"syscall"
 	"testing"
 	"testing/iotest"
-	"testing/synctest"
 	"time"
 
 	"github.com/redoubtdb/redoubt/internal/storage/level"
+	"github.com/redoubtdb/redoubt/internal/test/bubble"
 	"github.com/redoubtdb/redoubt/node/command/commandtest"
 	"github.com/redoubtdb/redoubt/node/internal/cluster"
 	"github.com/redoubtdb/redoubt/node/internal/engine"
@@ -96,7 +96,7 @@ func TestHalfCloseDuringAClusterHold(t *testing.T) {
 		{"XGROUP CREATE k g 0 MKSTREAM;XREADGROUP GROUP g c STREAMS k >", io.EOF, time.Second, "+OK *-1"},
 		{"XADD k 1-1 f v;XGROUP CREATE k g 0;XREADGROUP GROUP g c BLOCK 0 STREAMS k >", io.EOF, time.Second, "$3 1-1 +OK"},
 	} {
-		synctest.Test(t, func(t *testing.T) {
+		bubble.Test(t, func(t *testing.T) {
 			s := &served{t: t, settings: &Settings{}}
 			e := engine.New(engine.Config{
 				Keyspace: keyspace.New(keyspace.Config{Slots: true}), Cluster: onlyNode{},

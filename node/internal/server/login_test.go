@@ -8,13 +8,14 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/redoubtdb/redoubt/internal/test/bubble"
 	"github.com/redoubtdb/redoubt/node/command/commandtest"
 	"github.com/redoubtdb/redoubt/node/internal/logins"
 )
 
 // After the first burst, one wrong password is answered per interval, however many connections send them.
 func TestFailedLoginRate(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		s := servePipes(t)
 		ask(t, s.pipe(), "ACL SETUSER default >right")
 		const beyond = 5

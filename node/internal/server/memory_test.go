@@ -12,6 +12,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/redoubtdb/redoubt/internal/test/bubble"
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
 	"github.com/redoubtdb/redoubt/node/command/commandtest"
 )
@@ -114,7 +115,7 @@ func TestNobodyGoesForWhoIsLeaving(t *testing.T) {
 }
 
 // While evicted connections hold more than the limit, nobody takes more.
-func TestWaitForTheEvictedToGo(t *testing.T) { synctest.Test(t, waitForTheEvictedToGo) }
+func TestWaitForTheEvictedToGo(t *testing.T) { bubble.Test(t, waitForTheEvictedToGo) }
 
 func waitForTheEvictedToGo(t *testing.T) {
 	var m clientMemory

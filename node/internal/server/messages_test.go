@@ -5,6 +5,7 @@ import (
 	"testing"
 	"testing/synctest"
 
+	"github.com/redoubtdb/redoubt/internal/test/bubble"
 	"github.com/redoubtdb/redoubt/node/internal/broker"
 	"github.com/redoubtdb/redoubt/node/resp"
 )
@@ -12,7 +13,7 @@ import (
 // An older replica would end its stream at a request, and writes alone cause none.
 func TestAcknowledgementsAreRequestedOnDemand(t *testing.T) {
 	for key, want := range map[string]string{"": "S0E", "key": "SA0AE"} {
-		synctest.Test(t, func(t *testing.T) {
+		bubble.Test(t, func(t *testing.T) {
 			s := servePipes(t)
 			near, replica := net.Pipe()
 			defer replica.Close()

@@ -9,6 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/redoubtdb/redoubt/internal/test/bubble"
 	"github.com/redoubtdb/redoubt/node/internal/engine"
 	"github.com/redoubtdb/redoubt/node/internal/enginetest"
 )
@@ -17,7 +18,7 @@ import (
 // deadline of an earlier term of the same node does not close it.
 func TestEachFailoverHasItsOwnDeadline(t *testing.T) {
 	for wait, moves := range map[time.Duration]bool{moveWithin - time.Millisecond: true, moveWithin + time.Millisecond: false} {
-		synctest.Test(t, func(t *testing.T) {
+		bubble.Test(t, func(t *testing.T) {
 			var s *Server
 			e := engine.New(engine.Config{Clients: func(yield func(*engine.Session) bool) { s.Sessions(yield) }})
 			settings := &Settings{}

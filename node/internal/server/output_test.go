@@ -8,9 +8,9 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
 	"time"
 
+	"github.com/redoubtdb/redoubt/internal/test/bubble"
 	"github.com/redoubtdb/redoubt/node/internal/engine"
 	"github.com/redoubtdb/redoubt/node/internal/poller"
 )
@@ -218,7 +218,7 @@ func TestOutputLimits(t *testing.T) {
 func TestSoftLimitForgetsWhatWasSent(t *testing.T) {
 	const softFor = recheckEvery / 10 // no periodic check comes in between
 	limit := OutputLimit{Soft: 10, SoftFor: softFor}
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		server, client := net.Pipe()
 		g := &engine.Commits{}
 		gen := g.Begin(0)

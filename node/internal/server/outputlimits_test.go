@@ -8,6 +8,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/redoubtdb/redoubt/internal/test/bubble"
 	"github.com/redoubtdb/redoubt/node/internal/broker"
 )
 
@@ -59,7 +60,7 @@ func TestSoftLimitClosesStuckClients(t *testing.T) {
 	const softFor = time.Minute
 	for name, c := range stuckClients {
 		t.Run(name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
+			bubble.Test(t, func(t *testing.T) {
 				s := servePipes(t)
 				var limits OutputLimits
 				limits[c.class] = OutputLimit{Soft: 1000, SoftFor: softFor}
@@ -81,7 +82,7 @@ func TestSoftLimitClosesStuckClients(t *testing.T) {
 func TestLoweredLimitClosesStuckClients(t *testing.T) {
 	for name, c := range stuckClients {
 		t.Run(name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
+			bubble.Test(t, func(t *testing.T) {
 				s := servePipes(t)
 				closed := c.stick(t, s)
 				time.Sleep(time.Minute)

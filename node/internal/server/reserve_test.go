@@ -10,6 +10,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/redoubtdb/redoubt/internal/test/bubble"
 	"github.com/redoubtdb/redoubt/node/internal/channel"
 )
 
@@ -78,7 +79,7 @@ func (s *fullServer) link(from *channel.Identity, p channel.Passed) (net.Conn, e
 }
 
 func TestReserveIsBoundedByClass(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		s := serveFull(t)
 		for _, p := range []channel.Passed{{}, {Reader: true}, {Cluster: true}, {Observe: true}, {Tool: true}, {Search: true}, {Feed: true}} {
 			if _, err := s.link(s.relay, p); !errors.Is(err, channel.ErrFull) {
@@ -135,7 +136,7 @@ func TestStalledConnectionsYieldToLinks(t *testing.T) {
 		"half a TLS record":   {"\x16\x03\x01\x01", refusal, 1000},
 		"half a link's hello": {"\x16\x03\x01\x00\x12\x01\x00\x01\x00" + channel.Protocol, "", 2 * maxLinkHandshakes},
 	} {
-		synctest.Test(t, func(t *testing.T) {
+		bubble.Test(t, func(t *testing.T) {
 			s, began, replies := serveFull(t), time.Now(), make(chan string, c.count)
 			for i := range c.count {
 				nc := s.connect()
@@ -164,7 +165,7 @@ func TestStalledConnectionsYieldToLinks(t *testing.T) {
 
 // An older node refuses every link in the way in which this one refuses a late one.
 func TestLateLinkRetriesAndNamesMaxClients(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		s := serveFull(t)
 		for late, want := range map[int]error{1: nil, 100: channel.ErrFull} {
 			s.late = late

@@ -15,6 +15,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/redoubtdb/redoubt/internal/test/bubble"
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
 	"github.com/redoubtdb/redoubt/node/command/commandtest"
 	"github.com/redoubtdb/redoubt/node/internal/channel"
@@ -429,7 +430,7 @@ func TestForwardedClientOnALoop(t *testing.T) {
 
 // CLIENT KILL does not wait for a client that has stopped reading, whether or not a write to it is stuck.
 func TestTLSKillDoesNotWait(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		s := servePipes(t)
 		cert, _ := certificate(t)
 		for _, unread := range []string{"", "PING\r\n"} {

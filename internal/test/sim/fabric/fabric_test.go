@@ -5,8 +5,9 @@ import (
 	"errors"
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
 	"time"
+
+	"github.com/redoubtdb/redoubt/internal/test/bubble"
 )
 
 // Each rule lasts for a minute, and the caller waits for the given time.
@@ -27,7 +28,7 @@ func TestCall(t *testing.T) {
 		"refused":             {Rule{To: "server", Effect: Refuse}, time.Second, 0, ErrRefused, false, false},
 	} {
 		t.Run(name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
+			bubble.Test(t, func(t *testing.T) {
 				f := New(1)
 				defer f.Close()
 				time.AfterFunc(time.Minute, f.Add(c.rule))
@@ -49,7 +50,7 @@ func TestCall(t *testing.T) {
 }
 
 func TestPauseOutlastsDeadline(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		f := New(1)
 		defer f.Close()
 		h, began := f.Host("client"), time.Now()
@@ -63,7 +64,7 @@ func TestPauseOutlastsDeadline(t *testing.T) {
 }
 
 func TestKilledHostSendsNothing(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		f := New(1)
 		defer f.Close()
 		h := f.Host("client")

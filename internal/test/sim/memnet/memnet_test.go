@@ -8,11 +8,11 @@ import (
 	"os"
 	"syscall"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"golang.org/x/net/nettest"
 
+	"github.com/redoubtdb/redoubt/internal/test/bubble"
 	"github.com/redoubtdb/redoubt/internal/test/sim/fabric"
 )
 
@@ -50,7 +50,7 @@ func TestConformsToNetConn(t *testing.T) {
 }
 
 func TestPartitionHoldsBytesAndFillsBuffer(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		p := connect(t)
 		heal := p.fabric.Add(fabric.Between("client", "server", fabric.Drop)...)
 		sent := bytes.Repeat([]byte("0123456789"), bufferSize)
@@ -70,7 +70,7 @@ func TestPartitionHoldsBytesAndFillsBuffer(t *testing.T) {
 }
 
 func TestKillClosesConnectionsAndPorts(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		p := connect(t)
 		address := p.ln.Addr().String()
 		if _, err := p.dialer.Listen("tcp", address); !errors.Is(err, syscall.EADDRINUSE) {

@@ -39,7 +39,7 @@ type World struct {
 	etcds sync.Map // the additional *memetcd.Server, by endpoint
 }
 
-// New returns an empty world that ends with the test. It must be called inside synctest.Test.
+// New returns an empty world that ends with the test. It must be called inside bubble.Test.
 func New(t testing.TB, seed uint64) *World {
 	w := &World{Fabric: fabric.New(seed), Etcd: memetcd.New(), t: t}
 	w.Fabric.Add(fabric.Rule{To: mems3.Host, Delay: s3Latency})
