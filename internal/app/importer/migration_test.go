@@ -74,7 +74,9 @@ func valkeyMigration(t *testing.T, to *peer) {
 	to.want("MGET a b c", "1 2 1")
 	low.do("INCR b; DEBUG SLOTMIGRATION PREVENT-PAUSE 0")
 	high.await("GET b", "3")
-	eventually(t, "the slots to have moved", func() bool { return strings.Contains(low.do("CLUSTER NODES"), "3000-4000") })
+	for _, p := range nodes { // the next target refuses slots whose owner it does not know yet
+		eventually(t, "the slots to have moved", func() bool { return strings.Contains(p.do("CLUSTER NODES"), "3000-4000") })
+	}
 	r = begin(t, c).reach(PhaseFollowing)
 
 	// No stream that the importer follows mentions a migration to a new shard.
