@@ -55,6 +55,9 @@ type config struct {
 	scripts     bool
 	json        bool
 	sweep       *regexp.Regexp // selects the rows of the sweep; nil: no sweep
+	peak        *regexp.Regexp // selects the rows of peak memory; nil: none
+	scale       float64        // multiplies the data of peak and churn
+	churn       time.Duration  // how long a node's data keeps changing at maxmemory; 0: not at all
 	vectors     int            // in the vector indexes; 0: they are not measured
 	gcKeys      int            // strings; 0, and no gcHashes: no look at garbage collection
 	gcHashes    int
@@ -126,6 +129,12 @@ func parseFlags(args []string, usage io.Writer) (config, error) {
 		c.sweep, err = regexp.Compile("(?i)" + s)
 		return err
 	})
+	f.Func("peak", "measure peak memory while rewriting the kinds of data that match this `regexp` (. for all), in place of speed", func(s string) (err error) {
+		c.peak, err = regexp.Compile("(?i)" + s)
+		return err
+	})
+	f.Float64Var(&c.scale, "scale", 1, "multiplies the amount of data for -peak and -churn")
+	f.DurationVar(&c.churn, "churn", 0, "measure the memory of a node at maxmemory while the types and sizes of its values change for so long (20m), in place of speed")
 	f.BoolVar(&c.json, "json", false, "compare JSON.GET with HGET, and the memory of documents with that of hashes, in place of the other commands")
 	f.IntVar(&c.vectors, "vectors", 0, "compare vector search over so many vectors (100000) with hnswlib and faiss, in place of speed")
 	f.IntVar(&c.gcKeys, "gc", 0, "measure what garbage collection does to GET with so many keys (30000000 of 64 bytes are about 4 GiB), in place of speed")
@@ -154,8 +163,8 @@ func parseFlags(args []string, usage io.Writer) (config, error) {
 	if c.ops, err = parseOps(ops); err != nil {
 		return config{}, err
 	}
-	if c.rounds < 1 || c.keys < 1 || c.size < 1 || c.migrateMB < 1 || c.etcdCapMB < 1 || c.seconds <= 0 || c.requests < 0 || min(c.gcKeys, c.gcHashes, c.loadKeys, c.idle, c.vectors) < 0 || c.sustain < 0 {
-		return config{}, errors.New("-rounds, -seconds, -keys, -size, -etcd-cap and -migrate must be positive")
+	if c.rounds < 1 || c.keys < 1 || c.size < 1 || c.migrateMB < 1 || c.etcdCapMB < 1 || c.seconds <= 0 || c.scale <= 0 || c.requests < 0 || min(c.gcKeys, c.gcHashes, c.loadKeys, c.idle, c.vectors) < 0 || c.sustain < 0 {
+		return config{}, errors.New("-rounds, -seconds, -scale, -keys, -size, -etcd-cap and -migrate must be positive")
 	}
 	if c.zoneRate < 1 || c.zoneLatency < minZoneLatency || c.zoneLatency > maxZoneLatency {
 		return config{}, fmt.Errorf("-zone-rate must be positive, and -zone-latency between %v and %v", minZoneLatency, maxZoneLatency)
@@ -197,7 +206,7 @@ func run(ctx context.Context, c config, out, progress io.Writer) error {
 		b.referee.left = c.repeat
 		writeHeader(ctx, out, b)
 		defer b.referee.write(out)
-		if c.memory || c.encrypted || c.fresh || c.scripts || c.sweep != nil || c.json || c.gcKeys+c.gcHashes+c.loadKeys+c.idle+c.vectors+len(c.starts)+len(c.search) > 0 || c.sustain > 0 {
+		if c.memory || c.encrypted || c.fresh || c.scripts || c.sweep != nil || c.peak != nil || c.churn > 0 || c.json || c.gcKeys+c.gcHashes+c.loadKeys+c.idle+c.vectors+len(c.starts)+len(c.search) > 0 || c.sustain > 0 {
 			return b.runData(ctx, h, c, out)
 		}
 		if slices.Contains(c.ops, opZones) && !c.redisOnly {
@@ -282,6 +291,16 @@ func (b *bencher) runData(ctx context.Context, h *testenv.Program, c config, out
 	}
 	if c.sweep != nil {
 		if err := b.runSweep(ctx, h, c, out); err != nil {
+			return err
+		}
+	}
+	if c.peak != nil {
+		if err := b.runPeak(ctx, h, c, out); err != nil {
+			return err
+		}
+	}
+	if c.churn > 0 {
+		if err := b.runChurn(ctx, h, c, out); err != nil {
 			return err
 		}
 	}
