@@ -111,6 +111,10 @@ type Config struct {
 	Audit    *audit.Log            // of failed logins and administrative commands; nil: none
 	Metrics  prometheus.Registerer // default: not exported
 
+	// PaceCollector lets the node adjust the process's GOGC to its data and limits, unless the environment sets GOGC.
+	// Set it for at most one node in a process.
+	PaceCollector bool
+
 	Directives *Directives // further users and parameters; nil: none
 }
 

@@ -18,6 +18,7 @@ import (
 	"github.com/redoubtdb/redoubt/node/internal/engine"
 	"github.com/redoubtdb/redoubt/node/internal/insights"
 	"github.com/redoubtdb/redoubt/node/internal/membership"
+	"github.com/redoubtdb/redoubt/node/internal/memlimit"
 	"github.com/redoubtdb/redoubt/node/internal/metrics"
 	"github.com/redoubtdb/redoubt/node/internal/relay"
 	"github.com/redoubtdb/redoubt/node/internal/sentinel"
@@ -210,6 +211,9 @@ func (n *Node) runDuties(ctx context.Context) error {
 	g.Go(func() error { return n.insights.Run(gctx) })
 	g.Go(func() error { return n.releaseMemory(gctx) })
 	g.Go(func() error { return n.engine.RunIndexes(gctx) })
+	if n.cfg.PaceCollector {
+		g.Go(func() error { memlimit.PaceCollector(gctx, n.settings.Engine.Memory.Load); return nil })
+	}
 	if n.cfg.ManagedParameters {
 		managed := managedParameters{e: n.engine, s: n.settings}
 		g.Go(func() error { return managed.watch(gctx, n.shard.Cluster, n.server.LimitsChanged) })

@@ -142,6 +142,7 @@ func (s *childSpec) run(ctx context.Context, log *slog.Logger, level *slog.Level
 	}
 	cfg.Audit = audit.New(audit.Options{Source: "dev", Logger: log}, file)
 	defer func() { err = errors.Join(err, cfg.Audit.Close()) }()
+	cfg.PaceCollector = true
 	n, err := node.New(cfg)
 	if err != nil {
 		return err

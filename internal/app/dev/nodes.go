@@ -110,6 +110,7 @@ func (d *Dev) addShard(shard int) error {
 func (d *Dev) newNode(m *member, cfg node.Config) error {
 	cfg.Etcd, cfg.Store, cfg.Metrics, cfg.Audit = d.etcd.client, d.store, d.registry, d.audit
 	complete(&cfg, d.endpoints, newDisk(d.cfg.Dir, d.cfg.freeBytes))
+	cfg.PaceCollector = len(d.nodes) == 0
 	n, err := node.New(cfg)
 	if err != nil {
 		port := refusedPort(err, portAfter(d.cfg.Port, len(d.nodes)))

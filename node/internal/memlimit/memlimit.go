@@ -1,5 +1,6 @@
 // Package memlimit reports how much memory this process may use and how much is free, according to the machine,
-// its cgroups and GOMEMLIMIT. It also lowers the limit of Go's heap by the memory in arenas.
+// its cgroups and GOMEMLIMIT. It also keeps Go's heap within that: the runtime knows neither the memory in arenas nor
+// maxmemory, and by default lets the heap double between collections.
 //
 // Its state is per process, not per node. All functions are safe for concurrent use.
 package memlimit

@@ -189,6 +189,7 @@ func runNode(cmd *cobra.Command, o *nodeOptions) (err error) {
 		return err
 	}
 	defer func() { err = errors.Join(err, cfg.Audit.Close()) }()
+	cfg.PaceCollector = true
 	n, err := node.New(cfg)
 	if errors.Is(err, tlsfiles.ErrSettings) {
 		return usage.Errorf(cmd, "%w", err)

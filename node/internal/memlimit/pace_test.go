@@ -1,0 +1,89 @@
+package memlimit
+
+import (
+	"context"
+	"math"
+	"runtime"
+	"runtime/metrics"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/redoubtdb/redoubt/internal/test/bubble"
+)
+
+const mib = 1 << 20
+
+func TestHeadroom(t *testing.T) {
+	for _, c := range []struct {
+		name                          string
+		live, arenas, perSecond, size int64 // MiB
+		cycle                         time.Duration
+		want                          int64
+	}{
+		{"idle and empty", 3, 0, 0, 16000, time.Millisecond, 8},
+		{"idle and large", 3200, 0, 0, 16000, time.Second, 100},
+		{"busy and empty", 3, 0, 900, 16000, 3 * time.Millisecond, 24},
+		{"small heap beside a large arena", 10, 4000, 900, 16000, 3 * time.Millisecond, 90},
+		{"long strings", 1000, 0, 300, 16000, 5 * time.Millisecond, 50},
+		{"pointers", 1000, 0, 300, 16000, time.Second, 1000},
+		{"pointers near the limit", 700, 0, 300, 1000, time.Second, 150},
+		{"arenas count toward the limit", 300, 400, 300, 1000, time.Second, 150},
+		{"beyond the limit", 1600, 0, 300, 1000, time.Second, 200},
+	} {
+		var w workload
+		for i := range int64(60) {
+			w.observe(reading{c.live * mib, c.arenas * mib, i * c.perSecond * mib, i / 2, float64(i/2) * c.cycle.Seconds()}, time.Second)
+		}
+		if got := (w.headroom(c.size*mib) + mib/2) / mib; got != c.want {
+			t.Errorf("%s: %d MiB, want %d", c.name, got, c.want)
+		}
+	}
+}
+
+func TestNodeSize(t *testing.T) {
+	const none = math.MaxInt64
+	for _, c := range []struct{ available, goMemLimit, maxmemory, want int64 }{
+		{1000, none, 0, 1000},
+		{1000, none, 140, 200},
+		{150, none, 140, 150},
+		{1000, none, math.MaxInt64, 1000},
+		{900, 900, 140, 900},
+	} {
+		if got := nodeSize(c.available, c.goMemLimit, c.maxmemory); got != c.want {
+			t.Errorf("%+v: got %d", c, got)
+		}
+	}
+}
+
+func runtimeMetric(name string) uint64 {
+	s := []metrics.Sample{{Name: name}}
+	metrics.Read(s)
+	return s[0].Value.Uint64()
+}
+
+func TestPaceCollector(t *testing.T) {
+	data := make([]byte, 140*mib)
+	defer runtime.KeepAlive(data)
+	runtime.GC()
+	before := runtimeMetric("/gc/gogc:percent")
+	for _, gogc := range []string{"", "100"} {
+		t.Setenv("GOGC", gogc)
+		bubble.Test(t, func(t *testing.T) {
+			ctx, cancel := context.WithCancel(t.Context())
+			defer cancel()
+			go PaceCollector(ctx, func() int64 { return 140 * mib })
+			time.Sleep(paceEvery)
+			synctest.Wait()
+			if goal := runtimeMetric("/gc/heap/goal:bytes"); gogc == "" && goal > 170*mib {
+				t.Errorf("the heap may grow to %d MiB", goal/mib)
+			}
+			if now := runtimeMetric("/gc/gogc:percent"); gogc != "" && now != before {
+				t.Errorf("the operator's GOGC was changed to %d", now)
+			}
+		})
+		if after := runtimeMetric("/gc/gogc:percent"); after != before {
+			t.Errorf("GOGC was left at %d", after)
+		}
+	}
+}
