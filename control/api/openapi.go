@@ -4,6 +4,7 @@ import (
 	_ "embed"
 	"encoding/json"
 	"fmt"
+	"sync"
 
 	"github.com/redoubtdb/redoubt/internal/base/yamljson"
 )
@@ -11,13 +12,13 @@ import (
 //go:embed openapi.yaml
 var openAPIYAML []byte
 
-// document is openapi.yaml as JSON.
-var document = func() json.RawMessage {
+// document is openapi.yaml as JSON. It is built on first use, so that other commands do not pay for it at startup.
+var document = sync.OnceValue(func() json.RawMessage {
 	b, err := yamljson.ToJSON(openAPIYAML)
 	if err != nil {
 		panic(fmt.Sprintf("api: openapi.yaml: %v", err)) // a test reads it
 	}
 	return b
-}()
+})
 
-func (a *API) openAPI(*request) (reply, error) { return ok(document), nil }
+func (a *API) openAPI(*request) (reply, error) { return ok(document()), nil }
