@@ -31,7 +31,8 @@ var plan = []rule{
 	{pkg: "node"},
 	{pkg: "cmd/internal/cli", tests: "TestToolsOnEveryLayout", kind: servers}, // one command at a time
 	{pkg: "cmd/internal/cli"},
-	{pkg: "internal/app/restore", tests: "TestRestoreEqualsModel", kind: compute},
+	// TestShardedRestoreEqualsModel runs the first seed with the race detector.
+	{pkg: "internal/app/restore", tests: "TestRestoreEqualsModel|TestShardedRestoreEqualsModelAtLength", kind: compute},
 	{pkg: "internal/app/restore"},
 	{pkg: "provider"},
 	{pkg: "control/backup"},
