@@ -72,6 +72,7 @@ type config struct {
 	migrateMB   int           // that -ops migration moves
 	etcdCapMB   int           // a second, for -ops etcds
 	nodeFlags   []string
+	etcdFlags   []string
 	redoubt     string
 	dir         string
 }
@@ -117,6 +118,10 @@ func parseFlags(args []string, usage io.Writer) (config, error) {
 	f.IntVar(&c.etcdCapMB, "etcd-cap", 5, "bandwidth of each etcd in MB/s, for the capped rows of -ops etcds")
 	f.Func("node-flags", "further flags for the nodes of zones, forwarded, cluster, migration, etcds and the set three, such as --appends-in-flight=1; may be repeated", func(s string) error {
 		c.nodeFlags = append(c.nodeFlags, strings.Fields(s)...)
+		return nil
+	})
+	f.Func("etcd-flags", "further flags for the etcd members of zones; may be repeated", func(s string) error {
+		c.etcdFlags = append(c.etcdFlags, strings.Fields(s)...)
 		return nil
 	})
 	f.Func("clients", "numbers of connections (default 50,1)", numbers(&c.clients))

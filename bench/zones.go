@@ -6,8 +6,10 @@ import (
 	"io"
 	"math/rand/v2"
 	"net"
+	"slices"
 	"strconv"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/redoubtdb/redoubt/etcdfence"
@@ -35,7 +37,7 @@ type zonedShard struct {
 // startZonedShard starts the first node away from etcd's leader, as two of three are, and waits until the primary has
 // moved. If the flags turn follow-etcd-leader off, it stays there.
 func startZonedShard(tb testenv.TB, c config) *zonedShard {
-	z := &zonedShard{server: server{name: redoubtTri}, etcd: stores.StartEtcd(tb, zoneCount, stores.EtcdOptions{PeerLinks: true})}
+	z := &zonedShard{server: server{name: redoubtTri}, etcd: stores.StartEtcd(tb, zoneCount, stores.EtcdOptions{PeerLinks: true, Args: c.etcdFlags})}
 	z.etcd.SpreadOverZones(c.zoneLatency)
 	store, first := stores.StartVersityGW(tb), z.etcd.Leader()+1
 	var nodes [zoneCount]server
@@ -95,6 +97,7 @@ func (b *bencher) setters(ctx context.Context, addr string, n int) (clients []fu
 // zoneLoad is a row of the table, and its measurements.
 type zoneLoad struct {
 	name string
+	bare bool // its requests go to etcd
 	paced
 	samples         []sample
 	writes, appends int
@@ -111,19 +114,20 @@ func (b *bencher) runZones(ctx context.Context, h *testenv.Program, c config, ou
 		return err
 	}
 	put := putProbe(z.etcd.Client(h, z.etcd.Endpoints()[z.leader]))
-	barePut := func(ctx context.Context) error {
-		put.next++
-		return put.once(ctx, put.next)
-	}
+	var puts atomic.Int64
+	barePut := []func(context.Context) error{func(ctx context.Context) error { return put.once(ctx, int(puts.Add(1))) }}
 	second := time.Duration(b.seconds * float64(time.Second))
 	loads := []*zoneLoad{
-		{name: "put at etcd's leader (the floor)", paced: paced{clients: []func(context.Context) error{barePut}, length: 2 * second}},
+		{name: "put at etcd's leader (the floor)", bare: true, paced: paced{clients: barePut, length: 2 * second}},
 		{name: "lone SET", paced: paced{clients: clients[:1], length: 2 * second}},
 		{name: fmt.Sprintf("SET at %s/s", thousands(float64(c.zoneRate))), paced: paced{clients, zoneClients * time.Second / time.Duration(c.zoneRate), 5 * second}},
 	}
-	if _, err := loads[2].run(ctx); err != nil { // the primary learns which member answers soonest
+	warmUp := *loads[2] // the primary learns which member answers soonest
+	if err := b.measureInZones(ctx, z, &warmUp); err != nil {
 		return fmt.Errorf("warm-up: %w", err)
 	}
+	putInterval := warmUp.interval * time.Duration(warmUp.writes) / time.Duration(max(1, warmUp.appends))
+	loads = append(loads, &zoneLoad{name: "puts at the rate of those appends", bare: true, paced: paced{slices.Repeat(barePut, zoneClients), putInterval, warmUp.length}})
 	for round := range b.rounds {
 		for _, l := range loads {
 			if err := b.measureInZones(ctx, z, l); err != nil {
@@ -176,9 +180,9 @@ func writeZoneLoads(w io.Writer, loads []*zoneLoad) {
 	fmt.Fprintln(w, "| workload | clients | requests/s | p50 ms | p50 / floor | p99 ms | p99 / floor | writes per append | all CPU µs | CPU busy |")
 	fmt.Fprintln(w, "|---|--:|--:|--:|--:|--:|--:|--:|--:|--:|")
 	floor := float64(summarize(loads[0].samples).P50)
-	for i, l := range loads {
+	for _, l := range loads {
 		r, batch := summarize(l.samples), "-"
-		if i > 0 && l.appends > 0 {
+		if !l.bare && l.appends > 0 {
 			batch = fmt.Sprintf("%.1f", float64(l.writes)/float64(l.appends))
 		}
 		fmt.Fprintf(w, "| %s | %d | %s | %s | %s | %s | %s | %s | %s | %s |\n", l.name, len(l.clients), thousands(r.Ops),

@@ -38,7 +38,7 @@ func TestPathsOfRedoubt(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, row := range []string{
-		"put at etcd's leader (the floor) | 1", "lone SET | 1", "SET at 2,000/s | 64",
+		"put at etcd's leader (the floor) | 1", "lone SET | 1", "SET at 2,000/s | 64", "puts at the rate of those appends | 64",
 		"GET over TLS | 2 | 1 | Valkey 9.1", "GET over TLS | 2 | 1 | " + redoubtOne, opBullMQ + " | 50 | 1 | " + redoubtOne,
 		opGetForwarded + " | 2 | 1 | " + redoubtForwarded, opSetForwarded + " | 2 | 1 | " + redoubtDirect,
 	} {
