@@ -22,7 +22,7 @@ type Options struct {
 	// UpTo is the last entry to recover, 0 for all there is; see
 	// snapshot.RecoverOptions.
 	UpTo uint64
-	// KeepEtcd goes on with the log that etcd has, where object storage has another one.
+	// KeepEtcd continues etcd's log if object storage has a different one.
 	// Otherwise that of object storage counts, which was there first.
 	KeepEtcd bool
 	// LostEtcds names additional etcd clusters that are not registered, and whose log heads are given up.

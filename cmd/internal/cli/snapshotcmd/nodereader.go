@@ -24,8 +24,8 @@ type nodeReader struct {
 	session *target.Session
 	addr    string
 	tls     bool
-	// onPause is told when the node's data stands still, and whether it is a primary, which
-	// holds writes back; moves, for how long it did.
+	// onPause is called when the node stops changing its data, which delays writes on a primary.
+	// onResume is called with the length of that pause.
 	onPause  func(primary bool)
 	onResume func(time.Duration)
 	ended    bool   // the data was read,

@@ -11,8 +11,7 @@ import (
 	"github.com/redoubtdb/redoubt/internal/slot"
 )
 
-// A node that stands still is listed as what it last said; it is not shown as a
-// second primary.
+// A stalled node is listed with its last reported state, and not as a second primary.
 func TestStatusOfDeposedPrimary(t *testing.T) {
 	s := admin.ShardStatus{Nodes: []admin.NodeStatus{{ID: "n1", Role: "primary"}, {ID: "n2", Role: "primary"}}, Leader: &admin.LeaderStatus{}}
 	s.Leader.ID = "n2"
