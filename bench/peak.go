@@ -132,6 +132,9 @@ func (b *bencher) runPeak(ctx context.Context, h *testenv.Program, c config, out
 
 func (b *bencher) peakWhileRewriting(ctx context.Context, s *server, k rewrittenKind) (mib float64, err error) {
 	b.say("peak memory: %s in %s", k.name, s.name)
+	if _, err := do(ctx, s.addr, "FLUSHALL"); err != nil { // the key of the first probe
+		return 0, err
+	}
 	for version := range 1 + rewrites {
 		if err := k.write(ctx, s, 0, k.keys, version); err != nil {
 			return 0, fmt.Errorf("%s in %s: %w", k.name, s.name, err)
