@@ -123,7 +123,7 @@ type encodedBatch struct {
 func encodeBatch(commands []string) encodedBatch {
 	b := encodedBatch{count: len(commands)}
 	for _, command := range commands {
-		words := strings.Fields(command)
+		words := strings.Split(command, " ")
 		var args [][]byte
 		for _, word := range words[1:] {
 			args = append(args, sweepArgument(word))
