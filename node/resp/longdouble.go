@@ -14,7 +14,10 @@ import (
 //
 // Denormal numbers (below 3.4e-4932) are kept with more precision than x86
 // does; the notation has 17 decimals, so that this is never seen.
-type LongDouble struct{ f *big.Float }
+type LongDouble struct {
+	f    *big.Float
+	fast extended // the value if f is nil
+}
 
 const (
 	longDoublePrec   = 64
@@ -42,6 +45,9 @@ func ParseLongDouble(b []byte) (LongDouble, bool) {
 	if negative || b[0] == '+' {
 		b = b[1:]
 	}
+	if x, ok := parseExtended(b, negative); ok {
+		return LongDouble{fast: x}, true
+	}
 	var f *big.Float
 	var ok bool
 	switch {
@@ -58,29 +64,40 @@ func ParseLongDouble(b []byte) (LongDouble, bool) {
 	if negative {
 		f.Neg(f)
 	}
-	return LongDouble{f}, true
+	return LongDouble{f: f}, true
 }
 
 // ToLongDouble is the same number; f must not be NaN.
-func ToLongDouble(f float64) LongDouble { return LongDouble{newLongDouble().SetFloat64(f)} }
+func ToLongDouble(f float64) LongDouble {
+	if math.IsInf(f, 0) {
+		return LongDouble{f: newLongDouble().SetFloat64(f)}
+	}
+	fraction, exponent := math.Frexp(math.Abs(f))
+	return LongDouble{fast: extended{uint64(fraction*(1<<53)) << 11, exponent - 64, math.Signbit(f)}}
+}
 
 // MaxLongDouble is the largest finite number.
 func MaxLongDouble() LongDouble {
 	f := newLongDouble().SetUint64(math.MaxUint64)
-	return LongDouble{f.SetMantExp(f, longDoubleMaxExp-longDoublePrec)}
+	return LongDouble{f: f.SetMantExp(f, longDoubleMaxExp-longDoublePrec)}
 }
 
 // IsInf reports whether x is an infinity.
-func (x LongDouble) IsInf() bool { return x.float().IsInf() }
+func (x LongDouble) IsInf() bool { return x.f != nil && x.f.IsInf() }
 
 // Less reports whether x is below y.
 func (x LongDouble) Less(y LongDouble) bool { return x.float().Cmp(y.float()) < 0 }
 
 // Neg returns -x.
-func (x LongDouble) Neg() LongDouble { return LongDouble{newLongDouble().Neg(x.float())} }
+func (x LongDouble) Neg() LongDouble { return LongDouble{f: newLongDouble().Neg(x.float())} }
 
 // Add returns x+y, rounded to nearest even, and whether that is a finite number.
 func (x LongDouble) Add(y LongDouble) (LongDouble, bool) {
+	if x.f == nil && y.f == nil {
+		if sum, ok := x.fast.add(y.fast); ok {
+			return LongDouble{fast: sum}, true
+		}
+	}
 	a, b := x.float(), y.float()
 	if a.IsInf() || b.IsInf() {
 		return LongDouble{}, false
@@ -89,7 +106,7 @@ func (x LongDouble) Add(y LongDouble) (LongDouble, bool) {
 	if sum.MantExp(nil) > longDoubleMaxExp {
 		return LongDouble{}, false
 	}
-	return LongDouble{sum}, true
+	return LongDouble{f: sum}, true
 }
 
 // CeilTimes returns x*n rounded up to an integer. False: it is above any int64. What
@@ -112,6 +129,9 @@ func (x LongDouble) CeilTimes(n int64) (int64, bool) {
 // Append appends x in the notation of Redis's replies: no exponent, up to 17
 // decimals without trailing zeros, "inf" and "-inf".
 func (x LongDouble) Append(dst []byte) []byte {
+	if x.f == nil && x.fast.printable() {
+		return x.fast.append(dst)
+	}
 	f := x.float()
 	switch {
 	case f.IsInf() && f.Signbit():
@@ -134,7 +154,7 @@ func (x LongDouble) String() string { return string(x.Append(nil)) }
 
 func (x LongDouble) float() *big.Float {
 	if x.f == nil {
-		return new(big.Float)
+		return x.fast.float()
 	}
 	return x.f
 }

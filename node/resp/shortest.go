@@ -84,15 +84,19 @@ func (d *decimal) set(f float64) {
 // is less than width, and brings the last one near to what is back below high.
 func (d *decimal) generate(high, width, back uint64, point uint) {
 	one := uint64(1) << point
-	whole, rest := high>>point, high&(one-1)
-	left := 10 // digits before the decimal point that are not looked at yet
-	for unit := uint64(1e9); left > 0; unit /= 10 {
-		d.add(whole / unit)
-		whole %= unit
+	whole, rest := uint32(high>>point), high&(one-1)
+	left := len(units) // digits before the decimal point that are not looked at yet
+	for left > 0 && whole < units[left-1] {
 		left--
-		if over := whole<<point + rest; over <= width {
+	}
+	for left > 0 {
+		left--
+		unit := units[left]
+		d.add(uint64(whole / unit))
+		whole %= unit
+		if over := uint64(whole)<<point + rest; over <= width {
 			d.exponent += left
-			d.round(width, over, unit<<point, back)
+			d.round(width, over, uint64(unit)<<point, back)
 			return
 		}
 	}
@@ -108,6 +112,8 @@ func (d *decimal) generate(high, width, back uint64, point uint) {
 		}
 	}
 }
+
+var units = [...]uint32{1, 1e1, 1e2, 1e3, 1e4, 1e5, 1e6, 1e7, 1e8, 1e9}
 
 func (d *decimal) add(digit uint64) {
 	if digit != 0 || d.n > 0 {
