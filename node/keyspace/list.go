@@ -317,21 +317,21 @@ func (l *List) Remove(count int, element []byte) int {
 // first skip ones, which it counts down.
 func (l *List) removeFrom(nd *listNode, entry sought, skip *int, most int) (n int) {
 	kept, from := 0, 0 // nd.b[:kept] stays, nd.b[from:at] is to follow it
-	for at := 0; at < len(nd.b) && n < most; {
-		next := nd.next(at)
-		if nd.has(at, next, entry) {
-			if *skip > 0 {
-				*skip--
-			} else {
-				if n == 0 {
-					l.willRemoveFrom(nd, entry, at)
-				}
-				kept += copy(nd.b[kept:], nd.b[from:at])
-				from = next
-				n++
-			}
+	for next := 0; n < most; {
+		at, _, found := nd.find(next, entry, nd.n)
+		if !found {
+			break
 		}
-		at = next
+		if next = at + len(entry.b); *skip > 0 {
+			*skip--
+			continue
+		}
+		if n == 0 {
+			l.willRemoveFrom(nd, entry, at)
+		}
+		kept += copy(nd.b[kept:], nd.b[from:at])
+		from = next
+		n++
 	}
 	if n == 0 {
 		return 0

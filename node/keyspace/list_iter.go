@@ -37,12 +37,8 @@ func (l *List) find(element []byte) (listPos, bool) {
 	entry := seek(element)
 	for i := range l.nodes() {
 		nd := l.node(i)
-		for at := 0; at < len(nd.b); {
-			next := nd.next(at)
-			if nd.has(at, next, entry) {
-				return listPos{i, at}, true
-			}
-			at = next
+		if at, _, found := nd.find(0, entry, nd.n); found {
+			return listPos{i, at}, true
 		}
 	}
 	return listPos{}, false
@@ -120,21 +116,31 @@ func (it *ListIter) step() (_ *listNode, at int, ok bool) {
 // Search calls fn with the index of each element that equals element, from the front or
 // the back, until fn returns false or most elements were looked at; 0: all.
 func (l *List) Search(element []byte, forward bool, most int, fn func(i int) bool) {
+	if most == 0 || most > l.Len() {
+		most = l.Len()
+	}
 	entry := seek(element)
-	it := l.Iterate(forward)
-	for seen := 0; most == 0 || seen < most; seen++ {
-		nd, at, ok := it.step()
-		if !ok {
+	if forward {
+		l.searchForward(entry, most, fn)
+		return
+	}
+	it := l.Iterate(false)
+	for seen := range most {
+		if nd, at, _ := it.step(); nd.has(at, nd.next(at), entry) && !fn(l.Len()-1-seen) {
 			return
 		}
-		if !nd.has(at, nd.next(at), entry) {
-			continue
-		}
-		i := seen
-		if !forward {
-			i = l.Len() - 1 - seen
-		}
-		if !fn(i) {
+	}
+}
+
+func (l *List) searchForward(entry sought, most int, fn func(i int) bool) {
+	for i, pos := 0, (listPos{}); i < most; {
+		at, passed, found := l.node(pos.node).find(pos.at, entry, most-i)
+		switch i += passed; {
+		case !found:
+			pos = listPos{node: pos.node + 1}
+		case fn(i):
+			i, pos.at = i+1, at+len(entry.b)
+		default:
 			return
 		}
 	}

@@ -50,6 +50,19 @@ func (nd *listNode) has(at, next int, s sought) bool {
 	return nd.plain == s.plain && bytes.Equal(nd.b[at:next], s.b)
 }
 
+// find is listpack.Find in a node of either kind. limit must be positive.
+func (nd *listNode) find(at int, s sought, limit int) (offset, passed int, found bool) {
+	switch {
+	case !nd.plain && !s.plain:
+		return listpack.Find(nd.b, at, s.b, limit)
+	case at > 0: // past the only element
+		return len(nd.b), 0, false
+	case nd.has(0, len(nd.b), s):
+		return 0, 0, true
+	}
+	return len(nd.b), nd.n, false
+}
+
 // size is that of the node as a listpack, by which Redis judges it.
 func (nd *listNode) size() int { return listpack.Overhead + len(nd.b) }
 
@@ -71,12 +84,8 @@ func (nd *listNode) offset(i int) int {
 
 // count is how many of its entries equal entry.
 func (nd *listNode) count(entry sought) (n int) {
-	for at := 0; at < len(nd.b); {
-		next := nd.next(at)
-		if nd.has(at, next, entry) {
-			n++
-		}
-		at = next
+	for at, _, found := nd.find(0, entry, nd.n); found; at, _, found = nd.find(at+len(entry.b), entry, nd.n) {
+		n++
 	}
 	return n
 }

@@ -182,7 +182,8 @@ func PackEntry(args [][]byte) *PackedEntry {
 // MemoryUsed is its size in bytes.
 func (p *PackedEntry) MemoryUsed() int64 { return int64(cap(p.block)) }
 
-// StreamEntry is an entry of a stream, valid until the next change of the stream.
+// StreamEntry is an entry of a stream. An iteration reuses it for the next entry; a copy is valid until
+// the next change of the stream.
 type StreamEntry struct {
 	ID StreamID
 
@@ -192,6 +193,8 @@ type StreamEntry struct {
 	n       int // names
 	names   int // offset of the block's names; 0 when they are between the values
 	values  int // offset of the values, or of the first name
+
+	digits [2][listpack.MaxDigits]byte // of a name and a value that are stored as integers
 }
 
 // Len is the number of fields.
@@ -199,16 +202,15 @@ func (e *StreamEntry) Len() int { return e.n }
 
 // Each calls fn with every field in order. The slices are valid during the call.
 func (e *StreamEntry) Each(fn func(field, value []byte)) {
-	var fieldInt, valueInt [listpack.MaxDigits]byte
 	names, off := e.names, e.values
 	for range e.n {
 		at := &names
 		if e.names == 0 {
 			at = &off
 		}
-		name := listpack.Element(e.block, *at, fieldInt[:])
+		name := listpack.Element(e.block, *at, e.digits[0][:])
 		*at = listpack.Next(e.block, *at)
-		value := listpack.Element(e.block, off, valueInt[:])
+		value := listpack.Element(e.block, off, e.digits[1][:])
 		off = listpack.Next(e.block, off)
 		fn(name, value)
 	}
@@ -240,9 +242,9 @@ func (b streamBlock) reader(master StreamID) blockReader {
 	return blockReader{b: b, master: master, n: n, names: names}
 }
 
-// entry reads the entry at off.
-func (r *blockReader) entry(off int) StreamEntry {
-	e := StreamEntry{block: r.b, start: off, n: r.n, names: r.names}
+// read sets e to the entry at off.
+func (r *blockReader) read(e *StreamEntry, off int) {
+	e.block, e.start, e.n, e.names = r.b, off, r.n, r.names
 	flags, off := listpack.Int(r.b, off)
 	ms, off := listpack.Int(r.b, off)
 	seq, off := listpack.Int(r.b, off)
@@ -255,13 +257,13 @@ func (r *blockReader) entry(off int) StreamEntry {
 		e.n = int(n)
 	}
 	e.values = off
-	return e
 }
 
 // each calls fn with every entry, deleted ones too, in order until it returns false.
 func (r *blockReader) each(fn func(e *StreamEntry) bool) {
+	var e StreamEntry
 	for off := r.b.body(); off < len(r.b)-1; {
-		e := r.entry(off)
+		r.read(&e, off)
 		if !fn(&e) {
 			return
 		}
@@ -271,6 +273,7 @@ func (r *blockReader) each(fn func(e *StreamEntry) bool) {
 
 // down is each from the last entry to the first.
 func (r *blockReader) down(fn func(e *StreamEntry) bool) {
+	var e StreamEntry
 	for end := len(r.b) - 1; ; {
 		off := listpack.Prev(r.b, end)
 		n, _ := listpack.Int(r.b, off)
@@ -280,7 +283,7 @@ func (r *blockReader) down(fn func(e *StreamEntry) bool) {
 		for range n {
 			off = listpack.Prev(r.b, off)
 		}
-		e := r.entry(off)
+		r.read(&e, off)
 		if !fn(&e) {
 			return
 		}

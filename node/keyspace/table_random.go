@@ -1,6 +1,9 @@
 package keyspace
 
-import "math/rand/v2"
+import (
+	"math/bits"
+	"math/rand/v2"
+)
 
 // random picks a record, each with the same probability as long as no chain is
 // longer than chainBound. The table must not be empty.
@@ -11,10 +14,11 @@ import "math/rand/v2"
 func (t *table) random(rng *rand.Rand) *header {
 	const chainBound, tries = 3 * slotsPerBucket, 512
 	for range tries {
-		b := t.at(rng.Uint64N(t.n))
+		at, unused := bits.Mul64(rng.Uint64(), t.n) // one number has enough bits for both draws
+		b := t.at(at)
 		n := b.chainLen()
-		if i := rng.IntN(max(chainBound, n)); i < n {
-			return b.nth(i)
+		if i, _ := bits.Mul64(unused, uint64(max(chainBound, n))); int(i) < n {
+			return b.nth(int(i))
 		}
 	}
 	return t.randomFrom(rng.Uint64N(t.n), rng)

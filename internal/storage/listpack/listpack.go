@@ -156,6 +156,24 @@ func Next(b []byte, at int) int {
 	return at + size + backLengthSize(size)
 }
 
+// Find looks for an entry, as Append encodes it, among at most limit entries from offset at on. It returns
+// the offset where it stopped and the number of entries that it passed.
+func Find(b []byte, at int, entry []byte, limit int) (offset, passed int, found bool) {
+	first, last := entry[0], len(entry)-2 // similar strings mostly differ at their end
+	for ; at < len(b) && passed < limit; passed++ {
+		c := b[at]
+		if c == first && at+len(entry) <= len(b) && b[at+last] == entry[last] && string(b[at:at+len(entry)]) == string(entry) {
+			return at, passed, true
+		}
+		if c&int13 == string6 {
+			at += int(c) - string6 + 2
+		} else {
+			at = Next(b, at)
+		}
+	}
+	return at, passed, false
+}
+
 // Prev is the offset of the entry that ends at offset end.
 func Prev(b []byte, end int) int {
 	size, shift := 0, 0
