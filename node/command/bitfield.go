@@ -29,8 +29,12 @@ type fieldOps struct {
 	size int64 // bytes the string needs for what is written, 0 when nothing is
 }
 
-// parse reads the operations; otherwise the error has been answered.
-func (f *fieldOps) parse(c *Ctx) (ok bool) {
+// fewFieldOps is how many operations fit on the stack.
+const fewFieldOps = 4
+
+// parseFieldOps appends the operations to room; otherwise the error has been answered.
+func parseFieldOps(c *Ctx, room []fieldOp) (f fieldOps, ok bool) {
+	f.ops = room
 	mode := overflowWrap
 	for o := c.Options(2); o.Next(); {
 		var op fieldOp
@@ -44,15 +48,15 @@ func (f *fieldOps) parse(c *Ctx) (ok bool) {
 		case o.Is("OVERFLOW") && o.Value():
 			if mode, ok = parseOverflow(c.Args[o.Pos]); !ok {
 				c.Error("ERR Invalid OVERFLOW type specified")
-				return false
+				return f, false
 			}
 			continue
 		default:
 			c.SyntaxError()
-			return false
+			return f, false
 		}
 		if !ok {
-			return false
+			return f, false
 		}
 		op.overflow = mode
 		if op.kind != fieldGet {
@@ -60,7 +64,7 @@ func (f *fieldOps) parse(c *Ctx) (ok bool) {
 		}
 		f.ops = append(f.ops, op)
 	}
-	return true
+	return f, true
 }
 
 // fieldOp reads the operation whose type is argument i; otherwise the error has
@@ -107,8 +111,8 @@ func parseOverflow(text []byte) (overflow, bool) {
 }
 
 func cmdBitField(c *Ctx) {
-	var f fieldOps
-	if !f.parse(c) {
+	f, ok := parseFieldOps(c, make([]fieldOp, 0, fewFieldOps))
+	if !ok {
 		return
 	}
 	if f.size == 0 {
@@ -153,9 +157,9 @@ func cmdBitField(c *Ctx) {
 }
 
 func cmdBitFieldRO(c *Ctx) {
-	var f fieldOps
+	f, ok := parseFieldOps(c, make([]fieldOp, 0, fewFieldOps))
 	switch {
-	case !f.parse(c):
+	case !ok:
 	case f.size > 0:
 		c.Error("ERR BITFIELD_RO only supports the GET subcommand")
 	default:

@@ -1,6 +1,7 @@
 package command
 
 import (
+	"bytes"
 	"cmp"
 	"fmt"
 	"math"
@@ -63,14 +64,16 @@ func geoSearch(c *Ctx, form *geoForm) {
 		q.answer(c, found)
 		return
 	}
-	result := c.KS.NewZSet()
+	result := make([]keyspace.Scored, len(found))
 	for i := range found {
 		score := found[i].score
 		if q.storeDist {
 			score = found[i].meters / q.shape.Unit
 		}
-		result.Set(found[i].member, score)
+		result[i] = keyspace.Scored{Member: found[i].member, Score: score}
 	}
+	// The ranges of a very large shape may overlap, so that a member is found twice.
+	result = slices.CompactFunc(sortScored(result), func(a, b keyspace.Scored) bool { return bytes.Equal(a.Member, b.Member) })
 	event := "georadiusstore"
 	if form.search {
 		event = "geosearchstore"
@@ -236,7 +239,6 @@ func (f *geoForm) check(c *Ctx, q *geoQuery) bool {
 type geoMatch struct {
 	member []byte
 	score  float64
-	point  geo.Point
 	meters float64 // from the center
 }
 
@@ -259,16 +261,19 @@ func (q *geoQuery) find(z *keyspace.ZSet) []geoMatch {
 		}
 		from := z.Before(keyspace.ZBeforeScore(r.Min))
 		to := z.Before(keyspace.ZBeforeScore(r.Max))
+		if found == nil && to > from {
+			found = make([]geoMatch, 0, min(to-from, limit, 256))
+		}
 		z.Range(from, max(to-from, 0), func(member []byte, score float64) bool {
-			p := geo.Decode(score)
-			if meters, ok := q.shape.Contains(p); ok {
-				found = append(found, geoMatch{member, score, p, meters})
+			if meters, ok := q.shape.Contains(geo.Decode(score)); ok {
+				found = append(found, geoMatch{member, score, meters})
 			}
 			return len(found) < limit
 		})
 	}
 	if q.sorted != 0 {
-		slices.SortStableFunc(found, func(a, b geoMatch) int { return q.sorted * cmp.Compare(a.meters, b.meters) })
+		sortByPrefix(found, func(m *geoMatch) uint64 { return reversedIf(q.sorted < 0, floatPrefix(m.meters)) },
+			func(a, b geoMatch) int { return q.sorted * cmp.Compare(a.meters, b.meters) })
 	}
 	if q.count > 0 && int64(len(found)) > q.count {
 		found = found[:q.count]
@@ -297,7 +302,7 @@ func (q *geoQuery) answer(c *Ctx, found []geoMatch) {
 			c.Out.Int(int64(m.score))
 		}
 		if q.withCoords {
-			c.answerPoint(m.point)
+			c.answerPoint(geo.Decode(m.score))
 		}
 	}
 }

@@ -162,9 +162,13 @@ func sortCommand(c *Ctx, mayStore bool) {
 		}
 	}
 	start, end := s.limit(len(all))
-	if s.unsorted {
+	switch {
+	case s.unsorted:
 		all = all[start:end]
-	} else {
+	case end-start > len(all)/4:
+		sortByPrefix(all, s.prefix, s.compare)
+		all = all[start:end]
+	default:
 		all = sortWindow(all, start, end, s.compare)
 	}
 	if s.store != nil {
@@ -250,6 +254,17 @@ func (s *sorting) compare(a, b sortee) int {
 		return -n
 	}
 	return n
+}
+
+// prefix abbreviates what compare looks at, for sortByPrefix.
+func (s *sorting) prefix(e *sortee) uint64 {
+	switch {
+	case !s.alpha:
+		return reversedIf(s.desc, floatPrefix(e.score))
+	case s.store != nil:
+		return reversedIf(s.desc, bytesPrefix(e.weight))
+	}
+	return reversedIf(s.desc, bytesPrefix(cString(e.weight)))
 }
 
 func presence(weight []byte) int {

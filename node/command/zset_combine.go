@@ -1,9 +1,12 @@
 package command
 
 import (
+	"bytes"
+	"cmp"
 	"fmt"
 	"math"
 	"slices"
+	"unsafe"
 
 	"github.com/redoubtdb/redoubt/internal/storage/level"
 	"github.com/redoubtdb/redoubt/node/keyspace"
@@ -40,12 +43,13 @@ func (in *zinput) score(member []byte) (float64, bool) {
 	return 0, false
 }
 
+// each calls fn with every member until it returns false. Members are valid until the operand changes.
 func (in *zinput) each(fn func(member []byte, score float64) bool) {
 	switch {
 	case in.zset != nil:
 		in.zset.Each(fn)
 	case in.set != nil:
-		in.set.Each(func(member []byte) bool { return fn(member, 1) })
+		in.set.EachStable(func(member []byte) bool { return fn(member, 1) })
 	}
 }
 
@@ -140,6 +144,7 @@ func (f *zcombineForm) parse(c *Ctx, at int) (q zcombination, ok bool) {
 		c.SyntaxError()
 		return q, false
 	}
+	q.inputs = make([]zinput, 0, n)
 	for _, key := range keys[:n] {
 		in, ok := c.readInput(key)
 		if !ok {
@@ -207,21 +212,43 @@ func (q *zcombination) bySize() {
 	slices.SortStableFunc(q.inputs, func(a, b zinput) int { return a.len() - b.len() })
 }
 
-func (q *zcombination) union(ks *keyspace.Keyspace) *keyspace.ZSet {
+func (q *zcombination) union() []keyspace.Scored {
 	q.bySize()
-	out := ks.NewZSet()
+	expected := 0 // enough for the two largest operands
+	for _, in := range q.inputs[max(len(q.inputs)-2, 0):] {
+		expected += in.len()
+	}
+	out, positions := make([]keyspace.Scored, 0, expected), make(map[string]int, expected-q.inputs[len(q.inputs)-1].len())
 	for i := range q.inputs {
-		in := &q.inputs[i]
+		in, last := &q.inputs[i], i == len(q.inputs)-1
 		in.each(func(member []byte, score float64) bool {
 			score = in.weighted(q.counted(score))
-			if old, found := out.Score(member); found {
-				score = q.aggregate(old, score)
+			name := unsafe.String(unsafe.SliceData(member), len(member)) // no operand changes while the map exists
+			if at, found := positions[name]; found {
+				out[at].Score = q.aggregate(out[at].Score, score)
+				return true
 			}
-			out.Set(member, score)
+			if !last {
+				positions[name] = len(out)
+			}
+			out = append(out, keyspace.Scored{Member: member, Score: score})
 			return true
 		})
 	}
-	return out
+	return sortScored(out)
+}
+
+// sortScored puts members in the order of a sorted set, and replaces negative zeros as a sorted set does.
+func sortScored(members []keyspace.Scored) []keyspace.Scored {
+	for i := range members {
+		if members[i].Score == 0 {
+			members[i].Score = 0
+		}
+	}
+	sortByPrefix(members, func(m *keyspace.Scored) uint64 { return floatPrefix(m.Score) }, func(a, b keyspace.Scored) int {
+		return cmp.Or(cmp.Compare(a.Score, b.Score), bytes.Compare(a.Member, b.Member))
+	})
+	return members
 }
 
 // eachCommon calls fn with the members of the intersection until it returns false.
@@ -245,27 +272,30 @@ func (q *zcombination) eachCommon(fn func(member []byte, score float64) bool) {
 	})
 }
 
-func (q *zcombination) inter(ks *keyspace.Keyspace) *keyspace.ZSet {
-	out := ks.NewZSet()
+// newResult returns room for a result of at most n members, which may turn out to have far fewer.
+func newResult(n int) []keyspace.Scored { return make([]keyspace.Scored, 0, min(n, 512)) }
+
+func (q *zcombination) inter() []keyspace.Scored {
+	out := newResult(q.inputs[0].len())
 	q.eachCommon(func(member []byte, score float64) bool {
-		out.Set(member, score)
+		out = append(out, keyspace.Scored{Member: member, Score: score})
 		return true
 	})
-	return out
+	return sortScored(out)
 }
 
-func (q *zcombination) diff(ks *keyspace.Keyspace) *keyspace.ZSet {
-	out := ks.NewZSet()
+func (q *zcombination) diff() []keyspace.Scored {
+	out := newResult(q.inputs[0].len())
 	q.inputs[0].each(func(member []byte, score float64) bool {
 		for i := range q.inputs[1:] {
 			if _, found := q.inputs[1+i].score(member); found {
 				return true
 			}
 		}
-		out.Set(member, score)
+		out = append(out, keyspace.Scored{Member: member, Score: score})
 		return true
 	})
-	return out
+	return sortScored(out)
 }
 
 func cmdZUnion(c *Ctx) { answerCombined(c, formCombine, (*zcombination).union) }
@@ -284,24 +314,24 @@ func cmdZDiffStore(c *Ctx) {
 	storeCombined(c, formDiffStore, (*zcombination).diff, "zdiffstore")
 }
 
-type zoperation = func(q *zcombination, ks *keyspace.Keyspace) *keyspace.ZSet
+// A zoperation returns its result in the order of a sorted set. The members alias the operands.
+type zoperation = func(*zcombination) []keyspace.Scored
 
 func answerCombined(c *Ctx, form *zcombineForm, operation zoperation) {
 	q, ok := form.parse(c, 1)
 	if !ok {
 		return
 	}
-	z := operation(&q, c.KS)
-	c.membersHeader(z.Len(), q.withScores)
-	z.Each(func(member []byte, score float64) bool {
-		c.member(member, score, q.withScores)
-		return true
-	})
+	members := operation(&q)
+	c.membersHeader(len(members), q.withScores)
+	for _, m := range members {
+		c.member(m.Member, m.Score, q.withScores)
+	}
 }
 
 func storeCombined(c *Ctx, form *zcombineForm, operation zoperation, event string) {
 	if q, ok := form.parse(c, 2); ok {
-		c.storeZSet(c.Args[1], operation(&q, c.KS), event, !q.counts || c.Writes(level.Imports))
+		c.storeZSet(c.Args[1], operation(&q), event, !q.counts || c.Writes(level.Imports))
 	}
 }
 

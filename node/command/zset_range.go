@@ -152,12 +152,12 @@ func cmdZRangeStore(c *Ctx) {
 		return
 	}
 	rank, n := q.of(z)
-	result := c.KS.NewZSet()
+	result := make([]keyspace.Scored, 0, n)
 	exact := true
 	if n > 0 {
 		exact = q.exact(z)
 		z.Range(rank, n, func(member []byte, score float64) bool {
-			result.Set(member, score)
+			result = append(result, keyspace.Scored{Member: member, Score: score})
 			return true
 		})
 	}
@@ -166,8 +166,9 @@ func cmdZRangeStore(c *Ctx) {
 
 // storeZSet stores the result of a command under dst, or deletes that key when it is
 // empty, and answers its size. exact says that the command has the same result
-// wherever it is applied again.
-func (c *Ctx) storeZSet(dst []byte, z *keyspace.ZSet, event string, exact bool) {
+// wherever it is applied again. The members are as NewZSetOf requires.
+func (c *Ctx) storeZSet(dst []byte, members []keyspace.Scored, event string, exact bool) {
+	z := c.KS.NewZSetOf(members)
 	c.Out.Int(int64(z.Len()))
 	if z.Len() == 0 {
 		if c.db().Delete(dst) {

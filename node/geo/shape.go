@@ -15,6 +15,9 @@ type Shape struct {
 // the center if so.
 func (s *Shape) Contains(p Point) (meters float64, ok bool) {
 	if !s.Box {
+		if surelyFarther(s.Center, p, s.Radius*s.Unit) {
+			return 0, false
+		}
 		meters = Distance(s.Center, p)
 		return meters, meters <= s.Radius*s.Unit
 	}
@@ -25,6 +28,27 @@ func (s *Shape) Contains(p Point) (meters float64, ok bool) {
 		return 0, false
 	}
 	return Distance(s.Center, p), true
+}
+
+// surelyFarther is a cheap test that implies Distance(a, b) > meters. It evaluates the haversine formula with
+// truncated series, each of which is a lower bound, and leaves a margin far above the rounding errors.
+func surelyFarther(a, b Point, meters float64) bool {
+	const margin = 1 + 1e-6
+	latA, latB := radians(a.Lat), radians(b.Lat)
+	h := leastHaversine(latB-latA) + leastCosine(latA)*leastCosine(latB)*leastHaversine(radians(b.Lon)-radians(a.Lon))
+	return 4*earthRadius*earthRadius*h > margin*meters*meters
+}
+
+// leastHaversine is at most the square of the sine of half the angle.
+func leastHaversine(angle float64) float64 {
+	square := angle * angle
+	return square * (1./4 - square*(1./48))
+}
+
+// leastCosine is at most the cosine, and positive for valid latitudes.
+func leastCosine(angle float64) float64 {
+	square := angle * angle
+	return 1 - square*(1./2-square*(1./24-square*(1./720)))
 }
 
 // bounds is the area that holds the shape. Towards the poles degrees of longitude

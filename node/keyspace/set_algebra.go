@@ -3,13 +3,14 @@ package keyspace
 import (
 	"cmp"
 	"slices"
+	"strconv"
 )
 
 // The operations on several sets take them as they were looked up: nil is the set of
 // a key that is absent, and one set may be there several times.
 
 // Intersect calls fn with every member that all of sets, at least one, have, until it
-// returns false. Members are valid as in Each.
+// returns false. Members are valid as in EachStable.
 func Intersect(sets []*Set, fn func(member []byte) bool) {
 	if slices.Contains(sets, nil) {
 		return
@@ -18,7 +19,7 @@ func Intersect(sets []*Set, fn func(member []byte) bool) {
 	slices.SortStableFunc(bySize, func(a, b *Set) int { return cmp.Compare(a.Len(), b.Len()) })
 	smallest := bySize[0]
 	others := slices.DeleteFunc(bySize[1:], func(s *Set) bool { return s == smallest })
-	smallest.Each(func(member []byte) bool {
+	smallest.EachStable(func(member []byte) bool {
 		for _, s := range others {
 			if !s.Contains(member) {
 				return true
@@ -34,11 +35,13 @@ func (ks *Keyspace) Intersection(sets []*Set) *Set {
 	if !slices.Contains(sets, nil) && slices.MinFunc(sets, bySize).Encoding() != "intset" {
 		out.width = 0
 	}
+	var members [][]byte
 	Intersect(sets, func(member []byte) bool {
 		onlyInts = onlyInts && canonicalInt(member)
-		out.Add(member)
+		members = append(members, member)
 		return true
 	})
+	out.fill(members)
 	if onlyInts && out.Encoding() != "intset" && out.Len() <= ks.cfg.SetMaxIntsetEntries {
 		out.toIntset()
 	}
@@ -48,6 +51,9 @@ func (ks *Keyspace) Intersection(sets []*Set) *Set {
 // Union is a new set of what any of sets has; it is in no database yet.
 func (ks *Keyspace) Union(sets []*Set) *Set {
 	out := ks.NewSet()
+	if sets = withoutNil(sets); len(sets) > 0 {
+		out.reserveFor(slices.MaxFunc(sets, bySize))
+	}
 	for _, s := range sets {
 		out.addEach(s)
 	}
@@ -63,13 +69,16 @@ func (ks *Keyspace) Difference(sets []*Set) *Set {
 	case first == nil || slices.Contains(others, first):
 	case probeEach(first.Len(), others):
 		slices.SortStableFunc(others, func(a, b *Set) int { return bySize(b, a) })
-		first.Each(func(member []byte) bool {
+		var members [][]byte
+		first.EachStable(func(member []byte) bool {
 			if !slices.ContainsFunc(others, func(s *Set) bool { return s.Contains(member) }) {
-				out.Add(member)
+				members = append(members, member)
 			}
 			return true
 		})
+		out.fill(members)
 	default:
+		out.reserveFor(first)
 		out.addEach(first)
 		for _, s := range others {
 			s.Each(func(member []byte) bool {
@@ -99,12 +108,66 @@ func withoutNil(sets []*Set) []*Set {
 	return slices.DeleteFunc(slices.Clone(sets), func(s *Set) bool { return s == nil })
 }
 
-// addEach adds the members of other, which may be nil.
+// EachStable is Each with members that stay valid until the set changes, in every form.
+func (s *Set) EachStable(fn func(member []byte) bool) {
+	ints, width, ok := s.Ints()
+	if !ok {
+		s.Each(fn)
+		return
+	}
+	digits := make([]byte, 0, min(s.Len(), 512)*longestInt(ints, width))
+	for i := range s.Len() {
+		start := len(digits)
+		if digits = strconv.AppendInt(digits, intAt(ints, width, i), 10); !fn(slices.Clip(digits[start:])) {
+			return
+		}
+	}
+}
+
+// The methods below build a result, which is in no database and so needs no undo steps.
+
+// reserve prepares an empty set for at least n distinct members, of which sample is one. If they cannot
+// have a compact form, it skips those forms and the growth of the table.
+func (s *Set) reserve(n int, sample []byte) {
+	if cfg := s.home.cfg; n > cfg.SetMaxListpackEntries && (n > cfg.SetMaxIntsetEntries || !canonicalInt(sample)) {
+		s.toTable()
+		s.members.expect(n)
+	}
+}
+
+// reserveFor prepares an empty set for at least the members of other.
+func (s *Set) reserveFor(other *Set) {
+	other.Each(func(member []byte) bool {
+		s.reserve(other.Len(), member)
+		return false
+	})
+}
+
+// fill adds distinct members to an empty set.
+func (s *Set) fill(members [][]byte) {
+	if len(members) > 0 {
+		s.reserve(len(members), members[0])
+	}
+	for _, m := range members {
+		s.include(m)
+	}
+	s.reckon()
+}
+
+// addEach adds the members of other.
 func (s *Set) addEach(other *Set) {
-	if other != nil {
-		other.Each(func(member []byte) bool {
-			s.Add(member)
-			return true
-		})
+	other.Each(func(member []byte) bool {
+		s.include(member)
+		return true
+	})
+	s.reckon()
+}
+
+// include is Add, but may leave it to the caller to update the accounts.
+func (s *Set) include(member []byte) {
+	if s.members != nil {
+		s.members.addMember(nil, member)
+	} else {
+		s.Add(member)
 	}
 }
