@@ -36,25 +36,31 @@ var configHelp = []string{
 }
 
 func configGet(x *command.Ctx) {
-	n := of(x)
-	var patterns []*command.Pattern
-	for _, source := range x.Args[2:] {
-		patterns = append(patterns, command.CompilePattern(source, true))
-	}
-	var found []parameter
-	for _, p := range parameters {
-		for _, pattern := range patterns {
-			if pattern.Match([]byte(p.name)) {
-				found = append(found, p)
-				break
-			}
-		}
-	}
+	n, found := of(x), matchingParameters(x.Args[2:])
 	x.Out.Map(len(found))
 	for _, p := range found {
 		x.Out.BulkString(p.name)
 		x.Out.BulkString(p.get(n.engine, n.settings))
 	}
+}
+
+// matchingParameters returns the parameters that match any of the glob-style patterns, sorted by name.
+func matchingParameters(sources [][]byte) (found []parameter) {
+	if len(sources) == 1 {
+		if p, ok := findParameter(string(sources[0])); ok {
+			return []parameter{p}
+		}
+	}
+	var patterns []*command.Pattern
+	for _, source := range sources {
+		patterns = append(patterns, command.CompilePattern(source, true))
+	}
+	for _, p := range parameters {
+		if slices.ContainsFunc(patterns, func(pattern *command.Pattern) bool { return pattern.Match([]byte(p.name)) }) {
+			found = append(found, p)
+		}
+	}
+	return found
 }
 
 func configSet(x *command.Ctx) {
