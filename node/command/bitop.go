@@ -68,10 +68,14 @@ func cmdBitOp(c *Ctx) {
 			values[i] = ref.Str()
 		}
 	}
-	first := values[0] // with a plain variable, the compiler does not clear the part that is copied
-	result := make([]byte, longest)
-	copy(result, first)
-	op.apply(result, values[1:])
+	var result []byte
+	if !slices.ContainsFunc(sources, func(key []byte) bool { return string(key) == string(dst) }) {
+		result = c.db().ReuseString(dst, longest)
+	}
+	if result == nil {
+		result = make([]byte, longest)
+	}
+	op.compute(result, values)
 	if c.Writes(op.level) {
 		c.EffectSelf()
 	} else {
@@ -81,6 +85,20 @@ func cmdBitOp(c *Ctx) {
 	c.db().AdoptString(dst, result, keyspace.FormRaw)
 	c.Changed(EventString, "set", dst)
 	c.Out.Int(int64(longest))
+}
+
+// compute overwrites result, in blocks that stay in the processor's cache. It consumes sources.
+func (op *bitOperator) compute(result []byte, sources [][]byte) {
+	const blockPerSource = 4 << 10 // so that many short sources do not multiply the cost of a long one
+	parts := make([][]byte, len(sources))
+	for block := range slices.Chunk(result, len(sources)*blockPerSource) {
+		for i, s := range sources {
+			n := min(len(s), len(block))
+			parts[i], sources[i] = s[:n], s[n:]
+		}
+		clear(block[copy(block, parts[0]):])
+		op.apply(block, parts[1:])
+	}
 }
 
 func eachSource(combine func(dst, src []byte)) func([]byte, [][]byte) {

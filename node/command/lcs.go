@@ -1,6 +1,8 @@
 package command
 
 import (
+	"math/bits"
+
 	"github.com/redoubtdb/redoubt/node/keyspace"
 )
 
@@ -57,7 +59,7 @@ func cmdLCS(c *Ctx) {
 	if bFound {
 		sb = b.Str()
 	}
-	const cell = 4
+	const cell = 4 // bytes in Redis, whose limit this is
 	most := c.maxString()
 	if limit := c.Out.Limit; limit > 0 {
 		most = min(most, limit) // what no reply may take, its making may not either
@@ -78,29 +80,47 @@ func cmdLCS(c *Ctx) {
 }
 
 // lcsTable holds the length of the longest common subsequence of every pair of
-// prefixes of a and b.
+// prefixes of a and b. It has a row for each prefix of the longer string, with a bit for each byte of
+// the shorter one. The bit is set if that byte makes the subsequence longer.
 type lcsTable struct {
-	a, b []byte
-	len  []uint32
+	a, b  []byte
+	width int // words in a row
+	steps []uint64
 }
 
+// newLCSTable computes 64 cells with one addition, by the bit-parallel algorithm for LCS.
 func newLCSTable(a, b []byte) *lcsTable {
-	t := &lcsTable{a: a, b: b, len: make([]uint32, (len(a)+1)*(len(b)+1))}
-	width := len(b) + 1
-	for i, x := range a {
-		above, row := t.len[i*width+1:][:len(b)], t.len[(i+1)*width+1:][:len(b)]
-		var left, diagonal uint32
-		for j, y := range b {
-			if left = max(above[j], left); x == y {
-				left = diagonal + 1
-			}
-			row[j], diagonal = left, above[j]
+	long, short := a, b
+	if len(a) < len(b) {
+		long, short = b, a
+	}
+	width := (len(short) + 63) / 64
+	positions := make([]uint64, 256*width) // a row for each byte value
+	for j, y := range short {
+		positions[int(y)*width+j/64] |= 1 << (j % 64)
+	}
+	steps := make([]uint64, (len(long)+1)*width)
+	for i, x := range long {
+		var sum, carry uint64
+		for k, matches := range positions[int(x)*width:][:width] {
+			flat := ^steps[i*width+k]
+			sum, carry = bits.Add64(flat, flat&matches, carry)
+			steps[(i+1)*width+k] = ^(sum | flat&^matches)
 		}
 	}
-	return t
+	return &lcsTable{a, b, width, steps}
 }
 
-func (t *lcsTable) at(i, j int) uint32 { return t.len[i*(len(t.b)+1)+j] }
+// at is the length for a[:i] and b[:j].
+func (t *lcsTable) at(i, j int) (n int) {
+	if len(t.a) < len(t.b) {
+		i, j = j, i
+	}
+	for k := i * t.width; j > 0; k, j = k+1, j-64 {
+		n += bits.OnesCount64(t.steps[k] << max(64-j, 0))
+	}
+	return n
+}
 
 // walk goes back from the ends of both strings along one longest common
 // subsequence and calls fn for each byte of it, the last one first.

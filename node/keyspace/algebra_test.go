@@ -22,19 +22,28 @@ func TestBulkResultsEqualIncrementalOnes(t *testing.T) {
 				n, format := rng.IntN(50), "%d"
 				if n < words {
 					format = "m%d"
+				} else if round%2 == 0 {
+					n = (n - 25) * 1500 // some need four bytes
 				}
 				s.Add(fmt.Appendf(nil, format, n))
 				z.Set(fmt.Appendf(nil, format, n), float64(rng.IntN(9)))
 			}
 		}
-		union, difference := ks.NewSet(), ks.NewSet()
+		union, difference, common := ks.NewSet(), ks.NewSet(), ks.NewSet()
 		for m := range a.Each {
 			if union.Add(m); !b.Contains(m) {
 				difference.Add(m)
+			} else {
+				common.Add(m)
 			}
 		}
 		for m := range b.Each {
 			union.Add(m)
+		}
+		if a.Encoding() == "intset" && b.Encoding() == "intset" {
+			if got, want := describeSet(ks.Intersection([]*Set{a, b, a})), describeSet(common); got != want {
+				t.Fatalf("round %d, intersection:\ngot  %s\nwant %s", round, got, want)
+			}
 		}
 		var scored []Scored
 		for m, score := range z.Each {

@@ -31,6 +31,9 @@ func Intersect(sets []*Set, fn func(member []byte) bool) {
 
 // Intersection is a new set of what Intersect finds; it is in no database yet.
 func (ks *Keyspace) Intersection(sets []*Set) *Set {
+	if !slices.ContainsFunc(sets, func(s *Set) bool { return s == nil || s.Encoding() != "intset" || s.Len() > ks.cfg.SetMaxIntsetEntries }) {
+		return ks.intersectInts(sets)
+	}
 	out, onlyInts := ks.NewSet(), true
 	if !slices.Contains(sets, nil) && slices.MinFunc(sets, bySize).Encoding() != "intset" {
 		out.width = 0
@@ -46,6 +49,45 @@ func (ks *Keyspace) Intersection(sets []*Set) *Set {
 		out.toIntset()
 	}
 	return out
+}
+
+// intersectInts is Intersection of sets in intset form, whose result has that form too.
+func (ks *Keyspace) intersectInts(sets []*Set) *Set {
+	smallest := slices.MinFunc(sets, bySize)
+	common := make([]int64, smallest.Len())
+	for i := range common {
+		common[i] = intAt(smallest.packed, int(smallest.width), i)
+	}
+	for _, s := range sets {
+		if s != smallest {
+			common = intsAmong(common, s.packed, int(s.width))
+		}
+	}
+	out := ks.NewSet()
+	if n := len(common); n > 0 {
+		width := max(intWidth(common[0]), intWidth(common[n-1]))
+		out.packed, out.n, out.width = packedGrow(nil, n*width)[:n*width], uint32(n), uint8(width)
+		for i, v := range common {
+			putInt(out.packed, width, i, v)
+		}
+		out.reckon()
+	}
+	return out
+}
+
+// intsAmong keeps those of the ascending values that are in the intset p.
+func intsAmong(values []int64, p []byte, width int) []int64 {
+	kept := values[:0]
+	for _, v := range values {
+		if len(p) > 0 && intAt(p, width, 0) < v {
+			i, _ := intSearch(p, width, v)
+			p = p[i*width:]
+		}
+		if len(p) > 0 && intAt(p, width, 0) == v {
+			kept, p = append(kept, v), p[width:]
+		}
+	}
+	return kept
 }
 
 // Union is a new set of what any of sets has; it is in no database yet.
