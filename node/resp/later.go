@@ -67,6 +67,7 @@ func (w *Writer) Defer(d Deferred) {
 
 // copyBulk writes a large bulk string, which Go could not interrupt if append copied it.
 func (w *Writer) copyBulk(b []byte) {
+	w.reserve(len(b) + len(b)/16)
 	w.B = large.Grow(w.B, len(b)+len(b)/16) // and for some replies behind it
 	w.header('$', len(b))
 	w.B = append(large.Append(w.B, b), "\r\n"...)
@@ -111,7 +112,9 @@ func (w *Writer) fill() {
 	first := w.rest[0].at
 	if pieces := w.pieces(); !w.Over {
 		n := size(pieces)
-		w.B = large.Grow(w.B[:first], n+n/16)
+		w.B = w.B[:first]
+		w.reserve(n + n/16)
+		w.B = large.Grow(w.B, n+n/16)
 		for _, p := range pieces {
 			w.B = large.Append(w.B, p)
 		}

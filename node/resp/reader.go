@@ -18,6 +18,9 @@ const (
 	// keepBuffer is the largest buffer that outlives the command it was needed
 	// for.
 	keepBuffer = 64 << 10
+	// longArgument is the length from which a pipeline is read into keepBuffer bytes: busyBuffer
+	// would cost two system calls for every few commands.
+	longArgument = 4 << 10
 	// keepArgs is the same for the list of arguments.
 	keepArgs = 1 << 10
 	// carefulFrom is the buffer from which on memory is dearer than copying.
@@ -39,7 +42,7 @@ const (
 //	}
 //
 // The buffer begins with 1 KiB and grows when received bytes fill it: up to
-// 16 KiB for a client that pipelines, and as far as it must for a command that
+// 16 KiB for a client that pipelines (64 KiB with long arguments), and as far as it must for a command that
 // is larger. A buffer of more than 64 KiB is given up as soon as less than a quarter
 // of it is needed, a smaller one step by step. So a Reader's buffer is at most
 // 64 KiB or four times the bytes that wait in it, whichever is more; Memory tells
@@ -164,6 +167,10 @@ func (r *Reader) makeRoom() {
 	}
 	if len(r.buf) > keepBuffer && len(r.buf) > 4*waiting {
 		r.replace(max(2*waiting, busyBuffer))
+		return
+	}
+	if r.full && r.r > 0 && r.left > 0 && r.bulk >= longArgument && busyBuffer <= len(r.buf) && len(r.buf) < keepBuffer {
+		r.replace(keepBuffer)
 		return
 	}
 	// Moving pays when it moves no more than has been consumed in front of it.

@@ -30,10 +30,12 @@ type Writer struct {
 	Limit int // bytes of B; 0: none
 	Over  bool
 
-	// Later leaves large strings of Part, Element and Defer to Fill.
+	// Later leaves large strings of Part, Element and Defer to Fill, and takes long buffers from a pool; see Recycle.
 	Later bool
 	rest  []rest
 	left  int // bytes of rest, at least
+
+	outgrown []byte // B before it moved to a pooled buffer
 }
 
 // room reports whether n more bytes of text are within the limit. Numbers and
@@ -91,22 +93,45 @@ func (w *Writer) Int(n int64) { w.B = redcon.AppendInt(w.B, n) }
 
 // Bulk writes a bulk string. A nil b is the empty string; see Null for absence.
 func (w *Writer) Bulk(b []byte) {
-	if !w.room(len(b)) {
-		return
-	}
-	if len(b) >= large.From {
+	switch {
+	case !w.room(len(b)):
+	case w.fitsShort(len(b)):
+		copy(w.shortBulk(len(b)), b)
+	case len(b) >= large.From:
 		w.copyBulk(b)
-		return
+	default:
+		w.reserve(len(b))
+		w.B = redcon.AppendBulk(w.B, b)
 	}
-	w.B = redcon.AppendBulk(w.B, b)
 }
 
 // BulkString writes a bulk string.
 func (w *Writer) BulkString(s string) {
-	if !w.room(len(s)) {
-		return
+	switch {
+	case !w.room(len(s)):
+	case w.fitsShort(len(s)):
+		copy(w.shortBulk(len(s)), s)
+	default:
+		w.reserve(len(s))
+		w.B = redcon.AppendBulkString(w.B, s)
 	}
-	w.B = redcon.AppendBulkString(w.B, s)
+}
+
+// fitsShort reports whether n has at most two digits, and B has the capacity for a bulk string of n bytes.
+func (w *Writer) fitsShort(n int) bool { return n < 100 && cap(w.B)-len(w.B) >= n+framing }
+
+// shortBulk writes the framing of a bulk string that fitsShort, and returns the n bytes for the caller to fill.
+func (w *Writer) shortBulk(n int) []byte {
+	b, at := w.B[len(w.B):cap(w.B)], len("$0\r\n")
+	if head := (*[5]byte)(b); n < 10 {
+		head[0], head[1], head[2], head[3] = '$', '0'+byte(n), '\r', '\n'
+	} else {
+		head[0], head[1], head[2], head[3], head[4] = '$', '0'+byte(n)/10, '0'+byte(n)%10, '\r', '\n'
+		at++
+	}
+	b[at+n], b[at+n+1] = '\r', '\n'
+	w.B = w.B[:len(w.B)+at+n+2]
+	return b[at : at+n]
 }
 
 // BulkInt writes n in decimal as a bulk string.

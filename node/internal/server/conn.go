@@ -435,7 +435,7 @@ func (c *conn) hold(b engine.Batch, err error) (free int, _ error) {
 func (c *conn) flush(free int) error {
 	err := c.out.flush(c.w.B[:free])
 	if len(c.w.B) > maxBatchReply {
-		c.w.B = nil
+		c.out.recycle(c.w.Detach())
 		c.weigh()
 	}
 	c.w.B, c.marks = c.w.B[:0], c.marks[:0]

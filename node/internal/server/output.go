@@ -12,6 +12,7 @@ import (
 
 	"github.com/redoubtdb/redoubt/node/internal/engine"
 	"github.com/redoubtdb/redoubt/node/internal/lazycond"
+	"github.com/redoubtdb/redoubt/node/resp"
 )
 
 // errOutputLimit: the client did not read its replies and passed
@@ -72,6 +73,8 @@ const recheckEvery = time.Second
 type heldReply struct {
 	seq uint64
 	b   []byte
+	// buffer is unused once this reply and those before it are written; see recycle. It may be nil.
+	buffer *[]byte
 }
 
 // mark says that the replies up to end (an offset) wait for seq.
@@ -123,7 +126,7 @@ func (o *output) take(b []byte, marks []mark, g *engine.Commits, gen uint64) (fr
 	o.owed, o.late = false, nil
 	for _, m := range marks {
 		reply := keep(b[start:m.end:m.end], len(b))
-		o.held = append(o.held, heldReply{m.seq, reply})
+		o.held = append(o.held, heldReply{seq: m.seq, b: reply})
 		o.count(len(reply), 1)
 		start = m.end
 	}
@@ -169,6 +172,18 @@ func (o *output) flush(b []byte) error {
 		o.judge(0) // b no longer counts toward the soft limit
 	}
 	return o.wrote(n, err)
+}
+
+// recycle takes over the buffer of the replies that were last flushed, and has it reused once they are written.
+// If their last write is in progress, the buffer is left to the garbage collector.
+func (o *output) recycle(buffer []byte) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if n := len(o.held); n > 0 {
+		o.held[n-1].buffer = new(buffer)
+	} else if !o.writing {
+		resp.Recycle(buffer)
+	}
 }
 
 // findReady finds out which of the held replies wait for the client alone.
@@ -231,7 +246,7 @@ func (o *output) sendReleased(joined []byte) []byte {
 	defer func() { o.listed = false }()
 	for o.err == nil && o.ready > 0 && !o.writing && !o.started {
 		n := o.sendable()
-		b := o.held[0].b
+		b, buffer := o.held[0].b, o.held[0].buffer
 		if n > 1 {
 			joined = o.join(joined, n)
 			b = joined
@@ -245,6 +260,9 @@ func (o *output) sendReleased(joined []byte) []byte {
 		o.count(-len(b), -n)
 		if rest := b[sent:]; err == nil && len(rest) > 0 && o.err == nil {
 			o.putBack(rest, len(b))
+			o.held[0].buffer = buffer
+		} else if buffer != nil {
+			resp.Recycle(*buffer)
 		}
 		if o.wrote(sent, err) == nil {
 			o.judge(0)
@@ -277,7 +295,7 @@ func (o *output) remove(n int) {
 // putBack holds what the client has not taken of a write of so many bytes, in front, and has the second goroutine wait
 // for it.
 func (o *output) putBack(rest []byte, whole int) {
-	o.held = slices.Insert(o.held, 0, heldReply{0, keep(rest, whole)})
+	o.held = slices.Insert(o.held, 0, heldReply{b: keep(rest, whole)})
 	o.ready++
 	o.unread += int64(len(rest))
 	o.count(len(rest), 1)
@@ -346,7 +364,7 @@ func (o *output) writeHeld() {
 			o.changed.Wait(&o.mu)
 			continue
 		}
-		b := o.held[0].b
+		b, buffer := o.held[0].b, o.held[0].buffer
 		if n > 1 {
 			joined = o.join(joined, n)
 			b = joined
@@ -354,6 +372,9 @@ func (o *output) writeHeld() {
 		o.remove(n)
 		if o.write(b) != nil {
 			return
+		}
+		if buffer != nil {
+			resp.Recycle(*buffer)
 		}
 		o.unread -= int64(len(b))
 		o.count(-len(b), -n)
@@ -385,9 +406,9 @@ func (o *output) push(b []byte, seq uint64, g *engine.Commits, gen uint64) {
 		return
 	}
 	if o.owed {
-		o.late = append(o.late, heldReply{seq, b})
+		o.late = append(o.late, heldReply{seq: seq, b: b})
 	} else {
-		o.held = append(o.held, heldReply{seq, b})
+		o.held = append(o.held, heldReply{seq: seq, b: b})
 		o.findReady()
 	}
 	o.count(len(b), 1)
