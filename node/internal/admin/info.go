@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"bytes"
 	"fmt"
 	"maps"
 	"os"
@@ -74,28 +75,28 @@ var infoSections = []infoSection{
 }
 
 type infoWriter struct {
-	strings.Builder
+	text   []byte
 	peer   engine.Peer // who asks
 	status Status
 }
 
+var infoWriters = sync.Pool{New: func() any { return new(infoWriter) }}
+
 func (w *infoWriter) field(name string, value any) {
-	w.WriteString(name)
-	w.WriteByte(':')
-	var digits [20]byte
+	b := append(append(w.text, name...), ':')
 	switch v := value.(type) { // INFO has hundreds of fields, and fmt is slow
 	case string:
-		w.WriteString(v)
+		b = append(b, v...)
 	case int:
-		w.Write(strconv.AppendInt(digits[:0], int64(v), 10))
+		b = strconv.AppendInt(b, int64(v), 10)
 	case int64:
-		w.Write(strconv.AppendInt(digits[:0], v, 10))
+		b = strconv.AppendInt(b, v, 10)
 	case uint64:
-		w.Write(strconv.AppendUint(digits[:0], v, 10))
+		b = strconv.AppendUint(b, v, 10)
 	default:
-		fmt.Fprint(w, v)
+		b = fmt.Append(b, v)
 	}
-	w.WriteString("\r\n")
+	w.text = append(b, '\r', '\n')
 }
 
 // info answers the sections asked for. What it tells of the data is
@@ -111,21 +112,20 @@ func info(x *command.Ctx) {
 		all = all || s == "all" || s == "everything"
 	}
 	a, v := of(x), engine.ViewOf(x)
-	w := &infoWriter{peer: engine.SessionOf(x).Peer(), status: a.node.Status()}
-	if usual || all {
-		w.Grow(8 << 10)
-	}
+	w := infoWriters.Get().(*infoWriter)
+	defer infoWriters.Put(w)
+	*w = infoWriter{text: w.text[:0], peer: engine.SessionOf(x).Peer(), status: a.node.Status()}
 	for _, s := range infoSections {
 		if !all && (!usual || s.extra) && !slices.Contains(asked, s.name) {
 			continue
 		}
-		if w.Len() > 0 {
-			w.WriteString("\r\n")
+		if len(w.text) > 0 {
+			w.text = append(w.text, "\r\n"...)
 		}
-		w.WriteString("# " + s.title + "\r\n")
+		w.text = append(w.text, "# "+s.title+"\r\n"...)
 		s.write(w, a, v)
 	}
-	x.Out.Verbatim("txt", w.String())
+	x.Out.Verbatim("txt", string(w.text))
 }
 
 var buildInfo = sync.OnceValues(debug.ReadBuildInfo)
@@ -171,13 +171,13 @@ func infoListeners(w *infoWriter) {
 	}
 }
 
-func osName() string {
+var osName = sync.OnceValue(func() string {
 	var u unix.Utsname
 	if unix.Uname(&u) != nil {
 		return runtime.GOOS
 	}
 	return fmt.Sprintf("%s %s %s", unix.ByteSliceToString(u.Sysname[:]), unix.ByteSliceToString(u.Release[:]), unix.ByteSliceToString(u.Machine[:]))
-}
+})
 
 func infoClients(w *infoWriter, a *Admin, v *engine.View) {
 	w.field("connected_clients", a.server.Clients())
@@ -364,8 +364,8 @@ func infoRedoubt(w *infoWriter, a *Admin, v *engine.View) {
 	w.field("node_role", a.engine.Role())
 	// Clients make one map of all sections: behind Replication role is what Redis calls it there.
 	role := a.engine.Role().String()
-	if _, rest, told := strings.Cut(w.String(), "\r\nrole:"); told {
-		role, _, _ = strings.Cut(rest, "\r\n")
+	if _, rest, told := bytes.Cut(w.text, []byte("\r\nrole:")); told {
+		role = string(rest[:bytes.IndexByte(rest, '\r')])
 	}
 	w.field("role", role)
 	a.node.Details(w.field, v)

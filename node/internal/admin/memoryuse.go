@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"os"
 	runtimemetrics "runtime/metrics"
+	"strconv"
+	"strings"
 	"sync/atomic"
 
 	"github.com/redoubtdb/redoubt/internal/base/arena"
@@ -45,13 +47,24 @@ func HeapBytes() uint64 {
 	return s[0].Value.Uint64()
 }
 
+// statm stays open, because opening it costs more than reading it.
+var statm atomic.Pointer[os.File]
+
 func residentBytes() uint64 {
-	b, err := os.ReadFile("/proc/self/statm")
-	if err != nil {
-		return 0
+	if statm.Load() == nil {
+		f, err := os.Open("/proc/self/statm")
+		if err != nil {
+			return 0
+		}
+		if !statm.CompareAndSwap(nil, f) {
+			f.Close()
+		}
 	}
-	var size, resident uint64
-	fmt.Sscan(string(b), &size, &resident)
+	var b [64]byte
+	n, _ := statm.Load().ReadAt(b[:], 0)
+	_, rest, _ := strings.Cut(string(b[:n]), " ")
+	pages, _, _ := strings.Cut(rest, " ")
+	resident, _ := strconv.ParseUint(pages, 10, 64)
 	return resident * uint64(os.Getpagesize())
 }
 
@@ -119,7 +132,7 @@ func ratio(a, b uint64) float64 {
 func Human(n uint64) string {
 	f, units := float64(n), []string{"K", "M", "G", "T"}
 	if n < 1024 {
-		return fmt.Sprintf("%dB", n)
+		return strconv.FormatUint(n, 10) + "B"
 	}
 	i := -1
 	for f >= 1024 && i < len(units)-1 {

@@ -37,6 +37,9 @@ func (e *encoded) in(proto int) []byte {
 
 // deliver queues m once for each matching subscription in a table, and returns their number.
 func (m message) deliver(to *pubsub.Table[Subscriber], q *push.Queue) (n int) {
+	if to.Names(pubsub.Pattern) == 0 && to.Listeners(m.kind, m.channel) == 0 {
+		return 0
+	}
 	word := "message"
 	if m.kind == pubsub.Shard {
 		word = "smessage"

@@ -2,8 +2,8 @@ package engine
 
 import (
 	"cmp"
-	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -240,12 +240,28 @@ func (s *Session) describe(now time.Time, running [][]byte) string {
 	if s.lastCommand != nil {
 		cmd = s.lastCommand.FullName()
 	}
-	return fmt.Sprintf("id=%d addr=%s laddr=%s fd=%d name=%s age=%d idle=%d flags=%s db=%d sub=%d psub=%d ssub=%d multi=%d watch=%d qbuf=%d qbuf-free=%d argv-mem=%d multi-mem=%d rbs=%d rbp=%d obl=0 oll=%d omem=%d tot-mem=%d events=r cmd=%s user=%s redir=%d resp=%d lib-name=%s lib-ver=%s",
-		s.id, s.peer.Addr, s.peer.Local, -1, s.name,
-		int((clock - s.created).Seconds()), int((clock - s.lastActive).Seconds()), s.flags(), s.db,
-		s.subscriptions(pubsub.Channel), s.subscriptions(pubsub.Pattern), s.subscriptions(pubsub.Shard),
-		queued, len(s.watching), b.Received, b.Free, args, queuedBytes, b.Making, b.Making, b.Replies, b.Held, b.Total, cmd, s.user().Name(), s.tracking.Redirect(), s.proto, s.libName, s.libVer)
+	return string(make(clientLine, 0, 512).
+		number("id=", s.id).text(" addr=", s.peer.Addr).text(" laddr=", s.peer.Local).text(" fd=-1 name=", s.name).
+		number(" age=", int64((clock-s.created).Seconds())).number(" idle=", int64((clock-s.lastActive).Seconds())).
+		text(" flags=", s.flags()).count(" db=", s.db).
+		count(" sub=", s.subscriptions(pubsub.Channel)).count(" psub=", s.subscriptions(pubsub.Pattern)).count(" ssub=", s.subscriptions(pubsub.Shard)).
+		count(" multi=", queued).count(" watch=", len(s.watching)).
+		number(" qbuf=", b.Received).number(" qbuf-free=", b.Free).count(" argv-mem=", args).number(" multi-mem=", queuedBytes).
+		number(" rbs=", b.Making).number(" rbp=", b.Making).count(" obl=0 oll=", b.Replies).number(" omem=", b.Held).number(" tot-mem=", b.Total).
+		text(" events=r cmd=", cmd).text(" user=", s.user().Name()).number(" redir=", s.tracking.Redirect()).count(" resp=", s.proto).
+		text(" lib-name=", s.libName).text(" lib-ver=", s.libVer))
 }
+
+// clientLine builds a line of CLIENT LIST, which holds the lock for all clients and so avoids fmt.
+type clientLine []byte
+
+func (l clientLine) text(label, value string) clientLine {
+	return append(append(l, label...), value...)
+}
+func (l clientLine) number(label string, n int64) clientLine {
+	return strconv.AppendInt(append(l, label...), n, 10)
+}
+func (l clientLine) count(label string, n int) clientLine { return l.number(label, int64(n)) }
 
 func clientNoEvict(x *command.Ctx) {
 	switch {

@@ -15,6 +15,10 @@ type Command struct {
 	calls, rejected, failed uint64
 	total                   time.Duration
 	latency                 *histogram // nil before the first call that was tracked
+
+	// The percentiles as INFO last reported them, and of how many calls.
+	summary    string
+	summarized uint64
 }
 
 // maxErrorNames bounds the names of errors that are told apart.
@@ -27,7 +31,7 @@ func (s *Stats) of(cmd *command.Command) *Command {
 	}
 	at := &s.byCommand[cmd.Number()]
 	if *at == nil {
-		*at = &Command{}
+		*at, s.byName = &Command{}, nil
 	}
 	return *at
 }
@@ -81,13 +85,19 @@ func (s *Stats) Count(cmd *command.Command, reply []byte) *Command {
 // called calls fn for every command of the table that was called or refused, in
 // the order of their names.
 func (s *Stats) called(fn func(*command.Command, *Command)) {
-	visit := func(cmd *command.Command) {
-		if numbers := s.known(cmd); numbers != nil {
-			fn(cmd, numbers)
-		}
+	if s.byName == nil {
+		s.byName = s.sortCalled()
 	}
+	for _, cmd := range s.byName {
+		fn(cmd, s.known(cmd))
+	}
+}
+
+func (s *Stats) sortCalled() (all []*command.Command) {
 	for _, cmd := range s.table.All() {
-		visit(cmd)
+		if s.known(cmd) != nil {
+			all = append(all, cmd)
+		}
 		var subs []*command.Command
 		for _, sub := range cmd.Sub {
 			if s.known(sub) != nil {
@@ -95,10 +105,9 @@ func (s *Stats) called(fn func(*command.Command, *Command)) {
 			}
 		}
 		slices.SortFunc(subs, func(a, b *command.Command) int { return strings.Compare(a.Name, b.Name) })
-		for _, sub := range subs {
-			visit(sub)
-		}
+		all = append(all, subs...)
 	}
+	return all
 }
 
 // CommandView is what INFO tells of a command.
@@ -111,11 +120,15 @@ type CommandView struct {
 }
 
 // ByCommand returns the commands that were called or refused, by name.
-func (s *Stats) ByCommand() (all []CommandView) {
+func (s *Stats) ByCommand() []CommandView {
+	all := make([]CommandView, 0, len(s.byName))
 	s.called(func(cmd *command.Command, c *Command) {
 		v := CommandView{Name: cmd.FullName(), Calls: c.calls, Rejected: c.rejected, Failed: c.failed, Total: c.total}
 		if c.latency != nil {
-			v.Tracked, v.Latency = true, s.percentiles.of(c.latency)
+			if c.summarized != c.latency.n {
+				c.summary, c.summarized = s.percentiles.of(c.latency), c.latency.n
+			}
+			v.Tracked, v.Latency = true, c.summary
 		}
 		all = append(all, v)
 	})

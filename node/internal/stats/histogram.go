@@ -26,8 +26,7 @@ func bucketOf(d time.Duration) int {
 	if octave >= octaves {
 		return octaves*subBuckets - 1
 	}
-	width := shortest << octave / subBuckets
-	return octave*subBuckets + int((d-shortest<<octave)/width)
+	return octave*subBuckets + int((d>>octave-shortest)/(shortest/subBuckets))
 }
 
 // upTo is where a bucket ends.
@@ -44,7 +43,7 @@ func (h *histogram) add(d time.Duration) {
 // percentile is a duration that p percent of all are not above.
 func (h *histogram) percentile(p float64) time.Duration {
 	want, seen := p/100*float64(h.n), uint64(0)
-	for i, n := range h.counts {
+	for i, n := range &h.counts {
 		if seen += n; n > 0 && float64(seen) >= want {
 			return upTo(i)
 		}

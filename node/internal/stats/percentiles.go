@@ -69,6 +69,7 @@ func (s *Stats) SetPercentiles(v string) error {
 	ps, err := parsePercentiles(v)
 	if err == nil {
 		s.percentiles = ps
+		s.called(func(_ *command.Command, c *Command) { c.summarized = 0 })
 	}
 	return err
 }

@@ -3,6 +3,8 @@ package stats
 import (
 	"testing"
 	"time"
+
+	"github.com/redoubtdb/redoubt/node/command"
 )
 
 func TestParsePercentiles(t *testing.T) {
@@ -36,5 +38,30 @@ func TestPercentilesOfHistogram(t *testing.T) {
 	}
 	if got := percentiles(nil).of(h); got != "" {
 		t.Errorf("no percentiles: %q", got)
+	}
+}
+
+func TestByCommandFollowsChanges(t *testing.T) {
+	table := command.NewTable(command.Data())
+	s := New(table)
+	call := func(name string, d time.Duration) { s.add(s.Count(table.Find([]byte(name)), nil), d) }
+	for i, step := range []struct {
+		change func()
+		want   string
+	}{
+		{func() { call("set", 10*time.Microsecond) }, "set p50=10.240,p99=10.240,p99.9=10.240;"},
+		{func() { s.SetPercentiles("100") }, "set p100=10.240;"},
+		{func() { call("set", time.Millisecond) }, "set p100=1015.808;"},
+		{func() { call("get", time.Millisecond) }, "get p100=1015.808;set p100=1015.808;"},
+		{s.Reset, ""},
+	} {
+		step.change()
+		got := ""
+		for _, c := range s.ByCommand() {
+			got += c.Name + " " + c.Latency + ";"
+		}
+		if got != step.want {
+			t.Errorf("step %d: got %q, want %q", i, got, step.want)
+		}
 	}
 }

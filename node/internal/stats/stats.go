@@ -23,8 +23,9 @@ type Stats struct {
 	ErrorCounted bool
 
 	table       *command.Table
-	errors      map[string]uint64 // error replies by their first word
-	byCommand   []*Command        // by command.Command.Number; nil: never called
+	errors      map[string]uint64  // error replies by their first word
+	byCommand   []*Command         // by command.Command.Number; nil: never called
+	byName      []*command.Command // those in byCommand, in order; nil: to be sorted again
 	percentiles percentiles
 	clock       time.Duration // since Started, when it was last read
 	shared      []*Command    // that have run since
@@ -42,7 +43,7 @@ func New(table *command.Table) Stats {
 func (s *Stats) Reset() {
 	s.Keyspace, s.Expiry = command.Stats{}, Expiry{}
 	s.Commands, s.ErrorReplies = 0, 0
-	s.errors, s.byCommand = nil, nil
+	s.errors, s.byCommand, s.byName = nil, nil, nil
 }
 
 // Rows are the commands SLOWLOG and LATENCY. of finds the statistics that a request is about.
