@@ -17,8 +17,8 @@ import (
 const (
 	// churnMemory is the node's maxmemory at scale 1.
 	churnMemory = 140 << 20
-	// A phase writes about maxmemory of one kind of value, in churnSteps bursts.
-	churnSteps = 100
+	// A phase writes about maxmemory of one kind of value, in bursts.
+	burstEvery = 200 * time.Millisecond
 	churnPhase = 30 * time.Second
 )
 
@@ -44,7 +44,8 @@ func (b *bencher) runChurn(ctx context.Context, h *testenv.Program, c config, ou
 		flags := append([]string{"--maxmemory", strconv.Itoa(maxmemory), "--maxmemory-policy", "allkeys-random"}, c.nodeFlags...)
 		run := churn{node: startRedoubtNode(h, c.redoubt, stores.StartEtcd(h, 1, stores.EtcdOptions{}), flags...)}
 		kinds := churnKinds()
-		tick := time.NewTicker(max(1, min(churnPhase, c.churn/time.Duration(len(kinds)))/churnSteps))
+		run.bursts = max(1, int(min(churnPhase, c.churn/time.Duration(len(kinds)))/burstEvery))
+		tick := time.NewTicker(burstEvery)
 		defer tick.Stop()
 		for phase, began := 0, time.Now(); phase < len(kinds) || time.Since(began) < c.churn; phase++ {
 			k := kinds[phase%len(kinds)]
@@ -63,13 +64,14 @@ func (b *bencher) runChurn(ctx context.Context, h *testenv.Program, c config, ou
 // churn is the state of runChurn.
 type churn struct {
 	node        *server
+	bursts      int // in a phase
 	nextKey     int
 	snapshotMiB float64
 }
 
 // write adds new keys, one burst at each tick.
 func (c *churn) write(ctx context.Context, k rewrittenKind, keys int, tick <-chan time.Time) error {
-	burst := max(1, keys/churnSteps)
+	burst := max(1, keys/c.bursts)
 	for end := c.nextKey + keys; c.nextKey < end; c.nextKey += burst {
 		<-tick
 		if err := k.write(ctx, c.node, c.nextKey, burst, 0); err != nil {
