@@ -33,13 +33,13 @@ type Table[L comparable] struct {
 	// Changed, if set, is called when a name gets its first listener or loses its last one.
 	Changed func(k Kind, name string, has bool)
 
-	names [kinds]map[string]map[L]struct{}
+	names [kinds]map[string][]L // slices, because every message walks one
 	of    map[L]*subscriptions
 }
 
 // subscriptions are those of one listener.
 type subscriptions struct {
-	names  [kinds]map[string]struct{}
+	names  [kinds]map[string]int // the listener's index among those of the name
 	memory int64
 }
 
@@ -60,18 +60,16 @@ func (t *Table[L]) Subscribe(l L, k Kind, name string) bool {
 		return false
 	}
 	if s.names[k] == nil {
-		s.names[k] = map[string]struct{}{}
+		s.names[k] = map[string]int{}
 	}
-	s.names[k][name] = struct{}{}
+	s.names[k][name] = len(t.names[k][name])
 	s.memory += nameMemory + int64(len(name))
 	if t.names[k] == nil {
-		t.names[k] = map[string]map[L]struct{}{}
+		t.names[k] = map[string][]L{}
 	}
-	if t.names[k][name] == nil {
-		t.names[k][name] = map[L]struct{}{}
+	if t.names[k][name] = append(t.names[k][name], l); len(t.names[k][name]) == 1 {
 		t.changed(k, name, true)
 	}
-	t.names[k][name][l] = struct{}{}
 	return true
 }
 
@@ -81,19 +79,32 @@ func (t *Table[L]) Unsubscribe(l L, k Kind, name string) bool {
 	if s == nil {
 		return false
 	}
-	if _, there := s.names[k][name]; !there {
+	at, there := s.names[k][name]
+	if !there {
 		return false
 	}
 	delete(s.names[k], name)
 	s.memory -= nameMemory + int64(len(name))
-	if delete(t.names[k][name], l); len(t.names[k][name]) == 0 {
-		delete(t.names[k], name)
-		t.changed(k, name, false)
-	}
+	t.removeListener(k, name, at)
 	if t.total(l) == 0 {
 		delete(t.of, l)
 	}
 	return true
+}
+
+// removeListener replaces the name's listener at an index by its last one.
+func (t *Table[L]) removeListener(k Kind, name string, at int) {
+	listeners := t.names[k][name]
+	last := len(listeners) - 1
+	if last == 0 {
+		delete(t.names[k], name)
+		t.changed(k, name, false)
+		return
+	}
+	if moved := listeners[last]; at != last {
+		listeners[at], t.of[moved].names[k][name] = moved, at
+	}
+	t.names[k][name] = slices.Delete(listeners, last, last+1)
 }
 
 func (t *Table[L]) changed(k Kind, name string, has bool) {
@@ -168,9 +179,9 @@ func (t *Table[L]) Matching(k Kind, pattern []byte) []string {
 // Listeners is how many listen to a name.
 func (t *Table[L]) Listeners(k Kind, name []byte) int { return len(t.names[k][string(name)]) }
 
-// EachListener calls fn for whoever listens to a name.
+// EachListener calls fn for whoever listens to a name. fn must not change the table.
 func (t *Table[L]) EachListener(k Kind, name []byte, fn func(L)) {
-	for l := range t.names[k][string(name)] {
+	for _, l := range t.names[k][string(name)] {
 		fn(l)
 	}
 }
@@ -181,7 +192,7 @@ func (t *Table[L]) EachPattern(channel []byte, fn func(pattern string, l L)) {
 		if !command.Match([]byte(pattern), channel, false) {
 			continue
 		}
-		for l := range listeners {
+		for _, l := range listeners {
 			fn(pattern, l)
 		}
 	}

@@ -2,6 +2,8 @@ package pubsub
 
 import (
 	"fmt"
+	"maps"
+	"math/rand/v2"
 	"slices"
 	"strings"
 	"testing"
@@ -52,5 +54,21 @@ func TestTable(t *testing.T) {
 	}
 	if len(table.of) > 0 {
 		t.Errorf("kept: %v", table.of)
+	}
+}
+
+func TestListenersComeAndGo(t *testing.T) {
+	var table Table[int]
+	want, r := map[string]bool{}, rand.New(rand.NewPCG(1, 1))
+	for range 1000 {
+		if l := r.IntN(6); table.Subscribe(l, Channel, "a") {
+			want[fmt.Sprint(l)] = true
+		} else {
+			table.Unsubscribe(l, Channel, "a")
+			delete(want, fmt.Sprint(l))
+		}
+		if got := heard(&table, "a"); got != strings.Join(slices.Sorted(maps.Keys(want)), ",") {
+			t.Fatalf("got %s, want %v", got, want)
+		}
 	}
 }
