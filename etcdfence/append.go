@@ -93,6 +93,9 @@ func (t *Term) BeginLeaving(ctx context.Context, e *wal.Entry, free int64) (fini
 	return func() error {
 		defer release()
 		err := t.commit(ctx, st, false)
+		if err == nil {
+			st.recycle()
+		}
 		t.s.o.Metrics.Append(time.Since(start), int(st.size), err)
 		return err
 	}, nil
@@ -160,7 +163,7 @@ func (t *Term) send(ctx context.Context, st *stagedEntry, piece bool) error {
 			}
 			continue
 		}
-		if permanent(err) {
+		if st.unanswered++; permanent(err) {
 			return fmt.Errorf("append entry %d: %w", seq, err)
 		}
 		t.mark(seq, func(f *flight) { f.unsure = true })

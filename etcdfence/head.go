@@ -87,33 +87,38 @@ func (s *Shard) contiguous(hp headPage, from uint64) error {
 // the place reached, has left the head: go on in the segments. An error of fn
 // ends the reading and is returned as it is.
 func (s *Shard) ReadHead(ctx context.Context, from, to uint64, fn func(e *wal.Entry, stored int) error) error {
+	var last *wal.Entry
+	return s.eachLogKey(ctx, from, to, func(uint64) uint64 { return to }, func(kv *mvccpb.KeyValue) error {
+		e, err := s.decode(ctx, kv)
+		if err == nil && last != nil {
+			err = last.Position().Check(e)
+		}
+		if err != nil {
+			return fmt.Errorf("read head: %w", err)
+		}
+		last = e
+		return fn(e, int(s.k.storedSize(kv.Value)))
+	})
+}
+
+// eachLogKey calls fn for the log keys from..to, or up to the tail. pageEnd bounds the page that begins with an entry.
+func (s *Shard) eachLogKey(ctx context.Context, from, to uint64, pageEnd func(from uint64) uint64, fn func(*mvccpb.KeyValue) error) error {
 	if from == 0 {
 		return errors.New("etcdfence: read head: entries start at 1")
 	}
 	p := s.newPager()
-	var last *wal.Entry
 	for from <= to {
-		hp, err := s.page(ctx, from, to, &p)
+		end := min(to, pageEnd(from))
+		hp, err := s.page(ctx, from, end, &p)
 		if err != nil {
 			return fmt.Errorf("read head from entry %d: %w", from, err)
 		}
 		for _, kv := range hp.entries {
-			e, err := s.decode(ctx, kv)
-			if err != nil {
-				return fmt.Errorf("read head: %w", err)
-			}
-			if last != nil {
-				if err := last.Position().Check(e); err != nil {
-					return fmt.Errorf("read head: %w", err)
-				}
-			}
-			if err := fn(e, int(s.k.storedSize(kv.Value))); err != nil {
+			if err := fn(kv); err != nil {
 				return err
 			}
-			last = e
 		}
-		from += uint64(len(hp.entries))
-		if !hp.more || from == 0 {
+		if from += uint64(len(hp.entries)); !hp.more && from <= end || from == 0 {
 			return nil
 		}
 	}
@@ -127,9 +132,15 @@ var errUnresolved = errors.New("etcdfence: spilled entry could not be read")
 // other errors are those of joinPieces, damage or a newer format.
 func (s *Shard) decode(ctx context.Context, kv *mvccpb.KeyValue) (*wal.Entry, error) {
 	e, err := s.header(kv)
+	if err != nil {
+		return nil, err
+	}
+	return s.withPayload(ctx, e)
+}
+
+// withPayload returns e if it has its payload, and otherwise the entry that it refers to.
+func (s *Shard) withPayload(ctx context.Context, e *wal.Entry) (*wal.Entry, error) {
 	switch {
-	case err != nil:
-		return e, err
 	case e.Pieces != nil:
 		return s.joinPieces(ctx, e)
 	case e.Spill == nil:
@@ -145,8 +156,10 @@ func (s *Shard) decode(ctx context.Context, kv *mvccpb.KeyValue) (*wal.Entry, er
 }
 
 // header decodes a log key's entry; one that is spilled or in pieces has no payload.
-func (s *Shard) header(kv *mvccpb.KeyValue) (*wal.Entry, error) {
-	e, err := wal.Decode(kv.Value)
+func (s *Shard) header(kv *mvccpb.KeyValue) (*wal.Entry, error) { return s.headerBy(wal.Decode, kv) }
+
+func (s *Shard) headerBy(decode func([]byte) (*wal.Entry, error), kv *mvccpb.KeyValue) (*wal.Entry, error) {
+	e, err := decode(kv.Value)
 	if err != nil {
 		return nil, fmt.Errorf("etcd key %s: %w", kv.Key, err)
 	}

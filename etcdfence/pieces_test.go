@@ -342,6 +342,12 @@ func TestFollowerJoinsPieces(t *testing.T) {
 	if got, want := r.entries(), []string{"1:" + bigPayload, "2:" + bigPayload}; fmt.Sprint(got) != fmt.Sprint(want) {
 		t.Fatalf("delivered %q", got)
 	}
+	o.ok(HeadScanner{o.term}.ScanHead(o.ctx(), 1, 2, func(e *wal.Entry, encoded []byte, _ int) error {
+		if string(e.Payload) != bigPayload || encoded != nil {
+			t.Errorf("ScanHead passes on the reference to the pieces of entry %d", e.Seq)
+		}
+		return nil
+	}))
 	var stored int64
 	o.ok(replica.ReadHead(o.ctx(), 1, 2, func(_ *wal.Entry, n int) error { stored += int64(n); return nil }))
 	if want := o.storedBytes(o.s); stored != want {

@@ -1,10 +1,10 @@
 package etcdfence
 
 import (
-	"bytes"
 	"context"
 	"fmt"
 
+	"github.com/redoubtdb/redoubt/internal/base/bufpool"
 	"github.com/redoubtdb/redoubt/wal"
 	clientv3 "go.etcd.io/etcd/client/v3"
 )
@@ -15,6 +15,8 @@ type stagedEntry struct {
 	at    wal.Position
 	value []byte // of its log key
 	size  int64  // bytes of the head that it takes, pieces included
+
+	unanswered int // requests that have failed
 
 	pieces    [][]byte // written before the log key
 	written   int      // how many of them etcd has confirmed
@@ -34,6 +36,14 @@ func (st *stagedEntry) put(k *keys, piece bool) clientv3.Op {
 	put := clientv3.OpPut(key, "")
 	put.WithValueBytes(value) // OpPut would copy it
 	return put
+}
+
+// recycle gives up the value of a committed entry, unless an unanswered request may still refer to it.
+func (st *stagedEntry) recycle() {
+	if st.unanswered == 0 {
+		bufpool.Put(st.value)
+	}
+	st.value = nil
 }
 
 // stage chooses how e is stored, within a head of limit bytes. An entry that is appended again
@@ -60,7 +70,7 @@ func (t *Term) stage(ctx context.Context, e *wal.Entry, limit int64) (*stagedEnt
 func (t *Term) chooseForm(ctx context.Context, e *wal.Entry, limit int64) (*stagedEntry, error) {
 	if value := t.encodeInline(e); value != nil {
 		if size := t.s.k.entrySize(len(value)); t.s.o.Spill == nil || staysInline(size, t.reservedBytes(), limit) {
-			return t.newStaged(e, bytes.Clone(value), nil), nil
+			return t.newStaged(e, value, nil), nil
 		}
 	}
 	if t.s.o.Spill == nil {
@@ -90,16 +100,12 @@ func (t *Term) room(size, limit int64) error {
 	return nil
 }
 
-// encodeInline returns e encoded, in memory that the next call reuses; nil if that exceeds MaxInline.
+// encodeInline returns e encoded, in a buffer of bufpool; nil if that exceeds MaxInline.
 func (t *Term) encodeInline(e *wal.Entry) []byte {
 	if !mayFit(e, t.s.o.MaxInline) {
 		return nil
 	}
-	t.buf = wal.Encode(t.buf[:0], e)
-	value := t.buf
-	if cap(t.buf) > 2*t.s.o.MaxInline {
-		t.buf = nil // a rare giant, not worth keeping
-	}
+	value := wal.Encode(bufpool.Get(min(len(e.Payload)+wal.Overhead, t.s.o.MaxInline)), e)
 	if len(value) > t.s.o.MaxInline {
 		return nil
 	}

@@ -38,9 +38,8 @@ type Term struct {
 	close    context.CancelFunc // of closing
 	wg       sync.WaitGroup
 
-	appendMu sync.Mutex // one Append at a time
-	stageMu  sync.Mutex // one entry is staged at a time; guards buf and staged
-	buf      []byte
+	appendMu sync.Mutex   // one Append at a time
+	stageMu  sync.Mutex   // one entry is staged at a time; guards staged
 	staged   *stagedEntry // the latest entry that was put in flight
 	trimMu   sync.Mutex   // one trim at a time
 	endMu    sync.Mutex   // one end at a time; guards signed

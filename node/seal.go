@@ -15,20 +15,22 @@ import (
 // trimmed under the primary's term.
 type sealHead struct {
 	*etcdfence.Shard
-	term *etcdfence.Term
+	etcdfence.HeadScanner
 }
+
+var _ s3segments.ScannedHead = sealHead{}
 
 // Trim moves the sealed pointer to p, fenced by the term.
 func (h sealHead) Trim(ctx context.Context, p wal.Position, segment string, at time.Time) error {
-	return h.term.Trim(ctx, etcdfence.Sealed{
-		Seq: p.Seq, Epoch: p.Epoch, Chain: p.Chain, EpochBase: h.term.Sealed().EpochBase, Segment: segment, Time: at,
+	return h.Term.Trim(ctx, etcdfence.Sealed{
+		Seq: p.Seq, Epoch: p.Epoch, Chain: p.Chain, EpochBase: h.Term.Sealed().EpochBase, Segment: segment, Time: at,
 	})
 }
 
 // newSealer makes the term's sealer, told of what the head holds already.
 func (n *Node) newSealer(term *etcdfence.Term, tail wal.Position) *s3segments.Sealer {
 	s := s3segments.NewSealer(s3segments.SealerConfig{
-		Shard: n.segments, Head: sealHead{n.shard, term}, Epoch: term.Epoch(), Sealed: term.Sealed().Position(),
+		Shard: n.segments, Head: sealHead{n.shard, etcdfence.HeadScanner{Term: term}}, Epoch: term.Epoch(), Sealed: term.Sealed().Position(),
 		Owner: n.owner.Load(), Size: n.cfg.SegmentSize, Age: n.cfg.SegmentAge,
 		NewFilter: func() s3segments.FilterBuilder { return keyfilter.NewBuilder(n.engine.Table(), n.encryption.ring) },
 	})

@@ -9,7 +9,7 @@ import (
 
 // FilterBuilder makes a segment's filter of keys, whose bytes mean nothing to this package.
 type FilterBuilder interface {
-	// Add is told of the segment's entries in order, as they are stored.
+	// Add is told of the segment's entries in order, as they are stored. It must not keep those of a ScannedHead.
 	Add(ctx context.Context, e *wal.Entry)
 	// Finish returns the filter of the entries first to last; nil: there is none.
 	Finish(first, last uint64) []byte

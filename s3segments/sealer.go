@@ -34,6 +34,22 @@ type Head interface {
 	Trim(ctx context.Context, p wal.Position, segment string, at time.Time) error
 }
 
+// ScannedHead is a Head that can also pass on its entries as they are stored, which saves encoding them again.
+type ScannedHead interface {
+	Head
+	// ScanHead is ReadHead with entries that are unchecked, and valid only during the call of fn. encoded is what
+	// e was decoded from, or nil.
+	ScanHead(ctx context.Context, from, to uint64, fn func(e *wal.Entry, encoded []byte, stored int) error) error
+}
+
+// scan reads h in the cheapest way that it offers.
+func scan(ctx context.Context, h Head, from, to uint64, fn func(e *wal.Entry, encoded []byte, stored int) error) error {
+	if scanned, ok := h.(ScannedHead); ok {
+		return scanned.ScanHead(ctx, from, to, fn)
+	}
+	return h.ReadHead(ctx, from, to, func(e *wal.Entry, stored int) error { return fn(e, nil, stored) })
+}
+
 // SealerConfig says what a Sealer seals, and when.
 type SealerConfig struct {
 	Shard  *Shard
@@ -64,6 +80,7 @@ type Sealer struct {
 	backoff retryDelay
 	log     *slog.Logger
 	wake    chan struct{} // the plan may have changed
+	spare   spareBuffer   // kept only while segments fill up
 
 	// Of Run's goroutine alone.
 	ready  *sealedSegment // built, and not yet trimmed to
@@ -175,6 +192,8 @@ func (s *Sealer) run(ctx context.Context) error {
 			timer.Stop()
 			if wait > 0 {
 				timer.Reset(wait)
+			} else {
+				s.spare.swap(nil)
 			}
 			select {
 			case <-s.wake:
@@ -269,6 +288,9 @@ func (s *Sealer) store(ctx context.Context, seg *sealedSegment) error {
 			return err
 		}
 		seg.uploaded = true
+		if seg.stored >= s.limits.size && int64(cap(seg.body)) <= 2*s.limits.size {
+			s.spare.swap(seg.body)
+		}
 		seg.body = nil
 	}
 	if !s.placed {
@@ -304,16 +326,24 @@ func (s *Sealer) trim(ctx context.Context, seg *sealedSegment) error {
 // errFull ends reading the head when a segment has enough.
 var errFull = errors.New("s3segments: segment is full")
 
+// expectedSize is how many bytes the next segment usually takes at most, with the entry that fills it and its filter.
+func (s *Sealer) expectedSize() int {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	n := min(s.backlog.bytes, s.limits.size)
+	return int(max(n+n/8, 0))
+}
+
 // build reads the head after base, up to a segment's size.
 func (s *Sealer) build(ctx context.Context, base wal.Position, to uint64, now time.Time) (*sealedSegment, error) {
-	w := NewWriter(Header{Cluster: s.shard.store.cluster, Shard: s.shard.n, Epoch: s.epoch, Base: base, Created: now})
+	w := newWriterIn(s.spare.take(s.expectedSize()), Header{Cluster: s.shard.store.cluster, Shard: s.shard.n, Epoch: s.epoch, Base: base, Created: now})
 	seg := &sealedSegment{began: now}
 	var filter FilterBuilder
 	if s.filter != nil {
 		filter = s.filter()
 	}
-	err := s.head.ReadHead(ctx, base.Seq+1, to, func(e *wal.Entry, stored int) error {
-		if err := w.Add(e); err != nil {
+	err := scan(ctx, s.head, base.Seq+1, to, func(e *wal.Entry, encoded []byte, stored int) error {
+		if err := w.add(e, encoded); err != nil {
 			return err
 		}
 		if filter != nil {
@@ -342,7 +372,9 @@ func (s *Sealer) build(ctx context.Context, base wal.Position, to uint64, now ti
 
 // upload makes the segment durable in S3.
 func (s *Sealer) upload(ctx context.Context, seg *sealedSegment) error {
-	err := s.shard.store.Put(ctx, seg.key, seg.body, PutOptions{IfNoneMatch: true, Metadata: seg.stamps.addTo(seg.header.metadata(seg.body))})
+	body := &revocableReader{b: seg.body}
+	defer body.revoke()
+	err := s.shard.store.PutFile(ctx, seg.key, body, seg.size, PutOptions{IfNoneMatch: true, Metadata: seg.stamps.addTo(seg.header.metadata(seg.body))})
 	if errors.Is(err, ErrExists) {
 		return s.adopt(ctx, seg)
 	}

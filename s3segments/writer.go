@@ -7,6 +7,7 @@ import (
 
 	"github.com/golang/snappy"
 
+	"github.com/redoubtdb/redoubt/internal/base/bufpool"
 	"github.com/redoubtdb/redoubt/internal/base/large"
 	"github.com/redoubtdb/redoubt/internal/storage/level"
 	"github.com/redoubtdb/redoubt/wal"
@@ -26,15 +27,19 @@ type Writer struct {
 }
 
 // NewWriter begins a segment that follows h.Base. h.End is set by Finish.
-func NewWriter(h Header) *Writer {
-	w := &Writer{h: h, pos: h.Base}
-	w.out = make([]byte, h.size()) // filled in by Finish
-	return w
+func NewWriter(h Header) *Writer { return newWriterIn(nil, h) }
+
+// newWriterIn is NewWriter in the memory of an empty buffer.
+func newWriterIn(buffer []byte, h Header) *Writer {
+	return &Writer{h: h, pos: h.Base, out: append(buffer, make([]byte, h.size())...)} // Finish fills in the header
 }
 
 // Add appends the entry that follows; it must have been resolved. Errors: those
 // of wal.Position.Check and wal.ErrTooLarge, after which the Writer is as before.
-func (w *Writer) Add(e *wal.Entry) error {
+func (w *Writer) Add(e *wal.Entry) error { return w.add(e, nil) }
+
+// add is Add. It copies encoded, from which e was decoded, unless that is nil.
+func (w *Writer) add(e *wal.Entry, encoded []byte) error {
 	if err := w.pos.Check(e); err != nil {
 		return err
 	}
@@ -45,7 +50,12 @@ func (w *Writer) Add(e *wal.Entry) error {
 		w.cur = block{offset: int64(len(w.out)), first: e.Seq}
 	}
 	at := len(w.body)
-	w.body = wal.Encode(append(w.body, 0, 0, 0, 0), e)
+	w.body = append(bufpool.Grow(w.body, entryPrefix+len(encoded)), 0, 0, 0, 0)
+	if encoded != nil {
+		w.body = append(w.body, encoded...)
+	} else {
+		w.body = wal.Encode(w.body, e)
+	}
 	n := len(w.body) - at - entryPrefix
 	le.PutUint32(w.body[at:], uint32(n))
 	w.cur.entries++
@@ -94,9 +104,7 @@ func (w *Writer) pack(body []byte) ([]byte, bool) {
 	if len(body) >= large.From {
 		return large.Compress(body, len(body)-1)
 	}
-	if most := snappy.MaxEncodedLen(len(body)); cap(w.packed) < most {
-		w.packed = large.Make(most, most)
-	}
+	w.packed = bufpool.Grow(w.packed, snappy.MaxEncodedLen(len(body)))
 	c := snappy.Encode(w.packed[:cap(w.packed)], body)
 	return c, len(c) < len(body)
 }
@@ -104,6 +112,9 @@ func (w *Writer) pack(body []byte) ([]byte, bool) {
 // Finish returns the segment and its header. The Writer is used up.
 func (w *Writer) Finish() ([]byte, Header, error) {
 	w.closeBlock()
+	bufpool.Put(w.body)
+	bufpool.Put(w.packed)
+	w.body, w.packed = nil, nil
 	if len(w.blocks) == 0 {
 		return nil, w.h, errors.New("s3segments: a segment has at least one entry")
 	}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/redoubtdb/redoubt/internal/base/broken"
+	"github.com/redoubtdb/redoubt/internal/base/bufpool"
 	"github.com/redoubtdb/redoubt/internal/base/large"
 	"github.com/redoubtdb/redoubt/internal/storage/level"
 )
@@ -118,10 +119,10 @@ type Appender struct {
 	tail    Position
 	flights []flight // after tail, oldest first
 	pacer   pacer
+	cork    cork
 	pacing  bool     // the next sender waits for its turn, and further units need not wake it
 	full    []*batch // closed batches, oldest first
 	open    *batch   // takes the next unit; its seq follows the last of full
-	free    []byte   // payload memory of the last committed batch
 	wanted  int      // units in open that gather waits for, and before which it is not woken; 0: it does not
 	err     error
 	room    chan struct{} // closed when queued falls below MaxQueue; nil: nobody waits
@@ -198,7 +199,7 @@ func (a *Appender) Add(u *Unit) (uint64, error) {
 			b.size += len(p)
 		}
 	} else {
-		b.payload = u.appendAfter(b.payload, &b.origin)
+		b.payload = u.appendAfter(bufpool.Grow(b.payload, size), &b.origin)
 		b.size = len(b.payload)
 	}
 	stored := a.cfg.Stored(b.size - before)
@@ -208,6 +209,7 @@ func (a *Appender) Add(u *Unit) (uint64, error) {
 	seq := a.added()
 	if isLarge {
 		a.closeBatch()
+		a.nudge()
 	}
 	return seq, nil
 }
@@ -225,7 +227,11 @@ func (a *Appender) Mark() (uint64, error) {
 
 // added counts what was added to the open batch, whose seq it returns.
 func (a *Appender) added() uint64 {
-	if a.open.units++; a.gathered() {
+	switch a.open.units++; {
+	case !a.gathered():
+	case a.cork.on && len(a.full) == 0:
+		a.cork.delay(a)
+	default:
 		a.nudge()
 	}
 	return a.open.seq
@@ -242,8 +248,7 @@ func (a *Appender) nudge() {
 // closeBatch moves the open batch to the queue and opens the next.
 func (a *Appender) closeBatch() {
 	a.full = append(a.full, a.open)
-	a.open = &batch{seq: a.open.seq + 1, payload: a.free[:0]}
-	a.free = nil
+	a.open = &batch{seq: a.open.seq + 1, payload: bufpool.Get(len(a.open.payload))}
 }
 
 // WaitRoom blocks while more than MaxQueue bytes wait to be committed.

@@ -10,6 +10,7 @@ import (
 	"github.com/golang/snappy"
 
 	"github.com/redoubtdb/redoubt/internal/base/broken"
+	"github.com/redoubtdb/redoubt/internal/base/bufpool"
 	"github.com/redoubtdb/redoubt/internal/base/large"
 	"github.com/redoubtdb/redoubt/internal/storage/level"
 )
@@ -76,6 +77,7 @@ func (z *compressor) compress(payload []byte) (body []byte, flags byte) {
 			return c, flagSnappy
 		}
 	case len(payload) >= compressFrom:
+		z.room = bufpool.Grow(z.room[:0], snappy.MaxEncodedLen(len(payload)))
 		if z.room = snappy.Encode(z.room[:cap(z.room)], payload); len(z.room) <= most {
 			return z.room, flagSnappy
 		}
@@ -115,7 +117,32 @@ func encode(dst []byte, e *Entry, payloadLen uint32, body []byte, flags byte) []
 // Decode reads one encoded entry, which must fill b. The result's Payload may
 // alias b. Errors: ErrNewerFormat, ErrCorrupt. The running checksum is not
 // judged here: Position.Check does, against the entry before.
-func Decode(b []byte) (*Entry, error) {
+func Decode(b []byte) (*Entry, error) { return decode(b, large.Decompress) }
+
+// Decoder decodes entries one after the other, in reused memory. The zero value is ready.
+type Decoder struct{ payload []byte }
+
+// Decode is the function Decode, except that the payload is valid only until the next call or Release.
+func (d *Decoder) Decode(b []byte) (*Entry, error) { return decode(b, d.decompress) }
+
+// Release gives up the Decoder's memory.
+func (d *Decoder) Release() {
+	bufpool.Put(d.payload)
+	d.payload = nil
+}
+
+func (d *Decoder) decompress(body []byte, n int) ([]byte, error) {
+	if n >= large.From {
+		return large.Decompress(body, n)
+	}
+	d.payload = bufpool.Grow(d.payload, n)
+	return snappy.Decode(d.payload[:n], body)
+}
+
+// decompressor returns the n bytes of a snappy block.
+type decompressor func(body []byte, n int) ([]byte, error)
+
+func decode(b []byte, decompress decompressor) (*Entry, error) {
 	if len(b) < 4 || !bytes.Equal(b[:3], magic) {
 		return nil, fmt.Errorf("%w: no entry starts here", ErrCorrupt)
 	}
@@ -147,10 +174,10 @@ func Decode(b []byte) (*Entry, error) {
 	if e.Kind != KindEffects && e.Kind != KindEpochOpened {
 		return nil, fmt.Errorf("%w: entry %d has unknown %v", ErrNewerFormat, e.Seq, e.Kind)
 	}
-	return e, e.decodeBody(b[5], le.Uint32(b[48:]), b[headerSize:len(b)-trailerSize])
+	return e, e.decodeBody(b[5], le.Uint32(b[48:]), b[headerSize:len(b)-trailerSize], decompress)
 }
 
-func (e *Entry) decodeBody(flags byte, payloadLen uint32, body []byte) error {
+func (e *Entry) decodeBody(flags byte, payloadLen uint32, body []byte, decompress decompressor) error {
 	if payloadLen > maxEncrypted || payloadLen > MaxPayload && flags&(flagEncrypted|flagRef|flagPieces) == 0 {
 		return fmt.Errorf("%w: entry %d claims a payload of %d bytes", ErrCorrupt, e.Seq, payloadLen)
 	}
@@ -173,7 +200,7 @@ func (e *Entry) decodeBody(flags byte, payloadLen uint32, body []byte) error {
 		if n, err := snappy.DecodedLen(body); err != nil || n != int(payloadLen) {
 			return fmt.Errorf("%w: entry %d has snappy length %d for a payload of %d: %v", ErrCorrupt, e.Seq, n, payloadLen, err)
 		}
-		p, err := large.Decompress(body, int(payloadLen))
+		p, err := decompress(body, int(payloadLen))
 		if err != nil {
 			return fmt.Errorf("%w: entry %d: %v", ErrCorrupt, e.Seq, err)
 		}

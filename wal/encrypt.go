@@ -98,7 +98,7 @@ func (e *Entry) Decrypt(aead cipher.AEAD) (*Entry, error) {
 	if flags == flagSnappy {
 		size, _ = snappy.DecodedLen(body) // decodeBody judges it
 	}
-	if err := out.decodeBody(flags, uint32(min(size, math.MaxInt32)), body); err != nil {
+	if err := out.decodeBody(flags, uint32(min(size, math.MaxInt32)), body, large.Decompress); err != nil {
 		return nil, err
 	}
 	return &out, nil

@@ -221,7 +221,7 @@ func FuzzDecode(f *testing.F) {
 	f.Fuzz(func(t *testing.T, b []byte) {
 		// The CRC stops nearly all inputs, so what lies behind it is tried too.
 		if len(b) >= headerSize {
-			(&Entry{}).decodeBody(b[5], uint32(b[48]), b[headerSize:])
+			(&Entry{}).decodeBody(b[5], uint32(b[48]), b[headerSize:], new(Decoder).decompress)
 		}
 		e, err := Decode(b)
 		if err != nil || e.Pieces != nil {

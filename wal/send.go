@@ -12,6 +12,7 @@ import (
 
 	"github.com/redoubtdb/redoubt/internal/base/backoff"
 	"github.com/redoubtdb/redoubt/internal/base/broken"
+	"github.com/redoubtdb/redoubt/internal/base/bufpool"
 )
 
 // serial makes a Pipeline of depth 1 from any Writer.
@@ -114,6 +115,7 @@ func (a *Appender) take(now time.Time) (b *batch, alone bool, wait time.Duration
 	case <-a.wake: // whatever it announced is seen below
 	default:
 	}
+	a.cork.cancel()
 	ended := a.err != nil && !broken.Is(broken.PlainAppend)
 	if a.pacing = false; ended || len(a.full) == 0 && a.open.units == 0 {
 		return nil, false, 0
@@ -228,8 +230,6 @@ func (a *Appender) commitOldest() (Position, AppendStats) {
 		}
 	}
 	a.waiters = keep
-	if cap(f.payload) <= 2*a.cfg.MaxBatch {
-		a.free = f.payload
-	}
+	bufpool.Put(f.payload)
 	return f.at, AppendStats{Latency: latency, Units: f.units, Bytes: len(f.payload)}
 }

@@ -19,6 +19,9 @@ const policy = "redoubt_answering_members"
 // find that out, gRPC follows each answer with a ping.
 const window = 4 << 20
 
+// socketBuffer is how many bytes one system call transfers. With gRPC's default, a full entry takes 16 calls.
+const socketBuffer = 128 << 10
+
 func init() { balancer.Register(builder{}) }
 
 // DialOptions make a client of etcd choose its members as this package does:
@@ -35,6 +38,9 @@ func dialOptions(dial dialFunc) []grpc.DialOption {
 		grpc.WithNoProxy(),
 		grpc.WithStaticStreamWindowSize(window),
 		grpc.WithStaticConnWindowSize(window),
+		grpc.WithReadBufferSize(socketBuffer),
+		grpc.WithWriteBufferSize(socketBuffer),
+		grpc.WithDefaultCallOptions(grpc.ForceCodecV2(codec{})),
 		grpc.WithDisableServiceConfig(),
 		grpc.WithDefaultServiceConfig(`{"loadBalancingConfig": [{"` + policy + `": {}}]}`),
 	}
