@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"math"
 	"net"
+	"runtime"
 	"strings"
 	"time"
 
@@ -96,6 +97,7 @@ type Config struct {
 	ManagedUsers       bool   `setting:"managed-users"`
 	ManagedParameters  bool   `setting:"managed-parameters"`
 	ReplicaFreshReads  bool   `setting:"replica-fresh-reads"`
+	IOThreads          int    `setting:"io-threads"`
 	NoEventLoops       bool   `setting:"no-event-loops"`
 	EnableDebugCommand string `setting:"enable-debug-command"`
 
@@ -123,6 +125,14 @@ type Config struct {
 type Network interface {
 	Listen(network, address string) (net.Listener, error)
 	DialContext(ctx context.Context, network, address string) (net.Conn, error)
+}
+
+// eventLoops is how many event loops serve the clients; 0: each has a goroutine.
+func (c *Config) eventLoops() int {
+	if c.NoEventLoops || c.Network != nil || runtime.GOOS != "linux" {
+		return 0
+	}
+	return server.LoopsFor(c.IOThreads, runtime.GOMAXPROCS(0))
 }
 
 // listenForClients opens the node's own ports and its cluster ports.
@@ -234,6 +244,7 @@ func (c *Config) checkUsers() error {
 // checkSettings validates the fields with a setting tag, and fills in their defaults.
 func (c *Config) checkSettings() error {
 	c.MaxClients = min(c.MaxClients, math.MaxInt32) // no limit on open files has room for more
+	c.IOThreads = min(c.IOThreads, math.MaxInt32)
 	fields := config.FieldsOf(c)
 	for name, field := range fields.Sorted() {
 		s, text := config.Lookup(name), fields.Text(name)

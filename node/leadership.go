@@ -42,6 +42,9 @@ func (p *leadership) Valid() bool { return p.term.Valid() }
 // Add implements engine.Term.
 func (p *leadership) Add(u *wal.Unit) (uint64, error) { return p.appender.Add(u) }
 
+// Cork implements engine.Term.
+func (p *leadership) Cork(on bool) { p.appender.Cork(on) }
+
 // Committed implements engine.Term.
 func (p *leadership) Committed() uint64 { return p.appender.Committed() }
 

@@ -146,7 +146,7 @@ func New(cfg Config) (*Node, error) {
 	}
 	n.server = server.New(n.engine, server.Config{
 		Settings: &n.settings.Settings, Listeners: ln, Nodes: n.takesClients(ln.Files), Moved: n.moveOnward(), Handshake: cfg.TLS.Handshake, Logger: n.log,
-		Single: cfg.NoEventLoops || cfg.Network != nil,
+		Loops: cfg.eventLoops(),
 	})
 	n.admin = n.newAdmin()
 	n.server.Start()

@@ -5,7 +5,9 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"runtime"
 	"slices"
+	"strconv"
 	"strings"
 	"sync/atomic"
 	"time"
@@ -38,14 +40,16 @@ type settings struct {
 	announced       atomic.Pointer[cluster.Endpoint] // the cluster-announce-* settings; never nil
 	endpointChanged func()                           // is told of their change, with the engine's lock held; may be nil
 
-	primary   func() string // its "host port"; "": there is none
-	databases int
-	debug     string // enable-debug-command: no, yes or local
-	port      int    // 0: only TLS is served
-	tlsPort   int    // 0: TLS is not served
-	bind      string
-	log       *slog.Logger
-	logLevel  *slog.LevelVar
+	primary        func() string // its "host port"; "": there is none
+	databases      int
+	ioThreads      int    // event loops, or without them the CPUs that serve clients
+	ioThreadsGiven string // at start
+	debug          string // enable-debug-command: no, yes or local
+	port           int    // 0: only TLS is served
+	tlsPort        int    // 0: TLS is not served
+	bind           string
+	log            *slog.Logger
+	logLevel       *slog.LevelVar
 
 	tlsFiles    *tlsfiles.Keeper // nil: TLS is not served
 	tlsStaged   *tlsfiles.Server // changes of the CONFIG SET in progress
@@ -60,6 +64,7 @@ func newSettings(c *Config, ln server.Listeners, e *engine.Engine, log *slog.Log
 		log: log, logLevel: cmp.Or(c.LogLevel, &slog.LevelVar{}),
 	}
 	s.Init()
+	s.ioThreads, s.ioThreadsGiven = cmp.Or(c.eventLoops(), runtime.GOMAXPROCS(0)), strconv.Itoa(c.IOThreads)
 	s.ClientFiles = mostClients() - c.sentinelClients()
 	s.clusterEnabled = c.ClusterEnabled
 	s.announced.Store(&cluster.Endpoint{})

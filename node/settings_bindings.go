@@ -6,7 +6,6 @@ import (
 	"log/slog"
 	"math"
 	"os"
-	"runtime"
 	"slices"
 	"strconv"
 	"strings"
@@ -132,7 +131,7 @@ var bindings = map[string]binding{
 
 	"replicaof":   {get: getReplicaOf},
 	"dir":         shown(func(*settings) string { return workingDir() }),
-	"io-threads":  shown(func(*settings) string { return strconv.Itoa(runtime.GOMAXPROCS(0)) }),
+	"io-threads":  shown(func(s *settings) string { return strconv.Itoa(s.ioThreads) }),
 	"tcp-backlog": shown(func(*settings) string { return listenBacklog() }),
 }
 

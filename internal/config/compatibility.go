@@ -127,7 +127,6 @@ var compatibility = section{"Redis settings without effect", slices.Concat(
 		{Name: "enable-module-command", Kind: text, Default: "no", Places: ConfigGet},
 		{Name: "enable-protected-configs", Kind: text, Default: "no", Places: ConfigGet},
 		{Name: "ignore-warnings", Kind: text, Places: Runtime},
-		{Name: "io-threads", Kind: count, Places: ConfigGet, DefaultNote: "the number of CPUs"},
 		{Name: "io-threads-do-reads", Kind: Switch, Default: "yes", Places: ConfigGet},
 		{Name: "locale-collate", Kind: text, Places: Runtime},
 		{Name: "logfile", Kind: text, Places: ConfigGet},

@@ -62,6 +62,8 @@ type Setting struct {
 	Synonyms map[string]string
 	// CheckedOnUse exempts the value in a redis.conf from validation, because a node may never use it.
 	CheckedOnUse bool
+	// Lenient ignores an invalid value in a redis.conf, because earlier releases ignored the directive.
+	Lenient bool
 }
 
 // In reports whether the setting is available in all of the places p.

@@ -44,6 +44,8 @@ var sections = []section{
 		{Name: "port", Kind: port, DefaultNote: "the port of --listen", Places: Runtime, Fixed: fixedPort,
 			NotInGroups: "it is the cluster's port",
 			Help:        "port that the node listens on; in a redis.conf it sets the port of --listen"},
+		{Name: "io-threads", Kind: count, Default: "0", Places: Node | DevFlag | DevConf | ConfigGet | Group, Lenient: true,
+			Help: "number of event loops that read requests and write replies, of which at most 128 are started; 0 starts one for every two CPUs, up to 8"},
 		{Name: "no-event-loops", Kind: Switch, Default: "no", Places: Node,
 			Help: "serve each connection with its own goroutine, as on systems other than Linux; slower, and meant for comparison"},
 	}},

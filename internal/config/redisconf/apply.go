@@ -98,6 +98,9 @@ func (a *applying) apply(d Directive, repeated bool) (Outcome, string) {
 		return Ignored, "a later line sets it again"
 	case isFlag:
 		note, err := a.setFlag(flag, d)
+		if err != nil && config.Lookup(flag).Lenient {
+			return Ignored, err.Error()
+		}
 		if err != nil {
 			return Refused, err.Error()
 		}

@@ -45,7 +45,7 @@ var needless = []rule{
 	when(`(replicaof|slaveof) no one|repl-\S+|dual-channel-replication-enabled|primary(auth|user)|replica-full-sync-buffer-limit`, whyReplicas),
 	when(`cluster-(databases|slot-stats-enabled (mem|cpu|net))`, "cluster mode has all databases, and cluster-slot-stats-enabled yes reports all metrics"),
 	when(`(cluster-)?slot-migration-\S+`, "slots are moved by `redoubt reshard`"),
-	when(`io-threads\S*|\S+[_-]cpulist|max-new-\S+-per-cycle|prefetch-batch-max-size|events-per-io-thread|lookahead|min-\S+-avoid-copy-reply\S*`, "a node uses all CPUs automatically"),
+	when(`io-threads\S*|\S+[_-]cpulist|max-new-\S+-per-cycle|prefetch-batch-max-size|events-per-io-thread|lookahead|min-\S+-avoid-copy-reply\S*`, "only the number of threads can be set, with io-threads"),
 	when(`(array|vset)-\S+`, "there are no arrays or vector sets"),
 	when(`stream-idmp-\S+`, "a stream keeps 100 idempotent IDs per producer for 100 seconds, unless XCFGSET sets other limits"),
 	when(`commandlog-\S+|slowlog-entry-max-\S+`, "only slow commands are logged, as slowlog-log-slower-than and slowlog-max-len say"),

@@ -39,6 +39,7 @@ func startRedoubt(tb testenv.TB) server {
 			"dev", "--dir", tb.TempDir(), "--bind", "127.0.0.1", "--replicas", "0",
 			"--port", strconv.Itoa(port), "--s3-port", strconv.Itoa(s3), "--api-port", "0", "--enable-debug-command", "yes",
 			"--lease-ttl", leaseTTL,
+			"--io-threads", "1", // some tests assume that two connections are served in the order in which they sent
 		},
 	})
 	addr := "127.0.0.1:" + strconv.Itoa(port)

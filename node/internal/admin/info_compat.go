@@ -41,7 +41,11 @@ func infoBuild(w *infoWriter, a *Admin) {
 	program, _ := executable()
 	w.field("executable", program)
 	w.field("config_file", "")
-	w.always(0, "io_threads_active")
+	threaded := 0
+	if a.node.Setting("io-threads") != "1" {
+		threaded = 1
+	}
+	w.field("io_threads_active", threaded)
 }
 
 func infoWaiting(w *infoWriter, a *Admin, v *engine.View) {

@@ -53,6 +53,15 @@ func (b Batch) More(slow bool) bool {
 	return b.e.term == b.term && (!slow || time.Since(b.began) < BatchTime)
 }
 
+// Cork tells the log whether the client has many more commands to run, whose effects should share an entry. It holds
+// until the next call, of any batch.
+func (b Batch) Cork(on bool) {
+	if t := b.term; t != nil && t.corked != on {
+		t.corked = on
+		t.Cork(on)
+	}
+}
+
 // End ends the batch, for s, and tells how long it took. The lock is held still.
 func (b Batch) End(s *Session) time.Duration {
 	s.lastActive = b.began.Sub(b.e.stats.Started)

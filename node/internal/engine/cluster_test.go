@@ -64,7 +64,7 @@ func loadingNode(t *testing.T) *clusterNode {
 	settings.Init()
 	settings.MaxClients.Store(100)
 	settings.Engine, n.e.Limits.Reply = &n.e.Limits, settings.ReplyLimit
-	srv = server.New(n.e, server.Config{Settings: settings, Listeners: n.ln, Logger: slog.New(slog.DiscardHandler)})
+	srv = server.New(n.e, server.Config{Settings: settings, Listeners: n.ln, Loops: 1, Logger: slog.New(slog.DiscardHandler)})
 	srv.Start()
 	t.Cleanup(func() { srv.Close() })
 	return n

@@ -19,6 +19,8 @@ type Term interface {
 	// Add gives a unit its place in the log, even one that is larger than what was admitted. It
 	// does not wait. After an error the engine aborts the term.
 	Add(*wal.Unit) (seq uint64, err error)
+	// Cork tells the log whether more units are about to follow, for which it may wait a moment.
+	Cork(on bool)
 	// Abort ends the term because the engine cannot serve in it any more. It does not wait.
 	Abort(why error)
 	// Committed is the last entry that is durable.
@@ -36,6 +38,7 @@ type term struct {
 	generation uint64 // of Commits
 	executed   uint64 // seq of the last unit
 	leaving    bool   // a planned hand-over stopped writes
+	corked     bool   // the last argument of Cork
 	tainted    bool   // something was executed that the log did not take
 }
 

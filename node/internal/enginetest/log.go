@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/redoubtdb/redoubt/node/internal/engine"
@@ -19,6 +20,8 @@ import (
 // Log is an engine's term as primary. What is added is an entry each, committed at once unless it
 // is held.
 type Log struct {
+	Corked atomic.Bool // the last argument of Cork
+
 	e *engine.Engine
 
 	mu      sync.Mutex
@@ -217,3 +220,6 @@ func Run(t interface{ Fatal(...any) }, e *engine.Engine, s *engine.Session, args
 	}
 	return string(out.B)
 }
+
+// Cork implements engine.Term.
+func (l *Log) Cork(on bool) { l.Corked.Store(on) }

@@ -39,10 +39,22 @@ type batch struct {
 	resumeAt    int   // the command that a suspended batch goes on with
 	rest        int64 // bytes of commands that were copied, as they wait for the one before them
 
+	sharesLock bool      // it may run in a group
+	executed   execution // between runLocked and respond; otherwise zero
+
 	finishBy time.Time // zero unless the input has ended during a wait, see halfclose.go
 
 	shared [][]byte // large arguments, which the engine may keep
 	copied int64    // bytes of them that were copied for that
+}
+
+// execution is the result of running commands under one hold of the lock.
+type execution struct {
+	unanswered bool
+	batch      engine.Batch
+	next       int        // the first command that has not run
+	last       engine.Ran // of the last command that was tried
+	err        error
 }
 
 var batches = sync.Pool{New: func() any { return &batch{w: &resp.Writer{Proto: 2}} }}
@@ -152,19 +164,23 @@ func (b *batch) memory() int64 {
 	return b.copied + b.rest + int64(max(cap(b.w.B), b.w.Len())+argv.Overhead*cap(b.args)+8*cap(b.ends)+16*cap(b.marks))
 }
 
-// fast reports whether all commands of the batch are fast for each of their
-// arguments, and few and short.
-func (b *batch) fast(t *command.Table) bool {
+// small reports whether the batch's arguments are few and short.
+func (b *batch) small() bool {
+	if len(b.args) > engine.FewArgs {
+		return false
+	}
 	size := 0
 	for _, a := range b.args {
 		size += len(a)
 	}
-	if size > fewBytes || len(b.args) > engine.FewArgs {
-		return false
-	}
+	return size <= fewBytes
+}
+
+// all reports whether is holds for every command of the batch. An unknown command is nil.
+func (b *batch) all(t *command.Table, is func(cmd *command.Command, args int) bool) bool {
 	for i := range b.ends {
 		args := b.command(i)
-		if cmd, _ := t.Lookup(args); !engine.Fast(cmd, len(args)) {
+		if cmd, _ := t.Lookup(args); !is(cmd, len(args)) {
 			return false
 		}
 	}

@@ -22,6 +22,8 @@ const (
 	maxHeld = 1 << 20
 	// longCommand is how many bytes of a command that is still arriving are worth a goroutine.
 	longCommand = 32 << 10
+	// shortPipeline is up to how many commands are not worth corking the log for.
+	shortPipeline = 16
 	// smallBuffer is a read buffer, in bytes, that an idle connection may keep;
 	// a larger one is given back after idleAfter.
 	smallBuffer = 1 << 10
@@ -94,8 +96,11 @@ func (c *conn) converse(err error) error {
 			}
 			continue // it may stay after all
 		}
-		if err = c.runBuffered(); err == errSuspended {
+		switch err = c.runBuffered(); err {
+		case errSuspended:
 			return c.suspend()
+		case errGrouped:
+			return c.joinGroup()
 		}
 		c.received.Store(int64(c.rd.Buffered()))
 		if c.halfClosed() && (err == nil || endOfInput(err)) {
@@ -227,24 +232,9 @@ func (c *conn) runBuffered() error {
 
 // runBatch runs the batch from command number next on.
 func (c *conn) runBatch(next int) error {
-	for next < len(c.ends) && !c.session.Over() {
-		if c.halfClosed() && c.session.IsBlockingPop(c.command(next)) {
-			return io.EOF
-		}
-		if c.mustMove() {
-			return c.move(next)
-		}
-		if err := c.out.waitCommits(maxHeld); err != nil {
-			return err
-		}
-		if c.srv.engine.MustWait(c.command(next)) {
-			c.alone()
-			if err := c.out.during(c.srv.engine.WaitRoom); err != nil {
-				return err
-			}
-		}
+	for c.executed.unanswered || next < len(c.ends) && !c.session.Over() {
 		last, err := engine.Answered, error(nil)
-		if next, last, err = c.execute(next); err != nil {
+		if next, last, err = c.advance(next); err != nil {
 			return err
 		}
 		if last == engine.Postponed || last == engine.Blocked {
@@ -286,6 +276,35 @@ func (c *conn) runBatch(next int) error {
 	return nil
 }
 
+// advance is execute, once the client's limits and the log allow it. If a group has run the commands, it only answers.
+func (c *conn) advance(next int) (int, engine.Outcome, error) {
+	switch {
+	case c.executed.unanswered:
+		return c.respond()
+	case c.halfClosed() && c.session.IsBlockingPop(c.command(next)):
+		return next, engine.Answered, io.EOF
+	case c.mustMove():
+		return next, engine.Forward, nil
+	}
+	if err := c.awaitRoom(next); err != nil {
+		return next, engine.Answered, err
+	}
+	c.w.Limit, c.w.Later = c.srv.cfg.ReplyLimit(), true
+	if c.joinsGroup(next) {
+		return next, engine.Answered, errGrouped
+	}
+	return c.execute(next)
+}
+
+// awaitRoom blocks while too many replies are held, or the log is too full for command number next.
+func (c *conn) awaitRoom(next int) error {
+	if err := c.out.waitCommits(maxHeld); err != nil || !c.srv.engine.MustWait(c.command(next)) {
+		return err
+	}
+	c.alone()
+	return c.out.during(c.srv.engine.WaitRoom)
+}
+
 // linger waits until the client has left as well, so that it gets the last reply: if the connection were
 // closed while something arrives, it would be reset.
 func (c *conn) linger() {
@@ -303,9 +322,8 @@ func (c *conn) linger() {
 // passed, and sends their replies. It returns the number of the first that did
 // not run, and what has become of the last one.
 func (c *conn) execute(next int) (int, engine.Outcome, error) {
-	c.w.Limit, c.w.Later = c.srv.cfg.ReplyLimit(), true
 	e := c.srv.engine
-	long := c.pace.long(func() bool { return c.fast(e.Table()) })
+	long := c.pace.long(func() bool { return c.small() && c.all(e.Table(), engine.Fast) })
 	if long {
 		c.alone() // it may stand in line for long
 	}
@@ -323,17 +341,25 @@ func (c *conn) execute(next int) (int, engine.Outcome, error) {
 
 // executeLocked is execute with the engine's lock, taken for long or not, which it lets go of.
 func (c *conn) executeLocked(next int, long bool) (int, engine.Outcome, error) {
+	c.runLocked(next, next, time.Now())
+	c.srv.engine.UnlockFor(long)
+	return c.respond()
+}
+
+// runLocked is the part of execute that needs the lock, and returns how long it took from now. The commands before
+// number prefetched need no prefetching. respond must follow.
+func (c *conn) runLocked(next, prefetched int, now time.Time) time.Duration {
 	e := c.srv.engine
 	if c.Gone() { // evicted, most likely, while it waited
-		e.UnlockFor(long)
-		return next, engine.Answered, c.out.over()
+		c.executed = execution{unanswered: true, next: next, err: c.out.over()}
+		return 0
 	}
-	b := e.Begin(time.Now())
+	b := e.Begin(now)
+	b.Cork(c.inLongPipeline(next))
 	ran, err := engine.Ran{}, error(nil)
-	warm := next
 	for more := !c.mustMove(); more && next < len(c.ends) && !e.MustWait(c.command(next)); {
-		if next == warm {
-			warm = e.Warm(c.session, next, len(c.ends), c.command)
+		if next == prefetched && len(c.ends)-next >= engine.PrefetchFrom {
+			prefetched = c.prefetch(next)
 		}
 		replied := len(c.w.B)
 		if ran, err = e.Run(c.session, c.w, c.command(next)); ran.Outcome.Pending() {
@@ -353,8 +379,33 @@ func (c *conn) executeLocked(next int, long bool) (int, engine.Outcome, error) {
 		c.forPrimary.Store(true)
 	}
 	c.weigh()
-	c.pace.note(b.End(c.session))
-	e.UnlockFor(long)
+	b.Cork(ran.Outcome == engine.Answered && c.inLongPipeline(next))
+	took := b.End(c.session)
+	c.pace.note(took)
+	c.executed = execution{unanswered: true, batch: b, next: next, last: ran, err: err}
+	return took
+}
+
+// inLongPipeline reports whether the client has sent more, from command number next on, than runs while the log's
+// goroutine wakes up.
+func (c *conn) inLongPipeline(next int) bool {
+	return len(c.ends)-next > shortPipeline || c.rd.Buffered() > 0
+}
+
+// prefetch prefetches the keys of some commands from number next on, and returns the first that it has left out.
+func (c *conn) prefetch(next int) int {
+	p := c.srv.engine.Prefetcher()
+	for end := min(len(c.ends), next+engine.PrefetchAtOnce); next < end; next++ {
+		p.Add(c.session, c.command(next))
+	}
+	p.Flush()
+	return next
+}
+
+// respond is the part of execute after the lock: it checks the lease, and sends or holds the replies.
+func (c *conn) respond() (int, engine.Outcome, error) {
+	b, next, ran, err := c.executed.batch, c.executed.next, c.executed.last, c.executed.err
+	c.executed = execution{}
 	if !c.w.Complete() {
 		err = c.complete(err)
 	}

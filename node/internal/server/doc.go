@@ -7,6 +7,7 @@
 //	screen, reserve       links from nodes and tools beyond maxclients
 //	conn, batch           one client: read, run, reply
 //	loop                  many clients in one goroutine
+//	group                 a loop's ready clients under one hold of the lock
 //	output                replies in order, those held back that wait for a commit
 //	wait                  a client that waits for a key or the end of CLIENT PAUSE
 //	fresh                 a client that waits until its read cannot be stale

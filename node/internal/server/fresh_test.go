@@ -214,7 +214,7 @@ func TestNewReplicaServesSentinelClientsFreshReads(t *testing.T) {
 			s.settings.Init()
 			s.settings.MaxClients.Store(10)
 			s.settings.Engine, e.Limits.Reply = &e.Limits, s.settings.ReplyLimit
-			s.Server = New(e, Config{Settings: s.settings, Single: true, Logger: slog.New(slog.DiscardHandler), Nodes: Nodes{Elected: func() bool { return false }}})
+			s.Server = New(e, Config{Settings: s.settings, Logger: slog.New(slog.DiscardHandler), Nodes: Nodes{Elected: func() bool { return false }}})
 			defer s.Close()
 			e.Ready()
 			e.MetPrimary()

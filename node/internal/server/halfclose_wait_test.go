@@ -106,7 +106,7 @@ func TestHalfCloseDuringAClusterHold(t *testing.T) {
 			s.settings.Init()
 			s.settings.MaxClients.Store(10)
 			s.settings.Engine, e.Limits.Reply = &e.Limits, s.settings.ReplyLimit
-			s.Server = New(e, Config{Settings: s.settings, Single: true, Logger: slog.New(slog.DiscardHandler)})
+			s.Server = New(e, Config{Settings: s.settings, Logger: slog.New(slog.DiscardHandler)})
 			defer s.Close()
 			replies := s.sendAndEnd(Arrival{Cluster: true}, c.requests, c.end) // held, as the node is loading
 			time.Sleep(c.hold)

@@ -4,11 +4,11 @@ import (
 	"errors"
 	"net"
 	"os"
-	"runtime"
 	"sync"
 	"sync/atomic"
 	"time"
 
+	"github.com/redoubtdb/redoubt/node/internal/engine"
 	"github.com/redoubtdb/redoubt/node/internal/poller"
 	"github.com/redoubtdb/redoubt/node/resp"
 )
@@ -24,8 +24,12 @@ import (
 // handshake runs on the connection's own goroutine first. On other systems each connection keeps a goroutine.
 
 const (
-	// processorsALoop: there is one loop for so many processors: several wait for the engine and for each other's processors.
-	processorsALoop = 8
+	// By default there is a loop for every cpusPerLoop CPUs, up to maxDefaultLoops. The other CPUs are for the log, the
+	// collector and the kernel's networking, and all loops share one engine.
+	cpusPerLoop     = 2
+	maxDefaultLoops = 8
+	// maxLoops is Redis's limit of io-threads.
+	maxLoops = 128
 	// stuckAfter is how long a loop's goroutine may take for one client, give or take as much.
 	stuckAfter = 5 * time.Millisecond
 	// restAfter is how often in a row nobody has said anything before the loops are left alone until somebody does.
@@ -40,14 +44,17 @@ var errParked = errors.New("node: the connection is left to its loop")
 
 // loop serves many connections.
 type loop struct {
+	engine  *engine.Engine
 	poller  *poller.Poller
 	watcher *watcher
 	wg      *sync.WaitGroup // of its goroutines
 
-	mu     sync.Mutex
-	driver *driver // who runs it
-	ready  []*poller.Conn
-	served int // of ready
+	mu         sync.Mutex
+	driver     *driver // who runs it
+	ready      queue   // as the poller has reported them
+	group      group   // taken from ready
+	resumed    queue   // members of the last group; they go before the rest of ready
+	afterGroup *conn   // has closed the group, and goes after its members
 
 	sending struct {
 		sync.Mutex
@@ -59,15 +66,51 @@ type loop struct {
 // driver is a goroutine that runs a loop, or has until it stayed with a client.
 type driver struct {
 	loop  *loop
-	turns atomic.Uint64 // odd while a client is served
+	turns atomic.Uint64 // odd while a client is served or a group runs
 	seen  uint64        // turns when relieve looked last
 	wrote bool          // since Wait: replies were held until a commit, or sent after one, or a client waits for etcd
+
+	invitation invitation // for the client that it serves
+	group      group      // that it runs
 }
 
-// startLoops makes as many loops as there is use for; none where they are not supported.
+// beginTurn and endTurn enclose work during which the loop may be taken from d.
+func (d *driver) beginTurn() {
+	d.turns.Add(1)
+	d.loop.watcher.attend()
+}
+
+func (d *driver) endTurn() { d.turns.Add(1) }
+
+// queue is clients in the order in which they are served.
+type queue struct {
+	conns  []*poller.Conn
+	served int
+}
+
+func (q *queue) empty() bool { return len(q.conns) == 0 }
+
+func (q *queue) pop() *conn {
+	c := q.conns[q.served].Owner().(*conn)
+	q.conns[q.served] = nil
+	if q.served++; q.served == len(q.conns) {
+		q.conns, q.served = q.conns[:0], 0
+	}
+	return c
+}
+
+// LoopsFor returns the number of event loops for a value of io-threads, where 0 is the default for so many CPUs.
+func LoopsFor(ioThreads, cpus int) int {
+	if ioThreads > 0 {
+		return min(ioThreads, maxLoops)
+	}
+	return min(max(cpus/cpusPerLoop, 1), maxDefaultLoops)
+}
+
+// startLoops starts the configured number of loops; none where they are not supported.
 func (s *Server) startLoops() {
 	s.watcher.called = make(chan struct{}, 1)
-	for range max(1, runtime.GOMAXPROCS(0)/processorsALoop) {
+	for range s.loopCount {
 		p, err := poller.New()
 		if err != nil {
 			if !errors.Is(err, errors.ErrUnsupported) {
@@ -75,7 +118,7 @@ func (s *Server) startLoops() {
 			}
 			break
 		}
-		l := &loop{poller: p, watcher: &s.watcher, wg: &s.driving}
+		l := &loop{engine: s.engine, poller: p, watcher: &s.watcher, wg: &s.driving}
 		s.loops = append(s.loops, l)
 		l.start()
 	}
@@ -111,40 +154,56 @@ func (l *loop) start() {
 func (l *loop) run(d *driver) {
 	defer l.wg.Done()
 	for c := l.next(d); c != nil; c = l.next(d) {
-		d.turns.Add(1)
-		l.watcher.attend()
+		d.beginTurn()
 		c.goOn(d)
-		d.turns.Add(1)
+		d.endTurn()
 	}
 }
 
 // next waits for a client that has something to say; nil: the loop is somebody else's, or over.
 func (l *loop) next(d *driver) *conn {
 	for {
-		l.mu.Lock()
-		if l.driver != d {
-			l.mu.Unlock()
-			return nil
-		}
-		if l.served < len(l.ready) {
-			c := l.ready[l.served].Owner().(*conn)
-			l.ready[l.served] = nil
-			l.served++
-			l.mu.Unlock()
+		if c, driving := l.nextReady(d); c != nil || !driving {
 			return c
 		}
-		l.served = 0
-		l.mu.Unlock()
 		d.wrote = l.send() || d.wrote
 		// The log's goroutine is what those wait for who have written. Who reads needs no other, and to let it go first
 		// takes a tenth of the processor time of a GET.
-		ready, err := l.poller.Wait(l.ready[:0], d.wrote)
+		ready, err := l.poller.Wait(l.ready.conns, d.wrote)
 		d.wrote = false
 		if err != nil {
 			return nil
 		}
-		l.ready = ready
+		l.ready.conns = ready
 	}
+}
+
+// nextReady returns the next client that needs no waiting for, or nil, and whether the loop is still d's. It runs the
+// group when no more clients can join.
+func (l *loop) nextReady(d *driver) (c *conn, driving bool) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.driver == d && len(l.group.members) > 0 && (l.group.full() || l.afterGroup != nil || l.ready.empty()) {
+		l.runGroup(d)
+	}
+	d.invitation = notInvited
+	switch {
+	case l.driver != d:
+		return nil, false
+	case !l.resumed.empty():
+		return l.resumed.pop(), true
+	case l.afterGroup != nil:
+		c, l.afterGroup = l.afterGroup, nil
+		return c, true
+	case l.ready.empty():
+		return nil, true
+	}
+	if c = l.ready.pop(); len(l.group.members) > 0 {
+		d.invitation = mustJoin
+	} else if !l.ready.empty() {
+		d.invitation = mayOpenGroup
+	}
+	return c, true
 }
 
 // leave gives the loop to another goroutine, if it is d's still.

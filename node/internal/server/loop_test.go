@@ -30,8 +30,8 @@ func slowCommand(t *testing.T, silence bool) {
 		<-end
 		x.Out.OK()
 	}}, &command.Command{Name: "tell", Group: "server", Since: "1.0.0", Arity: 1, Flags: command.Aside, Handler: func(x *command.Ctx) { x.Out.OK() }})
-	slow, other := talk(t, s), talk(t, s)
-	for range 2 * paceMemory { // from now on nothing that takes long is expected of it
+	slow, _, other := talk(t, s), talk(t, s), talk(t, s) // on the same loop
+	for range 2 * paceMemory {                           // from now on nothing that takes long is expected of it
 		slow.Ask("PING")
 	}
 	s.engine.Publish() // for those who ask meanwhile

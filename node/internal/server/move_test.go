@@ -25,7 +25,7 @@ func TestEachFailoverHasItsOwnDeadline(t *testing.T) {
 			settings.Init()
 			settings.MaxClients.Store(10)
 			settings.Engine = &e.Limits
-			s = New(e, Config{Settings: settings, Single: true, Nodes: Nodes{Leads: func(int64) bool { return true }}, Logger: slog.New(slog.DiscardHandler)})
+			s = New(e, Config{Settings: settings, Nodes: Nodes{Leads: func(int64) bool { return true }}, Logger: slog.New(slog.DiscardHandler)})
 			defer s.Close()
 			e.Ready()
 			e.MetPrimary()

@@ -32,8 +32,11 @@ func (p *pace) note(took time.Duration) {
 	p.batches = min(p.batches+1, paceMemory)
 }
 
+// slow reports whether the recent batches were long.
+func (p *pace) slow() bool { return time.Duration(p.average) > longBatch }
+
 // long reports whether the next batch is expected to be long: by those before,
 // or for a new connection by what it asks for; fast is asked only then.
 func (p *pace) long(fast func() bool) bool {
-	return time.Duration(p.average) > longBatch || p.batches < paceMemory && !fast()
+	return p.slow() || p.batches < paceMemory && !fast()
 }

@@ -23,6 +23,15 @@ import (
 // single is whether connections have a goroutine each.
 var single bool
 
+// testLoops is how many event loops a test's server has. With two, consecutive clients are on different loops, and
+// every other one on the same. The tests of other packages have one.
+func testLoops() int {
+	if single {
+		return 0
+	}
+	return 2
+}
+
 // TestMain runs all tests twice: over event loops, and without them; for go test -short only over event loops.
 func TestMain(m *testing.M) {
 	flag.Parse()
@@ -71,7 +80,7 @@ func serveReplica(t *testing.T, rows ...*command.Command) *served {
 	s.settings.MaxClients.Store(1000)
 	s.settings.Engine, e.Limits.Reply = &e.Limits, s.settings.ReplyLimit
 	s.Server = New(e, Config{
-		Settings: s.settings, Listeners: ln, Single: single, Handshake: time.Minute, Logger: slog.New(slog.DiscardHandler),
+		Settings: s.settings, Listeners: ln, Loops: testLoops(), Handshake: time.Minute, Logger: slog.New(slog.DiscardHandler),
 		Nodes: Nodes{Leads: func(int64) bool { return true }, Begin: func(int64) {}},
 	})
 	e.Ready()
@@ -96,7 +105,7 @@ func servePipes(t *testing.T) *served {
 	s.settings.Init()
 	s.settings.MaxClients.Store(1000)
 	s.settings.Engine, e.Limits.Reply = &e.Limits, s.settings.ReplyLimit
-	s.Server = New(e, Config{Settings: s.settings, Single: true, Handshake: time.Minute, Logger: slog.New(slog.DiscardHandler)})
+	s.Server = New(e, Config{Settings: s.settings, Handshake: time.Minute, Logger: slog.New(slog.DiscardHandler)})
 	e.Ready()
 	e.MetPrimary()
 	s.log = enginetest.Lead(e)

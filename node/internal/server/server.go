@@ -26,7 +26,7 @@ type Server struct {
 	log       *slog.Logger
 	ln        Listeners
 	nodes     Nodes
-	single    bool
+	loopCount int
 	moved     func(nc net.Conn, state json.RawMessage, early []byte) // see Config
 	handshake time.Duration                                          // how long one may take
 
@@ -65,7 +65,7 @@ type Config struct {
 	Listeners Listeners
 	Handshake time.Duration // how long a client may take for that of TLS
 	Nodes     Nodes
-	Single    bool // no event loops: each connection has a goroutine, as on systems other than Linux
+	Loops     int // event loops; 0: each connection has a goroutine, as on systems other than Linux
 	// Moved takes clients of the node's own ports that want what only the primary does, as
 	// Arrival.Moved does; nil: they are told so.
 	Moved  func(nc net.Conn, state json.RawMessage, early []byte)
@@ -76,7 +76,7 @@ type Config struct {
 func New(e *engine.Engine, cfg Config) *Server {
 	ctx, cancel := context.WithCancel(context.Background())
 	s := &Server{
-		engine: e, cfg: cfg.Settings, log: cfg.Logger, ln: cfg.Listeners, nodes: cfg.Nodes, single: cfg.Single, moved: cfg.Moved, handshake: cfg.Handshake,
+		engine: e, cfg: cfg.Settings, log: cfg.Logger, ln: cfg.Listeners, nodes: cfg.Nodes, loopCount: cfg.Loops, moved: cfg.Moved, handshake: cfg.Handshake,
 		ctx: ctx, cancel: cancel, conns: map[*conn]struct{}{},
 		handshakes: handshakeSlots(),
 	}
@@ -86,9 +86,7 @@ func New(e *engine.Engine, cfg Config) *Server {
 
 // Start accepts connections until Close.
 func (s *Server) Start() {
-	if !s.single {
-		s.startLoops()
-	}
+	s.startLoops()
 	plain := func(nc net.Conn) net.Conn { return nc }
 	secure := func(nc net.Conn) net.Conn { return newTLSConn(nc, s.ln.Files.Config(), s.handshakes) }
 	start := func(ln net.Listener, wrap func(net.Conn) net.Conn, cluster bool) {
