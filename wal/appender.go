@@ -92,6 +92,14 @@ func (b *batch) join() {
 	b.release()
 }
 
+// shrink gives up a buffer of which more than a quarter is unused: MaxQueue counts only the bytes in use.
+func (b *batch) shrink() {
+	if p := b.payload; len(p) < cap(p)-cap(p)/4 {
+		b.payload = append([]byte(nil), p...)
+		bufpool.Put(p)
+	}
+}
+
 // release lets go of a large unit.
 func (b *batch) release() {
 	unshare(b.parts)
@@ -245,8 +253,14 @@ func (a *Appender) nudge() {
 	}
 }
 
+// longQueue is the number of queued batches from which their memory matters more than their garbage.
+const longQueue = 16
+
 // closeBatch moves the open batch to the queue and opens the next.
 func (a *Appender) closeBatch() {
+	if len(a.full) >= longQueue {
+		a.open.shrink()
+	}
 	a.full = append(a.full, a.open)
 	a.open = &batch{seq: a.open.seq + 1, payload: bufpool.Get(len(a.open.payload))}
 }

@@ -238,3 +238,22 @@ func TestConcurrentAddsKeepOrderAndAreComplete(t *testing.T) {
 		t.Fatalf("log order differs from execution order (%v)", w.err)
 	}
 }
+
+// A long queue takes little more memory than its bytes, whatever the sizes of its units.
+func TestLongQueueIsCompact(t *testing.T) {
+	a := &Appender{open: &batch{}, cfg: AppenderConfig{MaxBatch: 4096, Stored: func(int) int64 { return 0 }}} // no sender
+	for i := range 40 * longQueue {
+		var u Unit
+		u.Add(0, make([]byte, i%2*4200))
+		if _, err := a.Add(&u); err != nil {
+			t.Fatal(err)
+		}
+	}
+	var held int64
+	for _, b := range a.full {
+		held += int64(cap(b.payload))
+	}
+	if queued := a.QueuedBytes(); held > queued*3/2 {
+		t.Errorf("%d bytes are held for %d", held, queued)
+	}
+}
