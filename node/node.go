@@ -120,6 +120,8 @@ func New(cfg Config) (*Node, error) {
 		Table: Table(), Keyspace: keyspace.New(keyspace.Config{
 			Databases: cfg.Databases, LFULogFactor: keyspace.DefaultLFULogFactor, LFUDecayTime: keyspace.DefaultLFUDecayTime, Slots: cfg.clusterMode(),
 			HashSeed: keyspace.RandomHashSeed(), // until it loads; nodes in one process must not agree by accident
+
+			InlineCollections: true,
 		}), Logger: n.log, Audit: cfg.Audit, Host: host{n}, Zone: cfg.AZ, Cluster: view, Shard: cfg.Shard,
 		Clients: func(yield func(*engine.Session) bool) { n.server.Sessions(yield) },
 	})

@@ -78,7 +78,7 @@ func TestNodeStartsWithDeclaredDefaults(t *testing.T) {
 
 // Programs that replay the log without a node use the keyspace's own defaults, and must choose the same encodings.
 func TestDeclaredEncodingLimitsAreTheKeyspaces(t *testing.T) {
-	want := *keyspace.New(keyspace.Config{LFULogFactor: keyspace.DefaultLFULogFactor, LFUDecayTime: keyspace.DefaultLFUDecayTime}).Config()
+	want := *keyspace.New(keyspace.Config{InlineCollections: true, LFULogFactor: keyspace.DefaultLFULogFactor, LFUDecayTime: keyspace.DefaultLFUDecayTime}).Config()
 	if got := *testSettings(Config{}).engine.Keyspace().Config(); got != want {
 		t.Errorf("declared %+v, the keyspace's %+v", got, want)
 	}

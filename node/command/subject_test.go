@@ -43,6 +43,7 @@ var limits = keyspace.Config{
 	ZSetMaxListpackEntries: 16, ZSetMaxListpackValue: 40,
 	HLLSparseMaxBytes:    300,
 	StreamNodeMaxEntries: 7, StreamNodeMaxBytes: 300,
+	InlineCollections: true,
 }
 
 // replicaLimits are others, since effects must not depend on them.

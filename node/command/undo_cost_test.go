@@ -25,7 +25,7 @@ type unitRunner struct {
 }
 
 func newUnitRunner(tb testing.TB) *unitRunner {
-	ks := keyspace.New(keyspace.Config{})
+	ks := keyspace.New(keyspace.Config{InlineCollections: true})
 	tb.Cleanup(ks.Close)
 	return &unitRunner{command.Ctx{KS: ks, Now: 1, Level: level.JSON, Out: &resp.Writer{}, Unit: &wal.Unit{}}, tb, newTable(), ks.Undo()}
 }

@@ -15,6 +15,9 @@ type Batch struct {
 	keys    []batchKey
 	// spare is where compact values grow before they are as long as they will be.
 	spare []byte
+	// boxes and workspace are reused for the values that become inline records.
+	boxes     spareBoxes
+	workspace *workspace
 	// fields has a bit, by its hash, for each field of the hash that is being filled.
 	fields [16]uint64
 }
@@ -62,10 +65,28 @@ func (b *Batch) Clear() {
 // NewHash returns an empty hash to be filled and then added to the batch, before the next
 // one is begun. So do the others.
 func (b *Batch) NewHash() *Hash {
-	h := newHash(&b.account)
-	h.packed = b.room()
 	clear(b.fields[:])
-	return h
+	return b.begin(TypeHash, b.room()).(*Hash)
+}
+
+// begin returns an empty collection that grows in room.
+func (b *Batch) begin(typ Type, room []byte) Object {
+	x := b.boxes.of(typ)
+	b.boxes[typ] = nil // until AddObject has copied it
+	x.begin(&b.account, room)
+	x.object().reckon()
+	return x.object()
+}
+
+// smallRoom is room for the types whose changes would shrink spare. Only inline collections gain from it.
+func (b *Batch) smallRoom() []byte {
+	if !b.db.inlines() {
+		return nil
+	}
+	if b.workspace == nil {
+		b.workspace = new(workspace)
+	}
+	return b.workspace.value[:0]
 }
 
 // SetField is Hash.Set for the hash of NewHash, if all its fields are set this way. Most of them need not
@@ -99,17 +120,13 @@ func roughHash(b []byte) uint64 {
 }
 
 // NewZSet is NewHash of a sorted set.
-func (b *Batch) NewZSet() *ZSet {
-	z := newZSet(&b.account)
-	z.packed = b.room()
-	return z
-}
+func (b *Batch) NewZSet() *ZSet { return b.begin(TypeZSet, b.room()).(*ZSet) }
 
 // NewSet is NewHash of a set.
-func (b *Batch) NewSet() *Set { return newSet(&b.account) }
+func (b *Batch) NewSet() *Set { return b.begin(TypeSet, b.smallRoom()).(*Set) }
 
 // NewList is NewHash of a list.
-func (b *Batch) NewList() *List { return newList(&b.account) }
+func (b *Batch) NewList() *List { return b.begin(TypeList, b.smallRoom()).(*List) }
 
 // NewStream is NewHash of a stream.
 func (b *Batch) NewStream() *Stream { return newStream(&b.account) }
@@ -139,18 +156,29 @@ func (b *Batch) AddString(key, val []byte, atMs int64) {
 		b.addBox(key, h.box())
 		return
 	}
-	size := inlineSize(key, len(val), atMs) + usageSize
+	record := b.addInline(key, inlineSize(key, len(val), atMs)+usageSize)
+	writeInline(record, b.db.arena != nil, key, val, atMs, b.db.ks.fresh())
+}
+
+// addInline adds a key, and returns the memory for its inline record.
+func (b *Batch) addInline(key []byte, size int) []byte {
 	at := len(b.records)
 	if at+size > cap(b.records) {
 		b.records = append(make([]byte, 0, max(2*cap(b.records), at+size, batchSpare)), b.records...)
 	}
 	b.records = b.records[:at+size]
-	writeInline(b.records[at:], b.db.arena != nil, key, val, atMs, b.db.ks.fresh())
 	b.keys = append(b.keys, batchKey{hash: b.db.hash(key), at: uint32(at), size: uint32(size)})
+	return b.records[at:]
 }
 
 // AddObject adds a key with a value that the batch has made.
 func (b *Batch) AddObject(key []byte, obj Object, atMs int64) {
+	x := obj.base()
+	if f, ok := x.inlinable(key); ok && b.db.inlines() {
+		f.writeTo(inlineAt(b.addInline(key, f.recordSize(key, atMs))), key, atMs, b.db.ks.fresh())
+		b.boxes[x.typ] = x
+		return
+	}
 	switch o := obj.(type) {
 	case *Hash:
 		o.packed = b.fitted(o.packed)
@@ -158,8 +186,9 @@ func (b *Batch) AddObject(key []byte, obj Object, atMs int64) {
 	case *ZSet:
 		o.packed = b.fitted(o.packed)
 		o.reckon()
+	case *Set, *List:
+		x.leaveWorkspace()
 	}
-	x := obj.base()
 	x.setKey(key)
 	x.setExpire(atMs)
 	b.addBox(key, x)
@@ -185,7 +214,7 @@ func (b *Batch) record(k *batchKey) *header {
 }
 
 // Last is the key that was added last, to say how it is used.
-func (b *Batch) Last() Ref { return Ref{b.record(&b.keys[len(b.keys)-1])} }
+func (b *Batch) Last() Ref { return Ref{h: b.record(&b.keys[len(b.keys)-1])} }
 
 // Take moves all keys of the batch, which is one of the database, into it. It ends at the
 // first key that the database has already, unless replace is set, and returns that; the

@@ -14,7 +14,7 @@ import (
 // TestBatch: keys that come in batches are what they are when they are written one by one.
 func TestBatch(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		one, ks := New(Config{}), New(Config{Slots: rapid.Bool().Draw(t, "slots")})
+		one, ks := New(Config{}), New(Config{Slots: rapid.Bool().Draw(t, "slots"), InlineCollections: rapid.Bool().Draw(t, "inline")})
 		all := rapid.IntRange(0, 3000).Draw(t, "keys")
 		expected := rapid.SampledFrom([]int{0, all / 2, all, 10 * all, 30_000}).Draw(t, "expected")
 		ks.DB(0).Expect(expected, expected)
@@ -49,6 +49,19 @@ func TestBatch(t *testing.T) {
 					o.Set(fmt.Append(nil, j), float64(-j))
 				}
 				b.AddObject(key, z, at)
+				one.DB(0).SetObject(key, o)
+				one.DB(0).SetExpire(key, at)
+			case 4, 5:
+				var c, o Object = b.NewList(), one.NewList()
+				if i%50 == 5 {
+					c, o = b.NewSet(), one.NewSet()
+				}
+				for j := range i % 150 {
+					e := fmt.Appendf(nil, "%0*d", i%9, j)
+					addElement(c, e)
+					addElement(o, e)
+				}
+				b.AddObject(key, c, at)
 				one.DB(0).SetObject(key, o)
 				one.DB(0).SetExpire(key, at)
 			}

@@ -164,6 +164,8 @@ func weigh(h *header) int64 {
 		return weighZSet(o)
 	case *Stream:
 		return weighStream(o)
+	case *JSON:
+		return int64(allocSize(int(unsafe.Sizeof(*o))) + allocSize(len(o.key)) + o.root.Memory())
 	}
 	panic("weigh: unknown type")
 }

@@ -32,8 +32,13 @@ func (b *box) reader() valueReader {
 
 func (c *Checksum) reads(b *box) bool { return b.reader() != nil && b.reader().checksum() == c }
 
-// attach gives a value a reader.
+// attach gives a value a reader. It reads an inline collection at once, because its box does not outlive Reclaim.
 func (c *Checksum) attach(b *box, r valueReader) {
+	if _, small := b.inlinable(b.keyBytes()); small && b.state&(viewing|loose) != 0 {
+		r.read(math.MaxInt)
+		return
+	}
+	b.fix()
 	b.finishReading() // by another Checksum
 	if c.ks.readers == nil {
 		c.ks.readers = map[*box]valueReader{}
@@ -62,7 +67,7 @@ func (b *box) finishReading() {
 func (c *Checksum) addKey(db int, h *header) {
 	v := valueSum{c, c.extend(mix(uint64(db), uint64(h.typ()), uint64(h.expireAt())), h.keyBytes())}
 	c.sum += v.key
-	switch o := (Ref{h}).Object().(type) {
+	switch o := (Ref{h: h}).Object().(type) {
 	case nil:
 		v.addMember(h.str())
 	case *Hash:

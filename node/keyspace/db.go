@@ -25,6 +25,10 @@ type store struct {
 	keys    table
 	// pins keep all other records alive if there is an arena.
 	pins pins
+	// loose has the boxes that await the next Reclaim, instead of pins. listed says that handles.stores has the store.
+	loose   []*box
+	listed  bool
+	dropped bool // its arenas are
 	// expires holds the very records of keys that have an expiry.
 	expires      table
 	bounds       expiryBounds // of expires
@@ -64,12 +68,12 @@ func (s *store) own(hash uint64, h *header) {
 		s.schedule(x.times.first, h)
 	}
 	if s.arena != nil {
-		s.pins.add(h.box())
+		s.pinBox(h.box())
 	}
 }
 
 // disown is the opposite, of a record that the table of keys does not hold any more.
-func (s *store) disown(hash uint64, h *header, to *account) {
+func (s *store) disown(hash uint64, h *header) {
 	if x := h.expiringHash(); x != nil {
 		s.unschedule(x.times.first, h)
 	}
@@ -78,15 +82,14 @@ func (s *store) disown(hash uint64, h *header, to *account) {
 	}
 	if !h.boxed() {
 		s.mem -= int64(h.memory())
-		h.free(s.arena)
 		return
 	}
-	h.box().moveTo(to)
+	h.box().moveTo(&s.keyspace().detached)
 	if h.box().state &^= stored; h.box().state&created != 0 {
 		s.keyspace().undo.garbage += h.box().size
 	}
 	if s.arena != nil {
-		s.pins.remove(h.box())
+		s.unpinBox(h.box())
 	}
 }
 
@@ -141,7 +144,7 @@ func (db *DB) Lookup(key []byte) (Ref, bool) {
 	if slot == nil {
 		return Ref{}, false
 	}
-	return Ref{*slot}, true
+	return Ref{*slot, db}, true
 }
 
 // Delete removes key in constant time whatever its value, and reports whether it
@@ -186,6 +189,7 @@ func (db *DB) Flush() {
 }
 
 func (s *store) dropArenas() {
+	s.dropped = true
 	s.arena.Drop()
 	s.chains.Drop()
 }
@@ -194,40 +198,50 @@ func (s *store) dropArenas() {
 // expiry. The database owns obj from now on; obj must not be in a database.
 func (db *DB) SetObject(key []byte, obj Object) {
 	b := obj.base()
-	if b.home != &db.ks.detached {
+	if b.open(); b.home != &db.ks.detached {
 		panic("keyspace: SetObject of an object that is in a database")
 	}
 	b.setKey(key)
 	b.setExpire(NoExpire)
 	b.setUsage(db.ks.fresh())
+	db.loosen(b)
 	db.put(&b.header)
 }
 
 // HashForWrite returns the hash at key, which it makes when key is absent. The caller
 // sees to it that no empty hash stays behind (DeleteIfEmpty). ErrWrongType when
 // key holds another type.
-func (db *DB) HashForWrite(key []byte) (*Hash, error) { return forWrite(db, key, newHash) }
+func (db *DB) HashForWrite(key []byte) (*Hash, error) { return forWrite(db, key, TypeHash, newHash) }
 
 // SetForWrite is HashForWrite of a set.
-func (db *DB) SetForWrite(key []byte) (*Set, error) { return forWrite(db, key, newSet) }
+func (db *DB) SetForWrite(key []byte) (*Set, error) { return forWrite(db, key, TypeSet, newSet) }
 
 // ListForWrite is HashForWrite of a list.
-func (db *DB) ListForWrite(key []byte) (*List, error) { return forWrite(db, key, newList) }
+func (db *DB) ListForWrite(key []byte) (*List, error) { return forWrite(db, key, TypeList, newList) }
 
 // ZSetForWrite is HashForWrite of a sorted set.
-func (db *DB) ZSetForWrite(key []byte) (*ZSet, error) { return forWrite(db, key, newZSet) }
+func (db *DB) ZSetForWrite(key []byte) (*ZSet, error) { return forWrite(db, key, TypeZSet, newZSet) }
 
 // StreamForWrite is HashForWrite for streams, which may stay behind empty.
-func (db *DB) StreamForWrite(key []byte) (*Stream, error) { return forWrite(db, key, newStream) }
+func (db *DB) StreamForWrite(key []byte) (*Stream, error) {
+	return forWrite(db, key, TypeStream, newStream)
+}
 
 // forWrite is HashForWrite for any type.
-func forWrite[T Object](db *DB, key []byte, empty func(home *account) T) (T, error) {
-	if ref, ok := db.Lookup(key); ok {
-		obj, ok := ref.Object().(T)
+func forWrite[T Object](db *DB, key []byte, typ Type, empty func(home *account) T) (T, error) {
+	hash, slot := db.find(key)
+	if slot != nil {
+		obj, ok := Ref{*slot, db}.Object().(T)
 		if !ok {
 			return obj, ErrWrongType
 		}
 		return obj, nil
+	}
+	if db.inlines() && typ != TypeStream {
+		if b := db.ks.handles.create(db, typ, key); b != nil {
+			db.putAt(hash, nil, &b.header)
+			return b.object().(T), nil
+		}
 	}
 	obj := empty(&db.ks.detached)
 	db.SetObject(key, obj)
@@ -244,7 +258,8 @@ func (db *DB) Rename(src, dst []byte) bool {
 	if bytes.Equal(src, dst) {
 		return true
 	}
-	h, usage := *slot, (*slot).usage()
+	h := db.boxed(*slot)
+	usage := h.usage()
 	db.take(hash, h)
 	if h.boxed() {
 		h.box().setKey(dst)
@@ -270,12 +285,23 @@ func (db *DB) CopyTo(to *DB, src, dst []byte) bool {
 		to.put(to.copyString(dst, h))
 		return true
 	}
-	c := h.object().clone(&to.ks.detached).base()
-	c.setKey(dst)
-	c.setExpire(h.expireAt())
-	c.setUsage(to.ks.fresh())
-	to.put(&c.header)
+	to.put(to.copyObject(dst, h, to.ks.fresh()))
 	return true
+}
+
+// copyObject makes a record for the database with the value and expiry of h, which is no string.
+func (db *DB) copyObject(key []byte, h *header, usage uint32) *header {
+	if at := h.expireAt(); h.isCollection() && db.inlines() && h.flat().fits(key) {
+		record := allocRecord(db.arena, h.flat().recordSize(key, at))
+		h.flat().writeTo(record, key, at, usage)
+		return record
+	}
+	c := h.object().clone(&db.ks.detached).base()
+	c.setKey(key)
+	c.setExpire(h.expireAt())
+	c.setUsage(usage)
+	db.loosen(c)
+	return &c.header
 }
 
 // Move takes key from db to database to with its expiry. It changes nothing and
@@ -285,11 +311,17 @@ func (db *DB) Move(to *DB, key []byte) bool {
 	if _, taken := to.find(key); slot == nil || taken != nil {
 		return false
 	}
-	h, usage := *slot, (*slot).usage()
+	h := db.boxed(*slot)
+	usage := h.usage()
 	db.take(hash, h)
-	if !h.boxed() { // it is in the memory of db
+	switch {
+	case !h.boxed(): // it is in the memory of db
 		h = to.newString(h.flags, key, h.str(), h.expireAt())
 		h.setUsage(usage)
+	case h.box().state&loose != 0 && (to.ks != db.ks || to.arena == nil): // it may be a handle
+		h = to.copyObject(key, h, usage)
+	case h.typ() != TypeString && !db.inlines():
+		to.loosen(h.box())
 	}
 	to.put(h)
 	return true
@@ -309,7 +341,7 @@ func (db *DB) Adopt(from *DB, key []byte, atMs int64) {
 
 // Each calls fn with every key, in no order, until it returns false.
 func (db *DB) Each(fn func(key []byte, ref Ref) bool) {
-	db.each(frozen, func(h *header) bool { return fn(h.keyBytes(), Ref{h}) })
+	db.each(frozen, func(h *header) bool { return fn(h.keyBytes(), Ref{h: h}) })
 	runtime.KeepAlive(db)
 }
 
@@ -318,7 +350,7 @@ func (db *DB) Each(fn func(key []byte, ref Ref) bool) {
 // there from its first to its last call at least once, however the database changes
 // between calls. Any cursor is valid.
 func (db *DB) Scan(cursor uint64, count int, fn func(key []byte, ref Ref)) (next uint64) {
-	next = db.scan(frozen, allKeys, cursor, count, func(h *header) { fn(h.keyBytes(), Ref{h}) })
+	next = db.scan(frozen, allKeys, cursor, count, func(h *header) { fn(h.keyBytes(), Ref{h: h}) })
 	runtime.KeepAlive(db)
 	return next
 }
@@ -345,7 +377,7 @@ func (db *DB) Sample(rng *rand.Rand, expiring bool, n int, fn func(Ref)) (seen i
 	}
 	visit := func(h *header) {
 		seen++
-		fn(Ref{h})
+		fn(Ref{h: h})
 	}
 	for n = min(n, db.size(active, k)); seen < n; {
 		t := db.draw(active, k, rng)
@@ -415,18 +447,26 @@ func (db *DB) forget(hash uint64, h *header) {
 	if h.hasExpire() {
 		db.removeExpiring(hash, h)
 	}
-	db.disown(hash, h, &db.ks.detached)
+	db.disown(hash, h)
+	h.free(db.arena)
 }
 
 // swapRecord puts h in the place of the inline record in slot in the tables, same key,
 // same expiry or none of both, and settles the account.
 func (db *DB) swapRecord(hash uint64, slot **header, h *header) {
-	db.keyWillChange(hash, *slot)
+	old := *slot
+	db.keyWillChange(hash, old)
+	db.exchange(hash, slot, h)
+	old.free(db.arena)
+}
+
+// exchange is swapRecord for any record. It records no undo step and frees nothing.
+func (s *store) exchange(hash uint64, slot **header, h *header) {
 	old := *slot
 	*slot = h
 	if old.hasExpire() {
-		db.expiresOf(hash).replace(hash, old, h)
+		s.expiresOf(hash).replace(hash, old, h)
 	}
-	db.disown(hash, old, &db.ks.detached)
-	db.own(hash, h)
+	s.disown(hash, old)
+	s.own(hash, h)
 }

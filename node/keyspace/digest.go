@@ -43,6 +43,7 @@ type digester struct {
 	h     hash.Hash
 	buf   []byte
 	short shortsha.Batch // elements that addPair has not added yet
+	views spareBoxes
 
 	work  int         // bytes since goOn was asked
 	goOn  func() bool // nil: nobody is asked
@@ -98,8 +99,19 @@ func (d *digester) record(db int, h *header) [digestSize]byte {
 	if h.typ() == TypeString {
 		return d.sum(db, h, h.str())
 	}
-	content := h.object().content(d)
+	content := d.content(h)
 	return d.sum(db, h, content[:])
+}
+
+// content digests a value that is no string, without allocating a view.
+func (d *digester) content(h *header) [digestSize]byte {
+	if h.boxed() {
+		return h.object().content(d)
+	}
+	b := d.views.of(h.typ())
+	b.view(nil, h)
+	defer b.clear()
+	return b.object().content(d)
 }
 
 // besideKeys adds what belongs to no database.

@@ -48,7 +48,7 @@ func (db *DB) digest() sum {
 		return true
 	})
 	s := digestTables(tables, func(d *digester, h *header, s *sum) {
-		if h.boxed() && db.arena != nil {
+		if h.boxed() && db.arena != nil && h.box().state&loose == 0 {
 			s[0] += uint64(h.box().pin) + 1
 		} else {
 			add(d, h, s)

@@ -19,6 +19,8 @@
 // must not alias the value it replaces. Callbacks of iterators must not change what
 // they iterate.
 //
+// With Config.InlineCollections, an Object and the parts of a JSON document are valid until the next Reclaim.
+//
 // A large element (package large) of a list, hash, set, sorted set or stream is immutable, so it can be read
 // while the keyspace changes. A large shared argument is kept rather than copied, except by streams.
 //
@@ -35,7 +37,7 @@
 //   - command.Replayer calls it after each unit of the log. Its effects alias the entry, and its replies are
 //     discarded.
 //   - rdb.Load calls it after each run of keys, which no other code can see yet.
-//   - A node's release loop calls it under the engine's lock, between units.
+//   - A node's release loop and its index builder call it under the engine's lock, between units.
 //
 // A command handler is safe if it keeps no reference after it returns. Never calling Reclaim is safe too, but
 // deleted data then takes memory until the Keyspace is closed or unreachable. A node includes arena memory in
@@ -51,7 +53,7 @@
 //
 // While the undo log (Undo) is open, every change first records a step that reverts it. A rollback runs the steps
 // backwards. It restores encodings, the layout of nodes and blocks, and capacities, so MemoryUsed is exactly as before,
-// and objects keep their identity. It does not restore the usage of keys, or the order within a table's buckets.
+// and boxes keep their identity. It does not restore the usage of keys, or the order within a table's buckets.
 //
 //   - A key's step has its former record. A flush keeps the former tables.
 //   - A compact hash, set or sorted set is copied at its first change. A value that is newer than the log needs no steps.
@@ -61,9 +63,9 @@
 //
 // # Records
 //
-// A key with a value of at most 4096 bytes is one allocation without pointers:
+// A key with a string of at most 4096 bytes is one allocation without pointers:
 //
-//	flags        1 byte    boxed, expire, raw, text, usage
+//	flags        1 byte    boxed, expire, raw, text, usage, collection
 //	usage        3 bytes   when the key was used, or how often, only with the usage flag
 //	key length   uvarint
 //	key
@@ -77,10 +79,27 @@
 // the same layout without usage, but are on Go's heap: deleting a collection must take constant time, and an
 // arena would have to free each element.
 //
-// Longer strings, strings whose keys are too long for the arena's classes, and all other types are boxes: Go
+// Longer strings, strings whose keys are too long for the arena's classes, and all other values are boxes: Go
 // structs that begin with the same flags byte and usage, followed by key, expiry and type. A table slot
 // points to a record or a box, and the flags byte tells which. All pointer casts are in record.go and
 // table_memory.go, with their rules.
+//
+// # Inline collections
+//
+// With Config.InlineCollections, a compact hash, set, sorted set, list or JSON document of up to 1 KiB with its key
+// is such a record too. Its value is its type, its number of elements and its compact form (inline.go). The methods
+// of these types know only boxes, so a unit borrows one (handles.go):
+//
+//   - Ref.Object returns a view: a box that reads the record in place. All lookups of a record get the same one.
+//     The Ref of an iterator allocates a read-only view instead, so that a pass over all keys holds no memory.
+//   - The first change copies the content to a workspace, and puts the box in the record's place. The box is loose
+//     then, as is that of a new key. To the undo log, the key has been replaced.
+//   - Reclaim turns loose boxes into records, in their former memory if the allocation class is the same, and takes
+//     the boxes and workspaces back for reuse. Only the tables refer to a record after that.
+//
+// A value stays a box once it has been too large at a Reclaim, or has had expiring fields. So does a document of a
+// search index, which holds it across units (Ref.Keep). While DB.Each or DigestInSteps has paused in a callback,
+// Reclaim neither inlines nor frees anything.
 //
 // # Tables
 //

@@ -8,6 +8,9 @@ func (db *DB) SetExpire(key []byte, atMs int64) bool {
 		return false
 	}
 	h := *slot
+	if h.isCollection() && !h.fitsInPlace(len(h.str()), atMs) {
+		h = db.boxed(h)
+	}
 	switch {
 	case h.boxed():
 		db.keyWillChange(hash, h)

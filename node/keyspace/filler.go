@@ -110,13 +110,6 @@ func (f *Filler) Object() Object {
 	if f.sorted != nil {
 		f.sorted.build(&f.large.tree)
 	}
-	switch o := f.obj.(type) {
-	case *Hash:
-		o.reckon()
-	case *Set:
-		o.reckon()
-	case *ZSet:
-		o.reckon()
-	}
+	f.obj.reckon()
 	return f.obj
 }

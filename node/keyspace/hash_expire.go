@@ -30,7 +30,7 @@ type deadline struct {
 
 // compareDeadlines orders records of one time by their address, which spares reading them.
 func compareDeadlines(a, b deadline) int {
-	return cmp.Or(cmp.Compare(a.at, b.at), cmp.Compare(Ref{a.r}.Address(), Ref{b.r}.Address()))
+	return cmp.Or(cmp.Compare(a.at, b.at), cmp.Compare(Ref{h: a.r}.Address(), Ref{h: b.r}.Address()))
 }
 
 func (s *schedule) add(u *Undo, at int64, r *header) {
@@ -234,7 +234,7 @@ func (db *DB) DueHash(nowMs int64) (Ref, bool) {
 	for {
 		first, _, ok := db.hashes.first()
 		if !ok || first.at >= nowMs {
-			return Ref{first.r}, false
+			return Ref{h: first.r}, false
 		}
 		if !db.exempt(first.r) {
 			return db.Lookup(first.r.keyBytes()) // see store.readers

@@ -81,8 +81,12 @@ func intDelete(p []byte, width, i int) []byte {
 // intWiden copies integers to a greater width, with room for one more.
 func intWiden(p []byte, from, to int) []byte {
 	n := len(p) / from
-	q := make([]byte, n*to, allocSize((n+1)*to))
-	for i := range n {
+	q := p
+	if !inWorkspace(p) || (n+1)*to > cap(p) {
+		q = make([]byte, 0, allocSize((n+1)*to))
+	}
+	q = q[:n*to]
+	for i := n - 1; i >= 0; i-- {
 		putInt(q, to, i, intAt(p, from, i))
 	}
 	return q

@@ -33,7 +33,7 @@ func (b *Batch) NewJSON(root jsondoc.Value) *JSON { return newJSON(&b.account, r
 
 // JSON is the value if it is a JSON document, else nil.
 func (r Ref) JSON() *JSON {
-	j, _ := r.Object().(*JSON)
+	j, _ := r.objectOf(TypeJSON).(*JSON)
 	return j
 }
 
@@ -63,6 +63,7 @@ func (j *JSON) Edit(fn func(root *jsondoc.Value)) {
 
 // Change lets fn change the document, and accounts for its memory.
 func (j *JSON) Change(fn func(root jsondoc.Editor)) {
+	j.open()
 	j.detachReader()
 	editor, before := jsondoc.Editor{Value: &j.root}, j.root
 	if u := j.willChange(); u != nil {

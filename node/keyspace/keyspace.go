@@ -3,6 +3,7 @@ package keyspace
 import (
 	"errors"
 	"runtime"
+	"sync/atomic"
 
 	"github.com/redoubtdb/redoubt/internal/base/arena"
 	"github.com/redoubtdb/redoubt/node/library"
@@ -107,6 +108,10 @@ type Config struct {
 	Slots bool
 	// HashSeed decides the order of scans. It is fixed once the Keyspace has data.
 	HashSeed *HashSeed
+	// InlineCollections stores small collections and JSON documents outside the Go heap. In return, an
+	// Object that is or was in a database is valid only until the next Reclaim (but see Ref.Keep), and only
+	// Lookup and the ForWrite methods return one that may be changed. It is fixed once the Keyspace has data.
+	InlineCollections bool
 }
 
 // maxGrown bounds the databases of a Keyspace that grows: a damaged number must not take
@@ -128,7 +133,10 @@ type Keyspace struct {
 	bySlot bool
 	exempt *exemptSlots
 	// pool is the memory of the databases' arenas. It does not refer to the Keyspace.
-	pool *arena.Pool
+	pool    *arena.Pool
+	handles handles
+	// walks counts the running passes over all keys, if collections are inline. A pass may pause while other units read.
+	walks atomic.Int32
 	// seconds and minutes are the time, as usage has it, see SetTime.
 	seconds, minutes uint32
 
@@ -250,7 +258,14 @@ func (ks *Keyspace) Len() int {
 // Reclaim makes the memory of records that were deleted or replaced before usable
 // again. Nobody may hold a slice of one any more: see the package comment.
 func (ks *Keyspace) Reclaim() {
-	if ks.recording == nil {
+	if ks.recording != nil {
+		return
+	}
+	walking := ks.walks.Load() > 0
+	if len(ks.handles.lent)+len(ks.handles.stores) > 0 {
+		ks.handles.reclaim(walking)
+	}
+	if !walking {
 		ks.pool.Reclaim()
 	}
 }
@@ -277,6 +292,7 @@ func (ks *Keyspace) Close() {
 	ks.importing = nil
 	ks.shard = shardState{}
 	ks.indexes, ks.indexMemory = Indexes{}, 0
+	ks.handles = handles{}
 	ks.pool.Close()
 }
 

@@ -174,6 +174,8 @@ func TestKeyspaceAgainstModel(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		longest := rapid.SampledFrom([]int{10, 300, 50_000}).Draw(t, "listpack value")
 		s := &machine{ks: New(Config{
+			InlineCollections: rapid.Bool().Draw(t, "inline"),
+
 			Databases: 3, Slots: rapid.Bool().Draw(t, "slots"), HashMaxListpackEntries: 6, HashMaxListpackValue: longest,
 			SetMaxIntsetEntries: 9, SetMaxListpackEntries: 6, SetMaxListpackValue: longest,
 			ZSetMaxListpackEntries: 6, ZSetMaxListpackValue: longest,

@@ -21,6 +21,8 @@ type Object interface {
 	MemoryUsed() int64
 
 	base() *box
+	// reckon brings the accounts up to date with the value's size.
+	reckon()
 	// clone is a deep copy that is in no database, with no key and no expiry.
 	clone(home *account) Object
 	// content digests the logical value, whatever its encoding.
@@ -39,6 +41,9 @@ func (b *box) MemoryUsed() int64 { return b.size }
 
 // settle makes the owner's account agree with a new size of the object.
 func (b *box) settle(size int64) {
+	if b.state&viewing != 0 { // its record is accounted for
+		return
+	}
 	if b.hashSlot != 0 {
 		b.store().slots.use(int(b.hashSlot-1), 0, size-b.size)
 	}
@@ -96,6 +101,17 @@ func (s *bigString) grow(n int) {
 	s.b, s.flags = b, s.flags&^flagTwin
 	s.cover()
 	s.settle(s.weigh())
+}
+
+// overwrite replaces the bytes in place, and reports whether that was possible: val has their
+// allocation class, and is too short to be shared.
+func (s *bigString) overwrite(val []byte, flags uint8) bool {
+	if len(val) <= inlineMax || cap(s.b) >= large.From || allocSize(len(val)) != cap(s.b) {
+		return false
+	}
+	clear(s.b[min(len(val), len(s.b)):]) // see grow
+	s.b, s.flags = append(s.b[:0], val...), s.flags&^formFlags|flags
+	return true
 }
 
 // own makes the string's bytes its own, so that they can be changed: the log may not have

@@ -116,7 +116,7 @@ func packedGrow(p []byte, n int) []byte {
 
 // packedShrink moves to a smaller allocation once half of this one is unused.
 func packedShrink(p []byte) []byte {
-	if size := allocSize(len(p)); 2*size <= cap(p) {
+	if size := allocSize(len(p)); 2*size <= cap(p) && !inWorkspace(p) {
 		return append(make([]byte, 0, size), p...)
 	}
 	return p

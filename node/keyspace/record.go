@@ -24,7 +24,7 @@ import (
 //     is there until its database frees it and the Keyspace reclaims it.
 //   - No pointer behind the end of an allocation is ever formed, not even for an
 //     empty slice (header.slice).
-//   - Inline records are written by this file only, so their lengths can be trusted.
+//   - Inline records are laid out by this file only, so their lengths can be trusted.
 
 // inlineMax is the longest string value kept inside its record, in bytes.
 // Above it the cost of a box is small beside the value, and APPEND must not copy.
@@ -40,6 +40,9 @@ const (
 	flagTwin   = 1 << 6 // a large string whose bytes another key may have, too
 
 	flagReading = 1 << 7 // an Object that a Checksum is reading
+
+	// flagCollection marks an inline record whose value is a collection (inline.go). Only boxes can be twins.
+	flagCollection = flagTwin
 )
 
 // usageSize is the number of bytes that the usage of a key takes in an inline record.
@@ -52,7 +55,7 @@ type header struct{ flags uint8 }
 type box struct {
 	header
 	_      [usageSize]byte // the key's usage, see header.usage
-	pin    uint32          // place in the pins of its database
+	pin    uint32          // place in the pins or the loose boxes of its database
 	expire int64
 	key    string
 	home   *account
@@ -81,6 +84,9 @@ func (c *Config) keyspace() *Keyspace { return (*Keyspace)(unsafe.Pointer(c)) }
 // stringBytes returns the bytes of s, which must not be changed.
 func stringBytes(s string) []byte { return unsafe.Slice(unsafe.StringData(s), len(s)) }
 
+// bytesString returns b as a string, which is valid for as long as b does not change.
+func bytesString(b []byte) string { return unsafe.String(unsafe.SliceData(b), len(b)) }
+
 // bigString is a string too long for an inline record.
 type bigString struct {
 	box
@@ -91,44 +97,65 @@ func (h *header) boxed() bool     { return h.flags&flagBoxed != 0 }
 func (h *header) inArena() bool   { return h.flags&flagArena != 0 }
 func (h *header) hasExpire() bool { return h.flags&flagExpire != 0 }
 
+// isCollection reports whether the record is an inline collection.
+func (h *header) isCollection() bool { return h.flags&(flagBoxed|flagCollection) == flagCollection }
+
 func (h *header) box() *box { return (*box)(unsafe.Pointer(h)) }
 
 // bigString is the record as the long string that it is.
 func (h *header) bigString() *bigString { return (*bigString)(unsafe.Pointer(h)) }
 
-// object is the value of a record of any type but string. A new data type gets a
-// case here.
+// object is the value of a record of any type but string. That of an inline record is a new read-only view.
 func (h *header) object() Object {
-	switch h.box().typ {
-	case TypeHash:
-		return (*Hash)(unsafe.Pointer(h))
-	case TypeSet:
-		return (*Set)(unsafe.Pointer(h))
-	case TypeList:
-		return (*List)(unsafe.Pointer(h))
-	case TypeZSet:
-		return (*ZSet)(unsafe.Pointer(h))
-	case TypeStream:
-		return (*Stream)(unsafe.Pointer(h))
-	case TypeJSON:
-		return (*JSON)(unsafe.Pointer(h))
+	if h.boxed() {
+		return h.box().object()
 	}
-	panic("keyspace: box of unknown type " + h.box().typ.String())
+	b := newBox(h.typ())
+	b.view(nil, h)
+	return b.object()
+}
+
+// object is the value that begins with the box. A new data type gets a case here.
+func (b *box) object() Object {
+	switch b.typ {
+	case TypeHash:
+		return (*Hash)(unsafe.Pointer(b))
+	case TypeSet:
+		return (*Set)(unsafe.Pointer(b))
+	case TypeList:
+		return (*List)(unsafe.Pointer(b))
+	case TypeZSet:
+		return (*ZSet)(unsafe.Pointer(b))
+	case TypeStream:
+		return (*Stream)(unsafe.Pointer(b))
+	case TypeJSON:
+		return (*JSON)(unsafe.Pointer(b))
+	}
+	panic("keyspace: box of unknown type")
 }
 
 // expiringHash is the record as a hash if it is one in which a field has an expiry, else nil.
 func (h *header) expiringHash() *Hash {
-	if h.typ() != TypeHash || (*Hash)(unsafe.Pointer(h)).times == nil {
+	if !h.boxed() || h.box().typ != TypeHash || (*Hash)(unsafe.Pointer(h)).times == nil {
 		return nil
 	}
 	return (*Hash)(unsafe.Pointer(h))
 }
 
 func (h *header) typ() Type {
+	if h.flags&(flagBoxed|flagCollection) == 0 {
+		return TypeString
+	}
+	return h.storedType()
+}
+
+// storedType is the type of a box or an inline collection.
+func (h *header) storedType() Type {
 	if h.boxed() {
 		return h.box().typ
 	}
-	return TypeString
+	off, _ := h.inlineValue()
+	return Type(h.slice(off, 1)[0] & typeMask)
 }
 
 // slice is n bytes of an inline record from off on. It is cut from a slice that begins
@@ -236,7 +263,7 @@ func inlineTail(n int, at int64) int {
 const formFlags = flagRaw | flagText
 
 // placeFlags are those of an inline record that never change.
-const placeFlags = flagArena | flagUsage
+const placeFlags = flagArena | flagUsage | flagCollection
 
 // inlineSize is the number of bytes of an inline record without usage.
 func inlineSize(key []byte, n int, at int64) int {
@@ -270,11 +297,14 @@ func newInlineIn(a *arena.Arena, flags uint8, key []byte, n int, at int64) *head
 	if a == nil {
 		return newInline(flags|flagUsage, key, n, at)
 	}
-	h := (*header)(a.Alloc(inlineSize(key, n, at) + usageSize))
+	h := allocRecord(a, inlineSize(key, n, at)+usageSize)
 	h.flags = flagArena | flagUsage
 	h.write(flags, key, n, at)
 	return h
 }
+
+// allocRecord returns memory for an inline record, with any content.
+func allocRecord(a *arena.Arena, size int) *header { return (*header)(a.Alloc(size)) }
 
 // keepName is a key, field or member as a string.
 func keepName(name []byte) string {

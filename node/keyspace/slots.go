@@ -173,7 +173,7 @@ func (db *DB) ScanSlot(hashSlot int, cursor uint64, count int, fn func(key []byt
 		return 0
 	}
 	only := slot.Range{First: hashSlot, Last: hashSlot}
-	next, _ = db.slots.partOf(hashSlot).scan(allKeys, only, cursor, max(count, 1), func(h *header) { fn(h.keyBytes(), Ref{h}) })
+	next, _ = db.slots.partOf(hashSlot).scan(allKeys, only, cursor, max(count, 1), func(h *header) { fn(h.keyBytes(), Ref{h: h}) })
 	runtime.KeepAlive(db)
 	return next
 }
@@ -185,7 +185,7 @@ func (db *DB) ScanSlots(slots slot.Range, cursor uint64, count int, fn func(key 
 	if db.ks.divideBySlot(); db.slots == nil {
 		return 0
 	}
-	next = db.slots.scan(hidden, allKeys, slots, cursor, count, func(h *header) { fn(h.keyBytes(), Ref{h}) })
+	next = db.slots.scan(hidden, allKeys, slots, cursor, count, func(h *header) { fn(h.keyBytes(), Ref{h: h}) })
 	runtime.KeepAlive(db)
 	return next
 }
@@ -228,6 +228,6 @@ func (s Stored) ExpiringHashes() int { return s.db.size(hidden, expiringHashes) 
 
 // Each is DB.Each with hidden keys.
 func (s Stored) Each(fn func(key []byte, ref Ref) bool) {
-	s.db.each(hidden, func(h *header) bool { return fn(h.keyBytes(), Ref{h}) })
+	s.db.each(hidden, func(h *header) bool { return fn(h.keyBytes(), Ref{h: h}) })
 	runtime.KeepAlive(s.db)
 }

@@ -23,6 +23,10 @@ func (s *store) eachTable(most class, fn func(*table) bool) {
 
 // each calls fn with each record until it returns false.
 func (s *store) each(most class, fn func(*header) bool) {
+	if s.inlines() {
+		s.keyspace().walks.Add(1)
+		defer s.keyspace().walks.Add(-1)
+	}
 	s.eachTable(most, func(t *table) bool { return t.eachIn(0, t.n, fn) })
 }
 
@@ -114,5 +118,5 @@ func (s *store) random(most class, k kind, rng *rand.Rand) ([]byte, Ref, bool) {
 		return nil, Ref{}, false
 	}
 	h := s.draw(most, k, rng).random(rng)
-	return h.keyBytes(), Ref{h}, true
+	return h.keyBytes(), Ref{h: h}, true
 }

@@ -63,18 +63,28 @@ func (db *DB) AdoptString(key, val []byte, form StringForm) {
 }
 
 func (db *DB) setString(hash uint64, slot **header, key, val []byte, at int64, flags uint8) {
-	if slot != nil && len(val) <= inlineMax {
-		if h := *slot; !h.boxed() && h.fitsInPlace(len(val), at) {
-			db.recordWillChange(hash, h)
-			db.indexExpire(hash, h, at)
-			copy(h.setTail(flags, h.keyEnd(), len(val), at), val)
-			if !db.ks.cfg.LFU {
-				h.setUsage(db.ks.seconds)
-			}
-			return
-		}
+	if slot == nil || !db.overwriteString(hash, *slot, val, at, flags) {
+		db.putAt(hash, slot, db.newString(flags, key, val, at))
+	} else if !db.ks.cfg.LFU {
+		(*slot).setUsage(db.ks.seconds)
 	}
-	db.putAt(hash, slot, db.newString(flags, key, val, at))
+}
+
+// overwriteString changes a string in place, and reports whether that was possible.
+func (db *DB) overwriteString(hash uint64, h *header, val []byte, at int64, flags uint8) bool {
+	switch {
+	case h.typ() != TypeString:
+	case !h.boxed() && len(val) <= inlineMax && h.fitsInPlace(len(val), at):
+		db.recordWillChange(hash, h)
+		db.indexExpire(hash, h, at)
+		copy(h.setTail(flags, h.keyEnd(), len(val), at), val)
+		return true
+	case h.boxed() && db.ks.recording == nil && h.bigString().overwrite(val, flags): // an undo log needs the old bytes
+		db.indexExpire(hash, h, at)
+		h.box().setExpire(at)
+		return true
+	}
+	return false
 }
 
 // newString makes a record of a string for the database, in the form its length asks for: a

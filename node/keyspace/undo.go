@@ -114,7 +114,7 @@ func (u *Undo) Rollback() bool {
 	for _, b := range u.marked {
 		if b.state&imaged != 0 {
 			b.finishReading()
-			u.ks.WillChange(b.keyBytes(), Ref{&b.header}.Object())
+			u.ks.WillChange(b.keyBytes(), Ref{h: &b.header}.Object())
 		}
 	}
 	u.reverting = true
@@ -137,7 +137,7 @@ func (u *Undo) reset() {
 		s.reset()
 	}
 	for _, b := range u.marked {
-		b.state &= stored
+		b.state &= placeStates
 	}
 	u.used, u.buffer = u.used[:0], u.buffer[:0]
 	u.order, u.marked, u.treePath = emptied(u.order), emptied(u.marked), emptied(u.treePath)
@@ -253,10 +253,14 @@ const (
 	covered                        // further changes need no steps
 	created                        // it is newer than the log
 	scheduled                      // it is created, and a step of its store's schedule keeps it alive
+	viewing                        // it reads an inline record in place, and is in no table
+	loose                          // the next Reclaim replaces it by an inline record if it is small
+
+	placeStates = stored | viewing | loose // those that are not about the log
 )
 
 func (u *Undo) mark(b *box, state boxState) {
-	if b.state&^stored == 0 {
+	if b.state&^placeStates == 0 {
 		u.marked = append(u.marked, b)
 		u.bytes += int64(unsafe.Sizeof(b))
 	}
@@ -300,7 +304,7 @@ func (u *Undo) sweep() {
 		if b.state&scheduled != 0 {
 			u.bytes += b.size
 		}
-		b.state = 0
+		b.state &= placeStates
 		return true
 	})
 }

@@ -243,9 +243,9 @@ func (u *Undo) saveStore(db *DB, next *store) {
 
 // saveKept precedes the move of a box out of a flushed store, whose tables and pins still have it.
 func (u *Undo) saveKept(old *store, b *box) {
-	pin := b.pin
+	pin, wasLoose := b.pin, b.state&loose
 	u.add(func() {
 		b.moveTo(&old.account)
-		b.pin = pin
+		b.pin, b.state = pin, b.state|wasLoose
 	}, 0)
 }

@@ -15,6 +15,7 @@ type listImage struct {
 }
 
 func (l *List) willChange() *Undo {
+	l.open()
 	u := l.undo()
 	if u != nil && l.state&imaged == 0 {
 		u.saveList(l)
@@ -74,7 +75,7 @@ func (s spliceStep) revert(*Undo) {
 func (l *List) willRemoveFrom(nd *listNode, entry sought, first int) {
 	if nd.plain {
 		l.nodeWillChange(nd, nodeReplaced)
-	} else if l.undo() != nil {
+	} else if l.willChange() != nil {
 		end := len(nd.b)
 		for !nd.has(nd.prev(end), end, entry) {
 			end = nd.prev(end)

@@ -124,6 +124,7 @@ type hashImage struct {
 }
 
 func (h *Hash) willChange() *Undo {
+	h.open()
 	u := h.undo()
 	if u == nil || h.state&imaged != 0 {
 		return u
@@ -161,6 +162,7 @@ type setImage struct {
 }
 
 func (s *Set) willChange() *Undo {
+	s.open()
 	u := s.undo()
 	if u == nil || s.state&imaged != 0 {
 		return u

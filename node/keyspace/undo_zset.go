@@ -20,6 +20,7 @@ type zsetImage struct {
 }
 
 func (z *ZSet) willChange() *Undo {
+	z.open()
 	u := z.undo()
 	if u == nil || z.state&imaged != 0 {
 		return u

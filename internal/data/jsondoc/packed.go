@@ -46,6 +46,22 @@ func (v Value) Size() int {
 	return 1
 }
 
+// Packed returns the encoding of a packed array or object, and false for any other value.
+func (v Value) Packed() (string, bool) {
+	if !v.IsContainer() || v.isNode() {
+		return "", false
+	}
+	return v.bytes(), true
+}
+
+// FromPacked is the inverse of Packed, and null for "". The value and its parts alias s.
+func FromPacked(s string) Value {
+	if s == "" {
+		return Value{}
+	}
+	return ofBytes(tag(s[0]), s)
+}
+
 // NameSize is what the name of a member adds to the Size of its object.
 func NameSize(name string) int { return uvarintSize(uint64(len(name))) + len(name) }
 

@@ -152,7 +152,7 @@ func New(cfg Config) *Engine {
 		cfg.Table = command.NewTable(command.Data(), Rows())
 	}
 	if cfg.Keyspace == nil {
-		cfg.Keyspace = keyspace.New(keyspace.Config{})
+		cfg.Keyspace = keyspace.New(keyspace.Config{InlineCollections: true})
 	}
 	if cfg.Clients == nil {
 		cfg.Clients = func(func(*Session) bool) {}

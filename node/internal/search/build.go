@@ -44,8 +44,11 @@ func (s *Set) build(d *derived) {
 	work, definition := 0, d.index.Schema()
 	visit := func(key []byte, ref keyspace.Ref) {
 		d.scan.seen++
-		if work += keyWork + len(definition.Prefixes); ref.Object() != nil && definition.Covers(key) && !d.index.Has(key) {
-			work += fieldWork*len(definition.Fields) + byteWork*d.index.Update(string(key), ref)
+		if work += keyWork + len(definition.Prefixes); ref.Type() != keyspace.TypeString && definition.Covers(key) && !d.index.Has(key) {
+			name := string(key)
+			s.save(name) // a rollback reverts Ref.Keep
+			ref, _ = s.ks.DB(0).Lookup(key)
+			work += fieldWork*len(definition.Fields) + byteWork*d.index.Update(name, ref)
 		}
 	}
 	for ; work <= index.WorkSlice && d.scan != nil; work++ {
@@ -132,6 +135,7 @@ func (s *Set) Run(ctx context.Context, lock sync.Locker) {
 
 // step starts the graphs of new indexes and does one step of one scan. It reports whether there may be more to do.
 func (s *Set) step(ctx context.Context, graphs *sync.WaitGroup) (more bool) {
+	s.ks.Reclaim() // no unit is running
 	s.Update()
 	for _, d := range s.indexes {
 		if d.active() && d.stop == nil {
@@ -146,5 +150,36 @@ func (s *Set) step(ctx context.Context, graphs *sync.WaitGroup) (more bool) {
 			more = true
 		}
 	}
-	return more
+	return more || s.release()
+}
+
+// startRelease follows the end of an index, whose documents the keyspace may now store inline again.
+func (s *Set) startRelease() {
+	if s.ks.Config().InlineCollections {
+		s.releasing = &scan{bySlot: s.ks.Ownership() != nil}
+		s.notify()
+	}
+}
+
+// release does one step of releasing the values that no index holds, and reports whether it had one to do.
+func (s *Set) release() bool {
+	if s.releasing == nil {
+		return false
+	}
+	db := s.ks.DB(0)
+	visit := func(key []byte, ref keyspace.Ref) {
+		for _, d := range s.indexes {
+			if d.index != nil && d.index.Has(key) {
+				return
+			}
+		}
+		db.Release(ref)
+	}
+	const steps = 64
+	for i := 0; i < steps && s.releasing != nil; i++ {
+		if !s.releasing.next(db, visit) {
+			s.releasing = nil
+		}
+	}
+	return true
 }

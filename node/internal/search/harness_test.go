@@ -59,7 +59,7 @@ func (c *client) restarted() *client {
 	c.e.Lock()
 	_, err := rdb.Save(&file, c.e.Keyspace(), rdb.SaveOptions{})
 	c.e.Unlock()
-	ks := keyspace.New(keyspace.Config{})
+	ks := keyspace.New(keyspace.Config{InlineCollections: true})
 	if err == nil {
 		_, err = rdb.Load(&file, ks, rdb.LoadOptions{Size: int64(file.Len())})
 	}

@@ -109,6 +109,7 @@ func (s *Set) reset(d *derived, abandoned abandonment) {
 	s.save()
 	d.stopGraphs()
 	s.ks.SetIndexMemory(s.ks.IndexMemory() - d.memory)
+	s.startRelease()
 	*d = *derive(d.definition)
 	if d.abandoned = abandoned; abandoned != notAbandoned {
 		d.scan = nil

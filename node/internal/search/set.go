@@ -31,6 +31,8 @@ type Set struct {
 	viewed map[*index.Index]struct{} // with an open view; they may have been dropped
 	wake   chan struct{}             // tells Run that there may be work
 	undo   undo
+
+	releasing *scan // see startRelease
 }
 
 // derived is the index of one definition.

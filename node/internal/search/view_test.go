@@ -31,7 +31,7 @@ var dataCommands = command.NewTable(command.Data())
 func (*shard) Event(command.EventClass, string, int, []byte) {}
 
 func newShard(t *testing.T, definition []string) *shard {
-	s, ks := &shard{t: t}, keyspace.New(keyspace.Config{})
+	s, ks := &shard{t: t}, keyspace.New(keyspace.Config{InlineCollections: true})
 	ks.Indexes().Put(&keyspace.IndexDefinition{Name: "i", Args: definition})
 	s.Attach(ks)
 	s.ks = ks
@@ -45,6 +45,7 @@ func (s *shard) apply(args ...string) {
 	}
 	s.Lock()
 	defer s.Unlock()
+	s.ks.Reclaim()
 	x.Cmd = dataCommands.Find(x.Args[0])
 	if x.Cmd.Handler(x); x.Out.B[0] == '-' {
 		s.t.Fatalf("%q: %s", args, x.Out.B)

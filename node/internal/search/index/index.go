@@ -104,7 +104,7 @@ func Accepts(s *schema.Schema, ref keyspace.Ref) bool {
 // Has reports whether a key is indexed.
 func (x *Index) Has(key []byte) bool { return x.byKey[string(key)] != nil }
 
-// Update brings a key that the schema covers up to date. ref is its value, or zero if it does not exist.
+// Update brings a key that the schema covers up to date. ref is the result of its Lookup.
 // Update returns the number of bytes that it has read.
 func (x *Index) Update(key string, ref keyspace.Ref) int {
 	old := x.byKey[key]
@@ -112,13 +112,14 @@ func (x *Index) Update(key string, ref keyspace.Ref) int {
 		x.remove(old)
 		return 0
 	}
-	read, err := extract(x.schema, ref.Object())
+	object := ref.Keep() // first, because the index shares a JSON document's strings
+	read, err := extract(x.schema, object)
 	if err != nil {
 		x.failures = Failures{x.failures.Count + 1, err.Error(), key}
 		x.remove(old)
 		return read.bytes
 	}
-	d := &Doc{Key: key, object: ref.Object(), expires: max(ref.LivesUntil(), 0), born: x.generations.current, score: float32(read.score)}
+	d := &Doc{Key: key, object: object, expires: max(ref.LivesUntil(), 0), born: x.generations.current, score: float32(read.score)}
 	var replaced int64
 	if old == nil {
 		old = x.blank(x.newID())
