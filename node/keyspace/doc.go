@@ -93,7 +93,8 @@
 //   - Ref.Object returns a view: a box that reads the record in place. All lookups of a record get the same one.
 //     The Ref of an iterator allocates a read-only view instead, so that a pass over all keys holds no memory.
 //   - The first change copies the content to a workspace, and puts the box in the record's place. The box is loose
-//     then, as is that of a new key. To the undo log, the key has been replaced.
+//     then, as is that of a new key. To the undo log, the key has been replaced. While that log is closed, a
+//     field's value or a score of the same length is overwritten in the record instead.
 //   - Reclaim turns loose boxes into records, in their former memory if the allocation class is the same, and takes
 //     the boxes and workspaces back for reuse. Only the tables refer to a record after that.
 //

@@ -40,7 +40,7 @@ type workspace struct {
 }
 
 // workspaceSize is no allocation class, so a slice of a workspace is recognized by its capacity.
-const workspaceSize = inlineCollectionMax + 1
+const workspaceSize = inlineCollectionMax - 1
 
 func inWorkspace(p []byte) bool { return cap(p) == workspaceSize }
 
@@ -112,6 +112,11 @@ func (b *box) open() {
 	if b.state&viewing != 0 {
 		b.replaceRecord()
 	}
+}
+
+// patchable reports whether the box is a view whose bytes may be overwritten without open.
+func (b *box) patchable() bool {
+	return b.state&viewing != 0 && b.home != nil && b.keyspace().recording == nil
 }
 
 // replaceRecord turns a view into a loose box with a copy of the content. That takes the record's place, unless

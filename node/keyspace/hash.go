@@ -91,6 +91,9 @@ func (h *Hash) Set(field, value []byte) (added bool) { return h.SetWithExpiry(fi
 
 // SetWithExpiry is Set and SetExpire in one.
 func (h *Hash) SetWithExpiry(field, value []byte, atMs int64) (added bool) {
+	if atMs == NoExpire && h.patchable() && h.patch(field, value) {
+		return false
+	}
 	h.memberWillChange(field)
 	u := h.willChange()
 	cfg, at := h.home.cfg, fieldExpiry(atMs)
@@ -132,6 +135,16 @@ func (h *Hash) SetWithExpiry(field, value []byte, atMs int64) (added bool) {
 	}
 	h.retime()
 	return slot == nil
+}
+
+// patch overwrites a value of the same length in the packed form, and reports whether it could.
+func (h *Hash) patch(field, value []byte) bool {
+	e, found := packedFind(h.packed, field)
+	if !found || e.end-e.value != len(value) || !packs(max(len(field), len(value)), h.home.cfg.HashMaxListpackValue) {
+		return false
+	}
+	copy(h.packed[e.value:], value)
+	return true
 }
 
 // Del removes field and reports whether it was there.

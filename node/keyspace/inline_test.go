@@ -38,11 +38,11 @@ func collectionAt(db *DB, key []byte, typ Type) (o Object) {
 func addElement(o Object, e []byte) {
 	switch o := o.(type) {
 	case *Hash:
-		o.Set(e, e)
+		o.Set(e, e[o.Len()%len(e):][:1])
 	case *Set:
 		o.Add(e)
 	case *ZSet:
-		o.Set(e, 1)
+		o.Set(e, float64(o.Len()*len(e)))
 	case *List:
 		o.Push(true, e)
 	case *JSON:

@@ -4,6 +4,9 @@ import "slices"
 
 // Add puts member into the set and reports whether it is new.
 func (s *Set) Add(member []byte) (added bool) {
+	if s.state&viewing != 0 && s.Contains(member) {
+		return false
+	}
 	s.memberWillChange(member)
 	u := s.willChange()
 	cfg := s.home.cfg
@@ -33,7 +36,6 @@ func (s *Set) Add(member []byte) (added bool) {
 // AddAll puts members, at least one, into the set and returns how many are new. As in
 // Redis 7.2 their number alone may decide the form, however many are there already.
 func (s *Set) AddAll(members [][]byte) (added int) {
-	s.willChange()
 	s.expect(members[0], len(members))
 	for _, m := range members {
 		if s.Add(m) {
@@ -47,12 +49,14 @@ func (s *Set) AddAll(members [][]byte) (added int) {
 // an empty set, else a table in the place of a form that they exceed.
 func (s *Set) expect(first []byte, n int) {
 	cfg := s.home.cfg
+	exceeded := s.width == 0 && n > cfg.SetMaxListpackEntries || s.width > 0 && n > cfg.SetMaxIntsetEntries
+	if s.members != nil || s.n > 0 && !exceeded {
+		return
+	}
+	s.willChange()
 	switch {
-	case s.members != nil:
 	case s.n > 0:
-		if s.width == 0 && n > cfg.SetMaxListpackEntries || s.width > 0 && n > cfg.SetMaxIntsetEntries {
-			s.toTable()
-		}
+		s.toTable()
 	case canonicalInt(first) && n <= cfg.SetMaxIntsetEntries:
 		s.width = 2
 	case n <= cfg.SetMaxListpackEntries:

@@ -107,13 +107,16 @@ func (z *ZSet) At(rank int) (member []byte, score float64) {
 // Set gives a member a score, which must not be NaN, and reports whether the member
 // is new.
 func (z *ZSet) Set(member []byte, score float64) (added bool) {
-	z.memberWillChange(member)
-	u := z.willChange()
 	if score == 0 {
 		score = 0 // not negative
 	}
+	old, _, found := zpackedFind(z.packed, member)
+	var u *Undo
+	if !found || !z.patchable() || zpackedScoreSize(score) != zpackedScoreSize(old.score) {
+		z.memberWillChange(member)
+		u = z.willChange()
+	}
 	if z.large == nil {
-		old, _, found := zpackedFind(z.packed, member)
 		cfg := z.home.cfg
 		switch {
 		case found && old.score == score:

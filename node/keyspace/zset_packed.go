@@ -71,6 +71,11 @@ func zpackedSkip(p []byte, rank int) int {
 	return off
 }
 
+// zpackedScoreSize is the number of bytes that a score takes in an entry.
+func zpackedScoreSize(score float64) int {
+	return (bits.Len64(bits.ReverseBytes64(math.Float64bits(score))|1) + 6) / 7
+}
+
 func zpackedInsert(p []byte, score float64, member []byte) []byte {
 	b := zBeforeEntry(score, member)
 	off, _ := zpackedSeek(p, &b)

@@ -14,7 +14,7 @@ import (
 
 // memoryUse is what the process holds. Garbage counts until it is collected.
 type memoryUse struct {
-	heap     uint64 // objects on the heap, and short strings in arenas
+	heap     uint64 // objects on the heap, and records in arenas
 	active   uint64 // and the room between them, in spans and runs that hold some
 	resident uint64 // and free spans and runs that were not given back to the system
 	rss      uint64 // what the kernel says of the whole process

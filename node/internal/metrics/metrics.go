@@ -75,7 +75,7 @@ func New(r prometheus.Registerer, cfg Config, env Env) *Metrics {
 	read.flag("snapshot_in_progress", "1 while this node is creating a snapshot.", func() bool { return !env.Snapshots.RunningSince().IsZero() })
 	counter("snapshots_total", "Automatic snapshots that this node has completed.", env.Snapshots.Completed)
 	counter("snapshot_failures_total", "Automatic snapshots that failed on this node.", env.Snapshots.Failed)
-	gauge("arena_mapped_bytes", "Memory for short strings, outside of Go's heap.", func() float64 { return float64(arena.Mapped()) })
+	gauge("arena_mapped_bytes", "Memory for short strings and small collections, outside of Go's heap.", func() float64 { return float64(arena.Mapped()) })
 	counter("tls_handshake_failures_total", "Failed TLS handshakes with clients.", env.TLSFailures)
 	if cfg.TLS {
 		gauge("tls_certificate_not_after_seconds", "When the certificate shown to clients expires, in Unix time.", func() float64 { return float64(env.CertificateExpiry().Unix()) })
