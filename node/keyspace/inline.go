@@ -228,6 +228,7 @@ func (r Ref) Keep() Object {
 	b := o.base()
 	if b.open(); b.state&loose != 0 {
 		b.setKey(b.keyBytes()) // a copy
+		b.leaveWorkspace()
 		b.fix()
 	}
 	return o

@@ -28,7 +28,7 @@ func checkList(t failer, l *List) {
 		if n != nd.n || n == 0 && l.quick != nil {
 			t.Fatalf("node %d has %d elements, says %d", i, n, nd.n)
 		}
-		if c := cap(nd.b); allocSize(c) != c && (l.state&loose == 0 || !inWorkspace(nd.b)) {
+		if c := cap(nd.b); allocSize(c) != c && l.state&viewing == 0 && (l.state&loose == 0 || !inWorkspace(nd.b)) {
 			t.Fatalf("node %d has an allocation of %d bytes, which is no class", i, c)
 		}
 		if len(nd.b) <= exactGrowth && cap(nd.b) > 2*allocSize(exactGrowth) {

@@ -51,11 +51,13 @@ func (s *Set) build(d *derived) {
 			work += fieldWork*len(definition.Fields) + byteWork*d.index.Update(name, ref)
 		}
 	}
+	before := s.ks.DB(0).MemoryUsed()
 	for ; work <= index.WorkSlice && d.scan != nil; work++ {
 		if !d.scan.next(s.ks.DB(0), visit) {
 			d.scan = nil
 		}
 	}
+	d.growth += s.ks.DB(0).MemoryUsed() - before
 	s.account(d)
 	s.enforceLimit()
 }
@@ -154,11 +156,12 @@ func (s *Set) step(ctx context.Context, graphs *sync.WaitGroup) (more bool) {
 }
 
 // startRelease follows the end of an index, whose documents the keyspace may now store inline again.
-func (s *Set) startRelease() {
-	if s.ks.Config().InlineCollections {
-		s.releasing = &scan{bySlot: s.ks.Ownership() != nil}
-		s.notify()
+func (s *Set) startRelease(d *derived) {
+	if d.pending() {
+		s.releasable += d.growth
 	}
+	s.releasing = &scan{bySlot: s.ks.Ownership() != nil}
+	s.notify()
 }
 
 // release does one step of releasing the values that no index holds, and reports whether it had one to do.
@@ -178,7 +181,7 @@ func (s *Set) release() bool {
 	const steps = 64
 	for i := 0; i < steps && s.releasing != nil; i++ {
 		if !s.releasing.next(db, visit) {
-			s.releasing = nil
+			s.releasing, s.releasable = nil, 0
 		}
 	}
 	return true

@@ -1,6 +1,7 @@
 package search_test
 
 import (
+	"fmt"
 	"testing"
 
 	"github.com/redoubtdb/redoubt/internal/storage/level"
@@ -24,6 +25,22 @@ func TestDroppedIndexReleasesItsDocuments(t *testing.T) {
 		c.follow()
 		if boxed == inline || usage("a") != inline || usage("b") != boxed {
 			t.Errorf("a takes %d bytes and b %d, want %d and %d", usage("a"), usage("b"), inline, boxed)
+		}
+	})
+}
+
+func TestPendingIndexOfInlineKeysRefusesNoWrite(t *testing.T) {
+	withLimit(t, level.IndexFailures, func(t *testing.T, c *limited) {
+		for i := range 300 {
+			c.must("HSET", fmt.Sprint("i:", i), "n", "1")
+		}
+		room := c.limit - c.used()
+		c.expect("FT.CREATE i PREFIX 1 i: SCHEMA n NUMERIC", "OK")
+		c.e.Limits.Memory.Store(c.limit - room + 4<<10)
+		c.expect("SET a 1", "OK", "SET b 1", "OK")
+		c.runIndexes()
+		if c.follow(); c.used() > c.e.Limits.Memory.Load() {
+			t.Errorf("%d bytes are used of %d", c.used(), c.e.Limits.Memory.Load())
 		}
 	})
 }

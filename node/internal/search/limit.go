@@ -79,9 +79,9 @@ func (d *derived) continuesAs(next *keyspace.IndexDefinition) bool {
 // PendingMemory is the memory of the pending indexes. It is released before it would cause an eviction or an OOM error.
 func (s *Set) PendingMemory() (bytes int64) {
 	for _, d := range s.pending {
-		bytes += d.memory
+		bytes += d.memory + d.growth
 	}
-	return bytes
+	return bytes + s.releasable
 }
 
 // enforceLimit abandons pending indexes, the largest first, until the node is within maxmemory.
@@ -109,7 +109,7 @@ func (s *Set) reset(d *derived, abandoned abandonment) {
 	s.save()
 	d.stopGraphs()
 	s.ks.SetIndexMemory(s.ks.IndexMemory() - d.memory)
-	s.startRelease()
+	s.startRelease(d)
 	*d = *derive(d.definition)
 	if d.abandoned = abandoned; abandoned != notAbandoned {
 		d.scan = nil

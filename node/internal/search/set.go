@@ -32,7 +32,8 @@ type Set struct {
 	wake   chan struct{}             // tells Run that there may be work
 	undo   undo
 
-	releasing *scan // see startRelease
+	releasing  *scan // see startRelease
+	releasable int64 // the growth of the pending indexes that have ended, until releasing is done
 }
 
 // derived is the index of one definition.
@@ -42,6 +43,7 @@ type derived struct {
 	err        error // why this version cannot read the definition; index is nil then
 	scan       *scan // nil once all existing keys are indexed
 	memory     int64 // as the keyspace has it
+	growth     int64 // of the keys that its scan has met, which are no longer inline
 	abandoned  abandonment
 	uses       int64
 	stop       context.CancelFunc // ends the construction of its graphs; nil until Run has started that

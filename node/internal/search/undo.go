@@ -66,7 +66,7 @@ func (s *Set) saveChanged() {
 func (s *Set) discard(d *derived) {
 	s.save()
 	s.ks.SetIndexMemory(s.ks.IndexMemory() - d.memory)
-	s.startRelease()
+	s.startRelease(d)
 	name := d.definition.Name
 	if _, old := s.undo.before[d]; old {
 		s.undo.dropped[name] = d
