@@ -210,6 +210,7 @@ func BenchmarkLockedGET(b *testing.B) {
 	s := New(e, Config{Settings: settings})
 	e.Ready()
 	enginetest.Lead(e)
+	e.Begin(time.Now()).Answered()
 	for i, loader := 0, e.NewSession(1, engine.Peer{}, nil); i < keys; {
 		args := []string{"MSET"}
 		for end := i + 1000; i < end; i++ {

@@ -78,11 +78,13 @@ func TestBatchIsFast(t *testing.T) {
 func TestSmallRequestsBesideSlowPipelines(t *testing.T) {
 	testenv.Extended(t)
 	const crowd, tries = 24, 9
-	n := serve(t)
+	n := serve(t, &command.Command{Name: "spin", Group: "generic", Since: "1.0.0", Arity: 1, Flags: command.ReadOnly, Handler: func(x *command.Ctx) {
+		for began := time.Now(); time.Since(began) < engine.BatchTime; { // which ends a batch
+		}
+		x.Out.OK()
+	}})
 	small := talk(t, n)
 	small.Conn.SetDeadline(time.Time{}) // the race detector makes it slow
-	// One or two such LCS take engine.BatchTime, which ends a batch.
-	small.Ask("SET k " + strings.Repeat("lcs!", 200))
 	var slow atomic.Int64 // commands that were answered
 	var wg sync.WaitGroup
 	for range crowd {
@@ -91,7 +93,7 @@ func TestSmallRequestsBesideSlowPipelines(t *testing.T) {
 		wg.Go(func() {
 			const pipelined = 8
 			for {
-				if _, err := io.WriteString(c.Conn, strings.Repeat("LCS k k LEN\r\n", pipelined)); err != nil {
+				if _, err := io.WriteString(c.Conn, strings.Repeat("SPIN\r\n", pipelined)); err != nil {
 					return // the end, below
 				}
 				for range pipelined {
