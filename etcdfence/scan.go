@@ -4,11 +4,12 @@ import (
 	"context"
 	"fmt"
 
+	"github.com/redoubtdb/redoubt/internal/etcd/etcdpick"
 	"github.com/redoubtdb/redoubt/wal"
 	"go.etcd.io/etcd/api/v3/mvccpb"
 )
 
-// scanPage is how many bytes of entries end a page of a HeadScanner. A page is in memory three times while it arrives.
+// scanPage is how many bytes of entries end a page of a HeadScanner. A page is in memory twice while it arrives.
 const scanPage = 960 << 10
 
 // HeadScanner reads a term's committed entries back from etcd, for a caller that copies each and keeps none. It needs
@@ -21,7 +22,9 @@ func (h HeadScanner) ScanHead(ctx context.Context, from, to uint64, fn func(e *w
 	s := h.Term.s
 	var decoder wal.Decoder
 	defer decoder.Release()
-	return s.eachLogKey(ctx, from, to, h.pageEnd, func(kv *mvccpb.KeyValue) error {
+	var page etcdpick.ResponseBuffer
+	defer page.Release()
+	return s.eachLogKey(page.With(ctx), from, to, h.pageEnd, func(kv *mvccpb.KeyValue) error {
 		header, err := s.headerBy(decoder.Decode, kv)
 		if err != nil {
 			return fmt.Errorf("read head: %w", err)

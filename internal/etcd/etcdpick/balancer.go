@@ -41,6 +41,7 @@ func dialOptions(dial dialFunc) []grpc.DialOption {
 		grpc.WithReadBufferSize(socketBuffer),
 		grpc.WithWriteBufferSize(socketBuffer),
 		grpc.WithDefaultCallOptions(grpc.ForceCodecV2(codec{})),
+		grpc.WithChainUnaryInterceptor(useResponseBuffer),
 		grpc.WithDisableServiceConfig(),
 		grpc.WithDefaultServiceConfig(`{"loadBalancingConfig": [{"` + policy + `": {}}]}`),
 	}

@@ -17,7 +17,9 @@ func (buffers) Get(n int) *[]byte { return new(bufpool.Get(n)[:n]) }
 func (buffers) Put(b *[]byte)     { bufpool.Put(*b) }
 
 // codec encodes protocol buffers in that pool. gRPC's own codec cannot be given one.
-type codec struct{}
+type codec struct {
+	response *ResponseBuffer // nil: a response owns its memory
+}
 
 // Name is empty, so that requests keep the default content type.
 func (codec) Name() string { return "" }
@@ -38,10 +40,13 @@ func (codec) Marshal(v any) (mem.BufferSlice, error) {
 	return mem.BufferSlice{mem.NewBuffer(&b, buffers{})}, nil
 }
 
-func (codec) Unmarshal(data mem.BufferSlice, v any) error {
+func (c codec) Unmarshal(data mem.BufferSlice, v any) error {
 	m, ok := v.(proto.Message)
 	if !ok {
 		return fmt.Errorf("etcdpick: cannot decode a %T", v)
+	}
+	if c.response != nil {
+		return c.response.decode(data, m)
 	}
 	whole := data.MaterializeToBuffer(buffers{})
 	defer whole.Free()

@@ -28,6 +28,10 @@
 // A lease renewal cannot wait for a timeout. It is repeated while the first attempt is still pending, and a
 // [Rotation] sends each attempt to the next member.
 //
+// # Buffers
+//
+// [DialOptions] also make a client encode and decode its messages in reused memory. See [ResponseBuffer].
+//
 // # Probes
 //
 // A status request ([Probe]) goes to the member that it names, and does not affect the choice for other requests.
