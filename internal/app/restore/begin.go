@@ -7,10 +7,10 @@ import (
 	"slices"
 	"strconv"
 
-	"github.com/redoubtdb/redoubt/internal/app/restore/past"
 	"github.com/redoubtdb/redoubt/internal/slot"
 	"github.com/redoubtdb/redoubt/internal/slot/migration"
 	"github.com/redoubtdb/redoubt/internal/storage/logread"
+	"github.com/redoubtdb/redoubt/internal/storage/logslice"
 	"github.com/redoubtdb/redoubt/node/command"
 	"github.com/redoubtdb/redoubt/wal"
 )
@@ -137,7 +137,7 @@ func (a *applying) join(l *link, pt *part) (shardState, error) {
 func (a *applying) checkSlots(ctx context.Context, pt *part, from wal.Position, to tail) (wal.Position, error) {
 	return a.restorer.log(pt.now.Shard).Log.Read(ctx, from, to.seq, func(e *wal.Entry, _ logread.Place) error {
 		a.progress("checking that no slots have moved", int64(e.Seq-from.Seq), int64(to.seq-from.Seq))
-		return past.Effects(e, func(_ int, f wal.Effect) error {
+		return logslice.Effects(e, func(_ int, f wal.Effect) error {
 			if st := command.LoggedOwnership(f.Args); st != nil && !holds(st, pt.slots) {
 				return final{ErrResharded}
 			}

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/redoubtdb/redoubt/internal/app/restore/past"
 	"github.com/redoubtdb/redoubt/internal/storage/logread"
+	"github.com/redoubtdb/redoubt/internal/storage/logslice"
 	"github.com/redoubtdb/redoubt/wal"
 )
 
@@ -84,11 +84,11 @@ func (s *flushSearch) backTo(ctx context.Context, horizon time.Time, dbs []int, 
 	if !s.reached.IsZero() && s.reached.Before(horizon) {
 		return nil, nil
 	}
-	var c past.Change
+	var c logslice.Change
 	err := s.log.Log.Backward(ctx, s.first, s.next, func(e *wal.Entry, _ logread.Place) error {
 		searched()
 		s.next, s.reached = e.Seq-1, time.UnixMilli(e.Time).UTC()
-		err := past.Effects(e, func(unit int, f wal.Effect) error {
+		err := logslice.Effects(e, func(unit int, f wal.Effect) error {
 			err := c.Parse(f)
 			if c.Flushes(dbs) {
 				found, s.next = &flush{Point{Shard: s.log.Number, Seq: e.Seq - 1, Units: unit}, s.reached}, 0

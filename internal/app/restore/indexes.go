@@ -7,10 +7,10 @@ import (
 	"slices"
 
 	"github.com/redoubtdb/redoubt/internal/app/importer/wire"
-	"github.com/redoubtdb/redoubt/internal/app/restore/past"
 	"github.com/redoubtdb/redoubt/internal/base/respreply"
 	"github.com/redoubtdb/redoubt/internal/slot"
 	"github.com/redoubtdb/redoubt/internal/storage/logread"
+	"github.com/redoubtdb/redoubt/internal/storage/logslice"
 	"github.com/redoubtdb/redoubt/node/command"
 	"github.com/redoubtdb/redoubt/wal"
 )
@@ -58,9 +58,9 @@ func (a *applying) indexesLeft(ctx context.Context, to tail) ([][]string, error)
 	if err != nil {
 		return nil, err
 	}
-	var c past.Change
+	var c logslice.Change
 	_, err = log.Log.Read(ctx, from, to.seq, func(e *wal.Entry, _ logread.Place) error {
-		return past.Effects(e, func(_ int, f wal.Effect) error {
+		return logslice.Effects(e, func(_ int, f wal.Effect) error {
 			if st := command.LoggedOwnership(f.Args); st != nil && !holds(st, indexSlot) {
 				return final{ErrResharded}
 			}

@@ -6,6 +6,7 @@ import (
 
 	"github.com/redoubtdb/redoubt/internal/app/restore/past"
 	"github.com/redoubtdb/redoubt/internal/slot"
+	"github.com/redoubtdb/redoubt/internal/storage/logslice"
 	"github.com/redoubtdb/redoubt/node/keyspace"
 	"github.com/redoubtdb/redoubt/snapshot"
 	"github.com/redoubtdb/redoubt/wal"
@@ -103,7 +104,7 @@ func (r *Restorer) compareOrigin(ctx context.Context, pt *part, o *origin, s *Su
 	if sharded {
 		sel.slots = &o.slots
 	}
-	keys := past.NewSet(sel.hasName)
+	keys := logslice.NewSet(sel.hasName)
 	var err error
 	redefined := true
 	if !o.stayed {

@@ -10,8 +10,8 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/redoubtdb/redoubt/internal/app/restore/past"
 	"github.com/redoubtdb/redoubt/internal/slot"
+	"github.com/redoubtdb/redoubt/internal/storage/logslice"
 	"github.com/redoubtdb/redoubt/node/keyspace"
 	"github.com/redoubtdb/redoubt/snapshot"
 )
@@ -169,7 +169,7 @@ func expired(ref keyspace.Ref, now int64) bool {
 }
 
 // eachKey calls fn for the keys of ks that are in a set. fn may change values, but no keys.
-func eachKey(ctx context.Context, ks *keyspace.Keyspace, in *past.Set, progress Progress, fn func(db *keyspace.DB, ref keyspace.Ref)) error {
+func eachKey(ctx context.Context, ks *keyspace.Keyspace, in *logslice.Set, progress Progress, fn func(db *keyspace.DB, ref keyspace.Ref)) error {
 	seen, total := int64(0), int64(ks.Len())
 	for n := 0; n < ks.NumDBs() && ctx.Err() == nil; n++ {
 		ks.DB(n).Each(func(name []byte, ref keyspace.Ref) bool {
@@ -201,7 +201,7 @@ func dropExpiredFields(ref keyspace.Ref, now int64) {
 }
 
 // outline describes the keys of a set that have not expired.
-func outline(ctx context.Context, ks *keyspace.Keyspace, in *past.Set, now int64, progress Progress) (map[keyName]keyOutline, error) {
+func outline(ctx context.Context, ks *keyspace.Keyspace, in *logslice.Set, now int64, progress Progress) (map[keyName]keyOutline, error) {
 	keys := map[keyName]keyOutline{}
 	err := eachKey(ctx, ks, in, progress, func(db *keyspace.DB, ref keyspace.Ref) {
 		if !expired(ref, now) {
@@ -214,7 +214,7 @@ func outline(ctx context.Context, ks *keyspace.Keyspace, in *past.Set, now int64
 }
 
 // compare adds the steps for a set of keys, which ks has as of the restore point. The part takes over ks. It empties present.
-func (p *part) compare(ctx context.Context, ks *keyspace.Keyspace, in *past.Set, present map[keyName]keyOutline, s *Summary, progress Progress) error {
+func (p *part) compare(ctx context.Context, ks *keyspace.Keyspace, in *logslice.Set, present map[keyName]keyOutline, s *Summary, progress Progress) error {
 	p.then = append(p.then, ks)
 	mode, then, now := s.Basis.Request.Mode, s.Basis.Time.UnixMilli(), s.Basis.Planned.UnixMilli()
 	note := func(db int, key []byte, v verdict, growth int64) {

@@ -9,6 +9,7 @@ import (
 	"github.com/redoubtdb/redoubt/internal/app/restore/past"
 	"github.com/redoubtdb/redoubt/internal/slot"
 	"github.com/redoubtdb/redoubt/internal/storage/logread"
+	"github.com/redoubtdb/redoubt/internal/storage/logslice"
 	"github.com/redoubtdb/redoubt/node/command"
 	"github.com/redoubtdb/redoubt/wal"
 )
@@ -58,16 +59,16 @@ const (
 
 // addChanged adds to a set all selected keys that were written between a restore point and a position. The other
 // keys need no memory: they differ by expiry at most. It reports whether index definitions or libraries were written.
-func (l shardLog) addChanged(ctx context.Context, changed *past.Set, sel selection, point past.Point, position uint64, progress Progress) (redefined bool, _ error) {
+func (l shardLog) addChanged(ctx context.Context, changed *logslice.Set, sel selection, point past.Point, position uint64, progress Progress) (redefined bool, _ error) {
 	from, err := l.Log.Position(ctx, point.Seq)
 	if err != nil {
 		return false, l.ExplainGap(ctx, point.Seq, err)
 	}
-	var c past.Change
+	var c logslice.Change
 	named := 0
 	end, err := l.Log.Read(ctx, from, position, func(e *wal.Entry, _ logread.Place) error {
 		progress("finding the changed keys", int64(e.Seq-point.Seq), int64(position-point.Seq))
-		return past.Effects(e, func(unit int, f wal.Effect) error {
+		return logslice.Effects(e, func(unit int, f wal.Effect) error {
 			if f.Expired || point.Includes(e.Seq, unit) {
 				return nil
 			}

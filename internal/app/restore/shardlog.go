@@ -8,6 +8,7 @@ import (
 	"github.com/redoubtdb/redoubt/internal/app/restore/past"
 	"github.com/redoubtdb/redoubt/internal/storage/clusterlog"
 	"github.com/redoubtdb/redoubt/internal/storage/logread"
+	"github.com/redoubtdb/redoubt/internal/storage/logslice"
 	"github.com/redoubtdb/redoubt/node/keyspace"
 	"github.com/redoubtdb/redoubt/snapshot"
 	"github.com/redoubtdb/redoubt/wal"
@@ -37,7 +38,7 @@ func (l shardLog) endOf(ctx context.Context, seq, last uint64) (end time.Time, _
 }
 
 // load rebuilds the wanted keys of a shard in a cut, as past.Source.Load does.
-func (r *Restorer) load(ctx context.Context, at *snapshot.CutShard, wanted *past.Set, progress Progress) (*keyspace.Keyspace, error) {
+func (r *Restorer) load(ctx context.Context, at *snapshot.CutShard, wanted *logslice.Set, progress Progress) (*keyspace.Keyspace, error) {
 	return r.loadWith(ctx, at, progress, func(s past.Source, at past.Point) (*keyspace.Keyspace, error) { return s.Load(ctx, at, wanted) })
 }
 

@@ -10,10 +10,10 @@ import (
 	"github.com/tidwall/redcon"
 
 	"github.com/redoubtdb/redoubt/internal/app/importer/wire"
-	"github.com/redoubtdb/redoubt/internal/app/restore/past"
 	"github.com/redoubtdb/redoubt/internal/base/respreply"
 	"github.com/redoubtdb/redoubt/internal/data/datatype"
 	"github.com/redoubtdb/redoubt/internal/storage/logread"
+	"github.com/redoubtdb/redoubt/internal/storage/logslice"
 	"github.com/redoubtdb/redoubt/node/keyspace"
 	"github.com/redoubtdb/redoubt/snapshot/rdb"
 	"github.com/redoubtdb/redoubt/wal"
@@ -183,13 +183,13 @@ func (w *writer) stage(st step, value keyspace.Ref) error {
 
 // readWrites marks the steps whose keys were written, up to the primary's last entry.
 func (w *writer) readWrites(ctx context.Context, to tail) (err error) {
-	var c past.Change
+	var c logslice.Change
 	from := w.read.Seq
 	w.read, err = w.log.Log.Read(ctx, w.read, to.seq, func(e *wal.Entry, in logread.Place) error {
 		if in == logread.InSegment {
 			w.progress("reading the writes since the plan", int64(e.Seq-from), int64(to.seq-from))
 		}
-		return past.Effects(e, func(_ int, f wal.Effect) error {
+		return logslice.Effects(e, func(_ int, f wal.Effect) error {
 			if f.Expired {
 				return nil
 			}
@@ -206,7 +206,7 @@ func (w *writer) readWrites(ctx context.Context, to tail) (err error) {
 	return err
 }
 
-func (p *loaded) markWritten(c *past.Change) {
+func (p *loaded) markWritten(c *logslice.Change) {
 	p.writtenAll = p.writtenAll || c.All
 	for _, db := range c.Whole {
 		p.writtenDBs[db] = true

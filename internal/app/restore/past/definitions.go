@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/redoubtdb/redoubt/internal/storage/logread"
+	"github.com/redoubtdb/redoubt/internal/storage/logslice"
 	"github.com/redoubtdb/redoubt/node/command"
 	"github.com/redoubtdb/redoubt/node/keyspace"
 	"github.com/redoubtdb/redoubt/snapshot"
@@ -31,7 +32,7 @@ func (s Source) LoadDefinitions(ctx context.Context, at Point) (*keyspace.Keyspa
 		replayer := command.NewReplayer(command.NewTable(command.LibraryEffects()), ks, nil)
 		end, err := s.Log.Read(ctx, from, at.last(), func(e *wal.Entry, _ logread.Place) error {
 			s.Progress("reading index definitions", int64(e.Seq-from.Seq), int64(at.last()-from.Seq))
-			return Effects(e, func(unit int, f wal.Effect) error {
+			return logslice.Effects(e, func(unit int, f wal.Effect) error {
 				if !at.Includes(e.Seq, unit) || !ChangesDefinitions(f) {
 					return nil
 				}
@@ -39,7 +40,7 @@ func (s Source) LoadDefinitions(ctx context.Context, at Point) (*keyspace.Keyspa
 			})
 		})
 		if err == nil && end.Seq != at.last() {
-			err = errOtherLog
+			err = logslice.ErrOtherLog
 		}
 		return err
 	})

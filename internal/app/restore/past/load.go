@@ -8,6 +8,7 @@ import (
 	"github.com/redoubtdb/redoubt/internal/slot"
 	"github.com/redoubtdb/redoubt/internal/storage/clusterlog"
 	"github.com/redoubtdb/redoubt/internal/storage/logread"
+	"github.com/redoubtdb/redoubt/internal/storage/logslice"
 	"github.com/redoubtdb/redoubt/node/command"
 	"github.com/redoubtdb/redoubt/node/keyspace"
 	"github.com/redoubtdb/redoubt/snapshot"
@@ -40,29 +41,29 @@ type Source struct {
 // meaningless. The caller closes it. A damaged snapshot is passed over for the one before.
 //
 // Errors: those of logread.Log.Read and snapshot.Base.Select, command.ErrBadEffect.
-func (s Source) Load(ctx context.Context, at Point, wanted *Set) (*keyspace.Keyspace, error) {
+func (s Source) Load(ctx context.Context, at Point, wanted *logslice.Set) (*keyspace.Keyspace, error) {
 	return s.LoadPart(ctx, at.Seq, keyspace.Config{}, func(ks *keyspace.Keyspace, base *snapshot.Base) error { return s.loadFrom(ctx, ks, base, at, wanted) })
 }
 
 // errSettled ends the walk backward: nothing earlier matters.
 var errSettled = errors.New("no key is needed")
 
-func (s Source) loadFrom(ctx context.Context, ks *keyspace.Keyspace, base *snapshot.Base, at Point, wanted *Set) error {
-	if wanted.empty() {
+func (s Source) loadFrom(ctx context.Context, ks *keyspace.Keyspace, base *snapshot.Base, at Point, wanted *logslice.Set) error {
+	if wanted.Empty() {
 		return nil
 	}
 	var from wal.Position
 	if base != nil {
 		from = base.Position()
 	}
-	sl, last := &slice{needed: wanted.clone(), kept: s.Kept}, at.last()
+	sl, last := logslice.New(wanted, s.Kept), at.last()
 	var effects []wal.Effect
 	var args [][]byte
 	settled := uint64(0)
 	err := s.Log.Backward(ctx, from.Seq+1, last, func(e *wal.Entry, _ logread.Place) error {
 		s.Progress("tracing the keys through the log", int64(last-e.Seq), int64(last-from.Seq))
 		effects, args = effects[:0], args[:0]
-		err := Effects(e, func(unit int, f wal.Effect) error {
+		err := logslice.Effects(e, func(unit int, f wal.Effect) error {
 			if at.Includes(e.Seq, unit) {
 				args = append(args, f.Args...) // the list is reused for the next unit
 				f.Args = args[len(args)-len(f.Args):]
@@ -72,10 +73,10 @@ func (s Source) loadFrom(ctx context.Context, ks *keyspace.Keyspace, base *snaps
 		})
 		for _, f := range slices.Backward(effects) {
 			if err == nil {
-				err = sl.prepend(f)
+				err = sl.Prepend(f)
 			}
 		}
-		if err == nil && sl.needed.empty() {
+		if err == nil && sl.Needed().Empty() {
 			settled = e.Seq
 			return errSettled
 		}
@@ -85,7 +86,7 @@ func (s Source) loadFrom(ctx context.Context, ks *keyspace.Keyspace, base *snaps
 	case errors.Is(err, errSettled):
 		from, err = s.Log.Position(ctx, settled-1)
 	case err == nil && base != nil:
-		err = base.Select(ctx, ks, sl.needed.Has, func(p snapshot.Progress) {
+		err = base.Select(ctx, ks, sl.Needed().Has, func(p snapshot.Progress) {
 			s.Progress("scanning the snapshot", p.Bytes, p.TotalBytes)
 		})
 		ks.SetOwnership(nil) // it would hide the keys of a move
@@ -93,19 +94,18 @@ func (s Source) loadFrom(ctx context.Context, ks *keyspace.Keyspace, base *snaps
 	if err != nil {
 		return err
 	}
-	sl.needed = nil
-	replayer := command.NewReplayer(table(), ks, nil)
+	replayer := command.NewReplayer(logslice.Table(), ks, nil)
 	end, err := s.Log.Read(ctx, from, last, func(e *wal.Entry, _ logread.Place) error {
 		s.Progress("replaying the log", int64(e.Seq-from.Seq), int64(last-from.Seq))
-		return Effects(e, func(unit int, f wal.Effect) error {
+		return logslice.Effects(e, func(unit int, f wal.Effect) error {
 			if !at.Includes(e.Seq, unit) {
 				return nil
 			}
-			return sl.apply(ks, replayer, f)
+			return sl.Apply(ks, replayer, f)
 		})
 	})
-	if err == nil && (end.Seq != last || sl.n != 0) {
-		err = errOtherLog
+	if err == nil && (end.Seq != last || !sl.Done()) {
+		err = logslice.ErrOtherLog
 	}
 	return err
 }

@@ -1,4 +1,4 @@
-package past
+package logslice
 
 import (
 	"bytes"
@@ -51,7 +51,7 @@ func (s *shard) run(db int, words ...string) {
 	for _, w := range words {
 		args = append(args, []byte(w))
 	}
-	cmd, err := table().Lookup(args)
+	cmd, err := Table().Lookup(args)
 	s.must(err)
 	s.now += 5
 	var unit wal.Unit
@@ -65,19 +65,19 @@ func (s *shard) run(db int, words ...string) {
 	}))
 }
 
-// rebuild does what Load does, and also returns the most keys that were in memory.
+// rebuild does what past.Source.Load does, and also returns the most keys that were in memory.
 func (s *shard) rebuild(wanted *Set) (ks *keyspace.Keyspace, peak int) {
-	sl := &slice{needed: wanted.clone()}
+	sl := &Slice{needed: wanted.clone()}
 	for _, f := range slices.Backward(s.effects) {
-		s.must(sl.prepend(f))
+		s.must(sl.Prepend(f))
 	}
 	ks = keyspace.New(keyspace.Config{})
 	_, err := rdb.Select(bytes.NewReader(s.snapshot), ks, sl.needed.Has)
 	s.must(err)
 	peak = ks.Len()
-	replayer := command.NewReplayer(table(), ks, nil)
+	replayer := command.NewReplayer(Table(), ks, nil)
 	for _, f := range s.effects {
-		s.must(sl.apply(ks, replayer, f))
+		s.must(sl.Apply(ks, replayer, f))
 		peak = max(peak, ks.Len())
 	}
 	return ks, peak
@@ -162,9 +162,9 @@ func FuzzChange(f *testing.F) {
 		f.Add([]byte(seed))
 	}
 	f.Fuzz(func(t *testing.T, text []byte) {
-		sl := &slice{needed: NewSet(func([]byte) bool { return true })}
+		sl := &Slice{needed: NewSet(func([]byte) bool { return true })}
 		sl.needed.AddMatching()
-		if sl.prepend(wal.Effect{Args: bytes.Split(text, []byte(" "))}) == nil && sl.n != len(sl.change.Writes) {
+		if sl.Prepend(wal.Effect{Args: bytes.Split(text, []byte(" "))}) == nil && sl.n != len(sl.change.Writes) {
 			t.Errorf("%d marks for %d writes", sl.n, len(sl.change.Writes))
 		}
 	})

@@ -1,4 +1,4 @@
-package past
+package logslice
 
 import (
 	"errors"
@@ -10,25 +10,37 @@ import (
 	"github.com/redoubtdb/redoubt/wal"
 )
 
-// slice is the part of a log that some keys depend on. It is built from the last effect to the first, and then
+// Slice is the part of a log that some keys depend on. It is built from the last effect to the first, and then
 // applied from the first to the last. It does no I/O.
-type slice struct {
+type Slice struct {
+	// Kept is what a flush spares before the effects seen so far. Prepend follows the ownership that they log.
+	Kept slot.Set
+
 	needed *Set // the keys whose state matters before the effects seen so far
 
 	// marks is a stack with a bit for each write of those effects: whether its key matters afterwards.
 	marks []uint64
 	n     int
 
-	kept   slot.Set    // what a flush spares before those effects
-	spared []*slot.Set // a stack with that for each of their flushes; nil: nothing
+	spared []*slot.Set // a stack with Kept for each of their flushes; nil: nothing
 
 	change Change
 	keep   []bool
 }
 
-var errOtherLog = errors.New("the log has changed between two readings")
+// ErrOtherLog says that Apply was given other effects than Prepend.
+var ErrOtherLog = errors.New("the log has changed between two readings")
 
-func (s *slice) push(mark bool) {
+// New begins the slice for some keys at a point of a log, where a flush would spare the slots kept.
+func New(wanted *Set, kept slot.Set) *Slice { return &Slice{needed: wanted.clone(), Kept: kept} }
+
+// Needed returns the keys that must be loaded before the first Apply. It is nil afterwards.
+func (s *Slice) Needed() *Set { return s.needed }
+
+// Done reports whether Apply has had all writes that Prepend had.
+func (s *Slice) Done() bool { return s.n == 0 }
+
+func (s *Slice) push(mark bool) {
 	if s.n%64 == 0 {
 		s.marks = append(s.marks, 0)
 	}
@@ -38,13 +50,13 @@ func (s *slice) push(mark bool) {
 	s.n++
 }
 
-func (s *slice) pop() bool {
+func (s *Slice) pop() bool {
 	s.n--
 	return s.marks[s.n/64]&(1<<(s.n%64)) != 0
 }
 
 // runs reports whether the effect must be executed for the writes that are kept. A removal needs no execution.
-func (s *slice) runs() bool {
+func (s *Slice) runs() bool {
 	for i, w := range s.change.Writes {
 		if s.keep[i] && w.how != removed {
 			return true
@@ -53,23 +65,23 @@ func (s *slice) runs() bool {
 	return false
 }
 
-// prepend takes in the effect before those seen so far.
-func (s *slice) prepend(f wal.Effect) error {
+// Prepend takes in the effect before those seen so far.
+func (s *Slice) Prepend(f wal.Effect) error {
 	c := &s.change
 	if err := c.Parse(f); err != nil {
 		return err
 	}
 	if st := command.LoggedOwnership(f.Args); st != nil {
-		s.kept = keptBefore(st)
+		s.Kept = keptBefore(st)
 	}
 	switch {
 	case !c.Flushes(nil):
 		s.needed.removeWhole(c)
-	case s.kept.Empty():
+	case s.Kept.Empty():
 		s.needed.removeWhole(c)
 		s.spared = append(s.spared, nil)
 	default:
-		s.spared = append(s.spared, new(s.kept))
+		s.spared = append(s.spared, new(s.Kept))
 	}
 	s.keep = s.keep[:0]
 	for _, w := range c.Writes {
@@ -88,20 +100,21 @@ func (s *slice) prepend(f wal.Effect) error {
 	return nil
 }
 
-// apply applies the next effect as far as it matters. Keys that do not matter may hold anything, so those that
+// Apply applies the next effect as far as it matters. Keys that do not matter may hold anything, so those that
 // it writes are deleted before, where they could make it fail, and after, to free their memory.
-func (s *slice) apply(ks *keyspace.Keyspace, r *command.Replayer, f wal.Effect) error {
+func (s *Slice) Apply(ks *keyspace.Keyspace, r *command.Replayer, f wal.Effect) error {
 	c := &s.change
+	s.needed = nil
 	if err := c.Parse(f); err != nil {
 		return err
 	}
 	if len(c.Writes) > s.n || c.Flushes(nil) && len(s.spared) == 0 {
-		return errOtherLog
+		return ErrOtherLog
 	}
 	if last := len(s.spared) - 1; c.Flushes(nil) {
 		kept := s.spared[last]
 		if s.spared = s.spared[:last]; kept != nil {
-			flushExcept(ks, c, kept)
+			FlushExcept(ks, c, kept)
 			return nil
 		}
 	}

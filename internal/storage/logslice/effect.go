@@ -1,4 +1,4 @@
-package past
+package logslice
 
 import (
 	"bytes"
@@ -11,7 +11,8 @@ import (
 	"github.com/redoubtdb/redoubt/wal"
 )
 
-var table = sync.OnceValue(func() *command.Table { return command.NewTable(command.Data()) })
+// Table has the effects on keys.
+var Table = sync.OnceValue(func() *command.Table { return command.NewTable(command.Data()) })
 
 // Key is a key in a database. Its name belongs to the effect that it was found in.
 type Key struct {
@@ -48,6 +49,9 @@ type Change struct {
 	found   []command.KeyPos
 }
 
+// Sources are the keys whose state the writes depend on, apart from each written key's own.
+func (c *Change) Sources() []Key { return c.sources }
+
 // Flushes reports whether the effect empties a database among dbs, or any if there are none.
 func (c *Change) Flushes(dbs []int) bool {
 	return c.All || !c.swap && len(c.Whole) > 0 && (len(dbs) == 0 || slices.Contains(dbs, c.Whole[0]))
@@ -59,7 +63,7 @@ func (c *Change) Parse(f wal.Effect) error {
 	if command.IsStateEffect(f.Args) || command.IsImportEffect(f.Args) || command.EqualFold(f.Args[0], "FUNCTION") {
 		return nil
 	}
-	cmd, err := table().Lookup(f.Args)
+	cmd, err := Table().Lookup(f.Args)
 	if err == nil {
 		err = c.parse(cmd, f)
 	}
@@ -85,6 +89,8 @@ func (c *Change) parse(cmd *command.Command, f wal.Effect) (err error) {
 		c.Whole = append(c.Whole, f.DB)
 	case "swapdb":
 		c.Whole, c.swap = append(c.Whole, db(1), db(2)), true
+	case "sort": // logged by its result, since its patterns read keys that it does not name
+		return command.ErrInvalidKeys
 	case "rename":
 		c.transfer(own(1), own(2))
 	case "move":
@@ -109,9 +115,6 @@ func (c *Change) parseKeys(cmd *command.Command, f wal.Effect) (err error) {
 	if c.found, err = cmd.AppendKeys(c.found[:0], f.Args); err != nil {
 		return err
 	}
-	if len(c.found) == 0 {
-		return command.ErrInvalidKeys
-	}
 	several := len(c.found) > 1
 	for _, k := range c.found {
 		key := Key{f.DB, f.Args[k.Index]}
@@ -127,6 +130,9 @@ func (c *Change) parseKeys(cmd *command.Command, f wal.Effect) (err error) {
 		default:
 			c.Writes = append(c.Writes, Write{key, updated})
 		}
+	}
+	if len(c.Writes) == 0 {
+		return command.ErrInvalidKeys
 	}
 	return nil
 }

@@ -1,4 +1,4 @@
-package past
+package logslice
 
 import (
 	"bytes"
@@ -19,17 +19,17 @@ func TestFlushSparesKeysThatAreBeingHandedOver(t *testing.T) {
 	for _, text := range []string{"SET {a}dropped 1", "FLUSHALL", "SET a 1", "SET b 1", state(1, "ready"), "FLUSHDB", state(2, "acquired")} {
 		effects = append(effects, wal.Effect{Args: bytes.Fields([]byte(text))})
 	}
-	sl := &slice{needed: NewSet(func([]byte) bool { return true })}
+	sl := &Slice{needed: NewSet(func([]byte) bool { return true })}
 	sl.needed.AddMatching()
 	for _, f := range slices.Backward(effects) {
-		if err := sl.prepend(f); err != nil {
+		if err := sl.Prepend(f); err != nil {
 			t.Fatal(err)
 		}
 	}
 	ks := keyspace.New(keyspace.Config{})
 	defer ks.Close()
 	for _, f := range effects {
-		if err := sl.apply(ks, command.NewReplayer(table(), ks, nil), f); err != nil {
+		if err := sl.Apply(ks, command.NewReplayer(Table(), ks, nil), f); err != nil {
 			t.Fatal(err)
 		}
 	}

@@ -1,4 +1,4 @@
-package past
+package logslice
 
 import (
 	"bytes"
@@ -27,8 +27,8 @@ func keptBefore(st *migration.State) slot.Set {
 	return kept
 }
 
-// flushExcept applies a flush that spares some slots.
-func flushExcept(ks *keyspace.Keyspace, c *Change, kept *slot.Set) {
+// FlushExcept applies a flush that spares some slots.
+func FlushExcept(ks *keyspace.Keyspace, c *Change, kept *slot.Set) {
 	for n := range ks.NumDBs() {
 		if !c.All && !slices.Contains(c.Whole, n) {
 			continue

@@ -1,4 +1,4 @@
-package past
+package logslice
 
 import "maps"
 
@@ -16,7 +16,7 @@ type dbSet struct {
 }
 
 // maxExceptions bounds the names of a database beyond which a matching one is no longer removed. Keeping it
-// only makes Load apply more effects.
+// only makes a Slice apply more effects.
 const maxExceptions = 1 << 16
 
 // NewSet returns an empty set. match is the predicate for AddMatching.
@@ -81,7 +81,8 @@ func (s *Set) removeWhole(c *Change) {
 	}
 }
 
-func (s *Set) empty() bool {
+// Empty reports whether the set can have no key.
+func (s *Set) Empty() bool {
 	for _, d := range s.dbs {
 		if d.matching || len(d.names) > 0 {
 			return false
