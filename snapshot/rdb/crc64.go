@@ -35,8 +35,8 @@ var crcTables = sync.OnceValue(func() *[16][256]uint64 {
 	return &t
 })
 
-// updateCRC adds p to a running CRC-64 (Jones).
-func updateCRC(crc uint64, p []byte) uint64 {
+// tableCRC adds p to a running CRC-64 (Jones).
+func tableCRC(crc uint64, p []byte) uint64 {
 	t := crcTables()
 	for len(p) >= 16 {
 		a, b := crc^binary.LittleEndian.Uint64(p), p[8:16]
