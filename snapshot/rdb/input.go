@@ -31,6 +31,9 @@ type input struct {
 	base   int64 // file offset of buf[0]
 	size   int64 // of the whole file, -1 when not known
 
+	tap    io.Writer // gets a copy of what is read, unless nil
+	tapErr error
+
 	scratch []byte // backs strings that do not fit buf
 	unpack  []byte // backs decompressed strings
 }
@@ -51,8 +54,22 @@ func (in *input) need(n uint64) error {
 }
 
 func (in *input) sum() {
-	in.crc = updateCRC(in.crc, in.buf[in.summed:in.pos])
+	in.consumed(in.buf[in.summed:in.pos])
 	in.summed = in.pos
+}
+
+func (in *input) consumed(p []byte) {
+	in.crc = updateCRC(in.crc, p)
+	if in.tap != nil && in.tapErr == nil {
+		_, in.tapErr = in.tap.Write(p)
+	}
+}
+
+// tapTo replaces the tap at the current offset, and returns the first error of any tap.
+func (in *input) tapTo(w io.Writer) error {
+	in.sum()
+	in.tap = w
+	return in.tapErr
 }
 
 // fill makes at least n unread bytes available in buf; n <= len(buf).
@@ -156,7 +173,7 @@ func (in *input) large(n uint64) ([]byte, error) {
 			if err := in.readError(err); err != nil {
 				return nil, err
 			}
-			in.crc = updateCRC(in.crc, part)
+			in.consumed(part)
 		}
 		b = b[:len(b)+len(part)]
 	}

@@ -8,14 +8,15 @@ import (
 // output writes a file forward and keeps its CRC. The first error stays; it
 // is reported by flush.
 type output struct {
-	w       io.Writer
-	dump    *Dump // takes the bytes in the place of w, and leaves the CRC for later
-	buf     []byte
-	crc     uint64
-	written int64
-	err     error
-	lzf     compressor
-	packed  []byte
+	w        io.Writer
+	dump     *Dump // takes the bytes in the place of w, and leaves the CRC for later
+	buf      []byte
+	crc      uint64
+	unsummed bool // crc is not kept
+	written  int64
+	err      error
+	lzf      compressor
+	packed   []byte
 }
 
 func newOutput(w io.Writer) *output {
@@ -35,6 +36,8 @@ func (o *output) emit(p []byte) {
 	case o.err != nil:
 	case o.dump != nil:
 		o.err = o.dump.write(p)
+	case o.unsummed:
+		_, o.err = o.w.Write(p)
 	default:
 		o.crc = updateCRC(o.crc, p)
 		o.written += int64(len(p))

@@ -112,10 +112,17 @@ func Load(r io.Reader, ks *keyspace.Keyspace, o LoadOptions) (*Info, error) {
 	if err != nil {
 		return nil, err
 	}
-	if d.in.size >= 0 && d.in.offset() != d.in.size {
-		return nil, fmt.Errorf("%w: %d bytes after its end", ErrCorrupt, d.in.size-d.in.offset())
+	if err := d.nothingFollows(); err != nil {
+		return nil, err
 	}
 	return &d.info, nil
+}
+
+func (d *decoder) nothingFollows() error {
+	if d.in.size >= 0 && d.in.offset() != d.in.size {
+		return fmt.Errorf("%w: %d bytes after its end", ErrCorrupt, d.in.size-d.in.offset())
+	}
+	return nil
 }
 
 // LoadPreamble is Load of what an append-only file may begin with. It returns what follows
@@ -134,14 +141,15 @@ func loadAll(r io.Reader, ks *keyspace.Keyspace, o LoadOptions) (*decoder, error
 }
 
 func newDecoder(r io.Reader, ks *keyspace.Keyspace, o LoadOptions) *decoder {
+	return decoderOf(newInput(r, max(o.Size, -1)), ks, o)
+}
+
+func decoderOf(in *input, ks *keyspace.Keyspace, o LoadOptions) *decoder {
 	if o.MaxString <= 0 {
 		o.MaxString = DefaultMaxString
 	}
-	if o.Size < 0 {
-		o.Size = -1
-	}
 	return &decoder{
-		in:        newInput(r, o.Size),
+		in:        in,
 		ks:        ks,
 		db:        ks.DB(0),
 		out:       ks.DB(0).NewBatch(),
@@ -240,6 +248,7 @@ type decoder struct {
 	out       *keyspace.Batch // where keys go to first
 	runs      *runs           // nil before the first
 	alone     bool            // no runs: all is read by one goroutine
+	partial   bool            // ks does not get all keys, so no room is made for them
 	each      func()          // LoadOptions.Each
 	elements  *keyspace.Elements
 	key       []byte
@@ -354,6 +363,11 @@ func (d *decoder) record(op byte) error {
 	return d.keyAndValue(op)
 }
 
+// withinKey reports whether something has been read that belongs to the next key.
+func (d *decoder) withinKey() bool {
+	return d.expire != keyspace.NoExpire || d.used != 0 || d.active != nil || d.delivery != nil || d.parts != nil
+}
+
 func (d *decoder) isKeyMetadata(op byte) bool {
 	return op == opKeyMetadata && !d.valkey && d.info.Version >= metadataVersion
 }
@@ -368,7 +382,7 @@ func (d *decoder) resizeDB() error {
 		return err
 	}
 	expires, err := d.in.length()
-	if err != nil || d.in.size < 0 {
+	if err != nil || d.in.size < 0 || d.partial {
 		return err
 	}
 	if err := d.drain(); err != nil {
@@ -440,6 +454,10 @@ func (d *decoder) selectDB() error {
 	if err != nil {
 		return err
 	}
+	return d.useDB(n)
+}
+
+func (d *decoder) useDB(n uint64) error {
 	d.number = int(n)
 	if n <= math.MaxInt32 && d.scan != nil {
 		return nil

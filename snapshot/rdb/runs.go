@@ -130,8 +130,8 @@ func (d *decoder) keys() error {
 // cut hands over the whole records of keys that come next in the file, and reports whether
 // there are any. If not, the next record is something else, or larger than the buffer.
 func (d *decoder) cut() bool {
-	if d.alone || d.expire != keyspace.NoExpire || d.used != 0 || d.active != nil || d.delivery != nil || d.parts != nil {
-		return false // what was read belongs to the next key
+	if d.alone || d.withinKey() {
+		return false
 	}
 	in, n := d.in, 0
 	for {

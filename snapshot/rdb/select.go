@@ -2,51 +2,18 @@ package rdb
 
 import (
 	"bytes"
-	"fmt"
 	"io"
 
-	"github.com/redoubtdb/redoubt/internal/base/large"
 	"github.com/redoubtdb/redoubt/node/keyspace"
 )
 
-// Select is Load of the keys that want accepts, from a file that Save wrote. The values of other keys are
-// skipped without being held in memory, except for the consumer groups of one stream at a time.
+// Select is Load of the keys that want accepts, from a file that Save wrote. See Reader.Select.
 func Select(r io.Reader, ks *keyspace.Keyspace, want func(db int, key []byte) bool) (*Info, error) {
-	d := newDecoder(r, ks, LoadOptions{Size: -1}) // with a size, tables would be made for all keys
-	err := d.header()
-	for err == nil {
-		var op byte
-		switch op, err = d.in.byte(); {
-		case err != nil:
-		case op == opEOF:
-			return &d.info, d.end()
-		case op >= opSlotImport:
-			err = d.record(op)
-		default:
-			err = d.selectKey(op, want)
-		}
+	file := NewReader(r, -1, ks)
+	if err := file.Select(want, func() error { return nil }); err != nil {
+		return nil, err
 	}
-	return nil, err
-}
-
-func (d *decoder) selectKey(typ byte, want func(db int, key []byte) bool) error {
-	key, err := d.in.str(d.maxString)
-	if err != nil {
-		return fmt.Errorf("read a key: %w", err)
-	}
-	d.key = large.Append(d.key[:0], key)
-	if !want(d.number, d.key) {
-		err = d.skipValue(typ)
-		d.out.Clear()
-	} else if err = d.value(typ); err == nil {
-		err = take(d.out, false)
-		d.ks.Reclaim()
-	}
-	if err != nil {
-		return fmt.Errorf("%w (key %s in database %d)", err, quote(d.key), d.number)
-	}
-	d.expire, d.used = keyspace.NoExpire, 0
-	return nil
+	return file.Info(), nil
 }
 
 // skipValue reads past a value. It may leave a key in d.out.

@@ -25,6 +25,8 @@ type SaveOptions struct {
 	Aux []Aux
 	// Usage: the file says when each key was used, or how often, whichever is kept.
 	Usage bool
+	// Sections are further keys, which are encoded already.
+	Sections []Section
 }
 
 // Save writes all of ks, expired keys included, and returns the number of bytes.
@@ -42,6 +44,11 @@ func Save(w io.Writer, ks *keyspace.Keyspace, o SaveOptions) (int64, error) {
 	e.libraries(ks.Libraries())
 	for i := range ks.NumDBs() {
 		if err := e.database(ks.DB(i).Stored()); err != nil {
+			return 0, err
+		}
+	}
+	for _, s := range o.Sections {
+		if err := e.section(s); err != nil {
 			return 0, err
 		}
 	}
@@ -63,7 +70,11 @@ type encoder struct {
 }
 
 func (e *encoder) header(ks *keyspace.Keyspace, o SaveOptions) {
-	version, redis := VersionFor(ks.HasExpiringFields()), redisVersion
+	expiringFields, memory := ks.HasExpiringFields(), ks.MemoryUsed()
+	for _, s := range o.Sections {
+		expiringFields, memory = expiringFields || s.ExpiringFields, memory+s.Size
+	}
+	version, redis := VersionFor(expiringFields), redisVersion
 	if version == fieldsVersion {
 		redis = fieldsRedisVersion
 	}
@@ -71,7 +82,7 @@ func (e *encoder) header(ks *keyspace.Keyspace, o SaveOptions) {
 	e.aux("redis-ver", redis)
 	e.aux("redis-bits", "64")
 	e.aux("ctime", strconv.FormatInt(o.CreatedAt, 10))
-	e.aux("used-mem", strconv.FormatInt(ks.MemoryUsed(), 10))
+	e.aux("used-mem", strconv.FormatInt(memory, 10))
 	if im := ks.Import(); im != nil {
 		e.aux(auxImport, im.String())
 	}
@@ -91,11 +102,7 @@ func (e *encoder) database(db keyspace.Stored) error {
 	if db.Len() == 0 {
 		return nil
 	}
-	e.out.byte(opSelectDB)
-	e.out.length(uint64(db.Index()))
-	e.out.byte(opResizeDB)
-	e.out.length(uint64(db.Len()))
-	e.out.length(uint64(db.Expires()))
+	e.beginDatabase(db.Index(), db.Len(), db.Expires())
 	var err error
 	db.Each(func(key []byte, ref keyspace.Ref) bool {
 		err = e.value(key, ref)
@@ -105,6 +112,14 @@ func (e *encoder) database(db keyspace.Stored) error {
 		return err
 	}
 	return e.out.err
+}
+
+func (e *encoder) beginDatabase(number, keys, expires int) {
+	e.out.byte(opSelectDB)
+	e.out.length(uint64(number))
+	e.out.byte(opResizeDB)
+	e.out.length(uint64(keys))
+	e.out.length(uint64(expires))
 }
 
 func (e *encoder) value(key []byte, ref keyspace.Ref) error {
