@@ -64,6 +64,7 @@ type config struct {
 	loadKeys    int           // of the files that are loaded; 0: none
 	search      []int         // numbers of documents in a search index
 	starts      []int         // MB of data that nodes start with
+	snapshots   []int         // MB of data that snapshots are created of
 	idle        int           // connections that say nothing; 0: no look at them
 	sustain     time.Duration // how long to write without a pause; 0: not at all
 	repeat      time.Duration // for measurements that the host has disturbed
@@ -146,6 +147,7 @@ func parseFlags(args []string, usage io.Writer) (config, error) {
 	f.IntVar(&c.gcHashes, "gc-hashes", 0, "the same with so many hashes of ten fields beside the strings (12000000 are about 4 GiB)")
 	f.IntVar(&c.loadKeys, "load", 0, "measure how long the servers take to load RDB files of so many keys or members, in place of speed")
 	f.Func("starts", "measure starts and failovers with so many MB of data (1000,5000), in place of speed", numbers(&c.starts))
+	f.Func("snapshots", "measure the memory and CPU time of creating snapshots of so many MB (5000) in values of -size bytes, in place of speed", numbers(&c.snapshots))
 	f.Func("search", "measure search indexes of so many documents (100000,1000000), in place of speed", numbers(&c.search))
 	f.IntVar(&c.idle, "idle", 0, "measure what so many idle connections take, in place of speed")
 	f.DurationVar(&c.sustain, "sustain", 0, "measure how many MB/s can be written for so long, in place of speed")
@@ -211,7 +213,7 @@ func run(ctx context.Context, c config, out, progress io.Writer) error {
 		b.referee.left = c.repeat
 		writeHeader(ctx, out, b)
 		defer b.referee.write(out)
-		if c.memory || c.encrypted || c.fresh || c.scripts || c.sweep != nil || c.peak != nil || c.churn > 0 || c.json || c.gcKeys+c.gcHashes+c.loadKeys+c.idle+c.vectors+len(c.starts)+len(c.search) > 0 || c.sustain > 0 {
+		if c.memory || c.encrypted || c.fresh || c.scripts || c.sweep != nil || c.peak != nil || c.churn > 0 || c.json || c.gcKeys+c.gcHashes+c.loadKeys+c.idle+c.vectors+len(c.starts)+len(c.snapshots)+len(c.search) > 0 || c.sustain > 0 {
 			return b.runData(ctx, h, c, out)
 		}
 		if slices.Contains(c.ops, opZones) && !c.redisOnly {
@@ -276,6 +278,11 @@ func (b *bencher) runData(ctx context.Context, h *testenv.Program, c config, out
 	}
 	if len(c.starts) > 0 {
 		if err := b.runStarts(ctx, h, c, out); err != nil {
+			return err
+		}
+	}
+	if len(c.snapshots) > 0 {
+		if err := b.runSnapshots(ctx, h, c, out); err != nil {
 			return err
 		}
 	}
