@@ -1,7 +1,6 @@
 package snapshot
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"io"
@@ -11,7 +10,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/redoubtdb/redoubt/node/keyspace"
 	"github.com/redoubtdb/redoubt/s3segments"
 )
 
@@ -95,7 +93,6 @@ func TestHandedOnAndCheckedInPieces(t *testing.T) {
 	w := newWorld(t)
 	w.writeRandom(testRand(5), 300)
 	w.seal(300)
-	w.repo.o.Sparing = true
 	o := w.memory("own")
 	read := o.Read
 	var spoil func(*Shard)
@@ -112,21 +109,11 @@ func TestHandedOnAndCheckedInPieces(t *testing.T) {
 		}()
 		return ReceiveMemory(r)(ctx, out)
 	}
-	m, err := w.repo.CreateFromNode(w.ctx, o)
-	if err != nil {
+	if _, err := w.repo.CreateFromNode(w.ctx, o); err != nil {
 		t.Fatal(err)
 	}
 	if _, err := w.repo.Verify(w.ctx, "own", VerifyOptions{}); err != nil {
 		t.Error(err)
-	}
-	for _, size := range []int64{1, 10_000} {
-		body, err := w.store.Get(w.ctx, m.Shards[0].RDB.Key)
-		if err != nil {
-			t.Fatal(err)
-		}
-		if err := loadPieces(bytes.NewReader(body), &m.Shards[0], keyspace.New(keyspace.Config{}), size); err != nil {
-			t.Errorf("in pieces of %d bytes: %v", size, err)
-		}
 	}
 	o.Name, spoil = "spoiled", func(s *Shard) { s.Digest = w.digest[0] }
 	if _, err := w.repo.CreateFromNode(w.ctx, o); !errors.Is(err, ErrNotRestorable) {

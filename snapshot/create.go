@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/redoubtdb/redoubt/internal/base/broken"
 	"github.com/redoubtdb/redoubt/internal/storage/level"
 	"github.com/redoubtdb/redoubt/s3segments"
 	"github.com/redoubtdb/redoubt/wal"
@@ -34,20 +33,20 @@ type CreateOptions struct {
 	At      time.Time
 	Stepped func(note string)
 	// TempDir is where the files are written before they are uploaded; "" is the
-	// system's. It needs as much room as the largest shard's file.
+	// system's. It needs room for the largest shard's file and the log since its last snapshot.
 	TempDir string
 	// Progress is told how far it has come, a few times a second. May be nil.
 	Progress func(Progress)
 	Resource string // see Manifest
 }
 
-// Create makes a snapshot away from the serving nodes: it loads the newest good
-// snapshot, applies segments and head up to a chosen entry, each checked to follow
-// the one before, writes an RDB file, loads that file back from disk and compares
+// Create makes a snapshot away from the serving nodes: it merges the newest good
+// snapshot with segments and head up to a chosen entry, each checked to follow
+// the one before, writes an RDB file, reads that file back from disk and compares
 // digests, uploads it, reads it back from S3, and publishes the manifest last. Until
 // then nobody can see the snapshot; when Create fails it takes away what it uploaded.
 //
-// It holds one shard's data in memory at a time, once.
+// Its memory does not grow with the data: see Options.MergeMemory.
 //
 // Errors: ErrBadName, ErrNameTaken, ErrNotRestorable, ErrOutOfReach, ErrBeyondLog,
 // *HistoryError, ErrNewerFormat, *s3segments.MissingError,
@@ -144,15 +143,7 @@ func (r *Repo) checkFree(ctx context.Context, name string) error {
 
 // createShard makes, checks and stores one shard's file and adds it to m.
 func (r *Repo) createShard(ctx context.Context, src Source, t target, dir string, m *Manifest, p *meter) error {
-	file, err := r.newScratch(ctx, dir, src.Shard)
-	if err != nil {
-		return err
-	}
-	st, err := r.replayTarget(ctx, src, t, p)
-	if err != nil {
-		return err
-	}
-	if err := r.storeShard(ctx, st, src, file, m, p); err != nil {
+	if err := (builder{r, dir, p}).store(ctx, order{Source: src, target: t}, m); err != nil {
 		return err
 	}
 	part := &m.Shards[len(m.Shards)-1]
@@ -163,18 +154,18 @@ func (r *Repo) createShard(ctx context.Context, src Source, t target, dir string
 	return nil
 }
 
-// storeShard writes, checks and stores the file of a shard whose data is st, and
-// adds it to m.
-func (r *Repo) storeShard(ctx context.Context, st *replay, src Source, file *scratch, m *Manifest, p *meter) error {
+// writeChecked writes and checks the file of a shard whose data is st, and closes st.
+func (r *Repo) writeChecked(ctx context.Context, st *replay, src Source, file *scratch, m *Manifest, p *meter) (Shard, error) {
 	p.phase(Progress{Phase: PhaseWrite, Shard: src.Shard})
 	s, err := r.writeFile(ctx, st, file, src.Shard, src.Slots, m.CreatedAt, p)
 	if err != nil {
-		return fmt.Errorf("write shard %d to %s: %w", src.Shard, file.path, err)
+		return s, fmt.Errorf("write shard %d to %s: %w", src.Shard, file.path, err)
 	}
-	return r.storeFile(ctx, s, file, m, p)
+	err = r.checkFile(ctx, file, &s, p)
+	return s, err
 }
 
-// replayTo builds a shard's data as it was after entry upTo.
+// replayTo builds a shard's data in memory, as it was after entry upTo.
 func (r *Repo) replayTo(ctx context.Context, src Source, upTo uint64, p *meter) (*replay, error) {
 	l := r.shardLog(src.Shard, src.Head)
 	return retryAfterCleanUp(r.log, src.Shard, func() (*replay, error) {
@@ -184,7 +175,6 @@ func (r *Repo) replayTo(ctx context.Context, src Source, upTo uint64, p *meter) 
 		}
 		p.phase(Progress{Phase: PhaseReplay, Shard: src.Shard, TotalEntries: seqRange(st.pos, upTo)})
 		st.applied = func(*wal.Entry) { p.entry() }
-		st.short = broken.Is(broken.ShortSnapshot)
 		if err := l.advance(ctx, st, upTo); err != nil {
 			st.close()
 			return nil, fmt.Errorf("from %s: %w", st.from, errors.Join(append([]error{err}, refused...)...))

@@ -54,7 +54,7 @@ func TestCreatedSnapshotIsDescribedAndReadByRedis(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if want := []Phase{PhaseReplay, PhaseWrite, PhaseCheck, PhaseUpload, PhaseReadBack}; !slices.Equal(phases, want) {
+	if want := []Phase{PhaseReplay, PhaseMerge, PhaseWrite, PhaseCheck, PhaseUpload, PhaseReadBack}; !slices.Equal(phases, want) {
 		t.Errorf("phases %v, want %v", phases, want)
 	}
 	if left, err := os.ReadDir(dir); err != nil || len(left) != 0 {
@@ -139,7 +139,15 @@ func TestDamagedWriterIsNotPublished(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			w := newWorld(t)
 			w.write("0 SET a 1", "0 SET b 1 PXAT 4102444800000", "0 HSET h f v")
-			w.repo.save = damage
+			w.repo.save = func(out io.Writer, ks *keyspace.Keyspace, o rdb.SaveOptions) (int64, error) {
+				for _, s := range o.Sections {
+					if err := s.Reader(ks).Select(func(int, []byte) bool { return true }, func() error { return nil }); err != nil {
+						return 0, err
+					}
+				}
+				o.Sections = nil
+				return damage(out, ks, o)
+			}
 			m, err := w.repo.Create(w.ctx, w.options("bad"))
 			if !errors.Is(err, ErrNotRestorable) || m != nil {
 				t.Errorf("created: %v, %v", m, err)
@@ -328,7 +336,7 @@ func TestManyOfOneName(t *testing.T) {
 
 func TestCancelledCreateLeavesNothing(t *testing.T) {
 	t.Parallel()
-	for _, at := range []Phase{PhaseReplay, PhaseWrite, PhaseCheck, PhaseUpload, PhaseReadBack} {
+	for _, at := range []Phase{PhaseReplay, PhaseMerge, PhaseWrite, PhaseCheck, PhaseUpload, PhaseReadBack} {
 		w := randomWorld(t, 60, 30)
 		ctx, cancel := context.WithCancel(w.ctx)
 		o := w.options("s")

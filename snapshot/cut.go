@@ -23,8 +23,6 @@ type Cluster struct {
 // moment gets a file with exactly the keys of those slots, and without ownership. See Manifest.Cut.
 // o.Shards and o.UpTo must not be set.
 //
-// It holds one shard's data in memory at a time, once.
-//
 // Errors: those of Create, and ErrInconsistent.
 func (r *Repo) CreateCut(ctx context.Context, c Cluster, o CreateOptions) (*Manifest, error) {
 	m := r.newManifest(o)
@@ -59,20 +57,14 @@ func (r *Repo) createCut(ctx context.Context, c Cluster, o CreateOptions, m *Man
 	indexOwnerFirst(parts)
 	var indexes keyspace.Indexes
 	return r.storeAll(ctx, m, o.TempDir, len(parts), p, func(i int, dir string) error {
-		file, err := r.newScratch(ctx, dir, parts[i].Shard)
-		if err != nil {
-			return err
-		}
-		st, err := r.replayPart(ctx, parts[i], p)
-		if err != nil {
-			return err
-		}
-		if i == 0 {
-			indexes = *st.ks.Indexes()
-		}
-		refreshIndexCopies(st.ks.Indexes(), &indexes)
-		if err := r.storeShard(ctx, st, parts[i].Source, file, m, p); err != nil {
-			return err
+		part := parts[i].order(func(st *replay) {
+			if i == 0 {
+				indexes = *st.ks.Indexes()
+			}
+			refreshIndexCopies(st.ks.Indexes(), &indexes)
+		})
+		if err := (builder{r, dir, p}).store(ctx, part, m); err != nil {
+			return parts[i].explain(err)
 		}
 		m.Shards[i].Sharded = true
 		slices.SortFunc(m.Shards, func(a, b Shard) int { return a.Shard - b.Shard })
@@ -110,18 +102,27 @@ func (r *Repo) planCut(ctx context.Context, c Cluster, at time.Time, p *meter) (
 	return plan, nil
 }
 
-// replayPart builds a shard's part of a cut: the keys of its slots, without ownership.
-func (r *Repo) replayPart(ctx context.Context, part *cutPart, p *meter) (*replay, error) {
-	st, err := r.replayTarget(ctx, part.Source, part.target, p)
-	if err != nil {
-		return nil, fmt.Errorf("shard %d: %w", part.Shard, err)
+// order describes the part to a builder: the keys of its slots, without ownership.
+func (part *cutPart) order(adjustIndexes func(*replay)) order {
+	return order{Source: part.Source, target: part.target, slots: &part.slots, adjust: func(st *replay) error {
+		if !part.ownership.agrees(st) {
+			return errUnplanned
+		}
+		keepSlots(st.ks, part.slots)
+		adjustIndexes(st)
+		return nil
+	}}
+}
+
+// errUnplanned is not ErrDamaged until explain makes it so, because a builder would try every older snapshot.
+var errUnplanned = errors.New("has other slots than the cut was planned with; run `redoubt snapshot verify`")
+
+// explain completes an error from building the part.
+func (part *cutPart) explain(err error) error {
+	if errors.Is(err, errUnplanned) {
+		return fmt.Errorf("%w: the data of shard %d at %v %w", ErrDamaged, part.Shard, part.ownership.pos, err)
 	}
-	if !part.ownership.agrees(st) {
-		st.close()
-		return nil, fmt.Errorf("%w: the data of shard %d at %v has other slots than the cut was planned with; run `redoubt snapshot verify`", ErrDamaged, part.Shard, st.pos)
-	}
-	keepSlots(st.ks, part.slots)
-	return st, nil
+	return fmt.Errorf("shard %d: %w", part.Shard, err)
 }
 
 // keepSlots reduces a shard's data to the keys of some slots, whether they are hidden or not, and removes its ownership.

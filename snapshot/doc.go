@@ -76,11 +76,12 @@
 //
 // # Creating a snapshot
 //
-// Create starts from the newest valid snapshot, if there is one, and applies the log up to a committed entry:
-// first the segments, then the head. It checks that each entry continues the previous one, and reads entries
-// that are trimmed meanwhile from segments. It writes the file to disk, loads it back, and compares the
-// SHA-256, position, counts and digest. It then uploads the file, downloads it, compares the SHA-256 again,
-// and publishes the manifest. So a manifest proves that its data has been restored once.
+// Create merges the newest valid snapshot, if there is one, with the log up to a committed entry: first the
+// segments, then the head. It checks that each entry continues the previous one, and reads entries that are
+// trimmed meanwhile from segments. Package snapshot/internal/merge keeps the memory bounded, also for cuts and
+// for imports from another cluster. Create writes the file to disk, decodes it again, and compares the SHA-256,
+// position, counts and digest. It then uploads the file, downloads it, compares the SHA-256 again, and
+// publishes the manifest. So a manifest proves that each of its values has been restored once.
 //
 // # Importing files
 //

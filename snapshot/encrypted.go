@@ -3,7 +3,6 @@ package snapshot
 import (
 	"context"
 	"encoding/json"
-	"io"
 
 	"github.com/redoubtdb/redoubt/internal/storage/level"
 )
@@ -52,18 +51,6 @@ func (r *Repo) describeContent(ctx context.Context, stored *Shard) (*Shard, erro
 	s := *stored
 	s.RDB.Size, s.RDB.SHA256, s.Digest, s.Encrypted = h.Size, h.SHA256, h.Digest, nil
 	return &s, nil
-}
-
-// loadStored is loadFile of an object, encrypted or not.
-func (r *Repo) loadStored(ctx context.Context, body io.Reader, stored *Shard, st *replay) error {
-	want, err := r.describeContent(ctx, stored)
-	if err == nil && stored.Encrypted != nil {
-		body, err = r.o.Keys.Shard(stored.Shard).OpenFile(ctx, body)
-	}
-	if err != nil {
-		return err
-	}
-	return loadFile(body, want, st.ks)
 }
 
 // CheckKeys makes sure that a shard's data keys can be had, if it has any. The error names the key that it takes.

@@ -5,6 +5,7 @@ import (
 
 	"github.com/redoubtdb/redoubt/internal/storage/level"
 	"github.com/redoubtdb/redoubt/node/keyspace"
+	"github.com/redoubtdb/redoubt/snapshot/internal/merge"
 )
 
 // Versions without function libraries read snapshots without any, and refuse those that have some.
@@ -30,7 +31,7 @@ func TestOlderVersionsReadWhatTheyKnow(t *testing.T) {
 		{bare, level.Encryption, level.First}, {full, level.Encryption, level.Functions},
 		{bare, level.Imports, level.First}, {timed, level.First, level.Imports}, {timed, level.Imports, level.Imports},
 	} {
-		if got := level.OfEngine(engineOf(c.ks, c.at)); got != c.want {
+		if got := level.OfEngine(engineOf(c.ks, merge.Count{}, c.at)); got != c.want {
 			t.Errorf("%d libraries, from a log of level %d: a snapshot of level %d, want %d", c.ks.Libraries().Len(), c.at, got, c.want)
 		}
 	}

@@ -97,6 +97,9 @@ func (r *Repo) createFromNode(ctx context.Context, o NodeOptions, m *Manifest) (
 			s.LogFrom = c.logFrom(s.Position.Seq)
 		}
 	}
+	if err := r.checkFile(ctx, file, &s, p); err != nil {
+		return state, err
+	}
 	if err := r.storeFile(ctx, s, file, m, p); err != nil {
 		return state, errors.Join(err, r.takeBack(ctx, m))
 	}

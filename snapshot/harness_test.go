@@ -74,7 +74,7 @@ func newWorldOn(t testing.TB, ctx context.Context, c s3segments.Config, cluster 
 		t.Fatalf("%v", err)
 	}
 	w := &world{t: t, ctx: ctx, store: store, shard: s3segments.NewShard(store, 0), digest: map[uint64]string{}, logged: &bytes.Buffer{}}
-	w.repo = Open(store, cluster, Options{Version: "test", Parallel: 3, Logger: slog.New(slog.NewTextHandler(w.logged, nil))})
+	w.repo = Open(store, cluster, Options{Version: "test", Parallel: 3, MergeMemory: 8 << 10, Logger: slog.New(slog.NewTextHandler(w.logged, nil))})
 	w.repo.part = 1000 // many parts of small files
 	w.live = keyspace.New(keyspace.Config{})
 	w.apply = command.NewReplayer(table(), w.live, nil)
@@ -242,7 +242,7 @@ func (w *world) mustLoad() *Loaded {
 func (w *world) goOn(l *Loaded) {
 	w.t.Helper()
 	st := newReplay(keyspace.Config{})
-	st.ks, st.pos, st.apply = l.Keyspace, l.Position, newReplayer(l.Keyspace)
+	st.ks, st.pos, st.apply = l.Keyspace, l.Position, newReplayer(l.Keyspace).Apply
 	if err := w.repo.shardLog(0, w.log).advance(w.ctx, st, w.log.tail()); err != nil {
 		w.t.Fatalf("%v", err)
 	}

@@ -58,7 +58,7 @@ func (w *world) putBack(b backup) {
 			w.t.Fatal(err)
 		}
 	}
-	w.live, w.apply = st.ks, st.apply
+	w.live, w.apply = st.ks, newReplayer(st.ks)
 }
 
 // forkedWorld has a snapshot at entry 10, of which etcd's backup knows, and a log that

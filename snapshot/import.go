@@ -21,6 +21,8 @@ import (
 	"github.com/redoubtdb/redoubt/internal/storage/level"
 	"github.com/redoubtdb/redoubt/node/keyspace"
 	"github.com/redoubtdb/redoubt/snapshot/aof"
+	"github.com/redoubtdb/redoubt/snapshot/internal/merge"
+	"github.com/redoubtdb/redoubt/snapshot/internal/spool"
 	"github.com/redoubtdb/redoubt/snapshot/rdb"
 	"github.com/redoubtdb/redoubt/wal"
 )
@@ -100,6 +102,7 @@ func (i *Imported) Level() int { return level.OfEngine(i.Manifest.Engine) }
 //
 // With ImportOptions.Shards the snapshot has a file for each shard, and all are published at once.
 // Memory is needed for the largest source, which is a file or a set of append-only files, plus one shard.
+// An Origin needs only as much as Create.
 //
 // The data stands for the log's first entry, which is in no segment. So nothing can
 // take the snapshot's place: were it damaged, nodes would miss entry 1 and stop, and
@@ -137,19 +140,19 @@ func (r *Repo) importFiles(ctx context.Context, o ImportOptions, in *Imported) (
 		return err
 	}
 	p := newMeter(o.Progress)
-	inputs, err := r.importInputs(ctx, o, in, p)
-	if err != nil {
-		return err
-	}
 	dir, done, err := tempDir(o.TempDir)
 	if err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, done()) }()
+	inputs, err := r.importInputs(ctx, o, dir, in, p)
+	if err != nil {
+		return err
+	}
 
 	dataOf := func(int) (*replay, error) { return inputs[0].read(in) }
 	if len(inputs) > 1 || len(targets) > 1 {
-		s := r.newSplitter(dir, len(targets), in, p)
+		s := r.newSplitter(ctx, dir, len(targets), in, p)
 		defer s.common.Close()
 		for _, input := range inputs {
 			if err := s.add(ctx, input); err != nil {
@@ -207,14 +210,19 @@ func (r *Repo) importTargets(ctx context.Context, o ImportOptions) ([]Source, er
 // storeImported stores st as a shard's data after entry 1, and closes it.
 func (r *Repo) storeImported(ctx context.Context, st *replay, target Source, dir string, in *Imported, p *meter) error {
 	defer st.close()
-	in.Expired += dropExpired(st.ks, r.now().UnixMilli())
+	now := r.now().UnixMilli()
+	expired, err := dropExpiredOnDisk(st, spoolsIn(ctx, dir), now)
+	if err != nil {
+		return err
+	}
+	in.Expired += expired + dropExpired(st.ks, now)
 	if st.ks.HasDeliveryState() { // no log says so for data from files
 		st.level = max(st.level, level.StreamDelivery)
 	}
 	if st.ks.HasJSON() {
 		st.level = max(st.level, level.JSON)
 	}
-	history := st.ks.Digest().String()
+	history := st.ks.Digest().Plus(st.keys.Digest()).String()
 	if r.o.Keys.MasterKey() != "" {
 		history = rand.Text() // the running checksum is to confirm no guess
 		if err := r.o.Keys.Shard(target.Shard).Advance(ctx, 0); err != nil {
@@ -227,7 +235,11 @@ func (r *Repo) storeImported(ctx context.Context, st *replay, target Source, dir
 	if err != nil {
 		return err
 	}
-	return r.storeShard(ctx, st, target, file, in.Manifest, p)
+	s, err := r.writeChecked(ctx, st, target, file, in.Manifest, p)
+	if err != nil {
+		return err
+	}
+	return r.storeFile(ctx, s, file, in.Manifest, p)
 }
 
 // input is a part of the data that loads by itself, without ownership.
@@ -258,14 +270,15 @@ func (i *Imported) note(text string) {
 }
 
 // importInputs lists what the new cluster begins with.
-func (r *Repo) importInputs(ctx context.Context, o ImportOptions, in *Imported, p *meter) ([]input, error) {
+func (r *Repo) importInputs(ctx context.Context, o ImportOptions, dir string, in *Imported, p *meter) ([]input, error) {
 	limits := r.o.Keyspace
 	limits.Databases, limits.Grows = o.Databases, false
-	if o.From != nil && o.FromShards != nil {
-		return o.From.cutInputs(ctx, *o.FromShards, limits, in, p)
-	}
 	if o.From != nil {
-		return o.From.inputs(ctx, o.Shard, limits, in, p)
+		b := builder{withLimits(o.From.Repo, limits), dir, p}
+		if o.FromShards != nil {
+			return o.From.cutInputs(ctx, *o.FromShards, b, in)
+		}
+		return o.From.inputs(ctx, o.Shard, b, in)
 	}
 	sources, err := aof.Find(o.Files)
 	if err != nil {
@@ -391,7 +404,7 @@ func dropExpired(ks *keyspace.Keyspace, now int64) (dropped int) {
 		db := ks.DB(i)
 		var due [][]byte
 		db.Each(func(key []byte, ref keyspace.Ref) bool {
-			if at := ref.LivesUntil(); at != keyspace.NoExpire && at < now {
+			if isExpired(ref, now) {
 				due = append(due, key)
 			}
 			return true
@@ -403,6 +416,28 @@ func dropExpired(ks *keyspace.Keyspace, now int64) (dropped int) {
 		dropped += len(due)
 	}
 	return dropped
+}
+
+// dropExpiredOnDisk is dropExpired for st.keys.
+func dropExpiredOnDisk(st *replay, dir *spool.Dir, now int64) (dropped int, err error) {
+	all := st.keys
+	if c := all.Total(); c.Expires+c.ExpiringHashes == 0 {
+		return 0, nil
+	}
+	st.keys = merge.NewKeys(dir)
+	err = all.Consume(func(db int, ref keyspace.Ref) error {
+		if isExpired(ref, now) {
+			dropped++
+			return nil
+		}
+		return st.keys.Add(db, ref)
+	})
+	return dropped, err
+}
+
+func isExpired(ref keyspace.Ref, now int64) bool {
+	at := ref.LivesUntil()
+	return at != keyspace.NoExpire && at < now
 }
 
 // DataLeft names an object of the shard, or a snapshot that may have the shard, that object storage

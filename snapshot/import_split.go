@@ -13,6 +13,7 @@ import (
 	"github.com/redoubtdb/redoubt/internal/slot/migration"
 	"github.com/redoubtdb/redoubt/internal/storage/scriptset"
 	"github.com/redoubtdb/redoubt/node/keyspace"
+	"github.com/redoubtdb/redoubt/snapshot/internal/merge"
 	"github.com/redoubtdb/redoubt/snapshot/rdb"
 )
 
@@ -30,6 +31,7 @@ type splitter struct {
 	common *keyspace.Keyspace // what every shard gets; it has no keys
 	level  int                // the highest of the inputs
 	files  [][]splitFile      // of each shard
+	keys   []*merge.Keys      // of each shard, from the inputs that have their keys on disk
 }
 
 // splitFile holds the keys that one input has for one shard.
@@ -39,12 +41,16 @@ type splitFile struct {
 	input string
 }
 
-func (r *Repo) newSplitter(dir string, shards int, in *Imported, p *meter) *splitter {
+func (r *Repo) newSplitter(ctx context.Context, dir string, shards int, in *Imported, p *meter) *splitter {
 	limits := r.o.Keyspace
 	limits.Databases, limits.Grows = 0, true // the inputs check their databases
+	keys, spools := make([]*merge.Keys, shards), spoolsIn(ctx, dir)
+	for n := range keys {
+		keys[n] = merge.NewKeys(spools)
+	}
 	return &splitter{
 		dir: dir, limits: limits, ranges: slot.Split(shards), in: in, p: p,
-		common: keyspace.New(limits), files: make([][]splitFile, shards),
+		common: keyspace.New(limits), files: make([][]splitFile, shards), keys: keys,
 	}
 }
 
@@ -72,6 +78,9 @@ func (s *splitter) add(ctx context.Context, from input) error {
 	*st.ks.Indexes() = keyspace.Indexes{}
 	st.ks.Scripts().Clear()
 
+	if err := s.distribute(st.keys); err != nil {
+		return fmt.Errorf("%s: %w", from.name, err)
+	}
 	if len(s.ranges) == 1 {
 		return s.write(ctx, 0, from.name, st.ks)
 	}
@@ -90,6 +99,14 @@ func (s *splitter) add(ctx context.Context, from input) error {
 		return fmt.Errorf("%w: the keys of %s changed when they were divided among the shards", ErrNotRestorable, from.name)
 	}
 	return nil
+}
+
+// distribute moves keys on disk to their shards.
+func (s *splitter) distribute(keys *merge.Keys) error {
+	return keys.Consume(func(db int, ref keyspace.Ref) error {
+		shard, _ := slices.BinarySearchFunc(s.ranges, slot.Of(ref.Key()), func(r slot.Range, n int) int { return r.Last - n })
+		return s.keys[shard].Add(db, ref)
+	})
 }
 
 // write stores ks as one of a shard's temporary files.
@@ -113,7 +130,7 @@ func (s *splitter) write(ctx context.Context, shard int, input string, ks *keysp
 // shard loads a shard's data and deletes its temporary files. Error: rdb.ErrDuplicate.
 func (s *splitter) shard(ctx context.Context, n int) (*replay, error) {
 	st := newReplay(s.limits)
-	st.level = s.level
+	st.level, st.keys = s.level, s.keys[n]
 	for _, file := range s.files[n] {
 		s.p.phase(Progress{Phase: PhaseImport, Shard: n, TotalBytes: file.size})
 		if err := file.mergeInto(ctx, st.ks, s.p); err != nil {

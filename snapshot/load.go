@@ -133,7 +133,7 @@ func (l *shardLog) replaySegments(ctx context.Context, st *replay, infos []s3seg
 }
 
 // LoadTo builds a shard's data as it was after entry upTo, of the log in the
-// head as well. It is how a snapshot is made, for those who want the data itself.
+// head as well.
 //
 // Errors: those of Load, and ErrBeyondLog when the log ends before.
 func (r *Repo) LoadTo(ctx context.Context, src Source, upTo uint64) (*Loaded, error) {

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/redoubtdb/redoubt/node/keyspace"
+	"github.com/redoubtdb/redoubt/snapshot/internal/merge"
 	"github.com/redoubtdb/redoubt/snapshot/rdb"
 	"github.com/redoubtdb/redoubt/wal"
 )
@@ -30,7 +31,7 @@ func (s *Shard) saveOptions(created time.Time) rdb.SaveOptions {
 // answers false: then the description is of no use. In between others may read the data,
 // and nobody may change it.
 func WriteMemory(w io.Writer, ks *keyspace.Keyspace, at wal.Position, needs int, written, now time.Time, goOn func() bool) (Shard, error) {
-	s := Shard{Position: Position(at), EntryTime: written.UTC(), Engine: engineOf(ks, needs)}
+	s := Shard{Position: Position(at), EntryTime: written.UTC(), Engine: engineOf(ks, merge.Count{}, needs)}
 	if _, err := rdb.Save(w, ks, s.saveOptions(now)); err != nil {
 		return s, err
 	}

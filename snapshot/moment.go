@@ -69,9 +69,7 @@ func (l *shardLog) lastBefore(ctx context.Context, want point, p *meter) (seq ui
 		return 0, "", l.refuse(ctx, fmt.Errorf("%v is in the future", want))
 	}
 	p.phase(Progress{Phase: PhaseSearch, Shard: l.shard})
-	found, err := l.findMoment(ctx, want.at, lastOccurrence, func(done, total int) {
-		p.change(false, func(at *Progress) { at.Entries, at.TotalEntries = uint64(done), uint64(total) })
-	})
+	found, err := l.findMoment(ctx, want.at, lastOccurrence, p.steps)
 	switch {
 	case err != nil:
 		return 0, "", asHistoryError(err)
@@ -155,12 +153,6 @@ func (l *shardLog) refuse(ctx context.Context, why error) error {
 		return errors.Join(fmt.Errorf("%w: %w, and no other restore point is known", ErrOutOfReach, why), err)
 	}
 	return fmt.Errorf("%w: %w. Choose from %v to %s (entry %d)", ErrOutOfReach, why, reach, moment.Format(l.repo.now()), tail)
-}
-
-// replayTarget is replayTo, with the errors of explainGone.
-func (r *Repo) replayTarget(ctx context.Context, src Source, t target, p *meter) (*replay, error) {
-	st, err := r.replayTo(ctx, src, t.upTo, p)
-	return st, r.shardLog(src.Shard, src.Head).explainGone(ctx, t, err)
 }
 
 // explainGone tells a point that was cleaned up from a log that is damaged. Other errors stay.

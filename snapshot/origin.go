@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/redoubtdb/redoubt/internal/base/moment"
-	"github.com/redoubtdb/redoubt/node/keyspace"
 )
 
 // Origin is another cluster, whose shard a new one of the same number begins with. It is only read.
@@ -22,15 +21,15 @@ type Origin struct {
 }
 
 // load builds the data, and notes in in what it is.
-func (o *Origin) load(ctx context.Context, shard int, limits keyspace.Config, in *Imported, p *meter) (st *replay, err error) {
+func (o *Origin) load(ctx context.Context, shard int, b builder, in *Imported) (st *replay, err error) {
 	// Plain snapshots of an encrypted log take no key, and the copy's log would be plain by an oversight.
 	if err := o.Repo.CheckKeys(ctx, shard); err != nil {
 		return nil, err
 	}
 	if o.Snapshot != "" {
-		st, err = o.loadSnapshot(ctx, shard, limits, p)
+		st, err = o.loadSnapshot(ctx, shard, b)
 	} else {
-		st, err = o.loadLog(ctx, shard, limits, in, p)
+		st, err = o.loadLog(ctx, shard, b, in)
 	}
 	if err == nil {
 		err = dropOwnership(st.ks)
@@ -41,7 +40,7 @@ func (o *Origin) load(ctx context.Context, shard int, limits keyspace.Config, in
 	return st, err
 }
 
-func (o *Origin) loadSnapshot(ctx context.Context, shard int, limits keyspace.Config, p *meter) (*replay, error) {
+func (o *Origin) loadSnapshot(ctx context.Context, shard int, b builder) (*replay, error) {
 	m, err := o.Repo.Show(ctx, o.Snapshot)
 	if err != nil {
 		return nil, err
@@ -53,21 +52,20 @@ func (o *Origin) loadSnapshot(ctx context.Context, shard int, limits keyspace.Co
 	if err != nil {
 		return nil, err
 	}
-	return o.Repo.restore(ctx, candidate{m, part}, limits, p)
+	return b.loadSnapshot(ctx, candidate{m, part})
 }
 
-func (o *Origin) loadLog(ctx context.Context, shard int, limits keyspace.Config, in *Imported, p *meter) (*replay, error) {
+func (o *Origin) loadLog(ctx context.Context, shard int, b builder, in *Imported) (*replay, error) {
 	if o.Head == nil {
 		return nil, errors.New("neither a snapshot nor a log was specified")
 	}
-	repo, src := *o.Repo, Source{Shard: shard, Head: o.Head}
-	repo.o.Keyspace = limits
-	t, err := repo.locate(ctx, src, point{o.UpTo, o.At}, p)
+	src := Source{Shard: shard, Head: o.Head}
+	t, err := b.repo.locate(ctx, src, point{o.UpTo, o.At}, b.meter)
 	if err != nil {
 		return nil, err
 	}
 	if t.note != "" {
 		in.Notes = append(in.Notes, t.note)
 	}
-	return repo.replayTarget(ctx, src, t, p)
+	return b.load(ctx, order{Source: src, target: t})
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/redoubtdb/redoubt/internal/base/moment"
+	"github.com/redoubtdb/redoubt/internal/slot"
 	"github.com/redoubtdb/redoubt/node/keyspace"
 	"github.com/redoubtdb/redoubt/s3segments"
 	"github.com/redoubtdb/redoubt/snapshot/rdb"
@@ -81,6 +82,28 @@ func (r Reader) FromBase(ctx context.Context, upTo uint64, build func(*Base) err
 	return nil
 }
 
+// LoadSlots returns the shard's state and the keys of some slots after an entry, whichever keys they were computed
+// from. It needs temporary disk space as Repo.Create does, and without that loads all keys. The caller closes the keyspace.
+func (r Reader) LoadSlots(ctx context.Context, upTo uint64, limits keyspace.Config, slots slot.Set) (*keyspace.Keyspace, wal.Position, error) {
+	repo := withLimits(r.Repo, limits)
+	var st *replay
+	dir, done, err := tempDir("")
+	if err != nil {
+		st, err = repo.replayTo(ctx, r.Source, upTo, nil)
+	} else {
+		defer func() { _ = done() }() // the next tempDir removes what is left
+		st, err = builder{repo: repo, dir: dir}.load(ctx, order{Source: r.Source, target: target{upTo: upTo}, slots: &slots})
+	}
+	if err != nil {
+		return nil, wal.Position{}, err
+	}
+	if err := st.keys.Load(st.ks); err != nil {
+		st.close()
+		return nil, wal.Position{}, err
+	}
+	return st.ks, st.pos, nil
+}
+
 // Base is a shard's part of a snapshot.
 type Base struct {
 	repo *Repo
@@ -103,44 +126,7 @@ func (b Base) Position() wal.Position { return wal.Position(b.shard.Position) }
 // Select loads the keys that want accepts into an empty keyspace, and checks the file's SHA-256 and position. It
 // holds no other keys in memory. progress may be nil. Errors: ErrDamaged, ErrNewerFormat.
 func (b Base) Select(ctx context.Context, ks *keyspace.Keyspace, want func(db int, key []byte) bool, progress func(Progress)) error {
-	p := newMeter(progress)
-	p.phase(Progress{Phase: PhaseBase, Shard: b.shard.Shard, TotalBytes: b.shard.RDB.Size})
-	body, err := b.repo.download(ctx, b.shard.RDB, p)
-	if err == nil {
-		defer body.Close()
-		err = b.selectFrom(ctx, body, ks, want)
-	}
-	switch what := fmt.Sprintf("snapshot %s, shard %d", b.manifest.Name, b.shard.Shard); {
-	case err == nil:
-		return nil
-	case errors.Is(err, rdb.ErrNewerVersion):
-		return newer("%s: %v", what, err)
-	case isDamage(err):
-		return fmt.Errorf("%w: %s: %w", ErrDamaged, what, err)
-	default:
-		return fmt.Errorf("%s: %w", what, err)
-	}
-}
-
-func (b Base) selectFrom(ctx context.Context, body io.Reader, ks *keyspace.Keyspace, want func(db int, key []byte) bool) error {
-	content, err := b.repo.describeContent(ctx, b.shard)
-	if err == nil && b.shard.Encrypted != nil {
-		body, err = b.repo.o.Keys.Shard(b.shard.Shard).OpenFile(ctx, body)
-	}
-	if err != nil {
-		return err
-	}
-	all := newSummed(body)
-	defer all.stop()
-	info, err := rdb.Select(all, ks, want)
-	if errors.Is(err, rdb.ErrUnsupported) || errors.Is(err, rdb.ErrTooLarge) {
-		return unsupported(err, all, content.RDB.SHA256)
-	}
-	if err == nil {
-		err = all.check(content.RDB.SHA256)
-	}
-	if err != nil {
-		return err
-	}
-	return checkAux(info.Aux, content.Position)
+	return b.open(ctx, newMeter(progress), func(content io.Reader, described *Shard) error {
+		return readFile(content, described, func(r io.Reader) (*rdb.Info, error) { return rdb.Select(r, ks, want) })
+	})
 }

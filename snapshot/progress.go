@@ -8,13 +8,14 @@ import (
 // Phase is what long work is at.
 type Phase string
 
-// The phases, in the order in which Create goes through them.
+// The phases. Create reads the log before the base.
 const (
 	PhaseSearch   Phase = "search"    // finding a moment in the log; Entries counts segments
 	PhaseBase     Phase = "base"      // loading the snapshot to begin with
 	PhaseImport   Phase = "import"    // reading an RDB file, in its place
 	PhaseFetch    Phase = "fetch"     // reading a node's data, in its place
 	PhaseReplay   Phase = "replay"    // applying the log
+	PhaseMerge    Phase = "merge"     // replaying the keys that the log has changed; Entries counts passes
 	PhaseWrite    Phase = "write"     // writing the file
 	PhaseCheck    Phase = "check"     // loading the file back and comparing
 	PhaseUpload   Phase = "upload"    // storing it
@@ -65,6 +66,11 @@ func (m *meter) phase(p Progress) {
 func (m *meter) bytes(n int64) { m.change(false, func(at *Progress) { at.Bytes += n }) }
 
 func (m *meter) entry() { m.change(false, func(at *Progress) { at.Entries++ }) }
+
+// steps sets the counts of a phase that counts something other than entries.
+func (m *meter) steps(done, total int) {
+	m.change(false, func(at *Progress) { at.Entries, at.TotalEntries = uint64(done), uint64(total) })
+}
 
 // end reports the last phase once more.
 func (m *meter) end() { m.change(true, func(*Progress) {}) }

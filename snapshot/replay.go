@@ -13,13 +13,15 @@ import (
 	"github.com/redoubtdb/redoubt/node/command"
 	"github.com/redoubtdb/redoubt/node/keyspace"
 	"github.com/redoubtdb/redoubt/s3segments"
+	"github.com/redoubtdb/redoubt/snapshot/internal/merge"
 	"github.com/redoubtdb/redoubt/wal"
 )
 
 // replay is a shard's data at a place in its log, on the way to a later one.
 type replay struct {
 	ks        *keyspace.Keyspace
-	apply     *command.Replayer
+	keys      *merge.Keys // further keys, which a builder has left on disk
+	apply     func(unit []wal.Effect) error
 	pos       wal.Position
 	entryTime int64 // of the entry at pos, Unix milliseconds
 	level     int   // that its reader must know: the highest of what it was made from
@@ -37,12 +39,23 @@ type replay struct {
 func newReplay(c keyspace.Config) *replay {
 	ks := keyspace.New(c)
 	ks.SetTime(time.Now().UnixMilli()) // all that is loaded counts as used now
-	return &replay{ks: ks, level: level.First, apply: newReplayer(ks), applied: func(*wal.Entry) {}}
+	return &replay{ks: ks, keys: new(merge.Keys), level: level.First, apply: newReplayer(ks).Apply, applied: func(*wal.Entry) {}}
+}
+
+// startAt takes the position of a snapshot, or of the start of the log for nil.
+func (r *replay) startAt(c *candidate) {
+	if c == nil {
+		r.from = "the start of the log"
+		return
+	}
+	r.from, r.level = "snapshot "+c.manifest.Name, level.OfEngine(c.shard.Engine)
+	r.pos, r.entryTime = wal.Position(c.shard.Position), unixMilli(c.shard.EntryTime)
 }
 
 // close gives the data's memory back at once: the next shard's is as large.
 func (r *replay) close() {
 	r.ks.Close()
+	r.keys.Close()
 	r.apply = nil
 }
 
@@ -62,7 +75,7 @@ func (r *replay) entry(e *wal.Entry) error {
 			payload, r.unapplied = r.unapplied, payload
 		}
 		began := time.Now()
-		if err := wal.EachUnit(payload, r.apply.Apply); err != nil {
+		if err := wal.EachUnit(payload, r.apply); err != nil {
 			return fmt.Errorf("apply entry %d: %w", e.Seq, err)
 		}
 		r.took += time.Since(began)

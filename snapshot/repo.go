@@ -43,8 +43,10 @@ type Options struct {
 	Parallel int
 	// Prefetch bounds the bytes of segments that are held while the log is replayed; default 64 MiB.
 	Prefetch int64
-	// Sparing checks a file that was written piece by piece, where there is no memory for all of
-	// its data. One key is one piece at least.
+	// MergeMemory bounds the bytes of keys and values that are in memory while a snapshot is built, in addition
+	// to the largest value; default 64 MiB.
+	MergeMemory int64
+	// Sparing has no effect: every file is checked one key at a time.
 	Sparing bool
 	// Version of the program, noted in what it writes.
 	Version string
@@ -77,6 +79,9 @@ type Repo struct {
 func Open(store *s3segments.Store, cluster string, o Options) *Repo {
 	if o.Parallel <= 0 {
 		o.Parallel = 4
+	}
+	if o.MergeMemory <= 0 {
+		o.MergeMemory = 64 << 20
 	}
 	if o.Logger == nil {
 		o.Logger = slog.New(slog.DiscardHandler)

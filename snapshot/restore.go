@@ -14,11 +14,10 @@ import (
 	"time"
 
 	"github.com/redoubtdb/redoubt/internal/crypto/cryptfile"
-	"github.com/redoubtdb/redoubt/internal/storage/level"
 	"github.com/redoubtdb/redoubt/node/keyspace"
 	"github.com/redoubtdb/redoubt/s3segments"
+	"github.com/redoubtdb/redoubt/snapshot/internal/merge"
 	"github.com/redoubtdb/redoubt/snapshot/rdb"
-	"github.com/redoubtdb/redoubt/wal"
 )
 
 // Aux fields of our files, see the package comment.
@@ -95,7 +94,7 @@ func (r *Repo) firstGood(ctx context.Context, found []candidate, cfg keyspace.Co
 			return err
 		}
 		st = newReplay(cfg)
-		st.from = "the start of the log"
+		st.startAt(nil)
 		return nil
 	})
 	return st, from, refused, err
@@ -104,41 +103,54 @@ func (r *Repo) firstGood(ctx context.Context, found []candidate, cfg keyspace.Co
 // restore downloads and loads a shard's part of a snapshot and checks that it is
 // what was published, to the last key. Errors: ErrDamaged, ErrNewerFormat.
 func (r *Repo) restore(ctx context.Context, c candidate, cfg keyspace.Config, p *meter) (*replay, error) {
-	what := fmt.Sprintf("snapshot %s, shard %d (%s)", c.manifest.Name, c.shard.Shard, r.store.URL(c.shard.RDB.Key))
-	damaged := func(err error) error { return fmt.Errorf("%w: %s: %w", ErrDamaged, what, err) }
-
-	p.phase(Progress{Phase: PhaseBase, Shard: c.shard.Shard, TotalBytes: c.shard.RDB.Size})
-	body, err := r.download(ctx, c.shard.RDB, p)
+	st := newReplay(cfg)
+	st.startAt(&c)
+	err := Base{r, c}.open(ctx, p, func(content io.Reader, want *Shard) error { return loadFile(content, want, st.ks) })
 	if err != nil {
-		if isDamage(err) {
-			return nil, damaged(err)
-		}
-		return nil, fmt.Errorf("%s: %w", what, err)
+		st.close()
+		return nil, err
+	}
+	return st, nil
+}
+
+// open downloads and decrypts the file for read, and describes its content. Errors: ErrDamaged, ErrNewerFormat.
+func (b Base) open(ctx context.Context, p *meter, read func(content io.Reader, want *Shard) error) error {
+	p.phase(Progress{Phase: PhaseBase, Shard: b.shard.Shard, TotalBytes: b.shard.RDB.Size})
+	body, err := b.repo.download(ctx, b.shard.RDB, p)
+	if err != nil {
+		return b.classify(err)
 	}
 	defer body.Close()
-	st := newReplay(cfg)
-	st.from = "snapshot " + c.manifest.Name
-	st.level = level.OfEngine(c.shard.Engine)
-	if err := r.loadStored(ctx, body, c.shard, st); err != nil {
-		st.close()
-		switch {
-		case errors.Is(err, rdb.ErrNewerVersion), errors.Is(err, ErrNewerFormat):
-			return nil, newer("%s: %v", what, err)
-		case isDamage(err):
-			return nil, damaged(err)
-		}
-		return nil, fmt.Errorf("%s: %w", what, err)
+	content := io.Reader(body)
+	want, err := b.repo.describeContent(ctx, b.shard)
+	if err == nil && b.shard.Encrypted != nil {
+		content, err = b.repo.o.Keys.Shard(b.shard.Shard).OpenFile(ctx, body)
 	}
-	st.pos = wal.Position(c.shard.Position)
-	st.entryTime = unixMilli(c.shard.EntryTime)
-	return st, nil
+	if err == nil {
+		err = read(content, want)
+	}
+	return b.classify(err)
+}
+
+// classify names the file in an error from reading it, and marks that as ErrDamaged or ErrNewerFormat if it is one.
+func (b Base) classify(err error) error {
+	switch what := fmt.Sprintf("snapshot %s, shard %d (%s)", b.manifest.Name, b.shard.Shard, b.repo.store.URL(b.shard.RDB.Key)); {
+	case err == nil:
+		return nil
+	case errors.Is(err, rdb.ErrNewerVersion), errors.Is(err, ErrNewerFormat):
+		return newer("%s: %v", what, err)
+	case isDamage(err):
+		return fmt.Errorf("%w: %s: %w", ErrDamaged, what, err)
+	default:
+		return fmt.Errorf("%s: %w", what, err)
+	}
 }
 
 // errMismatch: bytes or data are not those that a manifest describes.
 var errMismatch = errors.New("it does not match the manifest")
 
 func isDamage(err error) bool {
-	for _, e := range []error{errMismatch, cryptfile.ErrDamaged, s3segments.ErrNotFound, s3segments.ErrDamaged, rdb.ErrCorrupt, io.ErrUnexpectedEOF} {
+	for _, e := range []error{errMismatch, merge.ErrMismatch, cryptfile.ErrDamaged, s3segments.ErrNotFound, s3segments.ErrDamaged, rdb.ErrCorrupt, io.ErrUnexpectedEOF} {
 		if errors.Is(err, e) {
 			return true
 		}
@@ -185,14 +197,20 @@ func (r *Repo) compareStored(ctx context.Context, f File, p *meter) error {
 // loadFile loads an RDB file into ks and compares it with what its manifest says:
 // bytes, position, counts and digest.
 func loadFile(body io.Reader, want *Shard, ks *keyspace.Keyspace) error {
-	return compareFile(body, want, ks, nil, func() (got Shard) { got.count(ks); return got })
+	err := readFile(body, want, func(r io.Reader) (*rdb.Info, error) { return rdb.Load(r, ks, rdb.LoadOptions{Size: want.RDB.Size}) })
+	if err != nil {
+		return err
+	}
+	var got Shard
+	got.count(ks)
+	return got.compare(want)
 }
 
-// compareFile is loadFile by which each is called after each key, and count at the end.
-func compareFile(body io.Reader, want *Shard, ks *keyspace.Keyspace, each func(), count func() Shard) error {
+// readFile has read decode an RDB file, and compares its bytes and position with what its manifest says.
+func readFile(body io.Reader, want *Shard, read func(io.Reader) (*rdb.Info, error)) error {
 	all := newSummed(body)
 	defer all.stop()
-	info, err := rdb.Load(all, ks, rdb.LoadOptions{Size: want.RDB.Size, Each: each})
+	info, err := read(all)
 	if errors.Is(err, rdb.ErrUnsupported) || errors.Is(err, rdb.ErrTooLarge) {
 		return unsupported(err, all, want.RDB.SHA256)
 	}
@@ -202,13 +220,14 @@ func compareFile(body io.Reader, want *Shard, ks *keyspace.Keyspace, each func()
 	if err := all.check(want.RDB.SHA256); err != nil {
 		return err
 	}
-	if err := checkAux(info.Aux, want.Position); err != nil {
-		return err
-	}
-	got := count()
-	if got.Digest != want.Digest || got.Keys != want.Keys || got.Expires != want.Expires {
+	return checkAux(info.Aux, want.Position)
+}
+
+// compare checks the counts and the digest.
+func (s *Shard) compare(want *Shard) error {
+	if s.Digest != want.Digest || s.Keys != want.Keys || s.Expires != want.Expires {
 		return fmt.Errorf("%w: it loads as %d keys (%d with an expiry) with digest %s, expected %d (%d) with digest %s",
-			errMismatch, got.Keys, got.Expires, got.Digest, want.Keys, want.Expires, want.Digest)
+			errMismatch, s.Keys, s.Expires, s.Digest, want.Keys, want.Expires, want.Digest)
 	}
 	return nil
 }
@@ -247,9 +266,15 @@ func checkAux(aux map[string]string, want Position) error {
 }
 
 // count fills in what describes the data of ks.
-func (s *Shard) count(ks *keyspace.Keyspace) {
+func (s *Shard) count(ks *keyspace.Keyspace) { s.countWith(ks, new(merge.Summary)) }
+
+// countWith is count of ks and further keys.
+func (s *Shard) countWith(ks *keyspace.Keyspace, more *merge.Summary) {
 	s.countKeys(ks)
-	s.Digest = ks.Digest().String()
+	for db, c := range more.Databases {
+		s.addKeys(db, c)
+	}
+	s.Digest = ks.Digest().Plus(more.Digest()).String()
 }
 
 // countKeys is count without the digest.
@@ -257,13 +282,16 @@ func (s *Shard) countKeys(ks *keyspace.Keyspace) {
 	s.Keys, s.Expires, s.ExpiringHashes, s.Databases = 0, 0, 0, map[string]int{}
 	for i := range ks.NumDBs() {
 		db := ks.DB(i).Stored()
-		if db.Len() == 0 {
-			continue
-		}
-		s.Databases[strconv.Itoa(i)] = db.Len()
-		s.Keys += db.Len()
-		s.Expires += db.Expires()
-		s.ExpiringHashes += db.ExpiringHashes()
+		s.addKeys(i, merge.Count{Keys: db.Len(), Expires: db.Expires(), ExpiringHashes: db.ExpiringHashes()})
+	}
+}
+
+func (s *Shard) addKeys(db int, c merge.Count) {
+	if c.Keys > 0 {
+		s.Databases[strconv.Itoa(db)] += c.Keys
+		s.Keys += c.Keys
+		s.Expires += c.Expires
+		s.ExpiringHashes += c.ExpiringHashes
 	}
 }
 

@@ -55,8 +55,8 @@ func partial(shard int) error {
 }
 
 // inputs lists the origin's data: every file of a snapshot of all shards, or else the data of one shard.
-func (o *Origin) inputs(ctx context.Context, shard int, limits keyspace.Config, in *Imported, p *meter) ([]input, error) {
-	one := []input{{name: "cluster " + o.Repo.cluster, load: func() (*replay, error) { return o.load(ctx, shard, limits, in, p) }}}
+func (o *Origin) inputs(ctx context.Context, shard int, b builder, in *Imported) ([]input, error) {
+	one := []input{{name: "cluster " + o.Repo.cluster, load: func() (*replay, error) { return o.load(ctx, shard, b, in) }}}
 	if o.Snapshot == "" {
 		return one, nil
 	}
@@ -71,7 +71,7 @@ func (o *Origin) inputs(ctx context.Context, shard int, limits keyspace.Config, 
 			return nil, err
 		}
 		inputs[i] = input{name: fmt.Sprintf("shard %d", part.Shard), load: func() (*replay, error) {
-			st, err := o.Repo.restore(ctx, candidate{m, part}, limits, p)
+			st, err := b.loadSnapshot(ctx, candidate{m, part})
 			if err != nil {
 				return nil, err
 			}
@@ -84,30 +84,28 @@ func (o *Origin) inputs(ctx context.Context, shard int, limits keyspace.Config, 
 }
 
 // cutInputs lists the shards of a sharded origin at one moment, read from their logs.
-func (o *Origin) cutInputs(ctx context.Context, c Cluster, limits keyspace.Config, in *Imported, p *meter) ([]input, error) {
+func (o *Origin) cutInputs(ctx context.Context, c Cluster, b builder, in *Imported) ([]input, error) {
 	if o.UpTo != 0 {
 		return nil, fmt.Errorf("%w, and each shard numbers its own entries: use --at in place of --at-seq", etcdfence.ErrSharded)
 	}
-	repo := *o.Repo
-	repo.o.Keyspace = limits
-	parts, err := repo.planCut(ctx, c, o.At, p)
+	parts, err := b.repo.planCut(ctx, c, o.At, b.meter)
 	if err != nil {
 		return nil, err
 	}
 	inputs := make([]input, len(parts))
 	for i, part := range parts {
-		if err := repo.CheckKeys(ctx, part.Shard); err != nil { // as in load
+		if err := b.repo.CheckKeys(ctx, part.Shard); err != nil { // as in load
 			return nil, err
 		}
 		if part.target.note != "" {
 			in.note(fmt.Sprintf("the timestamps of shard %d go backwards across that time; its log was read up to entry %d so that no write is missing", part.Shard, part.target.upTo))
 		}
 		inputs[i] = input{name: fmt.Sprintf("shard %d", part.Shard), load: func() (*replay, error) {
-			st, err := repo.replayPart(ctx, part, p)
-			if err == nil {
-				dropIndexCopies(st, part.Slots)
+			st, err := b.load(ctx, part.order(func(st *replay) { dropIndexCopies(st, part.Slots) }))
+			if err != nil {
+				return nil, part.explain(err)
 			}
-			return st, err
+			return st, nil
 		}}
 	}
 	return inputs, nil

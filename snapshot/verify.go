@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"github.com/redoubtdb/redoubt/internal/slot"
+	"github.com/redoubtdb/redoubt/snapshot/internal/merge"
 	"github.com/redoubtdb/redoubt/wal"
 )
 
@@ -38,9 +39,9 @@ type Verified struct {
 	ReplaySkipped string `json:"replay_skipped,omitempty"`
 }
 
-// Verify downloads a snapshot, loads it and compares it with its manifest: size,
-// SHA-256, CRC, position, counts and digest of each shard. It holds one shard's
-// data in memory at a time.
+// Verify downloads a snapshot, decodes it and compares it with its manifest: size,
+// SHA-256, CRC, position, counts and digest of each shard. It holds one value
+// in memory at a time, and with Replay one shard.
 //
 // Errors: ErrNotFound, also if the snapshot is removed meanwhile; ErrDamaged;
 // ErrNewerFormat; with Replay also *s3segments.MissingError when the log has a gap.
@@ -70,11 +71,18 @@ func (r *Repo) Verify(ctx context.Context, name string, o VerifyOptions) ([]Veri
 }
 
 func (r *Repo) verifyShard(ctx context.Context, c candidate, p *meter) (Verified, error) {
-	st, err := r.restore(ctx, c, r.o.Keyspace, p)
-	if err != nil {
+	b := builder{repo: r, meter: p}
+	if c.shard.Keys > merge.InspectInMemory {
+		dir, done, err := tempDir("")
+		if err != nil {
+			return Verified{}, err
+		}
+		defer func() { _ = done() }() // the next tempDir removes what is left
+		b.dir = dir
+	}
+	if err := b.inspect(ctx, c); err != nil {
 		return Verified{}, err
 	}
-	st.close()
 	s, err := r.describeContent(ctx, c.shard)
 	if err != nil {
 		return Verified{}, err

@@ -6,12 +6,14 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"path/filepath"
 	"strconv"
 	"time"
 
 	"github.com/redoubtdb/redoubt/internal/storage/level"
 	"github.com/redoubtdb/redoubt/node/keyspace"
 	"github.com/redoubtdb/redoubt/s3segments"
+	"github.com/redoubtdb/redoubt/snapshot/internal/merge"
 	"github.com/redoubtdb/redoubt/snapshot/rdb"
 	"github.com/redoubtdb/redoubt/wal"
 )
@@ -45,7 +47,7 @@ func (w watched) Read(b []byte) (int, error) {
 // engineOf is the engine version that data needs which was made from a log of a level. Up to level.IndexFailures,
 // that depends on what the data holds now. Earlier versions skip shard state, which they never had, but they must
 // not ignore a shard's ownership.
-func engineOf(ks *keyspace.Keyspace, at int) int {
+func engineOf(ks *keyspace.Keyspace, more merge.Count, at int) int {
 	switch {
 	case at > level.IndexFailures:
 	case len(unacceptedIndexes(ks)) > 0:
@@ -54,11 +56,11 @@ func engineOf(ks *keyspace.Keyspace, at int) int {
 		at = level.Slots
 	case ks.Indexes().Len() > 0:
 		at = level.Indexes
-	case ks.HasJSON():
+	case more.Documents > 0 || ks.HasJSON():
 		at = level.JSON
-	case ks.HasDeliveryState():
+	case more.DeliveryStreams > 0 || ks.HasDeliveryState():
 		at = level.StreamDelivery
-	case ks.HasExpiringFields() || ks.Import() != nil:
+	case more.ExpiringHashes > 0 || ks.HasExpiringFields() || ks.Import() != nil:
 		at = level.Imports
 	case ks.Libraries().Len() > 0:
 		at = level.Functions
@@ -68,27 +70,24 @@ func engineOf(ks *keyspace.Keyspace, at int) int {
 	return level.Engine(at)
 }
 
-// writeFile writes the data of st to a file and describes it. The keyspace is
-// closed: the file is loaded back next, and one of the two is enough to hold.
+// writeFile writes the data of st to a file, describes it, and closes st.
 func (r *Repo) writeFile(ctx context.Context, st *replay, file *scratch, shard int, slots string, created time.Time, p *meter) (Shard, error) {
-	s := Shard{Shard: shard, Position: Position(st.pos), EntryTime: entryTime(st.entryTime), Engine: engineOf(st.ks, st.level)}
+	s := Shard{Shard: shard, Position: Position(st.pos), EntryTime: entryTime(st.entryTime), Engine: engineOf(st.ks, st.keys.Total(), st.level)}
 	s.describeSlots(st.ks, slots)
-	s.count(st.ks)
+	s.countWith(st.ks, &st.keys.Summary)
+	o := s.saveOptions(created)
+	o.Sections = st.keys.Drain()
 	var err error
 	s.RDB, err = file.write(func(w io.Writer) error {
-		_, err := r.save(watched{ctx: ctx, w: w, p: p}, st.ks, s.saveOptions(created))
+		_, err := r.save(watched{ctx: ctx, w: w, p: p}, st.ks, o)
 		return err
 	})
 	st.close()
 	return s, err
 }
 
-// storeFile checks and stores a shard's file, which s describes, and adds it to m.
+// storeFile stores a shard's checked file, which s describes, and adds it to m.
 func (r *Repo) storeFile(ctx context.Context, s Shard, file *scratch, m *Manifest, p *meter) error {
-	p.phase(Progress{Phase: PhaseCheck, Shard: s.Shard, TotalBytes: s.RDB.Size})
-	if err := r.checkFile(ctx, file, &s, p); err != nil {
-		return err
-	}
 	if err := r.describeStored(&s, file); err != nil {
 		return err
 	}
@@ -106,12 +105,7 @@ func (r *Repo) storeFile(ctx context.Context, s Shard, file *scratch, m *Manifes
 	return os.Remove(file.path)
 }
 
-// noteJSON sets HasJSON if ks, which is all or part of the shard's file, has a document.
-func (s *Shard) noteJSON(ks *keyspace.Keyspace) {
-	s.HasJSON = s.HasJSON || s.Engine >= level.Engine(level.JSON) && ks.HasJSON()
-}
-
-// checkFile loads a written file back from disk and compares it with the data that
+// checkFile reads a written file back from disk and compares it with the data that
 // it was written from. It sets s.HasJSON. Error: ErrNotRestorable.
 func (r *Repo) checkFile(ctx context.Context, file *scratch, s *Shard, p *meter) error {
 	f, err := os.Open(file.path)
@@ -121,12 +115,9 @@ func (r *Repo) checkFile(ctx context.Context, file *scratch, s *Shard, p *meter)
 	defer f.Close() // only read from
 	ks := keyspace.New(r.o.Keyspace)
 	defer ks.Close()
-	if r.o.Sparing {
-		err = loadPieces(watched{ctx: ctx, r: file.content(f), p: p}, s, ks, pieceSize)
-	} else {
-		err = loadFile(watched{ctx: ctx, r: file.content(f), p: p}, s, ks)
-		s.noteJSON(ks)
-	}
+	p.phase(Progress{Phase: PhaseCheck, Shard: s.Shard, TotalBytes: s.RDB.Size})
+	found, err := inspectFile(watched{ctx: ctx, r: file.content(f), p: p}, s, ks, spoolsIn(ctx, filepath.Dir(file.path)))
+	s.HasJSON = found.Documents > 0
 	if err != nil && isDamage(err) {
 		return fmt.Errorf("%w: shard %d: %w", ErrNotRestorable, s.Shard, err)
 	}

@@ -293,7 +293,7 @@ variable "control_instances" {
 }
 
 variable "control_instance_type" {
-  description = "Instance type of the control plane. It creates the snapshots, so it needs as much memory as the largest node."
+  description = "Instance type of the control plane. It needs 512 MiB for each snapshot that it is creating, and memory for the data of any RDB files that it imports."
   type        = string
   default     = "r7g.large"
 }

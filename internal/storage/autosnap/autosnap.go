@@ -95,7 +95,7 @@ type Source int
 
 // The sources that there are, the best first.
 const (
-	ObjectStorage Source = iota // the newest snapshot and the log, which takes memory for the data once more
+	ObjectStorage Source = iota // a merge of the newest snapshot and the log
 	Memory                      // the data of this node, which stands still meanwhile
 	Nothing                     // neither is possible here
 )
@@ -103,10 +103,21 @@ const (
 // Reserve is the memory that a snapshot's process takes beside the data.
 const Reserve = 128 << 20
 
-// Choose decides what a snapshot is made from by a node whose data takes so many bytes, on a machine
-// that has so many free. Only a replica's data may stand still.
-func Choose(data, free int64, replica bool) Source {
-	if data+data/2+Reserve <= free {
+// mergeMost is what a merge takes in addition to Reserve, however much data there is, unless a value is large.
+const mergeMost = 256 << 20
+
+// Need estimates the memory for a snapshot from ObjectStorage, of data that takes so many bytes in a node.
+// tmpfs says that temporary files count as memory.
+func Need(data int64, tmpfs bool) int64 {
+	if tmpfs {
+		return Reserve + data + data/2
+	}
+	return Reserve + min(data+data/2, mergeMost)
+}
+
+// Choose decides what a snapshot is made from, given its Need and the free memory. Only a replica's data may stand still.
+func Choose(need, free int64, replica bool) Source {
+	if need <= free {
 		return ObjectStorage
 	}
 	return WithoutReplay(free, replica)

@@ -58,8 +58,16 @@ func TestChoose(t *testing.T) {
 		{gb, Reserve - 1, true, Nothing},
 		{0, Reserve, false, ObjectStorage},
 	} {
-		if got := Choose(c.data, c.free, c.replica); got != c.want {
+		if got := Choose(Need(c.data, true), c.free, c.replica); got != c.want {
 			t.Errorf("%d bytes of data, %d free, replica %v: %v, want %v", c.data, c.free, c.replica, got, c.want)
+		}
+	}
+}
+
+func TestNeedIsBoundedWithADisk(t *testing.T) {
+	for data, want := range map[int64]int64{0: Reserve, 100: Reserve + 150, 1 << 40: 384 << 20} {
+		if got := Need(data, false); got != want {
+			t.Errorf("%d bytes of data need %d, want %d", data, got, want)
 		}
 	}
 }

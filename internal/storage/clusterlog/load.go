@@ -3,8 +3,10 @@ package clusterlog
 import (
 	"context"
 
+	"github.com/redoubtdb/redoubt/internal/slot"
 	"github.com/redoubtdb/redoubt/node/keyspace"
 	"github.com/redoubtdb/redoubt/snapshot"
+	"github.com/redoubtdb/redoubt/wal"
 )
 
 // Load rebuilds all of the shard's data as it was after an entry. It skips damaged snapshots, and starts again if
@@ -33,6 +35,12 @@ func (s Shard) LoadPart(ctx context.Context, upTo uint64, limits keyspace.Config
 		return nil
 	})
 	return loaded, err
+}
+
+// LoadSlots is snapshot.Reader.LoadSlots.
+func (s Shard) LoadSlots(ctx context.Context, upTo uint64, limits keyspace.Config, slots slot.Set) (*keyspace.Keyspace, wal.Position, error) {
+	limits.Databases, limits.Grows = 0, true
+	return s.reader().LoadSlots(ctx, upTo, limits, slots)
 }
 
 // ExplainGap returns snapshot.ErrOutOfReach, with the range that can be restored, if err comes from the clean-up of

@@ -158,7 +158,7 @@ func TestDataOpens(t *testing.T) {
 					t.Errorf("writes to %s: %v", what, err)
 				}
 			}
-			l.Run("snapshot", "create", "--name", "today")
+			mergeEqualsReplay(t, l)
 			wholeLog(t, l)
 			if out := l.Run("snapshot", "verify"); !strings.Contains(out, "golden: ok") || !strings.Contains(out, "today: ok") {
 				t.Errorf("snapshot verify:\n%s", out)
@@ -167,6 +167,15 @@ func TestDataOpens(t *testing.T) {
 			l.Run("cluster", "snapshot", "create", "today", "--cluster-name", Cluster, "--wait")
 			l.Stop()
 		})
+	}
+}
+
+// mergeEqualsReplay creates the snapshot "today" from the stored snapshots and log, and compares it with a full replay.
+func mergeEqualsReplay(t *testing.T, l *Laptop, keyFlags ...string) {
+	t.Helper()
+	l.Run(append([]string{"snapshot", "create", "--name", "today"}, keyFlags...)...)
+	if out := l.Run(append([]string{"snapshot", "verify", "--replay", "today"}, keyFlags...)...); !strings.Contains(out, "the same from") {
+		t.Errorf("snapshot verify --replay:\n%s", out)
 	}
 }
 

@@ -23,6 +23,7 @@ func TestLevelsOpen(t *testing.T) {
 			l := StartLaptop(t, testenv.Redoubt(t), dir, Ports(t), r.levelFlags()...)
 			answersAsThen(t, r, levelAnswerFile, l.Databases())
 			wholeLog(t, l)
+			mergeEqualsReplay(t, l, r.levelFlags()...)
 			l.Stop()
 		})
 	}
@@ -62,6 +63,7 @@ func TestShardedLevelsOpen(t *testing.T) {
 			})
 			check(3)
 			l.Run("snapshot", "verify")
+			mergeEqualsReplay(t, l)
 			l.Run("reshard", "--resume", "--rate", "0")
 			check(2)
 			l.Stop()

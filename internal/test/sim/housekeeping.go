@@ -55,7 +55,7 @@ func isDamage(err error) bool {
 }
 
 func (r *round) repo() *snapshot.Repo {
-	return snapshot.Open(r.admin.Store, Cluster, snapshot.Options{Keys: r.keys, Encrypt: r.keys != nil})
+	return snapshot.Open(r.admin.Store, Cluster, snapshot.Options{Keys: r.keys, Encrypt: r.keys != nil, MergeMemory: smallMerge})
 }
 
 func (r *round) heads() map[int]snapshot.Head {
@@ -91,3 +91,6 @@ func (r *round) cleanUp(ctx context.Context) error {
 	}
 	return err
 }
+
+// smallMerge makes the snapshots of a simulation take several passes.
+const smallMerge = 8 << 10

@@ -89,7 +89,7 @@ func (c *moveTest) awaitLoaded(id string) {
 }
 
 func (c *moveTest) repo() *snapshot.Repo {
-	return snapshot.Open(c.Admin.Store, Cluster, snapshot.Options{})
+	return snapshot.Open(c.Admin.Store, Cluster, snapshot.Options{MergeMemory: smallMerge})
 }
 
 // Keys come from a snapshot, from the log after it, and from the log during the move.

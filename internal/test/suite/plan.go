@@ -71,6 +71,7 @@ var plan = []rule{
 	{pkg: "node/internal/search", kind: compute},
 	{pkg: "node/resp", kind: compute},
 	{pkg: "snapshot/aof", kind: compute},
+	{pkg: "snapshot/internal/merge", kind: compute},
 	{pkg: "node/internal/lua", kind: compute},
 	{pkg: "node/geo", kind: compute},
 	{pkg: "node/hyperloglog", kind: compute},

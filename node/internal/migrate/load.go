@@ -49,9 +49,9 @@ func reachOf(f wal.Effect, slots *slot.Set) (r reach) {
 // errAcross says that the keys of some slots depend on those of others.
 var errAcross = errors.New("an entry of the source's log combines keys of the moving slots with others")
 
-// load returns a keyspace with the source's keys of some slots, and its shard state, as of the end of its log. The
-// keyspace holds no other keys, unless an entry since the snapshot has computed some of these from them.
-// The caller closes it.
+// load returns a keyspace with the source's keys of some slots, and its shard state, as of the end of its log. It
+// filters the snapshot and the log as it reads them. If an entry has computed these keys from others, it needs a merge
+// on disk instead. The caller closes the keyspace.
 func (s Source) load(ctx context.Context, slots slot.Set) (*keyspace.Keyspace, wal.Position, error) {
 	state, err := s.Log.State(ctx)
 	if err != nil {
@@ -64,8 +64,7 @@ func (s Source) load(ctx context.Context, slots slot.Set) (*keyspace.Keyspace, w
 	}
 	ks, err := s.LoadPart(ctx, state.Tail, s.Limits, filter)
 	if errors.Is(err, errAcross) {
-		slots = slot.All()
-		ks, err = s.LoadPart(ctx, state.Tail, s.Limits, filter)
+		ks, at, err = s.LoadSlots(ctx, state.Tail, s.Limits, slots)
 	}
 	if err != nil {
 		return nil, at, fmt.Errorf("read the data of shard %d: %w", s.Number, err)

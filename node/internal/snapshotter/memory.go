@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"syscall"
 	"time"
 
 	"github.com/redoubtdb/redoubt/node/internal/admin"
@@ -24,7 +25,7 @@ const (
 // limitChild kills a child once it, and what this process has grown by meanwhile, would take the memory that was
 // free. It returns ErrChildMemory then, or nil when ctx ends.
 //
-// No estimate can replace this: a replay passes through every size that the data has had since the last snapshot.
+// No estimate can replace this: a merge holds the largest value that has existed since the last snapshot.
 // Nor can the OOM killer, which under Kubernetes kills the whole container.
 func limitChild(ctx context.Context, child *os.Process, free int64) error {
 	tick := time.NewTicker(memoryCheckEvery)
@@ -41,6 +42,13 @@ func limitChild(ctx context.Context, child *os.Process, free int64) error {
 			return fmt.Errorf("%w: it was stopped at %s, and %s were free", ErrChildMemory, admin.Human(uint64(used)), admin.Human(uint64(free)))
 		}
 	}
+}
+
+// isTmpfs reports whether the files in a directory take memory.
+func isTmpfs(dir string) bool {
+	const tmpfsMagic = 0x01021994
+	var fs syscall.Statfs_t
+	return syscall.Statfs(dir, &fs) == nil && fs.Type == tmpfsMagic
 }
 
 func exceedsFree(child, nodeGrowth, free int64) bool {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
 	"time"
 
 	"github.com/redoubtdb/redoubt/etcdfence"
@@ -147,13 +148,13 @@ func (s *Snapshotter) take(ctx context.Context) {
 // memoryAdvice is what to do when a node has no memory for a snapshot.
 const memoryAdvice = "run `redoubt snapshot create` on another machine, add a replica, or give this machine more memory"
 
-// Create takes a snapshot from the source that there is memory for. A replay needs memory for the largest size
-// that the data has had since the last snapshot. If that turns out to be too much, a replica uses its own data.
+// Create takes a snapshot from the source that there is memory for. If a merge turns out to need too much,
+// a replica uses its own data.
 func (s *Snapshotter) Create(ctx context.Context, lock *etcdfence.Snapshotter) error {
-	data := s.env.DataBytes()
+	need := autosnap.Need(s.env.DataBytes(), isTmpfs(os.TempDir()))
 	free := s.FreeMemory()
-	source := autosnap.Choose(data, free, s.env.IsReplica())
-	err := fmt.Errorf("a snapshot needs memory for a second copy of the data, %s, but only %s are free", admin.Human(uint64(data)), admin.Human(uint64(free)))
+	source := autosnap.Choose(need, free, s.env.IsReplica())
+	err := fmt.Errorf("a snapshot needs %s of memory, but only %s are free", admin.Human(uint64(need)), admin.Human(uint64(free)))
 	if source == autosnap.ObjectStorage {
 		if err = s.RunChild(ctx, lock, free, nil); !errors.Is(err, ErrChildMemory) {
 			return err

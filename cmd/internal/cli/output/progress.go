@@ -83,6 +83,7 @@ var phaseText = map[snapshot.Phase]string{
 	snapshot.PhaseImport:   "reading an RDB file",
 	snapshot.PhaseFetch:    "reading the node's data",
 	snapshot.PhaseReplay:   "replaying the log",
+	snapshot.PhaseMerge:    "merging the changed keys",
 	snapshot.PhaseWrite:    "writing the file",
 	snapshot.PhaseCheck:    "verifying the file",
 	snapshot.PhaseUpload:   "uploading",
@@ -96,6 +97,8 @@ func (p *Progress) Snapshot(at snapshot.Progress) {
 	switch {
 	case at.Phase == snapshot.PhaseSearch:
 		text += fmt.Sprintf(", segment %d of %d", at.Entries, at.TotalEntries)
+	case at.Phase == snapshot.PhaseMerge && at.TotalEntries > 0:
+		text += fmt.Sprintf(", %d of %d passes done", at.Entries, at.TotalEntries)
 	case at.TotalEntries > 0:
 		text += fmt.Sprintf(", entry %d of %d", at.Entries, at.TotalEntries)
 	case at.TotalBytes > 0:

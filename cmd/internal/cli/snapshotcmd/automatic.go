@@ -92,7 +92,7 @@ func makeAutomatic(cmd *cobra.Command, s *target.Session, gc snapshot.GCOptions,
 		return errors.Join(s.CheckOwner(ctx), err)
 	}
 	o := s.RepoOptions(may)
-	o.Sparing, o.Parallel, o.Prefetch = fromStdin, automaticParallel, automaticPrefetch
+	o.Parallel, o.Prefetch = automaticParallel, automaticPrefetch
 	repo := snapshot.Open(s.Store, s.Conn.Cluster, o)
 	if _, err := repo.RemoveUnfinished(ctx, s.Shard); err != nil {
 		return err

@@ -25,9 +25,9 @@ import (
 func New() *cobra.Command {
 	cmd := usage.Group("snapshot", "Create, list, verify, import and remove snapshots",
 		`A snapshot is a backup in object storage: one RDB file per shard, and a JSON manifest.
-This command builds it in its own memory from the previous snapshot and the log, so it
+This command builds it from the previous snapshot and the log, so it
 puts no load on the serving nodes. A snapshot is published only after its file has been
-loaded back and verified.
+read back and verified.
 
 Redis 7.0 can load the files, with two exceptions: hash fields with an expiry need
 Redis 7.4, and JSON documents need a JSON module.
@@ -40,8 +40,8 @@ Redis 7.4, and JSON documents need a JSON module.
 func newSnapshotCreate() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "create", Short: "Create a snapshot of the current state or of a point in time",
-		Long: `Creates a snapshot of a shard's current state. The command loads the newest valid
-snapshot, replays the log after it, writes an RDB file, loads that file back to verify
+		Long: `Creates a snapshot of a shard's current state. The command merges the newest valid
+snapshot with the log after it, writes an RDB file, reads that file back to verify
 it, uploads it, verifies the upload, and finally publishes the manifest.
 
 For point-in-time recovery, use --at. The snapshot then contains every write
@@ -49,8 +49,9 @@ acknowledged before that time and no write sent after it, by the primary's clock
 "redoubt status" shows how far back you can go. The running cluster is not changed; to
 start a new cluster from the snapshot, use "redoubt snapshot import --from-cluster".
 
-The command needs enough memory for the shard's data and enough space in --temp-dir for
-its RDB file. If it fails, it publishes nothing and removes what it uploaded.
+The command needs 512 MiB of memory, or more for very large values, and space in --temp-dir for
+the RDB file and that part of the log. If it fails, it publishes nothing
+and removes what it uploaded.
 
 If part of the log in object storage is missing or damaged, the snapshot cannot be built
 from there. Running nodes still have the data, but no node can restart. In that case use

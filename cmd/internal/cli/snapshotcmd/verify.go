@@ -28,13 +28,14 @@ type VerifyResult struct {
 func newSnapshotVerify() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "verify [NAME]", Short: "Verify snapshots against their manifests",
-		Long: `Downloads the named snapshot, or all snapshots if no name is given, loads it into memory
+		Long: `Downloads the named snapshot, or all snapshots if no name is given, decodes every value
 and compares it with its manifest: size, SHA-256, log position, number of keys, and the
 digest of all keys and values.
 
 --replay also rebuilds the same data from the previous snapshot and the log between the
 two, and compares the digests. If that part of the log has been cleaned up, as it usually
-has for the oldest snapshot, the command says so and skips the replay.
+has for the oldest snapshot, the command says so and skips the replay. The replay needs
+memory for a whole shard.
 
 ` + exit.Help,
 		Example: "  redoubt snapshot verify first\n  redoubt snapshot verify --replay --json",

@@ -1,0 +1,105 @@
+package merge
+
+import (
+	"encoding/binary"
+	"fmt"
+	"hash/maphash"
+	"math/bits"
+	"slices"
+
+	"github.com/redoubtdb/redoubt/node/keyspace"
+	"github.com/redoubtdb/redoubt/snapshot/internal/spool"
+	"github.com/redoubtdb/redoubt/snapshot/rdb"
+)
+
+// InspectInMemory is the number of keys up to which Inspect writes no file.
+const InspectInMemory = 1 << 19
+
+// Inspect decodes a file that is expected to have a number of keys, and describes them. It finds what rdb.Load
+// would, including a key that is there twice, but holds one value at a time. It spools 16 bytes per key.
+func Inspect(file *rdb.Reader, keys int, dir *spool.Dir) (*Summary, error) {
+	found, names := new(Summary), newFingerprints(keys, dir)
+	defer names.close()
+	err := file.Walk(func(db int, ref keyspace.Ref) error {
+		found.add(db, ref)
+		return names.add(db, ref.Key())
+	})
+	if err != nil {
+		return nil, err
+	}
+	return found, names.checkUnique()
+}
+
+const fingerprintSize = 16
+
+// fingerprints finds duplicate keys by 128-bit hashes. The seeds are random, so clients cannot cause a collision.
+type fingerprints struct {
+	seeds [2]maphash.Seed
+	parts []*spool.Spool // by hash; nil: all are in buf
+	buf   []byte
+	table []uint32 // of positions in buf, counted from 1
+}
+
+func newFingerprints(keys int, dir *spool.Dir) *fingerprints {
+	f := &fingerprints{seeds: [2]maphash.Seed{maphash.MakeSeed(), maphash.MakeSeed()}}
+	if keys > InspectInMemory {
+		for range min(4*(keys/InspectInMemory), maxPartitions) {
+			f.parts = append(f.parts, dir.New())
+		}
+	}
+	return f
+}
+
+func (f *fingerprints) add(db int, key []byte) error {
+	first, second := maphash.Bytes(f.seeds[0], key)+uint64(db)*goldenRatio, maphash.Bytes(f.seeds[1], key)
+	f.buf = binary.LittleEndian.AppendUint64(binary.LittleEndian.AppendUint64(f.buf, first), second)
+	if f.parts == nil {
+		return nil
+	}
+	_, err := f.parts[scale(second, len(f.parts))].Write(f.buf)
+	f.buf = f.buf[:0]
+	return err
+}
+
+func (f *fingerprints) checkUnique() error {
+	if f.parts == nil {
+		return f.checkBuffer()
+	}
+	for _, part := range f.parts {
+		f.buf = resized(f.buf, int(part.Size()))
+		if _, err := part.ReadAt(f.buf, 0); err != nil {
+			return err
+		}
+		if err := f.checkBuffer(); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (f *fingerprints) checkBuffer() error {
+	n := uint32(len(f.buf) / fingerprintSize)
+	at := func(i uint32) *[fingerprintSize]byte { return (*[fingerprintSize]byte)(f.buf[int(i)*fingerprintSize:]) }
+	f.table = resized(f.table, 2<<bits.Len32(n))
+	clear(f.table)
+	mask := uint64(len(f.table) - 1)
+	for i := range n {
+		place := binary.LittleEndian.Uint64(at(i)[:]) & mask
+		for ; f.table[place] != 0; place = (place + 1) & mask {
+			if *at(f.table[place] - 1) == *at(i) {
+				return fmt.Errorf("%w: a key is in the file twice", rdb.ErrCorrupt)
+			}
+		}
+		f.table[place] = i + 1
+	}
+	return nil
+}
+
+func (f *fingerprints) close() {
+	for _, part := range f.parts {
+		part.Close()
+	}
+}
+
+// resized returns a slice of n elements with any content, in the memory of s if they fit.
+func resized[T any](s []T, n int) []T { return slices.Grow(s[:0], n)[:n] }

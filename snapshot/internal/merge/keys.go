@@ -1,0 +1,147 @@
+package merge
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+
+	"github.com/redoubtdb/redoubt/node/keyspace"
+	"github.com/redoubtdb/redoubt/snapshot/internal/spool"
+	"github.com/redoubtdb/redoubt/snapshot/rdb"
+)
+
+// ErrMismatch says that keys are not those that their digest and counts describe.
+var ErrMismatch = errors.New("the keys do not match their description")
+
+// Keys is a set of keys with their values, kept on disk as RDB records. The zero value is empty, and can only be read.
+type Keys struct {
+	Summary
+	records *spool.Spool
+	runs    []run
+	encoder *rdb.RecordWriter
+}
+
+// run is where the records of a database begin. They end where the next run begins.
+type run struct {
+	db int
+	at int64
+}
+
+// NewKeys returns an empty set, which the caller closes.
+func NewKeys(dir *spool.Dir) *Keys { return &Keys{records: dir.New()} }
+
+// Close deletes the records. It is idempotent.
+func (k *Keys) Close() {
+	if k.records != nil {
+		k.records.Close()
+	}
+}
+
+// Add adds a key that is not in the set. Keys should come grouped by database.
+func (k *Keys) Add(db int, ref keyspace.Ref) error {
+	if k.encoder == nil {
+		k.encoder = rdb.NewRecordWriter(k.records)
+	}
+	k.enter(db)
+	k.add(db, ref)
+	return k.encoder.Write(ref)
+}
+
+// accept counts a record, and returns where to copy it. The digest does not include it.
+func (k *Keys) accept(r rdb.Record) io.Writer {
+	k.enter(r.DB)
+	k.count(r)
+	return k.records
+}
+
+func (k *Keys) enter(db int) {
+	if len(k.runs) == 0 || k.runs[len(k.runs)-1].db != db {
+		k.runs = append(k.runs, run{db, k.records.Size()})
+	}
+}
+
+// Drain returns the keys for rdb.Save. Reading them releases their disk space, so it is the set's last use.
+func (k *Keys) Drain() []rdb.Section { return k.sections(k.records.Consuming()) }
+
+// sections returns a section for each database that has keys.
+func (k *Keys) sections(from io.ReaderAt) []rdb.Section {
+	parts, sizes := map[int][]io.Reader{}, map[int]int64{}
+	for i, r := range k.runs {
+		end := k.records.Size()
+		if i+1 < len(k.runs) {
+			end = k.runs[i+1].at
+		}
+		parts[r.db] = append(parts[r.db], io.NewSectionReader(from, r.at, end-r.at))
+		sizes[r.db] += end - r.at
+	}
+	var all []rdb.Section
+	for db, c := range k.Databases {
+		if c.Keys > 0 {
+			all = append(all, rdb.Section{
+				DB: db, Keys: c.Keys, Expires: c.Expires, ExpiringFields: c.ExpiringHashes > 0,
+				Size: sizes[db], Records: io.MultiReader(parts[db]...),
+			})
+		}
+	}
+	return all
+}
+
+// Load adds all keys to ks.
+func (k *Keys) Load(ks *keyspace.Keyspace) error {
+	return k.load(ks, everyKey, func() error { return nil })
+}
+
+func everyKey(int, []byte) bool { return true }
+
+// load is rdb.Reader.Select.
+func (k *Keys) load(ks *keyspace.Keyspace, want func(db int, key []byte) bool, loaded func() error) error {
+	for _, s := range k.sections(k.records) {
+		if err := s.Reader(ks).Select(want, loaded); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// readSections calls read for each section, with a Reader that is not for loading.
+func readSections(sections []rdb.Section, read func(*rdb.Reader) error) error {
+	ks := keyspace.New(keyspace.Config{Databases: 1, Grows: true})
+	defer ks.Close()
+	for _, s := range sections {
+		if err := read(s.Reader(ks)); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// summarize decodes each key for fn, and describes them all.
+func summarize(sections []rdb.Section, fn func(db int, ref keyspace.Ref) error) (*Summary, error) {
+	found := new(Summary)
+	return found, readSections(sections, func(r *rdb.Reader) error {
+		return r.Walk(func(db int, ref keyspace.Ref) error {
+			found.add(db, ref)
+			return fn(db, ref)
+		})
+	})
+}
+
+func ignoreKey(int, keyspace.Ref) error { return nil }
+
+// Verify decodes all keys, and compares them with the Summary. Error: ErrMismatch.
+func (k *Keys) Verify() error { return k.verify(k.sections(k.records), ignoreKey) }
+
+// Consume is Verify that also gives each key to fn, and closes the set.
+func (k *Keys) Consume(fn func(db int, ref keyspace.Ref) error) error {
+	defer k.Close()
+	return k.verify(k.Drain(), fn)
+}
+
+func (k *Keys) verify(sections []rdb.Section, fn func(db int, ref keyspace.Ref) error) error {
+	found, err := summarize(sections, fn)
+	if err == nil && (found.Digest() != k.Digest() || !slices.Equal(found.Databases, k.Databases)) {
+		err = fmt.Errorf("%w: found %+v with digest %v, expected %+v with digest %v", ErrMismatch, found.Total(), found.Digest(), k.Total(), k.Digest())
+	}
+	return err
+}
