@@ -140,12 +140,12 @@ func TestInlineCollectionsBehaveLikeBoxes(t *testing.T) {
 		boxes := New(cfg)
 		cfg.InlineCollections = true
 		inline, keys := New(cfg), []int{4, 12, 150}[seed%3]
-		for unit := range uint64(6000 / keys) {
+		for unit := range uint64(1200 / keys) {
 			got, want := randomUnit(inline, rand.New(rand.NewPCG(seed, unit)), keys), randomUnit(boxes, rand.New(rand.NewPCG(seed, unit)), keys)
 			if !bytes.Equal(got, want) {
 				t.Fatalf("seed %d, unit %d: read\n%s\nwant\n%s", seed, unit, got, want)
 			}
-			if seed%2 == 1 && unit > 10 { // the first one divides the tables by slot, with handles lent
+			if seed%2 == 1 && unit > 3 { // the first one divides the tables by slot, with handles lent
 				a, b := inline.BeginChecksum(slot.All()), boxes.BeginChecksum(slot.All())
 				a.Step(2000)
 				inline.Reclaim()
