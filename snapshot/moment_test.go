@@ -1,6 +1,7 @@
 package snapshot
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -49,7 +50,9 @@ func (l *timeline) ok(err error) {
 
 // Append implements wal.Writer.
 func (l *timeline) Append(_ context.Context, e *wal.Entry) error {
-	l.log.entries = append(l.log.entries, e)
+	kept := *e
+	kept.Payload = bytes.Clone(e.Payload) // the appender reuses it
+	l.log.entries = append(l.log.entries, &kept)
 	l.digest[e.Seq] = l.live.Digest().String()
 	return nil
 }
