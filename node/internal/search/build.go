@@ -143,7 +143,7 @@ func (s *Set) step(ctx context.Context, graphs *sync.WaitGroup) (more bool) {
 		if d.active() && d.stop == nil {
 			var own context.Context
 			own, d.stop = context.WithCancel(ctx)
-			for _, graph := range d.index.Graphs() {
+			for _, graph := range d.index.VectorIndexes() {
 				graphs.Go(func() { graph.Run(own) })
 			}
 		}

@@ -7,8 +7,8 @@ import (
 	"slices"
 )
 
-// Run keeps the graph up to date until ctx ends. Without it searches stay correct, but compare the query with every
-// vector, and an HNSW index does not reuse memory. A FLAT index does not need it.
+// Run keeps the graph up to date, and frees unused memory, until ctx ends. Without it searches stay correct, but
+// compare the query with every vector, and an HNSW index does not reuse memory.
 func (x *Index) Run(ctx context.Context) {
 	for x.Build(ctx) == nil {
 		select {
@@ -18,22 +18,24 @@ func (x *Index) Run(ctx context.Context) {
 	}
 }
 
-// Build does the work on the graph that is due, and returns nil when there is none left. After it was canceled,
+// Build does the work that is due, and returns nil when there is none left. After it was canceled,
 // another call continues the work.
 func (x *Index) Build(ctx context.Context) error {
-	if x.config.Algorithm == Flat {
-		return ctx.Err()
-	}
 	x.building.Lock()
 	defer x.building.Unlock()
 	b := &x.builder
+	if x.config.Algorithm == Flat && !b.mustCompact() {
+		return ctx.Err()
+	}
 	b.start(ctx)
 	defer b.stop()
 	for b.err == nil {
 		switch {
-		case b.collectDeleted():
+		case x.config.Algorithm == HNSW && b.collectDeleted():
 		case len(b.obsoleteList) > 0 && len(b.obsoleteList)*sweepFraction >= b.size:
 			b.sweep()
+		case b.mustCompact():
+			b.compact()
 		case !b.insertNext():
 			return b.err
 		}
@@ -47,15 +49,34 @@ type builder struct {
 	index  *Index
 	random *rand.Rand
 	entry  slot
-
-	members      slotSet // the nodes of the graph
-	size         int
-	obsolete     slotSet // members that no view can see
-	obsoleteList []slot
+	nodes
 
 	// Buffers.
 	candidates []candidate
 	neighbors  []slot
+}
+
+// nodes are the slots that are in the graph.
+type nodes struct {
+	members      slotSet
+	size         int
+	obsolete     slotSet // members that no view can see
+	obsoleteList []slot
+}
+
+func (n *nodes) reserve(slots slot) {
+	n.members.reserve(slots)
+	n.obsolete.reserve(slots)
+}
+
+func (n *nodes) add(s slot) {
+	n.members.add(s)
+	n.size++
+}
+
+func (n *nodes) markObsolete(s slot) {
+	n.obsolete.add(s)
+	n.obsoleteList = append(n.obsoleteList, s)
 }
 
 func newBuilder(x *Index) builder {
@@ -65,8 +86,7 @@ func newBuilder(x *Index) builder {
 // refresh extends the builder to all slots. The caller holds Index.mu.
 func (b *builder) refresh() {
 	b.table = b.index.table
-	b.members.reserve(b.slots)
-	b.obsolete.reserve(b.slots)
+	b.nodes.reserve(b.slots)
 }
 
 // insertNext takes the oldest pending vector into the graph, and reports false if there is none.
@@ -118,8 +138,7 @@ func (b *builder) insert(s slot) bool {
 	if b.entry == noSlot || top > b.topLayer(b.entry) {
 		b.entry = s
 	}
-	b.members.add(s)
-	b.size++
+	b.nodes.add(s)
 	return true
 }
 

@@ -7,7 +7,8 @@
 // Every change advances the index's version, and each vector records the versions of its creation and deletion.
 // A View is a version: it sees exactly the vectors of that moment. Vectors that Run has not yet added to the graph
 // are compared with the query one by one. A deleted vector stays in the graph while a view can see it, and its
-// memory is reused once no view can reach it, so views should be short-lived.
+// memory is reused once no view can reach it, so views should be short-lived. When half of the memory is
+// unused, Run copies the rest and frees the original.
 //
 // One goroutine per HNSW index inserts into the graph. Deleted nodes stay in the graph until they are a
 // sixteenth of it, and one pass then replaces the links to them. A filtered KNN query uses brute force when
@@ -30,7 +31,14 @@ type Index struct {
 	building sync.Mutex // guards builder
 	builder  builder
 
-	mu        sync.Mutex // held only for bounded steps
+	mu sync.Mutex // held only for bounded steps
+	*store
+	copying bool     // a compaction is running
+	changed []uint32 // the documents that it has to copy again
+}
+
+// A store holds the vectors of an index until a compaction replaces it. Index.mu guards it.
+type store struct {
 	table     table
 	version   uint64
 	docs      map[uint32]slot // each document's first vector
@@ -74,12 +82,17 @@ func New(c Config) (*Index, error) {
 		return nil, err
 	}
 	c = c.WithDefaults()
-	x := &Index{config: c, measure: newMeasure(c), wake: make(chan struct{}, 1), table: newTable(c), docs: map[uint32]slot{}, entry: noSlot}
+	x := &Index{config: c, measure: newMeasure(c), wake: make(chan struct{}, 1), store: newStore(c)}
+	x.builder = newBuilder(x)
+	return x, nil
+}
+
+func newStore(c Config) *store {
+	x := &store{table: newTable(c), docs: map[uint32]slot{}, entry: noSlot}
 	x.pending.next = func(r *record) *slot { return &r.nextPending }
 	x.deleted.next = func(r *record) *slot { return &r.nextDeleted }
 	x.retired.next = x.deleted.next
-	x.builder = newBuilder(x)
-	return x, nil
+	return x
 }
 
 // Config returns the configuration, with defaults filled in.
@@ -93,8 +106,19 @@ func (x *Index) Set(id uint32, vectors ...Vector) {
 	}
 	x.mu.Lock()
 	defer x.mu.Unlock()
-	if x.holds(id, vectors) {
+	if !x.set(id, vectors) {
 		return
+	}
+	if x.copying {
+		x.changed = append(x.changed, id)
+	}
+	x.notify()
+}
+
+// set reports whether the vectors differ from those that the document had.
+func (x *store) set(id uint32, vectors []Vector) bool {
+	if x.holds(id, vectors) {
+		return false
 	}
 	x.remove(id)
 	first := noSlot
@@ -107,7 +131,7 @@ func (x *Index) Set(id uint32, vectors ...Vector) {
 		r.created.Store(x.version)
 		r.deleted.Store(never)
 		x.table.countLive(s, 1, x.version)
-		if x.config.Algorithm == HNSW {
+		if x.table.hasGraph() {
 			x.pending.push(&x.table, s)
 		}
 	}
@@ -115,7 +139,7 @@ func (x *Index) Set(id uint32, vectors ...Vector) {
 		x.docs[id] = first
 	}
 	x.vectors += len(vectors)
-	x.notify()
+	return true
 }
 
 // Delete removes the vectors of a document, if it has any.
@@ -127,7 +151,7 @@ func (x *Index) mustFit(v Vector) {
 	}
 }
 
-func (x *Index) firstSlot(id uint32) slot {
+func (x *store) firstSlot(id uint32) slot {
 	if s, ok := x.docs[id]; ok {
 		return s
 	}
@@ -135,7 +159,7 @@ func (x *Index) firstSlot(id uint32) slot {
 }
 
 // holds reports whether a document has exactly these vectors.
-func (x *Index) holds(id uint32, vectors []Vector) bool {
+func (x *store) holds(id uint32, vectors []Vector) bool {
 	s := x.firstSlot(id)
 	for _, v := range vectors {
 		if s == noSlot || string(x.table.vector(s)) != string(v.data) {
@@ -146,7 +170,7 @@ func (x *Index) holds(id uint32, vectors []Vector) bool {
 	return s == noSlot
 }
 
-func (x *Index) remove(id uint32) {
+func (x *store) remove(id uint32) {
 	x.version++
 	for s := x.firstSlot(id); s != noSlot; s = x.table.record(s).sibling {
 		r := x.table.record(s)
@@ -160,9 +184,9 @@ func (x *Index) remove(id uint32) {
 	delete(x.docs, id)
 }
 
-func (x *Index) allocate() slot {
+func (x *store) allocate() slot {
 	free := &x.retired
-	if x.config.Algorithm == Flat {
+	if !x.table.hasGraph() {
 		free = &x.deleted
 	}
 	if free.length > 0 && x.table.record(free.first).reusable <= x.oldestVersion() {
@@ -172,14 +196,14 @@ func (x *Index) allocate() slot {
 }
 
 // retire frees a slot that is out of the graph. Searches of the views that are open now may still reach it.
-func (x *Index) retire(s slot) {
+func (x *store) retire(s slot) {
 	x.version++
 	x.table.record(s).reusable = x.version
 	x.retired.push(&x.table, s)
 }
 
 // oldestVersion returns the lowest version of any present or future view.
-func (x *Index) oldestVersion() uint64 {
+func (x *store) oldestVersion() uint64 {
 	if oldest := x.views.Front(); oldest != nil {
 		return oldest.Value.(*View).version
 	}
@@ -187,6 +211,9 @@ func (x *Index) oldestVersion() uint64 {
 }
 
 func (x *Index) notify() {
+	if !x.table.hasGraph() && !x.table.oversized(x.vectors) {
+		return
+	}
 	select {
 	case x.wake <- struct{}{}:
 	default:

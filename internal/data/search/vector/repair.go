@@ -28,8 +28,7 @@ func (b *builder) collectDeleted() bool {
 			return false
 		}
 		if s := x.deleted.pop(&x.table); b.members.has(s) {
-			b.obsolete.add(s)
-			b.obsoleteList = append(b.obsoleteList, s)
+			b.markObsolete(s)
 		} else {
 			x.retire(s)
 		}

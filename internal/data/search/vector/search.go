@@ -48,7 +48,7 @@ func newSearch(v *View, query Vector, filter Filter, o Options, results collecto
 	if v.element == nil {
 		panic("vector: search on a closed view")
 	}
-	s.table, s.measure, s.compared, s.entry, s.pending = x.table, x.measure, 0, x.entry, x.pending
+	s.table, s.measure, s.compared, s.entry, s.pending = v.store.table, x.measure, 0, v.store.entry, v.store.pending
 	return s
 }
 
@@ -123,16 +123,16 @@ func (s *search) considerChunk(i int) {
 // considerFilter looks up the vectors of the filter's documents. The index maps documents to their present vectors
 // only, so it then adds the vectors that were deleted since the view was taken.
 func (s *search) considerFilter() {
-	x := s.view.index
+	x, mu := s.view.store, &s.view.index.mu
 	var ids, slots []uint32
 	lookUp := func() {
-		x.mu.Lock()
+		mu.Lock()
 		for _, id := range ids {
 			for at := x.firstSlot(id); at != noSlot && x.table.record(at).visibleAt(s.view.version); at = x.table.record(at).sibling {
 				slots = append(slots, at)
 			}
 		}
-		x.mu.Unlock()
+		mu.Unlock()
 		s.spend(len(ids) * stepCost)
 		for _, at := range slots {
 			s.consider(at)
@@ -147,10 +147,10 @@ func (s *search) considerFilter() {
 	})
 	lookUp()
 
-	x.mu.Lock()
+	mu.Lock()
 	s.table = x.table
 	at, deletions := x.deleted.last, x.deletions-s.view.deletions
-	x.mu.Unlock()
+	mu.Unlock()
 	for ; deletions > 0 && s.err == nil; deletions-- {
 		s.consider(at)
 		at = s.record(at).previousDeleted

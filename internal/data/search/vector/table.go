@@ -25,7 +25,7 @@ type record struct {
 	doc              uint32
 	sibling          slot // the document's next vector
 	nextPending      slot
-	nextDeleted      slot // in Index.deleted, then in Index.retired
+	nextDeleted      slot // in store.deleted, then in store.retired
 	previousDeleted  slot
 }
 
@@ -66,10 +66,12 @@ func newTable(c Config) table {
 	return t
 }
 
+func (t *table) hasGraph() bool { return t.m > 0 }
+
 // slotBytes returns the average memory of a slot.
 func (t *table) slotBytes() int {
 	n := t.stride + int(unsafe.Sizeof(record{}))
-	if t.m > 0 {
+	if t.hasGraph() {
 		const pointer, sliceHeader = 8, 24
 		n += 4*(2*t.m+1) + pointer + (4*(t.m+1)+sliceHeader)/(t.m-1)
 	}
@@ -81,7 +83,7 @@ func (t *table) grow() slot {
 	if t.slots&t.mask == 0 {
 		n := 1 << t.shift
 		c := &chunk{vectors: make([]byte, n*t.stride), records: make([]record, n)}
-		if t.m > 0 {
+		if t.hasGraph() {
 			c.bottom, c.upper = make([]atomic.Uint32, n*(2*t.m+1)), make([]*[]atomic.Uint32, n)
 		}
 		c.fullSince.Store(never)

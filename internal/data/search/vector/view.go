@@ -11,7 +11,8 @@ import (
 // A View is the content of an index at one moment. It may run several searches, also concurrently.
 type View struct {
 	index     *Index
-	element   *list.Element // in Index.views; nil once closed
+	store     *store
+	element   *list.Element // in store.views; nil once closed
 	version   uint64
 	vectors   int
 	documents int
@@ -22,7 +23,11 @@ type View struct {
 func (x *Index) View() *View {
 	x.mu.Lock()
 	defer x.mu.Unlock()
-	v := &View{index: x, version: x.version, vectors: x.vectors, documents: len(x.docs), deletions: x.deletions}
+	return x.view()
+}
+
+func (x *Index) view() *View {
+	v := &View{index: x, store: x.store, version: x.version, vectors: x.vectors, documents: len(x.docs), deletions: x.deletions}
 	v.element = x.views.PushBack(v)
 	return v
 }
@@ -35,7 +40,7 @@ func (v *View) Close() {
 	if v.element == nil {
 		return
 	}
-	x.views.Remove(v.element)
+	v.store.views.Remove(v.element)
 	v.element = nil
 	if x.deleted.length > 0 {
 		x.notify()

@@ -28,8 +28,8 @@ type terms struct {
 // dictionary holds the terms of a TEXT or TAG field.
 type dictionary struct {
 	terms
-	language text.Language     // empty: no stemming
-	numbers  map[string]uint32 // by term: faster than the tree, but not for views
+	language text.Language        // empty: no stemming
+	numbers  shrinkingMap[uint32] // by term: faster than the tree, but not for views
 	byNumber []*posting
 	unused   []uint32 // places in byNumber
 	records  int      // pairs of a term and a document
@@ -48,7 +48,7 @@ const gap = ^uint32(0)
 
 func newDictionary(language text.Language) *dictionary {
 	const degree = 16
-	return &dictionary{language: language, numbers: map[string]uint32{}, terms: terms{
+	return &dictionary{language: language, terms: terms{
 		postings: btree.NewG(degree, func(a, b *posting) bool { return a.term < b.term }),
 		inflections: btree.NewG(degree, func(a, b inflection) bool {
 			return cmp.Or(strings.Compare(a.stem, b.stem), strings.Compare(a.term, b.term)) < 0
@@ -78,7 +78,7 @@ func (d *dictionary) own(g *generations, p *posting) *posting {
 
 // add records that a document has a term, and returns the term's number.
 func (d *dictionary) add(g *generations, term string, id uint32) uint32 {
-	number, known := d.numbers[term]
+	number, known := d.numbers.lookup(term)
 	if !known {
 		number = d.addTerm(g, strings.Clone(term))
 	}
@@ -96,7 +96,7 @@ func (d *dictionary) addTerm(g *generations, term string) uint32 {
 	} else {
 		d.byNumber = append(d.byNumber, p)
 	}
-	d.numbers[term] = p.number
+	d.numbers.set(term, p.number)
 	d.postings.ReplaceOrInsert(p)
 	d.bytes += postingBytes + int64(len(term))
 	if in, ok := d.inflectionOf(term); ok {
@@ -123,7 +123,7 @@ func (d *dictionary) remove(g *generations, numbers []uint32, id uint32) {
 }
 
 func (d *dictionary) removeTerm(p *posting) {
-	delete(d.numbers, p.term)
+	d.numbers.delete(p.term)
 	d.postings.Delete(p)
 	d.byNumber[p.number], d.unused = nil, append(d.unused, p.number)
 	d.bytes -= postingBytes + int64(len(p.term))

@@ -38,7 +38,7 @@ type Index struct {
 	generations generations
 	keepingAll  int // open views that need large values preserved too
 
-	byKey     map[string]*Doc
+	byKey     shrinkingMap[*Doc]
 	docs      docTable
 	live      docSet
 	unused    *roaring.Bitmap // IDs below nextID; the lowest is reused first, which keeps sets dense
@@ -60,7 +60,7 @@ type Failures struct {
 
 // New returns an empty index.
 func New(s *schema.Schema) (*Index, error) {
-	x := &Index{schema: s, byKey: map[string]*Doc{}, slotBytes: map[uint16]int64{}, unused: roaring.New()}
+	x := &Index{schema: s, slotBytes: map[uint16]int64{}, unused: roaring.New()}
 	for _, def := range s.Fields {
 		f, err := newField(s, def)
 		if err != nil {
@@ -74,14 +74,14 @@ func New(s *schema.Schema) (*Index, error) {
 // Schema returns the definition.
 func (x *Index) Schema() *schema.Schema { return x.schema }
 
-// Graphs returns the vector indexes whose Run the caller must keep running.
-func (x *Index) Graphs() (graphs []*vector.Index) {
+// VectorIndexes returns the vector indexes whose Run the caller must keep running.
+func (x *Index) VectorIndexes() (all []*vector.Index) {
 	for _, f := range x.fields {
-		if f.vectors != nil && f.Vector.Algorithm == vector.HNSW {
-			graphs = append(graphs, f.vectors)
+		if f.vectors != nil {
+			all = append(all, f.vectors)
 		}
 	}
-	return graphs
+	return all
 }
 
 // hasType reports whether a key's value, which may be the zero Ref, has the type that s indexes.
@@ -102,12 +102,12 @@ func Accepts(s *schema.Schema, ref keyspace.Ref) bool {
 }
 
 // Has reports whether a key is indexed.
-func (x *Index) Has(key []byte) bool { return x.byKey[string(key)] != nil }
+func (x *Index) Has(key []byte) bool { return x.byKey.get(string(key)) != nil }
 
 // Update brings a key that the schema covers up to date. ref is the result of its Lookup.
 // Update returns the number of bytes that it has read.
 func (x *Index) Update(key string, ref keyspace.Ref) int {
-	old := x.byKey[key]
+	old := x.byKey.get(key)
 	if !hasType(x.schema, ref) {
 		x.remove(old)
 		return 0
@@ -138,7 +138,7 @@ func (x *Index) Update(key string, ref keyspace.Ref) int {
 	}
 	updateDeadline(&x.generations, &x.deadlines, d.id, old.expires, d.expires)
 	x.docs.set(&x.generations, d.id, d)
-	x.byKey[d.Key] = d
+	x.byKey.set(d.Key, d)
 	x.length += int64(d.length) - int64(old.length)
 	x.account(key, d.memory()-replaced)
 	return read.bytes
@@ -175,7 +175,7 @@ func (x *Index) remove(d *Doc) {
 	x.docs.set(&x.generations, d.id, nil)
 	x.live.remove(&x.generations, d.id)
 	x.unused.Add(d.id)
-	delete(x.byKey, d.Key)
+	x.byKey.delete(d.Key)
 	x.length -= int64(d.length)
 	x.account(d.Key, -d.memory())
 }
@@ -211,7 +211,7 @@ const maxPreserved = 32 << 10
 // Preserve is called before a key's value may change in place. If an open view can see that value, the view
 // gets a copy or loses it, and Preserve reports true: the caller must Update the key, even if it does not change.
 func (x *Index) Preserve(ks *keyspace.Keyspace, key []byte, o keyspace.Object) bool {
-	d := x.byKey[string(key)]
+	d := x.byKey.get(string(key))
 	if d == nil || d.object != o || !x.generations.shared(d.born) {
 		return false
 	}
@@ -238,7 +238,7 @@ func (s *Stats) Memory() int64 { return s.InvertedBytes + s.VectorBytes + s.DocB
 
 // Stats takes time in proportion to the number of fields.
 func (x *Index) Stats() Stats {
-	s := Stats{Docs: len(x.byKey), MaxID: int(x.nextID), DocBytes: x.docBytes + entryBytes*int64(x.deadlines.n), Failures: x.failures}
+	s := Stats{Docs: x.byKey.len(), MaxID: int(x.nextID), DocBytes: x.docBytes + entryBytes*int64(x.deadlines.n), Failures: x.failures}
 	for _, f := range x.fields {
 		s.Records += f.ordered.n
 		s.InvertedBytes += entryBytes * int64(f.ordered.n+f.deadlines.n)

@@ -93,7 +93,7 @@ func (u *union) add(r *Runner, docs *roaring.Bitmap) {
 
 func (u *union) addSet(r *Runner, s *docSet) {
 	if s.many != nil {
-		u.add(r, s.many)
+		u.add(r, &s.many.Bitmap)
 	} else if r.Spend(visitWork * len(s.few)) {
 		u.writable(r).AddMany(s.few)
 	}

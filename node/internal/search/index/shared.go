@@ -19,9 +19,17 @@ func (g *generations) shared(born uint64) bool { return g.views > 0 && born < g.
 // docSet is a set of document IDs. A copy of the struct is a snapshot for a view.
 type docSet struct {
 	few  []uint32 // sorted; used until there are more than maxFew
-	many *roaring.Bitmap
+	many *manyDocs
 	born uint64
 }
+
+// manyDocs is a bitmap that knows when a copy of it would be much smaller.
+type manyDocs struct {
+	roaring.Bitmap
+	count, peak uint32
+}
+
+func (m *manyDocs) clone() *manyDocs { return &manyDocs{*m.Clone(), m.count, m.count} }
 
 // maxFew is about the number of IDs that take as much memory as an empty bitmap.
 const maxFew = 48
@@ -31,17 +39,22 @@ func (s *docSet) own(g *generations) {
 		return
 	}
 	if s.few, s.born = slices.Clone(s.few), g.current; s.many != nil {
-		s.many = s.many.Clone()
+		s.many = s.many.clone()
 	}
 }
 
 // add reports whether id is new.
 func (s *docSet) add(g *generations, id uint32) bool {
 	if s.own(g); s.many == nil && len(s.few) == maxFew {
-		s.few, s.many = nil, roaring.BitmapOf(s.few...)
+		s.few, s.many = nil, &manyDocs{*roaring.BitmapOf(s.few...), maxFew, maxFew}
 	}
 	if s.many != nil {
-		return s.many.CheckedAdd(id)
+		added := s.many.CheckedAdd(id)
+		if added {
+			s.many.count++
+			s.many.peak = max(s.many.peak, s.many.count)
+		}
+		return added
 	}
 	i, found := slices.BinarySearch(s.few, id)
 	if !found {
@@ -53,7 +66,15 @@ func (s *docSet) add(g *generations, id uint32) bool {
 // remove reports whether id was there.
 func (s *docSet) remove(g *generations, id uint32) bool {
 	if s.own(g); s.many != nil {
-		return s.many.CheckedRemove(id)
+		if !s.many.CheckedRemove(id) {
+			return false
+		}
+		if s.many.count--; s.many.count <= maxFew/2 {
+			s.few, s.many = s.many.ToArray(), nil
+		} else if s.many.count <= s.many.peak/2 {
+			s.many = s.many.clone()
+		}
+		return true
 	}
 	i, found := slices.BinarySearch(s.few, id)
 	if found {
@@ -62,12 +83,12 @@ func (s *docSet) remove(g *generations, id uint32) bool {
 	return found
 }
 
-func (s *docSet) empty() bool { return len(s.few) == 0 && (s.many == nil || s.many.IsEmpty()) }
+func (s *docSet) empty() bool { return len(s.few) == 0 && s.many == nil }
 
 // bitmap returns the set for reading only.
 func (s *docSet) bitmap() *roaring.Bitmap {
 	if s.many != nil {
-		return s.many
+		return &s.many.Bitmap
 	}
 	return roaring.BitmapOf(s.few...)
 }

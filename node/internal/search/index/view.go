@@ -30,7 +30,7 @@ type fieldView struct {
 func (x *Index) View(now int64) *View {
 	x.generations.current++
 	x.generations.views++
-	v := &View{index: x, now: now, docs: x.docs, live: x.live, deadlines: x.deadlines, count: len(x.byKey), length: x.length}
+	v := &View{index: x, now: now, docs: x.docs, live: x.live, deadlines: x.deadlines, count: x.byKey.len(), length: x.length}
 	v.fields = make([]fieldView, len(x.fields))
 	for i, f := range x.fields {
 		if v.fields[i].fieldSets = f.fieldSets; f.dictionary != nil {
