@@ -19,7 +19,7 @@ type ReadSnapshot = admin.ReadSnapshot
 type host struct{ *Node }
 
 func (n *Node) newAdmin() *admin.Admin {
-	return admin.New(host{n}, n.engine, n.server, admin.Config{
+	return admin.New(host{n}, n.engine, n.server, n.defrag, admin.Config{
 		Cluster: n.cfg.Cluster, NodeID: n.cfg.NodeID, Zone: n.cfg.AZ, Shard: n.cfg.Shard,
 		Version: Version(), Debug: n.settings.debug, Logger: n.log,
 	})

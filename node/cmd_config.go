@@ -104,6 +104,7 @@ func configResetStat(x *command.Ctx) {
 	n.engine.ResetStats()
 	n.server.Stats.Reset()
 	n.admin.ResetRates()
+	n.defrag.ResetStats()
 	x.Out.OK()
 }
 

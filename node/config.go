@@ -66,6 +66,8 @@ type Config struct {
 
 	// Network replaces the operating system's TCP, for tests. It excludes TLS and implies NoEventLoops. Nil: TCP.
 	Network Network
+	// ForceDefrag makes defragmentation move every record ten times a second, for tests.
+	ForceDefrag bool
 
 	Etcd  *clientv3.Client
 	Store *s3segments.Store

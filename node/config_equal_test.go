@@ -4,6 +4,7 @@ import (
 	"maps"
 	"regexp"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/redoubtdb/redoubt/internal/config"
@@ -24,15 +25,17 @@ var otherValues = map[string]string{
 	"sanitize-dump-payload": "dumps are always read with care",
 	"set-proc-title":        "a node does not", "disable-thp": "a node does not",
 	"io-threads": threads, "io-threads-do-reads": threads,
+	"activedefrag": defragments, "active-defrag-ignore-bytes": defragments, "active-defrag-threshold-lower": defragments, "active-defrag-threshold-upper": defragments,
 	"tcp-backlog": "the system's limit",
 	"port":        where, "bind": where, "dir": where, "pidfile": where, "logfile": where, "unixsocket": where, "proc-title-template": where,
 	"enable-debug-command": "each is started with its own", "save": "the tests' redis-server is started without",
 }
 
 const (
-	lazy    = "memory is always freed in the background"
-	threads = "clients are served on all processors"
-	where   = "each has its own"
+	lazy        = "memory is always freed in the background"
+	threads     = "clients are served on all processors"
+	defragments = "a node stays within its size without tuning"
+	where       = "each has its own"
 )
 
 // judgedOtherwise are parameters that have one value less or one alone here, as is said at their rows; that
@@ -71,7 +74,7 @@ func TestParametersEqualRedis(t *testing.T) {
 	values := []string{"", "0", "1", "-1", "-5", "yes", "NO", "no", "maybe", "x", "1k", "2mb", "1 2", "900 1 300 10", "0 200 800", "0 0 3000", "101", "70000", "1.5", "{x}", "{title}", "a_b",
 		"2147483648", "save force", "save nosave", "default", "debug", "swapdb", "hostname", "Clients", "relative", "panic"}
 	for _, p := range parameters {
-		if _, there := want[p.name]; !there || !config.Lookup(p.name).NoEffect || judgedOtherwise.MatchString(p.name) {
+		if _, there := want[p.name]; !there || !config.Lookup(p.name).NoEffect && !strings.HasPrefix(p.name, "active-defrag-") || judgedOtherwise.MatchString(p.name) {
 			continue
 		}
 		for _, v := range values {

@@ -5,6 +5,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/redoubtdb/redoubt/node/internal/defrag"
 	"github.com/redoubtdb/redoubt/node/internal/metrics"
 	"github.com/redoubtdb/redoubt/s3segments"
 )
@@ -22,6 +23,7 @@ func (n *Node) newMetrics() *metrics.Metrics {
 		View:              n.engine.Published,
 		Health:            &n.engine.Health,
 		MaxMemory:         n.engine.Limits.Memory.Load,
+		Defrag:            func() defrag.Stats { return n.defrag.Stats() },
 		Role:              n.Role,
 		Term:              func() metrics.Term { return n.leading.Load().measure() },
 		TermsWon:          n.termsWon.Load,

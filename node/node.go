@@ -15,6 +15,7 @@ import (
 	"github.com/redoubtdb/redoubt/node/internal/admin"
 	"github.com/redoubtdb/redoubt/node/internal/channel"
 	"github.com/redoubtdb/redoubt/node/internal/cluster"
+	"github.com/redoubtdb/redoubt/node/internal/defrag"
 	"github.com/redoubtdb/redoubt/node/internal/engine"
 	"github.com/redoubtdb/redoubt/node/internal/insights"
 	"github.com/redoubtdb/redoubt/node/internal/membership"
@@ -48,6 +49,7 @@ type Node struct {
 	sentinel    *sentinel.Server // nil: it is not served
 	sentinelAt  string           // where others are told that it is
 	metrics     *metrics.Metrics
+	defrag      *defrag.Defragmenter
 	insights    *insights.Collector
 	snapshotter *snapshotter.Snapshotter
 	member      *membership.Member
@@ -129,6 +131,7 @@ func New(cfg Config) (*Node, error) {
 	n.snapshotter = n.newSnapshotter()
 	n.metrics = n.newMetrics()
 	n.settings = newSettings(&cfg, ln, n.engine, n.log)
+	n.defrag = newDefragmenter(n.engine, n.settings, cfg.ForceDefrag)
 	n.settings.primary = n.primaryAddress
 	n.settings.endpointChanged = n.reregister
 	if most := n.settings.ClientFiles; int64(cfg.MaxClients) > most {

@@ -4,11 +4,19 @@ import (
 	"context"
 	"time"
 
+	"github.com/redoubtdb/redoubt/node/internal/defrag"
+	"github.com/redoubtdb/redoubt/node/internal/engine"
 	"github.com/redoubtdb/redoubt/node/internal/memlimit"
 )
 
 // releaseEvery is how often a node looks for memory to give back.
 const releaseEvery = 100 * time.Millisecond
+
+func newDefragmenter(e *engine.Engine, s *settings, forced bool) *defrag.Defragmenter {
+	return defrag.New(defrag.Env{
+		Lock: e, Keyspace: e.Keyspace, Frozen: func() bool { return e.Frozen() != nil }, Settings: &s.defrag, Forced: forced,
+	})
+}
 
 // releaseMemory gives memory back to the system that data no longer takes, until ctx ends.
 func (n *Node) releaseMemory(ctx context.Context) error {
@@ -20,6 +28,7 @@ func (n *Node) releaseMemory(ctx context.Context) error {
 		case <-ctx.Done():
 			return ctx.Err()
 		}
+		n.defrag.Work(ctx, releaseEvery)
 		for n.engine.Release() && ctx.Err() == nil {
 		}
 		memlimit.AdjustHeap()

@@ -16,6 +16,7 @@ import (
 	"github.com/redoubtdb/redoubt/internal/crypto/tlsfiles"
 	"github.com/redoubtdb/redoubt/internal/storage/autosnap"
 	"github.com/redoubtdb/redoubt/node/internal/cluster"
+	"github.com/redoubtdb/redoubt/node/internal/defrag"
 	"github.com/redoubtdb/redoubt/node/internal/engine"
 	"github.com/redoubtdb/redoubt/node/internal/server"
 	"github.com/redoubtdb/redoubt/node/internal/snapshotter"
@@ -35,6 +36,7 @@ type settings struct {
 	logRetention       atomic.Int64 // a time.Duration
 
 	followEtcdLeader atomic.Bool
+	defrag           defrag.Settings
 
 	clusterEnabled  bool
 	announced       atomic.Pointer[cluster.Endpoint] // the cluster-announce-* settings; never nil

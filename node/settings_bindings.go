@@ -91,6 +91,13 @@ var bindings = map[string]binding{
 	"lfu-log-factor":              keyspaceInt(func(c *keyspace.Config) *int { return &c.LFULogFactor }),
 	"lfu-decay-time":              keyspaceInt(func(c *keyspace.Config) *int { return &c.LFUDecayTime }),
 
+	"activedefrag":                  lockedSwitch(func(s *settings) *bool { return &s.defrag.Enabled }),
+	"active-defrag-ignore-bytes":    lockedInt(func(s *settings) *int64 { return &s.defrag.IgnoreBytes }),
+	"active-defrag-threshold-lower": lockedInt(func(s *settings) *int64 { return &s.defrag.ThresholdLower }),
+	"active-defrag-threshold-upper": lockedInt(func(s *settings) *int64 { return &s.defrag.ThresholdUpper }),
+	"active-defrag-cycle-min":       lockedInt(func(s *settings) *int64 { return &s.defrag.CycleMin }),
+	"active-defrag-cycle-max":       lockedInt(func(s *settings) *int64 { return &s.defrag.CycleMax }),
+
 	"maxclients": {get: getMaxClients, set: setMaxClients, preset: true},
 	"maxmemory-clients": formatted(
 		func(s *settings) *atomic.Int64 { return &s.ClientShare },
@@ -168,6 +175,25 @@ func atomicSwitch(at func(*settings) *atomic.Bool) binding {
 	return b
 }
 
+// lockedInt binds a number that the engine's lock guards.
+func lockedInt(at func(*settings) *int64) binding {
+	b := shown(func(s *settings) string { return strconv.FormatInt(*at(s), 10) })
+	b.set = func(_ *engine.Engine, s *settings, v config.Value) error {
+		*at(s) = v.Int
+		return nil
+	}
+	return b
+}
+
+func lockedSwitch(at func(*settings) *bool) binding {
+	b := shown(func(s *settings) string { return config.FormatSwitch(*at(s)) })
+	b.set = func(_ *engine.Engine, s *settings, v config.Value) error {
+		*at(s) = v.On()
+		return nil
+	}
+	return b
+}
+
 // accessors binds a number that the engine keeps behind a getter and a setter.
 func accessors(get func(*engine.Engine) int64, set func(*engine.Engine, int64)) binding {
 	return binding{
@@ -188,13 +214,7 @@ func keyspaceInt(at func(*keyspace.Config) *int) binding {
 }
 
 func engineSwitch(at func(*engine.Engine) *bool) binding {
-	return binding{
-		get: func(e *engine.Engine, _ *settings) string { return config.FormatSwitch(*at(e)) },
-		set: func(e *engine.Engine, _ *settings, v config.Value) error {
-			*at(e) = v.On()
-			return nil
-		},
-	}
+	return lockedSwitch(func(s *settings) *bool { return at(s.engine) })
 }
 
 // hiddenValue is what CONFIG GET shows in place of a secret.

@@ -7,14 +7,8 @@ import "slices"
 // and shown. A setting whose other values would promise something untrue is Fixed.
 var compatibility = section{"Redis settings without effect", slices.Concat(
 	noEffect("a node paces memory reclamation and key expiry itself", []*Setting{
-		{Name: "active-defrag-cycle-max", Kind: Integer(1, 99), Default: "25", Places: Runtime},
-		{Name: "active-defrag-cycle-min", Kind: Integer(1, 99), Default: "1", Places: Runtime},
-		{Name: "active-defrag-ignore-bytes", Kind: Size(1, maxLong).emptyIsZero(), Default: "104857600", Places: Runtime},
 		{Name: "active-defrag-max-scan-fields", Kind: Integer(1, maxLong), Default: "1000", Places: Runtime},
-		{Name: "active-defrag-threshold-lower", Kind: Integer(0, 1000), Default: "10", Places: Runtime},
-		{Name: "active-defrag-threshold-upper", Kind: Integer(0, 1000), Default: "100", Places: Runtime},
 		{Name: "active-expire-effort", Kind: Integer(1, 10), Default: "1", Places: Runtime},
-		{Name: "activedefrag", Kind: Switch, Default: "no", Places: Runtime, NotInGroups: noDefrag},
 		{Name: "activerehashing", Kind: Switch, Default: "yes", Places: Runtime},
 		{Name: "disable-thp", Kind: Switch, Default: "no", Places: ConfigGet},
 		{Name: "dynamic-hz", Kind: Switch, Default: "yes", Places: Runtime},

@@ -7,16 +7,16 @@ import (
 
 // Reasons why parameter groups lack whole families of settings.
 const (
-	noDefrag   = "there is nothing to defragment"
-	followsLog = "replicas follow the log"
-	noFiles    = "nodes keep no data in local files"
+	defragments = "managed nodes defragment automatically"
+	followsLog  = "replicas follow the log"
+	noFiles     = "nodes keep no data in local files"
 )
 
 // families maps name prefixes to those reasons. No prefix begins with another.
 var families = map[string]string{
 	"tls-":           "TLS is controlled by the cluster's tls_enabled",
 	"lazyfree-lazy-": "memory is always freed in the background",
-	"active-defrag-": noDefrag,
+	"active-defrag-": defragments,
 	"cluster-":       "cluster mode is configured on each node",
 	"min-replicas-":  alwaysSynced,
 	"min-slaves-":    alwaysSynced,

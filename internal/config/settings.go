@@ -176,6 +176,18 @@ var sections = []section{
 			Help: "logarithmic factor of the LFU counter; a higher value needs more accesses to raise it"},
 		{Name: "lfu-decay-time", Kind: count, Default: "1", Places: Runtime | Group,
 			Help: "minutes without access after which the LFU counter drops by one; 0 disables decay"},
+		{Name: "activedefrag", Kind: Switch, Default: "yes", Places: Runtime, NotInGroups: defragments,
+			Help: "defragment memory in the background"},
+		{Name: "active-defrag-ignore-bytes", Kind: Size(1, maxLong).emptyIsZero(), Default: "4194304", Places: Runtime,
+			Help: "minimum recoverable memory to start defragmentation"},
+		{Name: "active-defrag-threshold-lower", Kind: Integer(0, 1000), Default: "5", Places: Runtime,
+			Help: "minimum recoverable memory to start defragmentation, as a percentage of the memory in use"},
+		{Name: "active-defrag-threshold-upper", Kind: Integer(0, 1000), Default: "20", Places: Runtime,
+			Help: "percentage of recoverable memory at which defragmentation uses its maximum effort"},
+		{Name: "active-defrag-cycle-min", Kind: Integer(1, 99), Default: "1", Places: Runtime,
+			Help: "percentage of time spent on defragmentation at the lower threshold"},
+		{Name: "active-defrag-cycle-max", Kind: Integer(1, 99), Default: "25", Places: Runtime,
+			Help: "percentage of time spent on defragmentation at the upper threshold"},
 	}},
 
 	{"Clients", []*Setting{

@@ -101,6 +101,9 @@ func (s *subject) do(args [][]byte) ([]byte, *command.Command) {
 	s.ctx.Args, s.ctx.Cmd = args, cmd
 	cmd.Handler(&s.ctx)
 	s.ks.Reclaim() // as a node does: reply, effects and events have to be copies by now
+	if p := s.ks.MoveAllRecords(); p.Refused > 0 {
+		s.t.Errorf("%q left %d records that no table refers to", args, p.Refused)
+	}
 	s.replicate()
 	if s.strict {
 		if s.unit.Empty() && s.ks.Digest() != before {

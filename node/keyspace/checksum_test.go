@@ -33,7 +33,7 @@ func TestChecksumWhileTablesGrowAndShrink(t *testing.T) {
 			db.Delete(fmt.Append(nil, "{b}", n-1))
 			h.Del(fmt.Append(nil, n-1))
 		}
-		ks.Reclaim()
+		ks.MoveAllRecords()
 	}
 	for round := range 20 {
 		resize(1 + rng.IntN(3000))

@@ -49,6 +49,9 @@
 //
 // Under the race detector, Reclaim overwrites what it frees, so that tests fail on a stale reference.
 //
+// Defragmentation (ArenaSweep) moves live records between units too. So only the tables of keys and expiries
+// may refer to a record in an arena for longer than a unit. Everything else keeps a copy of the key, or a box.
+//
 // # Undo
 //
 // While the undo log (Undo) is open, every change first records a step that reverts it. A rollback runs the steps

@@ -2,15 +2,15 @@ package arena
 
 import (
 	"bytes"
+	"cmp"
 	"math/bits"
 	"unsafe"
 )
 
 // Arena allocates slots from regions of its own. See the package comment.
 type Arena struct {
-	pool *Pool
-	// partial are the runs with room, a list for each class.
-	partial *[classCount]*run
+	pool    *Pool
+	bins    *[classCount]bin
 	regions []*region
 	// roomy are the regions with empty runs.
 	roomy   []*region
@@ -18,15 +18,26 @@ type Arena struct {
 	dropped bool
 	// allocated and carved are the arena's part of those of the pool.
 	allocated, carved int64
+	// unused is the memory that empty runs take, in bytes.
+	unused int64
+	// unswept is the number of runs that Compact has yet to visit.
+	unswept int
 }
 
-// noRuns is the partial of an arena without any, so that an unused one is small.
-var noRuns [classCount]*run
+// bin lists the runs of one class that have room.
+type bin struct {
+	first  *run
+	runs   int
+	vacant int // slots
+}
+
+// noRuns are the bins of an arena without runs, so that an unused one is small.
+var noRuns [classCount]bin
 
 // Alloc returns n bytes of any content, aligned to 8; n is from 1 to MaxSize.
 func (a *Arena) Alloc(n int) unsafe.Pointer {
 	class := classes[(n+align-1)/align]
-	r := a.partial[class]
+	r := a.bins[class].first
 	if r == nil {
 		r = a.begin(class)
 	}
@@ -46,6 +57,7 @@ func (a *Arena) Alloc(n int) unsafe.Pointer {
 		}
 	}
 	r.live++
+	a.bins[class].vacant--
 	a.allocated += int64(size)
 	a.pool.allocated += int64(size)
 	if r.full() {
@@ -72,17 +84,21 @@ func (a *Arena) Drop() {
 
 // begin takes an empty run for a class.
 func (a *Arena) begin(class uint8) *run {
-	if a.partial == &noRuns {
-		a.partial = new([classCount]*run)
+	if a.bins == &noRuns {
+		a.bins = new([classCount]bin)
 	}
 	if len(a.roomy) == 0 {
 		g := a.pool.take()
 		g.at = len(a.regions)
 		a.regions = append(a.regions, g)
 		a.setRoomy(g)
+		a.unused += g.touched()
 	}
 	g := a.roomy[len(a.roomy)-1]
-	r := g.begin(bits.TrailingZeros32(g.empty), class)
+	i := bits.TrailingZeros32(cmp.Or(g.empty&^g.trimmed, g.empty))
+	r := g.begin(i, class)
+	a.unused -= int64(r.touched)
+	a.bins[class].vacant += capacity(i, class)
 	if g.empty == 0 {
 		a.unsetRoomy(g)
 	}
@@ -122,6 +138,7 @@ func (a *Arena) recycle(p unsafe.Pointer) {
 	*(*uint16)(p) = r.free
 	r.free = uint16(off) + 1
 	r.live--
+	a.bins[r.class].vacant++
 	a.allocated -= int64(size)
 	a.pool.allocated -= int64(size)
 	switch {
@@ -138,6 +155,8 @@ func (a *Arena) end(g *region, i int) {
 	carved := int64(r.fresh - head(i))
 	a.carved -= carved
 	a.pool.carved -= carved
+	a.unused += int64(r.touched)
+	a.bins[r.class].vacant -= capacity(i, r.class)
 	if r.linked {
 		a.unlink(r)
 	}
@@ -159,6 +178,7 @@ func (a *Arena) leave(g *region) {
 	a.regions[g.at].at = g.at
 	a.regions[last] = nil
 	a.regions = a.regions[:last]
+	a.unused -= g.touched()
 	a.pool.retire(g)
 }
 
@@ -178,18 +198,22 @@ func (a *Arena) unsetRoomy(g *region) {
 
 // link puts r in front of its list.
 func (a *Arena) link(r *run) {
-	r.linked, r.prev, r.next = true, nil, a.partial[r.class]
+	b := &a.bins[r.class]
+	r.linked, r.prev, r.next = true, nil, b.first
 	if r.next != nil {
 		r.next.prev = r
 	}
-	a.partial[r.class] = r
+	b.first = r
+	b.runs++
 }
 
 func (a *Arena) unlink(r *run) {
+	b := &a.bins[r.class]
+	b.runs--
 	if r.prev != nil {
 		r.prev.next = r.next
 	} else {
-		a.partial[r.class] = r.next
+		b.first = r.next
 	}
 	if r.next != nil {
 		r.next.prev = r.prev

@@ -16,6 +16,13 @@
 // With the race detector or PoisonFlag, Reclaim overwrites what was freed, so that a
 // reference which was kept too long shows in tests.
 //
+// # Compaction
+//
+// A run serves one size until its last slot is freed. Arena.Compact moves the slots of sparse runs
+// into the vacant slots of others, and returns empty runs to the system. The owner finds and replaces the
+// references to each slot (Relocate). Every move fills a vacant slot, so the work is in proportion to the
+// memory gained, and not to the data.
+//
 // # Layout
 //
 // A region is 1 MiB, aligned to its size, of which only the touched pages take memory.

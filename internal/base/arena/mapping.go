@@ -9,11 +9,11 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// mapped is the size of all regions of this process that are in a pool.
+// mapped is the size of all regions of this process that are in a pool, without their trimmed runs.
 var mapped atomic.Int64
 
-// Mapped is how many bytes of regions all pools of this process have. Any goroutine may
-// ask.
+// Mapped is how many bytes of regions all pools of this process have, without the runs that compaction has
+// returned to the system. Any goroutine may ask.
 func Mapped() int64 { return mapped.Load() }
 
 // spare is address space of regions that no pool has. Nearly no memory is in it.
@@ -51,13 +51,22 @@ func mapRegion() unsafe.Pointer {
 // unmapRegion gives the memory of a region back to the system and keeps its
 // addresses.
 func unmapRegion(base unsafe.Pointer) {
-	if err := unix.Madvise(unsafe.Slice((*byte)(base), regionSize), adviceFree); err != nil {
-		panic(fmt.Errorf("arena: give memory back: %w", err))
-	}
+	discard(base, 0, regionSize)
 	mapped.Add(-regionSize)
 	spare.Lock()
 	defer spare.Unlock()
 	spare.bases = append(spare.bases, base)
+}
+
+// discard gives the whole pages between two offsets of a region back to the system.
+func discard(base unsafe.Pointer, from, to int) {
+	page := unix.Getpagesize()
+	if from, to = (from+page-1)/page*page, to/page*page; from >= to {
+		return
+	}
+	if err := unix.Madvise(unsafe.Slice((*byte)(base), regionSize)[from:to], adviceFree); err != nil {
+		panic(fmt.Errorf("arena: give memory back: %w", err))
+	}
 }
 
 func mmap(size uintptr) unsafe.Pointer {

@@ -22,7 +22,7 @@ type Stats struct {
 }
 
 // NewArena returns an empty arena, which takes no memory before its first allocation.
-func (p *Pool) NewArena() *Arena { return &Arena{pool: p, partial: &noRuns} }
+func (p *Pool) NewArena() *Arena { return &Arena{pool: p, bins: &noRuns} }
 
 // Stats returns the present sizes.
 func (p *Pool) Stats() Stats {
@@ -45,7 +45,7 @@ func (p *Pool) reclaim() {
 		for _, g := range a.regions {
 			p.retire(g)
 		}
-		a.regions, a.roomy, a.partial = nil, nil, nil
+		a.regions, a.roomy, a.bins = nil, nil, nil
 	}
 	for _, a := range p.waiting {
 		if !a.dropped {
@@ -96,9 +96,9 @@ type Surplus []*region
 const slack = 16
 
 // Surplus takes up to most bytes of idle regions out of the pool, but for one and a
-// sixteenth of those in use. It is fast; Release, which is not, needs no lock.
+// sixteenth of the memory in use. It is fast; Release, which is not, needs no lock.
 func (p *Pool) Surplus(most int64) Surplus {
-	used := len(p.regions) - len(p.numbers) - len(p.idle)
+	used := int(p.carved / regionSize)
 	n := min(len(p.idle)-1-used/slack, int(most/regionSize))
 	if n <= 0 {
 		return nil
@@ -116,15 +116,13 @@ func (p *Pool) Surplus(most int64) Surplus {
 func (p *Pool) forget(g *region) {
 	p.regions[g.id] = nil
 	p.numbers = append(p.numbers, g.id)
-	for i := range g.runs {
-		p.touched -= int64(g.runs[i].touched)
-	}
+	p.touched -= g.touched()
 }
 
 // Release gives the memory back to the system.
 func (s Surplus) Release() {
 	for _, g := range s {
-		unmapRegion(g.base)
+		g.unmap()
 	}
 }
 
@@ -133,7 +131,7 @@ func (s Surplus) Release() {
 func (p *Pool) Close() {
 	for _, g := range p.regions {
 		if g != nil {
-			unmapRegion(g.base)
+			g.unmap()
 		}
 	}
 	*p = Pool{}

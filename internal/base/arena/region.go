@@ -1,6 +1,9 @@
 package arena
 
-import "unsafe"
+import (
+	"math/bits"
+	"unsafe"
+)
 
 const (
 	regionBits = 20
@@ -18,6 +21,8 @@ type region struct {
 	id   uint32
 	// empty has a bit for every run that is of no class.
 	empty uint32
+	// trimmed has a bit for every empty run whose memory went back to the system.
+	trimmed uint32
 	// at and roomyAt are the places in the lists of its arena, -1: not in it.
 	at, roomyAt int
 	runs        [runCount]run
@@ -64,6 +69,9 @@ func (r *run) clear() {
 // begin makes run i of g one of slots of a class.
 func (g *region) begin(i int, class uint8) *run {
 	g.empty &^= 1 << i
+	if g.trimmed&(1<<i) != 0 {
+		g.setTrimmed(g.trimmed &^ (1 << i))
+	}
 	r := &g.runs[i]
 	r.class = class
 	if i == 0 {
@@ -71,6 +79,29 @@ func (g *region) begin(i int, class uint8) *run {
 	}
 	return r
 }
+
+// setTrimmed changes which runs are trimmed, and keeps Mapped up to date.
+func (g *region) setTrimmed(runs uint32) {
+	mapped.Add(int64(bits.OnesCount32(g.trimmed)-bits.OnesCount32(runs)) * runSize)
+	g.trimmed = runs
+}
+
+// unmap gives the memory of g back to the system.
+func (g *region) unmap() {
+	g.setTrimmed(0)
+	unmapRegion(g.base)
+}
+
+// touched is the memory that the runs of g take, in bytes.
+func (g *region) touched() (bytes int64) {
+	for i := range g.runs {
+		bytes += int64(g.runs[i].touched)
+	}
+	return bytes
+}
+
+// capacity is the number of slots of a class that run i has.
+func capacity(i int, class uint8) int { return int((runSize - head(i)) / sizes[class]) }
 
 // head is what run i of g has before its first slot.
 func head(i int) uint16 {
@@ -101,7 +132,8 @@ func (g *region) poison(i int) {
 const pattern = 0xdb
 
 func fill(p unsafe.Pointer, n int) {
-	for i := range unsafe.Slice((*byte)(p), n) {
-		*(*byte)(unsafe.Add(p, i)) = pattern
+	b := unsafe.Slice((*byte)(p), n)
+	for done := copy(b, []byte{pattern}); done < n; {
+		done += copy(b[done:], b[:done])
 	}
 }

@@ -62,8 +62,7 @@ var (
 // heldParameters have one value here, and a test that sets another one is about
 // what Redoubt does not have.
 var heldParameters = map[string]string{
-	"activedefrag": "There is no active defragmentation: Go's heap uses size classes",
-	"appendonly":   noFiles, "appendfsync": noFiles, "save": noFiles,
+	"appendonly": noFiles, "appendfsync": noFiles, "save": noFiles,
 }
 
 // missing is the reason that an error says by itself, if it is one.

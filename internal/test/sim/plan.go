@@ -14,7 +14,8 @@ import (
 type plan struct {
 	seed      uint64
 	encrypted bool
-	inFlight  int // appends; 0: it follows the latency
+	inFlight  int  // appends; 0: it follows the latency
+	defrag    bool // nodes move every record all the time
 	workloads []string
 	steps     []step
 
@@ -43,6 +44,9 @@ func (s step) String() string {
 
 func (p plan) String() string {
 	text := fmt.Sprintf("seed %d, encrypted: %v, appends in flight: %d, workloads %v, faults %v", p.seed, p.encrypted, p.inFlight, p.workloads, p.steps)
+	if p.defrag {
+		text += ", defragmentation forced"
+	}
 	if p.shards > 0 {
 		text += fmt.Sprintf(", %d shards of %d nodes on %d etcd clusters", p.shards, p.nodes, 1+len(p.etcds))
 	}
@@ -58,7 +62,7 @@ const (
 func newPlan(seed uint64) plan {
 	r := rand.New(rand.NewPCG(seed, 0))
 	// The ledger reads every write back. The probe measures outages, at a thousand writes a second.
-	p := plan{seed: seed, encrypted: r.IntN(2) == 0, inFlight: []int{0, 4, 8}[seed%3], workloads: []string{"ledger"}}
+	p := plan{seed: seed, encrypted: r.IntN(2) == 0, inFlight: []int{0, 4, 8}[seed%3], defrag: seed%2 == 1, workloads: []string{"ledger"}}
 	all := workload.All(workload.NewEnv(nil, "", seed))
 	for _, i := range r.Perm(len(all)) {
 		if name := all[i].Name(); name != "ledger" && name != "probe" && len(p.workloads) <= extraWorkloads {

@@ -145,7 +145,7 @@ func (r *round) start(t *testing.T) (err error) {
 	r.env.PortEvery = 5 // each of their connections costs a TLS handshake between nodes
 	shards := r.startShards(t, func(c *node.Config) {
 		c.LeaseTTL, c.HeadLimit, c.SegmentSize, c.SegmentAge, c.EncryptionKeys = lease, headLimit, segmentSize, segmentAge, masterKeys
-		c.AppendsInFlight = r.plan.inFlight
+		c.AppendsInFlight, c.ForceDefrag = r.plan.inFlight, r.plan.defrag
 	})
 	r.World, r.admin, r.log = shards[0].World, shards[0].Admin, shards[0].log
 	r.env.Targets, r.env.Dial = targets(shards[0]), r.Process(clientHost, Cluster).Network.DialContext

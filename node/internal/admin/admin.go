@@ -14,6 +14,7 @@ import (
 	"sync/atomic"
 
 	"github.com/redoubtdb/redoubt/node/command"
+	"github.com/redoubtdb/redoubt/node/internal/defrag"
 	"github.com/redoubtdb/redoubt/node/internal/engine"
 	"github.com/redoubtdb/redoubt/node/internal/server"
 	"github.com/redoubtdb/redoubt/node/keyspace"
@@ -55,6 +56,7 @@ type Admin struct {
 	node   Node
 	engine *engine.Engine
 	server *server.Server
+	defrag *defrag.Defragmenter
 	runID  string
 
 	rates       rates
@@ -67,10 +69,10 @@ type Admin struct {
 }
 
 // New returns the Admin of a node that has not loaded its data yet.
-func New(n Node, e *engine.Engine, s *server.Server, cfg Config) *Admin {
+func New(n Node, e *engine.Engine, s *server.Server, d *defrag.Defragmenter, cfg Config) *Admin {
 	var id [20]byte
 	rand.Read(id[:])
-	return &Admin{cfg: cfg, node: n, engine: e, server: s, runID: hex.EncodeToString(id[:]), heapAtStart: HeapBytes()}
+	return &Admin{cfg: cfg, node: n, engine: e, server: s, defrag: d, runID: hex.EncodeToString(id[:]), heapAtStart: HeapBytes()}
 }
 
 // Wait waits for the work that commands have left in the background.

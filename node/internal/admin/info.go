@@ -222,6 +222,7 @@ func infoMemory(w *infoWriter, a *Admin, v *engine.View) {
 	w.field("maxmemory_policy", v.MaxMemoryPolicy)
 	w.field("mem_allocator", "go")
 	infoBuffers(w, &r)
+	w.field("active_defrag_running", a.defrag.Stats().Effort)
 }
 
 // infoScripts tells of Lua scripts and functions. The interpreter's own memory is not told apart from what the last
@@ -303,7 +304,19 @@ func infoStats(w *infoWriter, a *Admin, v *engine.View) {
 	w.field("acl_access_denied_cmd", v.Denied[acl.DeniedCommand])
 	w.field("acl_access_denied_key", v.Denied[acl.DeniedKey])
 	w.field("acl_access_denied_channel", v.Denied[acl.DeniedChannel])
+	infoDefrag(w, a)
 	infoWork(w, a, v)
+}
+
+// infoDefrag counts each allocation as a key, because a record holds both a key and its value.
+func infoDefrag(w *infoWriter, a *Admin) {
+	s := a.defrag.Stats()
+	w.field("active_defrag_hits", s.Moved)
+	w.field("active_defrag_misses", s.Refused)
+	w.field("active_defrag_key_hits", s.Moved)
+	w.field("active_defrag_key_misses", s.Refused)
+	w.field("total_active_defrag_time", s.Total.Milliseconds())
+	w.field("current_active_defrag_time", s.Current.Milliseconds())
 }
 
 func infoCPU(w *infoWriter, _ *Admin, _ *engine.View) {

@@ -65,7 +65,7 @@ func infoBuffers(w *infoWriter, r *memoryReport) {
 	w.field("mem_replication_backlog", r.queue)
 	w.field("mem_total_replication_buffers", r.queue)
 	w.field("mem_not_counted_for_evict", 0) // maxmemory bounds all of used_memory
-	w.always(0, "mem_clients_slaves mem_cluster_links mem_aof_buffer active_defrag_running lazyfree_pending_objects lazyfreed_objects")
+	w.always(0, "mem_clients_slaves mem_cluster_links mem_aof_buffer lazyfree_pending_objects lazyfreed_objects")
 	w.always(0, "allocator_muzzy mem_overhead_db_hashtable_rehashing") // tables grow in place
 }
 
@@ -117,7 +117,6 @@ func infoWork(w *infoWriter, a *Admin, v *engine.View) {
 	w.always("0.00", "instantaneous_input_repl_kbps instantaneous_output_repl_kbps")
 	w.always(0, `total_net_repl_input_bytes total_net_repl_output_bytes sync_full sync_partial_ok sync_partial_err slave_expires_tracked_keys
 		total_eviction_exceeded_time current_eviction_exceeded_time latest_fork_usec total_forks migrate_cached_sockets
-		active_defrag_hits active_defrag_misses active_defrag_key_hits active_defrag_key_misses total_active_defrag_time current_active_defrag_time
 		unexpected_error_replies io_threaded_reads_processed io_threaded_writes_processed reply_buffer_shrinks reply_buffer_expands
 		eventloop_cycles instantaneous_eventloop_cycles_per_sec instantaneous_eventloop_duration_usec`)
 }

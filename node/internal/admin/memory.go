@@ -68,10 +68,11 @@ func memoryUsage(x *command.Ctx) {
 	x.Out.Int(ref.MemoryUsed())
 }
 
-// memoryPurge collects garbage and gives the memory back to the operating
+// memoryPurge defragments, collects garbage and gives the memory back to the operating
 // system. The reply does not wait for it: a collection takes as long as the data
 // is large.
 func memoryPurge(x *command.Ctx) {
+	of(x).defrag.Purge()
 	of(x).purge()
 	x.Out.OK()
 }

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/redoubtdb/redoubt/etcdfence"
+	"github.com/redoubtdb/redoubt/node/internal/defrag"
 	"github.com/redoubtdb/redoubt/node/internal/engine"
 )
 
@@ -22,6 +23,7 @@ type Env struct {
 	View      func() *engine.View
 	Health    *engine.Health
 	MaxMemory func() int64
+	Defrag    func() defrag.Stats
 
 	// The log.
 	Role     func() engine.Role

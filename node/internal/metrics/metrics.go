@@ -76,6 +76,8 @@ func New(r prometheus.Registerer, cfg Config, env Env) *Metrics {
 	counter("snapshots_total", "Automatic snapshots that this node has completed.", env.Snapshots.Completed)
 	counter("snapshot_failures_total", "Automatic snapshots that failed on this node.", env.Snapshots.Failed)
 	gauge("arena_mapped_bytes", "Memory for short strings and small collections, outside of Go's heap.", func() float64 { return float64(arena.Mapped()) })
+	gauge("defrag_recoverable_bytes", "Memory outside of Go's heap that defragmentation could free.", func() float64 { return float64(env.Defrag().Recoverable) })
+	counter("defrag_recovered_bytes_total", "Memory outside of Go's heap that defragmentation has freed.", func() uint64 { return uint64(env.Defrag().Recovered) })
 	counter("tls_handshake_failures_total", "Failed TLS handshakes with clients.", env.TLSFailures)
 	if cfg.TLS {
 		gauge("tls_certificate_not_after_seconds", "When the certificate shown to clients expires, in Unix time.", func() float64 { return float64(env.CertificateExpiry().Unix()) })
