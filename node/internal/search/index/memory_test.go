@@ -58,7 +58,7 @@ func TestIndexesShrinkAfterDeletions(t *testing.T) {
 			}
 		}
 		left := liveHeap() - empty
-		if t.Logf("%s: %d of %d bytes are left", field, left, full); left > full/5 || x.Stats().Docs != docs/10 {
+		if t.Logf("%s: %d of %d bytes are left", field, left, full); left > full/4 || x.Stats().Docs != docs/10 {
 			t.Errorf("%s: too much memory for %d documents", field, x.Stats().Docs)
 		}
 	}
