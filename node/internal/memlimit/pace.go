@@ -16,8 +16,9 @@ const (
 	dataShare = 0.7
 	// runtimeMinimum is the heap size to which the runtime applies GOGC if less is live.
 	runtimeMinimum = 4 << 20
-	// rateWindow is the time constant of the average allocation rate.
-	rateWindow = 3 * time.Second
+	// Time constants of the average allocation rate. It rises quickly, so that a burst soon gets its headroom.
+	rateRise = 200 * time.Millisecond
+	rateFall = 3 * time.Second
 )
 
 // A reading is the process's memory at one moment. Sizes are in bytes.
@@ -40,8 +41,11 @@ type workload struct {
 
 // observe adds a reading that was taken elapsed after the previous one.
 func (w *workload) observe(r reading, elapsed time.Duration) {
-	weight := 1 - math.Exp(-elapsed.Seconds()/rateWindow.Seconds())
-	w.bytesPerSec += weight * (float64(r.allocated-w.last.allocated)/elapsed.Seconds() - w.bytesPerSec)
+	rate, window := float64(r.allocated-w.last.allocated)/elapsed.Seconds(), rateFall
+	if rate > w.bytesPerSec {
+		window = rateRise
+	}
+	w.bytesPerSec += (rate - w.bytesPerSec) * (1 - math.Exp(-elapsed.Seconds()/window.Seconds()))
 	if cycles := r.cycles - w.last.cycles; cycles > 0 {
 		w.cycleSeconds = (w.cycleSeconds + (r.cpuSeconds-w.last.cpuSeconds)/float64(cycles)) / 2
 	}
