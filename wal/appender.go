@@ -20,7 +20,7 @@ type Writer interface {
 	// committed on the quorum, and resolves unknown outcomes itself.
 	// ErrHeadFull: nothing was stored and the same entry may be tried again.
 	// Any other error ends the writer's epoch: whether e is in the log is then
-	// for the next primary to find out.
+	// for the next primary to find out. An Appender reuses the payload of a committed entry, so copy it to keep it.
 	Append(ctx context.Context, e *Entry) error
 }
 
