@@ -69,6 +69,7 @@ func TestNodeStartsWithDeclaredDefaults(t *testing.T) {
 		switch got := valueOf(s, d.Name); {
 		case d.DefaultNote != "", got == want:
 		case d.Name == "log-retention": // Config.Snapshots has no default for it; the flag has
+		case d.Name == "io-threads" && s.ioThreadsGiven == want: // CONFIG GET shows the number that 0 stands for
 		case d.Name == "maxclients" && s.MaxClients.Load() == s.ClientFiles:
 		default:
 			t.Errorf("%s is %q, and declared as %q", d.Name, got, want)
