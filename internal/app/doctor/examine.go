@@ -108,7 +108,7 @@ func (e *examination) run(ctx context.Context) {
 	e.clocks.Judge(&e.report)
 	e.examineCertificateFiles()
 
-	const etcdLogFiles = 1 << 30 // in addition to its database
+	const etcdLogFiles = 1 << 30                                      // in addition to its database
 	e.examineDisk(e.TempDir, "temporary snapshot files", 2*e.dataset) // a snapshot, and the log since the previous one
 	e.examineDisk(e.EtcdDir, "etcd", max(0, etcd.Space.Quota-etcd.Space.Size)+etcdLogFiles)
 	e.examineDisk(e.DevDir, "redoubt dev", e.dataset+etcdLogFiles)

@@ -85,7 +85,7 @@ func TestSmallRequestsBesideSlowPipelines(t *testing.T) {
 	}})
 	small := talk(t, n)
 	small.Conn.SetDeadline(time.Time{}) // the race detector makes it slow
-	var slow atomic.Int64 // commands that were answered
+	var slow atomic.Int64               // commands that were answered
 	var wg sync.WaitGroup
 	for range crowd {
 		c := talk(t, n)
