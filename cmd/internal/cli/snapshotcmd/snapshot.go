@@ -49,8 +49,8 @@ acknowledged before that time and no write sent after it, by the primary's clock
 "redoubt status" shows how far back you can go. The running cluster is not changed; to
 start a new cluster from the snapshot, use "redoubt snapshot import --from-cluster".
 
-The command needs 512 MiB of memory, or more for very large values, and space in --temp-dir for
-the RDB file and that part of the log. If it fails, it publishes nothing
+The command needs 512 MiB of memory, or more for very large values, and space in
+--temp-dir for the RDB file and that part of the log. If it fails, it publishes nothing
 and removes what it uploaded.
 
 If part of the log in object storage is missing or damaged, the snapshot cannot be built
