@@ -129,8 +129,8 @@ func TestReleasedBesideToday(t *testing.T) {
 // older program is refused by name.
 func TestLevelRises(t *testing.T) {
 	t.Parallel()
-	c := startCluster(t, clusterOptions{nodes: 2, args: quickly})
 	today, next := testenv.Redoubt(t), testenv.RedoubtWithTags(t, "nextlevel")
+	c := startCluster(t, clusterOptions{nodes: 2, args: quickly})
 	const now, then = level.Newest, level.Newest + 1
 	upgrade := func(m *member) {
 		m.proc.Terminate(20 * time.Second)

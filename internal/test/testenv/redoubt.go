@@ -22,17 +22,19 @@ func Redoubt(t TB) string {
 func RedoubtWithTags(t TB, tags ...string) string {
 	t.Helper()
 	NeedsPrograms(t)
-	built.Lock()
-	defer built.Unlock()
 	kind := "test"
 	if raceEnabled {
 		kind = "race"
 	}
 	kind = strings.Join(append([]string{kind}, tags...), "-")
-	if built.paths[kind] == "" {
-		built.paths[kind] = buildRedoubt(t, kind, tags)
+	entry, _ := builds.LoadOrStore(kind, new(redoubtBuild))
+	b := entry.(*redoubtBuild)
+	b.Lock()
+	defer b.Unlock()
+	if b.path == "" {
+		b.path = buildRedoubt(t, kind, tags)
 	}
-	return built.paths[kind]
+	return b.path
 }
 
 // RedoubtOfVersion is Redoubt's binary with a version in its build information, as a
@@ -70,10 +72,13 @@ func BuildAsReleased(args ...string) *exec.Cmd {
 // RedoubtForbid is what no redoubt process may print.
 var RedoubtForbid = []string{"DATA RACE", "panic:", "fatal error:"}
 
-var built = struct {
+// builds has a *redoubtBuild for each kind. A build takes minutes, so it must not block tests that use another kind.
+var builds sync.Map
+
+type redoubtBuild struct {
 	sync.Mutex
-	paths map[string]string // by kind
-}{paths: make(map[string]string)}
+	path string
+}
 
 // buildRedoubt builds below bin/, under a lock: several packages' tests may want
 // the binary at once. A build of an unchanged tree is nearly free.
