@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync/atomic"
 	"time"
 
 	"go.etcd.io/etcd/api/v3/mvccpb"
@@ -17,16 +18,18 @@ import (
 func (s *Shard) WatchLeader(ctx context.Context, fn func(*Leader)) error {
 	g, gctx := errgroup.WithContext(ctx)
 	// The leader key rarely changes, so its watch cannot tell that its member was lost together with the primary.
-	// It is replaced whenever the watch of the renewals is.
-	leader, doubt := &leaderView{s: s, fn: fn}, make(chan struct{}, 1)
+	// It is replaced whenever the watch of the renewals is, or if it misses an election which that one has seen.
+	leader, doubt, elected := &leaderView{s: s, fn: fn}, make(chan struct{}, 1), make(chan int64, 1)
 	g.Go(func() error {
 		for {
-			if err := leader.keepUntil(gctx, doubt); !errors.Is(err, errResync) {
+			if err := leader.keepUntil(gctx, doubt, elected); !errors.Is(err, errResync) {
 				return err
 			}
 		}
 	})
-	g.Go(func() error { return s.keepCurrent(gctx, &renewalView{s: s, doubt: doubt}, s.k.renewed) })
+	g.Go(func() error {
+		return s.keepCurrent(gctx, &renewalView{s: s, doubt: doubt, elected: elected}, s.k.renewed)
+	})
 	return g.Wait()
 }
 
@@ -36,19 +39,33 @@ type leaderView struct {
 	fn        func(*Leader)
 	epochBase int64
 	told      *Leader
-	known     bool // something was told
+	known     bool         // something was told
+	rev       atomic.Int64 // of the last read or event
 }
 
-// keepUntil keeps the view current, and returns errResync at a signal.
-func (v *leaderView) keepUntil(ctx context.Context, signal <-chan struct{}) error {
+// electionSkew is how long after the renewals' watch the leader's may report an election, which writes both keys.
+const electionSkew = 100 * time.Millisecond
+
+// keepUntil keeps the view current. It returns errResync at a signal, or if the view misses an election's revision.
+func (v *leaderView) keepUntil(ctx context.Context, signal <-chan struct{}, elected <-chan int64) error {
 	g, ctx := errgroup.WithContext(ctx)
 	g.Go(func() error { return v.s.keepCurrent(ctx, v, v.s.k.leader) })
 	g.Go(func() error {
-		select {
-		case <-signal:
-			return errResync
-		case <-ctx.Done():
-			return nil
+		var election int64
+		var due <-chan time.Time
+		for {
+			select {
+			case <-signal:
+				return errResync
+			case election = <-elected:
+				due = time.After(electionSkew)
+			case <-due:
+				if v.rev.Load() < election {
+					return errResync
+				}
+			case <-ctx.Done():
+				return nil
+			}
 		}
 	})
 	return g.Wait()
@@ -66,12 +83,14 @@ func (v *leaderView) Sync(ctx context.Context) (int64, error) {
 	if sealed != nil {
 		v.epochBase = sealed.EpochBase
 	}
+	v.rev.Store(resp.Header.Revision)
 	v.tell(l)
 	return resp.Header.Revision, nil
 }
 
 func (v *leaderView) Apply(_ context.Context, events []*clientv3.Event, _ bool) error {
 	last := events[len(events)-1]
+	v.rev.Store(last.Kv.ModRevision)
 	if last.Type != clientv3.EventTypePut {
 		v.tell(nil)
 		return nil
@@ -98,17 +117,20 @@ func (v *leaderView) tell(l *Leader) {
 
 // renewalView keeps known when the primary was heard of.
 type renewalView struct {
-	s      *Shard
-	doubt  chan<- struct{} // signalled at each Sync but the first
-	synced bool
+	s       *Shard
+	doubt   chan<- struct{} // signalled at each Sync but the first
+	elected chan<- int64    // gets the revision of a term's first event
+	synced  bool
+	lease   int64 // identifies the term of the last read or event
+	signed  bool  // the current watch has seen a term end, and none begin
 }
 
-// Pulse is that of follower, until the primary's lease has run out.
+// Pulse is that of follower, until the primary's lease has run out. After a signed end, it expects a successor once.
 func (v *renewalView) Pulse() time.Duration {
 	now := v.s.clk.read().mono
 	v.s.mu.Lock()
 	defer v.s.mu.Unlock()
-	if v.s.before.left(now, 0, 0, 0) == 0 {
+	if v.s.before.left(now, 0, 0, 0) == 0 && !v.signed {
 		return 0
 	}
 	return time.Duration(v.s.before.renewal.TTL) * time.Second * 3 / 4
@@ -125,14 +147,29 @@ func (v *renewalView) Sync(ctx context.Context) (int64, error) {
 		default:
 		}
 	}
-	v.synced = true
+	r, err := parseRenewal(kvOf(resp, 0))
+	if err != nil {
+		return 0, err
+	}
+	v.synced, v.lease, v.signed = true, r.Lease, false
 	return resp.Header.Revision, v.s.sawRenewal(resp.Header.Revision, kvOf(resp, 0))
 }
 
-func (v *renewalView) Apply(_ context.Context, events []*clientv3.Event, _ bool) error {
+func (v *renewalView) Apply(ctx context.Context, events []*clientv3.Event, _ bool) error {
 	last := events[len(events)-1]
 	if last.Type != clientv3.EventTypePut {
 		return v.s.sawRenewal(last.Kv.ModRevision, nil)
 	}
+	r, err := parseRenewal(last.Kv)
+	if err != nil {
+		return err
+	}
+	if r.Lease != v.lease {
+		select {
+		case v.elected <- last.Kv.ModRevision:
+		case <-ctx.Done():
+		}
+	}
+	v.lease, v.signed = r.Lease, r.Over
 	return v.s.sawRenewal(last.Kv.ModRevision, last.Kv)
 }
