@@ -96,6 +96,7 @@ type Config struct {
 	MaxMemoryClients   string `setting:"maxmemory-clients"` // such as "256mb" or "10%"
 	RequirePass        string `setting:"requirepass"`
 	ProtectedMode      string `setting:"protected-mode"`
+	SidecarRelays      string `setting:"sidecar-relays"`
 	ACLPubSubDefault   string `setting:"acl-pubsub-default"`
 	ACLFile            string `setting:"aclfile"`
 	ManagedUsers       bool   `setting:"managed-users"`

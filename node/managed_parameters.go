@@ -28,6 +28,7 @@ func (m *managedParameters) watch(ctx context.Context, etcd *etcdfence.Cluster, 
 		m.e.Lock()
 		changed, problems := m.update(all)
 		m.e.Unlock()
+		m.s.groupApplied.Store(true)
 		for _, name := range slices.Sorted(maps.Keys(problems)) {
 			m.s.log.Error("cannot apply a parameter of the cluster", "parameter", name, "err", problems[name])
 		}

@@ -38,6 +38,8 @@ type settings struct {
 	followEtcdLeader atomic.Bool
 	defrag           defrag.Settings
 
+	groupApplied atomic.Bool // the managed parameters have been read
+
 	clusterEnabled  bool
 	announced       atomic.Pointer[cluster.Endpoint] // the cluster-announce-* settings; never nil
 	endpointChanged func()                           // is told of their change, with the engine's lock held; may be nil

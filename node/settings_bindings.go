@@ -71,6 +71,7 @@ var bindings = map[string]binding{
 		func(e *engine.Engine) int64 { return e.Users.LogMax() },
 		func(e *engine.Engine, n int64) { e.Users.SetLogMax(n) }),
 	"protected-mode":       atomicSwitch(func(s *settings) *atomic.Bool { return &s.Protected }),
+	"sidecar-relays":       atomicSwitch(func(s *settings) *atomic.Bool { return &s.SidecarRelays }),
 	"enable-debug-command": shown(func(s *settings) string { return s.debug }),
 
 	"follow-etcd-leader":    atomicSwitch(func(s *settings) *atomic.Bool { return &s.followEtcdLeader }),

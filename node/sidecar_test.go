@@ -159,6 +159,51 @@ func TestSidecarIsRefusedLikeAClient(t *testing.T) {
 	awaitRefusal(t, files, older(&tls.Config{Certificates: n.listening.Files.Config().Certificates}), "too old")
 }
 
+func TestSidecarsCanBeDisabled(t *testing.T) {
+	t.Parallel()
+	const why = "set sidecar-relays to yes"
+	certs := newCerts(t)
+	files := &tlsfiles.Client{CAFile: certs.path("ca.crt")}
+	n := startNode(t, func(c *Config) { c.TLS, c.PrimaryListen, c.SidecarRelays = certs.config("no"), "127.0.0.1:0", "no" })
+	awaitRefusal(t, nil, n.Addr(), why)
+	awaitRefusal(t, files, n.TLSAddr(), why)
+	awaitRefusal(t, files, primaryPort(n), why)
+
+	admin, s := talk(t, n), startSidecar(t, nil, n.Addr())
+	admin.Expect([2]string{"CONFIG SET sidecar-relays yes", "+OK"})
+	awaitTrue(t, "the sidecar to be accepted", func() bool { return s.Healthy() == nil })
+	commandtest.Talk(t, s.Addr()).Expect([2]string{"INCR n", ":1"})
+
+	admin.Expect([2]string{"CONFIG SET sidecar-relays no", "+OK"})
+	awaitTrue(t, "the open watch to end", func() bool {
+		err := s.Healthy()
+		return err != nil && strings.Contains(err.Error(), why)
+	})
+}
+
+func TestParameterGroupDisablesSidecarsFromTheStart(t *testing.T) {
+	t.Parallel()
+	first := startNode(t, func(c *Config) { c.ManagedParameters = true })
+	s := startSidecar(t, nil, first.Addr())
+	awaitTrue(t, "the sidecar to be accepted", func() bool { return s.Healthy() == nil })
+	if _, err := etcd.Put(t.Context(), "/redoubt/"+first.cfg.Cluster+"/parameters/sidecar-relays", `{"value":"no"}`); err != nil {
+		t.Fatal(err)
+	}
+	awaitTrue(t, "the sidecar to be refused", func() bool { return s.Healthy() != nil })
+
+	cfg := first.cfg
+	cfg.NodeID, cfg.Metrics = "n2", nil
+	second, err := New(cfg)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if v := sidecarView(second, false, true); v.Cluster.Name != "" || len(v.Nodes) > 0 {
+		t.Errorf("before it has read its parameters, the node discloses %+v", v)
+	}
+	runUntilStop(t, second)
+	awaitRefusal(t, nil, second.Addr(), "set sidecar-relays to yes")
+}
+
 func TestSidecarIsNotTrusted(t *testing.T) {
 	t.Parallel()
 	first, second := relayed(t, nil)

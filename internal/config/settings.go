@@ -110,6 +110,8 @@ var sections = []section{
 			Help: "apply the cluster's parameter group, which the control plane stores in etcd"},
 		{Name: "protected-mode", Kind: Switch, Default: "yes", Places: Node | DevConf | Runtime, NotInGroups: accessByACL,
 			Help: "accept only local clients while the default user has no password: yes or no"},
+		{Name: "sidecar-relays", Kind: Switch, Default: "yes", Places: Node | DevConf | Runtime | Group,
+			Help: "accept sidecar relays, which learn the cluster's name, node addresses and epoch without a login: yes or no"},
 		{Name: "enable-debug-command", Kind: oneOf("no", "yes", "local"), Default: "no", Places: Node | DevFlag | DevConf | ConfigGet,
 			NotInGroups: "DEBUG is for development; use redoubt dev",
 			Help:        "allow the DEBUG command: no, yes or local"},

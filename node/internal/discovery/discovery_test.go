@@ -96,7 +96,7 @@ func startFakeNode(t *testing.T) *fakeNode {
 			wg.Go(func() {
 				defer nc.Close()
 				if _, err := channel.Receive(nc); err == nil {
-					Serve(t.Context(), nc, &n.changes, func() View { return *n.view.Load() })
+					Serve(t.Context(), nc, &n.changes, func() bool { return true }, func() View { return *n.view.Load() })
 				}
 			})
 		}

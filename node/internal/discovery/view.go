@@ -48,7 +48,8 @@ func (v View) equal(o View) bool {
 }
 
 // Serve is the node's side of a watch, after the hello. It calls view whenever changes wakes it, and closes nc.
-func Serve(ctx context.Context, nc net.Conn, changes *relay.Shard, view func() View) error {
+// Once allowed returns false, it sends nothing more and ends within a heartbeat.
+func Serve(ctx context.Context, nc net.Conn, changes *relay.Shard, allowed func() bool, view func() View) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	var reading sync.WaitGroup
@@ -63,6 +64,9 @@ func Serve(ctx context.Context, nc net.Conn, changes *relay.Shard, view func() V
 	})
 	for out := json.NewEncoder(nc); ctx.Err() == nil; {
 		sent := view()
+		if !allowed() {
+			break
+		}
 		if err := cmp.Or(nc.SetWriteDeadline(time.Now().Add(silence)), out.Encode(sent)); err != nil {
 			return err
 		}

@@ -163,7 +163,7 @@ func (c *conn) servePassed(t *tlsConn, p channel.Passed) error {
 	}
 	if c.fromSidecar() {
 		var refused string
-		if p, refused = distrust(p, c.session.Peer()); refused != "" {
+		if p, refused = distrust(p, c.session.Peer(), c.srv.cfg.SidecarRelays.Load()); refused != "" {
 			return errors.Join(channel.Answer(t, refused), io.EOF)
 		}
 	}

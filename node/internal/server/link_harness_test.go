@@ -32,6 +32,7 @@ func serveLinks(t *testing.T, at int) *served {
 	noError(t, err)
 	s := serveWith(t, Nodes{Key: id.Key(), Accepting: id.Accepting(func(string) bool { return true })})
 	s.settings.ResumeConnections.Store(true)
+	s.settings.SidecarRelays.Store(true)
 	s.engine.HeardLevel(at)
 	s.engine.LoginKey.Derive("secret", "test", 0)
 	return s

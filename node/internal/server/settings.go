@@ -17,6 +17,7 @@ type Settings struct {
 	Output       atomic.Pointer[OutputLimits]
 
 	ResumeConnections atomic.Bool // resume-connections
+	SidecarRelays     atomic.Bool // sidecar-relays
 
 	Memory      int64          // bytes that the process may use
 	ClientFiles int64          // the largest maxclients that the limit on open files has room for

@@ -116,7 +116,7 @@ func (c *conn) receiveStream(st *mux.Stream) error {
 	if channel.FromSidecar(state) {
 		var refused string
 		p.Watch = false // that takes a link of its own
-		if p, refused = distrust(p, c.sidecarClient(state)); refused != "" {
+		if p, refused = distrust(p, c.sidecarClient(state), c.srv.cfg.SidecarRelays.Load()); refused != "" {
 			return errors.Join(channel.Answer(st, refused), io.EOF)
 		}
 	}

@@ -48,6 +48,7 @@ func serveRelayed(t *testing.T, resumable, sidecar bool) *relayed {
 	s.id.Store(newIdentity(t))
 	s.served = serveWith(t, Nodes{Key: id.Key(), Accepting: id.Accepting(func(key string) bool { return key == s.id.Load().Key() })})
 	s.settings.ResumeConnections.Store(resumable)
+	s.settings.SidecarRelays.Store(sidecar)
 	s.engine.HeardLevel(level.Resumption)
 	s.engine.LoginKey.Derive("secret", "test", 0)
 	s.log = enginetest.Lead(s.engine)
@@ -198,5 +199,9 @@ func TestStreamsOfASidecarAreDistrusted(t *testing.T) {
 	noError(t, err)
 	if got, err := io.ReadAll(st); err != nil || !strings.Contains(string(got), " addr=127.0.0.1:") {
 		t.Errorf("%q, %v", got, err)
+	}
+	s.settings.SidecarRelays.Store(false)
+	if _, err := pass(channel.Passed{Epoch: 1}); err == nil || !strings.Contains(err.Error(), errSidecarsDisabled) {
+		t.Errorf("a stream on a link from before sidecars were disabled: %v", err)
 	}
 }

@@ -16,7 +16,10 @@ import (
 // Anyone who can connect as a client can connect as a sidecar. So its link is admitted and limited like a client's
 // connection, and the server believes nothing in its hello that a node has not signed.
 
-const errSidecarInClusterMode = "the node is in cluster mode, and this relay serves only standalone clusters: connect with a cluster client"
+const (
+	errSidecarInClusterMode = "the node is in cluster mode, and this relay serves only standalone clusters: connect with a cluster client"
+	errSidecarsDisabled     = "sidecar relays are disabled: set sidecar-relays to yes on the nodes, or in the cluster's parameter group"
+)
 
 // fromSidecar reports whether the connection is a sidecar's link, or a stream of one.
 func (c *conn) fromSidecar() bool { return channel.FromSidecar(c.peerState()) }
@@ -50,8 +53,10 @@ func (m *metered) Read(b []byte) (int, error) {
 
 // distrust returns what counts of a sidecar's hello, or why it is refused. seen is the link as this node sees it.
 // A field that is not listed here has no effect.
-func distrust(p channel.Passed, seen engine.Peer) (_ channel.Passed, refused string) {
+func distrust(p channel.Passed, seen engine.Peer, enabled bool) (_ channel.Passed, refused string) {
 	switch {
+	case !enabled:
+		return channel.Passed{}, errSidecarsDisabled
 	case seen.Cluster:
 		return channel.Passed{}, errSidecarInClusterMode
 	case p.Epoch <= 0 && !p.Watch:
@@ -81,6 +86,8 @@ func (s *Server) referSidecar(t *tlsConn) error {
 		return err
 	case s.protects(t.RemoteAddr()):
 		return channel.Answer(t, errProtected)
+	case !s.cfg.SidecarRelays.Load():
+		return channel.Answer(t, errSidecarsDisabled)
 	case s.ln.Cluster:
 		return channel.Answer(t, errSidecarInClusterMode)
 	case !p.Watch:

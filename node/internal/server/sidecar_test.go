@@ -20,7 +20,7 @@ func sidecarOf(s *served) *handRelay {
 }
 
 func TestSidecarCannotDescribeItsClient(t *testing.T) {
-	got, _ := distrust(channel.Passed{Epoch: 1, Client: "a", Local: "b", TLS: true, Reader: true}, engine.Peer{Addr: "c", Local: "d"})
+	got, _ := distrust(channel.Passed{Epoch: 1, Client: "a", Local: "b", TLS: true, Reader: true}, engine.Peer{Addr: "c", Local: "d"}, true)
 	if want := (channel.Passed{Epoch: 1, Client: "c", Local: "d"}); !reflect.DeepEqual(got, want) {
 		t.Errorf("got %+v", got)
 	}
