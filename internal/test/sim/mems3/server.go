@@ -28,6 +28,14 @@ type Server struct {
 	objects  map[string]*object // by bucket/key
 	uploads  map[string]*upload // by id
 	uploaded int                // multipart uploads that were begun
+	requests int
+}
+
+// Requests returns how many requests the service has received.
+func (s *Server) Requests() int {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.requests
 }
 
 // Config is the configuration with which a host reaches a cluster's objects.
@@ -66,6 +74,7 @@ func (t transport) RoundTrip(r *http.Request) (*http.Response, error) {
 func (s *Server) serve(w http.ResponseWriter, r *http.Request, body []byte) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	s.requests++
 	if s.objects == nil {
 		s.objects, s.uploads = map[string]*object{}, map[string]*upload{}
 	}

@@ -64,6 +64,9 @@ func (w *World) AddEtcd(name string) *memetcd.Server {
 	return s.(*memetcd.Server)
 }
 
+// S3Requests returns how many requests S3 has received.
+func (w *World) S3Requests() int { return w.s3.Requests() }
+
 // Process is a host with its clients.
 type Process struct {
 	*fabric.Host
