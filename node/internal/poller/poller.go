@@ -119,7 +119,7 @@ func (p *Poller) Wait(ready []*Conn, yield bool) ([]*Conn, error) {
 		}
 		if err == nil && n == 0 && !woken {
 			p.sleeping.Store(true)
-			if !p.woken.Load() && !p.hasTasks.Load() { // otherwise whoever did may not have seen that we sleep
+			if !p.woken.Load() && !p.hasTasks.Load() { // a caller that set one of these may not have seen the sleeping flag
 				n, err = p.sleep()
 			}
 			p.sleeping.Store(false)
