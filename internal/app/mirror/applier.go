@@ -169,5 +169,5 @@ func (a *Applier) relayHeartbeat(ctx context.Context, w *writer, term uint64) er
 	if a.heard = time.Now(); s == nil || s.Term != term || term == 0 {
 		return err
 	}
-	return w.commit(ctx, clientv3.OpPut(s.key(a.Local.Name), string(encode(s))))
+	return w.commit(ctx, clientv3.OpPut(s.key(a.Local.Name), string(encode(s.Status))))
 }

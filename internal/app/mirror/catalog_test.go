@@ -143,4 +143,10 @@ func TestStoredFormats(t *testing.T) {
 	if err := json.Unmarshal([]byte(status), &s); err != nil || string(encode(s)) != status {
 		t.Errorf("read %s: %v", encode(s), err)
 	}
+	for _, stored := range []string{status, status[:len(status)-1] + `,"ends":{"0":7}}`} {
+		var beat Heartbeat
+		if err := json.Unmarshal([]byte(stored), &beat); err != nil || string(encode(beat)) != stored {
+			t.Errorf("read %s: %v", encode(beat), err)
+		}
+	}
 }

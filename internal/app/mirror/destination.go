@@ -38,7 +38,7 @@ func mayWrite(c Catalog, source string, term uint64) error {
 	case c.Number == 0:
 	case term < c.Term, term == c.Term && c.Closed:
 		return ErrFenced
-	case source != c.Source && !c.Closed: // after a fence, the other region may have been created anew
+	case source != c.Source && !c.Closed: // after a fence, the other region may have been recreated
 		return fmt.Errorf("%w: it is the mirror of another cluster of this name", ErrOtherHistory)
 	}
 	return nil

@@ -8,7 +8,7 @@
 //
 //	shards/<nnnn>/mirrored.json     marks the shard's folder, as owners do at the source
 //	mirror/catalog/<number>         JSON Catalog, written once; only the highest number counts
-//	mirror/heartbeat.json           JSON Status, overwritten
+//	mirror/heartbeat.json           JSON Heartbeat, overwritten
 //	mirror/control/state/<number>   the control plane's state, apart from that of a control plane at the destination
 //
 // In etcd, below /redoubt/<cluster>/, mirrors/<id> has each mirror's Status, and catalog the number of the last
@@ -30,7 +30,7 @@
 //
 // Fence takes the catalog's next number, so no copier commits anything after it. Data keys, tombstones and the manifest
 // of a base are committed in a catalog first, and the writer of the next catalog stores them. Other manifests are stored
-// only if the log covered them before a check of the fence. So they are within a log that Ends reports after Fence.
+// only if the log covered them before a check of the fence. So they are within a log that End reports after Fence.
 //
 // Only segments can arrive late. They start after that end and have an earlier epoch than the new primary. Readers
 // skip them (snapshot.WithoutStrays), and Sweep moves them away.

@@ -58,26 +58,6 @@ func extend(ctx context.Context, log *s3segments.Shard, end etcdfence.Sealed) (e
 	return sealedAt(h.End, last(chain).Key, h.Created), err
 }
 
-// Ends returns the End of several shards at one instant. It repeats until no log has grown, so Fence should precede it.
-func Ends(ctx context.Context, store *s3segments.Store, shards []int) (_ map[int]etcdfence.Sealed, err error) {
-	ends := map[int]etcdfence.Sealed{}
-	for _, n := range shards {
-		if ends[n], err = End(ctx, store, n); err != nil {
-			return nil, fmt.Errorf("shard %d: %w", n, err)
-		}
-	}
-	for grown := len(shards) > 1; grown; {
-		grown = false
-		for n, was := range ends {
-			if ends[n], err = extend(ctx, s3segments.NewShard(store, n), was); err != nil {
-				return nil, fmt.Errorf("shard %d: %w", n, err)
-			}
-			grown = grown || ends[n].Seq != was.Seq
-		}
-	}
-	return ends, nil
-}
-
 // Sweep moves the segments that arrived late to aside/late-<epochBase>/. The shard's own log continues after point with
 // epochs above epochBase, so it is safe at any later time.
 func Sweep(ctx context.Context, own *s3segments.Store, shard int, point uint64, epochBase int64) error {

@@ -74,7 +74,11 @@ func (r *reporter) beat(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	return r.To.Put(ctx, heartbeatKey, encode(s), s3segments.PutOptions{})
+	beat := Heartbeat{Status: s}
+	if reached := r.logs.reached.Load(); reached != nil {
+		beat.Ends = reached.ends
+	}
+	return r.To.Put(ctx, heartbeatKey, encode(beat), s3segments.PutOptions{})
 }
 
 func (r *reporter) publishIfDue(ctx context.Context) error {

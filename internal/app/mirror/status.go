@@ -88,15 +88,23 @@ func (s Status) key(cluster string) string {
 	return statusKey(cluster, s.Destination)
 }
 
-// ReadHeartbeat returns the last Status that has reached a bucket, or nil.
-func ReadHeartbeat(ctx context.Context, store *s3segments.Store) (*Status, error) {
+// Heartbeat is a Status as the destination stores it.
+type Heartbeat struct {
+	Status
+	// Ends has the last entry that was copied of each shard, once the copier has completed a round. AsOf holds only
+	// while the destination still has those entries.
+	Ends map[int]uint64 `json:"ends,omitempty"`
+}
+
+// ReadHeartbeat returns the last report that has reached a bucket, or nil.
+func ReadHeartbeat(ctx context.Context, store *s3segments.Store) (*Heartbeat, error) {
 	b, err := store.Get(ctx, heartbeatKey)
 	if errors.Is(err, s3segments.ErrNotFound) {
 		return nil, nil
 	} else if err != nil {
 		return nil, err
 	}
-	s := &Status{Incoming: true}
+	s := &Heartbeat{Status: Status{Incoming: true}}
 	if err := json.Unmarshal(b, s); err != nil {
 		return nil, fmt.Errorf("%s: %w", store.URL(heartbeatKey), err)
 	}

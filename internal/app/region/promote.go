@@ -2,10 +2,15 @@ package region
 
 import (
 	"context"
+	"errors"
+	"fmt"
 	"time"
 
+	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/app/mirror"
+	"github.com/redoubtdb/redoubt/internal/storage/bucketfeed"
 	"github.com/redoubtdb/redoubt/internal/storage/pairing"
+	"github.com/redoubtdb/redoubt/s3segments"
 )
 
 // Plan says how far a standby's data reaches. A promotion keeps at least that much.
@@ -23,6 +28,8 @@ type Reach struct {
 	Shard int       `json:"shard"`
 	Seq   uint64    `json:"seq"`
 	Time  time.Time `json:"time,omitzero"`
+
+	gap bool // the bucket has later entries, but not the next one
 }
 
 // PlanPromotion reports what Promote would keep. Error: ErrRefused.
@@ -57,32 +64,61 @@ func (r *Region) plan(ctx context.Context, v pairing.View) (*Plan, error) {
 	if err != nil {
 		return nil, err
 	}
-	if beat != nil && filled && beat.Term+1 >= v.Own.Generation {
-		p.Heartbeat, p.CompleteUntil = beat.Reported, beat.AsOf
-	}
 	p.Shards = make([]Reach, len(members))
 	err = inParallel(len(members), func(i int) (err error) {
 		p.Shards[i], err = r.reach(ctx, members[i])
 		return err
 	})
+	if beat != nil && filled && beat.Term+1 >= v.Own.Generation {
+		p.Heartbeat, p.CompleteUntil = beat.Reported, completeUntil(beat, p.Shards)
+	}
 	return p, err
 }
 
-func (r *Region) reach(ctx context.Context, shard int) (Reach, error) {
-	st, err := r.cfg.Cluster.Shard(shard).Fence.State(ctx)
+// completeUntil is the time that the mirror has reported, unless the bucket has since lost entries.
+func completeUntil(beat *mirror.Heartbeat, shards []Reach) time.Time {
+	until := beat.AsOf
+	for _, s := range shards {
+		if (s.gap || s.Seq < beat.Ends[s.Shard]) && s.Time.Before(until) {
+			until = s.Time
+		}
+	}
+	return until
+}
+
+// reach verifies the entries that a shard has yet to follow, because a promotion cannot be cancelled if they are unreadable.
+func (r *Region) reach(ctx context.Context, number int) (Reach, error) {
+	c := r.cfg.Cluster
+	shard := c.Shard(number)
+	st, err := shard.Fence.State(ctx)
 	if err != nil {
 		return Reach{}, err
 	}
-	end, err := mirror.End(ctx, r.cfg.Cluster.Store, shard)
+	var damage *s3segments.DamagedError
+	known, gap := st.Sealed, false
+	if !st.Initialized || st.Sealed.Mode.Phase == etcdfence.Following {
+		known, gap, err = bucketfeed.New(shard.Fence, shard.Log.Segments, c.Snapshots).Preview(ctx, st.Sealed)
+		if errors.As(err, &damage) {
+			return Reach{}, pairing.Refuse("%s is damaged: %v. Restore it from a copy, or move it out of the bucket to promote without it "+
+				"and without the later writes of shard %d", c.Store.URL(damage.Key), damage.Err, number)
+		} else if err != nil {
+			return Reach{}, err
+		}
+	}
+	const remedy = "Do not restart the nodes of shard %d. Save its data with `redoubt snapshot create --from-node NODE`, and promote again"
+	end, err := mirror.End(ctx, c.Store, number)
 	switch {
+	case errors.As(err, &damage):
+		return Reach{}, pairing.Refuse("%s is damaged: %v. %s", c.Store.URL(damage.Key), damage.Err, fmt.Sprintf(remedy, number))
 	case err != nil:
 		return Reach{}, err
 	case end.Seq < st.Sealed.Seq:
-		return Reach{}, pairing.Refuse("shard %d is at entry %d, but this region's bucket can rebuild it only up to entry %d", shard, st.Sealed.Seq, end.Seq)
-	case end.Seq == st.Sealed.Seq && !st.Sealed.Time.IsZero():
-		end = st.Sealed
+		return Reach{}, pairing.Refuse("shard %d is at entry %d, but this region's bucket can rebuild it only up to entry %d. %s",
+			number, st.Sealed.Seq, end.Seq, fmt.Sprintf(remedy, number))
+	case end.Seq == known.Seq && !known.Time.IsZero():
+		end = known
 	}
-	return Reach{Shard: shard, Seq: end.Seq, Time: end.Time}, nil
+	return Reach{Shard: number, Seq: end.Seq, Time: end.Time, gap: gap}, nil
 }
 
 // Promote makes a standby the primary without the other region, or resumes that. Writes that have not reached this

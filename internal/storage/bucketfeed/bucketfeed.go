@@ -117,6 +117,29 @@ func (f *Feed) Skip(ctx context.Context, at etcdfence.Sealed) (etcdfence.Sealed,
 	return f.modes.Advance(ctx, at, pointer(wal.Position(newest.Position), "", newest.EntryTime))
 }
 
+// Preview reads what Drain would read from at, and returns where that ends. It does not move the pointer. gap reports
+// that the bucket has later entries, which are out of reach. Errors: those of s3segments.Shard.Read.
+func (f *Feed) Preview(ctx context.Context, at etcdfence.Sealed) (end etcdfence.Sealed, gap bool, _ error) {
+	newest, err := snapshot.Furthest(ctx, f.repo, f.segments.Number(), at.Mode.Lost)
+	if err != nil {
+		return at, false, err
+	}
+	if end = at; newest != nil && newest.Position.Seq > at.Seq {
+		end = pointer(wal.Position(newest.Position), "", newest.EntryTime)
+		end.Mode = at.Mode
+	}
+	infos, err := f.list(ctx, end)
+	if err != nil {
+		return end, false, err
+	}
+	last := s3segments.Extent(infos, end.Seq+1)
+	_, err = f.segments.ReadSegments(ctx, infos, end.Position(), last, func(e *wal.Entry) error {
+		end = pointer(e.Position(), "", time.UnixMilli(e.Time))
+		return nil
+	})
+	return end, slices.ContainsFunc(infos, func(s s3segments.SegmentInfo) bool { return s.Last > last }), err
+}
+
 // Drain advances the pointer as far as the bucket allows, and returns it. Entries after a gap that no snapshot
 // bridges are out of reach, which is not an error. Errors: etcdfence.ErrNotInitialized, those of s3segments.Shard.Read.
 func (f *Feed) Drain(ctx context.Context) (etcdfence.Sealed, error) {
