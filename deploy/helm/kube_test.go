@@ -65,6 +65,7 @@ func TestUnderKubelets(t *testing.T) {
 		step{"deleted-pod", (*release).deletePod},
 		step{"drain", (*release).drain},
 		step{"lost-machine", (*release).loseMachine},
+		step{"relay", (*release).countThroughRelays},
 		step{"quorum", (*release).upgradeWithoutMember},
 		step{"member", (*release).replaceMember},
 		step{"lost-etcd", (*release).loseEtcd},
