@@ -206,7 +206,7 @@ func (c *Collection[S]) commitUnder(ctx context.Context, f *Fence, cmps []client
 type DeleteOptions struct {
 	Version           *int64        // that it must be at; nil: any
 	FinalSnapshotName string        // of a cluster: made before it goes; "": none
-	Fence             *Fence        // of the reconciler; nil: somebody else asks
+	Fence             *Fence        // the reconciler's fence; nil for any other caller
 	Check             *Precondition // nil: none; a pointer keeps the options comparable
 }
 
