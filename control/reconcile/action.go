@@ -150,6 +150,8 @@ func (a StartJob) String() string {
 		return "start the mirror"
 	case a.Kind == PurgeStandby:
 		return "delete the standby, and keep the mirror in its bucket"
+	case a.Kind == expireMirrored:
+		return "expire the snapshots from the other region"
 	case a.Kind == maintainShards:
 		return "snapshot and clean up the shards"
 	case a.Kind == PurgeCluster:

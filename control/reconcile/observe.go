@@ -87,7 +87,7 @@ type seenLog struct {
 	Log
 	at   time.Time
 	past Past
-	of   string // the retention, the slow replays and the snapshots that it was seen with
+	of   string // the retention, the slow replays, the role and the snapshots that it was seen with
 }
 
 // logOf is how far a cluster's log has come, as of some minutes ago at most. While a
@@ -101,7 +101,7 @@ func (d *Driver) logOf(ctx context.Context, c *Cluster, snapshots []Snapshot, re
 		d.forgetLog(c.Name)
 		return Log{}, Past{}
 	}
-	of := fmt.Sprint(c.Created, retention, slow)
+	of := fmt.Sprint(c.Created, retention, slow, c.Status.Region)
 	for _, s := range snapshots {
 		of += " " + s.Name
 	}
@@ -118,6 +118,7 @@ func (d *Driver) logOf(ctx context.Context, c *Cluster, snapshots []Snapshot, re
 	if l.Sharded {
 		d.maintain(c, retention, slow)
 	}
+	d.startExpiry(c, snapshots, retention)
 	var past Past
 	if r, ok := d.cfg.Snapshotter.(Restorer); ok && err == nil {
 		if past, err = r.Past(ctx, c.Name, retention); err != nil {

@@ -93,16 +93,8 @@ func (d *decider) failedLately(now time.Time) bool {
 // distance that a newer one has taken the place of. The newest two of all stay, so that
 // nodes load fast even when one is damaged, and so do those that the log's retention may need.
 func (d *decider) expire(now time.Time) {
-	newest := slices.Clone(d.in.Snapshots)
-	newest = slices.DeleteFunc(newest, func(s Snapshot) bool { return s.Status.Status != spec.Available || s.Deleting })
-	slices.SortFunc(newest, func(a, b Snapshot) int {
-		if c := b.Status.CreatedAt.Compare(a.Status.CreatedAt); c != 0 {
-			return c
-		}
-		return strings.Compare(a.Name, b.Name)
-	})
 	retention := time.Duration(d.in.Cluster.Spec.SnapshotRetentionLimit) * day
-	for i, s := range newest {
+	for i, s := range newestFirst(d.in.Snapshots) {
 		age := now.Sub(s.Status.CreatedAt)
 		switch {
 		case i < 2 && !(d.in.Log.Sharded && s.Status.Source == spec.System): // the shards have their own
@@ -121,6 +113,19 @@ func (d *decider) expire(now time.Time) {
 			d.act(DeleteSnapshot{Name: s.Name, Why: "it failed a day ago"})
 		}
 	}
+}
+
+// newestFirst returns the available snapshots in that order.
+func newestFirst(all []Snapshot) []Snapshot {
+	newest := slices.Clone(all)
+	newest = slices.DeleteFunc(newest, func(s Snapshot) bool { return s.Status.Status != spec.Available || s.Deleting })
+	slices.SortFunc(newest, func(a, b Snapshot) int {
+		if c := b.Status.CreatedAt.Compare(a.Status.CreatedAt); c != 0 {
+			return c
+		}
+		return strings.Compare(a.Name, b.Name)
+	})
+	return newest
 }
 
 // opened is when the window that is open, or the last one before now, began, and

@@ -41,3 +41,10 @@ func CheckSnapshotName(name string) error {
 	}
 	return CheckName(name)
 }
+
+// IsAutomaticSnapshotOf reports whether AutomaticSnapshotName gives names of this form to a cluster's snapshots.
+func IsAutomaticSnapshotOf(cluster, name string) bool {
+	rest, ok := strings.CutPrefix(name, automaticPrefix)
+	m := automaticRest.FindStringSubmatch(rest)
+	return ok && m != nil && m[1] == cluster
+}

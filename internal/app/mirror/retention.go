@@ -72,16 +72,22 @@ func (d *destination) spareBackups(ctx context.Context, p *snapshot.Plan) error 
 		if err != nil {
 			return err
 		}
-		info, err := d.To.Head(ctx, "snapshots/"+s.Name+"/manifest.json")
+		copied, err := IsCopy(ctx, d.To, s.Name)
 		if err != nil {
 			return err
 		}
-		if m.Source == snapshot.Automated || info.Metadata[mirroredMark] != "" && (routine(m) || d.Retention.expired(m, p.CreatedAt)) {
+		if m.Source == snapshot.Automated || copied && (routine(m) || d.Retention.expired(m, p.CreatedAt)) {
 			remove = append(remove, s)
 		}
 	}
 	p.Remove = remove
 	return nil
+}
+
+// IsCopy reports whether a mirror has stored a snapshot. Error: s3segments.ErrNotFound.
+func IsCopy(ctx context.Context, store *s3segments.Store, name string) (bool, error) {
+	info, err := store.Head(ctx, "snapshots/"+name+"/manifest.json")
+	return err == nil && info.Metadata[mirroredMark] != "", err
 }
 
 // mirroredHead is the empty head of a log that ends in the destination.
