@@ -21,6 +21,8 @@ var (
 	ErrFenced = errors.New("the destination was recovered or has changed its role, and accepts nothing more from this mirror")
 	// ErrOtherHistory reports a destination whose data is not a copy of this cluster.
 	ErrOtherHistory = errors.New("the destination holds another cluster's history; mirror to an empty prefix")
+
+	errOtherSource = fmt.Errorf("%w: it is the mirror of another cluster of this name", ErrOtherHistory)
 )
 
 // destination guards the writes to the second bucket. It is safe for concurrent use.
@@ -36,12 +38,27 @@ type destination struct {
 func mayWrite(c Catalog, source string, term uint64) error {
 	switch {
 	case c.Number == 0:
+	case term == 0 && c.ofOther(source): // a cluster that was never paired has not been fenced
+		return errOtherSource
 	case term < c.Term, term == c.Term && c.Closed:
 		return ErrFenced
-	case source != c.Source && !c.Closed: // after a fence, the other region may have been recreated
-		return fmt.Errorf("%w: it is the mirror of another cluster of this name", ErrOtherHistory)
+	case c.ofOther(source):
+		return errOtherSource
 	}
 	return nil
+}
+
+// ofOther reports whether another source writes the catalog. After a fence, the other region may have been recreated.
+func (c Catalog) ofOther(source string) bool { return c.Number > 0 && source != c.Source && !c.Closed }
+
+// HoldsOther reports whether a destination is the mirror of another cluster than the one in source.
+func HoldsOther(ctx context.Context, destination, source *s3segments.Store) (bool, error) {
+	c, err := openJournal(destination).read(ctx, 0)
+	if err != nil {
+		return false, err
+	}
+	id, err := identify(ctx, source)
+	return err == nil && c.ofOther(id), err
 }
 
 // identify returns the ID of the first owner of a bucket's shard 0, or "" if no etcd has ever owned it.

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/redoubtdb/redoubt/internal/app/mirror"
 	"github.com/redoubtdb/redoubt/internal/base/backoff"
 	"github.com/redoubtdb/redoubt/internal/storage/pairing"
 	"github.com/redoubtdb/redoubt/s3segments"
@@ -91,6 +92,12 @@ func (r *Region) checkSides(ctx context.Context, v pairing.View) error {
 		return err
 	case owner == nil:
 		return pairing.Refuse("%s has no cluster; a standby needs the same cluster name as its source", r.cfg.Other.URL(""))
+	}
+	switch other, err := mirror.HoldsOther(ctx, c.Store, r.cfg.Other); {
+	case err != nil:
+		return err
+	case other:
+		return pairing.Refuse("%s is the mirror of another cluster of this name, perhaps a deleted one; move or delete its objects, or use another name", c.Store.URL(""))
 	}
 	owner, err := s3segments.NewShard(c.Store, 0).Owner(ctx)
 	if err == nil && owner != nil && v.Own == nil {

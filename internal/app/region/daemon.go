@@ -161,7 +161,8 @@ func changing(r *pairing.Record) bool {
 func (d *daemon) assign(ctx context.Context, o *observation) {
 	var want duty
 	switch {
-	case pairing.Copies(o.Own, o.Peer):
+	case pairing.Copies(o.Own, o.Peer),
+		o.Own == nil && o.Peer.Role() == pairing.RoleStandby: // another cluster's standby refuses the copier, which reports that
 		want = duty{copies: true, version: generation(o.Own)}
 	case o.Own.In(pairing.Following, pairing.Ready, pairing.Left):
 		want = duty{applies: true, version: o.Own.Number}

@@ -64,6 +64,9 @@ func (r *Region) statusWith(ctx context.Context, peer *pairing.Record) (*Status,
 	}
 	if o.Own.PairedWith(peer) {
 		s.PeerPhase = peer.Phase
+		if s.Role == pairing.RoleStandby && peer.In(pairing.Primary) && peer.Generation == s.Generation {
+			s.Cancelled = peer.Cancelled
+		}
 	}
 	for _, shard := range o.Shards {
 		s.Shards = append(s.Shards, ShardStatus{shard.Shard, shard.Mode.String(), shard.Seq})
