@@ -41,10 +41,22 @@ func (a *API) settleMirror(r *request, was, c *spec.Cluster) error {
 	if !was.Mirrored() {
 		return nil
 	}
-	now, err := a.regions.Region(r.Context(), c.Name)
-	if err == nil && now.Paired {
-		// Without that store, this region would never learn of a promotion.
-		return spec.Problems{{Path: "mirror_store", Message: "cannot change in a standby, or in a primary that has one: see `redoubt cluster region detach`"}}
+	return a.checkUnpaired(r.Context(), c.Name)
+}
+
+// checkUnpaired refuses to take the store away from a cluster that still needs it for its pair.
+func (a *API) checkUnpaired(ctx context.Context, cluster string) error {
+	switch now, err := a.regions.Region(ctx, cluster); {
+	case err != nil || now.Generation == 0:
+		return err
+	case now.Following:
+		return spec.Problems{{Path: "mirror_store", Message: "cannot change in a standby, even a detached one: promote or delete it"}}
+	case now.Paired: // without that store, this region would never learn of a promotion
+		return spec.Problems{{Path: "mirror_store", Message: "cannot change in a primary that has a standby: see `redoubt cluster region detach`"}}
+	}
+	pair, err := a.regions.Status(ctx, &spec.Cluster{Name: cluster})
+	if err == nil && !pair.Settled { // only the mirror's job resumes the shards that the pair has stopped
+		return wrongPhase("cluster " + cluster + " is still being detached: " + pair.Activity)
 	}
 	return err
 }

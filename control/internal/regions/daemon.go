@@ -28,8 +28,11 @@ func (s *Service) CreateStandby(ctx context.Context, c *spec.Cluster, progress f
 		return err
 	}
 	return s.with(ctx, c, func(r *region.Region) error {
-		_, err := r.CreateStandby(ctx, region.Options{Progress: progress})
-		return err
+		report := func(text string) { progress(managedCommands.Replace(text)) }
+		if _, err := r.CreateStandby(ctx, region.Options{Progress: report}); err != nil {
+			return Failure{err}
+		}
+		return nil
 	})
 }
 

@@ -3,6 +3,7 @@ package regions
 import (
 	"context"
 	"slices"
+	"strings"
 
 	"github.com/redoubtdb/redoubt/control/spec"
 	"github.com/redoubtdb/redoubt/control/wire"
@@ -16,6 +17,16 @@ type Step func(*region.Region, context.Context, region.Options) (*region.Status,
 // Failure is an error of package region. Its cause may be in etcd or in either bucket.
 type Failure struct{ error }
 
+// managedCommands replaces the commands that package region recommends with those of a managed cluster.
+var managedCommands = strings.NewReplacer(
+	"`redoubt standby create --help`", "`redoubt cluster create --standby`",
+	"`redoubt standby status`", "`redoubt cluster region show`",
+	"`redoubt standby detach`", "`redoubt cluster region detach`",
+	"`redoubt switchover --cancel`", "`redoubt cluster region cancel`",
+	"must run `redoubt mirror` to", "must set the cluster's mirror_store to",
+)
+
+func (f Failure) Error() string { return managedCommands.Replace(f.error.Error()) }
 func (f Failure) Unwrap() error { return f.error }
 
 // Request records the intent of a step, if the pair is in a generation. The daemon finishes it.

@@ -2,6 +2,7 @@ package integration
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -29,6 +30,7 @@ import (
 const (
 	earlyPassword   = "the first password"
 	rotatedPassword = "the rotated password"
+	createMirrored  = "create main --node-memory 256MiB --num-replicas-per-shard 0 --acl-name apps --tls-enabled=false --mirror-store other --kms-key-arn "
 )
 
 // managedRegion is an installation with its own etcd, S3 server, agent and control plane.
@@ -207,11 +209,13 @@ func TestControlPlanesSwitchOverAndPromote(t *testing.T) {
 	west.onBothShards("after the recovery", "GET")
 	west.settles(spec.RoleStandby, inherited...)
 
+	scheduled := mirrorScheduledSnapshots(east, west, key)
 	failsNow := savePlans(tf, "-destroy", "-replace=redoubt_cluster.main")
 	east.onBothShards("OK", "SET", "before the switchover")
 	west.cluster(0, "region switchover main --if-generation 1")
 	west.cluster(1, "region switchover main --if-generation 1")
 	failsNow()
+	west.hasScheduled(scheduled[1:])
 	west.settles(spec.RolePrimary, inherited...)
 	tf.run([]int{0}, "apply", "-auto-approve", "-no-color")
 	recoverWest()
@@ -227,7 +231,43 @@ func TestControlPlanesSwitchOverAndPromote(t *testing.T) {
 	promoteWithout(east, west)
 	west.settles(spec.RoleStandby, inherited...)
 	west.onBothShards("after the promotion", "GET")
+	east.hasScheduled(scheduled)
 	deleteBoth(tf, east, west)
+
+	west.cluster(0, createMirrored+key+" --standby") // from the mirror alone
+	west.reports("has no cluster")
+	west.cluster(0, "region promote main --allow-data-loss --yes")
+	west.settles(spec.RolePrimary, inherited...)
+	west.onBothShards("OK", "SET", "from the mirror", "XX")
+}
+
+// mirrorScheduledSnapshots creates three snapshots with the command that the schedule runs, and returns their names.
+func mirrorScheduledSnapshots(primary, standby *managedRegion, key string) (names []string) {
+	for day := range 3 {
+		at := time.Date(2026, 1, 1+day, 0, 0, 0, 0, time.UTC)
+		name := spec.AutomaticSnapshotName("main", at)
+		primary.command("snapshot", "create", "--name", name, "--resource", name+"@"+at.Format(time.RFC3339), "--encryption-key", key)
+		names = append(names, name)
+	}
+	standby.hasScheduled(names)
+	return names
+}
+
+// hasScheduled waits until the bucket has exactly these of the snapshots from mirrorScheduledSnapshots.
+func (r *managedRegion) hasScheduled(want []string) {
+	r.t.Helper()
+	testenv.Eventually(r.t, 2*time.Minute, fmt.Sprint(r.plane.id, " to have ", want), func(context.Context) error {
+		var got []string
+		for _, key := range r.objects("/manifest.json") {
+			if strings.HasPrefix(key, "snapshots/automatic.main-2026-01-") {
+				got = append(got, strings.Split(key, "/")[1])
+			}
+		}
+		if !slices.Equal(got, want) {
+			return fmt.Errorf("it has %q", got)
+		}
+		return nil
+	})
 }
 
 // savePlans saves a plan for each flag. The returned function requires that the control plane refuses all of them.
@@ -280,4 +320,107 @@ func deleteBoth(tf *terraform, primary, standby *managedRegion) {
 	if kept := standby.objects(".seg"); len(mirrored) == 0 || slices.ContainsFunc(mirrored, func(key string) bool { return !slices.Contains(kept, key) }) {
 		t.Errorf("the mirror had %q, and has %q", mirrored, kept)
 	}
+}
+
+// says requires a text in the output of `redoubt cluster`.
+func (r *managedRegion) says(wantCode int, args, want string) {
+	r.t.Helper()
+	out := r.cluster(wantCode, args)
+	if !strings.Contains(out, want) {
+		r.t.Errorf("redoubt cluster %s does not say %q:\n%s", args, want, out)
+	}
+}
+
+// reports waits until the JSON form of the pair, or of the cluster's status, contains a text.
+func (r *managedRegion) reports(want string) {
+	r.t.Helper()
+	testenv.Eventually(r.t, time.Minute, r.plane.id+" to report "+want, func(ctx context.Context) error {
+		pair, err := r.api.Clusters.Region(ctx, "main")
+		if err != nil {
+			return err
+		}
+		got, err := json.Marshal([]any{pair, clusterStatus(r.t, r.api, "main")})
+		if err == nil && !strings.Contains(string(got), want) {
+			err = errors.New(string(got))
+		}
+		return err
+	})
+}
+
+// replicatesTo requires that a write arrives in a standby.
+func (r *managedRegion) replicatesTo(standby *managedRegion, value string) {
+	r.t.Helper()
+	r.answers("app", earlyPassword, "OK", "SET", "a", value)
+	standby.answers("app", earlyPassword, value, "GET", "a")
+	standby.answers("app", earlyPassword, "READONLY", "SET", "a", "refused")
+}
+
+// cancelSwitchover requests and cancels a switchover in one region. It stays undecided, because the other is paused.
+func cancelSwitchover(in, paused *managedRegion) {
+	paused.plane.proc.Stop()
+	defer paused.plane.proc.Cont()
+	_, err := in.api.Clusters.Switchover(in.t.Context(), "main", wire.ChangeRegion{Generation: 1})
+	must(in.t, err)
+	in.says(1, "region cancel main --if-generation 2", "it is 1, not 2")
+	in.reports(`"settled":false`)
+	in.says(0, "region cancel main", "an operator cancelled it")
+}
+
+func TestControlPlanesCancelDetachAndPairAgain(t *testing.T) {
+	testenv.Extended(t)
+	t.Parallel()
+	start := func() *hosts {
+		return startHostsOn(t, stores.StartEtcd(t, 1, stores.EtcdOptions{}), nil, 1, map[string]string{"segment-age": "1s"})
+	}
+	key, one, two := keytest.File(t), start(), start()
+	east, west := startManagedRegion("east", one, two, key), startManagedRegion("west", two, one, key)
+	create := createMirrored + key
+	east.cluster(0, create+" --wait")
+	tf := startTerraform(two, west.plane, standbyConfig, "TF_VAR_key="+key)
+	tf.run([]int{0}, "apply", "-auto-approve", "-no-color")
+
+	east.says(1, "region cancel main", "no switchover is in progress")
+	cancelSwitchover(east, west)
+	cancelSwitchover(west, east)
+	east.replicatesTo(west, "after the cancellations")
+
+	east.says(0, "region detach main", "detached")
+	west.reports(`"phase":"left"`)
+	tf.empty()
+	east.says(1, "region switchover main", "redoubt cluster create")
+	west.says(2, "update main --mirror-store none", "promote or delete")
+	east.cluster(0, "update main --mirror-store none --wait")
+	east.answers("app", earlyPassword, "OK", "SET", "b", "without a mirror")
+	east.cluster(0, "update main --mirror-store other --wait")
+	tf.run([]int{0}, "apply", "-auto-approve", "-no-color", "-replace=redoubt_cluster.main")
+	west.answers("app", earlyPassword, "without a mirror", "GET", "b")
+	east.replicatesTo(west, "paired again")
+
+	// A standby outlives its source, and becomes the source of a new pair.
+	east.cluster(0, "delete main --wait")
+	west.says(0, "region detach main", "left")
+	west.says(0, "region promote main --allow-data-loss --yes", "primary")
+	west.says(0, "region detach main", "detached")
+	east.cluster(0, create+" --standby --wait")
+	east.answers("app", earlyPassword, "paired again", "GET", "a")
+	west.replicatesTo(east, "in the other direction")
+	tf.empty()
+
+	// The mirror that outlives both clusters is no part of a new cluster with their name.
+	east.cluster(0, "delete main --wait")
+	west.reports(`"phase":"detached"`)
+	tf.run([]int{0}, "apply", "-auto-approve", "-no-color", "-replace=redoubt_cluster.main", "-var", "standby=false")
+	east.cluster(0, create+" --standby")
+	east.reports("another cluster")
+	west.reports("another cluster")
+	east.cluster(0, "delete main --wait")
+	if len(east.objects(".seg")) == 0 {
+		t.Error("a refused standby has deleted the mirror")
+	}
+	east.cluster(0, create+" --standby")
+	east.reports("move or delete its objects")
+	must(t, os.Rename(east.s3.ObjectPath("redoubt/main"), east.s3.ObjectPath("redoubt/former")))
+	east.reports(`{"status":"available","observed_version":1`)
+	west.replicatesTo(east, "of the new cluster")
+	east.answers("app", earlyPassword, "redis: nil", "GET", "b")
 }
