@@ -9,6 +9,8 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+
+	"github.com/redoubtdb/redoubt/internal/base/textfile"
 )
 
 const (
@@ -40,7 +42,7 @@ func credentials(dir string) (access, secret string, err error) {
 }
 
 func readCredentials(path string) (access, secret string, err error) {
-	b, err := os.ReadFile(path)
+	b, err := textfile.Read(path)
 	if err != nil {
 		return "", "", fmt.Errorf("dev: %w", err)
 	}

@@ -32,11 +32,13 @@ func clusterAdvice(e dev.Endpoints, c dev.Config) string {
 }
 
 // printClusterCommands suggests what to try in cluster mode.
-func printClusterCommands(w io.Writer, e dev.Endpoints, dir string) {
-	shards := e.Shards()
-	fmt.Fprintf(w, `  %[1]s status%[2]s
-  %[1]s reshard%[2]s --shards %[3]d
-  %[1]s failover%[2]s --shard %[4]d
-  kill -9 $(cat %[5]s)    # the primary of shard %[4]d; dev restarts it
-`, output.ProgramName(), flags.DirArg(dir), len(shards)+2, shards[0], output.ShellQuote(dev.PrimaryPIDFile(dir, shards[0])))
+func printClusterCommands(w io.Writer, e dev.Endpoints, dir string, standby bool) {
+	shards, program, dirArg := e.Shards(), output.ProgramName(), flags.DirArg(dir)
+	fmt.Fprintf(w, "  %s status%s\n", program, dirArg)
+	if !standby {
+		fmt.Fprintf(w, "  %s reshard%s --shards %d\n", program, dirArg, len(shards)+2)
+	}
+	fmt.Fprintf(w, `  %[1]s failover%[2]s --shard %[3]d
+  kill -9 $(cat %[4]s)    # the primary of shard %[3]d; dev restarts it
+`, program, dirArg, shards[0], output.ShellQuote(dev.PrimaryPIDFile(dir, shards[0])))
 }

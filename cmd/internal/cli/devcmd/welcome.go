@@ -82,7 +82,7 @@ List what is in object storage:
 In another terminal:
 `, output.ShellQuote(e.S3.CredentialsFile), e.S3.Region, e.S3.Endpoint, e.S3.URL())
 	if clustered {
-		printClusterCommands(w, e, c.Dir)
+		printClusterCommands(w, e, c.Dir, d.StandbyOf() != "")
 	} else {
 		fmt.Fprintf(w, "  %[1]s status%[2]s\n  %[1]s snapshot create%[2]s --name first\n  %[1]s failover%[2]s\n", output.ProgramName(), flags.DirArg(c.Dir))
 	}
