@@ -30,7 +30,8 @@ named after the arguments of Terraform's aws_memorydb_cluster.
 
 On a machine of "redoubt server", a name is enough. --node-memory defaults to 1GiB, or
 a quarter of the smallest host if that is less. Without --acl-name, the command creates a
-user and an ACL with the cluster's name, and prints a URL with the password.
+user and an ACL with the cluster's name, and prints a URL with the password. A standby
+gets an empty ACL, and inherits the primary region's users.
 
 For point-in-time recovery, --restore-from seeds the cluster with another cluster's data
 as of --at: every write acknowledged before that time, and none sent after it. The

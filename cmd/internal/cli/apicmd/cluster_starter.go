@@ -2,8 +2,8 @@ package apicmd
 
 import (
 	"cmp"
+	"context"
 	"crypto/rand"
-	"errors"
 	"fmt"
 	"io"
 
@@ -31,9 +31,6 @@ func createOnServer(cmd *cobra.Command, c *apiclient.Client, in spec.Cluster) (m
 			in.NodeMemory = max(spec.MinNodeMemory, min(in.NodeMemory, (h.Memory/4)>>20<<20))
 		}
 	}
-	if in.Standby && in.ACLName == "" {
-		return nil, nil, errors.New("a standby gets the primary region's users, so no password is generated: specify --acl-name")
-	}
 	if in.ACLName != "" || cmd.Flags().Changed("acl-name") {
 		made, err = c.Clusters.Create(ctx, in)
 		return made, nil, err
@@ -42,17 +39,15 @@ func createOnServer(cmd *cobra.Command, c *apiclient.Client, in spec.Cluster) (m
 	if _, err := c.Clusters.Get(ctx, in.Name); err == nil {
 		return nil, nil, fmt.Errorf("cluster %s already exists", in.Name)
 	}
+	if in.Standby { // it inherits the primary region's users
+		made, err = createWithACL(ctx, c, in)
+		return made, nil, err
+	}
 	password := rand.Text()
 	if _, err := c.Users.Create(ctx, wire.UserInput{Name: in.Name, AccessString: "on ~* &* +@all", Passwords: []wire.Secret{wire.Secret(password)}}); err != nil {
 		return nil, nil, fmt.Errorf("create the cluster's user (--acl-name selects existing users instead): %w", err)
 	}
-	// If the cluster exists in spite of an error, the API refuses to delete what it refers to.
-	if _, err = c.ACLs.Create(ctx, spec.ACL{Name: in.Name, UserNames: []string{in.Name}}); err == nil {
-		if made, err = c.Clusters.Create(ctx, in); err != nil {
-			_, _ = c.ACLs.Delete(ctx, in.Name)
-		}
-	}
-	if err != nil {
+	if made, err = createWithACL(ctx, c, in, in.Name); err != nil {
 		_, _ = c.Users.Delete(ctx, in.Name)
 		return nil, nil, err
 	}
@@ -63,6 +58,18 @@ func createOnServer(cmd *cobra.Command, c *apiclient.Client, in spec.Cluster) (m
 		}
 		printLogin(w, in, status, password)
 	}, nil
+}
+
+// createWithACL creates a cluster and the ACL that it names.
+func createWithACL(ctx context.Context, c *apiclient.Client, in spec.Cluster, users ...string) (*wire.Resource[spec.Cluster], error) {
+	if _, err := c.ACLs.Create(ctx, spec.ACL{Name: in.ACLName, UserNames: users}); err != nil {
+		return nil, fmt.Errorf("create the cluster's ACL (--acl-name selects an existing one instead): %w", err)
+	}
+	made, err := c.Clusters.Create(ctx, in)
+	if err != nil { // if the cluster exists in spite of that, the API refuses to delete what it refers to
+		_, _ = c.ACLs.Delete(ctx, in.ACLName)
+	}
+	return made, err
 }
 
 func printLogin(w io.Writer, c spec.Cluster, status clusterState, password string) {
