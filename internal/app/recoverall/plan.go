@@ -174,7 +174,11 @@ func (in Installation) examine(ctx context.Context, p *Plan, c *Cluster) error {
 		return err
 	}
 	if len(found) == 0 && errors.Is(cluster.CheckRegion(ctx), recovery.ErrStandby) {
-		p.Notes = append(p.Notes, fmt.Sprintf("cluster %s is left alone, because %v", c.Name, recovery.ErrStandby))
+		why := recovery.ErrStandby.Error()
+		if c.Managed {
+			why = "it is a standby in this region, which the control plane rebuilds from the mirror"
+		}
+		p.Notes = append(p.Notes, fmt.Sprintf("cluster %s is left alone, because %s", c.Name, why))
 	}
 	var keyErrs []error
 	for _, f := range found {
