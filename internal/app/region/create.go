@@ -113,6 +113,13 @@ func (r *Region) claimBucket(ctx context.Context) error {
 		return err
 	}
 	return inParallel(len(shards), func(i int) error {
+		if err := r.owner(shards[i]).Check(ctx); !errors.Is(err, s3segments.ErrNotOwner) {
+			return err
+		}
+		// The claim is in the shard's own etcd, which may have outlived main.
+		if _, err := r.cfg.Cluster.Fence.PlaceShard(ctx, shards[i], ""); err != nil {
+			return err
+		}
 		owner := r.owner(shards[i])
 		err := owner.Check(ctx)
 		if errors.Is(err, s3segments.ErrNotOwner) {

@@ -156,6 +156,9 @@ func (r round) setAside(ctx context.Context) error {
 // applier applies the catalog for as long as the observed record is current.
 func (o *observation) applier(c *clusterlog.Cluster) *mirror.Applier {
 	return &mirror.Applier{Local: c, Guards: []clientv3.Cmp{o.unchanged}, Create: func(ctx context.Context, shard int) error {
+		if _, err := c.Fence.PlaceShard(ctx, shard, ""); err != nil {
+			return err
+		}
 		return etcdfence.Modes{Shard: c.Shard(shard).Fence}.Create(ctx, o.Own.Tag())
 	}}
 }

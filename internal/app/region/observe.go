@@ -74,12 +74,17 @@ func outline(ctx context.Context, c *clusterlog.Cluster) (o *observation, number
 			o.Removed = append(o.Removed, s.Number)
 		}
 	}
-	if o.Own.In(pairing.Rejoining) && layout.Sharded() { // the other region may add shards with these numbers
+	// The other region may add shards with these numbers. If main has lost the topology, other etcds may still have members.
+	if o.Own.In(pairing.Rejoining) && (layout.Sharded() || namesShards(o.Own)) {
 		spare, err := spareShards(ctx, c)
+		spare = slices.DeleteFunc(spare, func(n int) bool { return slices.Contains(numbers, n) || slices.Contains(o.Own.Removed, n) })
 		return o, append(numbers, spare...), err
 	}
 	return o, numbers, nil
 }
+
+// namesShards reports whether a promotion was that of a sharded cluster.
+func namesShards(r *pairing.Record) bool { return len(r.Points)+len(r.Removed) > 1 }
 
 func (o *observation) readShards(ctx context.Context, c *clusterlog.Cluster, numbers []int) (err error) {
 	var nodes []etcdfence.NodeInfo

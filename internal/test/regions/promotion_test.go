@@ -60,7 +60,7 @@ func TestPromotionOfAShardedCluster(t *testing.T) {
 }
 
 func TestPromotionWhileThePrimaryIsDown(t *testing.T) {
-	a, b := startPair(t, "1", "--encryption-key", keytest.File(t))
+	a, b := startPairByURL(t, "1", "--encryption-key", keytest.File(t))
 	l := startLoad(t, &a.region, &b.region)
 	l.awaitWrites(&a.region)
 	l.verify(&b.region, nil)

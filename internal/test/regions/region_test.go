@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"os"
 	"path/filepath"
 	"slices"
 	"strconv"
@@ -106,11 +107,12 @@ func (r *region) awaitRole(role string) {
 
 // connect creates a client that repeats no command.
 func (r *region) connect(addr, user string, sharded bool) {
-	r.client = redis.NewUniversalClient(&redis.UniversalOptions{
+	client := redis.NewUniversalClient(&redis.UniversalOptions{
 		Addrs: []string{addr}, Username: user, Password: password, IsClusterMode: sharded, Protocol: 2,
 		MaxRetries: -1, MaxRedirects: -1, ReadTimeout: patience,
 	})
-	r.t.Cleanup(func() { _ = r.client.Close() })
+	r.client = client
+	r.t.Cleanup(func() { _ = client.Close() })
 }
 
 // do sends a command, given as words or as arguments.
@@ -181,8 +183,8 @@ func (d *devRegion) start(flags ...string) {
 // loads counts how often a node has loaded its data.
 func (d *devRegion) loads() int { return strings.Count(d.Log(), "msg=loaded ") }
 
-// startPair starts a primary region with additional flags, and its standby.
-func startPair(t *testing.T, replicas string, flags ...string) (a, b *devRegion) {
+// newPair prepares a primary region with additional flags, and its standby.
+func newPair(t *testing.T, replicas string, flags ...string) (a, b *devRegion) {
 	testenv.Extended(t)
 	t.Parallel()
 	sharded := slices.Contains(flags, "--shards")
@@ -194,7 +196,25 @@ func startPair(t *testing.T, replicas string, flags ...string) (a, b *devRegion)
 		other.flags = append(other.flags, "--peer-endpoint", "http://"+d.bucket.Addr())
 	}
 	a.flags = slices.Concat(a.flags, flags, []string{"--requirepass", password})
+	return a, b
+}
+
+// startPair pairs the regions by the primary's directory.
+func startPair(t *testing.T, replicas string, flags ...string) (a, b *devRegion) {
+	a, b = newPair(t, replicas, flags...)
 	a.start()
 	b.start("--standby-of", a.dir)
+	return a, b
+}
+
+// startPairByURL pairs them as on two machines, where the standby inherits no flags.
+func startPairByURL(t *testing.T, replicas string, flags ...string) (a, b *devRegion) {
+	a, b = newPair(t, replicas, flags...)
+	b.flags = slices.Concat(b.flags, flags, []string{"--requirepass", password})
+	keys := func(d *devRegion) string { return filepath.Join(d.dir, "credentials") }
+	must(t, os.Mkdir(b.dir, 0o700))
+	must(t, os.WriteFile(keys(b), []byte("\ufeff[default]\r\naws_access_key_id = of-b\r\naws_secret_access_key = secret-of-b\r\n"), 0o600))
+	a.start("--mirror-to", "s3://redoubt", "--peer-credentials", keys(b))
+	b.start("--standby-of", "s3://redoubt", "--peer-credentials", keys(a))
 	return a, b
 }

@@ -166,6 +166,9 @@ func TestStandbyFollowsFailoversAndResharding(t *testing.T) {
 			return nil
 		})
 	}
+	if hint := " reshard --dir "; !strings.Contains(a.Log(), hint) || strings.Contains(b.Log(), hint) {
+		t.Error("only the primary region should suggest a resharding")
+	}
 	b.refuses("standby", "reshard", "--yes", "--shards", "3")
 	l.handOver(&b.region, b.switchOver)
 	l.verify(&b.region, nil)
