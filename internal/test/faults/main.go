@@ -80,6 +80,7 @@ func parse(args []string) (*config, error) {
 		for _, n := range nemesis.Staged() {
 			fmt.Fprintf(fs.Output(), "  %-26s with -only: %s\n", n.Name, n.About)
 		}
+		fmt.Fprintf(fs.Output(), "  %-26s with -only, alone: %s\n", lostLogHead, aboutLostLogHead)
 		fmt.Fprintf(fs.Output(), "\nBroken variants:\n")
 		for _, v := range broken.All() {
 			if !v.Regional() {
@@ -127,7 +128,10 @@ func (c *config) check(rest []string) error {
 	if c.etcds < 1 || c.etcds > max(1, c.shards) {
 		return errors.New("-etcds must be between 1 and -shards")
 	}
-	known := map[string]bool{}
+	if slices.Contains(c.only, lostLogHead) && (len(c.only) > 1 || c.shards > 0) {
+		return fmt.Errorf("-only %s cannot be combined with other faults or -shards", lostLogHead)
+	}
+	known := map[string]bool{lostLogHead: true}
 	for _, n := range c.nemeses() {
 		known[n.Name] = true
 	}

@@ -93,7 +93,11 @@ func (r *round) run(ctx context.Context) (err error) {
 	}
 	r.began = time.Now()
 	r.program = testenv.NewProgram("faults", filepath.Join(r.dir, "processes"))
-	err = r.program.Catch(func() error { return r.live(ctx) })
+	live := r.live
+	if slices.Contains(r.only, lostLogHead) {
+		live = r.loseLogHead
+	}
+	err = r.program.Catch(func() error { return live(ctx) })
 	r.program.Close()
 	if r.program.Failed() && err == nil {
 		err = errors.New("a process said what none may say; see its log")

@@ -46,6 +46,9 @@ func (c *config) selects(v broken.Variant) bool {
 
 // scenarioFor names the staged fault in which a variant shows, if there is one.
 func scenarioFor(v broken.Variant) string {
+	if v == broken.RecoveryIgnored {
+		return lostLogHead
+	}
 	for _, s := range resumption.All() {
 		if s.Finds == v {
 			return s.Name

@@ -15,7 +15,7 @@ import (
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
 )
 
-// resumeScenario is a resumption.Scenario, or one that only the simulation can stage.
+// resumeScenario is a resumption.Scenario, or one that the simulation stages in its own way.
 type resumeScenario struct {
 	closes string
 	play   func(*forwarding) error
