@@ -30,7 +30,7 @@ func tooOld(version string) bool {
 }
 
 // ours are the prefixes of all keys that Redoubt has in etcd, in order.
-var ours = []string{"/redoubt-control/", etcdset.Prefix, root}
+var ours = []string{"/redoubt-control/", etcdset.Prefix, "/redoubt-server/", root}
 
 // Concerns says what about an etcd is not as it should be for Redoubt, for people: its version, and
 // others who use it. An error is that it did not answer.

@@ -111,7 +111,7 @@ func TestConcerns(t *testing.T) {
 			}
 		}
 	}
-	put("/redoubt-control/hosts/h1")
+	put("/redoubt-control/hosts/h1", "/redoubt-server/lock")
 	if all, err := s.Concerns(e.ctx()); err != nil || len(all) > 0 {
 		t.Errorf("an etcd of its own: %q, %v", all, err)
 	}
