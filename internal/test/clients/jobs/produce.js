@@ -4,7 +4,7 @@
 
 const { existsSync } = require('node:fs');
 const config = JSON.parse(process.env.JOBS);
-const say = (what, id) => process.stdout.write(`${what} ${id}\n`);
+const say = (what, id) => process.stdout.write(`\n${what} ${id}\n`);
 const failed = (err) => say('error', err.message);
 const pause = (ms) => new Promise((over) => setTimeout(over, ms));
 

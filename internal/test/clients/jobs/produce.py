@@ -10,8 +10,8 @@ url = f"redis://{config['username']}:{quote(config['password'])}@{config['host']
 
 
 def say(what, about):
-    # One write, as others write to the same file.
-    os.write(1, f"{what} {about}\n".encode())
+    # Others write to the same file, and may be in the middle of a line.
+    os.write(1, f"\n{what} {about}\n".encode())
 
 
 def done(job):

@@ -13,7 +13,7 @@ Sidekiq.configure_server do |config|
 end
 
 def say(what, about)
-  $stdout.syswrite("#{what} #{about}\n")
+  $stdout.syswrite("\n#{what} #{about}\n")
 end
 
 # Work is what jobs do.
