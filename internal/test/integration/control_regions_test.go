@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"github.com/redis/go-redis/v9"
+	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/redoubtdb/redoubt/control/client"
 	"github.com/redoubtdb/redoubt/control/spec"
@@ -311,6 +312,9 @@ func deleteBoth(tf *terraform, primary, standby *managedRegion) {
 	if out := standby.cluster(2, "update main --mirror-store none"); !strings.Contains(out, "cannot change in a standby") {
 		t.Errorf("removing a standby's store:\n%s", out)
 	}
+	// If the test has interrupted a deletion, its note would delay this one by 31 minutes, as package backup intends.
+	_, err := standby.etcd.Client(t).Delete(t.Context(), "/redoubt-control/deletions/", clientv3.WithPrefix())
+	must(t, err)
 	tf.run([]int{0}, "destroy", "-auto-approve", "-no-color")
 	primary.onBothShards("OK", "SET", "alone")
 	primary.cluster(0, "delete main --wait")
