@@ -1,12 +1,18 @@
 """LangGraph: each worker is a user whose agent counts its turns in checkpoints, and notes them in the store."""
 
+import json
 import operator
 from typing import Annotated, TypedDict
 
 from langgraph.checkpoint.redis import RedisSaver
 from langgraph.graph import START, StateGraph
 from langgraph.store.redis import RedisStore
+from redis.commands.json import JSON
 from worker import connect, run
+
+# redis-py 8.2's json() installs its reply callbacks before it sets their decoder. Another thread then gets a document as
+# text, which LangGraph takes for a missing checkpoint.
+JSON.__decoder__ = json.JSONDecoder()
 
 # Each pair would share a namespace if words were split at non-ASCII punctuation or spaces.
 USERS = ["D", "D\u2019Angelo", "山田", "山田\u3000太郎"]
