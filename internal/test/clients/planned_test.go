@@ -32,12 +32,12 @@ func startWithDefaults(t *testing.T, load string, s jobSettings) (all []*queue) 
 	return all
 }
 
-// complaints are the lines of output that are not about a job's progress. The programs log at the level
+// complaints are the non-empty lines of output that are not about a job's progress. The programs log at the level
 // of warnings, so after their start each such line is a warning or an error.
 func (q *queue) complaints() (lines []string) {
 	for _, p := range q.procs {
 		for line := range strings.Lines(p.Log()) {
-			if word, _, _ := strings.Cut(line, " "); strings.HasSuffix(line, "\n") && !slices.Contains([]string{"queued", "done", "stopped"}, word) {
+			if word, _, _ := strings.Cut(line, " "); strings.HasSuffix(line, "\n") && !slices.Contains([]string{"queued", "done", "stopped", "\n"}, word) {
 				lines = append(lines, strings.TrimRight(line, "\n"))
 			}
 		}
