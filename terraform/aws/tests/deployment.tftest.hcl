@@ -8,7 +8,7 @@ variables {
     sha256 = "0123456789abcdef0123456789abcdef0123456789abcdef0123456789abcdef"
   }
   etcd_binary = {
-    url    = "s3://shop-artifacts/etcd/etcd-v3.7.3-linux-arm64.tar.gz"
+    url    = "s3://shop-artifacts/etcd/etcd-v3.7.5-linux-arm64.tar.gz"
     sha256 = "fedcba9876543210fedcba9876543210fedcba9876543210fedcba9876543210"
   }
 }
