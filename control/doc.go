@@ -39,7 +39,7 @@
 //	operations/<id>, events/<id>, tokens/<id>
 //	unannounced-tokens/<id>      a --bootstrap token, until it is in the audit log
 //	deletions/<cluster>/...      objects that are being deleted (package backup)
-//	state                        the record of the copy in object storage (package internal/app/controlstate)
+//	state                        the record of the copy in object storage (package internal/app/recovery/controlstate)
 //	ca/<cluster>                 the certificate authority of a cluster with TLS
 //
 // Package internal/etcd/etcdauth defines the permissions on these keys.

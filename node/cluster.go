@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/redoubtdb/redoubt/etcdfence"
-	"github.com/redoubtdb/redoubt/node/internal/membership"
+	"github.com/redoubtdb/redoubt/node/internal/coord/membership"
 )
 
 // ErrShardRemoved is returned by Run when the node's shard is no longer part of its cluster.

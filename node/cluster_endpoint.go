@@ -3,7 +3,7 @@ package node
 import (
 	"context"
 
-	"github.com/redoubtdb/redoubt/node/internal/relay"
+	"github.com/redoubtdb/redoubt/node/internal/forward/relay"
 	"github.com/redoubtdb/redoubt/node/internal/server"
 )
 

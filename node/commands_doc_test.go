@@ -12,8 +12,8 @@ import (
 
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
 	"github.com/redoubtdb/redoubt/node/command"
-	"github.com/redoubtdb/redoubt/node/internal/admin"
-	"github.com/redoubtdb/redoubt/node/internal/routing"
+	"github.com/redoubtdb/redoubt/node/internal/cluster/routing"
+	"github.com/redoubtdb/redoubt/node/internal/ops/admin"
 )
 
 var updateCommands = flag.Bool("update", false, "regenerate docs/reference/commands.md")

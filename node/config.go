@@ -18,9 +18,9 @@ import (
 	"github.com/redoubtdb/redoubt/internal/config"
 	"github.com/redoubtdb/redoubt/internal/crypto/tlsfiles"
 	"github.com/redoubtdb/redoubt/internal/telemetry/audit"
-	"github.com/redoubtdb/redoubt/node/internal/channel"
+	"github.com/redoubtdb/redoubt/node/internal/auth/users"
+	"github.com/redoubtdb/redoubt/node/internal/forward/channel"
 	"github.com/redoubtdb/redoubt/node/internal/server"
-	"github.com/redoubtdb/redoubt/node/internal/users"
 	"github.com/redoubtdb/redoubt/s3segments"
 )
 

@@ -8,7 +8,7 @@ import (
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
 	"github.com/redoubtdb/redoubt/node/command"
 	"github.com/redoubtdb/redoubt/node/command/commandtest"
-	"github.com/redoubtdb/redoubt/node/internal/admin"
+	"github.com/redoubtdb/redoubt/node/internal/ops/admin"
 )
 
 func TestRowsEqualRedis(t *testing.T) {

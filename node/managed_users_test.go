@@ -13,7 +13,7 @@ import (
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
 	"github.com/redoubtdb/redoubt/node/acl"
 	"github.com/redoubtdb/redoubt/node/command/commandtest"
-	"github.com/redoubtdb/redoubt/node/internal/users"
+	"github.com/redoubtdb/redoubt/node/internal/auth/users"
 )
 
 func TestManagedUsersUpdate(t *testing.T) {

@@ -6,9 +6,9 @@ import (
 	"errors"
 	"time"
 
-	"github.com/redoubtdb/redoubt/node/internal/broker"
-	"github.com/redoubtdb/redoubt/node/internal/channel"
-	"github.com/redoubtdb/redoubt/node/internal/relay"
+	"github.com/redoubtdb/redoubt/node/internal/forward/channel"
+	"github.com/redoubtdb/redoubt/node/internal/forward/relay"
+	"github.com/redoubtdb/redoubt/node/internal/pubsub/broker"
 	"github.com/redoubtdb/redoubt/node/resp"
 )
 

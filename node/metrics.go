@@ -5,8 +5,8 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/redoubtdb/redoubt/node/internal/defrag"
-	"github.com/redoubtdb/redoubt/node/internal/metrics"
+	"github.com/redoubtdb/redoubt/node/internal/memory/defrag"
+	"github.com/redoubtdb/redoubt/node/internal/ops/metrics"
 	"github.com/redoubtdb/redoubt/s3segments"
 )
 

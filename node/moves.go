@@ -6,7 +6,7 @@ import (
 	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/slot/migration"
 	"github.com/redoubtdb/redoubt/internal/storage/clusterlog"
-	"github.com/redoubtdb/redoubt/node/internal/migrate"
+	"github.com/redoubtdb/redoubt/node/internal/coord/movedriver"
 )
 
 // slotsBeforeRecovery returns the slots that a recovered shard of a sharded cluster has started with, if it has
@@ -34,7 +34,7 @@ func (n *Node) moveSlots(ctx context.Context, p *leadership) {
 	}
 	track, stop := n.metrics.Slots.Measure(ctx, n.cfg.Shard, n.engine.Router.Usage)
 	defer stop()
-	err := migrate.Run(ctx, migrate.Config{
+	err := movedriver.Run(ctx, movedriver.Config{
 		Shard: n.cfg.Shard, Engine: n.engine, Cluster: n.shard.Cluster, Term: p.term, Source: n.moveSource, Logger: n.log,
 		Requests: track,
 		Mismatch: n.metrics.Slots.CountMismatch,
@@ -51,10 +51,10 @@ func (n *Node) moveSlots(ctx context.Context, p *leadership) {
 }
 
 // moveSource opens another shard's snapshots and log.
-func (n *Node) moveSource(shard int) migrate.Source {
+func (n *Node) moveSource(shard int) movedriver.Source {
 	n.engine.Lock()
 	limits := *n.engine.Keyspace().Config()
 	n.engine.Unlock()
 	cluster := clusterlog.Open(n.cfg.Etcd, n.store, n.encryption.keys, n.cfg.Cluster, n.log)
-	return migrate.Source{Shard: cluster.Shard(shard), Limits: limits}
+	return movedriver.Source{Shard: cluster.Shard(shard), Limits: limits}
 }

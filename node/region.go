@@ -8,8 +8,8 @@ import (
 
 	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/base/printable"
-	"github.com/redoubtdb/redoubt/internal/storage/bucketfeed"
-	"github.com/redoubtdb/redoubt/node/internal/standby"
+	"github.com/redoubtdb/redoubt/internal/storage/region/bucketfeed"
+	"github.com/redoubtdb/redoubt/node/internal/coord/standby"
 	"github.com/redoubtdb/redoubt/s3segments"
 	"github.com/redoubtdb/redoubt/snapshot"
 )

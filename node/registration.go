@@ -8,7 +8,7 @@ import (
 
 	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/storage/level"
-	"github.com/redoubtdb/redoubt/node/internal/acks"
+	"github.com/redoubtdb/redoubt/node/internal/replica/acks"
 )
 
 // registerEvery is how often a node says how far it has come, if it has.

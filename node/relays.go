@@ -11,10 +11,10 @@ import (
 
 	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/crypto/tlsfiles"
-	"github.com/redoubtdb/redoubt/node/internal/channel"
-	"github.com/redoubtdb/redoubt/node/internal/discovery"
-	"github.com/redoubtdb/redoubt/node/internal/metrics"
-	"github.com/redoubtdb/redoubt/node/internal/relay"
+	"github.com/redoubtdb/redoubt/node/internal/forward/channel"
+	"github.com/redoubtdb/redoubt/node/internal/forward/discovery"
+	"github.com/redoubtdb/redoubt/node/internal/forward/relay"
+	"github.com/redoubtdb/redoubt/node/internal/ops/metrics"
 	"github.com/redoubtdb/redoubt/node/internal/server"
 )
 

@@ -10,7 +10,7 @@ import (
 
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
 	"github.com/redoubtdb/redoubt/node/command/commandtest"
-	"github.com/redoubtdb/redoubt/node/internal/admin"
+	"github.com/redoubtdb/redoubt/node/internal/ops/admin"
 )
 
 // ask returns the reply to a request, which must be no error.

@@ -5,8 +5,8 @@ import (
 	"sync"
 
 	"github.com/redoubtdb/redoubt/node/command"
-	"github.com/redoubtdb/redoubt/node/internal/admin"
 	"github.com/redoubtdb/redoubt/node/internal/engine"
+	"github.com/redoubtdb/redoubt/node/internal/ops/admin"
 )
 
 // Table is the command table of every node: the commands on data and those of

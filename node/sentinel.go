@@ -7,7 +7,7 @@ import (
 
 	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/node/internal/engine"
-	"github.com/redoubtdb/redoubt/node/internal/sentinel"
+	"github.com/redoubtdb/redoubt/node/internal/server/sentinel"
 )
 
 // sentinelClients is how many clients may ask the sentinel at the same time. The limit on open

@@ -16,10 +16,10 @@ import (
 	"github.com/redoubtdb/redoubt/internal/crypto/tlsfiles"
 	"github.com/redoubtdb/redoubt/internal/storage/autosnap"
 	"github.com/redoubtdb/redoubt/node/internal/cluster"
-	"github.com/redoubtdb/redoubt/node/internal/defrag"
 	"github.com/redoubtdb/redoubt/node/internal/engine"
+	"github.com/redoubtdb/redoubt/node/internal/memory/defrag"
+	"github.com/redoubtdb/redoubt/node/internal/ops/snapshotter"
 	"github.com/redoubtdb/redoubt/node/internal/server"
-	"github.com/redoubtdb/redoubt/node/internal/snapshotter"
 )
 
 // settings holds the values that CONFIG GET shows and CONFIG SET changes, except those that the engine keeps.

@@ -17,9 +17,9 @@ import (
 	"github.com/redoubtdb/redoubt/internal/crypto/tlsfiles"
 	"github.com/redoubtdb/redoubt/node/internal/cluster"
 	"github.com/redoubtdb/redoubt/node/internal/engine"
-	"github.com/redoubtdb/redoubt/node/internal/eviction"
+	"github.com/redoubtdb/redoubt/node/internal/engine/stats"
+	"github.com/redoubtdb/redoubt/node/internal/memory/eviction"
 	"github.com/redoubtdb/redoubt/node/internal/server"
-	"github.com/redoubtdb/redoubt/node/internal/stats"
 	"github.com/redoubtdb/redoubt/node/keyspace"
 )
 

@@ -9,7 +9,7 @@ import (
 
 	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/storage/autosnap"
-	"github.com/redoubtdb/redoubt/node/internal/snapshotter"
+	"github.com/redoubtdb/redoubt/node/internal/ops/snapshotter"
 	"github.com/redoubtdb/redoubt/snapshot"
 )
 

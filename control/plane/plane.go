@@ -30,7 +30,7 @@ import (
 	"github.com/redoubtdb/redoubt/control/spec"
 	"github.com/redoubtdb/redoubt/control/store"
 	"github.com/redoubtdb/redoubt/control/token"
-	"github.com/redoubtdb/redoubt/internal/app/controlstate"
+	"github.com/redoubtdb/redoubt/internal/app/recovery/controlstate"
 	"github.com/redoubtdb/redoubt/internal/crypto/keywrap"
 	"github.com/redoubtdb/redoubt/internal/crypto/pki"
 )

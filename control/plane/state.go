@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/redoubtdb/redoubt/control/reconcile"
-	"github.com/redoubtdb/redoubt/internal/app/controlstate"
+	"github.com/redoubtdb/redoubt/internal/app/recovery/controlstate"
 	"github.com/redoubtdb/redoubt/internal/base/backoff"
 )
 

@@ -9,7 +9,7 @@ import (
 	"github.com/redoubtdb/redoubt/node"
 	"github.com/redoubtdb/redoubt/node/command"
 	"github.com/redoubtdb/redoubt/node/internal/engine"
-	"github.com/redoubtdb/redoubt/node/internal/enginetest"
+	"github.com/redoubtdb/redoubt/node/internal/engine/enginetest"
 )
 
 // Key patterns protect only the keys that a request names. Every command that names none, or uses others too,

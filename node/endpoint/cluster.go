@@ -6,8 +6,8 @@ import (
 	"slices"
 
 	"github.com/redoubtdb/redoubt/etcdfence"
-	"github.com/redoubtdb/redoubt/node/internal/channel"
-	"github.com/redoubtdb/redoubt/node/internal/relay"
+	"github.com/redoubtdb/redoubt/node/internal/forward/channel"
+	"github.com/redoubtdb/redoubt/node/internal/forward/relay"
 )
 
 func (c *held) knownMembers() []etcdfence.NodeInfo {

@@ -27,10 +27,10 @@ import (
 
 	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/base/backoff"
-	"github.com/redoubtdb/redoubt/node/internal/channel"
-	"github.com/redoubtdb/redoubt/node/internal/relay"
-	"github.com/redoubtdb/redoubt/node/internal/sentinel"
-	"github.com/redoubtdb/redoubt/node/internal/tlsconn"
+	"github.com/redoubtdb/redoubt/node/internal/forward/channel"
+	"github.com/redoubtdb/redoubt/node/internal/forward/relay"
+	"github.com/redoubtdb/redoubt/node/internal/netio/tlsconn"
+	"github.com/redoubtdb/redoubt/node/internal/server/sentinel"
 )
 
 // DefaultMaxClients is Config.MaxClients.

@@ -7,8 +7,8 @@ import (
 
 	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/node/internal/engine"
-	"github.com/redoubtdb/redoubt/node/internal/relay"
-	"github.com/redoubtdb/redoubt/node/internal/sentinel"
+	"github.com/redoubtdb/redoubt/node/internal/forward/relay"
+	"github.com/redoubtdb/redoubt/node/internal/server/sentinel"
 )
 
 // tell answers as a Redis Sentinel does, if there is a port for it.

@@ -12,9 +12,9 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/redoubtdb/redoubt/internal/crypto/tlsfiles"
-	"github.com/redoubtdb/redoubt/node/internal/discovery"
-	"github.com/redoubtdb/redoubt/node/internal/relay"
-	"github.com/redoubtdb/redoubt/node/internal/tlsconn"
+	"github.com/redoubtdb/redoubt/node/internal/forward/discovery"
+	"github.com/redoubtdb/redoubt/node/internal/forward/relay"
+	"github.com/redoubtdb/redoubt/node/internal/netio/tlsconn"
 )
 
 // DefaultSidecarListen is SidecarConfig.Listen.

@@ -12,7 +12,7 @@ import (
 	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/base/backoff"
 	"github.com/redoubtdb/redoubt/internal/storage/level"
-	"github.com/redoubtdb/redoubt/node/internal/channel"
+	"github.com/redoubtdb/redoubt/node/internal/forward/channel"
 )
 
 // primaryWithin is how long DialImport tries: longer than a failover takes.

@@ -9,7 +9,7 @@ import (
 
 	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/base/backoff"
-	"github.com/redoubtdb/redoubt/node/internal/channel"
+	"github.com/redoubtdb/redoubt/node/internal/forward/channel"
 )
 
 // knownWithin is how long DialNode waits for a node to learn of the observer.

@@ -11,7 +11,7 @@ import (
 
 	"github.com/redoubtdb/redoubt/control/wire"
 	"github.com/redoubtdb/redoubt/internal/app/restore"
-	"github.com/redoubtdb/redoubt/internal/app/restorewire"
+	"github.com/redoubtdb/redoubt/internal/app/restore/restorewire"
 	"github.com/redoubtdb/redoubt/internal/base/backoff"
 	"github.com/redoubtdb/redoubt/internal/telemetry/audit"
 	"github.com/redoubtdb/redoubt/snapshot"

@@ -12,7 +12,7 @@ import (
 	"github.com/redoubtdb/redoubt/control/store"
 	"github.com/redoubtdb/redoubt/control/wire"
 	"github.com/redoubtdb/redoubt/internal/app/restore"
-	"github.com/redoubtdb/redoubt/internal/app/restorewire"
+	"github.com/redoubtdb/redoubt/internal/app/restore/restorewire"
 	"github.com/redoubtdb/redoubt/internal/base/moment"
 )
 

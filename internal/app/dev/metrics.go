@@ -13,7 +13,7 @@ import (
 	dto "github.com/prometheus/client_model/go"
 	"github.com/prometheus/common/expfmt"
 
-	"github.com/redoubtdb/redoubt/internal/app/mirror"
+	"github.com/redoubtdb/redoubt/internal/storage/region/mirror"
 )
 
 // scrapeWithin is how long a child may take to return its metrics.

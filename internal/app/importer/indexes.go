@@ -14,7 +14,7 @@ import (
 )
 
 // The importer keeps a catalog of each source's search indexes, and sends it to all shards whenever it changes.
-// They commit it with the position, and derive their definitions from it (node/internal/bulk).
+// They commit it with the position, and derive their definitions from it (node/internal/engine/bulk).
 
 // sourceIndexes are the search indexes of a source.
 type sourceIndexes struct {

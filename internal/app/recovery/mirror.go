@@ -5,8 +5,8 @@ import (
 	"context"
 	"errors"
 
-	"github.com/redoubtdb/redoubt/internal/app/mirror"
 	"github.com/redoubtdb/redoubt/internal/storage/clusterlog"
+	"github.com/redoubtdb/redoubt/internal/storage/region/mirror"
 )
 
 // RecoverMirror is Cluster.Recover for a bucket that may be a mirror. If it is one, the copier is fenced first, and the

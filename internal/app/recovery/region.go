@@ -5,9 +5,9 @@ import (
 	"errors"
 	"time"
 
-	"github.com/redoubtdb/redoubt/internal/app/mirror"
-	"github.com/redoubtdb/redoubt/internal/storage/pairing"
-	"github.com/redoubtdb/redoubt/internal/storage/pairing/pairstore"
+	"github.com/redoubtdb/redoubt/internal/storage/region/mirror"
+	"github.com/redoubtdb/redoubt/internal/storage/region/pairing"
+	"github.com/redoubtdb/redoubt/internal/storage/region/pairing/pairstore"
 	"github.com/redoubtdb/redoubt/s3segments"
 )
 

@@ -8,10 +8,10 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/redoubtdb/redoubt/internal/app/mirror"
 	"github.com/redoubtdb/redoubt/internal/base/backoff"
-	"github.com/redoubtdb/redoubt/internal/storage/pairing"
-	"github.com/redoubtdb/redoubt/internal/storage/pairing/pairstore"
+	"github.com/redoubtdb/redoubt/internal/storage/region/mirror"
+	"github.com/redoubtdb/redoubt/internal/storage/region/pairing"
+	"github.com/redoubtdb/redoubt/internal/storage/region/pairing/pairstore"
 )
 
 // The pauses of a daemon's loops.

@@ -9,11 +9,11 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/redoubtdb/redoubt/etcdfence"
-	"github.com/redoubtdb/redoubt/internal/app/mirror"
 	"github.com/redoubtdb/redoubt/internal/app/recovery"
-	"github.com/redoubtdb/redoubt/internal/storage/bucketfeed"
 	"github.com/redoubtdb/redoubt/internal/storage/clusterlog"
-	"github.com/redoubtdb/redoubt/internal/storage/pairing"
+	"github.com/redoubtdb/redoubt/internal/storage/region/bucketfeed"
+	"github.com/redoubtdb/redoubt/internal/storage/region/mirror"
+	"github.com/redoubtdb/redoubt/internal/storage/region/pairing"
 	"github.com/redoubtdb/redoubt/s3segments"
 	"github.com/redoubtdb/redoubt/wal"
 )

@@ -10,7 +10,7 @@ import (
 	"github.com/redoubtdb/redoubt/internal/app/recovery"
 	"github.com/redoubtdb/redoubt/internal/app/reshard"
 	"github.com/redoubtdb/redoubt/internal/base/respreply"
-	"github.com/redoubtdb/redoubt/internal/storage/pairing"
+	"github.com/redoubtdb/redoubt/internal/storage/region/pairing"
 	"github.com/redoubtdb/redoubt/snapshot"
 )
 

@@ -7,9 +7,9 @@ import (
 	"time"
 
 	"github.com/redoubtdb/redoubt/etcdfence"
-	"github.com/redoubtdb/redoubt/internal/app/mirror"
-	"github.com/redoubtdb/redoubt/internal/storage/bucketfeed"
-	"github.com/redoubtdb/redoubt/internal/storage/pairing"
+	"github.com/redoubtdb/redoubt/internal/storage/region/bucketfeed"
+	"github.com/redoubtdb/redoubt/internal/storage/region/mirror"
+	"github.com/redoubtdb/redoubt/internal/storage/region/pairing"
 	"github.com/redoubtdb/redoubt/s3segments"
 )
 

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/redoubtdb/redoubt/internal/app/recovery"
-	"github.com/redoubtdb/redoubt/internal/storage/pairing"
+	"github.com/redoubtdb/redoubt/internal/storage/region/pairing"
 )
 
 func (s *site) start() {

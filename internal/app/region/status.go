@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"github.com/redoubtdb/redoubt/internal/storage/pairing"
+	"github.com/redoubtdb/redoubt/internal/storage/region/pairing"
 )
 
 // Status describes a region and what it knows of the other one.

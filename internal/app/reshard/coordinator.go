@@ -17,7 +17,7 @@ import (
 	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/base/backoff"
 	"github.com/redoubtdb/redoubt/internal/slot"
-	"github.com/redoubtdb/redoubt/internal/storage/pairing/pairstore"
+	"github.com/redoubtdb/redoubt/internal/storage/region/pairing/pairstore"
 	"github.com/redoubtdb/redoubt/node/observer"
 	"github.com/redoubtdb/redoubt/wal"
 )

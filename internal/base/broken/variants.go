@@ -71,14 +71,14 @@ func (v Variant) Sharded() bool {
 	return v == ReleaseUnready || v == ServedAfterFence || v == TargetTimeout || v == PositionOutsideUnit
 }
 
-// Enumerated reports whether the variant is left to the enumeration of interleavings in node/internal/resume,
+// Enumerated reports whether the variant is left to the enumeration of interleavings in node/internal/forward/resume,
 // and to a scenario of the simulation. Random faults are not expected to find it.
 func (v Variant) Enumerated() bool {
 	return v == UnfencedLink || v == ExpiryIgnored || v == RecoveryIgnored || v == ReplyGapIgnored || v == ReplyUncompared || v == HangUpIgnored
 }
 
 // Regional reports whether the variant shows only in a pair of regions. It is left to the enumeration of
-// interleavings in internal/storage/pairing.
+// interleavings in internal/storage/region/pairing.
 func (i Info) Regional() bool { return i.Invariant == 23 || i.Invariant == 24 }
 
 // All lists the variants, in the order of what they break.

@@ -1,7 +1,7 @@
 // Package autosnap decides when a shard needs another snapshot and what it can be made from. It
 // looks at nothing itself: nodes and the control plane ask it with what they know.
 //
-// When a snapshot is due, one node runs `redoubt snapshot automatic` (node/internal/snapshotter). That node holds
+// When a snapshot is due, one node runs `redoubt snapshot automatic` (node/internal/ops/snapshotter). That node holds
 // the shard's snapshotter key on a lease. The child process publishes and deletes nothing once the key is
 // gone, and first removes what a killed predecessor has left. Nodes managed by a control plane leave
 // snapshots to it, and tell it in their registration when the log takes too long to replay (ReplayMeter).

@@ -63,7 +63,7 @@ func TestBrokenVariantsAreFound(t *testing.T) {
 			continue // these rounds have one shard; see the enumeration in internal/slot/migration
 		}
 		if v.Regional() {
-			continue // see the enumeration in internal/storage/pairing
+			continue // see the enumeration in internal/storage/region/pairing
 		}
 		if v.Variant.Enumerated() {
 			continue // see TestBrokenResumptionsAreFound

@@ -75,14 +75,14 @@ var plan = []rule{
 	{pkg: "node/resp", kind: compute},
 	{pkg: "snapshot/aof", kind: compute},
 	{pkg: "snapshot/internal/merge", kind: compute},
-	{pkg: "node/internal/lua", kind: compute},
+	{pkg: "node/internal/script/lua", kind: compute},
 	{pkg: "node/geo", kind: compute},
 	{pkg: "node/hyperloglog", kind: compute},
 	{pkg: "internal/base/arena", kind: compute},
 	{pkg: "internal/base/large", kind: compute},
 	{pkg: "internal/storage/keyfilter", kind: compute},
 	{pkg: "internal/storage/listpack", kind: compute},
-	{pkg: "internal/storage/pairing", kind: compute},
+	{pkg: "internal/storage/region/pairing", kind: compute},
 	{pkg: "internal/test/suite", kind: compute},
 
 	{pkg: "internal/base/timerslack", kind: compute}, // works only without cgo

@@ -9,7 +9,7 @@ import (
 	"github.com/redoubtdb/redoubt/internal/telemetry/audit"
 	"github.com/redoubtdb/redoubt/node/acl"
 	"github.com/redoubtdb/redoubt/node/command"
-	"github.com/redoubtdb/redoubt/node/internal/redact"
+	"github.com/redoubtdb/redoubt/node/internal/engine/redact"
 )
 
 // Commands with the flag Admin are audited, so a new one is unless it is named here. Events are recorded

@@ -4,9 +4,9 @@ import (
 	"sync"
 	"time"
 
+	"github.com/redoubtdb/redoubt/internal/base/argv"
 	"github.com/redoubtdb/redoubt/node/command"
-	"github.com/redoubtdb/redoubt/node/internal/argv"
-	"github.com/redoubtdb/redoubt/node/internal/routing"
+	"github.com/redoubtdb/redoubt/node/internal/cluster/routing"
 	"github.com/redoubtdb/redoubt/node/resp"
 )
 

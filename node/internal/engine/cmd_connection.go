@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"github.com/redoubtdb/redoubt/node/command"
-	"github.com/redoubtdb/redoubt/node/internal/users"
+	"github.com/redoubtdb/redoubt/node/internal/auth/users"
 	"github.com/redoubtdb/redoubt/node/resp"
 )
 

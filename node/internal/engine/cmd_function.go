@@ -7,7 +7,7 @@ import (
 
 	"github.com/redoubtdb/redoubt/internal/storage/level"
 	"github.com/redoubtdb/redoubt/node/command"
-	"github.com/redoubtdb/redoubt/node/internal/scripting"
+	"github.com/redoubtdb/redoubt/node/internal/script/scripting"
 	"github.com/redoubtdb/redoubt/node/library"
 	"github.com/redoubtdb/redoubt/snapshot/rdb"
 )

@@ -2,7 +2,7 @@ package engine
 
 import (
 	"github.com/redoubtdb/redoubt/node/command"
-	"github.com/redoubtdb/redoubt/node/internal/scripting"
+	"github.com/redoubtdb/redoubt/node/internal/script/scripting"
 )
 
 func scriptRows() []*command.Command {

@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/redoubtdb/redoubt/node/internal/stats"
+	"github.com/redoubtdb/redoubt/node/internal/engine/stats"
 	"github.com/redoubtdb/redoubt/node/resp"
 )
 

@@ -70,7 +70,7 @@
 //
 // WAIT blocks until enough replicas have applied the session's last write and the term's opening entry
 // (wait.go). The primary requests their acknowledgements on the message stream, only when a client waits.
-// Other replicas count by their registered position (node/internal/acks). If clients use WAIT, a planned
+// Other replicas count by their registered position (node/internal/replica/acks). If clients use WAIT, a planned
 // failover gives the replicas up to 100 ms to acknowledge the last entry.
 //
 // # Messages

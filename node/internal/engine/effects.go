@@ -5,7 +5,7 @@ import (
 	"fmt"
 
 	"github.com/redoubtdb/redoubt/node/command"
-	"github.com/redoubtdb/redoubt/node/internal/push"
+	"github.com/redoubtdb/redoubt/node/internal/pubsub/push"
 	"github.com/redoubtdb/redoubt/wal"
 )
 

@@ -8,7 +8,7 @@ import (
 
 	"github.com/redoubtdb/redoubt/node/command"
 	"github.com/redoubtdb/redoubt/node/internal/engine"
-	"github.com/redoubtdb/redoubt/node/internal/enginetest"
+	"github.com/redoubtdb/redoubt/node/internal/engine/enginetest"
 )
 
 // primary is an engine that leads, its log, and a client that is no connection.

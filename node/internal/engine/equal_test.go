@@ -7,8 +7,8 @@ import (
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
 	"github.com/redoubtdb/redoubt/node/command"
 	"github.com/redoubtdb/redoubt/node/command/commandtest"
-	"github.com/redoubtdb/redoubt/node/internal/stats"
-	"github.com/redoubtdb/redoubt/node/internal/users"
+	"github.com/redoubtdb/redoubt/node/internal/auth/users"
+	"github.com/redoubtdb/redoubt/node/internal/engine/stats"
 )
 
 func TestRowsEqualRedis(t *testing.T) {

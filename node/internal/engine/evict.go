@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/redoubtdb/redoubt/node/command"
-	"github.com/redoubtdb/redoubt/node/internal/eviction"
+	"github.com/redoubtdb/redoubt/node/internal/memory/eviction"
 	"github.com/redoubtdb/redoubt/wal"
 )
 

@@ -4,7 +4,7 @@ import (
 	"time"
 
 	"github.com/redoubtdb/redoubt/node/command"
-	"github.com/redoubtdb/redoubt/node/internal/fresh"
+	"github.com/redoubtdb/redoubt/node/internal/replica/fresh"
 )
 
 // Reads of a replica that are never stale. Such a read is not run (Behind) before the client has a ticket of

@@ -5,7 +5,7 @@ import (
 
 	"github.com/redoubtdb/redoubt/node/command"
 	"github.com/redoubtdb/redoubt/node/internal/script"
-	"github.com/redoubtdb/redoubt/node/internal/scripting"
+	"github.com/redoubtdb/redoubt/node/internal/script/scripting"
 	"github.com/redoubtdb/redoubt/node/library"
 )
 

@@ -6,7 +6,7 @@ import (
 
 	"github.com/redoubtdb/redoubt/internal/telemetry/insight"
 	"github.com/redoubtdb/redoubt/node/command"
-	"github.com/redoubtdb/redoubt/node/internal/stats"
+	"github.com/redoubtdb/redoubt/node/internal/engine/stats"
 	"github.com/redoubtdb/redoubt/node/keyspace"
 )
 

@@ -6,7 +6,7 @@ import (
 
 	"github.com/redoubtdb/redoubt/node/acl"
 	"github.com/redoubtdb/redoubt/node/command"
-	"github.com/redoubtdb/redoubt/node/internal/logins"
+	"github.com/redoubtdb/redoubt/node/internal/auth/logins"
 )
 
 const (

@@ -9,7 +9,7 @@ import (
 
 	"github.com/redoubtdb/redoubt/internal/storage/level"
 	"github.com/redoubtdb/redoubt/node/acl"
-	"github.com/redoubtdb/redoubt/node/internal/broker"
+	"github.com/redoubtdb/redoubt/node/internal/pubsub/broker"
 	"github.com/redoubtdb/redoubt/node/resp"
 )
 

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/redoubtdb/redoubt/node/command"
-	"github.com/redoubtdb/redoubt/node/internal/redact"
+	"github.com/redoubtdb/redoubt/node/internal/engine/redact"
 )
 
 // MONITOR: clients that are sent every command that is executed, see package push. What a replica

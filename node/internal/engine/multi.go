@@ -1,10 +1,10 @@
 package engine
 
 import (
+	"github.com/redoubtdb/redoubt/internal/base/argv"
 	"github.com/redoubtdb/redoubt/node/command"
-	"github.com/redoubtdb/redoubt/node/internal/argv"
-	"github.com/redoubtdb/redoubt/node/internal/broker"
-	"github.com/redoubtdb/redoubt/node/internal/routing"
+	"github.com/redoubtdb/redoubt/node/internal/cluster/routing"
+	"github.com/redoubtdb/redoubt/node/internal/pubsub/broker"
 )
 
 // transaction is what a client has queued since MULTI.

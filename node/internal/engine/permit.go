@@ -5,7 +5,7 @@ import (
 
 	"github.com/redoubtdb/redoubt/node/acl"
 	"github.com/redoubtdb/redoubt/node/command"
-	"github.com/redoubtdb/redoubt/node/internal/users"
+	"github.com/redoubtdb/redoubt/node/internal/auth/users"
 )
 
 // user is what the client may do at this moment.

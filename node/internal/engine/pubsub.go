@@ -2,8 +2,8 @@ package engine
 
 import (
 	"github.com/redoubtdb/redoubt/node/command"
-	"github.com/redoubtdb/redoubt/node/internal/broker"
 	"github.com/redoubtdb/redoubt/node/internal/pubsub"
+	"github.com/redoubtdb/redoubt/node/internal/pubsub/broker"
 )
 
 // The engine's side of package broker.

@@ -1,7 +1,7 @@
 package engine
 
 import (
-	"github.com/redoubtdb/redoubt/node/internal/push"
+	"github.com/redoubtdb/redoubt/node/internal/pubsub/push"
 	"github.com/redoubtdb/redoubt/node/resp"
 )
 

@@ -5,8 +5,8 @@ import (
 	"fmt"
 
 	"github.com/redoubtdb/redoubt/node/command"
-	"github.com/redoubtdb/redoubt/node/internal/broker"
-	"github.com/redoubtdb/redoubt/node/internal/scripting"
+	"github.com/redoubtdb/redoubt/node/internal/pubsub/broker"
+	"github.com/redoubtdb/redoubt/node/internal/script/scripting"
 	"github.com/redoubtdb/redoubt/node/resp"
 )
 

@@ -4,8 +4,8 @@ import (
 	"slices"
 
 	"github.com/redoubtdb/redoubt/node/command"
-	"github.com/redoubtdb/redoubt/node/internal/stats"
-	"github.com/redoubtdb/redoubt/node/internal/users"
+	"github.com/redoubtdb/redoubt/node/internal/auth/users"
+	"github.com/redoubtdb/redoubt/node/internal/engine/stats"
 )
 
 // Rows are the commands about clients, users, transactions and what was executed.

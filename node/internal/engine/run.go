@@ -5,9 +5,9 @@ import (
 	"strings"
 
 	"github.com/redoubtdb/redoubt/node/command"
-	"github.com/redoubtdb/redoubt/node/internal/bulk"
-	"github.com/redoubtdb/redoubt/node/internal/routing"
-	"github.com/redoubtdb/redoubt/node/internal/users"
+	"github.com/redoubtdb/redoubt/node/internal/auth/users"
+	"github.com/redoubtdb/redoubt/node/internal/cluster/routing"
+	"github.com/redoubtdb/redoubt/node/internal/engine/bulk"
 	"github.com/redoubtdb/redoubt/node/resp"
 )
 

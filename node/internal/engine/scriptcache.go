@@ -1,6 +1,6 @@
 package engine
 
-import "github.com/redoubtdb/redoubt/node/internal/scripting"
+import "github.com/redoubtdb/redoubt/node/internal/script/scripting"
 
 // The engine's side of scripting.Store.
 

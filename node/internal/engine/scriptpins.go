@@ -3,7 +3,7 @@ package engine
 import (
 	"github.com/redoubtdb/redoubt/internal/storage/scriptset"
 	"github.com/redoubtdb/redoubt/node/command"
-	"github.com/redoubtdb/redoubt/node/internal/scripting"
+	"github.com/redoubtdb/redoubt/node/internal/script/scripting"
 )
 
 // Some clients, such as ioredis, send a script once per connection and only its SHA-1 from then on.

@@ -8,11 +8,11 @@ import (
 
 	"github.com/redoubtdb/redoubt/node/acl"
 	"github.com/redoubtdb/redoubt/node/command"
-	"github.com/redoubtdb/redoubt/node/internal/broker"
-	"github.com/redoubtdb/redoubt/node/internal/routing"
+	"github.com/redoubtdb/redoubt/node/internal/auth/users"
+	"github.com/redoubtdb/redoubt/node/internal/cluster/routing"
+	"github.com/redoubtdb/redoubt/node/internal/pubsub/broker"
 	"github.com/redoubtdb/redoubt/node/internal/script"
-	"github.com/redoubtdb/redoubt/node/internal/scripting"
-	"github.com/redoubtdb/redoubt/node/internal/users"
+	"github.com/redoubtdb/redoubt/node/internal/script/scripting"
 	"github.com/redoubtdb/redoubt/node/resp"
 )
 

@@ -6,7 +6,7 @@ import (
 
 	"github.com/redoubtdb/redoubt/node/acl"
 	"github.com/redoubtdb/redoubt/node/command"
-	"github.com/redoubtdb/redoubt/node/internal/searchcmd"
+	"github.com/redoubtdb/redoubt/node/internal/search/searchcmd"
 	"github.com/redoubtdb/redoubt/node/resp"
 	"github.com/redoubtdb/redoubt/wal"
 )

@@ -6,12 +6,12 @@ import (
 	"time"
 
 	"github.com/redoubtdb/redoubt/node/command"
-	"github.com/redoubtdb/redoubt/node/internal/broker"
-	"github.com/redoubtdb/redoubt/node/internal/fresh"
-	"github.com/redoubtdb/redoubt/node/internal/scripting"
-	"github.com/redoubtdb/redoubt/node/internal/searchcmd"
-	"github.com/redoubtdb/redoubt/node/internal/tracking"
-	"github.com/redoubtdb/redoubt/node/internal/users"
+	"github.com/redoubtdb/redoubt/node/internal/auth/users"
+	"github.com/redoubtdb/redoubt/node/internal/pubsub/broker"
+	"github.com/redoubtdb/redoubt/node/internal/pubsub/tracking"
+	"github.com/redoubtdb/redoubt/node/internal/replica/fresh"
+	"github.com/redoubtdb/redoubt/node/internal/script/scripting"
+	"github.com/redoubtdb/redoubt/node/internal/search/searchcmd"
 	"github.com/redoubtdb/redoubt/node/resp"
 )
 

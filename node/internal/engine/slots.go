@@ -3,7 +3,7 @@ package engine
 import (
 	"github.com/redoubtdb/redoubt/internal/slot"
 	"github.com/redoubtdb/redoubt/internal/slot/migration"
-	"github.com/redoubtdb/redoubt/node/internal/routing"
+	"github.com/redoubtdb/redoubt/node/internal/cluster/routing"
 )
 
 // slotsChanged follows a change of the shard's ownership from before. On a primary it is called once the unit

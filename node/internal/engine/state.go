@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/redoubtdb/redoubt/internal/storage/level"
-	"github.com/redoubtdb/redoubt/node/internal/broker"
+	"github.com/redoubtdb/redoubt/node/internal/pubsub/broker"
 )
 
 // Moving a session to another node. A connection that survives a move keeps everything that it can

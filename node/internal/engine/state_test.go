@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"github.com/redoubtdb/redoubt/internal/storage/level"
-	"github.com/redoubtdb/redoubt/node/internal/broker"
+	"github.com/redoubtdb/redoubt/node/internal/pubsub/broker"
 )
 
 // What becomes of a field of a session when its connection moves to another node.

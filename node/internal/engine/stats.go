@@ -2,7 +2,7 @@ package engine
 
 import (
 	"github.com/redoubtdb/redoubt/node/command"
-	"github.com/redoubtdb/redoubt/node/internal/stats"
+	"github.com/redoubtdb/redoubt/node/internal/engine/stats"
 )
 
 // Stats are the engine's statistics. The lock is held.

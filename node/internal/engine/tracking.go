@@ -2,7 +2,7 @@ package engine
 
 import (
 	"github.com/redoubtdb/redoubt/node/command"
-	"github.com/redoubtdb/redoubt/node/internal/tracking"
+	"github.com/redoubtdb/redoubt/node/internal/pubsub/tracking"
 )
 
 // The engine's side of package tracking.

@@ -2,7 +2,7 @@ package engine
 
 import (
 	"github.com/redoubtdb/redoubt/node/command"
-	"github.com/redoubtdb/redoubt/node/internal/bulk"
+	"github.com/redoubtdb/redoubt/node/internal/engine/bulk"
 	"github.com/redoubtdb/redoubt/wal"
 )
 

@@ -8,7 +8,7 @@ import (
 	"github.com/redoubtdb/redoubt/internal/storage/level"
 	"github.com/redoubtdb/redoubt/node/command"
 	"github.com/redoubtdb/redoubt/node/internal/engine"
-	"github.com/redoubtdb/redoubt/node/internal/enginetest"
+	"github.com/redoubtdb/redoubt/node/internal/engine/enginetest"
 )
 
 var errFull = errors.New("LOGFULL no room")

@@ -4,8 +4,8 @@ import (
 	"errors"
 
 	"github.com/redoubtdb/redoubt/node/acl"
-	"github.com/redoubtdb/redoubt/node/internal/broker"
-	"github.com/redoubtdb/redoubt/node/internal/users"
+	"github.com/redoubtdb/redoubt/node/internal/auth/users"
+	"github.com/redoubtdb/redoubt/node/internal/pubsub/broker"
 )
 
 // errUserRemoved: the user that the client was logged in as is gone.

@@ -4,10 +4,10 @@ import (
 	"github.com/redoubtdb/redoubt/internal/base/arena"
 	"github.com/redoubtdb/redoubt/node/acl"
 	"github.com/redoubtdb/redoubt/node/command"
-	"github.com/redoubtdb/redoubt/node/internal/broker"
-	"github.com/redoubtdb/redoubt/node/internal/scripting"
-	"github.com/redoubtdb/redoubt/node/internal/stats"
-	"github.com/redoubtdb/redoubt/node/internal/tracking"
+	"github.com/redoubtdb/redoubt/node/internal/engine/stats"
+	"github.com/redoubtdb/redoubt/node/internal/pubsub/broker"
+	"github.com/redoubtdb/redoubt/node/internal/pubsub/tracking"
+	"github.com/redoubtdb/redoubt/node/internal/script/scripting"
 	"github.com/redoubtdb/redoubt/wal"
 )
 

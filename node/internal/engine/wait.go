@@ -2,7 +2,7 @@ package engine
 
 import (
 	"github.com/redoubtdb/redoubt/node/command"
-	"github.com/redoubtdb/redoubt/node/internal/acks"
+	"github.com/redoubtdb/redoubt/node/internal/replica/acks"
 	"github.com/redoubtdb/redoubt/node/resp"
 )
 

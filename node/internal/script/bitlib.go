@@ -4,8 +4,8 @@ import (
 	"math"
 	"math/bits"
 
-	"github.com/redoubtdb/redoubt/node/internal/lua"
-	"github.com/redoubtdb/redoubt/node/internal/lua/stdlib"
+	"github.com/redoubtdb/redoubt/node/internal/script/lua"
+	"github.com/redoubtdb/redoubt/node/internal/script/lua/stdlib"
 )
 
 // openBit returns LuaJIT's library bit: operations on 32 bits.

@@ -4,7 +4,7 @@ import (
 	"fmt"
 
 	"github.com/redoubtdb/redoubt/internal/storage/scriptset"
-	"github.com/redoubtdb/redoubt/node/internal/lua"
+	"github.com/redoubtdb/redoubt/node/internal/script/lua"
 )
 
 // Script is a compiled script. It is immutable.

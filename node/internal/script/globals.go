@@ -1,8 +1,8 @@
 package script
 
 import (
-	"github.com/redoubtdb/redoubt/node/internal/lua"
-	"github.com/redoubtdb/redoubt/node/internal/lua/stdlib"
+	"github.com/redoubtdb/redoubt/node/internal/script/lua"
+	"github.com/redoubtdb/redoubt/node/internal/script/lua/stdlib"
 )
 
 // openGlobals returns the read-only globals of scripts or functions.

@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/redoubtdb/redoubt/node/internal/lua"
-	"github.com/redoubtdb/redoubt/node/internal/lua/stdlib"
+	"github.com/redoubtdb/redoubt/node/internal/script/lua"
+	"github.com/redoubtdb/redoubt/node/internal/script/lua/stdlib"
 	"github.com/redoubtdb/redoubt/node/resp"
 )
 

@@ -4,7 +4,7 @@ import (
 	"math"
 	"strconv"
 
-	"github.com/redoubtdb/redoubt/node/internal/lua"
+	"github.com/redoubtdb/redoubt/node/internal/script/lua"
 )
 
 // jsonConfig is what a script can set of cjson. It holds for that script alone.

@@ -4,7 +4,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/redoubtdb/redoubt/node/internal/lua"
+	"github.com/redoubtdb/redoubt/node/internal/script/lua"
 )
 
 // jsonReader reads one value, from text that a NUL ends as well as its end. It keeps what it has

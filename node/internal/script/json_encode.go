@@ -3,7 +3,7 @@ package script
 import (
 	"math"
 
-	"github.com/redoubtdb/redoubt/node/internal/lua"
+	"github.com/redoubtdb/redoubt/node/internal/script/lua"
 )
 
 // jsonWriter writes one value as JSON.

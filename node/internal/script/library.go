@@ -4,8 +4,8 @@ import (
 	"cmp"
 	"strings"
 
-	"github.com/redoubtdb/redoubt/node/internal/lua"
-	"github.com/redoubtdb/redoubt/node/internal/lua/stdlib"
+	"github.com/redoubtdb/redoubt/node/internal/script/lua"
+	"github.com/redoubtdb/redoubt/node/internal/script/lua/stdlib"
 	"github.com/redoubtdb/redoubt/node/library"
 	"github.com/redoubtdb/redoubt/node/resp"
 )

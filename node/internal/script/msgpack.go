@@ -4,8 +4,8 @@ import (
 	"encoding/binary"
 	"math"
 
-	"github.com/redoubtdb/redoubt/node/internal/lua"
-	"github.com/redoubtdb/redoubt/node/internal/lua/stdlib"
+	"github.com/redoubtdb/redoubt/node/internal/script/lua"
+	"github.com/redoubtdb/redoubt/node/internal/script/lua/stdlib"
 )
 
 func openMsgpack(l *lua.Thread) *lua.Table {

@@ -7,8 +7,8 @@ import (
 
 	"github.com/redoubtdb/redoubt/internal/base/large"
 	"github.com/redoubtdb/redoubt/internal/storage/scriptset"
-	"github.com/redoubtdb/redoubt/node/internal/lua"
-	"github.com/redoubtdb/redoubt/node/internal/lua/stdlib"
+	"github.com/redoubtdb/redoubt/node/internal/script/lua"
+	"github.com/redoubtdb/redoubt/node/internal/script/lua/stdlib"
 	"github.com/redoubtdb/redoubt/node/resp"
 )
 

@@ -7,8 +7,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/redoubtdb/redoubt/node/internal/lua"
-	"github.com/redoubtdb/redoubt/node/internal/lua/stdlib"
+	"github.com/redoubtdb/redoubt/node/internal/script/lua"
+	"github.com/redoubtdb/redoubt/node/internal/script/lua/stdlib"
 )
 
 func openStruct(l *lua.Thread) *lua.Table {

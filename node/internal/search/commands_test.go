@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"github.com/redoubtdb/redoubt/node/internal/engine"
-	"github.com/redoubtdb/redoubt/node/internal/enginetest"
+	"github.com/redoubtdb/redoubt/node/internal/engine/enginetest"
 )
 
 func books(t *testing.T) *client {

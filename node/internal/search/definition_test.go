@@ -8,7 +8,7 @@ import (
 	"github.com/redoubtdb/redoubt/internal/slot/migration"
 	"github.com/redoubtdb/redoubt/internal/storage/level"
 	"github.com/redoubtdb/redoubt/node/command"
-	"github.com/redoubtdb/redoubt/node/internal/fanout"
+	"github.com/redoubtdb/redoubt/node/internal/search/fanout"
 )
 
 const bfloatField = " VECTOR HNSW 6 TYPE BFLOAT16 DIM 2 DISTANCE_METRIC L2"

@@ -10,8 +10,8 @@ import (
 
 	"github.com/redoubtdb/redoubt/internal/storage/level"
 	"github.com/redoubtdb/redoubt/internal/test/bubble"
-	"github.com/redoubtdb/redoubt/node/internal/enginetest"
-	"github.com/redoubtdb/redoubt/node/internal/eviction"
+	"github.com/redoubtdb/redoubt/node/internal/engine/enginetest"
+	"github.com/redoubtdb/redoubt/node/internal/memory/eviction"
 )
 
 const (

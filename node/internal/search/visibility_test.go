@@ -13,8 +13,8 @@ import (
 	"github.com/redoubtdb/redoubt/internal/slot"
 	"github.com/redoubtdb/redoubt/internal/slot/migration"
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
-	"github.com/redoubtdb/redoubt/node/internal/enginetest"
-	"github.com/redoubtdb/redoubt/node/internal/eviction"
+	"github.com/redoubtdb/redoubt/node/internal/engine/enginetest"
+	"github.com/redoubtdb/redoubt/node/internal/memory/eviction"
 	"github.com/redoubtdb/redoubt/wal"
 )
 

@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"github.com/redoubtdb/redoubt/internal/telemetry/insight"
-	"github.com/redoubtdb/redoubt/node/internal/channel"
 	"github.com/redoubtdb/redoubt/node/internal/engine"
+	"github.com/redoubtdb/redoubt/node/internal/forward/channel"
 )
 
 // Clients that do not come by the node's own port: they have reached the primary port or the

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/redoubtdb/redoubt/node/internal/engine"
-	"github.com/redoubtdb/redoubt/node/internal/poller"
+	"github.com/redoubtdb/redoubt/node/internal/netio/poller"
 	"github.com/redoubtdb/redoubt/node/resp"
 )
 

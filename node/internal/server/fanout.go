@@ -4,7 +4,7 @@ import (
 	"errors"
 	"io"
 
-	"github.com/redoubtdb/redoubt/node/internal/channel"
+	"github.com/redoubtdb/redoubt/node/internal/forward/channel"
 )
 
 // serveFanout leaves a connection of the channel to the FT requests of another node.

@@ -7,8 +7,8 @@ import (
 	"net"
 	"time"
 
-	"github.com/redoubtdb/redoubt/node/internal/channel"
-	"github.com/redoubtdb/redoubt/node/internal/feed"
+	"github.com/redoubtdb/redoubt/node/internal/forward/channel"
+	"github.com/redoubtdb/redoubt/node/internal/pubsub/feed"
 	"github.com/redoubtdb/redoubt/node/resp"
 )
 

@@ -9,7 +9,7 @@ import (
 
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
 	"github.com/redoubtdb/redoubt/node/internal/engine"
-	"github.com/redoubtdb/redoubt/node/internal/poller"
+	"github.com/redoubtdb/redoubt/node/internal/netio/poller"
 )
 
 // A loop's idle client keeps neither reader nor room for replies, and goes on as it was. Half a command stays.

@@ -5,7 +5,7 @@ import (
 	"io"
 	"time"
 
-	"github.com/redoubtdb/redoubt/node/internal/channel"
+	"github.com/redoubtdb/redoubt/node/internal/forward/channel"
 )
 
 // serveImporter makes a connection of the channel that of a trusted client, which speaks plain RESP

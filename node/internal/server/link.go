@@ -9,10 +9,10 @@ import (
 
 	"github.com/redoubtdb/redoubt/internal/base/backoff"
 	"github.com/redoubtdb/redoubt/internal/base/large"
-	"github.com/redoubtdb/redoubt/node/internal/channel"
 	"github.com/redoubtdb/redoubt/node/internal/engine"
-	"github.com/redoubtdb/redoubt/node/internal/poller"
-	"github.com/redoubtdb/redoubt/node/internal/resume"
+	"github.com/redoubtdb/redoubt/node/internal/forward/channel"
+	"github.com/redoubtdb/redoubt/node/internal/forward/resume"
+	"github.com/redoubtdb/redoubt/node/internal/netio/poller"
 	"github.com/redoubtdb/redoubt/node/resp"
 )
 

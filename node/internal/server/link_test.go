@@ -10,8 +10,8 @@ import (
 
 	"github.com/redoubtdb/redoubt/internal/storage/level"
 	"github.com/redoubtdb/redoubt/internal/storage/replyset"
-	"github.com/redoubtdb/redoubt/node/internal/enginetest"
-	"github.com/redoubtdb/redoubt/node/internal/resume"
+	"github.com/redoubtdb/redoubt/node/internal/engine/enginetest"
+	"github.com/redoubtdb/redoubt/node/internal/forward/resume"
 )
 
 // Whether the lost commands were committed or not, a resumed connection sees what an uninterrupted one does.

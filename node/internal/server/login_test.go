@@ -10,7 +10,7 @@ import (
 
 	"github.com/redoubtdb/redoubt/internal/test/bubble"
 	"github.com/redoubtdb/redoubt/node/command/commandtest"
-	"github.com/redoubtdb/redoubt/node/internal/logins"
+	"github.com/redoubtdb/redoubt/node/internal/auth/logins"
 )
 
 // After the first burst, one wrong password is answered per interval, however many connections send them.

@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"github.com/redoubtdb/redoubt/node/internal/engine"
-	"github.com/redoubtdb/redoubt/node/internal/mux"
-	"github.com/redoubtdb/redoubt/node/internal/poller"
+	"github.com/redoubtdb/redoubt/node/internal/forward/mux"
+	"github.com/redoubtdb/redoubt/node/internal/netio/poller"
 	"github.com/redoubtdb/redoubt/node/resp"
 )
 

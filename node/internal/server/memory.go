@@ -9,7 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/redoubtdb/redoubt/node/internal/mux"
+	"github.com/redoubtdb/redoubt/node/internal/forward/mux"
 )
 
 // What connections take beside the bytes that clients send and are sent.

@@ -9,8 +9,8 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/redoubtdb/redoubt/node/internal/broker"
-	"github.com/redoubtdb/redoubt/node/internal/channel"
+	"github.com/redoubtdb/redoubt/node/internal/forward/channel"
+	"github.com/redoubtdb/redoubt/node/internal/pubsub/broker"
 )
 
 // A replica asks the primary for the messages that are published there, over the channel between nodes. It gets

@@ -6,7 +6,7 @@ import (
 	"testing/synctest"
 
 	"github.com/redoubtdb/redoubt/internal/test/bubble"
-	"github.com/redoubtdb/redoubt/node/internal/broker"
+	"github.com/redoubtdb/redoubt/node/internal/pubsub/broker"
 	"github.com/redoubtdb/redoubt/node/resp"
 )
 

@@ -6,9 +6,9 @@ import (
 	"time"
 
 	"github.com/redoubtdb/redoubt/internal/base/large"
-	"github.com/redoubtdb/redoubt/node/internal/channel"
 	"github.com/redoubtdb/redoubt/node/internal/engine"
-	"github.com/redoubtdb/redoubt/node/internal/resume"
+	"github.com/redoubtdb/redoubt/node/internal/forward/channel"
+	"github.com/redoubtdb/redoubt/node/internal/forward/resume"
 )
 
 const (

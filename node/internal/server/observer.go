@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/redoubtdb/redoubt/internal/telemetry/insight"
-	"github.com/redoubtdb/redoubt/node/internal/channel"
+	"github.com/redoubtdb/redoubt/node/internal/forward/channel"
 )
 
 // observerIdle is how long an observer may ask nothing, or not take its answer.

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/redoubtdb/redoubt/node/internal/engine"
-	"github.com/redoubtdb/redoubt/node/internal/lazycond"
+	"github.com/redoubtdb/redoubt/node/internal/netio/lazycond"
 	"github.com/redoubtdb/redoubt/node/resp"
 )
 

@@ -12,7 +12,7 @@ import (
 
 	"github.com/redoubtdb/redoubt/internal/test/bubble"
 	"github.com/redoubtdb/redoubt/node/internal/engine"
-	"github.com/redoubtdb/redoubt/node/internal/poller"
+	"github.com/redoubtdb/redoubt/node/internal/netio/poller"
 )
 
 // pair is a TCP connection's two ends on 127.0.0.1.

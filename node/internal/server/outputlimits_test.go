@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/redoubtdb/redoubt/internal/test/bubble"
-	"github.com/redoubtdb/redoubt/node/internal/broker"
+	"github.com/redoubtdb/redoubt/node/internal/pubsub/broker"
 )
 
 // stuckClients leave a client of each class with more than 1,000 bytes of output and no further traffic. The first

@@ -11,8 +11,8 @@ import (
 
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
 	"github.com/redoubtdb/redoubt/node/command/commandtest"
-	"github.com/redoubtdb/redoubt/node/internal/broker"
 	"github.com/redoubtdb/redoubt/node/internal/engine"
+	"github.com/redoubtdb/redoubt/node/internal/pubsub/broker"
 )
 
 // TestMessagesWaitForTheCommit: a message leaves once what was executed before it is committed.

@@ -1,6 +1,6 @@
 package server
 
-import "github.com/redoubtdb/redoubt/node/internal/channel"
+import "github.com/redoubtdb/redoubt/node/internal/forward/channel"
 
 // The reserve admits links from nodes and tools while the node has maxclients clients. Its size is the number of
 // open files that maxclients leaves unused, within these bounds.

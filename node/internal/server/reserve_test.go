@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/redoubtdb/redoubt/internal/test/bubble"
-	"github.com/redoubtdb/redoubt/node/internal/channel"
+	"github.com/redoubtdb/redoubt/node/internal/forward/channel"
 )
 
 // fullServer has reached maxclients, in virtual time.

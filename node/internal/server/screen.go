@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/redoubtdb/redoubt/internal/crypto/tlsfiles"
-	"github.com/redoubtdb/redoubt/node/internal/channel"
+	"github.com/redoubtdb/redoubt/node/internal/forward/channel"
 )
 
 // Links use the clients' ports, so a full node must read from a connection before it can refuse it. Screening has

@@ -16,8 +16,8 @@ import (
 	"github.com/redoubtdb/redoubt/node/command"
 	"github.com/redoubtdb/redoubt/node/command/commandtest"
 	"github.com/redoubtdb/redoubt/node/internal/engine"
-	"github.com/redoubtdb/redoubt/node/internal/enginetest"
-	"github.com/redoubtdb/redoubt/node/internal/stats"
+	"github.com/redoubtdb/redoubt/node/internal/engine/enginetest"
+	"github.com/redoubtdb/redoubt/node/internal/engine/stats"
 )
 
 // single is whether connections have a goroutine each.

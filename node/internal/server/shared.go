@@ -8,10 +8,10 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/redoubtdb/redoubt/node/internal/channel"
 	"github.com/redoubtdb/redoubt/node/internal/engine"
-	"github.com/redoubtdb/redoubt/node/internal/mux"
-	"github.com/redoubtdb/redoubt/node/internal/poller"
+	"github.com/redoubtdb/redoubt/node/internal/forward/channel"
+	"github.com/redoubtdb/redoubt/node/internal/forward/mux"
+	"github.com/redoubtdb/redoubt/node/internal/netio/poller"
 )
 
 // A shared link (package mux) carries many forwarded clients. Each stream is a connection like any other, on the link's

@@ -15,11 +15,11 @@ import (
 
 	"github.com/redoubtdb/redoubt/internal/storage/level"
 	"github.com/redoubtdb/redoubt/node/command/commandtest"
-	"github.com/redoubtdb/redoubt/node/internal/channel"
-	"github.com/redoubtdb/redoubt/node/internal/enginetest"
-	"github.com/redoubtdb/redoubt/node/internal/mux"
-	"github.com/redoubtdb/redoubt/node/internal/relay"
-	"github.com/redoubtdb/redoubt/node/internal/tlsconn"
+	"github.com/redoubtdb/redoubt/node/internal/engine/enginetest"
+	"github.com/redoubtdb/redoubt/node/internal/forward/channel"
+	"github.com/redoubtdb/redoubt/node/internal/forward/mux"
+	"github.com/redoubtdb/redoubt/node/internal/forward/relay"
+	"github.com/redoubtdb/redoubt/node/internal/netio/tlsconn"
 )
 
 // relayed is a primary behind a real relay.

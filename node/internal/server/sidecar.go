@@ -8,9 +8,9 @@ import (
 	"net"
 	"time"
 
-	"github.com/redoubtdb/redoubt/node/internal/channel"
 	"github.com/redoubtdb/redoubt/node/internal/engine"
-	"github.com/redoubtdb/redoubt/node/internal/resume"
+	"github.com/redoubtdb/redoubt/node/internal/forward/channel"
+	"github.com/redoubtdb/redoubt/node/internal/forward/resume"
 )
 
 // Anyone who can connect as a client can connect as a sidecar. So its link is admitted and limited like a client's

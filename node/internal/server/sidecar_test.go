@@ -7,9 +7,9 @@ import (
 	"testing"
 
 	"github.com/redoubtdb/redoubt/node/command/commandtest"
-	"github.com/redoubtdb/redoubt/node/internal/channel"
 	"github.com/redoubtdb/redoubt/node/internal/engine"
-	"github.com/redoubtdb/redoubt/node/internal/resume"
+	"github.com/redoubtdb/redoubt/node/internal/forward/channel"
+	"github.com/redoubtdb/redoubt/node/internal/forward/resume"
 )
 
 func sidecarOf(s *served) *handRelay {

@@ -7,8 +7,8 @@ import (
 	"net"
 	"time"
 
-	"github.com/redoubtdb/redoubt/node/internal/channel"
-	"github.com/redoubtdb/redoubt/node/internal/tlsconn"
+	"github.com/redoubtdb/redoubt/node/internal/forward/channel"
+	"github.com/redoubtdb/redoubt/node/internal/netio/tlsconn"
 )
 
 // farewellTimeout is how long close_notify waits for a write that is in progress.

@@ -5,8 +5,8 @@ import (
 	"io"
 	"time"
 
-	"github.com/redoubtdb/redoubt/node/internal/channel"
 	"github.com/redoubtdb/redoubt/node/internal/engine"
+	"github.com/redoubtdb/redoubt/node/internal/forward/channel"
 )
 
 // serveTool makes an observer's connection that of a client of this node, which logs in like any other.

@@ -6,8 +6,8 @@ import (
 	"os"
 	"time"
 
+	"github.com/redoubtdb/redoubt/internal/base/argv"
 	"github.com/redoubtdb/redoubt/internal/base/large"
-	"github.com/redoubtdb/redoubt/node/internal/argv"
 	"github.com/redoubtdb/redoubt/node/internal/engine"
 )
 

@@ -7,7 +7,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/flags"
-	"github.com/redoubtdb/redoubt/internal/app/server/home"
+	"github.com/redoubtdb/redoubt/internal/app/machine/home"
 )
 
 // UseServer fills in the unset connection flags and the AWS variables from this machine's `redoubt server`. It does

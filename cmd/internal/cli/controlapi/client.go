@@ -16,7 +16,7 @@ import (
 	apiclient "github.com/redoubtdb/redoubt/control/client"
 	"github.com/redoubtdb/redoubt/control/wire"
 	"github.com/redoubtdb/redoubt/internal/app/dev"
-	"github.com/redoubtdb/redoubt/internal/app/server/home"
+	"github.com/redoubtdb/redoubt/internal/app/machine/home"
 	"github.com/redoubtdb/redoubt/internal/base/textfile"
 	"github.com/redoubtdb/redoubt/node"
 )

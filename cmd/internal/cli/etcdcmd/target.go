@@ -23,7 +23,7 @@ import (
 	"github.com/redoubtdb/redoubt/internal/app/admin"
 	"github.com/redoubtdb/redoubt/internal/app/dev"
 	"github.com/redoubtdb/redoubt/internal/app/etcdregistry"
-	"github.com/redoubtdb/redoubt/internal/app/server/home"
+	"github.com/redoubtdb/redoubt/internal/app/machine/home"
 	"github.com/redoubtdb/redoubt/internal/etcd/etcdset"
 )
 

@@ -11,8 +11,8 @@ import (
 
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/output"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/usage"
-	"github.com/redoubtdb/redoubt/internal/app/server"
-	"github.com/redoubtdb/redoubt/internal/app/server/roster"
+	"github.com/redoubtdb/redoubt/internal/app/machine"
+	"github.com/redoubtdb/redoubt/internal/app/machine/roster"
 )
 
 // listing is the result of `server ls`.
@@ -47,7 +47,7 @@ func list(s roster.Survey, quorum bool) (l listing) {
 		l.Servers = append(l.Servers, listedServer{m.Name, m.Address, m.AZ, s.Role(m), status, report.Problem, report.Version, report.Certificates})
 	}
 	if !quorum {
-		l.Summary = "No quorum: " + server.NoQuorumAdvice + "."
+		l.Summary = "No quorum: " + machine.NoQuorumAdvice + "."
 		return l
 	}
 	if l.Redundant, l.Summary = s.Redundancy(); s.Recovering {
@@ -84,7 +84,7 @@ member. The command also works while etcd is down.`,
 		Example: "  redoubt server ls\n  redoubt server ls --json | jq .redundant",
 	}
 	asJSON := output.AddJSONFlag(cmd)
-	return onInstallation(cmd, func(ctx context.Context, in *server.Installation, _ []string) error {
+	return onInstallation(cmd, func(ctx context.Context, in *machine.Installation, _ []string) error {
 		l := list(in.Survey(ctx))
 		if *asJSON {
 			return output.JSON(cmd.OutOrStdout(), l)

@@ -10,9 +10,9 @@ import (
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/exit"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/output"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/usage"
-	"github.com/redoubtdb/redoubt/internal/app/server"
-	"github.com/redoubtdb/redoubt/internal/app/server/home"
-	"github.com/redoubtdb/redoubt/internal/app/server/roster"
+	"github.com/redoubtdb/redoubt/internal/app/machine"
+	"github.com/redoubtdb/redoubt/internal/app/machine/home"
+	"github.com/redoubtdb/redoubt/internal/app/machine/roster"
 )
 
 const maxTokenTTL = 365 * 24 * time.Hour
@@ -22,7 +22,7 @@ func progress(cmd *cobra.Command) func(string) {
 }
 
 // onInstallation completes a subcommand that works through the local server.
-func onInstallation(cmd *cobra.Command, run func(context.Context, *server.Installation, []string) error) *cobra.Command {
+func onInstallation(cmd *cobra.Command, run func(context.Context, *machine.Installation, []string) error) *cobra.Command {
 	find := addDir(cmd)
 	cmd.Long += "\n\nRun it on any server, as root or as the owner of the server's directory.\n\n" + exit.Help
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
@@ -30,7 +30,7 @@ func onInstallation(cmd *cobra.Command, run func(context.Context, *server.Instal
 		if err != nil {
 			return err
 		}
-		in, err := server.Open(cmd.Context(), dir)
+		in, err := machine.Open(cmd.Context(), dir)
 		if err != nil {
 			return usage.Errorf(nil, "%w", err)
 		}
@@ -48,17 +48,17 @@ func optionalName(cmd *cobra.Command, args []string) error {
 	return usage.OneArg("name")(cmd, args)
 }
 
-func nameOrSelf(in *server.Installation, args []string) string {
+func nameOrSelf(in *machine.Installation, args []string) string {
 	if len(args) == 0 {
 		return in.State.Self.Name
 	}
 	return args[0]
 }
 
-func joinCommand(ctx context.Context, in *server.Installation, ttl time.Duration) (string, error) {
+func joinCommand(ctx context.Context, in *machine.Installation, ttl time.Duration) (string, error) {
 	t, err := in.CreateToken(ctx, ttl)
 	address := in.State.Self.ServerAddr()
-	if in.State.Self.EtcdPort == server.DefaultEtcdPort {
+	if in.State.Self.EtcdPort == machine.DefaultEtcdPort {
 		address = in.State.Self.Address
 	}
 	return "redoubt server --join " + output.ShellQuote(address) + " --token " + t.Text(), err
@@ -73,7 +73,7 @@ receives the master key.`,
 		Example: "  redoubt server token\n  redoubt server token --ttl 15m",
 	}
 	ttl := cmd.Flags().Duration("ttl", roster.DefaultTokenTTL, "how long the token is valid")
-	return onInstallation(cmd, func(ctx context.Context, in *server.Installation, _ []string) error {
+	return onInstallation(cmd, func(ctx context.Context, in *machine.Installation, _ []string) error {
 		if *ttl <= 0 || *ttl > maxTokenTTL {
 			return usage.Errorf(cmd, "--ttl must be positive and at most a year, not %v", *ttl)
 		}
@@ -106,7 +106,7 @@ and keys. The command refuses to break etcd's quorum. Once it has begun, the rem
 finishes even if you interrupt it.`,
 		Example: "  redoubt server remove db-3",
 	}
-	return onInstallation(cmd, func(ctx context.Context, in *server.Installation, args []string) error {
+	return onInstallation(cmd, func(ctx context.Context, in *machine.Installation, args []string) error {
 		err := in.Remove(ctx, args[0])
 		if err == nil {
 			_, err = fmt.Fprintf(cmd.OutOrStdout(), removed, args[0])
@@ -127,7 +127,7 @@ also restarts the machine's relay, whose clients reconnect. Once all servers run
 every cluster gets a rolling upgrade.`,
 		Example: "  redoubt server restart\n  redoubt server restart db-2",
 	}
-	return onInstallation(cmd, func(ctx context.Context, in *server.Installation, args []string) error {
+	return onInstallation(cmd, func(ctx context.Context, in *machine.Installation, args []string) error {
 		name := nameOrSelf(in, args)
 		status, err := in.Restart(ctx, name)
 		if err == nil {
@@ -145,7 +145,7 @@ restart. Servers do that by themselves 30 days before the certificates expire, a
 they start after a long stop.`,
 		Example: "  redoubt server renew",
 	}
-	return onInstallation(cmd, func(ctx context.Context, in *server.Installation, args []string) error {
+	return onInstallation(cmd, func(ctx context.Context, in *machine.Installation, args []string) error {
 		name := nameOrSelf(in, args)
 		expiry, err := in.Renew(ctx, name)
 		if err == nil {
@@ -163,7 +163,7 @@ clients. The token is revoked when the server is removed. For use on other machi
 create one with "redoubt token create".`,
 		Example: "  redoubt server env\n  eval \"$(redoubt server env)\" && terraform apply",
 	}
-	return onInstallation(cmd, func(_ context.Context, in *server.Installation, _ []string) error {
+	return onInstallation(cmd, func(_ context.Context, in *machine.Installation, _ []string) error {
 		secret, err := in.Dir.APIToken()
 		if err == nil {
 			_, err = fmt.Fprintf(cmd.OutOrStdout(), "export REDOUBT_API=%s\nexport REDOUBT_API_CA=%s\nexport REDOUBT_TOKEN=%s\n",

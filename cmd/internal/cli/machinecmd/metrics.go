@@ -6,8 +6,8 @@ import (
 	"sync/atomic"
 
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/servercmd"
-	"github.com/redoubtdb/redoubt/internal/app/server"
-	"github.com/redoubtdb/redoubt/internal/app/server/home"
+	"github.com/redoubtdb/redoubt/internal/app/machine"
+	"github.com/redoubtdb/redoubt/internal/app/machine/home"
 	"github.com/redoubtdb/redoubt/internal/telemetry/certexpiry"
 	"github.com/redoubtdb/redoubt/internal/telemetry/metricsserver"
 )
@@ -26,7 +26,7 @@ func serveMetrics(ctx context.Context, dir home.Dir) (report func(problem error)
 		certexpiry.File("etcd-server", dir.Path(home.ServerCert)), certexpiry.File("etcd-peer", dir.Path(home.PeerCert)),
 		certexpiry.CAFile("server-ca", dir.Path(home.CA)), certexpiry.CAFile("etcd-peer-ca", dir.Path(home.PeerCA)),
 	))
-	_, _, addr := server.MetricsAddresses(state.Settings.MetricsListen)
+	_, _, addr := machine.MetricsAddresses(state.Settings.MetricsListen)
 	m, err := servercmd.ServeMetrics(ctx, addr, state.Settings.MetricsTokenFile, registry, func() error { return *problem.Load() })
 	return report, func() { _ = m.Close() }, err // it has nothing to flush
 }

@@ -15,9 +15,9 @@ import (
 
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/connect"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/flags"
-	"github.com/redoubtdb/redoubt/internal/app/server"
-	"github.com/redoubtdb/redoubt/internal/app/server/home"
-	"github.com/redoubtdb/redoubt/internal/app/server/roster"
+	"github.com/redoubtdb/redoubt/internal/app/machine"
+	"github.com/redoubtdb/redoubt/internal/app/machine/home"
+	"github.com/redoubtdb/redoubt/internal/app/machine/roster"
 	"github.com/redoubtdb/redoubt/internal/base/bytesize"
 	"github.com/redoubtdb/redoubt/internal/base/textfile"
 )
@@ -27,7 +27,7 @@ const minQuota = 16 << 20
 
 // options are the flags of `redoubt server`.
 type options struct {
-	server.Request        // complete after check
+	machine.Request       // complete after check
 	dir                   func() (home.Dir, error)
 	token                 string
 	conn                  connect.Options
@@ -58,10 +58,10 @@ func (o *options) addFlags(set *pflag.FlagSet) {
 	set.StringVar(&o.Self.AZ, "az", "", "availability zone of this machine (default: its name)")
 	set.Var(&o.Settings.Memory, "memory", "total memory for the nodes on this machine (default: three quarters of its memory)")
 	set.StringVar(&o.Settings.Ports, "ports", "", "port range for nodes and endpoints (default 6379-6479)")
-	set.IntVar(&o.Settings.APIPort, "api-port", 0, fmt.Sprintf("port of the API and the web console (default %d)", server.DefaultAPIPort))
-	set.IntVar(&o.Self.EtcdPort, "etcd-port", 0, fmt.Sprintf("first of three ports between servers: etcd's clients, etcd's peers, and joins (default %d)", server.DefaultEtcdPort))
+	set.IntVar(&o.Settings.APIPort, "api-port", 0, fmt.Sprintf("port of the API and the web console (default %d)", machine.DefaultAPIPort))
+	set.IntVar(&o.Self.EtcdPort, "etcd-port", 0, fmt.Sprintf("first of three ports between servers: etcd's clients, etcd's peers, and joins (default %d)", machine.DefaultEtcdPort))
 	set.Var(&o.Settings.EtcdQuota, "etcd-quota", "size limit of etcd's database (default 8GiB)")
-	set.StringVar(&o.Settings.MetricsListen, "metrics-listen", "", "address for /metrics and /healthz of the agent and its nodes, or off; the control plane and the server use the next two ports (default "+server.DefaultMetrics+")")
+	set.StringVar(&o.Settings.MetricsListen, "metrics-listen", "", "address for /metrics and /healthz of the agent and its nodes, or off; the control plane and the server use the next two ports (default "+machine.DefaultMetrics+")")
 	set.StringVar(&o.Settings.MetricsTokenFile, "metrics-token-file", "", "file with the bearer token that other machines need for /metrics")
 	set.StringVar(&o.Settings.AgentConfig, "agent-config", "", "YAML file with further settings of redoubt agent, such as node-config")
 	set.StringVar(&o.Settings.ControlConfig, "control-config", "", "YAML file with further settings of redoubt control, such as oidc-file")
@@ -74,7 +74,7 @@ func (o *options) addFlags(set *pflag.FlagSet) {
 
 func (o *options) check() (err error) {
 	s := &o.Settings
-	switch metrics, _, _ := server.MetricsAddresses(s.MetricsListen); {
+	switch metrics, _, _ := machine.MetricsAddresses(s.MetricsListen); {
 	case o.Init && o.Join != "":
 		return errors.New("use --init on the first machine and --join on the others, not both")
 	case o.Rebuild && !o.Init:
@@ -87,7 +87,7 @@ func (o *options) check() (err error) {
 		return fmt.Errorf("--api-port must be between 1 and 65535, not %d", s.APIPort)
 	case s.EtcdQuota != 0 && s.EtcdQuota < minQuota:
 		return fmt.Errorf("--etcd-quota must be at least %v", bytesize.Size(minQuota))
-	case metrics == "" && s.MetricsListen != "" && s.MetricsListen != server.MetricsOff:
+	case metrics == "" && s.MetricsListen != "" && s.MetricsListen != machine.MetricsOff:
 		return fmt.Errorf("--metrics-listen must be host:port, :port or off, not %q", s.MetricsListen)
 	}
 	if name := o.Shared.EndpointAddress; strings.ContainsAny(name, "/ :") && net.ParseIP(name) == nil {
@@ -136,5 +136,5 @@ func joinAddress(text string) string {
 	if _, _, err := net.SplitHostPort(text); err == nil {
 		return text
 	}
-	return net.JoinHostPort(strings.Trim(text, "[]"), strconv.Itoa(server.DefaultJoinPort))
+	return net.JoinHostPort(strings.Trim(text, "[]"), strconv.Itoa(machine.DefaultJoinPort))
 }

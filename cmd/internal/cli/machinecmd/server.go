@@ -20,11 +20,11 @@ import (
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/flags"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/output"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/usage"
-	"github.com/redoubtdb/redoubt/internal/app/server"
-	"github.com/redoubtdb/redoubt/internal/app/server/home"
-	"github.com/redoubtdb/redoubt/internal/app/server/member"
-	"github.com/redoubtdb/redoubt/internal/app/server/roster"
-	"github.com/redoubtdb/redoubt/internal/app/server/service"
+	"github.com/redoubtdb/redoubt/internal/app/machine"
+	"github.com/redoubtdb/redoubt/internal/app/machine/home"
+	"github.com/redoubtdb/redoubt/internal/app/machine/member"
+	"github.com/redoubtdb/redoubt/internal/app/machine/roster"
+	"github.com/redoubtdb/redoubt/internal/app/machine/service"
 	"github.com/redoubtdb/redoubt/internal/base/printable"
 )
 
@@ -102,7 +102,7 @@ func (o *options) startService(cmd *cobra.Command, dir home.Dir, log *slog.Logge
 	}
 	lock, err := dir.Lock()
 	if err == nil {
-		err = errors.Join(server.Setup(ctx, dir, o.Request, log), service.Adopt(string(dir)), lock.Close())
+		err = errors.Join(machine.Setup(ctx, dir, o.Request, log), service.Adopt(string(dir)), lock.Close())
 	} else if state, notSetUp := dir.Load(); errors.Is(err, home.ErrRunning) && notSetUp == nil {
 		var next home.State
 		if next, err = o.Apply(dir, state); err == nil && (next.Settings != state.Settings || next.Shared != state.Shared) {
@@ -134,7 +134,7 @@ func (o *options) run(cmd *cobra.Command, dir home.Dir, log *slog.Logger) error 
 		}
 	}
 	env := os.Environ() // without the saved credentials
-	if err := o.supervise(cmd, dir, program, log); !errors.Is(err, server.ErrRestart) {
+	if err := o.supervise(cmd, dir, program, log); !errors.Is(err, machine.ErrRestart) {
 		return err
 	}
 	if cmd.Context().Err() != nil {
@@ -150,7 +150,7 @@ func (o *options) supervise(cmd *cobra.Command, dir home.Dir, program string, lo
 	}
 	defer lock.Close()
 	before, _ := dir.Load() // Setup reports the error
-	if err := server.Setup(cmd.Context(), dir, o.Request, log); err != nil {
+	if err := machine.Setup(cmd.Context(), dir, o.Request, log); err != nil {
 		return err
 	}
 	report, stopMetrics, err := serveMetrics(cmd.Context(), dir)
@@ -167,7 +167,7 @@ func (o *options) supervise(cmd *cobra.Command, dir home.Dir, program string, lo
 			log.Warn("the server is not ready yet", "err", err)
 		}
 	})
-	return server.Run(ctx, server.Config{
+	return machine.Run(ctx, machine.Config{
 		Dir: dir, Program: program, StopNodes: o.stopNodes, LogLevel: o.logLevel, LogFormat: o.logFormat,
 		Output: printable.Raw(cmd.ErrOrStderr()), Logger: log, Report: report,
 	})
@@ -175,7 +175,7 @@ func (o *options) supervise(cmd *cobra.Command, dir home.Dir, program string, lo
 
 // welcome waits until the server is ready. On the first machine, it also prints the next steps.
 func (o *options) welcome(ctx context.Context, cmd *cobra.Command, dir home.Dir, progress func(string), first bool) error {
-	in, err := server.Open(ctx, dir)
+	in, err := machine.Open(ctx, dir)
 	if err != nil {
 		return err
 	}

@@ -1,2 +1,2 @@
-// Package mirrorcmd implements `redoubt mirror`, the daemon of packages internal/app/mirror and internal/app/region.
+// Package mirrorcmd implements `redoubt mirror`, the daemon of packages internal/storage/region/mirror and internal/app/region.
 package mirrorcmd

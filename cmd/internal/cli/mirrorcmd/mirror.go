@@ -14,7 +14,7 @@ import (
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/servercmd"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/target"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/usage"
-	"github.com/redoubtdb/redoubt/internal/app/mirror"
+	"github.com/redoubtdb/redoubt/internal/storage/region/mirror"
 )
 
 const help = `Continuously copies a cluster's segments, snapshots, wrapped data keys, users and

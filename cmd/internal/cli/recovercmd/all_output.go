@@ -8,9 +8,9 @@ import (
 
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/describe"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/output"
-	"github.com/redoubtdb/redoubt/internal/app/controlstate"
-	"github.com/redoubtdb/redoubt/internal/app/recoverall"
 	"github.com/redoubtdb/redoubt/internal/app/recovery"
+	"github.com/redoubtdb/redoubt/internal/app/recovery/controlstate"
+	"github.com/redoubtdb/redoubt/internal/app/recovery/recoverall"
 )
 
 func printPlan(w io.Writer, p *recoverall.Plan) {

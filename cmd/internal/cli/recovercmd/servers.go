@@ -10,20 +10,20 @@ import (
 
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/output"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/target"
-	"github.com/redoubtdb/redoubt/internal/app/server"
-	"github.com/redoubtdb/redoubt/internal/app/server/home"
+	"github.com/redoubtdb/redoubt/internal/app/machine"
+	"github.com/redoubtdb/redoubt/internal/app/machine/home"
 )
 
 // servers are the machines of `redoubt server`, whose etcd a recovery replaces. The zero value stands for an etcd that
 // the operator runs.
 type servers struct {
-	in   *server.Installation
-	loss server.Loss
+	in   *machine.Installation
+	loss machine.Loss
 }
 
 func findServers(ctx context.Context, t *target.Target) (s servers, err error) {
 	if t.OnServer {
-		if s.in, err = server.Open(ctx, home.Find()); err == nil {
+		if s.in, err = machine.Open(ctx, home.Find()); err == nil {
 			s.loss = s.in.EtcdLoss(ctx)
 		}
 	}

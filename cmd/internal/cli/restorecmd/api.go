@@ -10,7 +10,7 @@ import (
 	apiclient "github.com/redoubtdb/redoubt/control/client"
 	"github.com/redoubtdb/redoubt/control/wire"
 	"github.com/redoubtdb/redoubt/internal/app/restore"
-	"github.com/redoubtdb/redoubt/internal/app/restorewire"
+	"github.com/redoubtdb/redoubt/internal/app/restore/restorewire"
 	"github.com/redoubtdb/redoubt/internal/base/printable"
 )
 

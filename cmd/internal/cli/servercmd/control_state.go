@@ -6,7 +6,7 @@ import (
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
-	"github.com/redoubtdb/redoubt/internal/app/controlstate"
+	"github.com/redoubtdb/redoubt/internal/app/recovery/controlstate"
 	"github.com/redoubtdb/redoubt/internal/crypto/masterkey"
 	"github.com/redoubtdb/redoubt/s3segments"
 )

@@ -9,9 +9,9 @@ import (
 
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/connect"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/output"
-	"github.com/redoubtdb/redoubt/internal/app/mirror"
-	"github.com/redoubtdb/redoubt/internal/storage/pairing"
-	"github.com/redoubtdb/redoubt/internal/storage/pairing/pairstore"
+	"github.com/redoubtdb/redoubt/internal/storage/region/mirror"
+	"github.com/redoubtdb/redoubt/internal/storage/region/pairing"
+	"github.com/redoubtdb/redoubt/internal/storage/region/pairing/pairstore"
 )
 
 // regionReport is a cluster's part in a pair of regions.

@@ -18,7 +18,7 @@ import (
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/usage"
 	apiclient "github.com/redoubtdb/redoubt/control/client"
 	"github.com/redoubtdb/redoubt/internal/app/dev"
-	"github.com/redoubtdb/redoubt/internal/app/server/home"
+	"github.com/redoubtdb/redoubt/internal/app/machine/home"
 	"github.com/redoubtdb/redoubt/internal/crypto/masterkey"
 )
 

@@ -1,0 +1,177 @@
+package machine
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"reflect"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"github.com/redoubtdb/redoubt/control/fleet"
+	"github.com/redoubtdb/redoubt/internal/app/machine/founding"
+	"github.com/redoubtdb/redoubt/internal/app/machine/member"
+	"github.com/redoubtdb/redoubt/internal/app/machine/peer"
+	"github.com/redoubtdb/redoubt/internal/app/machine/roster"
+)
+
+// defragTimeout bounds a defragmentation.
+const defragTimeout = 5 * time.Minute
+
+// coordinator does the work on etcd that only one machine may do at a time. It talks only to the local member.
+type coordinator struct {
+	self  roster.Machine
+	local member.Local
+	peers peer.Client
+	log   *slog.Logger
+	newer *atomic.Pointer[roster.View] // see supervisor
+}
+
+func leads(ctx context.Context, local member.Local) bool {
+	h, err := health(ctx, local)
+	return err == nil && h.Leader
+}
+
+func (c coordinator) survey(ctx context.Context) (roster.Survey, error) {
+	v, err := readView(ctx, c.local.Client)
+	if err != nil {
+		return roster.Survey{}, err
+	}
+	s, _ := c.peers.Survey(ctx, v)
+	for _, other := range s.Statuses {
+		if other.Quorum && other.View.Generation > v.Generation {
+			c.newer.Store(&other.View)
+			return s, errors.New("a forced recovery has replaced this etcd")
+		}
+	}
+	return s, nil
+}
+
+// changeMembers takes the next step of roster.Plan, if this machine is etcd's leader.
+func (c coordinator) changeMembers(ctx context.Context) error {
+	if !leads(ctx, c.local) {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, changeTimeout)
+	defer cancel()
+	s, err := c.survey(ctx)
+	step := roster.Plan(s)
+	if err != nil || step == (roster.Step{}) {
+		return err
+	}
+	if step.Machine.ID == c.self.ID {
+		return c.resign(ctx)
+	}
+	unlock, err := roster.Lock(ctx, c.local.Client, "a change of etcd's members")
+	if err != nil {
+		return err
+	}
+	defer unlock()
+	if now, err := readView(ctx, c.local.Client); err != nil || !reflect.DeepEqual(now, s.View) {
+		return err
+	}
+	switch target, _ := s.MemberOf(step.Machine); step.Action {
+	case roster.AddLearner:
+		_, err = c.local.MemberAddAsLearner(ctx, []string{step.Machine.RaftURL()})
+	case roster.Promote:
+		_, err = c.local.MemberPromote(ctx, target.ID)
+	case roster.RemoveMember:
+		_, err = c.local.MemberRemove(ctx, target.ID)
+	case roster.Forget:
+		err = forget(ctx, c.local.Client, step.Machine)
+	}
+	if err != nil {
+		return fmt.Errorf("%s %s: %w", step.Action, step.Machine.Name, err)
+	}
+	c.log.Info("changed the membership", "action", step.Action, "server", step.Machine.Name)
+	return nil
+}
+
+// forget has a machine's nodes replaced, and revokes its access.
+func forget(ctx context.Context, etcd *clientv3.Client, m roster.Machine) error {
+	if err := errors.Join(fleet.Open(etcd, fleet.Options{}).RemoveHost(ctx, m.Name), revokeLogins(ctx, etcd, m)); err != nil {
+		return err
+	}
+	return roster.FinishRemoval(ctx, etcd, m)
+}
+
+// resign passes etcd's leadership to a healthy voter, if this machine has it and there is one.
+func (c coordinator) resign(ctx context.Context) error {
+	if !leads(ctx, c.local) {
+		return nil
+	}
+	s, err := c.survey(ctx)
+	for _, m := range s.With(roster.Voter) {
+		if next, _ := s.MemberOf(m); m.ID != c.self.ID && s.Healthy(m) {
+			ctx, cancel := context.WithTimeout(ctx, etcdTimeout)
+			defer cancel()
+			_, err := c.local.MoveLeader(ctx, next.ID)
+			return err
+		}
+	}
+	return err
+}
+
+// spaceReclaimer returns a task that defragments the local member when that is due, and lets a full etcd accept
+// writes again.
+func (c coordinator) spaceReclaimer() func(context.Context) error {
+	var next time.Time
+	return func(ctx context.Context) error {
+		ctx, cancel := context.WithTimeout(ctx, defragTimeout)
+		defer cancel()
+		switch h, err := health(ctx, c.local); {
+		case err != nil || h.Learner: // the supervisor reports the first, and etcd allows a learner no maintenance
+		case h.Full && h.HasRoom():
+			c.log.Info("etcd has room again")
+			return c.local.Disarm(ctx)
+		case h.Full && time.Now().After(next):
+			// Without writes, there is no lock, and InUse is stale. So try, for at most a tenth of the time.
+			began := time.Now()
+			defer func() { next = began.Add(10 * time.Since(began)) }()
+			return c.local.Shrink(ctx)
+		case !h.Full && h.Fragmented():
+			return c.defragment(ctx)
+		}
+		return nil
+	}
+}
+
+// defragment pauses the local member, if the quorum can do without it.
+func (c coordinator) defragment(ctx context.Context) error {
+	unlock, err := roster.Lock(ctx, c.local.Client, "the defragmentation of "+c.self.Name)
+	if err != nil {
+		return err
+	}
+	defer unlock()
+	if s, err := c.survey(ctx); err != nil || s.CheckRestart(c.self) != nil {
+		return err
+	}
+	if err := c.resign(ctx); err != nil {
+		return err
+	}
+	c.log.Info("defragmenting the etcd member")
+	return c.local.Shrink(ctx)
+}
+
+// machineSaver returns a task with which etcd's leader keeps the bucket's list of machines current.
+func (c coordinator) machineSaver(bucket founding.Bucket) func(context.Context) error {
+	var saved []roster.Machine
+	return func(ctx context.Context) error {
+		if !leads(ctx, c.local) {
+			saved = nil
+			return nil
+		}
+		v, err := readView(ctx, c.local.Client)
+		if err != nil || slices.Equal(v.Machines, saved) {
+			return err
+		}
+		if err = bucket.SaveMachines(ctx, v.Machines); err == nil {
+			saved = v.Machines
+		}
+		return err
+	}
+}

@@ -1,0 +1,16 @@
+// Package machine is `redoubt server`: it sets up a machine, and supervises an etcd member, a control plane and an
+// agent, each a child process of the same program. Nodes and the relay belong to the agent, and outlive all of them.
+//
+// [Setup] founds or joins an installation, [Run] is the supervisor, and [Installation] has the operator's commands.
+// Each supervisor manages its own etcd member. The one on etcd's leader also changes the membership and upgrades
+// clusters. The decisions are pure functions in package roster.
+//
+// # Guarantees
+//
+//   - An etcd is founded only after a conditional write to the bucket, and never from a survivor's data.
+//   - A member that has lost its data does not start again under its ID.
+//   - A member's data is deleted only after a linearizable read has shown that it was removed from that same etcd.
+//   - Losing etcd stops no node, because a node's memory may be the last copy of acknowledged writes.
+//
+// All machines are one trust domain: each has the master key and the bucket's credentials, and so the CAs.
+package machine

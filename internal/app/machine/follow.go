@@ -1,0 +1,170 @@
+package machine
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"slices"
+	"time"
+
+	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"github.com/redoubtdb/redoubt/internal/app/machine/home"
+	"github.com/redoubtdb/redoubt/internal/app/machine/member"
+	"github.com/redoubtdb/redoubt/internal/app/machine/roster"
+	"github.com/redoubtdb/redoubt/internal/etcd/etcdmember"
+)
+
+// searchEvery is how often a machine that reaches no other looks for them in the bucket.
+const searchEvery = 30 * time.Second
+
+var errNoQuorum = errors.New("waiting for etcd's quorum")
+
+// readView tries twice, first briefly. A request may go to a silent member, which the client avoids after a timeout.
+func readView(ctx context.Context, etcd *clientv3.Client) (v roster.View, err error) {
+	for _, timeout := range []time.Duration{etcdTimeout / 4, etcdTimeout * 3 / 4} {
+		attempt, cancel := context.WithTimeout(ctx, timeout)
+		v, err = roster.Read(attempt, etcd)
+		if cancel(); err == nil {
+			break
+		}
+	}
+	return v, err
+}
+
+// refresh reads and saves the current view. If that fails, it asks other servers where etcd is.
+func (s *supervisor) refresh(ctx context.Context) (*roster.View, error) {
+	known := s.state().View
+	if newer := s.newer.Swap(nil); newer != nil && newer.Generation > known.Generation {
+		s.setEndpoints(*newer)
+		return nil, errors.New("moving to the recovered etcd")
+	}
+	v, err := readView(ctx, s.etcd)
+	if _, listed := v.ByID(s.self.ID); err != nil || !listed || v.Generation < known.Generation {
+		s.log.Debug("cannot read the roster", "err", err)
+		return nil, s.search(ctx, known)
+	}
+	if v.Generation > known.Generation {
+		s.log.Warn("a recovery has replaced etcd; moving to the new one", "generation", v.Generation)
+		s.services.stop()
+		s.member.stop()
+		if err := member.SetAside(s.dir); err != nil {
+			return nil, err
+		}
+	}
+	if err := s.update(func(next *home.State) { next.View = v }); err != nil {
+		return nil, err
+	}
+	return &v, s.pointTo(v)
+}
+
+func (s *supervisor) setEndpoints(v roster.View) {
+	if urls := v.Endpoints(); !slices.Equal(urls, s.etcd.Endpoints()) {
+		s.etcd.SetEndpoints(urls...)
+	}
+}
+
+// pointTo makes all processes on this machine use the voters of v.
+func (s *supervisor) pointTo(v roster.View) error {
+	s.setEndpoints(v)
+	file := s.dir.Path(home.Members)
+	if urls, err := etcdmember.Read(file); err == nil && slices.Equal(slices.Sorted(slices.Values(urls)), v.Endpoints()) {
+		return nil
+	}
+	return etcdmember.Write(file, v.Endpoints())
+}
+
+// search finds out why etcd does not answer this machine, and returns that.
+func (s *supervisor) search(ctx context.Context, known roster.View) error {
+	survey, notListed := s.peers.Survey(ctx, known)
+	lost, _ := survey.QuorumIsGone()
+	if len(survey.Statuses) <= 1 && notListed == 0 && time.Since(s.searched) > searchEvery {
+		s.searched = time.Now()
+		limited, cancel := context.WithTimeout(ctx, etcdTimeout)
+		defer cancel()
+		if machines, err := s.bucket.Machines(limited); err == nil && !slices.Equal(machines, known.Machines) {
+			survey, notListed = s.peers.Survey(ctx, roster.View{Machines: machines})
+		}
+	}
+	switch {
+	case notListed == known.Generation:
+		s.exit(ErrRemoved)
+		return ErrRemoved
+	case notListed > known.Generation:
+		return fmt.Errorf("the installation was recovered without this machine: stop it and its nodes, move %s away, and join again", s.dir)
+	}
+	for id, other := range survey.Statuses {
+		if id != s.self.ID && other.Quorum && other.View.Generation >= known.Generation {
+			known, lost = other.View, false
+			s.setEndpoints(known)
+		}
+	}
+	if lost {
+		return errors.New("etcd's data is lost: run `redoubt recover --all` on one server")
+	}
+	return errNoQuorum
+}
+
+// tendMember starts, stops or discards this machine's etcd member. current is nil without a quorum.
+func (s *supervisor) tendMember(current *roster.View, status *roster.Status) (err error) {
+	if status.HasData, err = member.HasData(s.dir); err != nil {
+		status.HasData = true // not known to be lost
+		return err
+	}
+	args := []string{"server", "etcd", "--dir", string(s.dir), "--log-level", s.cfg.LogLevel, "--log-format", s.cfg.LogFormat}
+	switch roster.DutyOf(s.self, status.HasData, s.state().MemberID, current) {
+	case roster.Idle:
+		s.member.stop()
+	case roster.Resume:
+		s.member.ensure(args)
+	case roster.ReportLoss:
+		s.member.stop()
+		own, _ := current.MemberOf(s.self)
+		status.Lost = own.ID
+	case roster.Discard:
+		s.log.Info("deleting the data of an etcd member that was removed")
+		s.member.stop()
+		return os.RemoveAll(s.dir.Path(home.Etcd))
+	case roster.Join:
+		own, _ := current.MemberOf(s.self)
+		if s.member.running() && own.ID == s.state().MemberID {
+			return nil
+		}
+		s.member.stop()
+		// A database without its raft log may be left.
+		if err := os.RemoveAll(s.dir.Path(home.Etcd)); err != nil {
+			return err
+		}
+		if err := s.update(func(next *home.State) { next.MemberID = own.ID }); err != nil {
+			return err
+		}
+		s.member.ensure(append(args, "--learner"))
+	}
+	return nil
+}
+
+// checkMember returns an error unless the machine plays its part in etcd.
+func (s *supervisor) checkMember(ctx context.Context, v roster.View, status *roster.Status) error {
+	if v.Role(s.self) == roster.Worker {
+		if len(v.Members) < roster.Voters {
+			return fmt.Errorf("waiting to be added to etcd, whose leader must reach %s", s.self.ServerAddr())
+		}
+		return nil
+	}
+	h, err := health(ctx, s.local)
+	if err != nil {
+		s.log.Debug("the etcd member is not healthy", "err", err)
+		return errors.New("waiting for its etcd member")
+	}
+	if status.Serving = h.ID; h.Full {
+		return errors.New("etcd is full: if that lasts, check that logs reach the bucket, or raise --etcd-quota")
+	}
+	return nil
+}
+
+func health(ctx context.Context, local member.Local) (member.Health, error) {
+	ctx, cancel := context.WithTimeout(ctx, etcdTimeout)
+	defer cancel()
+	return local.Health(ctx)
+}

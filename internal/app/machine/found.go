@@ -1,0 +1,154 @@
+package machine
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"io/fs"
+	"log/slog"
+	"os"
+	"strings"
+	"time"
+
+	"github.com/redoubtdb/redoubt/control/spec"
+	"github.com/redoubtdb/redoubt/internal/app/machine/founding"
+	"github.com/redoubtdb/redoubt/internal/app/machine/home"
+	"github.com/redoubtdb/redoubt/internal/app/machine/member"
+	"github.com/redoubtdb/redoubt/internal/app/machine/peer"
+	"github.com/redoubtdb/redoubt/internal/app/machine/roster"
+	"github.com/redoubtdb/redoubt/internal/crypto/masterkey"
+)
+
+// checkFounding decides whether the machine id, which has never run, may found an etcd. resume means that the latest
+// record is from its own interrupted attempt.
+func checkFounding(latest *founding.Record, id, store string, rebuild bool) (resume bool, err error) {
+	switch {
+	case latest == nil && rebuild:
+		return false, roster.Refusef("%s has no installation to rebuild: check --store", store)
+	case latest == nil:
+		return false, nil
+	case latest.Founder.ID == id:
+		return true, nil
+	case rebuild:
+		return false, nil
+	}
+	return false, roster.Refusef("%s already has an installation, started by server %s on %s.\n"+
+		"To add this machine, run `redoubt server token` on one of its servers. If it replaces one, run `redoubt server remove NAME` first.\n"+
+		"If all of its machines are lost, add --rebuild and give the master key with --encryption-key.\n"+
+		"For a separate installation, choose another --store", store, latest.Founder.Name, latest.Founded.Format(time.DateOnly))
+}
+
+// found creates the first etcd of an installation, or the next one for a rebuild.
+func (s *setup) found(ctx context.Context) error {
+	self, shared := s.state.Self, &s.state.Shared
+	*shared = s.request.Shared
+	if err := s.writeStoreCA(); err != nil {
+		return err
+	}
+	bucket, err := founding.Open(ctx, s.dir.StoreConfig(*shared))
+	if err != nil {
+		return err
+	}
+	defer bucket.Close()
+	record, err := bucket.Latest(ctx)
+	if err != nil {
+		return err
+	}
+	resume, err := checkFounding(record, self.ID, shared.Store, s.request.Rebuild)
+	if err != nil {
+		return err
+	}
+	if record == nil {
+		record, err = s.newRecord(ctx)
+	} else {
+		err = s.inherit(ctx, bucket, record)
+	}
+	if err != nil {
+		return err
+	}
+	record.EndpointAddress = cmp.Or(shared.EndpointAddress, record.EndpointAddress)
+	shared.Key, shared.EndpointAddress = record.Key, record.EndpointAddress
+	if err := home.PlaceKey(shared.Key, s.secrets.MasterKey); err != nil {
+		return err
+	}
+	if !resume {
+		if record, err = bucket.Claim(ctx, *record, self); err != nil {
+			return err
+		}
+	}
+	s.state, err = foundEtcd(ctx, s.dir, s.state, record.Generation, []roster.Machine{self}, s.log)
+	return err
+}
+
+// foundEtcd creates the etcd of a generation that this machine has claimed, and returns the state to save.
+func foundEtcd(ctx context.Context, dir home.Dir, s home.State, generation int, machines []roster.Machine, log *slog.Logger) (home.State, error) {
+	s.View = roster.View{Generation: generation, Recovering: generation > 1, Machines: machines}
+	founder, err := member.Found(ctx, dir, s.Self, s.View, log)
+	s.View.Members, s.MemberID = []roster.Member{founder}, founder.ID
+	return s, err
+}
+
+// newRecord creates the secrets of a new installation.
+func (s *setup) newRecord(ctx context.Context) (*founding.Record, error) {
+	record := &founding.Record{Key: "file:" + s.dir.Path(home.MasterKey)}
+	if _, err := os.Stat(s.dir.Path(home.MasterKey)); s.request.Key == "" && errors.Is(err, fs.ErrNotExist) {
+		key := make([]byte, 32)
+		rand.Read(key)
+		if err := s.dir.Write(home.MasterKey, fmt.Appendf(nil, "%x\n", key)); err != nil {
+			return nil, err
+		}
+	}
+	keys, err := s.openKey(record.Key)
+	if err != nil {
+		return nil, err
+	}
+	if keys.ARN() != "" {
+		record.Key = keys.ID()
+	}
+	if err := spec.CheckKMSKey(strings.TrimPrefix(record.Key, "awskms:")); err != nil {
+		return nil, roster.Refusef("the master key %v", err)
+	}
+	if s.secrets.Authorities, err = home.NewAuthorities(time.Now()); err != nil {
+		return nil, err
+	}
+	return record, record.Wrap(ctx, keys, s.secrets.Authorities)
+}
+
+// inherit takes the secrets of the installation in the bucket, unless one of its servers is running.
+func (s *setup) inherit(ctx context.Context, bucket founding.Bucket, record *founding.Record) error {
+	keys, err := s.openKey("file:" + s.dir.Path(home.MasterKey))
+	if err != nil {
+		return err
+	}
+	if s.secrets.Authorities, err = record.Unwrap(ctx, keys); err != nil {
+		return err
+	}
+	ca, err := s.secrets.Authorities.Peer.Parse()
+	if err != nil {
+		return err
+	}
+	machines, err := bucket.Machines(ctx)
+	if err != nil {
+		return err
+	}
+	if running := peer.Running(ctx, ca.Certificate(), append(machines, record.Founder)); len(running) > 0 {
+		return roster.Refusef("--rebuild is for an installation that has lost all machines, but these are running: %s.\n"+
+			"Join them instead. If they have lost etcd, run `redoubt recover --all` on one of them first", strings.Join(running, ", "))
+	}
+	return nil
+}
+
+// openKey opens the requested master key, or else fallback. The content of a key file becomes part of the secrets.
+func (s *setup) openKey(fallback string) (*masterkey.Keys, error) {
+	name := cmp.Or(s.request.Key, fallback)
+	keys, err := masterkey.Open([]string{name})
+	if err != nil {
+		return nil, roster.Refusef("--encryption-key must name the master key: %v", err)
+	}
+	if keys.ARN() == "" {
+		s.secrets.MasterKey, err = os.ReadFile(strings.TrimPrefix(name, "file:"))
+	}
+	return keys, err
+}

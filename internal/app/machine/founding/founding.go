@@ -1,0 +1,135 @@
+// Package founding records in the bucket that an installation exists, so that no second one starts on the same
+// prefix, and so that the bucket and the master key are enough to rebuild it.
+//
+//	_server/generations/<n>.json  a Record for each etcd that the installation has had; written once
+//	_server/machines.json         the machines, as a hint for finding them; overwritten
+package founding
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/redoubtdb/redoubt/internal/app/machine/home"
+	"github.com/redoubtdb/redoubt/internal/app/machine/roster"
+	"github.com/redoubtdb/redoubt/internal/crypto/masterkey"
+	"github.com/redoubtdb/redoubt/s3segments"
+)
+
+const (
+	format      = 1
+	generations = "_server/generations/"
+	machinesKey = "_server/machines.json"
+)
+
+// Record says which machine has founded an etcd.
+type Record struct {
+	Format          int               `json:"format"`
+	Generation      int               `json:"generation"`
+	Founder         roster.Machine    `json:"founder"`
+	Founded         time.Time         `json:"founded"`
+	Key             string            `json:"key"` // as in home.Shared
+	EndpointAddress string            `json:"endpoint_address,omitempty"`
+	Authorities     masterkey.Wrapped `json:"authorities"`
+}
+
+// context binds the CAs to the key's path, to which a rebuild writes the master key.
+func (r *Record) context() map[string]string {
+	return map[string]string{"redoubt:purpose": "server", "redoubt:key": r.Key}
+}
+
+// Wrap stores the CAs in the record, encrypted. Key must be set.
+func (r *Record) Wrap(ctx context.Context, keys *masterkey.Keys, a home.Authorities) error {
+	b, err := json.Marshal(a)
+	if err == nil {
+		r.Authorities, err = keys.Wrap(ctx, b, r.context())
+	}
+	return err
+}
+
+// Unwrap returns the CAs.
+func (r *Record) Unwrap(ctx context.Context, keys *masterkey.Keys) (a home.Authorities, err error) {
+	b, err := keys.Unwrap(ctx, r.Authorities, r.context())
+	if errors.Is(err, masterkey.ErrMissing) {
+		return a, roster.Refusef("--encryption-key is not this installation's master key: it is %s, and the bucket needs %s", keys.ID(), r.Authorities.Key)
+	}
+	if err == nil {
+		err = json.Unmarshal(b, &a)
+	}
+	return a, err
+}
+
+// Bucket is the prefix of an installation.
+type Bucket struct{ *s3segments.Store }
+
+// Open sends no request. The caller closes the bucket.
+func Open(ctx context.Context, cfg s3segments.Config) (Bucket, error) {
+	s, err := s3segments.OpenStore(ctx, cfg)
+	return Bucket{s}, err
+}
+
+// Latest returns the newest record, or nil if the prefix has no installation.
+func (b Bucket) Latest(ctx context.Context) (*Record, error) {
+	var key string
+	if err := b.List(ctx, generations, func(o s3segments.ObjectInfo) error { key = max(key, o.Key); return nil }); err != nil || key == "" {
+		return nil, err
+	}
+	var r Record
+	if err := b.read(ctx, key, &r); err != nil {
+		return nil, err
+	}
+	if r.Format > format {
+		return nil, roster.Refusef("%s was written by a newer version of Redoubt", b.URL(key))
+	}
+	return &r, nil
+}
+
+// Claim writes the record that follows r, with a new founder. Of several machines that try, one succeeds.
+func (b Bucket) Claim(ctx context.Context, r Record, founder roster.Machine) (*Record, error) {
+	r.Format, r.Generation, r.Founder, r.Founded = format, r.Generation+1, founder, time.Now().UTC()
+	err := b.write(ctx, fmt.Sprintf("%s%010d.json", generations, r.Generation), r, s3segments.PutOptions{IfNoneMatch: true})
+	if errors.Is(err, s3segments.ErrExists) {
+		return nil, roster.Refusef("another machine has just started an etcd for %s: only one machine may do that, and the others join it", b.URL(""))
+	}
+	return &r, err
+}
+
+type machineList struct {
+	Format   int              `json:"format"`
+	Machines []roster.Machine `json:"machines"`
+}
+
+// Machines returns what SaveMachines has last written, if anything.
+func (b Bucket) Machines(ctx context.Context) ([]roster.Machine, error) {
+	var list machineList
+	if err := b.read(ctx, machinesKey, &list); err != nil && !errors.Is(err, s3segments.ErrNotFound) {
+		return nil, err
+	}
+	return list.Machines, nil
+}
+
+// SaveMachines replaces the list of machines.
+func (b Bucket) SaveMachines(ctx context.Context, all []roster.Machine) error {
+	return b.write(ctx, machinesKey, machineList{format, all}, s3segments.PutOptions{})
+}
+
+func (b Bucket) read(ctx context.Context, key string, v any) error {
+	body, err := b.Get(ctx, key)
+	if err != nil {
+		return err
+	}
+	if err := json.Unmarshal(body, v); err != nil {
+		return fmt.Errorf("%s is damaged: %w", b.URL(key), err)
+	}
+	return nil
+}
+
+func (b Bucket) write(ctx context.Context, key string, v any, o s3segments.PutOptions) error {
+	body, err := json.Marshal(v)
+	if err != nil {
+		return err
+	}
+	return b.Put(ctx, key, body, o)
+}

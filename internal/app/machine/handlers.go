@@ -1,0 +1,91 @@
+package machine
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/redoubtdb/redoubt/control/spec"
+	"github.com/redoubtdb/redoubt/internal/app/machine/member"
+	"github.com/redoubtdb/redoubt/internal/app/machine/peer"
+	"github.com/redoubtdb/redoubt/internal/app/machine/roster"
+	"github.com/redoubtdb/redoubt/node"
+)
+
+// listen answers other servers and the operator's commands.
+func (s *supervisor) listen() (stop func(), err error) {
+	ca, err := s.secrets.Authorities.Peer.Parse()
+	if err != nil {
+		return nil, err
+	}
+	server := peer.NewServer(s.self.ID, s.authorize)
+	peer.Join.Handle(server, s.admit)
+	peer.ResetEtcd.Handle(server, func(ctx context.Context, force bool) (peer.None, error) { return peer.None{}, s.resetEtcd(ctx, force) })
+	peer.Status.Handle(server, func(context.Context, peer.None) (roster.Status, error) {
+		status := *s.status.Load()
+		// A recovery relies on this, so it is not left to the last check.
+		hasData, err := member.HasData(s.dir)
+		status.HasData = hasData || err != nil
+		return status, nil
+	})
+	peer.Restart.Handle(server, func(ctx context.Context, _ peer.None) (peer.None, error) {
+		if err := command(ctx, s.cfg.Program, []string{"server", "ls", "--help"}).Run(); err != nil {
+			return peer.None{}, roster.Refusef("the installed program %s cannot run a server: %v", s.cfg.Program, err)
+		}
+		s.exit(ErrRestart)
+		return peer.None{}, nil
+	})
+	peer.Renew.Handle(server, func(context.Context, peer.None) (time.Time, error) {
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		err := s.renew(true)
+		status := *s.status.Load()
+		status.Certificates = s.expiry
+		s.status.Store(&status)
+		return s.expiry, err
+	})
+	return server.Listen(s.self.ServerAddr(), s.dir, ca.Certificate(), s.log)
+}
+
+// authorize accepts the machines of the saved roster, so that a recovery works without etcd. A machine that is told
+// that it is not listed deletes its data, so that answer needs a fresh read.
+func (s *supervisor) authorize(ctx context.Context, caller string) error {
+	if _, listed := s.state().View.ByID(caller); listed {
+		return nil
+	}
+	v, err := readView(ctx, s.etcd)
+	if _, listed := v.ByID(caller); err != nil || listed {
+		return err
+	}
+	return &peer.NotListedError{Generation: v.Generation}
+}
+
+// admit registers a machine that has a valid token.
+func (s *supervisor) admit(ctx context.Context, r peer.JoinRequest) (w peer.Welcome, err error) {
+	defer func() {
+		if err != nil {
+			s.log.Warn("a join has failed", "err", err)
+		}
+	}()
+	if !s.status.Load().Quorum {
+		return w, fmt.Errorf("server %s is %w", s.self.Name, errNoQuorum)
+	}
+	ctx, cancel := context.WithTimeout(ctx, changeTimeout)
+	defer cancel()
+	if err := cmp.Or(roster.CheckToken(ctx, s.etcd, r.Secret), checkMachine(r.Machine)); err != nil {
+		return w, err
+	}
+	if spec.CompareEngines(r.Version, node.Version()) < 0 {
+		return w, roster.Refusef("this machine has Redoubt %s, and server %s has %s: install that version or a later one", r.Version, s.self.Name, node.Version())
+	}
+	if err := roster.Register(ctx, s.etcd, r.Machine); err != nil {
+		return w, err
+	}
+	v, err := roster.Read(ctx, s.etcd)
+	if err != nil {
+		return w, err
+	}
+	s.log.Info("a machine has joined", "server", r.Machine.Name, "address", r.Machine.Address)
+	return peer.Welcome{Shared: s.state().Shared, Secrets: s.secrets, View: v}, nil
+}

@@ -1,0 +1,125 @@
+package home
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"io/fs"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/redoubtdb/redoubt/internal/app/machine/roster"
+	"github.com/redoubtdb/redoubt/internal/base/atomicfile"
+	"github.com/redoubtdb/redoubt/internal/crypto/tlsfiles"
+	"github.com/redoubtdb/redoubt/s3segments"
+)
+
+// Shared are the settings of the installation, which a machine receives when it joins.
+type Shared struct {
+	Store           string `json:"store"`
+	StoreEndpoint   string `json:"store_endpoint,omitempty"`
+	StorePathStyle  bool   `json:"store_path_style,omitempty"`
+	StoreCA         string `json:"store_ca,omitempty"` // PEM
+	StoreEncryption string `json:"store_encryption,omitempty"`
+	StoreKMSKey     string `json:"store_kms_key,omitempty"`
+	Region          string `json:"region,omitempty"`
+	EndpointAddress string `json:"endpoint_address,omitempty"`
+	// Key names the master key: awskms:ARN, or file:PATH in the first machine's directory. Clusters' specs refer to it,
+	// so every machine keeps the key at that path.
+	Key string `json:"key"`
+}
+
+// Secrets are the same on all machines, apart from Env.
+type Secrets struct {
+	Authorities Authorities       `json:"authorities"`
+	MasterKey   []byte            `json:"master_key,omitempty"` // the content of the key file
+	Env         map[string]string `json:"env,omitempty"`        // see UseAWS
+}
+
+// Secrets reads the secrets.
+func (d Dir) Secrets() (s Secrets, err error) {
+	err = d.readJSON(secretsFile, &s)
+	return s, err
+}
+
+// SaveSecrets replaces the secrets.
+func (d Dir) SaveSecrets(s Secrets) error { return d.writeJSON(secretsFile, s) }
+
+// PlaceKey writes the master key to where clusters expect it. It never overwrites another key.
+func PlaceKey(spec string, key []byte) error {
+	path, isFile := strings.CutPrefix(spec, "file:")
+	if !isFile {
+		return nil
+	}
+	found, err := os.ReadFile(path)
+	if err == nil && !bytes.Equal(bytes.TrimSpace(found), bytes.TrimSpace(key)) {
+		return roster.Refusef("%s holds a different key than this installation's master key: move it away", path)
+	}
+	if errors.Is(err, fs.ErrNotExist) {
+		if err = os.MkdirAll(filepath.Dir(path), 0o700); err == nil {
+			err = atomicfile.Write(path, key, 0o600)
+		}
+	}
+	if err != nil {
+		return fmt.Errorf("every server needs the master key at %s: %w", path, err)
+	}
+	return nil
+}
+
+func (d Dir) storeCA(s Shared) string {
+	if s.StoreCA == "" {
+		return ""
+	}
+	return d.Path(StoreCA)
+}
+
+// StoreConfig says how to reach the bucket.
+func (d Dir) StoreConfig(s Shared) s3segments.Config {
+	return s3segments.Config{
+		URL: s.Store, Endpoint: s.StoreEndpoint, Region: s.Region, PathStyle: s.StorePathStyle, Encryption: s.StoreEncryption, KMSKey: s.StoreKMSKey,
+		DialTLS: tlsfiles.Client{CAFile: d.storeCA(s), CAFlag: "--store-ca"}.Dial,
+	}
+}
+
+// Flags returns the flags with which a command reaches the bucket, and etcd with the certificate cert.
+func (d Dir) Flags(s State, cert string) map[string]string {
+	all := map[string]string{
+		"etcd": strings.Join(s.View.Endpoints(), ","), "etcd-members-file": d.Path(Members),
+		"etcd-ca": d.Path(CA), "etcd-cert": d.Path(cert), "etcd-key": d.Path(cert),
+		"store": s.Shared.Store, "store-endpoint": s.Shared.StoreEndpoint, "store-ca": d.storeCA(s.Shared), "region": s.Shared.Region,
+		"store-encryption": s.Shared.StoreEncryption, "store-kms-key": s.Shared.StoreKMSKey, "encryption-key": s.Shared.Key,
+	}
+	if s.Shared.StorePathStyle {
+		all["store-path-style"] = "true"
+	}
+	maps.DeleteFunc(all, func(_, value string) bool { return value == "" })
+	return all
+}
+
+var (
+	awsCredentials = []string{"AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY", "AWS_SESSION_TOKEN", "AWS_SHARED_CREDENTIALS_FILE", "AWS_PROFILE"}
+	awsSettings    = []string{"AWS_REGION", "AWS_DEFAULT_REGION", "AWS_ENDPOINT_URL", "AWS_ENDPOINT_URL_S3", "AWS_ENDPOINT_URL_KMS", "AWS_EC2_METADATA_DISABLED"}
+)
+
+// UseAWS completes this process's environment with the AWS variables in saved, and returns the variables to save.
+// Credentials from the two sources are never mixed, and temporary ones are not saved.
+func UseAWS(saved map[string]string) map[string]string {
+	own := slices.ContainsFunc(awsCredentials, func(name string) bool { return os.Getenv(name) != "" })
+	keep := map[string]string{}
+	for _, name := range slices.Concat(awsCredentials, awsSettings) {
+		if os.Getenv(name) == "" && saved[name] != "" && !(own && slices.Contains(awsCredentials, name)) {
+			_ = os.Setenv(name, saved[name]) // it was a valid variable before
+		}
+		keep[name] = os.Getenv(name)
+	}
+	if keep["AWS_SESSION_TOKEN"] != "" {
+		for _, name := range awsCredentials {
+			keep[name] = saved[name]
+		}
+	}
+	maps.DeleteFunc(keep, func(_, value string) bool { return value == "" })
+	return keep
+}

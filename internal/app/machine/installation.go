@@ -1,0 +1,301 @@
+package machine
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"reflect"
+	"slices"
+	"syscall"
+	"time"
+
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"github.com/redoubtdb/redoubt/internal/app/admin"
+	"github.com/redoubtdb/redoubt/internal/app/machine/home"
+	"github.com/redoubtdb/redoubt/internal/app/machine/member"
+	"github.com/redoubtdb/redoubt/internal/app/machine/peer"
+	"github.com/redoubtdb/redoubt/internal/app/machine/roster"
+	"github.com/redoubtdb/redoubt/internal/base/backoff"
+)
+
+const (
+	// readyTimeout is how long a command waits for servers.
+	readyTimeout = 3 * time.Minute
+	// settleTimeout is how long it then waits for promotions.
+	settleTimeout = 30 * time.Second
+	// refusalTime is how long a command waits for a quorum, or for running voters to become healthy.
+	refusalTime = 15 * time.Second
+	// streamTimeout covers the read, write and close timeouts of a raft stream, which are 5 s each.
+	streamTimeout = 20 * time.Second
+)
+
+// Installation runs an operator's commands with the credentials of the local server. It is not safe for concurrent use.
+type Installation struct {
+	Dir      home.Dir
+	State    home.State
+	Progress func(why string) // is told the reasons for a long wait; may be nil
+
+	etcd  *clientv3.Client
+	peers peer.Client
+}
+
+// Open sends no request. It returns home.ErrNotSetUp on a machine that is no server.
+func Open(_ context.Context, dir home.Dir) (*Installation, error) {
+	state, err := dir.Load()
+	if err != nil {
+		return nil, err
+	}
+	etcd, err := member.Dial(dir, state.View.Endpoints()...)
+	if err != nil {
+		return nil, err
+	}
+	return &Installation{State: state, Dir: dir, etcd: etcd, peers: peer.NewClient(dir)}, nil
+}
+
+// Close closes the connections.
+func (in *Installation) Close() {
+	_ = in.etcd.Close() // it reports only the cancellation
+	in.peers.Close()
+}
+
+// reload follows the view that the local supervisor has saved.
+func (in *Installation) reload() roster.View {
+	if state, err := in.Dir.Load(); err == nil {
+		if urls := state.View.Endpoints(); !slices.Equal(urls, in.State.View.Endpoints()) {
+			in.etcd.SetEndpoints(urls...)
+		}
+		in.State = state
+	}
+	return in.State.View
+}
+
+// view returns the current view, or the saved one and false.
+func (in *Installation) view(ctx context.Context) (v roster.View, quorum bool) {
+	saved := in.reload()
+	if v, err := readView(ctx, in.etcd); err == nil && v.Generation >= saved.Generation {
+		return v, true
+	}
+	return saved, false
+}
+
+// Survey asks all servers for their status. Without a quorum, it asks those that were last known.
+func (in *Installation) Survey(ctx context.Context) (s roster.Survey, quorum bool) {
+	v, quorum := in.view(ctx)
+	s, _ = in.peers.Survey(ctx, v)
+	return s, quorum
+}
+
+// NoQuorumAdvice says what to do about an etcd without a quorum.
+const NoQuorumAdvice = "start the servers that are down. If most voters or their data are lost for good, run `redoubt recover --all`"
+
+const refuseNoQuorum = roster.Refusal("etcd has no quorum: " + NoQuorumAdvice)
+
+// write retries a repeatable change through an election or a silent member.
+func (in *Installation) write(ctx context.Context, change func(context.Context) error) error {
+	return retry(ctx, refusalTime, in.Progress, func(ctx context.Context) error {
+		if _, quorum := in.view(ctx); !quorum {
+			return errNoQuorum
+		}
+		ctx, cancel := context.WithTimeout(ctx, etcdTimeout)
+		defer cancel()
+		return change(ctx)
+	})
+}
+
+// CreateToken returns a join token.
+func (in *Installation) CreateToken(ctx context.Context, ttl time.Duration) (t roster.Token, err error) {
+	secrets, err := in.Dir.Secrets()
+	if err != nil {
+		return t, err
+	}
+	ca, err := secrets.Authorities.Peer.Parse()
+	if err != nil {
+		return t, err
+	}
+	err = in.write(ctx, func(ctx context.Context) (err error) {
+		t, err = roster.CreateToken(ctx, in.etcd, ca.Certificate(), ttl)
+		return err
+	})
+	return t, err
+}
+
+func named(v roster.View, name string) (roster.Machine, error) {
+	m, ok := v.ByName(name)
+	if !ok {
+		return m, fmt.Errorf("server %q: %w; `redoubt server ls` lists the servers", name, admin.ErrNotFound)
+	}
+	return m, nil
+}
+
+// exclusively calls do under the roster's lock, once check has accepted a survey. Reports lag by seconds after a
+// failure or an election, so a refusal is final only if it lasts.
+func (in *Installation) exclusively(ctx context.Context, purpose, name string, check, do func(roster.Survey, roster.Machine) error) error {
+	var result error
+	began := time.Now()
+	refuse := func(err error) error {
+		if time.Since(began) < refusalTime {
+			return errors.New("waiting for the other voters")
+		}
+		return err
+	}
+	err := retry(ctx, readyTimeout, in.Progress, func(context.Context) error {
+		if _, quorum := in.view(ctx); !quorum {
+			return refuse(refuseNoQuorum)
+		}
+		unlock, err := roster.Lock(ctx, in.etcd, purpose+" of "+name)
+		if errors.Is(err, rpctypes.ErrNoSpace) {
+			return roster.Refusal("etcd is full: raise etcd-quota, and restart the service on one machine at a time")
+		} else if err != nil {
+			return err
+		}
+		defer unlock()
+		s, quorum := in.Survey(ctx)
+		if !quorum {
+			return errNoQuorum
+		}
+		var m roster.Machine
+		if m, result = named(s.View, name); result != nil {
+			return nil
+		}
+		if err := check(s, m); err != nil {
+			if slices.ContainsFunc(s.With(roster.Voter), func(v roster.Machine) bool { return s.Up(v) && !s.Healthy(v) }) {
+				return refuse(err)
+			}
+			return err
+		}
+		result = do(s, m)
+		return nil
+	})
+	return cmp.Or(err, result)
+}
+
+// Remove removes a server, unless that would break the quorum. Once begun, the removal finishes without the caller.
+func (in *Installation) Remove(ctx context.Context, name string) error {
+	var id string
+	if err := in.exclusively(ctx, "the removal", name, roster.Survey.CheckRemove, func(s roster.Survey, m roster.Machine) error {
+		if s.Recovering && s.Up(m) {
+			return roster.Refusef("the nodes on %s may hold the only copy of writes: finish `redoubt recover --all` first", name)
+		}
+		if s.Role(m) != roster.Worker && !s.Up(m) {
+			in.outwaitStreams(ctx, m)
+		}
+		id = m.ID
+		return in.write(ctx, func(ctx context.Context) error { return roster.BeginRemoval(ctx, in.etcd, m) })
+	}); err != nil {
+		return err
+	}
+	return retry(ctx, readyTimeout, in.Progress, func(ctx context.Context) error {
+		v, quorum := in.view(ctx)
+		if _, listed := v.ByID(id); quorum && !listed {
+			return nil
+		}
+		if !quorum && id == in.State.Self.ID { // this machine may have lost its access
+			_, notListed := in.peers.Survey(ctx, v)
+			if state, _ := in.Dir.Load(); state.Removed || notListed > 0 {
+				return nil
+			}
+		}
+		return fmt.Errorf("server %s is being removed", name)
+	})
+}
+
+// outwaitStreams waits until etcd's connections to a silent machine have timed out. Removing its member sooner pauses
+// all writes for several seconds.
+func (in *Installation) outwaitStreams(ctx context.Context, m roster.Machine) {
+	conn, err := (&net.Dialer{Timeout: time.Second}).DialContext(ctx, "tcp", m.ServerAddr())
+	if err == nil {
+		_ = conn.Close() // nothing was sent
+	} else if errors.Is(err, syscall.ECONNREFUSED) {
+		return // its kernel has closed them
+	}
+	if in.Progress != nil {
+		in.Progress(fmt.Sprintf("waiting %v for etcd to drop its connections to %s", streamTimeout, m.Name))
+	}
+	_ = backoff.Sleep(ctx, streamTimeout) // the next request reports a cancellation
+}
+
+// Restart makes a server execute its installed program, unless that would break the quorum, and waits until it is ready.
+func (in *Installation) Restart(ctx context.Context, name string) (status roster.Status, err error) {
+	err = in.exclusively(ctx, "the restart", name, roster.Survey.CheckRestart, func(s roster.Survey, m roster.Machine) (err error) {
+		if !s.Up(m) {
+			return fmt.Errorf("server %s does not answer: run `systemctl restart redoubt-server` on that machine", name)
+		}
+		if _, err := peer.Restart.Call(ctx, in.peers, m, peer.None{}); err != nil {
+			return err
+		}
+		status, err = in.await(ctx, m, s.Statuses[m.ID].Started)
+		return err
+	})
+	return status, err
+}
+
+// Renew replaces a server's certificates, and returns when the new ones expire.
+func (in *Installation) Renew(ctx context.Context, name string) (time.Time, error) {
+	v, _ := in.view(ctx)
+	m, err := named(v, name)
+	if err != nil {
+		return time.Time{}, err
+	}
+	ctx, cancel := context.WithTimeout(ctx, readyTimeout)
+	defer cancel()
+	return peer.Renew.Call(ctx, in.peers, m, peer.None{})
+}
+
+// await waits until a server is ready, and is not the process that started at previous.
+func (in *Installation) await(ctx context.Context, m roster.Machine, previous time.Time) (status roster.Status, err error) {
+	err = retry(ctx, readyTimeout, in.Progress, func(ctx context.Context) error {
+		s, _ := in.peers.Survey(ctx, roster.View{Machines: []roster.Machine{m}})
+		switch status = s.Statuses[m.ID]; {
+		case !s.Up(m):
+			if state, _ := in.Dir.Load(); state.Removed {
+				return ErrRemoved
+			}
+			return fmt.Errorf("server %s does not answer yet", m.Name)
+		case status.Started.Equal(previous):
+			return fmt.Errorf("server %s is handing over", m.Name)
+		case status.Problem != "":
+			return fmt.Errorf("server %s: %s", m.Name, status.Problem)
+		}
+		return nil
+	})
+	return status, err
+}
+
+var errUnsettled = errors.New("etcd's members are changing")
+
+// AwaitReady waits until the local server is ready, and briefly for the promotions that it makes possible.
+func (in *Installation) AwaitReady(ctx context.Context) error {
+	if _, err := in.await(ctx, in.State.Self, time.Time{}); err != nil {
+		return err
+	}
+	_ = retry(ctx, settleTimeout, in.Progress, func(ctx context.Context) error { // the caller reports the redundancy
+		if s, _ := in.Survey(ctx); roster.Plan(s) != (roster.Step{}) {
+			return errUnsettled
+		}
+		return nil
+	})
+	return ctx.Err()
+}
+
+// awaitAll waits until all running servers are ready in the current view, and no membership change is due.
+func (in *Installation) awaitAll(ctx context.Context) error {
+	return retry(ctx, readyTimeout, in.Progress, func(ctx context.Context) error {
+		s, quorum := in.Survey(ctx)
+		if !quorum {
+			return errNoQuorum
+		}
+		for _, m := range s.Machines {
+			if status, up := s.Statuses[m.ID]; up && (status.Problem != "" || !reflect.DeepEqual(status.View, s.View)) {
+				return fmt.Errorf("server %s: %s", m.Name, cmp.Or(status.Problem, "catching up"))
+			}
+		}
+		if roster.Plan(s) != (roster.Step{}) {
+			return errUnsettled
+		}
+		return nil
+	})
+}

@@ -1,0 +1,70 @@
+// Package peer is the protocol between servers: JSON over HTTPS, which works without etcd.
+//
+// A joining machine verifies the server by the CA hash in its token, and authenticates with the token's secret. Every
+// other request needs the peer certificate of a machine that is still in the roster.
+package peer
+
+import (
+	"errors"
+	"time"
+
+	"github.com/redoubtdb/redoubt/internal/app/machine/home"
+	"github.com/redoubtdb/redoubt/internal/app/machine/roster"
+)
+
+// Route is a request with the types of its body and response.
+type Route[In, Out any] string
+
+// None is an empty body.
+type None struct{}
+
+// The routes.
+const (
+	Join      Route[JoinRequest, Welcome] = "/v1/join"
+	Status    Route[None, roster.Status]  = "/v1/status"
+	Restart   Route[None, None]           = "/v1/restart"
+	Renew     Route[None, time.Time]      = "/v1/renew"      // returns the new expiry
+	ResetEtcd Route[bool, None]           = "/v1/reset-etcd" // takes whether to force it
+)
+
+const (
+	// targetHeader has the ID of the machine that a request is for. Another one may have its address by now.
+	targetHeader = "Redoubt-Server"
+	maxRequest   = 1 << 20
+)
+
+// JoinRequest asks for a place in the roster.
+type JoinRequest struct {
+	Secret  string         `json:"secret"`
+	Machine roster.Machine `json:"machine"`
+	Version string         `json:"version"`
+}
+
+// Welcome has everything that a new machine needs.
+type Welcome struct {
+	Shared  home.Shared  `json:"shared"`
+	Secrets home.Secrets `json:"secrets"`
+	View    roster.View  `json:"view"`
+}
+
+// NotListedError means that a linearizable read of an etcd generation did not find the caller in the roster.
+type NotListedError struct{ Generation int }
+
+func (*NotListedError) Error() string { return "this machine is no longer part of the installation" }
+
+// failure is the body of an error response.
+type failure struct {
+	Message   string `json:"message"`
+	Refused   bool   `json:"refused,omitempty"`
+	NotListed int    `json:"not_listed,omitempty"`
+}
+
+func (f failure) err() error {
+	switch {
+	case f.NotListed > 0:
+		return &NotListedError{f.NotListed}
+	case f.Refused:
+		return roster.Refusal(f.Message)
+	}
+	return errors.New(f.Message)
+}

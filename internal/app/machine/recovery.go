@@ -1,0 +1,125 @@
+package machine
+
+import (
+	"context"
+	"errors"
+	"reflect"
+	"slices"
+
+	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"github.com/redoubtdb/redoubt/internal/app/machine/home"
+	"github.com/redoubtdb/redoubt/internal/app/machine/peer"
+	"github.com/redoubtdb/redoubt/internal/app/machine/roster"
+)
+
+// Loss is the state of etcd, as far as a recovery is concerned.
+type Loss struct {
+	Lost        bool     // no server that answers has a quorum
+	Certain     bool     // the quorum cannot return, because too many voters have lost their data
+	Recovering  bool     // a new etcd is waiting for FinishRecovery
+	Unreachable []string // the servers that do not answer
+}
+
+// lossOf assesses a survey for which etcd has not answered.
+func lossOf(s roster.Survey) Loss {
+	l := Loss{Lost: true}
+	l.Certain, l.Unreachable = s.QuorumIsGone()
+	for _, other := range s.Statuses {
+		// A report of a quorum may be seconds old, and the data is checked for each request.
+		if other.Quorum && (!l.Certain || !reflect.DeepEqual(other.View.Members, s.Members)) && other.View.Generation >= s.Generation {
+			return Loss{Recovering: other.View.Recovering, Unreachable: l.Unreachable}
+		}
+	}
+	return l
+}
+
+func assess(ctx context.Context, etcd *clientv3.Client, peers peer.Client, known roster.View) Loss {
+	v, err := readView(ctx, etcd)
+	if err == nil {
+		known = v
+	}
+	s, _ := peers.Survey(ctx, known)
+	// A member keeps serving from deleted files until its supervisor notices.
+	if l := lossOf(s); err != nil || l.Certain {
+		return l
+	}
+	_, unreachable := s.QuorumIsGone()
+	return Loss{Recovering: v.Recovering, Unreachable: unreachable}
+}
+
+// EtcdLoss changes nothing.
+func (in *Installation) EtcdLoss(ctx context.Context) (l Loss) {
+	for range 2 { // one failure may be an election
+		if l = assess(ctx, in.etcd, in.peers, in.reload()); !l.Lost || l.Certain {
+			break
+		}
+	}
+	return l
+}
+
+// ResetEtcd replaces a lost etcd with an empty one, and waits until the running servers use it. Their control planes
+// stay stopped until FinishRecovery, and their nodes keep running. It needs force unless the loss is certain, and
+// leaves an etcd with a quorum alone.
+func (in *Installation) ResetEtcd(ctx context.Context, force bool) error {
+	switch l := in.EtcdLoss(ctx); {
+	case l.Lost:
+		if _, err := peer.ResetEtcd.Call(ctx, in.peers, in.State.Self, force); err != nil {
+			return err
+		}
+	case !l.Recovering:
+		return nil
+	}
+	return in.awaitAll(ctx)
+}
+
+// FinishRecovery starts the control planes, and waits until they answer.
+func (in *Installation) FinishRecovery(ctx context.Context) error {
+	if err := in.write(ctx, func(ctx context.Context) error { return roster.FinishRecovery(ctx, in.etcd) }); err != nil {
+		return err
+	}
+	return in.awaitAll(ctx)
+}
+
+// resetEtcd founds the next generation on this machine. The others find it through their surveys.
+func (s *supervisor) resetEtcd(ctx context.Context, force bool) error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.stopped {
+		return errors.New("the server is stopping")
+	}
+	known := s.state().View
+	switch l := assess(ctx, s.etcd, s.peers, known); {
+	case !l.Lost:
+		return nil
+	case !l.Certain && !force:
+		return roster.Refusal("etcd has no quorum, but enough voters may still have their data: bring them back, or force the recovery if they are gone for good")
+	}
+	record, err := s.bucket.Latest(ctx)
+	switch {
+	case err != nil:
+		return err
+	case record == nil || record.Generation < known.Generation:
+		return roster.Refusef("%s has lost the record of this installation", s.bucket.URL(""))
+	case record.Generation > known.Generation && record.Founder.ID != s.self.ID && !force:
+		return roster.Refusef("server %s has already started a new etcd: continue the recovery there, or force it if that machine is gone for good", record.Founder.Name)
+	}
+	if record, err = s.bucket.Claim(ctx, *record, s.self); err != nil {
+		return err
+	}
+	s.log.Warn("replacing the lost etcd", "generation", record.Generation)
+	s.services.stop()
+	s.member.stop()
+	machines := slices.Clone(known.Machines)
+	for i := range machines {
+		machines[i].Removing = false // a removal would stop nodes
+	}
+	founded, err := foundEtcd(context.WithoutCancel(ctx), s.dir, s.state(), record.Generation, machines, s.log)
+	if err == nil {
+		err = s.update(func(next *home.State) { *next = founded })
+	}
+	if err != nil {
+		return err
+	}
+	return errors.Join(s.pointTo(founded.View), s.tendMember(nil, new(roster.Status)))
+}

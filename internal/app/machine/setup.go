@@ -1,0 +1,170 @@
+package machine
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"log/slog"
+	"os"
+	"reflect"
+	"strings"
+	"time"
+
+	"github.com/redoubtdb/redoubt/internal/app/machine/home"
+	"github.com/redoubtdb/redoubt/internal/app/machine/member"
+	"github.com/redoubtdb/redoubt/internal/app/machine/peer"
+	"github.com/redoubtdb/redoubt/internal/app/machine/roster"
+	"github.com/redoubtdb/redoubt/internal/crypto/masterkey"
+	"github.com/redoubtdb/redoubt/node"
+)
+
+// Defaults of a machine.
+const (
+	DefaultEtcdPort = 2379
+	DefaultJoinPort = DefaultEtcdPort + 2
+	DefaultAPIPort  = 8443
+	DefaultMetrics  = "127.0.0.1:9121"
+)
+
+// joinTimeout is how long a join waits for a server that is unreachable or has no quorum.
+const joinTimeout = time.Minute
+
+// Request is a server's command line. An empty field keeps its saved value, or gets its default.
+type Request struct {
+	Init, Rebuild bool
+	Join          string // host:port
+	Token         roster.Token
+	Key           string // as --encryption-key takes it
+	Self          roster.Machine
+	Settings      home.Settings
+	Shared        home.Shared
+}
+
+// Setup makes the machine part of an installation, or updates its settings if it already is. It can be repeated after
+// a crash at any point. The caller holds the directory's lock.
+func Setup(ctx context.Context, dir home.Dir, r Request, log *slog.Logger) error {
+	state, err := dir.Load()
+	if err != nil && (!errors.Is(err, home.ErrNotSetUp) || !r.Init && r.Join == "") {
+		return err
+	}
+	s := setup{dir: dir, request: r, state: state, log: log}
+	if state.Joined() {
+		if s.state, err = r.Apply(dir, state); err == nil {
+			s.secrets, err = dir.Secrets()
+		}
+	} else if err = s.identify(ctx); err == nil && r.Init {
+		err = s.found(ctx)
+	} else if err == nil {
+		err = s.join(ctx)
+	}
+	if err != nil {
+		return err
+	}
+	return s.save()
+}
+
+// Apply returns the state of a machine that is set up, with the request's settings. It refuses to change the
+// machine's identity or installation.
+func (r Request) Apply(dir home.Dir, s home.State) (home.State, error) {
+	if self := overlay(s.Self, r.Self); self != s.Self {
+		return s, roster.Refusef("this machine is server %s at %s in zone %s: to change --name, --address, --az or --etcd-port, remove it and join again", s.Self.Name, s.Self.At(s.Self.EtcdPort), s.Self.AZ)
+	}
+	secrets, err := dir.Secrets()
+	if err != nil {
+		return s, err
+	}
+	ca, err := secrets.Authorities.Peer.Parse()
+	if err != nil {
+		return s, err
+	}
+	if r.Join != "" && r.Token.CA != roster.Fingerprint(ca.Certificate()) || r.Shared.Store != "" && r.Shared.Store != s.Shared.Store {
+		return s, roster.Refusef("this machine already belongs to another installation, in %s: remove it from that one first", s.Shared.Store)
+	}
+	if r.Key != "" && r.Key != s.Shared.Key {
+		// The file that the key was copied from need not exist any more.
+		given, missing := masterkey.Open([]string{r.Key})
+		if own, err := masterkey.Open([]string{s.Shared.Key}); missing == nil && err == nil && given.ID() != own.ID() {
+			return s, roster.Refusal("--encryption-key is not this installation's master key, which cannot be changed")
+		}
+	}
+	s.Settings, s.Shared = overlay(s.Settings, r.Settings), overlay(s.Shared, r.Shared)
+	return s, nil
+}
+
+// overlay returns the struct base with the non-zero fields of over.
+func overlay[T any](base, over T) T {
+	to, from := reflect.ValueOf(&base).Elem(), reflect.ValueOf(over)
+	for i := range from.NumField() {
+		if !from.Field(i).IsZero() {
+			to.Field(i).Set(from.Field(i))
+		}
+	}
+	return base
+}
+
+type setup struct {
+	dir     home.Dir
+	request Request
+	state   home.State
+	secrets home.Secrets
+	log     *slog.Logger
+}
+
+// identify saves the machine's ID before the bucket or another server learns it, so that they recognize a retry.
+func (s *setup) identify(ctx context.Context) (err error) {
+	hostname, _ := os.Hostname() // an empty name is refused below
+	name, _, _ := strings.Cut(hostname, ".")
+	self := overlay(roster.Machine{ID: cmp.Or(s.state.Self.ID, rand.Text()), Name: name, EtcdPort: DefaultEtcdPort}, s.request.Self)
+	self.AZ = cmp.Or(self.AZ, self.Name)
+	if self.Address == "" {
+		if self.Address, err = ownAddress(ctx, s.request.Join); err != nil {
+			return err
+		}
+	}
+	if err := checkMachine(self); err != nil {
+		return err
+	}
+	s.state = home.State{Self: self, Settings: overlay(home.Settings{APIPort: DefaultAPIPort, MetricsListen: DefaultMetrics}, s.request.Settings)}
+	if err := checkPorts(s.state); err != nil {
+		return err
+	}
+	return s.dir.Save(s.state)
+}
+
+func (s *setup) join(ctx context.Context) error {
+	var w peer.Welcome
+	report := func(why string) { s.log.Warn("cannot join yet; retrying", "why", why) }
+	if err := retry(ctx, joinTimeout, report, func(ctx context.Context) (err error) {
+		w, err = peer.RequestJoin(ctx, s.request.Join, s.request.Token, s.state.Self, node.Version())
+		return err
+	}); err != nil {
+		return fmt.Errorf("cannot join: %w", err)
+	}
+	if given := s.request.Shared.Store; given != "" && given != w.Shared.Store {
+		return roster.Refusef("the installation is in %s, not in %s: join without --store", w.Shared.Store, given)
+	}
+	s.state.Shared, s.state.View, s.secrets = overlay(w.Shared, s.request.Shared), w.View, w.Secrets
+	return member.SetAside(s.dir)
+}
+
+func (s *setup) writeStoreCA() error {
+	if s.state.Shared.StoreCA == "" {
+		return nil
+	}
+	return s.dir.Write(home.StoreCA, []byte(s.state.Shared.StoreCA))
+}
+
+// save writes the state last, which completes the setup.
+func (s *setup) save() error {
+	s.secrets.Env = home.UseAWS(s.secrets.Env)
+	if err := errors.Join(s.dir.SaveSecrets(s.secrets), s.dir.WriteAuthorities(s.secrets.Authorities), s.writeStoreCA(),
+		home.PlaceKey(s.state.Shared.Key, s.secrets.MasterKey)); err != nil {
+		return err
+	}
+	if _, err := s.dir.Renew(s.state, s.secrets.Authorities, time.Now(), false); err != nil {
+		return err
+	}
+	return s.dir.Save(s.state)
+}

@@ -1,0 +1,259 @@
+package machine
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"log/slog"
+	"reflect"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"github.com/redoubtdb/redoubt/control/agent"
+	"github.com/redoubtdb/redoubt/control/store"
+	"github.com/redoubtdb/redoubt/internal/app/machine/founding"
+	"github.com/redoubtdb/redoubt/internal/app/machine/home"
+	"github.com/redoubtdb/redoubt/internal/app/machine/member"
+	"github.com/redoubtdb/redoubt/internal/app/machine/peer"
+	"github.com/redoubtdb/redoubt/internal/app/machine/roster"
+	"github.com/redoubtdb/redoubt/internal/base/backoff"
+	"github.com/redoubtdb/redoubt/node"
+)
+
+const (
+	// A supervisor checks its machine every tick, and more often while that is not ready.
+	tick     = time.Second
+	fastTick = 300 * time.Millisecond
+	// etcdTimeout bounds one request to etcd, and changeTimeout a change that takes several, or a request to the bucket.
+	etcdTimeout   = 3 * time.Second
+	changeTimeout = 15 * time.Second
+
+	etcdProcess = "etcd"
+)
+
+var (
+	// ErrRestart is returned by Run for `redoubt server restart`. The caller executes the installed program.
+	ErrRestart = errors.New("restart requested")
+	// ErrRemoved is returned by Run once the machine has been removed.
+	ErrRemoved = roster.Refusal("this server was removed from its installation, and has deleted its data and keys; `redoubt server --join` adds it again")
+)
+
+// Config is what Run needs.
+type Config struct {
+	Dir                 home.Dir
+	Program             string // the file of this program
+	StopNodes           bool   // when Run ends, unless for a restart
+	LogLevel, LogFormat string
+	Output              io.Writer // for the children's logs; safe for concurrent use
+	Logger              *slog.Logger
+	Report              func(problem error) // is told whether the machine is ready, after each check
+}
+
+// supervisor keeps one machine in the state that the roster asks for.
+type supervisor struct {
+	cfg     Config
+	dir     home.Dir
+	self    roster.Machine
+	secrets home.Secrets
+	log     *slog.Logger
+	etcd    *clientv3.Client
+	local   member.Local
+	peers   peer.Client
+	bucket  founding.Bucket
+	engines engines
+	started time.Time
+	exit    context.CancelCauseFunc
+
+	resources *store.Store // of tendEngines
+
+	status atomic.Pointer[roster.Status]
+	saved  atomic.Pointer[home.State]
+	newer  atomic.Pointer[roster.View] // a later generation, seen while this one still has a quorum
+
+	mu       sync.Mutex // held during a check; guards what follows, and saving the state
+	member   *process
+	services services
+	expiry   time.Time // of the certificates
+	renewed  time.Time // when they were last checked
+	searched time.Time // when the bucket was last asked for the machines
+	left     bool
+	stopped  bool
+}
+
+// Run supervises a machine that is set up, until ctx ends. The caller holds the directory's lock.
+func Run(ctx context.Context, cfg Config) (err error) {
+	state, err := cfg.Dir.Load()
+	if err != nil {
+		return err
+	}
+	s := &supervisor{cfg: cfg, dir: cfg.Dir, self: state.Self, log: cfg.Logger, started: time.Now().UTC(), peers: peer.NewClient(cfg.Dir)}
+	defer s.peers.Close()
+	s.saved.Store(&state)
+	if s.secrets, err = s.dir.Secrets(); err != nil {
+		return err
+	}
+	if s.engines, err = installEngine(s.dir, cfg.Program, node.Version()); err != nil {
+		return err
+	}
+	if s.bucket, err = founding.Open(ctx, s.dir.StoreConfig(state.Shared)); err != nil {
+		return err
+	}
+	defer s.bucket.Close()
+	if s.etcd, err = member.Dial(s.dir, state.View.Endpoints()...); err != nil {
+		return err
+	}
+	defer s.etcd.Close()
+	if s.local.Client, err = member.Dial(s.dir, s.self.ClientURL()); err != nil {
+		return err
+	}
+	defer s.local.Close()
+	child := func(name string) *process {
+		return &process{name: name, program: s.engines.own(), dir: s.dir, output: cfg.Output, log: s.log}
+	}
+	s.member, s.services = child(etcdProcess), services{cfg: cfg, etcd: s.etcd, agent: child("agent"), control: child("control")}
+	return s.run(ctx)
+}
+
+func (s *supervisor) run(ctx context.Context) error {
+	ctx, s.exit = context.WithCancelCause(ctx)
+	defer s.exit(nil)
+	defer s.member.stop()
+	var first roster.Status
+	if err := errors.Join(s.renew(false), s.tendMember(nil, &first)); err != nil {
+		return err
+	}
+	s.publish(first, errors.New("starting"))
+	stopListening, err := s.listen()
+	if err != nil {
+		return err
+	}
+	defer stopListening()
+	var background sync.WaitGroup
+	c := s.coordinator()
+	background.Go(func() { s.repeat(ctx, tick/2, "cannot change etcd's members yet", c.changeMembers) })
+	background.Go(func() { s.repeat(ctx, 2*tick, "cannot reclaim space in etcd", c.spaceReclaimer()) })
+	background.Go(func() { s.repeat(ctx, tick, "cannot list the servers in the bucket", c.machineSaver(s.bucket)) })
+	background.Go(func() { s.repeat(ctx, 3*tick, "cannot update the clusters' engines", s.tendEngines) })
+	for pause := fastTick; backoff.Sleep(ctx, pause) == nil; {
+		var status roster.Status
+		s.mu.Lock()
+		problem := s.check(ctx, &status)
+		if ctx.Err() == nil {
+			s.publish(status, problem)
+		}
+		s.mu.Unlock()
+		if pause = tick; problem != nil {
+			pause = fastTick
+		}
+	}
+	background.Wait()
+	return s.shutDown(context.WithoutCancel(ctx), context.Cause(ctx))
+}
+
+// repeat runs a task while etcd has a quorum, and logs each new error.
+func (s *supervisor) repeat(ctx context.Context, every time.Duration, failure string, task func(context.Context) error) {
+	for last := ""; backoff.Sleep(ctx, every) == nil; {
+		if !s.status.Load().Quorum {
+			continue
+		}
+		if err := task(ctx); err == nil {
+			last = ""
+		} else if ctx.Err() == nil && err.Error() != last {
+			last = err.Error()
+			s.log.Warn(failure, "err", err)
+		}
+	}
+}
+
+func (s *supervisor) state() home.State { return *s.saved.Load() }
+
+func (s *supervisor) coordinator() coordinator {
+	return coordinator{self: s.self, local: s.local, peers: s.peers, log: s.log, newer: &s.newer}
+}
+
+// update changes the state, on disk first.
+func (s *supervisor) update(change func(*home.State)) error {
+	next := s.state()
+	if change(&next); reflect.DeepEqual(next, s.state()) {
+		return nil
+	}
+	if err := s.dir.Save(next); err != nil {
+		return err
+	}
+	s.saved.Store(&next)
+	return nil
+}
+
+func (s *supervisor) publish(status roster.Status, problem error) {
+	status.Version, status.Started, status.Certificates, status.View, status.Left = node.Version(), s.started, s.expiry, s.state().View, s.left
+	if status.Problem = ""; problem != nil {
+		status.Problem = problem.Error()
+	}
+	if was := s.status.Swap(&status); was == nil || was.Problem != status.Problem {
+		s.log.Info("server status", "server", s.self.Name, "status", cmp.Or(status.Problem, "ready"))
+	}
+	s.cfg.Report(problem)
+}
+
+// renew renews the certificates that are due, or all.
+func (s *supervisor) renew(all bool) error {
+	now := time.Now().Round(0) // the wall clock, so that a suspension counts
+	if !all && now.Sub(s.renewed).Abs() < time.Minute {
+		return nil
+	}
+	expiry, err := s.dir.Renew(s.state(), s.secrets.Authorities, now, all)
+	if err != nil {
+		return fmt.Errorf("cannot renew certificates: %w", err)
+	}
+	s.expiry, s.renewed = expiry, now
+	return nil
+}
+
+// check brings the machine one step closer to the roster. It returns why the machine is not ready.
+func (s *supervisor) check(ctx context.Context, status *roster.Status) error {
+	files := cmp.Or(s.renew(false), home.PlaceKey(s.state().Shared.Key, s.secrets.MasterKey))
+	current, noView := s.refresh(ctx)
+	if ctx.Err() != nil {
+		return ctx.Err()
+	}
+	status.Quorum = current != nil
+	etcd := cmp.Or(s.tendMember(current, status), noView)
+	if current == nil {
+		return cmp.Or(files, etcd)
+	}
+	etcd = cmp.Or(etcd, s.checkMember(ctx, *current, status))
+	if self, _ := current.ByID(s.self.ID); self.Removing {
+		return cmp.Or(s.leave(ctx), errors.New("being removed"))
+	}
+	return cmp.Or(files, etcd, s.replaceRelay(), s.services.tend(ctx, s.state()), s.checkStore(ctx))
+}
+
+// replaceRelay stops a relay that belongs to an earlier version or etcd. The agent starts a new one.
+func (s *supervisor) replaceRelay() error {
+	want := fmt.Sprint(node.Version(), " ", s.state().View.Generation)
+	if s.state().Relay == want {
+		return nil
+	}
+	s.services.stop()
+	if err := agent.StopRelay(s.dir.Path(home.Agent), stopTimeout); err != nil {
+		return err
+	}
+	return s.update(func(next *home.State) { next.Relay = want })
+}
+
+func (s *supervisor) checkStore(ctx context.Context) error {
+	if s.state().StoreChecked {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, changeTimeout)
+	defer cancel()
+	if _, err := s.bucket.Latest(ctx); err != nil {
+		return fmt.Errorf("cannot read the bucket (the service takes credentials from /etc/redoubt/env): %w", err)
+	}
+	return s.update(func(next *home.State) { next.StoreChecked = true })
+}

@@ -1,0 +1,79 @@
+package recoverall
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/redoubtdb/redoubt/internal/app/recovery"
+	"github.com/redoubtdb/redoubt/internal/storage/region/mirror"
+	"github.com/redoubtdb/redoubt/s3segments"
+)
+
+// findMirrors lets the control plane's state come from the mirrors in the bucket.
+func (in Installation) findMirrors(ctx context.Context, p *Plan) error {
+	names, err := in.Bucket.Folders(ctx)
+	for _, name := range names {
+		if is, err := mirror.IsMirror(ctx, in.Bucket.Folder(name)); err != nil {
+			p.Notes = append(p.Notes, fmt.Sprintf("%s is not used as a mirror: %v", name, err))
+		} else if is {
+			p.mirrors = append(p.mirrors, name)
+		}
+	}
+	in.useMirrors(p)
+	return err
+}
+
+func (in Installation) useMirrors(p *Plan) {
+	var folders []*s3segments.Store
+	for _, name := range p.mirrors {
+		folders = append(folders, in.Bucket.Folder(name).Folder(mirror.MirroredControl))
+	}
+	if len(folders) > 0 {
+		in.Control.UseMirrors(folders)
+	}
+}
+
+func (p *Plan) examineMirror(ctx context.Context, c *Cluster, opened recovery.Cluster) error {
+	cat, err := mirror.Recoverable(ctx, opened.Cluster)
+	c.mirror, c.unmirrored = cat != nil, cat == nil && p.fromMirror && c.record.Served && !c.record.Deleting
+	if c.mirror {
+		p.Notes = append(p.Notes, fmt.Sprintf("cluster %s is recovered from a mirror, which then stops for good", c.Name))
+	} else if c.unmirrored {
+		p.Notes = append(p.Notes, fmt.Sprintf("cluster %s has no mirror in this bucket, so its data is not recovered", c.Name))
+	}
+	return err
+}
+
+// takeOverMirrors stops the mirrors of the plan's clusters. Error: recovery.ErrWouldLose.
+func (in Installation) takeOverMirrors(ctx context.Context, p *Plan) error {
+	in.useMirrors(p)
+	for _, c := range p.Clusters {
+		if c.unmirrored && !in.AcceptLoss {
+			return c.failure(fmt.Errorf("%w: it has no mirror in this bucket", recovery.ErrWouldLose))
+		}
+	}
+	for _, c := range p.Clusters {
+		if !c.mirror {
+			continue
+		}
+		in.Step("cluster %s: stopping its mirror", c.Name)
+		opened, err := in.Open(ctx, c.Name, c.record.EncryptionKeys)
+		if err == nil {
+			err = mirror.TakeOver(ctx, opened.Cluster)
+		}
+		if err := c.failure(err); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (in Installation) adoptMirrors(ctx context.Context, p *Plan) (err error) {
+	for _, c := range p.Clusters {
+		if c.mirror {
+			err = errors.Join(err, c.failure(mirror.Adopt(ctx, in.Bucket.Folder(c.Name))))
+		}
+	}
+	return err
+}

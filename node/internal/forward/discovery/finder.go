@@ -1,0 +1,243 @@
+package discovery
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"net"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/redoubtdb/redoubt/internal/base/backoff"
+	"github.com/redoubtdb/redoubt/node/internal/forward/relay"
+)
+
+const (
+	// redialWithin is the longest pause between two attempts at a watch.
+	redialWithin = 500 * time.Millisecond
+	// resolveEvery is the pause between two lookups of a seed, while the seeds are needed.
+	resolveEvery = time.Second
+)
+
+// Config is what a Finder needs.
+type Config struct {
+	Seeds  []string // host:port; a host may have several addresses
+	Dialer Dialer
+	Lookup func(ctx context.Context, host string) ([]string, error) // as net.Resolver.LookupHost
+	Logger *slog.Logger
+}
+
+// Finder tracks a shard's primary until Close. It owns a goroutine for each seed and each watch.
+type Finder struct {
+	cfg     Config
+	ctx     context.Context
+	cancel  context.CancelFunc
+	wg      sync.WaitGroup
+	changes relay.Shard
+
+	mu      sync.Mutex
+	known   knowledge
+	seeds   []*seed
+	watches []*watch
+}
+
+type seed struct {
+	addresses []address // of the last lookup that succeeded
+	problem   error
+}
+
+type watch struct {
+	address
+	stop    context.CancelFunc
+	answer  *answer // nil: the watch is not open
+	problem error
+}
+
+// Start returns a Finder that knows no node yet.
+func Start(cfg Config) *Finder {
+	f := &Finder{cfg: cfg}
+	f.ctx, f.cancel = context.WithCancel(context.Background())
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	for _, hostPort := range cfg.Seeds {
+		s := new(seed)
+		f.seeds = append(f.seeds, s)
+		f.wg.Go(func() { f.resolve(s, hostPort) })
+	}
+	return f
+}
+
+// Close ends the watches and waits.
+func (f *Finder) Close() {
+	f.cancel()
+	f.wg.Wait()
+}
+
+func (f *Finder) knowledge() knowledge {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return f.known
+}
+
+// Epoch is that of the primary, or 0 while none is known.
+func (f *Finder) Epoch() int64 { return f.knowledge().primary.Leads }
+
+// Answering is the number of addresses at which a node of the cluster answers.
+func (f *Finder) Answering() int { return f.knowledge().answering }
+
+// Primary waits for a primary until ctx ends.
+func (f *Finder) Primary(ctx context.Context) (relay.Target, error) {
+	var p answer
+	if err := f.changes.Until(ctx, func() bool { p = f.knowledge().primary; return p.Leads > 0 }); err != nil {
+		return relay.Target{}, errors.Join(fmt.Errorf("no primary is known: %w", err), f.Healthy())
+	}
+	return relay.Target{Addr: p.remote, Key: p.key(), Epoch: p.Leads, Over: func(ctx context.Context) error {
+		return f.changes.Until(ctx, func() bool { return f.Epoch() != p.Leads })
+	}}, nil
+}
+
+// Healthy returns nil if any node answers, and so also during a failover. Otherwise it says why none does.
+func (f *Finder) Healthy() error {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if f.known.answering > 0 {
+		return nil
+	}
+	problems := []error{errors.New("no node answers")}
+	for _, s := range f.seeds {
+		problems = append(problems, s.problem)
+	}
+	for _, w := range f.watches {
+		if w.problem != nil {
+			problems = append(problems, fmt.Errorf("%s: %w", w.dial, w.problem))
+		}
+	}
+	return errors.Join(problems...)
+}
+
+// resolve keeps a seed's addresses current while they are needed.
+func (f *Finder) resolve(s *seed, hostPort string) {
+	host, port, _ := net.SplitHostPort(hostPort) // a malformed seed fails in the lookup
+	for f.changes.Until(f.ctx, func() bool { return !f.knowledge().settled }) == nil {
+		ctx, cancel := context.WithTimeout(f.ctx, silence)
+		ips, err := f.cfg.Lookup(ctx, host)
+		cancel()
+		f.update(f.ctx, func() {
+			if f.report(&s.problem, hostPort, err); err != nil {
+				return
+			}
+			s.addresses = nil
+			for _, ip := range ips[:min(len(ips), maxAddresses)] {
+				s.addresses = append(s.addresses, address{dial: net.JoinHostPort(ip, port), name: host})
+			}
+		})
+		if backoff.Sleep(f.ctx, resolveEvery) != nil {
+			return
+		}
+	}
+}
+
+// keepOpen opens a watch again and again until ctx ends.
+func (f *Finder) keepOpen(ctx context.Context, w *watch) {
+	for pause := (backoff.Backoff{Most: redialWithin}); ctx.Err() == nil; _ = backoff.Sleep(ctx, pause.Next()) {
+		err := f.open(ctx, w.address, func(a answer) {
+			pause.Reset()
+			f.update(ctx, func() { w.answer = &a })
+		})
+		f.update(ctx, func() {
+			w.answer = nil
+			f.report(&w.problem, w.dial, f.cfg.Dialer.explain(err))
+		})
+	}
+}
+
+func (f *Finder) open(ctx context.Context, a address, each func(answer)) error {
+	dialing, cancel := context.WithTimeout(ctx, silence)
+	defer cancel()
+	nc, err := f.cfg.Dialer.dial(dialing, a)
+	if err != nil {
+		return err
+	}
+	defer nc.Close()
+	defer context.AfterFunc(ctx, func() { nc.Close() })()
+	return readViews(nc, func(v View) { each(answer{View: v, from: a, remote: nc.RemoteAddr().String()}) })
+}
+
+// update runs change under the lock, unless ctx has ended, and acts on what follows from it.
+func (f *Finder) update(ctx context.Context, change func()) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if ctx.Err() != nil {
+		return
+	}
+	change()
+	var seeds []address
+	for _, s := range f.seeds {
+		seeds = append(seeds, s.addresses...)
+	}
+	var answers []answer
+	for _, w := range f.watches {
+		if w.answer != nil {
+			answers = append(answers, *w.answer)
+		}
+	}
+	before := f.known.primary.Leads
+	f.known = f.known.next(seeds, answers)
+	if p := f.known.primary; p.Leads > 0 && p.Leads != before {
+		f.cfg.Logger.Info("found the primary", "cluster", p.Cluster.Name, "node", p.from.dial, "epoch", p.Leads)
+	}
+	for _, w := range f.watches {
+		if w.answer != nil {
+			f.report(&w.problem, w.dial, mismatch(f.known.cluster, w.answer.Cluster))
+		}
+	}
+	f.watchOnly(f.known.watched(seeds))
+	f.changes.Wake()
+}
+
+// mismatch returns why a node's answer is ignored, if it is.
+func mismatch(want, got Cluster) error {
+	switch {
+	case got.ID == "":
+		return errors.New("the node is starting")
+	case got != want:
+		return fmt.Errorf("the node belongs to another cluster (named %q) than the one that this relay serves (%q)", got.Name, want.Name)
+	}
+	return nil
+}
+
+// watchOnly starts and stops watches. f.mu is held.
+func (f *Finder) watchOnly(wanted []address) {
+	f.watches = slices.DeleteFunc(f.watches, func(w *watch) bool {
+		if slices.Contains(wanted, w.address) {
+			return false
+		}
+		w.stop()
+		return true
+	})
+	for _, a := range wanted {
+		if !slices.ContainsFunc(f.watches, func(w *watch) bool { return w.address == a }) {
+			ctx, stop := context.WithCancel(f.ctx)
+			w := &watch{address: a, stop: stop}
+			f.watches = append(f.watches, w)
+			f.wg.Go(func() { f.keepOpen(ctx, w) })
+		}
+	}
+}
+
+// report stores a problem, and logs it unless it repeats the last one. f.mu is held.
+func (f *Finder) report(last *error, node string, err error) {
+	if err != nil && (*last == nil || cause(*last) != cause(err)) {
+		f.cfg.Logger.Warn("cannot use a node, retrying", "node", node, "err", err)
+	}
+	*last = err
+}
+
+// cause is the end of an error's text, without the port numbers that differ between attempts.
+func cause(err error) string {
+	text := err.Error()
+	return text[strings.LastIndex(text, ": ")+1:]
+}

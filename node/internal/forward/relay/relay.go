@@ -1,0 +1,480 @@
+// Package relay serves a port that reaches one kind of node wherever it is: the primary, or a
+// replica. A client that connects there is handed to this very node if it is one, and otherwise
+// passed on to another over the channel between nodes, byte by byte.
+//
+// While there is nobody to reach, new clients wait for a moment rather than use up their own
+// patience. In a planned hand-over a conversation goes on with the next primary, from the first
+// command that was not executed on. When the primary or the link to it is lost, the conversation
+// is resumed if both sides support that (package resume), and otherwise ends. A node that a client is passed on to serves it
+// and never passes it on again.
+//
+// The clients of one event loop share a link to each node (shared.go), unless the node is too old for that.
+//
+// A forwarded connection starts with the client's real address and the intended epoch. The engine decides
+// whether to forward a command, and that decision is never inferred from a reply. An open transaction or a
+// blocked command is carried to the next primary as commands to run again.
+package relay
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"io"
+	"log/slog"
+	"net"
+	"os"
+	"runtime"
+	"sync"
+	"time"
+
+	"github.com/redoubtdb/redoubt/internal/base/backoff"
+	"github.com/redoubtdb/redoubt/node/internal/forward/channel"
+	"github.com/redoubtdb/redoubt/node/internal/netio/tlsconn"
+)
+
+const (
+	// Patience is how long a client waits for somebody to reach. A failover takes less.
+	Patience = 10 * time.Second
+	// tryEvery is the shortest pause after a node that was found did not take the client, and tryAtLeastEvery the longest.
+	tryEvery        = 20 * time.Millisecond
+	tryAtLeastEvery = time.Second
+	// dialFor bounds one try to reach a node: it may have died a moment ago.
+	dialFor = time.Second
+	// moveFor bounds the return of unexecuted requests in a planned move. It is longer than the node allows itself.
+	moveFor = 5 * time.Second
+	// maxFullNodes is how many full nodes are tried for a new client that any node could serve. A full primary is tried once.
+	maxFullNodes = 8
+	// sayBuffer is how much of what a client says is sent at once without a loop.
+	sayBuffer = 4 << 10
+)
+
+// Target is the node that a client is to reach.
+type Target struct {
+	Here  bool   // this one
+	Addr  string // where it serves clients
+	Key   string // by which the Dialer verifies it
+	Epoch int64  // of the primary's term
+	// Over waits until the node is not the one any more, or fails with ctx.
+	Over func(ctx context.Context) error
+}
+
+// Client is one that the relay has accepted, and where its conversation stands.
+type Client struct {
+	Conn  net.Conn // over TLS after the handshake
+	TLS   bool
+	State json.RawMessage // what it has set where it was served before
+	Early []byte          // what it has said and was not executed
+
+	lane   int       // its event loop and shared link
+	done   bool      // it has said all that it will
+	left   int64     // epoch of the primary that has moved it on
+	outage time.Time // since when no resumable link has worked
+}
+
+// Dialer opens a link to the node with a Target's Addr and Key.
+type Dialer interface {
+	DialForLoop(ctx context.Context, addr, key string) (*tlsconn.Conn, error)
+}
+
+// Config is what a relay needs.
+type Config struct {
+	Listener net.Listener // becomes the relay's own to close; nil: clients come by GoOn alone
+	Reader   bool         // it reaches replicas
+	Cluster  bool         // it reaches any node, in the cluster protocol
+	Identity Dialer
+	// Find returns the node to reach. It waits for one until ctx ends.
+	Find func(ctx context.Context) (Target, error)
+	// FindToResume is Find for a connection whose link to the primary has broken. It returns this node like any other,
+	// never as Here. nil: connections are not resumed.
+	FindToResume func(ctx context.Context) (Target, error)
+	Resumptions  *Resumptions // required with FindToResume
+	// Serve serves a client that was to reach this node; it does not wait. When the client has to go
+	// on elsewhere it gives it back to GoOn.
+	Serve func(r *Relay, c *Client)
+	// Handshake agrees on TLS with a client that speaks it; nil: it is not served.
+	Handshake func(nc net.Conn) (net.Conn, error)
+	// Plain tells whether clients may do without TLS.
+	Plain bool
+	// Most is how many clients may be passed on at the same time.
+	Most func() int
+	// NoLoops leaves all copying to the two goroutines of each client.
+	NoLoops bool
+	Logger  *slog.Logger
+}
+
+// Relay accepts clients until Close. It owns a goroutine for that, those of its event loops and shared links, and two for each
+// client that is forwarded.
+type Relay struct {
+	cfg    Config
+	ctx    context.Context
+	cancel context.CancelFunc
+	wg     sync.WaitGroup
+	loops  loops
+
+	mu        sync.Mutex
+	conns     map[net.Conn]struct{} // nil: closed
+	upstreams map[string]*upstream  // by key
+	talking   map[*conversation]struct{}
+}
+
+// Start makes a relay.
+func Start(cfg Config) *Relay {
+	r := &Relay{cfg: cfg, conns: map[net.Conn]struct{}{}, upstreams: map[string]*upstream{}, talking: map[*conversation]struct{}{}}
+	r.loops.lanes = max(1, runtime.GOMAXPROCS(0)/processorsPerLoop)
+	r.ctx, r.cancel = context.WithCancel(context.Background())
+	if cfg.Listener != nil {
+		r.wg.Go(r.accept)
+	}
+	return r
+}
+
+// Addr is where clients connect.
+func (r *Relay) Addr() string { return r.cfg.Listener.Addr().String() }
+
+func (r *Relay) accept() {
+	for {
+		nc, err := r.cfg.Listener.Accept()
+		if errors.Is(err, net.ErrClosed) {
+			return
+		}
+		if err != nil {
+			// Out of file descriptors, most likely: wait for some to be freed.
+			r.cfg.Logger.Warn("accept", "err", err)
+			if backoff.Sleep(r.ctx, 100*time.Millisecond) != nil {
+				return
+			}
+			continue
+		}
+		r.run(nc, false, func() error {
+			c, err := r.receive(nc)
+			if err != nil {
+				return err
+			}
+			return r.converse(c)
+		})
+	}
+}
+
+// run does something for a client in a goroutine, unless there are too many or the relay is closed.
+// A client that has moved is not told why: it would take the error for a reply.
+func (r *Relay) run(nc net.Conn, moved bool, do func() error) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	full := len(r.conns) >= r.cfg.Most()
+	if r.conns == nil || full && moved {
+		nc.Close()
+		return
+	}
+	if full {
+		turnAway(nc, channel.ErrFull.Error())
+		return
+	}
+	r.conns[nc] = struct{}{}
+	r.wg.Go(func() {
+		err := do()
+		r.mu.Lock()
+		delete(r.conns, nc)
+		r.mu.Unlock()
+		if err != nil {
+			nc.Close()
+			r.cfg.Logger.Debug("a client is not passed on any more", "addr", nc.RemoteAddr(), "err", err)
+		}
+	})
+}
+
+// turnAway tells a new client why it is not served. Before a TLS handshake it is no answer, and
+// ends the conversation all the same.
+func turnAway(nc net.Conn, why string) {
+	// The socket buffer of a new connection takes this without blocking.
+	_ = nc.SetWriteDeadline(time.Now().Add(time.Second))
+	_, _ = io.WriteString(nc, "-ERR "+why+"\r\n")
+	_ = nc.Close()
+}
+
+// GoOn takes back a client that this node has served and that has to go on elsewhere.
+func (r *Relay) GoOn(c *Client) { r.run(c.Conn, true, func() error { return r.converse(c) }) }
+
+// Close ends the accepting and all conversations that are passed on, and waits. A nil Relay has
+// nothing to close.
+func (r *Relay) Close() error {
+	if r == nil {
+		return nil
+	}
+	var err error
+	if r.cfg.Listener != nil {
+		if err = r.cfg.Listener.Close(); errors.Is(err, net.ErrClosed) { // by Drain
+			err = nil
+		}
+	}
+	r.cancel()
+	r.mu.Lock()
+	for nc := range r.conns {
+		nc.Close()
+	}
+	r.conns = nil
+	r.mu.Unlock()
+	r.wg.Wait()
+	return errors.Join(err, r.loops.stop())
+}
+
+// receive finds out whether a client speaks TLS, by its first byte.
+func (r *Relay) receive(nc net.Conn) (*Client, error) {
+	first := make([]byte, 1)
+	if _, err := io.ReadFull(nc, first); err != nil {
+		return nil, err
+	}
+	switch overTLS := first[0] == channel.RecordHandshake; {
+	case overTLS && r.cfg.Handshake == nil, !overTLS && !r.cfg.Plain:
+		return nil, errors.New("the client uses TLS on a plain port, or the reverse")
+	case !overTLS:
+		return &Client{Conn: nc, Early: first}, nil
+	}
+	served, err := r.cfg.Handshake(channel.Unread(nc, first))
+	return &Client{Conn: served, TLS: true}, err
+}
+
+// errEnded: the conversation is over, for a reason that is nobody's fault.
+var errEnded = errors.New("the conversation has ended")
+
+// converse lets a client talk to the node that it has come for, and to the next one when that
+// has to go on elsewhere. It returns nil when this node serves it now.
+func (r *Relay) converse(c *Client) (err error) {
+	c.lane = r.loops.nextLane()
+	v := r.begin()
+	defer r.end(v)
+	defer func() {
+		if err != nil {
+			c.Conn.Close() // pass may have replaced the one that run knows
+		}
+	}()
+	for {
+		link, err := r.reach(r.ctx, r.cfg.Find, c, nil)
+		if err != nil {
+			switch {
+			case c.State != nil: // it would take an error for a reply
+			case errors.Is(err, channel.ErrFull):
+				turnAway(c.Conn, channel.ErrFull.Error())
+			case !c.TLS:
+				turnAway(c.Conn, "there is no node to reach at the moment; try again")
+			}
+			return err
+		}
+		if link.up == nil {
+			r.cfg.Serve(r, c)
+			return nil
+		}
+		if link.resumable {
+			if err := r.carry(c, v, link); err != nil {
+				return err
+			}
+			continue
+		}
+		c.left = link.to.Epoch
+		moved, err := r.pass(c, v, link.up, link.to)
+		r.leave(link.to)
+		if !moved || err != nil {
+			return errors.Join(errEnded, err)
+		}
+	}
+}
+
+// dialed is a link to a node that has taken a client.
+type dialed struct {
+	up        uplink
+	to        *upstream
+	resumable bool
+}
+
+// reach connects to the node that a client has come for, and returns no link if that is this one. resuming, unless
+// it is nil, completes each request.
+func (r *Relay) reach(ctx context.Context, find func(context.Context) (Target, error), c *Client, resuming func(*channel.Passed)) (dialed, error) {
+	ctx, cancel := context.WithTimeout(ctx, Patience)
+	defer cancel()
+	var refusing Target
+	var since time.Time
+	full := 0
+	for {
+		t, err := find(ctx)
+		if err != nil || t.Here {
+			return dialed{}, err
+		}
+		if t.Epoch > 0 && t.Epoch == c.left {
+			// It is about to let go of the shard. Asking it again and again would only hold it up.
+			if err := t.Over(ctx); err != nil {
+				return dialed{}, err
+			}
+			continue
+		}
+		to := r.join(t)
+		p := channel.Passed{
+			Epoch: t.Epoch, Client: c.Conn.RemoteAddr().String(), Local: c.Conn.LocalAddr().String(), TLS: c.TLS, State: c.State,
+			Reader: r.cfg.Reader, Cluster: r.cfg.Cluster, Resumable: r.cfg.FindToResume != nil,
+		}
+		if resuming != nil {
+			resuming(&p)
+		}
+		link, err := r.dial(ctx, to, c.lane, p)
+		if err == nil {
+			return link, nil
+		}
+		r.leave(to)
+		if errors.Is(err, channel.ErrFull) && c.State == nil && resuming == nil {
+			if full++; t.Epoch > 0 || full == maxFullNodes {
+				return dialed{}, err
+			}
+		}
+		r.cfg.Logger.Debug("the node that was found does not take a client, trying again", "node", t.Addr, "err", err)
+		if t.Key != refusing.Key || t.Epoch != refusing.Epoch {
+			refusing, since = t, time.Now()
+		}
+		if awaitRetry(ctx, t, time.Since(since)) != nil {
+			return dialed{}, err
+		}
+	}
+}
+
+// awaitRetry pauses before the next try at a node that has not taken a client for so long. Each try can cost both nodes
+// a TLS handshake, and while etcd is unavailable a deposed primary remains the target. So the pause grows, but
+// it ends when there is another target.
+func awaitRetry(ctx context.Context, t Target, refusedFor time.Duration) error {
+	paused, cancel := context.WithTimeout(ctx, min(refusedFor/2, tryAtLeastEvery))
+	defer cancel()
+	if err := backoff.Sleep(ctx, tryEvery); err != nil {
+		return err
+	}
+	if paused.Err() == nil {
+		_ = t.Over(paused)
+	}
+	return ctx.Err()
+}
+
+// longPast is a read deadline that ends a read.
+var longPast = time.Unix(1, 0)
+
+// pass copies both ways until one side ends, or until the other node says that the client has to
+// go on elsewhere: c is then as it is to go on.
+func (r *Relay) pass(c *Client, v *conversation, up uplink, to *upstream) (moved bool, err error) {
+	l := r.link(c, v, up)
+	client := c.Conn
+	v.up.Store(&up)
+	defer v.up.Store(nil)
+	defer up.Close()
+	defer context.AfterFunc(to.ctx, func() { up.Close() })()
+	defer context.AfterFunc(r.ctx, func() { client.Close() })()
+	said := make(chan error, 1)
+	go func() { said <- r.say(c, v, up, l) }()
+	frames := channel.NewFrames(up)
+	state, err := hear(client, v, frames, l)
+	if err != nil {
+		hangUp(c)
+		up.Close()
+		<-said
+		return false, err
+	}
+	to.moving.Store(true)
+	if err := r.takeBack(c, up, said, frames, state); err != nil || l == nil {
+		return true, err
+	}
+	nc, err := l.client.unwatch()
+	if err == nil {
+		c.Conn = nc
+	}
+	return true, err
+}
+
+// hangUp closes a client's connection.
+func hangUp(c *Client) {
+	if closer, ok := c.Conn.(interface{ CloseWrite() error }); ok && c.TLS {
+		_ = closer.CloseWrite() // so that the client does not take the end for an attack
+	}
+	_ = c.Conn.Close()
+}
+
+// hear copies replies to the client until the node moves it on, and returns the client's state. l may be nil.
+func hear(client net.Conn, v *conversation, frames *channel.Frames, l *link) (state io.Reader, _ error) {
+	for {
+		if l != nil && !frames.Buffered() {
+			if err := l.copyReplies(frames); err != nil {
+				return nil, err
+			}
+		}
+		kind, content, size, err := frames.Next()
+		if err != nil || kind == channel.Moved {
+			return content, err
+		}
+		if err := frames.Copy(client, size); err != nil {
+			return nil, err
+		}
+		v.hears()
+	}
+}
+
+// say sends what the client says until it has said all (c.done) or one side cannot go on. The
+// error is that something was read from the client and not sent. l may be nil.
+func (r *Relay) say(c *Client, v *conversation, up uplink, l *link) error {
+	if len(c.Early) == 0 {
+		v.hears() // it is owed nothing
+	}
+	_, err := up.Write(c.Early)
+	c.Early = nil
+	read := l.copyRequests
+	if l == nil {
+		buf := make([]byte, sayBuffer)
+		read = func() ([]byte, error) {
+			n, err := c.Conn.Read(buf)
+			return buf[:n], err
+		}
+	}
+	for err == nil && !c.done {
+		b, readErr := read()
+		if len(b) > 0 {
+			v.says()
+			_, err = up.Write(b)
+		}
+		if errors.Is(readErr, os.ErrDeadlineExceeded) { // see takeBack
+			return err
+		}
+		c.done = readErr != nil // also after a reset, or the node would keep the session
+	}
+	if err == nil {
+		_ = up.CloseWrite() // it may still be answered
+	}
+	return err
+}
+
+// takeBack ends what is said to a node that has moved a client on, and takes what it has not
+// executed.
+func (r *Relay) takeBack(c *Client, up uplink, said <-chan error, frames *channel.Frames, state io.Reader) error {
+	err := errors.Join(c.Conn.SetReadDeadline(longPast), up.SetDeadline(time.Now().Add(moveFor)))
+	if err == nil {
+		c.State, err = io.ReadAll(state)
+	}
+	if err != nil {
+		up.Close()
+	}
+	if err = errors.Join(err, <-said); err != nil {
+		return err
+	}
+	if err := c.Conn.SetReadDeadline(time.Time{}); err != nil {
+		return err
+	}
+	if !c.done {
+		if err := up.CloseWrite(); err != nil {
+			return err
+		}
+	}
+	for first := true; ; first = false {
+		_, content, size, err := frames.Next()
+		if errors.Is(err, io.EOF) && !first { // a node sends at least one frame, unless it has given up
+			return nil
+		}
+		if err != nil {
+			return err
+		}
+		b := make([]byte, size)
+		if _, err := io.ReadFull(content, b); err != nil {
+			return err
+		}
+		c.Early = append(c.Early, b...)
+	}
+}

@@ -1,0 +1,108 @@
+package relay
+
+import (
+	"errors"
+	"os"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/redoubtdb/redoubt/node/internal/forward/channel"
+)
+
+// frameBuffers are shared, so that a connection has none between requests.
+var frameBuffers = sync.Pool{New: func() any { return new([]byte) }}
+
+// startReading starts the goroutine that reads the client, unless there is one.
+func (s *resumable) startReading() {
+	if s.reading != nil {
+		return
+	}
+	done := make(chan struct{})
+	s.reading = done
+	go func() {
+		defer close(done)
+		s.readRequests()
+	}()
+}
+
+// stopReading ends that goroutine, once it has sent all that it has read.
+func (s *resumable) stopReading() error {
+	if err := s.client.SetReadDeadline(longPast); err != nil {
+		return err
+	}
+	<-s.reading
+	s.reading = nil
+	return s.client.SetReadDeadline(time.Time{})
+}
+
+// readRequests forwards the client's input until it ends, or until stopReading. It ignores write errors: the ledger
+// has the bytes, and the link's reader notices the failure.
+func (s *resumable) readRequests() {
+	var l *leg
+	var unwritten []byte
+	sink := func(b []byte) bool {
+		l, unwritten = s.send(b)
+		return len(unwritten) == 0
+	}
+	flush := func() {
+		if len(unwritten) > 0 {
+			<-l.resent
+			_, _ = l.port.Write(unwritten)
+		}
+		l, unwritten = nil, nil
+	}
+	for part := range slices.Chunk(s.c.Early, loopBuffer) {
+		sink(part)
+		flush()
+	}
+	for s.c.Early = nil; !s.c.done; flush() {
+		err := s.client.read(sink)
+		if errors.Is(err, os.ErrDeadlineExceeded) {
+			return
+		}
+		s.c.done = err != nil
+	}
+	s.finish()
+}
+
+// send records requests, and writes them to the open link as far as that does not block.
+func (s *resumable) send(b []byte) (l *leg, unwritten []byte) {
+	s.v.says()
+	s.mu.Lock()
+	if !s.ledger.Pending() {
+		s.waiting = time.Now()
+	}
+	s.ledger.Request(b)
+	s.charged = s.r.cfg.Resumptions.charge(&s.ledger, s.charged)
+	l, acked := s.open, s.ledger.Confirmed().Out
+	s.mu.Unlock()
+	if l == nil {
+		return nil, nil
+	}
+	frames := frameBuffers.Get().(*[]byte)
+	defer frameBuffers.Put(frames)
+	*frames = channel.AppendRequests((*frames)[:0], acked, b)
+	select {
+	case <-l.resent:
+		return l, l.port.offer(*frames)
+	default:
+		return l, slices.Clone(*frames)
+	}
+}
+
+// finish handles the end of the client's input. Only a link that is open may still answer it.
+func (s *resumable) finish() {
+	s.mu.Lock()
+	s.ledger.Finish()
+	l := s.open
+	s.mu.Unlock()
+	if l == nil {
+		s.abandon()
+		return
+	}
+	<-l.resent
+	if _, err := l.port.Write(channel.AppendFinish(nil)); err == nil {
+		_ = l.up.CloseWrite()
+	}
+}

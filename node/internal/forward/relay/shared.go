@@ -1,0 +1,139 @@
+package relay
+
+import (
+	"context"
+	"errors"
+	"net"
+	"sync"
+
+	"github.com/redoubtdb/redoubt/node/internal/forward/channel"
+	"github.com/redoubtdb/redoubt/node/internal/forward/mux"
+	"github.com/redoubtdb/redoubt/node/internal/netio/poller"
+)
+
+// uplink is a client's connection to a node: a stream of a shared link, or a TLS connection of its own.
+type uplink interface {
+	net.Conn
+	CloseWrite() error
+}
+
+// lane is the shared link from one event loop to one node. It lasts until the node's last client has left.
+type lane struct {
+	mu       sync.Mutex
+	link     *mux.Link
+	dialing  *attempt // nil: no client is connecting
+	declined bool     // the node has taken a client without sharing its link
+}
+
+// attempt is one client's try to connect, for which the others wait.
+type attempt struct {
+	done chan struct{}
+	link *mux.Link
+	err  error
+}
+
+// choose returns a link to use, or an attempt to wait for or, if first, to make. With neither, links are not shared.
+func (n *lane) choose() (_ *mux.Link, _ *attempt, first bool) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	switch {
+	case n.declined:
+		return nil, nil, false
+	case n.link != nil && n.link.Usable():
+		return n.link, nil, false
+	case n.dialing == nil:
+		n.dialing, first = &attempt{done: make(chan struct{})}, true
+	}
+	return nil, n.dialing, first
+}
+
+// settle ends the current attempt.
+func (n *lane) settle(link *mux.Link, err error) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	n.dialing.link, n.dialing.err = link, err
+	close(n.dialing.done)
+	n.link, n.dialing, n.declined = link, nil, link == nil && err == nil
+}
+
+// retire keeps new clients off a link. It ends once it is unused.
+func (n *lane) retire(link *mux.Link) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	if n.link == link {
+		n.link = nil
+	}
+}
+
+// dial forwards a client to a node, over the shared link of its lane if the node agrees.
+func (r *Relay) dial(ctx context.Context, to *upstream, lane int, p channel.Passed) (dialed, error) {
+	connect := func(ctx context.Context) (uplink, error) { return r.cfg.Identity.DialForLoop(ctx, to.Addr, to.Key) }
+	link, try, first := to.lanes[lane].choose()
+	if first {
+		offer := p
+		offer.Shared = true
+		own, mode, err := to.negotiate(ctx, connect, offer)
+		if mode == channel.Shared {
+			link = r.share(own, lane)
+		}
+		if to.lanes[lane].settle(link, err); link == nil {
+			return own, err
+		}
+	} else if try != nil {
+		<-try.done // within dialFor
+		if link = try.link; try.err != nil {
+			return dialed{}, try.err
+		}
+	}
+	if link != nil {
+		connect = func(context.Context) (uplink, error) { return link.Open() }
+	}
+	d, _, err := to.negotiate(ctx, connect, p)
+	if errors.Is(err, channel.ErrRevoked) { // a new handshake may use a new certificate
+		to.lanes[lane].retire(link)
+	}
+	return d, err
+}
+
+// share runs a multiplexer over a link.
+func (r *Relay) share(d dialed, lane int) *mux.Link {
+	link := mux.New(d.up, r.pollerFor(d.up, lane), nil)
+	r.wg.Go(func() {
+		if err := link.Run(d.to.ctx); errors.Is(err, mux.ErrSilent) {
+			r.cfg.Logger.Warn("closed a link for forwarded clients that had no heartbeat", "node", d.to.Addr)
+		}
+	})
+	return link
+}
+
+// pollerFor returns the poller of a lane, or nil if goroutines must serve nc.
+func (r *Relay) pollerFor(nc net.Conn, lane int) *poller.Poller {
+	if r.cfg.NoLoops || socketOf(nc) == nil {
+		return nil
+	}
+	p, err := r.loops.of(lane)
+	if err != nil {
+		r.cfg.Logger.Debug("a client is forwarded without an event loop", "err", err)
+	}
+	return p
+}
+
+// negotiate connects and asks the node to serve a client.
+func (u *upstream) negotiate(ctx context.Context, connect func(context.Context) (uplink, error), p channel.Passed) (_ dialed, mode channel.Mode, _ error) {
+	ctx, cancel := context.WithTimeout(ctx, dialFor)
+	defer cancel()
+	defer context.AfterFunc(u.ctx, cancel)()
+	up, err := connect(ctx)
+	if err != nil {
+		return dialed{}, channel.Plain, err
+	}
+	keep := context.AfterFunc(ctx, func() { up.Close() })
+	if mode, err = channel.Negotiate(up, p); !keep() {
+		err = ctx.Err()
+	}
+	if err != nil {
+		up.Close()
+		return dialed{}, channel.Plain, err
+	}
+	return dialed{up: up, to: u, resumable: mode == channel.Resumable}, mode, nil
+}
