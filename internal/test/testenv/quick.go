@@ -18,8 +18,11 @@ func short() bool {
 }
 
 // Quick reports whether tests must start no programs. That is the meaning of go test -short,
-// except in the core tier, where the flag only reduces the rounds.
-func Quick() bool { return short() && os.Getenv(TierVar) != coreTier }
+// except in the core and CI tiers, where the flag only reduces the rounds.
+func Quick() bool {
+	tier := os.Getenv(TierVar)
+	return short() && tier != CoreTier && tier != CITier
+}
 
 // NeedsPrograms skips a test that starts programs if Quick is true.
 // The functions of this package that start a program call it.

@@ -25,6 +25,12 @@ func BeforeResumption(t TB) string {
 	return programOf(t, "fe63f3abaacdf6a5596ea9445c920425b88fed93")
 }
 
+// Previous is Released for the latest release.
+func Previous(t TB) string {
+	t.Helper()
+	return programOf(t, "ae83fa82d48baffec9780383563e8d0b40b1331c")
+}
+
 func programOf(t TB, commit string) string {
 	t.Helper()
 	NeedsPrograms(t)

@@ -22,11 +22,11 @@ func TestOnlyTheShortTiersSkipAndOnlyForOtherTools(t *testing.T) {
 		tier, tool      string
 		skipped, failed bool
 	}{
-		{coreTier, "sh", false, false},
-		{coreTier, "terraform", true, false},
-		{coreTier, string(Redis8), true, false},
-		{coreTier, "no-such-program", true, false},
-		{quickTier, "terraform", true, false},
+		{CoreTier, "sh", false, false},
+		{CoreTier, "terraform", true, false},
+		{CoreTier, string(Redis8), true, false},
+		{CoreTier, "no-such-program", true, false},
+		{QuickTier, "terraform", true, false},
 		{"", "no-such-program", false, true},
 	} {
 		t.Setenv(TierVar, c.tier)
