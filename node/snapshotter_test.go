@@ -40,11 +40,9 @@ func writeNoise(t *testing.T, n *Node) {
 	t.Helper()
 	db := redis.NewClient(&redis.Options{Addr: n.Addr(), MaxRetries: -1, DisableIdentity: true})
 	defer db.Close()
-	b := make([]byte, 100_000)
+	b, noise := make([]byte, 100_000), rand.NewChaCha8([32]byte{})
 	for i := range 10 {
-		for j := range b {
-			b[j] = byte(rand.Uint32())
-		}
+		_, _ = noise.Read(b)
 		if err := db.Set(t.Context(), fmt.Sprint(i), b, 0).Err(); err != nil {
 			t.Fatal(err)
 		}

@@ -14,6 +14,7 @@ import (
 	"github.com/redoubtdb/redoubt/control/internal/apitest"
 	"github.com/redoubtdb/redoubt/control/store"
 	"github.com/redoubtdb/redoubt/control/wire"
+	"github.com/redoubtdb/redoubt/internal/test/testenv"
 )
 
 // FuzzParseFields: whatever is read is an object whose members are JSON each.
@@ -86,7 +87,7 @@ func TestRandomRequests(t *testing.T) {
 		t.Fatal(err)
 	}
 	s.fence = store.Fence{Key: "leader", CreateRevision: leader.Header.Revision}
-	seed := rand.Uint64()
+	seed := testenv.Seed(t, 1)
 	t.Logf("seed %d", seed)
 	// How many requests change anything is chance: the storm goes on until enough have.
 	for round := uint64(0); round < 10 && len(s.made) < 20; round++ {

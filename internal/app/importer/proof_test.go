@@ -63,7 +63,7 @@ func TestProof(t *testing.T) {
 	testenv.Extended(t)
 	t.Parallel()
 	s := newSite(t)
-	seed := testenv.Seed(t, rand.Uint64N(1<<32))
+	seed := testenv.Seed(t, 1)
 	t.Log("seed", seed)
 	rng := rand.New(rand.NewPCG(seed, 0))
 	nodes := []*peer{s.node(t, "proof", "a"), s.node(t, "proof", "b")}

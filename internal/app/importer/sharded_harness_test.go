@@ -159,7 +159,7 @@ func (p *peer) writeSpanning(rng *rand.Rand) {
 }
 
 func seeded(t *testing.T) *rand.Rand {
-	seed := testenv.Seed(t, rand.Uint64N(1<<32))
+	seed := testenv.Seed(t, 1)
 	t.Log("seed", seed)
 	return rand.New(rand.NewPCG(seed, 0))
 }

@@ -40,6 +40,7 @@ type shard struct {
 
 	mu       sync.Mutex
 	requests requests
+	delays   *rand.Rand
 }
 
 // requests are counted by price: LIST costs as much as PUT, and HEAD as much as GET.
@@ -48,7 +49,7 @@ type requests struct{ list, get int }
 func simulate(t *testing.T, test func(*testing.T, *shard)) {
 	t.Parallel()
 	bubble.Test(t, func(t *testing.T) {
-		s := &shard{World: world.New(t, 1), t: t}
+		s := &shard{World: world.New(t, 1), t: t, delays: rand.New(rand.NewPCG(1, 0))}
 		s.admin = s.Process("admin", cluster)
 		s.store = s.open(s.s3.Config(s.admin.Host, cluster))
 		s.fence = etcdfence.Open(s.admin.Etcd, cluster, 0, etcdfence.Options{})
@@ -103,8 +104,9 @@ func (m meter) RoundTrip(r *http.Request) (*http.Response, error) {
 	} else {
 		m.shard.requests.get++
 	}
+	delay := m.latency.min + time.Duration(m.shard.delays.Int64N(int64(m.latency.max-m.latency.min+1)))
 	m.shard.mu.Unlock()
-	if err := backoff.Sleep(r.Context(), m.latency.min+rand.N(m.latency.max-m.latency.min+1)); err != nil {
+	if err := backoff.Sleep(r.Context(), delay); err != nil {
 		return nil, err
 	}
 	return m.next.RoundTrip(r)

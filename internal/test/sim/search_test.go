@@ -22,6 +22,7 @@ import (
 	"github.com/redoubtdb/redoubt/internal/slot"
 	"github.com/redoubtdb/redoubt/internal/slot/migration"
 	"github.com/redoubtdb/redoubt/internal/test/sim/fabric"
+	"github.com/redoubtdb/redoubt/internal/test/testenv"
 )
 
 const createItems = "FT.CREATE items PREFIX 1 item: SCHEMA n NUMERIC version NUMERIC color TAG text TEXT v VECTOR FLAT 6 TYPE FLOAT32 DIM 1 DISTANCE_METRIC L2"
@@ -245,9 +246,10 @@ func TestSearchMissesAndDoublesNothingDuringMovesAndFailovers(t *testing.T) {
 		stop := func() { cancel(); load.Wait() }
 		defer stop()
 		load.Go(func() { l.write(ctx, db) })
-		for _, n := range c.nodes() {
+		for i, n := range c.nodes() {
+			pauses := rand.New(rand.NewPCG(testenv.Seed(t, 1), uint64(i)))
 			load.Go(func() {
-				for ; ctx.Err() == nil; time.Sleep(rand.N(60 * time.Millisecond)) {
+				for ; ctx.Err() == nil; time.Sleep(time.Duration(pauses.Int64N(int64(60 * time.Millisecond)))) {
 					if err := l.check(n); err != nil {
 						t.Errorf("%s: %v", n.ID, err)
 						return

@@ -39,9 +39,7 @@ func TestAuditor(t *testing.T) {
 // noise is a value that snappy makes no smaller.
 func noise(n int) string {
 	b := make([]byte, n)
-	for i := range b {
-		b[i] = byte(rand.Uint32())
-	}
+	_, _ = rand.NewChaCha8([32]byte{}).Read(b)
 	return string(b)
 }
 

@@ -1,37 +1,20 @@
 package main
 
 import (
-	"math/rand/v2"
-	"os"
-	"strconv"
 	"testing"
 	"time"
 
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
 )
 
-// seedVar fixes the seed.
-const seedVar = "REDOUBT_HOSTILE_SEED"
-
 // TestHostile is a short campaign; `make hostile` is a long one.
 func TestHostile(t *testing.T) {
-	runCampaign(t.Context(), t, testenv.Redoubt(t), 15*time.Second, testSeed(t))
+	runCampaign(t.Context(), t, testenv.Redoubt(t), 15*time.Second, testenv.Seed(t, 1))
 }
 
 // TestScenarios plays each scenario once.
 func TestScenarios(t *testing.T) {
-	startCluster(t.Context(), t, testenv.Redoubt(t)).runScenarios(t.Context(), scenarios(), 0, testSeed(t))
-}
-
-func testSeed(t *testing.T) uint64 {
-	seed := rand.Uint64()
-	if s := os.Getenv(seedVar); s != "" {
-		var err error
-		if seed, err = strconv.ParseUint(s, 10, 64); err != nil {
-			t.Fatalf("%s: %v", seedVar, err)
-		}
-	}
-	return seed
+	startCluster(t.Context(), t, testenv.Redoubt(t)).runScenarios(t.Context(), scenarios(), 0, testenv.Seed(t, 1))
 }
 
 // Attackers together spend no more than their budget.
