@@ -23,9 +23,7 @@ import (
 // whether another one did at the same time.
 func snapshotProgram(t *testing.T, then string) (c SnapshotConfig, dir string) {
 	t.Helper()
-	if testing.Short() {
-		t.Skip("starts programs")
-	}
+	testenv.NeedsPrograms(t)
 	dir = t.TempDir()
 	script := fmt.Sprintf("#!/bin/sh\ncd %s\nmkdir busy || echo \"$@\" >> twice\necho \"$REDOUBT_LEADER $REDOUBT_SHARD $@\" >> ran\n%s\nrmdir busy\n", dir, then)
 	program := filepath.Join(dir, "program")

@@ -17,6 +17,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/redoubtdb/redoubt/internal/test/testenv"
 )
 
 // These tests ask a real redis-server. It must be installed; its version is 7.0.
@@ -29,9 +31,7 @@ type redisServer struct {
 
 func startRedis(t *testing.T, args ...string) *redisServer {
 	t.Helper()
-	if testing.Short() {
-		t.Skip("starts programs")
-	}
+	testenv.NeedsPrograms(t)
 	dir := t.TempDir()
 	s := &redisServer{t, filepath.Join(dir, "s")}
 	server := exec.Command("redis-server", append([]string{

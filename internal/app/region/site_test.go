@@ -45,9 +45,7 @@ type site struct {
 
 // inPair runs a test on a primary region and its standby, which both have the key "first".
 func inPair(t *testing.T, test func(t *testing.T, a, b *site)) {
-	if testing.Short() {
-		t.Skip("runs the nodes of two regions")
-	}
+	testenv.Extended(t)
 	t.Parallel()
 	bubble.Test(t, func(t *testing.T) {
 		a, b := newSite(t, "a"), newSite(t, "b")

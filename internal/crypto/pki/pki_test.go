@@ -182,11 +182,8 @@ func TestRenewDue(t *testing.T) {
 	}
 }
 
-// TestOpenSSL has another implementation judge certificates.
-func TestOpenSSL(t *testing.T) {
-	if testing.Short() {
-		t.Skip("starts programs")
-	}
+// CheckWithOpenSSL has another implementation verify certificates.
+func CheckWithOpenSSL(t *testing.T) {
 	openssl, err := exec.LookPath("openssl")
 	if err != nil {
 		t.Fatalf("%v: make tools installs it", err)

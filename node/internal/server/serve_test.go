@@ -32,11 +32,11 @@ func testLoops() int {
 	return 2
 }
 
-// TestMain runs all tests twice: over event loops, and without them; for go test -short only over event loops.
+// TestMain runs all tests twice: over event loops, and without them. Except in CI, -short omits the second run.
 func TestMain(m *testing.M) {
 	flag.Parse()
 	ways := []bool{false, true}
-	if testing.Short() {
+	if testing.Short() && os.Getenv(testenv.TierVar) != testenv.CITier {
 		ways = ways[:1]
 	}
 	for _, single = range ways {

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"testing"
 	"time"
+
+	"github.com/redoubtdb/redoubt/internal/test/testenv"
 )
 
 // scenario bounds a search. Drivers may always crash after any step, and a region may always fail to read the other.
@@ -53,6 +55,9 @@ func TestInterleavings(t *testing.T) {
 	run := func(scenarios map[string]scenario) {
 		for name, sc := range scenarios {
 			t.Run(name, func(t *testing.T) {
+				if _, short := shortScenarios[name]; !short {
+					testenv.Extended(t)
+				}
 				states, violation := sc.search()
 				if t.Logf("%d states", states); violation != "" {
 					t.Fatal(violation)
@@ -60,9 +65,8 @@ func TestInterleavings(t *testing.T) {
 			})
 		}
 	}
-	if run(shortScenarios); !testing.Short() {
-		run(usualScenarios)
-	}
+	run(shortScenarios)
+	run(usualScenarios)
 	if *deep {
 		run(deepScenarios)
 	}

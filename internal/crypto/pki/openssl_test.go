@@ -1,0 +1,14 @@
+package pki_test
+
+import (
+	"testing"
+
+	"github.com/redoubtdb/redoubt/internal/crypto/pki"
+	"github.com/redoubtdb/redoubt/internal/test/testenv"
+)
+
+// TestOpenSSL is in the external test package because testenv imports pki.
+func TestOpenSSL(t *testing.T) {
+	testenv.NeedsPrograms(t)
+	pki.CheckWithOpenSSL(t)
+}
