@@ -36,34 +36,35 @@ func TestBrokenPlainAppend(t *testing.T) {
 // The answer of the grant, and then of a renewal, is long on its way; the time that
 // takes is not taken off the lease.
 func TestBrokenLeaseFromAnswer(t *testing.T) {
-	t.Cleanup(broken.Use(broken.LeaseFromAnswer))
-	e := newEnv(t)
-	e.opts.LeaseTTL = time.Second
-	e.opts.DriftMargin = 100 * time.Millisecond
-	f := newFaults(t, e.cli)
-	e.init(Sealed{})
-	clock := newFakeClock()
-	e.opts.Now = clock.Now
-	f.grant = func() { clock.advance(10 * time.Second) }
-	delayed := false
-	f.onRenew(func(send func() (*clientv3.LeaseKeepAliveResponse, error)) (*clientv3.LeaseKeepAliveResponse, error) {
-		resp, err := send()
-		if !delayed {
-			clock.advance(300 * time.Millisecond)
-			delayed = true
+	inVirtualTime(t, func(t *testing.T, e *env) {
+		t.Cleanup(broken.Use(broken.LeaseFromAnswer))
+		e.opts.LeaseTTL = time.Second
+		e.opts.DriftMargin = 100 * time.Millisecond
+		f := newFaults(t, e.cli)
+		e.init(Sealed{})
+		clock := newFakeClock()
+		e.opts.Now = clock.Now
+		f.grant = func() { clock.advance(10 * time.Second) }
+		delayed := false
+		f.onRenew(func(send func() (*clientv3.LeaseKeepAliveResponse, error)) (*clientv3.LeaseKeepAliveResponse, error) {
+			resp, err := send()
+			if !delayed {
+				clock.advance(300 * time.Millisecond)
+				delayed = true
+			}
+			return resp, err
+		})
+		term := e.campaign(e.openWith(f.cli), "a", wal.Position{})
+		if left := term.LeaseLeft(); left != 900*time.Millisecond {
+			t.Fatalf("after the grant: %v left", left)
 		}
-		return resp, err
-	})
-	term := e.campaign(e.openWith(f.cli), "a", wal.Position{})
-	if left := term.LeaseLeft(); left != 900*time.Millisecond {
-		t.Fatalf("after the grant: %v left", left)
-	}
-	start := clock.Now()
-	testenv.Eventually(t, 10*time.Second, "the renewal to count from its answer", func(context.Context) error {
-		if left := term.LeaseLeft(); clock.Now() == start || left != 900*time.Millisecond {
-			return fmt.Errorf("%v left", left)
-		}
-		return nil
+		start := clock.Now()
+		testenv.Eventually(t, 10*time.Second, "the renewal to count from its answer", func(context.Context) error {
+			if left := term.LeaseLeft(); clock.Now() == start || left != 900*time.Millisecond {
+				return fmt.Errorf("%v left", left)
+			}
+			return nil
+		})
 	})
 }
 

@@ -76,20 +76,24 @@ func TestEpochBase(t *testing.T) {
 	if again.Epoch() <= term.Epoch() {
 		t.Fatalf("epoch %d after %d", again.Epoch(), term.Epoch())
 	}
+}
 
-	// A base that was set too low is found out, and no leader stays behind.
-	low := newEnv(t)
-	low.opts.LeaseTTL = time.Second // it cannot tell who led, and waits
-	s = low.init(Sealed{})
-	resp, err := low.cli.Put(low.ctx(), s.k.sealed, mustJSON(Sealed{Seq: 5, Epoch: base, Chain: 55, EpochBase: 0}))
-	low.ok(err)
-	_, err = s.Campaign(low.ctx(), Candidate{NodeID: "a"}, wal.Position{Seq: 5, Epoch: base, Chain: 55})
-	low.isErr(err, wal.ErrEpoch)
-	st, err = s.State(low.ctx())
-	low.ok(err)
-	if st.Leader != nil || st.SealedRev != resp.Header.Revision {
-		t.Fatalf("state %+v, leader %+v", st, st.Leader)
-	}
+// A base that was set too low is detected, and no leader stays behind.
+func TestEpochBaseTooLow(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T, e *env) {
+		const base = 1 << 40
+		e.opts.LeaseTTL = time.Second // it cannot tell who led, and waits
+		s := e.init(Sealed{})
+		resp, err := e.cli.Put(e.ctx(), s.k.sealed, mustJSON(Sealed{Seq: 5, Epoch: base, Chain: 55, EpochBase: 0}))
+		e.ok(err)
+		_, err = s.Campaign(e.ctx(), Candidate{NodeID: "a"}, wal.Position{Seq: 5, Epoch: base, Chain: 55})
+		e.isErr(err, wal.ErrEpoch)
+		st, err := s.State(e.ctx())
+		e.ok(err)
+		if st.Leader != nil || st.SealedRev != resp.Header.Revision {
+			t.Fatalf("state %+v, leader %+v", st, st.Leader)
+		}
+	})
 }
 
 func TestCampaignNeedsTheWholeLog(t *testing.T) {

@@ -73,11 +73,22 @@ func (v *vacancy) Leader(l *Leader) {
 	}
 }
 
+// A real etcd ends a lease early, and the primary does not learn of it. Its successor leads only when the
+// primary's local deadline has passed.
+func TestLeasesEndedEarly(t *testing.T) {
+	testenv.Extended(t)
+	t.Parallel()
+	if old, next := succession(t, newEnv(t)); old.Valid() || !next.Valid() {
+		t.Fatalf("epoch %d is valid: %v, its successor: %v", old.Epoch(), old.Valid(), next.Valid())
+	}
+}
+
 // A leader of etcd that stood still for longer than a lease ends, when it goes on,
 // leases that were renewed at its successor. Who then wins the shards begins only when
 // their primaries cannot answer any more.
-func TestLeasesEndedEarly(t *testing.T) {
-	testenv.Extended(t)
+// Whether etcd does that depends on a race inside it, so this is a search. TestLeasesEndedEarly stages the result.
+func TestStalledEtcdLeaderEndsLeasesEarly(t *testing.T) {
+	testenv.Exhaustive(t)
 	const shards = 40
 	members := stores.StartEtcd(t, 3, stores.EtcdOptions{})
 	olds, news := dialMembers(t, members.Endpoints()...), dialMembers(t, members.Endpoints()...)

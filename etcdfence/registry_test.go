@@ -80,37 +80,37 @@ func TestRegister(t *testing.T) {
 // A registration whose lease was lost comes back by itself, with what was said
 // last.
 func TestRegisterAgain(t *testing.T) {
-	t.Parallel()
-	e := newEnv(t)
-	e.opts.NodeTTL = time.Second
-	f := newFaults(t, e.cli)
-	w := e.watchNodes(e.open())
-	r := e.register(e.openWith(f.cli), NodeInfo{ID: "a", Role: "loading"})
-	w.awaitEvent(t, "nodes a/loading/0")
-	_, err := e.cli.Revoke(e.ctx(), f.leases[0])
-	e.ok(err)
-	w.awaitEvent(t, "nodes")
-	w.awaitEvent(t, "nodes a/loading/0") // at the next renewal
+	inVirtualTime(t, func(t *testing.T, e *env) {
+		e.opts.NodeTTL = time.Second
+		f := newFaults(t, e.cli)
+		w := e.watchNodes(e.open())
+		r := e.register(e.openWith(f.cli), NodeInfo{ID: "a", Role: "loading"})
+		w.awaitEvent(t, "nodes a/loading/0")
+		_, err := e.cli.Revoke(e.ctx(), f.leases[0])
+		e.ok(err)
+		w.awaitEvent(t, "nodes")
+		w.awaitEvent(t, "nodes a/loading/0") // at the next renewal
 
-	// Noticed by an update, its put failing for some time.
-	_, err = e.cli.Revoke(e.ctx(), r.leaseForTest())
-	e.ok(err)
-	w.awaitEvent(t, "nodes")
-	var mu sync.Mutex
-	left := 3
-	f.on(func(op string, send sendFunc) (clientv3.OpResponse, error) {
-		mu.Lock()
-		defer mu.Unlock()
-		if left--; left >= 0 {
-			return requestLost(send)
+		// Noticed by an update, its put failing for some time.
+		_, err = e.cli.Revoke(e.ctx(), r.leaseForTest())
+		e.ok(err)
+		w.awaitEvent(t, "nodes")
+		var mu sync.Mutex
+		left := 3
+		f.on(func(op string, send sendFunc) (clientv3.OpResponse, error) {
+			mu.Lock()
+			defer mu.Unlock()
+			if left--; left >= 0 {
+				return requestLost(send)
+			}
+			return send()
+		})
+		r.Update(NodeInfo{Role: "replica", Applied: 3})
+		w.awaitEvent(t, "nodes a/replica/3")
+		if r.Err() != nil {
+			t.Fatal(r.Err())
 		}
-		return send()
 	})
-	r.Update(NodeInfo{Role: "replica", Applied: 3})
-	w.awaitEvent(t, "nodes a/replica/3")
-	if r.Err() != nil {
-		t.Fatal(r.Err())
-	}
 }
 
 // leaseForTest is the lease as of the last registration seen by etcd.

@@ -17,7 +17,7 @@ import (
 // succession is a primary that hears nothing more from etcd, whose lease etcd has ended
 // before its time, and the replica that takes over.
 func succession(t *testing.T, e *env) (old, next *Term) {
-	e.opts.LeaseTTL = 2 * time.Second
+	e.opts.LeaseTTL = 10 * time.Second
 	f := newFaults(t, e.cli)
 	e.init(Sealed{})
 	old = e.campaign(e.openWith(f.cli), "a", wal.Position{})
@@ -28,12 +28,16 @@ func succession(t *testing.T, e *env) (old, next *Term) {
 	r.awaitTail(t, 1)
 
 	f.on(requestsLost)
+	t.Cleanup(func() { f.on(nil) }) // so that the term can be closed
 	f.onRenew(func(func() (*clientv3.LeaseKeepAliveResponse, error)) (*clientv3.LeaseKeepAliveResponse, error) {
 		return nil, errAnswerLost
 	})
 	e.ok(s.revoke(e.ctx(), old.lease.id))
 	r.awaitEvent(t, "nobody")
 	e.isErr(stop(), context.Canceled)
+	if !old.Valid() {
+		t.Fatalf("the term ended before the campaign: %v", old.Err())
+	}
 	next = e.campaign(s, "b", tail)
 	return old, next
 }

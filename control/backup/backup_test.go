@@ -61,7 +61,7 @@ func (b *bench) node(cluster string, args ...string) (*testenv.Process, *redis.C
 	addr := testenv.FreeAddr(b.t)
 	p := testenv.Start(b.t, testenv.Command{
 		Name: cluster, Path: testenv.Redoubt(b.t), Env: b.s3.Env(), Forbid: testenv.RedoubtForbid,
-		Args: append(append([]string{"node", "--cluster", cluster, "--node-id", "n1", "--listen", addr}, args...), b.args...),
+		Args: append(append([]string{"node", "--cluster", cluster, "--node-id", "n1", "--listen", addr, "--lease-ttl", "20s"}, args...), b.args...),
 	})
 	db := redis.NewClient(&redis.Options{Addr: addr, DisableIdentity: true})
 	b.t.Cleanup(func() { _ = db.Close() })

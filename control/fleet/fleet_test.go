@@ -1,6 +1,7 @@
 package fleet_test
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -20,10 +21,14 @@ import (
 
 const patience = 20 * time.Second
 
+// renewedLease is the TTL for tests that wait for a renewal, which is due after a third of it.
+const renewedLease = 10 * time.Second
+
 func open(t *testing.T, o fleet.Options) (*fleet.Fleet, *clientv3.Client, *stores.Etcd) {
 	t.Helper()
 	etcd := stores.StartEtcd(t, 1, stores.EtcdOptions{})
 	cli := etcd.Client(t)
+	o.TTL = cmp.Or(o.TTL, time.Minute)
 	return fleet.Open(cli, o), cli, etcd
 }
 
@@ -54,7 +59,8 @@ func hosts(t *testing.T, f *fleet.Fleet) []string {
 }
 
 func TestRegister(t *testing.T) {
-	f, cli, _ := open(t, fleet.Options{TTL: time.Second})
+	t.Parallel()
+	f, cli, _ := open(t, fleet.Options{TTL: renewedLease})
 	first := register(t, f, host("h1", "one"))
 	if got := hosts(t, f); !slices.Equal(got, []string{"h1"}) || !first.Registered() {
 		t.Fatalf("hosts %v, registered %v", got, first.Registered())
@@ -99,7 +105,7 @@ func TestRegister(t *testing.T) {
 
 // An agent that comes back takes over what its process before left behind.
 func TestRegisterTakesOverItsOwn(t *testing.T) {
-	f, _, _ := open(t, fleet.Options{TTL: time.Second})
+	f, _, _ := open(t, fleet.Options{})
 	old := register(t, f, host("h1", "one"))
 	register(t, f, host("h1", "one"))
 
@@ -111,7 +117,8 @@ func TestRegisterTakesOverItsOwn(t *testing.T) {
 
 // An agent that was away and finds its id taken stops claiming it.
 func TestRegistrationEndsWhenTheIDWasTaken(t *testing.T) {
-	f, cli, _ := open(t, fleet.Options{TTL: time.Second})
+	t.Parallel()
+	f, cli, _ := open(t, fleet.Options{TTL: renewedLease})
 	r := register(t, f, host("h1", "one"))
 	kv, err := cli.Get(t.Context(), "/redoubt-control/hosts/h1")
 	must(t, err)
@@ -178,7 +185,7 @@ func (l *last[T]) get() T  { l.mu.Lock(); defer l.mu.Unlock(); return l.v }
 
 // Watches go on over compaction, a dead etcd and one that comes back.
 func TestWatch(t *testing.T) {
-	f, cli, etcd := open(t, fleet.Options{TTL: 2 * time.Second})
+	f, cli, etcd := open(t, fleet.Options{})
 	ctx, cancel := context.WithCancel(t.Context())
 	var all last[fleet.Overview]
 	var mine last[[]fleet.Assignment]

@@ -55,6 +55,7 @@ func startLaptopWith(t *testing.T, env []string, args ...string) *laptop {
 		Args: append([]string{
 			"dev", "--dir", l.dir, "--replicas", "0", "--port", strconv.Itoa(testenv.FreePort(t)), "--s3-port", strconv.Itoa(testenv.FreePort(t)),
 			"--api-port", strconv.Itoa(testenv.FreePort(t)), "--node-ports", fmt.Sprintf("%d-%d", l.port, l.port+nodePorts-1),
+			"--lease-ttl", longLease.String(), "--managed-lease-ttl", "10s",
 		}, args...),
 		// The keys of somebody else's storage are of no use to it.
 		Env: append([]string{"AWS_ACCESS_KEY_ID=other", "AWS_SECRET_ACCESS_KEY=other", "AWS_SESSION_TOKEN=other"}, env...),

@@ -31,11 +31,12 @@ import (
 	"github.com/redoubtdb/redoubt/snapshot"
 )
 
-// longLease keeps a busy machine from causing a failover in tests that count entries or epochs.
+// longLease keeps a busy machine from causing a failover.
 const longLease = 30 * time.Second
 
 func startDev(t *testing.T, cfg dev.Config) *dev.Dev {
 	t.Helper()
+	cfg.LeaseTTL = longLease
 	d, err := dev.Start(t.Context(), cfg)
 	if err != nil {
 		t.Fatal(err)
@@ -101,7 +102,7 @@ func readJSON[T any](t *testing.T, args ...string) (v T) {
 func TestWAL(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
-	d := startDev(t, dev.Config{Dir: dir, LeaseTTL: longLease, SegmentAge: time.Hour})
+	d := startDev(t, dev.Config{Dir: dir, SegmentAge: time.Hour})
 	fillDev(t, d)
 
 	out := mustCLI(t, "wal", "cat", "--dir", dir)
@@ -153,7 +154,7 @@ func jsonIgnoringArgs(line string, e *walcmd.EntryJSON) error {
 func TestWALFollow(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
-	d := startDev(t, dev.Config{Dir: dir, LeaseTTL: longLease, SegmentAge: 20 * time.Millisecond})
+	d := startDev(t, dev.Config{Dir: dir, SegmentAge: 20 * time.Millisecond})
 	fillDev(t, d)
 	var out syncBuffer
 	ctx, cancel := context.WithCancel(t.Context())
@@ -224,7 +225,7 @@ func (b *syncBuffer) String() string {
 func TestSnapshots(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
-	d := startDev(t, dev.Config{Dir: dir, LeaseTTL: longLease, SegmentAge: 20 * time.Millisecond})
+	d := startDev(t, dev.Config{Dir: dir, SegmentAge: 20 * time.Millisecond})
 	fillDev(t, d)
 	target := []string{"--dir", dir}
 	with := func(args ...string) []string { return append(args, target...) }
@@ -310,7 +311,7 @@ func TestStatus(t *testing.T) {
 		}
 		s := st.Shards[0]
 		if st.Cluster != "dev" || s.Leader.ID != "dev-1" || s.Leader.Address != d.Endpoints().Nodes[0].Address ||
-			s.Leader.LeaseTTLSeconds != 2 || s.Tail != 4 || s.HeadEntries+int64(s.Sealed) != 4 || s.Snapshot != nil {
+			time.Duration(s.Leader.LeaseTTLSeconds)*time.Second != longLease || s.Tail != 4 || s.HeadEntries+int64(s.Sealed) != 4 || s.Snapshot != nil {
 			t.Errorf("status: %+v", s)
 		}
 		return nil
@@ -325,7 +326,7 @@ func TestStatus(t *testing.T) {
 func TestFailover(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
-	d := startDev(t, dev.Config{Dir: dir, LeaseTTL: longLease, Replicas: 1})
+	d := startDev(t, dev.Config{Dir: dir, Replicas: 1})
 	nodes := d.Endpoints().Nodes
 	clients := []*redis.Client{client(t, nodes[0].Address), client(t, nodes[1].Address)}
 	ctx, stop := context.WithCancel(t.Context())
@@ -383,7 +384,7 @@ func TestFailover(t *testing.T) {
 func TestFailoverToOneOfSeveral(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
-	d := startDev(t, dev.Config{Dir: dir, LeaseTTL: longLease, Replicas: 3})
+	d := startDev(t, dev.Config{Dir: dir, Replicas: 3})
 	nodes := d.Endpoints().Nodes
 	testenv.Eventually(t, 10*time.Second, "the replicas can take over", func(context.Context) error {
 		for _, n := range readJSON[admin.Status](t, "status", "--dir", dir).Shards[0].Nodes {
@@ -414,7 +415,7 @@ func TestFailoverWithoutReplica(t *testing.T) {
 func damageDev(t *testing.T) (dir string, files []string) {
 	t.Helper()
 	dir = t.TempDir()
-	d := startDev(t, dev.Config{Dir: dir, LeaseTTL: longLease, SegmentAge: 5 * time.Millisecond})
+	d := startDev(t, dev.Config{Dir: dir, SegmentAge: 5 * time.Millisecond})
 	c := client(t, d.Endpoints().Nodes[0].Address)
 	for i := range 4 {
 		if err := c.Set(t.Context(), fmt.Sprintf("k%d", i), strings.Repeat("x", 200), 0).Err(); err != nil {

@@ -17,7 +17,7 @@ func TestRestoreCommand(t *testing.T) {
 	t.Parallel()
 	dir, ctx := t.TempDir(), t.Context()
 	cfg := dev.Config{Dir: dir}
-	cfg.RequirePass, cfg.LeaseTTL = "sesame", longLease
+	cfg.RequirePass = "sesame"
 	d := startDev(t, cfg)
 	c := redis.NewClient(&redis.Options{Addr: d.Endpoints().Nodes[0].Address, Password: "sesame"})
 	defer c.Close()

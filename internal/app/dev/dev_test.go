@@ -1,6 +1,7 @@
 package dev
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -29,6 +30,7 @@ func start(t *testing.T, cfg Config) *Dev {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), 3*time.Minute) // so that a start that hangs fails its own test
 	t.Cleanup(cancel)
+	cfg.LeaseTTL = cmp.Or(cfg.LeaseTTL, 20*time.Second) // so that a busy machine causes no failover
 	d, err := Start(ctx, cfg)
 	if err != nil {
 		t.Fatal(err)

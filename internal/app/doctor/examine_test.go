@@ -23,7 +23,7 @@ import (
 // component is unavailable, it still checks the others.
 func TestExamine(t *testing.T) {
 	dir := t.TempDir()
-	d, err := dev.Start(t.Context(), dev.Config{Dir: dir})
+	d, err := dev.Start(t.Context(), dev.Config{Dir: dir, LeaseTTL: time.Minute})
 	if err != nil {
 		t.Fatal(err)
 	}

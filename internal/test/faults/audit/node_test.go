@@ -17,7 +17,7 @@ func (w *world) startNode(id string) (db *redis.Client, stop func()) {
 	w.Helper()
 	n, err := node.New(node.Config{
 		Cluster: w.cluster, NodeID: id, AZ: "a", Listen: "127.0.0.1:0", Etcd: w.cli, Store: w.segments.Store(),
-		EnableDebugCommand: "local", SegmentSize: 4 << 10, SegmentAge: 50 * time.Millisecond,
+		EnableDebugCommand: "local", SegmentSize: 4 << 10, SegmentAge: 50 * time.Millisecond, LeaseTTL: time.Minute,
 	})
 	w.ok(err)
 	ctx, cancel := context.WithCancel(w.ctx)
