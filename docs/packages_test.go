@@ -1,5 +1,5 @@
-// Package docs holds the manual. Its tests check the links, the tests that pages name, and the map of
-// packages.
+// Package docs holds the manual. Its tests check the links, the tests that pages name, the map of
+// packages, and the size of Engine and Node.
 package docs
 
 import (

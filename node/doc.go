@@ -15,10 +15,10 @@
 //
 // These packages own their state. New gives them the few functions that they need of the node:
 //
-//	internal/membership    the topology, the view of the cluster, and connections to other shards
-//	internal/snapshotter   automatic snapshots
-//	internal/metrics       Prometheus metrics
-//	internal/insights      samples, hot keys and large keys for observers
+//	internal/coord/membership  the topology, the view of the cluster, and connections to other shards
+//	internal/ops/snapshotter   automatic snapshots
+//	internal/ops/metrics       Prometheus metrics
+//	internal/ops/insights      samples, hot keys and large keys for observers
 //
 // # Roles
 //

@@ -3,6 +3,7 @@ package node
 import (
 	"context"
 	"fmt"
+	"log/slog"
 	"strings"
 
 	"github.com/redoubtdb/redoubt/etcdfence"
@@ -27,13 +28,13 @@ func (n *Node) placeShard(ctx context.Context) error {
 }
 
 // examineEtcd warns of an etcd that is not as it should be, once.
-func (n *Node) examineEtcd(ctx context.Context) error {
-	concerns, err := n.shard.Concerns(ctx)
+func examineEtcd(ctx context.Context, shard *etcdfence.Shard, log *slog.Logger) error {
+	concerns, err := shard.Concerns(ctx)
 	if err != nil && ctx.Err() == nil {
-		n.log.Debug("etcd was not examined", "err", err)
+		log.Debug("etcd was not examined", "err", err)
 	}
 	for _, c := range concerns {
-		n.log.Warn(c)
+		log.Warn(c)
 	}
 	return nil
 }

@@ -35,7 +35,8 @@ func (n *Node) moveSlots(ctx context.Context, p *leadership) {
 	track, stop := n.metrics.Slots.Measure(ctx, n.cfg.Shard, n.engine.Router.Usage)
 	defer stop()
 	err := movedriver.Run(ctx, movedriver.Config{
-		Shard: n.cfg.Shard, Engine: n.engine, Cluster: n.shard.Cluster, Term: p.term, Source: n.moveSource, Logger: n.log,
+		Shard: n.cfg.Shard, Moves: &n.engine.Moves, Log: n.engine,
+		Cluster: n.shard.Cluster, Term: p.term, Source: n.moveSource, Logger: n.log,
 		Requests: track,
 		Mismatch: n.metrics.Slots.CountMismatch,
 		Crowded: func() bool {

@@ -12,6 +12,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/redoubtdb/redoubt/etcdfence"
+	"github.com/redoubtdb/redoubt/internal/storage/rescue"
 	"github.com/redoubtdb/redoubt/node/internal/cluster"
 	"github.com/redoubtdb/redoubt/node/internal/coord/membership"
 	"github.com/redoubtdb/redoubt/node/internal/engine"
@@ -116,7 +117,6 @@ func New(cfg Config) (*Node, error) {
 		listening: ln, announce: cfg.announced(ln.Addr(), ln.TLSAddr()), changed: make(chan struct{}, 1), disowned: make(chan error, 1),
 		readers: newReaders(time.Now()), encryption: encryption,
 	}
-	n.region.n = n
 	var view cluster.Source
 	if cfg.clusterMode() {
 		view = &n.directory
@@ -140,10 +140,12 @@ func New(cfg Config) (*Node, error) {
 	if most := n.settings.ClientFiles; int64(cfg.MaxClients) > most {
 		n.log.Warn("maxclients was lowered to fit the open file limit", "maxclients", cfg.MaxClients, "now", most)
 	}
-	n.rescuer = newRescuer(n)
+	tail := rescue.NewTail(rescue.TailLimit)
 	n.shard = etcdfence.Open(cfg.Etcd, cfg.Cluster, cfg.Shard, etcdfence.Options{
-		HeadLimit: cfg.HeadLimit, LeaseTTL: cfg.LeaseTTL, Spill: n.segments, Logger: n.log, Metrics: n.metrics, Witness: n.rescuer.witness(),
+		HeadLimit: cfg.HeadLimit, LeaseTTL: cfg.LeaseTTL, Spill: n.segments, Logger: n.log, Metrics: n.metrics, Witness: rescueWitness(&cfg, tail),
 	})
+	n.rescuer = newRescuer(n, tail)
+	n.region.regionEnv = newRegionEnv(n)
 	n.member = n.newMember()
 	n.joinTerms = joinTerms{cfg: &n.cfg, engine: n.engine, settings: n.settings}
 	n.insights = n.newInsights()
@@ -220,7 +222,7 @@ func (n *Node) runDuties(ctx context.Context) error {
 	g.Go(func() error { return n.watchLevel(gctx) })
 	g.Go(func() error { return n.encryption.watchKeys(gctx, n.shard, n.log, n.roleChanged) })
 	g.Go(func() error { return n.snapshotter.Watch(gctx) })
-	g.Go(func() error { return n.examineEtcd(gctx) })
+	g.Go(func() error { return examineEtcd(gctx, n.shard, n.log) })
 	g.Go(func() error { return n.measureEtcd(gctx) })
 	g.Go(func() error { return n.snapshotter.Run(gctx) })
 	g.Go(func() error { return n.admin.Run(gctx) })

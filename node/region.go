@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
+	"sync/atomic"
 	"time"
 
 	"github.com/redoubtdb/redoubt/etcdfence"
@@ -12,6 +14,7 @@ import (
 	"github.com/redoubtdb/redoubt/node/internal/coord/standby"
 	"github.com/redoubtdb/redoubt/s3segments"
 	"github.com/redoubtdb/redoubt/snapshot"
+	"github.com/redoubtdb/redoubt/wal"
 )
 
 // errFenced ends a term, and delays a load.
@@ -23,21 +26,42 @@ const keepLeaderFor = 500 * time.Millisecond
 // region is the node's side of package standby.
 type region struct {
 	standby.Tracker
-	n *Node
+	regionEnv
 }
 
-func (r *region) modes() etcdfence.Modes { return etcdfence.Modes{Shard: r.n.shard} }
+// regionEnv is what a region needs of its node.
+type regionEnv struct {
+	cfg      *Config
+	log      *slog.Logger
+	shard    *etcdfence.Shard
+	store    *s3segments.Store
+	segments *s3segments.Shard
+	terms    termRunner
+
+	applied func() wal.Position
+	leader  func() *etcdfence.Leader // nil: none is known
+
+	opened, standBackUntil *atomic.Int64 // see Node
+}
+
+func newRegionEnv(n *Node) regionEnv {
+	return regionEnv{
+		cfg: &n.cfg, log: n.log, shard: n.shard, store: n.store, segments: n.segments, terms: n,
+		applied: n.engine.Position, leader: n.leader.Leader, opened: &n.opened, standBackUntil: &n.standBackUntil,
+	}
+}
+
+func (r *region) modes() etcdfence.Modes { return etcdfence.Modes{Shard: r.shard} }
 
 func (r *region) feed() *bucketfeed.Feed {
-	n := r.n
-	return bucketfeed.New(n.shard, n.segments, snapshot.Open(n.store, n.cfg.Cluster, snapshot.Options{Logger: n.log}))
+	return bucketfeed.New(r.shard, r.segments, snapshot.Open(r.store, r.cfg.Cluster, snapshot.Options{Logger: r.log}))
 }
 
 // watch follows the shard's mode until ctx ends. After a rewind it returns ErrRestart.
 func (r *region) watch(ctx context.Context) error {
 	err := r.modes().Watch(ctx, r.Observe)
 	if errors.Is(err, standby.ErrRewound) {
-		r.n.log.Warn("restarting to load the data again", "why", err)
+		r.log.Warn("restarting to load the data again", "why", err)
 		return fmt.Errorf("%w: %w", ErrRestart, err)
 	}
 	return err
@@ -45,11 +69,11 @@ func (r *region) watch(ctx context.Context) error {
 
 // mayCreate refuses to create a shard in a standby cluster, where it would start a second log.
 func (r *region) mayCreate(ctx context.Context) error {
-	cfg := &r.n.cfg
+	cfg := r.cfg
 	if cfg.Shard == 0 {
 		return nil
 	}
-	st, err := etcdfence.Open(cfg.Etcd, cfg.Cluster, 0, etcdfence.Options{Logger: r.n.log}).State(ctx)
+	st, err := etcdfence.Open(cfg.Etcd, cfg.Cluster, 0, etcdfence.Options{Logger: r.log}).State(ctx)
 	if err == nil && !st.Sealed.Mode.Writes() {
 		return fmt.Errorf("the cluster is a standby, and `redoubt mirror` has not brought shard %d from the primary region yet", cfg.Shard)
 	}
@@ -84,19 +108,18 @@ func (r *region) rejoinLog(ctx context.Context) bool {
 	}
 	_, err := r.feed().Drain(ctx)
 	if err == nil {
-		err = r.n.shard.Holds(ctx, r.n.engine.Position())
+		err = r.shard.Holds(ctx, r.applied())
 	}
 	return err == nil || errors.Is(err, etcdfence.ErrTrimmed)
 }
 
 // leaderChanged is called on a replica before it records a new leader, which may be nil.
 func (r *region) leaderChanged(l *etcdfence.Leader) {
-	n := r.n
-	switch was := n.leader.Leader(); {
+	switch was := r.leader(); {
 	case l != nil && l.Standby:
-		n.opened.Store(l.Epoch) // no entry announces its term
-	case l == nil && was != nil && was.NodeID != n.cfg.NodeID && was.Standby != r.Mode().Standby():
-		n.standBackUntil.Store(time.Now().Add(keepLeaderFor).UnixNano())
+		r.opened.Store(l.Epoch) // no entry announces its term
+	case l == nil && was != nil && was.NodeID != r.cfg.NodeID && was.Standby != r.Mode().Standby():
+		r.standBackUntil.Store(time.Now().Add(keepLeaderFor).UnixNano())
 	}
 }
 

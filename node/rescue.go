@@ -3,8 +3,10 @@ package node
 import (
 	"context"
 	"errors"
+	"log/slog"
 	"maps"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/redoubtdb/redoubt/etcdfence"
@@ -32,9 +34,24 @@ const (
 	rescueAtExit = 10 * time.Second
 )
 
+// rescueEnv is what a rescuer needs of its node.
+type rescueEnv struct {
+	cfg      *Config
+	log      *slog.Logger
+	shard    *etcdfence.Shard
+	segments *s3segments.Shard
+	owner    *atomic.Pointer[s3segments.Owner]
+
+	started      func() time.Time
+	applied      func() wal.Position
+	replicas     func() []etcdfence.NodeInfo
+	adrift       func(now time.Time) bool // the node knows of no primary that would seal its entries
+	forgetLeader func()
+}
+
 // rescuer is the node's side of package rescue. First watch runs, as one of the node's duties, and then finish.
 type rescuer struct {
-	n      *Node
+	rescueEnv
 	tail   *rescue.Tail
 	folder rescue.Folder
 
@@ -44,29 +61,31 @@ type rescuer struct {
 	failed   trouble
 }
 
-func newRescuer(n *Node) *rescuer {
-	return &rescuer{n: n, tail: rescue.NewTail(rescue.TailLimit), folder: rescue.Open(n.store, n.cfg.Shard), peers: map[string]time.Time{}}
+func newRescuer(n *Node, tail *rescue.Tail) *rescuer {
+	env := rescueEnv{
+		cfg: &n.cfg, log: n.log, shard: n.shard, segments: n.segments, owner: &n.owner,
+		started: n.engine.Started, applied: n.engine.Position, replicas: n.replicas,
+		forgetLeader: func() { n.leader.Led(nil) },
+		adrift: func(now time.Time) bool {
+			if n.region.Mode().Phase == etcdfence.Fenced {
+				return false // its head is set aside from etcd
+			}
+			return n.leading.Load() == nil && (n.leader.Leader() == nil || n.offLog.Load() || n.rollCall.open(now, true))
+		},
+	}
+	return &rescuer{rescueEnv: env, tail: tail, folder: rescue.Open(n.store, n.cfg.Shard), peers: map[string]time.Time{}}
 }
 
-// witness is nil for an embedded etcd, which no node outlives.
-func (r *rescuer) witness() etcdfence.Witness {
-	if r.n.cfg.EmbeddedEtcd {
+// rescueWitness is nil for an embedded etcd, which no node outlives.
+func rescueWitness(cfg *Config, tail *rescue.Tail) etcdfence.Witness {
+	if cfg.EmbeddedEtcd {
 		return nil
 	}
-	return r.tail
+	return tail
 }
 
 // active reports whether the node has joined a shard whose etcd it could outlive.
-func (r *rescuer) active() bool { return !r.n.cfg.EmbeddedEtcd && r.n.owner.Load() != nil }
-
-// adrift reports whether the node knows of no primary that would seal its entries.
-func (r *rescuer) adrift(now time.Time) bool {
-	n := r.n
-	if n.region.Mode().Phase == etcdfence.Fenced {
-		return false // its head is set aside from etcd
-	}
-	return n.leading.Load() == nil && (n.leader.Leader() == nil || n.offLog.Load() || n.rollCall.open(now, true))
-}
+func (r *rescuer) active() bool { return !r.cfg.EmbeddedEtcd && r.owner.Load() != nil }
 
 // watch saves the log head while the node is adrift. It returns errAsked when a recovery begins.
 func (r *rescuer) watch(ctx context.Context) error {
@@ -95,7 +114,7 @@ func (r *rescuer) watch(ctx context.Context) error {
 }
 
 func (r *rescuer) notePeers(now time.Time) {
-	for _, p := range r.n.replicas() {
+	for _, p := range r.replicas() {
 		r.peers[p.ID] = now
 	}
 }
@@ -103,7 +122,7 @@ func (r *rescuer) notePeers(now time.Time) {
 // request returns the pending request that concerns this node, or nil.
 func (r *rescuer) request(ctx context.Context) (*rescue.Request, error) {
 	request, err := r.folder.Request(ctx)
-	if request == nil || request.Generation < r.n.owner.Load().Generation {
+	if request == nil || request.Generation < r.owner.Load().Generation {
 		return nil, err
 	}
 	return request, nil
@@ -117,7 +136,7 @@ func (r *rescuer) unsaved() bool {
 
 // save publishes the tail if it has grown, or to answer a request, which may be nil.
 func (r *rescuer) save(ctx context.Context, request *rescue.Request) {
-	report := rescue.Report{Node: r.n.cfg.NodeID, Started: r.n.engine.Started(), Peers: slices.Sorted(maps.Keys(r.peers))}
+	report := rescue.Report{Node: r.cfg.NodeID, Started: r.started(), Peers: slices.Sorted(maps.Keys(r.peers))}
 	if request != nil && request.ID != r.answered {
 		report.Answers = request.ID
 	} else if !r.unsaved() {
@@ -126,11 +145,11 @@ func (r *rescuer) save(ctx context.Context, request *rescue.Request) {
 	end, _ := r.tail.End()
 	err := r.folder.Publish(ctx, report, r.tail)
 	if r.failed.set(errorText(err)) {
-		r.n.log.Warn("cannot save the unsealed log entries to object storage", "err", err)
+		r.log.Warn("cannot save the unsealed log entries to object storage", "err", err)
 	}
 	if err == nil {
 		r.saved, r.answered = end, report.Answers
-		r.n.log.Warn("saved the unsealed log entries to object storage, in case etcd has lost them", "seq", end.Seq)
+		r.log.Warn("saved the unsealed log entries to object storage, in case etcd has lost them", "seq", end.Seq)
 	}
 }
 
@@ -163,12 +182,11 @@ func (r *rescuer) finish(ctx context.Context, why error) error {
 
 // suspend answers requests until the node's memory is no longer needed. Errors: ErrRestart, that of ctx.
 func (r *rescuer) suspend(ctx context.Context, why error) error {
-	n := r.n
-	n.leader.Led(nil)
-	n.log.Error("this node keeps its data and waits. If etcd was lost or restored from a backup, leave it running and run `redoubt recover --all`", "why", why)
+	r.forgetLeader()
+	r.log.Error("this node keeps its data and waits. If etcd was lost or restored from a backup, leave it running and run `redoubt recover --all`", "why", why)
 	for {
 		// The owner is read first: a recovery changes it only while its request is pending.
-		recovered := errors.Is(n.segments.StillOwner(ctx, *n.owner.Load()), s3segments.ErrNotOwner)
+		recovered := errors.Is(r.segments.StillOwner(ctx, *r.owner.Load()), s3segments.ErrNotOwner)
 		request, err := r.request(ctx)
 		if request == nil && err == nil && (recovered || r.inEtcd(ctx) && r.inCluster(ctx)) {
 			return ErrRestart
@@ -185,10 +203,10 @@ func (r *rescuer) inEtcd(ctx context.Context) bool {
 	ctx, cancel := context.WithTimeout(ctx, rescueProbe)
 	defer cancel()
 	end, _ := r.tail.End()
-	if applied := r.n.engine.Position(); applied.Seq > end.Seq {
+	if applied := r.applied(); applied.Seq > end.Seq {
 		end = applied
 	}
-	err := r.n.shard.Holds(ctx, end)
+	err := r.shard.Holds(ctx, end)
 	return err == nil || errors.Is(err, etcdfence.ErrTrimmed)
 }
 
@@ -196,6 +214,6 @@ func (r *rescuer) inEtcd(ctx context.Context) bool {
 func (r *rescuer) inCluster(ctx context.Context) bool {
 	ctx, cancel := context.WithTimeout(ctx, rescueProbe)
 	defer cancel()
-	placement, err := r.n.shard.Placement(ctx)
-	return err == nil && placement.Etcd(r.n.cfg.Shard) == r.n.shard.Etcd()
+	placement, err := r.shard.Placement(ctx)
+	return err == nil && placement.Etcd(r.cfg.Shard) == r.shard.Etcd()
 }

@@ -185,7 +185,7 @@ func New(cfg Config) *Engine {
 	e.initSearch()
 	e.Broker, e.Notifier = newBroker(e)
 	e.Tracker = newTracker(e)
-	e.Resumables = Resumables{e: e}
+	e.Resumables = newResumables(e)
 	e.Resumables.beginTerm()
 	e.adopt(cfg.Keyspace, wal.Position{})
 	return e

@@ -123,7 +123,7 @@ func (r *Resumable) endUnit(out *resp.Writer, before int, cmd *command.Command) 
 			return Refusal(resume.Unlogged)
 		}
 		// A script or transaction might write when it is repeated, and then pass the check above.
-		logs = !broker.Publishes(cmd) && e.Resumables.mayLog()
+		logs = !broker.Publishes(cmd) && mayLogRecords(e)
 	}
 	if r.s.waited == nil {
 		r.finish(out, before, logs)
@@ -174,7 +174,8 @@ func (r *Resumable) record(in uint64, reply []byte) {
 		r.journal.Read(in, reply) // the relay will not resume
 		return
 	}
-	r.s.e.Resumables.log(&r.journal, in, reply)
+	e := r.s.e
+	e.Resumables.log(e.term, e.ks.Replies(), &r.journal, in, reply)
 }
 
 // shorten takes the time that the request has waited on earlier links off its timeout, given as in command.Wait.

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"maps"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/redoubtdb/redoubt/internal/base/broken"
@@ -35,10 +36,43 @@ func (r Refusal) Error() string { return "the connection cannot be resumed: " + 
 
 var errSuperseded = errors.New("node: the connection continues on another link")
 
+// resumeEnv is what Resumables need of the engine. All functions but role need the lock.
+type resumeEnv struct {
+	lock           *fairLock
+	betweenScripts sync.Locker // takes lock, and waits for the end of a slow script
+	key            *LoginKey
+	unit           *wal.Unit // under way
+
+	role         func() Role
+	term         func() *term // nil: there is none
+	executed     func() uint64
+	records      func() *replyset.Set
+	slowScript   func() bool
+	mayLog       func() bool
+	logState     func(effect string, args ...string)
+	internalUnit func(wal.Cause, func() error) (uint64, error)
+}
+
+func newResumables(e *Engine) Resumables {
+	return Resumables{env: resumeEnv{
+		lock: &e.lock, betweenScripts: e, key: e.LoginKey, unit: &e.unit,
+		role: e.Role, executed: e.Executed, logState: e.logState, internalUnit: e.internalUnit,
+		term:       func() *term { return e.term },
+		records:    func() *replyset.Set { return e.ks.Replies() },
+		slowScript: func() bool { return e.scripts.slow != nil },
+		mayLog:     func() bool { return mayLogRecords(e) },
+	}}
+}
+
+// mayLogRecords reports whether a unit that was not admitted as a write may change records.
+func mayLogRecords(e *Engine) bool {
+	return e.term.active() && e.Frozen() == nil && e.mode() == command.Primary && !e.term.Full()
+}
+
 // Resumables are the resumable connections of the current term, and the writer of their records. The engine's lock
 // guards it, and its exported methods take that.
 type Resumables struct {
-	e       *Engine
+	env     resumeEnv
 	linked  map[uint64]*Resumable
 	dropped map[uint64]time.Time // when their link broke
 	began   time.Time            // the current generation, or the term if that is later
@@ -56,22 +90,21 @@ func (rs *Resumables) beginTerm() {
 func (rs *Resumables) Attach(r *Resumable, s *Session, l Link, carrier string) {
 	var id [8]byte
 	rand.Read(id[:])
-	rs.e.lock.Lock()
-	defer rs.e.lock.Unlock()
-	*r = Resumable{s: s, link: l, carrier: carrier, term: rs.e.term, journal: replyset.Journal{ID: binary.BigEndian.Uint64(id[:])}}
+	rs.env.lock.Lock()
+	defer rs.env.lock.Unlock()
+	*r = Resumable{s: s, link: l, carrier: carrier, term: rs.env.term(), journal: replyset.Journal{ID: binary.BigEndian.Uint64(id[:])}}
 	s.resumable = r
 }
 
 // Resume makes r the continuation of a connection, and returns the State for Session.Continue. Errors: a Refusal,
 // or ErrLost if the relay should try the next primary.
 func (rs *Resumables) Resume(r *Resumable, req resume.Request) (json.RawMessage, error) {
-	e := rs.e
-	e.Lock()
-	defer e.Unlock()
-	if r.term != e.term || !r.term.active() {
+	rs.env.betweenScripts.Lock()
+	defer rs.env.betweenScripts.Unlock()
+	if r.term != rs.env.term() || !r.term.active() {
 		return nil, ErrLost
 	}
-	t, ok := e.LoginKey.unseal(req.Token, r.carrier)
+	t, ok := rs.env.key.unseal(req.Token, r.carrier)
 	if !ok {
 		return nil, Refusal(resume.Denied)
 	}
@@ -79,12 +112,12 @@ func (rs *Resumables) Resume(r *Resumable, req resume.Request) (json.RawMessage,
 		return nil, ErrLost
 	}
 	mayContinue := rs.fence(t)
-	records := e.ks.Replies()
+	records := rs.env.records()
 	record, found := records.Get(t.ID)
 	plan, why := resume.Decide(req.At, resume.Evidence{
 		Found: found, From: record.From(), End: resume.Offsets{In: record.In, Out: record.Out},
 		MayHaveExpired: !records.Retains(t.Generation),
-		Recovered:      t.EpochBase != r.term.epochBase || t.Committed > e.Executed(),
+		Recovered:      t.EpochBase != r.term.epochBase || t.Committed > rs.env.executed(),
 	})
 	switch {
 	case why != "":
@@ -106,7 +139,7 @@ func (rs *Resumables) Resume(r *Resumable, req resume.Request) (json.RawMessage,
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.journal = replyset.Journal{ID: t.ID, In: plan.In, Out: plan.Out}
-	r.resumed, r.doubt, r.s.wrote = true, req.Sent, e.Executed()
+	r.resumed, r.doubt, r.s.wrote = true, req.Sent, rs.env.executed()
 	rs.linked[t.ID] = r
 	return t.Session, nil
 }
@@ -118,7 +151,7 @@ func (rs *Resumables) fence(t token) (mayContinue bool) {
 		rs.unlink(old, broken.Is(broken.UnfencedLink) || old.s.end(errSuperseded) || old.link.Broken())
 	}
 	_, dropped := rs.dropped[t.ID]
-	return dropped || t.Epoch != rs.e.term.epoch
+	return dropped || t.Epoch != rs.env.term().epoch
 }
 
 func (rs *Resumables) unlink(r *Resumable, mayContinue bool) {
@@ -135,19 +168,18 @@ func (rs *Resumables) unlink(r *Resumable, mayContinue bool) {
 
 // Start sends the link's first confirmation, and returns the request offset from which the relay will send.
 func (rs *Resumables) Start(r *Resumable) (in uint64, _ error) {
-	e := rs.e
-	e.lock.Lock()
-	defer e.lock.Unlock()
-	if r.resumed && r.term != e.term || r.s.gone() {
+	rs.env.lock.Lock()
+	defer rs.env.lock.Unlock()
+	if r.resumed && r.term != rs.env.term() || r.s.gone() {
 		return 0, ErrLost
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.term, r.view, r.handed = e.term, viewOf(r.s), r.journal.In
+	r.term, r.view, r.handed = rs.env.term(), viewOf(r.s), r.journal.In
 	c := r.issue()
 	c.In = r.handed
 	// Only a resumed session has written. Its record may not be committed yet.
-	_, generation := e.term.tail()
+	_, generation := rs.env.term().tail()
 	r.link.Confirm(c, take(&r.replay), r.s.wrote, generation)
 	rs.linked[r.journal.ID] = r
 	return c.In, nil
@@ -155,62 +187,54 @@ func (rs *Resumables) Start(r *Resumable) (in uint64, _ error) {
 
 // End forgets a link. After it, nothing is sent unless the connection runs a command.
 func (rs *Resumables) End(r *Resumable) {
-	rs.e.lock.Lock()
-	defer rs.e.lock.Unlock()
+	rs.env.lock.Lock()
+	defer rs.env.lock.Unlock()
 	rs.unlink(r, r.link.Broken())
 }
 
-// log adds a connection's record to the unit under way.
-func (rs *Resumables) log(j *replyset.Journal, in uint64, reply []byte) {
-	e := rs.e
-	if records := e.ks.Replies(); records.Full() {
+// log adds a connection's record to the unit under way. It runs for every write, so the caller passes the term and
+// the records, which saves the indirect calls.
+func (rs *Resumables) log(t *term, records *replyset.Set, j *replyset.Journal, in uint64, reply []byte) {
+	if records.Full() {
 		rs.age()
 	} else if records.Len() == 0 {
 		rs.began = time.Now()
 	}
-	if n := j.Unlogged() + len(reply); n > unadmittedReplies && e.term.Admit(int64(e.unit.Size()+n)) != nil {
+	if n := j.Unlogged() + len(reply); n > unadmittedReplies && t.Admit(int64(rs.env.unit.Size()+n)) != nil {
 		j.Skip(len(reply))
 		reply = nil
 	}
-	c := j.Write(e.ks.Replies(), in, reply, rs.scratch[:0])
+	c := j.Write(records, in, reply, rs.scratch[:0])
 	rs.scratch = c.Update
-	command.LogReplies(&e.unit, c)
+	command.LogReplies(rs.env.unit, c)
 }
 
 func (rs *Resumables) age() {
 	rs.began = time.Now()
-	rs.e.ks.Replies().Age()
-	rs.e.logState(command.EffectAgeReplies)
-}
-
-// mayLog reports whether a unit that was not admitted as a write may change records.
-func (rs *Resumables) mayLog() bool {
-	e := rs.e
-	return e.term.active() && e.Frozen() == nil && e.mode() == command.Primary && !e.term.Full()
+	rs.env.records().Age()
+	rs.env.logState(command.EffectAgeReplies)
 }
 
 // Maintain expires records, and replaces the old tokens of idle and blocked connections. It must be called every few seconds.
 func (rs *Resumables) Maintain(now time.Time) {
-	e := rs.e
-	if e.Role() != Primary {
+	if rs.env.role() != Primary {
 		return
 	}
 	for some := range slices.Chunk(rs.expire(now), refreshAtOnce) {
-		e.lock.Lock()
+		rs.env.lock.Lock()
 		for _, r := range some {
 			rs.refresh(r)
 		}
-		e.lock.Unlock()
+		rs.env.lock.Unlock()
 	}
 }
 
 // expire also returns the connections whose token is stale.
 func (rs *Resumables) expire(now time.Time) (stale []*Resumable) {
-	e := rs.e
-	e.lock.Lock()
-	defer e.lock.Unlock()
-	if e.scripts.slow == nil && e.ks.Replies().Len() > 0 && now.Sub(rs.began) >= generationTime && rs.mayLog() {
-		_, _ = e.internalUnit(wal.ByExpiry, func() error { // its only error is the term's end, which the node is told, too
+	rs.env.lock.Lock()
+	defer rs.env.lock.Unlock()
+	if !rs.env.slowScript() && rs.env.records().Len() > 0 && now.Sub(rs.began) >= generationTime && rs.env.mayLog() {
+		_, _ = rs.env.internalUnit(wal.ByExpiry, func() error { // its only error is the term's end, which the node is told, too
 			rs.age()
 			return nil
 		})
@@ -228,7 +252,7 @@ func (rs *Resumables) expire(now time.Time) (stale []*Resumable) {
 func (rs *Resumables) refresh(r *Resumable) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if rs.linked[r.journal.ID] != r || r.term != rs.e.term || r.handed != r.journal.In {
+	if rs.linked[r.journal.ID] != r || r.term != rs.env.term() || r.handed != r.journal.In {
 		return
 	}
 	if user := r.s.account.User(); user != nil && r.view.user != nil && user.Name() == r.view.user.Name() {

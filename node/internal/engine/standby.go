@@ -13,7 +13,7 @@ const ErrStandby command.Error = "READONLY You can't write against a standby clu
 // Standby is the Term of a standby shard's leader. The engine serves clients as a primary does, but only Apply changes
 // its data: it refuses writes, and expires and evicts nothing.
 type Standby struct {
-	Engine           *Engine
+	AppliedSeq       func() uint64 // Engine.AppliedSeq
 	Epoch, EpochBase int64
 	Lease            interface{ Valid() bool }
 	End              func(why error) // ends the term
@@ -21,12 +21,6 @@ type Standby struct {
 
 // unknownEpoch stands for the term before a standby's, which is not in the log. No subscriber continues from it.
 const unknownEpoch = -1
-
-// Lead is Engine.Lead for this term. The lock is held.
-func (s *Standby) Lead() {
-	s.Engine.previousEpoch = unknownEpoch
-	s.Engine.Lead(s)
-}
 
 // Valid implements Term.
 func (s *Standby) Valid() bool { return s.Lease.Valid() }
@@ -44,7 +38,7 @@ func (s *Standby) Cork(bool) {}
 func (s *Standby) Abort(why error) { s.End(why) }
 
 // Committed implements Term: everything that is applied.
-func (s *Standby) Committed() uint64 { return s.Engine.AppliedSeq() }
+func (s *Standby) Committed() uint64 { return s.AppliedSeq() }
 
 // Full implements Term.
 func (s *Standby) Full() bool { return false }

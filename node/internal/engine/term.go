@@ -61,6 +61,7 @@ func (e *Engine) Lead(t Term) {
 	e.term = &term{Term: t, epoch: e.applied.Epoch, executed: e.applied.Seq, generation: e.Commits.Begin(e.applied.Seq)}
 	if s, ok := t.(*Standby); ok {
 		e.term.standby, e.term.epoch, e.term.epochBase = true, s.Epoch, s.EpochBase
+		e.previousEpoch = unknownEpoch
 	}
 	e.role = Primary
 	e.MetPrimary()

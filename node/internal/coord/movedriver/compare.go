@@ -8,7 +8,7 @@ import (
 // compare computes the checksums of values that the shard's moves need, one step per hold of the engine's lock.
 func (d *driver) compare(ctx context.Context) error {
 	for ctx.Err() == nil {
-		worked, completed := d.Engine.Moves.StepComparison()
+		worked, completed := d.Moves.StepComparison()
 		if completed {
 			d.wake.send()
 		}

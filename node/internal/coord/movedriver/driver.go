@@ -14,6 +14,7 @@ import (
 	"github.com/redoubtdb/redoubt/internal/base/backoff"
 	"github.com/redoubtdb/redoubt/internal/slot/migration"
 	"github.com/redoubtdb/redoubt/node/internal/engine"
+	"github.com/redoubtdb/redoubt/node/internal/engine/moves"
 )
 
 const (
@@ -25,10 +26,18 @@ const (
 	retryEvery = 5 * time.Second
 )
 
+// Log is the shard's log, and the node's role in it. The engine implements it, and its lock is not held.
+type Log interface {
+	Role() engine.Role
+	Level() int
+	AwaitCommit(ctx context.Context, seq uint64) error
+}
+
 // Config is what a term gives to Run.
 type Config struct {
 	Shard   int
-	Engine  *engine.Engine
+	Moves   *moves.Executor
+	Log     Log
 	Cluster *etcdfence.Cluster
 	Term    *etcdfence.Term
 	Source  func(shard int) Source
@@ -106,10 +115,10 @@ func Run(ctx context.Context, cfg Config) error {
 // abortInheritedFences aborts the moves that an earlier primary has fenced. That needs nothing but the shard's own log.
 func (d *driver) abortInheritedFences(ctx context.Context) error {
 	for {
-		if st, _, _ := d.Engine.Moves.Ownership(); !st.Has(migration.Fenced) {
+		if st, _, _ := d.Moves.Ownership(); !st.Has(migration.Fenced) {
 			return nil
 		}
-		if err := d.Engine.Moves.ChangeOwnership(ctx, &migration.View{}, (*migration.State).AbortInheritedFence); err != nil {
+		if err := d.Moves.ChangeOwnership(ctx, &migration.View{}, (*migration.State).AbortInheritedFence); err != nil {
 			return err
 		}
 	}
@@ -132,7 +141,7 @@ func (d *driver) retry(ctx context.Context, what string, try func(context.Contex
 
 // join makes sure that the shard has ownership, and starts the rest.
 func (d *driver) join(ctx context.Context, g *errgroup.Group, self *etcdfence.ShardEntry) error {
-	assign := func(ctx context.Context) error { return d.Engine.Moves.AssignSlots(ctx, self.Initial) }
+	assign := func(ctx context.Context) error { return d.Moves.AssignSlots(ctx, self.Initial) }
 	if err := d.retry(ctx, "join the cluster", assign); err != nil {
 		return err
 	}
@@ -178,7 +187,7 @@ func (d *driver) drive(ctx context.Context) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer d.jobs.Wait()
 	defer cancel()
-	_, _, changed := d.Engine.Moves.Ownership()
+	_, _, changed := d.Moves.Ownership()
 	for {
 		if err := d.step(ctx); err != nil {
 			return err
@@ -229,7 +238,7 @@ func (d *driver) step(ctx context.Context) error {
 	}
 	v.Sealed = d.sealedVersion()
 	var st, next *migration.State
-	err := d.Engine.Moves.ChangeOwnership(ctx, v, func(now *migration.State) *migration.State {
+	err := d.Moves.ChangeOwnership(ctx, v, func(now *migration.State) *migration.State {
 		st, next = now, now.Next(v)
 		return next
 	})
@@ -242,7 +251,7 @@ func (d *driver) step(ctx context.Context) error {
 	} else if committed == st.Version()+1 {
 		d.report(st, v, moves)
 	}
-	st, seq, changed := d.Engine.Moves.Ownership()
+	st, seq, changed := d.Moves.Ownership()
 	if changed == nil {
 		return engine.ErrLost
 	}
@@ -266,12 +275,12 @@ func (d *driver) publish(ctx context.Context) error {
 	to := d.Term.SlotsPublisher()
 	var published *migration.State
 	for {
-		st, seq, leads := d.Engine.Moves.Ownership()
+		st, seq, leads := d.Moves.Ownership()
 		if leads == nil {
 			return engine.ErrLost
 		}
 		if st.After(published) {
-			if err := d.Engine.AwaitCommit(ctx, seq); err != nil {
+			if err := d.Log.AwaitCommit(ctx, seq); err != nil {
 				return err
 			}
 			if err := to.Publish(ctx, st); err != nil {

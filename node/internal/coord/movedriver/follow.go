@@ -95,7 +95,7 @@ func (f *follower) take(effect wal.Effect, at int) error {
 	default:
 		return nil
 	}
-	if own := f.d.Engine.Level(); levelOfKeys(at) > own {
+	if own := f.d.Log.Level(); levelOfKeys(at) > own {
 		return refusal{Reason: fmt.Sprintf("shard %d is at format level %d and shard %d at level %d; %s", f.move.Source, at, f.move.Target, own, level.Advice())}
 	}
 	f.in.Effects = append(f.in.Effects, wal.Effect{DB: effect.DB, Args: slices.Clone(effect.Args)})

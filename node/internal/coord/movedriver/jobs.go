@@ -142,7 +142,7 @@ func (j *job) run(ctx context.Context, t task) {
 
 // drop gives up the move, and reports whether the target still could.
 func (j *job) drop(ctx context.Context, f migration.Failure) bool {
-	_, err := j.d.Engine.Moves.Receive(ctx, j.move, &moves.Incoming{
+	_, err := j.d.Moves.Receive(ctx, j.move, &moves.Incoming{
 		Then: func(st *migration.State, _ migration.Keys) *migration.State { return st.Drop(j.move, f) },
 	})
 	return err == nil
@@ -150,7 +150,7 @@ func (j *job) drop(ctx context.Context, f migration.Failure) bool {
 
 // receive continues a move at its target from the phase that it is in.
 func (j *job) receive(ctx context.Context) error {
-	st, _, _ := j.d.Engine.Moves.Ownership()
+	st, _, _ := j.d.Moves.Ownership()
 	m := st.Find(j.move)
 	if m == nil || !m.Undecided() {
 		return nil
@@ -177,7 +177,7 @@ func (j *job) receive(ctx context.Context) error {
 // deleteKeys deletes the shard's keys of the move's slots, in bounded steps.
 func (j *job) deleteKeys(ctx context.Context) error {
 	for p := (moves.Purge{}); !p.Done; {
-		err := j.write(ctx, j.batchSize, func() (uint64, error) { return j.d.Engine.Moves.DeleteHidden(ctx, j.move, &p, j.batchSize) })
+		err := j.write(ctx, j.batchSize, func() (uint64, error) { return j.d.Moves.DeleteHidden(ctx, j.move, &p, j.batchSize) })
 		if err == nil && !p.Done {
 			err = j.yieldHead(ctx)
 		}

@@ -69,7 +69,7 @@ func (j *job) write(ctx context.Context, size int64, unit func() (seq uint64, er
 			if j.inFlightBytes <= windowBatches*j.batchSize {
 				break
 			}
-			if err := j.d.Engine.AwaitCommit(ctx, oldest.seq); err != nil {
+			if err := j.d.Log.AwaitCommit(ctx, oldest.seq); err != nil {
 				return err
 			}
 		}
@@ -80,7 +80,7 @@ func (j *job) write(ctx context.Context, size int64, unit func() (seq uint64, er
 
 // send applies a unit at the target.
 func (j *job) send(ctx context.Context, in *moves.Incoming) error {
-	return j.write(ctx, in.Size, func() (uint64, error) { return j.d.Engine.Moves.Receive(ctx, j.move, in) })
+	return j.write(ctx, in.Size, func() (uint64, error) { return j.d.Moves.Receive(ctx, j.move, in) })
 }
 
 // yieldHead waits while clients need the rest of the log head, as during an outage of object storage.
@@ -161,7 +161,7 @@ func (j *job) reportProgress(ctx context.Context) (stop func()) {
 		j.waitsFor("")
 		last, cancel := context.WithTimeout(context.WithoutCancel(ctx), progressEvery)
 		defer cancel()
-		if j.d.Engine.Role() == engine.Primary { // otherwise the next primary should not wait for it
+		if j.d.Log.Role() == engine.Primary { // otherwise the next primary should not wait for it
 			report(last)
 		}
 	}

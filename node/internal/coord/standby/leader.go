@@ -10,7 +10,7 @@ import (
 	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/slot/migration"
 	"github.com/redoubtdb/redoubt/internal/storage/region/bucketfeed"
-	"github.com/redoubtdb/redoubt/node/internal/engine"
+	"github.com/redoubtdb/redoubt/node/internal/engine/moves"
 	"github.com/redoubtdb/redoubt/s3segments"
 	"github.com/redoubtdb/redoubt/wal"
 )
@@ -27,6 +27,12 @@ func PollEvery(segmentAge time.Duration) time.Duration {
 	return min(max(segmentAge/2, 25*time.Millisecond), time.Second)
 }
 
+// Data reports how much of the log the node has applied. The engine implements it.
+type Data interface {
+	Position() wal.Position
+	AppliedSeq() uint64 // does not wait for the engine's lock
+}
+
 // Leader keeps a standby shard current during one term.
 type Leader struct {
 	Shard    *etcdfence.Shard
@@ -34,7 +40,8 @@ type Leader struct {
 	Feed     *bucketfeed.Feed
 	Slots    *etcdfence.SlotsPublisher
 	Tracker  *Tracker
-	Engine   *engine.Engine
+	Data     Data
+	Moves    *moves.Executor
 	Apply    func(context.Context, *wal.Entry) error // decrypts and applies an entry
 	Every    time.Duration
 	Logger   *slog.Logger
@@ -69,7 +76,7 @@ func (l *Leader) Run(ctx context.Context) error {
 		}
 		idle, cancel := context.WithTimeout(ctx, wait)
 		_, _ = l.Tracker.Await(idle, func(s etcdfence.Sealed) bool {
-			return s.Mode != known || err == nil && s.Seq > l.Engine.AppliedSeq()
+			return s.Mode != known || err == nil && s.Seq > l.Data.AppliedSeq()
 		})
 		cancel()
 	}
@@ -106,7 +113,7 @@ func (l *Leader) step(ctx context.Context) error {
 
 // catchUp applies the entries over which a skip or another process has moved the pointer.
 func (l *Leader) catchUp(ctx context.Context, to etcdfence.Sealed) error {
-	_, err := l.Segments.Read(ctx, l.Engine.Position(), to.Seq, func(e *wal.Entry) error { return l.apply(ctx, e) })
+	_, err := l.Segments.Read(ctx, l.Data.Position(), to.Seq, func(e *wal.Entry) error { return l.apply(ctx, e) })
 	switch {
 	case errors.Is(err, s3segments.ErrMissing), s3segments.Unreadable(err):
 		return fmt.Errorf("%w: %v", ErrBehind, err)
@@ -117,7 +124,7 @@ func (l *Leader) catchUp(ctx context.Context, to etcdfence.Sealed) error {
 }
 
 func (l *Leader) apply(ctx context.Context, e *wal.Entry) error {
-	if e.Seq <= l.Engine.AppliedSeq() { // etcd was restored from a backup, and its pointer catches up
+	if e.Seq <= l.Data.AppliedSeq() { // etcd was restored from a backup, and its pointer catches up
 		return nil
 	}
 	err := l.Apply(ctx, e)
@@ -129,7 +136,7 @@ func (l *Leader) apply(ctx context.Context, e *wal.Entry) error {
 
 // publishSlots tells the other shards which slots the applied log gives this one.
 func (l *Leader) publishSlots(ctx context.Context) error {
-	st, _, _ := l.Engine.Moves.Ownership()
+	st, _, _ := l.Moves.Ownership()
 	if st == nil || !st.After(l.published) {
 		return nil
 	}
@@ -147,8 +154,8 @@ func (l *Leader) report(err error) {
 	}
 	switch was := l.Tracker.stall(err); {
 	case err != nil && was == nil:
-		l.Logger.Error("the standby cannot follow its bucket, and serves the data that it has", "seq", l.Engine.AppliedSeq(), "err", err)
+		l.Logger.Error("the standby cannot follow its bucket, and serves the data that it has", "seq", l.Data.AppliedSeq(), "err", err)
 	case err == nil && was != nil:
-		l.Logger.Info("the standby follows its bucket again", "seq", l.Engine.AppliedSeq())
+		l.Logger.Info("the standby follows its bucket again", "seq", l.Data.AppliedSeq())
 	}
 }
