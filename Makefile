@@ -1,6 +1,6 @@
 # Everything a contributor runs; `make` alone lists it.
 .DEFAULT_GOAL := help
-.PHONY: help tools build check test test-all quick soak migration faults crashes failover hostile compat frameworks fuzz bench kube aws stores dist test-dist test-hosts walk clean
+.PHONY: help tools build check vulncheck test ci test-all quick soak migration faults crashes failover hostile compat frameworks fuzz bench kube aws stores dist test-dist test-hosts walk clean
 
 # Options of the targets below.
 N ?= $(if $(filter compat,$(MAKECMDGOALS)),1000,200)
@@ -11,9 +11,10 @@ ARGS ?=
 # flag NAME,VARIABLE is -NAME with the variable's value, if it has one.
 flag = $(if $($(2)),-$(1) $($(2)))
 
-# These build as a release does; internal/base/timerslack works only without cgo.
-build bench faults crashes failover soak migration aws stores test-dist: export CGO_ENABLED = 0
-build bench faults crashes failover soak migration aws stores test-dist: export GOFLAGS += -trimpath
+# These build as a release does; internal/base/timerslack works only without cgo. As a prerequisite of ci or test-all,
+# test inherits the settings, so that nothing is compiled twice and the build cache serves every clone.
+build ci test-all bench faults crashes failover soak migration aws stores test-dist: export CGO_ENABLED = 0
+build ci test-all bench faults crashes failover soak migration aws stores test-dist: export GOFLAGS += -trimpath
 
 help: ## this list
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  make %-10s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
@@ -24,14 +25,20 @@ tools: ## install what make test-all needs (Debian packages, etcd, versitygw, li
 build: ## build bin/redoubt
 	go build -o bin/redoubt ./cmd/redoubt
 
-check: tools ## format, go vet, staticcheck, shellcheck, eslint, ruff, govulncheck
+check: tools ## format, go vet, staticcheck, types on other platforms, shellcheck, eslint, ruff, actionlint, govulncheck
 	@scripts/check
+	@scripts/vulncheck --if-reachable
+
+vulncheck: ## govulncheck alone; fails if its database is unreachable
 	@scripts/vulncheck
 
 test: ## every package's quick tests, the simulation and a failover; needs Go, git and make, and installs the rest
 	@scripts/test core
 
-test-all: test ## make test, then linters and all tests in full: race detector, Terraform, other servers, clients, browser, Helm, packages, fault campaigns
+ci: test ## make test, then linters, the race detector, broken variants, Terraform, Helm, packages, browser and clients
+	@scripts/test ci -after-core
+
+test-all: test ## make ci with every version, round and fault campaign
 	@scripts/test all
 
 quick: ## the tests that start no other program

@@ -5,25 +5,11 @@ import (
 	"errors"
 	"os"
 	"os/exec"
-	"path/filepath"
 	"strings"
 	"testing"
 
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
 )
-
-// build builds the redoubt program as a release is built, with further flags.
-func build(t *testing.T, flags ...string) (path string) {
-	t.Helper()
-	testenv.NeedsPrograms(t)
-	path = filepath.Join(t.TempDir(), "redoubt")
-	cmd := testenv.BuildAsReleased(append(flags, "-o", path, "./cmd/redoubt")...)
-	cmd.Dir = testenv.Root(t)
-	if out, err := cmd.CombinedOutput(); err != nil {
-		t.Fatalf("%v: %v\n%s", cmd.Args, err, out)
-	}
-	return path
-}
 
 // traces are texts of which a binary that could be switched holds every one.
 func traces() []string {
@@ -35,7 +21,7 @@ func traces() []string {
 }
 
 func TestReleaseHoldsNoSwitch(t *testing.T) {
-	release, err := os.ReadFile(build(t))
+	release, err := os.ReadFile(testenv.Redoubt(t))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -47,7 +33,7 @@ func TestReleaseHoldsNoSwitch(t *testing.T) {
 }
 
 func TestBrokenBinary(t *testing.T) {
-	path := build(t, "-tags", "broken")
+	path := testenv.RedoubtWithTags(t, "broken")
 	binary, err := os.ReadFile(path)
 	if err != nil {
 		t.Fatal(err)

@@ -74,7 +74,7 @@ func pack(t *testing.T, r release, parts string) {
 	check(t, os.Rename(testenv.RedoubtOfVersion(t, dir, "v"+r.version), filepath.Join(dir, "redoubt")))
 	run(t, "cp", testenv.Tool(t, "etcd"), testenv.Tool(t, "etcdctl"), dir)
 	if parts == "" || strings.Contains(parts, "provider") {
-		run(t, "go", "-C", testenv.Root(t), "build", "-trimpath", "-ldflags=-s -w", "-o", dir, "./cmd/terraform-provider-redoubt")
+		run(t, "cp", testenv.Build{Program: "terraform-provider-redoubt"}.Binary(t), dir)
 	}
 	run(t, "env", "LEVEL=0", "PARTS="+parts, script(t, "pack"), r.version, r.dir, dir)
 }

@@ -13,14 +13,32 @@ import (
 
 // An outcome is what one run of go test -json reported.
 type outcome struct {
-	seconds map[string]float64 // of each test and subtest that ended, in whatever way
-	cached  bool
-	output  string // of the build, the package, and the tests that failed or never ended
+	ended  map[string]testResult // the top-level tests
+	output string                // of the build, the package, and the tests that failed or never ended
+}
+
+// A testResult says how a top-level test ended.
+type testResult struct {
+	Action  string   `json:"action"`            // pass, fail or skip
+	Seconds float64  `json:"seconds"`           // of the test, or of a parallel subtest that took longer
+	Skipped []string `json:"skipped,omitempty"` // subtests
+}
+
+func (o outcome) noteEnd(test, action string, seconds float64) {
+	top, subtest, isSubtest := strings.Cut(test, "/")
+	r := o.ended[top]
+	r.Seconds = max(r.Seconds, seconds)
+	if !isSubtest {
+		r.Action = action
+	} else if action == "skip" {
+		r.Skipped = append(r.Skipped, subtest)
+	}
+	o.ended[top] = r
 }
 
 // readEvents reads r to its end. It keeps lines that are not events as output.
 func readEvents(r io.Reader) outcome {
-	o := outcome{seconds: map[string]float64{}}
+	o := outcome{ended: map[string]testResult{}}
 	var kept strings.Builder
 	running := map[string][]string{}
 	for lines := bufio.NewReader(r); ; {
@@ -33,7 +51,6 @@ func readEvents(r io.Reader) outcome {
 		case json.Unmarshal(line, &e) != nil:
 			kept.Write(line)
 		case e.Test == "":
-			o.cached = o.cached || strings.Contains(e.Output, "\t(cached)")
 			kept.WriteString(e.Output)
 		case e.Action == "output":
 			running[e.Test] = append(running[e.Test], e.Output)
@@ -41,7 +58,7 @@ func readEvents(r io.Reader) outcome {
 			if e.Action == "fail" {
 				kept.WriteString(processLogsFirst(strings.Join(running[e.Test], "")))
 			}
-			o.seconds[e.Test] += e.Elapsed
+			o.noteEnd(e.Test, e.Action, e.Elapsed)
 			delete(running, e.Test)
 		}
 		if err != nil {
@@ -65,7 +82,7 @@ func processLogsFirst(output string) string {
 
 // checkSelection fails if the job selected tests by name and they did not run. go test passes in that case.
 func (o outcome) checkSelection(j job) error {
-	if j.tests != "" && len(o.seconds) == 0 {
+	if j.tests != "" && len(o.ended) == 0 {
 		return fmt.Errorf("no test matches %s: update internal/test/suite/plan.go", j.run)
 	}
 	return nil

@@ -6,13 +6,14 @@ import (
 	"strings"
 
 	"github.com/redoubtdb/redoubt/internal/base/arena"
+	"github.com/redoubtdb/redoubt/internal/test/testenv"
 )
 
 // A kind says how a job is built and what may run alongside it.
 type kind int
 
 const (
-	// concurrent tests run with the race detector.
+	// concurrent tests run with the race detector, except in the basic tiers.
 	concurrent kind = iota
 	// compute tests are single-threaded or CPU-bound and depend on no lease. They run at a lower
 	// priority, in the CPU time that the others leave.
@@ -31,14 +32,19 @@ type rule struct {
 	pkg   string // relative to the module
 	tests string // a regular expression for the names of top-level tests; empty matches all
 	kind  kind
+
+	inCore    bool // `make test` runs these tests, although they belong to a support package
+	raceLater bool // `make ci` runs these concurrent tests without the race detector
 }
 
-// A job is one run of go test on one package, or one static check.
+// A job is one run of go test on one package, a build step or a static check.
 type job struct {
 	rule
-	script    []string // the static check's command
-	run, skip string   // go test's flags of these names
-	broken    bool     // built with the deliberately broken variants
+	script      []string // the command of a build step or a static check
+	title       string   // replaces a long command in reports
+	race, short bool     // go test's flags of these names
+	run, skip   string   // go test's flags of these names
+	broken      bool     // built with the deliberately broken variants
 }
 
 // A pkg is a package that has tests.
@@ -94,12 +100,18 @@ func (j job) slots() int {
 	return slotsPerCPU - 1
 }
 
+// name identifies the job's tests and their build.
 func (j job) name() string {
 	if j.script != nil {
-		return strings.Join(j.script, " ")
+		return cmp.Or(j.title, strings.Join(j.script, " "))
 	}
 	var notes []string
-	if j.kind == concurrent {
+	if first, _, more := strings.Cut(j.tests, "|"); more {
+		notes = append(notes, first+" and others")
+	} else if first != "" {
+		notes = append(notes, first)
+	}
+	if j.race {
 		notes = append(notes, "race")
 	}
 	if j.broken {
@@ -120,16 +132,21 @@ func (j job) command() []string {
 	if j.script != nil {
 		return append(args, j.script...)
 	}
-	args = append(args, "go", "test", "-json", "-vet=off", "-timeout=50m")
-	switch j.kind {
-	case concurrent:
+	// The compiler and the linker, but not the tests, trade memory for less garbage collection.
+	args = append(args, "env", testenv.CompilerGC, "go", "test", "-exec=env -u GOGC", "-json", "-vet=off")
+	// Results depend on programs that go test does not track.
+	args = append(args, "-count=1")
+	if j.short {
+		args = append(args, "-short", "-timeout=20m")
+	} else {
+		args = append(args, "-timeout=50m")
+	}
+	if j.race {
 		args = append(args, "-race")
-	case compute, servers:
+	}
+	if j.kind == compute || j.kind == servers {
 		// The checks of memory that a build for the race detector has.
 		args = append(args, "-gcflags=-d=checkptr", "-ldflags="+arena.PoisonFlag)
-	case cluster, alone:
-		// The result depends on programs that go test does not track.
-		args = append(args, "-count=1")
 	}
 	if j.broken {
 		args = append(args, "-tags=broken")

@@ -1,28 +1,80 @@
-// Command suite runs what `make test-all` adds to `make test`: the static checks, and every test at its
-// full length, with the race detector unless the plan says otherwise. It does not depend on what
-// `make test` selects, so no test can be left out of both. scripts/test installs the tools and starts it.
+// Command suite runs the tests of `make quick`, `make test`, `make ci` and `make test-all`. scripts/test installs
+// the tools and starts it:
 //
-// The arguments are package patterns, "./..." by default. With patterns, the static checks are left out.
+//	suite quick|core|ci|all [-after-core] [packages]
+//
+// It builds every program first, so that no test competes with such a build. It then runs one job for each
+// package or rule of the plan, without retries, and keeps the time of each job and test in bin/times.
+//
+// The tiers ci and all add the static checks, the race detector and the broken variants. Only all runs every
+// test at its full length. With -after-core, ci does not repeat what the last run of core has passed.
+//
+// With package patterns, the static checks and the required tests are left out, and tests build their own programs.
 package main
 
 import (
+	"errors"
+	"flag"
 	"fmt"
 	"os"
 	"runtime"
+	"slices"
 	"time"
 )
 
 func main() {
-	s := &suite{dir: ".", plan: plan, cpus: runtime.GOMAXPROCS(0), out: os.Stdout}
-	patterns := os.Args[1:]
-	if len(patterns) == 0 {
-		patterns, s.checks = []string{"./..."}, checks
-	}
 	start := time.Now()
-	err := s.run(patterns)
-	if err != nil {
+	if err := run(os.Args[1:]); err != nil {
 		fmt.Printf("FAILED after %.0fs: %v\n", time.Since(start).Seconds(), err)
 		os.Exit(1)
 	}
 	fmt.Printf("all passed in %.0fs\n", time.Since(start).Seconds())
+}
+
+func run(args []string) (err error) {
+	if len(args) == 0 || !slices.Contains([]tier{quick, core, ci, all}, tier(args[0])) {
+		return errors.New("usage: suite quick|core|ci|all [-after-core] [packages]")
+	}
+	s := &suite{dir: ".", tier: tier(args[0]), plan: plan, cpus: runtime.GOMAXPROCS(0), out: os.Stdout}
+	flags := flag.NewFlagSet("suite", flag.ExitOnError)
+	afterCore := flags.Bool("after-core", false, "in the tier ci, do not repeat the tests that passed in "+recordFile(core))
+	if err := flags.Parse(args[1:]); err != nil {
+		return err
+	}
+	if *afterCore && s.tier == ci {
+		if s.earlier, err = readRecords(recordFile(core)); err != nil {
+			return err
+		}
+	}
+	if flags.NArg() > 0 {
+		return s.run(flags.Args())
+	}
+	s.whole = true
+	if s.required, err = requiredIn(s.tier); err != nil {
+		return err
+	}
+	return s.run([]string{"./..."})
+}
+
+// requiredIn returns the tests that a run of the whole module must pass.
+func requiredIn(t tier) ([]requirement, error) {
+	switch t {
+	case quick:
+		return nil, nil
+	case core:
+		return coreTests, nil
+	}
+	var required []requirement
+	for _, section := range requiredSections {
+		page, err := os.ReadFile(section.page)
+		if err != nil {
+			return nil, err
+		}
+		tests, err := testsInSection(string(page), section.heading)
+		if err != nil {
+			return nil, fmt.Errorf("%s: %w", section.page, err)
+		}
+		required = append(required, tests...)
+	}
+	return required, nil
 }

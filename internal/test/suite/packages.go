@@ -10,13 +10,11 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
-
-	"github.com/redoubtdb/redoubt/internal/test/testenv"
 )
 
 // listed is what go list says about a package.
 type listed struct {
-	ImportPath, Name, Dir              string
+	ImportPath, Dir                    string
 	Module                             struct{ Path string }
 	TestGoFiles, XTestGoFiles          []string
 	Imports, TestImports, XTestImports []string
@@ -27,9 +25,9 @@ func (l listed) path() string { return strings.TrimPrefix(l.ImportPath, l.Module
 func (l listed) testFiles() []string { return slices.Concat(l.TestGoFiles, l.XTestGoFiles) }
 
 // list returns the packages by their paths in the module.
-func (s *suite) list(env []string, args ...string) (map[string]listed, error) {
-	cmd := exec.Command("go", append([]string{"list", "-json=ImportPath,Name,Dir,Module,TestGoFiles,XTestGoFiles,Imports,TestImports,XTestImports"}, args...)...)
-	cmd.Dir, cmd.Env, cmd.Stderr = s.dir, env, s.out
+func (s *suite) list(args ...string) (map[string]listed, error) {
+	cmd := exec.Command("go", append([]string{"list", "-json=ImportPath,Dir,Module,TestGoFiles,XTestGoFiles,Imports,TestImports,XTestImports"}, args...)...)
+	cmd.Dir, cmd.Env, cmd.Stderr = s.dir, s.plainEnv, s.out
 	out, err := cmd.Output()
 	if err != nil {
 		return nil, fmt.Errorf("go list: %w", err)
@@ -47,15 +45,15 @@ func (s *suite) list(env []string, args ...string) (map[string]listed, error) {
 
 // findPackages returns the packages that have tests in any build, and notes what those tests import.
 func (s *suite) findPackages(patterns []string) ([]pkg, error) {
-	race, err := s.list(s.raceEnv, append([]string{"-race"}, patterns...)...)
+	race, err := s.list(append([]string{"-tags=race"}, patterns...)...)
 	if err != nil {
 		return nil, err
 	}
-	plain, err := s.list(s.plainEnv, patterns...)
+	plain, err := s.list(patterns...)
 	if err != nil {
 		return nil, err
 	}
-	broken, err := s.list(s.plainEnv, append([]string{"-tags=broken"}, patterns...)...)
+	broken, err := s.list(append([]string{"-tags=broken"}, patterns...)...)
 	if err != nil {
 		return nil, err
 	}
@@ -63,9 +61,6 @@ func (s *suite) findPackages(patterns []string) ([]pkg, error) {
 	var pkgs []pkg
 	for _, path := range slices.Sorted(maps.Keys(plain)) {
 		l := plain[path]
-		if l.Name == "main" && strings.HasPrefix(path, "cmd/") {
-			s.programImports = append(s.programImports, l.Imports...)
-		}
 		tagged := slices.ContainsFunc(broken[path].testFiles(), func(file string) bool {
 			if slices.Contains(l.testFiles(), file) {
 				return false
@@ -79,32 +74,4 @@ func (s *suite) findPackages(patterns []string) ([]pkg, error) {
 		}
 	}
 	return pkgs, nil
-}
-
-// compile builds what the jobs import, so that jobs that run at once do not each compile it and
-// no test that depends on a lease competes with the compiler. A job reports what does not compile.
-func (s *suite) compile(jobs []job) {
-	var race, plain, broken []string
-	for _, j := range jobs {
-		switch {
-		case j.broken:
-			broken = append(broken, s.imports[j.pkg]...)
-		case j.kind == concurrent:
-			race = append(race, s.imports[j.pkg]...)
-		default:
-			plain = append(plain, s.imports[j.pkg]...)
-		}
-	}
-	build := func(env, imports []string, flags ...string) {
-		if len(imports) > 0 {
-			imports = append(imports, s.programImports...)
-			slices.Sort(imports)
-			cmd := exec.Command("go", slices.Concat([]string{"build"}, flags, slices.Compact(imports))...)
-			cmd.Dir, cmd.Env = s.dir, append([]string{testenv.CompilerGC}, env...)
-			_ = cmd.Run()
-		}
-	}
-	build(s.raceEnv, race, "-race")
-	build(s.plainEnv, plain)
-	build(s.plainEnv, broken, "-tags=broken")
 }

@@ -1,13 +1,26 @@
 package main
 
 // checks are the static checks.
-var checks = []job{{rule: rule{kind: compute}, script: []string{"scripts/check"}}}
+var checks = []job{
+	{rule: rule{kind: compute}, script: []string{"scripts/check", "go"}},
+	{rule: rule{kind: compute}, script: []string{"scripts/check", "platforms"}},
+	{rule: rule{kind: compute}, script: []string{"scripts/check", "scripts"}},
+}
+
+// coreTests must pass in `make test`.
+var coreTests = []requirement{{"sim", "TestSimulation"}, {"sim", "TestShardedSimulation"}, {"integration", "TestKillPrimary"}}
+
+// requiredSections name the tests that must pass in `make ci`.
+var requiredSections = []struct{ page, heading string }{
+	{"docs/ARCHITECTURE.md", "Invariants"},
+	{"docs/internals/testing.md", "Continuous integration"},
+}
 
 // plan has the exceptions to the default, which is to run a package's tests with the race detector.
 // Each queue starts its jobs in this order, so the slowest come first.
 var plan = []rule{
 	// Whole clusters of real processes.
-	{pkg: "internal/test/integration", tests: "TestKillPrimary", kind: alone},
+	{pkg: "internal/test/integration", tests: "TestKillPrimary", kind: alone, inCore: true},
 	{pkg: "internal/test/integration", kind: cluster},
 	{pkg: "internal/test/clients", kind: cluster},
 	{pkg: "internal/test/servers", kind: cluster},
@@ -61,6 +74,7 @@ var plan = []rule{
 
 	// The race detector makes these five to ten times slower. They are single-threaded, except for the
 	// simulations, whose nodes run with the race detector in the tests of package node.
+	{pkg: "internal/test/sim", tests: "TestSimulation|TestShardedSimulation", kind: compute, inCore: true},
 	{pkg: "internal/test/sim", kind: compute},
 	{pkg: "internal/test/placement", kind: compute},
 	{pkg: "internal/test/s3usage", kind: compute},
@@ -84,6 +98,7 @@ var plan = []rule{
 	{pkg: "internal/storage/listpack", kind: compute},
 	{pkg: "internal/storage/region/pairing", kind: compute},
 	{pkg: "internal/test/suite", kind: compute},
+	{pkg: "internal/test/typecheck", kind: compute},
 
 	{pkg: "internal/base/timerslack", kind: compute}, // works only without cgo
 

@@ -15,24 +15,21 @@ const slowestShown = 12
 
 // print writes the result's line, after the output of what failed.
 func (r result) print(w io.Writer) {
-	switch {
-	case r.err != nil:
+	if r.err != nil {
 		fmt.Fprintf(w, "%sFAIL %5.0fs  %s: %v\n", r.output, r.wall.Seconds(), r.name(), r.err)
-	case r.cached:
-		fmt.Fprintf(w, "ok   cached  %s\n", r.name())
-	default:
-		fmt.Fprintf(w, "ok   %5.0fs  %s, %.0fs of CPU\n", r.wall.Seconds(), r.name(), r.cpu.Seconds())
+		return
 	}
+	fmt.Fprintf(w, "ok   %5.0fs  %s, %.0fs of CPU\n", r.wall.Seconds(), r.name(), r.cpu.Seconds())
 }
 
 // slowestTest names the top-level test that took longest.
 func (r result) slowestTest() string {
-	tests := slices.DeleteFunc(slices.Sorted(maps.Keys(r.seconds)), func(test string) bool { return strings.Contains(test, "/") })
-	if len(tests) == 0 || r.cached {
+	tests := slices.Sorted(maps.Keys(r.ended))
+	if len(tests) == 0 {
 		return ""
 	}
-	test := slices.MaxFunc(tests, func(a, b string) int { return cmp.Compare(r.seconds[a], r.seconds[b]) })
-	return fmt.Sprintf(", slowest test %s %.0fs", test, r.seconds[test])
+	test := slices.MaxFunc(tests, func(a, b string) int { return cmp.Compare(r.ended[a].Seconds, r.ended[b].Seconds) })
+	return fmt.Sprintf(", slowest test %s %.0fs", test, r.ended[test].Seconds)
 }
 
 func slowestFirst(results []result) []result {
@@ -41,17 +38,21 @@ func slowestFirst(results []result) []result {
 
 // report writes the slowest jobs, and returns an error that names those that failed.
 func report(w io.Writer, results []result) error {
-	fmt.Fprint(w, "\nSlowest packages:\n   wall    CPU\n")
+	fmt.Fprint(w, "\nSlowest jobs:\n   wall    CPU\n")
 	var failed []string
+	tests := map[string]int{}
 	for i, r := range slowestFirst(results) {
 		if i < slowestShown {
 			fmt.Fprintf(w, "%6.0fs %5.0fs  %s%s\n", r.wall.Seconds(), r.cpu.Seconds(), r.name(), r.slowestTest())
+		}
+		for _, test := range r.ended {
+			tests[test.Action]++
 		}
 		if r.err != nil {
 			failed = append(failed, r.name())
 		}
 	}
-	fmt.Fprintln(w)
+	fmt.Fprintf(w, "\ntests: %d passed, %d failed, %d skipped\n", tests["pass"], tests["fail"], tests["skip"])
 	if failed != nil {
 		return errors.New(strings.Join(failed, "; "))
 	}

@@ -1,10 +1,12 @@
 package main
 
 import (
+	"errors"
 	"fmt"
 	"io"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
@@ -18,14 +20,16 @@ const marker = "REDOUBT_TEST_SUITE=1"
 
 // A suite runs jobs and collects their results.
 type suite struct {
-	dir    string // the module's root
-	plan   []rule
-	checks []job
-	cpus   int
+	dir      string // the module's root
+	plan     []rule
+	tier     tier
+	whole    bool     // no packages were named
+	earlier  []record // of tests that are not repeated
+	required []requirement
+	cpus     int
 
 	raceEnv, plainEnv []string            // the two build configurations
 	imports           map[string][]string // of each package and its tests
-	programImports    []string            // of the programs in cmd/, which tests build
 
 	mu      sync.Mutex // guards out and results while jobs run
 	out     io.Writer
@@ -40,7 +44,7 @@ type result struct {
 	err       error
 }
 
-// run runs the jobs in two queues, one for compute jobs and one for those that mostly wait,
+// run builds, and runs the jobs in two queues, one for compute jobs and one for those that mostly wait,
 // and then those that run alone. A failure does not stop later jobs.
 func (s *suite) run(patterns []string) error {
 	if err := s.setEnvironments(); err != nil {
@@ -50,11 +54,18 @@ func (s *suite) run(patterns []string) error {
 	if err != nil {
 		return err
 	}
-	jobs := slices.Concat(s.checks, jobsFor(s.plan, pkgs))
-	fmt.Fprintln(s.out, "== compiling for the race detector, as a release, and with the broken variants")
-	s.compile(jobs)
+	jobs := withoutRepeats(s.tier.configure(jobsFor(s.plan, pkgs)), s.earlier)
+	var programs []job
+	if s.whole {
+		jobs, programs = slices.DeleteFunc(jobs, func(j job) bool { return !s.tier.selects(j) }), programJobs(s.tier)
+		if !s.tier.basic() {
+			jobs = slices.Concat(checks, jobs)
+		}
+	}
+	fmt.Fprintln(s.out, "== building, which takes minutes with an empty cache")
+	s.queue(slices.Concat(compileJobs(jobs, s.imports), programs), 1)
 
-	fmt.Fprintf(s.out, "== running %d jobs\n", len(jobs))
+	fmt.Fprintf(s.out, "== running %d jobs; %s will have their times\n", len(jobs), recordFile(s.tier))
 	of := func(kinds ...kind) []job {
 		return slices.DeleteFunc(slices.Clone(jobs), func(j job) bool { return !slices.Contains(kinds, j.kind) })
 	}
@@ -63,7 +74,12 @@ func (s *suite) run(patterns []string) error {
 	s.queue(of(concurrent, servers, cluster), s.cpus*slotsPerCPU)
 	wg.Wait()
 	s.queue(of(alone), 1)
-	return report(s.out, s.results)
+	records := recordsOf(s.results)
+	return errors.Join(
+		report(s.out, s.results),
+		checkRequired(s.required, slices.Concat(s.earlier, records)),
+		writeRecords(filepath.Join(s.dir, recordFile(s.tier)), records),
+	)
 }
 
 // setEnvironments prepares the two build configurations: for the race detector, and that of a release.
@@ -73,12 +89,22 @@ func (s *suite) setEnvironments() error {
 		return fmt.Errorf("go env: %w", err)
 	}
 	env := slices.DeleteFunc(os.Environ(), func(entry string) bool { return strings.HasPrefix(entry, testenv.TierVar+"=") })
-	env = append(env, marker)
+	if s.tier != all {
+		env = append(env, testenv.TierVar+"="+string(s.tier))
+	}
+	// Property tests get a fixed seed. The caller's comes later, and so has precedence.
+	env = slices.Insert(env, 0, "RAPID_SEED=1")
 	// An AWS client without credentials must not ask the machine for its own.
-	env = append(env, "AWS_EC2_METADATA_DISABLED=true")
+	env = append(env, marker, "AWS_EC2_METADATA_DISABLED=true")
+	if s.tier.basic() {
+		s.plainEnv = env
+		return nil
+	}
+	// With -trimpath, the build cache serves every clone.
+	env = append(env, "GOFLAGS="+strings.TrimSpace(string(flags))+" -trimpath")
 	// Each program that is built with the race detector would otherwise sleep for a second before it exits.
 	s.raceEnv = slices.Concat(env, []string{"CGO_ENABLED=1", "GORACE=atexit_sleep_ms=0 " + os.Getenv("GORACE")})
-	s.plainEnv = slices.Concat(env, []string{"CGO_ENABLED=0", "GOFLAGS=" + strings.TrimSpace(string(flags)) + " -trimpath"})
+	s.plainEnv = slices.Concat(env, []string{"CGO_ENABLED=0"})
 	return nil
 }
 
@@ -109,7 +135,7 @@ func (s *suite) execute(j job) result {
 	args := j.command()
 	cmd := exec.Command(args[0], args[1:]...)
 	cmd.Dir, cmd.Env = s.dir, s.plainEnv
-	if j.kind == concurrent {
+	if j.race {
 		cmd.Env = s.raceEnv
 	}
 	r := result{job: j}

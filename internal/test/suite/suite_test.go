@@ -25,7 +25,7 @@ func ran(t *testing.T) {
 `
 
 // runSample runs the suite on a module of these files and returns the tests that ran.
-func runSample(t *testing.T, plan []rule, files map[string]string) (ran []string, output string, err error) {
+func runSample(t *testing.T, s *suite, files map[string]string) (ran []string, output string, err error) {
 	t.Helper()
 	testenv.NeedsPrograms(t)
 	dir := t.TempDir()
@@ -39,9 +39,9 @@ func runSample(t *testing.T, plan []rule, files map[string]string) (ran []string
 			t.Fatal(err)
 		}
 	}
-	t.Setenv("GOFLAGS", "-count=1")
 	var out strings.Builder
-	err = (&suite{dir: dir, plan: plan, cpus: 1, out: &out}).run([]string{"./..."})
+	s.dir, s.cpus, s.out = dir, 1, &out
+	err = s.run([]string{"./..."})
 	record, readErr := os.ReadFile(filepath.Join(dir, "ran"))
 	if readErr != nil {
 		t.Fatal(readErr)
@@ -64,7 +64,7 @@ func TestFailoverTwice(t *testing.T) { ran(t) }`,
 	}
 	t.Setenv("REDOUBT_TEST_TIER", "core") // would make extended tests skip if it reached them
 	want := []string{"TestBrokenFence:", "TestFailover:", "TestFailoverTwice:", "TestPlain:"}
-	if ran, output, err := runSample(t, plan, files); err != nil || !slices.Equal(ran, want) {
+	if ran, output, err := runSample(t, &suite{tier: all, plan: plan}, files); err != nil || !slices.Equal(ran, want) {
 		t.Errorf("ran %v, want %v (%v)\n%s", ran, want, err, output)
 	}
 }
@@ -80,20 +80,54 @@ func TestFailuresAreReportedAndStopNothing(t *testing.T) {
 	for _, name := range []string{"fails", "exits", "typo", "fine"} {
 		plan = append(plan, rule{pkg: name, kind: compute})
 	}
-	ran, output, err := runSample(t, plan, files)
+	ran, output, err := runSample(t, &suite{tier: all, plan: plan}, files)
 	if err == nil {
 		t.Fatalf("the suite passed:\n%s", output)
 	}
-	if failed, want := slices.Sorted(strings.SplitSeq(err.Error(), "; ")), []string{"exits", "fails", "fine", "typo"}; !slices.Equal(failed, want) {
+	if failed, want := slices.Sorted(strings.SplitSeq(err.Error(), "; ")), []string{"exits", "fails", "fine (TestRenamed)", "typo"}; !slices.Equal(failed, want) {
 		t.Errorf("failed: %q, want %q", failed, want)
 	}
-	for _, want := range []string{"the reason", "last words", "undefined: misspelled", "no test matches ^(TestRenamed)$", "Slowest packages"} {
+	for _, want := range []string{"the reason", "last words", "undefined: misspelled", "no test matches ^(TestRenamed)$", "Slowest jobs"} {
 		if !strings.Contains(output, want) {
 			t.Errorf("%q is not in the output:\n%s", want, output)
 		}
 	}
 	if strings.Contains(output, "noise") || !slices.Contains(ran, "TestFine:") {
 		t.Errorf("ran %v, with the output:\n%s", ran, output)
+	}
+}
+
+func TestCIRepeatsOnlyWhatCoreLeftOut(t *testing.T) {
+	plan := []rule{{pkg: "partly", kind: compute}, {pkg: "done", raceLater: true}}
+	files := map[string]string{
+		"racy/a_test.go": prelude + `func TestRacy(t *testing.T) { ran(t) }`,
+		"done/a_test.go": prelude + `func TestDone(t *testing.T) { ran(t) }`,
+		"partly/a_test.go": prelude + `
+func Test(t *testing.T) { ran(t) }
+func TestExtended(t *testing.T) { if os.Getenv("REDOUBT_TEST_TIER") == "core" { t.Skip() }; ran(t) }
+func TestParent(t *testing.T) { t.Run("sub", TestExtended) }
+func TestNever(t *testing.T) { t.Skip() }`,
+	}
+	first := &suite{tier: core, plan: plan}
+	want := []string{"Test:core", "TestDone:core", "TestRacy:core"}
+	if ran, output, err := runSample(t, first, files); err != nil || !slices.Equal(ran, want) {
+		t.Fatalf("ran %v, want %v (%v)\n%s", ran, want, err, output)
+	}
+	earlier, err := readRecords(filepath.Join(first.dir, recordFile(core)))
+	if err != nil {
+		t.Fatal(err)
+	}
+	required, err := testsInSection("\n## A\n`TestDone` (done, racy); `TestExtended`, `TestNever` (partly)\n## B\n`TestOther` (done)", "A")
+	if err != nil {
+		t.Fatal(err)
+	}
+	ran, output, err := runSample(t, &suite{tier: ci, plan: plan, earlier: earlier, required: required}, files)
+	if want := []string{"TestExtended:ci", "TestParent/sub:ci", "TestRacy:ci"}; !slices.Equal(ran, want) {
+		t.Errorf("ran %v, want %v\n%s", ran, want, output)
+	}
+	const missing = "the required test TestDone (racy) did not pass\nthe required test TestNever (partly) did not pass"
+	if err == nil || err.Error() != missing {
+		t.Errorf("got %v, want %s", err, missing)
 	}
 }
 

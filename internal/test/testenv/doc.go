@@ -13,7 +13,8 @@
 // ever skipped for a missing tool. With go test -short (`make quick`) every test that
 // starts a program by this package is left out, whether the tool is there or not; one that
 // starts a program otherwise says NeedsPrograms. `make test` starts programs despite -short,
-// and leaves out the tests that are Extended. Plain go test runs them all.
+// and leaves out the tests that are Extended. `make ci` leaves out only the Exhaustive ones,
+// and plain go test runs them all.
 //
 // Functions that can fail the test must be called from the test's own
 // goroutine, as testing.TB's FailNow demands. A program that is no test passes a

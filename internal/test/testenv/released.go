@@ -5,12 +5,37 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"syscall"
 )
 
 // releasedCommit is what was released first. What it stored must open, and its nodes
 // must get along with today's in a rolling upgrade.
 const releasedCommit = "76ae56a89769341c0e294e1b5b816d9a66a06711"
+
+const (
+	beforeResumptionCommit = "fe63f3abaacdf6a5596ea9445c920425b88fed93"
+	previousCommit         = "ae83fa82d48baffec9780383563e8d0b40b1331c"
+)
+
+// releasesDir keeps the programs of earlier releases, relative to the module.
+const releasesDir = ".tools/released"
+
+// BuildReleases builds the programs that Released, BeforeResumption and Previous return in this tier.
+func BuildReleases() error {
+	root, err := FindRoot()
+	if err != nil {
+		return err
+	}
+	commits := []string{releasedCommit, previousCommit}
+	if os.Getenv(TierVar) != CITier {
+		commits = append(commits, beforeResumptionCommit)
+	}
+	for _, commit := range commits {
+		if _, err := buildCommit(root, filepath.Join(root, releasesDir), commit); err != nil {
+			return err
+		}
+	}
+	return nil
+}
 
 // Released returns the path of the redoubt program as it was released, built from the
 // clone's history. Building takes a minute once; the program is kept below .tools.
@@ -20,15 +45,17 @@ func Released(t TB) string {
 }
 
 // BeforeResumption is Released for a release that has relays, but does not resume connections.
+// It makes the test Exhaustive.
 func BeforeResumption(t TB) string {
 	t.Helper()
-	return programOf(t, "fe63f3abaacdf6a5596ea9445c920425b88fed93")
+	Exhaustive(t)
+	return programOf(t, beforeResumptionCommit)
 }
 
 // Previous is Released for the latest release.
 func Previous(t TB) string {
 	t.Helper()
-	return programOf(t, "ae83fa82d48baffec9780383563e8d0b40b1331c")
+	return programOf(t, previousCommit)
 }
 
 func programOf(t TB, commit string) string {
@@ -36,7 +63,7 @@ func programOf(t TB, commit string) string {
 	NeedsPrograms(t)
 	Extended(t) // a shallow clone lacks the commit
 	root := Root(t)
-	path, err := buildCommit(root, filepath.Join(root, ".tools", "released"), commit)
+	path, err := buildCommit(root, filepath.Join(root, releasesDir), commit)
 	if err != nil {
 		t.Fatalf("the released redoubt: %v", err)
 	}
@@ -48,17 +75,11 @@ func programOf(t TB, commit string) string {
 // it at once: a lock has one of them build.
 func buildCommit(root, dir, commit string) (string, error) {
 	dir = filepath.Join(dir, commit)
-	if err := os.MkdirAll(dir, 0o755); err != nil {
-		return "", err
-	}
-	lock, err := os.OpenFile(filepath.Join(dir, "lock"), os.O_CREATE|os.O_RDWR, 0o644)
+	lock, err := lockDir(dir)
 	if err != nil {
 		return "", err
 	}
 	defer lock.Close()
-	if err := syscall.Flock(int(lock.Fd()), syscall.LOCK_EX); err != nil {
-		return "", fmt.Errorf("lock %s: %w", lock.Name(), err)
-	}
 	path := filepath.Join(dir, "redoubt")
 	if _, err := os.Stat(path); err == nil {
 		return path, nil

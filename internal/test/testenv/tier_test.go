@@ -1,7 +1,9 @@
 package testenv
 
 import (
+	"flag"
 	"runtime"
+	"strconv"
 	"testing"
 )
 
@@ -18,6 +20,10 @@ func (s *skippingTB) Skip(...any) {
 
 func TestOnlyTheShortTiersSkipAndOnlyForOtherTools(t *testing.T) {
 	NeedsPrograms(t)
+	defer flag.Set("test.short", strconv.FormatBool(testing.Short()))
+	if err := flag.Set("test.short", "false"); err != nil {
+		t.Fatal(err)
+	}
 	for _, c := range []struct {
 		tier, tool      string
 		skipped, failed bool
@@ -27,6 +33,7 @@ func TestOnlyTheShortTiersSkipAndOnlyForOtherTools(t *testing.T) {
 		{CoreTier, string(Redis8), true, false},
 		{CoreTier, "no-such-program", true, false},
 		{QuickTier, "terraform", true, false},
+		{CITier, "no-such-program", false, true},
 		{"", "no-such-program", false, true},
 	} {
 		t.Setenv(TierVar, c.tier)

@@ -1,0 +1,59 @@
+package main
+
+import (
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/redoubtdb/redoubt/internal/test/testenv"
+)
+
+// A tier is the part of the tests that one make target runs.
+type tier string
+
+const (
+	quick tier = testenv.QuickTier // make quick
+	core  tier = testenv.CoreTier  // make test
+	ci    tier = testenv.CITier    // make ci, after core
+	all   tier = "all"             // make test-all, after core
+)
+
+// basic reports whether the tier has one build configuration, the environment's. It then reuses
+// the work of `go install ./cmd/redoubt`, and needs no C compiler.
+func (t tier) basic() bool { return t == quick || t == core }
+
+// supportPackages matches the test suites, the benchmark, the manual and the deployment files.
+var supportPackages = regexp.MustCompile(`^(internal/test/.*|internal/base/broken|bench|docs|deploy/.*|terraform)$`)
+
+// selects reports whether a run of the whole module includes the job.
+func (t tier) selects(j job) bool {
+	return !t.basic() || !supportPackages.MatchString(j.pkg) || t == core && j.inCore
+}
+
+// configure decides how the tier builds and runs the jobs.
+func (t tier) configure(jobs []job) []job {
+	jobs = slices.DeleteFunc(slices.Clone(jobs), func(j job) bool { return j.broken && t.basic() })
+	for i := range jobs {
+		j := &jobs[i]
+		j.short = t != all
+		j.race = j.kind == concurrent && (t == all || t == ci && !j.raceLater)
+	}
+	return jobs
+}
+
+// withoutRepeats removes the tests that have passed in the same build, with all their subtests.
+func withoutRepeats(jobs []job, earlier []record) []job {
+	var rest []job
+	for _, j := range jobs {
+		i := slices.IndexFunc(earlier, func(r record) bool { return r.Job == j.name() && !r.Failed })
+		if i >= 0 {
+			complete := earlier[i].completeTests()
+			if len(complete) == len(earlier[i].Tests) && len(complete) > 0 {
+				continue
+			}
+			j.skip = strings.TrimPrefix(j.skip+"|^("+strings.Join(complete, "|")+")$", "|")
+		}
+		rest = append(rest, j)
+	}
+	return rest
+}
