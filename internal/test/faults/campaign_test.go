@@ -7,13 +7,22 @@ import (
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
 )
 
+// TestShortCampaign is a round with every workload and every check, and a few faults of nodes, etcd and S3.
+func TestShortCampaign(t *testing.T) {
+	runRound(t, &config{think: workload.Think, etcds: 1, only: []string{
+		"kill-primary", "stop-primary-long", "hand-overs", "kill-etcd-leader", "drop-primary-from-etcd", "kill-s3", "power-loss",
+	}})
+}
+
 // TestCampaign is one round: every fault once, every workload, every check.
 func TestCampaign(t *testing.T) {
+	testenv.Exhaustive(t)
 	runRound(t, &config{think: workload.Think, etcds: 1})
 }
 
 // TestShardedCampaign is a short round with three shards: every kind of resharding, and a few faults aimed at moves.
 func TestShardedCampaign(t *testing.T) {
+	testenv.Exhaustive(t)
 	runRound(t, &config{think: 10 * workload.Think, shards: 3, etcds: 1, only: []string{"kill-primary-known", "stop-primary-long", "kill-all-nodes", "hand-overs"}})
 }
 

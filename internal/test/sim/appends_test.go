@@ -1,83 +1,20 @@
 package sim
 
 import (
-	"context"
 	"crypto/rand"
 	"errors"
 	"fmt"
-	"io"
 	"os"
 	"sync"
-	"testing"
 	"time"
 
-	"github.com/redoubtdb/redoubt/internal/base/broken"
-	"github.com/redoubtdb/redoubt/internal/test/bubble"
 	"github.com/redoubtdb/redoubt/internal/test/sim/fabric"
 	"github.com/redoubtdb/redoubt/internal/test/sim/memetcd"
-	"github.com/redoubtdb/redoubt/internal/test/sim/mems3"
 	"github.com/redoubtdb/redoubt/node"
 	"github.com/redoubtdb/redoubt/wal"
 )
 
-// appendScenarios arrange the events in which one guard of the append protocol matters. Each is listed under the
-// variant that removes its guard, and returns the damage that it saw.
-var appendScenarios = map[broken.Variant]func(*scene) error{
-	broken.AnyPredecessor:     replacedPredecessor,
-	broken.GapRetried:         lostPredecessor,
-	broken.LateAnswerBelieved: retryAfterTrim,
-	broken.UncountedFlights:   flightsFillTheHead,
-}
-
-func TestAppendScenarios(t *testing.T) {
-	for guard, scenario := range appendScenarios {
-		t.Run(string(guard), func(t *testing.T) {
-			if err := stage(t, scenario); err != nil {
-				t.Error(err)
-			}
-		})
-	}
-}
-
-// scene is a primary with several appends in flight, which seals after 20 ms.
-type scene struct {
-	*Shard
-	t       *testing.T
-	ctx     context.Context
-	primary *Node
-	epoch   int64
-}
-
-func stage(t *testing.T, scenario func(*scene) error) (damage error) {
-	bubble.Test(t, func(t *testing.T) {
-		s := &scene{t: t, ctx: t.Context(), Shard: Start(t, Options{Nodes: 1, Log: io.Discard, Configure: func(c *node.Config) {
-			c.AppendsInFlight, c.HeadLimit, c.SegmentSize, c.SegmentAge = 4, headLimit, segmentSize, 20*time.Millisecond
-		}})}
-		s.primary, s.epoch = primary(t, s.Shard, 0)
-		s.must("SET", "first", "1")
-		time.Sleep(time.Second) // all is sealed
-		damage = scenario(s)
-	})
-	return damage
-}
-
-func (s *scene) ok(err error) {
-	s.t.Helper()
-	if err != nil {
-		s.t.Fatal(err)
-	}
-}
-
-func (s *scene) must(command ...any) {
-	s.t.Helper()
-	_, err := s.primary.Do(s.ctx, command...)
-	s.ok(err)
-}
-
-// stopSealing keeps later entries in etcd.
-func (s *scene) stopSealing() {
-	s.t.Cleanup(s.Fabric.Add(fabric.Rule{To: mems3.Host, Effect: fabric.Refuse}))
-}
+// These scenes stage the guards of the append protocol.
 
 // overlap runs two commands so that the second is appended while the first one's append is subject to a rule.
 func (s *scene) overlap(rule fabric.Rule, first, second []any) error {

@@ -21,8 +21,9 @@ var moveAims = map[broken.Variant]step{
 	broken.PositionOutsideUnit: {fault: "crash-primary", at: resharder.Moment{Phase: migration.CaughtUp, Target: true}},
 }
 
-// TestBrokenMigrationsAreFound is TestBrokenVariantsAreFound for the variants that need several shards.
+// TestBrokenMigrationsAreFound is TestBrokenVariantsAreFoundByRandomFaults for the variants that need several shards.
 func TestBrokenMigrationsAreFound(t *testing.T) {
+	testenv.Exhaustive(t)
 	first := testenv.Seed(t, 1)
 	for _, v := range broken.All() {
 		if !v.Variant.Sharded() {

@@ -54,9 +54,10 @@ func (a aim) narrow(p plan) plan {
 	return p
 }
 
-// TestBrokenVariantsAreFound requires that a check sees the damage of each variant. A shard that is merely
-// slow to recover does not count.
-func TestBrokenVariantsAreFound(t *testing.T) {
+// TestBrokenVariantsAreFoundByRandomFaults requires that a check of the rounds sees the damage of each variant.
+// A shard that is merely slow to recover does not count.
+func TestBrokenVariantsAreFoundByRandomFaults(t *testing.T) {
+	testenv.Exhaustive(t)
 	first := testenv.Seed(t, 1)
 	for _, v := range broken.All() {
 		if v.Variant.Sharded() {
@@ -65,19 +66,11 @@ func TestBrokenVariantsAreFound(t *testing.T) {
 		if v.Regional() {
 			continue // see the enumeration in internal/storage/region/pairing
 		}
-		if v.Variant.Enumerated() {
-			continue // see TestBrokenResumptionsAreFound
+		if v.Variant.Staged() || v.Variant.Enumerated() {
+			continue // see TestBrokenVariantsAreFound and TestBrokenResumptionsAreFound
 		}
 		t.Run(string(v.Variant), func(t *testing.T) {
 			defer broken.Use(v.Variant)()
-			if v.Variant.Staged() {
-				err := stage(t, appendScenarios[v.Variant])
-				if err == nil {
-					t.Fatalf("not found by its scenario: %s", v.What)
-				}
-				t.Logf("found: %v", err)
-				return
-			}
 			for seed := first; seed < first+brokenRounds; seed++ {
 				r := simulate(t, aims[v.Variant].narrow(newPlan(seed)))
 				if i := slices.IndexFunc(r.violations, func(v workload.Violation) bool { return v.Workload != checkRecovery }); i >= 0 {
@@ -87,6 +80,19 @@ func TestBrokenVariantsAreFound(t *testing.T) {
 				t.Logf("not found with seed %d in %d failovers: %v, %v", seed, r.failovers, r.violations, r.err)
 			}
 			t.Errorf("not found in %d rounds: %s", brokenRounds, v.What)
+		})
+	}
+}
+
+func TestBrokenVariantsAreFound(t *testing.T) {
+	for variant, scenario := range scenes {
+		t.Run(string(variant), func(t *testing.T) {
+			defer broken.Use(variant)()
+			err := stage(t, scenario)
+			if err == nil {
+				t.Fatal("not found by its scenario")
+			}
+			t.Logf("found: %v", err)
 		})
 	}
 }

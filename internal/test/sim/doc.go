@@ -23,7 +23,8 @@
 // The seed does not determine the goroutine schedule, so a failure may take several runs to repeat. A
 // failed round therefore prints its seed, the end of its log and of its history, and where the rest is.
 //
-// TestBrokenVariantsAreFound requires that the checks find every variant of package broken.
+// TestEveryVariantIsStaged requires a deterministic test for every variant of package broken, and
+// TestBrokenVariantsAreFound runs those that need whole nodes. Only `make test-all` searches for them with random faults.
 // TestBrokenResumptionsAreFound covers those of resumable connections, with one scenario each.
 //
 // # Sharded rounds

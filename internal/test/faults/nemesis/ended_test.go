@@ -7,11 +7,13 @@ import (
 	"time"
 
 	"github.com/redoubtdb/redoubt/internal/test/faults/cluster"
+	"github.com/redoubtdb/redoubt/internal/test/testenv"
 )
 
 // TestEnded: a nemesis that is told to end while it lasts leaves nothing broken
 // behind, on real processes: the shard becomes well without anybody's help.
 func TestEnded(t *testing.T) {
+	testenv.Exhaustive(t)
 	const lease = time.Second
 	c := cluster.Start(t, cluster.Options{LeaseTTL: lease})
 	ended := errors.New("told to end")

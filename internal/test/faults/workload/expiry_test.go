@@ -72,6 +72,7 @@ var withoutPTTL = lie(func(_ map[string]int, c []string) []string {
 })
 
 func TestExpiryFinds(t *testing.T) {
+	testenv.Exhaustive(t)
 	const late, early, either, replaced = "there after its end", "gone before its end", "its end", "was overwritten"
 	existing := func(c []string) []string { return []string{"EXISTS", c[1]} }
 	servers := startShard(t)

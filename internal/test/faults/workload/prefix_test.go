@@ -112,6 +112,7 @@ func inTransaction(n int, name string, change func(command []string) []string) l
 }
 
 func TestPrefixFinds(t *testing.T) {
+	testenv.Exhaustive(t)
 	servers := startShard(t)
 	for _, tt := range []struct {
 		name             string

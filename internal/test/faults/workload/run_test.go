@@ -128,11 +128,11 @@ func runFor(t *testing.T, env *Env, w Workload, d time.Duration, enough ...func(
 	runUntil(t, env, w, d, something, append(enough, judged)...)
 }
 
-// runUntilFound runs a workload for d at most, but until it has found one of these: what
+// runUntilFound is runFor, but stops early only when it has found one of these: what
 // else a lie brings to light may come first. It fails the test when none was found.
 func runUntilFound(t *testing.T, env *Env, w Workload, d time.Duration, what ...string) {
 	t.Helper()
-	runUntil(t, env, w, d, foundEnough(env, what...))
+	runUntil(t, env, w, d, foundEnough(env, what...), func() bool { return w.Operations() >= enoughJudged })
 	expectFound(t, env, what...)
 }
 
@@ -149,6 +149,7 @@ func foundEnough(env *Env, what ...string) func() bool {
 // one of these. Most lies are found by judging a history, and few operations are enough.
 func expectLie[W Workload](t *testing.T, env *Env, create func(*Env) W, what ...string) {
 	t.Helper()
+	testenv.Exhaustive(t) // a search: in CI, the tests of the models give the checks fixed histories
 	for d := firstRun; ; d *= 2 {
 		runUntil(t, env, create(env), d, foundEnough(env, what...))
 		if found(env, what...) {
