@@ -1,0 +1,143 @@
+package cluster
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/redoubtdb/redoubt/control/agent"
+	"github.com/redoubtdb/redoubt/internal/app/machine/home"
+	"github.com/redoubtdb/redoubt/internal/test/stores"
+	"github.com/redoubtdb/redoubt/internal/test/testenv"
+)
+
+// machinePrefix is where an installation is stored in its bucket.
+const machinePrefix = "prod"
+
+// Machine is a `redoubt server`: a directory, a range of ports on 127.0.0.1, and an installed program.
+type Machine struct {
+	*testenv.Process // nil before Start
+	Name             string
+	Dir              home.Dir
+	Port             int // etcd's client port, the first of the range
+
+	t       testenv.TB
+	program string
+	env     []string
+}
+
+// NewMachine prepares a machine without starting it.
+func NewMachine(t testenv.TB, name, program string) *Machine {
+	t.Helper()
+	root := t.TempDir()
+	m := &Machine{t: t, Name: name, program: filepath.Join(root, "redoubt"), Dir: home.Dir(filepath.Join(root, "s")), Port: testenv.FreePorts(t, 16)}
+	m.env = []string{home.Env + "=" + string(m.Dir)}
+	m.Install(program)
+	return m
+}
+
+// Install replaces the machine's program, as a package upgrade does. It restarts nothing.
+func (m *Machine) Install(program string) {
+	m.t.Helper()
+	must(m.t, errors.Join(os.RemoveAll(m.program), os.Symlink(program, m.program)))
+}
+
+// InitArgs are the flags that create an installation. It also gives the machine the bucket's keys, which machines
+// that join receive from it.
+func (m *Machine) InitArgs(s3 *stores.S3, more ...string) []string {
+	m.env = append(m.env, s3.Env()...)
+	return append([]string{"--init", "--store", s3.URL(machinePrefix), "--store-endpoint", s3.Endpoint, "--store-path-style"}, more...)
+}
+
+// JoinArgs are --join ADDRESS --token TOKEN, with which another machine joins this one.
+func (m *Machine) JoinArgs(tokenFlags ...string) []string {
+	m.t.Helper()
+	words := strings.Fields(m.Run(0, append([]string{"server", "token"}, tokenFlags...)...))
+	return words[len(words)-4:]
+}
+
+// ServerArgs is the command line that Start runs.
+func (m *Machine) ServerArgs(flags []string) []string {
+	return append([]string{
+		"server", "--name", m.Name, "--address", "127.0.0.1", "--memory", "1GiB", "--etcd-port", strconv.Itoa(m.Port),
+		"--api-port", strconv.Itoa(m.Port + 3), "--metrics-listen", local(m.Port + 4), "--ports", portRange(m.Port+7, 9),
+	}, flags...)
+}
+
+// Start starts the server without waiting for it. The process has a new log.
+func (m *Machine) Start(flags ...string) *Machine {
+	m.t.Helper()
+	c := m.Command(m.ServerArgs(flags)...)
+	c.Forbid = []string{"DATA RACE"} // etcd may panic when a test destroys its data
+	m.Process = testenv.Start(m.t, c)
+	m.t.Cleanup(m.PowerOff)
+	return m
+}
+
+// PowerOff kills the server, and stops the nodes that outlive it.
+func (m *Machine) PowerOff() {
+	m.t.Helper()
+	m.Kill()
+	testenv.Eventually(m.t, Patience, "the nodes have exited", func(context.Context) error {
+		return agent.StopAll(m.Dir.Path(home.Agent), 50*time.Millisecond)
+	})
+}
+
+// AwaitReady waits until the server reports that it is ready.
+func (m *Machine) AwaitReady() *Machine {
+	m.t.Helper()
+	awaitLog(m.t, m.Process, 0, "Server "+m.Name+" is ready.")
+	return m
+}
+
+// Command returns a command as an operator runs it on the machine.
+func (m *Machine) Command(args ...string) testenv.Command {
+	c := Command(m.program, m.env, args...)
+	c.Name = m.Name
+	return c
+}
+
+// Run runs a command that must exit with the given code, and returns its output.
+func (m *Machine) Run(want int, args ...string) string {
+	m.t.Helper()
+	return Expect(m.t, want, m.Command(args...))
+}
+
+// AwaitOutput repeats a command until its output, with single spaces, matches all patterns.
+func (m *Machine) AwaitOutput(command string, patterns ...string) {
+	m.t.Helper()
+	testenv.Eventually(m.t, Patience, command, func(context.Context) error {
+		out, _ := Run(m.t, m.Command(strings.Fields(command)...))
+		for _, p := range patterns {
+			if !regexp.MustCompile(p).MatchString(strings.Join(strings.Fields(out), " ")) {
+				time.Sleep(300 * time.Millisecond) // each attempt starts a program
+				return fmt.Errorf("no %q in:\n%s", p, out)
+			}
+		}
+		return nil
+	})
+}
+
+// AwaitServers waits until `redoubt server ls` prints a summary, and rows such as "a voter ready".
+func (m *Machine) AwaitServers(summary string, rows ...string) {
+	m.t.Helper()
+	patterns := []string{summary}
+	for _, row := range rows {
+		patterns = append(patterns, " "+strings.Replace(row, " ", " 127.0.0.1 ", 1))
+	}
+	m.AwaitOutput("server ls", patterns...)
+}
+
+// State returns what the server has saved in its directory.
+func (m *Machine) State() home.State {
+	m.t.Helper()
+	state, err := m.Dir.Load()
+	must(m.t, err)
+	return state
+}
