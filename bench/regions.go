@@ -29,7 +29,7 @@ func (b *bencher) runRegions(ctx context.Context, h *testenv.Program, c config, 
 	writes := load{clients: min(c.clients[0], 8), pipeline: 64, writes: allWrites, keys: c.keys, size: regionValue, random: true}
 	var alone sustained
 	err := b.withServers(h, func() (err error) {
-		r := startRegionStores(h, nil)
+		r := startRegionStores(h, c.redoubt, nil)
 		writes.addr = startRedoubtNodeOn(h, c.redoubt, r.etcd, r.store, slices.Concat(regionNodeFlags, c.nodeFlags)...).addr
 		alone, err = b.keepUp(ctx, writes, length*time.Duration(c.rounds), "sustained writes without a standby")
 		return err

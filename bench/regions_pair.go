@@ -12,6 +12,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/redoubtdb/redoubt/internal/test/cluster"
 	"github.com/redoubtdb/redoubt/internal/test/stores"
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
 )
@@ -27,20 +28,19 @@ var regionNodeFlags = []string{"--segment-age", "1s", "--lease-ttl", "30s"}
 
 // A region has an etcd member, an S3 server, a node and a mirror process.
 type region struct {
-	etcd   *stores.Etcd
-	store  *stores.S3
-	remote string // the store's endpoint for the other region
-	addr   string // of the node
+	etcd          *stores.Etcd
+	store         *stores.S3
+	local, remote cluster.Target // as its own processes and the other region reach it
+	addr          string         // of the node
 }
 
 // regionPair is a primary region and its standby.
 type regionPair struct {
-	redoubt          string
 	primary, standby *region
 }
 
 // startRegionStores starts a region's etcd and S3 server. If requests is not nil, it counts the server's requests.
-func startRegionStores(tb testenv.TB, requests *atomic.Int64) *region {
+func startRegionStores(tb testenv.TB, bin string, requests *atomic.Int64) *region {
 	r := &region{etcd: stores.StartEtcd(tb, 1, stores.EtcdOptions{}), store: stores.StartVersityGW(tb, "--enable-odirect")}
 	if requests != nil {
 		forward := httputil.NewSingleHostReverseProxy(&url.URL{Scheme: "http", Host: strings.TrimPrefix(r.store.Endpoint, "http://")})
@@ -51,22 +51,23 @@ func startRegionStores(tb testenv.TB, requests *atomic.Int64) *region {
 		tb.Cleanup(counter.Close)
 		r.store.Endpoint = counter.URL
 	}
-	link := testenv.NewProxy(tb, strings.TrimPrefix(r.store.Endpoint, "http://"))
+	r.local = targetOf(bin, r.etcd, r.store)
+	remote, link := r.local.Remote(tb)
 	link.SetLatency(regionLatency)
 	link.SetInFlight(regionWindow / 2)
-	r.remote = "http://" + link.Addr()
+	r.remote = remote
 	return r
 }
 
 func startRegionPair(ctx context.Context, tb testenv.TB, c config, requests *atomic.Int64) (*regionPair, error) {
-	p := &regionPair{redoubt: c.redoubt, primary: startRegionStores(tb, requests), standby: startRegionStores(tb, requests)}
+	p := &regionPair{primary: startRegionStores(tb, c.redoubt, requests), standby: startRegionStores(tb, c.redoubt, requests)}
 	flags := slices.Concat(regionNodeFlags, c.nodeFlags)
 	p.primary.addr = startRedoubtNodeOn(tb, c.redoubt, p.primary.etcd, p.primary.store, flags...).addr
-	testenv.Start(tb, p.command(p.primary, "to", p.standby, "mirror"))
-	if err := runToEnd(ctx, p.command(p.standby, "from", p.primary, "standby", "create")); err != nil {
+	p.primary.local.StartMirror(tb, p.standby.remote)
+	if err := runToEnd(ctx, p.standby.local.PeerCommand("from", p.primary.remote, "standby", "create")); err != nil {
 		return nil, err
 	}
-	testenv.Start(tb, p.command(p.standby, "to", p.primary, "mirror"))
+	p.standby.local.StartMirror(tb, p.primary.remote)
 	node, addr, _ := nodeCommand(tb, c.redoubt, p.standby.etcd, p.standby.store, flags...)
 	testenv.Start(tb, node)
 	p.standby.addr = addr
@@ -77,21 +78,9 @@ func startRegionPair(ctx context.Context, tb testenv.TB, c config, requests *ato
 	return p, nil
 }
 
-// command is a redoubt command in a region, with the other region's bucket in the flags that begin with flag.
-func (p *regionPair) command(in *region, flag string, other *region, words ...string) testenv.Command {
-	env, name := "REDOUBT_"+strings.ToUpper(flag), "--"+flag
-	return testenv.Command{
-		Name: "redoubt-" + words[0], Path: p.redoubt, Forbid: testenv.RedoubtForbid,
-		Env: append(in.store.Env(), env+"_ACCESS_KEY_ID="+other.store.AccessKey, env+"_SECRET_ACCESS_KEY="+other.store.SecretKey),
-		Args: slices.Concat(words, clusterFlags(in.etcd.Endpoints(), in.store), []string{
-			name, other.store.URL("bench"), name + "-endpoint", other.remote, name + "-path-style", name + "-region", other.store.Region,
-		}),
-	}
-}
-
 // switchOver exchanges the roles.
 func (p *regionPair) switchOver(ctx context.Context) error {
-	if err := runToEnd(ctx, p.command(p.primary, "peer", p.standby, "switchover")); err != nil {
+	if err := runToEnd(ctx, p.primary.local.PeerCommand("peer", p.standby.remote, "switchover")); err != nil {
 		return err
 	}
 	p.primary, p.standby = p.standby, p.primary

@@ -163,7 +163,7 @@ func importFile(ctx context.Context, bin string, etcd *stores.Etcd, store *store
 	defer cancel()
 	output, code, err := testenv.Run(ctx, testenv.Command{
 		Name: "redoubt-import", Path: bin, Env: store.Env(), Forbid: testenv.RedoubtForbid,
-		Args: append([]string{"snapshot", "import", file, "--name", imported, "--temp-dir", filepath.Dir(file)}, clusterFlags(etcd.Endpoints(), store)...),
+		Args: append([]string{"snapshot", "import", file, "--name", imported, "--temp-dir", filepath.Dir(file)}, targetOf(bin, etcd, store).ClusterFlags()...),
 	})
 	if err != nil || code != 0 {
 		return errors.Join(fmt.Errorf("import: exit code %d\n%s", code, output), err)
@@ -173,7 +173,7 @@ func importFile(ctx context.Context, bin string, etcd *stores.Etcd, store *store
 
 // copyImported puts the file of that snapshot in the place of another.
 func copyImported(store *stores.S3, file string) error {
-	from, err := os.Open(store.ObjectPath("bench/bench/snapshots/" + imported + "/0000.rdb"))
+	from, err := os.Open(store.ObjectPath("redoubt/bench/snapshots/" + imported + "/0000.rdb"))
 	if err != nil {
 		return err
 	}

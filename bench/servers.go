@@ -5,10 +5,11 @@ import (
 	"net"
 	"path/filepath"
 	"strconv"
-	"strings"
 	"time"
 
+	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/base/respreply"
+	"github.com/redoubtdb/redoubt/internal/test/cluster"
 	"github.com/redoubtdb/redoubt/internal/test/stores"
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
 )
@@ -59,15 +60,14 @@ const clusterName = "bench"
 
 func startRedoubtDev(tb testenv.TB, bin string, withTLS bool) *server {
 	port := func() string { return strconv.Itoa(testenv.FreePort(tb)) }
-	dir, plain := tb.TempDir(), port()
-	s := &server{name: redoubtOne, addr: net.JoinHostPort("127.0.0.1", plain)}
-	args := []string{"dev", "--dir", dir, "--bind", "127.0.0.1", "--replicas", "0", "--port", plain, "--s3-port", port(), "--api-port", "0", "--metrics-port", port()}
+	d := cluster.NewSingleNodeDev(tb, bin, "--metrics-port", port(), "--lease-ttl", etcdfence.DefaultLeaseTTL.String())
+	s := &server{name: redoubtOne, addr: d.Addr}
 	if withTLS {
 		secure := port()
-		args = append(args, "--tls", "--tls-port", secure)
-		s.tlsAddr, s.caFile = net.JoinHostPort("127.0.0.1", secure), filepath.Join(dir, "tls", "ca.crt")
+		d.Args = append(d.Args, "--tls", "--tls-port", secure)
+		s.tlsAddr, s.caFile = net.JoinHostPort("127.0.0.1", secure), filepath.Join(d.Dir, "tls", "ca.crt")
 	}
-	s.front = testenv.Start(tb, testenv.Command{Name: "redoubt-dev", Path: bin, Forbid: testenv.RedoubtForbid, Args: args})
+	s.front = d.Start().Process
 	waitWritable(tb, s)
 	return s
 }
@@ -109,18 +109,17 @@ func nodeCommand(tb testenv.TB, bin string, etcd *stores.Etcd, store *stores.S3,
 
 // nodeCommandAt is nodeCommand with the URLs of etcd's members.
 func nodeCommandAt(tb testenv.TB, bin string, etcd []string, store *stores.S3, more ...string) (c testenv.Command, addr, metrics string) {
-	addr, metrics = testenv.FreeAddr(tb), testenv.FreeAddr(tb)
-	args := append([]string{"node"}, clusterFlags(etcd, store)...)
-	args = append(args, "--shard", "0", "--node-id", "bench-0", "--az", "az-a", "--listen", addr, "--announce", addr, "--metrics-listen", metrics)
-	return testenv.Command{Name: "redoubt-node", Path: bin, Forbid: testenv.RedoubtForbid, Env: store.Env(), Args: append(args, more...)}, addr, metrics
+	metrics = testenv.FreeAddr(tb)
+	n := cluster.NewTarget(bin, clusterName, etcd, store).NewNode(tb, cluster.NodeOptions{
+		ID: "bench-0", AZ: "az-a", Flags: append([]string{"--metrics-listen", metrics, "--log-level", "warn"}, more...),
+		Lease: etcdfence.DefaultLeaseTTL, // results are for default settings
+	})
+	return n.Command, n.Addr, metrics
 }
 
-// clusterFlags name the cluster and where its log is.
-func clusterFlags(etcd []string, store *stores.S3) []string {
-	return []string{
-		"--cluster", clusterName, "--etcd", strings.Join(etcd, ","),
-		"--store", store.URL("bench"), "--store-endpoint", store.Endpoint, "--store-path-style", "--region", store.Region,
-	}
+// targetOf is the cluster of nodeCommand.
+func targetOf(bin string, etcd *stores.Etcd, store *stores.S3) cluster.Target {
+	return cluster.NewTarget(bin, clusterName, etcd.Endpoints(), store)
 }
 
 func waitWritable(tb testenv.TB, s *server) {

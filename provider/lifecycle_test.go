@@ -2,12 +2,9 @@ package provider
 
 import (
 	"context"
-	"encoding/json"
 	"fmt"
 	"math/big"
 	"net"
-	"os"
-	"path/filepath"
 	"strconv"
 	"strings"
 	"testing"
@@ -16,40 +13,17 @@ import (
 	"github.com/hashicorp/terraform-plugin-go/tftypes"
 	"github.com/redis/go-redis/v9"
 
+	launch "github.com/redoubtdb/redoubt/internal/test/cluster"
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
 )
 
 // startDev runs `redoubt dev`, a whole control plane with agents, and returns a provider configuration for it.
 func startDev(t *testing.T) string {
 	t.Helper()
-	const nodePorts = 18
-	program, dir, first := testenv.Redoubt(t), t.TempDir(), testenv.FreePorts(t, nodePorts)
-	dev := testenv.Start(t, testenv.Command{Name: "dev", Path: program, Forbid: testenv.RedoubtForbid, Args: []string{
-		"dev", "--dir", dir, "--replicas", "0", "--lease-ttl", "20s",
-		"--port", strconv.Itoa(testenv.FreePort(t)), "--primary-port", strconv.Itoa(testenv.FreePort(t)),
-		"--s3-port", strconv.Itoa(testenv.FreePort(t)), "--api-port", strconv.Itoa(testenv.FreePort(t)),
-		"--node-ports", fmt.Sprintf("%d-%d", first, first+nodePorts-1),
-	}})
-	t.Cleanup(func() { // if it were killed, its clusters' nodes would keep running
-		if code := dev.Interrupt(2 * time.Minute); code != 0 {
-			t.Errorf("dev exited with %d", code)
-		}
-	})
-	var endpoints struct {
-		API struct {
-			URL       string `json:"url"`
-			CAFile    string `json:"ca_file"`
-			TokenFile string `json:"token_file"`
-		}
-	}
-	testenv.Eventually(t, 2*time.Minute, "dev is ready", func(context.Context) error {
-		b, err := os.ReadFile(filepath.Join(dir, "redoubt.json"))
-		if err != nil {
-			return err
-		}
-		return json.Unmarshal(b, &endpoints)
-	})
-	return fmt.Sprintf(`{"endpoint": %q, "ca_file": %q, "token_file": %q}`, endpoints.API.URL, endpoints.API.CAFile, endpoints.API.TokenFile)
+	dev := launch.NewSingleNodeDev(t, testenv.Redoubt(t), "--primary-port", strconv.Itoa(testenv.FreePort(t))).WithControlPlane().Start()
+	t.Cleanup(dev.Shutdown)
+	api := dev.API()
+	return fmt.Sprintf(`{"endpoint": %q, "ca_file": %q, "token_file": %q}`, api.URL, api.CAFile, api.TokenFile)
 }
 
 // wantReply waits until a command to a cluster's endpoint, sent as the user app, has a reply that contains want.

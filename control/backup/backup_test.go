@@ -12,6 +12,7 @@ import (
 
 	"github.com/redoubtdb/redoubt/control/backup"
 	"github.com/redoubtdb/redoubt/control/reconcile"
+	"github.com/redoubtdb/redoubt/internal/test/cluster"
 	"github.com/redoubtdb/redoubt/internal/test/stores"
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
 	"github.com/redoubtdb/redoubt/s3segments"
@@ -22,11 +23,12 @@ const leaderKey = "/redoubt-control/leader/test"
 
 // bench is a worker with a real etcd and a real S3.
 type bench struct {
-	t    *testing.T
-	etcd *stores.Etcd
-	s3   *stores.S3
-	cli  *clientv3.Client
-	args []string
+	t      *testing.T
+	etcd   *stores.Etcd
+	s3     *stores.S3
+	cli    *clientv3.Client
+	args   []string
+	target cluster.Target
 
 	config backup.Config
 	*backup.Worker
@@ -39,10 +41,8 @@ func newBench(t *testing.T) *bench {
 	if err != nil {
 		t.Fatal(err)
 	}
-	b.args = []string{
-		"--etcd", strings.Join(b.etcd.Endpoints(), ","), "--store", b.s3.URL("redoubt"),
-		"--store-endpoint", b.s3.Endpoint, "--store-path-style", "--region", b.s3.Region,
-	}
+	b.target = cluster.NewTarget(testenv.Redoubt(t), "shop", b.etcd.Endpoints(), b.s3)
+	b.args = b.target.StoreFlags()
 	b.config = backup.Config{
 		Program: testenv.Redoubt(t), Args: b.args, Env: b.s3.Env(), Etcd: b.cli, TempDir: t.TempDir(),
 		Store: s3segments.Config{
@@ -56,19 +56,18 @@ func newBench(t *testing.T) *bench {
 }
 
 // node runs a node of a cluster until the test ends or it is stopped.
-func (b *bench) node(cluster string, args ...string) (*testenv.Process, *redis.Client) {
+func (b *bench) node(name string, args ...string) (*testenv.Process, *redis.Client) {
 	b.t.Helper()
-	addr := testenv.FreeAddr(b.t)
-	p := testenv.Start(b.t, testenv.Command{
-		Name: cluster, Path: testenv.Redoubt(b.t), Env: b.s3.Env(), Forbid: testenv.RedoubtForbid,
-		Args: append(append([]string{"node", "--cluster", cluster, "--node-id", "n1", "--listen", addr, "--lease-ttl", "20s"}, args...), b.args...),
-	})
-	db := redis.NewClient(&redis.Options{Addr: addr, DisableIdentity: true})
+	return b.awaitWrite(b.target.Named(name).NewNode(b.t, cluster.NodeOptions{ID: "n1", Flags: args}).Start(), "begun", "1")
+}
+
+// awaitWrite sets a key as soon as a node accepts it.
+func (b *bench) awaitWrite(n *cluster.Node, key, value string) (*testenv.Process, *redis.Client) {
+	b.t.Helper()
+	db := redis.NewClient(&redis.Options{Addr: n.Addr, DisableIdentity: true})
 	b.t.Cleanup(func() { _ = db.Close() })
-	testenv.Eventually(b.t, time.Minute, cluster+" to serve", func(ctx context.Context) error {
-		return db.Set(ctx, "begun", "1", 0).Err()
-	})
-	return p, db
+	must(b.t, n.Ready(time.Minute, func(ctx context.Context) error { return db.Set(ctx, key, value, 0).Err() }))
+	return n.Process, db
 }
 
 func (b *bench) initialize(cluster string, files ...string) error {

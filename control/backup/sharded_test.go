@@ -17,6 +17,7 @@ import (
 	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/etcd/etcdset"
 	"github.com/redoubtdb/redoubt/internal/slot"
+	"github.com/redoubtdb/redoubt/internal/test/cluster"
 	"github.com/redoubtdb/redoubt/internal/test/keytest"
 	"github.com/redoubtdb/redoubt/internal/test/stores"
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
@@ -28,18 +29,9 @@ func noProgress(string) {}
 // shardNode runs the node of a shard, and sets a key there.
 func (b *bench) shardNode(shard int, key, masterKey string) (*testenv.Process, *redis.Client) {
 	b.t.Helper()
-	addr, id := testenv.FreeAddr(b.t), fmt.Sprint("n", shard)
-	p := testenv.Start(b.t, testenv.Command{
-		Name: id, Path: testenv.Redoubt(b.t), Env: b.s3.Env(), Forbid: testenv.RedoubtForbid,
-		Args: append([]string{
-			"node", "--cluster", "shop", "--cluster-enabled", "--shard", fmt.Sprint(shard), "--node-id", id, "--listen", addr,
-			"--segment-age", "200ms", "--lease-ttl", "10s", "--encryption-key", masterKey,
-		}, b.args...),
-	})
-	db := redis.NewClient(&redis.Options{Addr: addr, DisableIdentity: true})
-	b.t.Cleanup(func() { _ = db.Close() })
-	testenv.Eventually(b.t, time.Minute, id+" to serve", func(ctx context.Context) error { return db.Set(ctx, key, "v", 0).Err() })
-	return p, db
+	return b.awaitWrite(b.target.NewNode(b.t, cluster.NodeOptions{
+		ID: fmt.Sprint("n", shard), Sharded: true, Shard: shard, Flags: []string{"--segment-age", "200ms", "--encryption-key", masterKey},
+	}).Start(), key, "v")
 }
 
 func (b *bench) storeOf(cluster string) *s3segments.Store {

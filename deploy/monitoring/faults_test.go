@@ -13,6 +13,7 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
+	"github.com/redoubtdb/redoubt/internal/test/cluster"
 	"github.com/redoubtdb/redoubt/internal/test/keytest"
 	"github.com/redoubtdb/redoubt/internal/test/stores"
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
@@ -27,11 +28,14 @@ type site struct {
 	etcd   *stores.Etcd
 	s3     *stores.S3
 	config string
+	target cluster.Target
 }
 
 func newSite(t *testing.T, etcdArgs ...string) *site {
 	s := &site{t: t, tls: testenv.NewTLS(t), s3: stores.StartVersityGW(t)}
 	s.etcd = stores.StartEtcd(t, 1, stores.EtcdOptions{TLS: s.tls, Mutual: true, Args: etcdArgs})
+	s.target = cluster.NewTarget(testenv.Redoubt(t), "shop", s.etcd.Endpoints(), s.s3)
+	s.target.StoreURL, s.target.Forbid = s.s3.URL("data"), []string{"sesame"}
 	// The lease is long so that a busy machine makes no failover of its own.
 	s.config = s.tls.Write("node.yaml", fmt.Appendf(nil, `{cluster: shop, etcd: %q, store: %q, store-endpoint: %q, store-path-style: true,
 etcd-ca: %[4]q, etcd-cert: %[5]q, etcd-key: %[6]q, tls-ca-cert-file: %[4]q, tls-cert-file: %[5]q, tls-key-file: %[6]q,
@@ -40,44 +44,31 @@ requirepass: sesame, maxmemory: 64mb, lease-ttl: 60s, segment-age: 100ms, segmen
 	return s
 }
 
-func (s *site) command(args ...string) testenv.Command {
-	return testenv.Command{
-		Name: args[0], Path: testenv.Redoubt(s.t), Args: args, Env: append(s.s3.Env(), "AWS_EC2_METADATA_DISABLED=true"),
-		Forbid: append([]string{"sesame"}, testenv.RedoubtForbid...),
-	}
-}
+func (s *site) command(args ...string) testenv.Command { return s.target.BareCommand(args[0], args...) }
 
 func (s *site) startNode(id, metrics string) (*testenv.Process, *redis.Client) {
-	addr := testenv.FreeAddr(s.t)
-	p := testenv.Start(s.t, s.command("node", "--config", s.config, "--node-id", id, "--az", id, "--listen", addr,
-		"--tls-port", fmt.Sprint(testenv.FreePort(s.t)), "--metrics-listen", metrics))
-	must(s.t, p.Ready(patience, func(ctx context.Context) error { return testenv.PingRedis(ctx, addr) }))
-	db := redis.NewClient(&redis.Options{Addr: addr, Password: "sesame", MaxRetries: -1, ReadTimeout: patience, ContextTimeoutEnabled: true})
+	n := s.target.NewNode(s.t, cluster.NodeOptions{ID: id, AZ: id, Lease: time.Minute, Flags: []string{
+		"--config", s.config, "--tls-port", fmt.Sprint(testenv.FreePort(s.t)), "--metrics-listen", metrics,
+	}}).Start().AwaitListening()
+	db := redis.NewClient(&redis.Options{Addr: n.Addr, Password: "sesame", MaxRetries: -1, ReadTimeout: patience, ContextTimeoutEnabled: true})
 	s.t.Cleanup(func() { db.Close() })
-	return p, db
+	return n.Process, db
 }
 
 // startDev runs a control plane and agents, which make a cluster.
 func (s *site) startDev(metrics string) (p *testenv.Process, dir string) {
-	dir, first := s.t.TempDir(), testenv.FreePorts(s.t, 15)
 	_, port, _ := strings.Cut(metrics, ":")
-	p = testenv.Start(s.t, s.command("dev", "--dir", dir, "--log-format=json", "--replicas=0", "--metrics-port", port, "--port", fmt.Sprint(first),
-		"--s3-port", fmt.Sprint(first+1), "--api-port", fmt.Sprint(first+2), "--node-ports", fmt.Sprintf("%d-%d", first+3, first+14)))
-	s.t.Cleanup(func() {
-		if p.Running() {
-			p.Terminate(patience) // a dev that is killed leaves its nodes behind
-		}
-	})
+	dev := cluster.NewSingleNodeDev(s.t, s.target.Program, "--log-format=json", "--metrics-port", port).WithControlPlane().Start()
+	s.t.Cleanup(dev.Shutdown)
+	p, dir = dev.Process, dev.Dir
 	s.says(0, []string{"cluster", "create", "managed", "--dir", dir, "--node-memory=256MiB", "--acl-name=open-access", "--num-replicas-per-shard=0"})
 	return p, dir
 }
 
 // startControl runs a control plane that keeps its state in the bucket.
 func (s *site) startControl(metrics string) *testenv.Process {
-	return testenv.Start(s.t, s.command("control", "--backup-state", "--encryption-key", keytest.File(s.t),
-		"--etcd", s.etcd.Endpoints()[0], "--etcd-ca", s.tls.CAFile, "--etcd-cert", s.tls.CertFile, "--etcd-key", s.tls.KeyFile,
-		"--store", s.s3.URL("data"), "--store-endpoint", s.s3.Endpoint, "--store-path-style",
-		"--dir", s.t.TempDir(), "--listen", testenv.FreeAddr(s.t), "--metrics-listen", metrics))
+	return s.target.StartControl(s.t, "control", "--backup-state", "--encryption-key", keytest.File(s.t), "--metrics-listen", metrics,
+		"--etcd-ca", s.tls.CAFile, "--etcd-cert", s.tls.CertFile, "--etcd-key", s.tls.KeyFile).Process
 }
 
 // says runs a command until it ends with a code and prints something for each pattern.

@@ -15,6 +15,7 @@ import (
 
 	"github.com/redoubtdb/redoubt/internal/app/importer/wire"
 	"github.com/redoubtdb/redoubt/internal/base/respreply"
+	"github.com/redoubtdb/redoubt/internal/test/cluster"
 	"github.com/redoubtdb/redoubt/internal/test/stores"
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
 )
@@ -33,10 +34,8 @@ func newSite(t *testing.T) *site {
 	return &site{etcd: stores.StartEtcd(t, 1, stores.EtcdOptions{}), s3: stores.StartVersityGW(t)}
 }
 
-// flags name a cluster and its stores.
-func (s *site) flags(cluster string) []string {
-	return []string{"--cluster", cluster, "--etcd", s.etcd.Endpoints()[0],
-		"--store", s.s3.URL("r"), "--store-endpoint", s.s3.Endpoint, "--store-path-style", "--region", s.s3.Region}
+func (s *site) target(t *testing.T, name string) cluster.Target {
+	return cluster.NewTarget(testenv.Redoubt(t), name, s.etcd.Endpoints(), s.s3)
 }
 
 // peer is a server that a test talks to.
@@ -46,17 +45,12 @@ type peer struct {
 	proc *testenv.Process
 }
 
-func (s *site) node(t *testing.T, cluster, id string, args ...string) *peer {
-	p := &peer{t: t}
-	testenv.StartServer(t, id, func() []*testenv.Process {
-		p.Address = testenv.FreeAddr(t)
-		p.proc = testenv.Start(t, testenv.Command{Name: id, Path: testenv.Redoubt(t), Env: s.s3.Env(), Forbid: testenv.RedoubtForbid,
-			Args: slices.Concat([]string{"node", "--node-id", id, "--az", id, "--listen", p.Address, "--enable-debug-command", "local"}, s.flags(cluster), args)})
-		return []*testenv.Process{p.proc}
-	}, func() error {
-		return p.proc.Ready(patience, func(ctx context.Context) error { return testenv.PingRedis(ctx, p.Address) })
-	})
-	return p
+func (s *site) node(t *testing.T, name, id string, args ...string) *peer {
+	return peerOf(t, s.target(t, name).NewNode(t, cluster.NodeOptions{ID: id, AZ: id, Flags: args}).Start())
+}
+
+func peerOf(t *testing.T, n *cluster.Node) *peer {
+	return &peer{Server{Address: n.Addr}, t, n.AwaitListening().Process}
 }
 
 // cluster is the only node of a new cluster, once it leads.

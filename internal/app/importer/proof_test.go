@@ -6,6 +6,7 @@ import (
 	"flag"
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -15,6 +16,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/redoubtdb/redoubt/internal/base/backoff"
+	"github.com/redoubtdb/redoubt/internal/test/cluster"
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
 )
 
@@ -66,7 +68,8 @@ func TestProof(t *testing.T) {
 	seed := testenv.Seed(t, 1)
 	t.Log("seed", seed)
 	rng := rand.New(rand.NewPCG(seed, 0))
-	nodes := []*peer{s.node(t, "proof", "a"), s.node(t, "proof", "b")}
+	c := cluster.New(t, "proof", s.etcd, s.s3)
+	nodes := []*peer{peerOf(t, c.StartNode(cluster.NodeOptions{})), peerOf(t, c.StartNode(cluster.NodeOptions{}))}
 	primary := func() *peer {
 		for _, n := range nodes {
 			if n.info()["role"] == "master" {
@@ -124,6 +127,9 @@ func TestProof(t *testing.T) {
 			t.Logf("%v: killing the %s at %d keys", time.Since(began).Round(time.Millisecond), []string{"importer", "source", "primary"}[victim], p.info().Keys())
 			proc := []*testenv.Process{mover, from.proc, p.proc}[victim]
 			proc.Kill()
+			if proc == p.proc {
+				c.EndTerm(c.Nodes[slices.Index(nodes, p)])
+			}
 			proc.Restart()
 			from.await("PING", "PONG")
 		}

@@ -39,8 +39,7 @@ func TestLibrariesWithValkeyNames(t *testing.T) {
 		from := &peer{Server{Address: valkey.Addr}, t, valkey.Process()}
 		from.loadValkeyLibrary("saved")
 		from.do("FCALL saved_add 1 saved 40; SAVE")
-		out, code, err := testenv.Run(t.Context(), testenv.Command{Name: "import", Path: testenv.Redoubt(t), Env: s.s3.Env(), Forbid: testenv.RedoubtForbid,
-			Args: append([]string{"snapshot", "import", filepath.Join(valkey.Dir(), "dump.rdb")}, s.flags("file")...)})
+		out, code, err := testenv.Run(t.Context(), s.target(t, "file").Command("snapshot", "import", filepath.Join(valkey.Dir(), "dump.rdb")))
 		if err != nil || code != 0 {
 			t.Fatalf("exit code %d, %v:\n%s", code, err, out)
 		}

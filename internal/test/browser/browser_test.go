@@ -2,15 +2,14 @@ package browser
 
 import (
 	"context"
-	"encoding/json"
 	"fmt"
-	"os"
 	"os/exec"
 	"path/filepath"
 	"strconv"
 	"testing"
 	"time"
 
+	"github.com/redoubtdb/redoubt/internal/test/cluster"
 	"github.com/redoubtdb/redoubt/internal/test/stores"
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
 )
@@ -51,32 +50,10 @@ func play(t *testing.T, script string, env ...string) {
 
 // withDev calls use with the directory and the CA file of a running dev.
 func withDev(t *testing.T, use func(dir, ca string), flags ...string) {
-	const nodePorts = 18
-	program, dir, first := testenv.Redoubt(t), t.TempDir(), testenv.FreePorts(t, nodePorts)
-	dev := testenv.Start(t, testenv.Command{Name: "dev", Path: program, Forbid: testenv.RedoubtForbid, Args: append([]string{
-		"dev", "--dir", dir, "--replicas", "1", "--segment-age", "4s", "--lease-ttl", "20s",
-		"--port", strconv.Itoa(testenv.FreePorts(t, 2)), "--primary-port", strconv.Itoa(testenv.FreePort(t)),
-		"--s3-port", strconv.Itoa(testenv.FreePort(t)), "--api-port", strconv.Itoa(testenv.FreePort(t)),
-		"--node-ports", fmt.Sprintf("%d-%d", first, first+nodePorts-1),
-	}, flags...)})
-	defer func() { // killed, it would leave its clusters' nodes running
-		if code := dev.Interrupt(2 * time.Minute); code != 0 {
-			t.Errorf("dev ends with %d", code)
-		}
-	}()
-	var endpoints struct {
-		API struct {
-			CA string `json:"ca_file"`
-		}
-	}
-	testenv.Eventually(t, 2*time.Minute, "dev is ready", func(context.Context) error {
-		b, err := os.ReadFile(filepath.Join(dir, "redoubt.json"))
-		if err != nil {
-			return err
-		}
-		return json.Unmarshal(b, &endpoints)
-	})
-	use(dir, endpoints.API.CA)
+	dev := cluster.NewDev(t, testenv.Redoubt(t), "--replicas", "1", "--segment-age", "4s", "--primary-port", strconv.Itoa(testenv.FreePort(t)))
+	dev.WithControlPlane().Start(flags...)
+	defer dev.Shutdown()
+	use(dev.Dir, dev.API().CAFile)
 }
 
 func runScript(t *testing.T, script, dir, ca string, env ...string) {

@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/redoubtdb/redoubt/internal/test/cluster"
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
 )
 
@@ -39,13 +40,13 @@ listen primary
 	default-server check inter 200ms fall 1 rise 1
 `
 
-func startBalancer(t *testing.T, nodes []*member) *balancer {
+func startBalancer(t *testing.T, nodes []*cluster.Node) *balancer {
 	t.Helper()
 	dir := t.TempDir()
 	b := &balancer{t: t, at: endpoint{"127.0.0.1", testenv.FreePort(t)}, admin: testenv.FreeAddr(t)}
 	config := fmt.Sprintf(haproxyConfig, b.admin, b.at.Port)
 	for _, m := range nodes {
-		config += fmt.Sprintf("\tserver %s 127.0.0.1:%d\n", m.id, m.primaryPort)
+		config += fmt.Sprintf("\tserver %s %s\n", m.ID, m.PrimaryAddr)
 	}
 	file := filepath.Join(dir, "haproxy.cfg")
 	must(t, os.WriteFile(file, []byte(config), 0o600))

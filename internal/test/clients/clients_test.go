@@ -3,6 +3,7 @@ package clients
 import (
 	"context"
 	"fmt"
+	"net/netip"
 	"testing"
 	"time"
 
@@ -13,12 +14,13 @@ import (
 type way struct {
 	name              string
 	sentinel, overTLS bool
+	exhaustive        bool // it only combines what other ways test
 }
 
 var ways = []way{
 	{name: "one URL"},
-	{name: "one URL over TLS", overTLS: true},
-	{name: "Sentinel", sentinel: true},
+	{name: "one URL over TLS", overTLS: true, exhaustive: true},
+	{name: "Sentinel", sentinel: true, exhaustive: true},
 	{name: "Sentinel over TLS", sentinel: true, overTLS: true},
 }
 
@@ -27,43 +29,42 @@ type event struct {
 	name   string
 	errors int           // that an application may see: one for each connection that ends, of which it has one a worker
 	gap    time.Duration // that there may be between two answers of a worker
-	do     func(*cluster, *balancer)
+	do     func(*testCluster, *balancer)
 }
 
 // Gaps are a fraction of these bounds. What the bounds have to hold on
 // is a machine with two cores that is busy with other things.
 var events = []event{
-	{"nothing", 0, 5 * time.Second, func(*cluster, *balancer) {}},
-	{"planned hand-overs", 0, 5 * time.Second, func(c *cluster, _ *balancer) {
+	{"nothing", 0, 5 * time.Second, func(*testCluster, *balancer) {}},
+	{"planned hand-overs", 0, 5 * time.Second, func(c *testCluster, _ *balancer) {
 		for range testenv.Rounds(c.t, 3) {
-			old := c.primary("")
-			c.handOver()
-			c.primary(old.id)
+			old := c.Primary()
+			c.Run("failover")
+			c.PrimaryOtherThan(old)
 		}
 	}},
-	{"nodes restarted", 3 * workers, 15 * time.Second, func(c *cluster, _ *balancer) {
-		for _, m := range c.nodes {
-			m.proc.Terminate(20 * time.Second)
-			m.proc.Restart()
-			c.settled()
+	{"nodes restarted", 3 * workers, 15 * time.Second, func(c *testCluster, _ *balancer) {
+		for _, m := range c.Nodes {
+			m.Terminate(20 * time.Second)
+			m.Restart()
+			c.AwaitSettled()
 		}
 	}},
 	primaryKilled,
-	{"host lost", workers, 15 * time.Second, func(c *cluster, b *balancer) {
-		old := c.primary("")
+	{"host lost", workers, 15 * time.Second, func(c *testCluster, b *balancer) {
+		old := c.Primary()
 		// Like a host without power, a process that stands still closes no connection.
-		old.proc.Stop()
-		c.knownDead(old)
-		b.lose(old.id)
-		c.primary(old.id)
+		old.Stop()
+		c.EndTerm(old)
+		b.lose(old.ID)
+		c.PrimaryOtherThan(old)
 	}},
 }
 
-var primaryKilled = event{"primary killed", workers, 15 * time.Second, func(c *cluster, _ *balancer) {
-	old := c.primary("")
-	old.proc.Kill()
-	c.knownDead(old)
-	c.primary(old.id)
+var primaryKilled = event{"primary killed", workers, 15 * time.Second, func(c *testCluster, _ *balancer) {
+	old := c.Primary()
+	c.Crash(old)
+	c.PrimaryOtherThan(old)
 }}
 
 // happensTo tells whether applications can live through an event. In Sentinel mode they talk to the
@@ -78,8 +79,11 @@ func TestClients(t *testing.T) {
 	var table table
 	for _, w := range ways {
 		went := t.Run(w.name, func(t *testing.T) {
-			c.t = t
-			b := startBalancer(t, c.nodes)
+			if w.exhaustive {
+				testenv.Exhaustive(t)
+			}
+			c.reportTo(t)
+			b := startBalancer(t, c.Nodes)
 			apps := startApps(c, b, w)
 			for _, e := range events {
 				if !e.happensTo(w) {
@@ -106,15 +110,15 @@ func TestClients(t *testing.T) {
 	t.Logf("errors of %d workers, and the longest time between two answers of one:\n%s", workers, &table)
 }
 
-func startApps(c *cluster, b *balancer, w way) (apps []*app) {
+func startApps(c *testCluster, b *balancer, w way) (apps []*app) {
 	s := settings{endpoint: b.at, Cluster: clusterName, Username: username, Password: password}
 	if w.overTLS {
 		s.CA = c.tls.CAFile
 	}
 	if w.sentinel {
 		s.endpoint = endpoint{}
-		for _, m := range c.nodes {
-			s.Sentinels = append(s.Sentinels, endpoint{"127.0.0.1", m.sentinelPort})
+		for _, m := range c.Nodes {
+			s.Sentinels = append(s.Sentinels, endpoint{"127.0.0.1", int(netip.MustParseAddrPort(m.SentinelAddr).Port())})
 		}
 	}
 	for _, library := range libraries {

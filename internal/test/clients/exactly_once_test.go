@@ -19,7 +19,7 @@ import (
 var throughSidecar = flag.Bool("sidecar", false, "run the TestCrashesAreInvisible tests through `redoubt relay --nodes`, and in parallel")
 
 // startRelayed returns a cluster, and the port of a relay to it.
-func startRelayed(t *testing.T) (*cluster, int) {
+func startRelayed(t *testing.T) (*testCluster, int) {
 	if !*throughSidecar {
 		c := startCluster(t)
 		return c, startRelay(t, c, "relay")
@@ -39,15 +39,15 @@ func startRelayed(t *testing.T) (*cluster, int) {
 }
 
 // crashes kills the primary once per round, as under an agent, and calls progress after each failover.
-func (c *cluster) crashes(progress func()) {
+func (c *testCluster) crashes(progress func()) {
 	rounds, began := testenv.Rounds(c.t, 3), time.Now()
 	for crash := 1; crash <= rounds; crash++ {
 		primaryKilled.do(c, nil)
-		for _, m := range c.nodes { // the killed one loads meanwhile
-			must(c.t, m.proc.Revive())
+		for _, m := range c.Nodes { // the killed one loads meanwhile
+			must(c.t, m.Revive())
 		}
 		progress()
-		c.settled()
+		c.AwaitSettled()
 		if crash%10 == 0 {
 			c.t.Logf("%d of %d crashes after %v", crash, rounds, time.Since(began).Round(time.Second))
 		}

@@ -8,6 +8,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/redoubtdb/redoubt/etcdfence"
+	"github.com/redoubtdb/redoubt/internal/test/cluster"
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
 )
 
@@ -16,20 +18,19 @@ var measureFailover = flag.Bool("failover", false, "run TestFailoverTimes, which
 // failures are the rows of the table. Like a machine without power, a stopped process closes no connection.
 var failures = []struct {
 	name string
-	do   func(c *cluster, primary *member, etcdLeader int)
+	do   func(c *testCluster, primary *cluster.Node, etcdLeader int)
 }{
-	{"Process killed, under an agent", func(c *cluster, primary *member, _ int) {
-		primary.proc.Kill()
-		c.knownDead(primary)
+	{"Process killed, under an agent", func(c *testCluster, primary *cluster.Node, _ int) {
+		c.Crash(primary)
 	}},
-	{"Process killed, no agent", func(_ *cluster, primary *member, _ int) { primary.proc.Kill() }},
-	{"Machine lost, with an etcd follower", func(c *cluster, primary *member, etcdLeader int) {
-		primary.proc.Stop()
-		c.quorum.Stop((etcdLeader + 1) % len(c.quorum.Endpoints()))
+	{"Process killed, no agent", func(_ *testCluster, primary *cluster.Node, _ int) { primary.Kill() }},
+	{"Machine lost, with an etcd follower", func(c *testCluster, primary *cluster.Node, etcdLeader int) {
+		primary.Stop()
+		c.Etcd.Stop((etcdLeader + 1) % len(c.Etcd.Endpoints()))
 	}},
-	{"Zone lost, with etcd's leader", func(c *cluster, primary *member, etcdLeader int) {
-		primary.proc.Stop()
-		c.quorum.Stop(etcdLeader)
+	{"Zone lost, with etcd's leader", func(c *testCluster, primary *cluster.Node, etcdLeader int) {
+		primary.Stop()
+		c.Etcd.Stop(etcdLeader)
 	}},
 }
 
@@ -38,7 +39,8 @@ func TestFailoverTimes(t *testing.T) {
 	if !*measureFailover {
 		t.Skip("run make failover")
 	}
-	c := startCluster(t)
+	c := startClusterOf(t, cluster.NodeOptions{Lease: etcdfence.DefaultLeaseTTL})
+	rng := rand.New(rand.NewPCG(testenv.Seed(t, 1), 0))
 	sidecar, _ := startSidecar(t, c)
 	var groups [][]*app // by relay
 	for _, port := range []int{sidecar, startManagedRelay(t, c, testenv.Redoubt(t))} {
@@ -50,8 +52,8 @@ func TestFailoverTimes(t *testing.T) {
 		gaps := make([][]time.Duration, len(groups))
 		failed, before := 0, skippedBy(apps...)
 		for range testenv.Rounds(t, 7) {
-			primary, etcdLeader := c.primary(""), c.quorum.Leader()
-			time.Sleep(time.Second + rand.N(time.Second)) // any moment between two renewals of the lease
+			primary, etcdLeader := c.Primary(), c.Etcd.Leader()
+			time.Sleep(time.Second + time.Duration(rng.Int64N(int64(time.Second)))) // any moment between two renewals of the lease
 			for _, a := range apps {
 				a.fresh()
 			}
@@ -75,11 +77,11 @@ func TestFailoverTimes(t *testing.T) {
 }
 
 // replace restarts a lost node, and any etcd member that was lost with it.
-func (c *cluster) replace(lost *member) {
-	lost.proc.Kill()
-	for i := range c.quorum.Endpoints() {
-		c.quorum.Cont(i)
-		c.quorum.WaitReady(i)
+func (c *testCluster) replace(lost *cluster.Node) {
+	lost.Kill()
+	for i := range c.Etcd.Endpoints() {
+		c.Etcd.Cont(i)
+		c.Etcd.WaitReady(i)
 	}
 	c.restore(&balancer{})
 }

@@ -15,7 +15,7 @@ import (
 // Redis.
 func TestFrameworks(t *testing.T) {
 	c := startCluster(t)
-	b := startBalancer(t, c.nodes)
+	b := startBalancer(t, c.Nodes)
 	config, err := json.Marshal(jobSettings{endpoint: b.at, Username: username, Password: password})
 	must(t, err)
 	self, err := os.Executable()

@@ -213,18 +213,17 @@ func awaitJobs(t *testing.T, queues []*queue, more int, watch func(*queue, *test
 // primary when it died. No worker exits in the planned failover.
 func TestJobsOutliveThePrimary(t *testing.T) {
 	c := startCluster(t)
-	b := startBalancer(t, c.nodes)
+	b := startBalancer(t, c.Nodes)
 	stop := filepath.Join(t.TempDir(), "stop")
 	queues := startQueues(t, b.at, stop)
 	awaitJobs(t, queues, 20, (*queue).mustRun)
-	c.handOver()
+	c.Run("failover")
 	awaitJobs(t, queues, 20, (*queue).mustRun)
 	kills := testenv.Rounds(t, 2)
 	for range kills {
-		old := c.primary("")
-		old.proc.Kill()
-		c.knownDead(old)
-		c.primary(old.id)
+		old := c.Primary()
+		c.Crash(old)
+		c.PrimaryOtherThan(old)
 		awaitJobs(t, queues, 5, (*queue).supervise)
 		c.restore(b)
 		for _, q := range queues {

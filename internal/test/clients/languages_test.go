@@ -54,16 +54,17 @@ func TestPythonAndJava(t *testing.T) {
 	programs := append(javaPrograms(t), pythonPrograms(t)...)
 	t.Run("standalone", func(t *testing.T) {
 		c := startCluster(t)
-		b := startBalancer(t, c.nodes)
+		b := startBalancer(t, c.Nodes)
 		apps := startPrograms(t, programs, settings{endpoint: b.at, Username: username, Password: password})
-		old := c.primary("")
-		c.handOver()
-		c.primary(old.id)
+		old := c.Primary()
+		c.Run("failover")
+		c.PrimaryOtherThan(old)
 		continueWithoutErrors(t, apps, "planned failover")
 		primaryKilled.do(c, b)
 		goOn(t, apps)
 	})
 	t.Run("cluster", func(t *testing.T) {
+		testenv.Exhaustive(t)
 		d := startShardedDev(t, "--cluster-enabled")
 		s := settings{endpoint: d.at, ClusterMode: true, Username: "default", Password: password}
 		apps := startPrograms(t, programs, s)
@@ -71,7 +72,7 @@ func TestPythonAndJava(t *testing.T) {
 		d.failOver(0)
 		continueWithoutErrors(t, apps, "planned failover", slow)
 		const shards = 2
-		d.run("The cluster has", d.command("reshard", "--shards", strconv.Itoa(shards), "--yes"))
+		d.run("The cluster has", d.Command("reshard", "--shards", strconv.Itoa(shards), "--yes"))
 		continueWithoutErrors(t, apps, "resharding", slow)
 		jedis := programs[0] // creates an index when it starts, now on several shards
 		jedis.Name += "-sharded"

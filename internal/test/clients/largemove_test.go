@@ -122,7 +122,7 @@ func (d *shardedDev) loseLease(shard int) {
 }
 
 func TestLargeHashMovesThroughLostLeases(t *testing.T) {
-	d, m := startShardedDev(t, "--cluster-enabled"), &hashModel{fields: map[string][]string{}}
+	d, m := startShardedDev(t, "--cluster-enabled", "--lease-ttl", etcdfence.DefaultLeaseTTL.String()), &hashModel{fields: map[string][]string{}}
 	db := d.client()
 	for batch := range *hashMegabytes * 4 {
 		var pairs []string
@@ -134,7 +134,7 @@ func TestLargeHashMovesThroughLostLeases(t *testing.T) {
 	}
 	reshard := func(shards string, disturb func()) func() {
 		return func() {
-			p := testenv.Start(t, d.command("reshard", "--shards", shards, "--rate", "16MiB", "--yes"))
+			p := testenv.Start(t, d.Command("reshard", "--shards", shards, "--rate", "16MiB", "--yes"))
 			disturb()
 			if code := p.Wait(10 * time.Minute); code != 0 || strings.Contains(p.Log(), "differs") {
 				t.Fatalf("exit %d\n%s", code, p.Log())
@@ -158,7 +158,7 @@ func TestLargeHashMovesThroughLostLeases(t *testing.T) {
 // awaitHashMove waits until the target's record of the move of largeHash meets a condition. It returns false if the slot has arrived first.
 func (d *shardedDev) awaitHashMove(target int, reached func(*migration.Move) bool) (met bool) {
 	d.t.Helper()
-	e, err := dev.ReadEndpoints(d.dir)
+	e, err := dev.ReadEndpoints(d.Dir)
 	must(d.t, err)
 	etcd, err := clientv3.New(clientv3.Config{Endpoints: e.Etcd})
 	must(d.t, err)

@@ -50,7 +50,7 @@ func (q *queue) complaints() (lines []string) {
 // exits, and every job that was queued is done.
 func TestPlannedFailoversAreInvisibleToJobs(t *testing.T) {
 	c := startCluster(t)
-	b := startBalancer(t, c.nodes)
+	b := startBalancer(t, c.Nodes)
 	dir := t.TempDir()
 	s := jobSettings{
 		endpoint: b.at, Username: username, Password: password, Stop: filepath.Join(dir, "stop"),
@@ -79,10 +79,10 @@ func TestPlannedFailoversAreInvisibleToJobs(t *testing.T) {
 	}()
 
 	for range testenv.Rounds(t, 20) {
-		old := c.primary("")
-		c.handOver()
-		c.primary(old.id)
-		c.settled()
+		old := c.Primary()
+		c.Run("failover")
+		c.PrimaryOtherThan(old)
+		c.AwaitSettled()
 		awaitJobs(t, busy, 1, (*queue).mustRun)
 	}
 

@@ -19,8 +19,8 @@ import (
 func TestGoRedisKeepsTheSentinelOfARelay(t *testing.T) {
 	c := startCluster(t)
 	s := settings{Cluster: clusterName, Username: username, Password: password}
-	for _, m := range c.nodes {
-		port := startRelay(t, c, "host-"+m.id)
+	for _, m := range c.Nodes {
+		port := startRelay(t, c, "host-"+m.ID)
 		s.Sentinels = append(s.Sentinels, endpoint{"127.0.0.1", port + 2})
 	}
 	a := startApp(t, "go-redis", s)
@@ -35,16 +35,16 @@ func TestGoRedisKeepsTheSentinelOfARelay(t *testing.T) {
 		t.Logf("errors, and the longest time between two answers in ms: %s", &f)
 	}
 	// Its log tells which Sentinels it was told of, and may turn to.
-	for _, m := range c.nodes {
-		if strings.Contains(a.proc.Log(), fmt.Sprintf("%q", local(m.sentinelPort))) {
-			t.Errorf("it was told of the Sentinel of node %s", m.id)
+	for _, m := range c.Nodes {
+		if strings.Contains(a.proc.Log(), fmt.Sprintf("%q", m.SentinelAddr)) {
+			t.Errorf("it was told of the Sentinel of node %s", m.ID)
 		}
 	}
 }
 
 // startRelay starts a relay and returns its primary port. The reader and Sentinel ports follow it.
-func startRelay(t *testing.T, c *cluster, id string) int {
-	h, err := holder.Open(holder.Config{ID: id, Bind: "127.0.0.1", Etcd: c.etcd})
+func startRelay(t *testing.T, c *testCluster, id string) int {
+	h, err := holder.Open(holder.Config{ID: id, Bind: "127.0.0.1", Etcd: c.Client})
 	must(t, err)
 	t.Cleanup(func() { must(t, h.Close()) })
 	port := testenv.FreePorts(t, 3)
@@ -59,21 +59,17 @@ func startRelay(t *testing.T, c *cluster, id string) int {
 }
 
 // startSidecar starts a relay that knows only the nodes, and returns its port and the URL of its metrics.
-func startSidecar(t *testing.T, c *cluster) (port int, metrics string) {
-	var nodes []string
-	for _, m := range c.nodes {
-		nodes = append(nodes, local(m.port))
-	}
+func startSidecar(t *testing.T, c *testCluster) (port int, metrics string) {
 	port, metrics = testenv.FreePort(t), testenv.FreeAddr(t)
-	runRelay(t, testenv.Redoubt(t), port, "--nodes", strings.Join(nodes, ","), "--listen", local(port), "--metrics-listen", metrics)
+	runRelay(t, testenv.Redoubt(t), port, "--nodes", strings.Join(c.Addrs(), ","), "--listen", local(port), "--metrics-listen", metrics)
 	return port, "http://" + metrics + "/metrics"
 }
 
 // startManagedRelay starts `redoubt relay` as an agent does, and returns its primary port.
-func startManagedRelay(t *testing.T, c *cluster, program string) int {
+func startManagedRelay(t *testing.T, c *testCluster, program string) int {
 	port := testenv.FreePorts(t, 2)
-	must(t, fleet.Open(c.etcd, fleet.Options{}).SetEndpoint(t.Context(), nil, clusterName, &fleet.Endpoint{PrimaryPort: port, ReaderPort: port + 1}))
-	runRelay(t, program, port, "--host-id", "host", "--bind", "127.0.0.1", "--etcd", strings.Join(c.quorum.Endpoints(), ","))
+	must(t, fleet.Open(c.Client, fleet.Options{}).SetEndpoint(t.Context(), nil, clusterName, &fleet.Endpoint{PrimaryPort: port, ReaderPort: port + 1}))
+	runRelay(t, program, port, "--host-id", "host", "--bind", "127.0.0.1", "--etcd", strings.Join(c.Etcd.Endpoints(), ","))
 	return port
 }
 

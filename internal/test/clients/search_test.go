@@ -18,7 +18,7 @@ import (
 
 // searchPrograms runs the programs of the folder search against one URL.
 type searchPrograms struct {
-	c   *cluster
+	c   *testCluster
 	b   *balancer
 	dir string
 }
@@ -26,15 +26,15 @@ type searchPrograms struct {
 // TestSearchLibraries takes libraries that need JSON and search, unchanged from npm, through failovers.
 func TestSearchLibraries(t *testing.T) {
 	c := startCluster(t)
-	s := &searchPrograms{c: c, b: startBalancer(t, c.nodes), dir: t.TempDir()}
+	s := &searchPrograms{c: c, b: startBalancer(t, c.Nodes), dir: t.TempDir()}
 	must(t, os.CopyFS(s.dir, os.DirFS("search"))) // ES modules ignore NODE_PATH
 	must(t, os.Symlink(filepath.Join(testenv.Root(t), ".tools", "search-clients", "node_modules"), filepath.Join(s.dir, "node_modules")))
 	run := func(name string, test func(*testing.T)) {
 		t.Run(name, func(t *testing.T) {
-			c.t = t
+			c.reportTo(t)
 			test(t)
 		})
-		c.t = t
+		c.reportTo(t)
 		c.restore(s.b)
 	}
 	run("LangGraph's checkpointer validation", s.validateCheckpointer)
@@ -95,9 +95,9 @@ func (s *searchPrograms) validateCheckpointer(t *testing.T) {
 	p := s.start(t, "node_modules/vitest/vitest.mjs", "run", "checkpointer.spec.mjs", "--globals", "--no-cache", "--disableConsoleIntercept",
 		"--testTimeout=120000", "--hookTimeout=120000", "--reporter=dot", "--reporter=json", "--outputFile=report.json")
 	awaitLine(t, p, "ready for the failover")
-	old := s.c.primary("")
-	s.c.handOver()
-	s.c.primary(old.id)
+	old := s.c.Primary()
+	s.c.Run("failover")
+	s.c.PrimaryOtherThan(old)
 	must(t, os.WriteFile(filepath.Join(s.dir, "failed-over"), nil, 0o600))
 	awaitLine(t, p, "continuing on the next primary")
 	code := p.Wait(5 * time.Minute)

@@ -18,45 +18,33 @@ import (
 
 	"github.com/redoubtdb/redoubt/internal/app/dev"
 	"github.com/redoubtdb/redoubt/internal/slot"
+	"github.com/redoubtdb/redoubt/internal/test/cluster"
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
 )
 
 // shardedDev is `redoubt dev` in cluster mode.
 type shardedDev struct {
-	t    *testing.T
-	dir  string
-	at   endpoint
-	proc *testenv.Process
+	*cluster.Dev
+	t  *testing.T
+	at endpoint
 }
 
 func startShardedDev(t *testing.T, flags ...string) *shardedDev {
-	d := &shardedDev{t: t, dir: t.TempDir(), at: endpoint{"127.0.0.1", testenv.FreePorts(t, 11)}}
-	d.proc = testenv.Start(t, testenv.Command{Name: "dev", Path: testenv.Redoubt(t), Forbid: testenv.RedoubtForbid, Args: append([]string{
-		"dev", "--dir", d.dir, "--port", strconv.Itoa(d.at.Port), "--s3-port", "0", "--api-port", "0", "--requirepass", password, "--segment-age", "500ms",
-	}, flags...)})
-	t.Cleanup(func() {
-		if code := d.proc.Interrupt(time.Minute); code != 0 {
-			t.Errorf("dev exited with status %d", code)
-		}
-	})
-	d.awaitShards(0)
-	return d
+	d := cluster.NewDev(t, testenv.Redoubt(t), append([]string{"--requirepass", password, "--segment-age", "500ms"}, flags...)...).Start()
+	t.Cleanup(d.Shutdown)
+	return &shardedDev{d, t, endpoint{"127.0.0.1", d.Port}}
 }
 
-// awaitShards waits until dev runs the nodes of n shards, or of any number if n is 0.
+// awaitShards waits until dev runs the nodes of n shards.
 func (d *shardedDev) awaitShards(n int) {
 	d.t.Helper()
 	testenv.Eventually(d.t, time.Minute, "dev to run its shards", func(context.Context) error {
-		e, err := dev.ReadEndpoints(d.dir)
-		if err == nil && n != 0 && len(e.Shards()) != n {
+		e, err := dev.ReadEndpoints(d.Dir)
+		if err == nil && len(e.Shards()) != n {
 			err = fmt.Errorf("it runs the shards %v", e.Shards())
 		}
 		return err
 	})
-}
-
-func (d *shardedDev) command(args ...string) testenv.Command {
-	return testenv.Command{Name: "redoubt " + args[0], Path: testenv.Redoubt(d.t), Args: append(args, "--dir", d.dir)}
 }
 
 // run fails the test unless a command succeeds and prints want.
@@ -75,12 +63,12 @@ func (d *shardedDev) run(want string, c testenv.Command) string {
 func (d *shardedDev) failOver(shard int) {
 	d.t.Helper()
 	testenv.Eventually(d.t, time.Minute, "a replica", func(context.Context) error {
-		if out := d.run("", d.command("status", "--shard", strconv.Itoa(shard))); !strings.Contains(out, "  replica  ") {
+		if out := d.run("", d.Command("status", "--shard", strconv.Itoa(shard))); !strings.Contains(out, "  replica  ") {
 			return fmt.Errorf("status:\n%s", out)
 		}
 		return nil
 	})
-	d.run("is the primary of shard", d.command("failover", "--shard", strconv.Itoa(shard)))
+	d.run("is the primary of shard", d.Command("failover", "--shard", strconv.Itoa(shard)))
 }
 
 func (d *shardedDev) tool(name string, args ...string) testenv.Command {
@@ -159,7 +147,7 @@ func TestClusterClients(t *testing.T) {
 	}
 	reshard := func(n int) func() {
 		return func() {
-			d.run(fmt.Sprintf("The cluster has %d shards", n), d.command("reshard", "--shards", strconv.Itoa(n), "--yes"))
+			d.run(fmt.Sprintf("The cluster has %d shards", n), d.Command("reshard", "--shards", strconv.Itoa(n), "--yes"))
 			d.awaitShards(n)
 		}
 	}
@@ -249,7 +237,7 @@ func (w *writers) await(t *testing.T, n int) {
 }
 
 func (d *shardedDev) primaryPID(shard int) (int, error) {
-	text, err := os.ReadFile(dev.PrimaryPIDFile(d.dir, shard))
+	text, err := os.ReadFile(dev.PrimaryPIDFile(d.Dir, shard))
 	if err != nil {
 		return 0, err
 	}
@@ -276,22 +264,22 @@ func TestReshardWhilePrimariesAreKilled(t *testing.T) {
 	w.await(t, 500)
 
 	// At this rate the first moves outlast everything that happens to them below.
-	reshard := testenv.Start(t, d.command("reshard", "--shards", "5", "--rate", "2KiB", "--yes"))
+	reshard := testenv.Start(t, d.Command("reshard", "--shards", "5", "--rate", "2KiB", "--yes"))
 	testenv.Eventually(t, time.Minute, "the new shards to have primaries", func(context.Context) error {
-		_, third := os.Stat(dev.PrimaryPIDFile(d.dir, 3))
-		_, fourth := os.Stat(dev.PrimaryPIDFile(d.dir, 4))
+		_, third := os.Stat(dev.PrimaryPIDFile(d.Dir, 3))
+		_, fourth := os.Stat(dev.PrimaryPIDFile(d.Dir, 4))
 		return errors.Join(third, fourth)
 	})
 	w.await(t, 300)
 	if code := reshard.Interrupt(time.Minute); code != 1 || !strings.Contains(reshard.Log(), "Continue it with --resume") {
 		t.Fatalf("after Ctrl-C: exit %d\n%s", code, reshard.Log())
 	}
-	d.proc.Kill()
-	d.proc.Restart()
+	d.Kill()
+	d.Restart()
 	d.awaitShards(5)
-	d.run("unfinished", d.command("reshard", "--status"))
+	d.run("unfinished", d.Command("reshard", "--status"))
 
-	reshard = testenv.Start(t, d.command("reshard", "--resume", "--rate", "400KiB"))
+	reshard = testenv.Start(t, d.Command("reshard", "--resume", "--rate", "400KiB"))
 	kills := 0
 	for ; kills < 5 || reshard.Running() && kills < 8; kills++ {
 		d.signalPrimary([]int{3, 0, 4, 1, 2}[kills%5], syscall.SIGKILL)
@@ -319,5 +307,5 @@ func TestReshardWhilePrimariesAreKilled(t *testing.T) {
 	if n, err := db.DBSize(t.Context()).Result(); err != nil || int(n) < len(keys) {
 		t.Errorf("DBSIZE is %d, %v", n, err)
 	}
-	d.run("There is nothing to move", d.command("reshard", "--shards", "5"))
+	d.run("There is nothing to move", d.Command("reshard", "--shards", "5"))
 }

@@ -16,11 +16,10 @@ import (
 	"os/signal"
 	"path/filepath"
 	"slices"
-	"strconv"
 	"strings"
 	"syscall"
-	"time"
 
+	"github.com/redoubtdb/redoubt/internal/test/cluster"
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
 )
 
@@ -54,7 +53,7 @@ func run(ctx context.Context, p *testenv.Program) error {
 	for i, s := range []struct {
 		name string
 		addr string
-	}{{"redis-server", testenv.StartRedis(p).Addr}, {"Redoubt", startDev(ctx, p)}} {
+	}{{"redis-server", testenv.StartRedis(p).Addr}, {"Redoubt", cluster.NewDev(p, testenv.Redoubt(p)).Start().Addr}} {
 		fmt.Printf("asynq's own tests against %s; this takes minutes\n", s.name)
 		var failed []string
 		if passed[i], failed, err = results(ctx, source, s.addr); err != nil {
@@ -82,18 +81,6 @@ func tests(ctx context.Context, dir string) (string, error) {
 	return to, filepath.WalkDir(to, func(path string, _ os.DirEntry, err error) error {
 		return errors.Join(err, os.Chmod(path, 0o700)) // modules are kept read-only
 	})
-}
-
-// startDev starts `redoubt dev` and returns where its primary is.
-func startDev(ctx context.Context, p *testenv.Program) string {
-	port := testenv.FreePorts(p, 2)
-	addr := "127.0.0.1:" + strconv.Itoa(port)
-	testenv.Start(p, testenv.Command{
-		Name: "redoubt dev", Path: testenv.Redoubt(p),
-		Args: []string{"dev", "--dir", filepath.Join(p.TempDir(), "data"), "--port", strconv.Itoa(port), "--api-port", "0", "--s3-port", strconv.Itoa(testenv.FreePort(p))},
-	})
-	testenv.Eventually(p, time.Minute, "redoubt dev answers", func(context.Context) error { return testenv.PingRedis(ctx, addr) })
-	return addr
 }
 
 // results runs the tests against a server.

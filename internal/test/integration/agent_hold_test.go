@@ -30,12 +30,12 @@ func TestAgentKeepsANodeWhoseAssignmentWasDeleted(t *testing.T) {
 	write(t, c, "main", "k")
 	rdb := connectTo(t, c, "main")
 
-	plane.proc.Kill()
+	plane.Kill()
 	_, err = h.etcd.Client(t).Delete(t.Context(), "/redoubt-control/assigned/", clientv3.WithPrefix())
 	must(t, err)
 	testenv.Eventually(t, time.Minute, "the node is held, and serves", func(ctx context.Context) error {
 		o, err := h.fleet.Overview(ctx)
-		for _, s := range o.Statuses[h.list[0].id] {
+		for _, s := range o.Statuses[h.list[0].ID] {
 			if s.State == fleet.Running && strings.Contains(s.Message, "etcd has lost this node's assignment") {
 				return rdb.Get(ctx, "k").Err()
 			}

@@ -47,7 +47,7 @@ func TestAgentServesMetricsOfNodes(t *testing.T) {
 		Labels  map[string]string
 	}
 	must(t, json.Unmarshal([]byte(body), &found))
-	if len(found) != 1 || len(found[0].Targets) != 1 || found[0].Targets[0] != addr || found[0].Labels["instance"] != node || found[0].Labels["host"] != h.list[0].id {
+	if len(found) != 1 || len(found[0].Targets) != 1 || found[0].Targets[0] != addr || found[0].Labels["instance"] != node || found[0].Labels["host"] != h.list[0].ID {
 		t.Fatalf("/nodes: %s", body)
 	}
 	path := found[0].Labels["__metrics_path__"]

@@ -14,6 +14,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/redoubtdb/redoubt/control/fleet"
+	"github.com/redoubtdb/redoubt/internal/test/cluster"
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
 )
 
@@ -31,16 +32,16 @@ func TestRelayOutlivesAgent(t *testing.T) {
 	testenv.Eventually(t, time.Minute, "both hosts to hold endpoints", func(ctx context.Context) error {
 		all, err := h.fleet.Overview(ctx)
 		for _, a := range h.list {
-			if host := all.Hosts[a.id]; err == nil && (host.FirstEndpointPort != h.port || host.LastEndpointPort != h.port+portsOfHost-1) {
+			if host := all.Hosts[a.ID]; err == nil && (host.FirstEndpointPort != h.port || host.LastEndpointPort != h.port+cluster.AgentPorts-1) {
 				err = fmt.Errorf("host %+v", host)
 			}
 		}
 		return err
 	})
 	connect := func(a *hostProc) *redis.Client {
-		db := redis.NewClient(&redis.Options{Addr: fmt.Sprintf("%s:%d", a.address, ports), MaxRetries: -1, PoolSize: 1, ReadTimeout: time.Minute})
+		db := redis.NewClient(&redis.Options{Addr: fmt.Sprintf("%s:%d", a.Address, ports), MaxRetries: -1, PoolSize: 1, ReadTimeout: time.Minute})
 		t.Cleanup(func() { db.Close() })
-		testenv.Eventually(t, time.Minute, a.id+" to lead to the primary", func(ctx context.Context) error { return db.Incr(ctx, "n").Err() })
+		testenv.Eventually(t, time.Minute, a.ID+" to lead to the primary", func(ctx context.Context) error { return db.Incr(ctx, "n").Err() })
 		return db
 	}
 	db := connect(here)
@@ -53,12 +54,12 @@ func TestRelayOutlivesAgent(t *testing.T) {
 		}
 	}
 
-	here.proc.Kill()
+	here.Kill()
 	same("the agent was killed")
-	here.proc.Restart()
+	here.Restart()
 	testenv.Eventually(t, time.Minute, "the next agent to hold endpoints", func(ctx context.Context) error {
 		all, err := h.fleet.Overview(ctx)
-		if host, ok := all.Hosts[here.id]; err == nil && (!ok || host.FirstEndpointPort == 0) {
+		if host, ok := all.Hosts[here.ID]; err == nil && (!ok || host.FirstEndpointPort == 0) {
 			err = errors.New("not yet")
 		}
 		return err
@@ -78,7 +79,7 @@ func TestRelayOutlivesAgent(t *testing.T) {
 	// The primary crashes while the client counts.
 	h.assign(there, 3, nil)
 	h.awaitRunning(there, 3)
-	primary, killed := pidOf(h.primary("").folder()), make(chan error, 1)
+	primary, killed := cluster.ChildPID(h.primary("").folder()), make(chan error, 1)
 	if primary == 0 {
 		t.Fatal("the primary has no process")
 	}
@@ -95,13 +96,13 @@ func TestRelayOutlivesAgent(t *testing.T) {
 	same("the primary has crashed")
 
 	// The relay itself is started again when it dies.
-	folder := filepath.Join(here.dir, "nodes", "relay")
-	pid := pidOf(folder)
+	folder := filepath.Join(here.Dir, "nodes", "relay")
+	pid := cluster.ChildPID(folder)
 	must(t, syscall.Kill(pid, syscall.SIGKILL))
 	if got := connect(here).Get(t.Context(), "n").Val(); got != "4" {
 		t.Errorf("n is %s", got)
 	}
-	if now := pidOf(folder); now == pid {
+	if now := cluster.ChildPID(folder); now == pid {
 		t.Error("it is the same process")
 	}
 }
@@ -112,10 +113,10 @@ func TestOutdatedRelayIsRestartedForAClusterEndpoint(t *testing.T) {
 	t.Parallel()
 	h := startHosts(t, 1, nil)
 	a := h.list[0]
-	folder := filepath.Join(a.dir, "nodes", "relay")
+	folder := filepath.Join(a.Dir, "nodes", "relay")
 	awaitRelay := func(not int) (pid int) {
 		testenv.Eventually(t, time.Minute, "a new relay", func(context.Context) error {
-			if pid = pidOf(folder); pid == 0 || pid == not {
+			if pid = cluster.ChildPID(folder); pid == 0 || pid == not {
 				return errors.New("none was started")
 			}
 			return nil
@@ -123,16 +124,16 @@ func TestOutdatedRelayIsRestartedForAClusterEndpoint(t *testing.T) {
 		return pid
 	}
 	old := awaitRelay(0)
-	a.proc.Kill()
+	a.Kill()
 	path := filepath.Join(folder, "launch.json")
 	launch, err := os.ReadFile(path)
 	must(t, err)
 	must(t, os.WriteFile(path, bytes.Replace(launch, []byte(`"cluster-endpoints":"yes"`), nil, 1), 0o600))
-	a.proc.Restart()
-	h.awaitHost(a.id)
+	a.Restart()
+	h.awaitHost(a.ID)
 	h.assign(a, 1, nil)
 	h.awaitRunning(a, 1)
-	if pidOf(folder) != old {
+	if cluster.ChildPID(folder) != old {
 		t.Fatal("the relay was restarted without a need")
 	}
 	must(t, h.fleet.SetEndpoint(t.Context(), nil, clusterName, &fleet.Endpoint{ClusterPort: h.port + 1}))

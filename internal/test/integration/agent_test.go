@@ -1,11 +1,9 @@
 package integration
 
 import (
-	"bytes"
 	"context"
 	"crypto/tls"
 	"crypto/x509"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"net"
@@ -19,8 +17,8 @@ import (
 
 	"github.com/redoubtdb/redoubt/control/fleet"
 	"github.com/redoubtdb/redoubt/etcdfence"
-	"github.com/redoubtdb/redoubt/internal/base/flock"
 	"github.com/redoubtdb/redoubt/internal/crypto/pki"
+	"github.com/redoubtdb/redoubt/internal/test/cluster"
 	"github.com/redoubtdb/redoubt/internal/test/stores"
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
 )
@@ -38,17 +36,14 @@ type hosts struct {
 	env   []string // of agents and control planes, beside that for S3
 }
 
-// hostProc is one agent.
-type hostProc struct {
-	id, dir, address string
-	args             []string
-	proc             *testenv.Process
-}
+// hostProc is an agent that these tests assign one node to.
+type hostProc struct{ *cluster.Agent }
 
 const (
-	portsOfHost = 16 // enough to spare some for endpoints
 	// longTTL is a lease that outlasts any test, so a failover shows that a node or its agent ended it.
 	longTTL = "1h"
+	// shortTTL is for tests in which a term must expire, because its etcd or its host is lost.
+	shortTTL = "2s"
 	// What an agent says when it has taken over a node, and when it is known.
 	takenOver  = "adopted a node that an earlier agent started"
 	registered = "host is registered"
@@ -62,76 +57,27 @@ func startHosts(t *testing.T, n int, nodeConfig map[string]string, args ...strin
 
 func startHostsOn(t *testing.T, etcd *stores.Etcd, env []string, n int, nodeConfig map[string]string, args ...string) *hosts {
 	t.Helper()
-	h := &hosts{t: t, etcd: etcd, env: env, s3: stores.StartVersityGW(t), port: testenv.FreePorts(t, portsOfHost)}
+	h := &hosts{t: t, etcd: etcd, env: env, s3: stores.StartVersityGW(t), port: testenv.FreePorts(t, cluster.AgentPorts)}
 	cli := h.etcd.Client(t)
 	h.fleet = fleet.Open(cli, fleet.Options{})
 	h.shard = etcdfence.Open(cli, clusterName, 0, etcdfence.Options{})
-	config, err := json.Marshal(nodeConfig)
-	must(t, err)
-	path := filepath.Join(t.TempDir(), "nodes.yaml")
-	must(t, os.WriteFile(path, config, 0o600))
 	for i := range n {
-		a := &hostProc{id: fmt.Sprintf("host-%c", 'a'+i), dir: filepath.Join(t.TempDir(), "agent"), address: fmt.Sprintf("127.0.0.%d", 11+i)}
-		a.args = append([]string{"agent", "--etcd", strings.Join(h.etcd.Endpoints(), ","), "--store", h.s3.URL("redoubt"),
-			"--store-endpoint", h.s3.Endpoint, "--store-path-style", "--region", h.s3.Region,
-			"--host-id", a.id, "--az", string(rune('a' + i)), "--address", a.address, "--memory", "2GiB",
-			"--ports", fmt.Sprintf("%d-%d", h.port, h.port+portsOfHost-1), "--dir", a.dir, "--node-config", path,
-			"--nofile", "4096", "--grace", "20s", "--log-level", "info"}, args...)
-		h.list = append(h.list, a)
-		t.Cleanup(func() { h.endNodes(a) }) // after the agent's end
-		a.proc = h.start(a.id, a.args)
+		h.list = append(h.list, &hostProc{h.target().StartAgent(t, cluster.AgentOptions{Host: i, FirstPort: h.port, NodeConfig: nodeConfig, Flags: args})})
 	}
 	for _, a := range h.list {
-		h.awaitHost(a.id)
+		h.awaitHost(a.ID)
 	}
 	return h
 }
 
+func (h *hosts) target() cluster.Target {
+	g := cluster.NewTarget(testenv.Redoubt(h.t), clusterName, h.etcd.Endpoints(), h.s3)
+	g.Env = h.env
+	return g
+}
+
 func (h *hosts) start(name string, args []string) *testenv.Process {
-	return testenv.Start(h.t, testenv.Command{Name: name, Path: testenv.Redoubt(h.t), Args: args, Env: append(h.s3.Env(), h.env...), Forbid: testenv.RedoubtForbid})
-}
-
-// endNodes kills what an agent has left running, and looks through what it wrote.
-func (h *hosts) endNodes(a *hostProc) {
-	folders, err := filepath.Glob(filepath.Join(a.dir, "nodes", "*"))
-	must(h.t, err)
-	for _, folder := range folders {
-		if pid := pidOf(folder); pid > 0 && held(folder) {
-			must(h.t, syscall.Kill(pid, syscall.SIGKILL))
-		}
-		testenv.Eventually(h.t, 20*time.Second, folder+" to be let go of", func(context.Context) error {
-			if held(folder) {
-				return errors.New("its lock is held")
-			}
-			return nil
-		})
-		log, err := os.ReadFile(filepath.Join(folder, "log"))
-		for _, bad := range testenv.RedoubtForbid {
-			if err == nil && bytes.Contains(log, []byte(bad)) {
-				h.t.Errorf("%q in the log of %s", bad, folder)
-			}
-		}
-		if h.t.Failed() {
-			h.t.Logf("log of %s:\n%s", folder, log[max(0, len(log)-4000):])
-		}
-	}
-}
-
-// held tells whether a process of the node in a folder runs.
-func held(folder string) bool {
-	lock, err := flock.Try(filepath.Join(folder, "lock"))
-	if err == nil {
-		lock.Close()
-	}
-	return errors.Is(err, flock.ErrHeld)
-}
-
-func pidOf(folder string) int {
-	var p struct{ PID int }
-	if b, err := os.ReadFile(filepath.Join(folder, "pid")); err != nil || json.Unmarshal(b, &p) != nil {
-		return 0
-	}
-	return p.PID
+	return testenv.Start(h.t, h.target().BareCommand(name, args...))
 }
 
 func (h *hosts) awaitHost(id string) {
@@ -146,11 +92,11 @@ func (h *hosts) awaitHost(id string) {
 }
 
 // nodeOf is the name of the node that a host gets.
-func (a *hostProc) node() string { return "node-" + a.id[len(a.id)-1:] }
+func (a *hostProc) node() string { return "node-" + a.ID[len(a.ID)-1:] }
 
-func (a *hostProc) folder() string { return filepath.Join(a.dir, "nodes", a.node()) }
+func (a *hostProc) folder() string { return filepath.Join(a.Dir, "nodes", a.node()) }
 
-func (h *hosts) addr(a *hostProc) string { return fmt.Sprintf("%s:%d", a.address, h.port) }
+func (h *hosts) addr(a *hostProc) string { return fmt.Sprintf("%s:%d", a.Address, h.port) }
 
 func (h *hosts) addrs() (all []string) {
 	for _, a := range h.list {
@@ -163,7 +109,7 @@ func (h *hosts) addrs() (all []string) {
 func (h *hosts) assignment(a *hostProc, generation int64) fleet.Assignment {
 	all, err := h.fleet.Overview(h.t.Context())
 	must(h.t, err)
-	engines := all.Hosts[a.id].Engines
+	engines := all.Hosts[a.ID].Engines
 	return fleet.Assignment{
 		Cluster: clusterName, Node: a.node(), Goal: fleet.Run, Generation: generation, Port: h.port,
 		Engine: engines[len(engines)-1], Memory: 512 << 20, Parameters: map[string]string{"enable-debug-command": "local"},
@@ -176,7 +122,7 @@ func (h *hosts) assign(a *hostProc, generation int64, change func(*fleet.Assignm
 	if change != nil {
 		change(&want)
 	}
-	must(h.t, h.fleet.Apply(h.t.Context(), nil, fleet.Change{Host: a.id, Node: a.node(), Assign: &want}))
+	must(h.t, h.fleet.Apply(h.t.Context(), nil, fleet.Change{Host: a.ID, Node: a.node(), Assign: &want}))
 }
 
 // await waits for a status of a host's node.
@@ -185,7 +131,7 @@ func (h *hosts) await(a *hostProc, what string, ok func(fleet.Status) bool) flee
 	var s fleet.Status
 	testenv.Eventually(h.t, time.Minute, a.node()+" to be "+what, func(ctx context.Context) error {
 		all, err := h.fleet.Overview(ctx)
-		if s = all.Statuses[a.id][a.node()]; err == nil && !ok(s) {
+		if s = all.Statuses[a.ID][a.node()]; err == nil && !ok(s) {
 			err = fmt.Errorf("status %+v", s)
 		}
 		return err
@@ -307,7 +253,7 @@ func (h *hosts) outage(old *hostProc) *hostProc {
 // nothingSecretIsVisible: command lines and modes of what runs.
 func (h *hosts) nothingSecretIsVisible() {
 	for _, a := range h.list {
-		line, err := os.ReadFile(fmt.Sprintf("/proc/%d/cmdline", pidOf(a.folder())))
+		line, err := os.ReadFile(fmt.Sprintf("/proc/%d/cmdline", cluster.ChildPID(a.folder())))
 		must(h.t, err)
 		want := []string{"node", "--config", filepath.Join(a.folder(), "node.yaml")}
 		if got := strings.Split(strings.Trim(string(line), "\x00"), "\x00"); !slices.Equal(got[1:], want) {
@@ -334,17 +280,17 @@ func TestAgentRestart(t *testing.T) {
 		replica = h.list[1]
 	}
 	pid := h.awaitRunning(replica, 1).PID
-	replica.proc.Kill()
+	replica.Kill()
 	ws.waitAcks(100)
-	replica.proc.Restart()
+	replica.Restart()
 	h.await(replica, "taken over", func(s fleet.Status) bool { return s.State == fleet.Running })
 	testenv.Eventually(t, time.Minute, "the agent to say that it has taken it over", func(context.Context) error {
-		if !strings.Contains(replica.proc.Log(), takenOver) {
-			return errors.New(replica.proc.Log())
+		if !strings.Contains(replica.Log(), takenOver) {
+			return errors.New(replica.Log())
 		}
 		return nil
 	})
-	if now := pidOf(replica.folder()); now != pid || !held(replica.folder()) {
+	if now := cluster.ChildPID(replica.folder()); now != pid || !cluster.ChildRuns(replica.folder()) {
 		t.Fatalf("the node has pid %d, had %d", now, pid)
 	}
 
@@ -358,47 +304,47 @@ func TestAgentRestart(t *testing.T) {
 	// A primary dies while no agent runs on its host: nobody else may end its lease.
 	primary := h.primary("")
 	pid = h.awaitRunning(primary, 1).PID
-	primary.proc.Kill()
+	primary.Kill()
 	must(t, syscall.Kill(pid, syscall.SIGKILL))
 	testenv.Eventually(t, 20*time.Second, "the node to be gone", func(context.Context) error {
-		if held(primary.folder()) {
+		if cluster.ChildRuns(primary.folder()) {
 			return errors.New("its lock is held")
 		}
 		return nil
 	})
-	primary.proc.Restart()
+	primary.Restart()
 	if now := h.outage(primary); now == primary {
 		t.Fatal("it leads again")
 	}
 	h.await(primary, "started again", func(s fleet.Status) bool { return s.State == fleet.Running && s.PID != pid })
 
 	// Others are refused: on the directory, and under the id.
-	if out, code := runRedoubt(t, h.s3.Env(), primary.args...); code != 1 || !strings.Contains(out, "directory is in use by another agent") {
+	if out, code := runRedoubt(t, h.s3.Env(), primary.Args...); code != 1 || !strings.Contains(out, "directory is in use by another agent") {
 		t.Errorf("second agent on the directory: exit %d\n%s", code, out)
 	}
-	elsewhere := append(slices.Clone(primary.args), "--dir", filepath.Join(t.TempDir(), "agent"))
-	if out, code := runRedoubt(t, h.s3.Env(), elsewhere...); code != 1 || !strings.Contains(out, "host id "+primary.id+" is taken by an agent at "+primary.address) {
+	elsewhere := append(slices.Clone(primary.Args), "--dir", filepath.Join(t.TempDir(), "agent"))
+	if out, code := runRedoubt(t, h.s3.Env(), elsewhere...); code != 1 || !strings.Contains(out, "host id "+primary.ID+" is taken by an agent at "+primary.Address) {
 		t.Errorf("second agent of the id: exit %d\n%s", code, out)
 	}
 
 	// SIGTERM leaves the nodes, too, and says so.
-	pid = pidOf(primary.folder())
-	if code := primary.proc.Terminate(20 * time.Second); code != 0 || !strings.Contains(primary.proc.Log(), "1 of its nodes keep running: "+primary.node()) {
-		t.Errorf("SIGTERM: exit %d\n%s", code, primary.proc.Log())
+	pid = cluster.ChildPID(primary.folder())
+	if code := primary.Terminate(20 * time.Second); code != 0 || !strings.Contains(primary.Log(), "1 of its nodes keep running: "+primary.node()) {
+		t.Errorf("SIGTERM: exit %d\n%s", code, primary.Log())
 	}
-	if !held(primary.folder()) || pidOf(primary.folder()) != pid {
+	if !cluster.ChildRuns(primary.folder()) || cluster.ChildPID(primary.folder()) != pid {
 		t.Error("its node ended with it")
 	}
-	seen := strings.Count(primary.proc.Log(), registered)
-	primary.proc.RestartWith(append(slices.Clone(primary.args), "--stop-nodes-on-exit"))
+	seen := strings.Count(primary.Log(), registered)
+	primary.RestartWith(append(slices.Clone(primary.Args), "--stop-nodes-on-exit"))
 	testenv.Eventually(t, time.Minute, "the agent to be back", func(context.Context) error {
-		if strings.Count(primary.proc.Log(), registered) == seen {
-			return errors.New(primary.proc.Log())
+		if strings.Count(primary.Log(), registered) == seen {
+			return errors.New(primary.Log())
 		}
 		return nil
 	})
-	if code := primary.proc.Terminate(40 * time.Second); code != 0 || held(primary.folder()) {
-		t.Errorf("--stop-nodes-on-exit: exit %d, node runs: %v\n%s", code, held(primary.folder()), primary.proc.Log())
+	if code := primary.Terminate(40 * time.Second); code != 0 || cluster.ChildRuns(primary.folder()) {
+		t.Errorf("--stop-nodes-on-exit: exit %d, node runs: %v\n%s", code, cluster.ChildRuns(primary.folder()), primary.Log())
 	}
 	ws.end()
 	h.verify(ws)
@@ -445,7 +391,7 @@ func TestAgentStopsNodes(t *testing.T) {
 	if _, err := os.Stat(stopped.folder()); !errors.Is(err, os.ErrNotExist) {
 		t.Errorf("its folder is left: %v", err)
 	}
-	must(t, h.fleet.Apply(t.Context(), nil, fleet.Change{Host: stopped.id, Node: stopped.node()}))
+	must(t, h.fleet.Apply(t.Context(), nil, fleet.Change{Host: stopped.ID, Node: stopped.node()}))
 	h.await(stopped, "forgotten", func(s fleet.Status) bool { return s.Node == "" })
 
 	gone := h.list[0]
@@ -453,7 +399,7 @@ func TestAgentStopsNodes(t *testing.T) {
 		gone = h.list[1]
 	}
 	pid := h.awaitRunning(gone, map[bool]int64{true: 3, false: 1}[gone == changed]).PID
-	must(t, h.fleet.Apply(t.Context(), nil, fleet.Change{Host: gone.id, Node: gone.node()}))
+	must(t, h.fleet.Apply(t.Context(), nil, fleet.Change{Host: gone.ID, Node: gone.node()}))
 	h.await(gone, "gone", func(s fleet.Status) bool { return s.Node == "" })
 	if err := syscall.Kill(pid, 0); !errors.Is(err, syscall.ESRCH) {
 		t.Errorf("its process: %v", err)
@@ -504,7 +450,7 @@ func TestAgentTLS(t *testing.T) {
 	roots := x509.NewCertPool()
 	roots.AppendCertsFromPEM(authority.CertPEM())
 	issue := func() (*fleet.TLS, string) {
-		issued, err := authority.Issue(pki.Request{Name: a.node(), IPs: []net.IP{net.ParseIP(a.address)}, Server: true}, time.Now())
+		issued, err := authority.Issue(pki.Request{Name: a.node(), IPs: []net.IP{net.ParseIP(a.Address)}, Server: true}, time.Now())
 		must(t, err)
 		return &fleet.TLS{Certificate: string(issued.CertPEM), Key: string(issued.KeyPEM), CA: string(authority.CertPEM()), MinVersion: "1.3"}, issued.Certificate.SerialNumber.String()
 	}
@@ -541,7 +487,7 @@ func TestAgentTLS(t *testing.T) {
 	// Its lease is that of its TLS address.
 	must(t, syscall.Kill(pid, syscall.SIGKILL))
 	h.await(a, "running again", func(s fleet.Status) bool { return s.State == fleet.Running && s.PID != pid })
-	if log := a.proc.Log(); !strings.Contains(log, "a primary has exited; a replica can take over at once") {
+	if log := a.Log(); !strings.Contains(log, "a primary has exited; a replica can take over at once") {
 		t.Errorf("its lease was not ended:\n%s", log)
 	}
 }

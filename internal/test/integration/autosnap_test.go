@@ -3,11 +3,9 @@ package integration
 import (
 	"bytes"
 	"context"
-	crand "crypto/rand"
 	"errors"
 	"fmt"
 	"io/fs"
-	"math/rand/v2"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -21,6 +19,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/redoubtdb/redoubt/internal/app/dev"
+	"github.com/redoubtdb/redoubt/internal/test/cluster"
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
 )
 
@@ -31,12 +30,15 @@ func overwrite(t *testing.T, addr string, bytes, keys int) {
 	db := redis.NewClient(&redis.Options{Addr: addr, MaxRetries: -1, ReadTimeout: time.Minute, DisableIdentity: true})
 	defer db.Close()
 	noise := make([]byte, 16<<20) // nothing to compress
-	crand.Read(noise)
+	rng := seeded(t, 0)
+	for i := range noise {
+		noise[i] = byte(rng.Uint32())
+	}
 	for left := bytes / size; left > 0; left -= batch {
 		p := db.Pipeline()
 		for range batch {
-			at := rand.IntN(len(noise) - size)
-			p.Set(t.Context(), "key:"+strconv.Itoa(rand.IntN(keys)), noise[at:at+size], 0)
+			at := rng.IntN(len(noise) - size)
+			p.Set(t.Context(), "key:"+strconv.Itoa(rng.IntN(keys)), noise[at:at+size], 0)
 		}
 		if _, err := p.Exec(t.Context()); err != nil && !strings.HasPrefix(err.Error(), "LOGFULL") {
 			t.Fatal(err)
@@ -80,18 +82,14 @@ func TestLogStaysShort(t *testing.T) {
 	if os.Getenv("REDOUBT_TEST_WHOLE") != "" {
 		written, data, most, args = 5<<30, 200<<20, 2<<30, nil
 	}
-	dir := filepath.Join(t.TempDir(), "data")
+	p := cluster.NewDev(t, testenv.Redoubt(t), append(args, "--log-level", "info")...)
+	dir := p.Dir
 	counted := filepath.Join(dir, "s3") // what etcd takes is the same for little data
 	if os.Getenv("REDOUBT_TEST_WHOLE") != "" {
 		counted = dir
 	}
-	port := testenv.FreePorts(t, 2)
-	addr := fmt.Sprintf("127.0.0.1:%d", port)
-	p := testenv.Start(t, testenv.Command{
-		Name: "dev", Path: testenv.Redoubt(t), Forbid: testenv.RedoubtForbid, Env: []string{"TMPDIR=" + t.TempDir()},
-		Args: append([]string{"dev", "--dir", dir, "--port", fmt.Sprint(port), "--s3-port", fmt.Sprint(testenv.FreePort(t)), "--api-port", "0", "--log-level", "info"}, args...),
-	})
-	waitDev(t, p, addr)
+	p.Env = []string{"TMPDIR=" + t.TempDir()}
+	addr := p.Start().Addr
 	if out, code := runRedoubt(t, nil, "snapshot", "create", "--dir", dir, "--name", "by-hand"); code != 0 {
 		t.Fatal(out)
 	}
@@ -126,16 +124,11 @@ func TestLogStaysShort(t *testing.T) {
 	digest := db.Do(t.Context(), "DBSIZE").String()
 	p.Kill()
 	began = time.Now()
-	p.Restart()
-	waitDev(t, p, addr)
+	p.Start()
 	t.Logf("it served %v after it was started", time.Since(began).Round(time.Millisecond))
 	if got := db.Do(t.Context(), "DBSIZE").String(); got != digest {
 		t.Errorf("%s keys after the restart, %s before", got, digest)
 	}
-	testenv.Eventually(t, 20*time.Second, "dev to say where it is", func(context.Context) error {
-		_, err := dev.ReadEndpoints(dir)
-		return err
-	})
 	out, code := runRedoubt(t, nil, "snapshot", "ls", "--dir", dir)
 	if code != 0 || !strings.Contains(out, "by-hand") || strings.Count(out, "automatic-0000-") < 1 {
 		t.Errorf("exit %d, want the snapshot made by hand and automatic ones:\n%s", code, out)
@@ -151,8 +144,8 @@ func TestLogStaysShort(t *testing.T) {
 // what one leaves that is killed goes with the next.
 func TestAutomaticSnapshotKilledAndReplaced(t *testing.T) {
 	t.Parallel()
-	dir, temp := filepath.Join(t.TempDir(), "data"), t.TempDir()
-	_, addr := startDev(t, "--dir", dir, "--auto-aof-rewrite-percentage", "0")
+	d, addr := startDev(t, "--auto-aof-rewrite-percentage", "0")
+	dir, temp := d.Dir, t.TempDir()
 	overwrite(t, addr, 30<<20, 30_000)
 	e, err := dev.ReadEndpoints(dir)
 	must(t, err)

@@ -28,6 +28,7 @@ import (
 type countingHook struct {
 	t       *testing.T
 	mu      sync.Mutex
+	rng     *rand.Rand
 	reached atomic.Int64
 }
 
@@ -41,12 +42,13 @@ func (h *countingHook) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 			}
 		}
 	}
-	if err := json.NewDecoder(r.Body).Decode(&m); err != nil || rand.IntN(10) == 0 {
+	err := json.NewDecoder(r.Body).Decode(&m)
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if err != nil || h.rng.IntN(10) == 0 {
 		w.WriteHeader(http.StatusServiceUnavailable)
 		return
 	}
-	h.mu.Lock()
-	defer h.mu.Unlock()
 	for _, c := range m.Data.Changes {
 		n, had := c.Values[0].Value, h.reached.Load()
 		if n > had+1 {
@@ -79,16 +81,14 @@ func countOn(ctx context.Context, addrs []string, acked *atomic.Int64) {
 // Two runners feed one table and a third a webhook. A round is each fault once, in random order.
 func TestChangesThroughKills(t *testing.T) {
 	t.Parallel()
-	c, pg, hook := startChanging(t, 2), testenv.StartPostgres(t), &countingHook{t: t}
+	c, pg, hook := startChanging(t, 2), testenv.StartPostgres(t), &countingHook{t: t, rng: seeded(t, 1)}
 	srv, link := httptest.NewServer(hook), testenv.NewProxy(t, pg.Addr)
 	t.Cleanup(srv.Close)
 	var runners []*testenv.Process
 	for i, to := range [][]string{{testenv.PostgresURL(link.Addr())}, {testenv.PostgresURL(pg.Addr)}, {srv.URL, "--position-file", filepath.Join(t.TempDir(), "position")}} {
-		runners = append(runners, testenv.Start(t, testenv.Command{
-			Name: fmt.Sprint("runner-", i), Path: testenv.Redoubt(t), Forbid: testenv.RedoubtForbid,
-			Args: slices.Concat([]string{"changes", "--cluster", clusterName, "--from", "1", "--values", "--to"}, to, c.targets(clusterOptions{})),
-			Env:  slices.Concat(c.s3.Env(), c.env, []string{"REDOUBT_WEBHOOK_SECRET=" + strings.Repeat("A", 32)}),
-		}))
+		runner := c.Command(append([]string{"changes", "--from", "1", "--values", "--to"}, to...)...)
+		runner.Name, runner.Env = fmt.Sprint("runner-", i), append(runner.Env, "REDOUBT_WEBHOOK_SECRET="+strings.Repeat("A", 32))
+		runners = append(runners, testenv.Start(t, runner))
 	}
 	delivering := func(p *testenv.Process, logged int) {
 		logtest.Must(t, p.Ready(2*time.Minute, func(context.Context) error {
@@ -138,10 +138,10 @@ func TestChangesThroughKills(t *testing.T) {
 		}
 	}
 	faults := []func(){kill(runners[1]), kill(runners...), pg.Crash, link.Reset, func() {
-		primary := c.waitPrimary("")
-		primary.proc.Kill()
-		primary.proc.Restart()
-		c.waitServing(primary)
+		primary := c.Primary()
+		c.Crash(primary)
+		primary.Restart()
+		c.AwaitServing(primary)
 	}, func() { // PostgreSQL loses commits, as in a failover to a standby that was behind
 		var position string
 		var last [2]int64
@@ -159,9 +159,9 @@ func TestChangesThroughKills(t *testing.T) {
 	defer writing.Wait()
 	ctx, stop := context.WithCancel(t.Context())
 	defer stop()
-	writing.Go(func() { countOn(ctx, c.addrs(), &acked) })
+	writing.Go(func() { countOn(ctx, c.Addrs(), &acked) })
 	arrived(1)
-	rng := rand.New(rand.NewPCG(testenv.Seed(t, 1), 0))
+	rng := seeded(t, 0)
 	for range testenv.Rounds(t, 1) {
 		for _, i := range rng.Perm(len(faults)) {
 			faults[i]()
@@ -172,7 +172,7 @@ func TestChangesThroughKills(t *testing.T) {
 	writing.Wait()
 	var final, rows int64
 	testenv.Eventually(t, 2*time.Minute, "the table to equal the node", func(ctx context.Context) (err error) {
-		final, err = dialPatiently(t, c.waitPrimary("").addr).Get(ctx, "a").Int64()
+		final, err = dialPatiently(t, c.Primary().Addr).Get(ctx, "a").Int64()
 		if err = errors.Join(err, query(`SELECT count(*) FROM redoubt_changes`, &rows)); err == nil && (rows != 2*final || final < acked.Load()) {
 			err = fmt.Errorf("%d rows of %d changes, %d acknowledged", rows, final, acked.Load())
 		}

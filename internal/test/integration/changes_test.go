@@ -14,6 +14,7 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
+	"github.com/redoubtdb/redoubt/internal/test/cluster"
 	"github.com/redoubtdb/redoubt/internal/test/keytest"
 	"github.com/redoubtdb/redoubt/internal/test/logtest"
 	"github.com/redoubtdb/redoubt/internal/test/stores"
@@ -42,16 +43,17 @@ func (p *printedBytes) UnmarshalJSON(b []byte) error {
 }
 
 // startChanging is an encrypted cluster that seals often. Its etcd has one member: no fault of that is tried.
-func startChanging(t *testing.T, nodes int, args ...string) *cluster {
+func startChanging(t *testing.T, nodes int, args ...string) *testCluster {
 	c := newCluster(t, stores.StartEtcd(t, 1, stores.EtcdOptions{}), stores.StartVersityGW(t))
-	c.env = []string{"REDOUBT_ENCRYPTION_KEY=" + keytest.File(t), "AWS_EC2_METADATA_DISABLED=true"}
-	return c.addNodes(clusterOptions{nodes: nodes, args: append(args, "--segment-age", "200ms")})
+	c.Env = []string{"REDOUBT_ENCRYPTION_KEY=" + keytest.File(t)}
+	c.AddNodes(nodes, cluster.NodeOptions{Flags: append(args, "--segment-age", "200ms")})
+	return c
 }
 
 // printedChanges are those up to the log's end.
-func (c *cluster) printedChanges(args ...string) (all []printedChange) {
+func (c *testCluster) printedChanges(args ...string) (all []printedChange) {
 	c.t.Helper()
-	out, code := c.redoubt(append([]string{"changes", "--once", "--json", "--log-level", "error"}, args...)...)
+	out, code := c.Try(append([]string{"changes", "--once", "--json", "--log-level", "error"}, args...)...)
 	for line := range strings.Lines(out) {
 		var one printedChange
 		if err := json.Unmarshal([]byte(line), &one); err != nil || code != 0 {
@@ -63,7 +65,7 @@ func (c *cluster) printedChanges(args ...string) (all []printedChange) {
 }
 
 func dialPatiently(t *testing.T, addr string) *redis.Client {
-	o := dialOptions(addr)
+	o := cluster.ClientOptions(addr)
 	o.DialTimeout, o.ReadTimeout, o.WriteTimeout, o.ClientName = time.Minute, time.Minute, time.Minute, "app"
 	db := redis.NewClient(o)
 	t.Cleanup(func() { db.Close() })
@@ -96,12 +98,12 @@ func writeAnything(t *testing.T, db *redis.Client, rng *rand.Rand, n int) {
 
 func TestChangesReplayedIntoRedis(t *testing.T) {
 	t.Parallel()
-	c, ctx, rng := startChanging(t, 1, "--lease-ttl", "30s"), t.Context(), rand.New(rand.NewPCG(testenv.Seed(t, 1), 0))
-	db, other := dialPatiently(t, c.nodes[0].addr), dialPatiently(t, testenv.StartRedis(t).Addr)
+	c, ctx, rng := startChanging(t, 1, "--lease-ttl", "30s"), t.Context(), seeded(t, 0)
+	db, other := dialPatiently(t, c.Nodes[0].Addr), dialPatiently(t, testenv.StartRedis(t).Addr)
 	logtest.Must(t, db.FunctionLoad(ctx, "#!lua name=lib\nredis.register_function('f', function() return 1 end)").Err())
 	writes := 300 * testenv.Rounds(t, 5)
 	writeAnything(t, db, rng, writes)
-	half, err := c.shard.State(ctx)
+	half, err := c.Shard.State(ctx)
 	logtest.Must(t, err)
 	writeAnything(t, db, rng, writes)
 	want, err := db.Do(ctx, "DEBUG", "DIGEST").Text()
@@ -131,7 +133,7 @@ func TestChangesReplayedIntoRedis(t *testing.T) {
 func TestHistorySaysWho(t *testing.T) {
 	t.Parallel()
 	c, ctx := startChanging(t, 1, "--lease-ttl", "30s"), t.Context()
-	db := dialPatiently(t, c.nodes[0].addr)
+	db := dialPatiently(t, c.Nodes[0].Addr)
 	gone := func(ctx context.Context) error {
 		if n, err := db.Exists(ctx, "k\n").Result(); err != nil || n > 0 {
 			return fmt.Errorf("%d keys, %v", n, err)
@@ -144,10 +146,10 @@ func TestHistorySaysWho(t *testing.T) {
 	testenv.Eventually(t, time.Minute, "eviction", gone)
 	const line, byApp = `\S+Z \d+ \[0\] `, `  # by user default from 127.0.0.1:\d+, client app\n`
 	want := regexp.MustCompile(`^--since "2d" means \S+.*\n` + line + `SET "k\\n" 1 PXAT \d+` + byApp + line + `DEL "k\\n"  # by expiry\n` + line + `RENAME a "k\\n"` + byApp + line + `DEL "k\\n"  # by eviction\n$`)
-	if out, code := c.redoubt("history", "--escaped", `k\n`, "--since", "2d"); code != 0 || !want.MatchString(out) {
+	if out, code := c.Try("history", "--escaped", `k\n`, "--since", "2d"); code != 0 || !want.MatchString(out) {
 		t.Errorf("exit code %d:\n%s", code, out)
 	}
-	if out, code := c.redoubt("changes", "--once", "--deltas", "--from", "1", "--match", "a"); code != 0 ||
+	if out, code := c.Try("changes", "--once", "--deltas", "--from", "1", "--match", "a"); code != 0 ||
 		!strings.Contains(out, ` ~ [0] a string {"length":1,"value":"2"}`) || !strings.Contains(out, "printed 2 changes") {
 		t.Errorf("exit code %d:\n%s", code, out)
 	}
@@ -155,7 +157,7 @@ func TestHistorySaysWho(t *testing.T) {
 		"history k --since soon": 2, "changes --once --to=": 2, "changes --once --table t": 2,
 		"changes --once --from 99999": 3, "changes --once --from 1-1-0000000000000000": 3,
 	} {
-		if out, code := c.redoubt(strings.Fields(args)...); code != want {
+		if out, code := c.Try(strings.Fields(args)...); code != want {
 			t.Errorf("%s: exit code %d, want %d:\n%s", args, code, want, out)
 		}
 	}

@@ -8,31 +8,24 @@ import (
 	"io"
 	"net"
 	"os"
-	"path/filepath"
 	"strings"
 	"syscall"
 	"testing"
 	"time"
 
+	"github.com/redoubtdb/redoubt/internal/test/cluster"
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
 )
 
-// startDev runs `redoubt dev` and returns its process and the primary's address.
-func startDev(t *testing.T, args ...string) (*testenv.Process, string) {
+// startDev runs `redoubt dev` with one node, and returns it and its address.
+func startDev(t *testing.T, args ...string) (*cluster.Dev, string) {
 	t.Helper()
-	port := testenv.FreePort(t)
-	addr := fmt.Sprintf("127.0.0.1:%d", port)
-	dev := testenv.Start(t, testenv.Command{
-		Name: "dev", Path: testenv.Redoubt(t), Forbid: testenv.RedoubtForbid,
-		Args: append([]string{"dev", "--dir", filepath.Join(t.TempDir(), "data"), "--replicas", "0",
-			"--port", fmt.Sprint(port), "--s3-port", fmt.Sprint(testenv.FreePort(t)), "--api-port", "0"}, args...),
-	})
-	waitDev(t, dev, addr)
-	return dev, addr
+	dev := cluster.NewSingleNodeDev(t, testenv.Redoubt(t), args...).Start()
+	return dev, dev.Addr
 }
 
 // resident is a process's resident memory in bytes.
-func resident(t *testing.T, p *testenv.Process) int64 {
+func resident(t *testing.T, p *cluster.Dev) int64 {
 	t.Helper()
 	b, err := os.ReadFile(fmt.Sprintf("/proc/%d/statm", p.PID()))
 	must(t, err)

@@ -12,6 +12,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/redoubtdb/redoubt/etcdfence"
+	"github.com/redoubtdb/redoubt/internal/test/cluster"
 	"github.com/redoubtdb/redoubt/internal/test/stores"
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
 )
@@ -20,26 +21,17 @@ import (
 func TestClusterEndpointsWithAndWithoutTLS(t *testing.T) {
 	t.Parallel()
 	c, ca := newCluster(t, stores.StartEtcd(t, 1, stores.EtcdOptions{}), stores.StartVersityGW(t)), testenv.NewTLS(t)
-	_, err := etcdfence.OpenCluster(c.cli, clusterName, etcdfence.Options{}).CreateTopology(t.Context(), 2)
+	_, err := etcdfence.OpenCluster(c.Client, clusterName, etcdfence.Options{}).CreateTopology(t.Context(), 2)
 	must(t, err)
-	port := testenv.FreePorts(t, 7)
-	shared, plainRelay, tlsRelay := port+4, port+5, port+6
+	shared, plainRelay, tlsRelay := testenv.FreePort(t), testenv.FreePort(t), testenv.FreePort(t)
 	local := func(port int) string { return net.JoinHostPort("127.0.0.1", strconv.Itoa(port)) }
-	start := func(name string, args ...string) *testenv.Process {
-		return testenv.Start(t, testenv.Command{Name: name, Path: testenv.Redoubt(t), Args: args, Env: c.s3.Env(), Forbid: testenv.RedoubtForbid})
-	}
-	var nodes []*testenv.Process
 	for shard := range 2 {
-		id := fmt.Sprint("node-", shard)
-		nodes = append(nodes, start(id, append([]string{
-			"node", "--cluster", clusterName, "--shard", strconv.Itoa(shard), "--node-id", id, "--cluster-enabled",
-			"--listen", local(port + shard), "--cluster-endpoint-listen", local(shared), "--tls-port", strconv.Itoa(port + 2 + shard),
-			"--tls-cert-file", ca.CertFile, "--tls-key-file", ca.KeyFile, "--tls-auth-clients", "no",
-		}, c.targets(clusterOptions{})...)...))
+		c.StartNode(cluster.NodeOptions{Sharded: true, Shard: shard, TLS: ca, Flags: []string{"--cluster-endpoint-listen", local(shared)}})
 	}
+	nodes := c.Nodes
 	relay := func(id string, port int, args ...string) *testenv.Process {
-		return start(id, append([]string{"relay", "--host-id", id, "--bind", "127.0.0.1", "--etcd", c.etcd.Endpoints()[0],
-			"--cluster-endpoint", fmt.Sprint(clusterName, ":", port)}, args...)...)
+		return testenv.Start(t, c.BareCommand(id, append([]string{"relay", "--host-id", id, "--bind", "127.0.0.1", "--etcd", c.Etcd.Endpoints()[0],
+			"--cluster-endpoint", fmt.Sprint(clusterName, ":", port)}, args...)...))
 	}
 	relays := []*testenv.Process{
 		relay("plain", plainRelay), relay("secure", tlsRelay, "--cluster-endpoint-cert", ca.CertFile, "--cluster-endpoint-key", ca.KeyFile),
@@ -51,16 +43,16 @@ func TestClusterEndpointsWithAndWithoutTLS(t *testing.T) {
 			port int
 			tls  bool
 		}{{shared, false}, {shared, true}, {plainRelay, false}, {tlsRelay, true}} {
-			o, first := &redis.ClusterOptions{Addrs: []string{local(e.port)}, ReadTimeout: time.Minute}, port
+			o, want := &redis.ClusterOptions{Addrs: []string{local(e.port)}, ReadTimeout: time.Minute}, c.Addrs()
 			if e.tls {
-				o.TLSConfig, first = ca.Client(), port+2
+				o.TLSConfig, want = ca.Client(), []string{nodes[0].TLSAddr, nodes[1].TLSAddr}
 			}
 			seed := redis.NewClient(&redis.Options{Addr: o.Addrs[0], TLSConfig: o.TLSConfig, MaxRetries: -1})
 			defer seed.Close()
 			testenv.Eventually(t, time.Minute, fmt.Sprintf("endpoint %+v to name both shards", e), func(ctx context.Context) error {
 				//lint:ignore SA1019 most cluster clients read CLUSTER SLOTS
 				slots, err := seed.ClusterSlots(ctx).Result()
-				if err == nil && (len(slots) != 2 || slots[0].Nodes[0].Addr != local(first) || slots[1].Nodes[0].Addr != local(first+1)) {
+				if err == nil && (len(slots) != 2 || slots[0].Nodes[0].Addr != want[0] || slots[1].Nodes[0].Addr != want[1]) {
 					err = fmt.Errorf("the slots are %v", slots)
 				}
 				return err

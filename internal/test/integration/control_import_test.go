@@ -109,7 +109,7 @@ func TestControlPlaneImports(t *testing.T) {
 	must(t, err)
 
 	must(t, old.Incr(ctx, "n").Err())
-	first.proc.Kill()
+	first.Kill()
 	must(t, old.Incr(ctx, "n").Err())
 	second := h.control("second", "--encryption-key", master)
 	tf.asks(h, second)
@@ -144,7 +144,7 @@ func TestControlPlaneImports(t *testing.T) {
 	}
 	events, err := tf.api.Events(ctx, "", 0)
 	must(t, err)
-	all := fmt.Sprint(events) + string(kept.Kvs[0].Value) + string(state) + first.proc.Log() + second.proc.Log()
+	all := fmt.Sprint(events) + string(kept.Kvs[0].Value) + string(state) + first.Log() + second.Log()
 	for text, want := range map[string]bool{
 		sourcePassword: false, "PRIVATE KEY": false, "ImportSwitched": true, "cluster.start-import": true, "DataLeftOut": true, "ReJSON-RL": true,
 	} {

@@ -13,6 +13,7 @@ import (
 	"github.com/redoubtdb/redoubt/control/client"
 	"github.com/redoubtdb/redoubt/control/spec"
 	"github.com/redoubtdb/redoubt/control/wire"
+	"github.com/redoubtdb/redoubt/internal/test/cluster"
 	"github.com/redoubtdb/redoubt/internal/test/stores"
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
 )
@@ -32,16 +33,16 @@ func (h *hosts) command(args ...string) string {
 }
 
 // loseEtcd kills all processes of a single host, empties etcd, and starts the agent and a new control plane.
-func (h *hosts) loseEtcd(p *controlPlane) *controlPlane {
+func (h *hosts) loseEtcd(p *cluster.Control) *cluster.Control {
 	a := h.list[0]
-	p.proc.Kill()
-	a.proc.Kill()
-	h.endNodes(a)
+	p.Kill()
+	a.Kill()
+	a.KillNodes(h.t)
 	_, err := h.etcd.Client(h.t).Delete(h.t.Context(), "/", clientv3.WithPrefix())
 	must(h.t, err)
-	a.proc = h.start(a.id, a.args)
-	h.awaitHost(a.id)
-	return h.control(p.id + "-next")
+	a.Process = h.start(a.ID, a.Args)
+	h.awaitHost(a.ID)
+	return h.control(p.ID + "-next")
 }
 
 const recoveredCluster = `

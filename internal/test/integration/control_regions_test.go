@@ -23,6 +23,7 @@ import (
 	"github.com/redoubtdb/redoubt/control/client"
 	"github.com/redoubtdb/redoubt/control/spec"
 	"github.com/redoubtdb/redoubt/control/wire"
+	"github.com/redoubtdb/redoubt/internal/test/cluster"
 	"github.com/redoubtdb/redoubt/internal/test/keytest"
 	"github.com/redoubtdb/redoubt/internal/test/stores"
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
@@ -37,7 +38,7 @@ const (
 // managedRegion is an installation with its own etcd, S3 server, agent and control plane.
 type managedRegion struct {
 	*hosts
-	plane   *controlPlane
+	plane   *cluster.Control
 	api     *client.Client
 	token   wire.Secret
 	metrics string
@@ -68,7 +69,7 @@ func (r *managedRegion) cluster(wantCode int, args string) string {
 	ctx, cancel := context.WithTimeout(r.t.Context(), 3*time.Minute)
 	defer cancel()
 	out, code, err := testenv.Run(ctx, testenv.Command{Name: "cluster", Path: testenv.Redoubt(r.t), Args: strings.Fields("cluster " + args),
-		Env: []string{"REDOUBT_API=" + r.plane.url, "REDOUBT_TOKEN=" + string(r.token), "REDOUBT_API_CA=" + r.plane.ca}})
+		Env: []string{"REDOUBT_API=" + r.plane.URL, "REDOUBT_TOKEN=" + string(r.token), "REDOUBT_API_CA=" + r.plane.CAFile}})
 	if err != nil || code != wantCode {
 		r.t.Fatalf("redoubt cluster %s: exit code %d, %v\n%s", args, code, err, out)
 	}
@@ -108,7 +109,7 @@ func (r *managedRegion) onBothShards(want, command string, args ...any) {
 // settles waits until the reconciler has nothing left to do for a role, with two shards.
 func (r *managedRegion) settles(role string, inherited ...string) {
 	r.t.Helper()
-	testenv.Eventually(r.t, 2*time.Minute, r.plane.id+" to settle as the "+role, func(context.Context) error {
+	testenv.Eventually(r.t, 2*time.Minute, r.plane.ID+" to settle as the "+role, func(context.Context) error {
 		s := clusterStatus(r.t, r.api, "main")
 		if s.Region == nil || s.Region.Role != role || !slices.Equal(s.Region.Inherited, inherited) || len(s.Shards) != 2 || len(s.PendingChanges) > 0 {
 			return fmt.Errorf("%+v in %+v", s.Region, s)
@@ -257,7 +258,7 @@ func mirrorScheduledSnapshots(primary, standby *managedRegion, key string) (name
 // hasScheduled waits until the bucket has exactly these of the snapshots from mirrorScheduledSnapshots.
 func (r *managedRegion) hasScheduled(want []string) {
 	r.t.Helper()
-	testenv.Eventually(r.t, 2*time.Minute, fmt.Sprint(r.plane.id, " to have ", want), func(context.Context) error {
+	testenv.Eventually(r.t, 2*time.Minute, fmt.Sprint(r.plane.ID, " to have ", want), func(context.Context) error {
 		var got []string
 		for _, key := range r.objects("/manifest.json") {
 			if strings.HasPrefix(key, "snapshots/automatic.main-2026-01-") {
@@ -293,7 +294,7 @@ func savePlans(tf *terraform, flags ...string) (failNow func()) {
 func promoteWithout(standby, lost *managedRegion) {
 	lost.s3.Stop()
 	lost.onBothShards("OK", "SET", "lost")
-	lost.plane.proc.Kill()
+	lost.plane.Kill()
 	if out := standby.cluster(2, "region promote main"); !strings.Contains(out, "LAST ENTRY") {
 		standby.t.Errorf("no preview:\n%s", out)
 	}
@@ -302,7 +303,7 @@ func promoteWithout(standby, lost *managedRegion) {
 	standby.onBothShards("after the switchover", "GET")
 	standby.onBothShards("OK", "SET", "after the promotion")
 	lost.s3.Cont()
-	lost.plane.proc = lost.start(lost.plane.id, lost.plane.args)
+	lost.plane.Process = lost.start(lost.plane.ID, lost.plane.Args)
 	lost.api, lost.token = lost.client(lost.plane, wire.Operate)
 }
 
@@ -338,7 +339,7 @@ func (r *managedRegion) says(wantCode int, args, want string) {
 // reports waits until the JSON form of the pair, or of the cluster's status, contains a text.
 func (r *managedRegion) reports(want string) {
 	r.t.Helper()
-	testenv.Eventually(r.t, time.Minute, r.plane.id+" to report "+want, func(ctx context.Context) error {
+	testenv.Eventually(r.t, time.Minute, r.plane.ID+" to report "+want, func(ctx context.Context) error {
 		pair, err := r.api.Clusters.Region(ctx, "main")
 		if err != nil {
 			return err
@@ -361,8 +362,8 @@ func (r *managedRegion) replicatesTo(standby *managedRegion, value string) {
 
 // cancelSwitchover requests and cancels a switchover in one region. It stays undecided, because the other is paused.
 func cancelSwitchover(in, paused *managedRegion) {
-	paused.plane.proc.Stop()
-	defer paused.plane.proc.Cont()
+	paused.plane.Stop()
+	defer paused.plane.Cont()
 	_, err := in.api.Clusters.Switchover(in.t.Context(), "main", wire.ChangeRegion{Generation: 1})
 	must(in.t, err)
 	in.says(1, "region cancel main --if-generation 2", "it is 1, not 2")

@@ -18,6 +18,7 @@ import (
 	"github.com/redoubtdb/redoubt/control/wire"
 	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/etcd/etcdset"
+	"github.com/redoubtdb/redoubt/internal/test/cluster"
 	"github.com/redoubtdb/redoubt/internal/test/stores"
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
 )
@@ -100,10 +101,10 @@ func TestControlPlaneReshards(t *testing.T) {
 	h := startHostsOn(t, stores.StartEtcd(t, 1, stores.EtcdOptions{}), nil, 2, map[string]string{"segment-age": "500ms"})
 	etcd := h.etcd.Client(t)
 	r := reshardedCluster{t: t, name: "shop", etcd: etcdfence.OpenCluster(etcd, "shop", etcdfence.Options{})}
-	var plane *controlPlane
+	var plane *cluster.Control
 	replacePlane := func(id, rate string) {
 		if plane != nil {
-			plane.proc.Kill()
+			plane.Kill()
 		}
 		plane = h.control(id, "--reshard-rate", rate)
 		r.api, _ = h.client(plane, wire.Admin)

@@ -26,6 +26,7 @@ import (
 	"github.com/redoubtdb/redoubt/control/wire"
 	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/app/recovery/controlstate"
+	"github.com/redoubtdb/redoubt/internal/test/cluster"
 	"github.com/redoubtdb/redoubt/internal/test/keytest"
 	"github.com/redoubtdb/redoubt/internal/test/stores"
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
@@ -35,7 +36,7 @@ import (
 // backedUp is an installation with --backup-state.
 type backedUp struct {
 	*hosts
-	plane     *controlPlane
+	plane     *cluster.Control
 	api       *client.Client
 	token     wire.Secret
 	state     *controlstate.Backup
@@ -48,7 +49,7 @@ func startBackedUp(t *testing.T, agents int, args ...string) *backedUp {
 	key, etcd := keytest.File(t), stores.StartEtcd(t, 1, stores.EtcdOptions{})
 	b := &backedUp{hosts: &hosts{etcd: etcd}}
 	b.whileEtcdIsDown(func() { b.emptyEtcd = etcd.SaveData() })
-	b.hosts = startHostsOn(t, etcd, nil, agents, map[string]string{"segment-age": "1s"}, "--encryption-key", key)
+	b.hosts = startHostsOn(t, etcd, nil, agents, map[string]string{"segment-age": "1s", "lease-ttl": shortTTL}, "--encryption-key", key)
 	b.plane = b.control("control", append(args, "--backup-state", "--encryption-key", key)...)
 	b.api, b.token = b.client(b.plane, wire.Admin)
 	var err error
@@ -64,7 +65,7 @@ func startBackedUp(t *testing.T, agents int, args ...string) *backedUp {
 func (b *backedUp) cli(line string, more ...string) string {
 	b.t.Helper()
 	out, code, err := testenv.Run(b.t.Context(), testenv.Command{Name: "redoubt", Path: testenv.Redoubt(b.t), Args: append(strings.Fields(line), more...),
-		Env: []string{"REDOUBT_API=" + b.plane.url, "REDOUBT_API_CA=" + b.plane.ca, "REDOUBT_TOKEN=" + string(b.token)}})
+		Env: []string{"REDOUBT_API=" + b.plane.URL, "REDOUBT_API_CA=" + b.plane.CAFile, "REDOUBT_TOKEN=" + string(b.token)}})
 	if err != nil || code != 0 {
 		b.t.Fatalf("redoubt %s: exit code %d, %v\n%s", line, code, err, out)
 	}
@@ -90,11 +91,11 @@ func (b *backedUp) wantHalted(c *client.Client) {
 func (b *backedUp) nodePIDs() map[string]int {
 	pids := map[string]int{}
 	for _, a := range b.list {
-		folders, err := filepath.Glob(filepath.Join(a.dir, "nodes", "main-*"))
+		folders, err := filepath.Glob(filepath.Join(a.Dir, "nodes", "main-*"))
 		must(b.t, err)
 		for _, folder := range folders {
-			if held(folder) {
-				pids[folder] = pidOf(folder)
+			if cluster.ChildRuns(folder) {
+				pids[folder] = cluster.ChildPID(folder)
 			}
 		}
 	}
@@ -103,14 +104,14 @@ func (b *backedUp) nodePIDs() map[string]int {
 
 // replaceHost destroys a host, and returns what starts an empty one.
 func (b *backedUp) replaceHost(a *hostProc, id, address string) (start func()) {
-	a.proc.Kill()
-	b.endNodes(a)
+	a.Kill()
+	a.KillNodes(b.t)
 	dir := filepath.Join(b.t.TempDir(), "agent")
-	next := &hostProc{id: id, address: address, dir: dir, args: append(slices.Clone(a.args), "--host-id", id, "--address", address, "--dir", dir)}
+	next := &hostProc{&cluster.Agent{ID: id, Address: address, Dir: dir, Args: append(slices.Clone(a.Args), "--host-id", id, "--address", address, "--dir", dir)}}
 	b.list[slices.Index(b.list, a)] = next
-	b.t.Cleanup(func() { b.endNodes(next) })
+	b.t.Cleanup(func() { next.KillNodes(b.t) })
 	return func() {
-		next.proc = b.start(id, next.args)
+		next.Process = b.start(id, next.Args)
 		b.awaitHost(id)
 	}
 }

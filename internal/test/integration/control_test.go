@@ -10,9 +10,7 @@ import (
 	"fmt"
 	"net"
 	"os"
-	"path/filepath"
 	"strconv"
-	"strings"
 	"testing"
 	"time"
 
@@ -22,40 +20,24 @@ import (
 	"github.com/redoubtdb/redoubt/control/spec"
 	"github.com/redoubtdb/redoubt/control/token"
 	"github.com/redoubtdb/redoubt/control/wire"
+	"github.com/redoubtdb/redoubt/internal/test/cluster"
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
 )
 
-// controlPlane is a `redoubt control`, as a process of its own.
-type controlPlane struct {
-	id, url, ca string // ca: the file of its certificate
-	args        []string
-	proc        *testenv.Process
-}
-
-// control starts a control plane beside hosts; when it returns, its certificate is there.
-func (h *hosts) control(id string, args ...string) *controlPlane {
+// control starts a control plane. Its lease is short, because tests wait for the successor of one that they kill.
+func (h *hosts) control(id string, args ...string) *cluster.Control {
 	h.t.Helper()
-	dir, addr := h.t.TempDir(), testenv.FreeAddr(h.t)
-	p := &controlPlane{id: id, url: "https://" + addr, ca: filepath.Join(dir, "api-cert.pem")}
-	p.args = append([]string{"control", "--id", id, "--etcd", strings.Join(h.etcd.Endpoints(), ","), "--store", h.s3.URL("redoubt"),
-		"--store-endpoint", h.s3.Endpoint, "--store-path-style", "--region", h.s3.Region,
-		"--listen", addr, "--dir", dir, "--temp-dir", h.t.TempDir(), "--leader-ttl", "2s"}, args...)
-	p.proc = h.start(id, p.args)
-	testenv.Eventually(h.t, time.Minute, "the certificate of "+id, func(context.Context) error {
-		_, err := os.Stat(p.ca)
-		return err
-	})
-	return p
+	return h.target().StartControl(h.t, id, append([]string{"--leader-ttl", "2s"}, args...)...)
 }
 
 // client is one with a new token.
-func (h *hosts) client(p *controlPlane, role wire.Role) (*client.Client, wire.Secret) {
+func (h *hosts) client(p *cluster.Control, role wire.Role) (*client.Client, wire.Secret) {
 	h.t.Helper()
 	made, err := token.Open(h.etcd.Client(h.t)).Create(h.t.Context(), "the test", wire.NewToken{Role: role})
 	must(h.t, err)
-	ca, err := os.ReadFile(p.ca)
+	ca, err := os.ReadFile(p.CAFile)
 	must(h.t, err)
-	c, err := client.New(client.Config{URL: p.url, Token: made.Secret, CA: ca})
+	c, err := client.New(client.Config{URL: p.URL, Token: made.Secret, CA: ca})
 	must(h.t, err)
 	h.t.Cleanup(c.Close)
 	testenv.Eventually(h.t, time.Minute, "the control plane to serve", func(ctx context.Context) error {

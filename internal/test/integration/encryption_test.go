@@ -17,6 +17,7 @@ import (
 	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/crypto/keyring"
 	"github.com/redoubtdb/redoubt/internal/storage/keyfilter"
+	"github.com/redoubtdb/redoubt/internal/test/cluster"
 	"github.com/redoubtdb/redoubt/internal/test/keytest"
 	"github.com/redoubtdb/redoubt/internal/test/kmsstub"
 	"github.com/redoubtdb/redoubt/internal/test/stores"
@@ -25,7 +26,7 @@ import (
 
 const keyFlag = "--encryption-key"
 
-var sealSoon = []string{"--lease-ttl", "1s", "--segment-age", "100ms"}
+var sealSoon = []string{"--segment-age", "100ms"}
 
 // filesWith are those of all the test's temporary folders that hold a text: etcd's, the bucket, what processes have logged.
 func filesWith(t *testing.T, text string) (found []string) {
@@ -47,10 +48,10 @@ func filesWith(t *testing.T, text string) (found []string) {
 }
 
 // writeSecret writes a new text as a key, a value, a client's name and a part of a spilled entry.
-func (c *cluster) writeSecret() string {
+func (c *testCluster) writeSecret() string {
 	c.t.Helper()
 	secret, ctx := rand.Text(), c.t.Context()
-	db := dial(c.waitPrimary("").addr)
+	db := dial(c.Primary().Addr)
 	defer db.Close()
 	must(c.t, db.Do(ctx, "CLIENT", "SETNAME", secret).Err())
 	must(c.t, db.Set(ctx, secret, secret, 0).Err())
@@ -60,10 +61,10 @@ func (c *cluster) writeSecret() string {
 }
 
 // waitNode waits until a node says something of its keys.
-func (c *cluster) waitNode(what string, says func(etcdfence.NodeEncryption) bool) {
+func (c *testCluster) waitNode(what string, says func(etcdfence.NodeEncryption) bool) {
 	c.t.Helper()
 	testenv.Eventually(c.t, time.Minute, what, func(ctx context.Context) error {
-		nodes, err := c.shard.Nodes(ctx)
+		nodes, err := c.Shard.Nodes(ctx)
 		if err == nil && !slices.ContainsFunc(nodes, func(n etcdfence.NodeInfo) bool { return says(n.Encryption) }) {
 			err = fmt.Errorf("%+v", nodes)
 		}
@@ -71,33 +72,33 @@ func (c *cluster) waitNode(what string, says func(etcdfence.NodeEncryption) bool
 	})
 }
 
-func (c *cluster) waitDataKey(generation uint32) {
+func (c *testCluster) waitDataKey(generation uint32) {
 	c.t.Helper()
 	c.waitNode(fmt.Sprint("data key ", generation), func(e etcdfence.NodeEncryption) bool { return e.Writes == generation })
 }
 
 // roll restarts nodes one by one with master keys.
-func (c *cluster) roll(keys string, nodes ...*member) {
+func (c *testCluster) roll(keys string, nodes ...*cluster.Node) {
 	c.t.Helper()
 	for _, m := range nodes {
-		m.proc.Terminate(20 * time.Second)
-		c.restart(m, keyFlag, keys)
+		m.Terminate(20 * time.Second)
+		c.Restart(m, keyFlag, keys)
 	}
 }
 
 // endsWith starts a node that is not running, which has to end and say why.
-func (c *cluster) endsWith(m *member, args []string, want string) {
+func (c *testCluster) endsWith(m *cluster.Node, args []string, want string) {
 	c.t.Helper()
-	m.proc.RestartWith(args)
-	if code := m.proc.Wait(time.Minute); code != 2 || !strings.Contains(m.proc.Log(), want) {
-		c.t.Errorf("%s ended with %d, and should say %q:\n%s", m.id, code, want, m.proc.Log())
+	m.RestartWith(args)
+	if code := m.Wait(time.Minute); code != 2 || !strings.Contains(m.Log(), want) {
+		c.t.Errorf("%s ended with %d, and should say %q:\n%s", m.ID, code, want, m.Log())
 	}
 }
 
-func (c *cluster) verify(ws *writers) {
+func (c *testCluster) verify(ws *writers) {
 	c.t.Helper()
 	ws.end()
-	db := dial(c.waitPrimary("").addr)
+	db := dial(c.Primary().Addr)
 	defer db.Close()
 	ws.verify(db)
 	c.sameEverywhere()
@@ -108,9 +109,9 @@ func TestNothingIsStoredInPlainText(t *testing.T) {
 	t.Parallel()
 	key := keytest.File(t)
 	flags := append([]string{keyFlag, key, "--encrypt-snapshots"}, sealSoon...)
-	c := startCluster(t, clusterOptions{nodes: 1, args: flags})
+	c := startCluster(t, 1, cluster.NodeOptions{Flags: flags})
 	first := c.writeSecret()
-	c.run("snapshot", "create", "--name", "s", keyFlag, key, "--temp-dir", t.TempDir()) // encrypted, as the nodes' are
+	c.Run("snapshot", "create", "--name", "s", keyFlag, key, "--temp-dir", t.TempDir()) // encrypted, as the nodes' are
 	second := c.writeSecret()
 	for _, secret := range []string{first, second} {
 		if found := filesWith(t, secret); found != nil {
@@ -118,18 +119,18 @@ func TestNothingIsStoredInPlainText(t *testing.T) {
 		}
 	}
 
-	if out := c.run("wal", "cat", "--to", "2", "--origins", keyFlag, key); !strings.Contains(out, "# by user default from 127.0.0.1:") ||
+	if out := c.Run("wal", "cat", "--to", "2", "--origins", keyFlag, key); !strings.Contains(out, "# by user default from 127.0.0.1:") ||
 		!strings.Contains(out, ", client "+first+"\n[0] set "+first) {
 		t.Errorf("wal cat:\n%s", out)
 	}
 	master := keytest.Open(t, key)
 	c.wantFailure(2, []string{"wal", "cat"}, master.ID())
-	c.run("wal", "verify")
-	c.run("snapshot", "verify", "s", "--replay", keyFlag, key)
+	c.Run("wal", "verify")
+	c.Run("snapshot", "verify", "s", "--replay", keyFlag, key)
 	c.checkFilters(keyring.New(master, c.objects().Store(), clusterName).Shard(0), second)
 
 	dump := filepath.Join(t.TempDir(), "dump.rdb")
-	if out, code := runProgram(t, testenv.Redoubt(t), nil, "snapshot", "decrypt", c.file("snapshots/s/0000.rdb"), "--out", dump, keyFlag, key); code != 0 {
+	if out, code := runRedoubt(t, nil, "snapshot", "decrypt", c.file("snapshots/s/0000.rdb"), "--out", dump, keyFlag, key); code != 0 {
 		t.Fatal(out)
 	}
 	stock := dial(testenv.StartRedis(t, "--dir", filepath.Dir(dump)).Addr)
@@ -139,12 +140,12 @@ func TestNothingIsStoredInPlainText(t *testing.T) {
 	}
 
 	// etcd is lost.
-	want := c.digest(c.nodes[0], 0)
-	c.killAll()
-	c = newCluster(t, stores.StartEtcd(t, 1, stores.EtcdOptions{}), c.s3)
+	want := c.digest(c.Nodes[0], 0)
+	c.Crash(c.Nodes...)
+	c = newCluster(t, stores.StartEtcd(t, 1, stores.EtcdOptions{}), c.S3)
 	c.wantFailure(2, []string{"recover"}, master.ID())
-	c.run("recover", keyFlag, key)
-	if got := c.digest(c.addNode(0, clusterOptions{args: flags}), 0); got != want {
+	c.Run("recover", keyFlag, key)
+	if got := c.digest(c.AddNode(cluster.NodeOptions{Flags: flags}), 0); got != want {
 		t.Errorf("recovered: digest %s, want %s", got, want)
 	}
 	if found := filesWith(t, c.writeSecret()); found != nil {
@@ -153,7 +154,7 @@ func TestNothingIsStoredInPlainText(t *testing.T) {
 }
 
 // checkFilters wants a key that was written once in one segment's filter.
-func (c *cluster) checkFilters(ring *keyring.Ring, key string) {
+func (c *testCluster) checkFilters(ring *keyring.Ring, key string) {
 	c.t.Helper()
 	has := 0
 	for _, s := range c.segments() {
@@ -174,43 +175,43 @@ func (c *cluster) checkFilters(ring *keyring.Ring, key string) {
 func TestEncryptionBeginsAndKeysRotateUnderLoad(t *testing.T) {
 	t.Parallel()
 	old, new := keytest.File(t), keytest.File(t)
-	c := startCluster(t, clusterOptions{nodes: 2, args: sealSoon})
+	c := startCluster(t, 2, cluster.NodeOptions{Flags: sealSoon})
 	plain := c.writeSecret()
 	for _, kind := range []string{".wal", ".seg", ".entry"} {
 		if found := filesWith(t, plain); !strings.Contains(strings.Join(found, " "), kind) {
 			t.Fatalf("plain text is not found in a file %s, so that it would not be missed: %s", kind, found)
 		}
 	}
-	ws := startWriters(t, 2, c.addrs)
-	c.roll(old, c.nodes[1])
-	c.turn(ws, c.nodes[1], false)
+	ws := startWriters(t, 2, c.Addrs)
+	c.roll(old, c.Nodes[1])
+	c.turn(ws, c.Nodes[1], false)
 	c.waitNode("the primary to wait for the other", func(e etcdfence.NodeEncryption) bool { return e.Holds == 0 && strings.Contains(e.Waits, "node-0") })
-	c.roll(old, c.nodes[0])
+	c.roll(old, c.Nodes[0])
 	c.waitDataKey(1)
 	ws.waitAcks(50)
-	c.run("wal", "rotate-key", keyFlag, old)
+	c.Run("wal", "rotate-key", keyFlag, old)
 	ws.waitAcks(50)
 	c.wantFailure(1, []string{"wal", "rotate-key", keyFlag, new + "," + old}, "its nodes may not have")
-	c.roll(new+","+old, c.nodes...)
+	c.roll(new+","+old, c.Nodes...)
 	c.waitDataKey(3)
-	c.roll(new, c.nodes...)
+	c.roll(new, c.Nodes...)
 	ws.waitAcks(50)
 	c.verify(ws)
 	if found := filesWith(t, c.writeSecret()); found != nil {
 		t.Errorf("in plain text: %s", found)
 	}
-	c.run("wal", "verify", keyFlag, new)
+	c.Run("wal", "verify", keyFlag, new)
 
-	c.run("snapshot", "create", "--name", "s", keyFlag, new)
+	c.Run("snapshot", "create", "--name", "s", keyFlag, new)
 	c.stockRedis("s")
-	c.run("snapshot", "gc", "--log-retention", "0", "--keep-snapshots", "1")
+	c.Run("snapshot", "gc", "--log-retention", "0", "--keep-snapshots", "1")
 	if found := filesWith(t, plain); slices.ContainsFunc(found, func(path string) bool { return strings.HasSuffix(path, ".seg") }) {
 		t.Errorf("old entries have outlived the next snapshot: %s", found)
 	}
 
 	// With all in a plain snapshot, a node without the key would meet no encrypted entry.
-	c.killAll()
-	c.endsWith(c.nodes[0], c.nodes[0].args, keytest.Open(t, new).ID())
+	c.Crash(c.Nodes...)
+	c.endsWith(c.Nodes[0], c.Nodes[0].Command.Args, keytest.Open(t, new).ID())
 }
 
 // TestKMSAway: nodes that hold the data key go on and fail over without asking; one that starts waits for KMS, and
@@ -220,16 +221,16 @@ func TestKMSAway(t *testing.T) {
 	kms := kmsstub.Start(t)
 	arn := kms.NewKey()
 	c := newCluster(t, stores.StartEtcd(t, 1, stores.EtcdOptions{}), stores.StartVersityGW(t))
-	c.env = kms.Env()
-	c.addNodes(clusterOptions{nodes: 2, args: append([]string{keyFlag, "awskms:" + arn}, sealSoon...)})
-	c.run("wal", "rotate-key", keyFlag, arn) // nothing is written under it while KMS is there
+	c.Env = kms.Env()
+	c.AddNodes(2, cluster.NodeOptions{Flags: append([]string{keyFlag, "awskms:" + arn}, sealSoon...)})
+	c.Run("wal", "rotate-key", keyFlag, arn) // nothing is written under it while KMS is there
 	kms.SetAway(true)
 	calls := kms.Calls()
-	ws := startWriters(t, 2, c.addrs)
+	ws := startWriters(t, 2, c.Addrs)
 	ws.waitAcks(50)
-	was := c.waitPrimary("")
-	was.proc.Kill()
-	c.waitPrimary(was.id)
+	was := c.Primary()
+	c.Crash(was)
+	c.PrimaryOtherThan(was)
 	ws.waitAcks(50)
 	c.verify(ws)
 	c.waitSealed()
@@ -237,13 +238,13 @@ func TestKMSAway(t *testing.T) {
 		t.Errorf("KMS was asked %d times", n)
 	}
 
-	was.proc.Restart()
+	was.Restart()
 	c.waitNode("the node to say what it waits for", func(e etcdfence.NodeEncryption) bool { return strings.Contains(e.Waits, "KMS is unavailable") })
 	kms.SetAway(false)
-	c.waitServing(was)
+	c.AwaitServing(was)
 	c.sameEverywhere()
 
-	was.proc.Kill()
+	c.Crash(was)
 	kms.Refuse(arn, "DisabledException")
-	c.endsWith(was, was.args, arn+": DisabledException")
+	c.endsWith(was, was.Command.Args, arn+": DisabledException")
 }

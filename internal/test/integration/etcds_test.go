@@ -4,13 +4,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strconv"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/redis/go-redis/v9"
 
+	"github.com/redoubtdb/redoubt/internal/test/cluster"
 	"github.com/redoubtdb/redoubt/internal/test/stores"
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
 )
@@ -20,12 +20,11 @@ func TestSecondEtcdFromRegistrationToRetirement(t *testing.T) {
 	t.Parallel()
 	ca, ctx := testenv.NewTLS(t), t.Context()
 	secure := stores.EtcdOptions{TLS: ca, Mutual: true}
-	c, second := newCluster(t, stores.StartEtcd(t, 1, secure), stores.StartVersityGWTLS(t, ca)), stores.StartEtcd(t, 1, secure)
-	c.tls = ca
+	c, second := cluster.StartTLS(t, clusterName, 1, ca), stores.StartEtcd(t, 1, secure)
 	cert, key := ca.Issue("operator")
 	etcd := func(args ...string) (string, int) {
-		args = append(args, "--etcd", c.etcd.Endpoints()[0], "--etcd-ca", ca.CAFile, "--etcd-cert", cert, "--etcd-key", key)
-		return runProgram(t, testenv.Redoubt(t), nil, append([]string{"etcd"}, args...)...)
+		args = append(args, "--etcd", c.Etcd.Endpoints()[0], "--etcd-ca", ca.CAFile, "--etcd-cert", cert, "--etcd-key", key)
+		return runRedoubt(t, nil, append([]string{"etcd"}, args...)...)
 	}
 	soon := func(command func(...string) (string, int), args ...string) {
 		t.Helper()
@@ -37,11 +36,10 @@ func TestSecondEtcdFromRegistrationToRetirement(t *testing.T) {
 		})
 	}
 	start := func(shard int) *redis.Client {
-		id, addr := fmt.Sprint("node-", shard), testenv.FreeAddr(t)
-		testenv.Start(t, testenv.Command{Name: id, Path: testenv.Redoubt(t), Env: c.s3.Env(), Forbid: testenv.RedoubtForbid, Args: append([]string{
-			"node", "--cluster", clusterName, "--shard", strconv.Itoa(shard), "--node-id", id, "--cluster-enabled", "--listen", addr,
-			"--segment-age", "200ms", "--lease-ttl", "30s", "--auto-aof-rewrite-min-size", "1",
-		}, c.targets(clusterOptions{})...)})
+		addr := c.NewNode(t, cluster.NodeOptions{
+			ID: fmt.Sprint("node-", shard), Sharded: true, Shard: shard, Lease: 30 * time.Second,
+			Flags: []string{"--segment-age", "200ms", "--auto-aof-rewrite-min-size", "1"},
+		}).Start().Addr
 		db := redis.NewClient(&redis.Options{Addr: addr, MaxRetries: -1, ReadTimeout: time.Minute})
 		t.Cleanup(func() { db.Close() })
 		return db
@@ -49,8 +47,8 @@ func TestSecondEtcdFromRegistrationToRetirement(t *testing.T) {
 
 	soon(etcd, "add", "second", second.Endpoints()[0])
 	inMain, inSecond := start(0), start(1) // will have the keys b and a
-	soon(c.redoubt, "reshard", "--shards", "2", "--dry-run")
-	c.run("reshard", "--shards", "2", "--yes")
+	soon(c.Try, "reshard", "--shards", "2", "--dry-run")
+	c.Run("reshard", "--shards", "2", "--yes")
 	must(t, inSecond.Set(ctx, "a", "first", 0).Err())
 	testenv.Eventually(t, time.Minute, "the shard's own snapshot", func(ctx context.Context) error {
 		i, err := infoOf(ctx, inSecond)
@@ -65,20 +63,20 @@ func TestSecondEtcdFromRegistrationToRetirement(t *testing.T) {
 	must(t, inMain.Set(ctx, "b", "kept", 0).Err())
 	second.Restart(0)
 	second.WaitReady(0)
-	c.etcd.Kill(0)
+	c.Etcd.Kill(0)
 	must(t, inSecond.Set(ctx, "a", "later", 0).Err())
-	c.etcd.Restart(0)
-	c.etcd.WaitReady(0)
+	c.Etcd.Restart(0)
+	c.Etcd.WaitReady(0)
 
 	soon(etcd, "drain", "second")
 	replacement := start(2)
-	soon(c.redoubt, "reshard", "--drain", "--dry-run")
-	c.run("reshard", "--drain", "--yes")
+	soon(c.Try, "reshard", "--drain", "--dry-run")
+	c.Run("reshard", "--drain", "--yes")
 	soon(etcd, "rm", "second")
 	second.Kill(0)
 	wantContains(t, "the keys", replacement.Get(ctx, "a").Val()+" "+inMain.Get(ctx, "b").Val(), "later kept")
-	wantContains(t, "the history", c.run("history", "a"), "first", "later")
-	c.run("snapshot", "create", "--name", "then", "--at", moment)
-	c.run("snapshot", "verify", "then")
-	c.run("snapshot", "gc")
+	wantContains(t, "the history", c.Run("history", "a"), "first", "later")
+	c.Run("snapshot", "create", "--name", "then", "--at", moment)
+	c.Run("snapshot", "verify", "then")
+	c.Run("snapshot", "gc")
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/redis/go-redis/v9"
 	clientv3 "go.etcd.io/etcd/client/v3"
 
+	"github.com/redoubtdb/redoubt/internal/test/cluster"
 	"github.com/redoubtdb/redoubt/internal/test/stores"
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
 )
@@ -21,18 +22,18 @@ import (
 // is there before the lease ends, with one otherwise; nothing is lost.
 func TestEtcdLeaderKilled(t *testing.T) {
 	t.Parallel()
-	c := startCluster(t, clusterOptions{nodes: 2})
-	ws := startWriters(t, 4, c.addrs)
-	for range 3 {
+	c := startCluster(t, 2, cluster.NodeOptions{})
+	ws := startWriters(t, 4, c.Addrs)
+	for range testenv.Rounds(t, 3) {
 		ws.waitAcks(100)
-		leader := c.etcd.Leader()
-		c.etcd.Kill(leader)
+		leader := c.Etcd.Leader()
+		c.Etcd.Kill(leader)
 		ws.waitAcks(100)
-		c.etcd.Restart(leader)
-		c.etcd.WaitReady(leader)
+		c.Etcd.Restart(leader)
+		c.Etcd.WaitReady(leader)
 	}
 	ws.end()
-	db := dial(c.waitPrimary("").addr)
+	db := dial(c.Primary().Addr)
 	defer db.Close()
 	ws.verify(db)
 	c.sameEverywhere()
@@ -43,21 +44,21 @@ func TestEtcdLeaderKilled(t *testing.T) {
 // none of its writes may get through.
 func TestStalePrimary(t *testing.T) {
 	t.Parallel()
-	c := startCluster(t, clusterOptions{nodes: 2, args: []string{"--lease-ttl", "1s"}})
-	old := c.waitPrimary("")
-	stale := dial(old.addr)
+	c := startCluster(t, 2, cluster.NodeOptions{Flags: []string{"--lease-ttl", "1s"}})
+	old := c.Primary()
+	stale := dial(old.Addr)
 	defer stale.Close()
 	ctx := t.Context()
 	must(t, stale.Set(ctx, "k", "old", 0).Err())
 
 	for range testenv.Rounds(t, 5) {
-		old = c.waitPrimary("")
-		stale := redis.NewClient(&redis.Options{Addr: old.addr, MaxRetries: -1, ReadTimeout: time.Minute, DisableIdentity: true, PoolSize: 2})
+		old = c.Primary()
+		stale := redis.NewClient(&redis.Options{Addr: old.Addr, MaxRetries: -1, ReadTimeout: time.Minute, DisableIdentity: true, PoolSize: 2})
 		must(t, stale.Ping(ctx).Err())
 		before, err := stale.Get(ctx, "k").Result()
 		must(t, err)
 
-		old.proc.Stop()
+		old.Stop()
 		// These reach the stopped process's socket and wait there.
 		read, write := make(chan error, 1), make(chan error, 1)
 		var got string
@@ -68,10 +69,10 @@ func TestStalePrimary(t *testing.T) {
 		}()
 		go func() { write <- stale.Set(ctx, "k", "written by the stale primary", 0).Err() }()
 
-		now := c.waitPrimary(old.id)
-		db := dial(now.addr)
+		now := c.PrimaryOtherThan(old)
+		db := dial(now.Addr)
 		must(t, db.Set(ctx, "k", before+"+", 0).Err())
-		old.proc.Cont()
+		old.Cont()
 		if err := <-read; err == nil && got != before+"+" {
 			t.Errorf("the stale primary answered a read with %q, after %q was acknowledged", got, before+"+")
 		}
@@ -83,7 +84,7 @@ func TestStalePrimary(t *testing.T) {
 		}
 		db.Close()
 		stale.Close()
-		c.waitServing(old)
+		c.AwaitServing(old)
 	}
 	c.sameEverywhere()
 }
@@ -92,11 +93,11 @@ func TestStalePrimary(t *testing.T) {
 // full, then writes get -LOGFULL; when S3 is back all recovers by itself.
 func TestObjectStorageAway(t *testing.T) {
 	t.Parallel()
-	c := startCluster(t, clusterOptions{nodes: 2, args: []string{"--head-limit", "2MiB", "--segment-size", "256KiB", "--segment-age", "1s"}})
-	db := dial(c.waitPrimary("").addr)
+	c := startCluster(t, 2, cluster.NodeOptions{Flags: []string{"--head-limit", "2MiB", "--segment-size", "256KiB", "--segment-age", "1s"}})
+	db := dial(c.Primary().Addr)
 	defer db.Close()
 	ctx := t.Context()
-	c.s3.Kill()
+	c.S3.Kill()
 
 	value := strings.Repeat("incompressible?", 600) // snappy shrinks it: keys count
 	var full error
@@ -115,25 +116,25 @@ func TestObjectStorageAway(t *testing.T) {
 	if v, err := db.Get(ctx, "k0").Result(); err != nil || !strings.HasPrefix(v, "0incompressible") {
 		t.Errorf("read while the head is full: %.20q, %v", v, err)
 	}
-	head, err := c.shard.HeadBytes(ctx)
+	head, err := c.Shard.HeadBytes(ctx)
 	must(t, err)
 	if limit := int64(2 << 20); head > limit {
 		t.Errorf("the head has %d bytes, its limit is %d", head, limit)
 	}
-	if log := c.waitPrimary("").proc.Log(); !strings.Contains(log, "more than half full") {
+	if log := c.Primary().Log(); !strings.Contains(log, "more than half full") {
 		t.Error("nobody was warned when the head was half full")
 	}
 	// A failover while the head is full must work, or nobody could ever seal it.
-	old := c.waitPrimary("")
-	old.proc.Kill()
-	now := c.waitPrimary(old.id)
-	db2 := dial(now.addr)
+	old := c.Primary()
+	c.Crash(old)
+	now := c.PrimaryOtherThan(old)
+	db2 := dial(now.Addr)
 	defer db2.Close()
 	if err := db2.Set(ctx, "refused", value, 0).Err(); err == nil || !strings.HasPrefix(err.Error(), "LOGFULL ") {
 		t.Errorf("write to the new primary with a full head: %v", err)
 	}
 
-	c.s3.Restart()
+	c.S3.Restart()
 	testenv.Eventually(t, time.Minute, "writes to be accepted again", func(ctx context.Context) error {
 		return db2.Set(ctx, "after", "1", 0).Err()
 	})
@@ -142,8 +143,8 @@ func TestObjectStorageAway(t *testing.T) {
 			t.Errorf("k%d after the outage: %.20q, %v", i, v, err)
 		}
 	}
-	old.proc.Restart()
-	c.waitServing(old)
+	old.Restart()
+	c.AwaitServing(old)
 	c.sameEverywhere()
 }
 
@@ -156,22 +157,22 @@ func TestIdlePrimaryCutFromEtcd(t *testing.T) {
 	must(t, err)
 	p := testenv.NewProxy(t, u.Host)
 	c := newCluster(t, etcd, stores.StartVersityGW(t))
-	old := c.addNode(0, clusterOptions{endpoints: []string{"http://" + p.Addr()}, args: []string{"--lease-ttl", "1s"}})
-	c.addNode(1, clusterOptions{args: []string{"--lease-ttl", "1s"}})
-	db := dial(old.addr)
+	old := c.AddNode(cluster.NodeOptions{EtcdURLs: []string{"http://" + p.Addr()}, Flags: []string{"--lease-ttl", "1s"}})
+	c.AddNode(cluster.NodeOptions{})
+	db := dial(old.Addr)
 	defer db.Close()
 	must(t, db.Set(t.Context(), "k", "v", 0).Err())
 
 	p.Cut()
-	c.waitPrimary(old.id)
+	c.PrimaryOtherThan(old)
 	testenv.Eventually(t, 20*time.Second, "the old primary to give up on its lease", func(context.Context) error {
-		if log := old.proc.Log(); !strings.Contains(log, "cannot record the end of the term in etcd") {
+		if log := old.Log(); !strings.Contains(log, "cannot record the end of the term in etcd") {
 			return errors.New("it has not said so")
 		}
 		return nil
 	})
 	p.Heal()
-	c.waitServing(old)
+	c.AwaitServing(old)
 	c.sameEverywhere()
 }
 
@@ -181,20 +182,20 @@ func TestEtcdAwayForLong(t *testing.T) {
 	t.Parallel()
 	etcd := stores.StartEtcd(t, 1, stores.EtcdOptions{})
 	c := newCluster(t, etcd, stores.StartVersityGW(t))
-	old := c.addNode(0, clusterOptions{args: []string{"--lease-ttl", "1s"}})
-	db := dial(old.addr)
+	old := c.AddNode(cluster.NodeOptions{Flags: []string{"--lease-ttl", "1s"}})
+	db := dial(old.Addr)
 	defer db.Close()
 	must(t, db.Set(t.Context(), "k", "v", 0).Err())
 
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
-	st, err := c.shard.State(ctx)
+	st, err := c.Shard.State(ctx)
 	must(t, err)
-	renewals := c.cli.Watch(ctx, "/redoubt/"+clusterName+"/shards/0000/renewed", clientv3.WithRev(st.Revision+1), clientv3.WithCreatedNotify())
+	renewals := c.Client.Watch(ctx, "/redoubt/"+clusterName+"/shards/0000/renewed", clientv3.WithRev(st.Revision+1), clientv3.WithCreatedNotify())
 	<-renewals
 	etcd.Kill(0)
 	testenv.Eventually(t, 20*time.Second, "the primary to give up on its lease", func(context.Context) error {
-		if log := old.proc.Log(); !strings.Contains(log, "cannot record the end of the term in etcd") {
+		if log := old.Log(); !strings.Contains(log, "cannot record the end of the term in etcd") {
 			return errors.New("it has not said so")
 		}
 		return nil
@@ -203,7 +204,7 @@ func TestEtcdAwayForLong(t *testing.T) {
 	if !signs(t, renewals, st.Leader.LeaseID) {
 		t.Error("the next term began without a word of the first one's end")
 	}
-	c.waitServing(old)
+	c.AwaitServing(old)
 	if got, err := db.Get(t.Context(), "k").Result(); got != "v" || err != nil {
 		t.Errorf("k is %q, %v", got, err)
 	}
@@ -246,8 +247,8 @@ func TestAnswerLost(t *testing.T) {
 		endpoints = append(endpoints, "http://"+p.Addr())
 	}
 	c := newCluster(t, etcd, s3)
-	c.addNode(0, clusterOptions{endpoints: endpoints, args: []string{"--lease-ttl", "5s"}})
-	db := dial(c.nodes[0].addr)
+	c.AddNode(cluster.NodeOptions{EtcdURLs: endpoints})
+	db := dial(c.Nodes[0].Addr)
 	defer db.Close()
 	ctx := t.Context()
 	acked := 0
@@ -265,7 +266,7 @@ func TestAnswerLost(t *testing.T) {
 		done := make(chan error, 1)
 		go func() { done <- db.Incr(ctx, "n").Err() }()
 		testenv.Eventually(t, 10*time.Second, "the append to reach etcd", func(ctx context.Context) error {
-			st, err := c.shard.State(ctx)
+			st, err := c.Shard.State(ctx)
 			if err != nil {
 				return err
 			}
@@ -298,20 +299,20 @@ func TestAnswerLost(t *testing.T) {
 // error, none is lost.
 func TestPlannedHandover(t *testing.T) {
 	t.Parallel()
-	c := startCluster(t, clusterOptions{nodes: 3})
-	ws := startWriters(t, 4, c.addrs)
+	c := startCluster(t, 3, cluster.NodeOptions{})
+	ws := startWriters(t, 4, c.Addrs)
 	for round := range testenv.Rounds(t, 6) {
 		ws.waitAcks(100)
-		old := c.waitPrimary("")
-		to := c.nodes[round%len(c.nodes)]
+		old := c.Primary()
+		to := c.Nodes[(round+1)%len(c.Nodes)]
 		if to == old {
 			continue
 		}
-		if out, code := c.redoubt("failover", "--shard", "0", "--to", to.id); code != 0 {
+		if out, code := c.Try("failover", "--shard", "0", "--to", to.ID); code != 0 {
 			t.Fatalf("failover: exit %d\n%s", code, out)
 		}
-		if now := c.waitPrimary(""); now.id != to.id {
-			t.Fatalf("%s leads, %s was asked for", now.id, to.id)
+		if now := c.Primary(); now.ID != to.ID {
+			t.Fatalf("%s leads, %s was asked for", now.ID, to.ID)
 		}
 	}
 	ws.waitAcks(100)
@@ -321,7 +322,7 @@ func TestPlannedHandover(t *testing.T) {
 			t.Errorf("writer %d: %d writes were left without an answer by planned hand-overs", w.id, w.unknown)
 		}
 	}
-	db := dial(c.waitPrimary("").addr)
+	db := dial(c.Primary().Addr)
 	defer db.Close()
 	ws.verify(db)
 	c.sameEverywhere()
@@ -331,14 +332,14 @@ func TestPlannedHandover(t *testing.T) {
 // has accepted that they may be behind.
 func TestReplicaRefusals(t *testing.T) {
 	t.Parallel()
-	c := startCluster(t, clusterOptions{nodes: 2})
-	primary := c.waitPrimary("")
-	replica := c.nodes[0]
+	c := startCluster(t, 2, cluster.NodeOptions{})
+	primary := c.Primary()
+	replica := c.Nodes[0]
 	if replica == primary {
-		replica = c.nodes[1]
+		replica = c.Nodes[1]
 	}
 	ctx := t.Context()
-	p, r := dial(primary.addr), dial(replica.addr)
+	p, r := dial(primary.Addr), dial(replica.Addr)
 	defer p.Close()
 	defer r.Close()
 	must(t, p.Set(ctx, "k", "v", 0).Err())

@@ -22,6 +22,7 @@ import (
 
 	"github.com/redoubtdb/redoubt/control/spec"
 	"github.com/redoubtdb/redoubt/control/wire"
+	"github.com/redoubtdb/redoubt/internal/test/cluster"
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
 )
 
@@ -57,7 +58,7 @@ type life struct {
 	hosts *hosts
 	tf    *terraform
 	// elected does the work, and standby serves Terraform.
-	elected, standby *controlPlane
+	elected, standby *cluster.Control
 	want             lifeSpec
 	roots            *x509.CertPool
 
@@ -156,7 +157,7 @@ func (l *life) endpoints() []string {
 }
 
 func (l *life) dialAs(addr, user, password string) *redis.Client {
-	o := dialOptions(addr)
+	o := cluster.ClientOptions(addr)
 	o.Username, o.Password, o.TLSConfig = user, password, &tls.Config{RootCAs: l.roots}
 	return redis.NewClient(o)
 }
@@ -332,19 +333,19 @@ func (l *life) losesAHost() {
 	t := l.t
 	before := l.status()
 	primary := primaryOf(t, before)
-	lost := l.hosts.list[slices.IndexFunc(l.hosts.list, func(a *hostProc) bool { return a.id == primary.Host })]
-	lost.proc.Kill()
-	folders, err := filepath.Glob(filepath.Join(lost.dir, "nodes", "*"))
+	lost := l.hosts.list[slices.IndexFunc(l.hosts.list, func(a *hostProc) bool { return a.ID == primary.Host })]
+	lost.Kill()
+	folders, err := filepath.Glob(filepath.Join(lost.Dir, "nodes", "*"))
 	must(t, err)
 	for _, f := range folders {
-		if pid := pidOf(f); pid > 0 && held(f) {
+		if pid := cluster.ChildPID(f); pid > 0 && cluster.ChildRuns(f) {
 			must(t, syscall.Kill(pid, syscall.SIGKILL))
 		}
 	}
 	start := time.Now()
 	l.writers.waitAcks(20) // a few were under way
 	t.Logf("with the primary's host gone and a lease of %v, writers went on after %v", lifeLease, time.Since(start).Round(10*time.Millisecond))
-	testenv.Eventually(t, 2*time.Minute, "the node to be replaced", func(context.Context) error { return l.isAway(lost.id) })
+	testenv.Eventually(t, 2*time.Minute, "the node to be replaced", func(context.Context) error { return l.isAway(lost.ID) })
 	t.Logf("the node of the lost host was replaced within %v", time.Since(start).Round(100*time.Millisecond))
 	l.settled()
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/anishathalye/porcupine"
 	"github.com/redis/go-redis/v9"
 
+	"github.com/redoubtdb/redoubt/internal/test/cluster"
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
 )
 
@@ -79,7 +80,7 @@ func (h *history) add(op porcupine.Operation) {
 
 // run is one client: it reads and writes registers on whichever node answers as
 // the primary, until ctx ends.
-func (h *history) run(ctx context.Context, client int, addrs []string) {
+func (h *history) run(ctx context.Context, rng *rand.Rand, client int, addrs []string) {
 	id := h.newClient()
 	var db *redis.Client
 	at := client
@@ -88,7 +89,7 @@ func (h *history) run(ctx context.Context, client int, addrs []string) {
 			db = redis.NewClient(&redis.Options{Addr: addrs[at%len(addrs)], MaxRetries: -1, DialTimeout: time.Second,
 				ReadTimeout: 3 * time.Second, DisableIdentity: true, PoolSize: 1})
 		}
-		in := registerOp{key: fmt.Sprint("r", rand.IntN(4)), write: rand.IntN(5) < 2}
+		in := registerOp{key: fmt.Sprint("r", rng.IntN(4)), write: rng.IntN(5) < 2}
 		op := porcupine.Operation{ClientId: id, Input: in, Call: h.now()}
 		var err error
 		if in.write {
@@ -129,31 +130,31 @@ func (h *history) run(ctx context.Context, client int, addrs []string) {
 // look for one order of all operations that explains every answer.
 func TestLinearizable(t *testing.T) {
 	t.Parallel()
-	c := startCluster(t, clusterOptions{nodes: 3, args: []string{"--lease-ttl", "1s", "--segment-size", "64KiB", "--segment-age", "1s"}})
+	c := startCluster(t, 3, cluster.NodeOptions{Flags: []string{"--lease-ttl", "1s", "--segment-size", "64KiB", "--segment-age", "1s"}})
 	h := &history{start: time.Now()}
 	ctx, cancel := context.WithCancel(t.Context())
 	var wg sync.WaitGroup
 	for i := range 6 {
-		wg.Add(1)
-		go func() { defer wg.Done(); h.run(ctx, i, c.addrs()) }()
+		rng := seeded(t, i)
+		wg.Go(func() { h.run(ctx, rng, i, c.Addrs()) })
 	}
 	for range testenv.Rounds(t, 3) {
-		old := c.waitPrimary("")
-		old.proc.Kill()
-		c.waitPrimary(old.id)
-		old.proc.Restart()
-		c.waitServing(old)
+		old := c.Primary()
+		old.Kill()
+		c.PrimaryOtherThan(old)
+		old.Restart()
+		c.AwaitServing(old)
 
-		old = c.waitPrimary("")
-		old.proc.Stop()
-		c.waitPrimary(old.id)
-		old.proc.Cont()
-		c.waitServing(old)
+		old = c.Primary()
+		old.Stop()
+		c.PrimaryOtherThan(old)
+		old.Cont()
+		c.AwaitServing(old)
 
-		if out, code := c.redoubt("failover", "--shard", "0"); code != 0 {
+		if out, code := c.Try("failover", "--shard", "0"); code != 0 {
 			t.Fatalf("failover: exit %d\n%s", code, out)
 		}
-		c.waitPrimary("")
+		c.Primary()
 	}
 	cancel()
 	wg.Wait()

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/redoubtdb/redoubt/internal/test/cluster"
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
 )
 
@@ -16,9 +17,9 @@ import (
 // memory.
 func TestLostSegment(t *testing.T) {
 	t.Parallel()
-	c := startCluster(t, clusterOptions{nodes: 2, args: []string{"--segment-age", "50ms"}})
-	primary := c.waitPrimary("")
-	db := dial(primary.addr)
+	c := startCluster(t, 2, cluster.NodeOptions{Flags: []string{"--segment-age", "50ms"}})
+	primary := c.Primary()
+	db := dial(primary.Addr)
 	defer db.Close()
 	set := func(prefix string, n int) {
 		for i := range n {
@@ -40,18 +41,18 @@ func TestLostSegment(t *testing.T) {
 	sealedLog("sealed_log:ok")
 	must(t, os.Remove(c.file(c.segments()[0].Key)))
 	sealedLog("sealed_log:incomplete")
-	sealedLog("sealed_log_do:redoubt snapshot create --from-node " + c.nodes[1].addr)
-	wantContains(t, "status", c.run("status"), "no node could restart", "--from-node "+c.nodes[1].addr)
-	c.wantFailure(3, []string{"snapshot", "create"}, "Do not restart nodes", "--from-node "+c.nodes[1].addr)
+	sealedLog("sealed_log_do:redoubt snapshot create --from-node " + c.Nodes[1].Addr)
+	wantContains(t, "status", c.Run("status"), "no node could restart", "--from-node "+c.Nodes[1].Addr)
+	c.wantFailure(3, []string{"snapshot", "create"}, "Do not restart nodes", "--from-node "+c.Nodes[1].Addr)
 
-	c.run("snapshot", "create", "--name", "saved", "--from-node", c.nodes[1].id)
+	c.Run("snapshot", "create", "--name", "saved", "--from-node", c.Nodes[1].ID)
 	sealedLog("sealed_log:ok")
 	set("after", 50)
-	c.killAll()
-	for _, m := range c.nodes {
-		c.restart(m)
+	c.Crash(c.Nodes...)
+	for _, m := range c.Nodes {
+		c.Restart(m)
 	}
-	now := dial(c.waitPrimary("").addr)
+	now := dial(c.Primary().Addr)
 	defer now.Close()
 	if n, err := now.DBSize(t.Context()).Result(); err != nil || n != 150 {
 		t.Errorf("%d of 150 keys after a restart, %v", n, err)

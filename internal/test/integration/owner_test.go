@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/redoubtdb/redoubt/etcdfence"
+	"github.com/redoubtdb/redoubt/internal/test/cluster"
 	"github.com/redoubtdb/redoubt/internal/test/stores"
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
 	"github.com/redoubtdb/redoubt/snapshot"
@@ -19,40 +20,40 @@ import (
 // and nothing is lost between what it had sealed and what is left in its etcd.
 func TestTwoEtcds(t *testing.T) {
 	t.Parallel()
-	args := []string{"--lease-ttl", "1s", "--segment-age", "100ms"}
-	first := startCluster(t, clusterOptions{nodes: 2, args: args})
+	args := []string{"--segment-age", "100ms"}
+	first := startCluster(t, 2, cluster.NodeOptions{Flags: args})
 	ctx := t.Context()
-	ws := startWriters(t, 2, first.addrs)
+	ws := startWriters(t, 2, first.Addrs)
 	ws.waitAcks(100)
 	first.waitSegmentPast(0)
-	firstEtcd, sealedKey := strings.Join(first.etcd.Endpoints(), ", "), "/redoubt/"+clusterName+"/shards/0000/sealed"
+	firstEtcd, sealedKey := strings.Join(first.Etcd.Endpoints(), ", "), "/redoubt/"+clusterName+"/shards/0000/sealed"
 
-	second := newCluster(t, stores.StartEtcd(t, 1, stores.EtcdOptions{}), first.s3)
+	second := newCluster(t, stores.StartEtcd(t, 1, stores.EtcdOptions{}), first.S3)
 	refused := []string{"node", "--node-id", "node-0", "--listen", testenv.FreeAddr(t)}
 	second.wantFailure(1, refused, "object storage holds data of a shard that etcd does not know", "it belongs to the etcd at "+firstEtcd, "its log last grew at")
 	// As one that was there before folders had owners.
-	must(t, second.shard.Initialize(ctx, etcdfence.Sealed{}))
+	must(t, second.Shard.Initialize(ctx, etcdfence.Sealed{}))
 	second.wantFailure(1, refused, "the shard's objects belong to another etcd: to the etcd at "+firstEtcd)
-	_, err := second.cli.Delete(ctx, sealedKey)
+	_, err := second.Client.Delete(ctx, sealedKey)
 	must(t, err)
 	ws.waitAcks(100) // nothing of this has troubled the first one
 
 	var found snapshot.Recovered
 	second.runJSON(&found, "recover")
-	for _, m := range first.nodes {
-		if code := m.proc.Wait(time.Minute); code != 1 {
-			t.Errorf("%s ended with %d", m.id, code)
+	for _, m := range first.Nodes {
+		if code := m.Wait(time.Minute); code != 1 {
+			t.Errorf("%s ended with %d", m.ID, code)
 		}
-		wantContains(t, m.id, m.proc.Log(), "the shard's objects belong to another etcd: to the etcd at "+second.etcd.Endpoints()[0]+", by redoubt recover on ")
+		wantContains(t, m.ID, m.Log(), "the shard's objects belong to another etcd: to the etcd at "+second.Etcd.Endpoints()[0]+", by redoubt recover on ")
 	}
 	ws.end()
-	st, err := first.shard.State(ctx)
+	st, err := first.Shard.State(ctx)
 	must(t, err)
 	if st.Sealed.Seq > found.Position.Seq {
 		t.Fatalf("the first cluster has let go of entries up to %d, the second one has found those up to %d", st.Sealed.Seq, found.Position.Seq)
 	}
 	at := st.Sealed.Position()
-	err = first.shard.ReadHead(ctx, st.Sealed.Seq+1, found.Position.Seq, func(e *wal.Entry, _ int) error {
+	err = first.Shard.ReadHead(ctx, st.Sealed.Seq+1, found.Position.Seq, func(e *wal.Entry, _ int) error {
 		at = e.Position()
 		return nil
 	})
@@ -60,14 +61,14 @@ func TestTwoEtcds(t *testing.T) {
 		t.Errorf("the second cluster goes on at %v, the first one's log has %v there", found.Position, at)
 	}
 
-	m := second.addNode(0, clusterOptions{args: args})
-	db := dial(m.addr)
+	m := second.AddNode(cluster.NodeOptions{Flags: args})
+	db := dial(m.Addr)
 	defer db.Close()
 	must(t, db.Set(ctx, "new", "1", 0).Err())
-	second.run("snapshot", "create", "--name", "s")
+	second.Run("snapshot", "create", "--name", "s")
 	second.waitSealed()
 	testenv.Eventually(t, time.Minute, "the log to be whole", func(context.Context) error {
-		if out, code := second.redoubt("wal", "verify"); code != 0 {
+		if out, code := second.Try("wal", "verify"); code != 0 {
 			return fmt.Errorf("%d: %s", code, out)
 		}
 		return nil
@@ -77,13 +78,13 @@ func TestTwoEtcds(t *testing.T) {
 	} {
 		first.wantFailure(1, args, "the shard's objects belong to another etcd")
 	}
-	m.proc.Kill()
+	m.Kill()
 
 	// The first one can have the folder back, with all that it had acknowledged.
-	wantContains(t, "recover --dry-run", first.run("recover", "--keep-etcd", "--dry-run"), "continues from the log in etcd", "would be set aside")
-	wantContains(t, "recover", first.run("recover", "--keep-etcd"), "wal cat --aside")
-	first.restart(first.nodes[0])
-	old := dial(first.nodes[0].addr)
+	wantContains(t, "recover --dry-run", first.Run("recover", "--keep-etcd", "--dry-run"), "continues from the log in etcd", "would be set aside")
+	wantContains(t, "recover", first.Run("recover", "--keep-etcd"), "wal cat --aside")
+	first.Restart(first.Nodes[0])
+	old := dial(first.Nodes[0].Addr)
 	defer old.Close()
 	ws.verify(old)
 	if n := old.Exists(ctx, "new").Val(); n != 0 {
@@ -96,20 +97,20 @@ func TestTwoEtcds(t *testing.T) {
 // where it was, though nothing was written elsewhere.
 func TestRecoveredByMistake(t *testing.T) {
 	t.Parallel()
-	first := startCluster(t, clusterOptions{nodes: 1, args: []string{"--lease-ttl", "1s", "--segment-age", "100ms"}})
-	ws := startWriters(t, 2, first.addrs)
+	first := startCluster(t, 1, cluster.NodeOptions{Flags: []string{"--segment-age", "100ms"}})
+	ws := startWriters(t, 2, first.Addrs)
 	ws.waitAcks(100)
 	first.waitSegmentPast(0)
-	second := newCluster(t, stores.StartEtcd(t, 1, stores.EtcdOptions{}), first.s3)
-	second.run("recover")
-	m := first.nodes[0]
-	if code := m.proc.Wait(time.Minute); code != 1 {
+	second := newCluster(t, stores.StartEtcd(t, 1, stores.EtcdOptions{}), first.S3)
+	second.Run("recover")
+	m := first.Nodes[0]
+	if code := m.Wait(time.Minute); code != 1 {
 		t.Errorf("the node ended with %d", code)
 	}
 	ws.end()
-	first.run("recover", "--keep-etcd")
-	first.restart(m)
-	db := dial(m.addr)
+	first.Run("recover", "--keep-etcd")
+	first.Restart(m)
+	db := dial(m.Addr)
 	defer db.Close()
 	ws.verify(db)
 }

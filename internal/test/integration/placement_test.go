@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/redoubtdb/redoubt/internal/test/cluster"
 	"github.com/redoubtdb/redoubt/internal/test/stores"
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
 )
@@ -22,14 +23,14 @@ func TestPrimaryFollowsEtcdLeader(t *testing.T) {
 	c := newCluster(t, etcd, stores.StartVersityGW(t))
 	leader := etcd.Leader()
 	inZone := func(offset int) []string { return etcd.EndpointsFrom(t, (leader+offset)%3, latency) }
-	follow := []string{"--follow-etcd-leader", "--lease-ttl", "10s"}
-	c.addNode(0, clusterOptions{endpoints: inZone(1), args: follow})
-	old := c.addNode(1, clusterOptions{endpoints: inZone(2), program: released})
-	near := c.addNode(2, clusterOptions{endpoints: inZone(0), args: follow})
+	follow := []string{"--follow-etcd-leader"}
+	c.AddNode(cluster.NodeOptions{EtcdURLs: inZone(1), Flags: follow})
+	old := c.AddNode(cluster.NodeOptions{EtcdURLs: inZone(2), Program: released})
+	near := c.AddNode(cluster.NodeOptions{EtcdURLs: inZone(0), Flags: follow})
 	awaitStatus := func(parts ...string) {
 		t.Helper()
 		testenv.Eventually(t, time.Minute, fmt.Sprint("status says ", parts), func(context.Context) error {
-			out, _ := c.redoubt("status")
+			out, _ := c.Try("status")
 			for _, part := range parts {
 				if !strings.Contains(out, part) {
 					return fmt.Errorf("it says:\n%s", out)
@@ -39,19 +40,19 @@ func TestPrimaryFollowsEtcdLeader(t *testing.T) {
 		})
 	}
 	awaitStatus("primary   node-0", "node-2 is nearer", "but the nodes run different versions")
-	if out, code := c.redoubtOf(released, "status"); code != 0 {
+	if out, code := c.TryAs(released, "status"); code != 0 {
 		t.Errorf("the released status: exit %d\n%s", code, out)
 	}
 
-	ws := startWriters(t, 1, c.addrs)
-	old.proc.Terminate(20 * time.Second)
-	if got := c.waitPrimary("node-0"); got != near {
-		t.Fatalf("%s is the primary", got.id)
+	ws := startWriters(t, 1, c.Addrs)
+	old.Terminate(20 * time.Second)
+	if got := c.PrimaryOtherThan(c.Nodes[0]); got != near {
+		t.Fatalf("%s is the primary", got.ID)
 	}
 	awaitStatus("primary   node-2", "no node in another zone is clearly nearer")
 	ws.waitAcks(10)
 	ws.end()
-	db := dial(near.addr)
+	db := dial(near.Addr)
 	defer db.Close()
 	ws.verify(db)
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
+	"github.com/redoubtdb/redoubt/internal/test/cluster"
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
 )
 
@@ -19,7 +20,7 @@ import (
 func TestPrimaryPort(t *testing.T) {
 	t.Parallel()
 	port := fmt.Sprintf("127.0.0.1:%d", testenv.FreePort(t))
-	c := startCluster(t, clusterOptions{nodes: 3, args: []string{"--primary-listen", port}})
+	c := startCluster(t, 3, cluster.NodeOptions{Flags: []string{"--primary-listen", port}})
 	const clients = 6
 	var apps [clients]struct{ done, errs atomic.Int64 }
 	var longest atomic.Int64
@@ -67,20 +68,20 @@ func TestPrimaryPort(t *testing.T) {
 	goOn()
 	longest.Store(0)
 	for range testenv.Rounds(t, 3) {
-		old := c.waitPrimary("")
-		if out, code := c.redoubt("failover"); code != 0 {
+		old := c.Primary()
+		if out, code := c.Try("failover"); code != 0 {
 			t.Fatalf("failover: %s", out)
 		}
-		c.waitPrimary(old.id)
+		c.PrimaryOtherThan(old)
 		goOn()
 	}
 	planned := time.Duration(longest.Swap(0))
 	if n := errs(); n > 0 {
 		t.Errorf("%d errors in planned hand-overs", n)
 	}
-	old := c.waitPrimary("")
-	old.proc.Kill()
-	c.waitPrimary(old.id)
+	old := c.Primary()
+	c.Crash(old)
+	c.PrimaryOtherThan(old)
 	goOn()
 	if n := errs(); n > clients {
 		t.Errorf("%d errors of %d clients when the primary was killed", n, clients)

@@ -9,32 +9,33 @@ import (
 	"testing"
 	"time"
 
+	"github.com/redoubtdb/redoubt/internal/test/cluster"
 	"github.com/redoubtdb/redoubt/internal/test/stores"
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
 )
 
 // killEtcd kills all members, as before their disks are copied or replaced.
-func (c *cluster) killEtcd() {
+func (c *testCluster) killEtcd() {
 	c.t.Helper()
-	for i := range c.etcd.Endpoints() {
-		c.etcd.Kill(i)
+	for i := range c.Etcd.Endpoints() {
+		c.Etcd.Kill(i)
 	}
 }
 
-func (c *cluster) restartEtcd() {
+func (c *testCluster) restartEtcd() {
 	c.t.Helper()
-	for i := range c.etcd.Endpoints() {
-		c.etcd.Restart(i)
+	for i := range c.Etcd.Endpoints() {
+		c.Etcd.Restart(i)
 	}
-	for i := range c.etcd.Endpoints() {
-		c.etcd.WaitReady(i)
+	for i := range c.Etcd.Endpoints() {
+		c.Etcd.WaitReady(i)
 	}
 }
 
 // write sets n keys of a prefix.
-func (c *cluster) write(m *member, prefix string, n int) {
+func (c *testCluster) write(m *cluster.Node, prefix string, n int) {
 	c.t.Helper()
-	db := dial(m.addr)
+	db := dial(m.Addr)
 	defer db.Close()
 	for i := range n {
 		must(c.t, db.Set(c.t.Context(), fmt.Sprint(prefix, i), i, 0).Err())
@@ -42,9 +43,9 @@ func (c *cluster) write(m *member, prefix string, n int) {
 }
 
 // has counts the keys of a prefix.
-func (c *cluster) has(m *member, prefix string) int {
+func (c *testCluster) has(m *cluster.Node, prefix string) int {
 	c.t.Helper()
-	db := dial(m.addr)
+	db := dial(m.Addr)
 	defer db.Close()
 	keys, err := db.Keys(c.t.Context(), prefix+"*").Result()
 	must(c.t, err)
@@ -52,14 +53,14 @@ func (c *cluster) has(m *member, prefix string) int {
 }
 
 // refuses starts a node, which must end by itself and say why.
-func (c *cluster) refuses(m *member, want ...string) {
+func (c *testCluster) refuses(m *cluster.Node, want ...string) {
 	c.t.Helper()
-	logged := len(m.proc.Log())
-	m.proc.Restart()
-	if code := m.proc.Wait(30 * time.Second); code != 3 {
-		c.t.Errorf("%s ended with %d", m.id, code)
+	logged := len(m.Log())
+	m.Restart()
+	if code := m.Wait(30 * time.Second); code != 3 {
+		c.t.Errorf("%s ended with %d", m.ID, code)
 	}
-	wantContains(c.t, m.id, m.proc.Log()[logged:], want...)
+	wantContains(c.t, m.ID, m.Log()[logged:], want...)
 }
 
 // TestEtcdPutBack: the disks of all etcd members are replaced by an older copy. Nodes,
@@ -68,23 +69,23 @@ func (c *cluster) refuses(m *member, want ...string) {
 func TestEtcdPutBack(t *testing.T) {
 	t.Parallel()
 	args := []string{"--lease-ttl", "1s", "--segment-age", "50ms"}
-	c := startCluster(t, clusterOptions{args: args})
-	m := c.nodes[0]
+	c := startCluster(t, 1, cluster.NodeOptions{Flags: args})
+	m := c.Nodes[0]
 	c.write(m, "before", 20)
 	c.waitSealed()
-	c.run("snapshot", "create", "--name", "s")
+	c.Run("snapshot", "create", "--name", "s")
 	c.killAll()
 	c.killEtcd()
-	old := c.etcd.SaveData()
+	old := c.Etcd.SaveData()
 	c.restartEtcd()
-	c.restart(m)
+	c.Restart(m)
 	c.write(m, "after", 200)
 	c.waitSealed()
 	c.killAll()
 	c.killEtcd()
-	newer := c.etcd.SaveData()
+	newer := c.Etcd.SaveData()
 
-	c.etcd.PutBack(old)
+	c.Etcd.PutBack(old)
 	c.restartEtcd()
 	putBack := []string{"etcd was restored from a backup", "redoubt recover --dry-run"}
 	c.refuses(m, putBack...)
@@ -98,9 +99,9 @@ func TestEtcdPutBack(t *testing.T) {
 
 	// The newer etcd is still there: all is well with it.
 	c.killEtcd()
-	c.etcd.PutBack(newer)
+	c.Etcd.PutBack(newer)
 	c.restartEtcd()
-	c.restart(m)
+	c.Restart(m)
 	if got := c.has(m, "after"); got != 200 {
 		t.Errorf("%d of 200 keys with the true etcd", got)
 	}
@@ -108,24 +109,24 @@ func TestEtcdPutBack(t *testing.T) {
 
 	// It is not, and a version that saw nothing wrong has gone on with the old one.
 	c.killEtcd()
-	c.etcd.PutBack(old)
+	c.Etcd.PutBack(old)
 	c.restartEtcd()
 	testenv.Eventually(t, 20*time.Second, "the leases of the copy to end", func(ctx context.Context) error {
-		st, err := c.shard.State(ctx)
+		st, err := c.Shard.State(ctx)
 		if err == nil && st.Leader != nil {
 			err = errors.New("there is a leader")
 		}
 		return err
 	})
-	released := testenv.Start(t, testenv.Command{Name: "released", Path: testenv.Released(t), Args: m.args, Env: c.s3.Env()})
-	c.waitPrimary("")
+	released := testenv.Start(t, testenv.Command{Name: "released", Path: testenv.Released(t), Args: m.Command.Args, Env: c.S3.Env()})
+	c.Primary()
 	c.write(m, "second", 30)
 	released.Kill()
 	c.refuses(m, "redoubt recover --dry-run")
-	wantContains(t, "recover --dry-run", c.run("recover", "--dry-run"), "Nothing was changed", "set aside")
-	out := c.run("recover")
+	wantContains(t, "recover --dry-run", c.Run("recover", "--dry-run"), "Nothing was changed", "set aside")
+	out := c.Run("recover")
 	wantContains(t, "recover", out, "set aside")
-	c.restart(m)
+	c.Restart(m)
 	if after, second := c.has(m, "after"), c.has(m, "second"); after != 200 || second != 0 {
 		t.Errorf("%d of 200 keys, and %d of the second history", after, second)
 	}
@@ -133,14 +134,14 @@ func TestEtcdPutBack(t *testing.T) {
 	if command == nil {
 		t.Fatalf("no command to read what was set aside in\n%s", out)
 	}
-	if kept := strings.Count(c.run(strings.Fields(command[1])...), "] set second"); kept != 30 {
+	if kept := strings.Count(c.Run(strings.Fields(command[1])...), "] set second"); kept != 30 {
 		t.Errorf("%d of 30 writes of the second history are kept", kept)
 	}
 	c.write(m, "then", 10)
 	c.waitSealed()
-	wantContains(t, "wal verify", c.run("wal", "verify"), "The log is whole")
-	c.run("snapshot", "create", "--name", "t")
-	c.run("snapshot", "gc", "--log-retention", "0", "--keep-snapshots", "1")
+	wantContains(t, "wal verify", c.Run("wal", "verify"), "The log is whole")
+	c.Run("snapshot", "create", "--name", "t")
+	c.Run("snapshot", "gc", "--log-retention", "0", "--keep-snapshots", "1")
 	c.wantFailure(1, []string{"recover"}, "There is nothing to recover")
 }
 
@@ -150,28 +151,28 @@ func TestEtcdPutBack(t *testing.T) {
 // of it, nor one that starts anew.
 func TestEtcdPutBackUnderNodes(t *testing.T) {
 	t.Parallel()
-	c := startCluster(t, clusterOptions{nodes: 2, args: []string{"--lease-ttl", "1s", "--segment-age", "1h"}})
-	c.write(c.waitPrimary(""), "before", 5)
+	c := startCluster(t, 2, cluster.NodeOptions{Flags: []string{"--lease-ttl", "1s", "--segment-age", "1h"}})
+	c.write(c.Primary(), "before", 5)
 	c.killEtcd()
-	old := c.etcd.SaveData()
+	old := c.Etcd.SaveData()
 	c.restartEtcd()
-	primary := c.waitPrimary("")
-	replica := c.nodes[0]
+	primary := c.Primary()
+	replica := c.Nodes[0]
 	if replica == primary {
-		replica = c.nodes[1]
+		replica = c.Nodes[1]
 	}
-	ws := startWriters(t, 2, c.addrs)
+	ws := startWriters(t, 2, c.Addrs)
 	ws.waitAcks(100)
-	st, err := c.shard.State(t.Context())
+	st, err := c.Shard.State(t.Context())
 	must(t, err)
 	c.killEtcd()
-	newer := c.etcd.SaveData()
-	c.etcd.PutBack(old)
+	newer := c.Etcd.SaveData()
+	c.Etcd.PutBack(old)
 	c.restartEtcd()
-	notices := func(m *member, logged int) {
+	notices := func(m *cluster.Node, logged int) {
 		t.Helper()
-		testenv.Eventually(t, time.Minute, m.id+" to notice", func(context.Context) error {
-			if !strings.Contains(m.proc.Log()[logged:], "etcd was restored from a backup") {
+		testenv.Eventually(t, time.Minute, m.ID+" to notice", func(context.Context) error {
+			if !strings.Contains(m.Log()[logged:], "etcd was restored from a backup") {
 				return errors.New("it says nothing")
 			}
 			return nil
@@ -180,23 +181,23 @@ func TestEtcdPutBackUnderNodes(t *testing.T) {
 	notices(replica, 0)
 	notices(primary, 0)
 	c.digest(replica, st.Tail) // it still has that entry, and answers
-	primary.proc.Kill()
-	logged := len(primary.proc.Log())
-	primary.proc.Restart()
+	primary.Kill()
+	logged := len(primary.Log())
+	primary.Restart()
 	notices(primary, logged)
-	if now, err := c.shard.State(t.Context()); err != nil || now.Tail >= st.Tail || now.Leader != nil {
+	if now, err := c.Shard.State(t.Context()); err != nil || now.Tail >= st.Tail || now.Leader != nil {
 		t.Errorf("a node has gone on with the old log: %+v, %v", now, err)
 	}
-	if out, code := c.redoubt("recover"); code != 1 || !strings.Contains(out, replica.id+" at "+replica.addr) {
+	if out, code := c.Try("recover"); code != 1 || !strings.Contains(out, replica.ID+" at "+replica.Addr) {
 		t.Errorf("recover beside living nodes: exit %d, %s", code, out)
 	}
 
 	c.killEtcd()
-	c.etcd.PutBack(newer)
+	c.Etcd.PutBack(newer)
 	c.restartEtcd()
 	ws.waitAcks(10)
 	ws.end()
-	db := dial(c.waitPrimary("").addr)
+	db := dial(c.Primary().Addr)
 	defer db.Close()
 	ws.verify(db)
 	c.sameEverywhere()
@@ -210,40 +211,40 @@ func TestEtcdGoneUnderNodes(t *testing.T) {
 	for _, lost := range []bool{true, false} {
 		t.Run(fmt.Sprintf("lost=%v", lost), func(t *testing.T) {
 			c := newCluster(t, stores.StartEtcd(t, 3, stores.EtcdOptions{}), stores.StartVersityGW(t))
-			o := clusterOptions{nodes: 2, args: []string{"--lease-ttl", "1s", "--segment-age", "1h"}}
+			o := cluster.NodeOptions{Flags: []string{"--lease-ttl", "1s", "--segment-age", "1h"}}
 			if !lost {
-				c.addNodes(o)
+				c.AddNodes(2, o)
 			}
 			c.killEtcd()
-			old := c.etcd.SaveData()
+			old := c.Etcd.SaveData()
 			c.restartEtcd()
 			if lost {
-				c.addNodes(o)
+				c.AddNodes(2, o)
 			}
-			ws := startWriters(t, 2, c.addrs)
+			ws := startWriters(t, 2, c.Addrs)
 			ws.waitAcks(200)
-			replica := c.nodes[0]
-			if replica == c.waitPrimary("") {
-				replica = c.nodes[1]
+			replica := c.Nodes[0]
+			if replica == c.Primary() {
+				replica = c.Nodes[1]
 			}
 			ws.end()
-			st, err := c.shard.State(t.Context())
+			st, err := c.Shard.State(t.Context())
 			must(t, err)
 			c.digest(replica, st.Tail) // it has all of it
 			c.killEtcd()
-			c.etcd.PutBack(old)
+			c.Etcd.PutBack(old)
 			c.restartEtcd()
 
 			if lost {
-				stranger := newCluster(t, stores.StartEtcd(t, 1, stores.EtcdOptions{}), stores.StartVersityGW(t)).addNode(0, clusterOptions{})
-				c.wantFailure(1, []string{"snapshot", "create", "--from-node", stranger.addr}, "belong to another etcd")
+				stranger := newCluster(t, stores.StartEtcd(t, 1, stores.EtcdOptions{}), stores.StartVersityGW(t)).AddNode(cluster.NodeOptions{})
+				c.wantFailure(1, []string{"snapshot", "create", "--from-node", stranger.Addr}, "belong to another etcd")
 			}
-			wantContains(t, "snapshot create", c.run("snapshot", "create", "--name", "saved", "--from-node", replica.addr),
+			wantContains(t, "snapshot create", c.Run("snapshot", "create", "--name", "saved", "--from-node", replica.Addr),
 				"etcd lacks entries that were saved from memory", "redoubt recover")
 			c.killAll()
-			wantContains(t, "recover", c.run("recover"), "from snapshot saved", "has every write that the node had applied")
-			c.restart(replica)
-			db := dial(replica.addr)
+			wantContains(t, "recover", c.Run("recover"), "from snapshot saved", "has every write that the node had applied")
+			c.Restart(replica)
+			db := dial(replica.Addr)
 			defer db.Close()
 			ws.verify(db)
 		})

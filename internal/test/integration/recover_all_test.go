@@ -9,6 +9,7 @@ import (
 
 	"github.com/redoubtdb/redoubt/control/spec"
 	"github.com/redoubtdb/redoubt/control/wire"
+	"github.com/redoubtdb/redoubt/internal/test/cluster"
 	"github.com/redoubtdb/redoubt/internal/test/keytest"
 	"github.com/redoubtdb/redoubt/internal/test/stores"
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
@@ -35,12 +36,12 @@ func TestRecoverAllWithRunningNodes(t *testing.T) {
 	etcd, s3 := stores.StartEtcd(t, 1, stores.EtcdOptions{}), stores.StartVersityGW(t)
 	wipe := wiper(etcd)
 	c := newCluster(t, etcd, s3)
-	c.env = []string{"REDOUBT_ENCRYPTION_KEY=" + keytest.File(t)}
-	c.addNodes(clusterOptions{nodes: 2, args: []string{"--segment-age", "1h"}})
-	own := c.addrs()
-	sibling := c.addNode(2, clusterOptions{args: []string{"--segment-age", "1h", "--cluster", "sibling"}})
-	c.addNode(3, clusterOptions{endpoints: stores.StartEtcd(t, 1, stores.EtcdOptions{}).Endpoints(), args: []string{"--cluster", "other"}})
-	db := dial(sibling.addr)
+	c.Env = []string{"REDOUBT_ENCRYPTION_KEY=" + keytest.File(t)}
+	c.AddNodes(2, cluster.NodeOptions{Flags: []string{"--lease-ttl", shortTTL, "--segment-age", "1h"}})
+	own := c.Addrs()
+	sibling := c.AddNode(cluster.NodeOptions{Flags: []string{"--lease-ttl", shortTTL, "--segment-age", "1h", "--cluster", "sibling"}})
+	c.AddNode(cluster.NodeOptions{EtcdURLs: stores.StartEtcd(t, 1, stores.EtcdOptions{}).Endpoints(), Flags: []string{"--cluster", "other"}})
+	db := dial(sibling.Addr)
 	defer db.Close()
 	must(t, db.Set(t.Context(), "k", "v", 0).Err())
 	ws := startWriters(t, 2, func() []string { return own })
@@ -49,28 +50,28 @@ func TestRecoverAllWithRunningNodes(t *testing.T) {
 	wipe()
 	ws.end()
 	c.wantFailure(3, []string{"status"}, "etcd has lost shard 0", "redoubt recover --all")
-	if out, _ := c.redoubt("doctor"); !strings.Contains(out, "redoubt recover --all") || strings.Contains(out, "Start its") {
+	if out, _ := c.Try("doctor"); !strings.Contains(out, "redoubt recover --all") || strings.Contains(out, "Start its") {
 		t.Errorf("doctor: %s", out)
 	}
 	c.wantFailure(2, []string{"recover", "--all"}, "add --yes")
 	c.wantFailure(2, []string{"recover", "--all", "--yes", "--encryption-key", keytest.File(t)}, "encryption key")
-	plan := c.run("recover", "--all", "--dry-run")
+	plan := c.Run("recover", "--all", "--dry-run")
 	if wantContains(t, "the plan", plan, "Cluster it will be", "Cluster sibling will be", "cluster other is left alone"); strings.Contains(plan, "Recovered") {
 		t.Errorf("the plan: %s", plan)
 	}
-	out := c.run("recover", "--all", "--yes")
+	out := c.Run("recover", "--all", "--yes")
 	t.Log(out)
 	wantContains(t, "the recovery", out, "No acknowledged write was lost.")
 
-	primary := dial(c.waitPrimary("").addr)
+	primary := dial(c.Primary().Addr)
 	defer primary.Close()
 	ws.verify(primary)
 	testenv.Eventually(t, time.Minute, "the sibling to serve", func(ctx context.Context) error {
 		return errors.Join(db.Set(ctx, "new", "1", 0).Err(), db.Get(ctx, "k").Err())
 	})
-	c.run("wal", "verify")
-	c.run("snapshot", "create")
-	wantContains(t, "a second run", c.run("recover", "--all"), "Nothing needs a recovery.")
+	c.Run("wal", "verify")
+	c.Run("snapshot", "create")
+	wantContains(t, "a second run", c.Run("recover", "--all"), "Nothing needs a recovery.")
 }
 
 func TestRecoverAllUnderAControlPlane(t *testing.T) {
@@ -78,7 +79,7 @@ func TestRecoverAllUnderAControlPlane(t *testing.T) {
 	t.Parallel()
 	etcd, key, ctx := stores.StartEtcd(t, 1, stores.EtcdOptions{}), keytest.File(t), t.Context()
 	wipe := wiper(etcd)
-	h := startHostsOn(t, etcd, nil, 1, nil)
+	h := startHostsOn(t, etcd, nil, 1, map[string]string{"lease-ttl": shortTTL})
 	api, _ := h.client(h.control("control", "--backup-state", "--encryption-key", key), wire.Admin)
 	want := spec.NewCluster("main")
 	want.NodeMemory, want.ACLName, want.TLSEnabled, want.NumReplicasPerShard = 256<<20, spec.OpenAccess, false, 0

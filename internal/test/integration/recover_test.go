@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/redoubtdb/redoubt/internal/test/cluster"
 	"github.com/redoubtdb/redoubt/internal/test/stores"
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
 	"github.com/redoubtdb/redoubt/snapshot"
@@ -18,50 +19,50 @@ import (
 // while writers write catches up with them.
 func TestStartFromNothing(t *testing.T) {
 	t.Parallel()
-	c := startCluster(t, clusterOptions{nodes: 2, args: []string{"--lease-ttl", "1s", "--segment-size", "64KiB", "--segment-age", "1h"}})
-	fill(t, c.waitPrimary("").addr)
-	addrs := c.addrs()
+	c := startCluster(t, 2, cluster.NodeOptions{Flags: []string{"--segment-size", "64KiB", "--segment-age", "1h"}})
+	fill(t, c.Primary().Addr)
+	addrs := c.Addrs()
 	ws := startWriters(t, 4, func() []string { return addrs })
 	ws.waitAcks(300)
-	c.run("snapshot", "create", "--name", "s")
+	c.Run("snapshot", "create", "--name", "s")
 	ws.waitAcks(1000)
 	ws.end()
-	primary := c.waitPrimary("")
+	primary := c.Primary()
 	c.leaveHead(primary)
-	st, err := c.shard.State(t.Context())
+	st, err := c.Shard.State(t.Context())
 	must(t, err)
 	want := c.digest(primary, st.Tail)
 	c.sameEverywhere()
 
-	c.killAll()
-	m := c.nodes[0]
-	c.restart(m)
+	c.Crash(c.Nodes...)
+	m := c.Nodes[0]
+	c.Restart(m)
 	if got := c.digest(m, st.Tail); got != want {
 		t.Errorf("started from nothing: digest %s, want %s", got, want)
 	}
-	db := dial(m.addr)
+	db := dial(m.Addr)
 	ws.verify(db)
 	must(t, db.Close())
 
-	more := startWriters(t, 4, func() []string { return []string{m.addr} })
+	more := startWriters(t, 4, func() []string { return []string{m.Addr} })
 	more.waitAcks(100)
-	c.addNode(2, clusterOptions{args: []string{"--lease-ttl", "1s"}})
+	c.AddNode(cluster.NodeOptions{})
 	more.waitAcks(100)
-	c.restart(c.nodes[1])
+	c.Restart(c.Nodes[1])
 	more.end()
 	c.sameEverywhere()
 }
 
 // leaveHead writes until some of the log is in segments and some in the head.
-func (c *cluster) leaveHead(primary *member) {
+func (c *testCluster) leaveHead(primary *cluster.Node) {
 	c.t.Helper()
-	db := dial(primary.addr)
+	db := dial(primary.Addr)
 	defer db.Close()
 	testenv.Eventually(c.t, 20*time.Second, "the log to have both segments and a head", func(ctx context.Context) error {
 		if err := db.Incr(ctx, "head").Err(); err != nil {
 			return err
 		}
-		st, err := c.shard.State(ctx)
+		st, err := c.Shard.State(ctx)
 		if err == nil && (st.Sealed.Seq == 0 || st.HeadEntries == 0) {
 			err = fmt.Errorf("sealed up to %d of %d", st.Sealed.Seq, st.Tail)
 		}
@@ -74,10 +75,10 @@ func (c *cluster) leaveHead(primary *member) {
 // Nothing is ever skipped.
 func TestSegmentDamaged(t *testing.T) {
 	t.Parallel()
-	c := startCluster(t, clusterOptions{args: []string{"--lease-ttl", "1s", "--segment-age", "50ms"}})
-	m := c.nodes[0]
+	c := startCluster(t, 1, cluster.NodeOptions{Flags: []string{"--segment-age", "50ms"}})
+	m := c.Nodes[0]
 	ctx := t.Context()
-	db := dial(m.addr)
+	db := dial(m.Addr)
 	for i := range 5 {
 		must(t, db.Set(ctx, fmt.Sprint("k", i), strings.Repeat("v", 300), 0).Err())
 		c.waitSealed()
@@ -88,14 +89,14 @@ func TestSegmentDamaged(t *testing.T) {
 	if len(segments) < 5 {
 		t.Fatalf("%d segments", len(segments))
 	}
-	m.proc.Kill()
+	c.Crash(m)
 	victim := segments[2]
 	refused := func(what string, named ...string) {
 		t.Helper()
-		logged := len(m.proc.Log())
-		m.proc.Restart()
-		code := m.proc.Wait(30 * time.Second)
-		out := m.proc.Log()[logged:]
+		logged := len(m.Log())
+		m.Restart()
+		code := m.Wait(30 * time.Second)
+		out := m.Log()[logged:]
 		if code != 3 {
 			t.Errorf("a node with a segment %s ended with %d", what, code)
 		}
@@ -107,18 +108,18 @@ func TestSegmentDamaged(t *testing.T) {
 	must(t, os.Rename(c.file(victim.Key), hidden))
 	missing := fmt.Sprintf("entries are in no segment: %d to %d are missing", victim.First, victim.Last)
 	refused("missing", missing)
-	wantContains(t, "wal ls", c.run("wal", "ls"), "MISSING")
+	wantContains(t, "wal ls", c.Run("wal", "ls"), "MISSING")
 	must(t, os.Rename(hidden, c.file(victim.Key)))
 
 	undo := c.flip(victim.Key)
 	refused("damaged", victim.Key)
 	undo()
 
-	c.restart(m)
+	c.Restart(m)
 	if got := c.digest(m, 0); got != want {
 		t.Errorf("digest %s with all segments back, want %s", got, want)
 	}
-	c.run("wal", "verify")
+	c.Run("wal", "verify")
 }
 
 // TestEtcdLost: a new etcd that knows nothing is not taken for an empty
@@ -126,40 +127,40 @@ func TestSegmentDamaged(t *testing.T) {
 // log goes on from there under higher epochs.
 func TestEtcdLost(t *testing.T) {
 	t.Parallel()
-	args := []string{"--lease-ttl", "1s", "--segment-size", "64KiB", "--segment-age", "200ms"}
-	c := startCluster(t, clusterOptions{nodes: 2, args: args})
+	args := []string{"--segment-size", "64KiB", "--segment-age", "200ms"}
+	c := startCluster(t, 2, cluster.NodeOptions{Flags: args})
 	ctx := t.Context()
-	fill(t, c.waitPrimary("").addr)
-	ws := startWriters(t, 4, c.addrs)
+	fill(t, c.Primary().Addr)
+	ws := startWriters(t, 4, c.Addrs)
 	ws.waitAcks(300)
-	c.run("snapshot", "create", "--name", "s")
+	c.Run("snapshot", "create", "--name", "s")
 	ws.waitAcks(300)
 	ws.end()
-	c.run("failover") // so that epochs have grown
-	primary := c.waitPrimary("")
+	c.Run("failover") // so that epochs have grown
+	primary := c.Primary()
 	c.waitSealed()
-	sealed, err := c.shard.State(ctx)
+	sealed, err := c.Shard.State(ctx)
 	must(t, err)
 	want := c.digest(primary, sealed.Tail)
 
 	// What is not sealed is lost with etcd.
-	c.s3.Kill()
-	db := dial(primary.addr)
+	c.S3.Kill()
+	db := dial(primary.Addr)
 	for i := range 5 {
 		must(t, db.Set(ctx, fmt.Sprint("lost", i), "1", 0).Err())
 	}
 	must(t, db.Close())
 	c.killAll()
 	for i := range 3 {
-		c.etcd.Kill(i)
+		c.Etcd.Kill(i)
 	}
-	c.s3.Restart()
+	c.S3.Restart()
 
-	now := newCluster(t, stores.StartEtcd(t, 3, stores.EtcdOptions{}), c.s3)
+	now := newCluster(t, stores.StartEtcd(t, 3, stores.EtcdOptions{}), c.S3)
 	now.wantFailure(1, []string{"node", "--node-id", "early", "--listen", testenv.FreeAddr(t)},
 		"object storage holds data of a shard that etcd does not know", "redoubt recover")
 	upTo := fmt.Sprintf("last entry    %d, written ", sealed.Sealed.Seq)
-	wantContains(t, "recover --dry-run", now.run("recover", "--dry-run"), upTo, "Nothing was changed")
+	wantContains(t, "recover --dry-run", now.Run("recover", "--dry-run"), upTo, "Nothing was changed")
 	var found snapshot.Recovered
 	now.runJSON(&found, "recover")
 	if found.Position.Seq != sealed.Sealed.Seq || found.Position.Chain != sealed.Sealed.Chain || found.Snapshot != "s" || found.EpochBase < sealed.Leader.Epoch {
@@ -167,29 +168,29 @@ func TestEtcdLost(t *testing.T) {
 	}
 	now.wantFailure(1, []string{"recover"}, "etcd knows the shard")
 
-	m := now.addNode(0, clusterOptions{args: args})
+	m := now.AddNode(cluster.NodeOptions{Flags: args})
 	if got := now.digest(m, 0); got != want {
 		t.Errorf("recovered: digest %s, what was sealed had %s", got, want)
 	}
-	db = dial(m.addr)
+	db = dial(m.Addr)
 	defer db.Close()
 	ws.verify(db)
 	if n, err := db.Exists(ctx, "lost0", "lost4").Result(); err != nil || n != 0 {
 		t.Errorf("%d of the writes that were not sealed are there, %v", n, err)
 	}
-	more := startWriters(t, 2, now.addrs)
+	more := startWriters(t, 2, now.Addrs)
 	more.waitAcks(100)
 	more.end()
-	st, err := now.shard.State(ctx)
+	st, err := now.Shard.State(ctx)
 	must(t, err)
 	if st.Leader.Epoch <= sealed.Leader.Epoch {
 		t.Errorf("epoch %d after epoch %d", st.Leader.Epoch, sealed.Leader.Epoch)
 	}
 	now.waitSealed()
-	wantContains(t, "wal verify", now.run("wal", "verify"), "The log is whole: entries 1 to ", "under 3 epochs")
-	now.run("snapshot", "create", "--name", "after")
-	now.run("snapshot", "verify", "after", "--replay")
-	now.addNode(1, clusterOptions{args: args})
+	wantContains(t, "wal verify", now.Run("wal", "verify"), "The log is whole: entries 1 to ", "under 3 epochs")
+	now.Run("snapshot", "create", "--name", "after")
+	now.Run("snapshot", "verify", "after", "--replay")
+	now.AddNode(cluster.NodeOptions{Flags: args})
 	now.sameEverywhere()
 }
 
@@ -198,29 +199,29 @@ func TestEtcdLost(t *testing.T) {
 // cannot come back into the log that goes on.
 func TestRecoverBeforeHole(t *testing.T) {
 	t.Parallel()
-	args := []string{"--lease-ttl", "1s", "--segment-age", "50ms"}
-	c := startCluster(t, clusterOptions{args: args})
+	args := []string{"--segment-age", "50ms"}
+	c := startCluster(t, 1, cluster.NodeOptions{Flags: args})
 	ctx := t.Context()
-	db := dial(c.nodes[0].addr)
+	db := dial(c.Nodes[0].Addr)
 	for i := range 5 {
 		must(t, db.Set(ctx, fmt.Sprint("k", i), i, 0).Err())
 		c.waitSealed()
 		if i == 3 {
-			c.run("snapshot", "create", "--name", "behind")
+			c.Run("snapshot", "create", "--name", "behind")
 		}
 	}
 	must(t, db.Close())
-	st, err := c.shard.State(ctx)
+	st, err := c.Shard.State(ctx)
 	must(t, err)
 	c.killAll()
 	for i := range 3 {
-		c.etcd.Kill(i)
+		c.Etcd.Kill(i)
 	}
 	hole := c.segments()[2]
 	must(t, os.Remove(c.file(hole.Key)))
 	c.flip("snapshots/behind/0000.rdb")
 
-	now := newCluster(t, stores.StartEtcd(t, 3, stores.EtcdOptions{}), c.s3)
+	now := newCluster(t, stores.StartEtcd(t, 3, stores.EtcdOptions{}), c.S3)
 	whole := fmt.Sprint(hole.First - 1)
 	now.wantFailure(3, []string{"recover"}, "the log is whole up to entry "+whole, "snapshots/behind/0000.rdb")
 	var found snapshot.Recovered
@@ -228,9 +229,9 @@ func TestRecoverBeforeHole(t *testing.T) {
 	if found.Position.Seq != hole.First-1 || found.EpochBase < st.Leader.Epoch || len(found.BeyondSnapshots) != 1 || len(found.BeyondSegments) == 0 {
 		t.Errorf("recovered %+v", found)
 	}
-	wantContains(t, "what lay behind", now.run("wal", "cat", "--aside", found.Aside.Name), "] set k4")
-	m := now.addNode(0, clusterOptions{args: args})
-	db = dial(m.addr)
+	wantContains(t, "what lay behind", now.Run("wal", "cat", "--aside", found.Aside.Name), "] set k4")
+	m := now.AddNode(cluster.NodeOptions{Flags: args})
+	db = dial(m.Addr)
 	defer db.Close()
 	if keys, err := db.Keys(ctx, "*").Result(); err != nil || len(keys) != int(hole.First)-2 { // the first entry opens the epoch
 		t.Errorf("keys %v, %v", keys, err)
@@ -240,9 +241,9 @@ func TestRecoverBeforeHole(t *testing.T) {
 	}
 	now.waitSealed()
 	want := now.digest(m, 0)
-	wantContains(t, "wal verify", now.run("wal", "verify"), "The log is whole")
-	m.proc.Kill()
-	now.restart(m)
+	wantContains(t, "wal verify", now.Run("wal", "verify"), "The log is whole")
+	now.Crash(m)
+	now.Restart(m)
 	if got := now.digest(m, 0); got != want {
 		t.Errorf("digest %s after a restart, want %s", got, want)
 	}

@@ -3,13 +3,13 @@ package integration
 import (
 	"context"
 	"fmt"
-	"math/rand/v2"
 	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/redoubtdb/redoubt/internal/base/moment"
+	"github.com/redoubtdb/redoubt/internal/test/cluster"
 	"github.com/redoubtdb/redoubt/internal/test/keytest"
 	"github.com/redoubtdb/redoubt/internal/test/stores"
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
@@ -21,45 +21,41 @@ func TestRestoreDrill(t *testing.T) {
 	t.Parallel()
 	oldKey, newKey := keytest.File(t), keytest.File(t)
 	c := newCluster(t, stores.StartEtcd(t, 1, stores.EtcdOptions{}), stores.StartVersityGW(t))
-	c.env = []string{"REDOUBT_ENCRYPTION_KEY=" + oldKey}
-	c.addNodes(clusterOptions{nodes: 2, args: []string{"--segment-age", "100ms", "--encrypt-snapshots"}})
+	c.Env = []string{"REDOUBT_ENCRYPTION_KEY=" + oldKey}
+	c.AddNodes(2, cluster.NodeOptions{Flags: []string{"--segment-age", "100ms", "--encrypt-snapshots"}})
 	var sent, acknowledged []time.Time
 	write := func(n int) {
 		for range n {
 			sent = append(sent, time.Now())
-			testenv.Eventually(t, time.Minute, "a write", func(ctx context.Context) error {
-				db := c.dial(c.waitPrimary("").addr)
-				defer db.Close()
-				return db.Set(ctx, fmt.Sprint("key:", len(sent)), "v", 0).Err()
-			})
+			must(t, dialPatiently(t, c.Primary().Addr).Set(t.Context(), fmt.Sprint("key:", len(sent)), "v", 0).Err())
 			acknowledged = append(acknowledged, time.Now())
 		}
 	}
 	write(50)
-	c.run("snapshot", "create")
-	killed := c.waitPrimary("")
-	killed.proc.Kill()
-	primary := c.dial(c.waitPrimary(killed.id).addr)
+	c.Run("snapshot", "create")
+	killed := c.Primary()
+	c.Crash(killed)
+	primary := c.Dial(c.PrimaryOtherThan(killed).Addr)
 	defer primary.Close()
 	write(50)
-	c.run("snapshot", "create")
+	c.Run("snapshot", "create")
 
 	must(t, primary.ConfigSet(t.Context(), "log-retention", "7d").Err())
 	testenv.Eventually(t, time.Minute, "status to show the retention", func(context.Context) error {
-		if out := c.run("status"); !strings.Contains(out, "(entry 1)") || !strings.Contains(out, "--log-retention 7d") {
+		if out := c.Run("status"); !strings.Contains(out, "(entry 1)") || !strings.Contains(out, "--log-retention 7d") {
 			return fmt.Errorf("%s", out)
 		}
 		return nil
 	})
-	wantContains(t, "gc", c.run("snapshot", "gc", "--keep-snapshots", "1"), "--log-retention 7d", "nothing to delete")
-	wantContains(t, "ls", c.run("snapshot", "ls"), "can be restored to any moment since")
+	wantContains(t, "gc", c.Run("snapshot", "gc", "--keep-snapshots", "1"), "--log-retention 7d", "nothing to delete")
+	wantContains(t, "ls", c.Run("snapshot", "ls"), "can be restored to any moment since")
 	c.wantFailure(3, []string{"snapshot", "create", "--at", "-2d"}, "Choose from", "(entry 1)")
 	c.wantFailure(2, []string{"snapshot", "create", "--at", ""}, "is not a time")
 	c.wantFailure(2, []string{"snapshot", "create", "--at-seq", "0"}, "from 1 on")
 	c.wantFailure(2, []string{"snapshot", "create", "--at", "-1s", "--at-seq", "3"}, "one of")
 
 	var m snapshot.Manifest
-	rng := rand.New(rand.NewPCG(testenv.Seed(t, 1), 0))
+	rng := seeded(t, 0)
 	for range testenv.Rounds(t, 5) {
 		at := acknowledged[1+rng.IntN(len(sent)-1)].Truncate(time.Millisecond)
 		c.runJSON(&m, "snapshot", "create", "--at", moment.Format(at))
@@ -70,17 +66,14 @@ func TestRestoreDrill(t *testing.T) {
 		}
 	}
 
-	drill := append([]string{"--cluster", "drill"}, c.targets(clusterOptions{})...)
-	out, code := runRedoubt(t, c.s3.Env(), append([]string{
-		"snapshot", "import", "--from-cluster", clusterName, "--from-snapshot", m.Name, "--encryption-key", newKey + "," + oldKey,
-	}, drill...)...)
+	drill := c.Named("drill")
+	drill.Env = nil
+	out, code := cluster.Run(t, drill.Command("snapshot", "import", "--from-cluster", clusterName, "--from-snapshot", m.Name, "--encryption-key", newKey+","+oldKey))
 	if code != 0 || !strings.Contains(out, "encrypted, as the file is") {
 		t.Fatalf("exit %d: %s", code, out)
 	}
-	second := &member{id: "drill", addr: testenv.FreeAddr(t)}
-	second.args = append([]string{"node", "--node-id", second.id, "--listen", second.addr, "--encryption-key", newKey}, drill...)
-	c.become(second, testenv.Redoubt(t))
-	for addr, want := range map[string]int{second.addr: m.Shards[0].Keys, primary.Options().Addr: len(sent)} {
+	second := drill.NewNode(t, cluster.NodeOptions{ID: "drill", Flags: []string{"--encryption-key", newKey}}).Start()
+	for addr, want := range map[string]int{second.Addr: m.Shards[0].Keys, primary.Options().Addr: len(sent)} {
 		testenv.Eventually(t, time.Minute, "each cluster to have its keys", func(ctx context.Context) error {
 			db := dial(addr)
 			defer db.Close()
@@ -90,5 +83,5 @@ func TestRestoreDrill(t *testing.T) {
 			return nil
 		})
 	}
-	c.run("snapshot", "rm", m.Name)
+	c.Run("snapshot", "rm", m.Name)
 }

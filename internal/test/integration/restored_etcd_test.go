@@ -8,22 +8,23 @@ import (
 	"testing"
 	"time"
 
+	"github.com/redoubtdb/redoubt/internal/test/cluster"
 	"github.com/redoubtdb/redoubt/internal/test/stores"
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
 )
 
 // refusesToLead waits until a node reports a restored etcd, and checks that the log still ends before entry lost.
-func (c *cluster) refusesToLead(m *member, logged int, lost uint64, why string) {
+func (c *testCluster) refusesToLead(m *cluster.Node, logged int, lost uint64, why string) {
 	c.t.Helper()
-	testenv.Eventually(c.t, time.Minute, m.id+" to decide", func(context.Context) error {
-		log := m.proc.Log()[logged:]
+	testenv.Eventually(c.t, time.Minute, m.ID+" to decide", func(context.Context) error {
+		log := m.Log()[logged:]
 		if !strings.Contains(log, why) && !strings.Contains(log, "won the election") {
 			return errors.New("it has not")
 		}
 		return nil
 	})
-	st, err := c.shard.State(c.t.Context())
-	if log := m.proc.Log()[logged:]; err != nil || st.Tail >= lost || strings.Contains(log, "won the election") {
+	st, err := c.Shard.State(c.t.Context())
+	if log := m.Log()[logged:]; err != nil || st.Tail >= lost || strings.Contains(log, "won the election") {
 		c.t.Fatalf("a second history has begun: %+v, %v\n%s", st, err, log)
 	}
 }
@@ -33,29 +34,29 @@ func (c *cluster) refusesToLead(m *member, logged int, lost uint64, why string) 
 func TestRestoredEtcdWithoutRegistrations(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, stores.StartEtcd(t, 1, stores.EtcdOptions{}), stores.StartVersityGW(t))
-	o := clusterOptions{args: []string{"--segment-age", "1h"}}
-	starting := c.addNode(0, o)
-	starting.proc.Terminate(time.Minute)
+	o := cluster.NodeOptions{Flags: []string{"--lease-ttl", shortTTL, "--segment-age", "1h"}}
+	starting := c.AddNode(o)
+	starting.Terminate(time.Minute)
 	c.killEtcd()
-	backup := c.etcd.SaveData()
+	backup := c.Etcd.SaveData()
 	c.restartEtcd()
-	running := c.addNode(1, o)
+	running := c.AddNode(o)
 	c.write(running, "lost", 5)
-	st, err := c.shard.State(t.Context())
+	st, err := c.Shard.State(t.Context())
 	must(t, err)
 
 	c.killEtcd()
 	testenv.Eventually(t, time.Minute, "the primary to give up on etcd", func(context.Context) error {
-		if !strings.Contains(running.proc.Log(), "cannot record the end of the term in etcd") {
+		if !strings.Contains(running.Log(), "cannot record the end of the term in etcd") {
 			return errors.New("it has not")
 		}
 		return nil
 	})
-	c.etcd.PutBack(backup)
-	logged := len(starting.proc.Log())
-	starting.proc.Restart()
+	c.Etcd.PutBack(backup)
+	logged := len(starting.Log())
+	starting.Restart()
 	c.restartEtcd()
-	c.refusesToLead(starting, logged, st.Tail, fmt.Sprintf("node %s has applied entry", running.id))
+	c.refusesToLead(starting, logged, st.Tail, fmt.Sprintf("node %s has applied entry", running.ID))
 }
 
 // A replica was cut off before the backup was taken, so the restored log contains all that it has applied. Only a
@@ -63,34 +64,34 @@ func TestRestoredEtcdWithoutRegistrations(t *testing.T) {
 func TestRestoredEtcdUnderLaggingReplica(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, stores.StartEtcd(t, 1, stores.EtcdOptions{}), stores.StartVersityGW(t))
-	o := clusterOptions{args: []string{"--segment-age", "50ms"}}
-	primary := c.addNode(0, o)
-	link := testenv.NewProxy(t, strings.TrimPrefix(c.etcd.Endpoints()[0], "http://"))
-	o.endpoints = []string{"http://" + link.Addr()}
-	replica := c.addNode(1, o)
+	o := cluster.NodeOptions{Flags: []string{"--lease-ttl", shortTTL, "--segment-age", "50ms"}}
+	primary := c.AddNode(o)
+	link := testenv.NewProxy(t, strings.TrimPrefix(c.Etcd.Endpoints()[0], "http://"))
+	o.EtcdURLs = []string{"http://" + link.Addr()}
+	replica := c.AddNode(o)
 	c.waitSealed()
 	link.Cut()
 	testenv.Eventually(t, time.Minute, "the replica's registration to expire", func(ctx context.Context) error {
-		nodes, err := c.shard.Nodes(ctx)
+		nodes, err := c.Shard.Nodes(ctx)
 		if err == nil && len(nodes) > 1 {
 			err = errors.New("it is registered")
 		}
 		return err
 	})
 	c.waitSealed()
-	c.etcd.Stop(0)
-	backup := c.etcd.SaveData()
-	c.etcd.Cont(0)
-	c.write(c.waitPrimary(replica.id), "lost", 5)
+	c.Etcd.Stop(0)
+	backup := c.Etcd.SaveData()
+	c.Etcd.Cont(0)
+	c.write(c.PrimaryOtherThan(replica), "lost", 5)
 	c.waitSealed()
-	st, err := c.shard.State(t.Context())
+	st, err := c.Shard.State(t.Context())
 	must(t, err)
 
-	primary.proc.Kill()
+	primary.Kill()
 	c.killEtcd()
-	c.etcd.PutBack(backup)
+	c.Etcd.PutBack(backup)
 	c.restartEtcd()
-	logged := len(replica.proc.Log())
+	logged := len(replica.Log())
 	link.Heal()
 	c.refusesToLead(replica, logged, st.Tail, "etcd was restored from a backup: segment")
 }

@@ -29,6 +29,7 @@ import (
 	"github.com/redoubtdb/redoubt/internal/crypto/pki"
 	"github.com/redoubtdb/redoubt/internal/crypto/tlsfiles"
 	"github.com/redoubtdb/redoubt/internal/etcd/etcdauth"
+	"github.com/redoubtdb/redoubt/internal/test/cluster"
 	"github.com/redoubtdb/redoubt/internal/test/kmsstub"
 	"github.com/redoubtdb/redoubt/internal/test/stores"
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
@@ -41,7 +42,7 @@ type guarded struct {
 	issuer []string // flags of the control plane
 	kms    *kmsstub.Server
 	arn    string // that wraps private keys
-	plane  *controlPlane
+	plane  *cluster.Control
 	api    *client.Client
 	root   *clientv3.Client
 	keys   []string // that were acknowledged
@@ -106,7 +107,7 @@ func (g *guarded) use(cluster string) {
 	testenv.Eventually(g.t, 3*time.Minute, "all keys to be in "+cluster, func(ctx context.Context) error {
 		st, roots := clusterStatus(g.t, g.api, cluster), x509.NewCertPool()
 		roots.AppendCertsFromPEM([]byte(st.CACertificate))
-		db := redis.NewClient(&redis.Options{Addr: net.JoinHostPort(g.list[0].address, strconv.Itoa(st.PrimaryPort)), TLSConfig: &tls.Config{RootCAs: roots}, MaxRetries: -1})
+		db := redis.NewClient(&redis.Options{Addr: net.JoinHostPort(g.list[0].Address, strconv.Itoa(st.PrimaryPort)), TLSConfig: &tls.Config{RootCAs: roots}, MaxRetries: -1})
 		defer db.Close()
 		if err := db.Set(ctx, key, guardedValue+key, 0).Err(); err != nil {
 			return err
@@ -145,8 +146,8 @@ func (g *guarded) primary() (on *hostProc, folder string) {
 		st := clusterStatus(g.t, g.api, clusterName)
 		for _, n := range st.Shards[0].Nodes {
 			if n.Role == "primary" && len(st.PendingChanges) == 0 {
-				on = g.list[slices.IndexFunc(g.list, func(a *hostProc) bool { return a.id == n.Host })]
-				folder = filepath.Join(on.dir, "nodes", n.Name)
+				on = g.list[slices.IndexFunc(g.list, func(a *hostProc) bool { return a.ID == n.Host })]
+				folder = filepath.Join(on.Dir, "nodes", n.Name)
 			}
 		}
 		return on != nil
@@ -245,23 +246,23 @@ func restart(p *testenv.Process, args ...[]string) {
 func (g *guarded) goOver() {
 	g.arn = g.kms.NewKey()
 	key := []string{"--encryption-key", "awskms:" + g.arn}
-	restart(g.plane.proc, g.plane.args, g.issuer, key, []string{"--etcd-auth", "--ca-overlap", "1s"})
-	g.logs(g.plane.proc, "host host-a needs an agent")
+	restart(g.plane.Process, g.plane.Args, g.issuer, key, []string{"--etcd-auth", "--ca-overlap", "1s"})
+	g.logs(g.plane.Process, "host host-a needs an agent")
 	g.until("the authority's key to be wrapped", func(context.Context) bool { return g.plainKeys("ca/") == 0 })
 	if g.plainKeys("assigned/") == 0 || g.plainKeys("endpoints/") == 0 {
 		g.t.Error("keys are wrapped for hosts that cannot unwrap them")
 	}
 	a, b := g.list[0], g.list[1]
-	admit := g.start("admit", append([]string{"control", "admit", a.id, "--etcd", g.etcd.Endpoints()[0]}, g.as(etcdauth.Root)...))
+	admit := g.start("admit", append([]string{"control", "admit", a.ID, "--etcd", g.etcd.Endpoints()[0]}, g.as(etcdauth.Root)...))
 	if admit.Wait(time.Minute) != 0 {
 		g.t.Fatal(admit.Log())
 	}
 	relayCert, relayKey := g.files.Issue(etcdauth.Relay)
-	a.args = slices.Concat(a.args, key, g.as(etcdauth.Host(a.id)), []string{"--relay-etcd-cert", relayCert, "--relay-etcd-key", relayKey})
-	b.args = slices.Concat(b.args, key, g.as(etcdauth.AnyHost))
-	restart(a.proc, a.args)
-	restart(b.proc, b.args)
-	g.logs(g.plane.proc, "etcd's auth is on")
+	a.Args = slices.Concat(a.Args, key, g.as(etcdauth.Host(a.ID)), []string{"--relay-etcd-cert", relayCert, "--relay-etcd-key", relayKey})
+	b.Args = slices.Concat(b.Args, key, g.as(etcdauth.AnyHost))
+	restart(a.Process, a.Args)
+	restart(b.Process, b.Args)
+	g.logs(g.plane.Process, "etcd's auth is on")
 	g.until("all keys to be wrapped", func(context.Context) bool { return g.plainKeys("") == 0 })
 	g.use(clusterName)
 }
@@ -271,12 +272,12 @@ func (g *guarded) withoutKMS() {
 	on, folder := g.primary()
 	first := clusterStatus(g.t, g.api, clusterName).CACertificate
 	g.kms.SetAway(true)
-	pid := pidOf(folder)
-	restart(on.proc, on.args)
+	pid := cluster.ChildPID(folder)
+	restart(on.Process, on.Args)
 	must(g.t, syscall.Kill(pid, syscall.SIGKILL))
-	g.logs(on.proc, "a primary has exited; a replica can take over at once")
+	g.logs(on.Process, "a primary has exited; a replica can take over at once")
 	g.use(clusterName)
-	g.until("the node to be started again", func(context.Context) bool { return pidOf(folder) != pid && held(folder) })
+	g.until("the node to be started again", func(context.Context) bool { return cluster.ChildPID(folder) != pid && cluster.ChildRuns(folder) })
 	g.kms.SetAway(false)
 	g.kms.Refuse(g.arn, "DisabledException")
 	rotation := g.change(func(c *spec.Cluster) { c.CAGeneration++ })

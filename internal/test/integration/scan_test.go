@@ -6,14 +6,15 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
+	"github.com/redoubtdb/redoubt/internal/test/cluster"
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
 )
 
 func TestScansAlternateBetweenProcessesAndVersions(t *testing.T) {
 	t.Parallel()
 	const elements = 5000
-	c := startCluster(t, clusterOptions{nodes: 1, program: testenv.Released(t), args: quickly})
-	old := c.nodes[0]
+	c := startCluster(t, 1, cluster.NodeOptions{Program: testenv.Released(t), Flags: quickly})
+	old := c.Nodes[0]
 	c.asPrimary(old, "the set to be filled", func(ctx context.Context, db *redis.Client) error {
 		members := make([]any, elements)
 		for i := range members {
@@ -21,21 +22,21 @@ func TestScansAlternateBetweenProcessesAndVersions(t *testing.T) {
 		}
 		return db.SAdd(ctx, "s", members...).Err()
 	})
-	first, second := c.addNode(1, clusterOptions{args: quickly}), c.addNode(2, clusterOptions{args: quickly})
-	c.waitServing(first)
-	c.waitServing(second)
+	first, second := c.AddNode(cluster.NodeOptions{Flags: quickly}), c.AddNode(cluster.NodeOptions{Flags: quickly})
+	c.AwaitServing(first)
+	c.AwaitServing(second)
 	c.sameEverywhere()
 	for name, test := range map[string]struct {
-		nodes       [2]*member
+		nodes       [2]*cluster.Node
 		maxRepeated int
 	}{
-		"replicas":   {[2]*member{first, second}, 50},
-		"old to new": {[2]*member{old, first}, 600},
-		"new to old": {[2]*member{first, old}, 1200},
+		"replicas":   {[2]*cluster.Node{first, second}, 50},
+		"old to new": {[2]*cluster.Node{old, first}, 600},
+		"new to old": {[2]*cluster.Node{first, old}, 1200},
 	} {
 		cursor, returned, seen := uint64(0), 0, map[string]bool{}
 		for step := 0; step == 0 || cursor != 0 && step < 50; step++ {
-			db := dial(test.nodes[step%2].addr)
+			db := dial(test.nodes[step%2].Addr)
 			db.ReadOnly(t.Context())
 			page, next, err := db.SScan(t.Context(), "s", cursor, "", 500).Result()
 			if db.Close(); err != nil {

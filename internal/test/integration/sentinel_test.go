@@ -9,6 +9,7 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
+	"github.com/redoubtdb/redoubt/internal/test/cluster"
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
 )
 
@@ -16,11 +17,11 @@ import (
 // primary is killed, and nobody tells it of either.
 func TestSentinelClient(t *testing.T) {
 	t.Parallel()
-	c := startCluster(t, clusterOptions{nodes: 1, args: []string{"--sentinel-listen", "127.0.0.1:0"}})
-	c.addNode(1, clusterOptions{args: []string{"--sentinel-listen", "127.0.0.1:0"}})
+	c := startCluster(t, 1, cluster.NodeOptions{Flags: []string{"--sentinel-listen", "127.0.0.1:0"}})
+	c.AddNode(cluster.NodeOptions{Flags: []string{"--sentinel-listen", "127.0.0.1:0"}})
 	var sentinels []string
 	testenv.Eventually(t, 30*time.Second, "both sentinels to be known", func(ctx context.Context) error {
-		nodes, err := c.shard.Nodes(ctx)
+		nodes, err := c.Shard.Nodes(ctx)
 		sentinels = nil
 		for _, n := range nodes {
 			sentinels = append(sentinels, n.Sentinel)
@@ -31,18 +32,18 @@ func TestSentinelClient(t *testing.T) {
 		return nil
 	})
 	w := countBySentinel(t, sentinels)
-	old := c.waitPrimary("")
+	old := c.Primary()
 	w.goesOn("the first primary")
-	if out, code := c.redoubt("failover"); code != 0 {
+	if out, code := c.Try("failover"); code != 0 {
 		t.Fatalf("failover: exit %d\n%s", code, out)
 	}
-	now := c.waitPrimary(old.id)
+	now := c.PrimaryOtherThan(old)
 	w.goesOn("a hand-over")
-	now.proc.Kill()
-	c.waitPrimary(now.id)
+	c.Crash(now)
+	c.PrimaryOtherThan(now)
 	w.goesOn("the primary was killed")
 	w.end()
-	db := dial(old.addr)
+	db := dial(old.Addr)
 	defer db.Close()
 	if n, err := db.Get(t.Context(), "counter").Int64(); err != nil || n < w.acked.Load() {
 		t.Errorf("%d was acknowledged, the counter is at %d, %v", w.acked.Load(), n, err)

@@ -14,6 +14,7 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
+	"github.com/redoubtdb/redoubt/internal/test/cluster"
 	"github.com/redoubtdb/redoubt/internal/test/stores"
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
 	"github.com/redoubtdb/redoubt/snapshot"
@@ -114,11 +115,11 @@ func sameKeys(t *testing.T, want, got string) {
 
 // stockRedis starts Debian's redis-server on a snapshot's file, as aws fetches it
 // and redis-check-rdb accepts it.
-func (c *cluster) stockRedis(name string) *testenv.Redis {
+func (c *testCluster) stockRedis(name string) *testenv.Redis {
 	c.t.Helper()
 	dir := c.t.TempDir()
 	file := filepath.Join(dir, name+".rdb")
-	stores.AWS(c.t, c.s3.S3Access, "s3", "cp", c.s3.URL(c.object("snapshots/"+name+"/0000.rdb")), file)
+	stores.AWS(c.t, c.S3.S3Access, "s3", "cp", c.S3.URL(c.object("snapshots/"+name+"/0000.rdb")), file)
 	out, err := exec.Command(testenv.Tool(c.t, "redis-check-rdb"), file).CombinedOutput()
 	if err != nil || !strings.Contains(string(out), "RDB looks OK") {
 		c.t.Errorf("redis-check-rdb of %s: %v\n%s", name, err, out)
@@ -127,9 +128,9 @@ func (c *cluster) stockRedis(name string) *testenv.Redis {
 }
 
 // metadata is an object's user metadata as aws shows it.
-func (c *cluster) metadata(key string) map[string]string {
+func (c *testCluster) metadata(key string) map[string]string {
 	c.t.Helper()
-	out := stores.AWS(c.t, c.s3.S3Access, "s3api", "head-object", "--bucket", c.s3.Bucket, "--key", c.object(key))
+	out := stores.AWS(c.t, c.S3.S3Access, "s3api", "head-object", "--bucket", c.S3.Bucket, "--key", c.object(key))
 	var head struct{ Metadata map[string]string }
 	must(c.t, json.Unmarshal([]byte(out), &head))
 	return head.Metadata
@@ -139,22 +140,22 @@ func (c *cluster) metadata(key string) map[string]string {
 // tools: what they hold is what the cluster held.
 func TestSnapshot(t *testing.T) {
 	t.Parallel()
-	c := startCluster(t, clusterOptions{nodes: 2, args: []string{"--segment-size", "128KiB", "--segment-age", "1s"}})
-	primary := c.waitPrimary("")
-	fill(t, primary.addr)
-	ws := startWriters(t, 4, c.addrs)
+	c := startCluster(t, 2, cluster.NodeOptions{Flags: []string{"--segment-size", "128KiB", "--segment-age", "1s"}})
+	primary := c.Primary()
+	fill(t, primary.Addr)
+	ws := startWriters(t, 4, c.Addrs)
 	ws.waitAcks(300)
 
 	acked := ackedSets(ws)
 	before := ws.acked.Load()
-	out := c.run("snapshot", "create", "--name", "first")
+	out := c.Run("snapshot", "create", "--name", "first")
 	if ws.acked.Load() == before {
 		t.Error("nothing was acknowledged while the snapshot was made")
 	}
-	wantContains(t, "create", out, "Snapshot first is verified and published", c.s3.URL(c.object("snapshots/first/0000.rdb")))
+	wantContains(t, "create", out, "Snapshot first is verified and published", c.S3.URL(c.object("snapshots/first/0000.rdb")))
 	ws.waitAcks(300)
 	ws.end()
-	st, err := c.shard.State(t.Context())
+	st, err := c.Shard.State(t.Context())
 	must(t, err)
 	var last snapshot.Manifest
 	c.runJSON(&last, "snapshot", "create", "--name", "last")
@@ -174,7 +175,7 @@ func TestSnapshot(t *testing.T) {
 			t.Errorf("redis-server has digest %s, the cluster %s", got, want)
 		}
 		ws.verify(db)
-		sameKeys(t, primary.addr, r.Addr)
+		sameKeys(t, primary.Addr, r.Addr)
 	})
 	t.Run("prefix", func(t *testing.T) {
 		db := dial(c.stockRedis("first").Addr)
@@ -218,7 +219,7 @@ func checkPrefix(t *testing.T, db *redis.Client, acked []string) {
 	}
 }
 
-func (c *cluster) checkCommands(t *testing.T) {
+func (c *testCluster) checkCommands(t *testing.T) {
 	var list []struct {
 		Name     string
 		Manifest snapshot.Manifest
@@ -227,18 +228,18 @@ func (c *cluster) checkCommands(t *testing.T) {
 	if len(list) != 2 || list[0].Name != "last" || list[1].Name != "first" {
 		t.Errorf("ls: %+v", list)
 	}
-	wantContains(t, "ls", c.run("snapshot", "ls"), "NAME", "first", "last")
+	wantContains(t, "ls", c.Run("snapshot", "ls"), "NAME", "first", "last")
 	m := list[0].Manifest
-	wantContains(t, "show", c.run("snapshot", "show", "last"), m.Shards[0].Digest, fmt.Sprintf("%d of epoch %d", m.Shards[0].Position.Seq, m.Shards[0].Position.Epoch))
-	wantContains(t, "verify", c.run("snapshot", "verify", "--replay"),
+	wantContains(t, "show", c.Run("snapshot", "show", "last"), m.Shards[0].Digest, fmt.Sprintf("%d of epoch %d", m.Shards[0].Position.Seq, m.Shards[0].Position.Epoch))
+	wantContains(t, "verify", c.Run("snapshot", "verify", "--replay"),
 		fmt.Sprintf("last: ok, shard 0, %d keys", m.Shards[0].Keys), "the same from snapshot first", "first: ok", "the same from the start of the log")
 	c.wantFailure(3, []string{"snapshot", "show", "other"}, "not found")
 }
 
 // checkManifest reads a manifest as a person would. Its fields are documented in
 // package snapshot and part of what scripts rely on.
-func (c *cluster) checkManifest(t *testing.T) {
-	text := stores.AWS(t, c.s3.S3Access, "s3", "cp", c.s3.URL(c.object("snapshots/last/manifest.json")), "-")
+func (c *testCluster) checkManifest(t *testing.T) {
+	text := stores.AWS(t, c.S3.S3Access, "s3", "cp", c.S3.URL(c.object("snapshots/last/manifest.json")), "-")
 	var m map[string]any
 	must(t, json.Unmarshal([]byte(text), &m))
 	has := func(in map[string]any, what string, fields ...string) {
@@ -263,7 +264,7 @@ func (c *cluster) checkManifest(t *testing.T) {
 }
 
 // checkMetadata: what an object is can be asked without reading it.
-func (c *cluster) checkMetadata(t *testing.T, s *snapshot.Shard) {
+func (c *testCluster) checkMetadata(t *testing.T, s *snapshot.Shard) {
 	rdb := c.metadata(s.RDB.Key)
 	for field, want := range map[string]string{
 		"kind": "snapshot", "engine": "redoubt", "cluster": clusterName, "snapshot": "last", "shard": "0",
@@ -292,40 +293,40 @@ func (c *cluster) checkMetadata(t *testing.T, s *snapshot.Shard) {
 // one before is used.
 func TestSnapshotDamaged(t *testing.T) {
 	t.Parallel()
-	c := startCluster(t, clusterOptions{args: []string{"--segment-age", "200ms"}})
+	c := startCluster(t, 1, cluster.NodeOptions{Flags: []string{"--segment-age", "200ms"}})
 	ctx := t.Context()
-	db := dial(c.nodes[0].addr)
+	db := dial(c.Nodes[0].Addr)
 	defer db.Close()
-	fill(t, c.nodes[0].addr)
-	c.run("snapshot", "create", "--name", "older")
+	fill(t, c.Nodes[0].Addr)
+	c.Run("snapshot", "create", "--name", "older")
 	must(t, db.Set(ctx, "between", "1", 0).Err())
-	c.run("snapshot", "create", "--name", "newer")
+	c.Run("snapshot", "create", "--name", "newer")
 	must(t, db.Set(ctx, "after", "1", 0).Err())
 	c.flip("snapshots/newer/0000.rdb")
 
-	added := c.addNode(1, clusterOptions{})
-	wantContains(t, "log of the new node", added.proc.Log(), "unusable snapshot", "snapshot=newer", "snapshots/newer/0000.rdb")
+	added := c.AddNode(cluster.NodeOptions{})
+	wantContains(t, "log of the new node", added.Log(), "unusable snapshot", "snapshot=newer", "snapshots/newer/0000.rdb")
 	c.sameEverywhere()
 	c.wantFailure(3, []string{"snapshot", "verify"}, "newer: FAILED", "snapshots/newer/0000.rdb", "older: ok")
-	c.run("snapshot", "verify", "older")
+	c.Run("snapshot", "verify", "older")
 
 	// Nor does a later snapshot build on it, nor a clean-up count it.
-	c.run("snapshot", "create", "--name", "newest")
-	c.run("snapshot", "verify", "newest", "--replay")
-	wantContains(t, "gc", c.run("snapshot", "gc", "--log-retention", "0", "--keep-snapshots", "2", "--dry-run"), "keep    snapshot newest", "keep    snapshot older", "damaged, skipped: newer")
+	c.Run("snapshot", "create", "--name", "newest")
+	c.Run("snapshot", "verify", "newest", "--replay")
+	wantContains(t, "gc", c.Run("snapshot", "gc", "--log-retention", "0", "--keep-snapshots", "2", "--dry-run"), "keep    snapshot newest", "keep    snapshot older", "damaged, skipped: newer")
 }
 
 // TestSnapshotGC deletes what the kept snapshot makes superfluous, by a plan that
 // is stored, and nothing else.
 func TestSnapshotGC(t *testing.T) {
 	t.Parallel()
-	c := startCluster(t, clusterOptions{nodes: 2, args: []string{"--segment-size", "64KiB", "--segment-age", "200ms"}})
+	c := startCluster(t, 2, cluster.NodeOptions{Flags: []string{"--segment-size", "64KiB", "--segment-age", "200ms"}})
 	ctx := t.Context()
-	primary := c.waitPrimary("")
-	fill(t, primary.addr)
+	primary := c.Primary()
+	fill(t, primary.Addr)
 	c.waitSealed()
-	c.run("snapshot", "create", "--name", "one")
-	ws := startWriters(t, 4, c.addrs)
+	c.Run("snapshot", "create", "--name", "one")
+	ws := startWriters(t, 4, c.Addrs)
 	ws.waitAcks(200)
 	c.waitSegmentPast(0)
 	var two snapshot.Manifest
@@ -341,7 +342,7 @@ func TestSnapshotGC(t *testing.T) {
 		return entries
 	}
 	all := len(c.segments())
-	wantContains(t, "gc --dry-run", c.run("snapshot", "gc", "--log-retention", "0", "--keep-snapshots", "1", "--dry-run"), "Nothing was deleted")
+	wantContains(t, "gc --dry-run", c.Run("snapshot", "gc", "--log-retention", "0", "--keep-snapshots", "1", "--dry-run"), "Nothing was deleted")
 	if len(plans()) > 0 || len(c.segments()) < all {
 		t.Error("gc --dry-run changed something")
 	}
@@ -355,7 +356,7 @@ func TestSnapshotGC(t *testing.T) {
 		t.Fatalf("plans that are stored: %v", plans())
 	}
 	var stored snapshot.Plan
-	must(t, json.Unmarshal([]byte(stores.AWS(t, c.s3.S3Access, "s3", "cp", gc.Stored, "-")), &stored))
+	must(t, json.Unmarshal([]byte(stores.AWS(t, c.S3.S3Access, "s3", "cp", gc.Stored, "-")), &stored))
 	if stored.Objects() != gc.Plan.Objects() || len(stored.Delete) == 0 || stored.Shards[0].Floor != floor {
 		t.Errorf("the plan that is stored: %+v", stored)
 	}
@@ -371,24 +372,24 @@ func TestSnapshotGC(t *testing.T) {
 	c.wantFailure(3, []string{"snapshot", "show", "one"}, "not found")
 	c.wantFailure(1, []string{"snapshot", "rm", "two"}, "snapshot two is needed")
 
-	replica := c.nodes[1]
-	replica.proc.Kill()
-	c.restart(replica)
+	replica := c.Nodes[1]
+	c.Crash(replica)
+	c.Restart(replica)
 	c.sameEverywhere()
-	db := dial(c.waitPrimary("").addr)
+	db := dial(c.Primary().Addr)
 	defer db.Close()
 	ws.verify(db)
 	if n, err := db.DBSize(ctx).Result(); err != nil || n < 1000 {
 		t.Errorf("%d keys, %v", n, err)
 	}
-	wantContains(t, "wal verify", c.run("wal", "verify"), "The log is whole", "1 stands on this log")
+	wantContains(t, "wal verify", c.Run("wal", "verify"), "The log is whole", "1 stands on this log")
 }
 
 // waitSegmentPast waits until entries after seq are sealed.
-func (c *cluster) waitSegmentPast(seq uint64) {
+func (c *testCluster) waitSegmentPast(seq uint64) {
 	c.t.Helper()
 	testenv.Eventually(c.t, 20*time.Second, fmt.Sprintf("entries after %d to be sealed", seq), func(ctx context.Context) error {
-		st, err := c.shard.State(ctx)
+		st, err := c.Shard.State(ctx)
 		if err == nil && st.Sealed.Seq <= seq {
 			err = fmt.Errorf("sealed up to %d", st.Sealed.Seq)
 		}
@@ -400,29 +401,29 @@ func (c *cluster) waitSegmentPast(seq uint64) {
 // them, and the log is sealed and trimmed under snapshots that are being made.
 func TestCleanUpWhileStarting(t *testing.T) {
 	t.Parallel()
-	c := startCluster(t, clusterOptions{nodes: 3, args: []string{"--lease-ttl", "1s", "--segment-size", "16KiB", "--segment-age", "100ms"}})
-	fill(t, c.waitPrimary("").addr)
-	ws := startWriters(t, 4, c.addrs)
+	c := startCluster(t, 3, cluster.NodeOptions{Flags: []string{"--segment-size", "16KiB", "--segment-age", "100ms"}})
+	fill(t, c.Primary().Addr)
+	ws := startWriters(t, 4, c.Addrs)
 	for i := range testenv.Rounds(t, 5) {
-		primary := c.waitPrimary("")
-		for _, m := range c.nodes {
+		primary := c.Primary()
+		for _, m := range c.Nodes {
 			if m != primary || i%2 == 1 { // every other time nobody is left
-				m.proc.Kill()
-				m.proc.Restart()
+				c.Crash(m)
+				m.Restart()
 			}
 		}
-		c.run("snapshot", "create", "--name", fmt.Sprint("s", i))
-		c.run("snapshot", "gc", "--log-retention", "0", "--keep-snapshots", "1")
-		for _, m := range c.nodes {
-			c.waitServing(m)
+		c.Run("snapshot", "create", "--name", fmt.Sprint("s", i))
+		c.Run("snapshot", "gc", "--log-retention", "0", "--keep-snapshots", "1")
+		for _, m := range c.Nodes {
+			c.AwaitServing(m)
 		}
 		ws.waitAcks(100)
 	}
 	ws.end()
-	db := dial(c.waitPrimary("").addr)
+	db := dial(c.Primary().Addr)
 	defer db.Close()
 	ws.verify(db)
 	c.sameEverywhere()
-	c.run("wal", "verify")
-	c.run("snapshot", "verify")
+	c.Run("wal", "verify")
+	c.Run("snapshot", "verify")
 }

@@ -14,6 +14,7 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
+	"github.com/redoubtdb/redoubt/internal/test/cluster"
 	"github.com/redoubtdb/redoubt/internal/test/stores"
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
 	"github.com/redoubtdb/redoubt/s3segments"
@@ -44,15 +45,15 @@ func storeConfig(s3 *stores.S3) s3segments.Config {
 }
 
 // objects is the shard's view of object storage.
-func (c *cluster) objects() *s3segments.Shard {
+func (c *testCluster) objects() *s3segments.Shard {
 	c.t.Helper()
-	store, err := s3segments.OpenStore(c.t.Context(), storeConfig(c.s3))
+	store, err := s3segments.OpenStore(c.t.Context(), storeConfig(c.S3))
 	must(c.t, err)
 	return s3segments.NewShard(store, 0)
 }
 
 // segments lists the shard's segments.
-func (c *cluster) segments() []s3segments.SegmentInfo {
+func (c *testCluster) segments() []s3segments.SegmentInfo {
 	c.t.Helper()
 	infos, err := c.objects().List(c.t.Context())
 	must(c.t, err)
@@ -60,13 +61,13 @@ func (c *cluster) segments() []s3segments.SegmentInfo {
 }
 
 // object is the full key of an object of the cluster.
-func (c *cluster) object(key string) string { return "redoubt/" + clusterName + "/" + key }
+func (c *testCluster) object(key string) string { return "redoubt/" + clusterName + "/" + key }
 
 // file is what holds an object of the cluster, behind the server's back.
-func (c *cluster) file(key string) string { return c.s3.ObjectPath(c.object(key)) }
+func (c *testCluster) file(key string) string { return c.S3.ObjectPath(c.object(key)) }
 
 // flip damages an object of the cluster by one bit and returns what undoes it.
-func (c *cluster) flip(key string) (undo func()) {
+func (c *testCluster) flip(key string) (undo func()) {
 	c.t.Helper()
 	change := func() {
 		c.t.Helper()
@@ -79,29 +80,19 @@ func (c *cluster) flip(key string) (undo func()) {
 	return change
 }
 
-// run is redoubt for what must succeed.
-func (c *cluster) run(args ...string) string {
+// runJSON is Run with --json, read into v.
+func (c *testCluster) runJSON(v any, args ...string) {
 	c.t.Helper()
-	out, code := c.redoubt(args...)
-	if code != 0 {
-		c.t.Fatalf("redoubt %s: exit %d\n%s", strings.Join(args, " "), code, out)
-	}
-	return out
-}
-
-// runJSON is run with --json, read into v.
-func (c *cluster) runJSON(v any, args ...string) {
-	c.t.Helper()
-	out := c.run(append(args, "--json")...)
+	out := c.Run(append(args, "--json")...)
 	if err := json.Unmarshal([]byte(out), v); err != nil {
 		c.t.Fatalf("redoubt %s: %v\n%s", strings.Join(args, " "), err, out)
 	}
 }
 
 // wantFailure runs a command that must end with an exit code and say something.
-func (c *cluster) wantFailure(code int, args []string, want ...string) {
+func (c *testCluster) wantFailure(code int, args []string, want ...string) {
 	c.t.Helper()
-	out, got := c.redoubt(args...)
+	out, got := c.Try(args...)
 	what := "redoubt " + strings.Join(args, " ")
 	if got != code {
 		c.t.Errorf("%s: exit %d, want %d\n%s", what, got, code, out)
@@ -119,10 +110,10 @@ func wantContains(t *testing.T, what, text string, want ...string) {
 }
 
 // waitSealed waits until all of the log is in segments.
-func (c *cluster) waitSealed() {
+func (c *testCluster) waitSealed() {
 	c.t.Helper()
 	testenv.Eventually(c.t, 20*time.Second, "the log to be sealed", func(ctx context.Context) error {
-		st, err := c.shard.State(ctx)
+		st, err := c.Shard.State(ctx)
 		if err == nil && st.HeadEntries > 0 {
 			err = fmt.Errorf("entry %d of %d is sealed", st.Sealed.Seq, st.Tail)
 		}
@@ -130,19 +121,12 @@ func (c *cluster) waitSealed() {
 	})
 }
 
-// killAll kills every node that runs.
-func (c *cluster) killAll() {
+// killAll kills every node, and leaves etcd as it is.
+func (c *testCluster) killAll() {
 	c.t.Helper()
-	for _, m := range c.nodes {
-		m.proc.Kill()
+	for _, m := range c.Nodes {
+		m.Kill()
 	}
-}
-
-// restart starts a killed node again, with further flags.
-func (c *cluster) restart(m *member, args ...string) {
-	c.t.Helper()
-	m.proc.RestartWith(append(m.args[:len(m.args):len(m.args)], args...))
-	c.waitServing(m)
 }
 
 // noise is n bytes that do not compress.
@@ -158,9 +142,9 @@ func noise(n int) string {
 // is sealed, and which is cleaned up.
 func TestLargeEntries(t *testing.T) {
 	t.Parallel()
-	c := startCluster(t, clusterOptions{nodes: 2, args: []string{"--lease-ttl", "1s", "--segment-age", "1h"}})
+	c := startCluster(t, 2, cluster.NodeOptions{Flags: []string{"--segment-age", "1h"}})
 	ctx := t.Context()
-	db := dial(c.waitPrimary("").addr)
+	db := dial(c.Primary().Addr)
 	defer db.Close()
 	value := noise(3 << 20)
 	must(t, db.Set(ctx, "before", "1", 0).Err())
@@ -180,38 +164,38 @@ func TestLargeEntries(t *testing.T) {
 	if len(spills) != 2 || spills[0].Size < 3<<20 || spills[1].Size < 5<<20 || spills[0].Seq+1 != spills[1].Seq {
 		t.Fatalf("spilled entries: %+v", spills)
 	}
-	head, err := c.shard.HeadBytes(ctx)
+	head, err := c.Shard.HeadBytes(ctx)
 	must(t, err)
 	if head > 64<<10 {
 		t.Errorf("the head has %d bytes: the large entries are in it", head)
 	}
 	c.sameEverywhere()
-	want := c.digest(c.waitPrimary(""), 0)
-	wantContains(t, "wal cat", c.run("wal", "cat", "--last", "1"), "[0] set after 1")
-	c.run("snapshot", "create", "--name", "of-the-head")
-	c.run("snapshot", "verify", "of-the-head", "--replay")
-	c.run("snapshot", "rm", "of-the-head")
+	want := c.digest(c.Primary(), 0)
+	wantContains(t, "wal cat", c.Run("wal", "cat", "--last", "1"), "[0] set after 1")
+	c.Run("snapshot", "create", "--name", "of-the-head")
+	c.Run("snapshot", "verify", "of-the-head", "--replay")
+	c.Run("snapshot", "rm", "of-the-head")
 
 	// From the head, which refers to the objects.
-	c.killAll()
-	m := c.nodes[0]
-	c.restart(m, "--segment-age", "100ms")
+	c.Crash(c.Nodes...)
+	m := c.Nodes[0]
+	c.Restart(m, "--segment-age", "100ms")
 	if got := c.digest(m, 0); got != want {
 		t.Errorf("restarted on spilled entries: digest %s, want %s", got, want)
 	}
 	// From segments, which hold the entries themselves.
 	c.waitSealed()
-	c.run("snapshot", "create", "--name", "s")
-	wantContains(t, "gc", c.run("snapshot", "gc", "--log-retention", "0", "--keep-snapshots", "1", "--grace", "1ms"), spills[0].Key, spills[1].Key)
+	c.Run("snapshot", "create", "--name", "s")
+	wantContains(t, "gc", c.Run("snapshot", "gc", "--log-retention", "0", "--keep-snapshots", "1", "--grace", "1ms"), spills[0].Key, spills[1].Key)
 	if left, err := c.objects().ListSpills(ctx); err != nil || len(left) > 0 {
 		t.Errorf("left after gc: %+v, %v", left, err)
 	}
-	m.proc.Kill()
-	c.restart(m)
+	c.Crash(m)
+	c.Restart(m)
 	if got := c.digest(m, 0); got != want {
 		t.Errorf("restarted after gc: digest %s, want %s", got, want)
 	}
-	db2 := dial(m.addr)
+	db2 := dial(m.Addr)
 	defer db2.Close()
 	if v, err := db2.Get(ctx, "large").Result(); err != nil || v != value+"!" {
 		t.Errorf("large: %d bytes, %v", len(v), err)
@@ -222,10 +206,10 @@ func TestLargeEntries(t *testing.T) {
 // it is by now.
 func TestLookAtLog(t *testing.T) {
 	t.Parallel()
-	c := startCluster(t, clusterOptions{nodes: 2, args: []string{"--segment-age", "1h"}})
+	c := startCluster(t, 2, cluster.NodeOptions{Flags: []string{"--segment-age", "1h"}})
 	ctx := t.Context()
-	primary := c.waitPrimary("")
-	db, db3 := dial(primary.addr), dialDB(primary.addr, 3)
+	primary := c.Primary()
+	db, db3 := dial(primary.Addr), dialDB(primary.Addr, 3)
 	defer db.Close()
 	defer db3.Close()
 	must(t, db.Set(ctx, "greeting", "hello world", 0).Err())
@@ -248,31 +232,31 @@ func TestLookAtLog(t *testing.T) {
 		`# seq 6 .*`, `\[3\] set elsewhere 1`,
 	}
 	log := regexp.MustCompile(`(?i)^` + strings.Join(steps, `\n`) + `\n$`)
-	if out := c.run("wal", "cat"); !log.MatchString(out) {
+	if out := c.Run("wal", "cat"); !log.MatchString(out) {
 		t.Errorf("wal cat of the head:\n%s", out)
 	}
-	wantContains(t, "wal ls", c.run("wal", "ls"), "FIRST", "6  ", "head, in etcd")
-	wantContains(t, "wal verify", c.run("wal", "verify"), "The log is whole: entries 1 to 6 of shard 0.", "under 1 epoch")
+	wantContains(t, "wal ls", c.Run("wal", "ls"), "FIRST", "6  ", "head, in etcd")
+	wantContains(t, "wal verify", c.Run("wal", "verify"), "The log is whole: entries 1 to 6 of shard 0.", "under 1 epoch")
 
 	// The same from a segment, after a hand-over.
-	c.run("failover")
+	c.Run("failover")
 	old := primary
-	old.proc.Kill()
-	c.restart(old, "--segment-age", "100ms")
-	c.run("failover", "--to", old.id)
+	c.Crash(old)
+	c.Restart(old, "--segment-age", "100ms")
+	c.Run("failover", "--to", old.ID)
 	c.waitSealed()
-	out := c.run("wal", "cat", "--to", "6")
+	out := c.Run("wal", "cat", "--to", "6")
 	if !log.MatchString(strings.ReplaceAll(out, " in segment", " in head")) || strings.Contains(out, "in head") {
 		t.Errorf("wal cat of segments:\n%s", out)
 	}
-	wantContains(t, "wal cat of the hand-overs", c.run("wal", "cat", "--from", "7"), "seq 7 ", "epoch opened by node node-1", "seq 8 ", "epoch opened by node node-0")
-	wantContains(t, "wal ls", c.run("wal", "ls"), c.s3.URL(c.object("shards/0000/segments/00000000000000000001-")))
-	wantContains(t, "wal verify", c.run("wal", "verify"), "The log is whole: entries 1 to 8 of shard 0.", "under 3 epochs")
+	wantContains(t, "wal cat of the hand-overs", c.Run("wal", "cat", "--from", "7"), "seq 7 ", "epoch opened by node node-1", "seq 8 ", "epoch opened by node node-0")
+	wantContains(t, "wal ls", c.Run("wal", "ls"), c.S3.URL(c.object("shards/0000/segments/00000000000000000001-")))
+	wantContains(t, "wal verify", c.Run("wal", "verify"), "The log is whole: entries 1 to 8 of shard 0.", "under 3 epochs")
 	testenv.Eventually(t, 10*time.Second, "both nodes to report what they applied", func(context.Context) error {
-		out := c.run("status")
+		out := c.Run("status")
 		for _, want := range []string{
-			`primary +node-0 at ` + primary.addr + `, epoch \d+, lease of \d+ s`, `log +ends at entry 8`, `sealed +up to entry 8`,
-			`snapshot +none`, `node-0 +primary +` + c.nodes[0].addr + ` +a +8 `, `node-1 +replica +` + c.nodes[1].addr + ` +b +8 `,
+			`primary +node-0 at ` + primary.Addr + `, epoch \d+, lease of \d+ s`, `log +ends at entry 8`, `sealed +up to entry 8`,
+			`snapshot +none`, `node-0 +primary +` + c.Nodes[0].Addr + ` +a +8 `, `node-1 +replica +` + c.Nodes[1].Addr + ` +b +8 `,
 		} {
 			if !regexp.MustCompile(want).MatchString(out) {
 				return fmt.Errorf("no %q in\n%s", want, out)

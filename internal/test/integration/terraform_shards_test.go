@@ -23,6 +23,7 @@ import (
 	"github.com/redoubtdb/redoubt/control/wire"
 	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/slot"
+	"github.com/redoubtdb/redoubt/internal/test/cluster"
 	"github.com/redoubtdb/redoubt/internal/test/stores"
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
 )
@@ -38,7 +39,7 @@ const (
 // shop is the cluster of testdata/sharded.tf on three hosts.
 type shop struct {
 	*hosts
-	plane *controlPlane
+	plane *cluster.Control
 	tf    *terraform
 	began time.Time
 }
@@ -272,8 +273,8 @@ func (s *shop) appendsTo(name string, etcd *stores.Etcd, n int) {
 
 // restartControl restarts the control plane with additional flags.
 func (s *shop) restartControl(flags ...string) {
-	s.plane.proc.Terminate(time.Minute)
-	s.plane.proc.RestartWith(slices.Concat(s.plane.args, flags))
+	s.plane.Terminate(time.Minute)
+	s.plane.RestartWith(slices.Concat(s.plane.Args, flags))
 	s.client(s.plane, wire.Read) // waits until it serves
 }
 

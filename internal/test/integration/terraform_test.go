@@ -16,6 +16,7 @@ import (
 	"github.com/redoubtdb/redoubt/control/client"
 	"github.com/redoubtdb/redoubt/control/spec"
 	"github.com/redoubtdb/redoubt/control/wire"
+	"github.com/redoubtdb/redoubt/internal/test/cluster"
 	"github.com/redoubtdb/redoubt/internal/test/stores"
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
 )
@@ -64,7 +65,7 @@ func (tf *terraform) output(name string) (value string) {
 }
 
 // startTerraform has terraform init a configuration for a control plane.
-func startTerraform(h *hosts, p *controlPlane, config string, env ...string) *terraform {
+func startTerraform(h *hosts, p *cluster.Control, config string, env ...string) *terraform {
 	t := h.t
 	root, mirror := testenv.Root(t), filepath.Join(t.TempDir(), "mirror")
 	install := exec.Command(filepath.Join(root, "scripts", "install-provider"), mirror)
@@ -83,10 +84,10 @@ func startTerraform(h *hosts, p *controlPlane, config string, env ...string) *te
 }
 
 // asks has the provider turn to a control plane.
-func (tf *terraform) asks(h *hosts, p *controlPlane) {
+func (tf *terraform) asks(h *hosts, p *cluster.Control) {
 	api, secret := h.client(p, wire.Operate)
 	tf.api = api
-	tf.env = append(tf.env, "REDOUBT_API="+p.url, "REDOUBT_TOKEN="+string(secret), "REDOUBT_API_CA="+p.ca)
+	tf.env = append(tf.env, "REDOUBT_API="+p.URL, "REDOUBT_TOKEN="+string(secret), "REDOUBT_API_CA="+p.CAFile)
 }
 
 // The laptop example makes a cluster that a user of it can use; another number of

@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/redoubtdb/redoubt/etcdfence"
+	"github.com/redoubtdb/redoubt/internal/test/cluster"
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
 )
 
@@ -24,29 +24,30 @@ import (
 func TestTLSEverywhere(t *testing.T) {
 	t.Parallel()
 	files := testenv.NewTLS(t)
-	c := startCluster(t, clusterOptions{nodes: 3, tls: files, args: []string{"--lease-ttl", "1s", "--segment-size", "64KiB", "--segment-age", "1s"}})
-	ws := startWritersBy(t, 4, c.addrs, c.dial)
+	c := &testCluster{cluster.StartTLS(t, clusterName, 3, files), t}
+	c.AddNodes(3, cluster.NodeOptions{Flags: []string{"--segment-size", "64KiB", "--segment-age", "1s"}})
+	ws := startWritersBy(t, 4, c.Addrs, c.Dial)
 	for range testenv.Rounds(t, 3) {
 		ws.waitAcks(200)
-		old := c.waitPrimary("")
-		old.proc.Kill()
-		now := c.waitPrimary(old.id)
+		old := c.Primary()
+		c.Crash(old)
+		now := c.PrimaryOtherThan(old)
 		ws.waitAcks(10)
-		db := c.dial(now.addr)
+		db := c.Dial(now.Addr)
 		ws.verify(db)
 		db.Close()
-		old.proc.Restart()
-		c.waitServing(old)
+		old.Restart()
+		c.AwaitServing(old)
 	}
 
 	// What nodes tell of themselves is where TLS is spoken, and says so.
-	st, err := c.shard.State(t.Context())
+	st, err := c.Shard.State(t.Context())
 	must(t, err)
-	if st.Leader.Address != c.waitPrimary("").addr || st.Leader.TLSAddress != st.Leader.Address {
+	if st.Leader.Address != c.Primary().Addr || st.Leader.TLSAddress != st.Leader.Address {
 		t.Errorf("the leader tells %+v", st.Leader)
 	}
 	for _, args := range [][]string{{"status"}, {"failover"}, {"snapshot", "create", "--name", "first"}, {"snapshot", "verify", "first"}, {"wal", "verify"}} {
-		out, code := c.redoubt(args...)
+		out, code := c.Try(args...)
 		if code != 0 {
 			t.Errorf("redoubt %s: exit %d\n%s", strings.Join(args, " "), code, out)
 		}
@@ -58,7 +59,7 @@ func TestTLSEverywhere(t *testing.T) {
 	renewEverything(t, c, files)
 	ws.waitAcks(100)
 	ws.end()
-	db := c.dial(c.waitPrimary("").addr)
+	db := c.Dial(c.Primary().Addr)
 	defer db.Close()
 	ws.verify(db)
 	c.sameEverywhere()
@@ -67,46 +68,45 @@ func TestTLSEverywhere(t *testing.T) {
 // renewEverything replaces the certificates that nodes show to clients and to
 // etcd, and the members by ones that trust a new authority only. Nodes go on
 // without a restart.
-func renewEverything(t *testing.T, c *cluster, files *testenv.TLS) {
+func renewEverything(t *testing.T, c *testCluster, files *testenv.TLS) {
 	t.Helper()
 	old := files.Client()
 	files.NewAuthority()
 	files.Issue("server")
-	files.Issue("node-to-etcd")
-	for i := range c.etcd.Endpoints() {
-		c.etcd.Kill(i)
-		c.etcd.Restart(i)
+	files.Issue(cluster.EtcdUser)
+	for i := range c.Etcd.Endpoints() {
+		c.Etcd.Kill(i)
+		c.Etcd.Restart(i)
 	}
-	c.s3.Kill()
-	c.s3.Renew()
-	c.s3.Restart()
-	c.etcd.Renew(files)
-	for i := range c.etcd.Endpoints() {
-		c.etcd.WaitReady(i)
+	c.S3.Kill()
+	c.S3.Renew()
+	c.S3.Restart()
+	c.Etcd.Renew(files)
+	for i := range c.Etcd.Endpoints() {
+		c.Etcd.WaitReady(i)
 	}
-	c.cli = c.etcd.Client(t)
-	c.shard = etcdfence.Open(c.cli, clusterName, 0, etcdfence.Options{})
-	for _, m := range c.nodes {
-		testenv.Eventually(t, time.Minute, m.id+" to show its new certificate", func(context.Context) error {
-			nc, err := tls.Dial("tcp", m.addr, files.Client())
+	c.Reconnect()
+	for _, m := range c.Nodes {
+		testenv.Eventually(t, time.Minute, m.ID+" to show its new certificate", func(context.Context) error {
+			nc, err := tls.Dial("tcp", m.Addr, files.Client())
 			if err != nil {
 				return err
 			}
 			return nc.Close()
 		})
 		// In TLS 1.3 a client hears with its first read that it is refused.
-		nc, err := tls.Dial("tcp", m.addr, &tls.Config{Certificates: old.Certificates, InsecureSkipVerify: true})
+		nc, err := tls.Dial("tcp", m.Addr, &tls.Config{Certificates: old.Certificates, InsecureSkipVerify: true})
 		if err == nil {
 			must(t, nc.SetDeadline(time.Now().Add(20*time.Second)))
 			_, err = nc.Read(make([]byte, 1))
 			nc.Close()
 		}
 		if err == nil || errors.Is(err, os.ErrDeadlineExceeded) {
-			t.Errorf("%s takes a certificate of the authority that was replaced: %v", m.id, err)
+			t.Errorf("%s takes a certificate of the authority that was replaced: %v", m.ID, err)
 		}
 	}
-	for _, m := range c.nodes {
-		c.waitServing(m)
+	for _, m := range c.Nodes {
+		c.AwaitServing(m)
 	}
 }
 
@@ -115,12 +115,13 @@ func renewEverything(t *testing.T, c *cluster, files *testenv.TLS) {
 func TestTLSMistakes(t *testing.T) {
 	t.Parallel()
 	files := testenv.NewTLS(t)
-	c := startCluster(t, clusterOptions{nodes: 1, tls: files})
+	c := &testCluster{cluster.StartTLS(t, clusterName, 3, files), t}
+	c.AddNodes(1, cluster.NodeOptions{})
 	stranger := testenv.NewTLS(t)
 	cert, key := files.Issue("c")
 	bad, badKey := stranger.Issue("c")
-	etcd := strings.Join(c.etcd.Endpoints(), ",")
-	store := []string{"--cluster", clusterName, "--store", c.s3.URL("redoubt"), "--store-endpoint", c.s3.Endpoint, "--store-path-style", "--region", c.s3.Region}
+	etcd := strings.Join(c.Etcd.Endpoints(), ",")
+	store := []string{"--cluster", clusterName, "--store", c.S3.URL("redoubt"), "--store-endpoint", c.S3.Endpoint, "--store-path-style", "--region", c.S3.Region}
 	toEtcd := func(ca, cert, key string) []string {
 		return []string{"--etcd", etcd, "--etcd-ca", ca, "--etcd-cert", cert, "--etcd-key", key}
 	}
@@ -141,7 +142,7 @@ func TestTLSMistakes(t *testing.T) {
 	} {
 		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 		cmd := exec.CommandContext(ctx, testenv.Redoubt(t), append(append([]string{"status"}, store...), x.args...)...)
-		cmd.Env = append(os.Environ(), c.s3.Env()...)
+		cmd.Env = append(os.Environ(), c.S3.Env()...)
 		out, err := cmd.CombinedOutput()
 		cancel()
 		if x.want == "" && err != nil || x.want != "" && (err == nil || !strings.Contains(string(out), x.want)) {
@@ -150,7 +151,7 @@ func TestTLSMistakes(t *testing.T) {
 	}
 	// A node that can never talk to its etcd ends instead of trying for ever.
 	node := exec.Command(testenv.Redoubt(t), append(append([]string{"node", "--node-id", "x", "--listen", "127.0.0.1:0"}, store...), toEtcd(stranger.CAFile, cert, key)...)...)
-	node.Env = append(os.Environ(), c.s3.Env()...)
+	node.Env = append(os.Environ(), c.S3.Env()...)
 	out, err := node.CombinedOutput()
 	if err == nil || !strings.Contains(string(out), "--etcd-ca") {
 		t.Errorf("node: %v\n%s", err, out)
@@ -162,7 +163,7 @@ func TestTLSMistakes(t *testing.T) {
 func TestTLSDev(t *testing.T) {
 	t.Parallel()
 	port := testenv.FreePort(t)
-	dev, addr := startDev(t, "--tls", "--tls-port", fmt.Sprint(port))
+	dev, _ := startDev(t, "--tls", "--tls-port", fmt.Sprint(port))
 	line := regexp.MustCompile(`redis-cli (-p \d+ --tls --cacert \S+)`)
 	var args []string
 	testenv.Eventually(t, 20*time.Second, "the line for redis-cli", func(context.Context) error {
@@ -187,8 +188,7 @@ func TestTLSDev(t *testing.T) {
 		t.Errorf("SET: %s", got)
 	}
 	dev.Kill()
-	dev.Restart()
-	waitDev(t, dev, addr)
+	dev.Start()
 	if got := run("GET", "k"); got != "over TLS" {
 		t.Errorf("GET after a kill, by the authority of before: %s", got)
 	}
@@ -197,6 +197,7 @@ func TestTLSDev(t *testing.T) {
 // TestTLSManyIdleConnections: what an idle client over TLS takes is not much more
 // than one in clear, and CLIENT LIST counts it.
 func TestTLSManyIdleConnections(t *testing.T) {
+	testenv.Exhaustive(t)
 	port := testenv.FreePort(t)
 	dev, addr := startDev(t, "--tls", "--tls-port", fmt.Sprint(port))
 	const n = 1000

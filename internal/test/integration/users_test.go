@@ -10,19 +10,20 @@ import (
 	"testing"
 	"time"
 
+	"github.com/redoubtdb/redoubt/internal/test/cluster"
 	"github.com/redoubtdb/redoubt/internal/test/stores"
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
 )
 
 // setUser makes somebody a user of the cluster; no rules: removes it.
-func (c *cluster) setUser(name, rules string) {
+func (c *testCluster) setUser(name, rules string) {
 	c.t.Helper()
 	key := "/redoubt/" + clusterName + "/users/" + name
 	var err error
 	if rules == "" {
-		_, err = c.cli.Delete(c.t.Context(), key)
+		_, err = c.Client.Delete(c.t.Context(), key)
 	} else {
-		_, err = c.cli.Put(c.t.Context(), key, fmt.Sprintf(`{"rules":%q}`, rules))
+		_, err = c.Client.Put(c.t.Context(), key, fmt.Sprintf(`{"rules":%q}`, rules))
 	}
 	must(c.t, err)
 }
@@ -30,8 +31,8 @@ func (c *cluster) setUser(name, rules string) {
 func withPassword(p string) string { return fmt.Sprintf("on #%x ", sha256.Sum256([]byte(p))) }
 
 // login asks a node, on a connection of its own.
-func login(ctx context.Context, m *member, user, password string) error {
-	db := dial(m.addr)
+func login(ctx context.Context, m *cluster.Node, user, password string) error {
+	db := dial(m.Addr)
 	defer db.Close()
 	return db.Do(ctx, "AUTH", user, password).Err()
 }
@@ -46,15 +47,13 @@ func TestManagedUsers(t *testing.T) {
 	must(t, err)
 	link := testenv.NewProxy(t, u.Host)
 	c := newCluster(t, etcd, stores.StartVersityGW(t))
-	c.setUser("default", "on nopass +@all ~* &*") // for waitServing and its like
-	o := clusterOptions{endpoints: []string{"http://" + link.Addr()}, args: []string{"--managed-users", "--lease-ttl", "1s"}}
-	for i := range 2 {
-		c.addNode(i, o)
-	}
+	c.setUser("default", "on nopass +@all ~* &*") // for AwaitServing and its like
+	o := cluster.NodeOptions{EtcdURLs: []string{"http://" + link.Addr()}, Flags: []string{"--managed-users", "--lease-ttl", "1s"}}
+	c.AddNodes(2, o)
 	everywhere := func(within time.Duration, user, password string, letIn bool) {
 		t.Helper()
-		for _, m := range c.nodes {
-			testenv.Eventually(t, within, fmt.Sprintf("%s to let %s in: %v", m.id, user, letIn), func(ctx context.Context) error {
+		for _, m := range c.Nodes {
+			testenv.Eventually(t, within, fmt.Sprintf("%s to let %s in: %v", m.ID, user, letIn), func(ctx context.Context) error {
 				err := login(ctx, m, user, password)
 				if letIn == (err == nil) {
 					return nil
@@ -73,19 +72,19 @@ func TestManagedUsers(t *testing.T) {
 	link.Cut()
 	c.setUser("a", "")
 	c.setUser("b", withPassword("three")+"~* +@all")
-	resp, err := c.cli.Put(t.Context(), "/unrelated", "x")
+	resp, err := c.Client.Put(t.Context(), "/unrelated", "x")
 	must(t, err)
-	_, err = c.cli.Compact(t.Context(), resp.Header.Revision)
+	_, err = c.Client.Compact(t.Context(), resp.Header.Revision)
 	must(t, err)
 	// Until the primary has lost its lease and longer.
 	for began := time.Now(); time.Since(began) < 3*time.Second; {
-		for _, m := range c.nodes {
+		for _, m := range c.Nodes {
 			// A connection of a primary whose lease ends at this very moment is cut.
 			if err := login(t.Context(), m, "a", "two"); err != nil && !errors.Is(err, io.EOF) {
 				t.Fatal(err)
 			}
 			if login(t.Context(), m, "b", "three") == nil {
-				t.Fatalf("%s knows what it cannot", m.id)
+				t.Fatalf("%s knows what it cannot", m.ID)
 			}
 		}
 	}
@@ -94,9 +93,9 @@ func TestManagedUsers(t *testing.T) {
 	everywhere(soon, "b", "three", true)
 
 	// A node that starts again begins with the users of the cluster.
-	c.nodes[1].proc.Kill()
-	c.nodes[1].proc.Restart()
-	c.waitServing(c.nodes[1])
+	c.Nodes[1].Kill()
+	c.Nodes[1].Restart()
+	c.AwaitServing(c.Nodes[1])
 	everywhere(soon, "b", "three", true)
 	everywhere(soon, "a", "two", false)
 }

@@ -23,6 +23,7 @@ import (
 	"github.com/redoubtdb/redoubt/internal/app/recovery/controlstate"
 	"github.com/redoubtdb/redoubt/internal/app/storeaccess"
 	"github.com/redoubtdb/redoubt/internal/storage/region/mirror"
+	"github.com/redoubtdb/redoubt/internal/test/cluster"
 	"github.com/redoubtdb/redoubt/internal/test/stores"
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
 	"github.com/redoubtdb/redoubt/node"
@@ -203,11 +204,8 @@ func (stoppedFleet) Watch(context.Context, func()) error        { return errStop
 // scrapeNode starts `redoubt node` and returns the families that it serves once it is the primary.
 func scrapeNode(t *testing.T, etcd *stores.Etcd, s3 *stores.S3) map[string]metric {
 	addr := testenv.FreeAddr(t)
-	testenv.Start(t, testenv.Command{Name: "node", Path: testenv.Redoubt(t), Env: s3.Env(), Args: []string{
-		"node", "--cluster", "scraped", "--node-id", "n1", "--listen", testenv.FreeAddr(t), "--metrics-listen", addr,
-		"--etcd", strings.Join(etcd.Endpoints(), ","), "--store", s3.URL("metrics"), "--store-endpoint", s3.Endpoint, "--store-path-style",
-		"--store-ca", testenv.NewTLS(t).CAFile,
-	}})
+	target := cluster.NewTarget(testenv.Redoubt(t), "scraped", etcd.Endpoints(), s3)
+	target.NewNode(t, cluster.NodeOptions{Flags: []string{"--metrics-listen", addr, "--store-ca", testenv.NewTLS(t).CAFile}}).Start()
 	var body []byte
 	primary := regexp.MustCompile(`(?m)^redoubt_role\{.*\} 1$`)
 	testenv.Eventually(t, 2*time.Minute, "the node is the primary", func(ctx context.Context) error {

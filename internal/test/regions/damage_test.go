@@ -12,7 +12,7 @@ func TestPromotionFromTheStandbysMemory(t *testing.T) {
 	a.awaitReply("OK", "SET k v")
 	b.awaitReply("v", "GET k")
 	a.Terminate(patience)
-	must(t, filepath.WalkDir(b.dir, func(path string, _ fs.DirEntry, _ error) error {
+	must(t, filepath.WalkDir(b.Dir, func(path string, _ fs.DirEntry, _ error) error {
 		if filepath.Ext(path) != ".seg" {
 			return nil
 		}

@@ -15,6 +15,7 @@ import (
 	"github.com/redis/go-redis/v9"
 	"github.com/redis/go-redis/v9/logging"
 
+	"github.com/redoubtdb/redoubt/internal/test/cluster"
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
 )
 
@@ -34,25 +35,17 @@ func must(t *testing.T, err error) {
 
 // region is one side of a pair.
 type region struct {
-	t      *testing.T
-	name   string
-	target []string // the flags with which commands find it
-	env    []string
-	client redis.UniversalClient
-	bucket *testenv.Proxy // the other region's way to its bucket
-}
-
-func (r *region) command(args ...string) testenv.Command {
-	return testenv.Command{
-		Name: r.name + "-" + args[0], Path: testenv.Redoubt(r.t), Args: slices.Concat(args, r.target), Env: r.env, Forbid: testenv.RedoubtForbid,
-	}
+	t       *testing.T
+	name    string
+	command func(args ...string) testenv.Command
+	client  redis.UniversalClient
+	bucket  *testenv.Proxy // the other region's way to its bucket
 }
 
 func (r *region) try(args ...string) (string, error) {
-	c := r.command(args...) // which may build the program
 	ctx, cancel := context.WithTimeout(r.t.Context(), patience)
 	defer cancel()
-	out, code, err := testenv.Run(ctx, c)
+	out, code, err := testenv.Run(ctx, r.command(args...))
 	if err != nil || code != 0 {
 		return out, fmt.Errorf("redoubt %s in %s: exit code %d, %v\n%s", args, r.name, code, err, out)
 	}
@@ -143,41 +136,26 @@ func (r *region) awaitReply(want, words string, more ...any) {
 // devRegion is a region that `redoubt dev` runs.
 type devRegion struct {
 	region
-	*testenv.Process
-	dir    string
-	flags  []string
-	starts int
+	*cluster.Dev
 }
 
 func newDev(t *testing.T, name string, sharded bool) *devRegion {
-	d := &devRegion{dir: filepath.Join(t.TempDir(), name)}
-	d.region = region{t: t, name: name, target: []string{"--dir", d.dir}}
-	port := strconv.Itoa(testenv.FreePorts(t, 10))
-	d.flags = []string{"dev", "--port", port, "--s3-port", "0", "--api-port", "0", "--segment-age", "1s", "--lease-ttl", "30s", "--log-level", "info"}
+	d := &devRegion{Dev: cluster.NewDev(t, testenv.Redoubt(t), "--segment-age", "1s", "--lease-ttl", "30s", "--log-level", "info")}
+	d.region = region{t: t, name: name, command: d.Command}
+	port := d.Port
 	if !sharded {
-		port = strconv.Itoa(testenv.FreePort(t))
-		d.flags = append(d.flags, "--primary-port", port)
+		port = testenv.FreePort(t)
+		d.Args = append(d.Args, "--primary-port", strconv.Itoa(port))
 	}
-	d.connect("127.0.0.1:"+port, "", sharded)
+	d.connect(fmt.Sprint("127.0.0.1:", port), "", sharded)
 	return d
 }
 
 // start runs dev with additional flags, and waits until it is ready.
 func (d *devRegion) start(flags ...string) {
 	d.t.Helper()
-	if c := d.command(slices.Concat(d.flags, flags)...); d.Process == nil {
-		d.Process = testenv.Start(d.t, c)
-		d.t.Cleanup(func() { d.Terminate(patience) }) // its children write to the directory until they have exited
-	} else {
-		d.RestartWith(c.Args)
-	}
-	d.starts++
-	must(d.t, d.Ready(patience, func(context.Context) error {
-		if strings.Count(d.Log(), " is ready after ") < d.starts {
-			return fmt.Errorf("%s is starting", d.name)
-		}
-		return nil
-	}))
+	d.Start(flags...)
+	d.t.Cleanup(func() { d.Terminate(patience) }) // its children write to the directory until they have exited
 }
 
 // loads counts how often a node has loaded its data.
@@ -192,10 +170,10 @@ func newPair(t *testing.T, replicas string, flags ...string) (a, b *devRegion) {
 	for d, other := range map[*devRegion]*devRegion{a: b, b: a} {
 		port := strconv.Itoa(testenv.FreePort(t))
 		d.bucket = testenv.NewProxy(t, "127.0.0.1:"+port)
-		d.flags = append(d.flags, "--s3-port", port, "--replicas", replicas)
-		other.flags = append(other.flags, "--peer-endpoint", "http://"+d.bucket.Addr())
+		d.Args = append(d.Args, "--s3-port", port, "--replicas", replicas)
+		other.Args = append(other.Args, "--peer-endpoint", "http://"+d.bucket.Addr())
 	}
-	a.flags = slices.Concat(a.flags, flags, []string{"--requirepass", password})
+	a.Args = slices.Concat(a.Args, flags, []string{"--requirepass", password})
 	return a, b
 }
 
@@ -203,16 +181,16 @@ func newPair(t *testing.T, replicas string, flags ...string) (a, b *devRegion) {
 func startPair(t *testing.T, replicas string, flags ...string) (a, b *devRegion) {
 	a, b = newPair(t, replicas, flags...)
 	a.start()
-	b.start("--standby-of", a.dir)
+	b.start("--standby-of", a.Dir)
 	return a, b
 }
 
 // startPairByURL pairs them as on two machines, where the standby inherits no flags.
 func startPairByURL(t *testing.T, replicas string, flags ...string) (a, b *devRegion) {
 	a, b = newPair(t, replicas, flags...)
-	b.flags = slices.Concat(b.flags, flags, []string{"--requirepass", password})
-	keys := func(d *devRegion) string { return filepath.Join(d.dir, "credentials") }
-	must(t, os.Mkdir(b.dir, 0o700))
+	b.Args = slices.Concat(b.Args, flags, []string{"--requirepass", password})
+	keys := func(d *devRegion) string { return filepath.Join(d.Dir, "credentials") }
+	must(t, os.Mkdir(b.Dir, 0o700))
 	must(t, os.WriteFile(keys(b), []byte("\ufeff[default]\r\naws_access_key_id = of-b\r\naws_secret_access_key = secret-of-b\r\n"), 0o600))
 	a.start("--mirror-to", "s3://redoubt", "--peer-credentials", keys(b))
 	b.start("--standby-of", "s3://redoubt", "--peer-credentials", keys(a))

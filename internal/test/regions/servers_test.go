@@ -4,13 +4,14 @@ import (
 	"context"
 	"crypto/sha256"
 	"fmt"
-	"strconv"
 	"strings"
 	"testing"
+	"time"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/redoubtdb/redoubt/internal/etcd/etcdauth"
+	"github.com/redoubtdb/redoubt/internal/test/cluster"
 	"github.com/redoubtdb/redoubt/internal/test/stores"
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
 )
@@ -19,23 +20,20 @@ import (
 // etcd clusters with TLS and roles, in which every process has only the rights of a node.
 type serverRegion struct {
 	region
-	etcd, second *clientv3.Client
-	s3           *stores.S3
-	running      []*testenv.Process // nodes and mirrors
+	etcd, second  *clientv3.Client
+	local, remote cluster.Target     // as its own processes and the other region reach it
+	running       []*testenv.Process // nodes and mirrors
 }
 
 func newServers(t *testing.T, name string) *serverRegion {
 	ca, s3, shop := testenv.NewTLS(t), stores.StartVersityGW(t), etcdauth.Cluster{Name: "shop"}
-	r := &serverRegion{etcd: startEtcd(t, ca, shop), second: startEtcd(t, ca, shop), s3: s3, region: region{
-		t: t, name: name, env: s3.Env(), bucket: testenv.NewProxy(t, strings.TrimPrefix(s3.Endpoint, "http://")),
-	}}
-	as := func(user string) []string {
-		cert, key := ca.Issue(user)
-		return []string{"--etcd", r.etcd.Endpoints()[0], "--etcd-ca", ca.CAFile, "--etcd-cert", cert, "--etcd-key", key}
-	}
-	r.target = as(etcdauth.Control)
-	r.run("etcd", "add", "second-of-"+name, r.second.Endpoints()[0])
-	r.target = append(as(shop.User()), "--cluster", shop.Name, "--store", s3.URL(name), "--store-endpoint", s3.Endpoint, "--store-path-style")
+	r := &serverRegion{etcd: startEtcd(t, ca, shop), second: startEtcd(t, ca, shop)}
+	r.local = cluster.NewTarget(testenv.Redoubt(t), shop.Name, r.etcd.Endpoints(), s3)
+	r.local.StoreURL, r.local.Flags = s3.URL(name), cluster.EtcdLogin(ca, shop.User())
+	r.region = region{t: t, name: name, command: r.local.Command}
+	r.remote, r.bucket = r.local.Remote(t)
+	add := []string{"etcd", "add", "second-of-" + name, r.second.Endpoints()[0], "--etcd", r.etcd.Endpoints()[0]}
+	cluster.Expect(t, 0, r.local.BareCommand(name, append(add, cluster.EtcdLogin(ca, etcdauth.Control)...)...))
 	return r
 }
 
@@ -53,31 +51,21 @@ func startEtcd(t *testing.T, ca *testenv.TLS, c etcdauth.Cluster) *clientv3.Clie
 	return etcd
 }
 
-// reach returns the flags for another region's bucket, and adds its keys to the environment.
-func (r *serverRegion) reach(word string, other *serverRegion) []string {
-	env, flag := "REDOUBT_"+strings.ToUpper(word), "--"+word
-	r.env = append(r.env, env+"_ACCESS_KEY_ID="+other.s3.AccessKey, env+"_SECRET_ACCESS_KEY="+other.s3.SecretKey)
-	return []string{flag, other.s3.URL(other.name), flag + "-endpoint", "http://" + other.bucket.Addr(), flag + "-path-style"}
-}
-
-func (r *serverRegion) start(args ...string) {
-	r.running = append(r.running, testenv.Start(r.t, r.command(args...)))
-}
-
 func (r *serverRegion) startNode(shard int) {
-	addr, number := testenv.FreeAddr(r.t), strconv.Itoa(shard)
-	r.start("node", "--node-id", r.name+number, "--shard", number, "--listen", addr,
-		"--cluster-enabled", "--managed-users", "--segment-age", "1s", "--lease-ttl", "10s")
+	n := r.local.NewNode(r.t, cluster.NodeOptions{
+		ID: fmt.Sprint(r.name, shard), Sharded: true, Shard: shard, Flags: []string{"--managed-users", "--segment-age", "1s"},
+		Lease: 10 * time.Second, // after loseMainEtcd, a term in the second etcd must expire
+	}).Start()
+	r.running = append(r.running, n.Process)
 	if shard == 0 {
-		r.connect(addr, "app", true)
+		r.connect(n.Addr, "app", true)
 	}
 }
 
 // startMirrors starts two, which must not disturb each other.
 func (r *serverRegion) startMirrors(to *serverRegion) {
-	args := append([]string{"mirror"}, r.reach("to", to)...)
 	for range 2 {
-		r.start(args...)
+		r.running = append(r.running, r.local.StartMirror(r.t, to.remote))
 	}
 }
 
@@ -89,7 +77,7 @@ func (r *serverRegion) requireInSecondEtcd(shard int) {
 }
 
 func (r *serverRegion) becomeStandbyOf(primary *serverRegion) {
-	r.run(append([]string{"standby", "create"}, r.reach("from", primary)...)...)
+	r.local.CreateStandby(r.t, primary.remote)
 	r.requireInSecondEtcd(1)
 	r.startNode(0)
 	r.startNode(1)

@@ -65,14 +65,14 @@ func TestStandbyOfADirectory(t *testing.T) {
 	testenv.Extended(t)
 	t.Parallel()
 	a, b := newDev(t, "a", false), newDev(t, "b", false)
-	a.flags = append(a.flags, "--requirepass", password, "--encryption-key", keytest.File(t), "--encrypt-snapshots")
-	b.refuses("start that dev first", append(b.flags, "--standby-of", a.dir)...)
+	a.Args = append(a.Args, "--requirepass", password, "--encryption-key", keytest.File(t), "--encrypt-snapshots")
+	b.refuses("start that dev first", append(b.Args, "--standby-of", a.Dir)...)
 	a.start()
 	a.awaitReply("lib", "FUNCTION LOAD", "#!lua name=lib\nredis.register_function('bump', function(k) return redis.call('INCR', k[1]) end)")
 	a.run("snapshot", "create")
-	b.start("--standby-of", a.dir)
+	b.start("--standby-of", a.Dir)
 	third := newDev(t, "c", false)
-	third.refuses("already paired", append(third.flags, "--standby-of", a.dir)...)
+	third.refuses("already paired", append(third.Args, "--standby-of", a.Dir)...)
 
 	for _, c := range everyType {
 		_, err := a.do(c[0])
@@ -122,7 +122,7 @@ func TestStandbyOfADirectory(t *testing.T) {
 func (d *devRegion) signalPrimary(shard int, signal syscall.Signal) (pid int) {
 	d.t.Helper()
 	testenv.Eventually(d.t, patience, "dev knows the primary's process", func(context.Context) error {
-		text, err := os.ReadFile(dev.PrimaryPIDFile(d.dir, shard))
+		text, err := os.ReadFile(dev.PrimaryPIDFile(d.Dir, shard))
 		if err == nil {
 			pid, err = strconv.Atoi(strings.TrimSpace(string(text)))
 		}
@@ -134,7 +134,7 @@ func (d *devRegion) signalPrimary(shard int, signal syscall.Signal) (pid int) {
 
 func (d *devRegion) shards() []int {
 	d.t.Helper()
-	e, err := dev.ReadEndpoints(d.dir)
+	e, err := dev.ReadEndpoints(d.Dir)
 	must(d.t, err)
 	return e.Shards()
 }

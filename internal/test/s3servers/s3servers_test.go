@@ -12,6 +12,7 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
+	"github.com/redoubtdb/redoubt/internal/test/cluster"
 	"github.com/redoubtdb/redoubt/internal/test/stores"
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
 	"github.com/redoubtdb/redoubt/s3segments"
@@ -32,7 +33,7 @@ func TestSupportedServers(t *testing.T) {
 				URL: storeURL, Endpoint: access.Endpoint, PathStyle: true, AccessKey: access.AccessKey, SecretKey: access.SecretKey,
 			})
 			t.Run("RecoveryAndDoctor", func(t *testing.T) {
-				report := run(t, recoverFromBucket(t, access).command("doctor"), 0)
+				report := run(t, recoverFromBucket(t, access).Command("doctor"), 0)
 				if strings.Contains(report, "does not fsync") == c.syncs {
 					t.Errorf("want a warning about fsync: %v\n%s", !c.syncs, report)
 				}
@@ -44,8 +45,8 @@ func TestSupportedServers(t *testing.T) {
 func TestGarageIsRefused(t *testing.T) {
 	c := newCluster(t, startGarage(t))
 	// The second node finds the objects that the first has left.
-	node := c.command("node", "--node-id=a", "--listen="+testenv.FreeAddr(t))
-	for _, output := range []string{run(t, node, 1), run(t, node, 1), run(t, c.command("doctor"), 3)} {
+	node := c.NewNode(t, cluster.NodeOptions{}).Command
+	for _, output := range []string{run(t, node, 1), run(t, node, 1), run(t, c.Command("doctor"), 3)} {
 		if !strings.Contains(output, "does not support conditional writes") {
 			t.Errorf("the output does not name the cause:\n%s", output)
 		}
@@ -53,13 +54,13 @@ func TestGarageIsRefused(t *testing.T) {
 }
 
 // recoverFromBucket writes before and after a snapshot, and reads both values from a cluster with a new etcd.
-func recoverFromBucket(t *testing.T, access stores.S3Access) cluster {
+func recoverFromBucket(t *testing.T, access stores.S3Access) testCluster {
 	large := make([]byte, 2<<20) // too large for etcd
 	rand.Read(large)
 	lost := newCluster(t, access)
 	node, client := lost.startPrimary()
 	must(t, client.Set(t.Context(), "before", large, 0).Err())
-	run(t, lost.command("snapshot", "create"), 0)
+	run(t, lost.Command("snapshot", "create"), 0)
 	must(t, client.Set(t.Context(), "after", large, 0).Err())
 	testenv.Eventually(t, timeout, "the log is in the bucket", func(ctx context.Context) error {
 		info := client.InfoMap(ctx, "redoubt")
@@ -72,7 +73,7 @@ func recoverFromBucket(t *testing.T, access stores.S3Access) cluster {
 	lost.etcd.Kill(0)
 
 	recovered := newCluster(t, access)
-	run(t, recovered.command("recover"), 0)
+	run(t, recovered.Command("recover"), 0)
 	_, client = recovered.startPrimary()
 	for _, key := range []string{"before", "after"} {
 		if got, err := client.Get(t.Context(), key).Result(); got != string(large) {
@@ -82,27 +83,20 @@ func recoverFromBucket(t *testing.T, access stores.S3Access) cluster {
 	return recovered
 }
 
-type cluster struct {
-	t      *testing.T
-	etcd   *stores.Etcd
-	access stores.S3Access
+type testCluster struct {
+	cluster.Target
+	t    *testing.T
+	etcd *stores.Etcd
 }
 
-func newCluster(t *testing.T, access stores.S3Access) cluster {
-	return cluster{t, stores.StartEtcd(t, 1, stores.EtcdOptions{}), access}
+func newCluster(t *testing.T, access stores.S3Access) testCluster {
+	etcd := stores.StartEtcd(t, 1, stores.EtcdOptions{})
+	return testCluster{cluster.Target{Program: testenv.Redoubt(t), Name: "shop", EtcdURLs: etcd.Endpoints(), StoreURL: storeURL, Access: access}, t, etcd}
 }
 
-func (c cluster) command(args ...string) testenv.Command {
-	return testenv.Command{
-		Name: "redoubt", Path: testenv.Redoubt(c.t), Forbid: testenv.RedoubtForbid, Env: append(c.access.Env(), "AWS_EC2_METADATA_DISABLED=true"),
-		Args: append(args, "--cluster=shop", "--etcd="+c.etcd.Endpoints()[0], "--store="+storeURL, "--store-endpoint="+c.access.Endpoint, "--store-path-style"),
-	}
-}
-
-func (c cluster) startPrimary() (*testenv.Process, *redis.Client) {
-	addr := testenv.FreeAddr(c.t)
-	node := testenv.Start(c.t, c.command("node", "--node-id=a", "--listen="+addr, "--lease-ttl=10s", "--segment-age=1s"))
-	client := redis.NewClient(&redis.Options{Addr: addr, ReadTimeout: timeout})
+func (c testCluster) startPrimary() (*cluster.Node, *redis.Client) {
+	node := c.NewNode(c.t, cluster.NodeOptions{Flags: []string{"--segment-age=1s"}}).Start()
+	client := redis.NewClient(&redis.Options{Addr: node.Addr, ReadTimeout: timeout})
 	c.t.Cleanup(func() { client.Close() })
 	must(c.t, node.Ready(timeout, func(ctx context.Context) error { return client.Incr(ctx, "starts").Err() }))
 	return node, client

@@ -41,83 +41,83 @@ func TestMembership(t *testing.T) {
 	step := steps(t)
 	s3, program := stores.StartVersityGW(t), testenv.Redoubt(t)
 	a, b, c, d := newMachine(t, "a", program), newMachine(t, "b", program), newMachine(t, "c", program), newMachine(t, "d", program)
-	a.start(a.initArgs(s3)...).awaitReady()
-	contains(t, a.Log(), "Not yet redundant", "redoubt server --join ", a.dir.Path(home.MasterKey))
-	contains(t, a.run(1, "server", "remove", "a"), "the only voter")
+	a.Start(a.InitArgs(s3)...).AwaitReady()
+	contains(t, a.Log(), "Not yet redundant", "redoubt server --join ", a.Dir.Path(home.MasterKey))
+	contains(t, a.Run(1, "server", "remove", "a"), "the only voter")
 
 	step("bad tokens")
-	join := a.joinArgs()
+	join := a.JoinArgs()
 	good, err := roster.ParseToken(join[3])
 	must(t, err)
 	b.refuses("token is wrong, or was revoked", "--join", join[1], "--token", roster.Token{CA: good.CA, Secret: rand.Text()}.Text())
 	b.refuses("CA does not match", "--join", join[1], "--token", roster.Token{CA: strings.Repeat("0", 64), Secret: good.Secret}.Text())
-	b.refuses("token expired", a.joinArgs("--ttl", "1ns")...)
+	b.refuses("token expired", a.JoinArgs("--ttl", "1ns")...)
 
 	step("a join dies after its request, and two others run at once")
-	half := roster.Machine{ID: "half", Name: "d", AZ: "d", Address: "127.0.0.1", EtcdPort: d.port}
-	must(t, errors.Join(os.Mkdir(string(d.dir), 0o700), d.dir.Save(home.State{Self: half})))
+	half := roster.Machine{ID: "half", Name: "d", AZ: "d", Address: "127.0.0.1", EtcdPort: d.Port}
+	must(t, errors.Join(os.Mkdir(string(d.Dir), 0o700), d.Dir.Save(home.State{Self: half})))
 	_, err = peer.RequestJoin(t.Context(), join[1], good, half, "v99.0.0")
 	must(t, err)
-	etcd, err := member.Dial(a.dir, a.state().Self.ClientURL())
+	etcd, err := member.Dial(a.Dir, a.State().Self.ClientURL())
 	must(t, err)
 	defer etcd.Close()
 	_, err = etcd.MemberAddAsLearner(t.Context(), []string{half.RaftURL()})
 	must(t, err)
-	b.start(join...)
-	c.start(join...)
-	a.awaitServers("Redundant", "a voter ready", "b voter ready", "c voter ready", "d worker down")
-	d.start(join...).awaitReady()
-	d.awaitServers("Redundant", "d worker ready")
+	b.Start(join...)
+	c.Start(join...)
+	a.AwaitServers("Redundant", "a voter ready", "b voter ready", "c voter ready", "d worker down")
+	d.Start(join...).AwaitReady()
+	d.AwaitServers("Redundant", "d worker ready")
 	app := d.createShop()
 	app.write(b)
-	contains(t, c.run(0, "cluster", "show", "shop"), "file:"+a.dir.Path(home.MasterKey))
-	contains(t, c.run(0, "status", "--cluster", "shop"), "primary")
+	contains(t, c.Run(0, "cluster", "show", "shop"), "file:"+a.Dir.Path(home.MasterKey))
+	contains(t, c.Run(0, "status", "--cluster", "shop"), "primary")
 
 	step("the first machine dies, and returns wiped")
-	a.powerOff()
-	b.awaitServers("Degraded", "a voter down", "b voter ready", "c voter ready")
-	contains(t, b.run(1, "server", "restart"), "would break etcd's quorum")
-	contains(t, b.run(1, "server", "remove", "c"), "would break etcd's quorum")
+	a.PowerOff()
+	b.AwaitServers("Degraded", "a voter down", "b voter ready", "c voter ready")
+	contains(t, b.Run(1, "server", "restart"), "would break etcd's quorum")
+	contains(t, b.Run(1, "server", "remove", "c"), "would break etcd's quorum")
 	wiped := newMachine(t, "a", program)
-	wiped.refuses("already has an installation", wiped.initArgs(s3)...)
-	wiped.refuses("these are running: b, c", wiped.initArgs(s3, "--rebuild", "--encryption-key", "file:"+a.dir.Path(home.MasterKey))...)
-	join = b.joinArgs()
+	wiped.refuses("already has an installation", wiped.InitArgs(s3)...)
+	wiped.refuses("these are running: b, c", wiped.InitArgs(s3, "--rebuild", "--encryption-key", "file:"+a.Dir.Path(home.MasterKey))...)
+	join = b.JoinArgs()
 	wiped.refuses("redoubt server remove a", join...)
 
 	step("its removal revokes its access, and the worker gets its vote")
-	contains(t, b.run(0, "server", "remove", "a"), "access keys", "master key")
+	contains(t, b.Run(0, "server", "remove", "a"), "access keys", "master key")
 	wiped.refuses("revoked", join...)
-	revoked, err := member.Dial(a.dir, b.state().Self.ClientURL())
+	revoked, err := member.Dial(a.Dir, b.State().Self.ClientURL())
 	must(t, err)
 	defer revoked.Close()
 	if _, err := revoked.Get(t.Context(), "key"); !errors.Is(err, rpctypes.ErrPermissionDenied) {
 		t.Fatalf("etcd's answer to the removed machine: %v", err)
 	}
-	contains(t, b.run(1, "cluster", "ls", "--api", b.state().APIURL(), "--api-ca", b.dir.Path(home.CA), "--token-file", a.dir.Path(home.Token)), "token")
-	b.awaitServers("Redundant", "d voter ready")
+	contains(t, b.Run(1, "cluster", "ls", "--api", b.State().APIURL(), "--api-ca", b.Dir.Path(home.CA), "--token-file", a.Dir.Path(home.Token)), "token")
+	b.AwaitServers("Redundant", "d voter ready")
 	app.write(d)
 
 	step("a voter that loses its data returns as another member")
-	lost := c.state().MemberID
+	lost := c.State().MemberID
 	c.destroyEtcd()
 	testenv.Eventually(t, patience, "a new member", func(context.Context) error {
-		if c.state().MemberID == lost {
+		if c.State().MemberID == lost {
 			return errors.New("it has its old ID")
 		}
 		return nil
 	})
-	c.awaitServers("Redundant", "c voter ready")
+	c.AwaitServers("Redundant", "c voter ready")
 
 	step("a running server removes itself, and is replaced")
-	wiped.start(d.joinArgs()...).awaitReady()
-	b.run(0, "server", "remove", "b")
+	wiped.Start(d.JoinArgs()...).AwaitReady()
+	b.Run(0, "server", "remove", "b")
 	if code := b.Wait(patience); code != 2 {
 		t.Errorf("exit code %d", code)
 	}
-	if _, err := b.dir.Secrets(); !errors.Is(err, fs.ErrNotExist) {
+	if _, err := b.Dir.Secrets(); !errors.Is(err, fs.ErrNotExist) {
 		t.Errorf("its secrets: %v", err)
 	}
-	wiped.awaitServers("Redundant", "a voter ready")
+	wiped.AwaitServers("Redundant", "a voter ready")
 	app.write(wiped)
 }
 
@@ -126,13 +126,13 @@ func TestUpgradeAndRecovery(t *testing.T) {
 	s3, old, next := stores.StartVersityGW(t), testenv.Redoubt(t), testenv.RedoubtOfVersion(t, t.TempDir(), "v1.10.0")
 	a, b, c := newMachine(t, "a", old), newMachine(t, "b", old), newMachine(t, "c", next)
 	all := []*machine{a, b, c}
-	a.start(a.initArgs(s3)...).awaitReady()
-	b.start(a.joinArgs()...).awaitReady()
-	b.awaitServers("Not yet redundant", "b learner ready")
+	a.Start(a.InitArgs(s3)...).AwaitReady()
+	b.Start(a.JoinArgs()...).AwaitReady()
+	b.AwaitServers("Not yet redundant", "b learner ready")
 	app := a.createShop()
 	app.write(a)
-	c.start(b.joinArgs()...)
-	a.awaitServers("Redundant", "c voter ready")
+	c.Start(b.JoinArgs()...)
+	a.AwaitServers("Redundant", "c voter ready")
 
 	step("SIGTERM hands over")
 	primary := a
@@ -144,40 +144,40 @@ func TestUpgradeAndRecovery(t *testing.T) {
 	}
 	contains(t, primary.Log(), "handed over a primary")
 	app.write(c)
-	primary.install(next)
-	primary.start().awaitReady()
+	primary.Install(next)
+	primary.Start().AwaitReady()
 	if got := c.shop().EngineVersion; got == "v1.10.0" {
 		t.Fatal("the cluster was upgraded before the last server")
 	}
 
 	step("the last restart upgrades the cluster")
 	last := map[*machine]*machine{a: b, b: a}[primary]
-	last.install(next)
-	c.awaitServers("Redundant")
-	contains(t, c.run(0, "server", "restart", last.name), "v1.10.0")
-	c.awaitOutput("cluster show shop", "status available", "v1.10.0 running .* v1.10.0 running")
-	newMachine(t, "d", old).refuses("install that version", a.joinArgs()...)
+	last.Install(next)
+	c.AwaitServers("Redundant")
+	contains(t, c.Run(0, "server", "restart", last.Name), "v1.10.0")
+	c.AwaitOutput("cluster show shop", "status available", "v1.10.0 running .* v1.10.0 running")
+	newMachine(t, "d", old).refuses("install that version", a.JoinArgs()...)
 	app.write(a)
 
 	step("all of etcd's data is destroyed")
 	for _, m := range all {
 		m.destroyEtcd()
 	}
-	b.awaitServers("No quorum", "b voter waiting .* b: etcd's data is lost")
-	contains(t, b.run(0, "recover", "--all", "--yes"), "No acknowledged write was lost")
-	b.awaitServers("Redundant", "a voter ready", "b voter ready", "c voter ready")
+	b.AwaitServers("No quorum", "b voter waiting .* b: etcd's data is lost")
+	contains(t, b.Run(0, "recover", "--all", "--yes"), "No acknowledged write was lost")
+	b.AwaitServers("Redundant", "a voter ready", "b voter ready", "c voter ready")
 	app.write(c)
 
 	step("a lone survivor needs --force, and the old quorum gives way when it returns")
 	a.Kill()
 	b.Kill()
-	c.awaitServers("No quorum", "c voter waiting")
-	contains(t, c.run(1, "recover", "--all", "--yes"), "force")
-	c.run(0, "recover", "--all", "--yes", "--force")
-	a.start()
-	b.start()
-	c.awaitServers("Redundant", "a voter ready", "b voter ready", "c voter ready")
-	if kept, _ := filepath.Glob(a.dir.Path("etcd.aside-*")); len(kept) == 0 {
+	c.AwaitServers("No quorum", "c voter waiting")
+	contains(t, c.Run(1, "recover", "--all", "--yes"), "force")
+	c.Run(0, "recover", "--all", "--yes", "--force")
+	a.Start()
+	b.Start()
+	c.AwaitServers("Redundant", "a voter ready", "b voter ready", "c voter ready")
+	if kept, _ := filepath.Glob(a.Dir.Path("etcd.aside-*")); len(kept) == 0 {
 		t.Error("the old etcd's data was not kept")
 	}
 	app.write(a)
@@ -187,11 +187,11 @@ func TestOneMachine(t *testing.T) {
 	step := steps(t)
 	s3, program := stores.StartVersityGW(t), testenv.Redoubt(t)
 	a := newMachine(t, "a", program)
-	a.refuses("no installation to rebuild", a.initArgs(s3, "--rebuild")...)
-	a.start(a.initArgs(s3, "--etcd-quota", "16MiB", "--stop-nodes-on-exit")...).awaitReady()
+	a.refuses("no installation to rebuild", a.InitArgs(s3, "--rebuild")...)
+	a.Start(a.InitArgs(s3, "--etcd-quota", "16MiB", "--stop-nodes-on-exit")...).AwaitReady()
 
 	step("a full etcd recovers by itself")
-	etcd, err := member.Dial(a.dir, a.state().Self.ClientURL())
+	etcd, err := member.Dial(a.Dir, a.State().Self.ClientURL())
 	must(t, err)
 	defer etcd.Close()
 	for i := 0; err == nil; i++ {
@@ -210,23 +210,23 @@ func TestOneMachine(t *testing.T) {
 	})
 
 	step("a sole voter restarts, and renews its certificates")
-	a.run(0, "server", "restart")
+	a.Run(0, "server", "restart")
 	served := func() string {
-		conn, err := tlsfiles.Client{CAFile: a.dir.Path(home.CA), CertFile: a.dir.Path(home.HostCert), KeyFile: a.dir.Path(home.HostCert)}.Dial(t.Context(), "tcp", a.state().Self.At(a.port))
+		conn, err := tlsfiles.Client{CAFile: a.Dir.Path(home.CA), CertFile: a.Dir.Path(home.HostCert), KeyFile: a.Dir.Path(home.HostCert)}.Dial(t.Context(), "tcp", a.State().Self.At(a.Port))
 		must(t, err)
 		defer conn.Close()
 		return conn.(*tls.Conn).ConnectionState().PeerCertificates[0].SerialNumber.String()
 	}
 	before := served()
-	if a.run(0, "server", "renew"); served() == before {
+	if a.Run(0, "server", "renew"); served() == before {
 		t.Error("etcd still serves the old certificate")
 	}
-	r, err := http.Get(fmt.Sprint("http://127.0.0.1:", a.port+6, "/metrics"))
+	r, err := http.Get(fmt.Sprint("http://127.0.0.1:", a.Port+6, "/metrics"))
 	must(t, err)
 	metrics, err := io.ReadAll(r.Body)
 	must(t, errors.Join(err, r.Body.Close()))
 	contains(t, string(metrics), `"etcd-server"`, `"etcd-peer"`, `"server-ca"`, `"etcd-peer-ca"`)
-	a.run(2, "cluster", "create", "shop", "--num-replicas-per-shard", "99") // leaves no user behind
+	a.Run(2, "cluster", "create", "shop", "--num-replicas-per-shard", "99") // leaves no user behind
 	app := a.createShop("--num-replicas-per-shard", "0")
 	app.write(a)
 
@@ -239,15 +239,15 @@ func TestOneMachine(t *testing.T) {
 	})
 	key := filepath.Join(t.TempDir(), "key")
 	a.Terminate(patience)
-	must(t, errors.Join(os.Rename(a.dir.Path(home.MasterKey), key), os.RemoveAll(string(a.dir)), os.WriteFile(key+"2", bytes.Repeat([]byte("0"), 64), 0o600)))
-	a.name = "z"
-	a.refuses("must name the master key", a.initArgs(s3, "--rebuild")...)
-	a.refuses("not this installation's master key", a.initArgs(s3, "--rebuild", "--encryption-key", "file:"+key+"2")...)
-	a.start(a.initArgs(s3, "--rebuild", "--encryption-key", "file:"+key)...).awaitReady()
-	contains(t, a.run(1, "cluster", "ls"), "recover --all")
-	a.run(0, "recover", "--all", "--yes", "--accept-loss")
+	must(t, errors.Join(os.Rename(a.Dir.Path(home.MasterKey), key), os.RemoveAll(string(a.Dir)), os.WriteFile(key+"2", bytes.Repeat([]byte("0"), 64), 0o600)))
+	a.Name = "z"
+	a.refuses("must name the master key", a.InitArgs(s3, "--rebuild")...)
+	a.refuses("not this installation's master key", a.InitArgs(s3, "--rebuild", "--encryption-key", "file:"+key+"2")...)
+	a.Start(a.InitArgs(s3, "--rebuild", "--encryption-key", "file:"+key)...).AwaitReady()
+	contains(t, a.Run(1, "cluster", "ls"), "recover --all")
+	a.Run(0, "recover", "--all", "--yes", "--accept-loss")
 	app.write(a)
-	if tokens := a.run(0, "token", "ls"); strings.Contains(tokens, "on server a") {
+	if tokens := a.Run(0, "token", "ls"); strings.Contains(tokens, "on server a") {
 		t.Errorf("the lost machine's token is valid again:\n%s", tokens)
 	}
 }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/crypto/keyring"
+	launch "github.com/redoubtdb/redoubt/internal/test/cluster"
 	"github.com/redoubtdb/redoubt/internal/test/faults/workload"
 	"github.com/redoubtdb/redoubt/internal/test/keytest"
 	"github.com/redoubtdb/redoubt/internal/test/stores"
@@ -83,7 +84,7 @@ type common struct {
 
 	options Options
 	sharded bool
-	bin     string
+	target  launch.Target
 	master  []string // as --encryption-key takes it
 	keys    *keyring.Keys
 	tmp     string // for temporary files of redoubt processes
@@ -112,14 +113,17 @@ func startCommon(t testenv.TB, o Options) *common {
 		etcds: startEtcds(t, o),
 		S3:    stores.StartVersityGW(t),
 	}
-	if o.Broken != "" {
-		c.bin = testenv.RedoubtWithTags(t, "broken")
-	} else {
-		c.bin = testenv.Redoubt(t)
-	}
 	if !o.Plain {
 		c.master = []string{keytest.File(t)}
 	}
+	var tags []string
+	env := []string{"TMPDIR=" + c.tmp}
+	if o.Broken != "" {
+		tags, env = []string{"broken"}, append(env, "REDOUBT_BROKEN="+o.Broken)
+	}
+	c.target = launch.NewTarget(testenv.RedoubtWithTags(t, tags...), Name, c.mainEtcd().Etcd.Endpoints(), c.S3)
+	c.target.StoreURL, c.target.Env = c.S3.URL(Name), env
+	c.target.Flags = []string{"--encryption-key=" + strings.Join(c.master, ",")}
 	c.openStore(t)
 	return c
 }
@@ -193,31 +197,11 @@ func (c *Cluster) Ports() []workload.Target {
 // Redoubt runs a command of the redoubt binary against the real parts and returns
 // what it printed and its exit code, -1 when it did not come to its end.
 func (c *Cluster) Redoubt(ctx context.Context, args ...string) (out string, code int) {
-	args = append(args, "--cluster", Name)
-	args = append(args, c.partFlags(c.mainEtcd().Etcd.Endpoints(), c.S3.Endpoint)...)
-	out, code, err := testenv.Run(ctx, testenv.Command{
-		Name: "redoubt " + args[0], Path: c.bin, Args: args, Env: c.env(), Dir: c.tmp, Forbid: testenv.RedoubtForbid,
-	})
+	command := c.target.Command(args...)
+	command.Dir = c.tmp
+	out, code, err := testenv.Run(ctx, command)
 	if err != nil {
 		return fmt.Sprintf("%s\n%v", out, err), -1
 	}
 	return out, code
-}
-
-// partFlags tell a redoubt process where etcd and S3 are.
-func (c *Cluster) partFlags(etcd []string, s3 string) []string {
-	return []string{
-		"--etcd", strings.Join(etcd, ","), "--store", c.S3.URL(Name),
-		"--store-endpoint", s3, "--store-path-style", "--region", c.S3.Region,
-		"--encryption-key=" + strings.Join(c.master, ","),
-	}
-}
-
-// env is the environment of every redoubt process.
-func (c *Cluster) env() []string {
-	env := append(c.S3.Env(), "TMPDIR="+c.tmp)
-	if c.options.Broken != "" {
-		env = append(env, "REDOUBT_BROKEN="+c.options.Broken)
-	}
-	return env
 }

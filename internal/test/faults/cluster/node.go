@@ -1,9 +1,12 @@
 package cluster
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
 
+	"github.com/redoubtdb/redoubt/etcdfence"
+	launch "github.com/redoubtdb/redoubt/internal/test/cluster"
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
 )
 
@@ -40,21 +43,21 @@ func (c *Cluster) startNode(t testenv.TB, i int) *Node {
 	n.Client = testenv.NewProxy(t, n.Direct)
 	n.Client.SetLatency(c.options.ZoneLatency) // other nodes connect through it too
 	n.Addr = n.Client.Addr()
-	n.Proc = testenv.Start(t, testenv.Command{
-		Name: n.ID, Path: c.bin, Args: c.nodeArgs(i, n, etcd), Env: c.env(), Forbid: testenv.RedoubtForbid,
-	})
+	n.Proc = c.target.NewNode(t, launch.NodeOptions{
+		ID: n.ID, AZ: string(rune('a' + i)), Sharded: c.sharded, Shard: c.Number, Addr: n.Direct,
+		EtcdURLs: etcd, S3Endpoint: "http://" + n.S3.Addr(), Flags: c.nodeFlags(i, n),
+		Lease: cmp.Or(c.options.LeaseTTL, etcdfence.DefaultLeaseTTL), // faults are meant to outlast it
+	}).Start().Process
 	return n
 }
 
-func (c *Cluster) nodeArgs(i int, n *Node, etcd []string) []string {
+func (c *Cluster) nodeFlags(i int, n *Node) []string {
 	o := c.options
 	args := []string{
-		"node", "--cluster", Name, "--shard", fmt.Sprint(c.Number), "--node-id", n.ID, "--az", string(rune('a' + i)),
-		"--listen", n.Direct, "--announce", n.Addr, "--enable-debug-command", "local", "--log-level", "info",
-		"--head-limit", o.HeadLimit, "--segment-size", o.SegmentSize, "--segment-age", o.SegmentAge.String(),
+		"--announce", n.Addr, "--head-limit", o.HeadLimit, "--segment-size", o.SegmentSize, "--segment-age", o.SegmentAge.String(),
 	}
 	if c.sharded {
-		args = append(args, "--cluster-enabled", "--cluster-announce-port", n.Addr[strings.LastIndex(n.Addr, ":")+1:])
+		args = append(args, "--cluster-announce-port", n.Addr[strings.LastIndex(n.Addr, ":")+1:])
 	} else {
 		args = append(args, "--primary-listen", n.Port)
 	}
@@ -67,10 +70,7 @@ func (c *Cluster) nodeArgs(i int, n *Node, etcd []string) []string {
 	if o.ZoneLatency > 0 {
 		args = append(args, "--follow-etcd-leader")
 	}
-	if o.LeaseTTL != 0 {
-		args = append(args, "--lease-ttl", o.LeaseTTL.String())
-	}
-	return append(args, c.partFlags(etcd, "http://"+n.S3.Addr())...)
+	return args
 }
 
 // proxies are all proxies of the node.

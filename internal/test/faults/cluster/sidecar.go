@@ -22,6 +22,6 @@ func (c *Cluster) StartSidecar(t testenv.TB) Sidecar {
 	}
 	addr, metrics := testenv.FreeAddr(t), testenv.FreeAddr(t)
 	args := []string{"relay", "--nodes", strings.Join(nodes, ","), "--listen", addr, "--metrics-listen", metrics}
-	proc := testenv.Start(t, testenv.Command{Name: "sidecar", Path: c.bin, Args: args, Env: c.env(), Forbid: testenv.RedoubtForbid})
+	proc := testenv.Start(t, c.target.BareCommand("sidecar", args...))
 	return Sidecar{Proc: proc, Addr: addr, Metrics: "http://" + metrics + "/metrics"}
 }

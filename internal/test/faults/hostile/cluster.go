@@ -4,14 +4,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"strconv"
 	"strings"
 	"time"
 
 	"github.com/redis/go-redis/v9"
 
-	"github.com/redoubtdb/redoubt/internal/test/stores"
+	"github.com/redoubtdb/redoubt/internal/test/cluster"
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
 )
 
@@ -24,12 +23,10 @@ const (
 	replayLimit = 200 * time.Millisecond
 )
 
-// cluster is where scenarios run: shard 0 with a replica, and shard 1. Each primary has good clients.
-type cluster struct {
-	t       testenv.TB
-	program string
-	flags   []string // that name the cluster
-	env     []string
+// testCluster is where scenarios run: shard 0 with a replica, and shard 1. Each primary has good clients.
+type testCluster struct {
+	t      testenv.TB
+	target cluster.Target
 
 	near, replica, far *member
 }
@@ -43,13 +40,9 @@ type member struct {
 	good *Good         // nil on a replica
 }
 
-func startCluster(ctx context.Context, t testenv.TB, program string) *cluster {
+func startCluster(ctx context.Context, t testenv.TB, program string) *testCluster {
 	t.Helper()
-	etcd, s3 := stores.StartEtcd(t, 1, stores.EtcdOptions{}), stores.StartVersityGW(t)
-	c := &cluster{t: t, program: program, env: s3.Env(), flags: []string{
-		"--cluster", "scenarios", "--etcd", strings.Join(etcd.Endpoints(), ","), "--store", s3.URL("redoubt"),
-		"--store-endpoint", s3.Endpoint, "--store-path-style", "--region", s3.Region,
-	}}
+	c := &testCluster{t: t, target: startStores(t, program, "scenarios")}
 	c.near = c.start("near", 0, "master")
 	c.replica = c.start("replica", 0, "slave")
 	c.far = c.start("far", 1, "master", "REDOUBT_SNAPSHOT_REPLAY_TIME="+replayLimit.String())
@@ -67,16 +60,12 @@ func startCluster(ctx context.Context, t testenv.TB, program string) *cluster {
 }
 
 // start starts a node and waits until it has loaded its data and has a role.
-func (c *cluster) start(id string, shard int, role string, env ...string) *member {
-	m := &member{id: id, Target: Target{Addr: testenv.FreeAddr(c.t), Password: password}}
-	m.proc = testenv.Start(c.t, testenv.Command{
-		Name: id, Path: c.program, Env: slices.Concat(c.env, env), Forbid: testenv.RedoubtForbid,
-		Args: append([]string{
-			"node", "--cluster-enabled", "--shard", strconv.Itoa(shard), "--node-id", id, "--listen", m.Addr, "--requirepass", password,
-			"--maxclients", strconv.Itoa(clusterClients), "--enable-debug-command", "local", "--lease-ttl", leaseTTL.String(),
-			"--segment-age", "1s", "--log-level", "info", "--log-format", "json",
-		}, c.flags...),
-	})
+func (c *testCluster) start(id string, shard int, role string, env ...string) *member {
+	n := c.target.NewNode(c.t, cluster.NodeOptions{
+		ID: id, Sharded: true, Shard: shard, Lease: leaseTTL, Env: env,
+		Flags: []string{"--requirepass", password, "--maxclients", strconv.Itoa(clusterClients), "--segment-age", "1s", "--log-format", "json"},
+	}).Start()
+	m := &member{id: id, proc: n.Process, Target: Target{Addr: n.Addr, Password: password}}
 	m.db = m.client()
 	c.t.Cleanup(func() { m.db.Close() })
 	testenv.Eventually(c.t, soon, id+" has started", func(ctx context.Context) error {
@@ -90,10 +79,10 @@ func (c *cluster) start(id string, shard int, role string, env ...string) *membe
 }
 
 // tool runs a command of the program on the cluster.
-func (c *cluster) tool(ctx context.Context, args ...string) (output string, code int) {
+func (c *testCluster) tool(ctx context.Context, args ...string) (output string, code int) {
 	ctx, cancel := context.WithTimeout(ctx, soon)
 	defer cancel()
-	output, code, err := testenv.Run(ctx, testenv.Command{Name: args[0], Path: c.program, Env: c.env, Args: slices.Concat(args, c.flags)})
+	output, code, err := testenv.Run(ctx, c.target.Command(args...))
 	if err != nil {
 		return fmt.Sprint(output, err), -1
 	}
@@ -101,7 +90,7 @@ func (c *cluster) tool(ctx context.Context, args ...string) (output string, code
 }
 
 // history describes the nodes in a way that any failover, reload or exit changes.
-func (c *cluster) history(ctx context.Context) string {
+func (c *testCluster) history(ctx context.Context) string {
 	var b strings.Builder
 	for _, m := range []*member{c.near, c.replica, c.far} {
 		info, err := ReadInfo(ctx, m.db)
@@ -114,7 +103,7 @@ func (c *cluster) history(ctx context.Context) string {
 func (m *member) loads() int { return strings.Count(m.proc.Log(), `"msg":"loaded"`) }
 
 // awaitReplica waits until the replica has the data of its primary, which no client may be writing to.
-func (c *cluster) awaitReplica(ctx context.Context) error {
+func (c *testCluster) awaitReplica(ctx context.Context) error {
 	return await(ctx, "the replica has its primary's data", func(ctx context.Context) error {
 		want, err1 := c.near.db.Do(ctx, "DEBUG", "DIGEST").Text()
 		got, err2 := c.replica.db.Do(ctx, "DEBUG", "DIGEST").Text()

@@ -12,7 +12,7 @@ import (
 // scenario is a valid workload of one client that must not hurt the others. It removes its data when it succeeds.
 type scenario struct {
 	name, about string
-	run         func(context.Context, *cluster) error
+	run         func(context.Context, *testCluster) error
 }
 
 func scenarios() []scenario {
@@ -29,7 +29,7 @@ func scenarios() []scenario {
 }
 
 // runScenarios plays all scenarios in a seeded order, and repeats that until d has passed or one fails.
-func (c *cluster) runScenarios(ctx context.Context, all []scenario, d time.Duration, seed uint64) {
+func (c *testCluster) runScenarios(ctx context.Context, all []scenario, d time.Duration, seed uint64) {
 	rng := rand.New(rand.NewPCG(seed, 0))
 	c.t.Logf("scenarios: seed %d", seed)
 	for began := time.Now(); ; {
@@ -49,7 +49,7 @@ func (c *cluster) runScenarios(ctx context.Context, all []scenario, d time.Durat
 
 // play runs a scenario while the good clients work. It fails on a failover, a reload, any error for a good client
 // other than BUSY, and a replica that diverges.
-func (c *cluster) play(ctx context.Context, s scenario) error {
+func (c *testCluster) play(ctx context.Context, s scenario) error {
 	began, before := time.Now(), c.history(ctx)
 	primaries := []*member{c.near, c.far}
 	working, stop := context.WithCancel(ctx)

@@ -12,7 +12,7 @@ import (
 )
 
 // connectionLeak fills shard 0's primary. Searches and subscribers of the other shard, and the tools, still reach it.
-func connectionLeak(ctx context.Context, c *cluster) error {
+func connectionLeak(ctx context.Context, c *testCluster) error {
 	const doc = "doc:" + nearTag
 	return whileFull(ctx, c.near, func() error {
 		db := c.near.db
@@ -41,7 +41,7 @@ func whileFull(ctx context.Context, m *member, f func() error) (err error) {
 	return errors.Join(err, m.awaitBelow(ctx, "connected_clients", clusterClients/2))
 }
 
-func searchAcross(ctx context.Context, c *cluster, doc string) error {
+func searchAcross(ctx context.Context, c *testCluster, doc string) error {
 	for range 10 {
 		if found, err := c.far.db.Do(ctx, "FT.SEARCH", "docs", "found").Result(); !strings.Contains(fmt.Sprint(found), doc) {
 			return fmt.Errorf("a search on the other shard found %v (%v)", found, err)
@@ -50,7 +50,7 @@ func searchAcross(ctx context.Context, c *cluster, doc string) error {
 	return nil
 }
 
-func publishAcross(ctx context.Context, c *cluster) error {
+func publishAcross(ctx context.Context, c *testCluster) error {
 	subscriber := c.far.db.Subscribe(ctx, "news")
 	defer subscriber.Close()
 	if _, err := subscriber.ReceiveTimeout(ctx, soon); err != nil {
@@ -68,7 +68,7 @@ func publishAcross(ctx context.Context, c *cluster) error {
 	return nil
 }
 
-func toolsReach(ctx context.Context, c *cluster) error {
+func toolsReach(ctx context.Context, c *testCluster) error {
 	for _, args := range [][]string{{"status", "--sample", "0"}, {"reshard", "--rebalance", "memory", "--dry-run"}} {
 		if out, code := c.tool(ctx, args...); code != 0 || strings.Contains(out, "unknown:") {
 			return fmt.Errorf("%s exits with %d: %s", args[0], code, out)
@@ -78,7 +78,7 @@ func toolsReach(ctx context.Context, c *cluster) error {
 }
 
 // largeIndex creates an index over many distinct words, which takes several times the memory of its documents.
-func largeIndex(ctx context.Context, c *cluster) error {
+func largeIndex(ctx context.Context, c *testCluster) error {
 	const docs, words = 1000, 100
 	m, key := c.near, func(i int) string { return fmt.Sprint("text:", nearTag, i) }
 	err := m.pipeline(ctx, docs, func(i int) []any {
@@ -109,7 +109,7 @@ func largeIndex(ctx context.Context, c *cluster) error {
 }
 
 // shortLives writes several times maxmemory. Each batch has expired before the next, so the live data always fits.
-func shortLives(ctx context.Context, c *cluster) error {
+func shortLives(ctx context.Context, c *testCluster) error {
 	const batches, batch, room = 10, 1000, 1 << 20
 	const prefix = nearTag + "brief"
 	m, value := c.near, known(prefix, 200)
@@ -140,7 +140,7 @@ func shortLives(ctx context.Context, c *cluster) error {
 }
 
 // slowReplay spends more than replayLimit on a few kilobytes of log, and waits for a snapshot that covers them.
-func slowReplay(ctx context.Context, c *cluster) error {
+func slowReplay(ctx context.Context, c *testCluster) error {
 	const set, union = farTag + "set", farTag + "union"
 	m := c.far
 	before, err := ReadInfo(ctx, m.db)

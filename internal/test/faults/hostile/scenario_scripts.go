@@ -45,7 +45,7 @@ func leavesNoTrace(ctx context.Context, m *member, aborted func(*redis.Conn) err
 	return m.db.Del(ctx, queueKey).Err()
 }
 
-func scriptMemory(ctx context.Context, c *cluster) error {
+func scriptMemory(ctx context.Context, c *testCluster) error {
 	const script = firstWrites + "local t = {} while true do t[#t+1] = redis.call('LRANGE', KEYS[2], 0, -1) end"
 	return leavesNoTrace(ctx, c.near, func(conn *redis.Conn) (err error) {
 		for try := 0; try < 2 && err == nil; try++ {
@@ -55,7 +55,7 @@ func scriptMemory(ctx context.Context, c *cluster) error {
 	})
 }
 
-func effectsLimit(ctx context.Context, c *cluster) error {
+func effectsLimit(ctx context.Context, c *testCluster) error {
 	const script = firstWrites + "for i = 1, 64 do redis.call('RPUSH', KEYS[2], string.rep('x', 65536)) end"
 	return c.near.with(ctx, "max-effects-size", 2<<20, func() error {
 		return leavesNoTrace(ctx, c.near, func(conn *redis.Conn) error {
@@ -70,7 +70,7 @@ func effectsLimit(ctx context.Context, c *cluster) error {
 	})
 }
 
-func scriptTimeout(ctx context.Context, c *cluster) error {
+func scriptTimeout(ctx context.Context, c *testCluster) error {
 	return c.near.with(ctx, "script-time-limit", 100, func() error {
 		return leavesNoTrace(ctx, c.near, func(conn *redis.Conn) error {
 			return wantReply(conn.Eval(ctx, endlessLoop, scriptKeys).Err(), "script-time-limit")
@@ -78,7 +78,7 @@ func scriptTimeout(ctx context.Context, c *cluster) error {
 	})
 }
 
-func scriptKill(ctx context.Context, c *cluster) error {
+func scriptKill(ctx context.Context, c *testCluster) error {
 	const library = "#!lua name=endless\nredis.register_function('endless', function(KEYS) " + endlessLoop + " end)"
 	if err := c.near.db.FunctionLoad(ctx, library).Err(); err != nil {
 		return err
@@ -93,7 +93,7 @@ func scriptKill(ctx context.Context, c *cluster) error {
 }
 
 // killLoop starts a script or function that never ends, waits until the node is busy, and kills it.
-func killLoop(ctx context.Context, c *cluster, kind, command, what string) error {
+func killLoop(ctx context.Context, c *testCluster, kind, command, what string) error {
 	return leavesNoTrace(ctx, c.near, func(conn *redis.Conn) error {
 		reply := make(chan error, 1)
 		go func() { reply <- conn.Do(ctx, command, what, 2, lockKey, queueKey).Err() }()

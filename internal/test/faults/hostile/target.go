@@ -5,11 +5,11 @@ import (
 	"errors"
 	"fmt"
 	"strconv"
-	"strings"
 	"time"
 
 	"github.com/redis/go-redis/v9"
 
+	"github.com/redoubtdb/redoubt/internal/test/cluster"
 	"github.com/redoubtdb/redoubt/internal/test/stores"
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
 )
@@ -37,23 +37,18 @@ type node struct {
 	db      *redis.Client
 }
 
+func startStores(t testenv.TB, program, name string) cluster.Target {
+	t.Helper()
+	return cluster.NewTarget(program, name, stores.StartEtcd(t, 1, stores.EtcdOptions{}).Endpoints(), stores.StartVersityGW(t))
+}
+
 func startNode(ctx context.Context, t testenv.TB, program string, clients int) *node {
 	t.Helper()
-	etcd, s3 := stores.StartEtcd(t, 1, stores.EtcdOptions{}), stores.StartVersityGW(t)
-	n := &node{Target: Target{Addr: testenv.FreeAddr(t), TLSAddr: testenv.FreeAddr(t), Password: password}, t: t, clients: clients}
-	_, tlsPort, _ := strings.Cut(n.TLSAddr, ":")
-	files := testenv.NewTLS(t)
-	n.proc = testenv.Start(t, testenv.Command{
-		Name: "node", Path: program, Env: s3.Env(), Forbid: testenv.RedoubtForbid,
-		Args: []string{
-			"node", "--cluster", "hostile", "--node-id", "node-0", "--listen", n.Addr,
-			"--tls-port", tlsPort, "--tls-cert-file", files.CertFile, "--tls-key-file", files.KeyFile, "--tls-auth-clients", "no",
-			"--etcd", strings.Join(etcd.Endpoints(), ","), "--store", s3.URL("redoubt"),
-			"--store-endpoint", s3.Endpoint, "--store-path-style", "--region", s3.Region,
-			"--requirepass", password, "--maxclients", strconv.Itoa(clients), "--maxmemory-clients", strconv.Itoa(clientMemory),
-			"--enable-debug-command", "local", "--lease-ttl", leaseTTL.String(), "--log-level", "info",
-		},
-	})
+	started := startStores(t, program, "hostile").NewNode(t, cluster.NodeOptions{
+		TLS: testenv.NewTLS(t), Lease: leaseTTL,
+		Flags: []string{"--requirepass", password, "--maxclients", strconv.Itoa(clients), "--maxmemory-clients", strconv.Itoa(clientMemory)},
+	}).Start()
+	n := &node{Target: Target{Addr: started.Addr, TLSAddr: started.TLSAddr, Password: password}, t: t, clients: clients, proc: started.Process}
 	n.db = n.client()
 	t.Cleanup(func() { n.db.Close() })
 	n.waitPrimary()
