@@ -20,11 +20,14 @@ func (c *Cluster) Addrs() (all []string) {
 	return all
 }
 
+// replyTimeout lets a client outwait any stall that its primary survives.
+const replyTimeout = LongLease
+
 // ClientOptions describe a client with one connection that sends each command once, so its outcome is known.
 func ClientOptions(addr string) *redis.Options {
 	return &redis.Options{
-		Addr: addr, MaxRetries: -1, DialTimeout: 2 * time.Second, ReadTimeout: 5 * time.Second,
-		WriteTimeout: 5 * time.Second, DisableIdentity: true, PoolSize: 1,
+		Addr: addr, MaxRetries: -1, DialTimeout: replyTimeout, ReadTimeout: replyTimeout,
+		WriteTimeout: replyTimeout, DisableIdentity: true, PoolSize: 1,
 	}
 }
 

@@ -128,11 +128,11 @@ func (c *testCluster) stockRedis(name string) *testenv.Redis {
 }
 
 // metadata is an object's user metadata as aws shows it.
-func (c *testCluster) metadata(key string) map[string]string {
-	c.t.Helper()
-	out := stores.AWS(c.t, c.S3.S3Access, "s3api", "head-object", "--bucket", c.S3.Bucket, "--key", c.object(key))
+func (c *testCluster) metadata(t *testing.T, key string) map[string]string {
+	t.Helper()
+	out := stores.AWS(t, c.S3.S3Access, "s3api", "head-object", "--bucket", c.S3.Bucket, "--key", c.object(key))
 	var head struct{ Metadata map[string]string }
-	must(c.t, json.Unmarshal([]byte(out), &head))
+	must(t, json.Unmarshal([]byte(out), &head))
 	return head.Metadata
 }
 
@@ -265,7 +265,7 @@ func (c *testCluster) checkManifest(t *testing.T) {
 
 // checkMetadata: what an object is can be asked without reading it.
 func (c *testCluster) checkMetadata(t *testing.T, s *snapshot.Shard) {
-	rdb := c.metadata(s.RDB.Key)
+	rdb := c.metadata(t, s.RDB.Key)
 	for field, want := range map[string]string{
 		"kind": "snapshot", "engine": "redoubt", "cluster": clusterName, "snapshot": "last", "shard": "0",
 		"position": s.Position.String(), "keys": fmt.Sprint(s.Keys), "digest": s.Digest,
@@ -278,7 +278,7 @@ func (c *testCluster) checkMetadata(t *testing.T, s *snapshot.Shard) {
 		t.Errorf("rdb: checksum is %q, the manifest's is %s", rdb["checksum"], s.RDB.SHA256)
 	}
 	info := c.segments()[0]
-	seg := c.metadata(info.Key)
+	seg := c.metadata(t, info.Key)
 	for field, want := range map[string]string{
 		"kind": "segment", "engine": "redoubt", "cluster": clusterName, "first": fmt.Sprint(info.First), "last": fmt.Sprint(info.Last),
 		"epoch": fmt.Sprint(info.Epoch), "position": fmt.Sprintf("seq %d epoch", info.Last), "checksum": "crc32c:",
