@@ -46,9 +46,13 @@ func programJobs(t tier) []job {
 	if !t.basic() {
 		builds = append(builds,
 			testenv.Build{Program: "redoubt", Race: true},
+			testenv.Build{Program: "terraform-provider-redoubt"},
+		)
+	}
+	if t == all {
+		builds = append(builds,
 			testenv.Build{Program: "redoubt", Tags: []string{"broken"}},
 			testenv.Build{Program: "redoubt", Tags: []string{"nextlevel"}},
-			testenv.Build{Program: "terraform-provider-redoubt"},
 		)
 	}
 	var steps []job

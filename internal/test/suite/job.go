@@ -49,8 +49,14 @@ type job struct {
 
 // A pkg is a package that has tests.
 type pkg struct {
-	path   string // relative to the module
-	broken bool   // has TestBroken tests that need the build tag "broken"
+	path       string // relative to the module
+	broken     bool   // has TestBroken tests that need the build tag "broken"
+	concurrent bool   // its code or its tests start goroutines, or use package sync
+}
+
+// defaultRule leaves the race detector to `make test-all` where it is unlikely to find a fault of the product.
+func (p pkg) defaultRule() rule {
+	return rule{pkg: p.path, raceLater: !p.concurrent || supportPackages.MatchString(p.path)}
 }
 
 // jobsFor divides the tests of the packages into jobs, each test into exactly one. Jobs come in
@@ -59,7 +65,7 @@ func jobsFor(plan []rule, pkgs []pkg) []job {
 	var jobs []job
 	for _, p := range pkgs {
 		var taken []string
-		for _, r := range append(slices.Clone(plan), rule{pkg: p.path}) {
+		for _, r := range append(slices.Clone(plan), p.defaultRule()) {
 			if r.pkg != p.path {
 				continue
 			}

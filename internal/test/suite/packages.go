@@ -8,6 +8,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 )
@@ -16,7 +17,7 @@ import (
 type listed struct {
 	ImportPath, Dir                    string
 	Module                             struct{ Path string }
-	TestGoFiles, XTestGoFiles          []string
+	GoFiles, TestGoFiles, XTestGoFiles []string
 	Imports, TestImports, XTestImports []string
 }
 
@@ -24,9 +25,22 @@ func (l listed) path() string { return strings.TrimPrefix(l.ImportPath, l.Module
 
 func (l listed) testFiles() []string { return slices.Concat(l.TestGoFiles, l.XTestGoFiles) }
 
+var (
+	brokenTest  = regexp.MustCompile(`\nfunc TestBroken`)
+	concurrency = regexp.MustCompile(`\bgo [\w.]+\(|\.Go\(|AfterFunc\(|"sync|"net/http/httptest"`)
+)
+
+// mentions reports whether one of the package's files matches. An unreadable file does, so that go test reports it.
+func (l listed) mentions(pattern *regexp.Regexp, files []string) bool {
+	return slices.ContainsFunc(files, func(file string) bool {
+		text, err := os.ReadFile(filepath.Join(l.Dir, file))
+		return err != nil || pattern.Match(text)
+	})
+}
+
 // list returns the packages by their paths in the module.
 func (s *suite) list(args ...string) (map[string]listed, error) {
-	cmd := exec.Command("go", append([]string{"list", "-json=ImportPath,Dir,Module,TestGoFiles,XTestGoFiles,Imports,TestImports,XTestImports"}, args...)...)
+	cmd := exec.Command("go", append([]string{"list", "-json=ImportPath,Dir,Module,GoFiles,TestGoFiles,XTestGoFiles,Imports,TestImports,XTestImports"}, args...)...)
 	cmd.Dir, cmd.Env, cmd.Stderr = s.dir, s.plainEnv, s.out
 	out, err := cmd.Output()
 	if err != nil {
@@ -61,15 +75,10 @@ func (s *suite) findPackages(patterns []string) ([]pkg, error) {
 	var pkgs []pkg
 	for _, path := range slices.Sorted(maps.Keys(plain)) {
 		l := plain[path]
-		tagged := slices.ContainsFunc(broken[path].testFiles(), func(file string) bool {
-			if slices.Contains(l.testFiles(), file) {
-				return false
-			}
-			text, err := os.ReadFile(filepath.Join(l.Dir, file))
-			return err != nil || bytes.Contains(text, []byte("\nfunc TestBroken")) // go test reports the error
-		})
+		taggedFiles := slices.DeleteFunc(broken[path].testFiles(), func(file string) bool { return slices.Contains(l.testFiles(), file) })
+		tagged := l.mentions(brokenTest, taggedFiles)
 		if tagged || len(l.testFiles())+len(race[path].testFiles()) > 0 {
-			pkgs = append(pkgs, pkg{path, tagged})
+			pkgs = append(pkgs, pkg{path, tagged, l.mentions(concurrency, slices.Concat(l.GoFiles, race[path].testFiles()))})
 			s.imports[path] = slices.Concat(l.Imports, l.TestImports, l.XTestImports)
 		}
 	}

@@ -34,10 +34,10 @@ var plan = []rule{
 	{pkg: "internal/test/pages", kind: cluster},
 
 	// Slow tests of the migration tool, the benchmark and the fault campaign's own parts.
-	{pkg: "bench"},
+	{pkg: "bench", raceLater: true},
 	{pkg: "internal/app/importer"},
 	{pkg: "internal/test/faults/workload", tests: "TestModels.*", kind: compute},
-	{pkg: "internal/test/faults/workload"},
+	{pkg: "internal/test/faults/workload", raceLater: true},
 
 	// The slowest of the default.
 	// TestLargeElements runs the code of TestLargeValues with the race detector. The other two have one client.
@@ -50,7 +50,7 @@ var plan = []rule{
 	{pkg: "internal/app/restore"},
 	{pkg: "internal/app/region", tests: "TestSwitchoverFromEitherRegion|TestBothRegionsArePromoted"},
 	{pkg: "internal/app/region", kind: compute}, // under virtual time
-	{pkg: "provider"},
+	{pkg: "provider", raceLater: true},
 	{pkg: "control/backup"},
 	{pkg: "node/internal/server"},
 	{pkg: "node/internal/engine"},
@@ -69,7 +69,6 @@ var plan = []rule{
 	// These spend their time in other programs.
 	{pkg: "docs", kind: servers},
 	{pkg: "internal/base/broken", kind: servers},
-	{pkg: "internal/test/testenv", tests: "TestRedoubtWithTags", kind: servers},
 	{pkg: "terraform", kind: compute},
 
 	// The race detector makes these five to ten times slower. They are single-threaded, except for the

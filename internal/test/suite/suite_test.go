@@ -98,9 +98,9 @@ func TestFailuresAreReportedAndStopNothing(t *testing.T) {
 }
 
 func TestCIRepeatsOnlyWhatCoreLeftOut(t *testing.T) {
-	plan := []rule{{pkg: "partly", kind: compute}, {pkg: "done", raceLater: true}}
+	plan := []rule{{pkg: "partly", kind: compute}}
 	files := map[string]string{
-		"racy/a_test.go": prelude + `func TestRacy(t *testing.T) { ran(t) }`,
+		"racy/a_test.go": prelude + `func TestRacy(t *testing.T) { go func() {}(); ran(t) }`,
 		"done/a_test.go": prelude + `func TestDone(t *testing.T) { ran(t) }`,
 		"partly/a_test.go": prelude + `
 func Test(t *testing.T) { ran(t) }

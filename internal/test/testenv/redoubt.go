@@ -15,9 +15,13 @@ func Redoubt(t TB) string {
 	return RedoubtWithTags(t)
 }
 
-// RedoubtWithTags is Redoubt built with these build tags, beside the other one.
+// RedoubtWithTags is Redoubt built with these build tags, alongside the other one.
+// A tag has most packages compiled again, and makes the test Exhaustive.
 func RedoubtWithTags(t TB, tags ...string) string {
 	t.Helper()
+	if len(tags) > 0 {
+		Exhaustive(t)
+	}
 	return Build{Program: "redoubt", Race: raceEnabled, Tags: tags}.Binary(t)
 }
 
