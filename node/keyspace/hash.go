@@ -271,7 +271,7 @@ func (f *fields) rewrite(u *Undo, old *header, field, value []byte, at int64) *h
 	if !old.boxed() && len(value) <= inlineMax && old.fitsInPlace(len(value), at) {
 		if u != nil && u.needsCopy(old) {
 			b := old.slice(0, old.inlineLen())
-			u.patches.push(u, patchStep{b, u.copyOf(b)})
+			pushStep(u, &u.patches, patchStep{b, u.copyOf(b)})
 		}
 		copy(old.setTail(0, old.keyEnd(), len(value), at), value)
 		return old

@@ -37,7 +37,7 @@ func (s *schedule) add(u *Undo, at int64, r *header) {
 	if s.cmp == nil {
 		s.ordered = newOrdered[deadline, struct{}](compareDeadlines, &s.bytes)
 	}
-	s.put(u, deadline{at, r}, struct{}{})
+	putOrdered(u, &s.ordered, deadline{at, r}, struct{}{})
 }
 
 // before counts the records whose time is earlier than at.
@@ -178,7 +178,7 @@ func (h *Hash) schedule(r *header) {
 // unschedule is the opposite.
 func (h *Hash) unschedule(r *header) {
 	if r.hasExpire() {
-		h.times.order.remove(h.undo(), deadline{r.expireAt(), r})
+		removeOrdered(h.undo(), &h.times.order.ordered, deadline{r.expireAt(), r})
 	}
 }
 
@@ -239,7 +239,7 @@ func (db *DB) DueHash(nowMs int64) (Ref, bool) {
 		if !db.exempt(first.r) {
 			return db.Lookup(first.r.keyBytes()) // see store.readers
 		}
-		db.hashes.remove(db.undo(), first)
+		removeOrdered(db.undo(), &db.hashes.ordered, first)
 		db.parked.add(db.undo(), first.at, first.r)
 	}
 }
@@ -259,7 +259,7 @@ func (db *DB) unpark() {
 		return true
 	})
 	for _, d := range back {
-		db.parked.remove(db.undo(), d)
+		removeOrdered(db.undo(), &db.parked.ordered, d)
 		db.hashes.add(db.undo(), d.at, d.r)
 	}
 }
@@ -278,7 +278,7 @@ func (s *store) schedule(at int64, h *header) {
 
 // unschedule is the opposite, if the hash is noted.
 func (s *store) unschedule(at int64, h *header) {
-	if d := (deadline{at, h}); s.reverting() || s.hashes.remove(s.undo(), d) || s.parked.remove(s.undo(), d) {
+	if d := (deadline{at, h}); s.reverting() || removeOrdered(s.undo(), &s.hashes.ordered, d) || removeOrdered(s.undo(), &s.parked.ordered, d) {
 		s.countExpiringHash(h, -1)
 	}
 }

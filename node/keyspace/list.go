@@ -151,7 +151,7 @@ func (l *List) insertInto(nd *listNode, at int, element []byte) {
 // newNode makes an empty node i of a quicklist.
 func (l *List) newNode(i int) *listNode {
 	if u := l.willChange(); u != nil {
-		u.nodeSteps.push(u, nodeStep{l: l, node: uint32(i), change: nodeInserted})
+		pushStep(u, &u.nodeSteps, nodeStep{l: l, node: uint32(i), change: nodeInserted})
 	}
 	return l.quick.insert(i)
 }

@@ -67,7 +67,7 @@ func TestOrderedAgainstModel(t *testing.T) {
 				k := key.Draw(t, "key")
 				for i := range rapid.IntRange(1, 300).Draw(t, "n") {
 					_, there := m[k+i]
-					if o.remove(nil, k+i) != there {
+					if removeOrdered(nil, &o, k+i) != there {
 						t.Fatalf("del of %d: there %v", k+i, there)
 					}
 					delete(m, k+i)
@@ -140,7 +140,7 @@ func TestOrderedGivesMemoryBack(t *testing.T) {
 		}
 		for i := range 100_000 {
 			if !keep(i) {
-				o.remove(nil, i)
+				removeOrdered(nil, &o, i)
 			}
 		}
 		checkOrdered(t, &o)

@@ -131,7 +131,7 @@ func (s *Stream) AddPacked(id StreamID, args [][]byte, packed *PackedEntry) erro
 			packed = PackEntry(args)
 		}
 		s.parts += int64(allocSize(cap(packed.block)))
-		s.blocks.put(u, id, packed.block)
+		putOrdered(u, &s.blocks, id, packed.block)
 	}
 	s.length++
 	s.added++
@@ -168,7 +168,7 @@ func (s *Stream) removeBlock(master StreamID) {
 	u := s.willChange()
 	if block := s.blocks.get(master); block != nil {
 		s.parts -= int64(allocSize(cap(*block)))
-		s.blocks.remove(u, master)
+		removeOrdered(u, &s.blocks, master)
 	}
 }
 

@@ -98,7 +98,7 @@ func (g *StreamGroup) EachClaimable(fn func(id StreamID, p StreamPending) bool) 
 		return true
 	})
 	for _, d := range deleted {
-		g.byTime.remove(u, d) // so that each is skipped only once
+		removeOrdered(u, g.byTime, d) // so that each is skipped only once
 	}
 	s.reckon()
 }

@@ -46,7 +46,7 @@ func (g *StreamGroup) CreateConsumer(name []byte, nowMs int64) (*StreamConsumer,
 	u := g.stream.willChange()
 	if c := g.Consumer(name); c != nil {
 		if u != nil {
-			u.consumers.push(u, consumerImage{c, c.SeenTime, c.ActiveTime})
+			pushStep(u, &u.consumers, consumerImage{c, c.SeenTime, c.ActiveTime})
 		}
 		return c, false
 	}
@@ -64,7 +64,7 @@ func (g *StreamGroup) CreateConsumer(name []byte, nowMs int64) (*StreamConsumer,
 		g.numbers = append(g.numbers, c)
 	}
 	s.parts += g.own() + c.own()
-	g.consumers.put(u, c.name, c)
+	putOrdered(u, &g.consumers, c.name, c)
 	s.reckon()
 	return c, true
 }
@@ -90,7 +90,7 @@ func (g *StreamGroup) DeleteConsumer(name []byte) (pending int, found bool) {
 		g.remove(id)
 		return true
 	})
-	g.consumers.remove(u, name)
+	removeOrdered(u, &g.consumers, name)
 	c.pending.release()
 	s.parts -= g.own() + c.own()
 	g.numbers[c.number] = nil

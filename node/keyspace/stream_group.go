@@ -62,7 +62,7 @@ func (s *Stream) CreateGroup(name []byte, last StreamID, read int64) (*StreamGro
 	g.pending = newOrdered[StreamID, StreamPending](StreamID.Compare, &s.parts)
 	g.consumers = newOrdered[[]byte, *StreamConsumer](bytes.Compare, &s.parts)
 	s.parts += g.own()
-	s.groups.put(u, g.name, g)
+	putOrdered(u, &s.groups, g.name, g)
 	s.reckon()
 	return g, true
 }
@@ -82,7 +82,7 @@ func (s *Stream) DestroyGroup(name []byte) bool {
 	}
 	g.willBeDestroyed()
 	u := s.willChange()
-	s.groups.remove(u, name)
+	removeOrdered(u, &s.groups, name)
 	g.EachConsumer(func(c *StreamConsumer) bool {
 		c.pending.release()
 		s.parts -= c.own()
@@ -160,19 +160,19 @@ func (g *StreamGroup) put(id StreamID, p StreamPending) {
 		if p.consumer == noConsumer {
 			g.released++
 		} else {
-			g.numbers[p.consumer].pending.put(u, id, struct{}{})
+			putOrdered(u, &g.numbers[p.consumer].pending, id, struct{}{})
 		}
 	}
 	if g.byTime != nil {
 		if old != nil {
-			g.byTime.remove(u, delivery{old.Time, id})
+			removeOrdered(u, g.byTime, delivery{old.Time, id})
 		}
-		g.byTime.put(u, delivery{p.Time, id}, struct{}{})
+		putOrdered(u, g.byTime, delivery{p.Time, id}, struct{}{})
 	}
 	if old != nil && u == nil {
 		*old = p
 	} else {
-		g.pending.put(u, id, p)
+		putOrdered(u, &g.pending, id, p)
 	}
 	g.stream.reckon()
 }
@@ -183,7 +183,7 @@ func (g *StreamGroup) disown(id StreamID, consumer uint32) {
 	if consumer == noConsumer {
 		g.released--
 	} else {
-		g.numbers[consumer].pending.remove(u, id)
+		removeOrdered(u, &g.numbers[consumer].pending, id)
 	}
 }
 
@@ -192,9 +192,9 @@ func (g *StreamGroup) remove(id StreamID) {
 	g.pendingWillChange(id)
 	u := g.willChange()
 	if g.byTime != nil {
-		g.byTime.remove(u, delivery{g.pending.get(id).Time, id})
+		removeOrdered(u, g.byTime, delivery{g.pending.get(id).Time, id})
 	}
-	g.pending.remove(u, id)
+	removeOrdered(u, &g.pending, id)
 }
 
 // Ack makes an entry pending no longer and reports whether it was.

@@ -199,14 +199,14 @@ func (s *Stream) Record(pid, iid []byte, id StreamID) {
 			byIID: newOrdered[[]byte, *producerRecord](bytes.Compare, &s.parts),
 			byAge: newOrdered[*producerRecord, struct{}](compareRecords, &s.parts),
 		}
-		ps.byName.put(u, p.name, p)
+		putOrdered(u, &ps.byName, p.name, p)
 		s.parts += p.own()
 	}
 	r := &producerRecord{id: id, iid: bytes.Clone(iid), of: p}
 	s.parts += r.own()
-	ps.byAge.put(u, r, struct{}{})
-	p.byAge.put(u, r, struct{}{})
-	p.byIID.put(u, r.iid, r)
+	putOrdered(u, &ps.byAge, r, struct{}{})
+	putOrdered(u, &p.byAge, r, struct{}{})
+	putOrdered(u, &p.byIID, r.iid, r)
 	ps.stats.Added++
 	if int64(p.byAge.n) > ps.limits.Records {
 		oldest, _, _ := p.byAge.first()
@@ -218,12 +218,12 @@ func (s *Stream) Record(pid, iid []byte, id StreamID) {
 func (s *Stream) forget(r *producerRecord) {
 	u := s.willChange()
 	ps, p := s.producers, r.of
-	ps.byAge.remove(u, r)
-	p.byAge.remove(u, r)
-	p.byIID.remove(u, r.iid)
+	removeOrdered(u, &ps.byAge, r)
+	removeOrdered(u, &p.byAge, r)
+	removeOrdered(u, &p.byIID, r.iid)
 	s.parts -= r.own()
 	if p.byAge.n == 0 { // its maps hold no memory now
-		ps.byName.remove(u, p.name)
+		removeOrdered(u, &ps.byName, p.name)
 		s.parts -= p.own()
 	}
 }

@@ -25,7 +25,7 @@ type Undo struct {
 	order  []uint8     // for each step, the index of its stack in used
 	buffer []byte      // for copies, see copyOf
 	funcs  stack[funcStep]
-	maps   []stepStack // one for each type of ordered map
+	maps   []any // a *stack for each type of ordered map
 	keyLog
 	valueLog
 	listLog
@@ -202,14 +202,16 @@ type stepStack interface {
 	reset()
 }
 
+// A stack has the steps of one type. Keep its methods few: the compiler instantiates the methods of a generic type
+// again in every package that can reach the type through fields, which costs seconds in each. Functions are exempt.
 type stack[T step] struct {
 	steps []T
 	index uint8 // in Undo.used
 }
 
-func (s *stack[T]) push(u *Undo, x T) {
+func pushStep[T step](u *Undo, s *stack[T], x T) {
 	if len(s.steps) == 0 {
-		s.index, u.used = uint8(len(u.used)), append(u.used, s)
+		s.index, u.used = uint8(len(u.used)), append(u.used, (*usedStack[T])(s))
 	}
 	s.steps, u.order = append(s.steps, x), append(u.order, s.index)
 	u.bytes += int64(unsafe.Sizeof(x)) + 1
@@ -223,13 +225,16 @@ func (s *stack[T]) last() *T {
 	return &s.steps[len(s.steps)-1]
 }
 
-func (s *stack[T]) revertLast(u *Undo) {
+// usedStack makes a stack a stepStack.
+type usedStack[T step] stack[T]
+
+func (s *usedStack[T]) revertLast(u *Undo) {
 	last := len(s.steps) - 1
 	s.steps[last].revert(u)
 	s.steps = slices.Delete(s.steps, last, last+1)
 }
 
-func (s *stack[T]) reset() { s.steps = emptied(s.steps) }
+func (s *usedStack[T]) reset() { s.steps = emptied(s.steps) }
 
 // funcStep is the step of a change that is too rare for a type of its own.
 type funcStep func()
@@ -239,7 +244,7 @@ func (f funcStep) revert(*Undo) { f() }
 // add records a function that reverts a change, and the bytes that it keeps alive.
 func (u *Undo) add(revert func(), bytes int) {
 	const closureSize = 96 // a typical one
-	u.funcs.push(u, revert)
+	pushStep(u, &u.funcs, revert)
 	u.bytes += int64(bytes) + closureSize
 }
 

@@ -107,10 +107,10 @@ func (u *Undo) saveAbsent(db *DB, hash uint64, key []byte) {
 func (u *Undo) saveKey(hash uint64, k keyStep) {
 	s := k.db.store
 	if last := u.pinSets.last(); last == nil || last.pins != &s.pins {
-		u.pinSets.push(u, s.pins.image())
+		pushStep(u, &u.pinSets, s.pins.image())
 	}
 	k.shapes = [...]tableShape{s.keysOf(hash).shape(), s.expiresOf(hash).shape()}
-	u.keys.push(u, k)
+	pushStep(u, &u.keys, k)
 }
 
 func (k keyStep) revert(*Undo) {

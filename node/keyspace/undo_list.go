@@ -29,7 +29,7 @@ func (u *Undo) saveList(l *List) {
 		im.room = len(l.quick.buf)
 	}
 	u.mark(&l.box, existing|imaged)
-	u.lists.push(u, im)
+	pushStep(u, &u.lists, im)
 }
 
 func (im listImage) revert(*Undo) {
@@ -62,7 +62,7 @@ func (l *List) willSplice(nd *listNode, from, to, size int) {
 		u.reserve(to - from)
 	}
 	u.inserted += size
-	u.splices.push(u, spliceStep{l, u.copyOf(nd.b[from:to]), l.indexOf(nd), uint32(from), uint32(len(nd.b) - to), uint32(nd.n), uint32(cap(nd.b))})
+	pushStep(u, &u.splices, spliceStep{l, u.copyOf(nd.b[from:to]), l.indexOf(nd), uint32(from), uint32(len(nd.b) - to), uint32(nd.n), uint32(cap(nd.b))})
 }
 
 func (s spliceStep) revert(*Undo) {
@@ -106,7 +106,7 @@ const (
 
 func (l *List) nodeWillChange(nd *listNode, change nodeChange) {
 	if u := l.willChange(); u != nil {
-		u.nodeSteps.push(u, nodeStep{l, *nd, l.indexOf(nd), change})
+		pushStep(u, &u.nodeSteps, nodeStep{l, *nd, l.indexOf(nd), change})
 		u.retain(len(nd.b))
 	}
 }

@@ -15,31 +15,31 @@ type orderedStep[K, V any] struct {
 	chunks, room uint32
 }
 
-// put is set with a step in u, which may be nil.
-func (o *ordered[K, V]) put(u *Undo, key K, val V) {
+// putOrdered is o.set with a step in u, which may be nil. See stack for why it is not a method.
+func putOrdered[K, V any](u *Undo, o *ordered[K, V], key K, val V) {
 	if u != nil {
 		if c, i, found := o.place(key); found {
-			o.save(u, c, i, 0)
+			saveOrdered(u, o, c, i, 0)
 		} else {
-			o.save(u, c, i, 1)
+			saveOrdered(u, o, c, i, 1)
 		}
 	}
 	o.set(key, val)
 }
 
-// remove deletes key and reports whether it was there. It records a step in u, which may be nil.
-func (o *ordered[K, V]) remove(u *Undo, key K) bool {
+// removeOrdered deletes key and reports whether it was there. It records a step in u, which may be nil.
+func removeOrdered[K, V any](u *Undo, o *ordered[K, V], key K) bool {
 	c, i, found := o.place(key)
 	if found {
 		if u != nil {
-			o.save(u, c, i, -1)
+			saveOrdered(u, o, c, i, -1)
 		}
 		o.delAt(c, i)
 	}
 	return found
 }
 
-func (o *ordered[K, V]) save(u *Undo, c, i int, growth int8) {
+func saveOrdered[K, V any](u *Undo, o *ordered[K, V], c, i int, growth int8) {
 	s := orderedStep[K, V]{o: o, c: uint32(c), i: uint8(i), growth: growth, chunks: uint32(len(o.chunks)), room: uint32(cap(o.chunks))}
 	if growth <= 0 {
 		s.item = o.chunks[c][i]
@@ -49,13 +49,13 @@ func (o *ordered[K, V]) save(u *Undo, c, i int, growth int8) {
 	}
 	for _, m := range u.maps {
 		if steps, ok := m.(*stack[orderedStep[K, V]]); ok {
-			steps.push(u, s)
+			pushStep(u, steps, s)
 			return
 		}
 	}
 	steps := &stack[orderedStep[K, V]]{}
 	u.maps = append(u.maps, steps)
-	steps.push(u, s)
+	pushStep(u, steps, s)
 }
 
 func (s orderedStep[K, V]) revert(*Undo) {

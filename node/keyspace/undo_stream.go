@@ -28,7 +28,7 @@ func (s *Stream) willChange() *Undo {
 	u := s.undo()
 	if u != nil && s.state&imaged == 0 {
 		u.mark(&s.box, existing|imaged)
-		u.streams.push(u, streamImage{s, s.length, s.added, s.first, s.lastID, s.maxDeleted, s.parts, s.producers, s.ProducerLimits(), s.ProducerStats()})
+		pushStep(u, &u.streams, streamImage{s, s.length, s.added, s.first, s.lastID, s.maxDeleted, s.parts, s.producers, s.ProducerLimits(), s.ProducerStats()})
 	}
 	return u
 }
@@ -58,7 +58,7 @@ func (b streamBlock) head() []byte {
 // blockWillChange precedes every change within a block.
 func (s *Stream) blockWillChange(master StreamID, b streamBlock) {
 	if u := s.willChange(); u != nil {
-		u.blocks.push(u, blockStep{s, master, u.copyOf(b.head()), len(b), cap(b)})
+		pushStep(u, &u.blocks, blockStep{s, master, u.copyOf(b.head()), len(b), cap(b)})
 	}
 }
 
@@ -83,7 +83,7 @@ type entryStep struct {
 // markDeleted is streamBlock.markDeleted with a step. It follows blockWillChange.
 func (s *Stream) markDeleted(master StreamID, b streamBlock, start int) {
 	if u := s.undo(); u != nil {
-		u.entries.push(u, entryStep{s, master, start - len(b.head())})
+		pushStep(u, &u.entries, entryStep{s, master, start - len(b.head())})
 	}
 	b.markDeleted(start)
 }
@@ -108,7 +108,7 @@ func (g *StreamGroup) willChange() *Undo {
 		return nil
 	}
 	if last := u.groups.last(); last == nil || last.g != g {
-		u.groups.push(u, groupImage{g, g.lastID, g.read, g.releases, g.released, g.byTime})
+		pushStep(u, &u.groups, groupImage{g, g.lastID, g.read, g.releases, g.released, g.byTime})
 	}
 	return u
 }

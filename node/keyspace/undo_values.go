@@ -35,7 +35,7 @@ func (p patchStep) revert(*Undo) { large.Copy(p.place, p.was) }
 func (u *Undo) saveBytes(b []byte) {
 	if len(b) > 0 {
 		u.reserve(len(b))
-		u.patches.push(u, patchStep{b, u.copyOf(b)})
+		pushStep(u, &u.patches, patchStep{b, u.copyOf(b)})
 	}
 }
 
@@ -57,7 +57,7 @@ type stringImage struct {
 func (s *bigString) willChange() {
 	if u := s.undo(); u != nil && s.state&imaged == 0 {
 		u.mark(&s.box, existing|imaged)
-		u.strings.push(u, stringImage{s, s.b, s.flags})
+		pushStep(u, &u.strings, stringImage{s, s.b, s.flags})
 	}
 }
 
@@ -78,7 +78,7 @@ type memberStep struct {
 // saveMember records a memberStep. u may be nil.
 func (u *Undo) saveMember(f *fields, removed, added *header) {
 	if u != nil {
-		u.members.push(u, memberStep{f, removed, added})
+		pushStep(u, &u.members, memberStep{f, removed, added})
 	}
 }
 
@@ -137,7 +137,7 @@ func (h *Hash) willChange() *Undo {
 		im.times = &times
 		u.bytes += (&fieldTimes{packed: times.packed}).memory()
 	}
-	u.hashes.push(u, im)
+	pushStep(u, &u.hashes, im)
 	return h.undo()
 }
 
@@ -168,7 +168,7 @@ func (s *Set) willChange() *Undo {
 		return u
 	}
 	u.saveImage(&s.box, s.members == nil, s.packed)
-	u.sets.push(u, setImage{s, s.packed, s.n, s.width, s.members.image()})
+	pushStep(u, &u.sets, setImage{s, s.packed, s.n, s.width, s.members.image()})
 	return s.undo()
 }
 

@@ -30,7 +30,7 @@ func (z *ZSet) willChange() *Undo {
 	if l := z.large; l != nil {
 		im.mem, im.shape, im.leaves, im.inners = l.mem, l.shape(), l.tree.leaves, l.tree.inners
 	}
-	u.zsets.push(u, im)
+	pushStep(u, &u.zsets, im)
 	return z.undo()
 }
 
@@ -58,7 +58,7 @@ type zMemberStep struct {
 func (u *Undo) saveZMember(l *largeZSet, m zMemberStep) {
 	if u != nil {
 		m.set, m.root, m.score = l, l.tree.root, scoreOf(m.record)
-		u.zMembers.push(u, m)
+		pushStep(u, &u.zMembers, m)
 	}
 }
 
@@ -71,7 +71,7 @@ func (u *Undo) saveTreeIndex(i int) {
 
 func (u *Undo) saveTree(s treeStep) {
 	if u != nil {
-		u.treeSteps.push(u, s)
+		pushStep(u, &u.treeSteps, s)
 	}
 }
 
