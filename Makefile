@@ -44,9 +44,11 @@ test-all: test ## make ci with every version, round and fault campaign
 quick: ## the tests that start no other program
 	@scripts/test quick
 
-soak: tools ## the simulations with new seeds, then N rounds of the kill and fault tests (N=200 SEED=); DURATION=30m runs only the simulations
-	@scripts/soak $(or $(DURATION),10m) $(SEED)
-	$(if $(DURATION),,REDOUBT_TEST_ROUNDS=$(N) go test -count=1 -p 1 -v -timeout 0 ./internal/test/integration/...)
+soak: FIRST := $(or $(SEED),$(shell date +%s))
+soak: tools ## with new seeds: the simulations, the tests of make test, then N rounds of the kill and fault tests (N=200 SEED=); DURATION=30m runs only the simulations
+	@scripts/soak $(or $(DURATION),10m) $(FIRST)
+	$(if $(DURATION),,REDOUBT_TEST_SEED=$(FIRST) RAPID_SEED=$(FIRST) scripts/test core)
+	$(if $(DURATION),,REDOUBT_TEST_SEED=$(FIRST) REDOUBT_TEST_ROUNDS=$(N) go test -count=1 -p 1 -v -timeout 0 ./internal/test/integration/...)
 
 migration: tools ## import from a redis-server under writes, with kills on both sides, and switch (KEYS=5000000 ROUNDS=2 SEED=)
 	REDOUBT_TEST_ROUNDS=$(or $(ROUNDS),2) REDOUBT_TEST_SEED=$(SEED) go test -count=1 -v -timeout 0 -run TestProof ./internal/app/importer -keys $(KEYS)

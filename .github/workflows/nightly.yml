@@ -13,7 +13,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        target: [test-all, soak DURATION=30m]
+        target: [test-all, soak N=20, faults DURATION=20m]
     runs-on: ubuntu-24.04
     container:
       image: buildpack-deps:bookworm # the tests use Debian 12's packages
