@@ -1,0 +1,177 @@
+package servers
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/redis/go-redis/v9"
+
+	"github.com/redoubtdb/redoubt/control/spec"
+	"github.com/redoubtdb/redoubt/internal/test/cluster"
+	"github.com/redoubtdb/redoubt/internal/test/stores"
+	"github.com/redoubtdb/redoubt/internal/test/testenv"
+)
+
+// Three machines of the previous release are upgraded one at a time under load. Meanwhile their etcd members,
+// control planes, agents and nodes run different versions.
+func TestRollingUpgradeFromPrevious(t *testing.T) {
+	step := steps(t)
+	const version = "v1.10.0" // both builds are "devel", and only a new version upgrades a cluster
+	s3, previous, current := stores.StartVersityGW(t), testenv.Previous(t), testenv.RedoubtOfVersion(t, t.TempDir(), version)
+	agentConfig, nodeConfig := filepath.Join(t.TempDir(), "agent.yaml"), filepath.Join(t.TempDir(), "node.yaml")
+	must(t, errors.Join(
+		os.WriteFile(agentConfig, fmt.Appendln(nil, "node-config:", nodeConfig), 0o600),
+		os.WriteFile(nodeConfig, fmt.Appendln(nil, "lease-ttl:", cluster.LongLease), 0o600),
+	))
+	a, b, c := newMachine(t, "a", previous), newMachine(t, "b", previous), newMachine(t, "c", previous)
+	a.Start(a.InitArgs(s3, "--agent-config", agentConfig)...).AwaitReady()
+	join := append(a.JoinArgs(), "--agent-config", agentConfig)
+	b.Start(join...)
+	c.Start(join...)
+	voters := []string{"a voter ready", "b voter ready", "c voter ready"}
+	a.AwaitServers("Redundant", voters...)
+	w := startWriter(a, a.createShop())
+
+	for _, m := range []*machine{a, b, c} {
+		step("upgrade " + m.Name)
+		w.awaitWrites(m)
+		w.nodesRun(m, previous)
+		m.Install(current)
+		contains(t, m.Run(0, "server", "restart"), version)
+		m.AwaitServers("Redundant", voters...)
+	}
+
+	step("the cluster follows")
+	testenv.Eventually(t, patience, "the upgrade of the nodes", func(context.Context) error {
+		status := w.discover(a)
+		old := slices.ContainsFunc(status.Shards[0].Nodes, func(n spec.NodeStatus) bool { return n.Engine != version })
+		if old || status.Status != spec.Available {
+			time.Sleep(300 * time.Millisecond) // each attempt starts a program
+			return fmt.Errorf("%+v", status)
+		}
+		return nil
+	})
+	w.awaitWrites(a)
+	w.nodesRun(a, current)
+	w.verify()
+}
+
+// writer adds consecutive numbers to a set, each once. After an error it tries the next node.
+type writer struct {
+	t    *testing.T
+	app  *application
+	stop func()
+
+	mu      sync.Mutex
+	nodes   []spec.NodeStatus
+	primary spec.NodeStatus // that acknowledged last
+	acked   []any
+}
+
+func startWriter(m *machine, app *application) *writer {
+	ctx, cancel := context.WithCancel(m.t.Context())
+	var running sync.WaitGroup
+	w := &writer{t: m.t, app: app, stop: func() { cancel(); running.Wait() }}
+	w.discover(m)
+	running.Go(func() { w.run(ctx) })
+	m.t.Cleanup(w.stop)
+	return w
+}
+
+// discover updates the writer's list of nodes, which an upgrade replaces.
+func (w *writer) discover(m *machine) spec.ClusterStatus {
+	status := m.shop()
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.nodes = status.Shards[0].Nodes
+	return status
+}
+
+func (w *writer) dial(n spec.NodeStatus) *redis.Client {
+	o := *w.app.options
+	o.Addr, o.MaxRetries, o.DialerRetries, o.ReadTimeout = fmt.Sprint("127.0.0.1:", n.Endpoint.Port), -1, 1, patience
+	return redis.NewClient(&o)
+}
+
+func (w *writer) run(ctx context.Context) {
+	pace := time.Tick(10 * time.Millisecond)
+	for turn, number := 0, 0; ctx.Err() == nil; turn++ {
+		w.mu.Lock()
+		node := w.nodes[turn%len(w.nodes)]
+		w.mu.Unlock()
+		db := w.dial(node)
+		for range pace {
+			if number++; db.SAdd(ctx, "numbers", number).Err() != nil {
+				break
+			}
+			w.mu.Lock()
+			w.primary, w.acked = node, append(w.acked, number)
+			w.mu.Unlock()
+		}
+		db.Close()
+	}
+}
+
+func (w *writer) count() int {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return len(w.acked)
+}
+
+func (w *writer) awaitWrites(m *machine) {
+	w.t.Helper()
+	w.discover(m)
+	want := w.count() + 20
+	testenv.Eventually(w.t, patience, "more writes", func(context.Context) error {
+		if got := w.count(); got < want {
+			return fmt.Errorf("%d of %d are acknowledged", got, want)
+		}
+		return nil
+	})
+}
+
+// nodesRun checks that the executable of each node's process is a copy of the program.
+func (w *writer) nodesRun(m *machine, program string) {
+	w.t.Helper()
+	want, err := os.ReadFile(program)
+	must(w.t, err)
+	nodes := w.discover(m).Shards[0].Nodes
+	if len(nodes) < 2 {
+		w.t.Fatalf("the cluster has no replica: %+v", nodes)
+	}
+	for _, n := range nodes {
+		db := w.dial(n)
+		info := db.InfoMap(w.t.Context(), "server")
+		must(w.t, errors.Join(info.Err(), db.Close()))
+		path := info.Item("Server", "executable")
+		if got, err := os.ReadFile(path); err != nil || !bytes.Equal(got, want) {
+			w.t.Fatalf("node %s runs %s, which is not a copy of %s (%v)", n.Name, path, program, err)
+		}
+	}
+}
+
+// verify stops the writer, and checks that every acknowledged number is in the set.
+func (w *writer) verify() {
+	w.t.Helper()
+	w.stop()
+	db := w.dial(w.primary)
+	defer db.Close()
+	// The node may have become a replica since, because primaries follow etcd's leader.
+	must(w.t, db.ReadOnly(w.t.Context()).Err())
+	present, err := db.SMIsMember(w.t.Context(), "numbers", w.acked...).Result()
+	must(w.t, err)
+	for i, number := range w.acked {
+		if !present[i] {
+			w.t.Errorf("acknowledged write %d is lost", number)
+		}
+	}
+	w.t.Logf("%d writes were acknowledged", len(w.acked))
+}
