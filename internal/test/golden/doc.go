@@ -41,6 +41,9 @@
 //
 // What its Go packages exported is read from its source, in the clone's history.
 //
+// `make ci` opens the data of every release and level, but checks the programs, surface and exports of
+// the latest release only. `make test-all` checks those of all.
+//
 // # A new release
 //
 // is added with a copy of the last one's programs/, extended by what is new and without the slow steps
@@ -48,7 +51,10 @@
 //
 //	go run ./internal/test/golden/make COMMIT
 //
-// So is a level, with its level.txt instead. Those before it stay as they are: a test that fails here is never mended by writing its
-// answers anew. A version that stores something in a new way is released with a folder of
-// its own.
+// Its programs must cover the commands, the API, the Go packages and Terraform. Name it in the tests'
+// constant latest, and in testenv.Previous.
+//
+// A level is added with the same command, with its level.txt instead. Those before it stay as they are:
+// never fix a failing test by recording its answers again. A version that stores something in a new way
+// is released with a folder of its own.
 package golden

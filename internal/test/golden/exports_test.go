@@ -3,14 +3,12 @@ package golden
 import (
 	"go/types"
 	"maps"
-	"os"
 	"regexp"
 	"slices"
 	"strings"
 	"testing"
 
 	"golang.org/x/exp/apidiff"
-	"golang.org/x/tools/go/packages"
 
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
 )
@@ -28,8 +26,9 @@ var notComparable = map[string][]string{
 // What the Go packages of a release export is there, with types that its users' programs
 // compile with.
 func TestExportsStay(t *testing.T) {
+	t.Parallel()
 	now, inner := exports(t, testenv.Root(t))
-	for _, r := range Releases(t) {
+	latestOrAll(t, func(t *testing.T, r *Release) {
 		then, innerThen := exports(t, r.Source())
 		moved, gone := moves(then, now)
 		maps.Copy(moved, innerMoves(innerThen, inner))
@@ -53,7 +52,7 @@ func TestExportsStay(t *testing.T) {
 		for _, what := range gone {
 			t.Errorf("programs written for %s may not compile any more: %s", r.Name, what)
 		}
-	}
+	})
 }
 
 // moves finds the types that another package declares by now, with an alias where they
@@ -106,6 +105,10 @@ var innerPackages = map[string]string{
 	module + "/internal/pki":           module + "/internal/crypto/pki",
 	module + "/internal/testenv":       module + "/internal/test/testenv",
 	module + "/internal/tlsfiles":      module + "/internal/crypto/tlsfiles",
+
+	module + "/internal/app/controlstate": module + "/internal/app/recovery/controlstate",
+	module + "/node/internal/admin":       module + "/node/internal/ops/admin",
+	module + "/node/internal/channel":     module + "/node/internal/forward/channel",
 }
 
 // innerMoves finds the types that have moved with an internal package and still have
@@ -177,30 +180,4 @@ func onlyMoved(message string, moved map[string]string) bool {
 		was, is = full.ReplaceAllString(was, now), full.ReplaceAllString(is, now)
 	}
 	return was == is
-}
-
-// exports are the packages in dir that other modules can import, and the internal ones
-// by their paths.
-func exports(t *testing.T, dir string) (*apidiff.Module, map[string]*types.Package) {
-	t.Helper()
-	all, err := packages.Load(&packages.Config{
-		Context: t.Context(), Dir: dir, Mode: packages.NeedName | packages.NeedTypes,
-		Env: append(os.Environ(), "GOFLAGS=-trimpath -buildvcs=false"), // another folder is no reason to compile again
-	}, "./...")
-	if err != nil {
-		t.Fatal(err)
-	}
-	m, inner := &apidiff.Module{Path: module}, map[string]*types.Package{}
-	for _, p := range all {
-		if len(p.Errors) > 0 {
-			t.Fatalf("%s: %v", p.PkgPath, p.Errors)
-		}
-		switch {
-		case strings.Contains(p.PkgPath+"/", "/internal/"):
-			inner[p.PkgPath] = p.Types
-		case p.Name != "main":
-			m.Packages = append(m.Packages, p.Types)
-		}
-	}
-	return m, inner
 }

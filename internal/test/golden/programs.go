@@ -42,22 +42,20 @@ func (r *Release) Install(source, redoubt string) (Tools, error) {
 	if err := errors.Join(os.Mkdir(t.bin, 0o755), os.Symlink(redoubt, filepath.Join(t.bin, "redoubt"))); err != nil {
 		return t, err
 	}
-	for _, build := range [][]string{
-		{"go", "build", "-buildvcs=false", "-o", filepath.Join(t.bin, "program"), "./" + folder},
-		{"scripts/install-provider", t.mirror},
-	} {
-		cmd := exec.Command(build[0], build[1:]...)
+	program, provider := testenv.BuildAsReleased("-o", filepath.Join(t.bin, "program"), "./"+folder), exec.Command("scripts/install-provider", t.mirror)
+	provider.Env = program.Env // other settings would compile every dependency again
+	for _, cmd := range []*exec.Cmd{program, provider} {
 		cmd.Dir = source
 		if out, err := cmd.CombinedOutput(); err != nil {
-			return t, fmt.Errorf("%s: %w\n%s", strings.Join(build, " "), err, out)
+			return t, fmt.Errorf("%s: %w\n%s", cmd, err, out)
 		}
 	}
 	return t, nil
 }
 
 // run runs a script of the release beside a dev and an empty redis-server, and returns what it prints.
-// A script that mentions SPARE_ETCD also gets an empty etcd. One named empty-* gets a new dev, which has enough
-// ports for the endpoint of a cluster in cluster mode.
+// A script that mentions SPARE_ETCD also gets an empty etcd, and one that mentions STANDBY_DIR a standby of the dev.
+// One named empty-* gets a new dev, which has enough ports for the endpoint of a cluster in cluster mode.
 func (r *Release) run(l *Laptop, tools Tools, script string) ([]byte, error) {
 	if strings.HasPrefix(script, "empty-") {
 		const ports = 30
@@ -79,8 +77,13 @@ func (r *Release) run(l *Laptop, tools Tools, script string) ([]byte, error) {
 	}
 	source := testenv.StartRedis(r.t, "--repl-diskless-sync-delay", "0")
 	defer source.Kill()
-	spareEtcd := ""
-	if strings.Contains(r.Read(filepath.Join(programs, script)), "SPARE_ETCD") {
+	text, spareEtcd, standbyDir := r.Read(filepath.Join(programs, script)), "", ""
+	if strings.Contains(text, "STANDBY_DIR") {
+		standbyDir = l.t.TempDir()
+		standby := StartLaptop(l.t, l.Program, standbyDir, Ports(l.t), "--replicas", "0", "--standby-of", l.Dir)
+		defer standby.Stop()
+	}
+	if strings.Contains(text, "SPARE_ETCD") {
 		spareEtcd = stores.StartEtcd(l.t, 1, stores.EtcdOptions{}).Endpoints()[0]
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), patience)
@@ -92,6 +95,7 @@ func (r *Release) run(l *Laptop, tools Tools, script string) ([]byte, error) {
 			"REDOUBT_API=" + l.Endpoints.API.URL, "REDOUBT_API_CA=" + l.Endpoints.API.CAFile, "REDOUBT_TOKEN=" + strings.TrimSpace(string(token)),
 			"ETCD=" + l.Etcd[0], "S3=" + l.S3.Endpoint, "AWS_ACCESS_KEY_ID=" + l.S3.AccessKey, "AWS_SECRET_ACCESS_KEY=" + l.S3.SecretKey,
 			"METRICS=" + l.Metrics, "REDIS=redis://" + source.Addr, "SPARE_ETCD=" + spareEtcd,
+			"NODE=" + l.Nodes[0].Address, "STANDBY_DIR=" + standbyDir,
 			"TF_CLI_CONFIG_FILE=" + filepath.Join(dir, "terraform.rc"), "CHECKPOINT_DISABLE=1",
 		}, environment...),
 	})

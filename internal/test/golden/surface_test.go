@@ -13,34 +13,51 @@ import (
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
 )
 
+// latest is the release whose programs and exports `make ci` checks.
+const latest = "ae83fa8"
+
+// latestOrAll runs a subtest for each release. Those before the latest are exhaustive.
+func latestOrAll(t *testing.T, test func(*testing.T, *Release)) {
+	all := Releases(t)
+	if !slices.ContainsFunc(all, func(r *Release) bool { return r.Name == latest }) {
+		t.Fatalf("testdata has no release %s", latest)
+	}
+	for _, r := range all {
+		t.Run(r.Name, func(t *testing.T) {
+			if r.Name != latest {
+				testenv.Exhaustive(t)
+			}
+			test(t, Open(t, r.Name))
+		})
+	}
+}
+
 // What users of a release wrote for it runs today and gets the same answers, and nothing
 // that they saw is gone: no command, flag, metric, field or exported name.
 func TestProgramsRun(t *testing.T) {
 	t.Parallel() // it waits most of the time, as TestDataOpens does
 	program := testenv.Redoubt(t)
-	for _, r := range Releases(t) {
-		t.Run(r.Name, func(t *testing.T) {
-			t.Parallel()
-			tools, err := r.Install(testenv.Root(t), program)
-			if err != nil {
-				t.Fatal(err)
-			}
-			l := r.Start(t, program)
-			serves(t, l.Cluster(Cluster, User, Password))
-			hasResources(t, r, l)
-			now, failed := r.Surface(l, tools)
-			then := ParseSurface(r.Read(surfaceFile))
-			for what, err := range failed {
-				t.Error(err)
-				maps.DeleteFunc(then, func(thing string, _ map[string]bool) bool { return strings.HasPrefix(thing, what) })
-			}
-			missing := slices.DeleteFunc(now.Lacks(then), func(what string) bool { return hidden(t, program, what) })
-			if len(missing) > 0 {
-				t.Errorf("gone, or changed:\n%s", strings.Join(missing, "\n"))
-			}
-			l.Stop()
-		})
-	}
+	latestOrAll(t, func(t *testing.T, r *Release) {
+		t.Parallel()
+		tools, err := r.Install(testenv.Root(t), program)
+		if err != nil {
+			t.Fatal(err)
+		}
+		l := r.Start(t, program)
+		serves(t, l.Cluster(Cluster, User, Password))
+		hasResources(t, r, l)
+		now, failed := r.Surface(l, tools)
+		then := ParseSurface(r.Read(surfaceFile))
+		for what, err := range failed {
+			t.Error(err)
+			maps.DeleteFunc(then, func(thing string, _ map[string]bool) bool { return strings.HasPrefix(thing, what) })
+		}
+		missing := slices.DeleteFunc(now.Lacks(then), func(what string) bool { return hidden(t, program, what) })
+		if len(missing) > 0 {
+			t.Errorf("gone, or changed:\n%s", strings.Join(missing, "\n"))
+		}
+		l.Stop()
+	})
 }
 
 // The configuration files of a release are read: each key of node, agent and control.

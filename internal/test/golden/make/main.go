@@ -11,7 +11,6 @@ package main
 import (
 	"fmt"
 	"os"
-	"os/exec"
 	"path/filepath"
 
 	"github.com/redoubtdb/redoubt/internal/test/golden"
@@ -44,7 +43,7 @@ func run(commit string) error {
 		r := golden.Open(t, commit)
 		source := r.Source()
 		program := filepath.Join(source, "bin", "redoubt")
-		cmd := exec.Command("go", "build", "-trimpath", "-buildvcs=false", "-o", program, "./cmd/redoubt")
+		cmd := testenv.BuildAsReleased("-o", program, "./cmd/redoubt")
 		cmd.Dir = source
 		if out, err := cmd.CombinedOutput(); err != nil {
 			return fmt.Errorf("%v: %w\n%s", cmd.Args, err, out)
