@@ -72,7 +72,6 @@ const library = "#!lua name=lib\nredis.register_function('f', function() return 
 // other's replica, through hand-overs and kills in both directions, and take the other's
 // place and back.
 func TestReleasedBesideToday(t *testing.T) {
-	testenv.Exhaustive(t)
 	t.Parallel()
 	released := testenv.Released(t)
 	c := startCluster(t, 1, cluster.NodeOptions{Program: released, Flags: quickly})
