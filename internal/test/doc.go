@@ -4,7 +4,8 @@
 //	testenv      starts real servers and brings the tools that tests need
 //	stores       etcd clusters and the S3 server, with their clients
 //	cluster      starts nodes, agents, control planes, devs, servers and regions
-//	suite        runs the checks and tests of `make test-all`
+//	suite        runs the checks and tests of `make test`, `make ci` and `make test-all`
+//	typecheck    type-checks the source for other platforms
 //	logtest      a log on real storage that a test writes entry by entry
 //	ledger       a writer that checks that no acknowledged write is lost
 //	luagen       generates Lua programs, to compare scripts with Redis

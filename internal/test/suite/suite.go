@@ -101,10 +101,13 @@ func (s *suite) setEnvironments() error {
 		return nil
 	}
 	// With -trimpath, the build cache serves every clone.
-	env = append(env, "GOFLAGS="+strings.TrimSpace(string(flags))+" -trimpath")
-	// Each program that is built with the race detector would otherwise sleep for a second before it exits.
-	s.raceEnv = slices.Concat(env, []string{"CGO_ENABLED=1", "GORACE=atexit_sleep_ms=0 " + os.Getenv("GORACE")})
-	s.plainEnv = slices.Concat(env, []string{"CGO_ENABLED=0"})
+	goFlags := "GOFLAGS=" + strings.TrimSpace(string(flags)) + " -trimpath"
+	s.raceEnv = slices.Concat(env, []string{
+		"CGO_ENABLED=1",
+		goFlags + " -gcflags=all=-dwarf=false",            // compiles faster; race reports need no DWARF
+		"GORACE=atexit_sleep_ms=0 " + os.Getenv("GORACE"), // each program would sleep for a second before it exits
+	})
+	s.plainEnv = slices.Concat(env, []string{"CGO_ENABLED=0", goFlags})
 	return nil
 }
 
