@@ -11,10 +11,12 @@ import (
 	"syscall"
 
 	"github.com/redoubtdb/redoubt/cmd/internal/cli"
+	"github.com/redoubtdb/redoubt/internal/base/crashexit"
 	"github.com/redoubtdb/redoubt/internal/base/timerslack"
 )
 
 func main() {
+	crashexit.AbortUnderSystemd()
 	timerslack.Widen()
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	// The second signal ends the process at once.

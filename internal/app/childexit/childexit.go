@@ -3,13 +3,14 @@
 // The documented exit code 1 covers both an outage and, say, a corrupt input file. A child that finds Env in its
 // environment exits with one of two more precise codes instead. Scripts and older parents do not set it, and get 1.
 //
-// The child can be an older version than its parent, because the program's file may have been replaced. Only then
-// does the message decide (legacy.go).
+// The child can be an older version than its parent, because the program's file may have been replaced. Then
+// the message decides (legacy.go). It also tells a crash, which is retried, from a usage error.
 package childexit
 
 import (
 	"errors"
 	"os"
+	"regexp"
 	"slices"
 
 	"github.com/redoubtdb/redoubt/etcdfence"
@@ -52,10 +53,13 @@ func Refine(code int, err error) int {
 	return failedTemporary
 }
 
+// crashReport matches what Go's runtime prints before it exits, with the same code as a usage error.
+var crashReport = regexp.MustCompile(`(?m)^(panic|fatal error|runtime|SIG[A-Z]+): `)
+
 // IsPermanent reports whether a child that was started with Env would fail in the same way again.
 func IsPermanent(code int, message string) bool {
 	if code == failed {
 		return isPermanentLegacyMessage(message)
 	}
-	return code == usage || code == missingOrDamaged || code == failedPermanent
+	return code == usage && !crashReport.MatchString(message) || code == missingOrDamaged || code == failedPermanent
 }

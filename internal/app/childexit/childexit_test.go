@@ -23,6 +23,18 @@ func TestCodeDecidesWhateverTheMessage(t *testing.T) {
 	}
 }
 
+func TestCrashIsRetried(t *testing.T) {
+	for message, want := range map[string]bool{
+		"panic: runtime error: index out of range [3]\n\ngoroutine 7 [running]:": false,
+		"loading\nfatal error: runtime: out of memory":                           false,
+		`invalid name "panic: now"`:                                              true,
+	} {
+		if IsPermanent(usage, message) != want {
+			t.Errorf("%q: want permanent: %t", message, want)
+		}
+	}
+}
+
 func TestOtherParentsGetTheDocumentedCode(t *testing.T) {
 	t.Setenv(variable, "")
 	if got := Refine(failed, permanentErrors[0]); got != failed {
