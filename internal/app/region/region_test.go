@@ -148,6 +148,25 @@ func TestDeposedRegionStopsWithoutOneOfItsEtcds(t *testing.T) {
 	})
 }
 
+func TestDetachedStandbyDeposesNoPrimary(t *testing.T) {
+	inPair(t, func(t *testing.T, a, b *site) {
+		a.leads("production")
+		heal := a.partition()
+		b.do(b.Detach)
+		if s := b.do(b.Promote); s.Phase != pairing.Detached {
+			t.Errorf("the promoted region is %s", s.Phase)
+		}
+		b.set("drill")
+		b.must(b.command("FLUSHALL"))
+		heal()
+
+		a.awaitPhase(pairing.Detached)
+		a.set("later")
+		a.awaitKey("production")
+		b.set("independent")
+	})
+}
+
 func TestDetach(t *testing.T) {
 	inPair(t, func(t *testing.T, a, b *site) {
 		b.do(b.Detach)

@@ -12,6 +12,7 @@ import (
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/output"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/usage"
 	"github.com/redoubtdb/redoubt/internal/app/region"
+	"github.com/redoubtdb/redoubt/internal/storage/region/pairing"
 )
 
 // recentReport is the age up to which a heartbeat suggests that the primary region is running.
@@ -60,11 +61,15 @@ A promotion cannot be cancelled. If the command is interrupted, run it again.`,
 		if err != nil {
 			return err
 		}
+		result := "This region is now the primary, in generation %d. Point your applications at it.\n" +
+			"Once the other region has rejoined, `redoubt changes --lost` there lists the lost writes."
+		if s.Phase == pairing.Detached {
+			result = "This region is now an independent cluster, in generation %d. It had left the pair, so the other region keeps accepting writes."
+		}
 		return c.print(struct {
 			*region.Status
 			Plan *region.Plan `json:"plan"`
-		}{s, plan}, "\nThis region is now the primary, in generation %d. Point your applications at it.\n"+
-			"Once the other region has rejoined, `redoubt changes --lost` there lists the lost writes.", s.Generation)
+		}{s, plan}, "\n"+result, s.Generation)
 	})
 }
 

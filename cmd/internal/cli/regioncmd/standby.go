@@ -97,8 +97,8 @@ func newDetach() *cobra.Command {
 		Use: "detach", Short: "Dissolve a pair of regions",
 		Long: `Dissolves the pair from either region, even if the other one is lost. It deletes nothing.
 The primary continues alone, and its mirror copies until you stop it. The standby stays
-read-only. Once both regions have left the pair, promoting the standby makes it an
-independent cluster.`,
+read-only. Promoting a standby that has left the pair makes it an independent cluster,
+and never stops the other region.`,
 		Example: `  redoubt standby detach --dir east`,
 	})
 	c.addGenerationFlag()

@@ -30,6 +30,9 @@
 //
 // Both regions write until the old one has seen the points. A promotion overrides a switchover of the same generation.
 //
+// A standby that has left the pair deposes no region. It takes a new ID, because the other region may never have seen it
+// leave, and ends as detached.
+//
 // # Drivers
 //
 // Any number of drivers may run, stall or crash. Every step can be repeated. A change of a shard's mode carries a tag

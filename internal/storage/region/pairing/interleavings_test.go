@@ -218,6 +218,15 @@ func (m *model) check(w world) string {
 	case promoted == 0 && w.regions[0].writing() > 0 && w.regions[1].writing() > 0:
 		return "two regions accept writes"
 	}
+	for i, r := range w.regions {
+		if r.own.In(Left) {
+			// The other region has missed the detachment, and sees only the result of the promotion.
+			v := View{Own: w.regions[1-i].own, Peer: m.survive(w, i).regions[i].own}
+			if v.Deposed() || v.replaced() {
+				return "a standby that has left the pair stops the primary"
+			}
+		}
+	}
 	w.stalled, w.upload, w.left = nil, upload{}, budget{promotions: w.left.promotions}
 	if m.settled[w] {
 		return ""

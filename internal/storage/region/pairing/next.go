@@ -75,7 +75,7 @@ func (v View) lead() Plan {
 		return p
 	case len(stopped) > 0:
 		return wait("an operator: this region is the primary, but shard %d is %v", stopped[0].Shard, v.shard(stopped[0].Shard).Mode)
-	case v.peer().In(Left, Detached):
+	case v.peer().In(Left, Detached) || v.peerIndependent() || own.Peer == noPeer:
 		return p.record(own.detach(v.Now))
 	case own.In(Promoted) && v.peerIn(Following):
 		return p.on(Sweep, tag, own.Points).record(v.next(Primary))
@@ -131,7 +131,7 @@ func (v View) reasonToCancel() string {
 	switch {
 	case v.Obstacle != "":
 		return v.Obstacle
-	case v.peer().In(Left):
+	case v.peer().In(Left) || v.peerIndependent():
 		return "the standby has left the pair"
 	case v.Now.Before(v.Own.Deadline):
 		return ""
@@ -233,6 +233,8 @@ func (v View) takeOver() Plan {
 		return p.on(Drain, tag, behind).on(Write, tag, pending)
 	case !v.all(func(s Shard) bool { return !s.Starting }) && v.Now.Sub(own.Time) < startPatience:
 		return wait("the nodes to accept writes")
+	case own.Peer == noPeer:
+		return p.record(own.detach(v.Now))
 	case own.Forced:
 		return p.record(v.next(Promoted).withPointsOf(own))
 	}

@@ -116,6 +116,13 @@ func (r *Record) PairedWith(peer *Record) bool {
 	return r != nil && peer != nil && r.Peer == peer.Region && peer.Peer == r.Region
 }
 
+// A region that is promoted after it has left its pair adds independentSuffix to its ID, and has noPeer. It is then a
+// stranger to the other region, which ignores the promotion whatever its version.
+const (
+	independentSuffix = "-independent"
+	noPeer            = "none"
+)
+
 // CheckWritable returns ErrRefused in a standby and during a switchover, where no job may change the cluster.
 func (r *Record) CheckWritable() error {
 	switch {

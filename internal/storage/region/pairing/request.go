@@ -106,6 +106,9 @@ func Promote(v View) (*Record, error) {
 	}
 	next := v.Own.next(Promoting, v.Now)
 	next.Generation, next.Contested = next.Generation+later, v.Own.In(Ready)
+	if v.Own.In(Left) {
+		next.Region, next.Peer = next.Region+independentSuffix, noPeer
+	}
 	return next, nil
 }
 

@@ -69,6 +69,11 @@ func (v View) Deposed() bool {
 		(p.Generation > v.Own.Generation || p.Generation == v.Own.Generation && v.Own.In(Released))
 }
 
+// peerIndependent reports whether the other region has left the pair, and has since been promoted.
+func (v View) peerIndependent() bool {
+	return v.Peer != nil && v.Peer.Region == v.Own.Peer+independentSuffix
+}
+
 // replaced reports whether the other region has continued with another standby.
 func (v View) replaced() bool {
 	return v.Peer != nil && v.Peer.Region == v.Own.Peer && v.Peer.Peer != v.Own.Region && v.Peer.Generation > v.Own.Generation
