@@ -86,7 +86,7 @@ func (s *storedSnapshot) disposable(r reconcile.Snapshot, keep bool) bool {
 	switch {
 	case s.raw == nil: // unfinished, unless the resource has lost only its manifest
 		return !keep || r.Status.Status != spec.Failed || len(r.Status.URIs) == 0
-	case owns(r, m):
+	case Owns(r, m):
 		return !keep
 	case s.name == restored:
 		return isImport(m)
@@ -117,7 +117,7 @@ func (w *Worker) retain(ctx context.Context, from *s3segments.Store, cluster str
 		folder, uri, err := w.archive(ctx, from, cluster, s, created)
 		switch {
 		case err != nil:
-		case !owns(r, &s.manifest):
+		case !Owns(r, &s.manifest):
 			moved[reconcile.Unmanaged] = append(moved[reconcile.Unmanaged], uri)
 		case r.Status.Status != spec.Failed:
 			moved[s.name], err = w.locateIn(ctx, folder, r)
@@ -182,7 +182,7 @@ func (w *Worker) removeArchived(ctx context.Context, folder string, s reconcile.
 	own := false
 	switch m, err := repo.Show(ctx, s.Name); {
 	case err == nil:
-		own = owns(s, m)
+		own = Owns(s, m)
 	case errors.Is(err, snapshot.ErrNotFound): // an interrupted removal leaves files without a manifest
 		own = len(s.Status.URIs) > 0 && (folder != deleted || strings.HasPrefix(s.Status.URIs[0], store.URL(snapshotPrefix(s.Name))))
 	case !errors.Is(err, snapshot.ErrDamaged):

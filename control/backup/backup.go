@@ -139,7 +139,7 @@ func (w *Worker) Create(ctx context.Context, cluster, name string, progress func
 	defer store.Close()
 	resource := w.resource(cluster, name)
 	m, err := repo.Show(ctx, name)
-	if errors.Is(err, snapshot.ErrDamaged) || err == nil && !owns(resource, m) {
+	if errors.Is(err, snapshot.ErrDamaged) || err == nil && !Owns(resource, m) {
 		return st, fmt.Errorf("%w: %s", reconcile.ErrPermanent, nameTaken(store, name))
 	}
 	if errors.Is(err, snapshot.ErrNotFound) {
@@ -191,7 +191,7 @@ func (w *Worker) Remove(ctx context.Context, cluster, name string) error {
 	resource := w.resource(cluster, name)
 	m, err := repo.Show(ctx, name)
 	switch {
-	case errors.Is(err, snapshot.ErrDamaged), err == nil && !owns(resource, m):
+	case errors.Is(err, snapshot.ErrDamaged), err == nil && !Owns(resource, m):
 		w.log.Warn("keeping a snapshot whose manifest does not match the deleted resource", "cluster", cluster, "snapshot", name)
 	case err == nil:
 		if err := w.replaceBase(ctx, repo, m); err != nil {

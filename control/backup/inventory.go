@@ -36,9 +36,9 @@ func resourceID(s reconcile.Snapshot) string {
 	return s.Name + "@" + s.Created.UTC().Format(time.RFC3339Nano)
 }
 
-// owns reports whether a snapshot was created for a resource. Earlier versions wrote no ID, but copied the
+// Owns reports whether a snapshot was created for a resource. Earlier versions wrote no ID, but copied the
 // manifest's time, in nanoseconds, to the status.
-func owns(s reconcile.Snapshot, m *snapshot.Manifest) bool {
+func Owns(s reconcile.Snapshot, m *snapshot.Manifest) bool {
 	if m.Resource != "" {
 		return m.Resource == resourceID(s)
 	}
@@ -77,7 +77,7 @@ func (w *Worker) locateIn(ctx context.Context, folder string, s reconcile.Snapsh
 	}
 	defer store.Close()
 	m, err := repo.Show(ctx, s.Name)
-	if errors.Is(err, snapshot.ErrNotFound) || errors.Is(err, snapshot.ErrDamaged) || err == nil && !owns(s, m) {
+	if errors.Is(err, snapshot.ErrNotFound) || errors.Is(err, snapshot.ErrDamaged) || err == nil && !Owns(s, m) {
 		return nil, reconcile.ErrSnapshotLost
 	} else if err != nil {
 		return nil, err

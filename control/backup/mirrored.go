@@ -47,5 +47,5 @@ func scheduledResource(cluster string, s snapshot.Summary) (r reconcile.Snapshot
 	r = reconcile.Snapshot{Name: s.Name, Created: created, Status: spec.SnapshotStatus{
 		Status: spec.Available, Source: spec.Automated, ClusterName: cluster, CreatedAt: s.Manifest.CreatedAt,
 	}}
-	return r, err == nil && owns(r, s.Manifest)
+	return r, err == nil && Owns(r, s.Manifest)
 }

@@ -1,6 +1,8 @@
 package store
 
 import (
+	"context"
+
 	"go.etcd.io/etcd/api/v3/mvccpb"
 	clientv3 "go.etcd.io/etcd/client/v3"
 
@@ -11,6 +13,11 @@ import (
 // DecodeCluster parses a cluster's stored value, for a recovery.
 func DecodeCluster(name string, value []byte) (*wire.Resource[spec.Cluster], error) {
 	return decode[spec.Cluster](&mvccpb.KeyValue{Key: []byte(name), Value: value})
+}
+
+// ReadSnapshot reads one snapshot without opening the store, which would write to etcd. Error: ErrNotFound.
+func ReadSnapshot(ctx context.Context, etcd *clientv3.Client, name string) (*wire.Resource[spec.Snapshot], error) {
+	return (&Collection[spec.Snapshot]{s: &Store{etcd: etcd}, kind: snapshotKind()}).Get(ctx, name)
 }
 
 // PutCluster returns the operation that stores a cluster without validation, for a recovery.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"os"
 	"strings"
 	"testing"
 	"time"
@@ -140,7 +141,7 @@ func TestDeletionWithSnapshotsThatEtcdDoesNotKnow(t *testing.T) {
 	lost, err := c.Snapshots.Create(ctx, spec.Snapshot{Name: "lost", ClusterName: "main"})
 	must(t, err)
 	await(t, c, lost.Operation, nil)
-	h.command("snapshot", "rm", "lost")
+	must(t, os.RemoveAll(h.s3.ObjectPath("redoubt/main/snapshots/lost")))
 
 	var invalid *client.InvalidError
 	if _, err := c.Clusters.DeleteWith(ctx, "main", wire.DeleteCluster{FinalSnapshotName: "last"}); !errors.As(err, &invalid) {

@@ -26,6 +26,8 @@ type GCResult struct {
 	DryRun bool           `json:"dry_run"`
 	Stored string         `json:"stored,omitempty"` // URL of the stored plan
 	Plan   *snapshot.Plan `json:"plan"`
+	// Managed are the old snapshots that stay because a control plane owns them.
+	Managed []string `json:"managed,omitempty"`
 
 	retention snapshot.Retention
 }
@@ -37,7 +39,7 @@ func newSnapshotGC() *cobra.Command {
 after them: older snapshots, segments whose entries are in every kept snapshot, and
 objects left behind by crashed nodes and snapshot processes. The snapshots to keep are
 downloaded and verified first. A damaged snapshot does not count as kept and is not
-deleted.
+deleted. Nor is a snapshot that a control plane owns.
 
 For point-in-time recovery, the log and one snapshot per day are also kept for the
 nodes' --log-retention (24h if no node reports one). This command's --log-retention
@@ -102,7 +104,10 @@ func collectGarbage(cmd *cobra.Command, s *target.Session, o snapshot.GCOptions,
 		return err
 	}
 	o.Progress = p.Snapshot
-	if r.Plan, err = s.Repo().PlanGC(ctx, o); err != nil || r.DryRun || r.Plan.Objects() == 0 {
+	if r.Plan, err = s.Repo().PlanGC(ctx, o); err != nil {
+		return err
+	}
+	if r.Managed, err = spareClaimed(ctx, s, r.Plan); err != nil || r.DryRun || r.Plan.Objects() == 0 {
 		return err
 	}
 	for shard := range o.Heads { // each deletion checks only the session's shard
@@ -149,6 +154,9 @@ func (r *GCResult) print(w io.Writer) error {
 	}
 	for _, k := range p.Keep {
 		fmt.Fprintf(w, "keep    snapshot %s, %s\n", k.Name, k.Why)
+	}
+	for _, name := range r.Managed {
+		fmt.Fprintf(w, "keep    snapshot %s, which a control plane owns\n", name)
 	}
 	if r.retention.For > 0 {
 		fmt.Fprintf(w, "keep    the log for %s\n", describe.Retention(r.retention))

@@ -21,6 +21,7 @@ func newSnapshotRemove() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "rm NAME", Aliases: []string{"remove"}, Short: "Remove a snapshot",
 		Long: `Removes a snapshot: first its manifest, then its files. The log is not changed.
+For a snapshot that a control plane owns, use "redoubt cluster snapshot rm".
 
 The command refuses if the shard's data could not be loaded without this snapshot, which
 is the case when the segments before it have been deleted and no other snapshot covers
@@ -37,6 +38,9 @@ another process may be creating it. If that process has exited, use --force.
 	asJSON := output.AddJSONFlag(cmd)
 	t := target.AddFlags(cmd)
 	cmd.RunE = target.Run(t, func(cmd *cobra.Command, s *target.Session, args []string) error {
+		if err := checkUnclaimed(cmd.Context(), s, args[0], *force); err != nil {
+			return err
+		}
 		remove := s.Repo().RemoveAbandoned
 		if !*force {
 			remove = s.Repo().Remove

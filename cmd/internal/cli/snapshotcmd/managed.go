@@ -1,0 +1,94 @@
+package snapshotcmd
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"os"
+
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+
+	"github.com/redoubtdb/redoubt/cmd/internal/cli/target"
+	"github.com/redoubtdb/redoubt/control/backup"
+	"github.com/redoubtdb/redoubt/control/reconcile"
+	"github.com/redoubtdb/redoubt/control/store"
+	"github.com/redoubtdb/redoubt/snapshot"
+)
+
+// A claim is the evidence that a snapshot belongs to a control plane.
+type claim int
+
+const (
+	unclaimed claim = iota
+	// inManifest: only the manifest names a resource. etcd may have lost it, hide it, or be another region's.
+	inManifest
+	// inEtcd: the control plane lists the snapshot.
+	inEtcd
+)
+
+// claimOn finds a control plane's claim on a snapshot. There is none against the control plane's own child process.
+func claimOn(ctx context.Context, s *target.Session, name string) (claim, error) {
+	if os.Getenv(reconcile.FenceEnv) != "" {
+		return unclaimed, nil
+	}
+	m, err := s.Repo().Show(ctx, name)
+	if errors.Is(err, snapshot.ErrNotFound) || errors.Is(err, snapshot.ErrDamaged) {
+		return unclaimed, nil // the control plane neither restores nor removes such a snapshot
+	} else if err != nil {
+		return unclaimed, err
+	}
+	switch listed, err := isListed(ctx, s, m); {
+	case err != nil:
+		return unclaimed, fmt.Errorf("check whether a control plane owns snapshot %s: %w", name, err)
+	case listed:
+		return inEtcd, nil
+	case m.Resource != "":
+		return inManifest, nil
+	}
+	return unclaimed, nil
+}
+
+func isListed(ctx context.Context, s *target.Session, m *snapshot.Manifest) (bool, error) {
+	found, err := store.ReadSnapshot(ctx, s.Etcd, m.Name)
+	if errors.Is(err, store.ErrNotFound) || errors.Is(err, rpctypes.ErrPermissionDenied) {
+		return false, nil
+	} else if err != nil {
+		return false, err
+	}
+	resource := reconcile.Snapshot{Name: m.Name, Created: found.Created}
+	if found.Status != nil {
+		err = json.Unmarshal(found.Status, &resource.Status)
+	}
+	return backup.Owns(resource, m), err
+}
+
+// checkUnclaimed refuses to remove a control plane's snapshot.
+func checkUnclaimed(ctx context.Context, s *target.Session, name string, force bool) error {
+	c, err := claimOn(ctx, s, name)
+	switch {
+	case c == inEtcd:
+		return fmt.Errorf("snapshot %[1]s belongs to the control plane: remove it with `redoubt cluster snapshot rm %[1]s`", name)
+	case c == inManifest && !force:
+		return fmt.Errorf("snapshot %[1]s was created by a control plane: remove it with `redoubt cluster snapshot rm %[1]s`, "+
+			"or with --force if no control plane lists it", name)
+	}
+	return err
+}
+
+// spareClaimed takes a control plane's snapshots out of a plan, and returns their names.
+func spareClaimed(ctx context.Context, s *target.Session, p *snapshot.Plan) (spared []string, err error) {
+	rest := p.Remove[:0:0]
+	for _, planned := range p.Remove {
+		switch c, err := claimOn(ctx, s, planned.Name); {
+		case err != nil:
+			return nil, err
+		case c == unclaimed:
+			rest = append(rest, planned)
+		default:
+			spared = append(spared, planned.Name)
+		}
+	}
+	p.Remove = rest
+	return spared, nil
+}
