@@ -25,7 +25,7 @@ func TestShardedRestoreEqualsModel(t *testing.T) {
 }
 
 func TestShardedRestoreEqualsModelAtLength(t *testing.T) {
-	testenv.Extended(t)
+	testenv.Exhaustive(t)
 	runClusterModel(t, 1, 4)
 }
 

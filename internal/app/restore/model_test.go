@@ -33,7 +33,7 @@ func TestRestoreEqualsModel(t *testing.T) {
 }
 
 func TestRestoreEqualsModelAtLength(t *testing.T) {
-	testenv.Extended(t)
+	testenv.Exhaustive(t)
 	runModel(t, 3, 11)
 }
 

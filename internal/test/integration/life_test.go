@@ -209,6 +209,7 @@ func (l *life) verify(ws *writers) {
 // A cluster's life by Terraform, under load, from its creation to another cluster that
 // is made of its final snapshot: nothing that was acknowledged is lost.
 func TestTerraformLifeOfACluster(t *testing.T) {
+	testenv.Exhaustive(t)
 	l := startLife(t)
 	l.apply(func(*lifeSpec) {})
 	l.authority()

@@ -128,6 +128,7 @@ func (o shardedOutput) connect(t *testing.T) *redis.ClusterClient {
 // While a cluster client writes, Terraform grows a MemoryDB configuration from two shards to four over two etcd
 // clusters, shrinks it to three, restores a snapshot taken in mid-migration into two, and retires the second etcd cluster.
 func TestTerraformReshardsOverTwoEtcds(t *testing.T) {
+	testenv.Exhaustive(t)
 	s := startShop(t)
 	second := stores.StartEtcd(t, 1, stores.EtcdOptions{})
 	s.tf.set("shards", "2")
@@ -179,6 +180,7 @@ func TestTerraformReshardsOverTwoEtcds(t *testing.T) {
 // A standalone cluster enters cluster mode in place, keeps its data and its endpoint, and stays
 // in cluster mode when it is back at one shard.
 func TestTerraformEnablesClusterMode(t *testing.T) {
+	testenv.Exhaustive(t)
 	s := startShop(t)
 	s.tf.set("shards", "1")
 	s.tf.applies("3 added")

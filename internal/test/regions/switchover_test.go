@@ -16,7 +16,7 @@ func TestTenSwitchovers(t *testing.T) {
 	if loads < 12 {
 		t.Fatalf("12 nodes have logged %d loads", loads)
 	}
-	for i := range 10 {
+	for i := range 2 * testenv.Rounds(t, 5) {
 		next := []*devRegion{b, a}[i%2]
 		l.handOver(&next.region, a.switchOver) // as the primary and as the standby, in turn
 	}

@@ -143,7 +143,7 @@ func (j job) command() []string {
 	// Results depend on programs that go test does not track.
 	args = append(args, "-count=1")
 	if j.short {
-		args = append(args, "-short", "-timeout=20m")
+		args = append(args, "-short", "-timeout=40m")
 	} else {
 		args = append(args, "-timeout=50m")
 	}

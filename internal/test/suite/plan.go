@@ -35,6 +35,7 @@ var plan = []rule{
 
 	// Slow tests of the migration tool, the benchmark and the fault campaign's own parts.
 	{pkg: "bench", raceLater: true},
+	{pkg: "internal/app/importer", tests: "TestImport|TestImportIntoShards|TestImportOverTwoEtcdsSurvivesOutages", raceLater: true}, // TestProof imports with the race detector
 	{pkg: "internal/app/importer"},
 	{pkg: "internal/test/faults/workload", tests: "TestModels.*", kind: compute},
 	{pkg: "internal/test/faults/workload", raceLater: true},
@@ -44,14 +45,14 @@ var plan = []rule{
 	{pkg: "node", tests: "TestLargeValues|TestUsageEqualRedis|TestACLEqualsRedis", kind: servers},
 	{pkg: "node"},
 	{pkg: "cmd/internal/cli", tests: "TestToolsOnEveryLayout", kind: servers}, // one command at a time
-	{pkg: "cmd/internal/cli"},
+	{pkg: "cmd/internal/cli", raceLater: true},
 	// TestShardedRestoreEqualsModel runs the first seed with the race detector.
 	{pkg: "internal/app/restore", tests: "TestRestoreEqualsModel|TestShardedRestoreEqualsModelAtLength", kind: compute},
 	{pkg: "internal/app/restore"},
 	{pkg: "internal/app/region", tests: "TestSwitchoverFromEitherRegion|TestBothRegionsArePromoted"},
 	{pkg: "internal/app/region", kind: compute}, // under virtual time
 	{pkg: "provider", raceLater: true},
-	{pkg: "control/backup"},
+	{pkg: "control/backup", raceLater: true},
 	{pkg: "node/internal/server"},
 	{pkg: "node/internal/engine"},
 	{pkg: "etcdfence"},
