@@ -13,12 +13,15 @@
 package main
 
 import (
+	"context"
 	"errors"
 	"flag"
 	"fmt"
 	"os"
+	"os/signal"
 	"runtime"
 	"slices"
+	"syscall"
 	"time"
 )
 
@@ -46,14 +49,16 @@ func run(args []string) (err error) {
 			return err
 		}
 	}
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM, syscall.SIGHUP)
+	defer stop()
 	if flags.NArg() > 0 {
-		return s.run(flags.Args())
+		return s.run(ctx, flags.Args())
 	}
 	s.whole = true
 	if s.required, err = requiredIn(s.tier); err != nil {
 		return err
 	}
-	return s.run([]string{"./..."})
+	return s.run(ctx, []string{"./..."})
 }
 
 // requiredIn returns the tests that a run of the whole module must pass.

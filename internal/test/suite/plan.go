@@ -21,6 +21,7 @@ var requiredSections = []struct{ page, heading string }{
 var plan = []rule{
 	// Whole clusters of real processes.
 	{pkg: "internal/test/integration", tests: "TestKillPrimary", kind: alone, inCore: true},
+	{pkg: "internal/test/integration", tests: "TestLogStaysShort", kind: alone}, // its snapshots have the lowest CPU priority
 	{pkg: "internal/test/integration", kind: cluster},
 	{pkg: "internal/test/clients", kind: cluster},
 	{pkg: "internal/test/servers", kind: cluster},

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -10,6 +11,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"syscall"
 	"time"
 
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
@@ -46,7 +48,7 @@ type result struct {
 
 // run builds, and runs the jobs in two queues, one for compute jobs and one for those that mostly wait,
 // and then those that run alone. A failure does not stop later jobs.
-func (s *suite) run(patterns []string) error {
+func (s *suite) run(ctx context.Context, patterns []string) error {
 	if err := s.setEnvironments(); err != nil {
 		return err
 	}
@@ -63,19 +65,20 @@ func (s *suite) run(patterns []string) error {
 		}
 	}
 	fmt.Fprintln(s.out, "== building, which takes minutes with an empty cache")
-	s.queue(slices.Concat(compileJobs(jobs, s.imports), programs), 1)
+	s.queue(ctx, slices.Concat(compileJobs(jobs, s.imports), programs), 1)
 
 	fmt.Fprintf(s.out, "== running %d jobs; %s will have their times\n", len(jobs), recordFile(s.tier))
 	of := func(kinds ...kind) []job {
 		return slices.DeleteFunc(slices.Clone(jobs), func(j job) bool { return !slices.Contains(kinds, j.kind) })
 	}
 	var wg sync.WaitGroup
-	wg.Go(func() { s.queue(of(compute), s.cpus*slotsPerCPU) })
-	s.queue(of(concurrent, servers, cluster), s.cpus*slotsPerCPU)
+	wg.Go(func() { s.queue(ctx, of(compute), s.cpus*slotsPerCPU) })
+	s.queue(ctx, of(concurrent, servers, cluster), s.cpus*slotsPerCPU)
 	wg.Wait()
-	s.queue(of(alone), 1)
+	s.queue(ctx, of(alone), 1)
 	records := recordsOf(s.results)
 	return errors.Join(
+		context.Cause(ctx),
 		report(s.out, s.results),
 		checkRequired(s.required, slices.Concat(s.earlier, records)),
 		writeRecords(filepath.Join(s.dir, recordFile(s.tier)), records),
@@ -112,7 +115,7 @@ func (s *suite) setEnvironments() error {
 }
 
 // queue starts the jobs in order, each as soon as its slots are free, and returns when all have ended.
-func (s *suite) queue(jobs []job, capacity int) {
+func (s *suite) queue(ctx context.Context, jobs []job, capacity int) {
 	var wg sync.WaitGroup
 	slots := make(chan struct{}, capacity)
 	for _, j := range jobs {
@@ -120,8 +123,11 @@ func (s *suite) queue(jobs []job, capacity int) {
 		for range need {
 			slots <- struct{}{}
 		}
+		if ctx.Err() != nil {
+			break
+		}
 		wg.Go(func() {
-			r := s.execute(j)
+			r := s.execute(ctx, j)
 			for range need {
 				<-slots
 			}
@@ -134,9 +140,13 @@ func (s *suite) queue(jobs []job, capacity int) {
 	wg.Wait()
 }
 
-func (s *suite) execute(j job) result {
+func (s *suite) execute(ctx context.Context, j job) result {
 	args := j.command()
-	cmd := exec.Command(args[0], args[1:]...)
+	cmd := exec.CommandContext(ctx, args[0], args[1:]...)
+	// With autogroups, Linux divides CPU time evenly among sessions. A job then cannot be starved by one with
+	// many busy processes, and neither can its low-priority children. The compute jobs share the suite's session.
+	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: j.kind != compute, Setpgid: j.kind == compute}
+	cmd.Cancel = func() error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGINT) }
 	cmd.Dir, cmd.Env = s.dir, s.plainEnv
 	if j.race {
 		cmd.Env = s.raceEnv

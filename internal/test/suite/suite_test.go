@@ -41,7 +41,7 @@ func runSample(t *testing.T, s *suite, files map[string]string) (ran []string, o
 	}
 	var out strings.Builder
 	s.dir, s.cpus, s.out = dir, 1, &out
-	err = s.run([]string{"./..."})
+	err = s.run(t.Context(), []string{"./..."})
 	record, readErr := os.ReadFile(filepath.Join(dir, "ran"))
 	if readErr != nil {
 		t.Fatal(readErr)
