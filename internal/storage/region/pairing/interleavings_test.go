@@ -219,7 +219,7 @@ func (m *model) check(w world) string {
 		return "two regions accept writes"
 	}
 	for i, r := range w.regions {
-		if r.own.In(Left) && !m.view(&r, modelNow).Deposed() { // a deposed region rejoins the pair
+		if r.own.In(Left) {
 			// The other region has missed the detachment, and sees only the result of the promotion.
 			v := View{Own: w.regions[1-i].own, Peer: m.survive(w, i).regions[i].own}
 			if v.Deposed() || v.replaced() {

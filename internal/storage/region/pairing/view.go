@@ -63,9 +63,10 @@ func (v View) peerIn(phases ...Phase) bool {
 }
 
 // Deposed reports whether the other region has been promoted, and this one has not yet reacted.
+// A region that has left the pair stays outside it.
 func (v View) Deposed() bool {
 	p := v.peer()
-	return p.In(TakingOver, Promoted, Detached) && p.Forced && !v.Own.In(Detached, Rejoining) &&
+	return p.In(TakingOver, Promoted, Detached) && p.Forced && !v.Own.In(Detached, Left, Rejoining) &&
 		(p.Generation > v.Own.Generation || p.Generation == v.Own.Generation && v.Own.In(Released))
 }
 
