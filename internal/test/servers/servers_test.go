@@ -26,6 +26,7 @@ import (
 	"github.com/redoubtdb/redoubt/internal/app/machine/peer"
 	"github.com/redoubtdb/redoubt/internal/app/machine/roster"
 	"github.com/redoubtdb/redoubt/internal/crypto/tlsfiles"
+	"github.com/redoubtdb/redoubt/internal/storage/clusterlog"
 	"github.com/redoubtdb/redoubt/internal/test/stores"
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
 )
@@ -231,11 +232,12 @@ func TestOneMachine(t *testing.T) {
 	app.write(a)
 
 	step("a rebuild from the bucket and the key")
-	testenv.Eventually(t, patience, "a segment", func(context.Context) error {
-		if found, _ := filepath.Glob(s3.ObjectPath("prod/shop/shards/0000/segments/*")); len(found) == 0 {
-			return errors.New("nothing is sealed")
+	testenv.Eventually(t, patience, "the whole log is sealed", func(ctx context.Context) error {
+		state, err := clusterlog.Open(etcd, nil, nil, "shop", nil).Shard(0).Fence.State(ctx)
+		if err == nil && state.HeadEntries > 0 {
+			err = fmt.Errorf("the head has %d entries", state.HeadEntries)
 		}
-		return nil
+		return err
 	})
 	key := filepath.Join(t.TempDir(), "key")
 	a.Terminate(patience)
