@@ -40,7 +40,7 @@ func ownAddress(ctx context.Context, join string) (string, error) {
 	return chooseAddress(all)
 }
 
-// chooseAddress does not guess among equals, because a server's address cannot change.
+// chooseAddress does not guess among equals.
 func chooseAddress(all []netip.Addr) (string, error) {
 	for _, preferred := range []func(netip.Addr) bool{
 		func(a netip.Addr) bool { return a.Is4() && a.IsPrivate() }, netip.Addr.Is4, netip.Addr.Is6,

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"reflect"
 	"slices"
 	"sync/atomic"
 	"time"
@@ -27,6 +26,7 @@ type coordinator struct {
 	self  roster.Machine
 	local member.Local
 	peers peer.Client
+	hints *hintCache
 	log   *slog.Logger
 	newer *atomic.Pointer[roster.View] // see supervisor
 }
@@ -71,14 +71,20 @@ func (c coordinator) changeMembers(ctx context.Context) error {
 		return err
 	}
 	defer unlock()
-	if now, err := readView(ctx, c.local.Client); err != nil || !reflect.DeepEqual(now, s.View) {
+	if now, err := readView(ctx, c.local.Client); err != nil || !now.Same(s.View) {
 		return err
 	}
 	switch target, _ := s.MemberOf(step.Machine); step.Action {
 	case roster.AddLearner:
 		_, err = c.local.MemberAddAsLearner(ctx, []string{step.Machine.RaftURL()})
 	case roster.Promote:
-		_, err = c.local.MemberPromote(ctx, target.ID)
+		// From now on, a copy of a sole voter's data would be a second quorum.
+		if len(s.With(roster.Voter)) == 1 {
+			err = c.hints.beat(ctx, s.View, c.self)
+		}
+		if err == nil {
+			_, err = c.local.MemberPromote(ctx, target.ID)
+		}
 	case roster.RemoveMember:
 		_, err = c.local.MemberRemove(ctx, target.ID)
 	case roster.Forget:
@@ -157,20 +163,26 @@ func (c coordinator) defragment(ctx context.Context) error {
 	return c.local.Shrink(ctx)
 }
 
-// machineSaver returns a task with which etcd's leader keeps the bucket's list of machines current.
-func (c coordinator) machineSaver(bucket founding.Bucket) func(context.Context) error {
-	var saved []roster.Machine
+// heartbeat returns a task with which etcd's leader keeps the bucket's heartbeat and list of machines current.
+func (c coordinator) heartbeat() func(context.Context) error {
+	var saved roster.View
+	var last time.Time
 	return func(ctx context.Context) error {
 		if !leads(ctx, c.local) {
-			saved = nil
+			saved = roster.View{}
 			return nil
 		}
 		v, err := readView(ctx, c.local.Client)
-		if err != nil || slices.Equal(v.Machines, saved) {
+		if err != nil || v.Same(saved) && time.Since(last) < founding.HeartbeatEvery {
 			return err
 		}
-		if err = bucket.SaveMachines(ctx, v.Machines); err == nil {
-			saved = v.Machines
+		ctx, cancel := context.WithTimeout(ctx, founding.HeartbeatEvery)
+		defer cancel()
+		if err = c.hints.beat(ctx, v, c.self); err == nil && !slices.Equal(v.Machines, saved.Machines) {
+			err = c.hints.bucket.SaveMachines(ctx, v.Machines)
+		}
+		if err == nil {
+			saved, last = v, time.Now()
 		}
 		return err
 	}

@@ -9,7 +9,9 @@
 //
 //   - An etcd is founded only after a conditional write to the bucket, and never from a survivor's data.
 //   - A member that has lost its data does not start again under its ID.
-//   - A member's data is deleted only after a linearizable read has shown that it was removed from that same etcd.
+//   - Neither does one whose data is proven to be an old copy, by the bucket or by another machine (roster.Clock).
+//   - A machine deletes its data and secrets only for a record of its removal. Otherwise, data is set aside.
+//   - No etcd is founded while another one writes heartbeats to the bucket.
 //   - Losing etcd stops no node, because a node's memory may be the last copy of acknowledged writes.
 //
 // All machines are one trust domain: each has the master key and the bucket's credentials, and so the CAs.

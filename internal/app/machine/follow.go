@@ -16,9 +16,6 @@ import (
 	"github.com/redoubtdb/redoubt/internal/etcd/etcdmember"
 )
 
-// searchEvery is how often a machine that reaches no other looks for them in the bucket.
-const searchEvery = 30 * time.Second
-
 var errNoQuorum = errors.New("waiting for etcd's quorum")
 
 // readView tries twice, first briefly. A request may go to a silent member, which the client avoids after a timeout.
@@ -41,20 +38,27 @@ func (s *supervisor) refresh(ctx context.Context) (*roster.View, error) {
 		return nil, errors.New("moving to the recovered etcd")
 	}
 	v, err := readView(ctx, s.etcd)
-	if _, listed := v.ByID(s.self.ID); err != nil || !listed || v.Generation < known.Generation {
+	if _, listed := v.ByID(s.self.ID); err != nil || !listed || v.Precedes(known) || s.replaced(v.Generation) {
 		s.log.Debug("cannot read the roster", "err", err)
 		return nil, s.search(ctx, known)
+	}
+	if !v.Locates(s.self) {
+		if v, err = s.recordAddress(ctx, v); err != nil {
+			return nil, err
+		}
 	}
 	if v.Generation > known.Generation {
 		s.log.Warn("a recovery has replaced etcd; moving to the new one", "generation", v.Generation)
 		s.services.stop()
 		s.member.stop()
-		if err := member.SetAside(s.dir); err != nil {
+		if err := member.SetAside(s.dir, s.log); err != nil {
 			return nil, err
 		}
 	}
-	if err := s.update(func(next *home.State) { next.View = v }); err != nil {
-		return nil, err
+	if !v.Same(known) || known.Revision == 0 {
+		if err := s.update(func(next *home.State) { next.View = v }); err != nil {
+			return nil, err
+		}
 	}
 	return &v, s.pointTo(v)
 }
@@ -75,39 +79,35 @@ func (s *supervisor) pointTo(v roster.View) error {
 	return etcdmember.Write(file, v.Endpoints())
 }
 
-// search finds out why etcd does not answer this machine, and returns that.
-func (s *supervisor) search(ctx context.Context, known roster.View) error {
-	survey, notListed := s.peers.Survey(ctx, known)
-	lost, _ := survey.QuorumIsGone()
-	if len(survey.Statuses) <= 1 && notListed == 0 && time.Since(s.searched) > searchEvery {
-		s.searched = time.Now()
-		limited, cancel := context.WithTimeout(ctx, etcdTimeout)
-		defer cancel()
-		if machines, err := s.bucket.Machines(limited); err == nil && !slices.Equal(machines, known.Machines) {
-			survey, notListed = s.peers.Survey(ctx, roster.View{Machines: machines})
-		}
+// replaced reports whether a finished recovery has replaced a generation.
+func (s *supervisor) replaced(generation int) bool {
+	hints, _ := s.hints.get() // then nothing is known
+	return hints.Heartbeats.Established() > generation
+}
+
+func (s *supervisor) setStaleDataAside() error {
+	if hasData, err := member.HasData(s.dir); err != nil || !hasData {
+		return err
 	}
-	switch {
-	case notListed == known.Generation:
-		s.exit(ErrRemoved)
-		return ErrRemoved
-	case notListed > known.Generation:
-		return fmt.Errorf("the installation was recovered without this machine: stop it and its nodes, move %s away, and join again", s.dir)
-	}
-	for id, other := range survey.Statuses {
-		if id != s.self.ID && other.Quorum && other.View.Generation >= known.Generation {
-			known, lost = other.View, false
-			s.setEndpoints(known)
-		}
-	}
-	if lost {
-		return errors.New("etcd's data is lost: run `redoubt recover --all` on one server")
-	}
-	return errNoQuorum
+	s.log.Warn("this machine's etcd data is an old copy, and will not be used")
+	s.member.stop()
+	s.services.stop()
+	return member.SetAside(s.dir, s.log)
 }
 
 // tendMember starts, stops or discards this machine's etcd member. current is nil without a quorum.
-func (s *supervisor) tendMember(current *roster.View, status *roster.Status) (err error) {
+func (s *supervisor) tendMember(current *roster.View, status *roster.Status) error {
+	stale, err := s.clock.Stale(s.state().MemberID)
+	if stale {
+		err = s.setStaleDataAside()
+	}
+	if err != nil {
+		return err
+	}
+	if s.replaced(s.state().View.Generation) {
+		s.member.stop()
+		return nil
+	}
 	if status.HasData, err = member.HasData(s.dir); err != nil {
 		status.HasData = true // not known to be lost
 		return err
@@ -123,9 +123,8 @@ func (s *supervisor) tendMember(current *roster.View, status *roster.Status) (er
 		own, _ := current.MemberOf(s.self)
 		status.Lost = own.ID
 	case roster.Discard:
-		s.log.Info("deleting the data of an etcd member that was removed")
 		s.member.stop()
-		return os.RemoveAll(s.dir.Path(home.Etcd))
+		return member.SetAsideReplaced(s.dir, s.log)
 	case roster.Join:
 		own, _ := current.MemberOf(s.self)
 		if s.member.running() && own.ID == s.state().MemberID {

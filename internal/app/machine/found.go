@@ -137,7 +137,8 @@ func (s *setup) inherit(ctx context.Context, bucket founding.Bucket, record *fou
 		return roster.Refusef("--rebuild is for an installation that has lost all machines, but these are running: %s.\n"+
 			"Join them instead. If they have lost etcd, run `redoubt recover --all` on one of them first", strings.Join(running, ", "))
 	}
-	return nil
+	s.log.Info("watching the bucket for servers that are still running", "for", watchTime)
+	return new(livenessCheck).run(ctx, bucket, roster.Survey{}, 0)
 }
 
 // openKey opens the requested master key, or else fallback. The content of a key file becomes part of the secrets.

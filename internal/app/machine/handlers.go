@@ -26,7 +26,7 @@ func (s *supervisor) listen() (stop func(), err error) {
 		status := *s.status.Load()
 		// A recovery relies on this, so it is not left to the last check.
 		hasData, err := member.HasData(s.dir)
-		status.HasData = hasData || err != nil
+		status.HasData, status.Clock = hasData || err != nil, s.clock.Known()
 		return status, nil
 	})
 	peer.Restart.Handle(server, func(ctx context.Context, _ peer.None) (peer.None, error) {
@@ -48,8 +48,8 @@ func (s *supervisor) listen() (stop func(), err error) {
 	return server.Listen(s.self.ServerAddr(), s.dir, ca.Certificate(), s.log)
 }
 
-// authorize accepts the machines of the saved roster, so that a recovery works without etcd. A machine that is told
-// that it is not listed deletes its data, so that answer needs a fresh read.
+// authorize accepts the machines of the saved roster, so that a recovery works without etcd. Only a fresh read
+// shows that a machine is not listed.
 func (s *supervisor) authorize(ctx context.Context, caller string) error {
 	if _, listed := s.state().View.ByID(caller); listed {
 		return nil
@@ -58,7 +58,13 @@ func (s *supervisor) authorize(ctx context.Context, caller string) error {
 	if _, listed := v.ByID(caller); err != nil || listed {
 		return err
 	}
-	return &peer.NotListedError{Generation: v.Generation}
+	ctx, cancel := context.WithTimeout(ctx, etcdTimeout)
+	defer cancel()
+	removedAt, err := roster.RemovedAt(ctx, s.etcd, caller)
+	if err != nil {
+		return err
+	}
+	return &peer.NotListedError{Absence: roster.Absence{Generation: v.Generation, RemovedAt: removedAt}}
 }
 
 // admit registers a machine that has a valid token.

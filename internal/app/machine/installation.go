@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"net"
-	"reflect"
 	"slices"
 	"syscall"
 	"time"
@@ -39,8 +38,9 @@ type Installation struct {
 	State    home.State
 	Progress func(why string) // is told the reasons for a long wait; may be nil
 
-	etcd  *clientv3.Client
-	peers peer.Client
+	etcd     *clientv3.Client
+	peers    peer.Client
+	liveness livenessCheck
 }
 
 // Open sends no request. It returns home.ErrNotSetUp on a machine that is no server.
@@ -90,7 +90,7 @@ func (in *Installation) Survey(ctx context.Context) (s roster.Survey, quorum boo
 }
 
 // NoQuorumAdvice says what to do about an etcd without a quorum.
-const NoQuorumAdvice = "start the servers that are down. If most voters or their data are lost for good, run `redoubt recover --all`"
+const NoQuorumAdvice = "start the servers that are down. If most voters or their data are lost for good, run `redoubt recover --all`.\n" + moveAdvice
 
 const refuseNoQuorum = roster.Refusal("etcd has no quorum: " + NoQuorumAdvice)
 
@@ -194,8 +194,8 @@ func (in *Installation) Remove(ctx context.Context, name string) error {
 			return nil
 		}
 		if !quorum && id == in.State.Self.ID { // this machine may have lost its access
-			_, notListed := in.peers.Survey(ctx, v)
-			if state, _ := in.Dir.Load(); state.Removed || notListed > 0 {
+			_, absence := in.peers.Survey(ctx, v)
+			if state, _ := in.Dir.Load(); state.Removed || absence.Generation > 0 {
 				return nil
 			}
 		}
@@ -289,7 +289,7 @@ func (in *Installation) awaitAll(ctx context.Context) error {
 			return errNoQuorum
 		}
 		for _, m := range s.Machines {
-			if status, up := s.Statuses[m.ID]; up && (status.Problem != "" || !reflect.DeepEqual(status.View, s.View)) {
+			if status, up := s.Statuses[m.ID]; up && (status.Problem != "" || !status.View.Same(s.View)) {
 				return fmt.Errorf("server %s: %s", m.Name, cmp.Or(status.Problem, "catching up"))
 			}
 		}

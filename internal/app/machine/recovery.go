@@ -60,15 +60,19 @@ func (in *Installation) EtcdLoss(ctx context.Context) (l Loss) {
 
 // ResetEtcd replaces a lost etcd with an empty one, and waits until the running servers use it. Their control planes
 // stay stopped until FinishRecovery, and their nodes keep running. It needs force unless the loss is certain, and
-// leaves an etcd with a quorum alone.
+// leaves an etcd with a quorum alone, also one that only CheckAbandoned finds.
 func (in *Installation) ResetEtcd(ctx context.Context, force bool) error {
-	switch l := in.EtcdLoss(ctx); {
-	case l.Lost:
+	l := in.EtcdLoss(ctx)
+	if !l.Lost && !l.Recovering {
+		return nil
+	}
+	if err := in.CheckAbandoned(ctx); err != nil {
+		return err
+	}
+	if l.Lost {
 		if _, err := peer.ResetEtcd.Call(ctx, in.peers, in.State.Self, force); err != nil {
 			return err
 		}
-	case !l.Recovering:
-		return nil
 	}
 	return in.awaitAll(ctx)
 }
@@ -87,6 +91,9 @@ func (s *supervisor) resetEtcd(ctx context.Context, force bool) error {
 	defer s.mu.Unlock()
 	if s.stopped {
 		return errors.New("the server is stopping")
+	}
+	if !s.vetted {
+		return errors.New("the server is still starting: `redoubt server ls` shows what it is waiting for")
 	}
 	known := s.state().View
 	switch l := assess(ctx, s.etcd, s.peers, known); {
@@ -110,9 +117,10 @@ func (s *supervisor) resetEtcd(ctx context.Context, force bool) error {
 	s.log.Warn("replacing the lost etcd", "generation", record.Generation)
 	s.services.stop()
 	s.member.stop()
-	machines := slices.Clone(known.Machines)
+	machines := slices.DeleteFunc(slices.Clone(known.Machines), func(m roster.Machine) bool { return m.ID != s.self.ID && m.RaftURL() == s.self.RaftURL() })
 	for i := range machines {
 		machines[i].Removing = false // a removal would stop nodes
+		machines[i].Moving, machines[i].Member = false, 0
 	}
 	founded, err := foundEtcd(context.WithoutCancel(ctx), s.dir, s.state(), record.Generation, machines, s.log)
 	if err == nil {

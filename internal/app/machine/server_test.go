@@ -96,6 +96,8 @@ func TestOnlyListedServersAreAnswered(t *testing.T) {
 	s.saved.Store(&state)
 	s.status.Store(&roster.Status{})
 	var err error
+	s.clock, err = member.OpenClock(dir)
+	must(t, err)
 	s.etcd, err = member.Dial(dir, state.Self.ClientURL())
 	must(t, err)
 	s.etcd.Close() // every read fails

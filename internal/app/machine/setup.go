@@ -54,6 +54,9 @@ func Setup(ctx context.Context, dir home.Dir, r Request, log *slog.Logger) error
 		if s.state, err = r.Apply(dir, state); err == nil {
 			s.secrets, err = dir.Secrets()
 		}
+		if err == nil && s.state.Self != state.Self {
+			err = checkMove(ctx, dir, state.Self, s.state)
+		}
 	} else if err = s.identify(ctx); err == nil && r.Init {
 		err = s.found(ctx)
 	} else if err == nil {
@@ -65,11 +68,13 @@ func Setup(ctx context.Context, dir home.Dir, r Request, log *slog.Logger) error
 	return s.save()
 }
 
-// Apply returns the state of a machine that is set up, with the request's settings. It refuses to change the
-// machine's identity or installation.
+// Apply returns the state of a machine that is set up, with the request's settings and address. It refuses to change
+// the machine's name, zone or installation.
 func (r Request) Apply(dir home.Dir, s home.State) (home.State, error) {
-	if self := overlay(s.Self, r.Self); self != s.Self {
-		return s, roster.Refusef("this machine is server %s at %s in zone %s: to change --name, --address, --az or --etcd-port, remove it and join again", s.Self.Name, s.Self.At(s.Self.EtcdPort), s.Self.AZ)
+	if self := overlay(s.Self, r.Self); self.Name != s.Self.Name || self.AZ != s.Self.AZ {
+		return s, roster.Refusef("this machine is server %s in zone %s: omit --name and --az, which change only if it is removed and joins again", s.Self.Name, s.Self.AZ)
+	} else if self != s.Self {
+		s.Self, s.View, s.Moved = self, s.View.Relocated(self), true
 	}
 	secrets, err := dir.Secrets()
 	if err != nil {
@@ -146,7 +151,7 @@ func (s *setup) join(ctx context.Context) error {
 		return roster.Refusef("the installation is in %s, not in %s: join without --store", w.Shared.Store, given)
 	}
 	s.state.Shared, s.state.View, s.secrets = overlay(w.Shared, s.request.Shared), w.View, w.Secrets
-	return member.SetAside(s.dir)
+	return member.SetAside(s.dir, s.log)
 }
 
 func (s *setup) writeStoreCA() error {

@@ -10,6 +10,7 @@ import (
 	"reflect"
 	"sync"
 	"sync/atomic"
+	"syscall"
 	"time"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
@@ -34,6 +35,8 @@ const (
 	changeTimeout = 15 * time.Second
 
 	etcdProcess = "etcd"
+
+	noBucketAdvice = "cannot read the bucket (the service takes credentials from /etc/redoubt/env)"
 )
 
 var (
@@ -41,6 +44,8 @@ var (
 	ErrRestart = errors.New("restart requested")
 	// ErrRemoved is returned by Run once the machine has been removed.
 	ErrRemoved = roster.Refusal("this server was removed from its installation, and has deleted its data and keys; `redoubt server --join` adds it again")
+
+	errStarting = errors.New("starting")
 )
 
 // Config is what Run needs.
@@ -65,6 +70,8 @@ type supervisor struct {
 	local   member.Local
 	peers   peer.Client
 	bucket  founding.Bucket
+	hints   *hintCache
+	clock   *member.Clock
 	engines engines
 	started time.Time
 	exit    context.CancelCauseFunc
@@ -80,7 +87,7 @@ type supervisor struct {
 	services services
 	expiry   time.Time // of the certificates
 	renewed  time.Time // when they were last checked
-	searched time.Time // when the bucket was last asked for the machines
+	vetted   bool      // see vet
 	left     bool
 	stopped  bool
 }
@@ -104,6 +111,10 @@ func Run(ctx context.Context, cfg Config) (err error) {
 		return err
 	}
 	defer s.bucket.Close()
+	if s.clock, err = member.OpenClock(s.dir); err != nil {
+		return err
+	}
+	s.hints = &hintCache{bucket: s.bucket, clock: s.clock}
 	if s.etcd, err = member.Dial(s.dir, state.View.Endpoints()...); err != nil {
 		return err
 	}
@@ -123,13 +134,14 @@ func (s *supervisor) run(ctx context.Context) error {
 	ctx, s.exit = context.WithCancelCause(ctx)
 	defer s.exit(nil)
 	defer s.member.stop()
-	var first roster.Status
-	if err := errors.Join(s.renew(false), s.tendMember(nil, &first)); err != nil {
+	if err := s.renew(false); err != nil {
 		return err
 	}
-	s.publish(first, errors.New("starting"))
+	s.publish(roster.Status{}, errStarting)
 	stopListening, err := s.listen()
-	if err != nil {
+	if errors.Is(err, syscall.EADDRNOTAVAIL) {
+		return fmt.Errorf("%w. %s", err, moveAdvice)
+	} else if err != nil {
 		return err
 	}
 	defer stopListening()
@@ -137,7 +149,9 @@ func (s *supervisor) run(ctx context.Context) error {
 	c := s.coordinator()
 	background.Go(func() { s.repeat(ctx, tick/2, "cannot change etcd's members yet", c.changeMembers) })
 	background.Go(func() { s.repeat(ctx, 2*tick, "cannot reclaim space in etcd", c.spaceReclaimer()) })
-	background.Go(func() { s.repeat(ctx, tick, "cannot list the servers in the bucket", c.machineSaver(s.bucket)) })
+	background.Go(func() { s.repeat(ctx, tick, "cannot write the heartbeat to the bucket", c.heartbeat()) })
+	background.Go(func() { s.repeat(ctx, 2*tick, "cannot record the age of etcd's data", s.exchangeClocks) })
+	background.Go(func() { s.hints.run(ctx, s.state(), func() bool { return s.status.Load().Quorum }) })
 	background.Go(func() { s.repeat(ctx, 3*tick, "cannot update the clusters' engines", s.tendEngines) })
 	for pause := fastTick; backoff.Sleep(ctx, pause) == nil; {
 		var status roster.Status
@@ -173,7 +187,7 @@ func (s *supervisor) repeat(ctx context.Context, every time.Duration, failure st
 func (s *supervisor) state() home.State { return *s.saved.Load() }
 
 func (s *supervisor) coordinator() coordinator {
-	return coordinator{self: s.self, local: s.local, peers: s.peers, log: s.log, newer: &s.newer}
+	return coordinator{self: s.self, local: s.local, peers: s.peers, hints: s.hints, log: s.log, newer: &s.newer}
 }
 
 // update changes the state, on disk first.
@@ -217,6 +231,11 @@ func (s *supervisor) renew(all bool) error {
 // check brings the machine one step closer to the roster. It returns why the machine is not ready.
 func (s *supervisor) check(ctx context.Context, status *roster.Status) error {
 	files := cmp.Or(s.renew(false), home.PlaceKey(s.state().Shared.Key, s.secrets.MasterKey))
+	if !s.vetted {
+		if err := s.vet(ctx); err != nil {
+			return cmp.Or(files, err)
+		}
+	}
 	current, noView := s.refresh(ctx)
 	if ctx.Err() != nil {
 		return ctx.Err()
@@ -230,7 +249,7 @@ func (s *supervisor) check(ctx context.Context, status *roster.Status) error {
 	if self, _ := current.ByID(s.self.ID); self.Removing {
 		return cmp.Or(s.leave(ctx), errors.New("being removed"))
 	}
-	return cmp.Or(files, etcd, s.replaceRelay(), s.services.tend(ctx, s.state()), s.checkStore(ctx))
+	return cmp.Or(files, etcd, s.finishMove(), s.replaceRelay(), s.services.tend(ctx, s.state()), s.checkStore(ctx), s.dir.MarkOriginal())
 }
 
 // replaceRelay stops a relay that belongs to an earlier version or etcd. The agent starts a new one.
@@ -253,7 +272,7 @@ func (s *supervisor) checkStore(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, changeTimeout)
 	defer cancel()
 	if _, err := s.bucket.Latest(ctx); err != nil {
-		return fmt.Errorf("cannot read the bucket (the service takes credentials from /etc/redoubt/env): %w", err)
+		return fmt.Errorf("%s: %w", noBucketAdvice, err)
 	}
 	return s.update(func(next *home.State) { next.StoreChecked = true })
 }

@@ -39,7 +39,8 @@ CAs and the bucket's settings and access keys, so all machines are one trust dom
 
 As root on a machine with the package, the command starts redoubt-server.service and
 returns when the server is ready. Otherwise it runs in the foreground. The server
-remembers its settings, and the same command can be repeated at every start.
+remembers its settings, and the same command can be repeated at every start. To change its
+address, stop it and run it with the new --address.
 
 SIGTERM hands over etcd's leadership and the primaries, and stops the server. Its nodes
 and relay keep running, unless you set --stop-nodes-on-exit.
@@ -105,7 +106,9 @@ func (o *options) startService(cmd *cobra.Command, dir home.Dir, log *slog.Logge
 		err = errors.Join(machine.Setup(ctx, dir, o.Request, log), service.Adopt(string(dir)), lock.Close())
 	} else if state, notSetUp := dir.Load(); errors.Is(err, home.ErrRunning) && notSetUp == nil {
 		var next home.State
-		if next, err = o.Apply(dir, state); err == nil && (next.Settings != state.Settings || next.Shared != state.Shared) {
+		if next, err = o.Apply(dir, state); err == nil && next.Self != state.Self {
+			err = roster.Refusef("the server is running at %s: run `systemctl stop %s`, and then this command again", state.Self.At(state.Self.EtcdPort), service.Unit)
+		} else if err == nil && (next.Settings != state.Settings || next.Shared != state.Shared) {
 			err = roster.Refusef("the server is running with other settings: put the new ones in %s, and run `redoubt server restart`", service.ConfigFile)
 		}
 	}

@@ -3,6 +3,8 @@
 //
 //	_server/generations/<n>.json  a Record for each etcd that the installation has had; written once
 //	_server/machines.json         the machines, as a hint for finding them; overwritten
+//	_server/heartbeats/<n>.json   a generation's last Heartbeat; overwritten
+//	_server/addresses/<id>.json   where a machine has last moved to; overwritten
 package founding
 
 import (
@@ -21,6 +23,8 @@ import (
 const (
 	format      = 1
 	generations = "_server/generations/"
+	heartbeats  = "_server/heartbeats/"
+	addresses   = "_server/addresses/"
 	machinesKey = "_server/machines.json"
 )
 

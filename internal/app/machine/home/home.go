@@ -8,15 +8,16 @@
 //	ca.pem         the CA of the API, and of etcd and its clients
 //	tls/           this machine's certificates, each with its key; the CA of raft and of the servers' own port
 //	etcd/          the data of the etcd member
-//	etcd.aside-*/  its data from before a recovery
+//	etcd.aside-*/  earlier data: from before a recovery, of an old copy, or of a replaced member
 //	etcd-members   the voters' client URLs
 //	agent/         the agent's directory
 //	engines/       the programs of nodes, by version
-//	run/           the children's process IDs
+//	run/           the children's process IDs; the mark of MarkOriginal
 //	tmp/           snapshots that are being built
 package home
 
 import (
+	"bytes"
 	"cmp"
 	"encoding/json"
 	"errors"
@@ -119,7 +120,9 @@ type State struct {
 	Relay string `json:"relay,omitempty"`
 	// StoreChecked is set once the service has reached the bucket. It may lack the credentials of the shell that set it up.
 	StoreChecked bool `json:"store_checked,omitempty"`
-	Removed      bool `json:"removed,omitempty"`
+	// Moved is set until the roster and the nodes have the address that the operator has given.
+	Moved   bool `json:"moved,omitempty"`
+	Removed bool `json:"removed,omitempty"`
 }
 
 // Joined reports whether the setup has finished.
@@ -194,5 +197,9 @@ func (d Dir) writeJSON(name string, v any) error {
 	if err != nil {
 		return err
 	}
-	return d.Write(name, append(b, '\n'))
+	b = append(b, '\n')
+	if old, err := os.ReadFile(d.Path(name)); err == nil && bytes.Equal(old, b) {
+		return nil // see IsOriginal
+	}
+	return d.Write(name, b)
 }

@@ -39,15 +39,6 @@ func HasData(dir home.Dir) (bool, error) {
 	return slices.ContainsFunc(files, func(f fs.DirEntry) bool { return strings.HasSuffix(f.Name(), ".wal") }), err
 }
 
-// SetAside renames the data of a stopped member. It may hold writes that exist nowhere else.
-func SetAside(dir home.Dir) error {
-	err := os.Rename(dir.Path(home.Etcd), dir.Path(home.Etcd+".aside-"+time.Now().UTC().Format("20060102T150405.000Z")))
-	if errors.Is(err, fs.ErrNotExist) {
-		return nil
-	}
-	return err
-}
-
 func urls(text string) []url.URL {
 	return []url.URL{{Scheme: "https", Host: strings.TrimPrefix(text, "https://")}}
 }
@@ -84,7 +75,7 @@ func Found(ctx context.Context, dir home.Dir, self roster.Machine, v roster.View
 	if err != nil {
 		return founder, fmt.Errorf("create etcd: %w", err)
 	}
-	if err := SetAside(dir); err != nil {
+	if err := SetAside(dir, log); err != nil {
 		return founder, err
 	}
 	return founder, os.Rename(c.Dir, dir.Path(home.Etcd))
@@ -96,7 +87,7 @@ func Run(ctx context.Context, dir home.Dir, join bool, log *slog.Logger) error {
 	if err != nil {
 		return err
 	}
-	c := config(dir.Path(home.Etcd), s.Self, log)
+	c := config(dir.Path(home.Etcd), s.Self, slog.New(truncationWatch{log.Handler(), dir}))
 	c.ClusterState = embed.ClusterStateFlagExisting
 	for _, m := range s.View.Members {
 		if join && m.RaftURL != s.Self.RaftURL() {
@@ -119,12 +110,18 @@ func Run(ctx context.Context, dir home.Dir, join bool, log *slog.Logger) error {
 	if err != nil {
 		return fmt.Errorf("start etcd: %w", err)
 	}
-	select {
-	case err := <-e.Err():
-		return fmt.Errorf("etcd: %w", err)
-	case <-e.Server.StopNotify():
-		return errors.New("the etcd member has stopped, or was removed")
-	case <-ctx.Done():
+	for routes := newRoutes(e.Server); ctx.Err() == nil; {
+		select {
+		case err := <-e.Err():
+			return fmt.Errorf("etcd: %w", err)
+		case <-e.Server.StopNotify():
+			return errors.New("the etcd member has stopped, or was removed")
+		case <-time.After(time.Second):
+			if s, err := dir.Load(); err == nil {
+				routes.follow(s.View)
+			}
+		case <-ctx.Done():
+		}
 	}
 	go e.Close() // sends clients to other members; it ends with this process
 	select {

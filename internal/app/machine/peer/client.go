@@ -2,6 +2,7 @@ package peer
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/tls"
 	"crypto/x509"
@@ -77,8 +78,8 @@ func (route Route[In, Out]) call(ctx context.Context, c Client, addr, id string,
 	return out, err
 }
 
-// Survey asks all machines of a view for their status. notListed is the highest generation of a NotListedError, or 0.
-func (c Client) Survey(ctx context.Context, v roster.View) (s roster.Survey, notListed int) {
+// Survey asks all machines of a view for their status. absence is that of the newest NotListedError.
+func (c Client) Survey(ctx context.Context, v roster.View) (s roster.Survey, absence roster.Absence) {
 	ctx, cancel := context.WithTimeout(ctx, statusTimeout)
 	defer cancel()
 	s = roster.Survey{View: v, Statuses: map[string]roster.Status{}}
@@ -91,13 +92,13 @@ func (c Client) Survey(ctx context.Context, v roster.View) (s roster.Survey, not
 			defer mu.Unlock()
 			if err == nil {
 				s.Statuses[m.ID] = status
-			} else if e, ok := errors.AsType[*NotListedError](err); ok {
-				notListed = max(notListed, e.Generation)
+			} else if e, ok := errors.AsType[*NotListedError](err); ok && cmp.Or(cmp.Compare(e.Generation, absence.Generation), cmp.Compare(e.RemovedAt, absence.RemovedAt)) > 0 {
+				absence = e.Absence
 			}
 		})
 	}
 	all.Wait()
-	return s, notListed
+	return s, absence
 }
 
 // pinned connects to any server whose certificate is from the CA with the given fingerprint.

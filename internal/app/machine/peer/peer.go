@@ -48,21 +48,25 @@ type Welcome struct {
 }
 
 // NotListedError means that a linearizable read of an etcd generation did not find the caller in the roster.
-type NotListedError struct{ Generation int }
+type NotListedError struct{ roster.Absence }
 
-func (*NotListedError) Error() string { return "this machine is no longer part of the installation" }
+func (*NotListedError) Error() string { return "this machine is not in the list of servers" }
 
 // failure is the body of an error response.
 type failure struct {
-	Message   string `json:"message"`
-	Refused   bool   `json:"refused,omitempty"`
-	NotListed int    `json:"not_listed,omitempty"`
+	Message string         `json:"message"`
+	Refused bool           `json:"refused,omitempty"`
+	Absence roster.Absence `json:"absence,omitzero"`
+	// NotListed is Absence.Generation for earlier versions. They delete their data for it, so it needs a tombstone.
+	NotListed int `json:"not_listed,omitempty"`
 }
 
 func (f failure) err() error {
 	switch {
+	case f.Absence.Generation > 0:
+		return &NotListedError{f.Absence}
 	case f.NotListed > 0:
-		return &NotListedError{f.NotListed}
+		return &NotListedError{roster.Absence{Generation: f.NotListed}}
 	case f.Refused:
 		return roster.Refusal(f.Message)
 	}

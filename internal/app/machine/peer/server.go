@@ -43,7 +43,9 @@ func (route Route[In, Out]) Handle(s *Server, handle func(context.Context, In) (
 		if err != nil {
 			f := failure{Message: err.Error(), Refused: roster.IsRefusal(err)}
 			if e, ok := errors.AsType[*NotListedError](err); ok {
-				f.NotListed = e.Generation
+				if f.Absence = e.Absence; e.RemovedAt > 0 {
+					f.NotListed = e.Generation
+				}
 			}
 			out = f
 			w.WriteHeader(http.StatusConflict)

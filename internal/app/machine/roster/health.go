@@ -16,6 +16,7 @@ type Status struct {
 	HasData      bool      `json:"has_data"`     // of an etcd member
 	Serving      uint64    `json:"serving"`      // the ID of its etcd member, if that follows a leader
 	Lost         uint64    `json:"lost"`         // the ID of its etcd member, if that has lost its data
+	Clock        Clock     `json:"clock"`        // nil from earlier versions
 	Left         bool      `json:"left"`         // it is being removed, and has stopped its nodes
 	Problem      string    `json:"problem"`      // why it is not ready
 }

@@ -52,7 +52,7 @@ func Plan(s Survey) Step {
 	}
 	candidates := filter(s.With(Worker), func(m Machine) bool {
 		st := s.Statuses[m.ID]
-		return !m.Removing && st.Quorum && st.View.Generation == s.Generation
+		return !m.Removing && !m.Moving && st.Quorum && st.View.Generation == s.Generation
 	})
 	if len(candidates) == 0 {
 		return Step{}
@@ -83,7 +83,7 @@ const (
 	Idle       Duty = "idle"        // run no member
 	Resume     Duty = "resume"      // run the member on its data
 	Join       Duty = "join"        // start a new learner
-	Discard    Duty = "discard"     // delete the data, whose member was removed
+	Discard    Duty = "discard"     // set the data aside, whose member was removed
 	ReportLoss Duty = "report loss" // have the member replaced: without its data, it could vote twice in a term
 )
 

@@ -6,6 +6,7 @@
 //	roster/generation       the number of this etcd, which each recovery raises
 //	roster/recovering       present until the recovery has finished
 //	roster/machines/<name>  a Machine
+//	removed/<id>            the tombstone of a machine that was removed
 //	tokens/<sha256>         the expiry time of a join token
 //	lock                    held during a membership change, restart or defragmentation
 package roster
@@ -30,6 +31,7 @@ const (
 	generationKey  = rosterPrefix + "generation"
 	recoveringKey  = rosterPrefix + "recovering"
 	machinesPrefix = rosterPrefix + "machines/"
+	removedPrefix  = "/redoubt-server/removed/"
 	tokensPrefix   = "/redoubt-server/tokens/"
 	lockKey        = "/redoubt-server/lock"
 )
@@ -53,6 +55,9 @@ type Machine struct {
 	AZ       string `json:"az"`
 	EtcdPort int    `json:"etcd_port"` // the next two ports are for raft and for other servers
 	Removing bool   `json:"removing,omitempty"`
+	// While a machine is Moving to another address, Member is the ID of its etcd member, or 0.
+	Moving bool   `json:"moving,omitempty"`
+	Member uint64 `json:"member,omitempty"`
 }
 
 // At returns the machine's address with a port.
@@ -81,6 +86,12 @@ type View struct {
 	Recovering bool      `json:"recovering,omitempty"`
 	Machines   []Machine `json:"machines"` // sorted by name
 	Members    []Member  `json:"members"`
+	Revision   int64     `json:"revision,omitempty"` // at which it was read; earlier versions omit it
+}
+
+// Same reports whether two views differ at most in when they were read.
+func (v View) Same(o View) bool {
+	return v.Generation == o.Generation && v.Recovering == o.Recovering && slices.Equal(v.Machines, o.Machines) && slices.Equal(v.Members, o.Members)
 }
 
 func find[T any](all []T, match func(T) bool) (found T, ok bool) {
@@ -102,7 +113,15 @@ func (v View) ByID(id string) (Machine, bool) {
 
 // MemberOf finds a machine's etcd member.
 func (v View) MemberOf(m Machine) (Member, bool) {
-	return find(v.Members, func(e Member) bool { return e.RaftURL == m.RaftURL() })
+	if record, listed := v.ByID(m.ID); listed {
+		m = record
+	}
+	return find(v.Members, func(e Member) bool {
+		if owner, moving := find(v.Machines, func(o Machine) bool { return o.Moving && o.Member == e.ID }); moving {
+			return owner.ID == m.ID
+		}
+		return !m.Moving && e.RaftURL == m.RaftURL()
+	})
 }
 
 // Role is a machine's part in etcd.
@@ -146,22 +165,18 @@ func (v View) Endpoints() (urls []string) {
 
 // Read returns the current view. Its reads are linearizable, so it fails without a quorum.
 func Read(ctx context.Context, etcd *clientv3.Client) (View, error) {
-	v, _, err := read(ctx, etcd)
-	return v, err
-}
-
-func read(ctx context.Context, etcd *clientv3.Client) (v View, revision int64, err error) {
 	keys, err := etcd.Get(ctx, rosterPrefix, clientv3.WithPrefix())
 	if err != nil {
-		return View{}, 0, fmt.Errorf("read the list of servers: %w", err)
+		return View{}, fmt.Errorf("read the list of servers: %w", err)
 	}
 	list, err := etcd.MemberList(ctx)
 	if err != nil {
-		return View{}, 0, fmt.Errorf("list etcd's members: %w", err)
+		return View{}, fmt.Errorf("list etcd's members: %w", err)
 	}
 	if list.Header.ClusterId != keys.Header.ClusterId {
-		return View{}, 0, errors.New("two different etcd clusters have answered")
+		return View{}, errors.New("two different etcd clusters have answered")
 	}
+	v := View{Revision: keys.Header.Revision}
 	for _, kv := range keys.Kvs {
 		switch key := string(kv.Key); {
 		case key == generationKey:
@@ -174,16 +189,16 @@ func read(ctx context.Context, etcd *clientv3.Client) (v View, revision int64, e
 			v.Machines = append(v.Machines, m)
 		}
 		if err != nil {
-			return View{}, 0, fmt.Errorf("etcd key %s: %w", kv.Key, err)
+			return View{}, fmt.Errorf("etcd key %s: %w", kv.Key, err)
 		}
 	}
 	if v.Generation == 0 {
-		return View{}, 0, errors.New("etcd has no list of servers")
+		return View{}, errors.New("etcd has no list of servers")
 	}
 	for _, m := range list.Members {
 		v.Members = append(v.Members, Member{ID: m.ID, RaftURL: m.PeerURLs[0], Learner: m.IsLearner, Started: m.Name != ""})
 	}
-	return v, keys.Header.Revision, nil
+	return v, nil
 }
 
 func put(m Machine) clientv3.Op {
@@ -222,38 +237,28 @@ func Seed(ctx context.Context, etcd *clientv3.Client, v View) error {
 // Register adds a machine and creates its etcd users. The same machine may repeat it.
 func Register(ctx context.Context, etcd *clientv3.Client, m Machine) error {
 	for {
-		v, revision, err := read(ctx, etcd)
+		v, err := Read(ctx, etcd)
 		if err != nil {
 			return err
 		}
 		if err := v.CheckJoin(m); err != nil {
 			return err
 		}
-		unchanged := clientv3.Compare(clientv3.ModRevision(machinesPrefix), "<", revision+1).WithPrefix()
-		r, err := etcd.Txn(ctx).If(unchanged).Then(put(m)).Commit()
-		if err != nil {
+		if done, err := putIfUnchanged(ctx, etcd, v, m); err != nil {
 			return err
-		}
-		if r.Succeeded {
+		} else if done {
 			return admit(ctx, etcd, m)
 		}
 	}
 }
 
-// BeginRemoval marks a machine for removal, and revokes all join tokens, which it may know. The caller holds the Lock.
-func BeginRemoval(ctx context.Context, etcd *clientv3.Client, m Machine) error {
-	m.Removing = true
-	_, err := etcd.Txn(ctx).Then(put(m), clientv3.OpDelete(tokensPrefix, clientv3.WithPrefix())).Commit()
-	return err
-}
-
-// FinishRemoval deletes a machine's etcd users, and then its record.
-func FinishRemoval(ctx context.Context, etcd *clientv3.Client, m Machine) error {
-	if err := errors.Join(etcdauth.RevokeHost(ctx, etcd, m.Name), etcdauth.RevokeControl(ctx, etcd, m.ID)); err != nil {
-		return err
+// putIfUnchanged lists a machine, unless a record or tombstone was written after v was read.
+func putIfUnchanged(ctx context.Context, etcd *clientv3.Client, v View, m Machine) (bool, error) {
+	unchanged := func(prefix string) clientv3.Cmp {
+		return clientv3.Compare(clientv3.ModRevision(prefix), "<", v.Revision+1).WithPrefix()
 	}
-	_, err := etcd.Delete(ctx, machinesPrefix+m.Name)
-	return err
+	r, err := etcd.Txn(ctx).If(unchanged(machinesPrefix), unchanged(removedPrefix)).Then(put(m), clientv3.OpDelete(removedPrefix+m.ID)).Commit()
+	return err == nil && r.Succeeded, err
 }
 
 // FinishRecovery clears View.Recovering.

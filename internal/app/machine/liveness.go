@@ -1,0 +1,87 @@
+package machine
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/redoubtdb/redoubt/internal/app/machine/founding"
+	"github.com/redoubtdb/redoubt/internal/app/machine/roster"
+	"github.com/redoubtdb/redoubt/internal/base/backoff"
+)
+
+// watchTime is how long heartbeats must stay unchanged before a takeover. It covers an election between two of them.
+const watchTime = 3 * founding.HeartbeatEvery
+
+// rivals returns the generations that may have a quorum out of a survey's reach, with their silent voters. own is
+// the generation that the caller is recovering into, or 0. A generation that has been replaced has no veto.
+func rivals(beats founding.Heartbeats, s roster.Survey, own int) map[int][]roster.Machine {
+	all := map[int][]roster.Machine{}
+	for n, beat := range beats {
+		voters := beat.View.With(roster.Voter)
+		if silent := slices.DeleteFunc(slices.Clone(voters), s.Up); n != own && n >= beats.Established() && 2*len(silent) > len(voters) {
+			all[n] = silent
+		}
+	}
+	return all
+}
+
+// livenessCheck refuses a takeover from a quorum that writes heartbeats, whatever the operator has consented to.
+type livenessCheck struct {
+	first founding.Heartbeats
+	since time.Time
+}
+
+// run waits only for what is left of watchTime since its first call. The survey and own are as for rivals.
+func (c *livenessCheck) run(ctx context.Context, bucket founding.Bucket, s roster.Survey, own int) error {
+	for {
+		asked := time.Now()
+		beats, err := bucket.Heartbeats(ctx)
+		if err != nil {
+			return err
+		}
+		if c.first == nil {
+			c.first, c.since = beats, time.Now()
+		}
+		watched := rivals(beats, s, own)
+		for n, silent := range watched {
+			if !beats[n].Time.Equal(c.first[n].Time) {
+				return refuseTakeover(silent)
+			}
+		}
+		if len(watched) == 0 || asked.Sub(c.since) >= watchTime {
+			return nil
+		}
+		if err := backoff.Sleep(ctx, tick); err != nil {
+			return err
+		}
+	}
+}
+
+func refuseTakeover(voters []roster.Machine) error {
+	var names []string
+	for _, m := range voters {
+		names = append(names, fmt.Sprintf("%s (%s)", m.Name, m.Address))
+	}
+	return roster.Refusef("the installation is running: its etcd has a quorum among %s, and is writing to the bucket. Nothing was changed.\n"+
+		"Repair the network to those machines. To take over from them instead, first power them off, run `systemctl stop redoubt-server`\n"+
+		"on them, or revoke their access to the bucket", strings.Join(names, ", "))
+}
+
+// CheckAbandoned returns a Refusal if servers that this machine cannot reach have a quorum. It changes nothing. The
+// first call may take a quarter of a minute.
+func (in *Installation) CheckAbandoned(ctx context.Context) error {
+	bucket, err := founding.Open(ctx, in.Dir.StoreConfig(in.State.Shared))
+	if err != nil {
+		return err
+	}
+	defer bucket.Close()
+	s, quorum := in.Survey(ctx)
+	own := 0
+	if quorum {
+		own = s.Generation
+	}
+	return in.liveness.run(ctx, bucket, s, own)
+}
