@@ -3,13 +3,13 @@ package reconcile
 import (
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/redoubtdb/redoubt/control/fleet"
 )
 
-// orphans lets go of what is assigned for clusters that are no more: an agent that
-// comes back stops it.
+// orphans drops the assignments that deleted clusters have left on unavailable hosts, once their nodes have stopped.
 func (d *Driver) orphans(ctx context.Context) (time.Duration, error) {
 	d.placing.Lock()
 	defer d.placing.Unlock()
@@ -22,13 +22,14 @@ func (d *Driver) orphans(ctx context.Context) (time.Duration, error) {
 	if err != nil {
 		return 0, err
 	}
-	for _, a := range orphanActions(view.Assigned, names) {
-		switch a := a.(type) {
-		case Assign:
-			err = d.cfg.Fleet.Assign(ctx, a.Host, a.Assignment)
-		case Unassign:
-			err = d.cfg.Fleet.Unassign(ctx, a.Host, a.Node)
+	for _, a := range view.Assigned {
+		if a.Goal != fleet.Stop && !slices.Contains(names, a.Cluster) {
+			d.log.Error("etcd has lost a cluster that was not deleted, so its node keeps running: create the cluster again to adopt its data",
+				"cluster", a.Cluster, "node", a.Node, "host", a.Host)
 		}
+	}
+	for _, a := range orphanActions(view.Assigned, names) {
+		err := d.cfg.Fleet.Unassign(ctx, a.Host, a.Node)
 		d.metrics.action(a, err)
 		if err != nil {
 			return 0, fmt.Errorf("%v: %w", a, err)
@@ -37,22 +38,11 @@ func (d *Driver) orphans(ctx context.Context) (time.Duration, error) {
 	return 0, nil
 }
 
-// orphanActions stops and forgets nodes of clusters that are not among those named.
-func orphanActions(assigned []Assigned, clusters []string) []Action {
-	known := map[string]bool{}
-	for _, c := range clusters {
-		known[c] = true
-	}
-	var out []Action
+// orphanActions forgets the stopped nodes of clusters that are not among those named. It stops none: a deletion tells
+// every node to stop before it removes the cluster, so a missing cluster alone means that etcd has lost data.
+func orphanActions(assigned []Assigned, clusters []string) (out []Unassign) {
 	for _, a := range assigned {
-		switch {
-		case known[a.Cluster]:
-		case a.Goal != fleet.Stop:
-			stop := a.Assignment
-			stop.Goal = fleet.Stop
-			stop.Generation++
-			out = append(out, Assign{Host: a.Host, Assignment: stop, Why: "its cluster was deleted"})
-		case a.Status != nil && a.Status.State == fleet.Stopped && a.Status.Generation >= a.Generation:
+		if m := (member{Assigned: a}); m.stopped() && !slices.Contains(clusters, a.Cluster) {
 			out = append(out, Unassign{Host: a.Host, Node: a.Node})
 		}
 	}
