@@ -419,6 +419,8 @@ func TestDecideSnapshots(t *testing.T) {
 		}
 	}
 	long := func(in *Input) { in.Log = Log{Known: true, Bytes: 1 << 30, SnapshotSize: 1 << 20} }
+	weekly := ask(func(c *spec.Cluster) { c.SnapshotRetentionLimit = 7 })
+	created := func(in *Input) { in.Snapshots[0].Status.URIs = []string{"s3://b/shop/snapshots/x/0000.rdb"} }
 	due := []string{"automated snapshot automatic.shop-2026-03-04-12-00-00 is due"}
 	for _, c := range []struct {
 		name string
@@ -444,6 +446,10 @@ func TestDecideSnapshots(t *testing.T) {
 		{"retention", scene(0, ask(func(c *spec.Cluster) { c.SnapshotRetentionLimit = 2 }), have("m", spec.Manual, spec.Available, 99*day),
 			have("x", spec.Automated, spec.Available, 3*day), have("y", spec.Automated, spec.Available, 1*day), have("z", spec.Automated, spec.Available, 2*time.Hour)),
 			[]string{"delete snapshot x"}},
+		{"a failed attempt goes after a day", scene(0, weekly, have("x", spec.Automated, spec.Failed, 2*day)), []string{"delete snapshot x"}},
+		{"one with missing files stays", scene(0, weekly, have("x", spec.Automated, spec.Failed, 2*day), created), nil},
+		{"until its retention ends", scene(0, weekly, have("x", spec.Automated, spec.Failed, 8*day), created), []string{"delete snapshot x"}},
+		{"or that of the log", scene(0, have("x", spec.System, spec.Failed, 2*day), created, func(in *Input) { in.Retention = 3 * day }), nil},
 		{"the newest two stay", scene(0, have("x", spec.Automated, spec.Available, 9*day), have("y", spec.System, spec.Available, 8*day)), nil},
 		{"those by distance go for newer ones", scene(0, have("x", spec.System, spec.Available, 3*time.Hour),
 			have("y", spec.System, spec.Available, 2*time.Hour), have("z", spec.System, spec.Available, time.Hour)), []string{"delete snapshot x"}},

@@ -108,9 +108,12 @@ func (d *decider) expire(now time.Time) {
 		}
 	}
 	for _, s := range d.in.Snapshots {
-		old := now.Sub(s.Status.CreatedAt) > day
-		if s.Status.Status == spec.Failed && s.Status.Source != spec.Manual && !s.Deleting && old {
+		switch age := now.Sub(s.Status.CreatedAt); {
+		case s.Status.Status != spec.Failed || s.Status.Source == spec.Manual || s.Deleting || age <= day:
+		case len(s.Status.URIs) == 0:
 			d.act(DeleteSnapshot{Name: s.Name, Why: "it failed a day ago"})
+		case age > max(retention, d.in.Retention+day): // until then, an operator may restore the missing file
+			d.act(DeleteSnapshot{Name: s.Name, Why: "files are missing, and its retention has ended"})
 		}
 	}
 }
