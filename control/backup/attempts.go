@@ -2,6 +2,7 @@ package backup
 
 import (
 	"context"
+	"errors"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
@@ -19,6 +20,11 @@ func (w *Worker) beginAttempt(ctx context.Context, store *s3segments.Store, clus
 		return err
 	}
 	if resp.Responses[0].GetResponseRange().Count > 0 {
+		if err := w.ownership(store, cluster, firstShard).Check(ctx); errors.Is(err, s3segments.ErrNotOwner) {
+			return nil // the files may be the new owner's, and the child refuses its folder
+		} else if err != nil {
+			return err
+		}
 		return w.removeAttempt(ctx, store, cluster, name)
 	}
 	if err := w.settled(ctx, notes(cluster, snapshotNote(name))); err != nil {

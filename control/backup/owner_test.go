@@ -1,6 +1,7 @@
 package backup_test
 
 import (
+	"context"
 	"errors"
 	"strings"
 	"testing"
@@ -93,4 +94,23 @@ func TestCleanUpChecksTheOwnerOfEachShard(t *testing.T) {
 	}
 	b.wantObjects("snapshots/a/", true)
 	b.wantObjects("snapshots/b/", true)
+}
+
+// After a recovery, the new control plane creates the snapshot that the old one has begun.
+func TestRetryKeepsTheUploadOfANewOwner(t *testing.T) {
+	t.Parallel()
+	b := newBench(t)
+	must(t, b.initialize("shop"))
+	interrupted, cancel := context.WithCancel(t.Context())
+	defer cancel()
+	if _, err := b.Create(interrupted, "shop", "s", func(string) { cancel() }); err == nil {
+		t.Fatal("the snapshot was not interrupted")
+	}
+	taken := s3segments.NewShard(b.storeOf("shop"), 0)
+	must(t, taken.PutOwner(t.Context(), taken.NewOwner("another", 2)))
+	b.objects("shop", "snapshots/s/0000.rdb")
+	if _, err := b.Create(t.Context(), "shop", "s", noProgress); err == nil || !strings.Contains(err.Error(), "belong to another etcd") {
+		t.Errorf("the retry: %v", err)
+	}
+	b.wantObjects("snapshots/s/", true)
 }
