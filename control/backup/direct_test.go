@@ -2,12 +2,15 @@ package backup_test
 
 import (
 	"encoding/json"
+	"os"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/redoubtdb/redoubt/control/reconcile"
 	"github.com/redoubtdb/redoubt/control/spec"
 	"github.com/redoubtdb/redoubt/control/wire"
+	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/test/cluster"
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
 )
@@ -23,29 +26,92 @@ func (b *bench) list(s reconcile.Snapshot) reconcile.Snapshot {
 	return s
 }
 
+// expect runs a subcommand of `redoubt snapshot`.
+func (b *bench) expect(code int, says string, args ...string) {
+	b.t.Helper()
+	if out := cluster.Expect(b.t, code, b.target.Command(append([]string{"snapshot"}, args...)...)); !strings.Contains(out, says) {
+		b.t.Errorf("%q does not say %q:\n%s", args, says, out)
+	}
+}
+
 func TestDirectCommandsSpareResources(t *testing.T) {
 	testenv.Extended(t)
 	withOneAndTwoShards(t, func(t *testing.T, b *bench, _ int) {
-		expect := func(code int, says string, args ...string) {
-			t.Helper()
-			if out := cluster.Expect(t, code, b.target.Command(append([]string{"snapshot"}, args...)...)); !strings.Contains(out, says) {
-				t.Errorf("%q does not say %q:\n%s", args, says, out)
-			}
-		}
 		current, legacy, unlisted := b.list(b.resource("current")), b.list(b.legacyResource("legacy")), b.resource("unlisted")
-		expect(0, "", "create", "--name", "old")
+		b.expect(0, "", "create", "--name", "old")
 		b.list(reconcile.Snapshot{Name: "old"}) // a resource that only has the same name
-		expect(0, "", "create", "--name", "new")
+		b.expect(0, "", "create", "--name", "new")
 
-		expect(0, "current, which a control plane owns", "gc", "--keep-snapshots", "1", "--log-retention", "0")
+		b.expect(0, "current, which a control plane owns", "gc", "--keep-snapshots", "1", "--log-retention", "0")
 		b.wantObjects("snapshots/old/", false)
-		expect(1, "redoubt cluster snapshot rm current", "rm", "current", "--force")
-		expect(1, "redoubt cluster snapshot rm legacy", "rm", "legacy")
-		expect(1, "--force", "rm", "unlisted")
+		b.expect(1, "redoubt cluster snapshot rm current", "rm", "current", "--force")
+		b.expect(1, "redoubt cluster snapshot rm legacy", "rm", "legacy")
+		b.expect(1, "--force", "rm", "unlisted")
 		b.wantIntact(true, current, legacy, unlisted)
 
-		expect(0, "was removed", "rm", "unlisted", "--force")
+		b.expect(0, "was removed", "rm", "unlisted", "--force")
 		must(t, b.For(current).Remove(t.Context(), "shop", "current"))
 		b.wantIntact(false, current, unlisted)
 	})
+}
+
+func TestCleanUpKeepsABackupThatHasLostItsManifest(t *testing.T) {
+	testenv.Extended(t)
+	t.Parallel()
+	b, ctx := newBench(t), t.Context()
+	must(t, b.initialize("shop"))
+	b.list(b.resource("backup"))
+	b.resource("newer")
+	must(t, b.storeOf("shop").Delete(ctx, "snapshots/backup/manifest.json"))
+	b.list(reconcile.Snapshot{Name: "unfinished"})
+	old := time.Now().Add(-48 * time.Hour)
+	for _, cleanUp := range []func(){
+		func() { b.expect(0, "", "gc") },
+		func() { must(t, b.Collect(ctx, "shop")) },
+		func() {
+			_, err := etcdfence.OpenCluster(b.cli, "shop", etcdfence.Options{}).UpdateTopology(ctx, func(*etcdfence.Topology) error { return nil })
+			must(t, err)
+			must(t, b.Maintain(ctx, "shop", func(reconcile.Log, time.Duration) bool { return true }, noProgress))
+		},
+	} {
+		b.objects("shop", "snapshots/unfinished/0000.rdb")
+		for _, name := range []string{"backup", "unfinished"} {
+			must(t, os.Chtimes(b.s3.ObjectPath("redoubt/shop/snapshots/"+name+"/0000.rdb"), old, old))
+		}
+		cleanUp()
+		b.wantObjects("snapshots/backup/", true)
+		b.wantObjects("snapshots/unfinished/", false)
+	}
+}
+
+func TestLastCopyOfTheDataIsNotRemoved(t *testing.T) {
+	testenv.Extended(t)
+	t.Parallel()
+	for name, change := range map[string]func(*bench){
+		"it is the only snapshot": func(*bench) {},
+		"the other snapshot has lost its file": func(b *bench) {
+			b.resource("other")
+			must(b.t, b.storeOf("shop").Delete(b.t.Context(), "snapshots/other/0000.rdb"))
+		},
+		"etcd was restored from a backup": func(b *bench) {
+			_, err := b.cli.Delete(b.t.Context(), "/redoubt/shop/shards/0000/sealed")
+			must(b.t, err)
+			must(b.t, etcdfence.Open(b.cli, "shop", 0, etcdfence.Options{}).Initialize(b.t.Context(), etcdfence.Sealed{}))
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			b := newBench(t)
+			must(t, b.initialize("source"))
+			must(t, b.initialize("shop", b.wantSnapshot("source", "seed", 1, 0).URIs...)) // no segment has imported data
+			last := b.resource("last")
+			b.expect(0, "was removed", "rm", "restored")
+			change(b)
+			b.expect(1, "is needed", "rm", "last")
+			if err := b.For(last).Remove(t.Context(), "shop", "last"); err == nil {
+				t.Error("the control plane has removed it")
+			}
+			b.wantIntact(true, last)
+		})
+	}
 }

@@ -112,6 +112,9 @@ func makeAutomatic(cmd *cobra.Command, s *target.Session, gc snapshot.GCOptions,
 	}
 	gc.Heads = map[int]snapshot.Head{s.Shard: s.Fence()}
 	run := func(plan *snapshot.Plan, err error) error {
+		if err == nil {
+			err = spareListedFiles(ctx, s, plan)
+		}
 		if err == nil && plan.Objects() > 0 {
 			_, err = repo.RunGC(ctx, plan, nil)
 		}

@@ -6,6 +6,9 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"path"
+	"slices"
+	"strings"
 
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 
@@ -38,10 +41,10 @@ func claimOn(ctx context.Context, s *target.Session, name string) (claim, error)
 	} else if err != nil {
 		return unclaimed, err
 	}
-	switch listed, err := isListed(ctx, s, m); {
+	switch resource, err := readResource(ctx, s, name); {
 	case err != nil:
-		return unclaimed, fmt.Errorf("check whether a control plane owns snapshot %s: %w", name, err)
-	case listed:
+		return unclaimed, err
+	case resource != nil && backup.Owns(*resource, m):
 		return inEtcd, nil
 	case m.Resource != "":
 		return inManifest, nil
@@ -49,18 +52,19 @@ func claimOn(ctx context.Context, s *target.Session, name string) (claim, error)
 	return unclaimed, nil
 }
 
-func isListed(ctx context.Context, s *target.Session, m *snapshot.Manifest) (bool, error) {
-	found, err := store.ReadSnapshot(ctx, s.Etcd, m.Name)
+// readResource returns the control plane's snapshot of a name, or nil if etcd shows none.
+func readResource(ctx context.Context, s *target.Session, name string) (*reconcile.Snapshot, error) {
+	found, err := store.ReadSnapshot(ctx, s.Etcd, name)
 	if errors.Is(err, store.ErrNotFound) || errors.Is(err, rpctypes.ErrPermissionDenied) {
-		return false, nil
+		return nil, nil
 	} else if err != nil {
-		return false, err
+		return nil, fmt.Errorf("check whether a control plane owns snapshot %s: %w", name, err)
 	}
-	resource := reconcile.Snapshot{Name: m.Name, Created: found.Created}
+	resource := &reconcile.Snapshot{Name: name, Created: found.Created}
 	if found.Status != nil {
 		err = json.Unmarshal(found.Status, &resource.Status)
 	}
-	return backup.Owns(resource, m), err
+	return resource, err
 }
 
 // checkUnclaimed refuses to remove a control plane's snapshot.
@@ -90,5 +94,25 @@ func spareClaimed(ctx context.Context, s *target.Session, p *snapshot.Plan) (spa
 		}
 	}
 	p.Remove = rest
-	return spared, nil
+	return spared, spareListedFiles(ctx, s, p)
+}
+
+// spareListedFiles takes the files that a control plane lists out of a plan. A backup that has lost its manifest looks
+// unfinished, but its files can still be imported.
+func spareListedFiles(ctx context.Context, s *target.Session, p *snapshot.Plan) error {
+	rest := p.Delete[:0:0]
+	for _, o := range p.Delete {
+		if name, ok := strings.CutPrefix(path.Dir(o.Key), "snapshots/"); ok {
+			resource, err := readResource(ctx, s, name)
+			if err != nil {
+				return err
+			}
+			if resource != nil && slices.Contains(resource.Status.URIs, s.Store.URL(o.Key)) {
+				continue
+			}
+		}
+		rest = append(rest, o)
+	}
+	p.Delete = rest
+	return nil
 }

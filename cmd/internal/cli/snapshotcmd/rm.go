@@ -2,9 +2,9 @@ package snapshotcmd
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"math"
-	"slices"
 
 	"github.com/spf13/cobra"
 
@@ -38,15 +38,16 @@ another process may be creating it. If that process has exited, use --force.
 	asJSON := output.AddJSONFlag(cmd)
 	t := target.AddFlags(cmd)
 	cmd.RunE = target.Run(t, func(cmd *cobra.Command, s *target.Session, args []string) error {
-		if err := checkUnclaimed(cmd.Context(), s, args[0], *force); err != nil {
-			return err
-		}
 		remove := s.Repo().RemoveAbandoned
 		if !*force {
 			remove = s.Repo().Remove
 			if err := checkRemovable(cmd.Context(), s, args[0]); err != nil {
 				return err
 			}
+		}
+		// This comes second because it may recommend --force, which skips the check above.
+		if err := checkUnclaimed(cmd.Context(), s, args[0], *force); err != nil {
+			return err
 		}
 		if err := remove(cmd.Context(), args[0]); err != nil {
 			return err
@@ -100,7 +101,10 @@ func checkRemovable(ctx context.Context, s *target.Session, name string) error {
 			return err
 		}
 		first := uint64(1) // if the log leads on from any other snapshot, it does from the furthest
-		others := slices.DeleteFunc(slices.Clone(all), func(s snapshot.Summary) bool { return s.Name == name })
+		others, err := otherBases(ctx, s.Store, all, name, on.Shard)
+		if err != nil {
+			return err
+		}
 		if furthest := admin.NewestSnapshot(others, on.Shard); furthest != nil {
 			first = furthest.Seq + 1
 		}
@@ -109,14 +113,35 @@ func checkRemovable(ctx context.Context, s *target.Session, name string) error {
 			return err
 		}
 		sealed := st.Sealed.Seq
-		if !st.Initialized {
-			sealed = doomed.Shards[i].Position.Seq // etcd is lost: this may be what it is recovered from
+		if seq := doomed.Shards[i].Position.Seq; seq > max(sealed, st.Tail) {
+			sealed = seq // etcd was lost or restored from a backup, and a recovery may need this snapshot
 		}
-		if !loadableWithout(all, name, on.Shard, infos, sealed) {
-			return fmt.Errorf("snapshot %s is needed: without it, the data of shard %d cannot be loaded, because its segments do not reach back to another snapshot or to the start of the log", name, on.Shard)
+		if !loadableWithout(others, name, on.Shard, infos, sealed) {
+			return fmt.Errorf("snapshot %s is needed: without it, the data of shard %d cannot be loaded, because its segments do not reach back to another intact snapshot or to the start of the log", name, on.Shard)
 		}
 	}
 	return nil
+}
+
+// otherBases returns the snapshots of a shard, except the named one, whose file exists and has the right size.
+func otherBases(ctx context.Context, store *s3segments.Store, all []snapshot.Summary, name string, shard int) (bases []snapshot.Summary, _ error) {
+	for _, sum := range all {
+		if sum.Name == name || sum.Err != nil {
+			continue
+		}
+		part, err := sum.Manifest.Find(shard)
+		if err != nil {
+			continue
+		}
+		switch info, err := store.Head(ctx, part.RDB.Key); {
+		case errors.Is(err, s3segments.ErrNotFound):
+		case err != nil:
+			return nil, err
+		case info.Size == part.RDB.Size:
+			bases = append(bases, sum)
+		}
+	}
+	return bases, nil
 }
 
 // loadableWithout reports whether the log up to sealed can still be built when
