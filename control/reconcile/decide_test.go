@@ -395,6 +395,11 @@ func TestDecideDeletion(t *testing.T) {
 			append(slices.Clone(left), "delete snapshot auto", "cluster shop was deleted"), "-"},
 		{"a host that is gone is not waited for", scene(1, deleting, host("b1", gone(time.Hour)), func(in *Input) { in.Cluster.Deleting.FinalSnapshotName = "" },
 			func(in *Input) { stopped(in); in.Assigned[1].Status = nil }), []string{"node shop-0001-001 has left", "delete the data"}, "-"},
+		{"unless its node may write after the final snapshot", scene(1, deleting, host("b1", gone(time.Hour)), func(in *Input) {
+			running := in.Nodes[1:]
+			stopped(in)
+			in.Assigned[1].Status, in.Nodes = nil, running
+		}), left[:1], "still running"},
 		{"nothing begun, nothing to keep", scene(0, deleting, never),
 			[]string{"delete the data"}, "-"},
 		{"though its snapshot was asked for", scene(0, deleting, snapshot(spec.Creating), never),

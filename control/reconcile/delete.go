@@ -61,7 +61,8 @@ func (d *decider) manualSnapshots() bool {
 	return false
 }
 
-// stopAll reports whether all nodes that can be reached have stopped.
+// stopAll reports whether all nodes that can be reached have stopped. A final snapshot also waits for any other node
+// that is registered.
 func (d *decider) stopAll() bool {
 	all := true
 	for _, i := range slices.Concat(d.shards, d.former) {
@@ -75,7 +76,12 @@ func (d *decider) stopAll() bool {
 			} else if m.alive() {
 				d.pend("stopping node %s", m.Node)
 			}
-			all = all && s.gone(m) != ""
+			gone := s.gone(m) != ""
+			if gone && m.node != nil && d.in.Cluster.Deleting.FinalSnapshotName != "" {
+				d.block("node %s is still running without its agent, and the final snapshot would miss its writes: start the agent on host %s, or stop the node", m.Node, m.Host)
+				gone = false
+			}
+			all = all && gone
 		}
 	}
 	return all
