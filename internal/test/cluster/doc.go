@@ -1,10 +1,11 @@
 // Package cluster starts redoubt processes for tests, campaigns and benchmarks, on the etcd and S3 servers of package
-// stores. It chooses flags and ports, and waits for readiness. Assertions and faults belong to its callers.
+// stores. It chooses flags and ports, and waits for readiness. Assertions and the choice of faults belong to its callers.
 //
 //	Target   where a cluster is stored; builds its commands, nodes, agents, control planes and mirrors
 //	Cluster  a Target with its stores and running nodes, whose roles it observes
 //	Dev      a `redoubt dev`
 //	Machine  a `redoubt server`
+//	Network  gives each Machine a Host with its own address and disk, in private namespaces
 //
 // Each takes the path of a program, so versions can be mixed. Every process is killed by the Cleanup of its TB.
 // A function that returns no error fails the TB instead. No type is safe for concurrent modification.

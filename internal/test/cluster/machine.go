@@ -20,12 +20,16 @@ import (
 // machinePrefix is where an installation is stored in its bucket.
 const machinePrefix = "prod"
 
-// Machine is a `redoubt server`: a directory, a range of ports on 127.0.0.1, and an installed program.
+// machineDir names a server's directory. It is short because the directory contains sockets.
+const machineDir = "s"
+
+// Machine is a `redoubt server`: a directory, a range of ports on 127.0.0.1 or a Host, and an installed program.
 type Machine struct {
 	*testenv.Process // nil before Start
 	Name             string
 	Dir              home.Dir
-	Port             int // etcd's client port, the first of the range
+	Port             int   // etcd's client port, the first of the range
+	Host             *Host // nil unless it is on a Network
 
 	t       testenv.TB
 	program string
@@ -36,8 +40,18 @@ type Machine struct {
 func NewMachine(t testenv.TB, name, program string) *Machine {
 	t.Helper()
 	root := t.TempDir()
-	m := &Machine{t: t, Name: name, program: filepath.Join(root, "redoubt"), Dir: home.Dir(filepath.Join(root, "s")), Port: testenv.FreePorts(t, 16)}
+	m := &Machine{t: t, Name: name, program: filepath.Join(root, "redoubt"), Dir: home.Dir(filepath.Join(root, machineDir)), Port: testenv.FreePorts(t, 16)}
 	m.env = []string{home.Env + "=" + string(m.Dir)}
+	m.Install(program)
+	return m
+}
+
+// NewMachine prepares a machine on a new Host, where it uses the default ports.
+func (n *Network) NewMachine(name, program string) *Machine {
+	n.t.Helper()
+	h := n.newHost()
+	m := &Machine{t: n.t, Name: name, Host: h, program: filepath.Join(n.t.TempDir(), "redoubt"), Dir: home.Dir(filepath.Join(h.disk, machineDir))}
+	m.env = []string{home.Env + "=" + filepath.Join(n.mountPoint, machineDir)}
 	m.Install(program)
 	return m
 }
@@ -64,6 +78,9 @@ func (m *Machine) JoinArgs(tokenFlags ...string) []string {
 
 // ServerArgs is the command line that Start runs.
 func (m *Machine) ServerArgs(flags []string) []string {
+	if m.Host != nil {
+		return append([]string{"server", "--name", m.Name, "--address", m.Host.Address, "--memory", "4GiB"}, flags...)
+	}
 	return append([]string{
 		"server", "--name", m.Name, "--address", "127.0.0.1", "--memory", "1GiB", "--etcd-port", strconv.Itoa(m.Port),
 		"--api-port", strconv.Itoa(m.Port + 3), "--metrics-listen", local(m.Port + 4), "--ports", portRange(m.Port+7, 9),
@@ -83,6 +100,11 @@ func (m *Machine) Start(flags ...string) *Machine {
 // PowerOff kills the server, and stops the nodes that outlive it.
 func (m *Machine) PowerOff() {
 	m.t.Helper()
+	if m.Host != nil {
+		m.Host.powerOff()
+		m.Wait(Patience)
+		return
+	}
 	m.Kill()
 	testenv.Eventually(m.t, Patience, "the nodes have exited", func(context.Context) error {
 		return agent.StopAll(m.Dir.Path(home.Agent), 50*time.Millisecond)
@@ -100,6 +122,10 @@ func (m *Machine) AwaitReady() *Machine {
 func (m *Machine) Command(args ...string) testenv.Command {
 	c := Command(m.program, m.env, args...)
 	c.Name = m.Name
+	if m.Host != nil {
+		line := append(m.Host.enter(c.Path), args...)
+		c.Path, c.Args = line[0], line[1:]
+	}
 	return c
 }
 

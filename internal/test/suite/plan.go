@@ -25,6 +25,7 @@ var plan = []rule{
 	{pkg: "internal/test/integration", kind: cluster},
 	{pkg: "internal/test/clients", kind: cluster},
 	{pkg: "internal/test/servers", kind: cluster},
+	{pkg: "internal/test/operator", kind: cluster},
 	{pkg: "internal/test/golden", kind: cluster},
 	{pkg: "internal/test/release", kind: cluster},
 	{pkg: "internal/test/faults/nemesis", kind: cluster},

@@ -1,0 +1,133 @@
+package cluster
+
+import (
+	"fmt"
+	"io"
+	"net"
+	"os"
+	"strings"
+	"sync"
+	"sync/atomic"
+
+	"github.com/redoubtdb/redoubt/internal/test/stores"
+	"github.com/redoubtdb/redoubt/internal/test/testenv"
+)
+
+const (
+	isolatedVar = "TEST_ISOLATED"
+	router      = "10.0.0.1"
+)
+
+// Isolate returns a command line that runs another in new user, network, mount and PID namespaces, which a Network
+// needs. They have no route out, and nothing in them outlives the starting thread. It needs Linux, but not root.
+func Isolate(command ...string) []string {
+	// The shell stays as PID 1, and reaps orphans. Rules of a lower preference than 100 also apply to local addresses.
+	const script = `ip link set lo up; ip address add ` + router + ` dev lo; echo 1 >/proc/sys/net/ipv4/ip_forward
+		ip rule add pref 100 lookup local; ip rule del pref 0; "$@"; exit`
+	return append([]string{
+		"env", isolatedVar + "=1", "NO_PROXY=*", "setpriv", "--pdeathsig", "KILL",
+		"unshare", "--map-root-user", "--net", "--pid", "--mount-proc", "--kill-child", "sh", "-ec", script, "init",
+	}, command...)
+}
+
+// Isolated reports whether this process was started by Isolate.
+func Isolated() bool { return os.Getenv(isolatedVar) != "" }
+
+// Network routes packets between Hosts and exposed servers. The calling process is the router, and reaches them all.
+type Network struct {
+	t          testenv.TB
+	mountPoint string // of each host's disk, as the host sees it
+	cuts       map[string]bool
+}
+
+// NewNetwork returns a network without hosts. The process must be Isolated.
+func NewNetwork(t testenv.TB) *Network {
+	t.Helper()
+	if !Isolated() {
+		t.Fatalf("a network needs a process that was started by cluster.Isolate")
+	}
+	return &Network{t: t, mountPoint: t.TempDir(), cuts: map[string]bool{}}
+}
+
+var addresses atomic.Uint32
+
+// newAddress returns an address that this process has never used.
+func newAddress() string {
+	n := addresses.Add(1)
+	return fmt.Sprintf("10.1.%d.%d", n/250, n%250+1)
+}
+
+func system(t testenv.TB, command ...string) {
+	t.Helper()
+	Expect(t, 0, testenv.Command{Name: command[0], Path: command[0], Args: command[1:]})
+}
+
+func (n *Network) ip(args string) {
+	n.t.Helper()
+	system(n.t, strings.Fields("ip "+args)...)
+}
+
+// Cut silently drops all packets between two addresses until Heal.
+func (n *Network) Cut(a, b string) {
+	n.t.Helper()
+	for _, flow := range []string{"from " + a + " to " + b, "from " + b + " to " + a} {
+		if !n.cuts[flow] {
+			n.ip("rule add pref 10 " + flow + " blackhole")
+			n.cuts[flow] = true
+		}
+	}
+}
+
+// Heal ends all cuts.
+func (n *Network) Heal() {
+	n.t.Helper()
+	for flow := range n.cuts {
+		n.ip("rule del pref 10 " + flow + " blackhole")
+	}
+	clear(n.cuts)
+}
+
+// Expose gives a server on 127.0.0.1 its own address, at which hosts reach it.
+func (n *Network) Expose(target string) *net.TCPAddr {
+	n.t.Helper()
+	address := newAddress()
+	n.ip("address add " + address + " dev lo")
+	listener, err := net.Listen("tcp", address+":0")
+	must(n.t, err)
+	var accepting, copying sync.WaitGroup
+	var conns []net.Conn
+	accepting.Go(func() {
+		for {
+			client, err := listener.Accept()
+			if err != nil {
+				return
+			}
+			server, err := net.Dial("tcp", target)
+			if err != nil {
+				client.Close()
+				continue
+			}
+			conns = append(conns, client, server)
+			copying.Go(func() { io.Copy(server, client); server.Close() })
+			copying.Go(func() { io.Copy(client, server); client.Close() })
+		}
+	})
+	n.t.Cleanup(func() {
+		listener.Close()
+		accepting.Wait()
+		for _, c := range conns {
+			c.Close()
+		}
+		copying.Wait()
+	})
+	return listener.Addr().(*net.TCPAddr)
+}
+
+// StartS3 starts an exposed S3 server, and also returns its address.
+func (n *Network) StartS3() (*stores.S3, string) {
+	n.t.Helper()
+	s3 := stores.StartVersityGW(n.t)
+	exposed := n.Expose(strings.TrimPrefix(s3.Endpoint, "http://"))
+	s3.Endpoint = "http://" + exposed.String()
+	return s3, exposed.IP.String()
+}

@@ -1,0 +1,142 @@
+package operator
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/redis/go-redis/v9"
+
+	"github.com/redoubtdb/redoubt/internal/test/testenv"
+)
+
+func failOver(w *world) {
+	w.do(w.anyMachine(), "cluster failover shop --wait")
+	w.do(w.anyMachine(), "failover --cluster shop")
+	w.try(w.anyMachine(), "failover --cluster archive") // it has no replica
+}
+
+// manageBackups replaces the backups with a new one.
+func manageBackups(w *world) {
+	m, old, name := w.anyMachine(), w.availableBackups(), w.newBackup()
+	w.do(m, "cluster snapshot create %s --cluster-name shop --wait", name)
+	w.do(m, "cluster snapshot update %s --tags keep=yes --wait", name)
+	for _, name := range old {
+		w.do(m, "cluster snapshot delete %s --wait", name)
+		delete(w.backups, name)
+	}
+}
+
+// cleanUp deletes as much as the direct commands allow.
+func cleanUp(w *world) {
+	m, name := w.anyMachine(), w.newName("direct")
+	w.do(m, "snapshot create --cluster shop --name %s", name)
+	w.do(m, "snapshot copy %s --cluster shop %s", name, w.west.storeFlags("to", name))
+	w.do(m, "snapshot gc --cluster shop --keep-snapshots 1 --log-retention 0")
+	for _, name := range append(w.availableBackups(), name) {
+		w.try(m, "snapshot rm %s --cluster shop", name)
+	}
+}
+
+func manageLogins(w *world) {
+	m, name := w.anyMachine(), w.newName("login")
+	w.do(m, "user create %s --access-string on --password-file %s", name, w.file("a-password-that-is-long-enough"))
+	w.do(m, "acl create %s --user-names shop", name)
+	w.do(m, "acl update %s --user-names shop,%[1]s", name)
+	w.do(m, "user update %s --access-string off", name)
+	w.try(m, "acl delete shop") // both are in use
+	w.try(m, "user delete shop")
+	w.do(m, "acl delete %s", name)
+	w.do(m, "user delete %s", name)
+	w.do(m, "token revoke %s", w.find(`"id": *"([^"]+)"`, w.do(m, "token create --role operate --json")))
+	w.do(m, "control admit %s %s", name, m.etcdFlags())
+	w.do(m, "control admit --revoke %s %s", name, m.etcdFlags())
+}
+
+// changeParameters restarts shop's nodes twice, because io-threads cannot change at run time.
+func changeParameters(w *world) {
+	m, name := w.anyMachine(), w.newName("parameters")
+	usual := w.find(`"parameter_group_name": *"([^"]*)"`, w.plainly(m, "cluster show shop --json"))
+	w.do(m, "parameter-group create %s --parameters io-threads=2", name)
+	w.do(m, "cluster update shop --parameter-group-name %s --wait", name)
+	w.do(m, "parameter-group update %s --parameters maxclients=500", name)
+	w.try(m, "parameter-group delete %s", name) // it is in use
+	w.do(m, "cluster update shop --parameter-group-name=%s --wait", usual)
+	w.do(m, "parameter-group delete %s", name)
+}
+
+func rotateKeys(w *world) {
+	w.do(w.anyMachine(), "wal rotate-key --cluster shop")
+	w.try(w.anyMachine(), "cluster rotate-ca shop --wait") // an earlier rotation may still overlap
+	w.do(w.anyMachine(), "server renew")
+}
+
+func undoDeletion(w *world) {
+	key := w.newName("deleted")
+	w.send(w.east, "shop", "SET", key, 1)
+	w.awaitWrites(5)
+	before := time.Now().UTC().Format(time.RFC3339Nano)
+	w.awaitWrites(5)
+	w.send(w.east, "shop", "DEL", key)
+	w.do(w.anyMachine(), "restore --cluster shop --at %s --yes", before)
+	w.checkKey("shop", key)
+}
+
+// reshard changes a cluster's shards through the control plane, and also behind its back.
+func reshard(w *world) {
+	m, name, keys := w.anyMachine(), w.newName("sharded"), []string{"a", "b", "c", "d", "e", "f"}
+	w.do(m, "cluster create %s --num-shards 2 --acl-name shop --wait %s", name, small)
+	for _, key := range keys {
+		w.send(w.east, name, "SET", key, 1)
+	}
+	w.try(m, "reshard --cluster %s --shards 1 --yes", name)
+	w.try(m, "reshard --cluster %s --cancel", name)
+	w.do(m, "cluster update %s --num-shards 1 --wait", name)
+	for _, key := range keys {
+		w.checkKey(name, key)
+	}
+	w.do(m, "cluster delete %s --wait", name)
+}
+
+// importRedis migrates into a new cluster, after naming the busy one by mistake.
+func importRedis(w *world) {
+	source := testenv.StartRedis(w, "--repl-diskless-sync-delay", "0")
+	defer source.Kill()
+	client := redis.NewClient(&redis.Options{Addr: source.Addr})
+	defer client.Close()
+	w.must(client.Set(context.Background(), "imported", 1, 0).Err())
+	m, name, from := w.anyMachine(), w.newName("imported"), fmt.Sprint("--from redis://", w.network.Expose(source.Addr))
+
+	w.try(m, "import --to shop --switch %s", from)
+	w.try(m, "cluster import cancel shop")
+	w.plainly(m, "cluster create %s --acl-name shop --wait %s", name, small)
+	w.do(m, "cluster import start %s --wait %s", name, from)
+	w.do(m, "cluster import cancel %s", name)
+	w.do(m, "cluster import start %s --wait %s", name, from)
+	w.do(m, "cluster import switch %s", name)
+	w.try(m, "cluster import cancel %s", name) // too late
+	w.checkKey(name, "imported")
+	w.plainly(m, "cluster delete %s --wait", name)
+}
+
+// mistakeTheTarget runs commands that are meant for an empty, lost or standby cluster on a healthy primary.
+func mistakeTheTarget(w *world) {
+	m := w.anyMachine()
+	w.try(m, "snapshot import --cluster archive --from-cluster shop --from-snapshot %s", w.availableBackups()[0])
+	w.try(m, "standby create --cluster shop %s", w.west.storeFlags("from", "prod"))
+	w.try(m, "mirror --once --cluster shop %s", w.east.storeFlags("to", "prod"))
+	w.try(m, "promote --cluster shop --allow-data-loss --yes")
+	w.try(m, "recover --cluster shop")
+	w.try(m, "recover --all --yes --force --accept-loss")
+	w.try(m, "cluster create shop")
+	w.try(m, "reshard --cluster shop --shards 2 --yes")
+}
+
+// manageEtcds registers the only etcd under a second name, and tries to retire it.
+func manageEtcds(w *world) {
+	m := w.anyMachine()
+	w.try(m, "etcd add second %s", m.State().Self.ClientURL())
+	w.try(m, "etcd drain main")
+	w.try(m, "etcd rm main")
+	w.do(m, "etcd undrain main")
+}

@@ -1,0 +1,116 @@
+package operator
+
+import (
+	"cmp"
+	"flag"
+	"fmt"
+	"os"
+	"os/exec"
+	"runtime"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/redoubtdb/redoubt/internal/test/cluster"
+	"github.com/redoubtdb/redoubt/internal/test/testenv"
+)
+
+var (
+	durationFlag = flag.Duration("duration", 0, "run every action once, and continue until this time has passed")
+	stepsFlag    = flag.String("steps", "", "run only these steps, such as drill,backups+twice")
+	programFlag  = flag.String("program", "", "absolute path of the redoubt program (default: built from this tree)")
+)
+
+// gateSteps run if no flag selects others.
+const gateSteps = "failover+hurried,clean-up+twice,logins+interrupted,first-disk,forced-recovery,drill"
+
+func TestCampaign(t *testing.T) {
+	if !isolate(t, testenv.Redoubt) {
+		return
+	}
+	seed, began := testenv.Seed(t, 1), time.Now()
+	steps, err := parseSteps(cmp.Or(*stepsFlag, gateSteps))
+	if err != nil {
+		t.Fatal(err)
+	}
+	planned := *durationFlag > 0 && *stepsFlag == ""
+	if planned {
+		steps = planLap(seed, 0)
+	}
+	t.Logf("seed %d: %s", seed, formatSteps(steps))
+	required, next := len(steps), 0
+	remaining := func(yield func(step) bool) {
+		for next < required || planned && time.Since(began) < *durationFlag {
+			if next == len(steps) {
+				steps = append(steps, planLap(seed, next/required)...)
+			}
+			if next++; !yield(steps[next-1]) {
+				return
+			}
+		}
+	}
+	// After a failure, the remaining steps run in a new world.
+	for {
+		w := newWorld(t, *programFlag, seed)
+		err := w.run(remaining)
+		if err == nil {
+			w.removeLogs()
+			return
+		}
+		t.Errorf("%v\nlogs and disks: %s\nrepeat: make operator SEED=%d STEPS=%s", err, w.dir, seed, formatSteps(w.steps))
+		if len(w.steps) == 0 || next >= required && (!planned || time.Since(began) >= *durationFlag) {
+			return
+		}
+	}
+}
+
+// The release ae83fa82 has these faults, so it tests the checks.
+func TestChecksFindKnownFaults(t *testing.T) {
+	testenv.Exhaustive(t)
+	for name, want := range map[string]check{
+		"first-disk":      healthCheck,  // the healthy machines erase themselves
+		"drill":           writesCheck,  // the primary region applies the drill's FLUSHALL
+		"forced-recovery": writesCheck,  // a cut-off machine takes over from the majority
+		"second-site":     refusalCheck, // a refused recovery leaves a request to stop
+		"clean-up":        backupsCheck, // direct commands delete the control plane's backups
+	} {
+		t.Run(name, func(t *testing.T) {
+			if !isolate(t, testenv.Previous) {
+				return
+			}
+			w := newWorld(t, *programFlag, 1)
+			err := w.run(func(yield func(step) bool) { yield(step{action: name}) })
+			if len(w.steps) == 0 || w.violated != want {
+				t.Fatalf("want a violation of %q, got: %v\nlogs and disks: %s", want, err, w.dir)
+			}
+			t.Logf("as expected: %v", err)
+			w.removeLogs()
+		})
+	}
+}
+
+// isolate reports whether the test is in its private namespaces. If not, it runs the test there, with -program set.
+func isolate(t *testing.T, build func(testenv.TB) string) bool {
+	if cluster.Isolated() {
+		return true
+	}
+	if runtime.GOOS != "linux" {
+		t.Skip("needs Linux namespaces")
+	}
+	testenv.Tool(t, "ip")
+	program := *programFlag
+	if program == "" {
+		program = build(t)
+	}
+	line := cluster.Isolate(os.Args[0], "-test.v", "-test.run=^"+strings.ReplaceAll(t.Name(), "/", "$/^")+"$",
+		"-program="+program, "-steps="+*stepsFlag, fmt.Sprint("-duration=", *durationFlag))
+	cmd := exec.Command(line[0], line[1:]...)
+	cmd.Stdout = t.Output()
+	cmd.Stderr = cmd.Stdout
+	runtime.LockOSThread() // the namespaces end with this thread
+	defer runtime.UnlockOSThread()
+	if err := cmd.Run(); err != nil {
+		t.Fatalf("the test in its private namespaces: %v", err)
+	}
+	return false
+}

@@ -1,0 +1,51 @@
+package operator
+
+// Commands classifies every command of the redoubt program. A test of package cli compares it with the command tree.
+var Commands = struct {
+	// Changing lists commands by the action that runs them. A step fails if its action leaves one out.
+	Changing map[string][]string
+	// Exempt gives the reason why no action runs a changing command.
+	Exempt map[string]string
+	// ReadOnly commands change nothing in an installation.
+	ReadOnly []string
+}{
+	Changing: map[string][]string{
+		"failover":     {"failover", "cluster failover"},
+		"backups":      {"cluster snapshot create", "cluster snapshot update", "cluster snapshot delete"},
+		"clean-up":     {"snapshot create", "snapshot copy", "snapshot gc", "snapshot rm"},
+		"logins":       {"user create", "user update", "user delete", "acl create", "acl update", "acl delete", "token create", "token revoke", "control admit"},
+		"parameters":   {"parameter-group create", "parameter-group update", "parameter-group delete", "cluster update"},
+		"rotate":       {"wal rotate-key", "cluster rotate-ca", "server renew"},
+		"undo":         {"restore"},
+		"reshard":      {"cluster create", "reshard", "cluster delete"},
+		"import":       {"import", "cluster import start", "cluster import cancel", "cluster import switch"},
+		"wrong-target": {"snapshot import", "standby create", "mirror"},
+		"etcds":        {"etcd add", "etcd drain", "etcd undrain", "etcd rm"},
+		"restart":      {"server restart"},
+		"drain":        {"host drain", "host undrain"},
+		"replace":      {"server", "server remove", "server token"},
+		"lose-etcd":    {"recover"},
+		"switchover":   {"switchover", "cluster region switchover", "cluster region cancel"},
+		"promotion":    {"cluster region promote"},
+		"drill":        {"standby detach", "promote", "cluster region detach"},
+	},
+	Exempt: map[string]string{
+		"agent":              startedByServer,
+		"control":            startedByServer,
+		"node":               startedByServer,
+		"relay":              startedByServer,
+		"server etcd":        startedByServer,
+		"snapshot automatic": "only a node starts it",
+		"dev":                "it has its own etcd and bucket",
+		"dev-node":           "only redoubt dev starts it",
+	},
+	ReadOnly: []string{
+		"changes", "doctor", "health", "history", "status", "version", "server env", "server ls", "etcd ls", "standby status",
+		"snapshot decrypt", "snapshot ls", "snapshot show", "snapshot verify", "wal cat", "wal ls", "wal verify",
+		"cluster ls", "cluster show", "cluster import show", "cluster region show", "cluster snapshot ls", "cluster snapshot show",
+		"acl ls", "acl show", "user ls", "user show", "parameter-group ls", "parameter-group show", "token ls",
+		"host ls", "host show", "event ls", "operation ls", "operation wait",
+	},
+}
+
+const startedByServer = "every redoubt server of the campaign starts it"
