@@ -45,6 +45,7 @@ type Resumable struct {
 	doubt   uint64        // requests up to this offset may have run before
 	waited  time.Duration // by the first request, on earlier links
 	replay  []byte        // stored replies, until Start
+	tied    bool          // the session that follows them cannot be restored
 
 	request request
 

@@ -128,11 +128,10 @@ func (rs *Resumables) Resume(r *Resumable, req resume.Request) (json.RawMessage,
 		return nil, Refusal(resume.Ended)
 	case !plan.Replay:
 		r.waited = req.Waited
-	case slices.Equal(record.Session, tiedSession):
-		return nil, Refusal(resume.SessionState)
 	default:
 		r.replay = slices.Clone(record.Replies[req.At.Out-record.From():])
-		if len(record.Session) > 0 {
+		// Start refuses a tied session, so that the token's login is checked before it gets the replies.
+		if r.tied = slices.Equal(record.Session, tiedSession); !r.tied && len(record.Session) > 0 {
 			t.Session = slices.Clone(record.Session)
 		}
 	}
@@ -166,8 +165,12 @@ func (rs *Resumables) unlink(r *Resumable, mayContinue bool) {
 	}
 }
 
-// Start sends the link's first confirmation, and returns the request offset from which the relay will send.
+// Start sends the link's first confirmation, and returns the request offset from which the relay will send. Its
+// errors are those of Resume.
 func (rs *Resumables) Start(r *Resumable) (in uint64, _ error) {
+	if r.tied {
+		return 0, rs.RefuseSession(r)
+	}
 	rs.env.lock.Lock()
 	defer rs.env.lock.Unlock()
 	if r.resumed && r.term != rs.env.term() || r.s.gone() {
@@ -183,6 +186,20 @@ func (rs *Resumables) Start(r *Resumable) (in uint64, _ error) {
 	r.link.Confirm(c, take(&r.replay), r.s.wrote, generation)
 	rs.linked[r.journal.ID] = r
 	return c.In, nil
+}
+
+// RefuseSession replaces Start for a session that cannot be restored. It sends the stored replies after their commit,
+// without a confirmation, which would open the link. It returns the error that ends the link.
+func (rs *Resumables) RefuseSession(r *Resumable) error {
+	rs.env.lock.Lock()
+	defer rs.env.lock.Unlock()
+	if len(r.replay) > 0 {
+		if r.term != rs.env.term() {
+			return ErrLost
+		}
+		r.s.client.Push(take(&r.replay), r.s.wrote, r.term.generation)
+	}
+	return Refusal(resume.SessionState)
 }
 
 // End forgets a link. After it, nothing is sent unless the connection runs a command.

@@ -59,6 +59,7 @@ type execution struct {
 	batch      engine.Batch
 	next       int        // the first command that has not run
 	last       engine.Ran // of the last command that was tried
+	lastReply  int        // where its reply begins
 	err        error
 }
 
@@ -168,6 +169,15 @@ func (b *batch) mark(seq uint64) {
 		}
 	}
 	b.marks = append(b.marks, mark{end: end, seq: seq})
+}
+
+// dropReplies takes back the replies from an offset on, and their confirmations.
+func (b *batch) dropReplies(from int) {
+	b.w.Truncate(from)
+	for i := range b.marks {
+		b.marks[i].end = min(b.marks[i].end, from)
+	}
+	b.confirmations = slices.DeleteFunc(b.confirmations, func(c confirmation) bool { return c.end > from })
 }
 
 // memory is what the batch takes.

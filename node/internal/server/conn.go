@@ -1,6 +1,7 @@
 package server
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"io"
@@ -30,6 +31,8 @@ const (
 	// quitGrace is how long a connection that said goodbye waits for its
 	// held replies to be committed and sent.
 	quitGrace = 5 * time.Second
+	// refusalGrace replaces it for a resumable connection that the node closes. Its client still waits for those replies.
+	refusalGrace = 30 * time.Second
 	// lingerTime is how long such a client has to leave.
 	lingerTime = time.Second
 	// halfCloseGrace is how long a connection waits for commits, searches and holds after its input has ended.
@@ -362,13 +365,13 @@ func (c *conn) runLocked(next, prefetched int, now time.Time) time.Duration {
 	}
 	b := e.Begin(now)
 	b.Cork(c.inLongPipeline(next))
-	ran, err := engine.Ran{}, error(nil)
+	ran, replied, err := engine.Ran{}, 0, error(nil)
 	l, confirmed := c.link(), engine.Confirmation{}
 	for more := !c.mustMove(); more && next < len(c.ends) && !e.MustWait(c.command(next)); {
 		if next == prefetched && len(c.ends)-next >= engine.PrefetchFrom {
 			prefetched = c.prefetch(next)
 		}
-		replied := len(c.w.B)
+		replied = len(c.w.B)
 		if l == nil {
 			ran, err = e.Run(c.session, c.w, c.command(next))
 		} else {
@@ -396,7 +399,7 @@ func (c *conn) runLocked(next, prefetched int, now time.Time) time.Duration {
 	b.Cork(ran.Outcome == engine.Answered && c.inLongPipeline(next))
 	took := b.End(c.session)
 	c.pace.note(took)
-	c.executed = execution{unanswered: true, batch: b, next: next, last: ran, err: err}
+	c.executed = execution{unanswered: true, batch: b, next: next, last: ran, lastReply: replied, err: err}
 	return took
 }
 
@@ -419,25 +422,28 @@ func (c *conn) prefetch(next int) int {
 // respond is the part of execute after the lock: it checks the lease, and sends or holds the replies.
 func (c *conn) respond() (int, engine.Outcome, error) {
 	b, next, ran, err := c.executed.batch, c.executed.next, c.executed.last, c.executed.err
-	c.executed = execution{}
-	if !c.w.Complete() {
-		err = c.complete(err)
+	if err == nil && !c.w.Complete() {
+		err = c.complete()
 	}
+	if err != nil {
+		c.dropReplies(c.executed.lastReply)
+	}
+	c.executed = execution{}
 	if ran.Outcome == engine.Foreign {
 		c.srv.warnCrossProtocol(c)
 	}
 	if ran.Held && len(c.marks) == 0 {
 		b = b.WithoutReplies()
 	}
-	free, err := c.hold(b, err)
+	free, dropped := c.hold(b, err)
 	if d := c.driver; d != nil && free < len(c.w.B) {
 		d.wrote = true
 	}
 	c.srv.evict(c.weighed > patient)
-	if err != nil {
-		return next, ran.Outcome, err
+	if dropped != nil {
+		return next, ran.Outcome, dropped
 	}
-	return next, ran.Outcome, c.flush(free)
+	return next, ran.Outcome, cmp.Or(c.flush(free), err)
 }
 
 // prepare does what takes long about the batch's large arguments, before the lock is taken.
@@ -451,13 +457,8 @@ func (c *conn) prepare() {
 	}
 }
 
-// complete puts the large strings into the last reply, unless the conversation ends with err. Neither the
-// lock nor the clients of a loop wait for that.
-func (c *conn) complete(err error) error {
-	if err != nil {
-		c.w.Truncate(0)
-		return err
-	}
+// complete puts the large strings into the last reply. Neither the lock nor the clients of a loop wait for that.
+func (c *conn) complete() error {
 	c.alone()
 	end, counted := len(c.w.B), c.w.Len()
 	if c.w.Fill(); c.w.Over {
@@ -508,13 +509,14 @@ func (c *conn) take(generation uint64) (free int, _ error) {
 }
 
 // hold judges the replies of what was executed, and holds back those that wait. It returns how
-// much may be written at once.
-func (c *conn) hold(b engine.Batch, err error) (free int, _ error) {
+// much may be written at once, or why they are dropped. closing, unless it is nil, ends the connection after these
+// replies. A resumable link still gets them, except at the end of the term, when the next primary answers.
+func (c *conn) hold(b engine.Batch, closing error) (free int, _ error) {
 	defer b.Answered()
-	if err == nil {
-		err = b.Judge()
+	if closing != nil && (c.link() == nil || errors.Is(closing, engine.ErrLost)) {
+		return 0, closing
 	}
-	if err != nil {
+	if err := b.Judge(); err != nil {
 		return 0, err
 	}
 	return c.take(b.Generation())

@@ -29,7 +29,8 @@ type link struct {
 	frames    channel.Requests
 	received  uint64      // the request offset after the last read
 	finished  atomic.Bool // the relay will not resume
-	ended     bool        // it has been told not to
+	refused   atomic.Bool // it ends at a refusal that another link would meet too
+	ended     bool        // the relay has been told not to resume
 }
 
 // link is nil unless the connection is resumable.
@@ -57,7 +58,7 @@ func (c *conn) serveResumable(p channel.Passed) error {
 		if errors.Is(err, engine.ErrLoginRefused) {
 			err = errors.Join(err, engine.Refusal(resume.Denied))
 		} else if err != nil && err != errMoved {
-			err = errors.Join(err, engine.Refusal(resume.SessionState))
+			err = errors.Join(err, all.RefuseSession(&l.resumable))
 		}
 	}
 	if err == nil {
@@ -91,10 +92,10 @@ func (l *link) decode(b []byte, readErr error) (int, error) {
 	return n, readErr
 }
 
-// Broken implements engine.Link.
+// Broken implements engine.Link. A relay that resumes after a refusal has missed it, and perhaps the replies before it.
 func (l *link) Broken() bool {
 	err := l.c.out.over()
-	return !l.finished.Load() && (err == errLinkBroken || errors.As(err, new(writeError)))
+	return !l.finished.Load() && (l.refused.Load() || err == errLinkBroken || errors.As(err, new(writeError)))
 }
 
 // Confirm implements engine.Link.
@@ -166,14 +167,19 @@ func (l *link) end(err error) {
 	}
 	l.ended = true
 	c.alone()
-	c.srv.engine.Resumables.End(&l.resumable)
-	var why engine.Refusal
-	errors.As(err, &why)
-	frame := channel.AppendEnd(nil, cmp.Or(resume.Reason(why), resume.Ended))
-	if c.out.send(frame, []mark{{end: len(frame)}}, &c.srv.engine.Commits, 0) == nil {
-		c.out.drain(quitGrace)
+	var refusal engine.Refusal
+	unasked := errors.As(err, &refusal) || errors.Is(err, errOutputLimit)
+	why, grace := cmp.Or(resume.Reason(refusal), resume.Ended), quitGrace
+	if why == resume.Unlogged || why == resume.ReplyChanged || why == resume.SessionState {
+		l.refused.Store(true)
+		grace = refusalGrace
 	}
-	if why != "" {
-		c.linger() // a reset could discard the reason
+	c.srv.engine.Resumables.End(&l.resumable)
+	frame := channel.AppendEnd(nil, why)
+	if c.out.send(frame, []mark{{end: len(frame)}}, &c.srv.engine.Commits, 0) == nil {
+		c.out.drain(grace)
+	}
+	if unasked {
+		c.linger() // a reset could discard the last replies and the reason
 	}
 }

@@ -1,6 +1,7 @@
 package server
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"os"
@@ -150,7 +151,7 @@ func (c *conn) readAhead(unreadable bool) error {
 	return err
 }
 
-// answer sends what a client that waited is told, unless the conversation ends because of err.
+// answer sends what a client that waited is told. err, unless it is nil, ends the conversation; see hold.
 func (c *conn) answer(a *engine.Answer, err error) error {
 	if a == nil {
 		return err
@@ -158,7 +159,7 @@ func (c *conn) answer(a *engine.Answer, err error) error {
 	if err == nil && a.Over {
 		err = errOutputLimit
 	}
-	if a.Retry != nil {
+	if a.Retry != nil || a.Over {
 		a.Answered()
 		return err
 	}
@@ -167,11 +168,11 @@ func (c *conn) answer(a *engine.Answer, err error) error {
 	c.confirm(a.Confirmation)
 	c.rest = 0
 	c.weigh()
-	free, err := c.hold(a.Batch, err)
-	if err != nil {
-		return err
+	free, dropped := c.hold(a.Batch, err)
+	if dropped != nil {
+		return dropped
 	}
-	if err := c.flush(free); err != nil || !a.Moves {
+	if err := cmp.Or(c.flush(free), err); err != nil || !a.Moves {
 		return err
 	}
 	return errWaitMoves

@@ -17,5 +17,6 @@
 // The relay keeps these too. After a resumption it receives them again, and compares them instead of delivering them.
 //
 // A relay sends no request before a link's first confirmation, so a link that it has given up while connecting
-// executes nothing. In any doubt the connection is closed, for a Reason.
+// executes nothing. In any doubt the connection is closed, for a Reason. The replies to earlier commands are
+// delivered first, once they are committed, because the client would otherwise repeat those commands.
 package resume
