@@ -3,7 +3,7 @@
 // passed on to another over the channel between nodes, byte by byte.
 //
 // While there is nobody to reach, new clients wait for a moment rather than use up their own
-// patience. In a planned hand-over a conversation goes on with the next primary, from the first
+// patience. The requests of one that gives up are dropped (hangup.go). In a planned hand-over a conversation goes on with the next primary, from the first
 // command that was not executed on. When the primary or the link to it is lost, the conversation
 // is resumed if both sides support that (package resume), and otherwise ends. A node that a client is passed on to serves it
 // and never passes it on again.
@@ -248,7 +248,7 @@ func (r *Relay) converse(c *Client) (err error) {
 		}
 	}()
 	for {
-		link, err := r.reach(r.ctx, r.cfg.Find, c, nil)
+		link, err := r.reachUnlessGone(c)
 		if err != nil {
 			switch {
 			case c.State != nil: // it would take an error for a reply
@@ -366,9 +366,8 @@ func (r *Relay) pass(c *Client, v *conversation, up uplink, to *upstream) (moved
 	frames := channel.NewFrames(up)
 	state, err := hear(client, v, frames, l)
 	if err != nil {
-		hangUp(c)
 		up.Close()
-		<-said
+		hangUp(c, v, func() { <-said })
 		return false, err
 	}
 	to.moving.Store(true)
@@ -380,14 +379,6 @@ func (r *Relay) pass(c *Client, v *conversation, up uplink, to *upstream) (moved
 		c.Conn = nc
 	}
 	return true, err
-}
-
-// hangUp closes a client's connection.
-func hangUp(c *Client) {
-	if closer, ok := c.Conn.(interface{ CloseWrite() error }); ok && c.TLS {
-		_ = closer.CloseWrite() // so that the client does not take the end for an attack
-	}
-	_ = c.Conn.Close()
 }
 
 // hear copies replies to the client until the node moves it on, and returns the client's state. l may be nil.

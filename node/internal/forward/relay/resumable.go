@@ -69,10 +69,11 @@ func (r *Relay) carry(c *Client, v *conversation, first dialed) error {
 	if why != resume.Ended && r.ctx.Err() == nil {
 		r.cfg.Resumptions.closed.WithLabelValues(string(why)).Inc()
 	}
-	hangUp(c)
-	if s.reading != nil {
-		<-s.reading
-	}
+	hangUp(c, v, func() {
+		if s.reading != nil {
+			<-s.reading
+		}
+	})
 	return fmt.Errorf("%w: %s", errEnded, why)
 }
 
