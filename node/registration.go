@@ -38,7 +38,8 @@ func (n *Node) watchPeers(ctx context.Context) error {
 func registeredPositions(peers []etcdfence.NodeInfo) []acks.Replica {
 	replicas := make([]acks.Replica, len(peers))
 	for i, p := range peers {
-		if replicas[i].Key = p.Key; p.Role == RoleReplica.String() {
+		replicas[i] = acks.Replica{Key: p.Key, Deposed: p.Role == RolePrimary.String()}
+		if p.Role == RoleReplica.String() {
 			replicas[i].Applied = p.Applied
 		}
 	}

@@ -6,9 +6,11 @@ import (
 	"fmt"
 	"math"
 	"net"
+	"slices"
 	"strconv"
 	"time"
 
+	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/node/command"
 	"github.com/redoubtdb/redoubt/node/internal/engine"
 	"github.com/redoubtdb/redoubt/node/resp"
@@ -30,7 +32,7 @@ func role(x *command.Ctx) {
 	a, w, peer := of(x), x.Out, engine.SessionOf(x).Peer()
 	state := a.node.Replication()
 	if state.Primary {
-		replicas := state.Replicas
+		replicas := a.connected(state.Replicas)
 		w.Array(3)
 		w.BulkString("master")
 		w.Int(int64(state.Committed))
@@ -55,6 +57,11 @@ func role(x *command.Ctx) {
 	w.Int(number)
 	w.BulkString(a.linkState(state))
 	w.Int(int64(a.engine.AppliedSeq()))
+}
+
+// connected returns the replicas that WAIT can count. Some clients wait for as many as are listed.
+func (a *Admin) connected(registered []etcdfence.NodeInfo) []etcdfence.NodeInfo {
+	return slices.DeleteFunc(slices.Clone(registered), func(r etcdfence.NodeInfo) bool { return !a.engine.Acks.Connected(r.Key) })
 }
 
 // linkState is the replica's state in ROLE's words.
@@ -113,7 +120,7 @@ func waitAOF(x *command.Ctx) {
 func infoReplication(w *infoWriter, a *Admin, v *engine.View) {
 	state := a.node.Replication()
 	if state.Primary {
-		replicas := state.Replicas
+		replicas := a.connected(state.Replicas)
 		w.field("role", "master")
 		w.field("connected_slaves", len(replicas))
 		committed := state.Committed

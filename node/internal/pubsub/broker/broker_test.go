@@ -3,6 +3,8 @@ package broker
 import (
 	"testing"
 	"time"
+
+	"github.com/redoubtdb/redoubt/node/internal/replica/acks"
 )
 
 // A subscriber or node that arrives later is replayed the messages around an aborted unit, but not its own.
@@ -34,7 +36,7 @@ func TestBacklogContinuesOnlyThePreviousEpoch(t *testing.T) {
 		"full":      func(b *Broker) { b.backlog.keep(message{text: make([]byte, backlogBytes)}) },
 		"term over": func(b *Broker) { b.EndTerm(8, 0, 0) },
 	} {
-		b := New(Env{})
+		b := New(Env{Acks: new(acks.Tracker)})
 		b.BeginTerm(7)
 		if !b.backlog.continues(7) || b.backlog.continues(6) {
 			t.Fatalf("the backlog after epoch 7 is %+v", b.backlog)

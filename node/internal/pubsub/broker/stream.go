@@ -122,6 +122,7 @@ func (s *Stream) send(m message) {
 
 // end closes the streams of a term that is over.
 func (s *Stream) end(epoch int64, seq, generation uint64) {
+	s.env.Acks.EndTerm()
 	last := streamRecord(markEnd, strconv.AppendInt(nil, epoch, 10), nil)
 	for r := range s.replicas {
 		if r.markers {

@@ -2,10 +2,15 @@
 //
 // Every replica registers its position in etcd about once a second. One that has a Stream also acknowledges an
 // entry as soon as it has applied it, but only on request. So nothing is sent unless a client asks.
+//
+// A registration outlasts its process by seconds. So a replica whose stream has closed is disconnected, and is not
+// counted, until it opens another or the term ends. One that has had no stream may be too old for it, and is counted.
 package acks
 
 import (
 	"context"
+	"maps"
+	"slices"
 	"sync"
 )
 
@@ -13,6 +18,7 @@ import (
 type Replica struct {
 	Key     string // identifies its process, see package channel
 	Applied uint64
+	Deposed bool // it is still registered as the primary, so only a stream shows that it is alive
 }
 
 // Tracker is safe for concurrent use, and its zero value knows no replicas. It calls the functions that it is
@@ -21,6 +27,7 @@ type Tracker struct {
 	mu       sync.Mutex
 	replicas []Replica
 	streams  map[string]*Stream // by key
+	closed   map[string]bool    // the keys of replicas that have lost a stream in this term
 	waiters  map[*Waiter]struct{}
 	used     bool // since the last Settle
 }
@@ -31,6 +38,7 @@ type Stream struct {
 	key              string
 	request          func(seq uint64)
 	requested, acked uint64
+	termOver         bool
 }
 
 // Waiter waits until enough replicas have applied an entry.
@@ -47,6 +55,9 @@ func (t *Tracker) SetReplicas(replicas []Replica) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.replicas = replicas
+	maps.DeleteFunc(t.closed, func(key string, _ bool) bool {
+		return !slices.ContainsFunc(replicas, func(r Replica) bool { return r.Key == key })
+	})
 	t.updateWaiters()
 }
 
@@ -56,7 +67,7 @@ func (t *Tracker) Open(key string, tail uint64, request func(seq uint64)) *Strea
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if t.streams == nil {
-		t.streams = map[string]*Stream{}
+		t.streams, t.closed = map[string]*Stream{}, map[string]bool{}
 	}
 	s := &Stream{t: t, key: key, request: request, requested: tail}
 	t.streams[key] = s
@@ -72,13 +83,38 @@ func (s *Stream) Ack(seq uint64) {
 	s.t.updateWaiters()
 }
 
-// Close leaves the replica with its registered position.
+// Close disconnects the replica, unless the stream was replaced or its term is over.
 func (s *Stream) Close() {
 	s.t.mu.Lock()
 	defer s.t.mu.Unlock()
-	if s.t.streams[s.key] == s {
-		delete(s.t.streams, s.key)
+	if s.t.streams[s.key] != s {
+		return
 	}
+	if delete(s.t.streams, s.key); !s.termOver {
+		s.t.closed[s.key] = true
+		s.t.updateWaiters()
+	}
+}
+
+// EndTerm precedes the closing of a term's streams, which says nothing about their replicas.
+func (t *Tracker) EndTerm() {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	clear(t.closed)
+	for _, s := range t.streams {
+		s.termOver = true
+	}
+}
+
+// Connected reports whether a replica is registered and not disconnected.
+func (t *Tracker) Connected(key string) bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return slices.ContainsFunc(t.replicas, func(r Replica) bool { return r.Key == key && t.connected(r) })
+}
+
+func (t *Tracker) connected(r Replica) bool {
+	return t.streams[r.Key] != nil || !t.closed[r.Key] && !r.Deposed
 }
 
 // Poll returns how many replicas are known to have applied seq, and asks the others to acknowledge it.
@@ -140,7 +176,7 @@ func (t *Tracker) request(seq uint64) {
 
 func (t *Tracker) count(seq uint64) (n int64) {
 	for _, r := range t.replicas {
-		if s := t.streams[r.Key]; r.Applied >= seq || s != nil && s.acked >= seq {
+		if s := t.streams[r.Key]; r.Applied >= seq && t.connected(r) || s != nil && s.acked >= seq {
 			n++
 		}
 	}

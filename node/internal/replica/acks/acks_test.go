@@ -11,7 +11,7 @@ import (
 
 func TestEachRegisteredReplicaCountsOnce(t *testing.T) {
 	var tr Tracker
-	tr.SetReplicas([]Replica{{"older", 5}, {"current", 3}})
+	tr.SetReplicas([]Replica{{Key: "older", Applied: 5}, {Key: "current", Applied: 3}})
 	tr.Open("unregistered", 1, func(uint64) {}).Ack(9)
 	replaced := tr.Open("current", 1, func(uint64) {})
 	s := tr.Open("current", 1, func(uint64) {})
@@ -22,7 +22,7 @@ func TestEachRegisteredReplicaCountsOnce(t *testing.T) {
 			t.Errorf("entry %d: %d replicas, want %d", seq, got, want)
 		}
 	}
-	tr.SetReplicas([]Replica{{"restarted", 0}})
+	tr.SetReplicas([]Replica{{Key: "restarted", Applied: 0}})
 	if got := tr.Poll(3); got != 0 {
 		t.Errorf("%d replicas after they have left", got)
 	}
@@ -45,7 +45,7 @@ func TestRequestsAreNotRepeated(t *testing.T) {
 
 func TestWaiterIsWokenOnce(t *testing.T) {
 	var tr Tracker
-	tr.SetReplicas([]Replica{{"a", 1}, {"b", 1}})
+	tr.SetReplicas([]Replica{{Key: "a", Applied: 1}, {Key: "b", Applied: 1}})
 	s, woken := tr.Open("a", 1, func(uint64) {}), 0
 	w := tr.Await(5, 2, func() { woken++ })
 	stopped := tr.Await(5, 2, func() { t.Error("woken after Stop") })
@@ -53,7 +53,7 @@ func TestWaiterIsWokenOnce(t *testing.T) {
 	if count, enough := stopped.Stop(); count != 1 || enough || woken != 0 {
 		t.Errorf("one replica: %d, %v, woken %d times", count, enough, woken)
 	}
-	tr.SetReplicas([]Replica{{"a", 1}, {"b", 5}})
+	tr.SetReplicas([]Replica{{Key: "a", Applied: 1}, {Key: "b", Applied: 5}})
 	s.Ack(6)
 	tr.SetReplicas(nil)
 	if count, enough := w.Stop(); count != 2 || !enough || woken != 1 {
@@ -64,7 +64,7 @@ func TestWaiterIsWokenOnce(t *testing.T) {
 func TestSettleWaitsOnlyIfClientsHaveAsked(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		var tr Tracker
-		tr.SetReplicas([]Replica{{"a", 1}, {"older", 1}})
+		tr.SetReplicas([]Replica{{Key: "a", Applied: 1}, {Key: "older", Applied: 1}})
 		s := tr.Open("a", 1, func(uint64) {})
 		tr.Settle(context.Background(), 5)
 		tr.Poll(1)
@@ -76,4 +76,34 @@ func TestSettleWaitsOnlyIfClientsHaveAsked(t *testing.T) {
 		s.Ack(5)
 		<-settled
 	})
+}
+
+func TestClosedStreamDisconnectsItsReplica(t *testing.T) {
+	var tr Tracker
+	register := func() { tr.SetReplicas([]Replica{{Key: "a", Applied: 5}}) }
+	open := func() *Stream { return tr.Open("a", 1, func(uint64) {}) }
+	expect := func(when string, connected bool) {
+		t.Helper()
+		if listed, count := tr.Connected("a"), tr.Poll(5); listed != connected || (count == 1) != connected {
+			t.Errorf("%s: connected is %v, and the count is %d", when, listed, count)
+		}
+	}
+	register()
+	expect("before any stream", true)
+	w := tr.Await(5, 2, func() {})
+	open().Close()
+	if count, _ := w.Stop(); count != 0 {
+		t.Errorf("a pending wait counts %d", count)
+	}
+	register()
+	expect("closed", false)
+	s := open()
+	expect("reopened", true)
+	tr.EndTerm()
+	s.Close()
+	expect("closed with the term", true)
+	tr.SetReplicas([]Replica{{Key: "a", Deposed: true}})
+	expect("deposed", false)
+	open().Ack(5)
+	expect("deposed, with a stream", true)
 }
