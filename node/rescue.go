@@ -122,7 +122,7 @@ func (r *rescuer) notePeers(now time.Time) {
 // request returns the pending request that concerns this node, or nil.
 func (r *rescuer) request(ctx context.Context) (*rescue.Request, error) {
 	request, err := r.folder.Request(ctx)
-	if request == nil || request.Generation < r.owner.Load().Generation {
+	if request == nil || request.Expired() || request.Generation < r.owner.Load().Generation {
 		return nil, err
 	}
 	return request, nil

@@ -29,6 +29,7 @@ func (s *supervisor) listen() (stop func(), err error) {
 		status.HasData, status.Clock = hasData || err != nil, s.clock.Known()
 		return status, nil
 	})
+	peer.OldDisks.Handle(server, s.oldDisks)
 	peer.Restart.Handle(server, func(ctx context.Context, _ peer.None) (peer.None, error) {
 		if err := command(ctx, s.cfg.Program, []string{"server", "ls", "--help"}).Run(); err != nil {
 			return peer.None{}, roster.Refusef("the installed program %s cannot run a server: %v", s.cfg.Program, err)

@@ -109,10 +109,15 @@ func (r *run) diagnose(ctx context.Context, f *Finding) (Fault, error) {
 	if r.stored.Shard(n) == nil || r.stored.Has(n) {
 		fault, err = r.diagnoseMember(ctx, f)
 	}
-	if request != nil && fault == "" {
-		fault = Interrupted
+	if request == nil || fault != "" || err != nil {
+		return fault, err
 	}
-	return fault, err
+	if request.Expired() { // it stops only nodes of earlier versions
+		if st, err := f.fence.State(ctx); err != nil || st.Leader != nil {
+			return "", err
+		}
+	}
+	return Interrupted, nil
 }
 
 func (r *run) diagnoseMember(ctx context.Context, f *Finding) (_ Fault, err error) {

@@ -10,16 +10,24 @@ import (
 )
 
 // RecoverMirror is Cluster.Recover for a bucket that may be a mirror. If it is one, the copier is fenced first, and the
-// users and parameters are restored.
+// users and parameters are restored. Either way, it changes nothing until a rehearsal has succeeded. Error: also ErrAlive.
 func RecoverMirror(ctx context.Context, c Cluster, selected clusterlog.Selection, o Options) (*Result, error) {
 	cat, err := mirror.Recoverable(ctx, c.Cluster)
 	if err != nil {
 		return nil, err
 	}
+	if cat == nil && !o.DryRun {
+		if err := c.checkStopped(ctx, selected, o); err != nil {
+			return nil, err
+		}
+	}
 	if cat == nil || o.DryRun {
 		return c.Recover(ctx, selected, o)
 	}
 	if err := c.Repo.CheckKeys(ctx, cat.Topology.Members()[0]); err != nil {
+		return nil, err
+	}
+	if _, err := c.Rehearse(ctx, selected, o); err != nil && !errors.Is(err, ErrKnown) {
 		return nil, err
 	}
 	if err := mirror.TakeOver(ctx, c.Cluster); err != nil {

@@ -117,7 +117,7 @@ func change(ctx context.Context, repo *snapshot.Repo, fence *etcdfence.Shard, p 
 // vacant waits until nobody leads the shard and no node of it is registered. ErrInUse
 // when some stay.
 func vacant(ctx context.Context, fence *etcdfence.Shard, shard int, o Options) error {
-	if o.DryRun {
+	if o.DryRun && !o.rehearsal {
 		return nil // it may look while they run
 	}
 	for until := time.Now().Add(vacantAfter); ; {

@@ -28,7 +28,11 @@ type prepared struct {
 // prepareLost prepares a shard that etcd does not know.
 func prepareLost(ctx context.Context, repo *snapshot.Repo, fence *etcdfence.Shard, shard int, o Options) (*prepared, error) {
 	if !o.DryRun {
-		if err := takeOver(ctx, repo, fence, shard); err != nil {
+		err := takeOver(ctx, repo, fence, shard)
+		if err == nil && o.fenced != nil {
+			err = o.fenced(ctx, shard)
+		}
+		if err != nil {
 			return nil, fmt.Errorf("recover shard %d: %w", shard, err)
 		}
 	}

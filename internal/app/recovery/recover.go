@@ -31,6 +31,10 @@ type Options struct {
 	DryRun bool
 	// Progress is told how far it has come. May be nil.
 	Progress func(snapshot.Progress)
+
+	rehearsal bool // a DryRun that a recovery follows
+	// fenced, which may be nil, is called between the takeover of a lost shard and its load.
+	fenced func(ctx context.Context, shard int) error
 }
 
 // Result is what Cluster.Recover has done, or would do.

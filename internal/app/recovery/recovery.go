@@ -16,7 +16,7 @@
 // is used twice, even if the old cluster kept running for a while.
 //
 // Cluster.Recover uses only segments and snapshots, and needs the nodes stopped. A Rescue first adds the entries that
-// running nodes hold.
+// running nodes and surviving etcd disks hold.
 //
 // # After etcd was restored from a backup
 //

@@ -35,7 +35,7 @@ func (r *run) settleRegion(ctx context.Context) error {
 			return err
 		case !record.OwnsLog():
 			return ErrStandby
-		case r.o.DryRun:
+		case r.o.DryRun && (!r.o.rehearsal || record.In(pairing.Requested, pairing.Switching)):
 			return nil
 		case !record.In(pairing.Requested, pairing.Switching):
 			r.minEpochBase = record.MinEpochBase()

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/redoubtdb/redoubt/etcdfence"
@@ -14,15 +15,15 @@ import (
 	"github.com/redoubtdb/redoubt/snapshot"
 )
 
-var (
-	// ErrWouldLose stops a Rescue while the nodes still have their data.
-	ErrWouldLose = errors.New("the recovery would lose acknowledged writes")
-	// ErrAlive reports a cluster that is running with another etcd.
-	ErrAlive = errors.New("the cluster is running with another etcd")
-)
+// ErrWouldLose stops a Rescue while the nodes still have their data.
+var ErrWouldLose = errors.New("the recovery would lose acknowledged writes")
 
-// Rescue recovers a cluster together with the log heads that its running nodes hold (package rescue). Call Ask, Save,
-// Rebuild and Release in that order. The nodes keep their data until then. After any error, start again with a new Rescue.
+// withdrawWithin bounds Close for each shard. A request that it cannot withdraw expires.
+const withdrawWithin = 10 * time.Second
+
+// Rescue recovers a cluster together with the log heads that its running nodes hold (package rescue). Call Ask, Check, Save,
+// Confirm, Stop, Rebuild and Release in that order, and Close in any case. Until Stop, the cluster can continue with its
+// old etcd. The nodes keep their data until Release. After any error, start again with a new Rescue.
 type Rescue struct {
 	Cluster    Cluster
 	LostEtcds  []string                // see Options
@@ -30,8 +31,14 @@ type Rescue struct {
 	AcceptLoss bool                    // continue despite ErrWouldLose
 	// Topology, which may be nil, is used for a sharded cluster of which nothing was stored.
 	Topology *etcdfence.Topology
+	// Disks are further witnesses. They never prove that nothing was lost.
+	Disks []rescue.Disk
 
-	shards []*shardRescue
+	shards    []*shardRescue
+	preview   *Result
+	committed bool // Stop has begun
+	holders   sync.WaitGroup
+	cancels   []context.CancelFunc // of the holders
 }
 
 // Outcome is what a Rescue has done.
@@ -41,7 +48,9 @@ type Outcome struct {
 }
 
 // Ask asks the nodes of the shards that need a recovery for their entries, and reports whether there are such shards.
-// It does not wait. Errors: ErrUnknownEtcd, s3segments.ErrNotOwner.
+// It does not wait, and renews the requests until ctx ends or Close is called.
+//
+// Errors: ErrUnknownEtcd, s3segments.ErrNotOwner.
 func (r *Rescue) Ask(ctx context.Context) (needed bool, _ error) {
 	found, err := r.Cluster.Diagnose(ctx, r.LostEtcds)
 	if err != nil {
@@ -58,17 +67,26 @@ func (r *Rescue) Ask(ctx context.Context) (needed bool, _ error) {
 		if err := r.ask(ctx, f); err != nil {
 			return false, err
 		}
-		if err := r.shard(f.Shard).depose(ctx); err != nil {
-			return false, fmt.Errorf("shard %d: depose its primary: %w", f.Shard, err)
-		}
+		r.shard(f.Shard).led = f.Fault == EtcdRestored
 	}
 	return len(found) > 0, nil
 }
 
 func (r *Rescue) ask(ctx context.Context, f Finding) error {
-	s := &shardRescue{Finding: f, cluster: r.Cluster, folder: rescue.Open(r.Cluster.Store, f.Shard)}
+	w, err := r.Cluster.watch(ctx, f)
+	if err != nil {
+		return err
+	}
+	s := &shardRescue{Watch: w, folder: rescue.Open(r.Cluster.Store, f.Shard)}
 	r.shards = append(r.shards, s)
-	return s.ask(ctx)
+	if err := s.ask(ctx); err != nil || f.Fault == Interrupted {
+		return err
+	}
+	s.heads = s.headsOn(r.Disks...)
+	ctx, cancel := context.WithCancel(ctx)
+	r.cancels = append(r.cancels, cancel)
+	r.holders.Go(func() { s.hold(ctx) })
+	return nil
 }
 
 func (r *Rescue) shard(n int) *shardRescue {
@@ -78,33 +96,77 @@ func (r *Rescue) shard(n int) *shardRescue {
 	return nil
 }
 
-// Save adds the nodes' entries to the logs in object storage, and proves that those load.
+// Check waits for the answers, and changes nothing. Errors: ErrWouldLose, ErrAlive.
+func (r *Rescue) Check(ctx context.Context) error {
+	for _, s := range r.shards {
+		if _, _, err := s.examine(ctx); err != nil {
+			return fmt.Errorf("shard %d: %w", s.Shard, err)
+		}
+	}
+	return errors.Join(r.checkLoss(), r.checkDisks())
+}
+
+// Save seals the committed entries of the witnesses, as their primary would have, and proves that the logs load.
 //
-// Errors: ErrWouldLose, ErrAlive, and those of Cluster.Recover.
-func (r *Rescue) Save(ctx context.Context) error {
-	if err := r.save(ctx, r.shards); errors.Is(err, ErrAlive) {
-		return errors.Join(err, r.Release(ctx))
+// Errors: those of Check and of Cluster.Recover.
+func (r *Rescue) Save(ctx context.Context) (err error) {
+	if err := r.save(ctx, r.shards); err != nil {
+		return err
+	}
+	if r.preview, err = r.recover(ctx, true); errors.Is(err, ErrInUse) && r.led() {
+		return nil // Stop gets the missing entries
 	} else if err != nil {
 		return err
 	}
-	preview, err := r.recover(ctx, true)
-	if err != nil {
-		return err
-	}
-	r.compare(preview)
-	if err := r.checkLoss(); err != nil {
-		return err
-	}
-	return r.stopServing(ctx, preview)
+	r.compare(r.preview)
+	return r.checkLoss()
+}
+
+func (r *Rescue) led() bool {
+	return slices.ContainsFunc(r.shards, func(s *shardRescue) bool { return s.led })
 }
 
 func (r *Rescue) save(ctx context.Context, shards []*shardRescue) error {
 	for _, s := range shards {
-		if err := s.save(ctx); err != nil {
+		l, fromDisks, err := s.examine(ctx)
+		if err == nil && r.checkLoss() == nil {
+			err = s.save(ctx, l, fromDisks)
+		}
+		if err != nil {
 			return fmt.Errorf("shard %d: %w", s.Shard, err)
 		}
 	}
 	return r.checkLoss()
+}
+
+// Confirm checks that the cluster has stayed down while the logs were loaded. Errors: ErrAlive, rescue.ErrLapsed.
+func (r *Rescue) Confirm(ctx context.Context) error {
+	for _, s := range r.shards {
+		if err := errors.Join(s.check(ctx, s.answers()), s.renew(ctx)); err != nil {
+			return fmt.Errorf("shard %d: %w", s.Shard, err)
+		}
+	}
+	return nil
+}
+
+// Stop commits to the recovery. It stops the nodes that serve from a restored etcd, and saves what they hold.
+//
+// Errors: those of Save.
+func (r *Rescue) Stop(ctx context.Context) error {
+	if r.committed = true; r.led() {
+		for _, s := range r.shards {
+			if !s.led {
+				continue
+			}
+			if err := s.depose(ctx); err != nil {
+				return fmt.Errorf("shard %d: depose its primary: %w", s.Shard, err)
+			}
+		}
+		if err := r.Save(ctx); err != nil {
+			return err
+		}
+	}
+	return r.stopServing(ctx, r.preview)
 }
 
 func (r *Rescue) checkLoss() (err error) {
@@ -155,7 +217,7 @@ func (r *Rescue) compare(loaded *Result) {
 		switch s := r.shard(rec.Shard); {
 		case s == nil || s.result.Loss == CertainLoss:
 		case rec.Aside != nil:
-			s.lose("the log has two histories, and the one that the restored etcd has continued is set aside")
+			s.lose(twoHistories)
 		case !rec.KeptEtcd && rec.Position.Seq < max(s.known, s.stored):
 			s.lose("the log had reached entry %d, and can be loaded only up to entry %d", max(s.known, s.stored), rec.Position.Seq)
 		}
@@ -166,7 +228,7 @@ func (r *Rescue) compare(loaded *Result) {
 func (r *Rescue) recover(ctx context.Context, dryRun bool) (*Result, error) {
 	all := &Result{}
 	for _, s := range r.shards {
-		one, err := r.Cluster.Recover(ctx, clusterlog.Selection{Shard: s.Shard}, Options{LostEtcds: r.LostEtcds, Progress: r.Progress, DryRun: dryRun})
+		one, err := r.Cluster.Recover(ctx, clusterlog.Selection{Shard: s.Shard}, Options{LostEtcds: r.LostEtcds, Progress: r.Progress, DryRun: dryRun, fenced: r.keepUnconfirmed})
 		switch {
 		case errors.Is(err, snapshot.ErrNoData) && r.Topology != nil && !dryRun:
 			if err := r.Cluster.Shard(0).Fence.RestoreTopology(ctx, nil, r.Topology.Shards); err != nil {
@@ -211,6 +273,9 @@ func (r *Rescue) abandon(ctx context.Context, s *shardRescue, done *Result) erro
 
 // Rebuild creates the shards in etcd.
 func (r *Rescue) Rebuild(ctx context.Context) (*Outcome, error) {
+	if err := r.chooseUnconfirmed(ctx); err != nil {
+		return nil, err
+	}
 	result, err := r.recover(ctx, false)
 	if err != nil {
 		return nil, err
@@ -226,6 +291,9 @@ func (r *Rescue) Rebuild(ctx context.Context) (*Outcome, error) {
 			if err := r.abandon(ctx, s, result); err != nil {
 				return nil, fmt.Errorf("shard %d: %w", s.Shard, err)
 			}
+			if s.lapsed.Load() && s.result.Loss == NoLoss {
+				s.result.Loss, s.result.Why = PossibleLoss, rescue.ErrLapsed.Error()
+			}
 			out.Rescued = append(out.Rescued, s.result)
 		}
 	}
@@ -238,4 +306,24 @@ func (r *Rescue) Release(ctx context.Context) (err error) {
 		err = errors.Join(err, s.folder.Release(ctx))
 	}
 	return err
+}
+
+// Close withdraws the requests of a Rescue that has not reached Stop, even if ctx has ended. After Stop a takeover may be
+// in flight, so they are left to expire.
+func (r *Rescue) Close(ctx context.Context) error {
+	for _, cancel := range r.cancels {
+		cancel()
+	}
+	r.holders.Wait()
+	for _, s := range r.shards {
+		if r.committed || s.request == nil || s.Fault == Interrupted {
+			continue
+		}
+		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), withdrawWithin)
+		err := s.folder.Withdraw(ctx, s.request)
+		if cancel(); err != nil {
+			return fmt.Errorf("withdraw the request to stop its nodes, which expires in %v: %w", rescue.Lifetime, err)
+		}
+	}
+	return nil
 }

@@ -5,10 +5,12 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
+	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/base/backoff"
 	"github.com/redoubtdb/redoubt/internal/etcd/etcderr"
 	"github.com/redoubtdb/redoubt/internal/storage/rescue"
@@ -26,33 +28,36 @@ const (
 type Rescued struct {
 	Shard int `json:"shard"`
 	// Entries is how many log entries this run has taken from the nodes' memory.
-	Entries  int      `json:"entries_from_nodes"`
-	Answered []string `json:"answered"`
-	Loss     Loss     `json:"loss"`
-	Why      string   `json:"why,omitempty"` // unless there is NoLoss
+	Entries int `json:"entries_from_nodes"`
+	// FromDisks is how many more it has taken from etcd disks.
+	FromDisks int      `json:"entries_from_disks,omitempty"`
+	Answered  []string `json:"answered"`
+	Loss      Loss     `json:"loss"`
+	Why       string   `json:"why,omitempty"` // unless there is NoLoss
 }
 
 // shardRescue is the dialogue with one shard's nodes.
 type shardRescue struct {
-	Finding
-	cluster Cluster
-	folder  rescue.Folder
+	*Watch
+	folder rescue.Folder
 
 	request  *rescue.Request
+	lapsed   atomic.Bool // the request has not been in force throughout
 	deadline time.Time
-	stored   uint64 // the end of the log in object storage at the time of the request
+	stored   uint64 // the end of the log in object storage, with the entries to add
 	reports  []rescue.Report
 	known    uint64 // the last entry that a node has seen committed
 	result   Rescued
+
+	led         bool // a primary in the restored etcd keeps the nodes from answering
+	heads       []diskHead
+	unconfirmed []rescue.Entry
 }
 
 // ask stores a request, or continues with that of an interrupted run, whose answers are still final.
 func (s *shardRescue) ask(ctx context.Context) error {
-	l, err := s.cluster.storedLog(ctx, s.Shard)
+	pending, err := s.folder.Request(ctx)
 	if err != nil {
-		return err
-	}
-	if s.request, err = s.folder.Request(ctx); err != nil {
 		return err
 	}
 	var generation uint64
@@ -61,11 +66,34 @@ func (s *shardRescue) ask(ctx context.Context) error {
 	}
 	// After a change of the owner, other nodes may have served, unless that owner has not created the shard yet.
 	resumed := s.Fault == Interrupted || s.Fault == EtcdLost && owner(s.cluster.Repo, s.fence, s.Shard, "").Check(ctx) == nil
-	if s.request == nil || !resumed && s.request.Generation != generation {
-		s.request, err = s.folder.Ask(ctx, generation)
+	err = rescue.ErrLapsed
+	if pending != nil && (resumed || pending.Generation == generation) {
+		s.request = pending
+		err = s.renew(ctx)
 	}
-	s.stored, s.deadline = l.end().Seq, time.Now().Add(answerWithin)
+	if errors.Is(err, rescue.ErrLapsed) {
+		s.request, err = s.folder.Ask(ctx, s.Owner)
+	}
+	s.deadline = time.Now().Add(answerWithin)
 	return err
+}
+
+// renew leaves the request of a shard that only awaits its release as it is.
+func (s *shardRescue) renew(ctx context.Context) error {
+	if s.Fault == Interrupted {
+		return nil
+	}
+	return s.folder.Renew(ctx, s.request)
+}
+
+// hold renews a request until ctx ends. After an outage, Renew itself finds out whether it is too late.
+func (s *shardRescue) hold(ctx context.Context) {
+	for backoff.Sleep(ctx, rescue.RenewEvery) == nil {
+		if errors.Is(s.folder.Renew(ctx, s.request), rescue.ErrLapsed) {
+			s.lapsed.Store(true)
+			return
+		}
+	}
 }
 
 func (s *shardRescue) answers() []rescue.Report {
@@ -73,10 +101,14 @@ func (s *shardRescue) answers() []rescue.Report {
 }
 
 // await reads the reports until all nodes have answered or their time is over.
-func (s *shardRescue) await(ctx context.Context) (err error) {
+func (s *shardRescue) await(ctx context.Context) error {
+	l, err := s.cluster.storedLog(ctx, s.Shard)
+	if err != nil {
+		return err
+	}
 	for {
 		over := s.Fault == Interrupted || time.Now().After(s.deadline)
-		if s.reports, err = s.folder.Reports(ctx); err != nil || over || doubt(s.answers(), 0) == "" {
+		if s.reports, err = s.folder.Reports(ctx); err != nil || over || doubt(s.answers(), l.end().Epoch) == "" {
 			return err
 		}
 		if err := backoff.Sleep(ctx, answerPoll); err != nil {
@@ -85,50 +117,64 @@ func (s *shardRescue) await(ctx context.Context) (err error) {
 	}
 }
 
-// save waits for the nodes, appends their entries to the log in object storage, and decides the result.
-func (s *shardRescue) save(ctx context.Context) error {
+// examine waits for the nodes, and decides the result. It returns the log with the witnesses' entries added, and how many
+// of those are from disks. It changes nothing.
+func (s *shardRescue) examine(ctx context.Context) (l storedLog, fromDisks int, err error) {
 	if err := s.await(ctx); err != nil {
-		return err
+		return l, 0, err
 	}
-	l, err := s.cluster.storedLog(ctx, s.Shard)
-	if err != nil {
-		return err
+	if err := s.check(ctx, s.answers()); err != nil {
+		return l, 0, err
 	}
-	if s.Fault == EtcdLost && len(s.answers()) == 0 && l.end().Seq > s.stored {
-		return fmt.Errorf("%w: its log is still growing under %v. Check --etcd", ErrAlive, s.Owner)
+	if l, err = s.cluster.storedLog(ctx, s.Shard); err != nil {
+		return l, 0, err
 	}
 	st, err := s.fence.State(ctx)
 	if err != nil {
-		return err
+		return l, 0, err
 	}
 	if s.Fault == Interrupted { // judge the answers by the log that the earlier run has stored
 		st.Sealed.EpochBase, s.reports = 0, s.answers()
 	}
-	reports, err := notInEtcd(ctx, s.fence, st, s.reports)
-	if err != nil {
-		return err
+	s.led = s.led && st.Leader != nil
+	reports := slices.Clone(s.reports)
+	for _, h := range s.heads {
+		reports = append(reports, h.report())
+	}
+	if reports, err = notInEtcd(ctx, s.fence, st, reports); err != nil {
+		return l, 0, err
 	}
 	if reports = current(reports, l.end().Epoch, s.request); s.Fault != Interrupted {
-		added, err := l.extend(ctx, s.folder, reports)
-		if err != nil {
-			return fmt.Errorf("store the entries that the nodes have saved: %w", err)
+		if fromDisks, err = l.extend(ctx, s.folder, reports, s.heads); err != nil {
+			return l, 0, fmt.Errorf("read the entries that the nodes have saved: %w", err)
 		}
-		s.result.Entries += added
 	}
-	return s.decide(ctx, reports)
+	return l, fromDisks, s.decide(ctx, l, reports)
+}
+
+// save stores the result of examine.
+func (s *shardRescue) save(ctx context.Context, l storedLog, fromDisks int) error {
+	if err := l.seal(ctx); err != nil {
+		return fmt.Errorf("store the entries that the nodes have saved: %w", err)
+	}
+	if n := len(l.added); n > 0 {
+		s.sealed = l.added[n-1].Seq
+		s.result.Entries += n - fromDisks
+		s.result.FromDisks += fromDisks
+	}
+	return nil
 }
 
 // decide compares the log with all that nodes have seen committed. Nodes of earlier versions publish no reports, but
 // they may have registered.
-func (s *shardRescue) decide(ctx context.Context, reports []rescue.Report) error {
+func (s *shardRescue) decide(ctx context.Context, l storedLog, reports []rescue.Report) error {
 	nodes, nodesErr := s.fence.Peers(ctx)
 	st, stateErr := s.fence.State(ctx)
-	l, err := s.cluster.storedLog(ctx, s.Shard)
-	if err := errors.Join(nodesErr, stateErr, err); err != nil {
+	if err := errors.Join(nodesErr, stateErr); err != nil {
 		return err
 	}
 	s.stored = l.end().Seq
-	s.result = Rescued{Shard: s.Shard, Entries: s.result.Entries, Answered: []string{}, Loss: NoLoss}
+	s.result = Rescued{Shard: s.Shard, Entries: s.result.Entries, FromDisks: s.result.FromDisks, Answered: []string{}, Loss: NoLoss}
 	for _, a := range s.answers() {
 		s.result.Answered, s.known = append(s.result.Answered, a.Node), max(s.known, a.Seq)
 	}
@@ -138,7 +184,7 @@ func (s *shardRescue) decide(ctx context.Context, reports []rescue.Report) error
 	}
 	end := max(s.stored, st.Tail)
 	for _, n := range nodes {
-		if seq := max(n.Applied, n.Dropped); n.Shard == s.Shard && seq > end {
+		if seq := max(n.Applied, n.Dropped); n.Shard == s.Shard && seq > end && !s.led {
 			s.lose("%s has the log up to entry %d, but has not saved the entries after %d", n.ID, seq, end)
 		}
 	}
@@ -149,8 +195,18 @@ func (s *shardRescue) decide(ctx context.Context, reports []rescue.Report) error
 			s.lose("%s had the log up to entry %d, but the entries that it has saved do not continue the stored log, which ends with entry %d", r.Node, r.Seq, end)
 		}
 	}
+	if len(l.added) > 0 && st.Tail > l.base.Seq {
+		both := l.added[min(st.Tail-l.base.Seq, uint64(len(l.added)))-1]
+		if err := s.fence.Holds(ctx, both.Position); errors.Is(err, etcdfence.ErrDiverged) {
+			s.lose(twoHistories)
+		} else if !errors.Is(err, etcdfence.ErrTrimmed) {
+			return err
+		}
+	}
 	return nil
 }
+
+const twoHistories = "the log has two histories, and the one that the restored etcd has continued is set aside"
 
 func (s *shardRescue) lose(format string, args ...any) {
 	s.result.Loss, s.result.Why = CertainLoss, fmt.Sprintf(format, args...)
@@ -158,8 +214,9 @@ func (s *shardRescue) lose(format string, args ...any) {
 
 // depose ends the term of a primary whose lease has survived a restore. An idle one would not notice the restore.
 func (s *shardRescue) depose(ctx context.Context) error {
+	s.led, s.deadline = false, time.Now().Add(answerWithin)
 	st, err := s.fence.State(ctx)
-	if err != nil || st.Leader == nil || s.Fault != EtcdRestored {
+	if err != nil || st.Leader == nil {
 		return err
 	}
 	etcd, err := s.fence.Client(ctx)

@@ -3,6 +3,7 @@ package recovery
 import (
 	"cmp"
 	"context"
+	"maps"
 	"slices"
 
 	"github.com/redoubtdb/redoubt/internal/storage/rescue"
@@ -16,6 +17,9 @@ type storedLog struct {
 	segments []s3segments.SegmentInfo
 	// ends are the positions from which it can continue, in order: that of the last segment, and of later snapshots.
 	ends []wal.Position
+	// added continues the log from base, and is not stored until seal.
+	base  wal.Position
+	added []rescue.Entry
 }
 
 func (c Cluster) storedLog(ctx context.Context, shard int) (l storedLog, err error) {
@@ -24,9 +28,7 @@ func (c Cluster) storedLog(ctx context.Context, shard int) (l storedLog, err err
 		return l, err
 	}
 	if len(l.segments) > 0 {
-		last := slices.MaxFunc(l.segments, func(a, b s3segments.SegmentInfo) int {
-			return cmp.Or(cmp.Compare(a.Last, b.Last), cmp.Compare(a.Epoch, b.Epoch))
-		})
+		last := lastSegment(l.segments)
 		if l.ends[0], err = l.objects.PositionAt(ctx, last, last.Last); err != nil {
 			return l, err
 		}
@@ -44,12 +46,31 @@ func (c Cluster) storedLog(ctx context.Context, shard int) (l storedLog, err err
 	return l, err
 }
 
-func (l storedLog) end() wal.Position { return l.ends[len(l.ends)-1] }
+// lastSegment is zero if there are none.
+func lastSegment(all []s3segments.SegmentInfo) (last s3segments.SegmentInfo) {
+	for _, s := range all {
+		if cmp.Or(cmp.Compare(s.Last, last.Last), cmp.Compare(s.Epoch, last.Epoch)) > 0 {
+			last = s
+		}
+	}
+	return last
+}
+
+func (l storedLog) end() wal.Position {
+	end := l.ends[len(l.ends)-1]
+	if n := len(l.added); n > 0 && l.added[n-1].Seq > end.Seq {
+		return l.added[n-1].Position
+	}
+	return end
+}
 
 // lacks reports whether a position is beyond the log, or in another history.
 func (l storedLog) lacks(ctx context.Context, at wal.Position) (bool, error) {
 	if at.Seq >= l.end().Seq {
 		return at != l.end(), nil
+	}
+	if at.Seq > l.base.Seq && at.Seq-l.base.Seq <= uint64(len(l.added)) {
+		return l.added[at.Seq-l.base.Seq-1].Position != at, nil
 	}
 	covered := false
 	for _, s := range l.segments {
@@ -63,28 +84,48 @@ func (l storedLog) lacks(ctx context.Context, at wal.Position) (bool, error) {
 	return covered, nil
 }
 
-// extend appends the longest run of saved entries that continues the log, and returns its length.
-func (l storedLog) extend(ctx context.Context, folder rescue.Folder, reports []rescue.Report) (int, error) {
+// extend adds the longest run of committed entries that continues the log, and returns how many of them no node has saved.
+func (l *storedLog) extend(ctx context.Context, folder rescue.Folder, reports []rescue.Report, heads []diskHead) (fromDisks int, _ error) {
 	reports = slices.DeleteFunc(slices.Clone(reports), func(r rescue.Report) bool { return r.Seq <= l.ends[0].Seq })
-	entries, err := folder.Entries(ctx, reports)
+	saved, err := folder.Entries(ctx, reports)
 	if err != nil {
 		return 0, err
 	}
-	for _, r := range slices.Backward(reports) {
-		run := entries.Ending(r.Position())
-		for _, base := range l.ends {
-			if i := slices.IndexFunc(run, func(e rescue.Entry) bool { return e.Seq == base.Seq+1 && e.Prev == base.Chain }); i >= 0 {
-				return len(run) - i, l.seal(ctx, base, run[i:])
-			}
+	entries := maps.Clone(saved)
+	for _, h := range heads {
+		if err := entries.Add(h.Entries...); err != nil {
+			return 0, err
 		}
 	}
-	return 0, nil
+	slices.SortStableFunc(reports, func(a, b rescue.Report) int { return cmp.Compare(a.Seq, b.Seq) })
+	for _, r := range slices.Backward(reports) {
+		if l.add(entries.Ending(r.Position()), l.ends...) {
+			break
+		}
+	}
+	for _, e := range l.added {
+		if !saved.Has(e.Position) {
+			fromDisks++
+		}
+	}
+	return fromDisks, nil
 }
 
-// seal verifies entries and stores them as segments. Each epoch gets its own, because the next epoch base follows from
+// add adds the part of a run that follows one of some positions, and reports whether there is one.
+func (l *storedLog) add(run []rescue.Entry, bases ...wal.Position) bool {
+	for _, base := range bases {
+		if i := slices.IndexFunc(run, func(e rescue.Entry) bool { return e.Seq == base.Seq+1 && e.Prev == base.Chain }); i >= 0 {
+			l.base, l.added = base, run[i:]
+			return true
+		}
+	}
+	return false
+}
+
+// seal verifies the added entries and stores them as segments. Each epoch gets its own, because the next epoch base follows from
 // the segments' names.
-func (l storedLog) seal(ctx context.Context, at wal.Position, run []rescue.Entry) error {
-	for len(run) > 0 {
+func (l storedLog) seal(ctx context.Context) error {
+	for at, run := l.base, l.added; len(run) > 0; {
 		err := l.objects.Keep(ctx, at, func(add func(*wal.Entry) error) error {
 			for epoch := run[0].Epoch; len(run) > 0 && run[0].Epoch == epoch; at, run = run[0].Position, run[1:] {
 				e, err := wal.Decode(run[0].Encoded)

@@ -9,6 +9,9 @@
 // the Request's ID. So an answer is final, and other Reports are lower bounds. The node keeps its data until the Request
 // is released.
 //
+// The recovery renews its Request, and withdraws it if it gives up. That of a killed recovery expires. A node then restarts,
+// provided that its etcd has all of its entries. Once the shard has a new owner, a Request ends only by Release.
+//
 // A Tail may contain entries that were never committed. Entries.Ending reaches only the committed ones, because it
 // follows the running checksum backwards from a committed position.
 //

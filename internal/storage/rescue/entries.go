@@ -27,6 +27,9 @@ type Entries map[link]Entry
 func (f Folder) Entries(ctx context.Context, reports []Report) (Entries, error) {
 	all := Entries{}
 	for _, r := range reports {
+		if r.name == "" { // of a Disk
+			continue
+		}
 		b, err := f.store.Get(ctx, r.name+entriesSuffix)
 		if err == nil {
 			err = all.add(b)
@@ -44,14 +47,30 @@ func (all Entries) add(b []byte) error {
 		if end > len(b) {
 			break
 		}
-		if e, err := wal.Decode(b[lengthSize:end]); err == nil {
-			all[link{e.Seq, e.Chain}] = Entry{e.Position(), e.Prev, bytes.Clone(b[lengthSize:end])}
-		} else if errors.Is(err, wal.ErrNewerFormat) {
+		if err := all.Add(b[lengthSize:end]); err != nil {
 			return err
 		}
 		b = b[end:]
 	}
 	return nil
+}
+
+// Add adds encoded entries, and skips damaged ones. Error: wal.ErrNewerFormat.
+func (all Entries) Add(encoded ...[]byte) error {
+	for _, b := range encoded {
+		if e, err := wal.Decode(b); err == nil {
+			all[link{e.Seq, e.Chain}] = Entry{e.Position(), e.Prev, bytes.Clone(b)}
+		} else if errors.Is(err, wal.ErrNewerFormat) {
+			return err
+		}
+	}
+	return nil
+}
+
+// Has reports whether there is an entry that ends at a position.
+func (all Entries) Has(at wal.Position) bool {
+	_, ok := all[link{at.Seq, at.Chain}]
+	return ok
 }
 
 // Ending returns the longest unbroken run of entries that ends at a position.

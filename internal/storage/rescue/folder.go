@@ -23,14 +23,6 @@ const (
 	entriesSuffix = ".entries"
 )
 
-// Request asks a shard's nodes to stop and to publish what they hold.
-type Request struct {
-	Format int    `json:"format"`
-	ID     string `json:"id"`
-	// Generation is that of the shard's owner before the recovery. Nodes that have loaded under a later one ignore the request.
-	Generation uint64 `json:"generation"`
-}
-
 // Report is what one process knows of the end of the log.
 type Report struct {
 	Format  int       `json:"format"`
@@ -63,58 +55,14 @@ func Obsolete(key string, sealed uint64) bool {
 }
 
 // Folder is where a shard's nodes and a recovery meet.
-type Folder struct{ store *s3segments.Store }
+type Folder struct {
+	store *s3segments.Store
+	shard *s3segments.Shard
+}
 
 // Open does no I/O.
 func Open(cluster *s3segments.Store, shard int) Folder {
-	return Folder{cluster.Folder(path.Clean(Prefix(shard)))}
-}
-
-// Ask stores a new request.
-func (f Folder) Ask(ctx context.Context, generation uint64) (*Request, error) {
-	r := &Request{Format: format, ID: rand.Text(), Generation: generation}
-	return r, f.replaceRequest(ctx, r)
-}
-
-// Release ends the pending request, if there is one.
-func (f Folder) Release(ctx context.Context) error {
-	if r, err := f.Request(ctx); r == nil {
-		return err
-	}
-	return f.replaceRequest(ctx, &Request{Format: format})
-}
-
-// Request returns the pending request, or nil.
-func (f Folder) Request(ctx context.Context) (*Request, error) {
-	n, err := f.lastRequest(ctx)
-	if err != nil || n == 0 {
-		return nil, err
-	}
-	r := &Request{}
-	if err := f.get(ctx, requestKey(n), r); err != nil || r.ID == "" {
-		return nil, err
-	}
-	return r, nil
-}
-
-func requestKey(n uint64) string { return fmt.Sprintf("%s%020d", requestPrefix, n) }
-
-func (f Folder) lastRequest(ctx context.Context) (last uint64, err error) {
-	err = f.store.List(ctx, requestPrefix, func(o s3segments.ObjectInfo) error {
-		if n, err := strconv.ParseUint(strings.TrimPrefix(o.Key, requestPrefix), 10, 64); err == nil {
-			last = max(last, n)
-		}
-		return nil
-	})
-	return last, err
-}
-
-func (f Folder) replaceRequest(ctx context.Context, r *Request) error {
-	n, err := f.lastRequest(ctx)
-	if err != nil {
-		return err
-	}
-	return f.put(ctx, requestKey(n+1), r)
+	return Folder{cluster.Folder(path.Clean(Prefix(shard))), s3segments.NewShard(cluster, shard)}
 }
 
 // Publish stores a Tail, and a report with its positions.

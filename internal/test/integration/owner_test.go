@@ -8,12 +8,23 @@ import (
 	"time"
 
 	"github.com/redoubtdb/redoubt/etcdfence"
+	"github.com/redoubtdb/redoubt/internal/app/recovery"
+	"github.com/redoubtdb/redoubt/internal/storage/clusterlog"
 	"github.com/redoubtdb/redoubt/internal/test/cluster"
 	"github.com/redoubtdb/redoubt/internal/test/stores"
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
 	"github.com/redoubtdb/redoubt/snapshot"
 	"github.com/redoubtdb/redoubt/wal"
 )
+
+// takeOver is a recovery that has seen no sign of life, so that only the fence protects the running cluster.
+func (c *testCluster) takeOver() *snapshot.Recovered {
+	store := c.objects().Store()
+	r, err := recovery.Cluster{Cluster: clusterlog.Open(c.Client, store, nil, clusterName, nil), Repo: snapshot.Open(store, clusterName, snapshot.Options{})}.
+		Recover(c.t.Context(), clusterlog.Selection{}, recovery.Options{})
+	must(c.t, err)
+	return r.Shards[0]
+}
 
 // TestTwoEtcds: two clusters of one name in two etcds, with one folder. The second
 // one does not start. When it takes the folder over, the first one ends and says so,
@@ -36,10 +47,10 @@ func TestTwoEtcds(t *testing.T) {
 	second.wantFailure(1, refused, "the shard's objects belong to another etcd: to the etcd at "+firstEtcd)
 	_, err := second.Client.Delete(ctx, sealedKey)
 	must(t, err)
+	second.wantFailure(1, []string{"recover"}, "running with another etcd", firstEtcd)
 	ws.waitAcks(100) // nothing of this has troubled the first one
 
-	var found snapshot.Recovered
-	second.runJSON(&found, "recover")
+	found := second.takeOver()
 	for _, m := range first.Nodes {
 		if code := m.Wait(time.Minute); code != 1 {
 			t.Errorf("%s ended with %d", m.ID, code)
@@ -102,7 +113,7 @@ func TestRecoveredByMistake(t *testing.T) {
 	ws.waitAcks(100)
 	first.waitSegmentPast(0)
 	second := newCluster(t, stores.StartEtcd(t, 1, stores.EtcdOptions{}), first.S3)
-	second.Run("recover")
+	second.takeOver()
 	m := first.Nodes[0]
 	if code := m.Wait(time.Minute); code != 1 {
 		t.Errorf("the node ended with %d", code)

@@ -15,9 +15,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/redoubtdb/redoubt/internal/app/recovery"
-	"github.com/redoubtdb/redoubt/internal/etcd/etcdset"
 	"github.com/redoubtdb/redoubt/internal/slot/migration"
-	"github.com/redoubtdb/redoubt/internal/storage/clusterlog"
 	"github.com/redoubtdb/redoubt/internal/storage/rescue"
 	"github.com/redoubtdb/redoubt/internal/test/sim/fabric"
 	"github.com/redoubtdb/redoubt/internal/test/sim/memetcd"
@@ -29,14 +27,22 @@ import (
 
 func neverSeal(cfg *node.Config) { cfg.SegmentAge = time.Hour }
 
-func runRescue(ctx context.Context, r recovery.Rescue) (*recovery.Outcome, error) {
+// rebuild runs a Rescue up to its release. The end of ctx kills it.
+func rebuild(ctx context.Context, r *recovery.Rescue) (*recovery.Outcome, error) {
 	if needed, err := r.Ask(ctx); !needed {
 		return &recovery.Outcome{}, err
 	}
-	if err := r.Save(ctx); err != nil {
-		return nil, err
+	for _, step := range []func(context.Context) error{r.Check, r.Save, r.Confirm, r.Stop} {
+		if err := step(ctx); err != nil {
+			return nil, err
+		}
 	}
-	out, err := r.Rebuild(ctx)
+	return r.Rebuild(ctx)
+}
+
+func runRescue(ctx context.Context, r *recovery.Rescue) (_ *recovery.Outcome, err error) {
+	defer func() { err = errors.Join(err, r.Close(ctx)) }()
+	out, err := rebuild(ctx, r)
 	if err != nil {
 		return nil, err
 	}
@@ -46,7 +52,7 @@ func runRescue(ctx context.Context, r recovery.Rescue) (*recovery.Outcome, error
 // rescue recovers the cluster while its nodes run, and expects a loss for each shard that needs it.
 func (c *moveTest) rescue(want ...recovery.Loss) {
 	c.t.Helper()
-	out, err := runRescue(c.ctx, recovery.Rescue{Cluster: c.recovery(), AcceptLoss: slices.Contains(want, recovery.CertainLoss)})
+	out, err := runRescue(c.ctx, &recovery.Rescue{Cluster: c.recovery(), AcceptLoss: slices.Contains(want, recovery.CertainLoss)})
 	c.ok(err)
 	c.resumeAfter(out, want...)
 }
@@ -93,7 +99,7 @@ func TestRescueKeepsWritesThatOnlyThePrimaryHasSeen(t *testing.T) {
 		wipe(c.World.Etcd)
 		heal()
 		time.Sleep(time.Minute)
-		out, err := runRescue(c.ctx, recovery.Rescue{Cluster: c.recovery()})
+		out, err := runRescue(c.ctx, &recovery.Rescue{Cluster: c.recovery()})
 		c.ok(err)
 		denied.Store(false)
 		c.resumeAfter(out, recovery.NoLoss, recovery.NoLoss)
@@ -148,14 +154,7 @@ func TestRescueOfLargeEntriesIsResumed(t *testing.T) {
 		time.Sleep(10 * time.Second)
 		for limit := 50 * time.Millisecond; ; limit += 50 * time.Millisecond {
 			ctx, cancel := context.WithTimeout(c.ctx, limit)
-			r := recovery.Rescue{Cluster: c.recovery()}
-			_, err := r.Ask(ctx)
-			if err == nil {
-				err = r.Save(ctx)
-			}
-			if err == nil {
-				_, err = r.Rebuild(ctx)
-			}
+			_, err := rebuild(ctx, &recovery.Rescue{Cluster: c.recovery()})
 			interrupted := ctx.Err() != nil
 			if cancel(); !interrupted {
 				c.ok(err)
@@ -219,6 +218,19 @@ func TestRescueWithoutThePrimaryPromisesNothing(t *testing.T) {
 	})
 }
 
+// Its lease survives the restore, so it notices nothing until it is deposed.
+func TestRescueFromAnIdlePrimary(t *testing.T) {
+	withMoves(t, ShardedOptions{Shards: 1, Nodes: 1}, func(c *moveTest) {
+		c.awaitSealed(0)
+		backup := c.World.Etcd.Backup()
+		c.run(0, 0, "SET k unsealed")
+		rollBack(c.World.Etcd, backup)
+		time.Sleep(15 * time.Second)
+		c.rescue(recovery.NoLoss)
+		c.ownerOf("k", "unsealed")
+	})
+}
+
 func TestRescueRefusesAKnownLoss(t *testing.T) {
 	for _, fromBackup := range []bool{false, true} {
 		t.Run(fmt.Sprint("backup=", fromBackup), func(t *testing.T) {
@@ -229,22 +241,30 @@ func TestRescueRefusesAKnownLoss(t *testing.T) {
 				c.run(0, 0, "SET k unsealed")
 				rollBack(c.World.Etcd, backup)
 				time.Sleep(15 * time.Second)
-				_, err := (&recovery.Rescue{Cluster: c.recovery()}).Ask(c.ctx)
-				c.ok(err)
-				time.Sleep(15 * time.Second)
-				c.ok(c.Admin.Store.List(c.ctx, rescue.Prefix(0), func(o s3segments.ObjectInfo) error { // as if they were beyond the limit
-					if strings.HasSuffix(o.Key, ".entries") {
-						return c.Admin.Store.Delete(c.ctx, o.Key)
-					}
-					return nil
-				}))
-				if _, err := runRescue(c.ctx, recovery.Rescue{Cluster: c.recovery()}); !errors.Is(err, recovery.ErrWouldLose) {
+				if st, _ := c.Shards[0].Fence.State(c.ctx); st.Leader != nil { // so that the node answers at once
+					_, err := c.Admin.Etcd.Revoke(c.ctx, clientv3.LeaseID(st.Leader.LeaseID))
+					c.ok(err)
+				}
+				loseEntries := func() {
+					c.ask(c.recovery())()
+					time.Sleep(15 * time.Second)
+					c.ok(c.Admin.Store.List(c.ctx, rescue.Prefix(0), func(o s3segments.ObjectInfo) error { // as if they were beyond the limit
+						if strings.HasSuffix(o.Key, ".entries") {
+							return c.Admin.Store.Delete(c.ctx, o.Key)
+						}
+						return nil
+					}))
+				}
+				loseEntries()
+				if _, err := runRescue(c.ctx, &recovery.Rescue{Cluster: c.recovery()}); !errors.Is(err, recovery.ErrWouldLose) {
 					c.t.Fatal(err)
 				}
 				time.Sleep(time.Minute)
 				if keys, err := c.Shards[0].Nodes[0].Do(c.ctx, "DBSIZE"); keys != int64(1) {
 					c.t.Errorf("the node has %v keys: %v", keys, err)
 				}
+				c.wantNoRequest()
+				loseEntries()
 				c.rescue(recovery.CertainLoss)
 				c.ownerOf("k", "sealed")
 			})
@@ -255,11 +275,8 @@ func TestRescueRefusesAKnownLoss(t *testing.T) {
 func TestRescueRefusesAClusterThatRunsElsewhere(t *testing.T) {
 	withMoves(t, ShardedOptions{Shards: 1, Nodes: 1}, func(c *moveTest) {
 		a := c.startAppending("b", 500*time.Millisecond)
-		c.AddEtcd("wrong")
-		wrong, err := etcdset.Client(c.ctx, c.Admin.Etcd, "wrong")
-		c.ok(err)
-		cluster := recovery.Cluster{Cluster: clusterlog.Open(wrong, c.Admin.Store, nil, Cluster, nil), Repo: c.repo()}
-		if _, err := runRescue(c.ctx, recovery.Rescue{Cluster: cluster}); !errors.Is(err, recovery.ErrAlive) {
+		cluster := c.secondSite()
+		if _, err := runRescue(c.ctx, &recovery.Rescue{Cluster: cluster}); !errors.Is(err, recovery.ErrAlive) {
 			c.t.Fatal(err)
 		}
 		if a.check(0); len(a.failed) > 0 {
@@ -280,7 +297,7 @@ func TestRescueCreatesShardsOfWhichNothingIsLeft(t *testing.T) {
 					c.killShards(n)
 				}
 				wipe(c.World.Etcd)
-				out, err := runRescue(c.ctx, recovery.Rescue{Cluster: c.recovery(), Topology: topology})
+				out, err := runRescue(c.ctx, &recovery.Rescue{Cluster: c.recovery(), Topology: topology})
 				c.ok(err)
 				for n, s := range c.Shards {
 					if st, err := s.Fence.State(c.ctx); !st.Initialized || out.Rescued[n].Loss != recovery.PossibleLoss {

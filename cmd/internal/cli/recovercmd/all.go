@@ -64,8 +64,13 @@ func (a allCommand) recover(ctx context.Context, w io.Writer, r *allReport) erro
 	if err != nil {
 		return err
 	}
+	disks, err := a.readDisks(ctx)
+	if err != nil {
+		return err
+	}
 	servers.printPlan(w)
 	printPlan(w, r.Plan)
+	printDisks(w, disks)
 	switch {
 	case r.Plan.Control == nil && len(r.Plan.Clusters) == 0 && !servers.needed():
 		return fmt.Errorf("%w: %s has no cluster of this installation; check --store and --cluster", admin.ErrNotFound, a.t.Conn.Store)
@@ -80,10 +85,17 @@ func (a allCommand) recover(ctx context.Context, w io.Writer, r *allReport) erro
 			return err
 		}
 	}
+	if servers.loss.Lost && (servers.loss.Certain || a.force) {
+		if err := a.open(ctx, false, func(in recoverall.Installation) error { return in.CheckDown(ctx, r.Plan.Clusters) }); err != nil {
+			return err
+		}
+	}
 	if err := servers.resetEtcd(a.cmd, a.force); err != nil {
 		return err
 	}
+	disks = append(disks, servers.oldDisks(ctx, w)...)
 	err = a.open(ctx, true, func(in recoverall.Installation) (err error) {
+		in.Disks = disks
 		if r.Recovered, err = in.Run(ctx, r.Plan); err != nil {
 			return err
 		}

@@ -46,6 +46,9 @@ func printOutcomes(w io.Writer, all []recoverall.Outcome) {
 		fmt.Fprintf(w, "\nRecovered cluster %s:\n", c.Cluster)
 		for _, s := range c.Rescued {
 			fmt.Fprintf(w, "  shard %d: %s from the memory of nodes", s.Shard, output.Plural(s.Entries, "entry", "entries"))
+			if s.FromDisks > 0 {
+				fmt.Fprintf(w, ", %d from etcd's disks", s.FromDisks)
+			}
 			for _, r := range c.Shards {
 				if r.Shard == s.Shard && r.Digest != "" {
 					fmt.Fprintf(w, "; %s, up to entry %d, written %s%s", output.Plural(r.Keys, "key", "keys"), r.Position.Seq, output.Time(r.EntryTime), describe.Aside(r.Aside))

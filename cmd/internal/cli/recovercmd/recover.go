@@ -41,8 +41,10 @@ meanwhile written to the rolled-back etcd, those diverged entries are set aside 
 read them with "redoubt wal cat --aside". --keep-etcd does the opposite: it continues
 the log in etcd and puts aside the diverged entries in object storage.
 
-The command refuses to run while nodes are running, or if etcd already has the complete
-shard. After a recovery, this etcd owns the shard's objects: a cluster that still uses
+The command refuses to run while nodes are running, if it sees the log grow, or if etcd
+already has the complete shard.
+
+After a recovery, this etcd owns the shard's objects: a cluster that still uses
 them with another etcd shuts down as soon as it notices. To return them to that cluster,
 run this command against its etcd with --keep-etcd.
 
@@ -74,6 +76,7 @@ To recover a "redoubt dev", use "redoubt dev --recover".
 	cmd.Flags().BoolVarP(&o.yes, "yes", "y", false, "with --all: do not ask for confirmation")
 	cmd.Flags().BoolVar(&o.acceptLoss, "accept-loss", false, "with --all: continue although some acknowledged writes cannot be recovered")
 	cmd.Flags().BoolVar(&o.force, "force", false, "with --all: replace the etcd of redoubt server although unreachable machines may still have its quorum")
+	cmd.Flags().StringArrayVar(&o.dataDirs, "etcd-data-dir", nil, "with --all: also recover the writes in this data `directory` of a stopped etcd member; can be repeated")
 	cmd.Flags().BoolVar(&o.DryRun, "dry-run", false, "report what would be recovered without changing anything")
 	cmd.Flags().BoolVar(&o.KeepEtcd, "keep-etcd", false, "if the logs in etcd and object storage have diverged, keep the one in etcd")
 	cmd.Flags().Uint64Var(&o.UpTo, "up-to", 0, "last entry to recover, which must be the end of a segment or snapshot (default: all entries)")
@@ -105,12 +108,13 @@ To recover a "redoubt dev", use "redoubt dev --recover".
 type options struct {
 	recovery.Options
 	all, yes, acceptLoss, force bool
+	dataDirs                    []string
 	asJSON                      *bool
 }
 
 // check refuses the flags of the command's other form.
 func (o *options) check(cmd *cobra.Command) error {
-	others, text := []string{"yes", "accept-loss", "force"}, "--%s needs --all"
+	others, text := []string{"yes", "accept-loss", "force", "etcd-data-dir"}, "--%s needs --all"
 	if o.all {
 		others, text = []string{"keep-etcd", "up-to", "shard"}, "--%s applies to one cluster: use it without --all"
 	}

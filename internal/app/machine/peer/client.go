@@ -69,6 +69,9 @@ func (route Route[In, Out]) call(ctx context.Context, c Client, addr, id string,
 	if body, err = io.ReadAll(r.Body); err != nil {
 		return out, fmt.Errorf("server at %s: %w", addr, err)
 	}
+	if r.StatusCode == http.StatusNotFound {
+		return out, fmt.Errorf("server at %s: %w", addr, ErrUnknownRoute)
+	}
 	if r.StatusCode != http.StatusOK {
 		f := failure{Message: "server at " + addr + ": " + r.Status}
 		_ = json.Unmarshal(body, &f) // otherwise the status is the message

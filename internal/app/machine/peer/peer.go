@@ -10,6 +10,7 @@ import (
 
 	"github.com/redoubtdb/redoubt/internal/app/machine/home"
 	"github.com/redoubtdb/redoubt/internal/app/machine/roster"
+	"github.com/redoubtdb/redoubt/internal/storage/rescue"
 )
 
 // Route is a request with the types of its body and response.
@@ -22,6 +23,7 @@ type None struct{}
 const (
 	Join      Route[JoinRequest, Welcome] = "/v1/join"
 	Status    Route[None, roster.Status]  = "/v1/status"
+	OldDisks  Route[None, []rescue.Disk]  = "/v1/old-disks"
 	Restart   Route[None, None]           = "/v1/restart"
 	Renew     Route[None, time.Time]      = "/v1/renew"      // returns the new expiry
 	ResetEtcd Route[bool, None]           = "/v1/reset-etcd" // takes whether to force it
@@ -46,6 +48,9 @@ type Welcome struct {
 	Secrets home.Secrets `json:"secrets"`
 	View    roster.View  `json:"view"`
 }
+
+// ErrUnknownRoute means that the server runs a version without that route.
+var ErrUnknownRoute = errors.New("it runs an earlier version")
 
 // NotListedError means that a linearizable read of an etcd generation did not find the caller in the roster.
 type NotListedError struct{ roster.Absence }

@@ -33,6 +33,8 @@ type Report struct {
 	Mirrored bool `json:"mirrored,omitempty"`
 	// Dropped are the clusters that etcd has, but that were deleted before the copy was saved.
 	Dropped []string `json:"dropped,omitempty"`
+
+	origin Condition
 }
 
 // Cluster is what a recovery needs to know of a managed cluster.
@@ -102,7 +104,7 @@ func (s survey) origin() Condition {
 func (s survey) report() (*Report, error) {
 	keys := s.saved.Keys
 	r := &Report{
-		Condition: s.condition(), Generation: s.newest.Generation, Saved: s.newest.Saved,
+		Condition: s.condition(), Generation: s.newest.Generation, Saved: s.newest.Saved, origin: s.origin(),
 		Users: len(keys.names(usersPrefix)), Tokens: len(keys.names(tokensPrefix)), Snapshots: len(keys.names(snapshotsPrefix)),
 	}
 	for _, name := range keys.names(etcdset.Prefix) {

@@ -33,6 +33,18 @@ func (b *Backup) Restore(ctx context.Context) (*Report, error) {
 	return report, s.marker.write(ctx, b.etcd)
 }
 
+// Refusal is the error with which Restore would refuse to begin, or nil.
+func (r *Report) Refusal() error {
+	switch {
+	case r.origin == Foreign:
+		return Foreign.Err()
+	case r.origin == Lost && len(r.Dropped) > 0:
+		return fmt.Errorf("this etcd has clusters that the state in the bucket does not (%s): check --etcd and --store, or recover into an empty etcd",
+			strings.Join(r.Dropped, ", "))
+	}
+	return nil
+}
+
 // takeOver marks etcd as recovering, and makes it the copy's owner. Error: errRace.
 func (b *Backup) takeOver(ctx context.Context) (survey, *Report, error) {
 	s, err := b.survey(ctx)
@@ -44,11 +56,8 @@ func (b *Backup) takeOver(ctx context.Context) (survey, *Report, error) {
 	switch {
 	case err != nil:
 		return s, nil, err
-	case from == Foreign:
-		return s, nil, from.Err()
-	case from == Lost && len(report.Dropped) > 0:
-		return s, nil, fmt.Errorf("this etcd has clusters that the state in the bucket does not (%s): check --etcd and --store, or recover into an empty etcd",
-			strings.Join(report.Dropped, ", "))
+	case report.Refusal() != nil:
+		return s, nil, report.Refusal()
 	case report.Condition == Recovering && s.owned():
 		return s, report, nil
 	case report.Condition == Recovering && from == Current && !slices.Contains(s.marker.IDs, s.newest.id()):

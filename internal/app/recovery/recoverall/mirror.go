@@ -6,8 +6,10 @@ import (
 	"fmt"
 
 	"github.com/redoubtdb/redoubt/internal/app/recovery"
+	"github.com/redoubtdb/redoubt/internal/storage/clusterlog"
 	"github.com/redoubtdb/redoubt/internal/storage/region/mirror"
 	"github.com/redoubtdb/redoubt/s3segments"
+	"github.com/redoubtdb/redoubt/snapshot"
 )
 
 // findMirrors lets the control plane's state come from the mirrors in the bucket.
@@ -45,14 +47,30 @@ func (p *Plan) examineMirror(ctx context.Context, c *Cluster, opened recovery.Cl
 	return err
 }
 
-// takeOverMirrors stops the mirrors of the plan's clusters. Error: recovery.ErrWouldLose.
-func (in Installation) takeOverMirrors(ctx context.Context, p *Plan) error {
-	in.useMirrors(p)
+// checkMirrors requires that each cluster of a mirrored installation has a mirror, and that it loads. Error: recovery.ErrWouldLose.
+func (in Installation) checkMirrors(ctx context.Context, p *Plan) error {
 	for _, c := range p.Clusters {
 		if c.unmirrored && !in.AcceptLoss {
 			return c.failure(fmt.Errorf("%w: it has no mirror in this bucket", recovery.ErrWouldLose))
 		}
+		if !c.mirror {
+			continue
+		}
+		in.Step("cluster %s: loading its mirror", c.Name)
+		opened, err := in.Open(ctx, c.Name, c.record.EncryptionKeys)
+		if err == nil {
+			_, err = opened.Recover(ctx, clusterlog.Selection{}, recovery.Options{DryRun: true, LostEtcds: in.LostEtcds, Progress: in.Progress})
+		}
+		if err := c.failure(err); err != nil && !errors.Is(err, recovery.ErrKnown) && !errors.Is(err, snapshot.ErrNoData) {
+			return err
+		}
 	}
+	return nil
+}
+
+// takeOverMirrors stops the mirrors of the plan's clusters.
+func (in Installation) takeOverMirrors(ctx context.Context, p *Plan) error {
+	in.useMirrors(p)
 	for _, c := range p.Clusters {
 		if !c.mirror {
 			continue

@@ -42,6 +42,7 @@ type Cluster struct {
 
 	mirror, unmirrored bool                 // its folder is a mirror; or the state is from a mirror, which lacks this cluster
 	record             controlstate.Cluster // zero unless Managed
+	needsState         bool                 // its shards can be found only once the control plane's state is restored
 }
 
 // Shard is a shard that needs a recovery.
@@ -88,18 +89,24 @@ func (in Installation) addManaged(ctx context.Context, p *Plan) error {
 		return nil
 	} else if err != nil {
 		return err
-	} else if r.Condition == controlstate.Foreign {
-		return r.Condition.Err()
+	} else if err := r.Refusal(); err != nil {
+		return err
 	}
 	p.Control = &Control{r.Condition, r.Saved, r.Users, r.Tokens, r.Snapshots, r.Etcds}
 	p.fromMirror = r.Mirrored
 	for _, c := range r.Clusters {
-		p.Clusters = append(p.Clusters, Cluster{Name: c.Name, Managed: true, record: c})
+		p.Clusters = append(p.Clusters, Cluster{Name: c.Name, Managed: true, record: c,
+			needsState: slices.Contains(r.Dropped, c.Name) || p.restoresEtcds() && c.Topology != nil})
 	}
 	for _, name := range r.Dropped {
 		p.Notes = append(p.Notes, fmt.Sprintf("cluster %s was deleted after etcd's backup, and stays deleted", name))
 	}
 	return nil
+}
+
+// restoresEtcds reports whether the registry of additional etcd clusters comes from the control plane's state.
+func (p *Plan) restoresEtcds() bool {
+	return p.Control != nil && p.Control.Condition != controlstate.Current && len(p.Control.Etcds) > 0
 }
 
 func (p *Plan) has(cluster string) bool {
@@ -183,11 +190,12 @@ func (in Installation) examine(ctx context.Context, p *Plan, c *Cluster) error {
 	var keyErrs []error
 	for _, f := range found {
 		if f.Fault == recovery.Foreign && c.Managed && (p.Control.Condition == controlstate.Outdated || p.Control.Condition == controlstate.Recovering) {
-			f.Fault = recovery.EtcdRestored // it may have been created again since the backup; Run checks after restoring the state
+			f.Fault, c.needsState = recovery.EtcdRestored, true // it may have been created again since the backup; Run checks after restoring the state
 		}
 		if err := f.Refusal(); err != nil {
 			return err
 		}
+		c.needsState = c.needsState || p.restoresEtcds() && f.Shard != 0
 		extent, err := cluster.Extent(ctx, f.Shard)
 		if err != nil {
 			return fmt.Errorf("shard %d: %w", f.Shard, err)

@@ -4,6 +4,8 @@
 // Plan changes nothing. Run keeps no progress of its own: each step finds what is left to do in etcd and in the bucket,
 // so an interrupted recovery is resumed with a new plan. No node gives up its memory before its shard's log is in the
 // bucket and has been loaded from there.
+//
+// Run checks every cluster before it takes anything over. If it ends before that, it withdraws its requests to the nodes.
 package recoverall
 
 import (
@@ -13,6 +15,7 @@ import (
 
 	"github.com/redoubtdb/redoubt/internal/app/recovery"
 	"github.com/redoubtdb/redoubt/internal/app/recovery/controlstate"
+	"github.com/redoubtdb/redoubt/internal/storage/rescue"
 	"github.com/redoubtdb/redoubt/s3segments"
 	"github.com/redoubtdb/redoubt/snapshot"
 )
@@ -29,6 +32,7 @@ type Installation struct {
 
 	LostEtcds  []string // see recovery.Rescue
 	AcceptLoss bool
+	Disks      []rescue.Disk
 	Progress   func(snapshot.Progress)
 	Step       func(format string, args ...any) // is told what is being done
 }
@@ -43,82 +47,120 @@ type Outcome struct {
 type job struct {
 	Cluster
 	recovery.Rescue
+	skip bool // it needs no recovery, or has failed
 }
 
 // Run recovers the clusters of a plan that need it, and returns those that it has finished. If a cluster fails, no
 // cluster continues with the next step.
 func (in Installation) Run(ctx context.Context, p *Plan) (done []Outcome, err error) {
-	if err := in.takeOverMirrors(ctx, p); err != nil {
+	var jobs []*job
+	defer func() {
+		for _, j := range jobs {
+			err = errors.Join(err, j.failure(j.Close(ctx)))
+		}
+	}()
+	// Some clusters cannot be asked until the mirrors or the state are taken over. They are checked in the bucket first.
+	var first, later []Cluster
+	for _, c := range p.Clusters {
+		if c.mirror || c.needsState {
+			later = append(later, c)
+		} else {
+			first = append(first, c)
+		}
+	}
+	if err := errors.Join(in.checkMirrors(ctx, p), in.CheckDown(ctx, later)); err != nil {
 		return nil, err
 	}
-	// Restoring the state halts a control plane that still runs elsewhere. So it waits until the clusters have proved to be
-	// down, unless they need its registry of etcd clusters, or it has to remove outdated keys.
-	managed := p.Control != nil
-	early := managed && (len(p.Control.Etcds) > 0 || p.Control.Condition != controlstate.Lost)
-	if early {
-		if err := in.restoreControl(ctx); err != nil {
-			return nil, err
-		}
-	}
-	jobs, err := in.save(ctx, p)
-	if err == nil && managed && !early {
-		err = in.restoreControl(ctx)
-	}
-	if err != nil {
+	if jobs, err = in.prepare(ctx, first); err != nil {
 		return nil, err
 	}
-	for _, j := range jobs {
-		in.Step("cluster %s: rebuilding its shards in etcd", j.Name)
-		if out, err := j.Rebuild(ctx); err == nil {
-			done = append(done, Outcome{j.Name, out})
-		} else if err := j.failure(err); err != nil {
-			return done, err
-		}
+	if err := in.takeOver(ctx, p); err != nil {
+		return nil, err
 	}
-	if err := in.adoptMirrors(ctx, p); err != nil {
-		return done, err
+	more, err := in.prepare(ctx, later)
+	if jobs = append(jobs, more...); err != nil {
+		return nil, err
 	}
-	if managed {
-		in.Step("resuming the control plane")
-		if err := in.Control.Finish(ctx); err != nil {
-			return done, err
-		}
-	}
-	for _, j := range jobs {
-		err = errors.Join(err, j.failure(j.Release(ctx)))
-	}
-	return done, err
+	return in.commit(ctx, p, jobs)
 }
 
-func (in Installation) restoreControl(ctx context.Context) error {
+// step is one part of every job.
+type step struct {
+	doing string
+	do    func(*job, context.Context) error
+}
+
+// each finishes a step for all jobs before it begins the next.
+func (in Installation) each(ctx context.Context, jobs []*job, steps ...step) (failed error) {
+	for _, s := range steps {
+		for _, j := range jobs {
+			if j.skip {
+				continue
+			}
+			in.Step("cluster %s: %s", j.Name, s.doing)
+			if err := s.do(j, ctx); err != nil {
+				j.skip, failed = true, errors.Join(failed, j.failure(err))
+			}
+		}
+		if failed != nil {
+			break
+		}
+	}
+	return failed
+}
+
+// prepare runs the steps that take nothing over. The caller closes the jobs, also after an error.
+func (in Installation) prepare(ctx context.Context, clusters []Cluster) (jobs []*job, _ error) {
+	for _, c := range clusters {
+		jobs = append(jobs, &job{Cluster: c, Rescue: recovery.Rescue{
+			LostEtcds: in.LostEtcds, AcceptLoss: in.AcceptLoss, Disks: in.Disks, Progress: in.Progress, Topology: c.record.Topology,
+		}})
+	}
+	ask := func(j *job, ctx context.Context) (err error) {
+		if j.Rescue.Cluster, err = in.Open(ctx, j.Name, j.record.EncryptionKeys); err != nil {
+			return err
+		}
+		needed, err := j.Ask(ctx)
+		j.skip = !needed
+		return err
+	}
+	return jobs, in.each(ctx, jobs, step{"asking its nodes", ask}, step{"waiting for its nodes", (*job).Check},
+		step{"saving what its nodes hold", (*job).Save}, step{"checking that it is still down", (*job).Confirm})
+}
+
+// takeOver stops the mirrors, and halts any control plane that still runs elsewhere.
+func (in Installation) takeOver(ctx context.Context, p *Plan) error {
+	if err := in.takeOverMirrors(ctx, p); err != nil || p.Control == nil {
+		return err
+	}
 	in.Step("restoring the control plane's state")
 	_, err := in.Control.Restore(ctx)
 	return err
 }
 
-// save asks the nodes of all clusters before it waits for any.
-func (in Installation) save(ctx context.Context, p *Plan) (saved []*job, failed error) {
-	var asked []*job
-	for _, c := range p.Clusters {
-		j := &job{Cluster: c, Rescue: recovery.Rescue{LostEtcds: in.LostEtcds, AcceptLoss: in.AcceptLoss, Progress: in.Progress, Topology: c.record.Topology}}
-		var needed bool
-		var err error
-		if j.Rescue.Cluster, err = in.Open(ctx, c.Name, c.record.EncryptionKeys); err == nil {
-			needed, err = j.Ask(ctx)
-		}
-		if failed = errors.Join(failed, c.failure(err)); needed {
-			asked = append(asked, j)
-		}
-	}
-	for _, j := range asked {
-		in.Step("cluster %s: saving what its nodes hold", j.Name)
-		err := j.Save(ctx)
+func (in Installation) commit(ctx context.Context, p *Plan, jobs []*job) (done []Outcome, _ error) {
+	rebuild := func(j *job, ctx context.Context) error {
+		out, err := j.Rebuild(ctx)
 		if err == nil {
-			saved = append(saved, j)
+			done = append(done, Outcome{j.Name, out})
+		} else if j.record.Deleting { // its nodes must still be released
+			return nil
 		}
-		failed = errors.Join(failed, j.failure(err))
+		return err
 	}
-	return saved, failed
+	if err := in.each(ctx, jobs, step{"stopping its nodes", (*job).Stop}, step{"rebuilding its shards in etcd", rebuild}); err != nil {
+		return done, err
+	}
+	if err := in.adoptMirrors(ctx, p); err != nil {
+		return done, err
+	}
+	if p.Control != nil {
+		in.Step("resuming the control plane")
+		if err := in.Control.Finish(ctx); err != nil {
+			return done, err
+		}
+	}
+	return done, in.each(ctx, jobs, step{"releasing its nodes", (*job).Release})
 }
 
 // failure names the cluster in an error. A cluster that was being deleted may be incomplete, which is none.
