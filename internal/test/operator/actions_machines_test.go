@@ -35,6 +35,7 @@ func replaceMachine(w *world) {
 		w.powerOff(old)
 		w.attempt(m, "server remove "+m.Name) // the wrong one, which the quorum needs
 	}
+	old.leaving = true
 	w.do(m, "server remove %s", old.Name)
 	w.destroy(old)
 	w.join(w.east)

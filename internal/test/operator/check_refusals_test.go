@@ -73,6 +73,9 @@ func (w *world) storedState() state {
 	s := w.east.objects()
 	maps.Copy(s, w.west.objects())
 	for _, m := range w.allMachines() {
+		if m.leaving {
+			continue
+		}
 		saved, err := m.Dir.Load()
 		_, keyErr := os.Stat(m.Dir.Path(home.MasterKey))
 		aside, _ := filepath.Glob(m.Dir.Path("*aside*"))

@@ -2,7 +2,7 @@
 // standby region (west) on a private network, while a client writes through every machine. It checks that:
 //
 //	writes    every acknowledged write is present, or a command that had permission reported its loss
-//	refusals  a command that fails has changed nothing
+//	refusals  a command that fails has changed nothing; not checked after an interruption
 //	backups   every backup that is listed as available restores, with all earlier writes
 //	health    following the printed advice returns both regions to health
 //

@@ -35,6 +35,7 @@ type machine struct {
 	firstDisk string // an image from when it was first ready
 	off       bool
 	isolated  bool
+	leaving   bool // it erases itself some time after its removal
 }
 
 func (w *world) newRegion(name string) *region {
@@ -55,7 +56,7 @@ func (m *machine) others() []*machine {
 
 // reachable returns a machine without a fault, if there is one.
 func (r *region) reachable() *machine {
-	return r.machines[max(0, slices.IndexFunc(r.machines, func(m *machine) bool { return !m.off && !m.isolated }))]
+	return r.machines[max(0, slices.IndexFunc(r.machines, func(m *machine) bool { return !m.off && !m.isolated && !m.leaving }))]
 }
 
 func (w *world) anyMachine() *machine { return pick(w.rand, w.east.machines) }

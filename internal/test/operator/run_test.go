@@ -56,7 +56,10 @@ func (w *world) plainly(m *machine, format string, args ...any) string {
 func (w *world) falseStart(m *machine, line string) (made bool) {
 	switch {
 	case w.modifier == interrupted:
-		after := 30 * time.Millisecond << w.rand.IntN(8)
+		after := 30 * time.Millisecond << w.rand.IntN(7)
+		if commandName(line) == "recover" { // it waits for machines and nodes before its first change
+			after = time.Duration(w.rand.Int64N(int64(time.Minute)))
+		}
 		w.execute(m, line, after, pick(w.rand, []syscall.Signal{syscall.SIGINT, syscall.SIGKILL}))
 	case w.modifier == cutOff && w.cutOffFirst == commandName(line):
 		w.cutOffFirst = ""

@@ -11,6 +11,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -125,6 +126,12 @@ func (w *world) setUp() {
 	w.send(w.east, "archive", "SET", archiveKey, 1)
 	w.plainly(w.west.reachable(), "acl create inherited")
 	w.createStandby()
+	w.await(healthCheck, "the check of refusals sees cluster shop", func(context.Context) error {
+		if keys := w.east.keys(); !strings.Contains(keys["/redoubt-control/clusters/shop"], "shop") {
+			return fmt.Errorf("it sees %v", keys)
+		}
+		return nil
+	})
 	w.Cleanup(w.ledger.stop)
 	w.awaitHealth()
 	w.plainly(founder, "cluster snapshot create %s --cluster-name shop --wait", w.newBackup())
