@@ -3,6 +3,7 @@ package operator
 import (
 	"context"
 	"fmt"
+	"syscall"
 	"time"
 
 	"github.com/redis/go-redis/v9"
@@ -89,8 +90,11 @@ func reshard(w *world) {
 	for _, key := range keys {
 		w.send(w.east, name, "SET", key, 1)
 	}
-	w.try(m, "reshard --cluster %s --shards 1 --yes", name)
+	w.try(m, "reshard --cluster %s --rebalance memory --yes", name)
 	w.try(m, "reshard --cluster %s --cancel", name)
+	// This is not refused: it starts, and fails when the control plane takes over to revert it.
+	w.execute(m, "reshard --shards 1 --yes --cluster "+name, patience, syscall.SIGINT)
+	w.await(healthCheck, "the control plane has reverted the resharding", w.east.settled)
 	w.do(m, "cluster update %s --num-shards 1 --wait", name)
 	for _, key := range keys {
 		w.checkKey(name, key)
