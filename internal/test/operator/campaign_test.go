@@ -11,6 +11,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/redis/go-redis/v9/logging"
+
 	"github.com/redoubtdb/redoubt/internal/test/cluster"
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
 )
@@ -92,6 +94,7 @@ func TestChecksFindKnownFaults(t *testing.T) {
 // isolate reports whether the test is in its private namespaces. If not, it runs the test there, with -program set.
 func isolate(t *testing.T, build func(testenv.TB) string) bool {
 	if cluster.Isolated() {
+		logging.Disable() // the writers would log every failed connection
 		return true
 	}
 	if runtime.GOOS != "linux" {

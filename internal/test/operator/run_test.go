@@ -28,6 +28,9 @@ func (w *world) do(m *machine, format string, args ...any) string {
 	line := fmt.Sprintf(format, args...)
 	out := w.insist(m, line, w.falseStart(m, line))
 	if w.modifier == twice {
+		if strings.HasSuffix(commandName(line), "switchover") { // it returns before the other region's last change
+			w.await(healthCheck, "the west has finished the switchover", w.west.settled)
+		}
 		w.attempt(m, line)
 	}
 	return out
