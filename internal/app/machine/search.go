@@ -40,7 +40,7 @@ func (s *supervisor) locate(ctx context.Context, known roster.View, hints foundi
 	return survey, absence
 }
 
-// newestView returns the latest view of the survey's generation that lists self.
+// newestView returns the latest view of the survey's generation that lists self, with each machine where it has answered.
 func newestView(self roster.Machine, s roster.Survey, beats founding.Heartbeats) roster.View {
 	newest, views := s.View, []roster.View{beats[s.Generation].View}
 	for _, other := range s.Statuses {
@@ -49,6 +49,11 @@ func newestView(self roster.Machine, s roster.Survey, beats founding.Heartbeats)
 	for _, v := range views {
 		if _, listed := v.ByID(self.ID); listed && v.Generation == s.Generation && v.Revision > newest.Revision {
 			newest = v
+		}
+	}
+	for _, m := range s.Machines {
+		if s.Up(m) {
+			newest = newest.Relocated(m)
 		}
 	}
 	return newest.Relocated(self)

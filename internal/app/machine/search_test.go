@@ -1,0 +1,21 @@
+package machine
+
+import (
+	"slices"
+	"testing"
+
+	"github.com/redoubtdb/redoubt/internal/app/machine/founding"
+)
+
+func TestNewerViewKeepsTheAddressesThatAnswered(t *testing.T) {
+	s, beat := answering("a b"), voters(1, "a b c")
+	s.View, beat.Revision = voters(1, "a b"), 9
+	for _, m := range s.Machines {
+		m.EtcdPort += 100
+		s.View = s.Relocated(m)
+	}
+	got := newestView(s.Machines[0], s, founding.Heartbeats{1: {View: beat}}).Endpoints()
+	if want := append(s.Endpoints(), beat.Machines[2].ClientURL()); !slices.Equal(got, want) {
+		t.Errorf("got %v, want %v", got, want)
+	}
+}
