@@ -64,6 +64,9 @@ func (a allCommand) recover(ctx context.Context, w io.Writer, r *allReport) erro
 	if err != nil {
 		return err
 	}
+	if err := servers.checkAbandoned(a.cmd); err != nil {
+		return err
+	}
 	disks, err := a.readDisks(ctx)
 	if err != nil {
 		return err

@@ -49,6 +49,15 @@ func (s servers) printPlan(w io.Writer) {
 	}
 }
 
+// checkAbandoned refuses before the plan recommends --force.
+func (s servers) checkAbandoned(cmd *cobra.Command) error {
+	if !s.needed() {
+		return nil
+	}
+	defer output.NewProgress(cmd.ErrOrStderr(), "watching the bucket for servers that are still running").Done()
+	return s.in.CheckAbandoned(cmd.Context())
+}
+
 func (s servers) resetEtcd(cmd *cobra.Command, force bool) error {
 	if !s.needed() {
 		return nil
