@@ -17,7 +17,7 @@ jobs:
     runs-on: ubuntu-24.04
     container:
       image: buildpack-deps:bookworm # the tests use Debian 12's packages
-      options: --init --shm-size=1g
+      options: --init --shm-size=1g --privileged # the operator campaign creates namespaces and mounts
     timeout-minutes: 90
     steps:
       - uses: actions/checkout@v5
