@@ -3,7 +3,7 @@
 // passed on to another over the channel between nodes, byte by byte.
 //
 // While there is nobody to reach, new clients wait for a moment rather than use up their own
-// patience. The requests of one that gives up are dropped (hangup.go). In a planned hand-over a conversation goes on with the next primary, from the first
+// patience. The requests of one that gives up are dropped (hangup.go). In a planned failover, a conversation continues with the next primary, from the first
 // command that was not executed on. When the primary or the link to it is lost, the conversation
 // is resumed if both sides support that (package resume), and otherwise ends. A node that a client is passed on to serves it
 // and never passes it on again.
