@@ -35,6 +35,7 @@ type Report struct {
 	Dropped []string `json:"dropped,omitempty"`
 
 	origin Condition
+	newer  []string // those of Dropped that were created after the copy was saved, so it cannot show their deletion
 }
 
 // Cluster is what a recovery needs to know of a managed cluster.
@@ -129,6 +130,9 @@ func (s survey) report() (*Report, error) {
 	dropped, err := s.dropped()
 	for _, c := range dropped {
 		r.Dropped = append(r.Dropped, c.Spec.Name)
+		if c.Created.After(r.Saved) {
+			r.newer = append(r.newer, c.Spec.Name)
+		}
 	}
 	return r, err
 }

@@ -41,6 +41,9 @@ func (r *Report) Refusal() error {
 	case r.origin == Lost && len(r.Dropped) > 0:
 		return fmt.Errorf("this etcd has clusters that the state in the bucket does not (%s): check --etcd and --store, or recover into an empty etcd",
 			strings.Join(r.Dropped, ", "))
+	case len(r.newer) > 0:
+		return fmt.Errorf("this etcd has clusters that are newer than the state in the bucket (%s), and the recovery would delete their logs: recover into an empty etcd",
+			strings.Join(r.newer, ", "))
 	}
 	return nil
 }

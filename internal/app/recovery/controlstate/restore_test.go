@@ -110,6 +110,22 @@ func TestDeletionsDoNotReturnWithABackupOfEtcd(t *testing.T) {
 	}
 }
 
+func TestClusterNewerThanTheCopyIsNotTakenForDeleted(t *testing.T) {
+	s := newWorld(t).empty()
+	s.addCluster("kept", longAgo)
+	s.mustSave()
+	backup := s.clone()
+	s.put(tokensPrefix+"a", stamped(longAgo))
+	s.mustSave()
+	backup.addCluster("unsaved", time.Now().Add(time.Minute))
+	if _, err := backup.Restore(t.Context()); err == nil || !strings.Contains(err.Error(), "unsaved") {
+		t.Errorf("the recovery returns %v", err)
+	}
+	if backup.get("/redoubt/unsaved/shards/0000/sealed") == "" {
+		t.Error("the cluster's log was deleted")
+	}
+}
+
 func TestRestoreKeepsWhatIsNewerThanTheCopy(t *testing.T) {
 	s, ctx := newWorld(t).empty(), t.Context()
 	if _, err := s.Restore(ctx); !errors.Is(err, ErrNoCopy) {
