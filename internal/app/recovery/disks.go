@@ -57,6 +57,7 @@ func (s *shardRescue) inDoubt() bool { return s.Fault == EtcdLost && s.result.Lo
 // chooseUnconfirmed chooses the entries after a member's commit index. Each was either committed or never answered, so
 // keeping it is correct, and is what raft would do if it elected that member. As in an election, the most advanced raft log
 // wins. A disk that any shard's log has passed or contradicts is not used, because another leader may have replaced its end.
+// Such a disk does not outvote the others either: old copies that have held an election have a higher term.
 func (r *Rescue) chooseUnconfirmed(ctx context.Context) error {
 	disks := slices.SortedFunc(slices.Values(r.Disks), func(a, b rescue.Disk) int {
 		return cmp.Or(cmp.Compare(a.Term, b.Term), cmp.Compare(a.Index, b.Index))
@@ -75,7 +76,7 @@ func (r *Rescue) chooseUnconfirmed(ctx context.Context) error {
 			}
 		}
 		for s, run := range runs {
-			if s.unconfirmed = nil; usable && s.inDoubt() {
+			if usable && s.inDoubt() {
 				s.unconfirmed = run
 			}
 		}

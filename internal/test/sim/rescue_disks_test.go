@@ -32,6 +32,7 @@ func TestRescueFromDisks(t *testing.T) {
 		want    string
 	}{
 		"intact":                    {func(*moveTest, *rescue.Disk) {}, false, recovery.PossibleLoss, "last"},
+		"with an old copy":          {func(*moveTest, *rescue.Disk) {}, false, recovery.PossibleLoss, "last"},
 		"of another etcd":           {func(_ *moveTest, d *rescue.Disk) { d.Heads[0].Owner = "other" }, false, recovery.PossibleLoss, "stored"},
 		"unreadable":                {func(_ *moveTest, d *rescue.Disk) { *d = rescue.Disk{Error: "damaged"} }, true, recovery.PossibleLoss, "stored"},
 		"with a gap":                {func(_ *moveTest, d *rescue.Disk) { h := &d.Heads[0]; h.Entries = h.Entries[len(h.Entries)-1:] }, true, recovery.CertainLoss, "stored"},
@@ -42,10 +43,14 @@ func TestRescueFromDisks(t *testing.T) {
 				c.run(0, 0, "SET {b}k stored")
 				c.saveShard(0)
 				c.saveShard(1)
+				c.run(0, 0, "SET {b}k copied")
+				oldCopy := rescue.Disk{Term: 9, Heads: []rescue.Head{c.headOnDisk(0)}}
 				c.run(0, 0, "SET {b}k committed")
 				c.run(0, 0, "SET {b}k last")
 				disks := []rescue.Disk{{Heads: []rescue.Head{c.headOnDisk(0), c.headOnDisk(1)}}}
-				test.change(c, &disks[0])
+				if test.change(c, &disks[0]); name == "with an old copy" {
+					disks = append(disks, oldCopy)
+				}
 				c.killShards(0, 1)
 				wipe(c.World.Etcd)
 				if check := c.unchanged(); test.refused {

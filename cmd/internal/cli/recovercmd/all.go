@@ -78,7 +78,9 @@ func (a allCommand) recover(ctx context.Context, w io.Writer, r *allReport) erro
 	case r.Plan.Control == nil && len(r.Plan.Clusters) == 0 && !servers.needed():
 		return fmt.Errorf("%w: %s has no cluster of this installation; check --store and --cluster", admin.ErrNotFound, a.t.Conn.Store)
 	case !r.Plan.Needed() && !servers.needed():
-		fmt.Fprintln(w, "\nNothing needs a recovery.")
+		if fmt.Fprintln(w, "\nNothing needs a recovery."); len(disks) > 0 {
+			fmt.Fprintln(w, "--etcd-data-dir was not used: entries cannot be added to a log that has continued.")
+		}
 		return nil
 	case a.DryRun:
 		fmt.Fprintln(w, "\nNothing was changed (--dry-run).")
