@@ -27,6 +27,19 @@ func (s *multipartChecksum) RoundTrip(r *http.Request) (*http.Response, error) {
 	return resp, err
 }
 
+func TestEmptiedObjectIsDamaged(t *testing.T) {
+	t.Parallel()
+	cfg := startS3(t)
+	cfg.Transport, cfg.Attempts = &multipartChecksum{&faults{next: &http.Transport{}}, "PrpD0g=="}, 2
+	s := openStore(t, cfg)
+	if err := s.Put(t.Context(), "emptied", nil, PutOptions{}); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := s.Get(t.Context(), "emptied"); !errors.Is(err, ErrDamaged) {
+		t.Error(err)
+	}
+}
+
 func TestMultipartChecksumWithoutItsSuffix(t *testing.T) {
 	t.Parallel()
 	cfg := startS3(t)

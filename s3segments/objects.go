@@ -228,7 +228,7 @@ func (s *Store) get(ctx context.Context, key string, byteRange *string, spare []
 		}
 		n := aws.ToInt64(out.ContentLength)
 		a.allow(s.timeout + transferTime(n))
-		b, err := readBody(out.Body, n, spare)
+		b, err := readBody(out.Body, out.ContentLength, spare)
 		if errors.Is(err, errChecksum) {
 			if intact(b, out.Metadata, aws.ToString(out.ChecksumCRC32)) {
 				err = nil
@@ -246,9 +246,10 @@ func (s *Store) get(ctx context.Context, key string, byteRange *string, spare []
 	return body, info, err
 }
 
-// readBody reads a body of n bytes, trusting n only as far as bytes arrive. It also returns the body with errChecksum.
-func readBody(r io.Reader, n int64, spare []byte) ([]byte, error) {
+// readBody reads a body, trusting its length only as far as bytes arrive. It also returns the body with errChecksum.
+func readBody(r io.Reader, length *int64, spare []byte) ([]byte, error) {
 	const trusted = 16 << 20
+	n := aws.ToInt64(length)
 	b := spare[:0]
 	if room := int(min(max(n, 0), trusted) + 1); cap(b) < room {
 		b = large.Make(0, room)
@@ -266,7 +267,7 @@ func readBody(r io.Reader, n int64, spare []byte) ([]byte, error) {
 		err = nil
 	}
 	got := int64(len(b))
-	if err != nil && n > 0 && got == n {
+	if err != nil && length != nil && got == n {
 		// All is there: what fails is the SDK's comparison of the checksums.
 		return b, fmt.Errorf("%w: %w", errChecksum, err)
 	}
