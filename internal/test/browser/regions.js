@@ -7,10 +7,10 @@ let page;
 
 const badges = pattern => eventually(async () => assert.match((await page.locator('.chips:has(h1) .badge').allTextContents()).join(' | '), pattern));
 
-// report replaces the region in the API's replies, for states that are brief or take long to reach.
-const report = region => page.route(/\/v1\/live(\/[^/?]+)?(\?|$)/, async route => {
+// report replaces the region and the upgrade in the API's replies, for states that are brief or take long to reach.
+const report = (region, upgrade) => page.route(/\/v1\/live(\/[^/?]+)?(\?|$)/, async route => {
   const json = await (await route.fetch()).json();
-  for (const cluster of json.items ?? [json]) cluster.region = region;
+  for (const cluster of json.items ?? [json]) Object.assign(cluster, { region, upgrade });
   await route.fulfill({ json });
 });
 
@@ -34,9 +34,10 @@ const steps = {
   },
 
   async 'a switchover waits for a failing mirror'() {
-    await report({ role: 'primary', generation: 3, phase: 'requested', lag_seconds: 4000, problem: '<b>access denied</b>' });
+    await report({ role: 'primary', generation: 3, phase: 'requested', lag_seconds: 4000, problem: '<b>access denied</b>' }, { waiting: 'level 12 waits' });
     await badges(/^needs attention \| primary region \| switching over \| mirror lag 1 h 6 min$/);
     await see('.notice', 'Mirror: <b>access denied</b>');
+    await see('.notice', 'Upgrade: level 12 waits');
     await press('c');
     await see('.cluster .badge.warn', 'mirror lag 1 h 6 min');
     await see(named('Health'), 'access denied');

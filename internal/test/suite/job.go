@@ -142,10 +142,9 @@ func (j job) command() []string {
 	args = append(args, "env", testenv.CompilerGC, "go", "test", "-exec=env -u GOGC", "-json", "-vet=off")
 	// Results depend on programs that go test does not track.
 	args = append(args, "-count=1")
-	if j.short {
-		args = append(args, "-short", "-timeout=40m")
-	} else {
-		args = append(args, "-timeout=50m")
+	// A job of low priority can wait for the CPU during most of a run.
+	if args = append(args, "-timeout=60m"); j.short {
+		args = append(args, "-short")
 	}
 	if j.race {
 		args = append(args, "-race")

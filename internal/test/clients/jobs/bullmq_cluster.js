@@ -6,11 +6,19 @@ const { Queue, Worker } = require('bullmq');
 const { config, produce, done, failed } = require('./produce.js');
 
 const { host, port, username, password, prefix } = config;
-const connect = () => new Cluster([{ host, port }], { redisOptions: { username, password } });
 
-const worker = new Worker('jobs', async (job) => done(job.data.id), { connection: connect(), prefix, concurrency: 4 });
-worker.on('error', failed);
+// ioredis gives its first connection one second and then tries again, which a busy machine may need.
+const connect = () => new Promise((resolve) => {
+  const retrying = () => {};
+  const cluster = new Cluster([{ host, port }], { redisOptions: { username, password } });
+  cluster.on('error', retrying).once('ready', () => resolve(cluster.off('error', retrying)));
+});
 
-const queue = new Queue('jobs', { connection: connect(), prefix });
-queue.on('error', failed);
-produce((id, kind) => queue.add('job', { id }, { delay: kind === 'later' ? config.later_ms : 0 }));
+Promise.all([connect(), connect()]).then(([forWorker, forQueue]) => {
+  const worker = new Worker('jobs', async (job) => done(job.data.id), { connection: forWorker, prefix, concurrency: 4 });
+  worker.on('error', failed);
+
+  const queue = new Queue('jobs', { connection: forQueue, prefix });
+  queue.on('error', failed);
+  produce((id, kind) => queue.add('job', { id }, { delay: kind === 'later' ? config.later_ms : 0 }));
+});
