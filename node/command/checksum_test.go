@@ -78,7 +78,13 @@ func TestChecksumIsOfTheStateAtItsStart(t *testing.T) {
 				s.strict, s.ctx.Now, s.ks.Config().ListMaxListpackSize = false, testNow, 5
 				next, states := source(rng), map[uint64]keyspace.Digest{}
 				for round := range 60 {
-					want, c := finishChecksum(s.replica.BeginChecksum(slot.All())), s.ks.BeginChecksum(slot.All())
+					want, tallied := finishChecksum(s.replica.BeginChecksum(slot.All())), uint64(0)
+					var c *keyspace.Checksum
+					if round < 30 { // until then, the keys are not divided by slot
+						c = s.ks.BeginTally(func(int, []byte) *uint64 { return &tallied })
+					} else {
+						c = s.ks.BeginChecksum(slot.All())
+					}
 					if earlier, seen := states[want]; seen && earlier != s.ks.Digest() {
 						t.Fatalf("seed %d, round %d: two states have the same checksum", seed, round)
 					}
@@ -93,8 +99,8 @@ func TestChecksumIsOfTheStateAtItsStart(t *testing.T) {
 						s.replicate()
 						c.Step(rng.IntN(1 + round%4*1000))
 					}
-					if got := finishChecksum(c); got != want {
-						t.Fatalf("seed %d, round %d: got %x, want %x", seed, round, got, want)
+					if got := finishChecksum(c); got+tallied != want {
+						t.Fatalf("seed %d, round %d: got %x, want %x", seed, round, got+tallied, want)
 					}
 				}
 				if len(states) < 50 {

@@ -17,16 +17,23 @@ import (
 //
 // The result is a sum over keys and elements, so it depends neither on their order in tables nor on encodings. It
 // covers what Digest does, except for the order of released stream entries. Nodes of different versions compare
-// it, so it must never change. A flush or a swap of databases makes the result meaningless.
+// it, so it must never change. A flush makes the result meaningless, see Void.
 type Checksum struct {
-	ks   *Keyspace
-	sum  uint64
-	work int // bytes hashed so far, plus elementWork for each string
+	ks    *Keyspace // nil in a Tallier
+	tally Tally     // nil: everything is added to sum
+	void  error
+	sum   uint64
+	work  int // bytes hashed so far, plus elementWork for each string
 
 	// What is left to add.
 	keys    []*keyReader
 	values  []*box // each has a reader in Keyspace.readers, unless that has finished early
 	strings []*largeString
+
+	added, total int // keys
+	largest      int64
+	retained     int64 // bytes that only the readers of values need
+	unhashed     int64 // bytes left of strings
 }
 
 // elementWork is the cost of reaching a key or an element, as a number of bytes that could be hashed instead.
@@ -36,17 +43,22 @@ const elementWork = 256
 func (ks *Keyspace) BeginChecksum(slots slot.Set) *Checksum {
 	ks.divideBySlot()
 	c := &Checksum{ks: ks}
+	c.readKeys(slots)
+	return c
+}
+
+// readKeys gives a reader to each database that has keys.
+func (c *Checksum) readKeys(slots slot.Set) {
 	var spans []span
 	for _, r := range slots.Ranges() {
 		spans = append(spans, span{Range: r})
 	}
-	for _, db := range ks.dbs {
-		if db.slots != nil {
-			r := &keyReader{c: c, db: db, store: db.store, unread: slices.Clone(spans), early: map[string]struct{}{}}
-			c.keys, db.readers = append(c.keys, r), append(db.readers, r)
+	for _, db := range c.ks.dbs {
+		if keys := db.Stored().Len(); keys > 0 {
+			r := &keyReader{c: c, db: db.id, store: db.store, unread: slices.Clone(spans), early: map[int]*earlyCells{}}
+			c.keys, db.readers, c.total = append(c.keys, r), append(db.readers, r), c.total+keys
 		}
 	}
-	return c
 }
 
 // Step does about as much work as hashing the given number of bytes, and returns the result once it is complete.
@@ -64,6 +76,7 @@ func (c *Checksum) Step(work int) (sum uint64, done bool) {
 				c.values[0], c.values = nil, c.values[1:]
 			}
 		case len(c.keys) > 0:
+			c.retained = 0
 			if r := c.keys[0]; !r.read() {
 				r.close()
 				c.keys[0], c.keys = nil, c.keys[1:]
@@ -101,19 +114,22 @@ func mix(h uint64, numbers ...uint64) uint64 {
 }
 
 // extend extends a hash by a string. A large string contributes only its length, and is added to the sum in later steps.
-func (c *Checksum) extend(h uint64, s []byte) uint64 {
+func (v valueSum) extend(h uint64, s []byte) uint64 {
+	c := v.c
 	if len(s) < large.From {
 		c.work += elementWork + len(s)
 		return mix(h, xxhash.Sum64(s))
 	}
 	h = mix(h, uint64(len(s)))
 	large.Share(s)
-	c.strings = append(c.strings, &largeString{prefix: h, all: s, rest: s, hash: xxhash.New()})
+	c.unhashed += int64(len(s))
+	c.strings = append(c.strings, &largeString{sum: v.sum, prefix: h, all: s, rest: s, hash: xxhash.New()})
 	return h
 }
 
 // largeString is a string that takes several steps. It is shared, so it does not change meanwhile.
 type largeString struct {
+	sum       *uint64
 	prefix    uint64
 	all, rest []byte
 	hash      *xxhash.Digest
@@ -122,10 +138,11 @@ type largeString struct {
 func (s *largeString) read(c *Checksum, limit int) (more bool) {
 	n := min(len(s.rest), limit-c.work)
 	_, _ = s.hash.Write(s.rest[:n]) // never fails
+	c.unhashed -= int64(n)
 	if s.rest, c.work = s.rest[n:], c.work+n; len(s.rest) > 0 {
 		return true
 	}
-	c.sum += mix(s.prefix, s.hash.Sum64())
+	*s.sum += mix(s.prefix, s.hash.Sum64())
 	return false
 }
 
@@ -141,35 +158,48 @@ type span struct {
 // keyReader adds each key of one database to a Checksum, once.
 type keyReader struct {
 	c      *Checksum
-	db     *DB
+	db     int // the number that the store had at the start
 	store  *store
 	unread []span              // in order
-	early  map[string]struct{} // keys in unread that were added, or found absent, out of turn
+	early  map[int]*earlyCells // by slot: the keys in unread that were added, or found absent, out of turn
 }
 
 func (r *keyReader) close() {
 	r.store.readers = slices.DeleteFunc(r.store.readers, func(other *keyReader) bool { return other == r })
 }
 
+// slotOf is the slot of a key's hash. A store that is not divided has all keys in the first.
+func (s *store) slotOf(hash uint64) int {
+	if !s.bySlot {
+		return 0
+	}
+	return slotOf(hash)
+}
+
 // read adds the keys of about one bucket.
 func (r *keyReader) read() (more bool) {
-	if len(r.unread) == 0 || r.db.store != r.store || r.store.slots == nil {
+	s := r.store
+	if len(r.unread) == 0 {
 		return false
 	}
-	first := r.unread[0]
-	p := r.store.slots.partOf(first.First)
-	if first.Last > p.Last {
-		first.Last, r.unread[0].First = p.Last, p.Last+1
-		r.unread = slices.Insert(r.unread, 0, first)
+	first, t := r.unread[0], &s.keys
+	if s.slots != nil {
+		p := s.slots.partOf(first.First)
+		if t = &p.tables[allKeys]; first.Last > p.Last {
+			first.Last, r.unread[0].First = p.Last, p.Last+1
+			r.unread = slices.Insert(r.unread, 0, first)
+		}
 	}
 	r.c.work += elementWork
-	r.unread[0].cursor = p.tables[allKeys].scan(first.cursor, 1, func(h *header) {
-		key := h.keyBytes()
-		hash := r.store.hash(key)
-		if at := slotOf(hash); at < first.First || at > first.Last || passed(first.cursor, hash) {
+	r.unread[0].cursor = t.scan(first.cursor, 1, func(h *header) {
+		hash := s.hash(h.keyBytes())
+		at := s.slotOf(hash)
+		due := at >= first.First && at <= first.Last && !passed(first.cursor, hash) && !r.early[at].has(hash)
+		// A key whose name is damaged is not where its hash says, so it has no other turn.
+		if due || r.c.tally != nil && s.keysOf(hash).find(hash, h.keyBytes()) == nil {
+			r.c.addKey(r.db, h)
+		} else {
 			r.c.work += elementWork
-		} else if _, early := r.early[string(key)]; !early {
-			r.c.addKey(r.db.id, h)
 		}
 	})
 	if r.unread[0].cursor == 0 {
@@ -178,20 +208,33 @@ func (r *keyReader) read() (more bool) {
 	return true
 }
 
+// sharedCellMask bounds the cells of a slot that shares its table with others.
+const sharedCellMask = 127
+
 // readEarly lets the running checksums add a key before it can change.
-func (s *store) readEarly(hash uint64, key []byte) {
-	at := slotOf(hash)
+func (s *store) readEarly(hash uint64) {
+	at := s.slotOf(hash)
 	for _, r := range s.readers {
 		i := sort.Search(len(r.unread), func(i int) bool { return r.unread[i].Last >= at })
 		if i == len(r.unread) || at < r.unread[i].First || passed(r.unread[i].cursor, hash) {
 			continue
 		}
-		if _, early := r.early[string(key)]; early {
+		cells, t := r.early[at], s.keysOf(hash)
+		if cells.has(hash) {
 			continue
 		}
-		r.early[string(key)] = struct{}{}
-		if found := s.keysOf(hash).find(hash, key); found != nil {
-			r.c.addKey(r.db.id, *found)
+		if cells == nil {
+			mask := t.mask
+			if s.slots != nil && s.slots.partOf(at).shared() {
+				mask = min(mask, sharedCellMask)
+			}
+			cells = newEarlyCells(mask)
+			r.early[at] = cells
 		}
+		cells.read(t, hash, s.hash, func(h *header, its uint64) {
+			if s.slotOf(its) == at && !passed(r.unread[i].cursor, its) {
+				r.c.addKey(r.db, h)
+			}
+		})
 	}
 }

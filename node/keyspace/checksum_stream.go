@@ -19,12 +19,12 @@ type streamReader struct {
 
 // newStreamReader adds everything but entries and pending entries at once.
 func newStreamReader(v valueSum, s *Stream) *streamReader {
-	c, limits := v.c, s.ProducerLimits()
+	limits := s.ProducerLimits()
 	r := &streamReader{valueSum: v, stream: s, unread: idRange{last: s.lastID}, pending: map[*StreamGroup]*pendingReader{}}
-	c.sum += mix(v.key, streamPartSelf, s.lastID.MS, s.lastID.Seq, s.maxDeleted.MS, s.maxDeleted.Seq, s.added, uint64(limits.Seconds), uint64(limits.Records))
+	*v.sum += mix(v.key, streamPartSelf, s.lastID.MS, s.lastID.Seq, s.maxDeleted.MS, s.maxDeleted.Seq, s.added, uint64(limits.Seconds), uint64(limits.Records))
 	s.EachGroup(func(g *StreamGroup) bool {
-		group := valueSum{c, c.extend(mix(v.key, streamPartGroup, g.lastID.MS, g.lastID.Seq, uint64(g.read)), g.name)}
-		c.sum += group.key
+		group := valueSum{v.c, v.sum, v.extend(mix(v.key, streamPartGroup, g.lastID.MS, g.lastID.Seq, uint64(g.read)), g.name)}
+		*v.sum += group.key
 		g.EachConsumer(func(consumer *StreamConsumer) bool { return group.addMember(consumer.name) })
 		if last, ok := g.LastPending(); ok {
 			r.pending[g] = &pendingReader{valueSum: group, group: g, unread: idRange{last: last}, early: map[StreamID]struct{}{}}
@@ -32,15 +32,15 @@ func newStreamReader(v valueSum, s *Stream) *streamReader {
 		return true
 	})
 	s.EachRecord(func(pid, iid []byte, id StreamID, _ int) {
-		c.sum += c.extend(c.extend(mix(v.key, streamPartRecord, id.MS, id.Seq), pid), iid)
+		*v.sum += v.extend(v.extend(mix(v.key, streamPartRecord, id.MS, id.Seq), pid), iid)
 	})
 	return r
 }
 
 func (r *streamReader) add(e *StreamEntry) {
 	h := mix(r.key, streamPartEntry, e.ID.MS, e.ID.Seq)
-	e.Each(func(field, value []byte) { h = r.c.extend(r.c.extend(h, field), value) })
-	r.c.sum += h
+	e.Each(func(field, value []byte) { h = r.extend(r.extend(h, field), value) })
+	*r.sum += h
 }
 
 func (r *streamReader) read(limit int) (more bool) {
@@ -98,7 +98,7 @@ type pendingReader struct {
 
 func (r *pendingReader) add(id StreamID, p StreamPending, consumer *StreamConsumer) {
 	if _, early := r.early[id]; !early {
-		r.c.sum += r.c.extend(mix(r.key, streamPartPending, id.MS, id.Seq, uint64(p.Time), uint64(p.Count)), consumer.Name())
+		*r.sum += r.extend(mix(r.key, streamPartPending, id.MS, id.Seq, uint64(p.Time), uint64(p.Count)), consumer.Name())
 	}
 }
 
@@ -132,13 +132,13 @@ func (g *StreamGroup) pendingWillChange(id StreamID) {
 		if p, consumer, found := g.Pending(id); found {
 			r.add(id, p, consumer)
 		}
-		r.early[id] = struct{}{}
+		noteEarly(r.c, r.early, id)
 	}
 }
 
 // willBeDestroyed precedes the removal of the group.
 func (g *StreamGroup) willBeDestroyed() {
-	if r := g.reader(); r != nil {
+	if r := g.reader(); r != nil && r.read(r.c.work+longRead) && !r.c.yields(&g.stream.box) {
 		r.read(math.MaxInt)
 	}
 }

@@ -17,6 +17,7 @@ type valueReader interface {
 // valueSum is what all readers have.
 type valueSum struct {
 	c   *Checksum
+	sum *uint64
 	key uint64 // the hash that those of the elements extend
 }
 
@@ -34,8 +35,11 @@ func (c *Checksum) reads(b *box) bool { return b.reader() != nil && b.reader().c
 
 // attach gives a value a reader. It reads an inline collection at once, because its box does not outlive Reclaim.
 func (c *Checksum) attach(b *box, r valueReader) {
-	if _, small := b.inlinable(b.keyBytes()); small && b.state&(viewing|loose) != 0 {
+	if _, small := b.inlinable(b.keyBytes()); c.ks == nil || small && b.state&(viewing|loose) != 0 {
 		r.read(math.MaxInt)
+		return
+	}
+	if b.reader() != nil && c.yields(b) {
 		return
 	}
 	b.fix()
@@ -58,15 +62,24 @@ func (c *Checksum) release(b *box) {
 // finishReading lets a Checksum read the rest of the value, before changes that are not announced.
 func (b *box) finishReading() {
 	if r := b.reader(); r != nil {
-		r.read(math.MaxInt)
+		if !r.checksum().yields(b) {
+			r.read(math.MaxInt)
+		}
 		r.checksum().release(b)
 	}
 }
 
 // addKey adds a key. It adds a compact value at once, and attaches a reader to any other.
 func (c *Checksum) addKey(db int, h *header) {
-	v := valueSum{c, c.extend(mix(uint64(db), uint64(h.typ()), uint64(h.expireAt())), h.keyBytes())}
-	c.sum += v.key
+	v := valueSum{c: c, sum: &c.sum}
+	if c.tally != nil {
+		v.sum = c.tally(db, h.keyBytes())
+	}
+	if c.added++; h.boxed() {
+		c.largest = max(c.largest, h.box().size)
+	}
+	v.key = v.extend(mix(uint64(db), uint64(h.typ()), uint64(h.expireAt())), h.keyBytes())
+	*v.sum += v.key
 	switch o := (Ref{h: h}).Object().(type) {
 	case nil:
 		v.addMember(h.str())
@@ -102,17 +115,17 @@ func (c *Checksum) addKey(db int, h *header) {
 // The next three return true so that they can be passed to iterators.
 
 func (v valueSum) addMember(member []byte) bool {
-	v.c.sum += v.c.extend(v.key, member)
+	*v.sum += v.extend(v.key, member)
 	return true
 }
 
 func (v valueSum) addScored(member []byte, score float64) bool {
-	v.c.sum += v.c.extend(mix(v.key, math.Float64bits(score)), member)
+	*v.sum += v.extend(mix(v.key, math.Float64bits(score)), member)
 	return true
 }
 
 func (v valueSum) addField(field, value []byte, expireAt int64) bool {
-	v.c.sum += v.c.extend(v.c.extend(mix(v.key, uint64(expireAt)), field), value)
+	*v.sum += v.extend(v.extend(mix(v.key, uint64(expireAt)), field), value)
 	return true
 }
 
@@ -123,7 +136,7 @@ type tableReader struct {
 	table  *table
 	seed   *HashSeed
 	cursor uint64
-	early  map[string]struct{} // members after the cursor that were added, or found absent, out of turn
+	early  *earlyCells // members after the cursor that were added, or found absent, out of turn
 }
 
 func (r *tableReader) add(h *header) {
@@ -140,7 +153,7 @@ func (r *tableReader) add(h *header) {
 func (r *tableReader) read(limit int) bool {
 	visit := func(h *header) {
 		// A table that has shrunk returns members again.
-		if _, early := r.early[string(h.keyBytes())]; !early && !passed(r.cursor, r.seed.hash(h.keyBytes())) {
+		if hash := r.seed.hash(h.keyBytes()); !r.early.has(hash) && !passed(r.cursor, hash) {
 			r.add(h)
 		}
 	}
@@ -162,16 +175,17 @@ func (b *box) memberWillChange(member []byte) {
 func (b *box) readMemberEarly(member []byte) {
 	r := b.reader().(*tableReader)
 	hash := r.seed.hash(member)
-	if _, early := r.early[string(member)]; early || passed(r.cursor, hash) {
+	if r.early.has(hash) || passed(r.cursor, hash) {
 		return
 	}
 	if r.early == nil {
-		r.early = map[string]struct{}{}
+		r.early = newEarlyCells(r.table.mask)
 	}
-	r.early[string(member)] = struct{}{}
-	if found := r.table.find(hash, member); found != nil {
-		r.add(*found)
-	}
+	r.early.read(r.table, hash, r.seed.hash, func(h *header, its uint64) {
+		if !passed(r.cursor, its) {
+			r.add(h)
+		}
+	})
 }
 
 // listReader reads a list. The unread elements are consecutive. Their place is kept as a distance from the end that
@@ -203,7 +217,7 @@ func (r *listReader) add(skip, n, limit int) (added int) {
 		element, _ := it.Next()
 		index := r.first + skip + added
 		if _, early := r.early[index]; !early {
-			r.c.sum += r.c.extend(mix(r.key, uint64(index)), element)
+			*r.sum += r.extend(mix(r.key, uint64(index)), element)
 		}
 	}
 	return added
@@ -265,7 +279,7 @@ func (l *List) elementWillChange(i int) {
 		r.early = map[int]struct{}{}
 	}
 	r.add(i-r.start(), 1, math.MaxInt)
-	r.early[r.first+i-r.start()] = struct{}{}
+	noteEarly(r.c, r.early, r.first+i-r.start())
 }
 
 // jsonReader reads a document.
@@ -278,9 +292,10 @@ type jsonReader struct {
 
 // jsonPart is a value in a document.
 type jsonPart struct {
-	path  uint64 // a hash of its location
-	value jsondoc.Value
-	next  int // the first unread element of a large array
+	path   uint64 // a hash of its location
+	value  jsondoc.Value
+	next   int // the first unread child of a large container
+	cursor int // of that child in an object
 }
 
 // jsonPiece is the size up to which a part of a document is hashed as its text.
@@ -293,14 +308,15 @@ func (r *jsonReader) read(limit int) bool {
 		switch {
 		case p.value.Size() <= jsonPiece:
 			r.text = p.value.Append(r.text[:0]) // never large, so it can be reused
-			r.c.sum += r.c.extend(p.path, r.text)
+			*r.sum += r.extend(p.path, r.text)
 			r.c.work += 16 * len(r.text) // formatting is much slower than hashing
 		case p.value.Kind() == jsondoc.String:
-			r.c.sum += r.c.extend(mix(p.path, uint64(jsondoc.String)), stringBytes(p.value.Str()))
+			*r.sum += r.extend(mix(p.path, uint64(jsondoc.String)), stringBytes(p.value.Str()))
 		case p.value.Kind() == jsondoc.Object:
-			for name, child := range p.value.Members() {
-				p.path = r.c.extend(p.path, stringBytes(name)) // so the order of members counts
-				r.unread = append(r.unread, jsonPart{path: mix(p.path, uint64(jsondoc.Object)), value: child})
+			if name, child, cursor, ok := p.value.NextMember(p.cursor); ok {
+				p.next, p.cursor = p.next+1, cursor
+				p.path = r.extend(p.path, stringBytes(name)) // so the order of members counts
+				r.unread = append(r.unread, p, jsonPart{path: mix(p.path, uint64(jsondoc.Object)), value: child})
 			}
 		default:
 			if child, ok := p.value.Index(p.next); ok {
@@ -317,7 +333,7 @@ func (j *JSON) detachReader() {
 	if r, reading := j.reader().(*jsonReader); reading && !r.cloned {
 		for i := range r.unread {
 			if v := r.unread[i].value; v.IsContainer() {
-				r.unread[i].value = v.Clone()
+				r.unread[i].value, r.unread[i].cursor = v.Clone(), r.unread[i].next
 			}
 		}
 		r.cloned = true

@@ -84,6 +84,9 @@ func (s *store) disown(hash uint64, h *header) {
 		s.mem -= int64(h.memory())
 		return
 	}
+	if r := h.box().reader(); r != nil {
+		r.checksum().retained += h.box().size
+	}
 	h.box().moveTo(&s.keyspace().detached)
 	if h.box().state &^= stored; h.box().state&created != 0 {
 		s.keyspace().undo.garbage += h.box().size
@@ -130,11 +133,14 @@ func (s *store) find(key []byte) (hash uint64, slot **header) {
 	if s.bySlot {
 		hash = s.cfg.HashSeed.slottedHash(key)
 		if len(s.readers) > 0 {
-			s.readEarly(hash, key)
+			s.readEarly(hash)
 		}
 		return hash, s.keysOf(hash).find(hash, key)
 	}
 	hash = s.hashOf(key)
+	if len(s.readers) > 0 {
+		s.readEarly(hash)
+	}
 	return hash, s.keys.find(hash, key)
 }
 
@@ -189,6 +195,7 @@ func (db *DB) Flush() {
 }
 
 func (s *store) dropArenas() {
+	s.voidChecksums(errFlushed) // only now, because a flush may be rolled back
 	s.dropped = true
 	s.arena.Drop()
 	s.chains.Drop()

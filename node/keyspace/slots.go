@@ -83,6 +83,7 @@ func (ks *Keyspace) divideBySlot() {
 	defer ks.pauseUndo()()
 	ks.bySlot = true
 	for _, db := range ks.dbs {
+		db.voidChecksums(errDivided)
 		keys, expires := db.keys, db.expires
 		db.bySlot, db.keys, db.expires, db.expireCursor = true, table{}, table{}, 0
 		db.bounds = expiryBounds{}

@@ -251,6 +251,25 @@ func (v Value) Members() iter.Seq2[string, Value] {
 	}
 }
 
+// NextMember returns the first member of an object from a cursor on, and the cursor after it. Cursors begin at 0 and
+// are valid until the object changes. In a Clone, the cursor after n members is n.
+func (v Value) NextMember(cursor int) (name string, value Value, next int, ok bool) {
+	if v.tag() == tagObjectNode {
+		for i, m := range v.object().members[cursor:] {
+			if m.value.tag() != tagDeleted {
+				return m.name, m.value, cursor + i + 1, true
+			}
+		}
+		return "", Value{}, 0, false
+	}
+	for name, value := range v.Members() { // a packed object has few
+		if next++; next > cursor {
+			return name, value, next, true
+		}
+	}
+	return "", Value{}, 0, false
+}
+
 // Depth is how deeply arrays and objects are nested in the value: 0 for a scalar. It visits all of it.
 func (v Value) Depth() (depth int) {
 	if !v.IsContainer() {
