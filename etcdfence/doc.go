@@ -16,6 +16,7 @@
 //	placement/<nnnn>                 the name of a shard's etcd cluster; absent: main
 //	pauses/<id>                      for how long primaries should start no append, see Cut; on a lease
 //	reshard                          the last resharding job, see package internal/app/reshard
+//	upgrade                          JSON level.Hold: the format level that shards may rise to
 //	users/<name>                     JSON User; only read here, the control plane writes them
 //	parameters/<name>                JSON: a value as CONFIG SET takes it, for --managed-parameters
 //	creating/<snapshot>              marks unpublished files that the control plane's next attempt may delete
@@ -29,9 +30,12 @@
 //	shards/<nnnn>/level              JSON: the format level being written; absent: 1
 //	shards/<nnnn>/owner              the ID under which this etcd owns the objects, see Claim; never deleted
 //	shards/<nnnn>/snapshotter        ID of the node that is creating a snapshot, on its own lease
+//	shards/<nnnn>/repair             JSON Repair
+//	shards/<nnnn>/reloading          ID of the differing replica that is reloading, on its own lease
 //	shards/<nnnn>/log/<seq>          one wal entry; seq as 20 decimal digits
 //	shards/<nnnn>/pieces/<seq>-<i>   512 KiB of a large entry, see Pieces; i as 10 digits
 //	shards/<nnnn>/handover           JSON Handover, on the primary's lease
+//	shards/<nnnn>/verify/            record, request and reports/<name>, see package internal/storage/verdict
 //
 // The log keys form the head. It starts right after sealed.seq and has no holes, so the log's tail is
 // sealed.seq plus the number of log keys. The sealed key is created with the shard and never deleted. A

@@ -34,6 +34,7 @@ func (s *Shard) Rebuild(ctx context.Context, was State, next Sealed) error {
 	if next.Position() != was.Sealed.Position() {
 		ops = append(ops,
 			clientv3.OpDelete(s.k.log, clientv3.WithRange(s.k.logEnd)),
+			clientv3.OpDelete(s.k.verify(), clientv3.WithPrefix()),
 			clientv3.OpDelete(s.k.pieces, clientv3.WithRange(s.k.piecesEnd)))
 	}
 	// An entry is only ever added after the last one, and trimmed with the pointer.

@@ -29,6 +29,11 @@ type Snapshotter struct {
 // BecomeSnapshotter takes the place for a node, whose id is for people. Error:
 // ErrSnapshotterExists.
 func (s *Shard) BecomeSnapshotter(ctx context.Context, nodeID string) (*Snapshotter, error) {
+	return s.lock(ctx, s.k.snapshotter(), nodeID)
+}
+
+// lock creates a key under a lease of its own.
+func (s *Shard) lock(ctx context.Context, key, nodeID string) (*Snapshotter, error) {
 	cli, err := s.Client(ctx)
 	if err != nil {
 		return nil, err
@@ -38,7 +43,6 @@ func (s *Shard) BecomeSnapshotter(ctx context.Context, nodeID string) (*Snapshot
 		return nil, fmt.Errorf("open an etcd session: %w", err)
 	}
 	p := &Snapshotter{s: s, session: session}
-	key := s.k.snapshotter()
 	resp, err := cli.Txn(ctx).If(clientv3.Compare(clientv3.CreateRevision(key), "=", 0)).
 		Then(clientv3.OpPut(key, nodeID, clientv3.WithLease(session.Lease()))).Commit()
 	if err == nil && !resp.Succeeded {

@@ -108,12 +108,16 @@ type NodeInfo struct {
 	Key        string `json:"key,omitempty"`      // by which other nodes know it that connect to it; "": of a version that takes none
 	Relayed    bool   `json:"relayed,omitempty"`  // it takes the clients that relays bring, see RegisterRelay
 	Observed   bool   `json:"observed,omitempty"` // it answers observers, see RegisterObserver
+	Indexing   bool   `json:"indexing,omitempty"` // it is a replica that still builds the search indexes of the data that it loaded
+	Checksum   int    `json:"checksum,omitempty"` // the version of the checksums by which it verifies its memory; 0: it does not
 	// UnreadUsers are the managed users whose rules it cannot read; nil: none.
 	UnreadUsers *UnreadUsers   `json:"unread_users,omitempty"`
 	Encryption  NodeEncryption `json:"encryption,omitzero"`
 	Placement   NodePlacement  `json:"placement,omitzero"`
 	Cluster     NodeCluster    `json:"cluster,omitzero"`
 	SlowScript  NodeScript     `json:"slow_script,omitzero"`
+	Upgrade     NodeUpgrade    `json:"upgrade,omitzero"`
+	Repair      NodeRepair     `json:"repair,omitzero"`
 	// LogRetention and LogRetentionSize are its settings of those names; "": of a version without them.
 	LogRetention     string `json:"log_retention,omitempty"`
 	LogRetentionSize int64  `json:"log_retention_size,omitempty"`

@@ -47,6 +47,7 @@ func (h host) Status() admin.Status {
 // Replication implements admin.Node.
 func (h host) Replication() admin.Replication {
 	r := admin.Replication{Replicas: h.replicas(), Leader: h.leader.Leader(), LeaderlessSince: h.leaderless.Load()}
+	r.Disputed = h.repair.Describe().Disputed
 	r.LagEntries, r.LagMillis = h.lag()
 	if p := h.leading.Load(); p != nil {
 		r.Primary, r.Committed = true, p.progress.Committed()

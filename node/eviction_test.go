@@ -93,9 +93,13 @@ func TestEvictionOutlivesAFailover(t *testing.T) {
 	write := func(n *Node, from int) {
 		t.Helper()
 		c := talk(t, n)
-		for i := range 2000 {
-			if got := c.Ask(fmt.Sprintf("SET key%d %s", from+i, value)); got != "+OK" {
-				t.Fatal(got)
+		const pipeline = 20
+		for first := from; first < from+2000; first += pipeline {
+			for i := range pipeline {
+				c.Send(fmt.Sprintf("SET key%d %s", first+i, value))
+			}
+			for range pipeline {
+				expectReply(t, c, "+OK")
 			}
 		}
 		if e := n.engine.Publish(); e.Evicted < 1000 || e.Dataset > 310_000 {

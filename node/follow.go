@@ -12,6 +12,7 @@ import (
 	"github.com/redoubtdb/redoubt/internal/base/backoff"
 	"github.com/redoubtdb/redoubt/internal/base/broken"
 	"github.com/redoubtdb/redoubt/node/internal/engine"
+	"github.com/redoubtdb/redoubt/node/internal/ops/repair"
 	"github.com/redoubtdb/redoubt/s3segments"
 	"github.com/redoubtdb/redoubt/wal"
 )
@@ -28,16 +29,31 @@ const standBackFor = 2 * time.Second
 func (n *Node) follow(ctx context.Context) (*etcdfence.Term, error) {
 	defer thawAtEnd(ctx, n.engine)()
 	for {
+		if err := n.repair.Check(); err != nil {
+			return nil, err
+		}
 		f := &follower{n: n}
 		fctx, cancel := context.WithCancelCause(ctx)
-		f.apply = func(e *wal.Entry) error { return n.apply(fctx, e) }
+		var refused error // outranks a concurrent cancellation, because the entry was applied in part
+		f.apply = func(e *wal.Entry) error {
+			err := n.apply(fctx, e)
+			if repair.Quarantines(err) {
+				refused = fmt.Errorf("entry %d: %w", e.Seq, err)
+			}
+			return err
+		}
 		f.vacant = func() { cancel(errVacant) }
 		f.again = time.AfterFunc(time.Hour, f.reconsider)
 		f.again.Stop()
+		unwatch := n.repair.Interrupt(func() { cancel(repair.ErrQuarantine) })
 		err := n.shard.Follow(fctx, n.engine.Position(), f)
+		unwatch()
 		f.stop()
 		vacant := errors.Is(context.Cause(fctx), errVacant)
 		cancel(nil)
+		if refused != nil {
+			return nil, fmt.Errorf("follow the log: %w", refused)
+		}
 		if vacant && ctx.Err() == nil {
 			if err = n.mayContinueLog(ctx, f.applied().Seq); err == nil {
 				var term *etcdfence.Term
@@ -49,7 +65,7 @@ func (n *Node) follow(ctx context.Context) (*etcdfence.Term, error) {
 		switch {
 		case ctx.Err() != nil:
 			return nil, ctx.Err()
-		case err == nil:
+		case err == nil, errors.Is(context.Cause(fctx), repair.ErrQuarantine):
 		case errors.Is(err, etcdfence.ErrTrimmed):
 			if err := n.trackingLeader(ctx, n.readSegments); err != nil {
 				return nil, err

@@ -85,7 +85,7 @@ func testLibrariesLast(t *testing.T, s simulated) {
 	one, _ = beginNode(t, cfg)
 	waitRole(t, one, RolePrimary)
 	has(one, "newest")
-	if m.Engine != level.Engine(level.Functions) {
+	if m.Engine != level.NewestEngine {
 		t.Errorf("a snapshot with libraries says engine %d, older versions would read it", m.Engine)
 	}
 }

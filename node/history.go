@@ -23,12 +23,15 @@ func (n *Node) awaitsRollCall() bool {
 
 // mayContinueLog checks, before a campaign, that no entry beyond etcd's log is known to exist. Usually it makes no
 // request. After a lapse in contact this node may lag behind a restored backup and so have noticed nothing: it then
-// reads the registrations again and lists the segments. Errors: etcdfence.ErrDiverged.
+// reads the registrations again and lists the segments. Errors: etcdfence.ErrDiverged, repair.ErrQuarantine.
 func (n *Node) mayContinueLog(ctx context.Context, applied uint64) error {
+	period, due := n.rollCall.unverified()
+	if err := n.repair.MayLead(ctx, due); err != nil {
+		return err
+	}
 	if n.region.Mode().Standby() {
 		return nil // the term will append nothing
 	}
-	period, due := n.rollCall.unverified()
 	if !due || broken.Is(broken.OldLogTrusted) {
 		return n.outrun(ctx, n.replicas(), applied)
 	}

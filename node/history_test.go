@@ -36,7 +36,7 @@ func TestRegistrationsAreReadAgainAfterLapse(t *testing.T) {
 			t.Fatal(err)
 		}
 		defer ahead.Close()
-		lagging := &Node{cfg: Config{NodeID: "n2"}, shard: n.shard, segments: n.segments, log: slog.New(slog.DiscardHandler)}
+		lagging := &Node{cfg: Config{NodeID: "n2"}, shard: n.shard, segments: n.segments, repair: n.repair, log: slog.New(slog.DiscardHandler)}
 		lagging.rollCall.reached(time.Now().Add(-time.Hour))
 		lagging.rollCall.reached(time.Now())
 		for range 2 {

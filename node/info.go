@@ -44,6 +44,7 @@ func (h host) Details(field infoField, v *engine.View) {
 	n.region.info(field)
 	infoLevel(field, n)
 	infoEncryption(field, n)
+	n.verifier.Info(field)
 	field("snapshot_age_seconds", int64(n.snapshotter.Age().Seconds()))
 	field("replay_estimate_ms", n.snapshotter.ReplayTime().Milliseconds())
 	field("snapshots_by", n.snapshotter.TakenBy())

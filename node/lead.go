@@ -31,6 +31,7 @@ func (n *Node) lead(ctx context.Context, term *etcdfence.Term) error {
 	previous := term.Tail().Epoch
 	first := previous <= snapshot.ImportEpoch // nobody has led it yet
 	n.elected.Store(true)
+	n.upgrade.beginTerm(ctx, term)
 	slots, err := n.slotsBeforeRecovery(ctx, term)
 	if err == nil {
 		err = n.openEpoch(ctx, term)
@@ -62,10 +63,12 @@ func (n *Node) lead(ctx context.Context, term *etcdfence.Term) error {
 	duty(n.engine.EvictLoop)
 	duty(func(ctx context.Context) { n.seal(ctx, p) })
 	duty(func(ctx context.Context) { n.checkLog(ctx, p) })
+	duty(func(ctx context.Context) { n.scrubbing.run(ctx, &n.cfg, n.store, n.shard, n.log, false) })
 	duty(func(ctx context.Context) { n.raiseLevel(ctx, p) })
 	duty(func(ctx context.Context) { n.manageKeys(ctx, p) })
 	duty(func(ctx context.Context) { n.encryption.roster.store(ctx, term, n.log) })
 	duty(func(ctx context.Context) { n.moveSlots(ctx, p) })
+	duty(func(ctx context.Context) { n.verifier.Lead(ctx, term) })
 	duty(func(ctx context.Context) { n.followEtcdLeader(ctx, term.Epoch(), previous) })
 	if n.cfg.clusterMode() {
 		duty(func(ctx context.Context) { n.announcePrimary(ctx, p) })

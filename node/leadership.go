@@ -56,6 +56,9 @@ func (p *leadership) Add(u *wal.Unit) (uint64, error) { return p.appender.Add(u)
 // Cork implements engine.Term.
 func (p *leadership) Cork(on bool) { p.appender.Cork(on) }
 
+// EndEntry implements engine.Term.
+func (p *leadership) EndEntry() { p.appender.EndEntry() }
+
 // Committed implements engine.Term.
 func (p *leadership) Committed() uint64 { return p.appender.Committed() }
 

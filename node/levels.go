@@ -41,12 +41,12 @@ func (r *readers) saw(now time.Time, nodes []etcdfence.NodeInfo) {
 }
 
 // next is the level that a shard may be raised to, and notes who keeps it from more.
-func (r *readers) next(now time.Time, at int, newShard bool, log *slog.Logger) int {
+func (r *readers) next(now time.Time, at int, newShard bool, hold level.Hold, log *slog.Logger) int {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	to, held := r.seen.Next(now, at, newShard)
+	to, held := r.seen.Next(now, at, newShard, hold)
 	if held != r.held && held != "" {
-		log.Info("the format level cannot rise until older nodes are upgraded", "format_level", at, "newest", level.Newest, "held by", held)
+		log.Info("the format level cannot rise yet", "format_level", at, "newest", level.Newest, "held by", held)
 	}
 	r.held = held
 	return to
@@ -77,6 +77,7 @@ func adoptLevel(e *engine.Engine, at int) error {
 // the newest or the term ends.
 func (n *Node) raiseLevel(ctx context.Context, p *leadership) {
 	for n.engine.Level() < level.Newest && ctx.Err() == nil {
+		n.upgrade.advance(ctx, time.Now().UTC())
 		if !n.tryLevel(ctx, p.term, p.first || n.awaitsSlotsLevel()) && pause(ctx, levelLookEvery) != nil {
 			return
 		}
@@ -93,7 +94,7 @@ func (n *Node) awaitsSlotsLevel() bool {
 // tryLevel raises the shard's level if that may be, and reports whether it has risen.
 func (n *Node) tryLevel(ctx context.Context, term *etcdfence.Term, newShard bool) bool {
 	was := n.engine.Level()
-	to := n.readers.next(time.Now(), was, newShard, n.log)
+	to := n.readers.next(time.Now(), was, newShard, n.upgrade.hold(), n.log)
 	// A member of a sharded cluster cannot work below this level, so it does not wait for older nodes that are offline.
 	if t := n.directory.Topology(); t != nil && t.Has(n.cfg.Shard) {
 		to = max(to, level.Slots)
@@ -122,11 +123,23 @@ func (n *Node) allRead(all []etcdfence.NodeInfo, at int) bool {
 	return true
 }
 
+// levelHeldBy says what a leader's shard waits for, or nothing.
+func levelHeldBy(n *Node) string {
+	switch p, hold := n.leading.Load(), n.upgrade.hold(); {
+	case p == nil || n.engine.Level() >= level.Newest:
+	case !p.standby:
+		return n.readers.heldBy()
+	case hold.Ceiling() < level.Newest:
+		return hold.Waiting()
+	}
+	return ""
+}
+
 // infoLevel tells in INFO what is written, and what a primary waits for.
 func infoLevel(field infoField, n *Node) {
 	field("level", n.engine.Level())
 	field("level_newest", level.Newest)
-	if held := n.readers.heldBy(); held != "" && n.leading.Load() != nil {
+	if held := levelHeldBy(n); held != "" {
 		field("level_held_by", held)
 	}
 }

@@ -82,6 +82,9 @@ func (n *Node) loadOnce(ctx context.Context) error {
 	limits := *n.engine.Keyspace().Config()
 	n.engine.Unlock()
 	limits.HashSeed = keyspace.NewHashSeed(secret)
+	if err := n.repair.BeginLoad(ctx); err != nil {
+		return err
+	}
 	start := time.Now()
 	l, err := repo.Load(ctx, n.cfg.Shard, snapshot.LoadOptions{Head: n.shard, Keyspace: limits, Progress: n.loading})
 	if err != nil {

@@ -94,7 +94,7 @@ func (n *Node) noteLog(p *leadership, loss *snapshot.Loss) {
 func (n *Node) saveCommand(loss *snapshot.Loss) string {
 	from, applied := n.announce.any, loss.Last()
 	for _, r := range n.replicas() {
-		if r.Role == RoleReplica.String() && r.Applied >= applied {
+		if r.Role == RoleReplica.String() && !r.Repair.Disputed && r.Applied >= applied {
 			from, applied = r.Address, r.Applied
 		}
 	}

@@ -5,6 +5,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/redoubtdb/redoubt/internal/storage/verdict"
 	"github.com/redoubtdb/redoubt/node/internal/memory/defrag"
 	"github.com/redoubtdb/redoubt/node/internal/ops/metrics"
 	"github.com/redoubtdb/redoubt/s3segments"
@@ -26,6 +27,7 @@ func (n *Node) newMetrics() *metrics.Metrics {
 		Defrag:            func() defrag.Stats { return n.defrag.Stats() },
 		Role:              n.Role,
 		Term:              func() metrics.Term { return n.leading.Load().measure() },
+		Quarantined:       func() bool { return n.repair.Describe().Quarantine != "" },
 		TermsWon:          n.termsWon.Load,
 		Applied:           n.committedSeq,
 		Lag:               n.lag,
@@ -33,6 +35,9 @@ func (n *Node) newMetrics() *metrics.Metrics {
 		Region:            n.region.Status,
 		StoreUp:           func() bool { _, down := n.store.Outage(); return !down },
 		Snapshots:         n.snapshotter,
+		Scrub:             n.scrubbing.scrubber.Health,
+		EtcdDiffers:       n.scrubbing.etcdDiffers.Load,
+		Verification:      func() verdict.Record { return n.verifier.Record() },
 		Clients:           func() int { return n.server.Clients() },
 		MaxClients:        func() int64 { return n.settings.MaxClients.Load() },
 		TLSFailures:       func() uint64 { return n.server.Stats.TLSFailures.Load() },

@@ -23,7 +23,9 @@ import (
 	"github.com/redoubtdb/redoubt/node/internal/ops/admin"
 	"github.com/redoubtdb/redoubt/node/internal/ops/insights"
 	"github.com/redoubtdb/redoubt/node/internal/ops/metrics"
+	"github.com/redoubtdb/redoubt/node/internal/ops/repair"
 	"github.com/redoubtdb/redoubt/node/internal/ops/snapshotter"
+	"github.com/redoubtdb/redoubt/node/internal/ops/verifier"
 	"github.com/redoubtdb/redoubt/node/internal/server"
 	"github.com/redoubtdb/redoubt/node/internal/server/sentinel"
 	"github.com/redoubtdb/redoubt/node/keyspace"
@@ -50,10 +52,13 @@ type Node struct {
 	sentinel    *sentinel.Server // nil: it is not served
 	sentinelAt  string           // where others are told that it is
 	rescuer     *rescuer
+	repair      *repair.Repairer
 	metrics     *metrics.Metrics
 	defrag      *defrag.Defragmenter
 	insights    *insights.Collector
 	snapshotter *snapshotter.Snapshotter
+	scrubbing   scrubbing
+	verifier    *verifier.Verifier
 	member      *membership.Member
 	mesh        *membership.Mesh // nil: the node is not in cluster mode
 	announce    addresses
@@ -74,6 +79,8 @@ type Node struct {
 	peers          atomic.Pointer[[]etcdfence.NodeInfo]
 	bringers       atomic.Pointer[[]etcdfence.NodeInfo] // relays: processes that pass clients on and are no nodes
 	readers        *readers
+	firstBuild     firstBuild
+	upgrade        upgrade
 	rollCall       rollCall
 	region         region
 	placement      placement
@@ -146,15 +153,18 @@ func New(cfg Config) (*Node, error) {
 	})
 	n.rescuer = newRescuer(n, tail)
 	n.region.regionEnv = newRegionEnv(n)
+	n.upgrade = upgrade{cfg: &n.cfg, cluster: n.shard.Cluster, log: n.log}
 	n.member = n.newMember()
 	n.joinTerms = joinTerms{cfg: &n.cfg, engine: n.engine, settings: n.settings}
 	n.insights = n.newInsights()
+	n.verifier = newVerifier(n)
 	if err := n.configure(); err != nil {
 		return nil, errors.Join(fmt.Errorf("node: %w", err), ln.Close())
 	}
 	if n.identity, err = channel.NewIdentityOn(cfg.dialer()); err != nil {
 		return nil, errors.Join(fmt.Errorf("node: %w", err), ln.Close())
 	}
+	n.repair = newRepairer(n)
 	n.server = server.New(n.engine, server.Config{
 		Settings: &n.settings.Settings, Listeners: ln, Nodes: n.takesClients(ln.Files), Moved: n.moveOnward(), Handshake: cfg.TLS.Handshake, Logger: n.log,
 		Loops: cfg.eventLoops(),
@@ -218,8 +228,10 @@ func (n *Node) runDuties(ctx context.Context) error {
 	g.Go(func() error { return n.watchHandover(gctx) })
 	g.Go(func() error { return n.watchOwner(gctx) })
 	g.Go(func() error { return n.rescuer.watch(gctx) })
+	g.Go(func() error { return n.repair.Run(gctx) })
 	g.Go(func() error { return n.region.watch(gctx) })
 	g.Go(func() error { return n.watchLevel(gctx) })
+	g.Go(func() error { return n.upgrade.watch(gctx) })
 	g.Go(func() error { return n.encryption.watchKeys(gctx, n.shard, n.log, n.roleChanged) })
 	g.Go(func() error { return n.snapshotter.Watch(gctx) })
 	g.Go(func() error { return examineEtcd(gctx, n.shard, n.log) })
@@ -227,6 +239,7 @@ func (n *Node) runDuties(ctx context.Context) error {
 	g.Go(func() error { return n.snapshotter.Run(gctx) })
 	g.Go(func() error { return n.admin.Run(gctx) })
 	g.Go(func() error { return n.insights.Run(gctx) })
+	g.Go(func() error { return n.verifier.Run(gctx) })
 	g.Go(func() error { return n.releaseMemory(gctx) })
 	g.Go(func() error { return n.engine.RunIndexes(gctx) })
 	if n.cfg.PaceCollector {
@@ -253,26 +266,27 @@ func (n *Node) runDuties(ctx context.Context) error {
 
 // runRoles is the node's life: load, follow, lead, and again.
 func (n *Node) runRoles(ctx context.Context) error {
-	mustLoad := true
+	err := n.trackingLeader(ctx, n.loadData)
 	for {
-		if mustLoad {
-			if err := n.trackingLeader(ctx, n.loadData); err != nil {
-				return err
-			}
-			mustLoad = false
-		}
-		term, err := n.follow(ctx)
-		if err == nil {
-			err = n.region.lead(ctx, term)
-		}
 		switch {
-		case ctx.Err() != nil:
-			return ctx.Err()
+		case err == nil:
+			var term *etcdfence.Term
+			if term, err = n.follow(ctx); err == nil {
+				err = n.region.lead(ctx, term)
+			}
+		case repair.Quarantines(err):
+			why := err
+			err = n.trackingLeader(ctx, func(ctx context.Context) error { return n.repair.Quarantine(ctx, why, n.loadData) })
 		case errors.Is(err, errReload):
 			n.log.Warn("loading the data again", "why", err)
-			mustLoad = true
-		case err != nil:
+			if err = n.repair.Check(); err == nil {
+				err = n.trackingLeader(ctx, n.loadData)
+			}
+		default:
 			return err
+		}
+		if ctx.Err() != nil {
+			return ctx.Err()
 		}
 	}
 }

@@ -118,7 +118,7 @@ func (n *Node) describePlacement() etcdfence.NodePlacement {
 // localityOf translates a registration.
 func localityOf(i etcdfence.NodeInfo) locality.Node {
 	return locality.Node{
-		ID: i.ID, AZ: i.AZ, Version: fmt.Sprint(i.Version, "/", i.Reads), Started: i.Started, Replica: i.Role == RoleReplica.String(), Applied: i.Applied,
+		ID: i.ID, AZ: i.AZ, Version: fmt.Sprint(i.Version, "/", i.Reads), Started: i.Started, Replica: i.Role == RoleReplica.String() && !i.Indexing, Applied: i.Applied,
 		Distance: locality.Distance{Leader: i.Placement.EtcdLeader, RTT: i.Placement.RTT},
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/storage/level"
 	"github.com/redoubtdb/redoubt/node/internal/replica/acks"
+	"github.com/redoubtdb/redoubt/node/keyspace"
 )
 
 // registerEvery is how often a node says how far it has come, if it has.
@@ -27,6 +28,7 @@ func (n *Node) watchPeers(ctx context.Context) error {
 		n.rollCall.saw(peers) // after that: outrun goes by peers
 		n.sentinel.Changed()
 		n.readers.saw(time.Now(), peers)
+		n.upgrade.saw(all)
 		n.encryption.roster.observe(time.Now(), all)
 		n.member.SetNodes(all)
 		n.leader.Wake() // its key may be known now
@@ -83,7 +85,7 @@ func (n *Node) register(ctx context.Context) error {
 			n.letClientsGo() // other nodes take them from one that is registered
 			return ctx.Err()
 		}
-		if now := n.registration(); n.offLog.Load() || now.Dropped != said.Dropped || now.ObjectStorage != said.ObjectStorage || now.Role != said.Role || now.Applied != said.Applied || now.Snapshotting != said.Snapshotting || now.SnapshotError != said.SnapshotError || now.SlowReplayFrom != said.SlowReplayFrom || now.UnreadUsers != said.UnreadUsers || now.Encryption != said.Encryption || now.LogRetention != said.LogRetention || n.placementChanged(said.Placement, now.Placement) || now.Cluster != said.Cluster || now.SlowScript != said.SlowScript {
+		if now := n.registration(); n.offLog.Load() || now.Dropped != said.Dropped || now.ObjectStorage != said.ObjectStorage || now.Role != said.Role || now.Repair != said.Repair || now.Upgrade != said.Upgrade || now.Indexing != said.Indexing || now.Applied != said.Applied || now.Snapshotting != said.Snapshotting || now.SnapshotError != said.SnapshotError || now.SlowReplayFrom != said.SlowReplayFrom || now.UnreadUsers != said.UnreadUsers || now.Encryption != said.Encryption || now.LogRetention != said.LogRetention || n.placementChanged(said.Placement, now.Placement) || now.Cluster != said.Cluster || now.SlowScript != said.SlowScript {
 			reg.Update(now)
 			said = now
 		}
@@ -102,6 +104,9 @@ func (n *Node) placementChanged(was, is etcdfence.NodePlacement) bool {
 // registration adds to describe what needs the engine's lock.
 func (n *Node) registration() etcdfence.NodeInfo {
 	info := n.describe()
+	info.Repair = n.repair.Describe()
+	info.Upgrade = n.upgrade.describe(n.engine.Level())
+	info.Upgrade.Waiting = levelHeldBy(n)
 	if s := n.engine.Health.SlowScript.Load(); s != nil {
 		info.SlowScript = etcdfence.NodeScript{Name: s.Name, Function: s.Function, Client: s.Client, Since: s.Since.UTC()}
 	}
@@ -125,12 +130,15 @@ func (n *Node) describe() etcdfence.NodeInfo {
 	if at := n.dropped.Load(); at != nil {
 		dropped = at.Seq
 	}
+	role := n.Role()
 	return etcdfence.NodeInfo{
+		Indexing:     n.firstBuild.pending(role, n.engine.Search.Building()),
+		Checksum:     keyspace.TallyVersion,
 		Snapshotting: n.snapshotter.RunningSince(), SnapshotError: n.snapshotter.LastError(), SlowReplayFrom: n.snapshotter.SlowReplayFrom(),
 		UnreadUsers: n.unreadUsers.Load(), Encryption: n.describeEncryption(), Placement: n.describePlacement(),
 		LogRetention: n.settings.retention(), LogRetentionSize: n.cfg.Snapshots.Retention.MaxBytes, ObjectStorage: n.objectStorageState(), Cluster: n.describeCluster(),
 		ID: n.cfg.NodeID, Address: n.announce.any, TLSAddress: n.announce.tls, Sentinel: n.sentinelAt, AZ: n.cfg.AZ, Shard: n.cfg.Shard,
-		Role: n.Role().String(), Applied: n.committedSeq(), Dropped: dropped, Version: Version(), Reads: level.Newest, Key: n.identity.Key(), Relayed: true, Observed: true, Started: n.engine.Started(), Updated: time.Now().UTC(),
+		Role: role.String(), Applied: n.committedSeq(), Dropped: dropped, Version: Version(), Reads: level.Newest, Key: n.identity.Key(), Relayed: true, Observed: true, Started: n.engine.Started(), Updated: time.Now().UTC(),
 	}
 }
 

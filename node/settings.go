@@ -19,6 +19,7 @@ import (
 	"github.com/redoubtdb/redoubt/node/internal/engine"
 	"github.com/redoubtdb/redoubt/node/internal/memory/defrag"
 	"github.com/redoubtdb/redoubt/node/internal/ops/snapshotter"
+	"github.com/redoubtdb/redoubt/node/internal/ops/verifier"
 	"github.com/redoubtdb/redoubt/node/internal/server"
 )
 
@@ -37,6 +38,8 @@ type settings struct {
 
 	followEtcdLeader atomic.Bool
 	defrag           defrag.Settings
+	verify           verifier.Settings
+	verifyInterval   string // as it was given; guarded by the engine's lock
 
 	groupApplied atomic.Bool // the managed parameters have been read
 

@@ -85,6 +85,9 @@ var bindings = map[string]binding{
 		func(s *settings) *atomic.Int64 { return &s.logRetention },
 		func(s *settings) string { return s.retention() })),
 
+	"verify-interval":    {get: func(_ *engine.Engine, s *settings) string { return s.verifyInterval }, set: setVerifyInterval},
+	"verify-cpu-percent": atomicInt(func(s *settings) *atomic.Int64 { return &s.verify.CPUPercent }),
+
 	"databases":                   shown(func(s *settings) string { return strconv.Itoa(s.databases) }),
 	"maxmemory":                   {get: getMaxMemory, set: setMaxMemory},
 	"maxmemory-policy":            {get: getEvictionPolicy, set: setEvictionPolicy},

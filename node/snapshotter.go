@@ -30,6 +30,9 @@ type SnapshotConfig struct {
 	Keep          int           // how many stay of those that were made by themselves
 
 	Retention snapshot.Retention // what stays beside them, so that earlier moments can be restored
+
+	ScrubInterval time.Duration // between two scrubs of the shard's objects; 0: only on request
+	ScrubRate     int64         // bytes per second; 0: the node neither scrubs nor repairs
 }
 
 // Defaults of SnapshotConfig. The first two are Redis's.
@@ -62,6 +65,10 @@ func (c *SnapshotConfig) check() error {
 		return fmt.Errorf("log-retention must be between 0 and %s, not %v", autosnap.FormatRetention(autosnap.MaxRetention), c.Retention.For)
 	case c.Retention.MaxBytes < 0:
 		return fmt.Errorf("log-retention-size must not be negative, as %d is", c.Retention.MaxBytes)
+	case c.ScrubInterval < 0:
+		return fmt.Errorf("scrub-interval must not be negative, as %v is", c.ScrubInterval)
+	case c.ScrubRate < 0, c.ScrubRate == 0 && c.ScrubInterval > 0:
+		return fmt.Errorf("scrub-rate must be positive, not %d", c.ScrubRate)
 	case c.Keep < 1:
 		return fmt.Errorf("keep-snapshots must be at least 1, not %d", c.Keep)
 	}
@@ -86,7 +93,7 @@ func (n *Node) newSnapshotter() *snapshotter.Snapshotter {
 			return n.shard.BecomeSnapshotter(ctx, n.cfg.NodeID)
 		},
 		Serving:     func() bool { return n.Role() != RoleLoading && n.ready.Load() && n.region.Mode().Writes() },
-		IsReplica:   func() bool { return n.Role() == RoleReplica },
+		IsReplica:   func() bool { return n.Role() == RoleReplica && !n.repair.Describe().Disputed },
 		HasReplica:  func() bool { return n.leading.Load() != nil && n.readyReplica() != nil },
 		Logged:      n.logged.Load,
 		Sealed:      n.sealedUpTo,

@@ -625,7 +625,7 @@ func TestTLSRedisCLI(t *testing.T) {
 			t.Errorf("tls-auth-clients %s, redis-cli %v: %s", x.auth, x.args, out)
 		}
 		if x.good {
-			args := append([]string{"-p", port, "-t", "set,get,lpush", "-n", "2000", "-P", "16", "-q"}, x.args...)
+			args := append([]string{"-p", port, "-t", "set,get,lpush", "-c", "8", "-n", "2000", "-P", "16", "-q"}, x.args...)
 			if out, err := osexec.CommandContext(ctx, bench, args...).CombinedOutput(); err != nil || !bytes.Contains(out, []byte("GET:")) {
 				t.Errorf("redis-benchmark: %v\n%s", err, out)
 			}

@@ -32,6 +32,8 @@ type order struct {
 	slots  *slot.Set // keys of other slots may be left out; nil: none
 	// adjust checks or changes the data before it is verified. It is called once for each attempt, and may be nil.
 	adjust func(*replay) error
+	// skip is merge.Options.Skip. A repair sets it, and runs in a node, which has no memory for a second copy of the data.
+	skip func(seq uint64, why error)
 }
 
 // withLimits returns a copy of a Repo that configures keyspaces in another way.
@@ -54,7 +56,7 @@ func (b builder) store(ctx context.Context, o order, m *Manifest) error {
 	}
 	var s Shard
 	attempts := 0
-	_, err = b.build(ctx, o, func(st *replay) (err error) {
+	built, err := b.build(ctx, o, func(st *replay) (err error) {
 		if attempts++; attempts > 1 { // a key encrypts only one file
 			if file, err = b.repo.newScratch(ctx, b.dir, o.Shard); err != nil {
 				return err
@@ -68,7 +70,10 @@ func (b builder) store(ctx context.Context, o order, m *Manifest) error {
 	if err != nil {
 		return err
 	}
-	return b.repo.storeFile(ctx, s, file, m, b.meter)
+	if err := b.repo.storeFile(ctx, s, file, m, b.meter); err != nil {
+		return err
+	}
+	return b.repo.checkNotSuperseded(ctx, o.Shard, built.base, o.target.upTo)
 }
 
 // load returns verified data, which the caller closes.
@@ -106,7 +111,7 @@ func (b builder) build(ctx context.Context, o order, verify func(*replay) error)
 		}
 		return st, nil
 	})
-	if errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT) {
+	if o.skip == nil && (errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT)) {
 		r.log.Warn("no temporary disk space for a merge, loading the whole shard into memory instead", "shard", o.Shard, "err", err)
 		if st, err = r.replayTo(ctx, o.Source, o.target.upTo, b.meter); err == nil {
 			err = o.finish(st, verify)
@@ -156,7 +161,7 @@ func (b builder) merge(ctx context.Context, st *replay, base *candidate, o order
 	}
 	m := merge.New(merge.Options{
 		State: st.ks, Table: table(), Dir: spoolsIn(ctx, b.dir), Budget: b.repo.o.MergeMemory, Base: described, Slots: o.slots,
-		Progress: b.meter.steps,
+		Progress: b.meter.steps, Skip: o.skip,
 	})
 	defer m.Close()
 	if o.Head != nil {

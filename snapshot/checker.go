@@ -9,6 +9,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/redoubtdb/redoubt/internal/storage/damage"
 	"github.com/redoubtdb/redoubt/s3segments"
 	"github.com/redoubtdb/redoubt/wal"
 )
@@ -119,17 +120,21 @@ func firstNeeded(before []s3segments.SegmentInfo, entry uint64) uint64 {
 	return first
 }
 
-// base is the last entry that the furthest snapshot holds whose file is there and as
-// long as it should be; 0 when there is none.
+// base is the last entry that the furthest snapshot holds whose file is there, as
+// long as it should be, and not known to be damaged; 0 when there is none.
 func (c *Checker) base(ctx context.Context) (seq uint64, from string, err error) {
-	sizes, manifests := map[string]int64{}, map[string]s3segments.ObjectInfo{}
+	listing, manifests := damage.Listing{}, map[string]s3segments.ObjectInfo{}
 	err = c.repo.store.List(ctx, prefix, func(o s3segments.ObjectInfo) error {
 		if name, file, ok := nameOf(o.Key); ok && "/"+file == manifestFile {
 			manifests[name] = o
 		}
-		sizes[o.Key] = o.Size
+		listing[o.Key] = o
 		return nil
 	})
+	if err != nil {
+		return 0, "", err
+	}
+	found, err := listing.Snapshots(ctx, c.repo.store)
 	if err != nil {
 		return 0, "", err
 	}
@@ -146,8 +151,9 @@ func (c *Checker) base(ctx context.Context) (seq uint64, from string, err error)
 		if seen[name] = m; m.manifest == nil {
 			continue
 		}
+		damaged := slices.ContainsFunc(found, func(f damage.Finding) bool { return f.Snapshot == name && f.Shard == c.n })
 		part, err := m.manifest.Find(c.n)
-		if err == nil && sizes[part.RDB.Key] == part.RDB.Size && part.Position.Seq > seq {
+		if err == nil && !damaged && listing[part.RDB.Key].Size == part.RDB.Size && part.Position.Seq > seq {
 			seq, from = part.Position.Seq, "snapshot "+name
 		}
 	}

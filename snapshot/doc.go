@@ -8,15 +8,18 @@
 //
 //	snapshots/<name>/<nnnn>.rdb      shard nnnn's data
 //	snapshots/<name>/manifest.json   published last; without it there is no snapshot
+//	snapshots/_damage/               what a scrub has found, see package internal/storage/damage
 //	gc/<time>.json                   what a clean-up planned to delete, and why
 //	removed/<nnnn>.json              the Tombstone of a removed shard whose log was deleted
 //	aside/<name>/                    objects that a recovery set aside, and recovery-<nnnn>.json
 //	aside/promotion-<n>/             objects after the point at which another region was promoted
+//	aside/repair/                    versions of the data that a Repair did not keep
 //	aside/lost-<n>.json              their record (Lost, format 1), stored last
 //	snapshots/restore.<cluster>.*/   a point-in-time snapshot, while that new cluster is created from it
 //
 // Objects are written once, with If-None-Match: *, and never changed. Any snapshot of a shard plus the later
-// log is the live state, so the choice of snapshot affects only how fast a node starts.
+// log is the live state, so the choice of snapshot affects only how fast a node starts. The exception is
+// a snapshot from before a Repair.
 //
 // # Manifest, format version 1
 //
@@ -30,6 +33,7 @@
 //	verified_at        when every file had been loaded back and compared
 //	source             "automated" for a node's automatic snapshot, see GCOptions
 //	moment             the time of the data, only if it is before created_at
+//	supersedes         only in the snapshot of a Repair, as is skipped_from
 //	shards[]
 //	  shard, slots     number, and the hash slots it owned
 //	  sharded          only in a sharded cluster, where slots comes from the shard's log
@@ -53,8 +57,8 @@
 //	redoubt-engine     the engine's version
 //	redoubt-position   "seq 7 epoch 3 chain 00000000000000ff"
 //
-// Both objects have user metadata, for `aws s3api head-object`: kind, engine, engine-version, format, cluster
-// and snapshot. The RDB file also has shard, position, keys, checksum and digest.
+// Both objects have user metadata, for `aws s3api head-object`: kind, engine, engine-version, format, cluster,
+// snapshot and checksum. The RDB file also has shard, position, keys and digest.
 //
 // # Sharded clusters
 //
@@ -113,7 +117,8 @@
 //
 // PlanGC computes a plan with a pure function, and RunGC stores the plan before it deletes anything. A
 // shard's floor is the oldest position among its retained snapshots. Segments that end at or before the floor
-// are garbage. If the log after the floor has a gap, nothing is deleted.
+// are garbage. If the log after the floor has a gap, nothing is deleted. The snapshot at the floor is always
+// read first, and does not count if it is damaged.
 //
 // Snapshots are counted per shard, and cuts are counted separately. An undecided move of slots lowers its
 // source's floor to the last snapshot before the move. A removed shard's log is deleted after the retention,

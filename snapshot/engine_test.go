@@ -26,6 +26,8 @@ func TestOlderVersionsReadWhatTheyKnow(t *testing.T) {
 		ks.Indexes().Put(&keyspace.IndexDefinition{Name: "i", Args: strings.Fields(definition)})
 		return ks
 	}
+	failed := keyspace.New(keyspace.Config{})
+	failed.Indexes().Put(&keyspace.IndexDefinition{Name: "i", Args: strings.Fields("SCHEMA t TAG"), Build: keyspace.IndexBuild{State: keyspace.IndexFailed}})
 	for _, c := range []struct {
 		ks       *keyspace.Keyspace
 		at, want int
@@ -34,6 +36,7 @@ func TestOlderVersionsReadWhatTheyKnow(t *testing.T) {
 		{full, level.Functions, level.Functions}, {full, level.First, level.Functions}, {full, level.Regions + 1, level.Regions + 1},
 		{indexed("SCHEMA FILTER TAG BFLOAT16 TAG"), level.IndexOptions, level.Indexes}, {indexed("FILTER @t SCHEMA t TAG"), level.First, level.IndexOptions},
 		{indexed("SCHEMA v VECTOR FLAT 6 TYPE bfloat16 DIM 1 DISTANCE_METRIC L2"), level.IndexOptions, level.IndexOptions},
+		{failed, level.Regions, level.IndexFailures},
 		{bare, level.Restores, level.First}, {idempotent, level.StreamDelivery, level.StreamDelivery},
 		{bare, level.Scripts, level.First}, {timed, level.Scripts, level.Imports},
 		{bare, level.Encryption, level.First}, {full, level.Encryption, level.Functions},

@@ -10,11 +10,11 @@ import (
 // Every reader of snapshots survives two things in the same way: a damaged snapshot, and a concurrent clean-up.
 
 // firstIntact calls read with each candidate until one is not ErrDamaged, and then with nil for the start of the log.
-// It logs and returns what was wrong with the damaged ones.
+// It logs and returns what was wrong with the damaged ones. It stops at a repair, because older ones give the rejected data.
 func firstIntact(log *slog.Logger, found []candidate, read func(*candidate) error) (refused []error, err error) {
 	for i := range found {
 		c := &found[i]
-		if err = read(c); !errors.Is(err, ErrDamaged) {
+		if err = read(c); !errors.Is(err, ErrDamaged) || c.manifest.Supersedes {
 			return refused, err
 		}
 		log.Error("unusable snapshot, trying the previous one", "snapshot", c.manifest.Name, "shard", c.shard.Shard, "err", err)

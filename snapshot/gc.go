@@ -239,6 +239,8 @@ func (p *Plan) sortSnapshots(inv inventory, keep int) []*Manifest {
 		case inv.mayGo(s) && !s.Manifest.Moment.IsZero() && s.Manifest.CreatedAt.After(newer[keep-1].AsOf()):
 			kept = append(kept, s.Manifest)
 			p.Keep = append(p.Keep, planned(s.Manifest, "of an earlier moment, and made lately"))
+		case inv.keepsRepair(s.Manifest):
+			p.Keep = append(p.Keep, planned(s.Manifest, "of a repair, from which the log still continues"))
 		case inv.pins(s.Manifest):
 			p.Keep = append(p.Keep, planned(s.Manifest, "for a move of slots that is in progress"))
 		case inv.mayGo(s):

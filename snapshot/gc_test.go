@@ -334,9 +334,8 @@ func TestCleanUpChecksWhatItKeeps(t *testing.T) {
 	if _, err := w.repo.PlanGC(w.ctx, o); !errors.Is(err, ErrNoVerified) {
 		t.Errorf("both damaged: %v", err)
 	}
-	o.Quick = true // does not notice the flipped byte, does notice the length
-	p, err = w.repo.PlanGC(w.ctx, o)
-	if err != nil || p.Keep[0].Name != "two" {
+	o.Quick = true // still reads the snapshot that would replace the log
+	if p, err = w.repo.PlanGC(w.ctx, o); !errors.Is(err, ErrNoVerified) {
 		t.Errorf("quick: %+v, %v", p, err)
 	}
 	if _, err := w.repo.PlanGC(w.ctx, GCOptions{}); !errors.Is(err, ErrPlan) {

@@ -1,6 +1,7 @@
 package snapshot
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -40,8 +41,8 @@ type GCOptions struct {
 	// MinLog is how many bytes of a shard's log must be superfluous before any of it is deleted: a
 	// little costs nothing, and tells how the data came about.
 	MinLog int64
-	// Quick compares only the sizes of the files of snapshots that are kept.
-	// Otherwise they are downloaded and their SHA-256 is compared. Nor does it list
+	// Quick compares only the sizes of the files of snapshots that are kept, except those that replace what is deleted.
+	// Otherwise all are downloaded and their SHA-256 is compared. Nor does it list
 	// the segments that only the Retention keeps.
 	Quick bool
 	// Progress is told how far the check has come, a few times a second. May be nil.
@@ -64,18 +65,27 @@ func (r *Repo) PlanGC(ctx context.Context, o GCOptions) (*Plan, error) {
 	if o.Grace <= 0 {
 		o.Grace = DefaultGrace
 	}
-	inv, err := r.takeInventory(ctx, o)
-	if err != nil {
-		return nil, fmt.Errorf("plan a clean-up: %w", err)
+	for read := map[string]error{}; ; {
+		inv, err := r.takeInventory(ctx, o, read)
+		if err != nil {
+			return nil, fmt.Errorf("plan a clean-up: %w", err)
+		}
+		plan, err := decide(inv, o.Keep, o.Grace)
+		intact := true
+		if err == nil && o.Quick {
+			intact, err = r.confirm(ctx, plan.foundations(inv), read, newMeter(o.Progress))
+		}
+		if err != nil {
+			return nil, fmt.Errorf("plan a clean-up: %w", err)
+		}
+		if intact {
+			return plan, r.planRemoved(ctx, plan, o)
+		}
 	}
-	plan, err := decide(inv, o.Keep, o.Grace)
-	if err != nil {
-		return nil, fmt.Errorf("plan a clean-up: %w", err)
-	}
-	return plan, r.planRemoved(ctx, plan, o)
 }
 
-func (r *Repo) takeInventory(ctx context.Context, o GCOptions) (inventory, error) {
+// takeInventory is given the damage of the snapshots that have been read, by name.
+func (r *Repo) takeInventory(ctx context.Context, o GCOptions, read map[string]error) (inventory, error) {
 	inv := inventory{cluster: r.cluster, now: r.now().UTC(), automated: o.Automated, minLog: o.MinLog, logOnly: o.LogOnly}
 	// Files before manifests: a snapshot that is published in between is seen.
 	var err error
@@ -105,13 +115,15 @@ func (r *Repo) takeInventory(ctx context.Context, o GCOptions) (inventory, error
 		if errors.Is(s.Err, ErrNewerFormat) {
 			return inv, s.Err
 		}
-		c, m := checked{Summary: s, err: s.Err}, s.Manifest
+		c, m := checked{Summary: s, err: cmp.Or(s.Err, read[s.Name])}, s.Manifest
 		c.other = c.err == nil && len(shards) > 0 && (!slices.ContainsFunc(shards, m.has) || o.Automated && !holds(m, o.Heads))
 		if c.err == nil && m.Cut {
 			c.other = !ownCuts
 		}
 		if c.err == nil && !c.other && (len(good.fewest(m)) < o.Keep || !m.Cut && slices.ContainsFunc(retaining, m.has) || !m.Moment.IsZero()) {
-			if c.err, err = r.inspect(ctx, m, o.Quick, p); err != nil {
+			if o.Quick && s.Damage != nil {
+				c.err = s.Damage
+			} else if c.err, err = r.inspect(ctx, m, o.Quick, p); err != nil {
 				return inv, err
 			}
 			if c.err == nil {

@@ -52,6 +52,10 @@ type Manifest struct {
 	Resource string `json:"resource,omitempty"`
 	// FromNode is set if the data was read from a node's memory.
 	FromNode bool `json:"from_node,omitempty"`
+	// Supersedes is set by a Repair: earlier snapshots and the log do not lead to this data.
+	Supersedes bool `json:"supersedes,omitempty"`
+	// SkippedFrom is then the first entry that could not be applied; 0: none.
+	SkippedFrom uint64 `json:"skipped_from,omitempty"`
 }
 
 // AsOf is the time that the data is of. A snapshot's age counts from there.

@@ -11,6 +11,7 @@ import (
 
 	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/base/moment"
+	"github.com/redoubtdb/redoubt/internal/storage/damage"
 	"github.com/redoubtdb/redoubt/internal/storage/logread"
 	"github.com/redoubtdb/redoubt/s3segments"
 	"github.com/redoubtdb/redoubt/wal"
@@ -31,8 +32,8 @@ func reachOf(seq uint64, stamp time.Time, snapshot string) *Reach {
 }
 
 // Reach tells how far back a shard can be restored; nil: not at all, as yet. It goes by the manifests
-// and the oldest segment, so it takes few requests and no key, and knows nothing of damage in
-// between. Without a head, what only etcd has does not count.
+// and the oldest segment, so it takes few requests and no key, and knows only of the damage that
+// a scrub has recorded. Without a head, what only etcd has does not count.
 func (r *Repo) Reach(ctx context.Context, shard int, head Head) (*Reach, error) {
 	return r.shardLog(shard, head).reachSearch(ctx).run(ctx)
 }
@@ -43,10 +44,11 @@ func (r *Repo) ClusterReach(ctx context.Context, t *etcdfence.Topology, head fun
 	g, ctx := errgroup.WithContext(ctx)
 	g.SetLimit(listParallel)
 	snapshots := sync.OnceValues(func() ([]Summary, error) { return r.List(ctx) })
+	records, listErr := damage.List(ctx, r.store, damage.Prefix)
 	reaches := make([]*Reach, len(t.Shards))
 	for i, entry := range t.Shards {
 		search := reachSearch{
-			log: r.shardLog(entry.Number, nil), snapshots: snapshots,
+			log: r.shardLog(entry.Number, nil), snapshots: snapshots, records: func() (damage.Listing, error) { return records, listErr },
 			findHead: func() (Head, error) { return r.headOrStored(ctx, entry.Number, head(entry.Number)) },
 			added:    entry.Initial.Empty(), removed: entry.State == etcdfence.Removed,
 		}
@@ -65,6 +67,7 @@ func (r *Repo) ClusterReach(ctx context.Context, t *etcdfence.Topology, head fun
 type reachSearch struct {
 	log       *shardLog
 	snapshots func() ([]Summary, error)
+	records   func() (damage.Listing, error)
 	findHead  func() (Head, error) // for a log with neither a head nor a segment; may be nil
 	added     bool                 // the shard had no slots before its log began
 	removed   bool
@@ -72,7 +75,10 @@ type reachSearch struct {
 
 // reachSearch returns the search for a shard that stands alone.
 func (l *shardLog) reachSearch(ctx context.Context) reachSearch {
-	return reachSearch{log: l, snapshots: func() ([]Summary, error) { return l.repo.List(ctx) }}
+	return reachSearch{
+		log: l, snapshots: func() ([]Summary, error) { return l.repo.List(ctx) },
+		records: func() (damage.Listing, error) { return damage.List(ctx, l.repo.store, damage.Prefix) },
+	}
 }
 
 func (s reachSearch) run(ctx context.Context) (*Reach, error) {
@@ -104,9 +110,17 @@ func (s reachSearch) try(ctx context.Context) (*Reach, error) {
 	return s.from(ctx, begin)
 }
 
-// from returns the reach of a log that is complete from entry begin on.
+// from returns the reach of a log that begins with entry begin.
 func (s reachSearch) from(ctx context.Context, begin uint64) (*Reach, error) {
-	if begin == 1 {
+	records, err := s.records()
+	if err != nil {
+		return nil, err
+	}
+	intact, readable, err := s.afterDamage(ctx, records)
+	if err != nil || !readable {
+		return nil, err
+	}
+	if begin = max(begin, intact); begin == 1 {
 		if s.added {
 			return &Reach{}, nil
 		}
@@ -116,7 +130,7 @@ func (s reachSearch) from(ctx context.Context, begin uint64) (*Reach, error) {
 		begin++ // the first entry is damaged
 	}
 	all, err := s.snapshots()
-	return s.log.reachOfSnapshots(all, begin), err
+	return s.log.reachOfSnapshots(withoutDamaged(all), begin), err
 }
 
 // begin is the oldest entry that is kept; 0 when there are no segments and etcd is not asked.

@@ -26,6 +26,7 @@ type replay struct {
 	entryTime int64 // of the entry at pos, Unix milliseconds
 	level     int   // that its reader must know: the highest of what it was made from
 	from      string
+	base      *candidate         // nil: the start of the log
 	reader    *keyring.Reader    // of the entries so far
 	applied   func(e *wal.Entry) // told of every entry
 	took      time.Duration      // to execute them
@@ -45,7 +46,7 @@ func newReplay(c keyspace.Config) *replay {
 
 // startAt takes the position of a snapshot, or of the start of the log for nil.
 func (r *replay) startAt(c *candidate) {
-	if c == nil {
+	if r.base = c; c == nil {
 		r.from = "the start of the log"
 		return
 	}

@@ -15,6 +15,7 @@ import (
 
 	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/crypto/keyring"
+	"github.com/redoubtdb/redoubt/internal/storage/damage"
 	"github.com/redoubtdb/redoubt/node/command"
 	"github.com/redoubtdb/redoubt/node/keyspace"
 	"github.com/redoubtdb/redoubt/s3segments"
@@ -108,6 +109,8 @@ type Summary struct {
 	Manifest *Manifest // nil when Err is set
 	// Err says why the manifest cannot be used: ErrDamaged or ErrNewerFormat.
 	Err error
+	// Damage is what a scrub has found wrong with the snapshot's objects: ErrDamaged, or nil.
+	Damage error
 }
 
 // listParallel is how many manifests are read at once.
@@ -122,7 +125,9 @@ func (r *Repo) List(ctx context.Context) ([]Summary, error) {
 // listIn is List of the snapshots whose keys have a prefix and whose names are wanted.
 func (r *Repo) listIn(ctx context.Context, keys string, wanted func(name string) bool) ([]Summary, error) {
 	var names []string
+	listing := damage.Listing{}
 	err := r.store.List(ctx, keys, func(o s3segments.ObjectInfo) error {
+		listing[o.Key] = o
 		if name, file, ok := nameOf(o.Key); ok && "/"+file == manifestFile && wanted(name) {
 			names = append(names, name)
 		}
@@ -150,7 +155,7 @@ func (r *Repo) listIn(ctx context.Context, keys string, wanted func(name string)
 	// One that was removed since it was listed is not there any more.
 	found = slices.DeleteFunc(found, func(s Summary) bool { return errors.Is(s.Err, ErrNotFound) })
 	slices.SortFunc(found, newestFirst)
-	return found, nil
+	return found, r.markDamaged(ctx, listing, found)
 }
 
 func newestFirst(a, b Summary) int {
@@ -200,9 +205,15 @@ const unfinishedAge = time.Hour
 // without its data. What a snapshotter left behind that did not get to the
 // manifest is deleted once it is an hour old; before that Remove answers
 // ErrNameTaken. Error: ErrNotFound when there is nothing.
-func (r *Repo) Remove(ctx context.Context, name string) error { return r.remove(ctx, name, false) }
+func (r *Repo) Remove(ctx context.Context, name string) error {
+	if err := r.checkNoRepairIsUndone(ctx, name); err != nil {
+		return err
+	}
+	return r.remove(ctx, name, false)
+}
 
-// RemoveAbandoned is Remove for a caller who knows that no process is creating the snapshot. It does not wait an hour.
+// RemoveAbandoned is Remove for a caller who knows that no process is creating the snapshot. It does not wait an hour,
+// and also removes the snapshot of a Repair, which Remove refuses while the log continues from it.
 func (r *Repo) RemoveAbandoned(ctx context.Context, name string) error {
 	return r.remove(ctx, name, true)
 }

@@ -131,6 +131,7 @@ func (l *shardLog) retained(ctx context.Context, k Retention, good []Summary) (r
 // own. It compares the sizes of their files and takes no key.
 func (r *Repo) Retained(ctx context.Context, shard int, keep Retention) (names []string, err error) {
 	all, err := r.listFor(ctx, shard)
+	all = withoutDamaged(all)
 	for i := 0; err == nil && i < len(all); i++ {
 		if all[i].Err == nil && !all[i].Manifest.Cut {
 			all[i].Err, err = r.inspect(ctx, all[i].Manifest, true, nil)

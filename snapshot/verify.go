@@ -35,7 +35,7 @@ type Verified struct {
 	ReplayedFrom    string `json:"replayed_from,omitempty"`
 	ReplayedEntries uint64 `json:"replayed_entries,omitempty"`
 	// ReplaySkipped says why the data was not built a second time although that was
-	// asked for: the log before the snapshot is no longer kept. That is not damage.
+	// asked for: the log before the snapshot is no longer kept, or a Repair has superseded it. That is not damage.
 	ReplaySkipped string `json:"replay_skipped,omitempty"`
 }
 
@@ -116,6 +116,10 @@ func (r *Repo) replayAndCompare(ctx context.Context, c candidate, v *Verified, l
 	before, err := r.candidates(ctx, v.Shard, math.MaxUint64)
 	if err != nil {
 		return err
+	}
+	if repairedAt(before, v.Position.Seq) {
+		v.ReplaySkipped = "a repair has replaced the log's version of the data at this entry"
+		return nil
 	}
 	// A clean-up deletes only the start of the log, and only what a snapshot covers.
 	trimmed := begin > 1 && slices.ContainsFunc(before, func(o candidate) bool { return o.leadsInto(begin) })

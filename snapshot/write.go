@@ -2,6 +2,7 @@ package snapshot
 
 import (
 	"context"
+	"crypto/sha256"
 	"errors"
 	"fmt"
 	"io"
@@ -190,7 +191,7 @@ func (r *Repo) publish(ctx context.Context, m *Manifest) error {
 	}
 	err = r.store.Put(ctx, manifestKey(m.Name), b, s3segments.PutOptions{IfNoneMatch: true, Metadata: map[string]string{
 		"kind": "snapshot-manifest", "engine": "redoubt", "engine-version": strconv.Itoa(m.Engine),
-		"format": strconv.Itoa(m.Format), "cluster": m.Cluster, "snapshot": m.Name,
+		"format": strconv.Itoa(m.Format), "cluster": m.Cluster, "snapshot": m.Name, "checksum": fmt.Sprintf("sha256:%x", sha256.Sum256(b)),
 	}})
 	if errors.Is(err, s3segments.ErrExists) {
 		return fmt.Errorf("%w: %s: %w", ErrNameTaken, m.Name, err)

@@ -233,6 +233,16 @@ func (a *Appender) Mark() (uint64, error) {
 	return a.added(), nil
 }
 
+// EndEntry makes the next unit begin a new entry.
+func (a *Appender) EndEntry() {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if a.open.units > 0 {
+		a.closeBatch()
+		a.nudge()
+	}
+}
+
 // added counts what was added to the open batch, whose seq it returns.
 func (a *Appender) added() uint64 {
 	switch a.open.units++; {

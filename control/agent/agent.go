@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"maps"
 	"math/rand/v2"
 	"os"
 	"path/filepath"
@@ -190,7 +191,7 @@ func (a *Agent) open(dir, instance string) error {
 		a.log.Warn("cannot read the last revision of the assignments", "err", err)
 	}
 	m := &host{
-		dir: a.nodes, site: site, engines: cfg.Engines,
+		dir: a.nodes, site: site, engines: cfg.Engines, version: cfg.Version,
 		logs: logs{size: cfg.LogSize, keep: cfg.LogFiles}, groups: groups, log: a.log,
 	}
 	a.fleet = fleet.Open(cfg.Etcd, fleet.Options{TTL: cfg.HostTTL, Logger: a.log})
@@ -272,6 +273,7 @@ func (a *Agent) Healthy() error {
 // Nothing is reported before: the id may be another's.
 func (a *Agent) attend(ctx context.Context, reporter *fleet.Reporter) error {
 	a.self.ClusterEngines = a.features.sharding(ctx, a.engines, a.self.Engines)
+	a.self.EngineLevels = a.features.levels(a.engines, a.self.Engines)
 	reg, err := a.fleet.Register(ctx, a.self)
 	if err != nil {
 		return ignoreEnd(ctx, err)
@@ -345,8 +347,9 @@ func (a *Agent) tendHost(ctx context.Context, reg *fleet.Registration) {
 		}
 		now := said
 		now.Engines, now.ClusterEngines = versions, a.features.sharding(ctx, a.engines, versions)
+		now.EngineLevels = a.features.levels(a.engines, versions)
 		now.FirstEndpointPort, now.LastEndpointPort = a.endpointPorts()
-		if slices.Equal(versions, said.Engines) && slices.Equal(now.ClusterEngines, said.ClusterEngines) && now.FirstEndpointPort == said.FirstEndpointPort {
+		if slices.Equal(versions, said.Engines) && slices.Equal(now.ClusterEngines, said.ClusterEngines) && maps.Equal(now.EngineLevels, said.EngineLevels) && now.FirstEndpointPort == said.FirstEndpointPort {
 			continue
 		}
 		if err := reg.Update(ctx, now); err != nil {

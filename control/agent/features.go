@@ -9,7 +9,10 @@ import (
 	"os/exec"
 	"path/filepath"
 	"slices"
+	"strings"
 	"time"
+
+	"github.com/redoubtdb/redoubt/internal/storage/level"
 )
 
 // FeatureSharding is listed by `redoubt version --json` of an engine whose nodes a control plane can run in cluster mode.
@@ -24,6 +27,8 @@ type features map[string]engineFeatures
 type engineFeatures struct {
 	file     fs.FileInfo
 	Features []string `json:"features"`
+	Version  string   `json:"version"`
+	Level    int      `json:"level"`
 }
 
 // sharding returns the versions that have FeatureSharding. An engine is asked once, and again if its file changes.
@@ -44,6 +49,20 @@ func (f features) sharding(ctx context.Context, e Engines, versions []string) (a
 		}
 	}
 	return able
+}
+
+// levels is spec.Host.EngineLevels, from the answers that sharding has collected.
+func (f features) levels(e Engines, versions []string) map[string]int {
+	if e.Dir == "" {
+		return map[string]int{e.OwnVersion: level.Newest}
+	}
+	levels := map[string]int{}
+	for _, version := range versions {
+		if is := f[filepath.Join(e.Dir, version)]; strings.TrimPrefix(is.Version, "v") == strings.TrimPrefix(version, "v") {
+			levels[version] = level.Said(is.Level)
+		}
+	}
+	return levels
 }
 
 // askEngine runs an engine's version command. One that rejects the command has answered, and has no features.

@@ -36,4 +36,12 @@ func TestEnginesAreAskedForTheirFeatures(t *testing.T) {
 	expect("3")
 	install("2", able)
 	expect("2", "3")
+
+	const third = `echo '{"version": "v3", "level": 12}'`
+	install("2", third) // a stand-in
+	install("3", third)
+	expect()
+	if got := known.levels(e, []string{"1", "2", "3"}); len(got) != 1 || got["3"] != 12 {
+		t.Errorf("levels: %v", got)
+	}
 }

@@ -20,6 +20,7 @@ type host struct {
 	dir     string // of nodes
 	site    site
 	engines Engines
+	version string // of the agent
 	logs    logs
 	groups  *groups // nil: memory.max is not set
 	log     *slog.Logger
@@ -136,7 +137,7 @@ func (h *host) Start(s step) (process, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := h.prepare(f, s, offset); err != nil {
+	if err := h.prepare(f, s, program, offset); err != nil {
 		return nil, fmt.Errorf("prepare directory: %w", err)
 	}
 	cmd := exec.Command(program, args(a, f.config())...)
@@ -178,14 +179,14 @@ func (h *host) program(a fleet.Assignment) (path, name string, err error) {
 
 // prepare writes all files of a node. The pid of the process before goes first: a
 // pid file is that of the process that holds the lock, or none.
-func (h *host) prepare(f folder, s step, logOffset int64) error {
+func (h *host) prepare(f folder, s step, program string, logOffset int64) error {
 	a := s.assignment
 	for _, path := range []string{f.pid(), f.path(stoppingFile)} {
 		if err := os.Remove(path); err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return err
 		}
 	}
-	config, err := h.site.config(a, string(f))
+	config, err := h.configFor(a, program, string(f))
 	if err != nil {
 		return err
 	}

@@ -19,6 +19,7 @@ func (a *API) clusters() *endpoint[spec.Cluster, spec.Cluster, spec.Cluster] {
 		keepKeys(was, c, given)
 		c.KeepRestore(was)
 		c.KeepMirror(was)
+		c.UpgradePolicy = was.UpgradePolicy
 		c.NumShards, c.ClusterMode = was.NumShards, was.ClusterMode
 		c.SkipUnsupported, c.SkipUnsupportedIndexes = was.SkipUnsupported, was.SkipUnsupportedIndexes
 	}

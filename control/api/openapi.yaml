@@ -87,7 +87,7 @@ info:
       they are based on, as the `version` field or as `If-Match: "3"`. They get 409 with the current version if it is stale,
       and 428 if it is missing. For DELETE the version is optional.
     - **PUT and PATCH.** PUT replaces the whole `spec` and resets omitted fields to their defaults, except the engine version,
-      a cluster's `num_shards`, `cluster_mode`, key and `restore_` fields, and a user's passwords.
+      a cluster's `num_shards`, `cluster_mode`, `upgrade_policy`, key and `restore_` fields, and a user's passwords.
       PATCH is a JSON merge patch (RFC 7396). A request that
       changes nothing does not create a version.
     - **Idempotency.** A POST that creates a resource accepts an `Idempotency-Key` header. The CLI and the Terraform provider send one.
@@ -360,6 +360,15 @@ paths:
       requestBody: {required: false, content: {application/json: {schema: {$ref: "#/components/schemas/Failover"}}}}
       responses:
         "202": {description: Accepted, content: {application/json: {schema: {$ref: "#/components/schemas/Operation"}}}}
+        default: {$ref: "#/components/responses/Problem"}
+  /v1/clusters/{name}/finalize-upgrade:
+    parameters: [{$ref: "#/components/parameters/name"}]
+    post:
+      summary: Finalize a cluster's upgrade
+      description: Lets the cluster write the format level that all its nodes read. Versions that cannot read it are refused from then on. The answer is 422 while the nodes differ.
+      requestBody: {required: false, content: {application/json: {schema: {$ref: "#/components/schemas/FinalizeUpgrade"}}}}
+      responses:
+        "200": {description: The result, content: {application/json: {schema: {$ref: "#/components/schemas/Finalization"}}}}
         default: {$ref: "#/components/responses/Problem"}
   /v1/clusters/{name}/import:
     parameters: [{$ref: "#/components/parameters/name"}]
@@ -889,7 +898,8 @@ components:
       properties:
         name: {$ref: "#/components/schemas/Name"}
         description: {type: string, maxLength: 255}
-        engine_version: {type: string, description: "A version installed on a host. Defaults to the newest that is installed on enough hosts for the cluster's nodes. An upgrade can be reverted only until the first node is assigned the new version, because the log may then contain entries that an older engine cannot read"}
+        engine_version: {type: string, description: "A version installed on a host. Defaults to the newest that is installed on enough hosts for the cluster's nodes. The only older version allowed is `upgrade.previous_engine_version` of the status, which rolls the upgrade back"}
+        upgrade_policy: {type: string, description: "`pinned` keeps `redoubt server` from upgrading the cluster after its machines. Absent means `automatic`"}
         num_shards: {type: integer, minimum: 1, maximum: 500, default: 1, description: "A change reshards the cluster online. More than one shard requires cluster mode. Unchanged if omitted"}
         num_replicas_per_shard: {type: integer, minimum: 0, maximum: 5, default: 1}
         node_memory: {$ref: "#/components/schemas/Size", description: "Total memory of each node, from 64MiB to 24TiB"}
@@ -928,7 +938,8 @@ components:
         sentinel_port: {type: integer, description: "The port on which every host serves the Redis Sentinel protocol for this cluster"}
         ca_certificate: {type: string, description: "The CA certificate for verifying the nodes (PEM); absent without TLS"}
         shards: {type: array, items: {$ref: "#/components/schemas/ShardStatus"}}
-        engine_version: {type: string, description: "The newest engine version ever assigned to a node"}
+        engine_version: {type: string, description: "The newest engine version ever assigned to a node. Only a rollback lowers it"}
+        upgrade: {$ref: "#/components/schemas/UpgradeStatus"}
         engine_patch_version: {type: string, description: "The oldest engine version that a node is running"}
         parameter_group_status: {type: string, description: "`in-sync`, or `applying` while some nodes still run with other parameters"}
         applied: {type: object, additionalProperties: {$ref: "#/components/schemas/Time"}, description: "For the ACL, its users and the parameter group: the `updated` time of the version published to the nodes"}
@@ -1333,6 +1344,24 @@ components:
       properties:
         shard: {type: integer, minimum: 0, default: 0, description: "The shard's number: 0 for the shard named `0001`. If it is 0 and `to` is set, that node's shard is used"}
         to: {type: string, description: "The node to promote. Defaults to any replica"}
+    UpgradeStatus:
+      type: object
+      properties:
+        previous_engine_version: {type: string, description: "The version before the last upgrade, until a format level that it cannot read is finalized"}
+        rollback_obstacle: {type: string, description: "Why the cluster cannot return to that version now"}
+        rolled_back_from: {type: string, description: "The version that a rollback has left"}
+        finalized_level: {type: integer, description: "The finalized format level, if it is above 11"}
+        waiting: {type: string, description: "What a higher format level waits for"}
+    FinalizeUpgrade:
+      type: object
+      properties:
+        after: {type: string, description: "Finalize after this time instead of now, such as `30d`"}
+    Finalization:
+      type: object
+      properties:
+        level: {type: integer, description: "The format level that the shards may rise to"}
+        changed: {type: boolean, description: "False if no level was waiting"}
+        waiting: {type: string, description: "What a higher level now waits for"}
     Host:
       type: object
       properties:
@@ -1347,6 +1376,7 @@ components:
         last_endpoint_port: {type: integer}
         engines: {type: array, items: {type: string}, description: "Installed engine versions, oldest first"}
         cluster_engines: {type: array, items: {type: string}, description: "The engine versions with which the host can run cluster mode"}
+        engine_levels: {type: object, additionalProperties: {type: integer}, description: "The format level that each engine reads. A program that stands in for another version is omitted"}
         agent: {type: string, description: Version of the agent}
         started: {$ref: "#/components/schemas/Time"}
         draining: {type: boolean}
@@ -1412,6 +1442,7 @@ components:
         shards: {type: array, items: {$ref: "#/components/schemas/LiveShard"}}
         error: {type: string, description: "Why `shards` is missing"}
         resharding: {type: object, description: "As in the cluster's status"}
+        upgrade: {$ref: "#/components/schemas/UpgradeStatus"}
         region: {$ref: "#/components/schemas/Region", description: "Absent for a cluster without a mirror"}
     LiveShard:
       type: object

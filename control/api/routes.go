@@ -35,6 +35,7 @@ func (a *API) routes() []route {
 		{http.MethodGet, "/healthz", "", a.health},
 		{http.MethodGet, "/v1/openapi.json", wire.Read, a.openAPI},
 		{http.MethodPost, "/v1/clusters/{name}/failover", wire.Operate, a.failover},
+		{http.MethodPost, "/v1/clusters/{name}/finalize-upgrade", wire.Operate, a.finalizeUpgrade},
 		{http.MethodPost, "/v1/clusters/{name}/check-source", wire.Operate, a.checkSource},
 		{http.MethodGet, "/v1/hosts", wire.Read, unlimited(a.listHosts)},
 		{http.MethodGet, "/v1/hosts/{name}", wire.Read, unlimited(a.getHost)},

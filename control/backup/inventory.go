@@ -4,10 +4,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
 	"github.com/redoubtdb/redoubt/control/reconcile"
+	"github.com/redoubtdb/redoubt/internal/storage/scrub"
 	"github.com/redoubtdb/redoubt/s3segments"
 	"github.com/redoubtdb/redoubt/snapshot"
 )
@@ -91,7 +93,39 @@ func (w *Worker) locateIn(ctx context.Context, folder string, s reconcile.Snapsh
 		}
 		uris = append(uris, store.URL(sh.RDB.Key))
 	}
-	return uris, nil
+	if folder != live {
+		return uris, nil
+	}
+	return uris, w.checkScrubbed(ctx, repo, m)
+}
+
+var _ reconcile.Scrubbed = (*Worker)(nil)
+
+// KnownDamage implements reconcile.Scrubbed.
+func (w *Worker) KnownDamage(ctx context.Context, cluster string) string {
+	records, _ := scrub.Read(ctx, w.cfg.Etcd, cluster) // the reconciler reports that etcd is unavailable
+	found := map[int]string{}
+	for n, s := range records.Shards {
+		if len(s.Damage) > 0 {
+			found[n] = fmt.Sprint(s.Critical(), s.Damage)
+		}
+	}
+	return fmt.Sprint(found)
+}
+
+// checkScrubbed returns reconcile.ErrSnapshotDamaged if so. It lists the bucket only if etcd has a record of damage.
+func (w *Worker) checkScrubbed(ctx context.Context, repo *snapshot.Repo, m *snapshot.Manifest) error {
+	records, err := scrub.Read(ctx, w.cfg.Etcd, m.Cluster)
+	if !slices.ContainsFunc(m.Shards, func(s snapshot.Shard) bool { return len(records.Shards[s.Shard].Damage) > 0 }) {
+		return err
+	}
+	all, err := repo.List(ctx)
+	for _, s := range all {
+		if s.Name == m.Name && s.Damage != nil {
+			return fmt.Errorf("%w (%v)", reconcile.ErrSnapshotDamaged, s.Damage)
+		}
+	}
+	return err
 }
 
 // HasData implements reconcile.Inventory.

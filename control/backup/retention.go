@@ -64,6 +64,7 @@ func (w *Worker) Past(ctx context.Context, cluster string, retention time.Durati
 		}
 	}
 	p.From, err = history.RestorableFrom(ctx, layout, shardTimeout)
+	p.None = err == nil && p.From.IsZero()
 	return p, err
 }
 

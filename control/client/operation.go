@@ -53,6 +53,9 @@ func (c *Client) Wait(ctx context.Context, id string, tell func(wire.Operation))
 			return &OperationError{Operation: *op}
 		}
 		if err := c.pause(ctx, poll); err != nil {
+			if op.Progress.Text != "" {
+				err = fmt.Errorf("%w; last progress: %s", err, op.Progress.Text)
+			}
 			return fmt.Errorf("wait for operation %s, which is %s: %w", id, op.State, err)
 		}
 		poll = min(2*poll, maxPoll)

@@ -84,6 +84,12 @@ func (r *Clusters) Failover(ctx context.Context, name string, f wire.Failover) (
 	return op, err
 }
 
+// FinalizeUpgrade lets a cluster rise to the format level that all its nodes read.
+func (r *Clusters) FinalizeUpgrade(ctx context.Context, name string, f wire.FinalizeUpgrade) (*wire.Finalization, error) {
+	done := new(wire.Finalization)
+	return done, r.c.do(ctx, call{method: http.MethodPost, path: []string{r.kind, name, "finalize-upgrade"}, body: f}, done)
+}
+
 // pages reads a list; most 0: all of it.
 func pages[T any](ctx context.Context, c *Client, kind string, query url.Values, most int) ([]T, error) {
 	all := []T{}

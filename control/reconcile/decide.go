@@ -69,9 +69,11 @@ func (d *decider) takeStock() {
 	d.listShards()
 	for _, a := range in.Assigned {
 		if a.Cluster == in.Cluster.Name && newer(a.Engine, d.status.EngineVersion) {
-			d.status.EngineVersion = a.Engine
+			d.raiseFloor(a.Engine)
 		}
 	}
+	d.observeUpgrade()
+	d.rollBack()
 	d.chooseMode()
 	d.fleet = placement.NewFleet(d.placementHosts())
 	for _, e := range in.Endpoints {
@@ -217,7 +219,7 @@ func (d *decider) wake(after time.Duration) {
 // written first, has the engine before any process can have written with it.
 func (d *decider) assign(host string, a fleet.Assignment, issue bool, why string) {
 	if !newer(d.status.EngineVersion, a.Engine) {
-		d.status.EngineVersion = a.Engine
+		d.raiseFloor(a.Engine)
 	}
 	a.Generation++
 	issueEtcd := false

@@ -32,6 +32,9 @@ func (d *decider) chooseEngine(hosts []placement.Host) {
 		d.engine = floor
 	case newer(floor, asked):
 		d.refused = fmt.Sprintf("engine_version %s is older than %s: the log may contain entries that it cannot read", asked, floor)
+		if u := d.status.Upgrade; asked == u.PreviousEngineVersion {
+			d.refused = fmt.Sprintf("cannot roll back to %s: %s", asked, u.RollbackObstacle)
+		}
 		d.engine = floor
 	case newer(asked, floor) && floor != "" && !d.offered(asked):
 		d.lacking = fmt.Sprintf("no host has engine %s: nodes stay on %s", asked, floor)

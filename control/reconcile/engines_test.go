@@ -79,3 +79,13 @@ func TestDecideEngineFloor(t *testing.T) {
 		})
 	}
 }
+
+func TestRollingChangeWaitsForSearchIndexes(t *testing.T) {
+	for _, indexing := range []bool{false, true} {
+		in := scene(1, ask(func(c *spec.Cluster) { c.EngineVersion = "0.2.0" }), node(2, upgraded))
+		in.Nodes[1].Indexing = indexing
+		if d := Decide(in); (len(d.Actions) == 0) != indexing {
+			t.Errorf("indexing %v: %v", indexing, d.Actions)
+		}
+	}
+}

@@ -51,14 +51,14 @@ func (s EtcdShards) RequestHandover(ctx context.Context, cluster string, shard i
 	return s.open(cluster, shard).RequestHandover(ctx, h)
 }
 
-// Watch tells of nodes that come, go or change their role, but not of how far they
+// Watch tells of nodes that come, go or change their role or upgrade state, but not of how far they
 // have come.
 func (s EtcdShards) Watch(ctx context.Context, cluster string, changed func()) error {
 	told := ""
 	return s.cluster(cluster).WatchNodes(ctx, func(nodes []etcdfence.NodeInfo) {
 		var b strings.Builder
 		for _, n := range nodes {
-			fmt.Fprintf(&b, "%s %s %d %s\n", n.ID, n.Role, n.Shard, n.Started)
+			fmt.Fprintf(&b, "%s %s %d %s %v\n", n.ID, n.Role, n.Shard, n.Started, n.Upgrade)
 		}
 		if b.String() != told {
 			told = b.String()

@@ -77,12 +77,12 @@ func (m *member) role() string {
 	return roleReplica
 }
 
-// ready reports whether it is as assigned and follows the log.
+// ready reports whether it is as assigned, follows the log and has built its search indexes.
 func (m *member) ready(tail, lag uint64) bool {
 	if m.Goal != fleet.Run || !m.current() || !m.serving() {
 		return false
 	}
-	return m.leader || m.node.Role == roleReplica && m.node.Applied+lag >= tail
+	return m.leader || m.node.Role == roleReplica && !m.node.Indexing && m.node.Applied+lag >= tail
 }
 
 // number is the last part of a node's name.

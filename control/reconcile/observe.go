@@ -83,11 +83,17 @@ func (d *Driver) state(ctx context.Context, cluster string, shard int) (etcdfenc
 // logEvery is how often the length of a cluster's log is looked up, which lists objects.
 const logEvery = 5 * time.Minute
 
+// Scrubbed is a Snapshotter that knows what scrubbing has found.
+type Scrubbed interface {
+	// KnownDamage returns a text that changes with a cluster's findings. It does not ask object storage.
+	KnownDamage(ctx context.Context, cluster string) string
+}
+
 type seenLog struct {
 	Log
 	at   time.Time
 	past Past
-	of   string // the retention, the slow replays, the role and the snapshots that it was seen with
+	of   string // the retention, the slow replays, the role, the damage and the snapshots that it was seen with
 }
 
 // logOf is how far a cluster's log has come, as of some minutes ago at most. While a
@@ -102,6 +108,9 @@ func (d *Driver) logOf(ctx context.Context, c *Cluster, snapshots []Snapshot, re
 		return Log{}, Past{}
 	}
 	of := fmt.Sprint(c.Created, retention, slow, c.Status.Region)
+	if s, ok := d.cfg.Snapshotter.(Scrubbed); ok {
+		of += s.KnownDamage(ctx, c.Name)
+	}
 	for _, s := range snapshots {
 		of += " " + s.Name
 	}

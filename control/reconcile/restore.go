@@ -32,6 +32,8 @@ type Origin struct {
 type Past struct {
 	// From is the earliest moment that can be restored; zero: none is known.
 	From time.Time
+	// None is set if no moment can be restored.
+	None bool
 	// Spare are the snapshots that the retention does not need. One that was made since is not among them.
 	Spare []string
 }

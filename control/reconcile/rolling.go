@@ -63,7 +63,7 @@ func (s *shardDecider) byUselessness() []*member {
 // not serve; or there is a primary, and either it cannot follow the log, with what it was
 // started with, or all that are to stay do.
 func (s *shardDecider) dispensable(v *member, victims []*member) bool {
-	stuck := v.current() && !s.ready(v)
+	stuck := v.current() && !s.ready(v) && !v.node.Indexing
 	return !v.serving() || s.led() && (stuck || s.othersReady(v, victims))
 }
 
@@ -214,6 +214,10 @@ func (m *member) stateText() string {
 		return "not yet known to its agent"
 	case m.Status.Generation < m.Generation:
 		return "waiting for its agent to apply a change"
+	case m.node != nil && m.node.Repair.Quarantine != "":
+		return "quarantined, because " + m.node.Repair.Quarantine
+	case m.node != nil && m.node.Indexing:
+		return "building its search indexes"
 	case m.Status.State != fleet.Running:
 		return string(m.Status.State)
 	case m.node == nil:

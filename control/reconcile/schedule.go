@@ -20,7 +20,7 @@ func (d *decider) snapshots() {
 		return // not created yet
 	}
 	d.status.LogRetention = autosnap.FormatRetention(d.in.Retention)
-	if from := d.in.Past.From; !from.IsZero() {
+	if from := d.in.Past.From; !from.IsZero() || d.in.Past.None {
 		d.status.RestorableFrom = from
 	}
 	if due := d.due(now); due != "" && !d.snapshotRuns() {

@@ -43,8 +43,11 @@ func (s *shardDecider) decide() {
 	})
 	s.dethrone()
 	s.add()
-	victims := s.remove()
-	s.update(victims)
+	var victims []*member
+	if !s.awaitRepair() {
+		victims = s.remove()
+		s.update(victims)
+	}
 	s.count(victims)
 	s.steady[s.i] = s.done-done == s.wanted && len(s.pending) == pending
 }

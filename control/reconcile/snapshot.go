@@ -55,7 +55,7 @@ func DecideSnapshot(in SnapshotInput) SnapshotDecision {
 		before := o
 		switch {
 		case o.Kind == "delete": // ends with the snapshot
-			o.State, o.Text = OpRunning, in.Removing.Progress
+			o.State, o.Text = OpRunning, in.Removing.operationText()
 		case in.Snapshot.Deleting:
 			o = o.failed("deleting the snapshot")
 		case st.Status == spec.Available:
@@ -63,16 +63,21 @@ func DecideSnapshot(in SnapshotInput) SnapshotDecision {
 		case st.Status == spec.Failed:
 			o = o.failed("%s", st.Reason)
 		default:
-			o.State, o.Text = OpRunning, in.Making.Progress
-			if in.Making.Err != "" && !in.Making.Running {
-				o.Text = "retrying: " + in.Making.Err
-			}
+			o.State, o.Text = OpRunning, in.Making.operationText()
 		}
 		if !o.same(before) {
 			d.Operations = append(d.Operations, o)
 		}
 	}
 	return d
+}
+
+// operationText is the job's progress, or why it waits for another attempt.
+func (j Job) operationText() string {
+	if j.Err != "" && !j.Running {
+		return "retrying: " + j.Err
+	}
+	return j.Progress
 }
 
 func (d *SnapshotDecision) create(in SnapshotInput) {

@@ -70,3 +70,10 @@ func TestDecideSnapshot(t *testing.T) {
 		})
 	}
 }
+
+func TestRefusedDeletionSaysWhy(t *testing.T) {
+	d := DecideSnapshot(SnapshotInput{Snapshot: Snapshot{Deleting: true}, Removing: Job{Err: "it is needed"}, Operations: []Operation{{Kind: "delete"}}})
+	if got := d.Operations[0].Text; got != "retrying: it is needed" {
+		t.Errorf("the operation says %q", got)
+	}
+}

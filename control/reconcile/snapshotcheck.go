@@ -13,6 +13,9 @@ import (
 // ErrSnapshotLost reports that a snapshot's files were deleted or replaced.
 var ErrSnapshotLost = errors.New("its files are missing from object storage, or were replaced")
 
+// ErrSnapshotDamaged reports that scrubbing has found a snapshot damaged.
+var ErrSnapshotDamaged = errors.New("it is damaged")
+
 const (
 	// checkSnapshotsEvery is how often snapshot resources are compared with object storage.
 	checkSnapshotsEvery = 5 * time.Minute
@@ -58,7 +61,7 @@ func (d *Driver) checkSnapshot(ctx context.Context, s *Snapshot) error {
 	defer cancel()
 	was := *s
 	switch uris, err := inventory.Locate(ctx, was); {
-	case errors.Is(err, ErrSnapshotLost):
+	case errors.Is(err, ErrSnapshotLost), errors.Is(err, ErrSnapshotDamaged):
 		s.Status.Status, s.Status.Reason = spec.Failed, err.Error()
 	case err != nil:
 		return fmt.Errorf("check snapshot %s: %w", s.Name, err)

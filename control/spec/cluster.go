@@ -54,6 +54,9 @@ func (c *Cluster) Validate() Problems {
 	if c.EngineVersion != "" {
 		p.check("engine_version", CheckEngineVersion(c.EngineVersion))
 	}
+	if !slices.Contains([]string{"", UpgradeAutomatic, UpgradePinned}, c.UpgradePolicy) {
+		p.add("upgrade_policy", "must be %q or %q, not %q", UpgradeAutomatic, UpgradePinned, c.UpgradePolicy)
+	}
 	c.validateSize(&p)
 	if c.Port != 0 && (c.Port < 1024 || c.Port > 65535) {
 		p.add("port", "must be between 1024 and 65535, or 0 for any free port, not %d", c.Port)

@@ -38,4 +38,6 @@ type Host struct {
 	EncryptionKeys []string `json:"encryption_keys,omitempty"`
 	// ClusterEngines are the Engines with which it can run a cluster in cluster mode. An older agent reports none.
 	ClusterEngines []string `json:"cluster_engines,omitempty"`
+	// EngineLevels has the format level that each of the Engines reads. It omits a program that stands in for another version.
+	EngineLevels map[string]int `json:"engine_levels,omitempty"`
 }

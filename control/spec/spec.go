@@ -56,6 +56,8 @@ type Cluster struct {
 	MirrorRetention string `json:"mirror_retention,omitempty"`
 	// Standby creates the cluster as the standby of the one in MirrorStore. Its present role is in the status.
 	Standby bool `json:"standby,omitempty"`
+	// UpgradePolicy says whether `redoubt server` raises EngineVersion; "" is UpgradeAutomatic.
+	UpgradePolicy string `json:"upgrade_policy,omitempty"`
 }
 
 // User is who may log in to clusters whose ACL names it. No password is kept, only

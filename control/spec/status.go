@@ -57,7 +57,7 @@ type ClusterStatus struct {
 	CACertificate string        `json:"ca_certificate,omitempty"`
 	Shards        []ShardStatus `json:"shards"`
 	// EngineVersion is the newest engine that a node was ever given, "" before there was
-	// one. It only grows: the log may hold entries that an older engine does not read.
+	// one. Only a rollback lowers it: the log may hold entries that an older engine does not read.
 	EngineVersion string `json:"engine_version"`
 	// EnginePatchVersion is the oldest engine that one of its nodes runs.
 	EnginePatchVersion string `json:"engine_patch_version"`
@@ -86,7 +86,8 @@ type ClusterStatus struct {
 	// DataOrigin says whether the data existed before this resource. It is "" for clusters of earlier versions.
 	DataOrigin string `json:"data_origin,omitempty"`
 	// Region is nil for a cluster without a mirror.
-	Region *RegionStatus `json:"region,omitempty"`
+	Region  *RegionStatus `json:"region,omitempty"`
+	Upgrade UpgradeStatus `json:"upgrade,omitzero"`
 }
 
 // Values of DataOrigin.

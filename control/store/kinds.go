@@ -95,7 +95,7 @@ func engineBegun(was *wire.Resource[spec.Cluster], is *spec.Cluster) spec.Proble
 	if len(was.Status) > 0 && json.Unmarshal(was.Status, &st) != nil {
 		st.EngineVersion = was.Spec.EngineVersion // of what cannot be read, all may have begun
 	}
-	return spec.CheckEngineFloor(st.EngineVersion, is.EngineVersion)
+	return st.CheckEngine(is.EngineVersion)
 }
 
 func userKind() kind[spec.User] {

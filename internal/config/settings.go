@@ -159,6 +159,17 @@ var sections = []section{
 			Help: "point-in-time recovery window, such as 90m, 24h or 7d; 0 keeps no log for it"},
 		{Name: "log-retention-size", Kind: size, Default: "0", DevDefault: "1gb", Places: Node | DevFlag,
 			Help: "amount of log and snapshots at which the recovery window is shortened; 0 means no limit"},
+		{Name: "scrub-interval", Kind: duration, Default: "24h", Places: Node | DevFlag,
+			Help: "time between two verifications of all snapshots and segments in the bucket and its mirrors; 0 disables them"},
+		{Name: "scrub-rate", Kind: size, Default: "8mb", Places: Node | DevFlag,
+			Help: "maximum amount that scrubbing reads per second, for each shard and each mirror"},
+	}},
+
+	{"Verification of memory", []*Setting{
+		{Name: "verify-interval", Kind: interval, Default: "24h", Places: Node | Runtime | Group,
+			Help: `how often the primary, the replicas and storage are compared; 0 compares them only for "redoubt verify"`},
+		{Name: "verify-cpu-percent", Kind: Integer(1, 50), Default: "1", Places: Runtime | Group,
+			Help: "share of a node's time for commands that a background verification may take"},
 	}},
 
 	{"Encryption at rest", []*Setting{

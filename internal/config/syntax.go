@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/redoubtdb/redoubt/internal/base/bytesize"
+	"github.com/redoubtdb/redoubt/internal/base/moment"
 	"github.com/redoubtdb/redoubt/internal/storage/autosnap"
 )
 
@@ -24,6 +25,15 @@ func syntax(name string, accept func(string) (string, error)) Kind {
 var retention = Kind{Type: TypeRetention, name: "duration", parse: func(v string) (Value, error) {
 	d, err := autosnap.ParseRetention(v)
 	return Value{autosnap.FormatRetention(d), int64(d)}, err
+}}
+
+// interval is a duration that is kept as text, so that 0 differs from a missing value.
+var interval = Kind{name: "duration", parse: func(v string) (Value, error) {
+	d, err := moment.ParseDuration(strings.ToLower(strings.ReplaceAll(v, " ", "")))
+	if err != nil || d < 0 || d > 365*24*time.Hour {
+		return Value{}, invalid{"argument must be a duration of at most a year, such as 90m or 24h", "a duration of at most a year, such as 90m or 24h"}
+	}
+	return Value{v, int64(d)}, nil
 }}
 
 // sizeOrPercent is a size, or a percentage such as 10%, whose Value.Int is -10.

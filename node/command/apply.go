@@ -16,6 +16,9 @@ import (
 // written by a newer engine.
 var ErrBadEffect = errors.New("command: effect cannot be applied")
 
+// ErrNoDatabase is the ErrBadEffect of an effect that needs more databases than the keyspace has.
+var ErrNoDatabase = fmt.Errorf("%w", ErrBadEffect)
+
 // Replayer applies effects to a keyspace, in replicas and when a log is read
 // back. It keeps its memory from one effect to the next and is for one
 // goroutine at a time.
@@ -59,8 +62,11 @@ func (r *Replayer) Apply(effects []wal.Effect) error {
 			}
 			return badEffect(e, err.Error())
 		}
-		if cmd.Flags&Write == 0 || !c.KS.Has(e.DB) {
+		if cmd.Flags&Write == 0 {
 			return badEffect(e, "it is no change of a database here")
+		}
+		if !c.KS.Has(e.DB) {
+			return badEffect(e, string(ErrDBRange))
 		}
 		c.Args, c.Cmd, c.DB = e.Args, cmd, e.DB
 		cmd.Handler(c)
@@ -96,5 +102,9 @@ func (r *Replayer) ApplyMigrated(effects []wal.Effect) (applied int, err error) 
 }
 
 func badEffect(e *wal.Effect, why string) error {
-	return fmt.Errorf("%w: %q in database %d: %s", ErrBadEffect, clip(e.Args[0], maxName), e.DB, why)
+	kind := ErrBadEffect
+	if why == string(ErrDBRange) {
+		kind = ErrNoDatabase
+	}
+	return fmt.Errorf("%w: %q in database %d: %s", kind, clip(e.Args[0], maxName), e.DB, why)
 }

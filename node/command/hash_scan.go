@@ -34,7 +34,7 @@ func cmdHScan(c *Ctx) {
 			c.Out.Element(value)
 		}
 	}
-	s.endScan(so.step(c.KS.ElementCursors(), h.Len(), func(point uint64, count int) uint64 { return h.Scan(point, count, visit) }))
+	s.endScan(so.step(c.cursors(c.KS.ElementCursors()), h.Len(), func(point uint64, count int) uint64 { return h.Scan(point, count, visit) }))
 }
 
 func cmdHRandField(c *Ctx) {

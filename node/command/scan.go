@@ -4,6 +4,7 @@ import (
 	"math"
 	"strconv"
 
+	"github.com/redoubtdb/redoubt/internal/storage/level"
 	"github.com/redoubtdb/redoubt/node/keyspace"
 )
 
@@ -60,6 +61,17 @@ type CursorKeeper interface {
 	IssueCursor(cursor uint64)
 	// ResumeCursor returns the cursor to continue from when the client sends one.
 	ResumeCursor(cursor uint64) uint64
+}
+
+// clusterClient is a Session that knows which kind of port its client has reached.
+type clusterClient interface{ InClusterMode() bool }
+
+// cursors picks the form of the client's cursors. It is the short one outside cluster mode, once all nodes read that.
+func (c *Ctx) cursors(format keyspace.CursorFormat) keyspace.CursorFormat {
+	if s, ok := c.Session.(clusterClient); c.Level < level.ShortCursors || ok && s.InClusterMode() {
+		return format
+	}
+	return format.Short()
 }
 
 // scanOptions are the options of the SCAN family.
@@ -175,7 +187,7 @@ func cmdScan(c *Ctx) {
 		return
 	}
 	page := keyPage{array: c.beginScan(), options: &so}
-	page.endScan(so.step(c.KS.KeyCursors(), c.db().Len(), func(point uint64, count int) uint64 {
+	page.endScan(so.step(c.cursors(c.KS.KeyCursors()), c.db().Len(), func(point uint64, count int) uint64 {
 		return c.db().Scan(point, count, page.visit)
 	}))
 	page.deleteExpired()

@@ -203,5 +203,5 @@ func cmdSScan(c *Ctx) {
 			c.Out.Element(m)
 		}
 	}
-	a.endScan(so.step(c.KS.ElementCursors(), s.Len(), func(point uint64, count int) uint64 { return s.Scan(point, count, visit) }))
+	a.endScan(so.step(c.cursors(c.KS.ElementCursors()), s.Len(), func(point uint64, count int) uint64 { return s.Scan(point, count, visit) }))
 }

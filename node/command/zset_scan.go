@@ -33,7 +33,7 @@ func cmdZScan(c *Ctx) {
 			c.Out.Bulk(appendScore(text[:0], score))
 		}
 	}
-	s.endScan(so.step(c.KS.ElementCursors(), z.Len(), func(point uint64, count int) uint64 { return z.Scan(point, count, visit) }))
+	s.endScan(so.step(c.cursors(c.KS.ElementCursors()), z.Len(), func(point uint64, count int) uint64 { return z.Scan(point, count, visit) }))
 }
 
 func cmdZRandMember(c *Ctx) {

@@ -26,9 +26,18 @@ import (
 //	14 bits  first slot
 //
 // That is below 2^53, so it survives in the floating-point numbers of JavaScript and Lua.
+//
+// Each has a short form with a smaller tag, for clients that expect the small cursors of a standalone Redis. For
+// one table, it fits in a signed 32-bit integer. A point of more than 24 bits keeps the long form.
+//
+//	 7 bits  tag of the seed, not zero
+//	24 bits  point
+//
+// For tables by slot, one of 148 tags replaces the highest 14 bits, which leaves at most 14 digits.
 type CursorFormat struct {
-	tag    uint64
-	bySlot bool
+	tag, shortTag uint64
+	bySlot        bool
+	short         bool // Encode uses the short form; Decode reads both in any case
 }
 
 const (
@@ -37,19 +46,36 @@ const (
 	tablePointBits = 33
 	slotPointBits  = 39
 	oneSlot        = 1 << (slotPointBits - 1)
+
+	shortPointBits   = 24
+	shortTableTags   = 1<<(31-shortPointBits) - 1
+	shortSlotTagBase = tableTagBase >> (slotPointBits - tablePointBits)
+	shortSlotTags    = 148
 )
 
 // ElementCursors is the format for Scan of hashes, sets and sorted sets.
 func (ks *Keyspace) ElementCursors() CursorFormat {
-	return CursorFormat{tag: tableTagBase + ks.cfg.HashSeed.Fingerprint()%cursorTags}
+	seed := ks.cfg.HashSeed.Fingerprint()
+	return CursorFormat{tag: tableTagBase + seed%cursorTags, shortTag: 1 + seed%shortTableTags}
 }
 
 // KeyCursors is the format for DB.Scan.
 func (ks *Keyspace) KeyCursors() CursorFormat {
+	table, seed := ks.ElementCursors(), ks.cfg.HashSeed.Fingerprint()
 	if !ks.bySlot {
-		return ks.ElementCursors()
+		return table
 	}
-	return CursorFormat{tag: cursorTags + ks.cfg.HashSeed.Fingerprint()%cursorTags, bySlot: true}
+	f := CursorFormat{tag: cursorTags + seed%cursorTags, shortTag: shortSlotTagBase + seed%shortSlotTags, bySlot: true}
+	if f.shortTag >= table.tag>>(slotPointBits-tablePointBits) {
+		f.shortTag++ // skip the long cursors of a node that has the same seed and one table
+	}
+	return f
+}
+
+// Short returns the format that encodes the short form. Versions before format level 12 restart a scan at such a cursor.
+func (f CursorFormat) Short() CursorFormat {
+	f.short = true
+	return f
 }
 
 // Encode returns the client's cursor for a point. In a huge table not every point has one, and the
@@ -58,10 +84,14 @@ func (f CursorFormat) Encode(point uint64) (cursor uint64, ok bool) {
 	switch {
 	case point == 0:
 		return 0, true
+	case !f.bySlot && f.short && point < 1<<shortPointBits:
+		return f.shortTag<<shortPointBits | point, true
 	case !f.bySlot:
 		return f.tag<<tablePointBits | bits.Reverse64(point)>>(64-tablePointBits), point < 1<<tablePointBits
 	}
-	cursor = f.tag << slotPointBits
+	if cursor = f.tag << slotPointBits; f.short {
+		cursor = f.shortTag << slotPointBits
+	}
 	if first, rest := SplitSlotCursor(point); rest%slot.Count == 0 {
 		cursor, point = cursor|oneSlot, rest|uint64(first)
 	}
@@ -73,7 +103,9 @@ func (f CursorFormat) Decode(cursor uint64) (point uint64, ok bool) {
 	switch {
 	case !f.bySlot && cursor>>tablePointBits == f.tag:
 		return bits.Reverse64(cursor << (64 - tablePointBits)), true
-	case f.bySlot && cursor>>slotPointBits == f.tag:
+	case !f.bySlot && cursor>>shortPointBits == f.shortTag:
+		return cursor % (1 << shortPointBits), true
+	case f.bySlot && (cursor>>slotPointBits == f.tag || cursor>>slotPointBits == f.shortTag):
 		if point = cursor % oneSlot; cursor&oneSlot != 0 {
 			first, at := SplitSlotCursor(point)
 			point = JoinSlotCursor(first, at<<slotBits)

@@ -18,6 +18,10 @@ func TestCursorFormats(t *testing.T) {
 			{table, slots, below(33), 1e14},
 			{slots, table, below(38), 1 << 53},
 			{slots, table, below(24)<<28 | below(14), 1 << 53},
+			{table.Short(), slots, below(24), 1 << 31},
+			{table.Short(), slots, below(33), 1e14},
+			{slots.Short(), table, below(38), 1e14},
+			{slots.Short(), table, below(24)<<28 | below(14), 1e14},
 		} {
 			cursor, ok := c.format.Encode(c.point)
 			if back, own := c.format.Decode(cursor); !ok || !own || back != c.point || cursor >= c.limit || (cursor == 0) != (c.point == 0) {
@@ -26,7 +30,16 @@ func TestCursorFormats(t *testing.T) {
 			if point, _ := c.other.Decode(cursor); point != 0 {
 				t.Fatalf("%+v: the other format accepts %d", c, cursor)
 			}
-			if point, _ := c.format.Decode(below(44)); point != 0 {
+			flipped := c.format
+			flipped.short = !flipped.short
+			if back, _ := flipped.Decode(cursor); back != c.point {
+				t.Fatalf("%+v: a node at another level reads %d as %d", c, cursor, back)
+			}
+			untagged := below(44)
+			if !c.format.bySlot && untagged < 1<<31 {
+				untagged %= 1 << 24 // the others are short cursors
+			}
+			if point, _ := c.format.Decode(untagged); point != 0 {
 				t.Fatalf("%+v accepts a cursor without a tag", c)
 			}
 			huge := below(60)

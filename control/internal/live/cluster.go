@@ -22,6 +22,7 @@ type Cluster struct {
 
 	Resharding *spec.ReshardingStatus `json:"resharding,omitempty"`
 	Region     *wire.Region           `json:"region,omitempty"`
+	Upgrade    spec.UpgradeStatus     `json:"upgrade,omitzero"`
 }
 
 // Expect adds what was asked for and its spec.ClusterStatus. Nodes that this has and that are not
@@ -30,7 +31,7 @@ func (c *Cluster) Expect(asked *spec.Cluster, status json.RawMessage) {
 	st := spec.ClusterStatus{Status: spec.Creating}
 	_ = json.Unmarshal(status, &st) // absent at first
 	c.Status, c.Reason, c.About, c.Endpoint = st.Status, st.Reason, asked.Description, addressOf(st.ClusterEndpoint)
-	c.Shards, c.Resharding = slices.Clone(c.Shards), st.Resharding
+	c.Shards, c.Resharding, c.Upgrade = slices.Clone(c.Shards), st.Resharding, st.Upgrade
 	for i := range c.Shards {
 		s := &c.Shards[i]
 		at := slices.IndexFunc(st.Shards, func(expected spec.ShardStatus) bool { return expected.Number() == s.Shard })

@@ -121,8 +121,8 @@ func (c *viewed) list(ctx context.Context, shards []Shard, into *Storage) (err e
 func snapshotsOf(summaries []snapshot.Summary) (all []Snapshot, covered map[int]uint64) {
 	covered = map[int]uint64{}
 	for _, sum := range summaries {
-		if sum.Err != nil {
-			all = append(all, Snapshot{Name: sum.Name, Error: sum.Err.Error()})
+		if err := cmp.Or(sum.Err, sum.Damage); err != nil {
+			all = append(all, Snapshot{Name: sum.Name, Error: err.Error()})
 			continue
 		}
 		s := Snapshot{Name: sum.Name, Time: sum.Manifest.AsOf(), Source: cmp.Or(sum.Manifest.Source, "requested")}

@@ -32,7 +32,7 @@ func TestCheckSuccessor(t *testing.T) {
 		{nodes[:1], "", false, "has no replica"},
 		{[]etcdfence.NodeInfo{nodes[0], nodes[2]}, "", false, "still loading the data: c"},
 	} {
-		err := checkSuccessor(c.nodes, 0, "a", c.to)
+		err := checkSuccessor("c", c.nodes, 0, "a", c.to)
 		if (err == nil) != (c.want == "") || errors.Is(err, ErrNotFound) != c.notFound || err != nil && !strings.Contains(err.Error(), c.want) {
 			t.Errorf("to %q of %v: %v", c.to, c.nodes, err)
 		}

@@ -3,7 +3,7 @@
 //
 // The caller supplies open clients and keeps ownership of them. Results are plain values whose
 // JSON form is what `redoubt --json` prints, so their field names are stable. Nothing here reads
-// flags or the environment, prints, or leaves a goroutine running. Only Failover and Measure write.
+// flags or the environment, prints, or leaves a goroutine running. Only Failover, FinalizeUpgrade, Scrub and Measure write.
 package admin
 
 import (

@@ -48,7 +48,7 @@ func (s Shard) Failover(ctx context.Context, to string) (*FailoverResult, error)
 	if err != nil {
 		return nil, err
 	}
-	if err := checkSuccessor(nodes, s.Number, st.Leader.NodeID, to); err != nil {
+	if err := checkSuccessor(s.cluster.Name, nodes, s.Number, st.Leader.NodeID, to); err != nil {
 		return nil, err
 	}
 	began := time.Now()
@@ -67,11 +67,14 @@ func (s Shard) Failover(ctx context.Context, to string) (*FailoverResult, error)
 }
 
 // checkSuccessor returns an error if the node to, or with an empty to every node, is unable to take over.
-func checkSuccessor(nodes []etcdfence.NodeInfo, shard int, leader, to string) error {
-	var ready, others []string
+func checkSuccessor(cluster string, nodes []etcdfence.NodeInfo, shard int, leader, to string) error {
+	var ready, others, quarantined []string
 	for _, n := range nodes {
 		if n.Shard != shard || n.ID == leader {
 			continue
+		}
+		if (to == "" || n.ID == to) && n.Repair.Quarantine != "" {
+			quarantined = append(quarantined, quarantineText(cluster, n))
 		}
 		others = append(others, n.ID)
 		if n.Role == node.RoleReplica.String() {
@@ -81,6 +84,8 @@ func checkSuccessor(nodes []etcdfence.NodeInfo, shard int, leader, to string) er
 	switch {
 	case to == "" && len(ready) > 0 || slices.Contains(ready, to):
 		return nil
+	case len(quarantined) > 0:
+		return errors.New(strings.Join(quarantined, "\n"))
 	case to != "" && slices.Contains(others, to):
 		return fmt.Errorf("node %s is still loading the data and cannot take over yet", to)
 	case to != "":

@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 
@@ -39,22 +40,21 @@ func (s Shard) FindLoss(ctx context.Context, sealed uint64, nodes []etcdfence.No
 }
 
 // BestHolder returns the node to save a shard's data from: the replica that has applied the
-// most, or else the primary. It returns nil if no node has the data.
+// most, or else the primary. A replica with disputed data comes last. It returns nil if no node has the data.
 func BestHolder(nodes []etcdfence.NodeInfo, shard int) *etcdfence.NodeInfo {
-	var replica, primary *etcdfence.NodeInfo
+	var replica, primary, disputed *etcdfence.NodeInfo
 	for i, n := range nodes {
 		switch {
 		case n.Shard != shard:
 		case n.Role == node.RolePrimary.String():
 			primary = &nodes[i]
+		case n.Role == node.RoleReplica.String() && n.Repair.Disputed:
+			disputed = &nodes[i]
 		case n.Role == node.RoleReplica.String() && (replica == nil || n.Applied > replica.Applied):
 			replica = &nodes[i]
 		}
 	}
-	if replica != nil {
-		return replica
-	}
-	return primary
+	return cmp.Or(replica, primary, disputed)
 }
 
 // SaveCommand returns the command line that saves a node's in-memory data as a snapshot.

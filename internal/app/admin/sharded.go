@@ -85,6 +85,7 @@ func (s *Status) Sharded() bool { return len(s.Shards) > 0 && s.Shards[0].Member
 
 // sharding is what etcd knows of the shards.
 type sharding struct {
+	cluster  string
 	layout   clusterlog.Layout
 	slots    etcdfence.Slots
 	requests []etcdfence.Move
@@ -98,7 +99,7 @@ func (c Cluster) sharding(ctx context.Context) (s sharding, nodes []etcdfence.No
 	if err != nil {
 		return s, nil, err
 	}
-	s.etcds = c.etcds
+	s.cluster, s.etcds = c.Name, c.etcds
 	if s.layout, err = c.Layout(ctx); !s.layout.Sharded() {
 		return s, nodes, err
 	}
@@ -142,7 +143,7 @@ func (s sharding) shard(number int, nodes []etcdfence.NodeInfo) ShardStatus {
 	if s.etcds == nil && s.layout.Sharded() {
 		etcd.Name = etcdset.Main
 	}
-	return ShardStatus{Shard: number, Membership: s.membership(number), Nodes: nodesOf(number, nodes), Etcd: etcd.Name, EtcdError: etcd.Error}
+	return ShardStatus{Shard: number, Membership: s.membership(number), Nodes: nodesOf(s.cluster, number, nodes), Etcd: etcd.Name, EtcdError: etcd.Error}
 }
 
 // membership is nil if the cluster is not sharded.

@@ -15,6 +15,8 @@ import (
 	"github.com/redoubtdb/redoubt/internal/slot"
 	"github.com/redoubtdb/redoubt/internal/storage/autosnap"
 	"github.com/redoubtdb/redoubt/internal/storage/clusterlog"
+	"github.com/redoubtdb/redoubt/internal/storage/scrub"
+	"github.com/redoubtdb/redoubt/s3segments"
 	"github.com/redoubtdb/redoubt/snapshot"
 )
 
@@ -56,6 +58,14 @@ type ShardStatus struct {
 	// Reach is the earliest point that can be restored; nil if there is none or it is unknown.
 	Reach   *snapshot.Reach `json:"restorable_from"`
 	Missing *Loss           `json:"missing,omitempty"`
+	// Scrub is nil if the shard's objects have never been scheduled for scrubbing.
+	Scrub *scrub.Status `json:"scrub,omitempty"`
+	// Unreplayable are exceptions to Reach, which repairs have left.
+	Unreplayable []s3segments.Range `json:"unreplayable,omitempty"`
+	// Upgrade says what a higher format level waits for.
+	Upgrade string `json:"upgrade,omitempty"`
+	// Memory is nil if the nodes do not verify it.
+	Memory *MemoryStatus `json:"memory,omitempty"`
 	// DataKey is the newest data key; nil if the log is not encrypted.
 	DataKey *DataKeyStatus `json:"data_key,omitempty"`
 	// Usage, or else UsageError, is set by Measure if the shard is part of a sharded cluster and has a primary.
@@ -120,6 +130,12 @@ type NodeStatus struct {
 	EtcdLeaderRTTMicros int64 `json:"etcd_leader_rtt_us,omitempty"`
 
 	SlowScript etcdfence.NodeScript `json:"slow_script,omitzero"`
+	// Quarantine says why the node neither serves nor leads, and what ends that.
+	Quarantine string `json:"quarantine,omitempty"`
+	// Saved is the URL of the data that it had when it was last quarantined.
+	Saved string `json:"saved_data,omitempty"`
+	// Halted is set if only `redoubt repair` ends the quarantine.
+	Halted bool `json:"halted,omitempty"`
 }
 
 // SnapshotStatus describes one shard's part of a snapshot.
@@ -141,14 +157,24 @@ func (c Cluster) status(ctx context.Context, shards clusterlog.Selection) (*Stat
 	if r, known := RetentionOf(nodes); known {
 		status.Retention = &r
 	}
+	scrubs, err := scrub.Read(ctx, c.Etcd, c.Name)
+	if err != nil {
+		return nil, err
+	}
 	snapshots, storeErr := c.Snapshots.List(ctx)
 	for _, number := range sharding.layout.Select(shards, nodes) {
 		shard, st := c.Shard(number), sharding.shard(number, nodes)
+		if scrubbed, ok := scrubs.Shards[number]; ok {
+			st.Scrub = &scrubbed
+		}
 		if st.EtcdError != "" {
 			status.Shards = append(status.Shards, st)
 			continue
 		}
 		err := shard.readStatus(ctx, &st, nodes, snapshots)
+		if err == nil {
+			st.Memory, err = shard.MemoryStatus(ctx, nodes)
+		}
 		member := st.Membership
 		if errors.Is(err, ErrNotFound) && member != nil && member.State != "" { // no node of it has run yet
 			status.Shards = append(status.Shards, st)
@@ -215,17 +241,21 @@ func (s Shard) readStatus(ctx context.Context, r *ShardStatus, nodes []etcdfence
 		}
 		r.Leader.LeaseTTLSeconds, r.Leader.LeaseLeftSeconds = lease.GrantedTTL, max(lease.TTL, 0)
 		r.Placement = PlacementOf(st.Leader.NodeID, nodes)
+		if i := slices.IndexFunc(nodes, func(n etcdfence.NodeInfo) bool { return n.ID == st.Leader.NodeID }); i >= 0 {
+			r.Upgrade = nodes[i].Upgrade.Waiting
+		}
 	}
+	r.Unreplayable = snapshot.Unreplayable(snapshots, s.Number)
 	r.Snapshot = NewestSnapshot(snapshots, s.Number)
 	r.DataKey, err = s.dataKey(ctx)
 	return err
 }
 
-func nodesOf(shard int, nodes []etcdfence.NodeInfo) []NodeStatus {
+func nodesOf(cluster string, shard int, nodes []etcdfence.NodeInfo) []NodeStatus {
 	all := []NodeStatus{}
 	for _, n := range nodes {
 		if n.Shard == shard {
-			all = append(all, NodeStatus{n.ID, n.Address, n.TLSAddress, n.AZ, n.Role, n.Applied, n.Version, n.Started, n.Snapshotting, n.SnapshotError, n.Encryption, n.Placement.RTT.Microseconds(), n.SlowScript})
+			all = append(all, NodeStatus{n.ID, n.Address, n.TLSAddress, n.AZ, n.Role, n.Applied, n.Version, n.Started, n.Snapshotting, n.SnapshotError, n.Encryption, n.Placement.RTT.Microseconds(), n.SlowScript, quarantineText(cluster, n), n.Repair.Saved, n.Repair.Halted})
 		}
 	}
 	return all
@@ -244,7 +274,7 @@ func (s Shard) dataKey(ctx context.Context) (*DataKeyStatus, error) {
 func NewestSnapshot(snapshots []snapshot.Summary, shard int) *SnapshotStatus {
 	var newest *SnapshotStatus
 	for _, sum := range snapshots {
-		if sum.Err != nil {
+		if sum.Err != nil || sum.Damage != nil {
 			continue
 		}
 		part, err := sum.Manifest.Find(shard)

@@ -1,6 +1,7 @@
 package doctor
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 	"strconv"
@@ -9,6 +10,7 @@ import (
 
 	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/app/admin"
+	"github.com/redoubtdb/redoubt/internal/etcd/etcdhash"
 )
 
 // Etcd is a cluster of etcd.
@@ -20,6 +22,7 @@ type Etcd struct {
 	Plain     []string // URLs of other machines without TLS
 	Concerns  []string // see etcdfence.Shard.Concerns
 	Unseen    error    // why Concerns or Space is not known
+	Hashes    error    // see etcdhash.Compare
 	Space     etcdfence.Space
 	HeadLimit int64         // summed over the cluster's shards
 	Lease     time.Duration // that nodes ask for
@@ -63,7 +66,14 @@ func (e Etcd) Judge(r *Report) {
 
 // check is Judge for an etcd whose URLs come from source. correction says how to change them.
 func (e Etcd) check(r *Report, source, correction string) {
+	differ := errors.Is(e.Hashes, etcdhash.ErrDiffer)
+	if e.Hashes != nil && !differ {
+		r.Add(Unchecked, AreaEtcd, fmt.Sprintf("whether the members have the same data: %v", e.Hashes), "Run doctor again. With authentication, this check needs etcd's root role.")
+	}
 	before := len(*r)
+	if differ {
+		r.Add(Problem, AreaEtcd, e.Hashes.Error(), etcdhash.Remedy)
+	}
 	if e.Err != nil {
 		r.Add(Problem, AreaEtcd, fmt.Sprintf("etcd is unavailable: %v", e.Err),
 			"Check "+source+" and its certificates, and restore a quorum of members. Do not restart nodes that are still running. If most members have lost their data, see `redoubt recover --all --help`.")

@@ -17,6 +17,7 @@ import (
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
 
+	"github.com/redoubtdb/redoubt/internal/etcd/etcdhash"
 	"github.com/redoubtdb/redoubt/internal/etcd/etcdset"
 )
 
@@ -90,9 +91,23 @@ func (e *examination) lookAtEtcd(ctx context.Context, t etcdTarget, facts Etcd) 
 	all.Wait()
 	if facts.Err == nil {
 		e.measureDisks(ctx, t.client, members)
+		facts.Hashes = compareMembers(ctx, t.client, members)
 	}
 	facts.Members, e.clocks = members, append(e.clocks, clocks...)
 	return facts
+}
+
+// compareMembers compares the data of the members that answer.
+func compareMembers(ctx context.Context, etcd *clientv3.Client, members []Member) error {
+	ctx, cancel := briefly(ctx)
+	defer cancel()
+	var urls []string
+	for _, m := range members {
+		if m.Err == nil {
+			urls = append(urls, m.URL)
+		}
+	}
+	return etcdhash.Compare(ctx, etcd, urls)
 }
 
 // askQuorum fills in what holds for etcd as a whole.

@@ -42,12 +42,13 @@ func (e *examination) examineShards(ctx context.Context) (err error) {
 		if err != nil {
 			return err
 		}
-		shard := Shard{Number: number, Nodes: e.lookAtNodes(ctx, number, nodes), AwaitsRecovery: recovering}
+		shard := Shard{Cluster: e.target.Name, Number: number, Nodes: e.lookAtNodes(ctx, number, nodes), AwaitsRecovery: recovering}
 		if st.Leader != nil {
 			shard.Primary = st.Leader.NodeID
 		}
 		if st.Initialized {
 			shard.Judge(&e.report)
+			e.examineMemory(ctx, number, nodes)
 		} else if !recovering {
 			e.report.Add(Warning, AreaNodes, fmt.Sprintf("etcd has no shard %d of cluster %s", number, e.target.Name), "Start its first node, or check --cluster and --etcd.")
 		}
@@ -61,6 +62,7 @@ func (e *examination) examineShards(ctx context.Context) (err error) {
 	if recovering { // etcd's view of the slots means nothing
 		return nil
 	}
+	e.examineScrubs(ctx)
 	return e.examineSharding(ctx, selected)
 }
 

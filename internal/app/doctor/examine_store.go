@@ -9,6 +9,7 @@ import (
 
 	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/app/admin"
+	"github.com/redoubtdb/redoubt/internal/storage/scrub"
 	"github.com/redoubtdb/redoubt/s3segments"
 	"github.com/redoubtdb/redoubt/snapshot"
 )
@@ -85,7 +86,12 @@ func (e *examination) lookAtLog(ctx context.Context, shard int, sealed uint64, n
 	}
 	r, err := s.VerifyLog(ctx, func(entry, last uint64) { e.step("reading the log, entry %d of %d", entry, last) })
 	log.Walked, log.Entries = true, r.Entries
+	scrubs, _ := scrub.Read(ctx, e.target.Etcd, e.target.Name) // without them, all damage is a problem
 	for _, f := range r.Findings {
+		if onlyHistory(scrubs.Shards[shard], f.Object) {
+			log.OldDamage = true
+			continue
+		}
 		log.Damage = append(log.Damage, f.Object+": "+f.Problem)
 	}
 	return err

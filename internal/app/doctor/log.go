@@ -14,6 +14,8 @@ type Log struct {
 	Walked  bool     // every entry was read
 	Entries uint64   // how many those were
 	Err     error    // what kept the checks from finishing
+	// OldDamage is set if there is damage before the newest intact snapshot, which Scrub reports.
+	OldDamage bool
 }
 
 // Judge adds the findings on the log.
@@ -31,6 +33,9 @@ func (l Log) Judge(r *Report) {
 	}
 	if l.Err != nil {
 		r.Add(Unchecked, AreaLog, fmt.Sprintf("%s: %v", name, l.Err), "Fix the error, then run `redoubt wal verify`.")
+	}
+	if l.OldDamage {
+		return
 	}
 	if l.Walked {
 		r.okSince(before, AreaLog, "%s is intact: the checksum chain holds, entries read: %d", name, l.Entries)

@@ -7,10 +7,12 @@ import (
 	"time"
 
 	"github.com/redoubtdb/redoubt/etcdfence"
+	"github.com/redoubtdb/redoubt/internal/app/admin"
 )
 
 // Shard is a shard's nodes.
 type Shard struct {
+	Cluster        string
 	Number         int
 	Primary        string // id of the node that leads; "": none
 	Nodes          []Node
@@ -53,12 +55,15 @@ func (s Shard) Judge(r *Report) {
 	r.okSince(before, AreaNodes, "%s has %d nodes, and %s is the primary", name, len(s.Nodes), s.Primary)
 	s.checkPlacement(r)
 	for _, n := range s.Nodes {
-		n.judge(r)
+		n.judge(r, s.Cluster)
 	}
 	s.judgeEncryption(r)
 }
 
-func (n Node) judge(r *Report) {
+func (n Node) judge(r *Report, cluster string) {
+	if what, do := admin.Quarantine(cluster, n.NodeInfo); what != "" {
+		r.Add(Problem, AreaNodes, what, do)
+	}
 	if slow := n.SlowScript; slow.Name != "" {
 		r.Add(Problem, AreaNodes, fmt.Sprintf("%s is blocked by %s, which started at %s", n.ID, slow, slow.Since.Format(time.RFC3339)),
 			"Send "+slow.KillCommand()+" to "+n.Address+", which rolls back its writes. Set script-time-limit to stop such scripts automatically.")

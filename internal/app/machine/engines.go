@@ -3,7 +3,6 @@ package machine
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -55,8 +54,9 @@ func copyProgram(from, to string) error {
 }
 
 // offer makes the directory hold the versions in use. This program stands in for an older version that the machine
-// never had, which the log's format level makes safe. Unused versions are deleted.
-func (e engines) offer(inUse []string) error {
+// never had, which the log's format level makes safe. Other versions are deleted, except previous ones, which a
+// rollback needs. Those get no stand-in.
+func (e engines) offer(inUse, previous []string) error {
 	for _, version := range inUse {
 		if spec.CheckEngineVersion(version) == nil && supersedes(e.version, version) {
 			if err := os.Link(e.own(), filepath.Join(e.dir, version)); err != nil && !errors.Is(err, fs.ErrExist) {
@@ -66,7 +66,7 @@ func (e engines) offer(inUse []string) error {
 	}
 	files, err := os.ReadDir(e.dir)
 	for _, f := range files {
-		if f.Name() != e.version && !slices.Contains(inUse, f.Name()) {
+		if f.Name() != e.version && !slices.Contains(inUse, f.Name()) && !slices.Contains(previous, f.Name()) {
 			err = errors.Join(err, os.Remove(filepath.Join(e.dir, f.Name())))
 		}
 	}
@@ -76,10 +76,10 @@ func (e engines) offer(inUse []string) error {
 // supersedes reports whether nodes of version old can move to version next.
 func supersedes(next, old string) bool { return next != old && spec.CompareEngines(next, old) >= 0 }
 
-func versionsInUse(clusters []wire.Resource[spec.Cluster]) (all []string) {
+func versionsInUse(clusters []wire.Resource[spec.Cluster]) (all, previous []string) {
 	for _, c := range clusters {
-		var status spec.ClusterStatus
-		_ = json.Unmarshal(c.Status, &status) // a new cluster has none
+		status := statusOf(c)
+		previous = append(previous, status.Upgrade.PreviousEngineVersion)
 		all = append(all, c.Spec.EngineVersion, status.EngineVersion)
 		for _, shard := range status.Shards {
 			for _, n := range shard.Nodes {
@@ -88,10 +88,10 @@ func versionsInUse(clusters []wire.Resource[spec.Cluster]) (all []string) {
 		}
 	}
 	slices.Sort(all)
-	return slices.Compact(all)
+	return slices.Compact(all), previous
 }
 
-// tendEngines offers the versions that clusters use. On etcd's leader, it also upgrades the clusters once all machines
+// tendEngines offers the versions that clusters use. On etcd's leader, it also upgrades the next cluster once all machines
 // run this version. Until then, a machine can go back to the previous one.
 func (s *supervisor) tendEngines(ctx context.Context) (err error) {
 	state := s.state()
@@ -112,26 +112,32 @@ func (s *supervisor) tendEngines(ctx context.Context) (err error) {
 	if err := s.engines.offer(versionsInUse(clusters)); err != nil {
 		return err
 	}
-	clusters = slices.DeleteFunc(clusters, func(c wire.Resource[spec.Cluster]) bool {
-		return c.Deleting != nil || !supersedes(s.engines.version, c.Spec.EngineVersion)
-	})
-	if len(clusters) == 0 || !leads(ctx, s.local) {
+	stopped := s.upgradeNext(ctx, clusters)
+	s.rollout.Store(&stopped)
+	return stopped
+}
+
+// upgradeNext starts the upgrade of one cluster, or says why it cannot.
+func (s *supervisor) upgradeNext(ctx context.Context, clusters []wire.Resource[spec.Cluster]) error {
+	state := s.state()
+	next, stopped := nextUpgrade(clusters, s.engines.version)
+	if next == nil && stopped == nil || !leads(ctx, s.local) {
 		return nil
 	}
 	if survey, _ := s.peers.Survey(ctx, state.View); survey.CommonVersion() != s.engines.version {
 		return nil
+	}
+	if stopped != nil {
+		return stopped
 	}
 	api, err := openAPI(s.dir, state)
 	if err != nil {
 		return err
 	}
 	defer api.Close()
-	for _, c := range clusters {
-		if _, failed := api.Clusters.Patch(ctx, c.Spec.Name, c.Version, map[string]any{"engine_version": s.engines.version}); failed != nil {
-			err = errors.Join(err, fmt.Errorf("cluster %s: %w", c.Spec.Name, failed))
-		} else {
-			s.log.Info("upgrading a cluster", "cluster", c.Spec.Name, "from", c.Spec.EngineVersion, "to", s.engines.version)
-		}
+	if _, err := api.Clusters.Patch(ctx, next.Spec.Name, next.Version, map[string]any{"engine_version": s.engines.version}); err != nil {
+		return fmt.Errorf("cannot upgrade cluster %s: %w", next.Spec.Name, err)
 	}
-	return err
+	s.log.Info("upgrading a cluster", "cluster", next.Spec.Name, "from", next.Spec.EngineVersion, "to", s.engines.version)
+	return nil
 }

@@ -24,6 +24,7 @@ func (s *supervisor) listen() (stop func(), err error) {
 	peer.ResetEtcd.Handle(server, func(ctx context.Context, force bool) (peer.None, error) { return peer.None{}, s.resetEtcd(ctx, force) })
 	peer.Status.Handle(server, func(context.Context, peer.None) (roster.Status, error) {
 		status := *s.status.Load()
+		status.Unvetted = !s.vetted.Load() // before the clock, which then has what the check has learned
 		// A recovery relies on this, so it is not left to the last check.
 		hasData, err := member.HasData(s.dir)
 		status.HasData, status.Clock = hasData || err != nil, s.clock.Known()

@@ -90,7 +90,7 @@ func (in *Installation) Survey(ctx context.Context) (s roster.Survey, quorum boo
 }
 
 // NoQuorumAdvice says what to do about an etcd without a quorum.
-const NoQuorumAdvice = "start the servers that are down. If most voters or their data are lost for good, run `redoubt recover --all`.\n" + moveAdvice
+const NoQuorumAdvice = "start the servers that are down. If most voters run from old copies, or they or their data are lost for good, run `redoubt recover --all`.\n" + moveAdvice
 
 const refuseNoQuorum = roster.Refusal("etcd has no quorum: " + NoQuorumAdvice)
 

@@ -21,7 +21,9 @@ func checkMove(ctx context.Context, dir home.Dir, from roster.Machine, to home.S
 	}
 	peers := peer.NewClient(dir)
 	defer peers.Close()
-	if s, _ := peers.Survey(ctx, roster.View{Machines: []roster.Machine{from}}); s.Up(from) {
+	ctx, cancel := context.WithTimeout(ctx, changeTimeout)
+	defer cancel()
+	if _, err := peer.Status.Call(ctx, peers, from, peer.None{}); err == nil {
 		return roster.Refusef("server %s is running at %s, so %s is a copy of its directory. To add this machine, move the copy away and use --join", from.Name, from.At(from.EtcdPort), dir)
 	}
 	return nil

@@ -92,7 +92,7 @@ func (s *supervisor) resetEtcd(ctx context.Context, force bool) error {
 	if s.stopped {
 		return errors.New("the server is stopping")
 	}
-	if !s.vetted {
+	if !s.vetted.Load() {
 		return errors.New("the server is still starting: `redoubt server ls` shows what it is waiting for")
 	}
 	known := s.state().View

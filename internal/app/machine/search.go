@@ -67,18 +67,25 @@ func (s *supervisor) vet(ctx context.Context) error {
 		return errStarting
 	}
 	survey, _ := s.locate(ctx, s.state().View, hints)
-	witnessed := noBucket == nil || s.dir.IsOriginal()
-	for id, other := range survey.Statuses {
-		witnessed = witnessed || id != s.self.ID && other.HasData
-	}
-	if !witnessed {
-		return fmt.Errorf("waiting for another server or the bucket, to check that its data is not an old copy: %s: %w", noBucketAdvice, noBucket)
+	if noBucket != nil && !s.dir.IsOriginal() && !hasWitness(survey) {
+		return fmt.Errorf("waiting for a ready server or the bucket, to check that its data is not an old copy: %s: %w", noBucketAdvice, noBucket)
 	}
 	if err := s.adopt(survey, hints); err != nil {
 		return err
 	}
-	s.vetted = true
+	s.vetted.Store(true)
 	return s.tendMember(nil, new(roster.Status))
+}
+
+// hasWitness reports whether a machine with checked data has answered. Old copies must not vouch for each other: they
+// would form a quorum, and overwrite the raft log of the machine that has the newest data.
+func hasWitness(s roster.Survey) bool {
+	for _, other := range s.Statuses {
+		if other.HasData && !other.Unvetted {
+			return true
+		}
+	}
+	return false
 }
 
 // adopt saves the best view that a survey has found.

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/redoubtdb/redoubt/internal/app/machine/founding"
+	"github.com/redoubtdb/redoubt/internal/app/machine/roster"
 )
 
 func TestNewerViewKeepsTheAddressesThatAnswered(t *testing.T) {
@@ -17,5 +18,15 @@ func TestNewerViewKeepsTheAddressesThatAnswered(t *testing.T) {
 	got := newestView(s.Machines[0], s, founding.Heartbeats{1: {View: beat}}).Endpoints()
 	if want := append(s.Endpoints(), beat.Machines[2].ClientURL()); !slices.Equal(got, want) {
 		t.Errorf("got %v, want %v", got, want)
+	}
+}
+
+func TestOnlyCheckedDataIsAWitness(t *testing.T) {
+	s := answering("worker")
+	if s.Statuses["copy"] = (roster.Status{HasData: true, Unvetted: true}); hasWitness(s) {
+		t.Error("an unchecked copy or a worker is a witness")
+	}
+	if s.Statuses["running"] = (roster.Status{HasData: true}); !hasWitness(s) {
+		t.Error("a running voter is no witness")
 	}
 }

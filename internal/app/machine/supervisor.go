@@ -43,7 +43,7 @@ var (
 	// ErrRestart is returned by Run for `redoubt server restart`. The caller executes the installed program.
 	ErrRestart = errors.New("restart requested")
 	// ErrRemoved is returned by Run once the machine has been removed.
-	ErrRemoved = roster.Refusal("this server was removed from its installation, and has deleted its data and keys; `redoubt server --join` adds it again")
+	ErrRemoved = roster.Refusal("this server was removed from its installation, and has deleted its data and keys, except any etcd.aside-*; `redoubt server --join` adds it again")
 
 	errStarting = errors.New("starting")
 )
@@ -76,18 +76,20 @@ type supervisor struct {
 	started time.Time
 	exit    context.CancelCauseFunc
 
-	resources *store.Store // of tendEngines
+	resources *store.Store          // of tendEngines
+	rollout   atomic.Pointer[error] // its last result of upgradeNext
 
 	status atomic.Pointer[roster.Status]
 	saved  atomic.Pointer[home.State]
 	newer  atomic.Pointer[roster.View] // a later generation, seen while this one still has a quorum
+
+	vetted atomic.Bool // see vet
 
 	mu       sync.Mutex // held during a check; guards what follows, and saving the state
 	member   *process
 	services services
 	expiry   time.Time // of the certificates
 	renewed  time.Time // when they were last checked
-	vetted   bool      // see vet
 	left     bool
 	stopped  bool
 }
@@ -208,6 +210,10 @@ func (s *supervisor) publish(status roster.Status, problem error) {
 	if status.Problem = ""; problem != nil {
 		status.Problem = problem.Error()
 	}
+	status.Rollout = ""
+	if stopped := s.rollout.Load(); stopped != nil && *stopped != nil {
+		status.Rollout = (*stopped).Error()
+	}
 	if was := s.status.Swap(&status); was == nil || was.Problem != status.Problem {
 		s.log.Info("server status", "server", s.self.Name, "status", cmp.Or(status.Problem, "ready"))
 	}
@@ -231,7 +237,7 @@ func (s *supervisor) renew(all bool) error {
 // check brings the machine one step closer to the roster. It returns why the machine is not ready.
 func (s *supervisor) check(ctx context.Context, status *roster.Status) error {
 	files := cmp.Or(s.renew(false), home.PlaceKey(s.state().Shared.Key, s.secrets.MasterKey))
-	if !s.vetted {
+	if !s.vetted.Load() {
 		if err := s.vet(ctx); err != nil {
 			return cmp.Or(files, err)
 		}

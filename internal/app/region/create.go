@@ -140,7 +140,7 @@ func (r *Region) fill(ctx context.Context, o Options, peer *pairing.Record) erro
 			return err
 		}
 		if seen.Own.In(pairing.Following, pairing.Ready) {
-			catalog, err := seen.applier(r.cfg.Cluster).Apply(ctx)
+			catalog, err := r.follow(ctx, seen.applier(r.cfg.Cluster))
 			if !overtaken(err) && (err != nil || catalog != nil && catalog.Filled && !catalog.Closed) {
 				return err
 			}

@@ -21,6 +21,7 @@ const (
 	peerPoll     = time.Second
 	unpairedPoll = 5 * time.Second
 	applyPoll    = 2 * time.Second
+	levelPoll    = 5 * time.Second
 	sweepPoll    = time.Minute
 	// busyFor is how long after a new record busyPoll may apply, so that a stalled change of roles costs little.
 	busyFor = 30 * time.Second
@@ -69,6 +70,10 @@ func (r *Region) Run(ctx context.Context) error {
 		d.peerLooker.run(ctx, func() (time.Duration, error) {
 			return time.Duration(d.peerPause.Load()), d.look(ctx, r.readPeer, &d.peerSeen)
 		})
+	})
+	loops.Go(func() {
+		f := finalizer{Region: r}
+		newLoop(log, "cannot agree on the format level with the other region").run(ctx, func() (time.Duration, error) { return levelPoll, f.step(ctx, d.ownSeen.Load()) })
 	})
 	d.driving.run(ctx, func() (time.Duration, error) { return d.drive(ctx) })
 	d.stop()
@@ -189,7 +194,7 @@ func (d *daemon) assign(ctx context.Context, o *observation) {
 		repeat("the mirror has stopped", unpairedPoll, func() error { return copier.Run(ctx) })
 	case want.applies:
 		applier := o.applier(d.cfg.Cluster)
-		repeat("cannot apply the primary region's settings", applyPoll, func() error { _, err := applier.Apply(ctx); return err })
+		repeat("cannot apply the primary region's settings", applyPoll, func() error { _, err := d.follow(ctx, applier); return err })
 	case want.sweeps:
 		sweep := pairing.Step{Op: pairing.Sweep, Points: o.Own.Points}
 		repeat("cannot remove late segments", sweepPoll, func() error { return round{Region: d.Region, observation: o}.step(ctx, sweep) })

@@ -39,6 +39,8 @@ type site struct {
 	log   *slog.Logger
 	other *site
 
+	standalone bool // its nodes do not run in cluster mode
+
 	stopDaemon func()
 	nodes      []func() // stop them
 }
@@ -117,7 +119,7 @@ func (s *site) startNode(shard int) {
 	id := fmt.Sprint("n", len(s.nodes))
 	p := s.world.Process(id, clusterName)
 	cfg := node.Config{
-		Cluster: clusterName, NodeID: id, Shard: shard, Listen: fmt.Sprint("127.0.0.1:", 7000+shard), ClusterEnabled: true,
+		Cluster: clusterName, NodeID: id, Shard: shard, Listen: fmt.Sprint("127.0.0.1:", 7000+shard), ClusterEnabled: !s.standalone,
 		Network: p.Network, Etcd: p.Etcd, Store: p.Store, SegmentAge: time.Second, Logger: s.log,
 	}
 	s.nodes = append(s.nodes, s.background(func(ctx context.Context) {

@@ -15,6 +15,9 @@
 // offline nodes. In a transaction, a command that needs a higher level is refused when it is queued
 // (command.Command.Level).
 //
+// A level above Automatic also waits until the cluster's upgrade is finalized (Hold), so that the upgrade can be
+// rolled back until then. A new cluster starts at Newest.
+//
 // # Adding a level
 //
 // Add a row to table, raise newest, and say it in docs/ARCHITECTURE.md. A handler that
@@ -63,9 +66,11 @@ const (
 	Resumption = 10
 	// Regions brought standby shards, and the entry that ends a log for a switchover.
 	Regions = 11
+	// ShortCursors brought scan cursors that fit in 31 bits. A client can bring a cursor to any node of its shard.
+	ShortCursors = 12
 
 	// newest is the last row of table.
-	newest = Regions
+	newest = ShortCursors
 )
 
 var table = []Level{
@@ -80,6 +85,7 @@ var table = []Level{
 	{IndexOptions, "search indexes with FILTER or BFLOAT16"},
 	{Resumption, "the offsets and replies of forwarded connections"},
 	{Regions, "the entry that ends a log and names the next region, a shard's mode in etcd"},
+	{ShortCursors, "scan cursors that fit in 31 bits"},
 }
 
 // Level is a step in what is written.

@@ -42,19 +42,21 @@ func (r *Record) Saw(now time.Time, here []Reader) {
 }
 
 // Next decides which level a shard may be raised to that is at one: the highest that
-// all read who are there or were a moment ago. A new shard is one without a history: no
+// all read who are there or were a moment ago, up to the hold's ceiling. A new shard is one without a history: no
 // node can have been away from it. held says who keeps the shard from Newest, for people;
 // it changes only when that does.
-func (r *Record) Next(now time.Time, at int, newShard bool) (to int, held string) {
-	return r.next(now, at, newShard, Newest)
+func (r *Record) Next(now time.Time, at int, newShard bool, hold Hold) (to int, held string) {
+	return r.next(now, at, newShard, hold, Newest)
 }
 
-func (r *Record) next(now time.Time, at int, newShard bool, newest int) (to int, held string) {
+func (r *Record) next(now time.Time, at int, newShard bool, hold Hold, newest int) (to int, held string) {
 	if at >= newest {
 		return at, ""
 	}
-	to = newest
 	var who []string
+	if to = min(newest, hold.Ceiling()); to < newest {
+		who = append(who, hold.Waiting())
+	}
 	for _, o := range r.here {
 		if o.Reads < newest {
 			who = append(who, fmt.Sprintf("%s reads up to level %d", o.ID, o.Reads))

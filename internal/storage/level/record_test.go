@@ -48,7 +48,7 @@ func TestRecord(t *testing.T) {
 			for _, s := range c.seen {
 				r.Saw(start.Add(s.at), s.here)
 			}
-			to, held := r.next(start.Add(c.now), c.at, c.fresh, c.newest)
+			to, held := r.next(start.Add(c.now), c.at, c.fresh, Hold{}, c.newest)
 			if to != c.to || (held == "") != (c.held == nil) {
 				t.Errorf("level %d, %q; want %d", to, held, c.to)
 			}

@@ -40,10 +40,16 @@ func (g Target) CreateStandby(t testenv.TB, primary Target) {
 
 // MirrorArgs are the flags with which a Machine knows another installation's bucket as the mirror store "other".
 // Its nodes seal every second.
-func MirrorArgs(t testenv.TB, other *stores.S3) []string {
+// Each of nodeSettings is name=value.
+func MirrorArgs(t testenv.TB, other *stores.S3, nodeSettings ...string) []string {
 	t.Helper()
 	store := fmt.Sprintf("other=%s?endpoint=%s&path-style", other.URL(machinePrefix), other.Endpoint)
-	nodes := writeConfig(t, map[string]string{"segment-age": "1s"})
+	settings := map[string]string{"segment-age": "1s"}
+	for _, s := range nodeSettings {
+		name, value, _ := strings.Cut(s, "=")
+		settings[name] = value
+	}
+	nodes := writeConfig(t, settings)
 	return []string{
 		"--control-config", writeConfig(t, map[string]string{"mirror-store": store}),
 		"--agent-config", writeConfig(t, map[string]string{"node-config": nodes}),

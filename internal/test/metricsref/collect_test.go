@@ -22,6 +22,7 @@ import (
 	"github.com/redoubtdb/redoubt/control/token"
 	"github.com/redoubtdb/redoubt/internal/app/recovery/controlstate"
 	"github.com/redoubtdb/redoubt/internal/app/storeaccess"
+	"github.com/redoubtdb/redoubt/internal/etcd/etcdhash"
 	"github.com/redoubtdb/redoubt/internal/storage/region/mirror"
 	"github.com/redoubtdb/redoubt/internal/test/cluster"
 	"github.com/redoubtdb/redoubt/internal/test/stores"
@@ -186,6 +187,7 @@ func registerControlPlane(t *testing.T, r prometheus.Registerer) {
 		t.Fatalf("the reconciler returned %v", err)
 	}
 	r.MustRegister(controlstate.NewKeeper(nil).Collectors()...)
+	r.MustRegister(etcdhash.ControlGauge())
 	r.MustRegister(token.NewMetrics().Collectors()...)
 	storeaccess.NewKeeper(storeaccess.Point{}, nil, aws.Config{}, slog.New(slog.DiscardHandler), r)
 }

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/redoubtdb/redoubt/internal/slot/migration"
+	"github.com/redoubtdb/redoubt/internal/storage/level"
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
 	"github.com/redoubtdb/redoubt/node/command/commandtest"
 )
@@ -86,4 +87,13 @@ func TestClusterScanStopsAtASlotThatLeaves(t *testing.T) {
 	n.move(migration.Released)
 	replies(t, held, "-MOVED 15495"+toFar)
 	says(t, c, "CLUSTERSCAN 0-{06S}-0", "[0-{a}-0 [b]]", "CLUSTERSCAN {b}-{a}-0", "-ERR Invalid cursor")
+}
+
+func TestScriptsKeepTheCursorsOfAStandalonePort(t *testing.T) {
+	n := clusterPrimary(t)
+	n.e.HeardLevel(level.ShortCursors)
+	const scan = `EVAL "local at, n = 0, 0 repeat local r = redis.call('SCAN', tostring(at)) at, n = tonumber(r[1]), n + #r[2] until at == 0 return n" 0`
+	commandtest.Talk(t, n.ln.Addr()).Expect(
+		[2]string{`EVAL "for i = 1, 500 do redis.call('SET', i, 1) end return 1" 0`, ":1"}, [2]string{scan, ":500"})
+	n.client().Expect([2]string{`EVAL "return #redis.call('SCAN', 0)[1]" 0`, ":16"})
 }

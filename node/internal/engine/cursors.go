@@ -26,6 +26,9 @@ func (s *Session) caller() *Session {
 	return s
 }
 
+// InClusterMode reports whether the client has reached a port with the cluster protocol, where cursors may be long.
+func (s *Session) InClusterMode() bool { return s.caller().peer.Cluster }
+
 // IssueCursor implements command.CursorKeeper.
 func (s *Session) IssueCursor(cursor uint64) {
 	if s = s.caller(); s.affinity == ThisNode {

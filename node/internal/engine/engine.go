@@ -3,6 +3,7 @@ package engine
 import (
 	"iter"
 	"log/slog"
+	"math/rand/v2"
 	"sync/atomic"
 	"time"
 
@@ -18,6 +19,7 @@ import (
 	"github.com/redoubtdb/redoubt/node/internal/engine/bulk"
 	"github.com/redoubtdb/redoubt/node/internal/engine/moves"
 	"github.com/redoubtdb/redoubt/node/internal/engine/stats"
+	"github.com/redoubtdb/redoubt/node/internal/engine/sumpoint"
 	"github.com/redoubtdb/redoubt/node/internal/pubsub/broker"
 	"github.com/redoubtdb/redoubt/node/internal/pubsub/push"
 	"github.com/redoubtdb/redoubt/node/internal/pubsub/tracking"
@@ -58,6 +60,7 @@ type Engine struct {
 
 	LoginKey   *LoginKey
 	Resumables Resumables
+	DataID     atomic.Uint64 // identifies the copy of the data in memory: each load draws a new one
 
 	Search      *searchcmd.Commands // the FT commands of this node's clients
 	SearchShard *searchcmd.Shard    // this shard's part in the FT commands of any node
@@ -88,8 +91,10 @@ type Engine struct {
 	waits         *waitTable
 	pause         pausing
 	frozen        frozen
+	quarantined   bool           // see Quarantine
 	Router        routing.Router // which slots are served here
 	Moves         moves.Executor // of slots to and from this shard
+	SumPoint      sumpoint.Point // starts the checksums of a verification
 	evicting      evicting
 	scripts       scripts
 	importer      bulk.Importer
@@ -181,6 +186,7 @@ func New(cfg Config) *Engine {
 	e.initScripts()
 	e.Router = newRouter(e, cfg)
 	e.Moves = newMoves(e, cfg.Shard)
+	e.SumPoint = newSumPoint(e)
 	e.importer, e.restorer = newImporter(e), newRestorer(e, cfg.Shard)
 	e.initSearch()
 	e.Broker, e.Notifier = newBroker(e)
@@ -224,8 +230,10 @@ func (e *Engine) Adopt(ks *keyspace.Keyspace, p wal.Position) {
 func (e *Engine) adopt(ks *keyspace.Keyspace, p wal.Position) {
 	e.thaw()
 	e.Moves.CloseComparisons()
+	e.SumPoint.Reset()
 	e.retire(ks)
-	e.ks = ks
+	e.ks, e.quarantined = ks, false
+	e.DataID.Store(rand.Uint64())
 	e.scripts.cache.Attach(ks)
 	ks.Config().LFU = e.evicting.policy.LFU()
 	e.evicting.picker.Forget()
@@ -302,12 +310,15 @@ func (e *Engine) Apply(entry *wal.Entry) error {
 			return err
 		}
 	}
+	e.SumPoint.Check()
 	e.written, e.logTime = entry.Time, entry.Time
 	e.ks.SetTime(entry.Time)
 	if entry.Kind == wal.KindEffects {
 		e.slots = e.slots[:0]
 		ownership, events, began := e.ks.Ownership(), e.ks.NotifyOverride(), time.Now()
 		if err := units.each(entry.Payload, e.replayer.Apply); err != nil {
+			e.SumPoint.Tear()
+			Quarantine(e) // no client may see a part of the entry
 			return err
 		}
 		e.Replay.Add(time.Since(began))

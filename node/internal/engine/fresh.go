@@ -30,6 +30,9 @@ const newReplicaPeriod = 5 * time.Second
 
 // becomeReplica changes the role. The lock is held.
 func (e *Engine) becomeReplica() {
+	if e.quarantined {
+		return
+	}
 	e.role, e.newReplicaUntil = Replica, time.Since(e.stats.Started)+newReplicaPeriod
 }
 

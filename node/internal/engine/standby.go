@@ -34,6 +34,9 @@ func (s *Standby) Add(*wal.Unit) (uint64, error) { return 0, ErrStandby }
 // Cork implements Term.
 func (s *Standby) Cork(bool) {}
 
+// EndEntry implements Term.
+func (s *Standby) EndEntry() {}
+
 // Abort implements Term.
 func (s *Standby) Abort(why error) { s.End(why) }
 

@@ -21,6 +21,8 @@ type Term interface {
 	Add(*wal.Unit) (seq uint64, err error)
 	// Cork tells the log whether more units are about to follow, for which it may wait a moment.
 	Cork(on bool)
+	// EndEntry makes the next unit begin a new entry.
+	EndEntry()
 	// Abort ends the term because the engine cannot serve in it any more. It does not wait.
 	Abort(why error)
 	// Committed is the last entry that is durable.
@@ -108,6 +110,9 @@ func (e *Engine) StepDown(tail wal.Position, left time.Duration) (clean bool) {
 	t := e.term
 	executed := t.executed
 	e.Moves.EndTerm()
+	if t.logs() {
+		e.SumPoint.LedUpTo = executed
+	}
 	clean = !e.Uncommitted(tail) || broken.Is(broken.KeptDirty)
 	e.term = nil
 	e.Router.EndTerm()

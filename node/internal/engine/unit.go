@@ -27,6 +27,7 @@ func (a admission) granted() bool { return a.decided && a.refusal == nil }
 // beginUnit starts a unit. The previous one is over, and its replies and effects were copied.
 func (e *Engine) beginUnit() {
 	e.ks.Reclaim()
+	e.SumPoint.Check()
 	e.unit.Reset()
 	e.slots = e.slots[:0]
 	e.everything = false

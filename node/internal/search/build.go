@@ -128,6 +128,7 @@ func (s *Set) Run(ctx context.Context, lock sync.Locker) {
 				idle = false
 			case now := <-tick.C:
 				s.Cursors.Expire(now)
+				idle = !s.Building() // graphs do not report their progress
 			case <-ctx.Done():
 				return
 			}
@@ -152,7 +153,26 @@ func (s *Set) step(ctx context.Context, graphs *sync.WaitGroup) (more bool) {
 			more = true
 		}
 	}
+	if !more && s.Building() {
+		s.building.Store(s.graphsLag())
+	}
 	return more || s.release()
+}
+
+// Building reports whether a new index has yet to cover the existing keys, or to put most of their vectors into its graphs.
+func (s *Set) Building() bool { return s.building.Load() }
+
+// graphsLag tolerates a small backlog, which continuous writes always leave.
+func (s *Set) graphsLag() bool {
+	const few, share = 1000, 20
+	for _, d := range s.indexes {
+		if d.active() {
+			if stats := d.index.Stats(); stats.PendingVectors > max(few, stats.Docs/share) {
+				return true
+			}
+		}
+	}
+	return false
 }
 
 // startRelease follows the end of an index, whose documents the keyspace may now store inline again.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 	"sync"
+	"sync/atomic"
 
 	"github.com/redoubtdb/redoubt/internal/data/search/aggregate"
 	"github.com/redoubtdb/redoubt/internal/data/search/schema"
@@ -12,11 +13,13 @@ import (
 	"github.com/redoubtdb/redoubt/node/keyspace"
 )
 
-// Set is the indexes of one node. The engine's lock guards it, except for Cursors, Background and Run.
+// Set is the indexes of one node. The engine's lock guards it, except for Cursors, Background, Building and Run.
 type Set struct {
 	Host    Host
 	Cursors aggregate.Cursors
 	line    sync.Mutex // see Background
+
+	building atomic.Bool // see Building
 
 	ks       *keyspace.Keyspace
 	version  uint64 // of the definitions that indexes are derived from
@@ -159,6 +162,7 @@ func (s *Set) follow() {
 		if d == nil {
 			d = derive(definition)
 			s.indexes[definition.Name] = d
+			s.building.Store(true)
 			s.notify()
 		}
 		if d.index != nil && d.pending() {

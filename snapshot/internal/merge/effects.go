@@ -2,10 +2,12 @@ package merge
 
 import (
 	"encoding/binary"
+	"errors"
 	"fmt"
 	"io"
 	"slices"
 
+	"github.com/redoubtdb/redoubt/node/command"
 	"github.com/redoubtdb/redoubt/snapshot/internal/spool"
 	"github.com/redoubtdb/redoubt/wal"
 )
@@ -36,7 +38,7 @@ func encodeRecord(r record, tag uint64, global bool, seq uint64, f wal.Effect) r
 }
 
 // decoding adapts fn to records, and adds the entry to its errors. The effect is valid during the call.
-func decoding(fn func(record, wal.Effect) error) func(record) error {
+func (m *Merge) decoding(fn func(record, wal.Effect) error) func(record) error {
 	var args [][]byte
 	return func(r record) error {
 		rest := r[recordHeader:]
@@ -50,7 +52,9 @@ func decoding(fn func(record, wal.Effect) error) func(record) error {
 			n := next()
 			args, rest = append(args, rest[:n:n]), rest[n:]
 		}
-		if err := fn(r, wal.Effect{DB: int(db), Args: args}); err != nil {
+		if err := fn(r, wal.Effect{DB: int(db), Args: args}); m.o.Skip != nil && errors.Is(err, command.ErrBadEffect) {
+			m.o.Skip(seq, err)
+		} else if err != nil {
 			return fmt.Errorf("apply entry %d: %w", seq, err)
 		}
 		return nil

@@ -30,6 +30,8 @@ type Options struct {
 	Slots *slot.Set
 	// Progress is told of the passes of Finish. Their total grows when one does not fit.
 	Progress func(done, total int)
+	// Skip, unless nil, makes the merge leave out effects that cannot be applied. It hears of each at least once.
+	Skip func(seq uint64, why error)
 }
 
 // Description is what a manifest says of a file.
@@ -194,7 +196,7 @@ func (m *Merge) Finish(ctx context.Context) (*Keys, error) {
 // replayState also finds the slots that each flush spares, which depend on the ownership at that point.
 func (m *Merge) replayState() error {
 	replayer := command.NewReplayer(m.o.Table, m.o.State, nil)
-	return m.state.drain(decoding(func(r record, f wal.Effect) error {
+	return m.state.drain(m.decoding(func(r record, f wal.Effect) error {
 		if !r.global() {
 			return replayer.Apply([]wal.Effect{f})
 		}

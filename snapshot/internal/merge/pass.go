@@ -41,7 +41,7 @@ func (p *pass) replayAll(part *partition) error {
 	if err := part.keys.load(p.ks, everyKey, p.check); err != nil {
 		return err
 	}
-	err := part.effects.forward(decoding(func(r record, f wal.Effect) error {
+	err := part.effects.forward(p.m.decoding(func(r record, f wal.Effect) error {
 		if err := p.apply(r, f); err != nil {
 			return err
 		}
@@ -72,7 +72,7 @@ func (p *pass) replaySlice(part *partition, keys hashRange) error {
 	wanted := logslice.NewSet(wants)
 	wanted.AddMatching()
 	slice := logslice.New(wanted, slot.Set{})
-	err := part.effects.backward(decoding(func(r record, f wal.Effect) error {
+	err := part.effects.backward(p.m.decoding(func(r record, f wal.Effect) error {
 		if r.global() {
 			if slice.Kept = (slot.Set{}); p.m.spared[r.tag()] != nil {
 				slice.Kept = *p.m.spared[r.tag()]
@@ -86,7 +86,7 @@ func (p *pass) replaySlice(part *partition, keys hashRange) error {
 	if err := part.keys.load(p.ks, slice.Needed().Has, p.check); err != nil {
 		return err
 	}
-	err = part.effects.forward(decoding(func(_ record, f wal.Effect) error {
+	err = part.effects.forward(p.m.decoding(func(_ record, f wal.Effect) error {
 		if err := slice.Apply(p.ks, p.replayer, f); err != nil {
 			return err
 		}

@@ -136,6 +136,7 @@ func clusterFlags(f *pflag.FlagSet) {
 	f.Int("num-replicas-per-shard", 1, "number of replicas per shard, up to 5")
 	f.String("parameter-group-name", spec.DefaultParameterGroup, "parameter group with the cluster's settings")
 	f.String("engine-version", "", "Redoubt version for the nodes, which a host must have installed (default: the newest that enough hosts have)")
+	f.String("upgrade-policy", "", "pinned keeps \"redoubt server\" from upgrading the cluster after its machines (default: automatic)")
 	f.StringSlice("availability-zones", nil, "availability zones for the nodes (default: all zones that have hosts)")
 	f.Int("snapshot-retention-limit", 0, "days to keep scheduled snapshots; 0 disables them")
 	f.String("snapshot-window", "", "daily window for scheduled snapshots in UTC, such as 05:00-09:00 (default: one hour during the night)")
@@ -182,10 +183,24 @@ func (s clusterState) restorable() string {
 	return fmt.Sprintf("from %s until now (log-retention %s)", moment.Format(s.RestorableFrom), s.LogRetention)
 }
 
+// rollback says whether the last upgrade was or can be rolled back; "" if neither.
+func (s clusterState) rollback() string {
+	switch u := s.Upgrade; {
+	case u.RollbackObstacle != "":
+		return "blocked: " + u.RollbackObstacle
+	case u.PreviousEngineVersion != "":
+		return "possible, to " + u.PreviousEngineVersion
+	case u.RolledBackFrom != "":
+		return "from " + u.RolledBackFrom + ", which stops automatic upgrades to that version"
+	}
+	return ""
+}
+
 func (s clusterState) print(w io.Writer, d *wire.Deletion) error {
 	err := output.Details(w, [][2]string{
 		{"status", s.phase(d)}, {"reason", s.Reason}, {"endpoint", cmp.Or(hostPort(s.ClusterEndpoint), "-")}, {"readers", hostPort(s.ReaderEndpoint)}, {"primary", describeHostPort(s.PrimaryPort)}, {"sentinels", describeHostPort(s.SentinelPort)},
 		{"restorable", s.restorable()}, {"resharding", s.resharding()}, {"region", s.region()},
+		{"upgrade", s.Upgrade.Waiting}, {"rollback", s.rollback()},
 	})
 	rows := [][]string{{"NODE", "ROLE", "ADDRESS", "AZ", "HOST", "ENGINE", "STATE"}}
 	for _, shard := range s.Shards {

@@ -10,6 +10,7 @@ import (
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/servercmd"
 	"github.com/redoubtdb/redoubt/internal/app/dev"
 	"github.com/redoubtdb/redoubt/internal/config"
+	"github.com/redoubtdb/redoubt/internal/storage/scrub"
 	"github.com/redoubtdb/redoubt/node"
 	"github.com/redoubtdb/redoubt/snapshot"
 )
@@ -39,6 +40,7 @@ func TestDeclaredDefaultsEqualConstants(t *testing.T) {
 	want := servercmd.SnapshotOptions{
 		Percentage: node.DefaultLogPercentage, MinLog: node.DefaultMinLog, Age: node.DefaultSnapshotAge, Keep: node.DefaultKeepSnapshots,
 		Segments: node.DefaultSnapshotSegments, ReplayTime: node.DefaultReplayTime, Retention: snapshot.Retention{For: snapshot.DefaultRetention, MaxBytes: dev.RetainedBytes},
+		ScrubInterval: scrub.DefaultInterval, ScrubRate: scrub.DefaultRate,
 	}
 	if diff := clitest.Diff(want, o.snapshots); diff != "" || o.cfg.Dir != flags.DefaultDir {
 		t.Errorf("directory %s; %s", o.cfg.Dir, diff)

@@ -20,6 +20,7 @@ type listing struct {
 	Servers   []listedServer `json:"servers"`
 	Redundant bool           `json:"redundant"`
 	Summary   string         `json:"summary"`
+	Rollout   string         `json:"rollout,omitempty"`
 }
 
 type listedServer struct {
@@ -44,6 +45,7 @@ func list(s roster.Survey, quorum bool) (l listing) {
 		case report.Problem != "":
 			status = "waiting"
 		}
+		l.Rollout = cmp.Or(l.Rollout, report.Rollout)
 		l.Servers = append(l.Servers, listedServer{m.Name, m.Address, m.AZ, s.Role(m), status, report.Problem, report.Version, report.Certificates})
 	}
 	if !quorum {
@@ -67,6 +69,9 @@ func (l listing) print(w io.Writer) error {
 		if s.Problem != "" {
 			problems += s.Name + ": " + s.Problem + "\n"
 		}
+	}
+	if l.Rollout != "" {
+		problems += "Rollout: " + l.Rollout + ".\n"
 	}
 	if err := output.Table(w, rows); err != nil {
 		return err

@@ -206,7 +206,7 @@ func runNode(cmd *cobra.Command, o *nodeOptions) (err error) {
 		return err
 	}
 	defer func() { err = errors.Join(err, n.Close()) }()
-	m, err := o.metrics.start(ctx, registry, func() error { return nodeHealth(n) })
+	m, err := o.metrics.start(ctx, registry, func() error { return node.CheckReady(n) })
 	if err != nil {
 		return err
 	}
@@ -216,12 +216,4 @@ func runNode(cmd *cobra.Command, o *nodeOptions) (err error) {
 		err = fmt.Errorf("%w.\nIf etcd lost its data, run `redoubt recover --all` (see `redoubt recover --help`); otherwise check --etcd and --cluster.\nNothing has been changed", err)
 	}
 	return exit.IgnoreCanceled(ctx, describe.OwnerError(err))
-}
-
-// nodeHealth returns nil if the node serves clients as a primary or replica.
-func nodeHealth(n *node.Node) error {
-	if r := n.Role(); r == node.RoleLoading {
-		return errors.New(r.String())
-	}
-	return nil
 }

@@ -21,6 +21,9 @@ type SnapshotOptions struct {
 	ReplayTime time.Duration
 	Keep       int
 	Retention  snapshot.Retention
+
+	ScrubInterval time.Duration
+	ScrubRate     bytesize.Size
 }
 
 // Fields maps setting names to the fields that store them.
@@ -28,6 +31,7 @@ func (o *SnapshotOptions) Fields() config.Fields {
 	return config.Fields{
 		"auto-aof-rewrite-percentage": &o.Percentage, "auto-aof-rewrite-min-size": &o.MinLog, "snapshot-age": &o.Age,
 		"snapshot-segments": &o.Segments, "snapshot-replay-time": &o.ReplayTime, "keep-snapshots": &o.Keep, flags.Retention: &o.Retention.For, flags.RetentionSize: &o.Retention.MaxBytes,
+		"scrub-interval": &o.ScrubInterval, "scrub-rate": &o.ScrubRate,
 	}
 }
 
@@ -41,5 +45,8 @@ func (o *SnapshotOptions) Config() (node.SnapshotConfig, error) {
 	if _, err := os.Stat(self); err == nil {
 		program = self
 	}
-	return node.SnapshotConfig{Program: program, LogPercentage: o.Percentage, MinLog: int64(o.MinLog), Age: o.Age, Segments: o.Segments, ReplayTime: o.ReplayTime, Keep: o.Keep, Retention: o.Retention}, nil
+	return node.SnapshotConfig{
+		Program: program, LogPercentage: o.Percentage, MinLog: int64(o.MinLog), Age: o.Age, Segments: o.Segments, ReplayTime: o.ReplayTime, Keep: o.Keep, Retention: o.Retention,
+		ScrubInterval: o.ScrubInterval, ScrubRate: int64(o.ScrubRate),
+	}, nil
 }

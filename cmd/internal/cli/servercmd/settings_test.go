@@ -35,6 +35,9 @@ func otherValue(s *config.Setting) string {
 	case config.TypeDuration, config.TypeRetention:
 		return "77s"
 	}
+	if s.Name == "verify-interval" { // a duration that is kept as text
+		return "7d"
+	}
 	return "77"
 }
 

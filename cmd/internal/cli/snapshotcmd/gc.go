@@ -59,7 +59,7 @@ under gc/ in object storage. --dry-run prints the plan and deletes nothing.
 	f := cmd.Flags()
 	f.IntVar(&o.Keep, "keep-snapshots", 3, "number of newest valid snapshots to keep of each shard")
 	f.DurationVar(&o.Grace, "grace", snapshot.DefaultGrace, "minimum age of an orphaned object before it is deleted")
-	f.BoolVar(&o.Quick, "quick", false, "verify only the file sizes of the kept snapshots")
+	f.BoolVar(&o.Quick, "quick", false, "read only the snapshots that replace what is deleted, and verify the file sizes of the others")
 	flags.AddRetention(f, &o.Retention)
 	f.BoolVar(&o.LogOnly, "log-only", false, "delete only log segments; old snapshots are kept, but without the log after them")
 	dryRun := f.Bool("dry-run", false, "print the plan and delete nothing")

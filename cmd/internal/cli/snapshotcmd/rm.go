@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"slices"
 
 	"github.com/spf13/cobra"
 
@@ -101,7 +102,7 @@ func checkRemovable(ctx context.Context, s *target.Session, name string) error {
 			return err
 		}
 		first := uint64(1) // if the log leads on from any other snapshot, it does from the furthest
-		others, err := otherBases(ctx, s.Store, all, name, on.Shard)
+		others, err := otherBase(ctx, s.Repo(), all, name, on.Shard)
 		if err != nil {
 			return err
 		}
@@ -123,25 +124,21 @@ func checkRemovable(ctx context.Context, s *target.Session, name string) error {
 	return nil
 }
 
-// otherBases returns the snapshots of a shard, except the named one, whose file exists and has the right size.
-func otherBases(ctx context.Context, store *s3segments.Store, all []snapshot.Summary, name string, shard int) (bases []snapshot.Summary, _ error) {
-	for _, sum := range all {
-		if sum.Name == name || sum.Err != nil {
-			continue
+// otherBase returns the furthest intact snapshot of a shard except the named one, if there is any. It reads its files.
+func otherBase(ctx context.Context, repo *snapshot.Repo, all []snapshot.Summary, name string, shard int) ([]snapshot.Summary, error) {
+	named := func(s snapshot.Summary) bool { return s.Name == name }
+	for {
+		all = slices.DeleteFunc(slices.Clone(all), named)
+		furthest := admin.NewestSnapshot(all, shard)
+		if furthest == nil {
+			return nil, nil
 		}
-		part, err := sum.Manifest.Find(shard)
-		if err != nil {
-			continue
-		}
-		switch info, err := store.Head(ctx, part.RDB.Key); {
-		case errors.Is(err, s3segments.ErrNotFound):
-		case err != nil:
-			return nil, err
-		case info.Size == part.RDB.Size:
-			bases = append(bases, sum)
+		name = furthest.Name
+		base := all[slices.IndexFunc(all, named)]
+		if err := snapshot.CheckFiles(ctx, repo, base.Manifest); !errors.Is(err, snapshot.ErrDamaged) {
+			return []snapshot.Summary{base}, err
 		}
 	}
-	return bases, nil
 }
 
 // loadableWithout reports whether the log up to sealed can still be built when

@@ -198,8 +198,8 @@ func summaries(all []snapshot.Summary) []Summary {
 	out := make([]Summary, len(all))
 	for i, s := range all {
 		out[i] = Summary{Name: s.Name, Manifest: s.Manifest}
-		if s.Err != nil {
-			out[i].Error = s.Err.Error()
+		if err := cmp.Or(s.Err, s.Damage); err != nil {
+			out[i].Error = err.Error()
 		}
 	}
 	return out
@@ -212,8 +212,8 @@ func listSnapshots(w io.Writer, all []snapshot.Summary, now time.Time) error {
 	}
 	rows := [][]string{{"NAME", "MADE", "AGE", "SHARDS", "KEYS", "SIZE", "UP TO ENTRY"}}
 	for _, s := range all {
-		if s.Err != nil {
-			rows = append(rows, []string{s.Name, "unusable: " + s.Err.Error()})
+		if err := cmp.Or(s.Err, s.Damage); err != nil {
+			rows = append(rows, []string{s.Name, "unusable: " + err.Error()})
 			continue
 		}
 		keys, size, upTo := 0, int64(0), ""

@@ -18,8 +18,8 @@ func NewHealth() *cobra.Command {
 		Use: "health", Short: "Check the health of a node, agent or control plane", Args: usage.NoArgs,
 		Long: `Queries /healthz on a node, agent or control plane, at the address set by its
 --metrics-listen or REDOUBT_METRICS_LISTEN. A node is healthy once it has loaded its
-data. Use this command for health checks in containers that have no curl, and to wait
-between the steps of a rolling restart.
+data and, as a replica, built its search indexes. Use this command for health checks in
+containers that have no curl, and to wait between the steps of a rolling restart.
 
 ` + exit.Help,
 		Example: "  redoubt health\n  redoubt health --metrics-listen 10.0.1.17:9121 --wait 5m",

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -134,9 +135,18 @@ func printShard(w io.Writer, c *admin.Status, s *admin.ShardStatus, now time.Tim
 	}
 	rows = append(rows, [2]string{"primary", leader})
 	for _, n := range s.Nodes {
+		if n.Quarantine != "" {
+			rows = append(rows, [2]string{"repair", n.Quarantine})
+		}
+		if n.Saved != "" {
+			rows = append(rows, [2]string{"saved", n.ID + " saved its version of the data at " + n.Saved})
+		}
 		if slow := n.SlowScript; slow.Name != "" {
 			rows = append(rows, [2]string{"busy", fmt.Sprintf("%s has been running %s for %s; %s stops it and rolls back its writes", n.ID, slow, output.Duration(now.Sub(slow.Since)), slow.KillCommand())})
 		}
+	}
+	if s.Upgrade != "" {
+		rows = append(rows, [2]string{"upgrade", s.Upgrade})
 	}
 	if s.Placement != nil {
 		rows = append(rows, [2]string{"location", s.Placement.Text})
@@ -160,6 +170,20 @@ func printShard(w io.Writer, c *admin.Status, s *admin.ShardStatus, now time.Tim
 			window += "; " + describe.Retention(*c.Retention)
 		}
 		rows = append(rows, [2]string{"restore", window})
+	}
+	for _, gap := range s.Unreplayable {
+		if s.Reach == nil || gap.Last >= s.Reach.Seq {
+			rows = append(rows, [2]string{"restore", fmt.Sprintf("not to entries %d to %d, which a repair has superseded", gap.First, gap.Last)})
+		}
+	}
+	if slices.ContainsFunc(s.Nodes, func(n admin.NodeStatus) bool { return n.Halted }) {
+		rows = append(rows, [2]string{"restore", "may fail from the entry that cannot be applied, until the shard is repaired"})
+	}
+	if s.Scrub != nil {
+		rows = append(rows, describe.ScrubRows("storage", *s.Scrub, now)...)
+	}
+	if s.Memory != nil {
+		rows = append(rows, [2]string{"memory", describeMemory(s.Memory, now)})
 	}
 	if k := s.DataKey; k != nil {
 		rows = append(rows, [2]string{"data key", fmt.Sprintf("%d, wrapped by %s, created %s", k.Generation, k.MasterKey, output.Age(k.Created, now))})

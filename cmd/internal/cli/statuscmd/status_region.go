@@ -8,6 +8,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/connect"
+	"github.com/redoubtdb/redoubt/cmd/internal/cli/describe"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/output"
 	"github.com/redoubtdb/redoubt/internal/storage/region/mirror"
 	"github.com/redoubtdb/redoubt/internal/storage/region/pairing"
@@ -56,6 +57,9 @@ func (r *statusReport) regionRows(now time.Time) (rows [][2]string) {
 	}
 	for _, m := range r.Mirrors {
 		rows = append(rows, [2]string{"mirror", describeMirror(m, now)})
+		if m.Scrub != nil {
+			rows = append(rows, describe.ScrubRows("", m.Scrub.Status, now)...)
+		}
 	}
 	return rows
 }

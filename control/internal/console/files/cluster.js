@@ -58,7 +58,7 @@ export class Cluster {
         h('div.row', h('div.chips', h('h1', cluster.name), h('span', { role: 'status' }, badge(...health(cluster))), regionBadges(cluster)), h('code.muted', cluster.endpoint)),
         h('p.muted', cluster.description)),
       h('nav.tabs', { 'aria-label': 'Views' }, Object.entries(tabs).map(([tab, name]) => h('a', { href: this.link(tab), 'aria-current': tab === this.tab && 'page' }, name))),
-      h('div.stack', troubles(cluster).map(text => notice(text))),
+      h('div.stack', troubles(cluster).map(text => notice(text)), cluster.upgrade?.waiting && notice(`Upgrade: ${cluster.upgrade.waiting}`)),
       this.#body(),
     ];
   }

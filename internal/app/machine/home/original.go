@@ -9,12 +9,14 @@ import (
 
 const originalFile = Run + "/original"
 
-// fingerprint changes when the state is saved or copied, or the machine boots. A copy cannot keep a file's ctime.
+// fingerprint changes when the state is saved, it or etcd's data is copied, or the machine boots.
+// A copy cannot keep a file's ctime.
 func (d Dir) fingerprint() (string, error) {
-	var stat unix.Stat_t
+	var stat, etcd unix.Stat_t
+	_ = unix.Stat(d.Path(Etcd), &etcd) // a worker has none
 	err := unix.Stat(d.Path(stateFile), &stat)
 	boot, _ := os.ReadFile("/proc/sys/kernel/random/boot_id") // only Linux has it
-	return fmt.Sprintf("%d %d %s", stat.Ino, stat.Ctim.Nano(), boot), err
+	return fmt.Sprintf("%d %d %d %s", stat.Ino, stat.Ctim.Nano(), etcd.Ctim.Nano(), boot), err
 }
 
 // MarkOriginal records that the saved state is current.

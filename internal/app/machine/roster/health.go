@@ -19,6 +19,11 @@ type Status struct {
 	Clock        Clock     `json:"clock"`        // nil from earlier versions
 	Left         bool      `json:"left"`         // it is being removed, and has stopped its nodes
 	Problem      string    `json:"problem"`      // why it is not ready
+
+	// Unvetted is set until the machine has checked that its data is not an old copy.
+	Unvetted bool `json:"unvetted,omitempty"`
+	// Rollout says why the next cluster is not being upgraded. Only etcd's leader reports it.
+	Rollout string `json:"rollout,omitempty"`
 }
 
 // Survey is a view together with the reports of the machines that have answered.

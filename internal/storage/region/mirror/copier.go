@@ -9,6 +9,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/redoubtdb/redoubt/internal/storage/clusterlog"
+	"github.com/redoubtdb/redoubt/internal/storage/scrub"
 	"github.com/redoubtdb/redoubt/s3segments"
 	"github.com/redoubtdb/redoubt/snapshot"
 )
@@ -54,6 +55,7 @@ type Copier struct {
 	snapshots *snapshotCopier
 	control   *controlCopier
 	reporter  *reporter
+	scrubber  *scrubber
 }
 
 // New does no I/O.
@@ -64,10 +66,11 @@ func New(cfg Config) *Copier {
 		log: cfg.Source.Logger.With("mirror", cfg.To.URL("")),
 	}
 	logs := &logCopier{destination: d, turn: make(turn, 1), baseTurn: make(turn, 1)}
+	scrubs := &scrubber{destination: d, logs: logs}
 	return &Copier{
-		dest: d, logs: logs, control: &controlCopier{destination: d},
+		dest: d, logs: logs, scrubber: scrubs, control: &controlCopier{destination: d},
 		snapshots: &snapshotCopier{destination: d, logs: logs, turn: make(turn, 1), source: cfg.Source.Snapshots.Catalog()},
-		reporter:  &reporter{destination: d, logs: logs, started: time.Now().UTC(), failures: map[string]string{}},
+		reporter:  &reporter{destination: d, logs: logs, scrubs: scrubs, started: time.Now().UTC(), failures: map[string]string{}},
 	}
 }
 
@@ -119,6 +122,8 @@ func (c *Copier) tasks(sealed <-chan struct{}) []task {
 		{"snapshots", scanEvery, nil, c.snapshots.copy},
 		{"control plane", scanEvery, nil, c.control.copy},
 		{"clean-up", cleanEvery, nil, c.dest.cleanUp},
+		{"scrub", pollEvery, nil, c.scrubber.step},
+		{"repair", scrub.PollEvery, nil, c.scrubber.repairSource},
 	}
 }
 

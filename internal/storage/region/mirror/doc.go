@@ -26,6 +26,8 @@
 //   - Shards that move slots are copied in the order in which their segments were sealed. Otherwise a source's
 //     deletion of its keys could arrive before the target has them.
 //
+// A running Copier also scrubs the destination, and repairs each bucket from the other (package scrub).
+//
 // # Fencing
 //
 // Fence takes the catalog's next number, so no copier commits anything after it. Data keys, tombstones and the manifest

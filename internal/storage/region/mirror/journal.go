@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/redoubtdb/redoubt/s3segments"
+	"github.com/redoubtdb/redoubt/wal"
 )
 
 // keptNumbers is how many catalogs, and how many copies of the control plane's state, are kept.
@@ -67,19 +68,42 @@ func (j *journal) refresh(ctx context.Context) ([]uint64, error) {
 	if n := last(all); n == 0 {
 		j.newest = Catalog{}
 	} else if n != j.newest.Number {
-		key := numbered(catalogPrefix, n)
-		b, err := j.store.Get(ctx, key)
+		c, err := j.fetch(ctx, n)
 		if err != nil {
 			return nil, err
-		}
-		c, err := parseCatalog(b, n)
-		if err != nil {
-			return nil, fmt.Errorf("%s: %w", j.store.URL(key), err)
 		}
 		j.newest = c
 	}
 	j.listed = began
 	return all, nil
+}
+
+// fetch reads one catalog. A damaged one is never skipped, because it may have been a fence.
+func (j *journal) fetch(ctx context.Context, n uint64) (c Catalog, _ error) {
+	key := numbered(catalogPrefix, n)
+	b, err := j.store.Get(ctx, key)
+	if err == nil {
+		c, err = parseCatalog(b, n)
+	}
+	if errors.Is(err, wal.ErrCorrupt) {
+		return c, fmt.Errorf("%s is damaged. Restore it or, unless that bucket was recovered or promoted, delete it to continue from the previous catalog: %w", j.store.URL(key), err)
+	} else if err != nil {
+		return c, fmt.Errorf("%s: %w", j.store.URL(key), err)
+	}
+	return c, nil
+}
+
+// renew stores a catalog that was read earlier under the next number, if its object has been damaged since.
+func (j *journal) renew(ctx context.Context, c Catalog) (damaged bool, _ error) {
+	stored, err := j.fetch(ctx, c.Number)
+	if err == nil && bytes.Equal(encode(stored), encode(c)) || err != nil && !errors.Is(err, wal.ErrCorrupt) {
+		return false, err
+	}
+	c.Number++
+	if err := j.append(ctx, c); !errors.Is(err, s3segments.ErrExists) {
+		return true, err
+	}
+	return true, nil // a later one has replaced it
 }
 
 // update appends a catalog if change makes a difference. change is called again after a conflict. So whatever it reads

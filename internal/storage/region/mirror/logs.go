@@ -10,6 +10,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/redoubtdb/redoubt/etcdfence"
+	"github.com/redoubtdb/redoubt/internal/storage/scrub"
 )
 
 // logCopier copies the shards' logs in rounds, each up to the positions of one survey.
@@ -28,6 +29,7 @@ type reach struct {
 	asOf    time.Time
 	ends    map[int]uint64
 	drained map[int]bool
+	copied  map[int]scrub.Expected // of the shards that are not drained
 }
 
 // copy runs one round.
@@ -73,8 +75,11 @@ func (l *logCopier) copy(ctx context.Context) error {
 }
 
 func (l *logCopier) reach() *reach {
-	r := &reach{asOf: time.Now(), ends: map[int]uint64{}, drained: map[int]bool{}}
+	r := &reach{asOf: time.Now(), ends: map[int]uint64{}, drained: map[int]bool{}, copied: map[int]scrub.Expected{}}
 	for n, s := range l.shards {
+		if end := sealedAt(s.sealed, "", s.asOf); !s.drained {
+			r.copied[n] = scrub.Expected{Sealed: &end, DataKey: s.copiedKey}
+		}
 		if r.ends[n], r.drained[n] = s.sealed.Seq, s.drained; !s.drained && s.asOf.Before(r.asOf) {
 			r.asOf = s.asOf
 		}

@@ -1,6 +1,7 @@
 package mirror
 
 import (
+	"cmp"
 	"context"
 	"time"
 
@@ -16,6 +17,10 @@ var (
 		"Span of acknowledged writes that the mirror may lack. It keeps growing while the mirror is stopped.", []string{"cluster", "destination"}, nil)
 	failingDesc = prometheus.NewDesc("redoubt_mirror_failing",
 		"1 while the mirror reports an error, or has stopped reporting.", []string{"cluster", "destination"}, nil)
+	damagedDesc = prometheus.NewDesc("redoubt_mirror_scrub_damaged",
+		"Damaged or missing objects and runs of entries in the mirror that are not repaired.", []string{"cluster", "destination"}, nil)
+	overdueDesc = prometheus.NewDesc("redoubt_mirror_scrub_overdue",
+		"1 if no scrub of the mirror has finished for two intervals and an hour.", []string{"cluster", "destination"}, nil)
 )
 
 type collector struct {
@@ -31,6 +36,8 @@ func Collector(etcd clientv3.KV, clusters func() []string) prometheus.Collector 
 func (*collector) Describe(ch chan<- *prometheus.Desc) {
 	ch <- lagDesc
 	ch <- failingDesc
+	ch <- damagedDesc
+	ch <- overdueDesc
 }
 
 func (c *collector) Collect(ch chan<- prometheus.Metric) {
@@ -49,6 +56,12 @@ func (c *collector) Collect(ch chan<- prometheus.Metric) {
 			}
 			ch <- prometheus.MustNewConstMetric(lagDesc, prometheus.GaugeValue, s.Lag(now).Seconds(), cluster, s.Destination)
 			ch <- prometheus.MustNewConstMetric(failingDesc, prometheus.GaugeValue, failing, cluster, s.Destination)
+			scrubbed, overdue := cmp.Or(s.Scrub, &ScrubStatus{}), 0.0
+			if scrubbed.Overdue(now) {
+				overdue = 1
+			}
+			ch <- prometheus.MustNewConstMetric(damagedDesc, prometheus.GaugeValue, float64(len(scrubbed.Damage)), cluster, s.Destination)
+			ch <- prometheus.MustNewConstMetric(overdueDesc, prometheus.GaugeValue, overdue, cluster, s.Destination)
 		}
 	}
 }

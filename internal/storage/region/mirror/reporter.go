@@ -18,6 +18,7 @@ import (
 type reporter struct {
 	*destination
 	logs    *logCopier
+	scrubs  *scrubber
 	started time.Time
 
 	mu        sync.Mutex
@@ -43,12 +44,13 @@ func (r *reporter) note(task string, err error) {
 // status continues the stored reports for the destination, which it also returns. So a restart does not reset the lag.
 func (r *reporter) status(ctx context.Context) (s Status, earlier []Status, err error) {
 	earlier, err = Statuses(ctx, r.Source.Etcd, r.Source.Name)
-	s = Status{Destination: r.To.URL(""), Term: r.Term, Started: r.started, Reported: time.Now().UTC(), Error: r.failure()}
+	s = Status{Destination: r.To.URL(""), Term: r.Term, Started: r.started, Reported: time.Now().UTC(), Error: r.failure(), Scrub: r.scrubs.status.Load()}
 	if reached := r.logs.reached.Load(); reached != nil {
 		s.AsOf = reached.asOf.UTC()
 	}
 	earlier = slices.DeleteFunc(earlier, func(e Status) bool { return e.Destination != s.Destination })
 	for _, e := range earlier {
+		s.Scrub = cmp.Or(s.Scrub, e.Scrub)
 		if s.Started = e.Started; e.AsOf.After(s.AsOf) {
 			s.AsOf = e.AsOf
 		}
@@ -85,7 +87,7 @@ func (r *reporter) publishIfDue(ctx context.Context) error {
 	r.mu.Lock()
 	was := r.published
 	r.mu.Unlock()
-	if time.Since(was.Reported) < heartbeatEvery && was.Lag(was.Reported) < silentAfter && !was.AsOf.IsZero() && was.Error == r.failure() {
+	if was.Scrub.answered() == r.scrubs.status.Load().answered() && time.Since(was.Reported) < heartbeatEvery && was.Lag(was.Reported) < silentAfter && !was.AsOf.IsZero() && was.Error == r.failure() {
 		return nil
 	}
 	return r.publish(ctx)

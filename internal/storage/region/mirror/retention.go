@@ -30,6 +30,8 @@ func (r Retention) expired(m *snapshot.Manifest, now time.Time) bool {
 	return r.Keep > 0 && r.Backups > 0 && now.Sub(m.CreatedAt) > r.Backups
 }
 
+var errHole = errors.New("a segment is missing from the mirror: run `redoubt verify --only storage`, and create a snapshot if that cannot repair it")
+
 // cleanUp applies the retention. A deletion that is delayed past a fence removes nothing that the kept snapshots need.
 func (d *destination) cleanUp(ctx context.Context) error {
 	if d.Retention.Keep == 0 {
@@ -50,6 +52,8 @@ func (d *destination) cleanUp(ctx context.Context) error {
 	plan, err := d.repo.PlanGC(ctx, o)
 	if errors.Is(err, snapshot.ErrNoVerified) || errors.Is(err, s3segments.ErrMissing) {
 		return nil // until enough snapshots follow the start of the log, or its last gap
+	} else if errors.Is(err, snapshot.ErrEtcdBehind) { // mirroredHead, which stands for etcd here, ends at the hole
+		return errHole
 	} else if err != nil {
 		return err
 	}

@@ -17,6 +17,18 @@ import (
 // mirroredMark is the user metadata that tells a copied manifest from one that was created at the destination.
 const mirroredMark = "mirrored"
 
+func marked(metadata map[string]string) map[string]string {
+	with := map[string]string{mirroredMark: "true"}
+	maps.Copy(with, metadata)
+	return with
+}
+
+func unmarked(metadata map[string]string) map[string]string {
+	without := maps.Clone(metadata)
+	delete(without, mirroredMark)
+	return without
+}
+
 // routine reports whether nodes or a control plane have created a snapshot of a shard by themselves. Any other is a backup.
 func routine(m *snapshot.Manifest) bool {
 	return !m.Cut && (m.Source == snapshot.Automated || strings.HasPrefix(m.Name, "automatic."))
@@ -123,7 +135,8 @@ func (c *snapshotCopier) wanted(ctx context.Context, m *snapshot.Manifest) (bool
 			return true, err
 		}
 		newest, err := bases[0].Find(part.Shard)
-		return err == nil && newest.Position.Seq < part.Position.Seq, err
+		replaces := m.FromNode && m.CreatedAt.After(bases[0].CreatedAt) // a damaged one, perhaps at the same entry
+		return err == nil && (newest.Position.Seq < part.Position.Seq || replaces && newest.Position == part.Position), err
 	}
 	if c.Retention.expired(m, time.Now()) {
 		return false, nil
@@ -148,9 +161,7 @@ func (d *destination) copySnapshot(ctx context.Context, m *snapshot.Manifest, pu
 		}
 	}
 	return copySnapshot(ctx, d.Source, m, snapshot.Copy{To: d.To, TempDir: d.TempDir, Progress: progress}, d.commit, func(ctx context.Context, o *object) error {
-		marked := map[string]string{mirroredMark: "true"}
-		maps.Copy(marked, o.Metadata)
-		return publish(ctx, &object{o.Key, o.Body, marked})
+		return publish(ctx, &object{o.Key, o.Body, marked(o.Metadata)})
 	})
 }
 

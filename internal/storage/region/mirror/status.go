@@ -31,6 +31,8 @@ type Status struct {
 	// AsOf is a time before which every acknowledged write is in the mirror. Zero: the first copy is incomplete.
 	AsOf  time.Time `json:"as_of,omitzero"`
 	Error string    `json:"error,omitempty"`
+	// Scrub is nil if the copier does not scrub.
+	Scrub *ScrubStatus `json:"scrub,omitempty"`
 }
 
 // Silent reports whether the copier has stopped reporting.

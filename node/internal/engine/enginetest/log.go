@@ -223,3 +223,6 @@ func Run(t interface{ Fatal(...any) }, e *engine.Engine, s *engine.Session, args
 
 // Cork implements engine.Term.
 func (l *Log) Cork(on bool) { l.Corked.Store(on) }
+
+// EndEntry implements engine.Term.
+func (l *Log) EndEntry() {}

@@ -1,11 +1,13 @@
 package admin
 
 import (
+	"context"
 	"errors"
 	"io"
 	"iter"
 	"time"
 
+	"github.com/redoubtdb/redoubt/internal/base/backoff"
 	"github.com/redoubtdb/redoubt/node/internal/engine"
 	"github.com/redoubtdb/redoubt/node/keyspace"
 	"github.com/redoubtdb/redoubt/snapshot"
@@ -37,13 +39,14 @@ type Dump struct {
 	began time.Time
 	idle  *time.Timer
 
-	at      wal.Position // of the data, set by the first READ
-	started bool
-	next    func() ([]byte, bool)
-	stop    func()
-	piece   []byte
-	found   snapshot.Shard // once next has nothing more
-	err     error
+	at       wal.Position // of the data, set by the first READ
+	started  bool
+	complete bool // DumpAs has read all of it
+	next     func() ([]byte, bool)
+	stop     func()
+	piece    []byte
+	found    snapshot.Shard // once next has nothing more
+	err      error
 }
 
 // beginDump makes the data stand still for a client.
@@ -104,19 +107,26 @@ func (d *Dump) end() {
 
 // abandoned hears that the data changes before it was read to its end.
 func (d *Dump) abandoned() {
-	d.end()
+	if d.end(); d.complete {
+		return
+	}
 	d.a.cfg.Logger.Warn("the snapshot reader stopped early; changes to the data resume", "stood still for", time.Since(d.began).Round(time.Millisecond))
 }
 
-// errStandsStill: the data is being read already, or this is no replica any more.
+// errStandsStill: the data is being read already, or the node's role has changed.
 var errStandsStill = errors.New("node: the data cannot be frozen for a snapshot now")
 
 // DumpTo freezes a replica's data, writes it to w, and describes it.
 func (a *Admin) DumpTo(w io.Writer) (snapshot.Shard, error) {
+	return a.DumpAs(context.Background(), engine.Replica, w)
+}
+
+// DumpAs is DumpTo for a node that has any given role. A primary first waits for its commits, or until ctx ends.
+func (a *Admin) DumpAs(ctx context.Context, role engine.Role, w io.Writer) (snapshot.Shard, error) {
 	e := a.engine
 	by := e.NewSession(0, engine.Peer{Addr: "the making of a snapshot"}, nil)
 	e.Lock()
-	if a.engine.Role() != engine.Replica || e.Frozen() != nil {
+	if a.engine.Role() != role || e.Frozen() != nil {
 		e.Unlock()
 		return snapshot.Shard{}, errStandsStill
 	}
@@ -125,7 +135,6 @@ func (a *Admin) DumpTo(w io.Writer) (snapshot.Shard, error) {
 		return snapshot.Shard{}, err
 	}
 	d := a.dump
-	d.at, d.started = e.Applied(), true
 	e.Unlock()
 	for {
 		e.Lock()
@@ -133,11 +142,21 @@ func (a *Admin) DumpTo(w io.Writer) (snapshot.Shard, error) {
 			e.Unlock()
 			return snapshot.Shard{}, errDumpOver
 		}
+		if !d.started {
+			if d.at, d.started = a.node.Committed(); !d.started {
+				e.Unlock()
+				if err := backoff.Sleep(ctx, time.Millisecond); err != nil {
+					e.Abandon(by)
+					return snapshot.Shard{}, err
+				}
+				continue
+			}
+		}
 		b, more := d.read()
 		if !more {
-			d.end()
-			e.Thaw()
+			d.complete = true
 			e.Unlock()
+			e.Abandon(by) // unlike Thaw, it serves blocked clients outside a unit
 			return d.found, d.err
 		}
 		e.Unlock()

@@ -63,6 +63,10 @@ func snapshotBegin(x *command.Ctx) {
 		x.Error(command.Error("BUSY the data is being read by " + by.Peer().Addr + " already"))
 		return
 	}
+	if r := a.node.Replication(); r.Disputed && !primary && r.Leader != nil {
+		x.Error(command.Error("ERR verification has found that this node's data differs; use another node, such as the primary " + r.Leader.NodeID))
+		return
+	}
 	if r := a.node.Replication().ReadyReplica(); r != nil && primary {
 		x.Error(command.Error(fmt.Sprintf("ERR this node is the primary, which would have to pause writes; use the replica %s at %s", r.ID, r.Address)))
 		return

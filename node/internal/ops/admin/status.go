@@ -50,13 +50,14 @@ type Replication struct {
 	LeaderlessSince int64             // Unix seconds; 0: there is a primary, or never was
 	LagEntries      uint64
 	LagMillis       int64
+	Disputed        bool // see etcdfence.NodeRepair
 }
 
-// ReadyReplica returns the replica that has applied the most, or nil.
+// ReadyReplica returns the replica that has applied the most, or nil. It skips those whose data is disputed.
 func (r Replication) ReadyReplica() *etcdfence.NodeInfo {
 	var best *etcdfence.NodeInfo
 	for i, n := range r.Replicas {
-		if n.Role == engine.Replica.String() && (best == nil || n.Applied > best.Applied) {
+		if n.Role == engine.Replica.String() && !n.Repair.Disputed && (best == nil || n.Applied > best.Applied) {
 			best = &r.Replicas[i]
 		}
 	}

@@ -4,6 +4,8 @@ import (
 	"time"
 
 	"github.com/redoubtdb/redoubt/etcdfence"
+	"github.com/redoubtdb/redoubt/internal/storage/scrub"
+	"github.com/redoubtdb/redoubt/internal/storage/verdict"
 	"github.com/redoubtdb/redoubt/node/internal/coord/standby"
 	"github.com/redoubtdb/redoubt/node/internal/engine"
 	"github.com/redoubtdb/redoubt/node/internal/memory/defrag"
@@ -20,6 +22,8 @@ type Config struct {
 
 // Env is what a scrape reads. Its functions must be safe for concurrent use, and must not take the engine's lock.
 type Env struct {
+	Verification func() verdict.Record
+
 	// The engine.
 	View      func() *engine.View
 	Health    *engine.Health
@@ -35,9 +39,15 @@ type Env struct {
 	DataKey  func() uint32 // its generation
 	Region   func() standby.Status
 
+	Quarantined func() bool
+
 	// Object storage.
 	StoreUp   func() bool
 	Snapshots Snapshots
+
+	// Scrubbing.
+	Scrub       func() scrub.Health
+	EtcdDiffers func() bool
 
 	// Clients.
 	Clients           func() int

@@ -44,6 +44,9 @@ func limitChild(ctx context.Context, child *os.Process, free int64) error {
 	}
 }
 
+// TempInMemory reports whether temporary files take memory.
+func TempInMemory() bool { return isTmpfs(os.TempDir()) }
+
 // isTmpfs reports whether the files in a directory take memory.
 func isTmpfs(dir string) bool {
 	const tmpfsMagic = 0x01021994

@@ -57,7 +57,7 @@ type Env struct {
 	Lock func(context.Context) (*etcdfence.Snapshotter, error)
 
 	Serving    func() bool // the node has loaded its data and caught up, and is not in a standby
-	IsReplica  func() bool
+	IsReplica  func() bool // and its data is not disputed
 	HasReplica func() bool // the node is the primary, and a replica follows it
 
 	Logged      func() uint64                  // payload bytes that the node has appended or applied

@@ -105,3 +105,6 @@ func revertIndex(x *command.Ctx, failed *keyspace.IndexDefinition) {
 		x.SetIndexBuild(failed.Name, build)
 	}
 }
+
+// Building is search.Set.Building. It needs no lock.
+func (c *Commands) Building() bool { return c.env.Indexes.Building() }

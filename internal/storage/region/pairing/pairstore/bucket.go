@@ -1,6 +1,7 @@
 // Package pairstore stores a region's records (package pairing).
 //
 //	S3:   <prefix>/<cluster>/pair/<number>.json   written once, never copied or deleted; number has 20 digits
+//	S3:   <prefix>/<cluster>/pair/levels/<region>/<level>   written once: the region has finalized that format level
 //	etcd: /redoubt/<cluster>/pair                 a copy of the newest record
 //
 // The bucket decides. A driver publishes a record in etcd before it acts on it, so that other transactions can

@@ -1,0 +1,22 @@
+package api_test
+
+import (
+	"testing"
+
+	"github.com/redoubtdb/redoubt/control/internal/apitest"
+	"github.com/redoubtdb/redoubt/control/wire"
+)
+
+func TestUpgradeRequests(t *testing.T) {
+	const rest = `"node_memory":"1GiB","acl_name":"open-access"}`
+	a := apitest.Start(t)
+	c := caller{t, a, a.Tokens[wire.Operate]}
+	c.do(422, `POST clusters {"name":"a","upgrade_policy":"never",`+rest)
+	c.do(201, `POST clusters {"name":"a","upgrade_policy":"pinned",`+rest)
+	c.says(200, `PUT clusters/a {"version":1,`+rest, `"pinned"`) // by an older client
+	c.says(200, `PUT clusters/a {"version":1,"upgrade_policy":"automatic",`+rest, `"automatic"`)
+
+	c.do(404, `POST clusters/b/finalize-upgrade`)
+	c.says(422, `POST clusters/a/finalize-upgrade {"after":"-1d"}`, "not a valid duration")
+	c.says(422, `POST clusters/a/finalize-upgrade`, "no node is running")
+}

@@ -1,0 +1,33 @@
+package reconcile
+
+import (
+	"slices"
+
+	"github.com/redoubtdb/redoubt/internal/storage/verdict"
+)
+
+// awaitRepair reports whether the shard's nodes disagree about its data. Any of them may then have the only correct
+// copy, so none that has data is stopped or restarted. Certificates are still renewed, which needs no restart.
+func (s *shardDecider) awaitRepair() bool {
+	i := slices.IndexFunc(s.run, func(m *member) bool {
+		return m.node != nil && (m.node.Repair.Quarantine != "" || m.node.Repair.Disputed)
+	})
+	if i < 0 {
+		return false
+	}
+	r := s.run[i].node.Repair
+	s.pend("shard %d is waiting for the repair of node %s", s.i, s.run[i].Node)
+	if r.Halted || r.Disputed {
+		s.block("node %s and the log disagree: run %s", s.run[i].Node, verdict.RepairCommands(s.in.Cluster.Name, s.i))
+	}
+	for _, m := range s.run {
+		if m.alive() && m.class == staying && m.outdated != "" && m.node != nil && m.node.Repair.Halted && m.node.Applied == 0 {
+			s.restart(m) // it could not load, which another version may fix
+			break
+		}
+		if m.alive() && s.reissue(m) {
+			break
+		}
+	}
+	return true
+}

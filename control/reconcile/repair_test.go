@@ -1,0 +1,34 @@
+package reconcile
+
+import (
+	"testing"
+
+	"github.com/redoubtdb/redoubt/control/spec"
+	"github.com/redoubtdb/redoubt/etcdfence"
+)
+
+func TestNodesWithDisputedDataKeepRunning(t *testing.T) {
+	upgrade := func(c *spec.Cluster) { c.EngineVersion = "0.2.0" }
+	shrink := func(c *spec.Cluster) { c.NumReplicasPerShard = 0 }
+	halted := etcdfence.NodeRepair{Quarantine: "why", Halted: true}
+	for name, c := range map[string]struct {
+		change  func(*spec.Cluster)
+		repair  etcdfence.NodeRepair
+		applied uint64
+		acts    bool
+	}{
+		"upgrade":                      {upgrade, etcdfence.NodeRepair{}, 1, true},
+		"upgrade, halted":              {upgrade, halted, 1, false},
+		"upgrade, halted without data": {upgrade, halted, 0, true},
+		"upgrade, disputed":            {upgrade, etcdfence.NodeRepair{Disputed: true}, 1, false},
+		"shrink":                       {shrink, etcdfence.NodeRepair{}, 1, true},
+		"shrink, halted":               {shrink, halted, 1, false},
+	} {
+		in := scene(1, ask(c.change))
+		n := &in.Nodes[1]
+		n.Role, n.Repair, n.Applied = roleLoading, c.repair, c.applied
+		if d := Decide(in); (len(d.Actions) > 0) != c.acts {
+			t.Errorf("%s: %v", name, d.Actions)
+		}
+	}
+}

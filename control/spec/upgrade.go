@@ -1,0 +1,35 @@
+package spec
+
+import "fmt"
+
+// Values of Cluster.UpgradePolicy.
+const (
+	UpgradeAutomatic = "automatic"
+	UpgradePinned    = "pinned"
+)
+
+// UpgradeStatus is the state of a cluster's last change of engine.
+type UpgradeStatus struct {
+	// PreviousEngineVersion is the engine before the last upgrade, until a level that it cannot read is finalized.
+	PreviousEngineVersion string `json:"previous_engine_version,omitempty"`
+	// RollbackObstacle says why the cluster cannot return to that engine now.
+	RollbackObstacle string `json:"rollback_obstacle,omitempty"`
+	// RolledBackFrom is the engine that a rollback has left.
+	RolledBackFrom string `json:"rolled_back_from,omitempty"`
+	// FinalizedLevel is the highest format level that nodes have reported as finalized. It never falls.
+	FinalizedLevel int `json:"finalized_level,omitempty"`
+	// Waiting says what a higher format level waits for.
+	Waiting string `json:"waiting,omitempty"`
+}
+
+// CheckEngine is CheckEngineFloor, except that it allows a rollback to the previous engine.
+func (s *ClusterStatus) CheckEngine(next string) Problems {
+	p := CheckEngineFloor(s.EngineVersion, next)
+	switch u := s.Upgrade; {
+	case len(p) == 0 || next != u.PreviousEngineVersion:
+		return p
+	case u.RollbackObstacle != "":
+		return Problems{{Path: "engine_version", Message: fmt.Sprintf("cannot be rolled back to %s: %s", next, u.RollbackObstacle)}}
+	}
+	return nil
+}

@@ -1,0 +1,22 @@
+package etcdfence
+
+import (
+	"testing"
+	"time"
+
+	levels "github.com/redoubtdb/redoubt/internal/storage/level"
+)
+
+func TestHoldKeepsAConcurrentFinalization(t *testing.T) {
+	const next = levels.Automatic + 1
+	e := newEnv(t)
+	s := e.open()
+	got, err := s.UpdateHold(e.ctx(), func(h levels.Hold) levels.Hold {
+		_, err := s.UpdateHold(e.ctx(), func(h levels.Hold) levels.Hold { return h.Finalize(next) })
+		e.ok(err)
+		return h.Step(time.Now(), next, false)
+	})
+	if err != nil || got != (levels.Hold{Finalized: next}) {
+		t.Errorf("got %+v, %v", got, err)
+	}
+}

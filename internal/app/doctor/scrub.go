@@ -1,0 +1,64 @@
+package doctor
+
+import (
+	"fmt"
+	"path"
+	"slices"
+	"time"
+
+	"github.com/redoubtdb/redoubt/internal/storage/damage"
+	"github.com/redoubtdb/redoubt/internal/storage/region/mirror"
+	"github.com/redoubtdb/redoubt/internal/storage/scrub"
+)
+
+// Scrub is the last scrub of a shard or a mirror.
+type Scrub struct {
+	scrub.Status
+	Of     string // as in "shard 0"
+	Mirror bool
+	Now    time.Time
+}
+
+// checkMirror reports a mirror that does not copy.
+func checkMirror(r *Report, m mirror.Status, now time.Time) {
+	if m.Silent(now) {
+		r.Add(Warning, AreaStore, fmt.Sprintf("the mirror to %s has not reported for %s", m.Destination, roughly(now.Sub(m.Reported))), "Start it, or remove it with `redoubt mirror --forget`.")
+	} else if m.Error != "" {
+		r.Add(Problem, AreaStore, fmt.Sprintf("the mirror to %s is failing: %s", m.Destination, m.Error), "Fix the error. The mirror then continues by itself.")
+	}
+}
+
+// onlyHistory reports whether a scrub has found a segment damaged, and that the current data does not depend on it.
+func onlyHistory(s scrub.Status, object string) bool {
+	var first, last uint64
+	_, err := fmt.Sscanf(path.Base(object), "%d-%d-", &first, &last)
+	return err == nil && !s.Critical() && slices.ContainsFunc(s.Damage, func(f damage.Finding) bool { return f.First <= first && last <= f.Last })
+}
+
+// Judge reports damage, and a scrub that is overdue.
+func (s Scrub) Judge(r *Report) {
+	const verify = "`redoubt verify --only storage`"
+	before := len(*r)
+	for _, f := range s.Damage {
+		switch text := fmt.Sprintf("the storage of %s is damaged: %v", s.Of, f); {
+		case f.Critical && s.Mirror:
+			r.Add(Problem, AreaStore, text+"; a recovery from it would lose data", "Create a snapshot, which the mirror copies. Then run "+verify+".")
+		case f.Critical:
+			r.Add(Problem, AreaStore, text+"; no node could restart",
+				"Do not restart nodes. Unless they or a mirror repair it within minutes, restore the object or run `redoubt snapshot create --from-node`. Then run "+verify+".")
+		default:
+			r.Add(Warning, AreaStore, text+"; the current data does not depend on it",
+				"Restore the object from a copy, remove the damaged snapshot, or wait until it expires. Then run "+verify+".")
+		}
+	}
+	when := "has not been verified yet"
+	if !s.Verified.IsZero() {
+		when = "was last verified " + roughly(s.Now.Sub(s.Verified)) + " ago"
+	}
+	if s.Error != "" {
+		r.Add(Warning, AreaStore, fmt.Sprintf("scrubbing has failed, and the storage of %s %s: %s", s.Of, when, s.Error), "Fix the error, then run "+verify+".")
+	} else if s.Overdue(s.Now) {
+		r.Add(Warning, AreaStore, fmt.Sprintf("scrubbing is overdue: the storage of %s %s", s.Of, when), "Run "+verify+". If it succeeds, raise scrub-rate or scrub-interval.")
+	}
+	r.okSince(before, AreaStore, "the storage of %s %s", s.Of, when)
+}

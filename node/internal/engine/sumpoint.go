@@ -1,0 +1,17 @@
+package engine
+
+import "github.com/redoubtdb/redoubt/node/internal/engine/sumpoint"
+
+func newSumPoint(e *Engine) sumpoint.Point {
+	return sumpoint.Point{Data: sumpoint.Data{
+		Keyspace: e.Keyspace,
+		Position: func() (int64, uint64, bool) {
+			return e.applied.Epoch, e.Executed(), e.role != Loading && (e.term == nil || !e.term.tainted)
+		},
+		EndEntry: func() {
+			if e.term != nil {
+				e.term.EndEntry()
+			}
+		},
+	}}
+}

@@ -1,0 +1,24 @@
+package search_test
+
+import (
+	"context"
+	"errors"
+	"testing"
+	"time"
+
+	"github.com/redoubtdb/redoubt/internal/test/testenv"
+)
+
+func TestLoadedIndexesAreBuildingUntilScanned(t *testing.T) {
+	c := books(t).restarted()
+	if !c.e.Search.Building() {
+		t.Fatal("the indexes count as built before their scan")
+	}
+	c.runIndexes()
+	testenv.Eventually(t, time.Minute, "the build", func(context.Context) error {
+		if c.e.Search.Building() {
+			return errors.New("still building")
+		}
+		return nil
+	})
+}

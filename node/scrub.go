@@ -1,0 +1,51 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"sync/atomic"
+	"time"
+
+	"github.com/redoubtdb/redoubt/etcdfence"
+	"github.com/redoubtdb/redoubt/internal/etcd/etcdhash"
+	"github.com/redoubtdb/redoubt/internal/storage/clusterlog"
+	"github.com/redoubtdb/redoubt/internal/storage/scrub"
+	"github.com/redoubtdb/redoubt/s3segments"
+)
+
+// scrubbing is a leader's duty to scrub its shard's objects, and to compare the members of its etcd.
+type scrubbing struct {
+	scrubber    scrub.Scrubber
+	etcdDiffers atomic.Bool
+}
+
+// run works until the term's ctx ends. A node without a scrub rate does nothing.
+func (s *scrubbing) run(ctx context.Context, cfg *Config, store *s3segments.Store, shard *etcdfence.Shard, log *slog.Logger, standby bool) {
+	if cfg.Snapshots.ScrubRate == 0 {
+		return
+	}
+	defer s.etcdDiffers.Store(false)
+	r, c := &s.scrubber, clusterlog.Open(cfg.Etcd, store, nil, cfg.Cluster, log)
+	r.Cluster, r.Shard, r.Interval, r.Rate = c, cfg.Shard, cfg.Snapshots.ScrubInterval, cfg.Snapshots.ScrubRate
+	r.Replace = func(ctx context.Context) error {
+		if standby { // the mirror repairs its bucket
+			return nil
+		}
+		if err := shard.RequestSnapshot(ctx, "scrubbing has found damage in object storage"); !errors.Is(err, etcdfence.ErrRepairRunning) {
+			return err
+		}
+		return nil
+	}
+	var compared time.Time
+	r.AfterPass = func(ctx context.Context) {
+		if cfg.ManagedParameters || time.Since(compared) < etcdhash.Every { // a control plane compares them itself
+			return
+		}
+		if etcd, err := shard.Client(ctx); err == nil {
+			s.etcdDiffers.Store(etcdhash.Differs(ctx, etcd, log, s.etcdDiffers.Load()))
+			compared = time.Now()
+		}
+	}
+	r.Run(ctx)
+}

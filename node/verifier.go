@@ -1,0 +1,51 @@
+package node
+
+import (
+	"fmt"
+
+	"github.com/redoubtdb/redoubt/etcdfence"
+	"github.com/redoubtdb/redoubt/internal/config"
+	"github.com/redoubtdb/redoubt/node/internal/engine"
+	"github.com/redoubtdb/redoubt/node/internal/memory/memlimit"
+	"github.com/redoubtdb/redoubt/node/internal/ops/snapshotter"
+	"github.com/redoubtdb/redoubt/node/internal/ops/verifier"
+	"github.com/redoubtdb/redoubt/snapshot"
+)
+
+// witnessMemory bounds both the keys and the segments that a node holds while it rebuilds its shard from storage.
+const witnessMemory = 16 << 20
+
+// newVerifier connects a verifier to the node.
+func newVerifier(n *Node) *verifier.Verifier {
+	return verifier.New(verifier.Env{
+		NodeID: n.cfg.NodeID, Started: n.engine.Started(), Settings: &n.settings.verify, Logger: n.log,
+		Lock: n.engine, Point: &n.engine.SumPoint, DataID: n.engine.DataID.Load,
+		Shard: n.shard, Ring: n.encryption.ring, FreeMemory: memlimit.Free, TempInMemory: snapshotter.TempInMemory,
+		Peers: func() []etcdfence.NodeInfo {
+			if peers := n.peers.Load(); peers != nil {
+				return *peers
+			}
+			return nil
+		},
+		Storage: func() snapshot.Reader {
+			// The node's own Shard would take these reads for its progress in the log.
+			head := etcdfence.Open(n.cfg.Etcd, n.cfg.Cluster, n.cfg.Shard, etcdfence.Options{Spill: n.segments, Logger: n.log})
+			repo := snapshot.Open(n.store, n.cfg.Cluster, snapshot.Options{
+				Logger: n.log, Keys: n.encryption.keys, MergeMemory: witnessMemory, Prefetch: witnessMemory, Parallel: 1,
+			})
+			return snapshot.Reader{Repo: repo, Source: snapshot.Source{Shard: n.cfg.Shard, Head: head}}
+		},
+		Outage: func() error {
+			if o, down := n.store.Outage(); down {
+				return fmt.Errorf("object storage is unavailable: %s", o.Reason())
+			}
+			return nil
+		},
+	})
+}
+
+func setVerifyInterval(_ *engine.Engine, s *settings, v config.Value) error {
+	s.verifyInterval = v.Text
+	s.verify.Interval.Store(v.Int)
+	return nil
+}
