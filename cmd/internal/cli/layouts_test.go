@@ -83,6 +83,7 @@ var readingTools = []toolCase{
 	tool("failover", fails("replica"), fails("replica"), fails(`one of the shards \[0 1 2\]`), fails(`one of the shards \[0 1\]`)),
 	tool("failover $FILE0", fails("replica", "!one of the shards")),
 	tool("failover --to n0 $FILE1", noShard1, prints("n0 is already the primary of shard 0")),
+	tool("upgrade finalize", prints("nothing to finalize")),
 	tool("reshard --shard 1", misused("use --shards")),
 	tool("recover", fails("for shard 0.*nothing to recover"), fails(`shards \[0\] are up to date`), fails(`shards \[0 1 2\] are up to date`), fails(`shards \[0 1\] are up to date`)),
 	tool("recover --shard 0", fails("for shard 0.*nothing to recover")),

@@ -15,12 +15,15 @@ import (
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/mirrorcmd"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/recovercmd"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/regioncmd"
+	"github.com/redoubtdb/redoubt/cmd/internal/cli/repaircmd"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/reshardcmd"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/restorecmd"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/servercmd"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/snapshotcmd"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/statuscmd"
+	"github.com/redoubtdb/redoubt/cmd/internal/cli/upgradecmd"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/usage"
+	"github.com/redoubtdb/redoubt/cmd/internal/cli/verifycmd"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/walcmd"
 	"github.com/redoubtdb/redoubt/node"
 )
@@ -52,7 +55,7 @@ or connect to a cluster with --cluster, --etcd and --store. For production, run
 		}
 	}
 	add("run", devcmd.New(), machinecmd.New(), servercmd.NewNode(), servercmd.NewAgent(), servercmd.NewRelay(), servercmd.NewControl(), mirrorcmd.New())
-	add("look", statuscmd.NewStatus(), statuscmd.NewDoctor(), failovercmd.New(), regioncmd.NewStandby(), regioncmd.NewSwitchover(), regioncmd.NewPromote(), reshardcmd.New(), etcdcmd.New(), snapshotcmd.New(), importcmd.New(), changescmd.NewChanges(), changescmd.NewHistory(), restorecmd.New(), walcmd.New(), recovercmd.New(), statuscmd.NewHealth())
+	add("look", statuscmd.NewStatus(), statuscmd.NewDoctor(), verifycmd.New(), repaircmd.New(), failovercmd.New(), regioncmd.NewStandby(), regioncmd.NewSwitchover(), regioncmd.NewPromote(), reshardcmd.New(), upgradecmd.New(), etcdcmd.New(), snapshotcmd.New(), importcmd.New(), changescmd.NewChanges(), changescmd.NewHistory(), restorecmd.New(), walcmd.New(), recovercmd.New(), statuscmd.NewHealth())
 	add("control", apicmd.NewCluster(), apicmd.NewUser(), apicmd.NewACL(), apicmd.NewParameterGroup(), apicmd.NewHost(), apicmd.NewOperation(), apicmd.NewEvent(), apicmd.NewToken())
 	root.AddCommand(newVersion(), devcmd.NewChild())
 	return root

@@ -1,0 +1,2 @@
+// Package upgradecmd implements `redoubt upgrade`.
+package upgradecmd
