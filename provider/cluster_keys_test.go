@@ -2,6 +2,7 @@ package provider
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 
 	"github.com/hashicorp/terraform-plugin-testing/helper/resource"
@@ -28,7 +29,7 @@ func TestKeysByAJobsIdentity(t *testing.T) {
 	stored := func(want string) resource.TestCheckFunc {
 		return func(*terraform.State) error {
 			r, err := c.store.Clusters.Get(t.Context(), "main")
-			if err == nil && fmt.Sprint(r.Spec.KMSKeyARN, " ", r.Spec.EncryptSnapshots, r.Spec.CAGeneration) != want {
+			if err == nil && strings.TrimSpace(fmt.Sprintln(r.Spec.KMSKeyARN, r.Spec.EncryptSnapshots, r.Spec.CAGeneration, r.Spec.UpgradePolicy)) != want {
 				err = fmt.Errorf("stored: %+v", r.Spec)
 			}
 			return err
@@ -38,8 +39,9 @@ func TestKeysByAJobsIdentity(t *testing.T) {
 	rotation.PreApply = append(rotation.PreApply, plancheck.ExpectUnknownValue(main, tfjsonpath.New("ca_certificate")))
 	c.steps(t,
 		resource.TestStep{Config: cluster("encrypt_snapshots = true"), Check: stored("file:/default true 0")},
-		resource.TestStep{Config: cluster("kms_key_arn = \"file:/own\"\nencrypt_snapshots = false\nca_generation = 1"), ConfigPlanChecks: rotation, Check: stored("file:/own false 1")},
+		resource.TestStep{Config: cluster(`upgrade_policy = "pinned"`), Check: stored("file:/default true 0 pinned")},
+		resource.TestStep{Config: cluster("kms_key_arn = \"file:/own\"\nencrypt_snapshots = false\nca_generation = 1"), ConfigPlanChecks: rotation, Check: stored("file:/own false 1 pinned")},
 		resource.TestStep{Config: cluster("ca_generation = 0"), PlanOnly: true, ExpectError: words("the cluster is at 1")},
-		resource.TestStep{Config: cluster(`description = "other"`), Check: stored("file:/own false 1")},
+		resource.TestStep{Config: cluster(`description = "other"`), Check: stored("file:/own false 1 pinned")},
 	)
 }

@@ -31,6 +31,7 @@ type clusterFacts struct {
 	ACLName                types.String `tfsdk:"acl_name"`
 	ParameterGroupName     types.String `tfsdk:"parameter_group_name"`
 	EngineVersion          types.String `tfsdk:"engine_version"`
+	UpgradePolicy          types.String `tfsdk:"upgrade_policy"`
 	EnginePatchVersion     types.String `tfsdk:"engine_patch_version"`
 	TLSEnabled             types.Bool   `tfsdk:"tls_enabled"`
 	ClusterMode            types.String `tfsdk:"cluster_mode"`
@@ -91,6 +92,7 @@ func (m *clusterFacts) fill(ctx context.Context, r *wire.Resource[spec.Cluster],
 	m.Port = types.Int64Value(int64(cmp.Or(c.Port, status.ClusterEndpoint.Port)))
 	m.ACLName, m.ParameterGroupName = types.StringValue(c.ACLName), types.StringValue(c.ParameterGroupName)
 	m.EngineVersion = types.StringValue(c.EngineVersion)
+	m.UpgradePolicy = textOrNull(c.UpgradePolicy)
 	m.EnginePatchVersion = types.StringValue(status.EnginePatchVersion)
 	m.TLSEnabled, m.ClusterMode = types.BoolValue(c.TLSEnabled), types.StringValue(c.ClusterMode)
 	m.SnapshotRetentionLimit = types.Int64Value(int64(c.SnapshotRetentionLimit))
@@ -184,6 +186,7 @@ func (m *clusterModel) spec(config *clusterModel) (spec.Cluster, spec.Problems, 
 	c := spec.NewCluster(name)
 	c.Description = r.text("description", m.Description)
 	c.EngineVersion = engineOf(r.text("engine_version", m.EngineVersion))
+	c.UpgradePolicy = r.text("upgrade_policy", m.UpgradePolicy)
 	numShards := r.number("num_shards", m.NumShards, c.NumShards)
 	c.NumShards = numShards
 	c.NumReplicasPerShard = r.number("num_replicas_per_shard", m.NumReplicasPerShard, c.NumReplicasPerShard)

@@ -84,6 +84,9 @@ func planNew(plan, config *clusterModel) {
 	if config.RestoreFrom.IsNull() {
 		plan.RestoredTo = types.StringNull()
 	}
+	if config.UpgradePolicy.IsNull() {
+		plan.UpgradePolicy = types.StringNull()
+	}
 	if config.MirrorStore.IsNull() {
 		plan.MirrorStore = types.StringNull()
 	}
@@ -127,7 +130,7 @@ func (r *clusterResource) goesBack(ctx context.Context, state *clusterModel, eng
 	if len(now.Status) > 0 && json.Unmarshal(now.Status, &status) != nil {
 		return nil
 	}
-	return spec.CheckEngineFloor(status.EngineVersion, engine)
+	return status.CheckEngine(engine)
 }
 
 // planDelete tells what a deletion does.

@@ -81,9 +81,12 @@ func clusterArguments() map[string]schema.Attribute {
 		"parameter_group_name": schema.StringAttribute{Validators: notEmpty, Optional: true, Computed: true, Default: stringdefault.StaticString(spec.DefaultParameterGroup),
 			MarkdownDescription: "Name of the parameter group that configures the nodes. Default `default`."},
 		"engine_version": schema.StringAttribute{Validators: notEmpty, Optional: true, Computed: true, PlanModifiers: keep,
-			MarkdownDescription: "Engine version, which must be installed on a host. An upgrade is rolled out one node at a time and cannot be reverted once " +
-				"the first node is assigned the new version. Default: the newest version that is installed on enough hosts when the cluster " +
+			MarkdownDescription: "Engine version, which must be installed on a host. An upgrade is rolled out one node at a time. Until it is finalized, " +
+				"setting the previous version rolls it back. Default: the newest version that is installed on enough hosts when the cluster " +
 				"is created. A MemoryDB version, such as `7.1`, is treated as unset."},
+		"upgrade_policy": schema.StringAttribute{Validators: notEmpty, Optional: true, Computed: true, PlanModifiers: keep,
+			MarkdownDescription: "`pinned` keeps `redoubt server` from upgrading the cluster after its machines; use it if you set `engine_version`. " +
+				"Unset means `automatic`. Removing the argument keeps the current value."},
 		"tls_enabled": schema.BoolAttribute{Optional: true, Computed: true, Default: booldefault.StaticBool(true),
 			MarkdownDescription: "Whether clients connect over TLS. Default true. Cannot be changed in place."},
 		"snapshot_retention_limit": schema.Int64Attribute{Optional: true, Computed: true, Default: int64default.StaticInt64(0),

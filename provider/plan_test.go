@@ -9,6 +9,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-testing/plancheck"
 	"github.com/hashicorp/terraform-plugin-testing/statecheck"
 
+	"github.com/redoubtdb/redoubt/control/spec"
 	"github.com/redoubtdb/redoubt/control/wire"
 )
 
@@ -103,6 +104,36 @@ func TestEngines(t *testing.T) {
 			ConfigStateChecks: []statecheck.StateCheck{value(main, "engine_version", knownvalue.StringExact("1.2.0"))}},
 		resource.TestStep{Config: engine("1.3.0")},
 		resource.TestStep{Config: engine("1.2.0"), PlanOnly: true, ExpectError: words("Cannot be downgraded from 1.3.0 to 1.2.0")},
+	)
+}
+
+// Neither an automatic upgrade nor its rollback leaves a plan, and engine_version can ask for the rollback.
+func TestUpgradeAndRollback(t *testing.T) {
+	t.Parallel()
+	c := startControl(t)
+	engine := func(version string) {
+		now, err := c.client.Clusters.Get(t.Context(), "main")
+		if err == nil {
+			now, err = c.client.Clusters.Patch(t.Context(), "main", now.Version, map[string]any{"engine_version": version})
+		}
+		if err == nil {
+			err = c.client.Wait(t.Context(), now.Operation, nil)
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	held := func(obstacle string) {
+		c.observes(t, "main", func(s *spec.ClusterStatus) {
+			s.Upgrade = spec.UpgradeStatus{PreviousEngineVersion: "1.2.0", RollbackObstacle: obstacle, Waiting: "level 12 waits"}
+		})
+	}
+	back := cluster(`engine_version = "1.2.0"`)
+	c.steps(t,
+		resource.TestStep{Config: cluster("")},
+		resource.TestStep{PreConfig: func() { engine("1.3.0"); held("") }, Config: cluster(""), PlanOnly: true},
+		resource.TestStep{PreConfig: func() { held("a stand-in") }, Config: back, PlanOnly: true, ExpectError: words("rolled back to 1.2.0: a stand-in")},
+		resource.TestStep{PreConfig: func() { held("") }, Config: back, ConfigPlanChecks: action(main, plancheck.ResourceActionUpdate)},
 	)
 }
 
