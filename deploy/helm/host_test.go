@@ -25,6 +25,7 @@ type host struct {
 	dir     string
 	objects objects        // what pods refer to
 	ports   map[string]int // by "pod/port's name"
+	image   string         // the redoubt program of new pods; "": this version
 }
 
 func newHost(t *testing.T, all objects) *host {
@@ -81,6 +82,9 @@ func (h *host) start(o object) *pod {
 }
 
 func (h *host) program(name string) string {
+	if name == "redoubt" && h.image != "" {
+		return h.image
+	}
 	if name == "redoubt" {
 		return testenv.Redoubt(h.t)
 	}

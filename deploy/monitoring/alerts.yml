@@ -58,6 +58,54 @@ groups:
             doctor finds no problem, make Prometheus scrape every shard.
           runbook: docs/operating/monitoring.md#redoubtslotsunserved
 
+      - alert: RedoubtStorageDamaged
+        expr: redoubt_scrub_damaged > 0 or redoubt_mirror_scrub_damaged > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "The bucket or the mirror of {{ $labels.cluster }} has damage that is not repaired"
+          description: >-
+            Do not restart nodes before `redoubt doctor` has said whether the current data depends on it.
+          runbook: docs/operating/monitoring.md#redoubtstoragedamaged
+
+      - alert: RedoubtScrubOverdue
+        expr: redoubt_scrub_overdue > 0 or redoubt_mirror_scrub_overdue > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "The bucket or the mirror of {{ $labels.cluster }} has not been verified in time"
+          description: >-
+            `redoubt status` shows the last error. If there is none, raise scrub-rate.
+          runbook: docs/operating/monitoring.md#redoubtscruboverdue
+
+      - alert: RedoubtEtcdMembersDiffer
+        expr: redoubt_etcd_members_differ > 0 or redoubt_control_etcd_members_differ > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "etcd's members have different data, as seen by {{ $labels.instance }}"
+          description: >-
+            `redoubt doctor` prints their hashes. Replace the member that differs from the others.
+          runbook: docs/operating/monitoring.md#redoubtetcdmembersdiffer
+
+      - alert: RedoubtPrimaryDiffers
+        expr: max by (cluster) (redoubt_verify_primary_differs) > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "The data in the memory of {{ $labels.cluster }} differs from its log, and a primary may be wrong"
+          description: >-
+            Do not restart nodes or fail over. Run `redoubt verify` to name the keys, then choose the data
+            to keep with `redoubt repair`.
+          runbook: docs/operating/monitoring.md#redoubtprimarydiffers
+
+      - alert: RedoubtVerificationOverdue
+        expr: max by (cluster) (redoubt_verify_overdue) > 0
+        for: 30m
+        labels: {severity: warning}
+        annotations:
+          summary: "The memory of {{ $labels.cluster }} has not been verified for two intervals"
+          description: >-
+            Run `redoubt status`, which shows why the last attempt gave no result. Remove the cause, then
+            run `redoubt verify`.
+          runbook: docs/operating/monitoring.md#redoubtverificationoverdue
+
       - alert: RedoubtLogIncomplete
         expr: redoubt_sealed_log_missing_entries > 0
         labels: {severity: critical}
@@ -277,6 +325,16 @@ groups:
             The log of the shard's primary has the reasons. Look for failovers, flushes and a target without
             enough memory, then run `redoubt reshard --resume` if the command has exited.
           runbook: docs/operating/monitoring.md#redoubtmovesaborted
+
+      - alert: RedoubtNodeQuarantined
+        expr: redoubt_quarantined == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "Node {{ $labels.node }} of {{ $labels.cluster }} neither serves nor leads, because its data and the log disagree"
+          description: >-
+            Do not restart the primary. `redoubt status` shows whether the node waits for `redoubt repair`.
+          runbook: docs/operating/monitoring.md#redoubtnodequarantined
 
       - alert: RedoubtScriptBlocksNode
         expr: redoubt_slow_script_seconds > 15

@@ -16,6 +16,45 @@ tests:
         eval_time: 1m
         exp_samples: [{labels: '{cluster="bad"}', value: 1}]
 
+  - name: StorageDamaged
+    interval: 1m
+    input_series:
+      - {series: 'redoubt_scrub_damaged{job="redoubt",cluster="bad"}', values: 0 1x90}
+      - {series: 'redoubt_mirror_scrub_damaged{job="redoubt",cluster="other"}', values: 0 1x90}
+      - {series: 'redoubt_scrub_damaged{job="redoubt",cluster="good"}', values: 0x90}
+    promql_expr_test:
+      - expr: group by (cluster) (ALERTS{alertname="RedoubtStorageDamaged",alertstate="firing"})
+        eval_time: 0m
+      - expr: group by (cluster) (ALERTS{alertname="RedoubtStorageDamaged",alertstate="firing"})
+        eval_time: 1m
+        exp_samples: [{labels: '{cluster="bad"}', value: 1}, {labels: '{cluster="other"}', value: 1}]
+
+  - name: ScrubOverdue
+    interval: 1m
+    input_series:
+      - {series: 'redoubt_scrub_overdue{job="redoubt",cluster="bad"}', values: 0 1x90}
+      - {series: 'redoubt_mirror_scrub_overdue{job="redoubt",cluster="other"}', values: 0 1x90}
+      - {series: 'redoubt_scrub_overdue{job="redoubt",cluster="good"}', values: 0x90}
+    promql_expr_test:
+      - expr: group by (cluster) (ALERTS{alertname="RedoubtScrubOverdue",alertstate="firing"})
+        eval_time: 0m
+      - expr: group by (cluster) (ALERTS{alertname="RedoubtScrubOverdue",alertstate="firing"})
+        eval_time: 1m
+        exp_samples: [{labels: '{cluster="bad"}', value: 1}, {labels: '{cluster="other"}', value: 1}]
+
+  - name: EtcdMembersDiffer
+    interval: 1m
+    input_series:
+      - {series: 'redoubt_etcd_members_differ{job="redoubt",cluster="bad"}', values: 0 1x90}
+      - {series: 'redoubt_control_etcd_members_differ{job="redoubt",cluster="other"}', values: 0 1x90}
+      - {series: 'redoubt_etcd_members_differ{job="redoubt",cluster="good"}', values: 0x90}
+    promql_expr_test:
+      - expr: group by (cluster) (ALERTS{alertname="RedoubtEtcdMembersDiffer",alertstate="firing"})
+        eval_time: 0m
+      - expr: group by (cluster) (ALERTS{alertname="RedoubtEtcdMembersDiffer",alertstate="firing"})
+        eval_time: 1m
+        exp_samples: [{labels: '{cluster="bad"}', value: 1}, {labels: '{cluster="other"}', value: 1}]
+
   - name: LogIncomplete
     interval: 1m
     input_series:
@@ -26,6 +65,30 @@ tests:
         eval_time: 0m
       - expr: group by (cluster) (ALERTS{alertname="RedoubtLogIncomplete",alertstate="firing"})
         eval_time: 1m
+        exp_samples: [{labels: '{cluster="bad"}', value: 1}]
+
+  - name: PrimaryDiffers
+    interval: 1m
+    input_series:
+      - {series: 'redoubt_verify_primary_differs{job="redoubt",instance="bad-a",cluster="bad",node="a"}', values: 0 1x90}
+      - {series: 'redoubt_verify_primary_differs{job="redoubt",instance="good-a",cluster="good",node="a"}', values: 0x90}
+    promql_expr_test:
+      - expr: group by (cluster) (ALERTS{alertname="RedoubtPrimaryDiffers",alertstate="firing"})
+        eval_time: 0m
+      - expr: group by (cluster) (ALERTS{alertname="RedoubtPrimaryDiffers",alertstate="firing"})
+        eval_time: 1m
+        exp_samples: [{labels: '{cluster="bad"}', value: 1}]
+
+  - name: VerificationOverdue
+    interval: 1m
+    input_series:
+      - {series: 'redoubt_verify_overdue{job="redoubt",instance="bad-a",cluster="bad",node="a"}', values: 0 1x90}
+      - {series: 'redoubt_verify_overdue{job="redoubt",instance="good-a",cluster="good",node="a"}', values: 0x90}
+    promql_expr_test:
+      - expr: group by (cluster) (ALERTS{alertname="RedoubtVerificationOverdue",alertstate="firing"})
+        eval_time: 29m
+      - expr: group by (cluster) (ALERTS{alertname="RedoubtVerificationOverdue",alertstate="firing"})
+        eval_time: 32m
         exp_samples: [{labels: '{cluster="bad"}', value: 1}]
 
   - name: WritesRefused
@@ -699,6 +762,18 @@ tests:
       - expr: group by (cluster, shard) (ALERTS{alertname="RedoubtMovesAborted",alertstate="firing"})
         eval_time: 33m
         exp_samples: [{labels: '{cluster="bad",shard="1"}', value: 1}]
+
+  - name: NodeQuarantined
+    interval: 1m
+    input_series:
+      - {series: 'redoubt_quarantined{job="redoubt",instance="bad-a",cluster="bad",node="a"}', values: 1x5}
+      - {series: 'redoubt_quarantined{job="redoubt",instance="good-a",cluster="good",node="a"}', values: 1 0x4}
+    promql_expr_test:
+      - expr: group by (cluster) (ALERTS{alertname="RedoubtNodeQuarantined",alertstate="firing"})
+        eval_time: 0m
+      - expr: group by (cluster) (ALERTS{alertname="RedoubtNodeQuarantined",alertstate="firing"})
+        eval_time: 2m
+        exp_samples: [{labels: '{cluster="bad"}', value: 1}]
 
   - name: ScriptBlocksNode
     interval: 1m
