@@ -28,6 +28,7 @@ func (r *round) check(ctx context.Context) error {
 		{"digests", r.checkDigests},
 		{"log", r.checkLog},
 		{"snapshot", r.checkSnapshot},
+		{"verification", r.checkVerified},
 		{"removed shards", r.checkRemoved},
 		{"restart", r.checkRestart},
 		{"newer format", r.checkNewerFormat},
@@ -152,6 +153,21 @@ func (r *round) checkSnapshot(ctx context.Context) (err error) {
 		err = errors.Join(err, r.tool(ctx, "snapshot", "create", shard, "--name", name), r.tool(ctx, "snapshot", "verify", shard, name))
 	}
 	return err
+}
+
+// checkVerified requires that each shard has verified its own memory, and has never raised an alarm.
+func (r *round) checkVerified(ctx context.Context) error {
+	soon, cancel := context.WithTimeout(ctx, healthyWithin)
+	defer cancel()
+	if err := audit.Scrubbed(soon, r.cluster.EtcdClient(), r.cluster.Store().Cluster()); err != nil && ctx.Err() == nil {
+		r.env.Report("verification", "%v", err)
+	}
+	for _, s := range r.members() {
+		if err := audit.Verified(soon, s.Shard()); err != nil && ctx.Err() == nil {
+			r.env.Report("verification", "shard %d: %v", s.Number, err)
+		}
+	}
+	return context.Cause(ctx)
 }
 
 // tool runs a command of the program that must succeed now.

@@ -144,7 +144,8 @@ func (r *round) start(ctx context.Context) error {
 	}
 	o := cluster.Options{
 		LeaseTTL: leaseTTL, HeadLimit: strconv.Itoa(headLimit), Broken: string(r.variant), ZoneLatency: r.zones, Etcds: r.etcds,
-		Plain: r.seed%4 == 0, // three rounds of four are encrypted
+		Plain:          r.seed%4 == 0, // three rounds of four are encrypted
+		VerifyInterval: 3 * time.Second,
 		// Every second node, so that each round has primaries of both kinds.
 		NoEventLoops: func(node int) bool { return (r.seed+uint64(node))%2 == 1 },
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/redoubtdb/redoubt/internal/storage/level"
 	"github.com/redoubtdb/redoubt/internal/test/cluster"
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
+	"github.com/redoubtdb/redoubt/node/command/commandtest"
 )
 
 // quickly are the flags of nodes that seal what they write within a second.
@@ -107,9 +108,53 @@ func TestReleasedBesideToday(t *testing.T) {
 	t.Logf("%d operations acknowledged", ws.acked.Load())
 }
 
+// awaitHeldLevel waits until only the finalization keeps nodes of the next level from writing it.
+func (c *testCluster) awaitHeldLevel() {
+	c.t.Helper()
+	db := dialPatiently(c.t, c.Primary().Addr)
+	testenv.Eventually(c.t, time.Minute, "the level to wait for finalization", func(ctx context.Context) error {
+		in, err := infoOf(ctx, db)
+		held := in["level_held_by"]
+		if err != nil || !strings.Contains(held, "finalize`, or until") || strings.Contains(held, ";") {
+			return fmt.Errorf("level %s, held by %q (%v)", in["level"], held, err)
+		}
+		if out, _ := c.Try("status"); !strings.Contains(out, held) {
+			return fmt.Errorf("no %q in the status:\n%s", held, out)
+		}
+		return nil
+	})
+	err := db.Do(c.t.Context(), "NEXTLEVEL.ONLY", "k", "v").Err()
+	if needsLevel(err, level.Newest+1) != nil || !strings.Contains(err.Error(), "redoubt upgrade finalize") {
+		c.t.Fatalf("a command of the held level: %v", err)
+	}
+}
+
+// The primary finalizes when the wait is over, which --after shortens from seven days.
+func TestUpgradeIsFinalizedWhenDue(t *testing.T) {
+	t.Parallel()
+	next := testenv.RedoubtWithTags(t, "nextlevel")
+	c := startCluster(t, 1, cluster.NodeOptions{})
+	n := c.Primary()
+	n.Terminate(cluster.Patience)
+	n.StartAs(next, shortMemory)
+	c.AwaitServing(n)
+	c.awaitHeldLevel()
+	c.Run("upgrade", "finalize", "--after", "1s")
+	db := dialPatiently(t, n.Addr)
+	testenv.Eventually(t, time.Minute, "the level to rise", func(ctx context.Context) error {
+		return db.Do(ctx, "NEXTLEVEL.ONLY", "k", "v").Err()
+	})
+}
+
+func TestNewClusterStartsAtTheNewestLevel(t *testing.T) {
+	t.Parallel()
+	c := startCluster(t, 1, cluster.NodeOptions{Program: testenv.RedoubtWithTags(t, "nextlevel")})
+	commandtest.Talk(t, c.Primary().Addr).Expect([2]string{"NEXTLEVEL.ONLY k v", "+OK"})
+}
+
 // TestLevelRises: while a cluster is upgraded, the newer node writes only what the older
-// one reads, whoever leads. It writes what is new once all nodes read it, and then an
-// older program is refused by name.
+// one reads, whoever leads. It writes what is new once all nodes read it and the upgrade is
+// finalized, and then an older program is refused by name.
 func TestLevelRises(t *testing.T) {
 	t.Parallel()
 	today, next := testenv.Redoubt(t), testenv.RedoubtWithTags(t, "nextlevel")
@@ -149,7 +194,10 @@ func TestLevelRises(t *testing.T) {
 	old.Restart()
 	c.AwaitServing(old)
 
+	c.wantFailure(1, []string{"upgrade", "finalize"}, "the upgrade is not complete: node "+old.ID)
 	upgrade(old)
+	c.awaitHeldLevel()
+	c.Run("upgrade", "finalize")
 	testenv.Eventually(t, time.Minute, "the level to rise", func(ctx context.Context) error {
 		db := dial(c.Primary().Addr)
 		defer db.Close()

@@ -2,6 +2,7 @@ package integration
 
 import (
 	"fmt"
+	"os"
 	"slices"
 	"strings"
 	"testing"
@@ -14,10 +15,22 @@ import (
 )
 
 // Three nodes are upgraded from the previous release under load. On the way, each version takes over from the
-// other, both planned and after a crash, forwards clients to it, and starts from its snapshot.
+// other, both planned and after a crash, forwards clients to it, and starts from its snapshot. Then all nodes
+// return to the previous release after a cold start.
 func TestRollingUpgradeFromPrevious(t *testing.T) {
 	t.Parallel()
-	previous, current := testenv.Previous(t), testenv.Redoubt(t)
+	upgradeAndRollBack(t, testenv.Previous(t), testenv.Redoubt(t), "SET", func(*testCluster) {})
+}
+
+// The same holds for a version with a higher level, until its upgrade is finalized.
+func TestRollbackWhileALevelIsHeld(t *testing.T) {
+	t.Parallel()
+	next := testenv.RedoubtWithTags(t, "nextlevel")
+	upgradeAndRollBack(t, testenv.Previous(t), next, "NEXTLEVEL.SET", (*testCluster).awaitHeldLevel)
+}
+
+// upgradeAndRollBack calls upgraded once all nodes run the current program, and then writes a key with the command set.
+func upgradeAndRollBack(t *testing.T, previous, current, set string, upgraded func(*testCluster)) {
 	u := &rollingUpgrade{testCluster: startCluster(t, 3, cluster.NodeOptions{Program: previous, PrimaryPort: true})}
 	a, b, c := u.Nodes[0], u.Nodes[1], u.Nodes[2]
 	u.startLoad()
@@ -37,6 +50,18 @@ func TestRollingUpgradeFromPrevious(t *testing.T) {
 
 	t.Log("all nodes are upgraded")
 	u.handOver(a)
+	upgraded(u.testCluster)
+	commandtest.Talk(t, a.Addr).Expect([2]string{set + " held v", "+OK"})
+
+	t.Log("a cold start, and the rollback")
+	u.coldStart(current)
+	u.lead(a)
+	u.restartAs(b, previous) // replays what the new version has logged
+	u.restartFromSnapshot(c, previous, current, "while-held")
+	u.handOver(c)
+	u.restartAs(a, previous)
+	u.lead(a)
+	commandtest.Talk(t, a.Addr).Expect([2]string{"EXISTS held", ":1"})
 	for _, ws := range u.load {
 		ws.end()
 		db := ws.dial(a.Addr)
@@ -87,8 +112,35 @@ func (u *rollingUpgrade) restartAs(n *cluster.Node, program string) {
 			u.t.Fatalf("%s: exit code %d", n.ID, code)
 		}
 	}
-	n.StartAs(program)
+	n.StartAs(program, shortMemory)
 	u.AwaitServing(n)
+	u.runs(n, program)
+	u.settle()
+}
+
+// shortMemory lets a node of the next level forget older nodes soon, so that only the hold keeps the level down.
+const shortMemory = "REDOUBT_LEVEL_MEMORY=1s"
+
+// runs checks which program a node's process executes.
+func (u *rollingUpgrade) runs(n *cluster.Node, program string) {
+	u.t.Helper()
+	path := dialPatiently(u.t, n.Addr).InfoMap(u.t.Context(), "server").Item("Server", "executable")
+	got, _ := os.Stat(path)
+	if want, err := os.Stat(program); err != nil || !os.SameFile(got, want) {
+		u.t.Fatalf("%s runs %q, want %s (%v)", n.ID, path, program, err)
+	}
+}
+
+// coldStart kills all nodes, and starts them from storage.
+func (u *rollingUpgrade) coldStart(program string) {
+	u.t.Helper()
+	u.Crash(u.Nodes...)
+	for _, n := range u.Nodes {
+		n.StartAs(program, shortMemory)
+	}
+	for _, n := range u.Nodes {
+		u.AwaitServing(n)
+	}
 	u.settle()
 }
 

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/test/cluster"
 	"github.com/redoubtdb/redoubt/internal/test/stores"
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
@@ -69,8 +70,11 @@ func (c *testCluster) refuses(m *cluster.Node, want ...string) {
 func TestEtcdPutBack(t *testing.T) {
 	t.Parallel()
 	args := []string{"--lease-ttl", "1s", "--segment-age", "50ms"}
-	c := startCluster(t, 1, cluster.NodeOptions{Flags: args})
-	m := c.Nodes[0]
+	c := startCluster(t, 0, cluster.NodeOptions{})
+	// A shard with a history is not finalized, so the first release below can load its snapshot.
+	must(t, c.Shard.Initialize(t.Context(), etcdfence.Sealed{EpochBase: 100}))
+	m := c.AddNode(cluster.NodeOptions{Flags: args})
+	c.Primary()
 	c.write(m, "before", 20)
 	c.waitSealed()
 	c.Run("snapshot", "create", "--name", "s")

@@ -14,7 +14,9 @@ import (
 func failOver(w *world) {
 	w.do(w.anyMachine(), "cluster failover shop --wait")
 	w.do(w.anyMachine(), "failover --cluster shop")
-	w.try(w.anyMachine(), "failover --cluster archive") // it has no replica
+	w.try(w.anyMachine(), "failover --cluster archive")          // it has no replica
+	w.do(w.anyMachine(), "repair --cluster shop --keep primary") // nothing differs
+	w.do(w.anyMachine(), "repair --cluster archive --keep log")
 }
 
 // manageBackups replaces the backups with a new one.
@@ -133,6 +135,8 @@ func mistakeTheTarget(w *world) {
 	w.try(m, "recover --cluster shop")
 	w.try(m, "recover --all --yes --force --accept-loss")
 	w.try(m, "cluster create shop")
+	w.try(m, "upgrade finalize --cluster shop")
+	w.try(m, "upgrade rollback --cluster shop --wait")
 	w.try(m, "reshard --cluster shop --shards 2 --yes")
 }
 

@@ -10,7 +10,7 @@ var Commands = struct {
 	ReadOnly []string
 }{
 	Changing: map[string][]string{
-		"failover":     {"failover", "cluster failover"},
+		"failover":     {"failover", "cluster failover", "repair"},
 		"backups":      {"cluster snapshot create", "cluster snapshot update", "cluster snapshot delete"},
 		"clean-up":     {"snapshot create", "snapshot copy", "snapshot gc", "snapshot rm"},
 		"logins":       {"user create", "user update", "user delete", "acl create", "acl update", "acl delete", "token create", "token revoke", "control admit"},
@@ -19,7 +19,7 @@ var Commands = struct {
 		"undo":         {"restore"},
 		"reshard":      {"cluster create", "reshard", "cluster delete"},
 		"import":       {"import", "cluster import start", "cluster import cancel", "cluster import switch"},
-		"wrong-target": {"snapshot import", "standby create", "mirror"},
+		"wrong-target": {"snapshot import", "standby create", "mirror", "upgrade finalize", "upgrade rollback"},
 		"etcds":        {"etcd add", "etcd drain", "etcd undrain", "etcd rm"},
 		"restart":      {"server restart"},
 		"drain":        {"host drain", "host undrain"},
@@ -40,7 +40,7 @@ var Commands = struct {
 		"dev-node":           "only redoubt dev starts it",
 	},
 	ReadOnly: []string{
-		"changes", "doctor", "health", "history", "status", "version", "server env", "server ls", "etcd ls", "standby status",
+		"changes", "doctor", "health", "history", "status", "verify", "version", "server env", "server ls", "etcd ls", "standby status",
 		"snapshot decrypt", "snapshot ls", "snapshot show", "snapshot verify", "wal cat", "wal ls", "wal verify",
 		"cluster ls", "cluster show", "cluster import show", "cluster region show", "cluster snapshot ls", "cluster snapshot show",
 		"acl ls", "acl show", "user ls", "user show", "parameter-group ls", "parameter-group show", "token ls",

@@ -4,7 +4,8 @@
 //	writes    every acknowledged write is present, or a command that had permission reported its loss
 //	refusals  a command that fails has changed nothing; not checked after an interruption
 //	backups   every backup that is listed as available restores, with all earlier writes
-//	health    following the printed advice returns both regions to health
+//	health    following the printed advice returns both regions to health, and continuous scrubbing finds no damage
+//	memory    continuous verification completes rounds, and raises no alarm
 //
 // A step is an action with an optional modifier, such as backups or backups+interrupted. The seed determines the
 // steps and their random choices, but not their timing.

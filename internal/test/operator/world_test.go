@@ -25,7 +25,7 @@ const patience = 3 * time.Minute
 // small are the flags of a cluster with one node per shard.
 const small = "--num-replicas-per-shard 0 --node-memory 256MiB"
 
-// A check is one of the campaign's four properties.
+// A check is one of the campaign's properties.
 type check string
 
 const (
@@ -93,6 +93,8 @@ func (w *world) run(steps iter.Seq[step]) error {
 			w.check()
 		}
 		w.checkBackups(true)
+		w.awaitScrub()
+		w.verifyNow()
 		return nil
 	})
 	if w.Close(); err == nil && w.Program.Failed() {
@@ -110,7 +112,8 @@ func (w *world) setUp() {
 
 	w.network = cluster.NewNetwork(w)
 	w.east, w.west = w.newRegion("east"), w.newRegion("west")
-	w.east.flags, w.west.flags = cluster.MirrorArgs(w, w.west.s3), cluster.MirrorArgs(w, w.east.s3)
+	settings := append(w.scrubSettings(), w.verifySettings()...)
+	w.east.flags, w.west.flags = cluster.MirrorArgs(w, w.west.s3, settings...), cluster.MirrorArgs(w, w.east.s3, settings...)
 	founder := w.found(w.east)
 	key, err := os.ReadFile(founder.Dir.Path(home.MasterKey))
 	w.must(err)
@@ -165,6 +168,8 @@ func (w *world) check() {
 	w.checkWrites(w.east)
 	w.checkStandby(w.west)
 	w.checkBackups(false)
+	w.checkScrubs()
+	w.checkMemory()
 }
 
 func (w *world) violate(c check, format string, args ...any) {

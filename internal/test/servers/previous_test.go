@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -15,13 +16,16 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/redoubtdb/redoubt/control/spec"
+	"github.com/redoubtdb/redoubt/internal/config"
+	"github.com/redoubtdb/redoubt/internal/storage/level"
 	"github.com/redoubtdb/redoubt/internal/test/cluster"
 	"github.com/redoubtdb/redoubt/internal/test/stores"
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
 )
 
 // Three machines of the previous release are upgraded one at a time under load. Meanwhile their etcd members,
-// control planes, agents and nodes run different versions.
+// control planes, agents and nodes run different versions. After a snapshot and a cold start, one command takes the
+// cluster back, which stops the rollout.
 func TestRollingUpgradeFromPrevious(t *testing.T) {
 	step := steps(t)
 	const version = "v1.10.0" // both builds are "devel", and only a new version upgrades a cluster
@@ -39,29 +43,59 @@ func TestRollingUpgradeFromPrevious(t *testing.T) {
 	voters := []string{"a voter ready", "b voter ready", "c voter ready"}
 	a.AwaitServers("Redundant", voters...)
 	w := startWriter(a, a.createShop())
+	old := a.shop().EngineVersion
 
 	for _, m := range []*machine{a, b, c} {
 		step("upgrade " + m.Name)
 		w.awaitWrites(m)
-		w.nodesRun(m, previous)
+		must(t, w.nodesRun(w.discover(m), old, previous))
 		m.Install(current)
 		contains(t, m.Run(0, "server", "restart"), version)
 		m.AwaitServers("Redundant", voters...)
 	}
 
-	step("the cluster follows")
-	testenv.Eventually(t, patience, "the upgrade of the nodes", func(context.Context) error {
-		status := w.discover(a)
-		old := slices.ContainsFunc(status.Shards[0].Nodes, func(n spec.NodeStatus) bool { return n.Engine != version })
-		if old || status.Status != spec.Available {
-			time.Sleep(300 * time.Millisecond) // each attempt starts a program
-			return fmt.Errorf("%+v", status)
-		}
-		return nil
-	})
+	step("the cluster follows, and its level is held")
+	held := fmt.Sprintf("level %d waits for `redoubt upgrade finalize`, or until", level.Newest)
+	w.awaitNodes(a, version, current)
+	a.AwaitOutput("status --cluster shop", held)
+	contains(t, a.Run(0, "upgrade", "finalize", "--cluster", "shop", "--after", "30d"), held)
+
+	step("a snapshot, and a cold start with any settings that the previous release lacks")
+	a.Run(0, "cluster", "snapshot", "create", "upgraded", "--cluster-name", "shop", "--wait")
 	w.awaitWrites(a)
-	w.nodesRun(a, current)
+	for _, m := range []*machine{a, b, c} {
+		m.Kill() // so that no node can hand over
+	}
+	must(t, os.WriteFile(nodeConfig, fmt.Appendln(nil, "lease-ttl:", cluster.LongLease, newSettings(t, previous)), 0o600))
+	for _, m := range []*machine{a, b, c} {
+		m.PowerOff()
+	}
+	for _, m := range []*machine{a, b, c} {
+		m.Start()
+	}
+	a.AwaitServers("Redundant", voters...)
+	w.awaitNodes(a, version, current)
+	a.AwaitOutput("cluster show shop", held, "possible, to "+old)
+
+	step("the cluster is rolled back")
+	contains(t, a.Run(0, "upgrade", "rollback", "--cluster", "shop", "--wait"), "was rolled back")
+	w.awaitNodes(a, old, previous)
+	contains(t, a.Run(0, "cluster", "show", "shop"), "from "+version)
+	a.AwaitOutput("server ls", "cluster shop was rolled back")
 	w.verify()
+}
+
+// newSettings returns YAML lines with the defaults of the node's settings that a program lacks.
+func newSettings(t *testing.T, program string) (lines string) {
+	help, _, err := testenv.Run(t.Context(), testenv.Command{Name: "help", Path: program, Args: []string{"node", "--help"}})
+	must(t, err)
+	for s := range config.In(config.Node) {
+		if !strings.Contains(help, "--"+s.Name) && s.Default != "" {
+			lines += fmt.Sprintf("\n%s: %q", s.Name, s.Default)
+		}
+	}
+	t.Logf("new settings: %s", lines)
+	return lines
 }
 
 // writer adds consecutive numbers to a set, each once. After an error it tries the next node.
@@ -138,24 +172,46 @@ func (w *writer) awaitWrites(m *machine) {
 	})
 }
 
-// nodesRun checks that the executable of each node's process is a copy of the program.
-func (w *writer) nodesRun(m *machine, program string) {
+// awaitNodes waits until the cluster is available on a version, and takes writes.
+func (w *writer) awaitNodes(m *machine, version, program string) {
 	w.t.Helper()
+	testenv.Eventually(w.t, patience, "nodes of version "+version, func(context.Context) error {
+		status := w.discover(m)
+		err := fmt.Errorf("%+v", status)
+		if status.Status == spec.Available && !slices.ContainsFunc(status.Shards[0].Nodes, func(n spec.NodeStatus) bool { return n.Engine != version }) {
+			err = w.nodesRun(status, version, program) // after a cold start, the status is stale at first
+		}
+		if err != nil {
+			time.Sleep(300 * time.Millisecond) // each attempt starts a program
+		}
+		return err
+	})
+	w.awaitWrites(m)
+}
+
+// nodesRun checks that each node's process is a copy of the program, reports its version, and is at the previous
+// release's level.
+func (w *writer) nodesRun(status spec.ClusterStatus, version, program string) error {
 	want, err := os.ReadFile(program)
-	must(w.t, err)
-	nodes := w.discover(m).Shards[0].Nodes
-	if len(nodes) < 2 {
-		w.t.Fatalf("the cluster has no replica: %+v", nodes)
+	nodes := status.Shards[0].Nodes
+	if err != nil || len(nodes) < 2 {
+		return fmt.Errorf("the cluster needs a replica: %+v (%v)", nodes, err)
 	}
 	for _, n := range nodes {
 		db := w.dial(n)
-		info := db.InfoMap(w.t.Context(), "server")
-		must(w.t, errors.Join(info.Err(), db.Close()))
+		info := db.InfoMap(w.t.Context(), "server", "redoubt")
+		if err := errors.Join(info.Err(), db.Close()); err != nil {
+			return err
+		}
 		path := info.Item("Server", "executable")
 		if got, err := os.ReadFile(path); err != nil || !bytes.Equal(got, want) {
-			w.t.Fatalf("node %s runs %s, which is not a copy of %s (%v)", n.Name, path, program, err)
+			return fmt.Errorf("node %s runs %s, which is not a copy of %s (%v)", n.Name, path, program, err)
+		}
+		if info.Item("Server", "redoubt_version") != version || info.Item("Redoubt", "level") != fmt.Sprint(level.Automatic) {
+			return fmt.Errorf("node %s is not version %s at level %d: %v", n.Name, version, level.Automatic, info.Val())
 		}
 	}
+	return nil
 }
 
 // verify stops the writer, and checks that every acknowledged number is in the set.

@@ -25,8 +25,9 @@ func (m *machine) backUp() (restore func()) {
 	return func() { must(m.t, errors.Join(os.RemoveAll(string(m.Dir)), os.Rename(backup, string(m.Dir)))) }
 }
 
+// asides does not count replaced members, because a slow learner is replaced too.
 func (m *machine) asides() int {
-	found, _ := filepath.Glob(m.Dir.Path("etcd.aside-*"))
+	found, _ := filepath.Glob(m.Dir.Path("etcd.aside-*Z"))
 	return len(found)
 }
 
@@ -35,8 +36,7 @@ func (m *machine) leadsEtcd() bool {
 	must(m.t, err)
 	defer etcd.Close()
 	h, err := member.Local{Client: etcd}.Health(m.t.Context())
-	must(m.t, err)
-	return h.Leader
+	return err == nil && h.Leader
 }
 
 func (m *machine) awaitThreeVoters() {
@@ -90,6 +90,52 @@ func TestOldCopiesRejoin(t *testing.T) {
 	t.Logf("data set aside: %d (0 only if an election has erased what the leader knew)", f.asides())
 }
 
+func TestOldCopiesDoNotVouchForEachOther(t *testing.T) {
+	testenv.Exhaustive(t)
+	step := steps(t)
+	s3, program := stores.StartVersityGW(t), testenv.Redoubt(t)
+	a, b, c := newMachine(t, "a", program), newMachine(t, "b", program), newMachine(t, "c", program)
+	join := a.Start(a.InitArgs(s3)...).AwaitReady().JoinArgs()
+	b.Start(join...)
+	c.Start(join...)
+	a.awaitThreeVoters()
+	app := a.createShop()
+	a.PowerOff()
+	c.PowerOff()
+	restoreA, restoreC := a.backUp(), c.backUp()
+	copiedA, errA := member.OpenClock(a.Dir)
+	copiedC, errC := member.OpenClock(c.Dir)
+	must(t, errors.Join(errA, errC))
+	a.Start()
+	c.Start()
+	a.awaitThreeVoters()
+	testenv.Eventually(t, patience, "the copies to be outdated", func(context.Context) error {
+		now, err := member.OpenClock(b.Dir)
+		if !now.Known().Outdates(copiedA.Known(), a.State().MemberID) || !now.Known().Outdates(copiedC.Known(), c.State().MemberID) {
+			return errors.New("b has not heard from both")
+		}
+		return err
+	})
+	app.write(b)
+
+	step("two copies start while S3 and the third machine are down")
+	for _, m := range []*machine{a, c, b} {
+		m.PowerOff()
+	}
+	restoreA()
+	restoreC()
+	s3.Stop()
+	c.Start()
+	a.Start().AwaitServers("No quorum", "a voter waiting .* not an old copy", "b voter down", "c voter waiting .* not an old copy")
+
+	step("the recovery has every write")
+	b.Start()
+	a.AwaitServers("No quorum", "a voter waiting .* is an old copy: run", "b voter waiting", "c voter waiting .* is an old copy: run")
+	s3.Cont()
+	a.Run(0, "recover", "--all", "--yes")
+	app.write(a)
+}
+
 // The tests have only one IP address, so machines move to other ports. The operator campaign changes IP addresses.
 func TestAddressesChange(t *testing.T) {
 	step := steps(t)
@@ -120,13 +166,15 @@ func TestAddressesChange(t *testing.T) {
 	for _, m := range []*machine{a, b, c} {
 		m.PowerOff()
 	}
+	members := func() [3]uint64 { return [3]uint64{a.State().MemberID, b.State().MemberID, c.State().MemberID} }
+	before := members()
 	moveTo(a, a.Port)
 	moveTo(b, c.Port)
 	moveTo(c, b.Port)
 	c.awaitThreeVoters()
 	app.write(b)
-	if n := a.asides() + b.asides() + c.asides(); n != 0 {
-		t.Errorf("%d members were replaced", n)
+	if members() != before {
+		t.Errorf("members %x were replaced by %x", before, members())
 	}
 }
 

@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -17,7 +18,7 @@ const checkWithin = 10 * time.Minute
 // check examines a healed shard whose clients have ended, up to the first violation. Its error is what kept it from that.
 func (r *round) check(ctx context.Context) error {
 	for _, check := range []func(context.Context) error{
-		r.checkMoves, r.checkOwnership, r.checkOnePrimary, r.checkHistories, r.checkDigests, r.checkSnapshot,
+		r.checkMoves, r.checkOwnership, r.checkOnePrimary, r.checkHistories, r.checkDigests, r.checkSnapshot, r.checkVerified,
 		r.checkRemoved, r.checkRestart, r.checkNewerFormat,
 	} {
 		ctx, cancel := context.WithTimeout(ctx, checkWithin)
@@ -114,6 +115,29 @@ func (r *round) checkSnapshot(ctx context.Context) error {
 		r.env.Report("snapshot", "%v", err)
 	}
 	return nil
+}
+
+// checkVerified requires that each shard has verified its own memory, and has never raised an alarm.
+func (r *round) checkVerified(ctx context.Context) error {
+	if err := audit.Scrubbed(ctx, r.admin.Etcd, Cluster); err != nil {
+		r.env.Report("verification", "%v", err)
+	}
+	for _, s := range r.members() {
+		if err := audit.Verified(ctx, s.Fence); err != nil {
+			r.env.Report("verification", "shard %d: %v", s.number, err)
+		}
+	}
+	return nil
+}
+
+// alarmLog is the round's log. It reports a verdict at once, because a restored etcd may lose the record of it.
+type alarmLog struct{ r *round }
+
+func (l alarmLog) Write(line []byte) (int, error) {
+	if bytes.Contains(line, []byte("verification found a difference")) {
+		l.r.env.Report("verification", "%s", line)
+	}
+	return l.r.result.log.Write(line)
 }
 
 // checkRestart requires that all nodes load from snapshot, segments and head what they had in memory.

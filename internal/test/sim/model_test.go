@@ -2,6 +2,7 @@ package sim
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -16,7 +17,9 @@ import (
 	"time"
 
 	"github.com/redoubtdb/redoubt/internal/storage/level"
+	"github.com/redoubtdb/redoubt/internal/storage/verdict"
 	"github.com/redoubtdb/redoubt/internal/test/bubble"
+	"github.com/redoubtdb/redoubt/internal/test/faults/audit"
 	"github.com/redoubtdb/redoubt/node"
 )
 
@@ -110,6 +113,7 @@ func withModel(t *testing.T, seed uint64, shards int, test func(*model)) {
 		standalone.NewShard(0, func(cfg *node.Config) { cfg.ClusterEnabled = false }).StartAll()
 		m.Sharded = StartSharded(t, ShardedOptions{Seed: seed, Shards: shards, Log: m.log, Configure: func(cfg *node.Config) {
 			cfg.SegmentAge, cfg.SegmentSize, cfg.HeadLimit = 500*time.Millisecond, 64<<10, 512<<10 // a move's batch is a sixteenth of the head
+			cfg.VerifyInterval = "10s"
 		}})
 		m.client, m.oracle = newModelClient(t, m.Sharded), newModelClient(t, standalone)
 		defer m.client.shutDown()
@@ -122,6 +126,10 @@ func withModel(t *testing.T, seed uint64, shards int, test func(*model)) {
 		test(m)
 		m.finishResharding()
 		m.compare()
+		for _, s := range m.Shards {
+			record, err := verdict.Read(m.ctx, s.Fence)
+			m.ok(cmp.Or(err, audit.NoAlarm(record)))
+		}
 	})
 }
 

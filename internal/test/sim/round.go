@@ -30,6 +30,7 @@ const (
 	headLimit   = 4 << 20
 	segmentSize = 256 << 10
 	segmentAge  = 2 * time.Second
+	verifyEvery = "2s"
 )
 
 const (
@@ -146,6 +147,8 @@ func (r *round) start(t *testing.T) (err error) {
 	shards := r.startShards(t, func(c *node.Config) {
 		c.LeaseTTL, c.HeadLimit, c.SegmentSize, c.SegmentAge, c.EncryptionKeys = lease, headLimit, segmentSize, segmentAge, masterKeys
 		c.AppendsInFlight, c.ForceDefrag = r.plan.inFlight, r.plan.defrag
+		c.VerifyInterval = verifyEvery
+		c.Snapshots.ScrubInterval, c.Snapshots.ScrubRate = 5*time.Second, 8<<20
 	})
 	r.World, r.admin, r.log = shards[0].World, shards[0].Admin, shards[0].log
 	r.env.Targets, r.env.Dial = targets(shards[0]), r.Process(clientHost, Cluster).Network.DialContext
@@ -169,14 +172,14 @@ func (r *round) start(t *testing.T) (err error) {
 
 func (r *round) startShards(t *testing.T, configure func(*node.Config)) (shards []*Shard) {
 	if r.plan.shards == 0 {
-		s := Start(t, Options{Seed: r.plan.seed, Log: &r.result.log, Configure: configure})
+		s := Start(t, Options{Seed: r.plan.seed, Log: alarmLog{r}, Configure: configure})
 		for _, n := range s.Nodes {
 			r.env.Ports = append(r.env.Ports, workload.Target{ID: "via-" + n.ID, Addr: n.PrimaryAddr})
 		}
 		return []*Shard{s}
 	}
 	r.env.UseCluster()
-	r.cluster = StartSharded(t, ShardedOptions{Seed: r.plan.seed, Shards: r.plan.shards, Nodes: r.plan.nodes, Etcds: r.plan.etcds, Log: &r.result.log, Configure: configure})
+	r.cluster = StartSharded(t, ShardedOptions{Seed: r.plan.seed, Shards: r.plan.shards, Nodes: r.plan.nodes, Etcds: r.plan.etcds, Log: alarmLog{r}, Configure: configure})
 	for n := range r.plan.shards {
 		shards = append(shards, r.cluster.Shards[n])
 	}

@@ -43,7 +43,7 @@ func TestIndexThatFailsOnOneShardFailsEverywhere(t *testing.T) {
 		c.want(1, search, "error "+failure)
 
 		m, err := c.repo().CreateCut(c.ctx, c.logs(), snapshot.CreateOptions{Name: "cut"})
-		if c.ok(err); m.Engine != level.Engine(level.IndexFailures) {
+		if c.ok(err); m.Engine != level.NewestEngine {
 			c.t.Errorf("the snapshot needs engine %d", m.Engine)
 		}
 		merged := newSharded(c.t, ShardedOptions{Nodes: 1, Log: io.Discard})

@@ -47,6 +47,8 @@ type Options struct {
 	// ZoneLatency puts node i and etcd member i in zone i, and clients in a fourth zone, with this one-way latency
 	// between any two. The nodes then run with follow-etcd-leader. 0: all are in one place.
 	ZoneLatency time.Duration
+	// VerifyInterval is the nodes' verify-interval and scrub-interval; 0: their default.
+	VerifyInterval time.Duration
 }
 
 func (o Options) withDefaults() Options {

@@ -61,6 +61,9 @@ func (c *Cluster) nodeFlags(i int, n *Node) []string {
 	} else {
 		args = append(args, "--primary-listen", n.Port)
 	}
+	if o.VerifyInterval > 0 {
+		args = append(args, "--verify-interval", o.VerifyInterval.String(), "--scrub-interval", o.VerifyInterval.String())
+	}
 	if o.Etcds > 1 {
 		args = append(args, "--shard-etcd", c.name)
 	}

@@ -1,0 +1,60 @@
+package servers
+
+import (
+	"os"
+	"path/filepath"
+	"regexp"
+	"testing"
+
+	"github.com/redoubtdb/redoubt/etcdfence"
+	"github.com/redoubtdb/redoubt/internal/app/machine/home"
+	"github.com/redoubtdb/redoubt/internal/app/machine/member"
+	"github.com/redoubtdb/redoubt/internal/test/snapshottest"
+	"github.com/redoubtdb/redoubt/internal/test/stores"
+	"github.com/redoubtdb/redoubt/internal/test/testenv"
+	"github.com/redoubtdb/redoubt/s3segments"
+	"github.com/redoubtdb/redoubt/snapshot"
+)
+
+func TestRepairOnAServer(t *testing.T) {
+	testenv.Exhaustive(t)
+	step := steps(t)
+	s3, program := stores.StartVersityGW(t), testenv.Redoubt(t)
+	a, b := newMachine(t, "a", program), newMachine(t, "b", program)
+	a.Start(a.InitArgs(s3)...).AwaitReady()
+	app := a.createShop("--num-replicas-per-shard", "0")
+	app.write(a)
+	b.Start(a.JoinArgs()...).AwaitReady()
+	contains(t, a.Run(2, "repair", "--cluster", "shop"), "--keep primary or --keep log")
+
+	step("a new replica cannot apply the log")
+	etcd, err := member.Dial(a.Dir, a.State().Self.ClientURL())
+	must(t, err)
+	defer etcd.Close()
+	store, err := s3segments.OpenStore(t.Context(), s3segments.Config{
+		URL: s3.URL("prod"), Cluster: "shop", Endpoint: s3.Endpoint, Region: s3.Region, PathStyle: true, AccessKey: s3.AccessKey, SecretKey: s3.SecretKey,
+	})
+	must(t, err)
+	defer store.Close()
+	a.AwaitOutput("status --cluster shop", "head 0 entries")
+	must(t, snapshottest.PublishWrong(t.Context(), snapshot.Open(store, "shop", snapshot.Options{}), etcdfence.Open(etcd, "shop", 0, etcdfence.Options{}), "orders"))
+	app.write(a)
+	a.Run(0, "cluster", "update", "shop", "--num-replicas-per-shard", "1")
+	for _, command := range []string{"status --cluster shop", "doctor --cluster shop", "cluster show shop"} {
+		a.AwaitOutput(command, "redoubt repair ")
+	}
+	app.write(a)
+
+	step("one command repairs the shard")
+	out := b.Run(0, "repair", "--cluster", "shop", "--keep", "primary")
+	t.Log(out)
+	saved, plain := s3.ObjectPath(regexp.MustCompile(`prod/shop/aside/\S+`).FindString(out)), filepath.Join(t.TempDir(), "dump.rdb")
+	a.Run(0, "snapshot", "decrypt", saved, "--out", plain, "--encryption-key", "file:"+a.Dir.Path(home.MasterKey))
+	content, err := os.ReadFile(plain)
+	must(t, err)
+	contains(t, string(content), "wrong")
+	contains(t, a.Run(0, "repair", "--cluster", "shop", "--keep", "log"), "nothing was changed")
+	a.Run(0, "failover", "--cluster", "shop")
+	app.write(a)
+	a.Run(0, "cluster", "snapshot", "create", "after", "--cluster-name", "shop", "--wait")
+}
