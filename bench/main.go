@@ -70,6 +70,7 @@ type config struct {
 	searchQuick bool
 	starts      []int         // MB of data that nodes start with
 	snapshots   []int         // MB of data that snapshots are created of
+	verifyMB    int           // of data that is verified; 0: none
 	idle        int           // connections that say nothing; 0: no look at them
 	sustain     time.Duration // how long to write without a pause; 0: not at all
 	repeat      time.Duration // for measurements that the host has disturbed
@@ -157,6 +158,7 @@ func parseFlags(args []string, usage io.Writer) (config, error) {
 	f.Func("snapshots", "measure the memory and CPU time of creating snapshots of so many MB (5000) in values of -size bytes, in place of speed", numbers(&c.snapshots))
 	f.Func("search", "measure search indexes of so many documents (100000,1000000), in place of speed", numbers(&c.search))
 	f.BoolVar(&c.searchQuick, "search-quick", false, "with -search, measure only a common word, one user's documents, LOAD with LIMIT, and JSON appends")
+	f.IntVar(&c.verifyMB, "verify", 0, "measure what the verification of so many MB (1000) costs, in place of comparing with Redis")
 	f.IntVar(&c.idle, "idle", 0, "measure what so many idle connections take, in place of speed")
 	f.DurationVar(&c.sustain, "sustain", 0, "measure how many MB/s can be written for so long, in place of speed")
 	f.BoolVar(&c.redisOnly, "redis-only", false, "leave Redoubt out")
@@ -178,7 +180,7 @@ func parseFlags(args []string, usage io.Writer) (config, error) {
 	if c.ops, err = parseOps(ops); err != nil {
 		return config{}, err
 	}
-	if c.rounds < 1 || c.keys < 1 || c.size < 1 || c.migrateMB < 1 || c.etcdCapMB < 1 || c.seconds <= 0 || c.scale <= 0 || c.requests < 0 || min(c.gcKeys, c.gcHashes, c.loadKeys, c.idle, c.vectors) < 0 || c.sustain < 0 {
+	if c.rounds < 1 || c.keys < 1 || c.size < 1 || c.migrateMB < 1 || c.etcdCapMB < 1 || c.seconds <= 0 || c.scale <= 0 || c.requests < 0 || min(c.gcKeys, c.gcHashes, c.loadKeys, c.idle, c.vectors, c.verifyMB) < 0 || c.sustain < 0 {
 		return config{}, errors.New("-rounds, -seconds, -scale, -keys, -size, -etcd-cap and -migrate must be positive")
 	}
 	if c.zoneRate < 1 || c.zoneLatency < minZoneLatency || c.zoneLatency > maxZoneLatency {
@@ -221,7 +223,7 @@ func run(ctx context.Context, c config, out, progress io.Writer) error {
 		b.referee.left = c.repeat
 		writeHeader(ctx, out, b)
 		defer b.referee.write(out)
-		if c.memory || c.encrypted || c.fresh || c.scripts || c.sweep != nil || c.peak != nil || c.churn > 0 || c.json || c.gcKeys+c.gcHashes+c.loadKeys+c.idle+c.vectors+len(c.starts)+len(c.snapshots)+len(c.search) > 0 || c.sustain > 0 {
+		if c.memory || c.encrypted || c.fresh || c.scripts || c.sweep != nil || c.peak != nil || c.churn > 0 || c.json || c.gcKeys+c.gcHashes+c.loadKeys+c.idle+c.vectors+c.verifyMB+len(c.starts)+len(c.snapshots)+len(c.search) > 0 || c.sustain > 0 {
 			return b.runData(ctx, h, c, out)
 		}
 		if slices.Contains(c.ops, opZones) && !c.redisOnly {
@@ -301,6 +303,11 @@ func (b *bencher) runData(ctx context.Context, h *testenv.Program, c config, out
 	}
 	if len(c.snapshots) > 0 {
 		if err := b.runSnapshots(ctx, h, c, out); err != nil {
+			return err
+		}
+	}
+	if c.verifyMB > 0 {
+		if err := b.withServers(h, func() error { return b.runVerify(ctx, h, c, out) }); err != nil {
 			return err
 		}
 	}
