@@ -106,6 +106,7 @@ type Config struct {
 	IOThreads          int    `setting:"io-threads"`
 	NoEventLoops       bool   `setting:"no-event-loops"`
 	EnableDebugCommand string `setting:"enable-debug-command"`
+	SnapshotSocket     string `setting:"snapshot-socket"`
 	VerifyInterval     string `setting:"verify-interval"` // such as "24h"
 
 	// EncryptionKeys are master keys, awskms:ARN or file:PATH. The log is encrypted under the first, once all the shard's

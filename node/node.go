@@ -13,6 +13,7 @@ import (
 
 	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/storage/rescue"
+	"github.com/redoubtdb/redoubt/internal/storage/snapsocket"
 	"github.com/redoubtdb/redoubt/node/internal/cluster"
 	"github.com/redoubtdb/redoubt/node/internal/coord/membership"
 	"github.com/redoubtdb/redoubt/node/internal/engine"
@@ -57,6 +58,7 @@ type Node struct {
 	defrag      *defrag.Defragmenter
 	insights    *insights.Collector
 	snapshotter *snapshotter.Snapshotter
+	snapSocket  *snapsocket.Server // nil: it is not served
 	scrubbing   scrubbing
 	verifier    *verifier.Verifier
 	member      *membership.Member
@@ -180,6 +182,7 @@ func New(cfg Config) (*Node, error) {
 	if err := n.startSentinel(); err != nil {
 		return nil, errors.Join(fmt.Errorf("node: %w", err), n.Close())
 	}
+	n.snapSocket = serveSnapshotSocket(n)
 	return n, nil
 }
 
@@ -296,7 +299,7 @@ func (n *Node) runRoles(ctx context.Context) error {
 func (n *Node) Close() error {
 	n.closeOnce.Do(func() {
 		n.engine.Broker.Feeds.End(lastMessages)
-		errs := []error{n.sentinel.Close(), n.onward.Close()}
+		errs := []error{n.snapSocket.Close(), n.sentinel.Close(), n.onward.Close()}
 		for _, r := range n.relays {
 			errs = append(errs, r.Close())
 		}

@@ -40,5 +40,6 @@
 //	nodes/<node>/node.yaml    its configuration, with secrets: mode 0600
 //	nodes/<node>/tls/         certificates and keys, for clients and for etcd
 //	nodes/<node>/metrics.sock its metrics socket, accessible only to its user
+//	nodes/<node>/snapshot.sock likewise, for saving its memory (package snapsocket)
 //	nodes/<node>/log          its output; rotated to log.1, log.2, ...
 package agent

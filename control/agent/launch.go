@@ -15,6 +15,7 @@ import (
 
 	"github.com/redoubtdb/redoubt/control/fleet"
 	"github.com/redoubtdb/redoubt/etcdfence"
+	"github.com/redoubtdb/redoubt/internal/storage/snapsocket"
 	"github.com/redoubtdb/redoubt/internal/telemetry/metricsserver"
 )
 
@@ -147,6 +148,10 @@ func (s site) environment(agent []string, a fleet.Assignment) []string {
 		return strings.HasPrefix(kv, "REDOUBT_") || strings.HasPrefix(kv, "GOMEMLIMIT=")
 	})
 	env = append(env, s.Env...) // of two, the last one counts
+	if !a.Relay {
+		// An older engine ignores the variable, but would refuse the key in its file. A node runs in its directory.
+		env = append(env, "REDOUBT_SNAPSHOT_SOCKET="+snapsocket.Name)
+	}
 	if a.Memory > 0 {
 		env = append(env, "GOMEMLIMIT="+strconv.FormatInt(share(a, heapShare), 10))
 	}

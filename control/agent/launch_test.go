@@ -74,7 +74,7 @@ store: s3://b/p
 func TestEnvironment(t *testing.T) {
 	agent := []string{"PATH=/bin", "REDOUBT_LISTEN=0.0.0.0:1", "AWS_SECRET_ACCESS_KEY=s", "GOMEMLIMIT=1GiB"}
 	got := site{Env: []string{"AWS_SECRET_ACCESS_KEY=t"}}.environment(agent, fleet.Assignment{Memory: 1000})
-	if want := []string{"PATH=/bin", "AWS_SECRET_ACCESS_KEY=s", "AWS_SECRET_ACCESS_KEY=t", "GOMEMLIMIT=900"}; !slices.Equal(got, want) {
+	if want := []string{"PATH=/bin", "AWS_SECRET_ACCESS_KEY=s", "AWS_SECRET_ACCESS_KEY=t", "REDOUBT_SNAPSHOT_SOCKET=snapshot.sock", "GOMEMLIMIT=900"}; !slices.Equal(got, want) {
 		t.Errorf("%q, want %q", got, want)
 	}
 }

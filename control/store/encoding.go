@@ -2,6 +2,7 @@ package store
 
 import (
 	"context"
+	"errors"
 
 	"go.etcd.io/etcd/api/v3/mvccpb"
 	clientv3 "go.etcd.io/etcd/client/v3"
@@ -18,6 +19,15 @@ func DecodeCluster(name string, value []byte) (*wire.Resource[spec.Cluster], err
 // ReadSnapshot reads one snapshot without opening the store, which would write to etcd. Error: ErrNotFound.
 func ReadSnapshot(ctx context.Context, etcd *clientv3.Client, name string) (*wire.Resource[spec.Snapshot], error) {
 	return (&Collection[spec.Snapshot]{s: &Store{etcd: etcd}, kind: snapshotKind()}).Get(ctx, name)
+}
+
+// HasCluster reports whether a control plane has a cluster of this name, without opening the store.
+func HasCluster(ctx context.Context, etcd *clientv3.Client, name string) (bool, error) {
+	_, err := (&Collection[spec.Cluster]{s: &Store{etcd: etcd}, kind: clusterKind()}).Get(ctx, name)
+	if errors.Is(err, ErrNotFound) {
+		return false, nil
+	}
+	return err == nil, err
 }
 
 // PutCluster returns the operation that stores a cluster without validation, for a recovery.

@@ -155,6 +155,8 @@ var sections = []section{
 		{Name: "snapshot-replay-time", Kind: duration, Default: "3s", Places: Node | DevFlag,
 			Help: "also take a snapshot when the log since the latest one would take this long to replay, or this long per 256 MiB of a larger one; 0 disables this"},
 		{Name: "keep-snapshots", Kind: Integer(1, maxLong), Default: "2", Places: Node | DevFlag, Help: "number of automatic snapshots to keep"},
+		{Name: "snapshot-socket", Kind: file, Places: Node,
+			Help: "Unix socket, with mode 0600, through which the node's memory can be saved without etcd or a login"},
 		{Name: "log-retention", Kind: retention, Default: "24h", Places: Node | DevFlag | Runtime | Group,
 			Help: "point-in-time recovery window, such as 90m, 24h or 7d; 0 keeps no log for it"},
 		{Name: "log-retention-size", Kind: size, Default: "0", DevDefault: "1gb", Places: Node | DevFlag,

@@ -2,6 +2,7 @@ package admin
 
 import (
 	"encoding/json"
+	"errors"
 	"fmt"
 	"time"
 
@@ -59,16 +60,8 @@ func snapshotBegin(x *command.Ctx) {
 		x.Error("NOPERM User " + command.Error(s.UserName()) + " has no permissions to access all keys")
 		return
 	}
-	if by := a.engine.Frozen(); by != nil {
-		x.Error(command.Error("BUSY the data is being read by " + by.Peer().Addr + " already"))
-		return
-	}
-	if r := a.node.Replication(); r.Disputed && !primary && r.Leader != nil {
-		x.Error(command.Error("ERR verification has found that this node's data differs; use another node, such as the primary " + r.Leader.NodeID))
-		return
-	}
-	if r := a.node.Replication().ReadyReplica(); r != nil && primary {
-		x.Error(command.Error(fmt.Sprintf("ERR this node is the primary, which would have to pause writes; use the replica %s at %s", r.ID, r.Address)))
+	if refusal := a.refuseReader(primary); refusal != "" {
+		x.Error(command.Error(refusal))
 		return
 	}
 	if err := a.beginDump(s); err != nil {
@@ -81,6 +74,35 @@ func snapshotBegin(x *command.Ctx) {
 		a.cfg.Logger.Info("a snapshot is being read from memory; replication is paused until it ends")
 	}
 	x.Out.BulkString(a.engine.Role().String())
+}
+
+// refuseReader returns the error reply if an operator must not read the data now, or else "". The engine's lock is held.
+func (a *Admin) refuseReader(primary bool) string {
+	if by := a.engine.Frozen(); by != nil {
+		return "BUSY the data is being read by " + by.Peer().Addr + " already"
+	}
+	r := a.node.Replication()
+	if r.Disputed && !primary && r.Leader != nil {
+		return "ERR verification has found that this node's data differs; use another node, such as the primary " + r.Leader.NodeID
+	}
+	if ready := r.ReadyReplica(); ready != nil && primary {
+		return fmt.Sprintf("ERR this node is the primary, which would have to pause writes; use the replica %s at %s", ready.ID, ready.Address)
+	}
+	return ""
+}
+
+// AdmitReader applies the rules of SNAPSHOT BEGIN to an operator who is not a client, and then calls DumpAs.
+func (a *Admin) AdmitReader() (primary bool, err error) {
+	a.engine.Lock()
+	defer a.engine.Unlock()
+	role := a.engine.Role()
+	if primary = role == engine.Primary; !primary && role != engine.Replica {
+		return false, errors.New("LOADING this node does not have the whole dataset in memory; use another node")
+	}
+	if refusal := a.refuseReader(primary); refusal != "" {
+		return false, errors.New(refusal)
+	}
+	return primary, nil
 }
 
 // dumpOf is the dump that c reads; nil when the answer is an error.
