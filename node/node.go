@@ -12,6 +12,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/redoubtdb/redoubt/etcdfence"
+	"github.com/redoubtdb/redoubt/internal/base/memlimit"
 	"github.com/redoubtdb/redoubt/internal/storage/rescue"
 	"github.com/redoubtdb/redoubt/internal/storage/snapsocket"
 	"github.com/redoubtdb/redoubt/node/internal/cluster"
@@ -20,7 +21,6 @@ import (
 	"github.com/redoubtdb/redoubt/node/internal/forward/channel"
 	"github.com/redoubtdb/redoubt/node/internal/forward/relay"
 	"github.com/redoubtdb/redoubt/node/internal/memory/defrag"
-	"github.com/redoubtdb/redoubt/node/internal/memory/memlimit"
 	"github.com/redoubtdb/redoubt/node/internal/ops/admin"
 	"github.com/redoubtdb/redoubt/node/internal/ops/insights"
 	"github.com/redoubtdb/redoubt/node/internal/ops/metrics"

@@ -6,11 +6,11 @@ import (
 	"io"
 
 	"github.com/redoubtdb/redoubt/etcdfence"
+	"github.com/redoubtdb/redoubt/internal/base/memlimit"
 	"github.com/redoubtdb/redoubt/internal/slot"
 	"github.com/redoubtdb/redoubt/internal/storage/autosnap"
 	"github.com/redoubtdb/redoubt/internal/storage/verdict"
 	"github.com/redoubtdb/redoubt/node/internal/engine"
-	"github.com/redoubtdb/redoubt/node/internal/memory/memlimit"
 	"github.com/redoubtdb/redoubt/node/internal/ops/repair"
 	"github.com/redoubtdb/redoubt/node/internal/ops/snapshotter"
 	"github.com/redoubtdb/redoubt/node/keyspace"

@@ -113,8 +113,11 @@ func (b builder) build(ctx context.Context, o order, verify func(*replay) error)
 	})
 	if o.skip == nil && (errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT)) {
 		r.log.Warn("no temporary disk space for a merge, loading the whole shard into memory instead", "shard", o.Shard, "err", err)
-		if st, err = r.replayTo(ctx, o.Source, o.target.upTo, b.meter); err == nil {
+		noSpace := err
+		if st, err = r.replayGuarded(ctx, o.Source, o.target.upTo, b.meter); err == nil {
 			err = o.finish(st, verify)
+		} else {
+			err = errors.Join(noSpace, err)
 		}
 	}
 	return st, r.shardLog(o.Shard, o.Head).explainGone(ctx, o.target, err)

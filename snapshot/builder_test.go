@@ -2,6 +2,8 @@ package snapshot
 
 import (
 	"bytes"
+	"context"
+	"errors"
 	"fmt"
 	"io"
 	"reflect"
@@ -88,6 +90,35 @@ func TestFullDiskFallsBackToMemory(t *testing.T) {
 	}
 	if got := w.create("s").Shards[0].Digest; got != w.live.Digest().String() || !strings.Contains(w.logged.String(), "disk space") {
 		t.Errorf("digest %s, want %v; logged: %s", got, w.live.Digest(), w.logged)
+	}
+}
+
+// stalledHead answers no read until its context ends.
+type stalledHead struct{ Head }
+
+func (stalledHead) ReadHead(ctx context.Context, _, _ uint64, _ func(*wal.Entry, int) error) error {
+	<-ctx.Done()
+	return ctx.Err()
+}
+
+func TestFullDiskDoesNotExhaustMemory(t *testing.T) {
+	t.Parallel()
+	w := randomWorld(t, 40, 20)
+	size := w.create("base").Shards[0].RDB.Size
+	end := w.write("0 SET a 1")
+	w.repo.save = func(io.Writer, *keyspace.Keyspace, rdb.SaveOptions) (int64, error) { return 0, syscall.ENOSPC }
+	w.repo.freeMemory = func() int64 { return size }
+	_, err := w.repo.Create(w.ctx, CreateOptions{Name: "s", Shards: []Source{{Head: w.log}}})
+	if !errors.Is(err, syscall.ENOSPC) || !strings.Contains(err.Error(), "does not fit") {
+		t.Errorf("a snapshot as large as the free memory: %v", err)
+	}
+
+	free := int64(1 << 30)
+	w.repo.freeMemory = func() int64 { free /= 2; return free }
+	ctx, cancel := context.WithTimeout(w.ctx, time.Minute)
+	defer cancel()
+	if _, err := w.repo.replayGuarded(ctx, Source{Head: stalledHead{w.log}}, end.Seq, nil); err == nil || !strings.Contains(err.Error(), "does not fit") {
+		t.Errorf("memory runs out during the replay: %v", err)
 	}
 }
 

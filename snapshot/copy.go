@@ -10,6 +10,7 @@ import (
 	"os"
 	"path/filepath"
 
+	"github.com/redoubtdb/redoubt/internal/base/diskspace"
 	"github.com/redoubtdb/redoubt/s3segments"
 )
 
@@ -105,6 +106,9 @@ func (c Copy) file(ctx context.Context, s Shard, p *meter) (err error) {
 		return err
 	}
 	defer func() { err = errors.Join(err, done()) }()
+	if err := diskspace.Check(dir, s.RDB.Size); err != nil {
+		return err
+	}
 	f, err := os.Create(filepath.Join(dir, "copy"))
 	if err != nil {
 		return err
@@ -113,7 +117,7 @@ func (c Copy) file(ctx context.Context, s Shard, p *meter) (err error) {
 	p.phase(Progress{Phase: PhaseCheck, Shard: s.Shard, TotalBytes: s.RDB.Size})
 	info, err := c.From.store.Head(ctx, s.RDB.Key)
 	if err == nil {
-		err = c.download(ctx, s.RDB, f, p)
+		err = c.download(ctx, s.RDB, diskspace.Writer(f), p)
 	}
 	if isDamage(err) {
 		return fmt.Errorf("%w: %s: %w", ErrDamaged, c.From.store.URL(s.RDB.Key), err)

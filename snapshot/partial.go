@@ -89,7 +89,7 @@ func (r Reader) LoadSlots(ctx context.Context, upTo uint64, limits keyspace.Conf
 	var st *replay
 	dir, done, err := tempDir("")
 	if err != nil {
-		st, err = repo.replayTo(ctx, r.Source, upTo, nil)
+		st, err = repo.replayGuarded(ctx, r.Source, upTo, nil)
 	} else {
 		defer func() { _ = done() }() // the next tempDir removes what is left
 		st, err = builder{repo: repo, dir: dir}.load(ctx, order{Source: r.Source, target: target{upTo: upTo}, slots: &slots})

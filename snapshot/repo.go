@@ -14,6 +14,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/redoubtdb/redoubt/etcdfence"
+	"github.com/redoubtdb/redoubt/internal/base/memlimit"
 	"github.com/redoubtdb/redoubt/internal/crypto/keyring"
 	"github.com/redoubtdb/redoubt/internal/storage/damage"
 	"github.com/redoubtdb/redoubt/node/command"
@@ -73,6 +74,8 @@ type Repo struct {
 	part    int64 // bytes of one ranged download
 	// save writes a file; tests damage what it writes.
 	save func(io.Writer, *keyspace.Keyspace, rdb.SaveOptions) (int64, error)
+	// freeMemory is memlimit.Free, except in tests.
+	freeMemory func() int64
 }
 
 // Open names the snapshots of the cluster whose objects store holds; it makes no
@@ -94,7 +97,7 @@ func Open(store *s3segments.Store, cluster string, o Options) *Repo {
 		o.Keys = keyring.New(nil, store, cluster)
 	}
 	o.Keyspace.Grows = o.Keyspace.Databases == 0
-	return &Repo{store: store, cluster: cluster, o: o, log: o.Logger, now: time.Now, part: 8 << 20, save: rdb.Save}
+	return &Repo{store: store, cluster: cluster, o: o, log: o.Logger, now: time.Now, part: 8 << 20, save: rdb.Save, freeMemory: memlimit.Free}
 }
 
 // table is what effects are replayed with. Built once, since rows are

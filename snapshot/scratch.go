@@ -12,6 +12,7 @@ import (
 	"os"
 	"path/filepath"
 
+	"github.com/redoubtdb/redoubt/internal/base/diskspace"
 	"github.com/redoubtdb/redoubt/internal/crypto/cryptfile"
 	"github.com/redoubtdb/redoubt/internal/crypto/keyring"
 )
@@ -46,9 +47,9 @@ func (f *scratch) write(fill func(io.Writer) error) (content File, err error) {
 		return content, err
 	}
 	defer func() { err = errors.Join(err, file.Close()) }()
-	to, wholeSum, contentSum := io.Writer(file), sha256.New(), sha256.New()
+	to, wholeSum, contentSum := diskspace.Writer(file), sha256.New(), sha256.New()
 	if f.header != nil {
-		to = io.MultiWriter(file, wholeSum)
+		to = io.MultiWriter(to, wholeSum)
 	}
 	if _, err := to.Write(f.header); err != nil {
 		return content, err

@@ -14,6 +14,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/redoubtdb/redoubt/control/reconcile"
+	"github.com/redoubtdb/redoubt/internal/base/diskspace"
 	"github.com/redoubtdb/redoubt/s3segments"
 )
 
@@ -24,7 +25,7 @@ func snapshotPrefix(name string) string { return "snapshots/" + name + "/" }
 
 // fetch writes the object s3://bucket/path to a file.
 func (w *Worker) fetch(ctx context.Context, uri string, f *os.File) error {
-	err := w.withFile(ctx, uri, func(store *s3segments.Store, key string) error { return copyTo(ctx, store, key, f) })
+	err := w.withFile(ctx, uri, func(store *s3segments.Store, key string) error { return copyTo(ctx, store, key, diskspace.Writer(f)) })
 	if err == nil {
 		_, err = f.Seek(0, 0)
 	}
@@ -118,7 +119,7 @@ func (w *Worker) copyObject(ctx context.Context, from *s3segments.Store, key str
 	if err != nil {
 		return err
 	}
-	if err := copyTo(ctx, from, key, f); err != nil {
+	if err := copyTo(ctx, from, key, diskspace.Writer(f)); err != nil {
 		return err
 	}
 	// If this control plane is still elected, the object was not that of a later cluster.

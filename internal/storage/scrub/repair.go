@@ -13,6 +13,7 @@ import (
 	"os"
 	"slices"
 
+	"github.com/redoubtdb/redoubt/internal/base/diskspace"
 	"github.com/redoubtdb/redoubt/internal/storage/damage"
 	"github.com/redoubtdb/redoubt/s3segments"
 	"github.com/redoubtdb/redoubt/snapshot"
@@ -76,12 +77,15 @@ func (s *survey) repairFile(ctx context.Context, f damage.Finding) error {
 	if err != nil {
 		return err
 	}
+	if err := diskspace.Check(s.Repair.TempDir, want.Size); err != nil {
+		return err
+	}
 	file, err := os.CreateTemp(s.Repair.TempDir, "redoubt-repair-")
 	if err != nil {
 		return err
 	}
 	defer file.Close()
-	if err := cmp.Or(os.Remove(file.Name()), s.readFile(ctx, s.Repair.From, want, file)); err != nil {
+	if err := cmp.Or(os.Remove(file.Name()), s.readFile(ctx, s.Repair.From, want, diskspace.Writer(file))); err != nil {
 		return err
 	}
 	if now, err := s.repo.Show(ctx, m.Name); err != nil || !now.CreatedAt.Equal(m.CreatedAt) {

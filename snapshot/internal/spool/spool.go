@@ -15,6 +15,7 @@ import (
 
 	"github.com/golang/snappy"
 
+	"github.com/redoubtdb/redoubt/internal/base/diskspace"
 	"github.com/redoubtdb/redoubt/internal/crypto/keyring"
 )
 
@@ -30,6 +31,7 @@ type Dir struct {
 	ctx   context.Context
 	path  string
 	block int
+	space diskspace.Meter
 
 	sealed []byte // a block as it is stored
 	plain  []byte // the block that was read last
@@ -43,7 +45,7 @@ type blockID struct {
 
 // NewDir uses an existing directory, with blocks of a size in bytes. All I/O fails once ctx has ended.
 func NewDir(ctx context.Context, path string, block int) *Dir {
-	return &Dir{ctx: ctx, path: path, block: block}
+	return &Dir{ctx: ctx, path: path, block: block, space: diskspace.Meter{Dir: path}}
 }
 
 // Spool is a sequence of bytes that grows at its end. It holds less than one block in memory, and no open file.
@@ -90,6 +92,9 @@ func (s *Spool) storeTail() error {
 	d := s.dir
 	if d.ctx.Err() != nil {
 		return context.Cause(d.ctx)
+	}
+	if err := d.space.Grow(len(s.tail)); err != nil {
+		return err
 	}
 	if s.key == nil {
 		s.key = keyring.Ephemeral()

@@ -9,6 +9,8 @@ import (
 	"io"
 	"os"
 	"sync"
+
+	"github.com/redoubtdb/redoubt/internal/base/diskspace"
 )
 
 // ErrDisk says that the temporary files cannot be made, written or read.
@@ -22,6 +24,7 @@ type Spool struct {
 	mu      sync.Mutex
 	changed sync.Cond
 	files   []*file
+	space   diskspace.Meter
 	unread  int64
 	end     error // what the reader gets after the last byte
 }
@@ -29,11 +32,12 @@ type Spool struct {
 type file struct {
 	*os.File
 	read, written int64
+	size          int64 // on disk
 }
 
 // New returns a Spool with files in dir; "" is the system's temporary directory.
 func New(dir string) *Spool {
-	s := &Spool{dir: dir, fileSize: 128 << 20}
+	s := &Spool{dir: dir, fileSize: 128 << 20, space: diskspace.Meter{Dir: dir}}
 	s.changed.L = &s.mu
 	return s
 }
@@ -56,10 +60,14 @@ func (s *Spool) Write(p []byte) (int, error) {
 		}
 	}
 	f := s.files[len(s.files)-1]
+	if err := s.space.Grow(int(max(0, f.written+int64(len(p))-f.size))); err != nil {
+		return 0, fmt.Errorf("%w: %w", ErrDisk, err)
+	}
 	if _, err := f.WriteAt(p, f.written); err != nil {
 		return 0, fmt.Errorf("%w: %w", ErrDisk, err)
 	}
 	f.written += int64(len(p))
+	f.size = max(f.size, f.written)
 	s.unread += int64(len(p))
 	s.changed.Signal()
 	return len(p), nil

@@ -8,7 +8,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/redoubtdb/redoubt/node/internal/memory/memlimit"
+	"github.com/redoubtdb/redoubt/internal/base/memlimit"
 	"github.com/redoubtdb/redoubt/node/internal/ops/admin"
 )
 

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/redoubtdb/redoubt/internal/base/backoff"
+	"github.com/redoubtdb/redoubt/internal/base/diskspace"
 	"github.com/redoubtdb/redoubt/internal/storage/verdict"
 	"github.com/redoubtdb/redoubt/node/command"
 	"github.com/redoubtdb/redoubt/node/keyspace"
@@ -49,7 +50,7 @@ func spareDisk() int64 {
 	if syscall.Statfs(os.TempDir(), &fs) != nil || fs.Blocks == 0 {
 		return math.MaxInt64 // creating a file shows what is wrong
 	}
-	return int64(fs.Bavail)*int64(fs.Bsize) - min(1<<30, int64(fs.Blocks)*int64(fs.Bsize)/10)
+	return min(diskspace.Spare(""), int64(fs.Bavail)*int64(fs.Bsize)-min(1<<30, int64(fs.Blocks)*int64(fs.Bsize)/10))
 }
 
 // sumStorage is the summer of what storage would restore.
