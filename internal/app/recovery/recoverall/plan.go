@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/http"
 	"slices"
 	"time"
 
@@ -76,12 +77,12 @@ func (in Installation) Plan(ctx context.Context) (*Plan, error) {
 }
 
 func (in Installation) addManaged(ctx context.Context, p *Plan) error {
-	if err := in.Bucket.Check(ctx); err != nil && in.Named != "" {
-		p.Notes = append(p.Notes, fmt.Sprintf("only cluster %s is examined, because the bucket cannot be listed: %v", in.Named, err))
+	if err := in.findMirrors(ctx, p); isForbidden(err) && in.Named != "" {
+		p.Notes = append(p.Notes, fmt.Sprintf("only cluster %s is examined, because the bucket cannot be listed: %v. "+
+			"A control plane's users and CAs are not recovered without access to %s", in.Named, err, in.Bucket.URL("")))
 		p.confined = true
 		return nil
-	}
-	if err := in.findMirrors(ctx, p); err != nil {
+	} else if err != nil {
 		return err
 	}
 	r, err := in.Control.Inspect(ctx)
@@ -102,6 +103,12 @@ func (in Installation) addManaged(ctx context.Context, p *Plan) error {
 		p.Notes = append(p.Notes, fmt.Sprintf("cluster %s was deleted after etcd's backup, and stays deleted", name))
 	}
 	return nil
+}
+
+// isForbidden tells a refusal by the bucket's policy from an outage.
+func isForbidden(err error) bool {
+	var answer interface{ HTTPStatusCode() int }
+	return errors.As(err, &answer) && answer.HTTPStatusCode() == http.StatusForbidden
 }
 
 // restoresEtcds reports whether the registry of additional etcd clusters comes from the control plane's state.
