@@ -52,6 +52,8 @@ type Config struct {
 	Transport http.RoundTripper
 	// Warn receives warnings about requests that succeeded, with the request's context. It may be nil.
 	Warn func(ctx context.Context, message string)
+	// Direct ignores HTTPS_PROXY. It has no effect with a Transport.
+	Direct bool
 }
 
 // Client speaks to one control plane. It is safe for concurrent use.
@@ -88,7 +90,7 @@ func New(c Config) (*Client, error) {
 		Transport:     c.Transport,
 	}}
 	if c.Transport == nil {
-		if cl.http.Transport, err = transport(c.CA); err != nil {
+		if cl.http.Transport, err = transport(c.CA, c.Direct); err != nil {
 			return nil, err
 		}
 	}
@@ -100,9 +102,12 @@ func New(c Config) (*Client, error) {
 	return cl, nil
 }
 
-func transport(ca []byte) (http.RoundTripper, error) {
+func transport(ca []byte, direct bool) (http.RoundTripper, error) {
 	t := http.DefaultTransport.(*http.Transport).Clone()
 	t.TLSClientConfig = &tls.Config{MinVersion: tls.VersionTLS12}
+	if direct {
+		t.Proxy = nil
+	}
 	if len(ca) == 0 {
 		return t, nil
 	}

@@ -3,8 +3,6 @@ package machine
 import (
 	"context"
 	"errors"
-	"os"
-	"strings"
 	"time"
 
 	"github.com/redoubtdb/redoubt/internal/app/machine/home"
@@ -54,9 +52,9 @@ func (s *supervisor) oldDisks(ctx context.Context, _ peer.None) ([]rescue.Disk, 
 }
 
 func readOldDisks(ctx context.Context, dir home.Dir) (disks []rescue.Disk, _ error) {
-	files, err := os.ReadDir(string(dir))
-	for _, f := range files {
-		if path := dir.Path(f.Name()); strings.HasPrefix(f.Name(), home.Etcd+".aside-") && etcddisk.Exists(path) {
+	paths, err := dir.Asides()
+	for _, path := range paths {
+		if etcddisk.Exists(path) {
 			disks = append(disks, etcddisk.Read(ctx, path, dir.Path(home.Temp)))
 		}
 	}

@@ -132,7 +132,7 @@ func (s *supervisor) tendMember(current *roster.View, status *roster.Status) err
 		}
 		s.member.stop()
 		// A database without its raft log may be left.
-		if err := os.RemoveAll(s.dir.Path(home.Etcd)); err != nil {
+		if err := os.RemoveAll(s.dir.Path(home.EtcdMember)); err != nil {
 			return err
 		}
 		if err := s.update(func(next *home.State) { next.MemberID = own.ID }); err != nil {

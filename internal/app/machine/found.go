@@ -44,6 +44,9 @@ func checkFounding(latest *founding.Record, id, store string, rebuild bool) (res
 func (s *setup) found(ctx context.Context) error {
 	self, shared := s.state.Self, &s.state.Shared
 	*shared = s.request.Shared
+	if err := findRegion(ctx, shared); err != nil {
+		return err
+	}
 	if err := s.writeStoreCA(); err != nil {
 		return err
 	}

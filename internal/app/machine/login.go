@@ -65,5 +65,5 @@ func openAPI(dir home.Dir, state home.State) (*apiclient.Client, error) {
 	if err != nil {
 		return nil, err
 	}
-	return apiclient.New(apiclient.Config{URL: state.APIURL(), TokenSource: apiclient.TokenFile(dir.Path(home.Token)), CA: ca, UserAgent: "redoubt-server/" + node.Version()})
+	return apiclient.New(apiclient.Config{URL: state.APIURL(), TokenSource: apiclient.TokenFile(dir.Path(home.Token)), CA: ca, Direct: true, UserAgent: "redoubt-server/" + node.Version()})
 }

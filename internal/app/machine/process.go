@@ -54,6 +54,9 @@ func (p *process) ensure(args []string) {
 	ctx, cancel := context.WithCancel(context.Background())
 	cmd, exited := command(ctx, p.program, args), make(chan error, 1)
 	cmd.Stderr = p.output
+	if p.name == etcdProcess {
+		cmd.Env = append(cmd.Env, "NO_PROXY=*", "no_proxy=*") // raft would use the proxy that is meant for S3
+	}
 	p.started, p.cancel, p.exited = time.Now(), cancel, exited
 	go func() { exited <- p.run(cmd) }()
 }

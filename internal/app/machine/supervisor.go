@@ -36,14 +36,14 @@ const (
 
 	etcdProcess = "etcd"
 
-	noBucketAdvice = "cannot read the bucket (the service takes credentials from /etc/redoubt/env)"
+	noBucketAdvice = "cannot read the bucket (the service takes credentials from /etc/redoubt/env, and any proxy too)"
 )
 
 var (
 	// ErrRestart is returned by Run for `redoubt server restart`. The caller executes the installed program.
 	ErrRestart = errors.New("restart requested")
 	// ErrRemoved is returned by Run once the machine has been removed.
-	ErrRemoved = roster.Refusal("this server was removed from its installation, and has deleted its data and keys, except any etcd.aside-*; `redoubt server --join` adds it again")
+	ErrRemoved = roster.Refusal("this server was removed from its installation, and has deleted its data and keys; `redoubt server --join` adds it again")
 
 	errStarting = errors.New("starting")
 )
@@ -103,6 +103,7 @@ func Run(ctx context.Context, cfg Config) (err error) {
 	s := &supervisor{cfg: cfg, dir: cfg.Dir, self: state.Self, log: cfg.Logger, started: time.Now().UTC(), peers: peer.NewClient(cfg.Dir)}
 	defer s.peers.Close()
 	s.saved.Store(&state)
+	s.dir.ReserveSpace(state.Settings)
 	if s.secrets, err = s.dir.Secrets(); err != nil {
 		return err
 	}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/flags"
 	"github.com/redoubtdb/redoubt/internal/app/machine/home"
+	"github.com/redoubtdb/redoubt/internal/app/machine/service"
 )
 
 // UseServer fills in the unset connection flags and the AWS variables from this machine's `redoubt server`. It does
@@ -28,6 +29,14 @@ func UseServer(cmd *cobra.Command, src *flags.Sources) (used bool, err error) {
 		return false, err
 	}
 	home.UseAWS(secrets.Env)
+	if cmd.Name() != "recover" { // a recovery may use the reserve
+		dir.ReserveSpace(state.Settings)
+	}
+	if dir == home.Default {
+		if err := service.UseProxy(); err != nil {
+			cmd.PrintErrln("Warning: cannot read the server's proxy settings:", err)
+		}
+	}
 	for name, value := range dir.Flags(state, home.ControlCert) {
 		if f := cmd.Flags().Lookup(name); f != nil && src.From[name] == flags.FromDefault {
 			if err := f.Value.Set(value); err != nil {

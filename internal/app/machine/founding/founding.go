@@ -12,6 +12,8 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
+	"strings"
 	"time"
 
 	"github.com/redoubtdb/redoubt/internal/app/machine/home"
@@ -41,6 +43,15 @@ type Record struct {
 
 // context binds the CAs to the key's path, to which a rebuild writes the master key.
 func (r *Record) context() map[string]string {
+	c := r.bareContext()
+	if strings.HasPrefix(r.Key, "awskms:") {
+		c["redoubt:cluster"] = "_server" // policies may require it in every request
+	}
+	return c
+}
+
+// bareContext is the context for key files, and the one that earlier versions have also sent to KMS.
+func (r *Record) bareContext() map[string]string {
 	return map[string]string{"redoubt:purpose": "server", "redoubt:key": r.Key}
 }
 
@@ -56,6 +67,11 @@ func (r *Record) Wrap(ctx context.Context, keys *masterkey.Keys, a home.Authorit
 // Unwrap returns the CAs.
 func (r *Record) Unwrap(ctx context.Context, keys *masterkey.Keys) (a home.Authorities, err error) {
 	b, err := keys.Unwrap(ctx, r.Authorities, r.context())
+	if err != nil && !maps.Equal(r.context(), r.bareContext()) {
+		if earlier, refused := keys.Unwrap(ctx, r.Authorities, r.bareContext()); refused == nil {
+			b, err = earlier, nil
+		}
+	}
 	if errors.Is(err, masterkey.ErrMissing) {
 		return a, roster.Refusef("--encryption-key is not this installation's master key: it is %s, and the bucket needs %s", keys.ID(), r.Authorities.Key)
 	}

@@ -7,7 +7,7 @@
 //	token          this machine's admin token for the API
 //	ca.pem         the CA of the API, and of etcd and its clients
 //	tls/           this machine's certificates, each with its key; the CA of raft and of the servers' own port
-//	etcd/          the data of the etcd member
+//	etcd/          the data of the etcd member; may be a mount point, which then also holds etcd.aside-*
 //	etcd.aside-*/  earlier data: from before a recovery, of an old copy, or of a replaced member
 //	etcd-members   the voters' client URLs
 //	agent/         the agent's directory
@@ -171,12 +171,12 @@ func (d Dir) APIToken() (string, error) {
 
 // Retire deletes the data and secrets of a machine that was removed. It can then join again, as a new one.
 func (d Dir) Retire() error {
-	err := d.Save(State{Removed: true})
-	if err != nil {
-		return err
+	err := d.eraseOldEtcds() // first, because it takes longest, and a crash after Save ends the removal
+	if unsaved := d.Save(State{Removed: true}); unsaved != nil {
+		return errors.Join(err, unsaved)
 	}
-	for _, name := range []string{secretsFile, MasterKey, Token, tlsDir, Etcd, Members, Agent, Engines, Temp} {
-		err = errors.Join(err, os.RemoveAll(d.Path(name)))
+	for _, name := range []string{secretsFile, MasterKey, Token, tlsDir, EtcdMember, Members, Agent, Engines, Temp} {
+		err = errors.Join(err, erase(d.Path(name)))
 	}
 	return err
 }

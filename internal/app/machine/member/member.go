@@ -32,7 +32,7 @@ const drainTime = 500 * time.Millisecond
 
 // HasData reports whether the directory has a member's raft log.
 func HasData(dir home.Dir) (bool, error) {
-	files, err := os.ReadDir(dir.Path(home.Etcd, "member", "wal"))
+	files, err := os.ReadDir(dir.Path(home.EtcdMember, "wal"))
 	if errors.Is(err, fs.ErrNotExist) {
 		return false, nil
 	}
@@ -56,7 +56,7 @@ func config(path string, self roster.Machine, log *slog.Logger) *embed.Config {
 // Found creates the data of a new etcd whose only member is self, and sets earlier data aside. It opens no port, so no
 // client sees that etcd before it has v's roster and requires authentication.
 func Found(ctx context.Context, dir home.Dir, self roster.Machine, v roster.View, log *slog.Logger) (roster.Member, error) {
-	c := config(dir.Path(home.Etcd+".new"), self, log)
+	c := config(dir.Path(home.EtcdNew), self, log)
 	c.InitialClusterToken = rand.Text() // gives it a new cluster ID
 	if err := os.RemoveAll(c.Dir); err != nil {
 		return roster.Member{}, err
@@ -78,7 +78,10 @@ func Found(ctx context.Context, dir home.Dir, self roster.Machine, v roster.View
 	if err := SetAside(dir, log); err != nil {
 		return founder, err
 	}
-	return founder, os.Rename(c.Dir, dir.Path(home.Etcd))
+	if err := moveData(c.Dir, dir.Path(home.Etcd)); err != nil {
+		return founder, err
+	}
+	return founder, os.RemoveAll(c.Dir)
 }
 
 // Run runs the member until ctx ends. Without data, it needs join, and starts as a learner of the saved view.

@@ -12,8 +12,6 @@ import (
 	"os/user"
 	"strconv"
 	"strings"
-
-	"github.com/redoubtdb/redoubt/internal/base/textfile"
 )
 
 const (
@@ -33,30 +31,6 @@ func Available(ctx context.Context) bool {
 		return false
 	}
 	return systemctl(ctx, "cat", Unit) == nil
-}
-
-// UseEnv sets the AWS variables of EnvFile in this process, so that the setup reaches the bucket as the unit will.
-func UseEnv() error {
-	text, err := textfile.Read(EnvFile)
-	if errors.Is(err, fs.ErrNotExist) {
-		return nil
-	}
-	for name, value := range awsVariables(string(text)) {
-		err = errors.Join(err, os.Setenv(name, value))
-	}
-	return err
-}
-
-func awsVariables(text string) map[string]string {
-	all := map[string]string{}
-	for line := range strings.Lines(text) {
-		name, value, _ := strings.Cut(line, "=")
-		name, value = strings.TrimSpace(name), strings.Trim(strings.TrimSpace(value), `"'`)
-		if strings.HasPrefix(name, "AWS_") && value != "" {
-			all[name] = value
-		}
-	}
-	return all
 }
 
 // Adopt gives a directory to the unit's user.
