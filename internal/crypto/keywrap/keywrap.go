@@ -9,7 +9,6 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-	"slices"
 	"sync"
 	"time"
 
@@ -36,7 +35,7 @@ const (
 
 // Keys are those of --encryption-key. nil is none. Its methods may be called concurrently.
 type Keys struct {
-	ids  []string
+	all  *masterkey.Keys
 	byID map[string]*key
 }
 
@@ -50,15 +49,13 @@ type key struct {
 
 // Open takes keys as --encryption-key names them. It asks no KMS.
 func Open(specs []string) (*Keys, error) {
-	k := &Keys{byID: map[string]*key{}}
-	for _, spec := range specs {
-		master, err := masterkey.Open([]string{spec})
-		if err != nil {
-			return nil, err
-		}
-		for _, id := range master.IDs() {
-			k.ids, k.byID[id] = append(k.ids, id), &key{master: master}
-		}
+	all, err := masterkey.Open(specs)
+	if err != nil {
+		return nil, err
+	}
+	k := &Keys{all: all, byID: map[string]*key{}}
+	for _, id := range all.IDs() {
+		k.byID[id] = &key{master: all.Only(id)}
 	}
 	return k, nil
 }
@@ -68,7 +65,7 @@ func (k *Keys) IDs() []string {
 	if k == nil {
 		return nil
 	}
-	return slices.Clone(k.ids)
+	return k.all.IDs()
 }
 
 // Wrap wraps a private key by the key of this id.
@@ -108,11 +105,22 @@ func bound(cluster string, p Purpose) map[string]string {
 	return map[string]string{"redoubt:cluster": cluster, "redoubt:purpose": string(p)}
 }
 
+// find returns a key without a master if the ID is unknown.
+func (k *Keys) find(id string) *key {
+	if k == nil {
+		return &key{}
+	}
+	if one := k.byID[id]; one != nil {
+		return one
+	}
+	return &key{master: k.all.Only(id)} // a rotation may have added it to a file
+}
+
 func (k *Keys) ask(ctx context.Context, id string, request func(context.Context, *masterkey.Keys) error) error {
-	if k == nil || k.byID[id] == nil {
+	one := k.find(id)
+	if one.master == nil {
 		return fmt.Errorf("it requires the key %s: add it to --encryption-key", id)
 	}
-	one := k.byID[id]
 	one.mu.Lock()
 	silent, until := one.silent, one.until
 	one.mu.Unlock()

@@ -9,9 +9,7 @@ import (
 	"encoding/base64"
 	"encoding/hex"
 	"fmt"
-	"io"
 	"maps"
-	"os"
 	"slices"
 	"strings"
 
@@ -21,8 +19,6 @@ import (
 const (
 	keySize         = 32
 	fingerprintSize = 8
-	// maxFile is more than any way to write a key down takes.
-	maxFile = 4096
 )
 
 // fileKey wraps with AES-256-GCM and a random nonce.
@@ -31,20 +27,7 @@ type fileKey struct {
 	aead cipher.AEAD
 }
 
-func openFile(path string) (key, error) {
-	f, err := os.Open(path)
-	if err != nil {
-		return nil, err
-	}
-	defer f.Close() // only read from
-	b, err := io.ReadAll(io.LimitReader(f, maxFile))
-	if err != nil {
-		return nil, err
-	}
-	secret, ok := parseKey(b)
-	if !ok {
-		return nil, fmt.Errorf("%s must hold %d random bytes, raw, in hexadecimal or in base64; generate them with `openssl rand -hex %[2]d`", path, keySize)
-	}
+func newFileKey(secret []byte) (key, error) {
 	drawn, err := hkdf.Key(sha256.New, secret, nil, "redoubt master key", keySize+fingerprintSize)
 	if err != nil {
 		return nil, err
@@ -57,7 +40,7 @@ func openFile(path string) (key, error) {
 	return fileKey{name: fmt.Sprintf("file#%x", drawn[keySize:]), aead: aead}, err
 }
 
-// parseKey reads a key file.
+// parseKey reads one key.
 func parseKey(b []byte) (secret []byte, ok bool) {
 	if len(b) == keySize {
 		// Plain text of this length is a password, or half a key.

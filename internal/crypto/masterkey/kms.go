@@ -23,13 +23,13 @@ const (
 // kmsKey is a symmetric key of AWS KMS. Credentials and AWS_ENDPOINT_URL_KMS are the SDK's to find.
 type kmsKey struct{ arn arn.ARN }
 
-func openKMS(name string) (key, error) {
+func openKMS(name string) ([]key, error) {
 	a, err := arn.Parse(name)
 	// An alias can be pointed to another key, which would not unwrap what is stored.
 	if err != nil || a.Service != "kms" || a.Region == "" || !strings.HasPrefix(a.Resource, "key/") {
 		return nil, fmt.Errorf("%q is not of the form arn:aws:kms:REGION:ACCOUNT:key/ID; `aws kms describe-key` shows the ARN for an alias or a key ID", name)
 	}
-	return kmsKey{a}, nil
+	return []key{kmsKey{a}}, nil
 }
 
 func (k kmsKey) id() string { return kmsPrefix + k.arn.String() }

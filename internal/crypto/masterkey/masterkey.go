@@ -6,6 +6,8 @@
 //	awskms:arn:aws:kms:eu-central-1:111122223333:key/1234abcd-...
 //	file:/etc/redoubt/key
 //
+// A file can hold several keys, see [File].
+//
 // A secret is bound to pairs of words, KMS's encryption context, and unwraps with the same only.
 package masterkey
 
@@ -13,6 +15,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 )
 
@@ -44,32 +47,36 @@ type key interface {
 }
 
 // Keys are master keys: the first wraps, any unwraps. Nil is none. They are safe for concurrent use.
-type Keys struct{ all []key }
+type Keys struct {
+	all   []key
+	specs []string
+}
 
 // Open reads the keys that specs name; KMS is not asked yet. Without any it returns nil. Error: ErrConfig.
 func Open(specs []string) (*Keys, error) {
 	if len(specs) == 0 {
 		return nil, nil
 	}
-	keys := &Keys{}
+	keys := &Keys{specs: specs}
 	for _, spec := range specs {
 		k, err := open(strings.TrimSpace(spec))
 		if err != nil {
 			return nil, fmt.Errorf("%w: %w", ErrConfig, err)
 		}
-		keys.all = append(keys.all, k)
+		keys.all = append(keys.all, k...)
 	}
 	return keys, nil
 }
 
-func open(spec string) (key, error) {
+func open(spec string) ([]key, error) {
 	switch kind, rest, _ := strings.Cut(spec, ":"); strings.ToLower(kind) {
 	case "awskms":
 		return openKMS(rest)
 	case "arn":
 		return openKMS(spec)
 	case "file":
-		return openFile(rest)
+		f, err := ReadFile(rest)
+		return f.keys, err
 	}
 	// Not quoted: somebody may have given the key itself.
 	return nil, errors.New("specify it as awskms:ARN or file:PATH")
@@ -114,7 +121,26 @@ func (k *Keys) Unwrap(ctx context.Context, w Wrapped, bound map[string]string) (
 			return one.unwrap(ctx, w.Blob, bound)
 		}
 	}
+	if added := k.Only(w.Key); added != nil {
+		return added.Unwrap(ctx, w, bound)
+	}
 	return nil, fmt.Errorf("%w: %q is required, but --encryption-key has %s; append the required key after a comma", ErrMissing, w.Key, strings.Join(k.IDs(), ", "))
+}
+
+// Only returns the key with an ID, or nil. It also finds one that was added to a file after Open.
+func (k *Keys) Only(id string) *Keys {
+	if found := k.find(id); found != nil || k == nil {
+		return found
+	}
+	current, _ := Open(k.specs) // a file that is gone adds nothing
+	return current.find(id)
+}
+
+func (k *Keys) find(id string) *Keys {
+	if i := slices.Index(k.IDs(), id); i >= 0 {
+		return &Keys{all: k.all[i : i+1]}
+	}
+	return nil
 }
 
 // IDs name all keys as ID does, in their order.
