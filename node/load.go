@@ -60,7 +60,7 @@ func (n *Node) loadOnce(ctx context.Context) error {
 	if err := n.hasDropped(ctx); err != nil {
 		return err
 	}
-	if err := prepareLogins(ctx, &n.cfg, n.shard, n.engine); err != nil {
+	if err := prepareLogins(ctx, &n.cfg, n.shard, n.encryption.ring, n.engine); err != nil {
 		return err
 	}
 	repo := snapshot.Open(n.store, n.cfg.Cluster, snapshot.Options{Version: Version(), Logger: n.log, Keys: n.encryption.keys})

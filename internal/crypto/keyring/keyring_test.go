@@ -178,3 +178,15 @@ func FuzzStored(f *testing.F) {
 		}
 	})
 }
+
+func TestLoginSecretsFollowTheDataKey(t *testing.T) {
+	r := firstRing(t)
+	first := r.LoginSecrets(time.Time{})[0]
+	ok(t, r.Advance(t.Context(), 1))
+	if recent := r.LoginSecrets(time.Time{}); len(recent) != 2 || !bytes.Equal(recent[1], first) {
+		t.Error("a rotation invalidates the proofs in transit")
+	}
+	if later := r.LoginSecrets(r.Held().Created); len(later) != 1 || bytes.Equal(later[0], first) {
+		t.Error("the former data key still proves logins")
+	}
+}

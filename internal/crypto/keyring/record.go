@@ -36,8 +36,11 @@ type owner struct {
 
 // draw makes the key for one use of a data key.
 func (o owner) draw(dataKey, salt []byte, purpose string) cipher.AEAD {
-	key := must(hkdf.Key(sha256.New, dataKey, salt, fmt.Sprintf("redoubt\x00%s\x00%s\x00%d", purpose, o.Cluster, o.Shard), keySize))
-	return must(cipher.NewGCM(must(aes.NewCipher(key))))
+	return must(cipher.NewGCM(must(aes.NewCipher(o.derive(dataKey, salt, purpose)))))
+}
+
+func (o owner) derive(dataKey, salt []byte, purpose string) []byte {
+	return must(hkdf.Key(sha256.New, dataKey, salt, fmt.Sprintf("redoubt\x00%s\x00%s\x00%d", purpose, o.Cluster, o.Shard), keySize))
 }
 
 // Ephemeral is a key for a temporary file, which ends with the process.

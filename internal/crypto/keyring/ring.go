@@ -9,6 +9,7 @@ import (
 	"slices"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/redoubtdb/redoubt/internal/crypto/masterkey"
 	"github.com/redoubtdb/redoubt/s3segments"
@@ -64,6 +65,18 @@ type Ring struct {
 
 // Held is the record of the newest generation that is unwrapped; generation 0: none is.
 func (r *Ring) Held() Record { return r.held.Load().Record }
+
+// LoginSecrets derives the secret of login proofs from the newest data key that is held, if any. If that key was
+// created after since, the secret of its predecessor follows.
+func (r *Ring) LoginSecrets(since time.Time) (secrets [][]byte) {
+	h := r.held.Load()
+	for _, key := range slices.Backward(h.keys) {
+		if secrets = append(secrets, r.derive(key, nil, "login proofs")); len(secrets) == 2 || !h.Created.After(since) {
+			break
+		}
+	}
+	return secrets
+}
 
 func (r *Ring) folder() string { return fmt.Sprintf("shards/%04d/keys/", r.Shard) }
 

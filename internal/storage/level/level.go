@@ -68,9 +68,13 @@ const (
 	Regions = 11
 	// ShortCursors brought scan cursors that fit in 31 bits. A client can bring a cursor to any node of its shard.
 	ShortCursors = 12
+	// KeyedLogins brought login proofs that depend on an encrypted shard's data key, so that etcd's data cannot forge one.
+	KeyedLogins = 13
+	// KeyFiles brought files with several master keys. It shares its level with KeyedLogins.
+	KeyFiles = KeyedLogins
 
 	// newest is the last row of table.
-	newest = ShortCursors
+	newest = KeyedLogins
 )
 
 var table = []Level{
@@ -86,6 +90,7 @@ var table = []Level{
 	{Resumption, "the offsets and replies of forwarded connections"},
 	{Regions, "the entry that ends a log and names the next region, a shard's mode in etcd"},
 	{ShortCursors, "scan cursors that fit in 31 bits"},
+	{KeyedLogins, "login proofs that depend on the data key, files with several master keys"},
 }
 
 // Level is a step in what is written.

@@ -355,6 +355,9 @@ func (e *Engine) Apply(entry *wal.Entry) error {
 // HeardLevel takes the shard's level, which only rises. Who hears of it late writes what
 // older nodes read, too.
 func (e *Engine) HeardLevel(at int) {
+	if was := e.Level(); was < level.KeyedLogins && at >= level.KeyedLogins {
+		e.LoginKey.requireDataKey(was >= level.Automatic && e.Role() != Loading)
+	}
 	for {
 		was := e.level.Load()
 		if int64(at) <= was || e.level.CompareAndSwap(was, int64(at)) {

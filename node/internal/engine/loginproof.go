@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"sync/atomic"
 	"time"
 
 	"github.com/redoubtdb/redoubt/internal/storage/level"
@@ -33,31 +32,6 @@ type LoginProof struct {
 	MAC    []byte `json:"mac"`
 }
 
-// LoginKey issues and verifies proofs. It is safe for concurrent use.
-type LoginKey struct {
-	key   atomic.Pointer[[]byte] // empty: the shard has no secret yet
-	known chan struct{}
-}
-
-func newLoginKey() *LoginKey { return &LoginKey{known: make(chan struct{})} }
-
-// Derive sets the key from a secret that the shard's nodes share and relays cannot read. With an empty secret,
-// no proof is issued or accepted.
-func (k *LoginKey) Derive(secret, cluster string, shard int) {
-	var key []byte
-	if secret != "" {
-		h := hmac.New(sha256.New, []byte(secret))
-		fmt.Fprintf(h, "redoubt login proof 1 %x %d", cluster, shard)
-		key = h.Sum(nil)
-	}
-	if k.key.Swap(&key) == nil {
-		close(k.known)
-	}
-}
-
-// Known is closed by the first call of Derive.
-func (k *LoginKey) Known() <-chan struct{} { return k.known }
-
 // carriedLogin is everything that a proof is bound to.
 type carriedLogin struct {
 	state   *State
@@ -66,30 +40,25 @@ type carriedLogin struct {
 	carrier string // the channel key of the process that holds the client's connection
 }
 
-// mac returns nil if there is no key. Nodes of different versions must agree on its input.
-func (k *LoginKey) mac(l carriedLogin, issued int64) []byte {
-	key := k.key.Load()
-	if key == nil || len(*key) == 0 {
-		return nil
-	}
+// text is what a proof signs. Nodes of different versions must agree on it.
+func (l carriedLogin) text(issued int64) []byte {
 	if l.carrier == Sidecar {
 		l.peer = Peer{}
 	}
-	h := hmac.New(sha256.New, *key)
-	fmt.Fprintf(h, "%d %d %x %x %x %x %s", issued, l.state.ID, l.carrier, l.peer.Addr, l.peer.Local, l.state.User, credentialsOf(l.user))
+	text := fmt.Appendf(nil, "%d %d %x %x %x %x %s", issued, l.state.ID, l.carrier, l.peer.Addr, l.peer.Local, l.state.User, credentialsOf(l.user))
 	if subs := l.state.Subscriptions; subs != nil { // they resume without a command that ACL rules could deny
 		for kind, names := range subs.Names {
 			for _, name := range names {
-				fmt.Fprintf(h, " %d:%x", kind, name)
+				text = fmt.Appendf(text, " %d:%x", kind, name)
 			}
 		}
 	}
-	return h.Sum(nil)
+	return text
 }
 
 // attest adds to the state what the nodes of a shard at a level need to accept the login.
 func (k *LoginKey) attest(l carriedLogin, at int, now time.Time) {
-	if mac := k.mac(l, now.Unix()); mac != nil {
+	if mac := k.sign(l.text(now.Unix())); mac != nil {
 		l.state.Proof = &LoginProof{Issued: now.Unix(), MAC: mac}
 	}
 	if at < level.LoginProofs && l.carrier != Sidecar { // the digest would allow offline guessing
@@ -122,7 +91,7 @@ func (k *LoginKey) verify(l carriedLogin, at int, now time.Time) error {
 
 func (k *LoginKey) verifyProof(l carriedLogin, now time.Time) error {
 	proof := l.state.Proof
-	if want := k.mac(l, proof.Issued); want == nil || !hmac.Equal(want, proof.MAC) {
+	if !k.signed(l.text(proof.Issued), proof.MAC) {
 		return errors.New("its user has other passwords here, or its proof was not issued for this connection")
 	}
 	return checkAge(proof.Issued, now)

@@ -1,7 +1,6 @@
 package engine
 
 import (
-	"crypto/hmac"
 	"crypto/sha256"
 	"encoding/json"
 	"fmt"
@@ -39,31 +38,13 @@ func (t token) anonymous() bool {
 	return json.Unmarshal(t.Session, &st) != nil || st.User == ""
 }
 
-// usable reports whether the shard has a secret.
-func (k *LoginKey) usable() bool {
-	key := k.key.Load()
-	return key != nil && len(*key) > 0
-}
-
-// tokenMAC returns nil if there is no key.
-func (k *LoginKey) tokenMAC(text []byte, carrier string) []byte {
-	return k.sum("resume token 1 %x %s", carrier, text)
-}
-
-// sum returns the MAC of a text that begins with its purpose, or nil if there is no key.
-func (k *LoginKey) sum(format string, args ...any) []byte {
-	key := k.key.Load()
-	if key == nil || len(*key) == 0 {
-		return nil
-	}
-	h := hmac.New(sha256.New, *key)
-	fmt.Fprintf(h, format, args...)
-	return h.Sum(nil)
+func tokenText(text []byte, carrier string) []byte {
+	return fmt.Appendf(nil, "resume token 1 %x %s", carrier, text)
 }
 
 func (k *LoginKey) seal(t token, carrier string) []byte {
 	text, _ := json.Marshal(t) // it consists of numbers and valid JSON
-	return append(k.tokenMAC(text, carrier), text...)
+	return append(k.sign(tokenText(text, carrier)), text...)
 }
 
 func (k *LoginKey) unseal(b []byte, carrier string) (t token, ok bool) {
@@ -71,7 +52,7 @@ func (k *LoginKey) unseal(b []byte, carrier string) (t token, ok bool) {
 		return t, false
 	}
 	mac, text := b[:sha256.Size], b[sha256.Size:]
-	ok = hmac.Equal(mac, k.tokenMAC(text, carrier)) && json.Unmarshal(text, &t) == nil
+	ok = k.signed(tokenText(text, carrier), mac) && json.Unmarshal(text, &t) == nil
 	return t, ok
 }
 

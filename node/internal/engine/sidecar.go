@@ -1,7 +1,6 @@
 package engine
 
 import (
-	"crypto/hmac"
 	"encoding/hex"
 	"encoding/json"
 	"fmt"
@@ -22,21 +21,21 @@ type sealedState struct {
 	MAC    []byte          `json:"mac"`
 }
 
-func (k *LoginKey) stateMAC(s sealedState) []byte {
-	return k.sum("sealed state 1 %d %s", s.Issued, []byte(s.State))
+func (s sealedState) text() []byte {
+	return fmt.Appendf(nil, "sealed state 1 %d %s", s.Issued, []byte(s.State))
 }
 
 // SealState protects a State, as encoded by json.Marshal, for a sidecar.
 func (k *LoginKey) SealState(state json.RawMessage, now time.Time) (json.RawMessage, error) {
 	s := sealedState{State: state, Issued: now.Unix()}
-	s.MAC = k.stateMAC(s)
+	s.MAC = k.sign(s.text())
 	return json.Marshal(s)
 }
 
 // UnsealState is the inverse of SealState. Its errors wrap ErrLoginRefused.
 func (k *LoginKey) UnsealState(sealed json.RawMessage, now time.Time) (json.RawMessage, error) {
 	var s sealedState
-	if json.Unmarshal(sealed, &s) != nil || len(s.MAC) == 0 || !hmac.Equal(s.MAC, k.stateMAC(s)) {
+	if json.Unmarshal(sealed, &s) != nil || !k.signed(s.text(), s.MAC) {
 		return nil, fmt.Errorf("%w: no node of this shard has issued its state", ErrLoginRefused)
 	}
 	if err := checkAge(s.Issued, now); err != nil {
@@ -46,4 +45,9 @@ func (k *LoginKey) UnsealState(sealed json.RawMessage, now time.Time) (json.RawM
 }
 
 // Fingerprint tells the shard from others of the same name, and is not secret. It is "" while there is no key.
-func (k *LoginKey) Fingerprint() string { return hex.EncodeToString(k.sum("fingerprint 1")) }
+func (k *LoginKey) Fingerprint() string {
+	if !k.usable() {
+		return ""
+	}
+	return hex.EncodeToString(macOf(*k.seed.Load(), []byte("fingerprint 1")))
+}
