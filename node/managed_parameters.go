@@ -84,7 +84,7 @@ func (m *managedParameters) apply(name string, to etcdfence.Parameter) error {
 	case !ok:
 		return errNoParameter
 	case p.set == nil:
-		if p.get(m.e, m.s) == to.Value || name == "io-threads" && to.Value == m.s.ioThreadsGiven {
+		if p.get(m.e, m.s) == asShown(name, to.Value) || name == "io-threads" && to.Value == m.s.ioThreadsGiven {
 			return nil
 		}
 		return errStartParameter

@@ -3,8 +3,10 @@ package node
 import (
 	"math"
 	"testing"
+	"time"
 
 	"github.com/redoubtdb/redoubt/control/spec"
+	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/test/testenv"
 )
 
@@ -48,6 +50,21 @@ func TestParameterGroupsKnowSettings(t *testing.T) {
 			if err := spec.CheckParameter(name, v); (err == nil) != takes {
 				t.Errorf("%s %q: groups say %v, nodes take it: %v", name, v, err, takes)
 			}
+		}
+	}
+}
+
+// A node starts with the smallest head-limit that a group accepts, and recognizes the values that it was started with.
+func TestLogParametersOfAGroup(t *testing.T) {
+	t.Parallel()
+	n := startNode(t, func(c *Config) { c.HeadLimit, c.SegmentSize, c.LeaseTTL = 32896<<10, 8<<20, time.Minute })
+	m := managedParameters{e: n.engine, s: n.settings}
+	for name, value := range map[string]string{"head-limit": "32896kb", "segment-size": "8mb", "lease-ttl": "60s"} {
+		if err := m.apply(name, etcdfence.Parameter{Value: value}); err != nil {
+			t.Errorf("%s %s: %v", name, value, err)
+		}
+		if err := m.apply(name, etcdfence.Parameter{Value: "1" + value}); err != errStartParameter {
+			t.Errorf("%s 1%s: %v", name, value, err)
 		}
 	}
 }

@@ -43,6 +43,9 @@ type settings struct {
 
 	groupApplied atomic.Bool // the managed parameters have been read
 
+	segmentSize, headLimit int64
+	leaseTTL               time.Duration
+
 	clusterEnabled  bool
 	announced       atomic.Pointer[cluster.Endpoint] // the cluster-announce-* settings; never nil
 	endpointChanged func()                           // is told of their change, with the engine's lock held; may be nil
@@ -71,6 +74,7 @@ func newSettings(c *Config, ln server.Listeners, e *engine.Engine, log *slog.Log
 		log: log, logLevel: cmp.Or(c.LogLevel, &slog.LevelVar{}),
 	}
 	s.Init()
+	s.segmentSize, s.headLimit, s.leaseTTL = c.SegmentSize, c.HeadLimit, c.LeaseTTL
 	s.ioThreads, s.ioThreadsGiven = cmp.Or(c.eventLoops(), runtime.GOMAXPROCS(0)), strconv.Itoa(c.IOThreads)
 	s.ClientFiles = mostClients() - c.sentinelClients()
 	s.clusterEnabled = c.ClusterEnabled
@@ -106,6 +110,18 @@ func (s *settings) snapshots() snapshotter.Settings {
 	return snapshotter.Settings{
 		LogPercentage: s.snapshotPercentage.Load(), MinLog: s.snapshotMinLog.Load(), Retention: time.Duration(s.logRetention.Load()),
 	}
+}
+
+// asShown returns a setting's value as CONFIG GET would show it.
+func asShown(name, value string) string {
+	kind := config.Lookup(name).Kind
+	if d, err := time.ParseDuration(value); err == nil && kind.Type == config.TypeDuration {
+		return d.String()
+	}
+	if v, err := kind.Parse(value); err == nil && kind.Type == config.TypeSize {
+		return v.Text
+	}
+	return value
 }
 
 // Errors of set.

@@ -74,6 +74,10 @@ var bindings = map[string]binding{
 	"sidecar-relays":       atomicSwitch(func(s *settings) *atomic.Bool { return &s.SidecarRelays }),
 	"enable-debug-command": shown(func(s *settings) string { return s.debug }),
 
+	"segment-size": shown(func(s *settings) string { return strconv.FormatInt(s.segmentSize, 10) }),
+	"head-limit":   shown(func(s *settings) string { return strconv.FormatInt(s.headLimit, 10) }),
+	"lease-ttl":    shown(func(s *settings) string { return s.leaseTTL.String() }),
+
 	"follow-etcd-leader":    atomicSwitch(func(s *settings) *atomic.Bool { return &s.followEtcdLeader }),
 	"resume-connections":    atomicSwitch(func(s *settings) *atomic.Bool { return &s.ResumeConnections }),
 	"replica-fresh-reads":   engineSwitch((*engine.Engine).FreshByDefault),

@@ -176,7 +176,7 @@ func (a *Agent) open(dir, instance string) error {
 	a.self = fleet.Host{
 		ID: cfg.HostID, Instance: instance, AZ: cfg.AZ, Address: cfg.Address, Memory: cfg.Memory,
 		FirstPort: cfg.FirstPort, LastPort: cfg.LastPort, Engines: versions, Agent: cfg.Version, Started: time.Now().UTC(),
-		EtcdUser: cfg.EtcdUser, EncryptionKeys: cfg.Keys.IDs(),
+		EtcdUser: cfg.EtcdUser, EncryptionKeys: cfg.Keys.IDs(), RollingRestarts: true,
 	}
 	a.self.FirstEndpointPort, a.self.LastEndpointPort = a.endpointPorts()
 	var groups *groups

@@ -93,6 +93,7 @@ func needsRestart(a, b fleet.Assignment) bool {
 	}
 	return a.Cluster != b.Cluster || a.Shard != b.Shard || a.Engine != b.Engine || a.Memory != b.Memory || a.Port != b.Port || a.Managed != b.Managed ||
 		a.ClusterMode != b.ClusterMode || !maps.Equal(a.Parameters, b.Parameters) || (a.Etcd == nil) != (b.Etcd == nil) ||
+		b.RestartedAt != "" && a.RestartedAt != b.RestartedAt || // an older control plane drops it
 		(a.TLS == nil) != (b.TLS == nil) || a.TLS != nil && a.TLS.MinVersion != b.TLS.MinVersion
 }
 

@@ -95,6 +95,9 @@ func (s site) own(a fleet.Assignment, dir string) map[string]any {
 	return own
 }
 
+// siteDefaults are the settings for which a cluster's parameter overrides the host's value.
+var siteDefaults = []string{"head-limit", "segment-size", "lease-ttl"}
+
 // config is the content of a node's configuration file. Everything is there and
 // nothing on the command line, which every user of the machine can read.
 func (s site) config(a fleet.Assignment, dir string) ([]byte, error) {
@@ -108,12 +111,17 @@ func (s site) config(a fleet.Assignment, dir string) ([]byte, error) {
 	}
 	for _, name := range slices.Sorted(maps.Keys(a.Parameters)) {
 		_, isOwn := own[name]
-		if _, isSite := s.Flags[name]; isOwn || isSite || name == "config" {
+		if _, isSite := s.Flags[name]; isOwn || isSite && !slices.Contains(siteDefaults, name) || name == "config" {
 			return nil, fmt.Errorf("unknown parameter %s", name)
 		}
 		values[name] = a.Parameters[name]
 	}
 	maps.Copy(values, s.Flags)
+	for _, name := range siteDefaults {
+		if value, set := a.Parameters[name]; set {
+			values[name] = value
+		}
+	}
 	maps.Copy(values, own)
 	b, err := marshalConfig(values)
 	if err != nil {

@@ -71,6 +71,14 @@ store: s3://b/p
 	}
 }
 
+func TestGroupOverridesTheHostsLogSettings(t *testing.T) {
+	s := site{Flags: map[string]any{"lease-ttl": "9s", "head-limit": "1gb"}}
+	b, err := s.config(fleet.Assignment{Parameters: map[string]string{"lease-ttl": "5s"}}, "")
+	if !strings.Contains(string(b), "lease-ttl: 5s") || !strings.Contains(string(b), "head-limit: 1gb") {
+		t.Errorf("%s, %v", b, err)
+	}
+}
+
 func TestEnvironment(t *testing.T) {
 	agent := []string{"PATH=/bin", "REDOUBT_LISTEN=0.0.0.0:1", "AWS_SECRET_ACCESS_KEY=s", "GOMEMLIMIT=1GiB"}
 	got := site{Env: []string{"AWS_SECRET_ACCESS_KEY=t"}}.environment(agent, fleet.Assignment{Memory: 1000})

@@ -19,7 +19,7 @@ func (a *API) clusters() *endpoint[spec.Cluster, spec.Cluster, spec.Cluster] {
 		keepKeys(was, c, given)
 		c.KeepRestore(was)
 		c.KeepMirror(was)
-		c.UpgradePolicy = was.UpgradePolicy
+		c.UpgradePolicy, c.RestartedAt = was.UpgradePolicy, was.RestartedAt
 		c.NumShards, c.ClusterMode = was.NumShards, was.ClusterMode
 		c.SkipUnsupported, c.SkipUnsupportedIndexes = was.SkipUnsupported, was.SkipUnsupportedIndexes
 	}

@@ -922,6 +922,7 @@ components:
         restore_at_seq: {type: integer, minimum: 1, description: "Instead of `restore_at`: the sequence number of the last log entry to restore. Rejected for a sharded source, where each shard has its own log"}
         kms_key_arn: {type: string, description: "Master key for encrypting the log: the ARN of an AWS KMS key (not an alias), or `file:PATH` of a key file on every host and control plane. It can be added or changed later, but not removed. Unchanged if omitted; a new cluster defaults to the control plane's `--default-kms-key-arn`"}
         encrypt_snapshots: {type: boolean, default: false, description: "Also encrypt snapshots with that key; they are then no longer plain RDB files. PUT leaves it unchanged only if `kms_key_arn` is omitted too"}
+        restarted_at: {type: string, description: "Set it to the current time (RFC 3339) for a rolling restart, as `redoubt cluster restart` does. Unchanged if omitted."}
         ca_generation: {type: integer, minimum: 0, default: 0, description: "Increase it to rotate the cluster's certificate authority, as `redoubt cluster rotate-ca` does. It cannot decrease. Unchanged if omitted"}
         mirror_store: {type: string, description: "The other region's store, by its name in the control plane's `--mirror-store`. `none` stops the mirror. Unchanged if omitted. A change needs a token without a scope, and is rejected while the cluster is paired"}
         mirror_retention: {type: string, description: "How far back the mirror can be restored, such as `7d`. Unchanged if omitted. A change needs a token without a scope"}
@@ -1376,6 +1377,7 @@ components:
         last_endpoint_port: {type: integer}
         engines: {type: array, items: {type: string}, description: "Installed engine versions, oldest first"}
         cluster_engines: {type: array, items: {type: string}, description: "The engine versions with which the host can run cluster mode"}
+        rolling_restarts: {type: boolean, description: "Its agent restarts nodes in place for a cluster's `restarted_at`."}
         engine_levels: {type: object, additionalProperties: {type: integer}, description: "The format level that each engine reads. A program that stands in for another version is omitted"}
         agent: {type: string, description: Version of the agent}
         started: {$ref: "#/components/schemas/Time"}

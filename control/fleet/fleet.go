@@ -55,6 +55,8 @@ type Assignment struct {
 	Relay bool `json:"relay,omitempty"`
 	// Etcd is the certificate and key that the node shows to etcd; nil: its agent's.
 	Etcd *TLS `json:"etcd,omitempty"`
+	// RestartedAt is the cluster's. A new value restarts the node, on a host that reports RollingRestarts.
+	RestartedAt string `json:"restarted_at,omitempty"`
 	// ExplicitStop promises that Generation never decreases, and that the node is stopped with Goal before the
 	// assignment is removed. If the agent sees otherwise, etcd has lost data, and the node keeps running.
 	ExplicitStop bool `json:"explicit_stop,omitempty"`

@@ -171,6 +171,8 @@ func (d *decider) outdatedBy(m *member, memory bytesize.Size) string {
 		return "TLS"
 	case d.ownUser(m.Assignment, m.Host) != (m.Etcd != nil):
 		return "a different etcd user"
+	case d.owesRestart(m) && d.restartedAt(m.Host) != "":
+		return "a restart"
 	}
 	return ""
 }

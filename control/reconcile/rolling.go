@@ -149,7 +149,7 @@ func (s *shardDecider) othersReady(m *member, except []*member) bool {
 func (s *shardDecider) restart(m *member) {
 	c := &s.in.Cluster.Spec
 	a := m.Assignment
-	a.ClusterMode = s.clusterMode
+	a.ClusterMode, a.RestartedAt = s.clusterMode, s.restartedAt(m.Host)
 	issue := c.TLSEnabled && (a.TLS == nil || s.staleTLS(a, *m.host))
 	a.Engine, a.Memory, a.Parameters = s.engine, s.memory, s.in.AtStart
 	if port := s.nodePort(); port != 0 {

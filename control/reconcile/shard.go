@@ -49,6 +49,7 @@ func (s *shardDecider) decide() {
 		s.update(victims)
 	}
 	s.count(victims)
+	s.awaitAgents()
 	s.steady[s.i] = s.done-done == s.wanted && len(s.pending) == pending
 }
 

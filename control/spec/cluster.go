@@ -6,6 +6,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"time"
 )
 
 // Bounds of a cluster.
@@ -53,6 +54,9 @@ func (c *Cluster) Validate() Problems {
 	checkDescription(&p, c.Description)
 	if c.EngineVersion != "" {
 		p.check("engine_version", CheckEngineVersion(c.EngineVersion))
+	}
+	if _, err := time.Parse(time.RFC3339, c.RestartedAt); c.RestartedAt != "" && (err != nil || len(c.RestartedAt) > len(time.RFC3339Nano)) {
+		p.add("restarted_at", "must be a time such as 2026-01-31T12:00:00Z")
 	}
 	if !slices.Contains([]string{"", UpgradeAutomatic, UpgradePinned}, c.UpgradePolicy) {
 		p.add("upgrade_policy", "must be %q or %q, not %q", UpgradeAutomatic, UpgradePinned, c.UpgradePolicy)

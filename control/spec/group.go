@@ -56,6 +56,7 @@ func (g *ParameterGroup) Validate() Problems {
 	for _, name := range slices.Sorted(maps.Keys(g.Parameters)) {
 		p.check("parameters."+name, g.checkParameter(name))
 	}
+	g.checkLog(&p)
 	checkTags(&p, g.Tags)
 	return p
 }

@@ -38,6 +38,8 @@ type Host struct {
 	EncryptionKeys []string `json:"encryption_keys,omitempty"`
 	// ClusterEngines are the Engines with which it can run a cluster in cluster mode. An older agent reports none.
 	ClusterEngines []string `json:"cluster_engines,omitempty"`
+	// RollingRestarts says that its agent restarts nodes for a cluster's RestartedAt. An older one does not.
+	RollingRestarts bool `json:"rolling_restarts,omitempty"`
 	// EngineLevels has the format level that each of the Engines reads. It omits a program that stands in for another version.
 	EngineLevels map[string]int `json:"engine_levels,omitempty"`
 }

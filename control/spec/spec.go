@@ -49,6 +49,8 @@ type Cluster struct {
 	EncryptSnapshots bool `json:"encrypt_snapshots,omitempty"`
 	// CAGeneration is raised to have the cluster's certificate authority replaced.
 	CAGeneration int `json:"ca_generation,omitempty"`
+	// RestartedAt is when a rolling restart was last requested, in RFC 3339. Every change restarts the nodes.
+	RestartedAt string `json:"restarted_at,omitempty"`
 	// MirrorStore names the store of another region, among those that the control plane's operator has allowed.
 	// The primary region copies the cluster there.
 	MirrorStore string `json:"mirror_store,omitempty"`

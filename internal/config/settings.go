@@ -118,13 +118,13 @@ var sections = []section{
 	}},
 
 	{"Log and failover", []*Setting{
-		{Name: "segment-size", Kind: size, Default: "8mb", Places: Node | DevFlag,
+		{Name: "segment-size", Kind: size, Default: "8mb", Places: Node | DevFlag | ConfigGet | Group,
 			Help: "amount of log at which a segment is sealed and uploaded to object storage"},
 		{Name: "segment-age", Kind: duration, Default: "10s", Places: Node | DevFlag,
 			Help: "maximum age of a log entry before its segment is sealed, whatever the segment's size"},
-		{Name: "head-limit", Kind: size, Default: "256mb", Places: Node | DevFlag,
+		{Name: "head-limit", Kind: size, Default: "256mb", Places: Node | DevFlag | ConfigGet | Group,
 			Help: "maximum amount of log in etcd; writes are refused beyond it"},
-		{Name: "lease-ttl", Kind: duration, Default: "2s", Places: Node | DevFlag,
+		{Name: "lease-ttl", Kind: duration, Default: "2s", Places: Node | DevFlag | ConfigGet | Group,
 			Help: "TTL of the primary's lease, which must expire before a replica replaces a failed primary"},
 		{Name: "appends-in-flight", Kind: Integer(0, 16), Default: "0", Places: Node,
 			Help: "maximum number of log appends sent to etcd at once; 0 chooses it from the measured latency"},

@@ -91,7 +91,7 @@ func startVersityGW(t testenv.TB, files *testenv.TLS, flags ...string) *S3 {
 		s.Renew()
 	}
 	launch := func() []*testenv.Process {
-		s.launch(flags)
+		s.launch(testenv.FreeAddr(t), flags)
 		return []*testenv.Process{s.proc}
 	}
 	testenv.StartServer(t, "versitygw", launch, s.ready)
@@ -110,9 +110,8 @@ func (s *S3) Renew() {
 	s.t.Cleanup(transport.CloseIdleConnections)
 }
 
-func (s *S3) launch(flags []string) {
+func (s *S3) launch(listen string, flags []string) {
 	s.t.Helper()
-	listen := testenv.FreeAddr(s.t)
 	s.Endpoint = "http://" + listen
 	var over []string
 	if s.tls != nil {
@@ -177,6 +176,17 @@ func (s *S3) Cont() { s.t.Helper(); s.proc.Cont() }
 func (s *S3) Restart() {
 	s.t.Helper()
 	s.proc.Restart()
+	if err := s.ready(); err != nil {
+		s.t.Fatalf("restart versitygw: %v", err)
+	}
+}
+
+// ReplaceKeys restarts a server that has no flags with other access keys, which revokes the present ones.
+func (s *S3) ReplaceKeys(access, secret string) {
+	s.t.Helper()
+	s.Kill()
+	s.AccessKey, s.SecretKey = access, secret
+	s.launch(filepath.Base(s.Endpoint), nil)
 	if err := s.ready(); err != nil {
 		s.t.Fatalf("restart versitygw: %v", err)
 	}

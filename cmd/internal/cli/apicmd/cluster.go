@@ -223,7 +223,7 @@ in place, runs planned failovers, takes snapshots and deletes them.
 
 `+exit.Help)
 	r := clusterResources()
-	cmd.AddCommand(r.list(), r.get(), r.create(), r.update(), newClusterDelete(r), newClusterFailover(), newClusterRotateCA(r), newClusterSnapshot(), newClusterImport(), newClusterRegion())
+	cmd.AddCommand(r.list(), r.get(), r.create(), r.update(), newClusterDelete(r), newClusterFailover(), newClusterRestart(r), newClusterRotateCA(r), newClusterSnapshot(), newClusterImport(), newClusterRegion())
 	return cmd
 }
 
