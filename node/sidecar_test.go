@@ -5,6 +5,7 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
+	"fmt"
 	"io"
 	"net"
 	"strings"
@@ -130,6 +131,30 @@ func TestSidecarOverTLS(t *testing.T) {
 	c.Expect([2]string{"INCR n", ":1"})
 	failOver(t, first, second)
 	c.Expect([2]string{"INCR n", ":2"}, [2]string{"CLIENT ID", ":" + c.ID})
+}
+
+func TestSidecarAtAnEndpoint(t *testing.T) {
+	t.Parallel()
+	first, second := relayed(t, func(*Config) {})
+	h, primary, readers := holding(t, first.cfg.Cluster, nil)
+	awaitRefusal(t, &tlsfiles.Client{}, primary, "does not use TLS")
+	allow := func(value string) {
+		for _, n := range []*Node{first, second} {
+			talk(t, n).Expect([2]string{"CONFIG SET sidecar-relays " + value, "+OK"})
+		}
+	}
+	allow("no")
+	awaitRefusal(t, nil, primary, "set sidecar-relays to yes")
+	allow("yes")
+	commandtest.Talk(t, startSidecar(t, nil, readers).Addr()).Expect([2]string{"INCR n", ":1"})
+	c := commandtest.Talk(t, startSidecar(t, nil, primary).Addr())
+	c.Expect([2]string{"INCR n", ":2"})
+
+	port := testenv.FreePort(t)
+	h.Hold([]endpoint.Cluster{{Name: first.cfg.Cluster, ClusterPort: port}}) // the sidecar no longer needs its seed
+	failOver(t, first, second)
+	c.Expect([2]string{"INCR n", ":3"}, [2]string{"CLIENT ID", ":" + c.ID})
+	awaitRefusal(t, nil, fmt.Sprint("127.0.0.1:", port), "cluster mode")
 }
 
 // remote is a connection that seems to come from another machine.

@@ -27,6 +27,7 @@ import (
 
 	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/base/backoff"
+	"github.com/redoubtdb/redoubt/internal/base/floating"
 	"github.com/redoubtdb/redoubt/node/internal/forward/channel"
 	"github.com/redoubtdb/redoubt/node/internal/forward/relay"
 	"github.com/redoubtdb/redoubt/node/internal/netio/tlsconn"
@@ -44,6 +45,7 @@ type Config struct {
 	ID         string // unique among those that hold endpoints, such as the host's
 	Bind       string // address to listen on
 	Address    string // that clients reach the host at, without a port; default Bind
+	Shared     string // a floating IP address, or its name, to listen on as well; optional
 	Version    string // of the program
 	MaxClients int    // of each port; default DefaultMaxClients
 	Etcd       *clientv3.Client
@@ -176,6 +178,7 @@ type held struct {
 	h       *Holder
 	cluster Cluster // but for TLS, which is tls
 	tls     atomic.Pointer[tls.Config]
+	accepts atomic.Pointer[tls.Config] // for clients and sidecars
 	shard   *etcdfence.Shard
 	who     relay.Shard
 	nodes   atomic.Pointer[[]etcdfence.NodeInfo]
@@ -264,6 +267,7 @@ func (c *held) renew(to Cluster) bool {
 // setTLS shows clients another certificate. One that cannot be read leaves what there was.
 func (c *held) setTLS(t *TLS) {
 	if t == nil {
+		c.accepts.Store(c.h.identity.OnEndpoint(nil))
 		return
 	}
 	config := &tls.Config{MinVersion: tls.VersionTLS12}
@@ -280,6 +284,7 @@ func (c *held) setTLS(t *TLS) {
 		config.Certificates = []tls.Certificate{pair}
 	}
 	c.tls.Store(config)
+	c.accepts.Store(c.h.identity.OnEndpoint(config))
 }
 
 // register makes the nodes take clients of this process.
@@ -361,7 +366,7 @@ func (c *held) serve(ctx context.Context) (err error) {
 		if p.port == 0 {
 			continue
 		}
-		ln, err := relay.Listen(net.JoinHostPort(c.h.cfg.Bind, strconv.Itoa(p.port)))
+		ln, err := c.listen(p.port)
 		if err != nil {
 			return err
 		}
@@ -372,9 +377,7 @@ func (c *held) serve(ctx context.Context) (err error) {
 		if !p.reader && !p.cluster {
 			cfg.FindToResume, cfg.Resumptions = p.find, c.h.resumptions
 		}
-		if !cfg.Plain {
-			cfg.Handshake = c.handshake
-		}
+		cfg.Handshake = func(nc net.Conn) (net.Conn, error) { return c.handshake(ctx, nc, p.cluster) }
 		relays = append(relays, relay.Start(cfg))
 	}
 	if err := c.tell(); err != nil {
@@ -408,9 +411,12 @@ func letClientsGo(log *slog.Logger, relays ...*relay.Relay) {
 	wg.Wait()
 }
 
-func (c *held) handshake(nc net.Conn) (net.Conn, error) {
-	t := tlsconn.New(nc, c.tls.Load(), c.h.slots)
-	return t, t.Agree(handshakeFor, nil)
+func (c *held) listen(port int) (net.Listener, error) {
+	ln, err := relay.Listen(net.JoinHostPort(c.h.cfg.Bind, strconv.Itoa(port)))
+	if err != nil {
+		return nil, err
+	}
+	return floating.Extend(ln, c.h.cfg.Shared, c.log), nil
 }
 
 func (c *held) known() []etcdfence.NodeInfo {

@@ -7,7 +7,6 @@ import (
 
 	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/node/internal/engine"
-	"github.com/redoubtdb/redoubt/node/internal/forward/relay"
 	"github.com/redoubtdb/redoubt/node/internal/server/sentinel"
 )
 
@@ -16,7 +15,7 @@ func (c *held) tell() error {
 	if c.cluster.SentinelPort == 0 {
 		return nil
 	}
-	ln, err := relay.Listen(net.JoinHostPort(c.h.cfg.Bind, strconv.Itoa(c.cluster.SentinelPort)))
+	ln, err := c.listen(c.cluster.SentinelPort)
 	if err != nil {
 		return err
 	}

@@ -30,7 +30,7 @@ const (
 
 // Why a port does not accept a sidecar.
 var (
-	ErrNoSidecars = errors.New("the server is not a Redoubt node, or is too old for this relay: upgrade the nodes")
+	ErrNoSidecars = errors.New("the server is not a Redoubt node, or is too old for this relay: upgrade it, or give the own port of a newer node")
 	ErrTLSPort    = errors.New("the port requires TLS")
 	ErrPlainPort  = errors.New("the port does not use TLS")
 
@@ -82,6 +82,17 @@ func OnTLSPort(h *tls.ClientHelloInfo, accepting, clients *tls.Config) *tls.Conf
 		return config
 	}
 	return nil
+}
+
+// OnEndpoint returns the configuration of an endpoint's port, which accepts clients and sidecars, but no node. clients
+// is nil for a plain port.
+func (i *Identity) OnEndpoint(clients *tls.Config) *tls.Config {
+	if clients == nil {
+		return OnPlainPort(i.Accepting(func(string) bool { return false }))
+	}
+	config := clients.Clone()
+	config.GetConfigForClient = func(h *tls.ClientHelloInfo) (*tls.Config, error) { return OnTLSPort(h, nil, clients), nil }
+	return config
 }
 
 // DialAsSidecar connects to a node's TLS port and verifies it as config says, or to its plain port if config is nil.

@@ -1,0 +1,52 @@
+package endpoint
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"io"
+	"net"
+	"time"
+
+	"github.com/redoubtdb/redoubt/node/internal/forward/channel"
+	"github.com/redoubtdb/redoubt/node/internal/forward/discovery"
+	"github.com/redoubtdb/redoubt/node/internal/netio/tlsconn"
+)
+
+// handshake agrees on TLS with a client. If the peer is a sidecar, handshake serves it to the end, and then fails.
+func (c *held) handshake(ctx context.Context, nc net.Conn, clusterPort bool) (net.Conn, error) {
+	t := tlsconn.New(nc, c.accepts.Load(), c.h.slots)
+	switch err := t.Agree(handshakeFor, nil); {
+	case err != nil:
+		return t, err
+	case channel.FromSidecar(t.ConnectionState()):
+		return t, errors.Join(c.refer(ctx, t, clusterPort), io.EOF)
+	}
+	return t, nil
+}
+
+// refer tells a sidecar where the nodes are. Nothing that it sends reaches them, because they trust this process.
+func (c *held) refer(ctx context.Context, t *tlsconn.Conn, clusterPort bool) error {
+	if err := t.SetDeadline(time.Now().Add(handshakeFor)); err != nil {
+		return err
+	}
+	switch p, err := channel.ReceiveFrom(t, t.ConnectionState()); {
+	case err != nil:
+		return err
+	case clusterPort:
+		return channel.Answer(t, "the cluster is in cluster mode, and this relay serves only standalone clusters: connect with a cluster client")
+	case !p.Watch:
+		return channel.Answer(t, "this is not the node's own port")
+	}
+	return discovery.Refer(ctx, t, func(ctx context.Context) (net.Conn, error) {
+		nodes := c.known()
+		if len(nodes) == 0 {
+			return nil, errors.New("no node is registered")
+		}
+		n := nodes[c.turn.Add(1)%uint32(len(nodes))] // the next attempt passes over a dead one
+		if c.tls.Load() != nil {
+			n.Address = cmp.Or(n.TLSAddress, n.Address) // a node lists the kind of port that it is asked on
+		}
+		return c.h.identity.Dial(ctx, n.Address, n.Key)
+	})
+}
