@@ -23,7 +23,7 @@ func clusterKeys() map[string]schema.Attribute {
 			PlanModifiers: []planmodifier.String{stringplanmodifier.UseStateForUnknown()}},
 		"encrypt_snapshots": schema.BoolAttribute{Optional: true, Computed: true,
 			MarkdownDescription: "Whether to encrypt snapshots with `kms_key_arn` too, for an untrusted bucket. They are then no longer plain RDB files. " +
-				"Default: false. Removing the argument keeps the current value.",
+				"Default for a cluster with a key: that of its source, or else true if the installation's defaults are version 2. Removing the argument keeps the current value.",
 			PlanModifiers: []planmodifier.Bool{boolplanmodifier.UseStateForUnknown()}},
 		"ca_generation": schema.Int64Attribute{Optional: true, Computed: true,
 			MarkdownDescription: "Increase this number to rotate the cluster's certificate authority. After the apply, `ca_certificate` contains both the old " +

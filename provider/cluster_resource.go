@@ -48,13 +48,15 @@ func (r *clusterResource) Create(ctx context.Context, req resource.CreateRequest
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	remote := r.remote()
+	remote.incomparable = []string{spec.FieldDefaultsVersion, "inherit"}
+	asked.PlainSnapshots = !config.EncryptSnapshots.IsNull() && !asked.EncryptSnapshots
 	if asked.KMSKeyARN == "" {
-		remote.incomparable = []string{"kms_key_arn"}
+		remote.incomparable = append(remote.incomparable, "kms_key_arn")
 	}
 	if asked.EngineVersion == "" {
 		remote.incomparable = append(remote.incomparable, "engine_version")
 	}
-	if asked.RestoreFrom != "" && asked.KMSKeyARN == "" {
+	if config.EncryptSnapshots.IsNull() || asked.RestoreFrom != "" && asked.KMSKeyARN == "" {
 		remote.incomparable = append(remote.incomparable, "encrypt_snapshots")
 	}
 	if asked.RestoreIsRelative() {

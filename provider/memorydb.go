@@ -50,7 +50,7 @@ func memoryDBArguments() map[string]schema.Attribute {
 	all := map[string]schema.Attribute{
 		"node_type": schema.StringAttribute{Optional: true,
 			MarkdownDescription: "A MemoryDB node type, such as `db.r7g.large`. Unless `node_memory` is set, it selects a `node_memory` that gives at least " +
-				"the `maxmemory` of that type."},
+				"the `maxmemory` of that type, less up to 70 MiB with version 2 of the defaults."},
 		"engine": schema.StringAttribute{Optional: true, Validators: []validator.String{stringvalidator.OneOf("redis", "valkey")},
 			MarkdownDescription: "`redis` or `valkey`, as in MemoryDB. Both run the same engine."},
 		"snapshot_arns": schema.ListAttribute{Optional: true, ElementType: types.StringType,

@@ -9,6 +9,7 @@ import (
 	"math/rand/v2"
 	"os"
 	"path/filepath"
+	"runtime"
 	"slices"
 	"strings"
 	"sync"
@@ -176,7 +177,7 @@ func (a *Agent) open(dir, instance string) error {
 	a.self = fleet.Host{
 		ID: cfg.HostID, Instance: instance, AZ: cfg.AZ, Address: cfg.Address, Memory: cfg.Memory,
 		FirstPort: cfg.FirstPort, LastPort: cfg.LastPort, Engines: versions, Agent: cfg.Version, Started: time.Now().UTC(),
-		EtcdUser: cfg.EtcdUser, EncryptionKeys: cfg.Keys.IDs(), RollingRestarts: true,
+		EtcdUser: cfg.EtcdUser, EncryptionKeys: cfg.Keys.IDs(), RollingRestarts: true, CPUs: runtime.GOMAXPROCS(0),
 	}
 	a.self.FirstEndpointPort, a.self.LastEndpointPort = a.endpointPorts()
 	var groups *groups

@@ -14,17 +14,15 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"github.com/redoubtdb/redoubt/control/fleet"
+	"github.com/redoubtdb/redoubt/control/spec"
 	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/storage/snapsocket"
 	"github.com/redoubtdb/redoubt/internal/telemetry/metricsserver"
 )
 
-// Shares of a node's memory, in percent. What is between them is for the buffers of
+// heapShare is GOMEMLIMIT, in percent of a node's memory. What it has beyond maxmemory is for the buffers of
 // clients, the log and the garbage collector.
-const (
-	dataShare = 70 // maxmemory, unless a parameter says otherwise
-	heapShare = 90 // GOMEMLIMIT
-)
+const heapShare = 90
 
 // site is what all nodes of a host have in common.
 type site struct {
@@ -107,10 +105,13 @@ func (s site) config(a fleet.Assignment, dir string) ([]byte, error) {
 	own := s.own(a, dir)
 	values := map[string]any{}
 	if a.Memory > 0 {
-		values["maxmemory"] = strconv.FormatInt(share(a, dataShare), 10)
+		values["maxmemory"] = strconv.FormatInt(int64(spec.MaxMemory(spec.DefaultsV1, a.Memory)), 10)
 	}
 	for _, name := range slices.Sorted(maps.Keys(a.Parameters)) {
 		_, isOwn := own[name]
+		if name == "maxmemory" && s.Flags[name] != nil { // the assignment has only a default
+			continue
+		}
 		if _, isSite := s.Flags[name]; isOwn || isSite && !slices.Contains(siteDefaults, name) || name == "config" {
 			return nil, fmt.Errorf("unknown parameter %s", name)
 		}

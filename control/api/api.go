@@ -71,6 +71,8 @@ type Access struct {
 	Audit *audit.Log
 	// DefaultKMSKeyARN is given to new clusters that name no key.
 	DefaultKMSKeyARN string
+	// DefaultsVersion is given to new clusters that name none and have no source.
+	DefaultsVersion int
 	// ChangesMemory bounds the sum of node_memory over the streams of changes that hold a cluster's data,
 	// and the memory for a live restore.
 	ChangesMemory bytesize.Size
@@ -118,7 +120,7 @@ func New(c Config) *API {
 	}
 	a.live = live.New(c.Etcd, c.Objects, a.log)
 	a.imports = imports.Requests{Etcd: c.Etcd, Store: c.Store, Keys: c.Keys}
-	a.regions = &regions.Service{Etcd: c.Etcd, Own: c.Objects, Others: c.Access.MirrorStores, Logger: a.log}
+	a.regions = &regions.Service{Etcd: c.Etcd, Store: c.Store, Own: c.Objects, Others: c.Access.MirrorStores, Logger: a.log}
 	if c.Restores != nil {
 		a.restores = &restores.Service{Etcd: c.Etcd, Store: c.Store, Objects: c.Restores, Dial: a.live.DialShard, Memory: a.streams.memory, Logger: a.log}
 	}

@@ -44,6 +44,9 @@ func (a *API) clusters() *endpoint[spec.Cluster, spec.Cluster, spec.Cluster] {
 		if was == nil && c.KMSKeyARN == "" {
 			c.KMSKeyARN = a.access.DefaultKMSKeyARN
 		}
+		if err := a.settleDefaults(r, was, c); err != nil {
+			return *c, err
+		}
 		if was != nil && c.EngineVersion == "" {
 			c.EngineVersion = was.EngineVersion
 		}
@@ -72,7 +75,7 @@ func (a *API) clusters() *endpoint[spec.Cluster, spec.Cluster, spec.Cluster] {
 // keepKeys lets a client that knows nothing of keys change a cluster that has them.
 func keepKeys(was, c *spec.Cluster, given fields) {
 	c.KMSKeyARN, c.CAGeneration = was.KMSKeyARN, was.CAGeneration
-	if key := given["kms_key_arn"]; key == nil || string(key) == "null" {
+	if !given.has("kms_key_arn") {
 		c.EncryptSnapshots = was.EncryptSnapshots
 	}
 }

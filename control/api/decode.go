@@ -38,8 +38,12 @@ func (r *request) fields() (fields, error) {
 	if kind, _, err := mime.ParseMediaType(r.Header.Get("Content-Type")); err != nil || kind != "application/json" && kind != "application/merge-patch+json" {
 		return nil, errMediaType
 	}
-	return parseFields(body)
+	r.given, err = parseFields(body)
+	return r.given, err
 }
+
+// has reports whether a field is given, and is not null.
+func (f fields) has(name string) bool { return f[name] != nil && string(f[name]) != "null" }
 
 // optionalFields is fields of a request that may have no body.
 func (r *request) optionalFields() (fields, error) {

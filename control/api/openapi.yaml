@@ -921,7 +921,9 @@ components:
         restore_at: {type: string, default: now, description: "The time to restore to, absolute (`2026-12-18T14:31:59Z`; UTC if it has no zone) or relative (`-10m`). Stored as an absolute UTC time when the cluster is created"}
         restore_at_seq: {type: integer, minimum: 1, description: "Instead of `restore_at`: the sequence number of the last log entry to restore. Rejected for a sharded source, where each shard has its own log"}
         kms_key_arn: {type: string, description: "Master key for encrypting the log: the ARN of an AWS KMS key (not an alias), or `file:PATH` of a key file on every host and control plane. It can be added or changed later, but not removed. Unchanged if omitted; a new cluster defaults to the control plane's `--default-kms-key-arn`"}
-        encrypt_snapshots: {type: boolean, default: false, description: "Also encrypt snapshots with that key; they are then no longer plain RDB files. PUT leaves it unchanged only if `kms_key_arn` is omitted too"}
+        encrypt_snapshots: {type: boolean, description: "Also encrypt snapshots with that key; they are then no longer plain RDB files. A new cluster with a key defaults to its source's value, or else to true from `defaults_version` 2. With version 1, PUT leaves it unchanged only if `kms_key_arn` is omitted too. From older providers and command lines, known by their `User-Agent`, an omission means false"}
+        defaults_version: {type: integer, minimum: 1, maximum: 2, description: "Absent means 1. Version 2 sets aside up to 100 MiB of `node_memory` for the program, and turns on `follow-etcd-leader` for a standalone cluster whose hosts have a core for it. A new cluster defaults to its source's version, or else to the control plane's `--defaults-version`. Unchanged if omitted. A change restarts the nodes one at a time, and gets 409 while an older control plane runs"}
+        inherit: {type: array, items: {type: string}, description: "The fields that a standby takes from the primary region when it is created. Ignored in requests"}
         restarted_at: {type: string, description: "Set it to the current time (RFC 3339) for a rolling restart, as `redoubt cluster restart` does. Unchanged if omitted."}
         ca_generation: {type: integer, minimum: 0, default: 0, description: "Increase it to rotate the cluster's certificate authority, as `redoubt cluster rotate-ca` does. It cannot decrease. Unchanged if omitted"}
         mirror_store: {type: string, description: "The other region's store, by its name in the control plane's `--mirror-store`. `none` stops the mirror. Unchanged if omitted. A change needs a token without a scope, and is rejected while the cluster is paired"}
@@ -935,6 +937,7 @@ components:
         observed_version: {type: integer, description: "The newest version of the spec that has been fully applied"}
         cluster_endpoint: {$ref: "#/components/schemas/Endpoint", description: "Routes to the current primary and survives failovers. If the nodes are too old for that, it is the primary's own address. In cluster mode, it is the address from which clients discover the nodes"}
         reader_endpoint: {$ref: "#/components/schemas/Endpoint", description: "Routes to a replica, or to the primary if there is none. Absent in cluster mode, like `primary_port` and `sentinel_port`"}
+        endpoint_hosts: {type: array, items: {type: string}, description: "The addresses of all live hosts that serve the endpoints' ports. Absent with an `--endpoint-address`"}
         primary_port: {type: integer, description: "The port that routes to the primary on every host"}
         sentinel_port: {type: integer, description: "The port on which every host serves the Redis Sentinel protocol for this cluster"}
         ca_certificate: {type: string, description: "The CA certificate for verifying the nodes (PEM); absent without TLS"}
@@ -1374,6 +1377,7 @@ components:
         first_port: {type: integer}
         last_port: {type: integer}
         first_endpoint_port: {type: integer, description: "Start of the port range for cluster endpoints; absent if the host serves no endpoints"}
+        cpus: {type: integer, description: "Usable cores; absent for an older agent"}
         last_endpoint_port: {type: integer}
         engines: {type: array, items: {type: string}, description: "Installed engine versions, oldest first"}
         cluster_engines: {type: array, items: {type: string}, description: "The engine versions with which the host can run cluster mode"}

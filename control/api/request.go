@@ -29,6 +29,7 @@ type request struct {
 	// from is the client's address, via that of the proxy which says so, or "".
 	from, via string
 	event     audit.Event // what only its handler knows of it
+	given     fields      // its body, once that has been read
 	givesData bool        // it is recorded though it only reads
 }
 

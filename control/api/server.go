@@ -46,6 +46,11 @@ func Serve(ctx context.Context, addr string, h http.Handler, tlsConfig func() *t
 	if err != nil {
 		return nil, fmt.Errorf("API: %w", err)
 	}
+	return ServeOn(ctx, l, h, tlsConfig, logger), nil
+}
+
+// ServeOn is Serve on a listener, which the server closes.
+func ServeOn(ctx context.Context, l net.Listener, h http.Handler, tlsConfig func() *tls.Config, logger *slog.Logger) *Server {
 	s := &Server{addr: l.Addr(), done: make(chan struct{}), http: &http.Server{
 		Handler: h, ReadHeaderTimeout: headerTimeout, ReadTimeout: readTimeout, WriteTimeout: writeTimeout,
 		IdleTimeout: idleTimeout, MaxHeaderBytes: maxHeader,
@@ -76,7 +81,7 @@ func Serve(ctx context.Context, addr string, h http.Handler, tlsConfig func() *t
 			s.err = fmt.Errorf("API: %w", err)
 		}
 	}()
-	return s, nil
+	return s
 }
 
 // Addr is the address listened on.

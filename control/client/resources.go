@@ -32,13 +32,13 @@ func (r *Resources[In, Out]) List(ctx context.Context) ([]wire.Resource[Out], er
 
 // Create makes one. The resource that is returned names the operation to wait for.
 func (r *Resources[In, Out]) Create(ctx context.Context, in In) (*wire.Resource[Out], error) {
-	return r.send(ctx, call{method: http.MethodPost, path: []string{r.kind}, body: in, key: uuid.NewString()})
+	return r.send(ctx, call{method: http.MethodPost, path: []string{r.kind}, body: bodyOf(in, false), key: uuid.NewString()})
 }
 
 // Update replaces all that is asked for, if the resource is at that version;
 // ConflictError if not. When nothing changes there is no operation.
 func (r *Resources[In, Out]) Update(ctx context.Context, name string, version int64, in In) (*wire.Resource[Out], error) {
-	return r.send(ctx, call{method: http.MethodPut, path: []string{r.kind, name}, body: in, version: version})
+	return r.send(ctx, call{method: http.MethodPut, path: []string{r.kind, name}, body: bodyOf(in, true), version: version})
 }
 
 // Patch changes some fields, by their names in JSON, and is else like Update.

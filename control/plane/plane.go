@@ -158,7 +158,7 @@ func (p *Plane) imports(f reconcile.Fence) *imports.Runner {
 // regions runs the clusters' mirrors and standbys.
 func (p *Plane) regions() *regions.Service {
 	return &regions.Service{
-		Etcd: p.cfg.Etcd, Own: p.cfg.Backup.Store, Others: p.cfg.Access.MirrorStores,
+		Store: p.store, Etcd: p.cfg.Etcd, Own: p.cfg.Backup.Store, Others: p.cfg.Access.MirrorStores,
 		CopyState: p.cfg.State != nil, TempDir: p.cfg.Backup.TempDir, Logger: p.cfg.Logger,
 	}
 }

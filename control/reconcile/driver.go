@@ -93,6 +93,8 @@ type Driver struct {
 	placing  sync.Mutex // held from the look at the fleet to what is assigned
 	troubles sync.Map   // of trouble, by cluster
 
+	followers followers
+
 	mu       sync.Mutex
 	watching map[string]context.CancelFunc // by cluster
 	logs     map[string]seenLog            // by cluster

@@ -282,12 +282,13 @@ func goodFor(t *fleet.TLS, addresses []string) bool {
 func (d *decider) describeEndpoint() {
 	leader := d.in.Shards[d.shards[0]].Leader
 	own := d.ownEndpoint()
-	d.status.PrimaryPort, d.status.SentinelPort = 0, 0
+	d.status.PrimaryPort, d.status.SentinelPort, d.status.EndpointHosts = 0, 0, nil
 	if own != nil {
 		d.status.PrimaryPort, d.status.SentinelPort = own.PrimaryPort, own.SentinelPort
 	}
 	if own != nil && own.ClusterPort != 0 {
 		d.status.ClusterEndpoint, d.status.ReaderEndpoint = spec.Endpoint{Address: d.endpointAddress(own), Port: own.ClusterPort}, spec.Endpoint{}
+		d.status.EndpointHosts = d.endpointHosts()
 		return
 	}
 	// Who was told the port that was asked for, and that the nodes have, goes on with that.
@@ -306,6 +307,15 @@ func (d *decider) describeEndpoint() {
 	address := d.endpointAddress(own)
 	d.status.ClusterEndpoint = spec.Endpoint{Address: address, Port: own.PrimaryPort}
 	d.status.ReaderEndpoint = spec.Endpoint{Address: address, Port: own.ReaderPort}
+	d.status.EndpointHosts = d.endpointHosts()
+}
+
+// endpointHosts are the addresses that clients must choose from, unless the hosts share one.
+func (d *decider) endpointHosts() []string {
+	if d.in.Policy.EndpointAddress != "" {
+		return nil
+	}
+	return d.endpointAddresses()
 }
 
 // endpointAddress is the name for all hosts, if there is one, or the host that was named before, for

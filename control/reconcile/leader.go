@@ -25,6 +25,7 @@ const (
 	knowsLiveRestores = "live-restores"
 	knowsShards       = "shards"
 	knowsMirrors      = "mirrors"
+	knowsDefaults     = "defaults-2"
 )
 
 // TooOldToRestore names the control planes that may be elected and do not know restore_from.
@@ -50,6 +51,11 @@ func TooOldToShard(ctx context.Context, cli *clientv3.Client) (ids []string, err
 // TooOldToMirror names the control planes that may be elected and know neither mirrors nor standbys.
 func TooOldToMirror(ctx context.Context, cli *clientv3.Client) (ids []string, err error) {
 	return tooOld(ctx, cli, knowsMirrors)
+}
+
+// TooOldForDefaults lists the control planes that would drop a cluster's defaults_version.
+func TooOldForDefaults(ctx context.Context, cli *clientv3.Client) (ids []string, err error) {
+	return tooOld(ctx, cli, knowsDefaults)
 }
 
 func tooOld(ctx context.Context, cli *clientv3.Client, word string) (ids []string, err error) {
@@ -157,7 +163,7 @@ func leadOnce(ctx context.Context, cli *clientv3.Client, id string, ttl time.Dur
 		case <-term.Done():
 		}
 	}()
-	if _, err := cli.Put(term, fmt.Sprintf("%s%x", restorers, session.Lease()), knowsImports+" "+knowsLiveRestores+" "+knowsShards+" "+knowsMirrors, clientv3.WithLease(session.Lease())); err != nil {
+	if _, err := cli.Put(term, fmt.Sprintf("%s%x", restorers, session.Lease()), knowsImports+" "+knowsLiveRestores+" "+knowsShards+" "+knowsMirrors+" "+knowsDefaults, clientv3.WithLease(session.Lease())); err != nil {
 		return fmt.Errorf("campaign: %w", err)
 	}
 	e := concurrency.NewElection(session, electionKey)

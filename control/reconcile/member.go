@@ -165,7 +165,7 @@ func (d *decider) outdatedBy(m *member, memory bytesize.Size) string {
 		return fmt.Sprintf("port %d instead of %d", c.Port, m.Port)
 	case m.Parameters[keysFlag] != d.in.AtStart[keysFlag], m.Parameters[sealSnapshotsFlag] != d.in.AtStart[sealSnapshotsFlag]:
 		return "the cluster's encryption"
-	case !maps.Equal(m.Parameters, d.in.AtStart):
+	case !maps.Equal(m.Parameters, d.atStart(memory)):
 		return "parameters that require a restart"
 	case c.TLSEnabled != (m.TLS != nil):
 		return "TLS"

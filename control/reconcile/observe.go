@@ -38,7 +38,9 @@ func (d *Driver) observe(ctx context.Context, c *Cluster) (observed, error) {
 	if err != nil {
 		return in, err
 	}
-	in.parameters = group.Values
+	if in.parameters, err = d.withDefaults(ctx, c, group.Values); err != nil {
+		return in, err
+	}
 	access, err := d.cfg.Store.Access(ctx, c.Spec.ACLName)
 	if err != nil {
 		return in, err

@@ -115,7 +115,7 @@ func (s *shardDecider) addOne(why string) bool {
 	st.LastNode = s.lastNumber() + 1
 	a := fleet.Assignment{
 		Cluster: s.in.Cluster.Name, Shard: s.i, Node: nodeName(s.in.Cluster.Name, s.i, st.LastNode),
-		Goal: fleet.Run, Engine: s.engine, Port: at.Port, Memory: s.memory, Parameters: s.in.AtStart,
+		Goal: fleet.Run, Engine: s.engine, Port: at.Port, Memory: s.memory, Parameters: s.atStart(s.memory),
 		Managed: true, ClusterMode: s.clusterMode, RestartedAt: s.restartedAt(at.Host),
 	}
 	s.assign(at.Host, a, s.in.Cluster.Spec.TLSEnabled, why)

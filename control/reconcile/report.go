@@ -164,7 +164,7 @@ func (d *decider) describe() {
 			sh.Nodes = append(sh.Nodes, n)
 			if m.Goal == fleet.Run {
 				sh.NumNodes++
-				if !maps.Equal(m.Parameters, d.in.AtStart) || !m.current() {
+				if !maps.Equal(m.Parameters, d.atStart(m.Memory)) || !m.current() {
 					d.status.ParameterGroupStatus = spec.Applying
 				}
 			}

@@ -151,7 +151,7 @@ func (s *shardDecider) restart(m *member) {
 	a := m.Assignment
 	a.ClusterMode, a.RestartedAt = s.clusterMode, s.restartedAt(m.Host)
 	issue := c.TLSEnabled && (a.TLS == nil || s.staleTLS(a, *m.host))
-	a.Engine, a.Memory, a.Parameters = s.engine, s.memory, s.in.AtStart
+	a.Engine, a.Memory, a.Parameters = s.engine, s.memory, s.atStart(s.memory)
 	if port := s.nodePort(); port != 0 {
 		a.Port = port
 	}

@@ -74,6 +74,7 @@ func (c *Cluster) Validate() Problems {
 	c.validateWindows(&p)
 	c.validateSource(&p)
 	c.validateKeys(&p)
+	c.validateDefaults(&p)
 	c.validateMirror(&p)
 	if len(c.AvailabilityZones) > maxZones {
 		p.add("availability_zones", "must have at most %d entries, not %d", maxZones, len(c.AvailabilityZones))

@@ -17,6 +17,8 @@ type Host struct {
 	Address  string `json:"address"` // that clients reach its nodes at, without a port
 	// Memory is what its nodes may have in all.
 	Memory bytesize.Size `json:"memory"`
+	// CPUs is how many cores its processes can use. An older agent reports none.
+	CPUs int `json:"cpus,omitempty"`
 	// Ports that its nodes may serve on, both ends included.
 	FirstPort int `json:"first_port"`
 	LastPort  int `json:"last_port"`

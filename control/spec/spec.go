@@ -47,6 +47,8 @@ type Cluster struct {
 	KMSKeyARN string `json:"kms_key_arn,omitempty"`
 	// EncryptSnapshots seals snapshots as the log is sealed; they are no plain RDB files then.
 	EncryptSnapshots bool `json:"encrypt_snapshots,omitempty"`
+	// PlainSnapshots makes package client send a false EncryptSnapshots for a new cluster, instead of asking for the default.
+	PlainSnapshots bool `json:"-"`
 	// CAGeneration is raised to have the cluster's certificate authority replaced.
 	CAGeneration int `json:"ca_generation,omitempty"`
 	// RestartedAt is when a rolling restart was last requested, in RFC 3339. Every change restarts the nodes.
@@ -60,6 +62,10 @@ type Cluster struct {
 	Standby bool `json:"standby,omitempty"`
 	// UpgradePolicy says whether `redoubt server` raises EngineVersion; "" is UpgradeAutomatic.
 	UpgradePolicy string `json:"upgrade_policy,omitempty"`
+	// DefaultsVersion selects the defaults. A stored 0 is DefaultsV1; in a request, 0 leaves the choice to the API.
+	DefaultsVersion int `json:"defaults_version,omitempty"`
+	// Inherit lists the fields that a standby takes from the primary region when it is created. The API sets it.
+	Inherit []string `json:"inherit,omitempty"`
 }
 
 // User is who may log in to clusters whose ACL names it. No password is kept, only

@@ -48,6 +48,9 @@ type ClusterStatus struct {
 	// ReaderEndpoint reaches a replica, or the primary when there is none; zero where
 	// ClusterEndpoint is the primary itself, and in cluster mode.
 	ReaderEndpoint Endpoint `json:"reader_endpoint,omitzero"`
+	// EndpointHosts are the addresses of all live hosts that serve the endpoints' ports. It is empty if ClusterEndpoint
+	// has an address that they share.
+	EndpointHosts []string `json:"endpoint_hosts,omitempty"`
 	// PrimaryPort leads to the primary on every host; 0: no port does.
 	PrimaryPort int `json:"primary_port,omitempty"`
 	// SentinelPort is where every host answers as a Redis Sentinel does, for the name of the

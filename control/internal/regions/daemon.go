@@ -32,7 +32,10 @@ func (s *Service) CreateStandby(ctx context.Context, c *spec.Cluster, progress f
 		if _, err := r.CreateStandby(ctx, region.Options{Progress: report}); err != nil {
 			return Failure{err}
 		}
-		return nil
+		if len(c.Inherit) == 0 {
+			return nil
+		}
+		return s.inherit(ctx, c.Name)
 	})
 }
 

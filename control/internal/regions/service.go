@@ -18,6 +18,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/redoubtdb/redoubt/control/spec"
+	"github.com/redoubtdb/redoubt/control/store"
 	"github.com/redoubtdb/redoubt/internal/app/region"
 	"github.com/redoubtdb/redoubt/internal/storage/autosnap"
 	"github.com/redoubtdb/redoubt/internal/storage/clusterlog"
@@ -28,6 +29,7 @@ import (
 // Service works on the clusters of one installation. It is safe for concurrent use.
 type Service struct {
 	Etcd   *clientv3.Client
+	Store  *store.Store
 	Own    s3segments.Config
 	Others map[string]s3segments.Config // by name
 	// CopyState adds the control plane's encrypted state (package controlstate) to each mirror.
@@ -62,6 +64,7 @@ func (s *Service) with(ctx context.Context, c *spec.Cluster, use func(*region.Re
 	defer own.Close()
 	cfg := region.Config{Cluster: clusterlog.Open(s.Etcd, own, nil, c.Name, s.Logger.With("cluster", c.Name))}
 	cfg.Mirror.TempDir, cfg.Mirror.Retention = s.TempDir, mirror.DefaultRetention
+	cfg.Mirror.Extra = func(ctx context.Context) (map[string]string, error) { return s.heritage(ctx, c.Name) }
 	if c.MirrorRetention != "" {
 		if cfg.Mirror.Retention.Log.For, err = autosnap.ParseRetention(c.MirrorRetention); err != nil {
 			return err

@@ -1,0 +1,59 @@
+package api_test
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/redoubtdb/redoubt/control/api"
+	"github.com/redoubtdb/redoubt/control/internal/apitest"
+	"github.com/redoubtdb/redoubt/control/spec"
+	"github.com/redoubtdb/redoubt/control/wire"
+)
+
+func TestDefaultsOfClusters(t *testing.T) {
+	const provider, rest = "terraform-provider-redoubt/devel terraform/1.11.0", `"node_memory":"64MiB","acl_name":"open-access"}`
+	a := apitest.StartWith(t, api.Access{DefaultKMSKeyARN: "file:/key", DefaultsVersion: spec.DefaultsV2})
+	expect := func(want, agent, request string) (warning string) {
+		t.Helper()
+		parts := strings.SplitN(request, " ", 3)
+		w := a.Do(t, apitest.Request{Method: parts[0], Path: "/v1/" + parts[1], Body: parts[2] + "," + rest, Token: a.Tokens[wire.Admin], Header: map[string]string{"User-Agent": agent}})
+		got := fmt.Sprint(w.Code)
+		if w.Code < 300 {
+			c := parsed[wire.Resource[spec.Cluster]](t, w.Body.String()).Spec
+			got = fmt.Sprint(c.DefaultsVersion, c.EncryptSnapshots)
+		}
+		if got != want {
+			t.Errorf("%s by %q: got %s, want %s: %s", request, agent, got, want, w.Body)
+		}
+		return w.Header().Get(wire.WarningHeader)
+	}
+	expect("2 true", "curl/8", `POST clusters {"name":"new"`)
+	expect("2 true", provider, `POST clusters {"name":"null","encrypt_snapshots":null`)
+	expect("2 false", "", `POST clusters {"name":"plain","encrypt_snapshots":false`)
+	expect("1 false", "", `POST clusters {"name":"first","defaults_version":1`)
+	expect("422", "", `POST clusters {"name":"later","defaults_version":3`)
+	if warning := expect("2 false", provider, `POST clusters {"name":"released"`); !strings.Contains(warning, "not encrypted") {
+		t.Errorf("the released provider's warning: %q", warning)
+	}
+	for source, want := range map[string]string{"new": "2 true", "plain": "2 false", "first": "1 false"} {
+		caller{t, a, a.Tokens[wire.Admin]}.do(201, fmt.Sprintf(`POST snapshots {"name":%q,"cluster_name":%[1]q}`, source))
+		expect(want, "", fmt.Sprintf(`POST clusters {"name":"%s-past","restore_from":%[1]q`, source))
+		expect(want, "", fmt.Sprintf(`POST clusters {"name":"%s-copy","snapshot_name":%[1]q`, source))
+	}
+	expect("2 true", "curl/8", `PUT clusters/new {"version":1,"kms_key_arn":"file:/key"`)
+	expect("2 true", "redoubt/devel", `PATCH clusters/new {"version":1`)
+	expect("2 false", provider, `PUT clusters/new {"version":1,"kms_key_arn":"file:/key"`)
+
+	a = apitest.StartWith(t, api.Access{DefaultKMSKeyARN: "file:/key"})
+	expect("0 false", "", `POST clusters {"name":"old"`)
+	expect("2 false", "", `PATCH clusters/old {"version":1,"defaults_version":2`)
+	if _, err := a.Etcd.Put(t.Context(), "/redoubt-control/leader/1", "older"); err != nil {
+		t.Fatal(err)
+	}
+	expect("409", "", `POST clusters {"name":"early","defaults_version":2`)
+	expect("0 false", "", `POST clusters {"name":"early"`)
+
+	a = apitest.StartWith(t, api.Access{DefaultsVersion: spec.DefaultsV2})
+	expect("2 false", "", `POST clusters {"name":"keyless"`)
+}

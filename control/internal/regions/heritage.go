@@ -1,0 +1,79 @@
+package regions
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/redoubtdb/redoubt/control/spec"
+	"github.com/redoubtdb/redoubt/control/store"
+	"github.com/redoubtdb/redoubt/internal/base/backoff"
+	"github.com/redoubtdb/redoubt/internal/storage/clusterlog"
+	"github.com/redoubtdb/redoubt/internal/storage/region/mirror"
+)
+
+// heritageKey holds a spec.Heritage in the catalog's Extra. A catalog with settings and without it has the zero value.
+const heritageKey = "heritage"
+
+// heritageTimeout bounds the read from etcd.
+const heritageTimeout = 5 * time.Second
+
+// heritage is a cluster's mirror.Config.Extra.
+func (s *Service) heritage(ctx context.Context, cluster string) (map[string]string, error) {
+	ctx, cancel := context.WithTimeout(ctx, heritageTimeout)
+	defer cancel()
+	c, err := s.Store.Clusters.Get(ctx, cluster)
+	if err != nil || c.Spec.Heritage() == (spec.Heritage{}) {
+		return nil, err
+	}
+	b, err := json.Marshal(c.Spec.Heritage())
+	return map[string]string{heritageKey: string(b)}, err
+}
+
+// inherit completes a new standby's spec from its mirror. It can be repeated.
+func (s *Service) inherit(ctx context.Context, cluster string) error {
+	h, err := s.awaitHeritage(ctx, cluster)
+	if err != nil {
+		return fmt.Errorf("read the primary region's defaults: %w", err)
+	}
+	for {
+		now, err := s.Store.Clusters.Get(ctx, cluster)
+		if err != nil {
+			return err
+		}
+		next := now.Spec
+		if next.Take(h, next.Inherit); next.Heritage() == now.Spec.Heritage() {
+			return nil
+		}
+		_, err = s.Store.Clusters.Update(ctx, "the control plane", cluster, now.Version, next)
+		if _, changed := errors.AsType[*store.VersionError](err); !changed {
+			return err
+		}
+	}
+}
+
+// awaitHeritage waits until the mirror in this region's bucket has the cluster's settings.
+func (s *Service) awaitHeritage(ctx context.Context, cluster string) (h spec.Heritage, err error) {
+	own, err := s.open(ctx, s.Own, cluster)
+	if err != nil {
+		return h, err
+	}
+	defer own.Close()
+	for {
+		catalog, err := mirror.ReadCatalog(ctx, clusterlog.Open(s.Etcd, own, nil, cluster, s.Logger))
+		if err != nil {
+			return h, err
+		}
+		if catalog != nil && catalog.Settings != nil {
+			if text := catalog.Extra[heritageKey]; text != "" {
+				err = json.Unmarshal([]byte(text), &h)
+			}
+			return h, err
+		}
+		if err := backoff.Sleep(ctx, pollEvery); err != nil {
+			return h, err
+		}
+	}
+}

@@ -1,0 +1,108 @@
+package reconcile
+
+import (
+	"context"
+	"maps"
+	"strconv"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/redoubtdb/redoubt/control/placement"
+	"github.com/redoubtdb/redoubt/control/spec"
+	"github.com/redoubtdb/redoubt/internal/base/bytesize"
+)
+
+const (
+	followParameter = "follow-etcd-leader"
+	// followersEvery is how often all clusters are read, to share out the hosts' cores.
+	followersEvery = 10 * time.Second
+)
+
+// atStart is what a node with that much memory is started with. Without maxmemory, agents apply spec.DefaultsV1.
+func (d *decider) atStart(memory bytesize.Size) map[string]string {
+	version := d.in.Cluster.Spec.DefaultsVersion
+	if version < spec.DefaultsV2 {
+		return d.in.AtStart
+	}
+	all := map[string]string{"maxmemory": strconv.FormatInt(int64(spec.MaxMemory(version, memory)), 10)}
+	maps.Copy(all, d.in.AtStart)
+	return all
+}
+
+// asFollower reports whether a cluster's parameter group or its defaults ask for follow-etcd-leader.
+func asFollower(c *Cluster, group map[string]string) (placement.Follower, bool) {
+	value, explicit := group[followParameter]
+	f := placement.Follower{Cluster: c.Name, Created: c.Created, Explicit: explicit}
+	for _, s := range c.Status.Shards {
+		for _, n := range s.Nodes {
+			f.Hosts = append(f.Hosts, n.Host)
+		}
+	}
+	if explicit {
+		return f, c.Spec.NumShards == 1 && strings.EqualFold(value, "yes")
+	}
+	return f, c.Spec.DefaultsVersion >= spec.DefaultsV2 && c.Spec.ClusterMode != spec.ModeEnabled
+}
+
+// withDefaults adds a cluster's defaults to the parameters of its group.
+func (d *Driver) withDefaults(ctx context.Context, c *Cluster, group map[string]string) (map[string]string, error) {
+	self, wants := asFollower(c, group)
+	if !wants || self.Explicit {
+		return group, nil
+	}
+	f := &d.followers
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if time.Since(f.read) > followersEvery || !f.known[c.Name] {
+		if err := f.refresh(ctx, d.cfg.Store, d.cfg.Fleet); err != nil {
+			return nil, err
+		}
+	}
+	if !placement.MayFollow(self, f.all, f.cores) {
+		return group, nil
+	}
+	all := map[string]string{followParameter: "yes"}
+	maps.Copy(all, group)
+	return all, nil
+}
+
+// followers caches the arguments of placement.MayFollow, which every cluster's pass needs.
+type followers struct {
+	mu    sync.Mutex
+	read  time.Time
+	known map[string]bool // all clusters at that time
+	all   []placement.Follower
+	cores map[string]int
+}
+
+func (f *followers) refresh(ctx context.Context, store Store, hosts Fleet) error {
+	view, err := hosts.View(ctx)
+	if err != nil {
+		return err
+	}
+	names, err := store.Clusters(ctx)
+	if err != nil {
+		return err
+	}
+	f.known, f.all, f.cores = map[string]bool{}, nil, map[string]int{}
+	for _, h := range view.Hosts {
+		f.cores[h.ID] = h.CPUs
+	}
+	for _, name := range names {
+		f.known[name] = true
+		// A cluster that cannot be read fails its own pass, and must not hold up the others.
+		c, err := store.Cluster(ctx, name)
+		if err != nil || c == nil {
+			continue
+		}
+		group, _ := store.Parameters(ctx, c.Spec.ParameterGroupName)
+		if one, wants := asFollower(c, group.Values); wants {
+			f.all = append(f.all, one)
+		}
+	}
+	if f.read = time.Now(); ctx.Err() != nil {
+		f.known = nil // the list is incomplete
+	}
+	return ctx.Err()
+}
