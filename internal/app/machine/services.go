@@ -66,19 +66,24 @@ func (s *services) agentArgs(state home.State) []string {
 	return s.args("agent", state, home.HostCert, map[string]string{
 		"host-id": state.Self.Name, "az": state.Self.AZ, "address": state.Self.Address, "memory": strconv.FormatInt(memory, 10),
 		"ports": state.Settings.Ports, "dir": s.cfg.Dir.Path(home.Agent), "engines": s.cfg.Dir.Path(home.Engines),
-		"metrics-listen": metrics, "config": state.Settings.AgentConfig,
+		"metrics-listen": metrics, "config": state.Settings.AgentConfig, "floating-address": state.Shared.EndpointAddress,
 	})
 }
 
 func (s *services) controlArgs(state home.State) []string {
 	_, metrics, _ := MetricsAddresses(state.Settings.MetricsListen)
 	path := s.cfg.Dir.Path
+	defaults := "" // an older installation may choose them in its --control-config
+	if state.Shared.Defaults != 0 {
+		defaults = strconv.Itoa(state.Shared.Defaults)
+	}
 	return s.args("control", state, home.ControlCert, map[string]string{
 		"id": state.Self.Name, "listen": state.Self.At(state.Settings.APIPort), "endpoint-address": state.Shared.EndpointAddress,
 		"tls-cert-file": path(home.ServerCert), "tls-key-file": path(home.ServerCert),
 		"etcd-issuer-cert": path(home.CA), "etcd-issuer-key": path(home.CAKey),
 		"default-kms-key-arn": strings.TrimPrefix(state.Shared.Key, "awskms:"), "backup-state": "true",
 		"temp-dir": path(home.Temp), "metrics-listen": metrics, "config": state.Settings.ControlConfig,
+		"floating-address": state.Shared.EndpointAddress, "defaults-version": defaults,
 	})
 }
 

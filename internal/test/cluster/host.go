@@ -58,6 +58,13 @@ func (h *Host) ChangeAddress() {
 	h.network.ip("route add " + h.Address + " dev " + h.link + " src " + router)
 }
 
+// TakeAddress gives the host a floating IP address, and routes that to it.
+func (h *Host) TakeAddress(address string) {
+	h.t.Helper()
+	system(h.t, h.enter("ip", "address", "replace", address, "dev", "eth0")...)
+	h.network.ip("route replace " + address + " dev " + h.link + " src " + router)
+}
+
 // signal sends a signal to the host's processes, and counts them.
 func (h *Host) signal(sig syscall.Signal) (count int) {
 	h.t.Helper()

@@ -42,7 +42,7 @@ var Commands = struct {
 	ReadOnly: []string{
 		"changes", "doctor", "health", "history", "status", "verify", "version", "server env", "server ls", "etcd ls", "standby status",
 		"snapshot decrypt", "snapshot ls", "snapshot show", "snapshot verify", "wal cat", "wal ls", "wal verify",
-		"cluster ls", "cluster show", "cluster import show", "cluster region show", "cluster snapshot ls", "cluster snapshot show",
+		"cluster ls", "cluster show", "cluster connection", "cluster import show", "cluster region show", "cluster snapshot ls", "cluster snapshot show",
 		"acl ls", "acl show", "user ls", "user show", "parameter-group ls", "parameter-group show", "token ls",
 		"host ls", "host show", "event ls", "operation ls", "operation wait",
 	},

@@ -66,6 +66,17 @@ func (m *machine) shop() (status spec.ClusterStatus) {
 	return status
 }
 
+// hasDefaults checks the defaults of the installation and of its cluster. Version 0 is that of the previous release.
+func (m *machine) hasDefaults(version int) {
+	m.t.Helper()
+	var r wire.Resource[spec.Cluster]
+	must(m.t, json.Unmarshal([]byte(m.Run(0, "cluster", "show", "shop", "--json")), &r))
+	want := spec.Heritage{DefaultsVersion: version, EncryptSnapshots: version >= spec.DefaultsV2}
+	if got, own := r.Spec.Heritage(), m.State().Shared.Defaults; got != want || own != version {
+		m.t.Errorf("server %s has version %d of the defaults and its cluster %+v, want %+v", m.Name, own, got, want)
+	}
+}
+
 // application keeps the login and the CA that the cluster was created with.
 type application struct {
 	options *redis.Options

@@ -58,6 +58,7 @@ func TestRollingUpgradeFromPrevious(t *testing.T) {
 	held := fmt.Sprintf("level %d waits for `redoubt upgrade finalize`, or until", level.Newest)
 	w.awaitNodes(a, version, current)
 	a.AwaitOutput("status --cluster shop", held)
+	a.hasDefaults(0)
 	contains(t, a.Run(0, "upgrade", "finalize", "--cluster", "shop", "--after", "30d"), held)
 
 	step("a snapshot, and a cold start with any settings that the previous release lacks")

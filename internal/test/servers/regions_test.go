@@ -3,6 +3,7 @@ package servers
 import (
 	"testing"
 
+	"github.com/redoubtdb/redoubt/control/spec"
 	"github.com/redoubtdb/redoubt/internal/app/machine/home"
 	"github.com/redoubtdb/redoubt/internal/test/cluster"
 	"github.com/redoubtdb/redoubt/internal/test/stores"
@@ -19,6 +20,7 @@ func TestTwoInstallationsAsAPair(t *testing.T) {
 	app.write(east)
 	west.AwaitReady().Run(0, "cluster", "create", "shop", "--standby", "--num-replicas-per-shard", "0", "--mirror-store", "other", "--wait")
 	app.options.TLSConfig.RootCAs.AppendCertsFromPEM([]byte(west.shop().CACertificate))
+	west.hasDefaults(spec.DefaultsV2)
 
 	step("a switchover keeps the data and the login")
 	west.Run(0, "cluster", "region", "switchover", "shop")

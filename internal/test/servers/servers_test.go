@@ -70,6 +70,7 @@ func TestMembership(t *testing.T) {
 	d.Start(join...).AwaitReady()
 	d.AwaitServers("Redundant", "d worker ready")
 	app := d.createShop()
+	d.hasDefaults(spec.DefaultsV2)
 	app.write(b)
 	contains(t, c.Run(0, "cluster", "show", "shop"), "file:"+a.Dir.Path(home.MasterKey))
 	contains(t, c.Run(0, "status", "--cluster", "shop"), "primary")
@@ -249,6 +250,7 @@ func TestOneMachine(t *testing.T) {
 	contains(t, a.Run(1, "cluster", "ls"), "recover --all")
 	a.Run(0, "recover", "--all", "--yes", "--accept-loss")
 	app.write(a)
+	a.hasDefaults(spec.DefaultsV2)
 	if tokens := a.Run(0, "token", "ls"); strings.Contains(tokens, "on server a") {
 		t.Errorf("the lost machine's token is valid again:\n%s", tokens)
 	}

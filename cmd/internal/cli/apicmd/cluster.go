@@ -61,7 +61,7 @@ func clusterResources() *resourceCommands[spec.Cluster, spec.Cluster] {
 			f.Int("at-seq", 0, "restore up to and including this log entry, instead of --at; not for a sharded source")
 		},
 		extraFields:    restoreFields,
-		prepare:        inheritFromSource,
+		prepare:        prepareCluster,
 		createOnServer: createOnServer,
 		example:        "--node-memory 2GiB --acl-name open-access --wait",
 		change:         "--num-replicas-per-shard 2 --wait",
@@ -110,6 +110,13 @@ func restoreFields(cmd *cobra.Command, fields map[string]any) error {
 	return nil
 }
 
+// prepareCluster sets what the flags' fields cannot express.
+func prepareCluster(cmd *cobra.Command, c *apiclient.Client, in *spec.Cluster) error {
+	f := cmd.Flags().Lookup("encrypt-snapshots")
+	in.PlainSnapshots = f != nil && f.Changed && f.Value.String() == "false"
+	return inheritFromSource(cmd, c, in)
+}
+
 // inheritFromSource copies the settings that a restored cluster's data and clients depend on from its source.
 func inheritFromSource(cmd *cobra.Command, c *apiclient.Client, in *spec.Cluster) error {
 	from, err := cmd.Flags().GetString("restore-from")
@@ -142,7 +149,8 @@ func clusterFlags(f *pflag.FlagSet) {
 	f.String("snapshot-window", "", "daily window for scheduled snapshots in UTC, such as 05:00-09:00 (default: one hour during the night)")
 	f.String("maintenance-window", "", "weekly window in UTC, such as sun:23:00-mon:01:30; accepted for compatibility with aws_memorydb_cluster and delays nothing, but must not overlap --snapshot-window (default: one hour during the night)")
 	f.String("kms-key-arn", "", "key that encrypts the log: an AWS KMS key ARN, or file:PATH present on every host; it can be changed but not removed")
-	f.Bool("encrypt-snapshots", false, "also encrypt snapshots with that key, so they are no longer plain RDB files")
+	f.Bool("encrypt-snapshots", false, "also encrypt snapshots with that key, so they are no longer plain RDB files (default for a new cluster: its source's, or on from --defaults-version 2)")
+	f.Int("defaults-version", 0, "1, or 2 to leave room for the program in maxmemory and keep the primary near etcd's leader (default for a new cluster: its source's, or the installation's)")
 	f.String("mirror-store", "", "the other region's store, by its name in the control plane's --mirror-store; none stops the mirror")
 	f.String("mirror-retention", "", "how far back the mirror can be restored, such as 7d (default: as for \"redoubt mirror\")")
 	f.String("description", "", "free-form description")
@@ -223,7 +231,7 @@ in place, runs planned failovers, takes snapshots and deletes them.
 
 `+exit.Help)
 	r := clusterResources()
-	cmd.AddCommand(r.list(), r.get(), r.create(), r.update(), newClusterDelete(r), newClusterFailover(), newClusterRestart(r), newClusterRotateCA(r), newClusterSnapshot(), newClusterImport(), newClusterRegion())
+	cmd.AddCommand(r.list(), r.get(), newClusterConnection(), r.create(), r.update(), newClusterDelete(r), newClusterFailover(), newClusterRestart(r), newClusterRotateCA(r), newClusterSnapshot(), newClusterImport(), newClusterRegion())
 	return cmd
 }
 
@@ -263,7 +271,7 @@ new CA: distribute it to all clients. After the control plane's --ca-overlap, no
 present certificates from the new CA and the old CA is removed.
 
 ` + exit.Help,
-		Example: "  redoubt cluster rotate-ca main --wait\n  redoubt cluster show main --json | jq -r .status.ca_certificate > ca.pem",
+		Example: "  redoubt cluster rotate-ca main --wait\n  redoubt cluster connection main --ca-file ca.pem",
 		Args:    usage.OneArg("name"),
 	}
 	w := controlapi.AddWait(cmd)

@@ -54,7 +54,7 @@ func createOnServer(cmd *cobra.Command, c *apiclient.Client, in spec.Cluster) (m
 	return made, func(w io.Writer) {
 		var status clusterState
 		if now, err := c.Clusters.Get(ctx, in.Name); err == nil { // the password must be shown anyway
-			status = readClusterStatus(now)
+			in, status = now.Spec, readClusterStatus(now)
 		}
 		printLogin(w, in, status, password)
 	}, nil
@@ -79,9 +79,12 @@ func printLogin(w io.Writer, c spec.Cluster, status clusterState, password strin
 	}
 	fmt.Fprintf(w, "\nThe password in its URL is shown only once:\n\n  %s://%s:%s@%s\n\n", scheme, c.Name, password, cmp.Or(endpoint, "ENDPOINT"))
 	if endpoint == "" {
-		fmt.Fprintf(w, "`redoubt cluster show %s` prints the endpoint once the cluster is available.\n", c.Name)
+		fmt.Fprintf(w, "`redoubt cluster connection %s` prints the endpoint once the cluster is available.\n", c.Name)
 	}
 	if c.TLSEnabled {
-		fmt.Fprintf(w, "Clients need its CA: redoubt cluster show %s --json | jq -r .status.ca_certificate\n", c.Name)
+		fmt.Fprintf(w, "Clients need its CA: `redoubt cluster connection %s` writes it to %s.\n", c.Name, caFileOf(c.Name))
+	}
+	if conn := describeConnection(c, status.ClusterStatus, caFileOf(c.Name)); conn.OneHost {
+		fmt.Fprint(w, conn.advice())
 	}
 }

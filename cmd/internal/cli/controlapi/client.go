@@ -148,7 +148,22 @@ func (a *Options) findServer() error {
 // OnServer reports whether the control plane is that of this machine's `redoubt server`, after Open.
 func (a *Options) OnServer() bool {
 	state, err := home.Find().Load()
-	return err == nil && a.api == state.APIURL()
+	return err == nil && (a.api == state.APIURL() || a.api == state.SharedAPIURL())
+}
+
+// ForOthers returns the URL and CA file with which other machines reach the control plane, after Open. If the URL
+// names one server of an installation, it also returns the addresses of the others.
+func (a *Options) ForOthers() (url, caFile string, others []string) {
+	state, err := home.Find().Load()
+	if err != nil || !a.OnServer() {
+		return a.api, a.ca, nil
+	}
+	for _, m := range state.View.Machines {
+		if m.ID != state.Self.ID && state.Shared.EndpointAddress == "" {
+			others = append(others, m.Address)
+		}
+	}
+	return state.SharedAPIURL(), a.ca, others
 }
 
 // Run returns a RunE function that calls run with an open client.

@@ -94,6 +94,7 @@ member. The command also works while etcd is down.`,
 		if *asJSON {
 			return output.JSON(cmd.OutOrStdout(), l)
 		}
+		defer fmt.Fprint(cmd.OutOrStdout(), addressNote(in.State))
 		return l.print(cmd.OutOrStdout())
 	})
 }

@@ -52,7 +52,7 @@ func (o *options) addFlags(set *pflag.FlagSet) {
 	set.StringVar(&o.token, "token", "", "join token (rdj_...)")
 	flags.AddSettings(set, o.conn.Fields(), "store", "store-endpoint", "store-path-style", "store-ca", "store-encryption", "store-kms-key", "region")
 	set.StringVar(&o.Key, "encryption-key", "", "with --init: the master key, as awskms:ARN or file:PATH (default: a new key file)")
-	set.StringVar(&o.Shared.EndpointAddress, "endpoint-address", "", "DNS name or load balancer in front of all servers, through which clients reach clusters and the API (default: the address of one server)")
+	set.StringVar(&o.Shared.EndpointAddress, "endpoint-address", "", "DNS name, floating IP or load balancer in front of all servers, through which clients reach clusters and the API (default: the address of one server)")
 	set.StringVar(&o.Self.Name, "name", "", "unique name of this server (default: the host name)")
 	set.StringVar(&o.Self.Address, "address", "", "IP address at which servers and clients reach this machine (default: detected)")
 	set.StringVar(&o.Self.AZ, "az", "", "availability zone of this machine (default: its name)")

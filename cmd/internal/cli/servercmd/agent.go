@@ -37,6 +37,7 @@ type agentOptions struct {
 	conn                connect.Options
 	hostID, az          string
 	address, bind       string
+	floating            string
 	memory              bytesize.Size
 	ports               string
 	dir, engines        string
@@ -67,9 +68,9 @@ If a node exits, the agent restarts it with exponential backoff, from half a sec
 to a minute. If that node was the primary, the agent revokes its lease immediately, so
 that another node takes over without waiting for the lease to expire.
 
-A node's memory is limited by GOMEMLIMIT (90% of it), by maxmemory (70%, which parameter
-groups cannot override) and, if the agent has its own cgroup (systemd: Delegate=yes), by
-memory.max.
+A node's memory is limited by GOMEMLIMIT (90% of it), by maxmemory (up to 70%, which
+parameter groups cannot override) and, if the agent has its own cgroup (systemd:
+Delegate=yes), by memory.max.
 
 Nodes inherit the agent's etcd, object storage and audit flags, its AWS_* environment
 variables, and the settings in --node-config. No secrets appear on their command lines.
@@ -120,6 +121,7 @@ func (o *agentOptions) addFlags(set *pflag.FlagSet) {
 	set.StringVar(&o.az, "az", "", "availability zone of this host")
 	set.StringVar(&o.address, "address", "", "IP address at which clients reach this host's nodes")
 	set.StringVar(&o.bind, "bind", "", "address that the nodes listen on (default: --address)")
+	set.StringVar(&o.floating, "floating-address", "", "floating IP address, or its DNS name, on which the relay also serves the endpoints")
 	set.Var(&o.memory, "memory", "total memory available to the nodes on this host")
 	set.StringVar(&o.ports, "ports", "6379-6479", "port range available to the nodes")
 	set.StringVar(&o.dir, "dir", "/var/lib/redoubt", "directory for the nodes' files")
@@ -213,6 +215,9 @@ func (o *agentOptions) dialAsNode(ctx context.Context, file string) (*clientv3.C
 // relayFlags returns the flags that only the relay gets.
 func (o *agentOptions) relayFlags() (map[string]string, error) {
 	flags := map[string]string{}
+	if o.floating != "" {
+		flags["floating-address"] = o.floating
+	}
 	if len(o.wrap.specs) > 0 {
 		flags["encryption-key"] = strings.Join(o.wrap.specs, ",")
 	}

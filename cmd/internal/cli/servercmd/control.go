@@ -28,6 +28,7 @@ import (
 	"github.com/redoubtdb/redoubt/control/reconcile"
 	"github.com/redoubtdb/redoubt/internal/app/reshard"
 	"github.com/redoubtdb/redoubt/internal/base/bytesize"
+	"github.com/redoubtdb/redoubt/internal/base/floating"
 	"github.com/redoubtdb/redoubt/internal/crypto/tlsfiles"
 	"github.com/redoubtdb/redoubt/internal/telemetry/certexpiry"
 	"github.com/redoubtdb/redoubt/internal/telemetry/metricsserver"
@@ -40,7 +41,7 @@ type controlOptions struct {
 	conn                connect.Options
 	etcds               etcdClusters
 	access              accessOptions
-	listen              string
+	listen, floating    string
 	tlsCert, tlsKey     string
 	dir                 string
 	names               []string
@@ -110,6 +111,7 @@ func (o *controlOptions) addFlags(set *pflag.FlagSet) {
 	o.conn.AddBackendFlags(set)
 	set.Var(&o.etcds, "etcd-cluster", "additional etcd cluster to register at startup, as NAME=URL,URL; can be repeated")
 	set.StringVar(&o.listen, "listen", ":8443", "address to serve the API on")
+	set.StringVar(&o.floating, "floating-address", "", "floating IP address, or its DNS name, on which to serve the API as well")
 	set.StringVar(&o.tlsCert, "tls-cert-file", "", "certificate file for the API (default: a self-signed certificate created in --dir)")
 	set.StringVar(&o.tlsKey, "tls-key-file", "", "private key file for that certificate")
 	set.StringVar(&o.dir, "dir", "./redoubt-control", "directory for the self-signed certificate")
@@ -210,10 +212,11 @@ func runControl(cmd *cobra.Command, o *controlOptions) (err error) {
 		return err
 	}
 	defer stop()
-	s, err := api.Serve(ctx, o.listen, p.API(), certificate.Config, log)
+	ln, err := new(net.ListenConfig).Listen(ctx, "tcp", o.listen)
 	if err != nil {
-		return err
+		return fmt.Errorf("API: %w", err)
 	}
+	s := api.ServeOn(ctx, floating.Extend(ln, o.floating, log), p.API(), certificate.Config, log)
 	defer func() { err = errors.Join(err, s.Close()) }()
 	m, err := o.metrics.start(ctx, registry, func() error { return nil })
 	if err != nil {

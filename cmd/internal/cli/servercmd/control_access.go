@@ -28,6 +28,7 @@ type accessOptions struct {
 
 func (o *accessOptions) addFlags(set *pflag.FlagSet) {
 	set.StringVar(&o.DefaultKMSKeyARN, "default-kms-key-arn", "", "kms_key_arn for new clusters that do not set one (default: their logs are not encrypted)")
+	set.IntVar(&o.DefaultsVersion, "defaults-version", 0, "defaults_version for new clusters that neither set nor inherit one (default 1)")
 	set.StringVar(&o.oidcFile, "oidc-file", "", "YAML file with the OpenID Connect identities that may use the API")
 	set.StringSliceVar(&o.proxies, "trusted-proxies", nil, "addresses or networks of HTTP proxies whose X-Forwarded-For header is trusted, such as 10.0.0.0/24")
 	o.ChangesMemory = api.DefaultChangesMemory
@@ -41,6 +42,9 @@ func (o *accessOptions) check(cmd *cobra.Command) (err error) {
 	}
 	if err := spec.CheckKMSKey(o.DefaultKMSKeyARN); err != nil && o.DefaultKMSKeyARN != "" {
 		return usage.Errorf(cmd, "--default-kms-key-arn %w", err)
+	}
+	if o.DefaultsVersion < 0 || o.DefaultsVersion > spec.NewestDefaults {
+		return usage.Errorf(cmd, "--defaults-version must be between %d and %d, not %d", spec.DefaultsV1, spec.NewestDefaults, o.DefaultsVersion)
 	}
 	for _, text := range o.proxies {
 		text = strings.TrimSpace(text)

@@ -27,6 +27,7 @@ type relayOptions struct {
 	conn                connect.Options
 	hostID              string
 	address, bind       string
+	floating            string
 	maxClients          int
 	only                clusterEndpointOptions
 	sidecar             sidecarOptions
@@ -39,8 +40,8 @@ const relayLong = `Forwards clients to a cluster's primary. Their connections su
 primary, and each command runs exactly once.
 
 With --nodes, the relay runs next to your application and serves one standalone cluster
-on --listen. It learns the other nodes from those given, and needs no access to etcd or
-S3. Clients log in through it as usual.
+on --listen. It learns all nodes from the given nodes or endpoints, and needs no access
+to etcd or S3. Clients log in through it as usual.
 
 With --etcd, it serves the primary and reader ports of all clusters that the control
 plane manages. The agent starts such a relay on each host, and leaves it running when
@@ -102,6 +103,7 @@ func (o *relayOptions) addFlags(set *pflag.FlagSet) {
 	set.StringVar(&o.hostID, "host-id", hostname, "unique name of this host")
 	set.StringVar(&o.address, "address", "", "address at which clients reach this host (default: --bind)")
 	set.StringVar(&o.bind, "bind", "", "address to listen on (default: all interfaces)")
+	set.StringVar(&o.floating, "floating-address", "", "floating IP address, or its DNS name, to listen on as well as --bind")
 	set.IntVar(&o.maxClients, "maxclients", endpoint.DefaultMaxClients, "maximum number of client connections per port")
 	o.only.addFlags(set)
 	o.wrap.addFlags(set)
@@ -125,7 +127,7 @@ func runRelay(cmd *cobra.Command, o *relayOptions) (err error) {
 	}
 	defer func() { err = errors.Join(err, connect.CloseEtcd(cli)) }()
 	registry := metricsserver.NewRegistry()
-	cfg := endpoint.Config{ID: o.hostID, Bind: o.bind, Address: o.address, Version: node.Version(), MaxClients: o.maxClients, Etcd: cli, Logger: log, Metrics: registry}
+	cfg := endpoint.Config{ID: o.hostID, Bind: o.bind, Shared: o.floating, Address: o.address, Version: node.Version(), MaxClients: o.maxClients, Etcd: cli, Logger: log, Metrics: registry}
 	if o.only.endpoint != "" {
 		h, err := endpoint.Open(cfg)
 		if err != nil {

@@ -34,7 +34,7 @@ type sidecarOptions struct {
 
 func (o *sidecarOptions) addFlags(to *pflag.FlagSet) {
 	set := new(pflag.FlagSet)
-	set.StringSliceVar(&o.nodes, "nodes", nil, "HOST:PORT of one or more nodes of a standalone cluster, used instead of --etcd")
+	set.StringSliceVar(&o.nodes, "nodes", nil, "HOST:PORT of one or more nodes or endpoints of a standalone cluster, used instead of --etcd")
 	set.StringVar(&o.listen, "listen", endpoint.DefaultSidecarListen, "with --nodes: address for clients")
 	set.BoolVar(&o.nodeTLS, "node-tls", false, "connect to the nodes' TLS ports; implied by the other --node- flags")
 	set.StringVar(&o.nodeFiles.CAFile, "node-ca", "", "CA file for verifying the nodes (default: the system's CAs)")

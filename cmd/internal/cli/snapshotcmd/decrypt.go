@@ -14,6 +14,7 @@ import (
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/flags"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/output"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/usage"
+	"github.com/redoubtdb/redoubt/internal/base/printable"
 	"github.com/redoubtdb/redoubt/internal/crypto/keyring"
 )
 
@@ -24,22 +25,30 @@ func newSnapshotDecrypt() *cobra.Command {
 RDB file. The command needs the master key that the shard used at the time, but no
 access to the cluster. "redoubt snapshot import" reads encrypted files directly.
 
+FILE may be - for standard input. On a machine of "redoubt server", the key defaults to
+the installation's. With --out -, check the exit code: damage ends the output early.
+
 ` + exit.Help,
-		Example: `  aws s3 cp s3://shop-redoubt/prod/shop/snapshots/first/0000.rdb first.enc
+		Example: `  aws s3 cp s3://shop-redoubt/prod/shop/snapshots/first/0000.rdb - | redoubt snapshot decrypt -
   redoubt snapshot decrypt first.enc --out dump.rdb --encryption-key file:/etc/redoubt/key`,
 		Args: usage.OneArg("file"),
 	}
 	var o connect.Encryption
 	flags.AddSettings(cmd.Flags(), o.Fields(), "encryption-key")
-	out := cmd.Flags().String("out", "dump.rdb", "output file, which must not exist yet")
+	out := cmd.Flags().String("out", "dump.rdb", "output file, which must not exist yet, or - for standard output")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		if !cmd.Flags().Changed("encryption-key") {
+			if _, err := connect.UseServer(cmd, &flags.Sources{From: map[string]flags.Source{}}); err != nil {
+				return err
+			}
+		}
 		master, err := o.Open(cmd)
 		if err != nil {
 			return err
 		}
 		p := output.NewProgress(cmd.ErrOrStderr(), "decrypting")
 		defer p.Done()
-		if err := decryptFile(cmd.Context(), keyring.New(master, nil, ""), args[0], *out, p); err != nil {
+		if err := decryptFile(cmd, keyring.New(master, nil, ""), args[0], *out, p); err != nil {
 			return fmt.Errorf("decrypt %s: %w", args[0], err)
 		}
 		return nil
@@ -48,15 +57,22 @@ access to the cluster. "redoubt snapshot import" reads encrypted files directly.
 }
 
 // decryptFile leaves a whole file or none.
-func decryptFile(ctx context.Context, keys *keyring.Keys, from, to string, p *output.Progress) (err error) {
-	in, err := os.Open(from)
-	if err != nil {
-		return err
+func decryptFile(cmd *cobra.Command, keys *keyring.Keys, from, to string, p *output.Progress) (err error) {
+	ctx, in := cmd.Context(), cmd.InOrStdin()
+	if from != "-" {
+		f, err := os.Open(from)
+		if err != nil {
+			return err
+		}
+		defer f.Close() // only read from
+		in = f
 	}
-	defer in.Close() // only read from
 	content, err := keys.OpenFile(ctx, in)
 	if err != nil {
 		return err
+	}
+	if to == "-" {
+		return copyDecrypted(ctx, printable.Raw(cmd.OutOrStdout()), content, p)
 	}
 	out, err := os.OpenFile(to, os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o600)
 	if err != nil {
@@ -67,11 +83,18 @@ func decryptFile(ctx context.Context, keys *keyring.Keys, from, to string, p *ou
 			err = errors.Join(err, os.Remove(to))
 		}
 	}()
+	if err := copyDecrypted(ctx, out, content, p); err != nil {
+		return err
+	}
+	return out.Sync()
+}
+
+func copyDecrypted(ctx context.Context, out io.Writer, content io.Reader, p *output.Progress) error {
 	const step = 64 << 20
 	for done := int64(0); ctx.Err() == nil; done += step {
 		p.Set("decrypting, %s done", output.Size(done))
 		if _, err := io.CopyN(out, content, step); errors.Is(err, io.EOF) {
-			return out.Sync()
+			return nil
 		} else if err != nil {
 			return err
 		}

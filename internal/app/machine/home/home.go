@@ -23,8 +23,10 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"net"
 	"os"
 	"path/filepath"
+	"strconv"
 	"strings"
 
 	"github.com/redoubtdb/redoubt/internal/app/machine/roster"
@@ -130,6 +132,11 @@ func (s State) Joined() bool { return s.View.Generation > 0 }
 
 // APIURL is the address of this machine's control plane.
 func (s State) APIURL() string { return "https://" + s.Self.At(s.Settings.APIPort) }
+
+// SharedAPIURL is the API's address for other machines. Without a shared address, it is APIURL.
+func (s State) SharedAPIURL() string {
+	return "https://" + net.JoinHostPort(cmp.Or(s.Shared.EndpointAddress, s.Self.Address), strconv.Itoa(s.Settings.APIPort))
+}
 
 // Load returns the state. With ErrNotSetUp, it returns what an unfinished setup or a removal has left.
 func (d Dir) Load() (s State, err error) {

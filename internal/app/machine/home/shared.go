@@ -27,6 +27,8 @@ type Shared struct {
 	StoreKMSKey     string `json:"store_kms_key,omitempty"`
 	Region          string `json:"region,omitempty"`
 	EndpointAddress string `json:"endpoint_address,omitempty"`
+	// Defaults is the defaults_version of new clusters, fixed when the installation is founded.
+	Defaults int `json:"defaults,omitempty"`
 	// Key names the master key: awskms:ARN, or file:PATH in the first machine's directory. Clusters' specs refer to it,
 	// so every machine keeps the key at that path.
 	Key string `json:"key"`

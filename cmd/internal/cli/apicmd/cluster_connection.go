@@ -1,0 +1,205 @@
+package apicmd
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/redoubtdb/redoubt/cmd/internal/cli/controlapi"
+	"github.com/redoubtdb/redoubt/cmd/internal/cli/exit"
+	"github.com/redoubtdb/redoubt/cmd/internal/cli/output"
+	"github.com/redoubtdb/redoubt/cmd/internal/cli/usage"
+	apiclient "github.com/redoubtdb/redoubt/control/client"
+	"github.com/redoubtdb/redoubt/control/spec"
+	"github.com/redoubtdb/redoubt/internal/base/atomicfile"
+	"github.com/redoubtdb/redoubt/internal/base/textfile"
+	"github.com/redoubtdb/redoubt/node/endpoint"
+)
+
+const connectionHelp = `Prints what an application needs to connect to a cluster: its URL, addresses and users,
+and the command for a sidecar relay. The cluster's CA is written to NAME-ca.pem.
+
+Without a name, it prints what Terraform and other API clients need, as shell variables.
+The API's CA is written to redoubt-api.pem.
+
+The output has no password or token, and an earlier CA file is replaced.
+
+` + exit.Help
+
+func newClusterConnection() *cobra.Command {
+	cmd := &cobra.Command{
+		Use: "connection [NAME]", Short: "Print how applications and Terraform connect, and save the CA", Long: connectionHelp,
+		Example: "  redoubt cluster connection main\n  redoubt cluster connection --ca-file api.pem",
+		Args: func(cmd *cobra.Command, args []string) error {
+			if len(args) == 0 {
+				return nil
+			}
+			return usage.OneArg("name")(cmd, args)
+		},
+	}
+	caFile := cmd.Flags().String("ca-file", "", "file to write the CA to")
+	a := controlapi.AddFlags(cmd)
+	cmd.RunE = controlapi.Run(a, func(cmd *cobra.Command, c *apiclient.Client, args []string) (err error) {
+		var result interface{ print(io.Writer) error }
+		if len(args) == 0 {
+			result, err = connectToAPI(cmd, c, a, cmp.Or(*caFile, "redoubt-api.pem"))
+		} else {
+			result, err = connectToCluster(cmd, c, args[0], cmp.Or(*caFile, caFileOf(args[0])))
+		}
+		if err != nil {
+			return err
+		}
+		if *a.JSON {
+			return output.JSON(cmd.OutOrStdout(), result)
+		}
+		return result.print(cmd.OutOrStdout())
+	})
+	return cmd
+}
+
+func caFileOf(cluster string) string { return cluster + "-ca.pem" }
+
+// saveCA replaces no file that has anything but certificates, so a wrong path cannot destroy a key.
+func saveCA(path string, ca []byte) error {
+	switch info, err := os.Stat(path); {
+	case errors.Is(err, fs.ErrNotExist):
+	case err != nil:
+		return err
+	case !info.Mode().IsRegular() || info.Size() > 0 && !hasOnlyCertificates(path):
+		return fmt.Errorf("%s exists and is not a CA file: choose another --ca-file", path)
+	}
+	return atomicfile.Write(path, ca, 0o644)
+}
+
+func hasOnlyCertificates(path string) bool {
+	b, err := textfile.ReadPEM(path)
+	n := strings.Count(string(b), "-----BEGIN CERTIFICATE-----")
+	return err == nil && n > 0 && n == strings.Count(string(b), "-----BEGIN ")
+}
+
+// clusterConnection is the result of `cluster connection NAME`.
+type clusterConnection struct {
+	URL       string   `json:"url"`
+	ReaderURL string   `json:"reader_url,omitempty"`
+	Addresses []string `json:"addresses"`
+	// OneHost is set if the URL names one host, for lack of a shared address.
+	OneHost bool     `json:"one_host"`
+	Users   []string `json:"users"`
+	CAFile  string   `json:"ca_file,omitempty"`
+	Sidecar string   `json:"sidecar,omitempty"` // none in cluster mode
+}
+
+func describeConnection(c spec.Cluster, status spec.ClusterStatus, caFile string) clusterConnection {
+	conn, scheme := clusterConnection{OneHost: len(status.EndpointHosts) > 0}, "redis://"
+	if c.TLSEnabled {
+		conn.CAFile, scheme = caFile, "rediss://"
+	}
+	conn.URL, conn.Addresses = scheme+hostPort(status.ClusterEndpoint), []string{hostPort(status.ClusterEndpoint)}
+	if readers := hostPort(status.ReaderEndpoint); readers != "" {
+		conn.ReaderURL = scheme + readers
+	}
+	for _, host := range status.EndpointHosts {
+		if host != status.ClusterEndpoint.Address {
+			conn.Addresses = append(conn.Addresses, hostPort(spec.Endpoint{Address: host, Port: status.ClusterEndpoint.Port}))
+		}
+	}
+	if c.ClusterMode != spec.ModeEnabled {
+		if conn.Sidecar = "redoubt relay --nodes " + output.ShellQuote(strings.Join(conn.Addresses, ",")); c.TLSEnabled {
+			conn.Sidecar += " --node-ca " + output.ShellQuote(caFile)
+		}
+	}
+	return conn
+}
+
+func connectToCluster(cmd *cobra.Command, c *apiclient.Client, name, caFile string) (conn clusterConnection, err error) {
+	found, err := c.Clusters.Get(cmd.Context(), name)
+	if err != nil {
+		return conn, err
+	}
+	status := readClusterStatus(found)
+	if status.ClusterEndpoint.Address == "" || found.Spec.TLSEnabled && status.CACertificate == "" {
+		return conn, fmt.Errorf("cluster %s has no endpoint: its status is %s", name, status.phase(found.Deleting))
+	}
+	acl, err := c.ACLs.Get(cmd.Context(), found.Spec.ACLName)
+	if err != nil {
+		return conn, err
+	}
+	conn = describeConnection(found.Spec, status.ClusterStatus, caFile)
+	if conn.Users = acl.Spec.UserNames; conn.CAFile != "" {
+		err = saveCA(caFile, []byte(status.CACertificate))
+	}
+	return conn, err
+}
+
+func (c clusterConnection) print(w io.Writer) error {
+	err := output.Details(w, [][2]string{{"url", c.URL}, {"readers", c.ReaderURL}, {"users", strings.Join(c.Users, ", ")}, {"ca file", c.CAFile}})
+	if err == nil {
+		_, err = io.WriteString(w, c.advice())
+	}
+	return err
+}
+
+// advice says how clients survive the loss of a machine.
+func (c clusterConnection) advice() (text string) {
+	if c.OneHost {
+		text = "\nThis URL names one machine and fails with it, because no --endpoint-address is set.\n" +
+			"Every machine serves the cluster: " + strings.Join(c.Addresses, ", ") + "\n"
+	}
+	if c.Sidecar != "" {
+		return text + "\nTo stay connected when a machine fails, run a sidecar next to your application:\n\n  " + c.Sidecar +
+			"\n\nThe application then connects to " + endpoint.DefaultSidecarListen + " with the same login, without TLS.\n"
+	}
+	if c.OneHost {
+		text += "Give your cluster client all of these addresses.\n"
+	}
+	return text
+}
+
+// apiConnection is the result of `cluster connection`.
+type apiConnection struct {
+	URL string `json:"url"`
+	// Others are the other servers' addresses, for lack of a shared one.
+	Others []string `json:"other_servers,omitempty"`
+	CAFile string   `json:"ca_file,omitempty"`
+}
+
+func connectToAPI(cmd *cobra.Command, c *apiclient.Client, a *controlapi.Options, caFile string) (conn apiConnection, err error) {
+	if _, err := c.OwnToken(cmd.Context()); err != nil { // this verifies the CA
+		return conn, err
+	}
+	var from string
+	if conn.URL, from, conn.Others = a.ForOthers(); from == "" {
+		return conn, nil
+	}
+	ca, err := textfile.ReadPEM(from)
+	if err != nil {
+		return conn, err
+	}
+	if !hasOnlyCertificates(from) {
+		return conn, fmt.Errorf("%s has more than certificates, so it is not copied", from)
+	}
+	if conn.CAFile, err = filepath.Abs(caFile); err != nil {
+		return conn, err
+	}
+	return conn, saveCA(caFile, ca)
+}
+
+func (c apiConnection) print(w io.Writer) error {
+	text := "export REDOUBT_API=" + output.ShellQuote(c.URL) + "\n"
+	if c.CAFile != "" {
+		text += "export REDOUBT_API_CA=" + output.ShellQuote(c.CAFile) + "\n"
+	}
+	text += "# Set REDOUBT_TOKEN to a token from: redoubt token create --role operate\n"
+	if len(c.Others) > 0 {
+		text += "# This URL names one machine, because no --endpoint-address is set. The API also runs on " + strings.Join(c.Others, ", ") + ".\n"
+	}
+	_, err := io.WriteString(w, text)
+	return err
+}

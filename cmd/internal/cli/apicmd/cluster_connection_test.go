@@ -1,0 +1,37 @@
+package apicmd
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/redoubtdb/redoubt/control/spec"
+)
+
+func TestConnectionAdvice(t *testing.T) {
+	status := spec.ClusterStatus{ClusterEndpoint: spec.Endpoint{Address: "b", Port: 7}, EndpointHosts: []string{"a", "b"}}
+	for want, c := range map[string]spec.Cluster{
+		"--nodes b:7,a:7 --node-ca 'the ca'\n": {TLSEnabled: true},
+		"--nodes b:7,a:7\n":                    {},
+		"b:7, a:7\nGive your cluster client":   {ClusterMode: spec.ModeEnabled},
+	} {
+		if got := describeConnection(c, status, "the ca").advice(); !strings.Contains(got, want) || !strings.Contains(got, "names one machine") {
+			t.Errorf("want %q in:\n%s", want, got)
+		}
+	}
+}
+
+func TestCAReplacesOnlyCertificates(t *testing.T) {
+	const ca = "-----BEGIN CERTIFICATE-----\nAA==\n-----END CERTIFICATE-----\n"
+	path := filepath.Join(t.TempDir(), "file")
+	for before, replaced := range map[string]bool{"": true, ca + ca: true, "0123abcd\n": false, ca + strings.ReplaceAll(ca, "CERTIFICATE", "PRIVATE KEY"): false} {
+		if err := os.WriteFile(path, []byte(before), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		err := saveCA(path, []byte(ca))
+		if after, _ := os.ReadFile(path); (err == nil) != replaced || (string(after) == before) == replaced {
+			t.Errorf("%q became %q: %v", before, after, err)
+		}
+	}
+}
