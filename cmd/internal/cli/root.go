@@ -37,7 +37,7 @@ failover, and keeps everything older than a few seconds in object storage.
 Start with "redoubt dev", which runs a complete Redoubt in one process on this machine.
 The commands under Operations find it by its directory (--dir, default ./redoubt-data),
 or connect to a cluster with --cluster, --etcd and --store. For production, run
-"redoubt server" on three machines.
+"redoubt server" on three machines. There, or with a token, --cluster is enough.
 
 `+exit.Help)
 	root.Version = node.Version()

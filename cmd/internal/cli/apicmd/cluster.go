@@ -56,6 +56,7 @@ func clusterResources() *resourceCommands[spec.Cluster, spec.Cluster] {
 			f.Bool("skip-unsupported", false, "skip unsupported data in those files, such as module values")
 			f.Bool("skip-unsupported-indexes", false, "skip unsupported search indexes in those files, but no keys")
 			f.Bool("standby", false, "create the standby of the cluster with this name in --mirror-store")
+			f.Lookup("standby").Hidden = true // the former spelling of `redoubt standby create`
 			f.String("restore-from", "", "source cluster for point-in-time recovery")
 			f.String("at", "", "point in time to restore, such as 2026-12-18T14:31:59Z or -10m (default: now)")
 			f.Int("at-seq", 0, "restore up to and including this log entry, instead of --at; not for a sharded source")
@@ -227,7 +228,8 @@ func (s clusterState) print(w io.Writer, d *wire.Deletion) error {
 func NewCluster() *cobra.Command {
 	cmd := usage.Group("cluster", "Create, update and delete clusters through the control plane",
 		`Manages the clusters of a control plane ("redoubt control"): creates them, updates them
-in place, runs planned failovers, takes snapshots and deletes them.
+in place and deletes them. For failovers, snapshots, imports and standby regions, use
+the commands under Operations with --cluster.
 
 `+exit.Help)
 	r := clusterResources()
@@ -237,7 +239,7 @@ in place, runs planned failovers, takes snapshots and deletes them.
 
 func newClusterDelete(r *resourceCommands[spec.Cluster, spec.Cluster]) *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "delete NAME", Aliases: []string{"rm"}, Short: "Delete a cluster and its data",
+		Use: "delete NAME", Aliases: []string{"rm", "remove"}, Short: "Delete a cluster and its data",
 		Long: `Deletes a cluster and all its data. Its manual snapshots are kept. --final-snapshot-name
 takes one more snapshot first; if that snapshot fails, nothing is deleted. The command
 does not ask for confirmation.
@@ -292,10 +294,9 @@ present certificates from the new CA and the old CA is removed.
 
 func newClusterFailover() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "failover NAME", Short: "Run a planned failover from a shard's primary to a replica",
-		Long: `Runs a planned failover of a shard through the control plane; "redoubt failover" does
-the same without one. No acknowledged write is lost. If a primary fails, no action is
-needed: failover is automatic.
+		Use: "failover NAME", Hidden: true, Short: "Run a planned failover from a shard's primary to a replica",
+		Long: `Runs a planned failover of a shard through the control plane. This is the former
+spelling of "redoubt failover --cluster NAME".
 
 ` + exit.Help,
 		Example: "  redoubt cluster failover main --wait\n  redoubt cluster failover main --to main-0001-002",
@@ -305,31 +306,23 @@ needed: failover is automatic.
 	to := cmd.Flags().String("to", "", "replica to promote (default: any replica)")
 	w := controlapi.AddWait(cmd)
 	a := controlapi.AddFlags(cmd)
-	cmd.RunE = controlapi.Run(a, func(cmd *cobra.Command, c *apiclient.Client, args []string) error {
-		op, err := c.Clusters.Failover(cmd.Context(), args[0], wire.Failover{Shard: *shard, To: *to})
-		if err != nil {
-			return err
-		}
-		if err := w.Follow(cmd, c, op.ID); err != nil {
-			return err
-		}
-		if *a.JSON {
-			return output.JSON(cmd.OutOrStdout(), op)
-		}
-		return w.Report(cmd.OutOrStdout(), fmt.Sprintf("Shard %s of cluster %s", op.Arguments[wire.ArgShard], args[0]), "is failing over", "has failed over", op.ID)
-	})
+	cmd.RunE = runCall(a, w, func(c Call) error { return c.Failover(wire.Failover{Shard: *shard, To: *to}) })
 	return cmd
 }
 
-// newClusterSnapshot is the snapshots that the control plane knows of. `redoubt
-// snapshot` works on the object storage itself.
 func newClusterSnapshot() *cobra.Command {
 	cmd := usage.Group("snapshot", "Create, list and delete snapshots through the control plane",
-		`Manages the snapshots of a control plane's clusters. By contrast, "redoubt snapshot"
-works directly on object storage, needs no control plane, and can also verify snapshots.
+		`Manages the snapshots of a control plane's clusters. This is the former spelling of
+"redoubt snapshot".
 
 `+exit.Help)
-	r := &resourceCommands[spec.Snapshot, spec.Snapshot]{
+	cmd.Hidden = true
+	cmd.AddCommand(snapshotResources().commands()...)
+	return cmd
+}
+
+func snapshotResources() *resourceCommands[spec.Snapshot, spec.Snapshot] {
+	return &resourceCommands[spec.Snapshot, spec.Snapshot]{
 		group: "cluster snapshot", one: "Snapshot", a: "a snapshot", many: "snapshots", async: true,
 		about:     "Creates a snapshot of a cluster's current state. The control plane builds it without\nputting load on the nodes, and verifies it before publishing it. It holds all shards at\none moment, also during resharding, and can be restored into any number of shards.",
 		resources: func(c *apiclient.Client) *apiclient.Resources[spec.Snapshot, spec.Snapshot] { return c.Snapshots },
@@ -342,8 +335,6 @@ works directly on object storage, needs no control plane, and can also verify sn
 		heads: []string{"NAME", "CLUSTER", "STATUS", "MADE", "SIZE", "KEYS"},
 		row:   snapshotRow,
 	}
-	cmd.AddCommand(r.commands()...)
-	return cmd
 }
 
 func snapshotRow(r *wire.Resource[spec.Snapshot]) []string {

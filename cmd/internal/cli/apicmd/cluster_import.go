@@ -1,34 +1,22 @@
 package apicmd
 
 import (
-	"context"
-	"fmt"
-	"os"
-	"strings"
-
 	"github.com/spf13/cobra"
 
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/controlapi"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/exit"
-	"github.com/redoubtdb/redoubt/cmd/internal/cli/flags"
-	"github.com/redoubtdb/redoubt/cmd/internal/cli/output"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/usage"
-	apiclient "github.com/redoubtdb/redoubt/control/client"
-	"github.com/redoubtdb/redoubt/control/spec"
 	"github.com/redoubtdb/redoubt/control/wire"
-	"github.com/redoubtdb/redoubt/internal/app/importer"
-	"github.com/redoubtdb/redoubt/internal/base/moment"
-	"github.com/redoubtdb/redoubt/internal/base/textfile"
 )
 
 func newClusterImport() *cobra.Command {
 	cmd := usage.Group("import", "Migrate from a running Redis or Valkey server through the control plane",
 		`The control plane copies running servers into an empty cluster and replicates their
 writes until you switch or cancel. During the import, the cluster serves reads and
-rejects writes. "redoubt import" does the same from this machine, without a control
-plane.
+rejects writes. This is the former spelling of "redoubt import --background".
 
 `+exit.Help)
+	cmd.Hidden = true
 	cmd.AddCommand(newClusterImportStart(), newClusterImportShow(), newClusterImportSwitch(), newClusterImportCancel())
 	return cmd
 }
@@ -55,63 +43,8 @@ password, given in the URL, in --from-password-file or in REDOUBT_FROM_PASSWORD.
 	f.BoolVar(&in.SkipUnsupported, "skip-unsupported", false, "skip unsupported data, such as module values")
 	f.BoolVar(&in.SkipUnsupportedIndexes, "skip-unsupported-indexes", false, "skip and list search indexes that cannot be imported, but no keys")
 	w, a := controlapi.AddWait(cmd), controlapi.AddFlags(cmd)
-	cmd.RunE = controlapi.Run(a, func(cmd *cobra.Command, c *apiclient.Client, args []string) error {
-		if err := readImportLogin(cmd, &in); err != nil {
-			return err
-		}
-		if _, err := c.Clusters.StartImport(cmd.Context(), args[0], in); err != nil {
-			return err
-		}
-		want := wire.ImportCopying
-		if w.Wait {
-			want = wire.ImportFollowing
-		}
-		return awaitImport(cmd, w, c, a, args[0], want)
-	})
+	cmd.RunE = runImport(a, w, func(c Call) (*wire.Import, error) { return c.StartImport(in, w.Wait) })
 	return cmd
-}
-
-// readImportLogin reads the files that flags name, and takes passwords out of the URLs.
-func readImportLogin(cmd *cobra.Command, in *wire.NewImport) error {
-	if len(in.Sources) == 0 {
-		return usage.Errorf(cmd, "--from must be given, such as redis://old.example.com:6379")
-	}
-	if path := cmd.Flag("from-password-file").Value.String(); path != "" {
-		password, err := textfile.ReadPassword(path)
-		if err != nil {
-			return usage.Errorf(cmd, "--from-password-file: %w", err)
-		}
-		in.Password = wire.Secret(password)
-	}
-	for flag, to := range map[string]*string{"from-ca": &in.CACertificate, "from-cert": &in.ClientCertificate, "from-key": (*string)(&in.ClientKey)} {
-		if path := cmd.Flag(flag).Value.String(); path != "" {
-			b, err := textfile.ReadPEM(path)
-			if err != nil {
-				return usage.Errorf(cmd, "--%s: %w", flag, err)
-			}
-			*to = strings.TrimRight(string(b), "\r\n")
-		}
-	}
-	for i, text := range in.Sources {
-		s, err := importer.ParseURL(text)
-		if err != nil {
-			return usage.Errorf(cmd, "--from: %w", err)
-		}
-		if spec.CheckImportSources([]string{text}) != nil { // the API takes only plain URLs
-			in.Sources[i] = s.URL()
-		}
-		if s.Password == "" {
-			continue
-		}
-		if in.Password != "" && string(in.Password) != s.Password {
-			return usage.Errorf(cmd, "all sources must use the same password: specify it once")
-		}
-		in.Password = wire.Secret(s.Password)
-	}
-	if in.Password == "" {
-		in.Password = wire.Secret(os.Getenv(flags.EnvName("from-password")))
-	}
-	return nil
 }
 
 func newClusterImportShow() *cobra.Command {
@@ -121,13 +54,7 @@ func newClusterImportShow() *cobra.Command {
 		Example: "  redoubt cluster import show main", Args: usage.OneArg("name"),
 	}
 	a := controlapi.AddFlags(cmd)
-	cmd.RunE = controlapi.Run(a, func(cmd *cobra.Command, c *apiclient.Client, args []string) error {
-		now, err := c.Clusters.Import(cmd.Context(), args[0])
-		if err != nil {
-			return err
-		}
-		return printClusterImport(cmd, a, now)
-	})
+	cmd.RunE = runImport(a, nil, func(c Call) (*wire.Import, error) { return c.client.Clusters.Import(c.cmd.Context(), c.cluster) })
 	return cmd
 }
 
@@ -146,12 +73,7 @@ keeps replicating.
 	cmd.Flags().BoolVar(&in.Force, "force", false, "if the sources are lost: enable writes on the cluster even though it may lack their last writes")
 	cmd.Flags().BoolVar(&in.WritersStopped, "writers-stopped", false, "confirm that all writers are stopped, so the sources are not paused; for sources that do not allow PSYNC or CLIENT PAUSE")
 	w, a := controlapi.AlwaysWait(cmd), controlapi.AddFlags(cmd)
-	cmd.RunE = controlapi.Run(a, func(cmd *cobra.Command, c *apiclient.Client, args []string) error {
-		if _, err := c.Clusters.SwitchImport(cmd.Context(), args[0], in); err != nil {
-			return err
-		}
-		return awaitImport(cmd, w, c, a, args[0], wire.ImportSwitched)
-	})
+	cmd.RunE = runImport(a, w, func(c Call) (*wire.Import, error) { return c.SwitchImport(in) })
 	return cmd
 }
 
@@ -162,45 +84,20 @@ func newClusterImportCancel() *cobra.Command {
 		Example: "  redoubt cluster import cancel main", Args: usage.OneArg("name"),
 	}
 	w, a := controlapi.AlwaysWait(cmd), controlapi.AddFlags(cmd)
-	cmd.RunE = controlapi.Run(a, func(cmd *cobra.Command, c *apiclient.Client, args []string) error {
-		if _, err := c.Clusters.CancelImport(cmd.Context(), args[0]); err != nil {
-			return err
-		}
-		return awaitImport(cmd, w, c, a, args[0], wire.ImportCanceled)
-	})
+	cmd.RunE = runImport(a, w, func(c Call) (*wire.Import, error) { return c.CancelImport() })
 	return cmd
 }
 
-// awaitImport waits for a phase, and prints the import.
-func awaitImport(cmd *cobra.Command, w *controlapi.Waiter, c *apiclient.Client, a *controlapi.Options, name string, want wire.ImportPhase) error {
-	ctx, cancel := context.WithTimeoutCause(cmd.Context(), w.Timeout, fmt.Errorf("timed out after %v", w.Timeout))
-	defer cancel()
-	p := output.NewProgress(cmd.ErrOrStderr(), "waiting")
-	now, err := c.Clusters.WaitImport(ctx, name, want, func(i *wire.Import) { p.Set("%s", i) })
-	p.Done()
-	if err != nil {
-		return err
-	}
-	return printClusterImport(cmd, a, now)
-}
-
-func printClusterImport(cmd *cobra.Command, a *controlapi.Options, i *wire.Import) error {
-	if *a.JSON {
-		return output.JSON(cmd.OutOrStdout(), i)
-	}
-	rows := [][2]string{{"cluster", i.Cluster}, {"sources", strings.Join(i.Sources, " ")}, {"import", i.String()}, {"last switch", i.SwitchError}}
-	for _, note := range i.Notes {
-		rows = append(rows, [2]string{"note", note})
-	}
-	if !i.PausedUntil.IsZero() {
-		rows = append(rows, [2]string{"paused", "writes on the sources are paused until " + moment.Format(i.PausedUntil) + ": shut them down before then"})
-	}
-	next := map[wire.ImportPhase]string{
-		wire.ImportCopying:   "redoubt cluster import show " + i.Cluster,
-		wire.ImportFollowing: "redoubt cluster import switch " + i.Cluster,
-		wire.ImportCopied:    "stop the writers, then: redoubt cluster import switch --writers-stopped " + i.Cluster,
-		wire.ImportSwitched:  "point your applications at the cluster",
-		wire.ImportFailed:    "fix the cause and start the import again, or cancel it",
-	}
-	return output.Details(cmd.OutOrStdout(), append(rows, [2]string{"next", next[i.Phase]}))
+// runImport returns a RunE that prints the import after a step.
+func runImport(a *controlapi.Options, w *controlapi.Waiter, step func(Call) (*wire.Import, error)) func(*cobra.Command, []string) error {
+	return runCall(a, w, func(c Call) error {
+		now, err := step(c)
+		if err != nil {
+			return err
+		}
+		return c.PrintImport(now, ImportCommands{
+			Show:   "redoubt cluster import show",
+			Switch: "redoubt cluster import switch", SwitchStopped: "redoubt cluster import switch --writers-stopped",
+		})
+	})
 }

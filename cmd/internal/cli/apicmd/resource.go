@@ -72,16 +72,20 @@ func (r *resourceCommands[In, Out]) list() *cobra.Command {
 		if err != nil {
 			return err
 		}
-		if *a.JSON {
-			return output.JSON(cmd.OutOrStdout(), all)
-		}
-		rows := [][]string{r.heads}
-		for i := range all {
-			rows = append(rows, r.row(&all[i]))
-		}
-		return output.Table(cmd.OutOrStdout(), rows)
+		return r.printList(cmd.OutOrStdout(), all, *a.JSON)
 	})
 	return cmd
+}
+
+func (r *resourceCommands[In, Out]) printList(w io.Writer, all []wire.Resource[Out], asJSON bool) error {
+	if asJSON {
+		return output.JSON(w, all)
+	}
+	rows := [][]string{r.heads}
+	for i := range all {
+		rows = append(rows, r.row(&all[i]))
+	}
+	return output.Table(w, rows)
 }
 
 func (r *resourceCommands[In, Out]) get() *cobra.Command {
@@ -122,41 +126,45 @@ func (r *resourceCommands[In, Out]) create() *cobra.Command {
 	w := r.addWait(cmd)
 	a := controlapi.AddFlags(cmd)
 	cmd.RunE = controlapi.Run(a, func(cmd *cobra.Command, c *apiclient.Client, args []string) error {
-		fields, err := r.fields(cmd, own)
-		if err != nil {
-			return err
-		}
-		in := r.blank(args[0])
-		if r.prepare != nil {
-			if err := r.prepare(cmd, c, &in); err != nil {
-				return err
-			}
-		}
-		b, err := json.Marshal(fields)
-		if err == nil {
-			err = json.Unmarshal(b, &in)
-		}
-		if err != nil {
-			return usage.Errorf(cmd, "%w", err)
-		}
-		var made *wire.Resource[Out]
-		var report func(io.Writer)
-		if r.createOnServer != nil && a.OnServer() {
-			made, report, err = r.createOnServer(cmd, c, in)
-		} else {
-			made, err = r.resources(c).Create(cmd.Context(), in)
-		}
-		if err != nil {
-			return err
-		}
-		if report != nil && *a.JSON {
-			defer report(cmd.ErrOrStderr())
-		} else if report != nil {
-			defer report(cmd.OutOrStdout())
-		}
-		return r.changed(cmd, c, a, w, args[0], made, "is being created", "was created")
+		return r.runCreate(cmd, c, a, w, own, args[0], r.blank(args[0]))
 	})
 	return cmd
+}
+
+// runCreate creates a resource from in and the flags of own.
+func (r *resourceCommands[In, Out]) runCreate(cmd *cobra.Command, c *apiclient.Client, a *controlapi.Options, w *controlapi.Waiter, own *pflag.FlagSet, name string, in In) error {
+	fields, err := r.fields(cmd, own)
+	if err != nil {
+		return err
+	}
+	if r.prepare != nil {
+		if err := r.prepare(cmd, c, &in); err != nil {
+			return err
+		}
+	}
+	b, err := json.Marshal(fields)
+	if err == nil {
+		err = json.Unmarshal(b, &in)
+	}
+	if err != nil {
+		return usage.Errorf(cmd, "%w", err)
+	}
+	var made *wire.Resource[Out]
+	var report func(io.Writer)
+	if r.createOnServer != nil && a.OnServer() {
+		made, report, err = r.createOnServer(cmd, c, in)
+	} else {
+		made, err = r.resources(c).Create(cmd.Context(), in)
+	}
+	if err != nil {
+		return err
+	}
+	if report != nil && *a.JSON {
+		defer report(cmd.ErrOrStderr())
+	} else if report != nil {
+		defer report(cmd.OutOrStdout())
+	}
+	return r.changed(cmd, c, a, w, name, made, "is being created", "was created")
 }
 
 func (r *resourceCommands[In, Out]) update() *cobra.Command {
@@ -195,7 +203,7 @@ func (r *resourceCommands[In, Out]) update() *cobra.Command {
 
 func (r *resourceCommands[In, Out]) delete() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "delete NAME", Aliases: []string{"rm"}, Short: "Delete " + r.a,
+		Use: "delete NAME", Aliases: []string{"rm", "remove"}, Short: "Delete " + r.a,
 		Long:    resourceHelp("Deletes %s. If other resources still refer to it, the command fails and lists them. The command does not ask for confirmation.", r.a),
 		Example: fmt.Sprintf("  %s delete main", r.path()),
 		Args:    usage.OneArg("name"),

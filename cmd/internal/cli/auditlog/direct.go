@@ -19,7 +19,7 @@ import (
 // ChangesData reports whether a command modifies its target. With a direct connection, such a command writes its own
 // audit events.
 func ChangesData(cmd *cobra.Command) bool {
-	return slices.Contains([]string{"failover", "recover", "repair", "reshard", "restore", "create", "import", "rm", "gc", "add", "drain", "undrain", "switchover", "promote", "detach", "finalize"}, cmd.Name())
+	return slices.Contains([]string{"failover", "recover", "repair", "reshard", "restore", "create", "import", "rm", "delete", "remove", "gc", "add", "drain", "undrain", "switchover", "promote", "detach", "finalize"}, cmd.Name())
 }
 
 // AddDirectFlags is AddFlags for an operator command, whose stderr is not a log.
@@ -55,7 +55,11 @@ func redactCredentials(text string) string {
 
 // commandLine returns the command and its arguments from all sources, without secrets.
 func commandLine(cmd *cobra.Command) []string {
-	words := append(strings.Fields(cmd.CommandPath()), cmd.Flags().Args()...)
+	words := strings.Fields(cmd.CommandPath())
+	if alias := cmd.CalledAs(); alias != "" {
+		words[len(words)-1] = alias // filters on a former name keep matching
+	}
+	words = append(words, cmd.Flags().Args()...)
 	cmd.Flags().Visit(func(f *pflag.Flag) {
 		value := f.Value.String()
 		if secretFlag.MatchString(f.Name) {

@@ -4,7 +4,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/url"
 	"os"
+	"strconv"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -36,6 +38,7 @@ type Options struct {
 	api, Token, ca            string
 	TokenFile, GitHubAudience string
 	Dir                       string // of a dev
+	ServerOnly                bool   // use this machine's server, whatever else is specified
 	JSON                      *bool
 	Sources                   *flags.Sources
 }
@@ -102,6 +105,10 @@ func (a *Options) tokenSource(cmd *cobra.Command) (apiclient.TokenSource, error)
 // FindDev selects the control plane of a running `redoubt dev` or of this machine's server, unless another one is
 // specified. A missing dev is an error only if its directory was given.
 func (a *Options) FindDev(cmd *cobra.Command) error {
+	if a.ServerOnly {
+		a.TokenFile, a.GitHubAudience = "", ""
+		return a.findServer()
+	}
 	from := a.Sources.From
 	switch named := LoginSource(from); {
 	case named == flags.FromDefault || from["dir"] > named:
@@ -164,6 +171,13 @@ func (a *Options) ForOthers() (url, caFile string, others []string) {
 		}
 	}
 	return state.SharedAPIURL(), a.ca, others
+}
+
+// Names reports whether --api is a server's own address, or its installation's shared one.
+func (a *Options) Names(server home.State) bool {
+	u, err := url.Parse(a.api)
+	return err == nil && u.Port() == strconv.Itoa(server.Settings.APIPort) &&
+		(u.Hostname() == server.Self.Address || u.Hostname() == server.Shared.EndpointAddress)
 }
 
 // Run returns a RunE function that calls run with an open client.

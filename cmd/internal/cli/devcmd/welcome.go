@@ -84,7 +84,7 @@ In another terminal:
 	if clustered {
 		printClusterCommands(w, e, c.Dir, d.StandbyOf() != "")
 	} else {
-		fmt.Fprintf(w, "  %[1]s status%[2]s\n  %[1]s snapshot create%[2]s --name first\n  %[1]s failover%[2]s\n", output.ProgramName(), flags.DirArg(c.Dir))
+		fmt.Fprintf(w, "  %[1]s status%[2]s\n  %[1]s snapshot create first%[2]s\n  %[1]s failover%[2]s\n", output.ProgramName(), flags.DirArg(c.Dir))
 	}
 	if e.API != nil {
 		printAPI(w, e.API, flags.DirArg(c.Dir))

@@ -121,11 +121,11 @@ Shards that have been replaced do not move back.`
 
 func newRemove() *cobra.Command {
 	return etcdCommand(&cobra.Command{
-		Use: "rm NAME", Aliases: []string{"remove"}, Short: "Unregister an etcd cluster that has no shards",
+		Use: "remove NAME", Aliases: []string{"rm", "delete"}, Short: "Unregister an etcd cluster that has no shards",
 		Long: `Unregisters an etcd cluster, after which you can shut it down. One that still holds shards
 is refused: drain it first. Also remove it from the control plane's --etcd-cluster, which
 would register it again.`,
-		Example: "  redoubt etcd rm second", Args: usage.OneArg("name"),
+		Example: "  redoubt etcd remove second", Args: usage.OneArg("name"),
 	}, func(ctx context.Context, r etcdRegistry, args []string, text io.Writer) (any, error) {
 		err := r.RemoveEtcd(ctx, args[0])
 		if err == nil {

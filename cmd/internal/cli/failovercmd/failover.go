@@ -7,11 +7,13 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/redoubtdb/redoubt/cmd/internal/cli/apicmd"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/describe"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/exit"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/output"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/target"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/usage"
+	"github.com/redoubtdb/redoubt/control/wire"
 )
 
 // New returns `redoubt failover`.
@@ -37,18 +39,22 @@ replica takes over automatically when the primary's lease expires.
 
 ` + exit.Help,
 		Example: `  redoubt failover
+  redoubt failover --cluster shop
   redoubt failover --dir /tmp/try --to dev-2
   redoubt failover --cluster shop --etcd http://10.0.1.5:2379 --shard 3 --timeout 1m`,
 		Args: usage.NoArgs,
 	}
 	to := cmd.Flags().String("to", "", "ID of the replica to promote (default: a replica that is ready, preferably near etcd's leader)")
-	timeout := cmd.Flags().Duration("timeout", 15*time.Second, "maximum time to wait for the new primary")
+	timeout := cmd.Flags().Duration("timeout", 15*time.Second, "maximum time to wait for the new primary; through the control plane, the default is 1h")
 	asJSON := output.AddJSONFlag(cmd)
-	t := target.AddFlags(cmd)
+	t := target.AddVerbFlags(cmd, target.Verb{})
 	t.NoStore = true
 	cmd.RunE = target.Run(t, func(cmd *cobra.Command, s *target.Session, _ []string) error {
 		if *timeout <= 0 {
 			return usage.Errorf(cmd, "--timeout must be greater than 0")
+		}
+		if s.API != nil {
+			return failOverManaged(cmd, s, *to, *timeout)
 		}
 		ctx, cancel := context.WithTimeoutCause(cmd.Context(), *timeout, fmt.Errorf("timed out after %v", *timeout))
 		defer cancel()
@@ -74,4 +80,22 @@ replica takes over automatically when the primary's lease expires.
 		return err
 	})
 	return cmd
+}
+
+func failOverManaged(cmd *cobra.Command, s *target.Session, to string, timeout time.Duration) error {
+	if !cmd.Flags().Changed("timeout") {
+		timeout = apicmd.DefaultTimeout // the request may wait for another operation, and does not expire
+	}
+	call, in := apicmd.For(cmd, s, timeout), wire.Failover{Shard: s.Shard, To: to}
+	if to == "" && !s.Select(target.AllUnlessSet).Only {
+		switch shards, err := call.Shards(); {
+		case err != nil:
+			return err
+		case len(shards) > 1:
+			return target.ChooseShard(shards)
+		case len(shards) == 1:
+			in.Shard = shards[0]
+		}
+	}
+	return call.Failover(in)
 }

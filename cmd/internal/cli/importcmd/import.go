@@ -1,15 +1,19 @@
 package importcmd
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"log/slog"
 	"net"
+	"slices"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 
+	"github.com/redoubtdb/redoubt/cmd/internal/cli/apicmd"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/exit"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/flags"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/target"
@@ -26,6 +30,12 @@ type options struct {
 	to               string
 	source, target   *ServerOptions
 	turn, end, abort bool
+
+	// For an import that the control plane runs:
+	background, status bool
+	switchesOnly       bool // --switch without --from
+	timeout            time.Duration
+	asJSON             *bool
 }
 
 // New returns `redoubt import`.
@@ -46,13 +56,18 @@ writes on the cluster, and tells you when to point your applications at it.
 If the source does not allow PSYNC, keys are copied with SCAN in two passes. That method
 does not replicate writes, so the cutover requires --writers-stopped.
 
+With --background, or with only a token, the control plane runs the import of a managed
+cluster, so it continues after the command has exited. Follow it with --status, and
+finish it with --switch, which then needs no --from.
+
 To import files, use "redoubt snapshot import".
 
 ` + exit.Help,
 		Example: `  redoubt import --from redis://old.example.com:6379 --switch
   redoubt import --from rediss://mover@old.example.com --from-password-file ./password --to shop --etcd http://10.0.1.5:2379
   redoubt import --from redis://any-cluster-node:6379 --to redis://shop.example.com:6379
-  redoubt import --abort --config node.yaml`,
+  redoubt import --from redis://old.example.com:6379 --cluster shop --background
+  redoubt import --cancel --cluster shop`,
 		Args: func(cmd *cobra.Command, args []string) error {
 			if len(args) > 0 { // not repeated: it may be a URL with a password
 				return usage.Errorf(cmd, "%s takes no arguments: specify each server with --from, or pass files to `redoubt snapshot import`", cmd.CommandPath())
@@ -72,21 +87,30 @@ To import files, use "redoubt snapshot import".
 	f.BoolVar(&o.config.Scan, "scan", false, "copy with SCAN without trying PSYNC")
 	f.StringVar(&o.config.TempDir, "temp-dir", "", "directory that buffers received data until it is applied (default: the system's temporary directory)")
 	f.BoolVar(&o.end, "end", false, "finish an import whose source is lost: keep the data received so far and enable writes")
-	f.BoolVar(&o.abort, "abort", false, "abort an import: delete the data received so far and enable writes on the empty cluster")
+	f.BoolVar(&o.abort, "cancel", false, "cancel an import: delete the data received so far and enable writes on the empty cluster")
+	flags.AddAlias(f, "abort", "cancel")
+	f.BoolVar(&o.background, "background", false, "let the control plane run the import, and return once it has connected to the source")
+	f.BoolVar(&o.status, "status", false, "show the phase, keys, throughput and lag of the control plane's import")
+	f.DurationVar(&o.timeout, "timeout", apicmd.DefaultTimeout, "maximum time to wait for the control plane's import")
+	o.asJSON = f.Bool("json", false, "print the control plane's import as JSON")
 	o.source, o.target = AddServerFlags(f, "from", "the source"), AddServerFlags(f, "to", "the cluster")
-	t := target.AddFlags(cmd)
+	t := target.AddVerbFlags(cmd, o.verb())
 	t.NoStore = true
 	// In the place of the target's own: an import needs no master key, and with a URL no etcd.
 	cmd.PreRunE = func(cmd *cobra.Command, _ []string) error {
-		if err := o.check(cmd); err != nil {
+		if err := t.Sources.Fill(cmd); err != nil {
 			return err
 		}
-		if err := t.Sources.Fill(cmd); err != nil || o.toURL() {
+		o.switchesOnly = o.turn && len(o.from) == 0 && o.mayBeManaged(t)
+		if err := o.check(cmd); err != nil || o.toURL() {
 			return err
 		}
 		return o.resolve(cmd, t)
 	}
 	byName := target.Run(t, func(cmd *cobra.Command, s *target.Session, _ []string) error {
+		if s.API != nil {
+			return o.runManaged(cmd, s)
+		}
 		nodes := observer.New(s.Fence())
 		defer nodes.Close() // a registration that stays ends with its lease
 		if err := o.findTarget(cmd, s, nodes); err != nil {
@@ -143,8 +167,17 @@ func (o *options) check(cmd *cobra.Command) error {
 	ending := o.end || o.abort
 	switch {
 	case o.end && o.abort || ending && (o.turn || o.config.Replace):
-		return usage.Errorf(cmd, "--end and --abort cannot be combined with each other, or with --switch or --replace")
-	case !ending && len(o.from) == 0:
+		return usage.Errorf(cmd, "--end and --cancel cannot be combined with each other, or with --switch or --replace")
+	case o.status && (ending || o.turn || o.background || len(o.from) > 0):
+		return usage.Errorf(cmd, "--status changes nothing: omit --from, --background, --switch, --end and --cancel")
+	case o.background && (ending || o.turn):
+		return usage.Errorf(cmd, "--background only starts an import: run --switch, --end or --cancel afterwards")
+	case o.toURL() && slices.ContainsFunc(o.verb().APIFlags, cmd.Flags().Changed):
+		return usage.Errorf(cmd, "the control plane's import needs the cluster's name instead of a URL in --to")
+	case o.timeout <= 0:
+		return usage.Errorf(cmd, "--timeout must be greater than 0")
+	case o.switchesOnly && slices.ContainsFunc(o.verb().DirectFlags, cmd.Flags().Changed),
+		!ending && !o.status && !o.switchesOnly && len(o.from) == 0:
 		return usage.Errorf(cmd, "specify the source, such as --from redis://old.example.com:6379")
 	case !o.turn && (o.config.WritersStopped || cmd.Flags().Changed("pause")):
 		return usage.Errorf(cmd, "--writers-stopped and --pause need --switch")
@@ -166,20 +199,22 @@ func (o *options) check(cmd *cobra.Command) error {
 	return nil
 }
 
-// resolve finds etcd as other commands do, and in it the cluster that --to names.
+// resolve finds the control plane or etcd as other commands do, and there the cluster that --to names.
 func (o *options) resolve(cmd *cobra.Command, t *target.Target) error {
-	if o.to == "" {
-		return t.Resolve(cmd)
+	if o.to != "" {
+		if err := etcdfence.CheckName(o.to); err != nil {
+			return usage.Errorf(cmd, "--to: %w", err)
+		}
+		if t.Sources.From["cluster"] == flags.FromFlag && t.Conn.Cluster != o.to {
+			return usage.Errorf(cmd, "--to and --cluster name different clusters: use only one")
+		}
+		t.Conn.Cluster = o.to
 	}
-	if err := etcdfence.CheckName(o.to); err != nil {
-		return usage.Errorf(cmd, "--to: %w", err)
+	if err := t.Route(cmd, nil); err != nil || t.API != nil {
+		return err
 	}
-	if t.Sources.From["cluster"] == flags.FromFlag && t.Conn.Cluster != o.to {
-		return usage.Errorf(cmd, "--to and --cluster name different clusters: use only one")
-	}
-	t.Conn.Cluster = o.to
 	err := t.Resolve(cmd)
-	t.Conn.Cluster = o.to // a dev's etcd may have others beside its own
+	t.Conn.Cluster = cmp.Or(o.to, t.Conn.Cluster) // a dev's etcd may have others beside its own
 	return err
 }
 
@@ -188,12 +223,7 @@ func (o *options) run(ctx context.Context, cmd *cobra.Command) error {
 		if err := importer.End(ctx, o.config.Target, o.abort); err != nil {
 			return err
 		}
-		text := "The import has ended. The cluster accepts writes, but lacks any data that had not arrived from the source."
-		if o.abort {
-			text = "The import was aborted. The cluster is empty and accepts writes."
-		}
-		_, err := fmt.Fprintln(cmd.OutOrStdout(), text)
-		return err
+		return o.printEnded(cmd)
 	}
 	if o.turn {
 		now := make(chan struct{})
@@ -207,7 +237,16 @@ func (o *options) run(ctx context.Context, cmd *cobra.Command) error {
 	if err == nil {
 		_, err = fmt.Fprintln(cmd.OutOrStdout(), result)
 	} else if !d.shown.IsZero() && !errors.Is(err, importer.ErrNoImport) {
-		fmt.Fprintln(d.w, "The cluster rejects writes while an import is in progress. Run this command again to resume, with --switch to finish, or with --abort to cancel the import.")
+		fmt.Fprintln(d.w, "The cluster rejects writes while an import is in progress. Run this command again to resume, with --switch to finish, or with --cancel to give up the import.")
 	}
+	return err
+}
+
+func (o *options) printEnded(cmd *cobra.Command) error {
+	text := "The import has ended. The cluster accepts writes, but lacks any data that had not arrived from the source."
+	if o.abort {
+		text = "The import was aborted. The cluster is empty and accepts writes."
+	}
+	_, err := fmt.Fprintln(cmd.OutOrStdout(), text)
 	return err
 }

@@ -99,7 +99,7 @@ and rotate the secrets that it had:
 
 func newRemove() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "remove NAME", Aliases: []string{"rm"}, Short: "Remove a server", Args: usage.OneArg("name"),
+		Use: "remove NAME", Aliases: []string{"rm", "delete"}, Short: "Remove a server", Args: usage.OneArg("name"),
 		Long: `Removes a server, running or dead, and revokes its access. Its nodes are replaced on other
 machines. A running server first hands over its primaries, and finally deletes its data
 and keys. The command refuses to break etcd's quorum. Once it has begun, the removal

@@ -121,7 +121,7 @@ func explain(err error) error {
 	case errors.Is(err, recovery.ErrAlive):
 		return err
 	case errors.Is(err, recovery.ErrWouldLose):
-		return fmt.Errorf("%w.\nRunning nodes still have their data. Save it with `redoubt snapshot create --from-node` and run this command again,\nor add --accept-loss", err)
+		return fmt.Errorf("%w.\nRunning nodes still have their data. Save it with `redoubt snapshot create --from-node` and run this command again,\nor add --allow-data-loss", err)
 	}
 	return fmt.Errorf("%w.\nThe recovery is incomplete. Leave the nodes running, fix the cause, and run this command again", err)
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/redoubtdb/redoubt/cmd/internal/cli/apicmd"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/connect"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/exit"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/flags"
@@ -24,6 +25,8 @@ type command struct {
 	other   connect.Remote
 	options region.Options
 	asJSON  *bool
+	verb    target.Verb
+	managed func(apicmd.Call) error // the command through the control plane
 }
 
 func newCommand(cmd *cobra.Command) *command {
@@ -35,11 +38,20 @@ func (c *command) addGenerationFlag() {
 	c.Flags().Uint64Var(&c.options.Generation, "if-generation", 0, "change nothing unless the pair is in this generation, which \"redoubt standby status\" shows")
 }
 
+// addOtherFlags adds the flags for the other region's bucket, which a control plane knows itself.
+func (c *command) addOtherFlags(name string) {
+	c.other.AddFlags(c.Flags(), name)
+	c.verb.DirectFlags = append(c.verb.DirectFlags, name)
+}
+
 // runs completes the command.
 func (c *command) runs(run func(context.Context, *region.Region) error) *cobra.Command {
-	c.RunE = target.Run(target.AddFlags(c.Command), func(cmd *cobra.Command, s *target.Session, _ []string) error {
+	c.RunE = target.Run(target.AddVerbFlags(c.Command, c.verb), func(cmd *cobra.Command, s *target.Session, _ []string) error {
 		if s.Sources.From["shard"] == flags.FromFlag {
 			return usage.Errorf(cmd, "all shards of a cluster have the same role; omit --shard")
+		}
+		if s.API != nil {
+			return c.managed(apicmd.For(cmd, s, apicmd.DefaultTimeout))
 		}
 		ctx, cancel := s.WhileRunning(cmd.Context())
 		defer cancel()

@@ -9,6 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/redoubtdb/redoubt/cmd/internal/cli/apicmd"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/output"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/usage"
 	"github.com/redoubtdb/redoubt/internal/app/region"
@@ -30,12 +31,16 @@ then becomes the standby, and "redoubt changes --lost" there lists the lost writ
 
 A promotion cannot be cancelled. If the command is interrupted, run it again.`,
 		Example: `  redoubt promote --dir west --dry-run
-  redoubt promote --dir west --allow-data-loss`,
+  redoubt promote --cluster shop --allow-data-loss`,
 	})
 	allow := c.Flags().Bool("allow-data-loss", false, "accept the loss of the writes that have not reached this region")
 	dryRun := c.Flags().Bool("dry-run", false, "only show how far the data reaches")
 	yes := c.Flags().Bool("yes", false, "do not ask for confirmation on a terminal")
+	asks := func() bool { return !*yes && !*c.asJSON && output.IsTerminal(c.OutOrStdout()) }
 	c.addGenerationFlag()
+	c.managed = func(call apicmd.Call) error {
+		return call.Promote(apicmd.Promotion{AllowDataLoss: *allow, DryRun: *dryRun, Yes: !asks()}, c.options.Generation)
+	}
 	return c.runs(func(ctx context.Context, r *region.Region) error {
 		plan, err := r.PlanPromotion(ctx)
 		switch {
@@ -51,7 +56,7 @@ A promotion cannot be cancelled. If the command is interrupted, run it again.`,
 		if !*allow {
 			return usage.Errorf(c.Command, "nothing was changed: a promotion can lose acknowledged writes, so it requires --allow-data-loss")
 		}
-		if !*yes && !*c.asJSON && output.IsTerminal(c.OutOrStdout()) {
+		if asks() {
 			if err := output.Confirm(ctx, c.Command, "Promote this region?"); err != nil {
 				return err
 			}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/redoubtdb/redoubt/cmd/internal/cli/apicmd"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/exit"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/output"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/usage"
@@ -19,8 +20,8 @@ import (
 func NewStandby() *cobra.Command {
 	cmd := usage.Group("standby", "Create, inspect or detach a standby in another region",
 		`A standby is a read-only copy of a cluster, with its own etcd and bucket. It has the same
-cluster name and master key. Each region runs "redoubt mirror" to the other's bucket.
-"redoubt switchover" and "redoubt promote" make the standby the primary.
+cluster name and master key. Each region's control plane, or "redoubt mirror", copies to
+the other's bucket. "redoubt switchover" and "redoubt promote" make it the primary.
 
 `+exit.Help)
 	cmd.AddCommand(newCreate(), newStatus(), newDetach())
@@ -30,16 +31,25 @@ cluster name and master key. Each region runs "redoubt mirror" to the other's bu
 func newCreate() *cobra.Command {
 	c := newCommand(&cobra.Command{
 		Use: "create", Short: "Make an empty region the standby of a cluster",
-		Long: `Run this command in the new region, before its nodes start. It pairs the two buckets,
-waits for the first copy from the primary region's mirror, and creates the shards.
-Run it again after an interruption, or to rebuild a standby whose etcd was lost.
+		Long: `Run this command in the new region. It pairs the two buckets, waits for the first copy
+from the primary region's mirror, and creates the shards.
+
+With --mirror-store, the control plane creates the cluster and starts its nodes. The
+flags are those of "redoubt cluster create".
+
+For nodes that you run yourself, use --from, and start them afterwards. Run the command
+again after an interruption, or to rebuild a standby whose etcd was lost.
 For redoubt dev, use "redoubt dev --standby-of" instead.`,
-		Example: `  redoubt standby create --cluster shop --etcd http://10.1.1.5:2379 --store s3://shop-west --from s3://shop-east --from-region us-east-1`,
+		Example: `  redoubt standby create --cluster shop --mirror-store east
+  redoubt standby create --cluster shop --etcd http://10.1.1.5:2379 --store s3://shop-west --from s3://shop-east --from-region us-east-1`,
 	})
-	c.other.AddFlags(c.Flags(), "from")
+	c.addOtherFlags("from")
+	standby := apicmd.AddStandbyFlags(c.Command)
+	c.verb.APIFlags = standby.Flags
+	c.managed = func(call apicmd.Call) error { return call.CreateStandby(standby) }
 	return c.runs(func(ctx context.Context, r *region.Region) error {
 		if c.other.URL == "" {
-			return usage.Errorf(c.Command, "specify the primary region's bucket with --from")
+			return usage.Errorf(c.Command, "specify the primary region's bucket with --from, or for a managed cluster with --mirror-store")
 		}
 		s, err := c.request(ctx, r.CreateStandby)
 		if err != nil {
@@ -60,7 +70,8 @@ func newStatus() *cobra.Command {
 it also shows the other region's phase. "redoubt status" shows the lag.`,
 		Example: `  redoubt standby status --dir west`,
 	})
-	c.other.AddFlags(c.Flags(), "peer")
+	c.addOtherFlags("peer")
+	c.managed = apicmd.Call.ShowRegion
 	return c.runs(func(ctx context.Context, r *region.Region) error {
 		s, err := r.Status(ctx)
 		if err != nil {
@@ -102,7 +113,8 @@ and never stops the other region.`,
 		Example: `  redoubt standby detach --dir east`,
 	})
 	c.addGenerationFlag()
-	c.other.AddFlags(c.Flags(), "peer")
+	c.addOtherFlags("peer")
+	c.managed = func(call apicmd.Call) error { return call.Detach(c.options.Generation) }
 	return c.runs(func(ctx context.Context, r *region.Region) error {
 		s, err := c.request(ctx, r.Detach)
 		if err != nil {

@@ -3,11 +3,15 @@ package regioncmd
 import (
 	"context"
 	"fmt"
+	"slices"
 
 	"github.com/spf13/cobra"
 
+	"github.com/redoubtdb/redoubt/cmd/internal/cli/apicmd"
+	"github.com/redoubtdb/redoubt/cmd/internal/cli/target"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/usage"
 	"github.com/redoubtdb/redoubt/internal/app/region"
+	"github.com/redoubtdb/redoubt/internal/storage/region/pairing"
 )
 
 // NewSwitchover returns `redoubt switchover`.
@@ -22,14 +26,23 @@ The mirrors of both regions do the work, and continue if this command is interru
 While a switchover is in progress, the command waits for that one. Add --if-generation
 in a script that retries, or it may switch back.
 
-In the standby, name the primary region's bucket with --peer. A redoubt dev knows it.`,
-		Example: `  redoubt switchover --dir east
+In the standby, name the primary region's bucket with --peer. A control plane and a
+redoubt dev know it.`,
+		Example: `  redoubt switchover --cluster shop
+  redoubt switchover --dir east
   redoubt switchover --cancel --cluster shop --etcd http://10.0.1.5:2379 --store s3://shop-east`,
 	})
 	cancel := c.Flags().Bool("cancel", false, "cancel a switchover that is not yet decided")
 	c.Flags().DurationVar(&c.options.Timeout, "timeout", region.DefaultTimeout, "cancel the switchover unless it is decided within this time")
 	c.addGenerationFlag()
-	c.other.AddFlags(c.Flags(), "peer")
+	c.verb = target.Verb{DirectFlags: []string{"timeout"}, Owned: isManagedStandby}
+	c.addOtherFlags("peer")
+	c.managed = func(call apicmd.Call) error {
+		if *cancel {
+			return call.CancelSwitchover(c.options.Generation)
+		}
+		return call.Switchover(c.options.Generation)
+	}
 	return c.runs(func(ctx context.Context, r *region.Region) error {
 		if c.options.Timeout <= 0 {
 			return usage.Errorf(c.Command, "--timeout must be greater than 0")
@@ -47,4 +60,13 @@ In the standby, name the primary region's bucket with --peer. A redoubt dev know
 		}
 		return c.print(s, "The switchover is %s the %s, in generation %d.", outcome, s.Role, s.Generation)
 	})
+}
+
+// isManagedStandby reports whether the request belongs in the other region's bucket, which only the control plane knows.
+func isManagedStandby(cmd *cobra.Command, s *target.Session, _ []string) (bool, error) {
+	status, err := region.Open(region.Config{Cluster: s.History()}).Status(cmd.Context())
+	if err != nil || !slices.Contains([]pairing.Phase{pairing.Following, pairing.Ready, pairing.TakingOver}, status.Phase) {
+		return false, nil // the direct request reports an error that matters to it
+	}
+	return s.Managed(cmd.Context())
 }

@@ -20,23 +20,34 @@ import (
 
 // createFromNode makes a snapshot of what a node has in memory.
 func createFromNode(cmd *cobra.Command, s *target.Session, a *nodeconn.Access, o snapshot.CreateOptions) (*snapshot.Manifest, error) {
+	if s.DevPID != 0 {
+		if err := a.UseDev(s.Dir); err != nil {
+			return nil, err
+		}
+	}
 	addr, overTLS, err := a.Find(cmd.Context(), s)
 	if err != nil {
 		return nil, err
 	}
 	r := &nodeReader{access: a, session: s, addr: addr, tls: overTLS}
+	r.onPause, r.onResume = reportPause(cmd, addr)
+	repo := s.RepoIf(func(ctx context.Context) error { return checkOwnerFor(ctx, s, r.owner) })
+	return repo.CreateFromNode(cmd.Context(), snapshot.NodeOptions{
+		Name: o.Name, Shard: o.Shards[0], TempDir: o.TempDir, Progress: o.Progress, Read: r.read,
+	})
+}
+
+// reportPause returns the functions that tell the operator when a primary holds back writes.
+func reportPause(cmd *cobra.Command, addr string) (onPause func(primary bool), onResume func(time.Duration)) {
 	said := io.Discard
-	r.onPause = func(primary bool) {
+	onPause = func(primary bool) {
 		if primary {
 			said = cmd.ErrOrStderr()
 			fmt.Fprintf(said, "The node at %s is the primary and has no replica: writes wait until its data has been read.\n", addr)
 		}
 	}
-	r.onResume = func(d time.Duration) { fmt.Fprintf(said, "Writes resumed after %s.\n", output.Duration(d)) }
-	repo := s.RepoIf(r.checkOwner)
-	return repo.CreateFromNode(cmd.Context(), snapshot.NodeOptions{
-		Name: o.Name, Shard: o.Shards[0], TempDir: o.TempDir, Progress: o.Progress, Read: r.read,
-	})
+	onResume = func(d time.Duration) { fmt.Fprintf(said, "Writes resumed after %s.\n", output.Duration(d)) }
+	return onPause, onResume
 }
 
 // saveHint adds to the error of a snapshot that object storage cannot give any more how to

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/spf13/cobra"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/target"
@@ -67,15 +68,27 @@ func readResource(ctx context.Context, s *target.Session, name string) (*reconci
 	return resource, err
 }
 
+// isListed reports whether the control plane lists a snapshot of this name for the cluster, even a failed one.
+func isListed(cmd *cobra.Command, s *target.Session, args []string) (bool, error) {
+	if err := snapshot.CheckName(args[0]); err != nil {
+		return false, err
+	}
+	found, err := store.ReadSnapshot(cmd.Context(), s.Etcd, args[0])
+	if errors.Is(err, store.ErrNotFound) {
+		return false, nil
+	}
+	return err == nil && found.Spec.ClusterName == s.Conn.Cluster, err
+}
+
 // checkUnclaimed refuses to remove a control plane's snapshot.
 func checkUnclaimed(ctx context.Context, s *target.Session, name string, force bool) error {
 	c, err := claimOn(ctx, s, name)
+	advice := fmt.Sprintf("run `redoubt snapshot delete %s --cluster %s` on a server or with a token", name, s.Conn.Cluster)
 	switch {
 	case c == inEtcd:
-		return fmt.Errorf("snapshot %[1]s belongs to the control plane: remove it with `redoubt cluster snapshot rm %[1]s`", name)
+		return fmt.Errorf("snapshot %[1]s belongs to the control plane: %[2]s", name, advice)
 	case c == inManifest && !force:
-		return fmt.Errorf("snapshot %[1]s was created by a control plane: remove it with `redoubt cluster snapshot rm %[1]s`, "+
-			"or with --force if no control plane lists it", name)
+		return fmt.Errorf("snapshot %[1]s was created by a control plane: %[2]s, or add --force if no control plane lists it", name, advice)
 	}
 	return err
 }

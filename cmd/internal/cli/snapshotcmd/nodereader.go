@@ -28,8 +28,7 @@ type nodeReader struct {
 	// onResume is called with the length of that pause.
 	onPause  func(primary bool)
 	onResume func(time.Duration)
-	ended    bool   // the data was read,
-	owner    string // and this is the owner of the shard's objects, as the node knows it
+	owner    *string // of the shard's objects, as the node knows it; nil until the data was read
 }
 
 // read is snapshot.NodeOptions.Read.
@@ -64,7 +63,7 @@ func (r *nodeReader) read(ctx context.Context, w io.Writer) (found snapshot.Shar
 	if err := json.Unmarshal([]byte(text), &end); err != nil {
 		return found, fmt.Errorf("node at %s: %w", r.addr, err)
 	}
-	r.ended, r.owner = true, end.Owner
+	r.owner = &end.Owner
 	return end.Shard, nil
 }
 
@@ -82,10 +81,9 @@ func (r *nodeReader) explain(err error) error {
 	return fmt.Errorf("node at %s: %w%s", r.addr, err, hint)
 }
 
-// checkOwner is CheckOwner for data that is read from a node. The etcd that the objects belong
+// checkOwnerFor is CheckOwner for data that is read from a node. The etcd that the objects belong
 // to may be lost, and a new one know nothing of the shard: then they must be the node's.
-func (r *nodeReader) checkOwner(ctx context.Context) error {
-	s := r.session
+func checkOwnerFor(ctx context.Context, s *target.Session, owner *string) error {
 	err := s.CheckOwner(ctx)
 	if !errors.Is(err, s3segments.ErrNotOwner) {
 		return err
@@ -93,11 +91,11 @@ func (r *nodeReader) checkOwner(ctx context.Context) error {
 	if st, serr := s.Fence().State(ctx); serr != nil || st.Initialized {
 		return errors.Join(err, serr)
 	}
-	if !r.ended {
+	if owner == nil {
 		return nil // this is asked again after
 	}
 	o, oerr := s.Segments().Owner(ctx)
-	if oerr != nil || o.ID != r.owner {
+	if oerr != nil || o.ID != *owner {
 		return errors.Join(err, oerr)
 	}
 	return nil

@@ -9,6 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/redoubtdb/redoubt/cmd/internal/cli/apicmd"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/exit"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/output"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/target"
@@ -18,27 +19,47 @@ import (
 	"github.com/redoubtdb/redoubt/snapshot"
 )
 
+func newSnapshotDelete() *cobra.Command {
+	return deleteCommand("delete", "deleted", "A snapshot that a control plane lists is deleted through that control plane.", func(cmd *cobra.Command) *target.Target {
+		return target.AddVerbFlags(cmd, target.Verb{
+			DirectFlags: []string{"force"}, AnyCluster: true, Owned: isListed,
+			Need: func([]string) target.Need { return target.PrefersAPI },
+		})
+	})
+}
+
+// newSnapshotRemove is the former spelling. It is no alias, because clean-up scripts rely on its refusal to delete a
+// control plane's backups.
 func newSnapshotRemove() *cobra.Command {
+	cmd := deleteCommand("rm", "removed", `Unlike "redoubt snapshot delete", it refuses a snapshot that a control plane lists.`, target.AddFlags)
+	cmd.Aliases, cmd.Hidden = []string{"remove"}, true
+	return cmd
+}
+
+func deleteCommand(verb, done, ifListed string, addTarget func(*cobra.Command) *target.Target) *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "rm NAME", Aliases: []string{"remove"}, Short: "Remove a snapshot",
-		Long: `Removes a snapshot: first its manifest, then its files. The log is not changed.
-For a snapshot that a control plane owns, use "redoubt cluster snapshot rm".
+		Use: verb + " NAME", Short: "Delete a snapshot",
+		Long: `Deletes a snapshot: first its manifest, then its files. The log is not changed.
+` + ifListed + `
 
 The command refuses if the shard's data could not be loaded without this snapshot, which
 is the case when the segments before it have been deleted and no other snapshot covers
 them. Create another snapshot first, or use --force and accept the data loss.
 
-The files of an unfinished snapshot are removed only once they are an hour old, because
+The files of an unfinished snapshot are deleted only once they are an hour old, because
 another process may be creating it. If that process has exited, use --force.
 
 ` + exit.Help,
-		Example: "  redoubt snapshot rm first",
+		Example: "  redoubt snapshot " + verb + " first",
 		Args:    usage.OneArg("snapshot name"),
 	}
-	force := cmd.Flags().Bool("force", false, "remove the snapshot even if the data cannot be loaded without it, or if it is unfinished")
+	force := cmd.Flags().Bool("force", false, "delete the snapshot even if the data cannot be loaded without it, or if it is unfinished")
 	asJSON := output.AddJSONFlag(cmd)
-	t := target.AddFlags(cmd)
+	t := addTarget(cmd)
 	cmd.RunE = target.Run(t, func(cmd *cobra.Command, s *target.Session, args []string) error {
+		if s.API != nil {
+			return apicmd.For(cmd, s, apicmd.DefaultTimeout).DeleteSnapshot(args[0])
+		}
 		remove := s.Repo().RemoveAbandoned
 		if !*force {
 			remove = s.Repo().Remove
@@ -54,9 +75,9 @@ another process may be creating it. If that process has exited, use --force.
 			return err
 		}
 		if *asJSON {
-			return output.JSON(cmd.OutOrStdout(), map[string]string{"removed": args[0]})
+			return output.JSON(cmd.OutOrStdout(), map[string]string{done: args[0]})
 		}
-		_, err := fmt.Fprintf(cmd.OutOrStdout(), "Snapshot %s was removed.\n", args[0])
+		_, err := fmt.Fprintf(cmd.OutOrStdout(), "Snapshot %s was %s.\n", args[0], done)
 		if t, _ := s.Fence().Topology(cmd.Context()); t != nil {
 			return err // one shard's range is not the cluster's
 		}

@@ -11,10 +11,9 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/redoubtdb/redoubt/cmd/internal/cli/apicmd"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/describe"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/exit"
-	"github.com/redoubtdb/redoubt/cmd/internal/cli/flags"
-	"github.com/redoubtdb/redoubt/cmd/internal/cli/nodeconn"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/output"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/target"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/usage"
@@ -23,7 +22,7 @@ import (
 
 // New returns `redoubt snapshot`.
 func New() *cobra.Command {
-	cmd := usage.Group("snapshot", "Create, list, verify, import and remove snapshots",
+	cmd := usage.Group("snapshot", "Create, list, verify, import and delete snapshots",
 		`A snapshot is a backup in object storage: one RDB file per shard, and a JSON manifest.
 This command builds it from the previous snapshot and the log, so it
 puts no load on the serving nodes. A snapshot is published only after its file has been
@@ -33,120 +32,7 @@ Redis 7.0 can load the files, with two exceptions: hash fields with an expiry ne
 Redis 7.4, and JSON documents need a JSON module.
 
 `+exit.Help)
-	cmd.AddCommand(newSnapshotCreate(), newSnapshotCopy(), newSnapshotDecrypt(), newSnapshotList(), newSnapshotShow(), newSnapshotVerify(), newSnapshotRemove(), newSnapshotGC(), newSnapshotImport(), newSnapshotAutomatic())
-	return cmd
-}
-
-func newSnapshotCreate() *cobra.Command {
-	cmd := &cobra.Command{
-		Use: "create", Short: "Create a snapshot of the current state or of a point in time",
-		Long: `Creates a snapshot of a shard's current state. The command merges the newest valid
-snapshot with the log after it, writes an RDB file, reads that file back to verify
-it, uploads it, verifies the upload, and finally publishes the manifest.
-
-For point-in-time recovery, use --at. The snapshot then contains every write
-acknowledged before that time and no write sent after it, by the primary's clock.
-"redoubt status" shows how far back you can go. The running cluster is not changed; to
-start a new cluster from the snapshot, use "redoubt snapshot import --from-cluster".
-
-The command needs 512 MiB of memory, or more for very large values, and space in
---temp-dir for the RDB file and that part of the log. If it fails, it publishes nothing
-and removes what it uploaded.
-
-If part of the log in object storage is missing or damaged, the snapshot cannot be built
-from there. Running nodes still have the data, but no node can restart. In that case use
---from-node, which saves a node's in-memory data and verifies and publishes it in the
-same way. Choose a replica: it pauses replication while its data is read, then catches
-up. A primary without replicas blocks writes for that time. The Redis user needs access
-to all keys and to the SNAPSHOT command.
-
-In a sharded cluster, the snapshot covers all shards at one moment, with one RDB file per
-shard. Every key is in exactly one file, also during resharding. The shards are processed
-one at a time. With --at, the order of writes across shards holds only beyond the clock
-skew between their primaries. --shard or --from-node saves one shard only, from which its
-nodes can start.
-
-` + exit.Help,
-		Example: `  redoubt snapshot create
-  redoubt snapshot create --from-node 10.0.2.17:6379
-  redoubt snapshot create --dir ./redoubt-data --name before-migration
-  redoubt snapshot create --at 2026-12-18T14:31:59Z --name before-deploy
-  redoubt snapshot create --at -10m
-  redoubt snapshot create --at-seq 120431 --name at-120431`,
-		Args: usage.NoArgs,
-	}
-	var o snapshot.CreateOptions
-	cmd.Flags().StringVar(&o.Name, "name", "", "snapshot name (default: the current time, such as 20260102T150405.000Z)")
-	cmd.Flags().Uint64Var(&o.UpTo, "up-to", 0, "alias for --at-seq")
-	flags.AddAt(cmd, &o.At, &o.UpTo)
-	cmd.Flags().StringVar(&o.TempDir, "temp-dir", "", "directory that holds the RDB file until it is uploaded (default: the system's temporary directory)")
-	cmd.Flags().StringVar(&o.Resource, "resource", "", "ID of the control plane's resource, for the manifest")
-	cmd.Flags().Lookup("resource").Hidden = true
-	var from nodeconn.Access
-	cmd.Flags().StringVar(&from.Node, "from-node", "", "ID or address of a node whose in-memory data to save, instead of reading object storage")
-	from.AddFlags(cmd)
-	asJSON := output.AddJSONFlag(cmd)
-	t := target.AddFlags(cmd)
-	t.Sources.Names = append(t.Sources.Names, "requirepass")
-	cmd.RunE = target.Run(t, func(cmd *cobra.Command, s *target.Session, _ []string) error {
-		if from.Node != "" && (o.UpTo != 0 || !o.At.IsZero()) {
-			return usage.Errorf(cmd, "--from-node saves the node's current data, not an earlier state: remove --up-to, --at and --at-seq")
-		}
-		if o.UpTo != 0 && !o.At.IsZero() {
-			return usage.Errorf(cmd, "use only one of --at and --up-to")
-		}
-		s, whole, err := s.SnapshotShard(cmd.Context(), from.Node, o)
-		if err != nil {
-			return err
-		}
-		source, err := s.SnapshotSource(cmd.Context())
-		if err != nil {
-			return err
-		}
-		var stepped []string
-		o.Stepped = func(note string) { stepped = append(stepped, note) }
-		if o.Name != "" {
-			if err := snapshot.CheckName(o.Name); err != nil {
-				return err
-			}
-		}
-		if err := s.AdoptNodeEncryption(cmd.Context()); err != nil {
-			return err
-		}
-		began := time.Now()
-		p := output.NewProgress(cmd.ErrOrStderr(), "creating the snapshot")
-		o.Progress = p.Snapshot
-		if !whole {
-			o.Shards = []snapshot.Source{source}
-		}
-		var m *snapshot.Manifest
-		if whole {
-			m, err = s.Repo().CreateCut(cmd.Context(), s.History().Logs(), o)
-		} else if from.Node != "" {
-			m, err = createFromNode(cmd, s, &from, o)
-		} else if m, err = s.Repo().Create(cmd.Context(), o); err != nil && !errors.Is(err, snapshot.ErrOutOfReach) {
-			err = saveHint(cmd.Context(), s, err)
-		}
-		p.Done()
-		for _, note := range stepped {
-			fmt.Fprintf(cmd.ErrOrStderr(), "Note: %s\n", note)
-		}
-		if errors.Is(err, snapshot.ErrEtcdLacks) {
-			fmt.Fprintf(cmd.ErrOrStderr(), "%v.\nNow stop all nodes of the shard and run `redoubt recover` to continue from this snapshot.\n", err)
-			err = nil
-		}
-		if err != nil {
-			return err
-		}
-		if part := &m.Shards[0]; !whole && part.Sharded && part.Slots != target.AllSlots {
-			fmt.Fprintf(cmd.ErrOrStderr(), "Note: the cluster is sharded, and this snapshot holds only shard %d.\n", s.Shard)
-		}
-		if *asJSON {
-			return output.JSON(cmd.OutOrStdout(), m)
-		}
-		fmt.Fprintf(cmd.OutOrStdout(), "Snapshot %s is verified and published (took %s).\n\n", m.Name, output.Duration(time.Since(began)))
-		return printManifest(cmd.OutOrStdout(), s, m)
-	})
+	cmd.AddCommand(newSnapshotCreate(), newSnapshotCopy(), newSnapshotDecrypt(), newSnapshotList(), newSnapshotShow(), newSnapshotVerify(), newSnapshotUpdate(), newSnapshotDelete(), newSnapshotRemove(), newSnapshotGC(), newSnapshotImport(), newSnapshotAutomatic())
 	return cmd
 }
 
@@ -157,14 +43,20 @@ func newSnapshotList() *cobra.Command {
 "redoubt snapshot verify" checks the files. AGE is the age of the data in the snapshot.
 The last line shows how far back "redoubt snapshot create --at" can go.
 
+Without --cluster on a server, or with only a token, it lists the control plane's
+snapshots instead.
+
 ` + exit.Help,
 		Example: "  redoubt snapshot ls\n  redoubt snapshot ls --json | jq -r '.[0].name'",
 		Args:    usage.NoArgs,
 	}
 	asJSON := output.AddJSONFlag(cmd)
-	t := target.AddFlags(cmd)
+	t := target.AddVerbFlags(cmd, target.Verb{AnyCluster: true})
 	t.NoEtcd = true
 	cmd.RunE = target.Run(t, func(cmd *cobra.Command, s *target.Session, _ []string) error {
+		if s.API != nil {
+			return apicmd.For(cmd, s, apicmd.DefaultTimeout).ListSnapshots()
+		}
 		all, err := s.Repo().List(cmd.Context())
 		if err != nil {
 			return err
@@ -246,9 +138,12 @@ the manifest as stored.
 		Args:    usage.OneArg("snapshot name"),
 	}
 	asJSON := output.AddJSONFlag(cmd)
-	t := target.AddFlags(cmd)
+	t := target.AddVerbFlags(cmd, target.Verb{AnyCluster: true})
 	t.NoEtcd = true
 	cmd.RunE = target.Run(t, func(cmd *cobra.Command, s *target.Session, args []string) error {
+		if s.API != nil {
+			return apicmd.For(cmd, s, apicmd.DefaultTimeout).ShowSnapshot(args[0])
+		}
 		m, err := s.Repo().Show(cmd.Context(), args[0])
 		if err != nil {
 			return err

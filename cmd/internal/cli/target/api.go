@@ -1,8 +1,11 @@
 package target
 
 import (
+	"strings"
+
 	"github.com/spf13/cobra"
 
+	"github.com/redoubtdb/redoubt/cmd/internal/cli/connect"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/controlapi"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/flags"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/usage"
@@ -16,11 +19,13 @@ running "redoubt dev".`
 
 // AddFlagsWithAPI is AddFlags for a command that can also reach a managed cluster with a token. Its session then has
 // API instead of Etcd and Store.
-func AddFlagsWithAPI(cmd *cobra.Command) *Target {
+func AddFlagsWithAPI(cmd *cobra.Command) *Target { return addAPIFlags(cmd, apiTargetHelp) }
+
+func addAPIFlags(cmd *cobra.Command, help string) *Target {
 	a, set := controlapi.LoginFlags()
 	t := addFlags(cmd, set)
 	t.apiFlags, a.Sources = a, t.Sources
-	cmd.Long += "\n\n" + apiTargetHelp
+	cmd.Long += "\n\n" + help
 	return t
 }
 
@@ -45,9 +50,9 @@ func (t *Target) resolveAPI(cmd *cobra.Command) (err error) {
 	switch {
 	case max(from["etcd"], from["store"]) == flags.FromFlag:
 		return usage.Errorf(cmd, "--api and --token go through the control plane, while --etcd and --store bypass it: use one or the other")
-	case t.Conn.Cluster == "":
+	case t.Conn.Cluster == "" && (t.verb == nil || !t.verb.AnyCluster):
 		return usage.Errorf(cmd, "specify the cluster with --cluster; `redoubt cluster ls` lists them")
-	case t.Shard != 0:
+	case t.Shard != 0 && t.verb == nil:
 		return usage.Errorf(cmd, "a managed cluster has only shard 0")
 	case cmd.Flags().Changed("user"), cmd.Flags().Changed("address"):
 		return usage.Errorf(cmd, "--user and --address need --etcd and --store: through the control plane, the token grants access")
@@ -56,9 +61,16 @@ func (t *Target) resolveAPI(cmd *cobra.Command) (err error) {
 	if err := a.FindDev(cmd); err != nil {
 		return err
 	}
-	if a.Token+a.TokenFile+a.GitHubAudience == "" {
-		return usage.Errorf(cmd, "connecting to a cluster also requires --etcd, --store, or a token for its control plane (REDOUBT_TOKEN)")
+	if a.Token+a.TokenFile+a.GitHubAudience == "" && t.need != OnlyAPI {
+		direct := (&connect.Options{Cluster: t.Conn.Cluster}).Missing(!t.NoEtcd, !t.NoStore)
+		return usage.Errorf(cmd, "connecting to a cluster also requires %s, or a token for its control plane (REDOUBT_TOKEN)", strings.Join(direct, ", "))
 	}
 	t.API, err = a.Open(cmd)
 	return err
+}
+
+// runWithAPI runs a command on a session that has only API, and closes that. The control plane audits the requests.
+func (t *Target) runWithAPI(cmd *cobra.Command, args []string, run func(*cobra.Command, *Session, []string) error) error {
+	defer t.API.Close()
+	return controlapi.Explain(run(cmd, &Session{Target: t}, args))
 }

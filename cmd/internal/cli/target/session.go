@@ -12,7 +12,6 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/connect"
-	"github.com/redoubtdb/redoubt/cmd/internal/cli/controlapi"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/flags"
 	"github.com/redoubtdb/redoubt/control/reconcile"
 	"github.com/redoubtdb/redoubt/etcdfence"
@@ -47,7 +46,7 @@ func (t *Target) open(ctx context.Context) (*Session, error) {
 		}
 		s.Keys = keyring.New(t.Master, s.Store, t.Conn.Cluster)
 	}
-	if t.NoEtcd {
+	if t.NoEtcd || t.EtcdOptional && len(t.Conn.Etcd) == 0 {
 		return s, nil
 	}
 	if s.Etcd, err = t.Conn.DialEtcd(ctx); err != nil {
@@ -151,15 +150,20 @@ func (s *Session) Close() error {
 // Run is the RunE of a command that works on an open target.
 func Run(t *Target, run func(*cobra.Command, *Session, []string) error) func(*cobra.Command, []string) error {
 	return func(cmd *cobra.Command, args []string) (err error) {
-		if t.API != nil { // the control plane audits the requests
-			defer t.API.Close()
-			return controlapi.Explain(run(cmd, &Session{Target: t}, args))
+		if t.API != nil {
+			return t.runWithAPI(cmd, args, run)
 		}
 		s, err := t.open(cmd.Context())
+		if why := err; why != nil && t.EtcdOptional && cmd.Context().Err() == nil {
+			t.NoEtcd = true
+			if s, err = t.open(cmd.Context()); err == nil {
+				fmt.Fprintf(cmd.ErrOrStderr(), "Note: continuing without etcd (%v).\n", why)
+			}
+		}
 		if err != nil {
 			return err
 		}
 		defer func() { err = errors.Join(err, s.Close()) }()
-		return t.Audit.RunDirect(cmd, &t.Conn, func() error { return run(cmd, s, args) })
+		return t.Audit.RunDirect(cmd, &t.Conn, func() error { return s.dispatch(cmd, args, run) })
 	}
 }

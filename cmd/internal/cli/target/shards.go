@@ -41,7 +41,12 @@ func (s *Session) FailoverShard(ctx context.Context, to string) (*Session, error
 	case len(t.Members()) == 1:
 		return s.On(t.Members()[0]), nil
 	}
-	return nil, fmt.Errorf("%w: choose one of the shards %v with --shard, or the new primary with --to", etcdfence.ErrSharded, t.Members())
+	return nil, ChooseShard(t.Members())
+}
+
+// ChooseShard is the error of a failover that names none of several shards.
+func ChooseShard(shards []int) error {
+	return fmt.Errorf("%w: choose one of the shards %v with --shard, or the new primary with --to", etcdfence.ErrSharded, shards)
 }
 
 // SnapshotShard returns the session for the shard that `snapshot create` is meant for. whole is set if it is meant for all

@@ -37,6 +37,7 @@ type Target struct {
 	Audit             auditlog.Options
 	NoCluster         bool // the command works on all clusters
 	NoEtcd            bool // the command does without etcd
+	EtcdOptional      bool // it does so if etcd is unavailable
 	NoStore           bool // the command does without object storage
 	ReportsEtcdOutage bool // the command reports an unavailable additional etcd itself
 	OnServer          bool // the connection is that of this machine's server
@@ -49,6 +50,13 @@ type Target struct {
 
 	apiFlags *controlapi.Options // nil: the command cannot go through the control plane
 	API      *apiclient.Client   // nil: it does not
+
+	// Prepare runs once the flags have their values, before the route is chosen. It may be nil.
+	Prepare func(*cobra.Command) error
+
+	verb       *Verb // nil: the command is none
+	need       Need
+	foreignAPI bool // see situation
 }
 
 // AddFlags gives a command the flags that choose its target, and the reading
@@ -70,12 +78,17 @@ func addFlags(cmd *cobra.Command, more *pflag.FlagSet) *Target {
 	usage.SeparateFlags(cmd, set, "Cluster connection flags:")
 	cmd.Flags().AddFlagSet(set)
 	cmd.Long = strings.TrimSpace(cmd.Long) + "\n\n" + Help
-	cmd.PreRunE = func(cmd *cobra.Command, _ []string) (err error) {
+	cmd.PreRunE = func(cmd *cobra.Command, args []string) (err error) {
 		if err := t.Sources.Fill(cmd); err != nil {
 			return err
 		}
-		if t.apiFlags != nil && usesAPI(t.Sources.From) {
-			return t.resolveAPI(cmd)
+		if t.Prepare != nil {
+			if err := t.Prepare(cmd); err != nil {
+				return err
+			}
+		}
+		if err := t.Route(cmd, args); err != nil || t.API != nil {
+			return err
 		}
 		if err := t.Resolve(cmd); err != nil {
 			return err
@@ -108,7 +121,7 @@ func (t *Target) Resolve(cmd *cobra.Command) error {
 		return usage.Errorf(cmd, "%w", err)
 	}
 	if !useDir {
-		missing := slices.DeleteFunc(t.Conn.Missing(!t.NoEtcd, !t.NoStore), func(flag string) bool { return t.NoCluster && flag == "--cluster" })
+		missing := slices.DeleteFunc(t.Conn.Missing(!t.NoEtcd && !t.EtcdOptional, !t.NoStore), func(flag string) bool { return t.NoCluster && flag == "--cluster" })
 		if len(missing) > 0 {
 			return usage.Errorf(cmd, "connecting to a cluster also requires %s", strings.Join(missing, ", "))
 		}

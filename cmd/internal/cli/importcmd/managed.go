@@ -1,0 +1,82 @@
+package importcmd
+
+import (
+	"context"
+
+	"github.com/spf13/cobra"
+
+	"github.com/redoubtdb/redoubt/cmd/internal/cli/apicmd"
+	"github.com/redoubtdb/redoubt/cmd/internal/cli/connect"
+	"github.com/redoubtdb/redoubt/cmd/internal/cli/flags"
+	"github.com/redoubtdb/redoubt/cmd/internal/cli/target"
+	"github.com/redoubtdb/redoubt/control/wire"
+)
+
+func (o *options) verb() target.Verb {
+	return target.Verb{
+		DirectFlags: []string{"pause", "replace", "scan", "temp-dir", "from-user", "shard"},
+		APIFlags:    []string{"background", "status", "timeout", "json"},
+		Need: func([]string) target.Need {
+			if o.switchesOnly {
+				return target.OnlyAPI
+			}
+			return target.Either
+		},
+		Owned: o.controlPlaneImports,
+	}
+}
+
+// mayBeManaged reports whether a cluster is named without its etcd.
+func (o *options) mayBeManaged(t *target.Target) bool {
+	return !o.toURL() && o.to+t.Conn.Cluster != "" && t.Sources.From["etcd"] == flags.FromDefault
+}
+
+// controlPlaneImports reports whether the command line refers to an import that the control plane runs. If that does
+// not answer, the import is ended or continued directly, and the cluster fences the earlier importer.
+func (o *options) controlPlaneImports(cmd *cobra.Command, s *target.Session, _ []string) (bool, error) {
+	api, err := s.OpenServerAPI(cmd)
+	if err != nil {
+		return false, nil
+	}
+	defer api.Close()
+	ctx, cancel := context.WithTimeout(cmd.Context(), connect.ReachTimeout)
+	defer cancel()
+	now, err := api.Clusters.Import(ctx, s.Conn.Cluster)
+	return err == nil && (!now.Phase.Ended() || now.Phase == wire.ImportFailed && (o.end || o.abort)), nil
+}
+
+// runManaged lets the control plane do the work.
+func (o *options) runManaged(cmd *cobra.Command, s *target.Session) error {
+	call := apicmd.For(cmd, s, o.timeout)
+	now, err := o.request(cmd.Context(), s, call)
+	switch {
+	case err != nil:
+		return err
+	case (o.end || o.abort) && !*o.asJSON:
+		return o.printEnded(cmd)
+	}
+	return call.PrintImport(now, apicmd.ImportCommands{
+		Show:   "redoubt import --status --cluster",
+		Switch: "redoubt import --switch --cluster", SwitchStopped: "redoubt import --switch --writers-stopped --cluster",
+	})
+}
+
+func (o *options) request(ctx context.Context, s *target.Session, call apicmd.Call) (now *wire.Import, err error) {
+	switch {
+	case o.status:
+		return s.API.Clusters.Import(ctx, s.Conn.Cluster)
+	case o.abort:
+		return call.CancelImport()
+	case o.end:
+		return call.SwitchImport(wire.SwitchImport{Force: true})
+	case o.switchesOnly:
+		now, err = call.AwaitImport(wire.ImportFollowing)
+	default:
+		in := wire.NewImport{Sources: o.from, SkipUnsupported: o.config.SkipUnsupported, SkipUnsupportedIndexes: o.config.SkipUnsupportedIndexes}
+		now, err = call.StartImport(in, !o.background)
+	}
+	if err != nil || !o.turn || now.Phase == wire.ImportSwitched {
+		return now, err
+	}
+	return call.SwitchImport(wire.SwitchImport{WritersStopped: o.config.WritersStopped})
+}
