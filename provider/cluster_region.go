@@ -32,7 +32,7 @@ func regionAttributes() map[string]schema.Attribute {
 			MarkdownDescription: "How far back the mirror can be restored, such as `7d`. Default: as for `redoubt mirror`. Removing the argument keeps the current value."},
 		"standby": schema.BoolAttribute{Optional: true,
 			MarkdownDescription: "Create the cluster as the standby of the cluster with the same name in `mirror_store`. Changing it later has no " +
-				"effect: Terraform never changes the role. Use `redoubt cluster region` for a switchover or a promotion."},
+				"effect: Terraform never changes the role. Use `redoubt switchover` or `redoubt promote`."},
 		"region_role": schema.StringAttribute{Computed: true, MarkdownDescription: "`primary` or `standby`, as observed. Null without a mirror."},
 		"region_generation": schema.Int64Attribute{Computed: true,
 			MarkdownDescription: "Grows with each switchover and promotion. A deletion or replacement fails if it has changed since the plan."},
@@ -59,7 +59,7 @@ func planRegion(state, plan *clusterModel, diags *diag.Diagnostics) {
 	standby := state.RegionRole.ValueString() == spec.RoleStandby
 	if !plan.Standby.Equal(state.Standby) && plan.Standby.ValueBool() != standby {
 		diags.AddAttributeWarning(path.Root("standby"), "The cluster's role does not change",
-			"standby applies only when a cluster is created. Use `redoubt cluster region switchover` or `redoubt cluster region promote`.")
+			"standby applies only when a cluster is created. Use `redoubt switchover` or `redoubt promote`.")
 	}
 	if standby && !plan.NumShards.Equal(state.NumShards) {
 		diags.AddAttributeWarning(path.Root("num_shards"), "A standby is not resharded", "It has the shards of the primary region. Change num_shards there too.")

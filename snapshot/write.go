@@ -159,7 +159,7 @@ func (r *Repo) upload(ctx context.Context, file *scratch, name string, s *Shard)
 // unfinished is the ErrNameTaken for a name that has files and no manifest.
 func unfinished(name string) error {
 	return fmt.Errorf("%w: %[2]s is being created by another process, or was abandoned. "+
-		"Use another name or, if that process has exited, run `redoubt snapshot rm --force %[2]s`", ErrNameTaken, name)
+		"Use another name or, if that process has exited, run `redoubt snapshot delete --force %[2]s`", ErrNameTaken, name)
 }
 
 // refuseUnfinished fails before a snapshot of several shards is built in vain. The files in its way may be of any shard.

@@ -52,7 +52,7 @@ func (a *API) checkUnpaired(ctx context.Context, cluster string) error {
 	case now.Following:
 		return spec.Problems{{Path: "mirror_store", Message: "cannot change in a standby, even a detached one: promote or delete it"}}
 	case now.Paired: // without that store, this region would never learn of a promotion
-		return spec.Problems{{Path: "mirror_store", Message: "cannot change in a primary that has a standby: see `redoubt cluster region detach`"}}
+		return spec.Problems{{Path: "mirror_store", Message: "cannot change in a primary that has a standby: see `redoubt standby detach`"}}
 	}
 	pair, err := a.regions.Status(ctx, &spec.Cluster{Name: cluster})
 	if err == nil && !pair.Settled { // only the mirror's job resumes the shards that the pair has stopped

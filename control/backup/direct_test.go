@@ -44,8 +44,8 @@ func TestDirectCommandsSpareResources(t *testing.T) {
 
 		b.expect(0, "current, which a control plane owns", "gc", "--keep-snapshots", "1", "--log-retention", "0")
 		b.wantObjects("snapshots/old/", false)
-		b.expect(1, "redoubt cluster snapshot rm current", "rm", "current", "--force")
-		b.expect(1, "redoubt cluster snapshot rm legacy", "rm", "legacy")
+		b.expect(1, "redoubt snapshot delete current", "rm", "current", "--force")
+		b.expect(1, "redoubt snapshot delete legacy", "rm", "legacy")
 		b.expect(1, "--force", "rm", "unlisted")
 		b.wantIntact(true, current, legacy, unlisted)
 

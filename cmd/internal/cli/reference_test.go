@@ -69,6 +69,7 @@ var referenceGroups = []sharedFlags{
 	{"Metrics flags", "They control access to --metrics-listen.", "relay", "metrics-token-file metrics-open"},
 	{"Logging flags", "", "relay", "log-level log-format"},
 	{"Control plane flags", controlapi.Help, "cluster ls", "api token token-file github-oidc-audience api-ca dir"},
+	{"Token flags", "They let a command that can also connect directly go through the control plane.", "failover", "api token token-file github-oidc-audience api-ca"},
 	{"Wait flags", "Without --wait, a command returns as soon as the control plane has accepted the change.", "cluster create", "wait timeout"},
 }
 

@@ -19,10 +19,6 @@ type Failure struct{ error }
 
 // managedCommands replaces the commands that package region recommends with those of a managed cluster.
 var managedCommands = strings.NewReplacer(
-	"`redoubt standby create --help`", "`redoubt cluster create --standby`",
-	"`redoubt standby status`", "`redoubt cluster region show`",
-	"`redoubt standby detach`", "`redoubt cluster region detach`",
-	"`redoubt switchover --cancel`", "`redoubt cluster region cancel`",
 	"must run `redoubt mirror` to", "must set the cluster's mirror_store to",
 )
 

@@ -211,7 +211,7 @@ func End(ctx context.Context, target Server, discard bool) error {
 			return err
 		}
 	case slices.ContainsFunc(v.states, func(s shardState) bool { return !whole(readPositions(s.positions)) }):
-		return atTarget(refusef("the initial copy is not complete: resume the import, or drop it with --abort (IMPORT END FORCE opens the cluster with the partial data)"))
+		return atTarget(refusef("the initial copy is not complete: resume the import, or drop it with --cancel (IMPORT END FORCE opens the cluster with the partial data)"))
 	}
 	return v.firstThenRest(func(i int, _ *targetShard) error { return sink.End(v.states[i].conn) })
 }

@@ -29,7 +29,7 @@ var faults = map[string]fault{
 	},
 }
 
-var removeAdvice = regexp.MustCompile("snapshot rm --force (.+)`")
+var removeAdvice = regexp.MustCompile("snapshot delete --force (.+)`")
 
 // strikeEverywhere runs a command on new clusters, with each fault one request later each time, until the command ends
 // before the fault. The faults begin when it has written its first file. After a failure it must succeed at once when

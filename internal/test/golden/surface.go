@@ -175,11 +175,24 @@ func (s Surface) addCommands(t testenv.TB, program string, words ...string) {
 				s.add(name, "--"+f[2]+"="+f[4])
 			}
 		} else if aliases := aliasLine.FindStringSubmatch(line); aliases != nil {
-			for _, other := range strings.Split(aliases[1], ", ")[1:] {
-				s.add(name, "or "+other)
+			for _, other := range strings.Split(aliases[1], ", ") {
+				if other != words[len(words)-1] {
+					s.add(name, "or "+other)
+				}
 			}
 		} else if sub := commandLine.FindStringSubmatch(line); sub != nil && heading != "" && heading != "Examples:" && sub[1] != "help" {
 			s.addCommands(t, program, append(slices.Clone(words), sub[1])...)
+		}
+	}
+}
+
+// addHidden takes in the commands of an earlier surface that the program still has, but lists under another name or
+// not at all. So their flags and defaults are compared too.
+func (s Surface) addHidden(t testenv.TB, program string, earlier Surface) {
+	t.Helper()
+	for _, name := range slices.Sorted(maps.Keys(earlier)) {
+		if s[name] == nil && hidden(t, program, name) {
+			s.addCommands(t, program, strings.Fields(name)[1:]...)
 		}
 	}
 }
@@ -209,7 +222,10 @@ func hidden(t testenv.TB, program, missing string) bool {
 	}
 	switch {
 	case flag == "":
-		return strings.Contains(out, "\n  "+missing+" ") || strings.Contains(out, "\n  "+missing+"\n")
+		// A word that is no command is an argument, and gets the help of the command before it.
+		parent, last := strings.Join(words[:len(words)-1], " "), words[len(words)-1]
+		alias := regexp.MustCompile(`\nUsage:\n  ` + parent + ` [a-z].*\n\nAliases:\n.*, ` + last + `[,\n]`)
+		return alias.MatchString(out) || strings.Contains(out, "\n  "+missing+" ") || strings.Contains(out, "\n  "+missing+"\n")
 	case isDefault:
 		return !strings.Contains(out, name+" ")
 	}

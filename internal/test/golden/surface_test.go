@@ -52,6 +52,7 @@ func TestProgramsRun(t *testing.T) {
 			t.Error(err)
 			maps.DeleteFunc(then, func(thing string, _ map[string]bool) bool { return strings.HasPrefix(thing, what) })
 		}
+		now.addHidden(t, program, then)
 		missing := slices.DeleteFunc(now.Lacks(then), func(what string) bool { return hidden(t, program, what) })
 		if len(missing) > 0 {
 			t.Errorf("gone, or changed:\n%s", strings.Join(missing, "\n"))

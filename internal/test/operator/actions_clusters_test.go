@@ -24,6 +24,10 @@ func manageBackups(w *world) {
 	m, old, name := w.anyMachine(), w.availableBackups(), w.newBackup()
 	w.do(m, "cluster snapshot create %s --cluster-name shop --wait", name)
 	w.do(m, "cluster snapshot update %s --tags keep=yes --wait", name)
+	extra := w.newName("extra")
+	w.plainly(m, "snapshot create %s --cluster shop", extra)
+	w.do(m, "snapshot update %s --tags keep=no", extra)
+	w.do(m, "snapshot delete %s --cluster shop", extra)
 	for _, name := range old {
 		w.do(m, "cluster snapshot delete %s --wait", name)
 		delete(w.backups, name)
@@ -145,6 +149,6 @@ func manageEtcds(w *world) {
 	m := w.anyMachine()
 	w.try(m, "etcd add second %s", m.State().Self.ClientURL())
 	w.try(m, "etcd drain main")
-	w.try(m, "etcd rm main")
+	w.try(m, "etcd remove main")
 	w.do(m, "etcd undrain main")
 }

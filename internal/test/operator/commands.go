@@ -11,7 +11,7 @@ var Commands = struct {
 }{
 	Changing: map[string][]string{
 		"failover":     {"failover", "cluster failover", "repair"},
-		"backups":      {"cluster snapshot create", "cluster snapshot update", "cluster snapshot delete"},
+		"backups":      {"cluster snapshot create", "cluster snapshot update", "cluster snapshot delete", "snapshot update", "snapshot delete"},
 		"clean-up":     {"snapshot create", "snapshot copy", "snapshot gc", "snapshot rm"},
 		"logins":       {"user create", "user update", "user delete", "acl create", "acl update", "acl delete", "token create", "token revoke", "control admit"},
 		"parameters":   {"parameter-group create", "parameter-group update", "parameter-group delete", "cluster update"},
@@ -20,7 +20,7 @@ var Commands = struct {
 		"reshard":      {"cluster create", "reshard", "cluster delete"},
 		"import":       {"import", "cluster import start", "cluster import cancel", "cluster import switch"},
 		"wrong-target": {"snapshot import", "standby create", "mirror", "upgrade finalize", "upgrade rollback"},
-		"etcds":        {"etcd add", "etcd drain", "etcd undrain", "etcd rm"},
+		"etcds":        {"etcd add", "etcd drain", "etcd undrain", "etcd remove"},
 		"restart":      {"server restart"},
 		"drain":        {"host drain", "host undrain"},
 		"replace":      {"server", "server remove", "server token"},

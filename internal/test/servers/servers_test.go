@@ -162,10 +162,13 @@ func TestUpgradeAndRecovery(t *testing.T) {
 	app.write(a)
 
 	step("all of etcd's data is destroyed")
+	shop := c.shop()
 	for _, m := range all {
 		m.destroyEtcd()
 	}
 	b.AwaitServers("No quorum", "b voter waiting .* b: etcd's data is lost")
+	saveReplica(all, shop)
+	must(t, os.Rename(s3.ObjectPath("prod/shop/snapshots/memory"), filepath.Join(t.TempDir(), "gone"))) // the recovery must not need it
 	contains(t, b.Run(0, "recover", "--all", "--yes"), "No acknowledged write was lost")
 	b.AwaitServers("Redundant", "a voter ready", "b voter ready", "c voter ready")
 	app.write(c)
@@ -182,6 +185,11 @@ func TestUpgradeAndRecovery(t *testing.T) {
 	if kept, _ := filepath.Glob(a.Dir.Path("etcd.aside-*")); len(kept) == 0 {
 		t.Error("the old etcd's data was not kept")
 	}
+	app.write(a)
+
+	step("one verb fails over with a token, and without the API")
+	c.AwaitOutput("failover --cluster shop"+a.withToken(), "Shard 0 of cluster shop has failed over")
+	c.AwaitOutput("failover --cluster shop", "is the primary of shard 0, epoch")
 	app.write(a)
 }
 
