@@ -29,11 +29,28 @@ func (n *Node) newInsights() *insights.Collector {
 // reportStatus describes the node's present state to an observer.
 func (n *Node) reportStatus(q insight.Question) insight.Report {
 	r := insight.Report{Applied: n.committedSeq(), MaxMemory: n.settings.Engine.Memory.Load(), HeadLimit: n.cfg.HeadLimit}
+	var v insight.Vitals
 	if o, away := n.store.Outage(); away {
+		v.StoreError = o.Reason()
 		r.Troubles = append(r.Troubles, "object storage does not answer: "+o.Reason())
 	}
 	if missing := n.leading.Load().measure().Missing; missing > 0 {
+		v.MissingEntries = int64(missing)
 		r.Troubles = append(r.Troubles, fmt.Sprintf("object storage has lost %.0f entries of the log: `redoubt status` says how to save the data", missing))
+	}
+	if q.Vitals {
+		view := n.engine.Published()
+		_, lag := n.lag()
+		v.Time, v.SegmentAge, v.Lag = time.Now(), n.cfg.SegmentAge, time.Duration(lag)*time.Millisecond
+		v.DataBytes, v.Policy, v.SystemMemory = view.Dataset, view.MaxMemoryPolicy, n.settings.Memory
+		v.Clients, v.MaxClients = int64(n.server.Clients()), n.settings.MaxClients.Load()
+		if p := n.leading.Load(); p != nil {
+			v.HeadBytes = p.term.HeadBytes()
+		}
+		if err := n.region.Status().Stalled; err != nil {
+			v.StandbyError = err.Error()
+		}
+		r.Vitals = &v
 	}
 	if q.Slots {
 		r.Slots = n.reportSlots()

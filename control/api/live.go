@@ -19,6 +19,7 @@ const layoutsAtOnce = 8
 // liveRoutes tell how clusters are doing at this moment, the reserved ones too.
 func (a *API) liveRoutes() []route {
 	return []route{
+		{http.MethodGet, "/v1/health", wire.Read, a.getHealth},
 		{http.MethodGet, "/v1/live", wire.Read, a.listLive},
 		{http.MethodGet, "/v1/live/{name}", wire.Read, a.getLive},
 		{http.MethodGet, "/v1/live/{name}/storage", wire.Read, a.getStorage},
@@ -102,6 +103,20 @@ func (a *API) getLive(r *request) (reply, error) {
 	}
 	shards, err := a.live.Figures(r.Context(), name, since)
 	return ok(a.liveCluster(r, name, res, shards)), err
+}
+
+// getHealth shows a limited token only its own clusters, and no machines.
+func (a *API) getHealth(r *request) (reply, error) {
+	h, err := a.live.Health(r.Context())
+	if r.token.Clusters.Limited() {
+		h.Machines = []wire.MachineHealth{}
+		h.Clusters = slices.DeleteFunc(slices.Clone(h.Clusters), func(c wire.ClusterHealth) bool { return !r.mayLook(c.Name) })
+		h.Conditions = h.Where(func(c wire.Condition) bool { return c.Cluster != "" && r.mayLook(c.Cluster) })
+		if h.State = wire.StateOf(h.Conditions); len(h.Clusters) == 0 {
+			h.State = wire.SeverityUnknown
+		}
+	}
+	return ok(h), err
 }
 
 func (a *API) getStorage(r *request) (reply, error) {

@@ -719,6 +719,13 @@ paths:
       responses:
         "200": {description: It accepts new shards again, content: {application/json: {schema: {$ref: "#/components/schemas/EtcdCluster"}}}}
         default: {$ref: "#/components/responses/Problem"}
+  /v1/health:
+    get:
+      summary: Get the health conditions of the machines and managed clusters
+      description: A token that is limited to some clusters sees only their conditions.
+      responses:
+        "200": {description: "The last check, at most 30 seconds old", content: {application/json: {schema: {$ref: "#/components/schemas/HealthReport"}}}}
+        default: {$ref: "#/components/responses/Problem"}
   /v1/live:
     get:
       summary: List clusters with their current shards and nodes, from etcd alone
@@ -1437,6 +1444,50 @@ components:
       required: [endpoints]
       properties:
         endpoints: {type: array, minItems: 1, items: {type: string}, description: "The client URLs of all its members"}
+    HealthReport:
+      type: object
+      properties:
+        state: {type: string, enum: [ok, unknown, warning, critical], description: "The highest severity among the conditions"}
+        checked: {type: string, format: date-time}
+        conditions: {type: array, items: {$ref: "#/components/schemas/Condition"}, description: "The most severe first"}
+        machines: {type: array, items: {$ref: "#/components/schemas/MachineHealth"}, description: "Empty without `redoubt server`"}
+        clusters: {type: array, items: {$ref: "#/components/schemas/ClusterHealth"}}
+    Condition:
+      type: object
+      properties:
+        code: {type: string, description: "Such as `NoPrimary`. Later versions may add codes"}
+        severity: {type: string, enum: [unknown, warning, critical]}
+        cluster: {type: string}
+        machine: {type: string}
+        part: {type: string, description: "Such as a shard, a node or a directory"}
+        since: {type: string, format: date-time, description: "When a check first found it"}
+        message: {type: string}
+        advice: {type: string}
+    MachineHealth:
+      type: object
+      properties:
+        name: {type: string}
+        state: {type: string, enum: [ok, unknown, warning, critical]}
+        address: {type: string}
+        az: {type: string}
+        role: {type: string, enum: [voter, learner, worker]}
+        status: {type: string, enum: [ready, waiting, down, removing]}
+        version: {type: string}
+        certificates_expire: {type: string, format: date-time}
+        disks: {type: array, items: {$ref: "#/components/schemas/Disk"}}
+    Disk:
+      type: object
+      properties:
+        path: {type: string}
+        free_bytes: {type: integer}
+        total_bytes: {type: integer}
+        error: {type: string, description: "Why the sizes are unknown"}
+    ClusterHealth:
+      type: object
+      properties:
+        name: {type: string}
+        state: {type: string, enum: [ok, unknown, warning, critical], description: "Never `ok` while the cluster is being created or deleted"}
+        status: {type: string, description: "As in the cluster's status"}
     LiveCluster:
       type: object
       properties:
@@ -1533,6 +1584,7 @@ components:
         keys: {$ref: "#/components/schemas/NodeKeys", description: "Never set here: see /v1/live/{name}/keys"}
         slots: {type: object, description: "Never set here: the usage of each hash slot, which the shard's `usage` summarizes"}
         indexes: {type: array, items: {$ref: "#/components/schemas/NodeIndex"}, description: "A primary's search indexes. Older nodes omit them"}
+        vitals: {type: object, description: "Never set here: the measurements behind /v1/health"}
     NodeIndex:
       type: object
       description: "One shard's part of a search index, including the keys of slots that are moving"

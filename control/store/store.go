@@ -39,6 +39,15 @@ type Store struct {
 // Open returns the store in an etcd, and makes what is there always. The client stays
 // the caller's to close.
 func Open(ctx context.Context, etcd *clientv3.Client, o Options) (*Store, error) {
+	s := Attach(etcd, o)
+	if err := s.seed(ctx); err != nil {
+		return nil, err
+	}
+	return s, nil
+}
+
+// Attach is Open for a reader. It sends no request, so the built-in resources may be missing.
+func Attach(etcd *clientv3.Client, o Options) *Store {
 	s := &Store{etcd: etcd, now: o.Now}
 	if s.now == nil {
 		s.now = time.Now
@@ -50,10 +59,7 @@ func Open(ctx context.Context, etcd *clientv3.Client, o Options) (*Store, error)
 	s.ACLs = &Collection[spec.ACL]{s: s, kind: aclKind()}
 	s.ParameterGroups = &Collection[spec.ParameterGroup]{s: s, kind: groupKind()}
 	s.Snapshots = &Collection[spec.Snapshot]{s: s, kind: snapshotKind()}
-	if err := s.seed(ctx); err != nil {
-		return nil, err
-	}
-	return s, nil
+	return s
 }
 
 func orDefault(n, def int) int {

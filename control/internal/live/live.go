@@ -17,7 +17,9 @@ import (
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
+	"github.com/redoubtdb/redoubt/control/wire"
 	"github.com/redoubtdb/redoubt/etcdfence"
+	"github.com/redoubtdb/redoubt/internal/app/health"
 	"github.com/redoubtdb/redoubt/node/observer"
 	"github.com/redoubtdb/redoubt/s3segments"
 )
@@ -31,13 +33,18 @@ type Viewer struct {
 	objects s3segments.Config
 	log     *slog.Logger
 
+	health     shared[wire.Health]
+	lastHealth wire.Health // only for readHealth
+
 	mu       sync.Mutex
 	clusters map[string]*viewed // nil: Run has ended
 }
 
 // New makes a Viewer. objects is where clusters have their folders.
 func New(etcd *clientv3.Client, objects s3segments.Config, log *slog.Logger) *Viewer {
-	return &Viewer{etcd: etcd, objects: objects, log: log, clusters: map[string]*viewed{}}
+	v := &Viewer{etcd: etcd, objects: objects, log: log, clusters: map[string]*viewed{}}
+	v.health = shared[wire.Health]{read: v.readHealth, fresh: time.Second, within: health.GatherTimeout}
+	return v
 }
 
 // viewed is a cluster that somebody looks at.
@@ -91,6 +98,7 @@ func (v *Viewer) Run(ctx context.Context) {
 		case <-tick.C:
 		case <-ctx.Done():
 			ended = true
+			v.health.close()
 		}
 		v.mu.Lock()
 		for name, c := range v.clusters {

@@ -30,6 +30,7 @@ type Area string
 
 // The areas, as scripts read them.
 const (
+	AreaMachines     Area = "machines"
 	AreaEtcd         Area = "etcd"
 	AreaStore        Area = "store"
 	AreaNodes        Area = "nodes"
@@ -42,7 +43,7 @@ const (
 	AreaCertificates Area = "certificates"
 )
 
-var areas = []Area{AreaEtcd, AreaStore, AreaNodes, AreaShards, AreaLog, AreaSnapshots, AreaLimits, AreaDisks, AreaClocks, AreaCertificates}
+var areas = []Area{AreaMachines, AreaEtcd, AreaStore, AreaNodes, AreaShards, AreaLog, AreaSnapshots, AreaLimits, AreaDisks, AreaClocks, AreaCertificates}
 
 // Finding is one result.
 type Finding struct {
@@ -50,6 +51,10 @@ type Finding struct {
 	Area  Area   `json:"area"`
 	Text  string `json:"text"`
 	Do    string `json:"do,omitempty"` // empty only when it is OK
+	// Code is set if a health condition (package condition) describes the same fault.
+	Code string `json:"code,omitempty"`
+	// Cluster is set by ExamineInstallation, unless the finding concerns all clusters.
+	Cluster string `json:"cluster,omitempty"`
 }
 
 // Report collects findings.
@@ -57,7 +62,12 @@ type Report []Finding
 
 // Add notes a finding that is not OK, with what to do about it.
 func (r *Report) Add(level Level, area Area, text, do string) {
-	*r = append(*r, Finding{level, area, text, do})
+	r.flag("", level, area, text, do)
+}
+
+// flag is Add for a finding with a code.
+func (r *Report) flag(code string, level Level, area Area, text, do string) {
+	*r = append(*r, Finding{Level: level, Area: area, Text: text, Do: do, Code: code})
 }
 
 // okSince notes that all is well, unless something was found since the report had n findings.

@@ -11,6 +11,7 @@ import (
 	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/app/admin"
 	"github.com/redoubtdb/redoubt/internal/etcd/etcdhash"
+	"github.com/redoubtdb/redoubt/internal/telemetry/condition"
 )
 
 // Etcd is a cluster of etcd.
@@ -19,6 +20,7 @@ type Etcd struct {
 	Members   []Member // one for each URL of --etcd
 	Voters    int      // members that etcd itself counts; 0: unknown
 	Embedded  bool     // that of a dev, which has one member and its own settings
+	OfServers bool     // that of `redoubt server`, whose settings are built in
 	Plain     []string // URLs of other machines without TLS
 	Concerns  []string // see etcdfence.Shard.Concerns
 	Unseen    error    // why Concerns or Space is not known
@@ -75,7 +77,7 @@ func (e Etcd) check(r *Report, source, correction string) {
 		r.Add(Problem, AreaEtcd, e.Hashes.Error(), etcdhash.Remedy)
 	}
 	if e.Err != nil {
-		r.Add(Problem, AreaEtcd, fmt.Sprintf("etcd is unavailable: %v", e.Err),
+		r.flag(condition.NoQuorum, Problem, AreaEtcd, fmt.Sprintf("etcd is unavailable: %v", e.Err),
 			"Check "+source+" and its certificates, and restore a quorum of members. Do not restart nodes that are still running. If most members have lost their data, see `redoubt recover --all --help`.")
 	}
 	up := e.judgeMembers(r, correction)
@@ -85,7 +87,7 @@ func (e Etcd) check(r *Report, source, correction string) {
 	switch {
 	case e.Embedded || e.Voters == 0:
 	case e.Voters < 3:
-		r.Add(Warning, AreaEtcd, fmt.Sprintf("etcd cannot lose a member without losing quorum: it has only %d", e.Voters), "Run three members in three availability zones.")
+		r.flag(condition.NotRedundant, Warning, AreaEtcd, fmt.Sprintf("etcd cannot lose a member without losing quorum: it has only %d", e.Voters), "Run three members in three availability zones.")
 	case len(e.Members) < e.Voters:
 		r.Add(Warning, AreaEtcd, fmt.Sprintf("%s lists only %d of %d members", source, len(e.Members), e.Voters), "List all members, so that nodes can switch to another when one fails.")
 	}
@@ -107,7 +109,7 @@ func (e Etcd) check(r *Report, source, correction string) {
 			"If network latency allows, start etcd with --election-timeout=500 --heartbeat-interval=50.")
 	}
 	for _, m := range up {
-		if !e.Embedded {
+		if !e.Embedded && !e.OfServers {
 			m.judgeSettings(r)
 		}
 		m.judgeDisk(r)
@@ -118,7 +120,7 @@ func (e Etcd) check(r *Report, source, correction string) {
 func (e Etcd) judgeMembers(r *Report, correction string) (up []Member) {
 	for _, m := range e.Members {
 		if m.Err != nil {
-			r.Add(Warning, AreaEtcd, fmt.Sprintf("%s is unreachable: %v", m.URL, m.Err), "Start that member, or check the network connection to it.")
+			r.flag(condition.VoterDown, Warning, AreaEtcd, fmt.Sprintf("%s is unreachable: %v", m.URL, m.Err), "Start that member, or check the network connection to it.")
 			continue
 		}
 		if up = append(up, m); m.Cluster != up[0].Cluster {
@@ -138,13 +140,13 @@ func (e Etcd) judgeSpace(r *Report) {
 	use := fmt.Sprintf("%s of a quota of %s in use", size(s.InUse), size(s.Quota))
 	switch {
 	case s.Left(0) == 0:
-		r.Add(Problem, AreaEtcd, "etcd is full and writes are rejected: "+use, sentence(s.Remedy()))
+		r.flag(condition.EtcdSpace, Problem, AreaEtcd, "etcd is full and writes are rejected: "+use, sentence(s.Remedy()))
 	case s.Short():
-		r.Add(Warning, AreaEtcd, use, sentence(s.Remedy()))
+		r.flag(condition.EtcdSpace, Warning, AreaEtcd, use, sentence(s.Remedy()))
 	case s.Quota == 0:
 		r.Add(Warning, AreaEtcd, "etcd does not report its quota, so nodes cannot stop writing before it is reached", "Upgrade etcd to 3.6 or later.")
 	case s.Quota < 4*e.HeadLimit:
-		r.Add(Warning, AreaEtcd, fmt.Sprintf("the quota of %s is less than four times the head limit of %s", size(s.Quota), size(e.HeadLimit)),
+		r.flag(condition.QuotaTooSmall, Warning, AreaEtcd, fmt.Sprintf("the quota of %s is less than four times the head limit of %s", size(s.Quota), size(e.HeadLimit)),
 			fmt.Sprintf("Start etcd with --quota-backend-bytes=%d or more, or lower --head-limit.", 4*e.HeadLimit))
 	default:
 		r.ok(AreaEtcd, "%s", use)

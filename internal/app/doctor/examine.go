@@ -37,6 +37,9 @@ type Target struct {
 
 	// DialNode returns a new client for a node; Examine closes it. It is required, and is called concurrently.
 	DialNode func(etcdfence.NodeInfo) (*redis.Client, error)
+
+	// Servers is nil unless the deployment is an installation of `redoubt server`.
+	Servers Servers
 }
 
 // Options say what to examine and what to expect.
@@ -92,10 +95,7 @@ type examination struct {
 func (e *examination) run(ctx context.Context) {
 	e.step("checking etcd")
 	etcd := e.lookAtMainEtcd(ctx)
-	e.step("checking object storage")
-	store := e.lookAtStore(ctx)
-	e.target.StoreErr = store.Err
-	store.Judge(&e.report)
+	e.examineStore(ctx)
 	if etcd.Err == nil {
 		etcd.Err = e.examineShards(ctx)
 	}
@@ -105,6 +105,10 @@ func (e *examination) run(ctx context.Context) {
 	if etcd.Err != nil {
 		e.report.Add(Unchecked, AreaNodes, "nodes, limits, log and snapshots", "Run doctor again when etcd is available.")
 	}
+	e.examineThisMachine(etcd)
+}
+
+func (e *examination) examineThisMachine(etcd Etcd) {
 	e.clocks.Judge(&e.report)
 	e.examineCertificateFiles()
 

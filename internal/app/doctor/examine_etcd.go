@@ -10,6 +10,7 @@ import (
 	"math"
 	"net"
 	"net/http"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -43,7 +44,7 @@ type etcdTarget struct {
 
 func (e *examination) lookAtMainEtcd(ctx context.Context) Etcd {
 	t := &e.target
-	facts := e.lookAtEtcd(ctx, etcdTarget{client: t.Etcd, urls: t.EtcdURLs}, Etcd{Err: t.EtcdErr, Embedded: e.DevDir != ""})
+	facts := e.lookAtEtcd(ctx, etcdTarget{client: t.Etcd, urls: t.EtcdURLs}, Etcd{Err: t.EtcdErr, Embedded: e.DevDir != "", OfServers: t.Servers != nil})
 	if facts.Err != nil && t.EtcdErr == nil && t.EtcdHint != nil {
 		facts.Err = fmt.Errorf("%w%s", facts.Err, t.EtcdHint(ctx))
 	}
@@ -198,6 +199,11 @@ func causeSyncs(ctx context.Context, etcd *clientv3.Client) {
 // etcdPage is what a member serves over HTTP on its port for clients; nothing if it does not.
 func (e *examination) etcdPage(ctx context.Context, url, path string) ([]byte, Clock) {
 	clock := Clock{Of: url, Asked: time.Now(), Step: time.Second}
+	if t := e.target; t.Servers != nil && slices.Contains(t.EtcdURLs, url) { // such a member serves no HTTP there
+		page, said := t.Servers.MemberMetrics(ctx, url)
+		clock.Answered, clock.Said = time.Now(), said
+		return []byte(page), clock
+	}
 	config, err := e.target.EtcdTLS.Config()
 	if err != nil {
 		return nil, clock

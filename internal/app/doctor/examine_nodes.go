@@ -93,12 +93,22 @@ func (e *examination) lookAtNodes(ctx context.Context, shard int, registered []e
 	}
 	clocks := make(Clocks, len(nodes))
 	var all sync.WaitGroup
+	if e.target.Servers != nil {
+		e.askVitals(ctx, nodes, clocks)
+	}
 	for i := range nodes {
+		if nodes[i].Info != nil {
+			continue
+		}
 		all.Go(func() {
 			n, asked := &nodes[i], time.Now()
-			if n.Info, n.Err = e.askInfo(ctx, n.NodeInfo); n.Err == nil {
-				clocks[i] = Clock{Of: "node " + n.ID, Asked: asked, Answered: time.Now(), Said: time.UnixMicro(n.Number("server_time_usec"))}
+			info, err := e.askInfo(ctx, n.NodeInfo)
+			if err != nil {
+				n.Err = cmp.Or(n.Err, err)
+				return
 			}
+			n.Info, n.Err = info, nil
+			clocks[i] = Clock{Of: "node " + n.ID, Asked: asked, Answered: time.Now(), Said: time.UnixMicro(n.Number("server_time_usec"))}
 		})
 	}
 	e.examineServers(ctx, overTLS...)

@@ -14,6 +14,13 @@ import (
 	"github.com/redoubtdb/redoubt/snapshot"
 )
 
+func (e *examination) examineStore(ctx context.Context) {
+	e.step("checking object storage")
+	store := e.lookAtStore(ctx)
+	e.target.StoreErr = store.Err
+	store.Judge(&e.report)
+}
+
 func (e *examination) lookAtStore(ctx context.Context) Store {
 	e.examineServers(ctx, e.target.StoreEndpoint)
 	if e.target.StoreErr != nil {
@@ -38,7 +45,9 @@ func (e *examination) lookAtStore(ctx context.Context) Store {
 		return facts
 	}
 	segments := e.anyShard().Log.Segments
-	if owner, err := segments.Owner(ctx); owner == nil {
+	if servers := e.target.Servers; servers != nil {
+		facts.Conditions = servers.CheckConditions(ctx)
+	} else if owner, err := segments.Owner(ctx); owner == nil {
 		facts.Conditions = cmp.Or(err, ErrNoOwner)
 	} else {
 		facts.Conditions = segments.CheckConditions(ctx, *owner)

@@ -1,4 +1,4 @@
-package doctor
+package doctor_test
 
 import (
 	"context"
@@ -15,6 +15,7 @@ import (
 	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/app/admin"
 	"github.com/redoubtdb/redoubt/internal/app/dev"
+	"github.com/redoubtdb/redoubt/internal/app/doctor"
 	"github.com/redoubtdb/redoubt/internal/storage/clusterlog"
 	"github.com/redoubtdb/redoubt/s3segments"
 )
@@ -39,41 +40,41 @@ func TestExamine(t *testing.T) {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { store.Close() })
-	healthy := Target{
+	healthy := doctor.Target{
 		Cluster: admin.Open(clusterlog.Open(etcd, store, nil, at.Cluster, nil)), EtcdURLs: at.Etcd,
 		DialNode: func(n etcdfence.NodeInfo) (*redis.Client, error) {
 			return redis.NewClient(&redis.Options{Addr: n.Address}), nil
 		},
 	}
-	options := Options{DevDir: dir, MaxSnapshotAge: time.Hour, LeaseTTL: etcdfence.DefaultLeaseTTL}
+	options := doctor.Options{DevDir: dir, MaxSnapshotAge: time.Hour, LeaseTTL: etcdfence.DefaultLeaseTTL}
 	noEtcd, noStore := healthy, healthy
 	noEtcd.Cluster, noEtcd.EtcdErr = admin.Open(clusterlog.Open(nil, store, nil, at.Cluster, nil)), errors.New("bad certificate")
 	noStore.Cluster, noStore.StoreErr = admin.Open(clusterlog.Open(etcd, nil, nil, at.Cluster, nil)), errors.New("bad URL")
 
 	for name, c := range map[string]struct {
-		target Target
-		want   []Finding
+		target doctor.Target
+		want   []doctor.Finding
 	}{
-		"healthy": {healthy, []Finding{
-			{Level: OK, Area: AreaEtcd, Text: "1 of 1 members"}, {Level: OK, Area: AreaStore, Text: "conditional writes"},
-			{Level: Warning, Area: AreaNodes, Text: "no replica"}, {Level: OK, Area: AreaLog, Text: "entries read: 1"},
-			{Level: OK, Area: AreaSnapshots, Text: "no snapshot yet"}, {Level: OK, Area: AreaClocks, Text: "3 read"},
+		"healthy": {healthy, []doctor.Finding{
+			{Level: doctor.OK, Area: doctor.AreaEtcd, Text: "1 of 1 members"}, {Level: doctor.OK, Area: doctor.AreaStore, Text: "conditional writes"},
+			{Level: doctor.Warning, Area: doctor.AreaNodes, Text: "no replica"}, {Level: doctor.OK, Area: doctor.AreaLog, Text: "entries read: 1"},
+			{Level: doctor.OK, Area: doctor.AreaSnapshots, Text: "no snapshot yet"}, {Level: doctor.OK, Area: doctor.AreaClocks, Text: "3 read"},
 		}},
-		"without etcd": {noEtcd, []Finding{
-			{Level: Problem, Area: AreaEtcd, Text: "bad certificate"}, {Level: OK, Area: AreaStore, Text: "conditional writes"}, {Level: Unchecked, Area: AreaNodes},
+		"without etcd": {noEtcd, []doctor.Finding{
+			{Level: doctor.Problem, Area: doctor.AreaEtcd, Text: "bad certificate"}, {Level: doctor.OK, Area: doctor.AreaStore, Text: "conditional writes"}, {Level: doctor.Unchecked, Area: doctor.AreaNodes},
 		}},
-		"without object storage": {noStore, []Finding{
-			{Level: OK, Area: AreaEtcd, Text: "1 of 1 members"}, {Level: Problem, Area: AreaStore, Text: "bad URL"}, {Level: Unchecked, Area: AreaLog},
+		"without object storage": {noStore, []doctor.Finding{
+			{Level: doctor.OK, Area: doctor.AreaEtcd, Text: "1 of 1 members"}, {Level: doctor.Problem, Area: doctor.AreaStore, Text: "bad URL"}, {Level: doctor.Unchecked, Area: doctor.AreaLog},
 		}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			report, err := Examine(t.Context(), c.target, options)
+			report, err := doctor.Examine(t.Context(), c.target, options)
 			if err != nil {
 				t.Fatal(err)
 			}
 			for _, want := range c.want {
-				if !slices.ContainsFunc(report, func(f Finding) bool {
+				if !slices.ContainsFunc(report, func(f doctor.Finding) bool {
 					return f.Level == want.Level && f.Area == want.Area && strings.Contains(f.Text, want.Text)
 				}) {
 					t.Errorf("no finding like %q in %q", want, report)
@@ -84,7 +85,7 @@ func TestExamine(t *testing.T) {
 
 	canceled, cancel := context.WithCancel(t.Context())
 	cancel()
-	if report, err := Examine(canceled, healthy, options); !errors.Is(err, context.Canceled) {
+	if report, err := doctor.Examine(canceled, healthy, options); !errors.Is(err, context.Canceled) {
 		t.Errorf("a canceled examination returns %q, %v", report, err)
 	}
 }

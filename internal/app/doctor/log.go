@@ -3,6 +3,8 @@ package doctor
 import (
 	"fmt"
 	"time"
+
+	"github.com/redoubtdb/redoubt/internal/telemetry/condition"
 )
 
 // Log is a shard's log.
@@ -60,7 +62,7 @@ func (s Snapshot) Judge(r *Report) {
 		text = fmt.Sprintf("shard %d is %s old and has no snapshot yet", s.Shard, roughly(s.Age))
 	}
 	if s.Age > s.MaxAge && s.Behind > 0 {
-		r.Add(Warning, AreaSnapshots, text, "Run `redoubt snapshot create`. The INFO field snapshots_by shows what should have created one.")
+		r.flag(condition.BackupOld, Warning, AreaSnapshots, text, "Run `redoubt snapshot create`. The INFO field snapshots_by shows what should have created one.")
 		return
 	}
 	r.ok(AreaSnapshots, "%s", text)

@@ -8,6 +8,7 @@ import (
 
 	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/app/admin"
+	"github.com/redoubtdb/redoubt/internal/telemetry/condition"
 )
 
 func (e *examination) examineMemory(ctx context.Context, shard int, nodes []etcdfence.NodeInfo) {
@@ -18,11 +19,11 @@ func (e *examination) examineMemory(ctx context.Context, shard int, nodes []etcd
 		e.report.Add(Unchecked, AreaNodes, fmt.Sprintf("the verification of shard %d: %v", shard, err), "Run doctor again when etcd is available.")
 		return
 	}
-	checkMemory(&e.report, shard, m, time.Now())
+	CheckMemory(&e.report, shard, m, time.Now())
 }
 
-// checkMemory adds the finding on the verification of a shard's memory. m may be nil.
-func checkMemory(r *Report, shard int, m *admin.MemoryStatus, now time.Time) {
+// CheckMemory adds the finding on the verification of a shard's memory. m may be nil.
+func CheckMemory(r *Report, shard int, m *admin.MemoryStatus, now time.Time) {
 	if m == nil {
 		return
 	}
@@ -32,11 +33,11 @@ func checkMemory(r *Report, shard int, m *admin.MemoryStatus, now time.Time) {
 	}
 	switch {
 	case m.Difference != "":
-		r.Add(Problem, AreaNodes, fmt.Sprintf("in shard %d, %s", shard, m.Difference), strings.ToUpper(m.Do[:1])+m.Do[1:]+".")
+		r.flag(condition.MemoryDiffers, Problem, AreaNodes, fmt.Sprintf("in shard %d, %s", shard, m.Difference), strings.ToUpper(m.Do[:1])+m.Do[1:]+".")
 	case m.Overdue && m.Void != "":
-		r.Add(Warning, AreaNodes, text+", and the last attempt gave no result: "+m.Void, "Remove the cause, and run `redoubt verify`.")
+		r.flag(condition.VerificationOverdue, Warning, AreaNodes, text+", and the last attempt gave no result: "+m.Void, "Remove the cause, and run `redoubt verify`.")
 	case m.Overdue:
-		r.Add(Warning, AreaNodes, text+", and a verification is overdue", "Run `redoubt verify`. If verifications take too long, raise verify-cpu-percent.")
+		r.flag(condition.VerificationOverdue, Warning, AreaNodes, text+", and a verification is overdue", "Run `redoubt verify`. If verifications take too long, raise verify-cpu-percent.")
 	default:
 		r.ok(AreaNodes, "%s", text)
 	}

@@ -19,11 +19,11 @@ func TestPlacement(t *testing.T) {
 		"an older version": {placed{}, placed{EtcdLeader: 1, RTT: near}, nil},
 		"one zone":         {placed{EtcdLeader: 1, RTT: near, Reason: "nearest"}, placed{EtcdLeader: 1, RTT: near}, nil},
 		"far and off": {placed{EtcdLeader: 1, RTT: far, Reason: "disabled", Nearer: "n2"}, placed{EtcdLeader: 1, RTT: near},
-			Report{{OK, AreaNodes, "the primary of shard 0 is 2.0 ms from etcd's leader; n2 is nearer (0.2 ms), but follow-etcd-leader is off", suggestFollowing}}},
+			Report{{Level: OK, Area: AreaNodes, Text: "the primary of shard 0 is 2.0 ms from etcd's leader; n2 is nearer (0.2 ms), but follow-etcd-leader is off", Do: suggestFollowing}}},
 		"near, and off on a replica": {placed{Follows: true, EtcdLeader: 1, RTT: near, Reason: "nearest"}, placed{EtcdLeader: 1, RTT: far},
-			Report{{OK, AreaNodes, nearest, suggestFollowing}}},
+			Report{{Level: OK, Area: AreaNodes, Text: nearest, Do: suggestFollowing}}},
 		"near and on": {placed{Follows: true, EtcdLeader: 1, RTT: near, Reason: "nearest"}, placed{Follows: true, EtcdLeader: 1, RTT: far},
-			Report{{OK, AreaNodes, nearest, ""}}},
+			Report{{Level: OK, Area: AreaNodes, Text: nearest}}},
 	} {
 		var got Report
 		Shard{Primary: "n1", Nodes: []Node{

@@ -9,6 +9,7 @@ import (
 	"github.com/redoubtdb/redoubt/internal/storage/damage"
 	"github.com/redoubtdb/redoubt/internal/storage/region/mirror"
 	"github.com/redoubtdb/redoubt/internal/storage/scrub"
+	"github.com/redoubtdb/redoubt/internal/telemetry/condition"
 )
 
 // Scrub is the last scrub of a shard or a mirror.
@@ -22,9 +23,9 @@ type Scrub struct {
 // checkMirror reports a mirror that does not copy.
 func checkMirror(r *Report, m mirror.Status, now time.Time) {
 	if m.Silent(now) {
-		r.Add(Warning, AreaStore, fmt.Sprintf("the mirror to %s has not reported for %s", m.Destination, roughly(now.Sub(m.Reported))), "Start it, or remove it with `redoubt mirror --forget`.")
+		r.flag(condition.MirrorFailing, Warning, AreaStore, fmt.Sprintf("the mirror to %s has not reported for %s", m.Destination, roughly(now.Sub(m.Reported))), "Start it, or remove it with `redoubt mirror --forget`.")
 	} else if m.Error != "" {
-		r.Add(Problem, AreaStore, fmt.Sprintf("the mirror to %s is failing: %s", m.Destination, m.Error), "Fix the error. The mirror then continues by itself.")
+		r.flag(condition.MirrorFailing, Problem, AreaStore, fmt.Sprintf("the mirror to %s is failing: %s", m.Destination, m.Error), "Fix the error. The mirror then continues by itself.")
 	}
 }
 
@@ -42,12 +43,12 @@ func (s Scrub) Judge(r *Report) {
 	for _, f := range s.Damage {
 		switch text := fmt.Sprintf("the storage of %s is damaged: %v", s.Of, f); {
 		case f.Critical && s.Mirror:
-			r.Add(Problem, AreaStore, text+"; a recovery from it would lose data", "Create a snapshot, which the mirror copies. Then run "+verify+".")
+			r.flag(condition.StorageDamaged, Problem, AreaStore, text+"; a recovery from it would lose data", "Create a snapshot, which the mirror copies. Then run "+verify+".")
 		case f.Critical:
-			r.Add(Problem, AreaStore, text+"; no node could restart",
+			r.flag(condition.StorageDamaged, Problem, AreaStore, text+"; no node could restart",
 				"Do not restart nodes. Unless they or a mirror repair it within minutes, restore the object or run `redoubt snapshot create --from-node`. Then run "+verify+".")
 		default:
-			r.Add(Warning, AreaStore, text+"; the current data does not depend on it",
+			r.flag(condition.StorageDamaged, Warning, AreaStore, text+"; the current data does not depend on it",
 				"Restore the object from a copy, remove the damaged snapshot, or wait until it expires. Then run "+verify+".")
 		}
 	}
@@ -56,9 +57,9 @@ func (s Scrub) Judge(r *Report) {
 		when = "was last verified " + roughly(s.Now.Sub(s.Verified)) + " ago"
 	}
 	if s.Error != "" {
-		r.Add(Warning, AreaStore, fmt.Sprintf("scrubbing has failed, and the storage of %s %s: %s", s.Of, when, s.Error), "Fix the error, then run "+verify+".")
+		r.flag(condition.ScrubOverdue, Warning, AreaStore, fmt.Sprintf("scrubbing has failed, and the storage of %s %s: %s", s.Of, when, s.Error), "Fix the error, then run "+verify+".")
 	} else if s.Overdue(s.Now) {
-		r.Add(Warning, AreaStore, fmt.Sprintf("scrubbing is overdue: the storage of %s %s", s.Of, when), "Run "+verify+". If it succeeds, raise scrub-rate or scrub-interval.")
+		r.flag(condition.ScrubOverdue, Warning, AreaStore, fmt.Sprintf("scrubbing is overdue: the storage of %s %s", s.Of, when), "Run "+verify+". If it succeeds, raise scrub-rate or scrub-interval.")
 	}
 	r.okSince(before, AreaStore, "the storage of %s %s", s.Of, when)
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/app/admin"
+	"github.com/redoubtdb/redoubt/internal/telemetry/condition"
 )
 
 // Shard is a shard's nodes.
@@ -38,11 +39,11 @@ func (s Shard) Judge(r *Report) {
 	has := func(is func(Node) bool) bool { return slices.ContainsFunc(s.Nodes, is) }
 	switch {
 	case s.Primary == "" && s.AwaitsRecovery:
-		r.Add(Problem, AreaNodes, name+" has no primary", "Recover the cluster first.")
+		r.flag(condition.NoPrimary, Problem, AreaNodes, name+" has no primary", "Recover the cluster first.")
 	case s.Primary == "":
-		r.Add(Problem, AreaNodes, name+" has no primary", "Start its nodes. If they are running, their logs show what they are waiting for.")
+		r.flag(condition.NoPrimary, Problem, AreaNodes, name+" has no primary", "Start its nodes. If they are running, their logs show what they are waiting for.")
 	case !has(func(n Node) bool { return n.Role == "replica" && n.ID != s.Primary }):
-		r.Add(Warning, AreaNodes, name+" has no replica to fail over to", "Start a node in another availability zone.")
+		r.flag(condition.ReplicaMissing, Warning, AreaNodes, name+" has no replica to fail over to", "Start a node in another availability zone.")
 	case has(func(a Node) bool { return a.AZ != "" && has(func(b Node) bool { return b.AZ != "" && b.AZ != a.AZ }) }):
 	case has(func(n Node) bool { return n.AZ == "" }):
 		r.Add(Unchecked, AreaNodes, "whether "+name+" survives the loss of a zone: the zones of some nodes are unknown", "Set --az on each node.")
@@ -62,28 +63,28 @@ func (s Shard) Judge(r *Report) {
 
 func (n Node) judge(r *Report, cluster string) {
 	if what, do := admin.Quarantine(cluster, n.NodeInfo); what != "" {
-		r.Add(Problem, AreaNodes, what, do)
+		r.flag(condition.NodeQuarantined, Problem, AreaNodes, what, do)
 	}
 	if slow := n.SlowScript; slow.Name != "" {
-		r.Add(Problem, AreaNodes, fmt.Sprintf("%s is blocked by %s, which started at %s", n.ID, slow, slow.Since.Format(time.RFC3339)),
+		r.flag(condition.ScriptBlocksNode, Problem, AreaNodes, fmt.Sprintf("%s is blocked by %s, which started at %s", n.ID, slow, slow.Since.Format(time.RFC3339)),
 			"Send "+slow.KillCommand()+" to "+n.Address+", which rolls back its writes. Set script-time-limit to stop such scripts automatically.")
 	}
 	if n.SnapshotError != "" {
 		r.Add(Warning, AreaSnapshots, n.ID+" failed to create a snapshot: "+n.SnapshotError, "Fix the error, or run `redoubt snapshot create` on another machine.")
 	}
 	if n.Encryption.Waits != "" {
-		r.Add(Warning, AreaNodes, "encryption is blocked on "+n.ID+": "+n.Encryption.Waits, "Give all nodes the same --encryption-key and permission to use it.")
+		r.flag(condition.EncryptionBlocked, Warning, AreaNodes, "encryption is blocked on "+n.ID+": "+n.Encryption.Waits, "Give all nodes the same --encryption-key and permission to use it.")
 	}
 	if n.Err != nil {
-		r.Add(Unchecked, AreaLimits, fmt.Sprintf("limits and clock of %s at %s: %v", n.ID, n.Address, n.Err),
+		r.flag(condition.ReportMissing, Unchecked, AreaLimits, fmt.Sprintf("limits and clock of %s at %s: %v", n.ID, n.Address, n.Err),
 			"Check that the node is running and reachable from this machine. To authenticate, set REDISCLI_AUTH, and --user or --cacert if needed.")
 		return
 	}
 	if n.Info["object_storage"] == "away" {
-		r.Add(Problem, AreaStore, n.ID+" cannot access object storage: "+n.Info["object_storage_error"], "Check that node's network and credentials. Writes stop when the primary's log head is full.")
+		r.flag(condition.BucketUnreachable, Problem, AreaStore, n.ID+" cannot access object storage: "+n.Info["object_storage_error"], "Check that node's network and credentials. Writes stop when the primary's log head is full.")
 	}
 	if lag := time.Duration(n.Number("replica_lag_ms")) * time.Millisecond; lag > 10*time.Second {
-		r.Add(Warning, AreaNodes, n.ID+" is "+roughly(lag)+" behind", "Check its connection to etcd and its CPU usage.")
+		r.flag(condition.ReplicaBehind, Warning, AreaNodes, n.ID+" is "+roughly(lag)+" behind", "Check its connection to etcd and its CPU usage.")
 	}
 	n.judgeLimits(r)
 }
@@ -101,9 +102,9 @@ func (n Node) judgeLimits(r *Report) {
 		r.Add(Warning, AreaLimits, fmt.Sprintf("%s has no maxmemory below its %s of memory, so the kernel's OOM killer would stop it before it rejects writes", n.ID, size(memory)),
 			"Set maxmemory to about 70% of the memory available to the node.")
 	case keeps && data >= limit:
-		r.Add(Problem, AreaLimits, use+" and refuses writes", "Raise maxmemory on all nodes, or delete keys.")
+		r.flag(condition.MemorySpace, Problem, AreaLimits, use+" and refuses writes", "Raise maxmemory on all nodes, or delete keys.")
 	case keeps && data > limit/10*9:
-		r.Add(Warning, AreaLimits, use, "Raise maxmemory on all nodes, or delete keys.")
+		r.flag(condition.MemorySpace, Warning, AreaLimits, use, "Raise maxmemory on all nodes, or delete keys.")
 	}
 	clients, most := n.Number("connected_clients"), n.Number("maxclients")
 	switch {
@@ -113,7 +114,7 @@ func (n Node) judgeLimits(r *Report) {
 		r.Add(Warning, AreaLimits, fmt.Sprintf("%s accepts only %d clients", n.ID, most), "Unless this is intended, raise its open-file limit (LimitNOFILE, ulimit -n).")
 	}
 	if head, limit := n.Number("head_bytes"), n.Number("head_limit_bytes"); head > limit/2 {
-		r.Add(Warning, AreaLimits, fmt.Sprintf("the log head of %s uses %s of its limit of %s", n.ID, size(head), size(limit)), "Writes stop at the limit: check that uploads to object storage succeed, or raise --head-limit.")
+		r.flag(condition.HeadFilling, Warning, AreaLimits, fmt.Sprintf("the log head of %s uses %s of its limit of %s", n.ID, size(head), size(limit)), "Writes stop at the limit: check that uploads to object storage succeed, or raise --head-limit.")
 	}
 	r.okSince(before, AreaLimits, "%s, and has %d of %d clients", use, clients, most)
 }

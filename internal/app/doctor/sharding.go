@@ -11,6 +11,7 @@ import (
 	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/app/admin"
 	"github.com/redoubtdb/redoubt/internal/app/reshard"
+	"github.com/redoubtdb/redoubt/internal/telemetry/condition"
 )
 
 // The alert rules have the same thresholds, where they check the same.
@@ -63,17 +64,17 @@ func (s Sharding) checkSlots(r *Report) {
 			"Restore the etcd clusters that are reported as unavailable.")
 	}
 	if unowned := s.Status.Unowned; !unowned.Empty() {
-		r.Add(Problem, AreaShards, fmt.Sprintf("%d slots have no owner: %s", unowned.Len(), unowned),
+		r.flag(condition.SlotsUnserved, Problem, AreaShards, fmt.Sprintf("%d slots have no owner: %s", unowned.Len(), unowned),
 			"Start the nodes of every shard: the target of a move needs a primary to take over its slots. `redoubt status` shows the moves.")
 	}
 	for _, shard := range owners {
 		slots := shard.Membership.Slots.Len()
 		switch {
 		case shard.Leader == nil:
-			r.Add(Problem, AreaShards, fmt.Sprintf("the %d slots of shard %d are unavailable, because it has no primary", slots, shard.Shard),
+			r.flag(condition.NoPrimary, Problem, AreaShards, fmt.Sprintf("the %d slots of shard %d are unavailable, because it has no primary", slots, shard.Shard),
 				fmt.Sprintf("Start its nodes, with --cluster-enabled --shard %d. If they are running, their logs show what they are waiting for.", shard.Shard))
 		case shard.Membership.Recovering:
-			r.Add(Problem, AreaShards, fmt.Sprintf("shard %d was recovered, and holds requests for its %d slots until all other shards have acknowledged that", shard.Shard, slots),
+			r.flag(condition.SlotsUnserved, Problem, AreaShards, fmt.Sprintf("shard %d was recovered, and holds requests for its %d slots until all other shards have acknowledged that", shard.Shard, slots),
 				"Make sure that every shard has a primary.")
 		}
 	}

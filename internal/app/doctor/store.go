@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/redoubtdb/redoubt/internal/telemetry/condition"
 	"github.com/redoubtdb/redoubt/s3segments"
 )
 
@@ -25,7 +26,7 @@ type Store struct {
 func (s Store) Judge(r *Report) {
 	switch {
 	case s.Err != nil:
-		r.Add(Problem, AreaStore, fmt.Sprintf("%s is unavailable: %v", s.URL, s.Err),
+		r.flag(condition.BucketUnreachable, Problem, AreaStore, fmt.Sprintf("%s is unavailable: %v", s.URL, s.Err),
 			"Check --store, --store-endpoint, the credentials and the bucket policy. Do not restart nodes: they load their data from object storage.")
 		return
 	case s.Conditions == nil:
@@ -42,6 +43,10 @@ func (s Store) Judge(r *Report) {
 		r.Add(Warning, AreaStore, "SeaweedFS does not fsync before it acknowledges an upload by default, so a power failure can lose acknowledged writes",
 			"Use a store that syncs, or replicate SeaweedFS's volumes and filer database across zones. Its settings are not visible through S3, so this warning remains.")
 	}
+	s.checkRules(r)
+}
+
+func (s Store) checkRules(r *Report) {
 	before := len(*r)
 	if s.RulesErr != nil {
 		r.Add(Unchecked, AreaStore, fmt.Sprintf("lifecycle rules: %v", s.RulesErr), "Make sure that no rule expires or archives objects under "+s.URL+".")

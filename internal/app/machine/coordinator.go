@@ -32,7 +32,7 @@ type coordinator struct {
 }
 
 func leads(ctx context.Context, local member.Local) bool {
-	h, err := health(ctx, local)
+	h, err := memberHealth(ctx, local)
 	return err == nil && h.Leader
 }
 
@@ -129,7 +129,7 @@ func (c coordinator) spaceReclaimer() func(context.Context) error {
 	return func(ctx context.Context) error {
 		ctx, cancel := context.WithTimeout(ctx, defragTimeout)
 		defer cancel()
-		switch h, err := health(ctx, c.local); {
+		switch h, err := memberHealth(ctx, c.local); {
 		case err != nil || h.Learner: // the supervisor reports the first, and etcd allows a learner no maintenance
 		case h.Full && h.HasRoom():
 			c.log.Info("etcd has room again")

@@ -151,7 +151,7 @@ func (s *supervisor) checkMember(ctx context.Context, v roster.View, status *ros
 		}
 		return nil
 	}
-	h, err := health(ctx, s.local)
+	h, err := memberHealth(ctx, s.local)
 	if err != nil {
 		s.log.Debug("the etcd member is not healthy", "err", err)
 		return errors.New("waiting for its etcd member")
@@ -162,7 +162,7 @@ func (s *supervisor) checkMember(ctx context.Context, v roster.View, status *ros
 	return nil
 }
 
-func health(ctx context.Context, local member.Local) (member.Health, error) {
+func memberHealth(ctx context.Context, local member.Local) (member.Health, error) {
 	ctx, cancel := context.WithTimeout(ctx, etcdTimeout)
 	defer cancel()
 	return local.Health(ctx)

@@ -30,6 +30,7 @@ func (s *supervisor) listen() (stop func(), err error) {
 		status.HasData, status.Clock = hasData || err != nil, s.clock.Known()
 		return status, nil
 	})
+	s.meter.handle(server, s.dir)
 	peer.OldDisks.Handle(server, s.oldDisks)
 	peer.Restart.Handle(server, func(ctx context.Context, _ peer.None) (peer.None, error) {
 		if err := command(ctx, s.cfg.Program, []string{"server", "ls", "--help"}).Run(); err != nil {

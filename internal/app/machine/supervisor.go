@@ -17,6 +17,7 @@ import (
 
 	"github.com/redoubtdb/redoubt/control/agent"
 	"github.com/redoubtdb/redoubt/control/store"
+	"github.com/redoubtdb/redoubt/control/wire"
 	"github.com/redoubtdb/redoubt/internal/app/machine/founding"
 	"github.com/redoubtdb/redoubt/internal/app/machine/home"
 	"github.com/redoubtdb/redoubt/internal/app/machine/member"
@@ -57,6 +58,7 @@ type Config struct {
 	Output              io.Writer // for the children's logs; safe for concurrent use
 	Logger              *slog.Logger
 	Report              func(problem error) // is told whether the machine is ready, after each check
+	ReportHealth        func(wire.Health)   // is told the health of the installation, every few seconds
 }
 
 // supervisor keeps one machine in the state that the roster asks for.
@@ -84,6 +86,7 @@ type supervisor struct {
 	newer  atomic.Pointer[roster.View] // a later generation, seen while this one still has a quorum
 
 	vetted atomic.Bool // see vet
+	meter  meter
 
 	mu       sync.Mutex // held during a check; guards what follows, and saving the state
 	member   *process
@@ -156,6 +159,7 @@ func (s *supervisor) run(ctx context.Context) error {
 	background.Go(func() { s.repeat(ctx, 2*tick, "cannot record the age of etcd's data", s.exchangeClocks) })
 	background.Go(func() { s.hints.run(ctx, s.state(), func() bool { return s.status.Load().Quorum }) })
 	background.Go(func() { s.repeat(ctx, 3*tick, "cannot update the clusters' engines", s.tendEngines) })
+	background.Go(func() { s.monitor(ctx) })
 	for pause := fastTick; backoff.Sleep(ctx, pause) == nil; {
 		var status roster.Status
 		s.mu.Lock()

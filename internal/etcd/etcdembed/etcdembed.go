@@ -59,14 +59,19 @@ func AwaitReady(ctx context.Context, server *embed.Etcd) (err error) {
 type etcdLog struct {
 	log *slog.Logger
 	dir string // of the data
+	// warns, if set, selects the warnings and errors that are logged as warnings.
+	warns func(message string) bool
 }
 
 // Enabled implements zapcore.LevelEnabler.
-func (l etcdLog) Enabled(level zapcore.Level) bool { return level >= zapcore.ErrorLevel }
+func (l etcdLog) Enabled(level zapcore.Level) bool {
+	return level >= zapcore.ErrorLevel || level == zapcore.WarnLevel && l.warns != nil
+}
 
 // With implements zapcore.Core.
 func (l etcdLog) With(fields []zapcore.Field) zapcore.Core {
-	return etcdLog{log: l.log.With(attributes(fields)...), dir: l.dir}
+	l.log = l.log.With(attributes(fields)...)
+	return l
 }
 
 // Check implements zapcore.Core.
@@ -82,6 +87,8 @@ func (l etcdLog) Write(e zapcore.Entry, fields []zapcore.Field) error {
 	level := slog.LevelDebug
 	if e.Level > zapcore.ErrorLevel {
 		level = slog.LevelError
+	} else if l.warns != nil && l.warns(e.Message) {
+		level = slog.LevelWarn
 	}
 	attrs := attributes(fields)
 	l.log.Log(context.Background(), level, "etcd: "+e.Message, attrs...)
@@ -100,6 +107,8 @@ func attributes(fields []zapcore.Field) []any {
 	for _, f := range fields {
 		f.AddTo(m)
 	}
+	delete(m.Fields, "request") // it can contain stored values
+	delete(m.Fields, "request content")
 	attrs := make([]any, 0, len(m.Fields))
 	for _, k := range slices.Sorted(maps.Keys(m.Fields)) {
 		attrs = append(attrs, slog.Any(k, m.Fields[k]))

@@ -39,6 +39,8 @@ type Question struct {
 	Slots bool `json:"slots,omitempty"`
 	// Indexes asks for Report.Indexes.
 	Indexes bool `json:"indexes,omitempty"`
+	// Vitals asks for Report.Vitals.
+	Vitals bool `json:"vitals,omitempty"`
 }
 
 // Report is a node's answer.
@@ -54,6 +56,7 @@ type Report struct {
 
 	Slots   *SlotUsage `json:"slots,omitempty"`   // nil: not asked for, or the node is not in cluster mode
 	Indexes []Index    `json:"indexes,omitempty"` // as of the last sample, by name
+	Vitals  *Vitals    `json:"vitals,omitempty"`  // nil: not asked for, or the node is of an earlier version
 }
 
 // Index is a node's part of a search index.

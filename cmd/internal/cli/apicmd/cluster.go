@@ -67,6 +67,7 @@ func clusterResources() *resourceCommands[spec.Cluster, spec.Cluster] {
 		example:        "--node-memory 2GiB --acl-name open-access --wait",
 		change:         "--num-replicas-per-shard 2 --wait",
 		heads:          []string{"NAME", "STATUS", "ENDPOINT", "REPLICAS", "MEMORY", "ENGINE", "VERSION", "SHARDS"},
+		health:         wire.Health.OfCluster,
 		row: func(r *wire.Resource[spec.Cluster]) []string {
 			s := readClusterStatus(r)
 			return []string{r.Spec.Name, s.phase(r.Deleting), cmp.Or(hostPort(s.ClusterEndpoint), "-"), strconv.Itoa(r.Spec.NumReplicasPerShard),

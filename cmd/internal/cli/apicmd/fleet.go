@@ -52,6 +52,9 @@ address, the total memory available to nodes, and the installed engine versions.
 			rows = append(rows, []string{h.ID, h.AZ, h.Address, h.Memory.Human(), fmt.Sprintf("%d-%d", h.FirstPort, h.LastPort),
 				strings.Join(h.Engines, ", "), output.Duration(time.Since(h.Started)), hostState(h)})
 		}
+		if h := readHealth(cmd.Context(), c); len(h.Machines) > 0 {
+			addHealth(rows, h, wire.Health.OfMachine)
+		}
 		return output.Table(cmd.OutOrStdout(), rows)
 	})
 	return cmd

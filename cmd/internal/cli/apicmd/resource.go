@@ -14,6 +14,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/controlapi"
+	"github.com/redoubtdb/redoubt/cmd/internal/cli/describe"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/exit"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/output"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/usage"
@@ -46,6 +47,8 @@ type resourceCommands[In, Out any] struct {
 	row   func(*wire.Resource[Out]) []string
 	facts func(status json.RawMessage) [][2]string // shown with the spec; nil: none
 	show  func(io.Writer, *wire.Resource[Out]) error
+
+	health healthOf // nil: the kind has none
 }
 
 func (r *resourceCommands[In, Out]) commands() []*cobra.Command {
@@ -72,7 +75,12 @@ func (r *resourceCommands[In, Out]) list() *cobra.Command {
 		if err != nil {
 			return err
 		}
-		return r.printList(cmd.OutOrStdout(), all, *a.JSON)
+		if r.health == nil || *a.JSON {
+			return r.printList(cmd.OutOrStdout(), all, *a.JSON)
+		}
+		rows := r.table(all)
+		addHealth(rows, readHealth(cmd.Context(), c), r.health)
+		return output.Table(cmd.OutOrStdout(), rows)
 	})
 	return cmd
 }
@@ -81,11 +89,15 @@ func (r *resourceCommands[In, Out]) printList(w io.Writer, all []wire.Resource[O
 	if asJSON {
 		return output.JSON(w, all)
 	}
+	return output.Table(w, r.table(all))
+}
+
+func (r *resourceCommands[In, Out]) table(all []wire.Resource[Out]) [][]string {
 	rows := [][]string{r.heads}
 	for i := range all {
 		rows = append(rows, r.row(&all[i]))
 	}
-	return output.Table(w, rows)
+	return rows
 }
 
 func (r *resourceCommands[In, Out]) get() *cobra.Command {
@@ -104,7 +116,11 @@ func (r *resourceCommands[In, Out]) get() *cobra.Command {
 		if *a.JSON {
 			return output.JSON(cmd.OutOrStdout(), found)
 		}
-		return r.print(cmd.OutOrStdout(), found)
+		if err := r.print(cmd.OutOrStdout(), found); err != nil || r.health == nil {
+			return err
+		}
+		state, conditions := r.health(readHealth(cmd.Context(), c), args[0])
+		return describe.PrintHealth(cmd.OutOrStdout(), state, conditions)
 	})
 	return cmd
 }

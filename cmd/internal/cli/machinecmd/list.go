@@ -9,8 +9,10 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/redoubtdb/redoubt/cmd/internal/cli/describe"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/output"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/usage"
+	"github.com/redoubtdb/redoubt/control/wire"
 	"github.com/redoubtdb/redoubt/internal/app/machine"
 	"github.com/redoubtdb/redoubt/internal/app/machine/roster"
 )
@@ -24,29 +26,25 @@ type listing struct {
 }
 
 type listedServer struct {
-	Name         string      `json:"name"`
-	Address      string      `json:"address"`
-	AZ           string      `json:"az"`
-	Role         roster.Role `json:"role"`
-	Status       string      `json:"status"`
-	Problem      string      `json:"problem,omitempty"`
-	Version      string      `json:"version"`
-	Certificates time.Time   `json:"certificates_expire,omitzero"`
+	Name         string        `json:"name"`
+	Address      string        `json:"address"`
+	AZ           string        `json:"az"`
+	Role         roster.Role   `json:"role"`
+	Status       string        `json:"status"`
+	Problem      string        `json:"problem,omitempty"`
+	Version      string        `json:"version"`
+	Certificates time.Time     `json:"certificates_expire,omitzero"`
+	Health       wire.Severity `json:"health"`
+	conditions   []wire.Condition
 }
 
 func list(s roster.Survey, quorum bool) (l listing) {
 	for _, m := range s.Machines {
-		report, status := s.Statuses[m.ID], "ready"
-		switch {
-		case m.Removing:
-			status = "removing"
-		case !s.Up(m):
-			status = "down"
-		case report.Problem != "":
-			status = "waiting"
-		}
+		report, status := s.Statuses[m.ID], s.Phase(m)
 		l.Rollout = cmp.Or(l.Rollout, report.Rollout)
-		l.Servers = append(l.Servers, listedServer{m.Name, m.Address, m.AZ, s.Role(m), status, report.Problem, report.Version, report.Certificates})
+		l.Servers = append(l.Servers, listedServer{
+			Name: m.Name, Address: m.Address, AZ: m.AZ, Role: s.Role(m), Status: status, Problem: report.Problem, Version: report.Version, Certificates: report.Certificates,
+		})
 	}
 	if !quorum {
 		l.Summary = "No quorum: " + machine.NoQuorumAdvice + "."
@@ -59,13 +57,13 @@ func list(s roster.Survey, quorum bool) (l listing) {
 }
 
 func (l listing) print(w io.Writer) error {
-	rows, problems := [][]string{{"NAME", "ADDRESS", "ROLE", "STATUS", "VERSION", "CERTIFICATES"}}, ""
+	rows, problems := [][]string{{"NAME", "ADDRESS", "ROLE", "STATUS", "VERSION", "CERTIFICATES", "HEALTH"}}, ""
 	for _, s := range l.Servers {
 		certificates := "-"
 		if !s.Certificates.IsZero() {
 			certificates = "until " + s.Certificates.Format(time.DateOnly)
 		}
-		rows = append(rows, []string{s.Name, s.Address, string(s.Role), s.Status, cmp.Or(s.Version, "-"), certificates})
+		rows = append(rows, []string{s.Name, s.Address, string(s.Role), s.Status, cmp.Or(s.Version, "-"), certificates, describe.Health(s.Health, s.conditions)})
 		if s.Problem != "" {
 			problems += s.Name + ": " + s.Problem + "\n"
 		}
@@ -90,7 +88,11 @@ member. The command also works while etcd is down.`,
 	}
 	asJSON := output.AddJSONFlag(cmd)
 	return onInstallation(cmd, func(ctx context.Context, in *machine.Installation, _ []string) error {
-		l := list(in.Survey(ctx))
+		survey, quorum := in.Survey(ctx)
+		l, h := list(survey, quorum), in.MachinesHealth(ctx, survey, quorum)
+		for i, s := range l.Servers {
+			l.Servers[i].Health, l.Servers[i].conditions = h.OfMachine(s.Name)
+		}
 		if *asJSON {
 			return output.JSON(cmd.OutOrStdout(), l)
 		}

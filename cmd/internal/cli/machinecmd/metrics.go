@@ -5,15 +5,19 @@ import (
 	"errors"
 	"sync/atomic"
 
+	"github.com/prometheus/client_golang/prometheus"
+
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/servercmd"
 	"github.com/redoubtdb/redoubt/internal/app/machine"
 	"github.com/redoubtdb/redoubt/internal/app/machine/home"
+	"github.com/redoubtdb/redoubt/internal/app/machine/member"
 	"github.com/redoubtdb/redoubt/internal/telemetry/certexpiry"
 	"github.com/redoubtdb/redoubt/internal/telemetry/metricsserver"
 )
 
-// serveMetrics serves the certificates' expiry, and a health check with the problem that was last reported.
-func serveMetrics(ctx context.Context, dir home.Dir) (report func(problem error), stop func(), err error) {
+// serveMetrics serves the conditions, the certificates' expiry and etcd's metrics, and a health check with the
+// problem that was last reported.
+func serveMetrics(ctx context.Context, dir home.Dir, conditions prometheus.Collector) (report func(problem error), stop func(), err error) {
 	state, err := dir.Load()
 	if err != nil {
 		return nil, nil, err
@@ -22,11 +26,11 @@ func serveMetrics(ctx context.Context, dir home.Dir) (report func(problem error)
 	report = func(err error) { problem.Store(&err) }
 	report(errors.New("starting"))
 	registry := metricsserver.NewRegistry()
-	registry.MustRegister(certexpiry.Collector(
+	registry.MustRegister(conditions, certexpiry.Collector(
 		certexpiry.File("etcd-server", dir.Path(home.ServerCert)), certexpiry.File("etcd-peer", dir.Path(home.PeerCert)),
 		certexpiry.CAFile("server-ca", dir.Path(home.CA)), certexpiry.CAFile("etcd-peer-ca", dir.Path(home.PeerCA)),
 	))
 	_, _, addr := machine.MetricsAddresses(state.Settings.MetricsListen)
-	m, err := servercmd.ServeMetrics(ctx, addr, state.Settings.MetricsTokenFile, registry, func() error { return *problem.Load() })
+	m, err := servercmd.ServeMetrics(ctx, addr, state.Settings.MetricsTokenFile, prometheus.Gatherers{registry, member.Metrics(ctx, dir)}, func() error { return *problem.Load() })
 	return report, func() { _ = m.Close() }, err // it has nothing to flush
 }

@@ -20,6 +20,7 @@ import (
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/flags"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/output"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/usage"
+	"github.com/redoubtdb/redoubt/internal/app/health"
 	"github.com/redoubtdb/redoubt/internal/app/machine"
 	"github.com/redoubtdb/redoubt/internal/app/machine/home"
 	"github.com/redoubtdb/redoubt/internal/app/machine/member"
@@ -156,7 +157,8 @@ func (o *options) supervise(cmd *cobra.Command, dir home.Dir, program string, lo
 	if err := machine.Setup(cmd.Context(), dir, o.Request, log); err != nil {
 		return err
 	}
-	report, stopMetrics, err := serveMetrics(cmd.Context(), dir)
+	var conditions health.Metrics
+	report, stopMetrics, err := serveMetrics(cmd.Context(), dir, &conditions)
 	if err != nil {
 		return err
 	}
@@ -172,7 +174,7 @@ func (o *options) supervise(cmd *cobra.Command, dir home.Dir, program string, lo
 	})
 	return machine.Run(ctx, machine.Config{
 		Dir: dir, Program: program, StopNodes: o.stopNodes, LogLevel: o.logLevel, LogFormat: o.logFormat,
-		Output: printable.Raw(cmd.ErrOrStderr()), Logger: log, Report: report,
+		Output: printable.Raw(cmd.ErrOrStderr()), Logger: log, Report: report, ReportHealth: conditions.Set,
 	})
 }
 

@@ -45,7 +45,9 @@ In a sharded cluster it also checks slot coverage, the placement of primaries, b
 hot slots, moves, and every etcd cluster that holds a shard. Those checks cover all
 shards, even with --shard.
 
-Run it on a node's machine, with that node's configuration and credentials.
+On a server it needs no flags: it reports the conditions that "redoubt status" shows, and
+checks every machine and cluster. Otherwise, run it on a node's machine, with that node's
+configuration and credentials.
 
 Exit codes: 0 no problems; 1 failure; 2 invalid usage or configuration; 3 a problem was
 found or, with --strict, a warning.`,
@@ -65,6 +67,7 @@ found or, with --strict, a warning.`,
 	addSample(cmd, &o.Sample)
 	o.access.AddFlags(cmd)
 	t := target.AddFlags(cmd)
+	t.OrInstallation = true
 	t.Sources.Names = append(t.Sources.Names, "requirepass", "head-limit", "lease-ttl", "tls-cert-file", "tls-ca-cert-file")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		findings, err := o.examine(cmd, t)
@@ -95,19 +98,25 @@ type doctorReport struct {
 
 func (r doctorReport) print(w io.Writer) error {
 	for _, f := range r.Findings {
+		if f.Cluster != "" && r.Cluster == "" {
+			f.Text = f.Cluster + ": " + f.Text
+		}
 		fmt.Fprintf(w, "%-9s  %-12s  %s\n", f.Level, f.Area, printable.Line(f.Text))
 		if f.Do != "" {
 			fmt.Fprintf(w, "%24s %s\n", "->", printable.Line(f.Do))
 		}
 	}
-	count := r.Findings.Count
-	_, err := fmt.Fprintf(w, "\nCluster %s: %s, %s, %d unchecked.\n", r.Cluster,
+	count, title := r.Findings.Count, "Cluster "+r.Cluster
+	if r.Cluster == "" {
+		title = "Installation"
+	}
+	_, err := fmt.Fprintf(w, "\n%s: %s, %s, %d unchecked.\n", title,
 		output.Plural(count(doctor.Problem), "problem", "problems"), output.Plural(count(doctor.Warning), "warning", "warnings"), count(doctor.Unchecked))
 	return err
 }
 
 // examine opens the target's clients and runs the checks. A client that cannot be opened is a finding.
-func (o *doctorOptions) examine(cmd *cobra.Command, t *target.Target) (doctor.Report, error) {
+func (o *doctorOptions) examine(cmd *cobra.Command, t *target.Target) (report doctor.Report, err error) {
 	ctx, p := cmd.Context(), output.NewProgress(cmd.ErrOrStderr(), "connecting")
 	s, conn := &target.Session{Target: t}, &t.Conn
 	subject := doctor.Target{
@@ -134,9 +143,14 @@ func (o *doctorOptions) examine(cmd *cobra.Command, t *target.Target) (doctor.Re
 		{Setting: "--tls-cert-file", Path: o.certFile},
 	}
 	o.Progress = func(step string) { p.Set("%s", step) }
-	report, err := doctor.Examine(ctx, subject, o.Options)
-	p.Done()
-	s.NoteScope(cmd, target.AllUnlessSet)
+	if t.OnServer {
+		report, err = o.examineInstallation(ctx, s, subject)
+	} else {
+		report, err = doctor.Examine(ctx, subject, o.Options)
+	}
+	if p.Done(); !t.NoCluster {
+		s.NoteScope(cmd, target.AllUnlessSet)
+	}
 	return report, errors.Join(err, s.Close())
 }
 

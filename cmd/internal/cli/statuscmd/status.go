@@ -24,7 +24,10 @@ import (
 func NewStatus() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "status", Short: "Show the status of shards, nodes, the log and snapshots",
-		Long: `Shows each shard that has nodes: its primary and the time left on the primary's lease,
+		Long: `On a server, without --cluster, shows the health of all machines and clusters, and what
+to do about each condition. That also works while etcd or the API is down.
+
+For a cluster, it shows each shard: its primary and the time left on the primary's lease,
 its nodes and the last entry each has applied, the size of the log head in etcd, the
 last entry sealed to object storage, the newest snapshot, and the window for
 point-in-time recovery. If part of the sealed log is missing from object storage, the
@@ -55,8 +58,8 @@ Nodes report their applied entry once per second, so it can lag by that much.
 	var sample time.Duration
 	addSample(cmd, &sample)
 	t := target.AddFlags(cmd)
-	t.ReportsEtcdOutage = true
-	cmd.RunE = target.Run(t, func(cmd *cobra.Command, s *target.Session, _ []string) error {
+	t.ReportsEtcdOutage, t.OrInstallation = true, true
+	showCluster := target.Run(t, func(cmd *cobra.Command, s *target.Session, _ []string) error {
 		s.NoteScope(cmd, target.AllUnlessSet)
 		st, err := s.Cluster().Status(cmd.Context(), s.Select(target.AllUnlessSet))
 		if st == nil {
@@ -64,11 +67,22 @@ Nodes report their applied entry once per second, so it can lag by that much.
 		}
 		r := &statusReport{Status: st}
 		err = errors.Join(err, r.addSharding(cmd.Context(), s.Cluster(), sample), r.addRegion(cmd.Context(), s.Etcd))
+		if s.OnServer {
+			var unchecked error
+			r.Health, unchecked = serverHealth(cmd.Context(), s.Conn.Cluster)
+			err = errors.Join(err, unchecked)
+		}
 		if *asJSON {
 			return errors.Join(output.JSON(cmd.OutOrStdout(), r), err)
 		}
 		return errors.Join(printStatus(cmd.OutOrStdout(), r, time.Now()), err)
 	})
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		if t.NoCluster {
+			return showInstallation(cmd, *asJSON)
+		}
+		return showCluster(cmd, args)
+	}
 	return cmd
 }
 
@@ -100,6 +114,9 @@ func printStatus(w io.Writer, r *statusReport, now time.Time) error {
 		if err := printShard(w, r.Status, &s, now); err != nil {
 			return err
 		}
+	}
+	if h := r.Health; h != nil {
+		return describe.PrintHealth(w, h.State, h.Conditions)
 	}
 	return nil
 }

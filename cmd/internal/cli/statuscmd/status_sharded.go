@@ -10,6 +10,7 @@ import (
 
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/describe"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/output"
+	"github.com/redoubtdb/redoubt/control/wire"
 	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/app/admin"
 	"github.com/redoubtdb/redoubt/internal/app/reshard"
@@ -22,6 +23,7 @@ type statusReport struct {
 	Resharding *reshard.Unfinished `json:"resharding,omitempty"`
 	Region     *regionReport       `json:"region,omitempty"`
 	Mirrors    []mirrorReport      `json:"mirrors,omitempty"`
+	Health     *wire.Health        `json:"health,omitempty"` // on a server
 }
 
 // addSample adds the flag that says how long status and doctor count commands.

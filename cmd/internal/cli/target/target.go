@@ -36,6 +36,7 @@ type Target struct {
 	Conn              connect.Options
 	Audit             auditlog.Options
 	NoCluster         bool // the command works on all clusters
+	OrInstallation    bool // on a server, it sets NoCluster if neither a cluster nor a running dev is selected
 	NoEtcd            bool // the command does without etcd
 	EtcdOptional      bool // it does so if etcd is unavailable
 	NoStore           bool // the command does without object storage
@@ -130,6 +131,10 @@ func (t *Target) Resolve(cmd *cobra.Command) error {
 	e, err := dev.ReadEndpoints(t.Dir)
 	if errors.Is(err, dev.ErrNotRunning) {
 		if home.Find().IsServer() && t.Sources.From["dir"] == flags.FromDefault {
+			if t.OrInstallation && !t.NoCluster {
+				t.NoCluster = true
+				return t.Resolve(cmd)
+			}
 			return usage.Errorf(cmd, "specify the cluster with --cluster; `redoubt cluster ls` lists them")
 		}
 		return fmt.Errorf("%w.\nStart it with `redoubt dev --dir %s`, point --dir at one that is running,\nor connect to a cluster with --cluster, --etcd and --store", err, t.Dir)

@@ -90,7 +90,9 @@ func Run(ctx context.Context, dir home.Dir, join bool, log *slog.Logger) error {
 	if err != nil {
 		return err
 	}
-	c := config(dir.Path(home.Etcd), s.Self, slog.New(truncationWatch{log.Handler(), dir}))
+	watched := slog.New(truncationWatch{log.Handler(), dir})
+	c := config(dir.Path(home.Etcd), s.Self, watched)
+	etcdembed.LogWarnings(ctx, c, watched)
 	c.ClusterState = embed.ClusterStateFlagExisting
 	for _, m := range s.View.Members {
 		if join && m.RaftURL != s.Self.RaftURL() {
@@ -113,6 +115,7 @@ func Run(ctx context.Context, dir home.Dir, join bool, log *slog.Logger) error {
 	if err != nil {
 		return fmt.Errorf("start etcd: %w", err)
 	}
+	defer serveMetrics(ctx, dir, log)()
 	for routes := newRoutes(e.Server); ctx.Err() == nil; {
 		select {
 		case err := <-e.Err():

@@ -38,6 +38,19 @@ func (s Survey) Up(m Machine) bool {
 	return ok
 }
 
+// Phase returns a machine's status in lists: removing, down, waiting or ready.
+func (s Survey) Phase(m Machine) string {
+	switch {
+	case m.Removing:
+		return "removing"
+	case !s.Up(m):
+		return "down"
+	case s.Statuses[m.ID].Problem != "":
+		return "waiting"
+	}
+	return "ready"
+}
+
 // Healthy reports whether a machine's etcd member works, and is to stay.
 func (s Survey) Healthy(m Machine) bool {
 	e, ok := s.MemberOf(m)

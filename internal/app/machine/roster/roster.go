@@ -8,6 +8,7 @@
 //	roster/machines/<name>  a Machine
 //	removed/<id>            the tombstone of a machine that was removed
 //	tokens/<sha256>         the expiry time of a join token
+//	health                  the last result of package health
 //	lock                    held during a membership change, restart or defragmentation
 package roster
 

@@ -1,0 +1,29 @@
+package apicmd
+
+import (
+	"context"
+
+	"github.com/redoubtdb/redoubt/cmd/internal/cli/describe"
+	apiclient "github.com/redoubtdb/redoubt/control/client"
+	"github.com/redoubtdb/redoubt/control/wire"
+	"github.com/redoubtdb/redoubt/internal/app/health"
+)
+
+// healthOf returns the state and the conditions of a cluster or a machine.
+type healthOf func(h wire.Health, name string) (wire.Severity, []wire.Condition)
+
+// readHealth returns the zero value, in which everything is unknown, if the control plane is too old or cannot check.
+func readHealth(ctx context.Context, c *apiclient.Client) wire.Health {
+	ctx, cancel := context.WithTimeout(ctx, health.GatherTimeout)
+	defer cancel()
+	h, _ := c.Conditions(ctx)
+	return h
+}
+
+// addHealth adds a column to a table whose rows begin with a name.
+func addHealth(rows [][]string, h wire.Health, of healthOf) {
+	rows[0] = append(rows[0], "HEALTH")
+	for i, row := range rows[1:] {
+		rows[i+1] = append(row, describe.Health(of(h, row[0])))
+	}
+}

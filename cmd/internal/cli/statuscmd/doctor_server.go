@@ -1,0 +1,60 @@
+package statuscmd
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/redoubtdb/redoubt/cmd/internal/cli/target"
+	"github.com/redoubtdb/redoubt/internal/app/admin"
+	"github.com/redoubtdb/redoubt/internal/app/doctor"
+	"github.com/redoubtdb/redoubt/internal/app/health"
+	"github.com/redoubtdb/redoubt/internal/app/machine"
+	"github.com/redoubtdb/redoubt/internal/app/machine/home"
+	"github.com/redoubtdb/redoubt/internal/crypto/keyring"
+	"github.com/redoubtdb/redoubt/internal/storage/clusterlog"
+)
+
+// examineInstallation reports the conditions of this server's installation, and adds doctor's probes. It covers all
+// clusters, unless the session names one.
+func (o *doctorOptions) examineInstallation(ctx context.Context, s *target.Session, subject doctor.Target) (doctor.Report, error) {
+	in, err := machine.Open(ctx, home.Find())
+	if err != nil {
+		return nil, err
+	}
+	defer in.Close()
+	o.Progress("checking the machines")
+	facts := in.HealthFacts(ctx, s.Conn.Cluster)
+	var managed []health.Cluster
+	if facts.Fleet != nil {
+		managed = facts.Fleet.Clusters
+	}
+	var clusters []admin.Cluster
+	var notes doctor.Report
+	if s.NoCluster {
+		// etcd is probed through a cluster, which need not exist.
+		subject.Cluster = admin.Open(clusterlog.Open(s.Etcd, s.Store, nil, "installation.doctor", s.Log))
+	} else {
+		clusters = append(clusters, subject.Cluster)
+	}
+	for _, c := range managed {
+		switch name := c.Spec.Name; {
+		case !s.NoCluster:
+		case !c.ShouldServe():
+			notes.Add(doctor.Unchecked, doctor.AreaNodes, fmt.Sprintf("cluster %s is being created or deleted", name), "Run doctor again when that has finished.")
+		case subject.StoreErr != nil:
+			clusters = append(clusters, admin.Open(clusterlog.Open(s.Etcd, nil, nil, name, s.Log)))
+		default:
+			conn := s.Conn
+			conn.Cluster = name
+			store, err := conn.OpenStore(ctx, s.Log, nil)
+			if err != nil {
+				return nil, err
+			}
+			defer store.Close()
+			clusters = append(clusters, admin.Open(clusterlog.Open(s.Etcd, store, keyring.New(s.Master, store, name), name, s.Log)))
+		}
+	}
+	subject.Servers, o.TempDir = in, in.Dir.Path(home.Temp)
+	probed, err := doctor.ExamineInstallation(ctx, subject, clusters, o.Options)
+	return health.Findings(health.Derive(facts), append(probed, notes...)), err
+}

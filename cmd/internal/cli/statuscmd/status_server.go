@@ -1,0 +1,59 @@
+package statuscmd
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/spf13/cobra"
+
+	"github.com/redoubtdb/redoubt/cmd/internal/cli/describe"
+	"github.com/redoubtdb/redoubt/cmd/internal/cli/output"
+	"github.com/redoubtdb/redoubt/control/wire"
+	"github.com/redoubtdb/redoubt/internal/app/health"
+	"github.com/redoubtdb/redoubt/internal/app/machine"
+	"github.com/redoubtdb/redoubt/internal/app/machine/home"
+)
+
+// serverHealth checks this server's installation: its machines, and all clusters unless only names one.
+func serverHealth(ctx context.Context, only string) (*wire.Health, error) {
+	in, err := machine.Open(ctx, home.Find())
+	if err != nil {
+		return nil, err
+	}
+	defer in.Close()
+	h := health.Derive(in.HealthFacts(ctx, only))
+	if state, _ := h.OfCluster(only); only != "" && state.Compare(h.State) > 0 {
+		h.State = state // the cluster was not checked
+	}
+	return &h, ctx.Err()
+}
+
+// showInstallation is `redoubt status` without a cluster.
+func showInstallation(cmd *cobra.Command, asJSON bool) error {
+	w := cmd.OutOrStdout()
+	h, err := serverHealth(cmd.Context(), "")
+	if err != nil {
+		return err
+	} else if asJSON {
+		return output.JSON(w, h)
+	}
+	rows := [][]string{{"MACHINE", "ADDRESS", "ROLE", "STATUS", "FREE DISK", "HEALTH"}}
+	for _, m := range h.Machines {
+		free := "-"
+		if len(m.Disks) > 0 {
+			free = output.Size(slices.MinFunc(m.Disks, func(a, b wire.Disk) int { return cmp.Compare(a.Free, b.Free) }).Free)
+		}
+		rows = append(rows, []string{m.Name, m.Address, m.Role, m.Status, free, describe.Health(h.OfMachine(m.Name))})
+	}
+	if err = output.Table(w, rows); err == nil && len(h.Clusters) > 0 {
+		rows = [][]string{{"CLUSTER", "STATUS", "HEALTH"}}
+		for _, c := range h.Clusters {
+			rows = append(rows, []string{c.Name, c.Status, describe.Health(h.OfCluster(c.Name))})
+		}
+		fmt.Fprintln(w)
+		err = output.Table(w, rows)
+	}
+	return cmp.Or(err, describe.PrintHealth(w, h.State, h.Conditions))
+}

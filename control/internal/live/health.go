@@ -1,0 +1,33 @@
+package live
+
+import (
+	"context"
+	"time"
+
+	"github.com/redoubtdb/redoubt/control/wire"
+	"github.com/redoubtdb/redoubt/internal/app/health"
+	"github.com/redoubtdb/redoubt/node/observer"
+)
+
+// Health returns the result that the servers have published. Without a current one, it checks the clusters itself.
+func (v *Viewer) Health(ctx context.Context) (wire.Health, error) { return v.health.get(ctx) }
+
+func (v *Viewer) readHealth(ctx context.Context) (wire.Health, error) {
+	h, servers, err := health.Published(ctx, v.etcd)
+	if err != nil {
+		return h, err
+	}
+	if now := time.Now(); !health.Current(h, now) {
+		facts := health.Facts{Now: now}
+		if health.Current(v.lastHealth, now) {
+			facts.Previous = v.lastHealth.Conditions
+		}
+		if servers {
+			facts.Installation = &health.Installation{Unreported: true}
+		}
+		facts.Fleet = health.Gather(ctx, v.etcd, "", func(name string) *observer.Observer { return v.cluster(name).observer })
+		h = health.Derive(facts)
+	}
+	v.lastHealth = h
+	return h, nil
+}

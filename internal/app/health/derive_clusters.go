@@ -1,0 +1,158 @@
+package health
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/redoubtdb/redoubt/control/spec"
+	"github.com/redoubtdb/redoubt/control/wire"
+	"github.com/redoubtdb/redoubt/internal/app/admin"
+	"github.com/redoubtdb/redoubt/internal/app/doctor"
+	"github.com/redoubtdb/redoubt/internal/telemetry/condition"
+	"github.com/redoubtdb/redoubt/internal/telemetry/insight"
+)
+
+const (
+	maxReplicaLag = 10 * time.Second
+	// sealingGrace is how long an upload may take, once a segment is due.
+	sealingGrace = 25 * time.Second
+)
+
+func (s subject) checkCluster(c Cluster) {
+	before := len(s.health.Conditions)
+	switch {
+	case !c.ShouldServe():
+	case c.Err != nil:
+		s.add(condition.ReportMissing, unknown, "the cluster cannot be read from etcd: %v", c.Err)
+	default:
+		if slots := c.Live.Unowned; !slots.Empty() {
+			s.add(condition.SlotsUnserved, critical, "%d slots have no owner", slots.Len())
+		}
+		for _, shard := range c.Live.Shards {
+			s.in(fmt.Sprint("shard ", shard.Shard)).checkShard(c, shard)
+		}
+		s.checkScrubs(c)
+		s.checkBackups(c)
+		s.checkMirrors(c)
+		s.checkCertificates(c)
+	}
+	if c.Status.Reason != "" {
+		s.add(condition.ChangeBlocked, warning, "%s", c.Status.Reason)
+	}
+	state, status := wire.StateOf(s.health.Conditions[before:]), cmp.Or(c.Status.Status, spec.Creating)
+	if state == wire.SeverityOK && !c.ShouldServe() {
+		state = unknown
+	}
+	if c.Deleting {
+		status = spec.Deleting
+	}
+	s.health.Clusters = append(s.health.Clusters, wire.ClusterHealth{Name: s.cluster, State: state, Status: string(status)})
+}
+
+func (s subject) checkShard(c Cluster, shard admin.ShardStatus) {
+	var primary *Node
+	replicas := 0
+	nodes := slices.DeleteFunc(slices.Clone(c.Nodes), func(n Node) bool { return n.Shard != shard.Shard })
+	for _, n := range nodes {
+		if shard.Leader != nil && n.ID == shard.Leader.ID {
+			primary = &n
+		} else if n.Role == "replica" && n.Repair.Quarantine == "" {
+			replicas++
+		}
+	}
+	switch m := shard.Membership; {
+	case shard.EtcdError != "":
+		s.add(condition.EtcdUnavailable, critical, "etcd %s, which holds %s, is unavailable: %s", shard.Etcd, s.part, shard.EtcdError)
+	case m != nil && m.Slots.Empty(): // a resharding is adding or removing it
+	case shard.Leader == nil:
+		s.add(condition.NoPrimary, critical, "%s has no primary", s.part)
+	case m != nil && m.Recovering:
+		s.add(condition.SlotsUnserved, critical, "%s holds requests until all other shards have acknowledged its recovery", s.part)
+	case primary == nil:
+		s.add(condition.ReportMissing, unknown, "the primary %s is not registered", shard.Leader.ID)
+	case replicas < c.Spec.NumReplicasPerShard:
+		s.add(condition.ReplicaMissing, warning, "%s has %d of %d replicas", s.part, replicas, c.Spec.NumReplicasPerShard)
+	}
+	if primary != nil && primary.Answer.Vitals != nil {
+		s.checkPrimary(primary.Answer.Report, shard)
+	}
+	for _, n := range nodes {
+		s.in(n.ID).checkNode(n)
+	}
+	s.adopt(func(r *doctor.Report) { doctor.CheckMemory(r, shard.Shard, shard.Memory, s.now()) })
+}
+
+func (s subject) checkPrimary(r insight.Report, shard admin.ShardStatus) {
+	v := r.Vitals
+	if v.MissingEntries > 0 {
+		s.add(condition.LogIncomplete, critical, "the bucket has lost %d entries of the log of %s, so no node could restart", v.MissingEntries, s.part)
+	}
+	// An idle shard has sealed nothing for long, and a busy one's head is never empty. Only both together are a stall.
+	if waited := min(headAge(r.Samples), v.Time.Sub(shard.SealedAt)); shard.HeadEntries > 0 && waited > v.SegmentAge+sealingGrace {
+		s.add(condition.SealingStalled, critical, "the log of %s is not reaching the bucket; writes stop when its head of %s has grown to %s", s.part, size(v.HeadBytes), size(r.HeadLimit))
+	} else if v.HeadBytes > r.HeadLimit/2 {
+		s.add(condition.HeadFilling, warning, "the log head of %s uses %s of its limit of %s", s.part, size(v.HeadBytes), size(r.HeadLimit))
+	}
+	switch {
+	case v.Policy != "noeviction" || r.MaxMemory == 0:
+	case v.DataBytes >= r.MaxMemory:
+		s.add(condition.MemorySpace, critical, "%s has reached its maxmemory of %s, and rejects writes", s.part, size(r.MaxMemory))
+	case v.DataBytes > r.MaxMemory/10*9:
+		s.add(condition.MemorySpace, warning, "%s uses %s of its maxmemory of %s", s.part, size(v.DataBytes), size(r.MaxMemory))
+	}
+}
+
+// headAge returns for how long a primary's log head has not been empty.
+func headAge(samples []insight.Sample) (age time.Duration) {
+	for _, sample := range slices.Backward(samples) {
+		if sample.HeadBytes == 0 {
+			break
+		}
+		age = time.Duration(samples[len(samples)-1].Time-sample.Time) * time.Millisecond
+	}
+	return age
+}
+
+func (s subject) checkNode(n Node) {
+	if what, do := admin.Quarantine(s.cluster, n.NodeInfo); what != "" {
+		s.advise(condition.NodeQuarantined, critical, what, do)
+	}
+	if slow := n.SlowScript; slow.Name != "" {
+		s.advise(condition.ScriptBlocksNode, critical, fmt.Sprintf("%s is blocked by %s", n.ID, slow), "Send "+slow.KillCommand()+" to "+n.Address+", which rolls back its writes.")
+	}
+	if n.Encryption.Waits != "" {
+		s.add(condition.EncryptionBlocked, warning, "encryption is blocked on %s: %s", n.ID, n.Encryption.Waits)
+	}
+	var v insight.Vitals
+	switch a := n.Answer; {
+	case a.Err != nil:
+		s.add(condition.ReportMissing, unknown, "node %s: %v", n.ID, a.Err)
+	case a.Vitals == nil:
+		s.advise(condition.ReportMissing, unknown, n.ID+" runs an earlier version, so its sealing and its limits are not checked",
+			"Finish the upgrade. `redoubt cluster show {cluster}` shows each node's version.")
+	case a.Busy:
+		s.add(condition.ReportMissing, unknown, "%s is busy with a slow command, so its report is old", n.ID)
+	default:
+		v = *a.Vitals
+	}
+	if v.StoreError != "" || n.ObjectStorage == "away" {
+		s.add(condition.BucketUnreachable, critical, "%s cannot access the bucket: %s", n.ID, cmp.Or(v.StoreError, "its requests fail"))
+	}
+	if v.Lag > maxReplicaLag && n.Role == "replica" {
+		s.add(condition.ReplicaBehind, warning, "%s is %v behind", n.ID, v.Lag.Round(time.Second))
+	}
+	if v.StandbyError != "" {
+		s.add(condition.StandbyStalled, warning, "%s cannot follow its bucket: %s", n.ID, v.StandbyError)
+	}
+}
+
+func (s subject) checkCertificates(c Cluster) {
+	for _, certificate := range c.Certificates {
+		var r doctor.Report
+		if certificate.Judge(&r, s.now()); r[0].Level != doctor.OK {
+			s.in(certificate.Of).add(condition.CertificateExpiring, severities[r[0].Level], "%s", r[0].Text)
+		}
+	}
+}

@@ -1,0 +1,148 @@
+package health
+
+import (
+	"cmp"
+	"fmt"
+	"math"
+	"time"
+
+	"github.com/redoubtdb/redoubt/control/wire"
+	"github.com/redoubtdb/redoubt/internal/etcd/etcdset"
+	"github.com/redoubtdb/redoubt/internal/telemetry/condition"
+)
+
+const (
+	redundantVoters = 3
+	// A disk is full below the two WAL files that etcd allocates ahead. It is low below diskLow, or below both a
+	// tenth of its size and diskAmple.
+	diskFull  = 128 << 20
+	diskLow   = 1 << 30
+	diskAmple = 8 << 30
+	// Servers renew their certificates well before certificateMargin. Rotating a CA takes an operator.
+	certificateMargin = 14 * day
+	caMargin          = 90 * day
+)
+
+func (s subject) checkInstallation(in Installation, fleet *Fleet) {
+	voters := 0
+	for _, m := range in.Machines {
+		if m.Voter {
+			voters++
+		}
+	}
+	switch {
+	case in.Unreported:
+		s.in("machines").advise(condition.ReportMissing, unknown, "no server has recently reported on the machines", "Run `redoubt status` on a server.")
+	case in.DataLost:
+		s.add(condition.EtcdDataLost, critical, "most voters have lost etcd's data, so all clusters reject writes")
+	case !in.Quorum:
+		s.add(condition.NoQuorum, critical, "server %s reaches no quorum of etcd, without which clusters reject writes and cannot be checked", in.SeenFrom)
+	case in.Recovering:
+		s.add(condition.RecoveryUnfinished, critical, "etcd was replaced, and the clusters are not recovered yet")
+	case voters < redundantVoters:
+		s.add(condition.NotRedundant, warning, "etcd has %d of %d voters, so writes stop if one fails", voters, redundantVoters)
+	}
+	if fleet != nil {
+		s.checkQuota(in.Machines, fleet.Clusters)
+	}
+	for _, m := range in.Machines {
+		before := len(s.health.Conditions)
+		s.machine = m.Name
+		s.checkMachine(m, in.Quorum, fleet)
+		if m.State = wire.StateOf(s.health.Conditions[before:]); m.Vitals != nil {
+			m.Disks = m.Vitals.Disks
+		}
+		s.health.Machines = append(s.health.Machines, m.MachineHealth)
+	}
+}
+
+// checkQuota compares the smallest quota with the log heads, which all fill up in an outage of the bucket.
+func (s subject) checkQuota(machines []Machine, clusters []Cluster) {
+	heads, quota := int64(0), int64(math.MaxInt64)
+	for _, m := range machines {
+		if m.Vitals != nil && m.Vitals.EtcdQuota > 0 {
+			quota = min(quota, m.Vitals.EtcdQuota)
+		}
+	}
+	for _, c := range clusters {
+		limits := map[int]int64{}
+		for _, n := range c.Nodes {
+			if cmp.Or(c.Live.Etcds.Of(n.Shard).Name, etcdset.Main) == etcdset.Main {
+				limits[n.Shard] = max(limits[n.Shard], n.Answer.HeadLimit)
+			}
+		}
+		for _, limit := range limits {
+			heads += limit
+		}
+	}
+	if 4*heads > quota {
+		s.add(condition.QuotaTooSmall, warning, "etcd's quota of %s is less than four times the shards' head limits, which add up to %s", size(quota), size(heads))
+	}
+}
+
+func (s subject) checkMachine(m Machine, quorum bool, fleet *Fleet) {
+	risk := ""
+	if m.Voter && quorum {
+		risk = ", and writes stop if another voter fails"
+	}
+	switch {
+	case !m.Up:
+		s.add(condition.MachineDown, warning, "%s %s does not answer at %s%s", m.Role, m.Name, m.Address, risk)
+		return
+	case m.Voter && quorum && !m.Serving:
+		s.add(condition.VoterDown, warning, "the etcd member of %s does not vote%s: %s", m.Name, risk, m.Problem)
+	case m.Problem != "":
+		s.add(condition.MachineNotReady, warning, "server %s is not ready: %s", m.Name, m.Problem)
+	case fleet != nil && fleet.Err == nil && fleet.Hosts[m.Name].ID == "":
+		s.add(condition.AgentDown, warning, "the agent of %s is not registered, so its nodes are not restarted", m.Name)
+	}
+	s.in("certificates").checkExpiry(m.Certificates, certificateMargin, "Run `redoubt server renew {machine}`, which prints why the renewal fails.")
+	switch v := m.Vitals; {
+	case v == nil:
+		s.advise(condition.ReportMissing, unknown, fmt.Sprintf("server %s is starting or runs an earlier version, and has not reported its disks", m.Name),
+			"If that lasts, install this version on it, and run `redoubt server restart {machine}`.")
+	case v.Age > MaxAge:
+		s.advise(condition.ReportMissing, unknown, fmt.Sprintf("server %s last measured its disks %v ago", m.Name, v.Age.Round(time.Second)), "Look for a disk that hangs on {machine}.")
+	default:
+		s.checkVitals(*v)
+	}
+}
+
+func (s subject) checkVitals(v Vitals) {
+	for _, d := range v.Disks {
+		switch s := s.in(d.Path); {
+		case d.Error != "":
+			s.advise(condition.ReportMissing, unknown, fmt.Sprintf("the free space of %s on %s is unknown: %s", d.Path, s.machine, d.Error), "Check that disk and its mount.")
+		case d.Free < diskFull:
+			s.add(condition.DiskSpace, critical, "the disk of %s on %s is full: %s free", d.Path, s.machine, size(d.Free))
+		case d.Free < max(diskLow, min(d.Total/10, diskAmple)):
+			s.add(condition.DiskSpace, warning, "the disk of %s on %s has only %s of %s free", d.Path, s.machine, size(d.Free), size(d.Total))
+		}
+	}
+	if v.NoTempSpace {
+		s.in("temporary files").add(condition.DiskSpace, warning, "%s refuses the temporary files of snapshots, mirrors and imports, because only its disk's reserve is free", s.machine)
+	}
+	if v.EtcdFull {
+		s.add(condition.EtcdSpace, critical, "etcd on %s has reached its quota of %s, and rejects writes", s.machine, size(v.EtcdQuota))
+	} else if v.EtcdInUse > v.EtcdQuota/2 {
+		s.add(condition.EtcdSpace, warning, "etcd on %s uses %s of its quota of %s", s.machine, size(v.EtcdInUse), size(v.EtcdQuota))
+	}
+	if v.BucketError != "" {
+		s.add(condition.BucketUnreachable, critical, "server %s cannot read the bucket: %s", s.machine, v.BucketError)
+	} else if !v.BucketChecked {
+		s.in("bucket").add(condition.ReportMissing, unknown, "server %s has not checked the bucket yet", s.machine)
+	}
+	s.in("CAs").checkExpiry(v.CAExpiry, caMargin, "Run `redoubt server rotate ca`.")
+}
+
+func (s subject) checkExpiry(expiry time.Time, margin time.Duration, advice string) {
+	text := fmt.Sprintf("the %s of %s are valid only until %s", s.part, s.machine, expiry.UTC().Format(time.DateOnly))
+	switch left := expiry.Sub(s.now()); {
+	case expiry.IsZero():
+		s.add(condition.ReportMissing, unknown, "server %s cannot read its %s", s.machine, s.part)
+	case left <= 0:
+		s.advise(condition.CertificateExpiring, critical, text, advice)
+	case left < margin:
+		s.advise(condition.CertificateExpiring, warning, text, advice)
+	}
+}

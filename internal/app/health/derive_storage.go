@@ -1,0 +1,71 @@
+package health
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/redoubtdb/redoubt/control/spec"
+	"github.com/redoubtdb/redoubt/internal/app/doctor"
+	"github.com/redoubtdb/redoubt/internal/telemetry/condition"
+)
+
+const (
+	maxBackupAge = 2 * day
+	maxMirrorLag = 40 * time.Second
+)
+
+func (s subject) checkScrubs(c Cluster) {
+	for _, n := range slices.Sorted(maps.Keys(c.Scrubs)) {
+		part := fmt.Sprint("shard ", n)
+		s.in(part).adopt(doctor.Scrub{Status: c.Scrubs[n], Of: part, Now: s.now()}.Judge)
+	}
+}
+
+func (s subject) checkBackups(c Cluster) {
+	newest := c.Created
+	var failed spec.SnapshotStatus
+	for _, b := range c.Backups {
+		if b.Status == spec.Available && b.CreatedAt.After(newest) {
+			newest = b.CreatedAt
+		} else if (b.Status == spec.Failed || b.Status == spec.Creating && b.Reason != "") && b.CreatedAt.After(failed.CreatedAt) {
+			failed = b
+		}
+	}
+	if failed.CreatedAt.After(newest) {
+		s.add(condition.BackupFailing, warning, "the latest snapshot has failed: %s", failed.Reason)
+	}
+	standby := c.Status.Region != nil && c.Status.Region.Role == spec.RoleStandby
+	if age := s.now().Sub(newest); age > maxBackupAge && c.Spec.SnapshotRetentionLimit > 0 && !standby {
+		s.add(condition.BackupOld, warning, "the cluster has had no daily snapshot for %d days", age/day)
+	}
+}
+
+func (s subject) checkMirrors(c Cluster) {
+	if c.Spec.Mirrored() && len(c.Mirrors) == 0 {
+		s.in("mirror").advise(condition.ReportMissing, unknown, "the mirror has not reported", remedies[condition.MirrorFailing].advice)
+	}
+	allowed := maxMirrorLag
+	for _, n := range c.Nodes {
+		if v := n.Answer.Vitals; v != nil {
+			allowed = max(allowed, 2*v.SegmentAge) // only sealed segments are copied
+		}
+	}
+	for _, m := range c.Mirrors {
+		if s.part = "the mirror to " + m.Destination; m.Incoming {
+			s.part = "the mirror from the primary region"
+		}
+		switch lag := m.Lag(s.now()); {
+		case m.Silent(s.now()):
+			s.add(condition.MirrorFailing, warning, "%s has not reported for %v", s.part, s.now().Sub(m.Reported).Round(time.Second))
+		case m.Error != "":
+			s.add(condition.MirrorFailing, critical, "%s is failing: %s", s.part, m.Error)
+		case lag > allowed:
+			s.add(condition.MirrorLagging, warning, "%s is %v behind", s.part, lag.Round(time.Second))
+		}
+		if m.Scrub != nil {
+			s.adopt(doctor.Scrub{Status: m.Scrub.Status, Of: s.part, Mirror: true, Now: s.now()}.Judge)
+		}
+	}
+}

@@ -1,0 +1,102 @@
+// Package health derives the conditions of an installation's machines and of managed clusters.
+//
+// [Derive] is the only place that decides, and is a pure function of [Facts]. Commands, the API, the console and the
+// metrics all show its result. A report that is missing or old gives an unknown state, never a healthy one. No
+// failover, removal or recovery depends on the result.
+//
+// [Gather] reads the clusters' facts from etcd and the nodes, and never from object storage. Package machine adds those
+// of the machines, and publishes the result under /redoubt-server/health, where the control planes read it.
+package health
+
+import (
+	"time"
+
+	"github.com/redoubtdb/redoubt/control/spec"
+	"github.com/redoubtdb/redoubt/control/wire"
+	"github.com/redoubtdb/redoubt/etcdfence"
+	"github.com/redoubtdb/redoubt/internal/app/admin"
+	"github.com/redoubtdb/redoubt/internal/app/doctor"
+	"github.com/redoubtdb/redoubt/internal/storage/region/mirror"
+	"github.com/redoubtdb/redoubt/internal/storage/scrub"
+	"github.com/redoubtdb/redoubt/node/observer"
+)
+
+// Facts are what machines, nodes and etcd have reported.
+type Facts struct {
+	Now      time.Time
+	Previous []wire.Condition // of the last check, for their Since
+	// Installation is nil without `redoubt server`.
+	Installation *Installation
+	// Fleet is nil if it was not asked for, or etcd has no quorum, or a recovery is unfinished.
+	Fleet *Fleet
+}
+
+// Installation is the machines, as one of them sees them.
+type Installation struct {
+	Unreported bool // no server has published a recent result, and nothing else is known
+	SeenFrom   string
+	Quorum     bool
+	DataLost   bool // so many voters have confirmed the loss of their data that the quorum cannot return
+	Recovering bool
+	Machines   []Machine
+}
+
+// Machine is one server. The State and Disks of its MachineHealth are not set.
+type Machine struct {
+	wire.MachineHealth
+	Up, Voter bool
+	Serving   bool // its etcd member follows a leader
+	Problem   string
+	Vitals    *Vitals // nil if it is down, or runs an earlier version
+}
+
+// Vitals are a server's measurements of its own machine. Servers exchange the JSON form.
+type Vitals struct {
+	Disks []wire.Disk `json:"disks"`
+	// NoTempSpace is set while temporary files are refused, because only the disk's reserve is free.
+	NoTempSpace bool `json:"no_temp_space,omitempty"`
+	// These three are zero without a working etcd member.
+	EtcdInUse int64 `json:"etcd_in_use,omitempty"`
+	EtcdQuota int64 `json:"etcd_quota,omitempty"`
+	EtcdFull  bool  `json:"etcd_full,omitempty"`
+
+	BucketChecked bool      `json:"bucket_checked"`
+	BucketError   string    `json:"bucket_error,omitempty"`
+	CAExpiry      time.Time `json:"ca_expiry,omitzero"`
+	// Age is the time since the measurement, by the machine's own clock.
+	Age time.Duration `json:"age_ns"`
+}
+
+// Fleet is what the control plane manages.
+type Fleet struct {
+	Err      error // why nothing else is known
+	Elected  bool  // a control plane is the leader
+	Hosts    map[string]spec.Host
+	Clusters []Cluster
+}
+
+// Cluster is a managed cluster.
+type Cluster struct {
+	Spec         spec.Cluster
+	Status       spec.ClusterStatus
+	Created      time.Time
+	Deleting     bool
+	Backups      []spec.SnapshotStatus
+	Certificates []doctor.Certificate
+
+	// The rest is set only if the cluster should be serving.
+	Err     error         // why it is incomplete
+	Live    *admin.Status // as from Overview, and with each shard's Memory
+	Nodes   []Node
+	Scrubs  map[int]scrub.Status
+	Mirrors []mirror.Status
+}
+
+// ShouldServe reports whether the cluster has been created, and is not being deleted.
+func (c Cluster) ShouldServe() bool { return c.Status.ObservedVersion > 0 && !c.Deleting }
+
+// Node is a registered node.
+type Node struct {
+	etcdfence.NodeInfo
+	Answer observer.Answer
+}

@@ -1,0 +1,157 @@
+package health
+
+import (
+	"context"
+	"encoding/json"
+	"maps"
+	"slices"
+	"time"
+
+	clientv3 "go.etcd.io/etcd/client/v3"
+	"golang.org/x/sync/errgroup"
+
+	"github.com/redoubtdb/redoubt/control/fleet"
+	"github.com/redoubtdb/redoubt/control/spec"
+	"github.com/redoubtdb/redoubt/control/store"
+	"github.com/redoubtdb/redoubt/internal/app/admin"
+	"github.com/redoubtdb/redoubt/internal/app/doctor"
+	"github.com/redoubtdb/redoubt/internal/crypto/pki"
+	"github.com/redoubtdb/redoubt/internal/storage/clusterlog"
+	"github.com/redoubtdb/redoubt/internal/storage/region/mirror"
+	"github.com/redoubtdb/redoubt/internal/storage/scrub"
+	"github.com/redoubtdb/redoubt/node/observer"
+)
+
+const (
+	// GatherTimeout bounds Gather.
+	GatherTimeout  = 12 * time.Second
+	clustersAtOnce = 16
+	// candidatesPrefix has a key for each running control plane, of which the oldest is elected.
+	candidatesPrefix = "/redoubt-control/leader/"
+)
+
+// Gather reads the facts of the managed clusters, or only of the one that is named. observerOf is not called
+// concurrently, and the observers stay the caller's to close.
+func Gather(ctx context.Context, etcd *clientv3.Client, only string, observerOf func(cluster string) *observer.Observer) *Fleet {
+	ctx, cancel := context.WithTimeout(ctx, GatherTimeout)
+	defer cancel()
+	f, err := readFleet(ctx, etcd)
+	if err != nil {
+		return &Fleet{Err: err}
+	}
+	f.Clusters = slices.DeleteFunc(f.Clusters, func(c Cluster) bool { return only != "" && c.Spec.Name != only })
+	var reads errgroup.Group
+	reads.SetLimit(clustersAtOnce)
+	for i := range f.Clusters {
+		if c := &f.Clusters[i]; c.ShouldServe() {
+			o := observerOf(c.Spec.Name)
+			reads.Go(func() error {
+				c.Err = c.readLive(ctx, etcd, o)
+				return nil
+			})
+		}
+	}
+	_ = reads.Wait() // each cluster has its own error
+	return f
+}
+
+// GatherHosts is Gather without the clusters.
+func GatherHosts(ctx context.Context, etcd *clientv3.Client) *Fleet {
+	f, err := readFleet(ctx, etcd)
+	if err != nil {
+		return &Fleet{Err: err}
+	}
+	f.Clusters = nil
+	return f
+}
+
+func readFleet(ctx context.Context, etcd *clientv3.Client) (*Fleet, error) {
+	resources := store.Attach(etcd, store.Options{})
+	clusters, err := resources.Clusters.All(ctx)
+	if err != nil {
+		return nil, err
+	}
+	snapshots, err := resources.Snapshots.All(ctx)
+	if err != nil {
+		return nil, err
+	}
+	hosts, err := fleet.Open(etcd, fleet.Options{}).Overview(ctx)
+	if err != nil {
+		return nil, err
+	}
+	candidates, err := etcd.Get(ctx, candidatesPrefix, clientv3.WithPrefix(), clientv3.WithCountOnly())
+	if err != nil {
+		return nil, err
+	}
+	backups := map[string][]spec.SnapshotStatus{}
+	for _, s := range snapshots {
+		var status spec.SnapshotStatus
+		if json.Unmarshal(s.Status, &status) == nil && s.Deleting == nil {
+			backups[s.Spec.ClusterName] = append(backups[s.Spec.ClusterName], status)
+		}
+	}
+	f := &Fleet{Elected: candidates.Count > 0, Hosts: hosts.Hosts}
+	for _, r := range clusters {
+		name := r.Spec.Name
+		c := Cluster{Spec: r.Spec, Created: r.Created, Deleting: r.Deleting != nil, Backups: backups[name], Certificates: certificatesOf(name, hosts)}
+		_ = json.Unmarshal(r.Status, &c.Status) // a new cluster has none
+		f.Clusters = append(f.Clusters, c)
+	}
+	return f, nil
+}
+
+// certificatesOf returns the certificates that the control plane has issued for a cluster.
+func certificatesOf(cluster string, hosts fleet.Overview) (all []doctor.Certificate) {
+	issued := map[string]*fleet.TLS{"the endpoint's certificate": hosts.Endpoints[cluster].TLS}
+	for _, assigned := range hosts.Assigned {
+		for node, a := range assigned {
+			if a.Cluster == cluster && a.Goal == fleet.Run {
+				issued["the certificate of "+node], issued["the etcd certificate of "+node] = a.TLS, a.Etcd
+			}
+		}
+	}
+	add := func(name, text string, authorities bool) {
+		parsed, err := pki.ParseCertificates([]byte(text))
+		c := doctor.Certificate{Of: name, Err: err, Authorities: authorities}
+		for _, one := range parsed {
+			c.All = append(c.All, doctor.Validity{From: one.NotBefore, Until: one.NotAfter})
+		}
+		all = append(all, c)
+	}
+	for _, name := range slices.Sorted(maps.Keys(issued)) {
+		if tls := issued[name]; tls != nil {
+			add(name, tls.Certificate, false)
+		}
+	}
+	if tls := hosts.Endpoints[cluster].TLS; tls != nil {
+		add("the cluster's CA", tls.CA, true)
+	}
+	return all
+}
+
+func (c *Cluster) readLive(ctx context.Context, etcd *clientv3.Client, o *observer.Observer) error {
+	cluster := admin.Open(clusterlog.Open(etcd, nil, nil, c.Spec.Name, nil))
+	live, nodes, err := cluster.Overview(ctx)
+	if err != nil {
+		return err
+	}
+	for i := range live.Shards {
+		if shard := &live.Shards[i]; shard.EtcdError == "" {
+			if shard.Memory, err = cluster.Shard(shard.Shard).MemoryStatus(ctx, nodes); err != nil {
+				return err
+			}
+		}
+	}
+	scrubs, err := scrub.Read(ctx, etcd, c.Spec.Name)
+	if err != nil {
+		return err
+	}
+	if c.Mirrors, err = mirror.Statuses(ctx, etcd, c.Spec.Name); err != nil {
+		return err
+	}
+	c.Live, c.Scrubs = live, scrubs.Shards
+	for i, answer := range o.Vitals(ctx, nodes) {
+		c.Nodes = append(c.Nodes, Node{nodes[i], answer})
+	}
+	return nil
+}

@@ -1,0 +1,48 @@
+package health
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"time"
+
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"github.com/redoubtdb/redoubt/control/wire"
+)
+
+const (
+	// MaxAge is the age above which a result or a measurement says nothing about the present.
+	MaxAge = 30 * time.Second
+
+	serversPrefix = "/redoubt-server/"
+	publishedKey  = serversPrefix + "health"
+)
+
+// Current reports whether a result is recent enough to be shown.
+func Current(h wire.Health, now time.Time) bool { return now.Sub(h.Checked).Abs() <= MaxAge }
+
+// Publish stores a server's result.
+func Publish(ctx context.Context, etcd clientv3.KV, h wire.Health) error {
+	b, err := json.Marshal(h)
+	if err == nil {
+		_, err = etcd.Put(ctx, publishedKey, string(b))
+	}
+	return err
+}
+
+// Published returns the last result that was stored, however old, and whether etcd belongs to servers.
+func Published(ctx context.Context, etcd clientv3.KV) (h wire.Health, servers bool, err error) {
+	r, err := etcd.Txn(ctx).Then(clientv3.OpGet(publishedKey), clientv3.OpGet(serversPrefix, clientv3.WithPrefix(), clientv3.WithCountOnly())).Commit()
+	if errors.Is(err, rpctypes.ErrPermissionDenied) { // servers have all rights
+		return h, false, nil
+	} else if err != nil {
+		return h, false, fmt.Errorf("read the installation's health: %w", err)
+	}
+	if kvs := r.Responses[0].GetResponseRange().Kvs; len(kvs) > 0 && json.Unmarshal(kvs[0].Value, &h) != nil {
+		h = wire.Health{}
+	}
+	return h, r.Responses[1].GetResponseRange().Count > 0, nil
+}

@@ -1,0 +1,126 @@
+package machine
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"github.com/redoubtdb/redoubt/control/wire"
+	"github.com/redoubtdb/redoubt/etcdfence"
+	"github.com/redoubtdb/redoubt/internal/app/health"
+	"github.com/redoubtdb/redoubt/internal/app/machine/home"
+	"github.com/redoubtdb/redoubt/internal/app/machine/peer"
+	"github.com/redoubtdb/redoubt/internal/app/machine/roster"
+	"github.com/redoubtdb/redoubt/node/observer"
+)
+
+// checkup gathers the facts of an installation's health. It needs neither etcd nor the API, and is not safe for
+// concurrent use.
+type checkup struct {
+	etcd      *clientv3.Client
+	peers     peer.Client
+	observers map[string]*observer.Observer // by cluster; kept between checks
+}
+
+// facts covers all machines, and all clusters unless only names one.
+func (c *checkup) facts(ctx context.Context, state home.State, only string) health.Facts {
+	s, quorum := c.survey(ctx, state.View)
+	f := health.Facts{Installation: describeMachines(ctx, c.peers, state.Self, s, quorum), Now: time.Now()}
+	used := map[string]*observer.Observer{}
+	if quorum && !s.Recovering {
+		if last := published(ctx, c.etcd); health.Current(last, f.Now) {
+			f.Previous = last.Conditions
+		}
+		f.Fleet = health.Gather(ctx, c.etcd, only, func(name string) *observer.Observer {
+			if used[name] = c.observers[name]; used[name] == nil {
+				used[name] = observer.New(etcdfence.Open(c.etcd, name, 0, etcdfence.Options{}))
+			}
+			delete(c.observers, name)
+			return used[name]
+		})
+	}
+	c.release()
+	c.observers = used
+	return f
+}
+
+// release closes the observers.
+func (c *checkup) release() {
+	var all sync.WaitGroup
+	for _, o := range c.observers {
+		all.Go(func() { _ = o.Close() }) // a registration that stays expires with its lease
+	}
+	all.Wait()
+	c.observers = nil
+}
+
+// survey asks a second time before it reports that etcd or a machine is silent. One failure may be an election.
+func (c *checkup) survey(ctx context.Context, saved roster.View) (s roster.Survey, quorum bool) {
+	s = roster.Survey{View: saved, Statuses: map[string]roster.Status{}}
+	for range 2 {
+		if !quorum {
+			if v, err := readView(ctx, c.etcd); err == nil && v.Generation >= saved.Generation {
+				s.View, quorum = v, true
+			}
+		}
+		more, _ := c.peers.Survey(ctx, roster.View{Machines: slices.DeleteFunc(slices.Clone(s.Machines), s.Up)})
+		maps.Copy(s.Statuses, more.Statuses)
+	}
+	return s, quorum
+}
+
+// describeMachines adds the vitals of the machines that have answered a survey.
+func describeMachines(ctx context.Context, peers peer.Client, self roster.Machine, s roster.Survey, quorum bool) *health.Installation {
+	ctx, cancel := context.WithTimeout(ctx, etcdTimeout)
+	defer cancel()
+	in := &health.Installation{
+		SeenFrom: self.Name, Quorum: quorum, DataLost: !quorum && lossOf(s).Certain, Recovering: s.Recovering,
+		Machines: make([]health.Machine, len(s.Machines)),
+	}
+	var all sync.WaitGroup
+	for i, m := range s.Machines {
+		status := s.Statuses[m.ID]
+		in.Machines[i] = health.Machine{
+			MachineHealth: wire.MachineHealth{
+				Name: m.Name, Address: m.Address, AZ: m.AZ, Role: string(s.Role(m)), Status: s.Phase(m), Version: status.Version, Certificates: status.Certificates,
+			},
+			Up: s.Up(m), Voter: s.Role(m) == roster.Voter, Serving: s.Healthy(m), Problem: status.Problem,
+		}
+		if s.Up(m) {
+			all.Go(func() { in.Machines[i].Vitals, _ = peer.Vitals.Call(ctx, peers, m, peer.None{}) }) // nil is reported
+		}
+	}
+	all.Wait()
+	return in
+}
+
+// published returns the zero value if etcd has no result, or does not answer.
+func published(ctx context.Context, etcd *clientv3.Client) wire.Health {
+	ctx, cancel := context.WithTimeout(ctx, etcdTimeout)
+	defer cancel()
+	h, _, _ := health.Published(ctx, etcd)
+	return h
+}
+
+// HealthFacts checks all machines now, and all clusters unless only names one.
+func (in *Installation) HealthFacts(ctx context.Context, only string) health.Facts {
+	c := checkup{etcd: in.etcd, peers: in.peers}
+	defer c.release()
+	in.reload()
+	return c.facts(ctx, in.State, only)
+}
+
+// MachinesHealth returns the health of the machines of a Survey, without that of the clusters.
+func (in *Installation) MachinesHealth(ctx context.Context, s roster.Survey, quorum bool) wire.Health {
+	f := health.Facts{Installation: describeMachines(ctx, in.peers, in.State.Self, s, quorum), Now: time.Now()}
+	if quorum && !s.Recovering {
+		ctx, cancel := context.WithTimeout(ctx, etcdTimeout)
+		defer cancel()
+		f.Fleet = health.GatherHosts(ctx, in.etcd)
+	}
+	return health.Derive(f)
+}

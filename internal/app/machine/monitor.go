@@ -1,0 +1,62 @@
+package machine
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	"github.com/redoubtdb/redoubt/control/wire"
+	"github.com/redoubtdb/redoubt/internal/app/health"
+	"github.com/redoubtdb/redoubt/internal/base/backoff"
+)
+
+// healthEvery is the pause between two checks of the installation.
+const healthEvery = 5 * time.Second
+
+// monitor measures this machine and reports the installation's health, until ctx ends. etcd's leader checks and
+// publishes it. Another server does so only if it finds no recent result, as in a minority or under an older leader.
+func (s *supervisor) monitor(ctx context.Context) {
+	serving := func() bool { return s.status.Load().Serving != 0 }
+	var meters sync.WaitGroup
+	defer meters.Wait()
+	meters.Go(func() { s.meter.watchMachine(ctx, s.dir, s.local, serving) })
+	meters.Go(func() {
+		s.meter.watchBucket(ctx, func(ctx context.Context) error {
+			_, err := s.bucket.Machines(ctx)
+			return err
+		})
+	})
+	c := checkup{etcd: s.etcd, peers: s.peers}
+	defer c.release()
+	var last wire.Health
+	for backoff.Sleep(ctx, healthEvery) == nil {
+		var h wire.Health
+		if s.status.Load().Quorum && (!serving() || !leads(ctx, s.local)) {
+			h = published(ctx, s.etcd)
+		}
+		if time.Since(h.Checked).Abs() < health.MaxAge/2 {
+			c.release()
+		} else {
+			h = s.checkHealth(ctx, &c, last)
+		}
+		if last = h; ctx.Err() == nil {
+			s.cfg.ReportHealth(h)
+		}
+	}
+}
+
+func (s *supervisor) checkHealth(ctx context.Context, c *checkup, last wire.Health) wire.Health {
+	facts := c.facts(ctx, s.state(), "")
+	if facts.Previous == nil {
+		facts.Previous = last.Conditions
+	}
+	h := health.Derive(facts)
+	if facts.Fleet != nil && s.status.Load().Quorum {
+		ctx, cancel := context.WithTimeout(ctx, etcdTimeout)
+		defer cancel()
+		if err := health.Publish(ctx, s.etcd, h); err != nil {
+			s.log.Debug("cannot publish the installation's health", "err", err) // readers report that it is old
+		}
+	}
+	return h
+}

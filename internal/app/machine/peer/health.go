@@ -1,0 +1,19 @@
+package peer
+
+import (
+	"time"
+
+	"github.com/redoubtdb/redoubt/internal/app/health"
+)
+
+// The routes of health checks.
+const (
+	Vitals      Route[None, *health.Vitals] = "/v1/vitals" // nil before the first measurement
+	EtcdMetrics Route[None, Metrics]        = "/v1/etcd-metrics"
+)
+
+// Metrics are those of a machine's etcd member.
+type Metrics struct {
+	Page string    `json:"page"` // in Prometheus's text format
+	Time time.Time `json:"time"`
+}

@@ -1,0 +1,118 @@
+package machine
+
+import (
+	"context"
+	"errors"
+	"io/fs"
+	"slices"
+	"sync"
+	"time"
+
+	"golang.org/x/sys/unix"
+
+	"github.com/redoubtdb/redoubt/control/wire"
+	"github.com/redoubtdb/redoubt/internal/app/health"
+	"github.com/redoubtdb/redoubt/internal/app/machine/home"
+	"github.com/redoubtdb/redoubt/internal/app/machine/member"
+	"github.com/redoubtdb/redoubt/internal/app/machine/peer"
+	"github.com/redoubtdb/redoubt/internal/base/backoff"
+	"github.com/redoubtdb/redoubt/internal/base/diskspace"
+	"github.com/redoubtdb/redoubt/internal/telemetry/certexpiry"
+)
+
+const (
+	measureEvery = 3 * time.Second
+	// bucketEvery is the pause after a successful read of the bucket.
+	bucketEvery = 20 * time.Second
+)
+
+// meter measures a machine in the background, so that a disk or bucket that hangs delays no answer.
+type meter struct {
+	mu       sync.Mutex
+	last     health.Vitals
+	measured time.Time
+}
+
+// handle adds the routes of health checks.
+func (m *meter) handle(server *peer.Server, dir home.Dir) {
+	peer.Vitals.Handle(server, func(context.Context, peer.None) (*health.Vitals, error) {
+		m.mu.Lock()
+		defer m.mu.Unlock()
+		if m.measured.IsZero() {
+			return nil, nil
+		}
+		m.last.Age = time.Since(m.measured)
+		return new(m.last), nil
+	})
+	peer.EtcdMetrics.Handle(server, func(ctx context.Context, _ peer.None) (peer.Metrics, error) {
+		page, err := member.MetricsPage(ctx, dir)
+		return peer.Metrics{Page: page, Time: time.Now()}, err
+	})
+}
+
+// watchMachine measures until ctx ends. serving reports whether the machine has a working etcd member.
+func (m *meter) watchMachine(ctx context.Context, dir home.Dir, local member.Local, serving func() bool) {
+	for ; ctx.Err() == nil; _ = backoff.Sleep(ctx, measureEvery) {
+		var etcd member.Health
+		if serving() {
+			etcd, _ = memberHealth(ctx, local) // the machine's status reports a failure
+		}
+		disks, spare, expiry := measureDisks(dir), diskspace.Spare(dir.Path(home.Temp)), caExpiry(dir)
+		m.mu.Lock()
+		m.last.EtcdInUse, m.last.EtcdQuota, m.last.EtcdFull = etcd.InUse, etcd.Quota, etcd.Full
+		m.last.Disks, m.last.NoTempSpace, m.last.CAExpiry, m.measured = disks, spare <= 0, expiry, time.Now()
+		m.mu.Unlock()
+	}
+}
+
+// watchBucket calls read until ctx ends.
+func (m *meter) watchBucket(ctx context.Context, read func(context.Context) error) {
+	for ctx.Err() == nil {
+		pause, problem := bucketEvery, ""
+		limited, cancel := context.WithTimeout(ctx, changeTimeout)
+		if err := read(limited); err != nil && ctx.Err() == nil {
+			pause, problem = measureEvery, err.Error()
+		}
+		cancel()
+		m.mu.Lock()
+		m.last.BucketChecked, m.last.BucketError = true, problem
+		m.mu.Unlock()
+		_ = backoff.Sleep(ctx, pause) // the loop checks ctx
+	}
+}
+
+// measureDisks returns each file system of a server's directory once.
+func measureDisks(dir home.Dir) (disks []wire.Disk) {
+	var seen []unix.Stat_t
+	for _, name := range []string{"", home.Etcd, home.Temp, home.Agent} {
+		var file unix.Stat_t
+		var system unix.Statfs_t
+		path := dir.Path(name)
+		err := unix.Stat(path, &file)
+		if err == nil {
+			err = unix.Statfs(path, &system)
+		}
+		switch {
+		case name == home.Etcd && errors.Is(err, fs.ErrNotExist): // a worker has none
+		case err != nil:
+			disks = append(disks, wire.Disk{Path: path, Error: err.Error()})
+		case !slices.ContainsFunc(seen, func(other unix.Stat_t) bool { return other.Dev == file.Dev }):
+			seen = append(seen, file)
+			disks = append(disks, wire.Disk{Path: path, Free: int64(system.Bavail) * int64(system.Bsize), Total: int64(system.Blocks) * int64(system.Bsize)})
+		}
+	}
+	return disks
+}
+
+// caExpiry returns when the first of the two CAs expires, or zero if one cannot be read.
+func caExpiry(dir home.Dir) time.Time {
+	var expiries []time.Time
+	for _, path := range []string{dir.Path(home.CA), dir.Path(home.PeerCA)} {
+		ca := certexpiry.CAFile("", path).Read()[path]
+		if ca == nil {
+			return time.Time{}
+		}
+		expiries = append(expiries, ca.NotAfter)
+	}
+	return slices.MinFunc(expiries, time.Time.Compare)
+}

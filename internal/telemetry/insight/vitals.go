@@ -1,0 +1,20 @@
+package insight
+
+import "time"
+
+// Vitals are what health checks need from a node, in place of INFO, which needs a login.
+type Vitals struct {
+	Time         time.Time     `json:"time"`
+	DataBytes    int64         `json:"data_bytes"`
+	SystemMemory int64         `json:"system_memory"`
+	Policy       string        `json:"maxmemory_policy"`
+	Clients      int64         `json:"clients"`
+	MaxClients   int64         `json:"max_clients"`
+	HeadBytes    int64         `json:"head_bytes"`
+	SegmentAge   time.Duration `json:"segment_age_ns"`
+	Lag          time.Duration `json:"lag_ns"`
+	// MissingEntries of the sealed log are not in object storage. Only a primary knows of them.
+	MissingEntries int64  `json:"missing_entries,omitempty"`
+	StoreError     string `json:"store_error,omitempty"`
+	StandbyError   string `json:"standby_error,omitempty"` // why a standby cannot follow its bucket
+}
