@@ -2,6 +2,7 @@
 
 import { Activity } from './activity.js';
 import { get } from './api.js';
+import { conditionNotice, conditionsOf, loadReport } from './conditions.js';
 import { Data } from './data.js';
 import { h } from './dom.js';
 import { Figures, health, troubles } from './figures.js';
@@ -44,7 +45,7 @@ export class Cluster {
 
   loads() {
     const { tab } = this;
-    const all = { figures: () => this.#figures.load() };
+    const all = { figures: () => this.#figures.load(), health: loadReport };
     if (tab === 'activity') all[tab] = () => this.#activity.load();
     else if (tab === 'keys' || tab === 'storage') all[tab] = async () => (this.#answers[tab] = await get(`${this.#figures.path}/${tab}`));
     return all;
@@ -58,7 +59,7 @@ export class Cluster {
         h('div.row', h('div.chips', h('h1', cluster.name), h('span', { role: 'status' }, badge(...health(cluster))), regionBadges(cluster)), h('code.muted', cluster.endpoint)),
         h('p.muted', cluster.description)),
       h('nav.tabs', { 'aria-label': 'Views' }, Object.entries(tabs).map(([tab, name]) => h('a', { href: this.link(tab), 'aria-current': tab === this.tab && 'page' }, name))),
-      h('div.stack', troubles(cluster).map(text => notice(text)), cluster.upgrade?.waiting && notice(`Upgrade: ${cluster.upgrade.waiting}`)),
+      h('div.stack', conditionsOf(cluster.name).map(conditionNotice), troubles(cluster).map(text => notice(text)), cluster.upgrade?.waiting && notice(`Upgrade: ${cluster.upgrade.waiting}`)),
       this.#body(),
     ];
   }

@@ -3,6 +3,7 @@
 import { Activity } from './activity.js';
 import { getAll } from './api.js';
 import { sparkline, timesOf } from './chart.js';
+import { conditionNotice, conditionsOf, describe, loadReport, report } from './conditions.js';
 import { h, redraw } from './dom.js';
 import { Figures, health, isPrimary, isSharded, nodesOf, sum, troubles } from './figures.js';
 import { bytes, count, plural, seconds } from './format.js';
@@ -22,7 +23,7 @@ export class Clusters {
   #activity = new Activity();
 
   loads() {
-    return { list: () => this.#load(), activity: () => this.#activity.load() };
+    return { list: () => this.#load(), activity: () => this.#activity.load(), health: loadReport };
   }
 
   // byUrgency is all clusters, with their nodes' reports where those were asked for.
@@ -53,7 +54,8 @@ export class Clusters {
     const cards = this.#matching().map(c => summary(c, this.#figures.get(c.name)));
     return [
       h('div.row', h('h1', 'Clusters'), h('input', { type: 'search', placeholder: 'Filter by name', 'aria-label': 'Filter by name', oninput })),
-      this.#all.length > 0 && overallHealth(this.#byUrgency(), this.#reported),
+      h('div.stack', { 'aria-label': 'Installation' }, conditionsOf().map(conditionNotice)),
+      this.#all.length > 0 && overallHealth(this.#byUrgency(), this.#reported && report),
       h('div.clusters', cards.length ? cards : empty(this.#all.length ? 'No cluster matches the filter.' : 'No clusters are visible to this token. Create one with "redoubt cluster create".')),
       this.#activity.draw([...this.#figures.values()]),
     ];
@@ -65,8 +67,8 @@ const linkTo = cluster => '#/' + encodeURIComponent(cluster.name);
 function overallHealth(clusters, reported) {
   const unwell = clusters.filter(c => ['bad', 'warn'].includes(health(c)[1]));
   if (!unwell.length && !reported) return notice('Checking the nodes…', 'info');
-  if (!unwell.length) return h('p.notice.good', { 'aria-label': 'Health' }, `No problems in ${plural(clusters.length, 'cluster')}.`);
-  const problem = c => h('li', h('div', h('p', h('a.action', { href: linkTo(c) }, c.name), ' ', badge(...health(c))), troubles(c).map(text => h('p', text))));
+  if (!unwell.length) return !conditionsOf().length && h('p.notice.good', { 'aria-label': 'Health' }, `No problems in ${plural(clusters.length, 'cluster')}.`);
+  const problem = c => h('li', h('div', h('p', h('a.action', { href: linkTo(c) }, c.name), ' ', badge(...health(c))), conditionsOf(c.name).map(describe), troubles(c).map(text => h('p', text))));
   return card('Health', `problems in ${unwell.length} of ${plural(clusters.length, 'cluster')}`, h('ol.feed', unwell.map(problem)));
 }
 

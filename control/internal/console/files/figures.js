@@ -1,6 +1,7 @@
 // What is known of a cluster, and what follows from it. The past of a node that has died is kept here.
 
 import { get, now } from './api.js';
+import { conditionsOf } from './conditions.js';
 
 export const step = 2000;
 const colours = 6;
@@ -97,7 +98,8 @@ export function troubles(cluster) {
   ].filter(Boolean).map(text => `${n.id}: ${text}`);
   const outages = [...new Set(cluster.shards.map(s => s.error).filter(Boolean))]
     .map(error => `${error}. Affected shards: ${cluster.shards.filter(s => s.error === error).map(s => s.shard).join(', ')}`);
-  return [cluster.error, cluster.reason, cluster.region?.problem && `Mirror: ${cluster.region.problem}`, ...outages, ...nodesOf(cluster).flatMap(ofNode)].filter(Boolean);
+  const reason = !conditionsOf(cluster.name).some(c => c.message === cluster.reason) && cluster.reason;
+  return [cluster.error, reason, cluster.region?.problem && `Mirror: ${cluster.region.problem}`, ...outages, ...nodesOf(cluster).flatMap(ofNode)].filter(Boolean);
 }
 
 // health is a word and its tone.
@@ -108,6 +110,7 @@ export function health(cluster) {
   if (status === 'creating' || status === 'deleting') return [status, 'info'];
   if (shards.some(s => s.error)) return ['etcd unavailable', 'bad'];
   if (shards.some(s => !s.primary && (s.membership?.slots ?? s.shard === 0))) return ['no primary', 'bad'];
-  if (troubles(cluster).length || nodesOf(cluster).some(n => n.role === 'deposed')) return ['needs attention', 'warn'];
+  if (conditionsOf(cluster.name).some(c => c.severity === 'critical')) return ['critical', 'bad'];
+  if (conditionsOf(cluster.name).length || troubles(cluster).length || nodesOf(cluster).some(n => n.role === 'deposed')) return ['needs attention', 'warn'];
   return [status, status === 'available' ? 'good' : 'info'];
 }

@@ -4,9 +4,11 @@
 import { get, now, token } from './api.js';
 import { Cluster, tabs } from './cluster.js';
 import { Clusters } from './clusters.js';
+import { forgetReport, report } from './conditions.js';
 import { h, render } from './dom.js';
 import { step } from './figures.js';
 import { clock } from './format.js';
+import { Machines, machinesPath } from './machines.js';
 import { badge, empty, notice } from './parts.js';
 import { signInForm } from './signin.js';
 
@@ -30,6 +32,7 @@ async function signIn(text) {
 
 function signOut(why) {
   token.forget();
+  forgetReport();
   open?.view.close?.();
   self = open = null;
   refusal = why;
@@ -42,7 +45,8 @@ function navigate() {
   const [, name, tab] = path.split('/');
   if (!(open?.view instanceof Cluster && open.view.title === name)) {
     open?.view.close?.();
-    open = { view: name ? new Cluster(name, self.role) : new Clusters(), at: now(), loading: new Set(), errors: new Map() };
+    const view = name === machinesPath ? new Machines() : name ? new Cluster(name, self.role) : new Clusters();
+    open = { view, at: now(), loading: new Set(), errors: new Map() };
     main.focus();
     scrollTo(0, 0);
   }
@@ -89,7 +93,9 @@ function draw() {
   const errors = open ? [...new Set(Object.keys(open.view.loads()).map(name => open.errors.get(name)))].filter(Boolean) : [];
   const state = paused ? badge('paused', 'warn') : errors.length ? badge('not live', 'bad') : badge('live', 'good');
   render(header,
-    h('nav.chips', h('a.brand', { href: '#/' }, h('img', { src: 'icon.svg', alt: '' }), 'Redoubt'), open?.view instanceof Cluster && h('a', { href: '#/' }, 'All clusters')),
+    h('nav.chips', h('a.brand', { href: '#/' }, h('img', { src: 'icon.svg', alt: '' }), 'Redoubt'),
+      open && !(open.view instanceof Clusters) && h('a', { href: '#/' }, 'All clusters'),
+      open && report?.machines.length > 0 && h('a', { href: '#/' + machinesPath }, 'Machines')),
     h('div.chips',
       open && [state, h('button', { onclick: () => pause() }, paused ? 'Resume' : 'Pause')],
       h('button', { onclick: nextTheme }, 'Theme: ' + theme()),
