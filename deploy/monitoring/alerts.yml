@@ -27,6 +27,37 @@ groups:
             redoubt_dataset_bytes * on (job, instance, cluster, node) group_left (shard) (redoubt:role == 1)
           )
 
+      # Every `redoubt server` exports the conditions of the whole installation.
+      - alert: RedoubtHealthCritical
+        expr: group by (namespace, code, cluster, machine) (redoubt_health_conditions{severity="critical"})
+        for: 30s
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.code }}: {{ or $labels.cluster $labels.machine `the installation` }} needs attention"
+          description: >-
+            Run `redoubt status` on a server, and follow its advice.
+          runbook: docs/operating/monitoring.md#redoubthealthcritical
+
+      - alert: RedoubtHealthDegraded
+        expr: group by (namespace, code, cluster, machine) (redoubt_health_conditions{severity!="critical"})
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.code }}: {{ or $labels.cluster $labels.machine `the installation` }} needs attention"
+          description: >-
+            Run `redoubt status` on a server, and follow its advice.
+          runbook: docs/operating/monitoring.md#redoubthealthdegraded
+
+      - alert: RedoubtEtcdDiskSlow
+        expr: histogram_quantile(0.99, rate(etcd_disk_wal_fsync_duration_seconds_bucket{job=~".*redoubt.*"}[5m])) > 0.05
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "The p99 fsync time of etcd at {{ $labels.instance }} is {{ $value | humanizeDuration }}"
+          description: >-
+            Every write waits for etcd's disks. Give etcd a dedicated SSD.
+          runbook: docs/operating/monitoring.md#redoubtetcddiskslow
+
       # If the other shards own all slots, this one was removed or has not joined yet.
       - alert: RedoubtNoPrimary
         expr: |

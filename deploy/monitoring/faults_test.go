@@ -122,7 +122,8 @@ func wantJSONLines(t *testing.T, log, text string) {
 func TestFaultsAreSeen(t *testing.T) {
 	testenv.NeedsPrograms(t)
 	t.Parallel()
-	ctx, targets := t.Context(), []string{testenv.FreeAddr(t), testenv.FreeAddr(t), testenv.FreeAddr(t)}
+	server := cluster.NewMachine(t, "a", testenv.Redoubt(t)) // its metrics port first serves other processes
+	ctx, targets := t.Context(), []string{testenv.FreeAddr(t), testenv.FreeAddr(t), fmt.Sprint("127.0.0.1:", server.Port+6)}
 	prom, s := startPrometheus(t, targets...), newSite(t)
 	first, db := s.startNode("a", targets[0])
 	write(t, db, 1000)
@@ -171,6 +172,12 @@ func TestFaultsAreSeen(t *testing.T) {
 	prom.await(`redoubt_mirror_failing == 0`)
 	mirror.Kill()
 	prom.fires("MirrorDown")
+
+	t.Log("a server is the only voter")
+	server.Start(server.InitArgs(s.s3)...).AwaitReady()
+	prom.await(`ALERTS{alertname="RedoubtHealthDegraded",code="NotRedundant"}`)
+	prom.await(`etcd_server_has_leader == 1`)
+	server.PowerOff()
 
 	t.Log("a segment is damaged, then deleted")
 	segments, err := filepath.Glob(s.s3.ObjectPath("data/shop/shards/0000/segments/*.seg"))

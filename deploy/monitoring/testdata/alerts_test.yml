@@ -816,3 +816,37 @@ tests:
       - expr: group by (cluster, shard) (ALERTS{alertname="RedoubtHotSlot",alertstate="firing"})
         eval_time: 15m
         exp_samples: [{labels: '{cluster="bad",shard="1"}', value: 1}]
+
+  - name: Health
+    interval: 1m
+    input_series:
+      - {series: 'redoubt_health_conditions{job="redoubt",instance="a",code="NoPrimary",severity="critical",cluster="shop"}', values: 1x5}
+      - {series: 'redoubt_health_conditions{job="redoubt",instance="b",code="NoPrimary",severity="critical",cluster="shop"}', values: 1x5}
+      - {series: 'redoubt_health_conditions{job="redoubt",instance="a",code="MachineDown",severity="warning",machine="c"}', values: 1x5}
+      - {series: 'redoubt_health_conditions{job="redoubt",instance="a",code="ReportMissing",severity="unknown"}', values: 1x5}
+    promql_expr_test:
+      - expr: group by (code, cluster) (ALERTS{alertname="RedoubtHealthCritical",alertstate="firing"})
+        eval_time: 15s
+      - expr: count by (code, cluster) (ALERTS{alertname="RedoubtHealthCritical",alertstate="firing"})
+        eval_time: 1m
+        exp_samples: [{labels: '{code="NoPrimary",cluster="shop"}', value: 1}]
+      - expr: group by (code, machine) (ALERTS{alertname="RedoubtHealthDegraded",alertstate="firing"})
+        eval_time: 1m
+      - expr: count by (code, machine) (ALERTS{alertname="RedoubtHealthDegraded",alertstate="firing"})
+        eval_time: 2m
+        exp_samples: [{labels: '{code="MachineDown",machine="c"}', value: 1}, {labels: '{code="ReportMissing"}', value: 1}]
+
+  - name: EtcdDiskSlow
+    interval: 1m
+    input_series:
+      - {series: 'etcd_disk_wal_fsync_duration_seconds_bucket{job="redoubt",instance="bad",le="0.016"}', values: 0+90x20}
+      - {series: 'etcd_disk_wal_fsync_duration_seconds_bucket{job="redoubt",instance="bad",le="0.128"}', values: 0+100x20}
+      - {series: 'etcd_disk_wal_fsync_duration_seconds_bucket{job="redoubt",instance="bad",le="+Inf"}', values: 0+100x20}
+      - {series: 'etcd_disk_wal_fsync_duration_seconds_bucket{job="redoubt",instance="good",le="0.016"}', values: 0+100x20}
+      - {series: 'etcd_disk_wal_fsync_duration_seconds_bucket{job="redoubt",instance="good",le="+Inf"}', values: 0+100x20}
+    promql_expr_test:
+      - expr: group by (instance) (ALERTS{alertname="RedoubtEtcdDiskSlow",alertstate="firing"})
+        eval_time: 9m
+      - expr: count by (instance) (ALERTS{alertname="RedoubtEtcdDiskSlow",alertstate="firing"})
+        eval_time: 12m
+        exp_samples: [{labels: '{instance="bad"}', value: 1}]

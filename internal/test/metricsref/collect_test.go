@@ -20,6 +20,7 @@ import (
 	"github.com/redoubtdb/redoubt/control/agent"
 	"github.com/redoubtdb/redoubt/control/reconcile"
 	"github.com/redoubtdb/redoubt/control/token"
+	"github.com/redoubtdb/redoubt/internal/app/health"
 	"github.com/redoubtdb/redoubt/internal/app/recovery/controlstate"
 	"github.com/redoubtdb/redoubt/internal/app/storeaccess"
 	"github.com/redoubtdb/redoubt/internal/etcd/etcdhash"
@@ -109,6 +110,7 @@ func collect(t *testing.T) map[string]metric {
 	registerAgent(t, c, etcd)
 	registerControlPlane(t, c)
 	registerMirror(t, c, etcd)
+	c.MustRegister(new(health.Metrics))
 	families, err := c.Gather()
 	must(t, err)
 	for _, f := range families {
