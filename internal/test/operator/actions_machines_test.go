@@ -33,6 +33,7 @@ func replaceMachine(w *world) {
 	w.do(m, "server token") // too early: the removal revokes it
 	if w.rand.IntN(2) == 0 {
 		w.powerOff(old)
+		w.awaitConditions(m, "MachineDown "+old.Name)
 		w.attempt(m, "server remove "+m.Name) // the wrong one, which the quorum needs
 	}
 	old.leaving = true
@@ -48,6 +49,8 @@ func restoreOldDisk(w *world) {
 	w.awaitWrites(100)
 	w.powerOff(m)
 	m.Host.RestoreDisk(image)
+	other := m.others()[0]
+	w.followConditions(other, w.awaitConditions(other, "MachineDown "+m.Name))
 }
 
 // restoreFirstDisk cuts the power, and reverts the oldest machine to an image from before the others joined.
@@ -65,12 +68,23 @@ func fillDisk(w *world) {
 	m := w.anyMachine()
 	free := m.Host.FillDisk()
 	defer free()
+	w.awaitConditions(m.others()[0], "DiskSpace "+m.Name)
 	w.try(m, "server renew")
 	w.execute(m, "server restart", cutOffPatience, syscall.SIGINT)
 	w.awaitWrites(50)
 	w.powerOff(m)
 	w.start(m)
 	w.awaitWrites(50)
+}
+
+// loseBucket cuts the east off from its own bucket.
+func loseBucket(w *world) {
+	for _, m := range w.east.machines {
+		w.network.Cut(m.Host.Address, w.east.s3Address)
+	}
+	m := w.anyMachine()
+	w.awaitConditions(m, "BucketUnreachable "+m.Name, "SealingStalled shop")
+	w.awaitWrites(20)
 }
 
 // changeAddresses reboots some or all machines of the east, and perhaps the west's only one, at new addresses.

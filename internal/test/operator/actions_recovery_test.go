@@ -21,7 +21,10 @@ func loseEtcd(w *world) {
 	for _, m := range w.east.machines {
 		m.Host.Thaw()
 	}
-	w.anyMachine().AwaitOutput("server ls", "No quorum")
+	m := w.anyMachine()
+	shown := w.awaitConditions(m, "EtcdDataLost")
+	m.AwaitOutput("server ls", "No quorum")
+	w.followConditions(m, shown)
 	w.awaitHealth()
 }
 
@@ -30,6 +33,7 @@ func loseTwoMachines(w *world) {
 	m := w.anyMachine()
 	lost := m.others()
 	w.destroy(lost...)
+	w.awaitConditions(m, "NoQuorum", "MachineDown "+lost[0].Name, "MachineDown "+lost[1].Name)
 	m.AwaitOutput("server ls", "lost for good, run `redoubt recover --all`")
 	w.find(`(--force)`, w.try(m, "recover --all --yes").out)
 	w.do(m, "recover --all --yes --force")
@@ -46,6 +50,8 @@ func loseTwoMachines(w *world) {
 func forceRecoveryInMinority(w *world) {
 	m := pick(w.rand, w.shopHosts())
 	w.isolate(m)
+	w.awaitConditions(m.others()[0], "MachineDown "+m.Name)
+	w.awaitConditions(m, "NoQuorum")
 	m.AwaitOutput("server ls", "No quorum")
 	w.awaitWrites(20)
 	if r := w.try(m, "recover --all --yes --force"); r.code == 0 {

@@ -51,6 +51,9 @@ func (w *world) switchBack() {
 // promoteStandby promotes the west while the east still accepts writes. The east must list each one that is lost.
 func promoteStandby(w *world) {
 	w.separateRegions()
+	shown := w.awaitConditions(w.east.reachable(), "Mirror(Failing|Lagging) shop")
+	w.awaitConditions(w.west.reachable(), "MirrorFailing shop")
+	w.followConditions(w.east.reachable(), shown)
 	w.awaitWrites(20)
 	w.attempt(w.west.reachable(), "cluster region promote shop --yes") // without permission
 	w.do(w.west.reachable(), "cluster region promote shop --allow-data-loss --yes")

@@ -5,6 +5,7 @@
 //	refusals  a command that fails has changed nothing; not checked after an interruption
 //	backups   every backup that is listed as available restores, with all earlier writes
 //	health    following the printed advice returns both regions to health, and continuous scrubbing finds no damage
+//	faults    a lasting fault shows as a health condition within a minute, and clears afterwards
 //	memory    continuous verification completes rounds, and raises no alarm
 //
 // A step is an action with an optional modifier, such as backups or backups+interrupted. The seed determines the

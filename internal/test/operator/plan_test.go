@@ -35,6 +35,7 @@ var actions = map[string]action{
 	"old-disk":    {restoreOldDisk, nil},
 	"first-disk":  {restoreFirstDisk, nil},
 	"full-disk":   {fillDisk, nil},
+	"lose-bucket": {loseBucket, nil},
 	"new-address": {changeAddresses, nil},
 
 	"lose-etcd":       {loseEtcd, []modifier{twice, interrupted}},

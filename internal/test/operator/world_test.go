@@ -44,6 +44,8 @@ type world struct {
 	dir     string
 	journal *log.Logger // every command with its output, and where each machine logs
 
+	hasConditions bool // see reportsConditions
+
 	network    *cluster.Network
 	east, west *region
 	masterKey  string // the operator's copy
@@ -95,6 +97,7 @@ func (w *world) run(steps iter.Seq[step]) error {
 		w.checkBackups(true)
 		w.awaitScrub()
 		w.verifyNow()
+		w.checkPublishedHealth()
 		return nil
 	})
 	if w.Close(); err == nil && w.Program.Failed() {
@@ -110,6 +113,7 @@ func (w *world) setUp() {
 	w.journal = log.New(journal, "", log.Ltime|log.Lmicroseconds|log.LUTC)
 	w.t.Logf("journal: %s", journal.Name())
 
+	w.hasConditions = w.reportsConditions()
 	w.network = cluster.NewNetwork(w)
 	w.east, w.west = w.newRegion("east"), w.newRegion("west")
 	settings := append(w.scrubSettings(), w.verifySettings()...)
@@ -170,6 +174,7 @@ func (w *world) check() {
 	w.checkBackups(false)
 	w.checkScrubs()
 	w.checkMemory()
+	w.checkConditionsClear()
 }
 
 func (w *world) violate(c check, format string, args ...any) {
