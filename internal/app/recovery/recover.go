@@ -14,6 +14,7 @@ import (
 	"github.com/redoubtdb/redoubt/internal/slot"
 	"github.com/redoubtdb/redoubt/internal/slot/migration"
 	"github.com/redoubtdb/redoubt/internal/storage/clusterlog"
+	"github.com/redoubtdb/redoubt/internal/storage/region/pairing"
 	"github.com/redoubtdb/redoubt/snapshot"
 )
 
@@ -86,6 +87,7 @@ type run struct {
 	single   bool // only the selected shard was examined
 	// minEpochBase keeps the new epochs above those of a history that a promotion has discarded.
 	minEpochBase int64
+	pair         *pairing.Record // nil if the cluster was never paired
 
 	stored    *etcdfence.Topology
 	placement etcdfence.Placement
@@ -318,6 +320,9 @@ func (r *run) commit(ctx context.Context, t *etcdfence.Topology) error {
 			}
 			return s.prepared.commit(ctx)
 		})
+	}
+	if err := r.publishRegion(ctx); err != nil {
+		return err
 	}
 	if err := commitIf(true); err != nil {
 		return err

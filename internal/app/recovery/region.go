@@ -38,7 +38,7 @@ func (r *run) settleRegion(ctx context.Context) error {
 		case r.o.DryRun && (!r.o.rehearsal || record.In(pairing.Requested, pairing.Switching)):
 			return nil
 		case !record.In(pairing.Requested, pairing.Switching):
-			r.minEpochBase = record.MinEpochBase()
+			r.pair, r.minEpochBase = record, record.MinEpochBase()
 			return r.closeMirror(ctx, record)
 		}
 		cancelled, err := pairing.Cancel(record, time.Now())
@@ -49,6 +49,15 @@ func (r *run) settleRegion(ctx context.Context) error {
 			return err
 		}
 	}
+}
+
+// publishRegion restores etcd's copy of the region's role. Without it, a finalization or a resharding would take the
+// cluster for unpaired until its mirror runs again.
+func (r *run) publishRegion(ctx context.Context) error {
+	if r.pair == nil {
+		return nil
+	}
+	return pairstore.Publish(ctx, r.Etcd, r.Name, r.pair)
 }
 
 func (r *run) closeMirror(ctx context.Context, record *pairing.Record) (err error) {

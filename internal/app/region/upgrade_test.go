@@ -132,6 +132,19 @@ func TestAgreementSurvivesARecoveryAndEndsWithThePair(t *testing.T) {
 	})
 }
 
+func TestRecoveredRegionWithoutItsMirrorWaitsForTheOther(t *testing.T) {
+	inSites(t, func(a, b *site) {
+		a.startHeld(0)
+		a.set("first")
+		b.startStandby()
+		a.recoverFromLoss()
+		a.awaitWaiting(0, "or until")
+		a.finalizeAfter(0)
+		a.awaitWaiting(0, "in the other")
+		a.awaitLevel(0, level.Automatic)
+	})
+}
+
 func TestStandbyOfANewClusterIsFinalized(t *testing.T) {
 	inSites(t, func(a, b *site) {
 		a.standalone, b.standalone = true, true // which logs nothing at the new level
