@@ -153,7 +153,7 @@ func TestNewClusterStartsAtTheNewestLevel(t *testing.T) {
 }
 
 // TestLevelRises: while a cluster is upgraded, the newer node writes only what the older
-// one reads, whoever leads. It writes what is new once all nodes read it and the upgrade is
+// one reads, whichever node leads. It writes what is new once all nodes read it and the upgrade is
 // finalized, and then an older program is refused by name.
 func TestLevelRises(t *testing.T) {
 	t.Parallel()

@@ -123,7 +123,7 @@ func twoSites(t *testing.T, test func(t *testing.T, a, b *site)) {
 
 func (s *site) term(shard int) *etcdfence.Term {
 	if ctx := s.t.Context(); s.terms[shard] == nil {
-		fence := etcdfence.Open(s.Etcd, name, shard, etcdfence.Options{LeaseTTL: time.Hour})
+		fence := etcdfence.Open(s.Etcd, name, shard, etcdfence.Options{LeaseTTL: time.Hour, Spill: s3segments.NewShard(s.Store, shard)})
 		_, err := ownership.Shard{Etcd: fence, Objects: s3segments.NewShard(s.Store, shard)}.Claim(ctx)
 		must(s.t, errors.Join(err, fence.Initialize(ctx, etcdfence.Sealed{})))
 		s.terms[shard], err = fence.Campaign(ctx, etcdfence.Candidate{NodeID: "n", Address: "127.0.0.1:1"}, wal.Position{})
@@ -133,10 +133,12 @@ func (s *site) term(shard int) *etcdfence.Term {
 }
 
 // write appends an entry that sets a new key.
-func (s *site) write(shard int) {
+func (s *site) write(shard int) { s.writeValue(shard, []byte("value")) }
+
+func (s *site) writeValue(shard int, value []byte) {
 	var u wal.Unit
 	s.keysWritten++
-	u.Add(0, []byte("SET"), fmt.Append(nil, "key", s.keysWritten), []byte("value"))
+	u.Add(0, []byte("SET"), fmt.Append(nil, "key", s.keysWritten), value)
 	term := s.term(shard)
 	e := term.Tail().Next(wal.KindEffects, term.Epoch(), time.Now().UnixMilli(), u.AppendTo(nil))
 	if e.Level = level.Encryption; s.encrypter != nil {

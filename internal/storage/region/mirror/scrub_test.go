@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math/rand/v2"
 	"net/http"
 	"strings"
 	"testing"
@@ -100,6 +101,23 @@ func TestEachBucketRepairsTheOther(t *testing.T) {
 		}
 		b.wantCopyOf(a)
 	})
+}
+
+func TestDamagedSpilledEntryIsFound(t *testing.T) {
+	for _, fault := range []func(*site, string){(*site).damage, (*site).remove} {
+		twoSites(t, func(t *testing.T, a, _ *site) {
+			incompressible := make([]byte, 2<<20)
+			_, _ = rand.NewChaCha8([32]byte{}).Read(incompressible) // never fails
+			a.writeValue(0, incompressible)
+			if st := a.scrub(); len(st.Damage) > 0 {
+				t.Fatalf("before the fault: %+v", st)
+			}
+			fault(a, last(a.list("shards/0000/spills/")))
+			if st := a.scrub(); !st.Critical() || st.Damage[0].Kind != damage.Head {
+				t.Errorf("%+v", st)
+			}
+		})
+	}
 }
 
 func TestMirrorIsScrubbedByDefault(t *testing.T) {
