@@ -5,6 +5,12 @@
 // Each supervisor manages its own etcd member. The one on etcd's leader also changes the membership and upgrades
 // clusters. The decisions are pure functions in package roster.
 //
+// # Revisions
+//
+// The shared settings and secrets change in numbered revisions (home.Amendments). A supervisor claims the number in
+// the bucket and saves the revision, and the others fetch it from a machine that has it. The operator's command then
+// restarts what cannot reload it. A rotation takes its next step only once every machine runs with the previous one.
+//
 // # Guarantees
 //
 //   - An etcd is founded only after a conditional write to the bucket, and never from a survivor's data.

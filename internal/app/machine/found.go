@@ -8,7 +8,9 @@ import (
 	"fmt"
 	"io/fs"
 	"log/slog"
+	"maps"
 	"os"
+	"slices"
 	"strings"
 	"time"
 
@@ -47,7 +49,7 @@ func (s *setup) found(ctx context.Context) error {
 	if err := findRegion(ctx, shared); err != nil {
 		return err
 	}
-	if err := s.writeStoreCA(); err != nil {
+	if err := s.dir.WriteStoreCA(*shared); err != nil {
 		return err
 	}
 	bucket, err := founding.Open(ctx, s.dir.StoreConfig(*shared))
@@ -126,7 +128,7 @@ func (s *setup) inherit(ctx context.Context, bucket founding.Bucket, record *fou
 	if err != nil {
 		return err
 	}
-	if s.secrets.Authorities, err = record.Unwrap(ctx, keys); err != nil {
+	if err := s.inheritSecrets(ctx, bucket, record, keys); err != nil {
 		return err
 	}
 	ca, err := s.secrets.Authorities.Peer.Parse()
@@ -143,6 +145,45 @@ func (s *setup) inherit(ctx context.Context, bucket founding.Bucket, record *fou
 	}
 	s.log.Info("watching the bucket for servers that are still running", "for", watchTime)
 	return new(livenessCheck).run(ctx, bucket, roster.Survey{}, 0)
+}
+
+// inheritSecrets takes the newest revision, or else the CAs that the installation was founded with.
+func (s *setup) inheritSecrets(ctx context.Context, bucket founding.Bucket, record *founding.Record, keys *masterkey.Keys) error {
+	latest, err := bucket.LatestRevision(ctx)
+	if err != nil {
+		return err
+	}
+	if latest.Number == 0 {
+		s.secrets.Authorities, err = record.Unwrap(ctx, keys)
+		return err
+	}
+	stored, err := record.Unseal(ctx, keys, latest)
+	if err != nil {
+		return err
+	}
+	s.secrets = rebuilt(stored, latest.Key.Key, s.secrets, s.request.Shared)
+	if len(s.secrets.HeldKeys) < len(stored.HeldKeys) {
+		s.log.Warn("the key file lacks keys that the installation had, and cannot open what those have encrypted", "had", stored.HeldKeys)
+	}
+	return nil
+}
+
+// rebuilt completes a stored revision with the given key file. The rebuild has its own way to the bucket, and its
+// flags win.
+func rebuilt(stored home.Secrets, masterKey string, given home.Secrets, flags home.Shared) home.Secrets {
+	file := given.KeyFile()
+	if stored.MasterKey = given.MasterKey; file.Keys().ID() != masterKey {
+		used, others := file.Split(masterKey)
+		stored.MasterKey = used.With(others).Encode()
+	}
+	if !file.Has(stored.NextKey) {
+		stored.NextKey = ""
+	}
+	stored.HeldKeys = slices.DeleteFunc(slices.Clone(stored.HeldKeys), func(id string) bool { return !file.Has(id) })
+	kept := map[string]bool{"endpoint-address": flags.EndpointAddress == "", "store-encryption": flags.StoreEncryption == "", "store-kms-key": flags.StoreEncryption == ""}
+	stored.Settings = maps.Clone(stored.Settings)
+	maps.DeleteFunc(stored.Settings, func(name, _ string) bool { return !kept[name] })
+	return stored
 }
 
 // openKey opens the requested master key, or else fallback. The content of a key file becomes part of the secrets.

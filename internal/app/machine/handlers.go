@@ -10,15 +10,12 @@ import (
 	"github.com/redoubtdb/redoubt/internal/app/machine/member"
 	"github.com/redoubtdb/redoubt/internal/app/machine/peer"
 	"github.com/redoubtdb/redoubt/internal/app/machine/roster"
+	"github.com/redoubtdb/redoubt/internal/telemetry/audit"
 	"github.com/redoubtdb/redoubt/node"
 )
 
 // listen answers other servers and the operator's commands.
 func (s *supervisor) listen() (stop func(), err error) {
-	ca, err := s.secrets.Authorities.Peer.Parse()
-	if err != nil {
-		return nil, err
-	}
 	server := peer.NewServer(s.self.ID, s.authorize)
 	peer.Join.Handle(server, s.admit)
 	peer.ResetEtcd.Handle(server, func(ctx context.Context, force bool) (peer.None, error) { return peer.None{}, s.resetEtcd(ctx, force) })
@@ -48,7 +45,8 @@ func (s *supervisor) listen() (stop func(), err error) {
 		s.status.Store(&status)
 		return s.expiry, err
 	})
-	return server.Listen(s.self.ServerAddr(), s.dir, ca.Certificate(), s.log)
+	s.handleRevisions(server)
+	return server.Listen(s.self.ServerAddr(), s.dir, s.log)
 }
 
 // authorize accepts the machines of the saved roster, so that a recovery works without etcd. Only a fresh read
@@ -80,6 +78,11 @@ func (s *supervisor) admit(ctx context.Context, r peer.JoinRequest) (w peer.Welc
 	if !s.status.Load().Quorum {
 		return w, fmt.Errorf("server %s is %w", s.self.Name, errNoQuorum)
 	}
+	event := audit.Event{
+		Action: "server.join", Actor: "join-token " + roster.Token{Secret: r.Secret}.ID(), Address: peer.CallerAddress(ctx),
+		Resource: fmt.Sprintf("server/%.100s", r.Machine.Name),
+	}
+	defer func() { s.cfg.Audit.Record(withOutcome(event, err)) }()
 	ctx, cancel := context.WithTimeout(ctx, changeTimeout)
 	defer cancel()
 	if err := cmp.Or(roster.CheckToken(ctx, s.etcd, r.Secret), checkMachine(r.Machine)); err != nil {
@@ -96,5 +99,6 @@ func (s *supervisor) admit(ctx context.Context, r peer.JoinRequest) (w peer.Welc
 		return w, err
 	}
 	s.log.Info("a machine has joined", "server", r.Machine.Name, "address", r.Machine.Address)
-	return peer.Welcome{Shared: s.state().Shared, Secrets: s.secrets, View: v}, nil
+	secrets, err := s.dir.Secrets()
+	return peer.Welcome{Shared: s.state().Shared, Secrets: secrets, View: v}, err
 }

@@ -13,6 +13,7 @@ import (
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
 
+	"github.com/redoubtdb/redoubt/control/store"
 	"github.com/redoubtdb/redoubt/internal/app/admin"
 	"github.com/redoubtdb/redoubt/internal/app/machine/home"
 	"github.com/redoubtdb/redoubt/internal/app/machine/member"
@@ -37,10 +38,12 @@ type Installation struct {
 	Dir      home.Dir
 	State    home.State
 	Progress func(why string) // is told the reasons for a long wait; may be nil
+	Actor    string           // for the audit log
 
-	etcd     *clientv3.Client
-	peers    peer.Client
-	liveness livenessCheck
+	etcd      *clientv3.Client
+	peers     peer.Client
+	liveness  livenessCheck
+	resources *store.Store // of liveClusters
 }
 
 // Open sends no request. It returns home.ErrNotSetUp on a machine that is no server.
@@ -120,6 +123,9 @@ func (in *Installation) CreateToken(ctx context.Context, ttl time.Duration) (t r
 		t, err = roster.CreateToken(ctx, in.etcd, ca.Certificate(), ttl)
 		return err
 	})
+	if err == nil {
+		in.audit(ctx, "join-token.create", "join-token/"+t.ID())
+	}
 	return t, err
 }
 
@@ -188,6 +194,7 @@ func (in *Installation) Remove(ctx context.Context, name string) error {
 	}); err != nil {
 		return err
 	}
+	in.audit(ctx, "server.remove", "server/"+name)
 	return retry(ctx, readyTimeout, in.Progress, func(ctx context.Context) error {
 		v, quorum := in.view(ctx)
 		if _, listed := v.ByID(id); quorum && !listed {

@@ -90,7 +90,7 @@ func (s *supervisor) resetEtcd(ctx context.Context, force bool) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.stopped {
-		return errors.New("the server is stopping")
+		return errStopping
 	}
 	if !s.vetted.Load() {
 		return errors.New("the server is still starting: `redoubt server ls` shows what it is waiting for")
@@ -101,6 +101,9 @@ func (s *supervisor) resetEtcd(ctx context.Context, force bool) error {
 		return nil
 	case !l.Certain && !force:
 		return roster.Refusal("etcd has no quorum, but enough voters may still have their data: bring them back, or force the recovery if they are gone for good")
+	}
+	if err := s.compareCAs(ctx); err != nil {
+		return err
 	}
 	record, err := s.bucket.Latest(ctx)
 	switch {

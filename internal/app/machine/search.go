@@ -133,9 +133,9 @@ func (s *supervisor) search(ctx context.Context, known roster.View) error {
 		return fmt.Errorf("another server does not list this machine, and has no record of its removal. If that server runs from an old copy of its "+
 			"directory, stop it. If you have removed this machine, "+rejoinAdvice, s.dir)
 	case lost:
-		return errors.New("etcd's data is lost, or is an old copy: run `redoubt recover --all` on one server")
+		return cmp.Or(s.refuseMissedCAs(), errors.New("etcd's data is lost, or is an old copy: run `redoubt recover --all` on one server"))
 	}
-	return errNoQuorum
+	return cmp.Or(s.refuseMissedCAs(), errNoQuorum)
 }
 
 // exchangeClocks learns the clocks of etcd's members, and advances that of its own.

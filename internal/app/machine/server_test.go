@@ -43,7 +43,7 @@ func newHome(t *testing.T, issued time.Time) (home.Dir, home.State, home.Authori
 	cas, err := home.NewAuthorities(issued)
 	must(t, err)
 	_, err = dir.Renew(state, cas, issued, false)
-	must(t, errors.Join(err, dir.WriteAuthorities(cas), dir.SaveSecrets(home.Secrets{Authorities: cas}), dir.Save(state)))
+	must(t, errors.Join(err, dir.WriteAuthorities(cas, home.Authorities{}), dir.SaveSecrets(home.Secrets{Authorities: cas}), dir.Save(state)))
 	return dir, state, cas
 }
 

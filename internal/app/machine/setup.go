@@ -9,6 +9,7 @@ import (
 	"log/slog"
 	"os"
 	"reflect"
+	"slices"
 	"strings"
 	"time"
 
@@ -84,17 +85,18 @@ func (r Request) Apply(dir home.Dir, s home.State) (home.State, error) {
 	if err != nil {
 		return s, err
 	}
-	if r.Join != "" && r.Token.CA != roster.Fingerprint(ca.Certificate()) || r.Shared.Store != "" && r.Shared.Store != s.Shared.Store {
+	ownToken := r.Token.CA == roster.Fingerprint(ca.Certificate()) || slices.Contains(secrets.JoinCAs, r.Token.CA)
+	if r.Join != "" && !ownToken || r.Shared.Store != "" && r.Shared.Store != s.Shared.Store {
 		return s, roster.Refusef("this machine already belongs to another installation, in %s: remove it from that one first", s.Shared.Store)
 	}
 	if r.Key != "" && r.Key != s.Shared.Key {
 		// The file that the key was copied from need not exist any more.
 		given, missing := masterkey.Open([]string{r.Key})
-		if own, err := masterkey.Open([]string{s.Shared.Key}); missing == nil && err == nil && given.ID() != own.ID() {
-			return s, roster.Refusal("--encryption-key is not this installation's master key, which cannot be changed")
+		if own, err := masterkey.Open([]string{s.Shared.Key}); missing == nil && err == nil && own.Only(given.ID()) == nil {
+			return s, roster.Refusal("--encryption-key is not this installation's master key, which only `redoubt server rotate master-key` changes")
 		}
 	}
-	s.Settings, s.Shared = overlay(s.Settings, r.Settings), overlay(s.Shared, r.Shared)
+	s.Settings, s.Shared = overlay(s.Settings, r.Settings), secrets.Amend(overlay(s.Shared, r.Shared))
 	return s, nil
 }
 
@@ -154,21 +156,17 @@ func (s *setup) join(ctx context.Context) error {
 	return member.SetAside(s.dir, s.log)
 }
 
-func (s *setup) writeStoreCA() error {
-	if s.state.Shared.StoreCA == "" {
-		return nil
-	}
-	return s.dir.Write(home.StoreCA, []byte(s.state.Shared.StoreCA))
-}
-
 // save writes the state last, which completes the setup.
 func (s *setup) save() error {
-	s.secrets.Env = home.UseAWS(s.secrets.Env)
-	if err := errors.Join(s.dir.SaveSecrets(s.secrets), s.dir.WriteAuthorities(s.secrets.Authorities), s.writeStoreCA(),
-		home.PlaceKey(s.state.Shared.Key, s.secrets.MasterKey)); err != nil {
+	s.state.Shared = s.secrets.Amend(s.state.Shared)
+	if overlay(s.state.Shared, s.request.Shared) != s.state.Shared {
+		s.log.Warn("ignoring flags whose settings `redoubt server set` has changed")
+	}
+	if err := s.secrets.UseSharedKey(); err != nil {
 		return err
 	}
-	if _, err := s.dir.Renew(s.state, s.secrets.Authorities, time.Now(), false); err != nil {
+	s.secrets.Env = home.UseAWS(s.secrets.Env)
+	if _, err := install(s.dir, s.state, s.secrets); err != nil {
 		return err
 	}
 	return s.dir.Save(s.state)

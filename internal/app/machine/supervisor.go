@@ -24,7 +24,9 @@ import (
 	"github.com/redoubtdb/redoubt/internal/app/machine/peer"
 	"github.com/redoubtdb/redoubt/internal/app/machine/roster"
 	"github.com/redoubtdb/redoubt/internal/base/backoff"
+	"github.com/redoubtdb/redoubt/internal/telemetry/audit"
 	"github.com/redoubtdb/redoubt/node"
+	"github.com/redoubtdb/redoubt/s3segments"
 )
 
 const (
@@ -59,6 +61,8 @@ type Config struct {
 	Logger              *slog.Logger
 	Report              func(problem error) // is told whether the machine is ready, after each check
 	ReportHealth        func(wire.Health)   // is told the health of the installation, every few seconds
+	Audit               *audit.Log
+	MirrorStore         func(name string) (s3segments.Config, error) // as the control plane knows it
 }
 
 // supervisor keeps one machine in the state that the roster asks for.
@@ -66,7 +70,6 @@ type supervisor struct {
 	cfg     Config
 	dir     home.Dir
 	self    roster.Machine
-	secrets home.Secrets
 	log     *slog.Logger
 	etcd    *clientv3.Client
 	local   member.Local
@@ -85,10 +88,12 @@ type supervisor struct {
 	saved  atomic.Pointer[home.State]
 	newer  atomic.Pointer[roster.View] // a later generation, seen while this one still has a quorum
 
-	vetted atomic.Bool // see vet
-	meter  meter
+	vetted   atomic.Bool // see vet
+	meter    meter
+	revision revisionState
 
 	mu       sync.Mutex // held during a check; guards what follows, and saving the state
+	secrets  home.Secrets
 	member   *process
 	services services
 	expiry   time.Time // of the certificates
@@ -108,6 +113,9 @@ func Run(ctx context.Context, cfg Config) (err error) {
 	s.saved.Store(&state)
 	s.dir.ReserveSpace(state.Settings)
 	if s.secrets, err = s.dir.Secrets(); err != nil {
+		return err
+	}
+	if err := s.startRevision(); err != nil {
 		return err
 	}
 	if s.engines, err = installEngine(s.dir, cfg.Program, node.Version()); err != nil {
@@ -160,6 +168,7 @@ func (s *supervisor) run(ctx context.Context) error {
 	background.Go(func() { s.hints.run(ctx, s.state(), func() bool { return s.status.Load().Quorum }) })
 	background.Go(func() { s.repeat(ctx, 3*tick, "cannot update the clusters' engines", s.tendEngines) })
 	background.Go(func() { s.monitor(ctx) })
+	background.Go(func() { s.followRevisions(ctx) })
 	for pause := fastTick; backoff.Sleep(ctx, pause) == nil; {
 		var status roster.Status
 		s.mu.Lock()
@@ -215,7 +224,7 @@ func (s *supervisor) publish(status roster.Status, problem error) {
 	if status.Problem = ""; problem != nil {
 		status.Problem = problem.Error()
 	}
-	status.Rollout = ""
+	status.Rollout, status.Settings = "", s.describeRevision()
 	if stopped := s.rollout.Load(); stopped != nil && *stopped != nil {
 		status.Rollout = (*stopped).Error()
 	}
@@ -241,7 +250,7 @@ func (s *supervisor) renew(all bool) error {
 
 // check brings the machine one step closer to the roster. It returns why the machine is not ready.
 func (s *supervisor) check(ctx context.Context, status *roster.Status) error {
-	files := cmp.Or(s.renew(false), home.PlaceKey(s.state().Shared.Key, s.secrets.MasterKey))
+	files := cmp.Or(s.renew(false), home.PlaceKey(s.state().Shared.Key, s.secrets.MasterKey), s.revision.credentials.Update(s.secrets))
 	if !s.vetted.Load() {
 		if err := s.vet(ctx); err != nil {
 			return cmp.Or(files, err)

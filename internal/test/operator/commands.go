@@ -16,6 +16,8 @@ var Commands = struct {
 		"logins":       {"user create", "user update", "user delete", "acl create", "acl update", "acl delete", "token create", "token revoke", "control admit"},
 		"parameters":   {"parameter-group create", "parameter-group update", "parameter-group delete", "cluster update"},
 		"rotate":       {"wal rotate-key", "cluster rotate-ca", "server renew"},
+		"settings":     {"server set", "server apply", "cluster restart"},
+		"secrets":      {"server token revoke", "server rotate ca", "server rotate tokens", "server rotate master-key"},
 		"undo":         {"restore"},
 		"reshard":      {"cluster create", "reshard", "cluster delete"},
 		"import":       {"import", "cluster import start", "cluster import cancel", "cluster import switch"},
@@ -40,7 +42,7 @@ var Commands = struct {
 		"dev-node":           "only redoubt dev starts it",
 	},
 	ReadOnly: []string{
-		"changes", "doctor", "health", "history", "status", "verify", "version", "server env", "server ls", "etcd ls", "standby status",
+		"changes", "doctor", "health", "history", "status", "verify", "version", "server env", "server ls", "server token ls", "etcd ls", "standby status",
 		"snapshot decrypt", "snapshot ls", "snapshot show", "snapshot verify", "wal cat", "wal ls", "wal verify",
 		"cluster ls", "cluster show", "cluster connection", "cluster import show", "cluster region show", "cluster snapshot ls", "cluster snapshot show",
 		"acl ls", "acl show", "user ls", "user show", "parameter-group ls", "parameter-group show", "token ls",

@@ -30,6 +30,8 @@ var actions = map[string]action{
 	"etcds":        {manageEtcds, anyModifier},
 
 	"restart":     {restartServer, anyModifier},
+	"settings":    {changeSettings, []modifier{twice, interrupted, hurried}},
+	"secrets":     {rotateSecrets, anyModifier},
 	"drain":       {drainHost, anyModifier},
 	"replace":     {replaceMachine, []modifier{cutOff, twice, interrupted}},
 	"old-disk":    {restoreOldDisk, nil},

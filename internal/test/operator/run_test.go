@@ -60,7 +60,7 @@ func (w *world) falseStart(m *machine, line string) (made bool) {
 	switch {
 	case w.modifier == interrupted:
 		after := 30 * time.Millisecond << w.rand.IntN(7)
-		if commandName(line) == "recover" { // it waits for machines and nodes before its first change
+		if commandName(line) == "recover" || strings.HasPrefix(line, "server rotate") { // these wait for machines and nodes
 			after = time.Duration(w.rand.Int64N(int64(time.Minute)))
 		}
 		w.execute(m, line, after, pick(w.rand, []syscall.Signal{syscall.SIGINT, syscall.SIGKILL}))
@@ -99,9 +99,13 @@ func (w *world) insist(m *machine, line string, mayBeDone bool) (out string) {
 // attempt runs a command once, to its end.
 func (w *world) attempt(m *machine, line string) result {
 	run := func() result {
-		r := w.execute(m, line, patience, syscall.SIGINT)
+		limit := patience
+		if strings.HasPrefix(line, "server rotate") {
+			limit = rotationPatience
+		}
+		r := w.execute(m, line, limit, syscall.SIGINT)
 		if r.signalled {
-			w.violate(healthCheck, "%s$ redoubt %s: still running after %v\n%s", m.Name, line, patience, r.out)
+			w.violate(healthCheck, "%s$ redoubt %s: still running after %v\n%s", m.Name, line, limit, r.out)
 		}
 		return r
 	}

@@ -27,6 +27,9 @@ func TestTwoInstallationsAsAPair(t *testing.T) {
 	app.options.TLSConfig.RootCAs.AppendCertsFromPEM([]byte(west.shop().CACertificate))
 	west.hasDefaults(spec.DefaultsV2)
 
+	step("a new master key waits for the standby")
+	contains(t, east.Run(1, "server", "rotate", "master-key", "--confirm", east.stageKey()), "does not have the new key")
+
 	step("a switchover keeps the data and the login")
 	west.says(1, "switchover --cancel --cluster shop", "no switchover is in progress")
 	west.says(0, "switchover --cluster shop", "primary")

@@ -53,6 +53,7 @@ func TestMembership(t *testing.T) {
 	b.refuses("token is wrong, or was revoked", "--join", join[1], "--token", roster.Token{CA: good.CA, Secret: rand.Text()}.Text())
 	b.refuses("CA does not match", "--join", join[1], "--token", roster.Token{CA: strings.Repeat("0", 64), Secret: good.Secret}.Text())
 	b.refuses("token expired", a.JoinArgs("--ttl", "1ns")...)
+	a.revokesAToken(b)
 
 	step("a join dies after its request, and two others run at once")
 	half := roster.Machine{ID: "half", Name: "d", AZ: "d", Address: "127.0.0.1", EtcdPort: d.Port}
@@ -93,6 +94,8 @@ func TestMembership(t *testing.T) {
 	step("its removal revokes its access, and the worker gets its vote")
 	contains(t, b.Run(0, "server", "remove", "a"), "access keys", "master key")
 	wiped.refuses("revoked", join...)
+	a.audited("server.join", "ok", "join-token "+good.ID(), "server/b")
+	b.audited("server.remove", "ok", "server/a")
 	revoked, err := member.Dial(a.Dir, b.State().Self.ClientURL())
 	must(t, err)
 	defer revoked.Close()
@@ -241,8 +244,14 @@ func TestOneMachine(t *testing.T) {
 	must(t, errors.Join(err, r.Body.Close()))
 	contains(t, string(metrics), `"etcd-server"`, `"etcd-peer"`, `"server-ca"`, `"etcd-peer-ca"`, "etcd_disk_wal_fsync_duration_seconds_bucket", "redoubt_health_conditions")
 	a.awaitDoctor("ok store .*conditional", "warning etcd etcd has 1 of 3 voters")
+	a.Run(0, "server", "rotate", "master-key", "--confirm", a.stageKey())
 	a.Run(2, "cluster", "create", "shop", "--num-replicas-per-shard", "99") // leaves no user behind
 	app := a.createShop("--num-replicas-per-shard", "0")
+	app.write(a)
+
+	step("new access keys reach the running node, and so does a new CA")
+	a.replaceAccessKeys(s3)
+	ca := a.rotateCAs()
 	app.write(a)
 
 	step("a rebuild from the bucket and the key")
@@ -260,6 +269,7 @@ func TestOneMachine(t *testing.T) {
 	a.refuses("must name the master key", a.InitArgs(s3, "--rebuild")...)
 	a.refuses("not this installation's master key", a.InitArgs(s3, "--rebuild", "--encryption-key", "file:"+key+"2")...)
 	a.Start(a.InitArgs(s3, "--rebuild", "--encryption-key", "file:"+key)...).AwaitReady()
+	contains(t, a.read(home.CA), ca)
 	contains(t, a.Run(1, "cluster", "ls"), "recover --all")
 	a.AwaitOutput("status", "critical RecoveryUnfinished")
 	a.Run(0, "recover", "--all", "--yes", "--accept-loss")

@@ -23,6 +23,7 @@ type listing struct {
 	Redundant bool           `json:"redundant"`
 	Summary   string         `json:"summary"`
 	Rollout   string         `json:"rollout,omitempty"`
+	Pending   string         `json:"pending,omitempty"`
 }
 
 type listedServer struct {
@@ -41,6 +42,9 @@ type listedServer struct {
 func list(s roster.Survey, quorum bool) (l listing) {
 	for _, m := range s.Machines {
 		report, status := s.Statuses[m.ID], s.Phase(m)
+		if report.Settings != nil {
+			l.Pending = cmp.Or(l.Pending, report.Settings.Pending)
+		}
 		l.Rollout = cmp.Or(l.Rollout, report.Rollout)
 		l.Servers = append(l.Servers, listedServer{
 			Name: m.Name, Address: m.Address, AZ: m.AZ, Role: s.Role(m), Status: status, Problem: report.Problem, Version: report.Version, Certificates: report.Certificates,
@@ -67,6 +71,9 @@ func (l listing) print(w io.Writer) error {
 		if s.Problem != "" {
 			problems += s.Name + ": " + s.Problem + "\n"
 		}
+	}
+	if l.Pending != "" {
+		problems += "Unfinished: " + l.Pending + ".\n"
 	}
 	if l.Rollout != "" {
 		problems += "Rollout: " + l.Rollout + ".\n"

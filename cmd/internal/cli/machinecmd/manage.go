@@ -7,6 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/redoubtdb/redoubt/cmd/internal/cli/auditlog"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/exit"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/output"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/usage"
@@ -35,7 +36,7 @@ func onInstallation(cmd *cobra.Command, run func(context.Context, *machine.Insta
 			return usage.Errorf(nil, "%w", err)
 		}
 		defer in.Close()
-		in.Progress = progress(cmd)
+		in.Progress, in.Actor = progress(cmd), auditlog.LocalActor()
 		return run(cmd.Context(), in, args)
 	}
 	return cmd
@@ -68,10 +69,11 @@ func newToken() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "token", Short: "Print a join command with a new token", Args: usage.NoArgs,
 		Long: `Creates a join token, and prints the command that uses it. Any number of machines can join
-with it until it expires or a server is removed. Keep it secret: a machine that joins
-receives the master key.`,
+with it until it expires, it is revoked or a server is removed. Keep it secret: a machine
+that joins receives the master key.`,
 		Example: "  redoubt server token\n  redoubt server token --ttl 15m",
 	}
+	cmd.AddCommand(newTokenList(), newTokenRevoke())
 	ttl := cmd.Flags().Duration("ttl", roster.DefaultTokenTTL, "how long the token is valid")
 	return onInstallation(cmd, func(ctx context.Context, in *machine.Installation, _ []string) error {
 		if *ttl <= 0 || *ttl > maxTokenTTL {
@@ -91,10 +93,12 @@ To replace it, run ` + "`redoubt server token`" + ` on a server.
 Erase its disk. If that may be in the wrong hands, block the machine from the network,
 and rotate the secrets that it had:
   - the bucket's access keys, or the machine's IAM role
+  - the servers' CAs, which give access to etcd: redoubt server rotate ca
+  - the API tokens: redoubt server rotate tokens --all
+  - the master key: redoubt server rotate master-key --out FILE
   - each cluster's CA: redoubt cluster rotate-ca NAME
   - the passwords of database users: redoubt user update NAME --password-file FILE
-  - the master key and the servers' CAs, which give access to etcd: these change only by
-    moving the clusters to a new installation
+Keep this order. New access keys go to all servers with: redoubt server set --access-keys FILE
 `
 
 func newRemove() *cobra.Command {

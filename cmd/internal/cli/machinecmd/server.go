@@ -16,6 +16,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/redoubtdb/redoubt/cmd/internal/cli/auditlog"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/exit"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/flags"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/output"
@@ -92,7 +93,7 @@ func New() *cobra.Command {
 		}
 		return err
 	}
-	cmd.AddCommand(newList(), newToken(), newRemove(), newRestart(), newRenew(), newEnv(), newEtcd())
+	cmd.AddCommand(newList(), newToken(), newRemove(), newRestart(), newRenew(), newSet(), newApply(), newRotate(), newEnv(), newEtcd())
 	return cmd
 }
 
@@ -109,7 +110,9 @@ func (o *options) startService(cmd *cobra.Command, dir home.Dir, log *slog.Logge
 		var next home.State
 		if next, err = o.Apply(dir, state); err == nil && next.Self != state.Self {
 			err = roster.Refusef("the server is running at %s: run `systemctl stop %s`, and then this command again", state.Self.At(state.Self.EtcdPort), service.Unit)
-		} else if err == nil && (next.Settings != state.Settings || next.Shared != state.Shared) {
+		} else if err == nil && next.Shared != state.Shared {
+			err = roster.Refusal("the server is running with other settings: change them on all servers with `redoubt server set`")
+		} else if err == nil && next.Settings != state.Settings {
 			err = roster.Refusef("the server is running with other settings: put the new ones in %s, and run `redoubt server restart`", service.ConfigFile)
 		}
 	}
@@ -163,6 +166,12 @@ func (o *options) supervise(cmd *cobra.Command, dir home.Dir, program string, lo
 		return err
 	}
 	defer stopMetrics()
+	state, err := dir.Load()
+	if err != nil {
+		return err
+	}
+	events := openAudit(cmd, dir, state, log)
+	defer events.Close()
 	var welcoming sync.WaitGroup
 	defer welcoming.Wait()
 	ctx, cancel := context.WithCancel(cmd.Context())
@@ -175,6 +184,7 @@ func (o *options) supervise(cmd *cobra.Command, dir home.Dir, program string, lo
 	return machine.Run(ctx, machine.Config{
 		Dir: dir, Program: program, StopNodes: o.stopNodes, LogLevel: o.logLevel, LogFormat: o.logFormat,
 		Output: printable.Raw(cmd.ErrOrStderr()), Logger: log, Report: report, ReportHealth: conditions.Set,
+		Audit: events, MirrorStore: mirrorStores(state.Settings.ControlConfig),
 	})
 }
 
@@ -185,7 +195,7 @@ func (o *options) welcome(ctx context.Context, cmd *cobra.Command, dir home.Dir,
 		return err
 	}
 	defer in.Close()
-	in.Progress = progress
+	in.Progress, in.Actor = progress, auditlog.LocalActor()
 	if err := in.AwaitReady(ctx); err != nil {
 		return err
 	}

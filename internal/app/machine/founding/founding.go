@@ -2,6 +2,7 @@
 // prefix, and so that the bucket and the master key are enough to rebuild it.
 //
 //	_server/generations/<n>.json  a Record for each etcd that the installation has had; written once
+//	_server/revisions/<n>.json    a Revision for each change of the shared settings or secrets; written once
 //	_server/machines.json         the machines, as a hint for finding them; overwritten
 //	_server/heartbeats/<n>.json   a generation's last Heartbeat; overwritten
 //	_server/addresses/<id>.json   where a machine has last moved to; overwritten
@@ -74,12 +75,16 @@ func (r *Record) Unwrap(ctx context.Context, keys *masterkey.Keys) (a home.Autho
 		}
 	}
 	if errors.Is(err, masterkey.ErrMissing) {
-		return a, roster.Refusef("--encryption-key is not this installation's master key: it is %s, and the bucket needs %s", keys.ID(), r.Authorities.Key)
+		return a, wrongKey(keys, r.Authorities)
 	}
 	if err == nil {
 		err = json.Unmarshal(b, &a)
 	}
 	return a, err
+}
+
+func wrongKey(given *masterkey.Keys, w masterkey.Wrapped) error {
+	return roster.Refusef("--encryption-key is not this installation's master key: it is %s, and the bucket needs %s", given.ID(), w.Key)
 }
 
 // Bucket is the prefix of an installation.

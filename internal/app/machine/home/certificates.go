@@ -4,6 +4,7 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
+	"fmt"
 	"net"
 	"os"
 	"slices"
@@ -41,10 +42,10 @@ type Authorities struct {
 	Peer Authority `json:"peer"`
 }
 
-// NewAuthorities creates the CAs of a new installation.
+// NewAuthorities creates the CAs of a new installation, or for a rotation.
 func NewAuthorities(now time.Time) (a Authorities, err error) {
 	for name, into := range map[string]*Authority{"Redoubt server CA": &a.Main, "Redoubt peer CA": &a.Peer} {
-		ca, err := pki.NewAuthority(name, now)
+		ca, err := pki.NewAuthority(fmt.Sprintf("%s %x", name, now.UnixMicro()), now) // some clients tell CAs apart by name
 		if err != nil {
 			return a, err
 		}
@@ -57,9 +58,9 @@ func NewAuthorities(now time.Time) (a Authorities, err error) {
 	return a, nil
 }
 
-// WriteAuthorities writes the CA files that children read.
-func (d Dir) WriteAuthorities(a Authorities) error {
-	return errors.Join(d.Write(CA, []byte(a.Main.Cert)), d.Write(CAKey, []byte(a.Main.Key)), d.Write(PeerCA, []byte(a.Peer.Cert)))
+// WriteAuthorities writes the CA files that children read. The CAs that sign come first; other may be empty.
+func (d Dir) WriteAuthorities(a, other Authorities) error {
+	return errors.Join(d.Write(CA, []byte(a.Main.Cert+other.Main.Cert)), d.Write(CAKey, []byte(a.Main.Key)), d.Write(PeerCA, []byte(a.Peer.Cert+other.Peer.Cert)))
 }
 
 // Renew issues the certificates that are missing or due, or all of them, and returns the earliest expiry. It needs no

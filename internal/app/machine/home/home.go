@@ -4,6 +4,7 @@
 //	server.json    State
 //	secrets.json   Secrets
 //	master.key     the master key, unless that is in KMS
+//	aws-credentials  the bucket's access key, for the children
 //	token          this machine's admin token for the API
 //	ca.pem         the CA of the API, and of etcd and its clients
 //	tls/           this machine's certificates, each with its key; the CA of raft and of the servers' own port
@@ -120,6 +121,8 @@ type State struct {
 	MemberID uint64         `json:"member_id,omitempty"` // whose data is in Etcd
 	// Relay is the version and the etcd generation that the running relay was started for.
 	Relay string `json:"relay,omitempty"`
+	// Nodes tells which nodes need a restart.
+	Nodes NodeSettings `json:"nodes,omitzero"`
 	// StoreChecked is set once the service has reached the bucket. It may lack the credentials of the shell that set it up.
 	StoreChecked bool `json:"store_checked,omitempty"`
 	// Moved is set until the roster and the nodes have the address that the operator has given.
@@ -182,7 +185,7 @@ func (d Dir) Retire() error {
 	if unsaved := d.Save(State{Removed: true}); unsaved != nil {
 		return errors.Join(err, unsaved)
 	}
-	for _, name := range []string{secretsFile, MasterKey, Token, tlsDir, EtcdMember, Members, Agent, Engines, Temp} {
+	for _, name := range []string{secretsFile, credentialsFile, MasterKey, Token, tlsDir, EtcdMember, Members, Agent, Engines, Temp} {
 		err = errors.Join(err, erase(d.Path(name)))
 	}
 	return err
@@ -204,7 +207,10 @@ func (d Dir) writeJSON(name string, v any) error {
 	if err != nil {
 		return err
 	}
-	b = append(b, '\n')
+	return d.writeChanged(name, append(b, '\n'))
+}
+
+func (d Dir) writeChanged(name string, b []byte) error {
 	if old, err := os.ReadFile(d.Path(name)); err == nil && bytes.Equal(old, b) {
 		return nil // see IsOriginal
 	}

@@ -13,6 +13,7 @@ import (
 
 	"github.com/redoubtdb/redoubt/internal/app/machine/roster"
 	"github.com/redoubtdb/redoubt/internal/base/atomicfile"
+	"github.com/redoubtdb/redoubt/internal/crypto/masterkey"
 	"github.com/redoubtdb/redoubt/internal/crypto/tlsfiles"
 	"github.com/redoubtdb/redoubt/s3segments"
 )
@@ -39,6 +40,7 @@ type Secrets struct {
 	Authorities Authorities       `json:"authorities"`
 	MasterKey   []byte            `json:"master_key,omitempty"` // the content of the key file
 	Env         map[string]string `json:"env,omitempty"`        // see UseAWS
+	Amendments
 }
 
 // Secrets reads the secrets.
@@ -50,7 +52,7 @@ func (d Dir) Secrets() (s Secrets, err error) {
 // SaveSecrets replaces the secrets.
 func (d Dir) SaveSecrets(s Secrets) error { return d.writeJSON(secretsFile, s) }
 
-// PlaceKey writes the master key to where clusters expect it. It never overwrites another key.
+// PlaceKey writes the master key to where clusters expect it. It never removes a key from that file.
 func PlaceKey(spec string, key []byte) error {
 	path, isFile := strings.CutPrefix(spec, "file:")
 	if !isFile {
@@ -58,7 +60,7 @@ func PlaceKey(spec string, key []byte) error {
 	}
 	found, err := os.ReadFile(path)
 	if err == nil && !bytes.Equal(bytes.TrimSpace(found), bytes.TrimSpace(key)) {
-		return roster.Refusef("%s holds a different key than this installation's master key: move it away", path)
+		return replaceKey(path, found, key)
 	}
 	if errors.Is(err, fs.ErrNotExist) {
 		if err = os.MkdirAll(filepath.Dir(path), 0o700); err == nil {
@@ -69,6 +71,26 @@ func PlaceKey(spec string, key []byte) error {
 		return fmt.Errorf("every server needs the master key at %s: %w", path, err)
 	}
 	return nil
+}
+
+func replaceKey(path string, found, key []byte) error {
+	present, damaged := masterkey.ParseFile(found)
+	switch next, err := masterkey.ParseFile(key); {
+	case err != nil, damaged != nil:
+	case next.Covers(present):
+		return atomicfile.Write(path, key, 0o600)
+	case present.Covers(next): // from a revision that this machine has yet to adopt
+		return nil
+	}
+	return roster.Refusef("%s holds a different key than this installation's master key: move it away", path)
+}
+
+// WriteStoreCA writes the CA file that StoreConfig and Flags name, if any.
+func (d Dir) WriteStoreCA(s Shared) error {
+	if s.StoreCA == "" {
+		return nil
+	}
+	return d.Write(StoreCA, []byte(s.StoreCA))
 }
 
 func (d Dir) storeCA(s Shared) string {

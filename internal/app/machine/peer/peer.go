@@ -11,6 +11,7 @@ import (
 	"github.com/redoubtdb/redoubt/internal/app/machine/home"
 	"github.com/redoubtdb/redoubt/internal/app/machine/roster"
 	"github.com/redoubtdb/redoubt/internal/storage/rescue"
+	"github.com/redoubtdb/redoubt/internal/telemetry/audit"
 )
 
 // Route is a request with the types of its body and response.
@@ -27,6 +28,11 @@ const (
 	Restart   Route[None, None]           = "/v1/restart"
 	Renew     Route[None, time.Time]      = "/v1/renew"      // returns the new expiry
 	ResetEtcd Route[bool, None]           = "/v1/reset-etcd" // takes whether to force it
+
+	Revision Route[None, home.Secrets]   = "/v1/revision"
+	CatchUp  Route[roster.Machine, None] = "/v1/catch-up" // takes a machine with a newer revision
+	Amend    Route[Amendment, None]      = "/v1/amend"
+	Audit    Route[audit.Event, None]    = "/v1/audit"
 )
 
 const (
@@ -47,6 +53,13 @@ type Welcome struct {
 	Shared  home.Shared  `json:"shared"`
 	Secrets home.Secrets `json:"secrets"`
 	View    roster.View  `json:"view"`
+}
+
+// Amendment asks for a new revision.
+type Amendment struct {
+	Next    home.Secrets `json:"next"`              // with the number of the revision that it changes
+	Regions []string     `json:"regions,omitempty"` // mirror stores whose installations must hold Next's master key
+	Event   audit.Event  `json:"event"`
 }
 
 // ErrUnknownRoute means that the server runs a version without that route.

@@ -1,6 +1,8 @@
 package peer
 
 import (
+	"bytes"
+	"cmp"
 	"context"
 	"crypto/tls"
 	"crypto/x509"
@@ -8,11 +10,13 @@ import (
 	"errors"
 	"log/slog"
 	"net/http"
+	"os"
 	"sync"
 	"time"
 
 	"github.com/redoubtdb/redoubt/internal/app/machine/home"
 	"github.com/redoubtdb/redoubt/internal/app/machine/roster"
+	"github.com/redoubtdb/redoubt/internal/crypto/pki"
 )
 
 // Server answers other machines.
@@ -38,7 +42,7 @@ func (route Route[In, Out]) Handle(s *Server, handle func(context.Context, In) (
 		}
 		if err == nil {
 			_ = http.NewResponseController(w).SetReadDeadline(time.Time{}) // it would cancel a long request
-			out, err = handle(r.Context(), in)
+			out, err = handle(context.WithValue(r.Context(), addressKey{}, r.RemoteAddr), in)
 		}
 		if err != nil {
 			f := failure{Message: err.Error(), Refused: roster.IsRefusal(err)}
@@ -52,6 +56,14 @@ func (route Route[In, Out]) Handle(s *Server, handle func(context.Context, In) (
 		}
 		_ = json.NewEncoder(w).Encode(out) // the caller has gone
 	})
+}
+
+type addressKey struct{}
+
+// CallerAddress returns where the request of a handler has come from.
+func CallerAddress(ctx context.Context) string {
+	address, _ := ctx.Value(addressKey{}).(string)
+	return address
 }
 
 func (s *Server) check(r *http.Request) error {
@@ -68,14 +80,9 @@ func (s *Server) check(r *http.Request) error {
 }
 
 // Listen serves addr until stop is called.
-func (s *Server) Listen(addr string, dir home.Dir, ca *x509.Certificate, log *slog.Logger) (stop func(), err error) {
+func (s *Server) Listen(addr string, dir home.Dir, log *slog.Logger) (stop func(), err error) {
 	l, err := tls.Listen("tcp", addr, &tls.Config{
-		MinVersion: tls.VersionTLS13, ClientAuth: tls.VerifyClientCertIfGiven, ClientCAs: pool(ca),
-		GetCertificate: func(*tls.ClientHelloInfo) (*tls.Certificate, error) {
-			pair, err := dir.KeyPair(home.PeerCert)
-			pair.Certificate = append(pair.Certificate, ca.Raw) // a joining machine has only its hash
-			return &pair, err
-		},
+		MinVersion: tls.VersionTLS13, GetConfigForClient: func(*tls.ClientHelloInfo) (*tls.Config, error) { return serverConfig(dir) },
 	})
 	if err != nil {
 		return nil, err
@@ -93,8 +100,26 @@ func (s *Server) Listen(addr string, dir home.Dir, ca *x509.Certificate, log *sl
 	}, nil
 }
 
-func pool(ca *x509.Certificate) *x509.CertPool {
+// serverConfig reads the files for each connection, because a rotation changes them.
+func serverConfig(dir home.Dir) (*tls.Config, error) {
+	pair, noPair := dir.KeyPair(home.PeerCert)
+	bundle, noCA := os.ReadFile(dir.Path(home.PeerCA))
+	cas, err := pki.ParseCertificates(bundle)
+	if err = cmp.Or(noPair, noCA, err); err != nil {
+		return nil, err
+	}
+	for _, ca := range cas {
+		if bytes.Equal(ca.SubjectKeyId, pair.Leaf.AuthorityKeyId) {
+			pair.Certificate = append(pair.Certificate, ca.Raw) // a joining machine has only its hash
+		}
+	}
+	return &tls.Config{MinVersion: tls.VersionTLS13, ClientAuth: tls.VerifyClientCertIfGiven, ClientCAs: pool(cas...), Certificates: []tls.Certificate{pair}}, nil
+}
+
+func pool(cas ...*x509.Certificate) *x509.CertPool {
 	p := x509.NewCertPool()
-	p.AddCert(ca)
+	for _, ca := range cas {
+		p.AddCert(ca)
+	}
 	return p
 }

@@ -22,6 +22,8 @@ type Status struct {
 
 	// Unvetted is set until the machine has checked that its data is not an old copy.
 	Unvetted bool `json:"unvetted,omitempty"`
+	// Settings is nil from earlier versions.
+	Settings *Settings `json:"settings,omitempty"`
 	// Rollout says why the next cluster is not being upgraded. Only etcd's leader reports it.
 	Rollout string `json:"rollout,omitempty"`
 }

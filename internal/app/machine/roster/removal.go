@@ -34,6 +34,18 @@ func RemovedAt(ctx context.Context, etcd *clientv3.Client, id string) (int64, er
 	return r.Kvs[0].ModRevision, nil
 }
 
+// Removed returns the IDs of the machines that this etcd has tombstones for.
+func Removed(ctx context.Context, etcd *clientv3.Client) (ids []string, _ error) {
+	r, err := etcd.Get(ctx, removedPrefix, clientv3.WithPrefix(), clientv3.WithKeysOnly())
+	if err != nil {
+		return nil, err
+	}
+	for _, kv := range r.Kvs {
+		ids = append(ids, string(kv.Key[len(removedPrefix):]))
+	}
+	return ids, nil
+}
+
 // Absence says that an etcd does not list a machine. The zero value says nothing.
 type Absence struct {
 	Generation int   `json:"generation"`

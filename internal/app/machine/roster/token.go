@@ -68,11 +68,49 @@ func CheckToken(ctx context.Context, etcd *clientv3.Client, secret string) error
 		return fmt.Errorf("look up the join token in etcd: %w", err)
 	}
 	if len(r.Kvs) == 0 {
-		return Refusal("the join token is wrong, or was revoked by a removal or recovery: " + tokenAdvice)
+		return Refusal("the join token is wrong, or was revoked by a removal, a recovery or an operator: " + tokenAdvice)
 	}
 	expires, err := time.Parse(time.RFC3339Nano, string(r.Kvs[0].Value))
 	if err == nil && !time.Now().Before(expires) {
 		return Refusef("the join token expired at %s: %s", expires.Format(time.RFC3339), tokenAdvice)
 	}
+	return err
+}
+
+// tokenIDLength is how many digits of a secret's hash identify its token.
+const tokenIDLength = 12
+
+// ID names the token in lists and audit events. It is not secret.
+func (t Token) ID() string { return idOfKey(tokenKey(t.Secret)) }
+
+func idOfKey(key string) string {
+	return fmt.Sprintf("%.*s", tokenIDLength, strings.TrimPrefix(key, tokensPrefix))
+}
+
+// TokenInfo describes a join token.
+type TokenInfo struct {
+	ID      string    `json:"id"`
+	Expires time.Time `json:"expires"`
+	key     string
+}
+
+// Tokens lists the tokens that have not expired, the oldest first.
+func Tokens(ctx context.Context, etcd *clientv3.Client) ([]TokenInfo, error) {
+	r, err := etcd.Get(ctx, tokensPrefix, clientv3.WithPrefix(), clientv3.WithSort(clientv3.SortByCreateRevision, clientv3.SortAscend))
+	if err != nil {
+		return nil, err
+	}
+	all := []TokenInfo{}
+	for _, kv := range r.Kvs {
+		if expires, err := time.Parse(time.RFC3339Nano, string(kv.Value)); err == nil && time.Now().Before(expires) {
+			all = append(all, TokenInfo{idOfKey(string(kv.Key)), expires, string(kv.Key)})
+		}
+	}
+	return all, nil
+}
+
+// Revoke deletes the token.
+func (t TokenInfo) Revoke(ctx context.Context, etcd *clientv3.Client) error {
+	_, err := etcd.Delete(ctx, t.key)
 	return err
 }

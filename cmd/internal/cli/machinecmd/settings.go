@@ -1,0 +1,102 @@
+package machinecmd
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"strconv"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/redoubtdb/redoubt/cmd/internal/cli/flags"
+	"github.com/redoubtdb/redoubt/cmd/internal/cli/usage"
+	"github.com/redoubtdb/redoubt/internal/app/machine"
+	"github.com/redoubtdb/redoubt/internal/app/machine/home"
+	"github.com/redoubtdb/redoubt/internal/base/textfile"
+)
+
+func newSet() *cobra.Command {
+	cmd := &cobra.Command{
+		Use: "set", Short: "Change settings or access keys on all servers", Args: usage.NoArgs,
+		Long: `Changes what all servers share, once a write to the bucket has succeeded with the new
+values. From then on, they override each machine's own flags and environment. An empty
+value restores the default.
+
+New access keys reach running nodes at once, even while etcd has no quorum. For other
+changes, the command restarts the servers and then the clusters, one at a time.`,
+		Example: "  redoubt server set --access-keys new-keys.env\n  redoubt server set --endpoint-address db.example.com",
+	}
+	var o options
+	set := cmd.Flags()
+	keys := set.String("access-keys", "", "file with AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or none to let each machine use its own credentials")
+	set.StringVar(&o.Shared.EndpointAddress, "endpoint-address", "", "DNS name, floating IP or load balancer in front of all servers")
+	flags.AddSettings(set, o.conn.Fields(), "store-endpoint", "store-path-style", "store-ca", "store-encryption", "store-kms-key", "region")
+	return onInstallation(cmd, func(ctx context.Context, in *machine.Installation, _ []string) error {
+		if !set.Changed("store-encryption") {
+			o.conn.Encryption = in.State.Shared.StoreEncryption
+		}
+		key, err := readAccessKey(*keys)
+		if err = cmp.Or(err, o.conn.Check(cmd), o.check()); err != nil {
+			return usage.Errorf(cmd, "%w", err)
+		}
+		parsed := map[string]string{"store-ca": o.Shared.StoreCA, "store-path-style": strconv.FormatBool(o.Shared.StorePathStyle)}
+		settings := map[string]string{}
+		for _, name := range home.SettingNames {
+			if set.Changed(name) {
+				settings[name] = cmp.Or(parsed[name], set.Lookup(name).Value.String())
+			}
+		}
+		if len(settings) == 0 && key == nil {
+			return usage.Errorf(cmd, "give at least one setting")
+		}
+		down, err := in.Set(ctx, settings, key)
+		return conclude(cmd, err, applied(down))
+	})
+}
+
+func readAccessKey(path string) (*home.AccessKey, error) {
+	var key home.AccessKey
+	switch path {
+	case "":
+		return nil, nil
+	case "none":
+		return &key, nil
+	}
+	text, err := textfile.Read(path)
+	if err == nil {
+		key, err = home.ParseAccessKey(string(text))
+	}
+	if err != nil {
+		return nil, fmt.Errorf("--access-keys: %w", err)
+	}
+	return &key, nil
+}
+
+func newApply() *cobra.Command {
+	cmd := &cobra.Command{
+		Use: "apply", Short: "Finish a change of the shared settings", Args: usage.NoArgs,
+		Long: `Restarts the servers and clusters that still run with earlier settings, one at a time.
+"redoubt server ls" asks for it after an interrupted change, or one that a server missed.`,
+		Example: "  redoubt server apply",
+	}
+	return onInstallation(cmd, func(ctx context.Context, in *machine.Installation, _ []string) error {
+		down, err := in.Apply(ctx)
+		return conclude(cmd, err, applied(down))
+	})
+}
+
+func applied(down []string) string {
+	if len(down) == 0 {
+		return "All servers use the current settings."
+	}
+	return "The running servers use the current settings. These do not answer, and adopt them when they return: " + strings.Join(down, ", ") + "."
+}
+
+// conclude prints the result of a command, unless that has failed.
+func conclude(cmd *cobra.Command, err error, result string) error {
+	if err == nil {
+		_, err = fmt.Fprintln(cmd.OutOrStdout(), result)
+	}
+	return err
+}

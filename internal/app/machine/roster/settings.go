@@ -1,0 +1,22 @@
+package roster
+
+import "time"
+
+// Settings is what a server reports about the installation's shared settings and secrets.
+type Settings struct {
+	Revision int  `json:"revision"`          // that it has saved
+	Restart  bool `json:"restart,omitempty"` // it needs one to use that revision
+	// NodesSince is when the settings of its nodes last changed, on its clock. Earlier nodes need a restart.
+	NodesSince time.Time `json:"nodes_since"`
+	Pending    string    `json:"pending,omitempty"` // what the operator has yet to do
+}
+
+// NewestSettings returns the highest revision that a machine has reported, and one that has it.
+func (s Survey) NewestSettings() (holder Machine, revision int) {
+	for _, m := range s.Machines {
+		if settings := s.Statuses[m.ID].Settings; settings != nil && settings.Revision > revision {
+			holder, revision = m, settings.Revision
+		}
+	}
+	return holder, revision
+}

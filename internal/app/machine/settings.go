@@ -1,0 +1,239 @@
+package machine
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"maps"
+	"reflect"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/redoubtdb/redoubt/control/fleet"
+	"github.com/redoubtdb/redoubt/control/spec"
+	"github.com/redoubtdb/redoubt/control/store"
+	"github.com/redoubtdb/redoubt/control/wire"
+	"github.com/redoubtdb/redoubt/internal/app/machine/home"
+	"github.com/redoubtdb/redoubt/internal/app/machine/peer"
+	"github.com/redoubtdb/redoubt/internal/app/machine/roster"
+	"github.com/redoubtdb/redoubt/internal/telemetry/audit"
+)
+
+// clusterTimeout is how long a command waits for a rolling change of one cluster.
+const clusterTimeout = time.Hour
+
+// Set changes shared settings, by home.SettingNames, and the access key unless that is nil. It then calls Apply.
+// A new access key alone needs no quorum.
+func (in *Installation) Set(ctx context.Context, settings map[string]string, key *home.AccessKey) (down []string, _ error) {
+	check := anySurvey
+	if len(settings) > 0 || key != nil && key.ID == "" {
+		check = mayRestart
+	}
+	_, was, err := in.distribute(ctx, check)
+	if err != nil {
+		return nil, err
+	}
+	next, changes := was, map[string]audit.Change{}
+	if len(settings) > 0 {
+		next.Settings = map[string]string{}
+		maps.Copy(next.Settings, was.Settings)
+	}
+	for name, value := range settings {
+		next.Settings[name], changes[name] = value, changeTo(value)
+	}
+	if key != nil {
+		next.AccessKey, changes["access-key-id"] = key, changeTo(key.ID)
+	}
+	if !reflect.DeepEqual(next, was) {
+		if err := in.amend(ctx, peer.Amendment{Next: next, Event: audit.Event{Action: "server.set", Changes: changes}}); err != nil {
+			return nil, err
+		}
+	}
+	return in.Apply(ctx)
+}
+
+func changeTo(value string) audit.Change {
+	text, _ := json.Marshal(value) // any string can be encoded
+	return audit.Change{To: text}
+}
+
+func (in *Installation) amend(ctx context.Context, a peer.Amendment) error {
+	ctx, cancel := context.WithTimeout(ctx, readyTimeout)
+	defer cancel()
+	a.Event.Actor = in.Actor
+	_, err := peer.Amend.Call(ctx, in.peers, in.State.Self, a)
+	return err
+}
+
+// audit records a change that this command has made in etcd.
+func (in *Installation) audit(ctx context.Context, action, resource string) {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), etcdTimeout)
+	defer cancel()
+	_, err := peer.Audit.Call(ctx, in.peers, in.State.Self, audit.Event{Action: action, Actor: in.Actor, Resource: resource})
+	if err != nil && !errors.Is(err, peer.ErrUnknownRoute) {
+		in.report("warning: the change is not in the audit log: " + err.Error())
+	}
+}
+
+func (in *Installation) report(text string) {
+	if in.Progress != nil {
+		in.Progress(text)
+	}
+}
+
+func anySurvey(roster.Survey, bool) error { return nil }
+
+// mayRestart requires that each running server can restart.
+func mayRestart(s roster.Survey, quorum bool) error {
+	switch {
+	case !quorum:
+		return errNoQuorum
+	case s.Recovering:
+		return roster.Refusal("finish `redoubt recover --all` first")
+	}
+	for _, m := range s.Machines {
+		if err := s.CheckRestart(m); err != nil && s.Up(m) {
+			return errors.New(err.Error()) // no Refusal, because reports lag
+		}
+	}
+	return nil
+}
+
+// distribute waits until check accepts a survey in which all running servers report the same revision, and returns that.
+func (in *Installation) distribute(ctx context.Context, check func(s roster.Survey, quorum bool) error) (s roster.Survey, secrets home.Secrets, err error) {
+	err = retry(ctx, settleTimeout, in.Progress, func(ctx context.Context) (err error) {
+		var quorum bool
+		s, quorum = in.Survey(ctx)
+		from, newest := s.NewestSettings()
+		for _, m := range s.Machines {
+			switch settings := s.Statuses[m.ID].Settings; {
+			case !s.Up(m), m.Removing:
+			case settings == nil:
+				return roster.Refusef("server %s runs an earlier version: upgrade it first", m.Name)
+			case settings.Revision < newest:
+				_, failed := peer.CatchUp.Call(ctx, in.peers, m, from)
+				err = errors.Join(err, fmt.Errorf("server %s: %w", m.Name, cmp.Or(failed, errors.New("adopting the settings"))))
+			}
+		}
+		if err = cmp.Or(err, check(s, quorum)); err != nil {
+			return err
+		}
+		if secrets, err = peer.Revision.Call(ctx, in.peers, in.State.Self, peer.None{}); err == nil && secrets.Revision != newest {
+			err = errors.New("the settings are changing")
+		}
+		return err
+	})
+	return s, secrets, err
+}
+
+// Apply gives all running servers the newest revision. It then restarts the servers and clusters that need it, one
+// at a time. It returns the servers that are down, which adopt the revision when they return.
+func (in *Installation) Apply(ctx context.Context) (down []string, err error) {
+	defer func() {
+		if err != nil {
+			err = fmt.Errorf("%w\nThe change is unfinished: repeat the command to continue", err)
+		}
+	}()
+	s, _, err := in.distribute(ctx, anySurvey)
+	if err != nil {
+		return nil, err
+	}
+	for _, m := range s.Machines {
+		switch status, up := s.Statuses[m.ID]; {
+		case m.Removing:
+		case !up:
+			down = append(down, m.Name)
+		case status.Settings.Restart:
+			in.report("restarting server " + m.Name)
+			if s.Statuses[m.ID], err = in.Restart(ctx, m.Name); err != nil {
+				return down, err
+			}
+		}
+	}
+	if v, quorum := in.view(ctx); !quorum || v.Recovering {
+		in.report("warning: the nodes were not checked: run `redoubt server apply` once etcd has recovered")
+		return down, nil
+	}
+	return down, in.restartStaleClusters(ctx, s)
+}
+
+func (in *Installation) restartStaleClusters(ctx context.Context, s roster.Survey) error {
+	var stale []string
+	if err := retry(ctx, readyTimeout, in.Progress, func(ctx context.Context) error {
+		ctx, cancel := context.WithTimeout(ctx, etcdTimeout)
+		defer cancel()
+		all, err := fleet.Open(in.etcd, fleet.Options{}).Overview(ctx)
+		for _, m := range s.Machines {
+			if settings := s.Statuses[m.ID].Settings; err == nil && settings != nil && !m.Removing {
+				var names []string
+				names, err = staleClusters(all.Assigned[m.Name], all.Statuses[m.Name], settings.NodesSince)
+				stale = append(stale, names...)
+			}
+		}
+		return err
+	}); err != nil {
+		return err
+	}
+	slices.Sort(stale)
+	for _, name := range slices.Compact(stale) {
+		in.report("restarting cluster " + name)
+		if err := in.restartCluster(ctx, name); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (in *Installation) restartCluster(ctx context.Context, name string) error {
+	api, err := openAPI(in.Dir, in.State)
+	if err != nil {
+		return err
+	}
+	defer api.Close()
+	now, requested := time.Now().UTC(), false
+	return in.awaitClusters(ctx, func(ctx context.Context, c wire.Resource[spec.Cluster]) error {
+		switch status := statusOf(c); {
+		case c.Spec.Name != name:
+		case !requested:
+			_, err := api.Clusters.Patch(ctx, name, c.Version, map[string]any{"restarted_at": now})
+			requested = err == nil
+			return cmp.Or(err, errors.New("restarting"))
+		case status.ObservedVersion != c.Version:
+			return errors.New(cmp.Or(status.Reason, strings.Join(status.PendingChanges, "; "), "restarting"))
+		}
+		return nil
+	})
+}
+
+// awaitClusters waits until check accepts every cluster that is not being deleted.
+func (in *Installation) awaitClusters(ctx context.Context, check func(context.Context, wire.Resource[spec.Cluster]) error) error {
+	return retry(ctx, clusterTimeout, in.Progress, func(ctx context.Context) error {
+		all, err := in.liveClusters(ctx)
+		for _, c := range all {
+			limited, cancel := context.WithTimeout(ctx, changeTimeout)
+			err := check(limited, c)
+			if cancel(); err != nil {
+				return fmt.Errorf("cluster %s: %w", c.Spec.Name, err)
+			}
+		}
+		return err
+	})
+}
+
+// liveClusters omits those that are being deleted, or whose creation has failed.
+func (in *Installation) liveClusters(ctx context.Context) (all []wire.Resource[spec.Cluster], err error) {
+	ctx, cancel := context.WithTimeout(ctx, changeTimeout)
+	defer cancel()
+	if in.resources == nil {
+		if in.resources, err = store.Open(ctx, in.etcd, store.Options{}); err != nil {
+			return nil, err
+		}
+	}
+	all, err = in.resources.Clusters.All(ctx)
+	return slices.DeleteFunc(all, func(c wire.Resource[spec.Cluster]) bool {
+		return c.Deleting != nil || statusOf(c).Status == spec.CreateFailed
+	}), err
+}
