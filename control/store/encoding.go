@@ -21,9 +21,14 @@ func ReadSnapshot(ctx context.Context, etcd *clientv3.Client, name string) (*wir
 	return (&Collection[spec.Snapshot]{s: &Store{etcd: etcd}, kind: snapshotKind()}).Get(ctx, name)
 }
 
+// ReadCluster is ReadSnapshot for a cluster.
+func ReadCluster(ctx context.Context, etcd *clientv3.Client, name string) (*wire.Resource[spec.Cluster], error) {
+	return (&Collection[spec.Cluster]{s: &Store{etcd: etcd}, kind: clusterKind()}).Get(ctx, name)
+}
+
 // HasCluster reports whether a control plane has a cluster of this name, without opening the store.
 func HasCluster(ctx context.Context, etcd *clientv3.Client, name string) (bool, error) {
-	_, err := (&Collection[spec.Cluster]{s: &Store{etcd: etcd}, kind: clusterKind()}).Get(ctx, name)
+	_, err := ReadCluster(ctx, etcd, name)
 	if errors.Is(err, ErrNotFound) {
 		return false, nil
 	}

@@ -2,6 +2,7 @@ package cli
 
 import (
 	"bytes"
+	"errors"
 	"io/fs"
 	"net/http"
 	"net/http/httptest"
@@ -14,8 +15,13 @@ import (
 	"testing"
 	"time"
 
+	clientv3 "go.etcd.io/etcd/client/v3"
+
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/clitest"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/exit"
+	"github.com/redoubtdb/redoubt/control/spec"
+	"github.com/redoubtdb/redoubt/control/store"
+	"github.com/redoubtdb/redoubt/control/wire"
 	"github.com/redoubtdb/redoubt/internal/app/dev"
 	"github.com/redoubtdb/redoubt/internal/test/keytest"
 	"github.com/redoubtdb/redoubt/internal/test/kmsstub"
@@ -129,5 +135,25 @@ func TestRunningNodesAreSavedWhenTheKeyIsGone(t *testing.T) {
 	mustCLI(t, append(save, strings.Fields(without)...)...)
 	if b, err := os.ReadFile(filepath.Join(dir, "s3/redoubt/dev/snapshots/saved/0000.rdb")); !bytes.Contains(b, []byte("hello world")) {
 		t.Errorf("the data is not in the snapshot: %v", err)
+	}
+}
+
+// No node says that snapshots are encrypted, as when all are down, but the cluster's spec does.
+func TestDirectSnapshotIsEncryptedAsTheSpecSays(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	d := startDev(t, dev.Config{Dir: dir, EncryptionKeys: []string{keytest.File(t)}})
+	fillDev(t, d)
+	etcd, err := clientv3.New(clientv3.Config{Endpoints: d.Endpoints().Etcd})
+	if err != nil {
+		t.Fatal(err)
+	}
+	_, err = etcd.Do(t.Context(), store.PutCluster(&wire.Resource[spec.Cluster]{Spec: spec.Cluster{Name: dev.Cluster, EncryptSnapshots: true}}))
+	mustCLI(t, "snapshot", "create", "--dir", dir)
+	if err := errors.Join(err, etcd.Close(), d.Close()); err != nil {
+		t.Fatal(err)
+	}
+	if found := storedInDev(t, dir, "hello world"); len(found) > 0 {
+		t.Error("the snapshot is in plain text")
 	}
 }

@@ -59,6 +59,7 @@ func TestRollingUpgradeFromPrevious(t *testing.T) {
 	w.awaitNodes(a, version, current)
 	a.AwaitOutput("status --cluster shop", held)
 	a.hasDefaults(0)
+	a.AwaitOutput("doctor", "cluster update shop --defaults-version 2", "--encrypt-snapshots")
 	contains(t, a.Run(1, "server", "rotate", "master-key", "--out", filepath.Join(t.TempDir(), "key")), "redoubt upgrade finalize")
 	contains(t, a.Run(0, "upgrade", "finalize", "--cluster", "shop", "--after", "30d"), held)
 

@@ -37,6 +37,7 @@ func (o *doctorOptions) examineInstallation(ctx context.Context, s *target.Sessi
 		clusters = append(clusters, subject.Cluster)
 	}
 	for _, c := range managed {
+		adviseDefaults(&notes, c.Spec)
 		switch name := c.Spec.Name; {
 		case !s.NoCluster:
 		case !c.ShouldServe():

@@ -9,11 +9,13 @@ import (
 	"strings"
 
 	"github.com/spf13/cobra"
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/connect"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/flags"
 	"github.com/redoubtdb/redoubt/control/reconcile"
+	"github.com/redoubtdb/redoubt/control/store"
 	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/app/admin"
 	"github.com/redoubtdb/redoubt/internal/app/dev"
@@ -122,7 +124,17 @@ func (s *Session) AdoptNodeEncryption(ctx context.Context) error {
 	if slices.ContainsFunc(nodes, func(n etcdfence.NodeInfo) bool { return n.Shard == s.Shard && n.Encryption.Snapshots }) {
 		s.Encryption.Snapshots = true
 	}
-	return err
+	if err != nil || s.Encryption.Snapshots {
+		return err
+	}
+	// The nodes may all be down.
+	switch c, err := store.ReadCluster(ctx, s.Etcd, s.Conn.Cluster); {
+	case err == nil:
+		s.Encryption.Snapshots = c.Spec.EncryptSnapshots
+	case !errors.Is(err, store.ErrNotFound) && !errors.Is(err, rpctypes.ErrPermissionDenied):
+		return err
+	}
+	return nil
 }
 
 // Recovery returns the cluster for an import or a recovery.
