@@ -52,7 +52,7 @@ func (c *Collection[S]) CreateOnce(ctx context.Context, by, key string, s S) (*w
 		}
 		op := c.operation(kind, name, by, 1)
 		op.Key = key
-		ok, err := c.commit(ctx, append(cmps, absent(c.key(name))), op, c.put(name, made))
+		ok, err := c.commit(ctx, append(cmps, absent(c.key(name))), op, c.writes(name, nil, made)...)
 		made.Operation = op.ID
 		return ok, err
 	})
@@ -82,6 +82,17 @@ func (c *Collection[S]) madeBy(ctx context.Context, r *wire.Resource[S], name, b
 		}
 	}
 	return nil, exists
+}
+
+// writes returns the operations that replace a resource. Either state may be nil.
+func (c *Collection[S]) writes(name string, was, is *wire.Resource[S]) (ops []clientv3.Op) {
+	if c.kind.alongside != nil {
+		ops = c.kind.alongside(was, is)
+	}
+	if is == nil {
+		return append(ops, clientv3.OpDelete(c.key(name)))
+	}
+	return append(ops, c.put(name, is))
 }
 
 func (c *Collection[S]) references(was, is *S) []reference {
@@ -127,7 +138,7 @@ func (c *Collection[S]) Update(ctx context.Context, by, name string, version int
 		next.Spec, next.Updated = s, c.s.time()
 		next.Version++
 		op := c.operation(wire.OpUpdate, name, by, next.Version)
-		ok, err := c.commit(ctx, append(cmps, unchanged(c.key(name), t.mod)), op, c.put(name, next))
+		ok, err := c.commit(ctx, append(cmps, unchanged(c.key(name), t.mod)), op, c.writes(name, t.resource, next)...)
 		next.Operation = op.ID
 		return ok, err
 	})

@@ -6,6 +6,7 @@
 //	operations/<id>                                                 wire.Operation as JSON
 //	events/<id>                                                     wire.Event as JSON
 //	imports/<cluster>                                               Import as JSON
+//	pins/<cluster>                                                  a pinned cluster's time of creation (pins.go)
 //
 // The IDs of operations and events are version 7 UUIDs, which sort by time.
 //

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"strconv"
 
+	clientv3 "go.etcd.io/etcd/client/v3"
+
 	"github.com/redoubtdb/redoubt/control/spec"
 	"github.com/redoubtdb/redoubt/control/wire"
 )
@@ -29,6 +31,8 @@ type kind[S any] struct {
 	creates    func(*S) wire.OpKind
 	// guarded reports whether older control planes must not reconcile it; nil: they may.
 	guarded func(*S) bool
+	// alongside, which may be nil, returns further writes of a change. was is nil for a creation, and is for a removal.
+	alongside func(was, is *wire.Resource[S]) []clientv3.Op
 }
 
 // reference is a field that names another resource.
@@ -54,13 +58,14 @@ func uses[S any](names func(*S, string) bool) func(json.RawMessage, string) bool
 
 func clusterKind() kind[spec.Cluster] {
 	return kind[spec.Cluster]{
-		name:     wire.Clusters,
-		nameOf:   func(c *spec.Cluster) string { return c.Name },
-		fill:     (*spec.Cluster).Default,
-		validate: (*spec.Cluster).Validate,
-		change:   (*spec.Cluster).CheckChange,
-		begun:    engineBegun,
-		guarded:  func(c *spec.Cluster) bool { return c.ClusterMode == spec.ModeEnabled || c.MirrorStore != "" },
+		name:      wire.Clusters,
+		nameOf:    func(c *spec.Cluster) string { return c.Name },
+		fill:      (*spec.Cluster).Default,
+		validate:  (*spec.Cluster).Validate,
+		change:    (*spec.Cluster).CheckChange,
+		begun:     engineBegun,
+		alongside: recordPin,
+		guarded:   func(c *spec.Cluster) bool { return c.ClusterMode == spec.ModeEnabled || c.MirrorStore != "" },
 		refers: func(was, c *spec.Cluster) []reference {
 			all := []reference{
 				{"acl_name", wire.ACLs, c.ACLName},

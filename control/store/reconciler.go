@@ -48,7 +48,7 @@ func (c *Collection[S]) Remove(ctx context.Context, f Fence, name string) error 
 		if err != nil {
 			return false, err
 		}
-		ops := []clientv3.Op{clientv3.OpDelete(c.key(name))}
+		ops := c.writes(name, r, nil)
 		for _, op := range open {
 			if op.ID == r.Deleting.Operation {
 				op.end(c.s.time(), "")

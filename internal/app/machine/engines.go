@@ -106,6 +106,9 @@ func (s *supervisor) tendEngines(ctx context.Context) (err error) {
 		}
 	}
 	clusters, err := s.resources.Clusters.All(ctx) // the API would log each request
+	if err == nil {
+		err = s.resources.RestorePins(ctx, clusters)
+	}
 	if err != nil {
 		return err
 	}

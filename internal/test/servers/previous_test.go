@@ -52,9 +52,15 @@ func TestRollingUpgradeFromPrevious(t *testing.T) {
 		m.Install(current)
 		contains(t, m.Run(0, "server", "restart"), version)
 		m.AwaitServers("Redundant", voters...)
+		if m == a { // so an older control plane leads
+			a.Run(0, "cluster", "update", "shop", "--upgrade-policy", "pinned", "--wait")
+		}
 	}
+	a.AwaitOutput("cluster show shop", "pinned")
+	must(t, w.nodesRun(w.discover(a), old, previous))
 
-	step("the cluster follows, and its level is held")
+	step("without its pin, the cluster follows, and its level is held")
+	a.Run(0, "cluster", "update", "shop", "--upgrade-policy", "automatic")
 	held := fmt.Sprintf("level %d waits for `redoubt upgrade finalize`, or until", level.Newest)
 	w.awaitNodes(a, version, current)
 	a.AwaitOutput("status --cluster shop", held)
