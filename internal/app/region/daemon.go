@@ -225,6 +225,9 @@ func (d *daemon) flush(ctx context.Context, o *observation) error {
 		}
 	})
 	err := d.copier.Flush(ctx)
+	if err == nil && o.Own.In(pairing.Requested) {
+		err = d.checkRepairsMirrored(ctx, o.Shards)
+	}
 	if err != nil && ctx.Err() != nil {
 		return errors.Join(err, errOvertaken)
 	}

@@ -44,6 +44,10 @@ func observe(ctx context.Context, c *clusterlog.Cluster, peer *pairing.Record) (
 		switch {
 		case o.Own.In(pairing.Requested):
 			o.Obstacle, err = obstacle(ctx, c, o.Shards)
+		case o.Own.In(pairing.Following) && peer.In(pairing.Switching):
+			if failed := checkRepairsVerified(ctx, c, o.Shards); failed != nil { // it must not stop a promotion
+				o.Obstacle = failed.Error()
+			}
 		case o.Own.In(pairing.Promoting):
 			o.Unread, err = unread(ctx, c, o.Shards)
 		}
@@ -121,6 +125,9 @@ func describe(shard int, st etcdfence.State, nodes []etcdfence.NodeInfo) pairing
 // obstacle says why the primary region cannot switch over. No resharding starts once the request is published.
 func obstacle(ctx context.Context, c *clusterlog.Cluster, shards []pairing.Shard) (string, error) {
 	if reason, err := reshardingObstacle(ctx, c); reason != "" || err != nil {
+		return reason, err
+	}
+	if reason, err := repairObstacle(ctx, c); reason != "" || err != nil {
 		return reason, err
 	}
 	for _, s := range shards {

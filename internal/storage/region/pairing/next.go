@@ -138,7 +138,7 @@ func (v View) reasonToCancel() string {
 	case v.Own.In(Requested):
 		return "the log was not copied in time; check that the mirror runs in the primary region and reaches the standby's bucket"
 	case !v.standbyReady():
-		return "the standby did not catch up in time; check that its nodes and its mirror are running"
+		return "the standby did not catch up in time; check that its nodes and its mirror are running. After a repair, run `redoubt repair --keep log` there"
 	}
 	return "the logs were not ended and copied in time"
 }
@@ -176,6 +176,8 @@ func (v View) follow() Plan {
 		return p.record(next)
 	case own.In(Ready) && (peer == nil || peer.Number == own.Seen):
 		return wait("the primary region to decide")
+	case v.peerIn(Switching) && v.Obstacle != "":
+		return wait("an operator: %s", v.Obstacle)
 	case v.peerIn(Switching):
 		for _, want := range peer.Points {
 			if s := v.shard(want.Shard); !s.Led || s.Applied < want.Seq {

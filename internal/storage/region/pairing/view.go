@@ -42,7 +42,7 @@ type View struct {
 	// Shards are the cluster's members. While Rejoining, they are all that it ever had, except for Own.Removed.
 	Shards  []Shard
 	Removed []int
-	// Obstacle says why the region cannot switch over. It is needed only while Requested.
+	// Obstacle says why the region cannot switch over. It is needed only while Requested, or while Following a peer that is Switching.
 	Obstacle string
 	// Unread says that the bucket, read after Shards, has entries beyond them. It is needed only while Promoting.
 	Unread bool
