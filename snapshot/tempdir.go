@@ -48,7 +48,7 @@ func lockedDir(parent string, tryLock func(path string) (*os.File, error)) (dir 
 }
 
 // removeLeft removes directories whose process is dead. What cannot be removed is another
-// user's, or somebody else is at it.
+// user's, or another run is removing it.
 func removeLeft(parent string) {
 	entries, _ := os.ReadDir(parent)
 	for _, e := range entries {
@@ -56,10 +56,8 @@ func removeLeft(parent string) {
 		if !e.IsDir() || !strings.HasPrefix(e.Name(), tempPrefix) {
 			continue
 		}
-		if _, err := os.Lstat(filepath.Join(dir, tempLock)); err != nil {
-			continue // of a version that takes no locks
-		}
-		if lock, err := flock.Try(filepath.Join(dir, tempLock)); err == nil {
+		// Without a lock file, it belongs to a version that takes no locks, or its owner is removing it.
+		if lock, err := flock.TryExisting(filepath.Join(dir, tempLock)); err == nil {
 			_ = os.RemoveAll(dir)
 			_ = lock.Close()
 		}

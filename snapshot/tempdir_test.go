@@ -4,6 +4,7 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
+	"sync"
 	"testing"
 
 	"github.com/redoubtdb/redoubt/internal/base/flock"
@@ -56,4 +57,25 @@ func TestTempDirReportsOtherLockErrors(t *testing.T) {
 	if left, _ := os.ReadDir(parent); !errors.Is(err, os.ErrPermission) || len(left) > 0 {
 		t.Errorf("%v, and %v are left", err, left)
 	}
+}
+
+func TestTempDirIsRemovedDuringOtherCleanUps(t *testing.T) {
+	t.Parallel()
+	parent := t.TempDir()
+	var runs sync.WaitGroup
+	for range 4 {
+		runs.Go(func() {
+			for range 500 {
+				_, done, err := tempDir(parent)
+				if err == nil {
+					err = done()
+				}
+				if err != nil {
+					t.Error(err)
+					return
+				}
+			}
+		})
+	}
+	runs.Wait()
 }

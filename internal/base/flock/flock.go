@@ -15,8 +15,13 @@ var ErrHeld = errors.New("flock: lock is held")
 // Try takes the lock on a file, which it makes if need be. The lock is held until
 // the file is closed by all processes that have it: a child that is given the file
 // keeps the lock when its parent is gone.
-func Try(path string) (*os.File, error) {
-	f, err := os.OpenFile(path, os.O_RDWR|os.O_CREATE, 0o600)
+func Try(path string) (*os.File, error) { return try(path, os.O_CREATE) }
+
+// TryExisting is Try, except that it never creates the file.
+func TryExisting(path string) (*os.File, error) { return try(path, 0) }
+
+func try(path string, flag int) (*os.File, error) {
+	f, err := os.OpenFile(path, os.O_RDWR|flag, 0o600)
 	if err != nil {
 		return nil, fmt.Errorf("lock: %w", err)
 	}
