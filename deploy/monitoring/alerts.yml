@@ -165,8 +165,8 @@ groups:
         annotations:
           summary: "etcd has no space for the log of {{ $labels.cluster }}"
           description: >-
-            Do not restart the primary. Raise `--quota-backend-bytes` on one member at a time, then run
-            `etcdctl defrag --cluster` and `etcdctl alarm disarm`.
+            Do not restart the primary. Raise `etcd-quota` in server.yaml, on one machine at a time. With your
+            own etcd, raise `--quota-backend-bytes`, defragment it and disarm its alarm.
           runbook: docs/operating/monitoring.md#redoubtetcdfull
 
       - alert: RedoubtHeadFilling

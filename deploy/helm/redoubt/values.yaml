@@ -71,7 +71,7 @@ etcd:
   networkPolicy: true
   # Other releases in this namespace whose pods may connect as clients, to use this etcd as an additional one.
   clientReleases: []
-  # docs/operating/operations.md#configure-etcd explains these values. quota-backend-bytes defaults to four times the
+  # docs/operating/by-hand.md#configure-etcd explains these values. quota-backend-bytes defaults to four times the
   # sum of the shards' head limits, and at least 8 GiB in cluster mode, within the range from 2 GiB to half of `storage`.
   flags:
     snapshot-count: 1000

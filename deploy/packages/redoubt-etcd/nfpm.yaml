@@ -12,5 +12,5 @@ contents:
   - {src: tmpfiles.conf, dst: /usr/lib/tmpfiles.d/redoubt-etcd.conf}
   - {src: env, dst: /etc/redoubt-etcd/env, type: config|noreplace}
   - {dst: /usr/share/doc/redoubt-etcd, type: dir}
-  - {src: share/docs/operating/install.md, dst: /usr/share/doc/redoubt-etcd/install.md}
+  - {src: share/docs/operating/by-hand.md, dst: /usr/share/doc/redoubt-etcd/by-hand.md}
   - {src: programs/NOTICES, dst: /usr/share/doc/redoubt-etcd/NOTICES, file_info: {mode: 0o644}}

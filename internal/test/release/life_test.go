@@ -43,7 +43,7 @@ func (h *host) redoubt(args ...string) []string {
 	return h.command(append([]string{"/usr/bin/redoubt"}, args...)...)
 }
 
-// serves waits for a unit as docs/operating/install.md says.
+// serves waits for a unit as docs/operating/by-hand.md says.
 func (h *host) serves(t *testing.T, unit string) {
 	if unit == etcdUnit {
 		await(t, "is healthy", h.command("/usr/bin/redoubt-etcdctl", "--endpoints", h.etcd, "endpoint", "health", "--cluster")...)

@@ -68,7 +68,7 @@ variable "storage" {
 }
 
 variable "settings" {
-  description = "etcd settings. docs/operating/operations.md explains the values."
+  description = "etcd settings. docs/operating/by-hand.md explains the values."
   type = object({
     quota_bytes      = number
     election_timeout = number
