@@ -27,6 +27,7 @@ var remedies = map[string]struct {
 	condition.DiskSpace:           {doctor.AreaDisks, "Free up space on {machine}, or enlarge the disk. Do not delete anything in etcd's directory."},
 	condition.EtcdSpace:           {doctor.AreaEtcd, "Make sure that logs reach the bucket. Otherwise " + raiseQuota},
 	condition.QuotaTooSmall:       {doctor.AreaEtcd, "Lower head-limit in the parameter groups, or " + raiseQuota},
+	condition.ChangeUnfinished:    {doctor.AreaMachines, "Finish it on any server, as docs/operating/rotation.md describes."},
 	condition.NoPrimary:           {doctor.AreaNodes, "Do not restart running nodes. Bring back the machines that are down. `redoubt cluster show {cluster}` shows what the nodes are waiting for."},
 	condition.ReplicaMissing:      {doctor.AreaNodes, "The control plane replaces failed nodes if a machine has room. `redoubt cluster show {cluster}` shows its progress. To add replicas, run `redoubt cluster update {cluster} --num-replicas-per-shard N`."},
 	condition.ReplicaBehind:       {doctor.AreaNodes, "Check the CPU usage and the network of its machine."},

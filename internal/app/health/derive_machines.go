@@ -42,6 +42,9 @@ func (s subject) checkInstallation(in Installation, fleet *Fleet) {
 	case voters < redundantVoters:
 		s.add(condition.NotRedundant, warning, "etcd has %d of %d voters, so writes stop if one fails", voters, redundantVoters)
 	}
+	if in.Pending != "" {
+		s.add(condition.ChangeUnfinished, warning, "%s", in.Pending)
+	}
 	if fleet != nil {
 		s.checkQuota(in.Machines, fleet.Clusters)
 	}

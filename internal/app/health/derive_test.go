@@ -76,6 +76,7 @@ func TestDerive(t *testing.T) {
 		{"no quorum", "critical NoQuorum", func(f *fixture) { f.Installation.Quorum, f.Fleet = false, nil }},
 		{"lost etcd", "critical EtcdDataLost", func(f *fixture) { f.Installation.Quorum, f.Installation.DataLost = false, true }},
 		{"recovery", "critical RecoveryUnfinished", func(f *fixture) { f.Installation.Recovering = true }},
+		{"rotation", "warning ChangeUnfinished", func(f *fixture) { f.Installation.Pending = "x" }},
 		{"two voters", "warning NotRedundant", func(f *fixture) { f.machine.Voter = false }},
 		{"dead voter", "warning MachineDown a", func(f *fixture) { f.machine.Up = false }},
 		{"dead member", "warning VoterDown a", func(f *fixture) { f.machine.Serving = false }},

@@ -38,6 +38,7 @@ type Installation struct {
 	Quorum     bool
 	DataLost   bool // so many voters have confirmed the loss of their data that the quorum cannot return
 	Recovering bool
+	Pending    string // what an operator has yet to do for a rotation or a changed setting
 	Machines   []Machine
 }
 

@@ -84,6 +84,9 @@ func describeMachines(ctx context.Context, peers peer.Client, self roster.Machin
 	var all sync.WaitGroup
 	for i, m := range s.Machines {
 		status := s.Statuses[m.ID]
+		if status.Settings != nil && in.Pending == "" {
+			in.Pending = status.Settings.Pending
+		}
 		in.Machines[i] = health.Machine{
 			MachineHealth: wire.MachineHealth{
 				Name: m.Name, Address: m.Address, AZ: m.AZ, Role: string(s.Role(m)), Status: s.Phase(m), Version: status.Version, Certificates: status.Certificates,

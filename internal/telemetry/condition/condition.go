@@ -15,6 +15,7 @@ const (
 	DiskSpace          = "DiskSpace"
 	EtcdSpace          = "EtcdSpace"
 	QuotaTooSmall      = "QuotaTooSmall"
+	ChangeUnfinished   = "ChangeUnfinished"
 )
 
 // Conditions of a cluster.
