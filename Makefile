@@ -104,11 +104,11 @@ test-dist: tools ## as root: install, upgrade and remove real releases on three 
 	@scripts/machine prepare
 	go test -count=1 -v -timeout 60m ./internal/test/release -whole
 
-test-hosts: tools ## as root: install, replace, upgrade and recover three servers in network namespaces, under load (STEPS=regexp)
+test-hosts: tools ## as root: run the manual's runbooks on three servers in network namespaces, under load (SITES=regexp STEPS=regexp)
 	@scripts/bootstrap machine
 	@scripts/machine prepare
 	@go mod download
-	go test -count=1 -v -timeout 60m -exec 'unshare --net' ./internal/test/release -run 'TestThreeHosts/($(STEPS))' -hosts
+	go test -count=1 -v -timeout 120m -exec 'unshare --net' ./internal/test/release -run 'TestThreeHosts/($(SITES))/($(STEPS))' -hosts
 
 walk: ## as root, after make dist: type docs/operating/install.md on a fresh machine
 	@scripts/bootstrap machine

@@ -7,6 +7,7 @@ import (
 	"flag"
 	"fmt"
 	"net"
+	"net/url"
 	"regexp"
 	"slices"
 	"strings"
@@ -22,26 +23,53 @@ var threeHosts = flag.Bool("hosts", false, "run TestThreeHosts; needs root and a
 
 const noLoss = "No acknowledged write was lost."
 
-// TestThreeHosts takes an installation through its life with the commands of docs/operating/install.md, while
-// applications write. Each step starts and ends with a healthy installation, so -run can select any of them.
+var printedURL = regexp.MustCompile(`rediss://[^\s'"]+`)
+
+// TestThreeHosts takes three installations through their lives with the commands of the README and the manual, while
+// applications write.
 func TestThreeHosts(t *testing.T) {
 	if !*threeHosts {
 		t.Skip("run make test-hosts")
 	}
 	logging.Disable()
-	in := &installation{network: newNetwork(t)}
-	in.install(t)
-	for _, step := range []struct {
-		name string
-		run  func(*testing.T)
-	}{
-		{"partition", in.partition}, {"replace", in.replaceAll}, {"renew", in.renew},
-		{"upgrade", in.upgrade}, {"recover", in.loseEtcd}, {"rebuild", in.loseAllHosts},
-	} {
-		if !t.Run(step.name, func(t *testing.T) {
-			step.run(t)
+	createBridge(t)
+	t.Run("readme", func(t *testing.T) {
+		in := newInstallation(t)
+		in.installByReadme(t)
+		in.take(t, []step{{"outlive", in.outliveEachHost}})
+	})
+	t.Run("manual", func(t *testing.T) {
+		in := newInstallation(t)
+		in.install(t)
+		in.take(t, []step{
+			{"operate", in.operate}, {"undo", in.undo}, {"partition", in.partition}, {"replace", in.replaceAll}, {"address", in.changeAddress},
+			{"renew", in.renew}, {"quorum", in.loseQuorum}, {"full", in.fillEtcd}, {"keys", in.revokeAccessKeys}, {"rotate", in.rotate},
+			{"upgrade", in.upgrade}, {"recover", in.loseEtcd}, {"backup", in.restoreEtcd}, {"rebuild", in.loseAllHosts},
+			{"snapshot", in.damageSnapshot}, {"segment", in.loseSegment},
+		})
+	})
+	t.Run("previous", func(t *testing.T) {
+		in := newInstallation(t)
+		in.upgradePrevious(t)
+		in.take(t, []step{{"keys", in.revokeAccessKeys}, {"rotate", in.rotate}, {"rebuild", in.loseAllHosts}})
+	})
+}
+
+// A step starts and ends with a healthy installation, so -run can select any.
+type step struct {
+	name string
+	run  func(*testing.T)
+}
+
+func (in *installation) take(t *testing.T, steps []step) {
+	in.awaitHealthy(t)
+	for _, s := range steps {
+		if !t.Run(s.name, func(t *testing.T) {
+			s.run(t)
 			in.awaitHealthy(t)
-			in.hosts[0].enter(t, `eval "$(redoubt server env)"; terraform plan -detailed-exitcode`)
+			if in.shardsOf["orders"] > 0 {
+				in.hosts[0].enter(t, `eval "$(redoubt server env)"; terraform plan -detailed-exitcode`)
+			}
 		}) {
 			return
 		}
@@ -56,12 +84,59 @@ func (in *installation) install(t *testing.T) {
 	in.publish(t, "1.9.10", "deb provider")
 	write(t, in.home+"/.terraformrc", terraformSettings(t, "/root/"+in.version))
 	write(t, in.home+"/main.tf", read(t, "testdata/main.tf"))
-	in.setHosts(in.boot(t, "a"), in.boot(t, "b"), in.boot(t, "c"))
+	in.shardsOf["orders"] = 2
 	printed := in.follow(t, installSection, in.all())
-	in.hosts[0].enter(t, "cp "+serverDir+"/master.key .")
+	in.hosts[0].enter(t, "cp "+serverDir+"/master.key .; redoubt cluster connection shop")
 	in.follow(t, terraformSection, in.all())
-	in.startApplications(t, regexp.MustCompile(`rediss://[^\s'"]+`).FindString(printed))
+	in.startApplications(t, printedURL.FindString(printed))
+}
+
+// installByReadme has no shared name, so the application runs the sidecar that is printed. Each etcd has its own mount.
+func (in *installation) installByReadme(t *testing.T) {
+	in.publish(t, "1.10.0", "deb")
+	installPackage := pageCommands(t, installSection)[0].line
+	for _, h := range in.hosts {
+		h.enter(t, installPackage)
+		h.enter(t, "mkdir -p /srv/disk "+serverDir+"/etcd; mount --bind /srv/disk "+serverDir+"/etcd")
+	}
+	printed := in.follow(t, readmeSection, in.all())
+	login, err := url.Parse(printedURL.FindString(printed))
+	check(t, err)
+	in.hosts[0].enter(t, "redoubt cluster connection shop")
+	in.app.enter(t, installPackage)
+	in.app.enter(t, "systemd-run --same-dir "+regexp.MustCompile(`redoubt relay .*`).FindString(printed))
+	in.app.use(t, "-u 'redis://"+login.User.String()+"@127.0.0.1:6379'")
+}
+
+func (in *installation) outliveEachHost(t *testing.T) {
+	for _, h := range in.hosts {
+		h.disconnect(t)
+		in.app.write(t)
+		h.connect(t)
+		in.awaitHealthy(t)
+	}
+}
+
+// upgradePrevious installs the previous release, upgrades it, rolls the cluster back and forward, and finalizes.
+func (in *installation) upgradePrevious(t *testing.T) {
+	const previous = "1.9.10"
+	in.publishPrevious(t, previous)
+	a, printed := in.hosts[0], in.follow(t, installSection, in.all())
+	a.enter(t, "cp "+serverDir+"/master.key .")
+	write(t, in.home+"/shop-ca.pem", in.awaitCluster(t, "shop").CACertificate)
+	in.startApplications(t, printedURL.FindString(printed))
 	in.awaitHealthy(t)
+	in.upgrade(t)
+	in.awaitHealthy(t)
+
+	current := in.version
+	a.enter(t, upgradeCommand(t, "rollback"))
+	in.version = previous
+	in.awaitCluster(t, "shop")
+	in.verifyWrites(t)
+	in.version = current
+	a.enter(t, "redoubt cluster update shop --wait --engine-version v"+current)
+	await(t, "", a.shell(upgradeCommand(t, "finalize"))...)
 }
 
 // partition cuts off a host that has a primary.
@@ -87,7 +162,7 @@ func (in *installation) replaceAll(t *testing.T) {
 		next := in.boot(t, name)
 		in.verifyWrites(t)
 		in.follow(t, replaceSection, prompts{"a": in.hosts[1], "c": dead, "d": next})
-		in.setHosts(in.hosts[1], in.hosts[2], next)
+		in.setHosts(t, in.hosts[1], in.hosts[2], next)
 		in.awaitHealthy(t)
 	}
 }
@@ -159,7 +234,7 @@ func (in *installation) loseAllHosts(t *testing.T) {
 	for _, h := range in.hosts {
 		h.destroy(t)
 	}
-	in.setHosts(in.boot(t, "a"), in.boot(t, "b"), in.boot(t, "f"))
+	in.setHosts(t, in.boot(t, "a"), in.boot(t, "b"), in.boot(t, "f"))
 	for i, l := range in.ledgers {
 		l.KeepFirst(sealed[i])
 	}
@@ -176,7 +251,7 @@ func (in *installation) loseAllHosts(t *testing.T) {
 func (in *installation) awaitSealed(t *testing.T) {
 	type shard struct{ Tail, Sealed uint64 }
 	type status struct{ Shards []shard }
-	for name, shards := range shardsOf {
+	for name, shards := range in.shardsOf {
 		command := "status --cluster " + name
 		start := awaitJSON(t, in.hosts[0], command, func(s status) bool {
 			return len(s.Shards) == shards && !slices.Contains(s.Shards, shard{})

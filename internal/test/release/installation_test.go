@@ -28,26 +28,57 @@ import (
 // endpointName is the page's DNS name for all hosts.
 const endpointName = "db.internal"
 
-// shardsOf lists the clusters: the page creates shop, and testdata/main.tf orders.
-var shardsOf = map[string]int{"shop": 1, "orders": 2}
-
 // installation is three servers, their operator and their applications.
 type installation struct {
 	*network
-	hosts   []*serverHost
-	dns     atomic.Pointer[[]*serverHost] // what endpointName resolves to
-	version string                        // of the release in dist
-	ledgers []*ledger.Ledger
+	hosts    []*serverHost
+	dns      atomic.Pointer[[]string] // what endpointName resolves to
+	version  string                   // of the release in dist
+	ledgers  []*ledger.Ledger
+	shardsOf map[string]int // the pages create shop, and testdata/main.tf orders
+	app      *application
 }
 
-func (in *installation) setHosts(hosts ...*serverHost) {
+// newInstallation boots four empty hosts.
+func newInstallation(t *testing.T) *installation {
+	in := &installation{network: newNetwork(t), shardsOf: map[string]int{"shop": 1}}
+	in.app = &application{serverHost: in.boot(t, "app")}
+	in.setHosts(t, in.boot(t, "a"), in.boot(t, "b"), in.boot(t, "c"))
+	return in
+}
+
+// setHosts also points endpointName at them.
+func (in *installation) setHosts(t *testing.T, hosts ...*serverHost) {
+	var addresses []string
+	table := "127.0.0.1 localhost\n"
+	for _, h := range hosts {
+		addresses = append(addresses, h.address)
+		table += h.address + " " + endpointName + "\n"
+	}
 	in.hosts = hosts
-	in.dns.Store(&hosts)
+	in.dns.Store(&addresses)
+	for _, h := range append([]*serverHost{in.app.serverHost}, hosts...) {
+		write(t, h.path("/etc/hosts"), table)
+	}
 }
 
 // publish packs a release and makes it the operator's dist directory.
 func (in *installation) publish(t *testing.T, version, parts string) {
 	pack(t, release{filepath.Join(in.home, version), version}, parts)
+	in.offer(t, version)
+}
+
+// publishPrevious is publish with the program of the previous release.
+func (in *installation) publishPrevious(t *testing.T, version string) {
+	const module = "mod\tgithub.com/redoubtdb/redoubt\t" // as in testenv.RedoubtOfVersion
+	program := filepath.Join(t.TempDir(), "redoubt")
+	check(t, os.WriteFile(program, []byte(strings.ReplaceAll(read(t, testenv.Previous(t)), module+"(devel)", module+"v"+version)), 0o755))
+	contains(t, run(t, program, "version"), "v"+version)
+	packProgram(t, release{filepath.Join(in.home, version), version}, "deb", program)
+	in.offer(t, version)
+}
+
+func (in *installation) offer(t *testing.T, version string) {
 	link := filepath.Join(in.home, "dist")
 	check(t, os.RemoveAll(link))
 	check(t, os.Symlink(version, link))
@@ -60,12 +91,13 @@ type prompts map[string]*serverHost
 var joinCommand = regexp.MustCompile(`redoubt server --join \S+ --token rdj_\S+`)
 
 // follow runs the commands of a section of the page, and returns what they print. Like a reader, it fills in the
-// bucket, the join command that was printed last, and the name of the machine to remove.
-func (in *installation) follow(t *testing.T, section string, on prompts) (printed string) {
+// bucket, the join command that was printed last, the name of the machine to remove, and pairs of old and new text.
+func (in *installation) follow(t *testing.T, section string, on prompts, fill ...string) (printed string) {
 	t.Helper()
 	var join, session string
 	for _, c := range pageCommands(t, section) {
 		var env []string
+		c.line = strings.NewReplacer(fill...).Replace(c.line)
 		switch {
 		case strings.HasPrefix(c.line, "eval "):
 			session += c.line + "\n"
@@ -151,7 +183,7 @@ func (in *installation) awaitCluster(t *testing.T, name string) spec.ClusterStat
 				return false
 			}
 		}
-		return c.Status.Status == "available" && len(c.Status.Shards) == shardsOf[name]
+		return c.Status.Status == "available" && len(c.Status.Shards) == in.shardsOf[name]
 	}).Status
 }
 
@@ -163,10 +195,11 @@ func (in *installation) awaitHealthy(t *testing.T) {
 			return !slices.Contains(l.Servers, serverRow{h.name, h.address, "voter", "ready", "v" + in.version})
 		})
 	})
-	for name := range shardsOf {
+	for name := range in.shardsOf {
 		in.awaitCluster(t, name)
 	}
 	in.verifyWrites(t)
+	in.app.write(t)
 }
 
 func (in *installation) verifyWrites(t *testing.T) {
@@ -182,6 +215,13 @@ func (in *installation) startApplications(t *testing.T, shopURL string) {
 	check(t, err)
 	options.Dialer = in.dialer(t, in.awaitCluster(t, "shop").CACertificate)
 	shop := redis.NewClient(options)
+	t.Cleanup(func() { shop.Close() })
+	const every = 50 * time.Millisecond
+	in.ledgers = []*ledger.Ledger{ledger.Start(t, "shop", "a", shop, every)}
+	in.app.use(t, "-u '"+shopURL+"' --cacert shop-ca.pem")
+	if in.shardsOf["orders"] == 0 {
+		return
+	}
 
 	status := in.awaitCluster(t, "orders")
 	orders := redis.NewClusterClient(&redis.ClusterOptions{
@@ -190,11 +230,8 @@ func (in *installation) startApplications(t *testing.T, shopURL string) {
 		ReadTimeout: 2 * time.Second, DialerRetries: 1, ClusterStateReloadInterval: 2 * time.Second,
 	})
 	// The key b is in the lower half of the slots, and a in the upper.
-	const every = 50 * time.Millisecond
-	in.ledgers = []*ledger.Ledger{
-		ledger.Start(t, "shop", "a", shop, every), ledger.Start(t, "orders", "b", orders, every), ledger.Start(t, "orders", "a", orders, every),
-	}
-	t.Cleanup(func() { shop.Close(); orders.Close() })
+	in.ledgers = append(in.ledgers, ledger.Start(t, "orders", "b", orders, every), ledger.Start(t, "orders", "a", orders, every))
+	t.Cleanup(func() { orders.Close() })
 }
 
 // dialer verifies servers with a cluster's CA, and stands in for DNS.
@@ -209,7 +246,7 @@ func (in *installation) dialer(t *testing.T, ca string) func(context.Context, st
 			return nil, err
 		}
 		if hosts := *in.dns.Load(); name == endpointName {
-			address = net.JoinHostPort(hosts[rand.N(len(hosts))].address, port)
+			address = net.JoinHostPort(hosts[rand.N(len(hosts))], port)
 		}
 		d := tls.Dialer{NetDialer: &net.Dialer{Timeout: time.Second}, Config: &tls.Config{RootCAs: roots, ServerName: name}}
 		return d.DialContext(ctx, network, address)

@@ -27,15 +27,22 @@ const (
 
 // network is a bridge in the test's own network namespace, with an S3 server and no route out.
 type network struct {
-	t          *testing.T // the whole test: hosts outlive the step that boots them
+	t          *testing.T // of the installation: hosts outlive the step that boots them
 	s3         *stores.S3
 	s3Endpoint string // as hosts reach it
 	home       string // /root of every host: the operator's files
 	logs       string // kept if the test fails
-	booted     int
 }
 
-func newNetwork(t *testing.T) *network {
+// addresses counts those that were given out on the bridge.
+var addresses int
+
+func newAddress() string {
+	addresses++
+	return fmt.Sprint("10.0.0.", 10+addresses)
+}
+
+func createBridge(t *testing.T) {
 	interfaces, err := net.Interfaces()
 	check(t, err)
 	for _, i := range interfaces {
@@ -47,8 +54,11 @@ func newNetwork(t *testing.T) *network {
 	// Without an address of its own, a bridge changes it as hosts come and go.
 	run(t, "ip", "link", "add", "name", bridge, "address", "02:00:00:00:00:01", "up", "type", "bridge")
 	run(t, "ip", "address", "add", bridgeAddress+"/24", "dev", bridge)
+}
 
+func newNetwork(t *testing.T) *network {
 	n := &network{t: t, s3: stores.StartVersityGW(t), home: t.TempDir()}
+	var err error
 	n.logs, err = os.MkdirTemp("", "redoubt-hosts-")
 	check(t, err)
 	t.Cleanup(func() {
@@ -80,8 +90,8 @@ type serverHost struct {
 
 // boot starts an empty host at a new address.
 func (n *network) boot(t *testing.T, name string) *serverHost {
-	n.booted++
-	h := &serverHost{booted: booted{t: n.t}, name: name, address: fmt.Sprint("10.0.0.", 10+n.booted), link: fmt.Sprint("port", n.booted)}
+	h := &serverHost{booted: booted{t: n.t}, name: name, address: newAddress()}
+	h.link = fmt.Sprint("port", addresses)
 	h.logFile = filepath.Join(n.logs, name+"-"+h.address+".log")
 	dir := n.t.TempDir()
 	write(t, dir+"/upper/etc/hostname", name+"\n")
@@ -93,13 +103,19 @@ func (n *network) boot(t *testing.T, name string) *serverHost {
 	n.t.Cleanup(func() { h.destroy(n.t) })
 	await(t, "active", h.command("systemctl", "is-active", "multi-user.target")...)
 	h.init = childOf(t, childOf(t, h.process.PID(), "systemd-nspawn"), "systemd")
+	h.root = fmt.Sprint("/proc/", h.init, "/root")
 
 	pid := strconv.Itoa(h.init)
 	run(t, "ip", "link", "add", "name", h.link, "up", "type", "veth", "peer", "name", "eth0", "netns", pid)
-	run(t, "nsenter", "--target", pid, "--net", "sh", "-ec", "ip address add $0/24 dev eth0; ip link set eth0 up", h.address)
+	h.setAddress(t, h.address)
 	h.connect(t)
 	run(t, h.shell("rm /usr/bin/openssl; ! command -v openssl etcdctl redoubt-etcdctl")...)
 	return h
+}
+
+func (h *serverHost) setAddress(t *testing.T, address string) {
+	h.address = address
+	run(t, "nsenter", "--target", strconv.Itoa(h.init), "--net", "sh", "-ec", "ip address flush dev eth0; ip address add $0/24 dev eth0; ip link set eth0 up", address)
 }
 
 func childOf(t *testing.T, parent int, name string) int {

@@ -3,6 +3,7 @@ package release
 import (
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -23,40 +24,95 @@ func terraformSettings(t *testing.T, dir string) string {
 	return strings.Replace(settings, "/opt/redoubt/dist", dir, 1)
 }
 
-// The sections of the page that TestThreeHosts runs.
-const (
-	installSection   = "Install on three machines"
-	terraformSection = "Use Terraform"
-	replaceSection   = "Replace a machine"
-	renewSection     = "Renew certificates"
-	upgradeSection   = "Upgrade"
-	recoverSection   = "Recover from the loss of etcd"
-	rebuildSection   = "Rebuild on new machines"
+// testedSections are the headings that TestThreeHosts follows.
+var testedSections []string
+
+func tested(heading string) string {
+	testedSections = append(testedSections, heading)
+	return heading
+}
+
+var (
+	readmeSection      = tested("Run it")
+	installSection     = tested("Install on three machines")
+	terraformSection   = tested("Use Terraform")
+	replaceSection     = tested("Replace a machine")
+	addressSection     = tested("Change an address")
+	renewSection       = tested("Renew certificates")
+	upgradeSection     = tested("Upgrade")
+	rebuildSection     = tested("Rebuild on new machines")
+	healthSection      = tested("Health")
+	failoverSection    = tested("Fail over")
+	parametersSection  = tested("Change a cluster's parameters")
+	restartSection     = tested("Restart a cluster")
+	revokeSection      = tested("Revoke a join token")
+	accessKeysSection  = tested("Replace the bucket's access keys")
+	authoritiesSection = tested("CAs and tokens")
+	masterKeySection   = tested("Master key")
+	undoSection        = tested("Undo a mistake in the running cluster")
+	drillSection       = tested("Restore into a new cluster")
+	snapshotsSection   = tested("Snapshots")
+	quorumSection      = tested("etcd has lost its quorum")
+	recoverSection     = tested("etcd is lost")
+	fullSection        = tested("etcd is full")
+	damagedSection     = tested("A snapshot is damaged")
+	memorySection      = tested("Save a node's memory")
+	repairSection      = tested("Memory and the log disagree")
 )
 
 // pageCommand is a line such as "a$ redoubt server ls".
-type pageCommand struct{ prompt, line string }
+type pageCommand struct{ page, prompt, line string }
 
-var prompted = regexp.MustCompile(`(?m)^(\w+)\$ (.*)$`)
+var prompted = regexp.MustCompile(`^ *(\w+)\$ (.*)`)
 
-func pageCommands(t *testing.T, section string) (all []pageCommand) {
-	_, text, _ := strings.Cut(installPage(t), "# "+section+"\n")
-	text, _, _ = strings.Cut(text, "\n#")
-	for _, m := range prompted.FindAllStringSubmatch(text, -1) {
-		all = append(all, pageCommand{m[1], m[2]})
-	}
-	if len(all) == 0 {
-		t.Fatalf("the page has no commands under %q", section)
+// promptedSections returns the commands of the README and the operating pages, by heading.
+func promptedSections(t *testing.T) map[string][]pageCommand {
+	pages, err := filepath.Glob(filepath.Join(testenv.Root(t), "docs", "operating", "*.md"))
+	check(t, err)
+	all := map[string][]pageCommand{}
+	for _, page := range append(pages, filepath.Join(testenv.Root(t), "README.md")) {
+		heading, fenced := "", false
+		for line := range strings.Lines(read(t, page)) {
+			switch m := prompted.FindStringSubmatch(line); {
+			case m != nil:
+				all[heading] = append(all[heading], pageCommand{filepath.Base(page), m[1], m[2]})
+			case strings.HasPrefix(line, "```"):
+				fenced = !fenced
+			case strings.HasPrefix(line, "#") && !fenced:
+				heading = strings.Trim(line, "# \n")
+			}
+		}
 	}
 	return all
 }
 
+func pageCommands(t *testing.T, section string) []pageCommand {
+	all := promptedSections(t)[section]
+	if len(all) == 0 || all[0].page != all[len(all)-1].page {
+		t.Fatalf("exactly one page must have commands under %q: %v", section, all)
+	}
+	return all
+}
+
+// upgradeCommand returns the command `redoubt upgrade VERB` as the text of upgrading.md has it.
+func upgradeCommand(t *testing.T, verb string) string {
+	page := read(t, filepath.Join(testenv.Root(t), "docs", "operating", "upgrading.md"))
+	line := regexp.MustCompile("redoubt upgrade " + verb + " --cluster NAME[^`]*").FindString(page)
+	if line == "" {
+		t.Fatalf("the page has no command for %s", verb)
+	}
+	return strings.Replace(line, "NAME", "shop", 1)
+}
+
 func TestEveryPromptedCommandIsInATestedSection(t *testing.T) {
-	tested := 0
-	for _, section := range []string{installSection, terraformSection, replaceSection, renewSection, upgradeSection, recoverSection, rebuildSection} {
-		tested += len(pageCommands(t, section))
+	for _, section := range testedSections {
+		pageCommands(t, section)
 	}
-	if all := len(prompted.FindAllString(installPage(t), -1)); all != tested {
-		t.Errorf("the page has %d commands with a prompt, and TestThreeHosts runs %d", all, tested)
+	for heading, commands := range promptedSections(t) {
+		if !slices.Contains(testedSections, heading) {
+			t.Errorf("TestThreeHosts does not run the commands under %q in %s", heading, commands[0].page)
+		}
 	}
+	upgradeCommand(t, "rollback")
+	upgradeCommand(t, "finalize")
 }

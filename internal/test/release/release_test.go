@@ -69,9 +69,14 @@ func build(t *testing.T, r release, parts string) {
 
 // pack is build with the programs of the other tests.
 func pack(t *testing.T, r release, parts string) {
+	packProgram(t, r, parts, testenv.RedoubtOfVersion(t, t.TempDir(), "v"+r.version))
+}
+
+// packProgram is pack with a given redoubt, whose file it takes.
+func packProgram(t *testing.T, r release, parts, program string) {
 	dir := filepath.Join(t.TempDir(), platform)
 	write(t, filepath.Join(dir, "NOTICES"), "licences\n")
-	check(t, os.Rename(testenv.RedoubtOfVersion(t, dir, "v"+r.version), filepath.Join(dir, "redoubt")))
+	check(t, os.Rename(program, filepath.Join(dir, "redoubt")))
 	run(t, "cp", testenv.Tool(t, "etcd"), testenv.Tool(t, "etcdctl"), dir)
 	if parts == "" || strings.Contains(parts, "provider") {
 		run(t, "cp", testenv.Build{Program: "terraform-provider-redoubt"}.Binary(t), dir)
