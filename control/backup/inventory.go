@@ -102,15 +102,15 @@ func (w *Worker) locateIn(ctx context.Context, folder string, s reconcile.Snapsh
 var _ reconcile.Scrubbed = (*Worker)(nil)
 
 // KnownDamage implements reconcile.Scrubbed.
-func (w *Worker) KnownDamage(ctx context.Context, cluster string) string {
-	records, _ := scrub.Read(ctx, w.cfg.Etcd, cluster) // the reconciler reports that etcd is unavailable
-	found := map[int]string{}
+func (w *Worker) KnownDamage(ctx context.Context, cluster string) (map[int]reconcile.Damage, error) {
+	records, err := scrub.Read(ctx, w.cfg.Etcd, cluster)
+	found := map[int]reconcile.Damage{}
 	for n, s := range records.Shards {
 		if len(s.Damage) > 0 {
-			found[n] = fmt.Sprint(s.Critical(), s.Damage)
+			found[n] = reconcile.Damage{Critical: s.Critical(), Findings: fmt.Sprint(s.Damage)}
 		}
 	}
-	return fmt.Sprint(found)
+	return found, err
 }
 
 // checkScrubbed returns reconcile.ErrSnapshotDamaged if so. It lists the bucket only if etcd has a record of damage.

@@ -199,6 +199,7 @@ type Input struct {
 	Slots map[int]string
 	// Shards by number; those that could not be read are absent.
 	Shards     map[int]Shard
+	Damage     map[int]Damage
 	Jobs       map[string]Job
 	Snapshots  []Snapshot
 	Log        Log

@@ -29,6 +29,11 @@ func (d *Driver) observe(ctx context.Context, c *Cluster) (observed, error) {
 	if err != nil {
 		return in, err
 	}
+	if s, ok := d.cfg.Snapshotter.(Scrubbed); ok {
+		if in.Damage, err = s.KnownDamage(ctx, c.Name); err != nil {
+			return in, err
+		}
+	}
 	if d.cfg.Endpoints != nil {
 		if in.Relays, err = d.cfg.Endpoints.Relays(ctx, c.Name); err != nil {
 			return in, err
@@ -70,7 +75,7 @@ func (d *Driver) observe(ctx context.Context, c *Cluster) (observed, error) {
 	in.Prior = d.priorData(ctx, c)
 	in.Retention = d.retention(in.parameters)
 	if !in.Region.Following && len(in.Shards) == len(in.Layout.Topology.Members()) { // it would wait for an unreachable etcd
-		in.Log, in.Past = d.logOf(ctx, c, in.Snapshots, in.Retention, slowReplaysOf(in.Nodes))
+		in.Log, in.Past = d.logOf(ctx, c, in.Snapshots, in.Retention, slowReplaysOf(in.Nodes), in.Damage)
 	}
 	return in, err
 }
@@ -87,8 +92,14 @@ const logEvery = 5 * time.Minute
 
 // Scrubbed is a Snapshotter that knows what scrubbing has found.
 type Scrubbed interface {
-	// KnownDamage returns a text that changes with a cluster's findings. It does not ask object storage.
-	KnownDamage(ctx context.Context, cluster string) string
+	// KnownDamage returns a cluster's findings, by shard. It does not ask object storage.
+	KnownDamage(ctx context.Context, cluster string) (map[int]Damage, error)
+}
+
+// Damage is what scrubbing has found in a shard's objects.
+type Damage struct {
+	Critical bool   // no node could load the shard
+	Findings string // changes with them
 }
 
 type seenLog struct {
@@ -101,7 +112,7 @@ type seenLog struct {
 // logOf is how far a cluster's log has come, as of some minutes ago at most. While a
 // snapshot is made it is not looked up, and what was seen before counts no more then:
 // another snapshot would be due as soon as that one is there.
-func (d *Driver) logOf(ctx context.Context, c *Cluster, snapshots []Snapshot, retention time.Duration, slow slowReplays) (Log, Past) {
+func (d *Driver) logOf(ctx context.Context, c *Cluster, snapshots []Snapshot, retention time.Duration, slow slowReplays, damage map[int]Damage) (Log, Past) {
 	if c.Deleting != nil || c.Status.ObservedVersion == 0 {
 		return Log{}, Past{}
 	}
@@ -109,10 +120,7 @@ func (d *Driver) logOf(ctx context.Context, c *Cluster, snapshots []Snapshot, re
 		d.forgetLog(c.Name)
 		return Log{}, Past{}
 	}
-	of := fmt.Sprint(c.Created, retention, slow, c.Status.Region)
-	if s, ok := d.cfg.Snapshotter.(Scrubbed); ok {
-		of += s.KnownDamage(ctx, c.Name)
-	}
+	of := fmt.Sprint(c.Created, retention, slow, c.Status.Region, damage)
 	for _, s := range snapshots {
 		of += " " + s.Name
 	}

@@ -6,19 +6,22 @@ import (
 	"github.com/redoubtdb/redoubt/internal/storage/verdict"
 )
 
-// awaitRepair reports whether the shard's nodes disagree about its data. Any of them may then have the only correct
-// copy, so none that has data is stopped or restarted. Certificates are still renewed, which needs no restart.
+// awaitRepair reports whether the shard's nodes disagree about its data, or storage cannot restore it. Any node may then have
+// the only correct copy, so none that has data is stopped or restarted. Certificates are still renewed, which needs no restart.
 func (s *shardDecider) awaitRepair() bool {
 	i := slices.IndexFunc(s.run, func(m *member) bool {
 		return m.node != nil && (m.node.Repair.Quarantine != "" || m.node.Repair.Disputed)
 	})
-	if i < 0 {
+	switch {
+	case i >= 0:
+		s.pend("shard %d is waiting for the repair of node %s", s.i, s.run[i].Node)
+		if r := s.run[i].node.Repair; r.Halted || r.Disputed {
+			s.block("node %s and the log disagree: run %s", s.run[i].Node, verdict.RepairCommands(s.in.Cluster.Name, s.i))
+		}
+	case s.in.Damage[s.i].Critical && slices.ContainsFunc(s.run, (*member).serving):
+		s.pend("shard %d is waiting for the repair of its storage, without which no node can restart: see `redoubt verify --cluster %s`", s.i, s.in.Cluster.Name)
+	default:
 		return false
-	}
-	r := s.run[i].node.Repair
-	s.pend("shard %d is waiting for the repair of node %s", s.i, s.run[i].Node)
-	if r.Halted || r.Disputed {
-		s.block("node %s and the log disagree: run %s", s.run[i].Node, verdict.RepairCommands(s.in.Cluster.Name, s.i))
 	}
 	for _, m := range s.run {
 		if m.alive() && m.class == staying && m.outdated != "" && m.node != nil && m.node.Repair.Halted && m.node.Applied == 0 {

@@ -32,3 +32,13 @@ func TestNodesWithDisputedDataKeepRunning(t *testing.T) {
 		}
 	}
 }
+
+func TestNodesKeepRunningWhileStorageCannotRestoreThem(t *testing.T) {
+	for _, critical := range []bool{false, true} {
+		in := scene(1, ask(func(c *spec.Cluster) { c.EngineVersion = "0.2.0" }))
+		in.Damage = map[int]Damage{0: {Critical: critical}}
+		if d := Decide(in); (len(d.Actions) == 0) != critical {
+			t.Errorf("critical %v: %v", critical, d.Actions)
+		}
+	}
+}

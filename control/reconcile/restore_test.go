@@ -107,7 +107,7 @@ func TestShardsAreMaintainedRegularly(t *testing.T) {
 		d := New(Config{Store: w, Fleet: worldFleet{w}, Shards: worldShards{w}, Snapshotter: maintained{worldSnapshotter{w}, &due}})
 		d.jobs = jobs.NewRunner(t.Context(), 2)
 		for range 3 {
-			d.logOf(t.Context(), &Cluster{Name: "shop", Status: spec.ClusterStatus{ObservedVersion: 1}}, nil, day, nil)
+			d.logOf(t.Context(), &Cluster{Name: "shop", Status: spec.ClusterStatus{ObservedVersion: 1}}, nil, day, nil, nil)
 			time.Sleep(logEvery / 2)
 		}
 		if d.jobs.Wait(); !slices.Equal(due, []bool{false, true, false, true}) {

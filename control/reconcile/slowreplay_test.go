@@ -29,7 +29,7 @@ func TestSlowReplayOfAShardIsMaintainedAtOnce(t *testing.T) {
 	d.jobs = jobs.NewRunner(t.Context(), 2)
 	reports := []etcdfence.NodeInfo{{Shard: 0}, {Shard: 1, SlowReplayFrom: 11}, {Shard: 1, SlowReplayFrom: 1}, {Shard: 2, SlowReplayFrom: 10}}
 	for _, nodes := range [][]etcdfence.NodeInfo{nil, reports, reports} {
-		d.logOf(t.Context(), &Cluster{Name: "shop", Status: spec.ClusterStatus{ObservedVersion: 1}}, nil, day, slowReplaysOf(nodes))
+		d.logOf(t.Context(), &Cluster{Name: "shop", Status: spec.ClusterStatus{ObservedVersion: 1}}, nil, day, slowReplaysOf(nodes), nil)
 		d.jobs.Wait()
 	}
 	if !slices.Equal(due, []bool{false, false, false, false, true, false}) {
