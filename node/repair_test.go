@@ -11,6 +11,8 @@ import (
 	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/storage/verdict"
 	"github.com/redoubtdb/redoubt/internal/test/keytest"
+	"github.com/redoubtdb/redoubt/internal/test/sim/fabric"
+	"github.com/redoubtdb/redoubt/internal/test/sim/mems3"
 	"github.com/redoubtdb/redoubt/node/keyspace"
 	"github.com/redoubtdb/redoubt/snapshot"
 )
@@ -313,6 +315,41 @@ func TestRepairOfAMissingSegment(t *testing.T) {
 		}
 		s.add("new")
 		s.expect("GET key", "value-0")
+	})
+}
+
+func TestCorruptReplicaDoesNotReplaceDamagedStorage(t *testing.T) {
+	withFaultyShard(t, func(t *testing.T, s *faultyShard) {
+		primary := s.nodes[0]
+		awaitTrue(t, "a segment", func() bool { return primary.sealedUpTo() == primary.committedSeq() })
+		segments, err := primary.segments.List(t.Context())
+		s.must(nil, err)
+		s.must(nil, primary.store.Delete(t.Context(), segments[0].Key))
+		for _, replica := range s.nodes[1:] {
+			s.setUnlogged(replica, "key", replica.cfg.NodeID)
+		}
+		s.must(nil, primary.shard.RequestSnapshot(t.Context(), "a segment is missing"))
+		if q := s.awaitRequest(func(q etcdfence.RepairRequest) bool { return q.Done }); q.Snapshot != "" || !strings.Contains(q.Error, "different data") {
+			t.Fatalf("%+v", q)
+		}
+		s.repair(etcdfence.KeepPrimary, true)
+		s.expect("GET key", "value-0")
+	})
+}
+
+func TestOutageKeepsTheVerdict(t *testing.T) {
+	withFaultyShard(t, func(t *testing.T, s *faultyShard) {
+		primary := s.nodes[0]
+		s.setUnlogged(primary, "key", "value-1")
+		s.must(primary.shard.RequestVerification(t.Context()))
+		s.awaitVerdict(verdict.PrimaryDiffers)
+		defer s.world.Fabric.Add(fabric.Rule{To: mems3.Host, Effect: fabric.Refuse})()
+		request, err := primary.shard.RequestVerification(t.Context())
+		s.must(nil, err)
+		time.Sleep(time.Minute) // of virtual time
+		if r, err := verdict.Read(t.Context(), primary.shard); err != nil || r.Served < request || r.Void == "" || r.Last.Outcome != verdict.PrimaryDiffers {
+			t.Fatalf("%+v, %+v, %v", r, r.Last, err)
+		}
 	})
 }
 

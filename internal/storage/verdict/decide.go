@@ -92,7 +92,8 @@ func (v *Verdict) Advice(cluster string, shard int) string {
 	case ReplicaDiffers:
 		return "the replica reloads its data; check with " + verify + ", and test the machine's memory if it happens again"
 	case StorageDiffers:
-		return "do not restart nodes until a new snapshot has replaced it; check with " + verify
+		return "do not restart nodes until a new snapshot has replaced it; check with " + verify +
+			". In a standby whose primary region was repaired, run `" + command("repair", cluster, shard) + " --keep log` instead"
 	}
 	return "choose the data to keep with " + RepairCommands(cluster, shard)
 }

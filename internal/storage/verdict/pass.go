@@ -48,6 +48,8 @@ type Report struct {
 	Sums     Sealed `json:"sums,omitzero"`
 	// Unreplayable replaces the result of storage, see Storage.
 	Unreplayable bool `json:"unreplayable,omitempty"`
+	// Outage is set if the party has failed while object storage was unavailable.
+	Outage bool `json:"outage,omitempty"`
 }
 
 // Reports decodes the answers to the present Pass, by party.

@@ -48,6 +48,16 @@ func (f facts) confirmed() bool {
 		slices.ContainsFunc(f.verdict.Nodes, func(n verdict.Node) bool { return n.ID == f.id && n.Data == f.data && !n.Differs })
 }
 
+// inDoubt reports whether there is a difference, and the node's data is not known to be right.
+func (f facts) inDoubt() bool { return f.verdict.Differs() && !f.confirmed() }
+
+// primaryVerifies reports whether another node leads, and serves requests for verification.
+func (f facts) primaryVerifies() bool {
+	return slices.ContainsFunc(f.peers, func(p etcdfence.NodeInfo) bool {
+		return p.ID != f.id && p.Repair.Supported && p.Role == engine.Primary.String()
+	})
+}
+
 // disputed reports whether the node's data differs, and may yet be the only correct copy.
 func (f facts) disputed() bool { return f.blamed() && !f.outcome(verdict.ReplicaDiffers) }
 
@@ -79,7 +89,7 @@ func (f facts) mayClaim(now time.Time) bool {
 		return false
 	case request.Action == etcdfence.KeepNodes:
 		return f.role == engine.Replica && f.outcome(verdict.StorageDiffers) && f.confirmed()
-	case request.Action != etcdfence.PublishSnapshot, f.verdict.Differs() && !f.confirmed():
+	case request.Action != etcdfence.PublishSnapshot, f.inDoubt():
 		return false
 	}
 	// A primary's snapshot pauses writes, and would overrule the nodes that cannot apply its log.

@@ -7,7 +7,9 @@ import (
 	"time"
 
 	"github.com/redoubtdb/redoubt/etcdfence"
+	"github.com/redoubtdb/redoubt/internal/base/backoff"
 	"github.com/redoubtdb/redoubt/internal/base/printable"
+	"github.com/redoubtdb/redoubt/internal/storage/verdict"
 	"github.com/redoubtdb/redoubt/node/internal/engine"
 	"github.com/redoubtdb/redoubt/snapshot"
 )
@@ -108,6 +110,11 @@ func (r *Repairer) execute(ctx context.Context, q *etcdfence.RepairRequest) erro
 		return r.keepLog(ctx, q)
 	}
 	began := locked(r, r.facts)
+	if q.Action == etcdfence.PublishSnapshot {
+		if err := r.compareWithPeers(ctx); err != nil {
+			return err
+		}
+	}
 	lock, err := acquire(ctx, r.env.NodeID, r.env.Shard.BecomeSnapshotter)
 	if err != nil {
 		return err
@@ -148,6 +155,25 @@ func (r *Repairer) execute(ctx context.Context, q *etcdfence.RepairRequest) erro
 		return err
 	}
 	return fmt.Errorf("this version does not support the action %q", q.Action)
+}
+
+// compareWithPeers fails if a new round of verification puts the node's data in doubt. A snapshot of corrupt data
+// would outvote the healthy nodes. A round in which they agree is void, because storage is damaged.
+func (r *Repairer) compareWithPeers(ctx context.Context) error {
+	request, err := r.env.Shard.RequestVerification(ctx)
+	for ; err == nil; err = backoff.Sleep(ctx, considerEvery) {
+		found, err := verdict.Read(ctx, r.env.Shard)
+		f := locked(r, r.facts)
+		switch f.verdict = found.Last; {
+		case err != nil:
+			return err
+		case f.inDoubt():
+			return errors.New("the nodes have different data: run " + r.env.Command)
+		case found.Served >= request || !f.primaryVerifies():
+			return nil
+		}
+	}
+	return err
 }
 
 // open is Env.Storage, but fails early if nothing could be published.
@@ -196,7 +222,8 @@ func (r *Repairer) keepLog(ctx context.Context, q *etcdfence.RepairRequest) erro
 // depose quarantines the primary, and the replicas that differ from storage, once storage has proved to be readable.
 func (r *Repairer) depose(ctx context.Context, storage snapshot.Repair, q *etcdfence.RepairRequest) error {
 	if _, err := storage.CheckLog(ctx); err != nil {
-		return fmt.Errorf("the log's version cannot be built, so nothing was changed (--keep primary does not need it): %w", err)
+		return fmt.Errorf("the log's version cannot be built, so nothing was changed: %w. "+
+			"After an outage, try again; if storage is damaged, use --keep primary once a node with the right data leads", err)
 	}
 	if err := r.checkTerm(ctx, q.ID, q.Epoch); err != nil {
 		return err

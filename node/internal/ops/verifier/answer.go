@@ -93,7 +93,7 @@ func (a *answer) reporting(ctx context.Context, party string, sum summer) bool {
 			if errors.Is(err, sumpoint.ErrMissed) {
 				result = verdict.Report{Stage: verdict.Missed}
 			} else if err != nil {
-				result = verdict.Report{Stage: verdict.Failed, Error: err.Error()}
+				result = verdict.Report{Stage: verdict.Failed, Error: err.Error(), Outage: a.env.Outage() != nil}
 			}
 			return a.report(ctx, party, result) && err == nil
 		case <-begun:

@@ -147,7 +147,7 @@ func checkReports(nodes []string, reports map[string]verdict.Report, quiet func(
 	done = true
 	for _, party := range append(slices.Clone(nodes), verdict.StorageParty) {
 		switch r := reports[party]; {
-		case r.Stage == verdict.Done, r.Stage == verdict.Failed && party == verdict.StorageParty:
+		case r.Stage == verdict.Done, r.Stage == verdict.Failed && party == verdict.StorageParty && !r.Outage:
 		case r.Stage == verdict.Failed:
 			return false, fmt.Errorf("%s: %s", describe(party), r.Error)
 		case r.Stage == verdict.Missed:
