@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/aws/smithy-go"
+
 	"github.com/redoubtdb/redoubt/internal/telemetry/condition"
 	"github.com/redoubtdb/redoubt/s3segments"
 )
@@ -47,6 +49,10 @@ func (s Store) Judge(r *Report) {
 }
 
 func (s Store) checkRules(r *Report) {
+	if api, ok := errors.AsType[smithy.APIError](s.RulesErr); ok && api.ErrorCode() == "NotImplemented" {
+		r.ok(AreaStore, "the service answers that it does not implement lifecycle rules")
+		return
+	}
 	before := len(*r)
 	if s.RulesErr != nil {
 		r.Add(Unchecked, AreaStore, fmt.Sprintf("lifecycle rules: %v", s.RulesErr), "Make sure that no rule expires or archives objects under "+s.URL+".")
