@@ -2,6 +2,7 @@ package api
 
 import (
 	"cmp"
+	"encoding/json"
 	"errors"
 
 	"github.com/redoubtdb/redoubt/control/spec"
@@ -12,7 +13,7 @@ import (
 )
 
 func (a *API) finalizeUpgrade(r *request) (reply, error) {
-	name, _, err := a.lookedAt(r)
+	name, res, err := a.lookedAt(r)
 	if err != nil {
 		return reply{}, err
 	}
@@ -35,10 +36,27 @@ func (a *API) finalizeUpgrade(r *request) (reply, error) {
 	if err != nil {
 		return reply{}, spec.Problems{{Path: "after", Message: err.Error()}}
 	}
+	if res != nil && after == 0 && rollingBack(res) {
+		return reply{}, spec.Problems{{Path: "engine_version", Message: "the rollback to " + res.Spec.EngineVersion + " is unfinished: wait for it, or set the newer version again"}}
+	}
 	r.changes(nil, in)
 	done, err := admin.FinalizeUpgrade(r.Context(), a.etcd, name, etcdfence.OpenCluster(a.etcd, name, etcdfence.Options{Logger: a.log}), after)
 	if errors.Is(err, admin.ErrNotUpgraded) {
 		err = spec.Problems{{Path: "engine_version", Message: err.Error()}}
 	}
 	return ok(wire.Finalization(done)), err
+}
+
+// rollingBack reports whether a node runs a newer engine than its cluster asks for.
+func rollingBack(c *wire.Resource[spec.Cluster]) bool {
+	var status spec.ClusterStatus
+	_ = json.Unmarshal(c.Status, &status) // a new cluster has none
+	for _, shard := range status.Shards {
+		for _, n := range shard.Nodes {
+			if len(spec.CheckEngineFloor(n.Engine, c.Spec.EngineVersion)) > 0 {
+				return true
+			}
+		}
+	}
+	return false
 }

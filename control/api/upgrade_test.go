@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"github.com/redoubtdb/redoubt/control/internal/apitest"
+	"github.com/redoubtdb/redoubt/control/store"
 	"github.com/redoubtdb/redoubt/control/wire"
 )
 
@@ -19,4 +20,14 @@ func TestUpgradeRequests(t *testing.T) {
 	c.do(404, `POST clusters/b/finalize-upgrade`)
 	c.says(422, `POST clusters/a/finalize-upgrade {"after":"-1d"}`, "not a valid duration")
 	c.says(422, `POST clusters/a/finalize-upgrade`, "no node is running")
+
+	elected, err := a.Etcd.Put(t.Context(), "leader", "")
+	if err == nil {
+		fence := store.Fence{Key: "leader", CreateRevision: elected.Header.Revision}
+		err = a.Store.Clusters.SetStatus(t.Context(), fence, "a", []byte(`{"shards":[{"nodes":[{"engine":"1.3.0"}]}]}`))
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	c.says(422, `POST clusters/a/finalize-upgrade`, "the rollback to 1.2.0 is unfinished")
 }
