@@ -44,6 +44,9 @@ func (s Scrub) Judge(r *Report) {
 		switch text := fmt.Sprintf("the storage of %s is damaged: %v", s.Of, f); {
 		case f.Critical && s.Mirror:
 			r.flag(condition.StorageDamaged, Problem, AreaStore, text+"; a recovery from it would lose data", "Create a snapshot, which the mirror copies. Then run "+verify+".")
+		case f.Kind == damage.DataKey:
+			r.flag(condition.StorageDamaged, Problem, AreaStore, text+"; a recovery from the bucket would fail",
+				"Move the damaged object out of the cluster's prefix. The primary then stores the key again, from etcd. After two minutes, run "+verify+".")
 		case f.Critical:
 			r.flag(condition.StorageDamaged, Problem, AreaStore, text+"; no node could restart",
 				"Do not restart nodes. Unless they or a mirror repair it within minutes, restore the object or run `redoubt snapshot create --from-node`. Then run "+verify+".")
