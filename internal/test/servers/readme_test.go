@@ -136,6 +136,7 @@ func (s *site) apiLogin(m *machine) string {
 // The printed URL, a sidecar and the API follow an address that moves to the other machines when the first one fails.
 func TestFloatingIP(t *testing.T) {
 	const address = "10.2.0.1"
+	testenv.Exhaustive(t)
 	step := steps(t)
 	onSite(t, func(s *site) {
 		a := s.machines[0]
