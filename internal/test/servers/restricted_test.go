@@ -38,6 +38,7 @@ func isolatedProgram(t *testing.T) string {
 
 // Three EC2 instances have a disk for etcd, a proxy, and the manual's IAM policy.
 func TestRestrictedMachines(t *testing.T) {
+	testenv.Exhaustive(t)
 	step := steps(t)
 	program := isolatedProgram(t)
 	if program == "" {
