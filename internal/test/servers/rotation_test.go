@@ -173,7 +173,7 @@ func TestRotation(t *testing.T) {
 	}
 	decrypt(0, before, "file:"+newKey)
 	decrypt(0, after, "file:"+newKey)
-	contains(t, decrypt(1, after, oldKey), "key is missing")
+	contains(t, decrypt(2, after, oldKey), "key is missing")
 
 	step("a rebuild needs the new key, and nothing else")
 	b.AwaitOutput("wal ls --cluster shop --json", `"head": \{[^}]*"entries": 0`)
