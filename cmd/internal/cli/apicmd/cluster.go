@@ -153,7 +153,7 @@ func clusterFlags(f *pflag.FlagSet) {
 	f.String("kms-key-arn", "", "key that encrypts the log: an AWS KMS key ARN, or file:PATH present on every host; it can be changed but not removed")
 	f.Bool("encrypt-snapshots", false, "also encrypt snapshots with that key, so they are no longer plain RDB files (default for a new cluster: its source's, or on from --defaults-version 2)")
 	f.Int("defaults-version", 0, "1, or 2 to leave room for the program in maxmemory and keep the primary near etcd's leader (default for a new cluster: its source's, or the installation's)")
-	f.String("mirror-store", "", "the other region's store, by its name in the control plane's --mirror-store; none stops the mirror")
+	f.String("mirror-store", "", "the other region's store, by its name in the control plane's --mirror-store; an empty value stops the mirror")
 	f.String("mirror-retention", "", "how far back the mirror can be restored, such as 7d (default: as for \"redoubt mirror\")")
 	f.String("description", "", "free-form description")
 	f.StringToString("tags", nil, "tags, as key=value pairs")
