@@ -574,3 +574,11 @@ func TestDecideTellsWhatNeverEnds(t *testing.T) {
 		}
 	}
 }
+
+func TestDeletionIsLeftToThePassThatSeesIt(t *testing.T) {
+	in := scene(1)
+	in.Operations = []Operation{{ID: "o", Kind: "delete", Version: in.Cluster.Version, State: OpPending}}
+	if d := Decide(in); len(d.Operations) > 0 {
+		t.Errorf("got %+v", d.Operations)
+	}
+}

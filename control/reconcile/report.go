@@ -76,6 +76,7 @@ func (d *decider) operations(settled bool) []Operation {
 	for _, o := range d.in.Operations {
 		before := o
 		switch {
+		case o.Kind == "delete" && d.in.Cluster.Deleting == nil: // it was requested after this pass had read the cluster
 		case o.Kind == "delete" && d.stalled != "":
 			o.State, o.Text = OpFailed, d.stalled
 		case o.Kind == "delete": // ends with the cluster
