@@ -392,7 +392,7 @@ func TestControlPlanesCancelDetachAndPairAgain(t *testing.T) {
 	east.says(0, "region detach main", "detached")
 	west.reports(`"phase":"left"`)
 	tf.empty()
-	east.says(1, "region switchover main", "redoubt cluster create")
+	east.says(1, "region switchover main", "redoubt standby create")
 	west.says(2, "update main --mirror-store none", "promote or delete")
 	east.cluster(0, "update main --mirror-store none --wait")
 	east.answers("app", earlyPassword, "OK", "SET", "b", "without a mirror")

@@ -43,7 +43,7 @@ type carriedLogin struct {
 // text is what a proof signs. Nodes of different versions must agree on it.
 func (l carriedLogin) text(issued int64) []byte {
 	if l.carrier == Sidecar {
-		l.peer = Peer{}
+		l.peer = Peer{} //lint:ignore SA4005 the next statement reads its fields
 	}
 	text := fmt.Appendf(nil, "%d %d %x %x %x %x %s", issued, l.state.ID, l.carrier, l.peer.Addr, l.peer.Local, l.state.User, credentialsOf(l.user))
 	if subs := l.state.Subscriptions; subs != nil { // they resume without a command that ACL rules could deny
