@@ -41,6 +41,21 @@ const (
 	ReplyUncompared Variant = "reply-uncompared"
 	HangUpIgnored   Variant = "hang-up-ignored"
 
+	StaleReference       Variant = "stale-reference"
+	UncheckedReference   Variant = "unchecked-reference"
+	UnresolvedSkipped    Variant = "unresolved-skipped"
+	WatchedWriteIgnored  Variant = "watched-write-ignored"
+	WatchedExpiryIgnored Variant = "watched-expiry-ignored"
+	WatchGapIgnored      Variant = "watch-gap-ignored"
+	UnconfirmedRefusal   Variant = "unconfirmed-refusal"
+	RequeueRefused       Variant = "requeue-refused"
+	UnrecordedMessage    Variant = "unrecorded-message"
+	RepublishedByExec    Variant = "republished-by-exec"
+
+	CacheKept         Variant = "cache-kept"
+	PushConfirmsMulti Variant = "push-confirms-multi"
+	ReleaseUncounted  Variant = "release-uncounted"
+
 	UndecidedTakeover  Variant = "undecided-takeover"
 	UnendedRelease     Variant = "unended-release"
 	UncopiedRelease    Variant = "uncopied-release"
@@ -74,7 +89,19 @@ func (v Variant) Sharded() bool {
 // Enumerated reports whether the variant is left to the enumeration of interleavings in node/internal/forward/resume,
 // and to a scenario of the simulation. Random faults are not expected to find it.
 func (v Variant) Enumerated() bool {
-	return v == UnfencedLink || v == ExpiryIgnored || v == RecoveryIgnored || v == ReplyGapIgnored || v == ReplyUncompared || v == HangUpIgnored
+	return v == UnfencedLink || v == ExpiryIgnored || v == RecoveryIgnored || v == ReplyGapIgnored || v == ReplyUncompared || v == HangUpIgnored ||
+		v == CacheKept || v == PushConfirmsMulti || v == ReleaseUncounted
+}
+
+// Scripted reports whether the variant is left to a scenario of resumption in the simulation. It depends on data, which
+// the enumeration does not model.
+func (v Variant) Scripted() bool {
+	switch v {
+	case StaleReference, UncheckedReference, UnresolvedSkipped, WatchedWriteIgnored, WatchedExpiryIgnored, WatchGapIgnored,
+		UnconfirmedRefusal, RequeueRefused, UnrecordedMessage, RepublishedByExec:
+		return true
+	}
+	return false
 }
 
 // Regional reports whether the variant shows only in a pair of regions. It is left to the enumeration of
@@ -116,6 +143,19 @@ func All() []Info {
 		{ReplyGapIgnored, 22, "requests are executed again if the record lacks some of their replies"},
 		{ReplyUncompared, 22, "a reply that was partly delivered is completed with the rest of a different one"},
 		{HangUpIgnored, 22, "a relay sends requests again for a client that has closed its connection"},
+		{StaleReference, 22, "a record refers to a value that has changed since it was read"},
+		{UncheckedReference, 22, "a node fills a stored reply with its own value although the checksum differs"},
+		{UnresolvedSkipped, 22, "a replay skips a record whose values it lacks"},
+		{WatchedWriteIgnored, 22, "a carried WATCH survives a write to its key"},
+		{WatchedExpiryIgnored, 22, "a carried WATCH survives the expiry of its key"},
+		{WatchGapIgnored, 22, "a carried WATCH survives although the node does not know all writes since"},
+		{UnconfirmedRefusal, 22, "a command that was refused inside MULTI is sent again to the next primary"},
+		{RequeueRefused, 22, "a command that was answered QUEUED is refused for lack of room when it is sent again"},
+		{UnrecordedMessage, 22, "a script that publishes while the log head fills up gets no record"},
+		{RepublishedByExec, 22, "a transaction that may have published without a record runs again"},
+		{CacheKept, 22, "a tracking client keeps its cache, although the next primary does not know its keys"},
+		{PushConfirmsMulti, 22, "an invalidation confirms the first commands of an open transaction"},
+		{ReleaseUncounted, 22, "requests that a relay has held back and then sent count as never sent"},
 		{UndecidedTakeover, 23, "a standby takes over before the primary region has decided the switchover"},
 		{UnendedRelease, 23, "a switchover is decided while a shard still accepts writes"},
 		{UncopiedRelease, 23, "a switchover is decided before the standby's bucket has the whole log"},

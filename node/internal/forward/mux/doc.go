@@ -15,7 +15,8 @@
 //
 // A sender needs credit, which the receiver returns as its application reads. So a link is always read, and a stream
 // that is not read delays no other. A stream's window is 64 KiB. While it is read quickly, it grows to at most 1 MiB,
-// from a budget of 64 MiB for the process. The application limits the number of streams.
+// from a budget of 64 MiB for the process. The application limits the number of streams. While several streams
+// receive data, the dialer keeps their windows to what the round-trip time needs, so that a large reply delays others little.
 //
 // Writes gather in the link's queue. Once that has 128 KiB, each stream may still have 4 KiB in it, so a small reply
 // never waits for room behind large ones.
@@ -29,4 +30,7 @@
 //
 // While a link has streams, each side sends a heartbeat every second. A side that receives nothing for 15 s ends the
 // link, so an unused link ends too. Time in which its own process or loop has stalled does not count.
+//
+// A heartbeat of the dialer with a stream number is a probe, which the peer returns at once. An older peer ignores it.
+// Probes measure the round-trip time, keep an unused link alive, and tell a quiet peer from a lost one.
 package mux

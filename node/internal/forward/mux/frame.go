@@ -14,7 +14,7 @@ const (
 	kindCredit                // the peer may send so many more bytes
 	kindFinish                // the sender writes no more to the stream
 	kindClose                 // it neither writes nor reads
-	kindHeartbeat             // has no stream
+	kindHeartbeat             // with a stream number, it is a probe or its answer
 	kindGoodbye               // the link's last frame; the receiver closes the connection
 )
 

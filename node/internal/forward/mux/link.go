@@ -44,6 +44,8 @@ type Link struct {
 	streams map[uint32]*socket
 	lastID  uint32
 	queue   queue
+	prober  prober
+	sharing sharing
 	writing *[]byte // the batch that is being written
 	rest    []byte  // what the loop has left of it to the writing goroutine
 	err     error
@@ -127,6 +129,9 @@ func (l *Link) heartbeat() {
 		l.send(frame{kind: kindHeartbeat})
 		l.wakeWriter() // the loop may be stalled
 	}
+	if l.prober.keepAlive {
+		l.probe()
+	}
 	if l.loop != nil {
 		l.loop.countSilence()
 	} else {
@@ -188,6 +193,7 @@ func (l *Link) handle(f frame) error {
 func (l *Link) apply(f frame) (opened *Stream, _ error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
+	l.prober.noteInput()
 	switch s := l.streams[f.stream]; {
 	case l.err != nil || f.kind == kindGoodbye:
 		return nil, errClosed
@@ -195,6 +201,8 @@ func (l *Link) apply(f frame) (opened *Stream, _ error) {
 		return l.add(f.stream), nil
 	case f.kind == kindOpen || f.stream > l.lastID:
 		return nil, fmt.Errorf("%w: a frame of kind %d for stream %d", errProtocol, f.kind, f.stream)
+	case f.kind == kindHeartbeat && f.stream > 0:
+		l.receiveProbe(f)
 	case s != nil:
 		return nil, s.receive(f)
 	}

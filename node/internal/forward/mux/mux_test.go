@@ -289,6 +289,7 @@ func TestWindowsShareOneBudget(t *testing.T) {
 			w.size = minWindow
 			for range 10 {
 				w.consume(w.size)
+				w.renew(maxWindow)
 			}
 			total += w.size - minWindow
 		}
@@ -300,7 +301,8 @@ func TestWindowsShareOneBudget(t *testing.T) {
 			for i := range windows {
 				w := &windows[i]
 				half := w.size / 2
-				if credit := w.consume(half); half+credit != w.size {
+				w.consume(half)
+				if credit := w.renew(maxWindow); half+credit != w.size {
 					t.Fatal("the sender's credit differs from the window")
 				}
 			}

@@ -78,7 +78,10 @@ func (s *socket) ReadNow(b []byte) (int, error) {
 		}
 		s.input = nil
 	}
-	if credit := s.window.consume(n); credit > 0 && s.ended == nil {
+	if !s.window.consume(n) {
+		return n, nil
+	}
+	if credit := s.window.renew(s.link.windowLimit()); credit > 0 && s.ended == nil {
 		s.link.send(frame{kind: kindCredit, stream: s.id, size: credit})
 	}
 	return n, nil
@@ -150,6 +153,7 @@ func (s *socket) receive(f frame) error {
 			s.input = inputs.Get().(*bytes.Buffer)
 		}
 		s.input.Write(f.data)
+		s.link.sharing.note(s.id)
 		s.conn.Notify(true, false, false)
 	case kindCredit:
 		if s.credit += f.size; s.credit > maxWindow {

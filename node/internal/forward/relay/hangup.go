@@ -59,7 +59,7 @@ func (r *Relay) reachUnlessGone(c *Client) (dialed, error) {
 		}
 		result <- gone
 	})
-	link, err := r.reach(ctx, r.cfg.Find, c, nil)
+	link, err := r.reachNext(ctx, c)
 	if watcher.Stop() {
 		return link, err
 	}

@@ -38,7 +38,7 @@ const (
 	// tryEvery is the shortest pause after a node that was found did not take the client, and tryAtLeastEvery the longest.
 	tryEvery        = 20 * time.Millisecond
 	tryAtLeastEvery = time.Second
-	// dialFor bounds one try to reach a node: it may have died a moment ago.
+	// dialFor bounds one try to reach a node that shows no sign of life: it may have died a moment ago.
 	dialFor = time.Second
 	// moveFor bounds the return of unexecuted requests in a planned move. It is longer than the node allows itself.
 	moveFor = 5 * time.Second
@@ -111,6 +111,9 @@ type Relay struct {
 	wg     sync.WaitGroup
 	loops  loops
 
+	turns    chan struct{} // see reachInTurn
+	advanced progress      // of those turns
+
 	mu        sync.Mutex
 	conns     map[net.Conn]struct{} // nil: closed
 	upstreams map[string]*upstream  // by key
@@ -120,6 +123,7 @@ type Relay struct {
 // Start makes a relay.
 func Start(cfg Config) *Relay {
 	r := &Relay{cfg: cfg, conns: map[net.Conn]struct{}{}, upstreams: map[string]*upstream{}, talking: map[*conversation]struct{}{}}
+	r.turns = make(chan struct{}, maxReaching)
 	r.loops.lanes = max(1, runtime.GOMAXPROCS(0)/processorsPerLoop)
 	r.ctx, r.cancel = context.WithCancel(context.Background())
 	if cfg.Listener != nil {

@@ -73,9 +73,14 @@ func (s *resumable) send(b []byte) (l *leg, unwritten []byte) {
 	if !s.ledger.Pending() {
 		s.waiting = time.Now()
 	}
-	s.ledger.Request(b)
+	if l = s.open; l == nil || s.withhold(l, b) {
+		l = nil
+		s.ledger.Withhold(b)
+	} else {
+		s.ledger.Request(b)
+	}
 	s.charged = s.r.cfg.Resumptions.charge(&s.ledger, s.charged)
-	l, acked := s.open, s.ledger.Confirmed().Out
+	acked := s.ledger.Confirmed().Out
 	s.mu.Unlock()
 	if l == nil {
 		return nil, nil
@@ -83,17 +88,16 @@ func (s *resumable) send(b []byte) (l *leg, unwritten []byte) {
 	frames := frameBuffers.Get().(*[]byte)
 	defer frameBuffers.Put(frames)
 	*frames = channel.AppendRequests((*frames)[:0], acked, b)
-	select {
-	case <-l.resent:
-		return l, l.port.offer(*frames)
-	default:
+	if !l.flushed() {
 		return l, slices.Clone(*frames)
 	}
+	return l, l.port.offer(*frames)
 }
 
 // finish handles the end of the client's input. Only a link that is open may still answer it.
 func (s *resumable) finish() {
 	s.mu.Lock()
+	s.releaseLocked()
 	s.ledger.Finish()
 	l := s.open
 	s.mu.Unlock()

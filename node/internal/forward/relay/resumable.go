@@ -45,6 +45,11 @@ type leg struct {
 	partial []byte        // input that is not handled yet
 	closing resume.Reason // the connection must be closed
 
+	// The connection's lock guards these, and also resent while requests are withheld.
+	withheld   []byte
+	quiet      context.Context // the quiet period in which they are
+	overflowed context.Context // one in which there were too many
+
 	// Of a planned move.
 	state, rest []byte
 	moved       bool // rest is complete
@@ -106,10 +111,11 @@ func (s *resumable) run(link dialed) resume.Reason {
 	}
 }
 
-func (s *resumable) confirmed() resume.Offsets {
+// confirmed returns the end of the answered requests.
+func (s *resumable) confirmed() uint64 {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.ledger.Confirmed()
+	return s.ledger.Confirmed().In
 }
 
 // serve reads a link to its end, and closes it.
@@ -119,6 +125,9 @@ func (s *resumable) serve(l *leg) {
 	defer context.AfterFunc(l.to.ctx, func() { l.up.Close() })()
 	defer context.AfterFunc(s.ctx, func() { l.up.Close() })()
 	err := s.readReplies(l)
+	s.mu.Lock()
+	s.open, l.withheld = nil, nil
+	s.mu.Unlock()
 	s.v.up.Store(nil)
 	l.up.Close()
 	if l.resent != nil {
@@ -134,7 +143,6 @@ func (s *resumable) replace(broken *leg, worked bool) (dialed, resume.Reason) {
 	s.mu.Lock()
 	unused := !broken.resumes && broken.resent == nil && s.ledger.Unused()
 	request, why := s.ledger.Break()
-	s.open = nil
 	s.mu.Unlock()
 	if !unused {
 		if why != "" {
@@ -143,15 +151,15 @@ func (s *resumable) replace(broken *leg, worked bool) (dialed, resume.Reason) {
 		s.startReading() // an interrupted move has stopped it
 	}
 
-	ctx, cancel := context.WithDeadline(s.ctx, s.c.outage.Add(Patience))
-	defer cancel()
 	var link dialed
 	var err error
 	if !worked {
+		ctx, cancel := context.WithDeadline(s.ctx, s.c.outage.Add(Patience))
 		err = awaitRetry(ctx, broken.to.Target, time.Since(s.c.outage))
+		cancel()
 	}
 	if err == nil && !unused {
-		link, err = s.r.reach(ctx, s.r.cfg.FindToResume, s.c, func(p *channel.Passed) {
+		link, err = s.r.reachInTurn(s.ctx, s.c.outage, s.r.cfg.FindToResume, s.c, func(p *channel.Passed) {
 			request.Waited = s.waited()
 			p.State, p.Resume = nil, &request
 		})
@@ -185,12 +193,8 @@ func (s *resumable) begin(l *leg) resume.Reason {
 	if why != "" {
 		return why
 	}
-	frames := channel.AppendRequests(nil, s.ledger.Confirmed().Out, backlog)
-	s.open, l.resent = l, make(chan struct{})
-	go func() { // the node may send replies before it has read them all
-		defer close(l.resent)
-		_, _ = l.port.Write(frames) // the link's reader notices an error too
-	}()
+	s.open = l
+	s.sendBacklog(l, backlog)
 	if l.resumes {
 		s.r.cfg.Resumptions.resumed.Inc()
 	} else if len(s.c.Early) == 0 {
@@ -215,6 +219,7 @@ func (s *resumable) stopSending(l *leg) error {
 	if err := errors.Join(l.up.SetDeadline(time.Now().Add(moveFor)), s.stopReading()); err != nil {
 		return err
 	}
+	s.release()
 	<-l.resent
 	return l.up.CloseWrite() // it fails if any write has
 }

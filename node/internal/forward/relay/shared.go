@@ -5,6 +5,7 @@ import (
 	"errors"
 	"net"
 	"sync"
+	"time"
 
 	"github.com/redoubtdb/redoubt/node/internal/forward/channel"
 	"github.com/redoubtdb/redoubt/node/internal/forward/mux"
@@ -17,7 +18,7 @@ type uplink interface {
 	CloseWrite() error
 }
 
-// lane is the shared link from one event loop to one node. It lasts until the node's last client has left.
+// lane is the shared link from one event loop to one node. It lasts as long as the upstream.
 type lane struct {
 	mu       sync.Mutex
 	link     *mux.Link
@@ -53,6 +54,9 @@ func (n *lane) settle(link *mux.Link, err error) {
 	defer n.mu.Unlock()
 	n.dialing.link, n.dialing.err = link, err
 	close(n.dialing.done)
+	if n.link != nil {
+		n.link.KeepAlive(false)
+	}
 	n.link, n.dialing, n.declined = link, nil, link == nil && err == nil
 }
 
@@ -60,9 +64,17 @@ func (n *lane) settle(link *mux.Link, err error) {
 func (n *lane) retire(link *mux.Link) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	if n.link == link {
+	if n.link == link && link != nil {
+		link.KeepAlive(false)
 		n.link = nil
 	}
+}
+
+// state reports whether the lane has a usable link, and whether the node has declined one.
+func (n *lane) state() (linked, declined bool) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	return n.link != nil && n.link.Usable(), n.declined
 }
 
 // dial forwards a client to a node, over the shared link of its lane if the node agrees.
@@ -72,7 +84,7 @@ func (r *Relay) dial(ctx context.Context, to *upstream, lane int, p channel.Pass
 	if first {
 		offer := p
 		offer.Shared = true
-		own, mode, err := to.negotiate(ctx, connect, offer)
+		own, mode, err := to.negotiate(ctx, connect, offer, func() bool { return false })
 		if mode == channel.Shared {
 			link = r.share(own, lane)
 		}
@@ -85,10 +97,13 @@ func (r *Relay) dial(ctx context.Context, to *upstream, lane int, p channel.Pass
 			return dialed{}, try.err
 		}
 	}
+	alive := func() bool { return time.Since(to.answered.last()) < dialFor }
 	if link != nil {
+		alive = link.Usable
 		connect = func(context.Context) (uplink, error) { return link.Open() }
 	}
-	d, _, err := to.negotiate(ctx, connect, p)
+	// A busy primary has no substitute, and asking again would add to its load.
+	d, _, err := to.negotiate(ctx, connect, p, func() bool { return to.Epoch > 0 && alive() })
 	if errors.Is(err, channel.ErrRevoked) { // a new handshake may use a new certificate
 		to.lanes[lane].retire(link)
 	}
@@ -98,6 +113,7 @@ func (r *Relay) dial(ctx context.Context, to *upstream, lane int, p channel.Pass
 // share runs a multiplexer over a link.
 func (r *Relay) share(d dialed, lane int) *mux.Link {
 	link := mux.New(d.up, r.pollerFor(d.up, lane), nil)
+	link.KeepAlive(true)
 	r.wg.Go(func() {
 		if err := link.Run(d.to.ctx); errors.Is(err, mux.ErrSilent) {
 			r.cfg.Logger.Warn("closed a link for forwarded clients that had no heartbeat", "node", d.to.Addr)
@@ -118,10 +134,11 @@ func (r *Relay) pollerFor(nc net.Conn, lane int) *poller.Poller {
 	return p
 }
 
-// negotiate connects and asks the node to serve a client.
-func (u *upstream) negotiate(ctx context.Context, connect func(context.Context) (uplink, error), p channel.Passed) (_ dialed, mode channel.Mode, _ error) {
-	ctx, cancel := context.WithTimeout(ctx, dialFor)
+// negotiate connects and asks the node to serve a client. It waits beyond dialFor while patient holds.
+func (u *upstream) negotiate(ctx context.Context, connect func(context.Context) (uplink, error), p channel.Passed, patient func() bool) (_ dialed, mode channel.Mode, _ error) {
+	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
+	defer cancelUnless(ctx, cancel, patient).Stop()
 	defer context.AfterFunc(u.ctx, cancel)()
 	up, err := connect(ctx)
 	if err != nil {
@@ -135,5 +152,6 @@ func (u *upstream) negotiate(ctx context.Context, connect func(context.Context) 
 		up.Close()
 		return dialed{}, channel.Plain, err
 	}
+	u.answered.note()
 	return dialed{up: up, to: u, resumable: mode == channel.Resumable}, mode, nil
 }

@@ -20,18 +20,24 @@ const (
 	silentStep = 30 * time.Millisecond
 	// askEvery is the pause between two such questions.
 	askEvery = time.Second
+	// idleFor is how long shared links outlast their last client, so that the next one needs no handshake.
+	idleFor = time.Minute
 )
 
-// upstream is a node that clients are passed on to, for as long as there are any. A host that is
+// upstream is a node that clients are passed on to, until it has had none for idleFor. A host that is
 // lost closes no connections: without somebody who finds out, its clients would wait for
 // many minutes.
 type upstream struct {
 	Target
-	ctx     context.Context // ends when the node is lost
-	cancel  context.CancelFunc
-	lanes   []lane
-	moving  atomic.Bool // it has begun to move clients to the next primary
-	clients int         // the relay's lock guards it
+	ctx      context.Context // ends when the node is lost
+	cancel   context.CancelFunc
+	lanes    []lane
+	moving   atomic.Bool // it has begun to move clients to the next primary
+	answered progress
+
+	// The relay's lock guards these.
+	clients int
+	idle    *time.Timer // runs while there are none
 }
 
 // join counts one more client of a node.
@@ -45,7 +51,9 @@ func (r *Relay) join(t Target) *upstream {
 		r.upstreams[t.Key] = u
 		r.wg.Go(func() { r.mind(u) })
 	}
-	u.clients++
+	if u.clients++; u.idle != nil {
+		u.idle.Stop()
+	}
 	return u
 }
 
@@ -56,7 +64,40 @@ func (r *Relay) leave(u *upstream) {
 	if u.clients--; u.clients > 0 {
 		return
 	}
-	u.cancel()
+	if u.worthKeeping() {
+		u.idle = time.AfterFunc(idleFor, func() { r.dropIfIdle(u) })
+	} else {
+		r.drop(u)
+	}
+}
+
+// worthKeeping reports whether there is a link to reuse. A node that has declined one is asked again by the next upstream.
+func (u *upstream) worthKeeping() (worth bool) {
+	for i := range u.lanes {
+		linked, declined := u.lanes[i].state()
+		if declined {
+			return false
+		}
+		worth = worth || linked
+	}
+	return worth && u.ctx.Err() == nil
+}
+
+// dropIfIdle ends an upstream without clients, and reports whether it is one.
+func (r *Relay) dropIfIdle(u *upstream) bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if u.clients == 0 {
+		r.drop(u)
+	}
+	return u.clients == 0
+}
+
+// drop ends an upstream. r.mu is held.
+func (r *Relay) drop(u *upstream) {
+	if u.cancel(); u.idle != nil {
+		u.idle.Stop()
+	}
 	if r.upstreams[u.Key] == u {
 		delete(r.upstreams, u.Key)
 	}
@@ -87,8 +128,9 @@ func (r *Relay) lost(u *upstream) bool {
 // mind ends what is passed on to a node when that is not the one any more and does not answer. One
 // that answers moves its clients on, or ends their conversations, by itself.
 func (r *Relay) mind(u *upstream) {
+	defer r.dropIfIdle(u)
 	defer u.cancel()
-	for u.Over(u.ctx) == nil {
+	for u.Over(u.ctx) == nil && !r.dropIfIdle(u) {
 		if r.lost(u) {
 			r.cfg.Logger.Warn("the node that clients were forwarded to has stopped responding", "node", u.Addr)
 			return

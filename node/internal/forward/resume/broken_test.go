@@ -17,6 +17,10 @@ func TestBrokenVariantsAreFound(t *testing.T) {
 		broken.ReplyGapIgnored: fullRecord,
 		broken.ReplyUncompared: halfReplies,
 		broken.HangUpIgnored:   hangUp,
+
+		broken.CacheKept:         caching,
+		broken.PushConfirmsMulti: cachingMulti,
+		broken.ReleaseUncounted:  messages,
 	}
 	for _, v := range broken.All() {
 		sc, listed := finds[v.Variant]

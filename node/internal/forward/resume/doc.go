@@ -16,6 +16,12 @@
 // Replies can reach the client before their confirmation: the start of a large one, or those of an open transaction.
 // The relay keeps these too. After a resumption it receives them again, and compares them instead of delivering them.
 //
+// A command with an effect that is not logged, such as PUBLISH, closes its connection if it was sent on an earlier link.
+// So the relay withholds new requests while a link is quiet.
+//
+// Invalidations of client-side caching count as replies. After the stored replies, the next primary invalidates the
+// whole cache.
+//
 // A relay sends no request before a link's first confirmation, so a link that it has given up while connecting
 // executes nothing. In any doubt the connection is closed, for a Reason. The replies to earlier commands are
 // delivered first, once they are committed, because the client would otherwise repeat those commands.

@@ -43,6 +43,16 @@ func (l *Ledger) Request(b []byte) {
 	}
 }
 
+// Withhold is Request for bytes that the caller does not send yet. No primary can have executed them.
+func (l *Ledger) Withhold(b []byte) { l.requests.add(b) }
+
+// Release precedes the sending of all withheld bytes on the open link.
+func (l *Ledger) Release() {
+	if !broken.Is(broken.ReleaseUncounted) {
+		l.sent = l.requests.end
+	}
+}
+
 // Finish notes the end of the client's input. It may have given up and sent its requests on another connection.
 func (l *Ledger) Finish() { l.finished = !broken.Is(broken.HangUpIgnored) }
 

@@ -8,7 +8,7 @@ const Ended Reason = "ended"
 
 // The failures.
 const (
-	SessionState Reason = "session_state" // it subscribes, tracks keys, or has other state that is not carried
+	SessionState Reason = "session_state" // it subscribes, monitors, or has other state that is not carried
 	OldFormat    Reason = "unsupported"   // a node is too old, or has resumption turned off
 	TooLarge     Reason = "too_large"     // its unconfirmed requests or replies exceeded a limit
 	Expired      Reason = "expired"       // its record may have been dropped
