@@ -3,6 +3,7 @@ package sim
 import (
 	"context"
 	"fmt"
+	"maps"
 	"net"
 	"testing"
 	"time"
@@ -24,6 +25,10 @@ type resumeScenario struct {
 // resumeScenarios lists each scenario under the variant that removes its guard.
 func resumeScenarios() map[broken.Variant]resumeScenario {
 	all := map[broken.Variant]resumeScenario{broken.RecoveryIgnored: {"recovered", lostLogHead}}
+	maps.Copy(all, dataScenarios)
+	all[broken.CacheKept] = resumeScenario{"", lostInvalidation}
+	all[broken.PushConfirmsMulti] = resumeScenario{"reply_changed", invalidationInTransaction}
+	all[broken.ReleaseUncounted] = resumeScenario{"unlogged", releasedMessage}
 	for _, s := range resumption.All() {
 		all[s.Finds] = resumeScenario{s.Closes, func(f *forwarding) error { return s.Run(f.t.Context(), &linkStage{f: f}, "k") }}
 	}

@@ -1,9 +1,12 @@
 package sim
 
 import (
+	"errors"
 	"fmt"
+	"math"
 	"strconv"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -26,11 +29,23 @@ type forwarding struct {
 	*Shard
 	primary, via, other *Node
 	metrics             map[string]*prometheus.Registry
+	admissions          atomic.Int64 // how many more checks find room in the log head
+}
+
+const unlimitedAdmissions = math.MaxInt64
+
+func (f *forwarding) admit() error {
+	if f.admissions.Add(-1) < 0 {
+		return errors.New("LOGFULL the log head is full")
+	}
+	return nil
 }
 
 func startForwarding(t *testing.T, configure func(*node.Config)) *forwarding {
 	f := &forwarding{metrics: map[string]*prometheus.Registry{}}
+	f.admissions.Store(unlimitedAdmissions)
 	f.Shard = Start(t, Options{Seed: 1, Configure: func(c *node.Config) {
+		c.RefuseWrites = f.admit
 		f.metrics[c.NodeID] = prometheus.NewRegistry()
 		if c.Metrics = f.metrics[c.NodeID]; configure != nil {
 			configure(c)
@@ -94,7 +109,8 @@ var resumedCases = []struct{ before, during, after, want string }{
 	{"", "MULTI|INCR n|EXEC", "GET n", "+OK|+QUEUED|[:1]|1"},
 	{"MULTI|INCR n", "INCR n|EXEC", "GET n", "+QUEUED|[:1 :2]|2"},
 	{"MULTI|INCR n", "", "EXEC", "[:1]"},
-	{"WATCH n", "", "MULTI|INCR n|EXEC|EXISTS n", "+OK|+QUEUED|*-1|:0"},
+	{"WATCH n", "", "MULTI|INCR n|EXEC|EXISTS n", "+OK|+QUEUED|[:1]|:1"},
+	{"WATCH n|SET k " + valueA, "GET k|MULTI|INCR n|GETDEL k|EXEC", "GET n", valueA + "|+OK|+QUEUED|+QUEUED|[:1 " + valueA + "]|1"},
 	{"", `EVAL "return redis.call('INCR', KEYS[1])" 1 n`, "GET n", ":1|1"},
 	{"RPUSH q a b", "BLPOP q 0", "LLEN q", "[q a]|:1"},
 	{"XADD s 1-1 f v|XGROUP CREATE s g 0", "XREADGROUP GROUP g c STREAMS s >", "XACK s g 1-1", "[[s [[1-1 [f v]]]]]|:1"},
@@ -220,7 +236,8 @@ func TestUnresumableConnectionsAreClosedAndCounted(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		f := startForwarding(t, nil)
 		f.addUser("on", ">secret")
-		closed := []*commandtest.Talker{f.connect("SUBSCRIBE news"), f.connect("HELLO 3", "CLIENT TRACKING ON"), f.connect("AUTH app secret")}
+		subscriber := f.connect("SUBSCRIBE news")
+		closed := []*commandtest.Talker{subscriber, f.connect("CLIENT TRACKING ON REDIRECT " + subscriber.ID), f.connect("AUTH app secret")}
 		killed, impatient, patient := f.connect(), f.connect(), f.connect()
 		patient.Expect([2]string{"CLIENT KILL ID " + killed.ID, ":1"})
 		killed.Gone()

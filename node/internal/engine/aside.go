@@ -10,6 +10,9 @@ func (e *Engine) MayAside(s *Session, args [][]byte) bool {
 	if s.resumable != nil && s.reply == replySkip { // the command changes the session, which takes a new token
 		return false
 	}
+	if s.resumable != nil && s.tracking != nil { // only the lock orders its confirmation with those of invalidations
+		return false
+	}
 	cmd, err := e.offered.Lookup(args)
 	return err == nil && cmd.Flags&command.Aside != 0 && s.tx == nil && e.shown.view.Load() != nil && !s.mustAuthenticate()
 }

@@ -9,11 +9,13 @@ import (
 	"github.com/redoubtdb/redoubt/node/command"
 	"github.com/redoubtdb/redoubt/node/internal/forward/resume"
 	"github.com/redoubtdb/redoubt/node/internal/pubsub/broker"
+	"github.com/redoubtdb/redoubt/node/internal/pubsub/tracking"
 	"github.com/redoubtdb/redoubt/node/resp"
 )
 
 // Confirmation tells the relay that the requests before In are answered by the replies so far. It leaves with those
 // replies, and so after their commit. There is none inside MULTI: the relay sends the whole transaction again.
+// A spoiled transaction is the exception. It needs no queue, and the next primary might not refuse the same command.
 type Confirmation struct {
 	In    uint64        // 0 after a command: there is no confirmation
 	Token []byte        // nil: the last one stays in force
@@ -47,7 +49,10 @@ type Resumable struct {
 	replay  []byte        // stored replies, until Start
 	tied    bool          // the session that follows them cannot be restored
 
-	request request
+	tracking *tracking.Options // of a resumed session, until Start
+
+	request  request
+	verified uint64 // the version of the data that the journal's references are right for
 
 	mu      sync.Mutex
 	journal replyset.Journal
@@ -66,6 +71,8 @@ func (s *Session) Link() Link {
 type request struct {
 	end          uint64 // its request offset
 	confidential bool   // its reply must not be stored
+	start        int    // length of the batch's replies when it began
+	blocked      bool
 	finished     bool
 	counted      int // length of the batch's replies when it finished
 	confirmation Confirmation
@@ -80,7 +87,7 @@ func (r *Resumable) Run(out *resp.Writer, args [][]byte, end, acked uint64) (Ran
 	}
 	cmd, _ := e.offered.Lookup(args)
 	r.request = request{end: end, confidential: s.wouldRun(cmd, args, mayRevealSecrets)}
-	if r.inDoubt() && s.wouldRun(cmd, args, unsafeToRepeat) {
+	if r.inDoubt() && (s.wouldRun(cmd, args, unsafeToRepeat) || s.publishesUnadmitted(cmd)) {
 		return Ran{}, Confirmation{}, Refusal(resume.Unlogged)
 	}
 	if e.scripts.slow == nil {
@@ -99,6 +106,7 @@ func (r *Resumable) Run(out *resp.Writer, args [][]byte, end, acked uint64) (Ran
 	case err != nil || ran.Outcome.Pending():
 		return ran, Confirmation{}, err
 	case ran.Outcome != Answered:
+		r.request.blocked = true
 		r.Skip(len(out.B) - before)
 		return ran, Confirmation{}, nil
 	case r.inDoubt() && cmd != nil && cmd.Name == "multi" && s.tx == nil:
@@ -107,11 +115,25 @@ func (r *Resumable) Run(out *resp.Writer, args [][]byte, end, acked uint64) (Ran
 	case !r.request.finished: // during a slow script
 		r.finish(out, before, false)
 	}
-	r.Skip(out.Len() - r.request.counted) // the client's own messages
+	r.countOwnPushes(out)
 	return ran, r.request.confirmation, nil
 }
 
 func (r *Resumable) inDoubt() bool { return r.request.end <= r.doubt }
+
+// requeues reports whether the client may already have the reply QUEUED to a command. Such a command is not refused for
+// lack of memory or of room in the log, which EXEC checks again.
+func (s *Session) requeues(cmd *command.Command) bool {
+	return s.resumable != nil && s.queues(cmd) && s.resumable.inDoubt() && !broken.Is(broken.RequeueRefused)
+}
+
+// publishesUnadmitted reports whether a command runs a transaction that publishes and is not admitted as a write. While
+// the log head is full, that gets no record. cmd may be nil.
+func (s *Session) publishesUnadmitted(cmd *command.Command) bool {
+	tx := s.tx
+	return cmd != nil && cmd.Flags&command.RunQueue != 0 && tx != nil && tx.publishes && !tx.spoiled &&
+		tx.flags&command.Write == 0 && !tx.scripts && !broken.Is(broken.RepublishedByExec)
+}
 
 // endUnit precedes Engine.endUnit for the request's unit. Its reply is what out has from before on, unless it is blocked.
 func (r *Resumable) endUnit(out *resp.Writer, before int, cmd *command.Command) error {
@@ -124,7 +146,12 @@ func (r *Resumable) endUnit(out *resp.Writer, before int, cmd *command.Command) 
 			return Refusal(resume.Unlogged)
 		}
 		// A script or transaction might write when it is repeated, and then pass the check above.
-		logs = !broker.Publishes(cmd) && mayLogRecords(e)
+		logs = !broker.Publishes(cmd) && (e.admission.granted() && !broken.Is(broken.UnrecordedMessage) || mayLogRecords(e))
+	}
+	if e.aborted != nil { // an error has replaced the reply
+		r.mu.Lock()
+		r.journal.Prune()
+		r.mu.Unlock()
 	}
 	if r.s.waited == nil {
 		r.finish(out, before, logs)
@@ -142,7 +169,7 @@ func (r *Resumable) finish(out *resp.Writer, before int, logs bool) {
 	defer r.mu.Unlock()
 	s, q := r.s, &r.request
 	q.finished, q.counted, r.waited = true, out.Len(), 0
-	if s.tx == nil {
+	if s.tx == nil || s.tx.spoiled && !broken.Is(broken.UnconfirmedRefusal) {
 		view := viewOf(s)
 		changed := view != r.view
 		if changed {
@@ -176,7 +203,10 @@ func (r *Resumable) record(in uint64, reply []byte) {
 		return
 	}
 	e := r.s.e
+	r.verifyReferences() // for a read that has deleted expired keys
+	size := e.unit.Size()
 	e.Resumables.log(e.term, e.ks.Replies(), &r.journal, in, reply)
+	e.Health.RecordBytes.Add(uint64(e.unit.Size() - size))
 }
 
 // shorten takes the time that the request has waited on earlier links off its timeout, given as in command.Wait.

@@ -78,6 +78,7 @@ type Resumables struct {
 	began   time.Time            // the current generation, or the term if that is later
 
 	scratch  []byte
+	values   command.Values
 	messages broker.Mark // before the running request, if that may have run before
 }
 
@@ -173,6 +174,9 @@ func (rs *Resumables) Start(r *Resumable) (in uint64, _ error) {
 	}
 	rs.env.lock.Lock()
 	defer rs.env.lock.Unlock()
+	if err := r.resumeTracking(); err != nil {
+		return 0, err
+	}
 	if r.resumed && r.term != rs.env.term() || r.s.gone() {
 		return 0, ErrLost
 	}
@@ -217,7 +221,7 @@ func (rs *Resumables) log(t *term, records *replyset.Set, j *replyset.Journal, i
 	} else if records.Len() == 0 {
 		rs.began = time.Now()
 	}
-	if n := j.Unlogged() + len(reply); n > unadmittedReplies && t.Admit(int64(rs.env.unit.Size()+n)) != nil {
+	if n := j.Logged(len(reply)); n > unadmittedReplies && t.Admit(int64(rs.env.unit.Size()+n)) != nil {
 		j.Skip(len(reply))
 		reply = nil
 	}

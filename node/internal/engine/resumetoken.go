@@ -9,6 +9,7 @@ import (
 	"github.com/redoubtdb/redoubt/internal/storage/level"
 	"github.com/redoubtdb/redoubt/node/acl"
 	"github.com/redoubtdb/redoubt/node/internal/forward/resume"
+	"github.com/redoubtdb/redoubt/node/internal/pubsub/tracking"
 )
 
 const (
@@ -69,23 +70,30 @@ type sessionView struct {
 	name, libName, libVer string
 	fresh                 Freshness
 	reply                 replyMode
+	tracking              *tracking.State // CLIENT TRACKING replaces it
 
 	readonly, noTouch, noEvict, redirects, watching, scripts bool
 
-	// Set only at the start of a link, if a planned move has brought an open transaction.
+	watched int // keys of a watch that can be carried
+
+	// Set only in a spoiled transaction, or at the start of a link if a planned move has brought an open one.
 	multi, spoiled bool
 	requeued       int32
 }
 
 func viewOf(s *Session) sessionView {
-	if s.hears() || s.redirectTarget || s.over.Load() || s.e.Frozen() == s || len(s.name)+len(s.libName)+len(s.libVer) > maxSessionNames {
+	if s.monitors || s.subscribed.Load() || !s.tracking.Portable() || s.redirectTarget ||
+		s.over.Load() || s.e.Frozen() == s || len(s.name)+len(s.libName)+len(s.libVer) > maxSessionNames {
 		return sessionView{tied: true}
 	}
 	v := sessionView{
 		id: s.id, db: s.db, proto: s.proto, name: s.name, libName: s.libName, libVer: s.libVer, fresh: s.fresh, reply: s.reply,
 		readonly: s.readonly, noTouch: s.noTouch, noEvict: s.noEvict.Load(), redirects: s.followsRedirects,
-		watching: len(s.watching) > 0 || s.watchBroken, scripts: s.currentPins() != nil,
-		multi: s.tx != nil, spoiled: s.tx != nil && s.tx.spoiled, requeued: s.requeued,
+		watching: len(s.watching) > 0 || s.watchBroken, scripts: s.currentPins() != nil || s.spoiled() && s.tx.sources,
+		multi: s.tx != nil, spoiled: s.spoiled(), requeued: s.requeued, tracking: s.tracking,
+	}
+	if s.carriesWatch() {
+		v.watched = len(s.watching)
 	}
 	if s.authenticated {
 		if v.user = s.account.User(); v.user == nil { // it was removed just now
@@ -95,7 +103,7 @@ func viewOf(s *Session) sessionView {
 	return v
 }
 
-// state lacks the proof of the login.
+// state lacks the proof of the login, and the watched keys.
 func (v sessionView) state() State {
 	st := State{
 		Version: stateVersion, ID: v.id, DB: v.db, Proto: v.proto, Name: v.name, LibName: v.libName, LibVer: v.libVer,
@@ -107,6 +115,7 @@ func (v sessionView) state() State {
 	if p := (Progress{Watching: v.watching, SkipReply: v.reply == replySkip, Multi: v.multi, Spoiled: v.spoiled, Queued: int(v.requeued)}); p != (Progress{}) {
 		st.Progress = &p
 	}
+	st.carryTracking(v.tracking)
 	if v.scripts {
 		st.Scripts = &PinnedScripts{Incomplete: true}
 	}
@@ -145,6 +154,9 @@ func (r *Resumable) issue() Confirmation {
 		return Confirmation{Pin: r.pin}
 	}
 	st := r.view.state()
+	if r.view.watched > 0 {
+		st.Progress.Watch = r.s.carriedWatch()
+	}
 	if r.view.user != nil {
 		e.LoginKey.attest(carriedLogin{state: &st, user: r.view.user, peer: r.s.peer, carrier: r.carrier}, e.Level(), r.issued)
 	}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/redoubtdb/redoubt/internal/storage/level"
 	"github.com/redoubtdb/redoubt/node/internal/pubsub/broker"
+	"github.com/redoubtdb/redoubt/node/internal/pubsub/tracking"
 )
 
 // Moving a session to another node. A connection that survives a move keeps everything that it can
@@ -15,7 +16,7 @@ import (
 // session whose state it has not carried, and TestSessionStateIsClassified fails for a field that
 // is not accounted for.
 
-// stateVersion is that of State. Nodes that read level.Scripts know all of its fields but Redirects and Proof.
+// stateVersion is that of State. Nodes that read level.Scripts know all of its fields but Redirects, Proof and Tracking.
 const stateVersion = 1
 
 // State is what a client has set, for another node to continue with.
@@ -43,14 +44,16 @@ type State struct {
 	Progress      *Progress             `json:"progress,omitempty"`
 	Scripts       *PinnedScripts        `json:"scripts,omitempty"`
 	Subscriptions *broker.Subscriptions `json:"subscriptions,omitempty"`
+	Tracking      *tracking.Options     `json:"tracking,omitempty"` // see trackingVersion
 }
 
 // Progress is what a client has begun and not finished.
 type Progress struct {
-	// Watching: it has watched keys. Their history is not carried, so the watch has failed.
-	Watching bool `json:"watching,omitempty"`
-	Multi    bool `json:"multi,omitempty"`
-	Spoiled  bool `json:"spoiled,omitempty"` // EXEC will abort
+	// Watching: it has watched keys. The watch has failed unless there is Watch, which older nodes ignore.
+	Watching bool          `json:"watching,omitempty"`
+	Watch    *CarriedWatch `json:"watch,omitempty"`
+	Multi    bool          `json:"multi,omitempty"`
+	Spoiled  bool          `json:"spoiled,omitempty"` // EXEC will abort
 	// Queued is how many of the next commands were queued and answered before the move.
 	Queued    int  `json:"queued,omitempty"`
 	SkipReply bool `json:"skip_reply,omitempty"` // CLIENT REPLY SKIP applies to the command after those
@@ -77,6 +80,9 @@ func (s *Session) Leave(carrier string) (Departure, error) {
 	e := s.e
 	e.lock.Lock()
 	defer e.lock.Unlock()
+	if s.tracking != nil {
+		e.awaitScript()
+	}
 	if err := s.tiedToNode(); err != nil {
 		return Departure{}, err
 	}
@@ -92,7 +98,9 @@ func (s *Session) Leave(carrier string) (Departure, error) {
 		return d, err
 	}
 	d.State.Subscriptions = take(&s.detached)
-	if st := d.State; e.Level() < level.Scripts && (st.Progress != nil || st.Scripts != nil || st.Subscriptions != nil || len(st.Cursors) > 0) {
+	d.State.carryTracking(s.tracking)
+	e.Tracker.Stop(s.tracking) // nothing may follow the last reply
+	if st := d.State; e.Level() < level.Scripts && (st.Progress != nil || st.Scripts != nil || st.Subscriptions != nil || st.Tracking != nil || len(st.Cursors) > 0) {
 		return d, errors.New("an older node would lose its transaction, scripts, messages or cursors")
 	}
 	if d.State.User != "" {
@@ -108,8 +116,8 @@ func (s *Session) tiedToNode() error {
 		return errors.New("it is closing")
 	case s.monitors:
 		return errors.New("it monitors this node")
-	case s.tracking != nil, s.redirectTarget:
-		return errors.New("it takes part in client-side caching")
+	case !s.tracking.Portable(), s.redirectTarget:
+		return errors.New("its client-side caching uses REDIRECT, or too many prefixes")
 	case s.subscribed.Load() && s.detached == nil:
 		return errors.New("it would miss or repeat messages")
 	case s.waited != nil:
@@ -146,7 +154,7 @@ func (s *Session) takeSettings(rest *state) State {
 
 // takeProgress moves the client's transaction and watches out of rest.
 func (s *Session) takeProgress(rest *state) (_ *Progress, commands [][][]byte) {
-	p := Progress{Queued: int(s.requeued)}
+	p := Progress{Queued: int(s.requeued), Watch: s.carriedWatch()}
 	watching, broken := take(&rest.watching), take(&rest.watchBroken)
 	p.Watching, rest.watchMemory = len(watching) > 0 || broken, 0
 	if rest.reply == replySkip {
@@ -222,7 +230,7 @@ func (s *Session) Continue(st State, carrier string) error {
 	e := s.e
 	e.Lock()
 	defer e.lock.Unlock()
-	if st.Version < 0 || st.Version > stateVersion || st.DB < 0 || st.DB >= e.ks.NumDBs() || st.Proto != 2 && st.Proto != 3 || st.Fresh > freshOff {
+	if st.Version < 0 || st.Version > trackingVersion || st.DB < 0 || st.DB >= e.ks.NumDBs() || st.Proto != 2 && st.Proto != 3 || st.Fresh > freshOff {
 		return errors.New("the client's session has state that this node does not support")
 	}
 	if err := s.continueAs(st, carrier); err != nil {
@@ -242,6 +250,9 @@ func (s *Session) Continue(st State, carrier string) error {
 	}
 	s.continueProgress(st.Progress)
 	if err := s.continueScripts(st); err != nil {
+		return err
+	}
+	if err := s.continueTracking(st.Tracking); err != nil {
 		return err
 	}
 	return s.continueSubscriptions(st.Subscriptions)
@@ -264,7 +275,7 @@ func (s *Session) continueProgress(p *Progress) {
 	if p == nil {
 		return
 	}
-	s.watchBroken, s.requeued = p.Watching, int32(p.Queued)
+	s.watchBroken, s.requeued = p.Watching && !s.continueWatch(p.Watch), int32(p.Queued)
 	if p.Multi {
 		s.tx = &transaction{spoiled: p.Spoiled}
 	}

@@ -22,9 +22,9 @@ func TestSessionStateIsClassified(t *testing.T) {
 		"account": carried, "authenticated": carried, "readonly": carried, "noTouch": carried, "fresh": carried,
 		"reply": carried, "noEvict": carried, "tx": carried, "requeued": carried, "watching": carried, "watchBroken": carried,
 		"interrupted": carried, "subscribed": carried, "detached": carried, "pins": carried, "cursors": carried,
-		"followsRedirects": carried,
+		"followsRedirects": carried, "tracking": carried,
 
-		"over": closes, "monitors": closes, "tracking": closes, "redirectTarget": closes, "blocked": closes, "waited": closes,
+		"over": closes, "monitors": closes, "redirectTarget": closes, "blocked": closes, "waited": closes,
 
 		// Set by the node that serves the connection.
 		"e": unobserved, "client": unobserved, "peer": unobserved, "affinity": unobserved,

@@ -427,6 +427,7 @@ func (c *conn) respond() (int, engine.Outcome, error) {
 	}
 	if err != nil {
 		c.dropReplies(c.executed.lastReply)
+		c.out.mute() // an invalidation would confirm the dropped reply
 	}
 	c.executed = execution{}
 	if ran.Outcome == engine.Foreign {

@@ -115,6 +115,12 @@ func appendConfirmed(b []byte, c engine.Confirmation, replies []byte) []byte {
 // framePush returns the frames of a push. The engine's lock is held.
 func (l *link) framePush(push []byte) []byte {
 	b := make([]byte, 0, framedSize(len(push)))
+	switch c, confirms, counted := l.resumable.Invalidation(push); {
+	case confirms:
+		return appendConfirmed(b, c, push)
+	case counted:
+		return channel.AppendReplies(b, push)
+	}
 	if pin := l.resumable.Push(len(push)); pin != "" {
 		b = channel.AppendPin(b, pin)
 	}
@@ -148,8 +154,10 @@ func (b *batch) frame() (confirmed uint64) {
 			frames = appendConfirmed(frames, left[0].Confirmation, replies[start:left[0].end])
 			confirmed, start, left = left[0].In, left[0].end, left[1:]
 		}
-		frames = channel.AppendReplies(frames, replies[start:m.end])
-		start, b.marks[i].end = m.end, len(frames)
+		if len(left) == 0 { // otherwise the first replies of a transaction leave with its last, and are confirmed at once
+			frames, start = channel.AppendReplies(frames, replies[start:m.end]), m.end
+		}
+		b.marks[i].end = len(frames)
 	}
 	b.w.B, b.spare, b.confirmations = frames, replies, b.confirmations[:0]
 	if cap(replies) > maxBatchReply {

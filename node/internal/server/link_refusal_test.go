@@ -80,11 +80,11 @@ func TestRepliesBeforeARefusalWaitForTheirCommit(t *testing.T) {
 }
 
 func TestStoredRepliesPrecedeARefusal(t *testing.T) {
-	for password, want := range map[string]string{"pw": ":1 +OK :2 " + string(resume.SessionState), "changed": string(resume.Denied)} {
+	for password, want := range map[string]string{"pw": ":1 >3 $9 subscribe $1 c :1 :2 " + string(resume.SessionState), "changed": string(resume.Denied)} {
 		s := leadLinks(t)
 		r := linkTo(s)
-		r.ask("ACL SETUSER app on >pw +@all ~*;HELLO 3 AUTH app pw")
-		r.lose("INCR n;CLIENT TRACKING ON;INCR n")
+		r.ask("ACL SETUSER app on >pw +@all ~* &*;HELLO 3 AUTH app pw")
+		r.lose("INCR n;SUBSCRIBE c;INCR n")
 		s = s.crash()
 		talk(t, s).Ask("ACL SETUSER app on +@all ~* >" + password)
 		r.resumeAt(s)
@@ -97,10 +97,10 @@ func TestStoredRepliesBeforeARefusalWaitForTheirCommit(t *testing.T) {
 	r := linkTo(s)
 	r.ask("HELLO 3")
 	s.log.Hold()
-	r.send("CLIENT TRACKING ON;INCR n")
+	r.send("SUBSCRIBE c;INCR n")
 	s.awaitHeld(1)
 	r.connect(s, &r.request)
 	s.awaitHeld(2)
 	s.log.Release()
-	r.want(r.lastReplies(), "+OK :1 session_state")
+	r.want(r.lastReplies(), ">3 $9 subscribe $1 c :1 :1 session_state")
 }

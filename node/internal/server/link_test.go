@@ -100,7 +100,7 @@ func TestResumptionInDoubtCloses(t *testing.T) {
 		"deferred reply":      {"SETRANGE k 1100000 x", "GETDEL k", nil, resume.TooLarge},
 		"secret reply":        {"PING", "ACL GENPASS;INCR n", nil, resume.TooLarge},
 		"subscriber":          {"HELLO 3", "SUBSCRIBE c;INCR n", nil, resume.SessionState},
-		"tracking":            {"HELLO 3", "CLIENT TRACKING ON;INCR n", nil, resume.SessionState},
+		"many prefixes":       {"HELLO 3", "CLIENT TRACKING ON BCAST PREFIX " + strings.Repeat("p", 16<<10) + ";INCR n", nil, resume.SessionState},
 		"publish":             {"PING", "PUBLISH c m", nil, resume.Unlogged},
 		"administration":      {"PING", "MULTI;CLIENT KILL ID 999;EXEC", nil, resume.Unlogged},
 		"end of a stream":     {"PING", "XREAD STREAMS s $", nil, resume.Unlogged},
@@ -123,7 +123,8 @@ func TestResumptionInDoubtCloses(t *testing.T) {
 	}
 }
 
-func TestResumedWatchFails(t *testing.T) {
+// The next primary has loaded a later snapshot.
+func TestResumedWatchFailsWithoutHistory(t *testing.T) {
 	s := leadLinks(t)
 	r := linkTo(s)
 	r.ask("WATCH n")

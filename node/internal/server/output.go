@@ -43,6 +43,7 @@ type output struct {
 	unread   int64              // their bytes, and those being written
 	released uint64             // replies that wait for this seq or less may leave
 	owed     bool               // replies were made that take has not been given
+	muted    bool               // pushes are dropped
 	writing  bool               // somebody is writing to nc without the lock
 	listed   bool               // the loop is going to send what may leave
 	started  bool               // the second goroutine runs
@@ -406,7 +407,7 @@ func (o *output) sendable() int {
 // changed any more.
 func (o *output) push(b []byte, seq uint64, g *engine.Commits, gen uint64) {
 	o.mu.Lock()
-	if o.err != nil {
+	if o.err != nil || o.muted {
 		o.mu.Unlock()
 		return
 	}
@@ -432,6 +433,16 @@ func (o *output) owe() {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	o.owed = true
+}
+
+// mute drops the pushes that follow the replies owed, for a connection that ends with those replies.
+func (o *output) mute() {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	for _, h := range o.late {
+		o.count(-len(h.b), -1)
+	}
+	o.muted, o.late = true, nil
 }
 
 // startHeld starts the second goroutine, if it does not run.

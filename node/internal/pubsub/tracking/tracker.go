@@ -89,6 +89,8 @@ func (t *Tracker) start(s *State, prefixes [][]byte) {
 	c := s.client
 	if old := c.State(); old != nil {
 		s.prefixes, s.memory = old.prefixes, old.memory
+	} else if earlier := t.clients[c.ID()]; earlier != nil { // of a resumed connection's last link
+		t.unregister(earlier)
 	}
 	if t.clients == nil {
 		t.clients = map[int64]*State{}
@@ -121,10 +123,15 @@ func (t *Tracker) Stop(s *State) {
 	if s == nil {
 		return
 	}
+	if s.client.SetState(nil); t.clients[s.client.ID()] == s {
+		t.unregister(s)
+	}
+}
+
+func (t *Tracker) unregister(s *State) {
 	for p := range s.prefixes {
 		t.table.Unfollow(s.client.ID(), p)
 	}
-	s.client.SetState(nil)
 	delete(t.clients, s.client.ID())
 	if !t.Active() {
 		t.table.Forget()
