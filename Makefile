@@ -61,8 +61,8 @@ faults: tools ## break a cluster in every way and judge what clients saw (DURATI
 	@go run ./internal/test/faults $(call flag,duration,DURATION) $(call flag,seed,SEED) $(call flag,rounds,ROUNDS) $(call flag,laps,LAPS) \
 		$(call flag,scale,SCALE) $(call flag,think,THINK) $(call flag,zones,ZONES) $(call flag,shards,SHARDS) $(call flag,etcds,ETCDS) $(call flag,only,ONLY) $(call flag,broken,BROKEN) $(ARGS)
 
-crashes: tools ## counters and job queues behind a sidecar through crashes of the primary; lists repeated jobs (ROUNDS=100)
-	REDOUBT_TEST_ROUNDS=$(or $(ROUNDS),100) go test -count=1 -v -parallel 2 -timeout 0 -run TestCrashesAreInvisible ./internal/test/clients -sidecar
+crashes: tools ## counters, job queues and caches behind a sidecar through crashes of the primary; lists repeated jobs (ROUNDS=100 ONLY=regexp)
+	REDOUBT_TEST_ROUNDS=$(or $(ROUNDS),100) go test -count=1 -v -parallel 2 -timeout 0 -run 'TestCrashesAreInvisible.*($(ONLY))' ./internal/test/clients -sidecar
 
 failover: tools ## how long clients behind a relay wait when a process, a machine or a zone fails (ROUNDS=7)
 	REDOUBT_TEST_ROUNDS=$(ROUNDS) go test -count=1 -v -timeout 0 -run TestFailoverTimes ./internal/test/clients -failover

@@ -53,7 +53,7 @@ const allCommands = "ping,set,get,incr,lpush,rpush,lpop,rpop,sadd,hset,spop,zadd
 // otherOps are the remaining names in -ops.
 var otherOps = map[string][]string{
 	"zones": {opZones}, "mix": {opMix}, "get-tls": {opGetTLS}, "forwarded": {opGetForwarded, opSetForwarded}, "bullmq": {opBullMQ},
-	"proxy": {opProxy}, "cluster": {opCluster}, "migration": {opMigration}, "etcds": {opEtcds}, "regions": {opRegions},
+	"proxy": {opProxy}, "relay": {opRelay}, "cluster": {opCluster}, "migration": {opMigration}, "etcds": {opEtcds}, "regions": {opRegions},
 }
 
 // parseOps reads -ops.

@@ -9,6 +9,7 @@
 // same reference servers, and each with two replicas and WAIT 2 after its writes, which is as durable. A pipeline ends
 // with one WAIT, which favours the reference. Ratios refer to the faster reference server of each row.
 //
+// -ops relay measures small requests next to large ones, short connections, and a crash with thousands of clients.
 // -ops proxy compares redoubt relay, with and without resumption, with HAProxy in front of the same node.
 //
 // -ops cluster compares cluster mode with a standalone node: GET, SET and memory per key. -ops migration moves slots
@@ -51,38 +52,39 @@ import (
 // config is the command line.
 type config struct {
 	options
-	sets        []string
-	redisOnly   bool
-	memory      bool
-	encrypted   bool
-	fresh       bool
-	scripts     bool
-	json        bool
-	sweep       *regexp.Regexp // selects the rows of the sweep; nil: no sweep
-	peak        *regexp.Regexp // selects the rows of peak memory; nil: none
-	scale       float64        // multiplies the data of peak and churn
-	churn       time.Duration  // how long a node's data keeps changing at maxmemory; 0: not at all
-	vectors     int            // in the vector indexes; 0: they are not measured
-	gcKeys      int            // strings; 0, and no gcHashes: no look at garbage collection
-	gcHashes    int
-	loadKeys    int   // of the files that are loaded; 0: none
-	search      []int // numbers of documents in a search index
-	searchQuick bool
-	starts      []int         // MB of data that nodes start with
-	snapshots   []int         // MB of data that snapshots are created of
-	verifyMB    int           // of data that is verified; 0: none
-	idle        int           // connections that say nothing; 0: no look at them
-	sustain     time.Duration // how long to write without a pause; 0: not at all
-	repeat      time.Duration // for measurements that the host has disturbed
-	zoneLatency time.Duration // one way
-	zoneRate    int           // writes a second
-	migrateMB   int           // that -ops migration moves
-	etcdCapMB   int           // a second, for -ops etcds
-	regionMB    []int         // of data in the switchovers of -ops regions
-	nodeFlags   []string
-	etcdFlags   []string
-	redoubt     string
-	dir         string
+	sets         []string
+	redisOnly    bool
+	memory       bool
+	encrypted    bool
+	fresh        bool
+	scripts      bool
+	json         bool
+	sweep        *regexp.Regexp // selects the rows of the sweep; nil: no sweep
+	peak         *regexp.Regexp // selects the rows of peak memory; nil: none
+	scale        float64        // multiplies the data of peak and churn
+	churn        time.Duration  // how long a node's data keeps changing at maxmemory; 0: not at all
+	vectors      int            // in the vector indexes; 0: they are not measured
+	gcKeys       int            // strings; 0, and no gcHashes: no look at garbage collection
+	gcHashes     int
+	loadKeys     int   // of the files that are loaded; 0: none
+	search       []int // numbers of documents in a search index
+	searchQuick  bool
+	starts       []int         // MB of data that nodes start with
+	snapshots    []int         // MB of data that snapshots are created of
+	verifyMB     int           // of data that is verified; 0: none
+	idle         int           // connections that say nothing; 0: no look at them
+	sustain      time.Duration // how long to write without a pause; 0: not at all
+	repeat       time.Duration // for measurements that the host has disturbed
+	zoneLatency  time.Duration // one way
+	zoneRate     int           // writes a second
+	stormClients int
+	migrateMB    int   // that -ops migration moves
+	etcdCapMB    int   // a second, for -ops etcds
+	regionMB     []int // of data in the switchovers of -ops regions
+	nodeFlags    []string
+	etcdFlags    []string
+	redoubt      string
+	dir          string
 }
 
 const (
@@ -119,9 +121,10 @@ func parseFlags(args []string, usage io.Writer) (config, error) {
 	f.IntVar(&c.keys, "keys", 100_000, "different keys")
 	f.IntVar(&c.size, "size", 64, "bytes of a value")
 	f.StringVar(&sets, "sets", sets, "which servers: single (one etcd member), three (three etcd members)")
-	f.StringVar(&ops, "ops", ops, "which loads: zones, mix, get-tls, forwarded, proxy, bullmq, cluster, migration, etcds, regions, redis-benchmark's (get, lpush, zadd, ...), or commands for all of the latter")
+	f.StringVar(&ops, "ops", ops, "which loads: zones, mix, get-tls, forwarded, proxy, relay, bullmq, cluster, migration, etcds, regions, redis-benchmark's (get, lpush, zadd, ...), or commands for all of the latter")
 	f.DurationVar(&c.zoneLatency, "zone-latency", time.Millisecond, "one-way latency between zones, for -ops zones")
 	f.IntVar(&c.zoneRate, "zone-rate", 2000, "writes per second, for -ops zones")
+	f.IntVar(&c.stormClients, "storm", 9000, "connections in the crash of -ops relay")
 	f.IntVar(&c.migrateMB, "migrate", 1024, "MiB of values to move, for -ops migration")
 	f.IntVar(&c.etcdCapMB, "etcd-cap", 5, "bandwidth of each etcd in MB/s, for the capped rows of -ops etcds")
 	f.Func("region-mb", "MB of data in the switchovers of -ops regions (default 100,1000)", numbers(&c.regionMB))
@@ -248,6 +251,11 @@ func run(ctx context.Context, c config, out, progress io.Writer) error {
 		}
 		if slices.Contains(c.ops, opProxy) && !c.redisOnly {
 			if err := b.withServers(h, func() error { return b.runProxy(ctx, h, c, out) }); err != nil {
+				return err
+			}
+		}
+		if slices.Contains(c.ops, opRelay) && !c.redisOnly {
+			if err := b.runRelay(ctx, h, c, out); err != nil {
 				return err
 			}
 		}

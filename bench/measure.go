@@ -22,6 +22,7 @@ const (
 	opZones        = "zones" // this and the following have tables of their own
 	opCluster      = "cluster"
 	opProxy        = "proxy"
+	opRelay        = "relay"
 	opMigration    = "migration"
 	opEtcds        = "etcds"
 	opRegions      = "regions"
@@ -61,7 +62,7 @@ type options struct {
 func (o options) cases(extra ...string) []benchCase {
 	var cases []benchCase
 	for _, op := range append(append([]string(nil), o.ops...), extra...) {
-		if op == opZones || op == opCluster || op == opProxy || op == opMigration || op == opEtcds || op == opRegions || op == opBullMQ {
+		if op == opZones || op == opCluster || op == opProxy || op == opRelay || op == opMigration || op == opEtcds || op == opRegions || op == opBullMQ {
 			continue
 		}
 		for _, p := range o.pipelines {

@@ -28,13 +28,13 @@ func startCluster(t *testing.T) *testCluster {
 	return startClusterOf(t, cluster.NodeOptions{})
 }
 
-// startClusterOf is startCluster with another version or lease.
+// startClusterOf is startCluster with another version, lease or flags.
 func startClusterOf(t *testing.T, o cluster.NodeOptions) *testCluster {
 	t.Helper()
 	c := &testCluster{cluster.Start(t, clusterName, 3), t, testenv.NewTLS(t)}
 	c.Username, c.Password = username, password
 	users := c.tls.Write("users.acl", fmt.Appendf(nil, "user default off\nuser %s on ~* &* +@all #%x\n", username, sha256.Sum256([]byte(password))))
-	o.TLS, o.PrimaryPort, o.SentinelPort, o.Flags = c.tls, true, true, []string{"--aclfile", users}
+	o.TLS, o.PrimaryPort, o.SentinelPort, o.Flags = c.tls, true, true, append([]string{"--aclfile", users}, o.Flags...)
 	for range 3 {
 		c.StartNode(o)
 	}

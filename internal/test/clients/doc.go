@@ -15,5 +15,5 @@
 // sharded_test.go proves docs/operating/cluster-mode.md: the cluster clients of those libraries, of rueidis and of
 // Valkey GLIDE, and BullMQ, go through resharding and planned failovers on `redoubt dev`.
 //
-// `make crashes` runs exactly_once_test.go at length, and `make failover` measures failover times (failover_test.go).
+// `make crashes` runs exactly_once_test.go and sessions_test.go at length, and `make failover` measures failover times (failover_test.go).
 package clients
