@@ -64,12 +64,11 @@ func (b *bencher) runProxy(ctx context.Context, h *testenv.Program, c config, ou
 				millis(r.P50), millis(r.P99), micros(r.ServerCPU), micros(r.AllCPU), r.LogBytes)
 		}
 	}
-	return nil
+	return reportLogBytes(ctx, node, relay, out)
 }
 
 // through sets resume-connections for a way to the node, and adds to a load's samples what it has logged.
 func through(way string, node *server, load contestant) contestant {
-	const logged = "redoubt_commit_group_bytes_sum"
 	resume := "yes"
 	if way == viaPlain {
 		resume = "no"
@@ -79,14 +78,14 @@ func through(way string, node *server, load contestant) contestant {
 			return sample{}, err
 		}
 		var before, after float64
-		if err := node.scrape(ctx, map[string]*float64{logged: &before}); err != nil {
+		if err := node.scrape(ctx, map[string]*float64{loggedBytes: &before}); err != nil {
 			return sample{}, err
 		}
 		s, err := load.run(ctx, requests)
 		if err != nil {
 			return sample{}, err
 		}
-		err = node.scrape(ctx, map[string]*float64{logged: &after})
+		err = node.scrape(ctx, map[string]*float64{loggedBytes: &after})
 		s.LogBytes = (after - before) / float64(s.Requests)
 		return s, err
 	}}

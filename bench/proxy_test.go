@@ -30,4 +30,14 @@ func TestProxy(t *testing.T) {
 			t.Errorf("a SET has logged less than its value:%s", row[0])
 		}
 	}
+	rows := regexp.MustCompile(`(?m)^.* ([+-]\d+) \|$`).FindAllStringSubmatch(out.String(), -1)
+	if len(rows) < len(storedReplyLoads) {
+		t.Fatalf("no log bytes of stored replies in\n%s", &out)
+	}
+	for _, row := range rows {
+		t.Log(row[0])
+		if more, _ := strconv.Atoi(row[1]); more > maxExtraLogBytes {
+			t.Errorf("the relay logs %d more bytes per request", more)
+		}
+	}
 }

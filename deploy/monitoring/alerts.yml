@@ -386,6 +386,15 @@ groups:
             Look for leaked connections with `CLIENT LIST`, or raise `maxclients` and the open file limit.
           runbook: docs/operating/monitoring.md#redoubtclientsnearlimit
 
+      - alert: RedoubtConnectionsNotResumed
+        expr: sum by (cluster, reason) (increase(redoubt_forwarded_closed_total{reason!~"session_state|client_gone"}[10m])) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "Forwarded connections were closed instead of resumed ({{ $labels.reason }}){{ with $labels.cluster }} in {{ . }}{{ end }}"
+          description: >-
+            Their clients may have repeated a write or lost a reply.
+          runbook: docs/operating/monitoring.md#redoubtconnectionsnotresumed
+
       - alert: RedoubtSnapshotOld
         expr: |
           (

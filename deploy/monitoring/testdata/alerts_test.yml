@@ -288,6 +288,19 @@ tests:
         eval_time: 5m
         exp_samples: [{labels: '{cluster="bad"}', value: 1}]
 
+  - name: ConnectionsNotResumed
+    interval: 1m
+    input_series:
+      - {series: 'redoubt_forwarded_closed_total{job="redoubt",instance="bad-a",cluster="bad",reason="too_large"}', values: 0x4 1x30}
+      - {series: 'redoubt_forwarded_closed_total{job="redoubt",instance="good-a",cluster="good",reason="too_large"}', values: 3x35}
+      - {series: 'redoubt_forwarded_closed_total{job="redoubt",instance="good-a",cluster="good",reason="session_state"}', values: 0x4 9x30}
+    promql_expr_test:
+      - expr: group by (cluster) (ALERTS{alertname="RedoubtConnectionsNotResumed",alertstate="firing"})
+        eval_time: 5m
+        exp_samples: [{labels: '{cluster="bad"}', value: 1}]
+      - expr: group by (cluster) (ALERTS{alertname="RedoubtConnectionsNotResumed",alertstate="firing"})
+        eval_time: 16m
+
   - name: SnapshotOld
     interval: 1m
     input_series:
