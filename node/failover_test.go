@@ -184,7 +184,7 @@ func TestBlockedCommandsKeepTheirTimeout(t *testing.T) {
 	})
 }
 
-// An open transaction moves, and an open WATCH moves as one that has failed.
+// An open transaction moves, and so does an open WATCH.
 func TestTransactionsMove(t *testing.T) {
 	eachPair(t, nil, func(t *testing.T, p *pair) {
 		p.prepare(func(way string, c *commandtest.Talker) {
@@ -194,10 +194,14 @@ func TestTransactionsMove(t *testing.T) {
 			expectReply(t, c, "+QUEUED")
 			expectReply(t, c, "[:1 :2]")
 		})
-		var watching, spoiled []*commandtest.Talker
+		var unaffected, watching, spoiled []*commandtest.Talker
 		p.eachWay(func(_ string, c *commandtest.Talker) {
 			c.Expect([2]string{"WATCH w", "+OK"})
 			watching = append(watching, c)
+		})
+		p.eachWay(func(_ string, c *commandtest.Talker) {
+			c.Expect([2]string{"WATCH unchanged", "+OK"})
+			unaffected = append(unaffected, c)
 		})
 		p.eachWay(func(_ string, c *commandtest.Talker) {
 			c.Expect([2]string{"MULTI", "+OK"}, [2]string{"INCR w", "+QUEUED"})
@@ -205,6 +209,9 @@ func TestTransactionsMove(t *testing.T) {
 			spoiled = append(spoiled, c)
 		})
 		p.failOver()
+		for _, c := range unaffected {
+			c.Expect([2]string{"MULTI", "+OK"}, [2]string{"INCR w", "+QUEUED"}, [2]string{"DEL w", "+QUEUED"}, [2]string{"EXEC", "[:1 :1]"})
+		}
 		for _, c := range watching {
 			c.Expect([2]string{"MULTI", "+OK"}, [2]string{"INCR w", "+QUEUED"}, [2]string{"EXEC", "*-1"})
 			c.Expect([2]string{"WATCH w", "+OK"}, [2]string{"MULTI", "+OK"}, [2]string{"EXEC", "*0"})

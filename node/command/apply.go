@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/redoubtdb/redoubt/internal/base/broken"
+	"github.com/redoubtdb/redoubt/internal/storage/replyset"
 	"github.com/redoubtdb/redoubt/node/keyspace"
 	"github.com/redoubtdb/redoubt/node/resp"
 	"github.com/redoubtdb/redoubt/wal"
@@ -29,12 +30,15 @@ type Replayer struct {
 	table *Table
 	ctx   Ctx
 	out   resp.Writer
+
+	resolver replyset.Resolver
+	values   Values
 }
 
 // NewReplayer returns a Replayer that changes ks. The listener hears of the
 // changes as it would on the primary; it may be nil.
 func NewReplayer(t *Table, ks *keyspace.Keyspace, l Listener) *Replayer {
-	r := &Replayer{table: t, ctx: Ctx{KS: ks, Mode: Replay, Listener: l}}
+	r := &Replayer{table: t, ctx: Ctx{KS: ks, Mode: Replay, Listener: l}, values: Values{KS: ks}}
 	r.ctx.Out, r.out.Later = &r.out, true // and never filled: nobody reads the replies
 	return r
 }
@@ -50,8 +54,20 @@ func (r *Replayer) Apply(effects []wal.Effect) error {
 	if len(effects) > 0 && IsMigration(effects[0].Args) {
 		defer r.silence()()
 	}
+	change, referring := referringChange(effects)
+	if referring >= 0 {
+		r.resolver.Begin(change)
+	}
 	for i := range effects {
 		e := &effects[i]
+		if i <= referring {
+			r.values.next = e.Args
+			r.resolver.Read(&r.values, i)
+			r.values.next = nil
+		}
+		if i == referring && c.KS.Replies().Apply(r.resolver.End()) {
+			continue
+		}
 		if IsRepliesEffect(e.Args) && applyStateEffect(c.KS, e.Args) { // too frequent for a failed lookup
 			continue
 		}

@@ -101,6 +101,7 @@ type Ctx struct {
 
 	Listener Listener   // may be nil
 	Blocker  Blocker    // lets the client wait; nil where nobody may
+	Referrer Referrer   // may be nil
 	Rand     *rand.Rand // seeded at first use when nil
 	Stats    *Stats     // may be nil
 

@@ -1,6 +1,7 @@
 package command
 
 import (
+	"github.com/redoubtdb/redoubt/internal/storage/replyset"
 	"github.com/redoubtdb/redoubt/node/keyspace"
 	"github.com/redoubtdb/redoubt/node/resp"
 )
@@ -56,7 +57,16 @@ func hashRows() []*Command {
 
 func cmdHGet(c *Ctx) {
 	if h, ok := c.readHash(c.Args[1]); ok {
-		c.elementOrNull(c.field(h))
+		c.meet(h, c.Args[2:], 1)
+		c.fieldValue(h, c.Args[2])
+	}
+}
+
+// fieldValue answers the value of a field that the command has met. h is the hash of its first argument, or nil.
+func (c *Ctx) fieldValue(h *keyspace.Hash, name []byte) {
+	from := len(c.Out.B)
+	if c.elementOrNull(c.live(h).Get(name)); c.Referrer != nil {
+		c.refer(from, replyset.Source{Kind: replyset.Field, Key: c.Args[1], Field: name})
 	}
 }
 
@@ -71,7 +81,7 @@ func (c *Ctx) fieldValues(h *keyspace.Hash, names [][]byte) {
 	c.meet(h, names, 1)
 	c.Out.Array(len(names))
 	for _, name := range names {
-		c.elementOrNull(c.live(h).Get(name))
+		c.fieldValue(h, name)
 	}
 }
 
@@ -81,11 +91,15 @@ func cmdHGetAll(c *Ctx) {
 		return
 	}
 	c.Out.Map(c.live(h).Len())
+	from := len(c.Out.B)
 	c.live(h).Each(func(name, value []byte) bool {
 		c.Out.Element(name)
 		c.Out.Element(value)
 		return true
 	})
+	if !c.live(h).Hides() {
+		c.refer(from, replyset.Source{Kind: replyset.Hash, Key: c.Args[1]})
+	}
 }
 
 func cmdHKeys(c *Ctx) {

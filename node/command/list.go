@@ -142,9 +142,7 @@ func popEnd(c *Ctx, front bool) {
 	case many:
 		c.pop(key, l, front, count)
 	default:
-		it := l.Iterate(front)
-		c.nextElement(&it)
-		c.dropped(key, l, front, 1)
+		c.popElements(key, l, front, 1)
 	}
 }
 
@@ -156,10 +154,16 @@ func (c *Ctx) positive(i int, e Error) (int64, bool) { return c.atLeast(i, 0, e)
 func (c *Ctx) pop(key []byte, l *keyspace.List, front bool, count int64) {
 	n := int(min(count, int64(l.Len())))
 	c.Out.Array(n)
-	it := l.Iterate(front)
+	c.popElements(key, l, front, n)
+}
+
+// popElements answers and removes n elements at one end. There are so many.
+func (c *Ctx) popElements(key []byte, l *keyspace.List, front bool, n int) {
+	it, from := l.Iterate(front), len(c.Out.B)
 	for range n {
 		c.nextElement(&it)
 	}
+	c.referElements(from, key, front, n)
 	c.dropped(key, l, front, n)
 }
 

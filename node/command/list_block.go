@@ -35,9 +35,7 @@ func blockingListPop(c *Ctx, front bool) {
 	blockingPop(c, keyspace.TypeList, func(key []byte, l *keyspace.List) {
 		c.Out.Array(2)
 		c.Out.Bulk(key)
-		it := l.Iterate(front)
-		c.nextElement(&it)
-		c.dropped(key, l, front, 1)
+		c.popElements(key, l, front, 1)
 	})
 }
 

@@ -49,10 +49,11 @@ func move(c *Ctx, from, to bool) {
 
 // move moves an element of src, which is not empty, and answers it.
 func (c *Ctx) move(src *keyspace.List, from, to bool) {
-	srcKey, dstKey := c.Args[1], c.Args[2]
+	srcKey, dstKey, reply := c.Args[1], c.Args[2], len(c.Out.B)
 	if bytes.Equal(srcKey, dstKey) {
 		c.overwrites(dstKey)
 		c.Out.Element(src.Rotate(from, to))
+		c.referElements(reply, srcKey, from, 1)
 		c.Changed(EventList, listEvent(to, "push"), srcKey)
 		c.event(EventList, listEvent(from, "pop"), srcKey)
 		c.Effect(wordLMOVE, srcKey, dstKey, endWord(from), endWord(to))
@@ -62,7 +63,6 @@ func (c *Ctx) move(src *keyspace.List, from, to bool) {
 	if !ok {
 		return
 	}
-	c.Effect(wordLMOVE, srcKey, dstKey, endWord(from), endWord(to))
 	if dst == nil {
 		dst, _ = c.db().ListForWrite(dstKey)
 	}
@@ -72,6 +72,8 @@ func (c *Ctx) move(src *keyspace.List, from, to bool) {
 	dst.Push(to, e)
 	large.Unshare(e)
 	c.Out.Element(e)
+	c.referElements(reply, srcKey, from, 1)
+	c.Effect(wordLMOVE, srcKey, dstKey, endWord(from), endWord(to))
 	c.Changed(EventList, listEvent(to, "push"), dstKey)
 	c.removed(srcKey, src, from, 1)
 }

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/redoubtdb/redoubt/internal/base/large"
+	"github.com/redoubtdb/redoubt/internal/storage/replyset"
 	"github.com/redoubtdb/redoubt/node/keyspace"
 )
 
@@ -41,10 +42,13 @@ func popOne(c *Ctx) {
 		return
 	}
 	m, _ := s.Random(c.rng())
+	from := len(c.Out.B)
 	c.Out.Element(m)
 	if s.Len() == 1 {
+		c.refer(from, replyset.Source{Kind: replyset.Members, Key: key})
 		c.Effect(wordDEL, key)
 	} else {
+		c.refer(from, replyset.Source{Kind: replyset.Removed})
 		c.endRemoval(c.beginEffect(wordSREM, key, m))
 	}
 	s.Remove(m)
@@ -55,7 +59,7 @@ func popOne(c *Ctx) {
 // popMembers answers count members, or all there are, and removes them. A reply that
 // the client cannot get, beyond its own limit or limit bytes, removes nothing.
 func popMembers(c *Ctx, s *keyspace.Set, count int64, limit int) {
-	key := c.Args[1]
+	key, reply := c.Args[1], len(c.Out.B)
 	switch {
 	case s == nil || count == 0:
 		c.Out.Set(0)
@@ -63,6 +67,7 @@ func popMembers(c *Ctx, s *keyspace.Set, count int64, limit int) {
 		if c.wholeSet(s); c.Out.Over {
 			return
 		}
+		c.refer(c.afterHeader(reply), replyset.Source{Kind: replyset.Members, Key: key})
 		c.Effect(wordDEL, key)
 		c.db().Delete(key)
 		c.Changed(EventSet, "spop", key)
@@ -73,7 +78,9 @@ func popMembers(c *Ctx, s *keyspace.Set, count int64, limit int) {
 			s.AddAll(popped)
 			return
 		}
+		from := c.afterHeader(reply)
 		for batch := range slices.Chunk(popped, popBatch) {
+			from = c.referRemoved(from, batch)
 			c.endRemoval(append(c.beginEffect(wordSREM, key), batch...))
 		}
 		c.Changed(EventSet, "spop", key)

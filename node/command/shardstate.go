@@ -37,11 +37,24 @@ var wordReplies = []byte(effectReplies)
 
 // LogReplies adds the change of a connection's record to a unit.
 func LogReplies(u *wal.Unit, c replyset.Change) {
-	if len(c.Session) == 0 {
-		u.Add(0, wordReplies, c.Update)
-	} else {
+	switch {
+	case len(c.References) > 0:
+		u.Add(0, wordReplies, c.Update, c.Session, c.References)
+	case len(c.Session) > 0:
 		u.Add(0, wordReplies, c.Update, c.Session)
+	default:
+		u.Add(0, wordReplies, c.Update)
 	}
+}
+
+// referringChange finds the effect of LogReplies that has references. A unit has at most one. at is -1 if it has none.
+func referringChange(effects []wal.Effect) (_ replyset.Change, at int) {
+	for i := range effects {
+		if args := effects[i].Args; len(args) == 4 && IsRepliesEffect(args) {
+			return replyset.Change{Update: args[1], Session: args[2], References: args[3]}, i
+		}
+	}
+	return replyset.Change{}, -1
 }
 
 // IsRepliesEffect reports whether an effect is that of LogReplies.

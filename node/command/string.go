@@ -1,6 +1,7 @@
 package command
 
 import (
+	"github.com/redoubtdb/redoubt/internal/storage/replyset"
 	"github.com/redoubtdb/redoubt/node/keyspace"
 )
 
@@ -86,16 +87,19 @@ func stringRows() []*Command {
 
 func cmdGet(c *Ctx) {
 	if s, found, ok := c.readString(c.Args[1]); ok {
-		c.stringOrNull(s, found)
+		c.stringOrNull(c.Args[1], s, found)
 	}
 }
 
 // stringOrNull answers a key's string, or that there is none.
-func (c *Ctx) stringOrNull(s []byte, found bool) {
-	if found {
-		c.Out.Part(s, 0, len(s))
-	} else {
+func (c *Ctx) stringOrNull(key, s []byte, found bool) {
+	if !found {
 		c.Out.Null()
+		return
+	}
+	from := len(c.Out.B)
+	if c.Out.Part(s, 0, len(s)); c.Referrer != nil {
+		c.refer(from, replyset.Source{Kind: replyset.String, Key: key})
 	}
 }
 
@@ -112,7 +116,7 @@ func cmdMGet(c *Ctx) {
 	for _, key := range c.Args[1:] {
 		ref, found := c.LookupRead(key)
 		if found && ref.Type() == keyspace.TypeString {
-			c.stringOrNull(ref.Str(), true)
+			c.stringOrNull(key, ref.Str(), true)
 		} else {
 			c.Out.Null()
 		}

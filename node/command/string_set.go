@@ -179,7 +179,7 @@ func cmdSet(c *Ctx) {
 	switch {
 	case !ok:
 	case so.get || !met:
-		c.stringOrNull(old, found)
+		c.stringOrNull(key, old, found)
 	default:
 		c.Out.OK()
 	}
@@ -260,7 +260,7 @@ func cmdGetSet(c *Ctx) {
 	if !ok {
 		return
 	}
-	c.stringOrNull(old, found)
+	c.stringOrNull(key, old, found)
 	c.overwrites(key)
 	c.store(key, c.Args[2], keyspace.NoExpire)
 }
@@ -271,7 +271,7 @@ func cmdGetDel(c *Ctx) {
 	if !ok {
 		return
 	}
-	c.stringOrNull(old, found)
+	c.stringOrNull(key, old, found)
 	if found {
 		c.deleteKey(key)
 	}
@@ -302,7 +302,7 @@ func cmdGetEX(c *Ctx) {
 	if !ok {
 		return
 	}
-	c.stringOrNull(s, true)
+	c.stringOrNull(key, s, true)
 	switch {
 	case so.form != expireNone:
 		c.expireKey(key, at)

@@ -3,6 +3,7 @@ package command
 import (
 	"math"
 
+	"github.com/redoubtdb/redoubt/internal/storage/replyset"
 	"github.com/redoubtdb/redoubt/node/keyspace"
 )
 
@@ -116,6 +117,7 @@ func zpop(c *Ctx, key []byte, z *keyspace.ZSet, n int, highest, nested bool) {
 	if highest {
 		event, rank, each = "zpopmax", z.Len()-n, z.RangeBack
 	}
+	from := len(c.Out.B)
 	each(rank, n, func(member []byte, score float64) bool {
 		if nested {
 			c.Out.Array(2)
@@ -124,6 +126,8 @@ func zpop(c *Ctx, key []byte, z *keyspace.ZSet, n int, highest, nested bool) {
 		c.Out.Double(score)
 		return true
 	})
+	style := styleIf(highest, replyset.Reversed) | styleIf(nested, replyset.Paired) | styleIf(c.Out.Proto >= 3, replyset.RESP3)
+	c.refer(from, replyset.Source{Kind: replyset.Ranks, Key: key, Count: n, Style: style})
 	c.effectRemoved(key, z, rank, n)
 	z.DelRange(rank, n)
 	c.removedMembers(event, key)

@@ -72,9 +72,11 @@ const (
 	KeyedLogins = 13
 	// KeyFiles brought files with several master keys. It shares its level with KeyedLogins.
 	KeyFiles = KeyedLogins
+	// References brought records of forwarded connections that name stored values instead of copying them.
+	References = 14
 
 	// newest is the last row of table.
-	newest = KeyedLogins
+	newest = References
 )
 
 var table = []Level{
@@ -91,6 +93,7 @@ var table = []Level{
 	{Regions, "the entry that ends a log and names the next region, a shard's mode in etcd"},
 	{ShortCursors, "scan cursors that fit in 31 bits"},
 	{KeyedLogins, "login proofs that depend on the data key, files with several master keys"},
+	{References, "references to stored values in the replies of forwarded connections"},
 }
 
 // Level is a step in what is written.

@@ -17,15 +17,16 @@ type Journal struct {
 	ID      uint64
 	In, Out uint64 // after the last finished command
 
-	acked    uint64
-	unlogged []byte // replies that end at Out
+	acked      uint64
+	unlogged   []byte     // replies that end at Out
+	references references // into those, and into the reply of the running command
 
 	session      []byte // kept until the relay has it
 	sessionUntil uint64 // the relay has the current session once it acknowledges this offset
 }
 
 // Memory is what the Journal holds, in bytes.
-func (j *Journal) Memory() int { return cap(j.unlogged) + len(j.session) }
+func (j *Journal) Memory() int { return cap(j.unlogged) + len(j.session) + j.references.memory() }
 
 // Ack notes that the relay will not resume from before a reply offset.
 func (j *Journal) Ack(out uint64) { j.acked = max(j.acked, min(out, j.Out)) }
@@ -47,9 +48,12 @@ func (j *Journal) SetSession(b []byte) {
 }
 
 // Skip counts n bytes of output that are not stored. Nor are the replies before them.
-func (j *Journal) Skip(n int) { j.Out, j.unlogged = j.Out+uint64(n), nil }
+func (j *Journal) Skip(n int) {
+	j.Out, j.unlogged = j.Out+uint64(n), nil
+	j.references.keep(j.Out, j.Out)
+}
 
-// Unlogged is how many bytes of earlier replies the next Write logs.
+// Unlogged is how many bytes of earlier replies the next Write stores.
 func (j *Journal) Unlogged() int { return j.unacked(len(j.unlogged), j.Out) }
 
 // Read notes a command that logs nothing, and ends at request offset in.
@@ -65,6 +69,7 @@ func (j *Journal) Read(in uint64, reply []byte) {
 	}
 	j.keepUnlogged(keep)
 	j.Out, j.unlogged = j.Out+uint64(len(reply)), append(j.unlogged, reply...)
+	j.references.keep(j.Out-uint64(len(j.unlogged)), j.Out)
 }
 
 // keepUnlogged drops all but the last n bytes of the unlogged replies.
@@ -105,5 +110,9 @@ func (j *Journal) Write(s *Set, in uint64, reply, buf []byte) Change {
 	c.Update = append(append(appendHead(buf, j.ID, j.In-was.In, j.Out-was.Out, keep), j.unlogged...), reply...)
 	j.keepUnlogged(0)
 	s.Apply(c)
+	if j.references.keep(j.Out-uint64(added), j.Out); len(j.references.list) > 0 {
+		c = j.references.replace(c, added, j.Out)
+		j.references.keep(j.Out, j.Out)
+	}
 	return c
 }

@@ -20,6 +20,21 @@
 //
 // A second word replaces the session. A snapshot has the generation's number, and for each record its ID, then as
 // uvarints its age in generations, both offsets and the session's length, then the session and the replies.
+//
+// # References
+//
+// From level.References, a change omits the parts of its replies that are stored values. Each node reads them from its
+// own data while it applies the unit (Resolver). The second word may then be empty. The third has an 8-byte checksum of
+// the values, and for each:
+//
+//	uvarint   how many logged reply bytes lie between the previous value and this one
+//	uvarint   how many of the unit's effects precede the state that has it
+//	1 byte    its Kind and Style
+//	uvarints  its database, its count, and the lengths of its key and field
+//	bytes     the key and the field
+//
+// A replay that lacks a value, such as that of a snapshot builder, keeps the record's offsets without its replies. A
+// connection that needs those is closed.
 package replyset
 
 import (
@@ -27,6 +42,8 @@ import (
 	"iter"
 	"maps"
 	"slices"
+
+	"github.com/redoubtdb/redoubt/internal/base/broken"
 )
 
 const (
@@ -88,17 +105,25 @@ func (s *Set) Reset(generation uint64) { *s = Set{generation: generation} }
 
 // Change is one write's update of a record, as it is logged.
 type Change struct {
-	Update  []byte
-	Session []byte // empty: there is no second word
+	Update     []byte
+	Session    []byte // may be empty
+	References []byte // empty: Update has all bytes of the replies
 }
 
 // Apply copies a change into the Set, and reports whether it is well formed. Tools that replay only a part of the log
-// may lack the record that it continues. That is no error, because they resume no connection.
+// may lack the record that it continues. That is no error, because they resume no connection. A change that still
+// has references leaves the record without replies.
 func (s *Set) Apply(c Change) bool {
 	var in, out, keep uint64
 	id, replies, ok := parse(c.Update, &in, &out, &keep)
 	if !ok {
 		return false
+	}
+	if len(c.References) > 0 {
+		if broken.Is(broken.UnresolvedSkipped) {
+			return true
+		}
+		keep, replies = keep&1, nil
 	}
 	r := s.renew(id)
 	s.current -= r.memory()
@@ -176,7 +201,10 @@ func (s *Set) Load(b []byte) bool {
 }
 
 func appendHead(b []byte, id uint64, numbers ...uint64) []byte {
-	b = binary.BigEndian.AppendUint64(b, id)
+	return appendNumbers(binary.BigEndian.AppendUint64(b, id), numbers...)
+}
+
+func appendNumbers(b []byte, numbers ...uint64) []byte {
 	for _, n := range numbers {
 		b = binary.AppendUvarint(b, n)
 	}
@@ -188,13 +216,17 @@ func parse(b []byte, numbers ...*uint64) (id uint64, rest []byte, ok bool) {
 	if len(b) < idSize {
 		return 0, nil, false
 	}
-	id, rest = binary.BigEndian.Uint64(b), b[idSize:]
+	rest, ok = parseNumbers(b[idSize:], numbers...)
+	return binary.BigEndian.Uint64(b), rest, ok
+}
+
+func parseNumbers(b []byte, numbers ...*uint64) (rest []byte, ok bool) {
 	for _, p := range numbers {
-		n, size := binary.Uvarint(rest)
+		n, size := binary.Uvarint(b)
 		if size <= 0 {
-			return 0, nil, false
+			return nil, false
 		}
-		*p, rest = n, rest[size:]
+		*p, b = n, b[size:]
 	}
-	return id, rest, true
+	return b, true
 }

@@ -36,7 +36,7 @@ func (c *config) variants() ([]broken.Info, error) {
 func (c *config) selects(v broken.Variant) bool {
 	switch c.broken {
 	case "all":
-		simulatedOnly := v.Staged() || v.Enumerated() && scenarioFor(v) == ""
+		simulatedOnly := v.Staged() || v.Scripted() || v.Enumerated() && scenarioFor(v) == ""
 		return !simulatedOnly && v.Sharded() == (c.shards > 0)
 	case "resumption":
 		return scenarioFor(v) != ""

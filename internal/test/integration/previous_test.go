@@ -179,6 +179,19 @@ func (u *rollingUpgrade) crash(primary *cluster.Node, program string) {
 	u.restartAs(primary, program)
 }
 
+// doomedTransactions leaves a watch whose key has changed, and a spoiled transaction. Whichever versions carry them,
+// check must find that neither runs.
+func (u *rollingUpgrade) doomedTransactions(n *cluster.Node) (check func()) {
+	watcher, spoiled := commandtest.Talk(u.t, n.PrimaryAddr), commandtest.Talk(u.t, n.PrimaryAddr)
+	watcher.Expect([2]string{"WATCH watched", "+OK"})
+	spoiled.Expect([2]string{"SET watched v", "+OK"}, [2]string{"MULTI", "+OK"}, [2]string{"INCR orders", "+QUEUED"})
+	spoiled.Ask("NOSUCH")
+	return func() {
+		watcher.Expect([2]string{"MULTI", "+OK"}, [2]string{"INCR orders", "+QUEUED"}, [2]string{"EXEC", "*-1"})
+		spoiled.Expect([2]string{"INCR orders", "+QUEUED"}, [2]string{"EXEC", "-EXECABORT Transaction discarded because of previous errors."})
+	}
+}
+
 // clientsSurvive checks that a blocked client and an open transaction on each node's primary port continue after a
 // failover, and that the new primary has the script and the index.
 func (u *rollingUpgrade) clientsSurvive(through []*cluster.Node, failover func()) {
@@ -187,6 +200,7 @@ func (u *rollingUpgrade) clientsSurvive(through []*cluster.Node, failover func()
 	for _, n := range through {
 		u.orders++
 		order, consumer, producer := u.orders, commandtest.Talk(u.t, n.PrimaryAddr), commandtest.Talk(u.t, n.PrimaryAddr)
+		checks = append(checks, u.doomedTransactions(n))
 		consumer.Block(fmt.Sprintf("BLPOP queue:%d 0", order))
 		producer.Expect(
 			[2]string{"MULTI", "+OK"},

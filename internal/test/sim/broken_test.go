@@ -66,7 +66,7 @@ func TestBrokenVariantsAreFoundByRandomFaults(t *testing.T) {
 		if v.Regional() {
 			continue // see the enumeration in internal/storage/region/pairing
 		}
-		if v.Variant.Staged() || v.Variant.Enumerated() {
+		if v.Variant.Staged() || v.Variant.Scripted() || v.Variant.Enumerated() {
 			continue // see TestBrokenVariantsAreFound and TestBrokenResumptionsAreFound
 		}
 		t.Run(string(v.Variant), func(t *testing.T) {
@@ -100,7 +100,7 @@ func TestBrokenVariantsAreFound(t *testing.T) {
 func TestBrokenResumptionsAreFound(t *testing.T) {
 	for _, v := range broken.All() {
 		s, listed := resumeScenarios()[v.Variant]
-		if !listed && !v.Variant.Enumerated() {
+		if !listed && !v.Variant.Scripted() && !v.Variant.Enumerated() {
 			continue
 		}
 		t.Run(string(v.Variant), func(t *testing.T) {

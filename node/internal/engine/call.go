@@ -18,7 +18,11 @@ func (e *Engine) invokeAlone(s *Session, out *resp.Writer, cmd *command.Command,
 	e.acting = s
 	e.freezeTime(cmd)
 	e.ctx.ExpiryLag = s.expiryLag(e.ctx.Now)
+	if s.resumable != nil {
+		e.ctx.Referrer = s.resumable.referrer(cmd)
+	}
 	e.invoke(&e.ctx, s, out, cmd, args)
+	e.ctx.Referrer = nil
 	if s.affinity == SentinelReplica && e.admission.granted() {
 		s.affinity = SentinelPrimary
 	}
@@ -40,9 +44,13 @@ func (e *Engine) Call(s *Session, out *resp.Writer, cmd *command.Command, args [
 	}
 	x.KS, x.Unit, x.Now, x.Mode, x.Level = around.KS, around.Unit, around.Now, around.Mode, around.Level
 	x.Script, x.ExpiryLag, x.Foreign = s == e.scripts.client, around.ExpiryLag, around.Foreign
+	if e.inExec && e.depth == 0 { // only these replies reach the client as they are
+		x.Referrer = around.Referrer
+	}
 	e.depth++
 	defer func() {
 		e.depth--
+		x.Referrer = nil
 		around.KS = x.KS // it may have been replaced
 	}()
 	e.invoke(x, s, out, cmd, args)
@@ -115,6 +123,7 @@ func (e *Engine) invoke(x *command.Ctx, s *Session, out *resp.Writer, cmd *comma
 // for WATCH.
 func (e *Engine) Touched(db int, key []byte) {
 	e.slots = append(e.slots, e.last.slot(key))
+	e.recent.touch(e.recent.hashKey(db, key))
 	e.indexes.Touched(db, key)
 	e.Tracker.Changed(key)
 	if len(e.watched) > 0 {
@@ -128,6 +137,7 @@ func (e *Engine) Touched(db int, key []byte) {
 // TouchedDB implements command.Listener: any key of a database may have changed.
 func (e *Engine) TouchedDB(db int) {
 	e.everything = true
+	e.recent.touch(hashDB(db))
 	e.indexes.TouchedDB(db)
 	e.Tracker.InvalidateAll()
 	if e.undo.recording {

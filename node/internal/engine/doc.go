@@ -8,7 +8,7 @@
 //
 //	session, peer          who runs commands, and what they have set
 //	affinity, state, cursors   which node a client wants; moving it there
-//	resumable, resumables, resumetoken   forwarded connections that survive a crash
+//	resumable, resumables, resumetoken, resumereferences   forwarded connections that survive a crash
 //	lock, batch            who executes next; what runs under one hold of the lock
 //	run, permit, route     what may run, and what comes of it
 //	slots                  what clients lose when a slot leaves the shard
@@ -20,6 +20,7 @@
 //	scripts, functions     Lua, inside the unit of its command
 //	scriptcache, scriptpins, shardstate   what every later primary must know
 //	multi, watch           transactions
+//	watchcarry, recentwrites   a WATCH that continues on another node
 //	push                   when messages and invalidations leave
 //	blocked, waits         clients that wait for a key, and who is served next
 //	indexes                when search indexes are brought up to date

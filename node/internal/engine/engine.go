@@ -87,6 +87,7 @@ type Engine struct {
 	replayer      *command.Replayer
 	term          *term // set while role is Primary
 	last          *lastWrite
+	recent        recentWrites
 	watched       watchTable
 	waits         *waitTable
 	pause         pausing
@@ -239,6 +240,7 @@ func (e *Engine) adopt(ks *keyspace.Keyspace, p wal.Position) {
 	e.evicting.picker.Forget()
 	e.Notifier.HookKeyspace()
 	e.applied = p
+	e.recent.reset(LogPoint{p.Epoch, e.Executed()})
 	e.publish()
 	e.Broker.Stream.Applied(e.applied.Seq)
 	e.indexes.Attach(ks)
@@ -315,6 +317,7 @@ func (e *Engine) Apply(entry *wal.Entry) error {
 	e.ks.SetTime(entry.Time)
 	if entry.Kind == wal.KindEffects {
 		e.slots = e.slots[:0]
+		e.recent.begin()
 		ownership, events, began := e.ks.Ownership(), e.ks.NotifyOverride(), time.Now()
 		if err := units.each(entry.Payload, e.replayer.Apply); err != nil {
 			e.SumPoint.Tear()
@@ -323,6 +326,7 @@ func (e *Engine) Apply(entry *wal.Entry) error {
 		}
 		e.Replay.Add(time.Since(began))
 		e.Replay.Logged(entry.Seq)
+		e.recent.logged(entry.Seq)
 		e.scripts.cache.FollowFlush()
 		e.indexes.Update()
 		e.slotsChanged(ownership)
@@ -332,6 +336,7 @@ func (e *Engine) Apply(entry *wal.Entry) error {
 	}
 	if entry.Kind == wal.KindEpochOpened {
 		e.previousEpoch = e.applied.Epoch
+		e.recent.opened(LogPoint{entry.Epoch, entry.Seq})
 	}
 	e.HeardLevel(entry.Level)
 	e.applied = entry.Position()

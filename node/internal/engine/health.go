@@ -7,8 +7,9 @@ import (
 
 // Health is what monitoring reads without the lock, which a script may hold.
 type Health struct {
-	SlowScript atomic.Pointer[SlowScript] // nil: none is running
-	Aborted    atomic.Uint64              // units that were aborted and answered with an error
+	SlowScript  atomic.Pointer[SlowScript] // nil: none is running
+	Aborted     atomic.Uint64              // units that were aborted and answered with an error
+	RecordBytes atomic.Uint64              // logged for the records of forwarded connections
 }
 
 // SlowScript describes a script that has run for busy-reply-threshold, or for reportAfter.

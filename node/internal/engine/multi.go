@@ -63,6 +63,9 @@ func (tx *transaction) estimate() int64 {
 // command is flagged as one: its message must not be sent if the log then refuses its script.
 func (tx *transaction) publishesAroundScript() bool { return tx.publishes && tx.scripts }
 
+// spoiled reports whether the client is in a transaction that will not run.
+func (s *Session) spoiled() bool { return s.tx != nil && s.tx.spoiled }
+
 // discard ends MULTI and WATCH.
 func (s *Session) discard() {
 	s.tx = nil

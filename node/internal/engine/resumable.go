@@ -71,7 +71,7 @@ func (s *Session) Link() Link {
 type request struct {
 	end          uint64 // its request offset
 	confidential bool   // its reply must not be stored
-	start        int    // length of the batch's replies when it began
+	start        int    // length of the batch's replies when it began; invalidations of evicted keys may precede its own
 	blocked      bool
 	finished     bool
 	counted      int // length of the batch's replies when it finished
@@ -86,7 +86,7 @@ func (r *Resumable) Run(out *resp.Writer, args [][]byte, end, acked uint64) (Ran
 		return Ran{}, Confirmation{}, ErrLost
 	}
 	cmd, _ := e.offered.Lookup(args)
-	r.request = request{end: end, confidential: s.wouldRun(cmd, args, mayRevealSecrets)}
+	r.request = request{end: end, start: len(out.B), confidential: s.wouldRun(cmd, args, mayRevealSecrets)}
 	if r.inDoubt() && (s.wouldRun(cmd, args, unsafeToRepeat) || s.publishesUnadmitted(cmd)) {
 		return Ran{}, Confirmation{}, Refusal(resume.Unlogged)
 	}

@@ -257,7 +257,7 @@ func (e *Engine) admit(s *Session, cmd *command.Command, args [][]byte) error {
 		return s.whileLoading(cmd)
 	case flags&command.Write != 0 && e.term.readOnly():
 		return ErrStandby
-	case e.term.logs() && e.outOfMemory(s, cmd, flags):
+	case e.term.logs() && e.outOfMemory(s, cmd, flags) && !s.requeues(cmd):
 		return errOOM
 	case !data:
 		return nil
@@ -269,7 +269,7 @@ func (e *Engine) admit(s *Session, cmd *command.Command, args [][]byte) error {
 			return bulk.ErrImporting
 		}
 		if s.queues(cmd) { // in EXEC, the rest of the transaction would be committed without it
-			if err := cmd.CheckLevel(args, e.Level()); err != nil {
+			if err := cmd.CheckLevel(args, e.Level()); err != nil || s.requeues(cmd) {
 				return err
 			}
 		}

@@ -30,6 +30,7 @@ func (e *Engine) beginUnit() {
 	e.SumPoint.Check()
 	e.unit.Reset()
 	e.slots = e.slots[:0]
+	e.recent.begin()
 	e.everything = false
 	e.wait = 0
 	e.admission, e.aborted = admission{}, nil
@@ -60,6 +61,7 @@ func (e *Engine) endUnit() (uint64, error) {
 		return 0, err
 	}
 	e.term.executed = seq
+	e.recent.logged(seq)
 	e.Replay.Logged(seq)
 	e.written = e.ctx.Now
 	if e.everything {

@@ -30,6 +30,7 @@ func registerUsage(env Env, r readings) {
 	r.counter("expired_keys_total", "Keys deleted because they expired.", func() uint64 { return view().Expired })
 	r.counter("evicted_keys_total", "Keys deleted to stay below maxmemory.", func() uint64 { return view().Evicted })
 	r.counter("rollbacks_total", "Scripts, transactions and commands that were aborted and rolled back.", env.Health.Aborted.Load)
+	r.counter("forwarded_log_bytes_total", "Bytes logged so that forwarded connections can be resumed, before compression.", env.Health.RecordBytes.Load)
 	r.flag("quarantined", "1 while the node neither serves nor leads, because its data and the log disagree.", env.Quarantined)
 	r.MustRegister(slowScriptMetric{env.Health, prometheus.NewDesc(namespace+"_slow_script_seconds",
 		"How long the current script has run, once that exceeds busy-reply-threshold or 5 s; otherwise 0. The label is its SHA-1 or function name.", []string{"script"}, nil)})

@@ -1,0 +1,74 @@
+package engine
+
+import (
+	"time"
+
+	"github.com/redoubtdb/redoubt/internal/base/broken"
+)
+
+// Limits of a watch that moves with its connection. A larger one fails.
+const (
+	maxCarriedKeys  = 128
+	maxCarriedBytes = 8 << 10 // of their names
+)
+
+// CarriedWatch is a WATCH that had not failed when Since was committed. Every change that could fail it is therefore
+// in a later entry. An entry that is only executed would not do: it may take more units, or be replaced in a failover.
+type CarriedWatch struct {
+	Since LogPoint     `json:"since"`
+	Keys  []CarriedKey `json:"keys"`
+}
+
+// CarriedKey is a watched key, and what had expired of it when the watch began.
+type CarriedKey struct {
+	DB      int    `json:"db,omitempty"`
+	Key     []byte `json:"key"`
+	Expired bool   `json:"expired,omitempty"`
+	Due     int    `json:"due,omitempty"` // fields
+}
+
+// carriesWatch reports whether the client has a watch that can continue on another node.
+func (s *Session) carriesWatch() bool {
+	n := int64(len(s.watching))
+	return n > 0 && !s.watchBroken && n <= maxCarriedKeys && s.watchMemory-n*watchedMemory <= maxCarriedBytes
+}
+
+// carriedWatch returns nil unless carriesWatch holds.
+func (s *Session) carriedWatch() *CarriedWatch {
+	if !s.carriesWatch() {
+		return nil
+	}
+	e := s.e
+	committed := e.applied.Seq
+	if e.term != nil {
+		committed = e.term.Committed()
+	}
+	c := &CarriedWatch{Since: e.recent.point(committed)}
+	for _, w := range s.watching {
+		c.Keys = append(c.Keys, CarriedKey{DB: w.key.db, Key: []byte(w.key.key), Expired: w.expired, Due: w.due})
+	}
+	return c
+}
+
+// continueWatch watches the keys again, and reports whether none can have changed in between. c may be nil.
+func (s *Session) continueWatch(c *CarriedWatch) bool {
+	e := s.e
+	if c == nil || len(c.Keys) > maxCarriedKeys || e.ks.Ownership() != nil { // a slot may have been on another shard
+		return false
+	}
+	var hashes []uint64
+	now := time.Now().UnixMilli()
+	for _, k := range c.Keys {
+		if k.DB < 0 || k.DB >= e.ks.NumDBs() {
+			return false
+		}
+		s.watch(k.DB, k.Key, now)
+		w := e.watched[watchKey{k.DB, string(k.Key)}][s]
+		w.InDoubt = true // a live restore's count of writes is not carried
+		if (w.expired != k.Expired || w.due != k.Due) && !broken.Is(broken.WatchedExpiryIgnored) {
+			return false
+		}
+		hashes = append(hashes, e.recent.hashKey(k.DB, k.Key), hashDB(k.DB))
+	}
+	return e.recent.unchanged(hashes, c.Since, e.Executed())
+}
