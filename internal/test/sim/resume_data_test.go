@@ -164,10 +164,14 @@ func headFillsDuringAScript(f *forwarding) error {
 	subscriber := commandtest.Dialer{Dial: f.Admin.Network.DialContext}.Talk(f.t, f.primary.Addr)
 	subscriber.Get("SUBSCRIBE news")
 	f.Fabric.Add(fabric.Rule{From: f.primary.ID, To: f.via.ID, Effect: fabric.Drop})
-	for i, c := range clients {
+	const step = settle / 10
+	for i, c := range clients { // all are sent before the link is quiet, and one runs in each step
+		c.Send(fmt.Sprintf("BLPOP none %.3f\r\n%s%d", step.Seconds()*float64(i+1), script, i))
+	}
+	time.Sleep(step / 2)
+	for i := range clients {
 		f.admissions.Store(int64(i))
-		c.Send(fmt.Sprint(script, i))
-		time.Sleep(settle / 20)
+		time.Sleep(step)
 	}
 	f.admissions.Store(unlimitedAdmissions)
 	for i := range clients {
@@ -187,7 +191,7 @@ func headFillsDuringAScript(f *forwarding) error {
 		if published[fmt.Sprintf("[message news %d]", i)] {
 			want = ":0"
 		}
-		if err := expectLines(c, want); err != nil {
+		if err := expectLines(c, "*-1", want); err != nil {
 			return err
 		}
 	}

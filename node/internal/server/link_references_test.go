@@ -138,13 +138,13 @@ func TestReferenceFollowsTheInvalidationOfAnEvictedKey(t *testing.T) {
 	r := linkTo(s)
 	r.ask(withValues("HELLO 3;CLIENT TRACKING ON;SET k @1;SET cached v EX 1000;GET cached", 100))
 	s.engine.Lock()
-	s.engine.SetMaxMemoryPolicy(eviction.VolatileRandom)
+	s.engine.SetMaxMemoryPolicy(eviction.PolicyOf("volatile-random"))
 	s.engine.Unlock()
 	s.engine.Limits.Memory.Store(1)
 	want := withValues(">2 $10 invalidate *1 $6 cached $101 @1", 100)
 	r.want(r.lose("GETDEL k"), want)
 	r.resumeAt(s.promoteReplica())
-	r.want(r.replies(), want+" >2 $10 invalidate _")
+	r.want(r.replies(), want+" "+invalidatesAll)
 }
 
 func TestReferenceNeedsNoRoomForItsValue(t *testing.T) {

@@ -1,8 +1,11 @@
 package server
 
 import (
+	"bufio"
 	"io"
 	"testing"
+
+	"github.com/redoubtdb/redoubt/node/internal/engine"
 )
 
 const (
@@ -67,4 +70,19 @@ func TestRedirectedTrackingIsNotResumed(t *testing.T) {
 	r := linkTo(s)
 	r.ask("CLIENT TRACKING ON REDIRECT " + talk(t, s).ID)
 	r.want(string(r.pin), "session_state")
+}
+
+// An invalidation confirms all finished requests, so none may follow a batch whose last reply was dropped.
+func TestNoPushFollowsADroppedReply(t *testing.T) {
+	server, client := pair(t)
+	g := &engine.Commits{}
+	gen, o := g.Begin(0), newOutput(server, new(tally))
+	defer o.close()
+	o.owe()
+	o.push([]byte("earlier push\n"), 0, g, gen)
+	o.mute()
+	o.push([]byte("later push\n"), 0, g, gen)
+	replies(t, o, g, gen, "kept", 0)
+	replies(t, o, g, gen, "end", 0)
+	expect(t, bufio.NewReader(client), "kept", "end")
 }
