@@ -55,7 +55,7 @@ func (c *Checksum) readKeys(slots slot.Set) {
 	}
 	for _, db := range c.ks.dbs {
 		if keys := db.Stored().Len(); keys > 0 {
-			r := &keyReader{c: c, db: db.id, store: db.store, unread: slices.Clone(spans), early: map[int]*earlyCells{}}
+			r := &keyReader{c: c, db: db.id, store: db.store, unread: slices.Clone(spans)}
 			c.keys, db.readers, c.total = append(c.keys, r), append(db.readers, r), c.total+keys
 		}
 	}
@@ -160,8 +160,8 @@ type keyReader struct {
 	c      *Checksum
 	db     int // the number that the store had at the start
 	store  *store
-	unread []span              // in order
-	early  map[int]*earlyCells // by slot: the keys in unread that were added, or found absent, out of turn
+	unread []span     // in order
+	early  earlySlots // the keys in unread that were added, or found absent, out of turn
 }
 
 func (r *keyReader) close() {
@@ -194,7 +194,7 @@ func (r *keyReader) read() (more bool) {
 	r.unread[0].cursor = t.scan(first.cursor, 1, func(h *header) {
 		hash := s.hash(h.keyBytes())
 		at := s.slotOf(hash)
-		due := at >= first.First && at <= first.Last && !passed(first.cursor, hash) && !r.early[at].has(hash)
+		due := at >= first.First && at <= first.Last && !passed(first.cursor, hash) && !r.early.of(at).has(hash)
 		// A key whose name is damaged is not where its hash says, so it has no other turn.
 		if due || r.c.tally != nil && s.keysOf(hash).find(hash, h.keyBytes()) == nil {
 			r.c.addKey(r.db, h)
@@ -215,21 +215,22 @@ const sharedCellMask = 127
 func (s *store) readEarly(hash uint64) {
 	at := s.slotOf(hash)
 	for _, r := range s.readers {
+		cells := r.early.of(at)
+		if cells.has(hash) {
+			continue
+		}
 		i := sort.Search(len(r.unread), func(i int) bool { return r.unread[i].Last >= at })
 		if i == len(r.unread) || at < r.unread[i].First || passed(r.unread[i].cursor, hash) {
 			continue
 		}
-		cells, t := r.early[at], s.keysOf(hash)
-		if cells.has(hash) {
-			continue
-		}
+		t := s.keysOf(hash)
 		if cells == nil {
 			mask := t.mask
 			if s.slots != nil && s.slots.partOf(at).shared() {
 				mask = min(mask, sharedCellMask)
 			}
 			cells = newEarlyCells(mask)
-			r.early[at] = cells
+			r.early.set(at, cells)
 		}
 		cells.read(t, hash, s.hash, func(h *header, its uint64) {
 			if s.slotOf(its) == at && !passed(r.unread[i].cursor, its) {

@@ -1,5 +1,28 @@
 package keyspace
 
+import "github.com/redoubtdb/redoubt/internal/slot"
+
+// earlySlots has the earlyCells of each hash slot. Every lookup of a key consults it, so it is not a map.
+type earlySlots [slot.Count / slotPage]*[slotPage]*earlyCells
+
+const slotPage = 128
+
+// of returns nil if nothing in the slot was read out of turn.
+func (e *earlySlots) of(at int) *earlyCells {
+	if page := e[uint(at)/slotPage]; page != nil {
+		return page[uint(at)%slotPage]
+	}
+	return nil
+}
+
+func (e *earlySlots) set(at int, cells *earlyCells) {
+	page := &e[at/slotPage]
+	if *page == nil {
+		*page = new([slotPage]*earlyCells)
+	}
+	(*page)[at%slotPage] = cells
+}
+
 // earlyCells records which records of a table were read out of turn, in less than a byte for each record of the table.
 // It divides the hashes into cells of less than one record on average, and a cell is always read whole. The top bits
 // of a hash are part of its cell's number, so the tags of a bucket show which records can be in it.
@@ -19,12 +42,18 @@ func newEarlyCells(mask uint64) *earlyCells {
 
 // has reports whether the cell of a hash was read. e may be nil.
 func (e *earlyCells) has(hash uint64) bool {
-	if e == nil {
-		return false
+	return e.word(hash)&(1<<(hash>>cellTopShift)) != 0
+}
+
+// word returns the bits of the cells that share the low bits of a hash.
+func (e *earlyCells) word(hash uint64) uint16 {
+	if e != nil {
+		low := hash & e.mask
+		if page := e.pages[low/cellPage]; page != nil {
+			return page[low%cellPage]
+		}
 	}
-	low := hash & e.mask
-	page := e.pages[low/cellPage]
-	return page != nil && page[low%cellPage]&(1<<(hash>>cellTopShift)) != 0
+	return 0
 }
 
 // read marks the cell of a hash, and calls fn with each of its records and that record's hash.

@@ -85,7 +85,7 @@ func TestTallyMemoryDoesNotGrowWithWrites(t *testing.T) {
 	defer c.Close()
 	write(5 * keys)
 	bytes := c.Backlog()
-	for _, page := range c.keys[0].early[0].pages {
+	for _, page := range c.keys[0].early.of(0).pages {
 		bytes += 2 * int64(len(page))
 	}
 	if added, _, _ := c.Progress(); added != keys || bytes > keys {

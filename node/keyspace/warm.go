@@ -14,22 +14,27 @@ const WarmAtOnce = 16
 // before the next, so that the waits overlap.
 func (db *DB) Warm(keys [][]byte) {
 	var buckets [WarmAtOnce]*bucket
-	var found [WarmAtOnce]uint64
+	var hashes, found [WarmAtOnce]uint64
 	switch t := &db.keys; {
 	case db.slots != nil:
-		db.warmBySlot(keys, &buckets, &found)
+		db.warmBySlot(keys, &buckets, &hashes)
 	case t.count == 0:
 		return
 	default:
 		for i, key := range keys {
-			hash := db.hashOf(key)
-			buckets[i], found[i] = t.bucketOf(hash), tagOf(hash)
+			hashes[i] = db.hashOf(key)
+			buckets[i] = t.bucketOf(hashes[i])
+		}
+	}
+	var read uint8
+	for _, r := range db.readers { // see readEarly
+		for _, hash := range hashes[:len(keys)] {
+			read |= uint8(r.early.of(db.slotOf(hash)).word(hash))
 		}
 	}
 	for i := range keys {
-		found[i] = buckets[i].candidates(found[i])
+		found[i] = buckets[i].candidates(tagOf(hashes[i]))
 	}
-	var read uint8
 	for i := range keys {
 		if found[i] != 0 {
 			read |= buckets[i].slots[bits.TrailingZeros64(found[i])>>3].flags
@@ -41,9 +46,8 @@ func (db *DB) Warm(keys [][]byte) {
 // noBucket stands in for the bucket of a table that has none.
 var noBucket bucket
 
-// warmBySlot finds the buckets and tags of keys in tables by slot, which takes more steps.
-func (db *DB) warmBySlot(keys [][]byte, buckets *[WarmAtOnce]*bucket, tags *[WarmAtOnce]uint64) {
-	var hashes [WarmAtOnce]uint64
+// warmBySlot finds the buckets and hashes of keys in tables by slot, which takes more steps.
+func (db *DB) warmBySlot(keys [][]byte, buckets *[WarmAtOnce]*bucket, hashes *[WarmAtOnce]uint64) {
 	var tables [WarmAtOnce]*table
 	for i, key := range keys {
 		hashes[i] = db.cfg.HashSeed.slottedHash(key)
@@ -52,7 +56,7 @@ func (db *DB) warmBySlot(keys [][]byte, buckets *[WarmAtOnce]*bucket, tags *[War
 		tables[i] = db.keysOf(hashes[i])
 	}
 	for i := range keys {
-		if buckets[i], tags[i] = &noBucket, tagOf(hashes[i]); tables[i].n > 0 {
+		if buckets[i] = &noBucket; tables[i].n > 0 {
 			buckets[i] = tables[i].bucketOf(hashes[i])
 		}
 	}
