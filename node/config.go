@@ -103,6 +103,7 @@ type Config struct {
 	ManagedParameters  bool   `setting:"managed-parameters"`
 	ReplicaFreshReads  bool   `setting:"replica-fresh-reads"`
 	ResumeConnections  string `setting:"resume-connections"`
+	StandbyDisconnect  string `setting:"standby-disconnect"`
 	IOThreads          int    `setting:"io-threads"`
 	NoEventLoops       bool   `setting:"no-event-loops"`
 	EnableDebugCommand string `setting:"enable-debug-command"`

@@ -36,10 +36,11 @@ type settings struct {
 	snapshotMinLog     atomic.Int64 // auto-aof-rewrite-min-size
 	logRetention       atomic.Int64 // a time.Duration
 
-	followEtcdLeader atomic.Bool
-	defrag           defrag.Settings
-	verify           verifier.Settings
-	verifyInterval   string // as it was given; guarded by the engine's lock
+	followEtcdLeader  atomic.Bool
+	defrag            defrag.Settings
+	verify            verifier.Settings
+	standbyDisconnect string // guarded by the engine's lock
+	verifyInterval    string // as it was given; guarded by the engine's lock
 
 	groupApplied atomic.Bool // the managed parameters have been read
 

@@ -80,6 +80,7 @@ var bindings = map[string]binding{
 
 	"follow-etcd-leader":    atomicSwitch(func(s *settings) *atomic.Bool { return &s.followEtcdLeader }),
 	"resume-connections":    atomicSwitch(func(s *settings) *atomic.Bool { return &s.ResumeConnections }),
+	"standby-disconnect":    {get: func(_ *engine.Engine, s *settings) string { return s.standbyDisconnect }, set: setStandbyDisconnect},
 	"replica-fresh-reads":   engineSwitch((*engine.Engine).FreshByDefault),
 	"replica-fresh-timeout": atomicInt(func(s *settings) *atomic.Int64 { return &s.engine.Fresh.Timeout }),
 

@@ -132,6 +132,8 @@ var sections = []section{
 			Help: "move the primary to the replica nearest to etcd's leader by a planned failover, which lowers write latency across zones"},
 		{Name: "resume-connections", Kind: Switch, Default: "yes", Places: Node | DevConf | Runtime | Group,
 			Help: "log the replies of forwarded connections, so that they survive a crash of the primary and each command runs exactly once: yes or no"},
+		{Name: "standby-disconnect", Kind: oneOf("auto", "yes", "no"), Default: "auto", Places: Node | DevConf | Runtime | Group,
+			Help: "in a former primary region, disconnect writers, publishers and subscribers, so that they follow a DNS change; auto does so unless an earlier release created the pair"},
 		{Name: "replica-fresh-reads", Kind: Switch, Default: "no", Places: Node | DevConf | Runtime | Group,
 			Help: "make reads on a replica wait until they cannot be stale; a client can override this with CLIENT FRESH"},
 		{Name: "replica-fresh-timeout", Kind: Integer(1, 60_000), Default: "2000", Places: Runtime | Group,

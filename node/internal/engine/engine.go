@@ -58,6 +58,8 @@ type Engine struct {
 	Users   *users.Registry
 	Fresh   *fresh.Gate // of reads that must not be stale; somebody has to Run it
 
+	Dismissing atomic.Bool // the region is a former primary that sends its clients away, see dismiss.go
+
 	LoginKey   *LoginKey
 	Resumables Resumables
 	DataID     atomic.Uint64 // identifies the copy of the data in memory: each load draws a new one

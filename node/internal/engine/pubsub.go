@@ -42,7 +42,12 @@ func (c subscriber) SetMemory(bytes int64) { c.s.listenMemory = bytes }
 func (c subscriber) Close(err error)       { c.s.end(err) }
 func (c subscriber) InTransaction() bool   { return c.s.e.inExec }
 func (c subscriber) ForceReply(on bool)    { c.s.loud = on }
-func (c subscriber) MarkPublished()        { c.s.e.undo.published = true }
+
+func (c subscriber) MarkPublished() {
+	if c.s.e.undo.published = true; !c.s.readonly {
+		c.s.dismiss() // messages do not cross regions
+	}
+}
 
 // Subscribed reports whether the client is in pub/sub mode. The lock is not needed.
 func (s *Session) Subscribed() bool { return s.subscribed.Load() }

@@ -313,6 +313,7 @@ func (e *Engine) outOfMemory(s *Session, cmd *command.Command, flags command.Fla
 // refuse answers an error and, inside MULTI, spoils the transaction.
 func (e *Engine) refuse(s *Session, out *resp.Writer, cmd *command.Command, err error) {
 	e.importer.Fence(bulkClient{s})
+	s.noteRefusal(err)
 	before := len(out.B)
 	defer func() { e.stats.Reject(cmd, out.B[before:]) }()
 	err, redirected := s.redirect(err)

@@ -107,8 +107,10 @@ func (e *Engine) admitScript(s *Session, f script.Flags, readOnly bool) error {
 	case e.role != Primary && !s.readsReplica():
 		return s.replicaReadError()
 	case writes && e.role != Primary:
+		s.dismiss()
 		return command.Error("READONLY Can not run script with write flag on readonly replica")
 	case writes && e.term.readOnly():
+		s.dismiss()
 		return ErrStandby
 	case writes && readOnly:
 		return command.Error("ERR Can not execute a script with write flag using *_ro command.")
@@ -316,6 +318,8 @@ func (r *scriptRun) admit(args [][]byte) (*command.Command, error) {
 	if err := e.MayWrite(size); err != nil {
 		if err == ErrReadOnly && leaves {
 			e.abortUnit(errForward)
+		} else {
+			r.by.noteRefusal(err)
 		}
 		return cmd, err
 	}

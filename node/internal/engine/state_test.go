@@ -36,6 +36,7 @@ func TestSessionStateIsClassified(t *testing.T) {
 		"waitMemory": unobserved, "listenMemory": unobserved, "watchMemory": unobserved,
 		// About one command, which has either finished or runs again.
 		"ticket": unobserved, "loud": unobserved, "postponed": unobserved, "slowed": unobserved, "aside": unobserved, "heldUntil": unobserved,
+		"dismissed": unobserved, // the next refusal sets it again
 	}
 	for _, f := range reflect.VisibleFields(reflect.TypeFor[Session]()) {
 		if !f.Anonymous && classes[f.Name] == "" {

@@ -70,8 +70,8 @@ reloaded when it changes. Without that flag, the first start creates a self-sign
 certificate in --dir for local development; pass its file to clients as REDOUBT_API_CA.
 It is replaced if it does not cover the --listen address or one of --tls-names.
 
-The web console is at /console/. Everything except the console's static files and
-/healthz requires a token. Create the first one with "redoubt token create --bootstrap".
+The web console is at /console/. Everything except the console's static files and the
+health checks requires a token. Create the first with "redoubt token create --bootstrap".
 
 You can also set every flag as an environment variable (--listen as REDOUBT_LISTEN) or
 under its name in a YAML file (--config).

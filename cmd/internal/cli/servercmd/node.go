@@ -1,6 +1,7 @@
 package servercmd
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"os"
@@ -19,6 +20,7 @@ import (
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/usage"
 	"github.com/redoubtdb/redoubt/internal/config"
 	"github.com/redoubtdb/redoubt/internal/crypto/tlsfiles"
+	"github.com/redoubtdb/redoubt/internal/storage/region/writable"
 	"github.com/redoubtdb/redoubt/internal/telemetry/certexpiry"
 	"github.com/redoubtdb/redoubt/internal/telemetry/metricsserver"
 	"github.com/redoubtdb/redoubt/node"
@@ -206,7 +208,9 @@ func runNode(cmd *cobra.Command, o *nodeOptions) (err error) {
 		return err
 	}
 	defer func() { err = errors.Join(err, n.Close()) }()
-	m, err := o.metrics.start(ctx, registry, func() error { return node.CheckReady(n) })
+	writes := &writable.Cached{Check: func(ctx context.Context) error { return writable.Shard(ctx, cli, cfg.Cluster, cfg.Shard) }}
+	m, err := o.metrics.start(ctx, registry, func() error { return node.CheckReady(n) },
+		metricsserver.Route{Pattern: "GET /writable", Handler: writes, Health: true})
 	if err != nil {
 		return err
 	}

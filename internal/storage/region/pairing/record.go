@@ -68,6 +68,8 @@ type Record struct {
 	Region     string    `json:"region"` // a random ID
 	Peer       string    `json:"peer"`   // the other region's ID
 	PeerStore  string    `json:"peer_store"`
+	// PairedIn is the pair's first generation. It is 0 if an earlier release has created the pair or continued its records.
+	PairedIn uint64 `json:"paired_in,omitempty"`
 	// Seen is the number of the other region's last record that this region has acted on.
 	Seen uint64 `json:"seen,omitempty"`
 
@@ -105,6 +107,11 @@ func (r *Record) Role() Role {
 
 // OwnsLog reports whether the region may write the log, as far as its own records show.
 func (r *Record) OwnsLog() bool { return r.Role() != RoleStandby || r.In(TakingOver) }
+
+// FormerPrimary reports whether the region has been its pair's primary, and the other region's takeover is decided.
+func (r *Record) FormerPrimary() bool {
+	return r.In(Released, Rejoining) || r.In(Following, Ready, Left) && r.Generation > max(r.PairedIn, 1)
+}
 
 // MinEpochBase is above the epochs of every history that a promotion has discarded.
 func (r *Record) MinEpochBase() int64 {
@@ -146,7 +153,7 @@ func (r *Record) point(shard int) Point {
 func (r *Record) next(phase Phase, now time.Time) *Record {
 	return &Record{
 		Format: format, Number: r.Number + 1, Generation: r.Generation, Phase: phase, Time: now.UTC(),
-		Region: r.Region, Peer: r.Peer, PeerStore: r.PeerStore, Seen: r.Seen,
+		Region: r.Region, Peer: r.Peer, PeerStore: r.PeerStore, Seen: r.Seen, PairedIn: r.PairedIn,
 	}
 }
 

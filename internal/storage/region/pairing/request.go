@@ -47,7 +47,7 @@ func Pair(source, standby Side, now time.Time) (ofSource, ofStandby *Record, err
 	}
 	a, b := after(source, Primary), after(standby, Following)
 	generation := max(a.Generation, b.Generation) + 1
-	b.Region = standby.NewID
+	b.Region, a.PairedIn, b.PairedIn = standby.NewID, generation, generation
 	a.Generation, a.Peer, a.PeerStore, a.Seen = generation, b.Region, standby.Store, b.Number
 	b.Generation, b.Peer, b.PeerStore, b.Seen = generation, a.Region, source.Store, a.Number
 	return a, b, nil

@@ -1,0 +1,39 @@
+package engine
+
+import "errors"
+
+// Clients resolve a name only when they connect. So while Engine.Dismissing is set, the node closes the connections
+// that need the primary region. Readers stay.
+
+var errDismissed = errors.New("node: another region is the primary")
+
+// dismiss marks a client that needs the primary region. The lock is held.
+func (s *Session) dismiss() {
+	if s.e.Dismissing.Load() && !s.e.term.logs() {
+		s.dismissed.Store(true)
+	}
+}
+
+// noteRefusal dismisses the client if err refuses a write because of the node's role.
+func (s *Session) noteRefusal(err error) {
+	if err == ErrStandby || err == ErrReadOnly {
+		s.dismiss()
+	}
+}
+
+// Dismissed reports whether the connection ends once everything that it has sent is answered. A transaction is answered
+// up to its EXEC. The client's own goroutine may ask without the lock.
+func (s *Session) Dismissed() bool { return s.dismissed.Load() && s.tx == nil }
+
+// DismissSubscribers closes the subscribers, except those that have sent READONLY or receive a reader's invalidations.
+// The lock is held.
+func DismissSubscribers(e *Engine) {
+	if !e.Dismissing.Load() || e.term.logs() || e.Broker.Subscribers.Empty() {
+		return
+	}
+	for s := range e.clients {
+		if s.Subscribed() && !s.readonly && !s.redirectTarget {
+			s.end(errDismissed)
+		}
+	}
+}
