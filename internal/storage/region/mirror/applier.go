@@ -84,7 +84,7 @@ func adopt(ctx context.Context, j *journal, term uint64) error {
 }
 
 func (a *Applier) apply(ctx context.Context, w *writer, c *Catalog) error {
-	if err := w.putSettings(ctx, c.Settings); err != nil {
+	if err := w.applySettings(ctx, c); err != nil {
 		return err
 	}
 	for _, n := range c.Topology.Members() {

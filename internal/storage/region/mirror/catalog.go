@@ -36,6 +36,12 @@ type Catalog struct {
 	Content
 	// Encrypted is stored in place of Content by a copier that has the master key, under shard 0's data key.
 	Encrypted []byte `json:"encrypted,omitempty"`
+	// PlainUpTo is the last catalog that had its Content in plain text, if this one has not.
+	PlainUpTo uint64 `json:"plain_up_to,omitempty"`
+	// UsersFrom identifies the etcd from which Content has users. Only that etcd can delete the last of them.
+	UsersFrom string `json:"users_from,omitempty"`
+	// UsersUnknown says that the source has had no users in this term, so a standby that has some keeps its settings.
+	UsersUnknown bool `json:"users_unknown,omitempty"`
 	// Copied has the creation times of the source's backups that must not be copied again.
 	Copied  map[string]time.Time `json:"copied,omitempty"`
 	Pending *object              `json:"pending,omitempty"`

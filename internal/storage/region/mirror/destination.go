@@ -32,6 +32,9 @@ type destination struct {
 	repo    *snapshot.Repo
 	log     *slog.Logger
 	source  atomic.Value // Catalog.Source, once it is known
+
+	keyless   atomic.Int64 // when the source was last seen without a data key, in Unix seconds
+	usersLost atomic.Bool  // that has been logged
 }
 
 // mayWrite decides whether a source's copier may continue a catalog.
@@ -176,7 +179,7 @@ func (d *destination) update(ctx context.Context, maxAge time.Duration, change f
 			return err
 		}
 		if begins && (c.Number == 0 || c.Closed) {
-			*c = Catalog{Source: source, Copied: c.Copied}
+			*c = Catalog{Source: source, PlainUpTo: c.lastPlain(), Copied: c.Copied}
 		}
 		if c.Term = d.Term; change == nil {
 			return nil

@@ -9,6 +9,7 @@
 //	shards/<nnnn>/mirrored.json     marks the shard's folder, as owners do at the source
 //	mirror/catalog/<number>         JSON Catalog, written once; only the highest number counts
 //	mirror/heartbeat.json           JSON Heartbeat, overwritten
+//	mirror/profile.json             written by the bucket's own control plane; see control/internal/regions
 //	mirror/control/state/<number>   the control plane's state, apart from that of a control plane at the destination
 //
 // In etcd, below /redoubt/<cluster>/, mirrors/<id> has each mirror's Status, and catalog the number of the last

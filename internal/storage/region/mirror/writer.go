@@ -60,6 +60,16 @@ func (w *writer) commit(ctx context.Context, ops ...clientv3.Op) error {
 	return nil
 }
 
+// applySettings is putSettings for a standby, which does not take a source without users for their deletion.
+func (w *writer) applySettings(ctx context.Context, c *Catalog) error {
+	if c.UsersUnknown && !hasUsers(c.Settings) {
+		if have, err := readSettings(ctx, w.cluster); err != nil || hasUsers(have) {
+			return err
+		}
+	}
+	return w.putSettings(ctx, c.Settings)
+}
+
 // putSettings makes etcd's users, ACLs and parameters equal to want.
 func (w *writer) putSettings(ctx context.Context, want map[string]string) error {
 	if err := w.commit(ctx); err != nil {
