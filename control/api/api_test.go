@@ -24,7 +24,7 @@ func concrete(path string) string {
 	return strings.NewReplacer("{name}", "main", "{id}", "0").Replace(path)
 }
 
-// Nothing but /healthz is there without a token that may do it.
+// Nothing but the health checks is there without a token that may do it.
 func TestEveryRouteNeedsItsToken(t *testing.T) {
 	a := apitest.Start(t)
 	valid := a.Tokens[wire.Admin]
@@ -37,7 +37,7 @@ func TestEveryRouteNeedsItsToken(t *testing.T) {
 		}
 		if r.Role == "" {
 			open++
-			if code, _ := ask("", nil); r.Path != "/healthz" || code != http.StatusOK {
+			if code, _ := ask("", nil); code != map[string]int{"/healthz": http.StatusOK, "/writable/{name}": http.StatusServiceUnavailable}[r.Path] {
 				t.Errorf("%s %s needs no token: %d", r.Method, r.Path, code)
 			}
 			continue

@@ -4,7 +4,7 @@
 //
 // Each request passes through these stages in order: a request ID and a log line, a concurrency limit, the
 // check of the token and its role, the handler, which enforces the token's scope (scope.go), and the audit
-// log (audit.go). Only /healthz and the console's static files are served without a token.
+// log (audit.go). Only /healthz, /writable and the console's static files are served without a token.
 //
 // Handlers decode strictly (decode.go), and respond with the types of package wire. Errors follow RFC 9457,
 // and all come from problemOf. Handlers write changes to package store, where the reconciler picks them up,

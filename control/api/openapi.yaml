@@ -8,7 +8,7 @@ info:
 
     ## Authentication
 
-    Every path except `/healthz` and the static files of the console (`/console/`) requires
+    Every path except `/healthz`, `/writable/{name}` and the static files of the console (`/console/`) requires
     `Authorization: Bearer rdt_<id>_<secret>` or an OpenID Connect ID token. This includes paths that do not exist.
 
     | role | permissions |
@@ -120,6 +120,14 @@ paths:
       security: []
       responses:
         "200": {description: The control plane can serve requests, content: {application/json: {schema: {$ref: "#/components/schemas/Health"}}}}
+        "503": {$ref: "#/components/responses/Problem"}
+  /writable/{name}:
+    parameters: [{$ref: "#/components/parameters/name"}]
+    get:
+      summary: Check whether a cluster accepts writes in this region
+      security: []
+      responses:
+        "200": {description: Every shard has a primary that may write, content: {application/json: {schema: {$ref: "#/components/schemas/Health"}}}}
         "503": {$ref: "#/components/responses/Problem"}
   /v1/openapi.json:
     get:
@@ -935,6 +943,7 @@ components:
         ca_generation: {type: integer, minimum: 0, default: 0, description: "Increase it to rotate the cluster's certificate authority, as `redoubt cluster rotate-ca` does. It cannot decrease. Unchanged if omitted"}
         mirror_store: {type: string, description: "The other region's store, by its name in the control plane's `--mirror-store`. `none` stops the mirror. Unchanged if omitted. A change needs a token without a scope, and is rejected while the cluster is paired"}
         mirror_retention: {type: string, description: "How far back the mirror can be restored, such as `7d`. Unchanged if omitted. A change needs a token without a scope"}
+        drill: {type: boolean, description: "Begin with the latest data of `restore_from`, and keep following its users, parameters and CA. It cannot be changed"}
         standby: {type: boolean, description: "Create the standby of the cluster with this name in `mirror_store`. It cannot be changed; the status has the current role"}
     ClusterStatus:
       type: object
@@ -968,6 +977,7 @@ components:
       properties:
         role: {type: string, enum: [primary, standby]}
         generation: {type: integer}
+        peer_ca_certificate: {type: string, description: "The other region's `ca_certificate`, once it is known"}
         inherited: {type: array, items: {type: string}, description: "What the cluster has from the other region although the resources here differ: `users/NAME`, `parameters/NAME` and `num_shards`. A primary keeps each until you change it here, or set another `acl_name` or `parameter_group_name`"}
     Region:
       type: object

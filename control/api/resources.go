@@ -143,7 +143,7 @@ func (e *endpoint[S, In, Out]) get(r *request) (reply, error) {
 	}
 	found, err := e.store.Get(r.Context(), name)
 	if err != nil {
-		return reply{}, err
+		return reply{}, e.api.explainMissing(r, e.kind, name, err)
 	}
 	one := []wire.Resource[S]{*found}
 	if err := e.fill(r.Context(), x, one); err != nil {
@@ -249,6 +249,9 @@ func (e *endpoint[S, In, Out]) change(r *request, from func(*S) In, merge bool) 
 	if err != nil {
 		return reply{}, err
 	}
+	if err := e.api.checkPaired(r, &now.Spec, &s); err != nil {
+		return reply{}, err
+	}
 	r.changes(&now.Spec, &s) // for when it is not known what came of it
 	changed, err := e.store.Update(r.Context(), r.by(), name, *version, s)
 	if err != nil {
@@ -296,9 +299,13 @@ func (e *endpoint[S, In, Out]) delete(r *request) (reply, error) {
 			return reply{}, err
 		}
 	}
+	if e.kind == wire.Users {
+		check := store.Precondition(func(context.Context) ([]clientv3.Cmp, error) { return nil, e.api.checkInheritedUser(r, name) })
+		o.Check = &check
+	}
 	gone, err := e.store.Delete(r.Context(), r.by(), name, o)
 	if err != nil {
-		return reply{}, err
+		return reply{}, e.api.explainMissing(r, e.kind, name, err)
 	}
 	r.changes(&gone.Spec, wire.DeleteCluster{FinalSnapshotName: o.FinalSnapshotName})
 	r.event.Operation = gone.Operation

@@ -33,6 +33,7 @@ func ok(body any) reply { return reply{status: http.StatusOK, body: body} }
 func (a *API) routes() []route {
 	all := []route{
 		{http.MethodGet, "/healthz", "", a.health},
+		{http.MethodGet, "/writable/{name}", "", checkWritable(a.etcd, a.store)},
 		{http.MethodGet, "/v1/openapi.json", wire.Read, a.openAPI},
 		{http.MethodPost, "/v1/clusters/{name}/failover", wire.Operate, a.failover},
 		{http.MethodPost, "/v1/clusters/{name}/finalize-upgrade", wire.Operate, a.finalizeUpgrade},

@@ -4,8 +4,10 @@ import (
 	"context"
 	"errors"
 	"net/http"
+	"strings"
 	"time"
 
+	"github.com/redoubtdb/redoubt/control/reconcile"
 	"github.com/redoubtdb/redoubt/control/spec"
 	"github.com/redoubtdb/redoubt/control/store"
 	"github.com/redoubtdb/redoubt/control/wire"
@@ -57,6 +59,9 @@ func (a *API) settleSource(r *request, c *spec.Cluster) error {
 	if err != nil {
 		return err
 	}
+	if err := a.checkDrill(r.Context(), c, &source.Spec); err != nil {
+		return err
+	}
 	if c.KMSKeyARN == "" { // a copy is no less protected unless that is asked for
 		c.KMSKeyARN, c.EncryptSnapshots = source.Spec.KMSKeyARN, c.EncryptSnapshots || source.Spec.EncryptSnapshots
 	}
@@ -68,6 +73,23 @@ func (a *API) settleSource(r *request, c *spec.Cluster) error {
 		return err
 	}
 	return a.fixMoment(r, c)
+}
+
+// checkDrill refuses a drill that would not get its source's logins.
+func (a *API) checkDrill(ctx context.Context, c, source *spec.Cluster) error {
+	switch {
+	case !c.Drill:
+		return nil
+	case source.Drill:
+		return spec.Problems{{Path: "restore_from", Message: "is a drill itself: name " + source.RestoreFrom}}
+	case c.ACLName != source.ACLName || c.ParameterGroupName != source.ParameterGroupName:
+		return spec.Problems{{Path: "drill", Message: "needs the acl_name and parameter_group_name of cluster " + source.Name}}
+	}
+	old, err := reconcile.TooOldForDrills(ctx, a.etcd)
+	if len(old) > 0 {
+		return wrongPhase("some control planes are too old for drills: first upgrade " + strings.Join(old, ", "))
+	}
+	return err
 }
 
 func noSource(c *spec.Cluster) spec.Problems {

@@ -58,7 +58,9 @@ func (w *Worker) seedAt(ctx context.Context, cluster string, shard int, from rec
 // saveMoment makes a snapshot of the source at a moment, and returns its files. w has the source's keys.
 func (w *Worker) saveMoment(ctx context.Context, cluster string, shard int, from reconcile.Origin) (uris []string, err error) {
 	args := []string{"--at-seq", strconv.FormatInt(from.Seq, 10)}
-	if from.Seq == 0 {
+	if from.Latest {
+		args = nil
+	} else if from.Seq == 0 {
 		args = []string{"--at", from.At.Format(time.RFC3339Nano)}
 		// The control plane that was asked may have a clock that is ahead of this one's.
 		if err := backoff.Sleep(ctx, time.Until(from.At)); err != nil {

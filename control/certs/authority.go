@@ -33,6 +33,16 @@ func (i *Issuer) Tend(ctx context.Context, cluster string, generation int64) (re
 	return i.describe(is)
 }
 
+// Borrow describes a cluster's authority for a drill, which takes no part in its rotations.
+func (i *Issuer) Borrow(ctx context.Context, cluster string, generation int64) (reconcile.Authority, error) {
+	k, err := i.readOrMake(ctx, cluster, 0)
+	if err != nil {
+		return reconcile.Authority{}, err
+	}
+	a, err := i.describe(k)
+	return reconcile.Authority{Bundle: a.Bundle, Signer: a.Signer, Generation: generation}, err
+}
+
 func (i *Issuer) describe(k kept) (reconcile.Authority, error) {
 	signer, err := k.certificate()
 	if err != nil {

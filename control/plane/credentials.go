@@ -37,7 +37,11 @@ func inEtcd(c *reconcile.Cluster) etcdauth.Cluster {
 func (s *credentials) Prepare(ctx context.Context, c *reconcile.Cluster) (t reconcile.Trust, failed error) {
 	t.WrapKeys = s.Keys.IDs()
 	if c.Spec.TLSEnabled {
-		a, err := s.Tend(ctx, c.Name, int64(c.Spec.CAGeneration))
+		authority, of := s.Tend, c.Name
+		if c.Spec.Drill {
+			authority, of = s.Borrow, c.Spec.RestoreFrom
+		}
+		a, err := authority(ctx, of, int64(c.Spec.CAGeneration))
 		if t.Authority = &a; err != nil {
 			failed = fmt.Errorf("the cluster's certificate authority: %w", err)
 		}

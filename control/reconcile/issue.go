@@ -101,13 +101,13 @@ func (d *Driver) issueForNode(ctx context.Context, in Input, a Assign) (_ Assign
 		}
 		a.TLS, err = d.issue(ctx, in, on, func() (*fleet.TLS, error) {
 			if len(a.Seeds) == 0 {
-				return d.cfg.Certificates.Issue(ctx, a.Cluster, a.Node, on[0].Address)
+				return d.cfg.Certificates.Issue(ctx, in.Cluster.issuer(), a.Node, on[0].Address)
 			}
 			issuer, ok := d.cfg.Certificates.(EndpointCertificates)
 			if !ok {
 				return nil, errNoCA
 			}
-			return issuer.IssueFor(ctx, a.Cluster, a.Node, slices.Compact(slices.Sorted(slices.Values(append(a.Seeds, on[0].Address)))))
+			return issuer.IssueFor(ctx, in.Cluster.issuer(), a.Node, slices.Compact(slices.Sorted(slices.Values(append(a.Seeds, on[0].Address)))))
 		})
 	}
 	if a.IssueEtcd && err == nil {
@@ -125,7 +125,9 @@ func (d *Driver) issueForEndpoint(ctx context.Context, in Input, a SetEndpoint) 
 		return a, errNoCA
 	}
 	e, cluster := *a.Endpoint, in.Cluster.Name
-	e.TLS, err = d.issue(ctx, in, in.Hosts, func() (*fleet.TLS, error) { return issuer.IssueFor(ctx, cluster, cluster+"-endpoint", a.Addresses) })
+	e.TLS, err = d.issue(ctx, in, in.Hosts, func() (*fleet.TLS, error) {
+		return issuer.IssueFor(ctx, in.Cluster.issuer(), cluster+"-endpoint", a.Addresses)
+	})
 	a.Endpoint = &e
 	return a, err
 }

@@ -26,6 +26,7 @@ const (
 	knowsShards       = "shards"
 	knowsMirrors      = "mirrors"
 	knowsDefaults     = "defaults-2"
+	knowsDrills       = "drills"
 )
 
 // TooOldToRestore names the control planes that may be elected and do not know restore_from.
@@ -56,6 +57,11 @@ func TooOldToMirror(ctx context.Context, cli *clientv3.Client) (ids []string, er
 // TooOldForDefaults lists the control planes that would drop a cluster's defaults_version.
 func TooOldForDefaults(ctx context.Context, cli *clientv3.Client) (ids []string, err error) {
 	return tooOld(ctx, cli, knowsDefaults)
+}
+
+// TooOldForDrills lists the control planes that know neither drills nor encrypted catalogs.
+func TooOldForDrills(ctx context.Context, cli *clientv3.Client) (ids []string, err error) {
+	return tooOld(ctx, cli, knowsDrills)
 }
 
 func tooOld(ctx context.Context, cli *clientv3.Client, word string) (ids []string, err error) {
@@ -163,7 +169,7 @@ func leadOnce(ctx context.Context, cli *clientv3.Client, id string, ttl time.Dur
 		case <-term.Done():
 		}
 	}()
-	if _, err := cli.Put(term, fmt.Sprintf("%s%x", restorers, session.Lease()), knowsImports+" "+knowsLiveRestores+" "+knowsShards+" "+knowsMirrors+" "+knowsDefaults, clientv3.WithLease(session.Lease())); err != nil {
+	if _, err := cli.Put(term, fmt.Sprintf("%s%x", restorers, session.Lease()), knowsImports+" "+knowsLiveRestores+" "+knowsShards+" "+knowsMirrors+" "+knowsDefaults+" "+knowsDrills, clientv3.WithLease(session.Lease())); err != nil {
 		return fmt.Errorf("campaign: %w", err)
 	}
 	e := concurrency.NewElection(session, electionKey)

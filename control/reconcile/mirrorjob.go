@@ -36,6 +36,9 @@ func (d *decider) mirror() bool {
 		return created || !c.Spec.Standby
 	}
 	a := StartJob{Key: mirrorKeys + c.Spec.MirrorStore + "/" + c.Spec.MirrorRetention, Kind: Mirror}
+	if key := c.Spec.KMSKeyARN; key != "" {
+		a.Key += "/" + key
+	}
 	j := d.in.Jobs[a.Key]
 	if j.Err != "" {
 		d.stall("mirror store %s: %s", c.Spec.MirrorStore, j.Err)

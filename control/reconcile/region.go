@@ -44,6 +44,8 @@ type Region struct {
 	Changing bool
 	// Unchanged holds until any of this changes.
 	Unchanged []clientv3.Cmp
+	// PeerCA is the other region's ca_certificate; "": it is not known.
+	PeerCA string
 }
 
 // frozen reports whether the reconciler must leave the topology, users and parameters alone.
@@ -82,6 +84,9 @@ func (d *Driver) publish(ctx context.Context, in *observed, access Access) error
 		return nil
 	}
 	heir, ok := d.cfg.Shards.(Heir)
+	if ok && c.Spec.Drill {
+		return publishDrill(ctx, heir, in)
+	}
 	if !ok || r.Generation == 0 && c.Status.Region == nil {
 		return d.cfg.Shards.Project(ctx, c.Name, local)
 	}
@@ -137,7 +142,7 @@ func (d *decider) describeRegion() {
 		d.status.Region = nil
 		return
 	}
-	now := &spec.RegionStatus{Role: spec.RolePrimary, Generation: r.Generation, Inherited: d.in.Inherited}
+	now := &spec.RegionStatus{Role: spec.RolePrimary, Generation: r.Generation, Inherited: d.in.Inherited, PeerCACertificate: r.PeerCA}
 	if r.Following {
 		now.Role = spec.RoleStandby
 	}

@@ -26,6 +26,7 @@ type Origin struct {
 	Encryption Encryption
 	At         time.Time
 	Seq        int64 // in place of At, unless 0
+	Latest     bool  // in place of both: whatever this region has
 }
 
 // Past is what object storage holds of a cluster's.
@@ -47,7 +48,7 @@ func (d *Driver) restore(ctx context.Context, c *Cluster, shard int, progress fu
 	if source == nil || source.Created.After(c.Created) {
 		return fmt.Errorf("%w: cluster %s was deleted, along with its log", ErrPermanent, c.Spec.RestoreFrom)
 	}
-	from := Origin{Cluster: source.Name, Encryption: source.encryption(), Seq: c.Spec.RestoreAtSeq}
+	from := Origin{Cluster: source.Name, Encryption: source.encryption(), Seq: c.Spec.RestoreAtSeq, Latest: c.Spec.Drill}
 	if from.At, err = c.Spec.RestoreTime(c.Created); err != nil {
 		return fmt.Errorf("%w: %w", ErrPermanent, err)
 	}

@@ -76,6 +76,7 @@ func (c *Cluster) Validate() Problems {
 	c.validateKeys(&p)
 	c.validateDefaults(&p)
 	c.validateMirror(&p)
+	c.validateDrill(&p)
 	if len(c.AvailabilityZones) > maxZones {
 		p.add("availability_zones", "must have at most %d entries, not %d", maxZones, len(c.AvailabilityZones))
 	}
@@ -162,6 +163,7 @@ func (c *Cluster) CheckChange(next *Cluster) Problems {
 	}
 	c.checkModeChange(&p, next)
 	c.checkKeyChange(&p, next)
+	c.checkDrillChange(&p, next)
 	if c.Standby != next.Standby {
 		p.add("standby", "applies only when a cluster is created: a switchover or a promotion changes its role")
 	}

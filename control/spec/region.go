@@ -17,6 +17,8 @@ type RegionStatus struct {
 	// Inherited lists what the cluster has from the other region although its resources here say otherwise:
 	// users/<name>, parameters/<name> and num_shards.
 	Inherited []string `json:"inherited,omitempty"`
+	// PeerCACertificate is the other region's ca_certificate, once it is known.
+	PeerCACertificate string `json:"peer_ca_certificate,omitempty"`
 }
 
 // KeepMirror gives c the mirror of was, and the role that it was created with.

@@ -25,7 +25,7 @@ func (c *Cluster) RestoreIsRelative() bool {
 // FixRestore writes RestoreAt as a time in UTC, so that a restore which begins later or is tried
 // again has the same data. What is wrong stays for Validate to find.
 func (c *Cluster) FixRestore(now time.Time) {
-	if at, err := c.RestoreTime(now); err == nil && c.RestoreFrom != "" && c.RestoreAtSeq == 0 {
+	if at, err := c.RestoreTime(now); err == nil && c.RestoreFrom != "" && c.RestoreAtSeq == 0 && !c.Drill {
 		c.RestoreAt = at.UTC().Format(time.RFC3339Nano)
 	}
 }
@@ -33,6 +33,7 @@ func (c *Cluster) FixRestore(now time.Time) {
 // KeepRestore gives c the past that was began with.
 func (c *Cluster) KeepRestore(was *Cluster) {
 	c.RestoreFrom, c.RestoreAt, c.RestoreAtSeq = was.RestoreFrom, was.RestoreAt, was.RestoreAtSeq
+	c.Drill = was.Drill
 }
 
 // ValidateSource is the part of Validate about what a cluster begins with.

@@ -60,6 +60,8 @@ type Cluster struct {
 	MirrorRetention string `json:"mirror_retention,omitempty"`
 	// Standby creates the cluster as the standby of the one in MirrorStore. Its present role is in the status.
 	Standby bool `json:"standby,omitempty"`
+	// Drill begins with the latest data of RestoreFrom, and keeps following its users, parameters and CA.
+	Drill bool `json:"drill,omitempty"`
 	// UpgradePolicy says whether `redoubt server` raises EngineVersion; "" is UpgradeAutomatic.
 	UpgradePolicy string `json:"upgrade_policy,omitempty"`
 	// DefaultsVersion selects the defaults. A stored 0 is DefaultsV1; in a request, 0 leaves the choice to the API.

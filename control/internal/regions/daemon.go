@@ -47,7 +47,13 @@ func (s *Service) Run(ctx context.Context, c *spec.Cluster, changed func()) erro
 	if err := s.Forget(ctx, c); err != nil {
 		return err
 	}
-	return s.with(ctx, c, func(r *region.Region) error {
+	return s.configured(ctx, c, func(cfg region.Config) error {
+		if err := s.requireKeys(ctx, c, cfg.Cluster.Keys); err != nil {
+			return err
+		}
+		profiles := &exchange{service: s, own: cfg.Cluster, other: cfg.Other}
+		cfg.Mirror.Plain = profiles.plain
+		r := region.Open(cfg)
 		if err := s.rebuild(ctx, c.Name, r); err != nil {
 			return err
 		}
@@ -56,6 +62,7 @@ func (s *Service) Run(ctx context.Context, c *spec.Cluster, changed func()) erro
 		ctx, cancel := context.WithCancel(ctx)
 		defer cancel()
 		polling.Go(func() { s.poll(ctx, c.Name, changed) })
+		polling.Go(func() { profiles.run(ctx) })
 		return r.Run(ctx)
 	})
 }
@@ -76,7 +83,7 @@ func (s *Service) rebuild(ctx context.Context, cluster string, r *region.Region)
 	return err
 }
 
-// poll calls changed for a cluster's record and members, and again whenever they differ.
+// poll calls changed for a cluster's record, members and other CA, and again whenever they differ.
 func (s *Service) poll(ctx context.Context, cluster string, changed func()) {
 	keys := etcdfence.OpenCluster(s.Etcd, cluster, etcdfence.Options{})
 	for seen := ""; ctx.Err() == nil; _ = backoff.Sleep(ctx, pollEvery) {
@@ -84,8 +91,9 @@ func (s *Service) poll(ctx context.Context, cluster string, changed func()) {
 		if err != nil {
 			continue // the reconciler reports that etcd is unavailable
 		}
+		ca, _ := s.peerCA(ctx, cluster)
 		topology, err := keys.Topology(ctx)
-		if now := fmt.Sprint(regionOf(record), topology.Members()); err == nil && now != seen {
+		if now := fmt.Sprint(regionOf(record), ca, topology.Members()); err == nil && now != seen {
 			seen = now
 			changed()
 		}

@@ -10,7 +10,6 @@ import (
 	"github.com/redoubtdb/redoubt/control/spec"
 	"github.com/redoubtdb/redoubt/control/store"
 	"github.com/redoubtdb/redoubt/internal/base/backoff"
-	"github.com/redoubtdb/redoubt/internal/storage/clusterlog"
 	"github.com/redoubtdb/redoubt/internal/storage/region/mirror"
 )
 
@@ -61,8 +60,9 @@ func (s *Service) awaitHeritage(ctx context.Context, cluster string) (h spec.Her
 		return h, err
 	}
 	defer own.Close()
+	history := s.history(ctx, own, cluster)
 	for {
-		catalog, err := mirror.ReadCatalog(ctx, clusterlog.Open(s.Etcd, own, nil, cluster, s.Logger))
+		catalog, err := mirror.ReadCatalog(ctx, history)
 		if err != nil {
 			return h, err
 		}

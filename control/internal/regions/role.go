@@ -20,6 +20,9 @@ func (s *Service) Region(ctx context.Context, cluster string) (reconcile.Region,
 	record, unchanged, err := pairstore.Published(ctx, s.Etcd, cluster)
 	r := regionOf(record)
 	r.Unchanged = []clientv3.Cmp{unchanged}
+	if err == nil && r.Paired {
+		r.PeerCA, err = s.peerCA(ctx, cluster)
+	}
 	return r, err
 }
 

@@ -21,7 +21,6 @@ import (
 	"github.com/redoubtdb/redoubt/control/store"
 	"github.com/redoubtdb/redoubt/internal/app/region"
 	"github.com/redoubtdb/redoubt/internal/storage/autosnap"
-	"github.com/redoubtdb/redoubt/internal/storage/clusterlog"
 	"github.com/redoubtdb/redoubt/internal/storage/region/mirror"
 	"github.com/redoubtdb/redoubt/s3segments"
 )
@@ -57,12 +56,17 @@ func (s *Service) open(ctx context.Context, store s3segments.Config, cluster str
 
 // with opens a cluster's region for one call. The other store may be missing, because a promotion does not need it.
 func (s *Service) with(ctx context.Context, c *spec.Cluster, use func(*region.Region) error) error {
+	return s.configured(ctx, c, func(cfg region.Config) error { return use(region.Open(cfg)) })
+}
+
+// configured opens the stores of a cluster's region for one call.
+func (s *Service) configured(ctx context.Context, c *spec.Cluster, use func(region.Config) error) error {
 	own, err := s.open(ctx, s.Own, c.Name)
 	if err != nil {
 		return err
 	}
 	defer own.Close()
-	cfg := region.Config{Cluster: clusterlog.Open(s.Etcd, own, nil, c.Name, s.Logger.With("cluster", c.Name))}
+	cfg := region.Config{Cluster: s.history(ctx, own, c.Name)}
 	cfg.Mirror.TempDir, cfg.Mirror.Retention = s.TempDir, mirror.DefaultRetention
 	cfg.Mirror.Extra = func(ctx context.Context) (map[string]string, error) { return s.heritage(ctx, c.Name) }
 	if c.MirrorRetention != "" {
@@ -82,5 +86,5 @@ func (s *Service) with(ctx context.Context, c *spec.Cluster, use func(*region.Re
 		}
 		defer cfg.Mirror.Control.Close()
 	}
-	return use(region.Open(cfg))
+	return use(cfg)
 }

@@ -1,6 +1,7 @@
 package servers
 
 import (
+	"net/http"
 	"testing"
 
 	"github.com/redoubtdb/redoubt/control/spec"
@@ -24,8 +25,15 @@ func TestTwoInstallationsAsAPair(t *testing.T) {
 	west.says(0, "standby create --cluster shop --num-replicas-per-shard 0 --mirror-store other", "was created")
 	west.says(0, "standby status --cluster shop", "Role", "standby")
 	east.says(0, "standby status --cluster shop"+west.withToken(), "standby", "lag")
-	app.options.TLSConfig.RootCAs.AppendCertsFromPEM([]byte(west.shop().CACertificate))
+	app.trustsBothRegions(east)
+	app.isHiddenIn(west, westS3)
 	west.hasDefaults(spec.DefaultsV2)
+
+	step("a drill accepts the login, and leaves the pair alone")
+	east.says(1, "standby drill --cluster shop", "not a standby")
+	app.writesToADrill(west)
+	east.awaitWriteCheck(http.StatusOK)
+	west.awaitWriteCheck(http.StatusServiceUnavailable)
 
 	step("a new master key waits for the standby")
 	contains(t, east.Run(1, "server", "rotate", "master-key", "--confirm", east.stageKey()), "does not have the new key")
@@ -35,6 +43,12 @@ func TestTwoInstallationsAsAPair(t *testing.T) {
 	west.says(0, "switchover --cluster shop", "primary")
 	app.write(west)
 	east.AwaitOutput("history orders --cluster shop", "SADD orders 2")
+	west.awaitWriteCheck(http.StatusOK)
+	east.awaitWriteCheck(http.StatusServiceUnavailable)
+	app.isSentAwayBy(east, "SET k v", "READONLY")
+	app.isSentAwayBy(east, "SUBSCRIBE news", "subscribe")
+	east.says(1, "user update shop --access-string off", "primary region")
+	west.says(1, "user delete shop", "ACL shop")
 
 	step("a promotion needs nothing of the other installation")
 	west.PowerOff()

@@ -94,6 +94,8 @@ type clusterConnection struct {
 	Users   []string `json:"users"`
 	CAFile  string   `json:"ca_file,omitempty"`
 	Sidecar string   `json:"sidecar,omitempty"` // none in cluster mode
+	// BothRegions is set if CAFile also has the CA of the pair's other region.
+	BothRegions bool `json:"both_regions,omitempty"`
 }
 
 func describeConnection(c spec.Cluster, status spec.ClusterStatus, caFile string) clusterConnection {
@@ -133,12 +135,19 @@ func connectToCluster(cmd *cobra.Command, c *apiclient.Client, name, caFile stri
 	}
 	conn = describeConnection(found.Spec, status.ClusterStatus, caFile)
 	if conn.Users = acl.Spec.UserNames; conn.CAFile != "" {
-		err = saveCA(caFile, []byte(status.CACertificate))
+		bundle := status.CACertificate
+		if r := status.Region; r != nil && r.PeerCACertificate != "" {
+			bundle, conn.BothRegions = bundle+r.PeerCACertificate, true
+		}
+		err = saveCA(caFile, []byte(bundle))
 	}
 	return conn, err
 }
 
 func (c clusterConnection) print(w io.Writer) error {
+	if c.BothRegions {
+		c.CAFile += " (fits both regions)"
+	}
 	err := output.Details(w, [][2]string{{"url", c.URL}, {"readers", c.ReaderURL}, {"users", strings.Join(c.Users, ", ")}, {"ca file", c.CAFile}})
 	if err == nil {
 		_, err = io.WriteString(w, c.advice())

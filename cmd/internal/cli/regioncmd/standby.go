@@ -24,7 +24,7 @@ cluster name and master key. Each region's control plane, or "redoubt mirror", c
 the other's bucket. "redoubt switchover" and "redoubt promote" make it the primary.
 
 `+exit.Help)
-	cmd.AddCommand(newCreate(), newStatus(), newDetach())
+	cmd.AddCommand(newCreate(), newStatus(), newDrill(), newDetach())
 	return cmd
 }
 

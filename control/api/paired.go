@@ -1,0 +1,206 @@
+package api
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/redoubtdb/redoubt/control/reconcile"
+	"github.com/redoubtdb/redoubt/control/spec"
+	"github.com/redoubtdb/redoubt/control/store"
+	"github.com/redoubtdb/redoubt/control/wire"
+	"github.com/redoubtdb/redoubt/internal/storage/region/pairing"
+	"github.com/redoubtdb/redoubt/internal/storage/region/pairing/pairstore"
+)
+
+// paired is a cluster that is or was in a pair of regions, so its users and parameters can differ from its resources.
+// The checks in this file refuse a change of those resources that would be confirmed and have no effect.
+type paired struct {
+	spec.Cluster
+	record        *pairing.Record
+	local, actual reconcile.Settings
+	inherited     reconcile.Settings // what it keeps whatever local says
+}
+
+// frozen reports whether changes made in this region do not reach the cluster.
+func (p *paired) frozen() bool { return p.record.CheckWritable() != nil }
+
+// advice names the place to change a frozen cluster.
+func (p *paired) advice() string {
+	switch {
+	case p.record.In(pairing.Left):
+		return "it is a detached standby: promote or delete it first"
+	case p.record.In(pairing.Following, pairing.Released, pairing.Rejoining):
+		return "it is a standby here: make the change in the primary region (mirror store " + p.MirrorStore + ") first"
+	}
+	return "its regions are changing roles: wait for that, and make the change in the primary region"
+}
+
+// inheritsUser says how to change a user that the cluster has only from the other region, or returns "".
+func (p *paired) inheritsUser(name string) string {
+	switch key := "users/" + name; {
+	case p.inherited[key] == "" || p.local[key] != "":
+		return ""
+	case p.frozen():
+		return fmt.Sprintf("cluster %s has user %s from the other region, and %s", p.Name, name, p.advice())
+	}
+	return fmt.Sprintf("cluster %s has user %s from the other region: to change or remove that login, first add a user with this name to ACL %s", p.Name, name, p.ACLName)
+}
+
+// pairedClusters reads those in the token's scope. A token cannot change what other clusters use.
+func (a *API) pairedClusters(r *request) (found []*paired, _ error) {
+	all, err := a.store.Clusters.All(r.Context())
+	for _, c := range all {
+		if scope := r.token.Clusters; c.Spec.MirrorStore == "" || c.Deleting != nil || scope.Limited() && !scope.Has(c.Spec.Name) {
+			continue
+		}
+		if p, err := a.readPaired(r.Context(), c.Spec); err != nil {
+			return nil, err
+		} else if p != nil {
+			found = append(found, p)
+		}
+	}
+	return found, err
+}
+
+// readPaired returns nil for a cluster that was never paired.
+func (a *API) readPaired(ctx context.Context, c spec.Cluster) (*paired, error) {
+	record, _, err := pairstore.Published(ctx, a.etcd, c.Name)
+	if record == nil {
+		return nil, err
+	}
+	h, actual, err := reconcile.EtcdShards{Client: a.etcd}.Inherited(ctx, c.Name)
+	if err != nil {
+		return nil, err
+	}
+	p := &paired{Cluster: c, record: record, actual: actual, inherited: actual}
+	if p.local, err = a.settingsOf(ctx, c, nil); err == nil && !p.frozen() {
+		p.inherited = h.Overrides(record.Generation, p.local, actual)
+	}
+	return p, err
+}
+
+// settingsOf returns what a cluster's resources ask for once one is changed. changed points to its spec, or is nil.
+func (a *API) settingsOf(ctx context.Context, c spec.Cluster, changed any) (reconcile.Settings, error) {
+	if next, ok := changed.(*spec.Cluster); ok && next.Name == c.Name {
+		c = *next
+	}
+	group, err := a.store.ParameterGroups.Get(ctx, c.ParameterGroupName)
+	if err != nil {
+		return nil, err
+	}
+	if next, ok := changed.(*spec.ParameterGroup); ok && next.Name == c.ParameterGroupName {
+		group.Spec = *next
+	}
+	acl, err := a.store.ACLs.Get(ctx, c.ACLName)
+	if err != nil {
+		return nil, err
+	}
+	if next, ok := changed.(*spec.ACL); ok && next.Name == c.ACLName {
+		acl.Spec = *next
+	}
+	var users []spec.User
+	for _, name := range acl.Spec.UserNames {
+		u, err := a.store.Users.Get(ctx, name)
+		if err != nil {
+			return nil, err
+		}
+		if next, ok := changed.(*spec.User); ok && next.Name == name {
+			u.Spec = *next
+		}
+		users = append(users, u.Spec)
+	}
+	return reconcile.SettingsOf(&c, users, group.Spec.Parameters), nil
+}
+
+// checkPaired examines an update. was and next point to specs of one kind.
+func (a *API) checkPaired(r *request, was, next any) error {
+	if s, ok := next.(interface {
+		Default()
+		Validate() spec.Problems
+	}); ok {
+		if s.Default(); len(s.Validate()) > 0 {
+			return nil // the store reports that
+		}
+	}
+	all, err := a.pairedClusters(r)
+	if err != nil || len(all) == 0 {
+		return err
+	}
+	if u, ok := next.(*spec.User); ok {
+		if err := a.checkPairedUser(r, all, was.(*spec.User), u); err != nil {
+			return err
+		}
+	}
+	var missed []string
+	var leads bool
+	for _, p := range all {
+		after, err := a.settingsOf(r.Context(), p.Cluster, next)
+		if err != nil {
+			return unlessNotFound(err) // the store reports a reference to nothing
+		}
+		if keys := reconcile.Unapplied(p.local, after, p.actual); p.frozen() && len(keys) > 0 {
+			missed = append(missed, fmt.Sprintf("the change of %s does not reach cluster %s, because %s", strings.Join(keys, ", "), p.Name, p.advice()))
+		}
+		leads = leads || p.record.In(pairing.Primary, pairing.Promoted) && !maps.Equal(p.local, after)
+	}
+	switch text := strings.Join(missed, "; "); {
+	case text == "":
+	case leads: // it also serves a pair with the opposite roles, so neither region could go first
+		r.answer.Header().Set(wire.WarningHeader, text)
+	default:
+		return wrongPhase(text)
+	}
+	return nil
+}
+
+// checkPairedUser refuses an update that would leave an inherited password valid, or bring a replaced one back.
+func (a *API) checkPairedUser(r *request, all []*paired, was, u *spec.User) error {
+	same := was.AccessString == u.AccessString && was.Authentication == u.Authentication && slices.Equal(was.PasswordHashes, u.PasswordHashes)
+	given := r.given.has("passwords") || was.Authentication != u.Authentication
+	if same && (!given || !maps.Equal(was.Tags, u.Tags)) {
+		return nil
+	}
+	acls, err := a.store.ACLs.All(r.Context())
+	if err != nil {
+		return err
+	}
+	listed := slices.ContainsFunc(acls, func(acl wire.Resource[spec.ACL]) bool { return slices.Contains(acl.Spec.UserNames, u.Name) })
+	for _, p := range all {
+		_, inherited := p.inherited["users/"+u.Name]
+		switch why := p.inheritsUser(u.Name); {
+		case why != "" && !listed:
+			return wrongPhase(why)
+		case !inherited || p.local["users/"+u.Name] == "" || p.inherited.HasPasswords(*u):
+		case p.frozen() && same:
+			return wrongPhase(fmt.Sprintf("cluster %s has other passwords for user %s, and %s", p.Name, u.Name, p.advice()))
+		case !p.frozen() && (same || !given):
+			return wrongPhase(fmt.Sprintf("the other region has replaced the passwords of user %s in cluster %s: also set the current or new passwords", u.Name, p.Name))
+		}
+	}
+	return nil
+}
+
+// checkInheritedUser refuses to delete a user whose login would keep working.
+func (a *API) checkInheritedUser(r *request, name string) error {
+	all, err := a.pairedClusters(r)
+	for _, p := range all {
+		if why := p.inheritsUser(name); why != "" {
+			return wrongPhase(why)
+		}
+	}
+	return err
+}
+
+// explainMissing adds to the error for a user that has no resource here, but is inherited by a cluster.
+func (a *API) explainMissing(r *request, kind, name string, err error) error {
+	if kind == wire.Users && errors.Is(err, store.ErrNotFound) {
+		if why, ok := errors.AsType[*refusal](a.checkInheritedUser(r, name)); ok {
+			return fmt.Errorf("%w; %s", err, why.detail)
+		}
+	}
+	return err
+}

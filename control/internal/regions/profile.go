@@ -1,0 +1,183 @@
+package regions
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"sync"
+	"time"
+
+	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"github.com/redoubtdb/redoubt/control/reconcile"
+	"github.com/redoubtdb/redoubt/internal/base/backoff"
+	"github.com/redoubtdb/redoubt/internal/crypto/keyring"
+	"github.com/redoubtdb/redoubt/internal/crypto/pki"
+	"github.com/redoubtdb/redoubt/internal/storage/clusterlog"
+	"github.com/redoubtdb/redoubt/internal/storage/region/pairing"
+	"github.com/redoubtdb/redoubt/internal/storage/region/pairing/pairstore"
+	"github.com/redoubtdb/redoubt/s3segments"
+)
+
+const (
+	// profileKey is the object in which a paired region describes itself, in its own bucket. It is overwritten.
+	profileKey = "mirror/profile.json"
+	caPurpose  = "region's CA"
+
+	profilePoll = 2 * time.Second
+	// profileAge is how long the other region's profile is cached. An incomplete one is read more often at first.
+	profileAge = time.Minute
+)
+
+// profile is what a region's control plane tells the other. Its JSON form is stored.
+type profile struct {
+	// Decrypts says that all its control planes can read an encrypted catalog.
+	Decrypts bool `json:"decrypts"`
+	// CA is the cluster's ca_certificate. If the cluster has a master key, it is encrypted under shard 0's data key, so
+	// that access to the bucket is not enough to add a CA.
+	CA []byte `json:"ca,omitempty"`
+}
+
+// peerCAKey has the other region's CA in etcd.
+func peerCAKey(cluster string) string { return "/redoubt/" + cluster + "/peer-ca" }
+
+func (s *Service) peerCA(ctx context.Context, cluster string) (string, error) {
+	resp, err := s.Etcd.Get(ctx, peerCAKey(cluster))
+	if err != nil || len(resp.Kvs) == 0 {
+		return "", err
+	}
+	return string(resp.Kvs[0].Value), nil
+}
+
+// exchange publishes one cluster's profile, and reads that of the other region.
+type exchange struct {
+	service *Service
+	own     *clusterlog.Cluster
+	other   *s3segments.Store
+
+	published string // belongs to run
+
+	mu          sync.Mutex
+	peer        profile
+	of          string    // the other region's ID
+	first, last time.Time // reads of its profile
+}
+
+// readPeer returns the other region's recent profile, which is zero if it has none.
+func (x *exchange) readPeer(ctx context.Context, record *pairing.Record) (profile, error) {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	if x.of != record.Peer {
+		x.of, x.first, x.last = record.Peer, time.Now(), time.Time{}
+	}
+	age := profileAge
+	if x.peer.CA == nil {
+		age = min(age, time.Since(x.first)/10)
+	}
+	if time.Since(x.last) < age {
+		return x.peer, nil
+	}
+	var p profile
+	b, err := x.other.Get(ctx, profileKey)
+	if err == nil {
+		err = json.Unmarshal(b, &p)
+	}
+	if err != nil && !errors.Is(err, s3segments.ErrNotFound) {
+		return p, fmt.Errorf("read %s: %w", x.other.URL(profileKey), err)
+	}
+	x.peer, x.last = p, time.Now()
+	return p, nil
+}
+
+// plain is mirror.Config.Plain. The standby of an older pair may be unable to decrypt, until it says otherwise.
+func (x *exchange) plain(ctx context.Context) (bool, error) {
+	ctx, cancel := context.WithTimeout(ctx, profileAge)
+	defer cancel()
+	record, _, err := pairstore.Published(ctx, x.own.Etcd, x.own.Name)
+	if err != nil || record.Role() == pairing.RoleNone || record.PairedIn > 0 {
+		return false, err
+	}
+	p, err := x.readPeer(ctx, record)
+	return !p.Decrypts, err
+}
+
+// run exchanges profiles until ctx ends.
+func (x *exchange) run(ctx context.Context) {
+	for failing := false; ctx.Err() == nil; _ = backoff.Sleep(ctx, profilePoll) {
+		err := x.step(ctx)
+		if err != nil && !failing && ctx.Err() == nil {
+			x.own.Logger.Warn("cannot exchange CA certificates with the other region", "err", err)
+		}
+		failing = err != nil
+	}
+}
+
+func (x *exchange) step(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, profileAge)
+	defer cancel()
+	record, unchanged, err := pairstore.Published(ctx, x.own.Etcd, x.own.Name)
+	if err != nil || record.Role() == pairing.RoleNone {
+		return err
+	}
+	return errors.Join(x.publish(ctx, record), x.learn(ctx, record, unchanged))
+}
+
+// ring is nil for a cluster without encryption.
+func (x *exchange) ring() *keyring.Ring {
+	if x.own.Keys.MasterKey() == "" {
+		return nil
+	}
+	return x.own.Keys.Shard(0)
+}
+
+// publish stores this region's profile if it has changed.
+func (x *exchange) publish(ctx context.Context, record *pairing.Record) error {
+	_, status, err := x.service.resource(ctx, x.own.Name)
+	if err != nil {
+		return err
+	}
+	old, err := reconcile.TooOldForDrills(ctx, x.own.Etcd)
+	p := profile{Decrypts: len(old) == 0, CA: []byte(status.CACertificate)}
+	state := fmt.Sprint(record.Generation, p.Decrypts, status.CACertificate)
+	if err != nil || state == x.published {
+		return err
+	}
+	if ring := x.ring(); ring != nil && len(p.CA) > 0 {
+		if err := ring.Refresh(ctx); err != nil {
+			return err
+		}
+		if p.CA, err = ring.Encrypt(caPurpose, p.CA); err != nil {
+			return err
+		}
+	}
+	b, err := json.Marshal(p)
+	if err == nil {
+		err = x.own.Store.Put(ctx, profileKey, b, s3segments.PutOptions{})
+	}
+	if err == nil {
+		x.published = state
+	}
+	return err
+}
+
+// learn copies the other region's CA to etcd, where it outlives that region.
+func (x *exchange) learn(ctx context.Context, record *pairing.Record, unchanged clientv3.Cmp) error {
+	p, err := x.readPeer(ctx, record)
+	if err != nil || p.CA == nil {
+		return err
+	}
+	if ring := x.ring(); ring != nil {
+		if p.CA, err = ring.Decrypt(ctx, caPurpose, p.CA); err != nil {
+			return err
+		}
+	}
+	if _, err := pki.ParseCertificates(p.CA); err != nil {
+		return fmt.Errorf("%s: %w", x.other.URL(profileKey), err)
+	}
+	if was, err := x.service.peerCA(ctx, x.own.Name); err != nil || was == string(p.CA) {
+		return err
+	}
+	_, err = x.own.Etcd.Txn(ctx).If(unchanged).Then(clientv3.OpPut(peerCAKey(x.own.Name), string(p.CA))).Commit()
+	return err
+}

@@ -1,0 +1,39 @@
+package reconcile
+
+import (
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/redoubtdb/redoubt/control/spec"
+)
+
+// Settings are a cluster's users and parameters, by their keys in etcd.
+type Settings map[string]string
+
+// SettingsOf returns what a cluster's resources ask for.
+func SettingsOf(c *spec.Cluster, users []spec.User, parameters map[string]string) Settings {
+	all := project(Access{Users: users}, parameters)
+	all[settingACL], all[settingGroup] = c.ACLName, c.ParameterGroupName
+	return all
+}
+
+// Unapplied lists what a change of resources asks for in vain, in a cluster that takes its settings from another region.
+func Unapplied(before, after, actual Settings) []string {
+	if !hasUsers(actual) { // a new standby
+		return nil
+	}
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(differing(before, after))), func(key string) bool { return after[key] == actual[key] })
+}
+
+// Overrides returns the inherited values that a primary region keeps in place of its local ones.
+func (h Inheritance) Overrides(generation uint64, local, actual Settings) Settings {
+	return h.next(generation, local, actual).Values
+}
+
+// HasPasswords reports whether the settings let a user log in with each of its passwords, and with no other.
+func (s Settings) HasPasswords(u spec.User) bool {
+	u.AccessString = ""
+	_, rest, found := strings.Cut(s["users/"+u.Name], `"`+rules(u))
+	return found && !strings.HasPrefix(rest, " #")
+}
