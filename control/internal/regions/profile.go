@@ -60,16 +60,16 @@ type exchange struct {
 
 	mu          sync.Mutex
 	peer        profile
-	of          string    // the other region's ID
+	of          string    // the other region's ID, and the generation
 	first, last time.Time // reads of its profile
 }
 
-// readPeer returns the other region's recent profile, which is zero if it has none.
+// readPeer returns the other region's recent profile.
 func (x *exchange) readPeer(ctx context.Context, record *pairing.Record) (profile, error) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
-	if x.of != record.Peer {
-		x.of, x.first, x.last = record.Peer, time.Now(), time.Time{}
+	if of := fmt.Sprint(record.Peer, "/", record.Generation); x.of != of {
+		x.of, x.first, x.last = of, time.Now(), time.Time{}
 	}
 	age := profileAge
 	if x.peer.CA == nil {
@@ -78,24 +78,33 @@ func (x *exchange) readPeer(ctx context.Context, record *pairing.Record) (profil
 	if time.Since(x.last) < age {
 		return x.peer, nil
 	}
-	var p profile
-	b, err := x.other.Get(ctx, profileKey)
-	if err == nil {
-		err = json.Unmarshal(b, &p)
-	}
-	if err != nil && !errors.Is(err, s3segments.ErrNotFound) {
+	p, err := fetchProfile(ctx, x.other, record)
+	if err != nil {
 		return p, fmt.Errorf("read %s: %w", x.other.URL(profileKey), err)
 	}
 	x.peer, x.last = p, time.Now()
 	return p, nil
 }
 
-// plain is mirror.Config.Plain. The standby of an older pair may be unable to decrypt, until it says otherwise.
+// fetchProfile reads the other region's profile. A new standby has none yet, but the records show its version.
+func fetchProfile(ctx context.Context, other *s3segments.Store, own *pairing.Record) (p profile, _ error) {
+	b, err := other.Get(ctx, profileKey)
+	if errors.Is(err, s3segments.ErrNotFound) {
+		peer, err := pairstore.Latest(ctx, other)
+		return profile{Decrypts: own.PairedIn > 0 && (!own.PairedWith(peer) || peer.PairedIn > 0)}, err
+	}
+	if err == nil && json.Unmarshal(b, &p) != nil {
+		p = profile{Decrypts: true} // damage must neither expose the users nor stop their copy
+	}
+	return p, err
+}
+
+// plain is mirror.Config.Plain. The control planes of earlier releases cannot decrypt a catalog.
 func (x *exchange) plain(ctx context.Context) (bool, error) {
 	ctx, cancel := context.WithTimeout(ctx, profileAge)
 	defer cancel()
 	record, _, err := pairstore.Published(ctx, x.own.Etcd, x.own.Name)
-	if err != nil || record.Role() == pairing.RoleNone || record.PairedIn > 0 {
+	if err != nil || record.Role() == pairing.RoleNone {
 		return false, err
 	}
 	p, err := x.readPeer(ctx, record)

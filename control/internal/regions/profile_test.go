@@ -15,19 +15,24 @@ func TestCatalogStaysPlainForAnOlderStandby(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		ctx, p := t.Context(), world.New(t, 1).Process("control", "shop")
 		for i, c := range []struct {
-			phase    pairing.Phase
-			pairedIn uint64
-			profile  string
-			plain    bool
+			phase     pairing.Phase
+			pairedIn  uint64
+			profile   string
+			plain     bool
+			olderPeer bool // it has continued the pair's records
 		}{
-			{pairing.Detached, 0, "", false},
-			{pairing.Primary, 1, "", false},
-			{pairing.Primary, 0, "", true},
-			{pairing.Primary, 0, `{"decrypts":false}`, true},
-			{pairing.Primary, 0, `{"decrypts":true}`, false},
+			{pairing.Detached, 0, "", false, false},
+			{pairing.Primary, 1, "", false, false},
+			{pairing.Primary, 0, "", true, false},
+			{pairing.Primary, 1, "", true, true},
+			{pairing.Primary, 0, `{"decrypts":false}`, true, false},
+			{pairing.Primary, 0, `{"decrypts":true}`, false, false},
 		} {
 			record := &pairing.Record{Format: 1, Number: uint64(i + 1), Generation: 1, Region: "a", Peer: "b", Phase: c.phase, PairedIn: c.pairedIn}
 			err := pairstore.Publish(ctx, p.Etcd, "shop", record)
+			if err == nil && c.olderPeer {
+				err = pairstore.Open(p.Store).Append(ctx, &pairing.Record{Format: 1, Number: 1, Generation: 1, Region: "b", Peer: "a", Phase: pairing.Following})
+			}
 			if err == nil && c.profile != "" {
 				err = p.Store.Put(ctx, profileKey, []byte(c.profile), s3segments.PutOptions{})
 			}
