@@ -39,9 +39,12 @@ type Sources struct {
 	Getenv  func(string) (string, bool)
 	From    map[string]Source
 	Redis   RedisConf
+	// OwnFile is set if the file was written for this command, and is not shared with a node or a control plane.
+	OwnFile bool
 }
 
-// NewSources returns the Sources for all flags of set. The foreign keys are ignored in a file.
+// NewSources returns the Sources for all flags of set. The foreign keys are those of another command, whose file this
+// one may share. They are ignored, unless this command has a flag of that name: see shadowed.
 func NewSources(set *pflag.FlagSet, foreign ...string) *Sources {
 	var flags []string
 	set.VisitAll(func(f *pflag.Flag) {
@@ -99,7 +102,12 @@ func (s *Sources) Fill(cmd *cobra.Command) error {
 	if err != nil {
 		return usage.Errorf(cmd, "%s: %w", what, err)
 	}
+	s.OwnFile = s.isOwnFile(set, settings)
+	defer s.noteShadowed(cmd, path, settings) // once the log's format is known
 	for _, v := range settings {
+		if s.OwnFile && s.shadowed(set, v.Key) {
+			s.Names = append(s.Names, v.Key)
+		}
 		if err := s.fromFile(cmd, v); err != nil {
 			return usage.Errorf(cmd, "%s: line %d: %w", path, v.Line, err)
 		}
@@ -107,11 +115,39 @@ func (s *Sources) Fill(cmd *cobra.Command) error {
 	return nil
 }
 
+// isOwnFile reports whether a file has a key that only this command accepts, and none that only the other one uses.
+func (s *Sources) isOwnFile(set *pflag.FlagSet, settings []FileEntry) (own bool) {
+	for _, v := range settings {
+		if set.Lookup(v.Key) == nil {
+			return false
+		}
+		own = own || !slices.Contains(s.foreign, v.Key)
+	}
+	return own
+}
+
+// shadowed reports whether a key names both an unset flag and another command's setting, such as a node's
+// metrics-listen. Only the command's own file sets that flag.
+func (s *Sources) shadowed(set *pflag.FlagSet, key string) bool {
+	return set.Lookup(key) != nil && !set.Changed(key) && !slices.Contains(s.Names, key) && slices.Contains(s.foreign, key)
+}
+
+func (s *Sources) noteShadowed(cmd *cobra.Command, path string, settings []FileEntry) {
+	for _, v := range settings {
+		if !s.OwnFile && s.shadowed(cmd.Flags(), v.Key) {
+			cmd.PrintErrf("Note: %s: line %d: %s is taken as a server's setting; to set it for this command, use --%[3]s\n", path, v.Line, v.Key)
+		}
+	}
+}
+
 func (s *Sources) fromFile(cmd *cobra.Command, v FileEntry) error {
 	key := v.Key
 	if !slices.Contains(s.Names, key) {
 		if slices.Contains(s.foreign, key) {
 			return nil
+		}
+		if key != Config && cmd.Flags().Lookup(key) != nil {
+			return fmt.Errorf("%s cannot be set in a file; use --%[1]s", key)
 		}
 		return UnknownKey(key, s.Names)
 	}

@@ -24,7 +24,9 @@ key, and resumes on any machine. With --encryption-key it also encrypts the user
 password hashes. Users in a node's own files are not copied.
 
 The mirror has its own retention: deletions of segments and snapshots are not copied.
-Removed users, passwords and tokens are. "redoubt status" shows the lag.
+Removed users, passwords and tokens are. "redoubt status" shows the lag. A node's
+--config file can only lengthen the retention. The mirror's own file, which has "to" and
+no keys that only a node uses, can set every flag but --once and --forget.
 
 To recover from the mirror, run "redoubt recover" with an empty etcd and the mirror as
 --store. For a pair of regions ("redoubt standby"), run this command in both, each with
@@ -52,7 +54,11 @@ func New() *cobra.Command {
 	o := &options{config: mirror.Config{Retention: mirror.DefaultRetention}}
 	o.addFlags(cmd.Flags())
 	t := target.AddFlags(cmd)
-	t.Sources.Names = append(t.Sources.Names, "log-level", "log-format")
+	t.Sources.Names = append(t.Sources.Names, "log-level", "log-format", "keep", "backup-retention", "temp-dir", flags.Retention)
+	t.Prepare = func(cmd *cobra.Command) error {
+		o.keepRetention(cmd, t.Sources)
+		return nil
+	}
 	cmd.Flags().VisitAll(func(f *pflag.Flag) {
 		if f.Name == "to" || strings.HasPrefix(f.Name, "to-") {
 			t.Sources.Names = append(t.Sources.Names, f.Name)
@@ -82,6 +88,15 @@ func (o *options) addFlags(set *pflag.FlagSet) {
 	o.metrics.AddFlags(set)
 	set.StringVar(&o.logLevel, "log-level", "info", "log level: debug, info, warn or error")
 	set.StringVar(&o.logFormat, "log-format", "text", "log format: text or json")
+}
+
+// keepRetention keeps a node's log-retention from shortening the mirror's, which is meant to outlast it.
+func (o *options) keepRetention(cmd *cobra.Command, src *flags.Sources) {
+	from, window := src.From[flags.Retention], &o.config.Retention.Log.For
+	if shared := from == flags.FromEnv || from == flags.FromFile && !src.OwnFile; shared && *window < mirror.DefaultRetention.Log.For {
+		*window = mirror.DefaultRetention.Log.For
+		cmd.PrintErrf("Note: %s is taken as a node's setting, and the mirror keeps %v; to shorten that, use --%[1]s\n", flags.Retention, flags.Days(window))
+	}
 }
 
 func (o *options) check(t *target.Target) error {
