@@ -75,6 +75,8 @@ func (l *shardLog) lastBefore(ctx context.Context, want point, p *meter) (seq ui
 		return 0, "", asHistoryError(err)
 	case found.gone || found.seq == 0:
 		return 0, "", l.refuse(ctx, tooEarly(want))
+	case found.cut.Next.Seq == 0:
+		return found.seq, "", l.checkMirrored(ctx, found.seq, want.at)
 	}
 	return found.seq, steppedNote(found.cut, want), nil
 }

@@ -11,10 +11,11 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/redoubtdb/redoubt/s3segments"
+	"github.com/redoubtdb/redoubt/snapshot"
 )
 
 const (
-	heartbeatKey = "mirror/heartbeat.json"
+	heartbeatKey = snapshot.MirrorHeartbeatKey
 	// silentAfter is the age of a Status at which its copier counts as stopped or cut off.
 	silentAfter = 4 * heartbeatEvery
 	// pairID is the key of a pair's Status, in either direction.
@@ -90,7 +91,7 @@ func (s Status) key(cluster string) string {
 	return statusKey(cluster, s.Destination)
 }
 
-// Heartbeat is a Status as the destination stores it.
+// Heartbeat is a Status as the destination stores it. Package snapshot reads AsOf and Ends.
 type Heartbeat struct {
 	Status
 	// Ends has the last entry that was copied of each shard, once the copier has completed a round. AsOf holds only

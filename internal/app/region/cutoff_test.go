@@ -1,0 +1,42 @@
+package region
+
+import (
+	"errors"
+	"testing"
+	"time"
+
+	"github.com/redoubtdb/redoubt/snapshot"
+)
+
+func TestStandbyRefusesATimeThatItHasNotReached(t *testing.T) {
+	inPair(t, func(t *testing.T, a, b *site) {
+		c := b.cfg.Cluster
+		create := func(at time.Time) error {
+			_, err := c.Snapshots.CreateCut(b.ctx, c.Logs(), snapshot.CreateOptions{Name: snapshot.DefaultName(time.Now()), At: at, TempDir: t.TempDir()})
+			return err
+		}
+		refused := func(at time.Time) {
+			t.Helper()
+			if err := create(at); !errors.Is(err, snapshot.ErrNotMirrored) {
+				t.Fatalf("a snapshot at %v: %v", at, err)
+			}
+		}
+		idle := time.Now().Add(time.Second)
+		time.Sleep(20 * time.Second)
+		heal := a.partition()
+		a.set("cut off")
+		late := time.Now().Add(time.Second)
+		time.Sleep(20 * time.Second)
+		b.must(create(idle))
+		b.must(create(time.Time{}))
+		refused(late)
+
+		b.stop()
+		heal()
+		a.mirrored("in the bucket, but not followed")
+		refused(late)
+		b.start()
+		b.awaitKey("in the bucket, but not followed")
+		b.must(create(late))
+	})
+}
