@@ -7,8 +7,10 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"os"
 	"path/filepath"
+	"slices"
 
 	"github.com/redoubtdb/redoubt/internal/base/diskspace"
 	"github.com/redoubtdb/redoubt/s3segments"
@@ -18,6 +20,8 @@ import (
 type Copy struct {
 	From *Repo
 	To   *s3segments.Store
+	// Name is the copy's. Empty: that of the original.
+	Name string
 	// TempDir holds one file at a time. Empty: the system's temporary directory.
 	TempDir string
 	// Publish stores the manifest, unless its key exists.
@@ -40,6 +44,14 @@ func (c Copy) run(ctx context.Context, m *Manifest) error {
 	if err != nil {
 		return err
 	}
+	original := m
+	if c.Name != "" {
+		if m, body, err = renamed(*m, c.Name); err != nil {
+			return err
+		}
+		metadata = c.metadata(metadata)
+		metadata["checksum"] = fmt.Sprintf("sha256:%x", sha256.Sum256(body))
+	}
 	key, to, p := manifestKey(m.Name), Open(c.To, c.From.cluster, Options{}), newMeter(c.Progress)
 	stored, err := to.objects(ctx, prefix+m.Name+"/")
 	if err != nil {
@@ -52,9 +64,9 @@ func (c Copy) run(ctx context.Context, m *Manifest) error {
 	if exists[key] {
 		return c.compareManifest(ctx, key, body)
 	}
-	for _, s := range m.Shards {
+	for i, s := range m.Shards {
 		if err = s3segments.ErrExists; !exists[s.RDB.Key] {
-			err = c.file(ctx, s, p)
+			err = c.file(ctx, original.Shards[i], s.RDB.Key, p)
 		}
 		if errors.Is(err, s3segments.ErrExists) {
 			p.phase(Progress{Phase: PhaseReadBack, Shard: s.Shard, TotalBytes: s.RDB.Size})
@@ -71,6 +83,25 @@ func (c Copy) run(ctx context.Context, m *Manifest) error {
 		return err
 	}
 	return c.compareManifest(ctx, key, body)
+}
+
+// renamed returns a manifest with another name, and its stored form.
+func renamed(m Manifest, name string) (*Manifest, []byte, error) {
+	m.Name, m.Shards = name, slices.Clone(m.Shards)
+	for i := range m.Shards {
+		m.Shards[i].RDB.Key = rdbKey(name, m.Shards[i].Shard)
+	}
+	body, err := m.encode()
+	return &m, body, errors.Join(err, CheckName(name))
+}
+
+// metadata returns the user metadata for the copy of an object. The result is not nil.
+func (c Copy) metadata(original map[string]string) map[string]string {
+	metadata := map[string]string{}
+	if maps.Copy(metadata, original); c.Name != "" {
+		metadata["snapshot"] = c.Name
+	}
+	return metadata
 }
 
 // readManifest returns m as it is stored, with any fields of later versions.
@@ -100,7 +131,7 @@ func (c Copy) compareManifest(ctx context.Context, key string, want []byte) erro
 }
 
 // file uploads nothing before the whole file has been verified. Error: s3segments.ErrExists.
-func (c Copy) file(ctx context.Context, s Shard, p *meter) (err error) {
+func (c Copy) file(ctx context.Context, s Shard, key string, p *meter) (err error) {
 	dir, done, err := tempDir(c.TempDir)
 	if err != nil {
 		return err
@@ -125,7 +156,7 @@ func (c Copy) file(ctx context.Context, s Shard, p *meter) (err error) {
 		return err
 	}
 	p.phase(Progress{Phase: PhaseUpload, Shard: s.Shard, TotalBytes: s.RDB.Size})
-	return c.To.PutFile(ctx, s.RDB.Key, f, s.RDB.Size, s3segments.PutOptions{IfNoneMatch: true, Metadata: info.Metadata})
+	return c.To.PutFile(ctx, key, f, s.RDB.Size, s3segments.PutOptions{IfNoneMatch: true, Metadata: c.metadata(info.Metadata)})
 }
 
 func (c Copy) download(ctx context.Context, f File, w io.Writer, p *meter) error {

@@ -4,7 +4,7 @@
 // # Objects
 //
 // Segments, snapshots, data keys and tombstones keep their keys and bytes. Owners, spills, saved log heads and
-// deletions are not copied. The destination also gets:
+// deletions are not copied. A snapshot whose name is taken is stored as <name>.<creation time>. The destination also gets:
 //
 //	shards/<nnnn>/mirrored.json     marks the shard's folder, as owners do at the source
 //	mirror/catalog/<number>         JSON Catalog, written once; only the highest number counts

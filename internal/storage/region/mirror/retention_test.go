@@ -1,10 +1,13 @@
 package mirror
 
 import (
+	"context"
 	"errors"
+	"strings"
 	"testing"
 	"time"
 
+	"github.com/redoubtdb/redoubt/internal/storage/scrub"
 	"github.com/redoubtdb/redoubt/internal/test/keytest"
 	"github.com/redoubtdb/redoubt/s3segments"
 	"github.com/redoubtdb/redoubt/snapshot"
@@ -72,5 +75,43 @@ func TestCopySnapshot(t *testing.T) {
 		wantError(t, copyTo(b), snapshot.ErrNameTaken)
 		b.remove("snapshots/s/manifest.json")
 		wantError(t, copyTo(b), snapshot.ErrNameTaken)
+	})
+}
+
+func TestSnapshotWithAReusedNameIsMirroredAlongsideTheFirst(t *testing.T) {
+	twoSites(t, func(t *testing.T, a, b *site) {
+		key := keytest.File(t)
+		a.useKey(key)
+		b.useKey(key)
+		a.rotate()
+		var originals []*snapshot.Manifest
+		for range 2 {
+			time.Sleep(time.Second)
+			a.remove("snapshots/nightly/")
+			a.segment(0)
+			a.snapshot("nightly")
+			m, err := a.Snapshots.Show(t.Context(), "nightly")
+			must(t, errors.Join(err, a.copier(b).Once(t.Context()), a.copier(b).Once(t.Context())))
+			originals = append(originals, m)
+		}
+		catalog, err := ReadCatalog(t.Context(), b.Cluster)
+		must(t, err)
+		for i, called := range []string{"nightly", datedName("nightly", originals[1].CreatedAt)} {
+			m, err := b.Snapshots.Show(t.Context(), called)
+			if must(t, err); m.Shards[0].Position != originals[i].Shards[0].Position {
+				t.Errorf("%s is at %v, want %v", called, m.Shards[0].Position, originals[i].Shards[0].Position)
+			}
+			if i == 1 && !catalog.hasCopied(m) {
+				t.Errorf("%s would be copied back after a switchover", called)
+			}
+		}
+		if r, err := (&scrub.Pass{Store: b.Store, Guard: func(context.Context) error { return nil }, Expect: func(context.Context) (scrub.Expected, error) {
+			return scrub.Expected{}, nil
+		}}).Run(t.Context()); err != nil || len(r.Damage) > 0 {
+			t.Errorf("a scrub of the copies: %+v, %v", r, err)
+		}
+		b.remove("shards/0000/segments/")
+		b.wantCopyOf(a)
+		must(t, snapshot.CheckName(datedName(strings.Repeat("n", 100), time.Now())))
 	})
 }

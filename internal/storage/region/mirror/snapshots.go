@@ -143,7 +143,7 @@ func (c *snapshotCopier) wanted(ctx context.Context, m *snapshot.Manifest) (bool
 	}
 	if c.Term > 0 { // it may have come from there before a switchover
 		received, err := openJournal(c.Source.Store).read(ctx, 0)
-		if err != nil || received.Copied[m.Name].Equal(m.CreatedAt) {
+		if err != nil || received.hasCopied(m) {
 			return false, err
 		}
 	}
@@ -160,9 +160,31 @@ func (d *destination) copySnapshot(ctx context.Context, m *snapshot.Manifest, pu
 			d.log.Info("copying a snapshot to the mirror", "snapshot", m.Name, "shard", p.Shard, "phase", p.Phase, "bytes", p.Bytes, "total", p.TotalBytes)
 		}
 	}
-	return copySnapshot(ctx, d.Source, m, snapshot.Copy{To: d.To, TempDir: d.TempDir, Progress: progress}, d.commit, func(ctx context.Context, o *object) error {
+	job := snapshot.Copy{To: d.To, TempDir: d.TempDir, Progress: progress}
+	mark := func(ctx context.Context, o *object) error {
 		return publish(ctx, &object{o.Key, o.Body, marked(o.Metadata)})
-	})
+	}
+	if err := copySnapshot(ctx, d.Source, m, job, d.commit, mark); !errors.Is(err, snapshot.ErrNameTaken) {
+		return err
+	}
+	job.Name = datedName(m.Name, m.CreatedAt)
+	d.log.Info("the mirror retains another snapshot of this name, so the copy gets a new one", "snapshot", m.Name, "copy", job.Name)
+	return copySnapshot(ctx, d.Source, m, job, d.commit, mark)
+}
+
+// datedName is the name of a copy whose own is taken. It has at most 100 characters, as snapshot.CheckName requires.
+func datedName(name string, created time.Time) string {
+	return fmt.Sprintf("%.79s.%s", name, snapshot.DefaultName(created))
+}
+
+// hasCopied reports whether a snapshot in the catalog's own bucket is the copy of a backup.
+func (c Catalog) hasCopied(m *snapshot.Manifest) bool {
+	for name, created := range c.Copied {
+		if created.Equal(m.CreatedAt) && (m.Name == name || m.Name == datedName(name, created)) {
+			return true
+		}
+	}
+	return false
 }
 
 func copySnapshot(ctx context.Context, from *clusterlog.Cluster, m *snapshot.Manifest, job snapshot.Copy, storeKey, publish func(context.Context, *object) error) error {
