@@ -189,7 +189,7 @@ paths:
       description: |
         If the final snapshot cannot be created, the operation fails immediately and the data is kept. Send DELETE again with
         the same `final_snapshot_name`, a different one, or none. Deleting a cluster also ends its import.
-        It never changes the other region's bucket. Deleting a standby keeps the mirror in its own bucket too.
+        A mirror first gets the last writes and the final snapshot, and stays. Deleting a standby keeps the mirror in its own bucket too.
       parameters: [{$ref: "#/components/parameters/ifMatch"}]
       requestBody:
         required: false
@@ -964,6 +964,7 @@ components:
         parameter_group_status: {type: string, description: "`in-sync`, or `applying` while some nodes still run with other parameters"}
         applied: {type: object, additionalProperties: {$ref: "#/components/schemas/Time"}, description: "For the ACL, its users and the parameter group: the `updated` time of the version published to the nodes"}
         stopped: {type: boolean, description: "The cluster is being deleted and none of its nodes can acknowledge writes any more"}
+        mirror_finished: {type: boolean, description: "The cluster is being deleted and nothing more is copied to its mirror"}
         pending_changes: {type: array, items: {type: string}, description: "The remaining steps, as text"}
         encryption_keys: {type: array, items: {type: string}, description: "All master keys that the cluster has used, current key first"}
         restorable_from: {$ref: "#/components/schemas/Time", description: "The earliest time that can be restored. It moves forward if you delete the snapshot at which the retained log starts"}

@@ -91,6 +91,7 @@ const (
 	Reshard         JobKind = "reshard"
 	Mirror          JobKind = "mirror" // copy to the other region, or follow it
 	PurgeStandby    JobKind = "purge-standby"
+	FinishMirror    JobKind = "finish-mirror"
 )
 
 // CreateSnapshot asks for a snapshot that nobody else asked for.
@@ -148,6 +149,8 @@ func (a StartJob) String() string {
 		return "reshard to " + countShards(a.Shards)
 	case a.Kind == Mirror:
 		return "start the mirror"
+	case a.Kind == FinishMirror:
+		return "copy the last writes and snapshots to the mirror"
 	case a.Kind == PurgeStandby:
 		return "delete the standby, and keep the mirror in its bucket"
 	case a.Kind == expireMirrored:
@@ -170,7 +173,7 @@ func (a StartJob) String() string {
 
 func (a StartJob) reason() string {
 	return map[JobKind]string{
-		InitializeShard: "InitializeShard", PurgeCluster: "DeleteData", Reshard: "Reshard",
+		InitializeShard: "InitializeShard", PurgeCluster: "DeleteData", Reshard: "Reshard", FinishMirror: "FinishMirror",
 		MakeSnapshot: "MakeSnapshot", RemoveSnapshot: "RemoveSnapshot", Mirror: "StartMirror", PurgeStandby: "DeleteStandby",
 	}[a.Kind]
 }

@@ -8,7 +8,7 @@ import (
 )
 
 // delete ends a cluster: its nodes first, so that nothing more is acknowledged; then
-// the final snapshot, made from the log, which needs no nodes; then the data; then the
+// the final snapshot, made from the log, which needs no nodes; then the last copy to its mirror; then the data; then the
 // cluster itself. Nodes on hosts that are gone keep their assignments, for an agent
 // that comes back to stop them.
 func (d *decider) delete() {
@@ -34,6 +34,9 @@ func (d *decider) delete() {
 		if d.job(StartJob{Key: "purge", Kind: PurgeStandby}).Done {
 			d.act(RemoveCluster{Name: d.in.Cluster.Name})
 		}
+		return
+	}
+	if !d.finishMirror() {
 		return
 	}
 	purge := StartJob{Key: "purge", Kind: PurgeCluster}

@@ -18,6 +18,8 @@ const (
 	mirrorRunning = "running"
 	// maxMirrorRetry bounds the wait after it has failed.
 	maxMirrorRetry = 10 * time.Second
+	// maxFinishTries keeps the loss of the other region from blocking a deletion.
+	maxFinishTries = 4
 )
 
 // MirrorKeeper is a Snapshotter that can delete a standby.
@@ -71,6 +73,24 @@ func (d *decider) stopMirror(keep string) bool {
 		}
 	}
 	return stopped
+}
+
+// finishMirror reports whether the last copy of a deleted cluster has ended. The status records that, so that no copy
+// is made of partly deleted data.
+func (d *decider) finishMirror() bool {
+	c := &d.in.Cluster.Spec
+	if !c.Mirrored() || d.status.ObservedVersion == 0 || d.status.MirrorFinished {
+		return true
+	}
+	a := StartJob{Key: string(FinishMirror), Kind: FinishMirror}
+	if j := d.in.Jobs[a.Key]; !j.Done && !j.Running && j.Tries >= maxFinishTries {
+		d.events = append(d.events, Event{Warning: true, Reason: "MirrorIncomplete",
+			Message: "mirror store " + c.MirrorStore + " may lack the last writes and the final snapshot: " + j.Err})
+	} else if !d.job(a).Done {
+		return false
+	}
+	d.status.MirrorFinished = true
+	return true
 }
 
 // startMirror carries out a StartJob of the kind Mirror. It runs until it is stopped, so it is not queued.

@@ -23,6 +23,8 @@ type Regions interface {
 	// Run mirrors a cluster, or follows the other region, until ctx ends. It calls changed once it has started, and
 	// whenever the cluster's Region or topology may have changed.
 	Run(ctx context.Context, c *spec.Cluster, changed func()) error
+	// FinishMirror copies the last writes and snapshots of a cluster that is being deleted.
+	FinishMirror(ctx context.Context, c *spec.Cluster) error
 	// Leave takes a standby out of its pair, without contacting the other region.
 	Leave(ctx context.Context, cluster string) error
 	// Forget drops the lag of mirrors that the cluster no longer names.

@@ -25,6 +25,11 @@ func (d *Driver) startJob(c *Cluster, a StartJob) {
 		switch a.Kind {
 		case InitializeShard:
 			return nil, d.createShards(ctx, c, a, progress)
+		case FinishMirror:
+			if d.cfg.Regions == nil {
+				return nil, errNoRegions
+			}
+			return nil, d.cfg.Regions.FinishMirror(ctx, &c.Spec)
 		case PurgeStandby:
 			if err := d.unneeded(ctx, name); err != nil {
 				return nil, err

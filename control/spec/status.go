@@ -73,6 +73,8 @@ type ClusterStatus struct {
 	// Stopped: the cluster is being deleted, and none of its nodes is left that could be
 	// reached: nothing more is acknowledged, and its final snapshot can be made.
 	Stopped bool `json:"stopped,omitempty"`
+	// MirrorFinished: the cluster is being deleted, and nothing more is copied to its mirror.
+	MirrorFinished bool `json:"mirror_finished,omitempty"`
 	// PendingChanges are what is left to do, for people.
 	PendingChanges []string `json:"pending_changes,omitempty"`
 	// EncryptionKeys are all that the cluster was ever given, as --encryption-key takes them,

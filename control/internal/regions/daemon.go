@@ -100,6 +100,11 @@ func (s *Service) poll(ctx context.Context, cluster string, changed func()) {
 	}
 }
 
+// FinishMirror implements reconcile.Regions.
+func (s *Service) FinishMirror(ctx context.Context, c *spec.Cluster) error {
+	return s.with(ctx, c, func(r *region.Region) error { return r.FinishMirror(ctx) })
+}
+
 // Leave implements reconcile.Regions.
 func (s *Service) Leave(ctx context.Context, cluster string) error {
 	// Unless etcd has a record, those in the bucket are not this cluster's.

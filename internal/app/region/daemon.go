@@ -201,9 +201,9 @@ func (d *daemon) assign(ctx context.Context, o *observation) {
 	}
 }
 
-func (d *daemon) newCopier(term uint64) *mirror.Copier {
-	cfg := d.cfg.Mirror
-	cfg.Source, cfg.To, cfg.Term = d.cfg.Cluster, d.cfg.Other, term
+func (r *Region) newCopier(term uint64) *mirror.Copier {
+	cfg := r.cfg.Mirror
+	cfg.Source, cfg.To, cfg.Term = r.cfg.Cluster, r.cfg.Other, term
 	return mirror.New(cfg)
 }
 

@@ -240,6 +240,7 @@ func TestControlPlanesSwitchOverAndPromote(t *testing.T) {
 	west.reports("has no cluster")
 	west.cluster(0, "region promote main --allow-data-loss --yes")
 	west.settles(spec.RolePrimary, inherited...)
+	west.onBothShards("alone", "GET")
 	west.onBothShards("OK", "SET", "from the mirror", "XX")
 }
 
@@ -318,7 +319,10 @@ func deleteBoth(tf *terraform, primary, standby *managedRegion) {
 	must(t, err)
 	tf.run([]int{0}, "destroy", "-auto-approve", "-no-color")
 	primary.onBothShards("OK", "SET", "alone")
-	primary.cluster(0, "delete main --wait")
+	primary.cluster(0, "delete main --final-snapshot-name last --wait")
+	if len(standby.objects("last/manifest.json")) != 1 {
+		t.Errorf("the mirror lacks the final snapshot, and has %q", standby.objects("manifest.json"))
+	}
 	if left := primary.objects(""); len(left) > 0 {
 		t.Errorf("the deleted primary has left %q", left)
 	}

@@ -76,7 +76,7 @@ func (r *reporter) beat(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	beat := Heartbeat{Status: s}
+	beat := Heartbeat{Status: s, Tails: r.readTails(ctx)}
 	if reached := r.logs.reached.Load(); reached != nil {
 		beat.Ends = reached.ends
 	}

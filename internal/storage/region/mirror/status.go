@@ -97,6 +97,8 @@ type Heartbeat struct {
 	// Ends has the last entry that was copied of each shard, once the copier has completed a round. AsOf holds only
 	// while the destination still has those entries.
 	Ends map[int]uint64 `json:"ends,omitempty"`
+	// Tails has each shard's last entry in the source's etcd, as far as that is known.
+	Tails map[int]uint64 `json:"tails,omitempty"`
 }
 
 // ReadHeartbeat returns the last report that has reached a bucket, or nil.
