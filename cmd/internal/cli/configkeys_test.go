@@ -2,14 +2,16 @@ package cli
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"github.com/redoubtdb/redoubt/cmd/internal/cli/clitest"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/flags"
 	"github.com/redoubtdb/redoubt/cmd/internal/cli/mirrorcmd"
 )
@@ -23,7 +25,8 @@ func readConfig(t *testing.T, c *cobra.Command, content string) string {
 	c.SetContext(ctx)
 	c.SetOut(&out)
 	c.SetErr(&out)
-	if err := c.Flags().Set(flags.Config, clitest.ConfFile(t, content)); err != nil {
+	path := filepath.Join(t.TempDir(), "config.yaml")
+	if err := errors.Join(os.WriteFile(path, []byte(content), 0o600), c.Flags().Set(flags.Config, path)); err != nil {
 		t.Fatal(err)
 	}
 	first := c.PreRunE
