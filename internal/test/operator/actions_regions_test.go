@@ -10,8 +10,11 @@ import (
 	"github.com/redoubtdb/redoubt/control/spec"
 )
 
+// standbyMemory differs from the primary's, as does the number of replicas.
+const standbyMemory = "320MiB"
+
 func (w *world) createStandby() {
-	w.plainly(w.west.reachable(), "cluster create shop --standby --acl-name inherited --mirror-store other --wait "+small)
+	w.plainly(w.west.reachable(), "cluster create shop --standby --acl-name inherited --mirror-store other --wait --num-replicas-per-shard 0 --node-memory "+standbyMemory)
 }
 
 // awaitRole waits until a region has settled in a role, and returns the pair's generation.
@@ -37,6 +40,8 @@ func switchOverAndBack(w *world) {
 	w.awaitRole(w.west, spec.RolePrimary)
 	w.awaitRole(w.east, spec.RoleStandby)
 	w.try(m, "cluster region cancel shop") // too late
+	w.await(healthCheck, "the east has finished the switchover", w.east.settled)
+	w.refused(m, "user update shop --access-string off", "primary region")
 	w.switchBack()
 }
 
@@ -67,6 +72,65 @@ func promoteStandby(w *world) {
 	}
 	w.ledger.forget(listed)
 	w.switchBack()
+}
+
+// switchToASmallerStandby tries to hand more data to the west than it could keep, under a policy that would evict.
+func switchToASmallerStandby(w *world) {
+	east, west, group := w.anyMachine(), w.west.reachable(), w.newName("evicting")
+	usual := w.find(`"parameter_group_name": *"([^"]*)"`, w.plainly(east, "cluster show shop --json"))
+	w.plainly(east, "parameter-group create %s --parameters maxmemory-policy=allkeys-lru", group)
+	w.plainly(east, "cluster update shop --parameter-group-name %s --wait", group)
+	w.do(west, "cluster update shop --node-memory 64MiB --wait")
+	var ballast []any
+	for i := range 64 { // of 1 MiB each
+		ballast = append(ballast, fmt.Sprint("ballast", i))
+		w.send(w.east, "shop", "SETRANGE", ballast[i], 1<<20-1, "x")
+	}
+	w.awaitConditions(west, "StandbyUnfit shop")
+	w.awaitConditions(east, "StandbyUnfit shop")
+	w.refused(east, "switchover --cluster shop", "not fit")
+	w.refused(west, "switchover --cluster shop", "not fit")
+	w.refused(west, "promote --cluster shop --allow-data-loss --yes", "--allow-key-loss")
+
+	w.do(west, "cluster update shop --node-memory %s --wait", standbyMemory)
+	w.checkConditionsClear()
+	w.do(east, "switchover --cluster shop --if-generation %d", w.awaitRole(w.east, spec.RolePrimary))
+	w.awaitRole(w.west, spec.RolePrimary)
+	w.switchBack()
+	for _, key := range ballast {
+		w.checkKey("shop", key.(string))
+	}
+	w.send(w.east, "shop", append([]any{"DEL"}, ballast...)...)
+	w.plainly(east, "cluster update shop --parameter-group-name=%s --wait", usual)
+	w.plainly(east, "parameter-group delete %s", group)
+}
+
+// drillOnACopy flushes a writable copy of the standby, with the applications' login. The pair must keep its data.
+func drillOnACopy(w *world) {
+	west, writes := w.west.reachable(), w.ledger.acknowledged()
+	w.checkStandby(w.west)
+	w.do(west, "standby drill --cluster shop "+small)
+	if lost := w.missing(w.west, "shop-drill", writes); len(lost) > 0 {
+		w.violate(writesCheck, "the drill lacks %s", describe(lost))
+	}
+	w.send(w.west, "shop-drill", "FLUSHALL")
+	w.refused(west, "cluster update shop-drill --mirror-store other", "another region")
+	w.do(west, "cluster delete shop-drill --wait")
+}
+
+// deleteMirrored deletes a cluster right after a write, and starts it in the west from its mirror alone.
+func deleteMirrored(w *world) {
+	east, west, name := w.anyMachine(), w.west.reachable(), w.newName("mirrored")
+	w.plainly(east, "cluster create %s --acl-name shop --mirror-store other --wait %s", name, small)
+	w.send(w.east, name, "SET", "last", 1)
+	w.do(east, "cluster delete %s --wait", name)
+	w.do(west, "standby create --cluster %s --acl-name inherited --mirror-store none %s", name, small)
+	w.do(west, "promote --cluster %s --allow-data-loss --yes", name)
+	if w.send(w.west, name, "EXISTS", "last").Val() != int64(1) {
+		w.violate(writesCheck, "the mirror of %s lacks the last write", name)
+	}
+	w.send(w.west, name, "SET", "promoted", 1)
+	w.plainly(west, "cluster delete %s --wait", name)
 }
 
 // drillInStandby detaches, promotes and flushes the standby, of which the east sees only the result. It then pairs a new standby.

@@ -26,7 +26,7 @@ type state map[string]string
 
 var (
 	// Any other object counts, including kinds that are added later.
-	routineObjects  = regexp.MustCompile(`/(segments|spills|rescue|mirror|gc|_damage|_control/state|_server/heartbeats)/|/(machines|mirrored).json|/snapshots/auto`)
+	routineObjects  = regexp.MustCompile(`/(segments|spills|rescue|mirror|gc|_damage|_control/state|_server/heartbeats)/|/(machines|mirrored|pair/report).json|/snapshots/auto`)
 	mirroredObjects = regexp.MustCompile(`/(snapshots|keys)/`)
 	otherRegion     = strings.NewReplacer("east/", "west/", "west/", "east/")
 

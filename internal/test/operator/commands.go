@@ -29,6 +29,7 @@ var Commands = struct {
 		"lose-etcd":    {"recover"},
 		"switchover":   {"switchover", "cluster region switchover", "cluster region cancel"},
 		"promotion":    {"cluster region promote"},
+		"drill-copy":   {"standby drill"},
 		"drill":        {"standby detach", "promote", "cluster region detach"},
 	},
 	Exempt: map[string]string{

@@ -50,6 +50,13 @@ func (w *world) try(m *machine, format string, args ...any) result {
 	return r
 }
 
+// refused runs a command that must fail for a reason.
+func (w *world) refused(m *machine, line, reason string) {
+	if r := w.attempt(m, line); r.code == 0 || !strings.Contains(r.out, reason) {
+		w.Fatalf("%s$ redoubt %s: exit code %d, want a refusal with %q\n%s", m.Name, line, r.code, reason, r.out)
+	}
+}
+
 // plainly is do without the modifier.
 func (w *world) plainly(m *machine, format string, args ...any) string {
 	return w.insist(m, fmt.Sprintf(format, args...), false)
