@@ -27,8 +27,8 @@ type site struct {
 	machines []*machine
 }
 
-// onSite runs the test again in private namespaces, and there calls test with a new installation.
-func onSite(t *testing.T, test func(*site), initFlags ...string) {
+// isolate returns the program if the test is in its private namespaces. If not, it runs the test there, and returns "".
+func isolate(t *testing.T) (program string) {
 	const programVar = "TEST_PROGRAM"
 	if runtime.GOOS != "linux" {
 		t.Skip("needs Linux namespaces")
@@ -42,9 +42,18 @@ func onSite(t *testing.T, test func(*site), initFlags ...string) {
 		runtime.LockOSThread() // the namespaces end with this thread
 		defer runtime.UnlockOSThread()
 		must(t, cmd.Run())
+		return ""
+	}
+	return os.Getenv(programVar)
+}
+
+// onSite calls test with a new installation in private namespaces.
+func onSite(t *testing.T, test func(*site), initFlags ...string) {
+	program := isolate(t)
+	if program == "" {
 		return
 	}
-	s, network := &site{t: t, program: os.Getenv(programVar), dir: t.TempDir()}, cluster.NewNetwork(t)
+	s, network := &site{t: t, program: program, dir: t.TempDir()}, cluster.NewNetwork(t)
 	s.s3, _ = network.StartS3()
 	for _, name := range []string{"a", "b", "c"} {
 		s.machines = append(s.machines, &machine{network.NewMachine(name, s.program), t})
