@@ -82,7 +82,7 @@ func switchToASmallerStandby(w *world) {
 	w.plainly(east, "cluster update shop --parameter-group-name %s --wait", group)
 	w.do(west, "cluster update shop --node-memory 64MiB --wait")
 	var ballast []any
-	for i := range 64 { // of 1 MiB each
+	for i := range 32 { // of 1 MiB each, where the west has room for 22
 		ballast = append(ballast, fmt.Sprint("ballast", i))
 		w.send(w.east, "shop", "SETRANGE", ballast[i], 1<<20-1, "x")
 	}
