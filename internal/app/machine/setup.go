@@ -95,6 +95,9 @@ func (r Request) Apply(dir home.Dir, s home.State) (home.State, error) {
 		if own, err := masterkey.Open([]string{s.Shared.Key}); missing == nil && err == nil && own.Only(given.ID()) == nil {
 			return s, roster.Refusal("--encryption-key is not this installation's master key, which only `redoubt server rotate master-key` changes")
 		}
+		if masterkey.Same(given.ID(), s.Shared.Key) {
+			s.Shared.Key = given.ID() // another region's replica
+		}
 	}
 	s.Settings, s.Shared = overlay(s.Settings, r.Settings), secrets.Amend(overlay(s.Shared, r.Shared))
 	return s, nil

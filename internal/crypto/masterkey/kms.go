@@ -35,9 +35,7 @@ func openKMS(name string) ([]key, error) {
 func (k kmsKey) id() string { return kmsPrefix + k.arn.String() }
 
 // opens: a multi-Region key is the same in each of its regions.
-func (k kmsKey) opens(id string) bool {
-	return id == k.id() || strings.HasPrefix(k.arn.Resource, "key/mrk-") && strings.HasSuffix(id, ":"+k.arn.Resource)
-}
+func (k kmsKey) opens(id string) bool { return Same(k.id(), id) }
 
 func (k kmsKey) wrap(ctx context.Context, secret []byte, bound map[string]string) ([]byte, error) {
 	return k.call(ctx, func(ctx context.Context, c *kms.Client) ([]byte, error) {

@@ -6,7 +6,8 @@
 //	awskms:arn:aws:kms:eu-central-1:111122223333:key/1234abcd-...
 //	file:/etc/redoubt/key
 //
-// A file can hold several keys, see [File].
+// A file can hold several keys, see [File]. Only the regions of the given ARNs are asked, whichever replica of a
+// multi-Region key has wrapped a secret.
 //
 // A secret is bound to pairs of words, KMS's encryption context, and unwraps with the same only.
 package masterkey
@@ -116,18 +117,27 @@ func (k *Keys) Unwrap(ctx context.Context, w Wrapped, bound map[string]string) (
 	if k == nil {
 		return nil, fmt.Errorf("%w: %q is required, specify it with --encryption-key", ErrMissing, w.Key)
 	}
-	for _, one := range k.all {
-		if one.opens(w.Key) {
-			return one.unwrap(ctx, w.Blob, bound)
-		}
-	}
-	if added := k.Only(w.Key); added != nil {
-		return added.Unwrap(ctx, w, bound)
+	if replicas := k.Only(w.Key); replicas != nil {
+		return replicas.unwrapWithAny(ctx, w.Blob, bound)
 	}
 	return nil, fmt.Errorf("%w: %q is required, but --encryption-key has %s; append the required key after a comma", ErrMissing, w.Key, strings.Join(k.IDs(), ", "))
 }
 
-// Only returns the key with an ID, or nil. It also finds one that was added to a file after Open.
+// unwrapWithAny tries the keys in order. It reports a refusal only if all refuse, because an outage may end.
+func (k *Keys) unwrapWithAny(ctx context.Context, blob []byte, bound map[string]string) (_ []byte, failed error) {
+	for _, one := range k.all {
+		secret, err := one.unwrap(ctx, blob, bound)
+		if err == nil {
+			return secret, nil
+		}
+		if failed == nil || errors.Is(failed, ErrRefused) {
+			failed = err
+		}
+	}
+	return nil, failed
+}
+
+// Only returns the key with an ID and its replicas, or nil. It also finds one that was added to a file after Open.
 func (k *Keys) Only(id string) *Keys {
 	if found := k.find(id); found != nil || k == nil {
 		return found
@@ -137,10 +147,16 @@ func (k *Keys) Only(id string) *Keys {
 }
 
 func (k *Keys) find(id string) *Keys {
-	if i := slices.Index(k.IDs(), id); i >= 0 {
-		return &Keys{all: k.all[i : i+1]}
+	found := new(Keys)
+	for i, own := range k.IDs() {
+		if k.all[i].opens(id) && !slices.Contains(found.IDs(), own) {
+			found.all = append(found.all, k.all[i])
+		}
 	}
-	return nil
+	if found.all == nil {
+		return nil
+	}
+	return found
 }
 
 // IDs name all keys as ID does, in their order.

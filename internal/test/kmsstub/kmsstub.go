@@ -1,5 +1,6 @@
 // Package kmsstub stands in for AWS KMS on a loopback port: Encrypt and Decrypt of symmetric keys in its JSON
 // protocol, with encryption contexts and its errors. Requests must be signed; by whom is not looked at.
+// The signature names the region, which knows only its own keys.
 package kmsstub
 
 import (
@@ -9,6 +10,7 @@ import (
 	"maps"
 	"net/http"
 	"net/http/httptest"
+	"path"
 	"strings"
 	"sync"
 )
@@ -20,6 +22,7 @@ type Server struct {
 	mu      sync.Mutex
 	keys    map[string]string // by ARN, the error that it is refused with
 	wrapped map[string]message
+	lost    map[string]int // by region, the requests since its loss
 	away    bool
 	calls   int
 }
@@ -34,7 +37,7 @@ type message struct {
 
 // Start serves until the test ends.
 func Start(t interface{ Cleanup(func()) }) *Server {
-	s := &Server{keys: map[string]string{}, wrapped: map[string]message{}}
+	s := &Server{keys: map[string]string{}, wrapped: map[string]message{}, lost: map[string]int{}}
 	server := httptest.NewServer(http.HandlerFunc(s.serve))
 	t.Cleanup(server.Close)
 	s.URL = server.URL
@@ -63,6 +66,30 @@ func (s *Server) NewKey() string {
 	return arn
 }
 
+// NewMultiRegionKey makes a key with a replica in each region, and returns their ARNs.
+func (s *Server) NewMultiRegionKey(regions ...string) (arns []string) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	id := len(s.keys) + 1
+	for _, region := range regions {
+		arn := fmt.Sprintf("arn:aws:kms:%s:111122223333:key/mrk-%032d", region, id)
+		s.keys[arn], arns = "", append(arns, arn)
+	}
+	return arns
+}
+
+// LoseRegion ends every later request to a region without an answer. The result counts those requests.
+func (s *Server) LoseRegion(region string) (asked func() int) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.lost[region] = 0
+	return func() int {
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		return s.lost[region]
+	}
+}
+
 // Refuse answers every use of a key with an error such as DisabledException; "": no longer.
 func (s *Server) Refuse(arn, code string) {
 	s.mu.Lock()
@@ -89,14 +116,20 @@ func (s *Server) serve(w http.ResponseWriter, r *http.Request) {
 	err := json.NewDecoder(r.Body).Decode(&in)
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.calls++; s.away {
+	scope, _, signed := strings.Cut(r.Header.Get("Authorization"), "/kms/aws4_request")
+	region := path.Base(scope)
+	_, lost := s.lost[region]
+	if lost {
+		s.lost[region]++
+	}
+	if s.calls++; s.away || lost {
 		panic(http.ErrAbortHandler)
 	}
 	out, code := message{}, "SerializationException"
-	if !strings.Contains(r.Header.Get("Authorization"), "/kms/aws4_request") {
+	if !signed {
 		code = "MissingAuthenticationTokenException"
 	} else if err == nil {
-		out, code = s.answer(r.Header.Get("X-Amz-Target"), in)
+		out, code = s.answer(region, r.Header.Get("X-Amz-Target"), in)
 	}
 	w.Header().Set("Content-Type", "application/x-amz-json-1.1")
 	if code != "" {
@@ -107,11 +140,11 @@ func (s *Server) serve(w http.ResponseWriter, r *http.Request) {
 	_ = json.NewEncoder(w).Encode(out)
 }
 
-func (s *Server) answer(operation string, in message) (out message, code string) {
+func (s *Server) answer(region, operation string, in message) (out message, code string) {
 	code, known := s.keys[in.KeyID]
 	was, isWrapped := s.wrapped[string(in.CiphertextBlob)]
 	switch {
-	case !known:
+	case !known || !strings.Contains(in.KeyID, ":kms:"+region+":"):
 		return out, "NotFoundException"
 	case code != "":
 		return out, code
@@ -123,7 +156,7 @@ func (s *Server) answer(operation string, in message) (out message, code string)
 		return out, "UnknownOperationException"
 	case !isWrapped || !maps.Equal(was.EncryptionContext, in.EncryptionContext):
 		return out, "InvalidCiphertextException"
-	case was.KeyID != in.KeyID:
+	case path.Base(was.KeyID) != path.Base(in.KeyID):
 		return out, "IncorrectKeyException"
 	}
 	return message{KeyID: in.KeyID, Plaintext: was.Plaintext}, ""
