@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"path/filepath"
+	"reflect"
 	"strings"
 	"testing"
 
@@ -159,6 +160,7 @@ func TestPolicies(t *testing.T) {
 	t.Run("certificates", func(t *testing.T) { certificates(t, host, control, etcd) })
 	t.Run("audit", func(t *testing.T) { auditEvents(t, host, control) })
 	t.Run("mirrors", func(t *testing.T) { mirrors(t, host, control) })
+	t.Run("multi-Region key", func(t *testing.T) { multiRegionKey(t, on, stages["multi_region"]) })
 	t.Run("imports", func(t *testing.T) {
 		const file = "arn:aws:s3:::exports/shop/0001.rdb"
 		expect(t, true, map[string]bool{
@@ -211,7 +213,7 @@ func objects(t *testing.T, host, control caller) {
 }
 
 func mirrors(t *testing.T, host, control caller) {
-	const west, record = "arn:aws:s3:::west", "/redoubt/shop/pair/1.json"
+	const west, record = "arn:aws:s3:::west", "/redoubt/shop/pair/00000000000000000001.json"
 	remote := func(c caller, action, resource string, with keys) bool { // not through this region's S3 endpoint
 		return iam.Allowed(iam.Request{Principal: c.role, Action: action, Resource: resource, Context: with}, c.policy)
 	}
@@ -220,13 +222,33 @@ func mirrors(t *testing.T, host, control caller) {
 		"control: S3 encrypts":   remote(control, "kms:GenerateDataKey", "arn:of-west", keys{"kms:ViaService": "s3.eu-west-1.amazonaws.com"}),
 		"control: record a role": control.may(put, storeARN+record, create),
 		"host: read the role":    host.byPoint(get, record),
+		"host: see a promotion":  remote(host, get, west+record, nil) && remote(host, list, west, keys{"s3:prefix": "redoubt/shop/pair/"}),
 	})
 	expect(t, false, map[string]bool{
 		"control: another prefix": remote(control, put, west+"/other/1", create),
 		"host: read the mirror":   remote(host, get, west+ownObject, nil),
+		"host: list the mirror":   remote(host, list, west, keys{"s3:prefix": "redoubt/shop/"}),
+		"host: promote the other": remote(host, put, west+record, create),
 		"host: record a role":     host.byPoint(put, record, create),
 		"host: write a catalog":   host.byPoint(put, "/redoubt/shop/mirror/catalog/1", create),
 	})
+}
+
+// multiRegionKey compares a deployment before and after it has got that key.
+func multiRegionKey(t *testing.T, before, after applied) {
+	if !reflect.DeepEqual(before[key], after[key]) || after["module.storage.aws_kms_key.multi_region[0]"]["multi_region"] != true {
+		t.Errorf("the existing key has changed, or there is no new one: %v", after[key])
+	}
+	host, control := after.caller("module.hosts.module.launch"), after.caller("module.control.module.launch")
+	wrappedKeys(t, host, control, after.caller("module.etcd"))
+	const arn = keysARN + "mrk-1"
+	state := keys{"kms:EncryptionContext:redoubt:cluster": "_control", "kms:EncryptionContext:redoubt:purpose": "authority"}
+	expect(t, true, map[string]bool{
+		"host: wrap a data key":   host.may("kms:Encrypt", arn, keys{"kms:EncryptionContext:redoubt:cluster": "shop"}),
+		"control: save its state": control.may("kms:Encrypt", arn, state) && control.may(put, storeARN+"/redoubt/_control/state/1", create),
+		"the bucket takes it":     control.may(put, storeARN+ownObject, create, keys{"s3:x-amz-server-side-encryption-aws-kms-key-id": arn}),
+	})
+	expect(t, false, map[string]bool{"host: open the state": host.may("kms:Decrypt", arn, state)})
 }
 
 func wrappedKeys(t *testing.T, host, control, etcd caller) {

@@ -70,6 +70,8 @@ module "storage" {
   force_destroy           = var.force_destroy_bucket
   cluster_keys            = var.cluster_keys
   own_key_arns            = var.own_key_arns
+  multi_region_key        = var.multi_region_key
+  primary_key_arn         = var.primary_key_arn
   hosts                   = { role_arn = local.hosts_role_arn, access_point_arn = local.access_point_arn }
 }
 
@@ -157,7 +159,8 @@ locals {
     session_manager      = var.session_manager
 
     encryption = var.encryption ? {
-      key_arn          = module.storage.kms_key_arn
+      key_arn          = var.multi_region_key == "off" ? module.storage.kms_key_arn : module.storage.multi_region_key_arn
+      former_key_arns  = var.multi_region_key == "off" ? [] : [module.storage.kms_key_arn]
       cluster_key_arns = concat(values(module.storage.cluster_key_arns), var.own_key_arns)
     } : null
     audit = var.audit == null ? null : { store = module.audit[0].store }
@@ -184,6 +187,7 @@ module "hosts" {
   client_security_group_ids = var.client_security_group_ids
   client_cidrs              = var.client_cidrs
   drain_seconds             = var.drain_seconds
+  mirror_stores             = var.mirror_stores
 
   prometheus_security_group_ids = var.prometheus_security_group_ids
 }
@@ -216,6 +220,7 @@ module "control" {
   deletion_protection       = var.deletion_protection
   etcd_clusters             = { for name, etcd in var.additional_etcd_clusters : name => local.additional_etcd_endpoints[name] if etcd.register }
   oidc                      = var.oidc
+  backup_state              = coalesce(var.backup_state, var.multi_region_key != "off")
   mirror_stores             = var.mirror_stores
   snapshot_import           = var.snapshot_import
   import_sources            = var.import_sources

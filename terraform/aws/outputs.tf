@@ -88,3 +88,8 @@ output "etcd_sizing" {
   description = "Quota in bytes, data volume in GiB and instance type that a new member of the main etcd gets."
   value       = module.etcd.sizing
 }
+
+output "multi_region_key_arn" {
+  description = "ARN of the multi-Region key in this region, or null."
+  value       = module.storage.multi_region_key_arn
+}

@@ -475,6 +475,36 @@ variable "oidc" {
   }
 }
 
+variable "multi_region_key" {
+  description = "A multi-Region KMS key for new clusters and the control plane, which mirrors need: off, primary (creates one) or replica (of primary_key_arn). Existing keys stay. Changing it afterwards deletes the key."
+  type        = string
+  default     = "off"
+  validation {
+    condition     = contains(var.encryption ? ["off", "primary", "replica"] : ["off"], var.multi_region_key)
+    error_message = "Must be off, primary or replica, and off without encryption."
+  }
+}
+
+variable "primary_key_arn" {
+  description = "The other region's output multi_region_key_arn, for a replica."
+  type        = string
+  default     = null
+  validation {
+    condition     = var.multi_region_key == "replica" ? can(regex("^arn:.*:key/mrk-", var.primary_key_arn)) : var.primary_key_arn == null
+    error_message = "Must be the ARN of a multi-Region key if multi_region_key is replica, and null otherwise."
+  }
+}
+
+variable "backup_state" {
+  description = "Keep an encrypted copy of the control plane's users, tokens and CAs in the bucket and its mirrors (--backup-state). If null, it is on with a multi_region_key."
+  type        = bool
+  default     = null
+  validation {
+    condition     = var.encryption || var.backup_state != true
+    error_message = "backup_state requires encryption = true."
+  }
+}
+
 variable "mirror_stores" {
   description = "Stores of other regions that clusters can name in mirror_store: the bucket, prefix, region and KMS key of each."
   type        = map(object({ bucket = string, prefix = string, region = string, kms_key_arn = string }))

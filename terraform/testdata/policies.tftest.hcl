@@ -67,3 +67,26 @@ run "on" {
     error_message = "A policy that cannot be written is an alarm."
   }
 }
+
+run "multi_region" {
+  variables {
+    isolation        = "on"
+    multi_region_key = "primary"
+  }
+  override_resource {
+    target = module.storage.aws_kms_key.multi_region
+    values = { arn = "arn:aws:kms:eu-central-1:123456789012:key/mrk-1" }
+  }
+  assert {
+    condition = alltrue([for name, value in {
+      REDOUBT_ENCRYPTION_KEY      = "awskms:${output.multi_region_key_arn},awskms:${output.kms_key_arn}"
+      REDOUBT_DEFAULT_KMS_KEY_ARN = output.multi_region_key_arn
+      REDOUBT_BACKUP_STATE        = "true"
+    } : contains(split("\n", module.control.files["/etc/redoubt/machine.env"]), "${name}=\"${value}\"")])
+    error_message = "The control plane lacks a setting."
+  }
+  assert {
+    condition     = strcontains(module.hosts.files["/etc/redoubt/machine.env"], "REDOUBT_PEER_STORE=\"s3://west/redoubt?region=eu-west-1\"")
+    error_message = "Nodes do not know the other region."
+  }
+}

@@ -74,3 +74,17 @@ run "bucket_and_key" {
     error_message = "The bucket encrypts with the key."
   }
 }
+
+run "replica_key" {
+  module {
+    source = "./modules/storage"
+  }
+  variables {
+    multi_region_key = "replica"
+    primary_key_arn  = "arn:aws:kms:eu-west-1:123456789012:key/mrk-1"
+  }
+  assert {
+    condition     = length(aws_kms_key.multi_region) == 0 && output.multi_region_key_arn == aws_kms_replica_key.multi_region[0].arn
+    error_message = "The second region has a replica, and no key of its own."
+  }
+}

@@ -49,7 +49,8 @@ variable "platform" {
     session_manager   = bool
 
     # key_arn wraps private keys in etcd and is that of clusters that name none of the others.
-    encryption = optional(object({ key_arn = string, cluster_key_arns = optional(list(string), []) }))
+    # former_key_arns had that role before, and stay usable.
+    encryption = optional(object({ key_arn = string, former_key_arns = optional(list(string), []), cluster_key_arns = optional(list(string), []) }))
     audit      = optional(object({ store = string })) # s3://bucket/prefix
     # See modules/isolation. Until it is enforced, hosts keep the rights that they had without it.
     isolation = optional(object({ enforced = bool, bucket = string, hosts_role_arn = string, access_point_arn = string, hosts_store = string }))
@@ -162,4 +163,10 @@ variable "etcd_clusters" {
   description = "Additional etcd clusters to register: the URLs of their members, by name."
   type        = map(list(string))
   default     = {}
+}
+
+variable "backup_state" {
+  description = "Keep an encrypted copy of the control plane's users, tokens and CAs in the bucket and its mirrors (--backup-state)."
+  type        = bool
+  default     = false
 }

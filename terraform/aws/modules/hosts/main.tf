@@ -20,7 +20,7 @@ module "launch" {
 
   binaries = { for version, engine in var.engines : version => merge(engine, { folder = local.engines }) }
 
-  environment = {
+  environment = merge(local.peer_environment, {
     AGENT_FLAGS         = length(var.engines) == 0 ? "" : "--engines=${local.engines}"
     HOST_MEMORY_PERCENT = tostring(var.memory_percent)
     AGENT_PORTS         = "${var.ports.first}-${var.ports.last}"
@@ -31,7 +31,7 @@ module "launch" {
     AGENT_METRICS_LISTEN     = length(var.prometheus_security_group_ids) > 0 ? "0.0.0.0:${local.metrics_port}" : "127.0.0.1:${local.metrics_port}"
     AGENT_METRICS_OPEN       = length(var.prometheus_security_group_ids) > 0 # to those groups alone
     METRICS_URLS_COMMAND     = "/usr/local/lib/redoubt/node-metrics-urls"
-  }
+  })
 
   files = {
     "/usr/local/lib/redoubt/drain"               = { content = file("${path.module}/files/drain.sh"), mode = "0755" }
@@ -42,14 +42,14 @@ module "launch" {
     "/etc/systemd/system/redoubt-drain.service"  = { content = file("${path.module}/files/redoubt-drain.service") }
   }
 
-  statements = [{
+  statements = concat(local.peer_statements, [{
     Sid    = "EndOfDrain"
     Effect = "Allow"
     Action = ["autoscaling:CompleteLifecycleAction"]
     # The group's id in its ARN is made by AWS; its name is the limit.
     Resource = [for group in values(local.groups) :
     "arn:${var.platform.partition}:autoscaling:${var.platform.region}:${var.platform.account_id}:autoScalingGroup:*:autoScalingGroupName/${group}"]
-  }]
+  }])
 }
 
 locals {

@@ -49,7 +49,8 @@ variable "platform" {
     session_manager   = bool
 
     # key_arn wraps private keys in etcd and is that of clusters that name none of the others.
-    encryption = optional(object({ key_arn = string, cluster_key_arns = optional(list(string), []) }))
+    # former_key_arns had that role before, and stay usable.
+    encryption = optional(object({ key_arn = string, former_key_arns = optional(list(string), []), cluster_key_arns = optional(list(string), []) }))
     audit      = optional(object({ store = string })) # s3://bucket/prefix
     # See modules/isolation. Until it is enforced, hosts keep the rights that they had without it.
     isolation = optional(object({ enforced = bool, bucket = string, hosts_role_arn = string, access_point_arn = string, hosts_store = string }))
@@ -111,4 +112,10 @@ variable "prometheus_security_group_ids" {
   description = "Security groups that may scrape the agents' metrics port. If empty, it listens only on the loopback interface."
   type        = list(string)
   default     = []
+}
+
+variable "mirror_stores" {
+  description = "Stores of other regions, in which nodes look for a promotion."
+  type        = map(object({ bucket = string, prefix = string, region = string, kms_key_arn = string }))
+  default     = {}
 }

@@ -77,6 +77,28 @@ resource "aws_kms_key" "cluster" {
   tags                    = { Name = "${var.name}-${each.key}" }
 }
 
+# A key of its own, because making an existing key multi-Region would replace it.
+resource "aws_kms_key" "multi_region" {
+  count                   = var.multi_region_key == "primary" ? 1 : 0
+  description             = "Redoubt ${var.name}: logs, snapshots and private keys in several regions"
+  multi_region            = true
+  enable_key_rotation     = true
+  deletion_window_in_days = 30
+  tags                    = { Name = "${var.name}-multi-region" }
+}
+
+resource "aws_kms_replica_key" "multi_region" {
+  count                   = var.multi_region_key == "replica" ? 1 : 0
+  description             = "Redoubt ${var.name}: logs, snapshots and private keys in several regions"
+  primary_key_arn         = var.primary_key_arn
+  deletion_window_in_days = 30
+  tags                    = { Name = "${var.name}-multi-region" }
+}
+
+locals {
+  multi_region_key_arns = concat(aws_kms_key.multi_region[*].arn, aws_kms_replica_key.multi_region[*].arn)
+}
+
 resource "aws_s3_bucket" "this" {
   bucket        = var.bucket_name
   force_destroy = var.force_destroy
@@ -84,7 +106,7 @@ resource "aws_s3_bucket" "this" {
 
   # What is in it can be read with the key alone. AWS keeps a bucket that is not empty,
   # and then Terraform keeps what the bucket depends on.
-  depends_on = [aws_kms_key.this, aws_kms_key.cluster]
+  depends_on = [aws_kms_key.this, aws_kms_key.cluster, aws_kms_key.multi_region, aws_kms_replica_key.multi_region]
 }
 
 resource "aws_s3_bucket_ownership_controls" "this" {
@@ -181,7 +203,7 @@ resource "aws_s3_bucket_policy" "this" {
         Resource  = "${local.bucket_arn}/*"
         Condition = {
           Null            = { "s3:x-amz-server-side-encryption-aws-kms-key-id" = "false" }
-          StringNotEquals = { "s3:x-amz-server-side-encryption-aws-kms-key-id" = concat([aws_kms_key.this.arn], [for key in aws_kms_key.cluster : key.arn], var.own_key_arns) }
+          StringNotEquals = { "s3:x-amz-server-side-encryption-aws-kms-key-id" = concat([aws_kms_key.this.arn], [for key in aws_kms_key.cluster : key.arn], var.own_key_arns, local.multi_region_key_arns) }
         }
       },
       {

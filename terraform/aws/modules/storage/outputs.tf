@@ -23,3 +23,8 @@ output "cluster_key_arns" {
   description = "ARNs of the KMS keys created for cluster_keys, by name."
   value       = { for name, key in aws_kms_key.cluster : name => key.arn }
 }
+
+output "multi_region_key_arn" {
+  description = "ARN of the multi-Region key in this region, or null."
+  value       = one(local.multi_region_key_arns)
+}

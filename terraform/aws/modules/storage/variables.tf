@@ -55,3 +55,15 @@ variable "hosts" {
   type        = object({ role_arn = string, access_point_arn = optional(string) })
   default     = null
 }
+
+variable "multi_region_key" {
+  description = "A multi-Region KMS key for new clusters and the control plane, which mirrors need: off, primary (creates one) or replica (of primary_key_arn). Existing keys stay. Changing it afterwards deletes the key."
+  type        = string
+  default     = "off"
+}
+
+variable "primary_key_arn" {
+  description = "The other region's output multi_region_key_arn, for a replica."
+  type        = string
+  default     = null
+}
