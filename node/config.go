@@ -73,6 +73,8 @@ type Config struct {
 
 	Etcd  *clientv3.Client
 	Store *s3segments.Store
+	// PeerStores are the cluster's folders in other regions. A promotion that is recorded there stops the shard's writes.
+	PeerStores []*s3segments.Store
 	// EmbeddedEtcd says that etcd and all nodes of the shard run in this process. No other node can then hold
 	// entries that etcd has lost, so a starting node does not wait for one.
 	EmbeddedEtcd bool

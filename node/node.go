@@ -233,6 +233,7 @@ func (n *Node) runDuties(ctx context.Context) error {
 	g.Go(func() error { return n.rescuer.watch(gctx) })
 	g.Go(func() error { return n.repair.Run(gctx) })
 	g.Go(func() error { return n.region.watch(gctx) })
+	g.Go(func() error { n.region.lookout.Run(gctx, func() bool { return n.Role() == RolePrimary }); return nil })
 	g.Go(func() error { return n.region.dismissClients(gctx, n.engine, n.settings) })
 	g.Go(func() error { return n.watchLevel(gctx) })
 	g.Go(func() error { return n.upgrade.watch(gctx) })

@@ -11,6 +11,7 @@ import (
 	"github.com/redoubtdb/redoubt/etcdfence"
 	"github.com/redoubtdb/redoubt/internal/base/printable"
 	"github.com/redoubtdb/redoubt/internal/storage/region/bucketfeed"
+	"github.com/redoubtdb/redoubt/internal/storage/region/pairing/pairstore"
 	"github.com/redoubtdb/redoubt/node/internal/coord/standby"
 	"github.com/redoubtdb/redoubt/s3segments"
 	"github.com/redoubtdb/redoubt/snapshot"
@@ -37,6 +38,7 @@ type regionEnv struct {
 	store    *s3segments.Store
 	segments *s3segments.Shard
 	terms    termRunner
+	lookout  *standby.Lookout
 
 	applied func() wal.Position
 	leader  func() *etcdfence.Leader // nil: none is known
@@ -45,8 +47,12 @@ type regionEnv struct {
 }
 
 func newRegionEnv(n *Node) regionEnv {
+	lookout := &standby.Lookout{Etcd: n.cfg.Etcd, Cluster: n.cfg.Cluster, Modes: etcdfence.Modes{Shard: n.shard}, Own: n.store, Log: n.log}
+	for _, store := range n.cfg.PeerStores {
+		lookout.Peers = append(lookout.Peers, pairstore.Open(store))
+	}
 	return regionEnv{
-		cfg: &n.cfg, log: n.log, shard: n.shard, store: n.store, segments: n.segments, terms: n,
+		cfg: &n.cfg, log: n.log, shard: n.shard, store: n.store, segments: n.segments, terms: n, lookout: lookout,
 		applied: n.engine.Position, leader: n.leader.Leader, opened: &n.opened, standBackUntil: &n.standBackUntil,
 	}
 }
@@ -85,7 +91,7 @@ func (r *region) prepareLoad(ctx context.Context, st etcdfence.State) error {
 	switch err := r.Observe(st.Sealed); {
 	case err != nil:
 		return err
-	case st.Sealed.Mode.Phase == etcdfence.Fenced:
+	case st.Sealed.Mode.Phase == etcdfence.Fenced, r.lookout.AtStart(ctx):
 		return errFenced
 	case st.Leader != nil:
 		return nil

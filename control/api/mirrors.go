@@ -14,9 +14,7 @@ import (
 // settleMirror checks a change of where a cluster's data is copied to, or comes from. was is nil for a new cluster.
 func (a *API) settleMirror(r *request, was, c *spec.Cluster) error {
 	if was == nil {
-		if was = new(spec.Cluster); c.Standby && c.MirrorStore == spec.NoMirror {
-			return spec.Problems{{Path: "mirror_store", Message: "must be the store of the primary region"}}
-		}
+		was = new(spec.Cluster)
 	}
 	if c.MirrorStore == "" && was.MirrorStore != "" {
 		c.MirrorStore = spec.NoMirror

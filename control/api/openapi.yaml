@@ -944,7 +944,7 @@ components:
         mirror_store: {type: string, description: "The other region's store, by its name in the control plane's `--mirror-store`. `none` stops the mirror. Unchanged if omitted. A change needs a token without a scope, and is rejected while the cluster is paired"}
         mirror_retention: {type: string, description: "How far back the mirror can be restored, such as `7d`. Unchanged if omitted. A change needs a token without a scope"}
         drill: {type: boolean, description: "Begin with the latest data of `restore_from`, and keep following its users, parameters and CA. It cannot be changed"}
-        standby: {type: boolean, description: "Create the standby of the cluster with this name in `mirror_store`. It cannot be changed; the status has the current role"}
+        standby: {type: boolean, description: "Create the standby of the cluster with this name in `mirror_store`, or with `none` from its mirror in this region alone. It cannot be changed; the status has the current role"}
     ClusterStatus:
       type: object
       properties:

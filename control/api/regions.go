@@ -50,7 +50,7 @@ func (a *API) ofRegion(handle regionHandler) handler {
 		switch {
 		case err != nil:
 			return reply{}, err
-		case c == nil || !c.Spec.Mirrored():
+		case c == nil || !c.Spec.Mirrored() && !c.Spec.Standby:
 			return reply{}, wrongPhase("cluster " + name + " has no mirror_store")
 		case c.Deleting != nil:
 			return reply{}, wrongPhase("cluster " + name + " is being deleted")

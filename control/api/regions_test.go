@@ -27,7 +27,7 @@ func TestMirrorRequests(t *testing.T) {
 		{admin, 422, create + `"mirror_store":"s3://mine/loot"}`, "--mirror-store (west)"},
 		{admin, 422, create + `"mirror_store":"east"}`, "--mirror-store (west)"},
 		{admin, 422, create + `"standby":true}`, "required for a standby"},
-		{admin, 422, create + `"standby":true,"mirror_store":"none"}`, "primary region"},
+		{shop, 403, create + `"standby":true,"mirror_store":"none"}`, "another installation"},
 		{admin, 422, create + `"standby":true,"mirror_store":"west","restore_from":"bank"}`, "not from a snapshot"},
 		{admin, 422, create + `"mirror_store":"west","mirror_retention":"long"}`, "mirror_retention"},
 		{shop, 403, create + `"mirror_store":"west","standby":true}`, "another installation"},

@@ -33,7 +33,8 @@ type MirrorKeeper interface {
 func (d *decider) mirror() bool {
 	c := &d.in.Cluster
 	created := c.Status.ObservedVersion > 0
-	if !c.Spec.Mirrored() || !created && !c.Spec.Standby {
+	standby := c.Spec.Standby && (!created || d.in.Region.Following) // one without a source needs the job until it is promoted
+	if !c.Spec.Mirrored() && !standby || !created && !c.Spec.Standby {
 		d.stopMirror("")
 		return created || !c.Spec.Standby
 	}

@@ -62,3 +62,14 @@ func TestDeletionFinishesTheMirrorFirst(t *testing.T) {
 		}
 	}
 }
+
+func TestStandbyWithoutASourceHasAJobUntilItIsPromoted(t *testing.T) {
+	for _, following := range []bool{true, false} {
+		in := Input{Cluster: Cluster{Name: "main", Spec: spec.NewCluster("main")}, Shards: map[int]Shard{0: {}}}
+		in.Cluster.Spec.MirrorStore, in.Cluster.Spec.Standby, in.Region.Following = spec.NoMirror, true, following
+		in.Cluster.Status.ObservedVersion = 1
+		if got := slices.ContainsFunc(Decide(in).Actions, func(a Action) bool { return a.reason() == "StartMirror" }); got != following {
+			t.Errorf("following is %v, and the job starts: %v", following, got)
+		}
+	}
+}

@@ -41,7 +41,7 @@ func (c *Cluster) validateMirror(p *Problems) {
 		p.check("mirror_retention", err)
 	}
 	if c.Standby && c.MirrorStore == "" {
-		p.add("mirror_store", "is required for a standby: the store of the primary region")
+		p.add("mirror_store", "is required for a standby: the store of the primary region, or none if that is gone")
 	}
 	if c.Standby && (c.SnapshotName != "" || len(c.SnapshotURIs) > 0 || c.RestoreFrom != "") {
 		p.add("standby", "a standby gets its data from the primary region, not from a snapshot or another cluster")

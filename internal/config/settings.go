@@ -28,6 +28,8 @@ var sections = []section{
 			Help: "server-side encryption of objects: AES256, aws:kms or aws:kms:dsse"},
 		{Name: "store-kms-key", Kind: text, DefaultNote: "the account's key", Places: Node, Help: "ID or ARN of the KMS key for aws:kms"},
 		{Name: "region", Kind: text, DefaultNote: "from the AWS configuration", Places: Node, Help: "region of the bucket"},
+		{Name: "peer-store", Kind: list, Places: Node,
+			Help: "the other region's store, as s3://bucket/prefix with the options of the control plane's mirror-store; a promotion there stops writes here even if no mirror runs"},
 	}},
 
 	{"Network", []*Setting{

@@ -24,12 +24,16 @@ var _ reconcile.Regions = (*Service)(nil)
 
 // CreateStandby implements reconcile.Regions.
 func (s *Service) CreateStandby(ctx context.Context, c *spec.Cluster, progress func(string)) error {
-	if err := s.CheckStore(c.MirrorStore); err != nil {
+	if err := s.CheckStore(c.MirrorStore); err != nil && c.Mirrored() {
 		return err
 	}
 	return s.with(ctx, c, func(r *region.Region) error {
 		report := func(text string) { progress(managedCommands.Replace(text)) }
-		if _, err := r.CreateStandby(ctx, region.Options{Progress: report}); err != nil {
+		create := r.CreateStandby
+		if !c.Mirrored() {
+			create = r.AdoptMirror
+		}
+		if _, err := create(ctx, region.Options{Progress: report}); err != nil {
 			return Failure{err}
 		}
 		if len(c.Inherit) == 0 {
@@ -41,7 +45,7 @@ func (s *Service) CreateStandby(ctx context.Context, c *spec.Cluster, progress f
 
 // Run implements reconcile.Regions.
 func (s *Service) Run(ctx context.Context, c *spec.Cluster, changed func()) error {
-	if err := s.CheckStore(c.MirrorStore); err != nil {
+	if err := s.CheckStore(c.MirrorStore); err != nil && c.Mirrored() {
 		return err
 	}
 	if err := s.Forget(ctx, c); err != nil {
@@ -54,7 +58,7 @@ func (s *Service) Run(ctx context.Context, c *spec.Cluster, changed func()) erro
 		profiles := &exchange{service: s, own: cfg.Cluster, other: cfg.Other}
 		cfg.Mirror.Plain = profiles.plain
 		r := region.Open(cfg)
-		if err := s.rebuild(ctx, c.Name, r); err != nil {
+		if err := s.rebuild(ctx, c, r); err != nil {
 			return err
 		}
 		var polling sync.WaitGroup
@@ -63,17 +67,25 @@ func (s *Service) Run(ctx context.Context, c *spec.Cluster, changed func()) erro
 		defer cancel()
 		polling.Go(func() { s.poll(ctx, c.Name, changed) })
 		polling.Go(func() { profiles.run(ctx) })
+		if !c.Mirrored() {
+			return r.RunAlone(ctx)
+		}
 		return r.Run(ctx)
 	})
 }
 
 // rebuild creates a standby's shards again if etcd has lost them. A recovery leaves that to the mirror in the bucket.
-func (s *Service) rebuild(ctx context.Context, cluster string, r *region.Region) error {
+func (s *Service) rebuild(ctx context.Context, c *spec.Cluster, r *region.Region) error {
+	cluster := c.Name
 	topology, err := etcdfence.OpenCluster(s.Etcd, cluster, etcdfence.Options{}).Topology(ctx)
 	if err != nil {
 		return err
 	}
 	if first, err := etcdfence.Open(s.Etcd, cluster, topology.Members()[0], etcdfence.Options{}).State(ctx); err != nil || first.Initialized {
+		return err
+	}
+	if !c.Mirrored() {
+		_, err = r.AdoptMirror(ctx, region.Options{})
 		return err
 	}
 	st, err := r.Status(ctx)

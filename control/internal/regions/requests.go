@@ -19,6 +19,7 @@ type Failure struct{ error }
 
 // managedCommands replaces the commands that package region recommends with those of a managed cluster.
 var managedCommands = strings.NewReplacer(
+	"use --from-mirror", "set the cluster's mirror_store to none",
 	"must run `redoubt mirror` to", "must set the cluster's mirror_store to",
 )
 

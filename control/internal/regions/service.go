@@ -81,10 +81,12 @@ func (s *Service) configured(ctx context.Context, c *spec.Cluster, use func(regi
 		defer cfg.Other.Close()
 	}
 	if s.CopyState {
-		if cfg.Mirror.Control, err = s.open(ctx, s.Own, "_control"); err != nil {
+		root, err := s.open(ctx, s.Own, "")
+		if err != nil {
 			return err
 		}
-		defer cfg.Mirror.Control.Close()
+		defer root.Close()
+		cfg.Mirror.Control, cfg.Mirror.Server = root.Folder(mirror.ControlFolder), root.Folder(mirror.ServerFolder)
 	}
 	return use(cfg)
 }

@@ -28,7 +28,7 @@ import (
 func checkFounding(latest *founding.Record, id, store string, rebuild bool) (resume bool, err error) {
 	switch {
 	case latest == nil && rebuild:
-		return false, roster.Refusef("%s has no installation to rebuild: check --store", store)
+		return false, roster.Refusef("%s has no installation to rebuild, and no mirror of one: check --store", store)
 	case latest == nil:
 		return false, nil
 	case latest.Founder.ID == id:
@@ -57,10 +57,11 @@ func (s *setup) found(ctx context.Context) error {
 		return err
 	}
 	defer bucket.Close()
-	record, err := bucket.Latest(ctx)
+	origin, err := s.findOrigin(ctx, bucket)
 	if err != nil {
 		return err
 	}
+	record := origin.Record
 	resume, err := checkFounding(record, self.ID, shared.Store, s.request.Rebuild)
 	if err != nil {
 		return err
@@ -68,14 +69,14 @@ func (s *setup) found(ctx context.Context) error {
 	if record == nil {
 		record, err = s.newRecord(ctx)
 	} else {
-		err = s.inherit(ctx, bucket, record)
+		err = s.inherit(ctx, bucket, origin)
 	}
 	if err != nil {
 		return err
 	}
 	shared.Defaults = record.Defaults
 	record.EndpointAddress = cmp.Or(shared.EndpointAddress, record.EndpointAddress)
-	shared.Key, shared.EndpointAddress = record.Key, record.EndpointAddress
+	shared.Key, shared.EndpointAddress = cmp.Or(shared.Key, record.Key), record.EndpointAddress
 	if err := home.PlaceKey(shared.Key, s.secrets.MasterKey); err != nil {
 		return err
 	}
@@ -86,6 +87,14 @@ func (s *setup) found(ctx context.Context) error {
 	}
 	s.state, err = foundEtcd(ctx, s.dir, s.state, record.Generation, []roster.Machine{self}, s.log)
 	return err
+}
+
+// findOrigin looks into mirrors only for a rebuild. A standby's installation is founded next to them.
+func (s *setup) findOrigin(ctx context.Context, bucket founding.Bucket) (founding.Origin, error) {
+	if own, err := bucket.Latest(ctx); err != nil || own == nil && !s.request.Rebuild {
+		return founding.Origin{}, err
+	}
+	return bucket.Origin(ctx)
 }
 
 // foundEtcd creates the etcd of a generation that this machine has claimed, and returns the state to save.
@@ -123,13 +132,16 @@ func (s *setup) newRecord(ctx context.Context) (*founding.Record, error) {
 }
 
 // inherit takes the secrets of the installation in the bucket, unless one of its servers is running.
-func (s *setup) inherit(ctx context.Context, bucket founding.Bucket, record *founding.Record) error {
+func (s *setup) inherit(ctx context.Context, bucket founding.Bucket, origin founding.Origin) error {
 	keys, err := s.openKey("file:" + s.dir.Path(home.MasterKey))
 	if err != nil {
 		return err
 	}
-	if err := s.inheritSecrets(ctx, bucket, record, keys); err != nil {
+	if err := s.inheritSecrets(ctx, origin.Record, origin.Revision, keys); err != nil {
 		return err
+	}
+	if keys.ARN() != "" {
+		s.state.Shared.Key = keys.ID() // the record may name the replica in a lost region
 	}
 	ca, err := s.secrets.Authorities.Peer.Parse()
 	if err != nil {
@@ -139,20 +151,37 @@ func (s *setup) inherit(ctx context.Context, bucket founding.Bucket, record *fou
 	if err != nil {
 		return err
 	}
-	if running := peer.Running(ctx, ca.Certificate(), append(machines, record.Founder)); len(running) > 0 {
+	if running := peer.Running(ctx, ca.Certificate(), append(machines, origin.Record.Founder)); len(running) > 0 {
 		return roster.Refusef("--rebuild is for an installation that has lost all machines, but these are running: %s.\n"+
 			"Join them instead. If they have lost etcd, run `redoubt recover --all` on one of them first", strings.Join(running, ", "))
+	}
+	if origin.Mirrored {
+		s.log.Info("rebuilding the installation from its mirror")
+		return s.moveRevision(ctx, bucket, origin.Record, keys)
 	}
 	s.log.Info("watching the bucket for servers that are still running", "for", watchTime)
 	return new(livenessCheck).run(ctx, bucket, roster.Survey{}, 0)
 }
 
-// inheritSecrets takes the newest revision, or else the CAs that the installation was founded with.
-func (s *setup) inheritSecrets(ctx context.Context, bucket founding.Bucket, record *founding.Record, keys *masterkey.Keys) error {
-	latest, err := bucket.LatestRevision(ctx)
-	if err != nil {
-		return err
+// moveRevision stores a mirrored revision in this bucket, without the other bucket's encryption settings.
+func (s *setup) moveRevision(ctx context.Context, bucket founding.Bucket, record *founding.Record, keys *masterkey.Keys) error {
+	if s.secrets.Revision == 0 {
+		return nil
 	}
+	delete(s.secrets.Settings, "store-encryption")
+	delete(s.secrets.Settings, "store-kms-key")
+	revision, err := record.Seal(ctx, cmp.Or(s.secrets.KeyFile().Keys(), keys), s.state.Self.ID, s.secrets)
+	if err == nil {
+		err = bucket.Revise(ctx, revision)
+	}
+	if errors.Is(err, founding.ErrConcurrent) { // an interrupted attempt has stored it
+		return nil
+	}
+	return err
+}
+
+// inheritSecrets takes the newest revision, or else the CAs that the installation was founded with.
+func (s *setup) inheritSecrets(ctx context.Context, record *founding.Record, latest founding.Revision, keys *masterkey.Keys) (err error) {
 	if latest.Number == 0 {
 		s.secrets.Authorities, err = record.Unwrap(ctx, keys)
 		return err

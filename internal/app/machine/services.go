@@ -67,6 +67,7 @@ func (s *services) agentArgs(state home.State) []string {
 		"host-id": state.Self.Name, "az": state.Self.AZ, "address": state.Self.Address, "memory": strconv.FormatInt(memory, 10),
 		"ports": state.Settings.Ports, "dir": s.cfg.Dir.Path(home.Agent), "engines": s.cfg.Dir.Path(home.Engines),
 		"metrics-listen": metrics, "config": state.Settings.AgentConfig, "floating-address": state.Shared.EndpointAddress,
+		"peer-store": strings.Join(s.cfg.PeerStores, ","),
 	})
 }
 

@@ -63,6 +63,7 @@ type Config struct {
 	ReportHealth        func(wire.Health)   // is told the health of the installation, every few seconds
 	Audit               *audit.Log
 	MirrorStore         func(name string) (s3segments.Config, error) // as the control plane knows it
+	PeerStores          []string                                     // all of those, for the agent
 }
 
 // supervisor keeps one machine in the state that the roster asks for.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/rand"
 	"errors"
+	"fmt"
 	"slices"
 	"strings"
 	"time"
@@ -89,9 +90,9 @@ func (r *Region) checkSides(ctx context.Context, v pairing.View) error {
 	}
 	switch owner, err := s3segments.NewShard(r.cfg.Other, 0).Owner(ctx); {
 	case err != nil:
-		return err
+		return fmt.Errorf("%w; %s", err, withoutSource)
 	case owner == nil:
-		return pairing.Refuse("%s has no cluster; a standby needs the same cluster name as its source", r.cfg.Other.URL(""))
+		return pairing.Refuse("%s has no cluster; a standby needs the same cluster name as its source; %s", r.cfg.Other.URL(""), withoutSource)
 	}
 	switch other, err := mirror.HoldsOther(ctx, c.Store, r.cfg.Other); {
 	case err != nil:

@@ -40,6 +40,7 @@ type site struct {
 	other *site
 
 	standalone bool // its nodes do not run in cluster mode
+	lookout    bool // its nodes read the other region's records
 
 	stopDaemon func()
 	nodes      []func() // stop them
@@ -121,6 +122,9 @@ func (s *site) startNode(shard int) {
 	cfg := node.Config{
 		Cluster: clusterName, NodeID: id, Shard: shard, Listen: fmt.Sprint("127.0.0.1:", 7000+shard), ClusterEnabled: !s.standalone,
 		Network: p.Network, Etcd: p.Etcd, Store: p.Store, SegmentAge: time.Second, Logger: s.log,
+	}
+	if s.lookout {
+		cfg.PeerStores = append(cfg.PeerStores, s.cfg.Other)
 	}
 	s.nodes = append(s.nodes, s.background(func(ctx context.Context) {
 		for err := node.ErrRestart; errors.Is(err, node.ErrRestart); s.log.Info("the node has exited", "err", err) {

@@ -40,3 +40,12 @@ func mirrorStores(controlConfig string) func(string) (s3segments.Config, error) 
 		return store, err
 	}
 }
+
+// peerStores returns machine.Config.PeerStores. A mistake in the file must not stop the agent, and openAudit reports it.
+func peerStores(controlConfig string) []string {
+	file, err := servercmd.ReadControlFile(controlConfig)
+	if err != nil {
+		return nil
+	}
+	return file.PeerStores
+}

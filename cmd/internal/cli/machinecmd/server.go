@@ -184,7 +184,7 @@ func (o *options) supervise(cmd *cobra.Command, dir home.Dir, program string, lo
 	return machine.Run(ctx, machine.Config{
 		Dir: dir, Program: program, StopNodes: o.stopNodes, LogLevel: o.logLevel, LogFormat: o.logFormat,
 		Output: printable.Raw(cmd.ErrOrStderr()), Logger: log, Report: report, ReportHealth: conditions.Set,
-		Audit: events, MirrorStore: mirrorStores(state.Settings.ControlConfig),
+		Audit: events, MirrorStore: mirrorStores(state.Settings.ControlConfig), PeerStores: peerStores(state.Settings.ControlConfig),
 	})
 }
 

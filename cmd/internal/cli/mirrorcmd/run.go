@@ -37,6 +37,12 @@ func (o *options) run(cmd *cobra.Command, s *target.Session, _ []string) (err er
 	if cfg.Control, err = openControl(ctx, s); err != nil {
 		return err
 	}
+	conn := s.Conn
+	conn.Cluster = mirror.ServerFolder
+	if cfg.Server, err = conn.OpenStore(ctx, s.Log, nil); err != nil {
+		return err
+	}
+	defer cfg.Server.Close()
 	if o.once {
 		return copyOnce(ctx, cmd.OutOrStdout(), cfg)
 	}

@@ -39,15 +39,23 @@ flags are those of "redoubt cluster create".
 
 For nodes that you run yourself, use --from, and start them afterwards. Run the command
 again after an interruption, or to rebuild a standby whose etcd was lost.
-For redoubt dev, use "redoubt dev --standby-of" instead.`,
+For redoubt dev, use "redoubt dev --standby-of" instead.
+
+If the source is lost or deleted, use --mirror-store none or --from-mirror. The standby
+then has what was mirrored, and "redoubt promote" makes it an independent cluster.`,
 		Example: `  redoubt standby create --cluster shop --mirror-store east
   redoubt standby create --cluster shop --etcd http://10.1.1.5:2379 --store s3://shop-west --from s3://shop-east --from-region us-east-1`,
 	})
 	c.addOtherFlags("from")
+	alone := c.Flags().Bool("from-mirror", false, "use only the mirror in this region's bucket, because its source is gone")
+	c.verb.DirectFlags = append(c.verb.DirectFlags, "from-mirror")
 	standby := apicmd.AddStandbyFlags(c.Command)
 	c.verb.APIFlags = standby.Flags
 	c.managed = func(call apicmd.Call) error { return call.CreateStandby(standby) }
 	return c.runs(func(ctx context.Context, r *region.Region) error {
+		if *alone {
+			return c.adoptMirror(ctx, r)
+		}
 		if c.other.URL == "" {
 			return usage.Errorf(c.Command, "specify the primary region's bucket with --from, or for a managed cluster with --mirror-store")
 		}
@@ -61,6 +69,20 @@ For redoubt dev, use "redoubt dev --standby-of" instead.`,
 		return c.print(s, "This region is the standby of %s, with %s.\nStart its nodes, and run `redoubt mirror` here with --to naming the primary region's bucket.",
 			s.PeerStore, output.Plural(len(s.Shards), "shard", "shards"))
 	})
+}
+
+func (c *command) adoptMirror(ctx context.Context, r *region.Region) error {
+	if c.other.URL != "" {
+		return usage.Errorf(c.Command, "--from and --from-mirror cannot be combined")
+	}
+	s, err := c.request(ctx, r.AdoptMirror)
+	if err != nil {
+		return err
+	}
+	if s.Role != pairing.RoleStandby {
+		return pairing.Refuse("this region has already been promoted")
+	}
+	return c.print(s, "This region is a standby without a source, with %s.\nStart its nodes, and run `redoubt promote`.", output.Plural(len(s.Shards), "shard", "shards"))
 }
 
 func newStatus() *cobra.Command {

@@ -42,6 +42,7 @@ type agentOptions struct {
 	ports               string
 	dir, engines        string
 	nodeConfig          string
+	peerStores          []string
 	files               uint64
 	hostTTL, grace      time.Duration
 	logSize             bytesize.Size
@@ -127,6 +128,7 @@ func (o *agentOptions) addFlags(set *pflag.FlagSet) {
 	set.StringVar(&o.dir, "dir", "/var/lib/redoubt", "directory for the nodes' files")
 	set.StringVar(&o.engines, "engines", "", "directory with one redoubt binary per version, each named after its version (default: only this binary)")
 	set.StringVar(&o.nodeConfig, "node-config", "", "YAML file with redoubt node settings for all nodes on this host")
+	set.StringSliceVar(&o.peerStores, "peer-store", nil, "the control plane's --mirror-store values, in which nodes look for a promotion of the other region")
 	set.Uint64Var(&o.files, "nofile", 65536, "limit on open files, and therefore connections, for each node")
 	set.DurationVar(&o.grace, "grace", 30*time.Second, "time allowed for a node to fail over and stop")
 	set.DurationVar(&o.hostTTL, "host-ttl", fleet.DefaultTTL, "how long the host stays registered after the agent's last heartbeat")
@@ -186,6 +188,11 @@ func (o *agentOptions) config(cmd *cobra.Command) (agent.Config, error) {
 		}
 		// An older node ignores the variable, but would reject the key in its configuration file.
 		nodeEnv, relayFlags["etcd-members-file"] = []string{"REDOUBT_ETCD_MEMBERS_FILE=" + file}, file
+	}
+	if stores, err := parsePeerStores(o.peerStores); err != nil {
+		return none, usage.Errorf(cmd, "%w", err)
+	} else if len(stores) > 0 {
+		nodeEnv = append(nodeEnv, "REDOUBT_PEER_STORE="+strings.Join(o.peerStores, ","))
 	}
 	engines, err := agent.OwnEngine(node.Version())
 	if err != nil {

@@ -12,6 +12,7 @@ import (
 type ControlFile struct {
 	Audit        auditlog.Options
 	MirrorStores map[string]s3segments.Config
+	PeerStores   []string // the same, as an agent's --peer-store takes them
 }
 
 // ReadControlFile reads a file as `redoubt control --config` does. For "", it returns the defaults.
@@ -25,5 +26,5 @@ func ReadControlFile(path string) (ControlFile, error) {
 		return ControlFile{}, err
 	}
 	stores, err := parseMirrorStores(o.mirrorStores, s3segments.Config{})
-	return ControlFile{o.access.audit, stores}, err
+	return ControlFile{o.access.audit, stores, o.mirrorStores}, err
 }

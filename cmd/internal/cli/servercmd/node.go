@@ -33,6 +33,7 @@ type nodeOptions struct {
 
 	conn                connect.Options
 	encryption          connect.Encryption
+	peerStores          []string
 	listen              string
 	tls                 tlsOptions
 	snapshots           SnapshotOptions
@@ -118,7 +119,7 @@ func NewNode() *cobra.Command {
 func (o *nodeOptions) fields() config.Fields {
 	return config.Join(
 		config.FieldsOf(&o.cfg), o.conn.Fields(), o.encryption.Fields(), o.tls.fields(), o.snapshots.Fields(), o.audit.Fields(), o.metrics.fields(),
-		config.Fields{"listen": &o.listen, "log-level": &o.logLevel, "log-format": &o.logFormat},
+		config.Fields{"peer-store": &o.peerStores, "listen": &o.listen, "log-level": &o.logLevel, "log-format": &o.logFormat},
 	)
 }
 
@@ -192,6 +193,9 @@ func runNode(cmd *cobra.Command, o *nodeOptions) (err error) {
 	cfg.Listen, cfg.TLS, cfg.Directives = listen, tlsConfig, o.redis.Directives
 	cfg.Snapshots, cfg.EncryptionKeys, cfg.EncryptSnapshots = snapshots, o.encryption.Specs, o.encryption.Snapshots
 	cfg.Logger, cfg.LogLevel, cfg.Metrics = log, level, registry
+	if cfg.PeerStores, err = openPeerStores(ctx, o.peerStores, cfg.Cluster, log); err != nil {
+		return usage.Errorf(cmd, "%w", err)
+	}
 	if err := cfg.Check(); err != nil {
 		return usage.Errorf(cmd, "%w", err)
 	}

@@ -2,6 +2,7 @@ package mirror
 
 import (
 	"context"
+	"sync"
 	"sync/atomic"
 )
 
@@ -17,10 +18,16 @@ const (
 // newest is ever restored. So a removed user or token does not return.
 type controlCopier struct {
 	*destination
-	copied atomic.Uint64
+	copied    atomic.Uint64
+	records   sync.Map // by prefix, the last key that copyServer has copied
+	forbidden sync.Once
 }
 
 func (c *controlCopier) copy(ctx context.Context) error {
+	return inTurn(ctx, c.copyState, c.copyServer)
+}
+
+func (c *controlCopier) copyState(ctx context.Context) error {
 	if c.Control == nil {
 		return nil
 	}

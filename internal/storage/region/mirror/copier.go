@@ -38,8 +38,8 @@ type Config struct {
 	To     *s3segments.Store
 	// Term is 0 for a plain mirror. In a pair of regions it is positive, and rises whenever the primary changes.
 	Term uint64
-	// Control is the source's folder of the control plane, ControlFolder. It may be nil.
-	Control *s3segments.Store
+	// Control and Server are the source's ControlFolder and ServerFolder. Either may be nil.
+	Control, Server *s3segments.Store
 	// Extra returns more values for the catalog. It is called every second, and may be nil.
 	Extra func(context.Context) (map[string]string, error)
 	// Plain reports whether the catalog must stay readable without the master key. It is called like Extra.

@@ -11,6 +11,7 @@
 //	mirror/heartbeat.json           JSON Heartbeat, overwritten
 //	mirror/profile.json             written by the bucket's own control plane; see control/internal/regions
 //	mirror/control/state/<number>   the control plane's state, apart from that of a control plane at the destination
+//	mirror/_server/                 the generations and revisions of the source's servers, in a plain mirror
 //
 // In etcd, below /redoubt/<cluster>/, mirrors/<id> has each mirror's Status, and catalog the number of the last
 // catalog that an Applier has begun to apply.

@@ -80,6 +80,11 @@ func (v View) replaced() bool {
 	return v.Peer != nil && v.Peer.Region == v.Own.Peer && v.Peer.Peer != v.Own.Region && v.Peer.Generation > v.Own.Generation
 }
 
+// Superseded reports whether this region may still be writing, although the other one has been promoted since.
+func (v View) Superseded() bool {
+	return v.Own != nil && v.Own.OwnsLog() && (v.Deposed() || v.replaced() && v.Own.Role() == RolePrimary)
+}
+
 // where returns the pointers of the shards that match.
 func (v View) where(match func(Shard) bool) (points []Point) {
 	for _, s := range v.Shards {

@@ -1,0 +1,109 @@
+package region
+
+import (
+	"context"
+	"errors"
+	"testing"
+	"time"
+
+	"github.com/redoubtdb/redoubt/internal/storage/region/mirror"
+	"github.com/redoubtdb/redoubt/internal/storage/region/pairing"
+	"github.com/redoubtdb/redoubt/internal/test/bubble"
+	"github.com/redoubtdb/redoubt/internal/test/testenv"
+)
+
+// restartWithoutMirror leaves a node that reads the other region's records, and no daemon.
+func (s *site) restartWithoutMirror() {
+	s.stop()
+	s.lookout = true
+	s.startNode(0)
+}
+
+func TestDeposedRegionStopsWithoutItsMirror(t *testing.T) {
+	inPair(t, func(t *testing.T, a, b *site) {
+		heal := a.partition()
+		a.restartWithoutMirror()
+		b.do(b.Promote)
+		a.set("started without the other bucket")
+		time.Sleep(time.Minute) // of virtual time
+		a.must(a.command("set", "still writing", "v"))
+		heal()
+		a.awaitFence()
+		a.refusesWrites()
+
+		a.startDaemon()
+		b.leads("rejoined")
+		b.do(b.Switchover)
+		time.Sleep(time.Minute)
+		a.leads("back")
+	})
+}
+
+func TestDeposedRegionAcceptsNoWriteAfterARestart(t *testing.T) {
+	for name, replaced := range map[string]bool{"promoted": false, "with another standby": true} {
+		t.Run(name, func(t *testing.T) {
+			inPair(t, func(t *testing.T, a, b *site) {
+				a.stop()
+				b.do(b.Promote)
+				if replaced {
+					b.do(b.Detach)
+					c := newSite(t, "c")
+					c.connect(b)
+					c.expect(nil, c.CreateStandby, Options{NoWait: true})
+				}
+				a.restartWithoutMirror()
+				for range 100 {
+					a.refusesWrites()
+					time.Sleep(100 * time.Millisecond)
+				}
+				a.awaitFence()
+			})
+		})
+	}
+}
+
+func TestDeletedStandbyIsPromotedWithoutItsSource(t *testing.T) {
+	inPair(t, func(t *testing.T, a, b *site) {
+		a.restartWithoutMirror()
+		b.expect(ErrRefused, b.AdoptMirror, Options{})
+		b.do(b.Detach)
+		b.loseEtcd()
+		b.startFromMirror()
+		time.Sleep(time.Minute)
+		a.set("not deposed")
+	})
+}
+
+func TestMirrorIsPromotedWithoutItsSource(t *testing.T) {
+	testenv.Extended(t)
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		a, b := newSite(t, "a"), newSite(t, "b")
+		a.connect(b)
+		b.connect(a)
+		b.expect(ErrRefused, b.AdoptMirror, Options{})
+		a.startNode(0)
+		a.set("first")
+		time.Sleep(time.Minute)
+		copier := mirror.New(mirror.Config{Source: a.cfg.Cluster, To: a.cfg.Other})
+		a.must(copier.Once(a.ctx))
+		b.startFromMirror()
+		if err := copier.Once(a.ctx); !errors.Is(err, mirror.ErrFenced) {
+			t.Errorf("a source that returns: %v", err)
+		}
+	})
+}
+
+func (s *site) startFromMirror() {
+	s.Region = Open(Config{Cluster: s.cfg.Cluster})
+	s.do(s.AdoptMirror)
+	s.do(s.AdoptMirror)
+	s.startNode(0)
+	s.awaitKey("first")
+	s.refusesWrites()
+	s.expect(nil, s.Promote, Options{NoWait: true})
+	s.background(func(ctx context.Context) { _ = s.RunAlone(ctx) })
+	s.awaitPhase(pairing.Detached)
+	s.set("independent")
+	s.awaitKey("first")
+}
