@@ -38,6 +38,7 @@ func TestMistakesAreRefused(t *testing.T) {
 		{"shop", sharded(2) + ",clusterMode.standalonePorts=true", "standalone clients cannot use"},
 		{"shop", sharded(1) + ",relay.enabled=true", "only standalone clients"},
 		{"shop", "relay.enabled=true,relay.tlsSecret=certs", "needs tls.secret"},
+		{"shop", "store.url=s3://b/p,mirror.url=s3://b/p/", "not store.url"},
 		{"shop", sharded(501), "shards"},
 		{"shop", sharded(1) + ",config.cluster-announce-hostname=db", "set clusterMode.podDomain instead"},
 		{strings.Repeat("s", 39), "nodes=3", "another release name"},

@@ -97,7 +97,7 @@ func TestImportAndServeOverTLS(t *testing.T) {
 	old := connect(t, source.Addr, "", nil)
 	must(t, errors.Join(old.Set(ctx, "from", "redis", 0).Err(), old.Save(ctx).Err()))
 
-	h := newHost(t, render(t, "-f", "testdata/all.yaml", valuesFor(s3), "--set", "etcd.endpoints={"+etcd.Endpoints()[0]+"}"))
+	h := newHost(t, render(t, "-f", "testdata/all.yaml", valuesFor(s3), "--set=mirror.endpoint="+s3.Endpoint, "--set", "etcd.endpoints={"+etcd.Endpoints()[0]+"}"))
 	cert, key := files.Issue("shop")
 	h.addSecret("certs", "ca.crt="+read(t, files.CAFile), "tls.crt="+read(t, cert), "tls.key="+read(t, key))
 	h.addSecret("s3", "AWS_ACCESS_KEY_ID="+s3.AccessKey, "AWS_SECRET_ACCESS_KEY="+s3.SecretKey)

@@ -111,6 +111,22 @@ relay:
   # With TLS: a name in the nodes' certificate. Default: RELEASE-redoubt.NAMESPACE.svc.
   serverName: ""
 
+# See docs/operating/kubernetes.md#a-second-region.
+mirror:
+  # The other region's s3://bucket/prefix. If set, a mirror copies to it, and the nodes look there for a promotion.
+  url: ""
+  region: ""
+  # For S3-compatible services other than AWS. store.caSecret also applies to this endpoint.
+  endpoint: ""
+  pathStyle: false
+  # An AWS profile for that bucket. Supply its file with extraVolumes and extraEnv. Default: the store's credentials.
+  profile: ""
+  # How far back the mirror can be restored.
+  logRetention: 7d
+  replicas: 1
+  memory: 512Mi
+  cpu: 100m
+
 # Applies to the primary, reader, relay and cluster Services.
 service:
   type: ClusterIP
@@ -160,7 +176,7 @@ podSecurityContext:
   seccompProfile:
     type: RuntimeDefault
 
-# These apply to the nodes and the Job.
+# These apply to the nodes, the mirror and the Job.
 extraEnv: []
 extraVolumes: []
 extraVolumeMounts: []

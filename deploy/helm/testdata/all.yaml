@@ -11,6 +11,7 @@ auth: {secret: mine}
 tls: {secret: certs, authClients: true}
 encryption: {secret: mine}
 relay: {enabled: true, replicas: 1, serverName: localhost}
+mirror: {url: s3://west/prod, endpoint: "https://s3.example", region: west, pathStyle: true}
 service: {type: LoadBalancer, port: 6380, annotations: {example.com/internal: "true"}}
 metrics: {secret: mine, labels: {release: prometheus}}
 zones: {key: kubernetes.io/hostname, required: false}

@@ -14,6 +14,7 @@ contents:
   - {src: node.yaml, dst: /etc/redoubt/node.yaml, type: config|noreplace}
   - {src: agent.yaml, dst: /etc/redoubt/agent.yaml, type: config|noreplace}
   - {src: control.yaml, dst: /etc/redoubt/control.yaml, type: config|noreplace}
+  - {src: mirror.yaml, dst: /etc/redoubt/mirror.yaml, type: config|noreplace}
   - {src: share/bash, dst: /usr/share/bash-completion/completions/redoubt}
   - {src: share/fish, dst: /usr/share/fish/vendor_completions.d/redoubt.fish}
   - {src: share/zsh, dst: /usr/share/zsh/vendor-completions/_redoubt, packager: deb}

@@ -110,6 +110,10 @@ env:
   {{- if (.Values.clusterMode).enabled }}
   - {name: REDOUBT_CLUSTER_SHUTDOWN_DELAY, value: {{ .Values.drainSeconds }}s}
   {{- end }}
+  {{- if (.Values.mirror).url }}
+  - name: REDOUBT_PEER_STORE
+    value: {{ printf "%s?%s" .Values.mirror.url (include "redoubt.mirrorOptions" . | fromJsonArray | join "&") | quote }}
+  {{- end }}
   {{- /* The second is for `redoubt snapshot create --from-node`. */}}
   {{- range list "REDOUBT_REQUIREPASS" "REDISCLI_AUTH" }}
   - name: {{ . }}
@@ -119,6 +123,16 @@ env:
   {{- range .Values.extraEnv }}
   - {{ toJson . }}
   {{- end }}
+{{- end -}}
+
+{{/* How the other region's bucket is reached, as a JSON list of name=value. */}}
+{{- define "redoubt.mirrorOptions" -}}
+{{- $m := .Values.mirror -}}
+{{- $options := list -}}
+{{- range $name, $value := dict "region" $m.region "endpoint" $m.endpoint "path-style" $m.pathStyle "profile" $m.profile "ca" (and $m.endpoint .Values.store.caSecret "/etc/redoubt/store/ca.crt") -}}
+  {{- if $value }}{{ $options = append $options (printf "%s=%v" $name $value) }}{{ end -}}
+{{- end -}}
+{{- toJson $options -}}
 {{- end -}}
 
 {{/* The pod of a Job. Takes (list $ ARGUMENTS). */}}
