@@ -19,7 +19,10 @@ func (s *state) relocate(master *masterkey.Keys, fromMirror bool) error {
 	clusters, err := clustersIn(s.Keys)
 	for _, c := range clusters {
 		if r := c.status.Region; c.Spec.Mirrored() && !c.Spec.Standby && (r == nil || r.Generation == 0) {
-			c.Spec.MirrorStore = spec.NoMirror
+			if c.Spec.MirrorStore = spec.NoMirror; c.Deleting != nil {
+				c.status.DataOrigin = spec.DataFound // a deletion keeps the mirrored objects
+				c.Status = []byte(encode(c.status))
+			}
 			s.Keys[clustersPrefix+c.Spec.Name] = store.PutCluster(c.Resource).ValueBytes()
 		}
 	}

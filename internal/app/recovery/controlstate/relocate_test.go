@@ -20,13 +20,16 @@ func TestRelocate(t *testing.T) {
 		shop := spec.NewCluster("shop")
 		shop.KMSKeyARN, shop.MirrorStore = east, "west"
 		status := spec.ClusterStatus{EncryptionKeys: []string{shop.EncryptionKey()}, Region: &spec.RegionStatus{Generation: c.generation}}
-		put := store.PutCluster(&wire.Resource[spec.Cluster]{Version: 1, Spec: shop, Status: []byte(encode(status))})
+		put := store.PutCluster(&wire.Resource[spec.Cluster]{Version: 1, Spec: shop, Deleting: new(wire.Deletion), Status: []byte(encode(status))})
 		s := state{Keys: values{string(put.KeyBytes()): put.ValueBytes()}}
 		must(t, s.relocate(keytest.Open(t, c.key), c.fromMirror))
 		all, err := clustersIn(s.Keys)
 		must(t, err)
 		if got := all[0]; got.Spec.KMSKeyARN != c.key || got.status.EncryptionKeys[0] != "awskms:"+c.key || got.Spec.MirrorStore != c.store {
 			t.Errorf("%+v: got %+v with %v", c, got.Spec, got.status.EncryptionKeys)
+		}
+		if kept := all[0].status.DataOrigin == spec.DataFound; kept != (c.store == spec.NoMirror) {
+			t.Errorf("%+v: its deletion keeps the data: %v", c, kept)
 		}
 	}
 }
